@@ -63,6 +63,12 @@ slot_of_key(struct slice key)
 	return crc16(hashed_part(key)) % SLOT_COUNT;
 }
 
+bool
+slot_key_has_tag(struct slice key)
+{
+	return ring_hash_tag(key).len > 0;
+}
+
 uint32_t
 slot_point_of_key(struct slice key)
 {

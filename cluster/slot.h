@@ -3,6 +3,7 @@
 #ifndef CLUSTER_SLOT_H
 #define CLUSTER_SLOT_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/slice.h"
@@ -13,6 +14,9 @@
 
 /* Returns the slot of KEY, which is as the client wrote it. */
 unsigned slot_of_key(struct slice key);
+
+/* Whether a hash tag decides the slot of KEY. */
+bool slot_key_has_tag(struct slice key);
 
 /* Returns the point of KEY on RING_SLOTS: its slot, above the low bits of the XXH3 of the same bytes.
  * Those bits spread the keys over edit logs and hold buckets, which look at nothing else. */

@@ -517,6 +517,7 @@ finish(struct topology **out, struct slice text, uint64_t digest)
 		return status;
 	t->ring = t->layout->ring;
 	t->holders = t->layout->holders;
+	topology_find_reporters(t);
 	return TOPOLOGY_OK;
 }
 

@@ -305,6 +305,10 @@ topology_slot_primary(const struct topology *t, unsigned slot)
 								      : TOPOLOGY_NODES_MAX;
 }
 
+/* Returns the node that reports the keys of the node INDEX to Redis Cluster clients, which ask only
+ * nodes with slots. That is INDEX, unless no slot begins in any of its arcs. */
+unsigned topology_reporter(const struct topology *t, unsigned index);
+
 /* The first holder of each of N POINTS, or TOPOLOGY_NODES_MAX if a point has none. */
 void topology_primaries(
     const struct topology *t, const uint32_t *points, unsigned n, uint16_t *primaries);

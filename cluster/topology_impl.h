@@ -14,12 +14,16 @@ struct topology {
 	struct slice *names;
 	const struct layout *layout; /* owns RING and HOLDERS, which requests read directly */
 	const struct ring *ring;
-	const struct holders_table *holders; /* NULL = the holders are those of the ring */
+	const struct holders_table *holders;    /* NULL = the holders are those of the ring */
+	uint16_t reporters[TOPOLOGY_NODES_MAX]; /* see topology_reporter */
 	uint64_t digest;
 	unsigned char cluster_id[TOPOLOGY_CLUSTER_ID];
 	char *labels; /* "host:port" of nodes without a name */
 	size_t text_len;
 	char text[TOPOLOGY_TEXT_MAX];
 };
+
+/* Fills in t->reporters, when all other fields are complete. */
+void topology_find_reporters(struct topology *t);
 
 #endif

@@ -248,3 +248,45 @@ topology_holders(const struct topology *t, uint32_t point, uint16_t *holders, un
 	}
 	return primary_first(t, point, holders, want);
 }
+
+/* ---------------------------------------------------------------- reporters */
+
+/* Odd, so that it visits all slots, and large, so that it soon meets all nodes. */
+#define SLOT_STRIDE 6257u
+
+/* Only on the other rings can a node have keys and no slot. */
+static bool
+follows_slots(const struct topology *t)
+{
+	return topology_is_single(t) || ring_kind_base(t->options.kind) == RING_SLOTS;
+}
+
+void
+topology_find_reporters(struct topology *t)
+{
+	bool lacks_slot[TOPOLOGY_NODES_MAX + 1] = {false};
+	unsigned lacking = 0, deputy = TOPOLOGY_NODES_MAX;
+
+	for (unsigned i = 0; i < t->count && !follows_slots(t); i++) {
+		lacks_slot[i] =
+		    t->nodes[i].eligible && !t->nodes[i].witness && !t->nodes[i].awaited;
+		lacking += lacks_slot[i];
+	}
+	for (unsigned i = 0; i < SLOT_COUNT && lacking > 0; i++) {
+		const unsigned primary = topology_slot_primary(t, i * SLOT_STRIDE % SLOT_COUNT);
+
+		if (deputy == TOPOLOGY_NODES_MAX && lacks_slot[primary])
+			deputy = primary;
+		lacking -= lacks_slot[primary];
+		lacks_slot[primary] = false;
+	}
+	for (unsigned i = 0; i < t->count; i++)
+		t->reporters[i] = (uint16_t)(lacks_slot[i] && deputy < t->count ? deputy : i);
+}
+
+unsigned
+topology_reporter(const struct topology *t, unsigned index)
+{
+	ASSERT(index < t->count);
+	return t->reporters[index];
+}

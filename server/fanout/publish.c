@@ -92,4 +92,14 @@ relay_lost(struct worker *w, uint64_t at)
 		peer_lose(p, at, true);
 }
 
-const struct push_relay publish_relay = {relay_send, relay_lost};
+/* A node that has left the topology may still deliver its last events. */
+static bool
+relay_reports(const struct worker *w)
+{
+	const struct cluster_worker *cw = w->cluster;
+
+	return cw->self == CLUSTER_NOT_LISTED ||
+	    topology_reporter(cw->topology, cw->self) == cw->self;
+}
+
+const struct push_relay publish_relay = {relay_send, relay_lost, relay_reports};

@@ -221,6 +221,18 @@ time_of(uint64_t age)
 	return age < now ? now - age : 1;
 }
 
+/* Whether FLAGS, from L, are those of an event that another node reports to its cluster clients. */
+static bool
+is_foreign(struct link *l, uint8_t flags)
+{
+	const struct cluster_worker *cw = link_worker(l)->cluster;
+	unsigned node;
+
+	return (flags & WIRE_EVENT) &&
+	    (!topology_find_id(cw->topology, link_node_id(l), &node) ||
+		topology_reporter(cw->topology, node) != cw->self);
+}
+
 /* Takes the numbers of a message's first frame off BODY. */
 static bool
 begin_message(struct announcer *a, uint8_t flags, struct slice *body)
@@ -235,6 +247,7 @@ begin_message(struct announcer *a, uint8_t flags, struct slice *body)
 	if (a->arriving == NULL)
 		return false;
 	a->arriving->is_event = flags & WIRE_EVENT;
+	a->arriving->is_foreign = is_foreign(a->link, flags);
 	a->arriving->at = time_of(head.age);
 	return true;
 }
@@ -271,7 +284,10 @@ fanout_on_missed(struct link *l, const struct frame *frame)
 
 	if (announcer_of(l) == NULL || !slice_take_u64(&body, &age))
 		return false;
-	push_report_loss(link_worker(l), time_of(age), frame->flags & WIRE_EVENT);
+	if (is_foreign(l, frame->flags))
+		push_report_foreign_loss(link_worker(l), time_of(age));
+	else
+		push_report_loss(link_worker(l), time_of(age), frame->flags & WIRE_EVENT);
 	reply(l, frame->id, 0);
 	return true;
 }

@@ -4,7 +4,7 @@
  *	scan     the fields of struct request, pattern   -->  counted keys, [position][seal][work]
  *	own scan the counted prefixes, and a scan        -->  the same
  *
- *	cursor   [check 15][node 8][position 30]     check = epoch + seal
+ *	cursor   [check 15][node 8][is local 1][position 29]     check = epoch + seal
  *
  * The check detects each of the next 32,767 epochs for certain. It misses one in 32,768 restarts of
  * the node that is being scanned, and only those that come without a new epoch.
@@ -25,6 +25,7 @@
 #define POSITION_BITS 30u
 #define NODE_BITS     8u
 #define CHECK_BITS    15u
+#define CURSOR_LOCAL  (UINT32_C(1) << (POSITION_BITS - 1))
 #define MASK(bits)    ((UINT32_C(1) << (bits)) - 1)
 
 static_assert(POSITION_BITS + NODE_BITS + CHECK_BITS == 53, "a double holds a cursor");
@@ -218,7 +219,7 @@ static uint64_t
 walk_from_position(struct walk *walk, struct buffer *answer)
 {
 	const struct store *st = walk->worker->store;
-	const uint32_t position = (uint32_t)walk->asked.position, most = 1u << (POSITION_BITS - 1);
+	const uint32_t position = (uint32_t)walk->asked.position, most = CURSOR_LOCAL / 2;
 	uint32_t steps = store_scan_steps(st);
 
 	if (position == 0)
@@ -313,6 +314,14 @@ start_over(struct keyspace_scan *scan, uint64_t epoch)
 	scan->place = (struct keyspace_place){.epoch = epoch};
 	if (scan->is_exact)
 		scan->keys.len = scan->count = 0;
+	if (scan->has_cursor)
+		scan->reporter = SURVEY_ALL_KEYS;
+}
+
+static bool
+covers(const struct keyspace_scan *scan, const struct worker *w, unsigned node)
+{
+	return survey_needs(w, node) && survey_covers(w, scan->reporter, node);
 }
 
 void
@@ -321,13 +330,17 @@ keyspace_scan_begin(struct keyspace_scan *scan, const struct worker *w, uint64_t
 	struct keyspace_place *place = &scan->place;
 
 	place->epoch = cluster_epoch_of(w);
-	place->position = (uint32_t)cursor & MASK(POSITION_BITS);
+	if (cursor == 0)
+		return;
+	if (!(cursor & CURSOR_LOCAL))
+		scan->reporter = SURVEY_ALL_KEYS;
+	place->position = (uint32_t)cursor & (CURSOR_LOCAL - 1);
 	place->node = (uint32_t)(cursor >> POSITION_BITS) & MASK(NODE_BITS);
 	place->seal =
 	    (uint32_t)((cursor >> (POSITION_BITS + NODE_BITS)) - place->epoch) & MASK(CHECK_BITS);
 	/* A node that has failed over is not asked, so it cannot notice that the epoch has changed. */
 	if (keyspace_scan_cursor(scan) != cursor || place->node >= survey_node_count(w) ||
-	    (place->position != 0 && !survey_needs(w, place->node)))
+	    !covers(scan, w, place->node))
 		start_over(scan, place->epoch);
 }
 
@@ -348,7 +361,8 @@ keyspace_scan_cursor(const struct keyspace_scan *scan)
 
 	if (place->node == 0 && place->position == 0)
 		return 0;
-	return (check << NODE_BITS | place->node) << POSITION_BITS | place->position;
+	return (check << NODE_BITS | place->node) << POSITION_BITS |
+	    (scan->reporter != SURVEY_ALL_KEYS ? CURSOR_LOCAL : 0) | place->position;
 }
 
 bool
@@ -358,7 +372,7 @@ keyspace_scan_next(struct keyspace_scan *scan, const struct worker *w)
 
 	if (place->epoch != cluster_epoch_of(w))
 		start_over(scan, cluster_epoch_of(w));
-	while (place->node < survey_node_count(w) && !survey_needs(w, index_of(scan, w))) {
+	while (place->node < survey_node_count(w) && !covers(scan, w, index_of(scan, w))) {
 		place->node++;
 		place->position = 0;
 	}

@@ -5,6 +5,10 @@
  * epoch and one order of the node's hash table. If either has changed, keys may have moved to
  * places that the scan has passed, so the scan starts over. It therefore finds every key that exists
  * from its beginning to its end; and each only once, unless it has started over.
+ *
+ * A *local* scan covers only the nodes of one reporter (survey_covers). A client that adds up such
+ * scans would miss the keys that move to a node whose scan it has ended, or that it does not know.
+ * So a local scan with a cursor starts over as a scan of all nodes.
  */
 #ifndef SERVER_FORWARD_KEYSPACE_H
 #define SERVER_FORWARD_KEYSPACE_H
@@ -64,7 +68,9 @@ struct keyspace_scan {
 	struct buffer prefixes; /* counted; if there are any, other keys are left out */
 	uint64_t wanted;        /* a slice ends soon after COUNT has reached this */
 	uint64_t rotation;      /* chooses the first node, and the first bucket on each node */
+	uint64_t reporter;      /* see survey.reporter */
 	bool is_exact;          /* drop the keys found if the scan starts over */
+	bool has_cursor;        /* the client continues it: starting over clears REPORTER */
 
 	struct buffer keys; /* those found: see slice_take_counted */
 	uint64_t count;     /* of KEYS */
@@ -73,7 +79,8 @@ struct keyspace_scan {
 	struct keyspace_place place;
 };
 
-/* CURSOR is 0, or a result of keyspace_scan_cursor on any node. Any other number is like 0. */
+/* CURSOR is 0, or a result of keyspace_scan_cursor on any node. Any other number starts
+ * the scan over. A local scan follows only its own cursors, and otherwise covers all nodes. */
 void keyspace_scan_begin(struct keyspace_scan *scan, const struct worker *w, uint64_t cursor);
 void keyspace_scan_fini(struct keyspace_scan *scan);
 

@@ -123,3 +123,12 @@ survey_needs(const struct worker *w, unsigned node)
 	    (!topology_node(t, node)->witness &&
 		(topology_node(t, node)->eligible || topology_options(t)->replicas == 0));
 }
+
+bool
+survey_covers(const struct worker *w, uint64_t reporter, unsigned node)
+{
+	const struct topology *t = w->cluster != NULL ? w->cluster->topology : NULL;
+
+	return t == NULL || reporter == SURVEY_ALL_KEYS ||
+	    topology_node(t, topology_reporter(t, node))->id == reporter;
+}

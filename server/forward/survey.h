@@ -39,6 +39,10 @@ struct worker;
 /* In place of a node's index. */
 #define SURVEY_EVERY_NODE UINT16_MAX
 
+/* In place of a reporter's id: see survey.reporter. */
+#define SURVEY_ALL_KEYS UINT64_C(0)
+#define SURVEY_NO_KEYS  UINT64_MAX
+
 /* These numbers are sent between nodes: append only. server/membership/hooks.c lists the topics. */
 enum survey_id {
 	SURVEY_KEY_COUNTS,
@@ -96,6 +100,9 @@ struct survey {
 	struct reply_to reply_to;
 	unsigned missing; /* nodes with keys that the last round has left out */
 
+	/* A node's id limits SURVEY_EVERY_NODE to the nodes whose topology_reporter it is. */
+	uint64_t reporter;
+
 	/* For survey.c and survey_round.c. */
 	struct survey_round *round; /* NULL: none is under way */
 	bool failed;                /* the client has an error in place of the reply */
@@ -121,6 +128,9 @@ void survey_fail(struct survey *s, enum outcome_kind error);
 /* How many indexes of nodes there are in this turn, and whether SURVEY_PRIMARIES includes NODE. */
 unsigned survey_node_count(const struct worker *w);
 bool survey_needs(const struct worker *w, unsigned node);
+
+/* Whether a survey with this REPORTER covers NODE. */
+bool survey_covers(const struct worker *w, uint64_t reporter, unsigned node);
 
 /* Sends QUESTION on the outgoing link L, and ignores the answer. False if L cannot take it. */
 bool survey_tell(struct link *l, const struct survey_topic *topic, struct slice question);

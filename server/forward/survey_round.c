@@ -37,7 +37,8 @@ struct survey_round {
 
 	/* Of the present attempt, in the topology of EPOCH. */
 	struct call_round calls;
-	bool has_keys[TOPOLOGY_NODES_MAX]; /* see survey_needs */
+	bool has_keys[TOPOLOGY_NODES_MAX];   /* see survey_needs */
+	bool is_covered[TOPOLOGY_NODES_MAX]; /* see survey_covers */
 
 	size_t question_len;
 	char question[];
@@ -154,7 +155,7 @@ includes(const struct survey_round *r, unsigned node)
 {
 	if (r->node != SURVEY_EVERY_NODE)
 		return r->node == node;
-	return r->mode != SURVEY_PRIMARIES || r->has_keys[node];
+	return r->is_covered[node] && (r->mode != SURVEY_PRIMARIES || r->has_keys[node]);
 }
 
 static void
@@ -288,6 +289,7 @@ attempt(struct forward *f)
 	}
 	for (unsigned i = 0; i < r->calls.count; i++) {
 		r->has_keys[i] = survey_needs(w, i);
+		r->is_covered[i] = survey_covers(w, r->survey->reporter, i);
 		if (includes(r, i))
 			inquire(r, i);
 	}

@@ -34,7 +34,8 @@ STAILQ_HEAD(mail_queue, mail);
 /* When the last lost messages were published; 0 = none was lost. */
 struct losses {
 	uint64_t message, event;
-	uint64_t relay; /* an event that the peers have not got either */
+	uint64_t foreign_event; /* see push_message.is_foreign */
+	uint64_t relay;         /* an event that the peers have not got either */
 };
 
 struct mailbox {

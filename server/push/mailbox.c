@@ -69,6 +69,7 @@ mailbox_report(struct push *push, uint32_t id, const struct losses *lost)
 	lock_take(&box->lock);
 	box->lost.message = later(box->lost.message, lost->message);
 	box->lost.event = later(box->lost.event, lost->event);
+	box->lost.foreign_event = later(box->lost.foreign_event, lost->foreign_event);
 	box->lost.relay = later(box->lost.relay, lost->relay);
 	store_relaxed(&box->has_news, true);
 	lock_release(&box->lock);
@@ -129,7 +130,7 @@ take_news(struct worker *w, struct push_worker *pw)
 	pw->box.lost = (struct losses){0};
 	store_relaxed(&pw->box.has_news, false);
 	lock_release(&pw->box.lock);
-	if (lost.message != 0 || lost.event != 0)
+	if (lost.message != 0 || lost.event != 0 || lost.foreign_event != 0)
 		subscribers_lose(w, &lost);
 	if (lost.relay != 0)
 		w->server->push->relay->lost(w, lost.relay);

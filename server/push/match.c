@@ -22,7 +22,8 @@ renew_patterns(struct registry *registry, struct push_worker *pw)
 	buffer_fini(&pw->patterns);
 	pw->patterns_version = version;
 	for (unsigned stripe = 0; stripe < REGISTRY_STRIPES; stripe++)
-		registry_visit_topics(registry, PUSH_PATTERN, stripe, copy_pattern, &pw->patterns);
+		registry_visit_topics(
+		    registry, PORT_CLIENT, PUSH_PATTERN, stripe, copy_pattern, &pw->patterns);
 	pw->work += pw->patterns.len;
 	return !pw->patterns.failed;
 }

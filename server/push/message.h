@@ -27,6 +27,7 @@ struct push_message {
 	uint32_t references; /* atomic */
 	uint8_t kind;        /* PUSH_CHANNEL or PUSH_SHARD */
 	bool is_event;       /* the server has made it: a keyspace notification */
+	bool is_foreign;     /* an event that another node reports to Redis Cluster clients */
 	uint64_t at;         /* when it was published; later subscriptions do not receive it */
 	struct slice channel, payload; /* in BYTES, one after the other */
 	char bytes[];

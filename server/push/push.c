@@ -186,11 +186,21 @@ push_count_published(struct worker *w)
 	bump_relaxed(&push_worker_of(w)->published, 1);
 }
 
+static void
+report_losses(struct worker *w, struct losses lost)
+{
+	for (uint32_t id = 0; id < w->server->worker_count; id++)
+		mailbox_report(w->server->push, id, &lost);
+}
+
 void
 push_report_loss(struct worker *w, uint64_t at, bool event)
 {
-	const struct losses lost = {.message = event ? 0 : at, .event = event ? at : 0};
+	report_losses(w, (struct losses){.message = event ? 0 : at, .event = event ? at : 0});
+}
 
-	for (uint32_t id = 0; id < w->server->worker_count; id++)
-		mailbox_report(w->server->push, id, &lost);
+void
+push_report_foreign_loss(struct worker *w, uint64_t at)
+{
+	report_losses(w, (struct losses){.foreign_event = at});
 }

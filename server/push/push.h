@@ -114,15 +114,21 @@ void push_cancel_wait(struct push_waiter *waiter);
  * are older. If it was a keyspace notification (EVENT), spares those that cannot receive any. */
 void push_report_loss(struct worker *w, uint64_t at, bool event);
 
+/* The same for a notification with push_message.is_foreign. */
+void push_report_foreign_loss(struct worker *w, uint64_t at);
+
 /* Closes the subscribers of W that have subscribed to anything at or after SINCE. */
 void push_close_newer(struct worker *w, uint64_t since);
 
 /* ---------------------------------------------------------------- for a cluster */
 
-/* Takes this node's keyspace notifications to its peers. Worker 0 calls both functions. */
+/* Takes this node's keyspace notifications to its peers. Worker 0 calls SEND and LOST. */
 struct push_relay {
 	void (*send)(struct worker *w, struct push_message *m);
 	void (*lost)(struct worker *w, uint64_t at);
+
+	/* Whether Redis Cluster clients get this node's notifications from this node. */
+	bool (*reports)(const struct worker *w);
 };
 
 /* Call it before the workers run. */

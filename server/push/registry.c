@@ -16,7 +16,8 @@ struct topic_stripe {
 
 struct registry {
 	struct topic_stripe stripes[REGISTRY_STRIPES];
-	struct registry_totals totals; /* atomic */
+	struct registry_totals totals;                /* atomic */
+	uint64_t port_topics[PORT_ROLES][PUSH_KINDS]; /* atomic */
 
 	/* Atomic. Raised with release after a change, so a thread that has acquired a version finds
 	 * at least its patterns. */
@@ -200,6 +201,22 @@ registry_change(struct registry *r, struct holder *h, uint32_t count)
 	free(h);
 }
 
+void
+registry_count_port(struct registry *r, const struct holder *h, enum port_role port, int change)
+{
+	struct topic *t = h->topic;
+	struct topic_stripe *s = stripe_of(r, t);
+
+	if (port == PORT_CLIENT)
+		return;
+	lock_take(&s->lock);
+	ASSERT(change > 0 || t->on_port[port] > 0);
+	t->on_port[port] += (uint32_t)change;
+	if (t->on_port[port] == (change > 0 ? 1 : 0))
+		(void)add_relaxed(&r->port_topics[port][t->kind], (uint64_t)change);
+	lock_release(&s->lock);
+}
+
 bool
 registry_clear(struct registry *r, struct registry_owner *owner, size_t most)
 {
@@ -265,31 +282,43 @@ registry_visit_holders(struct registry *r, enum push_kind kind, struct slice nam
 }
 
 void
-registry_visit_topics(
-    struct registry *r, enum push_kind kind, unsigned stripe, topic_visitor *visit, void *context)
+registry_visit_topics(struct registry *r, enum port_role port, enum push_kind kind, unsigned stripe,
+    topic_visitor *visit, void *context)
 {
 	struct topic_stripe *s = &r->stripes[stripe];
 	const struct topic *t;
 
 	lock_take(&s->lock);
 	LIST_FOREACH(t, &s->topics[kind], entry)
-		visit(context, t->name);
+		if (port == PORT_CLIENT || t->on_port[port] > 0)
+			visit(context, t->name);
 	lock_release(&s->lock);
 }
 
-static void
-add_count(void *sum, const struct holder *h)
+uint64_t
+registry_count(struct registry *r, enum port_role port, enum push_kind kind, struct slice name)
 {
-	*(uint64_t *)sum += h->count;
+	const struct topic key = topic_key(kind, name), *t;
+	struct topic_stripe *s = stripe_of(r, &key);
+	const struct holder *h;
+	uint64_t sum = 0;
+
+	lock_take(&s->lock);
+	t = topic_find(s, &key);
+	if (t != NULL && port != PORT_CLIENT)
+		sum = t->on_port[port];
+	else if (t != NULL)
+		LIST_FOREACH(h, &t->holders, of_topic)
+			sum += h->count;
+	lock_release(&s->lock);
+	return sum;
 }
 
 uint64_t
-registry_count(struct registry *r, enum push_kind kind, struct slice name)
+registry_topics(const struct registry *r, enum port_role port, enum push_kind kind)
 {
-	uint64_t sum = 0;
-
-	registry_visit_holders(r, kind, name, add_count, &sum);
-	return sum;
+	return load_relaxed(
+	    port == PORT_CLIENT ? &r->totals.topics[kind] : &r->port_topics[port][kind]);
 }
 
 struct registry_totals

@@ -4,6 +4,9 @@
  *	owner     a worker of this node, or of a peer
  *	holder    how many subscribers an owner has for a topic
  *
+ * Subscribers on this node's ports for Redis Cluster clients are also counted by port. In a question,
+ * PORT_CLIENT stands for all ports of all nodes.
+ *
  * One thread changes an owner and its holders, and may read them without a lock. Any thread may
  * look topics up. Topics are spread over stripes, each a balanced tree with a lock, so no choice of
  * names makes a lookup slow and nothing is ever rehashed.
@@ -17,6 +20,7 @@
 
 #include "base/slice.h"
 #include "server/push/message.h"
+#include "server/settings/redis_ports.h"
 
 #define REGISTRY_STRIPES 128u
 
@@ -36,6 +40,7 @@ struct topic {
 	/* Under the lock of its stripe. */
 	LIST_HEAD(, holder) holders;
 	LIST_ENTRY(topic) entry;
+	uint32_t on_port[PORT_ROLES]; /* subscribers */
 };
 
 /* Zeroed but for its first two fields. */
@@ -78,6 +83,10 @@ struct holder *registry_add(struct registry *r, struct registry_owner *owner, en
 /* Sets the count of H. A count of 0 frees H. */
 void registry_change(struct registry *r, struct holder *h, uint32_t count);
 
+/* H, of this node, has gained (CHANGE is 1) or is about to lose (-1) a subscriber on PORT. */
+void registry_count_port(
+    struct registry *r, const struct holder *h, enum port_role port, int change);
+
 /* Frees up to MOST holders of OWNER. Returns whether it has none left. */
 bool registry_clear(struct registry *r, struct registry_owner *owner, size_t most);
 
@@ -106,12 +115,16 @@ typedef void topic_visitor(void *context, struct slice name);
 void registry_visit_holders(struct registry *r, enum push_kind kind, struct slice name,
     holder_visitor *visit, void *context);
 
-/* Visits the topics of KIND in one of the REGISTRY_STRIPES. */
-void registry_visit_topics(
-    struct registry *r, enum push_kind kind, unsigned stripe, topic_visitor *visit, void *context);
+/* Visits the topics of KIND in one of the REGISTRY_STRIPES that have subscribers on PORT. */
+void registry_visit_topics(struct registry *r, enum port_role port, enum push_kind kind,
+    unsigned stripe, topic_visitor *visit, void *context);
 
-/* Returns the subscribers of a topic, on all nodes. */
-uint64_t registry_count(struct registry *r, enum push_kind kind, struct slice name);
+/* Returns the subscribers of a topic on PORT. */
+uint64_t registry_count(
+    struct registry *r, enum port_role port, enum push_kind kind, struct slice name);
+
+/* Returns how many topics of KIND have subscribers on PORT. */
+uint64_t registry_topics(const struct registry *r, enum port_role port, enum push_kind kind);
 
 struct registry_totals registry_totals(const struct registry *r);
 

@@ -25,6 +25,7 @@ struct subscriber {
 	struct worker *worker;
 	struct push *push;
 	struct push_worker *home;
+	enum port_role port;
 	const struct subscriber_ops *ops; /* NULL once the worker has gone */
 	LIST_ENTRY(subscriber) entry;     /* in one of HOME's lists */
 
@@ -68,13 +69,15 @@ holder_of(const struct subscriber *s, enum push_kind kind, struct slice name)
 	return registry_find(s->push->registry, &s->home->owner, kind, name);
 }
 
-/* S has gained (CHANGE is 1) or lost (-1) a subscription to T. */
+/* S has gained (CHANGE is 1) or lost (-1) a subscription under H. */
 static void
-count_subscription(struct subscriber *s, const struct topic *t, int change)
+count_subscription(struct subscriber *s, const struct holder *h, int change)
 {
+	const struct topic *t = h->topic;
 	struct push_worker *pw = s->home;
 	const uint32_t step = (uint32_t)change, had = s->total > 0;
 
+	registry_count_port(s->push->registry, h, s->port, change);
 	s->counts[t->kind] += step;
 	s->total += step;
 	bump_relaxed(&pw->clients, (s->total > 0) - had);
@@ -104,7 +107,7 @@ subscription_add(struct subscriber *s, struct holder *h)
 	s->last = sub->since;
 	if (s->total == 0)
 		s->first = sub->since;
-	count_subscription(s, h->topic, 1);
+	count_subscription(s, h, 1);
 	return true;
 }
 
@@ -136,7 +139,7 @@ subscription_end(struct subscriber *s, struct subscription *sub)
 	LIST_REMOVE(sub, of_holder);
 	TAILQ_REMOVE(&s->subscriptions[h->topic->kind], sub, of_subscriber);
 	free(sub);
-	count_subscription(s, h->topic, -1);
+	count_subscription(s, h, -1);
 	if (s->ops != NULL)
 		s->ops->changed(s->worker, h->topic->kind, h->topic->name, h->count - 1);
 	registry_change(s->push->registry, h, h->count - 1);
@@ -193,7 +196,8 @@ check_names(const struct subscriber *s, enum push_kind kind, const struct slice 
 			return SUBSCRIBER_NAME_LENGTH;
 		if (exactly && subscription_of(s, holder_of(s, kind, names[i])) != NULL)
 			continue;
-		if (!exactly || registry_count(s->push->registry, kind, names[i]) == 0) {
+		if (!exactly ||
+		    registry_count(s->push->registry, PORT_CLIENT, kind, names[i]) == 0) {
 			totals.topics[kind]++;
 			totals.name_bytes += names[i].len;
 		}
@@ -217,7 +221,7 @@ subscriber_check(
 /* ---------------------------------------------------------------- life */
 
 struct subscriber *
-subscriber_new(struct conn *c, const struct subscriber_ops *ops)
+subscriber_new(struct conn *c, enum port_role port, const struct subscriber_ops *ops)
 {
 	struct subscriber *s = malloc(sizeof(*s));
 
@@ -227,6 +231,7 @@ subscriber_new(struct conn *c, const struct subscriber_ops *ops)
 	    .worker = c->worker,
 	    .push = c->worker->server->push,
 	    .home = push_worker_of(c->worker),
+	    .port = port,
 	    .ops = ops};
 	for (unsigned kind = 0; kind < PUSH_KINDS; kind++)
 		TAILQ_INIT(&s->subscriptions[kind]);
@@ -368,7 +373,8 @@ subscribers_lose(struct worker *w, const struct losses *lost)
 
 	LIST_FOREACH(s, &push_worker_of(w)->subscribers, entry)
 		if ((s->total > 0 && s->first <= lost->message) ||
-		    (s->listeners > 0 && s->first <= lost->event))
+		    (s->listeners > 0 && s->first <= lost->event) ||
+		    (s->listeners > 0 && s->first <= lost->foreign_event && s->port == PORT_CLIENT))
 			subscriber_miss(s);
 }
 
@@ -469,6 +475,18 @@ check_rights(struct subscriber *s, const struct topic *t, const struct push_mess
 	return false;
 }
 
+/* A Redis Cluster client subscribes on every node, and must get each event once. */
+static bool
+is_reported_elsewhere(const struct subscriber *s, const struct push_message *m)
+{
+	const struct push_relay *relay;
+
+	if (s->port == PORT_CLIENT || !m->is_event)
+		return false;
+	relay = load_relaxed(&s->push->relay);
+	return m->is_foreign || (relay != NULL && !relay->reports(s->worker));
+}
+
 static void
 deliver(const struct subscription *sub, struct push_message *m)
 {
@@ -477,7 +495,8 @@ deliver(const struct subscription *sub, struct push_message *m)
 	const struct slice pattern =
 	    slice_of(t->name.ptr, t->kind == PUSH_PATTERN ? t->name.len : 0);
 
-	if (sub->since > m->at || is_closing(s) || !check_rights(s, t, m))
+	if (sub->since > m->at || is_closing(s) || is_reported_elsewhere(s, m) ||
+	    !check_rights(s, t, m))
 		return;
 	set_due(s, s->home->work >= PUSH_PASS_WORK);
 	if (!s->is_due && s->ops->is_ready(s->conn)) {

@@ -12,6 +12,7 @@
 
 #include "base/slice.h"
 #include "server/push/message.h"
+#include "server/settings/redis_ports.h"
 
 #define SUBSCRIBER_SUBSCRIPTIONS_MAX 100000u
 #define SUBSCRIBER_SHARE             8u
@@ -36,8 +37,10 @@ struct subscriber_ops {
 	void (*freed)(struct worker *w);
 };
 
-/* Returns a subscriber without subscriptions, or NULL if memory is out. */
-struct subscriber *subscriber_new(struct conn *c, const struct subscriber_ops *ops);
+/* Returns a subscriber without subscriptions, or NULL if memory is out. Unless PORT is
+ * PORT_CLIENT, it gets only the keyspace notifications that this node reports. */
+struct subscriber *subscriber_new(
+    struct conn *c, enum port_role port, const struct subscriber_ops *ops);
 
 /* Ends all subscriptions, and drops the messages that were held back. *S may be NULL. Thousands of
  * subscriptions are counted for some more turns, but receive nothing. */

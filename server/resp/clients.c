@@ -3,7 +3,9 @@
  * A connection of another worker is read under that worker's conns_lock, which keeps its session and
  * its descriptor alive. CLIENT KILL shuts its socket down, and its worker then closes it.
  *
- * LIST, KILL and UNBLOCK are a question to this node, or with --profile=redis to all nodes:
+ * LIST, KILL and UNBLOCK are a question to this node, or with --profile=redis to all nodes. A Redis
+ * Cluster client asks each port itself: the replica port has its own clients, and the cluster port all
+ * others of this node.
  *
  *	question   [enum action 8][the asker's id 8][size 4][its user, or nothing if it may see all]
  *	           [filter]
@@ -20,6 +22,7 @@
 #include "server/resp/admin/client_filter.h"
 #include "server/resp/blocking.h"
 #include "server/resp/impl.h"
+#include "server/resp/slots/local.h"
 #include "server/resp/tools.h"
 #include "server/resp/tracking.h"
 #include "server/settings/settings.h"
@@ -121,6 +124,7 @@ struct question {
 	uint64_t asker;    /* a client's id */
 	struct slice user; /* the only name that the asker may see; empty: all */
 	struct client_filter filter;
+	enum port_role port; /* the asker's; other nodes take PORT_CLIENT */
 };
 
 struct result {
@@ -283,6 +287,12 @@ act_on(const struct worker *w, const struct question *q, struct conn *c, struct 
 	}
 }
 
+static bool
+is_seen_from(enum port_role port, const struct conn *c)
+{
+	return port == PORT_CLIENT || (port == PORT_REPLICA) == (c->session->port == PORT_REPLICA);
+}
+
 static void
 act(const struct worker *w, const struct question *q, struct result *r)
 {
@@ -292,7 +302,7 @@ act(const struct worker *w, const struct question *q, struct result *r)
 
 		lock_take(&owner->conns_lock);
 		TAILQ_FOREACH(c, &owner->conns, all)
-			if (is_chosen(w, &q->filter, c))
+			if (is_chosen(w, &q->filter, c) && is_seen_from(q->port, c))
 				act_on(w, q, c, r);
 		lock_release(&owner->conns_lock);
 	}
@@ -302,7 +312,7 @@ static bool
 answer_question(struct worker *w, struct slice bytes, struct buffer *answer)
 {
 	struct result r = {0};
-	struct question q;
+	struct question q = {.port = PORT_CLIENT};
 
 	if (!slice_take_u64(&bytes, &q.action) || q.action > ACTION_UNBLOCK_WITH_ERROR ||
 	    !slice_take_u64(&bytes, &q.asker) || !slice_take_counted(&bytes, &q.user) ||
@@ -422,10 +432,10 @@ ask(const struct resp_call *call, enum action action, const struct client_filter
     enum reply_form form)
 {
 	struct conn *c = call->conn;
-	const struct question q = {action, call->session->id, visible_user(c), *f};
+	const struct question q = {action, call->session->id, visible_user(c), *f, local_port(c)};
 	struct result r = {0};
 
-	if (covers_all_nodes(c->worker)) {
+	if (q.port == PORT_CLIENT && covers_all_nodes(c->worker)) {
 		ask_all_nodes(call, &q, form);
 		return;
 	}

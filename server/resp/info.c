@@ -16,6 +16,7 @@
 #include "server/resp/replication.h"
 #include "server/resp/script/cache.h"
 #include "server/resp/sentinel/sentinel.h"
+#include "server/resp/slots/local.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
 #include "server/settings/settings.h"
@@ -349,6 +350,7 @@ reply_info(const struct info_survey *s)
 
 	store_stats(c->worker->store, &info.store);
 	push_stats(info.server->push, &info.push);
+	local_count_topics(c, &info.push);
 	resp_tally_sum(info.server, &info.tally);
 	for (size_t i = 0; i < SECTIONS; i++) {
 		if (!s->wanted[i])
@@ -370,6 +372,7 @@ info_step(struct survey *survey)
 		return false;
 	}
 	s->must_ask = false;
+	survey->reporter = local_reporter(survey->conn);
 	keyspace_ask_counts(survey, SURVEY_RESPONSIVE);
 	return true;
 }

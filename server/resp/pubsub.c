@@ -18,6 +18,7 @@
 #include "server/push/subscriber.h"
 #include "server/resp/impl.h"
 #include "server/resp/sidecar/sidecar.h"
+#include "server/resp/slots/local.h"
 #include "server/resp/tracking.h"
 #include "server/settings/settings.h"
 
@@ -220,7 +221,8 @@ can_subscribe(const struct resp_call *call, enum push_kind kind)
 		    c, "ERR this node is not a member of the cluster: subscribe on another node");
 		return false;
 	}
-	if (s->subscriber == NULL && (s->subscriber = subscriber_new(c, &subscriber_ops)) == NULL) {
+	if (s->subscriber == NULL &&
+	    (s->subscriber = subscriber_new(c, local_port(c), &subscriber_ops)) == NULL) {
 		resp_memory_error(c);
 		return false;
 	}

@@ -1,4 +1,5 @@
-/* server/resp/pubsub_info.c: the subcommands of PUBSUB. */
+/* server/resp/pubsub_info.c: the subcommands of PUBSUB. On the cluster port and the replica port,
+ * they see only that port's subscribers. */
 #include <stdlib.h>
 
 #include "base/buffer.h"
@@ -9,6 +10,7 @@
 #include "server/resp/impl.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/sidecar/sidecar.h"
+#include "server/resp/slots/local.h"
 
 /* Steps of base/glob.h: the most for one channel, and after which a piece of the report ends. */
 #define MATCH_STEPS_MAX     ((size_t)1 << 20)
@@ -74,8 +76,8 @@ collect_more(struct conn *c, struct listing *l)
 {
 	if (l->unmatched.len == 0 && l->stripe < REGISTRY_STRIPES) {
 		buffer_fini(&l->candidates);
-		registry_visit_topics(
-		    registry_of(c), l->kind, l->stripe++, add_candidate, &l->candidates);
+		registry_visit_topics(registry_of(c), local_port(c), l->kind, l->stripe++,
+		    add_candidate, &l->candidates);
 		l->unmatched = buffer_bytes(&l->candidates);
 	}
 	if (!l->candidates.failed && !match_candidates(c, l)) {
@@ -104,7 +106,8 @@ listing_more(struct conn *c, struct conn_report *report)
 	     i++) {
 		resp_bulk(c, name);
 		if (l->with_counts)
-			resp_integer(c, (int64_t)registry_count(registry_of(c), l->kind, name));
+			resp_integer(c,
+			    (int64_t)registry_count(registry_of(c), local_port(c), l->kind, name));
 	}
 	l->written = l->names.len - rest.len;
 	return rest.len > 0 ? REPORT_MORE : REPORT_DONE;
@@ -194,8 +197,9 @@ resp_exec_pubsub_shardnumsub(const struct resp_call *call)
 void
 resp_exec_pubsub_numpat(const struct resp_call *call)
 {
-	const struct registry_totals totals = registry_totals(registry_of(call->conn));
+	struct conn *c = call->conn;
 
 	if (!delegate_call(call))
-		resp_integer(call->conn, (int64_t)totals.topics[PUSH_PATTERN]);
+		resp_integer(
+		    c, (int64_t)registry_topics(registry_of(c), local_port(c), PUSH_PATTERN));
 }

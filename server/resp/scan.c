@@ -1,5 +1,6 @@
 /* server/resp/scan.c: SCAN, KEYS, RANDOMKEY and DBSIZE, over all nodes (server/forward/keyspace.h).
  *
+ * On the cluster port they see only that node's keys (slots/local.h).
  * A user with key prefixes sees only the keys within them, but DBSIZE counts all.
  */
 #include "base/number.h"
@@ -9,6 +10,7 @@
 #include "server/resp/call.h"
 #include "server/resp/item.h"
 #include "server/resp/reply.h"
+#include "server/resp/slots/local.h"
 #include "server/resp/types/members.h"
 #include "server/settings/settings.h"
 
@@ -33,6 +35,7 @@ struct listing {
 	struct survey survey;
 	struct keyspace_scan scan;
 	uint64_t work_max;
+	struct local_view view;
 	bool is_replying;
 	struct slice unsent; /* of scan.keys */
 };
@@ -103,6 +106,9 @@ listing_begin(const struct resp_call *call, const struct survey_ops *ops, struct
 		buffer_append_counted(&l->scan.prefixes, user->prefixes[i]);
 	if (user != NULL && user->prefix_count == 0 && !user_has_key(user, SLICE_LITERAL("")))
 		l->scan.skipped = ALL_TYPES; /* Redis' rules can leave a user no key at all */
+	l->view = local_view_of(c, pattern);
+	l->scan.reporter = l->view.reporter;
+	l->scan.has_cursor = call->cmd->op == OP_RESP_SCAN;
 	keyspace_scan_begin(&l->scan, c->worker, cursor);
 	return l;
 }
@@ -122,7 +128,9 @@ has_failed(struct listing *l)
 		survey_fail(&l->survey, OUTCOME_NO_MEMORY);
 	else if (l->scan.is_too_slow)
 		resp_error(l->survey.conn, "ERR comparing a key with this pattern takes too long");
-	return l->scan.keys.failed || l->scan.is_too_slow;
+	else if (l->scan.reporter == SURVEY_ALL_KEYS || local_view_holds(l->survey.conn, l->view))
+		return false;
+	return true;
 }
 
 /* Writes the next piece of the array of keys. Returns false after the last. */
@@ -349,6 +357,8 @@ dbsize_step(struct survey *s)
 		return true;
 	}
 	scan->keys.len = 0;
+	if (has_failed(&counting->listing))
+		return false;
 	counting->is_scanning = counting->counts.is_estimate;
 	if (!counting->is_scanning)
 		scan->count = counting->counts.databases[scan->db].keys;
@@ -376,8 +386,12 @@ resp_exec_dbsize(const struct resp_call *call)
 
 	if (counting == NULL)
 		return;
-	counting->listing.scan = (struct keyspace_scan){
-	    .db = resp_db(call->conn), .wanted = UINT64_MAX, .is_exact = true};
+	counting->listing.view = local_view_of(call->conn, SLICE_LITERAL("*"));
+	counting->listing.survey.reporter = counting->listing.view.reporter;
+	counting->listing.scan = (struct keyspace_scan){.db = resp_db(call->conn),
+	    .wanted = UINT64_MAX,
+	    .reporter = counting->listing.view.reporter,
+	    .is_exact = true};
 	buffer_append(&counting->listing.scan.pattern, SLICE_LITERAL("*"));
 	keyspace_scan_begin(&counting->listing.scan, call->conn->worker, 0);
 }

@@ -33,7 +33,8 @@ struct entries {
 	struct slow_entry list[];
 };
 
-/* Replies and returns NULL if memory is out. */
+/* Replies and returns NULL if memory is out. Clients add up the logs of all ports, so that of the
+ * replica port is empty. */
 static struct entries *
 entries_new(struct conn *c)
 {
@@ -43,6 +44,8 @@ entries_new(struct conn *c)
 
 	if (e == NULL)
 		resp_memory_error(c);
+	else if (c->session->port == PORT_REPLICA)
+		e->count = 0;
 	else
 		e->count = slow_log_read(server->slow, e->list, length);
 	return e;

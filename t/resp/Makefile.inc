@@ -34,6 +34,8 @@ SCRIPT_TESTS += t/resp/functions.py
 EXTRA_DIST += t/resp/diff_functions.py
 
 SCRIPT_TESTS += t/resp/redirects.py
+CRITERION_UNIT += t/resp/test_local
+SCRIPT_TESTS += t/resp/fan_out.py
 
 CRITERION_UNIT += t/resp/test_flush
 SCRIPT_TESTS += t/resp/flush.py

@@ -634,8 +634,8 @@ Test(pubsub, a_long_announcement_takes_several_turns)
 	pass_time(t, 100);
 	cr_assert_eq(stats_of(t, 0).channels, 301);
 	(void)snprintf(channel, sizeof(channel), "%04000u", 1);
-	cr_assert_eq(registry_count(push_registry(talk_machine(t, 0)->server.push), PUSH_CHANNEL,
-			 slice_of_string(channel)),
+	cr_assert_eq(registry_count(push_registry(talk_machine(t, 0)->server.push), PORT_CLIENT,
+			 PUSH_CHANNEL, slice_of_string(channel)),
 	    1);
 	talk_free(t);
 }

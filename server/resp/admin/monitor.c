@@ -3,6 +3,8 @@
  * In each *round* the monitor asks every node for its new lines, and merges the answers by time. A
  * position moves only when its lines are in the client's output, so a failed call loses nothing. While
  * that output is full, a round asks for no lines: the logs are the only buffer.
+ *
+ * A Redis Cluster client has a monitor on each node, so that monitor reads only its own node's log.
  */
 #include "server/resp/admin/monitor.h"
 
@@ -243,6 +245,7 @@ begin_round(struct alarm *alarm)
 {
 	struct monitor *m = (void *)((char *)alarm - offsetof(struct monitor, alarm));
 	struct worker *w = m->conn->worker;
+	const bool asks_peers = w->cluster != NULL && !resp_is_cluster_client(m->conn);
 	const uint64_t now = clock_read_ns(CLOCK_REALTIME) / 1000;
 	uint64_t question[] = {htole64(w->server->settings->sidecar ? 0 : m->sources[0].position),
 	    htole64(now), htole64(can_take_lines(m) ? MONITOR_READ_MAX : 0)};
@@ -256,7 +259,7 @@ begin_round(struct alarm *alarm)
 	call_round_fini(&m->calls);
 	buffer_clear(&m->own);
 	if (!monitor_topic.answer(w, slice_of((char *)question, sizeof(question)), &m->own) ||
-	    m->own.failed || (w->cluster != NULL && !call_round_init(&m->calls, w))) {
+	    m->own.failed || (asks_peers && !call_round_init(&m->calls, w))) {
 		stop(m, "out of memory");
 		return;
 	}

@@ -78,12 +78,14 @@ queue_may_write(struct conn *c)
 	return false;
 }
 
-/* Unlike in Redis, a client can connect and end a pause of all commands. */
+/* Unlike in Redis, a client can connect and end a pause of all commands. A Redis Cluster client
+ * pauses node after node, and must not wait for its own pause. */
 static bool
-is_exempt(unsigned op)
+is_exempt(const struct conn *c, unsigned op)
 {
 	return op < RESP_OP_FIRST || (resp_row(op)->flags & CMD_UNAUTHENTICATED) ||
-	    op == OP_RESP_CLIENT_SETINFO || op == OP_RESP_CLIENT_UNPAUSE;
+	    op == OP_RESP_CLIENT_SETINFO || op == OP_RESP_CLIENT_UNPAUSE ||
+	    (op == OP_RESP_CLIENT_PAUSE && resp_is_cluster_client(c));
 }
 
 /* The command is whole, so its upload must not keep other clients from their memory. */
@@ -95,7 +97,7 @@ resp_is_paused(struct conn *c, struct command *cmd, bool pauses_all)
 	bool waits;
 
 	resp_upload_end(c);
-	if (is_exempt(cmd->op) || c->session->port == PORT_SENTINEL)
+	if (is_exempt(c, cmd->op) || c->session->port == PORT_SENTINEL)
 		return false;
 	if (!resp_call_init(&call, c, cmd, &key)) {
 		c->out.broken = true;

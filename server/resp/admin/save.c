@@ -1,4 +1,5 @@
-/* server/resp/admin/save.c: SAVE: a snapshot on every node that has keys.
+/* server/resp/admin/save.c: SAVE: a snapshot on every node that has keys, or on the cluster port
+ * only on that node.
  *
  *	question   the tickets of the last round
  *	answer     [enum progress 8][ticket]; no ticket with NO_JOURNAL
@@ -9,6 +10,7 @@
 #include "server/core/worker.h"
 #include "server/journal/journal.h"
 #include "server/resp/admin/admin.h"
+#include "server/resp/slots/local.h"
 
 #define POLL_MS 10u
 
@@ -106,6 +108,7 @@ ask(struct save_survey *s)
 	s->tickets = (struct buffer){0};
 	s->progress = SAVED;
 	s->has_asked = true;
+	s->survey.reporter = local_reporter(s->survey.conn);
 	survey_ask(
 	    &s->survey, &save_topic, buffer_bytes(&question), SURVEY_EVERY_NODE, SURVEY_PRIMARIES);
 	buffer_fini(&question);

@@ -12,6 +12,7 @@
 #include "server/resp/item.h"
 #include "server/resp/program/frame.h"
 #include "server/resp/script/vm.h"
+#include "server/resp/slots/local.h"
 #include "server/resp/tools.h"
 
 #define LOCK_KEY                                                                                   \
@@ -33,6 +34,7 @@ struct change {
 	struct libset *base;  /* what it changes; in the end, the result */
 	struct buffer added;  /* libraries, as in a record */
 	size_t added_count;
+	struct buffer names; /* counted: all libraries that the command names */
 
 	/* The library that runs. */
 	struct library_head head;
@@ -42,15 +44,32 @@ struct change {
 	uint64_t spent_us;
 };
 
-static bool
-has_library(struct slice libraries, struct slice name)
+/* Returns the code of the library NAME, which is empty if there is no such library. */
+static struct slice
+code_of(struct slice libraries, struct slice name)
 {
 	struct library library;
 
 	while (libset_take_library(&libraries, &library))
 		if (slice_equal(library.name, name))
-			return true;
-	return false;
+			return library.code;
+	return SLICE_LITERAL("");
+}
+
+static bool
+has_library(struct slice libraries, struct slice name)
+{
+	return code_of(libraries, name).len > 0;
+}
+
+/* Whether a Redis Cluster client asks this node for what it has just asked another (news.c): that the
+ * library NAME has CODE, or with an empty CODE that it is deleted. */
+static bool
+is_repeated(struct program *p, const struct change *ch, struct slice name, struct slice code)
+{
+	return local_is_own_client(p->conn) &&
+	    slice_equal(code_of(ch->base->libraries, name), code) &&
+	    functions_have_news(functions_of(p->conn->worker), name);
 }
 
 /* ---------------------------------------------------------------- running a library */
@@ -73,6 +92,11 @@ begin_library(struct program *p, struct change *ch, struct slice code)
 	if ((ch->script = library_script_new(code, &ch->head, error)) == NULL)
 		return refuse(p, error);
 	name = slice_of_string(ch->head.name);
+	buffer_append_counted(&ch->names, name);
+	if (ch->policy == APPENDS && is_repeated(p, ch, name, code)) {
+		script_release(&ch->script);
+		return true;
+	}
 	if (has_library(buffer_bytes(&ch->added), name) ||
 	    (is_load && ch->policy == APPENDS && has_library(ch->base->libraries, name))) {
 		resp_error(p->conn, "ERR Library '%s' already exists", ch->head.name);
@@ -172,6 +196,10 @@ install(struct program *p, struct change *ch, struct slice libraries)
 static void
 reply_success(struct program *p, const struct change *ch)
 {
+	if (ch->policy == FLUSHES)
+		functions_drop_all_news(functions_of(p->conn->worker));
+	else
+		functions_drop_news(functions_of(p->conn->worker), buffer_bytes(&ch->names));
 	if (p->call->cmd->op == OP_RESP_FUNCTION_LOAD)
 		resp_bulk_string(p->conn, ch->head.name);
 	else
@@ -226,7 +254,9 @@ begin(struct program *p, struct change *ch)
 	case OP_RESP_FUNCTION_RESTORE:
 		return has_room(p);
 	case OP_RESP_FUNCTION_DELETE:
+		buffer_append_counted(&ch->names, call->argv[2]);
 		return has_library(ch->base->libraries, call->argv[2]) ||
+		    is_repeated(p, ch, call->argv[2], SLICE_LITERAL("")) ||
 		    refuse(p, "Library not found");
 	default:
 		return true;
@@ -282,6 +312,7 @@ change_fini(void *state)
 	script_release(&ch->script);
 	libset_release(&ch->base);
 	buffer_fini(&ch->added);
+	buffer_fini(&ch->names);
 	buffer_fini(&ch->functions);
 }
 

@@ -21,6 +21,15 @@ enum function_question {
 /* Whether a node's file has its libset. These are sent too. */
 enum function_file_state { FUNCTIONS_SAVED, FUNCTIONS_SAVING, FUNCTIONS_UNSAVED };
 
+/* A change can replace all libraries by others. */
+#define FUNCTION_NEWS_MAX (2 * LIBRARIES_MAX)
+
+/* See news.c. */
+struct library_news {
+	uint64_t name;  /* a hash */
+	uint64_t until; /* as monotonic_ms */
+};
+
 struct functions {
 	struct lock lock;
 	struct libset *libset GUARDED_BY(lock); /* never NULL */
@@ -29,6 +38,9 @@ struct functions {
 	/* The beginning of a later record, whose other parts are on their way. */
 	struct buffer arriving GUARDED_BY(lock);
 	struct libset_version arriving_version GUARDED_BY(lock);
+
+	struct library_news news[FUNCTION_NEWS_MAX] GUARDED_BY(lock); /* a ring */
+	unsigned next_news GUARDED_BY(lock);
 
 	/* file.c. */
 	enum function_file_state file_state GUARDED_BY(lock);
@@ -61,6 +73,18 @@ void functions_install(const struct worker *w, struct libset *r);
 
 /* Whether this node is a primary with a lease, so that no change is confirmed without it. */
 bool functions_node_serves(const struct worker *w);
+
+/* ---------------------------------------------------------------- news.c */
+
+/* Notes which libraries differ between f->libset and NEXT. */
+void functions_note_news(struct functions *f, const struct libset *next) REQUIRES(f->lock);
+
+/* Whether the library NAME has lately been changed through another node. */
+bool functions_have_news(struct functions *f, struct slice name);
+
+/* A client has made the change of the counted NAMES here, or of all libraries. */
+void functions_drop_news(struct functions *f, struct slice names);
+void functions_drop_all_news(struct functions *f);
 
 /* ---------------------------------------------------------------- file.c */
 

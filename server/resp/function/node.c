@@ -78,6 +78,7 @@ functions_install(const struct worker *w, struct libset *r)
 
 	lock_take(&f->lock);
 	if (libset_compare(r->version, f->libset->version) > 0) {
+		functions_note_news(f, r);
 		old = f->libset;
 		f->libset = r;
 		(void)add_relaxed(&r->references, 1);

@@ -1,18 +1,23 @@
 /* server/resp/program/context.c: what the programs of a transaction, and of a worker, share.
  *
- *	a guest's first step   [reach 1][transport 1][port 2][address 16][convoy 1]
- *	                       [tracking tokens 16]
+ *	a guest's first step   [reach 1][transport 1][port 2][address 16][flags 1]
+ *	                       [tracking tokens 16], and with STEP_HAS_REPORTER [reporter 8]
  *	                       [size 4][user name], and [size 4][prefix] for each
  *	                       [0 4][user.rules], if there are any; release 0.3.0 refuses that
  */
 #include <endian.h>
 #include <stdlib.h>
 
+#include "server/core/compat.h"
 #include "server/core/logins.h"
 #include "server/resp/program/frame.h"
 #include "server/resp/script/vm.h"
+#include "server/resp/slots/local.h"
 
 #define STEP_HEAD 37u
+
+/* Release 0.3.0 takes any flag for the first. */
+enum { STEP_IS_CONVOY = 1, STEP_HAS_REPORTER = 2 };
 
 static bool
 read_names(struct program_context *x)
@@ -64,6 +69,7 @@ program_context_init(struct program_context *x, struct conn *c, struct txn *t)
 	x->txn = t;
 	x->for_sidecar = c->inner && conn_front(c)->for_sidecar;
 	x->client = c->endpoint;
+	x->reporter = local_reporter(c);
 	x->effort = progress_count;
 	LIST_INSERT_HEAD(&w->programs->contexts, x, entry);
 	if (user == NULL)
@@ -91,7 +97,12 @@ void
 program_context_add_step(const struct program_context *x)
 {
 	const uint64_t tokens[] = {htole64(x->tokens.reader), htole64(x->tokens.writer)};
-	char *p = txn_add_step(x->txn, 0, STEP_HEAD + x->names.len, true);
+	char why[COMPAT_WHY_MAX];
+	const bool has_reporter =
+	    x->reporter != SURVEY_ALL_KEYS && compat_permits_frames_0_4(x->worker, why);
+	const uint64_t reporter = htole64(x->reporter);
+	const size_t head = STEP_HEAD + (has_reporter ? sizeof(reporter) : 0);
+	char *p = txn_add_step(x->txn, 0, head + x->names.len, true);
 
 	if (p == NULL)
 		return;
@@ -100,9 +111,11 @@ program_context_add_step(const struct program_context *x)
 	p[2] = (char)x->client.port;
 	p[3] = (char)(x->client.port >> 8);
 	memcpy(p + 4, x->client.address, sizeof(x->client.address));
-	p[20] = (char)x->is_convoy;
+	p[20] =
+	    (char)((x->is_convoy ? STEP_IS_CONVOY : 0) | (has_reporter ? STEP_HAS_REPORTER : 0));
 	memcpy(p + 21, tokens, sizeof(tokens));
-	memcpy(p + STEP_HEAD, buffer_bytes(&x->names).ptr, x->names.len);
+	memcpy(p + STEP_HEAD, &reporter, head - STEP_HEAD);
+	memcpy(p + head, buffer_bytes(&x->names).ptr, x->names.len);
 }
 
 static void
@@ -165,10 +178,12 @@ program_context_take_step(struct program_context *x, struct slice step, unsigned
 	x->client.transport = p[1];
 	x->client.port = (uint16_t)(p[2] | p[3] << 8);
 	memcpy(x->client.address, p + 4, sizeof(x->client.address));
-	x->is_convoy = p[20] != 0;
+	x->is_convoy = p[20] & STEP_IS_CONVOY;
 	slice_advance(&step, 21);
 	(void)slice_take_u64(&step, &x->tokens.reader);
 	(void)slice_take_u64(&step, &x->tokens.writer);
+	if ((p[20] & STEP_HAS_REPORTER) && !slice_take_u64(&step, &x->reporter))
+		return false;
 	if (x->for_sidecar)
 		return narrow_user(x, step);
 	x->names.len = 0;

@@ -31,6 +31,7 @@ struct program_context {
 	struct user user;
 	struct buffer names, prefixes; /* counted, beginning with the user's; slices of them */
 	struct endpoint client;        /* for the audit log */
+	uint64_t reporter;             /* the client's: see local_reporter */
 
 	struct buffer monitored; /* the commands of its scripts: see monitor_note_scripted */
 
