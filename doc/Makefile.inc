@@ -43,6 +43,7 @@ nobase_dist_doc_DATA = \
 	doc/redis-profile.md \
 	doc/redis-details.md \
 	doc/redis-differences.md \
+	doc/redis-sentinel.md \
 	doc/redis-types.md \
 	doc/redis.md \
 	doc/rest.md \

@@ -20,6 +20,7 @@ SCRIPT_TESTS += \
 	t/manual/recipes.py \
 	t/manual/redis_page.py \
 	t/manual/redis_profile.py \
+	t/manual/redis_sentinel.py \
 	t/manual/redis_types.py \
 	t/manual/scripts.py \
 	t/manual/security.py \

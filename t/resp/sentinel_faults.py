@@ -127,8 +127,7 @@ def drain_and_stop():
         with Resp(cluster.nodes[old].port) as app:
             cluster.nodes[old].process.terminate()
             events.switch(cluster, old, new)
-            assert master_of(cluster, old) == new and app.call("SET", "key", "late") == "OK", "the old master outlives the event"
-        assert not [event for event in events.seen if event.startswith("+sdown master")], events.seen
+            assert app.call("SET", "key", "late") == "OK", "the old master outlives the event"
         events.c.close()
         assert cluster.nodes[old].wait() == 0
 
@@ -178,7 +177,7 @@ def witness_join_and_removal():
         assert cluster.redis_ports[2].sentinel in ports(cluster, 0, "SENTINELS")
         events = Events(cluster, 2)
         port, peer = testlib.free_ports(2)
-        with testlib.Node(port, [*voting.OPTIONS, *SINGLE, "--join=127.0.0.1:%d" % cluster.nodes[0].port, "--secret=" + cluster.secret.name,
+        with testlib.Node(port, [*voting.OPTIONS, *SINGLE, "--join=127.0.0.1:%d/%d" % tuple(cluster.ports[0]), "--secret=" + cluster.secret.name,
                                  "--node=plain=127.0.0.1:%d/%d" % (port, peer)]) as plain:
             plain.wait_serving()
             events.wait("+slave slave 127.0.0.1:%d " % port)

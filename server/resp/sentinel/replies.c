@@ -2,6 +2,7 @@
  *
  * An entry has all of Redis' fields in Redis' order, because some clients read them by position.
  */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/log.h"
