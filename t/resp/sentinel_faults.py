@@ -2,6 +2,7 @@
 
 import os
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "lib"))
 import testlib  # noqa: E402
@@ -125,11 +126,11 @@ def drain_and_stop():
         events.switch(cluster, new, old)
         voting.wait_healthy(cluster.nodes)
         with Resp(cluster.nodes[old].port) as app:
+            begun = time.monotonic()
             cluster.nodes[old].process.terminate()
             events.switch(cluster, old, new)
             assert app.call("SET", "key", "late") == "OK", "the old master outlives the event"
-        events.c.close()
-        assert cluster.nodes[old].wait() == 0
+            assert cluster.nodes[old].wait() == 0 and time.monotonic() - begun > 1, "clients that poll have time to move"
 
 
 def hang_and_lost_quorum():
