@@ -29,7 +29,7 @@ TUNABLES = "glibc.cpu.x86_rep_movsb_threshold=0x40000000:glibc.cpu.x86_rep_stosb
 
 def count(build, directory):
     counts = {}
-    for setup, protocol in itertools.product(("single", "forwarded", "journaled"), ("text", "resp")):
+    for setup, protocol in [*itertools.product(("single", "forwarded", "journaled"), ("text", "resp")), ("slots", "resp")]:
         command = ["valgrind", "-q", "--tool=callgrind", "--collect-atstart=no", f"--callgrind-out-file={directory}/dump",
                    f"{build}/t/bench/counted", setup, protocol]
         with tempfile.TemporaryDirectory() as data:

@@ -4,6 +4,8 @@
  * on every machine. Each workload ends with a dump named "WORKLOAD KEYS". The count includes the
  * copies that stand in for sockets, but not the clients.
  *
+ * In the setup "slots", clients of the cluster port send keys of their own node, with --ring=slots.
+ *
  * The setup "journaled" writes its log to the directory "journal", and finally loads it. Its workloads
  * include the steps of the writer and the syncer, but no snapshot.
  */
@@ -13,6 +15,7 @@
 #include "server/journal/impl.h"
 #include "server/near/near.h"
 #include "server/resp/resp.h"
+#include "server/resp/session.h"
 #include "t/grant/leased.h"
 #include "t/lib/nodes.h"
 
@@ -273,8 +276,14 @@ load(struct run *r, const struct workload *w, unsigned keys)
 	r->writes += w->kind != GET ? r->sent : 0;
 }
 
-/* In a cluster, the clients' node is the primary of none of the keys. If they ALTERNATE, two
- * consecutive keys have different primaries. */
+static bool
+has_slots(const struct run *r)
+{
+	return ring_kind_base(r->nodes.kind) == RING_SLOTS;
+}
+
+/* In a cluster, the clients' node is the primary of none of the keys, or with slots of all. If they
+ * ALTERNATE, two consecutive keys have different primaries. */
 static void
 choose_keys(struct run *r, char prefix, bool alternate)
 {
@@ -285,9 +294,11 @@ choose_keys(struct run *r, char prefix, bool alternate)
 
 		(void)snprintf(
 		    r->keys[count], KEY_SIZE + 1, "%c%0*u", prefix, (int)KEY_SIZE - 1, number);
-		point = ring_hash_key(RING_NATIVE, slice_of(r->keys[count], KEY_SIZE));
+		point = ring_hash_key(r->nodes.kind, slice_of(r->keys[count], KEY_SIZE));
 		if (t == NULL)
 			count++;
+		else if (has_slots(r))
+			count += ring_owner(topology_ring(t), point) == 0;
 		else if (alternate)
 			count += ring_owner(topology_ring(t), point) == 1 + count % 2;
 		else
@@ -318,8 +329,11 @@ run_init(struct run *r, bool forwarded, bool resp)
 	for (unsigned i = 0; i == 0 || i < r->nodes.count; i++)
 		ASSERT(resp_init(&r->nodes.nodes[i].m.server));
 	settle(r);
-	for (struct client *c = r->clients; c < r->clients + CLIENTS; c++)
+	for (struct client *c = r->clients; c < r->clients + CLIENTS; c++) {
 		c->conn = machine_conn(first);
+		if (has_slots(r))
+			resp_session_of(c->conn)->port = PORT_CLUSTER;
+	}
 	choose_keys(r, 'k', false);
 }
 
@@ -407,10 +421,12 @@ main(int argc, char **argv)
 
 	if (argc != 3) {
 		(void)fprintf(
-		    stderr, "usage: counted single|journaled|forwarded|cached text|resp\n");
+		    stderr, "usage: counted single|journaled|forwarded|cached|slots text|resp\n");
 		return 2;
 	}
 	journaled = strcmp(argv[1], "journaled") == 0;
+	if (strcmp(argv[1], "slots") == 0)
+		run.nodes.kind = RING_SLOTS | RING_HASH_TAGS;
 	run_init(&run, !journaled && strcmp(argv[1], "single") != 0, strcmp(argv[2], "resp") == 0);
 	if (journaled)
 		start_journal(&run);

@@ -48,6 +48,7 @@ struct nodes {
 	uint64_t incarnations; /* so far: each start of a node is one */
 	unsigned min_replicas; /* of each node; set before nodes_init */
 	unsigned replicas;     /* copies of each key; set before nodes_init */
+	enum ring_kind kind;   /* set before nodes_init */
 	uint32_t version;      /* of links that are made from now on; 0 = FRAME_VERSION_ACCEPTED */
 };
 
@@ -161,8 +162,10 @@ static inline void
 node_init(struct nodes *ns, unsigned i, const char *list)
 {
 	struct node *node = &ns->nodes[i];
-	const struct topology_options options = {
-	    .cluster = SLICE_LITERAL("test"), .epoch = 1, .replicas = ns->replicas};
+	const struct topology_options options = {.cluster = SLICE_LITERAL("test"),
+	    .epoch = 1,
+	    .kind = ns->kind,
+	    .replicas = ns->replicas};
 	struct topology *t;
 
 	if (i > 0)
@@ -212,6 +215,7 @@ nodes_init(struct nodes *ns, unsigned count, struct random_state r)
 	    .now = 1000,
 	    .min_replicas = ns->min_replicas,
 	    .replicas = ns->replicas,
+	    .kind = ns->kind,
 	    .version = ns->version};
 	for (unsigned i = 0; i < count; i++) {
 		char some[sizeof(list)];

@@ -43,12 +43,13 @@ talk_machine(struct talk *t, unsigned node)
 
 /* A cluster of NODES with REPLICAS replicas of each key, or a standalone server if NODES is 0. */
 static inline struct talk *
-talk_new_replicated(unsigned nodes, unsigned replicas)
+talk_new_on_ring(unsigned nodes, unsigned replicas, enum ring_kind kind)
 {
 	struct talk *t = calloc(1, sizeof(*t));
 
 	cr_assert_not_null(t);
 	t->ns.replicas = replicas;
+	t->ns.kind = kind;
 	if (nodes > 0) {
 		nodes_init(&t->ns, nodes, (struct random_state){1});
 	} else {
@@ -58,6 +59,12 @@ talk_new_replicated(unsigned nodes, unsigned replicas)
 	for (unsigned i = 0; i == 0 || i < nodes; i++)
 		cr_assert(resp_init(&talk_machine(t, i)->server));
 	return t;
+}
+
+static inline struct talk *
+talk_new_replicated(unsigned nodes, unsigned replicas)
+{
+	return talk_new_on_ring(nodes, replicas, RING_NATIVE);
 }
 
 static inline struct talk *

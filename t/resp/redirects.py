@@ -7,16 +7,20 @@ import itertools
 import os
 import signal
 import sys
+import tempfile
 import threading
+import time
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", name) for name in ("lib", "command")]
 import every_row  # noqa: E402
+import passwords  # noqa: E402
 import testlib  # noqa: E402
 import voting  # noqa: E402
 from redis_nodes import RedisNodes  # noqa: E402
 from resp import Error, Resp  # noqa: E402
 
 LIBRARY = "#!lua name=l\nredis.register_function{function_name='f', callback=function(k) return redis.call('EXISTS', k[1]) end, flags={'no-writes'}}"
+SETS = ["set:%d" % n for n in range(10)]
 BETWEEN_NODES = ("forwarded_out", "forwarded_in", "shared_reads")
 
 
@@ -106,38 +110,48 @@ def check_every_row_is_redirected(cluster, asked, node):
             for words, reply in zip(requests, c.pipeline(requests)):
                 assert reply == moved(cluster, tag, node), (words[:5], reply)
     assert (count(cluster, *BETWEEN_NODES), count(cluster, "redirects")[asked]["redirects"] - 2 * len(requests)) == before
+    own = tag_of(cluster, asked)
+    with Resp(cluster.redis_ports[asked].cluster) as c:
+        scripts = [["EVAL", "return redis.call('EXISTS', KEYS[#KEYS])", len(keys), *keys] for keys in ([own], [own], [tag], [own, tag])]
+        assert c.pipeline(scripts) == [0, 0, moved(cluster, tag, node), 0], "a script in a convoy, and one across slots"
+    for key, replicas in (("{%s}muted" % own, 1), (tag, 0)):
+        with Resp(cluster.redis_ports[asked].cluster) as c:
+            c.send("CLIENT", "REPLY", "SKIP")
+            c.send("SET", key, 1)
+            assert c.call("WAIT", 1, 0) == replicas, "WAIT reports a muted redirect"
+    with Resp(cluster.nodes[asked].port) as monitor, Resp(cluster.redis_ports[asked].cluster) as c:
+        assert monitor.call("MONITOR") == "OK" and c.pipeline([["GET", tag], ["GET", own]]) == [moved(cluster, tag, node), None]
+        assert monitor.read().endswith('"GET" "%s"' % own)
     assert ask(cluster.nodes[asked].port, "TYPE", tag) == "none", "the client port forwards"
 
 
 class Follower(threading.Thread):
-    """Increments keys, begins each command at the node PORT, and follows its redirects."""
+    """Adds the number of its round to sets. It sends each command to the node PORT first, and follows the redirects."""
 
     def __init__(self, port):
         super().__init__(daemon=True)
-        self.port, self.stops, self.longest, self.rounds, self.errors = port, False, 0, 0, []
-        self.connections = {}
+        self.entry, self.stops, self.longest, self.rounds, self.errors = Resp(port), False, 0, 0, []
 
-    def call(self, port, *words):
-        if port not in self.connections:
-            self.connections[port] = Resp(port)
-        return self.connections[port].call(*words)
-
-    def increment(self, key):
-        port = self.port
+    def add(self, key):
+        """A node can exit between a redirect and the client's arrival. That counts as a hop."""
+        words, reply = ["SADD", key, self.rounds], None
         for hops in range(20):
             self.longest = max(self.longest, hops)
-            reply = self.call(port, "INCR", key)
+            try:
+                reply = ask(int(reply.rsplit(":", 1)[1]), *words) if reply else self.entry.call(*words)
+            except (OSError, EOFError):
+                reply = None
+                continue
             if not (isinstance(reply, Error) and reply.startswith("MOVED")):
-                return reply
-            port = int(reply.rsplit(":", 1)[1])
+                break
         return reply
 
     def run(self):
         while not self.stops:
-            self.errors += [reply for reply in map(self.increment, voting.KEYS[:20]) if reply != self.rounds + 1]
+            self.errors += [reply for reply in map(self.add, SETS) if reply not in (0, 1)]
             self.rounds += 1
-        for c in self.connections.values():
-            c.close()
+            time.sleep(0.005)
+        self.entry.close()
 
     def wait_round(self):
         begun = self.rounds
@@ -146,17 +160,17 @@ class Follower(threading.Thread):
 
 @contextlib.contextmanager
 def following(cluster, asked):
-    assert ask(cluster.nodes[asked].port, "DEL", *voting.KEYS) >= 0
+    """go-redis gives up after three redirects."""
     follower = Follower(cluster.redis_ports[asked].cluster)
     follower.start()
     try:
         follower.wait_round()
         yield follower
-        follower.wait_round()
     finally:
         follower.stops = True
         follower.join()
-    assert not follower.errors and 1 <= follower.longest <= 2, (follower.errors[:5], follower.longest)
+    assert not follower.errors and 1 <= follower.longest <= 3, (follower.errors[:5], follower.longest)
+    assert {ask(cluster.nodes[asked].port, "SCARD", key) for key in SETS} == {follower.rounds}
 
 
 def a_current_map_saves_every_hop():
@@ -181,11 +195,24 @@ def clients_are_not_bounced_while_slots_move():
     with RedisNodes(3, ["--ring=slots", "-t", "2"]) as cluster:
         wait_moved(cluster, 0, tag_of(cluster, 1), 1)
         with following(cluster, 0) as follower:
-            for name in ("n1", "n0", "n2"):
-                cluster.ringctl("failover", name)
+            for change in (["failover", "n0"], ["failover", "--back", "n0"], ["nodes", "remove", "n2"], ["nodes", "add", cluster.entry(2)]):
+                cluster.ringctl(*change)
                 follower.wait_round()
-                cluster.ringctl("failover", "--back", name)
-                follower.wait_round()
+            voting.stop(cluster.nodes[1])
+            follower.wait_round()
+            voting.start(cluster.nodes[1])
+            voting.wait_healthy(cluster.nodes)
+            follower.wait_round()
+
+
+def permissions_come_before_redirects():
+    with tempfile.NamedTemporaryFile("w", prefix="ringcache-users-") as users:
+        users.write("* read,write key:\nreader %s read a\n" % passwords.hashed("pw"))
+        users.flush()
+        with RedisNodes(3, ["--placement=single", "--users=" + users.name]) as cluster, Resp(cluster.redis_ports[1].cluster) as c:
+            assert c.call("GET", "a").startswith(("NOAUTH ", "NOPERM ")) and c.call("AUTH", "reader", "pw") == "OK"
+            testlib.wait_for_reply(lambda: c.call("GET", "a"), moved(cluster, "a", 0), "a redirect")
+            assert [reply.split()[0] for reply in c.pipeline([["GET", "b"], ["SET", "a", 1], ["GET", "a"]])] == ["NOPERM", "NOPERM", "MOVED"]
 
 
 def a_node_without_quorum_sends_clients_away():
@@ -202,4 +229,5 @@ def a_node_without_quorum_sends_clients_away():
 
 
 if __name__ == "__main__":
-    voting.run([a_current_map_saves_every_hop, clients_are_not_bounced_while_slots_move, a_node_without_quorum_sends_clients_away], __doc__)
+    voting.run([a_current_map_saves_every_hop, clients_are_not_bounced_while_slots_move, permissions_come_before_redirects,
+                a_node_without_quorum_sends_clients_away], __doc__)
