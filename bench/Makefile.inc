@@ -1,6 +1,6 @@
 # The load generator's parts, apart from its main, for its tests.
 noinst_LIBRARIES += bench/libbench.a
-bench_libbench_a_CPPFLAGS = $(AM_CPPFLAGS) $(ZSTD_CFLAGS)
+bench_libbench_a_CPPFLAGS = $(AM_CPPFLAGS) $(HIREDIS_CFLAGS) $(ZSTD_CFLAGS)
 bench_libbench_a_SOURCES = \
 	bench/binary.h \
 	bench/conn.c bench/conn.h \
@@ -12,6 +12,8 @@ bench_libbench_a_SOURCES = \
 	bench/loop.c bench/loop.h \
 	bench/net.c bench/net.h \
 	bench/options.c bench/options.h \
+	bench/pattern.c bench/pattern.h \
+	bench/primaries.c bench/primaries.h \
 	bench/procstat.c bench/procstat.h \
 	bench/random.h \
 	bench/replay.c \
@@ -27,7 +29,7 @@ bench_libbench_a_SOURCES = \
 	bench/wire.h \
 	bench/zipf.c bench/zipf.h
 
-LIBS_BENCH = bench/libbench.a $(LIBS_NET) $(LIBS_AUTH) $(ZSTD_LIBS) -lm
+LIBS_BENCH = bench/libbench.a $(LIBS_NET) $(LIBS_AUTH) $(HIREDIS_LIBS) $(ZSTD_LIBS) -lm
 
 bin_PROGRAMS += ringbench
 ringbench_SOURCES = bench/report.c bench/report.h bench/ringbench.c
@@ -56,6 +58,7 @@ bench_simulate_LDADD = bench/libbench.a $(LIBS_SLAB) $(ZSTD_LIBS) -lm
 EXTRA_DIST += \
 	bench/README.md \
 	bench/all \
+	bench/availability.py \
 	bench/benchlib.py \
 	bench/blocking \
 	bench/capacity \
@@ -79,5 +82,6 @@ EXTRA_DIST += \
 	bench/profiles.py \
 	bench/redis bench/jobs.py bench/bullmq_load.js \
 	bench/setups.py \
+	bench/slot_client.py bench/slot_clusters.py bench/slot_cost.py \
 	bench/structures \
 	bench/scaling

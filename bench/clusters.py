@@ -13,6 +13,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Awaitable, Callable
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import IO, Any, Protocol, TypeVar
 
@@ -52,6 +53,26 @@ class Loopback:
 
     def connect(self, node: int, address: str, port: int, timeout: float) -> Any:
         return socket.create_connection((address, port), timeout)
+
+
+class Pinned(Loopback):
+    def __init__(self, cores: str) -> None:
+        self.cores = cores
+
+    def popen(self, node: int, command: list[str], **options: Any) -> "subprocess.Popen[bytes]":
+        return subprocess.Popen(["taskset", "-c", self.cores, *command], **options)
+
+
+def network(count: int, fault: str) -> AbstractContextManager[Place] | None:
+    """A network of COUNT machines for FAULT, or None with the reason on standard error."""
+    sys.path.append(str(Path(__file__).resolve().parent.parent / "t" / "lib"))
+    import netlab  # type: ignore[import]
+
+    if reason := netlab.skip_reason():
+        benchlib.tell(f"{fault}: left out, {reason}")
+        return None
+    lab: AbstractContextManager[Place] = netlab.Lab(count)
+    return lab
 
 
 async def until(condition: Callable[[], Awaitable[Result]], what: str) -> Result:
@@ -141,16 +162,18 @@ class Cluster:
     name: str
     count: int
     patience: float  # of a client with a request, in seconds
+    primaries = len(OWNERS)
+    spare = 2  # further free ports
     others: list[int] = []  # machines that are no nodes, and stay with most of them
 
     def __init__(self, place: Place, directory: str) -> None:
-        ports = benchlib.free_ports(2 * self.count + 2)
+        ports = benchlib.free_ports(2 * self.count + self.spare)
         self.place = place
         self.directory = Path(directory)
         self.nodes = range(1, self.count + 1)
         self.ports = dict(zip(self.nodes, ports))
         self.peer_ports = dict(zip(self.nodes, ports[self.count:]))
-        self.spare_ports = ports[-2:]
+        self.spare_ports = ports[-self.spare:]
         self.processes: dict[int, "subprocess.Popen[bytes]"] = {}
         self.log: IO[bytes] = tempfile.TemporaryFile(dir=directory)
 
@@ -254,11 +277,14 @@ class Ringcache(Cluster):
         self.secret.touch(0o600)
         self.secret.write_text(os.urandom(16).hex() + "\n")
         peers = ",".join(f"n{n}={place.address(n)}:{self.ports[n]}/{self.peer_ports[n]}" for n in self.nodes)
-        self.options = ["-U", "0", "-m", "64", "-t", "2", "--failover=auto", f"--peers={peers}", f"--secret={self.secret}", *more]
+        self.options = [*self.tuning(), f"--peers={peers}", f"--secret={self.secret}", *more]
         if os.geteuid() == 0:
             self.options += ["-u", "root"]
         if etcd:
             self.start_etcd()
+
+    def tuning(self) -> list[str]:
+        return ["-U", "0", "-m", "64", "-t", "2", "--failover=auto"]
 
     def start_etcd(self) -> None:
         machine = self.count + 1
@@ -351,9 +377,10 @@ class RedisClient(Client):
 
 
 class Redis(Cluster):
-    """Three primaries, and the replica of each three numbers later."""
+    """The first half of the nodes are primaries, and the second half their replicas."""
 
-    name = "redis-server"
+    name = program = "redis-server"
+    settings: dict[str, object] = {"cluster-node-timeout": 1000}
     count = 6
     patience = GIVE_UP
 
@@ -362,9 +389,9 @@ class Redis(Cluster):
         folder.mkdir(exist_ok=True)
         options = {
             "bind": self.place.address(node), "port": self.ports[node], "cluster-port": self.peer_ports[node], "dir": folder,
-            "cluster-enabled": "yes", "cluster-node-timeout": 1000, "protected-mode": "no", "save": "", "repl-diskless-sync-delay": 0,
+            "cluster-enabled": "yes", "protected-mode": "no", "save": "", "repl-diskless-sync-delay": 0, **self.settings,
         }  # fmt: skip
-        return ["redis-server", *(word for name, value in options.items() for word in (f"--{name}", str(value)))]
+        return [self.program, *(word for name, value in options.items() for word in (f"--{name}", str(value)))]
 
     def client(self, machine: int) -> RedisClient:
         return RedisClient(self, machine)
@@ -383,16 +410,17 @@ class Redis(Cluster):
     async def found(self) -> None:
         for node in self.nodes:
             await until(lambda: self.tell(node, "PING"), f"node {node} that answers")
-        for node in OWNERS:
-            await self.tell(node, f"CLUSTER ADDSLOTSRANGE {(node - 1) * 16384 // 3} {node * 16384 // 3 - 1}")
+        owners = self.nodes[:self.primaries]
+        for node in owners:
+            await self.tell(node, f"CLUSTER ADDSLOTSRANGE {(node - 1) * 16384 // len(owners)} {node * 16384 // len(owners) - 1}")
         for node in self.nodes:
             await self.tell(node, f"CLUSTER SET-CONFIG-EPOCH {node}")
         for node in self.nodes[1:]:
             await self.tell(1, f"CLUSTER MEET {self.place.address(node)} {self.ports[node]} {self.peer_ports[node]}")
-        for node in OWNERS:
+        for node in owners:
             primary = await self.tell(node, "CLUSTER MYID")
-            await until(lambda: self.tell(node + 3, f"CLUSTER REPLICATE {primary}"), f"a replica of node {node}")
-        for node in OWNERS:
+            await until(lambda: self.tell(node + len(owners), f"CLUSTER REPLICATE {primary}"), f"a replica of node {node}")
+        for node in owners:
             await until(lambda: self.has_replica(node), f"a copy of what node {node} has")
 
     async def owner(self, key: str) -> int:

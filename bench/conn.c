@@ -68,7 +68,7 @@ reserve_out(struct conn *c, size_t need)
 void
 conn_push(struct conn *c, const struct encoder *e, const struct op *op, uint64_t due)
 {
-	char *p = reserve_out(c, encode_bound(op));
+	char *p = reserve_out(c, encode_bound(e, op));
 	char *end = encode_op(e, p, op);
 	struct flight *f = flights_push(&c->waiting);
 

@@ -42,11 +42,11 @@ struct shard;
 
 struct conn {
 	struct channel link;
-	bool out_armed;            /* epoll watches for room to write */
-	uint16_t carry_len;        /* bytes of an event that is not whole yet */
-	uint32_t quota;            /* requests of this batch still to be made */
-	uint32_t values;           /* that the front request's reply has brought so far */
-	const struct shard *shard; /* NULL without --shard */
+	bool out_armed;      /* epoll watches for room to write */
+	uint16_t carry_len;  /* bytes of an event that is not whole yet */
+	uint32_t quota;      /* requests of this batch still to be made */
+	uint32_t values;     /* that the front request's reply has brought so far */
+	struct shard *shard; /* NULL without sharding */
 	struct flights waiting;
 	struct flights misses; /* sets to be made after gets that missed */
 	struct scanner scanner;

@@ -11,8 +11,10 @@
 #define REST_MAX 128u /* words, numbers and heads around a key */
 
 size_t
-encode_bound(const struct op *op)
+encode_bound(const struct encoder *e, const struct op *op)
 {
+	if (e->pattern != NULL)
+		return pattern_bound(e->pattern, op);
 	return (size_t)op->count * (KEY_MAX + REST_MAX) + op->value_size + REST_MAX;
 }
 
@@ -218,6 +220,8 @@ resp_waitaof(char *p, unsigned replicas)
 static char *
 resp_op(const struct encoder *e, char *p, const struct op *op)
 {
+	if (e->pattern != NULL)
+		return pattern_encode(e->pattern, e->content, p, op);
 	if (op->kind == OP_SET && e->disks > 0)
 		return resp_waitaof(resp_set(e, p, op), e->disks - 1);
 	if (op->kind == OP_SET)

@@ -6,6 +6,7 @@
 #include <stddef.h>
 
 #include "bench/content.h"
+#include "bench/pattern.h"
 #include "bench/wire.h"
 
 struct encoder {
@@ -13,11 +14,12 @@ struct encoder {
 	bool
 	    show_keys; /* replies to gets carry key and client flags in every protocol (text: always) */
 	const struct content *content;
-	unsigned disks; /* see --fsync */
+	unsigned disks;                /* see --fsync */
+	const struct pattern *pattern; /* replaces a set, or NULL */
 };
 
 /* Bytes that encode_op writes at most. */
-size_t encode_bound(const struct op *op);
+size_t encode_bound(const struct encoder *e, const struct op *op);
 
 /* Writes OP at P; returns the end.
  *

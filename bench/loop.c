@@ -25,7 +25,7 @@ open_conn(struct loop *l, struct conn *c, uint32_t depth)
 	const struct options *o = l->options;
 	struct epoll_event event = {.events = EPOLLIN, .data.ptr = c};
 	const struct shards *shards = l->control->shards;
-	const struct shard *shard = NULL;
+	struct shard *shard = NULL;
 	struct channel link;
 
 	if (shards->count > 0)
@@ -39,6 +39,7 @@ open_conn(struct loop *l, struct conn *c, uint32_t depth)
 	}
 	conn_init(c, link, depth, o->wire, o->multi > 1);
 	c->scanner.disks = (unsigned)o->waitaof;
+	c->scanner.commands = o->command.commands;
 	c->shard = shard;
 	return true;
 }
@@ -54,7 +55,8 @@ loop_init(struct loop *l, struct control *control, unsigned number)
 	l->control = control;
 	l->options = o;
 	l->number = number;
-	l->encoder = (struct encoder){o->wire, o->verify, control->content, (unsigned)o->waitaof};
+	l->encoder = (struct encoder){o->wire, o->verify, control->content, (unsigned)o->waitaof,
+	    o->command.commands > 0 ? &o->command : NULL};
 	l->tally = &l->tallies[PHASE_BEFORE];
 	l->epoll = epoll_create1(EPOLL_CLOEXEC);
 	l->conns = calloc(count, sizeof(*l->conns));
@@ -121,7 +123,8 @@ next_op(struct loop *l, struct conn *c, struct op *op)
 		l->outstanding--; /* it was counted when it was queued */
 		return conn_take_miss(c, op);
 	}
-	if (l->exhausted)
+	/* The prefill of one shard ends before that of another. */
+	if (l->exhausted && c->shard == NULL)
 		return false;
 	if (l->limited && l->budget == 0) {
 		l->exhausted = true;

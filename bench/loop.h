@@ -46,7 +46,7 @@ struct replay {
 	struct op op;
 };
 
-typedef bool next_fn(void *source, const struct shard *shard, struct op *op);
+typedef bool next_fn(void *source, struct shard *shard, struct op *op);
 
 struct loop {
 	struct control *control;

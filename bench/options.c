@@ -83,6 +83,14 @@ parse_DIST(const char *text, void *out, const char **why)
 }
 
 static bool
+parse_PATTERN(const char *text, void *out, const char **why)
+{
+	*why =
+	    "expected commands such as 'HSET %k field%d %v', with %k and no other marks than these";
+	return pattern_parse(out, text);
+}
+
+static bool
 parse_WIRE(const char *text, void *out, const char **why)
 {
 	static const char *const names[] = {[WIRE_TEXT] = "text",
@@ -266,6 +274,10 @@ check_load(const struct options *o, const char **why)
 	*why = "--fsync: 0 to 9 disks; it requires -P resp -R 0:1";
 	if (o->waitaof > 0 && (o->waitaof > 9 || o->wire != WIRE_RESP || o->ratio.get_share > 0))
 		return false;
+	*why = "--command requires -P resp -R 0:1, and cannot be used with --fsync or --replay";
+	if (o->command.commands > 0 &&
+	    (o->wire != WIRE_RESP || o->ratio.get_share > 0 || o->waitaof > 0 || o->replay != NULL))
+		return false;
 	*why = "--refill cannot be used with --multi-get";
 	return !o->refill || o->multi == 1;
 }
@@ -289,12 +301,15 @@ check_replay(const struct options *o, const char **why)
 static bool
 check_shard(const struct options *o, const char **why)
 {
-	if (o->shard == NULL)
+	if (o->shard == NULL && !o->slots)
 		return true;
-	*why = "--shard cannot be used with --unix, --idle or --replay";
+	*why = "--slots requires -P resp, and cannot be used with --shard or --multi-get";
+	if (o->slots && (o->wire != WIRE_RESP || o->shard != NULL || o->multi > 1))
+		return false;
+	*why = "--shard and --slots cannot be used with --unix, --idle or --replay";
 	if (o->unix_path != NULL || o->idle > 0 || o->replay != NULL)
 		return false;
-	*why = "--shard requires uniform popularity and at most 4294967295 keys";
+	*why = "--shard and --slots require uniform popularity and at most 4294967295 keys";
 	return o->popularity.kind == POPULARITY_UNIFORM && o->keys <= UINT32_MAX;
 }
 

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "bench/dist.h"
+#include "bench/pattern.h"
 #include "bench/wire.h"
 
 enum popularity_kind { POPULARITY_UNIFORM, POPULARITY_ZIPF, POPULARITY_HOT };
@@ -32,6 +33,7 @@ struct pids {
 #define OPTION_TYPE_REAL       double
 #define OPTION_TYPE_FLAG       bool
 #define OPTION_TYPE_DIST       struct dist
+#define OPTION_TYPE_PATTERN    struct pattern
 #define OPTION_TYPE_WIRE       enum wire
 #define OPTION_TYPE_RATIO      struct ratio
 #define OPTION_TYPE_POPULARITY struct popularity

@@ -48,17 +48,16 @@ struct bench {
 };
 
 static bool
-next_generated(void *source, const struct shard *shard, struct op *op)
+next_generated(void *source, struct shard *shard, struct op *op)
 {
 	generator_next(source, shard, op);
 	return true;
 }
 
 static bool
-next_prefill(void *source, const struct shard *shard, struct op *op)
+next_prefill(void *source, struct shard *shard, struct op *op)
 {
-	(void)shard; /* the nodes forward these sets */
-	return prefill_next(source, op);
+	return prefill_next(source, shard, op);
 }
 
 static void

@@ -196,6 +196,43 @@ waitaof_line(struct scanner *s, struct slice line, struct scan_item *item)
 	return done(item, s->failed ? REPLY_ERROR : REPLY_OK);
 }
 
+static bool
+is_whole_reply(struct slice line)
+{
+	return slice_is(line, "$-1") || slice_is(line, "*-1") || slice_take_prefix(&line, "+") ||
+	    slice_take_prefix(&line, ":");
+}
+
+/* A line of the RESP2 replies to the commands of --command, which count as one request. */
+static enum scan_event
+command_line(struct scanner *s, struct slice *window, struct slice line, struct scan_item *item)
+{
+	struct slice rest = line;
+	uint32_t count;
+
+	if (s->elements == 0)
+		s->elements = s->commands;
+	s->elements--;
+	if (slice_take_prefix(&rest, "-")) {
+		if (!s->failed && s->elements == 0) {
+			item->text = rest;
+			return done(item, REPLY_ERROR);
+		}
+		s->failed = true;
+	} else if (!slice_is(line, "*-1") && slice_take_prefix(&rest, "*")) {
+		if (!number_parse_u32(rest, &count) ||
+		    __builtin_add_overflow(s->elements, count, &s->elements))
+			return SCAN_BAD;
+	} else if (slice_take_prefix(&rest, "$") && number_parse_u32(rest, &count)) {
+		s->tail = 2;
+		return begin_value(s, window, item, count, s->elements == 0);
+	} else if (!is_whole_reply(line)) {
+		return SCAN_BAD;
+	}
+	s->finish = s->elements == 0;
+	return SCAN_MORE;
+}
+
 static enum scan_event
 next_line(struct scanner *s, struct slice *window, struct scan_item *item)
 {
@@ -209,6 +246,8 @@ next_line(struct scanner *s, struct slice *window, struct scan_item *item)
 		return SCAN_BAD;
 	slice_advance(window, line.len + 1);
 	line.len--;
+	if (s->commands > 0)
+		return command_line(s, window, line, item);
 	if (s->wire == WIRE_RESP)
 		return s->disks > 0 ? waitaof_line(s, line, item)
 				    : resp_line(s, window, line, item);
@@ -284,13 +323,14 @@ next_binary(struct scanner *s, struct slice *window, struct scan_item *item)
 }
 
 static enum scan_event
-finish_get(struct scanner *s, struct scan_item *item)
+finish_request(struct scanner *s, struct scan_item *item)
 {
 	s->finish = false;
 	if (!s->failed)
-		return done(item, REPLY_END);
+		return done(item, s->commands > 0 ? REPLY_OK : REPLY_END);
 	s->failed = false;
-	item->text = slice_of_string("MGET returned an error for a key");
+	item->text = slice_of_string(s->commands > 0 ? "a command of --command returned an error"
+						     : "MGET returned an error for a key");
 	return done(item, REPLY_ERROR);
 }
 
@@ -315,5 +355,5 @@ scan_next(struct scanner *s, struct slice *window, struct scan_item *item)
 		if (event != SCAN_MORE || window->len == before)
 			return event;
 	}
-	return finish_get(s, item);
+	return finish_request(s, item);
 }

@@ -49,10 +49,11 @@ struct scanner {
 	uint64_t size; /* of that value */
 	uint64_t left; /* of its bytes */
 
-	uint32_t elements; /* that the reply to an MGET still lacks */
+	uint32_t elements; /* that the reply to an MGET or to --command still lacks */
 	bool failed;       /* one of its elements was an error */
 
-	unsigned disks; /* see --fsync; the caller sets it */
+	unsigned disks;    /* see --fsync; the caller sets it */
+	unsigned commands; /* in a request, with --command; the caller sets it */
 };
 
 void scan_init(struct scanner *s, enum wire wire, bool multi);

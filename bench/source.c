@@ -1,6 +1,7 @@
 /* bench/source.c: see source.h. */
 #include "bench/source.h"
 
+#include <stdatomic.h>
 #include <string.h>
 
 #define SCATTER_PRIME 2654435761u
@@ -28,7 +29,7 @@ generator_init(
 	if (o->popularity.kind == POPULARITY_ZIPF)
 		zipf_init(&g->zipf, o->keys, o->popularity.theta);
 	g->scatter = gcd(SCATTER_PRIME, o->keys) == 1 ? SCATTER_PRIME : 1;
-	if (o->verify) {
+	if (o->verify || o->command.commands > 0) {
 		g->version = thread + 1;
 		g->version_step = (uint32_t)o->threads;
 	}
@@ -96,12 +97,30 @@ prefill_init(struct prefill *p, const struct options *o, const struct content *c
 	random_init(&p->random, random_mix(o->seed) + o->threads + thread);
 }
 
-bool
-prefill_next(struct prefill *p, struct op *op)
+static bool
+take_key(struct prefill *p, struct shard *shard, uint64_t *key)
 {
-	if (p->from == p->to)
+	size_t index;
+
+	if (shard == NULL) {
+		if (p->from == p->to)
+			return false;
+		*key = p->from++;
+		return true;
+	}
+	/* Relaxed: the keys do not change while threads run. */
+	index = atomic_fetch_add_explicit(&shard->prefilled, 1, memory_order_relaxed);
+	if (index >= shard->key_count)
 		return false;
-	op->key = p->from++;
+	*key = shard->keys[index];
+	return true;
+}
+
+bool
+prefill_next(struct prefill *p, struct shard *shard, struct op *op)
+{
+	if (!take_key(p, shard, &op->key))
+		return false;
 	op->keys = NULL;
 	op->count = 1;
 	op->kind = OP_SET;

@@ -22,7 +22,7 @@ struct generator {
 	struct random random;
 	struct zipf zipf;
 	uint64_t scatter; /* coprime to the number of keys: turns a rank into a key */
-	uint32_t version; /* of the last set; 0 where values are not verified */
+	uint32_t version; /* of the last set; 0 without --verify and --command */
 	uint32_t version_step;
 	uint64_t multi[MULTI_GET_MAX];
 };
@@ -45,7 +45,7 @@ struct prefill {
 void prefill_init(
     struct prefill *p, const struct options *o, const struct content *c, unsigned thread);
 
-/* False when all are set. */
-bool prefill_next(struct prefill *p, struct op *op);
+/* Takes the keys of SHARD instead, unless it is NULL. False when all are set. */
+bool prefill_next(struct prefill *p, struct shard *shard, struct op *op);
 
 #endif

@@ -11,7 +11,9 @@ endif
 SCRIPT_TESTS += \
 	t/bench/logins.py \
 	t/bench/readers.py \
-	t/bench/ringbench.py
+	t/bench/ringbench.py \
+	t/bench/slot_availability.py \
+	t/bench/slot_cost.py
 
 # The budgets apply to the default configuration alone, so make check leaves them out.
 EXTRA_PROGRAMS += t/bench/counted

@@ -80,14 +80,14 @@ requests_keep_their_bound(void **state)
 
 	(void)state;
 	for (size_t w = 0; w < 3; w++) {
-		struct encoder e = {wires[w], true, &content, 0};
+		struct encoder e = {wires[w], true, &content, 0, NULL};
 		struct op op = {
 		    UINT64_MAX, keys, 3, 100, UINT32_MAX, UINT32_MAX, 250, OP_GET, false};
 
 		for (op.kind = OP_GET; op.kind <= OP_DELETE; op.kind++) {
 			size_t n = (size_t)(encode_op(&e, value, &op) - value);
 
-			assert_in_range(n, 250, encode_bound(&op));
+			assert_in_range(n, 250, encode_bound(&e, &op));
 			op.count = 1;
 		}
 	}
@@ -97,7 +97,7 @@ static void
 sets_look_as_the_protocol_says(void **state)
 {
 	struct op op = {7, NULL, 1, 0, 60, 5, 3, OP_SET, false};
-	struct encoder e = {WIRE_TEXT, false, &content, 0};
+	struct encoder e = {WIRE_TEXT, false, &content, 0, NULL};
 	static const char text[] = "set k07 5 60 0\r\n\r\n";
 	static const char meta[] = "ms k07 0 F5 T60\r\n\r\n";
 	static const char binary[] =

@@ -13,12 +13,15 @@ struct stream {
 	bool multi;
 	struct slice bytes;
 	const char *events;
+	unsigned commands; /* see --command */
 };
 
 #define STREAM(name, wire, multi, bytes, events)                                                   \
 	{                                                                                          \
-		name, wire, multi, {bytes, sizeof(bytes) - 1}, events                              \
+		name, wire, multi, {bytes, sizeof(bytes) - 1}, events, 0                              \
 	}
+
+#define COMMANDS(count, bytes, events) { "commands", WIRE_RESP, false, {bytes, sizeof(bytes) - 1}, events, count }
 
 /* Events: v(key,flags,size) for a value whose bytes follow in quotes; then the outcomes as words. */
 static const struct stream streams[] = {
@@ -42,6 +45,8 @@ static const struct stream streams[] = {
     STREAM("resp multi-get", WIRE_RESP, true,
 	"*2\r\n-ERR x\r\n$1\r\na\r\n*3\r\n$-1\r\n$1\r\nb\r\n$-1\r\n+OK\r\n",
 	"v(,0,1)\"a\" error v(,0,1)\"b\" end ok "),
+    COMMANDS(1, ":7\r\n*0\r\n*-1\r\n$-1\r\n-ERR x\r\n$1\r\n-\r\n", "ok ok ok ok error v(,0,1)\"-\" ok "),
+    COMMANDS(2, "+OK\r\n*2\r\n*1\r\n$0\r\n\r\n:1\r\n-ERR x\r\n:1\r\n:1\r\n:2\r\n", "v(,0,0)\"\" ok error ok "),
     STREAM("binary hit", WIRE_BINARY, false,
 	"\x81\0\0\0\4\0\0\0\0\0\0\6\0\0\0\0\0\0\0\0\0\0\0\1\0\0\0\7hi", "v(,7,2)\"hi\" end "),
     STREAM("binary miss, stored, exists, too large", WIRE_BINARY, false,
@@ -63,6 +68,8 @@ static const struct stream bad_streams[] = {
     STREAM("bare line feed", WIRE_META, false, "HD\n", NULL),
     STREAM("empty line", WIRE_META, false, "\r\n", NULL),
     STREAM("resp array", WIRE_RESP, false, "*1\r\n", NULL),
+    COMMANDS(1, "$x\r\n", NULL),
+    COMMANDS(2, "*4294967295\r\n", NULL),
     STREAM("wrong magic", WIRE_BINARY, false, "\x80\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0",
 	NULL),
     STREAM("body shorter than its key", WIRE_BINARY, false,
@@ -128,6 +135,7 @@ check_cuts(const struct stream *stream, size_t cut, size_t cut2)
 	size_t at = 0;
 
 	scan_init(&s, stream->wire, stream->multi);
+	s.commands = stream->commands;
 	for (size_t i = 0; i < 3; i++) {
 		/* A copy of its own, so that a look past the window is an error to the sanitizers. */
 		char *copy = malloc(ends[i] - at + 1);
@@ -167,6 +175,7 @@ bad_streams_are_seen(void **state)
 
 		print_message("%s\n", bad_streams[i].name);
 		scan_init(&s, bad_streams[i].wire, bad_streams[i].multi);
+		s.commands = bad_streams[i].commands;
 		assert_int_equal(scan_all(&s, &window, &log), SCAN_BAD);
 	}
 }
