@@ -18,10 +18,13 @@ struct stream {
 
 #define STREAM(name, wire, multi, bytes, events)                                                   \
 	{                                                                                          \
-		name, wire, multi, {bytes, sizeof(bytes) - 1}, events, 0                              \
+		name, wire, multi, {bytes, sizeof(bytes) - 1}, events, 0                           \
 	}
 
-#define COMMANDS(count, bytes, events) { "commands", WIRE_RESP, false, {bytes, sizeof(bytes) - 1}, events, count }
+#define COMMANDS(count, bytes, events)                                                             \
+	{                                                                                          \
+		"commands", WIRE_RESP, false, {bytes, sizeof(bytes) - 1}, events, count            \
+	}
 
 /* Events: v(key,flags,size) for a value whose bytes follow in quotes; then the outcomes as words. */
 static const struct stream streams[] = {
@@ -45,8 +48,10 @@ static const struct stream streams[] = {
     STREAM("resp multi-get", WIRE_RESP, true,
 	"*2\r\n-ERR x\r\n$1\r\na\r\n*3\r\n$-1\r\n$1\r\nb\r\n$-1\r\n+OK\r\n",
 	"v(,0,1)\"a\" error v(,0,1)\"b\" end ok "),
-    COMMANDS(1, ":7\r\n*0\r\n*-1\r\n$-1\r\n-ERR x\r\n$1\r\n-\r\n", "ok ok ok ok error v(,0,1)\"-\" ok "),
-    COMMANDS(2, "+OK\r\n*2\r\n*1\r\n$0\r\n\r\n:1\r\n-ERR x\r\n:1\r\n:1\r\n:2\r\n", "v(,0,0)\"\" ok error ok "),
+    COMMANDS(
+	1, ":7\r\n*0\r\n*-1\r\n$-1\r\n-ERR x\r\n$1\r\n-\r\n", "ok ok ok ok error v(,0,1)\"-\" ok "),
+    COMMANDS(2, "+OK\r\n*2\r\n*1\r\n$0\r\n\r\n:1\r\n-ERR x\r\n:1\r\n:1\r\n:2\r\n",
+	"v(,0,0)\"\" ok error ok "),
     STREAM("binary hit", WIRE_BINARY, false,
 	"\x81\0\0\0\4\0\0\0\0\0\0\6\0\0\0\0\0\0\0\0\0\0\0\1\0\0\0\7hi", "v(,7,2)\"hi\" end "),
     STREAM("binary miss, stored, exists, too large", WIRE_BINARY, false,
