@@ -12,7 +12,8 @@ SCRIPT_TESTS += \
 	t/clients/redis_apps.py \
 	t/clients/redis_clients.py \
 	t/clients/ring_clients.py \
-	t/clients/ruby_client.py
+	t/clients/ruby_client.py \
+	t/clients/smart_clients.py
 
 EXTRA_DIST += \
 	t/clients/bullmq_drain.js \
@@ -33,6 +34,12 @@ EXTRA_DIST += \
 	t/clients/session_locking.php \
 	t/clients/sidekiq_jobs.rb \
 	t/clients/failover_bullmq.js t/clients/failover_celery.py t/clients/failover_sidekiq.rb \
+	t/clients/smart_go_redis.go \
+	t/clients/smart_node.js \
+	t/clients/smart_phpredis.php \
+	t/clients/smart_redis_py.py \
+	t/clients/smart_redis_rb.rb \
+	t/clients/smart_scenario.py \
 	t/clients/steady.php \
 	t/clients/steady.py \
 	t/clients/symfony_cache.php \

@@ -3,26 +3,16 @@
 
 Installs node-redis from npm, and redis-py from conda-forge if micromamba is on PATH, or else from PyPI."""
 
-import shutil
 import sys
 import tempfile
 
 import client  # noqa: F401
 import testlib
-from redis_setup import CLUSTER, run
-
-
-def install_redis_py(prefix):
-    if shutil.which("micromamba"):
-        run("micromamba", "micromamba", "create", "-qy", "-p", prefix, "-c", "conda-forge", "python=3.11", "redis-py=6.4.0")
-        return prefix + "/lib/python3.11/site-packages"
-    run("pip", "pip3", "install", "--quiet", "--target", prefix, "redis==6.4.0", "async-timeout")
-    return prefix
-
+from redis_setup import CLUSTER, install_redis_py, run
 
 with tempfile.TemporaryDirectory(prefix="ringcache-") as directory, testlib.Cluster(3, CLUSTER + ["--redis-version=7.4.0"]) as cluster:
     ports = [node.port for node in cluster.nodes[:2]]
     cluster.wait_linked()
     run("npm", "npm", "install", "--silent", "--ignore-scripts", "--prefix", directory, "redis@5.8.2")
     run("node", "node", "node_redis_cache.js", directory, *ports)
-    run("redis-py", sys.executable, "-B", "redis_py_cache.py", install_redis_py(directory + "/python"), *ports)
+    run("redis-py", sys.executable, "-B", "redis_py_cache.py", install_redis_py(directory + "/python", "6.4.0"), *ports)

@@ -38,6 +38,15 @@ def run(library, *command):
     assert status == 0, "%s ended with %d" % (command[1], status)
 
 
+def install_redis_py(prefix, version):
+    """Installs from conda-forge if micromamba is on PATH, or else from PyPI. Returns the directory for PYTHONPATH."""
+    if shutil.which("micromamba"):
+        run("micromamba", "micromamba", "create", "-qy", "-p", prefix, "-c", "conda-forge", "python=3.11", "redis-py=" + version)
+        return prefix + "/lib/python3.11/site-packages"
+    run("pip", "pip3", "install", "--quiet", "--target", prefix, "redis==" + version, "async-timeout")
+    return prefix
+
+
 @contextlib.contextmanager
 def reference(program):
     port, = testlib.free_ports(1)

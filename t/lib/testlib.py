@@ -159,6 +159,11 @@ if SPEAKS_TLS:
     _tls_context()  # before threads make several
 
 
+def present_certificate():
+    """From now on clients present certificate(), which logs in the user `test` at a server that verifies clients."""
+    _tls_context().load_cert_chain(certificate())
+
+
 def tls_context(port):
     """What clients of PORT need that have TLS of their own; None where no server speaks it there."""
     return _tls_context() if port in tls_ports else None

@@ -50,5 +50,6 @@ LONG_SCRIPT_TESTS = \
 	t/clients/client_caches.py \
 	t/clients/job_queues.py \
 	t/clients/queue_failover.py \
+	t/clients/smart_libraries.py \
 	t/package/container.py \
 	t/package/debian_package.py
