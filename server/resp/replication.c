@@ -54,22 +54,24 @@ void
 resp_write_replication(struct buffer *text, const struct conn *c)
 {
 	const unsigned replicas = connected_replicas(c);
-	struct announced self = {0};
+	struct announced node = {0};
 
-	if (resp_is_cluster_client(c))
-		announced_node(c, announced_self(c->worker), &self);
+	if (c->session->port == PORT_REPLICA)
+		announced_node(c, slot_map_own_primary(c->worker), &node);
+	else if (resp_is_cluster_client(c))
+		announced_node(c, announced_self(c->worker), &node);
 	if (c->session->port == PORT_REPLICA)
 		buffer_printf(text,
 		    "role:slave\r\nmaster_host:%s\r\nmaster_port:%u\r\nmaster_link_status:up\r\n"
 		    "master_last_io_seconds_ago:0\r\nmaster_sync_in_progress:0\r\n"
 		    "slave_repl_offset:%d\r\nslave_priority:0\r\nslave_read_only:0\r\n",
-		    self.host, self.ports[PORT_CLUSTER], offset_of(c));
+		    node.host, node.ports[PORT_CLUSTER], offset_of(c));
 	else
 		buffer_printf(text, "role:master\r\n");
 	buffer_printf(text, "connected_slaves:%u\r\n", replicas);
 	if (resp_is_cluster_client(c) && replicas > 0)
 		buffer_printf(text, "slave0:ip=%s,port=%u,state=online,offset=%d,lag=0\r\n",
-		    self.host, self.ports[PORT_REPLICA], offset_of(c));
+		    node.host, node.ports[PORT_REPLICA], offset_of(c));
 	buffer_printf(text,
 	    "master_failover_state:no-failover\r\nmaster_replid:%s\r\nmaster_repl_offset:%d\r\n",
 	    c->worker->server->resp->run_id, offset_of(c));
@@ -78,13 +80,13 @@ resp_write_replication(struct buffer *text, const struct conn *c)
 static void
 reply_as_replica(struct conn *c)
 {
-	struct announced self;
+	struct announced primary;
 
-	announced_node(c, announced_self(c->worker), &self);
+	announced_node(c, slot_map_own_primary(c->worker), &primary);
 	resp_array(c, 5);
 	resp_bulk_string(c, "slave");
-	resp_bulk_string(c, self.host);
-	resp_integer(c, self.ports[PORT_CLUSTER]);
+	resp_bulk_string(c, primary.host);
+	resp_integer(c, primary.ports[PORT_CLUSTER]);
 	resp_bulk_string(c, "connected");
 	resp_integer(c, offset_of(c));
 }

@@ -160,15 +160,30 @@ def the_map_follows_a_failover_and_needs_quorum():
         assert ask(port, "CLUSTER", "KEYSLOT", "foo") == 12182
 
 
-def a_node_without_slots_lists_only_itself():
+def standbys_are_replicas_of_a_single_primary():
     with RedisNodes(3, ["--placement=single"]) as cluster:
         primary = int(cluster.holders(b"k")[0][1:])
         wait_primaries(cluster, range(3), [primary])
+        port, other = cluster.redis_ports[primary].cluster, cluster.redis_ports[primary - 1]
+        replicas, name = {own.replica for own in cluster.redis_ports}, ask(port, "CLUSTER", "MYID").decode()
+        for own in cluster.redis_ports:
+            testlib.wait_for(lambda: {node[1] for node in ask(own.cluster, "CLUSTER", "SLOTS")[0][3:]} == replicas, "all replica ports")
         assert len({repr(ask(own.cluster, "CLUSTER", "SHARDS")) for own in cluster.redis_ports}) == 1
-        assert [line[2:3] + line[8:] for line in lines_of(cluster.redis_ports[primary].cluster)] == [["myself,master", "0-16383"], ["slave"]]
-        other = cluster.redis_ports[primary - 1].replica
-        assert [line[2:3] + line[8:] for line in lines_of(other)] == [["master", "0-16383"], ["slave"], ["master"], ["myself,slave"]]
-        assert fields_of(ask(other, "CLUSTER", "INFO")).items() >= {"cluster_known_nodes": "4", "cluster_size": "1"}.items()
+        assert {as_map(node)[b"port"] for node in as_map(ask(port, "CLUSTER", "SHARDS")[0])[b"nodes"]} == {port, *replicas}
+        assert [line[2:4] + line[8:] for line in lines_of(port)] == [["myself,master", "-", "0-16383"]] + [["slave", name]] * 3
+        assert [line.decode().split() for line in ask(port, "CLUSTER", "REPLICAS", name)] == lines_of(port)[1:]
+        assert sorted(line[2] for line in lines_of(other.replica)) == ["master", "master", "myself,slave", "slave", "slave"]
+        assert ask(other.cluster, "CLUSTER", "REPLICAS", ask(other.cluster, "CLUSTER", "MYID")) == []
+        assert fields_of(ask(other.replica, "CLUSTER", "INFO")).items() >= {"cluster_known_nodes": "5", "cluster_size": "1"}.items()
+        assert ask(other.replica, "ROLE")[2] == int(fields_of(ask(other.replica, "INFO"))["master_port"]) == port
+
+        assert ask(port, "SET", "foo", "v") == "OK"
+        testlib.wait_for(lambda: ask(other.replica, "SET", "foo", "v") == "MOVED 12182 127.0.0.1:%d" % port, "a redirect")
+        assert [ask(other.replica, *words) for words in (["GET", "foo"], ["KEYS", "f*"], ["DBSIZE"])] == [b"v", [b"foo"], ask(port, "DBSIZE")]
+        assert ask(other.cluster, "DBSIZE") == 0
+
+        voting.stop(cluster.nodes[primary - 1])
+        testlib.wait_for(lambda: len(lines_of(port)) == 3, "a map without the stopped node")
 
 
 def addresses_are_announced():
@@ -268,4 +283,4 @@ if __name__ == "__main__":
     if not shutil.which("redis-cli"):
         testlib.skip("there is no redis-cli")
     voting.run([a_standalone_server_has_all_slots, the_client_port_does_not_change, tls_and_ipv6_addresses, users_get_the_map, all_nodes_have_one_map,
-                a_node_without_slots_lists_only_itself, addresses_are_announced, the_map_follows_a_failover_and_needs_quorum], __doc__)
+                standbys_are_replicas_of_a_single_primary, addresses_are_announced, the_map_follows_a_failover_and_needs_quorum], __doc__)

@@ -184,9 +184,13 @@ each_key_once(enum ring_kind kind, const char *list)
 	for (unsigned i = 0; i < NODES; i++)
 		expect_own_keys(nodes[i], i);
 	expect_all(1);
-	for (unsigned i = 0; i < NODES; i++)
-		expect_own_keys(client_on(i, PORT_REPLICA), i);
-	expect_all(1);
+	/* With one primary, each replica port shows that primary's keys. */
+	for (unsigned i = 0; i < NODES; i++) {
+		expect_own_keys(
+		    client_on(i, PORT_REPLICA), kind == RING_SINGLE ? primary_of("k") : i);
+		if (kind == RING_SINGLE || i == NODES - 1)
+			expect_all(1);
+	}
 	cr_assert_eq(number_of(plain, "DBSIZE"), KEYS);
 }
 

@@ -74,17 +74,24 @@ take_map(struct conn *c)
 	return map;
 }
 
-/* Fills in *SELF and returns true if MAP does not have this node. */
+/* Whether MAP lacks this node's port of ROLE. */
 static bool
-lacks_self(const struct conn *c, const struct slot_map *map, struct slot_shard *self)
+lacks_self(const struct conn *c, const struct slot_map *map, enum port_role role)
 {
-	const unsigned node = announced_self(c->worker);
+	const unsigned listed = map->count + (role == PORT_REPLICA ? map->standbys : 0);
 
-	for (unsigned i = 0; i < map->count; i++)
-		if (map->shards[i].node == node)
+	for (unsigned i = 0; i < listed; i++)
+		if (map->shards[i].node == announced_self(c->worker))
 			return false;
-	slot_shard_init(self, c, node);
 	return true;
+}
+
+/* The lines of CLUSTER NODES. */
+static unsigned
+known_nodes(const struct conn *c, const struct slot_map *map)
+{
+	return 2 * map->count + map->standbys + lacks_self(c, map, PORT_CLUSTER) +
+	    lacks_self(c, map, PORT_REPLICA);
 }
 
 /* The state is ok although slots have failed, as in Redis without cluster-require-full-coverage. */
@@ -94,7 +101,6 @@ resp_exec_cluster_info(const struct resp_call *call)
 	struct conn *c = call->conn;
 	struct slot_map *map = slot_map_take(c);
 	struct buffer text = {0};
-	struct slot_shard self;
 	unsigned suspected = 0, failed;
 
 	if (map == NULL) {
@@ -114,8 +120,7 @@ resp_exec_cluster_info(const struct resp_call *call)
 	    "cluster_known_nodes:%u\r\ncluster_size:%u\r\n"
 	    "cluster_current_epoch:%" PRIu64 "\r\ncluster_my_epoch:%" PRIu64 "\r\n",
 	    is_usable(c->worker, map) ? "ok" : "fail", SLOT_COUNT, SLOT_COUNT - suspected - failed,
-	    suspected, failed, 2 * (map->count + lacks_self(c, map, &self)), map->count, map->epoch,
-	    map->epoch);
+	    suspected, failed, known_nodes(c, map), map->count, map->epoch, map->epoch);
 	slot_map_release(&map);
 	resp_reply_text(c, &text);
 }
@@ -172,11 +177,14 @@ resp_exec_cluster_map(const struct resp_call *call)
 
 /* ---------------------------------------------------------------- NODES and REPLICAS */
 
-/* Writes the line of the port ROLE, without its end. Redis writes IPv6 addresses without brackets. */
+/* Writes the line of SHARD's replica port as a replica of PRIMARY, or that of its cluster port if
+ * PRIMARY is NULL. The line has no end. Redis writes IPv6 addresses without brackets. */
 static void
-write_line(struct buffer *text, struct conn *c, const struct slot_shard *shard, enum port_role role)
+write_line(struct buffer *text, struct conn *c, const struct slot_shard *shard,
+    const struct slot_shard *primary)
 {
-	const bool is_primary = role == PORT_CLUSTER, is_up = is_connected(c->worker, shard);
+	const bool is_primary = primary == NULL, is_up = is_connected(c->worker, shard);
+	const enum port_role role = is_primary ? PORT_CLUSTER : PORT_REPLICA;
 	const bool is_myself = shard->node == announced_self(c->worker) && role == c->session->port;
 	const char *failure = is_up ? "" : ",fail?";
 
@@ -184,19 +192,18 @@ write_line(struct buffer *text, struct conn *c, const struct slot_shard *shard, 
 	    is_primary ? shard->primary_id : shard->replica_id, shard->address.host,
 	    shard->address.ports[role], shard->peer_port, is_myself ? "myself," : "",
 	    is_primary ? "master" : "slave", shard->is_awaited ? ",fail" : failure,
-	    is_primary ? "-" : shard->primary_id, cluster_epoch_of(c->worker),
+	    is_primary ? "-" : primary->primary_id, cluster_epoch_of(c->worker),
 	    is_up ? "connected" : "disconnected");
 	if (is_primary)
 		buffer_append(text, buffer_bytes(&shard->ranges));
 }
 
 static void
-write_lines(struct buffer *text, struct conn *c, const struct slot_shard *shard)
+add_line(struct buffer *text, struct conn *c, const struct slot_shard *shard,
+    const struct slot_shard *primary)
 {
-	for (enum port_role role = PORT_CLUSTER; role <= PORT_REPLICA; role++) {
-		write_line(text, c, shard, role);
-		buffer_append(text, SLICE_LITERAL("\n"));
-	}
+	write_line(text, c, shard, primary);
+	buffer_append(text, SLICE_LITERAL("\n"));
 }
 
 void
@@ -209,10 +216,16 @@ resp_exec_cluster_nodes(const struct resp_call *call)
 
 	if (map == NULL)
 		return;
-	for (unsigned i = 0; i < map->count; i++)
-		write_lines(&text, c, &map->shards[i]);
-	if (lacks_self(c, map, &self))
-		write_lines(&text, c, &self);
+	for (const struct slot_shard *s = map->shards; s < map->shards + map->count; s++) {
+		add_line(&text, c, s, NULL);
+		for (unsigned i = 0; i <= map->standbys; i++)
+			add_line(&text, c, s + i, s);
+	}
+	slot_shard_init(&self, c, announced_self(c->worker));
+	if (lacks_self(c, map, PORT_CLUSTER))
+		add_line(&text, c, &self, NULL);
+	if (lacks_self(c, map, PORT_REPLICA))
+		add_line(&text, c, &self, &self);
 	slot_map_release(&map);
 	resp_reply_text(c, &text);
 }
@@ -224,53 +237,63 @@ has_id(const struct slot_shard *shard, struct slice id)
 	    slice_equal(id, slice_of_string(shard->replica_id));
 }
 
-/* Copies the shard that has the id in CALL to *SHARD, without its ranges. Replies to an error. */
-static bool
-find_shard(const struct resp_call *call, struct slot_shard *shard)
+/* Returns the shard of MAP, or SELF, that has the id in CALL. Otherwise replies and returns NULL. */
+static const struct slot_shard *
+find_shard(const struct resp_call *call, const struct slot_map *map, struct slot_shard *self)
 {
 	const struct slice id = call->argv[2];
-	struct slot_map *map = take_map(call->conn);
 
-	if (map == NULL)
-		return false;
-	slot_shard_init(shard, call->conn, announced_self(call->conn->worker));
-	for (unsigned i = 0; i < map->count; i++)
+	for (unsigned i = 0; i < map->count + map->standbys; i++)
 		if (has_id(&map->shards[i], id))
-			slot_shard_init(shard, call->conn, map->shards[i].node);
-	slot_map_release(&map);
-	if (!has_id(shard, id))
-		resp_error(call->conn, "ERR Unknown node %.*s", resp_shown(id), id.ptr);
-	return has_id(shard, id);
+			return &map->shards[i];
+	slot_shard_init(self, call->conn, announced_self(call->conn->worker));
+	if (has_id(self, id))
+		return self;
+	resp_error(call->conn, "ERR Unknown node %.*s", resp_shown(id), id.ptr);
+	return NULL;
+}
+
+/* Replies with the replica ports of PRIMARY and of the COUNT - 1 shards that follow it. */
+static void
+reply_replicas(struct conn *c, const struct slot_shard *primary, unsigned count)
+{
+	resp_array(c, count);
+	for (unsigned i = 0; i < count; i++) {
+		struct buffer line = {0};
+
+		write_line(&line, c, primary + i, primary);
+		if (line.failed)
+			resp_memory_error(c);
+		else
+			resp_bulk(c, buffer_bytes(&line));
+		buffer_fini(&line);
+	}
 }
 
 void
 resp_exec_cluster_replicas(const struct resp_call *call)
 {
 	struct conn *c = call->conn;
-	struct buffer line = {0};
-	struct slot_shard shard;
+	struct slot_map *map = take_map(c);
+	struct slot_shard self;
+	const struct slot_shard *shard = map != NULL ? find_shard(call, map, &self) : NULL;
 
-	if (!find_shard(call, &shard))
-		return;
-	write_line(&line, c, &shard, PORT_REPLICA);
-	if (!slice_equal(call->argv[2], slice_of_string(shard.primary_id))) {
+	if (shard != NULL && !slice_equal(call->argv[2], slice_of_string(shard->primary_id)))
 		resp_error(c, "ERR The specified node is not a master");
-	} else if (line.failed) {
-		resp_memory_error(c);
-	} else {
-		resp_array(c, 1);
-		resp_bulk(c, buffer_bytes(&line));
-	}
-	buffer_fini(&line);
+	else if (shard != NULL) /* a standby's cluster port has no replica */
+		reply_replicas(c, shard, shard->slots > 0 ? 1 + map->standbys : shard == &self);
+	slot_map_release(&map);
 }
 
 void
 resp_exec_cluster_failure_reports(const struct resp_call *call)
 {
-	struct slot_shard shard;
+	struct slot_map *map = take_map(call->conn);
+	struct slot_shard self;
 
-	if (find_shard(call, &shard))
+	if (map != NULL && find_shard(call, map, &self) != NULL)
 		resp_integer(call->conn, 0);
+	slot_map_release(&map);
 }
 
 /* ---------------------------------------------------------------- the others */

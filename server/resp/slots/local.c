@@ -8,6 +8,14 @@
 #include "server/resp/program/frame.h"
 #include "server/resp/reply.h"
 
+bool
+local_is_full_replica(const struct conn *c)
+{
+	const struct cluster_worker *cw = c->worker->cluster;
+
+	return c->session->port == PORT_REPLICA && cw != NULL && topology_is_single(cw->topology);
+}
+
 uint64_t
 local_reporter(const struct conn *c)
 {
@@ -17,7 +25,8 @@ local_reporter(const struct conn *c)
 		return SURVEY_ALL_KEYS;
 	if (c->session->frame != NULL)
 		return c->session->frame->context->reporter;
-	return resp_is_cluster_client(c) ? cw->cluster->node_id : SURVEY_ALL_KEYS;
+	return resp_is_cluster_client(c) && !local_is_full_replica(c) ? cw->cluster->node_id
+								      : SURVEY_ALL_KEYS;
 }
 
 bool

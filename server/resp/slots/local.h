@@ -19,6 +19,10 @@ local_port(const struct conn *c)
 	return resp_is_cluster_client(c) ? (enum port_role)c->session->port : PORT_CLIENT;
 }
 
+/* Whether C is at a replica port with --placement=single. Every node's is then a replica of the one
+ * primary, so it shows all keys and serves all reads. */
+bool local_is_full_replica(const struct conn *c);
+
 /* Returns survey.reporter for a command of C. A script has that of its client, on whichever node it
  * runs. */
 uint64_t local_reporter(const struct conn *c);

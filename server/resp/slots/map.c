@@ -132,8 +132,8 @@ put_shards_node(
 
 /* BOUNDS has the first and the last slot of each of the shard's ranges. */
 static void
-put_shard(struct buffer *b, bool resp3, const struct slot_shard *shard, const struct draft *d,
-    const struct buffer *bounds)
+put_shard(struct buffer *b, bool resp3, const struct slot_shard *shard, unsigned standbys,
+    const struct draft *d, const struct buffer *bounds)
 {
 	put_map(b, resp3, 2);
 	put_string(b, "slots");
@@ -141,25 +141,26 @@ put_shard(struct buffer *b, bool resp3, const struct slot_shard *shard, const st
 	buffer_append(b, buffer_bytes(bounds));
 	b->failed |= bounds->failed;
 	put_string(b, "nodes");
-	put_head(b, '*', 2);
+	put_head(b, '*', 2 + standbys);
 	put_shards_node(b, resp3, shard, PORT_CLUSTER, d->has_tls);
-	put_shards_node(b, resp3, shard, PORT_REPLICA, d->has_tls);
+	for (unsigned i = 0; i <= standbys; i++)
+		put_shards_node(b, resp3, shard + i, PORT_REPLICA, d->has_tls);
 }
 
 static void
 add_range(struct slot_map *map, struct slot_shard *shard, unsigned first, unsigned last)
 {
-	const bool has_replica = shard->ranges.len == 0;
+	const unsigned replicas = shard->ranges.len == 0 ? 1 + map->standbys : 0;
 
 	for (unsigned resp3 = 0; resp3 < 2; resp3++) {
 		struct buffer *b = &map->slots_reply[resp3];
 
-		put_head(b, '*', 3u + has_replica);
+		put_head(b, '*', 3 + replicas);
 		put_head(b, ':', first);
 		put_head(b, ':', last);
 		put_slots_node(b, resp3, shard, PORT_CLUSTER);
-		if (has_replica)
-			put_slots_node(b, resp3, shard, PORT_REPLICA);
+		for (unsigned i = 0; i < replicas; i++)
+			put_slots_node(b, resp3, shard + i, PORT_REPLICA);
 	}
 	if (first == last)
 		buffer_printf(&shard->ranges, " %u", first);
@@ -190,7 +191,8 @@ write_replies(struct slot_map *map, const struct draft *d)
 	}
 	for (const struct slot_shard *s = map->shards; s < map->shards + map->count; s++) {
 		for (unsigned resp3 = 0; resp3 < 2; resp3++)
-			put_shard(&map->shards_reply[resp3], resp3, s, d, &bounds[s->node]);
+			put_shard(&map->shards_reply[resp3], resp3, s, map->standbys, d,
+			    &bounds[s->node]);
 		buffer_fini(&bounds[s->node]);
 	}
 }
@@ -226,6 +228,33 @@ add_shard(struct slot_map *map, const struct conn *c, unsigned node, unsigned sl
 		map->unannounced = shard;
 }
 
+/* Most clients forget the addresses that the map lacks. If it had only one node, they could not ask
+ * for a new map after that node's crash. */
+static void
+add_standbys(struct slot_map *map, const struct conn *c, const struct topology *t)
+{
+	ASSERT(map->count == 1);
+	for (unsigned node = 0; node < topology_count(t); node++) {
+		const struct topology_node *listed = topology_node(t, node);
+		struct slot_shard *standby = &map->shards[1 + map->standbys];
+
+		if (node == map->shards[0].node || !listed->eligible || listed->witness)
+			continue;
+		slot_shard_init(standby, c, node);
+		map->standbys += standby->address.ports[PORT_REPLICA] != 0;
+	}
+}
+
+unsigned
+slot_map_own_primary(const struct worker *w)
+{
+	const unsigned primary = w->cluster != NULL && topology_is_single(w->cluster->topology)
+	    ? topology_slot_primary(w->cluster->topology, 0)
+	    : NO_NODE;
+
+	return primary != NO_NODE ? primary : announced_self(w);
+}
+
 static bool
 is_whole(const struct slot_map *map)
 {
@@ -259,6 +288,8 @@ build_map(const struct conn *c, const struct topology *t)
 	for (unsigned node = 0; node < nodes; node++)
 		if (d.slots[node] > 0)
 			add_shard(map, c, node, d.slots[node]);
+	if (t != NULL && topology_is_single(t) && map->count > 0)
+		add_standbys(map, c, t);
 	write_replies(map, &d);
 	if (!is_whole(map))
 		slot_map_release(&map);

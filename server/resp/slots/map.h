@@ -40,8 +40,10 @@ struct slot_map {
 	/* The replies to CLUSTER SLOTS and SHARDS, by resp_is_3. */
 	struct buffer slots_reply[2], shards_reply[2];
 
-	unsigned count;
-	struct slot_shard shards[]; /* the nodes with slots, in the order of the topology */
+	/* COUNT nodes with slots, in the order of the topology. With --placement=single that is one,
+	 * and STANDBYS other nodes follow, whose replica ports are listed as its replicas. */
+	unsigned count, standbys;
+	struct slot_shard shards[];
 };
 
 /* NULL if memory is out. */
@@ -52,6 +54,9 @@ void slot_maps_free(struct slot_maps **maps);
  * After a change this takes a few milliseconds. */
 struct slot_map *slot_map_take(const struct conn *c);
 void slot_map_release(struct slot_map **map);
+
+/* Returns the index of the node whose replica W's replica port appears as. */
+unsigned slot_map_own_primary(const struct worker *w);
 
 /* Describes the node with the index NODE in the topology of C's worker, without any slots. */
 void slot_shard_init(struct slot_shard *shard, const struct conn *c, unsigned node);

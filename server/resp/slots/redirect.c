@@ -10,6 +10,7 @@
 #include "server/resp/announce.h"
 #include "server/resp/impl.h"
 #include "server/resp/multi.h"
+#include "server/resp/slots/local.h"
 
 /* session->moved: the slots that were redirected since the client's input last ran empty. The client
  * will send those commands again, and no later command of the pipeline may pass them. */
@@ -100,6 +101,12 @@ follows_moved_watch(const struct resp_call *call)
 	return s->moved != NULL && s->moved->has_watch && s->divert != NULL;
 }
 
+static bool
+reads_from_replica(const struct resp_call *call)
+{
+	return local_is_full_replica(call->conn) && !(call->row->flags & CMD_WRITE);
+}
+
 static enum verdict
 judge(const struct resp_call *call, struct target *t)
 {
@@ -121,7 +128,7 @@ judge(const struct resp_call *call, struct target *t)
 		return find_primary(c, t) ? MOVES : MUST_FOLLOW;
 	}
 	t->slot = slot_of_key(call->argv[resp_key_index(call, 0)]);
-	if (!is_pinned(call) && find_primary(c, t))
+	if (!is_pinned(call) && !reads_from_replica(call) && find_primary(c, t))
 		return MOVES;
 	return s->moved != NULL && (s->moved->bits[t->slot / 64] >> t->slot % 64 & 1) ? MUST_FOLLOW
 										      : STAYS;
