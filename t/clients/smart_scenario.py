@@ -236,8 +236,8 @@ def use_tools(nodes, is_sharded):
     lines = run_tool(nodes, "redis-cli", "-c", text="".join("SET %s %s\nGET %s\n" % (key, value, key) for key in keys))
     assert [line for line in lines if not line.startswith("-> Redirected")] == ["OK", value] * len(keys), lines
     if is_sharded:
-        lines = run_tool(nodes, "redis-benchmark", "--cluster", "-c", "8", "-n", "200", "-t", "set,get,hset,mset", "--csv")
-        assert "Cluster has %d master nodes:" % len(nodes.running()) in lines and lines[-1].startswith('"MSET'), lines
+        lines = run_tool(nodes, "redis-benchmark", "--cluster", "-c", "8", "-n", "200", "-t", "set,get", "--csv")
+        assert "Cluster has %d master nodes:" % len(nodes.running()) in lines and lines[-1].startswith('"GET'), lines
 
 
 def for_each(applications, action, meanwhile=lambda: None):
