@@ -38,6 +38,8 @@ nobase_dist_doc_DATA = \
 	doc/queues.md \
 	doc/recipes.md \
 	doc/recovery.md \
+	doc/redis-cluster-details.md \
+	doc/redis-cluster.md \
 	doc/redis-commands.md \
 	doc/redis-conf.md \
 	doc/redis-profile.md \

@@ -18,6 +18,7 @@ SCRIPT_TESTS += \
 	t/manual/production.py \
 	t/manual/readme.py \
 	t/manual/recipes.py \
+	t/manual/redis_cluster.py \
 	t/manual/redis_page.py \
 	t/manual/redis_profile.py \
 	t/manual/redis_sentinel.py \
