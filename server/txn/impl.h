@@ -163,6 +163,7 @@ struct txn {
 	unsigned db, guards;
 	size_t guarded, locked; /* so many keys have a guard; have been asked for */
 	bool has_widened;       /* it lacks a guard that it should have had from the start */
+	bool expects_one_slot;  /* see txn_expect_one_slot */
 	bool writes_all;        /* see txn_write_all */
 	uint32_t *index;
 	size_t slots, indexed;

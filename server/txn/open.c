@@ -72,6 +72,12 @@ txn_open(struct txn *t, enum txn_reach reach, unsigned db)
 	t->reach = reach > t->reach ? reach : t->reach;
 }
 
+void
+txn_expect_one_slot(struct txn *t)
+{
+	t->expects_one_slot = true;
+}
+
 enum txn_reach
 txn_reach(const struct txn *t)
 {
@@ -113,12 +119,22 @@ guard_key(struct txn *t, struct slice name)
 	return add_guard(t, key.db, tag) && tag.len == 0;
 }
 
+/* A key without a tag has no guard in its slot, and is rarely in one slot with another key. */
+static bool
+has_one_untagged_key(const struct txn *t)
+{
+	return txn_key_count(t) == 1 &&
+	    !topology_is_tagged(t->worker->cluster->topology, txn_key_name(t, 0));
+}
+
 void
 txn_add_guards(struct txn *t)
 {
 	const bool alone =
 	    t->worker->cluster == NULL || topology_is_single(t->worker->cluster->topology);
 
+	if (t->expects_one_slot && t->reach == TXN_GROUP && has_one_untagged_key(t))
+		t->reach = TXN_CLOSED;
 	if (t->reach == TXN_CLOSED)
 		return;
 	for (; !alone && t->guarded < txn_key_count(t); t->guarded++)

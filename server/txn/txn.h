@@ -204,6 +204,10 @@ enum txn_reach { TXN_CLOSED, TXN_GROUP, TXN_WIDE };
 void txn_open(struct txn *t, enum txn_reach reach, unsigned db);
 enum txn_reach txn_reach(const struct txn *t);
 
+/* Before the start: T is not expected to leave the slot of its keys, so it asks no other node for a
+ * guard. If it leaves the slot after a write, it can deadlock with a wide one until a timeout. */
+void txn_expect_one_slot(struct txn *t);
+
 /* Whether T is likely to lock further keys on any node. */
 bool txn_may_spread(const struct txn *t);
 

@@ -81,6 +81,8 @@ def use_one_slot(c, other, tag):
     assert c.pipeline([["SET", a, n] for n in range(100)] + [["GET", a], ["GET", b]] * 50) == ["OK"] * 100 + [b"99", None] * 50
     assert c.pipeline([["WATCH", a], ["GET", a], ["MULTI"], ["RENAME", a, b], ["EXEC"]]) == ["OK", b"99", "OK", "QUEUED", ["OK"]]
     assert c.pipeline([["EVAL", "return redis.call('INCR', KEYS[1])", 1, b]] * 3 + [["FCALL", "f", 1, b]]) == [100, 101, 102, 1]
+    assert c.call("EVAL", "return redis.call('INCR', KEYS[1] .. ':undeclared')", 1, a) > 0
+    assert c.call("EVAL", "local keys = {KEYS[1]} return redis.call('SET', keys[1], 'v')", 1, tag) == "OK"
     c.send("BLMOVE", a, a + "2", "LEFT", "LEFT", 0)
     testlib.wait_for(lambda: b"blocked_clients:1" in other.call("INFO", "clients"), "a blocked client")
     assert other.call("LPUSH", a, "job") == 1 and c.read() == b"job"
@@ -191,6 +193,20 @@ def a_current_map_saves_every_hop():
         check_nothing_is_forwarded(cluster, 1)
 
 
+def scripts_on_one_slot_need_no_other_node():
+    """On the client port they would wait for their database's lock, which one of the paused nodes has."""
+    with RedisNodes(3, ["--ring=slots", "--scripts", "--failover=off", "--peer-timeout=60000"], votes=False) as cluster:
+        for node, ports in enumerate(cluster.redis_ports):
+            tag, far = tag_of(cluster, node), tag_of(cluster, (node + 1) % 3)
+            assert ask(ports.cluster, "SET", tag, 0) == "OK"
+            with voting.paused(*(other.pid for other in cluster.nodes if other is not cluster.nodes[node])):
+                assert ask(ports.cluster, "EVAL", "return redis.call('INCR', KEYS[1] .. ':undeclared')", 1, "{%s}a" % tag) == 1
+                assert ask(ports.cluster, "EVAL", "local keys = {KEYS[1]} return redis.call('INCR', keys[1])", 1, tag) == 1
+            for key in tag, "{%s}a" % tag:
+                leaves = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1]) -- " + key
+                assert [ask(ports.cluster, "EVAL", leaves, 1, key, "{%s}%s" % (far, key)) for _ in range(2)] == [1, 2]
+
+
 def clients_are_not_bounced_while_slots_move():
     with RedisNodes(3, ["--ring=slots", "-t", "2"]) as cluster:
         wait_moved(cluster, 0, tag_of(cluster, 1), 1)
@@ -229,5 +245,6 @@ def a_node_without_quorum_sends_clients_away():
 
 
 if __name__ == "__main__":
-    voting.run([a_current_map_saves_every_hop, clients_are_not_bounced_while_slots_move, permissions_come_before_redirects,
+    voting.run([a_current_map_saves_every_hop, scripts_on_one_slot_need_no_other_node,
+                clients_are_not_bounced_while_slots_move, permissions_come_before_redirects,
                 a_node_without_quorum_sends_clients_away], __doc__)

@@ -1,6 +1,7 @@
 /* server/resp/script/eval.c: EVAL, its variants and SCRIPT LOAD as programs; what a script may do. */
 #include <string.h>
 
+#include "server/link/cluster.h"
 #include "base/key_name.h"
 #include "base/log.h"
 #include "base/monotonic.h"
@@ -431,6 +432,14 @@ script_has_no_writes(const struct resp_call *call)
 	return s != NULL && s->shebang.no_writes;
 }
 
+/* Redis Cluster fails a script that uses a key of another node, so its clients' scripts do not. */
+static bool
+is_bound_to_slot(const struct conn *c)
+{
+	return resp_is_cluster_client(c) && c->worker->cluster != NULL &&
+	    ring_kind_base(topology_kind(c->worker->cluster->topology)) == RING_SLOTS;
+}
+
 /* A node that lacks the script fetches it, and starts again with its reach. After other commands that
  * may be too late. */
 void
@@ -446,6 +455,8 @@ script_declare(const struct resp_call *call, struct txn *t, unsigned db)
 		return;
 	}
 	txn_run_once(t);
+	if (is_bound_to_slot(call->conn))
+		txn_expect_one_slot(t);
 	if (call->row->flags & CMD_WRITE)
 		txn_write_all(t);
 	if ((s = script_of(call, error)) != NULL) {
