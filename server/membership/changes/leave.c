@@ -24,7 +24,8 @@
 #define PEER_WAIT_SHORT_MS 6000u
 #define PEER_WAIT_LONG_MS  240000u
 
-/* Sentinel clients that follow no events, such as Redisson, ask for the master every second. */
+/* Sentinel clients that follow no events, such as Redisson, ask for the master every second. A cluster
+ * client needs one MOVED. */
 #define CLIENTS_MOVE_MS 1200u
 
 int
@@ -136,13 +137,23 @@ awaits_disk(const struct server *server)
 	return server->settings->durable && journal_state(server->journal) >= JOURNAL_FULL;
 }
 
-/* Whether Sentinel clients may still be moving to the next master. This node forwards meanwhile. */
+/* Whether Redis Cluster or Sentinel clients are told to use this node. */
+static bool
+is_named_to_clients(struct cluster *cl)
+{
+	const struct settings *s = cl->server->settings;
+
+	return (s->redis_cluster_port != 0 && has_keys(cl)) ||
+	    sentinel_is_master(s, cl->topology, cl->node_id);
+}
+
+/* Whether such clients may still be moving away. This node redirects or forwards meanwhile. */
 static bool
 awaits_clients(struct membership_thread *t)
 {
 	struct leave *l = &t->leave;
 
-	if (!l->was_master || has_keys(t->cluster))
+	if (!l->had_clients || has_keys(t->cluster))
 		return false;
 	if (l->clients_until == 0)
 		l->clients_until = monotonic_ms() + CLIENTS_MOVE_MS;
@@ -161,8 +172,7 @@ leave_tick(struct membership_thread *t)
 		(t->settle.state != SETTLE_DONE || t->settle.lost));
 	if (begun == 0 || l->done || (l->until == 0 && is_needed(t, begun)))
 		return;
-	l->was_master |= sentinel_is_master(
-	    t->cluster->server->settings, t->cluster->topology, t->cluster->node_id);
+	l->had_clients |= is_named_to_clients(t->cluster);
 	if (awaits_clients(t))
 		return;
 	if (l->until == 0 || awaits_copy(t, begun) || blocker_delays(t))

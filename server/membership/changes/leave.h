@@ -10,7 +10,7 @@
  *
  * In either mode the node first waits for any peer that has just restarted and is loading its keys.
  * The time for the handover does not run out while a replica is still copying this node's items.
- * After the handover, the master of a Sentinel name gives its clients a moment to move.
+ * After the handover, Redis Cluster and Sentinel clients get a moment to move.
  */
 #ifndef SERVER_MEMBERSHIP_CHANGES_LEAVE_H
 #define SERVER_MEMBERSHIP_CHANGES_LEAVE_H
@@ -25,7 +25,7 @@ struct leave {
 	unsigned limit;         /* milliseconds for the handover; written before BEGUN */
 	uint64_t until;         /* the deadline of the handover; 0 = it has not begun */
 	bool delayed;           /* the log has reported that the node waits for a peer */
-	bool was_master;        /* sentinels have sent clients to this node */
+	bool had_clients;       /* such clients have been sent to this node */
 	uint64_t clients_until; /* when these must have moved; 0 = the handover goes on */
 	bool done;
 	int fd; /* an eventfd: readable when others own the keys, or no time is left */
