@@ -264,6 +264,10 @@ struct cluster_worker {
 	/* Atomic: the cluster's thread sets it every 20 ms, this worker clears it in its next turn. */
 	bool tick;
 
+	/* See server/resp/abandoned.h. */
+	uint64_t clients_checked; /* RESUMED, when it last looked for clients that have left */
+	bool probes_clients;
+
 	/* See server/membership/idle.h. */
 	bool idle; /* atomic */
 	uint64_t
@@ -300,6 +304,16 @@ cluster_relayed_peers(const struct cluster *cl)
 	for (unsigned i = 0; i < TOPOLOGY_NODES_MAX; i++)
 		count += load_relaxed(&cl->relayed[i]) != 0;
 	return count;
+}
+
+/* Whether this node needs a quorum and reaches none. The others may have a later topology then. */
+static inline bool
+cluster_lacks_quorum(const struct cluster *cl)
+{
+	const struct keeper_page *page = cl->keeper.page;
+
+	return page != NULL && load_relaxed(&page->rule) != KEEPER_NONE &&
+	    load_relaxed(&page->minority);
 }
 
 /* Whether this node owns the keys at POINT of the ring by T. */

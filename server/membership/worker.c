@@ -2,6 +2,7 @@
  * gives the rooms below their part in the order in which they need each other. */
 #include <stdlib.h>
 
+#include "server/resp/abandoned.h"
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/core/server.h"
@@ -122,11 +123,14 @@ membership_turn_begin(struct worker *w)
 	if (unlikely(publish_is_due(cw))) {
 		take_topology(w);
 		standing_look(w);
+		abandoned_look(w);
 		attached_tick(w);
 		sentinel_tick(w);
 	}
-	if (unlikely(worker_lease_has_ended(w)) || unlikely(cw->standing != CLUSTER_ANSWERS))
+	if (unlikely(worker_lease_has_ended(w)) || unlikely(cw->standing != CLUSTER_ANSWERS)) {
 		standing_look(w);
+		abandoned_look(w);
+	}
 	if (unlikely(cw->stale != NULL) &&
 	    replicate_marked_epoch(cw->cluster->replicate) == topology_epoch(cw->topology)) {
 		replicate_release_stale(cw->replicate);
@@ -151,6 +155,8 @@ membership_turn_begin(struct worker *w)
 		functions_tick(w);
 		(w->server->settings->sidecar ? uplinks_tick : attached_tick)(w);
 		tracking_tick(w);
+		abandoned_look(w);
+		sentinel_dismiss_clients(w);
 		sentinel_tick(w);
 		grant_tick(w);
 		if (w->server->warm != NULL)

@@ -1,5 +1,6 @@
 noinst_LIBRARIES += server/resp/libresp.a
 server_resp_libresp_a_SOURCES = \
+	server/resp/abandoned.c server/resp/abandoned.h \
 	server/resp/acl.h server/resp/acl_rules.c server/resp/acl_users.c \
 	server/resp/announce.c server/resp/announce.h \
 	server/resp/call.c server/resp/call.h \

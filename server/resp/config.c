@@ -213,7 +213,7 @@ value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
 	case PARAMETER_CLUSTER_ENABLED:
 		return yes_or_no(resp_is_cluster_client(c));
 	case PARAMETER_CLUSTER_READS:
-		return yes_or_no(s->minority != MINORITY_REFUSE);
+		return yes_or_no(s->given[SETTING_minority] && s->minority != MINORITY_REFUSE);
 	case PARAMETER_DAEMONIZE:
 		return yes_or_no(s->daemonize);
 	case PARAMETER_DIR:

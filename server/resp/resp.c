@@ -267,6 +267,8 @@ write_outcome(char *p, const struct reply_to *to, const struct outcome *outcome)
 		return resp_write_raw(p, RESP_OK);
 	if (outcome->kind == OUTCOME_REPLICAS)
 		return resp_write_integer(p, outcome->replicas);
+	if (outcome->client != NULL && outcome_is_outage(outcome->kind))
+		sentinel_note_outage(outcome->client);
 	p = stpcpy(p, code_of(outcome, to));
 	p = resp_write_text(p, outcome_text(outcome, text));
 	return resp_write_raw(p, SLICE_LITERAL("\r\n"));

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/resp/abandoned.h"
 #include "proto/resp/table.h"
 #include "server/core/listen.h"
 #include "server/core/logins.h"
@@ -50,8 +51,11 @@ resp_session_of(struct conn *c)
 	lock_take(&w->conns_lock);
 	c->session = s;
 	lock_release(&w->conns_lock);
-	if (!c->inner)
-		resp_session_note_user(c);
+	if (c->inner)
+		return s;
+	resp_session_note_user(c);
+	if (abandoned_in_backlog(c))
+		store_relaxed(&s->killed, true);
 	return s;
 }
 

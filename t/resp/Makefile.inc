@@ -34,7 +34,7 @@ SCRIPT_TESTS += t/resp/functions.py
 EXTRA_DIST += t/resp/diff_functions.py
 
 CRITERION_UNIT += t/resp/test_redirect
-SCRIPT_TESTS += t/resp/redirects.py
+SCRIPT_TESTS += t/resp/redirects.py t/resp/abandoned.py
 CRITERION_UNIT += t/resp/test_local
 SCRIPT_TESTS += t/resp/fan_out.py
 

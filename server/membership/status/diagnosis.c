@@ -123,12 +123,6 @@ uses_leases(const struct cluster *cl)
 }
 
 static bool
-lacks_quorum(const struct cluster *cl)
-{
-	return uses_leases(cl) && load_relaxed(&cl->keeper.page->minority);
-}
-
-static bool
 lacks_lease(const struct cluster *cl)
 {
 	const struct topology *top = cl->topology;
@@ -149,12 +143,12 @@ cannot_write(
 	if (load_relaxed(&cl->incomplete))
 		return found(r, HEALTH_NO_LEASE,
 		    "incomplete: its data directory is empty, old or damaged; see ringctl status");
-	if (lacks_quorum(cl) && v->authority != 0)
+	if (cluster_lacks_quorum(cl) && v->authority != 0)
 		return found(r, HEALTH_NO_QUORUM, "no quorum: cannot reach etcd and some peers");
-	if (lacks_quorum(cl) && v->voters == 0)
+	if (cluster_lacks_quorum(cl) && v->voters == 0)
 		return found(
 		    r, HEALTH_NO_QUORUM, "no quorum: cannot reach enough peers to bootstrap");
-	if (lacks_quorum(cl))
+	if (cluster_lacks_quorum(cl))
 		return found(r, HEALTH_NO_QUORUM, "no quorum: %u of %u voters are reachable",
 		    (unsigned)v->voters_heard, (unsigned)v->voters);
 	if (lacks_lease(cl) && v->authority == 0 && v->voters > 0 &&
@@ -181,7 +175,8 @@ waits_for_peers(const struct membership_thread *t, const struct census *c, struc
 	unsigned nodes = (unsigned)topology_count(t->cluster->topology);
 
 	if (t->diagnosis.has_served || c->down == 0 || !uses_leases(t->cluster) ||
-	    (!lacks_quorum(t->cluster) && (2 * (c->up + 1) > nodes || !lacks_lease(t->cluster))))
+	    (!cluster_lacks_quorum(t->cluster) &&
+		(2 * (c->up + 1) > nodes || !lacks_lease(t->cluster))))
 		return false;
 	return found(r, HEALTH_WAITING, "waiting for peers to start: %u of %u nodes are up",
 	    c->up + 1, nodes);

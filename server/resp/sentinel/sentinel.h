@@ -35,6 +35,12 @@ void sentinel_unsubscribe_all(struct conn *c);
 /* Tells W's subscribers what has changed. Call it at each tick, and after a change of topology. */
 void sentinel_tick(struct worker *w);
 
+/* A command of C fails because of an outage. */
+void sentinel_note_outage(const struct conn *c);
+
+/* If this node has no quorum, closes such connections after their replies. Call it at each tick. */
+void sentinel_dismiss_clients(struct worker *w);
+
 /* Whether, by T, sentinels with the settings S send any clients to the node NODE_ID. Any thread. */
 bool sentinel_is_master(const struct settings *s, const struct topology *t, uint64_t node_id);
 

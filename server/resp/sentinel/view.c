@@ -57,15 +57,6 @@ sentinel_is_master(const struct settings *s, const struct topology *t, uint64_t 
 
 /* ---------------------------------------------------------------- up and down */
 
-static bool
-has_quorum(const struct cluster *cl)
-{
-	const struct keeper_page *page = cl->keeper.page;
-
-	return page == NULL || load_relaxed(&page->rule) == KEEPER_NONE ||
-	    !load_relaxed(&page->minority);
-}
-
 /* Each new epoch begins with a short wait for its lease, which clients need not know. But a node
  * that was hung must not present itself as the master before it has heard of its failover. */
 static bool
@@ -95,7 +86,7 @@ basis_of(struct worker *w, struct view_basis *basis)
 
 	*basis = (struct view_basis){.epoch = cluster_epoch_of(w),
 	    .announced_version = announced_version(w->server),
-	    .has_quorum = cw == NULL || has_quorum(cw->cluster),
+	    .has_quorum = cw == NULL || !cluster_lacks_quorum(cw->cluster),
 	    .is_up = {true}};
 	for (unsigned i = 0; cw != NULL && i < topology_count(cw->topology); i++)
 		basis->is_up[i] = i == cw->self ? self_is_up(w) : peer_is_up(w, i);

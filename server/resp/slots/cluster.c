@@ -15,15 +15,10 @@
 
 /* ---------------------------------------------------------------- the state of the cluster */
 
-/* The rest of the cluster may have a later topology then. */
 static bool
 lacks_quorum(const struct worker *w)
 {
-	const struct keeper_page *page =
-	    w->cluster != NULL ? w->cluster->cluster->keeper.page : NULL;
-
-	return page != NULL && load_relaxed(&page->rule) != KEEPER_NONE &&
-	    load_relaxed(&page->minority);
+	return w->cluster != NULL && cluster_lacks_quorum(w->cluster->cluster);
 }
 
 static bool

@@ -11,6 +11,7 @@
 #include "server/resp/impl.h"
 #include "server/resp/multi.h"
 #include "server/resp/slots/local.h"
+#include "server/settings/settings.h"
 
 /* session->moved: the slots that were redirected since the client's input last ran empty. The client
  * will send those commands again, and no later command of the pipeline may pass them. */
@@ -34,10 +35,8 @@ struct target {
 static bool
 trusts_own_map(const struct cluster_worker *cw)
 {
-	const struct keeper_page *page = cw->cluster->keeper.page;
-
 	return cw->standing == CLUSTER_ANSWERS && load_relaxed(&cw->cluster->settled) &&
-	    (page == NULL || !load_relaxed(&page->minority));
+	    !cluster_lacks_quorum(cw->cluster);
 }
 
 /* Whether a client may be sent to the primary of T's slot, which it then fills in. A node that had
@@ -56,9 +55,20 @@ find_primary(const struct conn *c, struct target *t)
 	return t->primary.ports[PORT_CLUSTER] != 0;
 }
 
+/* A client would go on reading stale values here, although the others have quorum and it knows them.
+ * So --minority=readonly applies to these ports only if an operator has chosen it. */
+static bool
+refuses_reads(const struct worker *w)
+{
+	return unlikely(w->cluster->standing == CLUSTER_READS) &&
+	    !w->server->settings->given[SETTING_minority];
+}
+
 unsigned
 redirect_count_staying(struct conn *c, const struct store_key *keys, unsigned n)
 {
+	if (refuses_reads(c->worker))
+		return 0;
 	for (unsigned i = 0; i < n; i++) {
 		const struct slice name = slice_of(keys[i].data, keys[i].len);
 		struct target t;
@@ -204,6 +214,9 @@ redirect_admit(const struct resp_call *call)
 	enum verdict verdict = judge(call, &t);
 
 	redirect_end_wait(call->conn);
+	if (call->key != NULL && call->conn->worker->cluster != NULL &&
+	    refuses_reads(call->conn->worker) && !(call->row->flags & CMD_WRITE))
+		return resp_refuse(call, "CLUSTERDOWN this node has no quorum");
 	if (verdict != STAYS && !ends_input(call) && !remember(call, t.slot))
 		verdict = STAYS;
 	if (s->divert != NULL && call->key != NULL)
