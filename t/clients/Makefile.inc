@@ -13,7 +13,8 @@ SCRIPT_TESTS += \
 	t/clients/redis_clients.py \
 	t/clients/ring_clients.py \
 	t/clients/ruby_client.py \
-	t/clients/smart_clients.py
+	t/clients/smart_clients.py \
+	t/clients/smart_faults.py
 
 EXTRA_DIST += \
 	t/clients/bullmq_drain.js \

@@ -145,6 +145,10 @@ class Lab:
         with _inside(self.name(node)):
             return socket.create_connection((address, port), timeout)
 
+    def inside(self, node):
+        """A context in which this thread makes its connections as NODE."""
+        return _inside(self.name(node))
+
     def _say(self, **what):
         self.control.send(json.dumps(what).encode())
         return json.loads(self.control.recv(65536))
