@@ -87,6 +87,11 @@ def wait_for(condition, what):
         time.sleep(min(max(0.005, waited / 20), 0.03))
 
 
+def wait_for_value(ask, expected, what):
+    """Repeats ASK until it returns EXPECTED."""
+    wait_for(lambda: ask() == expected, lambda: "%s: %r instead of %r" % (what, ask(), expected))
+
+
 def wait_for_reply(ask, expected, what):
     """Repeats ASK while it returns SERVER_ERROR, as a cluster does during a fault. Any other reply must be EXPECTED."""
     def answered():

@@ -46,7 +46,7 @@ def ask(port, *words):
 
 
 def wait_moved(cluster, asked, tag, node):
-    testlib.wait_for_reply(lambda: ask(cluster.redis_ports[asked].cluster, "TYPE", tag), moved(cluster, tag, node), "a redirect")
+    testlib.wait_for_value(lambda: ask(cluster.redis_ports[asked].cluster, "TYPE", tag), moved(cluster, tag, node), "a redirect")
 
 
 def count(cluster, *names):
@@ -227,7 +227,7 @@ def permissions_come_before_redirects():
         users.flush()
         with RedisNodes(3, ["--placement=single", "--users=" + users.name]) as cluster, Resp(cluster.redis_ports[1].cluster) as c:
             assert c.call("GET", "a").startswith(("NOAUTH ", "NOPERM ")) and c.call("AUTH", "reader", "pw") == "OK"
-            testlib.wait_for_reply(lambda: c.call("GET", "a"), moved(cluster, "a", 0), "a redirect")
+            testlib.wait_for_value(lambda: c.call("GET", "a"), moved(cluster, "a", 0), "a redirect")
             assert [reply.split()[0] for reply in c.pipeline([["GET", "b"], ["SET", "a", 1], ["GET", "a"]])] == ["NOPERM", "NOPERM", "MOVED"]
 
 

@@ -199,7 +199,7 @@ def addresses_are_announced():
         voting.stop(last)
         options, last.options = last.options, [option for option in last.options if not option.startswith("--redis-")]
         voting.start(last)
-        testlib.wait_for_reply(lambda: ask(port, "CLUSTER", "SLOTS"),
+        testlib.wait_for_value(lambda: ask(port, "CLUSTER", "SLOTS"),
                                "CLUSTERDOWN node n2 has announced no cluster port: start it with --redis-cluster-port", "an error")
         assert fields_of(ask(port, "CLUSTER", "INFO"))["cluster_state"] == "fail"
 

@@ -22,9 +22,9 @@ with testlib.Cluster(2, ["-m", "64", "-t", "1"], program=OLD) as cluster:
     restart(first, testlib.ringcached_path(), first.options + options_of(ports[0]))
     cluster.wait_linked()
     with Resp(ports[0].cluster) as c:
-        testlib.wait_for_reply(lambda: c.call("CLUSTER", "SLOTS"), ERROR, "an error that names the old node")
+        testlib.wait_for_value(lambda: c.call("CLUSTER", "SLOTS"), ERROR, "an error that names the old node")
         assert c.pipeline([("SET", key, 1) for key in range(20)]) == ["OK"] * 20
         restart(second, first.program, old_options + options_of(ports[1]))
         testlib.wait_for(lambda: ":%d@" % ports[1].cluster in str(c.call("CLUSTER", "NODES")), "a map with both nodes")
         restart(second, OLD, old_options)
-        testlib.wait_for_reply(lambda: c.call("CLUSTER", "SLOTS"), ERROR, "an error after the rollback")
+        testlib.wait_for_value(lambda: c.call("CLUSTER", "SLOTS"), ERROR, "an error after the rollback")
