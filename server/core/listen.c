@@ -52,8 +52,10 @@ add_listener(struct listen *l, int fd)
 	    .role = (uint8_t)l->role,
 	    .is_extra =
 		l->role > (redis_lacks_client_port(l->settings) ? PORT_CLUSTER : PORT_CLIENT)};
-	if (all[l->count].is_extra)
+	if (all[l->count].is_extra) {
 		all[l->count].protocol = BINDING_RESP;
+		all[l->count].with_resp = false;
+	}
 	return &all[l->count++];
 }
 
