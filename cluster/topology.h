@@ -306,7 +306,7 @@ topology_slot_primary(const struct topology *t, unsigned slot)
 }
 
 /* Returns the node that reports the keys of the node INDEX to Redis Cluster clients, which ask only
- * nodes with slots. That is INDEX, unless no slot begins in any of its arcs. */
+ * nodes with slots. That is INDEX, unless it has keys and is the primary of no slot. */
 unsigned topology_reporter(const struct topology *t, unsigned index);
 
 /* The first holder of each of N POINTS, or TOPOLOGY_NODES_MAX if a point has none. */

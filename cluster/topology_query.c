@@ -254,11 +254,16 @@ topology_holders(const struct topology *t, uint32_t point, uint16_t *holders, un
 /* Odd, so that it visits all slots, and large, so that it soon meets all nodes. */
 #define SLOT_STRIDE 6257u
 
-/* Only on the other rings can a node have keys and no slot. */
+/* Whether NODE can have keys and no slot. Without replicas, a node that has failed over keeps its keys. */
 static bool
-follows_slots(const struct topology *t)
+may_lack_slot(const struct topology *t, const struct topology_node *node)
 {
-	return topology_is_single(t) || ring_kind_base(t->options.kind) == RING_SLOTS;
+	if (node->witness)
+		return false;
+	if (!node->eligible)
+		return t->options.replicas == 0 && !node->replaced;
+	return !node->awaited && !topology_is_single(t) &&
+	    ring_kind_base(t->options.kind) != RING_SLOTS;
 }
 
 void
@@ -267,15 +272,15 @@ topology_find_reporters(struct topology *t)
 	bool lacks_slot[TOPOLOGY_NODES_MAX + 1] = {false};
 	unsigned lacking = 0, deputy = TOPOLOGY_NODES_MAX;
 
-	for (unsigned i = 0; i < t->count && !follows_slots(t); i++) {
-		lacks_slot[i] =
-		    t->nodes[i].eligible && !t->nodes[i].witness && !t->nodes[i].awaited;
+	for (unsigned i = 0; i < t->count; i++) {
+		lacks_slot[i] = may_lack_slot(t, &t->nodes[i]);
 		lacking += lacks_slot[i];
 	}
 	for (unsigned i = 0; i < SLOT_COUNT && lacking > 0; i++) {
 		const unsigned primary = topology_slot_primary(t, i * SLOT_STRIDE % SLOT_COUNT);
 
-		if (deputy == TOPOLOGY_NODES_MAX && lacks_slot[primary])
+		if (deputy == TOPOLOGY_NODES_MAX && primary < t->count &&
+		    !t->nodes[primary].awaited)
 			deputy = primary;
 		lacking -= lacks_slot[primary];
 		lacks_slot[primary] = false;

@@ -26,6 +26,7 @@ struct subscriber {
 	struct push *push;
 	struct push_worker *home;
 	enum port_role port;
+	bool has_all_events;
 	const struct subscriber_ops *ops; /* NULL once the worker has gone */
 	LIST_ENTRY(subscriber) entry;     /* in one of HOME's lists */
 
@@ -221,7 +222,8 @@ subscriber_check(
 /* ---------------------------------------------------------------- life */
 
 struct subscriber *
-subscriber_new(struct conn *c, enum port_role port, const struct subscriber_ops *ops)
+subscriber_new(
+    struct conn *c, enum port_role port, bool has_all_events, const struct subscriber_ops *ops)
 {
 	struct subscriber *s = malloc(sizeof(*s));
 
@@ -232,6 +234,7 @@ subscriber_new(struct conn *c, enum port_role port, const struct subscriber_ops 
 	    .push = c->worker->server->push,
 	    .home = push_worker_of(c->worker),
 	    .port = port,
+	    .has_all_events = has_all_events,
 	    .ops = ops};
 	for (unsigned kind = 0; kind < PUSH_KINDS; kind++)
 		TAILQ_INIT(&s->subscriptions[kind]);
@@ -374,7 +377,7 @@ subscribers_lose(struct worker *w, const struct losses *lost)
 	LIST_FOREACH(s, &push_worker_of(w)->subscribers, entry)
 		if ((s->total > 0 && s->first <= lost->message) ||
 		    (s->listeners > 0 && s->first <= lost->event) ||
-		    (s->listeners > 0 && s->first <= lost->foreign_event && s->port == PORT_CLIENT))
+		    (s->listeners > 0 && s->first <= lost->foreign_event && s->has_all_events))
 			subscriber_miss(s);
 }
 
@@ -481,7 +484,7 @@ is_reported_elsewhere(const struct subscriber *s, const struct push_message *m)
 {
 	const struct push_relay *relay;
 
-	if (s->port == PORT_CLIENT || !m->is_event)
+	if (s->has_all_events || !m->is_event)
 		return false;
 	relay = load_relaxed(&s->push->relay);
 	return m->is_foreign || (relay != NULL && !relay->reports(s->worker));

@@ -37,10 +37,10 @@ struct subscriber_ops {
 	void (*freed)(struct worker *w);
 };
 
-/* Returns a subscriber without subscriptions, or NULL if memory is out. Unless PORT is
- * PORT_CLIENT, it gets only the keyspace notifications that this node reports. */
+/* Returns a subscriber without subscriptions, or NULL if memory is out. It is counted for PORT.
+ * Without HAS_ALL_EVENTS it gets only the keyspace notifications that this node reports. */
 struct subscriber *subscriber_new(
-    struct conn *c, enum port_role port, const struct subscriber_ops *ops);
+    struct conn *c, enum port_role port, bool has_all_events, const struct subscriber_ops *ops);
 
 /* Ends all subscriptions, and drops the messages that were held back. *S may be NULL. Thousands of
  * subscriptions are counted for some more turns, but receive nothing. */

@@ -222,7 +222,8 @@ can_subscribe(const struct resp_call *call, enum push_kind kind)
 		return false;
 	}
 	if (s->subscriber == NULL &&
-	    (s->subscriber = subscriber_new(c, local_port(c), &subscriber_ops)) == NULL) {
+	    (s->subscriber = subscriber_new(
+		 c, local_port(c), local_has_all_events(c), &subscriber_ops)) == NULL) {
 		resp_memory_error(c);
 		return false;
 	}

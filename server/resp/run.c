@@ -253,13 +253,18 @@ admit(const struct resp_call *call, bool is_special)
 static __attribute__((noinline)) bool
 admit_special(const struct resp_call *call)
 {
+	bool is_admitted;
+
 	if (call->session->port == PORT_SENTINEL) {
 		sentinel_run(call);
 		return false;
 	}
 	if (call->session->subscriptions > 0)
 		resp_catch_up(call->conn);
-	return admit(call, true);
+	is_admitted = admit(call, true);
+	if (unlikely(call->session->moved != NULL))
+		redirect_pass(call);
+	return is_admitted;
 }
 
 /* ---------------------------------------------------------------- running */

@@ -276,6 +276,22 @@ Test(local, a_primary_needs_no_other_node)
 	scan_from(nodes[0], 0, "*", 0);
 }
 
+/* The map does not list node 2, whose keys return with its failback. */
+Test(local, the_keys_of_a_failed_node_without_replicas_are_not_left_out)
+{
+	unsigned failures = 0;
+
+	start(0);
+	change_topology(2, RING_SLOTS | RING_HASH_TAGS, 0, ALL "~");
+	for (unsigned i = 0; i < 2; i++) {
+		talk_ask(nodes[i], "KEYS *");
+		pass_time(t, 10000);
+		cr_assert_gt(nodes[i]->received.len, 0);
+		failures += nodes[i]->received.bytes[0] == '-';
+	}
+	cr_assert_eq(failures, 1);
+}
+
 Test(local, a_node_without_quorum_does_not_claim_to_be_empty)
 {
 	start(1);
@@ -362,6 +378,22 @@ Test(local, each_event_once_and_each_message_everywhere)
 	for (unsigned i = 0; i < NODES; i++) {
 		HEAR(own[i], array_of("pmessage * news hello"));
 		HEAR_NOTHING(own[i]);
+	}
+}
+
+Test(local, every_replica_of_a_single_primary_has_all_events)
+{
+	struct speaker *replicas[NODES];
+
+	start(1);
+	change_topology(2, RING_SINGLE, 0, ALL);
+	SAY(plain, "CONFIG SET notify-keyspace-events E$", OK);
+	for (unsigned i = 0; i < NODES; i++)
+		replicas[i] = listener_on(i, PORT_REPLICA);
+	SAY(plain, "SET k v", OK);
+	for (unsigned i = 0; i < NODES; i++) {
+		hear_event(replicas[i], "set", "k");
+		HEAR_NOTHING(replicas[i]);
 	}
 }
 

@@ -208,6 +208,18 @@ Test(redirect, one_primary_has_every_slot, .fini = stop)
 	TALK(client_of(1, PORT_CLUSTER), "GET foo", "-MOVED 12182 x:7000\r\n");
 }
 
+Test(redirect, a_read_at_a_standby_follows_a_redirected_write, .fini = stop)
+{
+	struct speaker *s;
+
+	t = talk_new_on_ring(NODES, 0, RING_SINGLE | RING_HASH_TAGS);
+	announce_port(0, FIRST_PORT);
+	s = client_of(1, PORT_REPLICA);
+	TALK(s, "SET foo 1;GET bar;GET foo",
+	    "-MOVED 12182 x:7000\r\n" NIL "-MOVED 12182 x:7000\r\n");
+	TALK(s, "GET foo", NIL);
+}
+
 Test(redirect, a_standalone_server_has_every_slot, .fini = stop)
 {
 	t = talk_new(0);
@@ -418,6 +430,15 @@ Test(redirect, no_command_passes_a_redirected_one, .init = start_slots, .fini = 
 	talk_send(me, SLICE_LITERAL("\n"));
 	HEAR(me, "+PONG\r\n");
 	TALK(me, "GET %b;SET %b 1;SET %b 2;GET %b", NIL OK OK "$1\r\n2\r\n");
+}
+
+Test(redirect, a_refused_command_ends_a_pipeline_too, .init = start_slots, .fini = stop)
+{
+	TALK(me, "SET %b 1;GET", "%B-ERR wrong number of arguments for 'get' command\r\n");
+	for (unsigned node = 0; node < NODES; node++)
+		take_topology(node, 2, ALL_TO_A);
+	turns(50);
+	TALK(me, "SET %b 1", OK);
 }
 
 Test(redirect, a_write_that_may_be_applied_is_not_repeated, .init = start_slots, .fini = stop)

@@ -265,7 +265,7 @@ make_feed(struct link *l, uint64_t number)
 		return set_user(a, link_actor(l)) ? a : NULL;
 	if ((a = agent_new(l, number)) == NULL)
 		return NULL;
-	if ((a->subscriber = subscriber_new(a->conn, PORT_CLIENT, &ops)) != NULL &&
+	if ((a->subscriber = subscriber_new(a->conn, PORT_CLIENT, true, &ops)) != NULL &&
 	    tsearch(a, &link_attachment(l)->feeds, number_compare_u64) != NULL)
 		return a;
 	agent_free(a);

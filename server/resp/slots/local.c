@@ -7,6 +7,7 @@
 #include "server/push/push.h"
 #include "server/resp/program/frame.h"
 #include "server/resp/reply.h"
+#include "server/resp/slots/redirect.h"
 
 bool
 local_is_full_replica(const struct conn *c)
@@ -37,14 +38,6 @@ local_is_own_client(const struct conn *c)
 	return cw != NULL && local_reporter(c) == cw->cluster->node_id;
 }
 
-/* Whether the keys of the database DB are on the nodes to which the map gives their slots. */
-static bool
-follows_map(const struct topology *t, unsigned db)
-{
-	return topology_is_single(t) ||
-	    (ring_kind_base(topology_kind(t)) == RING_SLOTS && !topology_groups(t, db));
-}
-
 /* Jedis sends a pattern with a hash tag only to the owner of that slot. If the matching keys can be
  * elsewhere, the owner reports them all, and the other nodes none. */
 static uint64_t
@@ -58,7 +51,7 @@ reporter_of_pattern(const struct conn *c, struct slice pattern)
 		return reporter;
 	t = c->worker->cluster->topology;
 	owner = topology_slot_primary(t, slot_of_key(pattern));
-	if (follows_map(t, resp_db(c)) || owner == TOPOLOGY_NODES_MAX)
+	if (redirect_follows_routes(c) || owner == TOPOLOGY_NODES_MAX)
 		return reporter;
 	return topology_node(t, owner)->id == reporter ? SURVEY_ALL_KEYS : SURVEY_NO_KEYS;
 }

@@ -23,6 +23,13 @@ local_port(const struct conn *c)
  * primary, so it shows all keys and serves all reads. */
 bool local_is_full_replica(const struct conn *c);
 
+/* Whether C gets the keyspace notifications of all nodes. */
+static inline bool
+local_has_all_events(const struct conn *c)
+{
+	return !resp_is_cluster_client(c) || local_is_full_replica(c);
+}
+
 /* Returns survey.reporter for a command of C. A script has that of its client, on whichever node it
  * runs. */
 uint64_t local_reporter(const struct conn *c);

@@ -117,6 +117,12 @@ reads_from_replica(const struct resp_call *call)
 	return local_is_full_replica(call->conn) && !(call->row->flags & CMD_WRITE);
 }
 
+static bool
+was_moved(const struct resp_session *s, unsigned slot)
+{
+	return s->moved != NULL && (s->moved->bits[slot / 64] >> slot % 64 & 1);
+}
+
 static enum verdict
 judge(const struct resp_call *call, struct target *t)
 {
@@ -138,10 +144,9 @@ judge(const struct resp_call *call, struct target *t)
 		return find_primary(c, t) ? MOVES : MUST_FOLLOW;
 	}
 	t->slot = slot_of_key(call->argv[resp_key_index(call, 0)]);
-	if (!is_pinned(call) && !reads_from_replica(call) && find_primary(c, t))
-		return MOVES;
-	return s->moved != NULL && (s->moved->bits[t->slot / 64] >> t->slot % 64 & 1) ? MUST_FOLLOW
-										      : STAYS;
+	if (was_moved(s, t->slot))
+		return !is_pinned(call) && find_primary(c, t) ? MOVES : MUST_FOLLOW;
+	return !is_pinned(call) && !reads_from_replica(call) && find_primary(c, t) ? MOVES : STAYS;
 }
 
 bool
@@ -221,11 +226,16 @@ redirect_admit(const struct resp_call *call)
 		verdict = STAYS;
 	if (s->divert != NULL && call->key != NULL)
 		note_queued(s, verdict, &t);
-	if (unlikely(s->moved != NULL) && ends_input(call)) {
-		free(s->moved);
-		s->moved = NULL;
-	}
 	if (unlikely(verdict != STAYS))
 		refuse(call, verdict, &t);
 	return verdict == STAYS;
+}
+
+void
+redirect_pass(const struct resp_call *call)
+{
+	if (!ends_input(call))
+		return;
+	free(call->session->moved);
+	call->session->moved = NULL;
 }

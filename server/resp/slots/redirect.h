@@ -17,7 +17,10 @@
 /* Whether CALL, which is authorized, stays. If not, refuses it. Call it for each command. */
 bool redirect_admit(const struct resp_call *call);
 
-/* The same question without any effect on the client. */
+/* With session.moved: CALL has been admitted, or refused for any reason. It may end the pipeline. */
+void redirect_pass(const struct resp_call *call);
+
+/* The question of redirect_admit, without any effect on the client. */
 bool redirect_would_admit(const struct resp_call *call);
 
 /* How many of the first N KEYS stay, in a cluster. For plain commands: no key is long, and C has
