@@ -23,7 +23,7 @@ endif
 
 CRITERION_UNIT += t/cluster/test_backup_reader t/cluster/test_key_encode t/cluster/test_md5_lanes \
 	t/cluster/test_ranges t/cluster/test_slot
-SCRIPT_TESTS += t/cluster/nutcracker.py t/cluster/slots.py
+SCRIPT_TESTS += t/cluster/nutcracker.py t/cluster/slots.py t/cluster/slots_restart.py
 
 EXTRA_DIST += t/cluster/nodes.h
 

@@ -50,6 +50,26 @@ has_placement(const struct settings *s, const struct topology *t, char *error)
 		topology_is_single(t) ? "single" : "sharded");
 }
 
+static bool
+has_slots(const struct topology *t)
+{
+	return ring_kind_base(topology_kind(t)) == RING_SLOTS;
+}
+
+/* Whether OWN, which --peers describes, agrees with the cluster's topology T on --ring=slots. That
+ * option invites a rolling restart, in which two nodes would each be the primary of the same key. */
+static bool
+keeps_slots(
+    const struct settings *s, const struct topology *own, const struct topology *t, char *error)
+{
+	return s->sidecar || s->peers == NULL || topology_count(t) == 1 ||
+	    has_slots(own) == has_slots(t) ||
+	    fail(error,
+		"the cluster was bootstrapped with the ring %s; restore --ring and --profile. To start "
+		"a new cluster instead, stop all nodes and empty their state directories",
+		ring_kind_name(topology_kind(t)));
+}
+
 /* ---------------------------------------------------------------- whose files these are */
 
 static bool
@@ -122,10 +142,15 @@ check_votes(void *start, uint64_t node, const struct topology *t, bool is_voted)
 {
 	struct start *s = start;
 	const struct settings *settings = s->settings;
+	const char *directory =
+	    settings->state_dir != NULL ? settings->state_dir : settings->data_dir;
 
-	if (node == s->node && is_voted && (settings->durable || topology_is_durable(t)))
-		s->votes_fit &= is_same_cluster(
-		    s, settings->state_dir != NULL ? settings->state_dir : settings->data_dir, t);
+	if (node != s->node)
+		return;
+	if (is_voted && (settings->durable || topology_is_durable(t)))
+		s->votes_fit &= is_same_cluster(s, directory, t);
+	else
+		s->votes_fit &= keeps_slots(settings, s->given, t, s->error);
 }
 
 /* ---------------------------------------------------------------- the members */
@@ -253,7 +278,8 @@ vet_topology(struct membership_thread *t, const struct topology *top)
 
 	/* A node that has followed a change is a member, and no stranger's topology may stop it. */
 	if ((topology_epoch(t->cluster->topology) > 1 ||
-		has_placement(server->settings, top, error)) &&
+		(has_placement(server->settings, top, error) &&
+		    keeps_slots(server->settings, t->cluster->topology, top, error))) &&
 	    !lacks_option(server->settings, top))
 		return true;
 	if (vet_has_refused(t->cluster))

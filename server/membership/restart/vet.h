@@ -1,5 +1,5 @@
 /* server/membership/restart/vet.h: refuses a start or a join that would break the promise of --durable,
- * or that has another --placement than the cluster.
+ * or that has another --placement than the cluster, or disagrees with it on --ring=slots.
  *
  * The checks run before the keeper starts and the journal is loaded, so a refusal changes no file,
  * and no peer learns a vote or a flush from the wrong directory.
@@ -25,7 +25,8 @@ bool vet_start(
 bool vet_is_binding(const struct settings *s, const struct topology *saved, bool complete);
 
 /* Whether this node may adopt TOP. If not, the server begins to exit: a node without files learns
- * only from its peers that it lacks --durable, or has another placement. For the cluster thread. */
+ * only from its peers that it lacks --durable, or has another placement or ring. For the
+ * cluster thread. */
 bool vet_topology(struct membership_thread *t, const struct topology *top);
 
 /* Whether vet_topology has refused one. Any thread. */
