@@ -2,6 +2,7 @@
 #include "server/settings/redis_ports.h"
 
 #include <ctype.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/host_port.h"
@@ -95,7 +96,8 @@ parse_announce(const char *text, struct announce_option *out)
 		return false;
 	if (host_is_ipv6(whole) || !parts.has_port)
 		return true;
-	is_negative = !slice_take_prefix(&parts.port, "+") && slice_take_prefix(&parts.port, "-");
+	is_negative = slice_take_prefix(&parts.port, "-");
+	out->has_sign = is_negative || slice_take_prefix(&parts.port, "+");
 	if (parts.form == HOST_AMBIGUOUS || !number_parse_u64(parts.port, &offset) ||
 	    offset > UINT16_MAX)
 		return false;
@@ -125,6 +127,10 @@ check_announce(const struct settings *s, char *error)
 	     role < PORT_ROLES; role++) {
 		const int64_t port = port_of(s, role), told = port + option.offset;
 
+		if (port > 0 && port == option.offset && !option.has_sign)
+			return fail(error,
+			    "--announce: the number after the colon is an offset, not a port, so clients would be told %d for %s=%d. Remove the number, or write :+%d if that is intended",
+			    (int)told, redis_port_option(role), (int)port, (int)port);
 		if (port > 0 && (told < 1 || told > UINT16_MAX))
 			return fail(error,
 			    "--announce adds %d to each port, which turns %s=%d into %d. The number after the colon is an offset, not a port",
@@ -154,13 +160,32 @@ check_port(const struct settings *s, enum port_role role, char *error)
 }
 
 static bool
+excludes_redis(const struct settings *s)
+{
+	return s->given[SETTING_protocol] && s->protocol != BINDING_AUTO &&
+	    s->protocol != BINDING_RESP;
+}
+
+/* An address of -l may have a protocol of its own. */
+static bool
+check_sentinel_target(const struct settings *s, char *error)
+{
+	if (s->port == 0)
+		return fail(error,
+		    "--sentinel-port sends clients to the client port, which -p 0 turns off: specify a port");
+	if (excludes_redis(s) && (s->listen == NULL || strstr(s->listen, "proto[") == NULL))
+		return fail(error,
+		    "--sentinel-port sends clients to the client port, where -B refuses Redis clients: remove -B");
+	return true;
+}
+
+static bool
 check_without_client_port(const struct settings *s, char *error)
 {
 	if (s->sentinel_port != 0)
 		return fail(error,
 		    "--sentinel-port sends clients to the client port, and --profile=redis-cluster opens none by default: add -p with a free port, and use that port in --peers");
-	if (s->given[SETTING_protocol] && s->protocol != BINDING_AUTO &&
-	    s->protocol != BINDING_RESP)
+	if (excludes_redis(s))
 		return fail(error,
 		    "-B would keep Redis clients from the cluster port: add -p with a separate port for memcached clients");
 	return true;
@@ -179,6 +204,8 @@ redis_ports_check(struct settings *s, char *error)
 		if (!check_port(s, role, error))
 			return false;
 	if (redis_lacks_client_port(s) && !check_without_client_port(s, error))
+		return false;
+	if (s->sentinel_port != 0 && !check_sentinel_target(s, error))
 		return false;
 	return sentinel_names_check(s, error) && check_announce(s, error);
 }

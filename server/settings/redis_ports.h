@@ -24,6 +24,7 @@ enum port_role {
 struct announce_option {
 	struct slice host; /* without brackets; empty: none was given */
 	int32_t offset;
+	bool has_sign; /* the offset has a + or -, so it is not meant as a port */
 };
 
 /* Returns the port of ROLE, which is not PORT_CLIENT, or 0 if it is off. S has been checked. */

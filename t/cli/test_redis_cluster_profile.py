@@ -78,6 +78,19 @@ class Profile(Checked):
             self.assert_refused([PROFILE, *options], message)
         self.settings(PROFILE, *self.cluster, "--peers=a=127.0.0.1,b=127.0.0.2:6380")
 
+    def test_a_port_is_not_taken_for_an_offset(self):
+        for announce in "cache.example:6379", " [2001:db8::1]:6379", ":6380":
+            self.assert_refused([PROFILE, "--announce=" + announce], "an offset, not a port")
+        self.assert_refused(["-p", "7000", "--sentinel-port=26379", "--announce=cache.example:7000"], r"an offset, not a port.*:\+7000")
+        for announce in "cache.example:+6379", "cache.example:10000", "2001:db8::6379":
+            self.settings(PROFILE, "--announce=" + announce)
+
+    def test_sentinels_need_a_port_for_redis_clients(self):
+        for options in ["-p", "0"], ["-B", "ascii"], ["-B", "binary", "-l", "127.0.0.1"]:
+            self.assert_refused(["--sentinel-port=26379", *options], "--sentinel-port sends clients to the client port")
+        for options in ["-B", "auto"], ["-B", "ascii", "-l", "proto[resp]:127.0.0.1"]:
+            self.settings("--sentinel-port=26379", *options)
+
     def test_the_cluster_port_is_the_port_of_the_node(self):
         ports, replicas = free_ports(3), free_ports(3)
         peers = ",".join(f"127.0.0.1:{port}/{peer}" for port, peer in zip(ports, free_ports(3)))
@@ -140,10 +153,11 @@ class RedisConf(Checked):
                 (names + "cluster-preferred-endpoint-type hostname", [], {"announce": "a.example"}),
                 (names + "cluster-announce-client-ipv4 192.0.2.2\ncluster-announce-port 6379", [], {"announce": "192.0.2.2"}),
                 ("cluster-announce-ip 2001:db8::1\ncluster-announce-port 6000", [], {"announce": "[2001:db8::1]:-379"}),
-                ("cluster-announce-port 7379\ncluster-announce-tls-port 1", [], {"announce": ":1000"}),
+                ("cluster-announce-port 7379\ncluster-announce-tls-port 1", [], {"announce": ":+1000"}),
+                ("port 7000\ncluster-announce-port 14000", [], {"announce": ":+7000"}),
                 (names + "cluster-enabled no\nreplica-announce-ip 192.0.2.3", [], {"announce": None}),
                 ("cluster-enabled no\nslave-announce-ip 192.0.2.3\nreplica-announce-port 6479", ["--sentinel-port=26379"],
-                 {"announce": "192.0.2.3:100"}),
+                 {"announce": "192.0.2.3:+100"}),
                 ("cluster-port 7379\ncluster-allow-reads-when-down no", peers, {"minority": "refuse"}),
                 ("cluster-port 7379\ncluster-allow-reads-when-down no", [], {"minority": None})):
             self.assert_settings([self.file(text), *options], expected)
@@ -153,7 +167,7 @@ class RedisConf(Checked):
         chain = testlib.certificate()
         text = f"tls-cert-file {chain}\ntls-key-file {chain}\ntls-ca-cert-file {chain}\nport 0\ntls-port 7000\n"
         self.assert_settings([self.file(text + "tls-cluster yes\ncluster-announce-port 1\ncluster-announce-tls-port 7002")],
-                             {"redis-cluster-port": "7000", "peer-tls": "require", "announce": ":2"})
+                             {"redis-cluster-port": "7000", "peer-tls": "require", "announce": ":+2"})
 
     def test_errors_name_the_line(self):
         for line, message in (("cluster-port 7379", "a=10.0.0.1:6379/7379"), ("cluster-announce-ip 0.0.0.0", "clients can reach"),

@@ -349,7 +349,7 @@ set_announce(struct translation *t, enum directive host, enum directive port, in
 		copy_text(t, SETTING_announce, host);
 		return;
 	}
-	(void)snprintf(text, sizeof(text), "%s%s%s:%" PRId64, is_ipv6 ? "[" : "", name,
+	(void)snprintf(text, sizeof(text), "%s%s%s:%+" PRId64, is_ipv6 ? "[" : "", name,
 	    is_ipv6 ? "]" : "", told - own_port);
 	set_text(t, SETTING_announce, port, text);
 }
