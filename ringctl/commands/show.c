@@ -508,7 +508,9 @@ holders_of(const struct topology *t, unsigned db, const char *key)
 {
 	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 	json_t *copies = json_array();
+	const unsigned slot = slot_of_key(slice_of_string(key));
 	char name[KEY_NAME_MAX];
+	bool is_outside;
 	uint32_t point;
 	unsigned n;
 
@@ -517,8 +519,9 @@ holders_of(const struct topology *t, unsigned db, const char *key)
 	n = find_holders(t, key_encode(name, db, slice_of_string(key)), &point, holders);
 	for (unsigned i = 1; i < n; i++)
 		(void)json_array_append_new(copies, json_of(topology_node_name(t, holders[i])));
-	return json_pack("{s:o, s:i, s:I, s:o, s:o}", "key", json_of(slice_of_string(key)), "slot",
-	    (int)slot_of_key(slice_of_string(key)), "point", (json_int_t)point, "owner",
+	is_outside = ring_kind_base(topology_kind(t)) == RING_SLOTS && point >> SLOT_SHIFT != slot;
+	return json_pack("{s:o, s:i, s:b, s:I, s:o, s:o}", "key", json_of(slice_of_string(key)),
+	    "slot", (int)slot, "outside_slot", is_outside, "point", (json_int_t)point, "owner",
 	    json_of(topology_node_name(t, holders[0])), "copies", copies);
 }
 
@@ -549,6 +552,11 @@ print_ring(json_t *result)
 		json_array_foreach(json_object_get(result, "copies"), i, one)(void)
 		    printf("replica  %s\n", json_string_value(one));
 		(void)printf("slot     %lld\n", number_in(result, "slot"));
+		if (json_is_true(json_object_get(result, "outside_slot")))
+			(void)printf(
+			    "\nThis key is not stored with its slot, so its requests may be forwarded: either its database is grouped,\n"
+			    "or the key is long and has no hash tag in its first %u bytes.\n",
+			    KEY_HEAD_MAX);
 		return;
 	}
 	(void)printf("%-20s %7s %8s\n", "node", "weight", "share");

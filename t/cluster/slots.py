@@ -44,6 +44,23 @@ def slots_are_those_of_redis():
         assert status == 0 and text.endswith("\nslot     12182\n"), text
 
 
+def ring_shows_keys_outside_their_slot():
+    with restartable.Nodes(2, [SLOTS]) as cluster:
+        for db, key, is_in_slot in ((0, "k" * 250, True), (0, "k" * 251, False), (1, "k" * 246, True), (1, "k" * 247, False),
+                                    (15, "k" * 197 + "{a}" + "k" * 99, True), (0, "k" * 198 + "{a}" + "k" * 99, False), (0, "k" * 65536, False)):
+            found = cluster.ringctl("ring", "--redis-db=%d" % db, key)
+            assert found["slot"] == binascii.crc_hqx(b"a" if "{" in key else key.encode(), 0) % 16384, found
+            assert found["outside_slot"] != is_in_slot, (db, len(key))
+            _, text = testlib.run("-s", "127.0.0.1:%d" % cluster.port, "ring", "--redis-db=%d" % db, key, program=testlib.ringctl_path())
+            assert ("not stored with its slot" in text) != is_in_slot, text
+            with Resp(cluster.port) as c:
+                assert c.pipeline([("SELECT", db), ("SET", key, 1)]) == ["OK", "OK"]
+                (owner,) = (node for node in cluster.nodes if node.name == found["owner"])
+                testlib.wait_for(lambda: voting.own_stats(owner)["own_items"] == "1", "the key on " + owner.name)
+                assert c.call("DEL", key) == 1
+                testlib.wait_for(lambda: voting.own_stats(owner)["own_items"] == "0", "its removal")
+
+
 def keys_of_one_slot(count):
     """They have no hash tag, so their points differ."""
     keys = (b"key:%d" % n for n in itertools.count())
@@ -163,5 +180,5 @@ def other_rings_are_refused():
         cluster.settle(restartable.KEYS, {b"kept"})
 
 
-voting.run([slots_are_those_of_redis, one_slot_stays_on_its_node, status_shows_recent_forwards, new_nodes_and_sidecars_take_the_ring,
-            other_rings_are_refused], __doc__)
+voting.run([slots_are_those_of_redis, ring_shows_keys_outside_their_slot, one_slot_stays_on_its_node, status_shows_recent_forwards,
+            new_nodes_and_sidecars_take_the_ring, other_rings_are_refused], __doc__)
