@@ -54,16 +54,16 @@ is_below(const redisReply *r, long long limit)
 }
 
 /* Returns the index of NODE, which it adds if it is new, or NO_PRIMARY. A node without a host is
- * on the host of SEED. */
+ * on SEED_HOST. */
 static uint16_t
-find_primary(struct primaries *p, const redisReply *node, const struct address *seed)
+find_primary(struct primaries *p, const redisReply *node, const char *seed_host)
 {
 	struct primary one;
 	const char *host;
 
 	if (!is_array(node, 2) || !is_below(node->element[1], UINT16_MAX + 1))
 		return NO_PRIMARY;
-	host = node->element[0]->len > 0 ? node->element[0]->str : seed->host;
+	host = node->element[0]->len > 0 ? node->element[0]->str : seed_host;
 	one.port = (unsigned)node->element[1]->integer;
 	if (!host_copy(one.host, sizeof(one.host), slice_of_string(host)))
 		return NO_PRIMARY;
@@ -76,11 +76,11 @@ find_primary(struct primaries *p, const redisReply *node, const struct address *
 	return (uint16_t)p->count++;
 }
 
-static bool
-read_ranges(struct primaries *p, const redisReply *ranges, const struct address *seed)
+const char *
+primaries_read(struct primaries *p, const redisReply *ranges, const char *seed_host)
 {
 	if (!is_array(ranges, 0))
-		return refuse(ranges->type == REDIS_REPLY_ERROR ? ranges->str : "invalid reply");
+		return ranges->type == REDIS_REPLY_ERROR ? ranges->str : "invalid reply";
 	p->count = 0;
 	for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
 		p->of_slot[slot] = NO_PRIMARY;
@@ -90,15 +90,15 @@ read_ranges(struct primaries *p, const redisReply *ranges, const struct address 
 
 		if (!is_array(ranges->element[i], 3) || !is_below(range[0], SLOT_COUNT) ||
 		    !is_below(range[1], SLOT_COUNT))
-			return refuse("invalid range of slots");
-		primary = find_primary(p, range[2], seed);
+			return "invalid range of slots";
+		primary = find_primary(p, range[2], seed_host);
 		for (long long slot = range[0]->integer; slot <= range[1]->integer; slot++)
 			p->of_slot[slot] = primary;
 	}
 	for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
 		if (p->of_slot[slot] == NO_PRIMARY)
-			return refuse("a slot has no usable primary");
-	return true;
+			return "a slot has no usable primary";
+	return NULL;
 }
 
 bool
@@ -106,6 +106,7 @@ primaries_fetch(struct primaries *p, const struct address *seed)
 {
 	struct channel link;
 	redisReply *reply;
+	const char *why;
 	bool ok;
 
 	if (!link_open(&link, seed))
@@ -114,7 +115,8 @@ primaries_fetch(struct primaries *p, const struct address *seed)
 	channel_close(&link);
 	if (reply == NULL)
 		return refuse("no valid reply");
-	ok = read_ranges(p, reply, seed);
+	why = primaries_read(p, reply, seed->host);
+	ok = why == NULL || refuse(why);
 	freeReplyObject(reply);
 	return ok;
 }

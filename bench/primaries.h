@@ -18,6 +18,12 @@ struct primaries {
 	uint16_t of_slot[SLOT_COUNT]; /* indexes into ALL */
 };
 
+struct redisReply;
+
+/* Fills in P from a reply of the node at SEED_HOST. Returns NULL, or what is wrong with the reply. */
+const char *primaries_read(
+    struct primaries *p, const struct redisReply *ranges, const char *seed_host);
+
 /* Asks the node at SEED, and blocks meanwhile. Returns false after a message on stderr, also if a
  * slot has no primary. */
 bool primaries_fetch(struct primaries *p, const struct address *seed);

@@ -5,6 +5,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_announce \
 	t/fuzz/fuzz_auth \
 	t/fuzz/fuzz_backup \
+	t/fuzz/fuzz_bench \
 	t/fuzz/fuzz_binary \
 	t/fuzz/fuzz_classic \
 	t/fuzz/fuzz_config \
@@ -70,6 +71,8 @@ t_fuzz_fuzz_acl_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_announce_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_auth_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_backup_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
+t_fuzz_fuzz_bench_CPPFLAGS = $(AM_CPPFLAGS) $(HIREDIS_CFLAGS)
+t_fuzz_fuzz_bench_LDADD = $(FUZZ_MAIN) $(LIBS_BENCH)
 t_fuzz_fuzz_resp_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_rest_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_binary_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
