@@ -48,6 +48,11 @@ def on_the_native_ring(libraries, _):
         survive(nodes, libraries, direct=[])
 
 
+def with_sync_replicas(libraries, _):
+    with Nodes(["--ring=slots", "--sync-replicas=1"]) as nodes:
+        survive(nodes, libraries, direct=["cluster"])
+
+
 def with_users_and_tls(libraries, _):
     """The test itself logs in with its certificate, so no user needs to be anonymous."""
     if not testlib.SPEAKS_TLS:
@@ -64,5 +69,5 @@ if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__)
     with tempfile.TemporaryDirectory(prefix="ringcache-") as folder:
         installed = install(folder)
-        testlib.tell([on_the_ring_of_slots, with_the_redis_profile, on_the_native_ring, with_users_and_tls], arguments,
+        testlib.tell([on_the_ring_of_slots, with_the_redis_profile, on_the_native_ring, with_sync_replicas, with_users_and_tls], arguments,
                      lambda _: contextlib.nullcontext(installed))

@@ -100,23 +100,24 @@ class Application:
     def connect(self):
         self.ask("connect")
 
-    def write(self, key):
+    def write(self, key, may_be_lost=False):
         """A write that fails may have been executed."""
         value = next(self.values)
         self.allowed[key].append(value)
         self.ask("set", key, value)
-        self.allowed[key] = [value]
+        if not may_be_lost:
+            self.allowed[key] = [value]
 
     def write_all(self):
         for key in self.keys:
             self.write(key)
 
-    def keep_writing(self, done):
+    def keep_writing(self, done, may_be_lost):
         """Writes until the event DONE is set. After an error it waits for DONE, so that the number of errors does not depend on
         the speed of the machine. Then it uses every slot once more, first in a transaction, and scans."""
         with self.noting_errors():
             for key in itertools.cycle(self.keys):
-                self.write(key)
+                self.write(key, may_be_lost)
                 if done.wait(0.01):
                     break
         done.wait()
@@ -176,8 +177,7 @@ class Nodes(redis_nodes.RedisNodes):
     """Three nodes, of which the master of the sentinels is to crash."""
 
     def __init__(self, options, password=None):
-        # Without --sync-replicas, a crash may lose the last confirmed writes.
-        self.options = ["-m", "64", "--scripts", "--sync-replicas=1", *options]
+        self.options = ["-m", "64", "--scripts", *options]
         super().__init__(3, self.options)
         self.password = password
         self.environment = {"APP_PASSWORD": password, "SSL_CERT_FILE": testlib.certificate(), "NODE_EXTRA_CA_CERTS": testlib.certificate()} if password else {}
@@ -249,12 +249,12 @@ def for_each(applications, action, meanwhile=lambda: None):
     assert not failures, "\n".join(failures)
 
 
-def write_through(applications, event, allowed_errors):
+def write_through(applications, event, allowed_errors, may_be_lost=False):
     done = threading.Event()
 
     def write(application):
         application.errors = []
-        application.keep_writing(done)
+        application.keep_writing(done, may_be_lost)
         for error in application.errors:
             print("%s, %s: %s" % (event.__name__, application.name, error), flush=True)
         assert len(application.errors) <= allowed_errors(application), "too many errors"
@@ -288,7 +288,8 @@ def survive(nodes, libraries, direct):
         applications = [stack.enter_context(contextlib.closing(Application(library, mode, nodes))) for library in libraries for mode in library.modes]
         for_each(applications, Application.connect)
         check_all(nodes, applications, direct)
-        write_through(applications, nodes.crash, lambda _: MAX_ERRORS_PER_CRASH)
+        # By default, a crash may lose the writes that race with it: see doc/guarantees.md.
+        write_through(applications, nodes.crash, lambda _: MAX_ERRORS_PER_CRASH, may_be_lost="--sync-replicas=1" not in nodes.options)
         check_all(nodes, applications, direct)
         for move in nodes.fail_back, nodes.join:
             write_through(applications, move, errors_per_move)
@@ -296,6 +297,8 @@ def survive(nodes, libraries, direct):
                 # An old master closes no connection. It forwards the commands of these clients until they connect again.
                 for_each([application for application in applications if application.stays_with_old_master], Application.connect)
             check_all(nodes, applications, direct)
+            # phpredis knows no replica of a node that it has learnt from a redirection, and can crash without one.
+            for_each([application for application in applications if application.name == "phpredis/cluster"], Application.connect)
 
 
 def on_the_ring_of_slots(libraries, _):
