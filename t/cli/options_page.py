@@ -41,7 +41,7 @@ def flags_that_are_on():
 
 
 def markdown(text):
-    text = re.sub(r"(?<![\w-])(--?[A-Za-z][\w-]*(?:=\w+)?)", r"`\1`", text)
+    text = re.sub(r"(?<![\w-])(--?[A-Za-z][\w-]*(?:=\w+(?:-\w+)*)?)", r"`\1`", text)
     return re.sub(r"[*<|]", r"\\\g<0>", text)
 
 
