@@ -260,6 +260,10 @@ def cpu_seconds(pid):
     return total / 1e9
 
 
+# A port belongs to the benchmark that has bound its name, also while its server is down.
+_port_claims = []
+
+
 def free_ports(count):
     """Ports below those that connections get of their own, and below those that tests of nodes take (t/lib/testlib.py)."""
     ports = []
@@ -267,6 +271,9 @@ def free_ports(count):
         with socket.socket() as probe:
             try:
                 probe.bind(("127.0.0.1", port))
+                claim = socket.socket(socket.AF_UNIX)
+                claim.bind("\0ringcache-bench-port-%d" % port)
+                _port_claims.append(claim)
                 ports.append(port)
             except OSError:
                 continue
