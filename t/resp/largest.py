@@ -22,6 +22,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import testlib
 from forms import sized
 from largest_inputs import INPUTS, PLURALS
+from redis_nodes import RedisNodes
 from resp import Error, Resp, encode
 
 OPTIONS = ["-m", "1024", "-t", "1", "--scripts"]
@@ -165,7 +166,7 @@ def main():
     names = rows()
     assert len(names) > 250 and names == {row_of(words, names) for words in INPUTS}, names ^ {row_of(words, names) for words in INPUTS}
     pauses = []
-    with testlib.Cluster(3, OPTIONS) as cluster:
+    with RedisNodes(3, OPTIONS) as cluster:
         cluster.wait_recovered()
         epoch, neighbour = cluster.ringctl("nodes")["epoch"], Neighbour(cluster)
         inputs = Inputs(Resp(cluster.nodes[0].port), arguments.divisor)
@@ -173,7 +174,8 @@ def main():
         for words in (words for words in INPUTS if words[0] in arguments.command.split() or not arguments.command):
             data = b"".join(encode(*command) for command in inputs.expand(words))
             before, begun = neighbour.take_report()[1], time.monotonic()
-            reply = exchange(arguments.chance.choice(cluster.nodes).port, data)
+            ports = [ports.cluster for ports in cluster.redis_ports] if words[0] in ("cluster", "asking") else [node.port for node in cluster.nodes]
+            reply = exchange(arguments.chance.choice(ports), data)
             pause, errors = neighbour.take_report()
             errors = (errors | before) - ({"None"} if words[0] in ("flushdb", "flushall") else set())
             pauses.append((pause, row_of(words, names), round((time.monotonic() - begun) * 1000)))

@@ -11,6 +11,7 @@ reset, select 0, swapdb 0 1, dbsize, randomkey, wait 1 1, waitaof 0 0 1, bgsave,
 acl list, acl users, acl getuser x, acl setuser x, acl deluser x, acl load, acl save,
 acl whoami, acl cat, acl genpass 4096, client caching yes, client getname, client getredir, client id, client info,
 client no-evict off, client no-touch off, client reply on, client trackinginfo, client unblock 1,
+asking, cluster info, cluster links, cluster myid, cluster myshardid, cluster nodes, cluster shards, cluster slots,
 client capa redirect, client pause 0, client unpause, monitor, save, bgrewriteaof, command, command count,
 config resetstat, function kill, function stats, latency doctor, latency latest, memory doctor, memory malloc-stats, memory purge,
 memory stats, module list, slowlog get -1, slowlog len, slowlog reset, multi, discard, unwatch, pubsub numpat, script kill, script flush
@@ -18,6 +19,7 @@ memory stats, module list, slowlog get -1, slowlog len, slowlog reset, multi, di
 
 SIZED = """
 auth VALUE VALUE, echo VALUE, hello 3 setname NAME, ping VALUE, cluster *members, info /1000:members,
+cluster keyslot VALUE, cluster replicas VALUE, cluster slaves VALUE, cluster count-failure-reports VALUE,
 client kill id 99999999 *skips, client list id /1000:numbers, client setinfo lib-name NAME, client setname NAME, client tracking on bcast /256:prefixes,
 command docs /1000:members, command info /1000:gets, command getkeys del *members, command getkeysandflags del *members, command list filterby pattern GLOB,
 config get /1000:members, config set *pairs, latency histogram /1000:gets, latency history KEY, latency reset *members, memory usage HASH samples 0,
