@@ -2,7 +2,6 @@
  * gives the rooms below their part in the order in which they need each other. */
 #include <stdlib.h>
 
-#include "server/resp/abandoned.h"
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/core/server.h"
@@ -28,6 +27,7 @@
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
+#include "server/resp/abandoned.h"
 #include "server/resp/function/function.h"
 #include "server/resp/sentinel/sentinel.h"
 #include "server/resp/tracking.h"

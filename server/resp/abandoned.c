@@ -34,8 +34,10 @@ set_probing(const struct conn *c, bool is_on)
 		int value = probing[i].value;
 		socklen_t len = sizeof(value);
 
-		if (is_on || getsockopt(c->from->fd, IPPROTO_TCP, probing[i].name, &value, &len) == 0)
-			(void)setsockopt(c->fd, IPPROTO_TCP, probing[i].name, &value, sizeof(value));
+		if (is_on ||
+		    getsockopt(c->from->fd, IPPROTO_TCP, probing[i].name, &value, &len) == 0)
+			(void)setsockopt(
+			    c->fd, IPPROTO_TCP, probing[i].name, &value, sizeof(value));
 	}
 }
 

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/resp/abandoned.h"
 #include "proto/resp/table.h"
 #include "server/core/listen.h"
 #include "server/core/logins.h"
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
+#include "server/resp/abandoned.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/multi.h"
 #include "server/resp/pubsub.h"

@@ -53,8 +53,8 @@ txn_send_deputy(struct txn *t)
 	static const struct txn_ops ops = {.plan = on_plan, .done = on_done};
 	struct txn *deputy;
 
-	if (!t->writes_all || t->reach != TXN_GROUP || t->is_guest || t->part_count != 1 || t->expects_one_slot ||
-	    (deputy = calloc(1, sizeof(*deputy))) == NULL)
+	if (!t->writes_all || t->reach != TXN_GROUP || t->is_guest || t->part_count != 1 ||
+	    t->expects_one_slot || (deputy = calloc(1, sizeof(*deputy))) == NULL)
 		return false;
 	deputy->worker = t->worker;
 	deputy->ops = &ops;

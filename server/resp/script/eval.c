@@ -1,13 +1,13 @@
 /* server/resp/script/eval.c: EVAL, its variants and SCRIPT LOAD as programs; what a script may do. */
 #include <string.h>
 
-#include "server/link/cluster.h"
 #include "base/key_name.h"
 #include "base/log.h"
 #include "base/monotonic.h"
 #include "proto/resp/number.h"
 #include "server/command/authorize.h"
 #include "server/core/logins.h"
+#include "server/link/cluster.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
