@@ -554,7 +554,7 @@ apply_logged(struct replica_session *session, const struct frame *origin,
 		return APPLY_DONE;
 	if (unlikely(r->positions != NULL))
 		raise_relaxed(&session->peer->stream_version, record->stamp);
-	if (!authorised || ack.ignores)
+	if (ack.ignores || (!authorised && !authority_has_dismissed(&ctx)))
 		return APPLY_OUTDATED;
 	if (ack.refuses)
 		return APPLY_REFUSED;

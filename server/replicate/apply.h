@@ -25,7 +25,7 @@ bool apply_data(struct replica_session *session, const struct frame *frame);
 
 /* Reports to the peer have these numbers (edits/wire.h). */
 enum apply_result {
-	APPLY_DONE,     /* this node has the change, or a later one */
+	APPLY_DONE,     /* this node has the change or a later one, or need not have it */
 	APPLY_MISSING,  /* the edit did not fit, so the item has to be copied */
 	APPLY_OUTDATED, /* the record is from an earlier topology, and may have been ignored */
 	APPLY_REFUSED,  /* this node will not store the item */

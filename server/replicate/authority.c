@@ -48,10 +48,8 @@ is_from_primary(const struct apply_context *ctx)
 	    placement_is_primary(w, ctx->record->key, ctx->session->node);
 }
 
-/* The sender is still the key's primary, and has yet to learn that this node is no holder any more.
- * The write does not need this node, so it must not fail. */
-static bool
-is_dismissed(const struct apply_context *ctx)
+bool
+authority_has_dismissed(const struct apply_context *ctx)
 {
 	struct replicate_worker *w = ctx->session->worker;
 
@@ -77,7 +75,7 @@ authority_admits(struct apply_context *ctx, const struct frame *frame)
 	if (((alike && session->node != NODE_NONE) || ctx->ahead || is_from_primary(ctx)) &&
 	    !is_fenced && !is_hidden_by_leftover(ctx, frame))
 		return true;
-	if (is_fenced || !is_dismissed(ctx))
+	if (is_fenced || !authority_has_dismissed(ctx))
 		ctx->ack->refuses = ctx->ack->ignores = true;
 	return false;
 }

@@ -18,6 +18,10 @@
 /* Whether the record of CTX, which came in FRAME, may be applied. If not, its write is refused. */
 bool authority_admits(struct apply_context *ctx, const struct frame *frame);
 
+/* Whether the sender is still the key's primary, and has yet to learn that this node is no holder any
+ * more. The write does not need this node, so it must not fail. This one also applies to a cache. */
+bool authority_has_dismissed(const struct apply_context *ctx);
+
 /* The peer has listed KEY with the version THEIRS. This node has OURS, or 0 without an item. */
 enum verdict authority_judge(struct replica_session *session, const struct store_key *key,
     uint64_t ours, uint64_t theirs, uint64_t *deleted);

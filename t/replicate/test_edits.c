@@ -403,6 +403,17 @@ a_drain_during_a_copy_keeps_the_earlier_state(void **state)
 	assert_int_equal(tag_at(1), before);
 }
 
+/* As a stand-in after a failback: it has the new topology first, in which it holds the key no more. */
+static void
+a_dismissed_replica_fails_no_write(void **state)
+{
+	(void)state;
+	sim.nodes[1].placement.copies = 0;
+	sim_same[++sim_epoch] = false;
+	sim_take_topology(&sim, 1);
+	assert_int_equal(waited_edit(), 1);
+}
+
 /* No key of the tag is stale, and the tree is missing until its copy ends. */
 static void
 assert_hold_was_given_up(void)
@@ -701,6 +712,7 @@ main(void)
 	    CASE(a_hold_outlasts_time_resyncs_and_links),
 	    CASE(a_failover_during_a_copy_keeps_the_earlier_state),
 	    CASE(a_drain_during_a_copy_keeps_the_earlier_state),
+	    CASE(a_dismissed_replica_fails_no_write),
 	    CASE(a_hold_takes_no_more_than_the_backlog),
 	    CASE(new_copies_do_not_extend_a_hold_for_ever),
 	    CASE(a_lost_link_leaves_no_omitted_key_stale),
