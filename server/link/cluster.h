@@ -265,7 +265,8 @@ struct cluster_worker {
 	bool tick;
 
 	/* See server/resp/abandoned.h. */
-	uint64_t clients_checked; /* RESUMED, when it last looked for clients that have left */
+	uint64_t stalled_before; /* STALLED at its last look */
+	uint64_t backlog_until;  /* as link_now */
 	bool probes_clients;
 
 	/* See server/membership/idle.h. */

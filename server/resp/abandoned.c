@@ -11,6 +11,9 @@
 #include "server/resp/session.h"
 #include "server/settings/settings.h"
 
+/* So long after a hang, new connections may be ones that have waited in the listen queue. */
+#define BACKLOG_MS 1000u
+
 /* With TCP_USER_TIMEOUT, the kernel ignores TCP_KEEPCNT. It also covers unacknowledged replies. */
 static const struct {
 	int name, value;
@@ -46,10 +49,13 @@ abandoned_look(struct worker *w)
 {
 	struct cluster_worker *cw = w->cluster;
 	const bool probes = cluster_lacks_quorum(cw->cluster);
-	uint64_t ago;
-	const bool has_hung = link_worker_was_paused(w, &ago) && cw->resumed != cw->clients_checked;
+	const uint64_t now = link_now(w);
+	const bool has_hung = cw->stalled - cw->stalled_before >= cw->cluster->lease / 2000000;
 	struct conn *c;
 
+	cw->stalled_before = cw->stalled;
+	if (has_hung)
+		cw->backlog_until = now + BACKLOG_MS;
 	if (likely(!has_hung && probes == cw->probes_clients))
 		return;
 	TAILQ_FOREACH(c, &w->conns, all) {
@@ -62,16 +68,14 @@ abandoned_look(struct worker *w)
 			worker_queue_turn(w, c);
 		}
 	}
-	if (has_hung)
-		cw->clients_checked = cw->resumed;
 	cw->probes_clients = probes;
 }
 
 bool
 abandoned_in_backlog(const struct conn *c)
 {
-	uint64_t ago;
+	struct worker *w = c->worker;
 
-	return c->worker->cluster != NULL && can_move(c) &&
-	    link_worker_was_paused(c->worker, &ago) && conn_has_left(c);
+	return w->cluster != NULL && can_move(c) && link_now(w) < w->cluster->backlog_until &&
+	    conn_has_left(c);
 }

@@ -4,7 +4,8 @@
  * the new primary. Its old command is still in a socket. The node would forward it when it returns,
  * and so undo the client's later writes.
  *
- *	after a hang      the kernel has the client's FIN, so the connection is closed unread
+ *	after a hang      (half a lease or more) the kernel has the client's FIN, so the
+ *	                  connection is closed unread
  *	without quorum    TCP keep-alive resets the connections of unreachable clients within seconds,
  *	                  so a later retransmission finds no socket
  *

@@ -35,7 +35,6 @@ def old_writes_do_not_undo_later_ones():
             patient.send("INCR", "patient")
             with Resp(other.port) as c:
                 testlib.wait_for(lambda: c.call("MSET", *(word for n in range(4) for word in (n, "new"))) == "OK", "a failover")
-            testlib.wait_for(lambda: "is down" in other.output(), "a hang that outlasts the links")
         assert patient.read() == 2
         voting.wait_healthy(cluster.nodes)
         values = patient.call("MGET", 0, 1, 2, 3, "count")
