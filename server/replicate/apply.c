@@ -585,6 +585,21 @@ read_records(const struct replicate *r, struct slice *rest, struct record *recor
 	return n;
 }
 
+/* A refusal is reported at once, because it fails all writes since the last ACK. */
+static bool
+defers_ack(struct replica_session *session, const struct frame *frame)
+{
+	const struct replicate *r = session->worker->replicate;
+	uint64_t now;
+
+	if (!(frame->flags & DATA_UNHURRIED) || session->ack.refuses || r->options.disk != NULL)
+		return false;
+	now = r->transport->clock();
+	if (session->ack.deferred_at == 0)
+		session->ack.deferred_at = now;
+	return now != 0 && now - session->ack.deferred_at < UNHURRIED_US;
+}
+
 bool
 apply_data(struct replica_session *session, const struct frame *frame)
 {
@@ -621,7 +636,7 @@ apply_data(struct replica_session *session, const struct frame *frame)
 	PROBE_FIRE(2, copies_taken, session->peer->id, frame->body.len);
 	if (!ctx.anti_entropy) {
 		session->ack.position = frame->id;
-		session->ack.due = true;
+		session->ack.due |= !defers_ack(session, frame);
 		if (unlikely(r->positions != NULL))
 			raise_relaxed(&session->peer->stream_version, stamp);
 	}

@@ -272,7 +272,7 @@ replicate_on_turn_end(struct worker *w)
 	bool more;
 
 	ASSERT(worker_is_own(w));
-	if (unlikely(load_relaxed(&w->stopping)))
+	if (unlikely(load_relaxed(&w->stopping) || w->cluster->next != NULL))
 		replicate_hurry(w->cluster->replicate);
 	/* Not the writes that --minority=serve accepts: they lose against those of the majority. */
 	if (unlikely(load_relaxed(&w->cluster->cluster->alone)) && serves_without_voters(w))

@@ -36,12 +36,6 @@ backlog_fini(struct backlog *b)
 	b->ring = NULL;
 }
 
-static struct backlog_entry *
-entry_at(const struct backlog *b, uint64_t position)
-{
-	return (struct backlog_entry *)(void *)(b->ring + (position & b->mask));
-}
-
 /* The end of a larger ring is also an end of the smaller one, so no entry wraps. */
 bool
 backlog_resize(struct backlog *b, size_t size)
@@ -53,7 +47,7 @@ backlog_resize(struct backlog *b, size_t size)
 		return false;
 	for (uint64_t at = b->tail, end; at < b->head; at = end) {
 		end = (at | b->mask) < b->head ? (at | b->mask) + 1 : b->head;
-		memcpy(ring + (at & (size - 1)), entry_at(b, at), end - at);
+		memcpy(ring + (at & (size - 1)), backlog_at(b, at), end - at);
 	}
 	free(b->ring);
 	b->ring = ring;
@@ -66,7 +60,7 @@ static void
 make_room(struct backlog *b, uint64_t size)
 {
 	while (b->head + size - b->tail > b->mask + 1)
-		store_relaxed(&b->tail, b->tail + entry_at(b, b->tail)->size);
+		store_relaxed(&b->tail, b->tail + backlog_at(b, b->tail)->size);
 }
 
 /* Fills the rest of the ring where SIZE bytes do not fit before its end. The rest is a multiple of
@@ -95,7 +89,7 @@ append(struct backlog *b, enum backlog_what what, struct slice key, uint64_t seq
 	ASSERT(key.len <= UINT8_MAX);
 	skip_to_start(b, size);
 	make_room(b, size);
-	entry = entry_at(b, b->head);
+	entry = backlog_at(b, b->head);
 	entry->size = (uint32_t)size;
 	entry->what = (uint8_t)what;
 	entry->nkey = (uint8_t)key.len;
@@ -109,7 +103,7 @@ append(struct backlog *b, enum backlog_what what, struct slice key, uint64_t seq
 	entry->number = ++b->number;
 	memcpy(entry->key, key.ptr, key.len);
 	store_relaxed(&b->head, b->head + size);
-	__builtin_prefetch(entry_at(b, b->head + PREFETCH_BYTES), 1);
+	__builtin_prefetch(backlog_at(b, b->head + PREFETCH_BYTES), 1);
 	return entry;
 }
 
@@ -173,7 +167,7 @@ backlog_next(const struct backlog *b, uint64_t *position)
 		ASSERT(*position >= b->tail && *position <= b->head);
 		if (*position == b->head)
 			return NULL;
-		entry = entry_at(b, *position);
+		entry = backlog_at(b, *position);
 		*position += entry->size;
 	} while (entry->what == BACKLOG_SKIP);
 	return entry;

@@ -90,6 +90,13 @@ void backlog_prefault(const struct backlog *b, uint64_t position, size_t len);
  * entry uses to the kernel. */
 void backlog_release(struct backlog *b, uint64_t position);
 
+/* Returns the entry that begins at POSITION, which may be a BACKLOG_SKIP. */
+static inline struct backlog_entry *
+backlog_at(const struct backlog *b, uint64_t position)
+{
+	return (struct backlog_entry *)(void *)(b->ring + (position & b->mask));
+}
+
 /* Returns the entry at *POSITION, which is from TAIL to HEAD, and moves *POSITION behind it; NULL
  * at the head. The entry is valid until the next append. */
 struct backlog_entry *backlog_next(const struct backlog *b, uint64_t *position);

@@ -277,7 +277,7 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 		return false;
 	if (frame->id <= s->acked)
 		return true;
-	if (!is_entry_end(&session->worker->backlog, s->acked, frame->id))
+	if (frame->id != s->framed && !is_entry_end(&session->worker->backlog, s->acked, frame->id))
 		return false;
 	if (unlikely(frame->flags & ACK_REFUSED))
 		stream_mark_refused(session, frame->id, pools, frame->flags & ACK_IGNORED);
@@ -333,6 +333,7 @@ write_ack(struct replica_session *session, struct replica_ack *ack)
 		(session->ack_was_fit ? 0 : ACK_UNFIT) | room_flags[report.room],
 	    ack->position, body + count * sizeof(words[0]));
 	ack->due = ack->refuses = ack->ignores = false;
+	ack->deferred_at = 0;
 }
 
 static void

@@ -175,6 +175,7 @@ struct replica_ack {
 	uint64_t position, time;
 	uint64_t messages, received; /* of the edit log: applied; applied or held */
 	uint64_t pools;              /* with REFUSES: those of the records; see pool_set.h */
+	uint64_t deferred_at;        /* when an unhurried frame first made it due; 0 = none has */
 	bool due;
 	bool refuses; /* a record since the last ACK could not be stored */
 	bool ignores; /* the same for deletes and touches */
@@ -209,6 +210,8 @@ struct replica_session {
 	uint64_t replay_end;   /* the backlog's head when the link came up */
 	bool replay_limited;   /* see refill.h */
 	bool replays;       /* the stream is before REPLAY_END, and counted in the peer's REPLAYS */
+	bool is_unhurried;  /* the next frames get DATA_UNHURRIED */
+	bool may_owe_ack;   /* the last frame had it */
 	bool gathers;       /* what there is waits for more: see turn.c */
 	bool unfit;         /* the peer's last ACK had ACK_UNFIT */
 	bool is_level;      /* see level.h */
@@ -356,8 +359,9 @@ struct replicate_worker {
 	bool has_losers;   /* there has been one */
 	uint64_t discards; /* how many of the process's discards have failed this worker's writes */
 	uint64_t timed;    /* entries before this position have their time */
-	bool hurries;      /* see replicate_hurry */
-	bool acked;        /* a peer has acknowledged something in this turn */
+	uint64_t hurried_at; /* when it last did, by the transport's clock */
+	bool hurries;        /* see replicate_hurry */
+	bool acked;          /* a peer has acknowledged something in this turn */
 	void (*on_acked)(void *context);
 	void *on_acked_context;
 

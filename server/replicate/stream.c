@@ -23,6 +23,7 @@
 #include "server/replicate/placement.h"
 #include "server/replicate/pool_set.h"
 #include "server/replicate/reserve.h"
+#include "server/replicate/session.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
 #include "slab/structure.h"
@@ -84,10 +85,26 @@ frame_close(struct frame_writer *f)
 	f->written += (size_t)(f->at - f->body);
 	PROBE_FIRE(2, copies_sent, f->session->peer->id, (size_t)(f->at - f->body));
 	f->stream->framed = f->stream->sent;
+	if (!f->anti_entropy)
+		f->session->may_owe_ack = f->session->is_unhurried;
 	transport_of(f->session)
-	    ->frame_end(f->session->link, FRAME_REPLICATE, f->anti_entropy ? DATA_ANTI_ENTROPY : 0,
+	    ->frame_end(f->session->link, FRAME_REPLICATE,
+		f->anti_entropy                ? DATA_ANTI_ENTROPY
+		    : f->session->is_unhurried ? DATA_UNHURRIED
+					       : 0,
 		f->stream->framed, f->at);
 	f->body = NULL;
+}
+
+void
+stream_ask_for_ack(struct replica_session *session)
+{
+	const uint64_t no_time = 0;
+
+	if (session->stream.acked < session->stream.framed)
+		(void)replica_session_send(
+		    session, FRAME_REPLICATE, 0, session->stream.framed, &no_time, sizeof(no_time));
+	session->may_owe_ack = false;
 }
 
 bool
@@ -430,6 +447,21 @@ is_for_peer(struct replica_session *session, struct backlog_entry *e)
 
 /* ---------------------------------------------------------------- streams */
 
+/* Returns the position after the entries from POSITION on that are known to be for other peers. In a
+ * large cluster that is most of them. */
+static uint64_t
+skip_others(const struct replica_session *session, const struct backlog *b, uint64_t position)
+{
+	const uint64_t head = b->head;
+	const unsigned bit = 1u << session->node % BACKLOG_SKIP_BITS;
+
+	if (position < session->worker->placed_at)
+		return position;
+	while (position < head && (backlog_at(b, position)->skips & bit))
+		position += backlog_at(b, position)->size;
+	return position;
+}
+
 /* Fills BATCH with the next entries of B that the peer is to get, and prefetches their items. A
  * long value that is under way is finished, whoever holds its key by now. */
 static void
@@ -449,8 +481,10 @@ batch_collect(const struct frame_writer *f, const struct backlog *b, struct batc
 		if (!e->has_point && needs_points)
 			placement_place_entries(w, before);
 		if (!f->anti_entropy && !is_under_way &&
-		    (placement_skips(w, e, before, session->node) || !is_for_peer(session, e)))
+		    (placement_skips(w, e, before, session->node) || !is_for_peer(session, e))) {
+			position = skip_others(session, b, position);
 			continue;
+		}
 		batch->keys[n] = (struct store_key){.data = e->key, .len = e->nkey};
 		batch->entries[n++] = (struct batch_entry){e, before, position};
 	}

@@ -17,9 +17,12 @@
 #include "server/replicate/wall_clock.h"
 
 /* A busy worker sends its changes together, at most so often: by itself each frame would cost both nodes as much as
- * a request of a client. What has grown to so many bytes of the backlog goes out at once. */
+ * a request of a client. A peer's share of the backlog goes out at once if it has so many bytes. */
 #define GATHER_US    1000u
 #define GATHER_BYTES 4096u
+
+/* After a wait, a worker's frames ask for prompt ACKs for so long, because more waits will follow. */
+#define HURRIED_US 100000u
 
 /* A worker pauses for up to PAUSE_MAX_US in a turn, for a peer whose lag is below HEALTHY_US. */
 #define PAUSE_MAX_US 10000u
@@ -195,7 +198,8 @@ is_gathering(const struct replica_session *session, uint64_t now)
 
 	return !w->hurries && (session->gathers || session->stream.sent >= w->turn_head) &&
 	    gathering_left(session, now) > 0 &&
-	    w->backlog.head - session->stream.sent < GATHER_BYTES;
+	    (w->backlog.head - session->stream.sent) * w->placement.copies <
+	    (uint64_t)GATHER_BYTES * (w->placement.count - 1);
 }
 
 /* Sends the changes that the peer of SESSION has not got, unless they wait for more. */
@@ -210,6 +214,8 @@ send_gathered(struct replica_session *session)
 	session->gathers = is_gathering(session, now);
 	if (session->gathers)
 		return;
+	session->is_unhurried = now - session->sent_at < UNHURRIED_US &&
+	    now - session->worker->hurried_at >= HURRIED_US;
 	session->sent_at = now;
 	if (s->sent < b->tail)
 		replica_session_skip_overwritten(session);
@@ -241,6 +247,8 @@ send_changes(struct replica_session *session)
 		send_gathered(session);
 	else
 		session->gathers = false;
+	if (unlikely(session->worker->hurries) && session->may_owe_ack && is_reachable)
+		stream_ask_for_ack(session);
 	if (is_reachable)
 		heat_send(session, session->counts.sent != records);
 	count_lag(session);
@@ -311,6 +319,8 @@ replicate_turn_end(struct replicate_worker *w)
 	    !edit_logs_are_used(w->replicate))
 		return false;
 	set_entry_times(w);
+	if (w->hurries)
+		w->hurried_at = w->replicate->transport->clock();
 	LIST_FOREACH(session, &w->sessions, entry) {
 		if (session->outgoing)
 			more |= send_changes(session);
@@ -408,6 +418,7 @@ replicate_tick(struct replicate_worker *w)
 	LIST_FOREACH(session, &w->sessions, entry) {
 		if (!session_is_up(session))
 			continue;
+		session->ack.due |= session->ack.deferred_at != 0;
 		lacks_tick(session);
 		tick_round(session);
 		replica_session_report_fit(session);

@@ -1,6 +1,7 @@
 /* t/replicate/test_tracking.c: which replicas count for `wait`. */
 #include "server/replicate/placement.h"
 #include "t/replicate/steps.h"
+#include "t/replicate/structures.h"
 
 /* A wait for a change of node 0, for whose keys node 1 answers next, then node 2: on how many replicas it is when TO has it. */
 static unsigned
@@ -210,6 +211,57 @@ with_a_replica_in_doubt(void **state)
 	sim_stop(&sim);
 }
 
+/* Both nodes have a turn. Returns whether node 1 has acknowledged all writes of node 0. */
+static bool
+is_acknowledged(struct sim *sim)
+{
+	copy_to(sim, 0, 1);
+	sim_turn(sim, 0, 0);
+	return stats_of(sim, 0, 1).lag_operations == 0;
+}
+
+static bool
+write_is_acknowledged(struct sim *sim, struct slice name)
+{
+	sim_time += 2000;
+	replicate_worker_enter(sim->nodes[0].workers[0]);
+	put(sim, 0, name, 1);
+	return is_acknowledged(sim);
+}
+
+static void
+with_a_busy_stream(void **state)
+{
+	struct sim sim = {.count = 2, .copies = 1, .memory = 16u << 20, .backlog = 1 << 16};
+	char room[NAME_ROOM];
+	unsigned acks = 0;
+	struct slice name;
+
+	(void)state;
+	sim_begin(&sim);
+	name = name_of_primary(&sim, 0, room);
+	sim_time += 1000000;
+	assert_true(write_is_acknowledged(&sim, name));
+	for (unsigned i = 0; i < 31; i++)
+		acks += write_is_acknowledged(&sim, name);
+	assert_int_equal(acks, 5);
+
+	/* A wait needs neither a further write nor a tick, and later writes are acknowledged at once. */
+	assert_false(is_acknowledged(&sim));
+	replicate_worker_enter(sim.nodes[0].workers[0]);
+	replicate_hurry(sim.nodes[0].workers[0]);
+	assert_true(is_acknowledged(&sim));
+	assert_true(write_is_acknowledged(&sim, name));
+
+	sim_time += 1000000;
+	assert_true(write_is_acknowledged(&sim, name));
+	assert_false(write_is_acknowledged(&sim, name));
+	for (unsigned i = 0; i < SIM_WORKERS; i++)
+		(void)sim_tick(&sim, 1, i);
+	assert_true(is_acknowledged(&sim));
+	sim_stop(&sim);
+}
+
 int
 main(void)
 {
@@ -218,6 +270,7 @@ main(void)
 	    cmocka_unit_test(with_an_extra_holder),
 	    cmocka_unit_test(with_a_delete_from_an_old_epoch),
 	    cmocka_unit_test(with_a_discard),
+	    cmocka_unit_test(with_a_busy_stream),
 	    cmocka_unit_test(with_a_lost_write_of_a_displaced_writer),
 	    cmocka_unit_test(with_a_confirmed_write_before_a_failover),
 	    cmocka_unit_test(with_a_replica_in_doubt),
