@@ -71,11 +71,15 @@ abandoned_look(struct worker *w)
 	cw->probes_clients = probes;
 }
 
-bool
-abandoned_in_backlog(const struct conn *c)
+void
+abandoned_admit(struct conn *c)
 {
 	struct worker *w = c->worker;
 
-	return w->cluster != NULL && can_move(c) && link_now(w) < w->cluster->backlog_until &&
-	    conn_has_left(c);
+	if (w->cluster == NULL || !can_move(c))
+		return;
+	if (w->cluster->probes_clients)
+		set_probing(c, true);
+	if (link_now(w) < w->cluster->backlog_until && conn_has_left(c))
+		store_relaxed(&c->session->killed, true);
 }

@@ -9,7 +9,8 @@
  *	without quorum    TCP keep-alive resets the connections of unreachable clients within seconds,
  *	                  so a later retransmission finds no socket
  *
- * Clients that are still waiting lose nothing. The worker that owns the connection calls all functions.
+ * Clients that still wait lose nothing, unless they have half-closed, which looks the same.
+ * The worker that owns the connection calls all functions.
  */
 #ifndef SERVER_RESP_ABANDONED_H
 #define SERVER_RESP_ABANDONED_H
@@ -22,7 +23,7 @@ struct worker;
 /* Call it at each tick, and when W's lease has ended or its topology changed, before any input is executed. */
 void abandoned_look(struct worker *w);
 
-/* Whether C, which has just got its session, was opened and given up during a hang. */
-bool abandoned_in_backlog(const struct conn *c);
+/* C has just got its session. It may have been opened and given up during a hang. */
+void abandoned_admit(struct conn *c);
 
 #endif

@@ -54,8 +54,7 @@ resp_session_of(struct conn *c)
 	if (c->inner)
 		return s;
 	resp_session_note_user(c);
-	if (abandoned_in_backlog(c))
-		store_relaxed(&s->killed, true);
+	abandoned_admit(c);
 	return s;
 }
 

@@ -156,7 +156,7 @@ def the_map_follows_a_failover_and_needs_quorum():
         voting.power_off(*cluster.nodes[1:])
         testlib.wait_for(lambda: fields_of(ask(port, "CLUSTER", "INFO"))["cluster_state"] == "fail", "no quorum")
         for word in "SLOTS", "SHARDS", "NODES":
-            assert ask(port, "CLUSTER", word) == "CLUSTERDOWN The cluster is down"
+            assert ask(port, "CLUSTER", word) == "CLUSTERDOWN The cluster is down for this node: after CLUSTERDOWN, ask another"
         assert ask(port, "CLUSTER", "KEYSLOT", "foo") == 12182
 
 

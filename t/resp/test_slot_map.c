@@ -144,7 +144,8 @@ Test(slot_map, slots_without_a_primary_leave_no_gap)
 Test(slot_map, without_any_primary_the_cluster_is_down)
 {
 	take(SLICE_LITERAL("a=x:1~,b=x:2~"), 0);
-	SAY(s, "CLUSTER SLOTS", "-CLUSTERDOWN The cluster is down\r\n");
+	SAY(s, "CLUSTER SLOTS",
+	    "-CLUSTERDOWN The cluster is down for this node: after CLUSTERDOWN, ask another\r\n");
 }
 
 Test(slot_map, an_awaited_node_keeps_its_slots_and_has_failed)

@@ -44,7 +44,9 @@ refuse(struct conn *c, const struct slot_map *map)
 	struct slice name;
 
 	if (lacks_quorum(c->worker) || map->unannounced == NULL) {
-		resp_error(c, "CLUSTERDOWN The cluster is down");
+		/* redis-py 4 removes the code, and tries its next node only if the rest has it too. */
+		resp_error(c,
+		    "CLUSTERDOWN The cluster is down for this node: after CLUSTERDOWN, ask another");
 		return;
 	}
 	name = topology_node_name(c->worker->cluster->topology, map->unannounced->node);
