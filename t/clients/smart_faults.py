@@ -114,6 +114,9 @@ class Application:
                 return [getattr(self.clients[kind], method)(*arguments)]
             except ERRORS as error:
                 errors.append(error)
+                # redis-py 4.3.4 never recovers if the first node of its map fails, also with Redis.
+                if "cannot pickle" in str(error):
+                    self.clients[kind] = self.new_cluster_client()
                 return None
         return testlib.wait_for(answered, lambda: "%s of the %s client: %r" % (method, kind, errors[-3:]))[0]
 
