@@ -16,7 +16,8 @@ class Requests:
 
     def connect(self):
         if MODE == "cluster":
-            self.client = redis.RedisCluster(startup_nodes=[redis.cluster.ClusterNode(*seed) for seed in SEEDS], **LOGIN)
+            # By default, a transaction that meets a dead node fetches no new map: each pipeline counts its errors from 0 to 5.
+            self.client = redis.RedisCluster(startup_nodes=[redis.cluster.ClusterNode(*seed) for seed in SEEDS], reinitialize_steps=1, **LOGIN)
         else:
             self.client = redis.Sentinel(SEEDS, sentinel_kwargs=LOGIN, **LOGIN).master_for("mymaster")
         return [self.client.ping()]

@@ -125,12 +125,8 @@ class Application:
             self.retry(step, key)
         self.retry(self.scan)
 
-    def errors_per_crash(self):
-        """On a ring without slots, a write can also fail while a node forwards it. A cluster client learns nothing from that."""
-        return MAX_ERRORS_PER_CRASH + (self.mode == "cluster" and any("did not answer" in error for error in self.errors))
-
     def retry(self, step, *arguments):
-        while len(self.errors) <= self.errors_per_crash():
+        while len(self.errors) <= MAX_ERRORS_PER_CRASH:
             with self.noting_errors():
                 return step(*arguments)
 
@@ -293,7 +289,7 @@ def survive(nodes, libraries, direct):
         for_each(applications, Application.connect)
         check_all(nodes, applications, direct)
         # By default, a crash may lose the writes that race with it: see doc/guarantees.md.
-        write_through(applications, nodes.crash, Application.errors_per_crash, may_be_lost="--sync-replicas=1" not in nodes.options)
+        write_through(applications, nodes.crash, lambda _: MAX_ERRORS_PER_CRASH, may_be_lost="--sync-replicas=1" not in nodes.options)
         check_all(nodes, applications, direct)
         for move in nodes.fail_back, nodes.join:
             write_through(applications, move, errors_per_move)
