@@ -5,13 +5,13 @@
 # Put options after the image name. For a warm restart, mount a tmpfs from the host and use -e:
 # podman run -v /dev/shm/ringcached:/items ringcached -m 1024 -e /items/items
 FROM debian:12-slim AS build
-RUN apt-get update && apt-get install -y --no-install-recommends autoconf automake gcc libc6-dev libevent-dev libhiredis-dev libjansson-dev libluajit-5.1-dev libssl-dev liburcu-dev liburing-dev libxxhash-dev libzstd-dev lua-cjson-dev make pkg-config systemtap-sdt-dev
+RUN apt-get update && apt-get install -y --no-install-recommends autoconf automake gcc libc6-dev libevent-dev libhiredis-dev libjansson-dev libluajit-5.1-dev liblzf-dev libssl-dev liburcu-dev liburing-dev libxxhash-dev libzstd-dev lua-cjson-dev make pkg-config systemtap-sdt-dev
 COPY . /src
 WORKDIR /src
 RUN autoreconf -fi && mkdir /build && cd /build && /src/configure --prefix=/usr --with-lua && make -j"$(nproc)" && make install-strip DESTDIR=/out
 
 FROM debian:12-slim
-RUN apt-get update && apt-get install -y --no-install-recommends libevent-2.1-7 libevent-core-2.1-7 libevent-extra-2.1-7 libevent-openssl-2.1-7 libhiredis0.14 libjansson4 libluajit-5.1-2 libssl3 liburcu8 liburing2 libxxhash0 lua-cjson libzstd1 && rm -rf /var/lib/apt/lists/*
+RUN apt-get update && apt-get install -y --no-install-recommends libevent-2.1-7 libevent-core-2.1-7 libevent-extra-2.1-7 libevent-openssl-2.1-7 libhiredis0.14 libjansson4 libluajit-5.1-2 liblzf1 libssl3 liburcu8 liburing2 libxxhash0 lua-cjson libzstd1 && rm -rf /var/lib/apt/lists/*
 COPY --from=build /out/usr/bin /usr/bin
 USER 11211:11211
 EXPOSE 11211 21211 6379 6380 16379 26379

@@ -7,7 +7,7 @@
 
 ACLOCAL_AMFLAGS =
 AM_CPPFLAGS = -I$(top_srcdir) -I$(top_builddir) -include $(top_srcdir)/base/banned.h \
-	$(JANSSON_CFLAGS) $(LIBCRYPTO_CFLAGS) $(LIBEVENT_CFLAGS) $(LIBURING_CFLAGS) $(LUA_CFLAGS) $(SASL_CFLAGS) $(URCU_CFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS)
+	$(JANSSON_CFLAGS) $(LIBCRYPTO_CFLAGS) $(LIBEVENT_CFLAGS) $(LIBURING_CFLAGS) $(LUA_CFLAGS) $(LZF_CFLAGS) $(SASL_CFLAGS) $(URCU_CFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS)
 AM_CFLAGS = -std=gnu17 -pthread $(RC_WARN_CFLAGS) $(RC_SAN_CFLAGS)
 AM_LDFLAGS = -pthread $(RC_SAN_LDFLAGS)
 
@@ -22,7 +22,7 @@ CLEANFILES =
 LIBS_BASE = base/libbase.a
 LIBS_SLAB = slab/libslab.a $(LIBS_BASE) $(URCU_LIBS) $(XXHASH_LIBS) $(ZSTD_LIBS) -lm
 LIBS_ITEMS = items/libitems.a $(LIBS_SLAB)
-LIBS_PROTO = proto/libproto.a $(LIBS_BASE)
+LIBS_PROTO = proto/libproto.a $(LIBS_BASE) $(LZF_LIBS)
 LIBS_CLUSTER = cluster/libcluster.a $(LIBS_BASE) $(LIBCRYPTO_LIBS) $(XXHASH_LIBS)
 LIBS_AGREEMENT = cluster/agreement/libagreement.a $(LIBS_CLUSTER)
 LIBS_AUTH = auth/libauth.a $(LIBS_BASE) $(LIBCRYPTO_LIBS)
@@ -33,7 +33,7 @@ LIBS_JOURNAL = server/journal/libjournal.a cluster/libcluster.a $(LIBS_ITEMS)
 LIBS_SETTINGS = server/settings/libsettings.a server/journal/libjournal.a \
 	net/libnet.a auth/libauth.a cluster/agreement/libagreement.a \
 	cluster/libcluster.a items/libitems.a slab/libslab.a proto/libproto.a $(LIBS_BASE) \
-	$(LIBCRYPTO_LIBS) $(LIBEVENT_LIBS) $(LIBURING_LIBS) $(LUA_LIBS) $(SASL_LIBS) $(URCU_LIBS) $(XXHASH_LIBS) $(ZSTD_LIBS) -lm
+	$(LIBCRYPTO_LIBS) $(LIBEVENT_LIBS) $(LIBURING_LIBS) $(LUA_LIBS) $(LZF_LIBS) $(SASL_LIBS) $(URCU_LIBS) $(XXHASH_LIBS) $(ZSTD_LIBS) -lm
 LIBS_CORE = server/core/libcore.a server/tls/libtls.a $(LIBS_SETTINGS)
 LIBS_IO = server/io/libio.a $(LIBS_CORE)
 LIBS_KEEPER = server/keeper/libkeeper.a $(LIBEVENT_EXTRA_LIBS) $(JANSSON_LIBS) $(LIBS_IO)

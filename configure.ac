@@ -87,6 +87,7 @@ PKG_CHECK_MODULES([LIBEVENT], [libevent_core >= 2.1])
 PKG_CHECK_MODULES([LIBEVENT_EXTRA], [libevent_extra >= 2.1 libevent_openssl >= 2.1])
 PKG_CHECK_MODULES([HIREDIS], [hiredis >= 0.14])
 PKG_CHECK_MODULES([JANSSON], [jansson >= 2.13])
+PKG_CHECK_MODULES([LZF], [liblzf >= 3.6])
 PKG_CHECK_MODULES([XXHASH], [libxxhash >= 0.8])
 AC_CHECK_HEADER([xxh_x86dispatch.h],
 	[AC_CHECK_LIB([xxhash], [XXH3_64bits_withSeed_dispatch],
