@@ -8,6 +8,7 @@ ringctl_ringctl_SOURCES = \
 	ringctl/key_text.c ringctl/key_text.h \
 	ringctl/main.c \
 	ringctl/operator.c \
+	ringctl/option_ids.h \
 	ringctl/parallel.c \
 	ringctl/progress.c ringctl/progress.h \
 	ringctl/remembered.c ringctl/remembered.h \

@@ -279,6 +279,8 @@ parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **ar
 	for (const struct option_row *row = option_rows; row->name != NULL; row++) {
 		long_options_add(&longs, row->name,
 		    row->argument != NULL ? required_argument : no_argument, row->letter);
+		if (row->letter > OPTION_LAST_LETTER)
+			continue;
 		shorts[n++] = (char)row->letter;
 		if (row->argument != NULL)
 			shorts[n++] = ':';
@@ -289,7 +291,9 @@ parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **ar
 
 		if (letter == 'h')
 			exit_with_help(argc, argv, shorts, longs.rows);
-		if (of_pool != NULL)
+		if (letter > OPTION_LAST_LETTER)
+			o->texts[letter] = optarg != NULL ? optarg : "";
+		else if (of_pool != NULL)
 			o->pool[of_pool - POOL_LETTERS] = optarg;
 		else if (!apply_to_import(&o->import, letter, optarg))
 			apply(o, letter, optarg);

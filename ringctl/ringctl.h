@@ -20,6 +20,7 @@
 #include "cluster/secret_file.h"
 #include "cluster/topology.h"
 #include "net/peer_client.h"
+#include "ringctl/option_ids.h"
 
 enum status {
 #define STATUS(symbol, text) STATUS_##symbol,
@@ -55,7 +56,15 @@ struct options {
 	uint32_t redis_db;
 	struct import_options import;
 	const char *pool[sizeof(POOL_OPTIONS) - 1]; /* in that order; NULL = not given */
+	const char *texts[OPTION_LETTERS];          /* for option_text */
 };
+
+/* Returns the argument of an option without a letter, "" for a flag, or NULL if it was not given. */
+static inline const char *
+option_text(const struct options *o, enum option_id id)
+{
+	return o->texts[id];
+}
 
 /* The words behind the command. */
 struct arguments {

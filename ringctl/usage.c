@@ -77,6 +77,8 @@ print_options(const struct command *command)
 			continue;
 		(void)snprintf(head, sizeof(head), "-%c, --%s%s%s", row->letter, row->name,
 		    row->argument != NULL ? "=" : "", row->argument != NULL ? row->argument : "");
+		if (row->letter > OPTION_LAST_LETTER)
+			memset(head, ' ', strlen("-x,"));
 		(void)printf("  %-28s %s\n", head, row->text);
 	}
 }
@@ -144,9 +146,10 @@ run_help(const struct options *o, const struct arguments *a, enum status *status
 	for (const struct option_row *row = option_rows; row->name != NULL; row++)
 		if (command == NULL || option_applies(row, command))
 			(void)json_array_append_new(options,
-			    json_pack("{s:s, s:s#, s:s?, s:s}", "name", row->name, "letter",
-				&(char){(char)row->letter}, 1, "argument", row->argument, "text",
-				row->text));
+			    json_pack("{s:s, s:s?, s:s?, s:s}", "name", row->name, "letter",
+				row->letter > OPTION_LAST_LETTER ? NULL
+								 : (char[]){(char)row->letter, 0},
+				"argument", row->argument, "text", row->text));
 	return json_pack("{s:s?, s:o, s:o}", "command", command != NULL ? command->name : NULL,
 	    "commands", rows, "options", options);
 }

@@ -21,9 +21,6 @@ struct option_row {
 	const char *name, *argument, *commands, *text;
 };
 
-/* Every option's letter is below this number. */
-#define OPTION_LETTERS 128u
-
 /* Ends with a row whose name is NULL. */
 extern const struct option_row option_rows[];
 

@@ -2,11 +2,36 @@
  *
  * COMMAND(symbol, name, arguments, least, most, text): LEAST and MOST arguments behind the name. What one command does by
  * its first argument stands in rows of its own; the bounds of the first of them hold.
+ * GROUP(title) is the heading of the rows below it. Defining it is optional.
  */
+#ifndef GROUP
+#define GROUP(title)
+#endif
+
+GROUP("Check the cluster")
 COMMAND(status,    "status", "",                        0, 0, "show the cluster's health and statistics for each node")
 COMMAND(wait,      "wait",   "",                        0, 0, "wait until all nodes are up and have caught up")
 COMMAND(ready,     "ready",  "",                        0, 0, "check that the node in --server is ready, whatever the state of its peers")
+COMMAND(top,       "top",    "",                        0, 0, "show a live view of nodes, requests and hot keys; prints once if not on a terminal")
+COMMAND(ring,      "ring",   "[KEY]",                   0, 1, "show each node's share of the keys, or the primary, replicas and slot of KEY")
+
+GROUP("Find the cause of a problem")
+COMMAND(latency,   "latency", "",                       0, 0, "show latency percentiles by node and request type")
+COMMAND(slow,      "slow",   "[N]",                     0, 1, "show the N slowest requests in the slow logs and what they waited for (default: 20)")
+COMMAND(hotkeys,   "hotkeys", "",                       0, 0, "show the most requested keys in the cluster")
+COMMAND(bigkeys,   "bigkeys", "[N]",                    0, 1, "show the N largest items in the cluster (default: 20)")
+COMMAND(misses,    "misses", "",                        0, 0, "show why reads miss, hit ratios by key prefix, and whether more memory would help")
+
+GROUP("Change settings")
 COMMAND(config,    "config", "[SETTING...]",            0, 999, "show each node's effective settings, and mark those that differ with *")
+COMMAND(pools,     "pools",  "list",                    0, 999, "show each pool's settings, and its use summed over all nodes")
+COMMAND(pools,     "pools",  "set NAME",                0, 999, "create a pool for the keys with --prefix, or change the given settings of a pool")
+COMMAND(pools,     "pools",  "remove NAME",             0, 999, "remove a pool; its items stay in the cache if they fit")
+COMMAND(databases, "databases", "",                     0, 2, "list the grouped Redis databases, with their primaries and replicas")
+COMMAND(databases, "databases", "group DB",             0, 2, "keep all keys of the empty database DB (1 to 15) on one primary, as for a job queue")
+COMMAND(databases, "databases", "ungroup DB",           0, 2, "spread the keys of the empty database DB over all nodes again")
+
+GROUP("Add, remove and fail over nodes")
 COMMAND(nodes,     "nodes",  "",                        0, 999, "show the topology")
 COMMAND(nodes,     "nodes",  "list",                    0, 999, "print the nodes in --peers format")
 COMMAND(nodes,     "nodes",  "add NAME=HOST:PORT...",   0, 999, "add nodes to the cluster")
@@ -20,37 +45,36 @@ COMMAND(jobs,      "jobs",   "",                        0, 0, "show the progress
 COMMAND(cancel,    "cancel", "[JOB]",                   0, 1, "cancel the membership change; completed steps are not undone")
 COMMAND(failover,  "failover", "NODE",                  1, 1, "drain NODE, whether it is up or down, and promote its replicas; --back fails back")
 COMMAND(promote,   "promote", "NODE...",                1, 999, "--durable: give up dead or incomplete nodes, and promote the best copies left")
+
+GROUP("Stop or roll back the cluster")
 COMMAND(shutdown,  "shutdown", "",                      0, 0, "stop all nodes together, so that their journals or memory files stay valid")
-COMMAND(databases, "databases", "",                     0, 2, "list the grouped Redis databases, with their primaries and replicas")
-COMMAND(databases, "databases", "group DB",             0, 2, "keep all keys of the empty database DB (1 to 15) on one primary, as for a job queue")
-COMMAND(databases, "databases", "ungroup DB",           0, 2, "spread the keys of the empty database DB over all nodes again")
-COMMAND(pools,     "pools",  "list",                    0, 999, "show each pool's settings, and its use summed over all nodes")
-COMMAND(pools,     "pools",  "set NAME",                0, 999, "create a pool for the keys with --prefix, or change the given settings of a pool")
-COMMAND(pools,     "pools",  "remove NAME",             0, 999, "remove a pool; its items stay in the cache if they fit")
 COMMAND(downgrade, "downgrade", "",                     0, 0, "prepare a rollback to 0.2.0: refuse Redis commands, and delete items it cannot hold")
 COMMAND(upgrade,   "upgrade", "",                       0, 0, "accept Redis commands again after downgrade, and reject nodes of 0.2.0")
-COMMAND(ring,      "ring",   "[KEY]",                   0, 1, "show each node's share of the keys, or the primary, replicas and slot of KEY")
-COMMAND(top,       "top",    "",                        0, 0, "show a live view of nodes, requests and hot keys; prints once if not on a terminal")
-COMMAND(latency,   "latency", "",                       0, 0, "show latency percentiles by node and request type")
-COMMAND(hotkeys,   "hotkeys", "",                       0, 0, "show the most requested keys in the cluster")
-COMMAND(bigkeys,   "bigkeys", "[N]",                    0, 1, "show the N largest items in the cluster (default: 20)")
-COMMAND(slow,      "slow",   "[N]",                     0, 1, "show the N slowest requests in the slow logs and what they waited for (default: 20)")
-COMMAND(misses,    "misses", "",                        0, 0, "show why reads miss, hit ratios by key prefix, and whether more memory would help")
+
+GROUP("Read and delete keys")
 COMMAND(get,       "get",    "KEY",                     1, 1, "print the value of KEY")
 COMMAND(set,       "set",    "KEY VALUE [EXPTIME]",     2, 3, "store VALUE under KEY; a VALUE of - reads standard input")
 COMMAND(del,       "del",    "KEY",                     1, 1, "delete KEY")
 COMMAND(flush_prefix, "flush-prefix", "PREFIX",         1, 1, "delete all keys that begin with PREFIX, on all nodes")
+
+GROUP("Move data in and out")
+COMMAND(import,    "import", "URL",                     1, 1, "copy all items from memcached://HOST:PORT[,...] or redis://HOST:PORT[/DB]")
+COMMAND(import,    "import", "FILE",                    1, 1, "load items from a JSON Lines file; a FILE of - reads standard input")
 COMMAND(backup,    "backup", "FILE",                    1, 1, "save all items to FILE while the cluster serves; a FILE of - is standard output")
 COMMAND(restore,   "restore", "FILE",                   1, 1, "load a backup without replacing any item; a FILE of - is standard input")
 COMMAND(restore,   "restore", "DIR",                    1, 1, "load a journal that a server has set aside, without replacing any item")
-COMMAND(import,    "import", "URL",                     1, 1, "copy all items from memcached://HOST:PORT[,...] or redis://HOST:PORT[/DB]")
-COMMAND(import,    "import", "FILE",                    1, 1, "load items from a JSON Lines file; a FILE of - reads standard input")
-COMMAND(certs,     "certs",  "DIR NAME=HOST...",     1, 999, "create a CA in DIR and issue TLS certificates for nodes and a client")
-COMMAND(certs,     "certs",  "DIR client:NAME...",   1, 999, "issue more client certificates")
-COMMAND(sidecar_secret, "sidecar-secret", "",           0, 0, "print the secret for sidecars, which is derived from the cluster secret")
+
+GROUP("Manage users and certificates")
 COMMAND(users,     "users",  "list",                    1, 999, "list the users in the --users file")
 COMMAND(users,     "users",  "add NAME PERMS [PREFIX...]", 1, 999, "add a user with permissions such as read,write, optionally limited to key prefixes")
 COMMAND(users,     "users",  "password NAME",           1, 999, "change a user's password, read from the terminal or standard input")
 COMMAND(users,     "users",  "check NAME",              1, 999, "verify a user's password and show the user's permissions")
 COMMAND(users,     "users",  "remove NAME",             1, 999, "remove a user")
+COMMAND(certs,     "certs",  "DIR NAME=HOST...",     1, 999, "create a CA in DIR and issue TLS certificates for nodes and a client")
+COMMAND(certs,     "certs",  "DIR client:NAME...",   1, 999, "issue more client certificates")
+COMMAND(sidecar_secret, "sidecar-secret", "",           0, 0, "print the secret for sidecars, which is derived from the cluster secret")
+
+GROUP("Get help")
 COMMAND(help,      "help",   "[COMMAND]",               0, 2, "print the help for all commands, or for COMMAND")
+
+#undef GROUP

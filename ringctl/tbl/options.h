@@ -7,7 +7,13 @@
  *           REMOTE      applies to every command that connects to a server
  *           ANY         applies to every command
  *           SOME        applies to COMMANDS, a space-separated list
+ *
+ * LONG_OPTION(symbol, name, argument, commands, text) has no letter. The command reads its value
+ * with option_text(o, OPTION_symbol). Unless the macro is defined, such a row is an OPTION.
  */
+#ifndef LONG_OPTION
+#define LONG_OPTION(symbol, name, argument, commands, text) OPTION(OPTION_##symbol, name, argument, SOME, commands, text)
+#endif
 OPTION('s', "server", "HOST:PORT", REMEMBERED, "",
     "any node, or a comma-separated list of nodes to try in order (default: 127.0.0.1:11211)")
 OPTION('S', "secret", "FILE", REMEMBERED, "",
@@ -46,6 +52,8 @@ OPTION('y', "yes", NULL, SOME, "promote", "promote: accept the loss of data with
 OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
 OPTION('D', "redis-db", "N", SOME, "ring import",
     "ring: KEY is in Redis database N; import: store the Redis keys in database N")
+LONG_OPTION(STRICT, "strict", NULL, "import",
+    "import: exit with status 1 if a key of the source was skipped")
 OPTION('T', "max-ttl", "SECONDS", SOME, "import",
     "import: expire every imported item within this time, such as 1h")
 OPTION('r', "rate", "N", SOME, "import",
@@ -83,3 +91,4 @@ OPTION('O', "journal", "yes|no", SOME, "pools",
 OPTION('j', "json", NULL, ANY, "", "print JSON")
 OPTION('h', "help", NULL, ANY, "", "print this help and exit")
 OPTION('V', "version", NULL, ANY, "", "print the version and exit")
+#undef LONG_OPTION

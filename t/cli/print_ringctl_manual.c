@@ -1,6 +1,7 @@
 /* t/cli/print_ringctl_manual.c: prints the manual page that belongs to ringctl's tables of options and commands. */
 #include <stdio.h>
 
+#include "ringctl/option_ids.h"
 #include "t/cli/roff.h"
 
 static const struct row {
@@ -12,7 +13,7 @@ static const struct row {
 };
 
 static const struct option_row {
-	char letter;
+	int letter;
 	struct row row;
 } options[] = {
 #define OPTION(letter, name, argument, scope, commands, text) {letter, {name, argument, text}},
@@ -27,7 +28,10 @@ put_options(void)
 	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
 		const struct row *row = &options[i].row;
 
-		(void)printf(".TP\n.B \\-%c, \\-\\-%s", options[i].letter, row->name);
+		(void)fputs(".TP\n.B ", stdout);
+		if (options[i].letter <= OPTION_LAST_LETTER)
+			(void)printf("\\-%c, ", options[i].letter);
+		(void)printf("\\-\\-%s", row->name);
 		if (row->argument != NULL) {
 			(void)putchar('=');
 			put(row->argument);
