@@ -9,6 +9,7 @@ ringctl_ringctl_SOURCES = \
 	ringctl/main.c \
 	ringctl/operator.c \
 	ringctl/option_ids.h \
+	ringctl/outfile.c ringctl/outfile.h \
 	ringctl/parallel.c \
 	ringctl/progress.c ringctl/progress.h \
 	ringctl/remembered.c ringctl/remembered.h \

@@ -6,4 +6,5 @@ ringctl_ringctl_SOURCES += \
 	ringctl/backup/libraries.c ringctl/backup/libraries.h \
 	ringctl/backup/output.c ringctl/backup/output.h \
 	ringctl/backup/restore.c \
-	ringctl/backup/stream.c ringctl/backup/stream.h
+	ringctl/backup/stream.c ringctl/backup/stream.h \
+	ringctl/backup/walk.c ringctl/backup/walk.h

@@ -2,211 +2,28 @@
 #include "ringctl/backup/output.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <libgen.h>
-#include <limits.h>
-#include <signal.h>
-#include <stdio.h>
 #include <sys/random.h>
-#include <sys/stat.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "ringctl/progress.h"
 
-#define BATCH_BYTES     ((size_t)256 << 10) /* stays in the CPU's cache until it is written */
-#define PART_BYTES      ((size_t)512 << 10) /* a larger value is written in parts */
-#define WRITEBACK_BYTES (UINT64_C(8) << 20)
-
-/* ---------------------------------------------------------------- the temporary file */
-
-static char temporary[PATH_MAX];
-
-static void
-remove_temporary(void)
-{
-	(void)unlink(temporary);
-}
-
-static void
-on_signal(int number)
-{
-	remove_temporary();
-	(void)signal(number, SIG_DFL);
-	(void)raise(number);
-}
-
-_Noreturn static void
-fail(const struct output *out, const char *verb)
-{
-	die(STATUS_REFUSED, "cannot %s %s: %s%s", verb, out->name, strerror(errno),
-	    out->path != NULL ? "; no file was changed" : "");
-}
-
-static void
-open_temporary(struct output *out)
-{
-	static const int signals[] = {SIGHUP, SIGINT, SIGTERM};
-
-	errno = ENAMETOOLONG;
-	if (snprintf(temporary, sizeof(temporary), "%s.partial-XXXXXX", out->path) >=
-		(int)sizeof(temporary) ||
-	    (out->fd = mkostemp(temporary, O_CLOEXEC)) < 0)
-		fail(out, "create");
-	on_die(remove_temporary);
-	/* A signal that nohup or a shell has disabled stays so. */
-	for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
-		if (signal(signals[i], on_signal) == SIG_IGN)
-			(void)signal(signals[i], SIG_IGN);
-}
-
-/* Makes the new name durable. Some file systems cannot sync a directory. */
-static void
-sync_directory_of(char *path)
-{
-	const int fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-	if (fd >= 0) {
-		(void)fsync(fd);
-		(void)close(fd);
-	}
-}
-
-/* ---------------------------------------------------------------- opening */
-
-/* Protects other files from a mistyped name. An empty file may be replaced. */
-static void
-check_replaceable(const struct output *out)
-{
-	const int fd = open(out->name, O_RDONLY | O_CLOEXEC);
-	char bytes[LOGFILE_HEAD];
-	const ssize_t len = fd >= 0 ? read(fd, bytes, sizeof(bytes)) : -1;
-	struct logfile_head head;
-
-	if (len < 0)
-		fail(out, "read the existing file");
-	(void)close(fd);
-	if (len > 0 &&
-	    (logfile_head_decode(&head, slice_of(bytes, (size_t)len)) != LOGFILE_OK ||
-		head.purpose != LOGFILE_BACKUP))
-		die(STATUS_USAGE,
-		    "%s exists and is not a backup that this ringctl can read; choose another name, or "
-		    "use --force to replace it",
-		    out->name);
-}
-
-static void
-open_file(struct output *out, bool force)
-{
-	struct stat status;
-	const bool exists = stat(out->name, &status) == 0;
-
-	if (!exists && lstat(out->name, &status) == 0)
-		die(STATUS_USAGE, "%s is a broken symbolic link; name the file itself", out->name);
-	if (exists && S_ISBLK(status.st_mode))
-		die(STATUS_USAGE, "%s is a block device; name a file", out->name);
-	if (exists && !S_ISREG(status.st_mode)) {
-		if ((out->fd = open(out->name, O_WRONLY | O_CLOEXEC | O_NOCTTY)) < 0)
-			fail(out, "open");
-		return;
-	}
-	if (exists && !force)
-		check_replaceable(out);
-	/* A symbolic link stays, and its target is replaced. */
-	if ((out->path = exists ? realpath(out->name, NULL) : strdup(out->name)) == NULL)
-		fail(out, "open");
-	open_temporary(out);
-}
-
-/* If standard error is closed, the backup could get its descriptor, and with it all messages. */
-static void
-occupy_stderr(void)
-{
-	const int fd = fcntl(STDERR_FILENO, F_GETFD) < 0 ? open("/dev/null", O_WRONLY) : -1;
-
-	if (fd >= 0 && fd != STDERR_FILENO) {
-		(void)dup2(fd, STDERR_FILENO);
-		(void)close(fd);
-	}
-}
-
-/* Whether messages would end up in the file or pipe FD. */
-static bool
-is_stderr(int fd)
-{
-	struct stat a, b;
-
-	return fstat(fd, &a) == 0 && fstat(STDERR_FILENO, &b) == 0 && !S_ISCHR(a.st_mode) &&
-	    a.st_dev == b.st_dev && a.st_ino == b.st_ino;
-}
-
-void
-output_init(struct output *out, const char *path, bool force)
-{
-	const bool is_stdout = strcmp(path, "-") == 0 || strcmp(path, "/dev/stdout") == 0;
-
-	*out = (struct output){
-	    .name = is_stdout ? "standard output" : path, .created = (uint32_t)time(NULL)};
-	(void)pthread_mutex_init(&out->lock, NULL);
-	(void)signal(SIGPIPE, SIG_IGN);
-	(void)signal(SIGXFSZ, SIG_IGN);
-	occupy_stderr();
-	if (path[0] == '\0')
-		die(STATUS_USAGE, "the file name is empty; use - for standard output");
-	if (getrandom(&out->id, sizeof(out->id), 0) != (ssize_t)sizeof(out->id))
-		fail(out, "get a random id for");
-	if (!is_stdout)
-		open_file(out, force);
-	else if ((out->fd = dup(STDOUT_FILENO)) < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
-		fail(out, "use");
-	if (isatty(out->fd))
-		die(STATUS_USAGE, "%s is a terminal; redirect it, or name a file", out->name);
-	if (is_stderr(out->fd))
-		die(STATUS_USAGE,
-		    "%s also receives the messages of ringctl, which would corrupt the backup; remove "
-		    "2>&1, or redirect standard error elsewhere",
-		    out->name);
-}
+#define BATCH_BYTES ((size_t)256 << 10) /* stays in the CPU's cache until it is written */
+#define PART_BYTES  ((size_t)512 << 10) /* a larger value is written in parts */
 
 /* ---------------------------------------------------------------- writing, under the lock */
 
 static void
-write_all(struct output *out, struct slice bytes)
-{
-	out->position += bytes.len;
-	while (bytes.len > 0) {
-		const ssize_t n = write(out->fd, bytes.ptr, bytes.len);
-
-		if (n < 0 && errno != EINTR)
-			fail(out, "write to");
-		slice_advance(&bytes, n < 0 ? 0 : (size_t)n);
-	}
-}
-
-/* Lets the disk work during the backup, and not only in the final sync. */
-static void
-start_writeback(struct output *out)
-{
-	if (out->path == NULL || out->position - out->flushed < WRITEBACK_BYTES)
-		return;
-	(void)sync_file_range(out->fd, (off_t)out->flushed, (off_t)(out->position - out->flushed),
-	    SYNC_FILE_RANGE_WRITE);
-	out->flushed = out->position;
-}
-
-static void
 write_block(struct output *out, struct buffer *records)
 {
-	const struct logfile_block block = {.position = out->position,
+	const struct logfile_block block = {.position = out->file.position,
 	    .payload = buffer_bytes(records),
 	    .wall = (uint32_t)time(NULL)};
 	char head[LOGFILE_BLOCK_HEAD];
 
 	logfile_block_seal(head, &block, out->id);
-	write_all(out, slice_of(head, sizeof(head)));
-	write_all(out, block.payload);
+	outfile_write(&out->file, slice_of(head, sizeof(head)));
+	outfile_write(&out->file, block.payload);
 	records->len = 0;
-	start_writeback(out);
 }
 
 static void
@@ -240,6 +57,28 @@ write_parts(struct output *out, struct buffer *records, const struct logfile_rec
 
 /* ---------------------------------------------------------------- the interface */
 
+static bool
+is_backup(struct slice bytes)
+{
+	struct logfile_head head;
+
+	return logfile_head_decode(&head, bytes) == LOGFILE_OK && head.purpose == LOGFILE_BACKUP;
+}
+
+void
+output_init(struct output *out, const char *path, bool force)
+{
+	static const struct outfile_kind kind = {.noun = "backup",
+	    .description = "a backup that this ringctl can read",
+	    .is_own = is_backup};
+
+	*out = (struct output){.created = (uint32_t)time(NULL)};
+	(void)pthread_mutex_init(&out->lock, NULL);
+	if (getrandom(&out->id, sizeof(out->id), 0) != (ssize_t)sizeof(out->id))
+		die(STATUS_REFUSED, "cannot get a random id for the backup: %s", strerror(errno));
+	outfile_init(&out->file, &kind, path, force);
+}
+
 void
 output_begin(struct output *out, uint64_t items)
 {
@@ -248,7 +87,7 @@ output_begin(struct output *out, uint64_t items)
 	logfile_head_encode(bytes,
 	    &(struct logfile_head){
 		.purpose = LOGFILE_BACKUP, .id = out->id, .items = items, .wall = out->created});
-	write_all(out, slice_of(bytes, sizeof(bytes)));
+	outfile_write(&out->file, slice_of(bytes, sizeof(bytes)));
 }
 
 /* Writes BATCH, and then LARGE unless that is NULL. The totals of BATCH include LARGE. */
@@ -300,15 +139,6 @@ output_finish(struct output *out)
 		.value = slice_of(totals, sizeof(totals))});
 	write_block(out, &records);
 	buffer_fini(&records);
-	/* Pipes and sockets cannot be synced. Standard output may be a file all the same. */
-	if ((fsync(out->fd) != 0 && errno != EINVAL && errno != EROFS) || close(out->fd) != 0)
-		fail(out, "write to");
-	if (out->path != NULL) {
-		if (rename(temporary, out->path) != 0)
-			fail(out, "replace");
-		sync_directory_of(out->path);
-	}
-	free(out->path);
-	out->path = NULL;
+	outfile_finish(&out->file);
 	(void)pthread_mutex_destroy(&out->lock);
 }

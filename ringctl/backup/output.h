@@ -1,8 +1,4 @@
-/* ringctl/backup/output.h: writes a backup to a file or a pipe. Any failure ends the program.
- *
- * A regular file is written under a temporary name beside it, and replaces the previous file only
- * when it is complete and synced. A failure or a signal removes the temporary file.
- */
+/* ringctl/backup/output.h: writes the blocks of a backup. Any failure ends the program. */
 #ifndef RINGCTL_BACKUP_OUTPUT_H
 #define RINGCTL_BACKUP_OUTPUT_H
 
@@ -10,18 +6,14 @@
 
 #include "cluster/backup_reader.h"
 #include "ringctl/buffer.h"
+#include "ringctl/outfile.h"
 
 struct output {
-	const char *name; /* for messages */
-	char *path;       /* the file to replace; NULL for a pipe or a device */
-	int fd;
 	uint64_t id;
 	uint32_t created; /* Unix time */
 
-	bool has_functions; /* atomic: a node has sent them */
-
 	pthread_mutex_t lock;
-	uint64_t position, flushed; /* bytes written, and those on their way to the disk */
+	struct outfile file;
 	struct backup_totals totals;
 };
 
@@ -31,8 +23,7 @@ struct output_batch {
 	struct backup_totals totals;
 };
 
-/* Opens PATH. For "-" it takes over standard output, and what the program prints afterwards goes to
- * standard error. Without FORCE it refuses to replace a file that is not a backup. */
+/* Opens PATH, as outfile_init does. */
 void output_init(struct output *out, const char *path, bool force);
 
 /* Writes the head of the file. ITEMS is an estimate. */

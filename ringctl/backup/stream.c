@@ -1,6 +1,7 @@
 /* ringctl/backup/stream.c: see stream.h. */
 #include "ringctl/backup/stream.h"
 
+#include "base/key_name.h"
 #include "base/number.h"
 
 _Noreturn static void
@@ -11,7 +12,7 @@ reject(const struct stream *s, struct slice line)
 	if (slice_is(line, "CLIENT_ERROR backup not allowed"))
 		die(STATUS_REFUSED, "%.*s was started with -X, which forbids dumps and backups",
 		    (int)name.len, name.ptr);
-	session_reject(s->fleet->o, name, "backup", "the dump and read permissions", line);
+	session_reject(s->fleet->o, name, s->walk->command, "the dump and read permissions", line);
 }
 
 /* Handles a LINE that ends the stream early. */
@@ -172,10 +173,51 @@ next_item(struct stream *s, struct logfile_record *item, struct buffer *leads)
 	return false;
 }
 
-void
-stream_copy(struct stream *s, const struct coverage *coverage, struct output *out)
+static enum walk_kind
+kind_of(const struct logfile_record *record)
 {
-	struct output_batch batch = {0};
+	if (record->type == LOGFILE_FUNCTIONS)
+		return WALK_FUNCTIONS;
+	if (key_name_is_hidden(record->key))
+		return WALK_HIDDEN;
+	return record->type == LOGFILE_STRING ? WALK_STRING : WALK_STRUCTURE;
+}
+
+/* Moves the tail of a long key from ITEM's value to its key, whose bytes are then in KEY. */
+static void
+join_key(struct walk_item *item, size_t tail_len, struct buffer *key)
+{
+	const size_t present = tail_len < item->value.len ? tail_len : item->value.len;
+
+	buffer_put(key, item->key.ptr, item->key.len);
+	memcpy(memset(buffer_reserve(key, tail_len), 0, tail_len), item->value.ptr, present);
+	key->len += tail_len;
+	slice_advance(&item->value, present);
+	item->key = buffer_bytes(key);
+}
+
+static void
+visit(const struct stream *s, const struct logfile_record *record)
+{
+	const struct key_parts parts = key_name_parse(record->key);
+	struct walk_item item = {.kind = kind_of(record),
+	    .database = parts.db,
+	    .key = parts.head,
+	    .value = record->value,
+	    .flags = record->flags,
+	    .expires_ms = record->expiry * UINT64_C(1000) + record->ms - (record->ms != 0),
+	    .record = record};
+	struct buffer key = {0};
+
+	if (parts.tail_len > 0)
+		join_key(&item, parts.tail_len, &key);
+	s->walk->visit(s->walk->context, s->node, &item);
+	buffer_fini(&key);
+}
+
+void
+stream_copy(struct stream *s, const struct coverage *coverage, bool *has_functions)
+{
 	struct logfile_record item;
 	struct buffer leads = {0};
 
@@ -185,19 +227,20 @@ stream_copy(struct stream *s, const struct coverage *coverage, struct output *ou
 			item.value = buffer_bytes(&leads);
 		}
 		if (item.type == LOGFILE_FUNCTIONS) {
-			if (!__atomic_exchange_n(&out->has_functions, true, __ATOMIC_RELAXED))
-				output_add(out, &batch, &item);
+			if (!__atomic_exchange_n(has_functions, true, __ATOMIC_RELAXED))
+				visit(s, &item);
 			continue;
 		}
 		if (!coverage_lacks(coverage, s->fleet, item.key))
 			continue;
 		if (s->fleet->topology != NULL)
 			coverage_hash(&s->hashes, item.key);
-		output_add(out, &batch, &item);
+		visit(s, &item);
 	}
 	session_close(&s->session);
 	buffer_fini(&leads);
-	output_flush(out, &batch);
+	if (s->walk->end_lane != NULL)
+		s->walk->end_lane(s->walk->context, s->node);
 }
 
 void

@@ -7,13 +7,14 @@
 #define RINGCTL_BACKUP_STREAM_H
 
 #include "ringctl/backup/coverage.h"
-#include "ringctl/backup/output.h"
+#include "ringctl/backup/walk.h"
 #include "ringctl/session.h"
 
 struct stream {
 	/* The caller sets these, and zeroes the rest. */
 	const struct fleet *fleet;
-	unsigned node;
+	const struct walk *walk;
+	unsigned node; /* and lane */
 
 	struct session session;
 	const char *why;      /* NULL unless the stream has failed; static storage */
@@ -24,8 +25,9 @@ struct stream {
 /* Sends the command, and checks that the node uses the fleet's topology. */
 void stream_begin(struct stream *s);
 
-/* Passes the items that COVERAGE lacks to OUT, and closes the connection. */
-void stream_copy(struct stream *s, const struct coverage *coverage, struct output *out);
+/* Visits the items that COVERAGE lacks, and closes the connection. Only the stream that sets
+ * *HAS_FUNCTIONS, which all share, visits the libraries of functions. */
+void stream_copy(struct stream *s, const struct coverage *coverage, bool *has_functions);
 
 void stream_fini(struct stream *s);
 

@@ -1,0 +1,57 @@
+/* ringctl/backup/walk.h: reads every item of the cluster, for backup, export and verify.
+ *
+ * Each key comes once, from its primary, in no particular order, also if a node fails or the
+ * topology changes meanwhile. The walk is no snapshot: a key that is written during the walk may come
+ * with either value, or not at all. It needs the dump and read permissions.
+ *
+ * Nodes are read in parallel. Each has a *lane*, a number below WALK_LANES that one thread at a time
+ * uses. A slow visitor slows down its node's reply and nothing else. In a cluster the walk keeps 8
+ * bytes for each key, and otherwise only the item at hand.
+ */
+#ifndef RINGCTL_BACKUP_WALK_H
+#define RINGCTL_BACKUP_WALK_H
+
+#include "cluster/logfile.h"
+#include "ringctl/fleet.h"
+
+#define WALK_LANES TOPOLOGY_NODES_MAX
+
+enum walk_kind {
+	WALK_STRING,
+	WALK_STRUCTURE, /* the value is an object (proto/resp/rdb.h) */
+	WALK_FUNCTIONS, /* no key: the value is the payload of FUNCTION DUMP. At most one */
+	WALK_HIDDEN,    /* an item of the server itself, which clients do not see */
+};
+
+/* Valid until the visitor returns. */
+struct walk_item {
+	enum walk_kind kind;
+	unsigned database;
+	struct slice key; /* whole, as a Redis client writes it */
+	struct slice value;
+	uint32_t flags;
+	uint64_t expires_ms; /* Unix time; 0 = never */
+
+	const struct logfile_record *record; /* the same item as a backup has it */
+};
+
+struct walk {
+	/* Called once, before any item, when the nodes have answered. May be NULL. */
+	void (*begin)(void *context, uint64_t estimated_items);
+
+	void (*visit)(void *context, unsigned lane, const struct walk_item *item);
+
+	/* Called on the lane's thread when its node has ended or failed. The lane may be used again
+	 * afterwards. May be NULL. */
+	void (*end_lane)(void *context, unsigned lane);
+
+	void *context;
+	const char *command; /* of ringctl, for messages */
+	const char *outcome; /* what a failure means, such as "the export is incomplete" */
+};
+
+/* Walks the cluster of FLEET, which it refreshes if necessary. Dies if some keys cannot be read
+ * within --wait. Returns how often it had to continue at other nodes. The caller shows the progress. */
+unsigned walk_cluster(struct fleet *fleet, const struct walk *walk);
+
+#endif

@@ -1,0 +1,218 @@
+/* ringctl/outfile.c: see outfile.h. */
+#include "ringctl/outfile.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "ringctl/ringctl.h"
+
+#define WRITEBACK_BYTES (UINT64_C(8) << 20)
+
+/* ---------------------------------------------------------------- the temporary file */
+
+static char temporary[PATH_MAX];
+
+static void
+remove_temporary(void)
+{
+	(void)unlink(temporary);
+}
+
+static void
+on_signal(int number)
+{
+	remove_temporary();
+	(void)signal(number, SIG_DFL);
+	(void)raise(number);
+}
+
+_Noreturn static void
+fail(const struct outfile *out, const char *verb)
+{
+	die(STATUS_REFUSED, "cannot %s %s: %s%s", verb, out->name, strerror(errno),
+	    out->path != NULL ? "; no file was changed" : "");
+}
+
+static void
+open_temporary(struct outfile *out)
+{
+	static const int signals[] = {SIGHUP, SIGINT, SIGTERM};
+
+	errno = ENAMETOOLONG;
+	if (snprintf(temporary, sizeof(temporary), "%s.partial-XXXXXX", out->path) >=
+		(int)sizeof(temporary) ||
+	    (out->fd = mkostemp(temporary, O_CLOEXEC)) < 0)
+		fail(out, "create");
+	on_die(remove_temporary);
+	/* A signal that nohup or a shell has disabled stays so. */
+	for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
+		if (signal(signals[i], on_signal) == SIG_IGN)
+			(void)signal(signals[i], SIG_IGN);
+}
+
+/* Makes the new name durable. Some file systems cannot sync a directory. */
+static void
+sync_directory_of(char *path)
+{
+	const int fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (fd >= 0) {
+		(void)fsync(fd);
+		(void)close(fd);
+	}
+}
+
+/* ---------------------------------------------------------------- opening */
+
+/* Protects other files from a mistyped name. An empty file may be replaced. */
+static void
+check_replaceable(const struct outfile *out)
+{
+	const int fd = open(out->name, O_RDONLY | O_CLOEXEC);
+	char bytes[OUTFILE_HEAD];
+	const ssize_t len = fd >= 0 ? read(fd, bytes, sizeof(bytes)) : -1;
+
+	if (len < 0)
+		fail(out, "read the existing file");
+	(void)close(fd);
+	if (len > 0 && !out->kind->is_own(slice_of(bytes, (size_t)len)))
+		die(STATUS_USAGE,
+		    "%s exists and is not %s; choose another name, or use --force to replace it",
+		    out->name, out->kind->description);
+}
+
+static void
+open_file(struct outfile *out, bool force)
+{
+	struct stat status;
+	const bool exists = stat(out->name, &status) == 0;
+
+	if (!exists && lstat(out->name, &status) == 0)
+		die(STATUS_USAGE, "%s is a broken symbolic link; name the file itself", out->name);
+	if (exists && S_ISBLK(status.st_mode))
+		die(STATUS_USAGE, "%s is a block device; name a file", out->name);
+	if (exists && !S_ISREG(status.st_mode)) {
+		if ((out->fd = open(out->name, O_WRONLY | O_CLOEXEC | O_NOCTTY)) < 0)
+			fail(out, "open");
+		return;
+	}
+	if (exists && !force)
+		check_replaceable(out);
+	/* A symbolic link stays, and its target is replaced. */
+	if ((out->path = exists ? realpath(out->name, NULL) : strdup(out->name)) == NULL)
+		fail(out, "open");
+	open_temporary(out);
+}
+
+/* If standard error is closed, the file could get its descriptor, and with it all messages. */
+static void
+occupy_stderr(void)
+{
+	const int fd = fcntl(STDERR_FILENO, F_GETFD) < 0 ? open("/dev/null", O_WRONLY) : -1;
+
+	if (fd >= 0 && fd != STDERR_FILENO) {
+		(void)dup2(fd, STDERR_FILENO);
+		(void)close(fd);
+	}
+}
+
+/* Whether messages would end up in the file or pipe FD. */
+static bool
+is_stderr(int fd)
+{
+	struct stat a, b;
+
+	return fstat(fd, &a) == 0 && fstat(STDERR_FILENO, &b) == 0 && !S_ISCHR(a.st_mode) &&
+	    a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
+void
+outfile_init(struct outfile *out, const struct outfile_kind *kind, const char *path, bool force)
+{
+	const bool is_stdout = strcmp(path, "-") == 0 || strcmp(path, "/dev/stdout") == 0;
+
+	*out = (struct outfile){.kind = kind, .name = is_stdout ? "standard output" : path};
+	(void)signal(SIGPIPE, SIG_IGN);
+	(void)signal(SIGXFSZ, SIG_IGN);
+	occupy_stderr();
+	if (path[0] == '\0')
+		die(STATUS_USAGE, "the file name is empty; use - for standard output");
+	if (!is_stdout)
+		open_file(out, force);
+	else if ((out->fd = dup(STDOUT_FILENO)) < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
+		fail(out, "use");
+	if (!kind->is_text && isatty(out->fd))
+		die(STATUS_USAGE, "%s is a terminal; redirect it, or name a file", out->name);
+	if (is_stderr(out->fd))
+		die(STATUS_USAGE,
+		    "%s also receives the messages of ringctl, which would corrupt the %s; remove "
+		    "2>&1, or redirect standard error elsewhere",
+		    out->name, kind->noun);
+}
+
+/* ---------------------------------------------------------------- writing */
+
+static void
+write_all(struct outfile *out, struct slice bytes)
+{
+	while (bytes.len > 0) {
+		const ssize_t n = write(out->fd, bytes.ptr, bytes.len);
+
+		if (n < 0 && errno != EINTR)
+			fail(out, "write to");
+		slice_advance(&bytes, n < 0 ? 0 : (size_t)n);
+	}
+}
+
+/* Lets the disk work meanwhile, and not only in the final sync. */
+static void
+start_writeback(struct outfile *out)
+{
+	if (out->path == NULL || out->position - out->flushed < WRITEBACK_BYTES)
+		return;
+	(void)sync_file_range(out->fd, (off_t)out->flushed, (off_t)(out->position - out->flushed),
+	    SYNC_FILE_RANGE_WRITE);
+	out->flushed = out->position;
+}
+
+void
+outfile_write(struct outfile *out, struct slice bytes)
+{
+	write_all(out, bytes);
+	out->position += bytes.len;
+	start_writeback(out);
+}
+
+void
+outfile_rewrite_head(struct outfile *out, struct slice bytes)
+{
+	ASSERT(out->path != NULL && bytes.len <= out->position);
+	if (lseek(out->fd, 0, SEEK_SET) < 0)
+		fail(out, "write to");
+	write_all(out, bytes);
+	if (lseek(out->fd, 0, SEEK_END) < 0)
+		fail(out, "write to");
+}
+
+void
+outfile_finish(struct outfile *out)
+{
+	/* Pipes and sockets cannot be synced. Standard output may be a file all the same. */
+	if ((fsync(out->fd) != 0 && errno != EINVAL && errno != EROFS) || close(out->fd) != 0)
+		fail(out, "write to");
+	if (out->path != NULL) {
+		if (rename(temporary, out->path) != 0)
+			fail(out, "replace");
+		sync_directory_of(out->path);
+	}
+	free(out->path);
+	out->path = NULL;
+}

@@ -1,0 +1,47 @@
+/* ringctl/outfile.h: the file or pipe of a backup or an export. Any failure ends the program.
+ *
+ * A regular file is written under a temporary name beside it, which only its owner may read. It
+ * replaces the previous file only when it is complete and synced. A failure or a signal removes the
+ * temporary file. A program has one outfile, and one thread at a time uses it.
+ */
+#ifndef RINGCTL_OUTFILE_H
+#define RINGCTL_OUTFILE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/slice.h"
+
+#define OUTFILE_HEAD 128u
+
+struct outfile_kind {
+	const char *noun;        /* "backup" */
+	const char *description; /* of the files that IS_OWN accepts */
+	bool is_text;            /* it may go to a terminal */
+
+	/* Whether a file may be replaced that begins with HEAD, of at most OUTFILE_HEAD bytes. */
+	bool (*is_own)(struct slice head);
+};
+
+struct outfile {
+	const struct outfile_kind *kind;
+	const char *name; /* for messages */
+	char *path;       /* the file to replace; NULL for a pipe or a device */
+	int fd;
+	uint64_t position, flushed; /* bytes written, and those on their way to the disk */
+};
+
+/* Opens PATH. For "-" it takes over standard output, and what the program prints afterwards goes to
+ * standard error. Without FORCE it refuses to replace a file of another KIND. */
+void outfile_init(
+    struct outfile *out, const struct outfile_kind *kind, const char *path, bool force);
+
+void outfile_write(struct outfile *out, struct slice bytes);
+
+/* Overwrites the first bytes of the file, which must have a PATH. */
+void outfile_rewrite_head(struct outfile *out, struct slice bytes);
+
+/* Puts the file in place, and frees what OUT holds. */
+void outfile_finish(struct outfile *out);
+
+#endif
