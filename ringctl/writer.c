@@ -16,8 +16,10 @@
 #include "cluster/compat_state.h"
 #include "ringctl/buffer.h"
 #include "ringctl/fleet.h"
+#include "ringctl/import/decode.h"
 #include "ringctl/progress.h"
 #include "ringctl/session.h"
+#include "ringctl/skips.h"
 
 /* Even as errors, the replies to a batch fit the server's output limit. The server therefore reads
  * the whole batch while the lane is still sending. */
@@ -40,6 +42,7 @@
 
 struct writer {
 	struct fleet fleet;
+	struct skips *skips; /* may be NULL */
 	pthread_mutex_t lock;
 	struct writer_counts counts; /* under LOCK */
 	uint64_t noted;              /* under LOCK: when a lane last reported a retry */
@@ -82,6 +85,7 @@ struct writer_lane {
 	struct batch again;
 	char trouble[TROUBLE_MAX];   /* why the last command went to AGAIN */
 	struct writer_counts counts; /* not yet added to the writer's */
+	struct buffer skipped; /* the same: for each key, its enum skip and its counted name */
 };
 
 /* ---------------------------------------------------------------- batches */
@@ -279,22 +283,34 @@ pipe_open(struct writer_lane *lane, unsigned node)
 	    session_line(&p->session, &line) && slice_has_prefix(line, "CLIENT_ERROR ");
 }
 
+/* Adds 1 to *COUNT, and notes the key of COMMAND. */
+static void
+count_skip(struct writer_lane *lane, uint64_t *count, enum skip why, struct slice command)
+{
+	++*count;
+	if (lane->writer->skips == NULL)
+		return;
+	(void)slice_take_until(&command, ' ');
+	buffer_append_u64(&lane->skipped, why);
+	buffer_append_counted(&lane->skipped, slice_take_until(&command, ' '));
+}
+
 /* Counts the reply LINE of NODE. Returns false if the command must be sent again. */
 static bool
-count_reply(struct writer_lane *lane, unsigned node, struct slice line)
+count_reply(struct writer_lane *lane, unsigned node, struct slice command, struct slice line)
 {
 	struct writer_counts *counts = &lane->counts;
 
 	if (slice_has_prefix(line, "HD")) {
 		counts->stored++;
 	} else if (slice_is(line, "NS")) {
-		counts->existing++;
+		count_skip(lane, &counts->existing, SKIP_EXISTS, command);
 	} else if (slice_has_prefix(line, "SERVER_ERROR object too large")) {
-		counts->too_large++;
+		count_skip(lane, &counts->too_large, SKIP_TOO_LARGE, command);
 	} else if (slice_has_prefix(line, "SERVER_ERROR out of memory")) {
-		counts->no_memory++;
+		count_skip(lane, &counts->no_memory, SKIP_NO_MEMORY, command);
 	} else if (slice_is(line, "CLIENT_ERROR bad structure")) {
-		counts->invalid++;
+		count_skip(lane, &counts->invalid, SKIP_TYPE, command);
 	} else if (slice_has_prefix(line, "SERVER_ERROR stored here")) {
 		counts->stored++;
 		counts->unconfirmed++;
@@ -339,7 +355,7 @@ fill_receipt(struct writer_receipt *receipt, enum writer_fate before, struct sli
 
 /* Reads the replies of NODE to ENTRY. Returns false if the entry must be sent again. */
 static bool
-read_replies(struct writer_lane *lane, unsigned node, struct entry entry)
+read_replies(struct writer_lane *lane, unsigned node, struct entry entry, struct slice command)
 {
 	struct session *session = &lane->pipes[node].session;
 	const enum writer_fate before =
@@ -355,9 +371,9 @@ read_replies(struct writer_lane *lane, unsigned node, struct entry entry)
 	if (entry.receipt != NULL)
 		fill_receipt(entry.receipt, before, line);
 	if (!entry.is_removal)
-		return count_reply(lane, node, line);
+		return count_reply(lane, node, command, line);
 	if (slice_is(line, "HD") || slice_is(line, "NF")) {
-		lane->counts.taken_back++;
+		count_skip(lane, &lane->counts.taken_back, SKIP_TAKEN_BACK, command);
 		return true;
 	}
 	if (slice_is(line, "EX")) {
@@ -389,6 +405,19 @@ is_confirmed(const struct writer_lane *lane, struct pipe *p)
 }
 
 static void
+publish_skips(struct writer_lane *lane)
+{
+	struct slice rest = buffer_bytes(&lane->skipped), encoded, decoded;
+	char name[KEY_MAX];
+	uint64_t why;
+
+	while (slice_take_u64(&rest, &why) && slice_take_counted(&rest, &encoded))
+		if (decode_percent(encoded, name, sizeof(name), &decoded))
+			skips_add_name(lane->writer->skips, (enum skip)why, decoded);
+	lane->skipped.len = 0;
+}
+
+static void
 publish_counts(struct writer_lane *lane)
 {
 	struct writer_counts *all = &lane->writer->counts, *own = &lane->counts;
@@ -405,6 +434,7 @@ publish_counts(struct writer_lane *lane)
 	all->rewritten += own->rewritten;
 	(void)pthread_mutex_unlock(&lane->writer->lock);
 	*own = (struct writer_counts){0};
+	publish_skips(lane);
 }
 
 /* The node may have died with items that it had stored but not replicated, so all of BATCH is sent
@@ -415,6 +445,7 @@ repeat_all(struct writer_lane *lane, const struct batch *batch, const struct bat
 	const char *command = batch->commands.data;
 
 	lane->counts = (struct writer_counts){.expired = lane->counts.expired};
+	lane->skipped.len = 0;
 	lane->again.commands.len = before->commands.len;
 	lane->again.entries.len = before->entries.len;
 	for (size_t i = 0; i < batch_count(batch); i++) {
@@ -436,7 +467,7 @@ pipe_collect(struct writer_lane *lane, unsigned node)
 	for (size_t i = 0; i < batch_count(&p->sent); i++) {
 		const struct entry entry = batch_entry(&p->sent, i);
 
-		if (!read_replies(lane, node, entry))
+		if (!read_replies(lane, node, entry, slice_of(command, entry.len)))
 			batch_add(&lane->again, command, entry);
 		command += entry.len;
 	}
@@ -626,10 +657,14 @@ writer_put(struct writer_lane *lane, const struct writer_item *item)
 		*item->receipt = (struct writer_receipt){.fate = WRITER_NOT_STORED};
 	if (item->expires != 0 && item->expires * 1000 + item->ms <= realtime_ms()) {
 		lane->counts.expired++;
+		if (lane->writer->skips != NULL)
+			skips_add_name(lane->writer->skips, SKIP_EXPIRED, item->key);
 		return;
 	}
 	if (item->value.len > VALUE_MAX && !item->is_structure) {
 		lane->counts.too_large++;
+		if (lane->writer->skips != NULL)
+			skips_add_name(lane->writer->skips, SKIP_TOO_LARGE, item->key);
 		return;
 	}
 	if (item->is_structure && item->value.len > WINDOW_PIECES * PIECE_BYTES)
@@ -669,6 +704,7 @@ writer_lane_free(struct writer_lane **lane)
 	writer_flush(*lane);
 	pipes_fini(*lane);
 	batch_fini(&(*lane)->again);
+	buffer_fini(&(*lane)->skipped);
 	fleet_fini(&(*lane)->fleet);
 	free(*lane);
 	*lane = NULL;
@@ -700,6 +736,12 @@ writer_new(const struct options *o)
 	in_parallel(fleet_count(&w->fleet), refuse_if_warming, &w->fleet);
 	(void)pthread_mutex_init(&w->lock, NULL);
 	return w;
+}
+
+void
+writer_report_to(struct writer *w, struct skips *skips)
+{
+	w->skips = skips;
 }
 
 void

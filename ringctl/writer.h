@@ -18,6 +18,7 @@
 #include "base/slice.h"
 
 struct options;
+struct skips;
 struct writer;
 struct writer_lane;
 
@@ -59,6 +60,10 @@ struct writer_counts {
 /* Reads the topology from --server, and dies if a node runs with --warm-from. O must outlive the
  * writer. Writes nothing. */
 struct writer *writer_new(const struct options *o);
+
+/* Has the lanes add to SKIPS the keys that they count as anything but stored, unconfirmed or
+ * rewritten. Call it before the first lane is made. */
+void writer_report_to(struct writer *w, struct skips *skips);
 
 /* Frees a writer whose lanes have been freed. */
 void writer_free(struct writer **w);

@@ -123,7 +123,6 @@ void
 print_import(json_t *result)
 {
 	const long long imported = number_in(result, "imported");
-	json_t *skipped = json_object_get(result, "skipped");
 	char count[HUMAN_MAX], bytes[HUMAN_MAX], duration[HUMAN_MAX];
 
 	(void)printf("%s %s item%s (%s read in %s)\n",
@@ -131,12 +130,7 @@ print_import(json_t *result)
 	    human_count(count, (uint64_t)imported), imported == 1 ? "" : "s",
 	    human_bytes(bytes, (uint64_t)number_in(result, "bytes_read")),
 	    human_duration(duration, (uint64_t)(number_in(result, "milliseconds") + 999) / 1000));
-#define SKIP(symbol, name, text) print_count("skipped", number_in(skipped, name), text);
-#include "ringctl/tbl/skips.h"
-#undef SKIP
-	print_count("deleted", number_in(result, "taken_back"),
-	    "changed in the source during the copy, or could not be checked. "
-	    "To copy them, stop the source's writers and import again");
+	skips_print(result);
 	print_count("kept", number_in(result, "rewritten"),
 	    "not deleted again, because a client of the target has written to the key");
 	print_count("unconfirmed", number_in(result, "unconfirmed"),

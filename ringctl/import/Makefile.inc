@@ -10,10 +10,12 @@ ringctl_import_libparsers_a_SOURCES = \
 	ringctl/import/memcached_reply.c ringctl/import/memcached_reply.h \
 	ringctl/import/url.c ringctl/import/url.h
 
-# Only this file gets hiredis's flags. They define _FILE_OFFSET_BITS, which renames functions of
+# Only these files get hiredis's flags. They define _FILE_OFFSET_BITS, which renames functions of
 # libc that tests replace with --wrap.
 noinst_LIBRARIES += ringctl/import/libredis.a
-ringctl_import_libredis_a_SOURCES = ringctl/import/redis.c
+ringctl_import_libredis_a_SOURCES = \
+	ringctl/import/redis.c \
+	ringctl/import/redis_client.c ringctl/import/redis_client.h
 ringctl_import_libredis_a_CPPFLAGS = $(AM_CPPFLAGS) $(HIREDIS_CFLAGS)
 
 ringctl_ringctl_SOURCES += \

@@ -65,15 +65,13 @@ static struct sink *running_sink; /* for warn_of_unchecked_items */
 static bool
 open_upstream(const struct pool *p, const struct url_server *server, struct upstream *s)
 {
-	return upstream_init(s, p->settings, server) && p->type->enter(s);
+	return p->type->open(s, p->settings, server);
 }
 
 static void
 close_upstream(const struct pool *p, struct upstream *s)
 {
-	if (p->type->leave != NULL)
-		p->type->leave(s);
-	upstream_fini(s);
+	p->type->close(s);
 }
 
 /* ---------------------------------------------------------------- one batch */
@@ -85,7 +83,7 @@ store_item(void *context, size_t i, const struct reading *r)
 
 	c->bytes_read += r->item.value.len;
 	if (r->skip != SKIP_NONE) {
-		sink_skip(c->lane.sink, r->skip);
+		sink_skip_key(c->lane.sink, r->skip, r->item.database, r->item.key);
 	} else if (sink_put(&c->lane, &r->item, &c->receipts[c->sent_count])) {
 		c->is_checked[c->sent_count] = false;
 		c->sent[c->sent_count] = c->step[i];

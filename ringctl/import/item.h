@@ -23,7 +23,7 @@ struct import_item {
 };
 
 enum skip {
-#define SKIP(symbol, name, text) SKIP_##symbol,
+#define SKIP(symbol, ...) SKIP_##symbol,
 #include "ringctl/tbl/skips.h"
 #undef SKIP
 	SKIP_COUNT,

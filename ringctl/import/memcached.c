@@ -71,11 +71,11 @@ log_in(struct upstream *s)
 }
 
 static bool
-enter(struct upstream *s)
+enter(struct upstream *s, const struct upstream_settings *settings, const struct url_server *server)
 {
 	struct slice line;
 
-	if (!ask_version(s, &line))
+	if (!upstream_init(s, settings, server) || !ask_version(s, &line))
 		return false;
 	if (slice_is(line, "CLIENT_ERROR unauthenticated") && !(log_in(s) && ask_version(s, &line)))
 		return false;
@@ -310,8 +310,8 @@ fetch(struct upstream *s, const struct fetch *f)
 }
 
 const struct source_type memcached_source = {.key_max = IMPORT_KEY_MAX,
-
-    .enter = enter,
+    .open = enter,
+    .close = upstream_fini,
     .discover = discover,
     .count = count,
     .list = list,

@@ -19,11 +19,11 @@
 struct sink {
 	const struct options *o;
 	struct writer *writer; /* NULL in a dry run */
+	struct skips *skips;
 	uint64_t started_ms;
 
 	pthread_mutex_t lock;  /* guards the rest */
 	uint64_t items, bytes; /* that were put */
-	uint64_t skipped[SKIP_COUNT];
 	uint64_t next_turn_ns; /* when --rate allows the next key */
 	enum status status;
 	json_t *errors;
@@ -36,6 +36,9 @@ sink_new(const struct options *o)
 
 	s->o = o;
 	s->writer = o->dry_run ? NULL : writer_new(o);
+	s->skips = skips_new(o);
+	if (s->writer != NULL)
+		writer_report_to(s->writer, s->skips);
 	s->started_ms = monotonic_ms();
 	s->errors = allocated(json_array());
 	(void)pthread_mutex_init(&s->lock, NULL);
@@ -47,6 +50,7 @@ sink_free(struct sink **s)
 {
 	if ((*s)->writer != NULL)
 		writer_free(&(*s)->writer);
+	skips_free(&(*s)->skips);
 	json_decref((*s)->errors);
 	(void)pthread_mutex_destroy(&(*s)->lock);
 	free(*s);
@@ -124,11 +128,11 @@ sink_put(struct sink_lane *lane, const struct import_item *item, struct writer_r
 
 	stored.base64 = key_name_form(stored.key) == 0 && key_needs_base64(stored.key);
 	if (!item->is_redis && !key_fits_meta(item->key)) {
-		sink_skip(s, SKIP_KEY_LENGTH);
+		sink_skip_key(s, SKIP_KEY_LENGTH, item->database, item->key);
 		return false;
 	}
 	if (!set_expiry(&stored, item, s->o->import.max_ttl)) {
-		sink_skip(s, SKIP_EXPIRED);
+		sink_skip_key(s, SKIP_EXPIRED, item->database, item->key);
 		return false;
 	}
 	if (lane->writer != NULL)
@@ -178,9 +182,20 @@ void
 sink_skip(struct sink *s, enum skip why)
 {
 	progress_add(1, 0);
-	(void)pthread_mutex_lock(&s->lock);
-	s->skipped[why]++;
-	(void)pthread_mutex_unlock(&s->lock);
+	skips_add_unnamed(s->skips, why, 1);
+}
+
+void
+sink_skip_key(struct sink *s, enum skip why, unsigned database, struct slice key)
+{
+	progress_add(1, 0);
+	skips_add(s->skips, why, database, key);
+}
+
+struct skips *
+sink_skips(struct sink *s)
+{
+	return s->skips;
 }
 
 size_t
@@ -235,40 +250,19 @@ sink_has_stored(struct sink *s)
 	return s->writer != NULL && writer_counts(s->writer).stored > 0;
 }
 
-/* Moves the items that the target did not store from ITEMS to SKIPPED. */
-static struct writer_counts
-settle(struct sink *s)
-{
-	const struct writer_counts counts = writer_counts(s->writer);
-
-	s->items = counts.stored;
-	s->skipped[SKIP_EXISTS] += counts.existing;
-	s->skipped[SKIP_EXPIRED] += counts.expired;
-	s->skipped[SKIP_TOO_LARGE] += counts.too_large;
-	s->skipped[SKIP_NO_MEMORY] += counts.no_memory;
-	s->skipped[SKIP_TYPE] += counts.invalid;
-	return counts;
-}
-
 json_t *
 sink_result(struct sink *s, enum status *status)
 {
-	static const char *const names[] = {
-#define SKIP(symbol, name, text) name,
-#include "ringctl/tbl/skips.h"
-#undef SKIP
-	};
-	const struct writer_counts counts =
-	    s->writer != NULL ? settle(s) : (struct writer_counts){0};
-	json_t *skipped = allocated(json_object());
+	const struct writer_counts counts = s->writer != NULL
+	    ? writer_counts(s->writer)
+	    : (struct writer_counts){.stored = s->items};
+	json_t *result = allocated(json_pack("{s:b, s:I, s:n, s:I, s:I, s:I, s:I, s:I, s:O}",
+	    "dry_run", s->o->dry_run, "imported", (json_int_t)counts.stored, "skipped",
+	    "taken_back", (json_int_t)counts.taken_back, "rewritten", (json_int_t)counts.rewritten,
+	    "unconfirmed", (json_int_t)counts.unconfirmed, "bytes_read", (json_int_t)s->bytes,
+	    "milliseconds", (json_int_t)(monotonic_ms() - s->started_ms), "errors", s->errors));
 
-	for (size_t i = 0; i < SKIP_COUNT; i++)
-		(void)json_object_set_new(
-		    skipped, names[i], json_integer((json_int_t)s->skipped[i]));
 	*status = s->status;
-	return json_pack("{s:b, s:I, s:o, s:I, s:I, s:I, s:I, s:I, s:O}", "dry_run", s->o->dry_run,
-	    "imported", (json_int_t)s->items, "skipped", skipped, "taken_back",
-	    (json_int_t)counts.taken_back, "rewritten", (json_int_t)counts.rewritten, "unconfirmed",
-	    (json_int_t)counts.unconfirmed, "bytes_read", (json_int_t)s->bytes, "milliseconds",
-	    (json_int_t)(monotonic_ms() - s->started_ms), "errors", s->errors);
+	skips_report(s->skips, result, status);
+	return result;
 }

@@ -9,6 +9,7 @@
 
 #include "ringctl/import/item.h"
 #include "ringctl/ringctl.h"
+#include "ringctl/skips.h"
 #include "ringctl/writer.h"
 
 struct sink;
@@ -41,7 +42,14 @@ void sink_take_back(
 /* Returns when the target has applied all that was queued. */
 void sink_flush(struct sink_lane *lane);
 
+/* Counts a key that has no name, such as an invalid line. */
 void sink_skip(struct sink *s, enum skip why);
+
+/* Counts KEY of the source's DATABASE. */
+void sink_skip_key(struct sink *s, enum skip why, unsigned database, struct slice key);
+
+/* Returns the skips that become part of the result. */
+struct skips *sink_skips(struct sink *s);
 
 /* Returns how many keys, at most MOST, to read between two calls of sink_pace. */
 size_t sink_step(const struct sink *s, size_t most);

@@ -34,9 +34,10 @@ typedef void server_visitor(void *context, const struct url_server *server);
 struct source_type {
 	size_t key_max; /* bytes */
 
-	/* Logs in on a new connection. LEAVE, if not NULL, frees what ENTER and later calls made. */
-	bool (*enter)(struct upstream *s);
-	void (*leave)(struct upstream *s);
+	/* Connects and logs in. S needs CLOSE in either case. */
+	bool (*open)(struct upstream *s, const struct upstream_settings *settings,
+	    const struct url_server *server);
+	void (*close)(struct upstream *s);
 
 	/* Visits the servers that this one stands for: itself, once for each database, or the
 	 * primaries of its cluster. */

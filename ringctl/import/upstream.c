@@ -98,9 +98,10 @@ explain(struct session *session, int error)
 	return s->error;
 }
 
-bool
-upstream_init(
-    struct upstream *s, const struct upstream_settings *settings, const struct url_server *server)
+/* With TLS, the certificate must match NAME. */
+static bool
+connect_as(struct upstream *s, const struct upstream_settings *settings,
+    const struct url_server *server, const char *name)
 {
 	static const struct session_kind source = {LINE_SIZE, UINT64_MAX, explain};
 	const struct options plaintext = {.timeout = settings->timeout};
@@ -112,8 +113,44 @@ upstream_init(
 		return upstream_fail(s, STATUS_NO_SERVER, "cannot connect: %s", s->session.why);
 	errno = 0;
 	return settings->tls == NULL || server->host[0] == '/' ||
-	    channel_start_tls(&s->session.channel, settings->tls, server->host) ||
-	    fail_transport(s, errno);
+	    channel_start_tls(&s->session.channel, settings->tls, name) || fail_transport(s, errno);
+}
+
+static bool
+has_other_name(const struct upstream *s)
+{
+	const SSL *ssl = s->session.channel.ssl;
+	const long result = ssl != NULL ? SSL_get_verify_result(ssl) : X509_V_OK;
+
+	return result == X509_V_ERR_HOSTNAME_MISMATCH || result == X509_V_ERR_IP_ADDRESS_MISMATCH;
+}
+
+static bool
+is_in_url(struct url url, const struct url_server *server)
+{
+	struct url_server named;
+
+	while (url_next_server(&url, &named))
+		if (strcmp(named.host, server->host) == 0)
+			return true;
+	return false;
+}
+
+/* The nodes of a cluster often announce IP addresses, and share a certificate for the cluster's name. */
+bool
+upstream_init(
+    struct upstream *s, const struct upstream_settings *settings, const struct url_server *server)
+{
+	struct url url = settings->url;
+	struct url_server named;
+	bool ok = connect_as(s, settings, server, server->host);
+
+	while (!ok && has_other_name(s) && !is_in_url(settings->url, server) &&
+	    url_next_server(&url, &named)) {
+		upstream_fini(s);
+		ok = connect_as(s, settings, server, named.host);
+	}
+	return ok;
 }
 
 void

@@ -28,6 +28,7 @@ struct upstream {
 	enum status status; /* STATUS_OK until something fails */
 	char error[UPSTREAM_ERROR_MAX];
 	bool closed;                /* the failure is that the server has closed the connection */
+	bool is_unavailable;        /* or that it cannot serve for now, as during a failover */
 	bool has_meta;              /* memcached: the server has `mg` */
 	struct redisReader *reader; /* Redis */
 	struct redisReply *reply;   /* Redis: holds the value that was read last */

@@ -54,6 +54,8 @@ OPTION('D', "redis-db", "N", SOME, "ring import",
     "ring: KEY is in Redis database N; import: store the Redis keys in database N")
 LONG_OPTION(STRICT, "strict", NULL, "import",
     "import: exit with status 1 if a key of the source was skipped")
+LONG_OPTION(SKIPPED, "skipped", "FILE", "import",
+    "write the name of every skipped key to FILE, as JSON Lines")
 OPTION('T', "max-ttl", "SECONDS", SOME, "import",
     "import: expire every imported item within this time, such as 1h")
 OPTION('r', "rate", "N", SOME, "import",

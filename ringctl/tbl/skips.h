@@ -1,17 +1,22 @@
-/* ringctl/tbl/skips.h: why `ringctl import` skips a key. The names are keys of its JSON output.
+/* ringctl/tbl/skips.h: why a key does not reach the target; see ringctl/skips.h.
  *
- * SKIP(symbol, name, text)
+ * SKIP(symbol, name, verb, loses, text)
+ *
+ * name   the key of the count in the JSON output: in "skipped" if that is the verb, else at the top
+ * loses  the target lacks data that the source has: the keys are printed, and --strict fails
  */
-SKIP(EXISTS,     "exists",      "already in the target, whose value stays even if it differs")
-SKIP(GONE,       "gone",        "deleted, evicted or expired before it was read")
-SKIP(EXPIRED,    "expired",     "expired before it was stored")
-SKIP(CHANGED,    "changed",     "changed in the source after it was listed")
-SKIP(STALE,      "stale",       "marked as stale, or reserved for a refill")
-SKIP(MISPLACED,  "misplaced",   "on a server where --source-hash does not place it")
-SKIP(TOO_LARGE,  "too_large",   "larger than the target's -I")
-SKIP(KEY_LENGTH, "key_length",  "key is above 250 bytes (186 with white space; 64 KiB from Redis)")
-SKIP(TYPE,       "unsupported", "Redis type or encoding that the target does not support")
-SKIP(MOVED,      "moved",       "moved to another Redis Cluster node; import again")
-SKIP(UNREADABLE, "unreadable",  "the source refused to return it")
-SKIP(NO_MEMORY,  "no_memory",   "the target or its pool is full, or the key needs more than half of its -m")
-SKIP(INVALID,    "invalid",     "invalid line")
+SKIP(EXISTS,     "exists",      "skipped", false, "already in the target, whose value stays even if it differs")
+SKIP(GONE,       "gone",        "skipped", false, "deleted, evicted or expired before it was read")
+SKIP(EXPIRED,    "expired",     "skipped", false, "expired before it was stored")
+SKIP(CHANGED,    "changed",     "skipped", true,  "changed in the source after it was listed")
+SKIP(STALE,      "stale",       "skipped", false, "marked as stale, or reserved for a refill")
+SKIP(MISPLACED,  "misplaced",   "skipped", false, "on a server where --source-hash does not place it")
+SKIP(TOO_LARGE,  "too_large",   "skipped", true,  "larger than the target's -I")
+SKIP(KEY_LENGTH, "key_length",  "skipped", true,  "key is above 250 bytes (186 with white space; 64 KiB from Redis)")
+SKIP(TYPE,       "unsupported", "skipped", true,  "Redis type or encoding that the target does not support")
+SKIP(MOVED,      "moved",       "skipped", true,  "moved to another Redis Cluster node; import again")
+SKIP(UNREADABLE, "unreadable",  "skipped", true,  "the source refused to return it")
+SKIP(NO_MEMORY,  "no_memory",   "skipped", true,  "the target or its pool is full, or the key needs more than half of its -m")
+SKIP(INVALID,    "invalid",     "skipped", true,  "invalid line")
+SKIP(TAKEN_BACK, "taken_back",  "deleted", true,  "changed in the source during the copy, or could not be checked. "
+    "To copy them, stop the source's writers and import again, or use --follow with Redis")

@@ -1,0 +1,231 @@
+/* ringctl/skips.c: see skips.h. */
+#include "ringctl/skips.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <openssl/evp.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "ringctl/key_text.h"
+#include "ringctl/progress.h"
+
+#define NAMES_MAX 10u /* for each reason in the result */
+#define NOTE_MAX  256u
+
+static const struct reason {
+	const char *name, *verb;
+	bool loses;
+	const char *text;
+} reasons[] = {
+#define SKIP(symbol, name, verb, loses, text) {name, verb, loses, text},
+#include "ringctl/tbl/skips.h"
+#undef SKIP
+};
+
+struct skips {
+	bool is_strict;
+	pthread_mutex_t lock; /* guards the rest */
+	FILE *file;           /* may be NULL */
+	int error;            /* of the first write that failed */
+	uint64_t counts[SKIP_COUNT];
+	json_t *names[SKIP_COUNT];
+};
+
+struct skips *
+skips_new(const struct options *o)
+{
+	const char *path = option_text(o, OPTION_SKIPPED);
+	struct skips *s = allocated(calloc(1, sizeof(*s)));
+
+	if (path != NULL) {
+		const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+
+		if (fd < 0)
+			die(STATUS_USAGE, "--skipped: cannot write %s: %s", path, strerror(errno));
+		s->file = allocated(fdopen(fd, "w"));
+	}
+	s->is_strict = option_text(o, OPTION_STRICT) != NULL;
+	for (size_t i = 0; i < SKIP_COUNT; i++)
+		s->names[i] = allocated(json_array());
+	(void)pthread_mutex_init(&s->lock, NULL);
+	return s;
+}
+
+void
+skips_free(struct skips **s)
+{
+	if ((*s)->file != NULL)
+		(void)fclose((*s)->file);
+	for (size_t i = 0; i < SKIP_COUNT; i++)
+		json_decref((*s)->names[i]);
+	(void)pthread_mutex_destroy(&(*s)->lock);
+	free(*s);
+	*s = NULL;
+}
+
+void
+skips_describe_key(json_t *object, unsigned db, struct slice key)
+{
+	json_t *text = json_stringn(key.len > 0 ? key.ptr : "", key.len);
+	unsigned char *encoded;
+
+	(void)json_object_set_new(object, "db", json_integer(db));
+	if (text != NULL) {
+		(void)json_object_set_new(object, "key", text);
+		return;
+	}
+	encoded = allocated(malloc(key.len / 3 * 4 + 5));
+	(void)EVP_EncodeBlock(encoded, (const unsigned char *)key.ptr, (int)key.len);
+	(void)json_object_set_new(object, "key_base64", json_string((const char *)encoded));
+	free(encoded);
+}
+
+static json_t *
+text_of_head(unsigned db, struct slice head, bool is_cut)
+{
+	json_t *printable = head.len > 0 ? printable_text(head) : json_string("''"), *text;
+	char database[32] = "";
+
+	if (db != 0)
+		(void)snprintf(database, sizeof(database), " (db %u)", db);
+	text = json_sprintf("%s%s%s", json_string_value(printable), is_cut ? "..." : "", database);
+	json_decref(printable);
+	return allocated(text);
+}
+
+json_t *
+skips_key_text(unsigned db, struct slice key)
+{
+	const bool is_cut = key.len > KEY_NAME_MAX;
+
+	return text_of_head(db, is_cut ? slice_of(key.ptr, KEY_HEAD_MAX) : key, is_cut);
+}
+
+static void
+write_line(struct skips *s, enum skip why, unsigned db, struct slice key, bool is_cut)
+{
+	json_t *line = allocated(json_pack("{s:s}", "reason", reasons[why].name));
+
+	skips_describe_key(line, db, key);
+	if (is_cut)
+		(void)json_object_set_new(line, "truncated", json_true());
+	if (json_dumpf(line, s->file, JSON_PRESERVE_ORDER | JSON_ENSURE_ASCII) != 0 ||
+	    fputc('\n', s->file) == EOF)
+		s->error = errno;
+	json_decref(line);
+}
+
+static void
+add(struct skips *s, enum skip why, unsigned db, struct slice key, bool is_cut)
+{
+	ASSERT(why < SKIP_COUNT);
+	(void)pthread_mutex_lock(&s->lock);
+	s->counts[why]++;
+	if (json_array_size(s->names[why]) < NAMES_MAX)
+		(void)json_array_append_new(
+		    s->names[why], is_cut ? text_of_head(db, key, true) : skips_key_text(db, key));
+	if (s->file != NULL && s->error == 0)
+		write_line(s, why, db, key, is_cut);
+	(void)pthread_mutex_unlock(&s->lock);
+}
+
+void
+skips_add(struct skips *s, enum skip why, unsigned db, struct slice key)
+{
+	add(s, why, db, key, false);
+}
+
+void
+skips_add_name(struct skips *s, enum skip why, struct slice name)
+{
+	const struct key_parts parts = key_name_parse(name);
+
+	add(s, why, parts.db, parts.head, parts.tail_len > 0);
+}
+
+void
+skips_add_unnamed(struct skips *s, enum skip why, uint64_t count)
+{
+	(void)pthread_mutex_lock(&s->lock);
+	s->counts[why] += count;
+	(void)pthread_mutex_unlock(&s->lock);
+}
+
+uint64_t
+skips_count(struct skips *s, enum skip why)
+{
+	uint64_t count;
+
+	(void)pthread_mutex_lock(&s->lock);
+	count = s->counts[why];
+	(void)pthread_mutex_unlock(&s->lock);
+	return count;
+}
+
+static bool
+is_skipped(const struct reason *reason)
+{
+	return strcmp(reason->verb, "skipped") == 0;
+}
+
+static void
+fail(json_t *result, enum status *status, const char *text)
+{
+	progress_note("%s", text);
+	(void)json_array_append_new(json_object_get(result, "errors"), json_string(text));
+	*status = *status == STATUS_OK ? STATUS_REFUSED : *status;
+}
+
+void
+skips_report(struct skips *s, json_t *result, enum status *status)
+{
+	json_t *skipped = allocated(json_object()), *names = allocated(json_object());
+	char note[NOTE_MAX], count[HUMAN_MAX];
+	uint64_t lost = 0;
+
+	for (size_t i = 0; i < SKIP_COUNT; i++) {
+		if (is_skipped(&reasons[i]) || s->counts[i] > 0)
+			(void)json_object_set_new(is_skipped(&reasons[i]) ? skipped : result,
+			    reasons[i].name, json_integer((json_int_t)s->counts[i]));
+		if (json_array_size(s->names[i]) > 0)
+			(void)json_object_set(names, reasons[i].name, s->names[i]);
+		lost += reasons[i].loses ? s->counts[i] : 0;
+	}
+	(void)json_object_set_new(result, "skipped", skipped);
+	(void)json_object_set_new(result, "skipped_keys", names);
+	if (s->file != NULL && s->error == 0 && fflush(s->file) != 0)
+		s->error = errno;
+	if (s->error != 0) {
+		(void)snprintf(note, sizeof(note), "the file of --skipped is incomplete: %s",
+		    strerror(s->error));
+		fail(result, status, note);
+	}
+	if (s->is_strict && lost > 0) {
+		(void)snprintf(note, sizeof(note),
+		    "--strict: the target lacks the data of %s key%s", human_count(count, lost),
+		    lost == 1 ? "" : "s");
+		fail(result, status, note);
+	}
+}
+
+void
+skips_print(json_t *result)
+{
+	for (const struct reason *r = reasons; r < reasons + SKIP_COUNT; r++) {
+		json_t *names = json_object_get(json_object_get(result, "skipped_keys"), r->name);
+		const uint64_t count = (uint64_t)number_in(
+		    is_skipped(r) ? json_object_get(result, "skipped") : result, r->name);
+		const size_t shown = r->loses ? json_array_size(names) : 0;
+		char text[HUMAN_MAX];
+
+		if (count > 0)
+			(void)printf("%s %s: %s\n", r->verb, human_count(text, count), r->text);
+		for (size_t i = 0; i < shown; i++)
+			(void)printf("  %s\n", json_string_value(json_array_get(names, i)));
+		if (shown > 0 && count > shown)
+			(void)printf("  and %s more; --skipped=FILE lists all\n",
+			    human_count(text, count - shown));
+	}
+}

@@ -1,0 +1,43 @@
+/* ringctl/skips.h: the keys that a command has left out, by reason (tbl/skips.h).
+ *
+ * The result has the count of each reason and its first names. --skipped=FILE gets all names, as
+ * JSON Lines, and --strict turns a loss of data into a failure. Any thread may add keys.
+ */
+#ifndef RINGCTL_SKIPS_H
+#define RINGCTL_SKIPS_H
+
+#include "ringctl/import/item.h"
+#include "ringctl/ringctl.h"
+
+struct skips;
+
+/* Creates the file of --skipped, and dies if that fails. O must outlive the result. */
+struct skips *skips_new(const struct options *o);
+void skips_free(struct skips **s);
+
+/* Counts KEY of the Redis database DB; a key of memcached is in database 0. */
+void skips_add(struct skips *s, enum skip why, unsigned db, struct slice key);
+
+/* The same for a key as the store names it (base/key_name.h). A long key is shown by its head. */
+void skips_add_name(struct skips *s, enum skip why, struct slice name);
+
+/* Counts COUNT keys whose names are unknown. */
+void skips_add_unnamed(struct skips *s, enum skip why, uint64_t count);
+
+uint64_t skips_count(struct skips *s, enum skip why);
+
+/* Adds "skipped" and "skipped_keys" to RESULT, after the last key. If *STATUS is STATUS_OK, it
+ * becomes STATUS_REFUSED if --strict is violated or the file is incomplete. The message goes to
+ * standard error, and to the array "errors" of RESULT if there is one. */
+void skips_report(struct skips *s, json_t *result, enum status *status);
+
+/* Prints what skips_report has added to RESULT. */
+void skips_print(json_t *result);
+
+/* Adds "db" and "key" to OBJECT, or "key_base64" if KEY is not UTF-8. */
+void skips_describe_key(json_t *object, unsigned db, struct slice key);
+
+/* Returns KEY for people, such as "user:1 (db 3)", as a new JSON string. A long key is cut. */
+json_t *skips_key_text(unsigned db, struct slice key);
+
+#endif
