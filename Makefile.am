@@ -27,7 +27,7 @@ LIBS_CLUSTER = cluster/libcluster.a $(LIBS_BASE) $(LIBCRYPTO_LIBS) $(XXHASH_LIBS
 LIBS_AGREEMENT = cluster/agreement/libagreement.a $(LIBS_CLUSTER)
 LIBS_AUTH = auth/libauth.a $(LIBS_BASE) $(LIBCRYPTO_LIBS)
 LIBS_NET = net/libnet.a $(LIBS_CLUSTER)
-LIBS_IMPORT = ringctl/import/libparsers.a $(LIBS_BASE) $(JANSSON_LIBS) $(LIBCRYPTO_LIBS)
+LIBS_IMPORT = ringctl/import/libparsers.a $(LIBS_PROTO) $(JANSSON_LIBS) $(LIBCRYPTO_LIBS)
 # The rooms of the server, from the top down: each calls those behind it only.
 LIBS_JOURNAL = server/journal/libjournal.a cluster/libcluster.a $(LIBS_ITEMS)
 LIBS_SETTINGS = server/settings/libsettings.a server/journal/libjournal.a \

@@ -1,6 +1,9 @@
 /* proto/resp/dump.c: see dump.h. */
 #include "proto/resp/dump.h"
 
+#include <endian.h>
+#include <lzf.h>
+#include <pthread.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -9,24 +12,51 @@
 
 /* ---------------------------------------------------------------- CRC-64/REDIS (Jones) */
 
-/* A CRC is linear, so the row of a byte is the sum of the rows of its bits. */
-#define CRC_BIT(byte, bit, row) ((byte) >> (bit)&1 ? UINT64_C(row) : 0)
-#define CRC_1(n)                                                                                   \
-	(CRC_BIT(n, 0, 0x7ad870c830358979) ^ CRC_BIT(n, 1, 0xf5b0e190606b12f2) ^                   \
-	    CRC_BIT(n, 2, 0xc038e5739841b68f) ^ CRC_BIT(n, 3, 0xab28ecb46814fe75) ^                \
-	    CRC_BIT(n, 4, 0x7d08ff3b88be6f81) ^ CRC_BIT(n, 5, 0xfa11fe77117cdf02) ^                \
-	    CRC_BIT(n, 6, 0xdf7adabd7a6e2d6f) ^ CRC_BIT(n, 7, 0x95ac9329ac4bc9b5))
-#define CRC_4(n)  CRC_1(n), CRC_1((n) + 1), CRC_1((n) + 2), CRC_1((n) + 3)
-#define CRC_16(n) CRC_4(n), CRC_4((n) + 4), CRC_4((n) + 8), CRC_4((n) + 12)
-#define CRC_64(n) CRC_16(n), CRC_16((n) + 16), CRC_16((n) + 32), CRC_16((n) + 48)
+#define CRC_POLYNOMIAL UINT64_C(0x95ac9329ac4bc9b5) /* reflected */
 
-static const uint64_t crc_table[256] = {CRC_64(0), CRC_64(64), CRC_64(128), CRC_64(192)};
+/* Row N has the CRC of a byte and N zeros. A CRC is linear, so 16 bytes take one step of independent
+ * lookups (Kounavis and Berry, "slicing"). */
+static uint64_t crc_table[16][256];
+
+static void
+fill_crc_table(void)
+{
+	for (unsigned byte = 0; byte < 256; byte++) {
+		uint64_t crc = byte;
+
+		for (unsigned row = 0; row < 16; row++) {
+			for (unsigned bit = 0; bit < 8; bit++)
+				crc = crc >> 1 ^ (crc & 1 ? CRC_POLYNOMIAL : 0);
+			crc_table[row][byte] = crc;
+		}
+	}
+}
+
+/* The CRC of the 8 bytes of WORD, followed by ZEROS zeros. */
+static inline uint64_t
+crc_of_word(uint64_t word, unsigned zeros)
+{
+	uint64_t(*t)[256] = &crc_table[zeros];
+
+	return t[7][word & 0xff] ^ t[6][word >> 8 & 0xff] ^ t[5][word >> 16 & 0xff] ^
+	    t[4][word >> 24 & 0xff] ^ t[3][word >> 32 & 0xff] ^ t[2][word >> 40 & 0xff] ^
+	    t[1][word >> 48 & 0xff] ^ t[0][word >> 56];
+}
 
 uint64_t
 dump_checksum(uint64_t crc, struct slice bytes)
 {
-	for (size_t i = 0; i < bytes.len; i++)
-		crc = crc_table[(crc ^ (unsigned char)bytes.ptr[i]) & 0xff] ^ (crc >> 8);
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	uint64_t words[2];
+	size_t i = 0;
+
+	(void)pthread_once(&once, fill_crc_table);
+	for (; bytes.len - i >= sizeof(words); i += sizeof(words)) {
+		memcpy(words, bytes.ptr + i, sizeof(words));
+		crc = crc_of_word(le64toh(words[1]), 0) ^ crc_of_word(le64toh(words[0]) ^ crc, 8);
+	}
+	for (; i < bytes.len; i++)
+		crc = crc_table[0][(crc ^ (unsigned char)bytes.ptr[i]) & 0xff] ^ crc >> 8;
 	return crc;
 }
 
@@ -90,66 +120,12 @@ dump_parse(struct slice payload, struct dump_string *string)
 	return in.status == RDB_OK && in.bytes.len == 0 ? DUMP_OK : DUMP_BAD_FORMAT;
 }
 
-/* ---------------------------------------------------------------- LZF
- *
- *	000LLLLL <L + 1 bytes>            literal bytes
- *	LLLDDDDD DDDDDDDD                 repeat L + 2 bytes from D + 1 bytes back
- *	111DDDDD LLLLLLLL DDDDDDDD        the same for L + 9 bytes
- */
-
-struct output {
-	char *bytes;
-	size_t len, size;
-};
-
+/* liblzf reads a byte even of empty input, and returns 0 for an error. It checks all other bounds. */
 static bool
-take_byte(struct slice *in, uint64_t *v)
+decompress(struct slice in, char *out, size_t size)
 {
-	if (in->len == 0)
-		return false;
-	*v = (unsigned char)in->ptr[0];
-	slice_advance(in, 1);
-	return true;
-}
-
-static bool
-copy_literal(struct slice *in, size_t n, struct output *out)
-{
-	if (n > in->len || n > out->size - out->len)
-		return false;
-	memcpy(out->bytes + out->len, in->ptr, n);
-	out->len += n;
-	slice_advance(in, n);
-	return true;
-}
-
-static bool
-copy_repeat(struct slice *in, uint64_t first, struct output *out)
-{
-	uint64_t n = first >> 5, more = 0, back;
-
-	if ((n == 7 && !take_byte(in, &more)) || !take_byte(in, &back))
-		return false;
-	back |= (first & 0x1f) << 8;
-	n += more + 2;
-	if (back >= out->len || n > out->size - out->len)
-		return false;
-	/* The source may overlap what is being written. */
-	for (; n > 0; n--, out->len++)
-		out->bytes[out->len] = out->bytes[out->len - back - 1];
-	return true;
-}
-
-static bool
-decompress(struct slice in, struct output *out)
-{
-	uint64_t first;
-
-	while (take_byte(&in, &first))
-		if (!(first < 32 ? copy_literal(&in, first + 1, out)
-				 : copy_repeat(&in, first, out)))
-			return false;
-	return out->len == out->size;
+	return in.len > 0 && size > 0 && size <= UINT32_MAX &&
+	    lzf_decompress(in.ptr, (unsigned)in.len, out, (unsigned)size) == size;
 }
 
 bool
@@ -158,7 +134,7 @@ dump_decode(const struct dump_string *string, char *out)
 	char text[RESP_INTEGER_MAX];
 
 	if (string->encoding == DUMP_COMPRESSED)
-		return decompress(string->bytes, &(struct output){out, 0, string->size});
+		return decompress(string->bytes, out, string->size);
 	if (string->encoding == DUMP_INTEGER)
 		(void)resp_format_integer(text, string->integer);
 	memcpy(out, string->encoding == DUMP_INTEGER ? text : string->bytes.ptr, string->size);

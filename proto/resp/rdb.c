@@ -8,7 +8,7 @@
 
 #include "proto/resp/double.h"
 
-enum stage { TYPE, BODY, GROUPS, PENDINGS, CONSUMERS, OWNED };
+enum stage { TYPE, BODY, GROUPS, PENDINGS, CONSUMERS, OWNED, RELEASED, PRODUCERS, RECORDS, DONE };
 
 enum { NODE_PLAIN = 1, NODE_PACKED };           /* of a quicklist */
 enum { MESSAGE_DELETED = 1, MESSAGE_SHARES };   /* flags */
@@ -24,6 +24,7 @@ static const struct layout {
     [RDB_TYPE_ZSET_TEXT] = {RDB_ZSET, RDB_UNPACKED, true},
     [RDB_TYPE_HASH] = {RDB_HASH, RDB_UNPACKED, true},
     [RDB_TYPE_ZSET] = {RDB_ZSET, RDB_UNPACKED, true},
+    [RDB_TYPE_HASH_ZIPMAP] = {RDB_HASH, RDB_ZIPMAP, false},
     [RDB_TYPE_LIST_ZIPLIST] = {RDB_LIST, RDB_ZIPLIST, false},
     [RDB_TYPE_SET_INTSET] = {RDB_SET, RDB_INTSET, false},
     [RDB_TYPE_ZSET_ZIPLIST] = {RDB_ZSET, RDB_ZIPLIST, false},
@@ -39,6 +40,8 @@ static const struct layout {
     [RDB_TYPE_HASH_DEADLINES] = {RDB_HASH, RDB_UNPACKED, true},
     [RDB_TYPE_HASH_OFFSETS] = {RDB_HASH, RDB_UNPACKED, true},
     [RDB_TYPE_HASH_LISTPACK_DEADLINES] = {RDB_HASH, RDB_LISTPACK, false},
+    [RDB_TYPE_STREAM_4] = {RDB_STREAM, RDB_LISTPACK, true},
+    [RDB_TYPE_STREAM_5] = {RDB_STREAM, RDB_LISTPACK, true},
 };
 
 /* ---------------------------------------------------------------- strings */
@@ -255,11 +258,23 @@ read_meta(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e)
 }
 
 static void
+end_groups(struct rdb_reader *r, struct rdb_input *in)
+{
+	rdb_require(in, r->type >= RDB_TYPE_STREAM_4, RDB_END);
+	(void)rdb_take_length(in); /* how long a producer's records are kept */
+	(void)rdb_take_length(in); /* and how many */
+	r->at = (struct rdb_place){.stage = PRODUCERS, .left = rdb_take_length(in)};
+}
+
+static void
 read_group(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e)
 {
 	struct dump_string name;
 
-	rdb_require(in, r->at.left-- > 0, RDB_END);
+	if (r->at.left-- == 0) {
+		end_groups(r, in);
+		return;
+	}
 	name = rdb_take_string(in, r->string_max);
 	e->kind = RDB_GROUP;
 	e->n.id = take_id(in);
@@ -284,18 +299,29 @@ read_pending(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e)
 }
 
 static void
+end_consumers(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e)
+{
+	r->at.ids = r->type == RDB_TYPE_STREAM_5 ? rdb_take_length(in) : 0;
+	r->at.stage = RELEASED;
+	if (r->at.ids > 0) {
+		e->kind = RDB_CONSUMER;
+		r->dropped |= RDB_DROPPED_RELEASES;
+	}
+}
+
+static void
 read_consumer(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e)
 {
 	struct dump_string name;
 
 	if (r->at.consumers-- == 0) {
-		r->at.stage = GROUPS;
+		end_consumers(r, in, e);
 		return;
 	}
 	name = rdb_take_string(in, r->string_max);
 	e->kind = RDB_CONSUMER;
 	e->n.time_ms = rdb_take_signed(in, 8);
-	e->n.active_ms = r->type == RDB_TYPE_STREAM_3 ? rdb_take_signed(in, 8) : e->n.time_ms;
+	e->n.active_ms = r->type >= RDB_TYPE_STREAM_3 ? rdb_take_signed(in, 8) : e->n.time_ms;
 	r->at.ids = rdb_take_length(in);
 	r->at.stage = OWNED;
 	e->name = decode(r, in, name, 0);
@@ -305,14 +331,52 @@ static void
 read_owned(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e)
 {
 	if (r->at.ids-- == 0) {
-		r->at.stage = CONSUMERS;
+		r->at.stage = r->at.stage == OWNED ? CONSUMERS : GROUPS;
 		return;
 	}
 	e->kind = RDB_OWNED;
 	e->n.id = take_raw_id(in);
 }
 
+static void
+read_producer(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e UNUSED)
+{
+	if (r->at.left-- == 0) {
+		(void)rdb_take_length(in); /* how many records were added */
+		(void)rdb_take_length(in); /* and how many duplicates refused */
+		r->at.stage = DONE;
+		return;
+	}
+	(void)rdb_take_string(in, r->string_max);
+	r->at.ids = rdb_take_length(in);
+	r->at.stage = RECORDS;
+}
+
+static void
+read_record(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e UNUSED)
+{
+	if (r->at.ids-- == 0) {
+		r->at.stage = PRODUCERS;
+		return;
+	}
+	(void)rdb_take_string(in, r->string_max);
+	(void)take_id(in);
+	r->dropped |= RDB_DROPPED_RECORDS;
+}
+
+static void
+read_nothing(struct rdb_reader *r UNUSED, struct rdb_input *in, struct rdb_event *e UNUSED)
+{
+	in->status = RDB_END;
+}
+
 /* ---------------------------------------------------------------- objects */
+
+enum rdb_family
+rdb_family_of(unsigned type)
+{
+	return type < RDB_TYPES ? layouts[type].family : RDB_OTHER;
+}
 
 static void
 read_type(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e UNUSED)
@@ -361,6 +425,10 @@ rdb_next(struct rdb_reader *r, struct slice *input, struct rdb_event *event)
 	    [PENDINGS] = read_pending,
 	    [CONSUMERS] = read_consumer,
 	    [OWNED] = read_owned,
+	    [RELEASED] = read_owned,
+	    [PRODUCERS] = read_producer,
+	    [RECORDS] = read_record,
+	    [DONE] = read_nothing,
 	};
 	const struct rdb_place before = r->at;
 	struct rdb_input in = {.bytes = *input};

@@ -17,7 +17,9 @@ enum rdb_type {
 	RDB_TYPE_ZSET_TEXT,
 	RDB_TYPE_HASH,
 	RDB_TYPE_ZSET,
-	RDB_TYPE_LIST_ZIPLIST = 10,
+	RDB_TYPE_MODULE = 7, /* not decoded */
+	RDB_TYPE_HASH_ZIPMAP = 9,
+	RDB_TYPE_LIST_ZIPLIST,
 	RDB_TYPE_SET_INTSET,
 	RDB_TYPE_ZSET_ZIPLIST,
 	RDB_TYPE_HASH_ZIPLIST,
@@ -34,13 +36,18 @@ enum rdb_type {
 	RDB_TYPE_HASH_DEADLINES,    /* Valkey 9.0: field, value, deadline or -1 */
 	RDB_TYPE_HASH_OFFSETS = 24, /* Redis 7.4: a base time; offset + 1 or 0, field, value */
 	RDB_TYPE_HASH_LISTPACK_DEADLINES, /* Redis 7.4: a base time; field, value, deadline or 0 */
+
+	RDB_TYPE_STREAM_4, /* Redis 8.6: with the records of idempotent producers */
+	RDB_TYPE_STREAM_5, /* Redis 8.8: with the entries that XNACK has released */
+	RDB_TYPE_ARRAY,    /* Redis 8.8; not decoded */
 	RDB_TYPES,
 };
 
 /* The numbers of enum store_type. */
 enum rdb_family { RDB_OTHER, RDB_HASH, RDB_SET, RDB_LIST, RDB_ZSET, RDB_STREAM };
 
-/* A stream is: (FIELD+ MESSAGE)* META (GROUP PENDING* (CONSUMER OWNED*)*)* */
+/* A stream is: (FIELD+ MESSAGE)* META (GROUP PENDING* (CONSUMER OWNED*)*)*
+ * Entries that XNACK has released get a consumer with an empty name, as in Redis' XPENDING. */
 enum rdb_event_kind {
 	RDB_NOTHING,
 	RDB_MEMBER,   /* name; of a hash: value, time_ms (its deadline); of a sorted set: score */
@@ -69,6 +76,12 @@ struct rdb_event {
 	} n;
 };
 
+/* What an object has, and its events lack. */
+enum {
+	RDB_DROPPED_RECORDS = 1,  /* of XADD IDMP */
+	RDB_DROPPED_RELEASES = 2, /* the order of the entries that XNACK has released */
+};
+
 /* Begins zeroed, except for STRING_MAX. */
 struct rdb_reader {
 	size_t string_max; /* bytes of an element or a pack */
@@ -78,11 +91,12 @@ struct rdb_reader {
 	enum rdb_family family;
 
 	uint64_t decoded; /* bytes of strings so far */
+	unsigned dropped; /* RDB_DROPPED_ bits */
 
 	/* The reader's own. */
 	struct rdb_place {
 		unsigned stage;
-		uint64_t left; /* members, packs or groups */
+		uint64_t left; /* members, packs, groups or producers */
 		uint64_t consumers, ids;
 	} at;
 	struct buffer strings[2];
@@ -97,6 +111,9 @@ struct rdb_reader {
 	uint64_t shared_count, fields, flags;
 	bool is_amid_message;
 };
+
+/* RDB_OTHER unless the reader decodes objects of TYPE. */
+enum rdb_family rdb_family_of(unsigned type);
 
 /* Takes the next event off INPUT. After RDB_MORE, call again with the rest of INPUT and more bytes.
  * Any other result but RDB_OK is final. After RDB_END, INPUT has what follows the object. */

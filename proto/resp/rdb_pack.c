@@ -3,6 +3,7 @@
 
 #define PACK_END      0xffu
 #define COUNT_UNKNOWN 0xffffu
+#define ZIPMAP_LONG 0xfeu /* four bytes of length follow */
 #define LISTPACK_HEAD 6u
 #define STRING_HEAD   5u /* RDB_LENGTH_32 and the length */
 
@@ -54,8 +55,29 @@ check_count(struct rdb_pack *p)
 	rdb_require(&p->in, !p->is_counted || (p->left == 0) == (p->in.bytes.len == 0), RDB_BAD);
 }
 
-struct rdb_pack
-rdb_pack_open(enum rdb_pack_kind kind, struct slice bytes)
+static void
+remove_end(struct rdb_input *in)
+{
+	if (in->bytes.len > 0 && (unsigned char)in->bytes.ptr[in->bytes.len - 1] == PACK_END)
+		in->bytes.len--;
+	else
+		in->status = RDB_BAD;
+}
+
+static struct rdb_pack
+open_zipmap(struct slice bytes)
+{
+	struct rdb_pack p = {.in.bytes = bytes, .kind = RDB_ZIPMAP};
+
+	p.left = 2 * rdb_take_big(&p.in, 1);
+	p.is_counted = p.left < 2 * ZIPMAP_LONG;
+	remove_end(&p.in);
+	check_count(&p);
+	return p;
+}
+
+static struct rdb_pack
+open_list(enum rdb_pack_kind kind, struct slice bytes)
 {
 	struct rdb_pack p = {.in.bytes = bytes, .kind = kind};
 	const uint64_t first = rdb_take_little(&p.in, 4);
@@ -66,14 +88,31 @@ rdb_pack_open(enum rdb_pack_kind kind, struct slice bytes)
 	if (kind == RDB_INTSET) {
 		p.width = first == 2 || first == 4 ? (unsigned)first : 8;
 		rdb_require(&p.in, first == p.width, RDB_BAD);
-	} else if (first == bytes.len && p.in.bytes.len > 0 &&
-	    (unsigned char)bytes.ptr[bytes.len - 1] == PACK_END) {
-		p.in.bytes.len--;
 	} else {
-		p.in.status = RDB_BAD;
+		rdb_require(&p.in, first == bytes.len, RDB_BAD);
+		remove_end(&p.in);
 	}
 	check_count(&p);
 	return p;
+}
+
+struct rdb_pack
+rdb_pack_open(enum rdb_pack_kind kind, struct slice bytes)
+{
+	return kind == RDB_ZIPMAP ? open_zipmap(bytes) : open_list(kind, bytes);
+}
+
+static struct slice
+take_from_zipmap(struct rdb_input *in, bool is_value)
+{
+	const uint64_t first = rdb_take_big(in, 1);
+	const uint64_t len = first == ZIPMAP_LONG ? rdb_take_little(in, 4) : first;
+	const uint64_t padding = is_value ? rdb_take_big(in, 1) : 0;
+	const struct slice string = rdb_take(in, len);
+
+	rdb_require(in, first != PACK_END, RDB_BAD);
+	(void)rdb_take(in, padding);
+	return string;
 }
 
 static struct element
@@ -139,6 +178,8 @@ take_element(struct rdb_pack *p)
 
 	if (p->kind == RDB_INTSET)
 		e.integer = rdb_take_signed(&p->in, p->width);
+	else if (p->kind == RDB_ZIPMAP)
+		e.string = take_from_zipmap(&p->in, p->left % 2 != 0);
 	else
 		e = p->kind == RDB_LISTPACK ? take_from_listpack(&p->in)
 					    : take_from_ziplist(&p->in);

@@ -3,6 +3,7 @@
  *	listpack   [bytes: 4][count: 2] ([encoding][data][length, backwards])* [0xff]
  *	ziplist    [bytes: 4][last: 4][count: 2] ([previous length][encoding][data])* [0xff]
  *	intset     [width: 4][count: 4] [integer]*
+ *	zipmap     [count: 1] ([length][field] [length][padding: 1][value][padding])* [0xff]
  *
  * The reader accepts any bytes. It ignores the fields that only serve to read backwards.
  */
@@ -13,7 +14,7 @@
 #include "proto/resp/number.h"
 #include "proto/resp/rdb_input.h"
 
-enum rdb_pack_kind { RDB_UNPACKED, RDB_LISTPACK, RDB_ZIPLIST, RDB_INTSET };
+enum rdb_pack_kind { RDB_UNPACKED, RDB_LISTPACK, RDB_ZIPLIST, RDB_INTSET, RDB_ZIPMAP };
 
 struct rdb_pack {
 	struct rdb_input in; /* the elements that are left */

@@ -7,6 +7,7 @@
 #include "base/host_port.h"
 #include "ringctl/import/copy.h"
 #include "ringctl/import/file.h"
+#include "ringctl/import/rdb_load.h"
 #include "ringctl/progress.h"
 #include "ringctl/ringctl.h"
 
@@ -84,17 +85,22 @@ import_servers(const struct options *o, char *url)
 static struct sink *
 import_file(const struct options *o, const char *path)
 {
-	const int fd = file_open(path);
+	struct file_input in;
 	struct sink *sink;
 
-	if (o->has_redis_db)
-		die(STATUS_USAGE, "--redis-db applies only to redis://");
 	if (o->import.has_parallel || o->import.hash != NULL || o->import.user != NULL ||
 	    o->import.tls || o->import.key != NULL)
 		die(STATUS_USAGE,
 		    "--parallel and the --source options apply only to memcached:// and redis://");
+	file_input_init(&in, path);
+	if (o->has_redis_db && !rdb_file_has_magic(file_head(&in)))
+		die(STATUS_USAGE, "--redis-db applies only to redis:// and the files of Redis");
 	sink = sink_new(o);
-	file_import(fd, path, sink);
+	if (rdb_file_has_magic(file_head(&in)))
+		rdb_import(o, &in, sink);
+	else
+		file_import(&in, sink);
+	file_input_fini(&in);
 	return sink;
 }
 

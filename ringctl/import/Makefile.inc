@@ -8,6 +8,7 @@ ringctl_import_libparsers_a_SOURCES = \
 	ringctl/import/json_item.c ringctl/import/json_item.h \
 	ringctl/import/lines.c ringctl/import/lines.h \
 	ringctl/import/memcached_reply.c ringctl/import/memcached_reply.h \
+	ringctl/import/rdb_file.c ringctl/import/rdb_file.h \
 	ringctl/import/url.c ringctl/import/url.h
 
 # Only these files get hiredis's flags. They define _FILE_OFFSET_BITS, which renames functions of
@@ -23,6 +24,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/import/file.c ringctl/import/file.h \
 	ringctl/import/interrupt.c ringctl/import/interrupt.h \
 	ringctl/import/memcached.c \
+	ringctl/import/rdb_load.c ringctl/import/rdb_load.h \
 	ringctl/import/sink.c ringctl/import/sink.h \
 	ringctl/import/source.h \
 	ringctl/import/spool.c ringctl/import/spool.h \

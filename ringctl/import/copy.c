@@ -8,7 +8,6 @@
 #include <stdlib.h>
 
 #include "cluster/sharding.h"
-#include "ringctl/backup/libraries.h"
 #include "ringctl/import/interrupt.h"
 #include "ringctl/import/source.h"
 #include "ringctl/progress.h"
@@ -368,26 +367,6 @@ read_libraries(const struct pool *p, struct buffer *payload)
 	close_upstream(p, &s);
 }
 
-static void
-load_libraries(const struct options *o, struct sink *sink, struct slice payload)
-{
-	struct fleet fleet;
-	uint64_t refused;
-
-	if (o->dry_run) {
-		progress_note(
-		    "the source has libraries of functions, so the target needs --scripts");
-		return;
-	}
-	fleet_init(&fleet, o);
-	if ((refused = restore_libraries(o, &fleet, payload)) > 0)
-		sink_fail(sink, STATUS_REFUSED,
-		    "the target has refused libraries of functions: %" PRIu64
-		    "; it needs --scripts, and the user the permission script",
-		    refused);
-	fleet_fini(&fleet);
-}
-
 /* A second import would find these items in the target and keep them. */
 static void
 warn_of_unchecked_items(void)
@@ -438,7 +417,7 @@ copy_servers(const struct options *o, const struct upstream_settings *settings, 
 		sink_fail(sink, STATUS_REFUSED, "interrupted; run the import again to finish it");
 	progress_end();
 	if (libraries.len > 0 && !interrupt_pending())
-		load_libraries(o, sink, buffer_bytes(&libraries));
+		sink_put_libraries(sink, buffer_bytes(&libraries));
 	buffer_fini(&libraries);
 	if (p->sharding != NULL)
 		sharding_free(&p->sharding);

@@ -20,7 +20,8 @@
 
 struct loader {
 	int fd;
-	const char *name; /* printable */
+	const char *name;  /* printable */
+	struct slice head; /* the first chunk, until it is taken */
 	struct sink_lane lane;
 	struct lines lines;
 	uint64_t valid, invalid;
@@ -48,17 +49,59 @@ refuse_path(const char *path, int error)
 	    error == ENOENT && strchr(path, ':') != NULL ? hint : "");
 }
 
-int
-file_open(const char *path)
+ssize_t
+file_read(int fd, char *to, size_t most)
 {
-	const int fd = strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
-	struct stat st;
+	struct pollfd input = {.fd = fd, .events = POLLIN};
+	ssize_t n;
 
-	if (fd < 0 || fstat(fd, &st) != 0)
+	while ((n = read(fd, to, most)) < 0 && (errno == EAGAIN || errno == EINTR))
+		(void)poll(&input, 1, -1);
+	return n;
+}
+
+static void
+refuse_if_compressed(const struct file_input *in)
+{
+	static const struct {
+		const char *magic, *format, *command;
+	} formats[] = {{"\x1f\x8b", "gzip", "gzip -dc"}, {"\x28\xb5\x2f\xfd", "zstd", "zstd -dc"},
+	    {"\xfd\x37zXZ", "xz", "xz -dc"}, {"BZh", "bzip2", "bzip2 -dc"},
+	    {"\x04\x22\x4d\x18", "lz4", "lz4 -dc"}, {"PK\x03\x04", "zip", "unzip -p"}};
+
+	for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++)
+		if (slice_has_prefix(file_head(in), formats[i].magic))
+			die(STATUS_REFUSED,
+			    "%s is compressed with %s. Decompress it first, or run: %s FILE | ringctl import -",
+			    json_string_value(in->name), formats[i].format, formats[i].command);
+}
+
+void
+file_input_init(struct file_input *in, const char *path)
+{
+	const bool is_stdin = strcmp(path, "-") == 0;
+	struct stat st;
+	ssize_t n;
+
+	*in = (struct file_input){.fd = is_stdin ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC)};
+	if (in->fd < 0 || fstat(in->fd, &st) != 0)
 		refuse_path(path, errno);
 	if (S_ISDIR(st.st_mode))
 		refuse_path(path, EISDIR);
-	return fd;
+	in->name = printable_text(slice_of_string(is_stdin ? "standard input" : path));
+	in->size = S_ISREG(st.st_mode) ? (uint64_t)st.st_size : 0;
+	/* An error shows again at the next read. */
+	while (in->head_len < sizeof(in->head) &&
+	    (n = file_read(in->fd, in->head + in->head_len, sizeof(in->head) - in->head_len)) > 0)
+		in->head_len += (size_t)n;
+	refuse_if_compressed(in);
+}
+
+void
+file_input_fini(struct file_input *in)
+{
+	json_decref(in->name);
+	(void)close(in->fd);
 }
 
 static void
@@ -111,12 +154,16 @@ static ssize_t
 read_chunk(struct loader *l)
 {
 	struct pollfd input = {.fd = l->fd, .events = POLLIN};
+	const size_t len = l->head.len;
 
-	if (poll(&input, 1, 0) == 0) {
-		sink_flush(&l->lane);
-		(void)poll(&input, 1, -1);
+	if (len > 0) {
+		memcpy(l->chunk, l->head.ptr, len);
+		l->head.len = 0;
+		return (ssize_t)len;
 	}
-	return read(l->fd, l->chunk, sizeof(l->chunk));
+	if (poll(&input, 1, 0) == 0)
+		sink_flush(&l->lane);
+	return file_read(l->fd, l->chunk, sizeof(l->chunk));
 }
 
 /* Returns whether there is more to read. */
@@ -141,18 +188,15 @@ load_chunk(struct loader *l)
 }
 
 void
-file_import(int fd, const char *path, struct sink *sink)
+file_import(const struct file_input *in, struct sink *sink)
 {
-	json_t *name =
-	    printable_text(slice_of_string(strcmp(path, "-") == 0 ? "standard input" : path));
 	struct loader *l = allocated(calloc(1, sizeof(*l)));
-	struct stat st;
 
-	l->fd = fd;
-	l->name = json_string_value(name);
+	l->fd = in->fd;
+	l->name = json_string_value(in->name);
+	l->head = file_head(in);
 	progress_begin("import");
-	if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode))
-		progress_expect(PROGRESS_BYTES, (uint64_t)st.st_size);
+	progress_expect(PROGRESS_BYTES, in->size);
 	sink_lane_init(&l->lane, sink);
 	l->lane.shows_bytes = false;
 	while (load_chunk(l))
@@ -161,6 +205,4 @@ file_import(int fd, const char *path, struct sink *sink)
 	progress_end();
 	lines_fini(&l->lines);
 	free(l);
-	json_decref(name);
-	(void)close(fd);
 }

@@ -1,14 +1,33 @@
-/* ringctl/import/file.h: imports a JSON Lines file, as a stream. */
+/* ringctl/import/file.h: opens a file to import, and imports JSON Lines as a stream. */
 #ifndef RINGCTL_IMPORT_FILE_H
 #define RINGCTL_IMPORT_FILE_H
 
 #include "ringctl/import/sink.h"
 
-/* Opens PATH, or returns standard input for "-". Dies if that fails. */
-int file_open(const char *path);
+/* A file or pipe, and its first bytes, which tell its format. */
+struct file_input {
+	int fd;        /* positioned after the head */
+	json_t *name;  /* printable */
+	uint64_t size; /* 0 unless it is a regular file */
+	size_t head_len;
+	char head[9];
+};
 
-/* Reads FD to its end and closes it. Invalid lines are reported to SINK and skipped; a file that
- * starts with ten of them is given up. */
-void file_import(int fd, const char *path, struct sink *sink);
+/* Opens PATH, or standard input for "-". Dies if that fails, or if the file is compressed. */
+void file_input_init(struct file_input *in, const char *path);
+void file_input_fini(struct file_input *in);
+
+static inline struct slice
+file_head(const struct file_input *in)
+{
+	return slice_of(in->head, in->head_len);
+}
+
+/* Like read(2), but it waits even if FD does not block. */
+ssize_t file_read(int fd, char *to, size_t most);
+
+/* Reads IN to its end. Invalid lines are reported to SINK and skipped; a file that starts with ten of
+ * them is given up. */
+void file_import(const struct file_input *in, struct sink *sink);
 
 #endif

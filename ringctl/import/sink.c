@@ -1,12 +1,14 @@
 /* ringctl/import/sink.c: see sink.h. */
 #include "ringctl/import/sink.h"
 
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "cluster/key_encode.h"
+#include "ringctl/backup/libraries.h"
 #include "ringctl/buffer.h"
 #include "ringctl/import/interrupt.h"
 #include "ringctl/key_text.h"
@@ -161,6 +163,26 @@ sink_take_back(
 		    json_string_value(key), item->is_redis ? database_of(s, item) : 0);
 		json_decref(key);
 	}
+}
+
+void
+sink_put_libraries(struct sink *s, struct slice payload)
+{
+	struct fleet fleet;
+	uint64_t refused;
+
+	if (s->o->dry_run) {
+		progress_note(
+		    "the source has libraries of functions, so the target needs --scripts");
+		return;
+	}
+	fleet_init(&fleet, s->o);
+	if ((refused = restore_libraries(s->o, &fleet, payload)) > 0)
+		sink_fail(s, STATUS_REFUSED,
+		    "the target has refused libraries of functions: %" PRIu64
+		    "; it needs --scripts, and the user the permission script",
+		    refused);
+	fleet_fini(&fleet);
 }
 
 void

@@ -39,6 +39,9 @@ bool sink_put(
 void sink_take_back(
     struct sink_lane *lane, const struct import_item *item, const struct writer_receipt *receipt);
 
+/* Loads the libraries of PAYLOAD, which is that of FUNCTION DUMP. A refusal fails the import. */
+void sink_put_libraries(struct sink *s, struct slice payload);
+
 /* Returns when the target has applied all that was queued. */
 void sink_flush(struct sink_lane *lane);
 

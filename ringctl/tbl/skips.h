@@ -14,9 +14,11 @@ SKIP(MISPLACED,  "misplaced",   "skipped", false, "on a server where --source-ha
 SKIP(TOO_LARGE,  "too_large",   "skipped", true,  "larger than the target's -I")
 SKIP(KEY_LENGTH, "key_length",  "skipped", true,  "key is above 250 bytes (186 with white space; 64 KiB from Redis)")
 SKIP(TYPE,       "unsupported", "skipped", true,  "Redis type or encoding that the target does not support")
+SKIP(DATABASE,   "database",    "skipped", true,  "in a database above 15; --redis-db stores all keys in one database")
 SKIP(MOVED,      "moved",       "skipped", true,  "moved to another Redis Cluster node; import again")
 SKIP(UNREADABLE, "unreadable",  "skipped", true,  "the source refused to return it")
 SKIP(NO_MEMORY,  "no_memory",   "skipped", true,  "the target or its pool is full, or the key needs more than half of its -m")
 SKIP(INVALID,    "invalid",     "skipped", true,  "invalid line")
+SKIP(STRIPPED,   "stripped",    "stripped", true, "imported without state that Ringcache does not have")
 SKIP(TAKEN_BACK, "taken_back",  "deleted", true,  "changed in the source during the copy, or could not be checked. "
     "To copy them, stop the source's writers and import again, or use --follow with Redis")

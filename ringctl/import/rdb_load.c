@@ -1,0 +1,267 @@
+/* ringctl/import/rdb_load.c: see rdb_load.h. */
+#include "ringctl/import/rdb_load.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "proto/resp/dump.h"
+#include "proto/resp/library.h"
+#include "ringctl/buffer.h"
+#include "ringctl/progress.h"
+
+/* Between two flushes, each of which lets the target idle for a moment. */
+#define STEP_KEYS  65536u
+#define STEP_BYTES ((uint64_t)16 << 20)
+
+#define CHECKED_AT_ONCE ((size_t)128 << 10)
+#define NOTES_MAX       20u
+#define EOF_MARK_SIZE   40u
+
+struct loader {
+	const struct rdb_load *load;
+	struct rdb_file *file;
+	struct sink_lane lane;
+	size_t allowed;    /* keys that --rate has granted */
+	uint64_t shown;    /* bytes of the file in the progress display */
+	uint64_t put;      /* keys */
+	uint32_t database; /* of the last key that was put */
+	struct buffer libraries;
+	json_t *notes; /* those that were printed, as the keys of an object */
+};
+
+/* ---------------------------------------------------------------- records */
+
+static void
+note_once(struct loader *l, const char *what, const char *noun)
+{
+	if (json_object_size(l->notes) == NOTES_MAX || json_object_get(l->notes, noun) != NULL)
+		return;
+	(void)json_object_set_new(l->notes, noun, json_true());
+	progress_note("%s: %s %s", l->load->name, what, noun);
+}
+
+static void
+flush(struct loader *l)
+{
+	sink_flush(&l->lane);
+	progress_add(0, rdb_file_offset(l->file) - l->shown);
+	l->shown = rdb_file_offset(l->file);
+}
+
+/* Returns false if the import has been interrupted. */
+static bool
+put_key(struct loader *l, const struct rdb_record *record)
+{
+	const struct import_item *item = &record->item;
+	struct sink *sink = l->load->sink;
+
+	if (l->allowed == 0) {
+		flush(l);
+		l->allowed = sink_step(sink, STEP_KEYS);
+		if (!sink_pace(sink, l->allowed))
+			return false;
+	}
+	if (!sink_put(&l->lane, item, NULL))
+		return true;
+	if (l->load->o->has_redis_db && l->put > 0 && item->database != l->database)
+		note_once(
+		    l, "--redis-db merges", "several databases; the first key of a name wins");
+	l->database = item->database;
+	l->allowed--;
+	l->put++;
+	if (record->dropped != NULL) {
+		note_once(l, "not imported:", record->dropped);
+		skips_add(sink_skips(sink), SKIP_STRIPPED, item->database, item->key);
+	}
+	return true;
+}
+
+/* Returns false if the import has been interrupted. */
+static bool
+load_record(struct loader *l, enum rdb_record_kind kind, struct rdb_record *record)
+{
+	const struct rdb_load *load = l->load;
+
+	if (record->skip == SKIP_DATABASE && load->o->has_redis_db)
+		kind = RDB_RECORD_KEY;
+	if (load->see != NULL && !load->see(load->context, kind, record))
+		return true;
+	if (kind == RDB_RECORD_KEY)
+		return put_key(l, record);
+	if (kind == RDB_RECORD_SKIPPED)
+		sink_skip_key(load->sink, record->skip, record->item.database, record->item.key);
+	if (record->skip == SKIP_TYPE)
+		note_once(l, "not imported:", record->why);
+	else if (kind == RDB_RECORD_DROPPED)
+		note_once(l, "not imported:", record->dropped);
+	else if (kind == RDB_RECORD_LIBRARY)
+		library_dump(&l->libraries, record->value);
+	else if (kind == RDB_RECORD_AUX && slice_is(record->name, "lua"))
+		note_once(
+		    l, "not imported:", "cached scripts, which clients load again after NOSCRIPT");
+	return true;
+}
+
+static void
+report_damage(const struct rdb_load *load, const struct rdb_file *file, uint64_t put)
+{
+	char count[HUMAN_MAX];
+
+	if (put == 0 || load->o->dry_run)
+		sink_fail(load->sink, STATUS_REFUSED, "%s: %s. No key of it was imported",
+		    load->name, rdb_file_error(file));
+	else
+		sink_fail(load->sink, STATUS_REFUSED,
+		    "%s: %s. The target has already received %s key%s of it, which no checksum has "
+		    "confirmed. Another import does not replace them, so delete them first",
+		    load->name, rdb_file_error(file), human_count(count, put), put == 1 ? "" : "s");
+}
+
+bool
+rdb_load(const struct rdb_load *load, struct rdb_file *file)
+{
+	struct loader l = {.load = load, .file = file, .notes = allocated(json_object())};
+	enum rdb_record_kind kind;
+	struct rdb_record record;
+
+	sink_lane_init(&l.lane, load->sink);
+	l.lane.shows_bytes = false;
+	while ((kind = rdb_file_next(file, &record)) != RDB_RECORD_END &&
+	    kind != RDB_RECORD_ERROR && load_record(&l, kind, &record))
+		if (rdb_file_offset(file) - l.shown >= STEP_BYTES)
+			flush(&l);
+	flush(&l);
+	sink_lane_fini(&l.lane);
+	if (kind == RDB_RECORD_ERROR)
+		report_damage(load, file, l.put);
+	if (kind == RDB_RECORD_END && l.libraries.len > 0) {
+		library_dump_end(&l.libraries);
+		sink_put_libraries(load->sink, buffer_bytes(&l.libraries));
+	}
+	buffer_fini(&l.libraries);
+	json_decref(l.notes);
+	return kind == RDB_RECORD_END;
+}
+
+/* ---------------------------------------------------------------- the check */
+
+struct cursor {
+	int fd;
+	off_t offset;
+};
+
+static ssize_t
+read_at(void *context, char *to, size_t most)
+{
+	struct cursor *c = context;
+	const ssize_t n = pread(c->fd, to, most, c->offset);
+
+	if (n > 0) {
+		c->offset += n;
+		progress_add(0, (uint64_t)n);
+	}
+	return n;
+}
+
+/* Whether the file ends with the checksum of all its other bytes. */
+static bool
+ends_with_checksum(int fd)
+{
+	char *chunk = allocated(malloc(CHECKED_AT_ONCE));
+	struct cursor cursor = {.fd = fd};
+	uint64_t crc = 0;
+	ssize_t n;
+
+	while ((n = read_at(&cursor, chunk, CHECKED_AT_ONCE)) > 0)
+		crc = dump_checksum(crc, slice_of(chunk, (size_t)n));
+	free(chunk);
+	return n == 0 && crc == 0 && cursor.offset > 0;
+}
+
+/* The checksum alone is several times faster. Otherwise only parsing finds the place of the damage,
+ * the end of a preamble, or an unknown type. */
+bool
+rdb_check(const struct rdb_load *load, int fd)
+{
+	struct cursor cursor = {.fd = fd};
+	enum rdb_record_kind kind;
+	struct rdb_record record;
+	struct rdb_file *file;
+	struct stat st;
+
+	if (load->o->dry_run || fstat(fd, &st) != 0 || !S_ISREG(st.st_mode))
+		return true;
+	file = allocated(rdb_file_new(SLICE_LITERAL(""), read_at, &cursor));
+	progress_begin("check");
+	progress_expect(PROGRESS_BYTES, (uint64_t)st.st_size);
+	kind = rdb_file_next(file, &record);
+	if (kind != RDB_RECORD_ERROR && !rdb_file_is_newer(file)) {
+		if (ends_with_checksum(fd))
+			kind = RDB_RECORD_END;
+		else
+			progress_expect(PROGRESS_BYTES, (uint64_t)st.st_size);
+	}
+	while (kind != RDB_RECORD_END && kind != RDB_RECORD_ERROR)
+		kind = rdb_file_next(file, &record);
+	progress_end();
+	if (kind == RDB_RECORD_ERROR)
+		report_damage(load, file, 0);
+	rdb_file_free(&file);
+	return kind == RDB_RECORD_END;
+}
+
+/* ---------------------------------------------------------------- a file alone */
+
+static ssize_t
+read_on(void *fd, char *to, size_t most)
+{
+	return file_read(*(const int *)fd, to, most);
+}
+
+/* `redis-cli --rdb -` cannot remove the mark that ends a diskless transfer. */
+static bool
+is_eof_mark(struct slice bytes)
+{
+	for (size_t i = 0; i < bytes.len; i++)
+		if (bytes.ptr[i] == '\0' || strchr("0123456789abcdef", bytes.ptr[i]) == NULL)
+			return false;
+	return bytes.len == EOF_MARK_SIZE;
+}
+
+static void
+expect_end(const struct rdb_load *load, const struct rdb_file *file, int fd)
+{
+	struct slice rest = rdb_file_rest(file);
+	char bytes[EOF_MARK_SIZE + 1];
+	size_t len = rest.len < sizeof(bytes) ? rest.len : sizeof(bytes);
+	ssize_t n;
+
+	memcpy(bytes, rest.ptr, len);
+	while (len < sizeof(bytes) && (n = file_read(fd, bytes + len, sizeof(bytes) - len)) > 0)
+		len += (size_t)n;
+	if (len > 0 && !is_eof_mark(slice_of(bytes, len)))
+		sink_fail(load->sink, STATUS_REFUSED,
+		    "%s: the RDB file ends at byte %" PRIu64
+		    ", and the bytes after it were not imported",
+		    load->name, rdb_file_offset(file));
+}
+
+void
+rdb_import(const struct options *o, struct file_input *in, struct sink *sink)
+{
+	const struct rdb_load load = {.o = o, .sink = sink, .name = json_string_value(in->name)};
+	struct rdb_file *file;
+
+	if (!rdb_check(&load, in->fd))
+		return;
+	file = allocated(rdb_file_new(file_head(in), read_on, &in->fd));
+	progress_begin("import");
+	progress_expect(PROGRESS_BYTES, in->size);
+	if (rdb_load(&load, file))
+		expect_end(&load, file, in->fd);
+	progress_end();
+	rdb_file_free(&file);
+}
