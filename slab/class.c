@@ -69,7 +69,7 @@ factor_least(const struct store *st, uint32_t id, uint32_t size)
 static double
 class_next(const struct store *st, uint32_t id, uint32_t size)
 {
-	bool many = st->pages_limit >= PAGES_MANY;
+	bool many = st->layout_pages >= PAGES_MANY;
 	double factor = st->options.growth_factor, next;
 
 	if (factor == 0)

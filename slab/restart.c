@@ -21,13 +21,15 @@
 #include "base/losses.h"
 #include "slab/compress/dictionary.h"
 #include "slab/flush_marks.h"
+#include "slab/page_size.h"
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/relink.h"
 #include "slab/restart.h"
 #include "slab/tree/due.h"
 
-#define META_MAGIC "RCSTORE\n"
+#define META_MAGIC    "RCSTORE\n"
+#define OTHER_CLASSES "the memory file was created with different slab classes (-f, -n)"
 
 /* A struct quota_saved for each set of classes, if there is more than one. */
 #define SECTION_DICTIONARIES (STORE_SECTION_REQUIRED | 3u)
@@ -40,7 +42,7 @@
 struct meta_head {
 	char magic[8];
 	uint32_t format;
-	uint32_t page_shift, page_ref_shift, classes, pages, pages_limit;
+	uint32_t page_shift, page_ref_shift, classes, pages, layout_pages;
 	uint32_t now, flush_at;
 	uint64_t wall; /* the wall clock when it was saved, in seconds */
 	uint64_t seqno, flush_seqno, item_size_max;
@@ -229,7 +231,7 @@ meta_fill(const struct store *st, struct meta *m, uint32_t classes, uint64_t wal
 		.page_ref_shift = st->page_ref_shift,
 		.classes = classes,
 		.pages = st->pages_made,
-		.pages_limit = st->pages_limit,
+		.layout_pages = st->layout_pages,
 		.now = st->now,
 		.flush_at = st->flush_at,
 		.wall = wall,
@@ -393,10 +395,15 @@ meta_check(const struct store *st, struct meta *m)
 	if (memcmp(h->magic, META_MAGIC, sizeof(h->magic)) != 0 ||
 	    (h->format != STORE_FORMAT && h->format != STORE_FORMAT_PLAIN))
 		return "the .meta file has an unsupported format version";
-	if (h->classes == 0 || h->classes % st->nclasses != 0 || h->pages > st->pages_max ||
-	    h->page_shift != st->page_shift || h->page_ref_shift != st->page_ref_shift ||
-	    h->pages_limit != st->pages_limit || h->item_size_max != st->options.item_size_max)
-		return "the memory file was created with a different memory limit (-m) or item size (-I)";
+	if (h->page_shift > st->page_shift ||
+	    (h->page_shift == st->page_shift && h->pages > st->pages_max))
+		return "the memory file was created with a higher memory limit (-m)";
+	if (h->page_shift != st->page_shift || h->page_ref_shift != st->page_ref_shift)
+		return "the memory limit (-m) has crossed 16 GB, or a power of two from 128 GB on, which changes the layout of items";
+	if (h->item_size_max > st->options.item_size_max)
+		return "the memory file was created with a higher item size limit (-I)";
+	if (h->classes == 0 || h->classes % st->nclasses != 0)
+		return OTHER_CLASSES;
 	if (m->size < fixed || (m->size > fixed && h->format == STORE_FORMAT_PLAIN))
 		return "the .meta file is incomplete";
 	m->classes = (struct meta_class *)(void *)(m->head + 1);
@@ -407,7 +414,7 @@ meta_check(const struct store *st, struct meta *m)
 		return "the .meta file is corrupt";
 	for (uint32_t i = 0; i < h->classes; i++)
 		if (m->classes[i].chunk_size != st->classes[i % st->nclasses + 1].chunk_size)
-			return "the memory file was created with different slab classes (-f, -n)";
+			return OTHER_CLASSES;
 	return NULL;
 }
 
@@ -621,19 +628,39 @@ store_restarted(const struct store *st, const char **why)
 	return st->restarted;
 }
 
-unsigned
-store_saved_format(const char *path)
+/* Reads the head of PATH.meta, without checking its sum. */
+static bool
+head_peek(const char *path, struct meta_head *head)
 {
-	struct meta_head head;
 	char name[4096];
 	int n = snprintf(name, sizeof(name), "%s.meta", path);
 	int fd = n > 0 && (size_t)n < sizeof(name) ? open(name, O_RDONLY | O_CLOEXEC) : -1;
 	bool saved;
 
 	if (fd < 0)
-		return 0;
-	saved = read(fd, &head, sizeof(head)) == (ssize_t)sizeof(head) &&
-	    memcmp(head.magic, META_MAGIC, sizeof(head.magic)) == 0;
+		return false;
+	saved = read(fd, head, sizeof(*head)) == (ssize_t)sizeof(*head) &&
+	    memcmp(head->magic, META_MAGIC, sizeof(head->magic)) == 0;
 	(void)close(fd);
-	return saved ? head.format : 0;
+	return saved;
+}
+
+unsigned
+store_saved_format(const char *path)
+{
+	struct meta_head head;
+
+	return head_peek(path, &head) ? head.format : 0;
+}
+
+void
+restart_keep_layout(struct store *st)
+{
+	struct meta_head head;
+
+	if (head_peek(st->options.memory_file, &head) && head.pages > 0 &&
+	    head.page_shift >= page_shift_for(0) && head.page_shift <= st->page_shift) {
+		st->page_shift = head.page_shift;
+		st->layout_pages = head.layout_pages;
+	}
 }

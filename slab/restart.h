@@ -13,6 +13,10 @@ struct store;
  * (static storage). *BROKEN: loading failed half-way, and the store must be made again. */
 const char *restart_load(struct store *st, bool *broken);
 
+/* Takes the page size and the choice of size classes from the memory file, unless its pages are
+ * larger than those of ST. So a higher limit keeps the layout, as it does at run time. */
+void restart_keep_layout(struct store *st);
+
 /* Takes the room for the file that store_save will write, with DICTIONARIES bytes for those.
  * Other threads may be running. False where there is none. */
 bool restart_reserve(const struct store *st, size_t dictionaries);

@@ -183,7 +183,8 @@ struct store {
 	void *clock_context;
 	uint32_t nclasses, piece_class, chunk_max; /* classes are those of slot 0 */
 	uint32_t node_class, node_size;            /* for trees */
-	uint32_t pages_max;                        /* pages that there are addresses for */
+	uint32_t layout_pages;      /* the limit for which the size classes were chosen */
+	uint32_t pages_max;         /* pages that there are addresses for */
 	uint8_t *size_class;        /* the class for a size in CHUNK_UNITs, rounded up */
 	struct slab_class *classes; /* numbered from 1 to classes_made */
 	struct observer observers[STORE_OBSERVERS_MAX];

@@ -118,6 +118,9 @@ choose_units(struct store *st)
 	size_t limit = st->options.memory_limit;
 
 	st->page_shift = page_shift_for(limit);
+	st->layout_pages = (uint32_t)(limit >> st->page_shift);
+	if (st->options.memory_file != NULL && limit <= REFS_BY_UNIT)
+		restart_keep_layout(st);
 	st->page_size = 1u << st->page_shift;
 	choose_references(st);
 	st->pages_max = (uint32_t)(st->options.memory_max >> st->page_shift);

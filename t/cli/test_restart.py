@@ -170,10 +170,26 @@ class Restart(unittest.TestCase):
             self.assertEqual(server.connect().stats()["curr_items"], "0")
 
     def test_other_sizes(self):
-        for args in (["-m", "128"], ["-m", "64", "-I", "2m"]):
+        for reason, args in (("a higher memory limit (-m)", ["-m", "32"]), ("a higher item size limit (-I)", ["-m", "64", "-I", "512k"])):
             with self.subTest(args=args):
                 self.saved()
-                self.refused("a different memory limit (-m) or item size (-I)", *args)
+                self.refused(reason, *args)
+                os.unlink(self.file + ".meta")
+
+    def test_higher_limits_keep_the_items(self):
+        keys = list(self.saved())
+        with self.start() as server:
+            before = versions(server.connect(), keys)
+        for args in (["-m", "65"], ["-m", "128"], ["-m", "300", "-I", "2m"], ["-m", "290", "-I", "2m"]):
+            with self.subTest(args=args), self.start(*args) as server:
+                client = server.connect()
+                self.assertEqual(versions(client, keys), before)
+                self.assertEqual(int(client.stats()["limit_maxbytes"]), int(args[1]) << 20)
+        with self.start("-m", "300", "-I", "2m") as server:
+            client = server.connect()
+            for i in range(80):
+                self.assertEqual(client.set(b"large%d" % i, b"x" * 1500000), b"STORED\r\n")
+            self.assertEqual(client.stats()["evictions"], "0")
 
     def test_torn(self):
         self.saved()
