@@ -19,10 +19,10 @@ static const struct unit {
 	uint64_t amount; /* bytes, microseconds, or hundredths */
 } units[] = {
     {{"bytes", "byte", "b"}, BYTES, 1},
-    {{"kilobytes", "kilobyte", "kib", "kb", "k"}, BYTES, 1ull << 10},
-    {{"megabytes", "megabyte", "mib", "mb", "m"}, BYTES, 1ull << 20},
-    {{"gigabytes", "gigabyte", "gib", "gb", "g"}, BYTES, 1ull << 30},
-    {{"terabytes", "terabyte", "tib", "tb", "t"}, BYTES, 1ull << 40},
+    {{"kilobytes", "kilobyte", "kib", "ki", "kb", "k"}, BYTES, 1ull << 10},
+    {{"megabytes", "megabyte", "mib", "mi", "mb", "m"}, BYTES, 1ull << 20},
+    {{"gigabytes", "gigabyte", "gib", "gi", "gb", "g"}, BYTES, 1ull << 30},
+    {{"terabytes", "terabyte", "tib", "ti", "tb", "t"}, BYTES, 1ull << 40},
     {{"microseconds", "microsecond", "usec", "us"}, TIME, 1},
     {{"milliseconds", "millisecond", "msec", "ms"}, TIME, 1000},
     {{"seconds", "second", "secs", "sec", "s"}, TIME, 1000000},

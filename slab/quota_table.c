@@ -312,6 +312,45 @@ quota_table_set(struct quota_table *t, struct slice text, char error[QUOTA_ERROR
 	return true;
 }
 
+/* Whether a later word of REST gives another value to the setting of WORD. */
+static bool
+is_overridden(struct slice word, struct slice rest)
+{
+	const struct slice name = slice_take_until(&word, '=');
+
+	while (has_word(&rest)) {
+		struct slice value = take_word(&rest);
+		const struct slice other = slice_take_until(&value, '=');
+
+		if (other.len == name.len && strncasecmp(other.ptr, name.ptr, name.len) == 0 &&
+		    !slice_equal(value, word))
+			return true;
+	}
+	return false;
+}
+
+bool
+quota_text_repeats(struct slice text, char warning[QUOTA_ERROR_SIZE])
+{
+	while (text.len > 0) {
+		struct slice pool = slice_take_until(&text, ';');
+		const struct slice name = take_word(&pool);
+
+		while (has_word(&pool)) {
+			const struct slice word = take_word(&pool);
+
+			if (is_overridden(word, pool))
+				return !refuse(warning,
+				    "pool %.*s: %.*s is ignored, because a later value replaces it%s",
+				    QUOTED(name), QUOTED(word),
+				    slice_has_prefix(word, "prefix=")
+					? "; define one pool for each prefix"
+					: "");
+		}
+	}
+	return false;
+}
+
 bool
 quota_table_remove(struct quota_table *t, struct slice name, char error[QUOTA_ERROR_SIZE])
 {

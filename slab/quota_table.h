@@ -91,6 +91,10 @@ bool quota_table_remove(struct quota_table *t, struct slice name, char error[QUO
  * quota_table_set. */
 bool quota_table_parse(struct quota_table *t, struct slice text, char error[QUOTA_ERROR_SIZE]);
 
+/* Whether TEXT, which is valid for one of these functions, gives one pool two different values of a
+ * setting in one place. The last value counts, and WARNING says so. */
+bool quota_text_repeats(struct slice text, char warning[QUOTA_ERROR_SIZE]);
+
 /* Checks the rules that depend on a node's memory LIMIT, in bytes. The functions above check all
  * the other rules. */
 bool quota_table_fits(const struct quota_table *t, uint64_t limit, char error[QUOTA_ERROR_SIZE]);

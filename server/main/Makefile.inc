@@ -6,6 +6,7 @@ server_main_libmain_a_SOURCES = \
 	server/main/configuration.c server/main/configuration.h \
 	server/main/daemon.c server/main/daemon.h \
 	server/main/exposure.c server/main/exposure.h \
+	server/main/ignored.c server/main/ignored.h \
 	server/main/help.c \
 	server/main/maintenance.c server/main/maintenance.h \
 	server/main/named_option.c server/main/named_option.h \

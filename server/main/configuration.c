@@ -11,27 +11,11 @@
 #include "base/log.h"
 #include "base/number.h"
 #include "cluster/node_list.h"
+#include "server/main/ignored.h"
 #include "server/main/options.h"
 #include "server/main/sources.h"
 #include "server/main/value.h"
 #include "server/settings/settings_error.h"
-
-/* What was asked for and has no effect is said to whoever asks for more words. */
-static void
-warn_about(const struct settings *s)
-{
-	if (s->threads > 64)
-		(void)fprintf(stderr,
-		    "WARNING: Setting a high number of worker threads is not recommended.\n"
-		    " Set this value to the number of cores in your machine or less.\n");
-	for (unsigned id = 0; id < SETTING_COUNT && s->verbosity > 0; id++) {
-		const struct setting_row *row = settings_row(id);
-
-		if (s->given[id] && (row->effect == EFFECT_COMPAT || row->effect == EFFECT_UNNAMED))
-			(void)fprintf(
-			    stderr, "%s is ignored; accepted for compatibility\n", row->name);
-	}
-}
 
 /* Command lines that ask for UDP are older than the attacks that it was used for; their clients that speak TCP are served. */
 static void
@@ -280,7 +264,7 @@ configuration_init(struct configuration *c, struct settings *s, int argc, char *
 		return false;
 	}
 	ignore_udp(s);
-	warn_about(s);
+	ignored_warn(s);
 	return true;
 }
 

@@ -2,10 +2,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/vfs.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -32,6 +34,19 @@ suggest_durable(const struct settings *s)
 		    "even with %s, this server is a cache and drops items after some faults; "
 		    "add --durable if they exist nowhere else, or --durable=no to silence this warning",
 		    s->sync == JOURNAL_SYNC_ALWAYS ? "--sync=always" : "noeviction and a journal");
+}
+
+static void
+warn_of_tmpfs(const char *directory)
+{
+	struct statfs info;
+
+	if (statfs(directory, &info) == 0 &&
+	    (info.f_type == TMPFS_MAGIC || info.f_type == RAMFS_MAGIC))
+		log_warn(
+		    "--data-dir %s is on a tmpfs, so the journal takes memory and a reboot loses "
+		    "it; choose a directory on a disk",
+		    directory);
 }
 
 static bool
@@ -85,11 +100,10 @@ check_redis_data(struct process *p)
 		    file, strerror(errno));
 	else
 		log_error(
-		    "refusing to start empty beside Redis' data in %s, which Ringcache cannot load. To keep the "
-		    "keys, run Redis on another port, start with --ignore-redis-data, and copy them with \"ringctl import "
-		    "redis://HOST:PORT\" (see from-redis.md and import.md in the manual). To go on without them, add "
-		    "--ignore-redis-data or move the file away",
-		    file);
+		    "refusing to start empty beside Redis' data in %s. To keep the keys, start with "
+		    "--ignore-redis-data, and load them with \"ringctl import %s\" (see from-redis.md in the "
+		    "manual). To go on without them, add --ignore-redis-data or move the file away",
+		    file, file);
 	return EX_CONFIG;
 }
 
@@ -118,6 +132,7 @@ open_journal(struct process *p)
 		return EX_CONFIG;
 	}
 	suggest_durable(s);
+	warn_of_tmpfs(s->data_dir);
 	return 0;
 }
 

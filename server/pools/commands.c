@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "auth/audit.h"
+#include "base/log.h"
 #include "base/monotonic.h"
 #include "proto/reply.h"
 #include "server/core/logins.h"
@@ -135,6 +136,7 @@ pools_command(struct conn *c, const struct command *cmd)
 {
 	struct pools *p = c->worker->server->pools;
 	struct slice text = cmd->rest;
+	char warning[QUOTA_ERROR_SIZE];
 
 	if (cmd->op == OP_POOLS_LIST) {
 		struct buffer reply = {0};
@@ -146,6 +148,8 @@ pools_command(struct conn *c, const struct command *cmd)
 		request_begin(c, p, POOLS_REMOVE, cmd->admin.words[0]);
 	} else {
 		slice_advance(&text, (size_t)(cmd->admin.words[0].ptr - text.ptr));
+		if (quota_text_repeats(text, warning))
+			log_warn("%s", warning);
 		request_begin(c, p, POOLS_SET, text);
 	}
 }

@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "base/log.h"
 #include "base/number.h"
 #include "base/quantity.h"
 #include "server/settings/settings_error.h"
@@ -319,10 +320,23 @@ set_double(const struct setting_row *row, double *field, const char *text)
 	return true;
 }
 
+/* Whether TEXT is NAME, or Redis' word for it. */
+static bool
+means(const char *text, const char *name)
+{
+	static const char *const words[][2] = {{"allkeys-lru", "lru"}, {"allkeys-lfu", "lfu"},
+	    {"allkeys-random", "random"}, {"everysec", "second"}, {"no", "never"}};
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+		if (strcasecmp(text, words[i][0]) == 0 && strcmp(name, words[i][1]) == 0)
+			return true;
+	return strcasecmp(text, name) == 0;
+}
+
 static bool
 set_choice(const struct setting_choice *choice, unsigned *field, const char *text)
 {
-	while (choice->name != NULL && strcasecmp(choice->name, text) != 0)
+	while (choice->name != NULL && !means(text, choice->name))
 		choice++;
 	if (choice->name == NULL)
 		return false;
@@ -377,6 +391,7 @@ settings_pools(const struct settings *s, struct quota_table *table)
 static bool
 add_pools(struct settings *s, const char *text, char *error)
 {
+	char warning[QUOTA_ERROR_SIZE];
 	char canonical[QUOTA_TABLE_TEXT_SIZE], *joined;
 	struct quota_table table;
 	bool is_valid;
@@ -387,6 +402,8 @@ add_pools(struct settings *s, const char *text, char *error)
 	free(joined);
 	if (!is_valid)
 		return false;
+	if (quota_text_repeats(slice_of_string(text), warning))
+		log_warn("%s", warning);
 	free(s->pool);
 	s->pool = strdup(quota_table_print(&table, canonical) > 0 ? canonical : QUOTA_DEFAULT_NAME);
 	return s->pool != NULL || fail(error, "out of memory");

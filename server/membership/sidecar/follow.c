@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
@@ -36,12 +37,31 @@ follow_begin(struct cluster *cl, const struct settings *s, char *error)
 	return true;
 }
 
+/* Names the addresses of --join, since a port that was left out follows from -p. */
+static void
+describe_loss(struct follow *f)
+{
+	const size_t count = topology_count(f->seeds);
+	const struct topology_node *first = topology_node(f->seeds, 0);
+	const bool is_ipv6 = memchr(first->host.ptr, ':', first->host.len) != NULL;
+
+	f->loss.state = HEALTH_LINK_DOWN;
+	(void)snprintf(f->loss.reason, sizeof(f->loss.reason),
+	    "the sidecar reaches no node that has quorum. It tries %s%.*s%s:%u, the peer port for client "
+	    "port %u%s; check --join=HOST:PORT, the firewall and --peer-tls",
+	    is_ipv6 ? "[" : "", (int)MIN(first->host.len, 64), first->host.ptr, is_ipv6 ? "]" : "",
+	    first->peer_port, first->port, count > 1 ? ", and others" : "");
+}
+
 bool
 follow_init(struct membership_thread *t)
 {
 	for (unsigned i = 0; i < FOLLOW_SEARCHES; i++)
 		t->follow.searches[i].fd = -1;
-	return topology_renew(&t->follow.seeds, t->cluster->topology, 1) == TOPOLOGY_OK;
+	if (topology_renew(&t->follow.seeds, t->cluster->topology, 1) != TOPOLOGY_OK)
+		return false;
+	describe_loss(&t->follow);
+	return true;
 }
 
 void
@@ -143,14 +163,12 @@ static void
 report_health(struct membership_thread *t)
 {
 	static const struct health_report up = {HEALTH_OK, ""};
-	static const struct health_report down = {HEALTH_LINK_DOWN,
-	    "the sidecar reaches no node that has quorum; check --join, the peer ports and --peer-tls"};
 	struct server *server = t->cluster->server;
 	const struct follow *f = &t->follow;
 
 	bump_relaxed(&server->health.cluster_pulse.beats, 1);
 	if (is_lost(f, UNREADY_MS))
-		health_set_cluster(server, f->refusals != 0 ? &f->rejection : &down);
+		health_set_cluster(server, f->refusals != 0 ? &f->rejection : &f->loss);
 	else
 		health_set_cluster(server, &up);
 }

@@ -28,7 +28,7 @@ struct follow {
 	unsigned asked[2];  /* nodes so far: of SEEDS, and of the topology */
 	uint64_t agreed_at; /* when a node last had this topology, as monotonic_ms; 0 = never */
 	uint32_t refusals;  /* a bit for each enum refusal since then */
-	struct health_report rejection;
+	struct health_report rejection, loss;
 };
 
 /* ---------------------------------------------------------------- follow.c: the cluster thread */

@@ -1,0 +1,37 @@
+/* server/main/ignored.c: see ignored.h. */
+#include "server/main/ignored.h"
+
+#include <stdio.h>
+
+/* Most of memcached's tuning options do not matter here, so only -v lists them. */
+static void
+list_compatible(const struct settings *s)
+{
+	for (unsigned id = 0; id < SETTING_COUNT && s->verbosity > 0; id++) {
+		const struct setting_row *row = settings_row(id);
+
+		if (s->given[id] && (row->effect == EFFECT_COMPAT || row->effect == EFFECT_UNNAMED))
+			(void)fprintf(
+			    stderr, "%s is ignored; accepted for compatibility\n", row->name);
+	}
+}
+
+void
+ignored_warn(const struct settings *s)
+{
+	if (s->threads > 64)
+		(void)fprintf(stderr,
+		    "WARNING: Setting a high number of worker threads is not recommended.\n"
+		    " Set this value to the number of cores in your machine or less.\n");
+	if (s->given[SETTING_ext_path])
+		(void)fprintf(stderr,
+		    "WARNING: ext_path is ignored, because Ringcache has no extstore. Only %llu MB of items "
+		    "fit; raise -m, add nodes, or use --compress\n",
+		    (unsigned long long)s->memory_limit >> 20);
+	if (s->unix_socket != NULL && !s->keep_tcp &&
+	    ((s->given[SETTING_port] && s->port > 0) || s->given[SETTING_listen]))
+		(void)fprintf(stderr,
+		    "WARNING: with -s, the server opens no TCP port for clients, and ignores -p and -l. "
+		    "Add --keep-tcp to listen on both\n");
+	list_compatible(s);
+}
