@@ -193,6 +193,31 @@ groups:
           summary: "The p99 latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           description: "Run ringctl slow to see where requests spend their time."
 
+      - alert: RingcacheSlowCommands
+        expr: 60 * rate(ringcache_slow_requests_total{job="ringcache"}[5m]) > 10
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} runs {{ $value | humanize }} slow commands per minute"
+          description: "These commands exceed --slow-threshold, even if the p99 latency is fine. Run ringctl slow to see them."
+
+      # Traffic that was as low at this time yesterday or last week is a quiet hour, not a fault.
+      - alert: RingcacheTrafficDropped
+        expr: |
+          sum by (job) (rate(ringcache_request_duration_seconds_count{job="ringcache"}[5m]))
+            < 0.5 * (sum by (job) (rate(ringcache_request_duration_seconds_count{job="ringcache"}[1h] offset 15m)) > 100)
+          unless sum by (job) (rate(ringcache_request_duration_seconds_count{job="ringcache"}[5m]))
+            > 0.5 * sum by (job) (rate(ringcache_request_duration_seconds_count{job="ringcache"}[5m] offset 1d))
+          unless sum by (job) (rate(ringcache_request_duration_seconds_count{job="ringcache"}[5m]))
+            > 0.5 * sum by (job) (rate(ringcache_request_duration_seconds_count{job="ringcache"}[5m] offset 1w))
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Traffic has dropped to {{ $value | humanize }} req/s"
+          description: "That is less than half of the last hour's rate. Check that the clients run, and can connect and log in."
+
       - alert: RingcacheMemoryPressure
         expr: |
           sum by (job, instance) (increase(memcached_items_evicted_total{job="ringcache"}[10m]))

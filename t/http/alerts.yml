@@ -496,3 +496,42 @@ tests:
             value: 1
           - labels: '{alertname="RingcachePoolTooSmall", pool="pages"}'
             value: 1
+
+  - name: one node keeps running slow commands
+    interval: 1m
+    input_series:
+      - series: 'ringcache_slow_requests_total{job="ringcache", instance="a:9150"}'
+        values: 0+30x30
+      - series: 'ringcache_slow_requests_total{job="ringcache", instance="b:9150"}'
+        values: 0+2x30
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - labels: '{alertname="RingcacheSlowCommands"}'
+            value: 1
+
+  - name: clients stop sending requests
+    interval: 1m
+    input_series:
+      - series: 'ringcache_request_duration_seconds_count{job="ringcache", instance="a:9150", request="other"}'
+        values: 0+60000x120 7200000+600x40
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 115m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 135m
+        exp_samples:
+          - labels: '{alertname="RingcacheTrafficDropped"}'
+            value: 1
+
+  - name: traffic drops at the same time as yesterday
+    interval: 1m
+    input_series:
+      - series: 'ringcache_request_duration_seconds_count{job="ringcache", instance="a:9150", request="other"}'
+        values: 0+60000x120 7200000+600x1200 7920000+60000x238 22200000+600x60
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1575m
+        exp_samples: []
