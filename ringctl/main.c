@@ -30,29 +30,46 @@ static const char *option_place;
 
 static void (*die_hook)(void);
 
+static bool wants_json;
+
 void
 on_die(void (*clean_up)(void))
 {
 	die_hook = clean_up;
 }
 
+/* One line, so that it also fits among the lines of a command that reports as it goes. */
+static void
+print_json_error(enum status status, const char *text)
+{
+	json_t *error =
+	    json_pack("{s:o, s:i}", "error", json_of(slice_of_string(text)), "status", (int)status);
+
+	flockfile(stdout);
+	if (json_dumpf(error, stdout, JSON_PRESERVE_ORDER) == 0)
+		(void)putchar('\n');
+}
+
 void
 die(enum status status, const char *format, ...)
 {
+	static char text[8192];
 	va_list arguments;
+	int n = 0;
 
 	progress_erase();
 	/* Never unlocked: if several threads fail, only the first one reports. */
 	flockfile(stderr);
 	if (die_hook != NULL)
 		die_hook();
-	(void)fputs("ringctl: ", stderr);
 	if (option_place != NULL)
-		(void)fprintf(stderr, "%s: ", option_place);
+		n = snprintf(text, sizeof(text), "%.4096s: ", option_place);
 	va_start(arguments, format);
-	(void)vfprintf(stderr, format, arguments);
+	(void)vsnprintf(text + n, sizeof(text) - (size_t)n, format, arguments);
 	va_end(arguments);
-	(void)fputc('\n', stderr);
+	(void)fprintf(stderr, "ringctl: %s\n", text);
+	if (wants_json)
+		print_json_error(status, text);
 	(void)fflush(NULL);
 	/* At once: what the callers hold is nobody's to free, and no leak. */
 	_exit((int)status);
@@ -64,6 +81,19 @@ allocated(void *memory)
 	if (memory == NULL)
 		die(STATUS_USAGE, "out of memory");
 	return memory;
+}
+
+void
+require_consent(void)
+{
+	char line[16];
+
+	if (!isatty(STDIN_FILENO))
+		die(STATUS_REFUSED,
+		    "nothing was changed: to accept this, repeat the command with --yes");
+	(void)fputs("Type yes to accept this: ", stderr);
+	if (fgets(line, sizeof(line), stdin) == NULL || strcmp(line, "yes\n") != 0)
+		die(STATUS_REFUSED, "nothing was changed");
 }
 
 void
@@ -240,6 +270,9 @@ apply(struct options *o, int letter, const char *value)
 		exit(STATUS_OK);
 	default:
 		(void)fputs("Run ringctl --help for usage.\n", stderr);
+		if (wants_json)
+			print_json_error(
+			    STATUS_USAGE, "unknown option, or an option without its argument");
 		exit(STATUS_USAGE);
 	}
 }
@@ -267,6 +300,34 @@ exit_with_help(int argc, char **argv, const char *shorts, const struct option *l
 	exit(STATUS_OK);
 }
 
+/* Looks ahead, so that an invalid option before --json is reported as JSON too. */
+static bool
+has_json_option(int argc, char **argv, const char *shorts, const struct option *longs)
+{
+	char **copy = allocated(calloc((size_t)argc + 1, sizeof(*copy)));
+	bool found = false;
+	int letter;
+
+	memcpy(copy, argv, (size_t)argc * sizeof(*copy));
+	opterr = 0;
+	while ((letter = getopt_long(argc, copy, shorts, longs, NULL)) != -1)
+		found |= letter == 'j';
+	opterr = 1;
+	optind = 0;
+	free(copy);
+	return found;
+}
+
+static void
+set_pool_option(const char **value, int letter, const char *text)
+{
+	if (*value != NULL && strcmp(*value, text) != 0)
+		(void)fprintf(stderr,
+		    "ringctl: warning: %s is ignored, because a later value replaces it%s\n",
+		    *value, letter == 'x' ? "; create one pool for each prefix" : "");
+	*value = text;
+}
+
 static void
 parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **argv)
 {
@@ -286,6 +347,7 @@ parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **ar
 			shorts[n++] = ':';
 	}
 	long_options_keep_abbreviations(&longs, RELEASED, COUNT_OF(RELEASED));
+	wants_json = has_json_option(argc, argv, shorts, longs.rows);
 	while ((letter = getopt_long(argc, argv, shorts, longs.rows, NULL)) != -1) {
 		const char *of_pool = strchr(POOL_LETTERS, letter);
 
@@ -294,7 +356,7 @@ parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **ar
 		if (letter > OPTION_LAST_LETTER)
 			o->texts[letter] = optarg != NULL ? optarg : "";
 		else if (of_pool != NULL)
-			o->pool[of_pool - POOL_LETTERS] = optarg;
+			set_pool_option(&o->pool[of_pool - POOL_LETTERS], letter, optarg);
 		else if (!apply_to_import(&o->import, letter, optarg))
 			apply(o, letter, optarg);
 		given[letter] = true;
@@ -332,6 +394,8 @@ only_reads(const struct command *command, const struct arguments *a)
 		return a->count == 0;
 	if (command->run == run_pools)
 		return a->count == 0 || has_word("list", a->words[0]);
+	if (command->run == run_stats)
+		return a->count == 0 || !has_word("reset", a->words[0]);
 	if (command->run == run_users)
 		return has_word("list check", a->words[0]);
 	return has_word(
@@ -408,6 +472,8 @@ main(int argc, char **argv)
 	json_t *result;
 
 	parse_options(&options, given, argc, argv);
+	if (optind == argc && options.json)
+		die(STATUS_USAGE, "expected a command; run ringctl --help for usage");
 	if (optind == argc) {
 		usage_print(NULL);
 		return STATUS_USAGE;

@@ -82,6 +82,9 @@ void on_die(void (*clean_up)(void));
 /* Returns MEMORY, the result of an allocation. Dies if it is NULL. */
 void *allocated(void *memory);
 
+/* Asks on the terminal, and dies unless the user types yes. */
+void require_consent(void);
+
 /* Sleeps. */
 void rest(unsigned milliseconds);
 
@@ -152,7 +155,7 @@ const char *secure_failure(const struct channel *s, const char *otherwise);
 bool client_needs_secret(const char *why);
 
 /* Whether WHY will not change by waiting: the server answers, and does not do what it is asked for. */
-extern const char client_no_member[], client_refused[], client_denied[];
+extern const char client_no_member[], client_refused[], client_denied[], client_needs_user[];
 bool client_is_refusal(const char *why);
 
 /* Ends the program: no server of the options answers. */

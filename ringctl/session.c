@@ -18,6 +18,8 @@ const char client_no_member[] =
 const char client_refused[] =
     "authentication failed; check the user and password in the --user file";
 const char client_denied[] = "permission denied for the user in the --user file";
+const char client_needs_user[] =
+    "authentication required; use --user=FILE with a NAME:PASSWORD line";
 static const char client_locked[] =
     "authentication required; use --user=FILE with a NAME:PASSWORD line, or --secret=FILE with the cluster secret";
 static const char client_silent[] =
@@ -34,12 +36,15 @@ bool
 client_is_refusal(const char *why)
 {
 	return why == client_locked || why == client_refused || why == client_denied ||
-	    why == client_no_member;
+	    why == client_no_member || why == client_needs_user;
 }
 
 void
 client_give_up(const struct options *o, const char *why)
 {
+	/* The secret has been tried wherever it helps. */
+	if (why == client_locked && o->secret != NULL)
+		why = client_needs_user;
 	die(client_is_refusal(why) ? STATUS_REFUSED : STATUS_NO_SERVER, "%s: %s", o->server, why);
 }
 

@@ -12,6 +12,16 @@ static const struct command commands[] = {
     {0},
 };
 
+/* The lines of the overview: a heading has no NAME. */
+static const struct line {
+	const char *name, *arguments, *text;
+} overview[] = {
+#define GROUP(title)                                        {NULL, NULL, title},
+#define COMMAND(symbol, name, arguments, least, most, text) {name, arguments, text},
+#include "ringctl/tbl/commands.h"
+#undef COMMAND
+};
+
 const struct option_row option_rows[] = {
 #define OPTION(letter, name, argument, scope, commands, text)                                      \
 	{letter, SCOPE_##scope, name, argument, commands, text},
@@ -84,26 +94,27 @@ print_options(const struct command *command)
 }
 
 static void
-print_commands(const struct command *command)
+print_command(const char *name, const char *arguments, const char *text)
 {
 	char head[64];
 
-	for (const struct command *row = commands; row->name != NULL; row++) {
-		if (command != NULL && row->run != command->run)
-			continue;
-		(void)snprintf(head, sizeof(head), "%s%s%s", row->name,
-		    row->arguments[0] != '\0' ? " " : "", row->arguments);
-		(void)printf("  %-28s %s\n", head, row->text);
-	}
+	(void)snprintf(
+	    head, sizeof(head), "%s%s%s", name, arguments[0] != '\0' ? " " : "", arguments);
+	(void)printf("  %-28s %s\n", head, text);
 }
 
 static void
 print_overview(void)
 {
-	(void)puts("usage: ringctl [option...] command [argument...]");
+	(void)puts("usage: ringctl [option...] command [argument...]\n"
+		   "Run ringctl help COMMAND to see only that command and its options.");
+	for (size_t i = 0; i < sizeof(overview) / sizeof(overview[0]); i++) {
+		if (overview[i].name == NULL)
+			(void)printf("\n%s:\n", overview[i].text);
+		else
+			print_command(overview[i].name, overview[i].arguments, overview[i].text);
+	}
 	print_options(NULL);
-	(void)puts("\nCommands:");
-	print_commands(NULL);
 	(void)puts(
 	    "\n"
 	    "The options from --server to --timeout can also be set as RINGCTL_SERVER and so on, or in the --config file.\n"
@@ -126,7 +137,9 @@ usage_print(const struct command *command)
 	}
 	(void)printf("usage: ringctl [option...] %s%s\n\n", command->name,
 	    command->most > 0 ? " [argument...]" : "");
-	print_commands(command);
+	for (const struct command *row = commands; row->name != NULL; row++)
+		if (row->run == command->run)
+			print_command(row->name, row->arguments, row->text);
 	print_options(command);
 }
 

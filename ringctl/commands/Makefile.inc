@@ -5,6 +5,9 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/certs.c \
 	ringctl/commands/change.c \
 	ringctl/commands/commands.h \
+	ringctl/commands/clients.c \
+	ringctl/commands/contents.c ringctl/commands/contents.h \
+	ringctl/commands/every_node.c \
 	ringctl/commands/config.c \
 	ringctl/commands/databases.c \
 	ringctl/commands/downgrade.c \

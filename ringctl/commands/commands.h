@@ -123,6 +123,9 @@ json_t *give_list(const struct options *o, const struct topology *now, const str
 
 struct steps;
 
+/* Whether the nodes of T are about to vote, by their number and their settings. */
+bool will_vote(const struct options *o, const struct topology *t);
+
 /* Plans the way from NOW to NEXT, which the words A ask for, in a cluster without voters. NULL if
  * NEXT is to be published at once: that loses nothing, or the steps are impossible. */
 struct steps *steps_new(const struct options *o, const struct arguments *a,

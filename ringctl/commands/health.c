@@ -512,6 +512,11 @@ look(const struct options *o, char *text, size_t size, struct outlook *outlook)
 	if (status == STATUS_OK && job_runs(seen, &job)) {
 		(void)snprintf(text, size, "membership change in progress (job %llu)", job);
 		status = STATUS_CATCHING_UP;
+	} else if (status == STATUS_OK && highest_figure(t, seen, "voters") == 0 &&
+	    will_vote(o, t)) {
+		(void)snprintf(text, size,
+		    "the new cluster has not chosen its voters, so it cannot fail over yet");
+		status = STATUS_CATCHING_UP;
 	} else if (status == STATUS_OK && awaits_step(t, outlook)) {
 		(void)snprintf(
 		    text, size, "a new or restarted node is not yet the primary for its keys");

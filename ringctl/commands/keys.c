@@ -1,11 +1,11 @@
-/* ringctl/commands/keys.c: get, set, del, flush-prefix: any node answers for any key. */
+/* ringctl/commands/keys.c: get, set, del, the flushes and warm: any node answers for any key. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/number.h"
 #include "ringctl/commands/commands.h"
-#include "ringctl/session.h"
+#include "ringctl/commands/contents.h"
 
 #define KEY_MAX    250u
 #define PREFIX_MAX 200u
@@ -135,43 +135,81 @@ ask(struct reply *r, const struct options *o, const char *key, struct slice requ
 
 /* ---------------------------------------------------------------- get */
 
-json_t *
-run_get(const struct options *o, const struct arguments *a, enum status *status)
+/* The value itself, which may be any bytes, is printed as it came. */
+static json_t *
+found_string(const struct options *o, const struct arguments *a, struct slice bytes)
+{
+	json_t *value = json_stringn(bytes.ptr, bytes.len);
+
+	if (value == NULL && o->json)
+		die(STATUS_REFUSED, "the value is not valid text for JSON; try without --json");
+	if (!o->json) {
+		(void)fwrite(bytes.ptr, 1, bytes.len, stdout);
+		(void)putchar('\n');
+	}
+	return json_pack("{s:o, s:b, s:i, s:o*}", "key", key_of(a), "found", 1, "bytes",
+	    (int)bytes.len, "value", value);
+}
+
+/* To the text protocol, a structure is a miss. Returns NULL after a miss. */
+static json_t *
+get_as_memcached(const struct options *o, const struct arguments *a)
 {
 	char request[KEY_MAX + 16];
+	json_t *result = NULL;
+	struct resp_client c;
 	struct reply r;
-	json_t *result;
 
 	check_key(a->words[0]);
 	(void)snprintf(request, sizeof(request), "get %s\r\n", a->words[0]);
 	ask(&r, o, a->words[0], slice_of_string(request));
-	if (!r.is_value) {
+	if (r.is_value)
+		result = found_string(o, a, r.text);
+	else
 		refuse_error(r.text);
-		*status = STATUS_REFUSED;
-		result = json_pack("{s:o, s:b}", "key", key_of(a), "found", 0);
-	} else {
-		json_t *value = json_stringn(r.text.ptr, r.text.len);
-
-		if (value == NULL && o->json)
-			die(STATUS_REFUSED,
-			    "the value is not valid text for JSON; try without --json");
-		result = json_pack("{s:o, s:b, s:i, s:o*}", "key", key_of(a), "found", 1, "bytes",
-		    (int)r.text.len, "value", value);
-		if (!o->json) {
-			(void)fwrite(r.text.ptr, 1, r.text.len, stdout);
-			(void)putchar('\n');
-		}
-	}
 	session_close(&r.session);
+	if (result == NULL && resp_client_try(&c, o)) {
+		result = contents_read(&c, a->words[0]);
+		resp_client_fini(&c);
+	}
 	return result;
 }
 
-/* The value itself, which may be any bytes, was printed as it came. */
+static json_t *
+get_as_redis(const struct options *o, const struct arguments *a)
+{
+	json_t *result, *value;
+	struct resp_client c;
+
+	resp_client_init(&c, o);
+	if ((result = contents_read(&c, a->words[0])) == NULL) {
+		value = resp_client_require(&c, RESP_WORDS("GET", a->words[0]));
+		if (json_is_string(value))
+			result = found_string(o, a, resp_bytes(value));
+		json_decref(value);
+	}
+	resp_client_fini(&c);
+	return result;
+}
+
+json_t *
+run_get(const struct options *o, const struct arguments *a, enum status *status)
+{
+	json_t *result = o->has_redis_db ? get_as_redis(o, a) : get_as_memcached(o, a);
+
+	if (result != NULL)
+		return result;
+	*status = STATUS_REFUSED;
+	return json_pack("{s:o, s:b}", "key", key_of(a), "found", 0);
+}
+
 void
 print_get(json_t *result)
 {
 	if (!json_is_true(json_object_get(result, "found")))
 		(void)fprintf(stderr, "ringctl: key not found\n");
+	else if (text_in(result, "type") != NULL)
+		contents_print(result);
 }
 
 /* ---------------------------------------------------------------- set and del */
@@ -276,27 +314,83 @@ check_prefix(const struct options *o, const char *prefix)
 		    "a prefix is not a pattern: leave out the *, or add --force if the keys contain it");
 }
 
+/* UNKNOWN is the message if the server does not know REQUEST. */
+static void
+require_ok(const struct options *o, const char *request, const char *unknown)
+{
+	struct reply r;
+
+	ask(&r, o, NULL, slice_of_string(request));
+	if (slice_is(r.text, "ERROR"))
+		die(STATUS_REFUSED, "%s", unknown);
+	refuse_error(r.text);
+	if (!slice_is(r.text, "OK"))
+		die(STATUS_REFUSED, "the server's reply is not that of %.*s",
+		    (int)strcspn(request, " \r"), request);
+	session_close(&r.session);
+}
+
 json_t *
 run_flush_prefix(const struct options *o, const struct arguments *a, enum status *status UNUSED)
 {
 	char request[PREFIX_MAX + 32];
-	struct reply r;
 
 	check_prefix(o, a->words[0]);
 	(void)snprintf(request, sizeof(request), "flush_prefix %s\r\n", a->words[0]);
-	ask(&r, o, NULL, slice_of_string(request));
-	if (slice_is(r.text, "ERROR"))
-		die(STATUS_REFUSED,
-		    "the server does not know flush_prefix, which needs release 0.3.0");
-	refuse_error(r.text);
-	if (!slice_is(r.text, "OK"))
-		die(STATUS_REFUSED, "the server's reply is not that of flush_prefix");
-	session_close(&r.session);
+	require_ok(o, request, "the server does not know flush_prefix, which needs release 0.3.0");
 	return json_pack("{s:o, s:s}", "prefix", key_of(a), "answer", "OK");
 }
 
 void
 print_flush_prefix(json_t *result)
+{
+	print_set(result);
+}
+
+/* ---------------------------------------------------------------- flush-all and warm */
+
+json_t *
+run_flush_all(const struct options *o, const struct arguments *a UNUSED, enum status *status UNUSED)
+{
+	struct resp_client c;
+
+	if (!o->yes) {
+		(void)fprintf(stderr, "This deletes all keys of %s, on all nodes of %s.\n",
+		    o->has_redis_db ? "that database" : "all databases", o->server);
+		require_consent();
+	}
+	if (o->has_redis_db) {
+		resp_client_init(&c, o);
+		json_decref(resp_client_require(&c, RESP_WORDS("FLUSHDB")));
+		resp_client_fini(&c);
+	} else {
+		require_ok(o, "flush_all\r\n", "the server does not know flush_all");
+	}
+	return json_pack("{s:s}", "answer", "OK");
+}
+
+void
+print_flush_all(json_t *result)
+{
+	print_set(result);
+}
+
+json_t *
+run_warm(const struct options *o, const struct arguments *a, enum status *status UNUSED)
+{
+	const char *server = a->count > 1 ? a->words[1] : "all";
+	char request[KEY_MAX + 16];
+
+	if (strcmp(a->words[0], "resume") != 0 || strlen(server) > KEY_MAX ||
+	    strpbrk(server, " \t\r\n") != NULL)
+		die(STATUS_USAGE, "usage: ringctl warm resume [HOST:PORT]");
+	(void)snprintf(request, sizeof(request), "warm resume %s\r\n", server);
+	require_ok(o, request, "the server runs without --warm-from");
+	return json_pack("{s:s}", "answer", "OK");
+}
+
+void
+print_warm(json_t *result)
 {
 	print_set(result);
 }

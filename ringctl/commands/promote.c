@@ -360,15 +360,8 @@ tell_losses(const struct promote *p)
 static void
 confirm(struct promote *p)
 {
-	char line[16];
-
-	if (!isatty(STDIN_FILENO))
-		die(STATUS_REFUSED,
-		    "nothing was changed: to accept this, repeat the command with --yes");
 	close_members(p);
-	(void)fputs("Type yes to accept this: ", stderr);
-	if (fgets(line, sizeof(line), stdin) == NULL || strcmp(line, "yes\n") != 0)
-		die(STATUS_REFUSED, "nothing was changed");
+	require_consent();
 	in_parallel(p->count, open_member, p);
 }
 

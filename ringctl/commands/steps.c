@@ -93,8 +93,7 @@ are_able(const struct options *o, const struct topology *t, const struct topolog
 	return true;
 }
 
-/* Whether the nodes of T are about to vote, by their number and their settings. */
-static bool
+bool
 will_vote(const struct options *o, const struct topology *t)
 {
 	bool will = agreement_suits(t, true);

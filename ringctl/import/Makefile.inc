@@ -15,6 +15,7 @@ ringctl_import_libparsers_a_SOURCES = \
 # libc that tests replace with --wrap.
 noinst_LIBRARIES += ringctl/import/libredis.a
 ringctl_import_libredis_a_SOURCES = \
+	ringctl/resp_client.c ringctl/resp_client.h \
 	ringctl/import/redis.c \
 	ringctl/import/redis_client.c ringctl/import/redis_client.h
 ringctl_import_libredis_a_CPPFLAGS = $(AM_CPPFLAGS) $(HIREDIS_CFLAGS)

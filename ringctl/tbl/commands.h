@@ -14,6 +14,8 @@ COMMAND(wait,      "wait",   "",                        0, 0, "wait until all no
 COMMAND(ready,     "ready",  "",                        0, 0, "check that the node in --server is ready, whatever the state of its peers")
 COMMAND(top,       "top",    "",                        0, 0, "show a live view of nodes, requests and hot keys; prints once if not on a terminal")
 COMMAND(ring,      "ring",   "[KEY]",                   0, 1, "show each node's share of the keys, or the primary, replicas and slot of KEY")
+COMMAND(stats,     "stats",  "[GROUP]",                 0, 1, "show each node's statistics, or a group such as conns, journal or replication")
+COMMAND(stats,     "stats",  "reset",                   0, 1, "reset the counters of all nodes")
 
 GROUP("Find the cause of a problem")
 COMMAND(latency,   "latency", "",                       0, 0, "show latency percentiles by node and request type")
@@ -46,16 +48,20 @@ COMMAND(cancel,    "cancel", "[JOB]",                   0, 1, "cancel the member
 COMMAND(failover,  "failover", "NODE",                  1, 1, "drain NODE, whether it is up or down, and promote its replicas; --back fails back")
 COMMAND(promote,   "promote", "NODE...",                1, 999, "--durable: give up dead or incomplete nodes, and promote the best copies left")
 
-GROUP("Stop or roll back the cluster")
+GROUP("Stop clients, or stop or roll back the cluster")
+COMMAND(pause,     "pause",  "SECONDS",                 1, 1, "make all writes wait, on all nodes")
+COMMAND(unpause,   "unpause", "",                       0, 0, "end a pause early")
+COMMAND(kill_scripts, "kill-scripts", "",               0, 0, "stop long Lua scripts and functions on all nodes; --force also those that have written")
 COMMAND(shutdown,  "shutdown", "",                      0, 0, "stop all nodes together, so that their journals or memory files stay valid")
 COMMAND(downgrade, "downgrade", "",                     0, 0, "prepare a rollback to 0.2.0: refuse Redis commands, and delete items it cannot hold")
 COMMAND(upgrade,   "upgrade", "",                       0, 0, "accept Redis commands again after downgrade, and reject nodes of 0.2.0")
 
 GROUP("Read and delete keys")
-COMMAND(get,       "get",    "KEY",                     1, 1, "print the value of KEY")
+COMMAND(get,       "get",    "KEY",                     1, 1, "print the value of KEY, or the type and up to 1000 elements of a Redis structure")
 COMMAND(set,       "set",    "KEY VALUE [EXPTIME]",     2, 3, "store VALUE under KEY; a VALUE of - reads standard input")
 COMMAND(del,       "del",    "KEY",                     1, 1, "delete KEY")
 COMMAND(flush_prefix, "flush-prefix", "PREFIX",         1, 1, "delete all keys that begin with PREFIX, on all nodes")
+COMMAND(flush_all, "flush-all", "",                     0, 0, "delete all keys, or those of --redis-db, on all nodes")
 
 GROUP("Move data in and out")
 COMMAND(import,    "import", "URL",                     1, 1, "copy all items from memcached://HOST:PORT[,...] or redis://HOST:PORT[/DB]")
@@ -63,6 +69,8 @@ COMMAND(import,    "import", "FILE",                    1, 1, "load items from a
 COMMAND(backup,    "backup", "FILE",                    1, 1, "save all items to FILE while the cluster serves; a FILE of - is standard output")
 COMMAND(restore,   "restore", "FILE",                   1, 1, "load a backup without replacing any item; a FILE of - is standard input")
 COMMAND(restore,   "restore", "DIR",                    1, 1, "load a journal that a server has set aside, without replacing any item")
+COMMAND(snapshot,  "snapshot", "",                      0, 0, "compact the journal of each node, and wait until its snapshot is on the disk")
+COMMAND(warm,      "warm",   "resume [HOST:PORT]",      1, 2, "fetch from one or all old servers of --warm-from again")
 
 GROUP("Manage users and certificates")
 COMMAND(users,     "users",  "list",                    1, 999, "list the users in the --users file")

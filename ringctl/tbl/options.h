@@ -38,20 +38,20 @@ OPTION('U', "users", "FILE", SOME, "users", "ACL file for the users commands")
 OPTION('P', "no-password", NULL, SOME, "users",
     "users add: create a user who authenticates only with a certificate")
 OPTION('w', "wait", "SECONDS", SOME,
-    "nodes replicas rebalance failover promote shutdown databases downgrade backup restore import",
-    "timeout for a membership change, shutdown or downgrade (default: 600); other waits: 60")
+    "nodes replicas rebalance failover promote shutdown databases downgrade snapshot backup restore import",
+    "timeout for a membership change, shutdown, downgrade or snapshot (default: 600); others: 60")
 OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
     "return as soon as a membership change has started; follow it with ringctl jobs")
 OPTION('c', "check", NULL, SOME, "status",
     "status: exit with a non-zero status if the cluster is unhealthy")
 OPTION('n', "dry-run", NULL, SOME, "nodes replicas rebalance failover promote restore import",
     "show what a membership change, restore or import would do, without changing anything")
-OPTION('f', "force", NULL, SOME, "nodes replicas failover shutdown upgrade flush-prefix backup restore",
-    "nodes, failover, shutdown, upgrade, flush-prefix, backup, restore: skip the safety checks")
-OPTION('y', "yes", NULL, SOME, "promote", "promote: accept the loss of data without a question")
+OPTION('f', "force", NULL, SOME, "nodes replicas failover shutdown upgrade kill-scripts flush-prefix backup restore",
+    "skip the safety checks, even if data would be lost")
+OPTION('y', "yes", NULL, SOME, "promote flush-all", "promote, flush-all: accept the loss of data without a question")
 OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
-OPTION('D', "redis-db", "N", SOME, "ring import",
-    "ring: KEY is in Redis database N; import: store the Redis keys in database N")
+OPTION('D', "redis-db", "N", SOME, "ring get flush-all import",
+    "the Redis database of the keys; for import, the one to store them in")
 LONG_OPTION(STRICT, "strict", NULL, "import",
     "import: exit with status 1 if a key of the source was skipped")
 LONG_OPTION(SKIPPED, "skipped", "FILE", "import",

@@ -7,6 +7,7 @@
 static const struct row {
 	const char *name, *argument, *text;
 } commands[] = {
+#define GROUP(title)                                        {NULL, NULL, title},
 #define COMMAND(symbol, name, arguments, least, most, text) {name, arguments, text},
 #include "ringctl/tbl/commands.h"
 #undef COMMAND
@@ -47,6 +48,10 @@ put_commands(void)
 {
 	(void)puts(".SH COMMANDS");
 	for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+		if (commands[i].name == NULL) {
+			(void)printf(".SS %s\n", commands[i].text);
+			continue;
+		}
 		(void)printf(".TP\n.B %s", commands[i].name);
 		if (commands[i].argument[0] != '\0')
 			(void)putchar(' ');
@@ -87,6 +92,7 @@ static const char head[] =
     ".SH DESCRIPTION\n"
     "Connects to any node of a cluster and prints the result as text, or as JSON with\n"
     ".BR \\-\\-json .\n"
+    "If a command fails, that JSON is an object with the members error and status, unless the command has a result.\n"
     "Options may come before or after the command. An argument of\n"
     ".B \\-\\-\n"
     "ends the options.\n";

@@ -25,6 +25,6 @@ with runner.page("doc/persistence.md") as page:
     page.machines.others[-1].wait()
     with start(page) as client:
         page.run(TITLE, 3)
-        page.converse("Save a snapshot now", client)
+        page.run("Save a snapshot now")
         page.run("Monitor the journal")
     page.cannot_run("Recover a cluster", "t/replicate/journals.py restarts clusters", 0, 1)
