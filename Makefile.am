@@ -96,6 +96,7 @@ include ringctl/Makefile.inc
 include ringctl/commands/Makefile.inc
 include ringctl/backup/Makefile.inc
 include ringctl/import/Makefile.inc
+include ringctl/export/Makefile.inc
 include bench/Makefile.inc
 include doc/Makefile.inc
 include contrib/Makefile.inc

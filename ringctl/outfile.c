@@ -77,8 +77,8 @@ static void
 check_replaceable(const struct outfile *out)
 {
 	const int fd = open(out->name, O_RDONLY | O_CLOEXEC);
-	char bytes[OUTFILE_HEAD];
-	const ssize_t len = fd >= 0 ? read(fd, bytes, sizeof(bytes)) : -1;
+	char *bytes = allocated(malloc(OUTFILE_HEAD));
+	const ssize_t len = fd >= 0 ? read(fd, bytes, OUTFILE_HEAD) : -1;
 
 	if (len < 0)
 		fail(out, "read the existing file");
@@ -87,6 +87,7 @@ check_replaceable(const struct outfile *out)
 		die(STATUS_USAGE,
 		    "%s exists and is not %s; choose another name, or use --force to replace it",
 		    out->name, out->kind->description);
+	free(bytes);
 }
 
 static void

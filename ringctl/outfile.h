@@ -12,7 +12,7 @@
 
 #include "base/slice.h"
 
-#define OUTFILE_HEAD 128u
+#define OUTFILE_HEAD ((size_t)512 << 10) /* holds the longest key in JSON */
 
 struct outfile_kind {
 	const char *noun;        /* "backup" */

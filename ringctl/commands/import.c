@@ -4,57 +4,11 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 
-#include "base/host_port.h"
 #include "ringctl/import/copy.h"
 #include "ringctl/import/file.h"
 #include "ringctl/import/rdb_load.h"
 #include "ringctl/progress.h"
 #include "ringctl/ringctl.h"
-
-#define SOURCE_TIMEOUT_MS 10000
-
-/* The file of --source-user overrides the URL, which overrides the environment. */
-static void
-choose_login(const struct import_options *o, struct login_file *login)
-{
-	const char *password = getenv("RINGCTL_SOURCE_PASSWORD");
-	char error[LOGIN_ERROR_MAX];
-
-	if (o->user != NULL) {
-		if (!login_file_read(login, "--source-user", o->user, error))
-			die(STATUS_USAGE, "%s", error);
-	} else if (login->password[0] == '\0' && password != NULL &&
-	    !host_copy(login->password, sizeof(login->password), slice_of_string(password))) {
-		die(STATUS_USAGE, "RINGCTL_SOURCE_PASSWORD is longer than %u bytes",
-		    LOGIN_TEXT_MAX - 1);
-	}
-}
-
-/* Overwrites the login in TEXT, an argument of the process, so that ps does not show it. */
-static void
-read_settings(const struct options *o, char *text, struct upstream_settings *settings)
-{
-	struct url *url = &settings->url;
-	const char *why = url_parse(slice_of_string(text), url);
-
-	if (why != NULL)
-		die(STATUS_USAGE, "invalid source URL: %s", why);
-	if (url->userinfo.len > 0)
-		memset(text + (url->userinfo.ptr - text), '*', url->userinfo.len);
-	if (o->import.key != NULL && o->import.cert == NULL)
-		die(STATUS_USAGE, "--source-key requires --source-cert");
-	if (o->import.hash != NULL && url->protocol != URL_MEMCACHED)
-		die(STATUS_USAGE, "--source-hash applies only to memcached://");
-	if (o->has_redis_db && url->protocol != URL_REDIS)
-		die(STATUS_USAGE, "--redis-db applies only to redis://");
-	url->has_database |= o->has_redis_db;
-	choose_login(&o->import, &url->login);
-	settings->tls = url->tls || o->import.tls
-	    ? secure_context(o->import.ca, o->import.cert, o->import.key, "the source's")
-	    : NULL;
-	settings->timeout = o->has_timeout ? o->timeout : SOURCE_TIMEOUT_MS;
-	settings->busy_wait = o->wait;
-}
 
 /* Each thread has a connection to every node of the target. */
 static void
@@ -74,7 +28,7 @@ import_servers(const struct options *o, char *url)
 	struct upstream_settings settings;
 	struct sink *sink;
 
-	read_settings(o, url, &settings);
+	upstream_settings_init(&settings, UPSTREAM_SOURCE, o, &o->import, url);
 	raise_file_limit();
 	sink = sink_new(o);
 	copy_servers(o, &settings, sink);

@@ -6,6 +6,7 @@ ringctl_import_libparsers_a_SOURCES = \
 	ringctl/import/decode.c ringctl/import/decode.h \
 	ringctl/import/item.h \
 	ringctl/import/json_item.c ringctl/import/json_item.h \
+	ringctl/import/json_value.c ringctl/import/json_value.h \
 	ringctl/import/lines.c ringctl/import/lines.h \
 	ringctl/import/memcached_reply.c ringctl/import/memcached_reply.h \
 	ringctl/import/rdb_file.c ringctl/import/rdb_file.h \

@@ -10,7 +10,8 @@
 #include <unistd.h>
 
 #include "base/closest.h"
-#include "ringctl/import/json_item.h"
+#include "proto/resp/library.h"
+#include "ringctl/import/json_value.h"
 #include "ringctl/import/lines.h"
 #include "ringctl/key_text.h"
 #include "ringctl/progress.h"
@@ -24,6 +25,8 @@ struct loader {
 	struct slice head; /* the first chunk, until it is taken */
 	struct sink_lane lane;
 	struct lines lines;
+	struct json_value value;
+	struct buffer libraries; /* a payload of FUNCTION DUMP, without its end */
 	uint64_t valid, invalid;
 	size_t allowed; /* items that --rate has granted */
 	char chunk[LINES_FEED_MAX];
@@ -127,18 +130,44 @@ put_item(struct loader *l, const struct import_item *item)
 	(void)sink_put(&l->lane, item, NULL);
 }
 
+static void
+reject_line(struct loader *l, const char *cause)
+{
+	if (++l->invalid <= REPORTED_MAX)
+		report(l, l->lines.number, cause);
+}
+
+/* No key is stored with only some of its parts. */
+static void
+drop_open_value(struct loader *l)
+{
+	if (l->value.parts == 0)
+		return;
+	l->value.parts = 0;
+	sink_skip_key(l->lane.sink, SKIP_INVALID, l->value.database, buffer_bytes(&l->value.key));
+	reject_line(l, "the next part of a key with \"more\" is missing");
+}
+
 /* Returns false to give up the file. */
 static bool
 load_line(struct loader *l, struct slice line)
 {
 	struct json_item j;
+	const bool is_valid = json_item_init(&j, line, realtime_ms());
 
-	if (json_item_init(&j, line, realtime_ms())) {
-		put_item(l, &j.item);
-	} else {
+	if (!is_valid || !json_value_continues(&l->value, &j))
+		drop_open_value(l);
+	if (!is_valid) {
 		sink_skip(l->lane.sink, SKIP_INVALID);
-		if (++l->invalid <= REPORTED_MAX)
-			report(l, l->lines.number, j.error);
+		reject_line(l, j.error);
+	} else if (!json_value_add(&l->value, &j)) {
+		sink_skip_key(l->lane.sink, SKIP_INVALID, j.item.database, j.item.key);
+		reject_line(l, j.error);
+	} else if (j.kind == JSON_KIND_LIBRARY && !j.has_more) {
+		library_dump(&l->libraries, j.item.value);
+		l->valid++;
+	} else if (!j.has_more) {
+		put_item(l, &j.item);
 	}
 	json_item_fini(&j);
 	if (l->valid > 0 || l->invalid < REPORTED_MAX)
@@ -201,8 +230,15 @@ file_import(const struct file_input *in, struct sink *sink)
 	l->lane.shows_bytes = false;
 	while (load_chunk(l))
 		;
+	drop_open_value(l);
 	sink_lane_fini(&l->lane);
+	if (l->libraries.len > 0) {
+		library_dump_end(&l->libraries);
+		sink_put_libraries(sink, buffer_bytes(&l->libraries));
+	}
 	progress_end();
 	lines_fini(&l->lines);
+	json_value_fini(&l->value);
+	buffer_fini(&l->libraries);
 	free(l);
 }

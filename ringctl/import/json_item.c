@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "base/closest.h"
 #include "base/number.h"
@@ -14,13 +15,28 @@
 /* September 2001 as a Unix time, and 31 years as a TTL: tells the two apart. */
 #define UNIX_TIME_MIN 1000000000u
 
-enum field { KEY, KEY_BASE64, VALUE, VALUE_BASE64, FLAGS, TTL, EXPIRES, FIELD_COUNT };
+enum field {
+	KEY,
+	KEY_BASE64,
+	VALUE,
+	VALUE_BASE64,
+	FLAGS,
+	TTL,
+	EXPIRES,
+	EXPIRES_MS,
+	DB,
+	TYPE,
+	FIELD_EXPIRES_MS,
+	PART,
+	MORE,
+	FIELD_COUNT
+};
 
-static const char *const field_names[FIELD_COUNT] = {
-    "key", "key_base64", "value", "value_base64", "flags", "ttl", "expires"};
+static const char *const field_names[FIELD_COUNT] = {"key", "key_base64", "value", "value_base64",
+    "flags", "ttl", "expires", "expires_ms", "db", "type", "field_expires_ms", "part", "more"};
 
-__attribute__((format(printf, 2, 3))) static bool
-refuse(struct json_item *j, const char *format, ...)
+bool
+json_item_refuse(struct json_item *j, const char *format, ...)
 {
 	va_list arguments;
 
@@ -46,11 +62,11 @@ refuse_name(struct json_item *j, const char *name)
 	for (int f = 0; f < FIELD_COUNT; f++)
 		closest_offer(&closest, field_names[f]);
 	if (closest_is_near(&closest))
-		return refuse(
+		return json_item_refuse(
 		    j, "unknown field \"%.60s\"; did you mean \"%s\"?", name, closest.name);
-	return refuse(j,
+	return json_item_refuse(j,
 	    "unknown field \"%.60s\"; expected key or key_base64, value or value_base64, flags, "
-	    "and ttl or expires",
+	    "db, type, and ttl, expires or expires_ms",
 	    name);
 }
 
@@ -70,7 +86,8 @@ collect_fields(struct json_item *j, json_t *fields[FIELD_COUNT])
 		if (f == FIELD_COUNT)
 			return refuse_name(j, name);
 		if (fields[f] != NULL)
-			return refuse(j, "the field \"%s\" appears twice", field_names[f]);
+			return json_item_refuse(
+			    j, "the field \"%s\" appears twice", field_names[f]);
 		fields[f] = json_is_null(member) ? NULL : member;
 	}
 	return true;
@@ -80,9 +97,9 @@ static bool
 read_base64(struct json_item *j, json_t *field, enum field f, char **memory, struct slice *out)
 {
 	if ((*memory = malloc(json_string_length(field) + 3)) == NULL)
-		return refuse(j, "out of memory");
+		return json_item_refuse(j, "out of memory");
 	return (json_is_string(field) && decode_base64(text_of(field), *memory, out)) ||
-	    refuse(j, "\"%s\" is not a valid base64 string", field_names[f]);
+	    json_item_refuse(j, "\"%s\" is not a valid base64 string", field_names[f]);
 }
 
 /* Other JSON values are refused: serializing them again could change their bytes. */
@@ -94,13 +111,13 @@ read_text(struct json_item *j, json_t *field, enum field f, char **memory, struc
 		return true;
 	}
 	if (!json_is_integer(field))
-		return refuse(j,
+		return json_item_refuse(j,
 		    "\"%s\" must be a string or an integer; to store JSON text, pipe the file "
 		    "through jq -c '.%s |= tojson'",
 		    field_names[f], field_names[f]);
 	if (asprintf(memory, "%" JSON_INTEGER_FORMAT, json_integer_value(field)) < 0) {
 		*memory = NULL;
-		return refuse(j, "out of memory");
+		return json_item_refuse(j, "out of memory");
 	}
 	*out = slice_of_string(*memory);
 	return true;
@@ -113,12 +130,12 @@ read_bytes(struct json_item *j, json_t **fields, enum field f, char **memory, st
 	const enum field encoded = f + 1;
 
 	if (fields[f] != NULL && fields[encoded] != NULL)
-		return refuse(
+		return json_item_refuse(
 		    j, "use either \"%s\" or \"%s\"", field_names[f], field_names[encoded]);
 	if (fields[encoded] != NULL)
 		return read_base64(j, fields[encoded], encoded, memory, out);
 	if (fields[f] == NULL)
-		return refuse(j, "\"%s\" is missing or null", field_names[f]);
+		return json_item_refuse(j, "\"%s\" is missing or null", field_names[f]);
 	return read_text(j, fields[f], f, memory, out);
 }
 
@@ -146,11 +163,11 @@ read_ttl(struct json_item *j, json_t *field, uint64_t now_ms)
 	uint32_t ttl;
 
 	if (!read_number(field, "seconds", &ttl))
-		return refuse(j,
+		return json_item_refuse(j,
 		    "\"ttl\" must be a whole number of seconds or a duration such as \"2h\"; "
 		    "use 0 for no expiry");
 	if (ttl >= UNIX_TIME_MIN)
-		return refuse(
+		return json_item_refuse(
 		    j, "\"ttl\" %u looks like a Unix time; use \"expires\" for that", ttl);
 	j->item.expires_ms = ttl == 0 ? 0 : now_ms + (uint64_t)ttl * 1000;
 	return true;
@@ -165,7 +182,7 @@ read_expires(struct json_item *j, json_t *field)
 	if (real >= UNIX_TIME_MIN && real <= UINT32_MAX)
 		expires = (uint32_t)real;
 	else if (!read_number(field, "", &expires) || (expires > 0 && expires < UNIX_TIME_MIN))
-		return refuse(j,
+		return json_item_refuse(j,
 		    "\"expires\" must be a Unix time in seconds, such as 1800000000; use \"ttl\" "
 		    "for a duration");
 	j->item.expires_ms = (uint64_t)expires * 1000;
@@ -173,35 +190,104 @@ read_expires(struct json_item *j, json_t *field)
 }
 
 static bool
-read_item(struct json_item *j, json_t **fields, uint64_t now_ms)
+read_expiry(struct json_item *j, json_t **fields, uint64_t now_ms)
 {
-	if (!read_bytes(j, fields, KEY, &j->key_bytes, &j->item.key) ||
-	    !read_bytes(j, fields, VALUE, &j->value_bytes, &j->item.value))
-		return false;
-	if (j->item.key.len == 0 || j->item.key.len > IMPORT_KEY_MAX)
-		return refuse(
-		    j, "the key has %zu bytes; expected 1 to %u", j->item.key.len, IMPORT_KEY_MAX);
-	if (fields[FLAGS] != NULL && !read_number(fields[FLAGS], "", &j->item.flags))
-		return refuse(j, "\"flags\" must be a whole number from 0 to %u", UINT32_MAX);
-	if (fields[TTL] != NULL && fields[EXPIRES] != NULL)
-		return refuse(j, "use either \"ttl\" or \"expires\"");
+	const json_int_t ms = json_integer_value(fields[EXPIRES_MS]);
+
+	if ((fields[TTL] != NULL) + (fields[EXPIRES] != NULL) + (fields[EXPIRES_MS] != NULL) > 1)
+		return json_item_refuse(j, "use either \"ttl\" or \"expires\" or \"expires_ms\"");
 	if (fields[TTL] != NULL)
 		return read_ttl(j, fields[TTL], now_ms);
-	return fields[EXPIRES] == NULL || read_expires(j, fields[EXPIRES]);
+	if (fields[EXPIRES_MS] == NULL)
+		return fields[EXPIRES] == NULL || read_expires(j, fields[EXPIRES]);
+	j->item.expires_ms = (uint64_t)ms;
+	return (json_is_integer(fields[EXPIRES_MS]) && (ms == 0 || ms >= JSON_UNIX_MS_MIN)) ||
+	    json_item_refuse(
+		j, "\"expires_ms\" must be a Unix time in milliseconds, such as 1800000000000");
+}
+
+static bool
+read_type(struct json_item *j, json_t *field)
+{
+	static const char *const names[] = {
+	    "string", "hash", "set", "list", "zset", "stream", "library"};
+
+	for (j->kind = JSON_KIND_STRING; j->kind <= JSON_KIND_LIBRARY; j->kind++)
+		if (field == NULL ||
+		    (json_is_string(field) &&
+			strcasecmp(json_string_value(field), names[j->kind]) == 0))
+			return true;
+	return json_item_refuse(
+	    j, "\"type\" must be string, hash, list, set, zset, stream or library");
+}
+
+/* A line with a database or a type has a Redis key. Any other key is a name, as in memcached. */
+static bool
+read_key(struct json_item *j, json_t **fields)
+{
+	struct import_item *item = &j->item;
+
+	item->is_redis = fields[DB] != NULL || fields[TYPE] != NULL;
+	if (fields[DB] != NULL &&
+	    (!read_number(fields[DB], "", &item->database) || item->database >= KEY_DATABASES))
+		return json_item_refuse(
+		    j, "\"db\" must be a whole number from 0 to %u", KEY_DATABASES - 1);
+	if (!read_bytes(j, fields, KEY, &j->key_bytes, &item->key))
+		return false;
+	if (item->is_redis)
+		return item->key.len <= KEY_BYTES_MAX ||
+		    json_item_refuse(j, "the key has %zu bytes; expected at most %u", item->key.len,
+			KEY_BYTES_MAX);
+	return (item->key.len > 0 && item->key.len <= IMPORT_KEY_MAX) ||
+	    json_item_refuse(
+		j, "the key has %zu bytes; expected 1 to %u", item->key.len, IMPORT_KEY_MAX);
+}
+
+static bool
+read_value(struct json_item *j, json_t **fields)
+{
+	j->deadlines = fields[FIELD_EXPIRES_MS];
+	if (j->deadlines != NULL && (j->kind != JSON_KIND_HASH || !json_is_object(j->deadlines)))
+		return json_item_refuse(
+		    j, "\"field_expires_ms\" must be an object, and requires a hash");
+	if (j->kind == JSON_KIND_STRING || j->kind == JSON_KIND_LIBRARY)
+		return read_bytes(j, fields, VALUE, &j->value_bytes, &j->item.value);
+	if (j->item.flags != 0)
+		return json_item_refuse(j, "only a string has \"flags\"");
+	j->is_base64 = fields[VALUE_BASE64] != NULL;
+	j->structure = fields[j->is_base64 ? VALUE_BASE64 : VALUE];
+	return (fields[VALUE] != NULL) != j->is_base64 ||
+	    json_item_refuse(j, "use either \"value\" or \"value_base64\"");
+}
+
+static bool
+read_item(struct json_item *j, json_t **fields, uint64_t now_ms)
+{
+	if (fields[FLAGS] != NULL && !read_number(fields[FLAGS], "", &j->item.flags))
+		return json_item_refuse(
+		    j, "\"flags\" must be a whole number from 0 to %u", UINT32_MAX);
+	if (fields[PART] != NULL && (!read_number(fields[PART], "", &j->part) || j->part == 0))
+		return json_item_refuse(j, "\"part\" must be a whole number from 1 on");
+	if (fields[MORE] != NULL && !json_is_boolean(fields[MORE]))
+		return json_item_refuse(j, "\"more\" must be true or false");
+	j->has_more = json_is_true(fields[MORE]);
+	return read_type(j, fields[TYPE]) && read_key(j, fields) && read_value(j, fields) &&
+	    read_expiry(j, fields, now_ms);
 }
 
 static bool
 refuse_syntax(struct json_item *j, struct slice line, const json_error_t *error)
 {
 	if (slice_has_prefix(line, "["))
-		return refuse(
+		return json_item_refuse(
 		    j, "expected one object per line, not an array; convert with jq -c '.[]'");
 	if (slice_is(line, "{"))
-		return refuse(j, "expected the whole object on one line; convert with jq -c .");
+		return json_item_refuse(
+		    j, "expected the whole object on one line; convert with jq -c .");
 	if (!slice_has_prefix(line, "{"))
-		return refuse(
+		return json_item_refuse(
 		    j, "expected a JSON object such as {\"key\": \"a\", \"value\": \"b\"}");
-	return refuse(j, "invalid JSON at column %d: %s%s", error->column, error->text,
+	return json_item_refuse(j, "invalid JSON at column %d: %s%s", error->column, error->text,
 	    json_error_code(error) == json_error_invalid_utf8
 		? "; save the file as UTF-8, or use value_base64 for binary data"
 		: "");
@@ -215,6 +301,8 @@ json_item_init(struct json_item *j, struct slice line, uint64_t now_ms)
 
 	j->item = (struct import_item){0};
 	j->key_bytes = j->value_bytes = NULL;
+	j->structure = j->deadlines = NULL;
+	j->part = 1;
 	j->object = json_loadb(line.ptr, line.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
 	if (!json_is_object(j->object))
 		return refuse_syntax(j, text_trimmed(line), &error);

@@ -1,8 +1,9 @@
-/* ringctl/import/json_item.h: one line of a JSON Lines file, as doc/import.md describes it.
+/* ringctl/import/json_item.h: one line of a JSON Lines file, as doc/formats.md describes it.
  *
  *	{"key": "user:1", "value": "Ada", "flags": 0, "ttl": 3600}
+ *	{"key": "jobs", "db": 2, "type": "list", "value": ["a", "b"], "expires_ms": 1800000000000}
  *
- * Any thread; each struct json_item belongs to one.
+ * json_value.h reads the value of a structure. Any thread; each struct json_item belongs to one.
  */
 #ifndef RINGCTL_IMPORT_JSON_ITEM_H
 #define RINGCTL_IMPORT_JSON_ITEM_H
@@ -13,9 +14,26 @@
 
 #define JSON_ITEM_ERROR_MAX 512u
 
+#define JSON_UNIX_MS_MIN 1000000000000 /* September 2001: anything lower is no Unix time in ms */
+
+enum json_kind {
+	JSON_KIND_STRING,
+	JSON_KIND_HASH,
+	JSON_KIND_SET,
+	JSON_KIND_LIST,
+	JSON_KIND_ZSET,
+	JSON_KIND_STREAM,
+	JSON_KIND_LIBRARY, /* no key: the value is the code of a library of functions */
+};
+
 struct json_item {
 	struct import_item item;         /* valid until json_item_fini */
 	char error[JSON_ITEM_ERROR_MAX]; /* may quote the line: not safe for a terminal */
+	enum json_kind kind;
+	uint32_t part;                 /* from 1 */
+	bool has_more;                 /* the next line has the next part */
+	bool is_base64;                /* the strings in STRUCTURE are */
+	json_t *structure, *deadlines; /* parts of OBJECT, or NULL */
 	json_t *object;
 	char *key_bytes, *value_bytes; /* the memory of a decoded key or value, or NULL */
 };
@@ -23,6 +41,10 @@ struct json_item {
 /* Parses LINE, which is shorter than 2 GiB. A TTL starts at NOW_MS. Returns false, with the cause
  * in J->error, if the line is invalid. J needs json_item_fini in either case. */
 bool json_item_init(struct json_item *j, struct slice line, uint64_t now_ms);
+
+/* Sets J->error, and returns false. */
+bool json_item_refuse(struct json_item *j, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
 void json_item_fini(struct json_item *j);
 

@@ -46,9 +46,11 @@ ask_version(struct upstream *s, struct slice *line)
 	if (s->closed && answers_binary(s)) {
 		s->status = STATUS_OK;
 		(void)upstream_fail(s, STATUS_REFUSED,
-		    "the server accepts only the binary protocol (it uses SASL or -B binary), which "
-		    "has no command to list keys; export the items from the application as JSON "
-		    "Lines instead");
+		    "the server accepts only the binary protocol (it uses SASL or -B binary), which %s",
+		    s->settings->side == UPSTREAM_TARGET
+			? "ringctl does not speak; export to JSON Lines, and load that with a client"
+			: "has no command to list keys; export the items from the application as JSON "
+			  "Lines instead");
 	}
 	return false;
 }
@@ -81,7 +83,7 @@ enter(struct upstream *s, const struct upstream_settings *settings, const struct
 		return false;
 	if (!slice_take_prefix(&line, "VERSION "))
 		return upstream_reject(s, "this is not a memcached server; it answered", line);
-	if (version_lacks_dump(line))
+	if (s->settings->side == UPSTREAM_SOURCE && version_lacks_dump(line))
 		return upstream_reject(
 		    s, "listing keys requires memcached 1.5.4 or later; this server is", line);
 	/* The early `mg` of 1.5.19 to 1.5.22 has another format, and there `mn` answers EN. */

@@ -8,11 +8,67 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/host_port.h"
 #include "base/printable.h"
 #include "net/tls_client.h"
 
 #define LINE_SIZE  8192u
 #define QUOTED_MAX 160u
+#define TIMEOUT_MS 10000
+
+/* ---------------------------------------------------------------- settings */
+
+static const struct side {
+	const char *name, *whose, *user_option, *variable;
+} sides[] = {
+    [UPSTREAM_SOURCE] = {"source", "the source's", "--source-user", "RINGCTL_SOURCE_PASSWORD"},
+    [UPSTREAM_TARGET] = {"target", "the target's", "--target-user", "RINGCTL_TARGET_PASSWORD"},
+};
+
+/* The file at PATH overrides the URL, which overrides the environment. */
+static void
+choose_login(const struct side *side, const char *path, struct login_file *login)
+{
+	const char *password = getenv(side->variable);
+	char error[LOGIN_ERROR_MAX];
+
+	if (path != NULL) {
+		if (!login_file_read(login, side->user_option, path, error))
+			die(STATUS_USAGE, "%s", error);
+	} else if (login->password[0] == '\0' && password != NULL &&
+	    !host_copy(login->password, sizeof(login->password), slice_of_string(password))) {
+		die(STATUS_USAGE, "%s is longer than %u bytes", side->variable, LOGIN_TEXT_MAX - 1);
+	}
+}
+
+void
+upstream_settings_init(struct upstream_settings *settings, enum upstream_side side,
+    const struct options *o, const struct import_options *own, char *url)
+{
+	struct url *parsed = &settings->url;
+	const char *why = url_parse(slice_of_string(url), parsed), *name = sides[side].name;
+
+	if (why != NULL)
+		die(STATUS_USAGE, "invalid %s URL: %s", name, why);
+	if (parsed->userinfo.len > 0)
+		memset(url + (parsed->userinfo.ptr - url), '*', parsed->userinfo.len);
+	if (own->key != NULL && own->cert == NULL)
+		die(STATUS_USAGE, "--%s-key requires --%s-cert", name, name);
+	if (own->hash != NULL && parsed->protocol != URL_MEMCACHED)
+		die(STATUS_USAGE, "--%s-hash applies only to memcached://", name);
+	if (o->has_redis_db && parsed->protocol != URL_REDIS && side == UPSTREAM_SOURCE)
+		die(STATUS_USAGE, "--redis-db applies only to redis://");
+	parsed->has_database |= o->has_redis_db;
+	choose_login(&sides[side], own->user, &parsed->login);
+	settings->side = side;
+	settings->tls = parsed->tls || own->tls
+	    ? secure_context(own->ca, own->cert, own->key, sides[side].whose)
+	    : NULL;
+	settings->timeout = o->has_timeout ? o->timeout : TIMEOUT_MS;
+	settings->busy_wait = o->wait;
+}
+
+/* ---------------------------------------------------------------- connections */
 
 bool
 upstream_fail(struct upstream *s, enum status status, const char *format, ...)
@@ -44,12 +100,14 @@ upstream_reject(struct upstream *s, const char *text, struct slice reply)
 bool
 upstream_deny(struct upstream *s)
 {
+	const struct side *side = &sides[s->settings->side];
+
 	if (s->settings->url.login.password[0] != '\0')
 		return upstream_fail(s, STATUS_REFUSED,
-		    "authentication failed; check the source's user and password");
+		    "authentication failed; check %s user and password", side->whose);
 	return upstream_fail(s, STATUS_REFUSED,
-	    "authentication required; use --source-user=FILE with a NAME:PASSWORD line, or set "
-	    "RINGCTL_SOURCE_PASSWORD");
+	    "authentication required; use %s=FILE with a NAME:PASSWORD line, or set %s",
+	    side->user_option, side->variable);
 }
 
 /* ERROR is the errno of the call that failed, or 0 if the server has closed the connection. */
@@ -57,29 +115,32 @@ static bool
 fail_transport(struct upstream *s, int error)
 {
 	const struct channel *c = &s->session.channel;
+	const char *side = sides[s->settings->side].name, *cause;
 	const bool has_replied = s->session.received > 0;
 
 	if (c->ssl != NULL && SSL_get_verify_result(c->ssl) != X509_V_OK)
 		return upstream_fail(s, STATUS_REFUSED,
 		    "the server's certificate is not accepted: %s; check the host name and "
-		    "--source-ca",
-		    X509_verify_cert_error_string(SSL_get_verify_result(c->ssl)));
+		    "--%s-ca",
+		    X509_verify_cert_error_string(SSL_get_verify_result(c->ssl)), side);
 	if (ERR_GET_LIB(c->tls_error) == ERR_LIB_SSL && !has_replied)
 		return upstream_fail(s, STATUS_REFUSED,
 		    "TLS failed: %s; check that the port uses TLS, and whether it requires "
-		    "--source-cert",
-		    tls_error_text(c->tls_error, "unknown error"));
+		    "--%s-cert",
+		    tls_error_text(c->tls_error, "unknown error"), side);
 	if (error == EAGAIN)
 		return upstream_fail(s, STATUS_NO_SERVER,
 		    "no reply within %d ms%s; --timeout sets this limit", s->settings->timeout,
 		    c->ssl != NULL && !SSL_is_init_finished(c->ssl) ? " in the TLS handshake" : "");
 	s->closed = true;
-	return upstream_fail(s, STATUS_NO_SERVER, "%s%s",
-	    error == 0 ? "the server closed the connection" : strerror(error),
-	    has_replied ? ""
-		: c->ssl == NULL
-		? "; if the port uses TLS, add --source-tls"
-		: "; check that the port uses TLS, and whether it requires --source-cert");
+	cause = error == 0 ? "the server closed the connection" : strerror(error);
+	if (has_replied)
+		return upstream_fail(s, STATUS_NO_SERVER, "%s", cause);
+	if (c->ssl == NULL)
+		return upstream_fail(
+		    s, STATUS_NO_SERVER, "%s; if the port uses TLS, add --%s-tls", cause, side);
+	return upstream_fail(s, STATUS_NO_SERVER,
+	    "%s; check that the port uses TLS, and whether it requires --%s-cert", cause, side);
 }
 
 static_assert(offsetof(struct upstream, session) == 0, "explain casts a session to its upstream");

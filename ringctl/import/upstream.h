@@ -1,4 +1,4 @@
-/* ringctl/import/upstream.h: a connection to a source server.
+/* ringctl/import/upstream.h: a connection to the source of an import, or the target of an export.
  *
  * It is a session (ringctl/session.h) with the source's TLS settings and error messages. Read the
  * replies from its SESSION; a line may have up to 8 KiB.
@@ -13,8 +13,12 @@
 
 #define UPSTREAM_ERROR_MAX 1024u
 
-/* What all connections of an import share. */
+/* The other server is the source of an import, or the target of an export. Its options are named so. */
+enum upstream_side { UPSTREAM_SOURCE, UPSTREAM_TARGET };
+
+/* What all connections of an import or export share. */
 struct upstream_settings {
+	enum upstream_side side;
 	struct url url; /* its login is the one to use, wherever that came from */
 	SSL_CTX *tls;   /* NULL: plaintext */
 	int timeout;    /* ms without progress */
@@ -33,6 +37,11 @@ struct upstream {
 	struct redisReader *reader; /* Redis */
 	struct redisReply *reply;   /* Redis: holds the value that was read last */
 };
+
+/* Reads URL, and the options OWN of the server's SIDE. Dies if they are invalid. Overwrites the login
+ * in URL, an argument of the process, so that ps does not show it. The caller frees SETTINGS->tls. */
+void upstream_settings_init(struct upstream_settings *settings, enum upstream_side side,
+    const struct options *o, const struct import_options *own, char *url);
 
 /* Connects to SERVER. Both arguments must outlive S, which needs upstream_fini in either case. */
 bool upstream_init(

@@ -38,28 +38,28 @@ OPTION('U', "users", "FILE", SOME, "users", "ACL file for the users commands")
 OPTION('P', "no-password", NULL, SOME, "users",
     "users add: create a user who authenticates only with a certificate")
 OPTION('w', "wait", "SECONDS", SOME,
-    "nodes replicas rebalance failover promote shutdown databases downgrade snapshot backup restore import",
+    "nodes replicas rebalance failover promote shutdown databases downgrade snapshot backup restore import export",
     "timeout for a membership change, shutdown, downgrade or snapshot (default: 600); others: 60")
 OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
     "return as soon as a membership change has started; follow it with ringctl jobs")
 OPTION('c', "check", NULL, SOME, "status",
     "status: exit with a non-zero status if the cluster is unhealthy")
-OPTION('n', "dry-run", NULL, SOME, "nodes replicas rebalance failover promote restore import",
-    "show what a membership change, restore or import would do, without changing anything")
-OPTION('f', "force", NULL, SOME, "nodes replicas failover shutdown upgrade kill-scripts flush-prefix backup restore",
+OPTION('n', "dry-run", NULL, SOME, "nodes replicas rebalance failover promote restore import export",
+    "show what a membership change, restore, import or export would do, without changing anything")
+OPTION('f', "force", NULL, SOME, "nodes replicas failover shutdown upgrade kill-scripts flush-prefix backup restore export",
     "skip the safety checks, even if data would be lost")
 OPTION('y', "yes", NULL, SOME, "promote flush-all", "promote, flush-all: accept the loss of data without a question")
 OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
-OPTION('D', "redis-db", "N", SOME, "ring get flush-all import",
+OPTION('D', "redis-db", "N", SOME, "ring get flush-all import export",
     "the Redis database of the keys; for import, the one to store them in")
-LONG_OPTION(STRICT, "strict", NULL, "import",
-    "import: exit with status 1 if a key of the source was skipped")
-LONG_OPTION(SKIPPED, "skipped", "FILE", "import",
+LONG_OPTION(STRICT, "strict", NULL, "import export",
+    "import, export: exit with status 1 if a key of the source was skipped")
+LONG_OPTION(SKIPPED, "skipped", "FILE", "import export",
     "write the name of every skipped key to FILE, as JSON Lines")
 OPTION('T', "max-ttl", "SECONDS", SOME, "import",
     "import: expire every imported item within this time, such as 1h")
-OPTION('r', "rate", "N", SOME, "import",
-    "import: copy at most N keys per second in total (default: no limit)")
+OPTION('r', "rate", "N", SOME, "import export",
+    "import, export: copy at most N keys per second in total (default: no limit)")
 OPTION('p', "parallel", "N", SOME, "import",
     "import: connections that read from each source server (default: 4)")
 OPTION('H', "source-hash", "NAME", SOME, "import",
@@ -74,6 +74,24 @@ OPTION('e', "source-cert", "FILE", SOME, "import",
     "import: client certificate for the source; implies --source-tls")
 OPTION('k', "source-key", "FILE", SOME, "import",
     "import: private key for --source-cert (default: read from the certificate file)")
+LONG_OPTION(FORMAT, "format", "rdb|jsonl", "export",
+    "export: the format of FILE (default: by its extension; jsonl for -)")
+LONG_OPTION(FOR, "for", "RELEASE", "export",
+    "export: the release that gets the data, such as redis-6.2, redis-8 or valkey-9")
+LONG_OPTION(EXISTING, "existing", "ACTION", "export",
+    "export: if the target has keys, flush them all, replace those of the same name, or keep them")
+LONG_OPTION(TARGET_HASH, "target-hash", "NAME", "export",
+    "export: the clients' hashing over a pool of memcached, as for --warm-hash")
+LONG_OPTION(TARGET_USER, "target-user", "FILE", "export",
+    "export: file with a NAME:PASSWORD line for the target; or set RINGCTL_TARGET_PASSWORD")
+LONG_OPTION(TARGET_TLS, "target-tls", NULL, "export",
+    "export: use TLS with the target and verify its certificate")
+LONG_OPTION(TARGET_CA, "target-ca", "FILE", "export",
+    "export: CA certificates for the target (default: the system's); implies --target-tls")
+LONG_OPTION(TARGET_CERT, "target-cert", "FILE", "export",
+    "export: client certificate for the target; implies --target-tls")
+LONG_OPTION(TARGET_KEY, "target-key", "FILE", "export",
+    "export: private key for --target-cert (default: read from the certificate file)")
 OPTION('x', "prefix", "PREFIX", SOME, "pools",
     "pools set: the pool holds the keys that begin with PREFIX; the longest prefix wins")
 OPTION('m', "min", "SIZE", SOME, "pools",

@@ -6,6 +6,7 @@ SCRIPT_TESTS += \
 	t/ringctl/shutdown.py \
 	t/ringctl/test_backup.py \
 	t/ringctl/test_completion.py \
+	t/ringctl/test_export.py \
 	t/ringctl/test_import.py \
 	t/ringctl/test_jobs.py \
 	t/ringctl/test_ringctl_config.py \
