@@ -41,4 +41,9 @@ cluster_libcluster_a_SOURCES = \
 	cluster/tbl/ring_statuses.h \
 	cluster/tbl/shardings.h \
 	cluster/tbl/topology_statuses.h
-EXTRA_DIST += cluster/README.md
+cluster_libcluster_a_SOURCES += \
+	cluster/usage/commands.c \
+	cluster/usage/groups.c cluster/usage/groups.h \
+	cluster/usage/memory.c \
+	cluster/usage/usage.h
+EXTRA_DIST += cluster/README.md cluster/usage/README.md

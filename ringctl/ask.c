@@ -6,13 +6,27 @@
 #include "base/number.h"
 #include "ringctl/ringctl.h"
 
+static json_t *
+ask_at(const struct answers *all, const struct address *a, const char **why)
+{
+	const struct options *o = all->patient != NULL ? all->patient : all->o;
+	json_t *stats;
+
+	if (all->at_peer_port == NULL)
+		return client_group_at(o, a, all->group, all->figure, why);
+	stats = client_port_group(o, a, all->group, why);
+	if (stats == NULL && is_operator(o) && client_needs_secret(*why))
+		return all->at_peer_port(o, a, all->group, why);
+	return stats;
+}
+
 static void
 ask(void *answers, unsigned i)
 {
 	struct answers *all = answers;
 	const struct address a = address_of(topology_node(all->t, i));
 
-	all->stats[i] = client_group_at(all->o, &a, all->group, all->figure, &all->why[i]);
+	all->stats[i] = ask_at(all, &a, &all->why[i]);
 }
 
 void
@@ -22,7 +36,7 @@ answers_ask_one(struct answers *all)
 	struct address a;
 
 	while (all->stats[0] == NULL && address_next(&list, &a))
-		all->stats[0] = client_group_at(all->o, &a, all->group, all->figure, &all->why[0]);
+		all->stats[0] = ask_at(all, &a, &all->why[0]);
 	if (all->stats[0] == NULL)
 		client_give_up(all->o, all->why[0]);
 	all->count = 1;
@@ -41,6 +55,21 @@ answers_ask(struct answers *all)
 	json_decref(stats);
 	all->count = (unsigned)topology_count(all->t);
 	in_parallel(all->count, ask, all);
+}
+
+void
+answers_require_one(const struct answers *all, enum status otherwise)
+{
+	unsigned shown = 0;
+
+	for (unsigned i = 0; i < all->count; i++) {
+		if (all->stats[i] != NULL)
+			return;
+		if (client_is_refusal(all->why[i]) && !client_is_refusal(all->why[shown]))
+			shown = i;
+	}
+	die(client_is_refusal(all->why[shown]) ? STATUS_REFUSED : otherwise, "%s: %s%s", all->o->server, all->t != NULL ? "no node has answered: " : "",
+	    all->why[shown]);
 }
 
 json_t *

@@ -156,6 +156,7 @@ bool client_needs_secret(const char *why);
 
 /* Whether WHY will not change by waiting: the server answers, and does not do what it is asked for. */
 extern const char client_no_member[], client_refused[], client_denied[], client_needs_user[];
+extern const char client_disabled[], client_rejected[], client_unsupported[];
 bool client_is_refusal(const char *why);
 
 /* Ends the program: no server of the options answers. */
@@ -223,6 +224,10 @@ json_t *client_replication_at(
 json_t *client_group_at(const struct options *o, const struct address *a, const char *group,
     const char *figure, const char **why);
 
+/* `stats GROUP` at the client port only. It is empty if the server does not know GROUP. */
+json_t *client_port_group(
+    const struct options *o, const struct address *a, const char *group, const char **why);
+
 /* The same at the peer port. With an empty GROUP, the statistics that nodes tell each other. */
 json_t *operator_group(
     const struct options *o, const struct address *a, const char *group, const char **why);
@@ -233,14 +238,25 @@ json_t *operator_group(
 struct answers {
 	const struct options *o;
 	const char *group, *figure; /* see client_group_at */
-	struct topology *t;         /* NULL: the only one is of a server by itself */
+
+	/* Both may be NULL. PATIENT replaces O for a GROUP that takes long. AT_PEER_PORT replaces
+	 * operator_group, and FIGURE is not checked then. */
+	const struct options *patient;
+	json_t *(*at_peer_port)(
+	    const struct options *o, const struct address *a, const char *group, const char **why);
+
+	struct topology *t; /* NULL: the only one is of a server by itself */
 	unsigned count;
 	json_t *stats[TOPOLOGY_NODES_MAX]; /* NULL: it does not answer */
 	const char *why[TOPOLOGY_NODES_MAX];
 };
 
-/* Asks all at a time. Dies where none answers. */
+/* Asks all at a time. Dies if no server in --server answers. */
 void answers_ask(struct answers *all);
+
+/* Dies with one node's reason if there is no answer at all. OTHERWISE is the status if no node has
+ * refused. */
+void answers_require_one(const struct answers *all, enum status otherwise);
 
 /* Asks only the first server in --server that answers. Dies if none does. */
 void answers_ask_one(struct answers *all);

@@ -20,6 +20,10 @@ const char client_refused[] =
 const char client_denied[] = "permission denied for the user in the --user file";
 const char client_needs_user[] =
     "authentication required; use --user=FILE with a NAME:PASSWORD line";
+const char client_disabled[] = "the server was started with -X, which hides key names";
+const char client_rejected[] = "the server rejected the request";
+const char client_unsupported[] =
+    "the node was started with -X, or its version does not support this command";
 static const char client_locked[] =
     "authentication required; use --user=FILE with a NAME:PASSWORD line, or --secret=FILE with the cluster secret";
 static const char client_silent[] =
@@ -36,7 +40,8 @@ bool
 client_is_refusal(const char *why)
 {
 	return why == client_locked || why == client_refused || why == client_denied ||
-	    why == client_no_member || why == client_needs_user;
+	    why == client_no_member || why == client_needs_user || why == client_disabled || why == client_rejected ||
+	    why == client_unsupported;
 }
 
 void

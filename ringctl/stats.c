@@ -27,6 +27,15 @@ ask_stats(const struct options *o, const struct address *a, const char *request,
 	struct slice line;
 	bool whole = session_ask(&s, o, a, slice_of_string(request), &line);
 
+	/* No END follows an error. */
+	if (whole && slice_has_prefix(line, "CLIENT_ERROR"))
+		whole = session_fail(&s,
+		    memmem(line.ptr, line.len, "not allowed", strlen("not allowed")) != NULL
+			? client_disabled
+			: client_rejected);
+	else if (whole && slice_has_prefix(line, "SERVER_ERROR"))
+		whole =
+		    session_fail(&s, "the server replied with an error; it may be out of memory");
 	/* A server that does not know the request has no such statistics. */
 	if (whole && !slice_has_prefix(line, "ERROR"))
 		for (; whole && !slice_is(line, "END"); whole = session_line(&s, &line))
@@ -289,25 +298,30 @@ client_replication_at(const struct options *o, const struct topology_node *node,
 }
 
 json_t *
-client_group_at(const struct options *o, const struct address *a, const char *group,
-    const char *figure, const char **why)
+client_port_group(
+    const struct options *o, const struct address *a, const char *group, const char **why)
 {
-	char request[64];
-	json_t *stats;
-	bool at_peer_port;
+	char request[1024];
 
 	(void)snprintf(
 	    request, sizeof(request), "stats%s%s\r\n", group[0] != '\0' ? " " : "", group);
-	stats = ask_stats(o, a, request, why);
-	at_peer_port = stats == NULL && is_operator(o) && client_needs_secret(*why);
+	return ask_stats(o, a, request, why);
+}
+
+json_t *
+client_group_at(const struct options *o, const struct address *a, const char *group,
+    const char *figure, const char **why)
+{
+	json_t *stats = client_port_group(o, a, group, why);
+	const bool at_peer_port = stats == NULL && is_operator(o) && client_needs_secret(*why);
+
 	if (at_peer_port)
 		stats = operator_known_group(o, a, group, why);
 	if (stats != NULL && figure != NULL && json_object_get(stats, figure) == NULL) {
 		json_decref(stats);
 		stats = NULL;
-		*why = !at_peer_port
-		    ? "the node was started with -X, or its version does not support this command"
-		    : "authentication required; use --user=FILE";
+		*why =
+		    !at_peer_port ? client_unsupported : "authentication required; use --user=FILE";
 	}
 	return stats;
 }

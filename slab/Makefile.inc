@@ -3,6 +3,7 @@ slab_libslab_a_SOURCES = \
 	slab/balance.c slab/balance.h \
 	slab/batch.c \
 	slab/budget.c slab/budget.h \
+	slab/census.c slab/census.h \
 	slab/check.c \
 	slab/class.c slab/class.h \
 	slab/concat.c slab/concat.h \

@@ -35,6 +35,7 @@ LOCK(MUTATIONS, 71, "mutations that threads other than workers have made, until 
 LOCK(SLOW, 72, "the entries of the slow log")
 LOCK(SAMPLED, 73, "the sample of keys that tells why reads miss")
 LOCK(LATENCY, 74, "the histograms of the last minute")
+LOCK(SAMPLER, 63, "the questions and answers of stats memory")
 LOCK(PREFIXES, 75, "the counts by prefix of stats detail")
 LOCK(UPLOADS, 76, "the long values that wait for memory")
 LOCK(WATCH, 77, "the watchers and their buffers; an eviction takes it under the lock of a stripe")

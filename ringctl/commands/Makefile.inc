@@ -23,6 +23,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/latency.c \
 	ringctl/commands/lists.c \
 	ringctl/commands/losses.c ringctl/commands/losses.h \
+	ringctl/commands/memory.c \
 	ringctl/commands/misses.c \
 	ringctl/commands/nodes.c \
 	ringctl/commands/pools.c \

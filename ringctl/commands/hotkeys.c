@@ -69,6 +69,22 @@ add_node(json_t *keys, const struct answers *all, unsigned i)
 	}
 }
 
+/* A node with -X reports its rate without keys, like a node that has no hot key. */
+static void
+refuse_if_hidden(const struct options *o)
+{
+	struct answers all = {.o = o, .group = "settings"};
+	bool is_hidden = true;
+
+	answers_ask(&all);
+	for (unsigned i = 0; i < all.count; i++)
+		is_hidden &= all.stats[i] == NULL ||
+		    strcmp(string_in(all.stats[i], "dump_enabled"), "no") == 0;
+	json_decref(answers_forget(&all));
+	if (is_hidden)
+		client_give_up(o, client_disabled);
+}
+
 json_t *
 run_hotkeys(const struct options *o, const struct arguments *a, enum status *status)
 {
@@ -80,12 +96,15 @@ run_hotkeys(const struct options *o, const struct arguments *a, enum status *sta
 	(void)a;
 	(void)status;
 	answers_ask(&all);
+	answers_require_one(&all, STATUS_NO_SERVER);
 	for (unsigned i = 0; i < all.count; i++) {
 		if (all.stats[i] == NULL)
 			continue;
 		rate += figure_number(text_in(all.stats[i], "key_rate"));
 		add_node(keys, &all, i);
 	}
+	if (json_array_size(keys) == 0)
+		refuse_if_hidden(o);
 	keys = first_of(keys, SHOWN, "rate");
 	json_array_foreach(keys, j, one)
 	{
@@ -157,7 +176,8 @@ json_t *
 run_bigkeys(const struct options *o, const struct arguments *a, enum status *status)
 {
 	struct options patient = *o;
-	struct answers all = {.o = &patient, .group = "bigkeys", .figure = "items_seen"};
+	struct answers all = {
+	    .o = o, .patient = &patient, .group = "bigkeys", .figure = "items_seen"};
 	json_t *keys = json_array();
 	uint32_t n = wanted_number(a, SHOWN, BIG_MAX, "items");
 	const char *key;
@@ -166,6 +186,7 @@ run_bigkeys(const struct options *o, const struct arguments *a, enum status *sta
 	if (o->timeout_text == NULL && o->timeout < WALK_MS)
 		patient.timeout = WALK_MS;
 	answers_ask(&all);
+	answers_require_one(&all, STATUS_NO_SERVER);
 	for (unsigned i = 0; i < all.count; i++)
 		for (unsigned rank = 1;
 		     all.stats[i] != NULL && (key = answers_figure(&all, i, rank, "key")) != NULL;

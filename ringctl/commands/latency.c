@@ -40,6 +40,7 @@ run_latency(const struct options *o, const struct arguments *a, enum status *sta
 	(void)a;
 	(void)status;
 	answers_ask(&all);
+	answers_require_one(&all, STATUS_NO_SERVER);
 	for (unsigned i = 0; i < all.count; i++) {
 		json_t *name = all.t != NULL ? answers_name(&all, i) : json_string(o->server);
 		json_t *told = all.stats[i];

@@ -137,6 +137,7 @@ run_misses(const struct options *o, const struct arguments *a, enum status *stat
 	(void)a;
 	(void)status;
 	answers_ask(&all);
+	answers_require_one(&all, STATUS_NO_SERVER);
 	result = json_pack("{s:I}", "all", (json_int_t)sum_of(&all, "all"));
 	for (size_t i = 0; i < REASONS; i++)
 		(void)json_object_set_new(

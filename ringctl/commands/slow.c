@@ -67,6 +67,7 @@ run_slow(const struct options *o, const struct arguments *a, enum status *status
 
 	(void)status;
 	answers_ask(&all);
+	answers_require_one(&all, STATUS_NO_SERVER);
 	for (unsigned i = 0; i < all.count; i++)
 		for (unsigned rank = 1;
 		     all.stats[i] != NULL && answers_figure(&all, i, rank, "time") != NULL; rank++)

@@ -21,6 +21,8 @@ GROUP("Find the cause of a problem")
 COMMAND(latency,   "latency", "",                       0, 0, "show latency percentiles by node and request type")
 COMMAND(slow,      "slow",   "[N]",                     0, 1, "show the N slowest requests in the slow logs and what they waited for (default: 20)")
 COMMAND(hotkeys,   "hotkeys", "",                       0, 0, "show the most requested keys in the cluster")
+COMMAND(busiest,   "commands", "[N]",                   0, 1, "show the N busiest commands, with their calls and time (default: 20)")
+COMMAND(memory,    "memory", "[PREFIX]",                0, 1, "show items and bytes by key prefix, type, database and TTL; PREFIX drills down")
 COMMAND(bigkeys,   "bigkeys", "[N]",                    0, 1, "show the N largest items in the cluster (default: 20)")
 COMMAND(misses,    "misses", "",                        0, 0, "show why reads miss, hit ratios by key prefix, and whether more memory would help")
 

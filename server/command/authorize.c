@@ -22,7 +22,6 @@ groups_of_stats(struct slice line)
 	    {"bigkeys", NULL, USER_DUMP},
 	    {"hotkeys", NULL, USER_DUMP},
 	    {"nearkeys", NULL, USER_DUMP},
-	    {"misses", NULL, USER_DUMP},
 	    {"slow", NULL, USER_DUMP},
 	    {"activity", NULL, USER_DUMP},
 	    {"detail", "dump", USER_DUMP},
@@ -34,7 +33,11 @@ groups_of_stats(struct slice line)
 	struct slice word, next;
 
 	(void)proto_token_next(&line, &word);
-	(void)proto_token_next(&line, &next);
+	if (slice_is(word, "nodes"))
+		(void)proto_token_next(&line, &word);
+	/* With a prefix, even the totals show which keys exist. */
+	if (proto_token_next(&line, &next) && slice_is(word, "memory"))
+		return USER_DUMP;
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
 		if (slice_is(word, rows[i].word) &&
 		    (rows[i].next == NULL || slice_is(next, rows[i].next)))

@@ -256,7 +256,7 @@ latency_figures_of(
     struct latency_history *h, uint64_t rows, enum latency_window window, struct latency_figures *f)
 {
 	uint64_t counts[LATENCY_BUCKETS] = {0};
-	double tick;
+	double tick, ticks = 0;
 
 	ASSERT(rows >> LATENCY_ROWS == 0);
 	*f = (struct latency_figures){0};
@@ -265,10 +265,13 @@ latency_figures_of(
 		count_window(h, (unsigned)__builtin_ctzll(rows), window, counts);
 	tick = h->tick;
 	lock_release(&h->lock);
-	for (uint32_t b = 0; b < LATENCY_BUCKETS; b++)
+	for (uint32_t b = 0; b < LATENCY_BUCKETS; b++) {
 		f->count += counts[b];
+		ticks += (double)counts[b] * latency_middle(b);
+	}
 	if (f->count == 0)
 		return;
+	f->total = ticks * tick < 0x1p64 ? (uint64_t)(ticks * tick) : UINT64_MAX;
 	f->p50 = quantile(counts, f->count, 0.5, tick);
 	f->p90 = quantile(counts, f->count, 0.9, tick);
 	f->p99 = quantile(counts, f->count, 0.99, tick);

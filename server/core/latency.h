@@ -142,6 +142,7 @@ enum latency_window { LATENCY_ALL, LATENCY_1, LATENCY_10, LATENCY_60, LATENCY_WI
 struct latency_figures {
 	uint64_t count;
 	uint64_t p50, p90, p99, p999, p9999;
+	uint64_t total; /* of all requests */
 };
 
 struct latency_history;

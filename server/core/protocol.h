@@ -33,6 +33,9 @@ enum recognition { RECOGNITION_NO, RECOGNITION_YES, RECOGNITION_UNDECIDED };
 
 enum get_result { GET_RESULT_NONE, GET_RESULT_HIT, GET_RESULT_MISS };
 
+typedef void calls_visitor(
+    void *context, const char *protocol, const char *command, uint64_t calls, uint64_t usec);
+
 struct protocol_ops {
 	/* Whether WINDOW, the first bytes of a connection, is this protocol. Only RESP is asked. */
 	enum recognition (*recognise)(struct slice window);
@@ -134,6 +137,9 @@ struct protocol_ops {
 
 	/* W was woken by another thread or an alarm. Only RESP is told. */
 	void (*woken)(struct worker *w);
+
+	/* Reports the calls and the execution time of each command. NULL if they are not counted. */
+	void (*visit_calls)(const struct server *server, calls_visitor *visit, void *context);
 
 	/* Frees conn.session. NULL if the protocol has none. */
 	void (*free_session)(struct conn *c);

@@ -39,14 +39,17 @@ struct journal;
 struct link_start;
 struct listen;
 struct logins;
+struct memory_question;
 struct pools;
 struct prefixes;
 struct protocol_ops;
 struct push;
 struct recent;
 struct resp_server;
+struct sampler;
 struct settings;
 struct slow_log;
+struct stats_cursor;
 struct stats_group;
 struct stats_sink;
 struct store;
@@ -151,6 +154,10 @@ struct cluster_hooks {
 
 	/* Groups of statistics (server/stats/stats.h), up to one whose name is NULL. */
 	const struct stats_group *stats_groups;
+
+	/* Begins `stats nodes memory` for Q, or `stats nodes commands` if Q is NULL. NULL if memory is
+	 * out. */
+	struct stats_cursor *(*gather)(struct conn *c, const struct memory_question *q);
 
 	/* Executes commands for keys of other nodes, see server/command/routes.h. */
 	const struct command_routes *routes;
@@ -267,6 +274,8 @@ struct server {
 	const struct pools_hooks *pools_hooks;
 
 	struct health health; /* has its own lock */
+
+	struct sampler *sampler; /* exec: see server/stats/memory.h */
 };
 
 /* A client's flush is about to take effect. */

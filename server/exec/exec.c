@@ -25,6 +25,7 @@
 #include "server/exec/watch.h"
 #include "server/push/push.h"
 #include "server/settings/settings.h"
+#include "server/stats/memory.h"
 #include "server/stats/pools.h"
 #include "server/stats/prefix.h"
 #include "server/stats/slow.h"
@@ -102,6 +103,7 @@ exec_init(struct server *server)
 	    (struct conn_handler){"conn_nread", exec_step_stream, stream_free};
 	server->prefixes = prefixes_new(server->settings->prefix_delimiter);
 	server->recent = recent_new(server->settings->prefix_delimiter);
+	server->sampler = sampler_new();
 	server->watchers = watchers_new(server->store, server->clock, &server->watched);
 	server->uploads = uploads_new();
 	server->slow =
@@ -110,7 +112,7 @@ exec_init(struct server *server)
 	server->pause = pause_new();
 	if (good && server->push != NULL && server->prefixes != NULL && server->recent != NULL &&
 	    server->watchers != NULL && server->uploads != NULL && server->slow != NULL &&
-	    server->pause != NULL) {
+	    server->pause != NULL && server->sampler != NULL) {
 		latency_set_limit(server->latency, server->settings->slow_threshold);
 		return true;
 	}
@@ -126,6 +128,7 @@ exec_fini(struct server *server)
 	slow_log_free(&server->slow);
 	uploads_free(&server->uploads);
 	watchers_free(&server->watchers);
+	sampler_free(&server->sampler);
 	recent_free(&server->recent);
 	prefixes_free(&server->prefixes);
 	server_fini(server);

@@ -11,6 +11,7 @@
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
 #include "server/settings/settings.h"
+#include "server/stats/memory.h"
 #include "server/stats/prefix.h"
 
 /* The sink of memcached's lines. */
@@ -133,15 +134,15 @@ figures_free(struct conn_report *report)
 	free(r);
 }
 
-/* Begins a report that tells the figures of OUT's group. */
+/* Begins a report that tells the figures of CURSOR, which is NULL if memory was out. */
 static void
-answer_long(struct stats_out *out)
+answer_long(struct stats_out *out, struct stats_cursor *cursor)
 {
-	struct figures_report *r = malloc(sizeof(*r));
-	struct stats_cursor *cursor = r != NULL ? out->sink.group->begin(out->conn) : NULL;
+	struct figures_report *r = cursor != NULL ? malloc(sizeof(*r)) : NULL;
 
-	if (cursor == NULL) {
-		free(r);
+	if (r == NULL) {
+		if (cursor != NULL)
+			cursor->free(cursor);
 		no_memory(out);
 		return;
 	}
@@ -157,7 +158,7 @@ stats_answer(struct stats_out *out, const struct stats_group *group)
 	ASSERT((group->tell == NULL) != (group->begin == NULL));
 	out->sink.group = group;
 	if (group->tell == NULL) {
-		answer_long(out);
+		answer_long(out, group->begin(out->conn));
 		return;
 	}
 	group->tell(out->conn, &out->sink);
@@ -407,6 +408,53 @@ bigkeys(struct stats_out *out, struct slice arguments UNUSED)
 		refuse(out, REPLY_BIGKEYS_OFF);
 }
 
+/* Reads the arguments of `stats memory` into Q. False after a refusal. */
+static bool
+take_memory_question(struct stats_out *out, struct slice arguments, struct memory_question *q)
+{
+	struct slice prefix, surplus;
+
+	(void)proto_token_next(&arguments, &prefix);
+	if (!memory_question_init(q, prefix, stats_shows_names(out->conn)) ||
+	    proto_token_next(&arguments, &surplus))
+		refuse(out, REPLY_STATS_MEMORY_USAGE);
+	else if (q->prefix_len > 0 && !q->shows_names)
+		refuse(out, REPLY_MEMORY_PREFIX_OFF);
+	else
+		return true;
+	return false;
+}
+
+static void
+memory(struct stats_out *out, struct slice arguments)
+{
+	struct memory_question q;
+
+	if (take_memory_question(out, arguments, &q))
+		answer_long(out, stats_memory(out->conn, &q));
+}
+
+/* `stats nodes GROUP`. A standalone server answers as to `stats GROUP`. */
+static void
+nodes(struct stats_out *out, struct slice arguments)
+{
+	struct conn *c = out->conn;
+	const struct cluster_hooks *cluster =
+	    c->worker->cluster != NULL ? c->worker->server->cluster_hooks : NULL;
+	struct memory_question q;
+	struct slice group;
+
+	(void)proto_token_next(&arguments, &group);
+	if (slice_is(group, "commands") && cluster == NULL)
+		stats_answer(out, stats_group_find(c->worker, group));
+	else if (slice_is(group, "commands"))
+		answer_long(out, cluster->gather(c, NULL));
+	else if (!slice_is(group, "memory"))
+		refuse(out, REPLY_ERROR);
+	else if (take_memory_question(out, arguments, &q))
+		answer_long(out, cluster != NULL ? cluster->gather(c, &q) : stats_memory(c, &q));
+}
+
 static void
 detail(struct stats_out *out, struct slice arguments)
 {
@@ -480,6 +528,8 @@ static const struct {
     {"detail", detail},
     {"cachedump", cachedump},
     {"bigkeys", bigkeys},
+    {"memory", memory},
+    {"nodes", nodes},
     {"extstore", no_extstore},
     {"replication", no_replication},
 };

@@ -23,6 +23,7 @@ server_http_libhttp_a_SOURCES = \
 	server/http/session.c server/http/session.h \
 	server/http/shared_text.c server/http/shared_text.h \
 	server/http/tokens.c server/http/tokens.h \
+	server/http/usage.c \
 	server/http/view.c \
 	server/http/tbl/memcached.h
 EXTRA_DIST += server/http/README.md

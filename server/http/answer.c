@@ -47,6 +47,8 @@ static const struct path {
     {"/v1/cluster", "GET, HEAD", ACCESS_CLIENT, view_cluster},
     {"/v1/overview", "GET, HEAD", ACCESS_KEYS, view_overview},
     {"/v1/activity", "GET, HEAD", ACCESS_KEYS, view_activity},
+    {"/v1/memory", "GET, HEAD", ACCESS_CLIENT, usage_memory},
+    {"/v1/commands", "GET, HEAD", ACCESS_CLIENT, usage_commands},
     {"/v1/stats", "GET, HEAD", ACCESS_CLIENT, view_stats},
     {"/v1/stats/", "GET, HEAD", ACCESS_STATS, view_stats},
     {"/v1/admin/cluster/rebalance", "POST", ACCESS_ADMIN, jobs_rebalance},

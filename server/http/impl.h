@@ -121,6 +121,12 @@ void view_stats(struct http_site *site, struct evhttp_request *request, const ch
 void view_activity(struct http_site *site, struct evhttp_request *request, const char *rest);
 void view_fini(struct http_site *site);
 
+/* ---------------------------------------------------------------- usage.c */
+
+/* Report what fills the memory, and the busiest commands, of the whole cluster. */
+void usage_memory(struct http_site *site, struct evhttp_request *request, const char *rest);
+void usage_commands(struct http_site *site, struct evhttp_request *request, const char *rest);
+
 /* ---------------------------------------------------------------- jobs.c */
 
 /* Begins a job, and tells of the job ID. */

@@ -21,6 +21,7 @@
 #include "server/membership/sidecar/follow.h"
 #include "server/membership/status/activity.h"
 #include "server/membership/status/discovery.h"
+#include "server/membership/status/gather.h"
 #include "server/membership/status/stats.h"
 #include "server/membership/thread.h"
 #include "server/membership/upgrade/compat.h"
@@ -383,6 +384,7 @@ static const struct cluster_hooks cluster_hooks = {
     .permits = compat_ask,
     .permits_0_4 = compat_ask_0_4,
     .stats_groups = stats_groups,
+    .gather = membership_gather,
     .routes = &forward_routes,
 };
 

@@ -384,6 +384,7 @@ static const struct protocol_ops resp_protocol = {
     .check_stall = resp_check_stall,
     .is_paused = resp_is_paused,
     .woken = woken,
+    .visit_calls = resp_tally_visit,
     .free_session = resp_session_free,
     .latency = LATENCY_RESP,
     .frame_version = FRAME_VERSION_REDIS,

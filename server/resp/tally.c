@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "server/command/command.h"
+#include "server/resp/tools.h"
 
 #include "server/settings/settings.h"
 
@@ -120,6 +121,35 @@ resp_tally_reset(const struct server *server)
 	sum_since_start(server, &sum);
 	for (size_t i = 0; i < COUNTERS; i++)
 		store_relaxed(&counters_of(server->resp->tallies)[i], counters_of(&sum)[i]);
+}
+
+/* The counter at OFFSET of the command OP, since the last reset. */
+static uint64_t
+command_sum(const struct server *server, unsigned op, size_t offset)
+{
+	const size_t i = ((op - OP_RESP_INVALID) * sizeof(struct resp_command_tally) + offset) /
+	    sizeof(uint64_t);
+	const uint64_t before = load_relaxed(&counters_of(server->resp->tallies)[i]);
+	uint64_t sum = 0;
+
+	for (uint32_t id = 0; id < server->worker_count; id++)
+		sum += load_relaxed(&counters_of(resp_tally_of(server->workers[id]))[i]);
+	return sum > before ? sum - before : 0;
+}
+
+void
+resp_tally_visit(const struct server *server, calls_visitor *visit, void *context)
+{
+	for (unsigned op = RESP_OP_FIRST; op < RESP_OP_END; op++) {
+		const uint64_t calls =
+		    command_sum(server, op, offsetof(struct resp_command_tally, calls));
+
+		if (calls > 0 && resp_is_public(op))
+			visit(context, "redis", resp_row(op)->name, calls,
+			    latency_microseconds(server->latency,
+				command_sum(
+				    server, op, offsetof(struct resp_command_tally, ticks))));
+	}
 }
 
 void

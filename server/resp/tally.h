@@ -11,6 +11,7 @@
 
 #include "proto/resp/table.h"
 #include "server/command/command.h"
+#include "server/core/protocol.h"
 #include "server/core/worker.h"
 #include "server/resp/session.h"
 #include "server/settings/settings.h"
@@ -101,6 +102,9 @@ void resp_tally_error(const struct worker *w, const char *message);
 /* Adds up all workers' counts since the last reset. */
 void resp_tally_sum(const struct server *server, struct resp_tally *sum);
 void resp_tally_reset(const struct server *server);
+
+/* See protocol_ops.visit_calls. */
+void resp_tally_visit(const struct server *server, calls_visitor *visit, void *context);
 
 /* The requests of all protocols in WINDOW. */
 uint64_t resp_tally_requests(const struct server *server, enum latency_window window);

@@ -1,11 +1,14 @@
 noinst_LIBRARIES += server/stats/libstats.a
 server_stats_libstats_a_SOURCES = \
+	server/stats/estimate.c server/stats/estimate.h \
 	server/stats/impl.h \
+	server/stats/memory.c server/stats/memory.h \
 	server/stats/pools.c server/stats/pools.h \
 	server/stats/prefix.c server/stats/prefix.h \
 	server/stats/process.c server/stats/process.h \
 	server/stats/slow.c server/stats/slow.h \
 	server/stats/stats.c server/stats/stats.h \
+	server/stats/stats_commands.c \
 	server/stats/stats_conns.c \
 	server/stats/stats_general.c \
 	server/stats/stats_hotkeys.c \

@@ -13,6 +13,7 @@ void stats_items(struct conn *c, struct stats_sink *sink);
 void stats_slabs(struct conn *c, struct stats_sink *sink);
 void stats_threads(struct conn *c, struct stats_sink *sink);
 void stats_latency(struct conn *c, struct stats_sink *sink);
+void stats_commands(struct conn *c, struct stats_sink *sink);
 void stats_misses(struct conn *c, struct stats_sink *sink);
 void stats_evictions(struct conn *c, struct stats_sink *sink);
 void stats_journal(struct conn *c, struct stats_sink *sink);

@@ -1,14 +1,20 @@
 /* server/stats/stats.c: the list of groups, and helpers for sinks and cursors. */
 #include "server/stats/stats.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/losses.h"
+#include "server/core/logins.h"
 #include "server/core/slow.h"
 #include "server/core/worker.h"
+#include "server/settings/settings.h"
 #include "server/stats/impl.h"
 #include "server/stats/prefix.h"
+
+/* Lines that stats_tell_lines takes at a time. */
+#define PIECE 64u
 
 void
 stats_number_as_text(struct stats_sink *sink, const struct stats_figure *figure,
@@ -24,6 +30,31 @@ void
 stats_cursor_free(struct stats_cursor *cursor)
 {
 	free(cursor);
+}
+
+bool
+stats_shows_names(const struct conn *c)
+{
+	const struct user *user = conn_user(c);
+
+	return load_relaxed(&c->worker->server->settings->dump_enabled) &&
+	    (user != NULL ? user_shares(user, USER_DUMP) : c->authenticated);
+}
+
+bool
+stats_tell_lines(struct stats_sink *sink, struct slice *lines)
+{
+	char text[512];
+	const struct stats_figure figure = {text, STATS_TEXT, "", "a line of an answer", false};
+
+	for (unsigned i = 0; i < PIECE && lines->len > 0; i++) {
+		struct slice value = slice_take_until(lines, '\n');
+		const struct slice name = slice_take_until(&value, ' ');
+
+		(void)snprintf(text, sizeof(text), "%.*s", (int)name.len, name.ptr);
+		stats_text(sink, &figure, NULL, value);
+	}
+	return lines->len > 0;
 }
 
 void
@@ -55,6 +86,7 @@ static const struct stats_group groups[] = {
     {.name = "conns", .begin = stats_conns},
     {.name = "threads", .tell = stats_threads},
     {.name = "latency", .tell = stats_latency},
+    {.name = "commands", .tell = stats_commands},
     {.name = "detail dump", .begin = stats_prefixes},
     {.name = "journal", .tell = stats_journal}, /* only with --data-dir */
     {.name = "warm", .tell = stats_warm},       /* only with --warm-from */

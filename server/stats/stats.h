@@ -163,6 +163,12 @@ const struct stats_group *stats_group_find(const struct worker *w, struct slice 
 /* Tells SINK all figures of GROUP, which has no cursor or is brief, for W itself. False where memory is out. */
 bool stats_group_tell(struct worker *w, const struct stats_group *group, struct stats_sink *sink);
 
+/* Whether the client of C may see key names and prefixes: it needs `dump`, and -X forbids it. */
+bool stats_shows_names(const struct conn *c);
+
+/* Takes some lines "<name> <value>\n" off LINES, and tells them as texts. False after the last. */
+bool stats_tell_lines(struct stats_sink *sink, struct slice *lines);
+
 /* Sets the counters of SERVER to 0, and empties the slow log. Any thread. */
 void stats_reset(struct server *server);
 

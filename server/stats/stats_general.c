@@ -434,13 +434,12 @@ tell_prefix(struct stats_sink *sink, const struct recent_prefix *prefix)
 
 /* They are a group of their own to the sink, which names figures by it. */
 static void
-tell_prefixes(const struct server *server, struct stats_sink *sink)
+tell_prefixes(const struct conn *c, struct stats_sink *sink)
 {
 	static const struct stats_group prefixes = {.name = "prefixes", .prefix = "prefix:"};
 	const struct stats_group *group = sink->group;
 	struct recent_prefix top[RECENT_TOP];
-	unsigned count =
-	    load_relaxed(&server->settings->dump_enabled) ? recent_top(server->recent, top) : 0;
+	unsigned count = stats_shows_names(c) ? recent_top(c->worker->server->recent, top) : 0;
 
 	sink->group = &prefixes;
 	for (unsigned i = 0; i < count; i++)
@@ -481,7 +480,7 @@ stats_misses(struct conn *c, struct stats_sink *sink)
 	    "sampling rate of the miss estimates: one key in this number");
 	tell_advice(sink, &m,
 	    first < sum.get_misses ? (double)(first + 1) / (double)(sum.get_misses + 1) : 1);
-	tell_prefixes(w->server, sink);
+	tell_prefixes(c, sink);
 }
 
 /* ---------------------------------------------------------------- stats evictions */

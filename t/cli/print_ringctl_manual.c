@@ -182,6 +182,10 @@ static const char tail[] =
     "seconds (default: 600), it exits with the status of the remaining problem. Times accept a unit: 90s, 5m.\n";
 
 static const char backups[] =
+    ".SH MEMORY\n"
+    "\\fBmemory\\fR counts each key once. It is exact up to 100,000 items per node; above that it takes a sample and shows the errors.\n"
+    "In a prefix, * stands for ids, as in \\fBringctl memory 'user:*:'\\fR. Prefixes and keys need the permission dump.\n"
+    "If a node does not answer, \\fBmemory\\fR and \\fBcommands\\fR show the other nodes and fail.\n"
     ".SH BACKUP AND RESTORE\n"
     ".B ringctl backup\n"
     "reads each key once from its primary, also if the topology changes meanwhile. It needs the dump and read permissions.\n"

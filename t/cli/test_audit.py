@@ -148,13 +148,14 @@ class Prefixes(unittest.TestCase):
                 return "private" in str(ops.stats("misses"))
 
             testlib.wait_for(prefix_is_counted, "the prefix in stats misses")
-            self.assertEqual(own.ask(b"stats misses\r\n"), REFUSED)
-            for group in ("", "settings", "config", "items", "slabs", "sizes", "conns", "threads", "latency", "evictions", "hotkeys"):
+            self.assertGreaterEqual(int(own.stats("misses")["all"]), 2000)
+            for group in ("", "settings", "config", "items", "slabs", "sizes", "conns", "threads", "latency", "evictions", "hotkeys", "misses"):
                 self.assertNotIn(b"private", answer_to(own, "stats " + group), group)
             binary, _ = sasl(server, "own")
             binary.send(packet(0x10, key=b"misses"))
-            self.assertEqual(status_of(binary), 0x20)
-            self.assertEqual(ask(port, "/v1/stats/misses", **basic("own:secret"))[0], 403)
+            self.assertRegex(binary.until(b"\x81\x10" + bytes(22)), rb"(?s)\A(?!.*private).*never_there")
+            status, _, body = ask(port, "/v1/stats/misses", **basic("own:secret"))
+            self.assertEqual((status, b"never_there" in body, b"private" in body), (200, True, False))
             for headers, shown in (({}, False), (basic("ops:secret"), True), (basic("reader:secret"), False), (basic("ops:wrong"), False),
                                    ({"Authorization": "Bearer " + TOKEN}, True), ({"Authorization": "Bearer wrong"}, False)):
                 status, _, body = ask(port, "/metrics", **headers)

@@ -56,7 +56,7 @@ TEXT = {
     "SLOW_THRESHOLD": [("slow_threshold 0", "administer")],
     "STATS": [("stats", ""), ("stats settings", ""), ("stats reset", "administer"), ("stats detail off", "administer"), ("stats detail dump", "dump"),
               ("stats cachedump 1 1", "dump"), ("stats hotkeys", "dump"), ("stats slow", "dump"), ("stats bigkeys", "dump"),
-              ("stats misses", "dump")],
+              ("stats misses", ""), ("stats memory", ""), ("stats memory k", "dump"), ("stats nodes memory k", "dump"), ("stats commands", "")],
     "FLUSH_PREFIX": [("flush_prefix k", "flush"), ("flush_prefix k noreply", "flush")],
     "FLUSH_ALL": [("flush_all", "flush"), ("flush_all 0 noreply", "flush")],
     "QUIT": [("quit", "")],

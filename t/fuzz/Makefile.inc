@@ -47,6 +47,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_sort \
 	t/fuzz/fuzz_stream \
 	t/fuzz/fuzz_topology \
+	t/fuzz/fuzz_usage \
 	t/fuzz/fuzz_users \
 	t/fuzz/fuzz_vote \
 	t/fuzz/fuzz_wake \
@@ -113,6 +114,7 @@ t_fuzz_fuzz_settings_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_sort_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_stream_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_topology_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
+t_fuzz_fuzz_usage_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER) $(LIBS_PROTO) $(JANSSON_LIBS) -lm
 t_fuzz_fuzz_users_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_vote_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)
 t_fuzz_fuzz_wake_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)

@@ -199,7 +199,7 @@ def bearer(token):
 
 
 PATHS = [("GET", "/v1/cache/a"), ("PUT", "/v1/cache/a"), ("DELETE", "/v1/cache/a"), ("GET", "/v1/cluster"), ("GET", "/v1/overview"), ("GET", "/v1/stats"),
-         ("DELETE", "/v1/prefixes/a"),
+         ("DELETE", "/v1/prefixes/a"), ("GET", "/v1/memory"), ("GET", "/v1/commands"),
          ("GET", "/v1/stats/items"), ("GET", "/v1/activity"), ("POST", "/v1/admin/cluster/rebalance"), ("GET", "/v1/admin/jobs/1")]
 
 

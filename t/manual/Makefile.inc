@@ -10,6 +10,7 @@ SCRIPT_TESTS += \
 	t/manual/install.py \
 	t/manual/kubernetes.py \
 	t/manual/memcached.py \
+	t/manual/memory.py \
 	t/manual/migration.py \
 	t/manual/monitoring.py \
 	t/manual/pages.py \

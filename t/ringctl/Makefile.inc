@@ -2,6 +2,7 @@ SCRIPT_TESTS += \
 	t/ringctl/backup_cluster.py \
 	t/ringctl/databases.py \
 	t/ringctl/by_hand.py \
+	t/ringctl/memory.py \
 	t/ringctl/promote.py \
 	t/ringctl/shutdown.py \
 	t/ringctl/test_backup.py \

@@ -149,9 +149,9 @@ static void
 test_all_groups(void **state)
 {
 	static const char *const names[] = {"", "settings", "config", "items", "slabs", "sizes",
-	    "conns", "threads", "latency", "detail dump", "pubsub", "losses", "misses", "evictions",
-	    "pools", "hotkeys", "slow", "cluster", "activity", "node", "replication", "near",
-	    "nearkeys", "grant", "holders", "sidecar"};
+	    "conns", "threads", "latency", "commands", "detail dump", "pubsub", "losses", "misses",
+	    "evictions", "pools", "hotkeys", "slow", "cluster", "activity", "node", "replication",
+	    "near", "nearkeys", "grant", "holders", "sidecar"};
 	static struct recorder r;
 	static struct nodes ns;
 	const struct stats_group *group = NULL;

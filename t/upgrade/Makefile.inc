@@ -13,6 +13,7 @@ SCRIPT_TESTS += \
 	t/upgrade/functions.py \
 	t/upgrade/journal.py \
 	t/upgrade/memory_file.py \
+	t/upgrade/memory_report.py \
 	t/upgrade/pools.py \
 	t/upgrade/redis_data.py \
 	t/upgrade/rest.py \

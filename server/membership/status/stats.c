@@ -28,6 +28,7 @@
 #include "server/membership/membership.h"
 #include "server/membership/repair/room.h"
 #include "server/membership/status/coverage.h"
+#include "server/membership/status/gather.h"
 #include "server/membership/upgrade/compat.h"
 #include "server/membership/upgrade/downgrade.h"
 #include "server/replicate/attach.h"
@@ -185,7 +186,8 @@ static void tell_voters(struct stats_sink *sink, const struct cluster_worker *cw
 
 /* Without a body the frame asks for the figures that `stats cluster` has of each node; that is what other nodes ask
  * for. An operator may ask for "replication", "compat", "job" (which includes the voters), "latency",
- * "hotkeys", "holders", "misses", "slow", "pools", "losses", "settings" or "config", which nodes that do not know them take for
+ * "hotkeys", "holders", "misses", "slow", "pools", "losses", "commands", "memory" (gather.h),
+ * "settings" or "config", which nodes that do not know them take for
  * the same question. */
 bool
 membership_on_stats(struct link *l, const struct frame *frame)
@@ -193,8 +195,11 @@ membership_on_stats(struct link *l, const struct frame *frame)
 	struct reply_sink r = {.sink = {.number = stats_number_as_text, .text = send_text},
 	    .link = l,
 	    .id = frame->id};
+	struct slice arguments = frame->body;
 
-	if (slice_is(frame->body, "replication")) {
+	if (slice_take_prefix(&arguments, "memory ")) {
+		gather_answer_memory(link_worker(l), arguments, &r.sink);
+	} else if (slice_is(frame->body, "replication")) {
 		replicate_tell_figures(link_worker(l), &r.sink);
 	} else if (slice_is(frame->body, "compat")) {
 		downgrade_tell(link_worker(l)->cluster->cluster, &r.sink);
@@ -211,7 +216,7 @@ membership_on_stats(struct link *l, const struct frame *frame)
 	    slice_is(frame->body, "misses") || slice_is(frame->body, "slow") ||
 	    slice_is(frame->body, "holders") || slice_is(frame->body, "settings") ||
 	    slice_is(frame->body, "config") || slice_is(frame->body, "pools") ||
-	    slice_is(frame->body, "losses")) {
+	    slice_is(frame->body, "commands") || slice_is(frame->body, "losses")) {
 		(void)stats_group_tell(
 		    link_worker(l), stats_group_find(link_worker(l), frame->body), &r.sink);
 	} else {
