@@ -28,6 +28,7 @@ LIBS_AGREEMENT = cluster/agreement/libagreement.a $(LIBS_CLUSTER)
 LIBS_AUTH = auth/libauth.a $(LIBS_BASE) $(LIBCRYPTO_LIBS)
 LIBS_NET = net/libnet.a $(LIBS_CLUSTER)
 LIBS_IMPORT = ringctl/import/libparsers.a $(LIBS_PROTO) $(JANSSON_LIBS) $(LIBCRYPTO_LIBS)
+LIBS_AOF = ringctl/aof/libparsers.a ringctl/replay/libtranslate.a $(LIBS_PROTO) $(XXHASH_LIBS)
 # The rooms of the server, from the top down: each calls those behind it only.
 LIBS_JOURNAL = server/journal/libjournal.a cluster/libcluster.a $(LIBS_ITEMS)
 LIBS_SETTINGS = server/settings/libsettings.a server/journal/libjournal.a \
@@ -95,6 +96,8 @@ include server/main/Makefile.inc
 include ringctl/Makefile.inc
 include ringctl/commands/Makefile.inc
 include ringctl/backup/Makefile.inc
+include ringctl/replay/Makefile.inc
+include ringctl/aof/Makefile.inc
 include ringctl/import/Makefile.inc
 include ringctl/export/Makefile.inc
 include bench/Makefile.inc

@@ -27,5 +27,6 @@ ringctl_ringctl_SOURCES = \
 	ringctl/tbl/skips.h \
 	ringctl/tbl/statuses.h
 ringctl_ringctl_LDADD = ringctl/import/libredis.a ringctl/import/libparsers.a \
+	ringctl/aof/libparsers.a ringctl/replay/libtranslate.a \
 	server/resp/libresp.a $(LIBS_JOURNAL) \
 	net/libnet.a auth/libauth.a $(LIBS_AGREEMENT) $(LIBS_PROTO) $(HIREDIS_LIBS) $(JANSSON_LIBS)

@@ -138,6 +138,17 @@ fleet_has_keys(const struct fleet *f, unsigned node)
 	return t == NULL || (topology_node(t, node)->eligible && !topology_node(t, node)->witness);
 }
 
+unsigned
+fleet_replicas(const struct fleet *f)
+{
+	const unsigned replicas = f->topology != NULL ? topology_options(f->topology)->replicas : 0;
+	unsigned holders = 0;
+
+	for (unsigned i = 0; i < fleet_count(f); i++)
+		holders += fleet_has_keys(f, i);
+	return holders > replicas ? replicas : holders - (holders > 0);
+}
+
 uint32_t
 fleet_point(const struct fleet *f, struct slice key)
 {

@@ -34,6 +34,9 @@ struct slice fleet_name(const struct fleet *f, unsigned node);
 /* Whether NODE is a primary or a replica: it is no witness, and has not failed over. */
 bool fleet_has_keys(const struct fleet *f, unsigned node);
 
+/* Returns how many replicas can confirm a write. */
+unsigned fleet_replicas(const struct fleet *f);
+
 /* Returns the point of KEY on the ring, which no change of the topology moves. */
 uint32_t fleet_point(const struct fleet *f, struct slice key);
 

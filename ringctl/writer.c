@@ -525,18 +525,6 @@ pipe_send(struct writer_lane *lane, unsigned node)
 	send_in_windows(p);
 }
 
-/* Returns how many replicas can confirm a write. */
-static unsigned
-replicas_of(const struct fleet *f)
-{
-	const unsigned replicas = f->topology != NULL ? topology_options(f->topology)->replicas : 0;
-	unsigned holders = 0;
-
-	for (unsigned i = 0; i < fleet_count(f); i++)
-		holders += fleet_has_keys(f, i);
-	return holders > replicas ? replicas : holders - (holders > 0);
-}
-
 static void
 pipes_init(struct writer_lane *lane)
 {
@@ -547,7 +535,7 @@ pipes_init(struct writer_lane *lane)
 	lane->pipes = allocated(calloc(count, sizeof(*lane->pipes)));
 	lane->pipe_count = count;
 	lane->batch_bytes = share > BATCH_BYTES_MIN ? share : BATCH_BYTES_MIN;
-	lane->replicas = replicas_of(&lane->fleet);
+	lane->replicas = fleet_replicas(&lane->fleet);
 }
 
 static void

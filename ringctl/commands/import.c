@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 
+#include "ringctl/aof/aof.h"
 #include "ringctl/import/copy.h"
 #include "ringctl/import/file.h"
 #include "ringctl/import/rdb_load.h"
@@ -36,38 +37,57 @@ import_servers(const struct options *o, char *url)
 	return sink;
 }
 
+static json_t *
+result_of(struct sink *sink, enum status *status)
+{
+	json_t *result = sink_result(sink, status);
+
+	sink_free(&sink);
+	return result;
+}
+
 static struct sink *
-import_file(const struct options *o, const char *path)
+import_items(const struct options *o, struct file_input *in)
+{
+	struct sink *sink;
+
+	if (o->has_redis_db && !rdb_file_has_magic(file_head(in)))
+		die(STATUS_USAGE, "--redis-db applies only to redis:// and the files of Redis");
+	sink = sink_new(o);
+	if (rdb_file_has_magic(file_head(in)))
+		rdb_import(o, in, sink);
+	else
+		file_import(in, sink);
+	return sink;
+}
+
+static json_t *
+import_file(const struct options *o, const char *path, enum status *status)
 {
 	struct file_input in;
-	struct sink *sink;
+	json_t *result;
 
 	if (o->import.has_parallel || o->import.hash != NULL || o->import.user != NULL ||
 	    o->import.tls || o->import.key != NULL)
 		die(STATUS_USAGE,
 		    "--parallel and the --source options apply only to memcached:// and redis://");
+	if (aof_is_directory(path))
+		return aof_import(o, path, NULL, status);
 	file_input_init(&in, path);
-	if (o->has_redis_db && !rdb_file_has_magic(file_head(&in)))
-		die(STATUS_USAGE, "--redis-db applies only to redis:// and the files of Redis");
-	sink = sink_new(o);
-	if (rdb_file_has_magic(file_head(&in)))
-		rdb_import(o, &in, sink);
-	else
-		file_import(&in, sink);
+	result = aof_is_file(path, &in) ? aof_import(o, path, &in, status)
+					: result_of(import_items(o, &in), status);
 	file_input_fini(&in);
-	return sink;
+	return result;
 }
 
 json_t *
 run_import(const struct options *o, const struct arguments *a, enum status *status)
 {
 	char *source = a->words[0];
-	struct sink *sink = url_has_scheme(slice_of_string(source)) ? import_servers(o, source)
-								    : import_file(o, source);
-	json_t *result = sink_result(sink, status);
 
-	sink_free(&sink);
-	return result;
+	if (url_has_scheme(slice_of_string(source)))
+		return result_of(import_servers(o, source), status);
+	return import_file(o, source, status);
 }
 
 static void
@@ -90,6 +110,8 @@ print_import(json_t *result)
 	    human_count(count, (uint64_t)imported), imported == 1 ? "" : "s",
 	    human_bytes(bytes, (uint64_t)number_in(result, "bytes_read")),
 	    human_duration(duration, (uint64_t)(number_in(result, "milliseconds") + 999) / 1000));
+	print_count(json_is_true(json_object_get(result, "dry_run")) ? "would replay" : "replayed",
+	    number_in(result, "commands"), "commands of the AOF");
 	skips_print(result);
 	print_count("kept", number_in(result, "rewritten"),
 	    "not deleted again, because a client of the target has written to the key");

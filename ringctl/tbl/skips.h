@@ -21,6 +21,7 @@ SKIP(MOVED,      "moved",       "skipped", true,  "moved to another Redis Cluste
 SKIP(UNREADABLE, "unreadable",  "skipped", true,  "the source refused to return it")
 SKIP(NO_MEMORY,  "no_memory",   "skipped", true,  "the target or its pool is full, or the key needs more than half of its -m")
 SKIP(INVALID,    "invalid",     "skipped", true,  "invalid line")
+SKIP(NOT_REPLAYED, "not_replayed", "skipped", true, "a command of the AOF could not be applied to it")
 SKIP(STRIPPED,   "stripped",    "stripped", true, "imported without state that Ringcache does not have")
 SKIP(FLAGS,      "flags_lost",  "stripped", true, "exported without its memcached flags, which only JSON Lines and memcached keep")
 SKIP(FIELD_TTLS, "field_ttls_lost", "stripped", true, "exported without the TTLs of its fields; they need --for=redis-7.4 or --for=valkey-9")

@@ -3,6 +3,8 @@
 FUZZ_TARGETS = \
 	t/fuzz/fuzz_acl \
 	t/fuzz/fuzz_announce \
+	t/fuzz/fuzz_aof \
+	t/fuzz/fuzz_aof_manifest \
 	t/fuzz/fuzz_auth \
 	t/fuzz/fuzz_backup \
 	t/fuzz/fuzz_bench \
@@ -70,6 +72,8 @@ EXTRA_DIST += t/corpus t/fuzz/parse.h
 
 t_fuzz_fuzz_acl_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_announce_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
+t_fuzz_fuzz_aof_LDADD = $(FUZZ_MAIN) $(LIBS_AOF)
+t_fuzz_fuzz_aof_manifest_LDADD = $(FUZZ_MAIN) $(LIBS_AOF)
 t_fuzz_fuzz_auth_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_backup_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_bench_CPPFLAGS = $(AM_CPPFLAGS) $(HIREDIS_CFLAGS)

@@ -35,6 +35,7 @@ EXTRA_DIST += \
 	t/lib/preload.py \
 	t/lib/random.h \
 	t/lib/redis_nodes.py \
+	t/lib/redis_model.py \
 	t/lib/redis_servers.py \
 	t/lib/resp.py \
 	t/lib/restartable.py \

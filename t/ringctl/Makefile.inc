@@ -9,12 +9,16 @@ SCRIPT_TESTS += \
 	t/ringctl/test_completion.py \
 	t/ringctl/test_export.py \
 	t/ringctl/test_import.py \
+	t/ringctl/test_import_aof.py \
 	t/ringctl/test_jobs.py \
 	t/ringctl/test_ringctl_config.py \
 	t/ringctl/test_ringctl_output.py \
 	t/ringctl/test_top.py
 THREAD_TESTS += t/ringctl/test_jobs.py
 EXTRA_DIST += t/ringctl/backups.py t/ringctl/version-1.rcb
+
+CRITERION_UNIT += t/ringctl/test_replay_parts
+t_ringctl_test_replay_parts_LDADD = $(LIBS_AOF) $(CRITERION_LIBS)
 
 CRITERION_UNIT += t/ringctl/test_import_parsers
 t_ringctl_test_import_parsers_LDADD = $(LIBS_IMPORT) $(CRITERION_LIBS)

@@ -1,0 +1,317 @@
+/* ringctl/replay/target.c: see target.h. */
+#include "ringctl/replay/target.h"
+
+#include <errno.h>
+
+#include "proto/resp/write.h"
+
+#define REPLY_LINE_MAX  ((size_t)128 << 10)
+#define CONNECT_TIMEOUT 10000 /* milliseconds */
+#define IDLE_MS         500u  /* a server closes idle connections after a second at the earliest */
+
+static const char silent[] = "the server does not answer Redis commands";
+
+static const char *
+explain(struct session *s, int error)
+{
+	if (error == EAGAIN || error == ETIMEDOUT)
+		return silent;
+	return secure_failure(&s->channel, "the server closed the connection");
+}
+
+struct slice
+target_number(char text[NUMBER_U64_MAX_LEN], uint64_t number)
+{
+	return slice_of(text, (size_t)(number_format_u64(text, number) - text));
+}
+
+void
+target_encode(struct buffer *b, const struct slice *argv, uint32_t argc)
+{
+	size_t most = RESP_HEAD_MAX;
+	char *p;
+
+	for (uint32_t i = 0; i < argc; i++)
+		most += RESP_HEAD_MAX + argv[i].len + 2;
+	p = resp_write_head(buffer_reserve(b, most), '*', argc);
+	for (uint32_t i = 0; i < argc; i++)
+		p = resp_write_bulk(p, argv[i]);
+	b->len = (size_t)(p - b->data);
+}
+
+void
+target_encode_select(struct buffer *b, unsigned db)
+{
+	char text[NUMBER_U64_MAX_LEN];
+
+	target_encode(b, (struct slice[]){SLICE_LITERAL("SELECT"), target_number(text, db)}, 2);
+}
+
+/* ---------------------------------------------------------------- replies */
+
+_Noreturn static void
+reject(const struct target *t, struct slice error)
+{
+	char text[SESSION_QUOTE_MAX];
+
+	die(STATUS_REFUSED, "%s: %s%s", t->fleet.o->server, session_quote(text, error),
+	    t->fleet.o->user == NULL ? "; log in with --user=FILE, which has a NAME:PASSWORD line"
+				     : "; check the user in the --user file");
+}
+
+static bool
+read_element(struct session *s, struct target_reply *reply)
+{
+	static const char foreign[] = "the reply is not in the Redis protocol";
+	struct slice line;
+
+	if (!session_line(s, &line))
+		return false;
+	if (line.len == 0)
+		return session_fail(s, foreign);
+	*reply = (struct target_reply){line.ptr[0], 0, slice_of(line.ptr + 1, line.len - 1)};
+	if (reply->type == '+' || reply->type == '-')
+		return true;
+	if ((reply->type != ':' && reply->type != '$' && reply->type != '*') ||
+	    !number_parse_i64(reply->text, &reply->number))
+		return session_fail(s, foreign);
+	reply->text.len = 0;
+	if (reply->type != '$' || reply->number < 0)
+		return true;
+	if (!session_bytes(s, (size_t)reply->number + 2, &reply->text))
+		return false;
+	reply->text.len -= 2;
+	return true;
+}
+
+static void
+check_login(const struct target *t, const struct target_reply *reply)
+{
+	if (reply->type == '-' &&
+	    (slice_has_prefix(reply->text, "NOPERM") || slice_has_prefix(reply->text, "NOAUTH") ||
+		slice_has_prefix(reply->text, "WRONGPASS")))
+		reject(t, reply->text);
+}
+
+bool
+target_read(struct target *t, struct target_reply *reply)
+{
+	if (read_element(&t->session, reply)) {
+		check_login(t, reply);
+		return true;
+	}
+	if (t->session.why == silent)
+		die(STATUS_NO_SERVER,
+		    "%s: the server has not answered for %d s (--wait), so the import is incomplete",
+		    t->fleet.o->server, t->fleet.o->wait);
+	return false;
+}
+
+bool
+target_skip(struct target *t, const struct target_reply *reply)
+{
+	struct target_reply element;
+
+	for (int64_t left = reply->type == '*' ? reply->number : 0; left > 0; left--) {
+		if (!target_read(t, &element))
+			return false;
+		if (element.type == '*' && element.number > 0)
+			left += element.number;
+	}
+	return true;
+}
+
+/* ---------------------------------------------------------------- connecting */
+
+static bool
+greet_with(struct target *t, const struct slice *argv, uint32_t argc, struct target_reply *reply)
+{
+	target_encode(&t->session.output, argv, argc);
+	if (!read_element(&t->session, reply))
+		return false;
+	check_login(t, reply);
+	return true;
+}
+
+static void
+note_process(struct target *t, struct slice info)
+{
+	char run_id[TARGET_RUN_ID_MAX] = "";
+
+	while (info.len > 0) {
+		struct slice line = slice_take_until(&info, '\n');
+
+		if (slice_take_prefix(&line, "run_id:") && line.len < sizeof(run_id))
+			memcpy(run_id, line.ptr, line.len);
+	}
+	if (t->replicas == 0 && t->run_id[0] != '\0' && strcmp(run_id, t->run_id) != 0)
+		t->may_have_lost = true;
+	memcpy(t->run_id, run_id, sizeof(run_id));
+}
+
+/* A server without users refuses AUTH with a plain error, which does no harm. */
+static bool
+connect_to(struct target *t, const struct address *address)
+{
+	static const struct session_kind kind = {REPLY_LINE_MAX, UINT64_MAX, explain};
+	const struct slice info[] = {SLICE_LITERAL("INFO"), SLICE_LITERAL("server")};
+	struct options o = *t->fleet.o;
+	struct target_reply reply;
+
+	o.timeout = o.has_timeout ? o.timeout : CONNECT_TIMEOUT;
+	if (!session_connect(&t->session, &kind, &o, address))
+		return false;
+	if (o.user != NULL) {
+		struct slice password = slice_of_string(user_of(&o));
+		const struct slice name = slice_take_until(&password, ' ');
+
+		if (!greet_with(
+			t, (struct slice[]){SLICE_LITERAL("AUTH"), name, password}, 3, &reply))
+			return false;
+	}
+	if (!greet_with(t, &SLICE_LITERAL("READWRITE"), 1, &reply) ||
+	    !greet_with(t, info, 2, &reply))
+		return false;
+	note_process(t, reply.text);
+	o.wait = o.wait < INT32_MAX / 1000 ? o.wait : INT32_MAX / 1000;
+	(void)channel_set_timeout(
+	    &t->session.channel, o.wait * 1000 > o.timeout ? o.wait * 1000 : o.timeout);
+	return true;
+}
+
+/* Prefers nodes with keys: with --placement=single, the primary saves the forwarding. */
+static bool
+connect_to_any(struct target *t)
+{
+	const unsigned count = fleet_count(&t->fleet);
+	unsigned first = 0;
+
+	(void)fleet_primary(&t->fleet, 0, &first);
+	for (unsigned i = 0; i < count; i++) {
+		const unsigned node = (first + i) % count;
+		const struct address address = fleet_address(&t->fleet, node);
+
+		if (fleet_has_keys(&t->fleet, node) && connect_to(t, &address))
+			return true;
+	}
+	return false;
+}
+
+void
+target_refresh(struct target *t)
+{
+	(void)fleet_refresh(&t->fleet);
+	t->replicas = fleet_replicas(&t->fleet);
+}
+
+static uint64_t
+end_of_patience(const struct target *t)
+{
+	return monotonic_ms() + 1000 * (uint64_t)t->fleet.o->wait;
+}
+
+void
+target_prepare(struct target *t)
+{
+	const uint64_t end = end_of_patience(t);
+	struct target_reply reply;
+
+	if (t->session.is_open && monotonic_ms() > t->last_used_ms + IDLE_MS)
+		(void)greet_with(t, &SLICE_LITERAL("PING"), 1, &reply);
+	while (!t->session.is_open && !connect_to_any(t)) {
+		if (session_was_refused(&t->session) || monotonic_ms() > end)
+			die(STATUS_NO_SERVER, "%s: %s; the import is incomplete",
+			    t->fleet.o->server,
+			    t->session.why != NULL ? t->session.why : "no node has keys");
+		target_refresh(t);
+	}
+	t->last_used_ms = monotonic_ms();
+}
+
+void
+target_init(struct target *t, const struct options *o)
+{
+	*t = (struct target){.last_used_ms = monotonic_ms()};
+	fleet_init(&t->fleet, o);
+	t->replicas = fleet_replicas(&t->fleet);
+	if (!connect_to_any(t))
+		die(STATUS_NO_SERVER, "%s: %s. This import needs Redis commands on the client port",
+		    o->server, t->session.why != NULL ? t->session.why : "no node has keys");
+}
+
+void
+target_fini(struct target *t)
+{
+	session_close(&t->session);
+	fleet_fini(&t->fleet);
+}
+
+/* ---------------------------------------------------------------- single commands */
+
+struct target_reply
+target_call(struct target *t, unsigned db, const struct slice *argv, uint32_t argc)
+{
+	const uint64_t end = end_of_patience(t);
+	char text[SESSION_QUOTE_MAX];
+	struct target_reply reply;
+
+	for (;; target_refresh(t)) {
+		bool has_reply;
+
+		target_prepare(t);
+		target_encode_select(&t->session.output, db);
+		target_encode(&t->session.output, argv, argc);
+		has_reply = target_read(t, &reply);
+		has_reply = has_reply && target_read(t, &reply);
+		if (has_reply && reply.type != '-')
+			return reply;
+		if (monotonic_ms() > end ||
+		    (has_reply && slice_has_prefix(reply.text, "ERR unknown command")))
+			die(STATUS_REFUSED, "%s refused %.*s: %s", t->fleet.o->server,
+			    (int)argv[0].len, argv[0].ptr,
+			    has_reply ? session_quote(text, reply.text) : t->session.why);
+	}
+}
+
+static bool
+read_page(struct target *t, uint64_t *cursor, struct buffer *names)
+{
+	struct target_reply reply, list;
+
+	if (!target_read(t, &reply) || !number_parse_u64(reply.text, cursor) ||
+	    !target_read(t, &list))
+		return false;
+	names->len = 0;
+	for (int64_t i = 0; i < list.number; i++) {
+		if (!target_read(t, &reply))
+			return false;
+		buffer_append_counted(names, reply.text);
+	}
+	(void)allocated(names->failed ? NULL : names);
+	return true;
+}
+
+uint64_t
+target_scan(
+    struct target *t, unsigned db, const struct slice *hash, uint64_t cursor, struct buffer *names)
+{
+	const uint64_t end = end_of_patience(t);
+	char text[NUMBER_U64_MAX_LEN];
+	const struct slice from = target_number(text, cursor);
+	const struct slice count = SLICE_LITERAL("COUNT"), page = SLICE_LITERAL("1000");
+
+	do {
+		if (hash == NULL)
+			(void)target_call(
+			    t, db, (struct slice[]){SLICE_LITERAL("SCAN"), from, count, page}, 4);
+		else
+			(void)target_call(t, db,
+			    (struct slice[]){SLICE_LITERAL("HSCAN"), *hash, from, count, page,
+				SLICE_LITERAL("NOVALUES")},
+			    6);
+		if (read_page(t, &cursor, names))
+			return cursor;
+		session_close(&t->session);
+	} while (monotonic_ms() <= end);
+	die(STATUS_NO_SERVER, "%s: cannot list the keys", t->fleet.o->server);
+}
