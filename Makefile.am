@@ -100,6 +100,7 @@ include ringctl/replay/Makefile.inc
 include ringctl/aof/Makefile.inc
 include ringctl/import/Makefile.inc
 include ringctl/export/Makefile.inc
+include ringctl/verify/Makefile.inc
 include bench/Makefile.inc
 include doc/Makefile.inc
 include contrib/Makefile.inc

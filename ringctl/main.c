@@ -399,7 +399,7 @@ only_reads(const struct command *command, const struct arguments *a)
 	if (command->run == run_users)
 		return has_word("list check", a->words[0]);
 	return has_word(
-	    "status wait ready config jobs ring top latency hotkeys commands memory bigkeys slow misses get help",
+	    "status wait ready config jobs ring top latency hotkeys commands memory bigkeys slow misses get help verify",
 	    command->name);
 }
 

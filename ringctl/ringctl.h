@@ -131,6 +131,9 @@ const char *user_of(const struct options *o);
 /* Loads the TLS files, each of which may be NULL. Dies with "cannot load WHOSE ..." if that fails. */
 SSL_CTX *secure_context(const char *ca, const char *cert, const char *key, const char *whose);
 
+/* Returns the shared context for the client port, or NULL if the options want no TLS there. */
+SSL_CTX *secure_client_context(const struct options *o);
+
 /* Connects to the server at A, with TLS where the options want it. False where that fails, and *WHY says why. The caller closes it. */
 bool secure_open(
     struct channel *s, const struct options *o, const struct address *a, const char **why);

@@ -60,6 +60,12 @@ context_of(const struct options *o)
 	return context;
 }
 
+SSL_CTX *
+secure_client_context(const struct options *o)
+{
+	return o->tls && !o->clear ? context_of(o) : NULL;
+}
+
 /* ---------------------------------------------------------------- what goes wrong */
 
 /* Returns why the certificate of the server is not accepted. */

@@ -213,6 +213,8 @@ skips_report(struct skips *s, json_t *result, enum status *status)
 void
 skips_print(json_t *result)
 {
+	const bool is_dry_run = json_is_true(json_object_get(result, "dry_run"));
+
 	for (const struct reason *r = reasons; r < reasons + SKIP_COUNT; r++) {
 		json_t *names = json_object_get(json_object_get(result, "skipped_keys"), r->name);
 		const uint64_t count = (uint64_t)number_in(
@@ -221,7 +223,9 @@ skips_print(json_t *result)
 		char text[HUMAN_MAX];
 
 		if (count > 0)
-			(void)printf("%s %s: %s\n", r->verb, human_count(text, count), r->text);
+			(void)printf("%s%s %s: %s\n",
+			    is_dry_run && !is_skipped(r) ? "would have " : "", r->verb,
+			    human_count(text, count), r->text);
 		for (size_t i = 0; i < shown; i++)
 			(void)printf("  %s\n", json_string_value(json_array_get(names, i)));
 		if (shown > 0 && count > shown)

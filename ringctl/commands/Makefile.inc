@@ -18,6 +18,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/holders.c ringctl/commands/holders.h \
 	ringctl/commands/hotkeys.c \
 	ringctl/commands/import.c \
+	ringctl/commands/verify.c \
 	ringctl/commands/jobs.c \
 	ringctl/commands/keys.c \
 	ringctl/commands/latency.c \

@@ -113,6 +113,10 @@ print_import(json_t *result)
 	print_count(json_is_true(json_object_get(result, "dry_run")) ? "would replay" : "replayed",
 	    number_in(result, "commands"), "commands of the AOF");
 	skips_print(result);
+	if (number_in(result, "evicted") > 0)
+		(void)printf("the target now has %s items; it had %s before\n",
+		    human_count(count, (uint64_t)number_in(result, "target_items")),
+		    human_count(bytes, (uint64_t)number_in(result, "target_items_before")));
 	print_count("kept", number_in(result, "rewritten"),
 	    "not deleted again, because a client of the target has written to the key");
 	print_count("unconfirmed", number_in(result, "unconfirmed"),

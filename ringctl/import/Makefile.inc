@@ -17,15 +17,23 @@ ringctl_import_libparsers_a_SOURCES = \
 noinst_LIBRARIES += ringctl/import/libredis.a
 ringctl_import_libredis_a_SOURCES = \
 	ringctl/resp_client.c ringctl/resp_client.h \
+	ringctl/import/discover.c \
+	ringctl/import/fetcher.c ringctl/import/fetcher.h \
+	ringctl/import/slots.c ringctl/import/slots.h \
 	ringctl/import/redis.c \
+	ringctl/import/redis_plain.c ringctl/import/redis_plain.h \
 	ringctl/import/redis_client.c ringctl/import/redis_client.h
 ringctl_import_libredis_a_CPPFLAGS = $(AM_CPPFLAGS) $(HIREDIS_CFLAGS)
 
 ringctl_ringctl_SOURCES += \
+	ringctl/import/capacity.c ringctl/import/capacity.h \
 	ringctl/import/copy.c ringctl/import/copy.h \
+	ringctl/import/crawl.c ringctl/import/crawl.h \
 	ringctl/import/file.c ringctl/import/file.h \
 	ringctl/import/interrupt.c ringctl/import/interrupt.h \
 	ringctl/import/memcached.c \
+	ringctl/import/pace.c ringctl/import/pace.h \
+	ringctl/import/rivals.c ringctl/import/rivals.h \
 	ringctl/import/rdb_load.c ringctl/import/rdb_load.h \
 	ringctl/import/sink.c ringctl/import/sink.h \
 	ringctl/import/source.h \

@@ -1,7 +1,6 @@
 /* ringctl/import/copy.h: copies the items of memcached or Redis servers.
  *
- * Each server has one thread that lists its keys and --parallel threads that copy them. A value
- * may be overwritten or deleted while it is on its way, and storing it would then undo that
+ * A value may be overwritten or deleted while it is on its way, and storing it would then undo that
  * change in the target. So a batch is read, stored, and then checked against the source again; a
  * key that has changed is deleted from the target. If the application changes the source first
  * and the target second, no stale value remains: either the check sees the change, or the

@@ -224,7 +224,8 @@ file_import(const struct file_input *in, struct sink *sink)
 	l->fd = in->fd;
 	l->name = json_string_value(in->name);
 	l->head = file_head(in);
-	progress_begin("import");
+	sink_expect(sink, in->size);
+	progress_begin(sink_label(sink));
 	progress_expect(PROGRESS_BYTES, in->size);
 	sink_lane_init(&l->lane, sink);
 	l->lane.shows_bytes = false;

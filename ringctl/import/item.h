@@ -15,6 +15,7 @@ struct import_item {
 	struct slice key, value;
 	uint32_t flags;
 	uint64_t expires_ms; /* Unix time on this machine's clock; 0: never */
+	bool has_ttl;        /* a file has given the expiry relative to the time of reading */
 
 	/* A Redis key is encoded for DATABASE, and keeps the milliseconds of its expiry. */
 	bool is_redis;

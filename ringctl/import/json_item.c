@@ -170,6 +170,7 @@ read_ttl(struct json_item *j, json_t *field, uint64_t now_ms)
 		return json_item_refuse(
 		    j, "\"ttl\" %u looks like a Unix time; use \"expires\" for that", ttl);
 	j->item.expires_ms = ttl == 0 ? 0 : now_ms + (uint64_t)ttl * 1000;
+	j->item.has_ttl = ttl != 0;
 	return true;
 }
 

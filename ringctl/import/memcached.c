@@ -17,6 +17,7 @@
 #define BUSY_PAUSE_MS 200u
 #define BUSY_NOTE_MS  3000u
 #define STATS_MAX     10000u /* lines */
+#define HEAD_SAVING   30u    /* bytes by which our header of an item is smaller */
 #define BINARY_HEAD   24u    /* bytes in a header of the binary protocol */
 
 /* ---------------------------------------------------------------- logging in */
@@ -95,24 +96,26 @@ enter(struct upstream *s, const struct upstream_settings *settings, const struct
 }
 
 static bool
-discover(struct upstream *s, server_visitor *visit, void *context)
-{
-	visit(context, s->server);
-	return true;
-}
-
-static bool
-count(struct upstream *s, uint64_t *keys)
+survey(struct upstream *s, struct survey *survey)
 {
 	struct slice line;
 
-	*keys = 0;
+	*survey = (struct survey){0};
 	upstream_write(s, SLICE_LITERAL("stats\r\n"));
 	for (unsigned i = 0; i < STATS_MAX && session_line(&s->session, &line); i++) {
-		if (!slice_take_prefix(&line, "STAT "))
+		if (!slice_take_prefix(&line, "STAT ")) {
+			if (survey->bytes > survey->keys * HEAD_SAVING)
+				survey->bytes -= survey->keys * HEAD_SAVING;
 			return true;
+		}
 		if (slice_take_prefix(&line, "curr_items "))
-			(void)number_parse_u64(line, keys);
+			(void)number_parse_u64(line, &survey->keys);
+		else if (slice_take_prefix(&line, "bytes "))
+			(void)number_parse_u64(line, &survey->bytes);
+		else if (slice_take_prefix(&line, "pid "))
+			(void)number_parse_u64(line, &survey->process);
+		else if (slice_take_prefix(&line, "uptime "))
+			(void)number_parse_u64(line, &survey->age);
 	}
 	return upstream_fail(s, STATUS_REFUSED, "the reply to stats does not end");
 }
@@ -163,16 +166,15 @@ dump_when_free(struct upstream *s, const char *mode, struct spool *spool)
 }
 
 static bool
-list(struct upstream *s, struct spool *spool, struct sink *sink)
+list(struct upstream *s, struct listing *listing)
 {
-	enum dump_line end = dump_when_free(s, "hash", spool);
+	enum dump_line end = dump_when_free(s, "hash", listing->spool);
 
-	(void)sink;
 	if (end == DUMP_NO_HASH) {
 		progress_note("%s: before 1.6.9, memcached's list of keys can omit busy keys; "
-			      "import again to get more of them",
+			      "repeat the command to get more of them",
 		    s->server->name);
-		end = dump_when_free(s, "all", spool);
+		end = dump_when_free(s, "all", listing->spool);
 	}
 	if (end == DUMP_BUSY)
 		return upstream_fail(s, STATUS_REFUSED,
@@ -314,7 +316,6 @@ fetch(struct upstream *s, const struct fetch *f)
 const struct source_type memcached_source = {.key_max = IMPORT_KEY_MAX,
     .open = enter,
     .close = upstream_fini,
-    .discover = discover,
-    .count = count,
+    .survey = survey,
     .list = list,
     .fetch = fetch};

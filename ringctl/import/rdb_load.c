@@ -258,6 +258,7 @@ rdb_import(const struct options *o, struct file_input *in, struct sink *sink)
 	if (!rdb_check(&load, in->fd))
 		return;
 	file = allocated(rdb_file_new(file_head(in), read_on, &in->fd));
+	sink_expect(sink, in->size);
 	progress_begin("import");
 	progress_expect(PROGRESS_BYTES, in->size);
 	if (rdb_load(&load, file))

@@ -3,9 +3,11 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <xxhash.h>
 
 #include "base/number.h"
 #include "ringctl/import/item.h"
+#include "ringctl/progress.h"
 
 #define REPLY_MAX ((size_t)IMPORT_VALUE_MAX + (1u << 20))
 #define NODES_MAX 4096u
@@ -31,13 +33,15 @@ write_word(struct upstream *s, struct slice word)
 void
 redis_queue(struct upstream *s, const struct slice *words, size_t count)
 {
+	if (s->is_asking)
+		upstream_write(s, SLICE_LITERAL("*1\r\n$6\r\nASKING\r\n"));
 	write_head(s, '*', count);
 	for (size_t i = 0; i < count; i++)
 		write_word(s, words[i]);
 }
 
-redisReply *
-redis_receive(struct upstream *s)
+static redisReply *
+receive(struct upstream *s)
 {
 	struct slice bytes;
 	void *reply = NULL;
@@ -57,6 +61,17 @@ redis_receive(struct upstream *s)
 	return NULL;
 }
 
+redisReply *
+redis_receive(struct upstream *s)
+{
+	redisReply *reply = receive(s);
+
+	if (reply == NULL || !s->is_asking)
+		return reply;
+	freeReplyObject(reply);
+	return receive(s);
+}
+
 const redisReply *
 redis_next(struct upstream *s)
 {
@@ -70,6 +85,7 @@ redis_ask(struct upstream *s, const char *const *words)
 {
 	size_t count = 0;
 
+	ASSERT(!s->is_asking);
 	while (words[count] != NULL)
 		count++;
 	write_head(s, '*', count);
@@ -171,6 +187,18 @@ redis_close(struct upstream *s)
 	upstream_fini(s);
 }
 
+bool
+redis_warn_of_replica(struct upstream *s)
+{
+	const redisReply *reply = REDIS_ASK(s, "HELLO", "2");
+
+	if (reply != NULL && slice_is(redis_text(redis_lookup(reply, "role")), "replica"))
+		progress_note(
+		    "%s is a replica, so its values can be stale; use the primary, or import with --max-ttl",
+		    s->server->name);
+	return reply != NULL;
+}
+
 /* ---------------------------------------------------------------- Redis Cluster */
 
 static bool
@@ -210,6 +238,7 @@ static uint16_t
 add_node(struct redis_cluster *c, const struct upstream *s, const redisReply *node)
 {
 	struct url_server server;
+	struct slice id;
 
 	if (c->count == NODES_MAX || !read_node(s, node, &server))
 		return REDIS_NO_OWNER;
@@ -217,7 +246,10 @@ add_node(struct redis_cluster *c, const struct upstream *s, const redisReply *no
 		if (strcmp(c->nodes[i].name, server.name) == 0)
 			return (uint16_t)i;
 	c->nodes = allocated(reallocarray(c->nodes, c->count + 1, sizeof(server)));
+	c->ids = allocated(reallocarray(c->ids, c->count + 1, sizeof(*c->ids)));
+	id = redis_is_array(node, 3) ? redis_text(node->element[2]) : slice_of_string(server.name);
 	c->nodes[c->count] = server;
+	c->ids[c->count] = XXH3_64bits(id.ptr, id.len);
 	return (uint16_t)c->count++;
 }
 
@@ -303,29 +335,50 @@ redis_cluster_refresh(
 }
 
 void
+redis_cluster_copy(struct redis_cluster *to, const struct redis_cluster *from)
+{
+	ASSERT(from->count > 0);
+	*to = *from;
+	to->nodes = allocated(calloc(from->count, sizeof(*to->nodes)));
+	to->ids = allocated(calloc(from->count, sizeof(*to->ids)));
+	memcpy(to->nodes, from->nodes, from->count * sizeof(*to->nodes));
+	memcpy(to->ids, from->ids, from->count * sizeof(*to->ids));
+}
+
+void
 redis_cluster_fini(struct redis_cluster *c)
 {
 	free(c->nodes);
+	free(c->ids);
 	c->nodes = NULL;
+	c->ids = NULL;
 	c->count = c->primaries = 0;
 }
 
-/* The error is "MOVED SLOT HOST:PORT", where an IPv6 address has no brackets. */
+bool
+redis_parse_address(const struct upstream *s, struct slice text, struct url_server *to)
+{
+	const char *colon = memrchr(text.ptr, ':', text.len);
+	struct slice host = text;
+	uint32_t port;
+
+	if (colon == NULL)
+		return false;
+	host.len = (size_t)(colon - text.ptr);
+	slice_advance(&text, host.len + 1);
+	return number_parse_u32(text, &port) && port > 0 && port <= UINT16_MAX &&
+	    name_node(s, host, (uint16_t)port, to);
+}
+
+/* The error is "MOVED SLOT HOST:PORT". */
 bool
 redis_is_redirect(const struct upstream *s, const redisReply *reply, struct url_server *to)
 {
-	struct slice text = redis_text(reply), host;
-	const char *colon;
-	uint32_t port;
+	struct slice text = redis_text(reply);
 
 	if (!redis_is_error(reply, "MOVED ") && !redis_is_error(reply, "ASK "))
 		return false;
 	(void)slice_take_until(&text, ' ');
 	(void)slice_take_until(&text, ' ');
-	if ((colon = memrchr(text.ptr, ':', text.len)) == NULL)
-		return false;
-	host = slice_of(text.ptr, (size_t)(colon - text.ptr));
-	slice_advance(&text, host.len + 1);
-	return number_parse_u32(text, &port) && port > 0 && port <= UINT16_MAX &&
-	    name_node(s, host, (uint16_t)port, to);
+	return redis_parse_address(s, text, to);
 }

@@ -17,6 +17,9 @@ bool redis_open(
     struct upstream *s, const struct upstream_settings *settings, const struct url_server *server);
 void redis_close(struct upstream *s);
 
+/* Prints a warning if S is a replica, whose lag would confirm values that were deleted. */
+bool redis_warn_of_replica(struct upstream *s);
+
 /* ---------------------------------------------------------------- requests and replies */
 
 /* Queues a command of COUNT words. The next call that receives sends it. */
@@ -74,6 +77,7 @@ struct redis_cluster {
 	unsigned count;             /* 0: the server is not part of a cluster */
 	unsigned primaries;         /* the first nodes, which have slots; their replicas follow */
 	struct url_server *nodes;   /* with the database of the connection that was asked */
+	uint64_t *ids;              /* for each of them, a hash of its node ID */
 	uint16_t owner[SLOT_COUNT]; /* an index into NODES, or REDIS_NO_OWNER */
 };
 
@@ -86,7 +90,13 @@ bool redis_cluster_read(struct redis_cluster *c, struct upstream *s);
 bool redis_cluster_refresh(
     struct redis_cluster *c, const struct upstream_settings *settings, unsigned first);
 
+/* Makes TO, which holds nothing, a copy of FROM. */
+void redis_cluster_copy(struct redis_cluster *to, const struct redis_cluster *from);
+
 void redis_cluster_fini(struct redis_cluster *c);
+
+/* Parses HOST:PORT as S has announced it: an IPv6 address has no brackets, and HOST may be empty. */
+bool redis_parse_address(const struct upstream *s, struct slice text, struct url_server *to);
 
 /* Whether REPLY is a MOVED or ASK error. If so, sets *TO to the node that it specifies. */
 bool redis_is_redirect(const struct upstream *s, const redisReply *reply, struct url_server *to);

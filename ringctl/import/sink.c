@@ -4,46 +4,66 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "cluster/key_encode.h"
 #include "ringctl/backup/libraries.h"
 #include "ringctl/buffer.h"
-#include "ringctl/import/interrupt.h"
+#include "ringctl/import/capacity.h"
+#include "ringctl/import/pace.h"
+#include "ringctl/import/rivals.h"
 #include "ringctl/key_text.h"
 #include "ringctl/progress.h"
-
-#define STEPS_PER_SECOND 10u
-#define NAP_MS           100u
-#define NS_PER_MS        UINT64_C(1000000)
 
 struct sink {
 	const struct options *o;
 	struct writer *writer; /* NULL in a dry run */
 	struct skips *skips;
+	const struct sink_diversion *diversion; /* may be NULL */
+	bool has_target;                        /* FLEET has answered */
+	struct fleet fleet;
+	struct capacity before; /* the import */
+	struct pace pace;
 	uint64_t started_ms;
+	atomic_bool has_warned, has_guessed;
 
 	pthread_mutex_t lock;  /* guards the rest */
 	uint64_t items, bytes; /* that were put */
-	uint64_t next_turn_ns; /* when --rate allows the next key */
 	enum status status;
 	json_t *errors;
 };
 
 struct sink *
-sink_new(const struct options *o)
+sink_new_diverted(const struct options *o, const struct sink_diversion *diversion)
 {
 	struct sink *s = allocated(calloc(1, sizeof(*s)));
 
 	s->o = o;
-	s->writer = o->dry_run ? NULL : writer_new(o);
+	s->diversion = diversion;
 	s->skips = skips_new(o);
-	if (s->writer != NULL)
-		writer_report_to(s->writer, s->skips);
+	s->pace.rate = o->import.rate;
 	s->started_ms = monotonic_ms();
 	s->errors = allocated(json_array());
 	(void)pthread_mutex_init(&s->lock, NULL);
+	return s;
+}
+
+struct sink *
+sink_new(const struct options *o)
+{
+	struct sink *s = sink_new_diverted(o, NULL);
+	const char *why;
+
+	if (!o->dry_run) {
+		s->writer = writer_new(o);
+		writer_report_to(s->writer, s->skips);
+	}
+	s->has_target = fleet_try(&s->fleet, o, &why);
+	capacity_init(&s->before, s->has_target ? &s->fleet : NULL);
+	if (!s->before.is_known && !o->dry_run && option_text(o, OPTION_STRICT) != NULL)
+		progress_note("--strict cannot notice evictions, because the target refuses stats");
 	return s;
 }
 
@@ -53,10 +73,32 @@ sink_free(struct sink **s)
 	if ((*s)->writer != NULL)
 		writer_free(&(*s)->writer);
 	skips_free(&(*s)->skips);
+	capacity_fini(&(*s)->before);
+	fleet_fini(&(*s)->fleet);
 	json_decref((*s)->errors);
 	(void)pthread_mutex_destroy(&(*s)->lock);
 	free(*s);
 	*s = NULL;
+}
+
+const char *
+sink_label(const struct sink *s)
+{
+	return s->diversion != NULL ? "verify" : "import";
+}
+
+void
+sink_expect(struct sink *s, uint64_t bytes)
+{
+	char needed[HUMAN_MAX], available[HUMAN_MAX];
+
+	if (s->before.is_known && bytes > s->before.free_bytes &&
+	    !atomic_exchange(&s->has_warned, true))
+		progress_note(
+		    "warning: the source may not fit: it needs about %s, and the target has %s of "
+		    "memory free%s. A full target evicts items or refuses them; raise its -m",
+		    human_bytes(needed, bytes), human_bytes(available, s->before.free_bytes),
+		    s->before.copies > 1 ? " apart from the replicas" : "");
 }
 
 void
@@ -65,6 +107,9 @@ sink_lane_init(struct sink_lane *lane, struct sink *s)
 	*lane = (struct sink_lane){.sink = s,
 	    .shows_bytes = true,
 	    .writer = s->writer != NULL ? writer_lane_new(s->writer) : NULL};
+	if (s->has_target &&
+	    (s->o->dry_run ? s->before.items > 0 : option_text(s->o, OPTION_STRICT) != NULL))
+		lane->rivals = rivals_new(&s->fleet, s->skips);
 }
 
 void
@@ -73,6 +118,8 @@ sink_lane_fini(struct sink_lane *lane)
 	sink_flush(lane);
 	if (lane->writer != NULL)
 		writer_lane_free(&lane->writer);
+	if (lane->rivals != NULL)
+		rivals_free(&lane->rivals);
 }
 
 /* Only an item of Redis keeps its milliseconds. Others are rounded down, so that they never outlive
@@ -117,6 +164,41 @@ put_with_tail(struct writer_lane *writer, struct writer_item stored, struct slic
 	buffer_fini(&whole);
 }
 
+static enum skip
+predict_refusal(struct sink *s, const struct import_item *item, size_t largest)
+{
+	const enum skip why = capacity_refusal(&s->before, item, largest);
+
+	if (why != SKIP_NONE && !s->before.is_known && !atomic_exchange(&s->has_guessed, true))
+		progress_note(
+		    "%s does not report its settings, so the dry run assumes the default -I",
+		    s->o->server);
+	return why;
+}
+
+/* Does for ITEM what only a dry run and --strict need. Returns false if it is skipped. */
+static bool
+examine(struct sink_lane *lane, const struct import_item *item, struct writer_item *stored)
+{
+	struct sink *s = lane->sink;
+	struct fingerprint f;
+	const size_t largest = fingerprint_init(&f, item, realtime_ms());
+	const enum skip why = s->o->dry_run ? predict_refusal(s, item, largest) : SKIP_NONE;
+
+	if (why != SKIP_NONE) {
+		sink_skip_key(s, why, item->database, item->key);
+		return false;
+	}
+	if (lane->rivals != NULL && rivals_are_full(lane->rivals))
+		sink_flush(lane);
+	if (lane->rivals != NULL)
+		stored->receipt = rivals_add(lane->rivals, item,
+		    item->is_redis ? database_of(s, item) : 0, &f, stored->receipt);
+	if (s->o->dry_run && stored->receipt != NULL)
+		stored->receipt->fate = WRITER_STORED;
+	return true;
+}
+
 bool
 sink_put(struct sink_lane *lane, const struct import_item *item, struct writer_receipt *receipt)
 {
@@ -128,6 +210,11 @@ sink_put(struct sink_lane *lane, const struct import_item *item, struct writer_r
 	    .is_structure = item->is_structure,
 	    .receipt = receipt};
 
+	if (s->diversion != NULL) {
+		s->diversion->put(s->diversion->context, item);
+		lane->items++;
+		return true;
+	}
 	stored.base64 = key_name_form(stored.key) == 0 && key_needs_base64(stored.key);
 	if (!item->is_redis && !key_fits_meta(item->key)) {
 		sink_skip_key(s, SKIP_KEY_LENGTH, item->database, item->key);
@@ -137,6 +224,8 @@ sink_put(struct sink_lane *lane, const struct import_item *item, struct writer_r
 		sink_skip_key(s, SKIP_EXPIRED, item->database, item->key);
 		return false;
 	}
+	if ((s->o->dry_run || lane->rivals != NULL) && !examine(lane, item, &stored))
+		return false;
 	if (lane->writer != NULL)
 		put_with_tail(lane->writer, stored,
 		    item->is_redis ? key_tail(database_of(s, item), item->key) : SLICE_LITERAL(""));
@@ -152,7 +241,9 @@ sink_take_back(
 	struct sink *s = lane->sink;
 	char name[KEY_NAME_MAX];
 
-	if (receipt->fate == WRITER_STORED) {
+	if (receipt->fate == WRITER_STORED && s->o->dry_run) {
+		skips_add(s->skips, SKIP_TAKEN_BACK, item->database, item->key);
+	} else if (receipt->fate == WRITER_STORED) {
 		writer_take_back(lane->writer, name_of(s, item, name), receipt);
 	} else if (receipt->fate == WRITER_IN_DOUBT) {
 		json_t *key = printable_text(item->key);
@@ -171,6 +262,10 @@ sink_put_libraries(struct sink *s, struct slice payload)
 	struct fleet fleet;
 	uint64_t refused;
 
+	if (s->diversion != NULL) {
+		s->diversion->put_libraries(s->diversion->context, payload);
+		return;
+	}
 	if (s->o->dry_run) {
 		progress_note(
 		    "the source has libraries of functions, so the target needs --scripts");
@@ -189,15 +284,19 @@ void
 sink_flush(struct sink_lane *lane)
 {
 	struct sink *s = lane->sink;
+	uint64_t existing, needed;
 
 	if (lane->writer != NULL)
 		writer_flush(lane->writer);
+	existing = lane->rivals != NULL ? rivals_settle(lane->rivals) : 0;
 	progress_add(lane->items, lane->shows_bytes ? lane->bytes : 0);
 	(void)pthread_mutex_lock(&s->lock);
-	s->items += lane->items;
+	s->items += lane->items - existing;
 	s->bytes += lane->bytes;
+	needed = s->bytes + s->items * CAPACITY_ITEM_HEAD;
 	(void)pthread_mutex_unlock(&s->lock);
 	lane->items = lane->bytes = 0;
+	sink_expect(s, needed);
 }
 
 void
@@ -223,30 +322,13 @@ sink_skips(struct sink *s)
 size_t
 sink_step(const struct sink *s, size_t most)
 {
-	const size_t step = s->o->import.rate / STEPS_PER_SECOND;
-
-	return s->o->import.rate == 0 || step > most ? most : step > 0 ? step : 1;
+	return pace_step(&s->pace, most);
 }
 
-/* Time that was not used earns no credit, so a pause is not followed by a burst. */
 bool
 sink_pace(struct sink *s, size_t count)
 {
-	const uint32_t rate = s->o->import.rate;
-	uint64_t now = monotonic_ns(), turn;
-
-	(void)pthread_mutex_lock(&s->lock);
-	turn = s->next_turn_ns > now ? s->next_turn_ns : now;
-	s->next_turn_ns = rate > 0 ? turn + count * 1000 * NS_PER_MS / rate : 0;
-	(void)pthread_mutex_unlock(&s->lock);
-	for (; !interrupt_pending(); now = monotonic_ns()) {
-		const uint64_t ms = turn > now ? (turn - now) / NS_PER_MS : 0;
-
-		if (ms == 0)
-			return true;
-		rest(ms < NAP_MS ? (unsigned)ms : NAP_MS);
-	}
-	return false;
+	return pace_wait(&s->pace, count);
 }
 
 void
@@ -272,6 +354,30 @@ sink_has_stored(struct sink *s)
 	return s->writer != NULL && writer_counts(s->writer).stored > 0;
 }
 
+/* Adds to RESULT what the target has lost and kept. The topology may have changed meanwhile. */
+static void
+add_remains(struct sink *s, json_t *result, uint64_t added)
+{
+	struct capacity after;
+	struct fleet fleet;
+	const char *why;
+
+	if (s->writer == NULL || !s->before.is_known || !fleet_try(&fleet, s->o, &why))
+		return;
+	capacity_init(&after, &fleet);
+	if (after.is_known) {
+		skips_add_unnamed(
+		    s->skips, SKIP_EVICTED, capacity_evicted(&s->before, &after, added));
+		(void)json_object_set_new(result, "evicted", json_integer(0));
+		(void)json_object_set_new(
+		    result, "target_items_before", json_integer((json_int_t)s->before.items));
+		(void)json_object_set_new(
+		    result, "target_items", json_integer((json_int_t)after.items));
+	}
+	capacity_fini(&after);
+	fleet_fini(&fleet);
+}
+
 json_t *
 sink_result(struct sink *s, enum status *status)
 {
@@ -285,6 +391,7 @@ sink_result(struct sink *s, enum status *status)
 	    "milliseconds", (json_int_t)(monotonic_ms() - s->started_ms), "errors", s->errors));
 
 	*status = s->status;
+	add_remains(s, result, counts.stored - counts.taken_back);
 	skips_report(s->skips, result, status);
 	return result;
 }

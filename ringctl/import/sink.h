@@ -1,7 +1,8 @@
 /* ringctl/import/sink.h: where the items of any source go.
  *
  * The sink applies --max-ttl, --rate and --dry-run, hands items to ringctl/writer.h, and keeps the
- * counts and errors that become the command's result. Any thread may call any function, except
+ * counts and errors that become the command's result, with the target's evictions.
+ * Any thread may call any function, except
  * that one thread at a time uses a lane.
  */
 #ifndef RINGCTL_IMPORT_SINK_H
@@ -18,19 +19,38 @@ struct sink;
 struct sink_lane {
 	struct sink *sink;
 	struct writer_lane *writer; /* NULL in a dry run */
+	struct rivals *rivals;      /* NULL unless --strict or a dry run needs them */
 	uint64_t items, bytes;      /* since the last flush */
 	bool shows_bytes;           /* clear it to report other bytes to the progress display */
 };
 
-/* Contacts the target, except in a dry run, and dies if that fails. O must outlive the sink. */
+/* Contacts the target, and dies if that fails, except in a dry run. O must outlive the sink. */
 struct sink *sink_new(const struct options *o);
 void sink_free(struct sink **s);
+
+/* Takes the place of the target, for verify. It gets the items as they were read, expired or not. */
+struct sink_diversion {
+	void (*put)(void *context, const struct import_item *item);
+	void (*put_libraries)(void *context, struct slice payload);
+	void *context;
+};
+
+/* Returns a sink that contacts no server. DIVERSION must outlive it. */
+struct sink *sink_new_diverted(const struct options *o, const struct sink_diversion *diversion);
+
+/* Returns the label for the progress display. */
+const char *sink_label(const struct sink *s);
+
+/* Warns if a source of about BYTES will not fit into the target's free memory. Without this call,
+ * the warning comes once so much has been put. */
+void sink_expect(struct sink *s, uint64_t bytes);
 
 void sink_lane_init(struct sink_lane *lane, struct sink *s);
 void sink_lane_fini(struct sink_lane *lane);
 
 /* Queues ITEM, which is stored unless the target has its key. Returns false, and counts a skip, if
- * it has expired or no command could name its key. RECEIPT is as in struct writer_item. */
+ * it has expired, no command could name its key, or a dry run predicts a refusal. RECEIPT is as in
+ * struct writer_item. */
 bool sink_put(
     struct sink_lane *lane, const struct import_item *item, struct writer_receipt *receipt);
 

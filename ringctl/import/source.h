@@ -1,4 +1,4 @@
-/* ringctl/import/source.h: what copy.c needs from a kind of server.
+/* ringctl/import/source.h: what crawl.h and fetcher.h need from a kind of server.
  *
  * A function that returns false has failed the connection (see upstream.h), which is then only closed.
  */
@@ -6,15 +6,20 @@
 #define RINGCTL_IMPORT_SOURCE_H
 
 #include "ringctl/import/item.h"
-#include "ringctl/import/sink.h"
 #include "ringctl/import/spool.h"
 #include "ringctl/import/upstream.h"
 
+#define CURSOR_MAX 64u
+
 /* The state of a key in the source. */
 struct reading {
-	enum skip skip;          /* if SKIP_NONE, the rest is set */
+	enum skip skip;          /* if SKIP_NONE, ITEM has the value and VERSION is set */
 	struct import_item item; /* valid until the next call with the connection */
 	uint64_t version;        /* differs if the value does: its CAS token or its hash */
+
+	/* For SKIP_MOVED: the node of a Redis Cluster that has the key, and whether it needs ASKING. */
+	const struct url_server *moved_to;
+	bool needs_asking;
 };
 
 /* Receives the reading of key number I. */
@@ -29,7 +34,22 @@ struct fetch {
 	void *context;
 };
 
-typedef void server_visitor(void *context, const struct url_server *server);
+/* What a server reports about itself. A figure that it does not report is 0. */
+struct survey {
+	uint64_t keys, bytes; /* estimates; BYTES as Ringcache would count them */
+	uint64_t process;     /* changes with a restart */
+	uint64_t age;         /* decreases only with a restart */
+};
+
+struct listing {
+	struct spool *spool;
+	const bool *slots;       /* Redis Cluster: the slots whose keys are wanted; NULL: all */
+	char cursor[CURSOR_MAX]; /* where a new connection continues; empty at first */
+	void (*too_long)(void *context, struct slice key);
+	void *context;
+};
+
+typedef void database_visitor(void *context, uint32_t database);
 
 struct source_type {
 	size_t key_max; /* bytes */
@@ -39,19 +59,19 @@ struct source_type {
 	    const struct url_server *server);
 	void (*close)(struct upstream *s);
 
-	/* Visits the servers that this one stands for: itself, once for each database, or the
-	 * primaries of its cluster. */
-	bool (*discover)(struct upstream *s, server_visitor *visit, void *context);
+	/* Fails if the server is still loading its data. */
+	bool (*survey)(struct upstream *s, struct survey *survey);
 
-	/* Estimates the number of keys; 0 if the server does not report it. */
-	bool (*count)(struct upstream *s, uint64_t *keys);
+	/* Visits the databases that have keys. S is only closed afterwards. May be NULL. */
+	bool (*databases)(struct upstream *s, database_visitor *visit, void *context);
 
-	/* Appends the payload of FUNCTION DUMP if the server has libraries of functions. May be NULL. */
-	bool (*libraries)(struct upstream *s, struct buffer *payload);
+	/* Appends the payload of FUNCTION DUMP if the server has libraries of functions, and sets
+	 * *IS_REFUSED if the user may not read them. May be NULL. */
+	bool (*libraries)(struct upstream *s, struct buffer *payload, bool *is_refused);
 
-	/* Adds all keys to SPOOL, and reports to SINK those that cannot be added. Also returns
-	 * false, without failing the connection, if the spool is aborted or the import interrupted. */
-	bool (*list)(struct upstream *s, struct spool *spool, struct sink *sink);
+	/* Adds all keys to the spool. Also returns false, without failing the connection, if the
+	 * spool is aborted or the import interrupted. */
+	bool (*list)(struct upstream *s, struct listing *listing);
 
 	/* Reads the keys, and visits each once, in any order. */
 	bool (*fetch)(struct upstream *s, const struct fetch *f);

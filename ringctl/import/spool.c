@@ -85,8 +85,8 @@ abort_locked(struct spool *s, int error)
 	(void)pthread_cond_broadcast(&s->drained);
 }
 
-static int
-open_file(void)
+int
+spool_open_file(void)
 {
 	char *path;
 	int fd;
@@ -112,7 +112,7 @@ store_top(struct spool *s)
 		memcpy(s->memory + s->height * s->block_size, s->block, s->block_size);
 		return true;
 	}
-	if (s->fd < 0 && (s->fd = open_file()) < 0)
+	if (s->fd < 0 && (s->fd = spool_open_file()) < 0)
 		return false;
 	errno = ENOSPC; /* a short write sets none */
 	return pwrite(s->fd, s->block, s->block_size, top_offset(s)) == (ssize_t)s->block_size;

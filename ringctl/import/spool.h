@@ -50,4 +50,7 @@ int spool_error(struct spool *s);
 /* Returns the directory of the file. */
 const char *spool_directory(void);
 
+/* Returns a new unlinked file there, or -1 with errno. */
+int spool_open_file(void);
+
 #endif

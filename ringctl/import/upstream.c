@@ -128,7 +128,8 @@ fail_transport(struct upstream *s, int error)
 		    "TLS failed: %s; check that the port uses TLS, and whether it requires "
 		    "--%s-cert",
 		    tls_error_text(c->tls_error, "unknown error"), side);
-	if (error == EAGAIN)
+	s->is_silent = error == EAGAIN;
+	if (s->is_silent)
 		return upstream_fail(s, STATUS_NO_SERVER,
 		    "no reply within %d ms%s; --timeout sets this limit", s->settings->timeout,
 		    c->ssl != NULL && !SSL_is_init_finished(c->ssl) ? " in the TLS handshake" : "");

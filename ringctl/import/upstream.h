@@ -22,7 +22,7 @@ struct upstream_settings {
 	struct url url; /* its login is the one to use, wherever that came from */
 	SSL_CTX *tls;   /* NULL: plaintext */
 	int timeout;    /* ms without progress */
-	int busy_wait;  /* seconds to wait for memcached's crawler */
+	int busy_wait;  /* seconds to wait for memcached's crawler, or for a failover */
 };
 
 struct upstream {
@@ -31,11 +31,16 @@ struct upstream {
 	const struct url_server *server;
 	enum status status; /* STATUS_OK until something fails */
 	char error[UPSTREAM_ERROR_MAX];
-	bool closed;                /* the failure is that the server has closed the connection */
-	bool is_unavailable;        /* or that it cannot serve for now, as during a failover */
-	bool has_meta;              /* memcached: the server has `mg` */
-	struct redisReader *reader; /* Redis */
-	struct redisReply *reply;   /* Redis: holds the value that was read last */
+	bool closed;         /* the failure is that the server has closed the connection */
+	bool is_unavailable; /* or that it cannot serve for now, as during a failover */
+	bool is_silent;      /* or that it has not answered within the timeout */
+	bool is_lost;        /* or that it has restarted */
+	bool has_meta;       /* memcached: the server has `mg` */
+	bool is_asking; /* Redis: ASKING precedes each queued command, and its reply is dropped */
+	bool refuses_dump, lacks_field_ttls; /* Redis: as earlier replies have shown */
+	struct url_server redirect;          /* Redis: the node of the last MOVED or ASK */
+	struct redisReader *reader;          /* Redis */
+	struct redisReply *reply;            /* Redis: holds the value that was read last */
 };
 
 /* Reads URL, and the options OWN of the server's SIDE. Dies if they are invalid. Overwrites the login

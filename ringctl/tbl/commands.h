@@ -71,6 +71,7 @@ COMMAND(import,    "import", "FILE",                    1, 1, "load items from a
 COMMAND(import,    "import", "DIRECTORY",               1, 1, "replay the AOF in a directory of Redis, or an appendonly.aof")
 COMMAND(export,    "export", "FILE",                    1, 1, "write all keys to FILE.rdb, which Redis and Valkey load, or to FILE.jsonl; - is stdout")
 COMMAND(export,    "export", "URL",                     1, 1, "copy all keys to redis://HOST:PORT[/DB] or memcached://HOST:PORT[,...]")
+COMMAND(verify,    "verify", "SOURCE",                  1, 1, "compare the keys, values and TTLs of a URL or file with the cluster's; fail if any differ")
 COMMAND(backup,    "backup", "FILE",                    1, 1, "save all items to FILE while the cluster serves; a FILE of - is standard output")
 COMMAND(restore,   "restore", "FILE",                   1, 1, "load a backup without replacing any item; a FILE of - is standard input")
 COMMAND(restore,   "restore", "DIR",                    1, 1, "load a journal that a server has set aside, without replacing any item")

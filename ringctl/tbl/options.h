@@ -38,7 +38,7 @@ OPTION('U', "users", "FILE", SOME, "users", "ACL file for the users commands")
 OPTION('P', "no-password", NULL, SOME, "users",
     "users add: create a user who authenticates only with a certificate")
 OPTION('w', "wait", "SECONDS", SOME,
-    "nodes replicas rebalance failover promote shutdown databases downgrade snapshot backup restore import export",
+    "nodes replicas rebalance failover promote shutdown databases downgrade snapshot backup restore import export verify",
     "timeout for a membership change, shutdown, downgrade or snapshot (default: 600); others: 60")
 OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
     "return as soon as a membership change has started; follow it with ringctl jobs")
@@ -50,30 +50,34 @@ OPTION('f', "force", NULL, SOME, "nodes replicas failover shutdown upgrade kill-
     "skip the safety checks, even if data would be lost")
 OPTION('y', "yes", NULL, SOME, "promote flush-all", "promote, flush-all: accept the loss of data without a question")
 OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
-OPTION('D', "redis-db", "N", SOME, "ring get flush-all import export",
+OPTION('D', "redis-db", "N", SOME, "ring get flush-all import export verify",
     "the Redis database of the keys; for import, the one to store them in")
 LONG_OPTION(STRICT, "strict", NULL, "import export",
-    "import, export: exit with status 1 if a key of the source was skipped")
+    "import, export: exit with status 1 if a skipped key or an eviction has lost data")
 LONG_OPTION(SKIPPED, "skipped", "FILE", "import export",
     "write the name of every skipped key to FILE, as JSON Lines")
-OPTION('T', "max-ttl", "SECONDS", SOME, "import",
-    "import: expire every imported item within this time, such as 1h")
-OPTION('r', "rate", "N", SOME, "import export",
-    "import, export: copy at most N keys per second in total (default: no limit)")
-OPTION('p', "parallel", "N", SOME, "import",
-    "import: connections that read from each source server (default: 4)")
-OPTION('H', "source-hash", "NAME", SOME, "import",
-    "import: the clients' hashing, as for --warm-hash; skips keys that are on the wrong server")
-OPTION('i', "source-user", "FILE", SOME, "import",
-    "import: file with a NAME:PASSWORD line for the source; or set RINGCTL_SOURCE_PASSWORD")
-OPTION('z', "source-tls", NULL, SOME, "import",
-    "import: use TLS with the source and verify its certificate")
-OPTION('a', "source-ca", "FILE", SOME, "import",
-    "import: CA certificates for the source (default: the system's); implies --source-tls")
-OPTION('e', "source-cert", "FILE", SOME, "import",
-    "import: client certificate for the source; implies --source-tls")
-OPTION('k', "source-key", "FILE", SOME, "import",
-    "import: private key for --source-cert (default: read from the certificate file)")
+LONG_OPTION(DIFFERENCES, "differences", "FILE", "verify",
+    "verify: write every key that differs to FILE, as JSON Lines")
+LONG_OPTION(TTL_TOLERANCE, "ttl-tolerance", "SECONDS", "verify",
+    "verify: by how much two expiry times may differ (default: 5)")
+OPTION('T', "max-ttl", "SECONDS", SOME, "import verify",
+    "import: expire every item within this time, such as 1h; verify: accept such TTLs")
+OPTION('r', "rate", "N", SOME, "import export verify",
+    "import, export, verify: read at most N keys per second in total (default: no limit)")
+OPTION('p', "parallel", "N", SOME, "import verify",
+    "connections that read from each source server (default: 4)")
+OPTION('H', "source-hash", "NAME", SOME, "import verify",
+    "the clients' hashing, as for --warm-hash; skips keys that are on the wrong server")
+OPTION('i', "source-user", "FILE", SOME, "import verify",
+    "file with a NAME:PASSWORD line for the source; or set RINGCTL_SOURCE_PASSWORD")
+OPTION('z', "source-tls", NULL, SOME, "import verify",
+    "use TLS with the source and verify its certificate")
+OPTION('a', "source-ca", "FILE", SOME, "import verify",
+    "CA certificates for the source (default: the system's); implies --source-tls")
+OPTION('e', "source-cert", "FILE", SOME, "import verify",
+    "client certificate for the source; implies --source-tls")
+OPTION('k', "source-key", "FILE", SOME, "import verify",
+    "private key for --source-cert (default: read from the certificate file)")
 LONG_OPTION(FORMAT, "format", "rdb|jsonl", "export",
     "export: the format of FILE (default: by its extension; jsonl for -)")
 LONG_OPTION(FOR, "for", "RELEASE", "export",

@@ -11,7 +11,7 @@ SKIP(EXPIRED,    "expired",     "skipped", false, "expired before it was stored"
 SKIP(CHANGED,    "changed",     "skipped", true,  "changed in the source after it was listed")
 SKIP(STALE,      "stale",       "skipped", false, "marked as stale, or reserved for a refill")
 SKIP(MISPLACED,  "misplaced",   "skipped", false, "on a server where --source-hash does not place it")
-SKIP(TOO_LARGE,  "too_large",   "skipped", true,  "larger than the target's -I")
+SKIP(TOO_LARGE,  "too_large",   "skipped", true,  "larger than the target's -I; raise it on all nodes")
 SKIP(KEY_LENGTH, "key_length",  "skipped", true,  "key is above 250 bytes (186 with white space; 64 KiB from Redis)")
 SKIP(TYPE,       "unsupported", "skipped", true,  "Redis type or encoding that the target does not support")
 SKIP(DATABASE,   "database",    "skipped", true,  "in a database above 15; --redis-db stores all keys in one database")
@@ -27,5 +27,7 @@ SKIP(FLAGS,      "flags_lost",  "stripped", true, "exported without its memcache
 SKIP(FIELD_TTLS, "field_ttls_lost", "stripped", true, "exported without the TTLs of its fields; they need --for=redis-7.4 or --for=valkey-9")
 SKIP(PENDING,    "pending_lost", "stripped", true, "exported without the pending entries of deleted messages, which only RESTORE or a file can carry")
 SKIP(LIBRARY,    "libraries_lost", "left out", true, "library of functions, which needs Redis 7.0 or later")
+SKIP(CONFLICT,   "conflicts",   "kept",    true,  "of the keys that the target already had, those whose value differs from the source's")
+SKIP(EVICTED,    "evicted",     "evicted", true,  "the target was full; raise its -m and import again")
 SKIP(TAKEN_BACK, "taken_back",  "deleted", true,  "changed in the source during the copy, or could not be checked. "
     "To copy them, stop the source's writers and import again, or use --follow with Redis")

@@ -3,7 +3,9 @@ SCRIPT_TESTS += \
 	t/ringctl/databases.py \
 	t/ringctl/by_hand.py \
 	t/ringctl/memory.py \
+	t/ringctl/import_faults.py \
 	t/ringctl/promote.py \
+	t/ringctl/verify.py \
 	t/ringctl/shutdown.py \
 	t/ringctl/test_backup.py \
 	t/ringctl/test_completion.py \

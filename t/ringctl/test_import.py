@@ -138,6 +138,12 @@ def answering(trigger, *replies):
     return edit
 
 
+def from_second(trigger, action):
+    """An edit that calls ACTION before the import's check, and before every attempt to repeat it."""
+    seen = itertools.count()
+    return lambda data, _client: action(data) if trigger in data and next(seen) > 0 else data
+
+
 def before_second(trigger, action):
     """An edit that calls ACTION before the second request with TRIGGER: the import's check."""
     seen = []
@@ -216,7 +222,7 @@ class Memcached(Case):
         put(old, b"live", b"old")
         put(self.target, b"live", b"new")
         result = self.run_import("--dry-run", url("memcached", source))
-        self.assertEqual((result["imported"], self.items()), (10, 1))
+        self.assertEqual((result["imported"], skipped(result), self.items()), (8, {"exists": 1, "too_large": 1}, 1))
 
         result = self.run_import(url("memcached", source, source))
         self.assertEqual((result["imported"], skipped(result)), (8, {"exists": 1, "too_large": 1}))
@@ -265,7 +271,7 @@ class Memcached(Case):
     def test_takes_back_what_it_cannot_check(self):
         source = self.memcached()
         fill(source.connect(), 10)
-        result = self.through("memcached", source, before_second(b"mg ", lambda request: None),
+        result = self.through("memcached", source, from_second(b"mg ", lambda request: None), "--wait=1",
                               status=3, says="closed the connection")
         self.assertEqual((result["taken_back"], self.items()), (10, 0))
 
@@ -382,8 +388,8 @@ class Memcached(Case):
         self.assertEqual(self.items(), 0)
         self.through("memcached", source, answering(b"mg ", b"VA 3 f0 t-1 c1\r\no"), "-n",
                      "--timeout=300", status=3, says="no reply within 300 ms")
-        with Relay(source.port, answering(b"metadump", None)) as relay:
-            result = self.run_import(url("memcached", relay, source), status=3)
+        with Relay(source.port, answering(b"metadump", *[None] * 1000)) as relay:
+            result = self.run_import("--wait=1", url("memcached", relay, source), status=3)
         self.assertEqual((result["imported"], len(result["errors"])), (10, 1))
 
     def test_misbehaving_server(self):
@@ -518,7 +524,7 @@ class RedisSource(Case):
             source.call(("FLUSHALL",))
             return request
         for action, status in (lambda request: None, 3), (change, 0):
-            result = self.through("redis", source, before_second(b"GET", action), status=status)
+            result = self.through("redis", source, from_second(b"GET", action), "--wait=1", status=status)
             self.assertEqual(target.call("MGET", "string", "text", "large", "new"), [b"own"] * 3 + [None])
             self.assertEqual([target.call("LRANGE", key, 0, -1) for key in ("list", "queue")], [[b"own"]] * 2)
             self.assertEqual(result["taken_back"], 1)
@@ -557,10 +563,10 @@ class RedisSource(Case):
     def test_takes_back_from_a_target_without_receipts(self):
         self.import_a_vanishing_source(lambda data, _client: data.replace(b" c\r", b" ?\r").replace(b" C", b" ?"))
 
-    def test_skips_structures_without_dump(self):
-        source = self.redis("--rename-command", "DUMP", "")
+    def test_skips_structures_that_no_command_returns(self):
+        source = self.redis("--rename-command", "DUMP", "", "--rename-command", "SMEMBERS", "")
         source.call(("SADD", "set", "a"), ("SET", "string", "v"))
-        result = self.run_import(url("redis", source), says="refuses DUMP")
+        result = self.run_import(url("redis", source), says="cannot be read with DUMP, nor with other commands")
         self.assertEqual((result["imported"], skipped(result)), (1, {"unreadable": 1}))
 
     @full_test
@@ -571,7 +577,7 @@ class RedisSource(Case):
         def count(request, _client):
             most[0] = max(most[0], request.count(b"GET"))
             return request
-        self.assertEqual(self.through("redis", source, count, "-n")["imported"], 60)
+        self.assertEqual(skipped(self.through("redis", source, count, "-n")), {"too_large": 60})
         self.assertIn(most[0], range(1, 17))
 
     @full_test
@@ -619,7 +625,7 @@ class RedisSource(Case):
                 (b"SCAN", [b"*2\r\n$1\r\n0\r\n*1\r\n:1\r\n"], "unexpected reply to SCAN"),
                 (b"SCAN", [b"-ERR S3c\r\n"], "not shown"),
                 (b"GET", [b"HTTP/1.1 400\r\n"], "not in the Redis protocol"),
-                (b"GET", [b"-LOADING \x1b[2J\r\n" * 2], "GET failed"),
+                (b"GET", [b"-OOPS \x1b[2J\r\n" * 2], "GET failed"),
                 (b"GET", [b"$1\r\nv\r\n+OK\r\n"], "unexpected reply to PTTL")):
             self.through("redis", source, answering(trigger, *replies), status=1, says=says,
                          RINGCTL_SOURCE_PASSWORD="S3c")

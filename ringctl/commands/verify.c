@@ -1,0 +1,76 @@
+/* ringctl/commands/verify.c: `verify`. The work is done in ringctl/verify. */
+#include "ringctl/verify/verify.h"
+
+#include <openssl/ssl.h>
+
+#include "ringctl/import/rdb_file.h"
+#include "ringctl/progress.h"
+
+json_t *
+run_verify(const struct options *o, const struct arguments *a, enum status *status)
+{
+	struct upstream_settings settings;
+	struct file_input in;
+	json_t *result;
+
+	if (url_has_scheme(slice_of_string(a->words[0]))) {
+		upstream_settings_init(&settings, UPSTREAM_SOURCE, o, &o->import, a->words[0]);
+		result = verify_servers(o, &settings, status);
+		SSL_CTX_free(settings.tls);
+	} else {
+		file_input_init(&in, a->words[0]);
+		if (o->has_redis_db && !rdb_file_has_magic(file_head(&in)))
+			die(STATUS_USAGE, "--redis-db applies only to redis:// and RDB files");
+		result = verify_file(o, &in, status);
+		file_input_fini(&in);
+	}
+	return result;
+}
+
+static void
+print_kind(json_t *result, const char *name, const char *text)
+{
+	const uint64_t count = (uint64_t)number_in(json_object_get(result, "counts"), name);
+	char number[HUMAN_MAX];
+	uint64_t shown = 0;
+	json_t *key;
+	size_t i;
+
+	if (count > 0)
+		(void)printf("%s %s\n", human_count(number, count), text);
+	json_array_foreach(json_object_get(result, "keys"), i, key)
+	{
+		if (strcmp(string_in(key, "difference"), name) != 0)
+			continue;
+		(void)printf("  %s", string_in(key, "key"));
+		if (number_in(key, "db") != 0)
+			(void)printf(" (db %lld)", number_in(key, "db"));
+		(void)printf("  [source: %s; cluster: %s]\n", string_in(key, "source"),
+		    string_in(key, "cluster"));
+		shown++;
+	}
+	if (count > shown)
+		(void)printf("  and %s more; --differences=FILE lists all\n",
+		    human_count(number, count - shown));
+}
+
+void
+print_verify(json_t *result)
+{
+	const long long differences = number_in(result, "differences");
+	char source[HUMAN_MAX], cluster[HUMAN_MAX], count[HUMAN_MAX];
+
+#define DIFFERENCE(symbol, name, text) print_kind(result, name, text);
+#include "ringctl/tbl/differences.h"
+#undef DIFFERENCE
+	(void)printf(
+	    "%s%s difference%s (keys: %s in the source, %s in the cluster; TTLs may differ by %g s)\n",
+	    json_is_true(json_object_get(result, "complete"))
+		? ""
+		: "INCOMPLETE: the source was not read to its end; so far ",
+	    differences == 0 ? "no" : human_count(count, (uint64_t)differences),
+	    differences == 1 ? "" : "s",
+	    human_count(source, (uint64_t)number_in(result, "source_keys")),
+	    human_count(cluster, (uint64_t)number_in(result, "cluster_keys")),
+	    (double)number_in(result, "ttl_tolerance_ms") / 1000);
+}

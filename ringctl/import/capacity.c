@@ -1,0 +1,117 @@
+/* ringctl/import/capacity.c: see capacity.h. */
+#include "ringctl/import/capacity.h"
+
+#define DEFAULT_ITEM_MAX (1u << 20)
+#define ITEM_OVERHEAD    56u /* what -I counts for a header, as in memcached */
+
+struct inquiry {
+	const struct fleet *fleet;
+	struct answer {
+		json_t *stats, *settings, *cluster;
+	} answers[TOPOLOGY_NODES_MAX];
+};
+
+static void
+ask_node(void *inquiry, unsigned node)
+{
+	const struct fleet *f = ((struct inquiry *)inquiry)->fleet;
+	struct answer *a = &((struct inquiry *)inquiry)->answers[node];
+	const struct address address = fleet_address(f, node);
+	const char *why;
+
+	if (!fleet_has_keys(f, node) ||
+	    (a->stats = client_group_at(f->o, &address, "", "limit_maxbytes", &why)) == NULL)
+		return;
+	a->settings = client_group_at(f->o, &address, "settings", NULL, &why);
+	if (f->topology != NULL)
+		a->cluster = client_group_at(f->o, &address, "cluster", NULL, &why);
+}
+
+static uint64_t
+figure(json_t *stats, const char *name, uint64_t otherwise)
+{
+	json_t *value = json_object_get(stats, name);
+
+	return json_is_integer(value) ? (uint64_t)json_integer_value(value)
+				      : figure_unsigned(json_string_value(value), otherwise);
+}
+
+static void
+add_node(struct capacity *c, struct slice name, const struct answer *a)
+{
+	const uint64_t memory = figure(a->stats, "limit_maxbytes", 0),
+		       used = figure(a->stats, "bytes", 0),
+		       item_max = figure(a->settings, "item_size_max", DEFAULT_ITEM_MAX),
+		       items = figure(a->stats, "curr_items", 0);
+
+	c->items += a->cluster != NULL
+	    ? figure_unsigned(node_figure(a->cluster, name, "own_items"), items)
+	    : items;
+	c->free_bytes += memory > used ? memory - used : 0;
+	c->item_max = c->is_known && c->item_max < item_max ? c->item_max : item_max;
+	c->memory = c->memory < memory ? c->memory : memory;
+	c->is_known = true;
+	(void)json_object_setn_new_nocheck(c->evictions, name.ptr, name.len,
+	    json_integer((json_int_t)figure(a->stats, "evictions", 0)));
+}
+
+void
+capacity_init(struct capacity *c, const struct fleet *fleet)
+{
+	struct inquiry inquiry = {.fleet = fleet};
+	unsigned replicas;
+
+	*c = (struct capacity){.item_max = DEFAULT_ITEM_MAX,
+	    .memory = UINT64_MAX,
+	    .copies = 1,
+	    .evictions = allocated(json_object())};
+	if (fleet == NULL)
+		return;
+	in_parallel(fleet_count(fleet), ask_node, &inquiry);
+	for (unsigned node = 0; node < fleet_count(fleet); node++) {
+		const struct answer *a = &inquiry.answers[node];
+
+		if (a->stats != NULL)
+			add_node(c, fleet_name(fleet, node), a);
+		json_decref(a->stats);
+		json_decref(a->settings);
+		json_decref(a->cluster);
+	}
+	replicas = fleet->topology != NULL ? topology_options(fleet->topology)->replicas : 0;
+	while (c->copies <= replicas && c->copies < json_object_size(c->evictions))
+		c->copies++;
+	c->free_bytes /= c->copies;
+}
+
+void
+capacity_fini(struct capacity *c)
+{
+	json_decref(c->evictions);
+}
+
+enum skip
+capacity_refusal(const struct capacity *c, const struct import_item *item, size_t largest)
+{
+	if ((item->is_structure ? largest : item->key.len + item->value.len + ITEM_OVERHEAD) >
+	    c->item_max)
+		return SKIP_TOO_LARGE;
+	return item->is_structure && item->value.len > c->memory / 2 ? SKIP_NO_MEMORY : SKIP_NONE;
+}
+
+/* Primaries and replicas evict on their own, and count alike. Only the primaries' items tell which. */
+uint64_t
+capacity_evicted(const struct capacity *before, const struct capacity *after, uint64_t added)
+{
+	uint64_t evictions = 0, missing;
+	const char *name;
+	json_t *now;
+
+	json_object_foreach(
+	    after->evictions, name, now) if (json_object_get(before->evictions, name) != NULL &&
+	    json_integer_value(now) > number_in(before->evictions, name)) evictions +=
+	    (uint64_t)(json_integer_value(now) - number_in(before->evictions, name));
+	if (after->copies == 1 || before->items + added <= after->items)
+		return (evictions + after->copies - 1) / after->copies;
+	missing = before->items + added - after->items;
+	return missing < evictions ? missing : evictions;
+}

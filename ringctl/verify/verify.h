@@ -1,0 +1,69 @@
+/* ringctl/verify/verify.h: compares a source with the cluster, for `ringctl verify`.
+ *
+ * collect.c reads both sides into a ledger, and verify.c joins them. The keys that differ on a live
+ * source go through recheck.c. findings.c keeps what remains.
+ */
+#ifndef RINGCTL_VERIFY_VERIFY_H
+#define RINGCTL_VERIFY_VERIFY_H
+
+#include <stdio.h>
+
+#include "ringctl/fleet.h"
+#include "ringctl/import/crawl.h"
+#include "ringctl/import/file.h"
+#include "ringctl/verify/ledger.h"
+
+/* Return the result of the command. They die if the source or the cluster cannot be reached. */
+json_t *verify_servers(
+    const struct options *o, const struct upstream_settings *settings, enum status *status);
+json_t *verify_file(const struct options *o, struct file_input *in, enum status *status);
+
+/* ---------------------------------------------------------------- between the files */
+
+struct findings {
+	FILE *file; /* of --differences, or NULL */
+	int error;  /* of the first write that failed */
+	uint64_t counts[DIFFERENCE_COUNT];
+	json_t *keys; /* the first of each kind */
+};
+
+struct verification {
+	const struct options *o;
+	struct fleet fleet;
+	struct crawl *crawl; /* NULL: the source is a file */
+	struct tolerance tolerance;
+	uint64_t started_ms; /* Unix time */
+	struct ledger *ledger;
+	struct pace paces[SIDES];
+
+	/* What the source can have. The cluster's other items are no differences. */
+	bool has_database, only_memcached, has_libraries;
+	unsigned database;
+
+	pthread_mutex_t lock; /* guards the next three while the sides are read */
+	enum status status;   /* of the first error: the source is then incomplete */
+	json_t *errors;
+	uint64_t records;
+
+	uint64_t keys[SIDES];
+	struct findings findings;
+};
+
+/* collect.c. Any thread may call the first. */
+void verify_fail(struct verification *v, enum status status, const char *text);
+void collect_servers(struct verification *v);
+void collect_file(struct verification *v, struct file_input *in);
+
+/* recheck.c. recheck_finish reports the keys that still differ, and frees the queue. */
+struct recheck;
+struct recheck *recheck_new(struct verification *v);
+void recheck_add(struct recheck *r, const struct pair *pair);
+void recheck_finish(struct recheck **r);
+
+/* findings.c. findings_report adds them to RESULT, frees them, and returns 0 or the file's errno. */
+void findings_init(struct findings *f, const struct options *o);
+void findings_add(
+    struct findings *f, enum difference kind, const struct pair *pair, uint64_t now_ms);
+int findings_report(struct findings *f, json_t *result);
+
+#endif
