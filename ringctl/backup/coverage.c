@@ -1,9 +1,15 @@
 /* ringctl/backup/coverage.c: see coverage.h. */
 #include "ringctl/backup/coverage.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
 #include <xxhash.h>
 
 #include "cluster/arcs.h"
+#include "ringctl/import/spool.h"
+
+#define FILED_BYTES ((size_t)64 << 10) /* of hashes in one write */
 
 /* ---------------------------------------------------------------- ranges */
 
@@ -107,25 +113,62 @@ make_room(struct coverage *c, size_t count)
 	free(old);
 }
 
+/* After a write has failed, RECENT grows beyond FILED_BYTES, so none follows. */
 void
-coverage_hash(struct buffer *hashes, struct slice key)
+key_hashes_add(struct key_hashes *h, struct slice key)
 {
 	const uint64_t hash = hash_of(key);
 
-	buffer_put(hashes, &hash, sizeof(hash));
+	buffer_put(&h->recent, &hash, sizeof(hash));
+	if (h->recent.len != FILED_BYTES)
+		return;
+	if (h->filed == 0)
+		h->fd = open(spool_directory(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+	if (h->fd >= 0 && write(h->fd, h->recent.data, FILED_BYTES) == (ssize_t)FILED_BYTES) {
+		h->filed += FILED_BYTES;
+		h->recent.len = 0;
+	} else if (h->fd >= 0 && h->filed == 0) {
+		(void)close(h->fd);
+	}
 }
 
 void
-coverage_remember(struct coverage *c, const struct buffer *hashes)
+key_hashes_fini(struct key_hashes *h)
+{
+	if (h->filed > 0)
+		(void)close(h->fd);
+	h->filed = 0;
+	buffer_fini(&h->recent);
+}
+
+static void
+remember(struct coverage *c, struct slice hashes)
 {
 	uint64_t hash;
 
-	c->saved_count += hashes->len / sizeof(hash);
-	make_room(c, c->saved_count);
-	for (size_t at = 0; at < hashes->len; at += sizeof(hash)) {
-		memcpy(&hash, hashes->data + at, sizeof(hash));
+	for (size_t at = 0; at < hashes.len; at += sizeof(hash)) {
+		memcpy(&hash, hashes.ptr + at, sizeof(hash));
 		*slot_of(c, hash) = hash;
 	}
+}
+
+size_t
+coverage_remember(struct coverage *c, const struct key_hashes *hashes)
+{
+	const size_t count = (size_t)(hashes->filed + hashes->recent.len) / sizeof(uint64_t);
+	char *bytes = allocated(malloc(FILED_BYTES));
+
+	c->saved_count += count;
+	make_room(c, c->saved_count);
+	remember(c, buffer_bytes(&hashes->recent));
+	for (uint64_t at = 0; at < hashes->filed; at += FILED_BYTES) {
+		if (pread(hashes->fd, bytes, FILED_BYTES, (off_t)at) != (ssize_t)FILED_BYTES)
+			die(STATUS_REFUSED, "cannot read a temporary file in %s: %s",
+			    spool_directory(), strerror(errno));
+		remember(c, slice_of(bytes, FILED_BYTES));
+	}
+	free(bytes);
+	return count;
 }
 
 bool

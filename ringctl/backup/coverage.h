@@ -33,11 +33,19 @@ void coverage_needs(
 void coverage_close(
     struct coverage *c, const struct fleet *f, const bool finished[TOPOLOGY_NODES_MAX]);
 
-/* Appends the hash of KEY to HASHES, a list for coverage_remember. */
-void coverage_hash(struct buffer *hashes, struct slice key);
+/* The hashes of the keys that one node has sent. Only a failure needs them, so most wait in a file in
+ * $TMPDIR, or in memory if that cannot be written. A zeroed list is empty. */
+struct key_hashes {
+	struct buffer recent;
+	int fd;         /* valid if FILED is not 0 */
+	uint64_t filed; /* bytes */
+};
 
-/* Notes that the keys in HASHES are saved, although their ranges stay open. */
-void coverage_remember(struct coverage *c, const struct buffer *hashes);
+void key_hashes_add(struct key_hashes *h, struct slice key);
+void key_hashes_fini(struct key_hashes *h);
+
+/* Notes that the keys in HASHES are saved, although their ranges stay open. Returns their number. */
+size_t coverage_remember(struct coverage *c, const struct key_hashes *hashes);
 
 /* Whether KEY is in an open range and not saved yet. */
 bool coverage_lacks(const struct coverage *c, const struct fleet *f, struct slice key);

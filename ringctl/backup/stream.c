@@ -234,7 +234,7 @@ stream_copy(struct stream *s, const struct coverage *coverage, bool *has_functio
 		if (!coverage_lacks(coverage, s->fleet, item.key))
 			continue;
 		if (s->fleet->topology != NULL)
-			coverage_hash(&s->hashes, item.key);
+			key_hashes_add(&s->hashes, item.key);
 		visit(s, &item);
 	}
 	session_close(&s->session);
@@ -247,5 +247,5 @@ void
 stream_fini(struct stream *s)
 {
 	session_close(&s->session);
-	buffer_fini(&s->hashes);
+	key_hashes_fini(&s->hashes);
 }

@@ -17,9 +17,10 @@ struct stream {
 	unsigned node; /* and lane */
 
 	struct session session;
-	const char *why;      /* NULL unless the stream has failed; static storage */
-	uint64_t estimate;    /* of the node's items */
-	struct buffer hashes; /* in a cluster, of the keys that were saved: see coverage_remember */
+	const char *why;   /* NULL unless the stream has failed; static storage */
+	uint64_t estimate; /* of the node's items */
+	struct key_hashes
+	    hashes; /* in a cluster, of the keys that were saved: see coverage_remember */
 };
 
 /* Sends the command, and checks that the node uses the fleet's topology. */

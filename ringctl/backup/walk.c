@@ -79,9 +79,8 @@ round_end(struct walker *w)
 		const struct slice name = fleet_name(w->fleet, s->node);
 
 		finished[s->node] = s->why == NULL;
-		gained |= s->why == NULL || s->hashes.len > 0;
+		gained |= s->why == NULL || coverage_remember(&w->coverage, &s->hashes) > 0;
 		if (s->why != NULL) {
-			coverage_remember(&w->coverage, &s->hashes);
 			(void)snprintf(w->trouble, sizeof(w->trouble), "%.*s: %s", (int)name.len,
 			    name.ptr, s->why);
 		}

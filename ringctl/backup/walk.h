@@ -5,8 +5,8 @@
  * with either value, or not at all. It needs the dump and read permissions.
  *
  * Nodes are read in parallel. Each has a *lane*, a number below WALK_LANES that one thread at a time
- * uses. A slow visitor slows down its node's reply and nothing else. In a cluster the walk keeps 8
- * bytes for each key, and otherwise only the item at hand.
+ * uses. A slow visitor slows down its node's reply and nothing else. The walk holds only the items
+ * at hand. After a node has failed, it also needs 16 bytes for each key that this node had sent.
  */
 #ifndef RINGCTL_BACKUP_WALK_H
 #define RINGCTL_BACKUP_WALK_H

@@ -161,7 +161,7 @@ convert(struct converter *c, struct walk_item *item, enum rdb_version *needs)
 	*needs = RDB_REDIS_5;
 	if (item->flags != 0)
 		export_skip(c->x, SKIP_FLAGS, item);
-	if (type == RDB_TYPE_STREAM_3)
+	if (type == RDB_TYPE_STREAM_2 || type == RDB_TYPE_STREAM_3)
 		convert_stream(c, item, needs);
 	return type != RDB_TYPE_HASH_DEADLINES || convert_hash(c, item, needs);
 }

@@ -8,6 +8,8 @@
 #include "base/number.h"
 #include "ringctl/progress.h"
 
+#define PAUSE_MS 50u
+
 /* ---------------------------------------------------------------- connections */
 
 static const redisReply *
@@ -142,6 +144,7 @@ connect_primaries(struct redis_links *l)
 	free(cluster);
 }
 
+/* A follower would apply the export, and its flush, to the cluster that it is importing into. */
 static void
 check_primary(struct redis_link *link)
 {
@@ -149,6 +152,13 @@ check_primary(struct redis_link *link)
 
 	if (redis_is_array(reply, 1) && slice_is(redis_text(reply->element[0]), "slave"))
 		die(STATUS_REFUSED, "%s is a replica; export to its primary", link->server.name);
+	reply = ASK(link, "CLIENT", "LIST", "TYPE", "replica");
+	if (reply->type == REDIS_REPLY_STRING &&
+	    strstr(reply->str, " name=ringctl-follow ") != NULL)
+		die(STATUS_REFUSED,
+		    "ringctl import --follow still reads from %s, and would copy the export back; stop "
+		    "it first. Nothing was exported",
+		    link->server.name);
 }
 
 /* A server that gives its run_id and is no Ringcache needs no probe. */
@@ -228,6 +238,20 @@ redis_links_init(struct redis_links *l, struct exporter *x)
 	live_check_existing(x, keys);
 }
 
+/* Until then, the old keys would leave no room for the new ones. */
+static void
+await_free_memory(const struct redis_links *l, struct redis_link *link)
+{
+	const uint64_t deadline = monotonic_ms() + 1000 * (uint64_t)l->x->o->wait;
+	const redisReply *info;
+
+	while ((info = REDIS_ASK(&link->upstream, "INFO", "memory")) != NULL &&
+	    info_number(info, "lazyfree_pending_objects") > 0 && monotonic_ms() < deadline)
+		rest(PAUSE_MS);
+	if (info == NULL)
+		live_give_up(&link->upstream);
+}
+
 void
 redis_links_flush(struct redis_links *l)
 {
@@ -239,6 +263,8 @@ redis_links_flush(struct redis_links *l)
 				refuse_reply(link, "FLUSHDB", reply);
 		}
 	}
+	for (struct redis_link *link = l->first; link != NULL; link = link->next)
+		await_free_memory(l, link);
 }
 
 /* ---------------------------------------------------------------- after the keys */

@@ -52,7 +52,7 @@ struct redis_output {
 	struct exporter *x;
 	struct converter converter;
 	struct redis_links links;
-	bool lacks_restore;
+	bool lacks_restore, lacks_del;
 	struct buffer payload;
 
 	struct entry entries[BATCH_KEYS], *current;
@@ -142,11 +142,11 @@ step_after_error(struct redis_output *r, struct entry *e, bool is_late)
 	if (passes)
 		return e->step;
 	if (e->step == STEP_UNDO) {
-		json_t *key = skips_key_text(e->item.database, e->item.key);
-
-		export_fail(r->x, "%s refuses DEL, so key %s may be incomplete there",
-		    s->server->name, json_string_value(key));
-		json_decref(key);
+		if (!r->lacks_del)
+			export_fail(r->x,
+			    "%s refuses DEL, so skipped structures may be there in part",
+			    s->server->name);
+		r->lacks_del = true;
 	} else if (IS_ANY(error, "OOM", "BUSYKEY")) {
 		export_skip(r->x, IS_ANY(error, "OOM") ? SKIP_NO_MEMORY : SKIP_EXISTS, &e->item);
 	} else if (e->step == STEP_RESTORE) {

@@ -1,6 +1,6 @@
 /* ringctl/import/json_value.c: see json_value.h. doc/formats.md has the format.
  *
- * The target checks what needs a view of the whole structure, such as a member that comes twice. */
+ * The target checks what needs a view of the whole structure, such as the owners of pending entries. */
 #include "ringctl/import/json_value.h"
 
 #include <math.h>
@@ -75,19 +75,36 @@ read_id(struct json_value *v, json_t *string, struct rdb_id *id)
 
 /* ---------------------------------------------------------------- members */
 
+/* Adds NAME to SEEN. Names of jansson have no zero byte, so the target judges those that do. */
+static bool
+is_repeated(struct json_value *v, json_t *seen, struct slice name)
+{
+	const size_t before = json_object_size(seen);
+	struct buffer *text = &v->decoded[1];
+
+	text->len = 0;
+	buffer_append(text, name);
+	buffer_append(text, slice_of("", 1));
+	return !text->failed && strlen(text->data) == name.len &&
+	    json_object_set_new_nocheck(seen, text->data, json_null()) == 0 &&
+	    json_object_size(seen) == before;
+}
+
+/* As with SADD, a set takes a repeated member once. */
 static bool
 add_elements(struct json_value *v, json_t *array)
 {
+	json_t *seen = v->kind == JSON_KIND_SET ? json_object() : NULL;
+	bool ok = json_is_array(array) || REFUSE(v, "the value of a list or set must be an array");
 	struct rdb_event e = {.kind = RDB_MEMBER};
 
-	if (!json_is_array(array))
-		return REFUSE(v, "the value of a list or set must be an array");
-	for (size_t i = 0; i < json_array_size(array); i++, v->count++) {
-		if (!read_string(v, json_array_get(array, i), 0, &e.name))
-			return false;
-		rdb_writer_add(&v->writer, &e);
+	for (size_t i = 0; ok && i < json_array_size(array); i++, v->count++) {
+		ok = read_string(v, json_array_get(array, i), 0, &e.name);
+		if (ok && (seen == NULL || !is_repeated(v, seen, e.name)))
+			rdb_writer_add(&v->writer, &e);
 	}
-	return true;
+	json_decref(seen);
+	return ok;
 }
 
 static bool

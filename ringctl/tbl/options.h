@@ -45,7 +45,7 @@ OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
 OPTION('c', "check", NULL, SOME, "status",
     "status: exit with a non-zero status if the cluster is unhealthy")
 OPTION('n', "dry-run", NULL, SOME, "nodes replicas rebalance failover promote restore import export",
-    "show what a membership change, restore, import or export would do, without changing anything")
+    "show what a membership change, restore, import or export would do, and change nothing")
 OPTION('f', "force", NULL, SOME, "nodes replicas failover shutdown upgrade kill-scripts flush-prefix backup restore export",
     "skip the safety checks, even if data would be lost")
 OPTION('y', "yes", NULL, SOME, "promote flush-all", "promote, flush-all: accept the loss of data without a question")

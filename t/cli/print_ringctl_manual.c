@@ -216,7 +216,8 @@ static const char importing[] =
     ".TP\n"
     ".I FILE\n"
     "One JSON object per line, with key or key_base64, value or value_base64, and optionally flags, and\n"
-    "ttl (seconds) or expires (Unix time). Invalid lines are reported and skipped, and the exit status is 1.\n"
+    "ttl (seconds) or expires (Unix time). Lines with db and type hold any Redis type, as an export writes them.\n"
+    "Invalid lines are reported and skipped, and the exit status is 1.\n"
     ".PP\n"
     "The schemes memcacheds:// and rediss:// imply \\-\\-source\\-tls. The password comes from \\-\\-source\\-user,\n"
     "from USER:PASSWORD@ in the URL, or from RINGCTL_SOURCE_PASSWORD, in this order.\n"
@@ -225,6 +226,28 @@ static const char importing[] =
     ".PP\n"
     "An import does not see later changes. Have the application send each write and delete to the source first and\n"
     "to Ringcache second, or limit the age of the copies with \\-\\-max\\-ttl.\n";
+
+static const char exporting[] =
+    ".SH EXPORTING\n"
+    ".B ringctl export\n"
+    "reads each key once from its primary, as a backup does, and needs the dump and read permissions.\n"
+    "It names the keys that it skips or that lose something, and \\-\\-strict then makes it fail.\n"
+    ".TP\n"
+    ".IB FILE .rdb\n"
+    "An RDB file for Redis 7.0 or later and for Valkey. Use \\-\\-for=redis\\-5 for older releases. Fields of hashes keep\n"
+    "their TTLs with \\-\\-for=redis\\-7.4 or \\-\\-for=valkey\\-9, which refuse each other's files.\n"
+    ".TP\n"
+    ".IB FILE .jsonl\n"
+    "JSON Lines with every type, which ringctl import reads. This is the default for standard output.\n"
+    ".TP\n"
+    ".B redis://[USER@]HOST[:PORT][/DATABASE]\n"
+    "Redis, Valkey, or any node of a Redis Cluster. With a DATABASE, only that one is exported, or that of \\-\\-redis\\-db.\n"
+    ".TP\n"
+    ".B memcached://[USER@]HOST[:PORT][,HOST[:PORT]...]\n"
+    "A pool, which gets the strings with their flags and TTLs. Several servers require \\-\\-target\\-hash.\n"
+    ".PP\n"
+    "A file that no export has written is replaced only with \\-\\-force. A server that has keys requires \\-\\-existing.\n"
+    "Logins and TLS work as for an import, with the \\-\\-target options and RINGCTL_TARGET_PASSWORD.\n";
 
 static const char examples[] =
     ".SH EXAMPLES\n"
@@ -253,6 +276,7 @@ main(void)
 	(void)fputs(tail, stdout);
 	(void)fputs(backups, stdout);
 	(void)fputs(importing, stdout);
+	(void)fputs(exporting, stdout);
 	(void)puts(".SH EXIT STATUS");
 	put_statuses();
 	(void)fputs(examples, stdout);

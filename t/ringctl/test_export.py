@@ -18,7 +18,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import backups  # noqa: E402
 import testlib  # noqa: E402
 from certificates import Certificates  # noqa: E402
-from forms import full_test  # noqa: E402
+from forms import full_test, sized  # noqa: E402
 from redis_servers import EVERY_TYPE_KEYS, Redis, RedisCluster, checked, every_type, program  # noqa: E402
 from resp import Resp  # noqa: E402
 
@@ -198,10 +198,10 @@ class Files(Case):
 
         lines = [part("whole", 1, True, ["a"]), part("whole", 2, False, [2]), part("cut", 1, True, ["a"]), part("headless", 2, False, ["a"]),
                  {"key": "empty", "type": "set", "value": []}, {"key": "s", "type": "stream", "value": {"entries": [], "group": []}},
-                 part("last", 1, True, ["a"])]
+                 {"key": "set", "type": "SET", "value": [1, "1", "a"]}, part("last", 1, True, ["a"])]
         out = self.ringctl("--json", "import", "-", input="\n".join(map(json.dumps, lines)).encode(), status=1, says=":4: part 2 of this key")
         self.assertEqual(losses(json.loads(out)), {"invalid": ["cut", "headless", "empty", "s", "last"]})
-        self.assertEqual(write(self.source, [("KEYS", "*"), ("LRANGE", "whole", 0, -1)]), [[b"whole"], [b"a", b"2"]])
+        self.assertEqual(write(self.source, [("DBSIZE",), ("LRANGE", "whole", 0, -1), ("SCARD", "set")]), [2, [b"a", b"2"], 2])
 
     def test_other_files_are_safe(self):
         write(self.source, [("SET", "k" * 1000, "v" * 9000)])
@@ -288,6 +288,28 @@ class ToRedis(Case):
         self.export(f"redis://127.0.0.1:{other.port}")
         self.assertEqual([list(contents(server)) for server in (self.source, other)], [[(0, b"a")]] * 2)
 
+    def test_users_and_tls_of_the_cluster(self):
+        users, login = self.directory / "users", self.directory / "login"
+        for name, permissions in ("ada", "read,dump"), ("bob", "read"):
+            self.ringctl("users", "-U", users, "add", name, permissions, input=b"a long password\n")
+        certificates = Certificates(str(self.directory))
+        certificates.make_alone("alone")
+        cert = certificates.file("alone.pem")
+        self.source = self.ringcached("--users", users, "-Z", "-o", f"ssl_chain_cert={cert},ssl_key={certificates.file('alone.key')}")
+        target = f"redis://127.0.0.1:{self.ringcached().port}"
+        for name, status, says in ("ada", 0, ""), ("bob", 1, "export needs the dump"):
+            login.write_text(f"{name}:a long password\n")
+            login.chmod(0o600)
+            self.export("--ca", cert, "--user", login, target, status=status, says=says)
+
+    def test_a_server_that_is_being_followed_is_refused(self):
+        redis = self.redis()
+        with Resp(redis.port) as follower:
+            follower.call("CLIENT", "SETNAME", "ringctl-follow")
+            follower.send("PSYNC", "?", -1)
+            testlib.wait_for(lambda: redis.info("connected_slaves") == "1", "the follower")
+            self.export("--existing=flush", redis.url, status=1, says="--follow still reads")
+
     def test_logins_tls_and_sockets(self):
         write(self.source, [("SET", "a", "b"), ("SET", "private", "b")])
         certificates, socket = Certificates(str(self.directory)), self.directory / "socket"
@@ -365,7 +387,7 @@ class FromACluster(Case):
                 return c.ask(b"wait 1 10000\r\n") == b"WAIT 1\r\n"
 
         # Each node's share is more than its socket buffers hold, so an export that is not read stays unfinished.
-        items, path = backups.numbered(2000, 16000), self.directory / "dump.rdb"
+        items, path = backups.numbered(*sized((2000, 16000), (150000, 400))), self.directory / "dump.rdb"
         cluster = self.stack.enter_context(testlib.Cluster(3, ["-m", "128", "-t", "1"]))
         cluster.wait_recovered()
         before = epoch()
@@ -373,7 +395,7 @@ class FromACluster(Case):
         self.export(f"redis://127.0.0.1:{cluster.nodes[1].port}", server=cluster.nodes[0], status=2, says="the cluster itself")
         with subprocess.Popen(backups.command(cluster.nodes[0].port, "--json", "export", f"--for={RELEASE}", "-"),
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE) as export:
-            data = export.stdout.read(1 << 20)
+            data = export.stdout.read(sized(1 << 20, 24 << 20))
             cluster.nodes.pop(0).kill()
             path.write_bytes(data + export.stdout.read())
             report = export.stderr.read().decode()
