@@ -489,7 +489,9 @@ main(int argc, char **argv)
 	fit_options(&options, command);
 	result = allocated(command->run(&options, &arguments, &status));
 	if (options.json) {
-		(void)json_dumpf(result, stdout, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
+		const size_t indent = option_text(&options, OPTION_FOLLOW) != NULL ? 0 : 2;
+
+		(void)json_dumpf(result, stdout, JSON_INDENT(indent) | JSON_PRESERVE_ORDER);
 		(void)putchar('\n');
 	} else {
 		command->print(result);

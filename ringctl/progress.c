@@ -102,20 +102,26 @@ describe(char line[LINE_BYTES])
 }
 
 static void
-draw(void)
+redraw(const char *line)
 {
 	struct winsize size = {0};
-	char line[LINE_BYTES];
 
-	describe(line);
-	if (!display.on_terminal) {
-		(void)fprintf(stderr, "%s\n", line);
-		return;
-	}
 	/* A line that wraps could not be redrawn. */
 	(void)ioctl(STDERR_FILENO, TIOCGWINSZ, &size);
 	(void)fprintf(stderr, "\r%.*s\033[K", size.ws_col > 0 ? size.ws_col - 1 : 79, line);
 	display.drawn = true;
+}
+
+static void
+draw(void)
+{
+	char line[LINE_BYTES];
+
+	describe(line);
+	if (display.on_terminal)
+		redraw(line);
+	else
+		(void)fprintf(stderr, "%s\n", line);
 }
 
 static void
@@ -193,6 +199,14 @@ progress_add(uint64_t items, uint64_t bytes)
 	(void)pthread_mutex_lock(&lock);
 	display.done[PROGRESS_ITEMS] += items;
 	display.done[PROGRESS_BYTES] += bytes;
+	(void)pthread_mutex_unlock(&lock);
+}
+
+void
+progress_show(const char *line)
+{
+	(void)pthread_mutex_lock(&lock);
+	redraw(line);
 	(void)pthread_mutex_unlock(&lock);
 }
 

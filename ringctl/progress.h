@@ -24,6 +24,9 @@ void progress_expect(enum progress_unit unit, uint64_t amount);
 /* Adds to the work done. It takes a lock, so call it for a batch and not for each item. */
 void progress_add(uint64_t items, uint64_t bytes);
 
+/* Draws the caller's own LINE on a terminal, instead of a display. */
+void progress_show(const char *line);
+
 /* Prints a line of its own on standard error, with "ringctl: " in front. */
 void progress_note(const char *format, ...) __attribute__((format(printf, 1, 2)));
 

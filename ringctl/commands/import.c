@@ -5,6 +5,7 @@
 #include <sys/resource.h>
 
 #include "ringctl/aof/aof.h"
+#include "ringctl/follow/follow.h"
 #include "ringctl/import/copy.h"
 #include "ringctl/import/file.h"
 #include "ringctl/import/rdb_load.h"
@@ -80,14 +81,33 @@ import_file(const struct options *o, const char *path, enum status *status)
 	return result;
 }
 
-json_t *
-run_import(const struct options *o, const struct arguments *a, enum status *status)
+static json_t *
+follow_server(const struct options *o, char *url, enum status *status)
 {
-	char *source = a->words[0];
+	struct upstream_settings settings;
+	json_t *result;
 
+	upstream_settings_init(&settings, UPSTREAM_SOURCE, o, &o->import, url);
+	raise_file_limit();
+	result = follow_run(o, &settings, status);
+	SSL_CTX_free(settings.tls);
+	return result;
+}
+
+static json_t *
+import_once(const struct options *o, char *source, enum status *status)
+{
 	if (url_has_scheme(slice_of_string(source)))
 		return result_of(import_servers(o, source), status);
 	return import_file(o, source, status);
+}
+
+json_t *
+run_import(const struct options *o, const struct arguments *a, enum status *status)
+{
+	follow_check_options(o, a->words[0]);
+	return option_text(o, OPTION_FOLLOW) != NULL ? follow_server(o, a->words[0], status)
+						     : import_once(o, a->words[0], status);
 }
 
 static void
@@ -105,6 +125,10 @@ print_import(json_t *result)
 	const long long imported = number_in(result, "imported");
 	char count[HUMAN_MAX], bytes[HUMAN_MAX], duration[HUMAN_MAX];
 
+	if (json_object_get(result, "snapshots") != NULL) {
+		follow_print(result);
+		return;
+	}
 	(void)printf("%s %s item%s (%s read in %s)\n",
 	    json_is_true(json_object_get(result, "dry_run")) ? "would import" : "imported",
 	    human_count(count, (uint64_t)imported), imported == 1 ? "" : "s",

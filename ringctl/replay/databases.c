@@ -1,5 +1,6 @@
 /* ringctl/replay/databases.c: which databases are the import's own, and the commands without keys. */
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "cluster/slot.h"
 #include "proto/resp/table.h"
@@ -10,6 +11,9 @@
  * a database is empty to its entry here, so that no other replayer writes in between. */
 static pthread_mutex_t claims_lock = PTHREAD_MUTEX_INITIALIZER;
 static unsigned claims;
+
+/* Whether the target's libraries are the import's own. */
+static atomic_bool has_claimed_functions;
 
 uint32_t
 replay_target_db(const struct replay *r, uint32_t db)
@@ -169,6 +173,12 @@ ask(struct replay *r, const struct slice *argv, uint32_t argc, struct target_rep
 	return target_read(t, reply) && target_skip(t, reply);
 }
 
+void
+replay_adopt_functions(void)
+{
+	atomic_store(&has_claimed_functions, true);
+}
+
 bool
 replay_lacks_functions(struct replay *r)
 {
@@ -176,13 +186,17 @@ replay_lacks_functions(struct replay *r)
 	struct slice line;
 	bool lacks;
 
+	if (atomic_load(&has_claimed_functions))
+		return true;
 	/* A refusal must not end the program here, and a long reply is of no interest. */
 	target_encode(&t->session.output,
 	    (struct slice[]){SLICE_LITERAL("FUNCTION"), SLICE_LITERAL("LIST")}, 2);
 	if (!session_line(&t->session, &line))
 		return false;
 	lacks = slice_is(line, "*0");
-	if (!lacks && !slice_has_prefix(line, "-"))
+	if (lacks)
+		replay_adopt_functions();
+	else if (!slice_has_prefix(line, "-"))
 		session_close(&t->session);
 	return lacks;
 }

@@ -54,6 +54,10 @@ bool replay_claim(struct replay *r, uint32_t db);
 /* Reserves it whatever it holds, because the user has said so. */
 void replay_adopt(struct replay *r, uint32_t db);
 
+/* Lets the replayers that are made from now on replace and delete the target's libraries of
+ * functions. They also may if an earlier one has found none. */
+void replay_adopt_functions(void);
+
 /* Limits flushes to the slots in SLOTS: bit slot % 8 of byte slot / 8. NULL means all. Copies it. */
 void replay_set_slots(struct replay *r, const uint8_t slots[REPLAY_SLOT_BYTES]);
 

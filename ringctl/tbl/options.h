@@ -46,7 +46,7 @@ OPTION('c', "check", NULL, SOME, "status",
     "status: exit with a non-zero status if the cluster is unhealthy")
 OPTION('n', "dry-run", NULL, SOME, "nodes replicas rebalance failover promote restore import export",
     "show what a membership change, restore, import or export would do, and change nothing")
-OPTION('f', "force", NULL, SOME, "nodes replicas failover shutdown upgrade kill-scripts flush-prefix backup restore export",
+OPTION('f', "force", NULL, SOME, "nodes replicas failover shutdown upgrade kill-scripts flush-prefix backup restore import export",
     "skip the safety checks, even if data would be lost")
 OPTION('y', "yes", NULL, SOME, "promote flush-all", "promote, flush-all: accept the loss of data without a question")
 OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
@@ -56,6 +56,12 @@ LONG_OPTION(STRICT, "strict", NULL, "import export",
     "import, export: exit with status 1 if a skipped key or an eviction has lost data")
 LONG_OPTION(SKIPPED, "skipped", "FILE", "import export",
     "write the name of every skipped key to FILE, as JSON Lines")
+LONG_OPTION(FOLLOW, "follow", NULL, "import",
+    "import: attach to Redis as a replica and apply its writes; Ctrl-C catches up and stops")
+LONG_OPTION(FLUSH, "flush", NULL, "import",
+    "import --follow: first delete all keys in the target's databases, to start again")
+LONG_OPTION(SPOOL, "spool", "SIZE", "import",
+    "import --follow: the most data that may wait for the target in $TMPDIR (default: 8g)")
 LONG_OPTION(DIFFERENCES, "differences", "FILE", "verify",
     "verify: write every key that differs to FILE, as JSON Lines")
 LONG_OPTION(TTL_TOLERANCE, "ttl-tolerance", "SECONDS", "verify",

@@ -249,6 +249,21 @@ static const char exporting[] =
     "A file that no export has written is replaced only with \\-\\-force. A server that has keys requires \\-\\-existing.\n"
     "Logins and TLS work as for an import, with the \\-\\-target options and RINGCTL_TARGET_PASSWORD.\n";
 
+static const char following[] =
+    ".SH FOLLOWING A LIVE REDIS\n"
+    ".B ringctl import \\-\\-follow redis://HOST\n"
+    "attaches as a replica to a server, or to every primary of a Redis Cluster. It copies the snapshot,\n"
+    "applies every later write, and resumes after a broken link or a failover. The source must allow PSYNC.\n"
+    "The target's databases must be empty; \\-\\-flush empties them, to start again.\n"
+    ".PP\n"
+    "It prints its state once a second and at each change; with \\-\\-json, one object per line.\n"
+    "The state \\fBsynced\\fR means a lag of zero: the target has confirmed the source's current offset, and no key\n"
+    "is in doubt. To switch, stop the writers, wait for \\fBsynced\\fR, stop ringctl with SIGINT or SIGTERM, and repoint\n"
+    "the writers. The exit status is 0 only if the copy is complete.\n"
+    ".PP\n"
+    "The source keeps deleting the keys that expire there, so ringctl also stops if another client writes\n"
+    "to the target. \\-\\-force turns that off, and accepts pools that change TTLs.\n";
+
 static const char examples[] =
     ".SH EXAMPLES\n"
     ".nf\n"
@@ -276,6 +291,7 @@ main(void)
 	(void)fputs(tail, stdout);
 	(void)fputs(backups, stdout);
 	(void)fputs(importing, stdout);
+	(void)fputs(following, stdout);
 	(void)fputs(exporting, stdout);
 	(void)puts(".SH EXIT STATUS");
 	put_statuses();

@@ -18,6 +18,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_etcd_json \
 	t/fuzz/fuzz_etcd_url \
 	t/fuzz/fuzz_flush_marks \
+	t/fuzz/fuzz_follow \
 	t/fuzz/fuzz_admin \
 	t/fuzz/fuzz_fanout \
 	t/fuzz/fuzz_functions \
@@ -91,6 +92,7 @@ t_fuzz_fuzz_edits_LDADD = $(FUZZ_MAIN) $(LIBS_SLAB)
 t_fuzz_fuzz_etcd_json_LDADD = $(FUZZ_MAIN) $(LIBS_KEEPER)
 t_fuzz_fuzz_etcd_url_LDADD = $(FUZZ_MAIN) $(LIBS_KEEPER)
 t_fuzz_fuzz_flush_marks_LDADD = $(FUZZ_MAIN) $(LIBS_SLAB)
+t_fuzz_fuzz_follow_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_admin_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_fanout_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_functions_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)

@@ -18,6 +18,7 @@ EXTRA_DIST += \
 	t/lib/failing_disk.c \
 	t/lib/failing_malloc.c \
 	t/lib/faultcluster.py \
+	t/lib/following.py \
 	t/lib/disks.py \
 	t/lib/forms.py \
 	t/lib/grouping.py \

@@ -1,0 +1,129 @@
+/* ringctl/follow/start.c: see start.h. */
+#include "ringctl/follow/start.h"
+
+#include <inttypes.h>
+#include <sys/statvfs.h>
+
+#include "base/quantity.h"
+#include "ringctl/follow/backlog.h"
+#include "ringctl/follow/follow.h"
+#include "ringctl/import/spool.h"
+#include "ringctl/progress.h"
+#include "ringctl/replay/replay.h"
+
+#define SPOOL_DEFAULT (UINT64_C(8) << 30)
+
+static void
+refuse_if(bool is_given, const char *option, const char *why)
+{
+	if (is_given)
+		die(STATUS_USAGE, "%s does not work with --follow: %s", option, why);
+}
+
+void
+follow_check_options(const struct options *o, const char *source)
+{
+	const struct slice text = slice_of_string(source);
+	struct url url;
+
+	if (option_text(o, OPTION_FOLLOW) == NULL) {
+		if (option_text(o, OPTION_FLUSH) != NULL || option_text(o, OPTION_SPOOL) != NULL)
+			die(STATUS_USAGE, "--flush and --spool require --follow");
+		return;
+	}
+	if (!url_has_scheme(text) || (url_parse(text, &url) == NULL && url.protocol != URL_REDIS))
+		die(STATUS_USAGE, "--follow applies only to redis://");
+	refuse_if(o->dry_run, "--dry-run", "try the source with --dry-run alone");
+	refuse_if(o->import.max_ttl > 0, "--max-ttl", "each key keeps the source's expiry");
+	refuse_if(o->import.rate > 0, "--rate", "the copy must keep up with the source");
+	refuse_if(o->import.has_parallel, "--parallel", "each primary sends one stream");
+	refuse_if(option_text(o, OPTION_SKIPPED) != NULL, "--skipped",
+	    "no key is skipped, and the summary lists those that could not be copied");
+}
+
+uint64_t
+start_spool_limit(const struct options *o)
+{
+	const char *text = option_text(o, OPTION_SPOOL);
+	uint64_t limit = SPOOL_DEFAULT;
+	struct statvfs disk;
+
+	if (text != NULL &&
+	    (!quantity_parse(slice_of_string(text), "megabytes", "bytes", &limit) ||
+		limit < BACKLOG_LIMIT_MIN || limit > INT64_MAX))
+		die(STATUS_USAGE, "--spool must be a size of at least 2m, such as 512m or 20g");
+	if (text == NULL && statvfs(spool_directory(), &disk) == 0 &&
+	    (uint64_t)disk.f_bavail * disk.f_frsize / 2 < limit)
+		limit = (uint64_t)disk.f_bavail * disk.f_frsize / 2;
+	return limit;
+}
+
+unsigned
+start_databases(const struct options *o, const struct url *url)
+{
+	const uint32_t db = o->has_redis_db ? o->redis_db : url->database;
+
+	if (!url->has_database)
+		return (1u << REPLAY_DATABASES) - 1;
+	if (db >= REPLAY_DATABASES)
+		die(STATUS_USAGE,
+		    "database %" PRIu32 " is above %u, the highest that Ringcache has; choose one "
+		    "with --redis-db",
+		    db, REPLAY_DATABASES - 1);
+	return 1u << db;
+}
+
+static void
+claim(const struct options *o, struct replay *r, uint32_t db)
+{
+	if (option_text(o, OPTION_FLUSH) != NULL)
+		replay_adopt(r, db);
+	else if (!replay_claim(r, db))
+		die(STATUS_REFUSED,
+		    "database %" PRIu32 " of the target has keys, and --follow requires it to be "
+		    "empty. Nothing was imported. If the keys are from an earlier import, add --flush "
+		    "to delete them. To keep them, follow one database with /DB in the URL, and choose "
+		    "an empty one for it with --redis-db",
+		    o->has_redis_db ? o->redis_db : db);
+}
+
+static void
+check_pools(const struct options *o, struct watch *w)
+{
+	json_t *pool = watch_pool_with_ttl(w);
+
+	if (pool != NULL && !o->force)
+		die(STATUS_REFUSED,
+		    "pool %s of the target has --ttl or --jitter, so its keys would expire while the "
+		    "source still has them. Nothing was imported. Remove these settings until after the "
+		    "switch, or add --force if the source has no keys of that pool",
+		    json_string_value(pool));
+	if (pool != NULL)
+		progress_note("keys in pool %s may expire before those of the source, unnoticed",
+		    json_string_value(pool));
+	json_decref(pool);
+}
+
+void
+start_prepare_target(
+    const struct options *o, const struct url *url, struct watch *w, uint64_t source_bytes)
+{
+	const struct replay_settings settings = {
+	    .has_database = url->has_database, .database = url->database};
+	struct replay *r = replay_new(o, &settings);
+	char needed[HUMAN_MAX], capacity[HUMAN_MAX];
+
+	if (url->has_database)
+		claim(o, r, url->database);
+	for (uint32_t db = 0; db < REPLAY_DATABASES && !url->has_database; db++)
+		claim(o, r, db);
+	replay_free(&r);
+	if (option_text(o, OPTION_FLUSH) != NULL)
+		replay_adopt_functions();
+	check_pools(o, w);
+	(void)watch_poll(w);
+	if (source_bytes > watch_capacity(w))
+		progress_note("the source has %s of data, and the target has room for %s; the "
+			      "import stops if the target evicts keys",
+		    human_bytes(needed, source_bytes), human_bytes(capacity, watch_capacity(w)));
+}

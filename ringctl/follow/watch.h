@@ -1,0 +1,33 @@
+/* ringctl/follow/watch.h: finds out what happens in the target besides the copy: evictions, lost
+ * data, and the writes of other clients. It polls each node's statistics. For the main thread. */
+#ifndef RINGCTL_FOLLOW_WATCH_H
+#define RINGCTL_FOLLOW_WATCH_H
+
+#include "ringctl/ringctl.h"
+
+/* The changes since the previous poll. */
+struct findings {
+	bool is_down; /* so many nodes do not answer that keys may have no copy */
+	bool has_lost_data;
+	uint64_t evictions;
+	uint64_t writes; /* Redis commands that write, except deletions */
+};
+
+struct watch;
+
+/* Contacts the target, or dies. O must outlive the watch. */
+struct watch *watch_new(const struct options *o);
+void watch_free(struct watch **w);
+
+struct findings watch_poll(struct watch *w);
+
+/* Returns how many bytes of items fit, after a poll. */
+uint64_t watch_capacity(const struct watch *w);
+
+/* Returns the databases that have keys, as bits. */
+unsigned watch_databases(struct watch *w);
+
+/* Returns the name of a pool that changes TTLs, as a new JSON string, or NULL. */
+json_t *watch_pool_with_ttl(struct watch *w);
+
+#endif
