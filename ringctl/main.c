@@ -12,6 +12,7 @@
 #include "base/number.h"
 #include "base/quantity.h"
 #include "base/text_file.h"
+#include "ringctl/commands/config.h"
 #include "ringctl/progress.h"
 #include "ringctl/remembered.h"
 #include "ringctl/ringctl.h"
@@ -399,7 +400,7 @@ only_reads(const struct command *command, const struct arguments *a)
 	if (command->run == run_users)
 		return has_word("list check", a->words[0]);
 	return has_word(
-	    "status wait ready config jobs ring top latency hotkeys commands memory bigkeys slow misses get help verify",
+	    "status wait ready jobs ring top latency hotkeys commands memory bigkeys slow misses get help verify",
 	    command->name);
 }
 
@@ -471,6 +472,7 @@ main(int argc, char **argv)
 	bool given[OPTION_LETTERS] = {false};
 	json_t *result;
 
+	config_protect_negatives(argc, argv);
 	parse_options(&options, given, argc, argv);
 	if (optind == argc && options.json)
 		die(STATUS_USAGE, "expected a command; run ringctl --help for usage");

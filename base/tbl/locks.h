@@ -6,6 +6,7 @@
 LOCK(CLUSTER, 15, "requests to the thread of the cluster; the times of flushes of the cluster")
 LOCK(POOLS, 16, "the agreed table of pools, and the changes that wait for it")
 LOCK(AUTH_RELOAD, 17, "one reload of the users or the password file at a time")
+LOCK(OVERRIDES, 18, "the cluster-wide settings, and what the server has applied of its options")
 LOCK(HOLDERS, 19, "the sessions of holders of cached copies, their read leases, and barriers")
 LOCK(CONNS, 20, "the list of a worker's connections, which stats conns reads")
 LOCK(WAKE_TABLE, 22, "the table of the queues in which blocked clients wait")

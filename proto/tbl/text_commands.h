@@ -110,6 +110,14 @@ COMMAND(POOLS_SET, ADMIN, "pools set", "<name> [setting=value*]", some_words, po
     CMD_ADMIN | CMD_UNPADDED, ADMINISTER, OTHER, "create a pool, or change its settings")
 COMMAND(POOLS_REMOVE, ADMIN, "pools remove", "<name>", one_word, pools,
     CMD_ADMIN | CMD_UNPADDED, ADMINISTER, OTHER, "remove a pool, but keep its items")
+COMMAND(SETTINGS_LIST, ADMIN, "settings list", "[name*]", any, pools,
+    CMD_UNPADDED, NOTHING, OTHER, "this node's settings, and where their values come from")
+COMMAND(SETTINGS_SET, ADMIN, "settings set", "<name=value> [name=value*]", some_words, pools,
+    CMD_ADMIN | CMD_UNPADDED, ADMINISTER, OTHER, "change settings on all nodes, and save them")
+COMMAND(SETTINGS_UNSET, ADMIN, "settings unset", "<name> [name*]", some_words, pools,
+    CMD_ADMIN | CMD_UNPADDED, ADMINISTER, OTHER, "remove cluster-wide values")
+COMMAND(SETTINGS_CHECK, ADMIN, "settings check", "<name[=value]> [name[=value]*]", some_words, pools,
+    CMD_ADMIN | CMD_UNPADDED, ADMINISTER, OTHER, "ask all nodes whether they would accept a change")
 COMMAND(EXTSTORE, ADMIN, "extstore", "<option> <number>", refused, unsupported,
     CMD_ADMIN, ADMINISTER, OTHER, "answered as by a server without extstore")
 COMMAND(CONFIG_GET, ADMIN, "config get", "cluster", any, config,

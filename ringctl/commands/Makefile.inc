@@ -8,7 +8,9 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/clients.c \
 	ringctl/commands/contents.c ringctl/commands/contents.h \
 	ringctl/commands/every_node.c \
-	ringctl/commands/config.c \
+	ringctl/commands/config.c ringctl/commands/config.h \
+	ringctl/commands/config_get.c \
+	ringctl/commands/config_set.c \
 	ringctl/commands/databases.c \
 	ringctl/commands/downgrade.c \
 	ringctl/commands/durability.c ringctl/commands/durability.h \
@@ -28,6 +30,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/misses.c \
 	ringctl/commands/nodes.c \
 	ringctl/commands/pools.c \
+	ringctl/commands/record.c ringctl/commands/record.h \
 	ringctl/commands/promote.c \
 	ringctl/commands/room.c ringctl/commands/room.h \
 	ringctl/commands/show.c \

@@ -172,9 +172,12 @@ void change_grouping(
 
 /* ---------------------------------------------------------------- config.c */
 
-/* Returns the names of the settings that differ between the nodes of T, except per-node settings.
- * Leaves out nodes that are down by STATS (`stats cluster`), or do not report `stats config`. */
-json_t *config_differences(const struct options *o, const struct topology *t, json_t *stats);
+/* Adds "pending_settings" to RESULT, and in a cluster "different_settings": the names of those that
+ * differ between the nodes of T, except per-node settings. Leaves out nodes that are down by STATS
+ * (`stats cluster`), or do not report `stats config`. T is NULL for a standalone server. */
+void status_add_settings(
+    json_t *result, const struct options *o, const struct topology *t, json_t *stats);
+void status_print_pending(json_t *result);
 
 /* ---------------------------------------------------------------- show.c */
 

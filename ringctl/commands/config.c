@@ -1,4 +1,5 @@
-/* ringctl/commands/config.c: the effective settings of all nodes, and how they differ.
+/* ringctl/commands/config.c: the effective settings of all nodes, and how they differ. It also
+ * dispatches `config get`, `set`, `unset` and `diff`.
  *
  * Nodes report their options in `stats config`, without secrets. Releases before 0.3.0 have only
  * `stats settings`, with other names and units. If any node is that old, all nodes are asked for
@@ -6,10 +7,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "base/closest.h"
-#include "ringctl/commands/commands.h"
+#include "ringctl/commands/config.h"
+#include "ringctl/commands/record.h"
 #include "ringctl/key_text.h"
 
 /* How long `ringctl status` waits for the settings of a node. */
@@ -31,8 +34,8 @@ is_among(const char *name, const char *const *names, size_t count)
 	return false;
 }
 
-static bool
-is_per_node(const char *name)
+bool
+config_is_per_node(const char *name)
 {
 	return is_among(name, per_node_names, sizeof(per_node_names) / sizeof(per_node_names[0]));
 }
@@ -128,7 +131,7 @@ add_sections(json_t *result, json_t *groups)
 		if (json_object_size(values) == 1)
 			(void)json_object_set_new(common, name,
 			    json_string(json_object_iter_key(json_object_iter(values))));
-		else if (is_per_node(name))
+		else if (config_is_per_node(name))
 			(void)json_object_set(per_node, name, values);
 		else
 			(void)json_object_set(differences, name, values);
@@ -138,13 +141,12 @@ add_sections(json_t *result, json_t *groups)
 	(void)json_object_set_new(result, "differences", differences);
 }
 
-json_t *
-run_config(const struct options *o, const struct arguments *a, enum status *status)
+static json_t *
+compare_settings(const struct options *o, const struct arguments *a)
 {
 	struct answers all = {.o = o, .group = "config"};
 	json_t *nodes = json_array(), *result, *groups;
 
-	(void)status;
 	ask_for_settings(&all);
 	for (unsigned i = 0; i < all.count; i++)
 		if (all.stats[i] != NULL)
@@ -165,50 +167,118 @@ run_config(const struct options *o, const struct arguments *a, enum status *stat
 	return result;
 }
 
+static const struct action {
+	const char *name;
+	command_run *run;
+	command_print *print;
+} actions[] = {
+    {"get", run_config_get, print_config_get},
+    {"set", run_config_set, print_config_change},
+    {"unset", run_config_unset, print_config_change},
+    {"diff", run_config_diff, print_config_diff},
+};
+
+static const struct action *
+find_action(const char *name)
+{
+	for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++)
+		if (strcasecmp(name, actions[i].name) == 0)
+			return &actions[i];
+	return NULL;
+}
+
+json_t *
+run_config(const struct options *o, const struct arguments *a, enum status *status)
+{
+	const struct action *action = a->count > 0 ? find_action(a->words[0]) : NULL;
+	json_t *result;
+
+	if (action == NULL)
+		return compare_settings(o, a);
+	result = action->run(o, &(struct arguments){a->count - 1, a->words + 1}, status);
+	(void)json_object_set_new(result, "action", json_string(action->name));
+	return result;
+}
+
 /* ---------------------------------------------------------------- for ringctl status */
 
 struct status_nodes {
 	struct options o;
 	const struct topology *t;
 	json_t *cluster_stats;
-	json_t *settings[TOPOLOGY_NODES_MAX];
+	json_t *settings[TOPOLOGY_NODES_MAX], *pending[TOPOLOGY_NODES_MAX];
 };
+
+/* Takes NAME over. A release without --local-settings does not know what is pending. */
+static void
+ask_for_status(struct status_nodes *all, unsigned i, const struct address *a, json_t *name)
+{
+	const char *why;
+
+	all->settings[i] = client_group_at(&all->o, a, "config", NULL, &why);
+	if (json_object_get(all->settings[i], "local-settings") != NULL) {
+		all->pending[i] = json_array();
+		config_add_pending(all->pending[i], &all->o, a, name);
+	}
+	json_decref(name);
+}
 
 static void
 ask_if_up(void *context, unsigned i)
 {
 	struct status_nodes *all = context;
 	const struct address a = address_of(topology_node(all->t, i));
-	const char *why;
 
 	if (node_figure(all->cluster_stats, topology_node_name(all->t, i), "epoch") != NULL)
-		all->settings[i] = client_group_at(&all->o, &a, "config", NULL, &why);
+		ask_for_status(all, i, &a, json_of(topology_node_name(all->t, i)));
 }
 
-json_t *
-config_differences(const struct options *o, const struct topology *t, json_t *stats)
+static json_t *
+different_settings(const struct status_nodes *all)
 {
-	struct status_nodes all = {.o = *o, .t = t, .cluster_stats = stats};
+	const struct topology *t = all->t;
 	json_t *nodes = json_array(), *names = json_array(), *groups, *values;
 	const char *name;
 
-	if (all.o.timeout > STATUS_TIMEOUT_MS)
-		all.o.timeout = STATUS_TIMEOUT_MS;
-	in_parallel((unsigned)topology_count(t), ask_if_up, &all);
 	for (unsigned i = 0; i < topology_count(t); i++)
-		if (all.settings[i] != NULL)
+		if (all->settings[i] != NULL)
 			(void)json_array_append_new(nodes,
-			    json_pack("{s:o, s:o}", "name", json_of(topology_node_name(t, i)),
-				"settings", all.settings[i]));
+			    json_pack("{s:o, s:O}", "name", json_of(topology_node_name(t, i)),
+				"settings", all->settings[i]));
 	groups = group_by_value(nodes);
 	json_object_foreach(groups, name, values)
 	{
-		if (json_object_size(values) > 1 && !is_per_node(name))
+		if (json_object_size(values) > 1 && !config_is_per_node(name))
 			(void)json_array_append_new(names, printable_text(slice_of_string(name)));
 	}
 	json_decref(groups);
 	json_decref(nodes);
 	return names;
+}
+
+void
+status_add_settings(
+    json_t *result, const struct options *o, const struct topology *t, json_t *stats)
+{
+	struct status_nodes all = {.o = *o, .t = t, .cluster_stats = stats};
+	json_t *pending = json_array();
+
+	if (all.o.timeout > STATUS_TIMEOUT_MS)
+		all.o.timeout = STATUS_TIMEOUT_MS;
+	if (t != NULL) {
+		in_parallel((unsigned)topology_count(t), ask_if_up, &all);
+		(void)json_object_set_new(result, "different_settings", different_settings(&all));
+	} else {
+		const struct record_target target = record_find_target(o);
+
+		ask_for_status(&all, 0, &target.address, json_of(slice_of_string(o->server)));
+	}
+	for (unsigned i = 0; i < TOPOLOGY_NODES_MAX; i++) {
+		(void)json_array_extend(pending, all.pending[i]);
+		json_decref(all.pending[i]);
+		json_decref(all.settings[i]);
+	}
+	(void)json_object_set_new(result, "pending_settings", pending);
 }
 
 /* ---------------------------------------------------------------- printing */
@@ -280,8 +350,8 @@ print_groups(json_t *groups, const char *title, bool highlight)
 }
 
 /* The differences come last, so that they stay on the screen. */
-void
-print_config(json_t *result)
+static void
+print_comparison(json_t *result)
 {
 	const size_t nodes = json_array_size(json_object_get(result, "nodes"));
 	const size_t missing = json_array_size(json_object_get(result, "not_asked"));
@@ -299,4 +369,12 @@ print_config(json_t *result)
 		(void)printf("%zu of %zu nodes compared: %zu setting%s\n", nodes, nodes + missing,
 		    count, count == 1 ? " differs" : "s differ");
 	answers_print_missing(result);
+}
+
+void
+print_config(json_t *result)
+{
+	const struct action *action = find_action(string_in(result, "action"));
+
+	(action != NULL ? action->print : print_comparison)(result);
 }

@@ -4,14 +4,13 @@
 #include <string.h>
 
 #include "ringctl/commands/commands.h"
-#include "ringctl/session.h"
+#include "ringctl/commands/record.h"
 #include "ringctl/table.h"
 #include "ringctl/usage.h"
 
-#define CHANGE_TIMEOUT_MS 15000 /* the server gives up after 10 s */
-#define VALUE_MAX         200u
-#define SETTING_COUNT     (sizeof(POOL_OPTIONS) - 1)
-#define COUNT_OF(a)       (sizeof(a) / sizeof((a)[0]))
+#define VALUE_MAX     200u
+#define SETTING_COUNT (sizeof(POOL_OPTIONS) - 1)
+#define COUNT_OF(a)   (sizeof(a) / sizeof((a)[0]))
 
 /* The statistics of `stats pools` that are added up over the nodes, and those of the worst node. */
 static const char *const summed[] = {"min_bytes", "max_bytes", "memory", "bytes", "items", "hits",
@@ -32,67 +31,15 @@ setting_name(size_t i)
 
 /* ---------------------------------------------------------------- the table */
 
-/* The node that gets the commands. */
-struct target {
-	const struct options *o;
-	struct address address;
-	bool is_member;
-};
-
-/* Chooses the first address of --server that answers. A change is never sent to a second one. */
-static struct target
-find_target(const struct options *o)
-{
-	const char *why = "no server specified; use --server";
-	struct slice list = slice_of_string(o->server);
-	struct target target = {.o = o};
-
-	while (address_next(&list, &target.address)) {
-		struct topology *t = NULL;
-		json_t *stats = client_cluster_at(o, &target.address, &t, &why);
-
-		target.is_member = stats != NULL;
-		json_decref(stats);
-		topology_free(&t);
-		if (target.is_member || why == client_no_member)
-			return target;
-	}
-	client_give_up(o, why);
-}
-
-/* An operator uses the peer port if the client port requires a login or lacks the text protocol. */
-static struct slice
-exchange(struct session *s, const struct target *t, struct slice request)
-{
-	struct slice line;
-	bool answered = session_ask(s, t->o, &t->address, request, &line);
-
-	if (!answered && t->is_member && is_operator(t->o) && client_needs_secret(s->why)) {
-		request.len -= strlen("\r\n");
-		answered = operator_ask(s, t->o, &t->address, FRAME_POOLS, request, &line);
-	}
-	if (!answered && s->why == client_denied)
-		die(STATUS_REFUSED, "%s: %s; changing pools needs the administer permission",
-		    t->o->server, s->why);
-	if (!answered)
-		client_give_up(t->o, s->why);
-	return line;
-}
-
 /* Returns the first line of the reply, and S has the rest. Dies if the reply is an error. */
 static struct slice
-send_request(struct session *s, const struct target *t, struct slice request)
+send_request(struct session *s, const struct record_target *t, struct slice request)
 {
-	struct slice line = exchange(s, t, request);
+	const struct slice line = record_ask(s, t, "pools", request);
 
-	if (slice_is(line, "OK") || slice_has_prefix(line, "POOL "))
-		return line;
-	if (slice_take_prefix(&line, "CLIENT_ERROR ") ||
-	    slice_take_prefix(&line, "SERVER_ERROR ")) {
-		line = printable_write(allocated(malloc(PRINTABLE_MAX(line.len))), line);
-		die(STATUS_REFUSED, "%.*s", (int)line.len, line.ptr);
-	}
-	session_reject(t->o, slice_of_string(t->o->server), "pools", "a login", line);
+	if (!slice_is(line, "OK") && !slice_has_prefix(line, "POOL "))
+		record_reject(t, "pools", line);
+	return line;
 }
 
 /* TEXT is NAME,SETTING=VALUE,... Unset settings become null. */
@@ -118,7 +65,7 @@ pool_of(struct slice text)
 }
 
 static json_t *
-read_table(const struct target *t)
+read_table(const struct record_target *t)
 {
 	json_t *pools = json_array(), *result = json_pack("{s:o}", "pools", pools);
 	struct session s = {0};
@@ -188,7 +135,7 @@ use_of(const struct answers *all, const char *pool)
 }
 
 static json_t *
-list_pools(const struct target *t)
+list_pools(const struct record_target *t)
 {
 	json_t *result = read_table(t), *pools = json_object_get(result, "pools");
 	struct answers all = {.o = t->o, .group = "pools"};
@@ -227,7 +174,7 @@ write_value(FILE *request, const char *setting, const char *value)
 }
 
 static json_t *
-change_pool(const struct target *t, const char *action, const char *name)
+change_pool(const struct record_target *t, const char *action, const char *name)
 {
 	struct session s = {0};
 	json_t *table, *result;
@@ -269,7 +216,7 @@ run_pools(const struct options *o, const struct arguments *a, enum status *statu
 	const char *action = a->count > 0 ? a->words[0] : "list";
 	const bool lists = strcmp(action, "list") == 0, sets = strcmp(action, "set") == 0;
 	struct options patient = *o;
-	struct target t;
+	struct record_target t;
 
 	if (lists ? a->count > 1 : a->count != 2 || !(sets || strcmp(action, "remove") == 0))
 		die(STATUS_USAGE,
@@ -280,9 +227,9 @@ run_pools(const struct options *o, const struct arguments *a, enum status *statu
 			    setting_name(i));
 	if (!lists)
 		check_name(a->words[1]);
-	t = find_target(&patient);
+	t = record_find_target(&patient);
 	if (!lists && !o->has_timeout)
-		patient.timeout = CHANGE_TIMEOUT_MS;
+		patient.timeout = RECORD_TIMEOUT_MS;
 	return lists ? list_pools(&t) : change_pool(&t, action, a->words[1]);
 }
 

@@ -224,8 +224,10 @@ look(const struct options *o, bool is_full, enum status *status)
 	unsigned long long job;
 
 	result = stats != NULL ? json_object() : standalone_status(o, status);
-	if (is_full)
+	if (is_full) {
 		status_add_losses(result, o, stats != NULL ? t : NULL, stats);
+		status_add_settings(result, o, stats != NULL ? t : NULL, stats);
+	}
 	if (stats == NULL)
 		return result;
 	nodes = json_array();
@@ -262,9 +264,6 @@ look(const struct options *o, bool is_full, enum status *status)
 	troubles = health_troubles(o, t, stats, o->check);
 	(void)json_object_set_new(result, "troubles", troubles);
 	(void)json_object_set_new(result, "advice", advice_of(troubles, t, stats));
-	if (is_full)
-		(void)json_object_set_new(
-		    result, "different_settings", config_differences(o, t, stats));
 	if (o->check)
 		*status = health_status(troubles);
 	json_decref(stats);
@@ -433,6 +432,7 @@ print_status(json_t *result)
 
 	if (json_is_true(json_object_get(result, "standalone"))) {
 		standalone_print_status(result);
+		status_print_pending(result);
 		status_print_losses(result);
 		return;
 	}
@@ -453,6 +453,7 @@ print_status(json_t *result)
 		    "\nmembership change in progress (job %lld); run `ringctl jobs` for details\n",
 		    number_in(result, "job"));
 	print_different_settings(json_object_get(result, "different_settings"));
+	status_print_pending(result);
 	print_small_nodes(json_object_get(result, "small_nodes"));
 	status_print_losses(result);
 	print_troubles(json_object_get(result, "troubles"));

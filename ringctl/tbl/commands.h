@@ -28,6 +28,10 @@ COMMAND(misses,    "misses", "",                        0, 0, "show why reads mi
 
 GROUP("Change settings")
 COMMAND(config,    "config", "[SETTING...]",            0, 999, "show each node's effective settings, and mark those that differ with *")
+COMMAND(config,    "config", "get [SETTING...]",        0, 999, "show the values of settings on all nodes, and where each comes from")
+COMMAND(config,    "config", "set NAME VALUE...",       0, 999, "change settings on all nodes and save them; also NAME=VALUE")
+COMMAND(config,    "config", "unset NAME...",           0, 999, "remove cluster-wide values, so that each node's own options apply")
+COMMAND(config,    "config", "diff [SETTING...]",       0, 999, "show the settings that differ or need a restart; exit with 1 if any do")
 COMMAND(pools,     "pools",  "list",                    0, 999, "show each pool's settings, and its use summed over all nodes")
 COMMAND(pools,     "pools",  "set NAME",                0, 999, "create a pool for the keys with --prefix, or change the given settings of a pool")
 COMMAND(pools,     "pools",  "remove NAME",             0, 999, "remove a pool; its items stay in the cache if they fit")

@@ -44,7 +44,7 @@ OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
     "return as soon as a membership change has started; follow it with ringctl jobs")
 OPTION('c', "check", NULL, SOME, "status",
     "status: exit with a non-zero status if the cluster is unhealthy")
-OPTION('n', "dry-run", NULL, SOME, "nodes replicas rebalance failover promote restore import export",
+OPTION('n', "dry-run", NULL, SOME, "config nodes replicas rebalance failover promote restore import export",
     "show what a membership change, restore, import or export would do, and change nothing")
 OPTION('f', "force", NULL, SOME, "nodes replicas failover shutdown upgrade kill-scripts flush-prefix backup restore import export",
     "skip the safety checks, even if data would be lost")

@@ -175,6 +175,10 @@ exec_pools(struct conn *c, const struct command *cmd, const struct store_key *ke
 
 	if (server->pools != NULL)
 		server->pools_hooks->command(c, cmd);
+	else if (cmd->op >= OP_SETTINGS_LIST)
+		exec_reply(c,
+		    SLICE_LITERAL(
+			"SERVER_ERROR a sidecar has only its own options: ask a node\r\n"));
 	else
 		exec_reply(c, SLICE_LITERAL("SERVER_ERROR a sidecar has no pools: ask a node\r\n"));
 }

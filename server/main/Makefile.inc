@@ -11,6 +11,7 @@ server_main_libmain_a_SOURCES = \
 	server/main/maintenance.c server/main/maintenance.h \
 	server/main/named_option.c server/main/named_option.h \
 	server/main/options.c server/main/options.h \
+	server/main/override_rules.c server/main/override_rules.h server/main/tbl/overrides.h \
 	server/main/redis_conf/impl.h \
 	server/main/redis_conf/read.c \
 	server/main/redis_conf/redis_conf.h \
@@ -29,6 +30,7 @@ ringcached_SOURCES = \
 	server/main/process_journal.c \
 	server/main/process_limits.c \
 	server/main/process_log.c \
+	server/main/process_overrides.c \
 	server/main/process_pools.c \
 	server/main/process_reload.c \
 	server/main/process_store.c \

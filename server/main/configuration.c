@@ -82,17 +82,6 @@ complete_nodes(struct settings *s)
 	    (!node_is_entry || add_ports(&s->node, s->port));
 }
 
-static bool
-copy_all(struct settings *to, const struct settings *from)
-{
-	bool good = true;
-
-	for (unsigned id = 0; id < SETTING_COUNT && good; id++)
-		good = settings_copy(to, from, id);
-	memcpy(to->given, from->given, sizeof(to->given));
-	return good;
-}
-
 /* -d changes the working directory before the journal is opened. */
 static bool
 anchor_data_dir(const struct configuration *c, struct settings *s, char *error)
@@ -172,10 +161,22 @@ read_sources(struct configuration *c, struct sources *sources, char *error)
 	    !read_redis_conf(c, sources, error) || !anchor(c, &sources->merged.log_file, error) ||
 	    !anchor_data_dir(c, &sources->merged, error) || !sources_check_files(sources, error))
 		return EX_CONFIG;
+	if (!settings_copy_all(&c->own, &sources->merged))
+		return EX_OSERR;
 	if (!sources_check_conflicts(sources, error))
 		return EX_USAGE;
 	choose_state_dir(&sources->merged);
 	return 0;
+}
+
+/* settings_check() derives no string, but paths and lists of nodes are completed after it. */
+static bool
+copy_strings(struct settings *to, const struct settings *from)
+{
+	for (unsigned id = 0; id < SETTING_COUNT; id++)
+		if (settings_is_string(id) && !settings_copy(to, from, id))
+			return false;
+	return true;
 }
 
 /* Returns zero or the exit status. */
@@ -195,7 +196,9 @@ load(struct configuration *c, struct settings *s, char *error)
 		return EX_OSERR;
 	sources_init(&sources, notes);
 	status = read_sources(c, &sources, error);
-	if (status == 0 && !(complete_nodes(&sources.merged) && copy_all(s, &sources.merged)))
+	if (status == 0 &&
+	    !(complete_nodes(&sources.merged) && settings_copy_all(s, &sources.merged) &&
+		copy_strings(&c->own, s)))
 		status = EX_OSERR;
 	for (unsigned id = 0; id < SETTING_COUNT; id++) {
 		free(c->origin[id]);
@@ -253,10 +256,11 @@ configuration_init(struct configuration *c, struct settings *s, int argc, char *
 	*c = (struct configuration){.directory = working_directory()};
 	settings_init(&c->command_line);
 	settings_init(&c->applied);
+	settings_init(&c->own);
 	if (!options_parse(&c->command_line, argc, argv, status))
 		return false;
 	*status = choose_file(c) ? load(c, &c->applied, error) : EX_OSERR;
-	if (*status == 0 && !copy_all(s, &c->applied))
+	if (*status == 0 && !settings_copy_all(s, &c->applied))
 		*status = EX_OSERR;
 	if (*status != 0) {
 		make_printable(error);
@@ -273,6 +277,7 @@ configuration_fini(struct configuration *c)
 {
 	settings_fini(&c->command_line);
 	settings_fini(&c->applied);
+	settings_fini(&c->own);
 	for (unsigned id = 0; id < SETTING_COUNT; id++)
 		free(c->origin[id]);
 	forget_redis_conf(c);

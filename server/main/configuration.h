@@ -14,6 +14,9 @@ struct configuration {
 	 * cache_memlimit change the server's settings, but not these. */
 	struct settings applied;
 
+	struct settings
+	    own; /* from the last load, without the values that settings_check() derives */
+
 	char *path;      /* of the file, absolute; NULL if there is none */
 	char *directory; /* the working directory at the start, with a final slash; may be NULL */
 	char *notes;     /* lines for the log, from the last load */

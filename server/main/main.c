@@ -594,6 +594,7 @@ static const struct step {
 	void (*down)(struct process *p);
 } steps[] = {
     {open_standard, NULL},
+    {load_overrides, free_overrides},
     {raise_limits, NULL},
     {check_user, NULL},
     {check_warm, NULL},
@@ -615,6 +616,7 @@ static const struct step {
     {make_acceptor, end_acceptor},
     {make_server, end_server},
     {attach_cluster, NULL},
+    {begin_live_settings, NULL},
     {attach_pools, NULL},
     {load_functions, NULL},
     {open_warm, close_warm},
@@ -635,6 +637,7 @@ static const struct step {
 
 /* With --check-config, the listeners have no sockets. */
 static const struct step check_steps[] = {
+    {load_overrides, free_overrides},
     {check_limits, NULL},
     {check_given_user, NULL},
     {listen_http, listen_http_end},

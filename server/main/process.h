@@ -6,6 +6,8 @@
 #include "server/core/clock.h"
 #include "server/core/server.h"
 #include "server/main/configuration.h"
+#include "server/main/override_rules.h"
+#include "server/pools/pools.h"
 #include "server/settings/settings.h"
 
 /* What a start may take that takes over a memory file: a million items need half a second (sd_notify(3)). */
@@ -14,8 +16,26 @@
 /* Result of a step: a signal has stopped the start, and the process exits with status 0. */
 #define STEP_STOPPED (-1)
 
+#define OVERRIDE_ORIGIN "ringctl config set"
+
+/* The sources of the running server's settings. A reload and a change of the cluster-wide values, which
+ * a worker applies, both change them. */
+struct live_settings {
+	struct pools_settings peeked; /* constant: the cluster-wide values at the start */
+
+	struct lock lock;                /* guards the rest, and configuration.applied */
+	struct settings own;             /* configuration.own of the last successful load */
+	char *own_origin[SETTING_COUNT]; /* and its origins */
+	struct pools_settings agreed;    /* the cluster-wide values */
+	struct effective wanted;         /* follows from OWN and AGREED */
+	uint64_t stamp[SETTING_COUNT];   /* of each cluster-wide value in WANTED, or 0 */
+	struct settings expected;        /* the server's settings, if no command has changed any */
+	char *origin[SETTING_COUNT];     /* of those; NULL for a default */
+};
+
 struct process {
 	struct configuration configuration;
+	struct live_settings live;
 	struct settings settings;
 	struct clock clock;
 	struct store *store;
@@ -100,6 +120,32 @@ int open_log_file(const struct process *p);
 /* Rereads the configuration file, applies the LIVE settings that changed in it, and logs the changes
  * that need a restart. On an error, logs it, changes nothing and returns false. */
 bool reload_settings(struct process *p);
+
+/* The step after which settings may change, and overrides_hooks.apply. */
+int begin_live_settings(struct process *p);
+void apply_overrides(void *process, const struct pools_settings *agreed);
+
+/* With live.lock, or before there are threads. The first copies the last load into live.own, and
+ * returns false if memory is out. */
+bool take_own_options(struct process *p);
+bool needs_restart(const struct process *p, enum setting_id id);
+
+/* Whether a cluster-wide value of ID usually needs no restart. */
+bool takes_effect_at_once(enum setting_id id);
+
+/* False, with the reason in WHY, if AFTER ignores a cluster-wide value that BEFORE uses. */
+bool keeps_overrides(const struct effective *before, const struct effective *after, char *why);
+
+/* Logs the values that only AFTER ignores. BEFORE may be NULL. */
+void log_ignored(const struct effective *before, const struct effective *after);
+
+/* ---------------------------------------------------------------- process_overrides.c */
+
+/* The step that lays the saved cluster-wide values over the settings, before any of them is used. */
+int load_overrides(struct process *p);
+void free_overrides(struct process *p);
+
+struct overrides_hooks overrides_hooks_of(struct process *p);
 
 /* ---------------------------------------------------------------- process_check.c */
 

@@ -28,8 +28,10 @@ load_pools(struct process *p)
 int
 attach_pools(struct process *p)
 {
+	const struct overrides_hooks hooks = overrides_hooks_of(p);
+
 	if (p->pools != NULL)
-		pools_attach(p->pools, &p->server);
+		pools_attach(p->pools, &p->server, &hooks);
 	if (p->cluster != NULL && pools_exist(p->pools))
 		compat_raise(p->cluster, compat_state_next(COMPAT_STATE_FIRST, COMPAT_MARKED));
 	return 0;
@@ -39,7 +41,7 @@ int
 start_pools(struct process *p)
 {
 	if (p->pools != NULL)
-		pools_start(p->pools);
+		pools_start(p->pools, &p->live.peeked);
 	return 0;
 }
 

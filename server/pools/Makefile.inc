@@ -4,6 +4,7 @@ server_pools_libpools_a_SOURCES = \
 	server/pools/commands.c \
 	server/pools/file.c \
 	server/pools/impl.h \
+	server/pools/overrides.c server/pools/overrides.h \
 	server/pools/peers.c \
 	server/pools/pools.c server/pools/pools.h \
 	server/pools/propose.c \

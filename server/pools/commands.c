@@ -1,4 +1,4 @@
-/* server/pools/commands.c: `pools list`, `pools set` and `pools remove`. A change pauses its
+/* server/pools/commands.c: the commands `pools` and `settings`. A change pauses its
  * connection until worker 0 has a reply for it.
  *
  * An operator sends the same line, without its end, in a POOLS frame. One REPLY has the same answer. */
@@ -29,6 +29,13 @@ bytes_of(const struct buffer *reply)
 	return reply->failed ? SLICE_LITERAL(NO_MEMORY) : buffer_bytes(reply);
 }
 
+/* With the lock. */
+static const char *
+storage_of(const struct pools *p)
+{
+	return p->file.path == NULL ? "none" : p->file.has_failed ? "failed" : "file";
+}
+
 static void
 list(struct pools *p, struct buffer *reply)
 {
@@ -38,13 +45,38 @@ list(struct pools *p, struct buffer *reply)
 
 	lock_take(&p->lock);
 	(void)quota_installed(p->store, &table);
-	storage = p->file.path == NULL ? "none" : p->file.has_failed ? "failed" : "file";
+	storage = storage_of(p);
 	lock_release(&p->lock);
 	for (unsigned i = 0; i < table.count; i++) {
 		(void)quota_pool_print(&table.pools[i], text);
 		add_line(reply, "POOL ", text);
 	}
 	add_line(reply, "STORAGE ", storage);
+	buffer_append(reply, REPLY_END);
+}
+
+/* WHY may quote a client's words. */
+static void
+add_refusal(struct buffer *reply, char *why)
+{
+	for (char *c = why; *c != '\0'; c++)
+		if (*c < ' ' || *c > '~')
+			*c = *c == '\n' ? ' ' : '?';
+	add_line(reply, "CLIENT_ERROR ", why);
+}
+
+static void
+list_settings(struct pools *p, struct slice words, struct buffer *reply)
+{
+	char why[POOLS_OBJECTION_SIZE];
+
+	if (!p->hooks.list(p->hooks.context, words, reply, why)) {
+		add_refusal(reply, why);
+		return;
+	}
+	lock_take(&p->lock);
+	add_line(reply, "STAT storage ", storage_of(p));
+	lock_release(&p->lock);
 	buffer_append(reply, REPLY_END);
 }
 
@@ -116,42 +148,85 @@ request_submit(struct pools *p, struct pools_request *r)
 	lock_release(&p->lock);
 }
 
-static void
-request_begin(struct conn *c, struct pools *p, enum pools_action action, struct slice text)
+/* Whether each of the WORDS has a value, or with !WANTS_VALUE, none has. */
+static bool
+has_form(struct slice words, bool wants_value, char *why)
 {
-	struct pools_request *r = request_new(c->worker, action, text);
+	while (words.len > 0) {
+		const struct slice word = slice_take_until(&words, ' ');
 
-	if (r == NULL) {
-		exec_reply(c, SLICE_LITERAL(NO_MEMORY));
-		return;
+		if (word.len > 0 && (memchr(word.ptr, '=', word.len) != NULL) != wants_value) {
+			(void)snprintf(why, POOLS_OBJECTION_SIZE, "expected %s",
+			    wants_value ? "NAME=VALUE" : "a name without a value");
+			return false;
+		}
 	}
-	r->report = (struct conn_report){request_more, request_free};
-	r->conn = c;
-	report_begin(c, &r->report);
-	request_submit(p, r);
+	return true;
+}
+
+static struct pools_request *
+settings_request(struct worker *w, enum opcode op, struct slice words, struct buffer *reply)
+{
+	const struct overrides_hooks *hooks = &w->server->pools->hooks;
+	char change[OVERRIDE_CHANGE_SIZE], why[POOLS_OBJECTION_SIZE];
+
+	if ((op == OP_SETTINGS_CHECK || has_form(words, op == OP_SETTINGS_SET, why)) &&
+	    hooks->parse(hooks->context, words, change, why))
+		return request_new(w, op == OP_SETTINGS_CHECK ? POOLS_REHEARSE : POOLS_OVERRIDE,
+		    slice_of_string(change));
+	add_refusal(reply, why);
+	return NULL;
+}
+
+/* Returns the request for a command with the arguments WORDS, or NULL if REPLY has its answer. */
+static struct pools_request *
+execute(struct worker *w, enum opcode op, struct slice words, struct buffer *reply)
+{
+	struct pools_request *r = NULL;
+	char warning[QUOTA_ERROR_SIZE];
+
+	if (op == OP_POOLS_SET && quota_text_repeats(words, warning))
+		log_warn("%s", warning);
+	if (op == OP_POOLS_LIST)
+		list(w->server->pools, reply);
+	else if (op == OP_SETTINGS_LIST)
+		list_settings(w->server->pools, words, reply);
+	else if (op == OP_POOLS_SET || op == OP_POOLS_REMOVE)
+		r = request_new(w, op == OP_POOLS_SET ? POOLS_SET : POOLS_REMOVE, words);
+	else
+		r = settings_request(w, op, words, reply);
+	reply->failed |= r == NULL && reply->len == 0;
+	return r;
+}
+
+static struct slice
+arguments_of(const struct command *cmd)
+{
+	struct slice text = cmd->rest;
+
+	if (cmd->admin.count == 0)
+		return SLICE_LITERAL("");
+	if (cmd->op == OP_POOLS_REMOVE)
+		return cmd->admin.words[0];
+	slice_advance(&text, (size_t)(cmd->admin.words[0].ptr - text.ptr));
+	return text;
 }
 
 void
 pools_command(struct conn *c, const struct command *cmd)
 {
-	struct pools *p = c->worker->server->pools;
-	struct slice text = cmd->rest;
-	char warning[QUOTA_ERROR_SIZE];
+	struct buffer reply = {0};
+	struct pools_request *r = execute(c->worker, cmd->op, arguments_of(cmd), &reply);
 
-	if (cmd->op == OP_POOLS_LIST) {
-		struct buffer reply = {0};
-
-		list(p, &reply);
+	if (r == NULL) {
 		exec_reply(c, bytes_of(&reply));
 		buffer_fini(&reply);
-	} else if (cmd->op == OP_POOLS_REMOVE) {
-		request_begin(c, p, POOLS_REMOVE, cmd->admin.words[0]);
-	} else {
-		slice_advance(&text, (size_t)(cmd->admin.words[0].ptr - text.ptr));
-		if (quota_text_repeats(text, warning))
-			log_warn("%s", warning);
-		request_begin(c, p, POOLS_SET, text);
+		return;
 	}
+	r->report = (struct conn_report){request_more, request_free};
+	r->conn = c;
+	report_begin(c, &r->report);
+	request_submit(c->worker->server->pools, r);
 }
 
 /* ---------------------------------------------------------------- operators */
@@ -163,31 +238,47 @@ answer_operator(struct link *l, uint64_t id, struct buffer *reply)
 	buffer_fini(reply);
 }
 
+static bool
+take_op(struct slice *text, enum opcode *op)
+{
+	static const struct {
+		const char *name;
+		enum opcode op;
+	} rows[] = {{"pools list", OP_POOLS_LIST}, {"pools set ", OP_POOLS_SET},
+	    {"pools remove ", OP_POOLS_REMOVE}, {"settings list", OP_SETTINGS_LIST},
+	    {"settings set ", OP_SETTINGS_SET}, {"settings unset ", OP_SETTINGS_UNSET},
+	    {"settings check ", OP_SETTINGS_CHECK}};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		*op = rows[i].op;
+		if (slice_take_prefix(text, rows[i].name))
+			return true;
+	}
+	return false;
+}
+
 bool
 pools_on_operator(struct link *l, const struct frame *frame)
 {
 	struct worker *w = link_worker(l);
-	struct pools_request *r = NULL;
 	struct slice text = frame->body;
 	struct buffer reply = {0};
+	struct pools_request *r;
 	char from[ENDPOINT_TEXT_MAX];
+	enum opcode op;
 
-	if (slice_is(text, "pools list")) {
-		list(w->server->pools, &reply);
+	if (!take_op(&text, &op))
+		return false;
+	if ((r = execute(w, op, text, &reply)) == NULL) {
 		answer_operator(l, frame->id, &reply);
 		return true;
 	}
-	if (slice_take_prefix(&text, "pools set "))
-		r = request_new(w, POOLS_SET, text);
-	else if (slice_take_prefix(&text, "pools remove "))
-		r = request_new(w, POOLS_REMOVE, text);
-	if (r == NULL)
-		return false;
 	endpoint_text(&link_conn(l)->endpoint, from);
 	audit(audit_level(w->server), SLICE_LITERAL("(operator)"), from, "%.*s",
 	    (int)frame->body.len, frame->body.ptr);
 	r->link = l;
 	r->id = frame->id;
+	r->change.is_from_operator = true;
 	request_submit(w->server->pools, r);
 	return true;
 }

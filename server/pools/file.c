@@ -1,8 +1,12 @@
-/* server/pools/file.c: keeps the record in a file. Workers never touch the disk, so the first change
- * starts a thread for that. Helpers return 0 or an errno. */
+/* server/pools/file.c: keeps the pools and the settings in two files, because release 0.3.0 must be
+ * able to read the first. Workers never touch the disk, so the first change starts a thread for that.
+ * Helpers return 0 or an errno. */
 #include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -11,28 +15,49 @@
 #include "server/settings/settings.h"
 
 #define RETRY_SECONDS 5
-#define PATH_FORMAT   "%s%cpools-%016" PRIx64
+#define PLACES        3u
+#define ID_DIGITS     16u
 
 /* ---------------------------------------------------------------- loading */
 
-/* Takes the record at PATH if it is the latest so far. */
-static void
-load(struct pools *p, const char *path)
+/* Writes the path of NODE's file of "pools" or "settings" in the place I. False if S lacks that place. */
+static bool
+path_in(const struct settings *s, unsigned i, const char *kind, uint64_t node, char path[PATH_MAX])
 {
-	FILE *f = fopen(path, "rbe");
-	char bytes[POOLS_FILE_MAX];
+	const char *const places[PLACES] = {s->data_dir, s->state_dir, s->memory_file};
+
+	return places[i] != NULL &&
+	    snprintf(path, PATH_MAX, "%s%c%s-%016" PRIx64, places[i], i == PLACES - 1 ? '.' : '/',
+		kind, node) < PATH_MAX;
+}
+
+/* The first read can be that of root, in a directory of the -u user: it must not wait for a pipe. */
+static bool
+read_file(const char *path, const char *kind, char room[POOLS_FILE_MAX], struct slice *bytes)
+{
+	const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	const ssize_t size = fd >= 0 ? read(fd, room, POOLS_FILE_MAX) : -1;
+
+	if (size < 0 && errno != ENOENT && errno != ENOTDIR)
+		log_warn("ignoring the saved %s in %s: %s", kind, path, strerror(errno));
+	if (fd >= 0)
+		(void)close(fd);
+	*bytes = slice_of(room, size > 0 ? (size_t)size : 0);
+	return size >= 0;
+}
+
+/* These two take the contents of PATH if they are the latest so far. */
+static void
+load_pools(struct pools *p, const char *path)
+{
+	char room[POOLS_FILE_MAX];
 	struct pools_record record;
 	struct quota_table applied;
-	size_t size;
+	struct slice bytes;
 
-	if (f == NULL) {
-		if (errno != ENOENT && errno != ENOTDIR)
-			log_warn("ignoring the saved pools in %s: %s", path, strerror(errno));
+	if (!read_file(path, "pools", room, &bytes))
 		return;
-	}
-	size = fread(bytes, 1, sizeof(bytes), f);
-	(void)fclose(f);
-	if (!pools_file_decode(&record, &applied, slice_of(bytes, size))) {
+	if (!pools_file_decode(&record, &applied, bytes)) {
 		log_warn("ignoring the saved pools in %s: the file is damaged", path);
 	} else if (pools_ballot_compare(record.ballot, p->state.record.ballot) > 0) {
 		p->state.record = record;
@@ -40,51 +65,110 @@ load(struct pools *p, const char *path)
 	}
 }
 
-/* The first place gets the file. All are read, because an option may have been added. */
-static bool
-consider(struct pools *p, const char *place, char separator)
+static void
+load_settings(struct pools_settings *latest, const char *path)
 {
-	char *path;
+	char room[POOLS_FILE_MAX];
+	struct pools_settings settings;
+	struct slice bytes;
 
-	if (place == NULL)
-		return true;
-	if (asprintf(&path, PATH_FORMAT, place, separator, p->node) < 0)
-		return false;
-	load(p, path);
-	if (p->file.path == NULL)
-		p->file.path = path;
-	else
-		free(path);
-	return true;
+	if (!read_file(path, "settings", room, &bytes))
+		return;
+	if (!pools_settings_decode(&settings, bytes))
+		log_warn("ignoring the saved settings in %s: the file is damaged", path);
+	else if (pools_ballot_compare(settings.ballot, latest->ballot) > 0)
+		*latest = settings;
 }
 
+/* Replaces PATH by the file that was written last among those that differ from it only in the id. */
+static void
+choose_last_written(char path[PATH_MAX])
+{
+	const size_t stem = strlen(path) - ID_DIGITS;
+	char pattern[2 * PATH_MAX], *end = pattern;
+	uint64_t last = 0;
+	glob_t found = {0};
+	struct stat info;
+
+	for (size_t i = 0; i < stem; i++) {
+		if (strchr("*?[\\", path[i]) != NULL)
+			*end++ = '\\';
+		*end++ = path[i];
+	}
+	memset(end, '?', ID_DIGITS);
+	end[ID_DIGITS] = '\0';
+	(void)glob(pattern, 0, NULL, &found);
+	for (size_t i = 0; i < found.gl_pathc; i++) {
+		uint64_t written;
+
+		if (stat(found.gl_pathv[i], &info) != 0)
+			continue;
+		written =
+		    (uint64_t)info.st_mtim.tv_sec * 1000000000 + (uint64_t)info.st_mtim.tv_nsec;
+		if (written >= last) {
+			last = written;
+			(void)snprintf(path, PATH_MAX, "%s", found.gl_pathv[i]);
+		}
+	}
+	globfree(&found);
+}
+
+void
+pools_peek_settings(const struct settings *s, struct pools_settings *saved)
+{
+	char path[PATH_MAX];
+
+	*saved = (struct pools_settings){0};
+	for (unsigned i = 0; i < PLACES; i++) {
+		if (!path_in(s, i, "settings", 0, path))
+			continue;
+		if (s->peers != NULL || s->join != NULL)
+			choose_last_written(path);
+		load_settings(saved, path);
+	}
+}
+
+/* The first place gets the files. All are read, because an option may have been added. */
 bool
 pools_file_init(struct pools *p)
 {
+	char pools[PATH_MAX], settings[PATH_MAX];
+
 	(void)sem_init(&p->file.wake, 0, 0);
-	return consider(p, p->settings->data_dir, '/') &&
-	    consider(p, p->settings->state_dir, '/') && consider(p, p->settings->memory_file, '.');
+	for (unsigned i = 0; i < PLACES; i++) {
+		if (!path_in(p->settings, i, "pools", p->node, pools) ||
+		    !path_in(p->settings, i, "settings", p->node, settings))
+			continue;
+		load_pools(p, pools);
+		load_settings(&p->state.settings, settings);
+		if (p->file.path == NULL &&
+		    ((p->file.path = strdup(pools)) == NULL ||
+			(p->file.settings_path = strdup(settings)) == NULL))
+			return false;
+	}
+	p->file.has_settings = p->state.settings.ballot.number != 0;
+	return true;
 }
 
 /* The old name stays if it can, in case the server runs standalone again. */
+static void
+adopt(const struct settings *s, const char *kind, uint64_t node)
+{
+	char from[PATH_MAX], to[PATH_MAX];
+
+	for (unsigned i = 0; i < PLACES; i++) {
+		if (path_in(s, i, kind, 0, from) && path_in(s, i, kind, node, to) &&
+		    access(from, F_OK) == 0 && access(to, F_OK) != 0 && link(from, to) != 0 &&
+		    rename(from, to) != 0)
+			log_warn("ignoring the saved %s in %s: %s", kind, from, strerror(errno));
+	}
+}
+
 void
 pools_adopt_file(const struct settings *s, uint64_t node)
 {
-	const char *const places[] = {s->data_dir, s->state_dir, s->memory_file};
-
-	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
-		const char separator = places[i] == s->memory_file ? '.' : '/';
-		char from[PATH_MAX], to[PATH_MAX];
-
-		if (places[i] == NULL ||
-		    snprintf(from, sizeof(from), PATH_FORMAT, places[i], separator, UINT64_C(0)) >=
-			PATH_MAX ||
-		    snprintf(to, sizeof(to), PATH_FORMAT, places[i], separator, node) >= PATH_MAX)
-			continue;
-		if (access(from, F_OK) == 0 && access(to, F_OK) != 0 && link(from, to) != 0 &&
-		    rename(from, to) != 0)
-			log_warn("ignoring the saved pools in %s: %s", from, strerror(errno));
-	}
+	adopt(s, "pools", node);
+	adopt(s, "settings", node);
 }
 
 void
@@ -92,6 +176,7 @@ pools_file_fini(struct pools *p)
 {
 	(void)sem_destroy(&p->file.wake);
 	free(p->file.path);
+	free(p->file.settings_path);
 }
 
 /* ---------------------------------------------------------------- saving */
@@ -101,20 +186,33 @@ static void
 note_saved(struct pools *p, struct pools_ballot ballot, int error)
 {
 	if (error != 0 && !p->file.has_failed)
-		log_error("cannot save the pools to %s: %s", p->file.path, strerror(error));
+		log_error("cannot save the pools%s to %s: %s",
+		    p->file.has_settings ? " and the settings" : "", p->file.path, strerror(error));
 	p->file.has_failed = error != 0;
 	p->must_send |= pools_ballot_compare(p->state.vote.saved, ballot) != 0;
 	p->state.vote.saved = ballot;
 	pools_wake(p);
 }
 
+/* Frees BYTES. Without any, there is no file. */
+static int
+save(const char *path, struct buffer *bytes)
+{
+	const int error = bytes->failed ? ENOMEM
+	    : bytes->len > 0            ? replace_file(path, buffer_bytes(bytes))
+					: 0;
+
+	buffer_fini(bytes);
+	return error;
+}
+
 static int
 save_if_due(struct pools *p, bool *is_last)
 {
-	struct buffer bytes = {0};
+	struct buffer bytes = {0}, settings = {0};
 	struct pools_ballot ballot;
 	bool is_due;
-	int error;
+	int error, pools_error;
 
 	lock_take(&p->lock);
 	*is_last = p->is_stopping;
@@ -123,11 +221,14 @@ save_if_due(struct pools *p, bool *is_last)
 	ballot = p->state.record.ballot;
 	if (is_due)
 		pools_file_encode(&p->state.record, &p->applied, &bytes);
+	if (is_due && p->file.has_settings)
+		pools_settings_encode(&p->state.settings, &settings);
 	lock_release(&p->lock);
 	if (!is_due)
 		return 0;
-	error = bytes.failed ? ENOMEM : replace_file(p->file.path, buffer_bytes(&bytes));
-	buffer_fini(&bytes);
+	error = save(p->file.settings_path, &settings);
+	pools_error = save(p->file.path, &bytes);
+	error = error != 0 ? error : pools_error;
 	lock_take(&p->lock);
 	note_saved(p, ballot, error);
 	lock_release(&p->lock);

@@ -12,23 +12,29 @@
 #include "server/pools/change.h"
 #include "server/pools/pools.h"
 
-#define POOLS_REPLY_SIZE (QUOTA_ERROR_SIZE + 256u)
+#define POOLS_REPLY_SIZE (OVERRIDE_CHANGE_SIZE + 64u)
 
 #define POOLS_STOPPING "the server is shutting down"
 
-enum pools_action { POOLS_SET, POOLS_REMOVE, POOLS_DECLARE };
+enum pools_action { POOLS_SET, POOLS_REMOVE, POOLS_DECLARE, POOLS_OVERRIDE, POOLS_REHEARSE };
 enum pools_result { POOLS_DONE, POOLS_INVALID, POOLS_FAILED };
 
 /* A change that waits for its turn, or for the other nodes. */
 struct pools_change {
 	enum pools_action action;
-	struct slice text; /* for quota_table_set or quota_table_remove */
+	struct slice text; /* for quota_table_set, quota_table_remove or overrides_change */
 	uint64_t since;    /* monotonic_ms */
 	unsigned attempts;
-	bool is_pending;
+	bool is_pending, is_from_operator;
 	bool was_written; /* an attempt has reached step 2, and so may have taken effect */
 	char reply[POOLS_REPLY_SIZE]; /* once it is not pending: a line without its end */
 };
+
+static inline bool
+pools_changes_settings(const struct pools_change *c)
+{
+	return c->action == POOLS_OVERRIDE || c->action == POOLS_REHEARSE;
+}
 
 /* A client's command, which CONN owns; or that of the operator at LINK, which ends with the link. */
 struct pools_request {
@@ -59,6 +65,8 @@ struct pools_peer {
 
 struct pools_file {
 	char *path; /* constant; NULL if the node has no place for it */
+	char *settings_path;
+	bool has_settings; /* that file is needed, even for an empty table */
 	pthread_t thread;
 	sem_t wake;
 	bool has_thread;
@@ -71,6 +79,7 @@ struct pools {
 	struct server *server;
 	struct store *store;
 	const struct settings *settings;
+	struct overrides_hooks hooks;
 	uint64_t node;
 
 	bool is_used;     /* atomic. Until it is set, workers do nothing here and send no frames. */
@@ -112,6 +121,12 @@ void pools_wake(struct pools *p);
 
 /* Installs, saves and sends the record. */
 void pools_record_changed(struct pools *p);
+
+/* Has the owner apply the settings, and then does the same. */
+void pools_settings_changed(struct pools *p);
+
+/* Puts this node's objection to the proposal into its vote. */
+void pools_judge(struct pools *p);
 
 /* Has the file's thread save the record and APPLIED, and then raise state.vote.saved. */
 void pools_file_save(struct pools *p);

@@ -64,12 +64,28 @@ pools_link_up(struct link *l)
 	buffer_fini(&state);
 }
 
+static void
+merge(struct pools *p, const struct pools_state *theirs)
+{
+	struct pools_state *s = &p->state;
+	const struct pools_ballot record = s->record.ballot, settings = s->settings.ballot;
+
+	if (!pools_state_merge(s, theirs))
+		return;
+	p->must_send = true;
+	if (pools_ballot_compare(settings, s->settings.ballot) != 0)
+		pools_settings_changed(p);
+	else if (pools_ballot_compare(record, s->record.ballot) != 0)
+		pools_record_changed(p);
+	if (s->proposal.change[0] != '\0' && !pools_vote_promises(&s->vote, s->record.ballot))
+		pools_judge(p);
+}
+
 bool
 pools_on_frame(struct link *l, const struct frame *frame)
 {
 	struct pools *p = link_worker(l)->server->pools;
 	struct pools_state theirs;
-	struct pools_ballot before;
 
 	if (p != NULL && link_role(l) == HANDSHAKE_OPERATOR)
 		return pools_on_operator(l, frame);
@@ -77,11 +93,8 @@ pools_on_frame(struct link *l, const struct frame *frame)
 	    !pools_state_decode(&theirs, frame->body))
 		return false;
 	lock_take(&p->lock);
-	before = p->state.record.ballot;
 	note_vote(p, link_node_id(l), &theirs.vote);
-	p->must_send |= pools_state_merge(&p->state, &theirs);
-	if (pools_ballot_compare(before, p->state.record.ballot) != 0)
-		pools_record_changed(p);
+	merge(p, &theirs);
 	pools_wake(p);
 	lock_release(&p->lock);
 	return true;

@@ -56,6 +56,30 @@ pools_record_changed(struct pools *p)
 	p->must_send = true;
 }
 
+void
+pools_settings_changed(struct pools *p)
+{
+	if (!p->is_stopping)
+		p->hooks.apply(p->hooks.context, &p->state.settings);
+	p->file.has_settings = true;
+	pools_record_changed(p);
+}
+
+void
+pools_judge(struct pools *p)
+{
+	const struct pools_proposal *proposal = &p->state.proposal;
+	char *objection = p->state.vote.objection;
+	struct overrides next = p->state.settings.table;
+
+	if (!overrides_change(
+		&next, slice_of_string(proposal->change), p->state.vote.promised.number))
+		(void)snprintf(objection, POOLS_OBJECTION_SIZE,
+		    "the cluster-wide settings would exceed %u bytes; unset some", OVERRIDES_SIZE);
+	else if (p->hooks.check(p->hooks.context, proposal, &next, objection))
+		objection[0] = '\0';
+}
+
 static void
 note_memory(struct pools *p)
 {
@@ -176,6 +200,8 @@ static void
 resume_voting(struct pools *p)
 {
 	p->state.vote.promised = p->state.vote.saved = p->state.record.ballot;
+	if (pools_ballot_compare(p->state.settings.ballot, p->state.vote.promised) > 0)
+		p->state.vote.promised = p->state.settings.ballot;
 	(void)pools_state_promise(&p->state, p->node, pools_wall_clock());
 }
 
@@ -217,19 +243,23 @@ pools_free(struct pools **p)
 }
 
 void
-pools_attach(struct pools *p, struct server *server)
+pools_attach(struct pools *p, struct server *server, const struct overrides_hooks *owner)
 {
 	static const struct pools_hooks hooks = {pools_command, woken, print_options};
 
 	p->server = server;
+	p->hooks = *owner;
 	server->pools_hooks = &hooks;
 }
 
+/* If the process began with the file of another node, saving makes this node's file the last one. */
 void
-pools_start(struct pools *p)
+pools_start(struct pools *p, const struct pools_settings *peeked)
 {
 	lock_take(&p->lock);
-	if (p->declaration.is_pending || p->state.record.ballot.number != 0)
+	if (pools_ballot_compare(peeked->ballot, p->state.settings.ballot) != 0)
+		pools_settings_changed(p);
+	if (p->declaration.is_pending || p->state.record.ballot.number != 0 || p->file.has_settings)
 		pools_wake(p);
 	lock_release(&p->lock);
 }

@@ -1,17 +1,39 @@
 /* server/pools/pools.h: owns the table of pools: takes changes from commands and from --pool, agrees
- * on them with the other nodes, saves the table and installs it in the store. */
+ * on them with the other nodes, saves the table and installs it in the store. It agrees on the
+ * cluster-wide settings and saves them too, and leaves their meaning to its owner. */
 #ifndef SERVER_POOLS_POOLS_H
 #define SERVER_POOLS_POOLS_H
 
 #include "server/link/link.h"
-#include "slab/quota_table.h"
+#include "server/pools/record.h"
 
 struct pools;
 struct server;
 struct settings;
 struct store;
 
+/* What the owner does with the cluster-wide settings. Any thread calls these, with CONTEXT. WHY has
+ * POOLS_OBJECTION_SIZE bytes. */
+struct overrides_hooks {
+	/* Turns WORDS, as a client wrote them, into a change (overrides.h) of OVERRIDE_CHANGE_SIZE bytes. */
+	bool (*parse)(void *context, struct slice words, char *change, char *why);
+
+	/* Whether this node accepts PROPOSAL, which leads to the table NEXT. */
+	bool (*check)(void *context, const struct pools_proposal *proposal,
+	    const struct overrides *next, char *why);
+
+	void (*apply)(void *context, const struct pools_settings *settings);
+
+	/* Appends the lines of `settings list` for the settings that WORDS specify. */
+	bool (*list)(void *context, struct slice words, struct buffer *reply, char *why);
+
+	void *context;
+};
+
 /* ---------------------------------------------------------------- the main thread */
+
+/* Reads the saved settings before the node knows its id, from the file that was written last. */
+void pools_peek_settings(const struct settings *s, struct pools_settings *saved);
 
 /* Gives NODE the saved table of a standalone server, unless it has its own. Call it before pools_new. */
 void pools_adopt_file(const struct settings *s, uint64_t node);
@@ -22,8 +44,8 @@ struct pools *pools_new(struct store *store, const struct settings *settings, ui
 void pools_free(struct pools **p);
 
 /* Call these before the workers start, after they have started, and before they stop. */
-void pools_attach(struct pools *p, struct server *server);
-void pools_start(struct pools *p);
+void pools_attach(struct pools *p, struct server *server, const struct overrides_hooks *hooks);
+void pools_start(struct pools *p, const struct pools_settings *peeked);
 void pools_stop(struct pools *p);
 
 /* A reload: checks the --pool options of FRESH against the table, and proposes them. */

@@ -1,11 +1,13 @@
 /* server/pools/propose.c: takes this node's changes through the steps of record.h, one at a time.
  * A standalone server is its own majority. Worker 0 runs this, with the lock. */
 #include <assert.h>
+#include <sys/param.h>
 
 #include "base/log.h"
 #include "base/monotonic.h"
 #include "server/core/compat.h"
 #include "server/pools/impl.h"
+#include "server/push/shared.h"
 #include "server/settings/settings.h"
 
 #define STRAGGLER_MS 1000u  /* a step waits so long for connected nodes beyond the majority */
@@ -13,11 +15,18 @@
 #define COMMAND_MS   10000u /* and so long in total */
 #define BACKOFF_MS   40u    /* doubled after each conflict, up to */
 #define DOUBLINGS    5u
-#define WHY_SIZE     (QUOTA_ERROR_SIZE + 128u)
+#define WHY_SIZE     (POOLS_OBJECTION_SIZE + 128u)
 
+static_assert(WHY_SIZE >= QUOTA_ERROR_SIZE + 128u, "an error and the name of a node fit");
 static_assert(WHY_SIZE >= COMPAT_WHY_MAX, "compat_permits writes to such a buffer");
 
 /* ---------------------------------------------------------------- the members */
+
+static const char *
+subject_of(const struct pools_change *c)
+{
+	return pools_changes_settings(c) ? "settings" : "pools";
+}
 
 struct tally {
 	unsigned members, connected, agreeing;
@@ -46,7 +55,7 @@ count_votes(const struct pools *p, struct worker *w, pools_vote_test *agrees)
 }
 
 static bool
-has_quorum(const struct pools *p, struct worker *w, char *why)
+has_quorum(const struct pools *p, struct worker *w, const struct pools_change *c, char *why)
 {
 	const struct tally t = count_votes(p, w, pools_vote_promises);
 
@@ -55,8 +64,8 @@ has_quorum(const struct pools *p, struct worker *w, char *why)
 		return false;
 	}
 	(void)snprintf(why, WHY_SIZE,
-	    "changing pools needs a majority, but only %u of %u nodes can be reached", t.connected,
-	    t.members);
+	    "changing %s needs a majority, but only %u of %u nodes can be reached", subject_of(c),
+	    t.connected, t.members);
 	return 2 * t.connected > t.members;
 }
 
@@ -81,6 +90,27 @@ fits_all(const struct pools *p, const struct worker *w, const struct quota_table
 		}
 	}
 	return true;
+}
+
+/* A member that is down judges the values when it gets them, and ignores those that it cannot use. */
+static bool
+has_objection(const struct pools *p, const struct worker *w, char *why)
+{
+	if (w->cluster == NULL)
+		return snprintf(why, WHY_SIZE, "%s", p->state.vote.objection) > 0;
+	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
+		const struct slice name = topology_node_name(w->cluster->topology, i);
+		const struct pools_vote *vote =
+		    pools_vote_of(p, topology_node(w->cluster->topology, i)->id);
+
+		if (vote != NULL && pools_vote_promises(vote, p->round.ballot) &&
+		    vote->objection[0] != '\0') {
+			(void)snprintf(why, WHY_SIZE, "%s (node %.*s)", vote->objection,
+			    (int)name.len, name.ptr);
+			return true;
+		}
+	}
+	return false;
 }
 
 /* ---------------------------------------------------------------- one change */
@@ -114,6 +144,9 @@ pools_finish(struct pools *p, struct pools_change *c, enum pools_result result, 
 		finish_declaration(p, result, why);
 	(void)snprintf(c->reply, sizeof(c->reply), "%s%s%s", heads[result], why,
 	    result != POOLS_DONE && c->was_written ? "; the change may have taken effect" : "");
+	if (result == POOLS_DONE && pools_changes_settings(c))
+		(void)snprintf(
+		    c->reply, sizeof(c->reply), "OK %.*s", (int)c->text.len, c->text.ptr);
 	TAILQ_FOREACH(r, &p->requests, entry) {
 		if (&r->change == c && !p->is_stopping)
 			worker_wake(r->worker);
@@ -131,8 +164,9 @@ apply(const struct pools *p, const struct pools_change *c, struct pools_record *
 		return quota_table_remove(&r->table, c->text, why) || c->was_written;
 	case POOLS_DECLARE:
 		return pools_declare(r, &p->options, why);
+	default:
+		panic("action %d is not for pools", (int)c->action);
 	}
-	return false;
 }
 
 /* Pools can always be removed, since a rollback requires that. */
@@ -140,6 +174,8 @@ static bool
 releases_permit(const struct pools *p, struct worker *w, const struct pools_change *c,
     enum compat_use use, char *why)
 {
+	if (pools_changes_settings(c))
+		return compat_permits_frames_0_4(w, why);
 	return c->action == POOLS_REMOVE ||
 	    (c->action == POOLS_DECLARE && quota_table_is_empty(&p->options)) ||
 	    compat_permits(w, use, why);
@@ -167,6 +203,27 @@ write_record(struct pools *p, struct worker *w, uint64_t now)
 	pools_record_changed(p);
 }
 
+static void
+write_settings(struct pools *p, struct worker *w, uint64_t now)
+{
+	struct pools_change *c = p->round.change;
+	char why[WHY_SIZE];
+
+	if (has_objection(p, w, why)) {
+		pools_finish(p, c, POOLS_INVALID, why);
+	} else if (!releases_permit(p, w, c, COMPAT_WRITES, why)) {
+		pools_finish(p, c, POOLS_FAILED, why);
+	} else if (c->action == POOLS_REHEARSE) {
+		pools_finish(p, c, POOLS_DONE, "");
+	} else if (!pools_state_write_settings(&p->state)) {
+		pools_finish(p, c, POOLS_INVALID, "too many cluster-wide settings");
+	} else {
+		c->was_written = p->round.has_written = true;
+		p->round.since = now;
+		pools_settings_changed(p);
+	}
+}
+
 /* The nanoseconds of the clock are random enough to separate two proposers. */
 static void
 back_off(struct pools_round *round, uint64_t now)
@@ -183,8 +240,11 @@ static bool
 advance(struct pools *p, struct worker *w, uint64_t now)
 {
 	struct pools_round *round = &p->round;
+	pools_vote_test *accepts = pools_changes_settings(round->change)
+	    ? pools_vote_accepts_settings
+	    : pools_vote_accepts;
 	const struct tally t =
-	    count_votes(p, w, round->has_written ? pools_vote_accepts : pools_vote_promises);
+	    count_votes(p, w, round->has_written ? accepts : pools_vote_promises);
 	const bool is_overtaken = !pools_vote_promises(&p->state.vote, round->ballot);
 	const bool has_passed = 2 * t.agreeing > t.members &&
 	    (!t.has_straggler || is_overtaken || now - round->since >= STRAGGLER_MS);
@@ -193,6 +253,8 @@ advance(struct pools *p, struct worker *w, uint64_t now)
 		pools_finish(p, round->change, POOLS_DONE, "");
 	else if (is_overtaken || 2 * t.connected <= t.members)
 		back_off(round, now);
+	else if (has_passed && pools_changes_settings(round->change))
+		write_settings(p, w, now);
 	else if (has_passed)
 		write_record(p, w, now);
 	else
@@ -229,7 +291,7 @@ may_declare(struct pools *p, struct worker *w)
 	else if (!releases_permit(p, w, c, COMPAT_READS, why))
 		note_blocked(p, w, why);
 	else
-		return has_quorum(p, w, why);
+		return has_quorum(p, w, c, why);
 	return false;
 }
 
@@ -239,7 +301,7 @@ may_command(struct pools *p, struct worker *w, struct pools_change *c, uint64_t 
 	char why[WHY_SIZE];
 	const bool is_permitted = releases_permit(p, w, c, COMPAT_READS, why);
 
-	if (is_permitted && has_quorum(p, w, why))
+	if (is_permitted && has_quorum(p, w, c, why))
 		return true;
 	if (!is_permitted || now - c->since >= CONNECT_MS)
 		pools_finish(p, c, POOLS_FAILED, why);
@@ -260,6 +322,27 @@ next_change(struct pools *p, struct worker *w, uint64_t now)
 	return NULL;
 }
 
+static void
+attach_proposal(struct pools *p, const struct pools_change *c)
+{
+	struct pools_proposal *proposal = &p->state.proposal;
+
+	(void)snprintf(
+	    proposal->change, sizeof(proposal->change), "%.*s", (int)c->text.len, c->text.ptr);
+	proposal->is_from_operator = c->is_from_operator;
+	pools_judge(p);
+}
+
+/* A ballot is the stamp of the settings that it writes. It must be later than each CONFIG SET, even
+ * if that came from a node whose clock is ahead. */
+static uint64_t
+earliest_ballot(const struct pools *p)
+{
+	const uint64_t clock = pools_wall_clock(), shared = shared_setting_latest(p->server) + 1;
+
+	return MAX(clock, shared);
+}
+
 static bool
 begin_round(struct pools *p, struct worker *w, uint64_t now)
 {
@@ -268,8 +351,10 @@ begin_round(struct pools *p, struct worker *w, uint64_t now)
 	if (c == NULL || now < p->round.not_before)
 		return false;
 	p->round = (struct pools_round){.change = c,
-	    .ballot = pools_state_promise(&p->state, p->node, pools_wall_clock()),
+	    .ballot = pools_state_promise(&p->state, p->node, earliest_ballot(p)),
 	    .since = now};
+	if (pools_changes_settings(c))
+		attach_proposal(p, c);
 	p->must_send = true;
 	return true;
 }
@@ -288,6 +373,6 @@ pools_propose(struct pools *p, struct worker *w)
 	TAILQ_FOREACH(r, &p->requests, entry) {
 		if (r->change.is_pending && now - r->change.since >= COMMAND_MS)
 			pools_finish(p, &r->change, POOLS_FAILED,
-			    "timed out waiting for a majority of the nodes to save the pools");
+			    "timed out waiting for a majority of the nodes to save the change");
 	}
 }

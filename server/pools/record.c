@@ -3,8 +3,9 @@
 
 #include <xxhash.h>
 
-#define FILE_MAGIC "RCPOOLS1"
-#define NUMBER_MAX (UINT64_C(1) << 62) /* of a ballot, so that the next one cannot overflow */
+#define FILE_MAGIC     "RCPOOLS1"
+#define SETTINGS_MAGIC "RCSETS01"
+#define NUMBER_MAX     (UINT64_C(1) << 62) /* of a ballot, so that the next one cannot overflow */
 
 int
 pools_ballot_compare(struct pools_ballot a, struct pools_ballot b)
@@ -28,6 +29,7 @@ pools_state_promise(struct pools_state *s, uint64_t node, uint64_t now)
 	const uint64_t next = s->vote.promised.number + 1;
 
 	s->vote.promised = (struct pools_ballot){next > now ? next : now, node};
+	s->proposal.change[0] = s->vote.objection[0] = '\0';
 	return s->vote.promised;
 }
 
@@ -40,19 +42,41 @@ pools_state_write(struct pools_state *s, const struct pools_record *record)
 }
 
 bool
+pools_state_write_settings(struct pools_state *s)
+{
+	const struct pools_ballot ballot = s->vote.promised;
+
+	if (!overrides_change(
+		&s->settings.table, slice_of_string(s->proposal.change), ballot.number))
+		return false;
+	s->settings.ballot = s->record.ballot = s->vote.accepted = s->vote.settings = ballot;
+	return true;
+}
+
+bool
 pools_state_merge(struct pools_state *s, const struct pools_state *theirs)
 {
 	const bool is_later = pools_ballot_compare(theirs->record.ballot, s->record.ballot) > 0;
 	const bool is_higher = pools_ballot_compare(theirs->vote.promised, s->vote.promised) > 0;
+	const bool has_settings =
+	    pools_ballot_compare(theirs->settings.ballot, s->settings.ballot) > 0;
 
+	if (has_settings) {
+		s->settings = theirs->settings;
+		if (pools_ballot_compare(s->vote.promised, s->settings.ballot) <= 0)
+			s->vote.settings = s->settings.ballot;
+	}
 	if (is_later) {
 		s->record = theirs->record;
 		if (pools_ballot_compare(s->vote.promised, s->record.ballot) <= 0)
 			s->vote.accepted = s->record.ballot;
 	}
-	if (is_higher)
+	if (is_higher) {
 		s->vote.promised = theirs->vote.promised;
-	return is_later || is_higher;
+		s->vote.objection[0] = '\0';
+		s->proposal = theirs->proposal;
+	}
+	return is_later || is_higher || has_settings;
 }
 
 bool
@@ -66,6 +90,12 @@ pools_vote_accepts(const struct pools_vote *v, struct pools_ballot ballot)
 {
 	return pools_ballot_compare(v->accepted, ballot) == 0 &&
 	    pools_ballot_compare(v->saved, ballot) >= 0;
+}
+
+bool
+pools_vote_accepts_settings(const struct pools_vote *v, struct pools_ballot ballot)
+{
+	return pools_vote_accepts(v, ballot) && pools_ballot_compare(v->settings, ballot) == 0;
 }
 
 /* ---------------------------------------------------------------- formats */
@@ -117,6 +147,67 @@ take_record(struct slice *from, struct pools_record *r)
 	    take_table(from, &r->declared);
 }
 
+static void
+append_settings(struct buffer *out, const struct pools_settings *s)
+{
+	append_ballot(out, s->ballot);
+	buffer_append_counted(out, overrides_text(&s->table));
+}
+
+static bool
+take_settings(struct slice *from, struct pools_settings *s)
+{
+	struct slice text;
+
+	return take_ballot(from, &s->ballot) && slice_take_counted(from, &text) &&
+	    overrides_parse(&s->table, text);
+}
+
+/* The text ends up in a reply, so it must be one printable line. */
+static bool
+take_line(struct slice *from, char *line, size_t size)
+{
+	struct slice text;
+
+	if (!slice_take_counted(from, &text) || text.len >= size)
+		return false;
+	for (size_t i = 0; i < text.len; i++)
+		line[i] = (char)(text.ptr[i] >= ' ' && text.ptr[i] <= '~' ? text.ptr[i] : '?');
+	line[text.len] = '\0';
+	return true;
+}
+
+/* The frame of release 0.3.0 ends before these fields. */
+static bool
+take_settings_fields(struct slice *from, struct pools_state *s)
+{
+	uint64_t flags = 0;
+	const bool good = from->len == 0 ||
+	    (take_settings(from, &s->settings) && take_ballot(from, &s->vote.settings) &&
+		slice_take_u64(from, &flags) &&
+		take_line(from, s->proposal.change, sizeof(s->proposal.change)) &&
+		take_line(from, s->vote.objection, sizeof(s->vote.objection)));
+
+	s->proposal.is_from_operator = flags & 1;
+	return good && pools_ballot_compare(s->settings.ballot, s->vote.promised) <= 0;
+}
+
+static void
+append_checksum(struct buffer *out)
+{
+	buffer_append_u64(out, XXH3_64bits(buffer_bytes(out).ptr, buffer_bytes(out).len));
+}
+
+/* Whether REST, the end of BYTES, is the checksum of all before it. */
+static bool
+is_checksum(struct slice rest, struct slice bytes)
+{
+	uint64_t checksum;
+
+	return slice_take_u64(&rest, &checksum) && rest.len == 0 &&
+	    checksum == XXH3_64bits(bytes.ptr, bytes.len - sizeof(checksum));
+}
+
 void
 pools_state_encode(const struct pools_state *s, struct buffer *out)
 {
@@ -126,6 +217,11 @@ pools_state_encode(const struct pools_state *s, struct buffer *out)
 	buffer_append_u64(out, s->vote.memory);
 	buffer_append_u64(out, s->vote.smallest_max);
 	append_record(out, &s->record);
+	append_settings(out, &s->settings);
+	append_ballot(out, s->vote.settings);
+	buffer_append_u64(out, s->proposal.is_from_operator);
+	buffer_append_counted(out, slice_of_string(s->proposal.change));
+	buffer_append_counted(out, slice_of_string(s->vote.objection));
 }
 
 /* A later release may append fields. */
@@ -134,10 +230,12 @@ pools_state_decode(struct pools_state *s, struct slice bytes)
 {
 	struct pools_vote *v = &s->vote;
 
+	pools_state_init(s);
 	return take_ballot(&bytes, &v->promised) && take_ballot(&bytes, &v->accepted) &&
 	    take_ballot(&bytes, &v->saved) && slice_take_u64(&bytes, &v->memory) &&
 	    slice_take_u64(&bytes, &v->smallest_max) && take_record(&bytes, &s->record) &&
-	    pools_ballot_compare(s->record.ballot, v->promised) <= 0;
+	    pools_ballot_compare(s->record.ballot, v->promised) <= 0 &&
+	    take_settings_fields(&bytes, s);
 }
 
 void
@@ -147,16 +245,31 @@ pools_file_encode(
 	buffer_append(out, SLICE_LITERAL(FILE_MAGIC));
 	append_record(out, r);
 	append_table(out, applied);
-	buffer_append_u64(out, XXH3_64bits(buffer_bytes(out).ptr, buffer_bytes(out).len));
+	append_checksum(out);
 }
 
 bool
 pools_file_decode(struct pools_record *r, struct quota_table *applied, struct slice bytes)
 {
 	struct slice rest = bytes;
-	uint64_t checksum;
 
 	return slice_take_prefix(&rest, FILE_MAGIC) && take_record(&rest, r) &&
-	    take_table(&rest, applied) && slice_take_u64(&rest, &checksum) && rest.len == 0 &&
-	    checksum == XXH3_64bits(bytes.ptr, bytes.len - sizeof(checksum));
+	    take_table(&rest, applied) && is_checksum(rest, bytes);
+}
+
+void
+pools_settings_encode(const struct pools_settings *s, struct buffer *out)
+{
+	buffer_append(out, SLICE_LITERAL(SETTINGS_MAGIC));
+	append_settings(out, s);
+	append_checksum(out);
+}
+
+bool
+pools_settings_decode(struct pools_settings *s, struct slice bytes)
+{
+	struct slice rest = bytes;
+
+	return slice_take_prefix(&rest, SETTINGS_MAGIC) && take_settings(&rest, s) &&
+	    is_checksum(rest, bytes);
 }

@@ -87,6 +87,7 @@ struct push {
 
 	struct lock setting_lock;
 	struct shared_setting settings[SHARED_NAMES] GUARDED_BY(setting_lock);
+	uint64_t superseded[SHARED_NAMES] GUARDED_BY(setting_lock); /* stamps up to this are void */
 	uint64_t setting_changes; /* atomic; written under the lock */
 
 	struct push_worker workers[PUSH_WORKERS_MAX];

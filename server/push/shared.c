@@ -1,5 +1,6 @@
 /* server/push/shared.c: see shared.h. */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "base/log.h"
 #include "base/monotonic.h"
@@ -59,10 +60,41 @@ shared_setting_change(
 	bool is_applied;
 
 	lock_take(&push->setting_lock);
-	if (setting.stamp <= push->settings[name].stamp)
-		setting.stamp = push->settings[name].stamp + 1;
+	setting.stamp =
+	    MAX(setting.stamp, MAX(push->settings[name].stamp, push->superseded[name]) + 1);
 	if ((is_applied = apply(push, name, value)))
 		remember(push, name, &setting);
+	lock_release(&push->setting_lock);
+	return is_applied;
+}
+
+uint64_t
+shared_setting_latest(struct server *server)
+{
+	uint64_t latest = 0;
+
+	for (enum shared_name name = 0; name < SHARED_NAMES; name++) {
+		const uint64_t stamp = shared_setting(server, name).stamp;
+
+		latest = MAX(latest, stamp);
+	}
+	return latest;
+}
+
+/* The value is remembered without a stamp, as an option is, so peers do not take it over. */
+bool
+shared_setting_supersede(
+    struct server *server, enum shared_name name, const uint64_t *value, uint64_t stamp)
+{
+	struct push *push = server->push;
+	bool is_applied = true;
+
+	lock_take(&push->setting_lock);
+	push->superseded[name] = MAX(push->superseded[name], stamp);
+	if (value != NULL && push->settings[name].stamp <= stamp) {
+		is_applied = apply(push, name, *value);
+		remember(push, name, &(struct shared_setting){.value = *value});
+	}
 	lock_release(&push->setting_lock);
 	return is_applied;
 }
@@ -76,8 +108,9 @@ shared_setting_learn(
 
 	lock_take(&push->setting_lock);
 	own = push->settings[name];
-	if (setting->stamp > own.stamp ||
-	    (setting->stamp == own.stamp && setting->node_id > own.node_id)) {
+	if (setting->stamp > push->superseded[name] &&
+	    (setting->stamp > own.stamp ||
+		(setting->stamp == own.stamp && setting->node_id > own.node_id))) {
 		if (!apply(push, name, setting->value))
 			log_warn("cannot follow another node's CONFIG SET %s %" PRIu64
 				 "; keeping the current value",

@@ -35,6 +35,14 @@ uint64_t shared_setting_changes(const struct server *server);
 bool shared_setting_change(
     struct server *server, enum shared_name name, uint64_t value, uint64_t node_id);
 
+/* Returns the highest stamp of any setting. */
+uint64_t shared_setting_latest(struct server *server);
+
+/* `ringctl config` has changed the setting at STAMP, so no earlier CONFIG SET counts any more. Applies
+ * *VALUE, unless VALUE is NULL or a later CONFIG SET holds. False if tune() refuses it. */
+bool shared_setting_supersede(
+    struct server *server, enum shared_name name, const uint64_t *value, uint64_t stamp);
+
 /* Takes a peer's SETTING if it is newer. */
 void shared_setting_learn(
     struct server *server, enum shared_name name, const struct shared_setting *setting);

@@ -1,6 +1,8 @@
 /* server/settings/notify_flags.c: see notify_flags.h. */
 #include "server/settings/notify_flags.h"
 
+#include "server/settings/settings.h"
+
 static const char letters[] = NOTIFY_LETTERS;
 
 bool
@@ -17,6 +19,15 @@ notify_flags_parse(struct slice text, uint32_t *flags)
 	}
 	*flags = found;
 	return true;
+}
+
+uint32_t
+notify_flags_of(const struct settings *s)
+{
+	const char *option = s->notify_keyspace_events;
+	uint32_t flags = 0;
+
+	return option != NULL && notify_flags_parse(slice_of_string(option), &flags) ? flags : 0;
 }
 
 struct slice

@@ -34,6 +34,10 @@ enum notify_flag {
 /* False if TEXT has a letter that is no flag. */
 bool notify_flags_parse(struct slice text, uint32_t *flags);
 
+/* Returns the flags of --notify-keyspace-events. */
+struct settings;
+uint32_t notify_flags_of(const struct settings *s);
+
 /* Writes FLAGS and a terminator into OUT, in the order of Redis' CONFIG GET. */
 struct slice notify_flags_text(uint32_t flags, char out[NOTIFY_TEXT_MAX]);
 

@@ -275,4 +275,7 @@ bool settings_equal(const struct settings *a, const struct settings *b, enum set
  * False if memory is out. */
 bool settings_copy(struct settings *to, const struct settings *from, enum setting_id id);
 
+/* Copies all values, and GIVEN. False if memory is out. */
+bool settings_copy_all(struct settings *to, const struct settings *from);
+
 #endif

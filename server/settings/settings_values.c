@@ -69,6 +69,17 @@ settings_copy(struct settings *to, const struct settings *from, enum setting_id 
 }
 
 bool
+settings_copy_all(struct settings *to, const struct settings *from)
+{
+	bool good = true;
+
+	for (unsigned id = 0; id < SETTING_COUNT && good; id++)
+		good = settings_copy(to, from, id);
+	memcpy(to->given, from->given, sizeof(to->given));
+	return good;
+}
+
+bool
 settings_is_action(enum setting_id id)
 {
 	return id == SETTING_help || id == SETTING_license || id == SETTING_version ||

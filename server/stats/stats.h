@@ -178,4 +178,7 @@ extern const struct stats_group stats_bigkeys;
 /* Reports whether the group "sizes" counts items. */
 void stats_sizes_status(struct stats_sink *sink, bool on);
 
+/* Returns the value of the setting ID in `stats config`. BUFFER has QUOTA_TABLE_TEXT_SIZE bytes. */
+const char *stats_spell_option(const struct server *server, unsigned id, char *buffer);
+
 #endif

@@ -16,6 +16,7 @@
 #include "server/core/clock.h"
 #include "server/core/counters.h"
 #include "server/core/worker.h"
+#include "server/push/notify.h"
 #include "server/settings/settings.h"
 #include "server/stats/impl.h"
 #include "server/stats/prefix.h"
@@ -215,10 +216,15 @@ tell_option(struct stats_sink *sink, const struct setting_row *row, const char *
 	free(copy);
 }
 
-/* A reload changes --pool, but never a string of the settings. */
-static const char *
-spell_option(const struct server *server, enum setting_id id, char *buffer)
+/* Pools and notifications change while the server runs, but a string of the settings never does. */
+const char *
+stats_spell_option(const struct server *server, unsigned id, char *buffer)
 {
+	const uint32_t flags = notify_flags(server);
+
+	if (id == SETTING_notify_keyspace_events &&
+	    (flags == 0 || flags != notify_flags_of(server->settings)))
+		return flags != 0 ? notify_flags_text(flags, buffer).ptr : "NULL";
 	if (id != SETTING_pool || server->pools == NULL)
 		return settings_spell(server->settings, id, buffer);
 	return server->pools_hooks->options(server->pools, buffer) > 0 ? buffer : "NULL";
@@ -231,8 +237,8 @@ stats_config(struct conn *c, struct stats_sink *sink)
 
 	for (unsigned id = 0; id < SETTING_COUNT; id++)
 		if (settings_row(id)->name != NULL && !settings_is_action(id))
-			tell_option(
-			    sink, settings_row(id), spell_option(c->worker->server, id, buffer));
+			tell_option(sink, settings_row(id),
+			    stats_spell_option(c->worker->server, id, buffer));
 }
 
 /* ---------------------------------------------------------------- stats threads */

@@ -79,6 +79,10 @@ TEXT = {
     "POOLS_LIST": [("pools list", "")],
     "POOLS_SET": [("pools set default", "administer")],
     "POOLS_REMOVE": [("pools remove default", "administer")],
+    "SETTINGS_LIST": [("settings list threads", "")],
+    "SETTINGS_SET": [("settings set slow-length=256", "administer")],
+    "SETTINGS_UNSET": [("settings unset slow-length", "administer")],
+    "SETTINGS_CHECK": [("settings check threads=2", "administer")],
     "WARM_RESUME": [("warm resume all", "administer")],
     "REFRESH_CERTS": [("refresh_certs", "administer")],
     "EXTSTORE": [("extstore item_size 1", "")],  # an error for everybody

@@ -38,6 +38,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_near \
 	t/fuzz/fuzz_object \
 	t/fuzz/fuzz_pem \
+	t/fuzz/fuzz_overrides \
 	t/fuzz/fuzz_pools \
 	t/fuzz/fuzz_positions \
 	t/fuzz/fuzz_redis_conf \
@@ -124,6 +125,7 @@ t_fuzz_fuzz_usage_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER) $(LIBS_PROTO) $(JANSSON_L
 t_fuzz_fuzz_users_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_vote_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)
 t_fuzz_fuzz_wake_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
+t_fuzz_fuzz_overrides_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_pools_LDADD = $(FUZZ_MAIN) $(LIBS_POOLS)
 t_fuzz_fuzz_warm_reply_LDADD = $(FUZZ_MAIN) $(LIBS_WARM)
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/configuration.md: two nodes fail over with etcd, which lists them as the page shows."""
+"""doc/configuration.md: a setting changes on all nodes; two nodes fail over with etcd, which lists them as the page shows."""
 
 import base64
 import json
@@ -25,9 +25,18 @@ def wait_for_states(page, *states):
     testlib.wait_for(is_so, f"the states {states} in etcd")
 
 
+def change_a_setting(page):
+    page.shell("umask 077; echo a secret of sixteen bytes >secret; mkdir a b c")
+    for number, name in enumerate("abc", 1):
+        page.background(f"ringcached -u root -t 1 -l 127.0.0.{number} --peers=a=127.0.0.1,b=127.0.0.2,c=127.0.0.3 --secret=secret --state-dir={name}")
+    page.shell("ringctl wait")
+    assert "no setting differs" in page.run("Change a setting")
+
+
 runner.require("command -v etcd", "etcd")
 with runner.page("doc/configuration.md") as page:
     assert "--peers" in page.run("Configuration")
+    change_a_setting(page)
     assert "is valid" in page.run("The configuration file")
     page.background(f"etcd --data-dir etcd --listen-client-urls {ETCD} --advertise-client-urls {ETCD}"
                     " --unsafe-no-fsync --logger zap --log-level error", on=3)

@@ -5,6 +5,7 @@ SCRIPT_TESTS += \
 	t/upgrade/admin.py \
 	t/upgrade/cluster.py \
 	t/upgrade/cluster_port.py \
+	t/upgrade/cluster_settings.py \
 	t/upgrade/command_lines.py \
 	t/upgrade/drain.py \
 	t/upgrade/field_expiry.py \

@@ -280,6 +280,10 @@ SETTING(protected_mode, BOOL, OWN, ACTS, 0, "protected-mode", false, 0, 0, "", "
     "serve only clients on loopback addresses and Unix sockets while the server requires no password")
 SETTING(share_config, BOOL, OWN, LIVE, 0, "share-config", false, 0, 0, "", NULL, NULL,
     "apply CONFIG SET of maxmemory, maxmemory-policy, maxclients, timeout and the slow log to all nodes, not only to this one")
+SETTING(local_settings, BOOL, OWN, ACTS, 0, "local-settings", false, 0, 0, "", NULL, NULL,
+    "ignore the cluster-wide values of \"ringctl config set\", and use only this node's own options")
+SETTING(config_ignored, U32, STATE, ACTS, 0, NULL, 0, 0, UINT32_MAX, "options", NULL, NULL,
+    "cluster-wide values that this node does not use")
 SETTING(config_reloads, U32, STATE, ACTS, 0, NULL, 0, 0, UINT32_MAX, "times", NULL, NULL,
     "attempts to reload the file")
 SETTING(config_reload_failed, BOOL, STATE, ACTS, 0, NULL, false, 0, 0, "", NULL, NULL,
@@ -431,7 +435,7 @@ SETTING(witness, BOOL, OWN, ACTS, 0, "witness", false, 0, 0, "", "witness", NULL
 SETTING(minority, MINORITY, OWN, ACTS, 0, "minority", MINORITY_READONLY, 0, 0, "mode", "minority",
     NULL, "what a node serves while it has no quorum")
 SETTING(state_dir, STRING, OWN, ACTS, 0, "state-dir", NULL, 0, 0, "directory", "state_dir", NULL,
-    "directory for this node's pools and voting state, so that they survive a restart "
+    "directory for this node's pools, cluster-wide settings and voting state, so that they survive a restart "
     "(default: $STATE_DIRECTORY, which the systemd unit sets; an empty value means none)")
 SETTING(authority, STRING, OWN, ACTS, 0, "authority", NULL, 0, 0, "etcd:urls", "authority", NULL,
     "use etcd (3.4 or later) as the coordinator: it stores the topology and decides failovers in place of voting. Give comma-separated "

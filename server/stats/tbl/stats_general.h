@@ -175,7 +175,9 @@ STAT(config_reload_failed, GAUGE, "number", load_relaxed(&server->settings->conf
     "1 if the last reload of the configuration file failed, otherwise 0")
 STAT(config_restart_needed, GAUGE, "options",
     load_relaxed(&server->settings->config_restart_needed),
-    "options that changed in the configuration file and need a restart")
+    "options that changed in the configuration file or with ringctl config, and need a restart")
+STAT(config_ignored, GAUGE, "options", load_relaxed(&server->settings->config_ignored),
+    "values of ringctl config set that this node ignores")
 STAT(log_lines_dropped, COUNTER, "lines", log_dropped(),
     "log lines dropped because stderr or syslog was blocked or failed")
 STAT(last_backup_timestamp, GAUGE, "seconds", load_relaxed(&server->last_backup),
