@@ -53,6 +53,21 @@ losses_read(enum loss_reason reason)
 	    load_relaxed(&total->last)};
 }
 
+struct loss
+losses_total(void)
+{
+	struct loss total = {0};
+
+	for (enum loss_reason reason = 0; reason < LOSS_REASONS; reason++) {
+		const struct loss loss = losses_read(reason);
+
+		total.items += loss.items;
+		total.uncounted += loss.uncounted;
+		total.last = loss.last > total.last ? loss.last : total.last;
+	}
+	return total;
+}
+
 void
 losses_reset(void)
 {

@@ -24,6 +24,7 @@ struct loss {
 
 void losses_add(enum loss_reason reason, uint64_t items);
 struct loss losses_read(enum loss_reason reason);
+struct loss losses_total(void); /* of all reasons */
 void losses_reset(void);
 
 /* Logs one line for each reason with new losses, unless it has had one in the last PAUSE seconds. */

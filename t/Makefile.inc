@@ -160,7 +160,7 @@ check-threads-faults:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call threads,$(filter-out $(filter-out $(SHORTENED),$(THREADS_REST)),$(THREAD_TESTS)))
 
 # Without the tests for which a sanitizer changes nothing: of the sources, of time, of other software, of pure tables.
-NOT_SANITIZED = t/house/% t/http/page.py t/upgrade/c% t/upgrade/rolling.py t/upgrade/zones.py t/slab/test_stops t/cluster/test_ring% t/agreement/test_rules \
+NOT_SANITIZED = t/house/% t/http/page% t/upgrade/c% t/upgrade/rolling.py t/upgrade/zones.py t/slab/test_stops t/cluster/test_ring% t/agreement/test_rules \
 	t/bench/readers.py t/cli/test_manual.sh t/cli/test_script.py t/membership/deaths.py t/cluster/nutcracker.py t/manual/% t/contrib/% t/lib/% \
 	t/memory/counters.py t/memory/idle.py
 SANITIZED_TESTS = $(filter-out $(NOT_SANITIZED) $(FAULT_TESTS),$(TESTS))

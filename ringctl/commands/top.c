@@ -1,5 +1,5 @@
 /* ringctl/commands/top.c: the cluster at this moment, in one view that is new each second: what `status`, `ring`, `latency` and `hotkeys` tell. What is
- * wrong stands first, since a terminal may have no room for all. The page of server/http/page.html shows the same. */
+ * wrong stands first, since a terminal may have no room for all. The dashboard (server/http/dashboard) shows the same. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -193,6 +193,17 @@ forget(struct latency_history *h, unsigned row) REQUIRES(h->lock)
 		memcpy(h->tens[i].counts[row], sums, sizeof(sums));
 }
 
+uint64_t
+latency_recent_p99(struct latency_history *h)
+{
+	const uint64_t classes = (UINT64_C(1) << LATENCY_CLASSES) - 1;
+	struct latency_figures f;
+
+	latency_figures_of(h,
+	    classes & ~(UINT64_C(1) << LATENCY_CLASS(LATENCY_TEXT, LATENCY_OTHER)), LATENCY_10, &f);
+	return f.count > 0 ? f.p99 : 0;
+}
+
 void
 latency_assign_pool(struct latency_history *h, unsigned slot, uint64_t generation)
 {

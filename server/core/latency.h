@@ -177,6 +177,10 @@ void latency_figures(struct latency_history *h, unsigned class, enum latency_win
 void latency_figures_of(struct latency_history *h, uint64_t rows, enum latency_window window,
     struct latency_figures *f);
 
+/* Returns the p99 of the last ten seconds in nanoseconds, or 0 if there were no requests. It leaves
+ * out the class of `stats`, so that monitoring does not measure itself. Any thread. */
+uint64_t latency_recent_p99(struct latency_history *h);
+
 /* The pool GENERATION has SLOT. If another pool had it, empties its windows but LATENCY_ALL. Any
  * thread. */
 void latency_assign_pool(struct latency_history *h, unsigned slot, uint64_t generation);

@@ -8,6 +8,12 @@ server_http_libhttp_a_SOURCES = \
 	server/http/figures.c server/http/figures.h \
 	server/http/files.c server/http/files.h \
 	server/http/framing.c server/http/framing.h \
+	server/http/history/history.c server/http/history/history.h \
+	server/http/history/impl.h \
+	server/http/history/node_events.c \
+	server/http/history/recorder.c server/http/history/recorder.h \
+	server/http/history/setting_events.c server/http/history/setting_events.h \
+	server/http/history/tbl/events.h server/http/history/tbl/series.h \
 	server/http/http.c server/http/http.h \
 	server/http/impl.h \
 	server/http/inside.c server/http/inside.h \
@@ -22,11 +28,12 @@ server_http_libhttp_a_SOURCES = \
 	server/http/reply.c server/http/reply.h \
 	server/http/session.c server/http/session.h \
 	server/http/shared_text.c server/http/shared_text.h \
+	server/http/stat_lines.c server/http/stat_lines.h \
 	server/http/tokens.c server/http/tokens.h \
 	server/http/usage.c \
 	server/http/view.c \
 	server/http/tbl/memcached.h
-EXTRA_DIST += server/http/README.md
+EXTRA_DIST += server/http/README.md server/http/history/README.md
 
 nodist_server_http_libhttp_a_SOURCES = server/http/openapi.c server/http/page.c
 # Files that the server sends, as arrays of bytes.
@@ -35,7 +42,32 @@ write_bytes = $(AM_V_GEN)$(MKDIR_P) $(@D) && name=file_$$(basename $@ .c) && { \
 	od -An -v -t u1 $< | sed 's/  */,/g; s/^,//; s/$$/,/' && echo "}; const size_t $${name}_len = sizeof($$name);"; } > $@
 server/http/openapi.c: server/http/openapi.json
 	$(write_bytes)
+# The dashboard is one page: its styles and scripts are inserted in this order.
+dashboard_styles = \
+	server/http/dashboard/frame.css \
+	server/http/dashboard/views.css
+dashboard_scripts = \
+	server/http/dashboard/elements.js \
+	server/http/dashboard/format.js \
+	server/http/dashboard/sources.js \
+	server/http/dashboard/rates.js \
+	server/http/dashboard/state.js \
+	server/http/dashboard/navigation.js \
+	server/http/dashboard/chart.js \
+	server/http/dashboard/events.js \
+	server/http/dashboard/overview.js \
+	server/http/dashboard/nodes.js \
+	server/http/dashboard/pools.js \
+	server/http/dashboard/memory.js \
+	server/http/dashboard/keys.js \
+	server/http/dashboard/commands.js \
+	server/http/dashboard/login.js \
+	server/http/dashboard/main.js
+server/http/page.html: server/http/dashboard/page.html $(dashboard_styles) $(dashboard_scripts)
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && sed $(foreach f,$(dashboard_styles),-e '/^<style>$$/r $(srcdir)/$f') \
+		$(foreach f,$(dashboard_scripts),-e '/^<script>$$/r $(srcdir)/$f') $< > $@
 server/http/page.c: server/http/page.html
 	$(write_bytes)
-CLEANFILES += server/http/openapi.c server/http/page.c
-EXTRA_DIST += server/http/openapi.json server/http/page.html
+CLEANFILES += server/http/openapi.c server/http/page.c server/http/page.html
+EXTRA_DIST += server/http/openapi.json server/http/dashboard/README.md server/http/dashboard/page.html \
+	$(dashboard_styles) $(dashboard_scripts)

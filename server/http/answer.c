@@ -45,6 +45,7 @@ static const struct path {
     {ITEMS_PATH, "GET, HEAD, PUT, DELETE", ACCESS_ITEM, items_answer},
     {"/v1/prefixes/", "DELETE", ACCESS_PREFIX, prefixes_answer},
     {"/v1/cluster", "GET, HEAD", ACCESS_CLIENT, view_cluster},
+    {"/v1/history", "GET, HEAD", ACCESS_CLIENT, view_history},
     {"/v1/overview", "GET, HEAD", ACCESS_KEYS, view_overview},
     {"/v1/activity", "GET, HEAD", ACCESS_KEYS, view_activity},
     {"/v1/memory", "GET, HEAD", ACCESS_CLIENT, usage_memory},

@@ -33,6 +33,7 @@
 #include "server/core/clock.h"
 #include "server/core/listen.h"
 #include "server/core/server.h"
+#include "server/http/history/recorder.h"
 #include "server/http/impl.h"
 #include "server/http/origin.h"
 #include "server/http/reply.h"
@@ -353,6 +354,9 @@ prepare(struct http *h)
 	h->next = event_new(h->base, -1, 0, on_next, h);
 	if (h->stop == NULL || h->next == NULL || event_add(h->stop, NULL) != 0 || !begin_round(h))
 		return ENOMEM;
+	if (!h->site.probes_only &&
+	    (h->site.recorder = recorder_new(h->base, h->site.server)) == NULL)
+		return ENOMEM;
 	return 0;
 }
 
@@ -366,6 +370,7 @@ release(struct http *h)
 		event_free(h->stop);
 	if (h->next != NULL)
 		event_free(h->next);
+	recorder_free(&h->site.recorder);
 	if (h->base != NULL)
 		event_base_free(h->base);
 	metrics_fini(&h->site);

@@ -13,6 +13,7 @@
 #include "server/http/latencies.h"
 #include "server/http/shared_text.h"
 
+struct recorder;
 struct tokens;
 
 /* What answers need. */
@@ -22,6 +23,8 @@ struct http_site {
 	uint64_t started;        /* when the process began, as Unix time */
 	struct event_base *base; /* of the thread */
 	bool probes_only;        /* see http_start_probes */
+
+	struct recorder *recorder; /* of the last hour; NULL with PROBES_ONLY */
 
 	/* access.c, on a sidecar: the user of the request at hand, or NULL */
 	const struct inside_user *user;
@@ -116,6 +119,9 @@ void prefixes_answer(struct http_site *site, struct evhttp_request *request, con
 void view_cluster(struct http_site *site, struct evhttp_request *request, const char *rest);
 void view_overview(struct http_site *site, struct evhttp_request *request, const char *rest);
 void view_stats(struct http_site *site, struct evhttp_request *request, const char *group);
+
+/* Reports the charts and events of the last hour. */
+void view_history(struct http_site *site, struct evhttp_request *request, const char *rest);
 
 /* Reports the hot keys, latency, miss reasons and slow log of every node. */
 void view_activity(struct http_site *site, struct evhttp_request *request, const char *rest);

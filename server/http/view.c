@@ -13,8 +13,10 @@
 #include "server/core/clock.h"
 #include "server/core/server.h"
 #include "server/http/exchange.h"
+#include "server/http/history/recorder.h"
 #include "server/http/impl.h"
 #include "server/http/reply.h"
+#include "server/http/stat_lines.h"
 
 /* So old an overview may be, in milliseconds: whoever looks at the same time gets the same one. */
 #define FRESH_MS 200u
@@ -24,57 +26,6 @@ struct shares {
 	uint64_t digest;
 	double of[TOPOLOGY_NODES_MAX];
 };
-
-/* ---------------------------------------------------------------- lines of `stats cluster` */
-
-struct line {
-	struct slice name, value;
-};
-
-/* Takes the next line "STAT <name> <value>" off TEXT. False where none is left. */
-static bool
-next_line(struct slice *text, struct line *line)
-{
-	const char *end = text->len > 0 ? memchr(text->ptr, '\r', text->len) : NULL, *blank;
-
-	if (end == NULL || !slice_take_prefix(text, "STAT "))
-		return false;
-	blank = memchr(text->ptr, ' ', (size_t)(end - text->ptr));
-	if (blank == NULL)
-		return false;
-	line->name = slice_of(text->ptr, (size_t)(blank - text->ptr));
-	line->value = slice_of(blank + 1, (size_t)(end - blank - 1));
-	slice_advance(text, (size_t)(end + 2 - text->ptr));
-	return true;
-}
-
-/* Returns the value of the line NAME; empty where there is none. */
-static struct slice
-value_of(struct slice text, const char *name)
-{
-	struct line line;
-
-	while (next_line(&text, &line))
-		if (slice_is(line.name, name))
-			return line.value;
-	return slice_of("", 0);
-}
-
-/* Whether LINE tells a figure of NODE, which becomes its name. */
-static bool
-is_of_node(struct line *line, struct slice node)
-{
-	struct slice figure = line->name;
-
-	if (figure.len <= node.len + 1 || memcmp(figure.ptr, node.ptr, node.len) != 0 ||
-	    figure.ptr[node.len] != ':')
-		return false;
-	slice_advance(&figure, node.len + 1);
-	if (memchr(figure.ptr, ':', figure.len) != NULL)
-		return false;
-	line->name = figure;
-	return true;
-}
 
 /* ---------------------------------------------------------------- nodes */
 
@@ -98,7 +49,7 @@ shares_of(struct http_site *site, const struct topology *t)
 /* Whether the value of LINE is a string in JSON. An id is, because it may exceed JavaScript's
  * integers. */
 static bool
-is_text(const struct line *line)
+is_text(const struct stat_line *line)
 {
 	for (size_t i = 0; i < line->value.len; i++)
 		if (line->value.ptr[i] < '0' || line->value.ptr[i] > '9')
@@ -112,9 +63,9 @@ tell_figures(struct json *j, struct slice node, struct slice *text)
 {
 	struct slice state = slice_of("unreachable", 11), rest = *text;
 	bool open = false;
-	struct line line;
+	struct stat_line line;
 
-	for (; next_line(&rest, &line) && is_of_node(&line, node); *text = rest) {
+	for (; stat_lines_next(&rest, &line) && stat_line_is_of_node(&line, node); *text = rest) {
 		if (slice_is(line.name, "state")) {
 			state = line.value;
 			continue;
@@ -134,13 +85,8 @@ tell_figures(struct json *j, struct slice node, struct slice *text)
 static void
 tell_nodes(struct json *j, const struct topology *t, const struct shares *shares, struct slice text)
 {
-	struct line line;
-
 	ASSERT(topology_count(t) > 0);
-	/* In front of the nodes stands what is told of the cluster. */
-	for (struct slice rest = text;
-	     next_line(&rest, &line) && !is_of_node(&line, topology_node_name(t, 0)); text = rest)
-		;
+	stat_lines_skip_to_node(&text, topology_node_name(t, 0));
 	json_open(j, "nodes", '[');
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct topology_node *node = topology_node(t, i);
@@ -165,12 +111,9 @@ tell_nodes(struct json *j, const struct topology *t, const struct shares *shares
 static void
 tell_cluster(struct json *j, struct http_site *site, struct slice text)
 {
-	struct slice list = value_of(text, "full_topology");
-	struct topology *t = NULL;
+	struct topology *t = stat_lines_topology(text);
 
-	if (list.len == 0)
-		list = value_of(text, "topology");
-	if (list.len == 0 || topology_decode(&t, list) != TOPOLOGY_OK) {
+	if (t == NULL) {
 		json_put_null(j, "cluster");
 		json_open(j, "nodes", '[');
 		json_open(j, NULL, '{');
@@ -186,10 +129,10 @@ tell_cluster(struct json *j, struct http_site *site, struct slice text)
 	json_put_string(j, "ring", slice_of_string(ring_kind_name(topology_kind(t))));
 	json_put_number(j, "replicas", topology_options(t)->replicas);
 	json_put_flag(j, "durable", topology_is_durable(t));
-	json_put_string(j, "self", value_of(text, "self"));
+	json_put_string(j, "self", stat_lines_value(text, "self"));
 	json_open(j, "job", '{');
-	json_member(j, slice_of("id", 2), value_of(text, "job"), false);
-	json_put_string(j, "state", value_of(text, "job_state"));
+	json_member(j, slice_of("id", 2), stat_lines_value(text, "job"), false);
+	json_put_string(j, "state", stat_lines_value(text, "job_state"));
 	json_close(j, '}');
 	json_close(j, '}');
 	tell_nodes(j, t, shares_of(site, t), text);
@@ -280,7 +223,7 @@ take_part(struct slice *name)
 
 /* Whether a line of `stats activity` has a number. A key or a node's name may look like one. */
 static bool
-has_number(const struct line *line)
+has_number(const struct stat_line *line)
 {
 	struct slice whole = line->value, fraction = SLICE_LITERAL("0");
 	const char *dot = memchr(whole.ptr, '.', whole.len);
@@ -291,8 +234,9 @@ has_number(const struct line *line)
 	}
 	return !has_suffix(line->name, ":key") && !has_suffix(line->name, ":node") &&
 	    !has_suffix(line->name, ":name") && !has_suffix(line->name, ":held_by") &&
-	    !has_suffix(line->name, ":prefix") && !is_text(&(struct line){line->name, whole}) &&
-	    !is_text(&(struct line){line->name, fraction});
+	    !has_suffix(line->name, ":prefix") &&
+	    !is_text(&(struct stat_line){line->name, whole}) &&
+	    !is_text(&(struct stat_line){line->name, fraction});
 }
 
 /* Writes the lines of GROUP that come next in TEXT, under the names that `stats GROUP` uses. */
@@ -300,10 +244,10 @@ static void
 put_activity_group(struct json *j, const char *group, struct slice *text)
 {
 	struct slice rest = *text, name;
-	struct line line;
+	struct stat_line line;
 
 	json_open(j, group, '{');
-	for (; next_line(&rest, &line); *text = rest) {
+	for (; stat_lines_next(&rest, &line); *text = rest) {
 		(void)take_part(&line.name);
 		name = line.name;
 		if (!slice_is(take_part(&name), group))
@@ -321,9 +265,9 @@ put_activity_group(struct json *j, const char *group, struct slice *text)
 static void
 put_activity(struct json *j, struct slice text)
 {
-	struct line name;
+	struct stat_line name;
 
-	while (next_line(&text, &name)) {
+	while (stat_lines_next(&text, &name)) {
 		json_open(j, NULL, '{');
 		json_put_string(j, "name", name.value);
 		for (size_t i = 0; i < ACTIVITY_GROUPS; i++)
@@ -416,20 +360,10 @@ write_group(void *context, FILE *out)
 	(void)fputc('\n', out);
 }
 
-/* Returns ANSWER in one piece; empty if ANSWER is NULL. */
-static struct slice
-text_of(struct evbuffer *answer)
-{
-	const unsigned char *bytes = answer != NULL ? evbuffer_pullup(answer, -1) : NULL;
-
-	return bytes != NULL ? slice_of((const char *)bytes, evbuffer_get_length(answer))
-			     : slice_of("", 0);
-}
-
 static void
 send_cluster(struct http_site *site, struct evhttp_request *request, struct evbuffer *answer)
 {
-	struct source source = {site, text_of(answer), NULL};
+	struct source source = {site, stat_lines_text(answer), NULL};
 	struct shared_text *text = shared_text_new(write_cluster, &source);
 
 	reply_shared(request, HTTP_OK, REPLY_JSON, text);
@@ -439,7 +373,7 @@ send_cluster(struct http_site *site, struct evhttp_request *request, struct evbu
 static void
 send_overview(struct http_site *site, struct evhttp_request *request, struct evbuffer *answer)
 {
-	struct source source = {site, text_of(answer), NULL};
+	struct source source = {site, stat_lines_text(answer), NULL};
 
 	ASSERT((answer != NULL) == (site->server->cluster != NULL));
 	shared_text_release(&site->overview);
@@ -452,7 +386,7 @@ send_overview(struct http_site *site, struct evhttp_request *request, struct evb
 static void
 send_activity(struct http_site *site, struct evhttp_request *request, struct evbuffer *answer)
 {
-	struct source source = {site, text_of(answer), NULL};
+	struct source source = {site, stat_lines_text(answer), NULL};
 
 	shared_text_release(&site->activity);
 	if (answer != NULL ? has_suffix(source.cluster, "END\r\n")
@@ -507,6 +441,16 @@ view_activity(struct http_site *site, struct evhttp_request *request, const char
 		reply_shared(request, HTTP_OK, REPLY_JSON, site->activity);
 	else
 		ask_nodes(site, request, "activity", send_activity);
+}
+
+void
+view_history(struct http_site *site, struct evhttp_request *request, const char *rest)
+{
+	struct shared_text *text = shared_text_new(recorder_write, site->recorder);
+
+	(void)rest;
+	reply_shared(request, HTTP_OK, REPLY_JSON, text);
+	shared_text_release(&text);
 }
 
 void

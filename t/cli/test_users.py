@@ -518,6 +518,7 @@ class Http(unittest.TestCase):
                 ("GET", "/v1/cache/user:1", None, 401), ("GET", "/v1/cache/public:1", None, 404), ("PUT", "/v1/cache/public:1", None, 401),
                 ("GET", "/v1/cache/other:1", "alice:secret", 403), ("DELETE", "/v1/cache/other:1", "alice:secret", 403),
                 ("GET", "/v1/stats", "alice:secret", 200), ("GET", "/v1/stats/hotkeys", "alice:secret", 403),
+                ("GET", "/v1/history", "alice:secret", 200), ("GET", "/v1/history", "alice:wrong", 401),
                 ("GET", "/v1/overview", "alice:secret", 403), ("GET", "/v1/overview", "ops:secret", 200),
                 ("POST", "/v1/admin/cluster/rebalance", "alice:secret", 403), ("GET", "/healthz", None, 200),
                 ("GET", "/v1/cache/user:1", "alice secret", 401), ("GET", "/v1/cache/user:1", "a b:secret", 401),

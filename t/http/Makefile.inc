@@ -4,13 +4,16 @@ t/http/%: LDADD = $(LIBS_HTTP) $(TEST_LIBS)
 if HAVE_CMOCKA
 UNIT += t/http/test_exposition
 endif
+CRITERION_UNIT += t/http/test_history
 
 SCRIPT_TESTS += \
 	t/http/access.py \
 	t/http/activity.py \
 	t/http/api.py \
+	t/http/last_hour.py \
 	t/http/metrics.py \
 	t/http/page.py \
+	t/http/page_views.py \
 	t/http/protocol.py
 THREAD_TESTS += t/http/metrics.py
 

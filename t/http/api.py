@@ -179,6 +179,7 @@ def check_figures(server, port):
         stats = server.stats(group[1:])
         assert status == 200 and (group == "/latency" or set(stats) <= set(answer)), (group, set(stats) - set(answer))
     assert call(port, "GET", "/v1/stats/settings")[2]["maxconns"] == 1024 and call(port, "GET", "/v1/cluster")[2]["cluster"] is None
+    assert call(port, "GET", "/v1/history")[2]["events"][0]["kind"] == "start"
     overview = call(port, "GET", "/v1/overview")[2]
     assert abs(overview["time"] - time.time()) < 60 and overview["stats"]["limit_maxbytes"] == 64 << 20
 
@@ -200,7 +201,8 @@ def bearer(token):
 
 PATHS = [("GET", "/v1/cache/a"), ("PUT", "/v1/cache/a"), ("DELETE", "/v1/cache/a"), ("GET", "/v1/cluster"), ("GET", "/v1/overview"), ("GET", "/v1/stats"),
          ("DELETE", "/v1/prefixes/a"), ("GET", "/v1/memory"), ("GET", "/v1/commands"),
-         ("GET", "/v1/stats/items"), ("GET", "/v1/activity"), ("POST", "/v1/admin/cluster/rebalance"), ("GET", "/v1/admin/jobs/1")]
+         ("GET", "/v1/stats/items"), ("GET", "/v1/activity"), ("GET", "/v1/history"),
+         ("POST", "/v1/admin/cluster/rebalance"), ("GET", "/v1/admin/jobs/1")]
 
 
 def check_sites(port):

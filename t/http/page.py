@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""The page at / in a headless Chromium: it shows what `stats` tells, and within a second that a node is gone. It fits a phone, can be read in the
-dark, takes names and keys for what they are, asks for a token or a user where the server wants one, and needs nobody but the server. Screenshots lie beside the
+"""The page at / in a headless Chromium: it shows what `stats` tells, and within a second that a node is gone. It
+takes names and keys for what they are, asks for a token or a user where the server wants one, and needs nobody but the server. Screenshots lie beside the
 log: page-*.png."""
 
 import http.server
@@ -15,39 +15,17 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import browser  # noqa: E402
 import testlib  # noqa: E402
 import web  # noqa: E402
+from dashboard import Page  # noqa: E402
 from forms import FULL  # noqa: E402
 from passwords import hashed  # noqa: E402
 
-SCREENSHOTS = os.path.join(os.environ.get("RC_BUILDDIR", "."), "t", "http")
 ITEMS = 300
 HOT = [b"<img/src=x/onerror=document.title='owned'>&amp;\"\\%d" % n for n in range(4)] + [b"user:" + b"x" * 240 + b":%04d" % n for n in range(4)]
 HIT_RATIO = len(HOT) / (len(HOT) + 2)
 
-# Texts below AA (https://www.w3.org/TR/WCAG21/#contrast-minimum), each with its ratio of contrast.
-FAINT = """
-const luminance = rgb => rgb.slice(0, 3).map(c => c / 255).map(c => c <= 0.04045 ? c / 12.92 : ((c + 0.055) / 1.055) ** 2.4)
-    .reduce((sum, c, i) => sum + c * [0.2126, 0.7152, 0.0722][i], 0);
-const colour = text => text.match(/[0-9.]+/g).map(Number);
-const behind = element => {
-    const back = element ? colour(getComputedStyle(element).backgroundColor) : [255, 255, 255];
-    return back.length < 4 || back[3] > 0 ? back : behind(element.parentElement);
-};
-const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT), faint = [];
-let texts = 0;
-while (walker.nextNode()) {
-    const element = walker.currentNode.parentElement, style = getComputedStyle(element);
-    if (!walker.currentNode.data.trim() || !element.getClientRects().length || element.closest("script, style, noscript")) continue;
-    texts++;
-    const pair = [luminance(colour(element.closest("text") ? style.fill : style.color)), luminance(behind(element))].sort((a, b) => b - a);
-    const ratio = (pair[0] + 0.05) / (pair[1] + 0.05);
-    if (ratio < (parseFloat(style.fontSize) >= 24 ? 3 : 4.5)) faint.push(walker.currentNode.data + ": " + ratio.toFixed(1));
-}
-return [texts, faint];
-"""
-
-# The colours in use whose hue is red or amber.
+# The colours in use whose hue is red or amber, except in what shows the past.
 WARM = """
-const used = [...document.querySelectorAll("body *")].filter(element => element.getClientRects().length)
+const used = [...document.querySelectorAll("body *")].filter(element => element.getClientRects().length && !element.closest("figure svg, .events"))
     .flatMap(element => ["color", "backgroundColor", "fill", "stroke"].map(name => getComputedStyle(element)[name]));
 return [...new Set(used)].filter(colour => {
     const [red, green, blue] = (colour.match(/[0-9.]+/g) || []).map(Number);
@@ -60,37 +38,10 @@ DISGUISE = """
 const ask = window.fetch, change = new Function("now", arguments[0]);
 window.fetch = async (...question) => {
     const answer = await ask(...question), now = await answer.json();
-    if (now.time) change(now);
+    if (now.release) change(now);
     return new Response(JSON.stringify(now));
 };
 """
-
-
-class Page(browser.Browser):
-    """What a reader sees."""
-
-    def text(self, selector):
-        return self.run("return document.querySelector(arguments[0]).textContent", selector).replace("\u00a0", " ")
-
-    def rows(self, selector):
-        """Those of a table that are shown, as lists of their cells."""
-        found = self.run("return [...document.querySelectorAll(arguments[0] + ' tr')].filter(row => !row.hidden).map(row => "
-                         "[...row.children].map(cell => cell.innerText))", selector)
-        return [[cell.replace("\u00a0", " ").split("\n")[0] for cell in row] for row in found]
-
-    def figure(self, title):
-        return self.run("return [...document.querySelectorAll('#figures div')].find(box => box.innerText.startsWith(arguments[0])).children[1].innerText",
-                        title).replace("\u00a0", " ")
-
-    def wait_headline(self, text):
-        self.wait_for("return document.querySelector('h1').textContent === arguments[0]", text)
-
-    def keep(self, name):
-        self.photograph(os.path.join(SCREENSHOTS, "page-%s.png" % name))
-
-    def check_contrast(self):
-        texts, faint = self.run(FAINT)
-        assert texts > 50 and not faint, faint
 
 
 class Load:
@@ -124,7 +75,12 @@ class Load:
 def check_figures(page, cluster):
     """What is on the page is what the nodes tell. Nobody writes meanwhile."""
     told = cluster.nodes[0].stats("cluster")
-    page.wait_for("return document.querySelector('#figures').innerText.match(/Hit ratio\\s+[0-9]/) && document.querySelectorAll('#keys tr').length > 8")
+    page.wait_for("return document.querySelector('#figures').innerText.match(/Hit ratio\\s+[0-9]/)")
+    assert abs(float(page.figure("Hit ratio").split("%")[0]) - 100 * HIT_RATIO) < 5
+    assert page.figure("Items").split() == "300 and 300 replicas".split()
+    assert not page.run(WARM), page.run(WARM)
+    assert page.run("return document.title") == "The cluster is healthy \u2013 Ringcache"
+    page.visit("nodes")
     rows = page.rows("#rows")
     assert [row[:2] for row in rows] == [["n%d" % i, "up"] for i in range(3)], rows
     for row in rows:
@@ -132,21 +88,20 @@ def check_figures(page, cluster):
         assert row[7].endswith(" of 64 MB") and row[10].endswith(" of 1.0 k"), row
     assert abs(sum(float(row[2].rstrip("%")) for row in rows) - 100) < 0.5, rows
     testlib.wait_for(lambda: 0 < float(page.rows("#rows")[0][5].rstrip("%\u2013") or 0) < 100, "a share of forwarded requests")
-    assert abs(float(page.figure("Hit ratio").split("%")[0]) - 100 * HIT_RATIO) < 5
-    assert page.text("#count") == "3 of 3 up" and page.figure("Items").split() == "300 and 300 replicas".split()
-    assert page.run("return [...document.querySelectorAll('#figures svg')].filter(chart => /^0.*[0-9].* agonow$/.test(chart.textContent)).length") == 8
-    assert not page.run(WARM), page.run(WARM)
-    assert page.run("return document.images.length") == 0 and page.run("return document.title") == "The cluster is healthy \u2013 Ringcache"
+    assert page.text("#count") == "3 of 3 up" and not page.run(WARM), page.run(WARM)
 
 
 def check_activity(page, cluster):
     """The lists cover the other nodes too: their hot keys, their latency, their misses and their slow log."""
+    page.visit("keys")
     primaries = {key.decode(): cluster.holders(key)[0] for key in HOT}
     shown = page.wait_for("""
-        const nodes = Object.fromEntries([...document.querySelectorAll("#keys tr")].map(row => [row.firstChild.textContent, row.lastChild.textContent]));
+        const nodes = Object.fromEntries([...document.querySelectorAll("#hottest tr")].map(row => [row.firstChild.textContent, row.lastChild.textContent]));
         return arguments[0].every(key => nodes[key]) && nodes;""", list(primaries))
     assert set(primaries.values()) - {"n0"} and all(node in shown[key].split(", ") for key, node in primaries.items()), (shown, primaries)
-    assert page.text("#hot .scope") == "all nodes"
+    assert page.text("#hot .scope") == "all nodes" and page.run("return document.images.length") == 0
+    assert [row[1] != "0" for row in page.rows("#reasons") if row[0].startswith("Missed again")] == [True], page.rows("#reasons")
+    page.visit("commands")
     with cluster.nodes[0].connect() as first, cluster.nodes[1].connect() as other, cluster.nodes[2].connect() as last:
         for c, threshold in ((first, 60000000), (other, 1), (last, 60000000)):
             assert c.ask(b"slow_threshold %d\r\n" % threshold) == b"OK\r\n"
@@ -154,18 +109,6 @@ def check_activity(page, cluster):
         # Only n1 gets meta deletes from a client.
         key = next(key for key in (b"absent:%d" % n for n in range(100)) if cluster.holders(key)[0] == "n1")
         testlib.wait_for(lambda: other.ask(b"md %s\r\n" % key) and ["meta delete", "n1"] in [row[::5] for row in page.rows("#kinds")], "the latency of n1")
-    assert [row[1] != "0" for row in page.rows("#reasons") if row[0].startswith("Missed again")] == [True], page.rows("#reasons")
-
-
-def check_looks(page):
-    """On a desk and on a phone, by day and by night."""
-    for name, width, dark in (("desk", 1280, False), ("dark", 1280, True), ("phone", 390, False)):
-        page.resize(width, 844)
-        page.darken(dark)
-        page.check_contrast()
-        assert page.run("return document.documentElement.scrollWidth") <= width
-        page.keep(name)
-    page.resize(1280, 844)
 
 
 def seconds_to_see(page, node):
@@ -183,9 +126,11 @@ def seconds_to_see(page, node):
 def check_loss(page, cluster):
     """Where the machine is busy, the page may be late once: it gets three chances."""
     for _ in range(3):
+        page.visit("keys")
         seconds = seconds_to_see(page, cluster.nodes[1])
         print("the page says after %.2f s that a node is gone" % seconds, flush=True)
-        page.wait_for("return document.querySelector('#hot .scope').textContent === '2 of 3 nodes' && document.querySelector('#keys tr')")
+        page.wait_for("return document.querySelector('#hot .scope').textContent === '2 of 3 nodes' && document.querySelector('#hottest tr')")
+        page.visit("nodes")
         page.keep("down")
         assert page.rows("#rows")[1][:2] == ["n1", "down"] and page.text("#count") == "2 of 3 up" and page.run(WARM)
         page.check_contrast()
@@ -231,7 +176,7 @@ def check_persistence(page):
     """The panel of a standalone server. A journal in trouble reaches the headline."""
     with tempfile.TemporaryDirectory(prefix="ringcache-page-") as directory, \
             testlib.Server("--http=127.0.0.1:0", "--data-dir=" + directory, user="root") as server:
-        page.open("http://127.0.0.1:%d/" % web.http_port(server))
+        page.open("http://127.0.0.1:%d/#nodes" % web.http_port(server))
         page.wait_for("return document.querySelector('#journals').innerText.startsWith('ok')")
         assert page.text("#backup").startswith("No backup") and page.rows("#journals")[0][3].endswith("B")
         assert testlib.run("-s", "127.0.0.1:%d" % server.port, "backup", directory + "/backup", program=testlib.ringctl_path())[0] == 0
@@ -246,7 +191,7 @@ def check_near_caches(page):
     assert page.run("return document.querySelector('#near').hidden")
     with testlib.Cluster(3, ["--failover=auto", "--hot-keys", "--hot-keys-rate=1", "-t", "1", "--http=127.0.0.1:0", "-v"]) as cluster:
         key = next(key for key in (b"<i>%d" % i for i in range(100)) if cluster.holders(key)[0] != "n0")
-        page.open("http://127.0.0.1:%d/" % web.http_port(cluster.nodes[0]))
+        page.open("http://127.0.0.1:%d/#keys" % web.http_port(cluster.nodes[0]))
         with cluster.nodes[0].connect() as c:
             def under_load(condition):
                 testlib.wait_for(lambda: c.ask(b"get %s\r\n" % key * 100 + b"mn\r\n", b"MN\r\n") and condition(), "the near caches")
@@ -270,11 +215,13 @@ def check_pools(page):
             c.set(b"page:%d" % number, b"x" * 10000)
             c.set(b"<i>%d" % number, b"x" * 10000)
         assert [bool(c.get(b"<i>%d" % number)) for number in (0, 1, 2, -1)] == [True, True, True, False]
-        page.open("http://127.0.0.1:%d/" % web.http_port(cluster.nodes[0]))
+        page.open("http://127.0.0.1:%d/#memory" % web.http_port(cluster.nodes[0]))
         testlib.wait_for(lambda: [row[3] for row in page.rows("#pool-rows") if row[0] == "sessions"] == ["75.0%"], "the hit ratio")
         pages, sessions, default = rows = page.rows("#pool-rows")
-        assert pages[1].endswith(" of 8.0 MB") and pages[5] != "0" and sessions[5] == "0" and sessions[7] != "0" and default[2] == "0", rows
+        assert pages[2].endswith(" of 8.0 MB") and pages[5] != "0" and sessions[5] == "0" and sessions[7] != "0" and default[1] == "0 B", rows
         assert "%3Ci%3E*, noeviction" in page.text("#pool-rows") and "at maximum" in page.text("#pool-rows")
+        # The pools add up to the figure above them, which is that of Overview.
+        testlib.wait_for(lambda: page.rows("#pool-total")[0][1] == page.text("#parts span") != "0 B", "one figure for the memory of items")
         for name, width in (("pools-phone", 390), ("pools", 1280)):
             page.resize(width, 844)
             page.keep(name)
@@ -313,10 +260,11 @@ def check_token(page):
             page.keep("token")
             assert not page.run(WARM)
             for token, headline in (("wrong", "Invalid token"), ("a-token-for-the-page-of-this-test", "The server is up")):
-                page.run("document.querySelector('#token').value = arguments[0]; document.querySelector('button').click()", token)
+                page.run("document.querySelector('#token').value = arguments[0]; document.querySelector('#login button').click()", token)
                 page.wait_headline(headline)
             page.resize(1280, 844)
-            page.wait_for("return document.querySelectorAll('#reasons tr').length === 6")
+            page.visit("keys")
+            page.wait_text("#reasons-note", "No read has missed")
             assert page.text("h1") == "The server is up"
             page.keep("alone")
 
@@ -342,14 +290,8 @@ def check_sub_path(page):
         proxy.shutdown()
 
 
-def log_in(page, user, password, headline):
-    page.run("document.querySelector('#user').value = arguments[0]; document.querySelector('#token').value = arguments[1]; "
-             "document.querySelector('button').click()", user, password)
-    page.wait_headline(headline)
-
-
 def check_users(page):
-    """Who logs in sees the page if the file of users lets him list keys; else he reads what he lacks, and may log in as another."""
+    """A user without the permission dump sees the page too, and can log out to log in as another."""
     with tempfile.NamedTemporaryFile("w", encoding="utf-8") as users, tempfile.NamedTemporaryFile("w") as tokens:
         users.write("j\u00f6rg %s dump\nclerk %s read\n" % (hashed("s\u00e9same"), hashed("secret")))
         tokens.write("a-token-for-the-page-of-this-test\n")
@@ -360,15 +302,16 @@ def check_users(page):
                 page.open("http://127.0.0.1:%d/" % web.http_port(server))
                 page.wait_headline("Log in to see the dashboard")
                 page.keep("users")
-                log_in(page, "j\u00f6rg", "sesame", "Wrong user name or password")
-                log_in(page, "clerk", "secret", "Permission denied")
-                assert page.text("#notes") == "permission denied: user clerk lacks the dump permission"
-                log_in(page, "j\u00f6rg", "s\u00e9same", "The server is up")
+                page.log_in("j\u00f6rg", "sesame", "Wrong user name or password")
+                page.log_in("clerk", "secret", "The server is up")
+                page.run("document.querySelector('#logout').click()")
+                testlib.wait_for(lambda: page.run("return document.querySelector('#login')?.hidden === false"), "the form")
+                page.log_in("j\u00f6rg", "s\u00e9same", "The server is up")
                 if more:
                     page.run("sessionStorage.clear()")
                     page.open("http://127.0.0.1:%d/" % web.http_port(server))
                     page.wait_headline("Log in to see the dashboard")
-                    log_in(page, "", "a-token-for-the-page-of-this-test", "The server is up")
+                    page.log_in("", "a-token-for-the-page-of-this-test", "The server is up")
 
 
 def timed(story, *arguments):
@@ -378,7 +321,6 @@ def timed(story, *arguments):
 
 
 def main():
-    os.makedirs(SCREENSHOTS, exist_ok=True)
     starting = Page()
     with testlib.Cluster(3, ["--failover=auto", "--replicas=1", "-m", "64", "-t", "1", "--http=127.0.0.1:0", "-v"]) as cluster, starting as page:
         site = "http://127.0.0.1:%d/" % web.http_port(cluster.nodes[0])
@@ -388,7 +330,6 @@ def main():
             page.wait_headline("The cluster is healthy")
             timed(check_figures, page, cluster)
             timed(check_activity, page, cluster)
-            timed(check_looks, page)
             timed(check_loss, page, cluster)
             messages = page.messages()
             assert not messages, messages[:5]

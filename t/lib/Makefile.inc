@@ -8,6 +8,7 @@ SCRIPT_TESTS += \
 
 EXTRA_DIST += \
 	t/lib/browser.py \
+	t/lib/dashboard.py \
 	t/lib/certificates.py \
 	t/lib/child.h \
 	t/lib/clients.h \

@@ -78,6 +78,14 @@ class Browser:
                 done(value);
             }, 10);""" % script.replace("arguments", "given")})
 
+    def press(self, *keys):
+        """Types KEYS, which are characters or WebDriver's codes."""
+        strokes = [{"type": kind, "value": key} for key in keys for kind in ("keyDown", "keyUp")]
+        self._ask("POST", "/actions", {"actions": [{"type": "key", "id": "keyboard", "actions": strokes}]})
+
+    def hover(self, x, y):
+        self._command("Input.dispatchMouseEvent", type="mouseMoved", x=x, y=y)
+
     def resize(self, width, height):
         self._command("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=width < 600)
 

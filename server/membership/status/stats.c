@@ -9,11 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/losses.h"
 #include "cluster/compat_state.h"
 #include "cluster/topology.h"
 #include "server/core/client_share.h"
 #include "server/core/clock.h"
 #include "server/core/counters.h"
+#include "server/core/latency.h"
 #include "server/core/report.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"

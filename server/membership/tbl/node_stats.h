@@ -23,6 +23,15 @@ NODE_STAT(evictions, COUNTER, "items", store.evictions, "items evicted to free m
 NODE_STAT(cmd_set, COUNTER, "commands", sum.cmd_set, "storage commands")
 NODE_STAT(get_hits, COUNTER, "keys", sum.get_hits, "keys found by read commands")
 NODE_STAT(get_misses, COUNTER, "keys", sum.get_misses, "keys not found by read commands")
+NODE_STAT(cmd_flush, COUNTER, "commands", sum.cmd_flush, "flushes of all keys")
+NODE_STAT(cmd_flush_prefix, COUNTER, "commands", sum.cmd_flush_prefix,
+    "flushes of a prefix or a database")
+NODE_STAT(lost_items, COUNTER, "items", losses_total().items,
+    "items dropped other than by eviction, expiry or a client's command")
+NODE_STAT(losses_uncounted, COUNTER, "events", losses_total().uncounted,
+    "losses of an unknown number of items")
+NODE_STAT(latency_p99_10s, GAUGE, "nanoseconds", latency_recent_p99(server->latency),
+    "p99 latency of requests in the last ten seconds; 0 if there were none")
 NODE_STAT(forwarded_out, COUNTER, "requests", sum.forwarded_out,
     "commands and get keys forwarded to other nodes")
 NODE_STAT(forwarded_in, COUNTER, "requests", sum.forwarded_in,

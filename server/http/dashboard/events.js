@@ -1,0 +1,68 @@
+/* events.js: the view Events, and the sentences for the events of v1/history. */
+
+const who = event => event.node ? shorten(event.node, 40) : "The server";
+const change = detail => detail.replace(" -> ", " \u2192 ");
+
+/* By kind: its topic, its tone, its sentence, and optionally a remark. */
+const EVENTS = {
+	start: ["nodes", "", e => who(e) + " started", () => "Its history begins here."],
+	down: ["nodes", "bad", e => who(e) + " went down", () => "It stopped responding to this node."],
+	up: ["nodes", "good", e => who(e) + " is up"],
+	restart: ["nodes", "late", e => who(e) + " restarted"],
+	failover: ["nodes", "late", e => who(e) + " failed over", () => "Replicas serve its keys."],
+	drain: ["nodes", "late", e => who(e) + " was drained", () => "Other nodes serve its keys."],
+	failback: ["nodes", "good", e => who(e) + " failed back", () => "It serves its keys again."],
+	join: ["nodes", "", e => who(e) + " joined the cluster"],
+	serve: ["nodes", "good", e => who(e) + " began to serve keys"],
+	leave: ["nodes", "", e => who(e) + " left the cluster"],
+	weight: ["nodes", "", e => who(e) + " has a new weight", e => change(e.detail)],
+	quorum_lost: ["nodes", "bad", e => who(e) + " lost quorum", () => "It could not reach a majority of the voters."],
+	quorum_regained: ["nodes", "good", e => who(e) + " has quorum"],
+	clock_step: ["nodes", "", e => "The clock was set " + e.detail + (e.amount ? " by " + age(e.amount) : "")],
+	flush: ["data", "late", () => "All keys were flushed"],
+	flush_prefix: ["data", "late", () => "A prefix or a database was flushed"],
+	loss: ["data", "bad", e => who(e) + " lost " + (e.amount ? plural(e.amount, "item") : "an unknown number of items"), () => "See stats losses and the log."],
+	reset: ["data", "", e => "Statistics were reset" + (e.node && " on " + who(e))],
+	setting: ["settings", "", e => "A setting changed" + (e.node && " on " + who(e)), e => change(e.detail)],
+	pool: ["settings", "", () => "A pool changed", e => change(e.detail)],
+};
+
+/* Behind a load balancer, a newer release may send kinds that this page does not know. */
+const kindOf = event => EVENTS[event.kind] || ["", "", e => who(e) + ": " + e.kind, e => e.detail];
+const sentenceOf = event => kindOf(event)[2](event);
+
+function makeEvent() {
+	const item = html("li"), text = html("span");
+	text.append(html("b"), " ", html("span"));
+	item.append(html("time"), html("i"), text, html("small"));
+	return item;
+}
+
+function listEvents(parent, events) {
+	fill(parent, events, makeEvent, (item, event) => {
+		const [time, , text, ago] = item.children, [, tone, , remark] = kindOf(event), seconds = past.body.time - event.time;
+		item.className = tone;
+		put(set(time, {datetime: new Date(event.time * 1000).toISOString()}), clock(event.time * 1000));
+		put(text.firstChild, sentenceOf(event));
+		put(text.lastChild, remark ? remark(event) : "");
+		put(ago, seconds < 60 ? "just now" : Math.floor(seconds / 60) + GAP + "min ago");
+	});
+}
+
+const latestEvents = () => [...past.body?.events || []].reverse();
+
+/* A sidecar does not survey the nodes. */
+const isPartial = now => now.cluster && past.body?.scope === "server";
+const PARTIAL = "This sidecar records only its own charts and events. For those of the cluster, open the dashboard of a node.";
+
+function showEvents(now) {
+	const about = parameter("about"), events = latestEvents().filter(event => !about || kindOf(event)[0] === about);
+	markCurrent($("topics"), "#events" + (about && "?about=" + about));
+	put($("events-span"), "the last hour" + (now.cluster?.self ? ", as seen from " + shorten(now.cluster.self, 40) : ""));
+	put($("events-note"), isPartial(now) ? PARTIAL : past.body?.events_dropped ? "There were too many events in the last hour. Only the latest are kept." : "");
+	listEvents($("seen"), events);
+	put($("seen-note"), absence(past) || (events.length ? "" : about ? "No events of this kind in the last hour." : "No events in the last hour."));
+}
+
+VIEWS.set("events", {needs: [past], show: showEvents});
+

@@ -1,0 +1,73 @@
+/* nodes.js: the view Nodes. */
+
+const ROWS = 16;  // nodes that the table has at first; those in trouble are always there
+
+const COLUMNS = [
+	["Node"], ["State"],
+	["Key share", node => percent(node.share)],
+	["Req/s", node => number(requests(node.rates))],
+	["Hit ratio", node => percent(hitRatio(node.rates))],
+	["Forwarded", node => percent(node.stats && node.stats.client_forwards_10s / node.stats.client_requests_10s)],
+	["Lag", node => node.stats ? lag(node.stats.lag_us) : NONE],
+	["Memory"],
+	["Primaries", node => number(node.stats && node.stats.own_items)],
+	["Replicas", node => number(node.stats && node.stats.copy_items)],
+	["Connections", node => node.stats ? number(node.stats.curr_connections) + (node.stats.max_connections ? " of " + number(node.stats.max_connections) : "") : NONE],
+	["Cert. expires", node => node.expiry <= 0 ? "expired" : node.expiry > 0 ? "in " + age(node.expiry) : NONE],
+];
+let showsAll = false;
+
+function makeRow() {
+	const row = html("tr", {role: "row"});
+	for (const [title] of COLUMNS) row.append(html("td", {role: "cell", "data-title": title}));
+	row.children[0].append(html("b"), html("small"));
+	row.children[1].append(html("span"), html("small"));
+	row.children[7].append(html("span"), html("div", {class: "bar"}));
+	row.children[7].lastChild.append(html("i"), html("i"));
+	return row;
+}
+
+function showNode(row, node, i) {
+	const s = node.stats, [name, place] = row.children[0].children, [word, up] = row.children[1].children, [memory, bar] = row.children[7].children;
+	row.className = node.condition;
+	row.hidden = !showsAll && !node.condition && !node.crowded && !(node.expiry < EXPIRY_S) && i >= ROWS;
+	row.children[10].className = node.crowded ? "late" : "";
+	row.children[11].className = node.expiry <= 0 ? "bad" : node.expiry < EXPIRY_S ? "late" : "";
+	put(name, node.name || "This server");
+	put(place, [node.host && address(node), node.zone, node.weight > 1 && "weight " + node.weight, s?.release !== answers.at(-1).release && s?.release].filter(Boolean).join(", "));
+	put(word, node.word);
+	put(up, s ? "for " + age(s.uptime) : "");
+	put(memory, s ? bytes(s.bytes) + " of " + bytes(s.limit_maxbytes) : NONE);
+	["own_bytes", "copy_bytes"].forEach((part, i) => bar.children[i].style.width = (100 * s?.[part] / s?.limit_maxbytes || 0) + "%");
+	COLUMNS.forEach(([, write], column) => write && put(row.children[column], write(node)));
+}
+
+function showNodes(nodes) {
+	fill($("titles"), COLUMNS, () => html("th", {role: "columnheader"}), (th, [title]) => put(th, title));
+	fill($("rows"), nodes, makeRow, showNode);
+	put($("count"), nodes.filter(node => node.condition !== "bad").length + " of " + nodes.length + " up");
+	$("all").hidden = nodes.length <= ROWS;
+	put($("all"), showsAll ? "Show fewer nodes" : "Show all " + nodes.length + " nodes");
+}
+
+$("all").addEventListener("click", () => {
+	showsAll = !showsAll;
+	showNodes(answers.at(-1).nodes);
+});
+
+/* Hidden unless a node has a journal, or there has been a backup. Nodes in trouble come first. */
+function showPersistence(now) {
+	const nodes = now.nodes.filter(node => node.stats && node.stats.journal_state).sort((a, b) => isLagging(b) - isLagging(a));
+	const backup = now.stats.last_backup_timestamp;
+	$("persistence").hidden = !nodes.length && !backup;
+	$("journals").parentElement.hidden = !nodes.length;
+	tabulate($("journals"), nodes.slice(0, ROWS).map(({name, stats: s}) =>
+		[s.journal_state, name, age(s.journal_behind_seconds), bytes(s.journal_bytes)]));
+	put($("backup"), backup ? "Last backup: " + date(backup * 1000) + ", " + age(Math.max(now.time - backup, 0)) + " ago." : "No backup since the last restart.");
+}
+
+VIEWS.set("nodes", {needs: [], show: now => {
+	showNodes(now.nodes);
+	showPersistence(now);
+}});
+

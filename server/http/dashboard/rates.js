@@ -1,0 +1,30 @@
+/* rates.js: the current rates of each node, from its counters. */
+
+const RATE_S = 2;  // the time that rates are about
+
+const answers = [];  // the last ones: rates are the difference to the first
+
+/* Gives each node what it does in a second. One that has just started, or whose counters were reset, has no rates for a moment. */
+function addRates(now) {
+	while (answers.length > 1 && answers[1].time <= now.time - RATE_S) answers.shift();
+	const then = answers[0];
+	for (const node of now.nodes) {
+		const old = then && then.time < now.time && then.nodes.find(other => other.name === node.name);
+		const by = name => (node.stats[name] - old.stats[name]) / (now.time - then.time);
+		if (!node.stats || !old || !old.stats) continue;
+		const rates = {writes: by("cmd_set"), hits: by("get_hits"), misses: by("get_misses"), evictions: by("evictions")};
+		if (Object.values(rates).every(rate => rate >= 0)) node.rates = rates;
+	}
+	answers.push(now);
+}
+
+const requests = rates => rates && rates.writes + rates.hits + rates.misses;
+const hitRatio = rates => rates && rates.hits / (rates.hits + rates.misses);
+
+function totalRates(now) {
+	const known = now.nodes.filter(node => node.rates);
+	return known.length ? Object.fromEntries(Object.keys(known[0].rates).map(name => [name, sum(known, node => node.rates[name])])) : undefined;
+}
+
+const total = (now, name) => sum(now.nodes, node => node.stats && node.stats[name]);
+
