@@ -62,10 +62,10 @@ command_execute(struct conn *c, const struct command_call *call)
 		protocol->executors[cmd->op](c, cmd, call->key);
 	if ((command_infos[cmd->op].flags & CMD_KEYS) && !call->more_keys)
 		protocol->end_keys(c);
-	if (!is_get)
-		latency_count(&w->tally, class, 1);
-	else if (unlikely(gets_so_far(w) == before))
+	if (is_get && unlikely(gets_so_far(w) == before))
 		latency_count(&w->tally, class - LATENCY_GET_HIT + LATENCY_TOUCH, 1);
+	else if (!is_get && likely(cmd->op != OP_STATS || !conn_is_monitoring(c)))
+		latency_count(&w->tally, class, 1);
 }
 
 /* ---------------------------------------------------------------- the gate, and replicas */

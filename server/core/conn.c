@@ -665,3 +665,10 @@ conn_swallow(struct conn *c, uint64_t n)
 	c->swallow = n;
 	conn_set_state(c, CONN_SWALLOW);
 }
+
+/* Requests for items speak REST, but for those that are forwarded to a release before 0.3.0. */
+bool
+conn_is_monitoring(const struct conn *c)
+{
+	return c->from != NULL && c->from->trusted && c->from->speaks == PROTOCOL_TEXT;
+}

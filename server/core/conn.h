@@ -254,6 +254,10 @@ void conn_handlers_init(struct conn_handler handlers[CONN_STATES]);
  * NULL. */
 struct conn *conn_new(struct worker *w, int fd, const struct listener *from, size_t io_size);
 
+/* Whether C is the HTTP thread, asking for statistics. Such requests are not a client's, so they are
+ * neither timed nor logged as slow. */
+bool conn_is_monitoring(const struct conn *c);
+
 /* Frees the connection with all that it holds, but for its descriptor. */
 void conn_free(struct conn **conn);
 

@@ -24,7 +24,6 @@
 #include "proto/escape.h"
 #include "server/core/counters.h"
 #include "server/core/endpoint.h"
-#include "server/core/listen.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
@@ -287,13 +286,6 @@ tell_turn(struct conn *c, struct slice input, uint64_t from, uint64_t now)
 	add(c, &e);
 }
 
-/* Whether C is the HTTP thread, asking for statistics. Its requests for items speak REST. */
-static bool
-is_monitoring(const struct conn *c)
-{
-	return c->from != NULL && c->from->trusted && c->from->speaks == PROTOCOL_TEXT;
-}
-
 void
 slow_served(struct conn *c, struct slice input, uint64_t now)
 {
@@ -302,7 +294,7 @@ slow_served(struct conn *c, struct slice input, uint64_t now)
 	uint64_t from = w->tally.mark;
 
 	ASSERT(worker_is_own(w));
-	if (is_monitoring(c))
+	if (conn_is_monitoring(c))
 		return;
 	/* The mark is of an earlier turn, or the clocks of two processors differ. */
 	if ((int64_t)(from - w->tally.begun) < 0 || (int64_t)(now - from) < 0)
