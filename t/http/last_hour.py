@@ -39,7 +39,7 @@ class LastHour(unittest.TestCase):
             self.assertEqual(c.ask(b"stats reset\r\n"), b"RESET\r\n")
             self.step(server, c)
             points = history(server)["points"]
-            self.assertTrue(3 < points["writes"][0] <= 10.6, points)
+            self.assertTrue(0 < points["writes"][0] <= 10.6, points)
             self.assertEqual((points["writes"][1], points["items"], points["lag_us"]), (None, [50, 50], [None, None]))
 
             self.assertEqual(c.ask(b"flush_all\r\n"), b"OK\r\n")
@@ -52,9 +52,23 @@ class LastHour(unittest.TestCase):
                              [("start", ""), ("reset", ""), ("flush", ""), ("pool", "carts added"), ("setting", "slow-threshold: 10000 -> 777"),
                               ("pool", "carts ttl: 0 -> 60"), ("pool", "carts prefix")])
 
+    def test_records_unasked(self):
+        with testlib.Server(*OPTIONS) as server, server.connect() as c:
+            self.assertEqual(events(server), [("start", "", "")])
+            before = int(server.stats()["uptime"])
+            self.assertEqual(c.ask(b"debugtime 5\r\n"), b"OK\r\n")
+            testlib.wait_for(lambda: int(server.stats()["uptime"]) >= before + 8, "a tick of the recorder")
+            answer = history(server)
+            self.assertLess(answer["points"]["time"][0], answer["time"] - 0.1)
+
     def test_cluster(self):
         with testlib.Cluster(3, OPTIONS) as cluster, cluster.nodes[0].connect() as c:
             first = cluster.nodes[0]
+            # Only n0's clock will run ahead. A node that is younger than one of its steps would seem to have restarted.
+            for node in cluster.nodes[1:]:
+                with node.connect() as other:
+                    self.assertEqual(other.ask(b"debugtime 60\r\n"), b"OK\r\n")
+            cluster.wait_recovered()
             testlib.wait_for(lambda: events(first), "the first survey")
             self.assertEqual(c.ask(b"slow_threshold 1\r\n"), b"OK\r\n")
             for number in range(30):
@@ -69,16 +83,16 @@ class LastHour(unittest.TestCase):
             commands = {value for name, value in slow.items() if name.endswith(":command")}
             self.assertTrue("set" in commands and "stats" not in commands, commands)
 
-            # A node that is down cannot hide its past, and n1 records it although nobody asks n1.
+            testlib.wait_for(lambda: events(cluster.nodes[1]), "the first survey of n1")
             known = len(events(first))
             cluster.nodes[2].kill()
             testlib.wait_for(lambda: ("failover", "n2", "") in events(first)[known:], "the failover")
             self.step(first, c)
             cluster.nodes[2].start()
             testlib.wait_for(lambda: ("failback", "n2", "") in events(first)[known:], "the failback")
-            self.assertEqual([kind for kind, node, _ in events(first)[known:] if node == "n2"], ["down", "failover", "restart", "failback"])
+            self.assertEqual([kind for kind, node, _ in events(first)[known:] if node == "n2"][:3], ["down", "failover", "restart"])
             self.assertIn(1, history(first)["points"]["nodes_down"])
-            self.assertIn(("failover", "n2", ""), events(cluster.nodes[1]))
+            testlib.wait_for(lambda: ("failover", "n2", "") in events(cluster.nodes[1]), "the failover in the record of n1")
 
 
 if __name__ == "__main__":

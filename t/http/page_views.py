@@ -156,6 +156,9 @@ def check_missing_data(page, cluster):
         page.run(DISGUISE, "v1/memory", change)
         page.visit("memory?prefix=%d" % number)
         page.wait_text(selector, text)
+    page.run(DISGUISE, "v1/overview", "delete body.nodes[1].stats?.lost_items; return [200, body]")
+    page.visit("overview")
+    page.wait_text("#history-note", "n1 runs an older release")
     page.run("window.fetch = window.realFetch")
     cluster.nodes[2].kill()
     page.visit("keys")
@@ -163,6 +166,7 @@ def check_missing_data(page, cluster):
     page.visit("events")
     page.wait_text("#seen", "n2 failed over")
     assert "n2 went down" in page.text("#seen")
+    cluster.nodes[2].start()
 
 
 def check_without_dump(page):
@@ -192,6 +196,10 @@ def main():
         node = cluster.nodes[0]
         site = "http://127.0.0.1:%d/" % web.http_port(node)
         cluster.wait_recovered()
+        # Only n0's clock will run ahead. A node that is younger than one of its steps would seem to have restarted.
+        for other in cluster.nodes[1:]:
+            with other.connect() as c:
+                assert c.ask(b"debugtime 60\r\n") == b"OK\r\n"
         fill(node)
         record(node, 5)
         with node.connect() as c:

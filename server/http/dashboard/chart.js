@@ -5,7 +5,7 @@ const AXIS = 48;  // pixels left of a chart, for the labels of its value axis
 /* Returns the end of an axis for values up to MOST: a round number, in units of BASE, whose half is round too. */
 function axisEnd(most, base) {
 	const unit = base ** Math.max(Math.floor(Math.log(most || 1) / Math.log(base)), 0);
-	return unit * ([2, 4, 6, 10, 20, 40, 60, 100, 200, 400, 600].find(step => step * unit >= most) || base);
+	return unit * ([2, 4, 6, 8, 10, 16, 20, 30, 40, 60, 80, 100, 160, 200, 300, 400, 600, 800].find(step => step * unit >= most) || base);
 }
 
 function makeLevel() {
@@ -83,7 +83,7 @@ function drawCursor(cursor, point, value, xOf, yOf, wide) {
 function drawChart(chart, {of, second, write, end}, {from, to, step, points, events}, chosen) {
 	const [levels, times, outage, area, secondLine, line, marks, cursor] = chart.children, wide = chart.clientWidth, bottom = chart.clientHeight - TIME_AXIS;
 	const most = Math.max(0, ...points.map(of).filter(Number.isFinite));
-	const xOf = time => AXIS + (wide - AXIS - 4) * Math.max(time - from, 0) / (to - from);
+	const xOf = time => AXIS + Math.max(wide - AXIS - 4, 1) * Math.max(time - from, 0) / (to - from);
 	const yOf = drawAxis(levels, end || axisEnd(most, write === bytes ? 1024 : 1000), bottom, write), paths = pathsOf(points, of, xOf, yOf);
 	drawTimes(times, from, to, xOf, bottom);
 	set(line, {d: paths.line});

@@ -27,7 +27,7 @@ function showBusiest() {
 	const measure = rows.some(row => row.recent > 0) ? row => row.recent : row => row.calls, all = sum(rows, measure);
 	const mean = row => 1000 * (row.recent > 0 ? row.recentUsec / row.recent : row.usec / row.calls);
 	listShares($("busiest"), rows.slice(0, COMMAND_ROWS).map(row => ({label: row.protocol === "redis" ? row.command.toUpperCase() : row.command,
-		remark: row.protocol === "redis" ? "" : row.protocol, share: measure(row) / all, cells: [number(row.recent / seconds), duration(mean(row) || NaN), number(row.calls)]})));
+		remark: row.protocol === "redis" ? "" : row.protocol, share: measure(row) / all, cells: [perSecond(row.recent / seconds), duration(mean(row) || NaN), number(row.calls)]})));
 	put($("busy-span"), !rows.length ? "" : rows[0].recent > 0 ? "last " + Math.round(seconds) + " s" : "since start");
 	put($("busiest-note"), absence(counts) || (rows.length ? "" : "No commands since the start."));
 	put($("commands-note"), omissions(counts.body));
@@ -36,7 +36,7 @@ function showBusiest() {
 function showKinds() {
 	list($("kinds"), [...collect(entries("latency").filter(kind => kind.count_10s > 0), kind => kind.label)].sort().map(([name, seen]) => {
 		const [worst] = seen.sort((a, b) => b.p99_10s - a.p99_10s);
-		return [name.replace(/[:_]/g, " ").replace("change", "write"), number(sum(seen, kind => kind.count_10s) / 10),
+		return [name.replace(/[:_]/g, " ").replace("change", "write"), perSecond(sum(seen, kind => kind.count_10s) / 10),
 			duration(worst.p50_10s), duration(worst.p99_10s), duration(worst.p999_10s), worst.on];
 	}));
 	put($("kinds-note"), absence(recent) || ($("kinds").children.length ? "" : "No requests in the last 10 seconds."));

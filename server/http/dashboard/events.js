@@ -1,7 +1,9 @@
 /* events.js: the view Events, and the sentences for the events of v1/history. */
 
+const LATEST_EVENTS = 5;  // in other views
+
 const who = event => event.node ? shorten(event.node, 40) : "The server";
-const change = detail => detail.replace(" -> ", " \u2192 ");
+const change = detail => detail.replace(/_bytes: (\d+) -> (\d+)$/, (_, from, to) => ": " + bytes(+from) + " -> " + bytes(+to)).replace(" -> ", " \u2192 ");
 
 /* By kind: its topic, its tone, its sentence, and optionally a remark. */
 const EVENTS = {
@@ -49,19 +51,32 @@ function listEvents(parent, events) {
 	});
 }
 
-const latestEvents = () => [...past.body?.events || []].reverse();
+/* Returns the events about a topic, or all, latest first. */
+const latestEvents = about => (past.body?.events || []).filter(event => !about || kindOf(event)[0] === about).reverse();
+
+/* Fills a list, and the note below it. */
+function showLatest(id, about, most) {
+	const events = latestEvents(about).slice(0, most);
+	listEvents($(id), events);
+	put($(id + "-note"), absence(past) || (events.length ? "" : about ? "No events of this kind in the last hour." : "No events in the last hour."));
+}
 
 /* A sidecar does not survey the nodes. */
 const isPartial = now => now.cluster && past.body?.scope === "server";
-const PARTIAL = "This sidecar records only its own charts and events. For those of the cluster, open the dashboard of a node.";
+
+/* Says what the history does not cover; "" if nothing. */
+function blindSpots(now) {
+	const older = now.cluster ? now.nodes.filter(node => node.stats && !("lost_items" in node.stats)) : [];
+	if (isPartial(now)) return "This sidecar records only its own charts and events. For those of the cluster, open the dashboard of a node.";
+	return older.length ? subject(older, " runs an older release, and reports", " run an older release, and report") + " no latency, flushes or lost items here." : "";
+}
 
 function showEvents(now) {
-	const about = parameter("about"), events = latestEvents().filter(event => !about || kindOf(event)[0] === about);
+	const about = parameter("about");
 	markCurrent($("topics"), "#events" + (about && "?about=" + about));
 	put($("events-span"), "the last hour" + (now.cluster?.self ? ", as seen from " + shorten(now.cluster.self, 40) : ""));
-	put($("events-note"), isPartial(now) ? PARTIAL : past.body?.events_dropped ? "There were too many events in the last hour. Only the latest are kept." : "");
-	listEvents($("seen"), events);
-	put($("seen-note"), absence(past) || (events.length ? "" : about ? "No events of this kind in the last hour." : "No events in the last hour."));
+	put($("events-note"), past.body?.events_dropped ? "There were too many events in the last hour. Only the latest are kept." : blindSpots(now));
+	showLatest("seen", about);
 }
 
 VIEWS.set("events", {needs: [past], show: showEvents});

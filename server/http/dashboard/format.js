@@ -13,6 +13,7 @@ function scaled(n, base, units) {
 }
 
 const number = n => scaled(n, 1000, ["", "k", "M", "G"]);
+const perSecond = n => n > 0 && n < 9.95 ? n.toFixed(1) : number(n);
 const bytes = n => scaled(n, 1024, ["B", "KB", "MB", "GB", "TB"]);
 const duration = ns => scaled(ns, 1000, ["ns", "\u00b5s", "ms", "s"]);
 const lag = us => us === 0 ? "0" : duration(us * 1000);

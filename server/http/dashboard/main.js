@@ -17,7 +17,7 @@ function show(now) {
 	showState(...stateOf(now));
 	/* What the views show was true of another set of nodes. */
 	if (headline !== $("headline").textContent) for (const from of [past, sample]) if (from.due !== Infinity) from.due = Math.min(from.due, performance.now());
-	put($("cluster"), now.cluster ? now.cluster.id : "");
+	put($("cluster"), now.cluster && now.cluster.id !== "ringcache" ? now.cluster.id : "");
 	put($("from"), (now.cluster ? "seen from " + (now.cluster.self || "a node outside the topology") + ", " + plural(now.cluster.replicas, "replica") + ", epoch " + now.cluster.epoch + ", " : "") +
 		"release " + now.release);
 	put($("clock"), clock(now.time * 1000));

@@ -80,7 +80,8 @@ function makeBar() {
 function showSizes(now) {
 	const items = groups(now.items, "items:"), classes = [...groups(now.slabs)].map(([id, slab]) => ({...slab, ...items.get(id)}));
 	const memory = size => size.chunk_size * size.total_chunks, end = axisEnd(Math.max(0, ...classes.map(memory)), 1024);
-	const wide = $("sizes").clientWidth, high = $("sizes").clientHeight - 42, width = Math.min((wide - AXIS) / classes.length, 56), each = Math.ceil(52 / width);
+	$("by-size").hidden = !classes.length;
+	const wide = $("sizes").clientWidth, high = $("sizes").clientHeight - 42, width = Math.min(Math.max((wide - AXIS) / classes.length, 3), 56), each = Math.ceil(52 / width);
 	const yOf = drawAxis($("levels"), end, high, bytes);
 	fill($("bars"), classes, makeBar, (bar, size, i) => {
 		const [taken, used, text] = bar.children, x = AXIS + i * width, height = high - yOf(memory(size)), filled = height * size.used_chunks / size.total_chunks || 0;
@@ -95,7 +96,7 @@ function showSizes(now) {
 
 function showMemory(now) {
 	const body = sample.body;
-	put($("sampled"), !body ? "" : number(body.items) + " keys" + (body.prefix && " with this prefix") + (body.exact ? ", all counted" : ", estimated from a sample of " + number(body.sampled)));
+	put($("sampled"), !body ? "" : number(body.items) + (body.items === 1 ? " key" : " keys") + (body.prefix && " with this prefix") + (body.exact ? ", all counted" : ", estimated from a sample of " + number(body.sampled)));
 	put($("memory-note"), omissions(body));
 	put($("here"), now.cluster ? "on " + shorten(now.cluster.self || "this node", 24) : "");
 	showUsage(now);

@@ -66,8 +66,9 @@ function showPersistence(now) {
 	put($("backup"), backup ? "Last backup: " + date(backup * 1000) + ", " + age(Math.max(now.time - backup, 0)) + " ago." : "No backup since the last restart.");
 }
 
-VIEWS.set("nodes", {needs: [], show: now => {
+VIEWS.set("nodes", {needs: [past], show: now => {
 	showNodes(now.nodes);
 	showPersistence(now);
+	showLatest("node-events", "nodes", LATEST_EVENTS);
 }});
 

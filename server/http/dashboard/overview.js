@@ -1,7 +1,6 @@
 /* overview.js: the view Overview. Numbers are current, or those of the point under the cursor; curves come from v1/history. */
 
 const SPANS_MIN = [1, 2, 5, 10, 15, 30, 60];  // a young server gets the shortest time axis that has all its points
-const LATEST_EVENTS = 5;
 
 const peak = (now, name) => Math.max(...now.nodes.map(node => node.stats?.[name] ?? 0));
 
@@ -21,7 +20,7 @@ const FIGURES = [
 	{title: "p99 latency", of: p => p.p99_ns, write: duration, beside: (p, now) => now.cluster ? remark(p.p99_ns, "on the slowest node") : ""},
 	{title: "Memory used by items", of: p => p.bytes, write: bytes, beside: p => remark(p.limit_bytes, "of " + bytes(p.limit_bytes))},
 	{title: "Items", of: p => p.items, write: number, beside: p => remark(p.replicas, "and " + number(p.replicas) + " replicas")},
-	{title: "Evictions per second", of: p => p.evictions, write: number},
+	{title: "Evictions per second", of: p => p.evictions, write: perSecond},
 	{title: "Connections", of: p => p.connections, write: number, beside: p => remark(p.max_connections, "of " + number(p.max_connections))},
 	{title: "Replication lag", of: p => p.lag_us, write: lag, only: "cluster"},
 	{title: "Writes per second", of: p => p.writes, write: number, only: "standalone"},
@@ -68,9 +67,9 @@ function onChartKey(event) {
 
 function makeFigure() {
 	const box = html("figure"), value = html("p"), chart = makeChart();
-	const point = event => moveCursor(period.from + (period.to - period.from) * (event.clientX - chart.getBoundingClientRect().left - AXIS) / (chart.clientWidth - AXIS - 4));
-	chart.addEventListener("pointerdown", point);
-	chart.addEventListener("pointermove", point);
+	const follow = event => moveCursor(period.from + (period.to - period.from) * (event.clientX - chart.getBoundingClientRect().left - AXIS) / (chart.clientWidth - AXIS - 4));
+	chart.addEventListener("pointerdown", follow);
+	chart.addEventListener("pointermove", follow);
 	chart.addEventListener("pointerleave", event => event.pointerType === "touch" || moveCursor());
 	chart.addEventListener("blur", () => moveCursor());
 	chart.addEventListener("keydown", onChartKey);
@@ -91,18 +90,17 @@ function showFigure(box, figure, point, chosen, now) {
 }
 
 function showOverview(now) {
-	const minutes = [5, 15].find(one => parameter("minutes") === String(one)) || 60, events = latestEvents().slice(0, LATEST_EVENTS);
+	const minutes = [5, 15].find(one => parameter("minutes") === String(one)) || 60;
 	const body = past.body || {time: now.time, points: {time: []}, events: []};
 	if (period?.body !== body || period.minutes !== minutes) period = periodOf(body, minutes);
 	const chosen = cursorTime === undefined ? undefined : nearest(cursorTime), last = period.points.at(-1);
 	const point = chosen || (isPartial(now) ? last || {} : pointOf(now, last));
 	markCurrent($("ranges"), "#overview" + (minutes < 60 ? "?minutes=" + minutes : ""));
 	put($("readout"), chosen ? readout(chosen) : legend());
-	put($("history-note"), isPartial(now) ? PARTIAL : past.error ? "History: " + absence(past) : "");
+	put($("history-note"), past.error ? "The last hour: " + absence(past) : blindSpots(now));
 	fill($("figures"), FIGURES.filter(figure => figure.only !== (now.cluster ? "standalone" : "cluster")), makeFigure,
 		(box, figure) => showFigure(box, figure, point, chosen, now));
-	listEvents($("latest"), events);
-	put($("latest-note"), absence(past) || (events.length ? "" : "No events in the last hour."));
+	showLatest("latest", "", LATEST_EVENTS);
 }
 
 VIEWS.set("overview", {needs: [past], show: showOverview});

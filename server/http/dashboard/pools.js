@@ -48,6 +48,7 @@ function showPools() {
 	fill($("pool-titles"), POOL_COLUMNS, () => html("th"), (th, [title]) => put(th, title));
 	fill($("pool-rows"), pools.sort((a, b) => !a.prefix - !b.prefix || a.label.localeCompare(b.label)), makePool, showPool);
 	tabulate($("pool-total"), [POOL_COLUMNS.map((_, i) => ["All pools", bytes(sum(pools, pool => pool.bytes)), bytes(sum(pools, pool => pool.memory))][i] || "")]);
-	put($("pools-note"), recent.error ? "Pools: " + absence(recent) : "");
+	$("no-pools").hidden = !recent.error;
+	put($("pools-note"), absence(recent));
 }
 
