@@ -18,7 +18,7 @@ hash_event(struct rdb_event *e, uint64_t seed)
 }
 
 bool
-object_digest(struct slice *payload, uint64_t *digest)
+object_digest(struct slice *payload, uint64_t *digest, bool *is_stripped)
 {
 	struct rdb_reader r = {.string_max = LOGFILE_VALUE_MAX};
 	enum rdb_status status;
@@ -36,6 +36,7 @@ object_digest(struct slice *payload, uint64_t *digest)
 		if (e.kind != RDB_NOTHING)
 			*digest += hash_event(&e, is_ordered ? *digest : r.family);
 	}
+	*is_stripped = r.dropped != 0;
 	rdb_reader_fini(&r);
 	return status == RDB_END && rest.len == 0;
 }

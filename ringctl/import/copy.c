@@ -39,6 +39,9 @@ store_item(void *context, size_t i, const struct reading *r)
 	if (r->skip != SKIP_NONE) {
 		sink_skip_key(c->lane.sink, r->skip, r->item.database, r->item.key);
 	} else if (sink_put(&c->lane, &r->item, &c->receipts[c->sent_count])) {
+		if (r->is_stripped)
+			skips_add(
+			    sink_skips(c->lane.sink), SKIP_STRIPPED, r->item.database, r->item.key);
 		c->is_checked[c->sent_count] = false;
 		c->sent[c->sent_count] = c->step[i];
 		c->as_read[c->sent_count] = *r;

@@ -284,7 +284,7 @@ fetcher_read(struct fetcher *f, struct fetch job)
 			return false;
 		e.has_redirect = false;
 		hops = 0;
-		if (f->cluster != NULL && f->failures > 1 && e.left > 0)
+		if (f->cluster != NULL && e.left > 0)
 			find_primary(f, &e);
 	}
 	return true;

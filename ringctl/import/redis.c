@@ -231,7 +231,7 @@ describe(struct upstream *s, const struct fetch *f, bool is_found, const redisRe
 		r->skip = SKIP_GONE;
 	else if (!r->item.is_structure)
 		r->version = XXH3_64bits(r->item.value.ptr, r->item.value.len);
-	else if (!object_digest(&r->item.value, &r->version))
+	else if (!object_digest(&r->item.value, &r->version, &r->is_stripped))
 		r->skip = SKIP_TYPE;
 	return true;
 }
@@ -322,7 +322,9 @@ fetch_plainly(struct upstream *s, struct fetch f, struct choice which, size_t *b
 	for (size_t i = 0; i < which.count; i++) {
 		struct reading r = reading_of(s, keys[i].key, true);
 
-		if ((ok = ok && describe_plain(s, &f, &keys[i], &r)))
+		ok = ok && describe_plain(s, &f, &keys[i], &r);
+		r.is_stripped = keys[i].is_stripped;
+		if (ok)
 			f.visit(f.context, which.numbers[i], &r);
 		*bytes += r.item.value.len;
 		plain_key_fini(&keys[i]);

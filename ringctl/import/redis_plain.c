@@ -87,9 +87,24 @@ add_consumer(struct rdb_writer *w, const redisReply *consumer)
 		ADD(w, .kind = RDB_OWNED, .n.id = id_of(at(at(pending, i), 0)));
 }
 
-/* A pending entry is [id, consumer, time, deliveries]. Since Redis 8.8 it can lack a consumer,
- * which Ringcache has no place for; such a stream is refused as a whole. */
-static void
+/* An entry that XNACK has released gets a consumer with an empty name, as in rdb.h. Returns whether
+ * there is any. */
+static bool
+add_released(struct rdb_writer *w, const redisReply *group)
+{
+	const redisReply *pending = redis_lookup(group, "pending");
+
+	if (number_or(group, "nacked-count", 0) == 0)
+		return false;
+	ADD(w, .kind = RDB_CONSUMER, .name = SLICE_LITERAL(""));
+	for (size_t i = 0; i < count_of(pending); i++)
+		if (redis_text(at(at(pending, i), 1)).len == 0)
+			ADD(w, .kind = RDB_OWNED, .n.id = id_of(at(at(pending, i), 0)));
+	return true;
+}
+
+/* A pending entry is [id, consumer, time, deliveries]. Returns whether any state was left out. */
+static bool
 add_group(struct rdb_writer *w, const redisReply *group)
 {
 	const redisReply *pending = redis_lookup(group, "pending"),
@@ -104,15 +119,17 @@ add_group(struct rdb_writer *w, const redisReply *group)
 		    .n.count = (uint64_t)at(at(pending, i), 3)->integer);
 	for (size_t i = 0; i < count_of(consumers); i++)
 		add_consumer(w, at(consumers, i));
+	return add_released(w, group);
 }
 
-/* Redis 6 lacks the counts for a group's lag. */
-static void
+/* Redis 6 lacks the counts for a group's lag. Returns whether any state was left out. */
+static bool
 write_stream(struct rdb_writer *w, const redisReply *info)
 {
 	const redisReply *messages = redis_lookup(info, "entries"),
 			 *groups = redis_lookup(info, "groups");
 	const int64_t added = number_or(info, "entries-added", -1);
+	bool is_stripped = number_or(info, "iids-tracked", 0) > 0;
 
 	rdb_writer_begin(w, added >= 0 ? RDB_TYPE_STREAM_3 : RDB_TYPE_STREAM, 0);
 	for (size_t i = 0; i < count_of(messages); i++)
@@ -121,7 +138,8 @@ write_stream(struct rdb_writer *w, const redisReply *info)
 	    .n.deleted_id = id_of(redis_lookup(info, "max-deleted-entry-id")),
 	    .n.count = (uint64_t)number_or(info, "length", 0), .n.added = (uint64_t)added);
 	for (size_t i = 0; i < count_of(groups); i++)
-		add_group(w, at(groups, i));
+		is_stripped |= add_group(w, at(groups, i));
+	return is_stripped;
 }
 
 /* DEADLINES has 8 bytes for each field of a hash, or is empty. */
@@ -239,7 +257,7 @@ encode(struct plain_key *key, struct slice deadlines)
 	if (key->type == NULL || count_of(key->value) == 0)
 		return;
 	if (key->type->type == RDB_TYPE_STREAM)
-		write_stream(&w, key->value);
+		key->is_stripped = write_stream(&w, key->value);
 	else
 		write_members(&w, key->type->type, key->value, deadlines);
 	object = rdb_writer_end(&w);

@@ -17,6 +17,7 @@ struct plain_key {
 	struct buffer payload; /* as of DUMP, with a blank tail; empty if the key was not read */
 	redisReply *value;     /* then: an error, an empty array, or a TYPE that is no structure */
 	redisReply *ttl;       /* the reply to PTTL */
+	bool is_stripped;      /* as in struct reading */
 	const struct plain_type *type;
 };
 

@@ -16,6 +16,7 @@ struct reading {
 	enum skip skip;          /* if SKIP_NONE, ITEM has the value and VERSION is set */
 	struct import_item item; /* valid until the next call with the connection */
 	uint64_t version;        /* differs if the value does: its CAS token or its hash */
+	bool is_stripped;        /* the key has state that Ringcache drops */
 
 	/* For SKIP_MOVED: the node of a Redis Cluster that has the key, and whether it needs ASKING. */
 	const struct url_server *moved_to;

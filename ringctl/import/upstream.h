@@ -32,7 +32,7 @@ struct upstream {
 	enum status status; /* STATUS_OK until something fails */
 	char error[UPSTREAM_ERROR_MAX];
 	bool closed;         /* the failure is that the server has closed the connection */
-	bool is_unavailable; /* or that it cannot serve for now, as during a failover */
+	bool is_unavailable; /* or that it cannot serve yet, as during a failover */
 	bool is_silent;      /* or that it has not answered within the timeout */
 	bool is_lost;        /* or that it has restarted */
 	bool has_meta;       /* memcached: the server has `mg` */

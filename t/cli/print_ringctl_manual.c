@@ -212,7 +212,8 @@ static const char importing[] =
     ".SH IMPORTING\n"
     ".B ringctl import\n"
     "copies items, with their flags and TTLs, into the cluster of \\-\\-server. It never replaces an item,\n"
-    "so it is safe to run again. It reports how many keys it skipped, and why.\n"
+    "so it is safe to run again. It names the keys that it skips, and reports evictions.\n"
+    "These leave the exit status at 0, unless \\-\\-strict is given. A source that cannot be read to its end fails the import.\n"
     ".TP\n"
     ".B memcached://[USER@]HOST[:PORT][,HOST[:PORT]...]\n"
     "A pool of memcached 1.5.4 or later. A server that uses SASL or \\-X cannot list its keys.\n"
@@ -229,11 +230,21 @@ static const char importing[] =
     ".PP\n"
     "The schemes memcacheds:// and rediss:// imply \\-\\-source\\-tls. The password comes from \\-\\-source\\-user,\n"
     "from USER:PASSWORD@ in the URL, or from RINGCTL_SOURCE_PASSWORD, in this order.\n"
-    "\\-\\-timeout also applies to the source (default: 10 seconds), and \\-\\-wait limits the wait for a busy LRU crawler.\n"
-    "If a source is unreachable or hung, the exit status is 3. \\-\\-dry\\-run reads the source and does not contact the cluster.\n"
+    "\\-\\-timeout also applies to the source (default: 10 seconds), and \\-\\-wait limits the wait for a busy LRU crawler\n"
+    "or for the failover of a Redis Cluster. A broken connection is opened again.\n"
+    "If a source is unreachable, hung or restarted, the exit status is 3. \\-\\-dry\\-run only reads, and works without a cluster too.\n"
     ".PP\n"
     "An import does not see later changes. Have the application send each write and delete to the source first and\n"
     "to Ringcache second, or limit the age of the copies with \\-\\-max\\-ttl.\n";
+
+static const char verifying[] =
+    ".SH VERIFYING\n"
+    ".B ringctl verify\n"
+    "compares a URL, an RDB file or JSON Lines with the cluster, and writes to neither. It needs the dump and read permissions.\n"
+    "It finds keys that only one side has, and other types, values, flags, TTLs, stream groups and libraries of functions.\n"
+    "Encodings do not matter, and a key that expires meanwhile is no difference. Keys that differ from a server's are read again.\n"
+    "Give it the \\-\\-redis\\-db, \\-\\-max\\-ttl and \\-\\-source options of the import.\n"
+    "The exit status is 0 only if all of the source was read and nothing differs. Long lists of keys are kept in $TMPDIR.\n";
 
 static const char exporting[] =
     ".SH EXPORTING\n"
@@ -300,6 +311,7 @@ main(void)
 	(void)fputs(backups, stdout);
 	(void)fputs(importing, stdout);
 	(void)fputs(following, stdout);
+	(void)fputs(verifying, stdout);
 	(void)fputs(exporting, stdout);
 	(void)puts(".SH EXIT STATUS");
 	put_statuses();

@@ -33,6 +33,9 @@ FACES = {
 FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
 # Only the server's own code can replay a journal, encode its structures, and decode its libraries.
 BORROWED = {"ringctl/backup/journal_source.c": {"items/record.h", "items/scan.h", "server/journal/aside.h", "server/resp/types/object/object.h"},
+            "ringctl/verify/fingerprint.c": {"proto/resp/rdb.h", "server/resp/hll/hll.h"},
+            "ringctl/verify/collect.c": {"proto/resp/library.h"},
+            "ringctl/import/redis_plain.c": {"proto/resp/double.h", "proto/resp/rdb_writer.h"},
             "ringctl/backup/libraries.c": {"proto/resp/library.h"}}
 SOCKETS = r"(sys/socket|sys/epoll|netinet/.*|arpa/.*|netdb|event2/.*|event|liburing)\.h"
 NOT_FOR = {

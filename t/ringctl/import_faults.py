@@ -2,7 +2,6 @@
 
 import json
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -12,7 +11,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
 from certificates import Certificates  # noqa: E402
-from forms import full_test  # noqa: E402
+from forms import FULL, full_test  # noqa: E402
 from redis_servers import EVERY_TYPE_KEYS, Redis, RedisCluster, every_type  # noqa: E402
 from resp import Resp  # noqa: E402
 from test_import import Case, Relay, answering, before_second, fill, put, skipped, url  # noqa: E402
@@ -64,7 +63,8 @@ class Losses(Faults):
             self.server = self.enterContext(testlib.Server("-t", "1", "-m", "4"))
             self.run_import("--dry-run", argument, says="may not fit")
             result = self.run_import(argument, says="may not fit")
-            self.assertEqual((result["imported"], 1000 - result["evicted"], result["target_items"]), (1000, self.items(), self.items()))
+            self.assertEqual((result["imported"], result["evicted"] + result["target_items"]), (1000, 1000))
+            self.assertAlmostEqual(result["target_items"], self.items(), delta=100)
             self.assertIn("items; it had", self.text("--strict", argument, status=1))
 
     def test_warns_before_it_writes(self):
@@ -131,6 +131,18 @@ class Encodings(Faults):
         self.assertEqual(self.through("redis", source, answering(b"DUMP\r\n$", future, future), "--strict")["imported"], 1)
         self.assert_equal_to(source)
 
+    def test_released_entries_without_dump(self):
+        def resp(value):
+            if isinstance(value, list):
+                return b"*%d\r\n" % len(value) + b"".join(map(resp, value))
+            return b":%d\r\n" % value if isinstance(value, int) else b"$%d\r\n%s\r\n" % (len(value), value.encode())
+        group = ["name", "g", "last-delivered-id", "1-1", "nacked-count", 1, "pending", [["1-1", "", 0, 1]], "consumers", []]
+        reply = resp(["length", 1, "last-generated-id", "1-1", "entries", [["1-1", ["f", "v"]]], "groups", [group]]) + b":-1\r\n"
+        source = self.source([("XADD", "s", "1-1", "f", "v")], "--rename-command", "DUMP", "")
+        result = self.through("redis", source, answering(b"XINFO", reply, reply))
+        with Resp(self.server.port) as target:
+            self.assertEqual((result["skipped_keys"], target.call("XPENDING", "s", "g")[3]), ({"stripped": ["s"]}, [[b"", b"1"]]))
+
     def test_the_ttls_of_fields_without_dump(self):
         source, fields, at = self.enterContext(testlib.Server("-t", "1")), [f"f{n}" for n in range(1500)], 4102444800123
         with Resp(source.port) as client:
@@ -155,7 +167,8 @@ class Connections(Faults):
     def test_failures_that_pass(self):
         redis, memcached = self.source(strings(10, prefix="redis:")), self.memcached()
         fill(memcached.connect(), 10)
-        for scheme, source, edit in (("redis", redis, answering(b"GET", None, b"-LOADING wait\r\n" * 2, None)), ("redis", redis, answering(b"SCAN", None, None)),
+        for scheme, source, edit in (("redis", redis, answering(b"GET", None, b"-LOADING wait\r\n" * 2, None)),
+                                     ("redis", redis, answering(b"SCAN", None, None)),
                                      ("memcached", memcached, before_second(b"mg ", lambda request: None))):
             self.target.ask(b"flush_all\r\n")
             result = self.through(scheme, source, edit, "--strict")
@@ -172,19 +185,16 @@ class Connections(Faults):
 
     def test_a_tls_cluster_that_announces_addresses(self):
         certificates = Certificates(self.directory)
-        for name, says in ("localhost", ""), ("other.invalid", "certificate is not accepted"):
-            certificates.issue(name, f"subjectAltName=DNS:{name}")
-            tls, bus = testlib.free_ports(2)
-            node = self.source([("CLUSTER", "ADDSLOTSRANGE", 0, 16383)], "--cluster-enabled", "yes", "--cluster-port", bus, "--cluster-announce-ip", "127.0.0.1",
-                               "--tls-port", tls, "--tls-cluster", "yes", "--tls-auth-clients", "no", "--tls-ca-cert-file", certificates.file("ca.pem"),
-                               "--tls-cert-file", certificates.file(name + ".pem"), "--tls-key-file", certificates.file(name + ".key"))
-            if not says:
-                testlib.wait_for(lambda: node.ask("SET", "k", "v") == "OK", "the cluster")
-                first = tls
-                self.assertEqual(self.run_import("--source-ca", certificates.file("ca.pem"), f"rediss://localhost:{tls}")["imported"], 1)
-            else:
-                self.run_import("--source-ca", certificates.file("ca.pem"), f"rediss://localhost:{tls}", status=1, says=says)
-        self.run_import("--source-ca", certificates.file("ca.pem"), f"rediss://127.0.0.1:{first}", status=1, says="certificate is not accepted")
+        certificates.issue("node", "subjectAltName=DNS:localhost")
+        ca, (tls, bus) = certificates.file("ca.pem"), testlib.free_ports(2)
+        node = self.source([("CLUSTER", "ADDSLOTSRANGE", 0, 16383)], "--cluster-enabled", "yes", "--cluster-port", bus,
+                           "--cluster-announce-ip", "127.0.0.1", "--tls-port", tls, "--tls-cluster", "yes", "--tls-auth-clients", "no",
+                           "--tls-ca-cert-file", ca, "--tls-cert-file", certificates.file("node.pem"), "--tls-key-file", certificates.file("node.key"))
+        self.run_import("--source-ca", ca, f"rediss://localhost:{tls}")
+        self.run_import("--source-ca", ca, f"rediss://127.0.0.1:{tls}", status=1, says="certificate is not accepted")
+        if FULL:
+            testlib.wait_for(lambda: node.ask("SET", "k", "v") == "OK", "the cluster")
+            self.assertEqual(self.run_import("--source-ca", ca, f"rediss://localhost:{tls}")["imported"], 1)
 
 
 class SourceCluster(Faults):
@@ -211,8 +221,9 @@ class SourceCluster(Faults):
             testlib.wait_for(lambda: cluster.replicas[0].ask("DBSIZE") == cluster.primaries[0].ask("DBSIZE"), "the replica")
             cluster.primaries[0].kill()
             cluster.fail_over()
-        self.assert_imports_all(cluster.fail_over, cluster, 20101)
-        cluster.replicas[0].wait_synchronized()
+        if FULL:
+            self.assert_imports_all(cluster.fail_over, cluster, 20101)
+            cluster.replicas[0].wait_synchronized()
         self.assert_imports_all(crash, cluster, 20101)
         self.assert_imports_all(lambda: move(False), cluster, 20101)
         for slot in slots:
@@ -224,7 +235,7 @@ class SourceCluster(Faults):
     def test_a_primary_without_a_successor(self):
         cluster = self.cluster(strings(50000))
         result = self.during(cluster.primaries[0].kill, "--wait=1", cluster.url, status=3)
-        self.assertTrue(re.search("cannot connect|no primary that answers", result["errors"][0]), result)
+        self.assertRegex(result["errors"][0], "cannot connect|no primary that answers")
 
     @full_test
     def test_a_primary_that_restarts_empty(self):

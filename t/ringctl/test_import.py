@@ -701,9 +701,9 @@ class File(Case):
                 (["--rate=0", "-"], "invalid --rate"),
                 (["--max-ttl=soon", "-"], "invalid --max-ttl")):
             self.run_import(*arguments, status=2, says=says)
-        status, said = testlib.run("-s", f"127.0.0.1:{self.server.port}", "--rate=5", "status",
+        status, said = testlib.run("-s", f"127.0.0.1:{self.server.port}", "--parallel=5", "status",
                                    program=testlib.ringctl_path())
-        self.assertEqual((status, said), (2, "ringctl: --rate applies only to ringctl import\n"))
+        self.assertEqual((status, said), (2, "ringctl: --parallel applies only to ringctl import and verify\n"))
 
 
 if __name__ == "__main__":

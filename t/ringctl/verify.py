@@ -128,6 +128,7 @@ class Verify(Case):
                    for word in ("--" + name, 0)]
         self.verify("--ttl-tolerance=1h", self.source(every_type(), *options, "--list-max-listpack-size", 2, "--stream-node-max-entries", 2).url)
 
+    @full_test
     def test_databases(self):
         source = self.source([("SET", "zero", "v"), ("SELECT", 3), ("SET", "three", "v")])
         self.run_import("--redis-db=7", source.url + "/3")
@@ -152,7 +153,8 @@ class Verify(Case):
                                                     "orphan": "value", "own": "extra", "set": "extra"})
 
     def test_json_lines(self):
-        lines = [{"key": "relative", "value": "v", "ttl": 3600}, {"key": "flags", "value": "v", "flags": 1}, {"key": "past", "value": "v", "expires": 1500000000},
+        lines = [{"key": "relative", "value": "v", "ttl": 3600}, {"key": "flags", "value": "v", "flags": 1},
+                 {"key": "past", "value": "v", "expires": 1500000000},
                  {"key": "hash", "type": "hash", "value": {"a": "1"}, "field_expires_ms": {"a": LATER}}]
         path = self.file("items.jsonl", "\n".join(map(json.dumps, lines)).encode())
         self.run_import("--max-ttl=1000", path)
@@ -221,6 +223,7 @@ class Verify(Case):
             self.assertEqual({json.loads(line).get("key") for line in file}, {None, *["%0150d" % n for n in range(count)]})
         self.assertIn("set TMPDIR", self.ringctl("verify", path, status=1, TMPDIR=str(self.directory / "missing")).stderr)
 
+    @full_test
     def test_a_cluster_with_users_and_tls(self):
         certificates = Certificates(self.directory)
         certificates.issue("node", "subjectAltName=IP:127.0.0.1")
