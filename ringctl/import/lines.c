@@ -30,7 +30,7 @@ make_room(struct lines *l)
 	return true;
 }
 
-/* Looks at the first bytes. Two are enough to detect an encoding. */
+/* Looks at the first LINES_HEAD bytes, which no valid line is shorter than. */
 static void
 detect_encoding(struct lines *l)
 {
@@ -42,9 +42,6 @@ detect_encoding(struct lines *l)
 		l->error = "the file is compressed; decompress it into ringctl import -";
 	} else if (slice_has_prefix(head, LOGFILE_MAGIC)) {
 		l->error = "this is not JSON Lines; load a Ringcache backup with ringctl restore";
-	} else if (slice_has_prefix(head, "REDIS00") || slice_has_prefix(head, "VALKEY0")) {
-		l->error = "RDB files are not supported; start a Redis server on the file, and use "
-			   "ringctl import redis://HOST:PORT";
 	} else if (slice_has_prefix(head, "\xff\xfe") || slice_has_prefix(head, "\xfe\xff")) {
 		l->utf16 = iconv_open("UTF-8", l->raw[0] == '\xff' ? "UTF-16LE" : "UTF-16BE");
 		l->is_utf16 = (intptr_t)l->utf16 != -1;
@@ -70,12 +67,12 @@ convert_utf16(struct lines *l)
 void
 lines_feed(struct lines *l, struct slice bytes)
 {
-	ASSERT(l->error == NULL && bytes.len <= LINES_FEED_MAX && l->raw_len < 4);
+	ASSERT(l->error == NULL && bytes.len <= LINES_FEED_MAX && l->raw_len < LINES_HEAD);
 	l->at_end = bytes.len == 0;
 	if (!l->at_end)
 		memcpy(l->raw + l->raw_len, bytes.ptr, bytes.len);
 	l->raw_len += bytes.len;
-	if (!l->has_encoding && (l->raw_len >= 2 || l->at_end))
+	if (!l->has_encoding && (l->raw_len >= LINES_HEAD || l->at_end))
 		detect_encoding(l);
 	if (!make_room(l))
 		l->error = "out of memory";

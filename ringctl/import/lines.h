@@ -13,6 +13,7 @@
 #include "base/slice.h"
 
 #define LINES_FEED_MAX 65536u
+#define LINES_HEAD     8u /* bytes that tell the kind of file */
 #define LINES_LINE_MAX (256u << 20)
 
 /* All zero is the start of a stream. */
@@ -20,7 +21,7 @@ struct lines {
 	uint64_t number;   /* of the line that lines_next returned last, from 1 */
 	const char *error; /* why the line after that one cannot be read, or NULL */
 	/* for lines.c alone */
-	char raw[LINES_FEED_MAX + 4]; /* input that is not converted yet */
+	char raw[LINES_FEED_MAX + LINES_HEAD]; /* input that is not converted yet */
 	size_t raw_len;
 	char *text;
 	size_t start, scanned, len, size; /* of TEXT; no line ends between START and SCANNED */
