@@ -35,6 +35,13 @@ FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
 BORROWED = {"ringctl/backup/journal_source.c": {"items/record.h", "items/scan.h", "server/journal/aside.h", "server/resp/types/object/object.h"},
             "ringctl/verify/fingerprint.c": {"proto/resp/rdb.h", "server/resp/hll/hll.h"},
             "ringctl/verify/collect.c": {"proto/resp/library.h"},
+            "ringctl/export/commands.c": {"proto/resp/double.h"},
+            "ringctl/export/convert.h": {"proto/resp/rdb_writer.h"},
+            "ringctl/export/export.c": {"proto/resp/library.h"},
+            "ringctl/export/json.c": {"proto/base64.h", "proto/resp/double.h"},
+            "ringctl/import/file.c": {"proto/resp/library.h"},
+            "ringctl/import/json_value.c": {"proto/resp/double.h"},
+            "ringctl/import/json_value.h": {"proto/resp/rdb_writer.h"},
             "ringctl/import/redis_plain.c": {"proto/resp/double.h", "proto/resp/rdb_writer.h"},
             "ringctl/backup/libraries.c": {"proto/resp/library.h"}}
 SOCKETS = r"(sys/socket|sys/epoll|netinet/.*|arpa/.*|netdb|event2/.*|event|liburing)\.h"
@@ -60,7 +67,7 @@ BYPASSES = [
     (("server/journal/", "server/replicate/"),
      r"store_alloc|store_offer|store_put|store_restore|string_edit_restore|structure_import|structure_apply\w*|structure_draft_(new|link)",
      "items/loader.h"),
-    (("ringctl/backup/", "ringctl/commands/", "ringctl/import/"), "channel_send|channel_receive", "ringctl/session.h"),
+    (("ringctl/backup/", "ringctl/commands/", "ringctl/export/", "ringctl/import/"), "channel_send|channel_receive", "ringctl/session.h"),
     (("server/",), "capture_group|journal_current_group", "items/group.h"),
 ]
 INCLUDE = re.compile(r'\s*#\s*include\s+(["<])([^">]+)[">]')
