@@ -694,7 +694,7 @@ class File(Case):
         self.file("items.jsonl", b"")
         for arguments, says in (
                 ([str(self.directory / "item.jsonl")], "did you mean items.jsonl"),
-                ([str(self.directory)], "Is a directory"),
+                ([str(self.directory)], "is a directory without an AOF"),
                 (["me:S3c@127.0.0.1:1"], "write memcached://HOST:PORT"),
                 (["reddis://me:S3c@127.0.0.1:1"], "invalid source URL"),
                 (["redis://me:S3c"], "invalid source URL"),
