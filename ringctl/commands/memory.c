@@ -349,6 +349,7 @@ run_busiest(const struct options *o, const struct arguments *a, enum status *sta
 void
 print_busiest(json_t *result)
 {
+	bool has_latencies = false;
 	json_t *command;
 	size_t i;
 
@@ -363,6 +364,11 @@ print_busiest(json_t *result)
 		    string_in(command, "command"), string_in(command, "protocol"),
 		    number_in(command, "rate"), (double)number_in(command, "usec_rate") / 1000,
 		    calls, usec / 1e6, calls > 0 ? usec / calls : 0);
+		has_latencies |= strcmp(string_in(command, "protocol"), "memcached") == 0;
 	}
+	if (has_latencies)
+		(void)puts(
+		    "\nRedis commands show their execution time. memcached commands show their latency, "
+		    "which includes the rest of a pipeline.");
 	answers_print_missing(result);
 }

@@ -13,6 +13,7 @@
 #include "server/settings/settings.h"
 #include "server/stats/memory.h"
 #include "server/stats/prefix.h"
+#include "server/stats/slow.h"
 
 /* The sink of memcached's lines. */
 struct stats_out {
@@ -22,6 +23,8 @@ struct stats_out {
 
 	/* The command that is answered. Its slices are not valid: a long answer outlives them. */
 	struct command command;
+
+	bool is_paced; /* the answer waits by design, which makes it no slow request */
 };
 
 /* The differences between the text and the binary protocol. */
@@ -119,6 +122,8 @@ figures_more(struct conn *c, struct conn_report *report)
 	enum report_result result;
 
 	ASSERT(c == r->out.conn && worker_is_own(c->worker));
+	if (r->out.is_paced)
+		slow_restart(c);
 	result = r->cursor->more(r->cursor, &r->out.sink);
 	if (result == REPORT_DONE)
 		r->out.sink.end(&r->out.sink);
@@ -414,6 +419,7 @@ take_memory_question(struct stats_out *out, struct slice arguments, struct memor
 {
 	struct slice prefix, surplus;
 
+	out->is_paced = true;
 	(void)proto_token_next(&arguments, &prefix);
 	if (!memory_question_init(q, prefix, stats_shows_names(out->conn)) ||
 	    proto_token_next(&arguments, &surplus))

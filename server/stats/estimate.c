@@ -263,14 +263,17 @@ type_name(const struct estimate *e, unsigned type)
 static void
 write_sums(const struct estimate *e, struct buffer *out)
 {
+	const struct usage_amount expired = corrected(e, e->expired);
+
 	write_number(out, USAGE_MEMORY_FIRST, e->sampled);
 	write_number(out, "keys_complete_above", e->sure_bytes);
 	write_number(out, "stored_items", e->store.items);
 	write_number(out, "stored_bytes", e->store.bytes);
 	write_number(out, "replica_items", e->store.copies);
 	write_number(out, "replica_bytes", e->store.copy_bytes);
-	write_number(out, "expired_items", whole(corrected(e, e->expired).items));
-	write_number(out, "expired_bytes", whole(corrected(e, e->expired).bytes));
+	/* After a flush, they are being freed while the census runs. */
+	write_number(out, "expired_items", whole(fmin(expired.items, (double)e->store.items)));
+	write_number(out, "expired_bytes", whole(fmin(expired.bytes, (double)e->store.bytes)));
 	write_number(out, "internal_items", whole(corrected(e, e->internal).items));
 	write_number(out, "internal_bytes", whole(corrected(e, e->internal).bytes));
 	write_number(out, "memory_used", e->store.memory_used);

@@ -15,7 +15,7 @@
 #define TOPICS      8u /* prefixes that can wait at a time */
 #define REST_FACTOR 9u
 #define REST_MAX_US 2000000u /* time in which the worker was preempted counts as work too */
-#define POLL_MS     4u
+#define KEEP_US     250000u  /* for an answer that nobody has fetched yet */
 
 /* A prefix that was asked for, and its last answer. */
 struct topic {
@@ -24,6 +24,7 @@ struct topic {
 	uint64_t asked_us;  /* the last time */
 	uint64_t wanted_us; /* since when somebody waits for a new estimate to begin; 0 = nobody */
 	uint64_t number;    /* of the estimate in TEXT; 0 = none */
+	uint64_t kept_until_us;
 	struct buffer text;
 	size_t without_names; /* bytes of TEXT */
 };
@@ -84,6 +85,7 @@ finish(struct sampler *s, uint64_t begun_us)
 	s->current->text = text;
 	s->current->without_names = without_names;
 	s->current->number = s->begun;
+	s->current->kept_until_us = monotonic_us() + KEEP_US;
 	s->current = NULL;
 	s->rests_until_us = monotonic_us() + (rest_us < REST_MAX_US ? rest_us : REST_MAX_US);
 	lock_release(&s->lock);
@@ -132,7 +134,7 @@ memory_question_init(struct memory_question *q, struct slice argument, bool show
 
 /* Returns the topic of Q, which may replace the least recent one. NULL if all are in use. */
 static struct topic *
-topic_of(struct sampler *s, const struct memory_question *q) REQUIRES(s->lock)
+topic_of(struct sampler *s, const struct memory_question *q, uint64_t now_us) REQUIRES(s->lock)
 {
 	struct topic *oldest = NULL;
 
@@ -141,7 +143,7 @@ topic_of(struct sampler *s, const struct memory_question *q) REQUIRES(s->lock)
 		    slice_equal(
 			slice_of(t->prefix, t->prefix_len), slice_of(q->prefix, q->prefix_len)))
 			return t;
-		if (t != s->current && t->wanted_us == 0 &&
+		if (t != s->current && t->wanted_us == 0 && t->kept_until_us <= now_us &&
 		    (oldest == NULL || t->asked_us < oldest->asked_us))
 			oldest = t;
 	}
@@ -172,8 +174,9 @@ take_turn(struct sampler *s, uint64_t now_us) REQUIRES(s->lock)
 }
 
 static void
-copy_answer(const struct topic *t, bool shows_names, struct buffer *out)
+fetch_answer(struct topic *t, bool shows_names, struct buffer *out)
 {
+	t->kept_until_us = 0;
 	if (t->text.failed) {
 		buffer_printf(out, "error the node is out of memory\n");
 		return;
@@ -200,12 +203,12 @@ memory_ask(struct worker *w, struct memory_question *q, struct buffer *out)
 	/* A peer may have a ticket of this node's previous process. */
 	if (q->ticket == 0 || q->ticket > s->begun)
 		q->ticket = s->begun + 1;
-	t = topic_of(s, q);
+	t = topic_of(s, q, now_us);
 	is_ready = t != NULL && t->number >= q->ticket;
 	if (t != NULL)
 		t->asked_us = now_us;
 	if (is_ready)
-		copy_answer(t, shows_names, out);
+		fetch_answer(t, shows_names, out);
 	else if (t != NULL && t->wanted_us == 0 && (t != s->current || s->begun < q->ticket))
 		t->wanted_us = now_us;
 	if (!is_ready)
@@ -245,7 +248,8 @@ memory_more(struct stats_cursor *cursor, struct stats_sink *sink)
 
 	if (!m->is_ready) {
 		if (!memory_ask(w, &m->question, &m->answer)) {
-			alarm_set(w, &m->alarm, worker_clock_ms(w) + POLL_MS);
+			alarm_set(
+			    w, &m->alarm, worker_clock_ms(w) + memory_next_poll(&m->question));
 			return REPORT_PAUSE;
 		}
 		m->is_ready = true;

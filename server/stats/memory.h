@@ -22,6 +22,7 @@ void sampler_free(struct sampler **sampler);
 
 struct memory_question {
 	uint64_t ticket; /* 0 at first */
+	unsigned polls;
 	bool shows_names;
 	size_t prefix_len;
 	char prefix[USAGE_PREFIX_MAX];
@@ -31,9 +32,16 @@ struct memory_question {
  * if it is invalid. */
 bool memory_question_init(struct memory_question *q, struct slice argument, bool shows_names);
 
-/* Appends the answer to OUT, as lines "<name> <value>\n". False if it is not ready: call again in a
- * few milliseconds. A failure is a single line "error <reason>". */
+/* Appends the answer to OUT, as lines "<name> <value>\n". False if it is not ready: call again
+ * later. A failure is a single line "error <reason>". */
 bool memory_ask(struct worker *w, struct memory_question *q, struct buffer *out);
+
+/* Returns the milliseconds until Q should be asked again. They grow, so that waiting is cheap. */
+static inline unsigned
+memory_next_poll(struct memory_question *q)
+{
+	return q->polls < 8 ? 4 + 8 * q->polls++ : 64;
+}
 
 /* Begins to answer Q for C. NULL if memory is out. */
 struct stats_cursor *stats_memory(struct conn *c, const struct memory_question *q);

@@ -239,6 +239,17 @@ close_request(struct slow_open *o, const struct conn *c)
 }
 
 void
+slow_restart(const struct conn *c)
+{
+	struct slow_open *o = place_for(c);
+
+	if (o->conn != c)
+		return;
+	memset(o->request.spent, 0, sizeof(o->request.spent));
+	o->since = c->worker->tally.begun;
+}
+
+void
 slow_closed(struct conn *c)
 {
 	struct slow_open *o = place_for(c);

@@ -19,6 +19,9 @@ void slow_served(struct conn *c, struct slice input, uint64_t now);
 /* For front_hooks.closed: the client of C has left, maybe because it was tired of waiting. */
 void slow_closed(struct conn *c);
 
+/* C's request has taken its time by design so far, so it counts from this turn on. */
+void slow_restart(const struct conn *c);
+
 /* The name of E's command, or a word in parentheses if it is not known. */
 const char *slow_command_name(const struct slow_entry *e);
 

@@ -110,8 +110,12 @@ class Memory(unittest.TestCase):
                 note(prefix, len(keys))
             r.pipeline([("RPUSH", "queue:mail", *["x" * 900] * 100)] * 200)
             note("queue:", 1)
+            with server.connect() as c:
+                c.ask(b"slow_threshold 100000\r\n")
+                c.ask(b"stats reset\r\n")
             found = ask(server, "memory")
             self.assertFalse(found["exact"])
+            self.assertLess(int(server.stats("slow").get("slow:1:node_us", 0)), 100000)
             self.assertLess(found["sampled"], 120000)
             self.assertAlmostEqual(found["items"], 153006, delta=1)
             self.assertAlmostEqual(found["bytes"], int(server.stats()["bytes"]), delta=1)
@@ -138,6 +142,15 @@ class Memory(unittest.TestCase):
             with server.connect() as c:
                 for line in (b"%zz", b"a b", b"p" * 201):
                     self.assertIn(b"CLIENT_ERROR usage", c.ask(b"stats memory %s\r\n" % line))
+
+    def test_compressed_items_and_another_delimiter(self):
+        with testlib.Server(*OPTIONS, "-D", "/", "--pool=docs prefix=doc/ compress=yes") as server:
+            fill(server, numbered("doc/%d/a:b", 100), size=5000)
+            testlib.wait_for(lambda: server.stats()["compressed_items"] == "100", "compressed items")
+            found = ask(server, "memory", "doc/")
+            self.assertEqual((rows(found, "prefixes"), rows(found, "types")), ({"doc/*/": 100}, {"string": 100}))
+            self.assertEqual(found["bytes"], int(server.stats()["bytes"]))
+            self.assertLess(found["bytes"], 100 * 500)
 
     def test_keys_stay_text(self):
         prefixes = [b"\x1b[J", b"a\r\nEND\r\n", b"\x00\xff", b"<b>", b'"\\', b"%s%n%41", "\u00fc".encode(), b""]
@@ -206,6 +219,7 @@ class Memory(unittest.TestCase):
             self.assertEqual((busiest["memcached", "set"], busiest["redis", "hset"]), (900, 90))
 
             cluster.nodes[2].stop()
+            testlib.wait_for(lambda: get(first, "/v1/memory")["items"] == 990, "each key once after the failover")
             status, output, errors = ringctl(first, "memory")
             self.assertEqual((status, "user:" in output, "no statistics from n2" in errors), (3, True, True), errors)
             for path in ("/v1/memory", "/v1/commands"):

@@ -13,7 +13,6 @@
 #include "server/membership/membership.h"
 
 #define ANSWER_MAX (1u << 20)
-#define POLL_MS    20u
 #define GIVE_UP_MS 7000u /* before an HTTP request does */
 
 struct gathered {
@@ -162,7 +161,8 @@ advance(struct gather *g)
 			take_answer(g, i);
 	call_round_clear(r);
 	if (g->waiting > 0)
-		alarm_set(r->worker, &g->alarm, worker_clock_ms(r->worker) + POLL_MS);
+		alarm_set(r->worker, &g->alarm,
+		    worker_clock_ms(r->worker) + memory_next_poll(&g->question));
 }
 
 /* ---------------------------------------------------------------- reporting */
