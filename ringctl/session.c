@@ -40,8 +40,8 @@ bool
 client_is_refusal(const char *why)
 {
 	return why == client_locked || why == client_refused || why == client_denied ||
-	    why == client_no_member || why == client_needs_user || why == client_disabled || why == client_rejected ||
-	    why == client_unsupported;
+	    why == client_no_member || why == client_needs_user || why == client_disabled ||
+	    why == client_rejected || why == client_unsupported;
 }
 
 void

@@ -141,6 +141,7 @@ def check_versions(port):
 
 def check_mistakes(server, port):
     """What is wrong is said, and the server goes on."""
+    assert call(port, "GET", "/v1/memory?perfix=a")[0] == 400
     for path, method, headers in (("/v1/cache/" + "k" * 251, "GET", {}), ("/v1/cache/" + "%00" * 251, "DELETE", {}), ("/v1/cache/a?ttl=1h", "PUT", {}),
                                   ("/v1/cache/a?flags=-1", "PUT", {}), ("/v1/cache/a?TTL=1", "PUT", {}), ("/v1/cache/a?=&", "PUT", {}),
                                   ("/v1/cache/a", "PUT", {"If_Match": "yes"}), ("/v1/cache/a", "PUT", {"If_None_Match": '"1"'}),
