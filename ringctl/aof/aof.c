@@ -1,5 +1,6 @@
 /* ringctl/aof/aof.c: see aof.h. */
 #include "ringctl/aof/impl.h"
+#include "ringctl/import/capacity.h"
 #include "ringctl/import/interrupt.h"
 #include "ringctl/progress.h"
 #include "ringctl/replay/target.h"
@@ -136,6 +137,32 @@ report_loss(struct aof *a)
 		    state.lost);
 }
 
+/* If the target loses a key, later commands build a part of it anew, and nobody can tell which. */
+static void
+load_and_check(struct aof *a)
+{
+	struct capacity before, after;
+	struct fleet first, last;
+
+	fleet_copy(&first, &replay_target(a->replay)->fleet);
+	capacity_init(&before, &first);
+	aof_load(a);
+	fleet_copy(&last, &first);
+	if (first.topology != NULL && fleet_replicas(&first) == 0 && fleet_refresh(&last))
+		sink_fail(a->sink, STATUS_REFUSED,
+		    "the target has no replicas, and its topology has changed, so keys may be missing or "
+		    "incomplete. Flush its databases, and import again");
+	capacity_init(&after, &last);
+	if (capacity_evicted(&before, &after, 0) > 0)
+		sink_fail(a->sink, STATUS_REFUSED,
+		    "the target has evicted items, so keys may be missing or incomplete. Raise its -m, "
+		    "flush its databases, and import again");
+	capacity_fini(&after);
+	capacity_fini(&before);
+	fleet_fini(&last);
+	fleet_fini(&first);
+}
+
 /* Returns how many keys have been imported. */
 static uint64_t
 replay_log(struct aof *a)
@@ -151,7 +178,7 @@ replay_log(struct aof *a)
 		aof_check_release(a);
 		interrupt_defer();
 		on_die(warn_of_hold);
-		aof_load(a);
+		load_and_check(a);
 		report_loss(a);
 		if (replay_state(a->replay).refused_functions > 0)
 			sink_fail(

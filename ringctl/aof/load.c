@@ -154,19 +154,16 @@ check_large(struct loader *l)
 {
 	const struct options *o = l->a->o;
 	struct slice rest = buffer_bytes(&l->large), exists[] = {WORD("EXISTS"), {0}};
-	struct target t;
 	uint64_t db;
 
 	(void)allocated(l->large.failed ? NULL : l);
-	if (rest.len == 0)
-		return;
-	target_init(&t, o);
-	while (slice_take_u64(&rest, &db) && slice_take_counted(&rest, &exists[1]))
-		if (target_call(&t, o->has_redis_db ? o->redis_db : l->a->order[db], exists, 2)
-			.number == 0)
+	while (slice_take_u64(&rest, &db) && slice_take_counted(&rest, &exists[1])) {
+		const unsigned target_db = o->has_redis_db ? o->redis_db : l->a->order[db];
+
+		if (target_call(replay_target(l->a->replay), target_db, exists, 2).number == 0)
 			replay_doubt(l->a->replay, (uint32_t)db, exists[1],
 			    "the target has refused its value");
-	target_fini(&t);
+	}
 }
 
 static bool
@@ -246,6 +243,7 @@ aof_load(struct aof *a)
 	struct loader l = {.a = a};
 	bool ok;
 
+	sink_expect(a->sink, a->files[0].commands_at);
 	progress_begin("import");
 	progress_expect(PROGRESS_BYTES, a->bytes - a->truncated);
 	ok = a->files[0].commands_at == 0 || load_preamble(&l, &a->files[0]);

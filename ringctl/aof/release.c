@@ -13,7 +13,7 @@
 
 struct release {
 	struct aof *a;
-	struct target target;
+	struct target *target;
 	uint32_t source_db;
 	unsigned db;     /* the target's */
 	uint64_t latest; /* the deadline of --max-ttl, or 0 */
@@ -72,7 +72,7 @@ see_deadline(struct release *r, const struct slice *hash, struct slice name, int
 static bool
 read_page(struct release *r, const struct slice *hash, struct slice names)
 {
-	struct target *t = &r->target;
+	struct target *t = r->target;
 	struct target_reply reply;
 	struct slice rest, name;
 	bool ok;
@@ -112,7 +112,7 @@ plan_page(struct release *r, const struct slice *hash, struct slice names)
 	while (!read_page(r, hash, names)) {
 		if (monotonic_ms() > end)
 			die(STATUS_NO_SERVER, "cannot read the expiry of the imported keys");
-		target_refresh(&r->target);
+		target_refresh(r->target);
 	}
 	write_plans(r);
 }
@@ -124,10 +124,10 @@ plan_fields(struct release *r, struct slice key)
 	struct buffer names = {0};
 	uint64_t cursor = 0;
 
-	if (!slice_is(target_call(&r->target, r->db, type, 2).text, "hash"))
+	if (!slice_is(target_call(r->target, r->db, type, 2).text, "hash"))
 		return;
 	do {
-		cursor = target_scan(&r->target, r->db, &key, cursor, &names);
+		cursor = target_scan(r->target, r->db, &key, cursor, &names);
 		plan_page(r, &key, buffer_bytes(&names));
 	} while (cursor != 0);
 	buffer_fini(&names);
@@ -145,7 +145,7 @@ plan_database(struct release *r)
 		struct slice rest, key;
 		uint64_t count = 0;
 
-		cursor = target_scan(&r->target, r->db, NULL, cursor, &names);
+		cursor = target_scan(r->target, r->db, NULL, cursor, &names);
 		for (rest = buffer_bytes(&names); slice_take_counted(&rest, &key); count++)
 			if (held_in(r, key) & REPLAY_FIELDS_EXPIRE)
 				plan_fields(r, key);
@@ -194,12 +194,9 @@ void
 aof_check_release(const struct aof *a)
 {
 	struct buffer names = {0};
-	struct target t;
 
 	(void)fclose(aof_temporary_file());
-	target_init(&t, a->o);
-	(void)target_scan(&t, 0, NULL, 0, &names);
-	target_fini(&t);
+	(void)target_scan(replay_target(a->replay), 0, NULL, 0, &names);
 	buffer_fini(&names);
 }
 
@@ -212,7 +209,7 @@ aof_release(struct aof *a)
 	    .file = aof_temporary_file()};
 	uint64_t keys = 0;
 
-	target_init(&r.target, a->o);
+	r.target = replay_target(a->replay);
 	progress_begin("expiry");
 	for (unsigned db = 0; db < REPLAY_DATABASES; db++)
 		if (enter(&r, db))
@@ -222,8 +219,7 @@ aof_release(struct aof *a)
 	aof_drop_doubts(a);
 	for (unsigned db = 0; db < REPLAY_DATABASES; db++)
 		if (enter(&r, db))
-			keys += (uint64_t)target_call(&r.target, db, &WORD("DBSIZE"), 1).number;
-	target_fini(&r.target);
+			keys += (uint64_t)target_call(r.target, db, &WORD("DBSIZE"), 1).number;
 	buffer_fini(&r.commands);
 	(void)fclose(r.file);
 	return keys;

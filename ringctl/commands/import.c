@@ -123,6 +123,7 @@ void
 print_import(json_t *result)
 {
 	const long long imported = number_in(result, "imported");
+	const long long commands = number_in(result, "commands");
 	char count[HUMAN_MAX], bytes[HUMAN_MAX], duration[HUMAN_MAX];
 
 	if (json_object_get(result, "snapshots") != NULL) {
@@ -134,8 +135,9 @@ print_import(json_t *result)
 	    human_count(count, (uint64_t)imported), imported == 1 ? "" : "s",
 	    human_bytes(bytes, (uint64_t)number_in(result, "bytes_read")),
 	    human_duration(duration, (uint64_t)(number_in(result, "milliseconds") + 999) / 1000));
-	print_count(json_is_true(json_object_get(result, "dry_run")) ? "would replay" : "replayed",
-	    number_in(result, "commands"), "commands of the AOF");
+	if (commands > 0)
+		(void)printf("the AOF has %s command%s\n", human_count(count, (uint64_t)commands),
+		    commands == 1 ? "" : "s");
 	skips_print(result);
 	if (number_in(result, "evicted") > 0)
 		(void)printf("the target now has %s items; it had %s before\n",

@@ -73,6 +73,13 @@ replay_flush(struct replay *r)
 	check_pipeline(r);
 }
 
+struct target *
+replay_target(struct replay *r)
+{
+	replay_flush(r);
+	return &r->pipeline.target;
+}
+
 uint64_t
 replay_rewind(struct replay *r)
 {

@@ -26,6 +26,7 @@
 
 struct options;
 struct replay;
+struct target;
 
 struct replay_settings {
 	/* Apply only the commands of DATABASE. With --redis-db they go to that database. */
@@ -87,6 +88,10 @@ uint64_t replay_rewind(struct replay *r);
 /* Sends all that is queued, and returns once it is confirmed or doubtful. Call it when the stream
  * has no more bytes to read. */
 void replay_flush(struct replay *r);
+
+/* Flushes, and lends the connection (target.h) until the next command is queued. Unlike a new one,
+ * it does not depend on the node in --server. */
+struct target *replay_target(struct replay *r);
 
 struct replay_state {
 	uint64_t offset;            /* see the invariant; it never lies inside a MULTI */

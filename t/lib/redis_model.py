@@ -19,7 +19,7 @@ HSET H f n f n|HSET H f n|HSETNX H f n|HINCRBY H f n|HINCRBYFLOAT H f 0.5|HDEL H
 HPEXPIRE H ttl FIELDS 2 f f|HPEXPIRE H ttl NX FIELDS 2 f f|HPEXPIRE H ttl GT FIELDS 1 f|HPERSIST H FIELDS 2 f f|HSETEX H PX ttl FIELDS 1 f n
 HSETEX H KEEPTTL FIELDS 2 f n f n|HGETEX H PX ttl FIELDS 1 f
 RPUSH L v v v|LPUSH L n|RPUSHX L v|LPOP L|RPOP L 2|LSET L 0 v|LREM L 1 v|LTRIM L 0 5|LINSERT L BEFORE v v|RPOPLPUSH L L|LMOVE L L LEFT RIGHT
-BLPOP L L 0.001|LMPOP 2 L L LEFT|SORT L ALPHA STORE L
+LMPOP 2 L L LEFT|SORT L ALPHA STORE L
 SADD T v v n|SREM T v|SPOP T|SPOP T 2|SMOVE T T v|SUNIONSTORE T T T|SDIFFSTORE T T T|SINTERSTORE T T T
 ZADD Z n v n v|ZADD Z GT n v|ZINCRBY Z n v|ZREM Z v|ZPOPMIN Z|ZREMRANGEBYSCORE Z 0 n|ZUNIONSTORE Z 2 Z Z|ZRANGESTORE Z Z 0 2|ZMPOP 2 Z Z MAX
 XADD X id f v|XADD X id f v|XADD X id f v|XADD X MAXLEN ~ 4 LIMIT 50 id f v|XTRIM X MAXLEN 6|XDEL X old|XGROUP CREATE X g 0 MKSTREAM
@@ -35,7 +35,7 @@ class Writer:
 
     def __init__(self, client, random, keys=4, databases=2):
         self.client, self.random, self.keys, self.databases = client, random, keys, databases
-        self.last_id = 0
+        self.last_id = self.first_key = 0
         self.writes = [write for write in WRITES if client.call("COMMAND", "INFO", write.split()[0]) != [None]]
 
     def fill(self, template):
@@ -46,7 +46,8 @@ class Writer:
                    "ttl": lambda: random.choice([random.randrange(1, NEAR_MS), NEAR_MS, DAY_MS + random.randrange(DAY_MS)]),
                    "id": lambda: "%d-1" % self.last_id, "old": lambda: "%d-1" % max(1, self.last_id - random.randrange(30)),
                    "mode": lambda: random.choice(["KEEPREF", "DELREF", "ACKED"])}
-        choices |= {word: lambda word=word: "%s:%d" % (word if word in KEYS else kind, random.randrange(self.keys)) for word in [*KEYS, "any", "same"]}
+        choices |= {word: lambda word=word: "%s:%d" % (word if word in KEYS else kind, self.first_key + random.randrange(self.keys))
+                    for word in [*KEYS, "any", "same"]}
         return [choices[word]() if word in choices else word for word in template.split()]
 
     def write(self, count):

@@ -14,6 +14,7 @@ SCRIPT_TESTS += \
 	t/ringctl/test_import.py \
 	t/ringctl/test_import_aof.py \
 	t/ringctl/test_jobs.py \
+	t/ringctl/test_replay_lag.py \
 	t/ringctl/test_ringctl_config.py \
 	t/ringctl/test_ringctl_output.py \
 	t/ringctl/test_top.py

@@ -176,6 +176,29 @@ class Commands(Case):
         self.client.call("FLUSHALL")
         self.import_log(log, "--strict", status=1)
 
+    def test_evictions_fail_the_import(self):
+        self.start("-m", "8")
+        self.import_log(log_of(*[["APPEND", n % 200, "x" * 30000] for n in range(400)]), status=1)
+        self.assertIn("the target has evicted items", self.errors)
+
+    def test_login(self):
+        (self.directory / "users").write_text("mover:secret\n")
+        self.directory.chmod(0o755)
+        self.start("-Y", str(self.directory / "users"))
+        self.assertIn("--user", self.import_log(log_of("SET a 1"), status=1)["error"])
+        (self.directory / "users").chmod(0o600)
+        self.assertEqual(self.import_log(log_of("SET a 1"), "--user", self.directory / "users")["imported"], 1)
+
+    @full_test
+    def test_a_key_that_is_too_large_for_one_command(self):
+        self.start("-m", "400")
+        with logging_redis("--rdbcompression", "no") as redis:
+            redis.pipeline([("RPUSH", "list", *["x" * 100000] * 100)] * 7 + [("EXPIRE", "list", 1000)])
+            rewrite(redis)
+            redis.pipeline([("RPUSH", "list", "last")])
+            self.run_import(redis.directory.name)
+        self.assertEqual((self.client.call("LLEN", "list"), round(self.client.call("TTL", "list"), -2)), (701, 1000))
+
     def test_deleting_stream_entries_as_redis_8_does(self):
         self.import_log(log_of(*[f"XADD s {n}-1 f v" for n in range(1, 6)], "XGROUP CREATE s g 4-1", "XGROUP CREATE s h 4-1",
                                "XCLAIM s g c 0 1-1 2-1 3-1 FORCE", "XCLAIM s h c 0 2-1 3-1 FORCE",
@@ -204,7 +227,9 @@ class Commands(Case):
     @full_test
     def test_a_failover_leaves_right_or_named_keys(self):
         for victim in range(3):
-            self.start(nodes=3)
+            self.target = testlib.Cluster(3)
+            self.addCleanup(self.target.kill)
+            self.client = self.enterContext(Resp(self.target.port))
             process = self.slow_import()
             self.target.nodes[victim].kill()
             result = json.loads(process.communicate()[0])
