@@ -152,7 +152,8 @@ def check_missing_data(page, cluster):
     for number, (change, selector, text) in enumerate((
             ("return new Promise(() => {})", "#prefixes-note", "Sampling keys"),
             ("return [503, {error: 'the server is too busy'}]", "#prefixes-note", "Could not be loaded (the server is too busy)"),
-            ("return [200, {...body, not_asked: [{name: 'n1', why: 'its release is too old'}]}]", "#memory-note", "n1 is not included: its release is too old."))):
+            ("return [200, {...body, not_asked: [{name: 'n1', why: 'its release is too old'}]}]", "#memory-note",
+             "n1 is not included: its release is too old."))):
         page.run(DISGUISE, "v1/memory", change)
         page.visit("memory?prefix=%d" % number)
         page.wait_text(selector, text)

@@ -10,7 +10,7 @@ const COLUMNS = [
 	["Forwarded", node => percent(node.stats && node.stats.client_forwards_10s / node.stats.client_requests_10s)],
 	["Lag", node => node.stats ? lag(node.stats.lag_us) : NONE],
 	["Memory"],
-	["Primaries", node => number(node.stats && node.stats.own_items)],
+	["Items", node => number(node.stats && node.stats.own_items)],
 	["Replicas", node => number(node.stats && node.stats.copy_items)],
 	["Connections", node => node.stats ? number(node.stats.curr_connections) + (node.stats.max_connections ? " of " + number(node.stats.max_connections) : "") : NONE],
 	["Cert. expires", node => node.expiry <= 0 ? "expired" : node.expiry > 0 ? "in " + age(node.expiry) : NONE],

@@ -167,7 +167,6 @@ on_answer(void *recorder, struct evbuffer *answer)
 {
 	struct recorder *r = recorder;
 
-	ASSERT(r->question != NULL);
 	r->question = NULL;
 	if (read_nodes(&r->survey, stat_lines_text(answer)))
 		conclude(r);
