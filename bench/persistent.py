@@ -34,11 +34,17 @@ def timed(action: Callable[[], object]) -> float:
     return time.monotonic() - begun
 
 
+def peak_resident(pid: int) -> int:
+    """Bytes; 0 if the process has exited."""
+    return 1024 * sum(map(int, re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())))
+
+
 class Setup:
     """The options of one invocation."""
 
     def __init__(self, options: argparse.Namespace, directory: str) -> None:
         self.items: int = options.items
+        self.rdb_items: int = options.rdb_items
         self.scale: int = options.scale
         self.rounds: int = options.rounds
         self.seconds: float = options.seconds
@@ -159,7 +165,7 @@ class Node:
         return sum(path.stat().st_blocks * 512 for path in self.directory.rglob("*"))
 
     def peak_resident(self) -> int:
-        return 1024 * int(re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{self.server.pid}/status").read_text())[0])
+        return peak_resident(self.server.pid)
 
     def __enter__(self) -> Self:
         return self
@@ -195,6 +201,20 @@ class Ringcache(Node):
     def ringctl(self, *arguments: str) -> None:
         program = self.setup.bench.build / "ringctl" / "ringctl"
         subprocess.run([program, "-s", f"127.0.0.1:{self.server.port}", *arguments], stdout=subprocess.DEVNULL, check=True)
+
+    def import_file(self, file: Path) -> tuple[float, int]:
+        """The seconds of `ringctl import`, and its peak resident size. That of wait4() would include Python's."""
+        program = self.setup.bench.build / "ringctl" / "ringctl"
+        begun, peak = time.monotonic(), 0
+        with subprocess.Popen([program, "-s", f"127.0.0.1:{self.server.port}", "import", file], stdout=subprocess.DEVNULL) as process:
+            while process.poll() is None:
+                peak = max(peak, peak_resident(process.pid))
+                time.sleep(0.01)
+        seconds = time.monotonic() - begun
+        if process.returncode != 0:
+            sys.exit(f"ringctl import exited with status {process.returncode}")
+        self.check_items()
+        return seconds, peak
 
 
 class Peer(Node):

@@ -175,9 +175,10 @@ add_command(struct batch *b, const struct writer_item *item, size_t offset, size
 	if (item->ms != 0)
 		p = number_format_u64(
 		    put_slice(p, SLICE_LITERAL(" p")), item->expires * 1000 + item->ms - 1);
-	if (item->is_structure)
-		p += snprintf(p, NUMBER_U64_MAX_LEN + 5, " o%013zu%s", offset,
-		    offset + len < item->value.len ? " m" : "");
+	if (item->is_structure && offset + len < item->value.len) /* all leads have one length */
+		p += snprintf(p, NUMBER_U64_MAX_LEN + 5, " o%013zu m", offset);
+	else if (item->is_structure)
+		p = number_format_u64(put_slice(p, SLICE_LITERAL(" o")), offset);
 	if (item->receipt != NULL && offset + len == item->value.len)
 		p = put_slice(p, SLICE_LITERAL(" c"));
 	p = put_slice(p, SLICE_LITERAL("\r\n"));

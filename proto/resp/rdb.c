@@ -38,6 +38,8 @@ static const struct layout {
     [RDB_TYPE_SET_LISTPACK] = {RDB_SET, RDB_LISTPACK, false},
     [RDB_TYPE_STREAM_3] = {RDB_STREAM, RDB_LISTPACK, true},
     [RDB_TYPE_HASH_DEADLINES] = {RDB_HASH, RDB_UNPACKED, true},
+    [RDB_TYPE_HASH_TIMES] = {RDB_HASH, RDB_UNPACKED, true},
+    [RDB_TYPE_HASH_LISTPACK_TIMES] = {RDB_HASH, RDB_LISTPACK, false},
     [RDB_TYPE_HASH_OFFSETS] = {RDB_HASH, RDB_UNPACKED, true},
     [RDB_TYPE_HASH_LISTPACK_DEADLINES] = {RDB_HASH, RDB_LISTPACK, false},
     [RDB_TYPE_STREAM_4] = {RDB_STREAM, RDB_LISTPACK, true},
@@ -134,7 +136,7 @@ read_member(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e)
 {
 	struct dump_string name;
 
-	if (r->type == RDB_TYPE_HASH_OFFSETS)
+	if (r->type == RDB_TYPE_HASH_OFFSETS || r->type == RDB_TYPE_HASH_TIMES)
 		e->n.time_ms = take_offset(r, in);
 	name = rdb_take_string(in, r->string_max);
 	if (r->family == RDB_HASH)
@@ -156,7 +158,8 @@ unpack_member(struct rdb_reader *r, struct rdb_event *e)
 		e->value = rdb_pack_take(&r->pack, r->texts[1]);
 	else if (r->family == RDB_ZSET)
 		e->n.score = parse_score(&r->pack.in, rdb_pack_take(&r->pack, r->texts[1]));
-	if (r->type == RDB_TYPE_HASH_LISTPACK_DEADLINES) {
+	if (r->type == RDB_TYPE_HASH_LISTPACK_DEADLINES ||
+	    r->type == RDB_TYPE_HASH_LISTPACK_TIMES) {
 		e->n.time_ms = rdb_pack_take_integer(&r->pack);
 		rdb_require(&r->pack.in, e->n.time_ms >= 0, RDB_BAD);
 	}
@@ -388,6 +391,8 @@ read_type(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e UNUSED
 	rdb_require(in, r->family != RDB_OTHER, RDB_UNSUPPORTED);
 	if (r->type == RDB_TYPE_HASH_OFFSETS || r->type == RDB_TYPE_HASH_LISTPACK_DEADLINES)
 		r->base_ms = rdb_take_signed(in, 8);
+	else
+		r->base_ms = 1; /* an offset is then the deadline itself */
 	r->at.left = layouts[r->type].has_count ? rdb_take_length(in) : 1;
 	r->at.stage = BODY;
 }

@@ -18,7 +18,8 @@ enum rdb_type {
 	RDB_TYPE_HASH,
 	RDB_TYPE_ZSET,
 	RDB_TYPE_MODULE = 7, /* not decoded */
-	RDB_TYPE_HASH_ZIPMAP = 9,
+	RDB_TYPE_HASH_TIMES, /* no server uses this number: see below */
+	RDB_TYPE_HASH_ZIPMAP,
 	RDB_TYPE_LIST_ZIPLIST,
 	RDB_TYPE_SET_INTSET,
 	RDB_TYPE_ZSET_ZIPLIST,
@@ -32,9 +33,11 @@ enum rdb_type {
 	RDB_TYPE_SET_LISTPACK,
 	RDB_TYPE_STREAM_3, /* Redis 7.2: with the time at which a consumer was active */
 
-	/* Hashes whose fields expire. Only release candidates of Redis have written their own 22 and 23. */
-	RDB_TYPE_HASH_DEADLINES,    /* Valkey 9.0: field, value, deadline or -1 */
-	RDB_TYPE_HASH_OFFSETS = 24, /* Redis 7.4: a base time; offset + 1 or 0, field, value */
+	/* Hashes whose fields expire. The release candidate of Redis 7.4 wrote no base time. Its 22
+	 * (deadline or 0, field, value) clashes with Valkey's, and is RDB_TYPE_HASH_TIMES here. */
+	RDB_TYPE_HASH_DEADLINES,      /* Valkey 9.0: field, value, deadline or -1 */
+	RDB_TYPE_HASH_LISTPACK_TIMES, /* that release candidate: field, value, deadline or 0 */
+	RDB_TYPE_HASH_OFFSETS,        /* Redis 7.4: a base time; offset + 1 or 0, field, value */
 	RDB_TYPE_HASH_LISTPACK_DEADLINES, /* Redis 7.4: a base time; field, value, deadline or 0 */
 
 	RDB_TYPE_STREAM_4, /* Redis 8.6: with the records of idempotent producers */

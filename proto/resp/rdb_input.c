@@ -6,29 +6,6 @@
 /* Three bytes of LZF yield at most 264. A larger size is a lie, and must not cost memory. */
 #define LZF_GROWTH_MAX (264u / 3)
 
-struct slice
-rdb_take(struct rdb_input *in, uint64_t n)
-{
-	const char *begin = in->bytes.ptr;
-
-	rdb_require(in, n <= in->bytes.len, RDB_MORE);
-	if (in->status != RDB_OK)
-		return SLICE_LITERAL("");
-	slice_advance(&in->bytes, (size_t)n);
-	return slice_of(begin, (size_t)n);
-}
-
-uint64_t
-rdb_take_big(struct rdb_input *in, unsigned n)
-{
-	const struct slice bytes = rdb_take(in, n);
-	uint64_t v = 0;
-
-	for (size_t i = 0; i < bytes.len; i++)
-		v = v << 8 | (unsigned char)bytes.ptr[i];
-	return v;
-}
-
 uint64_t
 rdb_take_little(struct rdb_input *in, unsigned n)
 {

@@ -41,10 +41,30 @@ rdb_require(struct rdb_input *in, bool condition, enum rdb_status status)
 		in->status = status;
 }
 
-struct slice rdb_take(struct rdb_input *in, uint64_t n);
+static inline struct slice
+rdb_take(struct rdb_input *in, uint64_t n)
+{
+	const char *begin = in->bytes.ptr;
+
+	rdb_require(in, n <= in->bytes.len, RDB_MORE);
+	if (in->status != RDB_OK)
+		return SLICE_LITERAL("");
+	slice_advance(&in->bytes, (size_t)n);
+	return slice_of(begin, (size_t)n);
+}
 
 /* Numbers of 1 to 8 bytes. A signed one is little endian. */
-uint64_t rdb_take_big(struct rdb_input *in, unsigned n);
+static inline uint64_t
+rdb_take_big(struct rdb_input *in, unsigned n)
+{
+	const struct slice bytes = rdb_take(in, n);
+	uint64_t v = 0;
+
+	for (size_t i = 0; i < bytes.len; i++)
+		v = v << 8 | (unsigned char)bytes.ptr[i];
+	return v;
+}
+
 uint64_t rdb_take_little(struct rdb_input *in, unsigned n);
 int64_t rdb_take_signed(struct rdb_input *in, unsigned n);
 

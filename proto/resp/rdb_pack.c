@@ -3,7 +3,7 @@
 
 #define PACK_END      0xffu
 #define COUNT_UNKNOWN 0xffffu
-#define ZIPMAP_LONG 0xfeu /* four bytes of length follow */
+#define ZIPMAP_LONG   0xfeu /* four bytes of length follow */
 #define LISTPACK_HEAD 6u
 #define STRING_HEAD   5u /* RDB_LENGTH_32 and the length */
 

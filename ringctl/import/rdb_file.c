@@ -28,7 +28,8 @@
 #define MODULE_NAME    9u
 
 enum opcode {
-	OP_KEY_META = 243, /* Redis 8.6; in Valkey 9, the slots that are being imported */
+	OP_FLASH_IDLE = 107, /* Redis Enterprise */
+	OP_KEY_META = 243,   /* Redis 8.6; in Valkey 9, the slots that are being imported */
 	OP_SLOT_INFO,
 	OP_LIBRARY,
 	OP_MODULE_AUX = 247,
@@ -115,14 +116,16 @@ fail_with(struct rdb_file *f, enum rdb_status status)
 static void
 fail_unknown(struct rdb_file *f, unsigned type)
 {
+	if (f->has_failed)
+		return;
 	f->at--;
 	if (rdb_file_is_newer(f))
 		fail(f,
 		    "RDB version %" PRIu32
-		    " is too new: import from the running server. Type %u is unknown",
+		    " is too new, so import from the running server: unknown type %u",
 		    f->version, type);
 	else
-		fail(f, "the file is damaged, or from a fork or release candidate: unknown type %u",
+		fail(f, "the file is damaged, or from another kind of server: unknown type %u",
 		    type);
 }
 
@@ -155,12 +158,12 @@ read_more(struct rdb_file *f)
 	}
 	n = f->read(f->context, room, READ_BYTES);
 	f->bytes.len -= READ_BYTES - (n > 0 ? (size_t)n : 0);
-	if (n < 0)
+	if (n < 0) {
 		fail(f, "cannot read (%s)", strerror(errno));
-	else if (n == 0)
-		fail(f,
-		    "the file ends too early, after %" PRIu64 " bytes: it is truncated, or damaged",
-		    f->base + f->bytes.len);
+	} else if (n == 0) {
+		f->at = f->bytes.len;
+		fail(f, "the file is truncated or damaged: it ends too early");
+	}
 }
 
 static struct rdb_input
@@ -350,11 +353,11 @@ describe_dropped(struct rdb_file *f)
 
 /* ---------------------------------------------------------------- keys */
 
-/* Redis' 22 is a hash of a release candidate, and Valkey has its own types above 22. */
+/* Valkey has its own types from 22 on. */
 static bool
 is_known(const struct rdb_file *f, unsigned type)
 {
-	if (f->is_valkey ? type > RDB_TYPE_HASH_DEADLINES : type == RDB_TYPE_HASH_DEADLINES)
+	if (type == RDB_TYPE_HASH_TIMES || (f->is_valkey && type > RDB_TYPE_HASH_DEADLINES))
 		return false;
 	return type == RDB_TYPE_STRING || type == RDB_TYPE_MODULE || type == RDB_TYPE_ARRAY ||
 	    rdb_family_of(type) != RDB_OTHER;
@@ -370,6 +373,8 @@ take_object(struct rdb_file *f, unsigned type, struct slice *object)
 	struct rdb_event event;
 	struct rdb_input in;
 
+	if (type == RDB_TYPE_HASH_DEADLINES && !f->is_valkey)
+		type = RDB_TYPE_HASH_TIMES;
 	f->holds = true;
 	f->held = --f->at;
 	f->replaced = f->bytes.data[f->held];
@@ -497,10 +502,11 @@ read_prefix(struct rdb_file *f, unsigned opcode, struct import_item *item)
 	case OP_FREQUENCY:
 		(void)take_number(f, 1);
 		return true;
+	case OP_FLASH_IDLE:
 	case OP_IDLE:
 	case OP_SIZES:
 	case OP_SLOT_INFO:
-		skip_lengths(f, opcode == OP_IDLE ? 1 : opcode == OP_SIZES ? 2 : 3);
+		skip_lengths(f, opcode == OP_SLOT_INFO ? 3 : opcode == OP_SIZES ? 2 : 1);
 		return true;
 	case OP_KEY_META:
 		if (!f->is_valkey)
@@ -552,6 +558,8 @@ rdb_file_next(struct rdb_file *f, struct rdb_record *record)
 		f->bytes.data[f->held] = f->replaced;
 	f->holds = f->has_key = false;
 	f->dropped = 0;
+	if (f->has_failed)
+		return RDB_RECORD_ERROR;
 	if (f->version == 0)
 		read_magic(f);
 	if (!f->has_ended)

@@ -16,6 +16,12 @@
 #define STEP_KEYS  65536u
 #define STEP_BYTES ((uint64_t)16 << 20)
 
+/* Each lane has its own connections. They take turns, so a node has the next batch before it has
+ * answered the last, and several of its workers store keys. */
+#define LANES      4u
+#define TURN_KEYS  2048u
+#define TURN_BYTES ((uint64_t)256 << 10)
+
 #define CHECKED_AT_ONCE ((size_t)128 << 10)
 #define NOTES_MAX       20u
 #define EOF_MARK_SIZE   40u
@@ -23,11 +29,12 @@
 struct loader {
 	const struct rdb_load *load;
 	struct rdb_file *file;
-	struct sink_lane lane;
-	size_t allowed;    /* keys that --rate has granted */
-	uint64_t shown;    /* bytes of the file in the progress display */
-	uint64_t put;      /* keys */
-	uint32_t database; /* of the last key that was put */
+	struct sink_lane lanes[LANES], *lane;
+	uint64_t turn_put, turn_offset; /* when LANE's turn began */
+	size_t allowed;                 /* keys that --rate has granted */
+	uint64_t shown;                 /* bytes of the file in the progress display */
+	uint64_t put;                   /* keys */
+	uint32_t database;              /* of the last key that was put */
 	struct buffer libraries;
 	json_t *notes; /* those that were printed, as the keys of an object */
 };
@@ -46,9 +53,23 @@ note_once(struct loader *l, const char *what, const char *noun)
 static void
 flush(struct loader *l)
 {
-	sink_flush(&l->lane);
+	for (unsigned i = 0; i < LANES; i++)
+		sink_flush(&l->lanes[i]);
 	progress_add(0, rdb_file_offset(l->file) - l->shown);
 	l->shown = rdb_file_offset(l->file);
+}
+
+static struct sink_lane *
+next_lane(struct loader *l)
+{
+	const uint64_t offset = rdb_file_offset(l->file);
+
+	if (l->put - l->turn_put >= TURN_KEYS || offset - l->turn_offset >= TURN_BYTES) {
+		l->lane = l->lanes + (size_t)(l->lane - l->lanes + 1) % LANES;
+		l->turn_put = l->put;
+		l->turn_offset = offset;
+	}
+	return l->lane;
 }
 
 /* Returns false if the import has been interrupted. */
@@ -64,12 +85,14 @@ put_key(struct loader *l, const struct rdb_record *record)
 		if (!sink_pace(sink, l->allowed))
 			return false;
 	}
-	if (!sink_put(&l->lane, item, NULL))
-		return true;
-	if (l->load->o->has_redis_db && l->put > 0 && item->database != l->database)
+	if (l->load->o->has_redis_db && l->put > 0 && item->database != l->database) {
 		note_once(
 		    l, "--redis-db merges", "several databases; the first key of a name wins");
+		flush(l);
+	}
 	l->database = item->database;
+	if (!sink_put(next_lane(l), item, NULL))
+		return true;
 	l->allowed--;
 	l->put++;
 	if (record->dropped != NULL) {
@@ -127,14 +150,18 @@ rdb_load(const struct rdb_load *load, struct rdb_file *file)
 	enum rdb_record_kind kind;
 	struct rdb_record record;
 
-	sink_lane_init(&l.lane, load->sink);
-	l.lane.shows_bytes = false;
+	for (unsigned i = 0; i < LANES; i++) {
+		sink_lane_init(&l.lanes[i], load->sink);
+		l.lanes[i].shows_bytes = false;
+	}
+	l.lane = l.lanes;
 	while ((kind = rdb_file_next(file, &record)) != RDB_RECORD_END &&
 	    kind != RDB_RECORD_ERROR && load_record(&l, kind, &record))
 		if (rdb_file_offset(file) - l.shown >= STEP_BYTES)
 			flush(&l);
 	flush(&l);
-	sink_lane_fini(&l.lane);
+	for (unsigned i = 0; i < LANES; i++)
+		sink_lane_fini(&l.lanes[i]);
 	if (kind == RDB_RECORD_ERROR)
 		report_damage(load, file, l.put);
 	if (kind == RDB_RECORD_END && l.libraries.len > 0) {

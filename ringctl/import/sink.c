@@ -127,7 +127,8 @@ sink_lane_fini(struct sink_lane *lane)
 static bool
 set_expiry(struct writer_item *stored, const struct import_item *item, uint32_t max_ttl)
 {
-	const uint64_t now = realtime_ms(), latest = now + max_ttl * UINT64_C(1000);
+	const uint64_t now = item->expires_ms != 0 || max_ttl > 0 ? realtime_ms() : 0;
+	const uint64_t latest = now + max_ttl * UINT64_C(1000);
 	uint64_t at = item->expires_ms;
 
 	if (max_ttl > 0 && (at == 0 || at > latest))

@@ -72,7 +72,7 @@ COMMAND(flush_all, "flush-all", "",                     0, 0, "delete all keys, 
 GROUP("Move data in and out")
 COMMAND(import,    "import", "URL",                     1, 1, "copy all items from memcached://HOST:PORT[,...] or redis://HOST:PORT[/DB]")
 COMMAND(import,    "import", "--follow URL",            1, 1, "copy a live Redis or Redis Cluster, and apply its writes until you switch")
-COMMAND(import,    "import", "FILE",                    1, 1, "load items from a JSON Lines file; a FILE of - reads standard input")
+COMMAND(import,    "import", "FILE",                    1, 1, "load an RDB file of Redis or Valkey, or JSON Lines; a FILE of - is standard input")
 COMMAND(import,    "import", "DIRECTORY",               1, 1, "replay the AOF in a directory of Redis, or an appendonly.aof")
 COMMAND(export,    "export", "FILE",                    1, 1, "write all keys to FILE.rdb, which Redis and Valkey load, or to FILE.jsonl; - is stdout")
 COMMAND(export,    "export", "URL",                     1, 1, "copy all keys to redis://HOST:PORT[/DB] or memcached://HOST:PORT[,...]")

@@ -31,6 +31,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_http_framing \
 	t/fuzz/fuzz_import_json \
 	t/fuzz/fuzz_import_memcached \
+	t/fuzz/fuzz_import_rdb \
 	t/fuzz/fuzz_import_url \
 	t/fuzz/fuzz_journal \
 	t/fuzz/fuzz_look_ahead \
@@ -107,6 +108,7 @@ t_fuzz_fuzz_http_basic_LDADD = $(FUZZ_MAIN) $(LIBS_HTTP)
 t_fuzz_fuzz_http_framing_LDADD = $(FUZZ_MAIN) $(LIBS_HTTP)
 t_fuzz_fuzz_import_json_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_import_memcached_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
+t_fuzz_fuzz_import_rdb_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_import_url_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_journal_LDADD = $(FUZZ_MAIN) $(LIBS_JOURNAL)
 t_fuzz_fuzz_look_ahead_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)

@@ -42,6 +42,8 @@ BORROWED = {"ringctl/backup/journal_source.c": {"items/record.h", "items/scan.h"
             "ringctl/import/file.c": {"proto/resp/library.h"},
             "ringctl/import/json_value.c": {"proto/resp/double.h"},
             "ringctl/import/json_value.h": {"proto/resp/rdb_writer.h"},
+            "ringctl/import/rdb_file.c": {"proto/resp/rdb.h"},
+            "ringctl/import/rdb_load.c": {"proto/resp/dump.h", "proto/resp/library.h"},
             "ringctl/import/redis_plain.c": {"proto/resp/double.h", "proto/resp/rdb_writer.h"},
             "ringctl/backup/libraries.c": {"proto/resp/library.h"}}
 SOCKETS = r"(sys/socket|sys/epoll|netinet/.*|arpa/.*|netdb|event2/.*|event|liburing)\.h"

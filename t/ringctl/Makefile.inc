@@ -4,6 +4,7 @@ SCRIPT_TESTS += \
 	t/ringctl/by_hand.py \
 	t/ringctl/memory.py \
 	t/ringctl/import_faults.py \
+	t/ringctl/import_rdb.py \
 	t/ringctl/promote.py \
 	t/ringctl/verify.py \
 	t/ringctl/shutdown.py \
@@ -23,6 +24,8 @@ EXTRA_DIST += t/ringctl/backups.py t/ringctl/version-1.rcb
 
 CRITERION_UNIT += t/ringctl/test_replay_parts
 t_ringctl_test_replay_parts_LDADD = $(LIBS_AOF) $(CRITERION_LIBS)
+CRITERION_UNIT += t/ringctl/test_rdb_file
+t_ringctl_test_rdb_file_LDADD = $(LIBS_IMPORT) $(CRITERION_LIBS)
 
 CRITERION_UNIT += t/ringctl/test_import_parsers
 t_ringctl_test_import_parsers_LDADD = $(LIBS_IMPORT) $(CRITERION_LIBS)

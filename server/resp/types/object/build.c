@@ -67,6 +67,21 @@ add_message(struct object_builder *b, const struct rdb_event *e)
 	return stream_build_message(&b->stream, b->draft, id_of(e->n.id), words);
 }
 
+/* Early releases of Redis 5 could miscount the messages after XTRIM. */
+static bool
+add_meta(struct object_builder *b, const struct rdb_event *e)
+{
+	const uint32_t found = stream_meta(b->draft).length;
+	const uint64_t length = b->reader.type == RDB_TYPE_STREAM && found > 0 ? found : e->n.count;
+
+	return length <= UINT32_MAX &&
+	    stream_build_meta(&b->stream, b->draft,
+		(struct stream_meta){.length = (uint32_t)length,
+		    .last_id = id_of(e->n.id),
+		    .max_deleted_id = id_of(e->n.deleted_id),
+		    .entries_added = e->n.added});
+}
+
 /* Before Redis 7, a group did not count the entries that it had read. */
 static bool
 add_group(struct object_builder *b, const struct rdb_event *e)
@@ -97,12 +112,7 @@ add_event(struct object_builder *b, const struct rdb_event *e)
 	case RDB_MESSAGE:
 		return add_message(b, e);
 	case RDB_META:
-		return e->n.count <= UINT32_MAX &&
-		    stream_build_meta(stream, s,
-			(struct stream_meta){.length = (uint32_t)e->n.count,
-			    .last_id = id_of(e->n.id),
-			    .max_deleted_id = id_of(e->n.deleted_id),
-			    .entries_added = e->n.added});
+		return add_meta(b, e);
 	case RDB_GROUP:
 		return add_group(b, e);
 	case RDB_PENDING:
