@@ -30,7 +30,8 @@ translator_fini(struct translator *t)
 bool
 translate_type_has_fields(unsigned rdb_type)
 {
-	return rdb_type >= RDB_TYPE_HASH_DEADLINES && rdb_type <= RDB_TYPE_HASH_LISTPACK_DEADLINES;
+	return rdb_type == RDB_TYPE_HASH_TIMES ||
+	    (rdb_type >= RDB_TYPE_HASH_DEADLINES && rdb_type <= RDB_TYPE_HASH_LISTPACK_DEADLINES);
 }
 
 uint64_t

@@ -19,7 +19,7 @@ MAY = {
     "agreement": {"base", "slab", "proto", "cluster", "agreement"},
     "auth": {"base", "auth"},
     "net": {"base", "cluster", "auth", "net"},
-    "ringctl": {"base", "cluster", "agreement", "auth", "net", "ringctl"},
+    "ringctl": {"base", "proto", "cluster", "agreement", "auth", "net", "ringctl"},
     "bench": BELOW | set(house.ROOMS) | {"bench"},
 }
 MAY |= {room: BELOW | set(house.ROOMS[: i + 1]) for i, room in enumerate(house.ROOMS)}
