@@ -298,7 +298,7 @@ check_patience(struct follower *f)
 	const uint64_t silence = now - f->answered_ms;
 
 	if (silence > limit ||
-	    (f->drain_ms != 0 && silence > (uint64_t)f->survey->settings.timeout &&
+	    (f->drain_ms != 0 && silence > (uint64_t)c->source->timeout &&
 		now - f->drain_ms > SLOW_DRAIN_MS))
 		crew_fail(c, STATUS_NO_SERVER, "%s; gave up after %" PRIu64 " s",
 		    f->is_target_down ? "the target does not answer" : f->survey->error,

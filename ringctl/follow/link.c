@@ -14,12 +14,12 @@
 #include "ringctl/import/redis_client.h"
 #include "ringctl/progress.h"
 
-#define POLL_MS      20
-#define ACK_MS       250u
-#define RETRY_MIN_MS 50u
-#define RETRY_MAX_MS 1000u
-#define HANG_UPS_MAX 3u /* after PSYNC, before the first snapshot */
-#define ATTEMPTS_MAX 5u
+#define POLL_MS        20
+#define ACK_MS         250u
+#define RETRY_MIN_MS   50u
+#define RETRY_MAX_MS   1000u
+#define UNANSWERED_MAX 3u /* PSYNCs before the first snapshot */
+#define ATTEMPTS_MAX   5u
 
 struct link {
 	struct shard *shard;
@@ -30,7 +30,7 @@ struct link {
 	uint64_t generation;
 	uint64_t heard_ms, acked_ms;
 	uint64_t attached_ms; /* when the link last worked */
-	unsigned hang_ups;
+	unsigned unanswered;
 	bool is_streaming, has_overflowed, has_complained;
 };
 
@@ -247,10 +247,11 @@ attach(struct link *l, bool continues)
 	if (!redis_open(u, l->shard->crew->source, &l->server))
 		return false;
 	if (!introduce(u) || !request_stream(l, continues, &line)) {
-		if (u->closed && l->generation == 0 && ++l->hang_ups == HANG_UPS_MAX)
+		if (u->status != STATUS_OK && l->generation == 0 &&
+		    ++l->unanswered == UNANSWERED_MAX)
 			crew_fail(l->shard->crew, STATUS_REFUSED,
-			    "%s closes the connection of a replica before it answers PSYNC. " WITHOUT_PSYNC,
-			    l->server.name);
+			    "%s does not answer PSYNC: %s. " WITHOUT_PSYNC, l->server.name,
+			    u->error);
 		return false;
 	}
 	if ((reply = psync_reply_parse(line, &replid, &offset)) == PSYNC_FULL)

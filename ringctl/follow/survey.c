@@ -287,7 +287,8 @@ read_kind(struct survey *s, const struct upstream_settings *source)
 		    redis_cluster_read(&s->cluster, &u);
 
 		if (!answers && (u.status == STATUS_REFUSED || i + 1 == s->candidate_count))
-			die(u.status, "%s: %s. Nothing was imported", u.server->name, u.error);
+			die(u.status, "%s: %s. Nothing was imported%s", u.server->name, u.error,
+			    u.closed ? ". " WITHOUT_PSYNC : "");
 		redis_close(&u);
 		if (answers)
 			return;
@@ -330,7 +331,9 @@ survey_new(const struct options *o, const struct upstream_settings *source)
 	}
 	if (survey_run(s) == SURVEY_FAILED)
 		die(s->status, "%s. Nothing was imported%s", s->error,
-		    s->status == STATUS_REFUSED ? ". " WITHOUT_PSYNC : "");
+		    s->status == STATUS_REFUSED || s->primaries->upstream.closed
+			? ". " WITHOUT_PSYNC
+			: "");
 	s->settings.timeout = o->has_timeout ? source->timeout : TIMEOUT_MS;
 	for (unsigned i = 0; i < s->count; i++) {
 		inspect(s, &s->primaries[i]);

@@ -172,7 +172,7 @@ def from_a_server(target, _):
 
 
 def from_a_cluster(target, _):
-    with RedisCluster(3) as source:
+    with RedisCluster(sized(2, 3)) as source:
         move(source, source.primaries, target)
 
 

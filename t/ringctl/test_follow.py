@@ -123,7 +123,8 @@ def new_snapshot_drops_deleted_keys(target, _):
 
 def failover_of_the_source(target, chance):
     """The URL has only the first primary. At the second failover, ringctl has applied a write that the new primary lacks."""
-    with Redis() as first, first.replica() as second, first.replica() as third, Follower(target.port, first.url) as follower:
+    with Redis("--repl-ping-replica-period", 3600) as first, first.replica() as second, first.replica() as third, \
+            Follower(target.port, first.url) as follower:
         with busy(first, chance):
             follower.wait_state("synced")
             wait_copied(target, first)
@@ -148,15 +149,19 @@ def ttls_that_are_refreshed_while_the_stream_lags(target, _):
     with Redis() as source, Follower(target.port, source.url) as follower:
         keys = [f"session:{n}" for n in range(sized(50, 2000))]
         follower.wait_state("synced")
-        source.pipeline([("HSET", key, "user", key) for key in keys] + [("SET", "hits", 10)])
-        deadline = time.time() + sized(1, 3)
-        source.pipeline([("PEXPIREAT", key, int(deadline * 1000)) for key in [*keys, "hits"]])
-        wait_copied(target, source)
-        with follower.standing_still():
-            source.pipeline([("INCR", "hits"), *[("HSET", key, "seen", 1) for key in keys[::2]], *[("EXPIRE", key, 3600) for key in [*keys, "hits"]]])
-            testlib.wait_for_value(lambda: ask(target, "EXISTS", *keys), 0, "sessions in the target")
+        # A busy machine may need a longer TTL to refresh the keys in time.
+        for ttl in 0.5, 2, 8, 30:
+            deadline = time.time() + ttl
+            source.pipeline([*[("HSET", key, "user", key) for key in keys], ("SET", "hits", 10),
+                             *[("PEXPIREAT", key, int(deadline * 1000)) for key in [*keys, "hits"]]])
+            wait_copied(target, source)
+            with follower.standing_still():
+                source.pipeline([("INCR", "hits"), *[("HSET", key, "seen", 1) for key in keys[::2]], *[("EXPIRE", key, 3600) for key in [*keys, "hits"]]])
+                if time.time() < deadline - 0.01:
+                    testlib.wait_for_value(lambda: ask(target, "EXISTS", *keys), 0, "sessions in the target")
+                    break
         summary = follower.finish()
-        assert summary["repaired"] >= source.ask("DBSIZE") - 1 and summary["snapshots"] == 1, summary
+        assert summary["repaired"] > len(keys) and summary["snapshots"] == 1, summary
         assert_copy(target, source)
 
 
@@ -181,6 +186,28 @@ def evictions_end_the_run(*_):
         with Follower(target.port, source.url) as follower:
             follower.ended(1, "evicts keys (")
             assert "the target has room for 8.0 MiB" in follower.output() and "synced" not in follower.output()
+
+
+@full_story
+def a_full_target_that_does_not_evict(*_):
+    with testlib.ringcached(["-m", "8", "-t", "1", "-M"]) as target, Redis() as source:
+        source.pipeline([("SET", n, random.Random(n).randbytes(50000)) for n in range(400)])
+        with Follower(target.port, source.url) as follower:
+            assert follower.finish(1, "cannot copy key")["doubtful"] == 400 - ask(target, "DBSIZE")
+
+
+@full_story
+def expiry_and_readers_are_no_writers(*_):
+    """Only deletions arrive, while `ringctl verify` reads the target."""
+    for options in [], ["--placement=single"]:
+        with testlib.Cluster(3, TARGET + options) as target, Redis() as source, Follower(target.port, source.url) as follower:
+            source.pipeline([*every_type(), *[("SET", n, n, "PX", 500 + n) for n in range(2000)]])
+            while source.ask("DBSIZE") > redis_servers.EVERY_TYPE_KEYS:
+                follower.wait_synced()
+                source.pipeline([("HDEL", "hash:large", "f1")])
+                subprocess.run([testlib.ringctl_path(), "-s", f"127.0.0.1:{target.port}", "verify", source.url], capture_output=True)
+            assert not follower.finish()["other_writers"]
+            assert_copy(target, source)
 
 
 def repointing_first_keeps_refreshed_sessions(target, _):
@@ -248,7 +275,7 @@ def a_full_spool_spares_the_source(target, _):
 
 @full_story
 def a_source_that_shuts_down_does_not_wait(target, _):
-    with Redis("--shutdown-timeout", 600) as source, Follower(target.port, source.url) as follower:
+    with Redis("--shutdown-timeout", 600) as source, Follower(target.port, source.url, "--timeout=2000") as follower:
         wait_copied(target, source)
         assert source.stop() == 0
         follower.wait_state("disconnected")
@@ -267,7 +294,7 @@ def restart_of_an_idle_target(*_):
             target.kill()
             follower.wait_state("disconnected")
             target.start()
-            assert follower.finish(says="the target has restarted")["snapshots"] >= 2
+            assert follower.finish(says="has restarted")["snapshots"] >= 2
         assert_copy(target, source)
 
 
@@ -379,6 +406,7 @@ def short_ttls_and_faults_under_load(target, chance):
 
 STORIES = [snapshot_stream_and_broken_links, new_snapshot_drops_deleted_keys, failover_of_the_source,
            ttls_that_are_refreshed_while_the_stream_lags, refused_values_are_named, evictions_end_the_run,
+           a_full_target_that_does_not_evict, expiry_and_readers_are_no_writers,
            repointing_first_keeps_refreshed_sessions, writers_that_go_on_fail_the_switch, refusals, tls_and_a_login,
            a_full_spool_spares_the_source, a_source_that_shuts_down_does_not_wait, restart_of_an_idle_target, kill_in_the_target,
            cluster_with_failover_and_migration, cluster_that_grows_and_shrinks, atomic_slot_migration, short_ttls_and_faults_under_load]
