@@ -347,7 +347,7 @@ def cluster_with_failover_and_migration(target, _):
 def cluster_that_grows_and_shrinks(*_):
     """Each primary has the same library of functions."""
     library = "#!lua name=counting\nredis.register_function('bump', function(keys) return redis.call('INCR', keys[1]) end)"
-    member = ["--cluster-enabled", "yes", "--cluster-port", *testlib.free_ports(1)]
+    member = ["--cluster-enabled", "yes", "--cluster-allow-replica-migration", "no", "--cluster-port", *testlib.free_ports(1)]
     with testlib.ringcached([*TARGET, "--scripts"]) as target, RedisCluster(2) as cluster, Redis(*member) as added:
         slot, (first, second) = cluster.nodes[0].ask("CLUSTER", "KEYSLOT", "b"), cluster.primaries
         for node in first, second, added:
