@@ -269,7 +269,8 @@ watch_pool_with_ttl(struct watch *w)
 	struct session s = {0};
 	json_t *found = NULL;
 	struct slice line;
-	bool has_line = session_ask(&s, &w->o, &w->fleet.server, SLICE_LITERAL("pools list\r\n"), &line);
+	bool has_line =
+	    session_ask(&s, &w->o, &w->fleet.server, SLICE_LITERAL("pools list\r\n"), &line);
 
 	for (; has_line && slice_take_prefix(&line, "POOL "); has_line = session_line(&s, &line)) {
 		const struct slice name = slice_take_until(&line, ',');
