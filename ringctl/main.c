@@ -195,6 +195,16 @@ apply_to_import(struct import_options *o, int letter, const char *value)
 	return true;
 }
 
+/* getopt has printed the cause. */
+_Noreturn static void
+exit_with_usage_error(void)
+{
+	(void)fputs("Run ringctl --help for usage.\n", stderr);
+	if (wants_json)
+		print_json_error(STATUS_USAGE, "unknown option, or an option without its argument");
+	exit(STATUS_USAGE);
+}
+
 static void
 apply(struct options *o, int letter, const char *value)
 {
@@ -270,11 +280,7 @@ apply(struct options *o, int letter, const char *value)
 		(void)puts("ringctl " PACKAGE_VERSION);
 		exit(STATUS_OK);
 	default:
-		(void)fputs("Run ringctl --help for usage.\n", stderr);
-		if (wants_json)
-			print_json_error(
-			    STATUS_USAGE, "unknown option, or an option without its argument");
-		exit(STATUS_USAGE);
+		exit_with_usage_error();
 	}
 }
 

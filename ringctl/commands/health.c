@@ -485,6 +485,14 @@ awaits_step(const struct topology *t, struct outlook *outlook)
 	    now + STEP_MS < outlook->end;
 }
 
+/* Nodes of release 0.1.0 report no voters, and never vote. */
+static bool
+awaits_first_vote(const struct options *o, const struct topology *t, json_t *seen)
+{
+	return node_figure(seen, topology_node_name(t, 0), "voters") != NULL &&
+	    highest_figure(t, seen, "voters") == 0 && will_vote(o, t);
+}
+
 /* What is wrong at present; STATUS_NO_SERVER where nobody can be asked, with a text about it. */
 static enum status
 look(const struct options *o, char *text, size_t size, struct outlook *outlook)
@@ -512,8 +520,7 @@ look(const struct options *o, char *text, size_t size, struct outlook *outlook)
 	if (status == STATUS_OK && job_runs(seen, &job)) {
 		(void)snprintf(text, size, "membership change in progress (job %llu)", job);
 		status = STATUS_CATCHING_UP;
-	} else if (status == STATUS_OK && highest_figure(t, seen, "voters") == 0 &&
-	    will_vote(o, t)) {
+	} else if (status == STATUS_OK && awaits_first_vote(o, t, seen)) {
 		(void)snprintf(text, size,
 		    "the new cluster has not chosen its voters, so it cannot fail over yet");
 		status = STATUS_CATCHING_UP;

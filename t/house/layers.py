@@ -31,21 +31,9 @@ FACES = {
                                "reserve", "restate", "wait", "wait_disk", "wins", "written_pools")},
 }
 FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
-# Only the server's own code can replay a journal, encode its structures, and decode its libraries.
+# Only the server's own code can replay a journal, encode its structures, and read a HyperLogLog.
 BORROWED = {"ringctl/backup/journal_source.c": {"items/record.h", "items/scan.h", "server/journal/aside.h", "server/resp/types/object/object.h"},
-            "ringctl/verify/fingerprint.c": {"proto/resp/rdb.h", "server/resp/hll/hll.h"},
-            "ringctl/verify/collect.c": {"proto/resp/library.h"},
-            "ringctl/export/commands.c": {"proto/resp/double.h"},
-            "ringctl/export/convert.h": {"proto/resp/rdb_writer.h"},
-            "ringctl/export/export.c": {"proto/resp/library.h"},
-            "ringctl/export/json.c": {"proto/base64.h", "proto/resp/double.h"},
-            "ringctl/import/file.c": {"proto/resp/library.h"},
-            "ringctl/import/json_value.c": {"proto/resp/double.h"},
-            "ringctl/import/json_value.h": {"proto/resp/rdb_writer.h"},
-            "ringctl/import/rdb_file.c": {"proto/resp/rdb.h"},
-            "ringctl/import/rdb_load.c": {"proto/resp/dump.h", "proto/resp/library.h"},
-            "ringctl/import/redis_plain.c": {"proto/resp/double.h", "proto/resp/rdb_writer.h"},
-            "ringctl/backup/libraries.c": {"proto/resp/library.h"}}
+            "ringctl/verify/fingerprint.c": {"server/resp/hll/hll.h"}}
 SOCKETS = r"(sys/socket|sys/epoll|netinet/.*|arpa/.*|netdb|event2/.*|event|liburing)\.h"
 NOT_FOR = {
     "slab": SOCKETS,

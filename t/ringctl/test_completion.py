@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import testlib  # noqa: E402
 
 SCRIPT = Path(__file__).resolve().parents[2] / "contrib" / "completions" / "ringctl"
+os.environ["PATH"] = os.path.dirname(os.path.abspath(testlib.ringctl_path())) + os.pathsep + os.environ["PATH"]
 DRIVER = 'set -eu; . "$0"; COMP_WORDS=(ringctl "$@"); COMP_CWORD=$#; _ringctl; printf "%s\\n" "${COMPREPLY[@]}"'
 
 
@@ -45,7 +46,7 @@ class Completion(unittest.TestCase):
         self.assertEqual(self.offers(""), names)
         self.assertEqual(self.offers("help", ""), names)
         self.assertEqual(self.offers("--"), set(map(spelling, tables()["options"])))
-        for name in names - {"help", "backup", "certs", "import", "restore"}:
+        for name in names - {"help", "backup", "certs", "import", "export", "verify", "restore"}:
             table = tables(name)
             subcommands = {match[0] for row in table["commands"] if (match := re.match(r"[a-z]+", row["arguments"]))}
             files = {"my secret", "issued"} if name in ("backup", "restore") else set()
@@ -54,17 +55,18 @@ class Completion(unittest.TestCase):
             self.assertEqual(self.offers(name, "-"), set(map(spelling, tables(name)["options"])), name)
 
     def test_arguments_of_options(self):
+        commands = self.offers("")
         for option in tables()["options"]:
-            expected = {None: self.offers(""), "FILE": {"my secret", "issued"}}.get(option["argument"], set())
-            for word in ("--" + option["name"], "-" + option["letter"], "-j" + option["letter"]):
+            expected = {None: commands, "FILE": {"my secret", "issued"}}.get(option["argument"], set())
+            for word in ["--" + option["name"], *(dash + option["letter"] for dash in ("-", "-j") if option["letter"])]:
                 self.assertEqual(self.offers(word, ""), expected, word)
             if option["argument"]:
                 self.assertEqual(self.offers("--" + option["name"], "="), expected, option)
-                self.assertEqual(self.offers("--" + option["name"], "=", "x", "sta"), {"status"}, option)
+                self.assertEqual(self.offers("--" + option["name"], "=", "x", "statu"), {"status"}, option)
 
     def test_positions(self):
         self.assertEqual(self.offers("-s", "10.0.0.1", ":", "11211", "nodes", "-j", "re"), {"remove", "replace"})
-        self.assertEqual(self.offers("-s", "[", "::", "1]", ":", "11211", "-S", "nodes", "sta"), {"status"})
+        self.assertEqual(self.offers("-s", "[", "::", "1]", ":", "11211", "-S", "nodes", "statu"), {"status"})
         self.assertEqual(self.offers("nodes", "add", ""), set())
         self.assertEqual(self.offers("get", "--", "--"), set())
         self.assertEqual(self.offers("certs", ""), {"issued"})

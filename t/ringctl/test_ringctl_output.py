@@ -148,8 +148,8 @@ class UnusedOptions(unittest.TestCase):
                 return text
 
             ask(server, "set", "k", "v")
-            for words in (["flush-prefix", "k"], ["del", "k"], ["set", "k", "new"], ["get", "k"]):
-                self.assertEqual(refusal("--redis-db=2", *words), "ringctl: --redis-db applies only to ringctl ring and import\n")
+            for words in (["flush-prefix", "k"], ["del", "k"], ["set", "k", "new"]):
+                self.assertEqual(refusal("--redis-db=2", *words), "ringctl: --redis-db applies only to ringctl ring get flush-all import export and verify\n")
             self.assertIn("--redis-db requires a KEY", refusal("--redis-db=2", "ring"))
             self.assertIn("--config applies only to commands that connect", refusal("--config", os.devnull, "users", "list"))
             for option in ("--parallel=4", "--source-tls", "--source-hash=ketama", "--source-user=x", "--source-key=x"):
@@ -158,6 +158,18 @@ class UnusedOptions(unittest.TestCase):
 
 
 class Wait(unittest.TestCase):
+    def serve(self, handler):
+        """Starts three mock nodes, and returns their --peers."""
+        self.nodes = [self.enterContext(socketserver.TCPServer(("127.0.0.1", 0), handler)) for _ in range(3)]
+        for node in self.nodes:
+            threading.Thread(target=node.serve_forever, args=(0.01,)).start()
+            self.addCleanup(node.shutdown)
+        return ",".join("n%d=127.0.0.1:%d/%d" % (i, node.server_address[1], i + 1) for i, node in enumerate(self.nodes))
+
+    def wait(self):
+        return testlib.run("-s", str(self.nodes[0].server_address[1]), "wait", program=testlib.ringctl_path(),
+                           env={**os.environ, "RINGCTL_TIMEOUT": "60s"})
+
     def test_last_step_of_a_join(self):
         """Three mock nodes have caught up. The mark + goes after ringctl has asked each of them once."""
         asked = []
@@ -172,14 +184,28 @@ class Wait(unittest.TestCase):
                     asked.append(self.server)
                 self.wfile.write(b"END\r\n")
         all_have_asked = threading.Barrier(3)
-        nodes = [self.enterContext(socketserver.TCPServer(("127.0.0.1", 0), Node)) for _ in range(3)]
-        peers = ",".join("n%d=127.0.0.1:%d/%d" % (i, node.server_address[1], i + 1) for i, node in enumerate(nodes))
-        for node in nodes:
-            threading.Thread(target=node.serve_forever, args=(0.01,)).start()
-            self.addCleanup(node.shutdown)
-        status, text = testlib.run("-s", str(nodes[0].server_address[1]), "wait", program=testlib.ringctl_path(),
-                                   env={**os.environ, "RINGCTL_TIMEOUT": "60s"})
+        peers = self.serve(Node)
+        status, text = self.wait()
         self.assertEqual((status, len(asked)), (0, 6), text)
+
+    def test_first_vote(self):
+        """Three mock nodes are ready, and vote after ringctl has twice asked for their settings."""
+        asked = []
+
+        class Node(socketserver.StreamRequestHandler):
+            def handle(self):
+                request = self.rfile.readline()
+                if request == b"stats cluster\r\n":
+                    self.wfile.write(f"STAT topology ringcache-topology 1 1 ringcache native 100 1 {peers}\r\n".encode())
+                    self.wfile.write(b"STAT n0:voters %d\r\n" % (0 if len(asked) < 6 else 3))
+                elif request == b"stats settings\r\n":
+                    asked.append(self.server)
+                    self.wfile.write(b"STAT failover auto\r\n")
+                self.wfile.write(b"END\r\n")
+        peers = self.serve(Node)
+        status, text = self.wait()
+        self.assertEqual((status, len(asked)), (0, 6), text)
+        self.assertIn("has not chosen its voters", text)
 
 
 class Status(unittest.TestCase):
