@@ -3,7 +3,6 @@
 
 #include <endian.h>
 #include <lzf.h>
-#include <pthread.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -18,7 +17,7 @@
  * lookups (Kounavis and Berry, "slicing"). */
 static uint64_t crc_table[16][256];
 
-static void
+__attribute__((constructor)) static void
 fill_crc_table(void)
 {
 	for (unsigned byte = 0; byte < 256; byte++) {
@@ -46,11 +45,9 @@ crc_of_word(uint64_t word, unsigned zeros)
 uint64_t
 dump_checksum(uint64_t crc, struct slice bytes)
 {
-	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	uint64_t words[2];
 	size_t i = 0;
 
-	(void)pthread_once(&once, fill_crc_table);
 	for (; bytes.len - i >= sizeof(words); i += sizeof(words)) {
 		memcpy(words, bytes.ptr + i, sizeof(words));
 		crc = crc_of_word(le64toh(words[1]), 0) ^ crc_of_word(le64toh(words[0]) ^ crc, 8);
