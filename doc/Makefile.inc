@@ -14,6 +14,7 @@ nobase_dist_doc_DATA = \
 	doc/cpu-time.svg \
 	doc/dashboard.png \
 	doc/durable.md \
+	doc/export.md \
 	doc/formats.md \
 	doc/from-redis.md \
 	doc/guarantees.md \
@@ -29,6 +30,7 @@ nobase_dist_doc_DATA = \
 	doc/migration.md \
 	doc/monitoring-details.md \
 	doc/monitoring.md \
+	doc/moving-details.md \
 	doc/options.md \
 	doc/persistence.md \
 	doc/pools.md \

@@ -212,7 +212,7 @@ static const char importing[] =
     ".SH IMPORTING\n"
     ".B ringctl import\n"
     "copies items, with their flags and TTLs, into the cluster of \\-\\-server. It never replaces an item,\n"
-    "so it is safe to run again. It names the keys that it skips, and reports evictions.\n"
+    "so empty the cluster after a rehearsal. It names the keys that it skips, and reports evictions.\n"
     "These leave the exit status at 0, unless \\-\\-strict is given. A source that cannot be read to its end fails the import.\n"
     ".TP\n"
     ".B memcached://[USER@]HOST[:PORT][,HOST[:PORT]...]\n"
@@ -243,8 +243,8 @@ static const char importing[] =
     "or for the failover of a Redis Cluster. A broken connection is opened again.\n"
     "If a source is unreachable, hung or restarted, the exit status is 3. \\-\\-dry\\-run only reads, and works without a cluster too.\n"
     ".PP\n"
-    "An import does not see later changes. Have the application send each write and delete to the source first and\n"
-    "to Ringcache second, or limit the age of the copies with \\-\\-max\\-ttl.\n";
+    "Without \\-\\-follow, an import does not see later changes. Stop the writers, or have them send each write and delete\n"
+    "to the source first and to Ringcache second, or limit the age of the copies with \\-\\-max\\-ttl.\n";
 
 static const char verifying[] =
     ".SH VERIFYING\n"
@@ -305,6 +305,8 @@ static const char examples[] =
     "    a=10.0.0.1:11211,b=10.0.0.2:11211,c=10.0.0.3:11211\n"
     "ringctl backup \\- | zstd >cache.rcb.zst\n"
     "zstd \\-dc cache.rcb.zst | ringctl restore \\-\n"
+    "ringctl import \\-\\-strict dump.rdb && ringctl verify dump.rdb\n"
+    "ringctl import \\-\\-follow redis://10.0.0.4:6379\n"
     "ringctl status \\-\\-json | jq '.nodes[] | select(.state == \"unreachable\") | .name'\n"
     ".fi\n"
     ".SH SEE ALSO\n"

@@ -13,6 +13,7 @@ SCRIPT_TESTS += \
 	t/manual/memory.py \
 	t/manual/migration.py \
 	t/manual/monitoring.py \
+	t/manual/moving_redis.py \
 	t/manual/pages.py \
 	t/manual/persistence.py \
 	t/manual/pools.py \

@@ -1,0 +1,110 @@
+#!/usr/bin/python3
+"""doc/from-redis.md and to-redis.md: a live Redis moves into Ringcache and back, also with logins and TLS."""
+
+import runner
+
+OLD = 4  # the machine of Redis
+CERTIFICATES = """
+ringctl certs certs c=10.0.0.3
+ringctl certs old r=10.0.0.4
+cp old/ca.pem redis-ca.pem
+echo secret | ringctl --users=users users add ops read,write,dump,flush,script
+echo secret | ringctl --users=users users add reader read,dump
+echo ops:secret > ops.login
+echo admin:secret > redis-admin.login
+"""
+REDIS = """redis-server --protected-mode no --save '' --logfile /dev/null --repl-diskless-sync-delay 0 --user admin on '>secret' '~*' +@all \
+    --tls-port 6390 --tls-cert-file old/r.pem --tls-key-file old/r.key --tls-auth-clients no"""
+SECURE = """ringcached --profile=redis -u root -t 1 -m 64 --users=users \
+    -Z -o ssl_chain_cert=certs/c.pem,ssl_key=certs/c.key"""
+FILL = "{ seq -f 'SET key:%g old' 1000; echo RPUSH queue job; } | redis-cli -h 10.0.0.4 --pipe"
+# Runs the command in {0} until it is synced, writes to the source, and interrupts it.
+FOLLOW = """rm -f followed
+{0} > followed & pid=$!
+until grep -qs ^synced followed; do kill -0 $pid; sleep 0.02; done
+cat followed
+redis-cli -h 10.0.0.4 -r 250 INCR counter > /dev/null
+kill -INT $pid
+wait $pid
+grep -q '^the copy is complete' followed
+"""
+WRITERS = """
+stop_writers() { redis-cli -h 10.0.0.4 INCR counter; }
+start_writers_on_ringcache() { redis-cli -h 10.0.0.1 INCR counter; }
+"""
+ALL_TYPES = """
+from redis import Redis
+ours = Redis("10.0.0.1", db=3)
+ours.set(b"binary \\xff", b"\\0", ex=3600)
+ours.hset("hash", "a", 1)
+ours.sadd("set", "a")
+ours.zadd("zset", {"a": 1.5})
+ours.rpush("list", *range(2000))
+ours.xadd("stream", {"a": 1})
+ours.xgroup_create("stream", "group", 0)
+ours.xreadgroup("group", "worker", {"stream": ">"})
+"""
+SAME_KEYS = """
+from redis import Redis
+ours, theirs = Redis("10.0.0.1", db=3), Redis("10.0.0.4", %d, db=3)
+for read in (("GET", b"binary \\xff"), ("HGETALL", "hash"), ("SMEMBERS", "set"), ("ZSCORE", "zset", "a"),
+             ("LRANGE", "list", 0, -1), ("XRANGE", "stream", "-", "+"), ("XPENDING", "stream", "group")):
+    assert theirs.execute_command(*read) == ours.execute_command(*read), read
+assert 3000 < theirs.ttl(b"binary \\xff") <= 3600 and theirs.ttl("hash") == -1
+"""
+
+
+def wait_for_port(page, number, port=6379):
+    probe = f"(: </dev/tcp/10.0.0.{number}/{port}) 2>/dev/null && echo up || true"
+    runner.testlib.wait_for(lambda: "up" in page.shell(probe), f"port {port} of machine {number}")
+
+
+def move_in(page):
+    page.run("Check")
+    (command, shown), = runner.PROMPT.findall(page.text("Copy"))
+    assert runner.matches(shown, page.shell(FOLLOW.format(command.strip())))
+    page.run("Verify and switch", 0, 1)
+    page.shell(WRITERS + "redis-cli -h 10.0.0.1 FLUSHALL")
+    assert page.run("Verify and switch", 1, 2).split() == ["251", "252"]
+    page.run("Import without replication")
+
+
+def move_back(page):
+    page.python(ALL_TYPES)
+    page.run("Prepare Redis")
+    page.shell("ringctl -s 10.0.0.1:6379 pause 600 && ringctl -s 10.0.0.1:6379 status --check")
+    page.run("Copy the keys")
+    page.run("Verify and switch", 2)
+    page.python(SAME_KEYS % 6379)
+    page.run("Write an RDB file")
+    page.background("redis-server --port 6380 --protected-mode no --logfile /dev/null", on=OLD)
+    runner.testlib.wait_for(lambda: page.shell("redis-cli -h 10.0.0.4 -p 6380 PING || true") == "PONG\n", "the loaded file")
+    page.python(SAME_KEYS % 6380)
+
+
+def move_securely(page):
+    """The rules of the page's Redis user must be enough for each step."""
+    title = "Use logins and TLS"
+    page.shell("""redis-cli -h 10.0.0.4 FUNCTION LOAD $'#!lua name=lib\\nredis.register_function("f", function() return 1 end)'""")
+    page.run(title, 0, 2)
+    dry_run = page.text(title, 1).strip()
+    page.shell(FOLLOW.format(dry_run.replace("--dry-run", "--follow --flush")))
+    page.shell(dry_run.replace("import --dry-run", "verify"))
+    assert page.shell("redis-cli -h 10.0.0.4 ACL LOG").strip() == ""
+    page.shell("echo reader:secret > ops.login")
+    assert "1 library" in page.run(title, 2)
+
+
+runner.require("command -v redis-server && redis-cli --version", "redis-server or redis-cli")
+runner.require("/usr/bin/python3 -c 'import redis'", "redis-py")
+with runner.page("doc/from-redis.md", "doc/to-redis.md") as opened:
+    opened.shell(CERTIFICATES)
+    opened.background("env RINGCACHE_OPT_USER=root " + opened.text("Translate redis.conf").strip() + " -t 1 -l 10.0.0.1", on=1)
+    opened.background(SECURE, on=3)
+    opened.background(REDIS, on=OLD)
+    for machine in 1, 3, OLD:
+        wait_for_port(opened, machine)
+    opened.shell(FILL)
+    move_in(opened)
+    move_back(opened)
+    move_securely(opened)
