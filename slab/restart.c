@@ -397,7 +397,7 @@ meta_check(const struct store *st, struct meta *m)
 		return "the .meta file has an unsupported format version";
 	if (h->page_shift > st->page_shift ||
 	    (h->page_shift == st->page_shift && h->pages > st->pages_max))
-		return "the memory file was created with a higher memory limit (-m)";
+		return "the memory file was created with a much higher memory limit (-m)";
 	if (h->page_shift != st->page_shift || h->page_ref_shift != st->page_ref_shift)
 		return "the memory limit (-m) has crossed 16 GB, or a power of two from 128 GB on, which changes the layout of items";
 	if (h->item_size_max > st->options.item_size_max)
@@ -562,6 +562,8 @@ restart_load(struct store *st, bool *broken)
 	/* A node of a cluster has lost the items only if no replica refills it. */
 	if (error != NULL && !st->memory_is_new && !st->options.has_sections)
 		losses_add(LOSS_MEMORY_FILE, has_meta ? meta_items(&m) : LOSS_UNKNOWN);
+	/* Without the items, the pages beyond the limit would only waste memory. */
+	*broken |= error != NULL && st->pages_max > st->pages_limit;
 	free(m.head);
 	return error;
 }
@@ -601,7 +603,7 @@ memory_file_fill(const struct store *st)
 }
 
 int
-memory_file_open(const char *path, size_t size, bool *is_new)
+memory_file_open(const char *path, size_t size, bool allocates, bool *is_new)
 {
 	int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	struct stat info;
@@ -612,7 +614,7 @@ memory_file_open(const char *path, size_t size, bool *is_new)
 	*is_new = fstat(fd, &info) == 0 && info.st_size == 0;
 	/* Allocates the whole file now: a full tmpfs must be an error at the start, and not a
 	 * SIGBUS later. */
-	error = posix_fallocate(fd, 0, (off_t)size);
+	error = allocates ? posix_fallocate(fd, 0, (off_t)size) : 0;
 	if (error == 0 && ftruncate(fd, (off_t)size) != 0)
 		error = errno;
 	if (error == 0)
@@ -658,9 +660,28 @@ restart_keep_layout(struct store *st)
 {
 	struct meta_head head;
 
-	if (head_peek(st->options.memory_file, &head) && head.pages > 0 &&
-	    head.page_shift >= page_shift_for(0) && head.page_shift <= st->page_shift) {
+	if (!head_peek(st->options.memory_file, &head) || head.pages == 0 ||
+	    head.page_shift < page_shift_for(0) || head.page_shift > page_shift_for(UINT64_MAX))
+		return;
+	if (head.page_shift <= st->page_shift ||
+	    st->options.memory_limit >> head.page_shift >= PAGES_WANTED / 4) {
 		st->page_shift = head.page_shift;
 		st->layout_pages = head.layout_pages;
+	}
+}
+
+void
+restart_keep_pages(struct store *st)
+{
+	struct meta_head head;
+	struct stat info;
+
+	if (head_peek(st->options.memory_file, &head) && head.pages > st->pages_max &&
+	    head.page_shift == st->page_shift && head.page_ref_shift == st->page_ref_shift &&
+	    (uint64_t)head.pages << head.page_ref_shift <= UINT32_MAX &&
+	    stat(st->options.memory_file, &info) == 0 &&
+	    (uint64_t)info.st_size >> st->page_shift >= head.pages) {
+		st->pages_max = head.pages;
+		st->options.memory_max = (size_t)head.pages << st->page_shift;
 	}
 }

@@ -125,6 +125,8 @@ choose_units(struct store *st)
 	choose_references(st);
 	st->pages_max = (uint32_t)(st->options.memory_max >> st->page_shift);
 	st->pages_limit = (uint32_t)(limit >> st->page_shift);
+	if (st->options.memory_file != NULL)
+		restart_keep_pages(st);
 	ASSERT(st->pages_limit > 0 && st->pages_limit <= st->pages_max);
 	st->chunk_max = st->page_size / 2 < CHUNK_TOP ? st->page_size / 2 : CHUNK_TOP;
 	if (st->options.chunk_min > st->chunk_max)
@@ -138,8 +140,9 @@ arena_init(struct store *st)
 
 	st->memory_fd = -1;
 	if (st->options.memory_file != NULL) {
-		st->memory_fd = memory_file_open(
-		    st->options.memory_file, reserve_round(size), &st->memory_is_new);
+		/* A file from a higher limit has holes, which must not take memory again. */
+		st->memory_fd = memory_file_open(st->options.memory_file, reserve_round(size),
+		    st->pages_max == st->pages_limit, &st->memory_is_new);
 		if (st->memory_fd < 0)
 			return st->memory_fd;
 		st->saves = restart_reserve(st, 0);

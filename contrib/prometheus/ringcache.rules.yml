@@ -324,6 +324,24 @@ groups:
           summary: "Warming has stopped for {{ $value }} servers of --warm-from"
           description: "Their keys are misses. Read the reason in stats warm, then follow Resume warming in migration.md."
 
+      - alert: RingcacheRestartPending
+        expr: ringcache_config_restart_needed > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} changed settings of {{ $labels.instance }} wait for a restart"
+          description: "Run ringctl config diff to see them, then restart one node at a time."
+
+      - alert: RingcacheSettingIgnored
+        expr: ringcache_config_ignored > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} ignores {{ $value }} cluster-wide settings"
+          description: "Run ringctl config diff for the reason. Change the node's own options, or unset the value."
+
       - alert: RingcacheCertificateExpiring
         expr: ringcache_ssl_cert_ends_seconds - time() < 14 * 86400
         labels:

@@ -206,7 +206,8 @@ struct status_nodes {
 	struct options o;
 	const struct topology *t;
 	json_t *cluster_stats;
-	json_t *settings[TOPOLOGY_NODES_MAX], *pending[TOPOLOGY_NODES_MAX];
+	json_t *settings[TOPOLOGY_NODES_MAX], *pending[TOPOLOGY_NODES_MAX],
+	    *derived[TOPOLOGY_NODES_MAX];
 };
 
 /* Takes NAME over. A release without --local-settings does not know what is pending. */
@@ -218,7 +219,8 @@ ask_for_status(struct status_nodes *all, unsigned i, const struct address *a, js
 	all->settings[i] = client_group_at(&all->o, a, "config", NULL, &why);
 	if (json_object_get(all->settings[i], "local-settings") != NULL) {
 		all->pending[i] = json_array();
-		config_add_pending(all->pending[i], &all->o, a, name);
+		all->derived[i] = json_object();
+		config_add_pending(all->pending[i], all->derived[i], &all->o, a, name);
 	}
 	json_decref(name);
 }
@@ -231,6 +233,15 @@ ask_if_up(void *context, unsigned i)
 
 	if (node_figure(all->cluster_stats, topology_node_name(all->t, i), "epoch") != NULL)
 		ask_for_status(all, i, &a, json_of(topology_node_name(all->t, i)));
+}
+
+static bool
+is_derived_everywhere(const struct status_nodes *all, const char *name)
+{
+	for (unsigned i = 0; i < topology_count(all->t); i++)
+		if (all->settings[i] != NULL && json_object_get(all->derived[i], name) == NULL)
+			return false;
+	return true;
 }
 
 static json_t *
@@ -248,7 +259,8 @@ different_settings(const struct status_nodes *all)
 	groups = group_by_value(nodes);
 	json_object_foreach(groups, name, values)
 	{
-		if (json_object_size(values) > 1 && !config_is_per_node(name))
+		if (json_object_size(values) > 1 && !config_is_per_node(name) &&
+		    !is_derived_everywhere(all, name))
 			(void)json_array_append_new(names, printable_text(slice_of_string(name)));
 	}
 	json_decref(groups);
@@ -276,6 +288,7 @@ status_add_settings(
 	for (unsigned i = 0; i < TOPOLOGY_NODES_MAX; i++) {
 		(void)json_array_extend(pending, all.pending[i]);
 		json_decref(all.pending[i]);
+		json_decref(all.derived[i]);
 		json_decref(all.settings[i]);
 	}
 	(void)json_object_set_new(result, "pending_settings", pending);

@@ -17,9 +17,9 @@ bool config_is_per_node(const char *name);
 json_t *config_survey(const struct options *o, const char *names);
 
 /* Adds what the node NAME at A reports to the array PENDING: the settings that wait for a restart, or
- * that it ignores. */
-void config_add_pending(
-    json_t *pending, const struct options *o, const struct address *a, json_t *name);
+ * that it ignores. The object DERIVED gets the settings whose values only follow from the memory limit. */
+void config_add_pending(json_t *pending, json_t *derived, const struct options *o,
+    const struct address *a, json_t *name);
 
 /* Prints the strings of NAMES with commas between them. */
 void config_print_names(json_t *names);

@@ -10,6 +10,7 @@
 
 #define COUNT_OF(a) (sizeof(a) / sizeof((a)[0]))
 
+static const char by_default[] = "the default";
 static const char too_old[] = "it runs a release before 0.4.0, which has no cluster-wide settings";
 
 /* ---------------------------------------------------------------- asking */
@@ -131,13 +132,19 @@ require_answer(struct answers *all)
 
 /* ---------------------------------------------------------------- the result */
 
+static bool
+is_saved(json_t *answer)
+{
+	return strcmp(string_in(answer, "storage"), "file") == 0;
+}
+
 static json_t *
 node_entry(json_t *node, json_t *fields)
 {
 	const char *origin = text_in(fields, "origin");
 
 	return json_pack("{s:O, s:s?, s:s, s:s?, s:s?, s:s?, s:b, s:o?}", "node", node, "value",
-	    text_in(fields, "value"), "source", origin != NULL ? origin : "the default",
+	    text_in(fields, "value"), "source", origin != NULL ? origin : by_default,
 	    "cluster_value", text_in(fields, "cluster"), "pending", text_in(fields, "pending"),
 	    "ignored", text_in(fields, "ignored"), "exempt", text_in(fields, "exempt") != NULL,
 	    "overrides",
@@ -201,8 +208,7 @@ config_survey(const struct options *o, const char *names)
 		    is_cluster ? answers_name(&s.all, i) : json_of(slice_of_string(o->server));
 
 		add_node(settings, node, s.all.stats[i]);
-		if (s.all.stats[i] != NULL &&
-		    strcmp(string_in(s.all.stats[i], "storage"), "file") != 0)
+		if (s.all.stats[i] != NULL && !is_saved(s.all.stats[i]))
 			(void)json_array_append_new(not_saved,
 			    json_pack("{s:O, s:s}", "node", node, "storage",
 				string_in(s.all.stats[i], "storage")));
@@ -252,6 +258,27 @@ has_left_cluster_value(json_t *node)
 	    strcmp(string_in(node, "source"), "a command") == 0;
 }
 
+static bool
+has_explicit_value(json_t *node)
+{
+	return strcmp(string_in(node, "source"), by_default) != 0;
+}
+
+/* These defaults follow from the memory limit that a node has started with. So they differ, harmlessly,
+ * until all nodes have restarted after a change of that limit. */
+static bool
+follows_memory_limit(const char *name)
+{
+	return strcmp(name, "replication-backlog") == 0 || strcmp(name, "script-memory") == 0;
+}
+
+static bool
+is_meant_to_agree(const char *name, json_t *nodes)
+{
+	return !config_is_per_node(name) &&
+	    (!follows_memory_limit(name) || any_node(nodes, has_explicit_value));
+}
+
 static json_t *
 reasons_of(const char *name, json_t *nodes)
 {
@@ -259,7 +286,7 @@ reasons_of(const char *name, json_t *nodes)
 		const char *name;
 		bool applies;
 	} rows[] = {
-	    {"differs", common(nodes, "value") == NULL && !config_is_per_node(name)},
+	    {"differs", common(nodes, "value") == NULL && is_meant_to_agree(name, nodes)},
 	    {"pending", any_node(nodes, is_pending)},
 	    {"ignored", any_node(nodes, is_ignored)},
 	    {"changed", any_node(nodes, has_left_cluster_value)},
@@ -298,7 +325,8 @@ run_config_diff(const struct options *o, const struct arguments *a, enum status 
 /* ---------------------------------------------------------------- status */
 
 void
-config_add_pending(json_t *pending, const struct options *o, const struct address *a, json_t *node)
+config_add_pending(json_t *pending, json_t *derived, const struct options *o,
+    const struct address *a, json_t *node)
 {
 	const struct record_target t = {o, *a, true};
 	const char *name, *why;
@@ -306,11 +334,14 @@ config_add_pending(json_t *pending, const struct options *o, const struct addres
 
 	json_object_foreach(json_object_get(answer, "settings"), name, fields)
 	{
+		if (follows_memory_limit(name) && text_in(fields, "origin") == NULL)
+			(void)json_object_set_new(derived, name, json_true());
 		if (is_pending(fields) || is_ignored(fields))
 			(void)json_array_append_new(pending,
-			    json_pack("{s:s, s:O, s:s?, s:s?, s:s?}", "name", name, "node", node,
-				"value", text_in(fields, "value"), "pending",
-				text_in(fields, "pending"), "ignored", text_in(fields, "ignored")));
+			    json_pack("{s:s, s:O, s:s?, s:s?, s:s?, s:b}", "name", name, "node",
+				node, "value", text_in(fields, "value"), "pending",
+				text_in(fields, "pending"), "ignored", text_in(fields, "ignored"),
+				"saved", text_in(fields, "cluster") == NULL || is_saved(answer)));
 	}
 	json_decref(answer);
 }
@@ -335,6 +366,7 @@ void
 status_print_pending(json_t *result)
 {
 	json_t *groups = json_object(), *one;
+	bool has_unsaved = false;
 	const char *text;
 	size_t i;
 
@@ -347,6 +379,7 @@ status_print_pending(json_t *result)
 			: json_sprintf("The cluster-wide %s is ignored (%s)",
 			      string_in(one, "name"), string_in(one, "ignored")),
 		    json_object_get(one, "node"));
+		has_unsaved |= is_pending(one) && json_is_false(json_object_get(one, "saved"));
 	}
 	if (json_object_size(groups) > 0)
 		(void)putchar('\n');
@@ -356,6 +389,9 @@ status_print_pending(json_t *result)
 		config_print_names(one);
 		(void)putchar('\n');
 	}
+	if (has_unsaved)
+		(void)puts(
+		    "A restart does not apply a value that the node could not save. Put it into the node's options, and add --state-dir.");
 	json_decref(groups);
 }
 

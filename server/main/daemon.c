@@ -357,7 +357,9 @@ log_shutdown(const struct signalfd_siginfo *info)
 	    : info->ssi_signo == SIGINT               ? "SIGINT"
 						      : "SIGUSR1";
 
-	if (info->ssi_pid == 0 || info->ssi_pid == (uint32_t)getpid())
+	if (info->ssi_pid == (uint32_t)getpid())
+		log_notice("shutting down");
+	else if (info->ssi_pid == 0)
 		log_notice("shutting down (%s)", name);
 	else
 		log_notice("shutting down (%s), requested by pid %u, uid %u", name, info->ssi_pid,

@@ -17,6 +17,7 @@
 #define DECIDES_FAILOVER "decides how the nodes agree on a failover; " IN_OPTIONS
 #define DECIDES_RECOVERY "decides which items survive a restart; make a backup, " IN_OPTIONS
 #define CONTROLS_ACCESS  "controls access; " IN_OPTIONS
+#define ALLOWS_MORE      "it would allow more than the node's own options do; change those"
 #define FOR_CLIENTS      "would break running clients; " IN_OPTIONS
 
 enum { ALLOWED = 1, STORAGE = 2, GUARD = 4 };
@@ -260,6 +261,7 @@ parse_word(char *word, const struct overrides *table, struct override *entry, ch
 	char *value = strchr(word, '='), room[OVERRIDE_VALUE_SIZE];
 	translator *translate;
 	enum setting_id id;
+	uint64_t bytes;
 
 	if (value != NULL)
 		*value++ = '\0';
@@ -279,6 +281,11 @@ parse_word(char *word, const struct overrides *table, struct override *entry, ch
 	if (value[0] == '\0' && id != SETTING_notify_keyspace_events)
 		return fail(why, "%s requires a value", entry->name);
 	translate = find_redis_name(word)->translate;
+	if (translate == redis_size && id == SETTING_memory_limit &&
+	    number_parse_u64(slice_of_string(value), &bytes) && bytes < 1u << 20)
+		return fail(why, "%s; give a size such as 512mb",
+		    bytes == 0 ? "maxmemory cannot be 0, because a node always has a limit"
+			       : "maxmemory counts bytes, as in Redis");
 	(void)snprintf(entry->value, sizeof(entry->value), "%s",
 	    translate != NULL ? translate(value, room) : value);
 	return normalize(id, entry->value, why);
@@ -393,6 +400,43 @@ keep_usable(
 	return overlay(&e->settings, own, table, e->is_overridden, why);
 }
 
+static bool
+is_on(const struct settings *s, enum setting_id id)
+{
+	return *(const bool *)((const char *)s + settings_row(id)->offset);
+}
+
+/* A node asks this of a saved value too: its owner may have added the restriction later. */
+static bool
+lifts_guard(const struct settings *own, enum setting_id id, const struct override *entry)
+{
+	char why[SETTINGS_ERROR_MAX];
+	struct settings s;
+	bool lifts;
+
+	if (!override_is_guard(id) || entry->is_from_operator || is_on(own, id))
+		return false;
+	settings_init(&s);
+	lifts = set_value(&s, id, entry->value, why) && is_on(&s, id);
+	settings_fini(&s);
+	return lifts;
+}
+
+/* Returns why a node with the checked options OWN ignores ENTRY whatever the other values are, or NULL. */
+static const char *
+objection_to(const struct settings *own, enum setting_id id, const struct override *entry)
+{
+	if (own->local_settings)
+		return "the node runs with --local-settings";
+	if (override_refusal(id) != NULL)
+		return "this release allows no cluster-wide value for it";
+	if (!lifts_guard(own, id, entry))
+		return NULL;
+	return own->peers != NULL || own->join != NULL ? ALLOWS_MORE
+	    ", or give ringctl the cluster secret (--secret)"
+						       : ALLOWS_MORE;
+}
+
 bool
 effective_init(struct effective *e, const struct settings *own, const struct overrides *table)
 {
@@ -409,11 +453,7 @@ effective_init(struct effective *e, const struct settings *own, const struct ove
 
 		if (id == SETTING_COUNT || (own->witness && (rules[id].flags & STORAGE)))
 			continue;
-		good = note_problem(e, id,
-		    own->local_settings ? "the node runs with --local-settings"
-			: override_refusal(id) != NULL
-			? "this release allows no cluster-wide value for it"
-			: NULL);
+		good = note_problem(e, id, objection_to(&e->settings, id, &entry));
 	}
 	return good &&
 	    (table->len == 0 || is_usable(e, own, table, is_durable, why) ||

@@ -133,7 +133,8 @@ bool needs_restart(const struct process *p, enum setting_id id);
 /* Whether a cluster-wide value of ID usually needs no restart. */
 bool takes_effect_at_once(enum setting_id id);
 
-/* False, with the reason in WHY, if AFTER ignores a cluster-wide value that BEFORE uses. */
+/* False, with the reason in WHY, if AFTER ignores a cluster-wide value that BEFORE uses. A new
+ * restriction (override_is_guard) wins over such a value. */
 bool keeps_overrides(const struct effective *before, const struct effective *after, char *why);
 
 /* Logs the values that only AFTER ignores. BEFORE may be NULL. */

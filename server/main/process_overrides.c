@@ -90,26 +90,13 @@ parse(void *process, struct slice words, char *change, char *why)
 	return good;
 }
 
-static bool
-is_on(const struct settings *s, enum setting_id id)
-{
-	return *(const bool *)((const char *)s + settings_row(id)->offset);
-}
-
 /* The checks that a start does not need: whether the running node may get from its value of ID to
  * that in NEXT. */
 static bool
-may_set(const struct process *p, const struct settings *next, enum setting_id id,
-    bool is_from_operator, char *why)
+may_set(const struct process *p, const struct settings *next, enum setting_id id, char *why)
 {
 	uint32_t clients;
 
-	if (override_is_guard(id) && !is_from_operator && is_on(next, id) &&
-	    !is_on(&p->live.own, id))
-		return fail(why,
-		    "this value of %s would allow more than the node's own options do; change those%s",
-		    settings_row(id)->name,
-		    p->cluster != NULL ? ", or give ringctl the cluster secret (--secret)" : "");
 	if (id == SETTING_item_size_max && next->item_size_max < p->settings.item_size_max)
 		return fail(why,
 		    "a lower max-item-size would lose larger items at the restart; delete them, and change it in each node's options");
@@ -118,6 +105,25 @@ may_set(const struct process *p, const struct settings *next, enum setting_id id
 		return fail(why,
 		    "the limit on open files allows only %u connections; raise ulimit -n", clients);
 	return true;
+}
+
+/* A node that does not evict keeps its items under a lower limit, but could not load them again. A
+ * fifth of the memory is left for what the size classes waste. */
+static bool
+could_load_journal(const struct process *p, const struct settings *next, char *why)
+{
+	struct store_stats stats;
+	uint64_t needed;
+
+	if (next->data_dir == NULL || next->eviction != STORE_EVICT_NONE ||
+	    next->memory_limit >= p->live.wanted.settings.memory_limit)
+		return true;
+	store_stats(p->store, &stats);
+	needed = stats.bytes + stats.bytes / 4;
+	return needed <= next->memory_limit ||
+	    fail(why,
+		"the items need a memory-limit of %llu megabytes, so the next start could not load the journal; delete some first",
+		(unsigned long long)(needed >> 20) + 1);
 }
 
 static bool
@@ -137,11 +143,11 @@ accepts(const struct process *p, const struct pools_proposal *proposal,
 			    why, "this release has no setting %s; upgrade the node", entry.name);
 		if (next->problem[id] != NULL)
 			return fail(why, "%s %s: %s", entry.name, entry.value, next->problem[id]);
-		if (next->is_overridden[id] &&
-		    !may_set(p, &next->settings, id, proposal->is_from_operator, why))
+		if (next->is_overridden[id] && !may_set(p, &next->settings, id, why))
 			return false;
 	}
-	return keeps_overrides(&p->live.wanted, next, why);
+	return keeps_overrides(&p->live.wanted, next, why) &&
+	    could_load_journal(p, &next->settings, why);
 }
 
 static bool

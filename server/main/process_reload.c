@@ -271,7 +271,8 @@ bool
 keeps_overrides(const struct effective *before, const struct effective *after, char *why)
 {
 	for (unsigned id = 0; id < SETTING_COUNT; id++)
-		if (before->is_overridden[id] && after->problem[id] != NULL)
+		if (before->is_overridden[id] && after->problem[id] != NULL &&
+		    !override_is_guard(id))
 			return fail(why,
 			    "the change conflicts with the cluster-wide value of %s: %s",
 			    settings_row(id)->name, after->problem[id]);

@@ -31,9 +31,12 @@ overrides_next(struct slice *rest, struct override *entry)
 {
 	struct slice line = slice_take_until(rest, '\n');
 
-	return copy_name(entry, slice_take_until(&line, ' ')) &&
-	    number_parse_u64(slice_take_until(&line, ' '), &entry->stamp) &&
-	    copy_word(entry->value, sizeof(entry->value), line);
+	if (!copy_name(entry, slice_take_until(&line, ' ')) ||
+	    !number_parse_u64(slice_take_until(&line, ' '), &entry->stamp) ||
+	    !copy_word(entry->value, sizeof(entry->value), slice_take_until(&line, ' ')))
+		return false;
+	entry->is_from_operator = slice_is(line, "operator");
+	return entry->is_from_operator || line.len == 0;
 }
 
 bool
@@ -69,6 +72,7 @@ overrides_next_change(struct slice *rest, struct override *entry)
 
 	entry->value[0] = '\0';
 	entry->stamp = 0;
+	entry->is_from_operator = false;
 	return copy_name(entry, name) &&
 	    (name.len == word.len || copy_word(entry->value, sizeof(entry->value), value));
 }
@@ -77,8 +81,8 @@ static bool
 append(struct overrides *t, const struct override *entry)
 {
 	const size_t room = sizeof(t->text) - t->len;
-	const size_t len = (size_t)snprintf(
-	    t->text + t->len, room, "%s %" PRIu64 " %s\n", entry->name, entry->stamp, entry->value);
+	const size_t len = (size_t)snprintf(t->text + t->len, room, "%s %" PRIu64 " %s%s\n",
+	    entry->name, entry->stamp, entry->value, entry->is_from_operator ? " operator" : "");
 
 	if (len >= room)
 		return false;
@@ -100,7 +104,7 @@ put(struct overrides *t, const struct override *entry)
 }
 
 bool
-overrides_change(struct overrides *t, struct slice change, uint64_t stamp)
+overrides_change(struct overrides *t, struct slice change, uint64_t stamp, bool is_from_operator)
 {
 	struct overrides next = *t;
 	struct override entry;
@@ -109,6 +113,7 @@ overrides_change(struct overrides *t, struct slice change, uint64_t stamp)
 		if (!overrides_next_change(&change, &entry))
 			return false;
 		entry.stamp = stamp;
+		entry.is_from_operator = is_from_operator;
 		if (!put(&next, &entry))
 			return false;
 	}

@@ -1,7 +1,7 @@
 /* server/pools/overrides.h: the cluster-wide values of settings, which override each node's options.
  *
- * The table is text, with one line "NAME STAMP VALUE" for each setting. Nothing here knows what a
- * name means, so the settings of a later release are kept. All functions are pure. */
+ * The table is text, with one line "NAME STAMP VALUE [operator]" for each setting. Nothing here knows
+ * what a name means, so the settings of a later release are kept. All functions are pure. */
 #ifndef SERVER_POOLS_OVERRIDES_H
 #define SERVER_POOLS_OVERRIDES_H
 
@@ -22,10 +22,10 @@ struct overrides {
 
 struct override {
 	char name[OVERRIDE_NAME_SIZE]; /* lower-case letters, digits, '-' and '_' */
-	char
-	    value[OVERRIDE_VALUE_SIZE]; /* printable ASCII without spaces; empty only in a change */
-	uint64_t
-	    stamp; /* about the microseconds since 1970; new with each `set`, even of this value */
+	/* Printable ASCII without spaces; empty only in a change. */
+	char value[OVERRIDE_VALUE_SIZE];
+	uint64_t stamp;        /* about the microseconds since 1970; new with each `set` */
+	bool is_from_operator; /* who has the cluster secret */
 };
 
 static inline struct slice
@@ -47,6 +47,7 @@ bool overrides_find(const struct overrides *t, const char *name, struct override
 bool overrides_next_change(struct slice *rest, struct override *entry);
 
 /* False, and T is unchanged, if CHANGE is malformed or the result is too long. */
-bool overrides_change(struct overrides *t, struct slice change, uint64_t stamp);
+bool overrides_change(
+    struct overrides *t, struct slice change, uint64_t stamp, bool is_from_operator);
 
 #endif

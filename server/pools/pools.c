@@ -72,8 +72,8 @@ pools_judge(struct pools *p)
 	char *objection = p->state.vote.objection;
 	struct overrides next = p->state.settings.table;
 
-	if (!overrides_change(
-		&next, slice_of_string(proposal->change), p->state.vote.promised.number))
+	if (!overrides_change(&next, slice_of_string(proposal->change),
+		p->state.vote.promised.number, proposal->is_from_operator))
 		(void)snprintf(objection, POOLS_OBJECTION_SIZE,
 		    "the cluster-wide settings would exceed %u bytes; unset some", OVERRIDES_SIZE);
 	else if (p->hooks.check(p->hooks.context, proposal, &next, objection))

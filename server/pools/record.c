@@ -46,8 +46,8 @@ pools_state_write_settings(struct pools_state *s)
 {
 	const struct pools_ballot ballot = s->vote.promised;
 
-	if (!overrides_change(
-		&s->settings.table, slice_of_string(s->proposal.change), ballot.number))
+	if (!overrides_change(&s->settings.table, slice_of_string(s->proposal.change),
+		ballot.number, s->proposal.is_from_operator))
 		return false;
 	s->settings.ballot = s->record.ballot = s->vote.accepted = s->vote.settings = ballot;
 	return true;

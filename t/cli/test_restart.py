@@ -10,7 +10,7 @@ import time
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "lib"))
-from testlib import Server  # noqa: E402
+from testlib import Server, wait_for  # noqa: E402
 
 ARGS = ["-m", "64"]
 BIG = os.urandom(300000).hex().encode()
@@ -170,7 +170,7 @@ class Restart(unittest.TestCase):
             self.assertEqual(server.connect().stats()["curr_items"], "0")
 
     def test_other_sizes(self):
-        for reason, args in (("a higher memory limit (-m)", ["-m", "32"]), ("a higher item size limit (-I)", ["-m", "64", "-I", "512k"])):
+        for reason, args in (("a much higher memory limit (-m)", ["-m", "8"]), ("a higher item size limit (-I)", ["-m", "64", "-I", "512k"])):
             with self.subTest(args=args):
                 self.saved()
                 self.refused(reason, *args)
@@ -190,6 +190,29 @@ class Restart(unittest.TestCase):
             for i in range(80):
                 self.assertEqual(client.set(b"large%d" % i, b"x" * 1500000), b"STORED\r\n")
             self.assertEqual(client.stats()["evictions"], "0")
+
+    def test_a_lower_limit_evicts_only_the_excess(self):
+        def fill_up(server):
+            client = server.connect()
+            for i in range(6000):
+                client.send(b"set k%d 0 0 10000 noreply\r\n%s\r\n" % (i, b"x" * 10000))
+            self.assertEqual(client.ask(b"mn\r\n"), b"MN\r\n")
+
+        def shrinks(server):
+            wait_for(lambda: os.stat(self.file).st_blocks * 512 < 30 << 20, "a smaller file")
+            self.assertGreater(int(server.stats()["curr_items"]), 1500)
+
+        with self.start("-m", "64") as server:
+            fill_up(server)
+        for _ in range(2):
+            with self.start("-m", "24") as server:
+                shrinks(server)
+                fill_up(server)
+                shrinks(server)
+        with open(self.file + ".meta", "ab") as meta:
+            meta.write(b"damage")
+        self.refused("incomplete", "-m", "24")
+        self.assertLess(os.stat(self.file).st_size, 30 << 20)
 
     def test_torn(self):
         self.saved()

@@ -31,10 +31,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	(void)override_select(bytes, selected, why);
 	if (override_parse(bytes, &s.table, change, why)) {
-		ASSERT(overrides_change(&s.table, slice_of_string(change), 1));
+		ASSERT(overrides_change(&s.table, slice_of_string(change), 1, false));
 		start_with(&s.table);
 	}
-	if (overrides_change(&s.table, bytes, 2) || overrides_parse(&s.table, bytes) ||
+	if (overrides_change(&s.table, bytes, 2, false) || overrides_parse(&s.table, bytes) ||
 	    pools_settings_decode(&s, bytes))
 		start_with(&s.table);
 	return 0;

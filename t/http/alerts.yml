@@ -511,6 +511,25 @@ tests:
           - labels: '{alertname="RingcacheSlowCommands"}'
             value: 1
 
+  - name: one node waits for a restart, and another ignores a setting
+    interval: 1m
+    input_series:
+      - series: 'ringcache_config_restart_needed{job="ringcache", instance="a:9150"}'
+        values: 1+0x70
+      - series: 'ringcache_config_ignored{job="ringcache", instance="b:9150"}'
+        values: 1+0x30 0+0x40
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheSettingIgnored"}'
+            value: 1
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - labels: '{alertname="RingcacheRestartPending"}'
+            value: 1
+
   - name: clients stop sending requests
     interval: 1m
     input_series:

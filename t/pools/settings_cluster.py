@@ -57,6 +57,9 @@ def a_node_joins(cluster):
                                              "--join=" + cluster.list[0].split("=")[1], *options]).wait_serving())
     converge(cluster.nodes, memory_limit="48", conn_limit="300")
     assert cluster.nodes[3].stats()["config_restart_needed"] == "1"
+    assert values(cluster.nodes[3], "replication-backlog") != values(cluster.nodes[0], "replication-backlog")
+    assert list(config_json(cluster.nodes[3], "diff", status=1)["settings"]) == ["threads"]
+    assert "replication-backlog" not in ringctl(cluster.nodes[3], "status")
 
 
 def with_votes(cluster, _):
@@ -92,6 +95,7 @@ def without_failover(cluster, _):
     an_earlier_config_set_stays_undone(cluster)
     assert "cluster secret" in config(first, "set", "enable-shutdown", "yes", status=1)
     assert "not saved on n1" in config(first, "-S", cluster.secret.name, "set", "enable-shutdown", "yes")
+    third.restart()
     converge(cluster.nodes, enable_shutdown="yes")
     with testlib.sidecar_of(cluster) as sidecar:
         assert b"ask a node" in sidecar.connect().ask(b"settings set threads=2\r\n") and values(sidecar, "enable-shutdown") == ["no"]

@@ -36,12 +36,14 @@ def people_spell_it_their_way(_directory, _):
         assert int(server.stats()["limit_maxbytes"]) >> 20 == 1024 and server.connect().ask(b"flush_all\r\n").startswith(b"CLIENT_ERROR")
         assert list(config_json(server, "GET", "maxmemory-p*")["settings"]) == ["eviction"]
         assert "put this one into the configuration file" in config(server, "set", "threads", "2")
+        assert "A restart does not apply" in ringctl(server, "status")
 
 
 def bad_input_changes_nothing(directory, _):
     with start("-X", "-I", "2m", "--state-dir=%s" % directory) as server:
         before = server.stats("config")
         for words, reason in (("memory-limt 1g", 'did you mean "memory-limit"'), ("eviction lur", 'did you mean "lru"'), ("threads 0", "greater than 0"),
+                              ("maxmemory 0", "always has a limit"), ("maxmemory 128", "counts bytes"),
                               ("memory-limit 2", "1/2 of memory"), ("sync always", "requires --data-dir"), ("min-replicas 1", "only to a cluster"),
                               ("memory-limit=", "requires a value"), ("maxclients 9", "given twice"), ("max-item-size 1m", "would lose"),
                               ("notify-keyspace-events Q", "only the letters"), ("port 1", "belongs to one node"), ("dir /etc", "belongs to one node"),
@@ -124,6 +126,30 @@ def a_profile_stays_durable(directory, _):
         assert server.stats()["config_restart_needed"] == "0"
         config(server, "unset", "maxmemory-policy")
         assert values(server, "memory-limit", "eviction") == ["96", "noeviction"]
+        config(server, "set", "scripts", "no")
+        config(server, "set", "scripts", "yes")
+
+
+def a_journal_stays_loadable(directory, _):
+    with start("--eviction=noeviction", "-m", "8", "--data-dir=%s" % directory) as server, server.connect() as client:
+        config(server, "set", "memory-limit", "32")
+        for i in range(100):
+            assert client.set(b"k%d" % i, b"x" * 100000) == b"STORED\r\n"
+        for words in (["set", "memory-limit", "9"], ["unset", "memory-limit"]):
+            assert "could not load the journal" in config(server, *words, status=1)
+        config(server, "set", "memory-limit", "16")
+
+
+def a_later_restriction_wins(directory, _):
+    """An admin sets a value that allows nothing new, and then the owner of the machine forbids it."""
+    conf = directory / "conf"
+    conf.write_text("memory-limit 32\n")
+    with start("--config=%s" % conf, "--state-dir=%s" % directory) as server:
+        config(server, "set", "disable-dumping", "no")
+        conf.write_text("disable-dumping\n")
+        assert reload(server) and values(server, "disable-dumping") == ["yes"]
+        server.restart()
+        assert values(server, "disable-dumping") == ["yes"] and "more than the node's own options" in config(server, "diff", status=1)
 
 
 def only_an_admin_changes(directory, _):
@@ -146,4 +172,4 @@ def scratch(_):
 
 
 testlib.tell([people_spell_it_their_way, bad_input_changes_nothing, one_rule_of_precedence, values_survive_a_crash, a_profile_stays_durable,
-              only_an_admin_changes], testlib.arguments_of(__doc__), scratch)
+              a_journal_stays_loadable, a_later_restriction_wins, only_an_admin_changes], testlib.arguments_of(__doc__), scratch)

@@ -19,19 +19,19 @@ Test(overrides, a_change_is_whole_or_absent)
 	char word[64];
 	unsigned count = 0;
 
-	cr_assert(
-	    overrides_change(&t, SLICE_LITERAL("threads=2 of-a-later-release=x=y sync=always"), 1));
-	cr_assert(overrides_change(&t, SLICE_LITERAL("threads=2 sync absent"), 2));
+	cr_assert(overrides_change(
+	    &t, SLICE_LITERAL("threads=2 of-a-later-release=x=y sync=always"), 1, false));
+	cr_assert(overrides_change(&t, SLICE_LITERAL("threads=2 sync absent"), 2, false));
 	cr_expect(slice_is(overrides_text(&t), "of-a-later-release 1 x=y\nthreads 2 2\n"));
-	cr_expect(!overrides_change(&t, SLICE_LITERAL("threads=3 Bad=1"), 3));
-	cr_expect(!overrides_change(&t, SLICE_LITERAL("threads=3 empty="), 3));
-	cr_expect(!overrides_change(&t, SLICE_LITERAL("threads=3\nuser"), 3));
+	cr_expect(!overrides_change(&t, SLICE_LITERAL("threads=3 Bad=1"), 3, false));
+	cr_expect(!overrides_change(&t, SLICE_LITERAL("threads=3 empty="), 3, false));
+	cr_expect(!overrides_change(&t, SLICE_LITERAL("threads=3\nuser"), 3, false));
 	cr_expect(overrides_find(&t, "threads", &entry) && entry.stamp == 2);
 	do
 		(void)snprintf(word, sizeof(word), "name-%u=a-value-of-some-length", count++);
-	while (count < OVERRIDES_SIZE && overrides_change(&t, slice_of_string(word), 4));
+	while (count < OVERRIDES_SIZE && overrides_change(&t, slice_of_string(word), 4, false));
 	cr_expect(count > 100 && count < 130, "%u entries fit", count);
-	cr_expect(overrides_change(&t, SLICE_LITERAL("name-0"), 5));
+	cr_expect(overrides_change(&t, SLICE_LITERAL("name-0"), 5, false));
 	cr_expect_str_eq(value_in(&t, "of-a-later-release"), "x=y");
 }
 
@@ -40,7 +40,7 @@ Test(overrides, every_damage_of_the_file_is_noticed)
 	struct pools_settings saved = {.ballot = {7, 1}}, loaded;
 	struct buffer file = {0};
 
-	cr_assert(overrides_change(&saved.table, SLICE_LITERAL("threads=2"), 7));
+	cr_assert(overrides_change(&saved.table, SLICE_LITERAL("threads=2"), 7, false));
 	pools_settings_encode(&saved, &file);
 	cr_assert(pools_settings_decode(&loaded, buffer_bytes(&file)));
 	cr_expect_str_eq(value_in(&loaded.table, "threads"), "2");

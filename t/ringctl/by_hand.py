@@ -116,6 +116,8 @@ def a_login_is_used(directory):
         before = snapshots()
         assert ctl(node, "snapshot", *user) == "n0: snapshot saved\n"
         assert snapshots() > before
+        ctl(node, "shutdown", "-S", secret.name, *user)
+        assert node.wait() == 0 and "notice: shutting down\n" in node.output()
 
 
 def main():

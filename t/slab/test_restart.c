@@ -151,7 +151,7 @@ a_start_without_saving_is_cold(void **state)
 }
 
 static void
-a_lower_limit_is_refused(void **state)
+a_much_lower_limit_is_refused(void **state)
 {
 	const char *why;
 	bool restarted;
@@ -159,7 +159,7 @@ a_lower_limit_is_refused(void **state)
 
 	(void)state;
 	save_filled();
-	st = start(16u << 20, &restarted, &why);
+	st = start(4u << 20, &restarted, &why);
 	assert_false(restarted);
 	assert_non_null(strstr(why, "higher memory limit"));
 	store_check(st);
@@ -167,18 +167,21 @@ a_lower_limit_is_refused(void **state)
 }
 
 static void
-a_higher_limit_keeps_the_items(void **state)
+another_limit_keeps_the_items(void **state)
 {
 	const char *why;
 	bool restarted;
 	struct store *st;
 
 	(void)state;
-	save_filled();
-	st = start(100u << 20, &restarted, &why);
-	assert_true(restarted);
-	store_check(st);
-	store_free(&st);
+	for (size_t megabytes = 10; megabytes <= 100; megabytes *= 10) {
+		save_filled();
+		st = start(megabytes << 20, &restarted, &why);
+		assert_true(restarted);
+		verify(st);
+		store_check(st);
+		store_free(&st);
+	}
 }
 
 /* Flips one bit of PATH at OFFSET. */
@@ -411,8 +414,8 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(the_items_are_there_again),
 	    cmocka_unit_test(a_start_without_saving_is_cold),
-	    cmocka_unit_test(a_lower_limit_is_refused),
-	    cmocka_unit_test(a_higher_limit_keeps_the_items),
+	    cmocka_unit_test(a_much_lower_limit_is_refused),
+	    cmocka_unit_test(another_limit_keeps_the_items),
 	    cmocka_unit_test(a_flipped_bit_of_the_data_gives_no_wrong_value),
 	    cmocka_unit_test(a_damaged_meta_file_is_refused),
 	    cmocka_unit_test(sections_of_any_size_are_there_again),
