@@ -144,7 +144,7 @@ groups:
           severity: warning
         annotations:
           summary: "Pool {{ $labels.pool }} evicts as many items as it holds every ten minutes"
-          description: "See stats pools. If evictions_max rises, raise the pool's maximum; otherwise raise its minimum or -m."
+          description: "See ringctl stats pools. If evictions_max rises, raise the pool's maximum; otherwise raise its minimum or -m."
 
       - alert: RingcacheRefusesConnections
         expr: rate(memcached_connections_rejected_total[5m]) > 0 or rate(memcached_connections_listener_disabled_total[5m]) > 0
@@ -153,7 +153,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} has reached its connection limit"
-          description: "New connections are rejected or delayed. Raise -c, or find the clients with stats conns."
+          description: "New connections are rejected or delayed. Raise -c, or find the clients with ringctl stats conns."
 
       - alert: RingcacheKeysUnserved
         expr: max by (job) (ringcache_cluster_unserved_ratio) > 0
@@ -238,7 +238,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B, far more than -m"
-          description: "The process may be killed for lack of memory. Look in stats conns for too many connections or clients that do not read."
+          description: "The process may be killed for lack of memory. Look in ringctl stats conns for too many connections or clients that do not read."
 
       - alert: RingcacheHotKey
         expr: ringcache_hotkeys_top_rate > 5000 and ringcache_hotkeys_top_rate > 0.25 * ringcache_hotkeys_key_rate
@@ -295,7 +295,7 @@ groups:
           severity: warning
         annotations:
           summary: "The journal of {{ $labels.instance }} is behind"
-          description: "The disk is slow, full or failing, so a crash would undo more writes than --sync allows. See stats journal and the node's log."
+          description: "The disk is slow, full or failing, so a crash would undo more writes than --sync allows. See ringctl stats journal and the node's log."
 
       - alert: RingcacheWritesNotSynced
         expr: rate(ringcache_journal_refused_writes_total[5m]) + rate(ringcache_journal_sync_timeouts_total[5m]) > 0
@@ -322,7 +322,7 @@ groups:
           severity: warning
         annotations:
           summary: "Warming has stopped for {{ $value }} servers of --warm-from"
-          description: "Their keys are misses. Read the reason in stats warm, then follow Resume warming in migration.md."
+          description: "Their keys are misses. Read the reason in ringctl stats warm, then follow Resume warming in migration.md."
 
       - alert: RingcacheRestartPending
         expr: ringcache_config_restart_needed > 0

@@ -194,3 +194,17 @@ exchange_wait(struct http_site *site, struct evhttp_request *request, int millis
 	if (x->timer == NULL || event_add(x->timer, &pause) != 0)
 		refuse(end(x));
 }
+
+void
+exchange_ask(struct http_site *site, struct evhttp_request *request, enum protocol protocol,
+    struct slice question, exchange_answer *answer)
+{
+	struct evbuffer *copy = evbuffer_new();
+
+	if (copy == NULL || evbuffer_add(copy, question.ptr, question.len) != 0)
+		reply_error(request, HTTP_SERVUNAVAIL, "the server is out of memory");
+	else
+		exchange_begin(site, request, protocol, copy, answer);
+	if (copy != NULL)
+		evbuffer_free(copy);
+}

@@ -22,6 +22,10 @@ typedef void exchange_answer(
 void exchange_begin(struct http_site *site, struct evhttp_request *request, enum protocol protocol,
     struct evbuffer *question, exchange_answer *answer);
 
+/* The same for a QUESTION in memory, which is copied. */
+void exchange_ask(struct http_site *site, struct evhttp_request *request, enum protocol protocol,
+    struct slice question, exchange_answer *answer);
+
 /* Has the password hashed (logins_begin), and then calls CHECKED. If that takes too long, REQUEST
  * gets an error. */
 typedef void exchange_checked(struct http_site *site, struct evhttp_request *request, bool right);

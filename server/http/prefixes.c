@@ -45,16 +45,10 @@ on_answer(struct http_site *site UNUSED, struct evhttp_request *request, struct 
 static void
 ask(struct http_site *site, struct evhttp_request *request, const struct rest_request *wish)
 {
-	struct evbuffer *question = evbuffer_new();
 	char bytes[REST_HEAD + PROTO_KEY_MAX];
+	const size_t len = (size_t)(rest_write_request(bytes, wish) - bytes);
 
-	if (question == NULL ||
-	    evbuffer_add(question, bytes, (size_t)(rest_write_request(bytes, wish) - bytes)) != 0)
-		reply_error(request, HTTP_SERVUNAVAIL, "the server is out of memory");
-	else
-		exchange_begin(site, request, PROTOCOL_REST, question, on_answer);
-	if (question != NULL)
-		evbuffer_free(question);
+	exchange_ask(site, request, PROTOCOL_REST, slice_of(bytes, len), on_answer);
 }
 
 /* An unescaped "?" or "#" would shorten the prefix, and so flush more than the client meant. */

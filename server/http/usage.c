@@ -87,15 +87,10 @@ static void
 ask(struct http_site *site, struct evhttp_request *request, const char *group, const char *argument,
     exchange_answer *answer)
 {
-	struct evbuffer *question = evbuffer_new();
+	char question[USAGE_ARGUMENT_MAX + 32];
 
-	if (question == NULL ||
-	    evbuffer_add_printf(question, "stats nodes %s %s\r\n", group, argument) < 0)
-		reply_error(request, HTTP_SERVUNAVAIL, "the server is out of memory");
-	else
-		exchange_begin(site, request, PROTOCOL_TEXT, question, answer);
-	if (question != NULL)
-		evbuffer_free(question);
+	(void)snprintf(question, sizeof(question), "stats nodes %s %s\r\n", group, argument);
+	exchange_ask(site, request, PROTOCOL_TEXT, slice_of_string(question), answer);
 }
 
 void

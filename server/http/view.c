@@ -401,19 +401,14 @@ static void
 ask_nodes(struct http_site *site, struct evhttp_request *request, const char *group,
     exchange_answer *answer)
 {
-	struct evbuffer *question;
+	char question[32];
 
 	if (site->server->cluster == NULL) {
 		answer(site, request, NULL);
 		return;
 	}
-	question = evbuffer_new();
-	if (question == NULL || evbuffer_add_printf(question, "stats %s\r\n", group) < 0)
-		reply_error(request, HTTP_SERVUNAVAIL, "the server is out of memory");
-	else
-		exchange_begin(site, request, PROTOCOL_TEXT, question, answer);
-	if (question != NULL)
-		evbuffer_free(question);
+	(void)snprintf(question, sizeof(question), "stats %s\r\n", group);
+	exchange_ask(site, request, PROTOCOL_TEXT, slice_of_string(question), answer);
 }
 
 void
