@@ -2,7 +2,6 @@
 #include "ringctl/backup/coverage.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <unistd.h>
 #include <xxhash.h>
 
@@ -123,7 +122,7 @@ key_hashes_add(struct key_hashes *h, struct slice key)
 	if (h->recent.len != FILED_BYTES)
 		return;
 	if (h->filed == 0)
-		h->fd = open(spool_directory(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+		h->fd = spool_open_file();
 	if (h->fd >= 0 && write(h->fd, h->recent.data, FILED_BYTES) == (ssize_t)FILED_BYTES) {
 		h->filed += FILED_BYTES;
 		h->recent.len = 0;

@@ -52,10 +52,10 @@ import_items(const struct options *o, struct file_input *in)
 {
 	struct sink *sink;
 
-	if (o->has_redis_db && !rdb_file_has_magic(file_head(in)))
+	if (o->has_redis_db && !in->is_rdb)
 		die(STATUS_USAGE, "--redis-db applies only to redis:// and the files of Redis");
 	sink = sink_new(o);
-	if (rdb_file_has_magic(file_head(in)))
+	if (in->is_rdb)
 		rdb_import(o, in, sink);
 	else
 		file_import(in, sink);

@@ -3,7 +3,7 @@
 
 #include <openssl/ssl.h>
 
-#include "ringctl/import/rdb_file.h"
+#include "ringctl/aof/aof.h"
 #include "ringctl/progress.h"
 
 json_t *
@@ -18,8 +18,12 @@ run_verify(const struct options *o, const struct arguments *a, enum status *stat
 		result = verify_servers(o, &settings, status);
 		SSL_CTX_free(settings.tls);
 	} else {
+		if (aof_is_directory(a->words[0]))
+			die(STATUS_USAGE, "the source is a directory. " VERIFY_NO_AOF);
 		file_input_init(&in, a->words[0]);
-		if (o->has_redis_db && !rdb_file_has_magic(file_head(&in)))
+		if (!in.is_rdb && aof_is_file(a->words[0], &in))
+			die(STATUS_USAGE, "the source is an AOF. " VERIFY_NO_AOF);
+		if (o->has_redis_db && !in.is_rdb)
 			die(STATUS_USAGE, "--redis-db applies only to redis:// and RDB files");
 		result = verify_file(o, &in, status);
 		file_input_fini(&in);

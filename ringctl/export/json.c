@@ -10,6 +10,7 @@
 #include "proto/base64.h"
 #include "proto/resp/double.h"
 #include "ringctl/export/convert.h"
+#include "ringctl/import/lines.h"
 #include "ringctl/outfile.h"
 
 #define BATCH_BYTES ((size_t)256 << 10)
@@ -52,6 +53,7 @@ is_text(struct slice bytes)
 static void
 put_escaped(struct buffer *out, struct slice text)
 {
+	static const char hex[] = "0123456789abcdef";
 	const unsigned char *p = (const unsigned char *)text.ptr;
 	size_t plain = 0;
 
@@ -64,7 +66,8 @@ put_escaped(struct buffer *out, struct slice text)
 		if (p[i] == '"' || p[i] == '\\' || p[i] == '\n')
 			buffer_put(out, (char[]){'\\', (char)(p[i] == '\n' ? 'n' : p[i])}, 2);
 		else
-			buffer_printf(out, "\\u%04x", p[i]);
+			buffer_put(
+			    out, (char[]){'\\', 'u', '0', '0', hex[p[i] >> 4], hex[p[i] & 15]}, 6);
 		plain = i + 1;
 	}
 	buffer_put(out, p + plain, text.len - plain);
@@ -197,6 +200,18 @@ begin_line(struct json_output *j)
 	buffer_append(out, slice_of_string(shapes[j->family].open));
 }
 
+/* A single member, or the groups of a stream, cannot be split. */
+static void
+report_long_line(const struct json_output *j)
+{
+	json_t *key = skips_key_text(j->item->database, j->item->key);
+
+	export_fail(j->x,
+	    "key %s has a line of more than %u MiB, which ringctl import refuses; use an RDB file",
+	    json_string_value(key), LINES_LINE_MAX >> 20);
+	json_decref(key);
+}
+
 static void
 end_line(struct json_output *j, bool has_more)
 {
@@ -210,6 +225,8 @@ end_line(struct json_output *j, bool has_more)
 	if (has_more)
 		PUT(&j->out, ",\"more\":true");
 	PUT(&j->out, "}\n");
+	if (j->out.len - j->line > LINES_LINE_MAX)
+		report_long_line(j);
 	if (j->out.len >= BATCH_BYTES)
 		flush(j);
 }

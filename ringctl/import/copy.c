@@ -1,6 +1,7 @@
 /* ringctl/import/copy.c: see copy.h. */
 #include "ringctl/import/copy.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -172,7 +173,11 @@ copy_servers(const struct options *o, const struct upstream_settings *settings, 
 	if (interrupt_pending())
 		sink_fail(sink, STATUS_REFUSED, "interrupted; run the import again to finish it");
 	progress_end();
-	if (crawl.libraries.len > 0 && !interrupt_pending())
-		sink_put_libraries(sink, buffer_bytes(&crawl.libraries));
+	if (crawl.libraries.payload.len > 0 && !interrupt_pending())
+		sink_put_libraries(sink, buffer_bytes(&crawl.libraries.payload));
+	if (crawl.libraries.lost > 0 && option_text(o, OPTION_STRICT) != NULL)
+		sink_fail(sink, STATUS_REFUSED,
+		    "--strict: the target lacks libraries of functions: %" PRIu64,
+		    crawl.libraries.lost);
 	crawl_fini(&crawl);
 }

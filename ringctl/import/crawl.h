@@ -19,9 +19,8 @@ struct crawl {
 	struct origin origin;
 	struct crawl_part *parts;
 	unsigned count;
-	uint64_t keys, bytes;    /* estimates, as in struct survey */
-	struct buffer libraries; /* the payload of FUNCTION DUMP; empty if there are none */
-	bool hides_libraries;    /* the user may not read them */
+	uint64_t keys, bytes; /* estimates, as in struct survey */
+	struct source_libraries libraries;
 
 	/* The crawl's own. */
 	const struct options *o;

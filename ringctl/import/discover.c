@@ -125,8 +125,7 @@ read_libraries(struct crawl *c)
 {
 	struct fetcher f;
 
-	if (!c->origin.type->libraries(
-		connect_to(&f, c, &c->parts[0].server), &c->libraries, &c->hides_libraries))
+	if (!c->origin.type->libraries(connect_to(&f, c, &c->parts[0].server), &c->libraries))
 		refuse(c, &f);
 	fetcher_fini(&f);
 }
@@ -180,7 +179,7 @@ crawl_fini(struct crawl *c)
 	if (c->sharding != NULL)
 		sharding_free(&c->sharding);
 	free(c->parts);
-	buffer_fini(&c->libraries);
+	buffer_fini(&c->libraries.payload);
 	origin_fini(&c->origin);
 }
 

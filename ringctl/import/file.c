@@ -10,9 +10,11 @@
 #include <unistd.h>
 
 #include "base/closest.h"
+#include "cluster/logfile.h"
 #include "proto/resp/library.h"
 #include "ringctl/import/json_value.h"
 #include "ringctl/import/lines.h"
+#include "ringctl/import/rdb_file.h"
 #include "ringctl/key_text.h"
 #include "ringctl/progress.h"
 
@@ -79,6 +81,17 @@ refuse_if_compressed(const struct file_input *in)
 			    json_string_value(in->name), formats[i].format, formats[i].command);
 }
 
+/* An RDB file that is empty, or has a damaged head, must not pass for JSON Lines. */
+static bool
+is_rdb(const char *path, struct slice head)
+{
+	const char *dot = strrchr(path, '.');
+
+	return rdb_file_has_magic(head) ||
+	    (dot != NULL && strcasecmp(dot, ".rdb") == 0 &&
+		!slice_has_prefix(head, LOGFILE_MAGIC) && memchr(head.ptr, '{', head.len) == NULL);
+}
+
 void
 file_input_init(struct file_input *in, const char *path)
 {
@@ -98,6 +111,7 @@ file_input_init(struct file_input *in, const char *path)
 	    (n = file_read(in->fd, in->head + in->head_len, sizeof(in->head) - in->head_len)) > 0)
 		in->head_len += (size_t)n;
 	refuse_if_compressed(in);
+	in->is_rdb = is_rdb(path, file_head(in));
 }
 
 void

@@ -9,6 +9,7 @@ struct file_input {
 	int fd;        /* positioned after the head */
 	json_t *name;  /* printable */
 	uint64_t size; /* 0 unless it is a regular file */
+	bool is_rdb;   /* by its head; or by its name, if the head is of no other format */
 	size_t head_len;
 	char head[9];
 };

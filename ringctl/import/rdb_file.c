@@ -62,6 +62,7 @@ struct rdb_file {
 	uint32_t version; /* 0 before the header */
 	bool is_valkey;
 	uint32_t database;
+	uint64_t expires_ms; /* of the next key; KeyDB has an aux field between the two */
 
 	/* Of the current record. */
 	struct buffer key, value;
@@ -408,6 +409,8 @@ read_key(struct rdb_file *f, unsigned type, struct rdb_record *record)
 		fail_unknown(f, type);
 	item->key = take_name(f);
 	item->database = f->database;
+	item->expires_ms = f->expires_ms;
+	f->expires_ms = 0;
 	if (f->has_failed)
 		return RDB_RECORD_ERROR;
 	f->has_key = true;
@@ -483,16 +486,16 @@ expiry_of(int64_t ms)
 
 /* Reads what OPCODE says about the keys that follow. False if it begins a record. */
 static bool
-read_prefix(struct rdb_file *f, unsigned opcode, struct import_item *item)
+read_prefix(struct rdb_file *f, unsigned opcode)
 {
 	uint64_t database;
 
 	switch (opcode) {
 	case OP_EXPIRY_MS:
-		item->expires_ms = expiry_of((int64_t)take_number(f, 8));
+		f->expires_ms = expiry_of((int64_t)take_number(f, 8));
 		return true;
 	case OP_EXPIRY:
-		item->expires_ms = expiry_of((int32_t)take_number(f, 4) * INT64_C(1000));
+		f->expires_ms = expiry_of((int32_t)take_number(f, 4) * INT64_C(1000));
 		return true;
 	case OP_DATABASE:
 		if ((database = take_length(f)) > INT32_MAX)
@@ -524,7 +527,7 @@ read_record(struct rdb_file *f, struct rdb_record *record)
 
 	do
 		opcode = (unsigned)take_number(f, 1);
-	while (read_prefix(f, opcode, &record->item));
+	while (read_prefix(f, opcode));
 	switch (opcode) {
 	case OP_END:
 		return read_end(f);

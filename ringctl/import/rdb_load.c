@@ -258,8 +258,8 @@ is_eof_mark(struct slice bytes)
 	return bytes.len == EOF_MARK_SIZE;
 }
 
-static void
-expect_end(const struct rdb_load *load, const struct rdb_file *file, int fd)
+bool
+rdb_has_trailer(const struct rdb_file *file, int fd)
 {
 	struct slice rest = rdb_file_rest(file);
 	char bytes[EOF_MARK_SIZE + 1];
@@ -269,11 +269,7 @@ expect_end(const struct rdb_load *load, const struct rdb_file *file, int fd)
 	memcpy(bytes, rest.ptr, len);
 	while (len < sizeof(bytes) && (n = file_read(fd, bytes + len, sizeof(bytes) - len)) > 0)
 		len += (size_t)n;
-	if (len > 0 && !is_eof_mark(slice_of(bytes, len)))
-		sink_fail(load->sink, STATUS_REFUSED,
-		    "%s: the RDB file ends at byte %" PRIu64
-		    ", and the bytes after it were not imported",
-		    load->name, rdb_file_offset(file));
+	return len > 0 && !is_eof_mark(slice_of(bytes, len));
 }
 
 void
@@ -288,8 +284,11 @@ rdb_import(const struct options *o, struct file_input *in, struct sink *sink)
 	sink_expect(sink, in->size);
 	progress_begin("import");
 	progress_expect(PROGRESS_BYTES, in->size);
-	if (rdb_load(&load, file))
-		expect_end(&load, file, in->fd);
+	if (rdb_load(&load, file) && rdb_has_trailer(file, in->fd))
+		sink_fail(sink, STATUS_REFUSED,
+		    "%s: the RDB file ends at byte %" PRIu64
+		    ", and the bytes after it were not imported",
+		    load.name, rdb_file_offset(file));
 	progress_end();
 	rdb_file_free(&file);
 }

@@ -31,6 +31,9 @@ bool rdb_load(const struct rdb_load *load, struct rdb_file *file);
  * is damaged, which the sink has been told. */
 bool rdb_check(const struct rdb_load *load, int fd);
 
+/* After RDB_RECORD_END: whether FD has other data behind FILE. It reads a little of that. */
+bool rdb_has_trailer(const struct rdb_file *file, int fd);
+
 /* Checks and loads IN, which is an RDB file and nothing else, and shows the progress. */
 void rdb_import(const struct options *o, struct file_input *in, struct sink *sink);
 

@@ -113,17 +113,24 @@ databases(struct upstream *s, database_visitor *visit, void *context)
 
 /* ---------------------------------------------------------------- functions */
 
-/* A server without functions answers with ERR. */
+/* A server without functions answers with ERR, and so does one that has renamed the command. */
 static bool
-libraries(struct upstream *s, struct buffer *payload, bool *is_refused)
+libraries(struct upstream *s, struct source_libraries *l)
 {
 	const redisReply *reply = REDIS_ASK(s, "FUNCTION", "DUMP");
 
 	if (reply == NULL)
 		return false;
 	if (reply->type == REDIS_REPLY_STRING && reply->len > EMPTY_DUMP_SIZE)
-		buffer_put(payload, reply->str, reply->len);
-	if ((*is_refused = redis_is_error(reply, "") && !redis_is_error(reply, "ERR")))
+		buffer_put(&l->payload, reply->str, reply->len);
+	if (!redis_is_error(reply, ""))
+		return true;
+	l->are_hidden = !redis_is_error(reply, "ERR");
+	if ((reply = REDIS_ASK(s, "INFO", "memory")) == NULL)
+		return false;
+	(void)number_parse_u64(redis_info(reply, "number_of_libraries"), &l->lost);
+	l->are_hidden |= l->lost > 0;
+	if (l->are_hidden)
 		progress_note(
 		    "%s refuses FUNCTION DUMP, so its libraries of functions are left out; "
 		    "grant the user +function|dump",

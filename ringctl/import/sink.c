@@ -17,6 +17,9 @@
 #include "ringctl/key_text.h"
 #include "ringctl/progress.h"
 
+/* Redis takes any 63 bits, but `restore` does not. The target shortens this expiry further. */
+#define LATEST_MS (UINT32_MAX * UINT64_C(1000))
+
 struct sink {
 	const struct options *o;
 	struct writer *writer; /* NULL in a dry run */
@@ -129,7 +132,7 @@ set_expiry(struct writer_item *stored, const struct import_item *item, uint32_t 
 {
 	const uint64_t now = item->expires_ms != 0 || max_ttl > 0 ? realtime_ms() : 0;
 	const uint64_t latest = now + max_ttl * UINT64_C(1000);
-	uint64_t at = item->expires_ms;
+	uint64_t at = item->expires_ms < LATEST_MS ? item->expires_ms : LATEST_MS;
 
 	if (max_ttl > 0 && (at == 0 || at > latest))
 		at = latest;

@@ -42,6 +42,12 @@ struct survey {
 	uint64_t age;         /* decreases only with a restart */
 };
 
+struct source_libraries {
+	struct buffer payload; /* of FUNCTION DUMP; empty if there are none */
+	bool are_hidden;       /* the user may not read them */
+	uint64_t lost;         /* how many the server then says that it has */
+};
+
 struct listing {
 	struct spool *spool;
 	const bool *slots;       /* Redis Cluster: the slots whose keys are wanted; NULL: all */
@@ -66,9 +72,8 @@ struct source_type {
 	/* Visits the databases that have keys. S is only closed afterwards. May be NULL. */
 	bool (*databases)(struct upstream *s, database_visitor *visit, void *context);
 
-	/* Appends the payload of FUNCTION DUMP if the server has libraries of functions, and sets
-	 * *IS_REFUSED if the user may not read them. May be NULL. */
-	bool (*libraries)(struct upstream *s, struct buffer *payload, bool *is_refused);
+	/* Fills LIBRARIES, which is zeroed. May be NULL. */
+	bool (*libraries)(struct upstream *s, struct source_libraries *libraries);
 
 	/* Adds all keys to the spool. Also returns false, without failing the connection, if the
 	 * spool is aborted or the import interrupted. */

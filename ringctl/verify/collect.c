@@ -1,7 +1,9 @@
 /* ringctl/verify/collect.c: reads the source and the cluster into the ledger; see verify.h. */
+#include <inttypes.h>
+
 #include "proto/resp/library.h"
 #include "ringctl/backup/walk.h"
-#include "ringctl/import/rdb_file.h"
+#include "ringctl/import/rdb_load.h"
 #include "ringctl/progress.h"
 #include "ringctl/verify/lookup.h"
 #include "ringctl/verify/verify.h"
@@ -226,8 +228,15 @@ collect_side(void *verification, unsigned side)
 void
 collect_servers(struct verification *v)
 {
-	if (v->crawl->libraries.len > 0)
-		add_libraries(v, SIDE_SOURCE, buffer_bytes(&v->crawl->libraries));
+	if (v->crawl->libraries.payload.len > 0)
+		add_libraries(v, SIDE_SOURCE, buffer_bytes(&v->crawl->libraries.payload));
+	if (v->crawl->libraries.lost > 0)
+		findings_add(&v->findings, DIFFERENCE_UNREADABLE,
+		    &(struct pair){.database = LEDGER_LIBRARIES,
+			.key = SLICE_LITERAL("libraries of functions"),
+			.sides = {{.type = FINGERPRINT_UNREADABLE},
+			    {.type = FINGERPRINT_UNREADABLE}}},
+		    0);
 	progress_begin("verify");
 	progress_expect(PROGRESS_ITEMS, v->crawl->keys);
 	in_parallel(SIDES, collect_side, v);
@@ -250,7 +259,11 @@ add_record(struct tally *t, enum rdb_record_kind kind, const struct rdb_record *
 {
 	const struct import_item *item = &record->item;
 
-	if (kind == RDB_RECORD_KEY || (record->skip == SKIP_DATABASE && t->v->o->has_redis_db))
+	if (kind == RDB_RECORD_SKIPPED &&
+	    (record->skip == SKIP_GONE ||
+		(item->expires_ms != 0 && item->expires_ms <= t->v->started_ms)))
+		t->keys++;
+	else if (kind == RDB_RECORD_KEY || (record->skip == SKIP_DATABASE && t->v->o->has_redis_db))
 		add_item(t, item);
 	else if (kind == RDB_RECORD_SKIPPED && item->database >= KEY_DATABASES &&
 	    !t->v->o->has_redis_db)
@@ -286,17 +299,24 @@ collect_rdb(struct tally *t, struct file_input *in)
 		(void)snprintf(text, sizeof(text), "%s: %s", json_string_value(in->name),
 		    rdb_file_error(file));
 		verify_fail(t->v, STATUS_REFUSED, text);
-	} else if (rdb_file_rest(file).len > 0 && rdb_file_rest(file).ptr[0] == '*') {
-		verify_fail(
-		    t->v, STATUS_REFUSED, "this is an AOF file, whose commands verify cannot read");
+	} else if (rdb_has_trailer(file, in->fd)) {
+		(void)snprintf(text, sizeof(text),
+		    "%s: the RDB file ends at byte %" PRIu64
+		    ", and other data follows. " VERIFY_NO_AOF,
+		    json_string_value(in->name), rdb_file_offset(file));
+		verify_fail(t->v, STATUS_REFUSED, text);
 	}
 	rdb_file_free(&file);
 }
 
+/* A line has flags, even if its key is one of Redis. */
 static void
 put_line(void *tally, const struct import_item *item)
 {
-	add_item(tally, item);
+	struct import_item line = *item;
+
+	line.is_redis = false;
+	add_item(tally, &line);
 }
 
 static void
@@ -327,7 +347,7 @@ collect_file(struct verification *v, struct file_input *in)
 {
 	struct tally t = {.v = v, .side = SIDE_SOURCE};
 
-	if (rdb_file_has_magic(file_head(in)))
+	if (in->is_rdb)
 		collect_rdb(&t, in);
 	else
 		collect_lines(&t, in);

@@ -170,6 +170,18 @@ fingerprint_compare_content(
 								    : DIFFERENCE_NONE;
 }
 
+/* Whether one side has an expiry that the other cannot hold. Ringcache shortens it to 17 years of
+ * uptime, and the protocol of memcached to January 2038. */
+static bool
+is_shortened(uint64_t ours, uint64_t theirs, const struct tolerance *t, uint64_t now_ms)
+{
+	const uint64_t decade_ms = UINT64_C(3650) * 86400000, last_ms = INT32_MAX * UINT64_C(1000);
+	const uint64_t earlier = ours < theirs ? ours : theirs;
+
+	return (earlier == ours && ours > now_ms + decade_ms) ||
+	    (earlier + t->expiry_ms >= last_ms && earlier <= last_ms + t->expiry_ms);
+}
+
 static bool
 expire_alike(const struct fingerprint *source, const struct fingerprint *cluster,
     const struct tolerance *t, uint64_t now_ms)
@@ -178,6 +190,8 @@ expire_alike(const struct fingerprint *source, const struct fingerprint *cluster
 
 	if (ours == 0)
 		return theirs == 0;
+	if (theirs != 0 && is_shortened(ours, theirs, t, now_ms))
+		return true;
 	if (theirs != 0 && ours > theirs + t->expiry_ms)
 		return false;
 	if (t->max_ttl_ms > 0 && ours <= now_ms + t->max_ttl_ms + t->expiry_ms)

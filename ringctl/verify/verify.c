@@ -2,7 +2,6 @@
 #include "ringctl/verify/verify.h"
 
 #include "base/quantity.h"
-#include "ringctl/import/rdb_file.h"
 #include "ringctl/progress.h"
 
 /* memcached reports TTLs in seconds, and its clock ticks once a second, or less often under load. */
@@ -148,7 +147,7 @@ verify_servers(
 	v.crawl = &crawl;
 	v.only_memcached = url->protocol == URL_MEMCACHED;
 	v.has_libraries =
-	    url->protocol == URL_REDIS && !url->has_database && !crawl.hides_libraries;
+	    url->protocol == URL_REDIS && !url->has_database && !crawl.libraries.are_hidden;
 	if (url->has_database && !o->has_redis_db) {
 		v.has_database = true;
 		v.database = url->database;
@@ -165,7 +164,7 @@ verify_file(const struct options *o, struct file_input *in, enum status *status)
 	struct verification v;
 
 	begin(&v, o);
-	v.has_libraries = !o->has_redis_db && rdb_file_has_magic(file_head(in));
+	v.has_libraries = !o->has_redis_db && in->is_rdb;
 	collect_file(&v, in);
 	return finish(&v, status);
 }

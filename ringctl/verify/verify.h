@@ -13,6 +13,10 @@
 #include "ringctl/import/file.h"
 #include "ringctl/verify/ledger.h"
 
+#define VERIFY_NO_AOF                                                                                 \
+	"Only a server can tell what the commands of an AOF result in: start Redis with it, and run " \
+	"ringctl verify redis://HOST:PORT"
+
 /* Return the result of the command. They die if the source or the cluster cannot be reached. */
 json_t *verify_servers(
     const struct options *o, const struct upstream_settings *settings, enum status *status);

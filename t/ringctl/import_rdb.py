@@ -177,6 +177,16 @@ class Import(unittest.TestCase):
         self.run_import(flipped, "--dry-run", status=1, says="checksum")
         self.run_import(flipped, piped=True, status=1, says="checksum.*already received 2 keys")
 
+    def test_the_name_tells_the_format_if_the_head_is_lost(self):
+        self.file = self.file.with_name("dump.rdb")
+        for data in b"", b"RED", bytes(4096), b"XEDIS0009\xff" + bytes(8):
+            self.run_import(data, status=1, says=r"at byte \d\. No key of it was imported")
+        self.assertEqual(self.run_import(b'{"key": "a", "value": "b"}')["imported"], 1)
+
+    def test_an_aux_field_between_an_expiry_and_its_key(self):
+        self.run_import(b"REDIS0009\xfc" + LATER.to_bytes(8, "little") + b"\xfa\x0bmvcc-tstamp\0011" + b"\0\1a\1v\0\1b\1v\xff" + bytes(8))
+        self.assertEqual([self.target.call("TTL", key) > 0 for key in "ab"], [True, False])
+
     def test_what_surrounds_a_file(self):
         data = (STORED / "redis-6.2").read_bytes()
         self.run_import(gzip.compress(data), status=1, says=re.escape("gzip -dc FILE | ringctl import -"))

@@ -233,6 +233,12 @@ class Files(Case):
         for server in back, redis, self.load(self.directory / "large.rdb"):
             self.assertTrue(write(server, reads) == write(self.source, reads))
 
+    @full_test
+    def test_a_line_that_an_import_would_refuse_fails(self):
+        self.source = self.ringcached("-m", "600", "-I", "64m")
+        write(self.source, [("RPUSH", "wide", b"\1" * (45 << 20))])
+        self.export("--dry-run", self.directory / "wide.jsonl", status=1, says="key wide has a line of more than 256 MiB")
+
 
 class ToRedis(Case):
     def test_every_type_with_and_without_restore(self):

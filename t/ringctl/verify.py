@@ -165,6 +165,42 @@ class Verify(Case):
         self.verify(path, finds={"relative": "expiry", "flags": "flags", "hash": "field_expiry"})
         self.assertFalse(self.verify(self.file("bad.jsonl", b"{"), status=1, says="bad.jsonl:1")["complete"])
 
+    def test_typed_lines_have_flags(self):
+        path = self.file("items.jsonl", b'{"key": "k", "db": 0, "type": "string", "flags": 1, "value": "v"}')
+        put(self.target, b"k", b"v", 2)
+        self.verify(path, finds={"k": "flags"})
+
+    def test_distant_expiries(self):
+        times = {"20 years": LATER + 20 * 365 * 86400000, "300 years": LATER + 9999999999000, "the last": 2**63 - 1}
+        source = self.source([("SET", key, "v", "PXAT", at) for key, at in times.items()])
+        for argument in source.url, self.saved(source):
+            self.cluster.call("FLUSHALL")
+            self.run_import("--strict", argument)
+            self.verify(argument)
+        old = url("memcached", self.memcached())
+        self.ringctl("export", old, status=0)
+        self.verify(old)
+        self.cluster.pipeline([("PERSIST", "20 years"), ("EXPIRE", "the last", 365 * 86400)])
+        self.verify(argument, finds={"20 years": "expiry", "the last": "expiry"})
+
+    def test_what_redis_would_not_load_is_no_difference(self):
+        empty_set, expired_module = b"\2\1s\0", b"\xfc" + (1000).to_bytes(8, "little") + b"\7\1m\1\0"
+        self.verify(self.file("dump.rdb", b"REDIS0009" + empty_set + expired_module + b"\xff" + bytes(8)))
+
+    def test_a_file_is_read_to_its_end_or_refused(self):
+        empty, command = b"REDIS0009\xff" + bytes(8), b"*2\r\n$4\r\nINCR\r\n$1\r\nk\r\n"
+        for rest in empty, b"#TS:1\r\n" + command:
+            self.verify(self.file("dump.rdb", empty + rest), status=1, says="ends at byte 18, and other data follows")
+        self.verify(self.file("empty.rdb", b""), status=1, says="at byte 0")
+        for path in self.file("log", command), self.directory:
+            self.assertIn("start Redis with it", self.ringctl("verify", path, status=2).stderr)
+
+    def test_libraries_that_the_source_hides(self):
+        source = self.source([("FUNCTION", "LOAD", LIBRARY % ("a", "a", 1)), ("ACL", "SETUSER", "default", "-function")])
+        self.ringctl("import", source.url, status=0)
+        self.assertIn("lacks libraries of functions: 1", self.ringctl("import", "--strict", source.url, status=1).stderr)
+        self.verify(source.url, finds={"libraries of functions": "unreadable"})
+
     def test_what_expires_meanwhile_is_no_difference(self):
         soon = int(time.time() * 1000) + 300
         source = self.source([("SET", "theirs", "v", "PXAT", soon), ("HSET", "hash", "lasting", "v")])
