@@ -33,12 +33,6 @@ struct builder {
 	struct buffer pendings;        /* of the group, by ID */
 };
 
-static struct slice
-number_text(char text[NUMBER_U64_MAX_LEN], uint64_t number)
-{
-	return slice_of(text, (size_t)(number_format_u64(text, number) - text));
-}
-
 static void
 collect(struct builder *b, struct slice word)
 {

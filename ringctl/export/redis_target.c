@@ -174,12 +174,6 @@ step_after_success(struct redis_output *r, const struct entry *e)
 
 /* ---------------------------------------------------------------- requests */
 
-static struct slice
-number_text(char text[NUMBER_U64_MAX_LEN], uint64_t number)
-{
-	return slice_of(text, (size_t)(number_format_u64(text, number) - text));
-}
-
 /* A large key has its batch to itself, so its replies can be taken while it is sent. */
 static void
 emit(void *output, const struct slice *words, size_t count)

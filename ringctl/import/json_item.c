@@ -8,6 +8,7 @@
 
 #include "base/closest.h"
 #include "base/number.h"
+#include "base/number.h"
 #include "base/quantity.h"
 #include "base/text_file.h"
 #include "ringctl/import/decode.h"
@@ -46,10 +47,19 @@ json_item_refuse(struct json_item *j, const char *format, ...)
 	return false;
 }
 
-static struct slice
-text_of(json_t *string)
+int64_t
+json_whole_number(json_t *number)
 {
-	return slice_of(json_string_value(string), json_string_length(string));
+	const double real = json_real_value(number);
+	uint64_t parsed;
+
+	if (json_is_integer(number))
+		return json_integer_value(number) >= 0 ? json_integer_value(number) : -1;
+	if (json_is_real(number))
+		return real >= 0 && real < 0x1p63 && !(real > (double)(int64_t)real) ? (int64_t)real : -1;
+	if (json_is_string(number) && number_parse_u64(text_trimmed(json_text(number)), &parsed) && parsed <= INT64_MAX)
+		return (int64_t)parsed;
+	return -1;
 }
 
 /* An unknown field is an error: a misspelt "ttl" would make the item permanent. */
@@ -98,7 +108,7 @@ read_base64(struct json_item *j, json_t *field, enum field f, char **memory, str
 {
 	if ((*memory = malloc(json_string_length(field) + 3)) == NULL)
 		return json_item_refuse(j, "out of memory");
-	return (json_is_string(field) && decode_base64(text_of(field), *memory, out)) ||
+	return (json_is_string(field) && decode_base64(json_text(field), *memory, out)) ||
 	    json_item_refuse(j, "\"%s\" is not a valid base64 string", field_names[f]);
 }
 
@@ -107,7 +117,7 @@ static bool
 read_text(struct json_item *j, json_t *field, enum field f, char **memory, struct slice *out)
 {
 	if (json_is_string(field)) {
-		*out = text_of(field);
+		*out = json_text(field);
 		return true;
 	}
 	if (!json_is_integer(field))
@@ -151,7 +161,7 @@ read_number(json_t *field, const char *unit, uint32_t *out)
 		return !(real > *out);
 	}
 	if (!json_is_string(field) ||
-	    !quantity_parse(text_trimmed(text_of(field)), unit, unit, &number))
+	    !quantity_parse(text_trimmed(json_text(field)), unit, unit, &number))
 		return false;
 	*out = (uint32_t)number;
 	return number <= UINT32_MAX;
@@ -193,7 +203,7 @@ read_expires(struct json_item *j, json_t *field)
 static bool
 read_expiry(struct json_item *j, json_t **fields, uint64_t now_ms)
 {
-	const json_int_t ms = json_integer_value(fields[EXPIRES_MS]);
+	const int64_t ms = json_whole_number(fields[EXPIRES_MS]);
 
 	if ((fields[TTL] != NULL) + (fields[EXPIRES] != NULL) + (fields[EXPIRES_MS] != NULL) > 1)
 		return json_item_refuse(j, "use either \"ttl\" or \"expires\" or \"expires_ms\"");
@@ -202,7 +212,7 @@ read_expiry(struct json_item *j, json_t **fields, uint64_t now_ms)
 	if (fields[EXPIRES_MS] == NULL)
 		return fields[EXPIRES] == NULL || read_expires(j, fields[EXPIRES]);
 	j->item.expires_ms = (uint64_t)ms;
-	return (json_is_integer(fields[EXPIRES_MS]) && (ms == 0 || ms >= JSON_UNIX_MS_MIN)) ||
+	return ms == 0 || ms >= JSON_UNIX_MS_MIN ||
 	    json_item_refuse(
 		j, "\"expires_ms\" must be a Unix time in milliseconds, such as 1800000000000");
 }

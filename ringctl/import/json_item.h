@@ -42,6 +42,15 @@ struct json_item {
  * in J->error, if the line is invalid. J needs json_item_fini in either case. */
 bool json_item_init(struct json_item *j, struct slice line, uint64_t now_ms);
 
+static inline struct slice
+json_text(json_t *string)
+{
+	return slice_of(json_string_value(string), json_string_length(string));
+}
+
+/* Accepts 60, 60.0 and "60". Returns -1 for anything else, and for a negative number. */
+int64_t json_whole_number(json_t *number);
+
 /* Sets J->error, and returns false. */
 bool json_item_refuse(struct json_item *j, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

@@ -6,18 +6,13 @@
 #include <math.h>
 
 #include "base/number.h"
+#include "base/text_file.h"
 #include "proto/resp/double.h"
 #include "ringctl/import/decode.h"
 
 #define REFUSE(v, ...) json_item_refuse((v)->line, __VA_ARGS__)
 
 /* ---------------------------------------------------------------- strings and numbers */
-
-static struct slice
-text_of(json_t *string)
-{
-	return slice_of(json_string_value(string), json_string_length(string));
-}
 
 /* The result may be in v->decoded[WHICH]. */
 static bool
@@ -39,7 +34,7 @@ static bool
 read_string(struct json_value *v, json_t *string, unsigned which, struct slice *out)
 {
 	if (json_is_string(string))
-		return decode(v, text_of(string), which, out);
+		return decode(v, json_text(string), which, out);
 	if (!json_is_integer(string) || v->line->is_base64)
 		return REFUSE(
 		    v, "the members and values of a structure must be strings or integers");
@@ -55,15 +50,15 @@ read_count(struct json_value *v, json_t *number, const char *name, int64_t *out)
 {
 	if (number == NULL || json_is_null(number))
 		return true;
-	*out = json_integer_value(number);
-	return (json_is_integer(number) && *out >= 0) ||
+	*out = json_whole_number(number);
+	return *out >= 0 ||
 	    REFUSE(v, "\"%s\" must be a whole number, 0 or more", name);
 }
 
 static bool
 read_id(struct json_value *v, json_t *string, struct rdb_id *id)
 {
-	struct slice text = json_is_string(string) ? text_of(string) : SLICE_LITERAL("");
+	struct slice text = json_is_string(string) ? json_text(string) : SLICE_LITERAL("");
 
 	if (string == NULL)
 		return true;
@@ -112,16 +107,16 @@ read_score(struct json_value *v, json_t *score, double *out)
 {
 	*out = json_number_value(score);
 	return json_is_number(score) ||
-	    (json_is_string(score) && resp_parse_double(text_of(score), out)) ||
+	    (json_is_string(score) && resp_parse_double(text_trimmed(json_text(score)), out)) ||
 	    REFUSE(v, "a score must be a number, \"inf\" or \"-inf\"");
 }
 
 static bool
 read_field(struct json_value *v, json_t *value, json_t *deadline, struct rdb_event *e)
 {
-	if (deadline != NULL && json_integer_value(deadline) < JSON_UNIX_MS_MIN)
+	e->n.time_ms = deadline != NULL ? json_whole_number(deadline) : 0;
+	if (deadline != NULL && e->n.time_ms < JSON_UNIX_MS_MIN)
 		return REFUSE(v, "\"field_expires_ms\" must have Unix times in milliseconds");
-	e->n.time_ms = json_integer_value(deadline);
 	return read_string(v, value, 1, &e->value);
 }
 

@@ -203,6 +203,13 @@ class Files(Case):
         self.assertEqual(losses(json.loads(out)), {"invalid": ["cut", "headless", "empty", "s", "last"]})
         self.assertEqual(write(self.source, [("DBSIZE",), ("LRANGE", "whole", 0, -1), ("SCARD", "set")]), [2, [b"a", b"2"], 2])
 
+    def test_numbers_as_other_programs_write_them(self):
+        lines = [{"key": "h", "type": "hash", "value": {"a": 1, "b": 2}, "expires_ms": float(LATER), "field_expires_ms": {"a": str(LATER), "b": float(LATER)}},
+                 {"key": "z", "type": "zset", "value": {"a": " 1.5 "}, "expires_ms": str(LATER)}, {"key": "bad", "value": "", "expires_ms": LATER + 0.5}]
+        self.ringctl("import", "-", input="\n".join(map(json.dumps, lines)).encode(), status=1, says=':3: "expires_ms" must be')
+        self.assertEqual(write(self.source, [("PEXPIRETIME", "h"), ("PEXPIRETIME", "z"), ("HPEXPIRETIME", "h", "FIELDS", 2, "a", "b"), ("ZSCORE", "z", "a")]),
+                         [LATER, LATER, [LATER, LATER], b"1.5"])
+
     def test_other_files_are_safe(self):
         write(self.source, [("SET", "k" * 1000, "v" * 9000)])
         for name, foreign in ("dump.rdb", b"REDIS0010\xfa\x09redis-ver"), ("items.JSONL", b'{"key": "a", "value": "b"}\n'):
