@@ -27,25 +27,48 @@ static const struct reason {
 struct skips {
 	bool is_strict;
 	pthread_mutex_t lock; /* guards the rest */
-	FILE *file;           /* may be NULL */
-	int error;            /* of the first write that failed */
+	struct key_list list;
 	uint64_t counts[SKIP_COUNT];
 	json_t *names[SKIP_COUNT];
 };
 
+void
+key_list_init(struct key_list *l, const char *path, const char *option)
+{
+	int fd;
+
+	*l = (struct key_list){0};
+	if (path == NULL)
+		return;
+	if ((fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)) < 0)
+		die(STATUS_USAGE, "%s: cannot write %s: %s", option, path, strerror(errno));
+	l->file = allocated(fdopen(fd, "w"));
+}
+
+void
+key_list_add(struct key_list *l, json_t *line)
+{
+	if (l->file != NULL && l->error == 0 &&
+	    (json_dumpf(line, l->file, JSON_PRESERVE_ORDER | JSON_ENSURE_ASCII) != 0 ||
+		fputc('\n', l->file) == EOF))
+		l->error = errno;
+}
+
+int
+key_list_fini(struct key_list *l)
+{
+	if (l->file != NULL && fclose(l->file) != 0 && l->error == 0)
+		l->error = errno;
+	l->file = NULL;
+	return l->error;
+}
+
 struct skips *
 skips_new(const struct options *o)
 {
-	const char *path = option_text(o, OPTION_SKIPPED);
 	struct skips *s = allocated(calloc(1, sizeof(*s)));
 
-	if (path != NULL) {
-		const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-
-		if (fd < 0)
-			die(STATUS_USAGE, "--skipped: cannot write %s: %s", path, strerror(errno));
-		s->file = allocated(fdopen(fd, "w"));
-	}
+	key_list_init(&s->list, option_text(o, OPTION_SKIPPED), "--skipped");
 	s->is_strict = option_text(o, OPTION_STRICT) != NULL;
 	for (size_t i = 0; i < SKIP_COUNT; i++)
 		s->names[i] = allocated(json_array());
@@ -56,8 +79,7 @@ skips_new(const struct options *o)
 void
 skips_free(struct skips **s)
 {
-	if ((*s)->file != NULL)
-		(void)fclose((*s)->file);
+	(void)key_list_fini(&(*s)->list);
 	for (size_t i = 0; i < SKIP_COUNT; i++)
 		json_decref((*s)->names[i]);
 	(void)pthread_mutex_destroy(&(*s)->lock);
@@ -111,9 +133,7 @@ write_line(struct skips *s, enum skip why, unsigned db, struct slice key, bool i
 	skips_describe_key(line, db, key);
 	if (is_cut)
 		(void)json_object_set_new(line, "truncated", json_true());
-	if (json_dumpf(line, s->file, JSON_PRESERVE_ORDER | JSON_ENSURE_ASCII) != 0 ||
-	    fputc('\n', s->file) == EOF)
-		s->error = errno;
+	key_list_add(&s->list, line);
 	json_decref(line);
 }
 
@@ -126,7 +146,7 @@ add(struct skips *s, enum skip why, unsigned db, struct slice key, bool is_cut)
 	if (json_array_size(s->names[why]) < NAMES_MAX)
 		(void)json_array_append_new(
 		    s->names[why], is_cut ? text_of_head(db, key, true) : skips_key_text(db, key));
-	if (s->file != NULL && s->error == 0)
+	if (s->list.file != NULL)
 		write_line(s, why, db, key, is_cut);
 	(void)pthread_mutex_unlock(&s->lock);
 }
@@ -195,11 +215,9 @@ skips_report(struct skips *s, json_t *result, enum status *status)
 	}
 	(void)json_object_set_new(result, "skipped", skipped);
 	(void)json_object_set_new(result, "skipped_keys", names);
-	if (s->file != NULL && s->error == 0 && fflush(s->file) != 0)
-		s->error = errno;
-	if (s->error != 0) {
+	if (key_list_fini(&s->list) != 0) {
 		(void)snprintf(note, sizeof(note), "the file of --skipped is incomplete: %s",
-		    strerror(s->error));
+		    strerror(s->list.error));
 		fail(result, status, note);
 	}
 	if (s->is_strict && lost > 0) {

@@ -6,6 +6,8 @@
 #ifndef RINGCTL_SKIPS_H
 #define RINGCTL_SKIPS_H
 
+#include <stdio.h>
+
 #include "ringctl/import/item.h"
 #include "ringctl/ringctl.h"
 
@@ -33,6 +35,19 @@ void skips_report(struct skips *s, json_t *result, enum status *status);
 
 /* Prints what skips_report has added to RESULT. */
 void skips_print(json_t *result);
+
+/* The file of --skipped or --differences. Without that option, FILE is NULL and nothing is written. */
+struct key_list {
+	FILE *file;
+	int error; /* of the first write that failed */
+};
+
+/* Creates the file at PATH unless that is NULL, and dies with the name of OPTION if that fails. */
+void key_list_init(struct key_list *l, const char *path, const char *option);
+void key_list_add(struct key_list *l, json_t *line);
+
+/* Returns 0 or an errno. It may be called again. */
+int key_list_fini(struct key_list *l);
 
 /* Adds "db" and "key" to OBJECT, or "key_base64" if KEY is not UTF-8. */
 void skips_describe_key(json_t *object, unsigned db, struct slice key);

@@ -2,6 +2,7 @@
 #ifndef RINGCTL_EXPORT_CONVERT_H
 #define RINGCTL_EXPORT_CONVERT_H
 
+#include "base/number.h"
 #include "proto/resp/rdb_writer.h"
 #include "ringctl/export/export.h"
 

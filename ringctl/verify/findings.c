@@ -1,7 +1,4 @@
 /* ringctl/verify/findings.c: the differences that verify reports; see verify.h. */
-#include <errno.h>
-#include <fcntl.h>
-
 #include "ringctl/verify/verify.h"
 
 #define SHOWN_MAX 20u /* keys of each kind */
@@ -15,15 +12,8 @@ static const char *const names[] = {
 void
 findings_init(struct findings *f, const struct options *o)
 {
-	const char *path = option_text(o, OPTION_DIFFERENCES);
-	int fd;
-
 	*f = (struct findings){.keys = allocated(json_array())};
-	if (path == NULL)
-		return;
-	if ((fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)) < 0)
-		die(STATUS_USAGE, "--differences: cannot write %s: %s", path, strerror(errno));
-	f->file = allocated(fdopen(fd, "w"));
+	key_list_init(&f->list, option_text(o, OPTION_DIFFERENCES), "--differences");
 }
 
 void
@@ -34,7 +24,7 @@ findings_add(struct findings *f, enum difference kind, const struct pair *pair, 
 	json_t *line;
 
 	ASSERT(kind < DIFFERENCE_COUNT);
-	if (++f->counts[kind] > SHOWN_MAX && f->file == NULL)
+	if (++f->counts[kind] > SHOWN_MAX && f->list.file == NULL)
 		return;
 	line = allocated(json_pack("{s:s, s:s, s:s}", "difference", names[kind], "source",
 	    fingerprint_describe(source, &pair->sides[SIDE_SOURCE], kind, now_ms), "cluster",
@@ -43,10 +33,7 @@ findings_add(struct findings *f, enum difference kind, const struct pair *pair, 
 		(void)json_object_set_new(line, "library", json_of(pair->key));
 	else
 		skips_describe_key(line, database, pair->key);
-	if (f->file != NULL && f->error == 0 &&
-	    (json_dumpf(line, f->file, JSON_PRESERVE_ORDER | JSON_ENSURE_ASCII) != 0 ||
-		fputc('\n', f->file) == EOF))
-		f->error = errno;
+	key_list_add(&f->list, line);
 	if (f->counts[kind] <= SHOWN_MAX) {
 		(void)json_object_del(line, "key_base64");
 		(void)json_object_del(line, "key");
@@ -69,7 +56,5 @@ findings_report(struct findings *f, json_t *result)
 	(void)json_object_set_new(result, "differences", json_integer((json_int_t)total));
 	(void)json_object_set_new(result, "counts", counts);
 	(void)json_object_set_new(result, "keys", f->keys);
-	if (f->file != NULL && fclose(f->file) != 0 && f->error == 0)
-		f->error = errno;
-	return f->error;
+	return key_list_fini(&f->list);
 }

@@ -11,6 +11,7 @@
 #include "ringctl/fleet.h"
 #include "ringctl/import/crawl.h"
 #include "ringctl/import/file.h"
+#include "ringctl/skips.h"
 #include "ringctl/verify/ledger.h"
 
 #define VERIFY_NO_AOF                                                                                 \
@@ -25,8 +26,7 @@ json_t *verify_file(const struct options *o, struct file_input *in, enum status 
 /* ---------------------------------------------------------------- between the files */
 
 struct findings {
-	FILE *file; /* of --differences, or NULL */
-	int error;  /* of the first write that failed */
+	struct key_list list;
 	uint64_t counts[DIFFERENCE_COUNT];
 	json_t *keys; /* the first of each kind */
 };
