@@ -146,7 +146,7 @@ convert_stream(struct converter *c, struct walk_item *item, enum rdb_version *ne
 		*needs = most;
 		if (!c->has_noted[most - RDB_REDIS_5])
 			progress_note("%s%s", losses[most - RDB_REDIS_5],
-			    c->x->release.number == 0 ? "; --for=redis-7.2 keeps it" : "");
+			    c->x->release.number == 0 ? "; --release=redis-7.2 keeps it" : "");
 		c->has_noted[most - RDB_REDIS_5] = true;
 	}
 	encode(c, item, 0, types[*needs - RDB_REDIS_5], 0);

@@ -193,12 +193,12 @@ choose_file(struct exporter *x, const char *path)
 static const struct target_type *
 choose_target(struct exporter *x, char *where)
 {
-	const char *release = option_text(x->o, OPTION_FOR);
+	const char *release = option_text(x->o, OPTION_RELEASE);
 	const struct target_type *type;
 
 	if (release != NULL && !release_parse(slice_of_string(release), &x->release))
 		die(STATUS_USAGE,
-		    "invalid --for %s: expected a release from redis-5 on, such as redis-7.0, redis-8 "
+		    "invalid --release %s: expected a release from redis-5 on, such as redis-7.0, redis-8 "
 		    "or valkey-9",
 		    release);
 	if (url_has_scheme(slice_of_string(where))) {
@@ -208,7 +208,7 @@ choose_target(struct exporter *x, char *where)
 		type = choose_file(x, where);
 	}
 	if (release != NULL && type != &rdb_target && type != &redis_target)
-		die(STATUS_USAGE, "--for applies only to RDB files and redis://");
+		die(STATUS_USAGE, "--release applies only to RDB files and redis://");
 	return type;
 }
 

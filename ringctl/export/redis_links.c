@@ -224,7 +224,7 @@ redis_links_init(struct redis_links *l, struct exporter *x)
 	if (x->release.number == 0) {
 		x->release.number = RELEASE(5, 0);
 		progress_note(
-		    "%s does not report its release, so the export assumes Redis 5; --for "
+		    "%s does not report its release, so the export assumes Redis 5; --release "
 		    "names a later one",
 		    l->first->server.name);
 	} else if (x->release.number < RELEASE(5, 0)) {

@@ -8,7 +8,6 @@
 
 #include "base/closest.h"
 #include "base/number.h"
-#include "base/number.h"
 #include "base/quantity.h"
 #include "base/text_file.h"
 #include "ringctl/import/decode.h"
@@ -56,8 +55,10 @@ json_whole_number(json_t *number)
 	if (json_is_integer(number))
 		return json_integer_value(number) >= 0 ? json_integer_value(number) : -1;
 	if (json_is_real(number))
-		return real >= 0 && real < 0x1p63 && !(real > (double)(int64_t)real) ? (int64_t)real : -1;
-	if (json_is_string(number) && number_parse_u64(text_trimmed(json_text(number)), &parsed) && parsed <= INT64_MAX)
+		return real >= 0 && real < 0x1p63 && !(real > (double)(int64_t)real) ? (int64_t)real
+										     : -1;
+	if (json_is_string(number) && number_parse_u64(text_trimmed(json_text(number)), &parsed) &&
+	    parsed <= INT64_MAX)
 		return (int64_t)parsed;
 	return -1;
 }

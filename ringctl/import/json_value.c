@@ -51,8 +51,7 @@ read_count(struct json_value *v, json_t *number, const char *name, int64_t *out)
 	if (number == NULL || json_is_null(number))
 		return true;
 	*out = json_whole_number(number);
-	return *out >= 0 ||
-	    REFUSE(v, "\"%s\" must be a whole number, 0 or more", name);
+	return *out >= 0 || REFUSE(v, "\"%s\" must be a whole number, 0 or more", name);
 }
 
 static bool

@@ -86,7 +86,7 @@ OPTION('k', "source-key", "FILE", SOME, "import verify",
     "private key for --source-cert (default: read from the certificate file)")
 LONG_OPTION(FORMAT, "format", "rdb|jsonl", "export",
     "export: the format of FILE (default: by its extension; jsonl for -)")
-LONG_OPTION(FOR, "for", "RELEASE", "export",
+LONG_OPTION(RELEASE, "release", "RELEASE", "export",
     "export: the release that gets the data, such as redis-6.2, redis-8 or valkey-9")
 LONG_OPTION(EXISTING, "existing", "ACTION", "export",
     "export: if the target has keys, flush them all, replace those of the same name, or keep them")

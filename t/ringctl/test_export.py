@@ -130,7 +130,7 @@ class Files(Case):
     def test_every_type_goes_through_an_rdb_file_and_back(self):
         expected, path = self.fill(), self.directory / "dump.rdb"
         write(self.source, [] if IS_OLD else [("FUNCTION", "LOAD", LIBRARY)])
-        result = self.export("--strict", "--for", RELEASE, path)
+        result = self.export("--strict", "--release", RELEASE, path)
         self.assertEqual(result["exported"], KEYS + EVERY_TYPE_KEYS)
         self.assertEqual(path.stat().st_mode & 0o777, 0o600)
         redis = self.load(path)
@@ -144,11 +144,11 @@ class Files(Case):
     def test_the_version_is_the_oldest_that_holds_the_data(self):
         path = self.directory / "dump.rdb"
         write(self.source, [("SET", "a", "b"), ("XADD", "s", "1-1", "a", "b")])
-        self.assertIn(b"RDB version 9, for Redis 5", self.ringctl("export", "--for=valkey-9", path))
+        self.assertIn(b"RDB version 9, for Redis 5", self.ringctl("export", "--release=valkey-9", path))
         self.assertEqual(len(contents(self.load(path))), 2)
         write(self.source, [("FUNCTION", "LOAD", LIBRARY)])
         self.assertEqual(self.export(path)["rdb_version"], 10)
-        self.assertEqual(losses(self.export("--for=Redis 6.2", "--strict", path, status=1)), {"libraries_lost": ["greeter"]})
+        self.assertEqual(losses(self.export("--release=Redis 6.2", "--strict", path, status=1)), {"libraries_lost": ["greeter"]})
         self.assertEqual(self.ringctl("export", "--format=rdb", "-")[:9], b"REDIS0010")
 
     def test_ttls_of_fields_and_flags_are_kept_or_reported(self):
@@ -157,13 +157,13 @@ class Files(Case):
                             ("HPEXPIREAT", "some", LATER + 70000, "FIELDS", 1, "c"), ("HSET", "all", "a", 1), ("HPEXPIREAT", "all", LATER, "FIELDS", 1, "a")])
         deadlines = [("HPEXPIRETIME", "some", "FIELDS", 3, "a", "b", "c")]
         for release, magic in ("redis-8", b"REDIS0012"), ("valkey-9", b"VALKEY080"):
-            self.export("--strict", "--for", release, path)
+            self.export("--strict", "--release", release, path)
             self.assertEqual(path.read_bytes()[:9], magic)
             back = self.ringcached()
             self.ringctl("import", path, server=back)
             self.assertEqual(write(back, deadlines), [[LATER, -1, LATER + 70000]])
         if HAS_FIELD_TTLS:
-            self.export("--strict", "--for", RELEASE, path)
+            self.export("--strict", "--release", RELEASE, path)
             self.assertEqual(self.load(path).pipeline(deadlines), [[LATER, -1, LATER + 70000]])
             for redis in self.redis(), self.redis("--rename-command", "RESTORE", ""):
                 self.export("--strict", redis.url)
@@ -225,7 +225,7 @@ class Files(Case):
             path.unlink()
         self.export("--format=rdb", "/dev/full", status=1, says="No space left")
         self.export(self.directory / "dump", status=2, says="--format")
-        self.export("--for=redis-4", self.directory / "dump.rdb", status=2, says="invalid --for")
+        self.export("--release=redis-4", self.directory / "dump.rdb", status=2, says="invalid --release")
 
     @full_test
     def test_structures_above_the_limit_of_a_reply(self):
@@ -406,7 +406,7 @@ class FromACluster(Case):
         before = epoch()
         testlib.wait_for(confirmed, "items on their replicas")
         self.export(f"redis://127.0.0.1:{cluster.nodes[1].port}", server=cluster.nodes[0], status=2, says="the cluster itself")
-        with subprocess.Popen(backups.command(cluster.nodes[0].port, "--json", "export", f"--for={RELEASE}", "-"),
+        with subprocess.Popen(backups.command(cluster.nodes[0].port, "--json", "export", f"--release={RELEASE}", "-"),
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE) as export:
             data = export.stdout.read(sized(1 << 20, 24 << 20))
             cluster.nodes.pop(0).kill()
