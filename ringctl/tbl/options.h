@@ -89,7 +89,7 @@ LONG_OPTION(FORMAT, "format", "rdb|jsonl", "export",
 LONG_OPTION(RELEASE, "release", "RELEASE", "export",
     "export: the release that gets the data, such as redis-6.2, redis-8 or valkey-9")
 LONG_OPTION(EXISTING, "existing", "ACTION", "export",
-    "export: if the target has keys, flush them all, replace those of the same name, or keep them")
+    "export: what to do if the target has keys: flush, replace or keep")
 LONG_OPTION(TARGET_HASH, "target-hash", "NAME", "export",
     "export: the clients' hashing over a pool of memcached, as for --warm-hash")
 LONG_OPTION(TARGET_USER, "target-user", "FILE", "export",
