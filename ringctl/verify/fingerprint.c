@@ -8,6 +8,9 @@
 #include "proto/resp/rdb.h"
 #include "server/resp/hll/hll.h"
 
+/* If a field expires between the readings of a hash, only those that live this long are compared. */
+#define LASTING_MS UINT64_C(3600000)
+
 /* ---------------------------------------------------------------- digests */
 
 static uint64_t
@@ -62,6 +65,8 @@ add_member(struct fingerprint *f, const struct rdb_event *e, uint64_t cutoff_ms)
 		return;
 	}
 	f->details += mix_numbers(digest, deadline, 0);
+	if (deadline > cutoff_ms + LASTING_MS)
+		f->lasting += mix_numbers(digest, deadline, 0);
 	if (f->first_deadline_ms == 0 || deadline < f->first_deadline_ms)
 		f->first_deadline_ms = deadline;
 	if (deadline > f->last_deadline_ms)

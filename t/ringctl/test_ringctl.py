@@ -266,7 +266,7 @@ class Commands(unittest.TestCase):
         status, out, _ = ringctl(self.ports[1], "get", "bytes")
         self.assertEqual((status, out.encode("latin-1")), (0, value + b"\n"))
         status, out, err = ringctl(self.ports[1], "--json", "get", "bytes")
-        self.assertEqual((status, out), (1, ""))
+        self.assertEqual((status, json.loads(out)["status"]), (1, 1))
         self.assertIn("JSON", err)
         status, out, err = ringctl(self.ports[0], "set", "large", "-", data=b"x" * (2 << 20))
         self.assertEqual((status, out), (1, ""))

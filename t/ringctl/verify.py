@@ -208,6 +208,17 @@ class Verify(Case):
                                *[("HPEXPIREAT", key, soon, "FIELDS", 1, "brief") for key in ("hash", "all")]])
         self.verify("--ttl-tolerance=0", source.url)
 
+    def test_a_field_that_expires_meanwhile_hides_no_other(self):
+        soon = int(time.time() * 1000) + 300
+        self.cluster.pipeline([("HSET", "h", "brief", "v", "long", "other"), ("HPEXPIREAT", "h", LATER, "FIELDS", 1, "long"),
+                               ("HPEXPIREAT", "h", soon, "FIELDS", 1, "brief")])
+        line = {"key": "h", "type": "hash", "value": {"brief": "v", "long": "v"}, "field_expires_ms": {"brief": soon, "long": LATER}}
+        with subprocess.Popen([testlib.ringctl_path(), "-s", f"127.0.0.1:{self.server.port}", "verify", "-"],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+            print(json.dumps(line), file=process.stdin, flush=True)
+            testlib.wait_for(lambda: time.time() * 1000 > soon, "the field to expire")
+            self.assertIn("1 with another value", process.communicate()[0])
+
     def test_a_cluster_that_lags_is_checked_again(self):
         source = self.source([("MSET", "late", "new", "busy", 0)])
         self.cluster.call("MSET", "late", "old", "deleted", "old")
