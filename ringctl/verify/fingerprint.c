@@ -95,8 +95,8 @@ add_to_stream(struct fingerprint *f, const struct rdb_event *e, struct owners *o
 		f->details +=
 		    mix_numbers(mix_numbers(owners->group + 1, id.ms, id.seq), e->n.count, 0);
 	} else if (e->kind == RDB_CONSUMER) {
+		/* It counts only through its entries: Redis does not replicate one that only polls. */
 		owners->consumer = mix(owners->group + 2, e->name);
-		f->details += owners->consumer;
 	} else if (e->kind == RDB_OWNED) {
 		f->details += mix_numbers(owners->consumer, id.ms, id.seq);
 	}

@@ -51,7 +51,7 @@ CHANGES = [
     ("stream", "value", [("XSETID", K, "9-9")]),
     ("stream", "groups", [("XGROUP", "CREATE", K, "other", 0)]),
     ("stream", "groups", [("XGROUP", "SETID", K, "g", "2-1")]),
-    ("stream", "groups", [("XGROUP", "DELCONSUMER", K, "g", "bob")]),
+    ("stream", None, [("XGROUP", "DELCONSUMER", K, "g", "bob")]),
     ("stream", "groups", [("XACK", K, "g", "1-1")]),
     ("stream", "groups", [("XCLAIM", K, "g", "bob", 0, "1-1", "JUSTID")]),
     ("stream", "groups", [("XCLAIM", K, "g", "ada", 0, "1-1", "RETRYCOUNT", 7)]),
