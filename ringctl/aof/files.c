@@ -8,6 +8,7 @@
 #include "ringctl/aof/impl.h"
 #include "ringctl/buffer.h"
 #include "ringctl/import/rdb_file.h"
+#include "ringctl/import/spool.h"
 #include "ringctl/key_text.h"
 
 #define COPY_BYTES ((size_t)64 << 10)
@@ -85,16 +86,11 @@ shown(const char *path)
 FILE *
 aof_temporary_file(void)
 {
-	const char *given = getenv("TMPDIR");
-	const char *directory = given != NULL && given[0] != '\0' ? given : "/tmp";
-	char *path = join(directory, "ringctl-XXXXXX");
-	const int fd = mkostemp(path, O_CLOEXEC);
+	const int fd = spool_open_file();
 
 	if (fd < 0)
 		die(STATUS_REFUSED, "cannot create a temporary file in %s: %s; set TMPDIR",
-		    shown(directory), strerror(errno));
-	(void)unlink(path);
-	free(path);
+		    shown(spool_directory()), strerror(errno));
 	return allocated(fdopen(fd, "w+"));
 }
 

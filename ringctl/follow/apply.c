@@ -8,7 +8,7 @@
 #define RESTED_MS   100u
 #define INPUT_BYTES ((size_t)1 << 20) /* that are kept for the next commands */
 
-enum effect { EFFECT_NONE, EFFECT_DELETION, EFFECT_WRITE };
+enum effect { EFFECT_NONE, EFFECT_EXPIRY, EFFECT_WRITE };
 
 bool
 applier_owns(const struct applier *a, struct slice key)
@@ -62,7 +62,6 @@ applier_count(struct applier *a)
 	crew_lock(c);
 	c->totals.keys += a->news.keys;
 	c->totals.stripped += a->news.stripped;
-	c->totals.unconfirmed += a->news.unconfirmed;
 	c->totals.commands += a->news.commands;
 	c->totals.repairs += a->news.repairs;
 	crew_unlock(c);
@@ -136,14 +135,19 @@ is_one_of(struct slice word, const char *const *names)
 #define IS_ONE_OF(word, ...) is_one_of((word), (const char *const[]){__VA_ARGS__, NULL})
 
 static enum effect
-effect_of(const struct applier *a, struct slice name)
+effect_of(const struct applier *a, const struct slice *argv, uint32_t argc)
 {
+	const struct slice name = argv[0];
+
 	if (IS_ONE_OF(name, "select", "multi", "exec", "ping", "replconf", "publish", "spublish"))
 		return EFFECT_NONE;
 	if (!applier_follows(a, a->database) &&
 	    !IS_ONE_OF(name, "flushall", "swapdb", "move", "copy", "function"))
 		return EFFECT_NONE;
-	return IS_ONE_OF(name, "del", "unlink", "hdel") ? EFFECT_DELETION : EFFECT_WRITE;
+	if (argc > 1 && IS_ONE_OF(name, "del", "unlink", "hdel") &&
+	    replay_may_be_due(a->replay, a->database, argv[1]))
+		return EFFECT_EXPIRY;
+	return EFFECT_WRITE;
 }
 
 /* Whether the command is for a slot that the primary is importing. Its keys share one slot. */
@@ -164,11 +168,11 @@ is_foreign(const struct applier *a, unsigned op, const struct slice *argv, uint3
 static bool
 may_apply(struct applier *a, unsigned op, const struct slice *argv, uint32_t argc)
 {
-	const enum effect effect = effect_of(a, argv[0]);
+	const enum effect effect = effect_of(a, argv, argc);
 
 	if (effect == EFFECT_NONE)
 		return true;
-	if (is_foreign(a, op, argv, argc) || (effect == EFFECT_DELETION && !may_delete(a)))
+	if (is_foreign(a, op, argv, argc) || (effect == EFFECT_EXPIRY && !may_delete(a)))
 		return false;
 	if (effect == EFFECT_WRITE) {
 		if (!applier_begin_writing(a)) {
@@ -333,6 +337,9 @@ applier_run(void *shard)
 		else
 			step(&a);
 	}
+	/* A batch in flight could overtake the snapshot of the shard that takes over the slots. */
+	if (!crew_has_failed(a.shard->crew))
+		replay_flush(a.replay);
 	leave(&a);
 	replay_free(&a.replay);
 	repairs_free(&a.repairs);

@@ -2,9 +2,7 @@
 #include "ringctl/follow/backlog.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <pthread.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "ringctl/buffer.h"
@@ -34,13 +32,10 @@ struct backlog *
 backlog_new(uint64_t limit)
 {
 	struct backlog *b = allocated(calloc(1, sizeof(*b)));
-	char *path;
 
 	ASSERT(limit >= BACKLOG_LIMIT_MIN);
-	path = allocated(asprintf(&path, "%s/ringctl-XXXXXX", spool_directory()) < 0 ? NULL : path);
-	if ((b->fd = mkostemp(path, O_CLOEXEC)) < 0 || unlink(path) != 0)
+	if ((b->fd = spool_open_file()) < 0)
 		fail(errno);
-	free(path);
 	b->limit = limit;
 	(void)pthread_mutex_init(&b->lock, NULL);
 	(void)pthread_cond_init(&b->filled, NULL);

@@ -1,6 +1,7 @@
 /* ringctl/follow/follow.c: the main thread. In each round it asks the source for its offsets, checks
  * the target, waits briefly for the shards, and shows the lag. After a signal it *drains*: the rounds
- * go on until the copy is complete, or cannot become so. */
+ * go on until the copy is complete, or cannot become so. While the source answers, only a signal leads
+ * to success: ringctl cannot know that the source's writers have stopped for good. */
 #include "ringctl/follow/follow.h"
 
 #include <inttypes.h>
@@ -41,8 +42,9 @@ struct follower {
 
 	/* For finding other writers in the target. */
 	bool guards;
-	bool was_resting; /* no applier was writing when the last check began */
-	uint64_t bursts;  /* at that time */
+	bool was_resting;     /* no applier was writing when the last check began */
+	uint64_t bursts;      /* at that time */
+	bool has_handed_over; /* the copy was complete when they began; the target is theirs now */
 
 	uint64_t drain_ms; /* when the drain began; 0: it has not */
 	bool has_noted_drain;
@@ -148,13 +150,6 @@ ask_source(struct follower *f)
 
 /* ---------------------------------------------------------------- the target */
 
-static void
-begin_drain(struct follower *f)
-{
-	if (f->drain_ms == 0)
-		f->drain_ms = monotonic_ms();
-}
-
 /* The statistics of writes cover all databases, so they tell nothing in a shared target. */
 static void
 notice_writers(struct follower *f)
@@ -165,33 +160,36 @@ notice_writers(struct follower *f)
 			      "when clients are repointed; stop ringctl before you repoint them");
 		return;
 	}
-	progress_note("another client writes to the target, so ringctl stops: the source's "
-		      "deletions of expired keys would hit that client's data");
+	progress_note("another client writes to the target, so ringctl copies nothing more. Stop "
+		      "ringctl if that is the switch; it fails if the source gets another write");
 	crew_lock(&f->crew);
 	f->crew.is_switched = true;
 	crew_unlock(&f->crew);
-	begin_drain(f);
 }
 
 static void
-check_target(struct follower *f)
+check_target(struct follower *f, bool is_thorough)
 {
 	struct crew *c = &f->crew;
 	const uint64_t began = monotonic_ms(), bursts_before = f->bursts;
 	const bool was_resting = f->was_resting;
-	struct findings found;
+	struct findings found = {0};
 	bool has_rested;
 
 	crew_lock(c);
 	f->was_resting = c->writing == 0;
 	f->bursts = c->bursts;
 	crew_unlock(c);
-	found = watch_poll(f->watch);
+	if (!f->has_handed_over)
+		found = watch_poll(f->watch, is_thorough);
 	crew_lock(c);
 	has_rested = was_resting && c->bursts == bursts_before;
 	crew_unlock(c);
 	f->is_target_down = found.is_down;
-	if (f->guards && has_rested && found.writes > 0)
+	if (found.was_flushed || (f->guards && has_rested && found.database_flushes > 0))
+		crew_fail(
+		    c, STATUS_REFUSED, "another client has flushed or swapped the target's keys");
+	else if (f->guards && has_rested && found.writes > 0)
 		notice_writers(f);
 	if (found.evictions > 0)
 		crew_fail(c, STATUS_REFUSED,
@@ -273,25 +271,33 @@ measure(struct follower *f, enum state source, unsigned wait_ms)
 	return has_written;
 }
 
-/* The target is checked after the last write, which may have evicted a key. */
+/* The target is checked after the last write, which may have evicted a key, and thoroughly before the
+ * copy counts as complete. */
 static void
 run_round(struct follower *f)
 {
 	const enum state source = ask_source(f);
+	bool is_switched, may_be_last;
 
-	check_target(f);
-	if (measure(f, source, CATCH_UP_MS) && f->lag.state == STATE_SYNCED) {
-		check_target(f);
+	check_target(f, false);
+	is_switched = f->crew.is_switched;
+	may_be_last = f->drain_ms != 0 || is_switched;
+	if ((measure(f, source, CATCH_UP_MS) || may_be_last) && f->lag.state == STATE_SYNCED) {
+		check_target(f, may_be_last);
 		(void)measure(f, source, 0);
 	}
+	f->has_handed_over |= is_switched && f->lag.state == STATE_SYNCED;
+	if (is_switched && f->lag.doubtful > 0)
+		crew_fail(&f->crew, STATUS_REFUSED, "the target lacks keys of the source");
 	if (source != STATE_DISCONNECTED && !f->is_target_down)
 		f->answered_ms = monotonic_ms();
 }
 
 /* ---------------------------------------------------------------- the end */
 
-static void
-check_patience(struct follower *f)
+/* Returns false if the run is over. After the switch, the user may shut the source down. */
+static bool
+has_patience(struct follower *f)
 {
 	struct crew *c = &f->crew;
 	const uint64_t limit = (uint64_t)c->o->wait * 1000, now = monotonic_ms();
@@ -299,13 +305,19 @@ check_patience(struct follower *f)
 
 	if (silence > limit ||
 	    (f->drain_ms != 0 && silence > (uint64_t)c->source->timeout &&
-		now - f->drain_ms > SLOW_DRAIN_MS))
-		crew_fail(c, STATUS_NO_SERVER, "%s; gave up after %" PRIu64 " s",
-		    f->is_target_down ? "the target does not answer" : f->survey->error,
-		    silence / 1000);
+		now - f->drain_ms > SLOW_DRAIN_MS)) {
+		if (f->has_handed_over)
+			progress_note("%s; the copy was complete at the switch", f->survey->error);
+		else
+			crew_fail(c, STATUS_NO_SERVER, "%s; gave up after %" PRIu64 " s",
+			    f->is_target_down ? "the target does not answer" : f->survey->error,
+			    silence / 1000);
+		return false;
+	}
 	if (f->drain_ms != 0 && now - f->drain_ms > limit)
 		crew_fail(c, STATUS_REFUSED,
 		    "the lag has not reached zero in %d s, which --wait sets", c->o->wait);
+	return true;
 }
 
 /* Returns whether the copy is complete. */
@@ -322,7 +334,7 @@ has_drained(struct follower *f)
 	crew_unlock(c);
 	if (f->lag.state == STATE_SYNCED && f->survey->asked_ms >= f->drain_ms && is_quiet)
 		return true;
-	if (f->lag.state == STATE_INCOMPLETE || (c->is_switched && f->lag.doubtful > 0))
+	if (f->lag.state == STATE_INCOMPLETE)
 		crew_fail(c, STATUS_REFUSED, "the target lacks keys or functions of the source");
 	else if (f->lag.state <= STATE_STREAMING && written_ms > f->drain_ms + STRAGGLER_MS)
 		crew_fail(c, STATUS_REFUSED,
@@ -333,17 +345,6 @@ has_drained(struct follower *f)
 		f->has_noted_drain = true;
 	}
 	return false;
-}
-
-static bool
-has_failed(struct follower *f)
-{
-	bool failed;
-
-	crew_lock(&f->crew);
-	failed = f->crew.status != STATUS_OK;
-	crew_unlock(&f->crew);
-	return failed;
 }
 
 /* A shell ignores SIGINT for a background job, which a script must still be able to stop. A blocked
@@ -372,7 +373,8 @@ pause_between_rounds(struct follower *f)
 		return;
 	if (f->has_noted_drain)
 		crew_fail(&f->crew, STATUS_REFUSED, "interrupted before the lag reached zero");
-	begin_drain(f);
+	if (f->drain_ms == 0)
+		f->drain_ms = monotonic_ms();
 }
 
 static void
@@ -384,10 +386,9 @@ warn_of_partial_copy(void)
 static void
 supervise(struct follower *f)
 {
-	for (; !has_failed(f); pause_between_rounds(f)) {
+	for (; !crew_has_failed(&f->crew); pause_between_rounds(f)) {
 		run_round(f);
-		check_patience(f);
-		if (has_failed(f))
+		if (!has_patience(f) || crew_has_failed(&f->crew))
 			break;
 		report_lag(&f->reporter, f->crew.o, &f->lag);
 		if (f->drain_ms != 0 && has_drained(f))
@@ -395,9 +396,12 @@ supervise(struct follower *f)
 	}
 	for (unsigned i = 0; i < f->count; i++)
 		shard_stop(f->shards[i]);
-	/* An applier may be waiting for the target. From here on, a signal ends the program. */
-	if (has_failed(f))
+	/* An applier may be waiting for the target. From here on, a new signal ends the program. */
+	if (crew_has_failed(&f->crew)) {
+		while (sigtimedwait(&f->signals, NULL, &(struct timespec){0}) > 0)
+			continue;
 		(void)pthread_sigmask(SIG_UNBLOCK, &f->signals, NULL);
+	}
 	for (unsigned i = 0; i < f->count; i++)
 		shard_free(&f->shards[i]);
 	free(f->shards);
@@ -413,9 +417,11 @@ follow_run(const struct options *o, const struct upstream_settings *source, enum
 	struct follower f = {.spool_limit = start_spool_limit(o),
 	    .databases = start_databases(o, &source->url),
 	    .guards = !o->force};
+	struct options anywhere = *o;
+	struct buffer servers = {0};
 	json_t *result;
 
-	crew_init(&f.crew, o, source);
+	crew_init(&f.crew, &anywhere, source);
 	f.survey = survey_new(o, source);
 	f.crew.is_cluster = f.survey->cluster.count > 0;
 	f.crew.has_old_keys = option_text(o, OPTION_FLUSH) != NULL;
@@ -423,6 +429,9 @@ follow_run(const struct options *o, const struct upstream_settings *source, enum
 	start_prepare_target(o, &source->url, f.watch, f.survey->bytes);
 	if ((watch_databases(f.watch) & ~f.databases) != 0)
 		notice_writers(&f);
+	/* A later snapshot must not depend on the node in --server. */
+	watch_list_servers(f.watch, &servers);
+	anywhere.server = servers.data;
 	block_signals(&f.signals);
 	f.began_ms = f.answered_ms = monotonic_ms();
 	on_die(warn_of_partial_copy);
@@ -433,5 +442,6 @@ follow_run(const struct options *o, const struct upstream_settings *source, enum
 	watch_free(&f.watch);
 	survey_free(&f.survey);
 	crew_fini(&f.crew);
+	buffer_fini(&servers);
 	return result;
 }

@@ -298,14 +298,16 @@ report_break(struct link *l)
 {
 	struct crew *c = l->shard->crew;
 	const struct upstream *u = &l->upstream;
-	bool is_over;
+	bool is_over, is_switched;
 
-	if (monotonic_ms() - l->attached_ms > (uint64_t)c->o->wait * 1000 && u->status != STATUS_OK)
+	crew_lock(c);
+	is_switched = c->is_switched;
+	crew_unlock(c);
+	if (monotonic_ms() - l->attached_ms > (uint64_t)c->o->wait * 1000 &&
+	    u->status != STATUS_OK && !is_switched)
 		crew_fail(c, u->status, "%s: %s; gave up after %d s, which --wait sets",
 		    l->server.name, u->error, c->o->wait);
-	crew_lock(c);
-	is_over = c->status != STATUS_OK || l->shard->is_stopping;
-	crew_unlock(c);
+	is_over = crew_has_failed(c) || shard_is_stopping(l->shard);
 	if (!is_over && !l->has_complained && u->status != STATUS_OK) {
 		progress_note("%s: %s; reconnecting", l->server.name, u->error);
 		l->has_complained = true;

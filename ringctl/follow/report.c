@@ -86,13 +86,13 @@ report_summary(const struct crew *c, const struct lag *last, uint64_t millisecon
 {
 	const struct totals *t = &c->totals;
 
-	return json_pack("{s:s, s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:O, s:I, s:O}",
+	return json_pack("{s:s, s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:O, s:I, s:O}",
 	    "state", "stopped", "complete", c->status == STATUS_OK, "other_writers", c->is_switched,
 	    "imported", (json_int_t)t->keys, "commands", (json_int_t)t->commands, "repaired",
 	    (json_int_t)t->repairs, "snapshots", (json_int_t)t->snapshots, "resumed",
-	    (json_int_t)t->resumes, "stripped", (json_int_t)t->stripped, "unconfirmed",
-	    (json_int_t)t->unconfirmed, "doubtful", (json_int_t)last->doubtful, "doubtful_keys",
-	    c->doubtful_keys, "milliseconds", (json_int_t)milliseconds, "errors", c->errors);
+	    (json_int_t)t->resumes, "stripped", (json_int_t)t->stripped, "doubtful",
+	    (json_int_t)last->doubtful, "doubtful_keys", c->doubtful_keys, "milliseconds",
+	    (json_int_t)milliseconds, "errors", c->errors);
 }
 
 static void
@@ -118,8 +118,6 @@ follow_print(json_t *result)
 	    human_duration(duration, (uint64_t)(number_in(result, "milliseconds") + 999) / 1000));
 	print_count(result, "resumed", "the stream continued after a broken link or a failover");
 	print_count(result, "stripped", "keys imported without state that Ringcache does not have");
-	print_count(result, "unconfirmed",
-	    "keys stored, but replicas did not confirm in time; check them with ringctl verify");
 	print_count(result, "doubtful", "keys that may be missing or wrong in the target");
 	for (size_t i = 0; i < json_array_size(keys) && i < PRINTED_KEYS; i++)
 		(void)printf("  %s: %s\n", string_in(json_array_get(keys, i), "text"),

@@ -53,6 +53,17 @@ crew_fail(struct crew *c, enum status status, const char *format, ...)
 	free(text);
 }
 
+bool
+crew_has_failed(struct crew *c)
+{
+	bool has_failed;
+
+	crew_lock(c);
+	has_failed = c->status != STATUS_OK;
+	crew_unlock(c);
+	return has_failed;
+}
+
 struct shard *
 shard_new(struct crew *c, const struct primary_state *primary, const struct slots *slots,
     uint64_t backlog_limit)

@@ -23,7 +23,7 @@
 
 struct totals {
 	uint64_t snapshots, resumes;
-	uint64_t keys, stripped, unconfirmed; /* of snapshots */
+	uint64_t keys, stripped; /* of snapshots */
 	uint64_t commands, repairs;
 };
 
@@ -40,7 +40,7 @@ struct crew {
 	enum status status; /* the first failure, which ends the run */
 	json_t *errors, *doubtful_keys;
 
-	/* A *write* is any command of the stream but a deletion, which an expiry may have caused.
+	/* A *write* is any command of the stream but a deletion that an expiry may have caused.
 	 * While no applier sends writes, those that the target counts come from another client. */
 	unsigned writing;    /* appliers with writes in flight */
 	uint64_t bursts;     /* how often WRITING has risen */
@@ -116,6 +116,8 @@ bool crew_wait(struct crew *c, uint64_t due_ms);
 /* Ends the run. Only the first failure is reported. */
 void crew_fail(struct crew *c, enum status status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+
+bool crew_has_failed(struct crew *c);
 
 /* Starts the threads. */
 struct shard *shard_new(struct crew *c, const struct primary_state *primary,

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/number.h"
 #include "ringctl/follow/applier.h"
 #include "ringctl/import/rdb_file.h"
 #include "ringctl/import/sink.h"
@@ -22,7 +23,8 @@ struct loading {
 
 	/* The keys since the last flush. */
 	size_t count;
-	struct buffer keys; /* counted */
+	uint64_t unconfirmed; /* of the keys before them */
+	struct buffer keys;   /* counted */
 	uint32_t databases[STEP_KEYS];
 	struct writer_receipt receipts[STEP_KEYS];
 };
@@ -51,19 +53,25 @@ read_backlog(void *loading, char *to, size_t most)
 	return (ssize_t)n;
 }
 
+/* The sink does not tell which keys the replicas have left unconfirmed. */
 static void
 flush(struct loading *l)
 {
 	struct applier *a = l->applier;
 	struct slice keys = buffer_bytes(&l->keys), key;
+	const uint64_t before = l->unconfirmed;
 
 	sink_flush(&l->lane);
+	l->unconfirmed = sink_unconfirmed(l->lane.sink);
 	for (size_t i = 0; slice_take_counted(&keys, &key); i++) {
-		if (l->receipts[i].fate == WRITER_STORED)
-			a->news.keys++;
-		else
+		if (l->receipts[i].fate != WRITER_STORED)
 			replay_doubt(a->replay, l->databases[i], key,
 			    "the target did not store the snapshot's value");
+		else if (l->unconfirmed > before)
+			replay_doubt(a->replay, l->databases[i], key,
+			    "the target's replicas did not confirm the snapshot's value");
+		else
+			a->news.keys++;
 	}
 	l->count = l->keys.len = 0;
 	applier_count(a);
@@ -131,6 +139,10 @@ load_record(struct loading *l, enum rdb_record_kind kind, const struct rdb_recor
 		return load_key(l, kind, record);
 	if (kind == RDB_RECORD_DROPPED) {
 		note_once(l, record->dropped);
+	} else if (kind == RDB_RECORD_AUX && slice_is(record->name, "repl-stream-db")) {
+		/* A primary that has just become a replica passes a stream on without a SELECT. */
+		if (number_parse_u32(record->value, &l->applier->database))
+			replay_select(l->applier->replay, l->applier->database);
 	} else if (kind == RDB_RECORD_LIBRARY) {
 		const struct slice argv[] = {SLICE_LITERAL("FUNCTION"), SLICE_LITERAL("LOAD"),
 		    SLICE_LITERAL("REPLACE"), record->value};
@@ -138,17 +150,6 @@ load_record(struct loading *l, enum rdb_record_kind kind, const struct rdb_recor
 		replay_command(l->applier->replay, argv, 4, l->applier->offset);
 	}
 	return kind != RDB_RECORD_END && kind != RDB_RECORD_ERROR;
-}
-
-static uint64_t
-count_unconfirmed(struct sink *sink)
-{
-	enum status ignored;
-	json_t *result = sink_result(sink, &ignored);
-	const uint64_t count = (uint64_t)number_in(result, "unconfirmed");
-
-	json_decref(result);
-	return count;
 }
 
 bool
@@ -172,7 +173,6 @@ snapshot_load(struct applier *a)
 	while (load_record(l, kind, &record));
 	flush(l);
 	sink_lane_fini(&l->lane);
-	a->news.unconfirmed += count_unconfirmed(sink);
 	if (kind == RDB_RECORD_ERROR && !a->must_restart && !shard_is_stopping(a->shard)) {
 		const struct primary_state primary = shard_primary(a->shard);
 

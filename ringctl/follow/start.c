@@ -121,7 +121,7 @@ start_prepare_target(
 	if (option_text(o, OPTION_FLUSH) != NULL)
 		replay_adopt_functions();
 	check_pools(o, w);
-	(void)watch_poll(w);
+	(void)watch_poll(w, true);
 	if (source_bytes > watch_capacity(w))
 		progress_note("the source has %s of data, and the target has room for %s; the "
 			      "import stops if the target evicts keys",

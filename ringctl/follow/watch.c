@@ -11,18 +11,20 @@
 
 #define INFO_MAX    (1u << 20)
 #define TIMEOUT_MS  1000
-#define TOPOLOGY_MS 1000u /* between two reads of the topology and the losses */
+#define THOROUGH_MS 1000u /* between two reads of the topology, the losses and the flushes */
+#define SPARE_NODES 5u
 
 struct figures {
 	uint64_t process; /* a hash of its run_id; 0: it has never answered */
-	uint64_t evictions, writes, memory;
+	uint64_t evictions, writes, database_flushes, memory;
 };
 
 struct node {
 	char name[TOPOLOGY_NAME_MAX + 8];
 	struct session session;
 	struct figures figures;
-	uint64_t losses;
+	uint64_t losses, flushes;
+	bool has_counted_flushes, was_flushed;
 	bool answered; /* in the last poll */
 	bool has_restarted;
 	struct node *next;
@@ -121,9 +123,13 @@ figures_of(struct slice info)
 			(void)number_parse_u64(value, &f.evictions);
 		else if (slice_is(name, "maxmemory"))
 			(void)number_parse_u64(value, &f.memory);
-		else if (slice_take_prefix(&name, "cmdstat_") && is_write(name) &&
-		    slice_take_prefix(&value, "calls=") &&
-		    number_parse_u64(slice_take_until(&value, ','), &calls))
+		else if (!slice_take_prefix(&name, "cmdstat_") ||
+		    !slice_take_prefix(&value, "calls=") ||
+		    !number_parse_u64(slice_take_until(&value, ','), &calls))
+			continue;
+		else if (slice_is(name, "flushdb") || slice_is(name, "swapdb"))
+			f.database_flushes += calls;
+		else if (is_write(name))
 			f.writes += calls;
 	}
 	return f;
@@ -162,6 +168,23 @@ has_new_losses(struct watch *w, unsigned i, bool is_first)
 }
 
 static void
+count_flushes(struct watch *w, unsigned i)
+{
+	const struct address address = fleet_address(&w->fleet, i);
+	struct node *n = node_at(w, i);
+	const uint64_t before = n->flushes;
+	const char *why;
+	json_t *stats = client_group_at(&w->o, &address, "", "cmd_flush", &why);
+
+	if (stats == NULL)
+		return;
+	n->flushes = figure_unsigned(text_in(stats, "cmd_flush"), 0);
+	n->was_flushed |= n->has_counted_flushes && rise(before, n->flushes) > 0;
+	n->has_counted_flushes = true;
+	json_decref(stats);
+}
+
+static void
 poll_node(struct watch *w, unsigned i, bool is_thorough, struct findings *found)
 {
 	const struct slice request[] = {SLICE_LITERAL("INFO"), SLICE_LITERAL("server"),
@@ -177,23 +200,29 @@ poll_node(struct watch *w, unsigned i, bool is_thorough, struct findings *found)
 	if (before.process == n->figures.process) {
 		found->evictions += rise(before.evictions, n->figures.evictions);
 		found->writes += had_answered ? rise(before.writes, n->figures.writes) : 0;
+		found->database_flushes +=
+		    had_answered ? rise(before.database_flushes, n->figures.database_flushes) : 0;
 	} else if (before.process != 0) {
 		n->has_restarted = true;
-		n->losses = 0;
+		n->losses = n->flushes = 0;
+		n->has_counted_flushes = false;
 	}
-	if (w->fleet.topology != NULL && (is_thorough || before.process != n->figures.process))
+	if (!is_thorough && before.process == n->figures.process)
+		return;
+	count_flushes(w, i);
+	if (w->fleet.topology != NULL)
 		found->has_lost_data |= has_new_losses(w, i, before.process == 0);
 }
 
-/* Returns whether it was time to do so. Unlike fleet_refresh, it does not pause. */
-static bool
+/* Unlike fleet_refresh, it does not pause. */
+static void
 refresh_topology(struct watch *w)
 {
 	struct topology *newer = NULL;
 
-	if (w->fleet.topology == NULL || monotonic_ms() - w->refreshed_ms < TOPOLOGY_MS)
-		return false;
 	w->refreshed_ms = monotonic_ms();
+	if (w->fleet.topology == NULL)
+		return;
 	json_decref(client_cluster_from(&w->o, w->fleet.topology, &newer));
 	if (newer != NULL && topology_epoch(newer) > topology_epoch(w->fleet.topology)) {
 		topology_free(&w->fleet.topology);
@@ -201,15 +230,28 @@ refresh_topology(struct watch *w)
 	} else {
 		topology_free(&newer);
 	}
-	return true;
+}
+
+/* A node that joins also counts an old flush when it hears of it, so all nodes must agree. */
+static bool
+was_flushed(struct watch *w)
+{
+	unsigned flushed = 0, others = 0;
+
+	for (unsigned i = 0; i < fleet_count(&w->fleet); i++) {
+		if (fleet_has_keys(&w->fleet, i) && node_at(w, i)->answered) {
+			flushed += node_at(w, i)->was_flushed;
+			others += !node_at(w, i)->was_flushed;
+		}
+	}
+	return flushed > 0 && others == 0;
 }
 
 /* A key survives as many restarts as it has replicas. Whether each node had recovered before the
  * next one restarted is unknown, so the restarts add up. */
-struct findings
-watch_poll(struct watch *w)
+static struct findings
+poll_nodes(struct watch *w, bool is_thorough)
 {
-	const bool is_thorough = refresh_topology(w);
 	const struct topology *t = w->fleet.topology;
 	unsigned replicas = t != NULL ? topology_options(t)->replicas : 0;
 	unsigned holders = 0, silent = 0, restarted = 0;
@@ -232,7 +274,35 @@ watch_poll(struct watch *w)
 	replicas = holders > replicas ? replicas : holders - (holders > 0);
 	found.is_down = silent > replicas;
 	w->capacity /= replicas + 1;
+	found.was_flushed = was_flushed(w);
 	return found;
+}
+
+struct findings
+watch_poll(struct watch *w, bool is_thorough)
+{
+	is_thorough |= monotonic_ms() - w->refreshed_ms >= THOROUGH_MS;
+	if (is_thorough)
+		refresh_topology(w);
+	return poll_nodes(w, is_thorough);
+}
+
+void
+watch_list_servers(const struct watch *w, struct buffer *list)
+{
+	const unsigned count = w->fleet.topology != NULL ? fleet_count(&w->fleet) : 0;
+
+	buffer_printf(list, "%s", w->o.server);
+	for (unsigned i = 0; i < count && i < SPARE_NODES; i++) {
+		const struct address a = fleet_address(&w->fleet, i);
+		const bool is_ipv6 = memchr(a.host.ptr, ':', a.host.len) != NULL;
+
+		if (a.port != w->fleet.server.port || !slice_equal(a.host, w->fleet.server.host))
+			buffer_printf(list, ",%s%.*s%s:%u", is_ipv6 ? "[" : "", (int)a.host.len,
+			    a.host.ptr, is_ipv6 ? "]" : "", a.port);
+	}
+	buffer_append(list, slice_of("", 1));
+	(void)allocated(list->failed ? NULL : list);
 }
 
 uint64_t

@@ -3,14 +3,17 @@
 #ifndef RINGCTL_FOLLOW_WATCH_H
 #define RINGCTL_FOLLOW_WATCH_H
 
+#include "ringctl/buffer.h"
 #include "ringctl/ringctl.h"
 
 /* The changes since the previous poll. */
 struct findings {
 	bool is_down; /* so many nodes do not answer that keys may have no copy */
 	bool has_lost_data;
+	bool was_flushed; /* as a whole, which ringctl never does */
 	uint64_t evictions;
-	uint64_t writes; /* Redis commands that write, except deletions */
+	uint64_t database_flushes; /* FLUSHDB and SWAPDB */
+	uint64_t writes;           /* Redis commands that write, except deletions */
 };
 
 struct watch;
@@ -19,7 +22,11 @@ struct watch;
 struct watch *watch_new(const struct options *o);
 void watch_free(struct watch **w);
 
-struct findings watch_poll(struct watch *w);
+/* Only a thorough poll finds every loss and flush. At least one in a second is thorough. */
+struct findings watch_poll(struct watch *w, bool is_thorough);
+
+/* Appends to LIST a string for --server: the user's servers, and a few other nodes. */
+void watch_list_servers(const struct watch *w, struct buffer *list);
 
 /* Returns how many bytes of items fit, after a poll. */
 uint64_t watch_capacity(const struct watch *w);

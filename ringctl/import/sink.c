@@ -358,6 +358,12 @@ sink_has_stored(struct sink *s)
 	return s->writer != NULL && writer_counts(s->writer).stored > 0;
 }
 
+uint64_t
+sink_unconfirmed(struct sink *s)
+{
+	return s->writer != NULL ? writer_counts(s->writer).unconfirmed : 0;
+}
+
 /* Adds to RESULT what the target has lost and kept. The topology may have changed meanwhile. */
 static void
 add_remains(struct sink *s, json_t *result, uint64_t added)

@@ -87,6 +87,9 @@ void sink_fail(struct sink *s, enum status status, const char *format, ...)
 /* Whether the target has acknowledged any item. */
 bool sink_has_stored(struct sink *s);
 
+/* Returns how many of the stored items its replicas have not confirmed in time. */
+uint64_t sink_unconfirmed(struct sink *s);
+
 /* Returns the result of the command, after all lanes have ended. */
 json_t *sink_result(struct sink *s, enum status *status);
 

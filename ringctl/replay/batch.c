@@ -245,7 +245,6 @@ refuse(struct doubts *doubts, unsigned db, struct slice key, const char *error)
 	    old != NULL ? *old : (struct doubt){.refused_ms = monotonic_ms()};
 	struct doubt *doubt;
 
-	doubts->added -= old != NULL;
 	doubts_remove(doubts, db, key);
 	if ((doubt = doubts_add(doubts, db, key, error)) == NULL)
 		return;

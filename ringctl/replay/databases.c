@@ -215,11 +215,15 @@ apply_function(struct replay *r, const struct step *step)
 
 	if (!r->owns_functions && !is_load)
 		why = "the target has libraries of its own, or runs without --scripts";
+	else if (step->op == OP_RESP_FUNCTION_DELETE && r->refused_functions > 0 && !r->is_log)
+		replay_lose(r, "the source may have deleted a library that the target refused");
 	else if (!ask(r, is_load ? load : step->argv, is_load ? 3u + r->owns_functions : step->argc,
 		     &reply))
 		why = "the connection to the target broke";
 	else if (reply.type == '-' && !slice_has_prefix(reply.text, "ERR Library not found"))
 		why = session_quote(text, reply.text);
+	else if (step->op == OP_RESP_FUNCTION_FLUSH)
+		r->refused_functions = 0;
 	if (why != NULL && r->refused_functions++ < 10)
 		progress_note("a FUNCTION command was not applied: %s", why);
 }

@@ -26,7 +26,7 @@ doubts_fini(struct doubts *d)
 	for (size_t i = 0; i < d->capacity; i++)
 		doubt_free(d->slots[i]);
 	free(d->slots);
-	*d = (struct doubts){.added = d->added};
+	*d = (struct doubts){0};
 }
 
 /* Returns the slot of the key, or the free slot that it would take. */
@@ -89,7 +89,6 @@ doubts_add(struct doubts *d, unsigned db, struct slice key, const char *why)
 	    .why = allocated(strdup(why))};
 	bytes_copy((char *)(doubt + 1), key.ptr, key.len);
 	d->count++;
-	d->added++;
 	d->bytes += size_of(doubt);
 	insert(d, doubt);
 	return doubt;

@@ -20,7 +20,6 @@ struct doubt {
 struct doubts {
 	struct doubt **slots; /* open addressing; NULL is free */
 	size_t capacity, count, bytes;
-	uint64_t added;
 	bool has_overflowed; /* a key was left out, because of DOUBTS_BYTES_MAX */
 };
 

@@ -33,7 +33,7 @@ struct replay {
 	struct buffer queued; /* the commands of the MULTI: a number of words, then counted words */
 	struct buffer argv;   /* for one of them */
 
-	uint64_t commands, refused_functions;
+	uint64_t refused_functions;
 	char lost[LOST_MAX]; /* empty, or see struct replay_state */
 };
 

@@ -5,6 +5,7 @@
 #include "ringctl/replay/impl.h"
 
 #define DEADLINE_KEYS ((size_t)1 << 19)
+#define DUE_MS        60000u   /* allows for the source's clock */
 #define PAST_MS       3600000u /* a held deadline that is older than this is as good as any */
 
 struct replay *
@@ -80,12 +81,11 @@ replay_target(struct replay *r)
 	return &r->pipeline.target;
 }
 
-uint64_t
-replay_rewind(struct replay *r)
+static void
+end_multi(struct replay *r)
 {
 	r->in_multi = false;
 	buffer_clear(&r->queued);
-	return r->pipeline.filling.offset;
 }
 
 void
@@ -93,13 +93,15 @@ replay_restart(struct replay *r, uint64_t offset, uint32_t db)
 {
 	struct pipeline *p = &r->pipeline;
 
-	(void)replay_rewind(r);
+	end_multi(r);
 	pipeline_flush(p);
 	doubts_fini(&p->doubts);
 	replay_wipe(r, ~0u);
 	expiries_fini(&r->expiries);
 	(void)allocated(expiries_init(&r->expiries, DEADLINE_KEYS) ? r : NULL);
 	p->target.may_have_lost = false;
+	if (r->owns_functions)
+		r->refused_functions = 0; /* the snapshot has them all again */
 	p->script_error[0] = r->lost[0] = '\0';
 	p->offset = p->filling.offset = offset;
 	r->db = db;
@@ -121,9 +123,7 @@ struct replay_state
 replay_state(const struct replay *r)
 {
 	return (struct replay_state){.offset = r->pipeline.offset,
-	    .commands = r->commands,
 	    .doubtful = r->pipeline.doubts.count,
-	    .doubts = r->pipeline.doubts.added,
 	    .refused_functions = r->refused_functions,
 	    .in_multi = r->in_multi,
 	    .lost = r->lost[0] != '\0' ? r->lost : NULL};
@@ -139,7 +139,6 @@ apply(struct replay *r, const struct slice *argv, uint32_t argc)
 			replay_lose(r, "the source has selected an invalid database");
 		return;
 	}
-	r->commands += !resp_word_is(argv[0], "ping") && !resp_word_is(argv[0], "replconf");
 	r->translator.now_ms = r->received_ms != 0 ? r->received_ms : realtime_ms();
 	(void)allocated(translate(&r->translator, argv, argc) ? r : NULL);
 }
@@ -177,9 +176,9 @@ replay_command(struct replay *r, const struct slice *argv, uint32_t argc, uint64
 		r->in_multi = true;
 	} else if (argc == 1 && resp_word_is(argv[0], "exec")) {
 		apply_queued(r);
-		(void)replay_rewind(r);
+		end_multi(r);
 	} else if (argc == 1 && resp_word_is(argv[0], "discard")) {
-		(void)replay_rewind(r);
+		end_multi(r);
 	} else if (argc > 0 && r->in_multi) {
 		enqueue(r, argv, argc);
 	} else if (argc > 0) {
@@ -219,6 +218,16 @@ replay_may_expire(const struct replay *r, uint32_t db, struct slice key)
 	    (deadline.has_fields ? REPLAY_FIELDS_EXPIRE : 0u);
 }
 
+bool
+replay_may_be_due(const struct replay *r, uint32_t db, struct slice key)
+{
+	const struct deadline deadline =
+	    expiries_get(&r->expiries, key_hash(replay_target_db(r, db), key));
+
+	return deadline.has_fields ||
+	    (deadline.at != DEADLINE_NONE && deadline.at < realtime_ms() + DUE_MS);
+}
+
 void
 replay_end_hold(struct replay *r)
 {
@@ -227,7 +236,7 @@ replay_end_hold(struct replay *r)
 		r->order[db] = db;
 	r->lost[0] = r->pipeline.script_error[0] = '\0';
 	r->pipeline.target.may_have_lost = r->pipeline.doubts.has_overflowed = false;
-	(void)replay_rewind(r);
+	end_multi(r);
 }
 
 /* ---------------------------------------------------------------- doubts */

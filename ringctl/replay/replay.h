@@ -81,10 +81,6 @@ void replay_note(
  * may reuse ARGV afterwards. Blocks while the target is busy. */
 void replay_command(struct replay *r, const struct slice *argv, uint32_t argc, uint64_t offset);
 
-/* Drops an open MULTI, after a broken link. Returns the offset behind the last command that was
- * queued, from which the stream must continue. */
-uint64_t replay_rewind(struct replay *r);
-
 /* Sends all that is queued, and returns once it is confirmed or doubtful. Call it when the stream
  * has no more bytes to read. */
 void replay_flush(struct replay *r);
@@ -95,9 +91,7 @@ struct target *replay_target(struct replay *r);
 
 struct replay_state {
 	uint64_t offset;            /* see the invariant; it never lies inside a MULTI */
-	uint64_t commands;          /* writes of the stream that were queued */
 	uint64_t doubtful;          /* keys, now */
-	uint64_t doubts;            /* how often a key has become doubtful */
 	uint64_t refused_functions; /* FUNCTION commands that were not applied; each got a note */
 	bool in_multi;
 
@@ -107,6 +101,9 @@ struct replay_state {
 };
 
 struct replay_state replay_state(const struct replay *r);
+
+/* Whether KEY or one of its fields may be expiring in the source about now. */
+bool replay_may_be_due(const struct replay *r, uint32_t db, struct slice key);
 
 /* ---------------------------------------------------------------- held deadlines */
 

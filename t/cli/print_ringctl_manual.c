@@ -289,8 +289,8 @@ static const char following[] =
     "is in doubt. To switch, stop the writers, wait for \\fBsynced\\fR, stop ringctl with SIGINT or SIGTERM, and repoint\n"
     "the writers. The exit status is 0 only if the copy is complete.\n"
     ".PP\n"
-    "The source keeps deleting the keys that expire there, so ringctl also stops if another client writes\n"
-    "to the target. \\-\\-force turns that off, and accepts pools that change TTLs.\n";
+    "The source keeps deleting the keys that expire there, so ringctl copies nothing more once another client writes\n"
+    "to the target. It then fails if the source gets another write. \\-\\-force turns that off, and accepts pools that change TTLs.\n";
 
 static const char examples[] =
     ".SH EXAMPLES\n"

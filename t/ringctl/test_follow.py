@@ -55,6 +55,11 @@ def wait_copied(target, source):
     testlib.wait_for_value(lambda: ask(target, "GET", "mark"), mark, "the last write")
 
 
+def repeat_until_noticed(follower, target, *words):
+    """ringctl can miss a command that directly follows its own writes."""
+    testlib.wait_for(lambda: "another client" in follower.output() or ask(target, *words) != "OK", "ringctl to notice the client")
+
+
 @contextlib.contextmanager
 def busy(source, chance):
     """Meanwhile, the source gets writes that would leave other values if they were lost or applied twice."""
@@ -212,14 +217,75 @@ def expiry_and_readers_are_no_writers(*_):
 
 def repointing_first_keeps_refreshed_sessions(target, _):
     with Redis("--hz", 100) as source, Follower(target.port, source.url) as follower:
-        source.pipeline([("SET", "session", "v", "EX", 3600)])
+        source.pipeline([("SET", "session", "v", "EX", 55)])
         follower.wait_synced()
         follower.wait_synced()
         with follower.standing_still():
             assert ask(target, "EXPIRE", "session", 7200) == 1
             source.pipeline([("DEL", "session")])
-        assert follower.ended(0, "another client writes to the target")["other_writers"]
+        assert follower.finish(says="another client writes to the target")["other_writers"]
         assert ask(target, "GET", "session") == b"v"
+
+
+def a_stray_write_is_no_switch(target, _):
+    """The source's clients go on, and delete a key that is far from its expiry."""
+    with Redis() as source, Follower(target.port, source.url) as follower:
+        source.pipeline([("SET", "session", "v", "EX", 3600)])
+        follower.wait_synced()
+        repeat_until_noticed(follower, target, "SET", "test", 1)
+        source.pipeline([("DEL", "session")])
+        follower.ended(1, "clients write to both")
+
+
+@full_story
+def the_source_may_go_after_the_switch(target, _):
+    with Redis() as source, Follower(target.port, source.url, "--wait=2") as follower:
+        follower.wait_synced()
+        repeat_until_noticed(follower, target, "SET", "new", 1)
+        follower.wait_synced()
+        source.kill()
+        follower.ended(0, "complete at the switch")
+
+
+def a_flush_of_the_target_fails_the_copy(target, _):
+    with Redis() as source:
+        with Follower(target.port, source.url) as follower, target.connect() as client:
+            wait_copied(target, source)
+            with follower.standing_still():
+                assert client.ask(b"flush_all\r\n") == b"OK\r\n"
+                follower.process.terminate()
+            follower.ended(1, "has flushed")
+        with Follower(target.port, source.url) as follower:
+            follower.wait_synced()
+            repeat_until_noticed(follower, target, "FLUSHDB")
+            follower.ended(1, "has flushed")
+
+
+def a_refused_library_can_be_removed(target, _):
+    """The target runs without --scripts."""
+    library = "#!lua name=one\nredis.register_function('one', function() return 1 end)"
+    with Redis() as source, Follower(target.port, source.url) as follower:
+        for removal in ("FUNCTION", "FLUSH"), ("FUNCTION", "DELETE", "one"):
+            source.pipeline([("FUNCTION", "LOAD", library)])
+            follower.wait_state("incomplete")
+            source.pipeline([removal])
+            follower.wait_synced()
+        follower.finish()
+
+
+def a_snapshot_from_a_demoted_primary(target, _):
+    """ringctl cannot log in to the new primary at first, so it reads the old one, whose stream has no SELECT."""
+    with Redis("--masterauth", "secret") as old, Redis("--requirepass", "secret") as new, Resp(new.port) as client, \
+            Follower(target.port, old.url) as follower:
+        wait_copied(target, old)
+        with follower.standing_still():
+            old.pipeline([("REPLICAOF", "127.0.0.1", new.port)])
+            old.wait_synchronized()
+            assert client.pipeline([("AUTH", "secret"), ("SELECT", 5), ("SET", "before", 1), ("WAIT", 1, 0)])[3] == 1
+        testlib.wait_for(lambda: (5, b"before") in contents(target, databases=[5]), "the snapshot")
+        client.pipeline([("SET", "after", 1), ("CONFIG", "SET", "requirepass", "")])
+        follower.finish()
+        assert_copy(target, new, databases=(0, 5))
 
 
 @full_story
@@ -310,8 +376,25 @@ def kill_in_the_target(_, chance):
                 wait_copied(survivor, source)
                 cluster.nodes[victim].kill()
                 wait_copied(survivor, source)
-            assert follower.finish()["snapshots"] == 1
+            follower.wait_synced()
             assert_copy(survivor, source)
+            source.pipeline([("SWAPDB", 0, 1)])
+            assert follower.finish()["snapshots"] == 2
+            assert_copy(survivor, source, databases=(0, 1))
+
+
+@full_story
+def an_unconfirmed_snapshot_is_not_synced(*_):
+    """Without failover, the replica stays in the topology while it stands still."""
+    with testlib.Cluster(2, [*TARGET, "--failover=off", "--placement=single"]) as cluster, Redis("--repl-diskless-sync-delay", 2) as source:
+        source.pipeline(many("key", 100))
+        primary, replica = sorted(cluster.nodes, key=lambda node: "role:master" not in ask(node, "INFO", "replication").decode())
+        with Follower(primary.port, source.url) as follower:
+            follower.wait_state("loading")
+            with replica.standing_still():
+                testlib.wait_for(lambda: follower.lines()[-1]["doubtful"] == 100 or "synced" in follower.output(), "the snapshot")
+                assert "synced" not in follower.output()
+            assert follower.finish()["repaired"] >= 100
 
 
 # ---------------------------------------------------------------- Redis Cluster
@@ -407,8 +490,11 @@ def short_ttls_and_faults_under_load(target, chance):
 STORIES = [snapshot_stream_and_broken_links, new_snapshot_drops_deleted_keys, failover_of_the_source,
            ttls_that_are_refreshed_while_the_stream_lags, refused_values_are_named, evictions_end_the_run,
            a_full_target_that_does_not_evict, expiry_and_readers_are_no_writers,
-           repointing_first_keeps_refreshed_sessions, writers_that_go_on_fail_the_switch, refusals, tls_and_a_login,
+           repointing_first_keeps_refreshed_sessions, a_stray_write_is_no_switch, the_source_may_go_after_the_switch,
+           a_flush_of_the_target_fails_the_copy, a_refused_library_can_be_removed, a_snapshot_from_a_demoted_primary,
+           writers_that_go_on_fail_the_switch, refusals, tls_and_a_login,
            a_full_spool_spares_the_source, a_source_that_shuts_down_does_not_wait, restart_of_an_idle_target, kill_in_the_target,
+           an_unconfirmed_snapshot_is_not_synced,
            cluster_with_failover_and_migration, cluster_that_grows_and_shrinks, atomic_slot_migration, short_ttls_and_faults_under_load]
 
 if __name__ == "__main__":
