@@ -2,7 +2,8 @@
  *
  * The digests depend on the content, and not on an encoding or on the order of a hash table. Of a
  * stream they leave out what a replica or an older format does not keep: the times of consumers and
- * deliveries, and the counts for a group's lag. They are XXH3, so they notice accidents only.
+ * deliveries, consumers without pending entries, and the counts for a group's lag. They are XXH3, so
+ * they notice accidents only.
  */
 #ifndef RINGCTL_VERIFY_FINGERPRINT_H
 #define RINGCTL_VERIFY_FINGERPRINT_H
