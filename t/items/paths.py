@@ -179,8 +179,8 @@ def through_journal(source, target, snapshot):
         written = write_journal(source, path, snapshot)
         if target.is_0_3_0 and not source.is_0_3_0:
             # As doc/upgrading.md requires after a crash: only a clean stop logs edited strings in a form that 0.3.0 reads.
-            with journaling(source, path):
-                pass
+            with journaling(source, path) as server:
+                server.stats()  # a stop during the load would leave the journal as it is
         check_journal(target, path, written)
 
 

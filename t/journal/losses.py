@@ -151,7 +151,7 @@ def a_memory_file_does_not_match():
         with testlib.ringcached(["-m", "8", "-e", str(data / "items")]) as server:
             assert not losses(server)
             restartable.write(server, KEYS, b"1", replicas=0)
-        with testlib.ringcached(["-m", "16", "-e", str(data / "items")]) as server:
+        with testlib.ringcached(["-m", "8", "-f", "1.5", "-e", str(data / "items")]) as server:
             assert losses(server) == {"memory_file": len(KEYS)}
             server.restart()
             assert "lost an unknown number of items (memory_file" in ringctl(server, "status")
