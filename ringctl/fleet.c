@@ -165,3 +165,14 @@ fleet_primary(const struct fleet *f, uint32_t point, unsigned *node)
 	*node = primary;
 	return found;
 }
+
+bool
+fleet_forbids_flush(const struct fleet *f)
+{
+	const char *why;
+	json_t *settings = client_group_at(f->o, &f->server, "settings", NULL, &why);
+	const bool forbids = strcmp(string_in(settings, "flush_enabled"), "no") == 0;
+
+	json_decref(settings);
+	return forbids;
+}

@@ -37,6 +37,12 @@ bool fleet_has_keys(const struct fleet *f, unsigned node);
 /* Returns how many replicas can confirm a write. */
 unsigned fleet_replicas(const struct fleet *f);
 
+/* Whether the server that answered runs with --disable-flush-all. */
+bool fleet_forbids_flush(const struct fleet *f);
+
+#define FLUSH_FORBIDDEN                                                                            \
+	"the server forbids flushes; allow them with ringctl config set disable-flush-all no"
+
 /* Returns the point of KEY on the ring, which no change of the topology moves. */
 uint32_t fleet_point(const struct fleet *f, struct slice key);
 

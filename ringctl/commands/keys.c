@@ -6,6 +6,7 @@
 #include "base/number.h"
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/contents.h"
+#include "ringctl/fleet.h"
 
 #define KEY_MAX    250u
 #define PREFIX_MAX 200u
@@ -38,6 +39,9 @@ is_error(struct slice line)
 static void
 refuse_error(struct slice line)
 {
+	if (slice_has_prefix(line, "CLIENT_ERROR flush_") &&
+	    memmem(line.ptr, line.len, "not allowed", strlen("not allowed")) != NULL)
+		die(STATUS_REFUSED, "%.*s: " FLUSH_FORBIDDEN, (int)line.len, line.ptr);
 	if (is_error(line))
 		die(STATUS_REFUSED, "the server replied: %.*s", (int)line.len, line.ptr);
 }

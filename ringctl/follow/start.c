@@ -5,6 +5,7 @@
 #include <sys/statvfs.h>
 
 #include "base/quantity.h"
+#include "ringctl/fleet.h"
 #include "ringctl/follow/backlog.h"
 #include "ringctl/follow/follow.h"
 #include "ringctl/import/spool.h"
@@ -104,6 +105,17 @@ check_pools(const struct options *o, struct watch *w)
 	json_decref(pool);
 }
 
+static void
+check_flush(const struct options *o)
+{
+	struct fleet fleet;
+
+	fleet_init(&fleet, o);
+	if (fleet_forbids_flush(&fleet))
+		die(STATUS_REFUSED, "--flush: " FLUSH_FORBIDDEN ". Nothing was imported");
+	fleet_fini(&fleet);
+}
+
 void
 start_prepare_target(
     const struct options *o, const struct url *url, struct watch *w, uint64_t source_bytes)
@@ -113,6 +125,8 @@ start_prepare_target(
 	struct replay *r = replay_new(o, &settings);
 	char needed[HUMAN_MAX], capacity[HUMAN_MAX];
 
+	if (option_text(o, OPTION_FLUSH) != NULL)
+		check_flush(o);
 	if (url->has_database)
 		claim(o, r, url->database);
 	for (uint32_t db = 0; db < REPLAY_DATABASES && !url->has_database; db++)

@@ -25,6 +25,23 @@ replay_target_db(const struct replay *r, uint32_t db)
 	return db < REPLAY_DATABASES ? r->order[db] : db;
 }
 
+/* DBSIZE also counts flushed and expired keys until the target has freed them. */
+static bool
+is_empty(struct target *t, unsigned db)
+{
+	struct buffer page = {0};
+	uint64_t cursor = 0;
+	bool has_keys;
+
+	if (target_call(t, db, &SLICE_LITERAL("DBSIZE"), 1).number == 0)
+		return true;
+	do
+		cursor = target_scan(t, db, NULL, cursor, &page);
+	while (!(has_keys = page.len > 0) && cursor != 0);
+	buffer_fini(&page);
+	return !has_keys;
+}
+
 static bool
 claim(struct replay *r, uint32_t source_db, bool may_have_keys)
 {
@@ -38,8 +55,7 @@ claim(struct replay *r, uint32_t source_db, bool may_have_keys)
 		    REPLAY_DATABASES - 1);
 	pipeline_flush(&r->pipeline);
 	(void)pthread_mutex_lock(&claims_lock);
-	if (may_have_keys || (claims >> db & 1) ||
-	    target_call(&r->pipeline.target, db, &SLICE_LITERAL("DBSIZE"), 1).number == 0)
+	if (may_have_keys || (claims >> db & 1) || is_empty(&r->pipeline.target, db))
 		claims |= 1u << db;
 	r->claimed = claims;
 	(void)pthread_mutex_unlock(&claims_lock);
@@ -133,7 +149,7 @@ replay_wipe(struct replay *r, unsigned databases)
 		if (((databases & r->claimed) >> db & 1) == 0)
 			continue;
 		doubts_remove_if(&r->pipeline.doubts, is_flushed, &(struct flush){r, db});
-		if (r->has_slots)
+		if (r->has_slots || fleet_forbids_flush(&r->pipeline.target.fleet))
 			delete_within_slots(r, db);
 		else
 			(void)target_call(&r->pipeline.target, db, &SLICE_LITERAL("FLUSHDB"), 1);

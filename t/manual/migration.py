@@ -31,7 +31,7 @@ def start_old_caches(page):
 
 def load_redis_files(page):
     page.shell("redis-cli -h 10.0.0.4 SAVE")
-    for title in "Replay an AOF", "Load an RDB file":
+    for title in "Load an RDB file", "Replay an AOF":
         page.run(title)
         assert page.shell("ringctl -s 10.0.0.1 get 6379:5").strip() == "old"
         page.shell("ringctl -s 10.0.0.1 flush-all --yes")

@@ -185,6 +185,16 @@ def refused_values_are_named(target, _):
         assert [key["key"] for key in summary["doubtful_keys"]] == ["large\x1b2"] and "\x1b" not in follower.output()
 
 
+def a_target_that_forbids_flushes(*_):
+    with testlib.ringcached(["-F", "-t", "1"]) as target, Redis() as source:
+        Follower(target.port, source.url, "--flush").ended(1, "config set disable-flush-all no")
+        with Follower(target.port, source.url) as follower:
+            follower.wait_synced()
+            source.pipeline([("SET", "flushed", 1), ("FLUSHALL",), ("SET", "kept", 1)])
+            follower.finish()
+        assert_copy(target, source)
+
+
 def evictions_end_the_run(*_):
     with testlib.ringcached(["-m", "8", "-t", "1"]) as target, Redis() as source:
         source.pipeline([("SET", n, random.Random(n).randbytes(50000)) for n in range(300)])
@@ -489,7 +499,7 @@ def short_ttls_and_faults_under_load(target, chance):
 
 STORIES = [snapshot_stream_and_broken_links, new_snapshot_drops_deleted_keys, failover_of_the_source,
            ttls_that_are_refreshed_while_the_stream_lags, refused_values_are_named, evictions_end_the_run,
-           a_full_target_that_does_not_evict, expiry_and_readers_are_no_writers,
+           a_target_that_forbids_flushes, a_full_target_that_does_not_evict, expiry_and_readers_are_no_writers,
            repointing_first_keeps_refreshed_sessions, a_stray_write_is_no_switch, the_source_may_go_after_the_switch,
            a_flush_of_the_target_fails_the_copy, a_refused_library_can_be_removed, a_snapshot_from_a_demoted_primary,
            writers_that_go_on_fail_the_switch, refusals, tls_and_a_login,
