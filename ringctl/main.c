@@ -49,6 +49,7 @@ print_json_error(enum status status, const char *text)
 	flockfile(stdout);
 	if (json_dumpf(error, stdout, JSON_PRESERVE_ORDER) == 0)
 		(void)putchar('\n');
+	json_decref(error);
 }
 
 void

@@ -129,7 +129,7 @@ QUICK_UNIT = $(filter-out $(NOT_QUICK),$(UNIT))
 check-quick:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(HOUSE_TESTS) $(filter t/wire/%,$(SCRIPT_TESTS)) $(QUICK_UNIT)' check_PROGRAMS='$(QUICK_UNIT)'
 
-# Scripts that kill, pause or partition nodes, or start many clusters. A sanitizer slows the nodes
+# Scripts that kill, pause or partition nodes, or start many processes. A sanitizer slows the nodes
 # enough to cause unplanned failovers, so only script/test long runs these under one.
 FAULT_PATTERNS = t/forward/% t/items/% t/keeper/% t/link/% t/membership/% t/replicate/% t/upgrade/% \
 	t/cli/test_audit.py t/clients/elasticache.py t/clients/ring_clients.py t/command/confirm.py t/command/sync_always.py \
@@ -137,7 +137,7 @@ FAULT_PATTERNS = t/forward/% t/items/% t/keeper/% t/link/% t/membership/% t/repl
 	t/ringctl/shutdown.py t/ringctl/test_ringctl.py t/ringctl/test_top.py t/stats/slow.py t/tls/credentials.py t/tls/peers.py \
 	t/clients/pool_settings.py t/clients/smart_clients.py t/io/idle_timeout.py t/warm/faults.py t/warm/migration.py \
 	t/consistency/cached_copies.py t/command/pool_policy.py t/pools/cluster.py t/journal/losses.py \
-	t/bench/slot_%.py t/resp/busy.py t/resp/largest.py t/resp/long_scripts.py
+	t/bench/slot_%.py t/resp/busy.py t/resp/largest.py t/resp/long_scripts.py t/ringctl/test_completion.py
 ALWAYS_SANITIZED = t/forward/forward.py t/forward/graceful.py t/link/tls.py t/upgrade/memory_file.py
 FAULT_TESTS = $(filter-out $(ALWAYS_SANITIZED),$(filter $(FAULT_PATTERNS),$(SCRIPT_TESTS)))
 
