@@ -56,6 +56,7 @@ def a_node_joins(cluster):
     cluster.nodes.append(testlib.Node(port, ["-t", "1", "--node=new=127.0.0.1:%d/%d" % (port, peer_port),
                                              "--join=" + cluster.list[0].split("=")[1], *options]).wait_serving())
     converge(cluster.nodes, memory_limit="48", conn_limit="300")
+    testlib.wait_for(lambda: "new=" in ringctl(cluster.nodes[3], "nodes", "list"), "the new member")
     assert cluster.nodes[3].stats()["config_restart_needed"] == "1"
     assert values(cluster.nodes[3], "replication-backlog") != values(cluster.nodes[0], "replication-backlog")
     assert list(config_json(cluster.nodes[3], "diff", status=1)["settings"]) == ["threads"]
