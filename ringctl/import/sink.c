@@ -272,7 +272,7 @@ sink_put_libraries(struct sink *s, struct slice payload)
 	}
 	if (s->o->dry_run) {
 		progress_note(
-		    "the source has libraries of functions, which only a target with --scripts accepts");
+		    "the source has libraries of functions, for which a target needs --scripts");
 		return;
 	}
 	fleet_init(&fleet, s->o);

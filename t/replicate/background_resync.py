@@ -61,6 +61,9 @@ def refused_items_are_repaired():
         write(primary, keys, LARGE, replicas=0)
         testlib.wait_for(lambda: peer_stat(small, primary, "refused") >= refused + len(keys), "the replica to refuse the items")
         wait_replicated(cluster)
+        # A round that began before the writes would repair them without counting them.
+        checks = fewest_checks(cluster)
+        testlib.wait_for(lambda: fewest_checks(cluster) > checks, "the end of the running checks")
         delete(primary, fillers, replicas=0)
         checks = fewest_checks(cluster)
         testlib.wait_for(lambda: fewest_checks(cluster) >= checks + 3, "three more checks")
