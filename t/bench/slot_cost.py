@@ -51,13 +51,19 @@ class Ringbench(unittest.TestCase):
 
 
 class Comparison(unittest.TestCase):
-    def test_rows(self):
+    def test_at_the_primary(self):
+        self.compare("slots")
+
+    def test_through_any_node(self):
+        self.compare("any")
+
+    def compare(self, part):
         """The benchmark itself fails after an error, a miss, a forwarded request or a missing replica."""
-        rows = sized(["get", "hset", "multi-16"], ["get", "set", "get-16", "set-16", "hset", "lpush-16", "zadd-16", "multi-16"])
+        rows = sized(["get", "evalsha", "multi-16"], ["get", "set", "get-16", "set-16", "hset", "lpush-16", "zadd-16", "multi-16", "evalsha-16"])
         with tempfile.NamedTemporaryFile() as file:
-            subprocess.run([sys.executable, SOURCE / "bench/cluster", "--build", BUILD, "--parts", "slots", "--primaries", "3", "--only", ",".join(rows),
+            subprocess.run([sys.executable, SOURCE / "bench/cluster", "--build", BUILD, "--parts", part, "--primaries", "3", "--only", ",".join(rows),
                             "--rounds", "1", "--seconds", "0.005", "--keys", "300", "--memory", "64", "--json", file.name], check=True)
-            results = json.load(file)["slots"]["3"]
+            results = json.load(file)[part]["3"]
         self.assertEqual(list(results), rows)
         for row in results.values():
             self.assertAlmostEqual(row["ratio"]["median"], row["ringcache_us"]["median"] / row["peer_us"]["median"])
