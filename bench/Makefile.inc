@@ -84,4 +84,5 @@ EXTRA_DIST += \
 	bench/setups.py \
 	bench/slot_client.py bench/slot_clusters.py bench/slot_cost.py \
 	bench/structures \
+	bench/memory bench/sweep.py \
 	bench/scaling
