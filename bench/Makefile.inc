@@ -71,6 +71,7 @@ EXTRA_DIST += \
 	bench/cost.py \
 	bench/density \
 	bench/failover \
+	bench/growth \
 	bench/tracking \
 	bench/hitratio \
 	bench/hotkeys \

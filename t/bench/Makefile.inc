@@ -16,10 +16,13 @@ SCRIPT_TESTS += \
 	t/bench/slot_cost.py
 
 # The budgets apply to the default configuration alone, so make check leaves them out.
-EXTRA_PROGRAMS += t/bench/counted
-CLEANFILES += t/bench/counted
+EXTRA_PROGRAMS += t/bench/counted t/bench/scaled
+CLEANFILES += t/bench/counted t/bench/scaled
+t_bench_scaled_SOURCES = t/bench/scaled.c t/bench/timed_cluster.h
+t_bench_scaled_LDADD = $(LIBS_MEMBERSHIP)
+t_bench_scaled_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=worker_wake,--wrap=lock_take
 t_bench_counted_LDADD = $(LIBS_MEMBERSHIP)
-EXTRA_DIST += t/bench/budgets.py t/bench/budgets.txt
+EXTRA_DIST += t/bench/budgets.py t/bench/budgets.txt t/bench/growth.py
 check-budgets:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS=t/bench/budgets.py check_PROGRAMS=t/bench/counted
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='t/bench/budgets.py t/bench/growth.py' check_PROGRAMS='t/bench/counted t/bench/scaled'
 .PHONY: check-budgets
