@@ -13,6 +13,7 @@
 #include "server/link/link.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
+#include "server/replicate/shortfall.h"
 #include "server/settings/settings.h"
 
 /* A replica that keeps up has a write within this many milliseconds. */
@@ -146,6 +147,19 @@ hide_if_stale(struct worker *w, struct store_key *key)
 	store_key_hide(key);
 }
 
+/* Whether this node has copied the range of POINT from PRIMARY. A resync ends even if there was no
+ * room, and reads would then miss items that the primary returns with. */
+static bool
+has_copied(struct worker *w, uint32_t point, unsigned primary)
+{
+	const struct cluster_worker *cw = w->cluster;
+	const uint64_t id = topology_node(cw->topology, primary)->id;
+
+	return (replicate_has_resynced(cw->replicate, primary) ||
+		   filled_state(w, point) != FILLED_NOT) &&
+	    shortfall_of(cw->cluster->replicate, id, false) == SHORTFALL_NONE;
+}
+
 /* Whether this node, as the first replica, may answer reads at POINT, which has these ROLES. */
 static bool
 reads_as_replica(struct worker *w, uint32_t point, struct map_roles roles)
@@ -154,9 +168,7 @@ reads_as_replica(struct worker *w, uint32_t point, struct map_roles roles)
 
 	return roles.copy != MAP_NOBODY && roles.copy == cw->self && may_answer(w) &&
 	    reader_trusts(w, roles.owner) && !replicate_is_held(w, roles.owner, point) &&
-	    cluster_role(cw, point,
-		replicate_has_resynced(cw->replicate, roles.owner) ||
-		    filled_state(w, point) != FILLED_NOT) != SERVE_NOTHING;
+	    cluster_role(cw, point, has_copied(w, point, roles.owner)) != SERVE_NOTHING;
 }
 
 /* Whether OWNER may still be writing, two leases after this node last heard it. Only the link from

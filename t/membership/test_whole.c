@@ -425,6 +425,8 @@ run_default(void)
 	/* While a restarted primary is refilled, another replica fails back; the primary fails over. */
 	run_rounds(&refills, 2895134059, 1);
 	run_rounds(&refills, 2895134419, 1);
+	/* A replica without room for its copies is asked while the primary restarts. */
+	run_rounds(&refills, 4211608637, 1);
 	run_rounds(&everything, 1, ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << QUEUES, .names = " queues"}, 1, QUEUE_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << STRUCTURES, .names = " structures"}, 1,
