@@ -6,6 +6,7 @@
 #include "cluster/node_list.h"
 #include "cluster/tombstone.h"
 #include "server/membership/membership.h"
+#include "server/replicate/mutation.h"
 #include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
 #include "server/resp/resp.h"
@@ -44,6 +45,15 @@ WRAP(void, mutation_observe, (void *context, const struct store_mutation *m))
 	if (m->event == STORE_EVENT_EVICT && world->evicted != NULL)
 		world->evicted(world->context, slice_of(m->key->data, m->key->len));
 	__real_mutation_observe(context, m);
+}
+
+/* An item that a full replica evicts on arrival never reaches the store's observer. */
+WRAP(void, mutation_propagate,
+    (struct replicate_worker * w, enum backlog_what what, struct slice key, uint64_t seqno))
+{
+	if (what == BACKLOG_EVICT_COPY && world->evicted != NULL)
+		world->evicted(world->context, key);
+	__real_mutation_propagate(w, what, key, seqno);
 }
 
 WRAP(void, shortfall_note,
