@@ -130,6 +130,7 @@ struct slab_class {
 	uint32_t *pages;   /* all pages of the class, in no order */
 	uint32_t npages, pages_room;
 	uint64_t used;              /* chunks in use */
+	uint64_t nodes;             /* atomic: those that belong to trees */
 	uint32_t demand, served_by; /* atomic; see quota/subset.c */
 
 	struct queue small, main;
@@ -285,6 +286,12 @@ class_is_stuck(const struct store *st, const struct slab_class *c)
 }
 
 static inline bool
+class_has_nodes(const struct slab_class *c)
+{
+	return load_relaxed(&c->nodes) > 0;
+}
+
+static inline bool
 class_has_spare_page(const struct slab_class *c)
 {
 	uint64_t chunks = (uint64_t)load_relaxed(&c->npages) * c->per_page;
@@ -299,7 +306,7 @@ class_can_merge(const struct store *st, const struct slab_class *c)
 	const struct slab_class *to = &st->classes[load_relaxed(&c->served_by)];
 
 	return store_has_pools(st) && to != c && load_relaxed(&c->npages) == 1 &&
-	    c->number != st->node_class &&
+	    !class_has_nodes(c) &&
 	    load_relaxed(&c->used) + load_relaxed(&to->used) <=
 	    (uint64_t)load_relaxed(&to->npages) * to->per_page;
 }

@@ -425,6 +425,9 @@ bid_of(struct store *st, unsigned slot) REQUIRES(st->mover.lock)
 		}
 		if (loss >= bid.outside.loss || class_keeps_page(st, c))
 			continue;
+		/* Its nodes go only with trees that other classes evict. */
+		if (class_has_nodes(c) && !class_holds_items(c) && !class_has_spare_page(c))
+			continue;
 		if (loss < bid.inside.loss)
 			bid.inside = (struct offer){c, loss};
 		loss = fmax(loss, assumed_loss(st, c));

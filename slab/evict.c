@@ -218,10 +218,23 @@ sample_victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 /* ---------------------------------------------------------------- evicting */
 
 static bool
-is_mostly_trees(const struct store *st, const struct slab_class *c) REQUIRES(c->lock)
+is_mostly_trees(const struct slab_class *c) REQUIRES(c->lock)
 {
-	return c->number == st->node_class &&
-	    c->bytes > 2 * (c->small.count + c->main.count) * c->chunk_size;
+	return 2 * load_relaxed(&c->nodes) > c->used;
+}
+
+/* The pages that the nodes in C's pool would fill. */
+static uint64_t
+tree_pages(const struct store *st, const struct slab_class *c)
+{
+	uint64_t bytes = 0;
+
+	for (uint32_t n = 1; n <= st->node_class; n++) {
+		const struct slab_class *other = slot_class(st, c->slot, n);
+
+		bytes += load_relaxed(&other->nodes) * other->chunk_size;
+	}
+	return (bytes + st->page_size - 1) >> st->page_shift;
 }
 
 static bool
@@ -242,33 +255,31 @@ shield_base(const struct store *st, const struct quota_slot *s)
 	return load_relaxed(&s->pages) + (slot_is_capped(s) ? 0 : QUOTA_PAGES_LEAST);
 }
 
-/* IT is shielded while C has no more than this many pages. */
-static uint32_t
-shield_pages(const struct store *st, const struct slab_class *c, struct item *it) REQUIRES(c->lock)
+static bool
+deserves_shield(const struct store *st, const struct slab_class *c, struct item *it)
+    REQUIRES(c->lock)
 {
 	const uint32_t all = shield_base(st, c->pool);
 
 	if ((uint16_t)(load_relaxed(&st->now) - load_relaxed(&it->atime)) >= SHIELD_SECONDS)
-		return 0;
+		return false;
 	if (item_is_tree(it))
-		return item_asks(it) >> st->page_shift > all / LARGE_PART ? all - all / 4 : all / 2;
+		return tree_pages(st, c) <=
+		    (item_asks(it) >> st->page_shift > all / LARGE_PART ? all - all / 4 : all / 2);
 	if (!is_young(st, it))
-		return 0;
-	if (is_mostly_trees(st, c))
-		return all / 2;
-	if (item_type(it) == STORE_STRING)
-		return 0;
-	return (load_relaxed(&it->life) & LIFE_MAIN) || load_relaxed(&it->heat) != 0
-	    ? all / PACKED_PART
-	    : 0;
+		return false;
+	if (is_mostly_trees(c))
+		return tree_pages(st, c) <= all / 2;
+	return item_type(it) != STORE_STRING && c->npages <= all / PACKED_PART &&
+	    ((load_relaxed(&it->life) & LIFE_MAIN) || load_relaxed(&it->heat) != 0);
 }
 
 static inline bool
 is_shielded(const struct store *st, const struct slab_class *c, struct item *it) REQUIRES(c->lock)
 {
-	if (likely(item_type(it) == STORE_STRING && c->number != st->node_class))
+	if (likely(item_type(it) == STORE_STRING && !class_has_nodes(c)))
 		return false;
-	return c->npages <= shield_pages(st, c, it) && !item_dead(st, it);
+	return deserves_shield(st, c, it) && !item_dead(st, it);
 }
 
 static inline uint32_t
@@ -438,7 +449,7 @@ make_room(struct store *st, struct slab_class *c)
 {
 	if (expire_glance(st, c) > 0)
 		return true;
-	if ((c->number == st->piece_class || c->number == st->node_class) &&
+	if ((c->number == st->piece_class || class_has_nodes(c)) &&
 	    lazyfree_some(st, FREED_FOR_ONE))
 		return true;
 	if (store_compresses(st) && compressor_make_room(st, c))
@@ -570,15 +581,14 @@ chunk_alloc(struct store *st, uint32_t slab_class, struct store_pending *pending
 }
 
 uint32_t
-chunk_alloc_node(struct store *st, unsigned slot)
+chunk_alloc_node(struct store *st, struct slab_class *c)
 {
-	struct slab_class *c = slot_class(st, slot, st->node_class);
 	uint32_t ref;
 
 	thread_share = thread_worked + SHARE_WORK;
 	ref = chunk_try(st, c);
 	if (ref == 0 && store_may_evict(st))
-		ref = chunk_of_new_page(st, c);
+		ref = c->number == st->node_class ? chunk_of_new_page(st, c) : chunk_press(st, c);
 	return ref != 0 ? ref : chunk_last_resort(st, c);
 }
 

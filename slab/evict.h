@@ -10,8 +10,8 @@
  * evicting locks stripes, and the thread may wait for readers. */
 uint32_t chunk_alloc(struct store *st, uint32_t slab_class, struct store_pending *pending);
 
-/* The same for a node of a tree, which is always of the NODE_CLASS of SLOT. */
-uint32_t chunk_alloc_node(struct store *st, unsigned slot);
+/* The same for a node of a tree. A full-sized node never gets a chunk of another class. */
+uint32_t chunk_alloc_node(struct store *st, struct slab_class *c);
 
 /* The same for a chunk of C that replaces one in another pool. It prefers a page to an eviction. */
 uint32_t chunk_alloc_stray(struct store *st, struct slab_class *c);

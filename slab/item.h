@@ -41,8 +41,9 @@
  * - Any reader writes heat and atime, without a lock, and even a moment after the chunk was freed.
  *   So pieces and free chunks leave those bytes alone, and a page is cut anew only after a grace
  *   period.
- * - The size of a linked structure (vlen, or tree_head.nodes) changes under both locks. So do the
+ * - The size of a linked structure (vlen, or tree_bytes) changes under both locks. So do the
  *   size and the last piece of a large string that nobody has pinned (string_restore.c).
+ *   The home of a tree changes under its stripe and the class that it leaves.
  * - All other fields stay as they are while the item is linked.
  *
  * Readers look at chunks without a lock, so each access to a field is a relaxed atomic one; the
@@ -118,11 +119,26 @@ struct aux {
 /* See slab/tree/node.h. */
 struct tree_head {
 	uint32_t root; /* while the item is being freed, a list of the nodes that are left */
-	uint32_t count, nodes;
-	uint32_t longest; /* no entry with blobs is longer */
-	uint16_t node_size;
-	uint16_t depth; /* levels of inner nodes */
+	uint32_t count;
+	uint32_t bytes_low; /* of its nodes */
+	uint32_t longest;   /* no entry with blobs is longer */
+	uint16_t bytes_high;
+	uint8_t depth; /* levels of inner nodes */
+	uint8_t home;  /* the number of the class that queues the item; it has one of the nodes */
 };
+
+static inline uint64_t
+tree_bytes(const struct tree_head *head)
+{
+	return (uint64_t)load_relaxed(&head->bytes_high) << 32 | load_relaxed(&head->bytes_low);
+}
+
+static inline void
+tree_set_bytes(struct tree_head *head, uint64_t bytes)
+{
+	store_relaxed(&head->bytes_low, (uint32_t)bytes);
+	store_relaxed(&head->bytes_high, (uint16_t)(bytes >> 32));
+}
 
 #define NODE_SIZE_MIN 2048u
 #define NODE_SIZE_MAX 4096u
@@ -432,6 +448,15 @@ item_tree(struct item *it)
 	return (struct tree_head *)(item_aux(it) + 1);
 }
 
+static inline uint32_t
+item_tree_home(const struct item *it)
+{
+	const uint32_t aux = aux_offset(load_relaxed(&it->nkey), item_ext_size(item_ext_kind(it)));
+
+	return load_relaxed(
+	    (const uint8_t *)it + aux + sizeof(struct aux) + offsetof(struct tree_head, home));
+}
+
 /* Bytes that the item takes of its own chunk. */
 static inline uint32_t
 item_head_size(const struct item *it)
@@ -454,8 +479,7 @@ item_asks(struct item *it)
 	if (likely(!item_is_large(it)))
 		return bytes;
 	if (item_is_tree(it))
-		bytes += (uint64_t)load_relaxed(&item_tree(it)->nodes) *
-		    load_relaxed(&item_tree(it)->node_size);
+		bytes += tree_bytes(item_tree(it));
 	return bytes + load_relaxed(&item_aux(it)->size);
 }
 

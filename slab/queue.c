@@ -83,6 +83,29 @@ queue_try_detach(struct store *st, uint32_t ref)
 	return held;
 }
 
+void
+queue_move_tree(struct store *st, uint32_t ref, uint32_t number)
+{
+	struct item *it = item_at(st, ref);
+	struct slab_class *from = queue_class(st, it), *to = slot_class(st, from->slot, number);
+	bool held;
+
+	if (to == from)
+		return;
+	lock_take(&from->lock);
+	if ((held = queue_holds(st, ref))) {
+		queue_detach(st, from, ref);
+		store_relaxed(&item_tree(it)->home, (uint8_t)number);
+	}
+	lock_release(&from->lock);
+	if (!held)
+		return;
+	lock_take(&to->lock);
+	queue_push(st, to, ref, queue_of(to, it) == &to->main);
+	to->bytes += item_asks(it);
+	lock_release(&to->lock);
+}
+
 bool
 queue_holds(const struct store *st, uint32_t ref)
 {

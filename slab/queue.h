@@ -7,16 +7,19 @@
 #include "slab/ref.h"
 
 /* The class whose lock guards the links of IT: a large item is queued with its pieces, a tree with
- * its nodes, any other with its chunk. The class is always in the slot of IT's own chunk. */
+ * some of its nodes, any other with its chunk. The class is always in the slot of IT's own chunk. */
 static inline uint32_t
 queue_class_id(const struct store *st, const struct item *it)
 {
 	const uint32_t id = item_class(st, it);
+	uint32_t number;
 
 	if (likely(!item_is_large(it)))
 		return id;
+	/* A reader without a lock may find any home. */
+	number = item_is_tree(it) ? item_tree_home(it) : st->piece_class;
 	return class_id_slot(st, id) * st->nclasses +
-	    (item_is_tree(it) ? st->node_class : st->piece_class);
+	    (number < st->nclasses ? number : st->nclasses);
 }
 
 static inline struct slab_class *
@@ -51,6 +54,10 @@ bool queue_try_detach(struct store *st, uint32_t ref);
 /* Puts a detached item, or its copy, into the queue that it names: as the newest, but a large one
  * where its age says. Takes the class's lock. */
 void queue_attach(struct store *st, struct slab_class *c, uint32_t ref);
+
+/* Makes the class NUMBER the home of the linked tree REF, whose stripe is locked. It does nothing
+ * while another thread has detached the item. */
+void queue_move_tree(struct store *st, uint32_t ref, uint32_t number);
 
 /* Whether chunk REF holds a linked item that is in a queue. The lock of the class that guards its
  * links keeps the answer true. */

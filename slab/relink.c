@@ -61,7 +61,10 @@ node_reach(void *context, uint32_t ref)
 {
 	const struct reach *r = context;
 
-	return chunk_reach(r->store, r->reached, ref);
+	if (!chunk_reach(r->store, r->reached, ref))
+		return false;
+	r->store->classes[ref_class(r->store, ref)].nodes++;
+	return true;
 }
 
 static bool
@@ -85,8 +88,11 @@ item_load(struct store *st, struct slab_class *c, uint64_t *reached, uint32_t re
 	struct item *it = item_at(st, ref);
 
 	if (!chunk_reach(st, reached, ref) || it->nkey == 0 || item_version(it) == 0 ||
-	    item_head_size(it) > st->classes[ref_class(st, ref)].chunk_size ||
-	    queue_class(st, it) != c)
+	    item_head_size(it) > st->classes[ref_class(st, ref)].chunk_size)
+		return false;
+	if (item_is_tree(it))
+		tree_head_upgrade(st, item_tree(it));
+	if (queue_class(st, it) != c)
 		return false;
 	if (vlen_pinnable(it->vlen))
 		item_aux(it)->references = 1;

@@ -27,6 +27,7 @@
 #include "slab/relink.h"
 #include "slab/restart.h"
 #include "slab/tree/due.h"
+#include "slab/tree/node.h"
 
 #define META_MAGIC    "RCSTORE\n"
 #define OTHER_CLASSES "the memory file was created with different slab classes (-f, -n)"
@@ -35,6 +36,7 @@
 #define SECTION_DICTIONARIES (STORE_SECTION_REQUIRED | 3u)
 #define SECTION_POOLS        (STORE_SECTION_REQUIRED | 4u)
 #define SECTION_EXPIRING     (STORE_SECTION_REQUIRED | 5u) /* some item is an expiring hash */
+#define SECTION_NODES        (STORE_SECTION_REQUIRED | 6u) /* trees have nodes of any size */
 
 /* FILE.meta: a head, CLASSES classes (from 1), PAGES pages (from 0), in native byte order. With
  * another byte order FORMAT is wrong. In format 5, sections follow up to the end of the file: each
@@ -167,7 +169,7 @@ sections_load(struct store *st, const struct meta *m)
 		if ((section.type & STORE_SECTION_REQUIRED) &&
 		    section.type != STORE_SECTION_EPOCH && section.type != STORE_SECTION_TYPES &&
 		    section.type != SECTION_DICTIONARIES && section.type != SECTION_POOLS &&
-		    section.type != SECTION_EXPIRING)
+		    section.type != SECTION_EXPIRING && section.type != SECTION_NODES)
 			return "the memory file uses a feature of a later release";
 	if (rest.len > 0)
 		return "the .meta file is corrupt";
@@ -308,6 +310,7 @@ save_with(struct store *st, uint64_t wall, const struct store_section *sections,
 		slice_of((const char *)&st->epoch_ms, bits & EXT_MS ? sizeof(st->epoch_ms) : 0)},
 	    {STORE_SECTION_TYPES, slice_of("\1", bits >> EXT_TYPE_SHIFT != 0)},
 	    {SECTION_EXPIRING, slice_of("\1", due_has_any(st))},
+	    {SECTION_NODES, slice_of("\1", nodes_exist(st))},
 	    {SECTION_POOLS, slice_of((const char *)pools, slots > 1 ? slots * sizeof(*pools) : 0)},
 	    {STORE_SECTION_FLUSH_MARKS, marks},
 	    {SECTION_DICTIONARIES, dictionaries},

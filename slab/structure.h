@@ -4,7 +4,7 @@
  * has a key and a value, both byte strings. The store gives the type no meaning, and does not keep
  * the entries in any order: a caller that inserts them in key order can use structure_find.
  *
- * A *packed* structure lies in its item's value. A *tree* lies in nodes of 2 KiB. The caller decides
+ * A *packed* structure lies in its item's value. A *tree* lies in nodes of up to 2 KiB. The caller decides
  * when a packed structure becomes a tree, so it may lay out the two forms differently.
  *
  *	structure_init(&s, st, &key, tail, STORE_HASH);
@@ -87,7 +87,7 @@ struct structure {
 	const struct store_key *key;
 	struct slice tail;
 	struct structure_state *state;
-	uint32_t spare_item, spare_nodes, spare_count;
+	uint32_t spare_item, spare_nodes, spare_count, spare_small;
 	uint8_t wanted_type, how, tries;
 };
 

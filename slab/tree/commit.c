@@ -119,9 +119,8 @@ tree_give(struct structure *s, uint32_t ref)
 
 	store_relaxed(&to->root, from->root);
 	store_relaxed(&to->count, from->count);
-	store_relaxed(&to->nodes, from->nodes);
+	tree_set_bytes(to, tree_bytes(from));
 	store_relaxed(&to->longest, from->longest);
-	store_relaxed(&to->node_size, from->node_size);
 	store_relaxed(&to->depth, from->depth);
 	if (from->root != 0)
 		store_release(&node_at(s->store, from->root)->parent, ref);
@@ -150,15 +149,15 @@ static uint64_t
 resize(struct structure *s, struct slab_class *c, uint32_t ref)
 {
 	struct item *it = item_at(s->store, ref);
-	const uint32_t nodes = s->state->tree.head.nodes;
+	const uint64_t bytes = tree_bytes(&s->state->tree.head);
 	uint64_t before, after;
 
-	if (s->is_tree ? item_tree(it)->nodes == nodes : it->vlen == vlen_of(s))
+	if (s->is_tree ? tree_bytes(item_tree(it)) == bytes : it->vlen == vlen_of(s))
 		return 0;
 	before = item_asks(it);
 	lock_take(&c->lock);
 	if (s->is_tree)
-		store_relaxed(&item_tree(it)->nodes, nodes);
+		tree_set_bytes(item_tree(it), bytes);
 	else
 		store_relaxed(&it->vlen, (uint16_t)vlen_of(s));
 	after = item_asks(it);
@@ -176,10 +175,18 @@ static void
 update_item(struct structure *s)
 {
 	struct slab_class *c = queue_class(s->store, s->entry.view.item);
+	uint64_t growth = 0;
 
 	stripe_change(s->entry.view.stripe);
-	thread_count_set(s->store, c->id, resize(s, c, s->entry.view.ref));
-	write_item(s, s->entry.view.ref);
+	if (!s->is_tree ||
+	    memcmp(item_tree(s->entry.view.item), &s->state->tree.head, sizeof(struct tree_head)) !=
+		0) {
+		growth = resize(s, c, s->entry.view.ref);
+		write_item(s, s->entry.view.ref);
+	}
+	thread_count_set(s->store, c->id, growth);
+	if (s->is_tree && unlikely(s->state->tree.needs_home))
+		queue_move_tree(s->store, s->entry.view.ref, tree_home(&s->state->tree));
 	if (unlikely(s->entry.view.type != s->type))
 		item_set_type(s->entry.view.item, s->entry.view.type = s->type);
 	entry_restamp(&s->entry, s->seqno, s->stamp.exptime, s->stamp.ms, s->stamp.marks);
@@ -192,6 +199,9 @@ link_spare_item(struct structure *s)
 
 	s->spare_item = 0;
 	write_item(s, pending.ref);
+	if (s->is_tree)
+		store_relaxed(&item_tree(item_at(s->store, pending.ref))->home,
+		    (uint8_t)tree_home(&s->state->tree));
 	item_set_type(item_at(s->store, pending.ref), s->type);
 	item_set_expiry(item_at(s->store, pending.ref), s->stamp.exptime, s->stamp.ms);
 	/* The new nodes are the item's now, and are freed with it if the index has no room. */
@@ -268,11 +278,13 @@ compact_item(void *context, const struct store_key *key, const struct store_view
 	if (!structure_view_is_tree(view))
 		return;
 	s->key = key;
+	s->type = view->type;
 	t->head = *item_tree(view->item);
 	t->leaf = NULL;
 	tree_compact(t);
 	(void)resize(s, queue_class(s->store, view->item), view->ref);
 	tree_give(s, view->ref);
+	queue_move_tree(s->store, view->ref, tree_home(t));
 }
 
 /* The thread's own state may belong to the edit that needs the memory. */

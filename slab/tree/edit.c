@@ -15,13 +15,13 @@
 static ALWAYS_INLINE struct entry
 entry_of(struct structure *s, uint32_t rank)
 {
-	static const char zeros[2 * ENTRY_ALLOWANCE];
+	static const char zeros[1 + 2 * ENTRY_ALLOWANCE] = {1}; /* a head that is not a stub's */
 
 	if (unlikely(rank >= s->count)) {
 		/* Imported entries need not have the layout that their type expects. */
 		if (!structure_has_failed(s))
 			s->failure = STRUCTURE_INVALID;
-		return (struct entry){zeros, ENTRY_ALLOWANCE, ENTRY_ALLOWANCE};
+		return (struct entry){zeros + 1, ENTRY_ALLOWANCE, ENTRY_ALLOWANCE};
 	}
 	return s->is_tree ? tree_entry(&s->state->tree, rank)
 			  : packed_entry(&s->state->packed, rank);
@@ -33,8 +33,8 @@ structure_key(struct structure *s, uint32_t rank)
 	const struct entry e = entry_of(s, rank);
 
 	structure_spend(s, EFFORT_ENTRY + e.key_len / EFFORT_BYTES);
-	if (entry_spills(e) && s->is_tree)
-		return blob_read(&s->state->tree, e, 0, e.key_len, s->state->tree.key.data);
+	if (s->is_tree && cell_is_stub(e))
+		return blob_key(&s->state->tree, e);
 	return slice_of(e.body, e.key_len);
 }
 
@@ -44,16 +44,28 @@ structure_value(struct structure *s, uint32_t rank)
 	const struct entry e = entry_of(s, rank);
 
 	structure_spend(s, EFFORT_ENTRY + e.value_len / EFFORT_BYTES);
-	if (entry_spills(e) && s->is_tree)
-		return blob_read(
-		    &s->state->tree, e, e.key_len, e.value_len, s->state->tree.value.data);
+	if (s->is_tree && cell_is_stub(e))
+		return blob_value(&s->state->tree, e);
 	return slice_of(e.body + e.key_len, e.value_len);
+}
+
+/* Only the lengths are valid. */
+static ALWAYS_INLINE struct entry
+lengths_of(struct structure *s, uint32_t rank)
+{
+	const struct entry e = entry_of(s, rank);
+	struct stub stub;
+
+	if (!s->is_tree || !cell_is_stub(e))
+		return e;
+	stub = stub_of(s->store, e);
+	return (struct entry){NULL, stub.key_len, stub.value_len};
 }
 
 size_t
 structure_value_len(struct structure *s, uint32_t rank)
 {
-	return entry_of(s, rank).value_len;
+	return lengths_of(s, rank).value_len;
 }
 
 bool
@@ -168,7 +180,7 @@ structure_grow(struct structure *s)
 	if (s->is_tree)
 		return;
 	end = edit_begin(s, EDIT_TREE, 0, 0);
-	state_begin_tree(s, &(struct tree_head){.node_size = (uint16_t)s->store->node_size});
+	state_begin_tree(s, &(struct tree_head){0});
 	if (end == NULL)
 		return;
 	if (s->state->tree.is_draft && !spare_item_alloc(s))
@@ -246,7 +258,7 @@ replace_entry(struct structure *s, uint32_t rank, struct slice value, char *entr
 void
 structure_set_value(struct structure *s, uint32_t rank, struct slice value)
 {
-	const struct entry old = entry_of(s, rank);
+	const struct entry old = lengths_of(s, rank);
 	const size_t len = old.key_len + value.len;
 	char *to, *end;
 

@@ -1,4 +1,5 @@
 /* slab/tree/find.c: finds an entry of a tree by rank or by key. */
+#include "slab/class.h"
 #include "slab/tree/tree.h"
 
 #define LANES        8u   /* counts that the compiler adds at once */
@@ -61,17 +62,31 @@ tree_descend(struct tree *t, uint32_t rank)
 		t->path[level].node = n;
 		t->path[level].row = row;
 		total = inner_counts(n)[row];
-		n = node_at(t->store, inner_refs(t->store, n)[row]);
+		n = node_at(t->store, inner_refs(n)[row]);
 	}
 	t->leaf = n;
 	t->base = rank - rest;
 	structure_spend(t->owner, EFFORT_SEEK);
 }
 
+/* The first entries of a stream describe it, and the last entries of other types are an index. */
+uint32_t
+tree_home(struct tree *t)
+{
+	const struct store *st = t->store;
+	const uint32_t count = t->head.count;
+	const uint32_t i =
+	    tree_seek(t, t->owner->type == STORE_STREAM ? count - 1 - count / 4 : count / 4);
+	const uint32_t blob = link_load(node_link(st, t->leaf, i));
+
+	return st->classes[ref_class(st, blob != 0 ? blob : ref_of(st, t->leaf))].number;
+}
+
 /* Compares a large key blob by blob, because SOUGHT may lie in the tree's own buffers. */
 static int
-compare_large(struct tree *t, struct entry e, const struct sought *sought)
+compare_large(struct tree *t, struct entry cell, const struct sought *sought)
 {
+	const struct stub e = stub_of(t->store, cell);
 	const struct slice parts[] = {sought->prefix, sought->rest};
 	char copy[NODE_SIZE_MIN];
 	uint32_t at = 0;
@@ -84,7 +99,7 @@ compare_large(struct tree *t, struct entry e, const struct sought *sought)
 			if (at == e.key_len)
 				return -1;
 			n = n < e.key_len - at ? n : e.key_len - at;
-			if ((order = memcmp(blob_read(t, e, at, n, copy).ptr, part.ptr, n)) != 0)
+			if ((order = memcmp(blob_read(t, &e, at, n, copy).ptr, part.ptr, n)) != 0)
 				return order;
 			slice_advance(&part, n);
 			at += n;
@@ -101,7 +116,7 @@ compare_cell(struct tree *t, const char *cell, const struct sought *sought)
 
 	if (likely(word != sought->word))
 		return word < sought->word ? -1 : 1;
-	if (entry_spills(e))
+	if (cell_is_stub(e))
 		return compare_large(t, e, sought);
 	return key_compare(slice_of(e.body, e.key_len), sought);
 }
@@ -109,19 +124,19 @@ compare_cell(struct tree *t, const char *cell, const struct sought *sought)
 static bool
 begins_after(struct tree *t, struct node *n, uint32_t row, const struct sought *sought)
 {
-	if (inner_words(t->store, n)[row] < sought->word)
+	if (inner_words(n)[row] < sought->word)
 		return false;
 	for (; n->form == NODE_INNER; row = 0)
-		n = node_at(t->store, inner_refs(t->store, n)[row]);
+		n = node_at(t->store, inner_refs(n)[row]);
 	structure_spend(t->owner, EFFORT_EDIT);
 	return compare_cell(t, leaf_cell(n, 0), sought) > 0;
 }
 
 /* The last row of N whose word is not above WORD, or the first. */
 static inline uint32_t
-row_of_word(const struct store *st, struct node *n, uint64_t word)
+row_of_word(struct node *n, uint64_t word)
 {
-	const node_word *words = inner_words(st, n);
+	const node_word *words = inner_words(n);
 	uint32_t row = 0;
 
 	for (uint32_t left = n->count; left > 1; left -= left / 2)
@@ -133,9 +148,9 @@ row_of_word(const struct store *st, struct node *n, uint64_t word)
 static uint32_t
 row_of_key(struct tree *t, struct node *n, const struct sought *sought)
 {
-	uint32_t low = 0, high = row_of_word(t->store, n, sought->word);
+	uint32_t low = 0, high = row_of_word(n, sought->word);
 
-	if (likely(inner_words(t->store, n)[high] != sought->word))
+	if (likely(inner_words(n)[high] != sought->word))
 		return high;
 	while (low < high) {
 		const uint32_t middle = (low + high + 1) / 2;
@@ -151,9 +166,9 @@ row_of_key(struct tree *t, struct node *n, const struct sought *sought)
 /* Most of a search is waiting for memory. Keys that begin with a hash are evenly spread, so the
  * words around a child show where in the child to look first. */
 static uint32_t
-guess_place(const struct store *st, struct node *parent, uint32_t row, uint64_t word)
+guess_place(struct node *parent, uint32_t row, uint64_t word)
 {
-	const node_word *words = inner_words(st, parent) + row;
+	const node_word *words = inner_words(parent) + row;
 	const uint32_t count = inner_counts(parent)[row];
 
 	if (row + 1 == parent->count || word >= words[1])
@@ -202,7 +217,7 @@ static ALWAYS_INLINE struct node *
 fetch_child(const struct tree *t, unsigned level, struct node *n, uint32_t row)
 {
 	const struct store *st = t->store;
-	struct node *child = node_at(st, inner_refs(st, n)[row]);
+	struct node *child = node_at(st, inner_refs(n)[row]);
 
 	if (level + 1 == t->head.depth)
 		prefetch_bytes(child, SLOTS_AHEAD);
@@ -224,10 +239,10 @@ tree_look_ahead(const struct tree *t, const uint64_t *words, unsigned n)
 		nodes[i] = node_at(t->store, t->head.root);
 	for (unsigned level = 0; level < t->head.depth; level++) {
 		for (unsigned i = 0; i < n; i++) {
-			const uint32_t row = row_of_word(t->store, nodes[i], words[i]);
+			const uint32_t row = row_of_word(nodes[i], words[i]);
 
 			if (level + 1 == t->head.depth)
-				guesses[i] = guess_place(t->store, nodes[i], row, words[i]);
+				guesses[i] = guess_place(nodes[i], row, words[i]);
 			nodes[i] = fetch_child(t, level, nodes[i], row);
 		}
 	}
@@ -260,10 +275,9 @@ tree_fetch_ranks(struct tree *t, const uint32_t *ranks, unsigned n)
 		/* A thin leaf tries to merge with its neighbours. */
 		parent = t->path[t->head.depth - 1].node;
 		row = t->path[t->head.depth - 1].row;
+		prefetch_chunk(t->store, inner_refs(parent)[row - (row > 0)], NODE_HEADER);
 		prefetch_chunk(
-		    t->store, inner_refs(t->store, parent)[row - (row > 0)], NODE_HEADER);
-		prefetch_chunk(t->store,
-		    inner_refs(t->store, parent)[row + (row + 1 < parent->count)], NODE_HEADER);
+		    t->store, inner_refs(parent)[row + (row + 1 < parent->count)], NODE_HEADER);
 	}
 	for (unsigned i = 0; i < n; i++)
 		__builtin_prefetch(leaf_cell(leaves[i], places[i]));
@@ -288,7 +302,7 @@ tree_find(struct tree *t, const struct sought *sought, uint32_t *rank)
 		t->path[level].node = n;
 		t->path[level].row = row;
 		if (level + 1 == t->head.depth)
-			guess = guess_place(st, n, row, sought->word);
+			guess = guess_place(n, row, sought->word);
 		base += sum(inner_counts(n), row);
 		n = child;
 	}

@@ -2,11 +2,26 @@
  *
  * A removed cell stays in its leaf until the gap is too small. Writes into the gap are not saved for
  * undo, so whatever widens the gap saves those bytes.
+ *
+ * The leaves of a small tree are only as large as their cells need. A full-sized leaf gives cells to a
+ * sibling before it splits, and a thin leaf gives all its cells to its siblings.
  */
 #include "slab/tree/tree.h"
 
+#define SIZE_STEP  256u /* between the sizes of leaves */
+#define SLACK_PART 64u  /* of a tree's bytes may be free in each leaf */
+#define SHARE_PART 16u  /* a sibling takes cells if this part of it is free */
+#define MERGE_PART 16u  /* this part stays free in a merge */
+#define CELL_SHORT 18u  /* with shorter cells, splits are cheaper than sharing and waste little */
+
 static uint32_t
-leaf_room(const struct store *st)
+leaf_room(const struct store *st, const struct node *n)
+{
+	return leaf_size(st, n) - NODE_HEADER;
+}
+
+static uint32_t
+full_room(const struct store *st)
 {
 	return st->node_size - NODE_HEADER;
 }
@@ -17,10 +32,28 @@ leaf_load(const struct node *n)
 	return n->used + n->count * SLOT_BYTES;
 }
 
-static bool
-fits(const struct tree *t, uint32_t size)
+static uint32_t
+leaf_free(const struct store *st, const struct node *n)
 {
-	return leaf_load(t->leaf) + size + SLOT_BYTES <= leaf_room(t->store);
+	return n != NULL ? leaf_room(st, n) - leaf_load(n) : 0;
+}
+
+static bool
+has_short_cells(const struct node *n)
+{
+	return n->used < n->count * CELL_SHORT;
+}
+
+/* The size of a leaf of T that has LOAD. */
+static uint32_t
+size_for(const struct tree *t, uint32_t load)
+{
+	const uint64_t least =
+	    NODE_HEADER + load + SHORTFALL_UNIT + tree_bytes(&t->head) / SLACK_PART;
+	const uint32_t size =
+	    node_size_for(t->store, (least + SIZE_STEP - 1) / SIZE_STEP * SIZE_STEP);
+
+	return size - (size - t->store->node_size) % SHORTFALL_UNIT;
 }
 
 static void
@@ -35,12 +68,12 @@ set_sizes(struct tree *t, struct node *n, uint32_t count, uint32_t heap, uint32_
 static void
 widen_gap(struct tree *t, struct node *n, uint32_t size)
 {
-	uint32_t heap = t->store->node_size;
+	uint32_t heap = leaf_size(t->store, n);
 	char copy[NODE_SIZE_MAX];
 
 	if (likely(NODE_HEADER + n->count * SLOT_BYTES + size <= n->heap))
 		return;
-	undo_save(t, n->data, leaf_room(t->store));
+	undo_save(t, n->data, leaf_room(t->store, n));
 	for (uint32_t i = 0; i < n->count; i++) {
 		const uint32_t len = cell_size(t->store, leaf_cell(n, i));
 
@@ -64,48 +97,181 @@ cut_slots(struct tree *t, struct node *n, uint32_t first, uint32_t count, uint32
 	set_sizes(t, n, left, n->heap, n->used - size);
 }
 
-/* Moves the cells of FROM, from FIRST up to END, to the end of TO, whose gap has room. */
+/* Moves N cells of FROM, from FIRST on, to AT in TO, whose gap has room. */
 static void
-move_cells(struct tree *t, struct node *to, struct node *from, uint32_t first, uint32_t end)
+move_cells(
+    struct tree *t, struct node *to, uint32_t at, struct node *from, uint32_t first, uint32_t n)
 {
 	const struct store *st = t->store;
-	uint32_t count = to->count, heap = to->heap;
+	uint16_t *slots = leaf_slots(to) + at;
+	uint32_t heap = to->heap;
 
-	for (uint32_t i = first; i < end; i++) {
-		const uint32_t len = cell_size(st, leaf_cell(from, i));
-		const uint32_t blob = from->spills ? link_load(node_link(st, from, i)) : 0;
+	undo_save(t, slots, (size_t)(to->count - at) * SLOT_BYTES);
+	node_write(t, slots + n, slots, (size_t)(to->count - at) * SLOT_BYTES);
+	for (uint32_t i = 0; i < n; i++) {
+		const uint32_t len = cell_size(st, leaf_cell(from, first + i));
+		const uint32_t blob = from->spills ? link_load(node_link(st, from, first + i)) : 0;
+		uint32_t *holder;
 
 		heap -= len;
-		chunk_write((char *)to + heap, leaf_cell(from, i), len);
-		store_relaxed(&leaf_slots(to)[count++], (uint16_t)heap);
-		if (blob != 0) {
-			NODE_SET(t, node_at(st, blob)->parent, ref_of(st, to));
+		chunk_write((char *)to + heap, leaf_cell(from, first + i), len);
+		store_relaxed(&slots[i], (uint16_t)heap);
+		if (blob == 0)
+			continue;
+		holder = node_holder(node_at(st, blob), ref_of(st, from));
+		NODE_SET(t, *holder, ref_of(st, to));
+		if (!to->spills)
 			NODE_SET(t, to->spills, 1);
-		}
 	}
-	cut_slots(t, from, first, end - first, to->heap - heap);
-	set_sizes(t, to, count, heap, to->used + (to->heap - heap));
+	cut_slots(t, from, first, n, to->heap - heap);
+	set_sizes(t, to, to->count + n, heap, to->used + (to->heap - heap));
+}
+
+/* ---------------------------------------------------------------- siblings */
+
+enum side { FRONT, BACK };
+
+/* Cells at one side of a leaf. */
+struct span {
+	uint32_t count, load;
+};
+
+/* As many cells as have at most LOAD. */
+static struct span
+span_within(const struct store *st, struct node *n, enum side side, uint32_t load)
+{
+	struct span span = {0};
+
+	for (; span.count < n->count; span.count++) {
+		const uint32_t i = side == FRONT ? span.count : n->count - 1u - span.count;
+		const uint32_t next = span.load + cell_size(st, leaf_cell(n, i)) + SLOT_BYTES;
+
+		if (next > load)
+			break;
+		span.load = next;
+	}
+	return span;
+}
+
+/* A leaf with its parent. A sibling is NULL if it is missing. */
+struct family {
+	struct node *parent, *leaf, *siblings[2];
+	uint32_t row;
+};
+
+/* The finger's leaf is not the root. */
+static struct family
+family_of(const struct tree *t)
+{
+	struct family f = {.parent = t->path[t->head.depth - 1].node,
+	    .leaf = t->leaf,
+	    .row = t->path[t->head.depth - 1].row};
+
+	if (f.row > 0)
+		f.siblings[FRONT] = node_at(t->store, inner_refs(f.parent)[f.row - 1]);
+	if (f.row + 1 < f.parent->count)
+		f.siblings[BACK] = node_at(t->store, inner_refs(f.parent)[f.row + 1]);
+	return f;
+}
+
+/* Moves SPAN to the sibling on its SIDE. */
+static void
+give(struct tree *t, const struct family *f, enum side side, struct span span)
+{
+	struct node *to = f->siblings[side];
+
+	if (span.count == 0)
+		return;
+	widen_gap(t, to, span.load);
+	if (side == FRONT)
+		move_cells(t, to, to->count, f->leaf, 0, span.count);
+	else
+		move_cells(t, to, 0, f->leaf, f->leaf->count - span.count, span.count);
+	inner_shift(t, f->parent, f->row + (side == BACK));
+}
+
+/* ---------------------------------------------------------------- sizes */
+
+/* Puts the empty leaf TO in the place of the finger's leaf. */
+static void
+move_leaf(struct tree *t, struct node *to)
+{
+	struct node *from = t->leaf;
+
+	move_cells(t, to, 0, from, 0, from->count);
+	inner_replace(t, from, to);
+	t->leaf = to;
+}
+
+static bool
+enlarge(struct tree *t, uint32_t load)
+{
+	struct node *to = node_take(t, 0, NODE_LEAF, size_for(t, load));
+
+	if (to != NULL)
+		move_leaf(t, to);
+	return to != NULL;
+}
+
+/* Makes the finger's leaf smaller if that frees much and evicts nothing. It keeps room for MORE. */
+static void
+trim(struct tree *t, uint32_t more)
+{
+	const uint32_t size = size_for(t, leaf_load(t->leaf) + more);
+	struct node *to;
+
+	if (size + SIZE_STEP * 3 / 2 <= leaf_size(t->store, t->leaf) &&
+	    (to = node_try(t, NODE_LEAF, size)) != NULL)
+		move_leaf(t, to);
 }
 
 /* ---------------------------------------------------------------- inserting */
 
 /* Moves the cells of the finger's leaf from AT on to a new leaf. If either leaf is then empty, the
- * finger is on it. BLOBS more nodes stay spare. */
+ * finger is on it. Both have room for MORE, as far as the full size allows. */
 static bool
-split(struct tree *t, uint32_t at, uint32_t blobs)
+split(struct tree *t, uint32_t at, uint32_t more)
 {
 	struct node *left = t->leaf, *right;
 	const uint32_t base = t->base;
+	uint32_t size = size_for(t, more);
 
-	if (!undo_prepare(t, inner_split_cost(t) + blobs))
+	if (!inner_make_room(t))
 		return false;
-	right = node_new(t, NODE_LEAF, 0);
-	move_cells(t, right, left, at, left->count);
+	for (uint32_t i = at, load = more; size < t->store->node_size && i < left->count; i++) {
+		load += cell_size(t->store, leaf_cell(left, i)) + SLOT_BYTES;
+		size = size_for(t, load);
+	}
+	if ((right = node_take(t, inner_split_cost(t), NODE_LEAF, size)) == NULL)
+		return false;
+	move_cells(t, right, 0, left, at, left->count - at);
 	inner_attach(t, left, right);
-	if (right->count == 0)
+	if (right->count == 0) {
 		inner_point(t, right, base + at);
-	else
-		inner_point(t, left, base);
+		return true;
+	}
+	inner_point(t, left, base);
+	trim(t, more);
+	return true;
+}
+
+/* Gives the emptier sibling of the finger's leaf so many cells that both have about the same room. */
+static bool
+share(struct tree *t, uint32_t more)
+{
+	const struct store *st = t->store;
+	const struct family f = family_of(t);
+	const enum side side =
+	    leaf_free(st, f.siblings[FRONT]) > leaf_free(st, f.siblings[BACK]) ? FRONT : BACK;
+	const uint32_t room = leaf_free(st, f.siblings[side]);
+	struct span span;
+
+	if (room < full_room(st) / SHARE_PART || room < more)
+		return false;
+	span = span_within(st, f.leaf, side, (room + more) / 2);
+	if (span.count == 0 || span.count == f.leaf->count || !undo_prepare(t, 0))
+		return false;
+	give(t, &f, side, span);
 	return true;
 }
 
@@ -121,63 +287,99 @@ is_in_sequence(const struct store *st, struct node *n, uint32_t at)
 	    (at + 1 < n->count && slots[at] == n->heap && slots[at + 1] == second);
 }
 
-/* Puts the finger on a leaf that has room for a cell of SIZE at RANK. */
-static bool
-find_room(struct tree *t, uint32_t rank, uint32_t size, uint32_t blobs)
+/* Puts the finger on the leaf for RANK, and returns whether that has room for MORE. */
+static ALWAYS_INLINE bool
+seek_room(struct tree *t, uint32_t rank, uint32_t more)
 {
-	for (;;) {
-		uint32_t at = rank > 0 ? tree_seek(t, rank - 1) + 1 : tree_seek(t, 0);
+	const uint32_t at = rank > 0 ? tree_seek(t, rank - 1) + 1 : tree_seek(t, 0);
 
-		if (likely(fits(t, size)))
-			return undo_prepare(t, blobs);
-		if (at == t->leaf->count && rank < t->head.count) {
-			tree_descend(t, rank);
-			if (fits(t, size))
-				return undo_prepare(t, blobs);
-			tree_descend(t, rank - 1);
+	if (likely(leaf_room(t->store, t->leaf) - leaf_load(t->leaf) >= more))
+		return true;
+	if (at < t->leaf->count || rank == t->head.count)
+		return false;
+	tree_descend(t, rank);
+	if (leaf_free(t->store, t->leaf) >= more)
+		return true;
+	tree_descend(t, rank - 1);
+	return false;
+}
+
+/* Makes room for MORE at RANK after seek_room has failed. */
+static bool
+make_room(struct tree *t, uint32_t rank, uint32_t more)
+{
+	bool may_share = t->head.depth > 0 && !has_short_cells(t->leaf);
+
+	do {
+		const uint32_t at = rank - t->base, count = t->leaf->count;
+		const uint32_t load = leaf_load(t->leaf) + more;
+		uint32_t cut = at;
+
+		if (load <= full_room(t->store))
+			return enlarge(t, load);
+		if (rank > 0 && rank < t->head.count && !is_in_sequence(t->store, t->leaf, at))
+			cut = count / 2;
+		if (cut != at && may_share && share(t, more)) {
+			may_share = false;
+			continue;
 		}
-		if (at == 0 || at == t->leaf->count)
-			return split(t, at, blobs);
-		if (!is_in_sequence(t->store, t->leaf, at))
-			at = t->leaf->count / 2u;
-		if (!split(t, at, blobs))
+		if (!split(t, cut, more))
 			return false;
-	}
+		if (cut == 0 || cut == count)
+			return true;
+	} while (!seek_room(t, rank, more));
+	return true;
 }
 
 static bool
-plant(struct tree *t, uint32_t blobs)
+plant(struct tree *t, uint32_t load)
 {
-	if (!undo_prepare(t, 1 + blobs))
+	if ((t->leaf = node_take(t, 0, NODE_LEAF, size_for(t, load))) == NULL)
 		return false;
-	t->leaf = node_new(t, NODE_LEAF, 0);
 	t->base = 0;
 	t->head.root = ref_of(t->store, t->leaf);
 	return true;
 }
 
-/* Makes sure that the large entry E can be read back. */
+/* Afterwards the finger is on the leaf that has CELL. */
 static bool
-admit_large(struct tree *t, struct entry e)
+insert_cell(struct tree *t, uint32_t rank, const char *cell)
 {
-	if (!scratch_reserve(&t->key, entry_len(e)) || !scratch_reserve(&t->value, entry_len(e))) {
-		t->owner->failure = STRUCTURE_NO_MEMORY;
+	const uint32_t size = cell_size(t->store, cell), more = size + SLOT_BYTES;
+	uint32_t at, heap;
+	struct node *n;
+	uint16_t *slot;
+
+	if (unlikely(t->head.root == 0)
+		? !plant(t, more)
+		: !(seek_room(t, rank, more) ? undo_prepare(t, 0) : make_room(t, rank, more)))
 		return false;
-	}
-	if (entry_len(e) > t->head.longest)
-		t->head.longest = entry_len(e);
+	n = t->leaf;
+	at = rank - t->base;
+	widen_gap(t, n, more);
+	heap = n->heap - size;
+	chunk_write((char *)n + heap, cell, size);
+	slot = leaf_slots(n) + at;
+	node_write(t, slot + 1, slot, (size_t)(n->count - at) * SLOT_BYTES);
+	NODE_SET(t, *slot, heap);
+	set_sizes(t, n, n->count + 1u, heap, n->used + size);
+	inner_recount(t, at, 1);
 	return true;
 }
 
-/* Writes what the cell of E does not keep to blobs, and their reference to LINK. */
-static void
-spill(struct tree *t, struct entry e, char *link)
+static __attribute__((noinline)) void
+insert_large(struct tree *t, uint32_t rank, struct entry e)
 {
-	const uint32_t kept = entry_kept(t->store, e);
-	const uint32_t blob =
-	    blob_write(t, ref_of(t->store, t->leaf), slice_of(e.body + kept, entry_len(e) - kept));
+	char cell[STUB_MAX];
+	struct node *blob = blob_make(t, e, cell);
 
-	chunk_write(link, &blob, sizeof(blob));
+	if (blob == NULL)
+		return;
+	if (!insert_cell(t, rank, cell)) {
+		blob_release(t, entry_at(cell), 0);
+		return;
+	}
+	blob_adopt(t, blob, ref_of(t->store, t->leaf));
 	NODE_SET(t, t->leaf->spills, 1);
 }
 
@@ -185,27 +387,11 @@ void
 tree_insert(struct tree *t, uint32_t rank, const char *encoded)
 {
 	const struct entry e = entry_at(encoded);
-	const uint32_t size = cell_size(t->store, encoded), blobs = entry_blobs(t->store, e);
-	uint32_t at, heap;
-	struct node *n;
-	uint16_t *slot;
 
-	if (blobs > 0 && !admit_large(t, e))
-		return;
-	if (!(t->head.root == 0 ? plant(t, blobs) : find_room(t, rank, size, blobs)))
-		return;
-	n = t->leaf;
-	at = rank - t->base;
-	widen_gap(t, n, size + SLOT_BYTES);
-	heap = n->heap - size;
-	chunk_write((char *)n + heap, encoded, blobs > 0 ? size - REF_BYTES : size);
-	if (blobs > 0)
-		spill(t, e, (char *)n + n->heap - REF_BYTES);
-	slot = leaf_slots(n) + at;
-	node_write(t, slot + 1, slot, (size_t)(n->count - at) * SLOT_BYTES);
-	NODE_SET(t, *slot, heap);
-	set_sizes(t, n, n->count + 1u, heap, n->used + size);
-	inner_recount(t, at, 1);
+	if (entry_len(e) > STUB_ABOVE && blob_is_wanted(t, e))
+		insert_large(t, rank, e);
+	else
+		(void)insert_cell(t, rank, encoded);
 }
 
 bool
@@ -215,7 +401,9 @@ tree_overwrite(struct tree *t, uint32_t rank, struct slice value)
 	char *cell = leaf_cell(t->leaf, at);
 	const struct entry e = entry_at(cell);
 
-	if (entry_spills(e) || e.value_len != value.len)
+	if (cell_is_stub(e))
+		return blob_overwrite(t, e, value);
+	if (e.value_len != value.len)
 		return false;
 	if (undo_prepare(t, 0))
 		node_write(t, cell + (e.body - cell) + e.key_len, value.ptr, value.len);
@@ -224,22 +412,41 @@ tree_overwrite(struct tree *t, uint32_t rank, struct slice value)
 
 /* ---------------------------------------------------------------- removing */
 
-/* Merges the leaf in ROW of PARENT into the leaf before, if that leaves some room. */
-static bool
-merge_leaves(struct tree *t, struct node *parent, uint32_t row)
+/* What the sibling N takes in a merge. */
+static uint32_t
+merge_room(const struct store *st, const struct node *n)
 {
-	struct node *left, *right;
+	const uint32_t room = leaf_free(st, n), kept = full_room(st) / MERGE_PART;
 
-	if (row == 0 || row == parent->count)
+	return room > kept ? room - kept : 0;
+}
+
+/* Gives all cells of the finger's leaf to its siblings, if they have room. */
+static bool
+dissolve(struct tree *t)
+{
+	const struct store *st = t->store;
+	const struct family f = family_of(t);
+	const uint32_t before = merge_room(st, f.siblings[FRONT]),
+		       behind = merge_room(st, f.siblings[BACK]);
+	struct span front, back = {f.leaf->count, leaf_load(f.leaf)};
+
+	if (before + behind < back.load)
 		return false;
-	left = node_at(t->store, inner_refs(t->store, parent)[row - 1]);
-	right = node_at(t->store, inner_refs(t->store, parent)[row]);
-	if (leaf_load(left) + leaf_load(right) > leaf_room(t->store) * 7 / 8)
+	front = span_within(st, f.leaf, FRONT, before);
+	back = (struct span){back.count - front.count, back.load - front.load};
+	if (back.load > behind)
 		return false;
-	widen_gap(t, left, leaf_load(right));
-	move_cells(t, left, right, 0, right->count);
-	inner_join(t, parent, row);
+	give(t, &f, FRONT, front);
+	give(t, &f, BACK, back);
+	inner_detach(t, f.leaf);
 	return true;
+}
+
+static bool
+is_thin(const struct store *st, const struct node *n)
+{
+	return leaf_load(n) < full_room(st) * (has_short_cells(n) ? 7 : 10) / 16;
 }
 
 static void
@@ -250,24 +457,21 @@ remove_cells(struct tree *t, uint32_t first, uint32_t count)
 	uint32_t size = 0;
 
 	for (uint32_t i = first; i < first + count; i++) {
-		const struct entry e = entry_at(leaf_cell(n, i));
-
 		size += cell_size(st, leaf_cell(n, i));
-		if (entry_spills(e))
-			node_drop(
-			    t, node_at(st, link_load(node_link(st, n, i))), entry_blobs(st, e));
+		if (n->spills && cell_is_stub(entry_at(leaf_cell(n, i))))
+			blob_release(t, entry_at(leaf_cell(n, i)), ref_of(st, n));
 	}
 	cut_slots(t, n, first, count, size);
 	inner_recount(t, first, -count);
+	if (n->count > 0 && !is_thin(st, n))
+		return;
 	if (n->count == 0) {
 		inner_detach(t, n);
-	} else if (t->head.depth > 0 && leaf_load(n) < leaf_room(st) * 7 / 16) {
-		struct node *parent = t->path[t->head.depth - 1].node;
-		const uint32_t row = t->path[t->head.depth - 1].row;
-
-		if (!merge_leaves(t, parent, row))
-			(void)merge_leaves(t, parent, row + 1);
+	} else if (t->head.depth == 0 || !dissolve(t)) {
+		trim(t, 0);
+		return;
 	}
+	inner_trim(t);
 }
 
 void
@@ -289,7 +493,7 @@ static uint32_t
 fill_leaf(struct tree *t, uint32_t base)
 {
 	struct node *left, *right;
-	uint32_t end, n = 0, load;
+	uint32_t end, n;
 
 	tree_descend(t, base);
 	left = t->leaf;
@@ -297,14 +501,10 @@ fill_leaf(struct tree *t, uint32_t base)
 		return end;
 	tree_descend(t, end);
 	right = t->leaf;
-	for (load = leaf_load(left); n < right->count; n++)
-		if ((load += cell_size(t->store, leaf_cell(right, n)) + SLOT_BYTES) >
-		    leaf_room(t->store))
-			break;
-	if (n == 0)
+	if ((n = span_within(t->store, right, FRONT, leaf_free(t->store, left)).count) == 0)
 		return end;
-	widen_gap(t, left, leaf_room(t->store) - leaf_load(left));
-	move_cells(t, left, right, 0, n);
+	widen_gap(t, left, leaf_free(t->store, left));
+	move_cells(t, left, left->count, right, 0, n);
 	inner_recount(t, 0, -n);
 	inner_point(t, left, base);
 	inner_recount(t, end - base, n);

@@ -1,28 +1,89 @@
 /* slab/tree/node.c: see node.h. */
 #include "slab/tree/node.h"
-#include "slab/class.h"
+#include "slab/queue.h"
 #include "slab/thread.h"
 
 #define CLIMB_MAX         (TREE_DEPTH_MAX + 12u) /* the blobs of 1 GiB have 11 levels */
 #define CHILDREN_PER_WORK 4u
 
+#define OLD_FRONT_MIN 16u
+
+uint32_t
+node_size_for(const struct store *st, uint64_t bytes)
+{
+	if (bytes >= NODE_SIZE_MIN || class_for(st, (uint32_t)bytes) == st->node_class)
+		return st->node_size;
+	return st->classes[class_for(st, (uint32_t)bytes)].chunk_size;
+}
+
+void
+node_count(struct store *st, uint32_t ref, int change)
+{
+	(void)add_relaxed(&st->classes[ref_class(st, ref)].nodes, (uint64_t)change);
+}
+
+bool
+nodes_exist(const struct store *st)
+{
+	for (uint32_t id = 1; id <= classes_made(st); id++)
+		if (class_has_nodes(&st->classes[id]))
+			return true;
+	return false;
+}
+
+/* It had the number and the size of the nodes in place of their bytes, and 16 bits of depth. */
+void
+tree_head_upgrade(const struct store *st, struct tree_head *head)
+{
+	if (head->bytes_high != st->node_size)
+		return;
+	tree_set_bytes(head, (uint64_t)head->bytes_low * st->node_size);
+	head->depth |= head->home;
+	head->home = (uint8_t)st->node_class;
+}
+
+static struct stub
+old_stub_of(const struct store *st, struct entry cell)
+{
+	const uint32_t rest = entry_len(cell) % blob_room(st);
+	const uint32_t front = rest > OLD_FRONT_MIN && rest <= CELL_BODY_MAX ? rest : OLD_FRONT_MIN;
+
+	return (struct stub){cell.key_len, cell.value_len, slice_of(cell.body, front),
+	    slice_of(cell.body, 0), cell.body + front};
+}
+
+struct stub
+stub_of(const struct store *st, struct entry cell)
+{
+	const char *link = cell.body + cell.key_len;
+	struct entry rest;
+	uint32_t back;
+
+	if (unlikely(entry_len(cell) > CELL_BODY_MAX))
+		return old_stub_of(st, cell);
+	rest = entry_at(link + REF_BYTES);
+	back = (uint32_t)(link + cell.value_len - rest.body);
+	return (struct stub){cell.key_len + rest.key_len, rest.value_len + back,
+	    slice_of(cell.body, cell.key_len), slice_of(rest.body, back), link};
+}
+
 char *
 node_link(const struct store *st, struct node *n, uint32_t i)
 {
-	char *cell;
+	struct entry e;
 
 	if (n->form == NODE_INNER)
-		return (char *)&inner_refs(st, n)[i];
+		return (char *)&inner_refs(n)[i];
 	if (n->form == NODE_BLOB)
 		return n->data + (size_t)i * REF_BYTES;
-	cell = leaf_cell(n, i);
-	return entry_spills(entry_at(cell)) ? cell + cell_size(st, cell) - REF_BYTES : NULL;
+	e = entry_at(leaf_cell(n, i));
+	return cell_is_stub(e) ? n->data + (stub_of(st, e).link - n->data) : NULL;
 }
 
 static uint32_t
 link_count(const struct node *n)
 {
-	return n->form != NODE_LEAF || n->spills ? n->count : 0;
+	return (n->form == NODE_LEAF ? n->spills : n->form != NODE_TAIL) ? n->count : 0;
 }
 
 uint32_t
@@ -38,14 +99,14 @@ node_total(struct node *n)
 }
 
 uint64_t
-node_first_word(const struct store *st, struct node *n)
+node_first_word(struct node *n)
 {
 	struct entry e;
 
 	if (n->count == 0)
 		return 0;
 	if (n->form == NODE_INNER)
-		return inner_words(st, n)[0];
+		return inner_words(n)[0];
 	e = entry_at(leaf_cell(n, 0));
 	return key_word(e.body, e.key_len);
 }
@@ -109,30 +170,53 @@ bool
 node_replace(struct store *st, uint32_t owner, uint32_t ref, uint32_t copy)
 {
 	struct node *from = node_at(st, ref), *to = node_at(st, copy);
+	const struct slab_class *c = &st->classes[ref_class(st, copy)];
 	const size_t rest = offsetof(struct node, form);
 	char *link = link_in_tree(st, owner, ref);
 
-	if (link == NULL)
+	if (link == NULL || node_size(st, from) > c->chunk_size)
 		return false;
 	store_relaxed(&to->next, 0u);
 	store_relaxed(&to->parent, from->parent);
 	store_relaxed(&to->count, from->count);
 	store_relaxed(&to->heap, from->heap);
-	chunk_write((char *)to + rest, (char *)from + rest, st->node_size - rest);
+	chunk_write((char *)to + rest, (char *)from + rest, node_size(st, from) - rest);
 	store_release(&to->kind, (uint16_t)CHUNK_NODE);
 	chunk_write(link, &copy, sizeof(copy));
+	if (node_is_blob(to) && *blob_sharer(to) != 0) {
+		link = link_to(st, node_at(st, *blob_sharer(to)), ref);
+		ASSERT(link != NULL);
+		chunk_write(link, &copy, sizeof(copy));
+	}
 	for (uint32_t i = 0; i < link_count(to); i++) {
 		const uint32_t child = link_load(node_link(st, to, i));
 
 		if (child != 0)
-			store_release(&node_at(st, child)->parent, copy);
+			store_release(node_holder(node_at(st, child), ref), copy);
 	}
 	store_relaxed(&from->parent, 0u);
+	node_count(st, ref, -1);
+	node_count(st, copy, 1);
+	if (st->classes[ref_class(st, ref)].number == item_tree(item_at(st, owner))->home)
+		queue_move_tree(st, owner, c->number);
 	thread_worked += 1 + link_count(to) / CHILDREN_PER_WORK;
 	return true;
 }
 
 /* ---------------------------------------------------------------- freeing */
+
+/* Takes CHILD from its parent REF. False if it has another parent. */
+static bool
+orphan(struct node *child, uint32_t ref)
+{
+	const uint32_t sharer = node_is_blob(child) ? *blob_sharer(child) : 0;
+
+	if (child->parent == ref)
+		store_release(&child->parent, sharer);
+	if (sharer != 0)
+		store_relaxed(blob_sharer(child), 0u);
+	return sharer == 0;
+}
 
 unsigned
 nodes_free(struct store *st, uint32_t *first, unsigned most)
@@ -148,13 +232,13 @@ nodes_free(struct store *st, uint32_t *first, unsigned most)
 		for (uint32_t i = 0; i < link_count(n); i++) {
 			const uint32_t child = link_load(node_link(st, n, i));
 
-			if (child == 0)
+			if (child == 0 || !orphan(node_at(st, child), ref))
 				continue;
-			store_relaxed(&node_at(st, child)->parent, 0u);
 			store_relaxed(&node_at(st, child)->next, list);
 			list = child;
 		}
 		store_relaxed(&n->parent, 0u);
+		node_count(st, ref, -1);
 		chunk_free(st, ref);
 	}
 	store_relaxed(first, list);

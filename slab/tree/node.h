@@ -1,18 +1,23 @@
 /* slab/tree/node.h: the nodes of trees, and what the rest of the store does with them.
  *
- * A node is a chunk of the store's NODE_CLASS. It begins like a piece (slab/item.h):
+ * A node is a chunk of any class up to the store's NODE_CLASS, in which it is *full-sized*. It begins
+ * like a piece (slab/item.h):
  *
- *	 0     8      12       16      18     20  21  22     24  26     27       28     30      32
- *	 +-----+------+--------+-------+------+---+---+------+---+------+--------+------+-------+------+
- *	 |  -  | next | parent | count | heap | 0 | - | kind | - | form | spills | used | saved | data |
- *	 +-----+------+--------+-------+------+---+---+------+---+------+--------+------+-------+------+
+ *	 0   8      12       16      18     20  21  22     24  26     27       28     30      31          32
+ *	 +---+------+--------+-------+------+---+---+------+---+------+--------+------+-------+-----------+
+ *	 | - | next | parent | count | heap | 0 | - | kind | - | form | spills | used | saved | shortfall |
+ *	 +---+------+--------+-------+------+---+---+------+---+------+--------+------+-------+-----------+
  *
  *	leaf    COUNT offsets of 16 bits in the order of rank, a gap, and from HEAP on the *cells*,
- *	        which take USED bytes. A cell is an encoded entry. If the entry is large, the cell
- *	        has only the start of its body, and then the reference of a blob with the rest.
+ *	        which take USED bytes. A cell is an encoded entry, or the *stub* of a large entry.
  *	inner   three arrays with a row for each of COUNT children: the number of entries below the
  *	        child, its reference, and the key_word of its first entry
  *	blob    BLOB_FANOUT references, then bytes. The blobs of an entry are numbered like a heap.
+ *	tail    the last blob of an entry: only bytes, from TAIL_HEADER on. Byte 27 is the number of
+ *	        the class that has its size.
+ *
+ * HEAP is the size of an inner node or a blob. Two stubs may refer to the same blobs. The first blob
+ * then has the second stub's leaf as its SHARER.
  *
  * The stripe of a tree's key guards its nodes. Only PARENT and KIND are read without that lock.
  * The root's parent is the item. PARENT is cleared or changed before the parent is freed, so it
@@ -21,32 +26,44 @@
 #ifndef SLAB_TREE_NODE_H
 #define SLAB_TREE_NODE_H
 
-#include "slab/ref.h"
+#include "slab/class.h"
 #include "slab/tree/encoding.h"
 
 #define TREE_DEPTH_MAX 12u /* each level takes 60 times as many inserts as the one below */
 #define BLOB_FANOUT    4u
 #define CELL_BODY_MAX  960u /* two cells fit into a leaf */
-#define CELL_BODY_MIN  16u  /* of a large entry */
+#define SHORTFALL_UNIT 16u
 
-enum node_form { NODE_LEAF, NODE_INNER, NODE_BLOB };
+enum node_form { NODE_LEAF, NODE_INNER, NODE_BLOB, NODE_TAIL };
 
 struct node {
 	uint32_t unused[2];
 	uint32_t next; /* in a list of spare or dropped nodes; otherwise 0 */
 	uint32_t parent;
-	uint16_t count, heap;
+	union {
+		struct {
+			uint16_t count, heap;
+		};
+		uint32_t tail_sharer;
+	};
 	uint8_t nkey, unused_heat;
 	uint16_t kind; /* CHUNK_NODE */
 	uint16_t unused_atime;
 	uint8_t form;
 	uint8_t spills; /* a cell may have a blob */
-	uint16_t used;
-	uint16_t saved; /* how much of it a long undo log has (undo.c) */
+	union {
+		struct {
+			uint16_t used;
+			uint8_t saved;     /* how much of it a long undo log has (undo.c) */
+			uint8_t shortfall; /* of a leaf, from the full size */
+		};
+		uint32_t sharer; /* of a blob; 0 = none */
+	};
 	char data[];
 };
 
 #define NODE_HEADER ((uint32_t)offsetof(struct node, data))
+#define TAIL_HEADER ((uint32_t)offsetof(struct node, sharer))
 #define SLOT_BYTES  2u
 #define ROW_BYTES   16u
 #define REF_BYTES   4u
@@ -82,10 +99,40 @@ prefetch_chunk(const struct store *st, uint32_t ref, size_t n)
 		prefetch_bytes(chunk_at(st, ref), n);
 }
 
-static inline uint32_t
-inner_room(const struct store *st)
+static inline bool
+node_is_blob(const struct node *n)
 {
-	return (st->node_size - NODE_HEADER) / ROW_BYTES;
+	return n->form >= NODE_BLOB;
+}
+
+static inline uint32_t
+leaf_size(const struct store *st, const struct node *n)
+{
+	return st->node_size - n->shortfall * SHORTFALL_UNIT;
+}
+
+static inline uint32_t
+node_size(const struct store *st, const struct node *n)
+{
+	if (n->form == NODE_TAIL)
+		return n->spills < st->node_class ? st->classes[n->spills].chunk_size
+						  : st->node_size;
+	return n->form == NODE_LEAF ? leaf_size(st, n) : n->heap;
+}
+
+static inline uint32_t *
+blob_sharer(struct node *n)
+{
+	return n->form == NODE_TAIL ? &n->tail_sharer : &n->sharer;
+}
+
+/* The size of the smallest node that has BYTES, or the full size. */
+uint32_t node_size_for(const struct store *st, uint64_t bytes);
+
+static inline uint32_t
+inner_room(const struct node *n)
+{
+	return (n->heap - NODE_HEADER) / ROW_BYTES;
 }
 
 static inline uint32_t *
@@ -95,15 +142,15 @@ inner_counts(struct node *n)
 }
 
 static inline uint32_t *
-inner_refs(const struct store *st, struct node *n)
+inner_refs(struct node *n)
 {
-	return inner_counts(n) + inner_room(st);
+	return inner_counts(n) + inner_room(n);
 }
 
 static inline node_word *
-inner_words(const struct store *st, struct node *n)
+inner_words(struct node *n)
 {
-	return (node_word *)(void *)(inner_refs(st, n) + inner_room(st));
+	return (node_word *)(void *)(inner_refs(n) + inner_room(n));
 }
 
 static inline uint16_t *
@@ -124,36 +171,49 @@ blob_room(const struct store *st)
 	return st->node_size - NODE_HEADER - BLOB_FANOUT * REF_BYTES;
 }
 
-static inline bool
-entry_spills(struct entry e)
+static inline uint32_t
+blob_count(const struct store *st, uint32_t len)
 {
-	return unlikely(entry_len(e) > CELL_BODY_MAX);
+	return (len - 1) / blob_room(st) + 1;
 }
 
-/* How much of E's body is in its cell. If possible, that leaves only full blobs. */
-static inline uint32_t
-entry_kept(const struct store *st, struct entry e)
-{
-	uint32_t rest;
+/* A stub looks like an entry whose value length is padded with a zero byte:
+ *
+ *	key     the FRONT of the large entry's key: all of it, or at least its key_word
+ *	value   the reference of the first blob; the head of an entry, for the bytes of the key and
+ *	        of the value in the blobs; the BACK of the value
+ *
+ * A stub of release 0.3.0 has the head of an entry above CELL_BODY_MAX, the front of its body, and
+ * the reference. */
+struct stub {
+	uint32_t key_len, value_len; /* of the large entry */
+	struct slice front, back;
+	const char *link;
+};
 
-	if (!entry_spills(e))
-		return entry_len(e);
-	rest = entry_len(e) % blob_room(st);
-	return rest > CELL_BODY_MIN && rest <= CELL_BODY_MAX ? rest : CELL_BODY_MIN;
+static ALWAYS_INLINE bool
+cell_is_stub(struct entry e)
+{
+	return unlikely(entry_len(e) > (e.body[-1] == 0 ? 0 : CELL_BODY_MAX));
 }
 
+struct stub stub_of(const struct store *st, struct entry cell);
+
+/* The bytes that are in its blobs. */
 static inline uint32_t
-entry_blobs(const struct store *st, struct entry e)
+stub_spilled(const struct stub *stub)
 {
-	return entry_spills(e) ? (entry_len(e) - entry_kept(st, e) - 1) / blob_room(st) + 1 : 0;
+	return stub->key_len + stub->value_len - (uint32_t)(stub->front.len + stub->back.len);
 }
 
-static inline uint32_t
+static ALWAYS_INLINE uint32_t
 cell_size(const struct store *st, const char *cell)
 {
 	const struct entry e = entry_at(cell);
 
-	return (uint32_t)(e.body - cell) + entry_kept(st, e) + (entry_spills(e) ? REF_BYTES : 0);
+	if (unlikely(entry_len(e) > CELL_BODY_MAX))
+		return (uint32_t)(stub_of(st, e).link - cell) + REF_BYTES;
+	return (uint32_t)(e.body - cell) + entry_len(e);
 }
 
 /* The reference at LINK, which may be unaligned; 0 if LINK is NULL. */
@@ -170,9 +230,19 @@ link_load(const char *link)
 /* Where N refers to child I, which is below n->count. NULL for a cell without a blob. */
 char *node_link(const struct store *st, struct node *n, uint32_t i);
 
+/* The field in which CHILD names PARENT. */
+static inline uint32_t *
+node_holder(struct node *child, uint32_t parent)
+{
+	return child->parent == parent ? &child->parent : blob_sharer(child);
+}
+
+/* Counts the chunk REF as CHANGE more nodes of its class. */
+void node_count(struct store *st, uint32_t ref, int change);
+
 /* The entries below the leaf or inner node N, and the key_word of the first (0 without one). */
 uint32_t node_total(struct node *n);
-uint64_t node_first_word(const struct store *st, struct node *n);
+uint64_t node_first_word(struct node *n);
 
 /* ---------------------------------------------------------------- for the rest of the store */
 
@@ -187,6 +257,11 @@ bool node_replace(struct store *st, uint32_t owner, uint32_t ref, uint32_t copy)
 /* Frees up to MOST nodes of the list *FIRST and of those below them, and returns how many. *FIRST
  * lists the rest. The caller holds no stripe. */
 unsigned nodes_free(struct store *st, uint32_t *first, unsigned most);
+
+bool nodes_exist(const struct store *st);
+
+/* Converts HEAD if release 0.3.0 wrote it. The nodes of that release are valid as they are. */
+void tree_head_upgrade(const struct store *st, struct tree_head *head);
 
 /* Fills the leaves of all linked trees, and frees the other leaves. Observers are not told. No
  * other thread may use the store. */

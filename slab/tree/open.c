@@ -3,9 +3,10 @@
 #include "slab/index.h"
 #include "slab/loan.h"
 #include "slab/thread.h"
+#include "slab/tree/spare.h"
 #include "slab/tree/state.h"
 
-#define TRIES_MAX    100u              /* each has half as many spare nodes again */
+#define TRIES_MAX    250u              /* each has half as many spare nodes again */
 #define PREFETCH_MAX 512u              /* bytes of an item */
 #define SCRATCH_KEPT ((size_t)2 << 20) /* a thread frees larger buffers after use */
 
@@ -36,7 +37,7 @@ structure_init(struct structure *s, struct store *st, const struct store_key *ke
 	s->key = key;
 	s->tail = tail;
 	s->wanted_type = (uint8_t)type;
-	s->spare_item = s->spare_nodes = s->spare_count = 0;
+	s->spare_item = s->spare_nodes = s->spare_count = s->spare_small = 0;
 	s->tries = 0;
 	s->expired_before = 0;
 }
@@ -44,7 +45,7 @@ structure_init(struct structure *s, struct store *st, const struct store_key *ke
 void
 structure_fini(struct structure *s)
 {
-	if (likely((s->spare_item | s->spare_count) == 0))
+	if (likely((s->spare_item | s->spare_count | s->spare_small) == 0))
 		return;
 	spare_item_free(s);
 	spare_nodes_free(s);
@@ -227,20 +228,23 @@ structure_cancel(struct structure *s)
 	leave(s);
 }
 
+static bool
+lacks_nodes(const struct structure *s)
+{
+	return s->is_tree && (s->state->tree.lacking | s->state->tree.lacking_size) != 0;
+}
+
 /* Sets aside what the cancelled S has lacked, without evicting S itself. */
 static bool
 set_aside(struct structure *s)
 {
-	const uint32_t lacking = s->is_tree ? s->state->tree.lacking : 0;
-	const uint32_t least = s->spare_count + lacking, outer = thread_protected;
+	const uint32_t outer = thread_protected;
 	bool enough;
 
 	if (++s->tries > TRIES_MAX)
 		return false;
 	thread_protected = s->entry.found ? s->entry.view.ref : 0;
-	if (lacking > 0)
-		spare_nodes_fill(s, least + s->spare_count / 2);
-	enough = lacking > 0 ? s->spare_count >= least : spare_item_alloc(s);
+	enough = lacks_nodes(s) ? spare_nodes_fill(&s->state->tree) : spare_item_alloc(s);
 	thread_protected = outer;
 	return enough;
 }
@@ -259,6 +263,9 @@ structure_close(struct structure *s)
 		leave(s);
 		return result;
 	}
+	/* Afterwards only those nodes are spare that the edits have used. */
+	if (lacks_nodes(s))
+		spare_nodes_free(s);
 	structure_cancel(s);
 	return result != STRUCTURE_AGAIN || set_aside(s) ? result : STRUCTURE_NO_MEMORY;
 }

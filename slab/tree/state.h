@@ -39,7 +39,8 @@ state_begin_tree(struct structure *s, const struct tree_head *head)
 	t->owner = s;
 	t->head = *head;
 	t->leaf = NULL;
-	t->lacking = 0;
+	t->lacking = t->lacking_size = 0;
+	t->needs_home = false;
 	s->is_tree = true;
 	s->count = head->count;
 }

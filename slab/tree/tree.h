@@ -36,7 +36,10 @@ struct tree {
 	bool is_draft;
 	struct buffer undo;
 	uint32_t dropped; /* a list of nodes */
-	uint32_t lacking; /* the nodes that a failed edit could not get */
+	bool needs_home;  /* head.home may have lost its last node, or the tree has doubled */
+
+	/* What the step needed for which there was no memory: full-sized nodes, and a smaller size. */
+	uint32_t lacking, lacking_size;
 };
 
 /* Makes B hold N more bytes without growing. False if memory is out. */
@@ -79,16 +82,38 @@ tree_entry(struct tree *t, uint32_t rank)
 /* Fetches into the cache what the removal of N RANKS touches. The root is not a leaf. */
 void tree_fetch_ranks(struct tree *t, const uint32_t *ranks, unsigned n);
 
+/* The number of a class that has a node of T, and probably most of its memory. T is not empty. */
+uint32_t tree_home(struct tree *t);
+
 bool tree_find(struct tree *t, const struct sought *sought, uint32_t *rank);
 void tree_look_ahead(const struct tree *t, const uint64_t *words, unsigned n);
 
 /* ---------------------------------------------------------------- blob.c */
 
-/* LEN bytes of the body of the cell E, from OFFSET on: in place if possible, else copied to TO. */
-struct slice blob_read(struct tree *t, struct entry e, uint32_t offset, uint32_t len, char *to);
+#define STUB_ABOVE 41u  /* no shorter entry gets a stub */
+#define STUB_MAX   320u /* bytes */
 
-/* Copies BYTES to new blobs below the leaf PARENT, and returns the first. */
-uint32_t blob_write(struct tree *t, uint32_t parent, struct slice bytes);
+/* LEN bytes of a large entry's body, from OFFSET on: in place if possible, else copied to TO. */
+struct slice blob_read(
+    struct tree *t, const struct stub *stub, uint32_t offset, uint32_t len, char *to);
+
+/* The key and the value of the large entry whose stub is CELL, in T's buffers if not in place. */
+struct slice blob_key(struct tree *t, struct entry cell);
+struct slice blob_value(struct tree *t, struct entry cell);
+
+/* Whether E, which is above STUB_ABOVE, is large. */
+bool blob_is_wanted(const struct tree *t, struct entry e);
+
+/* Finds or makes the blobs of the large entry E, and writes its stub to CELL. Returns the first blob,
+ * or NULL after a failure. Call blob_adopt or blob_release with LEAF 0 next. It moves the finger. */
+struct node *blob_make(struct tree *t, struct entry e, char cell[STUB_MAX]);
+
+/* LEAF has gained the stub of BLOB, or lost the stub CELL. */
+void blob_adopt(struct tree *t, struct node *blob, uint32_t leaf);
+void blob_release(struct tree *t, struct entry cell, uint32_t leaf);
+
+/* tree_overwrite for a stub. */
+bool blob_overwrite(struct tree *t, struct entry cell, struct slice value);
 
 /* ---------------------------------------------------------------- leaf.c
  *
@@ -100,12 +125,18 @@ void tree_remove(struct tree *t, uint32_t rank, uint32_t n);
 /* Fills all leaves. It needs no memory and cannot be undone, so IS_DRAFT is set. */
 void tree_compact(struct tree *t);
 
-/* False if the entry is large, or has a value of another length. */
+/* False if the entry has several blobs, or a value of another length. */
 bool tree_overwrite(struct tree *t, uint32_t rank, struct slice value);
 
 /* ---------------------------------------------------------------- inner.c */
 
-/* The nodes that a split of the finger's leaf takes. */
+/* Gives the finger's leaf a parent that either has a free row or is full-sized. */
+bool inner_make_room(struct tree *t);
+
+/* Makes a root with many free rows smaller, if that evicts nothing. */
+void inner_trim(struct tree *t);
+
+/* The inner nodes that a split of the finger's leaf takes. */
 uint32_t inner_split_cost(const struct tree *t);
 
 /* Links RIGHT, which has taken the last entries of LEFT. */
@@ -114,8 +145,11 @@ void inner_attach(struct tree *t, struct node *left, struct node *right);
 /* Unlinks and drops N, which has no entries. */
 void inner_detach(struct tree *t, struct node *n);
 
-/* Does the same for the child in ROW of PARENT, whose entries have moved to the child before. */
-void inner_join(struct tree *t, struct node *parent, uint32_t row);
+/* Links TO, which has taken all entries of FROM, in its place, and drops FROM. */
+void inner_replace(struct tree *t, struct node *from, struct node *to);
+
+/* Entries have moved between the leaf in ROW of PARENT and the leaf before. */
+void inner_shift(struct tree *t, struct node *parent, uint32_t row);
 
 /* Points the finger at LEAF, whose first rank is BASE. */
 void inner_point(struct tree *t, struct node *leaf, uint32_t base);
@@ -125,7 +159,7 @@ void inner_recount(struct tree *t, uint32_t at, uint32_t change);
 
 /* ---------------------------------------------------------------- undo.c */
 
-/* Makes sure of NODES spare nodes, and of room to undo one step of an edit. */
+/* Makes sure of NODES full-sized spare nodes, and of room to undo one step of an edit. */
 bool undo_prepare(struct tree *t, uint32_t nodes);
 
 /* In the log, each record follows the bytes that it has saved. */
@@ -171,11 +205,17 @@ undo_save(struct tree *t, void *at, size_t n)
 /* memmove into a node. */
 void node_write(struct tree *t, void *to, const void *from, size_t n);
 
-/* Takes a spare node. */
-struct node *node_new(struct tree *t, enum node_form form, uint32_t parent);
+/* Takes a full-sized spare node. */
+struct node *node_new(struct tree *t, enum node_form form);
 
-/* Has N freed when the edits are complete. With the nodes below it, they are NODES. */
-void node_drop(struct tree *t, struct node *n, uint32_t nodes);
+/* Like undo_prepare, and returns one more node. NULL after a failure. */
+struct node *node_take(struct tree *t, uint32_t nodes, enum node_form form, uint32_t size);
+
+/* Returns a node for a step that is prepared, if there is a free chunk. NULL is no failure. */
+struct node *node_try(struct tree *t, enum node_form form, uint32_t size);
+
+/* Has N freed when the edits are complete. With the nodes below it, it has BYTES. */
+void node_drop(struct tree *t, struct node *n, uint64_t bytes);
 
 /* Restores all nodes. New nodes become spare. */
 void undo_all(struct tree *t);
@@ -185,9 +225,5 @@ void undo_unmark(struct tree *t);
 
 /* Makes the edits final, and frees the dropped nodes. The caller holds no stripe. */
 void undo_forget(struct tree *t);
-
-/* Evicts until S has COUNT spare nodes, or memory is out. The caller holds no stripe. */
-void spare_nodes_fill(struct structure *s, uint32_t count);
-void spare_nodes_free(struct structure *s);
 
 #endif

@@ -50,6 +50,7 @@ endif
 CRITERION_UNIT += t/slab/test_keylock t/slab/test_split t/slab/test_timed
 
 CRITERION_UNIT += t/slab/test_flush_marks t/slab/test_structure
+CRITERION_UNIT += t/slab/test_tree_memory
 
 EXTRA_DIST += t/slab/compressed.h t/slab/model.h t/slab/pools.h t/slab/structures.h
 

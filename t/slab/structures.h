@@ -58,7 +58,7 @@ tear_down(void)
 		(void)store_maintenance(st);
 		used = 0;
 		for (uint32_t id = 1; id <= classes_made(st); id++)
-			used += st->classes[id].used;
+			used += st->classes[id].used + st->classes[id].nodes;
 	}
 	ASSERT(used == 0);
 	store_free(&st);
@@ -87,7 +87,8 @@ add_strings(unsigned n, uint32_t size)
 static inline void
 move_a_page(void)
 {
-	const uint32_t from = below(2) ? st->node_class : 1 + below(8);
+	const uint32_t from =
+	    below(3) == 0 ? st->node_class : 1 + below(below(2) ? st->node_class : 8);
 
 	(void)store_reassign(st, (int)from, STORE_POOL);
 	(void)store_maintenance(st);

@@ -180,6 +180,7 @@ static void
 stops_at_half_of_the_memory(void **state)
 {
 	enum structure_result result = STRUCTURE_OK;
+	uint64_t bytes = 0;
 
 	(void)state;
 	set_up();
@@ -188,7 +189,9 @@ stops_at_half_of_the_memory(void **state)
 	for (unsigned i = 0; i < 10000 && result == STRUCTURE_OK; i++)
 		(void)push(0, UINT32_MAX, &result);
 	assert_int_equal(result, STRUCTURE_TOO_LARGE);
-	assert_true((st->classes[st->node_class].used + 3) * st->node_size >= 2u << 20);
+	for (uint32_t id = 1; id <= st->nclasses; id++)
+		bytes += st->classes[id].nodes * st->classes[id].chunk_size;
+	assert_true(bytes + 3 * st->node_size >= 2u << 20);
 	tear_down();
 }
 

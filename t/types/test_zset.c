@@ -346,16 +346,19 @@ Test(zset, a_union_keeps_nothing_of_a_flushed_input)
 
 Test(zset, a_result_that_is_too_large_leaves_the_destination)
 {
-	static char member[1000000];
 	struct talk *t = talk_new(0);
 	struct speaker *s = talk_client(t, 0);
-	const struct slice words[] = {
-	    SLICE_LITERAL("SADD"), SLICE_LITERAL("s"), {member, sizeof(member)}};
+	struct slice words[2 + 100] = {SLICE_LITERAL("SADD"), SLICE_LITERAL("s")};
+	char members[100][36] = {{0}};
 
-	/* A sorted set has each member twice, which is more than half of 64 MiB. */
-	for (member[0] = 0; member[0] < 17; member[0]++) {
-		talk_send_words(s, words, 3);
-		hear_number(s, 1);
+	/* A sorted set has such members twice, which is more than half of 12 MiB. */
+	cr_assert(store_limit_set(talk_machine(t, 0)->worker->store, 12u << 20));
+	for (unsigned n = 0; n < 60000;) {
+		for (unsigned i = 0; i < 100; i++, n++)
+			words[2 + i] =
+			    slice_of(memcpy(members[i], &n, sizeof(n)), sizeof(members[i]));
+		talk_send_words(s, words, 2 + 100);
+		hear_number(s, 100);
 	}
 	SAY(s, "SET to before", OK);
 	SAY(s, "ZINTERSTORE to 2 s s",

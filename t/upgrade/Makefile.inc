@@ -27,6 +27,7 @@ SCRIPT_TESTS += \
 	t/upgrade/slots.py \
 	t/upgrade/stored_samples.py \
 	t/upgrade/string_edits.py \
+	t/upgrade/trees.py \
 	t/upgrade/zones.py
 
 # These require release 0.1.0.

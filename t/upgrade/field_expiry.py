@@ -63,9 +63,10 @@ def memory_file(old, _):
                 write(server)
                 for key in SIZES if persists else ():
                     assert client.call("HPERSIST", key, *FIELD) == [1]
+                assert client.call("DEL", "tree") == 1  # 0.3.0 refuses its nodes
                 assert server.stop(signal.SIGUSR1) == 0
             with paths.standalone(old, "-e", path + "/memory") as server:
-                assert lengths(server) == ([table.PACKED + 1, table.SLICES + 1, 2] if persists else [0, 0, 0])
+                assert lengths(server) == ([table.PACKED + 1, 0, 2] if persists else [0, 0, 0])
 
 
 def backup(old, _):

@@ -78,7 +78,8 @@ def files_of_0_3_keep_all_items():
             write(cluster.nodes[0], KEYS, b"old")
             delete(cluster.nodes[0], KEYS[1::2])
             redis_items.store(cluster.nodes[0], replicas=1)
-            for program in sized([testlib.ringcached_path()], [testlib.ringcached_path(), old]):
+            # 0.3.0 refuses a newer memory file with trees.
+            for program in [testlib.ringcached_path(), *sized([], [old] if DATA_DIR in options else [])]:
                 cluster.stop()
                 start_as(program, cluster)
                 cluster.settle(KEYS[::2], {b"old"})
