@@ -39,7 +39,7 @@ struct ring {
 	uint32_t *jump;
 	unsigned shift;
 	size_t size;
-	size_t count;
+	size_t count, present; /* nodes, and those with points */
 	struct ring_node *nodes;
 	char *names; /* the bytes of all names in nodes */
 };
@@ -240,6 +240,7 @@ nodes_copy(struct ring *r, const struct build *b)
 	for (size_t i = 0; i < b->count; i++)
 		bytes += b->nodes[i].name.len + b->nodes[i].host.len;
 	r->count = b->count;
+	r->present = b->present;
 	r->nodes = calloc(r->count, sizeof(r->nodes[0]));
 	r->names = at = malloc(bytes);
 	if (r->nodes == NULL || r->names == NULL)
@@ -410,12 +411,12 @@ ring_holders(const struct ring *ring, uint32_t point, uint16_t *holders, size_t 
 {
 	size_t i = ring_find(ring, point), n = 0;
 
-	want = want < ring->count ? want : ring->count;
+	want = want < ring->present ? want : ring->present;
 	if (want > 0)
 		holders[n++] = ring->vnodes[i].owner;
 	if (want > 1)
 		holders[n++] = ring->vnodes[i].heir;
-	/* Every node has a point, so the loop ends within one round. */
+	/* At least WANT nodes have a point, so the loop ends within one round. */
 	while (n < want) {
 		i = i + 1 < ring->size ? i + 1 : 0;
 		if (!holds_already(holders, n, ring->vnodes[i].owner))
