@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/atomics.h"
 #include "base/log.h"
 #include "cluster/changes.h"
 #include "net/resolve.h"
@@ -15,8 +16,11 @@
 #include "server/membership/impl.h"
 #include "server/settings/settings.h"
 
-#define LOOK_MS  250u
-#define LIMIT_MS 600000u
+#define LOOK_MS 250u
+
+/* A peer may load for ten minutes, or for as long as this node's -m takes at 100 MB/s. */
+#define LIMIT_MS     600000u
+#define BYTES_PER_MS 100000u
 
 /* A connection attempt without an answer is replaced after so many milliseconds. */
 #define CONNECT_MS 2000u
@@ -199,6 +203,15 @@ any_is_awaited(struct membership_thread *t, enum loaders_absent absent)
 	return any;
 }
 
+static bool
+has_time_left(const struct membership_thread *t, uint64_t now)
+{
+	const uint64_t waited = now - t->known.begun;
+
+	return waited < LIMIT_MS ||
+	    waited < load_relaxed(&t->cluster->server->settings->memory_limit) / BYTES_PER_MS;
+}
+
 bool
 loaders_tick(struct membership_thread *t, enum loaders_absent absent)
 {
@@ -209,8 +222,8 @@ loaders_tick(struct membership_thread *t, enum loaders_absent absent)
 	if (now < all->next)
 		return all->awaited;
 	all->next = now + LOOK_MS;
-	all->awaited = (absent != ABSENT_IGNORED || now - t->known.begun < LIMIT_MS) &&
-	    any_is_awaited(t, absent);
+	all->awaited =
+	    (absent != ABSENT_IGNORED || has_time_left(t, now)) && any_is_awaited(t, absent);
 	sweep(all);
 	if (all->awaited && votes_may_rule(t->cluster))
 		votes_wait_again(t);
