@@ -485,6 +485,16 @@ pages_load(struct store *st, const struct meta *m)
 	st->limit_kept = st->pages_held >= st->pages_limit;
 }
 
+static uint64_t
+classes_items(const struct meta_class *classes, uint32_t count)
+{
+	uint64_t items = 0;
+
+	for (uint32_t i = 0; i < count; i++)
+		items += classes[i].small.count + classes[i].main.count;
+	return items;
+}
+
 /* All checksums agree by now. So if this fails, a fault of ours was saved with a sound checksum. */
 static bool
 items_load(struct store *st, const struct meta *m)
@@ -493,6 +503,7 @@ items_load(struct store *st, const struct meta *m)
 	uint64_t *reached = calloc(chunks / 64 + 1, sizeof(*reached));
 	bool sound = reached != NULL;
 
+	store_expect(st, classes_items(m->classes, m->head->classes));
 	for (uint32_t id = 1; sound && id <= m->head->classes; id++) {
 		struct slab_class *c = &st->classes[id];
 
@@ -526,16 +537,10 @@ clock_load(struct store *st, const struct meta_head *h, uint64_t wall)
 static uint64_t
 meta_items(struct meta *m)
 {
-	const struct meta_class *classes;
-	uint64_t items = 0;
-
 	if (meta_sum(m) != m->head->sum ||
-	    m->size < sizeof(*m->head) + sizeof(*classes) * m->head->classes)
+	    m->size < sizeof(*m->head) + sizeof(struct meta_class) * m->head->classes)
 		return LOSS_UNKNOWN;
-	classes = (const struct meta_class *)(const void *)(m->head + 1);
-	for (uint32_t i = 0; i < m->head->classes; i++)
-		items += classes[i].small.count + classes[i].main.count;
-	return items;
+	return classes_items((const void *)(m->head + 1), m->head->classes);
 }
 
 const char *

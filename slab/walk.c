@@ -6,6 +6,37 @@
 
 #define WALK_BUCKETS 16 /* buckets visited in one call */
 #define STEP_BUCKETS 32 /* a valid scan visits less than twice as many in one step */
+#define AHEAD        2u /* buckets between a prefetch and the use of its result */
+#define ITEM_REACH   56 /* this byte is in an item's second cache line if a usual key reaches that */
+
+static void
+prefetch_items(const struct store *st, const struct bucket *b)
+{
+	for (unsigned i = 0; i < BUCKET_SLOTS; i++) {
+		const uint32_t ref = load_relaxed(&b->refs[i]);
+
+		if (ref != 0) {
+			__builtin_prefetch(item_at(st, ref));
+			__builtin_prefetch((const char *)item_at(st, ref) + ITEM_REACH);
+		}
+	}
+}
+
+/* In a large store, every item and every overflow bucket is a cache miss. This prefetches those that
+ * follow bucket NUMBER. It needs no lock: a stale reference costs a useless fetch. */
+static void
+prefetch_after(const struct store *st, uint32_t number, uint32_t nbuckets)
+{
+	const struct bucket *b = &st->buckets[number], *overflow;
+
+	if (nbuckets - number <= 2 * AHEAD)
+		return;
+	if ((overflow = bucket_next(st, b + AHEAD + AHEAD)) != NULL)
+		__builtin_prefetch(overflow);
+	prefetch_items(st, b + AHEAD);
+	if ((overflow = bucket_next(st, b + AHEAD)) != NULL)
+		prefetch_items(st, overflow);
+}
 
 /* The caller holds the bucket's stripe. */
 static void
@@ -45,8 +76,7 @@ store_walk(struct store *st, uint64_t *cursor, store_visitor *visit, void *conte
 
 		if (*cursor >= nbuckets)
 			return false;
-		if (*cursor + 1 < nbuckets)
-			index_prefetch_items(st, (uint32_t)*cursor + 1);
+		prefetch_after(st, (uint32_t)*cursor, nbuckets);
 		visit_bucket(st, (uint32_t)(*cursor)++, visit, context);
 	}
 	return *cursor < load_relaxed(&st->nbuckets);
