@@ -44,6 +44,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/refusals.c server/replicate/refusals.h \
 	server/replicate/replicate.c server/replicate/replicate.h \
 	server/replicate/restate.c server/replicate/restate.h \
+	server/replicate/round_walk.c server/replicate/round_walk.h \
 	server/replicate/reserve.c server/replicate/reserve.h \
 	server/replicate/session.c server/replicate/session.h \
 	server/replicate/state.h \

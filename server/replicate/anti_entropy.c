@@ -15,8 +15,7 @@
  *
  * Changes go on meanwhile and take their usual way. What they make differ is listed in vain.
  *
- * The walks over the store run in slices, at the end of the worker's turns (pace.h). A visitor of the walk must not call
- * the store, so it only collects.
+ * The walks over the store run in slices, at the end of the worker's turns (pace.h).
  *
  * A node lists no faster than the other one compares and gets what it wants: each LIST frame is answered by a WANT frame
  * with the flag WANT_LISTED, and only LISTS_UNANSWERED of them may be without an answer. So the queue of wanted keys
@@ -39,6 +38,7 @@
 #include "server/replicate/inbox.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/round_walk.h"
 #include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
@@ -101,8 +101,7 @@ struct anti_entropy {
 	uint64_t sync_until; /* a position of the journal; 0 = not known yet */
 
 	/* The walk over the store: of digests, then of lists. */
-	bool walking; /* it has begun; over when CURSOR is 0 again */
-	uint64_t cursor;
+	struct round_walk walk;
 	struct digest mine, theirs; /* their seed is the id of the round */
 	struct digest_set differing;
 	size_t listed; /* bytes of LIST */
@@ -130,6 +129,23 @@ anti_entropy_is_outdated(const struct replica_session *session)
 	return session->anti_entropy->round.epoch < placement_since(session->worker, session->node);
 }
 
+static void
+digest_visit(void *digest, const struct digest_item *item)
+{
+	digest_add(digest, item);
+}
+
+static void
+list_visit(void *context, const struct digest_item *item)
+{
+	struct anti_entropy *ae = context;
+
+	if (ae->listed + LISTED_HEAD + item->key.len > LIST_BODY)
+		ae->repeat = true;
+	else
+		ae->listed = (size_t)(listed_write(ae->list + ae->listed, item) - ae->list);
+}
+
 static struct anti_entropy *
 anti_entropy_new(struct replica_session *session, uint64_t seed, bool initiator, bool background)
 {
@@ -146,6 +162,10 @@ anti_entropy_new(struct replica_session *session, uint64_t seed, bool initiator,
 	ae->inbox.initiator = initiator;
 	ae->seqno = store_seqno(session->worker->replicate->store);
 	digest_init(&ae->mine, seed);
+	ae->walk = (struct round_walk){.session = session,
+	    .initiator = initiator,
+	    .visit = digest_visit,
+	    .context = &ae->mine};
 	session->anti_entropy = ae;
 	lacks_round_begin(session, &ae->round);
 	if (!background)
@@ -182,6 +202,7 @@ anti_entropy_free(struct replica_session *session)
 	struct anti_entropy *ae = session->anti_entropy;
 
 	set_mends(ae, false);
+	round_walk_end_turn(&ae->walk);
 	stream_rewind(session, &ae->stream);
 	backlog_fini(&ae->queue);
 	lacks_round_end(session, &ae->round);
@@ -194,7 +215,7 @@ anti_entropy_begin(struct replica_session *session, bool background)
 {
 	uint64_t seed = add_relaxed(&session->worker->replicate->random, 0x9e3779b97f4a7c15u);
 
-	ASSERT(session->worker->id == 0 && session->outgoing && session_is_up(session));
+	ASSERT(lacks_begins_rounds(session) && session_is_up(session));
 	ASSERT(!anti_entropy_runs(session, false));
 	anti_entropy_abort(session);
 	if (anti_entropy_new(session, seed, true, background) == NULL)
@@ -280,8 +301,13 @@ list_begin(struct anti_entropy *ae, unsigned differing)
 {
 	ASSERT(differing <= DIGEST_PARTS);
 	ae->state = ANTI_ENTROPY_LISTS;
-	ae->cursor = 0;
-	ae->walking = differing == 0;
+	ae->walk = (struct round_walk){.session = ae->session,
+	    .initiator = ae->round.initiator,
+	    .visit = list_visit,
+	    .context = ae,
+	    .parts = &ae->differing,
+	    .seed = ae->mine.seed,
+	    .is_done = differing == 0};
 	bump_relaxed(&ae->session->counts.parts_compared, DIGEST_PARTS);
 	bump_relaxed(&ae->session->counts.parts_differing, differing);
 }
@@ -327,35 +353,6 @@ send_end(struct anti_entropy *ae, char kind)
 
 /* ---------------------------------------------------------------- the walks */
 
-static void
-digest_visit(void *context, const struct store_key *key, const struct store_view *view, int id)
-{
-	struct anti_entropy *ae = context;
-	struct digest_item item;
-
-	(void)id;
-	if (compare_describe(ae->session, ae->round.initiator, key, view, &item))
-		digest_add(&ae->mine, &item);
-}
-
-static void
-list_visit(void *context, const struct store_key *key, const struct store_view *view, int id)
-{
-	struct anti_entropy *ae = context;
-	unsigned part = digest_part(ae->mine.seed, slice_of(key->data, key->len));
-	struct digest_item item;
-
-	(void)id;
-	if (!digest_set_has(&ae->differing, part) ||
-	    !compare_describe(ae->session, ae->round.initiator, key, view, &item))
-		return;
-	compare_add_trust(ae->session, &item);
-	if (ae->listed + LISTED_HEAD + key->len > LIST_BODY)
-		ae->repeat = true;
-	else
-		ae->listed = (size_t)(listed_write(ae->list + ae->listed, &item) - ae->list);
-}
-
 /* Whether the peer has enough to compare and to receive: nothing more is listed for the moment. */
 static bool
 list_pauses(const struct anti_entropy *ae)
@@ -369,23 +366,21 @@ list_pauses(const struct anti_entropy *ae)
 
 /* Continues the walk until the time UNTIL. True when it has visited all items. */
 static bool
-walk(struct anti_entropy *ae, store_visitor *visit, uint64_t until)
+walk(struct anti_entropy *ae, uint64_t until)
 {
-	struct store *st = ae->session->worker->replicate->store;
+	const bool lists = ae->state == ANTI_ENTROPY_LISTS;
 
-	for (;;) {
-		if (ae->walking && ae->cursor == 0)
-			return true;
-		if (visit == list_visit && list_pauses(ae))
+	while (!ae->walk.is_done) {
+		if (lists &&
+		    (list_pauses(ae) || !(ae->round.background || round_walk_take_turn(&ae->walk))))
 			return false;
-		ae->walking = true;
-		if (!store_walk(st, &ae->cursor, visit, ae))
-			ae->cursor = 0;
+		round_walk_step(&ae->walk);
 		if (ae->listed > LIST_SENT)
 			send_list(ae);
 		if (transport_of(ae)->clock() >= until)
-			return ae->cursor == 0;
+			break;
 	}
+	return ae->walk.is_done;
 }
 
 /* ---------------------------------------------------------------- what the peer wants */
@@ -574,12 +569,13 @@ anti_entropy_receive(struct replica_session *session, const struct frame *frame)
 static void
 continue_walk(struct anti_entropy *ae, uint64_t until)
 {
-	if (ae->state == ANTI_ENTROPY_DIGESTS && walk(ae, digest_visit, until)) {
+	if (ae->state == ANTI_ENTROPY_DIGESTS && walk(ae, until)) {
 		if (!ae->round.initiator)
 			send_differ(ae);
 		else if (send_digests(ae))
 			ae->state = ANTI_ENTROPY_WAITS;
-	} else if (ae->state == ANTI_ENTROPY_LISTS && walk(ae, list_visit, until)) {
+	} else if (ae->state == ANTI_ENTROPY_LISTS && walk(ae, until)) {
+		round_walk_end_turn(&ae->walk);
 		send_list(ae);
 		send_end(ae, END_LISTS);
 		if (ae->ends_sent[END_LISTS])
@@ -689,5 +685,6 @@ anti_entropy_can_go_on(const struct replica_session *session)
 	if (ae->stream.sent < ae->queue.head)
 		return stream_has_room(session);
 	return ae->state == ANTI_ENTROPY_DIGESTS ||
-	    (ae->state == ANTI_ENTROPY_LISTS && !list_pauses(ae));
+	    (ae->state == ANTI_ENTROPY_LISTS && !list_pauses(ae) &&
+		(ae->walk.is_done || !round_walk_awaits_turn(&ae->walk)));
 }

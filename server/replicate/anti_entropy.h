@@ -1,8 +1,9 @@
 /* server/replicate/anti_entropy.h: rounds in which two nodes compare what both hold, and repair
  * differences by the source rule (cluster/agreement/source.h).
  *
- * A round runs on one link. The node that wants one begins it on an outgoing session of its worker
- * 0. The other node may begin one of its own at the same time, on a link that it has made.
+ * A round runs on one link. The node that wants one begins it on the outgoing session of one worker
+ * (lacks_begins_rounds). The other node may begin one of its own at the same time, on a link that it
+ * has made.
  *
  * A background round looks for differences that no event has announced. Both nodes work on it only
  * at ticks, and count what it repairs.

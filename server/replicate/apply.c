@@ -484,12 +484,14 @@ is_authorised(struct apply_context *ctx, const struct frame *frame)
 	if (unlikely(w->placement.durable))
 		return authority_admits(ctx, frame);
 	if (ctx->anti_entropy) {
-		ctx->self_is_primary = placement_is_primary(w, ctx->record->key, w->placement.self);
-		ctx->sender_is_primary =
-		    placement_is_primary(w, ctx->record->key, ctx->session->node);
+		const uint32_t point = placement_point(w, ctx->record->key);
+		const unsigned primary = placement_primary_at(w, point);
+
+		ctx->self_is_primary = primary != NODE_NONE && primary == w->placement.self;
+		ctx->sender_is_primary = primary != NODE_NONE && primary == ctx->session->node;
 		/* This node has asked by its own topology, in which the peer may have another role. */
 		return alike && frame->epoch <= w->placement.epoch &&
-		    placement_both_hold(w, ctx->record->key, ctx->session->node);
+		    placement_both_hold_at(w, point, ctx->session->node);
 	}
 	/* A process that was no replica of the peer knows nothing of the writes since. */
 	if (alike || !lacks_has_ever_resynced(ctx->session->peer))

@@ -63,30 +63,35 @@ listed_read(struct slice *rest, struct digest_item *item)
 
 /* ---------------------------------------------------------------- comparing */
 
-bool
+void
 compare_describe(struct replica_session *session, bool initiator, const struct store_key *key,
     const struct store_view *view, struct digest_item *item)
 {
 	struct replicate_worker *w = session->worker;
 
 	item->key = slice_of(key->data, key->len);
-	if (!placement_both_hold(w, item->key, session->node))
-		return false;
 	item->seqno = store_view_seqno(view);
-	if (placement_is_stale(w, item->key, item->seqno))
-		return false;
 	item->expiry = view->ms != 0
 	    ? EXPIRY_IN_MS
 	    : expiry_to_wall(w->replicate, initiator ? NULL : session, view->exptime);
 	item->marks = view->marks & (STORE_STALE | STORE_WON | STORE_TAGGED);
-	return true;
 }
 
-/* Whether this node holds KEY only as an extra replica, and the peer has restarted without a
+bool
+compare_is_shared(const struct replica_session *session, uint32_t point, uint64_t seqno)
+{
+	const struct replicate_worker *w = session->worker;
+
+	return placement_both_hold_at(w, point, session->node) &&
+	    (w->placement.stale == NULL ||
+		!w->placement.is_stale(w->placement.stale, point, seqno));
+}
+
+/* Whether this node holds POINT only as an extra replica, and the peer has restarted without a
  * failover. Voters dismiss such a replica without asking it. If they then restarted without their
  * state, nobody knows of that topology, or of the writes that were confirmed under it. */
 static bool
-may_be_dismissed(struct replica_session *session, struct slice key)
+may_be_dismissed(struct replica_session *session, uint32_t point)
 {
 	struct replicate_worker *w = session->worker;
 	uint16_t holders[HOLDERS_MAX];
@@ -96,23 +101,23 @@ may_be_dismissed(struct replica_session *session, struct slice key)
 	    load_relaxed(&session->peer->restarted_in) != w->placement.epoch ||
 	    !placement_is_eligible(w, session->node))
 		return false;
-	n = placement_holders(w, placement_point(w, key), holders);
+	n = placement_holders(w, point, holders);
 	for (unsigned i = 0; i < n && holders[i] != w->placement.self; i++)
 		ahead += placement_is_eligible(w, holders[i]);
 	return ahead > w->placement.copies;
 }
 
 void
-compare_add_trust(struct replica_session *session, struct digest_item *item)
+compare_add_trust(struct replica_session *session, uint32_t point, struct digest_item *item)
 {
 	struct replicate_worker *w = session->worker;
-	unsigned primary = placement_primary(w, item->key);
+	unsigned primary = placement_primary_at(w, point);
 	enum source_trust trust;
 
 	if (primary == NODE_NONE)
 		return;
 	trust = lacks_trust_of(w, primary);
-	if (trust == SOURCE_CURRENT && may_be_dismissed(session, item->key))
+	if (trust == SOURCE_CURRENT && may_be_dismissed(session, point))
 		trust = SOURCE_BEHIND;
 	item->marks |= (uint8_t)(trust << TRUST_SHIFT);
 }
@@ -129,7 +134,7 @@ compare_will_list(const struct replica_session *session)
 
 /* Whether another node than that of SESSION, which has listed KEY, is to send the item. */
 static bool
-is_left_to_other(const struct replica_session *session, struct slice key)
+is_left_to_other(const struct replica_session *session, struct slice key, uint32_t point)
 {
 	struct replicate_worker *w = session->worker;
 	uint16_t holders[HOLDERS_MAX];
@@ -139,7 +144,7 @@ is_left_to_other(const struct replica_session *session, struct slice key)
 	    load_relaxed(&session->peer->listed) >= placement_since(w, session->node) ||
 	    lacks_is_source(session, key))
 		return false;
-	n = placement_holders(w, placement_point(w, key), holders);
+	n = placement_holders(w, point, holders);
 	while (n > 0 && holders[n - 1] != session->node) {
 		const struct replica_session *other = w->outgoing[holders[--n]];
 
@@ -205,11 +210,11 @@ leaves_deletion_to_log(
 
 /* The two nodes have different versions of KEY; SEQNO is this node's, or 0 if it has no item. */
 static enum verdict
-compare_versions(struct replica_session *session, const struct store_key *key, uint64_t seqno,
-    const struct digest_item *listed, uint64_t *deleted)
+compare_versions(struct replica_session *session, const struct store_key *key, uint32_t point,
+    uint64_t seqno, const struct digest_item *listed, uint64_t *deleted)
 {
 	struct replicate_worker *w = session->worker;
-	const unsigned primary = placement_primary(w, listed->key), self = w->placement.self;
+	const unsigned primary = placement_primary_at(w, point), self = w->placement.self;
 	const struct source_memory memory = compare_memory(session, key);
 	const struct source_side ours = {seqno, primary == self, placement_is_eligible(w, self),
 	    primary != NODE_NONE ? lacks_trust_of(w, primary) : SOURCE_BEHIND};
@@ -236,8 +241,8 @@ compare_versions(struct replica_session *session, const struct store_key *key, u
 	case SOURCE_FETCH:
 		if (seqno == 0 && !ours.primary && stays_evicted(session, key, &theirs))
 			return VERDICT_NOTHING;
-		return seqno == 0 && is_left_to_other(session, listed->key) ? VERDICT_LEAVE
-									    : VERDICT_WANT;
+		return seqno == 0 && is_left_to_other(session, listed->key, point) ? VERDICT_LEAVE
+										   : VERDICT_WANT;
 	default:
 		return VERDICT_NOTHING;
 	}
@@ -261,7 +266,7 @@ compare_durably(struct replica_session *session, const struct store_key *key, ui
  * primary's state counts. */
 enum verdict
 compare_listed(struct replica_session *session, bool initiator, const struct store_key *key,
-    const struct digest_item *theirs, uint64_t *deleted)
+    uint32_t point, const struct digest_item *theirs, uint64_t *deleted)
 {
 	struct replicate_worker *w = session->worker;
 	struct store_entry entry;
@@ -270,14 +275,19 @@ compare_listed(struct replica_session *session, bool initiator, const struct sto
 
 	ASSERT(key->len == theirs->key.len);
 	store_enter(w->replicate->store, key, &entry);
-	found = entry.found && compare_describe(session, initiator, key, &entry.view, &ours);
+	found = entry.found && compare_is_shared(session, point, store_view_seqno(&entry.view));
+	if (found)
+		compare_describe(session, initiator, key, &entry.view, &ours);
 	store_leave(&entry);
-	if (!found && !placement_both_hold(w, theirs->key, session->node))
+	if (!found && !placement_both_hold_at(w, point, session->node))
 		return VERDICT_NOTHING;
-	if (!found || ours.seqno != theirs->seqno)
-		return (w->placement.durable ? compare_durably : compare_versions)(
-		    session, key, found ? ours.seqno : 0, theirs, deleted);
+	if (ours.seqno != theirs->seqno)
+		return w->placement.durable
+		    ? compare_durably(session, key, ours.seqno, theirs, deleted)
+		    : compare_versions(session, key, point, ours.seqno, theirs, deleted);
 	if (ours.expiry == theirs->expiry && ours.marks == theirs->marks)
 		return VERDICT_NOTHING;
-	return placement_is_primary(w, theirs->key, session->node) ? VERDICT_WANT : VERDICT_NOTHING;
+	return session->node != NODE_NONE && placement_primary_at(w, point) == session->node
+	    ? VERDICT_WANT
+	    : VERDICT_NOTHING;
 }

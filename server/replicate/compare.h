@@ -36,13 +36,15 @@ char *listed_write(char *to, const struct digest_item *item);
 bool listed_read(struct slice *rest, struct digest_item *item);
 
 /* Puts into ITEM what must be the same at both nodes of an item that VIEW shows with its
- * stripe locked. False where the item is no part of the comparison: not both nodes hold the
- * key, or it is stale. */
-bool compare_describe(struct replica_session *session, bool initiator, const struct store_key *key,
+ * stripe locked. */
+void compare_describe(struct replica_session *session, bool initiator, const struct store_key *key,
     const struct store_view *view, struct digest_item *item);
 
-/* Adds to ITEM, which is about to be listed, how far this node trusts it. */
-void compare_add_trust(struct replica_session *session, struct digest_item *item);
+/* Whether an item at POINT is part of the comparison: both nodes hold its key, and it is not stale. */
+bool compare_is_shared(const struct replica_session *session, uint32_t point, uint64_t seqno);
+
+/* Adds to ITEM, which is at POINT and about to be listed, how far this node trusts it. */
+void compare_add_trust(struct replica_session *session, uint32_t point, struct digest_item *item);
 
 /* Whether the node of SESSION is yet to list what it shares with this one, for the first time since that is so, and has not
  * lost its own items. */
@@ -59,9 +61,10 @@ enum verdict {
 	VERDICT_UNTRUSTED, /* it may have been: the peer must drop it */
 };
 
-/* Compares THEIRS, which the peer has listed, with what the store has under its key, which is KEY. With
- * the last two verdicts *DELETED is the sequence number up to which items of the key are deleted. */
+/* Compares THEIRS, which the peer has listed, with what the store has under its key, which is KEY and
+ * at POINT. With the last two verdicts *DELETED is the sequence number up to which items of the key are deleted. */
 enum verdict compare_listed(struct replica_session *session, bool initiator,
-    const struct store_key *key, const struct digest_item *theirs, uint64_t *deleted);
+    const struct store_key *key, uint32_t point, const struct digest_item *theirs,
+    uint64_t *deleted);
 
 #endif

@@ -5,12 +5,13 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "cluster/md5_lanes.h"
 #include "server/replicate/compare.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/session.h"
 
-/* Items whose keys are looked up together, so that they wait for memory at the same time. */
-#define COMPARED_TOGETHER 16u
+/* Items whose keys are hashed and looked up together, so that they wait for memory at the same time. */
+#define COMPARED_TOGETHER MD5_LANES
 
 /* Bytes of keys in one WANT frame. */
 #define WANTS_BODY ((size_t)8 << 10)
@@ -63,18 +64,22 @@ compare_items(struct inbox *in, const struct digest_item *items, unsigned n, str
 {
 	const struct replicate *r = in->session->worker->replicate;
 	struct store_key keys[COMPARED_TOGETHER];
+	struct slice names[COMPARED_TOGETHER] = {{0}};
+	uint32_t points[COMPARED_TOGETHER];
 
 	ASSERT(n <= COMPARED_TOGETHER);
-	for (unsigned i = 0; i < n; i++)
-		keys[i] =
-		    (struct store_key){.data = items[i].key.ptr, .len = (uint16_t)items[i].key.len};
+	for (unsigned i = 0; i < n; i++) {
+		names[i] = items[i].key;
+		keys[i] = (struct store_key){.data = names[i].ptr, .len = (uint16_t)names[i].len};
+	}
 	store_prepare(r->store, keys, n);
+	topology_points(in->session->worker->placement.topology, names, n, points);
 	for (unsigned i = 0; i < n; i++)
 		tombstone_prefetch(r->deleted, keys[i].hash);
 	for (unsigned i = 0; i < n; i++) {
 		uint64_t deleted = 0;
-		enum verdict verdict =
-		    compare_listed(in->session, in->initiator, &keys[i], &items[i], &deleted);
+		enum verdict verdict = compare_listed(
+		    in->session, in->initiator, &keys[i], points[i], &items[i], &deleted);
 
 		if (verdict == VERDICT_WANT)
 			wants_add(in, wants, items[i].key);

@@ -9,8 +9,10 @@
 #include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
 
-/* A node begins a round itself if its peer should have, after so many microseconds. */
-#define OVERDUE_US 5000000u
+/* A node begins a round itself if its peer should have, after so many microseconds. It hears of the
+ * peer's round only after the peer has walked over its store, so a large index adds to the time. */
+#define OVERDUE_US      5000000u
+#define OVERDUE_STEP_US UINT64_C(20) /* for each of store_scan_steps, which have 9 to 18 items */
 
 /* Flags of the first frame on a link. Nodes of 0.2.0 know only GREETING_ITEMS. */
 enum {
@@ -281,6 +283,12 @@ peer_stays_compared(struct replicate_peer *peer, uint64_t since, uint64_t epoch)
 		    &peer->compared, &compared, epoch, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
 }
 
+bool
+lacks_begins_rounds(const struct replica_session *session)
+{
+	return session->outgoing && session->worker->id == session->peer->round_worker;
+}
+
 /* Of two nodes, the one with the lower index begins the round that a new placement makes due. */
 void
 lacks_new_placement(struct replica_session *session)
@@ -288,7 +296,7 @@ lacks_new_placement(struct replica_session *session)
 	const struct replicate_worker *w = session->worker;
 	const uint64_t since = placement_since(w, session->node);
 
-	if (!session->outgoing || w->id != 0)
+	if (!lacks_begins_rounds(session))
 		return;
 	if (!placement_changes_shared(session))
 		peer_stays_compared(session->peer, since, w->placement.epoch);
@@ -303,7 +311,7 @@ lacks_tick(struct replica_session *session)
 {
 	const struct replicate_worker *w = session->worker;
 
-	if (session->outgoing && w->id == 0 && session->node != NODE_NONE &&
+	if (lacks_begins_rounds(session) && session->node != NODE_NONE &&
 	    !placement_changes_shared(session))
 		peer_stays_compared(
 		    session->peer, placement_since(w, session->node), w->placement.epoch);
@@ -573,7 +581,8 @@ is_overdue(const struct replica_session *session)
 
 	return load_relaxed(&peer->compared) < placement_since(w, session->node) &&
 	    load_relaxed(&peer->rounds) == 0 &&
-	    w->replicate->transport->clock() > load_relaxed(&peer->due_since) + OVERDUE_US;
+	    w->replicate->transport->clock() > load_relaxed(&peer->due_since) + OVERDUE_US +
+		OVERDUE_STEP_US * store_scan_steps(w->replicate->store);
 }
 
 /* Whether the peer's items were left to others that have not listed theirs yet. */
@@ -590,7 +599,7 @@ waits_for_others(const struct replica_session *session)
 	return false;
 }
 
-/* The node with the lower index checks a pair of nodes, and it checks one pair at a time. */
+/* The node with the lower index checks a pair of nodes, and each worker checks one pair at a time. */
 static bool
 is_background_due(const struct replica_session *session)
 {
@@ -602,13 +611,12 @@ is_background_due(const struct replica_session *session)
 	    w->replicate->transport->clock() >= load_relaxed(&session->peer->finished) + interval;
 }
 
-/* Worker 0 begins all rounds of this node. */
 enum lacks_round_kind
 lacks_round_due(const struct replica_session *session)
 {
 	const struct replicate_peer *peer = session->peer;
 
-	if (session->worker->id != 0 || !session->outgoing || session->node == NODE_NONE)
+	if (!lacks_begins_rounds(session) || session->node == NODE_NONE)
 		return LACKS_NO_ROUND;
 	if (load_relaxed(&peer->anti_entropy_wanted) != peer->anti_entropy_begun ||
 	    is_overdue(session))

@@ -30,7 +30,7 @@ struct replicate_worker;
 
 /* ---------------------------------------------------------------- events */
 
-/* Requests a round with PEER, because writes may be missing there or here. Worker 0 begins it at
+/* Requests a round with PEER, because writes may be missing there or here. A worker begins it at
  * one of its next ticks; requests until then are merged. */
 void anti_entropy_request(struct replicate_peer *peer);
 
@@ -96,6 +96,10 @@ struct lacks_round {
 	uint64_t epoch;
 	uint64_t doubts, gaps;
 };
+
+/* Whether this node begins its rounds with the peer on SESSION. Each peer has one such session, and
+ * different peers have it on different workers. The peer answers on whichever worker has the link. */
+bool lacks_begins_rounds(const struct replica_session *session);
 
 /* Which kind of round this node should begin on SESSION now. */
 enum lacks_round_kind lacks_round_due(const struct replica_session *session);

@@ -19,9 +19,11 @@
 #include "server/replicate/mark.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "cluster/md5_lanes.h"
 #include "items/scan.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/custody.h"
@@ -38,6 +40,11 @@ struct mark_walk {
 	uint64_t discard; /* the number of the replicate_discard that it carries out; 0 = none */
 	const struct replicate_ranges *ranges; /* that it discards; NULL = all */
 	struct item_scan scan;
+
+	/* The keys that are hashed to their points together; none between two slices. */
+	unsigned count;
+	struct slice keys[MD5_LANES];
+	char names[MD5_LANES][STORE_KEY_MAX];
 };
 
 uint64_t
@@ -81,19 +88,17 @@ replicate_remove_if_stale(struct replicate_worker *w, const struct store_key *ke
 
 /* ---------------------------------------------------------------- marks */
 
-/* How an item of KEY with that SEQNO should be. */
+/* How an item at POINT with that SEQNO should be. */
 static enum mark
-wanted_mark(struct replicate_worker *w, struct slice key, uint64_t seqno)
+wanted_mark(const struct replicate_worker *w, uint32_t point, uint64_t seqno)
 {
 	uint64_t next_epoch = (w->placement.epoch + 1) << TOPOLOGY_EPOCH_SHIFT;
 	const struct replicate_ranges *ranges = w->mark_walk->ranges;
 	uint16_t holders[HOLDERS_MAX];
-	uint32_t point;
 	unsigned n;
 
 	if (w->mark_walk->discard != 0 && ranges == NULL)
 		return MARK_REMOVE;
-	point = placement_point(w, key);
 	if (ranges != NULL)
 		return ranges->has(ranges->context, point) ? MARK_REMOVE : MARK_ANY;
 	n = placement_holders(w, point, holders);
@@ -107,37 +112,56 @@ wanted_mark(struct replicate_worker *w, struct slice key, uint64_t seqno)
 	return n == 0 || seqno >= next_epoch ? MARK_COPY : MARK_REMOVE;
 }
 
-static bool
-needs_change(void *worker, const struct store_key *key, const struct store_view *view)
+/* Removes or marks the item of NAME, which may have changed since it was visited. */
+static void
+set_mark(struct replicate_worker *w, struct slice name, uint32_t point)
 {
-	const enum mark mark =
-	    wanted_mark(worker, slice_of(key->data, key->len), store_view_seqno(view));
-
-	return mark != MARK_ANY && mark != (view->marks & STORE_COPY ? MARK_COPY : MARK_PRIMARY);
-}
-
-/* Removes or marks the item of KEY, which may have changed since it was visited. */
-static bool
-set_mark(void *worker, const struct store_key *key)
-{
-	struct replicate_worker *w = worker;
-	const struct slice name = slice_of(key->data, key->len);
+	const struct store_key key = store_key(w->replicate->store, name.ptr, name.len);
 	struct store_entry entry;
 	enum mark mark;
 
 	ASSERT(replicate_worker_is_own(w) && w->id == 0);
-	store_enter_from(w->replicate->store, key, &entry, STORE_FROM_SELF);
-	mark = entry.found ? wanted_mark(w, name, store_view_seqno(&entry.view)) : MARK_ANY;
+	store_enter_from(w->replicate->store, &key, &entry, STORE_FROM_SELF);
+	mark = entry.found ? wanted_mark(w, point, store_view_seqno(&entry.view)) : MARK_ANY;
 	if (mark == MARK_REMOVE)
 		drop(w, name, &entry);
-	else if (mark != MARK_ANY)
-		store_entry_mark(&entry, mark == MARK_COPY ? STORE_COPY : 0,
-		    mark == MARK_COPY ? 0 : STORE_COPY, 0);
+	else if (mark == MARK_COPY && !(entry.view.marks & STORE_COPY))
+		store_entry_mark(&entry, STORE_COPY, 0, 0);
+	else if (mark == MARK_PRIMARY && (entry.view.marks & STORE_COPY))
+		store_entry_mark(&entry, 0, STORE_COPY, 0);
 	store_leave(&entry);
+}
+
+static bool
+take_key(void *context, const struct store_key *key)
+{
+	struct mark_walk *walk = context;
+	const unsigned i = walk->count++;
+
+	ASSERT(i < MD5_LANES);
+	walk->keys[i] = slice_of(memcpy(walk->names[i], key->data, key->len), key->len);
 	return true;
 }
 
-static const struct item_scan_ops mark_ops = {.visit = needs_change, .take = set_mark};
+static const struct item_scan_ops mark_ops = {.take = take_key};
+
+/* Handles the next few items. False after the last. */
+static bool
+mark_batch(struct replicate_worker *w)
+{
+	struct mark_walk *walk = w->mark_walk;
+	uint32_t points[MD5_LANES];
+	bool more = true;
+
+	for (unsigned i = 0; more && i < MD5_LANES; i++)
+		more = item_scan_run(&walk->scan, 1) != ITEM_SCAN_DONE;
+	if (walk->count > 0)
+		topology_points(w->placement.topology, walk->keys, walk->count, points);
+	for (unsigned i = 0; i < walk->count; i++)
+		set_mark(w, walk->keys[i], points[i]);
+	walk->count = 0;
+	return more;
+}
 
 /* ---------------------------------------------------------------- the walk */
 
@@ -163,7 +187,7 @@ mark_begin(struct replicate_worker *w, uint64_t discard)
 	w->mark_walk->epoch = w->placement.epoch;
 	w->mark_walk->discard = discard;
 	w->mark_walk->ranges = discard != 0 ? load_acquire(&w->replicate->discarded) : NULL;
-	item_scan_begin(&w->mark_walk->scan, w->replicate->store, &mark_ops, w);
+	item_scan_begin(&w->mark_walk->scan, w->replicate->store, &mark_ops, w->mark_walk);
 	return true;
 }
 
@@ -189,7 +213,7 @@ mark_finish(struct replicate_worker *w)
 static void
 mark_continue(struct replicate_worker *w, uint64_t until)
 {
-	while (item_scan_run(&w->mark_walk->scan, 1) != ITEM_SCAN_DONE)
+	while (mark_batch(w))
 		if (w->replicate->transport->clock() >= until)
 			return;
 	mark_finish(w);

@@ -121,11 +121,17 @@ placement_changes_shared(const struct replica_session *session)
 }
 
 unsigned
-placement_primary(struct replicate_worker *w, struct slice key)
+placement_primary_at(const struct replicate_worker *w, uint32_t point)
 {
 	uint16_t holders[HOLDERS_MAX];
 
-	return placement_holders(w, placement_point(w, key), holders) > 0 ? holders[0] : NODE_NONE;
+	return placement_holders(w, point, holders) > 0 ? holders[0] : NODE_NONE;
+}
+
+unsigned
+placement_primary(struct replicate_worker *w, struct slice key)
+{
+	return placement_primary_at(w, placement_point(w, key));
 }
 
 bool
@@ -145,17 +151,23 @@ placement_has_third_primary(const struct replica_session *session, struct slice 
 }
 
 bool
-placement_both_hold(struct replicate_worker *w, struct slice key, unsigned node)
+placement_both_hold_at(const struct replicate_worker *w, uint32_t point, unsigned node)
 {
 	uint16_t holders[HOLDERS_MAX];
 	unsigned n, found = 0;
 
 	if (placement_all_hold(w))
 		return true;
-	n = placement_holders(w, placement_point(w, key), holders);
+	n = placement_holders(w, point, holders);
 	for (unsigned i = 0; i < n; i++)
 		found += holders[i] == node || holders[i] == w->placement.self;
 	return found == 2;
+}
+
+bool
+placement_both_hold(struct replicate_worker *w, struct slice key, unsigned node)
+{
+	return placement_all_hold(w) || placement_both_hold_at(w, placement_point(w, key), node);
 }
 
 bool

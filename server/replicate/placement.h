@@ -83,12 +83,14 @@ bool placement_has_third_primary(const struct replica_session *session, struct s
 
 /* Returns the index of the primary of KEY, or NODE_NONE. */
 unsigned placement_primary(struct replicate_worker *w, struct slice key);
+unsigned placement_primary_at(const struct replicate_worker *w, uint32_t point);
 
 /* Whether the node at index NODE is the primary of KEY. */
 bool placement_is_primary(struct replicate_worker *w, struct slice key, unsigned node);
 
 /* Whether both this node and the one at index NODE hold KEY. */
 bool placement_both_hold(struct replicate_worker *w, struct slice key, unsigned node);
+bool placement_both_hold_at(const struct replicate_worker *w, uint32_t point, unsigned node);
 
 /* Whether an item of KEY with that SEQNO is stale: this node may have missed later changes while it
  * did not hold the key. */

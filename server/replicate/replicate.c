@@ -81,6 +81,15 @@ peer_new(const struct replicate *r)
 	return NULL;
 }
 
+/* The workers take the peers in turn. */
+static unsigned
+next_round_worker(const struct replicate *r)
+{
+	const struct replicate_peer *newest = LIST_FIRST(&r->peers);
+
+	return newest != NULL ? (newest->round_worker + 1) % r->options.workers : 0;
+}
+
 struct replicate_peer *
 replicate_peer_get(struct replicate *r, uint64_t id)
 {
@@ -92,6 +101,7 @@ replicate_peer_get(struct replicate *r, uint64_t id)
 			break;
 	if (peer == NULL && (peer = peer_new(r)) != NULL) {
 		peer->id = id;
+		peer->round_worker = next_round_worker(r);
 		peer->transport = r->transport;
 		LIST_INSERT_HEAD(&r->peers, peer, entry);
 	}

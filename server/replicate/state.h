@@ -88,6 +88,7 @@ struct freshness {
 struct replicate_peer {
 	/* Never changed. */
 	uint64_t id;
+	unsigned round_worker; /* the worker that begins the rounds with it */
 	const struct replicate_transport *transport;
 	struct edit_follower *followers; /* one for each edit log */
 	struct tombstones *refusals;     /* the last change of a key that the peer will not get */
@@ -114,6 +115,7 @@ struct replicate_peer {
 	uint64_t compared;    /* the epoch of the last complete round; 0 = another one is due */
 	uint64_t caught_up;   /* the epoch of the last round that left nothing to get; 0 = none */
 	uint64_t listed;      /* the epoch of the last round that ended at all; 0 = none */
+	bool is_listing;      /* a round has the turn to list this node's items; see round_walk.h */
 	bool left_to_others;  /* it left items to be sent by others; see compare.h */
 	uint64_t due_since;   /* when COMPARED fell due, by the transport's clock */
 	uint64_t down_since;  /* when a stream to the peer last broke; 0 = never */
@@ -150,7 +152,7 @@ struct replicate_peer {
 	uint32_t
 	    level_workers; /* how many of its sessions have IS_LEVEL; it outlasts the workers */
 
-	/* Atomic; worker 0 writes it: what ANTI_ENTROPY_WANTED was when the last round began. */
+	/* Atomic; ROUND_WORKER writes it: what ANTI_ENTROPY_WANTED was when the last round began. */
 	uint64_t anti_entropy_begun;
 
 	uint64_t

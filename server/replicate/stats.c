@@ -74,16 +74,16 @@ static void
 add_times(const struct replicate *r, const struct replicate_peer *peer, uint64_t now,
     struct replicate_stats *stats)
 {
-	const struct replicate_worker *first = r->workers[0];
+	const struct replicate_worker *w = r->workers[peer != NULL ? peer->round_worker : 0];
 	uint64_t down = peer != NULL ? load_relaxed(&peer->down_since) : 0;
 	uint64_t due = peer != NULL ? load_relaxed(&peer->due_since) : 0;
 
-	ASSERT(lock_is_held(&r->lock)); /* keeps FIRST from being freed */
+	ASSERT(lock_is_held(&r->lock)); /* keeps W from being freed */
 	down = down != 0 ? down : r->begun;
 	due = due != 0 ? due : r->begun;
 	if (stats->links == 0 && now > down)
 		stats->down_us = now - down;
-	if (first != NULL && stats->compared < load_relaxed(&first->epoch) && now > due)
+	if (w != NULL && stats->compared < load_relaxed(&w->epoch) && now > due)
 		stats->due_us = now - due;
 }
 

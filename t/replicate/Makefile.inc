@@ -55,3 +55,9 @@ EXTRA_DIST += \
 	t/replicate/steps.h \
 	t/replicate/structures.h
 CRITERION_UNIT += t/replicate/test_wall_clock
+
+# The simulator's assertions are cmocka's.
+if HAVE_CMOCKA
+CRITERION_UNIT += t/replicate/test_rounds
+t_replicate_test_rounds_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
+endif
