@@ -77,6 +77,7 @@ EXTRA_DIST += \
 	bench/hotkeys \
 	bench/instructions \
 	bench/joining.py \
+	bench/large \
 	bench/write_first.py \
 	bench/persistence \
 	bench/persistent.py \
