@@ -26,6 +26,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/edits/turn.c server/replicate/edits/turn.h \
 	server/replicate/edits/wire.h \
 	server/replicate/freshness.c \
+	server/replicate/gather.c server/replicate/gather.h \
 	server/replicate/handover.c server/replicate/handover.h \
 	server/replicate/headroom.c server/replicate/headroom.h \
 	server/replicate/heat.c server/replicate/heat.h \
@@ -49,6 +50,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/session.c server/replicate/session.h \
 	server/replicate/state.h \
 	server/replicate/shortfall.c server/replicate/shortfall.h \
+	server/replicate/sorting.c server/replicate/sorting.h \
 	server/replicate/stats.c \
 	server/replicate/stream.c server/replicate/stream.h \
 	server/replicate/tracking.c \

@@ -538,13 +538,13 @@ apply_if_authorised(struct apply_context *ctx, const struct frame *frame)
 
 enum apply_result
 apply_logged(struct replica_session *session, const struct frame *origin,
-    const struct record *record, struct structure *draft)
+    const struct record *record, const struct store_key *key, struct structure *draft)
 {
 	const struct replicate *r = session->worker->replicate;
 	struct replica_ack ack = {0};
 	struct apply_context ctx = {.session = session,
 	    .record = record,
-	    .key = store_key(r->store, record->key.ptr, record->key.len),
+	    .key = key != NULL ? *key : store_key(r->store, record->key.ptr, record->key.len),
 	    .anti_entropy = origin->flags & DATA_ANTI_ENTROPY,
 	    .ahead = origin->epoch > session->worker->placement.epoch,
 	    .ack = &ack,
@@ -587,21 +587,6 @@ read_records(const struct replicate *r, struct slice *rest, struct record *recor
 	return n;
 }
 
-/* A refusal is reported at once, because it fails all writes since the last ACK. */
-static bool
-defers_ack(struct replica_session *session, const struct frame *frame)
-{
-	const struct replicate *r = session->worker->replicate;
-	uint64_t now;
-
-	if (!(frame->flags & DATA_UNHURRIED) || session->ack.refuses || r->options.disk != NULL)
-		return false;
-	now = r->transport->clock();
-	if (session->ack.deferred_at == 0)
-		session->ack.deferred_at = now;
-	return now != 0 && now - session->ack.deferred_at < UNHURRIED_US;
-}
-
 bool
 apply_data(struct replica_session *session, const struct frame *frame)
 {
@@ -638,7 +623,7 @@ apply_data(struct replica_session *session, const struct frame *frame)
 	PROBE_FIRE(2, copies_taken, session->peer->id, frame->body.len);
 	if (!ctx.anti_entropy) {
 		session->ack.position = frame->id;
-		session->ack.due |= !defers_ack(session, frame);
+		replica_session_owe_ack(session, frame);
 		if (unlikely(r->positions != NULL))
 			raise_relaxed(&session->peer->stream_version, stamp);
 	}

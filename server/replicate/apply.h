@@ -33,9 +33,9 @@ enum apply_result {
 };
 
 /* Applies a record of an edit log as if it had come in the frame ORIGIN. A RECORD_SLICE links
- * DRAFT, which stays the caller's. */
+ * DRAFT, which stays the caller's. KEY is that of the record, or NULL if it is not hashed yet. */
 enum apply_result apply_logged(struct replica_session *session, const struct frame *origin,
-    const struct record *record, struct structure *draft);
+    const struct record *record, const struct store_key *key, struct structure *draft);
 
 /* Frees the values that are under way. */
 void assemblies_abort(struct replica_session *session);

@@ -11,7 +11,8 @@
 #include "base/atomics.h"
 
 /* The ring is larger than the CPU's cache, so an append prefetches this far ahead. */
-#define PREFETCH_BYTES 256u
+#define PREFETCH_BYTES 512u
+#define LINE_BYTES     64u
 
 static_assert(offsetof(struct backlog_entry, seqno) == 8, "layout");
 static_assert(offsetof(struct backlog_entry, key) == 40, "layout");
@@ -119,6 +120,8 @@ backlog_append_with(struct backlog *b, enum backlog_what what, struct slice key,
     uint32_t writer, size_t payload)
 {
 	ASSERT(payload < b->mask / 2 && payload < UINT32_MAX / 2);
+	for (size_t i = 0; i < key.len + payload && i < PREFETCH_BYTES; i += LINE_BYTES)
+		__builtin_prefetch(backlog_at(b, b->head + PREFETCH_BYTES + LINE_BYTES + i), 1);
 	return append(b, what, key, seqno, writer, payload);
 }
 

@@ -38,6 +38,7 @@ enum backlog_what {
 };
 
 #define BACKLOG_SKIP_BITS 12u
+#define BACKLOG_SKIPS_ALL ((1u << BACKLOG_SKIP_BITS) - 1)
 
 struct backlog_entry {
 	uint32_t size;

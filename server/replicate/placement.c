@@ -1,9 +1,14 @@
 /* server/replicate/placement.c: see placement.h. */
 #include "server/replicate/placement.h"
 
+#include <sys/param.h>
+
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "cluster/md5_lanes.h"
+
+/* Bounds the search for entries among markers. */
+#define PLACED_BYTES 4096u
 
 unsigned
 placement_node(const struct replicate_worker *w, uint64_t id)
@@ -26,6 +31,9 @@ placement_point_cached(struct replicate_worker *w, const struct store_key *key)
 	struct cached_point *cached = &w->point_cache[key->hash % POINT_CACHE];
 
 	ASSERT(replicate_worker_is_own(w));
+	/* A CRC takes less time than a miss of the CPU's cache. */
+	if (ring_kind_base(w->placement.kind) == RING_SLOTS)
+		return placement_point(w, slice_of(key->data, key->len));
 	if (cached->hash != (key->hash | POINT_KNOWN))
 		*cached = (struct cached_point){
 		    key->hash | POINT_KNOWN, placement_point(w, slice_of(key->data, key->len))};
@@ -44,41 +52,96 @@ placement_entry_point(struct replicate_worker *w, struct backlog_entry *e)
 	return e->point;
 }
 
+/* Entries of the backlog whose keys are hashed at once. */
+struct placed {
+	unsigned count;
+	struct backlog_entry *entries[MD5_LANES];
+	uint64_t from[MD5_LANES], to[MD5_LANES];
+};
+
+/* Takes the entries from *POSITION on that are no markers, and gives them their points. */
 static void
-place_entry(const struct replicate_worker *w, struct backlog_entry *e, uint32_t point)
+find_points(struct replicate_worker *w, uint64_t *position, uint64_t end, struct placed *p)
 {
-	uint16_t holders[HOLDERS_MAX];
-	const unsigned n = placement_holders(w, point, holders);
+	struct backlog_entry *unknown[MD5_LANES];
+	struct slice keys[MD5_LANES];
+	uint32_t points[MD5_LANES];
+	unsigned n = 0;
+
+	for (p->count = 0; p->count < MD5_LANES && *position < end;) {
+		const uint64_t from = *position;
+		struct backlog_entry *e = backlog_next(&w->backlog, position);
+
+		if (e->what == BACKLOG_LOGGED)
+			continue;
+		p->from[p->count] = from;
+		p->to[p->count] = *position;
+		p->entries[p->count++] = e;
+		if (e->has_point)
+			continue;
+		keys[n] = slice_of(e->key, e->nkey);
+		unknown[n++] = e;
+	}
+	if (n == 0)
+		return;
+	topology_points(w->placement.topology, keys, n, points);
+	for (unsigned i = 0; i < n; i++) {
+		unknown[i]->point = points[i];
+		unknown[i]->has_point = true;
+	}
+}
+
+/* Puts the holders of E's key into HOLDERS, and returns their number. */
+static unsigned
+place_entry(const struct replicate_worker *w, struct backlog_entry *e, uint16_t *holders)
+{
+	const unsigned n = placement_holders(w, e->point, holders);
 	unsigned peers = 0;
 
 	for (unsigned i = 0; i < n; i++)
 		if (holders[i] != w->placement.self)
 			peers |= 1u << holders[i] % BACKLOG_SKIP_BITS;
-	e->skips = ~peers & ((1u << BACKLOG_SKIP_BITS) - 1);
-	e->point = point;
-	e->has_point = true;
+	e->skips = ~peers & BACKLOG_SKIPS_ALL;
+	return n;
 }
 
 void
 placement_place_entries(struct replicate_worker *w, uint64_t position)
 {
-	struct backlog_entry *entries[MD5_LANES], *e;
-	struct slice keys[MD5_LANES];
-	uint32_t points[MD5_LANES];
-	unsigned n = 0;
+	uint16_t holders[HOLDERS_MAX];
+	struct placed p;
 
-	for (unsigned i = 0; i < MD5_LANES && (e = backlog_next(&w->backlog, &position)) != NULL;
-	     i++) {
-		if (e->has_point || e->what == BACKLOG_LOGGED)
-			continue;
-		keys[n] = slice_of(e->key, e->nkey);
-		entries[n++] = e;
+	find_points(w, &position, MIN(w->backlog.head, position + PLACED_BYTES), &p);
+	for (unsigned i = 0; i < p.count; i++)
+		(void)place_entry(w, p.entries[i], holders);
+}
+
+/* Follows the rule of is_for_peer in stream.c. False if the sorting is full. */
+static bool
+sort_entry(struct replicate_worker *w, struct backlog_entry *e, uint64_t from, uint64_t to)
+{
+	uint16_t holders[HOLDERS_MAX];
+	const unsigned n = place_entry(w, e, holders);
+
+	if (n > 0 && e->what == BACKLOG_EVICT_COPY)
+		return sorting_add(&w->sorted, from, to, holders, 1);
+	return n == 0 || holders[0] != w->placement.self ||
+	    sorting_add(&w->sorted, from, to, holders + 1, n - 1);
+}
+
+void
+placement_sort_entries(struct replicate_worker *w, uint64_t position)
+{
+	struct placed p;
+
+	sorting_begin(&w->sorted, position, w->placement.count);
+	while (position < w->backlog.head) {
+		find_points(w, &position, w->backlog.head, &p);
+		for (unsigned i = 0; i < p.count; i++)
+			if (!sort_entry(w, p.entries[i], p.from[i], p.to[i]))
+				return;
+		w->sorted.end = position;
 	}
-	if (n == 0)
-		return;
-	topology_points(w->placement.topology, keys, n, points);
-	for (unsigned i = 0; i < n; i++)
-		place_entry(w, entries[i], points[i]);
 }
 
 unsigned

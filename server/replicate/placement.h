@@ -21,6 +21,9 @@ uint32_t placement_entry_point(struct replicate_worker *w, struct backlog_entry 
 /* Gives the entries of W's backlog from POSITION on their points, as many as are hashed at once. */
 void placement_place_entries(struct replicate_worker *w, uint64_t position);
 
+/* Places the entries from POSITION to the head, and sorts them into W->sorted. */
+void placement_sort_entries(struct replicate_worker *w, uint64_t position);
+
 /* True if NODE is known not to hold the key of E, which is at POSITION in W's backlog. This saves
  * a ring look-up per peer. Nodes share the bits, so false proves nothing. */
 static inline bool

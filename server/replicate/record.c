@@ -105,3 +105,13 @@ record_read(struct slice *from, struct record *r)
 	*from = slice_of(from->ptr + length, from->len - length);
 	return is_valid(r);
 }
+
+struct slice
+record_timeless_at(const char *bytes)
+{
+	uint32_t length;
+
+	memcpy(&length, bytes, sizeof(length));
+	return slice_of(
+	    bytes, bytes[offsetof(struct record_head, marks)] & MARK_IN_MS ? 0 : le32toh(length));
+}

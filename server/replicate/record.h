@@ -74,6 +74,10 @@ char *record_write(char *to, const struct record *record);
  * that record_write would have written. */
 bool record_read(struct slice *from, struct record *record);
 
+/* The record that record_write has written at BYTES, if it can be sent later as it is. Otherwise an
+ * empty slice: its SENT has to be renewed. */
+struct slice record_timeless_at(const char *bytes);
+
 /* The kind of the record that record_write has written at BYTES. */
 static inline enum record_kind
 record_kind_at(const char *bytes)

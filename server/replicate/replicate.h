@@ -159,7 +159,7 @@ void replicate_set_placement(
 /* The changes so far go out when this turn ends: somebody waits for them, or there is no later turn. */
 void replicate_hurry(struct replicate_worker *w);
 
-/* W's turn ends: sends the changes of the turn, or has them wait for others up to a millisecond; acknowledges what was
+/* W's turn ends: sends the changes of the turn, or has them wait for others (gather.h); acknowledges what was
  * applied, and continues the rounds of anti-entropy for a moment. True where something is left: then replicate_next_turn
  * tells, after the links have sent their output, in how many microseconds another turn can do some of it. UINT32_MAX: not
  * before something comes from a peer or a link, or the next tick. */

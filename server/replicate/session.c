@@ -196,7 +196,7 @@ replica_session_down(struct replica_session *session)
 	lacks_link_down(session);
 	session->link = NULL;
 	session->worker->is_quiet = false;
-	session->ack.due = session->held_ack.due = session->gathers = false;
+	session->ack.due = session->held_ack.due = false;
 	session->heat_end = session->heat;
 	store_relaxed(&session->counts.links, 0);
 	if (session->outgoing) {
@@ -332,8 +332,7 @@ write_ack(struct replica_session *session, struct replica_ack *ack)
 	    (ack->refuses ? ACK_REFUSED : 0) | (ack->ignores ? ACK_IGNORED : 0) |
 		(session->ack_was_fit ? 0 : ACK_UNFIT) | room_flags[report.room],
 	    ack->position, body + count * sizeof(words[0]));
-	ack->due = ack->refuses = ack->ignores = false;
-	ack->deferred_at = 0;
+	ack->due = ack->is_deferred = ack->refuses = ack->ignores = false;
 }
 
 static void
@@ -376,6 +375,17 @@ replica_session_send_ack(struct replica_session *session)
 		send_synced_ack(session, disk);
 	else
 		write_ack(session, &session->ack);
+}
+
+/* A refusal is reported at once, because it fails all writes since the last ACK. So is a missed edit. */
+void
+replica_session_owe_ack(struct replica_session *session, const struct frame *frame)
+{
+	if ((frame->flags & DATA_UNHURRIED) && !session->ack.refuses &&
+	    session->receiver.reports.len == 0 && session->worker->replicate->options.disk == NULL)
+		session->ack.is_deferred = true;
+	else
+		session->ack.due = true;
 }
 
 static bool
@@ -462,11 +472,9 @@ apply_fenced(struct replica_session *session, const struct frame *frame)
 	return valid;
 }
 
-bool
-replica_session_receive(struct replica_session *session, const struct frame *frame)
+static bool
+receive(struct replica_session *session, const struct frame *frame)
 {
-	ASSERT(replicate_worker_is_own(session->worker) && session_is_up(session));
-	session->worker->is_quiet = false;
 	if (frame->type == FRAME_REPLICATE && (frame->flags & DATA_EDITS))
 		return edit_receiver_take(session, frame);
 	if (frame->type == FRAME_WANT && (frame->flags & WANT_REPORTS))
@@ -487,6 +495,29 @@ replica_session_receive(struct replica_session *session, const struct frame *fra
 	default:
 		return anti_entropy_receive(session, frame);
 	}
+}
+
+/* Whether the end of the turn must visit the sessions because of FRAME. The frames of busy streams
+ * are too frequent for that. An ACK changes only the lag, which the next batch counts too. */
+static bool
+needs_visit(const struct replica_session *session, const struct frame *frame)
+{
+	if (frame->type == FRAME_ACK)
+		return !session->worker->gather.is_waiting;
+	return frame->type != FRAME_REPLICATE || !(frame->flags & DATA_UNHURRIED) ||
+	    session->ack.due || applier_is_busy(&session->receiver.applier);
+}
+
+bool
+replica_session_receive(struct replica_session *session, const struct frame *frame)
+{
+	bool is_valid;
+
+	ASSERT(replicate_worker_is_own(session->worker) && session_is_up(session));
+	is_valid = receive(session, frame);
+	if (needs_visit(session, frame))
+		session->worker->is_quiet = false;
+	return is_valid;
 }
 
 bool

@@ -21,6 +21,9 @@ void replica_session_free(struct replica_session *session);
 /* Sends an ACK where DATA frames were applied since the last one. */
 void replica_session_send_ack(struct replica_session *session);
 
+/* FRAME is applied. Its ACK is due in this turn, or at the next tick. */
+void replica_session_owe_ack(struct replica_session *session, const struct frame *frame);
+
 /* At each tick: repeats the last ACK if lacks_is_fit or the reserve has changed since. */
 void replica_session_report_fit(struct replica_session *session);
 

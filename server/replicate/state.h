@@ -23,6 +23,7 @@
 #include "server/replicate/backlog.h"
 #include "server/replicate/edits/receiver.h"
 #include "server/replicate/edits/sender.h"
+#include "server/replicate/gather.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/headroom.h"
 #include "server/replicate/heat.h"
@@ -31,6 +32,7 @@
 #include "server/replicate/refusals.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/reserve.h"
+#include "server/replicate/sorting.h"
 #include "server/replicate/stream.h"
 #include "server/replicate/written_pools.h"
 #include "slab/quota.h"
@@ -177,11 +179,11 @@ struct replica_ack {
 	uint64_t position, time;
 	uint64_t messages, received; /* of the edit log: applied; applied or held */
 	uint64_t pools;              /* with REFUSES: those of the records; see pool_set.h */
-	uint64_t deferred_at;        /* when an unhurried frame first made it due; 0 = none has */
 	bool due;
-	bool refuses; /* a record since the last ACK could not be stored */
-	bool ignores; /* the same for deletes and touches */
-	bool unfit;   /* a held ACK: what has made this node fit since is not synced with it */
+	bool is_deferred; /* it is due at the next tick */
+	bool refuses;     /* a record since the last ACK could not be stored */
+	bool ignores;     /* the same for deletes and touches */
+	bool unfit;       /* a held ACK: what has made this node fit since is not synced with it */
 };
 
 /* This node's side of a link between one of its workers and one of the peer's. An outgoing session
@@ -208,13 +210,11 @@ struct replica_session {
 	uint64_t incarnation;  /* of the peer that acknowledged STREAM.ACKED; 0 = none */
 	char *heat, *heat_end; /* keys for the next HEAT frame; see heat.c */
 	unsigned heat_ticks;   /* for how many ticks the first of them has waited */
-	uint64_t sent_at;      /* when changes last went out, by the transport's clock */
+	size_t batch_bytes;    /* of the frames since the last batch; see gather.h */
 	uint64_t replay_end;   /* the backlog's head when the link came up */
 	bool replay_limited;   /* see refill.h */
 	bool replays;       /* the stream is before REPLAY_END, and counted in the peer's REPLAYS */
-	bool is_unhurried;  /* the next frames get DATA_UNHURRIED */
-	bool may_owe_ack;   /* the last frame had it */
-	bool gathers;       /* what there is waits for more: see turn.c */
+	bool may_owe_ack;   /* the last frame had DATA_UNHURRIED */
 	bool unfit;         /* the peer's last ACK had ACK_UNFIT */
 	bool is_level;      /* see level.h */
 	bool is_before_0_4; /* the peer on the last link knows no RECORD_PATCH */
@@ -343,6 +343,7 @@ struct replicate_worker {
 	uint64_t turn_began; /* microseconds of the transport's clock; 0 = it was not read */
 	uint64_t turn_head;  /* of BACKLOG, when the turn began */
 	bool is_quiet;       /* no session has work, so the end of a turn need not visit them */
+	struct gather gather;
 	struct heated heated;
 	struct pace pace;
 	struct reclaim reclaim;
@@ -361,19 +362,20 @@ struct replicate_worker {
 	bool has_losers;   /* there has been one */
 	uint64_t discards; /* how many of the process's discards have failed this worker's writes */
 	uint64_t timed;    /* entries before this position have their time */
-	uint64_t hurried_at; /* when it last did, by the transport's clock */
-	bool hurries;        /* see replicate_hurry */
-	bool acked;          /* a peer has acknowledged something in this turn */
+	bool hurries;      /* see replicate_hurry */
+	bool acked;        /* a peer has acknowledged something in this turn */
 	void (*on_acked)(void *context);
 	void *on_acked_context;
 
-	struct pace log_pace; /* of the copies of a resync */
-	uint64_t marked;      /* the position behind the last marker in BACKLOG */
-	uint64_t log_acks;    /* that of the process, as last seen */
-	uint32_t edits_rest;  /* the last result of edits_turn_end */
-	bool awaits_logs;     /* a peer had yet to acknowledge an entry or a job then */
-	bool is_awaited;      /* and a client or a round has waited since */
-	bool is_finished;     /* see replicate_finish */
+	struct buffer spare_changes; /* memory for the next group */
+	struct pace log_pace;        /* of the copies of a resync */
+	uint64_t marked;             /* the position behind the last marker in BACKLOG */
+	uint64_t log_acks;           /* that of the process, as last seen */
+	uint32_t
+	    edits_rest; /* microseconds until its log has more than a batch to send, or UINT32_MAX */
+	bool awaits_logs; /* a peer had yet to acknowledge an entry or a job then */
+	bool is_awaited;  /* and a client or a round has waited since */
+	bool is_finished; /* see replicate_finish */
 
 	/* The worker writes; others read HEAD and TAIL. */
 	struct backlog backlog;
@@ -383,6 +385,9 @@ struct replicate_worker {
 
 	/* The worker changes the list with the lock held; others read it with the lock held. */
 	struct replica_sessions sessions;
+
+	/* The worker's thread only: the last batch of BACKLOG, and of the worker's edit log. */
+	struct sorting sorted, sorted_log;
 
 	struct logged logged[]; /* the worker's thread only: for each edit log */
 };

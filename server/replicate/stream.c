@@ -74,6 +74,16 @@ transport_of(const struct replica_session *session)
 	return session->worker->replicate->transport;
 }
 
+/* A stream can resume only while the backlog has all that is not acknowledged. */
+static bool
+is_unhurried(const struct replica_session *session)
+{
+	const struct replicate_worker *w = session->worker;
+
+	return w->gather.is_unhurried &&
+	    session->stream.sent - session->stream.acked <= w->backlog.mask / 8;
+}
+
 /* Hands the open frame, if there is one, to the link. It has all entries up
  * to the stream's SENT. */
 static void
@@ -85,13 +95,15 @@ frame_close(struct frame_writer *f)
 	f->written += (size_t)(f->at - f->body);
 	PROBE_FIRE(2, copies_sent, f->session->peer->id, (size_t)(f->at - f->body));
 	f->stream->framed = f->stream->sent;
-	if (!f->anti_entropy)
-		f->session->may_owe_ack = f->session->is_unhurried;
+	if (!f->anti_entropy) {
+		f->session->may_owe_ack = is_unhurried(f->session);
+		f->session->batch_bytes += (size_t)(f->at - f->body);
+	}
 	transport_of(f->session)
 	    ->frame_end(f->session->link, FRAME_REPLICATE,
-		f->anti_entropy                ? DATA_ANTI_ENTROPY
-		    : f->session->is_unhurried ? DATA_UNHURRIED
-					       : 0,
+		f->anti_entropy               ? DATA_ANTI_ENTROPY
+		    : f->session->may_owe_ack ? DATA_UNHURRIED
+					      : 0,
 		f->stream->framed, f->at);
 	f->body = NULL;
 }
@@ -101,7 +113,8 @@ stream_ask_for_ack(struct replica_session *session)
 {
 	const uint64_t no_time = 0;
 
-	if (session->stream.acked < session->stream.framed)
+	if (session->stream.acked < session->stream.framed ||
+	    session->sender.acked < session->sender.messages)
 		(void)replica_session_send(
 		    session, FRAME_REPLICATE, 0, session->stream.framed, &no_time, sizeof(no_time));
 	session->may_owe_ack = false;
@@ -462,29 +475,44 @@ skip_others(const struct replica_session *session, const struct backlog *b, uint
 	return position;
 }
 
+/* Returns the position of the next entry from POSITION on that the peer is to get, or the head. */
+static uint64_t
+find_next(struct replica_session *session, uint64_t position)
+{
+	struct replicate_worker *w = session->worker;
+	struct backlog_entry *e;
+
+	position = sorting_skip(&w->sorted, session->node, position);
+	if (sorting_covers(&w->sorted, position))
+		return position;
+	for (uint64_t after = position; (e = backlog_next(&w->backlog, &after)) != NULL;
+	     position = after = skip_others(session, &w->backlog, after)) {
+		if (!e->has_point && !placement_all_hold(w))
+			placement_place_entries(w, position);
+		if (!placement_skips(w, e, position, session->node) && is_for_peer(session, e))
+			break;
+	}
+	return position;
+}
+
 /* Fills BATCH with the next entries of B that the peer is to get, and prefetches their items. A
  * long value that is under way is finished, whoever holds its key by now. */
 static void
 batch_collect(const struct frame_writer *f, const struct backlog *b, struct batch *batch)
 {
-	struct replica_session *session = f->session;
-	struct replicate_worker *w = session->worker;
-	const bool needs_points = !f->anti_entropy && !placement_all_hold(w);
+	struct replicate_worker *w = f->session->worker;
 	uint64_t position = f->stream->sent;
-	struct backlog_entry *e;
 	unsigned n = 0;
 
-	for (uint64_t before = position; n < BATCH_MAX && (e = backlog_next(b, &position)) != NULL;
-	     before = position) {
+	while (n < BATCH_MAX) {
 		const bool is_under_way = n == 0 && f->stream->value.pin != NULL;
+		const uint64_t before =
+		    f->anti_entropy || is_under_way ? position : find_next(f->session, position);
+		const struct backlog_entry *e;
 
-		if (!e->has_point && needs_points)
-			placement_place_entries(w, before);
-		if (!f->anti_entropy && !is_under_way &&
-		    (placement_skips(w, e, before, session->node) || !is_for_peer(session, e))) {
-			position = skip_others(session, b, position);
-			continue;
-		}
+		position = before;
+		if ((e = backlog_next(b, &position)) == NULL)
+			break;
 		batch->keys[n] = (struct store_key){.data = e->key, .len = e->nkey};
 		batch->entries[n++] = (struct batch_entry){e, before, position};
 	}

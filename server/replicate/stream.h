@@ -28,12 +28,9 @@ enum { DATA_ANTI_ENTROPY = 1 };
 /* The flag of a frame whose body is a part of an edit log instead: see edits/wire.h. */
 enum { DATA_EDITS = 2 };
 
-/* The flag of a frame for which nobody waits, from a busy stream. Its ACK may be left to a later
+/* The flag of a frame for which nobody waits, from a busy worker. Its ACK may be left to a later
  * frame or to the next tick. Releases before 0.4.0 ignore it. */
 enum { DATA_UNHURRIED = 4 };
-
-/* An ACK covers the unhurried frames of about so many microseconds. */
-#define UNHURRIED_US 10000u
 
 /* A long value that goes out in pieces, each in a frame of its own. */
 struct long_value {
@@ -72,7 +69,7 @@ void stream_unpin(struct replica_session *session, struct stream *s);
 /* The same, and sends everything behind the position acknowledged again. */
 void stream_rewind(struct replica_session *session, struct stream *s);
 
-/* Has the peer acknowledge the unhurried frames of SESSION at once. */
+/* Has the peer acknowledge the unhurried frames of SESSION at once, also those of the edit log. */
 void stream_ask_for_ack(struct replica_session *session);
 
 #endif

@@ -1,28 +1,23 @@
 /* server/replicate/turn.c: what a worker does for replication at the end of each turn of its
  * loop, and every 20 ms. */
-#include "server/replicate/edits/turn.h"
+#include <sys/param.h>
+
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/replicate/admission.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/edits/log.h"
+#include "server/replicate/edits/turn.h"
 #include "server/replicate/heat.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/mark.h"
 #include "server/replicate/pace.h"
+#include "server/replicate/placement.h"
 #include "server/replicate/refill.h"
 #include "server/replicate/reserve.h"
 #include "server/replicate/session.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
-
-/* A busy worker sends its changes together, at most so often: by itself each frame would cost both nodes as much as
- * a request of a client. A peer's share of the backlog goes out at once if it has so many bytes. */
-#define GATHER_US    1000u
-#define GATHER_BYTES 4096u
-
-/* After a wait, a worker's frames ask for prompt ACKs for so long, because more waits will follow. */
-#define HURRIED_US 100000u
 
 /* A worker pauses for up to PAUSE_MAX_US in a turn, for a peer whose lag is below HEALTHY_US. */
 #define PAUSE_MAX_US 10000u
@@ -181,42 +176,14 @@ slow_down(const struct replica_session *session)
 		: (uint32_t)((ahead - quarter) * PAUSE_MAX_US / quarter));
 }
 
-/* Returns for how many microseconds after NOW the frames for SESSION may still wait. */
-static uint64_t
-gathering_left(const struct replica_session *session, uint64_t now)
-{
-	const uint64_t until = session->sent_at + GATHER_US;
-
-	return until > now ? until - now : 0;
-}
-
-/* Whether what SESSION has to send at NOW waits for more. What the peer was behind with before this turn does not. */
-static bool
-is_gathering(const struct replica_session *session, uint64_t now)
+/* Sends the changes that the peer of SESSION has not got. */
+static void
+send_stream(struct replica_session *session)
 {
 	const struct replicate_worker *w = session->worker;
-
-	return !w->hurries && (session->gathers || session->stream.sent >= w->turn_head) &&
-	    gathering_left(session, now) > 0 &&
-	    (w->backlog.head - session->stream.sent) * w->placement.copies <
-	    (uint64_t)GATHER_BYTES * (w->placement.count - 1);
-}
-
-/* Sends the changes that the peer of SESSION has not got, unless they wait for more. */
-static void
-send_gathered(struct replica_session *session)
-{
-	const struct backlog *b = &session->worker->backlog;
+	const struct backlog *b = &w->backlog;
 	struct stream *s = &session->stream;
-	uint64_t now = session->worker->replicate->transport->clock();
-	bool gathered = session->gathers;
 
-	session->gathers = is_gathering(session, now);
-	if (session->gathers)
-		return;
-	session->is_unhurried = now - session->sent_at < UNHURRIED_US &&
-	    now - session->worker->hurried_at >= HURRIED_US;
-	session->sent_at = now;
 	if (s->sent < b->tail)
 		replica_session_skip_overwritten(session);
 	if (unlikely(session->greeting_due))
@@ -224,36 +191,35 @@ send_gathered(struct replica_session *session)
 	if (unlikely(session->greeting_due))
 		return;
 	if (unlikely(session->replays))
-		refill_replay(session, now);
-	else if (unlikely(s->sent < session->worker->turn_head && !gathered))
+		refill_replay(session, w->replicate->transport->clock());
+	else if (unlikely(s->sent < w->gather.position))
 		catch_up(session);
 	else if (s->sent < b->head)
 		stream_send(session, s, b, false, UINT64_MAX);
 }
 
-/* The same at the end of a turn, where SESSION is outgoing. True where something is left that could go. */
+/* The end of a turn for SESSION, which is outgoing. The entries from the position END on wait for
+ * the next batch. True where something is left that could go. */
 static bool
-send_changes(struct replica_session *session)
+send_changes(struct replica_session *session, uint64_t end)
 {
-	const struct backlog *b = &session->worker->backlog;
 	const struct stream *s = &session->stream;
 	const bool is_reachable = session_is_up(session) && session->node != NODE_NONE;
 	const uint64_t records = session->counts.sent;
 
-	ASSERT(session->outgoing && s->acked <= s->sent && s->sent <= b->head);
+	ASSERT(
+	    session->outgoing && s->acked <= s->sent && s->sent <= session->worker->backlog.head);
 	if (unlikely(session->replay_limited))
 		refill_update(session);
-	if (is_reachable && s->sent < b->head)
-		send_gathered(session);
-	else
-		session->gathers = false;
-	if (unlikely(session->worker->hurries) && session->may_owe_ack && is_reachable)
+	if (is_reachable && s->sent < end)
+		send_stream(session);
+	if (unlikely(session->worker->gather.is_hurried) && session->may_owe_ack && is_reachable)
 		stream_ask_for_ack(session);
 	if (is_reachable)
 		heat_send(session, session->counts.sent != records);
-	count_lag(session);
-	if (!session_is_up(session) || s->sent == b->head || session->gathers)
+	if (!session_is_up(session) || s->sent >= end)
 		return false;
+	count_lag(session);
 	slow_down(session);
 	return true;
 }
@@ -284,13 +250,38 @@ continue_rounds(struct replicate_worker *w)
 	count_work(w, PACE_COMPARING, now);
 }
 
-/* This comes last, because streams and rounds add jobs. */
+/* Sends the streams and ACKs, and continues long groups and rounds. */
 static void
-send_edits(struct replicate_worker *w)
+visit_sessions(struct replicate_worker *w)
+{
+	struct gather *g = &w->gather;
+	const uint64_t end = g->is_due ? w->backlog.head : g->position;
+	bool more = false, rounds = w->mark_walk != NULL, owes = false;
+	struct replica_session *session;
+
+	if (end > g->position && !placement_all_hold(w))
+		placement_sort_entries(w, MAX(g->position, w->backlog.tail));
+	LIST_FOREACH(session, &w->sessions, entry) {
+		if (session->outgoing)
+			more |= send_changes(session, end);
+		else if (unlikely(applier_is_busy(&session->receiver.applier)))
+			more |= applier_turn(session);
+		replica_session_send_ack(session);
+		owes |= session->ack.due || session->replays;
+		rounds |= session->anti_entropy != NULL && anti_entropy_runs(session, false);
+	}
+	g->position = end;
+	w->is_quiet = !(more | rounds | owes);
+	w->busy = more | rounds;
+	if (unlikely(rounds))
+		continue_rounds(w);
+}
+
+static void
+count_lags(struct replicate_worker *w)
 {
 	struct replica_session *session;
 
-	w->edits_rest = edits_turn_end(w);
 	LIST_FOREACH(session, &w->sessions, entry)
 		if (session->outgoing)
 			count_lag(session);
@@ -304,43 +295,39 @@ replicate_hurry(struct replicate_worker *w)
 	w->is_quiet = false;
 }
 
+/* Most turns of a busy worker only add to its next batch, and their cost must not depend on the
+ * number of peers. The first entry of a batch is visited, because the lag begins with it. */
 bool
 replicate_turn_end(struct replicate_worker *w)
 {
-	struct replica_session *session;
-	bool more = false, rounds = w->mark_walk != NULL, gathers = false, owes = false;
+	struct gather *g = &w->gather;
+	bool visits;
 
 	ASSERT(replicate_worker_is_own(w));
 	if (!w->has_placement)
 		return false;
 	take_background(w);
 	heat_collect(w);
-	if (w->is_quiet && w->timed == w->backlog.head && !rounds && !w->acked &&
+	visits = !w->is_quiet || w->mark_walk != NULL;
+	if (!visits && g->position == w->backlog.head && !w->acked &&
 	    !edit_logs_are_used(w->replicate))
 		return false;
+	visits |= w->timed == g->position && w->timed < w->backlog.head;
 	set_entry_times(w);
-	if (w->hurries)
-		w->hurried_at = w->replicate->transport->clock();
-	LIST_FOREACH(session, &w->sessions, entry) {
-		if (session->outgoing)
-			more |= send_changes(session);
-		else if (unlikely(applier_is_busy(&session->receiver.applier)))
-			more |= applier_turn(session);
-		gathers |= session->gathers;
-		replica_session_send_ack(session);
-		owes |= session->ack.due || session->replays;
-		rounds |= session->anti_entropy != NULL && anti_entropy_runs(session, false);
-	}
-	w->is_quiet = !(more | rounds | gathers | owes);
-	if (unlikely(rounds))
-		continue_rounds(w);
+	gather_decide(w);
+	if ((visits |= g->is_due))
+		visit_sessions(w);
+	/* This comes last, because streams and rounds add jobs. */
 	if (edit_logs_are_used(w->replicate))
-		send_edits(w);
+		visits |= edits_turn_end(w, visits);
+	if (visits)
+		count_lags(w);
+	if (g->is_due)
+		gather_end(w);
 	if (w->acked && w->on_acked != NULL)
 		w->on_acked(w->on_acked_context);
 	w->acked = w->hurries = false;
-	w->busy = more | rounds;
-	return w->busy | gathers | (w->edits_rest != UINT32_MAX);
+	return w->busy | g->is_waiting | (w->edits_rest != UINT32_MAX);
 }
 
 /* Whether SESSION has changes to send at this moment. */
@@ -350,25 +337,26 @@ has_changes(const struct replica_session *session)
 	const struct replicate_worker *w = session->worker;
 
 	return session_is_up(session) && session->outgoing && session->node != NODE_NONE &&
-	    session->stream.sent < w->backlog.head && stream_has_room(session);
+	    session->stream.sent < w->gather.position && stream_has_room(session);
 }
 
 uint32_t
 replicate_next_turn(struct replicate_worker *w)
 {
-	uint64_t now = w->replicate->transport->clock(), wait = UINT32_MAX, left;
+	uint64_t now = w->replicate->transport->clock(), left;
+	uint64_t wait = MIN(gather_rest(&w->gather, now), w->edits_rest);
 	const struct replica_session *session;
 
 	/* With long values the kernel takes as long to send them as the worker took to copy them. */
 	if (w->worked != 0)
 		pace_worked(&w->pace, PACE_CHANGES, w->worked, now);
 	w->worked = 0;
+	if (w->is_quiet)
+		return (uint32_t)wait;
 	if (w->mark_walk != NULL && w->marks)
-		wait = pace_rest(&w->pace, now);
+		wait = MIN(wait, pace_rest(&w->pace, now));
 	LIST_FOREACH(session, &w->sessions, entry) {
-		if (session->gathers)
-			left = gathering_left(session, now);
-		else if (applier_is_busy(&session->receiver.applier))
+		if (applier_is_busy(&session->receiver.applier))
 			left = 0;
 		else if (has_changes(session))
 			left = session->replays ? refill_rest(w->replicate, now)
@@ -381,7 +369,7 @@ replicate_next_turn(struct replicate_worker *w)
 			continue; /* the next tick looks again at a round that is held back */
 		wait = left < wait ? left : wait;
 	}
-	return wait < w->edits_rest ? (uint32_t)wait : w->edits_rest;
+	return (uint32_t)wait;
 }
 
 /* Begins the round that is due on SESSION, which is up, and continues a background round. */
@@ -418,7 +406,7 @@ replicate_tick(struct replicate_worker *w)
 	LIST_FOREACH(session, &w->sessions, entry) {
 		if (!session_is_up(session))
 			continue;
-		session->ack.due |= session->ack.deferred_at != 0;
+		session->ack.due |= session->ack.is_deferred;
 		lacks_tick(session);
 		tick_round(session);
 		replica_session_report_fit(session);

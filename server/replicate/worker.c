@@ -60,6 +60,7 @@ replicate_worker_free(struct replicate_worker **wp)
 	lock_release(&w->replicate->lock);
 	mark_free(w);
 	free(w->written_pools.bits);
+	buffer_fini(&w->spare_changes);
 	backlog_fini(&w->backlog);
 	free(w->point_cache);
 	free(w);
@@ -139,6 +140,7 @@ replicate_set_placement(struct replicate_worker *w, const struct replicate_place
 	w->eligible = placement_is_eligible(w, placement->self);
 	take_changes(w, placement);
 	w->placed_at = w->backlog.head;
+	w->sorted.end = w->sorted_log.end = 0;
 	memset(&w->admission, 0, sizeof(w->admission));
 	if (w->placement.own_since > w->previous_epoch ||
 	    w->placement.own_since == placement->epoch)

@@ -15,7 +15,9 @@
 #include "t/lib/unit.h"
 #include "t/replicate/points.h"
 
-#define SIM_NODES   3u
+#ifndef SIM_NODES
+#define SIM_NODES 3u /* a test with more nodes fills in sim_ids */
+#endif
 #define SIM_WORKERS 2u
 #define SIM_STALE   64u
 #define SIM_EPOCHS  100000u

@@ -242,9 +242,11 @@ with_a_busy_stream(void **state)
 	name = name_of_primary(&sim, 0, room);
 	sim_time += 1000000;
 	assert_true(write_is_acknowledged(&sim, name));
-	for (unsigned i = 0; i < 31; i++)
+
+	/* Without a tick, the stream asks for an ACK after an eighth of the worker's backlog. */
+	for (unsigned i = 0; i < 200; i++)
 		acks += write_is_acknowledged(&sim, name);
-	assert_int_equal(acks, 5);
+	assert_int_equal(acks, 2);
 
 	/* A wait needs neither a further write nor a tick, and later writes are acknowledged at once. */
 	assert_false(is_acknowledged(&sim));

@@ -32,8 +32,8 @@ apply(struct replica_session *session, struct released *m)
 	replica_session_check_epoch(session, &origin);
 	a->applying = m->group;
 	outer = change_group_enter(m->group != 0 ? &a->group : NULL);
-	result =
-	    m->is_fenced ? APPLY_REFUSED : apply_logged(session, &origin, &m->record, m->draft);
+	result = m->is_fenced ? APPLY_REFUSED
+			      : apply_logged(session, &origin, &m->record, m->key, m->draft);
 	change_group_leave(outer);
 	structure_draft_free(&m->draft);
 	if (result == APPLY_REFUSED && !m->is_fenced && m->group != 0)
@@ -73,6 +73,7 @@ queued_new(const struct released *m)
 	if (q == NULL)
 		return NULL;
 	q->message = *m;
+	q->message.key = NULL;
 	q->message.record.key.ptr = memcpy(q->bytes, key.ptr, key.len);
 	q->message.record.value.ptr = memcpy(q->bytes + key.len, value.ptr, value.len);
 	return q;

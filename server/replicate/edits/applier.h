@@ -23,7 +23,8 @@ struct released {
 	uint64_t group; /* applier_put sets it */
 	bool is_fenced; /* applier_put sets it */
 	struct record record;
-	struct structure *draft; /* of a RECORD_SLICE, or NULL */
+	const struct store_key *key; /* of RECORD; NULL in a copy */
+	struct structure *draft;     /* of a RECORD_SLICE, or NULL */
 };
 
 struct queued {

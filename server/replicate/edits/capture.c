@@ -117,6 +117,7 @@ log_change(struct replicate_worker *w, const struct store_mutation *m)
 	struct edit_log *log = &r->logs[edit_log_of(r, point)];
 	struct description d;
 
+	edit_log_prefetch(log, m->key);
 	describe_change(w, m, 0, &d);
 	lock_take(&log->lock);
 	description_write(
@@ -255,7 +256,10 @@ end_part(struct replication_part *g)
 	commit(w, buffer_bytes(&g->changes));
 	w->writer = writer;
 	tombstones_free(&g->latest);
-	buffer_fini(&g->changes);
+	buffer_clear(&g->changes);
+	buffer_fini(&w->spare_changes);
+	w->spare_changes = g->changes;
+	g->changes = (struct buffer){0};
 }
 
 /* False if memory is out. The change then goes out alone, and replicas repair the wrong order. */
@@ -275,6 +279,11 @@ group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_or
 	char *to;
 
 	ASSERT(replicate_worker_is_own(w) && (g->worker == NULL || g->worker == w));
+	__builtin_prefetch(&r->grouped[c.hash % GROUPED_KEYS], 1);
+	if (g->worker == NULL) {
+		g->changes = w->spare_changes;
+		w->spare_changes = (struct buffer){0};
+	}
 	g->end = end_part;
 	g->worker = w;
 	g->is_mixed = g->is_mixed || (pending > 0 && !begins_with(g, m->key));
@@ -284,6 +293,7 @@ group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_or
 			describe_without_value(&d, RECORD_NOTICE);
 		c.size = (uint32_t)description_size(&d);
 		c.point = placement_point_cached(w, m->key);
+		edit_log_prefetch(&r->logs[edit_log_of(r, c.point)], m->key);
 		g->logged |= bit;
 	}
 	if ((to = place_change(r, g, &c)) == NULL)

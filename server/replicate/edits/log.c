@@ -134,6 +134,12 @@ end_group(struct edit_log *log)
 	store_relaxed(&log->large_end, log->entries.head);
 }
 
+void
+edit_log_prefetch(const struct edit_log *log, const struct store_key *key)
+{
+	__builtin_prefetch(&log->recent[key->hash % RECENT_KEYS], 1);
+}
+
 char *
 edit_log_append(struct replicate_worker *w, const struct store_key *key, uint32_t point,
     uint64_t seqno, size_t size, bool more)
@@ -157,6 +163,7 @@ edit_log_append(struct replicate_worker *w, const struct store_key *key, uint32_
 	mutation_track(w);
 	marker = backlog_append_with(&w->backlog, BACKLOG_LOGGED, slice_of(key->data, key->len),
 	    seqno, w->writer, sizeof(place));
+	marker->skips = BACKLOG_SKIPS_ALL;
 	marker->has_point = true;
 	marker->point = point;
 	memcpy(marker->key + marker->nkey, &place, sizeof(place));
@@ -214,13 +221,16 @@ edit_logs_signal(struct replicate_worker *w)
 	for (unsigned i = 0; i < r->options.workers; i++) {
 		struct edit_log *log = &r->logs[i];
 		struct logged *mine = &w->logged[i];
-		const uint64_t taken = load_relaxed(&log->taken), applied = lead_origin(log);
 		bool wakes = mine->is_news && raises(&log->signalled);
 
-		if (w->hurries && (mine->is_news || mine->position > taken))
+		if (w->hurries && i != w->id &&
+		    (mine->is_news || mine->position > load_relaxed(&log->prompted)))
 			wakes |= raises(&log->hurries);
-		if (mine->is_news && mine->position > applied + ahead)
-			ahead = mine->position - applied;
+		if (mine->is_news) {
+			const uint64_t applied = lead_origin(log);
+
+			ahead = mine->position > applied + ahead ? mine->position - applied : ahead;
+		}
 		mine->is_news = false;
 		if (wakes)
 			wake(w, i);
@@ -235,7 +245,8 @@ edit_logs_tell_writers(struct replicate_worker *w)
 
 	(void)__atomic_add_fetch(&r->log_acks, 1, __ATOMIC_SEQ_CST);
 	for (unsigned i = 0; i < r->options.workers; i++)
-		if (__atomic_exchange_n(&r->awaiting[i], false, __ATOMIC_SEQ_CST))
+		if (__atomic_load_n(&r->awaiting[i], __ATOMIC_SEQ_CST) &&
+		    __atomic_exchange_n(&r->awaiting[i], false, __ATOMIC_SEQ_CST))
 			wake(w, i);
 }
 
@@ -297,6 +308,7 @@ bool
 edit_is_in_flight(const struct replica_session *session, const struct store_key *key)
 {
 	const struct replicate *r = session->worker->replicate;
+	uint64_t acked;
 	uint32_t point;
 	bool is_held;
 	unsigned i;
@@ -307,8 +319,9 @@ edit_is_in_flight(const struct replica_session *session, const struct store_key 
 		return true;
 	point = placement_point_cached(session->worker, key);
 	i = edit_log_of(r, point);
-	if (load_relaxed(&r->logs[i].recent[key->hash % RECENT_KEYS]) >
-	    load_acquire(&session->peer->followers[i].acked))
+	acked = load_acquire(&session->peer->followers[i].acked);
+	if (load_relaxed(&r->logs[i].entries.head) > acked &&
+	    load_relaxed(&r->logs[i].recent[key->hash % RECENT_KEYS]) > acked)
 		return true;
 	if (load_acquire(&session->peer->held_jobs[hold_bucket(point)]) == 0)
 		return false;

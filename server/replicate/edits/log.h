@@ -25,18 +25,22 @@ struct edit_log {
 	uint64_t *recent;     /* atomic; by the key's hash: a position behind its last entry */
 
 	/* Atomic. */
-	bool signalled;          /* the log's worker knows that there is something to send */
-	bool hurries;            /* a client waits for it */
-	uint64_t taken, applied; /* positions of the slowest peer that keeps acknowledging */
-	uint64_t needed; /* TAKEN of the slowest peer that is connected, even if it is silent */
+	bool signalled;   /* the log's worker knows that there is something to send */
+	bool hurries;     /* a client waits for it */
+	uint64_t applied; /* the position of the slowest peer that keeps acknowledging */
+	uint64_t
+	    prompted; /* the peers have the entries before it, or will acknowledge them at once */
+	uint64_t needed; /* what the slowest connected peer is sent next, even if it is silent */
 	uint64_t large_end, large_bytes; /* of the largest recent group */
 	uint64_t epoch; /* of the latest placement by which entries were sent or skipped */
 	uint64_t
 	    refused; /* for the log's worker: ~(pools with new refusals in any log); 0 = none */
 
 	/* The log's worker only. */
-	uint64_t sent_at, reclaim_at, reclaim_head;
-	bool is_busy;
+	uint64_t reclaim_at, reclaim_head;
+	bool is_busy;  /* SIGNALLED stays set, and the worker looks at the log for each batch */
+	bool has_work; /* a sender has more to do than the next batch */
+	bool has_acks; /* a peer has acknowledged something that the writers have not been told */
 };
 
 /* One peer's state in one log. */
@@ -80,6 +84,14 @@ edit_log_of(const struct replicate *r, uint32_t point)
 	return point % r->options.workers;
 }
 
+/* Clears the flag SIGNALLED or HURRIES, and returns whether it was set. The exchange pairs with that
+ * in edit_logs_signal. */
+static inline bool
+edit_log_lowers(bool *flag)
+{
+	return load_relaxed(flag) && __atomic_exchange_n(flag, false, __ATOMIC_ACQ_REL);
+}
+
 /* The most bytes of records that one change or group may append. */
 static inline size_t
 edit_log_room(const struct replicate *r)
@@ -90,6 +102,9 @@ edit_log_room(const struct replicate *r)
 }
 
 /* ---------------------------------------------------------------- writers */
+
+/* Fetches into the CPU's cache what edit_log_append will write for KEY. */
+void edit_log_prefetch(const struct edit_log *log, const struct store_key *key);
 
 /* Appends an entry and its marker, and returns room for the SIZE bytes of its record. The caller
  * holds the lock of POINT's log. */

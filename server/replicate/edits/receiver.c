@@ -14,42 +14,37 @@
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
+#include "slab/structure.h"
 #include "slab/write_reserve.h"
 
 #define REPORT_HEAD  24u
 #define REPORTS_BODY ((size_t)16 << 10)
 #define HELD_MAX     ((size_t)3 << 30)
 
-struct message {
-	uint64_t flags, epoch;
-	struct slice bytes;      /* of the record */
-	struct record record;    /* its kind is 0 if there is none */
-	struct structure *draft; /* that its slice has completed */
-};
+/* Messages whose items are fetched together, so that they wait for memory at the same time. */
+#define READ_TOGETHER 16u
 
-/* False if the message is incomplete. */
+/* Sets the flags and the epoch of M, and BYTES to its record. False if the message is incomplete. */
 static bool
-take_message(struct slice *from, struct message *m)
+take_message(struct slice *from, struct released *m, struct slice *bytes)
 {
 	struct slice rest = *from;
 
 	if (!slice_take_u64(&rest, &m->flags) || !slice_take_u64(&rest, &m->epoch) ||
-	    !slice_take_counted(&rest, &m->bytes))
+	    !slice_take_counted(&rest, bytes))
 		return false;
 	*from = rest;
 	return true;
 }
 
+/* The kind of RECORD is 0 if there is none. */
 static bool
-read_record(struct message *m)
+read_record(struct slice bytes, struct record *record)
 {
-	struct slice rest = m->bytes;
-
-	m->record.kind = 0;
-	m->draft = NULL;
-	return rest.len == 0 ||
-	    (record_read(&rest, &m->record) && rest.len == 0 &&
-		(m->record.kind != RECORD_SET || m->record.value.len == m->record.size));
+	record->kind = 0;
+	return bytes.len == 0 ||
+	    (record_read(&bytes, record) && bytes.len == 0 &&
+		(record->kind != RECORD_SET || record->value.len == record->size));
 }
 
 /* ---------------------------------------------------------------- reports */
@@ -144,7 +139,7 @@ discard(struct edit_receiver *e)
 }
 
 static enum job_class
-class_of(const struct message *m)
+class_of(const struct released *m)
 {
 	if (m->flags & MESSAGE_PACED)
 		return JOB_PACED;
@@ -154,7 +149,7 @@ class_of(const struct message *m)
 /* Returns whether the record of M has to be applied to the store as well. That is so for the last
  * slice of a copy, and for one that has failed, because the older item must go. */
 static bool
-feed_drafts(struct replica_session *session, struct message *m)
+feed_drafts(struct replica_session *session, struct released *m)
 {
 	struct edit_receiver *e = &session->receiver;
 	struct structure **draft = &e->drafts[class_of(m)];
@@ -229,62 +224,94 @@ dispatch(struct replica_session *session, struct released *m)
 }
 
 static bool
-receive(struct replica_session *session, const struct frame *frame, struct message *m)
+receive(struct replica_session *session, struct released *m)
 {
 	struct edit_receiver *e = &session->receiver;
-	struct released released;
 
-	if (!read_record(m) || m->epoch > frame->epoch)
-		return false;
 	if (m->flags & MESSAGE_DISCARD) {
 		discard(e);
 		e->applied = e->messages;
 	}
-	e->messages++;
+	m->number = ++e->messages;
+	m->draft = NULL;
 	write_reserve_access = m->record.kind != 0 ? m->record.reserve : RESERVE_ACCESS_NONE;
 	if (!feed_drafts(session, m))
 		m->record.kind = 0;
 	write_reserve_access = RESERVE_ACCESS_NONE;
-	released = (struct released){.number = e->messages,
-	    .flags = m->flags,
-	    .epoch = m->epoch,
-	    .frame_epoch = frame->epoch,
-	    .record = m->record,
-	    .draft = m->draft};
-	return dispatch(session, &released) && !e->reports.failed;
+	return dispatch(session, m) && !e->reports.failed;
+}
+
+/* Applies up to READ_TOGETHER whole messages of REST, and returns their number, or -1 if one is
+ * invalid or memory is out. */
+static int
+receive_some(struct replica_session *session, const struct frame *frame, struct slice *rest)
+{
+	const struct replicate *r = session->worker->replicate;
+	struct released messages[READ_TOGETHER];
+	struct store_key keys[READ_TOGETHER];
+	unsigned count = 0, n = 0;
+	struct slice bytes;
+
+	while (count < READ_TOGETHER && take_message(rest, &messages[count], &bytes)) {
+		struct released *m = &messages[count++];
+
+		if (!read_record(bytes, &m->record) || m->epoch > frame->epoch)
+			return -1;
+		m->frame_epoch = frame->epoch;
+		m->key = m->record.kind != 0 ? &keys[n] : NULL;
+		if (m->key != NULL)
+			keys[n++] = (struct store_key){
+			    .data = m->record.key.ptr, .len = (uint16_t)m->record.key.len};
+	}
+	store_prepare(r->store, keys, n);
+	for (unsigned i = 0; i < n; i++) {
+		tombstone_prefetch(r->deleted, keys[i].hash);
+		tombstone_prefetch(r->stamps, keys[i].hash);
+	}
+	for (unsigned i = 0, fetched = 0; i < count; i++) {
+		for (; fetched < n && fetched < i + 2; fetched++)
+			structure_prefetch(r->store, &keys[fetched], true);
+		if (!receive(session, &messages[i]))
+			return -1;
+	}
+	return (int)count;
 }
 
 bool
 edit_receiver_take(struct replica_session *session, const struct frame *frame)
 {
 	struct edit_receiver *e = &session->receiver;
-	struct message m;
-	struct slice rest;
-	bool is_valid = true;
+	const bool continues = e->in.len > 0;
+	struct slice rest = frame->body;
+	int count;
 
 	if (session->outgoing || frame->body.len == 0 ||
 	    e->in.len + e->held_bytes + e->parked.bytes > HELD_MAX)
 		return false;
-	buffer_append(&e->in, frame->body);
+	if (continues) {
+		buffer_append(&e->in, frame->body);
+		rest = buffer_bytes(&e->in);
+	}
 	if (e->in.failed)
 		return false;
-	rest = buffer_bytes(&e->in);
 	e->applier.copying = 0;
 	e->fence = takeover_enter(session->peer);
-	while (is_valid && take_message(&rest, &m))
-		is_valid = receive(session, frame, &m);
+	while ((count = receive_some(session, frame, &rest)) > 0 && rest.len > 0)
+		continue;
 	takeover_leave(session->peer);
-	if (!is_valid)
-		return false;
-	if (rest.ptr != e->in.data)
+	if (!continues)
+		buffer_append(&e->in, rest);
+	else if (rest.ptr != e->in.data)
 		memmove(e->in.data, rest.ptr, rest.len);
+	if (count < 0 || e->in.failed)
+		return false;
 	e->in.len = rest.len;
 	if (e->in.len == 0 && e->in.capacity > WIRE_BUFFER_KEPT)
 		buffer_fini(&e->in);
 	session->ack.messages = applier_position(session);
 	session->ack.received = e->messages;
 	session->ack.time = frame->id;
-	session->ack.due = true;
+	replica_session_owe_ack(session, frame);
 	return true;
 }
 

@@ -1,7 +1,9 @@
 /* server/replicate/edits/sender.c: see sender.h. */
 #include "server/replicate/edits/sender.h"
 
+#include <endian.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/copy.h"
@@ -20,6 +22,10 @@
 #define RETRY_US      200u
 #define FRAME_REST_US 500u  /* the longest wait between two frames of a large group */
 #define MEND_REST_US  2000u /* until a sender looks again whether its mend has ended */
+
+/* Beyond so many unacknowledged bytes of the log, a peer is asked for its ACK. Otherwise too many
+ * keys would seem to be in flight. */
+#define UNHURRIED_BYTES ((size_t)64 << 10)
 
 /* A link that has taken nothing for so long is tried only at ticks. */
 #define STUCK_US 1200000u
@@ -43,13 +49,16 @@ static char *
 begin_message(struct replica_session *session, uint64_t flags, uint64_t epoch, size_t size)
 {
 	struct edit_sender *s = &session->sender;
+	const uint64_t words[] = {
+	    htole64(flags | (s->in_group ? MESSAGE_MORE : 0)), htole64(epoch)};
+	const uint32_t count = htole32((uint32_t)size);
+	char *to = buffer_extend(&s->out, sizeof(words) + sizeof(count) + size);
 
 	s->more = s->in_group;
 	s->messages++;
 	bump_relaxed(&session->counts.sent, size > 0);
-	buffer_append_u64(&s->out, flags | (s->more ? MESSAGE_MORE : 0));
-	buffer_append_u64(&s->out, epoch);
-	return buffer_extend_counted(&s->out, size);
+	return to == NULL ? NULL
+			  : mempcpy(mempcpy(to, words, sizeof(words)), &count, sizeof(count));
 }
 
 void
@@ -62,6 +71,25 @@ edit_sender_put(
 		description_write(d, to);
 }
 
+bool
+edit_sender_has_jobs(const struct replica_session *session)
+{
+	const struct jobs *jobs = &follower_of(session)->jobs;
+	uint32_t unsent = 0;
+
+	for (unsigned i = 0; i < JOB_CLASSES; i++)
+		unsent |= load_relaxed(&jobs->unsent[i]);
+	return unsent != 0 || !TAILQ_EMPTY(&jobs->sent) || !LIST_EMPTY(&jobs->holds);
+}
+
+static bool
+is_far_ahead(const struct replica_session *session)
+{
+	return load_relaxed(&log_of(session)->entries.head) >
+	    load_relaxed(&follower_of(session)->acked) +
+	    MIN(UNHURRIED_BYTES, edit_log_room(session->worker->replicate) / 4);
+}
+
 /* False if the link has not taken all messages. */
 static bool
 flush(struct replica_session *session, uint64_t now)
@@ -71,11 +99,16 @@ flush(struct replica_session *session, uint64_t now)
 	while (s->framed < s->out.len) {
 		const size_t left = s->out.len - s->framed,
 			     n = left < FRAME_BYTES ? left : FRAME_BYTES;
+		const bool is_unhurried = session->worker->gather.is_unhurried &&
+		    !is_far_ahead(session) && !edit_sender_has_jobs(session);
 
 		if (!stream_has_room(session) ||
-		    !replica_session_send(
-			session, FRAME_REPLICATE, DATA_EDITS, now, s->out.data + s->framed, n))
+		    !replica_session_send(session, FRAME_REPLICATE,
+			DATA_EDITS | (is_unhurried ? DATA_UNHURRIED : 0), now,
+			s->out.data + s->framed, n))
 			return false;
+		session->may_owe_ack = is_unhurried;
+		session->batch_bytes += n;
 		bump_relaxed(&session->counts.edit_bytes, n);
 		s->framed += n;
 		s->framed_at = now;
@@ -143,11 +176,42 @@ take_entry(struct replica_session *session, const struct backlog_entry *e)
 		memcpy(record_write(to, &record), record.value.ptr, record.value.len);
 }
 
+/* The usual case of take_entry, in which the peer gets the record as it is, or not at all. E is at
+ * TAKEN. False if that case does not apply. */
+static bool
+take_plain(struct replica_session *session, const struct backlog_entry *e, bool is_alone)
+{
+	const struct replicate_worker *w = session->worker;
+	const struct slice record = record_timeless_at(e->key);
+	char *to;
+
+	if (e->seqno != w->placement.epoch)
+		return false;
+	if (!(is_alone && sorting_covers(&w->sorted_log, session->sender.taken)) &&
+	    !placement_streams_to(w, e->point, session->node))
+		return true;
+	if (record.len == 0 || session->sender.mends || session->is_before_0_4 ||
+	    load_relaxed(&session->peer->takes_union) || edit_sender_has_jobs(session))
+		return false;
+	if ((to = begin_message(session, 0, e->seqno, record.len)) != NULL)
+		memcpy(to, record.ptr, record.len);
+	return true;
+}
+
 /* END was read without the lock, so it can lie within a group. */
 static bool
 has_entries(const struct edit_sender *s, uint64_t end)
 {
 	return s->taken < end || s->in_group;
+}
+
+static void
+skip_others(struct replica_session *session)
+{
+	struct edit_sender *s = &session->sender;
+
+	if (!s->in_group)
+		s->taken = sorting_skip(&session->worker->sorted_log, session->node, s->taken);
 }
 
 /* An entry of a later epoch waits until this worker knows who is to get it. */
@@ -159,22 +223,25 @@ edit_sender_take_log(struct replica_session *session, uint64_t bytes)
 	const uint64_t begin = s->taken, end = load_relaxed(&log->entries.head);
 	bool stops = false;
 
+	skip_others(session);
 	while (!stops && has_entries(s, end) && s->taken - begin < bytes) {
-		const uint64_t limit = s->taken + LOCKED_BYTES;
-
 		lock_take(&log->lock);
 		stops = s->taken < log->entries.tail;
-		while (!stops && has_entries(s, end) && s->taken < limit) {
+		for (size_t read = 0; !stops && has_entries(s, end) && read < LOCKED_BYTES;) {
 			uint64_t next = s->taken;
 			const struct backlog_entry *e = backlog_next(&log->entries, &next);
+			const bool is_alone = !s->in_group && e->writer == 0;
 
 			if ((stops = e->seqno > session->worker->placement.epoch))
 				break;
 			if (!s->in_group)
 				holds_begin(session, s->taken);
 			s->in_group = e->writer != 0;
-			take_entry(session, e);
+			if (!take_plain(session, e, is_alone))
+				take_entry(session, e);
+			read += e->size;
 			s->taken = next;
+			skip_others(session);
 		}
 		lock_release(&log->lock);
 	}
@@ -220,8 +287,7 @@ confirm(struct replica_session *session, bool fit)
 		changed = true;
 	}
 	lock_release(&log_of(session)->lock);
-	if (changed)
-		edit_logs_tell_writers(session->worker);
+	log_of(session)->has_acks |= changed;
 }
 
 bool
@@ -433,6 +499,8 @@ edit_sender_send(struct replica_session *session, uint64_t now)
 		confirm(session, load_relaxed(&follower_of(session)->fit));
 	if (!send_messages(session, now) || s->is_blocked)
 		return RETRY_US;
+	if (session->may_owe_ack && s->acked < s->messages && is_far_ahead(session))
+		stream_ask_for_ack(session);
 	if (s->taken < load_relaxed(&entries->head))
 		return s->taken - taken >= TURN_BYTES ? 0 : RETRY_US;
 	return s->mends && copy_rest(session, now) > MEND_REST_US ? MEND_REST_US

@@ -55,6 +55,9 @@ void edit_sender_stop(struct replica_session *session);
 /* Sends for a moment. Returns in how many microseconds it can continue, or UINT32_MAX. */
 uint32_t edit_sender_send(struct replica_session *session, uint64_t now);
 
+/* Whether the peer has jobs that are not acknowledged. */
+bool edit_sender_has_jobs(const struct replica_session *session);
+
 /* The peer has applied MESSAGES messages, or sends REPORTS. False if that breaks the protocol. */
 bool edit_sender_take_ack(struct replica_session *session, uint64_t messages, bool fit);
 bool edit_sender_take_reports(struct replica_session *session, struct slice reports);

@@ -2,12 +2,12 @@
 #ifndef SERVER_REPLICATE_EDITS_TURN_H
 #define SERVER_REPLICATE_EDITS_TURN_H
 
-#include <stdint.h>
+#include <stdbool.h>
 
 struct replicate_worker;
 
-/* Sends W's log, and finds out how far the peers have W's own changes. Returns in how many
- * microseconds there is more to send, or UINT32_MAX. */
-uint32_t edits_turn_end(struct replicate_worker *w);
+/* Sends W's log, and sets W->edits_rest. Returns whether it has also found out how far the peers have
+ * W's own changes, which it always does if the turn VISITS the sessions anyway. */
+bool edits_turn_end(struct replicate_worker *w, bool visits);
 
 #endif

@@ -1,0 +1,91 @@
+/* server/replicate/gather.c: see gather.h. */
+#include "server/replicate/gather.h"
+
+#include <sys/param.h>
+
+#include "server/replicate/edits/log.h"
+#include "server/replicate/state.h"
+
+/* A batch goes out early if a peer's share of the backlog, or of the log, has so many bytes. */
+#define BACKLOG_BYTES UINT64_C(4096)
+#define LOG_BYTES     (UINT64_C(16) << 10)
+
+/* A longer packet costs more for its bytes than for being a packet. */
+#define SHORT_PACKET 8192u
+
+/* A worker whose batches are further apart gets an ACK for each. */
+#define UNHURRIED_US 10000u
+
+/* After a wait, a worker stays prompt for so long, because more waits will follow. */
+#define HURRIED_US 100000u
+
+static bool
+is_large(const struct replicate_worker *w, uint64_t bytes, uint64_t log_bytes)
+{
+	const unsigned peers = w->placement.count - 1;
+
+	return bytes * w->placement.copies >= BACKLOG_BYTES * peers ||
+	    (log_bytes >= LOG_BYTES &&
+		log_bytes >= MIN(LOG_BYTES * peers, edit_log_room(w->replicate) / 4));
+}
+
+static bool
+has_waited_lately(const struct gather *g, uint64_t now)
+{
+	return g->hurried_at != 0 && now - g->hurried_at < HURRIED_US;
+}
+
+void
+gather_decide(struct replicate_worker *w)
+{
+	struct edit_log *log = &w->replicate->logs[w->id];
+	struct gather *g = &w->gather;
+	const bool is_hurried = edit_log_lowers(&log->hurries) || w->hurries;
+	const uint64_t bytes = w->backlog.head - g->position,
+		       log_bytes = load_relaxed(&log->entries.head) - g->log_position;
+	uint64_t now;
+
+	g->is_hurried = is_hurried;
+	g->is_due = g->is_waiting = g->is_unhurried = false;
+	if (!is_hurried && bytes == 0 && log_bytes == 0 && !log->is_busy)
+		return;
+	now = w->replicate->transport->clock();
+	if (is_hurried)
+		g->hurried_at = now;
+	g->is_due = is_hurried || now >= g->next_at || is_large(w, bytes, log_bytes);
+	g->is_waiting = !g->is_due;
+	g->is_unhurried = now - g->sent_at < UNHURRIED_US && !has_waited_lately(g, now);
+	if (!g->is_due)
+		return;
+	g->is_busy = !is_hurried && bytes + log_bytes > 0 && now < g->next_at + GATHER_US;
+	if (bytes + log_bytes > 0)
+		g->sent_at = now;
+}
+
+/* A longer interval would delay confirmations or copies, or widen the bounds of a durable cluster. */
+static bool
+must_be_prompt(const struct replicate_worker *w)
+{
+	const struct replicate *r = w->replicate;
+
+	return has_waited_lately(&w->gather, w->gather.sent_at) || w->placement.durable ||
+	    r->options.holds_writes || r->logs[w->id].has_work;
+}
+
+void
+gather_end(struct replicate_worker *w)
+{
+	struct gather *g = &w->gather;
+	struct replica_session *session;
+	unsigned short_packets = 0;
+
+	LIST_FOREACH(session, &w->sessions, entry) {
+		short_packets += session->batch_bytes > 0 && session->batch_bytes < SHORT_PACKET;
+		session->batch_bytes = 0;
+	}
+	g->next_at = g->sent_at +
+	    (short_packets <= 2 || must_be_prompt(w)
+		    ? GATHER_US
+		    : MIN((short_packets - 1) * GATHER_US, GATHER_MAX_US));
+	g->is_waiting = w->replicate->logs[w->id].is_busy;
+}
