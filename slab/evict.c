@@ -157,10 +157,9 @@ evictable(const struct store *st, const struct item *it)
 	    (e != STORE_EVICT_NONE && item_cost(st, e, it) != 0 && !stray_is_kept(st, it));
 }
 
-/* A random item of C; 0 = the chunk that was drawn holds none. A piece or a node stands for its
- * item. */
+/* A random chunk of C, or the item whose piece or node that is; 0 = there is none. */
 static uint32_t
-sample_one(struct store *st, struct slab_class *c) REQUIRES(c->lock)
+sample_owner(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 {
 	uint32_t page, ref;
 	const struct page *p;
@@ -179,10 +178,17 @@ sample_one(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 			ref = load_relaxed(&piece_at(st, ref)->owner);
 		else
 			ref = node_owner(st, ref);
-		if (ref == 0)
-			return 0;
 	}
-	return queue_holds(st, ref) && queue_class(st, item_at(st, ref)) == c ? ref : 0;
+	return ref;
+}
+
+/* A random item of C; 0 = the chunk that was drawn stands for none. */
+static uint32_t
+sample_one(struct store *st, struct slab_class *c) REQUIRES(c->lock)
+{
+	const uint32_t ref = sample_owner(st, c);
+
+	return ref != 0 && queue_holds(st, ref) && queue_class(st, item_at(st, ref)) == c ? ref : 0;
 }
 
 static uint32_t
@@ -255,17 +261,39 @@ shield_base(const struct store *st, const struct quota_slot *s)
 	return load_relaxed(&s->pages) + (slot_is_capped(s) ? 0 : QUOTA_PAGES_LEAST);
 }
 
+/* Trees in other classes may have been shielded while there were fewer. Those classes would keep
+ * their pages, and new trees would have to evict each other. */
+static void
+lift_shields(struct store *st, const struct slab_class *c)
+{
+	for (uint32_t n = 1; n <= st->node_class; n++) {
+		struct slab_class *other = slot_class(st, c->slot, n);
+
+		if (class_has_nodes(other) && class_shields_items(st, other))
+			store_relaxed(&other->shields_until, 0u);
+	}
+}
+
 static bool
-deserves_shield(const struct store *st, const struct slab_class *c, struct item *it)
-    REQUIRES(c->lock)
+tree_deserves_shield(struct store *st, const struct slab_class *c, struct item *it, uint32_t all)
+{
+	const bool is_large = item_asks(it) >> st->page_shift > all / LARGE_PART;
+
+	if (tree_pages(st, c) <= (is_large ? all - all / 4 : all / 2))
+		return true;
+	lift_shields(st, c);
+	return false;
+}
+
+static bool
+deserves_shield(struct store *st, const struct slab_class *c, struct item *it) REQUIRES(c->lock)
 {
 	const uint32_t all = shield_base(st, c->pool);
 
 	if ((uint16_t)(load_relaxed(&st->now) - load_relaxed(&it->atime)) >= SHIELD_SECONDS)
 		return false;
 	if (item_is_tree(it))
-		return tree_pages(st, c) <=
-		    (item_asks(it) >> st->page_shift > all / LARGE_PART ? all - all / 4 : all / 2);
+		return tree_deserves_shield(st, c, it, all);
 	if (!is_young(st, it))
 		return false;
 	if (is_mostly_trees(c))
@@ -275,7 +303,7 @@ deserves_shield(const struct store *st, const struct slab_class *c, struct item 
 }
 
 static inline bool
-is_shielded(const struct store *st, const struct slab_class *c, struct item *it) REQUIRES(c->lock)
+is_shielded(struct store *st, const struct slab_class *c, struct item *it) REQUIRES(c->lock)
 {
 	if (likely(item_type(it) == STORE_STRING && !class_has_nodes(c)))
 		return false;
@@ -500,6 +528,32 @@ chunk_of_new_page(struct store *st, struct slab_class *c)
 	return ref;
 }
 
+/* Evicts some tree that has a node in C, wherever it is queued. */
+static void
+evict_node_owner(struct store *st, struct slab_class *c)
+{
+	struct slab_class *home;
+	uint32_t ref;
+	bool held;
+
+	lock_take(&c->lock);
+	ref = sample_owner(st, c);
+	lock_release(&c->lock);
+	if (ref == 0 || ref == thread_protected)
+		return;
+	home = queue_class(st, item_at(st, ref));
+	if (home < slot_class(st, c->slot, 1) || home > slot_class(st, c->slot, st->nclasses))
+		return;
+	lock_take(&home->lock);
+	held = queue_holds(st, ref) && queue_class(st, item_at(st, ref)) == home &&
+	    item_is_tree(item_at(st, ref)) && evictable(st, item_at(st, ref));
+	if (held)
+		queue_detach(st, home, ref);
+	lock_release(&home->lock);
+	if (held)
+		item_unlink_detached(st, ref, UNLINK_EVICTED);
+}
+
 /* No other class has given a page. A shield must not make the write fail. */
 static uint32_t
 chunk_last_resort(struct store *st, struct slab_class *c)
@@ -509,6 +563,12 @@ chunk_last_resort(struct store *st, struct slab_class *c)
 	for (int tries = 0; ref == 0 && tries < PRESS_TRIES && class_shields_items(st, c);
 	     tries++) {
 		(void)evict_one(st, c, true);
+		ref = chunk_take(st, c);
+	}
+	for (int tries = 0; ref == 0 && tries < PRESS_TRIES && class_has_nodes(c) &&
+	     class_eviction(c) != STORE_EVICT_NONE;
+	     tries++) {
+		evict_node_owner(st, c);
 		ref = chunk_take(st, c);
 	}
 	if (ref == 0)

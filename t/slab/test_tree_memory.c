@@ -68,7 +68,8 @@ static void
 scatter(struct structure *s, uint32_t count, uint32_t size)
 {
 	while (count-- > 0)
-		structure_insert(s, below(s->count + 1), NOTHING, slice_of(noise, 8), slice_of(noise, size - 8));
+		structure_insert(
+		    s, below(s->count + 1), NOTHING, slice_of(noise, 8), slice_of(noise, size - 8));
 }
 
 static void
@@ -85,8 +86,8 @@ expect_within(editor *edit, uint32_t edits, uint32_t count, uint32_t size, unsig
 	const uint64_t data = (uint64_t)count * (size + 4);
 
 	(void)change(0, STORE_LIST, edit, edits, size);
-	cr_expect(chunk_bytes() <= data * percent / 100 + (count > 0 ? 1024 : 0), "%u x %u: %.2f", count, size,
-	    (double)chunk_bytes() / (double)data);
+	cr_expect(chunk_bytes() <= data * percent / 100 + (count > 0 ? 1024 : 0), "%u x %u: %.2f",
+	    count, size, (double)chunk_bytes() / (double)data);
 }
 
 Test(tree_memory, follows_the_data)
@@ -97,7 +98,8 @@ Test(tree_memory, follows_the_data)
 			const uint32_t count = data / size;
 
 			expect_within(push_back, count, count, size, size < 600 ? 120 : 109);
-			expect_within(rotate, count + count / 3, count, size, size < 600 ? 128 : 112);
+			expect_within(
+			    rotate, count + count / 3, count, size, size < 600 ? 128 : 112);
 			expect_within(thin_out, 0, 0, size, 0);
 			expect_within(scatter, count, count, size, size < 600 ? 136 : 112);
 			expect_within(thin_out, count / 4, count / 4, size, size < 600 ? 165 : 125);
@@ -122,7 +124,8 @@ find_member(struct structure *s, uint32_t i, uint32_t score, struct slice *prefi
 {
 	static char bytes[9];
 	const struct slice member = member_of(i);
-	const uint32_t word = htobe32(score > 0 ? score : (uint32_t)XXH3_64bits(member.ptr, member.len));
+	const uint32_t word =
+	    htobe32(score > 0 ? score : (uint32_t)XXH3_64bits(member.ptr, member.len));
 
 	bytes[0] = (char)(score > 0);
 	memcpy(bytes + 1, &word, sizeof(word));
@@ -166,7 +169,8 @@ verify_members(struct structure *s)
 			continue;
 		ASSERT(find_member(s, i, scores[i], &prefix, &rank));
 		ASSERT(find_member(s, i, 0, &prefix, &rank));
-		ASSERT(slice_equal(structure_value(s, rank), slice_of(noise + scores[i], scores[i])));
+		ASSERT(
+		    slice_equal(structure_value(s, rank), slice_of(noise + scores[i], scores[i])));
 		bytes += member_of(i).len;
 	}
 	return bytes;
@@ -234,6 +238,29 @@ Test(tree_memory, a_large_change_finds_chunks_of_all_sizes)
 	add_strings(6000, 3000);
 	cr_assert_lt(change(0, STORE_LIST, push_many_sizes, 1500, 0), 80);
 	cr_assert_lt(change(1, STORE_LIST, push_many_sizes, 1500, 2000), 80);
+}
+
+/* The clock stands still, so all trees are in use. The first ones were shielded from the strings. */
+Test(tree_memory, new_trees_of_other_sizes_take_over)
+{
+	uint32_t kept = 0;
+
+	st = make_store((struct store_options){.memory_limit = 16u << 20});
+	add_strings(6000, 3000);
+	for (uint32_t k = 0; k < 1600; k++) {
+		(void)change(
+		    k, STORE_LIST, k < 800 ? push_back : push_many_sizes, 30, k < 800 ? 1000 : 0);
+		(void)store_maintenance(st);
+	}
+	for (uint32_t k = 800; k < 1600; k++) {
+		const struct store_key key = store_key(st, (const char *)&k, sizeof(k));
+		struct store_entry entry;
+
+		store_enter(st, &key, &entry);
+		kept += entry.found;
+		store_leave(&entry);
+	}
+	cr_assert_gt(kept, 250);
 }
 
 /* The trees have no full-sized nodes. */
