@@ -45,6 +45,7 @@ slab_libslab_a_SOURCES = \
 	slab/sampled.c slab/sampled.h \
 	slab/seqno.c slab/seqno.h \
 	slab/split.c slab/split.h \
+	slab/stash.c slab/stash.h \
 	slab/state.h \
 	slab/stats.c slab/stats.h \
 	slab/store.c slab/store.h slab/store_options.h slab/store_stats.h \

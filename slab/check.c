@@ -6,6 +6,7 @@
 #include "slab/queue.h"
 #include "slab/release.h"
 #include "slab/sampled.h"
+#include "slab/stash.h"
 #include "slab/tree/node.h"
 
 /* A queue is doubly linked, counts right, and holds linked items of its class only. */
@@ -112,7 +113,7 @@ check_class(struct store *st, struct slab_class *c, uint64_t *items)
 	ASSERT(roomy == 0 && used == c->used);
 	*items += check_queue(st, c, &c->small, false, &bytes);
 	*items += check_queue(st, c, &c->main, true, &bytes);
-	ASSERT(bytes == c->bytes);
+	ASSERT(bytes == thread_bytes(st, c->id));
 }
 
 struct census {
@@ -138,7 +139,7 @@ census_add(struct census *census, struct item *it)
 static void
 check_census(const struct store *st, const struct census *census)
 {
-	ASSERT(census->copies == st->copies && census->copy_bytes == st->copy_bytes);
+	ASSERT(census->copies == thread_copies(st) && census->copy_bytes == thread_copy_bytes(st));
 	for (unsigned db = 0; db < KEY_DATABASES; db++) {
 		const struct store_keyspace counted = thread_keyspace(st, db);
 
@@ -218,6 +219,7 @@ store_check(struct store *st)
 	for (uint32_t i = 0; i <= st->stripe_bits / CACHE_LINE; i++)
 		ASSERT((st->stripes[i].sequence & 1) == 0);
 	ASSERT(thread_deferred == 0);
+	stashes_empty_all(st);
 	for (uint32_t id = 1; id <= classes_made(st); id++) {
 		check_class(st, &st->classes[id], &items);
 		held += st->classes[id].npages;

@@ -14,6 +14,7 @@
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/split.h"
+#include "slab/stash.h"
 
 #if defined(__SANITIZE_ADDRESS__)
 #define FINDS_LEAKS 1
@@ -146,6 +147,7 @@ classes_init(struct store *st)
 		    : ((uint32_t)next + CHUNK_UNIT - 1) / CHUNK_UNIT * CHUNK_UNIT;
 	}
 	st->piece_class = st->nclasses;
+	st->stash_unit = STASH_PART * st->options.threads;
 	st->node_class = class_for(st, NODE_SIZE_MIN);
 	size = st->classes[st->node_class].chunk_size;
 	st->node_size = size < NODE_SIZE_MAX ? size : NODE_SIZE_MAX;
@@ -164,6 +166,10 @@ void
 classes_fini(struct store *st)
 {
 	for (uint32_t id = 1; st->classes != NULL && id <= classes_made(st); id++) {
+		for (struct stash *s = st->classes[id].stashes, *next; s != NULL; s = next) {
+			next = s->next;
+			free(s);
+		}
 		lock_fini(&st->classes[id].lock);
 		free(st->classes[id].pages);
 	}
@@ -478,7 +484,7 @@ class_remove_page(struct store *st, struct slab_class *c, uint32_t page)
 
 /* Carves the next chunk that this page has never given. It may hold what an earlier class left
  * there. */
-static uint32_t
+static ALWAYS_INLINE uint32_t
 page_carve(struct store *st, struct slab_class *c, uint32_t page)
 {
 	uint32_t ref = page_chunk(st, page, c, st->pages[page].carved++);
@@ -494,7 +500,7 @@ page_carve(struct store *st, struct slab_class *c, uint32_t page)
 }
 
 /* Takes a chunk of PAGE, which has room. */
-static uint32_t
+static ALWAYS_INLINE uint32_t
 page_take(struct store *st, struct slab_class *c, uint32_t page) REQUIRES(c->lock)
 {
 	struct page *p = &st->pages[page];
@@ -512,12 +518,11 @@ page_take(struct store *st, struct slab_class *c, uint32_t page) REQUIRES(c->loc
 	return ref;
 }
 
-uint32_t
-chunk_take_any(struct store *st, struct slab_class *c)
+static ALWAYS_INLINE uint32_t
+class_take(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 {
 	uint32_t ref = 0;
 
-	lock_take(&c->lock);
 	if (c->roomy == NONE) {
 		uint32_t page =
 		    class_is_full(st, c) ? NONE : page_pool_take(st, c->slot, RESERVE_KEPT);
@@ -532,6 +537,22 @@ chunk_take_any(struct store *st, struct slab_class *c)
 	 * the one before the reader's second look at the sequence. */
 	if (ref != 0)
 		fence_stores_after(item_at(st, ref)->version);
+	return ref;
+}
+
+uint32_t
+chunk_take_locked(struct store *st, struct slab_class *c)
+{
+	return class_take(st, c);
+}
+
+uint32_t
+chunk_take_any(struct store *st, struct slab_class *c)
+{
+	uint32_t ref;
+
+	lock_take(&c->lock);
+	ref = class_take(st, c);
 	lock_release(&c->lock);
 	return ref;
 }

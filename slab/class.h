@@ -45,7 +45,7 @@ struct class_counters {
 	uint64_t evicted, evicted_nonzero, evicted_unfetched, evicted_active, evicted_time;
 	uint64_t no_memory, reclaimed, walked, expired_unfetched, ghost_hits, promotions,
 	    direct_reclaims;
-	uint64_t pages_in, pages_out, deletes, touches;
+	uint64_t pages_in, pages_out, deletes;
 	uint64_t evicted_at_max, evicted_for_pool, evicted_by_peer; /* parts of EVICTED */
 };
 
@@ -116,25 +116,26 @@ struct class_compress {
 
 /* LOCK guards all fields but those that say otherwise. */
 struct slab_class {
-	struct lock lock;
-
-	/* Set when the class is made. */
+	/* Set when the class is made. Writers read this cache line without the lock. */
 	uint32_t id;
 	uint16_t slot, number; /* its set, and its number there; users see only NUMBER */
 	struct quota_slot *pool;
 	uint32_t chunk_size, per_page;
 	uint32_t ref_step; /* from the reference of a chunk to that of the next */
 
-	uint32_t roomy;    /* first page with free chunks */
-	bool has_borrowed; /* atomic; see write_reserve.h */
-	uint32_t *pages;   /* all pages of the class, in no order */
+	bool has_borrowed;     /* atomic; see write_reserve.h */
+	struct stash *stashes; /* atomic: a list that only grows; see stash.h */
+
+	struct lock lock __attribute__((aligned(CACHE_LINE)));
+	uint32_t roomy;  /* first page with free chunks */
+	uint32_t *pages; /* all pages of the class, in no order */
 	uint32_t npages, pages_room;
 	uint64_t used;              /* chunks in use */
 	uint64_t nodes;             /* atomic: those that belong to trees */
 	uint32_t demand, served_by; /* atomic; see quota/subset.c */
 
 	struct queue small, main;
-	uint64_t bytes;            /* bytes that the queued items ask for */
+	uint32_t examined;         /* items that the policy has looked at, modulo 2^32 */
 	uint64_t random;           /* state of class_random */
 	uint64_t sampled_victim;   /* the seqno of a sampling policy's last victim, or 0; atomic */
 	uint32_t since_grant;      /* chunks evicted since the class last got a page; atomic */
@@ -151,7 +152,7 @@ struct slab_class {
 	struct class_counters n;
 	struct evicted evicted;
 	struct class_counters at_reset; /* N when the statistics were reset */
-	uint64_t hits_at_reset, sets_at_reset;
+	uint64_t hits_at_reset, sets_at_reset, touches_at_reset;
 	struct class_ghosts ghosts;
 	struct class_compress compress;
 
@@ -339,6 +340,10 @@ page_chunk(const struct store *st, uint32_t page, const struct slab_class *c, ui
 /* Takes a free chunk of C, from its pages or from a new one; evicts nothing. The chunk is the
  * caller's; 0 = there is none. Takes the class's lock. */
 uint32_t chunk_take_any(struct store *st, struct slab_class *c);
+uint32_t chunk_take_locked(struct store *st, struct slab_class *c) REQUIRES(c->lock);
+
+/* The same, but by way of the calling thread's stash (stash.c). */
+uint32_t chunk_take_stashed(struct store *st, struct slab_class *c);
 
 /* The same for new data, which must not fill borrowed pages. */
 static inline uint32_t
@@ -346,7 +351,8 @@ chunk_take(struct store *st, struct slab_class *c)
 {
 	if (unlikely(load_relaxed(&c->has_borrowed)) && write_reserve_bars(st, c))
 		return 0;
-	return chunk_take_any(st, c);
+	return load_relaxed(&c->stashes) != NULL ? chunk_take_stashed(st, c)
+						 : chunk_take_any(st, c);
 }
 
 /* Gives the chunk REF back to its class C. Nobody may find it by the index or a queue any more. */

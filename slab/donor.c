@@ -6,6 +6,7 @@
 #include "slab/ghost.h"
 #include "slab/move.h"
 #include "slab/policy.h"
+#include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/thread.h"
 
@@ -47,15 +48,13 @@ class_holds_items(struct slab_class *c)
 static uint64_t
 class_tail_age(const struct store *st, struct slab_class *c)
 {
-	uint64_t now = load_relaxed(&st->seqno), birth = now;
+	uint64_t now = load_relaxed(&st->seqno), birth;
 
 	lock_take(&c->lock);
-	if (c->small.tail != 0)
-		birth = item_seqno(item_at(st, c->small.tail));
-	else if (c->main.tail != 0)
-		birth = item_seqno(item_at(st, c->main.tail));
+	if ((birth = queue_oldest_seqno(st, &c->small)) == 0)
+		birth = queue_oldest_seqno(st, &c->main);
 	lock_release(&c->lock);
-	return birth < now ? now - birth : 0;
+	return birth != 0 && birth < now ? now - birth : 0;
 }
 
 uint32_t

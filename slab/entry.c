@@ -5,7 +5,6 @@
  * item that they overwrite in place (write.c).
  */
 #include "slab/entry.h"
-#include "slab/compress/value.h"
 #include "slab/expire.h"
 #include "slab/flush.h"
 #include "slab/ghost.h"
@@ -19,6 +18,8 @@
 #include "slab/release.h"
 #include "slab/sampled.h"
 #include "slab/seqno.h"
+#include "slab/split.h"
+#include "slab/stash.h"
 #include "slab/structure.h"
 #include "slab/tail.h"
 #include "slab/unlink.h"
@@ -90,7 +91,8 @@ store_leave(struct store_entry *entry) NO_LOCK_ANALYSIS
 {
 	stripe_unlock(entry->view.stripe);
 	deferred_free(entry->store);
-	index_grow(entry->store);
+	if (unlikely(thread_grows_index))
+		index_split_some(entry->store);
 }
 
 /* ---------------------------------------------------------------- versions */
@@ -133,7 +135,6 @@ entry_set_expiry(struct store_entry *entry, uint32_t exptime, uint16_t ms)
 {
 	struct store *st = entry->store;
 	struct item *it = item_at(st, entry->view.ref);
-	struct slab_class *c = queue_class(st, it);
 	const enum tally before = item_tally(it);
 
 	stripe_change(entry->view.stripe);
@@ -142,9 +143,7 @@ entry_set_expiry(struct store_entry *entry, uint32_t exptime, uint16_t ms)
 	keyspace_count(st, it, before, tally_of(before == TALLY_NONE, exptime));
 	entry->view.exptime = item_expiry(it);
 	entry->view.ms = ms != 0 ? item_ms(it) : 0;
-	lock_take(&c->lock);
-	c->n.touches++;
-	lock_release(&c->lock);
+	bump_relaxed(&thread_counters(st)->classes[queue_class_id(st, it)].touches, 1);
 }
 
 void
@@ -388,29 +387,46 @@ entry_evict(struct store_entry *entry)
 
 /* ---------------------------------------------------------------- linking */
 
-/* Puts the new item REF into a queue of its class. Where it replaces OLD, it keeps the hits and the
- * queue of that. */
+/* The new item IT keeps the hits and the queue of OLD. */
 static void
-item_enqueue(struct store *st, struct slab_class *c, uint32_t ref, const struct item *old,
-    uint64_t hash) REQUIRES(c->lock)
+item_succeed(struct item *it, const struct item *old)
 {
-	struct item *it = item_at(st, ref);
-	bool main = class_eviction(c) != STORE_EVICT_S3FIFO;
+	if (load_relaxed(&old->life) & LIFE_MAIN)
+		item_life_change(it, 0, LIFE_MAIN);
+	store_relaxed(&it->heat, (uint8_t)(load_relaxed(&old->heat) & HEAT_COUNT));
+}
 
-	if (old != NULL) {
-		main |= !!(load_relaxed(&old->life) & LIFE_MAIN);
-		store_relaxed(&it->heat, (uint8_t)(load_relaxed(&old->heat) & HEAT_COUNT));
-	} else if (load_relaxed(&st->has_ghosts)) {
-		const bool was_ghost = ghost_take(st, c, hash);
+/* What the queues of C need to know about a new key. */
+static enum update_kind
+arrival_of(const struct store *st, const struct slab_class *c, uint64_t hash, bool copy)
+{
+	if (!load_relaxed(&st->has_ghosts))
+		return UPDATE_PLAIN;
+	ghost_prefetch(c, hash);
+	return copy ? UPDATE_COPY : split_was_missed(st, hash) ? UPDATE_ASKED : UPDATE_UNASKED;
+}
 
-		main |= was_ghost;
-		c->n.ghost_hits += was_ghost;
-		if (!main && !item_is_copy(it))
-			split_note_insert(st, c, hash);
+/* Queues the new item of UPDATE, and releases OLD. Without one, OLD and OLD_CLASS are 0. */
+static void
+item_enqueue(struct store *st, struct slab_class *c, struct queue_update update, uint32_t old,
+    uint32_t old_class)
+{
+	if (stash_has_room(st, c) && !vlen_pinnable(item_at(st, update.ref)->vlen)) {
+		stash_post(st, c, update);
+	} else {
+		lock_take(&c->lock);
+		stash_visit(st, c);
+		update_enqueue(st, c, update);
+		/* The usual case: both items are of one class, and its lock is taken once. */
+		if (old_class == c->id && !vlen_pinnable(item_at(st, old)->vlen)) {
+			if (item_dequeue_locked(st, c, old))
+				chunk_free_locked(st, c, old);
+			old = 0;
+		}
+		lock_release(&c->lock);
 	}
-	queue_push(st, c, ref, main);
-	c->bytes += item_asks(it);
-	strays_note(st, c, it);
+	if (old != 0)
+		item_dequeue(st, old, false);
 }
 
 /* Queues and counts the item REF, which the index names in place of OLD (0 = of none), and releases
@@ -418,32 +434,28 @@ item_enqueue(struct store *st, struct slab_class *c, uint32_t ref, const struct 
 static void
 item_replace(struct store *st, uint32_t ref, uint32_t old, uint64_t hash, bool copy)
 {
-	struct item *it = item_at(st, ref), *gone = old != 0 ? item_at(st, old) : NULL;
+	struct item *it = item_at(st, ref);
 	struct slab_class *c = queue_class(st, it);
+	struct queue_update update = {hash, ref, UPDATE_PLAIN};
+	const uint64_t bytes = item_asks(it);
 	enum tally before = TALLY_NONE;
-	bool rest = old != 0;
+	uint32_t old_class = 0;
 
-	if (rest && item_is_compressed(gone))
-		compressed_unlink(st, gone);
-	if (unlikely(rest && item_is_copy(gone)))
-		item_count_copy(st, gone, false);
-	else if (rest)
-		before = tally_of(false, item_expiry(gone));
+	if (old != 0) {
+		struct item *gone = item_at(st, old);
+
+		item_succeed(it, gone);
+		before = item_tally(gone);
+		old_class = queue_class_id(st, gone);
+		item_uncount(st, gone, old_class, before == TALLY_NONE);
+	} else {
+		update.kind = arrival_of(st, c, hash, copy);
+	}
 	if (unlikely(copy))
 		item_count_copy(st, it, true);
 	keyspace_count(st, it, before, tally_of(copy, item_expiry(it)));
-	thread_count_set(st, c->id, item_asks(it));
-	lock_take(&c->lock);
-	item_enqueue(st, c, ref, gone, hash);
-	/* The usual case: both items are of one class, and its lock is taken once. */
-	if (rest && queue_class(st, gone) == c && !vlen_pinnable(gone->vlen)) {
-		if (item_dequeue_locked(st, c, old))
-			chunk_free_locked(st, c, old);
-		rest = false;
-	}
-	lock_release(&c->lock);
-	if (rest)
-		item_dequeue(st, old, false);
+	thread_count_link(st, c->id, bytes);
+	item_enqueue(st, c, update, old, old_class);
 }
 
 /* Enters the item REF in the place of ENTRY's, or in a free one: false where there is no memory for
@@ -487,9 +499,10 @@ entry_put(struct store_entry *entry, struct store_pending *pending, uint64_t seq
 	}
 	item_replace(st, ref, old, entry->key->hash, marks & STORE_COPY);
 	sampled_put(st, entry->key->hash, it);
-	item_note_expiry(st, ref);
 	entry->found = true;
 	item_view(st, ref, &entry->view);
+	if (entry->view.exptime != 0)
+		item_note_expiry(st, ref);
 	interests_tell(entry->view.stripe, entry->key->hash, STORE_EVENT_SET);
 	if (observed(st))
 		observers_tell_put(entry, old == 0);

@@ -23,6 +23,7 @@
 #include "slab/quota/slot.h"
 #include "slab/release.h"
 #include "slab/split.h"
+#include "slab/stash.h"
 #include "slab/thread.h"
 #include "slab/tree/node.h"
 #include "slab/unlink.h"
@@ -94,6 +95,7 @@ s3fifo_victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 	uint32_t ref = s3fifo_next(c, &main);
 
 	for (int round = 0; ref != 0 && round < ROUNDS_MAX; round++) {
+		c->examined++;
 		if (in_draining_page(st, ref)) {
 			queue_remove(st, c, ref);
 			queue_push(st, c, ref, main);
@@ -208,6 +210,7 @@ sample_victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 		uint32_t ref = sample_one(st, c);
 		uint64_t cost = ref != 0 ? item_cost(st, e, item_at(st, ref)) : 0;
 
+		c->examined++;
 		drawn += cost != 0;
 		if (cost > worst) {
 			worst = cost;
@@ -418,27 +421,67 @@ evict_preview(struct store *st, struct slab_class *c, struct victim *v)
 	return ref != 0;
 }
 
+/* Evicts up to MOST items of C, and returns how many. A large item goes alone. It also stops after
+ * an item with a reference count, and when it has examined as many items as one eviction may. */
+static unsigned
+evict_some(struct store *st, struct slab_class *c, bool is_forced, unsigned most)
+{
+	struct departure victims[STASH_MOST];
+	uint32_t ref, examined, chunks = 0;
+	unsigned count = 0;
+
+	ASSERT(most >= 1 && most <= STASH_MOST);
+	lock_take(&c->lock);
+	examined = c->examined;
+	while (count < most && c->examined - examined < ROUNDS_MAX &&
+	    (ref = victim(st, c, is_forced)) != 0) {
+		struct item *it = item_at(st, ref);
+
+		if (count > 0 && item_is_large(it))
+			break;
+		victims[count].ref = ref;
+		victims[count++].reason = item_dead(st, it) ? UNLINK_EXPIRED : UNLINK_EVICTED;
+		queue_detach(st, c, ref);
+		chunks += 1 + (uint32_t)(item_asks(it) / c->chunk_size);
+		if (vlen_pinnable(load_relaxed(&it->vlen)))
+			break;
+	}
+	if (count > 0)
+		(void)add_relaxed(&c->since_grant, chunks);
+	c->n.direct_reclaims += count;
+	lock_release(&c->lock);
+	if (count > 0)
+		items_unlink_detached(st, victims, count);
+	return count;
+}
+
 bool
 evict_one(struct store *st, struct slab_class *c, bool is_forced)
 {
-	uint32_t ref;
-	enum unlink_reason reason = UNLINK_EVICTED;
+	return evict_some(st, c, is_forced, 1) > 0;
+}
 
-	lock_take(&c->lock);
-	ref = victim(st, c, is_forced);
-	if (ref != 0) {
-		if (item_dead(st, item_at(st, ref)))
-			reason = UNLINK_EXPIRED;
-		queue_detach(st, c, ref);
-		(void)add_relaxed(
-		    &c->since_grant, 1 + (uint32_t)(item_asks(item_at(st, ref)) / c->chunk_size));
-		c->n.direct_reclaims++;
-	}
-	lock_release(&c->lock);
-	if (ref == 0)
-		return false;
-	item_unlink_detached(st, ref, reason);
-	return true;
+/* Whether each eviction in C needs its own decision: C is trying to get a page or to compress
+ * instead. */
+static bool
+evicts_singly(const struct store *st, const struct slab_class *c)
+{
+	return store_compresses(st) ||
+	    (load_relaxed(&c->since_grant) > load_relaxed(&c->claim_after) &&
+		load_relaxed(&st->automove) != 0);
+}
+
+/* Evicts enough to refill the calling thread's stash. False if C has no victim. */
+static bool
+evict_for_stash(struct store *st, struct slab_class *c)
+{
+	const unsigned size = stash_size(st, c);
+	const unsigned count =
+	    evict_some(st, c, false, size == 0 || evicts_singly(st, c) ? 1 : size);
+
+	if (count > 1 && policy_ranks_items(class_eviction(c)))
+		policy_count(c, count - 1);
+	return count > 0;
 }
 
 /* ---------------------------------------------------------------- allocating */
@@ -485,7 +528,7 @@ make_room(struct store *st, struct slab_class *c)
 	if (unlikely(st->overdraft.is_open) && overdraft_make_room(st, c))
 		return true;
 	if (class_eviction(c) == STORE_EVICT_NONE)
-		return expire_class(st, c) > 0 ||
+		return stashes_empty(st, c) || expire_class(st, c) > 0 ||
 		    balance_claim(st, c, store_has_pools(st) ? CLAIM_NEED : CLAIM_WANT);
 	if (store_has_pools(st) && balance_claim_due(st, c))
 		return true;
@@ -497,7 +540,7 @@ make_room(struct store *st, struct slab_class *c)
 	if (load_relaxed(&c->since_grant) > load_relaxed(&c->claim_after) &&
 	    balance_claim(st, c, CLAIM_WANT))
 		return true;
-	return evict_one(st, c, false) || expire_class(st, c) > 0 ||
+	return evict_for_stash(st, c) || stashes_empty(st, c) || expire_class(st, c) > 0 ||
 	    balance_claim(st, c, CLAIM_NEED);
 }
 

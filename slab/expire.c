@@ -19,6 +19,7 @@
 #include "slab/notes.h"
 #include "slab/queue.h"
 #include "slab/release.h"
+#include "slab/stash.h"
 #include "slab/unlink.h"
 
 #define BATCH        64
@@ -133,6 +134,7 @@ look_at_batch(struct store *st, struct slab_class *c, uint32_t page, uint32_t n,
 			store_relaxed(&p->walked, load_relaxed(&st->now));
 			store_relaxed(&p->flushed, load_relaxed(&st->flushes));
 			fence_all(&p->earliest);
+			stashes_apply(st, c); /* the walk sees only queued items */
 		}
 		for (uint32_t i = n; i < end; i++)
 			look_at(st, page_chunk(st, page, c, i), f);

@@ -202,13 +202,16 @@ chain_close(struct store *st, struct bucket *first)
 	}
 }
 
+_Thread_local bool thread_grows_index;
+
 bool
 index_insert(struct store *st, uint64_t hash, uint32_t ref)
 {
 	ASSERT(load_relaxed(&stripe_of(st, hash)->sequence) & 1);
 	if (!chain_insert(st, bucket_of(st, hash), hash_tag(hash), ref))
 		return false;
-	(void)add_relaxed(&st->items, 1);
+	if (unlikely(add_relaxed(&st->items, 1) >= index_room(st)))
+		thread_grows_index = true;
 	return true;
 }
 
@@ -315,6 +318,7 @@ index_split_some(struct store *st)
 	for (int i = 0; i < SPLITS && split_due(st); i++)
 		if (!index_split(st))
 			break;
+	thread_grows_index = load_relaxed(&st->items) > index_room(st);
 	lock_release(&st->grow_lock);
 }
 

@@ -248,6 +248,10 @@ bool index_find_ref(const struct store *st, uint64_t hash, uint32_t ref, struct 
 bool index_insert(struct store *st, uint64_t hash, uint32_t ref);
 void index_remove(struct store *st, uint64_t hash, struct slot slot);
 
+/* This thread has made the table too full, and calls index_split_some after each entry until it is
+ * not. Other threads need not read the count of items, whose cache line every writer changes. */
+extern _Thread_local bool thread_grows_index;
+
 /* Adds a few buckets. Those whose memory is not prefaulted wait for the maintenance thread, unless
  * the table is much too full. */
 void index_split_some(struct store *st);

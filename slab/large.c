@@ -166,11 +166,9 @@ pieces_swap_last(struct store_entry *entry, struct store_pending *pending)
 	lock_take(&c->lock);
 	store_relaxed(link, first);
 	store_relaxed(&item_aux(it)->size, pending->size);
-	c->bytes += item_detached(entry->view.ref, it) ? 0 : growth;
 	lock_release(&c->lock);
 	entry->view.size = pending->size;
-	if (item_is_copy(it))
-		(void)add_relaxed(&st->copy_bytes, growth);
+	thread_count_growth(st, c->id, item_is_copy(it), growth);
 }
 
 unsigned

@@ -20,6 +20,7 @@
 #include "slab/release.h"
 #include "slab/sampled.h"
 #include "slab/seqno.h"
+#include "slab/stash.h"
 #include "slab/thread.h"
 
 #define FREED_SLICE 4096u /* pieces of released values that a slice of maintenance frees */
@@ -82,6 +83,18 @@ prefault_request(struct store *st)
 	return true;
 }
 
+/* Once a second, because threads that have stopped writing to a class would keep their stashes. */
+static void
+empty_stashes(struct store *st)
+{
+	const uint32_t now = load_relaxed(&st->now);
+
+	if (load_relaxed(&st->stashes_emptied) == now)
+		return;
+	store_relaxed(&st->stashes_emptied, now);
+	stashes_empty_all(st);
+}
+
 unsigned
 store_maintenance(struct store *st)
 {
@@ -90,6 +103,7 @@ store_maintenance(struct store *st)
 
 	ASSERT(thread_number != 0);
 	seqno_note(st);
+	empty_stashes(st);
 	compressor_maintenance(st);
 	memory_prefault(st);
 	freed = lazyfree_some(st, FREED_SLICE);

@@ -22,6 +22,7 @@
 #include "slab/release.h"
 #include "slab/relocate.h"
 #include "slab/split.h"
+#include "slab/stash.h"
 #include "slab/thread.h"
 #include "slab/tree/node.h"
 #include "slab/unlink.h"
@@ -105,6 +106,7 @@ move_start(struct store *st, uint32_t from, uint32_t to)
 	if (st->mover.nleaving == LEAVING_MAX)
 		return false;
 	lock_take(&c->lock);
+	(void)stashes_empty_locked(st, c);
 	page = page_choose(st, c);
 	if (page != NONE) {
 		st->pages[page].state = PAGE_DRAINING;
@@ -449,6 +451,7 @@ move_pass(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 {
 	bool waits = st->mover.waits;
 
+	(void)stashes_empty(st, c); /* of writes that were under way when the move began */
 	st->mover.cursor = 0;
 	st->mover.waits = false;
 	if (waits && st->mover.waited++ < WAITS_MAX && maintenance_wake(st))

@@ -41,6 +41,14 @@ policy_is_due(struct slab_class *c)
 	return left == 0;
 }
 
+void
+policy_count(struct slab_class *c, uint32_t evictions)
+{
+	const uint32_t left = load_relaxed(&c->until_comparison);
+
+	store_relaxed(&c->until_comparison, left > evictions ? left - evictions : 0);
+}
+
 uint32_t
 policy_donor(struct store *st, struct slab_class *to)
 {

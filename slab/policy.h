@@ -26,6 +26,9 @@ policy_ranks_items(enum store_eviction e)
 /* Whether C, which is about to evict, should compare now. */
 bool policy_is_due(struct slab_class *c);
 
+/* C has evicted so many more items than policy_is_due was asked about. */
+void policy_count(struct slab_class *c, uint32_t evictions);
+
 /* The class of TO's pool whose victim goes first, if it clearly goes before TO's; or 0. If TO has no
  * victim, any other qualifies. Class 0 stands for a store without pools. */
 uint32_t policy_donor(struct store *st, struct slab_class *to);

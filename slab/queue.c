@@ -64,7 +64,6 @@ queue_detach(struct store *st, struct slab_class *c, uint32_t ref)
 	struct item *it = item_at(st, ref);
 
 	queue_remove(st, c, ref);
-	c->bytes -= item_asks(it);
 	store_relaxed(&it->next, ref);
 	store_relaxed(&it->prev, ref);
 }
@@ -119,6 +118,17 @@ queue_holds(const struct store *st, uint32_t ref)
 	    !item_detached(ref, it);
 }
 
+uint64_t
+queue_oldest_seqno(const struct store *st, const struct queue *q)
+{
+	uint64_t seqno = 0;
+
+	for (uint32_t ref = q->tail; ref != 0 && seqno == 0;
+	     ref = load_relaxed(&item_at(st, ref)->prev))
+		seqno = item_seqno(item_at(st, ref));
+	return seqno;
+}
+
 /* The item of Q behind which IT belongs: the first from the tail with a higher sequence number. 0 =
  * IT belongs at the head, or its place is not among the PLACE_LOOKS last. */
 static uint32_t
@@ -169,7 +179,6 @@ queue_attach(struct store *st, struct slab_class *c, uint32_t ref)
 		queue_insert(st, q, ref, after);
 	else
 		queue_push(st, c, ref, q == &c->main);
-	c->bytes += item_asks(it);
 	strays_note(st, c, it);
 	lock_release(&c->lock);
 }

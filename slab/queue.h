@@ -63,4 +63,8 @@ void queue_move_tree(struct store *st, uint32_t ref, uint32_t number);
  * links keeps the answer true. */
 bool queue_holds(const struct store *st, uint32_t ref);
 
+/* The sequence number of the item next in line; 0 if Q is empty. It passes over the unlinked items
+ * that a stash has yet to remove. The caller holds the class. */
+uint64_t queue_oldest_seqno(const struct store *st, const struct queue *q);
+
 #endif

@@ -5,6 +5,7 @@
 #include "slab/keyspace.h"
 #include "slab/queue.h"
 #include "slab/tree/node.h"
+#include "slab/unlink.h"
 
 /* Notes that chunk N of PAGE was reached; true = it was reached before. REACHED has a bit for each
  * chunk that a page of the smallest class has. */
@@ -105,13 +106,11 @@ item_load(struct store *st, struct slab_class *c, uint64_t *reached, uint32_t re
 			return false;
 		compressed_link(st, it);
 	}
-	c->bytes += item_asks(it);
+	thread_count_bytes(st, c->id, item_asks(it));
 	if (!item_index(st, ref))
 		return false;
-	if (item_is_copy(it)) {
-		st->copies++;
-		st->copy_bytes += item_asks(it);
-	}
+	if (item_is_copy(it))
+		item_count_copy(st, it, true);
 	keyspace_count(st, it, TALLY_NONE, item_tally(it));
 	index_grow(st);
 	return true;

@@ -9,6 +9,7 @@
 #include "slab/thread.h"
 #include "slab/tree/due.h"
 #include "slab/tree/node.h"
+#include "slab/unlink.h"
 
 #define WORK_COPY   2048u /* copied bytes that count as a unit of work */
 #define PIECES_MANY 64    /* pieces of a value that only the maintenance thread gives a new owner */
@@ -59,6 +60,8 @@ item_transfer(struct store *st, uint32_t ref, uint32_t copy, struct slot slot, b
 	else if (item_is_large(it))
 		pieces_own(st, it, copy);
 	item_copy(new, copy, it);
+	thread_count_bytes(st, queue_class_id(st, it), -item_asks(it));
+	thread_count_bytes(st, queue_class_id(st, new), item_asks(new));
 	if (item_is_compressed(it)) {
 		compressed_link(st, new);
 		compressed_unlink(st, it);
@@ -89,7 +92,7 @@ item_put_back(struct store *st, uint32_t ref)
 		queue_attach(st, queue_class(st, it), ref);
 	stripe_unlock(s);
 	if (!linked)
-		item_release(st, ref);
+		item_release_detached(st, ref);
 }
 
 /* Whether another thread holds the value of IT, whose stripe is locked. TOLD: this thread has a
@@ -160,7 +163,7 @@ item_relocate(struct store *st, uint32_t ref, uint32_t copy)
 	}
 	chunk_free(st, linked && !pinned ? ref : copy);
 	if (!linked)
-		item_release(st, ref);
+		item_release_detached(st, ref);
 	return !pinned;
 }
 

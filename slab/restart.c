@@ -26,6 +26,7 @@
 #include "slab/ref.h"
 #include "slab/relink.h"
 #include "slab/restart.h"
+#include "slab/stash.h"
 #include "slab/tree/due.h"
 #include "slab/tree/node.h"
 
@@ -345,6 +346,7 @@ store_save(struct store *st, uint64_t wall, const struct store_section *sections
 	if (st->options.memory_file == NULL)
 		return -EINVAL;
 	store_sweep_all(st);
+	stashes_empty_all(st);
 	if (!flush_marks_save(st, &marks, &size))
 		return -ENOMEM;
 	dictionaries_save(st, &dictionaries);

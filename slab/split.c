@@ -196,10 +196,10 @@ static void
 mark_late_part(const struct store *st, struct slab_class *c) REQUIRES(c->lock)
 {
 	const uint64_t now = load_relaxed(&st->seqno);
-	const uint64_t oldest = c->small.tail != 0 ? item_seqno(item_at(st, c->small.tail)) : now;
+	const uint64_t oldest = queue_oldest_seqno(st, &c->small);
 
-	store_relaxed(
-	    &c->split.late_before, oldest < now ? oldest + (now - oldest) / LATE_PART : 0);
+	store_relaxed(&c->split.late_before,
+	    oldest != 0 && oldest < now ? oldest + (now - oldest) / LATE_PART : 0);
 }
 
 bool
@@ -328,12 +328,6 @@ bool
 split_was_missed(const struct store *st, uint64_t hash)
 {
 	return load_relaxed(&st->missed_keys[missed_slot(hash)]) == missed_tag(hash);
-}
-
-void
-split_note_insert(const struct store *st, struct slab_class *c, uint64_t hash)
-{
-	split_note_arrival(st, c, !split_was_missed(st, hash));
 }
 
 void

@@ -35,12 +35,10 @@ void split_note_ghost(struct slab_class *c, bool main, unsigned range) REQUIRES(
 /* A read of the key with HASH has missed. */
 void split_note_miss(struct store *st, uint64_t hash);
 
-/* A client has stored a key with HASH that had no item. */
-void split_note_insert(const struct store *st, struct slab_class *c, uint64_t hash)
-    REQUIRES(c->lock);
-
-/* Its two halves, for an item that reaches its class later. */
+/* Whether a read of the key with HASH has missed lately. */
 bool split_was_missed(const struct store *st, uint64_t hash);
+
+/* A client has stored a key that had no item. IS_UNASKED: split_was_missed was false then. */
 void split_note_arrival(const struct store *st, struct slab_class *c, bool is_unasked)
     REQUIRES(c->lock);
 

@@ -170,8 +170,7 @@ struct store {
 	uint64_t version_stride_until; /* atomic; see seqno.c */
 	uint64_t version_late;         /* atomic; see seqno.c. 0 = none */
 	uint64_t items;
-	uint64_t copies, copy_bytes; /* of the items, those with STORE_COPY, and their bytes */
-	uint64_t held;               /* bytes in pieces of unfinished values */
+	uint64_t held; /* bytes in pieces of unfinished values */
 
 	/* Set when the store is made. */
 	struct store_options options __attribute__((aligned(CACHE_LINE)));
@@ -183,6 +182,7 @@ struct store {
 	void *clock_context;
 	uint32_t nclasses, piece_class, chunk_max; /* classes are those of slot 0 */
 	uint32_t node_class, node_size;            /* for trees */
+	uint32_t stash_unit;        /* a stash gets a chunk for so many in use; see stash.h */
 	uint32_t layout_pages;      /* the limit for which the size classes were chosen */
 	uint32_t pages_max;         /* pages that there are addresses for */
 	uint8_t *size_class;        /* the class for a size in CHUNK_UNITs, rounded up */
@@ -259,6 +259,7 @@ struct store {
 
 	/* The page from which the maintenance thread goes on to look for expired items. */
 	uint32_t walk_page;
+	uint32_t stashes_emptied; /* the clock when it last did that */
 
 	struct stray_walk strays;
 	struct quota_slot slots[QUOTA_SLOTS];

@@ -8,6 +8,7 @@
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/sampled.h"
+#include "slab/stash.h"
 #include "slab/thread.h"
 
 /* The counters of C since the last reset. */
@@ -32,9 +33,10 @@ stats_add_class(struct store *st, struct store_stats *s, struct slab_class *c)
 	uint64_t sets_before;
 
 	lock_take(&c->lock);
+	stashes_apply(st, c);
 	n = counters_now(c);
 	sets_before = c->sets_at_reset;
-	s->bytes += c->bytes;
+	s->bytes += thread_bytes(st, c->id);
 	s->memory_used += (uint64_t)c->npages << st->page_shift;
 	lock_release(&c->lock);
 	s->total_items += thread_sets(st, c->id) - sets_before;
@@ -97,8 +99,8 @@ store_stats(struct store *st, struct store_stats *s)
 	s->items = load_relaxed(&st->items);
 	s->memory_taken = (uint64_t)page_pool_taken(st) << st->page_shift;
 	stats_add_moves(st, s);
-	s->copies = load_relaxed(&st->copies);
-	s->copy_bytes = load_relaxed(&st->copy_bytes);
+	s->copies = thread_copies(st);
+	s->copy_bytes = thread_copy_bytes(st);
 	lock_take(&st->pages_lock);
 	s->memory_limit = (uint64_t)st->pages_limit << st->page_shift;
 	s->memory_free = (uint64_t)st->free_pages << st->page_shift;
@@ -136,15 +138,17 @@ class_stats_add(
 	uint64_t hits_before, sets_before;
 
 	lock_take(&c->lock);
+	(void)stashes_empty_locked(st, c);
 	ASSERT(c->used <= (uint64_t)c->npages * c->per_page);
 	n = counters_now(c);
 	hits_before = c->hits_at_reset;
 	sets_before = c->sets_at_reset;
+	s->touches += thread_touches(st, c->id) - c->touches_at_reset;
 	s->pages += c->npages;
 	s->used_chunks += c->used;
 	s->free_chunks += (uint64_t)c->npages * c->per_page - c->used;
 	s->items += c->small.count + c->main.count;
-	s->bytes += c->bytes;
+	s->bytes += thread_bytes(st, c->id);
 	s->small_items += c->small.count;
 	s->main_items += c->main.count;
 	if (tail_age(st, c) > s->age)
@@ -174,7 +178,6 @@ class_stats_add(
 	s->pages_out += n.pages_out;
 	s->sets += thread_sets(st, c->id) - sets_before;
 	s->deletes += n.deletes;
-	s->touches += n.touches;
 	s->hits += thread_hits(st, c->id) - hits_before;
 }
 
@@ -212,6 +215,7 @@ slot_sums(struct store *st, unsigned slot, struct quota_stats *s)
 		n.hits += thread_look_hits(st, c->id);
 		n.sets += thread_sets(st, c->id);
 		lock_take(&c->lock);
+		stashes_apply(st, c);
 		n.expired += c->n.reclaimed;
 		n.refused += c->n.no_memory;
 		n.evicted += c->n.evicted;
@@ -219,7 +223,7 @@ slot_sums(struct store *st, unsigned slot, struct quota_stats *s)
 		n.evicted_for_pool += c->n.evicted_for_pool;
 		n.evicted_by_peer += c->n.evicted_by_peer;
 		s->items += c->small.count + c->main.count;
-		s->bytes += c->bytes;
+		s->bytes += thread_bytes(st, c->id);
 		if (c->n.evicted > 0)
 			s->eviction_age += (c->evicted.age - s->eviction_age) *
 			    (double)c->n.evicted / (double)n.evicted;
@@ -300,9 +304,11 @@ store_stats_reset(struct store *st)
 		struct slab_class *c = &st->classes[id];
 
 		lock_take(&c->lock);
+		stashes_apply(st, c);
 		c->at_reset = c->n;
 		c->hits_at_reset = thread_hits(st, id);
 		c->sets_at_reset = thread_sets(st, id);
+		c->touches_at_reset = thread_touches(st, id);
 		lock_release(&c->lock);
 	}
 	for (unsigned slot = 0; slot < slots_made(st); slot++)

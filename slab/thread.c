@@ -138,6 +138,45 @@ thread_sets(const struct store *st, uint32_t slab_class)
 	return sum_of(st, offsetof(struct thread_counters, sets) + slab_class * sizeof(uint64_t));
 }
 
+/* For counters that also fall. They are read one after the other, so the sum may be below zero. */
+static uint64_t
+level_of(const struct store *st, size_t offset)
+{
+	const uint64_t sum = sum_of(st, offset);
+
+	return (int64_t)sum < 0 ? 0 : sum;
+}
+
+static size_t
+class_offset(uint32_t slab_class)
+{
+	return offsetof(struct thread_counters, classes) + slab_class * sizeof(struct thread_class);
+}
+
+uint64_t
+thread_touches(const struct store *st, uint32_t slab_class)
+{
+	return sum_of(st, class_offset(slab_class) + offsetof(struct thread_class, touches));
+}
+
+uint64_t
+thread_bytes(const struct store *st, uint32_t slab_class)
+{
+	return level_of(st, class_offset(slab_class) + offsetof(struct thread_class, bytes));
+}
+
+uint64_t
+thread_copies(const struct store *st)
+{
+	return level_of(st, offsetof(struct thread_counters, copies));
+}
+
+uint64_t
+thread_copy_bytes(const struct store *st)
+{
+	return level_of(st, offsetof(struct thread_counters, copy_bytes));
+}
+
 uint64_t
 thread_slot_reads(const struct store *st, unsigned slot, bool hit)
 {

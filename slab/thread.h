@@ -10,6 +10,13 @@
 #define THREADS_MAX 256
 #define HEATED_MAX  256u /* hits that a thread remembers for store_heat_take */
 
+/* What a thread has of its own in one class. Only the sum of BYTES over all threads makes sense. */
+struct thread_class {
+	uint64_t bytes; /* that the linked items of the class's queues ask for */
+	uint64_t touches;
+	struct stash *stash; /* only this thread reads it; the class frees it */
+};
+
 /* The counters of one thread in one store. That thread writes them, any thread reads them. */
 struct thread_counters {
 	uint64_t hits[CLASS_IDS];            /* by slab/look.h, which only gets use */
@@ -20,6 +27,7 @@ struct thread_counters {
 	uint64_t found_expired, found_flushed;         /* look-ups that met a dead item */
 	uint64_t admitted;                             /* its command on one key: see keylock.c */
 	struct store_keyspace keyspace[KEY_DATABASES]; /* modulo 2^64; only the sums make sense */
+	uint64_t copies, copy_bytes;                   /* the same: items with STORE_COPY */
 	uint32_t failed;                               /* torn reads in a row */
 
 	/* The last HEATED_MAX items whose hit counter this thread raised, and how many there were
@@ -30,6 +38,7 @@ struct thread_counters {
 	/* Last, because most of them are never touched. */
 	uint64_t sets[CLASS_IDS];
 	uint64_t accesses[CLASS_IDS]; /* all other hits, including those of writes such as INCR */
+	struct thread_class classes[CLASS_IDS];
 } __attribute__((aligned(CACHE_LINE)));
 
 /* The store is never part of a shared library, so one instruction can reach a thread's variable. */
@@ -92,6 +101,33 @@ thread_count_set(const struct store *st, uint32_t slab_class, uint64_t bytes)
 	bump_relaxed(&mine->set_bytes, bytes);
 }
 
+/* Counts that the linked items in the queues of a class ask for GROWTH more bytes, modulo 2^64. */
+static inline void
+thread_count_bytes(const struct store *st, uint32_t slab_class, uint64_t growth)
+{
+	bump_relaxed(&thread_counters(st)->classes[slab_class].bytes, growth);
+}
+
+/* Both of these, for a new item. */
+static inline void
+thread_count_link(const struct store *st, uint32_t slab_class, uint64_t bytes)
+{
+	struct thread_counters *mine = thread_counters(st);
+
+	bump_relaxed(&mine->sets[slab_class], 1);
+	bump_relaxed(&mine->set_bytes, bytes);
+	bump_relaxed(&mine->classes[slab_class].bytes, bytes);
+}
+
+/* thread_count_bytes for an item that has changed its size in place. IS_COPY: it has STORE_COPY. */
+static inline void
+thread_count_growth(const struct store *st, uint32_t slab_class, bool is_copy, uint64_t growth)
+{
+	thread_count_bytes(st, slab_class, growth);
+	if (is_copy)
+		bump_relaxed(&thread_counters(st)->copy_bytes, growth);
+}
+
 /* No thread has a number above this. */
 unsigned thread_count(void);
 
@@ -99,6 +135,10 @@ unsigned thread_count(void);
 uint64_t thread_hits(const struct store *st, uint32_t slab_class); /* with accesses */
 uint64_t thread_look_hits(const struct store *st, uint32_t slab_class);
 uint64_t thread_sets(const struct store *st, uint32_t slab_class);
+uint64_t thread_touches(const struct store *st, uint32_t slab_class);
+uint64_t thread_bytes(const struct store *st, uint32_t slab_class);
+uint64_t thread_copies(const struct store *st);
+uint64_t thread_copy_bytes(const struct store *st);
 uint64_t thread_slot_reads(const struct store *st, unsigned slot, bool hit);
 uint64_t thread_set_bytes(const struct store *st);
 uint64_t thread_requests(const struct store *st); /* hits and sets of all classes */

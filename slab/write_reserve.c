@@ -6,6 +6,7 @@
 #include "slab/balance.h"
 #include "slab/evict.h"
 #include "slab/release.h"
+#include "slab/stash.h"
 
 #define LIMIT_PART  16u
 #define SMALL_PART  8u
@@ -170,8 +171,11 @@ static void
 note_shortage(struct store *st, unsigned slot, uint32_t pages)
 {
 	struct quota_slot *s = &st->slots[slot];
-	const uint64_t bytes = slot_bytes(st, slot);
+	uint64_t bytes;
 
+	if (load_relaxed(&s->full_at) == 0)
+		stashes_empty_all(st);
+	bytes = slot_bytes(st, slot);
 	lock_take(&st->pages_lock);
 	if (s->borrowed == 0)
 		store_relaxed(&s->full_at, MAX(bytes, 1));

@@ -17,6 +17,7 @@
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/release.h"
+#include "slab/thread.h"
 #include "slab/unlink.h"
 
 /* The bits of ext that both forms of an item share. */
@@ -211,14 +212,12 @@ replace(struct store *st, uint32_t ref, uint32_t old, struct slot slot)
 	struct item *it = item_at(st, ref), *gone = item_at(st, old);
 
 	inherit(it, gone);
-	if (item_is_copy(it)) {
-		item_count_copy(st, gone, false);
+	thread_count_bytes(st, queue_class_id(st, it), item_asks(it));
+	if (item_is_copy(it))
 		item_count_copy(st, it, true);
-	}
 	if (item_is_compressed(it))
 		compressed_link(st, it);
-	if (item_is_compressed(gone))
-		compressed_unlink(st, gone);
+	item_uncount(st, gone, queue_class_id(st, gone), item_is_copy(gone));
 	store_relaxed(&slot.bucket->refs[slot.n], ref);
 	queue_attach(st, queue_class(st, it), ref);
 	item_note_expiry(st, ref);

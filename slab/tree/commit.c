@@ -143,8 +143,7 @@ write_item(struct structure *s, uint32_t ref)
 	chunk_write(to + s->tail.len + PACKED_HEADER, p->bytes, p->len);
 }
 
-/* Gives the linked item REF the size of S. The class's lock keeps its sum of bytes in step with the
- * evictor and the mover, which detach items without the stripe. Returns the growth. */
+/* Gives the linked item REF the size of S. Returns the growth. */
 static uint64_t
 resize(struct structure *s, struct slab_class *c, uint32_t ref)
 {
@@ -155,17 +154,12 @@ resize(struct structure *s, struct slab_class *c, uint32_t ref)
 	if (s->is_tree ? tree_bytes(item_tree(it)) == bytes : it->vlen == vlen_of(s))
 		return 0;
 	before = item_asks(it);
-	lock_take(&c->lock);
 	if (s->is_tree)
 		tree_set_bytes(item_tree(it), bytes);
 	else
 		store_relaxed(&it->vlen, (uint16_t)vlen_of(s));
 	after = item_asks(it);
-	if (!item_detached(ref, it))
-		c->bytes += after - before;
-	lock_release(&c->lock);
-	if (item_is_copy(it))
-		(void)add_relaxed(&s->store->copy_bytes, after - before);
+	thread_count_growth(s->store, c->id, item_is_copy(it), after - before);
 	if (s->is_tree)
 		sampled_put(s->store, s->key->hash, it);
 	return after > before ? after - before : 0;

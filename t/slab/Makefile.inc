@@ -49,6 +49,9 @@ endif
 
 CRITERION_UNIT += t/slab/test_keylock t/slab/test_split t/slab/test_timed
 
+CRITERION_UNIT += t/slab/test_stash
+t_slab_test_stash_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=lock_take
+
 CRITERION_UNIT += t/slab/test_flush_marks t/slab/test_structure
 CRITERION_UNIT += t/slab/test_tree_memory
 

@@ -173,6 +173,7 @@ allocations_take_the_dead_first(void **state)
 {
 	struct world w;
 	struct store_stats s;
+	uint64_t evictions;
 	uint32_t n = 0;
 
 	(void)state;
@@ -181,11 +182,12 @@ allocations_take_the_dead_first(void **state)
 		assert_int_equal(put_even(&w, n++, 10), STORE_OK);
 		store_stats(w.st, &s);
 	} while (s.evictions == 0);
+	evictions = s.evictions;
 	store_clock_set(w.st, 11);
 	for (uint32_t i = 0; i < n - 100; i++)
 		assert_int_equal(put_even(&w, 1000000 + i, 0), STORE_OK);
 	store_stats(w.st, &s);
-	assert_int_equal(s.evictions, 1);
+	assert_int_equal(s.evictions, evictions);
 	store_check(w.st);
 	store_free(&w.st);
 }

@@ -353,6 +353,7 @@ run(enum store_eviction eviction)
 	print_message("%s\n", store_eviction_name(eviction));
 	random_init(&chance);
 	assert_int_equal(store_new(&storm.st, &o, &error), 0);
+	storm.st->stash_unit = 2; /* so that small classes have stashes too */
 	assert_int_equal(pthread_create(&maintenance, NULL, keeper, &storm), 0);
 	for (unsigned i = 0; i < ACTORS; i++) {
 		actors[i].storm = &storm;

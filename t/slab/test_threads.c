@@ -168,6 +168,7 @@ run(unsigned threads, size_t memory, uint32_t keys, uint32_t ops)
 
 	random_init(&chance);
 	assert_int_equal(store_new(&shared.st, &o, &error), 0);
+	shared.st->stash_unit = 8; /* so that small classes have stashes too */
 	assert_int_equal(pthread_create(&keeper, NULL, keep_up, &shared), 0);
 	for (unsigned i = 0; i < threads; i++) {
 		actors[i] = (struct actor){.shared = &shared,
