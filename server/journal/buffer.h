@@ -15,9 +15,10 @@
 #include "base/atomics.h"
 #include "cluster/logfile.h"
 
-#define BUFFER_RECORD_MAX ((size_t)128 << 10)
-#define BUFFER_PART_MAX   ((size_t)16 << 10)
-#define BUFFER_OVERFLOWED 1u
+#define BUFFER_SIZE_DEFAULT ((size_t)32 << 20)
+#define BUFFER_RECORD_MAX   ((size_t)128 << 10)
+#define BUFFER_PART_MAX     ((size_t)16 << 10)
+#define BUFFER_OVERFLOWED   1u
 
 struct journal_buffer {
 	char *bytes;
@@ -28,6 +29,13 @@ struct journal_buffer {
 
 bool buffer_init(struct journal_buffer *b, size_t size);
 void journal_buffer_fini(struct journal_buffer *b);
+
+/* The size that limits the work under a stripe lock, which must not grow with a larger buffer. */
+static inline size_t
+buffer_base_size(const struct journal_buffer *b)
+{
+	return b->size < BUFFER_SIZE_DEFAULT ? b->size : BUFFER_SIZE_DEFAULT;
+}
 
 static inline size_t
 buffer_used(const struct journal_buffer *b)

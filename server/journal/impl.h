@@ -427,7 +427,7 @@ _Static_assert(sizeof(struct logged_edit) == 16, "files have this layout");
 static inline bool
 large_string_is_huge(const struct journal *j, const struct store_view *view)
 {
-	return view->size > j->buffer.size / 4;
+	return view->size > buffer_base_size(&j->buffer) / 4;
 }
 
 /* Appends PUT with the value of ITEM, unless that is huge or the buffer would then hold more than

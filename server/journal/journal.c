@@ -8,7 +8,6 @@
 #include "base/log.h"
 #include "server/journal/impl.h"
 
-#define BUFFER_SIZE       ((size_t)32 << 20)
 #define SEGMENT_SIZE_MIN  (UINT32_C(2) << 20)
 #define SEGMENT_SIZE_MAX  (UINT32_C(64) << 20)
 #define SEGMENTS_IN_STORE 8u
@@ -29,7 +28,7 @@ choose_sizes(struct journal_options *o)
 	const uint64_t share = o->memory_limit / SEGMENTS_IN_STORE;
 
 	if (o->buffer_size == 0)
-		o->buffer_size = BUFFER_SIZE;
+		o->buffer_size = BUFFER_SIZE_DEFAULT;
 	if (o->segment_size == 0)
 		o->segment_size = share < SEGMENT_SIZE_MIN ? SEGMENT_SIZE_MIN
 		    : share > SEGMENT_SIZE_MAX             ? SEGMENT_SIZE_MAX

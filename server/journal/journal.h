@@ -61,8 +61,11 @@ struct journal_options {
 
 	uint64_t memory_limit; /* of the store; a small store gets small segments */
 
+	/* A power of two; 0 selects the default. The load of a durable log must know the size with which
+	 * the log was written, so --durable always has the default. */
+	size_t buffer_size;
+
 	/* For tests; 0 or NULL selects the default. */
-	size_t buffer_size; /* a power of two */
 	uint32_t segment_size;
 	struct journal_disk *disk;
 };

@@ -135,7 +135,7 @@ log_change(struct journal *j, const struct store_mutation *m, const struct logfi
 static bool
 has_usable_edits(const struct journal *j, const struct store_mutation *m)
 {
-	return m->change != NULL && m->change->edits.len <= j->buffer.size / 4 &&
+	return m->change != NULL && m->change->edits.len <= buffer_base_size(&j->buffer) / 4 &&
 	    (m->change->before != 0 || key_name_tail_len(slice_of(m->key->data, m->key->len)) == 0);
 }
 

@@ -66,7 +66,7 @@ begin_slice(struct journal *j, struct structure *tree)
 	struct saver *s = &j->saver;
 	const uint32_t rank = j->tree_cursor.rank;
 	const size_t bytes = SLICE_BYTES + 2 * MIN(j->tree_edited, EDITED_MAX) +
-	    (s->delays_writes ? j->buffer.size / HURRIED_SHARE : 0);
+	    (s->delays_writes ? buffer_base_size(&j->buffer) / HURRIED_SHARE : 0);
 
 	ASSERT(s->has_tree && s->piece.offset == s->piece.size);
 	j->tree_edited = s->slice.len = 0;

@@ -18,6 +18,7 @@
 #include "server/link/cluster.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
+#include "server/settings/peak_memory.h"
 
 #define LOOK_MS   100u  /* between two looks for a signal */
 #define REPORT_MS 2000u /* between two lines of progress */
@@ -120,6 +121,7 @@ open_journal(struct process *p)
 	    .durable = s->durable,
 	    .ends_durable = !s->durable && s->given[SETTING_durable],
 	    .memory_limit = s->memory_limit,
+	    .buffer_size = s->durable ? 0 : peak_memory_journal(s),
 	};
 	char error[JOURNAL_ERROR_MAX];
 

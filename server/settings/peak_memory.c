@@ -21,6 +21,14 @@ peak_memory_budget(uint64_t limit)
 	return MAX(MEMORY_BUDGET_MIN, limit / 4);
 }
 
+uint64_t
+peak_memory_journal(const struct settings *s)
+{
+	if (s->threads >= 32 && s->memory_limit >= 2048 * MIB)
+		return 4 * JOURNAL;
+	return s->threads >= 16 && s->memory_limit >= 1024 * MIB ? 2 * JOURNAL : JOURNAL;
+}
+
 /* Input has one budget. Transactions have another, and keep up to two copies of what it counts. */
 struct peak_memory
 peak_memory_of(const struct settings *s)
@@ -30,7 +38,7 @@ peak_memory_of(const struct settings *s)
 	const uint64_t tables = s->memory_file != NULL || s->large_pages ? limit / 3 : limit / 4;
 	struct peak_memory m = {.steady = limit + tables + PROGRAM + s->threads * THREAD};
 
-	m.steady += s->data_dir != NULL ? JOURNAL : 0;
+	m.steady += s->data_dir != NULL ? peak_memory_journal(s) : 0;
 	m.steady += has_peers && !s->sidecar ? 2 * s->replication_backlog : 0;
 	m.peak = m.steady + write_reserve_size_for(limit) + s->conn_limit * CONNECTION +
 	    3 * peak_memory_budget(limit);

@@ -21,6 +21,10 @@ struct peak_memory peak_memory_of(const struct settings *s);
  * quarters of MEMORY. The last quarter is for the budgets. No LIVE setting of S matters. */
 uint64_t peak_memory_fit(const struct settings *s, uint64_t memory);
 
+/* The size of the journal's buffer: a power of two. It grows with the workers, which fill it faster
+ * while the disk stalls, but not beyond a sixteenth of the memory limit. */
+uint64_t peak_memory_journal(const struct settings *s);
+
 /* The size of the budget for input, and of that for transactions, with the memory limit LIMIT. */
 uint64_t peak_memory_budget(uint64_t limit);
 

@@ -97,6 +97,18 @@ Test(profile, the_memory_limits_are_those_of_the_manual)
 	cr_assert_eq(limit_for(0), 8 * MIB);
 }
 
+Test(profile, the_journals_buffer_grows_with_the_workers_if_the_memory_allows)
+{
+	static const unsigned rows[][3] = {{15, 8192, 32}, {16, 1023, 32}, {16, 1024, 64},
+	    {31, 8192, 64}, {32, 2047, 64}, {32, 2048, 128}, {64, 8192, 128}};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		const struct settings s = {.threads = rows[i][0], .memory_limit = rows[i][1] * MIB};
+
+		cr_assert_eq(peak_memory_journal(&s), rows[i][2] * MIB);
+	}
+}
+
 Test(profile, a_full_durable_node_leaves_a_quarter_of_the_memory)
 {
 	for (uint64_t memory = 128 * MIB; memory < MIB * MIB; memory += memory / 7) {

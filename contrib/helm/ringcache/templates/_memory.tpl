@@ -48,7 +48,8 @@ The node's memory formula, as in server/settings/peak_memory.c. t/contrib/helm.p
 {{- $isPreallocated := or (include "ringcache.isOn" (list $options "memory-file" "e")) (include "ringcache.isOn" (list $options "enable-largepages" "L")) -}}
 {{- $tables := div $limit (ternary 4 3 (empty $isPreallocated)) -}}
 {{- $program := mul (add 16 (mul 4 $threads)) $MiB -}}
-{{- $journal := ternary 0 (mul 32 $MiB) (empty (include "ringcache.isOn" (list $options "data-dir" ""))) -}}
+{{- $steps := min (div $threads 16) (div $limit (mul 1024 $MiB)) 2 -}}
+{{- $journal := ternary 0 (mul (index (list 32 64 128) $steps) $MiB) (empty (include "ringcache.isOn" (list $options "data-dir" ""))) -}}
 {{- $steady := add $limit $tables $program $journal (mul 2 $backlog) -}}
 
 {{- $reserve := max (div $limit 16) (min (div $limit 2) (mul 16 $MiB)) -}}
