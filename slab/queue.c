@@ -11,6 +11,7 @@
  */
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
+#include "slab/thread.h"
 
 #define PLACE_LOOKS 64 /* items looked at to find the place of a large value */
 
@@ -101,8 +102,9 @@ queue_move_tree(struct store *st, uint32_t ref, uint32_t number)
 		return;
 	lock_take(&to->lock);
 	queue_push(st, to, ref, queue_of(to, it) == &to->main);
-	to->bytes += item_asks(it);
 	lock_release(&to->lock);
+	thread_count_bytes(st, from->id, -item_asks(it));
+	thread_count_bytes(st, to->id, item_asks(it));
 }
 
 bool
