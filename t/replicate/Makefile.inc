@@ -60,7 +60,6 @@ CRITERION_UNIT += t/replicate/test_wall_clock
 if HAVE_CMOCKA
 CRITERION_UNIT += t/replicate/test_rounds
 t_replicate_test_rounds_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
-if HAVE_CMOCKA
 CRITERION_UNIT += t/replicate/test_gather
 t_replicate_test_gather_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 endif
