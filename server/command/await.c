@@ -21,6 +21,7 @@ struct conn_wait {
 };
 
 static _Thread_local const struct conn *unserved; /* see await_take_served */
+static _Thread_local const struct conn *staying;  /* see await_stay */
 static _Thread_local bool barred_reads;           /* see await_barred_reads */
 static _Thread_local bool was_delayed;
 
@@ -309,6 +310,22 @@ void
 await_turn(struct conn *c)
 {
 	wait_for_key(c, NULL, false);
+}
+
+void
+await_stay(const struct conn *c)
+{
+	ASSERT(!c->inner && conn_full(c) && staying == NULL);
+	staying = c;
+}
+
+bool
+await_take_stay(const struct conn *c)
+{
+	if (staying != c)
+		return false;
+	staying = NULL;
+	return true;
 }
 
 void

@@ -70,6 +70,11 @@ bool await_admit(struct conn *c, const struct store_key *key, bool reads);
 /* The command of C, a client's connection, runs again after the other connections have had a turn. */
 void await_turn(struct conn *c);
 
+/* The command of C, a client's connection whose output counts as full, has not begun. It stays in
+ * the input: the loop over commands asks await_take_stay. */
+void await_stay(const struct conn *c);
+bool await_take_stay(const struct conn *c);
+
 /* The gate has delayed the command of C. For an inner connection, KEY counts as locked, and its
  * owner tells the two cases apart by await_was_delayed. */
 void await_delay(struct conn *c, const struct store_key *key);

@@ -165,7 +165,7 @@ batch_execute(struct conn *c, unsigned n, struct slice input, bool *all)
 		done = unlikely(logged) ? execute_logged(c, i, input, done)
 					: execute(c, i, input, done);
 		if (c->state != CONN_COMMANDS || unlikely(conn_full(c))) {
-			if (command_waits(c)) {
+			if (await_take_stay(c) || command_waits(c)) {
 				recall_ahead(c, i, n);
 				*all = false;
 				return i > 0 ? c->worker->ends[i - 1] : 0;

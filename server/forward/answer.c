@@ -166,6 +166,14 @@ refuses_all(struct link *l, const struct frame *frame)
 	return true;
 }
 
+/* Whether FRAME would pass a write of its client that has been refused: see order_token. */
+static bool
+passes_refusal(struct link *l, const struct frame *frame, const struct origin *origin)
+{
+	return origin->token != 0 && origin->protocol == PROTOCOL_RESP &&
+	    answerer_of(l)->refused + (uint32_t)(frame->id - origin->token) >= frame->id;
+}
+
 /* Whether a request from L with FLAGS could overtake a write of its client that waits. */
 static bool
 must_queue(struct link *l, uint8_t flags)
@@ -232,6 +240,10 @@ forward_on_command(struct link *l, const struct frame *frame)
 		reply_flags(l, frame->id, FORWARD_REFUSES);
 		return true;
 	}
+	if (unlikely(passes_refusal(l, frame, &origin))) {
+		reply_flags(l, frame->id, FRAME_NOT_MINE);
+		return true;
+	}
 	reader_set_right(v, right_of(frame));
 	v->reads_primary = frame->flags & FORWARD_FLAG_PRIMARY;
 	if (sync_is_on(v->worker))
@@ -247,7 +259,7 @@ forward_on_command(struct link *l, const struct frame *frame)
 	if (await_is_on(v->worker))
 		v->worker->awaits.bars_all = must_queue(l, frame->flags);
 	misses = load_relaxed(&v->worker->counters.get_misses);
-	v->worker->cluster->forward->attempt = (struct attempt){l, frame->id, origin.win_token};
+	v->worker->cluster->forward->attempt = (struct attempt){l, frame->id, origin.token};
 	conn_input(v, command.ptr, command.len);
 	v->worker->cluster->forward->attempt.link = NULL;
 	v->worker->awaits.bars_all = false;

@@ -27,6 +27,7 @@ struct answerer {
 	struct conn *inner[PROTOCOLS]; /* NULL until they are needed */
 	LIST_HEAD(, stream) streams;
 	uint32_t stream_count;
+	uint64_t refused; /* the highest id that has got FRAME_NOT_MINE */
 	LIST_HEAD(, remainder) waiting[ANSWERER_CHAINS]; /* for credit; by the id of the question */
 
 	/* Frames that wait for the item source, oldest first (fetching.c). */

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "proto/resp/table.h"
 #include "server/core/worker.h"
 #include "server/forward/impl.h"
 #include "server/forward/kinds.h"
@@ -46,7 +47,8 @@ repeat_mg(struct forward *f, struct link *l, struct frame frame)
 		forward_fail_later(f, OUTCOME_PEER_MEMORY);
 		return;
 	}
-	len = origin_add_token(f->conn, slice_of(r->bytes, r->origin_len), f->win_token, body);
+	len = origin_add_token(f->conn, memcpy(body, r->bytes, r->origin_len), r->origin_len);
+	origin_set_token(body, f->win_token);
 	memcpy(body + len, r->bytes + r->origin_len, size);
 	frame.body = slice_of(body, len + size);
 	frame.flags |= FORWARD_FLAG_ORIGIN;
@@ -65,6 +67,8 @@ command_send(struct forward *f, struct link *l)
 	    .body = slice_of(r->bytes, r->size),
 	};
 
+	if (f->has_token)
+		origin_set_token(((struct command_request *)(void *)f)->bytes, order_token(f));
 	frame.flags = (uint8_t)(origin_flags(f->conn, l, r->origin_len, &frame.body) |
 	    f->right << FORWARD_RIGHT_SHIFT);
 	if (unlikely(!origin_is_known(f->conn, l))) {
@@ -117,16 +121,35 @@ static const struct forward_ops command_ops = {
     .fail = forward_fail_one,
 };
 
+static bool
+is_push(unsigned op)
+{
+	return op >= RESP_OP_FIRST && (resp_row(op)->flags & RESP_ORDERED);
+}
+
+/* Whether a command of C is a write that is pipelined behind a push. */
+static bool
+follows_push(const struct conn *c, const struct forward_how *how)
+{
+	const struct forward *before = LIST_FIRST(&c->forwards);
+
+	return before != NULL && (before->pipeline & ORDER_HAS_PUSH) && !how->reads;
+}
+
 void
 forward_request(struct conn *c, struct slice key, unsigned node, struct slice bytes,
     const struct forward_how *how)
 {
+	const bool pushes = is_push(how->reply_to.op), has_token = pushes || follows_push(c, how);
 	char origin[ORIGIN_MAX];
-	const size_t origin_len = origin_write(c, origin), size = origin_len + bytes.len;
-	struct command_request *r =
-	    forward_open(c, &command_ops, sizeof(*r), size + key.len, forward_weight(c));
+	size_t origin_len = origin_write(c, origin), size;
+	struct command_request *r;
 	struct forward *f;
 
+	if (has_token)
+		origin_len = origin_add_token(c, origin, origin_len);
+	size = origin_len + bytes.len;
+	r = forward_open(c, &command_ops, sizeof(*r), size + key.len, forward_weight(c));
 	ASSERT(size <= FRAME_BODY_MAX && key.len <= STORE_KEY_MAX);
 	if (r == NULL)
 		return;
@@ -134,6 +157,11 @@ forward_request(struct conn *c, struct slice key, unsigned node, struct slice by
 	f->reply_to = how->reply_to;
 	f->idempotent = f->reads = how->reads;
 	f->only_wins = how->only_wins;
+	if (has_token) {
+		f->has_token = true;
+		f->is_push = pushes;
+		f->pipeline |= ORDER_HAS_PUSH;
+	}
 	r->origin_len = (uint32_t)origin_len;
 	r->size = (uint32_t)size;
 	r->key_len = (uint32_t)key.len;

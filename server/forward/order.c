@@ -63,10 +63,33 @@ may_follow(const struct forward *f, const struct forward *earlier)
 	    (f->reads || !earlier->several_keys);
 }
 
+/* A local write that waits for replicas has been executed. */
+static bool
+is_pending_write(const struct forward *f)
+{
+	return !f->reads && f->sync == NULL;
+}
+
+/* Whether F has not been tried yet, and would still be routed to its node. */
+static bool
+keeps_node(const struct forward *f)
+{
+	return !f->outdated && f->deadline == 0 && f->node < TOPOLOGY_NODES_MAX;
+}
+
+/* Whether EARLIER is ahead on the link that F will take. */
+static bool
+is_ahead(const struct forward *f, const struct forward *earlier)
+{
+	return earlier->node == f->node && earlier->state == FORWARD_ASKED && !earlier->outdated &&
+	    keeps_node(f);
+}
+
 static bool
 must_await(struct forward *f, struct forward *earlier)
 {
-	if (unlikely(f->is_shed))
+	if (unlikely(f->is_shed) ||
+	    (f->is_push && is_pending_write(earlier) && !is_ahead(f, earlier)))
 		return true;
 	if (may_follow(f, earlier))
 		return false;
@@ -82,6 +105,32 @@ find_blocker(struct forward *f, struct forward *earlier)
 	while (earlier != NULL && !must_await(f, earlier))
 		earlier = LIST_NEXT(earlier, entry);
 	return earlier;
+}
+
+/* A push that was sent has checked the requests before it, and their refusal is also its own. */
+static bool
+joins_run(const struct forward *f)
+{
+	const struct forward *before = LIST_NEXT(f, entry);
+
+	return f->is_push && before != NULL && before->is_push && is_ahead(f, before) &&
+	    !(f->pipeline & (ORDER_HAS_READ | ORDER_HAS_DEFERRED));
+}
+
+uint32_t
+order_token(const struct forward *f)
+{
+	uint64_t id = 0;
+
+	for (const struct forward *e = LIST_NEXT(f, entry); e != NULL; e = LIST_NEXT(e, entry)) {
+		if (e->reads || e->state != FORWARD_ASKED || e->node != f->node)
+			continue;
+		if (f->is_push || e->has_token)
+			id = e->call.id;
+		if (e->is_push || (e->has_token && !f->is_push))
+			break;
+	}
+	return (uint32_t)id != 0 || id == 0 ? (uint32_t)id : UINT32_MAX;
 }
 
 bool
@@ -102,6 +151,28 @@ order_has_key(struct conn *c, const struct store_key *key)
 
 /* ---------------------------------------------------------------- deferring */
 
+/* The request that F's connection has made after F, or NULL. */
+static struct forward *
+next_later(struct forward *f)
+{
+	if (f == LIST_FIRST(&f->conn->forwards))
+		return NULL;
+	return (void *)((char *)f->entry.le_prev - offsetof(struct forward, entry.le_next));
+}
+
+bool
+order_blocks_push(struct conn *c)
+{
+	struct forward *f;
+
+	LIST_FOREACH(f, &c->forwards, entry)
+		if (is_pending_write(f)) {
+			outq_slot_weigh(&c->out, f->slot, FORWARD_BLOCKS);
+			return true;
+		}
+	return false;
+}
+
 void
 order_drain(struct conn *c)
 {
@@ -116,10 +187,10 @@ bool
 order_defers(struct forward *f)
 {
 	ASSERT(f->state == FORWARD_IDLE);
-	f->blocker = find_blocker(f, LIST_NEXT(f, entry));
+	f->blocker = joins_run(f) ? NULL : find_blocker(f, LIST_NEXT(f, entry));
 	if (f->blocker == NULL)
 		return false;
-	f->blocker->blocks = true;
+	f->blocker->blocks++;
 	f->state = FORWARD_DEFERRED;
 	f->pipeline |= ORDER_HAS_DEFERRED;
 	/* If no node accepts writes of the key, this node may still serve its reads. */
@@ -137,17 +208,17 @@ order_admits(struct forward *f)
 void
 order_wake(struct forward *f)
 {
-	struct forward_list woken = TAILQ_HEAD_INITIALIZER(woken);
+	struct forward_list *woken = &f->conn->worker->cluster->forward->woken;
 
-	f->blocks = false;
-	for (struct forward *l = LIST_FIRST(&f->conn->forwards); l != f; l = LIST_NEXT(l, entry)) {
+	for (struct forward *l = f; f->blocks > 0 && (l = next_later(l)) != NULL;) {
 		if (l->blocker != f)
 			continue;
 		ASSERT(l->state == FORWARD_DEFERRED);
 		l->blocker = NULL;
-		TAILQ_INSERT_HEAD(&woken, l, retry);
+		f->blocks--;
+		TAILQ_INSERT_TAIL(woken, l, retry);
 	}
-	TAILQ_CONCAT(&f->conn->worker->cluster->forward->woken, &woken, retry);
+	f->blocks = 0;
 }
 
 void
@@ -155,8 +226,13 @@ order_again(struct forward *f)
 {
 	if (order_defers(f))
 		return;
-	if (f->blocks)
+	if (f->blocks > 0)
 		order_wake(f);
+	if (f->is_push && keeps_node(f)) {
+		f->follows_write = LIST_NEXT(f, entry) != NULL;
+		forward_ask(f);
+		return;
+	}
 	f->outdated = false;
 	f->ops->again(f);
 }
@@ -221,15 +297,6 @@ order_recall_reads(struct forward *write)
 	for (l = LIST_FIRST(&write->conn->forwards); l != write; l = LIST_NEXT(l, entry))
 		if (l->reads && l->state == FORWARD_ASKED && !l->partial && share_a_key(write, l))
 			forward_retry_later(l, OUTCOME_PEER_CHANGING);
-}
-
-/* The request that F's connection has made after F, or NULL. */
-static struct forward *
-next_later(struct forward *f)
-{
-	if (f == LIST_FIRST(&f->conn->forwards))
-		return NULL;
-	return (void *)((char *)f->entry.le_prev - offsetof(struct forward, entry.le_next));
 }
 
 static bool

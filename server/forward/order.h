@@ -15,6 +15,12 @@
  * Local commands are not checked: while a key may have become local, requests
  * block their connection (order_pause, forward_retry_later).
  *
+ * A *push* (RESP_ORDERED) may announce a job, whose data is any earlier write of its connection,
+ * even another push. So it is DEFERRED until those writes are answered, or are ahead of it on its
+ * link. Then its frame names the first of them (order_token), and the primary refuses the push if
+ * it has refused a request since that one. A push that is not forwarded as one frame stays in its
+ * connection's input instead (order_blocks_push).
+ *
  * The worker that owns the connection calls all functions.
  */
 #ifndef SERVER_FORWARD_ORDER_H
@@ -26,6 +32,7 @@
 enum {
 	ORDER_HAS_READ = 1, /* or a write of several keys */
 	ORDER_HAS_DEFERRED = 2,
+	ORDER_HAS_PUSH = 4,
 };
 
 /* Defers F, which is IDLE, if it must wait for an earlier request. Returns whether it must. */
@@ -35,13 +42,23 @@ bool order_defers(struct forward *f);
 static inline void
 order_ask(struct forward *f)
 {
-	const unsigned hazards = f->reads ? f->pipeline & ORDER_HAS_DEFERRED : f->pipeline;
+	const unsigned hazards =
+	    f->pipeline & (ORDER_HAS_DEFERRED | (f->reads ? 0 : ORDER_HAS_READ));
 
 	if (f->reads || f->several_keys)
 		f->pipeline |= ORDER_HAS_READ;
-	if (likely(hazards == 0) || !order_defers(f))
+	if (likely(hazards == 0 && !f->is_push) || !order_defers(f))
 		forward_ask(f);
 }
+
+/* For F, which has_token and is about to be sent: the low bits of the id of the first request on
+ * its link that it must not pass, or 0. The writes behind a push name that push, because it would
+ * fail if it were refused alone and they had its key. */
+uint32_t order_token(const struct forward *f);
+
+/* Whether a write of C is under way that a push on this node would overtake. If so, C executes
+ * nothing more until that write is answered. */
+bool order_blocks_push(struct conn *c);
 
 /* forward_ops.again for F, which is IDLE, as soon as the order allows. */
 void order_again(struct forward *f);

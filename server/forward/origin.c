@@ -34,18 +34,25 @@ origin_write(const struct conn *c, char bytes[ORIGIN_MAX])
 }
 
 size_t
-origin_add_token(const struct conn *c, struct slice origin, uint32_t token, char bytes[ORIGIN_MAX])
+origin_add_token(const struct conn *c, char bytes[ORIGIN_MAX], size_t len)
 {
 	const char nobody[ORIGIN_HEAD] = {(char)origin_protocol(c), (char)USER_ALL, 0};
 
-	ASSERT(origin_dialect(origin.ptr, origin.len) == 0);
-	if (origin.len == 0)
-		origin = slice_of(nobody, sizeof(nobody));
-	memcpy(bytes, origin.ptr, origin.len);
+	if (len == 0) {
+		memcpy(bytes, nobody, sizeof(nobody));
+		len = sizeof(nobody);
+	}
+	bytes[len + TOKEN_SIZE - 1] = bytes[len - 1]; /* the dialect, if there is one */
 	bytes[0] = (char)((uint8_t)bytes[0] | HAS_TOKEN);
+	return len + TOKEN_SIZE;
+}
+
+void
+origin_set_token(char *bytes, uint32_t token)
+{
+	ASSERT((uint8_t)bytes[0] & HAS_TOKEN);
 	token = htole32(token);
-	memcpy(bytes + origin.len, &token, TOKEN_SIZE);
-	return origin.len + TOKEN_SIZE;
+	memcpy(bytes + ORIGIN_HEAD + (uint8_t)bytes[2], &token, TOKEN_SIZE);
 }
 
 uint8_t
@@ -78,7 +85,7 @@ origin_read(uint8_t flags, struct slice *body, struct origin *origin)
 	size_t len;
 
 	origin->dialect = 0;
-	origin->win_token = 0;
+	origin->token = 0;
 	origin->protocol = (enum protocol)(PROTOCOL_FIRST + (flags & FORWARD_FLAG_PROTOCOL));
 	origin->user.name.len = 0;
 	if (likely(!(flags & FORWARD_FLAG_ORIGIN)))
@@ -88,8 +95,8 @@ origin_read(uint8_t flags, struct slice *body, struct origin *origin)
 	len = ORIGIN_HEAD + p[2] + (p[0] & HAS_DIALECT ? 1u : 0u);
 	protocol = p[0] & ~HAS_DIALECT;
 	if (unlikely(protocol & HAS_TOKEN) && body->len >= len + TOKEN_SIZE) {
-		memcpy(&origin->win_token, p + ORIGIN_HEAD + p[2], TOKEN_SIZE);
-		origin->win_token = le32toh(origin->win_token);
+		memcpy(&origin->token, p + ORIGIN_HEAD + p[2], TOKEN_SIZE);
+		origin->token = le32toh(origin->token);
 		protocol &= ~HAS_TOKEN;
 		len += TOKEN_SIZE;
 	}

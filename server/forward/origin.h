@@ -5,7 +5,8 @@
  *	[protocol 1][permissions 1][length 1][user name][token 4][dialect 1]
  *
  * The dialect (conn.dialect) is there only if it is not 0. The protocol then has its highest bit set.
- * The token (server/replicate/wins.h) is there only if an mg is repeated, and sets the next bit.
+ * The token sets the next bit. It is that of a repeated mg (server/replicate/wins.h), or in a Redis
+ * command an order_token (order.h), which release 0.3.0 ignores.
  *
  * Protocols are numbered from 0 here. A client without a user usually needs no such bytes, because
  * the numbers 0 and 1 fit into the frame's lowest flag. Peers before FRAME_VERSION_ORIGIN know only
@@ -35,8 +36,8 @@ enum { FORWARD_FLAG_PROTOCOL = 1, FORWARD_FLAG_ORIGIN = 128 };
 struct origin {
 	enum protocol protocol;
 	uint8_t dialect;
-	uint32_t win_token; /* 0 if there is none */
-	struct user user;   /* its name is empty if the client has no user, and lies in the frame */
+	uint32_t token;   /* 0 if there is none */
+	struct user user; /* its name is empty if the client has no user, and lies in the frame */
 };
 
 /* The number of C's protocol between nodes. */
@@ -49,10 +50,12 @@ origin_protocol(const struct conn *c)
 /* Writes the origin of C's commands to BYTES. Returns its length: 0 if the flag says it all. */
 size_t origin_write(const struct conn *c, char bytes[ORIGIN_MAX]);
 
-/* Copies ORIGIN, which origin_write has written for C's mg, to BYTES, and adds TOKEN. Returns the new
- * length. Only peers with FRAME_VERSION_REDIS understand the result. */
-size_t origin_add_token(
-    const struct conn *c, struct slice origin, uint32_t token, char bytes[ORIGIN_MAX]);
+/* Adds room for a token to the LEN BYTES that origin_write has written for C. Returns the new length.
+ * Only peers with FRAME_VERSION_REDIS understand the result. */
+size_t origin_add_token(const struct conn *c, char bytes[ORIGIN_MAX], size_t len);
+
+/* Fills that room. */
+void origin_set_token(char *bytes, uint32_t token);
 
 /* *BODY begins with LEN bytes of origin_write. Returns the frame's flags for L, and takes the bytes
  * off *BODY if the peer does not understand them. */

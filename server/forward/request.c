@@ -163,7 +163,7 @@ forward_free(struct forward *f)
 	ASSERT(worker_is_own(f->conn->worker));
 	forward_withdraw(f);
 	delay_end(f);
-	if (unlikely(f->blocks))
+	if (f->blocks > 0)
 		order_wake(f);
 	LIST_REMOVE(f, entry);
 	forward_release(f);

@@ -161,8 +161,10 @@ struct forward {
 	struct forward *blocker;
 	uint64_t key_bits; /* a bit for the hash of each key; 0 = not computed */
 	uint8_t pipeline;  /* ORDER_HAS_...: of this request and the earlier ones */
-	bool blocks;       /* it may be the BLOCKER of later requests */
 	bool several_keys;
+	uint16_t blocks; /* it is the BLOCKER of at most so many later requests */
+	bool is_push;
+	bool has_token; /* its origin has room for order_token */
 
 	bool begins_alone;  /* OPS->AGAIN is called when the earlier requests of CONN have ended */
 	bool reads;         /* it changes nothing */

@@ -10,8 +10,10 @@
 #include "base/key_name.h"
 #include "proto/resp/rdb.h"
 #include "server/command/await.h"
+#include "server/command/routes.h"
 #include "server/core/compat.h"
 #include "server/core/logins.h"
+#include "server/forward/order.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/blocking.h"
 #include "server/resp/impl.h"
@@ -410,6 +412,22 @@ run_or_mute(struct conn *c, const struct command_call *call)
 	return run_command(c, call);
 }
 
+/* Whether CALL is a push that stays in the input until earlier writes are answered. A short one
+ * for another node waits as a request (order.h). */
+static __attribute__((noinline)) bool
+push_stays(struct conn *c, const struct command_call *call)
+{
+	struct worker *w = c->worker;
+
+	if (w->cluster == NULL || c->inner || c->session->divert != NULL ||
+	    (call->bytes.len <= COMMAND_HEAD_MAX &&
+		command_routes(w)->primary(w, call->key, false) != ROUTE_LOCAL) ||
+	    !order_blocks_push(c))
+		return false;
+	await_stay(c);
+	return true;
+}
+
 bool
 resp_run(struct conn *c, const struct command_call *call)
 {
@@ -420,6 +438,9 @@ resp_run(struct conn *c, const struct command_call *call)
 		conn_close(c, CONN_NORMAL);
 		return false;
 	}
+	if (!LIST_EMPTY(&c->forwards) && (resp_row(call->cmd->op)->flags & RESP_ORDERED) &&
+	    push_stays(c, call))
+		return false;
 	if (unlikely(c->session->tracker != NULL))
 		return tracking_run(c, call, run_or_mute);
 	return run_or_mute(c, call);

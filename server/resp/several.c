@@ -336,33 +336,6 @@ goes_in_portions(const struct resp_call *call)
 	    !is_gathered(call->cmd->op) && !(call->row->flags & RESP_PROGRAM);
 }
 
-static bool
-is_ordered(unsigned op)
-{
-	return op >= RESP_OP_FIRST && (resp_row(op)->flags & RESP_ORDERED);
-}
-
-/* Whether CALL could overtake a write of its connection to another node. A plan waits for those. The
- * list has the newest request first, and an ordered one has checked all that are older. */
-static bool
-could_overtake(const struct resp_call *call)
-{
-	struct worker *w = call->conn->worker;
-	const struct forward *f;
-	int node;
-
-	if (!(call->row->flags & RESP_ORDERED) || call->conn->inner || txn_may_start(call->conn))
-		return false;
-	node = command_routes(w)->primary(w, call->key, false);
-	LIST_FOREACH(f, &call->conn->forwards, entry) {
-		if (!f->reads && f->sync == NULL && (f->node != node || f->state != FORWARD_ASKED))
-			return true;
-		if (is_ordered(f->reply_to.op))
-			break;
-	}
-	return false;
-}
-
 bool
 resp_needs_locks(const struct resp_call *call)
 {
@@ -370,7 +343,7 @@ resp_needs_locks(const struct resp_call *call)
 		return true;
 	return call->key != NULL &&
 	    (call->cmd->op == OP_RESP_WATCH || stored_key_count(call) > 1 ||
-		reads_under_watch(call) || could_overtake(call));
+		reads_under_watch(call));
 }
 
 void

@@ -32,7 +32,7 @@
 
 static const struct workload {
 	const char *name;
-	enum { GET, SET, HSET, EXEC } kind;
+	enum { GET, SET, HSET, EXEC, LPUSH } kind;
 	unsigned depth, multi, value_size;
 	unsigned hashes; /* HSET divides KEYS fields among so many keys */
 } workloads[] = {
@@ -44,6 +44,7 @@ static const struct workload {
     {"hset-packed", HSET, 32, 1, 32, 384},
     {"hset-tree", HSET, 32, 1, 32, 8},
     {"multi-2-sets", EXEC, 1, 2, 32, 0},
+    {"lpush-depth16", LPUSH, 16, 1, 32, 0},
 };
 
 struct client {
@@ -216,6 +217,18 @@ add_hset(struct run *r, struct client *c, const struct workload *w)
 }
 
 static void
+add_lpush(struct run *r, struct client *c, const struct workload *w)
+{
+	const unsigned length = r->is_counting + 1 + r->sent / KEYS;
+	const char *key = next_key(r);
+	const int size = (int)w->value_size;
+
+	add(&c->requests.bytes, "*3\r\n$5\r\nLPUSH\r\n$%u\r\n%s\r\n$%d\r\n%*s\r\n", KEY_SIZE, key,
+	    size, size, key);
+	add(&c->expected, ":%u\r\n", length);
+}
+
+static void
 add_transaction(struct run *r, struct client *c, const struct workload *w)
 {
 	const int size = (int)w->value_size;
@@ -240,6 +253,8 @@ add_request(struct run *r, struct client *c, const struct workload *w)
 {
 	if (w->kind == HSET)
 		add_hset(r, c, w);
+	else if (w->kind == LPUSH)
+		add_lpush(r, c, w);
 	else if (w->kind == EXEC)
 		add_transaction(r, c, w);
 	else
@@ -304,6 +319,18 @@ choose_keys(struct run *r, char prefix, bool alternate)
 		else
 			count += ring_owner(topology_ring(t), point) != 0;
 	}
+}
+
+/* Unless the clients know the slots, their node is the primary of its share of these keys. */
+static void
+choose_any_keys(struct run *r, char prefix)
+{
+	if (has_slots(r)) {
+		choose_keys(r, prefix, false);
+		return;
+	}
+	for (unsigned i = 0; i < KEYS; i++)
+		(void)snprintf(r->keys[i], KEY_SIZE + 1, "%c%0*u", prefix, (int)KEY_SIZE - 1, i);
 }
 
 static void
@@ -410,6 +437,8 @@ has_workload(const struct run *r, const struct workload *w)
 {
 	if (w->kind == GET)
 		return r->journal == NULL;
+	if (w->kind == LPUSH && r->journal != NULL)
+		return false;
 	return !r->cached && (w->kind == SET || r->resp);
 }
 
@@ -439,6 +468,8 @@ main(int argc, char **argv)
 			continue;
 		if (w->kind == HSET || w->kind == EXEC)
 			choose_keys(&run, (char)('A' + i), w->kind == EXEC);
+		if (w->kind == LPUSH)
+			choose_any_keys(&run, 'l');
 		run.is_counting = false;
 		load(&run, w, KEYS);
 		/* A replica gets edits only after its copy of the tree is complete. */
