@@ -88,6 +88,13 @@ resp_row(unsigned op)
 	return &resp_rows[op - OP_RESP_INVALID];
 }
 
+/* Whether OP, of any protocol, may add a job to a queue. */
+static inline bool
+resp_is_push(unsigned op)
+{
+	return op >= RESP_OP_FIRST && (resp_row(op)->flags & RESP_ORDERED);
+}
+
 /* Returns the subcommand WORD of the container PARENT, or the command WORD if PARENT is
  * RESP_OP_NONE. Case is ignored. RESP_OP_NONE if there is none. */
 unsigned resp_find(unsigned parent, struct slice word);

@@ -8,6 +8,7 @@
  * parsed ahead is parsed again later.
  */
 #include "base/assert.h"
+#include "proto/resp/table.h"
 #include "server/command/authorize.h"
 #include "server/command/await.h"
 #include "server/core/logins.h"
@@ -15,6 +16,10 @@
 #include "server/exec/pause.h"
 #include "server/exec/step.h"
 #include "slab/holds.h"
+
+/* A push may have to wait for a write to another node (server/forward/order.h), and the commands
+ * behind it are parsed again then. So it ends a batch of this size if its client has such writes. */
+#define PUSHES_BATCH 3u
 
 /* ---------------------------------------------------------------- parsing ahead */
 
@@ -75,7 +80,8 @@ batch_parse(struct conn *c, struct slice input, struct batch *batch)
 		n++;
 		if (likely(flags & (CMD_KEY | CMD_KEYS)))
 			key_set(&w->keys[keys++], cmd->key);
-		if (unlikely(ends_batch(c, cmd, flags)))
+		if (unlikely(ends_batch(c, cmd, flags)) ||
+		    (unlikely(c->links_written != 0) && n >= PUSHES_BATCH && resp_is_push(cmd->op)))
 			break;
 	}
 	w->batched = batch->count = n;

@@ -121,12 +121,6 @@ static const struct forward_ops command_ops = {
     .fail = forward_fail_one,
 };
 
-static bool
-is_push(unsigned op)
-{
-	return op >= RESP_OP_FIRST && (resp_row(op)->flags & RESP_ORDERED);
-}
-
 /* Whether a command of C is a write that is pipelined behind a push. */
 static bool
 follows_push(const struct conn *c, const struct forward_how *how)
@@ -140,7 +134,7 @@ void
 forward_request(struct conn *c, struct slice key, unsigned node, struct slice bytes,
     const struct forward_how *how)
 {
-	const bool pushes = is_push(how->reply_to.op), has_token = pushes || follows_push(c, how);
+	const bool pushes = resp_is_push(how->reply_to.op), has_token = pushes || follows_push(c, how);
 	char origin[ORIGIN_MAX];
 	size_t origin_len = origin_write(c, origin), size;
 	struct command_request *r;

@@ -117,8 +117,7 @@ void resp_execute_quietly(const struct resp_call *call);
 
 /* ---------------------------------------------------------------- several.c */
 
-/* Whether CALL has several keys, is WATCH, is a read that follows a WATCH in a cluster, or must
- * wait for earlier writes (RESP_ORDERED). */
+/* Whether CALL has several keys, is WATCH, or is a read that follows a WATCH in a cluster. */
 bool resp_needs_locks(const struct resp_call *call);
 
 /* Routes and executes such a CALL, which is authorized. */

@@ -438,7 +438,7 @@ resp_run(struct conn *c, const struct command_call *call)
 		conn_close(c, CONN_NORMAL);
 		return false;
 	}
-	if (!LIST_EMPTY(&c->forwards) && (resp_row(call->cmd->op)->flags & RESP_ORDERED) &&
+	if (!LIST_EMPTY(&c->forwards) && resp_is_push(call->cmd->op) &&
 	    push_stays(c, call))
 		return false;
 	if (unlikely(c->session->tracker != NULL))

@@ -18,7 +18,6 @@
 #include "server/command/routes.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
-#include "server/forward/request.h"
 #include "server/link/cluster.h"
 #include "server/replicate/wait.h"
 #include "server/resp/item.h"
