@@ -11,6 +11,7 @@
 #include "proto/resp/table.h"
 #include "server/command/authorize.h"
 #include "server/command/await.h"
+#include "server/command/routes.h"
 #include "server/core/logins.h"
 #include "server/exec/impl.h"
 #include "server/exec/pause.h"
@@ -86,6 +87,8 @@ batch_parse(struct conn *c, struct slice input, struct batch *batch)
 	}
 	w->batched = batch->count = n;
 	store_prepare(w->store, w->keys, keys);
+	if (unlikely(c->links_written != 0))
+		command_prepare_routes(w, w->keys, keys);
 }
 
 /* During CLIENT PAUSE a batch is one command, because that command decides how the next is judged.

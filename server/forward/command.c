@@ -134,7 +134,8 @@ void
 forward_request(struct conn *c, struct slice key, unsigned node, struct slice bytes,
     const struct forward_how *how)
 {
-	const bool pushes = resp_is_push(how->reply_to.op), has_token = pushes || follows_push(c, how);
+	const bool pushes = resp_is_push(how->reply_to.op),
+		   has_token = pushes || follows_push(c, how);
 	char origin[ORIGIN_MAX];
 	size_t origin_len = origin_write(c, origin), size;
 	struct command_request *r;

@@ -81,19 +81,26 @@ forward_release(struct forward *f)
 	pool_release(&f->conn->worker->pool, (char *)f, f->capacity);
 }
 
+static void
+delay_begin(struct forward *f)
+{
+	struct forward_worker *fw = part_of(f);
+
+	f->born = fw->ticks;
+	f->is_delaying = true;
+	TAILQ_INSERT_TAIL(&fw->delaying, f, delay);
+}
+
 void
 forward_enlist(struct forward *f)
 {
-	struct forward_worker *fw = part_of(f);
 	const struct forward *before = LIST_FIRST(&f->conn->forwards);
 
 	ASSERT(f->state == FORWARD_IDLE && !f->is_delaying);
 	f->follows_write = before != NULL && (!before->reads || before->follows_write);
 	f->pipeline = before != NULL ? before->pipeline : 0;
-	f->born = fw->ticks;
-	f->is_delaying = true;
 	LIST_INSERT_HEAD(&f->conn->forwards, f, entry);
-	TAILQ_INSERT_TAIL(&fw->delaying, f, delay);
+	delay_begin(f);
 }
 
 void *
@@ -151,6 +158,11 @@ forward_end_delays(struct worker *w)
 
 	while ((f = TAILQ_FIRST(&fw->delaying)) != NULL && f->born != fw->ticks) {
 		delay_end(f);
+		/* Its blocker is in front of it. Otherwise each push of a chain would cost a packet. */
+		if (f->is_push && f->blocker != NULL) {
+			delay_begin(f);
+			continue;
+		}
 		if (f->slot != NULL)
 			outq_slot_flush_now(f->slot);
 		worker_queue_turn(w, f->conn);

@@ -438,8 +438,7 @@ resp_run(struct conn *c, const struct command_call *call)
 		conn_close(c, CONN_NORMAL);
 		return false;
 	}
-	if (!LIST_EMPTY(&c->forwards) && resp_is_push(call->cmd->op) &&
-	    push_stays(c, call))
+	if (!LIST_EMPTY(&c->forwards) && resp_is_push(call->cmd->op) && push_stays(c, call))
 		return false;
 	if (unlikely(c->session->tracker != NULL))
 		return tracking_run(c, call, run_or_mute);

@@ -11,6 +11,8 @@ static void
 begin(enum ring_kind kind)
 {
 	t = talk_new_on_ring(NODES, 0, kind);
+	for (unsigned i = 0; i < 10; i++)
+		talk_turn(t);
 }
 
 static void
@@ -88,7 +90,8 @@ Test(pushes, wait_for_data_of_any_type_on_a_paused_node)
 	begin(RING_NATIVE);
 	s = talk_client(t, A);
 	for (unsigned i = 0; i < 2 * WRITES * WRITES; i++) {
-		const struct write *first = &writes[i % WRITES], *push = &writes[i / WRITES % WRITES];
+		const struct write *first = &writes[i % WRITES],
+				   *push = &writes[i / WRITES % WRITES];
 		char prefix[16], data[64], queue[64];
 
 		if (!push->is_push)
@@ -117,8 +120,8 @@ Test(pushes, a_push_that_needs_several_frames_waits_too)
 	t->ns.nodes[B].stands = true;
 	talk_ask(s, "RPUSH %s v", talk_key_of(t, B, "data", data));
 	talk_send_words(s,
-	    (struct slice[]){SLICE_LITERAL("LPUSH"), slice_of_string(talk_key_of(t, C, "queue", queue)),
-		slice_of(value, sizeof(value))},
+	    (struct slice[]){SLICE_LITERAL("LPUSH"),
+		slice_of_string(talk_key_of(t, C, "queue", queue)), slice_of(value, sizeof(value))},
 	    3);
 	turns(50);
 	cr_assert(!exists(queue));
@@ -172,6 +175,31 @@ Test(pushes, a_push_that_has_waited_runs_once_and_keeps_its_mute)
 	end();
 }
 
+/* Each round trip releases one reply. They leave once a tick, however long the pipeline takes. */
+Test(pushes, the_replies_of_a_long_pipeline_share_packets)
+{
+	enum { LENGTH = 30, TURNS_PER_TICK = 20 };
+	char keys[NODES][64];
+	unsigned packets = 0;
+	struct speaker *s;
+
+	begin(RING_NATIVE);
+	s = talk_client(t, A);
+	for (unsigned i = 0; i < LENGTH; i++)
+		talk_ask(s, "ZADD %s 1 %u", talk_key_of(t, B + i % 2, "k", keys[B + i % 2]), i);
+	for (unsigned i = 0; s->received.len < LENGTH * strlen(":1\r\n"); i++) {
+		const size_t before = s->received.len;
+
+		cr_assert(i < TALK_TURNS);
+		nodes_turn(&t->ns, i % TURNS_PER_TICK == 0);
+		if (conn_want(s->c) & CONN_WANT_OUTPUT)
+			(void)machine_take(s->c, &s->received, SIZE_MAX);
+		packets += s->received.len != before;
+	}
+	cr_assert(packets > 1 && packets < LENGTH / 2, "%u packets", packets);
+	end();
+}
+
 /* Finds a key of B whose primary in NEXT is TO. */
 static void
 find_key(const struct topology *next, unsigned to, char key[64])
@@ -183,8 +211,7 @@ find_key(const struct topology *next, unsigned to, char key[64])
 		cr_assert(n < 1000);
 		(void)snprintf(prefix, sizeof(prefix), "%u:", n++);
 		(void)talk_key_of(t, B, prefix, key);
-	} while (
-	    ring_owner(topology_ring(next), topology_point(next, slice_of_string(key))) != to);
+	} while (ring_owner(topology_ring(next), topology_point(next, slice_of_string(key))) != to);
 }
 
 /* B refuses the data, and would accept the push. The EXPIRE must not make the push fail. */
