@@ -37,7 +37,7 @@ exists(const char *key)
 		const struct store_key k = store_key(st, key, strlen(key));
 		struct store_view view;
 
-		if (store_read_begin(st, &k, STORE_READ_META, &view))
+		if (store_read_begin(st, &k, STORE_READ_ANY, &view))
 			return store_read_end(st, &view);
 	}
 	return false;
@@ -105,6 +105,7 @@ Test(pushes, wait_for_data_of_any_type_on_a_paused_node)
 		t->ns.nodes[B].stands = false;
 		HEAR(s, first->reply);
 		HEAR(s, push->reply);
+		cr_assert(exists(queue));
 	}
 	end();
 }
