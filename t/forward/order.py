@@ -4,6 +4,7 @@
     order.py [--rounds N] [--defaults 1] [--only NAME] [--seed N]
 
 Each node has a client for each protocol, which sends random pipelines on its own keys. Every value has a serial number.
+A further client checks that pushes to different keys keep their order.
 """
 
 import contextlib
@@ -156,15 +157,18 @@ class Client(threading.Thread):
                 self.wrong.append("%s at port %d read %s, expected %s" % (self.protocol.__name__, self.port, found, wanted))
         self.pipelines += 1
 
-    def run(self):
+    def converse(self):
         """A write that has failed may still take effect, so each connection has new keys."""
+        p = self.protocol(self.port)
+        model = {b"order:%d" % next(SERIALS): None for _ in range(KEYS)}
+        with p.c:
+            while not self.ending:
+                self.pipeline(p, model)
+
+    def run(self):
         while not self.ending:
             try:
-                p = self.protocol(self.port)
-                model = {b"order:%d" % next(SERIALS): None for _ in range(KEYS)}
-                with p.c:
-                    while not self.ending:
-                        self.pipeline(p, model)
+                self.converse()
             except Refused as error:
                 self.errors.append(str(error))
             except (EOFError, ConnectionError):
@@ -172,6 +176,31 @@ class Client(threading.Thread):
             except Exception as error:
                 self.wrong.append(repr(error))
                 return
+
+
+class Jobs(Client):
+    """Pipelines pushes to new keys, and looks for them on a second connection, the last one first."""
+
+    def __init__(self, port):
+        super().__init__(Redis, port, 0, False)
+
+    def pipeline(self, producer, consumer):
+        keys = ["job:%d" % next(SERIALS) for _ in range(12)]
+        for key in keys:
+            producer.send("RPUSH", key, "x")
+            producer.send("EXPIRE", key, 60)
+        found = [consumer.call("LLEN", key) for key in reversed(keys)]
+        replies = [producer.read() for _ in keys + keys]
+        if errors := [reply for reply in found + replies if isinstance(reply, resp.Error)]:
+            raise Refused(errors[0])
+        if found != sorted(found) or set(replies) != {1}:
+            self.wrong.append("pushes at port %d: found %s, replies %s" % (self.port, found, replies))
+        self.pipelines += 1
+
+    def converse(self):
+        with resp.Resp(self.port) as producer, resp.Resp(self.port) as consumer:
+            while not self.ending:
+                self.pipeline(producer, consumer)
 
 
 def wait_progress(clients):
@@ -182,6 +211,7 @@ def wait_progress(clients):
 @contextlib.contextmanager
 def pipelining(nodes, chance, noreply=True):
     clients = [Client(protocol, node.port, chance.random(), noreply) for node in nodes for protocol in (Text, Meta, Binary, Redis)]
+    clients += [Jobs(node.port) for node in nodes]
     for c in clients:
         c.start()
     try:
