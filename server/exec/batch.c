@@ -59,6 +59,7 @@ static void
 batch_parse(struct conn *c, struct slice input, struct batch *batch)
 {
 	struct worker *w = c->worker;
+	const bool forwards = c->links_written != 0;
 	unsigned n = 0, keys = 0;
 	size_t at = 0;
 
@@ -82,12 +83,12 @@ batch_parse(struct conn *c, struct slice input, struct batch *batch)
 		if (likely(flags & (CMD_KEY | CMD_KEYS)))
 			key_set(&w->keys[keys++], cmd->key);
 		if (unlikely(ends_batch(c, cmd, flags)) ||
-		    (unlikely(c->links_written != 0) && n >= PUSHES_BATCH && resp_is_push(cmd->op)))
+		    (unlikely(forwards) && n >= PUSHES_BATCH && resp_is_push(cmd->op)))
 			break;
 	}
 	w->batched = batch->count = n;
 	store_prepare(w->store, w->keys, keys);
-	if (unlikely(c->links_written != 0))
+	if (unlikely(forwards))
 		command_prepare_routes(w, w->keys, keys);
 }
 

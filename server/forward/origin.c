@@ -8,7 +8,6 @@
 #include "server/core/protocol.h"
 #include "server/link/link.h"
 
-#define ORIGIN_HEAD 3u
 #define HAS_DIALECT 128u
 #define HAS_TOKEN   64u
 #define TOKEN_SIZE  4u
@@ -78,18 +77,13 @@ origin_flags(const struct conn *c, const struct link *l, size_t len, struct slic
 }
 
 bool
-origin_read(uint8_t flags, struct slice *body, struct origin *origin)
+origin_read_whole(struct slice *body, struct origin *origin)
 {
 	const unsigned char *p = (const unsigned char *)body->ptr;
 	unsigned protocol;
 	size_t len;
 
-	origin->dialect = 0;
 	origin->token = 0;
-	origin->protocol = (enum protocol)(PROTOCOL_FIRST + (flags & FORWARD_FLAG_PROTOCOL));
-	origin->user.name.len = 0;
-	if (likely(!(flags & FORWARD_FLAG_ORIGIN)))
-		return true;
 	if (body->len < ORIGIN_HEAD)
 		return false;
 	len = ORIGIN_HEAD + p[2] + (p[0] & HAS_DIALECT ? 1u : 0u);

@@ -31,7 +31,8 @@ struct link;
 
 enum { FORWARD_FLAG_PROTOCOL = 1, FORWARD_FLAG_ORIGIN = 128 };
 
-#define ORIGIN_MAX (8u + USER_TEXT_MAX)
+#define ORIGIN_HEAD 3u
+#define ORIGIN_MAX  (8u + USER_TEXT_MAX)
 
 struct origin {
 	enum protocol protocol;
@@ -67,7 +68,27 @@ uint8_t origin_dialect(const char *bytes, size_t len);
 /* Whether the peer at L can execute the commands of C. */
 bool origin_is_known(const struct conn *c, const struct link *l);
 
+/* origin_read for a frame with FORWARD_FLAG_ORIGIN. */
+bool origin_read_whole(struct slice *body, struct origin *origin);
+
 /* Takes the origin off the front of *BODY. False if it is malformed. */
-bool origin_read(uint8_t flags, struct slice *body, struct origin *origin);
+static inline bool
+origin_read(uint8_t flags, struct slice *body, struct origin *origin)
+{
+	const unsigned char *p = (const unsigned char *)body->ptr;
+	unsigned protocol = flags & FORWARD_FLAG_PROTOCOL;
+
+	if (flags & FORWARD_FLAG_ORIGIN) {
+		if (body->len < ORIGIN_HEAD || p[0] >= PROTOCOLS - PROTOCOL_FIRST || p[2] != 0)
+			return origin_read_whole(body, origin);
+		protocol = p[0];
+		slice_advance(body, ORIGIN_HEAD);
+	}
+	origin->protocol = (enum protocol)(PROTOCOL_FIRST + protocol);
+	origin->dialect = 0;
+	origin->token = 0;
+	origin->user.name.len = 0;
+	return true;
+}
 
 #endif
