@@ -296,16 +296,18 @@ donor_for_limit(struct store *st)
 {
 	struct slab_class *nobody = &st->classes[0];
 	const uint32_t spare = donor_with_spare(st, nobody);
+	const bool is_above = load_relaxed(&st->pages_held) > load_relaxed(&st->pages_limit);
 	uint32_t from;
 
 	/* Strays are about to leave as many pages as they have taken from the reserve. */
 	for (unsigned slot = 0; slot < slots_made(st); slot++)
-		if (strays_are_unsorted(&st->slots[slot]) &&
-		    load_relaxed(&st->pages_held) <= load_relaxed(&st->pages_limit))
+		if (strays_are_unsorted(&st->slots[slot]) && !is_above)
 			return spare;
-	/* A class that has just got a page because it needed one keeps it long enough to use it. */
+	/* A class that has just got a page because it needed one keeps it long enough to use it. But
+	 * under a lower limit, spare pages are what evictions have freed, often in other classes than
+	 * the victims': those of their heads and last pieces. */
 	if (spare != 0 &&
-	    (load_relaxed(&st->strays.left_room) ||
+	    (is_above || load_relaxed(&st->strays.left_room) ||
 		load_relaxed(&st->classes[spare].gained) != load_relaxed(&st->now)))
 		return spare;
 	if (!store_has_pools(st) && (from = policy_donor(st, nobody)) != 0)
