@@ -85,6 +85,7 @@ EXTRA_DIST += \
 	bench/redis bench/jobs.py bench/bullmq_load.js \
 	bench/setups.py \
 	bench/slot_client.py bench/slot_clusters.py bench/slot_cost.py \
+	bench/strings \
 	bench/structures \
 	bench/memory bench/sweep.py \
 	bench/scaling
