@@ -20,6 +20,9 @@ slab_libslab_a_SOURCES = \
 	slab/keylock.c slab/keylock.h \
 	slab/keyspace.h \
 	slab/large.c slab/large.h \
+	slab/presence.c slab/presence.h slab/database_scan.h \
+	slab/seek.c slab/seek.h \
+	slab/string_grow.c slab/string_grow.h \
 	slab/loan.h \
 	slab/look.h \
 	slab/maintenance.c slab/maintenance.h \

@@ -3,9 +3,11 @@
 #include "slab/compress/value.h"
 #include "slab/index.h"
 #include "slab/keyspace.h"
+#include "slab/presence.h"
 #include "slab/queue.h"
 #include "slab/release.h"
 #include "slab/sampled.h"
+#include "slab/seek.h"
 #include "slab/stash.h"
 #include "slab/tree/node.h"
 
@@ -48,7 +50,9 @@ check_pieces(struct store *st, uint32_t ref)
 		struct piece *piece = piece_at(st, p);
 
 		ASSERT(piece->nkey == 0 && piece->kind == CHUNK_PIECE && piece->owner == ref);
-		ASSERT(piece->prev == prev);
+		ASSERT(piece->prev == prev && size % piece_capacity(st) == 0);
+		ASSERT(piece->number == (uint16_t)(size / piece_capacity(st)));
+		ASSERT(seek_piece(st, item_at(st, ref), size) == p);
 		ASSERT(PIECE_HEADER + piece->used <= st->classes[ref_class(st, p)].chunk_size);
 		size += piece->used;
 		prev = p;
@@ -164,6 +168,7 @@ check_bucket(struct store *st, const struct bucket *b, uint32_t n, struct census
 		ASSERT(
 		    bucket_number(item_key(st, item_at(st, b->refs[i])).hash, st->nbuckets) == n);
 		ASSERT(queue_holds(st, b->refs[i]));
+		ASSERT(presence_covers(st, n, item_at(st, b->refs[i])));
 		census_add(census, item_at(st, b->refs[i]));
 	}
 	return items;

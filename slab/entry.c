@@ -13,6 +13,7 @@
 #include "slab/large.h"
 #include "slab/observe.h"
 #include "slab/patch.h"
+#include "slab/presence.h"
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/release.h"
@@ -470,7 +471,7 @@ entry_index(struct store_entry *entry, uint32_t ref)
 		return true;
 	}
 	entry->slot = NULL;
-	stripe_note_database(entry->view.stripe, entry->key);
+	presence_note(entry->store, entry->view.stripe, entry->key);
 	return index_insert(entry->store, entry->key->hash, ref);
 }
 

@@ -21,6 +21,8 @@
 #include "slab/seqno.h"
 #include "slab/thread.h"
 
+#define SMALL_PART 64 /* a small database has less than this part of the keys */
+
 #define SLOT_BITS   16u
 #define MARKS_MOST  (4 * STORE_FLUSH_MARKS_MAX) /* peers' marks can exceed the clients' limit */
 #define MARGIN_MAX  (UINT64_C(1) << 22)         /* see flush_with_writers */
@@ -226,6 +228,15 @@ make_pages_due(struct store *st) REQUIRES(st->marks->lock)
 		store_relaxed(&st->classes[id].earliest, 1u);
 }
 
+/* The sweep skips most of the index for a small database, and so is done long before that walk. */
+static bool
+is_small(const struct store *st, unsigned database)
+{
+	const int64_t keys = (int64_t)thread_keyspace(st, database).keys;
+
+	return keys * SMALL_PART < (int64_t)(load_relaxed(&st->items) - thread_copies(st));
+}
+
 static void
 activate(struct store *st, struct flush_mark *m, uint64_t seqno) REQUIRES(st->marks->lock)
 {
@@ -244,7 +255,8 @@ activate(struct store *st, struct flush_mark *m, uint64_t seqno) REQUIRES(st->ma
 	if (all->first_active == NULL)
 		(void)maintenance_wake(st);
 	move_to_end(all, m);
-	make_pages_due(st);
+	if (!is_small(st, m->database))
+		make_pages_due(st);
 }
 
 /* M is the present mark for the same prefix, or NULL. */

@@ -25,6 +25,7 @@
 #include "slab/class.h"
 #include "slab/hot.h"
 #include "slab/maintenance.h"
+#include "slab/presence.h"
 
 #define STRIPES_PER_THREAD 64u
 #define CHAIN_MAX          64 /* buckets; a reader that passes more follows stale links */
@@ -262,6 +263,14 @@ index_prefetch_items(const struct store *st, uint32_t number)
 	}
 }
 
+/* Gets the memory for a table of so many BUCKETS. */
+static bool
+table_grow(struct store *st, uint64_t buckets)
+{
+	return reserve_grow(&st->table, buckets * sizeof(struct bucket)) &&
+	    reserve_grow(&st->presence, presence_bytes(buckets));
+}
+
 /* Adds one bucket and moves its items there, from the bucket that it splits. */
 static bool
 index_split(struct store *st) REQUIRES(st->grow_lock)
@@ -272,13 +281,15 @@ index_split(struct store *st) REQUIRES(st->grow_lock)
 	bool done;
 
 	ASSERT(lock_is_held(&st->grow_lock) && from < to);
-	if (!reserve_grow(&st->table, ((size_t)to + 1) * sizeof(struct bucket)))
+	if (to % PRESENCE_GROUP == 0 && !table_grow(st, (uint64_t)to + PRESENCE_GROUP))
 		return false;
 	stripe_lock(s);
 	stripe_change(s);
 	done = chain_move(st, &st->buckets[from], &st->buckets[to], to, to + 1);
 	if (done) {
+		presence_review(st, to, from);
 		store_release(&st->nbuckets, to + 1);
+		presence_review(st, from, from);
 	} else {
 		/* There is no memory for an overflow bucket: the items go back to the slots that
 		 * they have just left. */
@@ -326,11 +337,11 @@ void
 store_expect(struct store *st, uint64_t items)
 {
 	const uint64_t most = ((uint64_t)st->pages_limit << st->page_shift) / HEAD_MIN;
-	const uint64_t buckets = (items < most ? items : most) / INDEX_LOAD;
+	const uint64_t buckets =
+	    (items < most ? items : most) / INDEX_LOAD / PRESENCE_GROUP * PRESENCE_GROUP;
 
 	ASSERT(load_relaxed(&st->items) == 0);
-	if (buckets > st->nbuckets && buckets <= 1u << 31 &&
-	    reserve_grow(&st->table, buckets * sizeof(struct bucket)))
+	if (buckets > st->nbuckets && buckets <= 1u << 31 && table_grow(st, buckets))
 		st->nbuckets = (uint32_t)buckets;
 }
 
@@ -374,9 +385,11 @@ index_init(struct store *st)
 	if (error == 0)
 		error = reserve_init(
 		    &st->overflow, (most / 2 + 1) * sizeof(struct bucket), -1, store_thrifty(st));
+	if (error == 0)
+		error = reserve_init(&st->presence, presence_bytes(most), -1, true);
 	if (error != 0)
 		return error;
-	if (!reserve_grow(&st->table, buckets * sizeof(struct bucket)))
+	if (!table_grow(st, buckets))
 		return -ENOMEM;
 	/* A table that begins large is not prefaulted: it may be far more than the store ever uses. */
 	if (buckets * sizeof(struct bucket) > PREFAULT)
@@ -407,5 +420,6 @@ index_fini(struct store *st)
 {
 	reserve_fini(&st->table);
 	reserve_fini(&st->overflow);
+	reserve_fini(&st->presence);
 	free(st->stripes);
 }

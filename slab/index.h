@@ -47,20 +47,13 @@ struct note_table {
 struct stripe {
 	struct lock lock;
 	uint32_t sequence;
-	uint32_t databases; /* a bit for each database from 1 on that it may have; see sweep.c */
+	uint16_t databases; /* a bit for each database from 1 on that it may have; see sweep.c */
+	uint16_t foreign;   /* buckets marked as without database 0; stays at its maximum */
 	uint32_t held;      /* atomic: 1 while LOCKS is not empty, else 0 */
 	uint32_t noted;     /* keys in all three tables */
 	struct note_table locks, interests;
 	struct note_table *holds; /* atomic; NULL while it would be empty */
 } __attribute__((aligned(CACHE_LINE)));
-
-/* Notes that S, which is locked, has an item under KEY from now on. */
-static inline void
-stripe_note_database(struct stripe *s, const struct store_key *key)
-{
-	if (unlikely(key->data[0] == KEY_MAGIC[0]))
-		s->databases |= 1u << key_name_db(slice_of(key->data, key->len));
-}
 
 /* A place in the index. */
 struct slot {

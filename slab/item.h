@@ -29,7 +29,7 @@
  *
  *	 0        8     12     16     20 21 22   24    26    28     32
  *	 +--------+------+------+------+--+--+-----+-----+-----+------+------+
- *	 |   -    | next |owner | used | 0| -|  1  |  -  |  -  | prev | data |
+ *	 |   -    | next |owner | used | 0| -|  1  |  -  | no. | prev | data |
  *	 |   -    | next |  -   |  -   | 0| -|  0  |  -  |     |      |      |
  *	 +--------+------+------+------+--+--+-----+-----+-----+------+------+
  *
@@ -41,8 +41,8 @@
  * - Any reader writes heat and atime, without a lock, and even a moment after the chunk was freed.
  *   So pieces and free chunks leave those bytes alone, and a page is cut anew only after a grace
  *   period.
- * - The size of a linked structure (vlen, or tree_bytes) changes under both locks. So do the
- *   size and the last piece of a large string that nobody has pinned (string_restore.c).
+ * - The size of a linked structure (vlen, or tree_bytes) changes under its stripe. So do the
+ *   size and the last piece of a string that nobody has pinned (string_grow.c).
  *   The home of a tree changes under its stripe and the class that it leaves.
  * - All other fields stay as they are while the item is linked.
  *
@@ -96,7 +96,8 @@ struct piece {
 	uint8_t unused_heat;
 	uint16_t kind; /* CHUNK_FREE or CHUNK_PIECE */
 	uint16_t unused_atime;
-	uint32_t prev; /* the piece before this one; 0 = this is the first */
+	uint16_t number; /* the low bits of its place in the value, from 0; see seek.h */
+	uint32_t prev;   /* the piece before this one; 0 = this is the first */
 	char data[];
 };
 

@@ -9,9 +9,9 @@
 #include "base/progress.h"
 #include "slab/evict.h"
 #include "slab/index.h"
-#include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
+#include "slab/seek.h"
 #include "slab/thread.h"
 
 uint64_t
@@ -65,7 +65,7 @@ static uint32_t
 piece_new(struct store *st, struct store_pending *pending)
 {
 	uint32_t rest = pending->size - pending->written;
-	uint32_t most = st->chunk_max - PIECE_HEADER;
+	uint32_t most = piece_capacity(st);
 	uint32_t size = PIECE_HEADER + (rest < most ? rest : most);
 	uint32_t ref = chunk_alloc(st, quota_class(st, ref_slot(st, pending->ref), size), pending);
 	struct piece *piece;
@@ -79,6 +79,7 @@ piece_new(struct store *st, struct store_pending *pending)
 	store_relaxed(&piece->next, 0u);
 	store_relaxed(&piece->prev, pending->tail);
 	store_relaxed(&piece->used, 0u);
+	store_relaxed(&piece->number, (uint16_t)(pending->written / most));
 	store_relaxed(&piece->owner, pending->ref);
 	store_release(&piece->kind, (uint16_t)CHUNK_PIECE);
 	if (pending->tail == 0)
@@ -97,7 +98,7 @@ piece_room(const struct store *st, const struct store_pending *pending)
 {
 	if (pending->tail == 0)
 		return 0;
-	return st->chunk_max - PIECE_HEADER - piece_at(st, pending->tail)->used;
+	return piece_capacity(st) - piece_at(st, pending->tail)->used;
 }
 
 enum store_result
@@ -125,50 +126,25 @@ pieces_write(struct store *st, struct store_pending *pending, const char *data, 
 	return STORE_OK;
 }
 
-/* Returns the place that has the reference of the last piece of IT. */
-static uint32_t *
-link_to_last(const struct store *st, struct item *it)
-{
-	uint32_t *link = &item_aux(it)->piece;
-
-	while (load_relaxed(&piece_at(st, *link)->next) != 0)
-		link = &piece_at(st, *link)->next;
-	return link;
-}
-
-enum store_result
-pieces_copy_last(struct store *st, struct store_pending *pending, struct item *it)
-{
-	const struct piece *last = piece_at(st, *link_to_last(st, it));
-
-	ASSERT(pending->written == 0 && pending->size >= item_aux(it)->size);
-	pending->written = item_aux(it)->size - last->used;
-	return pieces_write(st, pending, last->data, last->used);
-}
-
 void
-pieces_swap_last(struct store_entry *entry, struct store_pending *pending)
+pieces_swap_last(struct store *st, uint32_t owner, struct store_pending *pending)
 {
-	struct store *st = entry->store;
-	struct item *it = entry->view.item;
-	struct slab_class *c = queue_class(st, it);
-	uint32_t *link = link_to_last(st, it), *other = &item_aux(item_at(st, pending->ref))->piece;
-	const uint32_t last = *link, first = *other, growth = pending->size - entry->view.size;
+	struct aux *aux = item_aux(item_at(st, owner));
+	struct aux *other = item_aux(item_at(st, pending->ref));
+	const uint32_t last = seek_piece(st, item_at(st, owner), aux->size - 1);
+	const uint32_t first = other->piece;
+	struct piece *from = piece_at(st, last), *to = piece_at(st, first);
 
-	ASSERT(store_entry_may_patch(entry) && pending->written == pending->size);
-	stripe_change(entry->view.stripe);
+	ASSERT(to->number == from->number && to->used >= from->used);
+	chunk_write(to->data, from->data, from->used);
 	for (uint32_t p = first; p != 0; p = load_relaxed(&piece_at(st, p)->next))
-		store_relaxed(&piece_at(st, p)->owner, entry->view.ref);
-	store_relaxed(&piece_at(st, first)->prev, load_relaxed(&piece_at(st, last)->prev));
-	store_relaxed(&piece_at(st, last)->prev, 0u);
-	store_relaxed(&piece_at(st, last)->owner, pending->ref);
-	store_relaxed(other, last);
-	lock_take(&c->lock);
-	store_relaxed(link, first);
-	store_relaxed(&item_aux(it)->size, pending->size);
-	lock_release(&c->lock);
-	entry->view.size = pending->size;
-	thread_count_growth(st, c->id, item_is_copy(it), growth);
+		store_relaxed(&piece_at(st, p)->owner, owner);
+	store_relaxed(&to->prev, from->prev);
+	store_relaxed(from->prev == 0 ? &aux->piece : &piece_at(st, from->prev)->next, first);
+	seek_forget(st, last);
+	store_relaxed(&from->prev, 0u);
+	store_relaxed(&from->owner, pending->ref);
+	store_relaxed(&other->piece, last);
 }
 
 unsigned
@@ -180,6 +156,7 @@ pieces_free(struct store *st, uint32_t *first, unsigned most)
 	for (; *first != 0 && n < most; n++) {
 		uint32_t next = load_relaxed(&piece_at(st, *first)->next);
 
+		seek_forget(st, *first);
 		chunk_free(st, *first);
 		*first = next;
 	}

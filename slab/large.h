@@ -13,12 +13,9 @@ bool pieces_admit(struct store *st, const struct store_key *key, size_t size);
 enum store_result pieces_write(
     struct store *st, struct store_pending *pending, const char *data, size_t n);
 
-/* These two let a linked string grow at its end. The first begins PENDING, which is large and still
- * empty, at the last piece of the pinned IT. When PENDING is complete, the second exchanges its pieces
- * for that piece of the item of ENTRY, which is not pinned any more. */
-enum store_result pieces_copy_last(
-    struct store *st, struct store_pending *pending, struct item *it);
-void pieces_swap_last(struct store_entry *entry, struct store_pending *pending);
+/* Exchanges the last piece of the string OWNER for the pieces of PENDING, the first of which gets its
+ * bytes. The caller holds the stripe, and nobody has a pin. */
+void pieces_swap_last(struct store *st, uint32_t owner, struct store_pending *pending);
 
 /* Frees up to MOST pieces, from *FIRST on, and returns how many; *FIRST is then the first of the
  * rest, 0 = there is none. The pieces are the caller's alone, and it holds no stripe. */

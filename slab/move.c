@@ -65,7 +65,7 @@ tail_page(const struct store *st, const struct slab_class *c) REQUIRES(c->lock)
 	uint32_t ref = c->small.tail != 0 ? c->small.tail : c->main.tail;
 
 	if (ref != 0 && item_is_large(item_at(st, ref)))
-		ref = item_aux(item_at(st, ref))->piece;
+		ref = load_relaxed(&item_aux(item_at(st, ref))->piece);
 	return ref == 0 || ref_class(st, ref) != c->id ? NONE : ref_page(st, ref);
 }
 

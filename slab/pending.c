@@ -8,13 +8,6 @@
 #include "slab/ref.h"
 #include "slab/release.h"
 
-static bool
-too_large(const struct store *st, const struct store_key *key, const struct store_head *head)
-{
-	return key->len + head->size + st->options.item_overhead + (head->flags != 0 ? 4 : 0) >
-	    st->options.item_size_max;
-}
-
 /* The first value of the hit counter. That of LFU begins where chance comes in, else a new item
  * would always be the next to go. */
 static uint8_t
@@ -69,7 +62,7 @@ store_alloc(struct store *st, struct store_pending *pending, const struct store_
 
 	ASSERT(key->len > 0 && key->len <= STORE_KEY_MAX);
 	*pending = (struct store_pending){.size = (uint32_t)head->size};
-	if (too_large(st, key, head))
+	if (item_is_too_large(st, key, head))
 		return STORE_TOO_LARGE;
 	if (head->size < VLEN_LARGE &&
 	    value_offset(key->len, ext_size, (uint32_t)head->size) + head->size <= st->chunk_max)
@@ -108,7 +101,7 @@ store_offer(struct store *st, struct store_pending *pending, const struct store_
 	pending->held = 0;
 	pending->offer = value;
 	pending->head = *head;
-	return too_large(st, key, head) ? STORE_TOO_LARGE : STORE_OK;
+	return item_is_too_large(st, key, head) ? STORE_TOO_LARGE : STORE_OK;
 }
 
 enum store_result

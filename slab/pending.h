@@ -5,6 +5,14 @@
 
 #include "slab/state.h"
 
+static inline bool
+item_is_too_large(
+    const struct store *st, const struct store_key *key, const struct store_head *head)
+{
+	return key->len + head->size + st->options.item_overhead + (head->flags != 0 ? 4 : 0) >
+	    st->options.item_size_max;
+}
+
 /* Makes the fresh chunk of PENDING an item with the bits EXT, the length field VLEN and no expiry. */
 void item_init_ext(struct store *st, const struct store_pending *pending,
     const struct store_key *key, unsigned ext, uint32_t vlen);

@@ -3,7 +3,9 @@
 #include "slab/compress/value.h"
 #include "slab/index.h"
 #include "slab/keyspace.h"
+#include "slab/presence.h"
 #include "slab/queue.h"
+#include "slab/seek.h"
 #include "slab/tree/node.h"
 #include "slab/unlink.h"
 
@@ -43,9 +45,11 @@ pieces_reach(const struct store *st, uint64_t *reached, uint32_t ref)
 
 	for (uint32_t p = item_aux(item_at(st, ref))->piece; p != 0; p = piece_at(st, p)->next) {
 		if (!chunk_reach(st, reached, p) || piece_at(st, p)->owner != ref ||
-		    piece_at(st, p)->prev != prev ||
+		    piece_at(st, p)->prev != prev || size % piece_capacity(st) != 0 ||
 		    piece_at(st, p)->used > st->classes[ref_class(st, p)].chunk_size - PIECE_HEADER)
 			return false;
+		/* Earlier releases do not number the pieces. */
+		piece_at(st, p)->number = (uint16_t)(size / piece_capacity(st));
 		size += piece_at(st, p)->used;
 		prev = p;
 	}
@@ -77,7 +81,7 @@ item_index(struct store *st, uint32_t ref)
 
 	stripe_lock(s);
 	stripe_change(s);
-	stripe_note_database(s, &key);
+	presence_note(st, s, &key);
 	done = index_insert(st, key.hash, ref);
 	stripe_unlock(s);
 	return done;

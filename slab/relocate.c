@@ -6,6 +6,7 @@
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/release.h"
+#include "slab/seek.h"
 #include "slab/thread.h"
 #include "slab/tree/due.h"
 #include "slab/tree/node.h"
@@ -59,6 +60,8 @@ item_transfer(struct store *st, uint32_t ref, uint32_t copy, struct slot slot, b
 		(void)sub_relaxed(&item_aux(it)->references, 1);
 	else if (item_is_large(it))
 		pieces_own(st, it, copy);
+	if (item_is_large(it))
+		seek_forget_all(st, ref);
 	item_copy(new, copy, it);
 	thread_count_bytes(st, queue_class_id(st, it), -item_asks(it));
 	thread_count_bytes(st, queue_class_id(st, new), item_asks(new));
@@ -174,6 +177,7 @@ piece_copy(struct piece *to, const struct piece *from)
 	store_relaxed(&to->next, load_relaxed(&from->next));
 	store_relaxed(&to->prev, load_relaxed(&from->prev));
 	store_relaxed(&to->owner, load_relaxed(&from->owner));
+	store_relaxed(&to->number, load_relaxed(&from->number));
 	store_relaxed(&to->used, load_relaxed(&from->used));
 	chunk_write(to->data, from->data, from->used);
 	thread_worked += from->used / WORK_COPY;
@@ -210,6 +214,7 @@ piece_replace(struct store *st, uint32_t owner, uint32_t ref, uint32_t copy)
 	link = prev == 0 ? &item_aux(it)->piece : &piece_at(st, prev)->next;
 	ASSERT(load_relaxed(link) == ref);
 	piece_copy(piece_at(st, copy), piece);
+	seek_forget(st, ref);
 	store_relaxed(&piece->owner, 0u);
 	store_relaxed(link, copy);
 	if (next != 0)

@@ -14,6 +14,7 @@
 #include "slab/quota/slot.h"
 #include "slab/restart.h"
 #include "slab/sampled.h"
+#include "slab/seek.h"
 #include "slab/seqno.h"
 #include "slab/thread.h"
 
@@ -213,6 +214,8 @@ parts_init(struct store *st, const char **error)
 	if (result == 0)
 		result = index_init(st);
 	if (result == 0)
+		result = seek_init(st);
+	if (result == 0)
 		result = ghost_init(st, 0);
 	if (result == 0)
 		result = sampled_init(st);
@@ -294,6 +297,7 @@ store_free(struct store **stp)
 	flush_marks_fini(st);
 	sampled_fini(st);
 	ghost_fini(st);
+	seek_fini(st);
 	index_fini(st);
 	classes_fini(st);
 	quota_fini(st);

@@ -15,7 +15,7 @@
 
 #include "slab/structure.h"
 
-#define STRING_EDIT_SIZE_MIN  4096u  /* a shorter string is reported whole */
+#define STRING_EDIT_SIZE_MIN  512u   /* a shorter string is reported whole */
 #define STRING_EDIT_BYTES_MAX 65536u /* so is one with more new bytes, or if over half are new */
 #define STRING_EDIT_SPANS     64u
 #define STRING_PATCH_MAX      (1 + STRING_EDIT_SPANS * 10 + STRING_EDIT_BYTES_MAX)
@@ -30,6 +30,22 @@ struct string_edit {
 		uint32_t begin, end;
 	} spans[STRING_EDIT_SPANS + 1]; /* in order, and apart */
 };
+
+/* Adds zeros to the string of ENTRY in place, up to SIZE bytes. That begins a change as
+ * store_entry_patch does. To get memory, the call may leave ENTRY and enter it again, so anything but
+ * the size may be new. After any other result than STORE_OK nothing is changed: STORE_NOT_STORED if
+ * the string must be copied, STORE_EXISTS if the key has another size or type by now, or as
+ * store_alloc. */
+enum store_result string_grow(struct store_entry *entry, size_t size);
+
+/* Whether a write of N bytes should patch the item of ENTRY, instead of copying it. string_written
+ * ends such a write like store_entry_patched, and leaves the item with MARKS, as a new one. */
+bool string_may_write(const struct store_entry *entry, size_t n);
+void string_written(struct store_entry *entry, uint8_t marks);
+
+/* store_put of BYTES with STORE_APPEND. *SIZE is the new size, or the one that was refused. */
+enum store_result string_append(
+    struct store *st, const struct store_key *key, struct slice bytes, size_t *size);
 
 /* Compares the complete PENDING with the string under KEY. The caller holds no entry. */
 void string_edit_find(struct store *st, const struct store_key *key,

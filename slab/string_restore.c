@@ -2,18 +2,13 @@
  *
  * A patch is written in place if it can be. Otherwise the thread copies the string without the lock,
  * and links the copy if the key still has the same string.
- *
- * A log or a link can bring thousands of appends to one string at once. So a string in pieces that
- * grows at its end stays too, and only its last piece is copied.
  */
 #include "slab/concat.h"
 #include "slab/entry.h"
-#include "slab/large.h"
 #include "slab/observe.h"
-#include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/seqno.h"
-#include "slab/string_edit.h"
+#include "slab/string_grow.h"
 #include "slab/tail.h"
 #include "slab/thread.h"
 #include "slab/tree/encoding.h"
@@ -71,15 +66,21 @@ write_spans(const struct store *st, struct item *it, struct slice spans, size_t 
 
 /* Returns STORE_OK if ENTRY has the string that the edit builds on. */
 static enum store_result
-enter(const struct restore *r, struct store_entry *entry)
+check_base(const struct restore *r, const struct store_entry *entry)
 {
-	store_enter_from(
-	    r->store, r->key, entry, r->newer != NULL ? r->newer->origin : STORE_FROM_DISK);
 	return store_entry_has_string(entry) &&
 		store_view_seqno(&entry->view) == r->change->before &&
 		entry->view.size <= r->head->size
 	    ? STORE_OK
 	    : STORE_NOT_FOUND;
+}
+
+static enum store_result
+enter(const struct restore *r, struct store_entry *entry)
+{
+	store_enter_from(
+	    r->store, r->key, entry, r->newer != NULL ? r->newer->origin : STORE_FROM_DISK);
+	return check_base(r, entry);
 }
 
 /* The last question before the item changes. */
@@ -129,56 +130,52 @@ link_copy(const struct restore *r, struct store_entry *entry, struct store_pendi
 	return is_put ? STORE_OK : STORE_NO_MEMORY;
 }
 
+/* Returns STORE_NOT_STORED if the string must be copied. */
 static enum store_result
-link_tail(const struct restore *r, struct store_entry *entry, struct store_pending *tail)
+edit_in_place(const struct restore *r, struct store_entry *entry)
 {
-	if (!can_stay(r, entry) || !store_entry_may_patch(entry) ||
-	    !item_is_large(entry->view.item))
-		return STORE_BUSY;
-	if (!is_wanted(r, entry))
-		return STORE_EXISTS;
-	pieces_swap_last(entry, tail);
-	patch_in_place(r, entry);
-	return STORE_OK;
+	const bool grows = entry->view.size < r->head->size;
+	enum store_result result = STORE_OK;
+	struct store_pending room = {0};
+
+	if (!can_stay(r, entry) || (grows && r->grows_at_front))
+		return STORE_NOT_STORED;
+	if (grows) {
+		result = string_room_take(entry, r->head->size, &room);
+		if (check_base(r, entry) != STORE_OK)
+			result = STORE_NOT_FOUND;
+		else if (result == STORE_EXISTS || !can_stay(r, entry))
+			result = STORE_NOT_STORED;
+	}
+	if (result == STORE_OK && !is_wanted(r, entry))
+		result = STORE_EXISTS;
+	if (result == STORE_OK && grows)
+		string_room_use(entry, r->head->size, &room);
+	if (result == STORE_OK)
+		patch_in_place(r, entry);
+	string_room_release(r->store, &room);
+	return result;
 }
 
 /* ---------------------------------------------------------------- copies */
 
+/* Fills COPY with OLD at its new size. */
 static enum store_result
-write_zeros(struct store *st, struct store_pending *to, size_t n)
-{
-	static const char zeros[4096];
-	enum store_result result = STORE_OK;
-
-	for (size_t part; n > 0 && result == STORE_OK; n -= part) {
-		part = n < sizeof(zeros) ? n : sizeof(zeros);
-		result = store_pending_write(st, to, zeros, part);
-	}
-	return result;
-}
-
-/* Fills COPY with OLD at its new size. With *IS_TAIL, COPY begins at the last piece of OLD; that
- * becomes false unless both are in pieces, and in one pool. */
-static enum store_result
-fill(
-    const struct restore *r, const struct old_value *old, struct store_pending *copy, bool *is_tail)
+fill(const struct restore *r, const struct old_value *old, struct store_pending *copy)
 {
 	struct store *st = r->store;
 	enum store_result result = STORE_OK;
 
-	*is_tail = *is_tail && item_is_large(old->view.item) &&
-	    item_is_large(item_at(st, copy->ref)) &&
-	    ref_slot(st, old->view.ref) == ref_slot(st, copy->ref);
 	if (r->grows_at_front)
-		result = write_zeros(st, copy, copy->size - old->view.size);
+		result = pending_write_zeros(st, copy, copy->size - old->view.size);
 	if (result == STORE_OK)
-		result = *is_tail ? pieces_copy_last(st, copy, old->view.item)
-				  : old_value_write(st, copy, old);
-	return result == STORE_OK ? write_zeros(st, copy, copy->size - copy->written) : result;
+		result = old_value_write(st, copy, old);
+	return result == STORE_OK ? pending_write_zeros(st, copy, copy->size - copy->written)
+				  : result;
 }
 
 static enum store_result
-make_copy(const struct restore *r, struct store_pending *copy, bool *is_tail)
+make_copy(const struct restore *r, struct store_pending *copy)
 {
 	enum store_result result = STORE_NOT_FOUND;
 	struct old_value old;
@@ -189,26 +186,25 @@ make_copy(const struct restore *r, struct store_pending *copy, bool *is_tail)
 	if (old.seqno == r->change->before && old.view.size <= r->head->size)
 		result = store_alloc(r->store, copy, r->key, r->head);
 	if (result == STORE_OK)
-		result = fill(r, &old, copy, is_tail);
+		result = fill(r, &old, copy);
 	thread_protected = 0;
 	old_value_release(r->store, &old);
-	if (result == STORE_OK && !*is_tail)
+	if (result == STORE_OK)
 		(void)write_spans(r->store, item_at(r->store, copy->ref), r->spans, copy->size);
 	return result;
 }
 
-/* STORE_BUSY if a reader has pinned the string meanwhile, so that it cannot take a tail. */
 static __attribute__((noinline)) enum store_result
-patch_copy(const struct restore *r, bool is_tail, uint64_t *effort)
+patch_copy(const struct restore *r, uint64_t *effort)
 {
 	struct store_pending copy = {0};
-	enum store_result result = make_copy(r, &copy, &is_tail);
+	enum store_result result = make_copy(r, &copy);
 	struct store_entry entry;
 
 	if (result == STORE_OK) {
-		*effort += is_tail ? 0 : copy.size / BYTES_AN_EFFORT;
+		*effort += copy.size / BYTES_AN_EFFORT;
 		if ((result = enter(r, &entry)) == STORE_OK)
-			result = (is_tail ? link_tail : link_copy)(r, &entry, &copy);
+			result = link_copy(r, &entry, &copy);
 		store_leave(&entry);
 	}
 	store_abort(r->store, &copy);
@@ -223,7 +219,6 @@ string_edit_restore(struct store *st, const struct store_key *key,
 	struct restore r = {st, key, change, head, former, newer, false, change->edits};
 	struct store_entry entry;
 	enum store_result result;
-	bool stays, is_in_place;
 
 	if (r.spans.len > 0) {
 		r.grows_at_front = r.spans.ptr[0] == 1;
@@ -232,16 +227,8 @@ string_edit_restore(struct store *st, const struct store_key *key,
 	if (change->edits.len > STRING_PATCH_MAX || !write_spans(st, NULL, r.spans, head->size) ||
 	    (change->edits.len > 0 && (unsigned char)change->edits.ptr[0] > 1))
 		return STORE_NOT_FOUND;
-	result = enter(&r, &entry);
-	stays = result == STORE_OK && can_stay(&r, &entry);
-	is_in_place = stays && entry.view.size == head->size;
-	if (is_in_place && is_wanted(&r, &entry))
-		patch_in_place(&r, &entry);
-	else if (is_in_place)
-		result = STORE_EXISTS;
+	if ((result = enter(&r, &entry)) == STORE_OK)
+		result = edit_in_place(&r, &entry);
 	store_leave(&entry);
-	if (result != STORE_OK || is_in_place)
-		return result;
-	result = patch_copy(&r, stays && !r.grows_at_front, effort);
-	return result == STORE_BUSY ? patch_copy(&r, false, effort) : result;
+	return result == STORE_NOT_STORED ? patch_copy(&r, effort) : result;
 }

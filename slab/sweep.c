@@ -7,12 +7,12 @@
  * So a stripe whose visit began after a flush has no item of that flush when the visit ends.
  *
  * A ticket is done after one whole round from wherever the sweep stands. One round serves any number
- * of flushes. A stripe knows which databases it may have, so flushing a small database beside a
- * large one skips most of the index.
+ * of flushes. Stripes and buckets know which databases they may have (presence.h), so flushing a
+ * small database beside a large one skips most of the index.
  */
 #include "slab/expire.h"
 #include "slab/flush_marks.h"
-#include "slab/index.h"
+#include "slab/presence.h"
 #include "slab/ref.h"
 #include "slab/release.h"
 #include "slab/unlink.h"
@@ -22,6 +22,8 @@
 #define ITEM_WORK   3u
 #define UNLINK_WORK 16u
 #define HOLD_WORK   256u /* with a stripe locked */
+
+#define SKIPS_A_WORK 16u /* buckets that are passed over by their marks */
 
 #define DEAD_MAX 64u /* found in one pass over a chain */
 
@@ -87,8 +89,8 @@ find_dead(
 			if (item_flushed(st, it))
 				dead[n++] = ref;
 			else
-				stripe_note_database(
-				    s, &(struct store_key){.data = it->data, .len = it->nkey});
+				s->databases |=
+				    (uint16_t)(1u << key_name_db(slice_of(it->data, it->nkey)));
 		}
 	}
 	return n;
@@ -113,6 +115,7 @@ sweep_bucket(struct store *st, struct stripe *s, uint32_t number)
 		}
 		work += n * UNLINK_WORK;
 	} while (n == DEAD_MAX);
+	presence_review(st, number, number);
 	return work;
 }
 
@@ -124,8 +127,30 @@ begin_stripe(struct sweep *sweep, struct stripe *s, uint32_t number)
 		sweep->databases |= (uint32_t)(sweep->until[db] > sweep->visits) << db;
 	sweep->databases &= s->databases | 1u;
 	sweep->bucket = number;
-	if (sweep->databases != 0)
-		s->databases = 0;
+	s->databases &= (uint16_t)~sweep->databases;
+}
+
+/* Sweeps the next bucket of S that may have a flushed item, unless that is far. Returns the work done. */
+static unsigned
+sweep_next(struct store *st, struct stripe *s) REQUIRES(st->marks->lock)
+{
+	struct sweep *sweep = &st->marks->sweep;
+	const uint32_t stripes = stripe_count(st), nbuckets = load_acquire(&st->nbuckets);
+	const uint32_t first = sweep->bucket, far = first + HOLD_WORK * SKIPS_A_WORK * stripes;
+	const uint32_t end = far < nbuckets ? far : nbuckets;
+	unsigned work;
+
+	sweep->bucket = presence_next(st, sweep->databases, first, stripes, end);
+	work = ((sweep->bucket - first) >> __builtin_ctz(stripes)) / SKIPS_A_WORK;
+	if (sweep->bucket < end) {
+		if (sweep->bucket == first)
+			fetch_ahead(st, (uint64_t)first + stripes);
+		work += sweep_bucket(st, s, sweep->bucket);
+		sweep->bucket += stripes;
+	}
+	if (sweep->bucket >= nbuckets)
+		sweep->databases = 0;
+	return work;
 }
 
 /* Goes on in the present stripe for one hold of its lock. Returns the work done. */
@@ -133,20 +158,15 @@ static unsigned
 step(struct store *st) REQUIRES(st->marks->lock)
 {
 	struct sweep *sweep = &st->marks->sweep;
-	const uint32_t stripes = stripe_count(st), number = (uint32_t)(sweep->visits % stripes);
+	const uint32_t number = (uint32_t)(sweep->visits % stripe_count(st));
 	struct stripe *s = &st->stripes[number];
 	unsigned work = 4;
 
 	stripe_lock(s);
 	if (sweep->databases == 0)
 		begin_stripe(sweep, s, number);
-	while (sweep->databases != 0 && work < HOLD_WORK) {
-		fetch_ahead(st, (uint64_t)sweep->bucket + stripes);
-		work += sweep_bucket(st, s, sweep->bucket);
-		sweep->bucket += stripes;
-		if (sweep->bucket >= load_acquire(&st->nbuckets))
-			sweep->databases = 0;
-	}
+	while (sweep->databases != 0 && work < HOLD_WORK)
+		work += sweep_next(st, s);
 	stripe_unlock(s);
 	deferred_free(st);
 	sweep->visits += sweep->databases == 0;

@@ -7,6 +7,7 @@
 #include "slab/tail.h"
 #include "slab/compress/value.h"
 #include "slab/ref.h"
+#include "slab/seek.h"
 
 static size_t
 smaller(size_t a, size_t b)
@@ -32,9 +33,8 @@ seek(const struct store *st, struct item *it, size_t offset, struct slice *bytes
 		*bytes = slice_of(item_value(it) + offset, it->vlen - offset);
 		return 1;
 	}
-	for (ref = item_aux(it)->piece; offset >= piece_at(st, ref)->used;
-	     ref = load_relaxed(&piece_at(st, ref)->next))
-		offset -= piece_at(st, ref)->used;
+	ref = seek_piece(st, it, offset);
+	offset = (uint32_t)offset % piece_capacity(st);
 	*bytes = slice_of(piece_at(st, ref)->data + offset, piece_at(st, ref)->used - offset);
 	return ref;
 }

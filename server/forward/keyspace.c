@@ -20,6 +20,7 @@
 #include "server/core/worker.h"
 #include "server/forward/route.h"
 #include "server/link/cluster.h"
+#include "slab/database_scan.h"
 #include "slab/structure.h"
 
 #define POSITION_BITS 30u
@@ -104,6 +105,7 @@ struct walk {
 	struct slice pattern, prefixes;
 	size_t prefix;       /* see glob_prefix */
 	bool is_marked;      /* see route_is_marked */
+	bool has_met;        /* the last step had a key of the database */
 	struct buffer found; /* in one step, before they are matched */
 	uint64_t count, work;
 };
@@ -149,7 +151,10 @@ visit(void *context, const struct store_key *key, const struct store_view *view,
 	char *p;
 
 	walk->work += KEYSPACE_ITEM_WORK;
-	if (parts.db != walk->asked.db || key_name_is_hidden(name) ||
+	if (parts.db != walk->asked.db)
+		return;
+	walk->has_met = true;
+	if (key_name_is_hidden(name) ||
 	    (walk->asked.skipped >> store_type_family(view->type) & 1) ||
 	    memcmp(parts.head.ptr, walk->pattern.ptr, common) != 0 || !is_own(walk, name, view) ||
 	    is_over(walk->worker, view))
@@ -198,6 +203,24 @@ match_found(struct walk *walk, struct buffer *answer)
 	return true;
 }
 
+/* Visits STEP, or skips it and more. Returns the number of steps that are done. */
+static uint32_t
+take_step(struct walk *walk, struct store_scan step)
+{
+	struct store *st = walk->worker->store;
+	const uint32_t skipped =
+	    walk->has_met ? 0 : store_scan_skip(st, step, (unsigned)walk->asked.db);
+
+	walk->work++;
+	if (skipped > 0)
+		return skipped;
+	walk->has_met = false;
+	(void)store_scan(st, &(struct store_scan){step.next, step.steps}, visit, walk);
+	if (!walk->has_met)
+		store_scan_review(st, step);
+	return 1;
+}
+
 /* Appends the keys of one slice. Returns the next position, or 0 after the last step. */
 static uint64_t
 walk_slice(struct walk *walk, uint32_t steps, uint32_t next, struct buffer *answer)
@@ -205,13 +228,11 @@ walk_slice(struct walk *walk, uint32_t steps, uint32_t next, struct buffer *answ
 	const struct request *asked = &walk->asked;
 
 	do {
-		struct store_scan step = {(uint32_t)((next + asked->rotation) % steps), steps};
-
-		(void)store_scan(walk->worker->store, &step, visit, walk);
-		walk->work++;
+		next += take_step(
+		    walk, (struct store_scan){(uint32_t)((next + asked->rotation) % steps), steps});
 		if (!match_found(walk, answer))
 			return POSITION_TOO_SLOW;
-	} while (++next < steps && walk->count < asked->wanted && walk->work < asked->work);
+	} while (next < steps && walk->count < asked->wanted && walk->work < asked->work);
 	return next < steps ? steps + next : 0;
 }
 

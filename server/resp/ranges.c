@@ -1,13 +1,15 @@
 /* server/resp/ranges.c: the commands for a part of a value.
  *
- * Readers take no lock, so a value never grows in place. APPEND and SETRANGE build a new item, and
- * start again if another writer was faster.
+ * APPEND and SETRANGE write in place if they can (slab/string_edit.h). Otherwise they build a new
+ * item, and start again if another writer was faster.
  */
 #include "server/core/conn.h"
 #include "server/exec/count.h"
 #include "server/push/notify.h"
 #include "server/resp/item.h"
 #include "server/resp/reply.h"
+#include "slab/loan.h"
+#include "slab/string_edit.h"
 
 /* A writer that loses this often in a row gives up, so that it cannot block its worker for ever. */
 #define TRIES_MAX 1000
@@ -37,16 +39,51 @@ position_of(int64_t index, int64_t size)
 	return index + size > 0 ? index + size : 0;
 }
 
-static void
-reply_range(struct snapshot *s, const struct target *t, int64_t start, int64_t end)
+struct range {
+	size_t offset, len;
+};
+
+static struct range
+range_of(int64_t size, int64_t start, int64_t end)
 {
-	const int64_t size = s->view.size, first = position_of(start, size);
+	const int64_t first = position_of(start, size);
 	const int64_t last = end < size ? position_of(end, size) : size - 1;
 
 	if (size == 0 || first > last || (start < 0 && end < start))
-		snapshot_reply_range(s, t, 0, 0);
-	else
-		snapshot_reply_range(s, t, (size_t)first, (size_t)(last - first + 1));
+		return (struct range){0, 0};
+	return (struct range){(size_t)first, (size_t)(last - first + 1)};
+}
+
+/* Returns the range within S. A short one is copied alone, because a pin would make writers on other
+ * threads copy the whole value. */
+static struct range
+read_range(struct snapshot *s, const struct target *t, int64_t start, int64_t end)
+{
+	struct store_entry entry;
+	struct range r = {0, SIZE_MAX};
+
+	if (store_is_lent(&t->key)) {
+		snapshot_read(s, t, 0);
+		return range_of(s->view.size, start, end);
+	}
+	item_enter_living(t, &entry);
+	if (entry.found && target_access(t) != 0)
+		store_entry_count(&entry);
+	if (store_entry_has_string(&entry)) {
+		s->view = store_value_view(&t->key, &entry.view);
+		r = range_of(s->view.size, start, end);
+	}
+	if (r.len <= SNAPSHOT_COPY_MAX) {
+		store_view_read(t->store, &s->view, r.offset, s->copy, r.len);
+		s->found = true;
+		s->view = (struct store_view){.value = s->copy, .size = (uint32_t)r.len};
+		r.offset = 0;
+	} else {
+		snapshot_take(s, t, &entry);
+		r = range_of(s->view.size, start, end);
+	}
+	store_leave(&entry);
+	return r;
 }
 
 void
@@ -54,14 +91,15 @@ resp_exec_getrange(const struct resp_call *call)
 {
 	struct snapshot s;
 	struct target t;
+	struct range r;
 	int64_t start, end;
 
 	if (!resp_integer_arg(call, 2, &start) || !resp_integer_arg(call, 3, &end))
 		return;
 	target_of(&t, call, 0);
-	snapshot_read(&s, &t, target_access(&t));
+	r = read_range(&s, &t, start, end);
 	item_count_read(&t, s.found);
-	reply_range(&s, &t, start, end);
+	snapshot_reply_range(&s, &t, r.offset, r.len);
 }
 
 /* ---------------------------------------------------------------- writing */
@@ -101,31 +139,31 @@ run_edit(
 		resp_integer(c, (int64_t)edit->size);
 }
 
-/* The store joins the values. Comparing the version makes the reported length exact. */
 static enum store_result
 try_append(struct edit *edit)
 {
 	const struct target *t = &edit->target;
-	const struct store_head head = item_head_new(t, edit->bytes.len);
-	struct store_put put = {.mode = STORE_ADD};
-	struct slice tail = t->tail;
 	enum store_result result;
+	struct store_head head;
 	struct store_view view;
 	uint64_t version;
+	size_t size;
 
-	edit->size = edit->bytes.len;
 	if (item_peek(t, STORE_READ_COUNT, &view)) {
 		if (view.type != STORE_STRING)
 			return STORE_NOT_STORED;
-		put = (struct store_put){
-		    .mode = STORE_APPEND, .compare = true, .compare_to = view.version};
-		edit->size += view.size;
-		tail.len = 0;
+		result = string_append(t->store, &t->key, edit->bytes, &size);
+		edit->size = size > t->tail.len ? size - t->tail.len : 0;
+	} else {
+		edit->size = edit->bytes.len;
+		head = item_head_new(t, edit->bytes.len);
+		result = store_offer_value(
+		    t->store, &edit->pending, &t->key, &head, t->tail, edit->bytes.ptr);
+		if (result == STORE_OK)
+			result = store_put(t->store, &t->key, &edit->pending,
+			    &(struct store_put){.mode = STORE_ADD}, &version);
 	}
-	result = store_offer_value(t->store, &edit->pending, &t->key, &head, tail, edit->bytes.ptr);
-	if (result == STORE_OK)
-		result = store_put(t->store, &t->key, &edit->pending, &put, &version);
-	return result == STORE_NOT_STORED || result == STORE_NOT_FOUND ? STORE_EXISTS : result;
+	return result == STORE_NOT_STORED ? STORE_EXISTS : result;
 }
 
 void
@@ -173,19 +211,49 @@ splice(struct edit *edit, const struct snapshot *old)
 	return item_replace(t, old, &edit->pending);
 }
 
+/* ENTRY has a string with the whole tail of its key. Results as of string_grow. */
+static enum store_result
+splice_in_place(struct edit *edit, struct store_entry *entry)
+{
+	const size_t tail = edit->target.tail.len, size = entry->view.size - tail;
+	const uint64_t end = edit->offset + edit->bytes.len;
+	enum store_result result = STORE_OK;
+
+	edit->size = end > size ? end : size;
+	if (edit->size > STORE_VALUE_MAX)
+		return STORE_TOO_LARGE;
+	if (end > size && (result = string_grow(entry, tail + end)) != STORE_OK)
+		return result;
+	store_entry_patch(entry, tail + edit->offset, edit->bytes.ptr, edit->bytes.len);
+	string_written(entry, 0);
+	return result;
+}
+
 static enum store_result
 try_setrange(struct edit *edit)
 {
+	const struct target *t = &edit->target;
 	const uint64_t end = edit->offset + edit->bytes.len;
-	enum store_result result;
+	enum store_result result = STORE_NOT_STORED;
+	struct store_entry entry;
 	struct snapshot old;
 
-	snapshot_read(&old, &edit->target, STORE_READ_COUNT);
+	item_enter_living(t, &entry);
+	if (entry.found)
+		store_entry_count(&entry);
+	if (string_may_write(&entry, edit->bytes.len) && entry.view.size >= t->tail.len)
+		result = splice_in_place(edit, &entry);
+	if (result != STORE_NOT_STORED) {
+		store_leave(&entry);
+		return result;
+	}
+	snapshot_take(&old, t, &entry);
+	store_leave(&entry);
 	if (old.view.type != STORE_STRING)
 		return STORE_NOT_STORED;
 	edit->size = end > old.view.size ? end : old.view.size;
 	result = edit->size > STORE_VALUE_MAX ? STORE_TOO_LARGE : splice(edit, &old);
-	snapshot_release(&old, &edit->target);
+	snapshot_release(&old, t);
 	return result;
 }
 

@@ -1,7 +1,7 @@
 /* server/resp/bits/fields.c: BITFIELD, and GETBIT and SETBIT as fields of one bit.
  *
- * A few fields are read and written in place, under the stripe's lock. If the value grows or is
- * pinned, a write builds a new item, and starts again if another writer was faster.
+ * A few fields are read and written in place, under the stripe's lock. If the value is pinned or
+ * outgrows its chunk, a write builds a new item, and starts again if another writer was faster.
  */
 #include <stdlib.h>
 
@@ -10,6 +10,7 @@
 #include "server/push/notify.h"
 #include "server/resp/item.h"
 #include "slab/loan.h"
+#include "slab/string_edit.h"
 
 #define TRIES_MAX    1000
 #define IN_PLACE_MAX 64u        /* operations under one lock */
@@ -135,21 +136,6 @@ operate_all(struct fields *f, const struct store_view *view, struct store_entry 
 	return changed;
 }
 
-static bool
-operate_in_place(struct fields *f, struct store_entry *entry)
-{
-	const struct store_view view = store_value_view(&f->target.key, &entry->view);
-
-	if (f->count > IN_PLACE_MAX || f->size > view.size ||
-	    (f->size > 0 && !store_entry_may_patch(entry)))
-		return false;
-	if (operate_all(f, &view, entry, NULL))
-		store_entry_patched(entry);
-	else
-		counter_add(f->target.conn->worker, unchanged, f->size > 0);
-	return true;
-}
-
 /* The value grows even if all writes overflow, but Redis sends no event then. */
 static enum notify_change
 event_of(const struct fields *f)
@@ -158,6 +144,34 @@ event_of(const struct fields *f)
 		if (f->operations[i].verb != VERB_GET && !f->operations[i].has_failed)
 			return NOTIFY_SETBIT;
 	return NOTIFY_SILENT;
+}
+
+/* Results as of string_grow. */
+static enum store_result
+operate_in_place(struct fields *f, struct store_entry *entry)
+{
+	const size_t tail = f->target.tail.len;
+	const bool grows = f->size > 0 && tail + f->size > entry->view.size;
+	enum store_result result = STORE_OK;
+	struct store_view view;
+	bool changed;
+
+	if (f->count > IN_PLACE_MAX || (f->size > 0 && !store_entry_may_patch(entry)) ||
+	    (grows && (entry->view.size < tail || !string_may_write(entry, 0))))
+		return STORE_NOT_STORED;
+	if (grows && (result = string_grow(entry, tail + f->size)) != STORE_OK)
+		return result;
+	view = store_value_view(&f->target.key, &entry->view);
+	changed = operate_all(f, &view, entry, NULL);
+	if (grows) {
+		notify_begin(event_of(f));
+		string_written(entry, 0);
+	} else if (changed) {
+		store_entry_patched(entry);
+	} else {
+		counter_add(f->target.conn->worker, unchanged, f->size > 0);
+	}
+	return result;
 }
 
 static enum store_result
@@ -209,9 +223,13 @@ try_once(struct fields *f)
 	f->type = entry.found ? entry.view.type : STORE_STRING;
 	if (entry.found && target_access(t) != 0)
 		store_entry_count(&entry);
-	if (f->type != STORE_STRING || (entry.found && operate_in_place(f, &entry))) {
+	if (!entry.found)
+		result = STORE_NOT_STORED;
+	else
+		result = f->type == STORE_STRING ? operate_in_place(f, &entry) : STORE_OK;
+	if (result != STORE_NOT_STORED) {
 		store_leave(&entry);
-		return STORE_OK;
+		return result;
 	}
 	snapshot_take(&old, t, &entry);
 	store_leave(&entry);

@@ -1,0 +1,146 @@
+/* slab/presence.c: see presence.h. The table has 16 words for each group of buckets. */
+#include "slab/presence.h"
+
+#include "slab/database_scan.h"
+#include "slab/ref.h"
+
+#define LACKS_0 1u /* the mark of database 0 */
+
+static uint64_t *
+words_of(const struct store *st, uint64_t number)
+{
+	return (uint64_t *)(void *)st->presence.base + number / PRESENCE_GROUP * KEY_DATABASES;
+}
+
+static bool
+has_mark(const struct store *st, uint32_t number, unsigned db)
+{
+	return load_relaxed(&words_of(st, number)[db]) >> number % PRESENCE_GROUP & 1;
+}
+
+static unsigned
+marks_of(const struct store *st, uint32_t number)
+{
+	unsigned marks = 0;
+
+	for (unsigned rest = load_relaxed(&st->databases_used) | 1; rest != 0; rest &= rest - 1)
+		marks |= has_mark(st, number, (unsigned)__builtin_ctz(rest)) ? rest & -rest : 0;
+	return marks;
+}
+
+/* The buckets of a word belong to different stripes. */
+static void
+flip(struct store *st, uint32_t number, unsigned marks)
+{
+	struct stripe *s = stripe_of_bucket(st, number);
+
+	lock_assert_held(&s->lock);
+	if ((marks & LACKS_0) && s->foreign != UINT16_MAX)
+		s->foreign = (uint16_t)(has_mark(st, number, 0) ? s->foreign - 1 : s->foreign + 1);
+	for (; marks != 0; marks &= marks - 1)
+		(void)__atomic_fetch_xor(&words_of(st, number)[__builtin_ctz(marks)],
+		    UINT64_C(1) << number % PRESENCE_GROUP, __ATOMIC_RELEASE);
+}
+
+static unsigned
+database_of(const struct item *it)
+{
+	return key_name_db(slice_of(it->data, it->nkey));
+}
+
+/* ---------------------------------------------------------------- marking */
+
+void
+presence_mark(struct store *st, struct stripe *s, const struct store_key *key)
+{
+	const unsigned db = key_name_db(slice_of(key->data, key->len)), bit = 1u << db;
+	const uint32_t number = bucket_number(key->hash, load_acquire(&st->nbuckets));
+
+	if (db == 0) {
+		flip(st, number, has_mark(st, number, 0) ? LACKS_0 : 0);
+		return;
+	}
+	s->databases |= (uint16_t)bit;
+	if (has_mark(st, number, db))
+		return;
+	if (!(load_relaxed(&st->databases_used) & bit))
+		(void)__atomic_fetch_or(&st->databases_used, bit, __ATOMIC_RELAXED);
+	if (bucket_match(&st->buckets[number], 0) == SLOTS_ALL && !has_mark(st, number, 0))
+		flip(st, number, LACKS_0);
+	flip(st, number, bit);
+}
+
+void
+presence_renew(struct store *st, uint32_t number, uint32_t from)
+{
+	unsigned found = 0;
+
+	if (marks_of(st, from) == 0)
+		return;
+	for (const struct bucket *b = &st->buckets[number]; b != NULL; b = bucket_next(st, b))
+		for (unsigned i = 0; i < BUCKET_SLOTS; i++)
+			found |= b->refs[i] != 0 ? 1u << database_of(item_at(st, b->refs[i])) : 0;
+	flip(st, number, marks_of(st, number) ^ (found == 0 ? 0 : found ^ LACKS_0));
+}
+
+void
+store_scan_review(struct store *st, struct store_scan scan)
+{
+	struct stripe *s = stripe_of_bucket(st, scan.next);
+
+	if (load_relaxed(&st->databases_used) == 0)
+		return;
+	stripe_lock(s);
+	for (uint64_t n = scan.next; n < load_acquire(&st->nbuckets); n += scan.steps)
+		presence_renew(st, (uint32_t)n, (uint32_t)n);
+	stripe_unlock(s);
+}
+
+/* ---------------------------------------------------------------- skipping */
+
+/* A bit for each bucket in the group of NUMBER that may have a key of DB. */
+static uint64_t
+candidates(const struct store *st, uint64_t number, unsigned db)
+{
+	const uint64_t word = load_acquire(&words_of(st, number)[db]);
+
+	return db == 0 ? ~word : word;
+}
+
+uint32_t
+store_scan_skip(const struct store *st, struct store_scan scan, unsigned db)
+{
+	const uint32_t shift = scan.next % PRESENCE_GROUP;
+	uint64_t steps = 0, end;
+
+	ASSERT(scan.steps % PRESENCE_GROUP == 0 && scan.next < scan.steps);
+	if (db >= KEY_DATABASES)
+		return PRESENCE_GROUP - shift;
+	for (uint64_t n = scan.next - shift; n < (end = load_acquire(&st->nbuckets));
+	     n += scan.steps)
+		steps |= candidates(st, n, db) &
+		    (end - n < PRESENCE_GROUP ? (UINT64_C(1) << (end - n)) - 1 : UINT64_MAX);
+	steps >>= shift;
+	return steps == 0 ? PRESENCE_GROUP - shift : (uint32_t)__builtin_ctzll(steps);
+}
+
+uint32_t
+presence_next(
+    const struct store *st, uint32_t databases, uint32_t number, uint32_t stride, uint32_t end)
+{
+	const uint64_t bit = UINT64_C(1) << number % PRESENCE_GROUP;
+
+	ASSERT(stride % PRESENCE_GROUP == 0);
+	for (; number < end; number += stride)
+		for (uint32_t rest = databases; rest != 0; rest &= rest - 1)
+			if (candidates(st, number, (unsigned)__builtin_ctz(rest)) & bit)
+				return number;
+	return number;
+}
+
+bool
+presence_covers(const struct store *st, uint32_t number, const struct item *it)
+{
+	return (marks_of(st, number) ^ LACKS_0) >> database_of(it) & 1 &&
+	    (!has_mark(st, number, 0) || stripe_of_bucket(st, number)->foreign != 0);
+}
