@@ -6,6 +6,7 @@
  */
 #include "server/replicate/edits/receiver.h"
 
+#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,12 +25,31 @@
 /* Messages whose items are fetched together, so that they wait for memory at the same time. */
 #define READ_TOGETHER 16u
 
+static bool
+take_short_message(struct slice *from, struct released *m, struct slice *bytes)
+{
+	uint32_t words[2]; /* the epoch, and the size at the front of the record */
+
+	if (from->len < 1 + sizeof(words))
+		return false;
+	memcpy(words, from->ptr + 1, sizeof(words));
+	*bytes = slice_of(from->ptr + MESSAGE_SHORT_HEAD, le32toh(words[1]));
+	if (bytes->len > from->len - MESSAGE_SHORT_HEAD)
+		return false;
+	m->flags = (unsigned char)from->ptr[0] & MESSAGE_MORE;
+	m->epoch = le32toh(words[0]);
+	slice_advance(from, MESSAGE_SHORT_HEAD + bytes->len);
+	return true;
+}
+
 /* Sets the flags and the epoch of M, and BYTES to its record. False if the message is incomplete. */
 static bool
 take_message(struct slice *from, struct released *m, struct slice *bytes)
 {
 	struct slice rest = *from;
 
+	if (rest.len > 0 && (rest.ptr[0] & ~MESSAGE_MORE) == MESSAGE_SHORT)
+		return take_short_message(from, m, bytes);
 	if (!slice_take_u64(&rest, &m->flags) || !slice_take_u64(&rest, &m->epoch) ||
 	    !slice_take_counted(&rest, bytes))
 		return false;

@@ -44,21 +44,36 @@ follower_of(const struct replica_session *session)
 
 /* ---------------------------------------------------------------- messages */
 
+static char *
+put_long_head(struct buffer *out, uint64_t flags, uint64_t epoch, size_t size)
+{
+	const uint64_t words[] = {htole64(flags), htole64(epoch)};
+	const uint32_t count = htole32((uint32_t)size);
+	char *to = buffer_extend(out, sizeof(words) + sizeof(count) + size);
+
+	ASSERT((flags & MESSAGE_SHORT) != MESSAGE_SHORT);
+	return to == NULL ? NULL
+			  : mempcpy(mempcpy(to, words, sizeof(words)), &count, sizeof(count));
+}
+
 /* Returns room for a record of SIZE bytes; NULL if memory is out. */
 static char *
 begin_message(struct replica_session *session, uint64_t flags, uint64_t epoch, size_t size)
 {
 	struct edit_sender *s = &session->sender;
-	const uint64_t words[] = {
-	    htole64(flags | (s->in_group ? MESSAGE_MORE : 0)), htole64(epoch)};
-	const uint32_t count = htole32((uint32_t)size);
-	char *to = buffer_extend(&s->out, sizeof(words) + sizeof(count) + size);
+	const unsigned more = s->in_group ? MESSAGE_MORE : 0;
+	const uint32_t low = htole32((uint32_t)epoch);
+	char *to;
 
 	s->more = s->in_group;
 	s->messages++;
 	bump_relaxed(&session->counts.sent, size > 0);
-	return to == NULL ? NULL
-			  : mempcpy(mempcpy(to, words, sizeof(words)), &count, sizeof(count));
+	if (flags != 0 || size == 0 || epoch > UINT32_MAX || session->is_before_0_4)
+		return put_long_head(&s->out, flags | more, epoch, size);
+	if ((to = buffer_extend(&s->out, MESSAGE_SHORT_HEAD + size)) == NULL)
+		return NULL;
+	*to = (char)(MESSAGE_SHORT | more);
+	return mempcpy(to + 1, &low, sizeof(low));
 }
 
 void

@@ -5,8 +5,10 @@
  * an ACK ends with two numbers: the last message that was applied, and the last one received.
  *
  *	message   [flags 8][epoch 8][size 4][record, or nothing]
+ *	          [MESSAGE_SHORT, perhaps with MESSAGE_MORE 1][epoch 4][record]
  *	report    [result 8][message number 8][seqno 8][size 4][key]
  *
+ * The short form is for peers with FRAME_VERSION_0_4; the record begins with its size.
  * EPOCH is that of the write. Reports name the records that were not applied. They travel in
  * FRAME_WANT frames with WANT_REPORTS, ahead of the ACK. RESULT is an enum apply_result.
  */
@@ -28,6 +30,10 @@ enum {
 	MESSAGE_DRAFT = 256,   /* the edit is only for the copies that are under way */
 	MESSAGE_VOID = 512,    /* with MESSAGE_RELEASE: refuse the parked messages instead */
 };
+
+/* No message of the long form has both of these flags in its first byte. */
+#define MESSAGE_SHORT      (MESSAGE_PACED | MESSAGE_BULK)
+#define MESSAGE_SHORT_HEAD 5u
 
 /* With MESSAGE_PARK and MESSAGE_RELEASE, the upper half of the flags is a point of the ring. */
 static inline uint64_t
