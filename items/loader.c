@@ -188,10 +188,11 @@ item_load_moved(struct item_loader *l, const struct item_record *r, const struct
 	struct structure *draft = structure_draft_new(l->store, r->key, r->tail, r->type, true);
 	enum item_result result = ITEM_MISSING_BASE;
 
-	if (draft == NULL || structure_has_failed(draft))
-		result = item_fail(l, draft != NULL ? draft->failure : STRUCTURE_AGAIN);
-	else if (structure_draft_take(draft, source, r->base))
+	if (draft != NULL && !structure_has_failed(draft) &&
+	    structure_draft_take(draft, source, r->base))
 		result = item_draft_store(l, draft, r);
+	else if (draft == NULL || structure_has_failed(draft))
+		result = item_fail(l, draft != NULL ? draft->failure : STRUCTURE_AGAIN);
 	structure_draft_free(&draft);
 	return result;
 }

@@ -25,7 +25,7 @@
 #include "slab/split.h"
 #include "slab/stash.h"
 #include "slab/thread.h"
-#include "slab/tree/node.h"
+#include "slab/tree/state.h"
 #include "slab/unlink.h"
 
 #define FREED_FOR_ONE 64  /* pieces of released values that an allocation frees */
@@ -297,6 +297,9 @@ deserves_shield(struct store *st, const struct slab_class *c, struct item *it) R
 		return false;
 	if (item_is_tree(it))
 		return tree_deserves_shield(st, c, it, all);
+	if (item_type(it) != STORE_STRING && load_relaxed(&it->vlen) > STRUCTURE_PACKED_BYTES &&
+	    tree_pages(st, c) + forms_dense_pages(st, c) <= all / 2)
+		return true;
 	if (!is_young(st, it))
 		return false;
 	if (is_mostly_trees(c))

@@ -29,6 +29,7 @@
 #include "slab/stash.h"
 #include "slab/tree/due.h"
 #include "slab/tree/node.h"
+#include "slab/tree/state.h"
 
 #define META_MAGIC    "RCSTORE\n"
 #define OTHER_CLASSES "the memory file was created with different slab classes (-f, -n)"
@@ -38,6 +39,7 @@
 #define SECTION_POOLS        (STORE_SECTION_REQUIRED | 4u)
 #define SECTION_EXPIRING     (STORE_SECTION_REQUIRED | 5u) /* some item is an expiring hash */
 #define SECTION_NODES        (STORE_SECTION_REQUIRED | 6u) /* trees have nodes of any size */
+#define SECTION_DENSE        (STORE_SECTION_REQUIRED | 7u) /* some item is a dense structure */
 
 /* FILE.meta: a head, CLASSES classes (from 1), PAGES pages (from 0), in native byte order. With
  * another byte order FORMAT is wrong. In format 5, sections follow up to the end of the file: each
@@ -170,7 +172,8 @@ sections_load(struct store *st, const struct meta *m)
 		if ((section.type & STORE_SECTION_REQUIRED) &&
 		    section.type != STORE_SECTION_EPOCH && section.type != STORE_SECTION_TYPES &&
 		    section.type != SECTION_DICTIONARIES && section.type != SECTION_POOLS &&
-		    section.type != SECTION_EXPIRING && section.type != SECTION_NODES)
+		    section.type != SECTION_EXPIRING && section.type != SECTION_NODES &&
+		    section.type != SECTION_DENSE)
 			return "the memory file uses a feature of a later release";
 	if (rest.len > 0)
 		return "the .meta file is corrupt";
@@ -312,6 +315,7 @@ save_with(struct store *st, uint64_t wall, const struct store_section *sections,
 	    {STORE_SECTION_TYPES, slice_of("\1", bits >> EXT_TYPE_SHIFT != 0)},
 	    {SECTION_EXPIRING, slice_of("\1", due_has_any(st))},
 	    {SECTION_NODES, slice_of("\1", nodes_exist(st))},
+	    {SECTION_DENSE, slice_of("\1", forms_have_dense(st))},
 	    {SECTION_POOLS, slice_of((const char *)pools, slots > 1 ? slots * sizeof(*pools) : 0)},
 	    {STORE_SECTION_FLUSH_MARKS, marks},
 	    {SECTION_DICTIONARIES, dictionaries},

@@ -20,9 +20,9 @@
  * as *failed*: further edits are ignored, and structure_close undoes all of them. A rank beyond the
  * end of a failed structure reads as zeros. A loop that depends on its edits must test for failure.
  *
- * To store.h, a packed structure is an ordinary item with a type. A tree is a large item whose value
- * is only the tail of its key. Both always have room for an expiry in milliseconds, and each change
- * of the expiry gives them a new sequence number.
+ * To store.h, a packed structure or a small tree (slab/tree/dense.h) is an ordinary item with a type.
+ * Any other tree is a large item whose value is only the tail of its key. All have room for an expiry
+ * in milliseconds, and each change of the expiry gives them a new sequence number.
  */
 #ifndef SLAB_STRUCTURE_H
 #define SLAB_STRUCTURE_H
@@ -60,6 +60,10 @@ struct structure_stamp {
 	enum store_origin origin;
 };
 
+/* How a structure lies in memory (slab/tree/README.md). A packed structure has one of the first two
+ * forms, and a tree one of the last two. */
+enum structure_form { FORM_PLAIN, FORM_DENSE, FORM_NODES };
+
 struct structure_state;
 
 #define STRUCTURE_WORK_PER_EFFORT 4u
@@ -88,7 +92,7 @@ struct structure {
 	struct slice tail;
 	struct structure_state *state;
 	uint32_t spare_item, spare_nodes, spare_count, spare_small;
-	uint8_t wanted_type, how, tries;
+	uint8_t wanted_type, how, tries, form;
 };
 
 /* KEY and TAIL (see key_tail) must stay until structure_fini. TYPE accepts its whole family.
@@ -144,11 +148,29 @@ size_t structure_value_len(struct structure *s, uint32_t rank);
  * differ in the first 8 bytes. */
 bool structure_find(struct structure *s, struct slice prefix, struct slice key, uint32_t *rank);
 
-/* Speeds up later calls of structure_find on the tree S, which otherwise each wait for memory.
+/* The key of a *member* in a tree is the byte 0, its structure_hash in big endian, and the member. The
+ * hash has no seed. Files and peers rely on it. */
+#define STRUCTURE_HASH_PREFIX 5u
+uint32_t structure_hash(struct slice member);
+
+/* structure_find for that key. */
+bool structure_find_member(struct structure *s, struct slice member, uint32_t *rank);
+
+static inline bool
+structure_has_nodes(const struct structure *s)
+{
+	return s->form == FORM_NODES;
+}
+
+/* Speeds up later calls of structure_find on a tree S with nodes, which otherwise each wait for memory.
  * WORDS has the structure_word of N keys, at most STRUCTURE_AHEAD_MAX. */
 #define STRUCTURE_AHEAD_MAX 16u
 void structure_look_ahead(const struct structure *s, const uint64_t *words, unsigned n);
 uint64_t structure_word(struct slice prefix, struct slice key);
+
+/* The rank of a later entry that was found to repeat a part of the entry at RANK, or 0. It is a place
+ * to begin a search. */
+uint32_t structure_follower(const struct structure *s, uint32_t rank);
 
 /* For packed structures in any order. Finds the first entry with KEY, or sets *RANK to s->count. */
 bool structure_search(struct structure *s, struct slice key, uint32_t *rank);
@@ -216,7 +238,7 @@ struct structure *structure_draft_new(struct store *st, const struct store_key *
 void structure_draft_free(struct structure **draft);
 
 /* Deletes the item under KEY, and gives its entries to DRAFT, an empty tree, in constant time. False,
- * and nothing is changed, unless the item is a tree with SEQNO. */
+ * and the item stays, unless it is a tree with SEQNO, or if DRAFT has failed for lack of memory. */
 bool structure_draft_take(struct structure *draft, const struct store_key *key, uint64_t seqno);
 
 /* Links DRAFT with its stamp in place of the key's item, unless GUARD, which may be NULL, refuses. An
@@ -232,7 +254,7 @@ bool structure_view_is_tree(const struct store_view *view);
 uint32_t structure_view_count(const struct store_view *view);
 uint64_t structure_view_bytes(const struct store_view *view); /* of memory */
 
-/* The encoded entries of a packed structure. */
+/* The encoded entries of a packed structure, until the thread calls this for another item. */
 struct slice structure_view_entries(const struct store_view *view);
 
 /* Appends the edits that build a tree from nothing. */

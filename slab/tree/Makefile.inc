@@ -3,11 +3,15 @@ slab_libslab_a_SOURCES += \
 	slab/tree/blob.c \
 	slab/tree/check.c \
 	slab/tree/commit.c \
+	slab/tree/dense.c slab/tree/dense.h \
+	slab/tree/dense_cell.c slab/tree/dense_cell.h \
+	slab/tree/dense_edit.c \
 	slab/tree/draft.c \
 	slab/tree/due.c slab/tree/due.h \
 	slab/tree/edit.c \
 	slab/tree/encoding.h \
 	slab/tree/find.c \
+	slab/tree/form.c \
 	slab/tree/inner.c \
 	slab/tree/leaf.c \
 	slab/tree/node.c slab/tree/node.h \

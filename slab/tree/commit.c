@@ -1,6 +1,6 @@
 /* slab/tree/commit.c: turns an edited structure into a change of its item.
  *
- * A tree keeps its item. A packed structure does so while it fits its chunk, and otherwise moves to
+ * A tree with nodes keeps its item. Any other structure does so while it fits its chunk, and otherwise moves to
  * the *spare item*, which is in the making until then.
  */
 #include "slab/entry.h"
@@ -17,19 +17,26 @@
 #include "slab/tree/due.h"
 #include "slab/tree/state.h"
 
-static uint32_t
+static inline uint32_t
 vlen_of(const struct structure *s)
 {
-	return s->is_tree ? VLEN_LARGE
-			  : (uint32_t)s->tail.len + PACKED_HEADER + s->state->packed.len;
+	if (s->form == FORM_PLAIN)
+		return (uint32_t)s->tail.len + PACKED_HEADER + s->state->packed.len;
+	return structure_has_nodes(s) ? VLEN_LARGE : (uint32_t)s->tail.len + s->state->dense.size;
 }
 
 /* The bytes that the item of S takes of its chunk. */
+static inline uint32_t
+size_with(const struct structure *s, uint32_t vlen)
+{
+	return value_offset(s->key->len, item_ext_size(EXT_MS), vlen) +
+	    (vlen == VLEN_LARGE ? (uint32_t)sizeof(struct tree_head) : vlen);
+}
+
 static uint32_t
 size_of(const struct structure *s)
 {
-	return value_offset(s->key->len, item_ext_size(EXT_MS), vlen_of(s)) +
-	    (s->is_tree ? (uint32_t)sizeof(struct tree_head) : vlen_of(s));
+	return size_with(s, vlen_of(s));
 }
 
 static uint32_t
@@ -38,14 +45,18 @@ chunk_size_of(const struct store *st, uint32_t ref)
 	return st->classes[ref_class(st, ref)].chunk_size;
 }
 
-static bool
-item_fits(const struct structure *s, uint32_t ref)
+/* An item cannot gain or lose its aux. */
+static ALWAYS_INLINE bool
+item_fits(const struct structure *s, uint32_t ref, uint32_t vlen)
 {
 	const struct item *it = item_at(s->store, ref);
+	const uint32_t own = load_relaxed(&it->vlen);
 
 	return (item_type(it) == s->type ||
 		   store_type_family(item_type(it)) == store_type_family(s->type)) &&
-	    item_is_large(it) == s->is_tree && size_of(s) <= chunk_size_of(s->store, ref);
+	    (own == vlen ||
+		(vlen_pinnable(own) == vlen_pinnable(vlen) && own != VLEN_LARGE &&
+		    vlen != VLEN_LARGE && size_with(s, vlen) <= chunk_size_of(s->store, ref)));
 }
 
 /* ---------------------------------------------------------------- the spare item */
@@ -71,7 +82,7 @@ spare_item_init(struct structure *s, uint32_t ref)
 	prefetch_chunk(s->store, load_relaxed(&item_at(s->store, ref)->next), size_of(s));
 	item_init_ext(
 	    s->store, &pending, s->key, EXT_MS | (unsigned)s->type << EXT_TYPE_SHIFT, vlen_of(s));
-	if (s->is_tree)
+	if (structure_has_nodes(s))
 		chunk_write(item_tree(item_at(s->store, ref)), &empty, sizeof(empty));
 	if (s->tail.len > 0 &&
 	    store_pending_write(s->store, &pending, s->tail.ptr, s->tail.len) != STORE_OK)
@@ -85,14 +96,17 @@ bool
 spare_item_alloc(struct structure *s)
 {
 	/* Other writers keep growing the structure if this is not the first try. */
-	const uint32_t size = size_of(s) + (s->is_tree || s->tries < 3 ? 0 : size_of(s) / 2);
+	const uint32_t size =
+	    size_of(s) + (structure_has_nodes(s) || s->tries < 3 ? 0 : size_of(s) / 2);
+	const uint32_t most = s->store->chunk_max;
 	struct store_pending work = {0};
 
-	if (s->spare_item != 0 && item_fits(s, s->spare_item))
+	if (s->spare_item != 0 && item_fits(s, s->spare_item, vlen_of(s)))
 		return true;
 	spare_item_free(s);
-	return spare_item_init(
-	    s, chunk_alloc(s->store, quota_class_of_key(s->store, s->key, size), &work));
+	return spare_item_init(s,
+	    chunk_alloc(
+		s->store, quota_class_of_key(s->store, s->key, size < most ? size : most), &work));
 }
 
 /* spare_item_alloc without eviction, for a caller that holds the stripe. */
@@ -102,8 +116,8 @@ spare_item_take(struct structure *s)
 	struct store *st = s->store;
 
 	if (s->spare_item != 0)
-		return item_fits(s, s->spare_item);
-	if (s->is_tree && s->tail.len > 0)
+		return item_fits(s, s->spare_item, vlen_of(s));
+	if (structure_has_nodes(s) && s->tail.len > 0)
 		return false;
 	return spare_item_init(
 	    s, chunk_take(st, &st->classes[quota_class_of_key(st, s->key, size_of(s))]));
@@ -126,7 +140,7 @@ tree_give(struct structure *s, uint32_t ref)
 		store_release(&node_at(s->store, from->root)->parent, ref);
 }
 
-static void
+static ALWAYS_INLINE void
 write_item(struct structure *s, uint32_t ref)
 {
 	const struct packed *p = &s->state->packed;
@@ -134,33 +148,37 @@ write_item(struct structure *s, uint32_t ref)
 	struct item *it = item_at(s->store, ref);
 	char *to = it->data + s->key->len + item_ext_size(EXT_MS);
 
-	if (s->is_tree) {
+	if (structure_has_nodes(s)) {
 		tree_give(s, ref);
 		return;
 	}
 	store_relaxed(&it->vlen, (uint16_t)vlen_of(s));
+	if (s->form == FORM_DENSE) {
+		dense_store(&s->state->dense, item_value(it) + s->tail.len);
+		return;
+	}
 	chunk_write(to + s->tail.len, &count, PACKED_HEADER);
 	chunk_write(to + s->tail.len + PACKED_HEADER, p->bytes, p->len);
 }
 
 /* Gives the linked item REF the size of S. Returns the growth. */
-static uint64_t
+static ALWAYS_INLINE uint64_t
 resize(struct structure *s, struct slab_class *c, uint32_t ref)
 {
 	struct item *it = item_at(s->store, ref);
 	const uint64_t bytes = tree_bytes(&s->state->tree.head);
 	uint64_t before, after;
 
-	if (s->is_tree ? tree_bytes(item_tree(it)) == bytes : it->vlen == vlen_of(s))
+	if (structure_has_nodes(s) ? tree_bytes(item_tree(it)) == bytes : it->vlen == vlen_of(s))
 		return 0;
 	before = item_asks(it);
-	if (s->is_tree)
+	if (structure_has_nodes(s))
 		tree_set_bytes(item_tree(it), bytes);
 	else
 		store_relaxed(&it->vlen, (uint16_t)vlen_of(s));
 	after = item_asks(it);
 	thread_count_growth(s->store, c->id, item_is_copy(it), after - before);
-	if (s->is_tree)
+	if (structure_has_nodes(s))
 		sampled_put(s->store, s->key->hash, it);
 	return after > before ? after - before : 0;
 }
@@ -172,14 +190,14 @@ update_item(struct structure *s)
 	uint64_t growth = 0;
 
 	stripe_change(s->entry.view.stripe);
-	if (!s->is_tree ||
+	if (!structure_has_nodes(s) ||
 	    memcmp(item_tree(s->entry.view.item), &s->state->tree.head, sizeof(struct tree_head)) !=
 		0) {
 		growth = resize(s, c, s->entry.view.ref);
 		write_item(s, s->entry.view.ref);
 	}
 	thread_count_set(s->store, c->id, growth);
-	if (s->is_tree && unlikely(s->state->tree.needs_home))
+	if (structure_has_nodes(s) && unlikely(s->state->tree.needs_home))
 		queue_move_tree(s->store, s->entry.view.ref, tree_home(&s->state->tree));
 	if (unlikely(s->entry.view.type != s->type))
 		item_set_type(s->entry.view.item, s->entry.view.type = s->type);
@@ -193,7 +211,7 @@ link_spare_item(struct structure *s)
 
 	s->spare_item = 0;
 	write_item(s, pending.ref);
-	if (s->is_tree)
+	if (structure_has_nodes(s))
 		store_relaxed(&item_tree(item_at(s->store, pending.ref))->home,
 		    (uint8_t)tree_home(&s->state->tree));
 	item_set_type(item_at(s->store, pending.ref), s->type);
@@ -216,31 +234,63 @@ delete_item(struct structure *s)
 }
 
 /* A structure that has shrunk to half of its chunk moves, if that evicts nothing. */
-static bool
+static ALWAYS_INLINE bool
 stays_in_place(struct structure *s)
 {
-	const uint32_t ref = s->entry.view.ref;
+	const uint32_t ref = s->entry.view.ref, vlen = vlen_of(s);
+	const struct item *it = s->entry.view.item;
 
-	if (!s->found || !item_fits(s, ref))
+	if (!s->found)
 		return false;
-	if (s->is_tree || size_of(s) > chunk_size_of(s->store, ref) / 2)
+	if (it->vlen == vlen && s->entry.view.type == s->type)
+		return true;
+	if (!item_fits(s, ref, vlen))
+		return false;
+	if (structure_has_nodes(s) || size_with(s, vlen) > chunk_size_of(s->store, ref) / 2)
 		return true;
 	return quota_class_peek(s->store, ref_slot(s->store, ref), size_of(s)) >=
 	    ref_class(s->store, ref) ||
 	    !spare_item_take(s);
 }
 
+/* A removal needs no memory, so a dense tree that has shrunk may keep its item's aux. */
+static bool
+stays_padded(struct structure *s)
+{
+	if (!s->found || s->form != FORM_DENSE || !s->is_tree || vlen_pinnable(vlen_of(s)) ||
+	    !item_fits(s, s->entry.view.ref, PIN_MIN + 1))
+		return false;
+	s->state->dense.size = PIN_MIN + 1 - (uint32_t)s->tail.len;
+	return true;
+}
+
+/* For a structure that does not stay as it is. Sets *STAYS, or else S has a spare item. A draft has
+ * its form and its item already. */
+static __attribute__((noinline)) enum structure_result
+find_item(struct structure *s, bool *stays)
+{
+	if (s->type == STORE_STRING)
+		return STRUCTURE_INVALID;
+	*stays = !s->state->tree.is_draft && form_compress(s) && stays_in_place(s);
+	if (*stays || spare_item_take(s))
+		return STRUCTURE_OK;
+	*stays = stays_padded(s);
+	return *stays ? STRUCTURE_OK : STRUCTURE_AGAIN;
+}
+
 enum structure_result
 structure_commit(struct structure *s, const struct structure_change *change)
 {
-	const bool stays = s->count > 0 && stays_in_place(s);
 	enum structure_result result = STRUCTURE_OK;
+	bool stays;
 
 	ASSERT(s->type < STORE_TYPES && s->stamp.seqno <= STORE_SEQNO_MAX);
-	if (s->count > 0 && s->type == STORE_STRING)
-		return STRUCTURE_INVALID;
-	if (s->count > 0 && !stays && !spare_item_take(s))
-		return STRUCTURE_AGAIN;
+	if (s->form == FORM_DENSE &&
+	    (s->state->dense.is_reshaped || s->type == STORE_EXPIRING_HASH) && !form_settle(s))
+		return s->failure;
+	stays = s->count > 0 && stays_in_place(s);
+	if (s->count > 0 && !stays && (result = find_item(s, &stays)) != STRUCTURE_OK)
+		return result;
 	if (unlikely(s->state->tree.undo.len > UNDO_LONG))
 		undo_unmark(&s->state->tree);
 	if (s->stamp.seqno != 0)
@@ -269,7 +319,7 @@ compact_item(void *context, const struct store_key *key, const struct store_view
 	struct structure *s = context;
 	struct tree *t = &s->state->tree;
 
-	if (!structure_view_is_tree(view))
+	if (!item_is_tree(view->item))
 		return;
 	s->key = key;
 	s->type = view->type;
@@ -286,7 +336,7 @@ void
 trees_compact(struct store *st)
 {
 	struct structure_state state = {.tree = {.store = st, .is_draft = true}};
-	struct structure s = {.is_tree = true, .store = st, .state = &state};
+	struct structure s = {.is_tree = true, .form = FORM_NODES, .store = st, .state = &state};
 	uint64_t cursor = 0;
 
 	state.tree.owner = &s;

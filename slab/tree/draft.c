@@ -1,6 +1,6 @@
 /* slab/tree/draft.c: structures that are built outside the index, and linked whole.
  *
- * A draft that is a tree has its spare item from the start. So a large draft that is given up is
+ * A draft has its spare item as soon as it has nodes. So a large draft that is given up is
  * freed in slices, like any other large item.
  */
 #include <stdlib.h>
@@ -49,7 +49,7 @@ structure_draft_free(struct structure **draft)
 
 	if (s == NULL)
 		return;
-	if (s->is_tree && s->spare_item != 0)
+	if (structure_has_nodes(s) && s->spare_item != 0)
 		tree_give(s, s->spare_item);
 	structure_fini(s);
 	state_trim(s->state, 0);
@@ -57,24 +57,68 @@ structure_draft_free(struct structure **draft)
 	*draft = NULL;
 }
 
+/* Gives DRAFT its last form and an item for that. False if it has failed. */
+static bool
+finish(struct structure *draft)
+{
+	if (structure_has_failed(draft) || !form_settle(draft))
+		return false;
+	(void)form_compress(draft);
+	if (draft->count > 0 && !spare_item_alloc(draft))
+		draft->failure = STRUCTURE_NO_MEMORY;
+	return !structure_has_failed(draft);
+}
+
+/* Copies the item under KEY to DRAFT if it is a dense tree with SEQNO. */
+static bool
+copy_dense(struct structure *draft, const struct store_key *key, uint64_t seqno)
+{
+	struct store_entry entry;
+	bool is_dense;
+
+	if (!dense_reserve_window(&draft->state->dense)) {
+		draft->failure = STRUCTURE_NO_MEMORY;
+		return false;
+	}
+	store_enter(draft->store, key, &entry);
+	is_dense = entry.found && entry.view.version == seqno &&
+	    (item_dense_bits(entry.view.item) & DENSE_TREE);
+	if (is_dense) {
+		form_load_dense(draft, entry.view.type, item_stored(entry.view.item));
+		dense_detach(&draft->state->dense);
+	}
+	store_leave(&entry);
+	return is_dense;
+}
+
+/* The draft gets all the memory that it needs before the item is deleted. */
 bool
 structure_draft_take(struct structure *draft, const struct store_key *key, uint64_t seqno)
 {
 	struct store_entry entry;
-	bool taken;
+	bool is_copied, taken;
 
 	ASSERT(draft->is_tree && draft->count == 0 && !structure_has_failed(draft));
+	is_copied = copy_dense(draft, key, seqno);
+	if (!is_copied)
+		form_make_nodes(draft);
+	if (!finish(draft))
+		return false;
 	store_enter(draft->store, key, &entry);
-	taken = entry.found && item_is_tree(entry.view.item) && entry.view.version == seqno;
-	if (taken) {
+	taken = entry.found && entry.view.version == seqno &&
+	    (is_copied || item_is_tree(entry.view.item));
+	if (taken && !is_copied) {
 		state_begin_tree(draft, item_tree(entry.view.item));
 		tree_give(draft, draft->spare_item);
 		store_relaxed(&item_tree(entry.view.item)->root, 0u);
 		strays_note(draft->store, queue_class(draft->store, entry.view.item),
 		    item_at(draft->store, draft->spare_item));
-		store_entry_delete(&entry);
 	}
+	if (taken)
+		store_entry_delete(&entry);
 	store_leave(&entry);
+	if (!taken)
+		structure_remove(draft, 0, draft->count);
 	return taken;
 }
 
@@ -84,10 +128,8 @@ structure_draft_link(struct structure *draft, store_guard *guard, void *context)
 	const uint64_t seqno = draft->stamp.seqno;
 	enum structure_result result = STRUCTURE_REFUSED;
 
-	if (structure_has_failed(draft))
+	if (!finish(draft))
 		return draft->failure;
-	if (draft->count > 0 && !spare_item_alloc(draft))
-		return STRUCTURE_NO_MEMORY;
 	store_enter_from(draft->store, draft->key, &draft->entry, draft->stamp.origin);
 	if ((seqno == 0 || seqno > store_flushed_key(draft->store, draft->key)) &&
 	    (guard == NULL || guard(context, &draft->entry)))

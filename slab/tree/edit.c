@@ -1,4 +1,4 @@
-/* slab/tree/edit.c: reads and edits an open structure or a draft, in either form.
+/* slab/tree/edit.c: reads and edits an open structure or a draft, in any form.
  *
  * An edit is encoded first, and then made from those bytes. So its arguments may point into the
  * structure, and observers get exactly what was done.
@@ -12,6 +12,20 @@
 
 /* ---------------------------------------------------------------- reading */
 
+static ALWAYS_INLINE bool
+is_dense_at(const struct structure *s, uint32_t rank)
+{
+	return s->form == FORM_DENSE && rank < s->count;
+}
+
+static struct slice
+spend_on(struct structure *s, struct slice decoded)
+{
+	structure_spend(s, 2 * EFFORT_ENTRY + decoded.len / EFFORT_BYTES);
+	return decoded;
+}
+
+/* Not if is_dense_at. */
 static ALWAYS_INLINE struct entry
 entry_of(struct structure *s, uint32_t rank)
 {
@@ -30,8 +44,11 @@ entry_of(struct structure *s, uint32_t rank)
 struct slice
 structure_key(struct structure *s, uint32_t rank)
 {
-	const struct entry e = entry_of(s, rank);
+	struct entry e;
 
+	if (is_dense_at(s, rank))
+		return spend_on(s, dense_key(&s->state->dense, rank));
+	e = entry_of(s, rank);
 	structure_spend(s, EFFORT_ENTRY + e.key_len / EFFORT_BYTES);
 	if (s->is_tree && cell_is_stub(e))
 		return blob_key(&s->state->tree, e);
@@ -41,8 +58,11 @@ structure_key(struct structure *s, uint32_t rank)
 struct slice
 structure_value(struct structure *s, uint32_t rank)
 {
-	const struct entry e = entry_of(s, rank);
+	struct entry e;
 
+	if (is_dense_at(s, rank))
+		return spend_on(s, dense_value(&s->state->dense, rank));
+	e = entry_of(s, rank);
 	structure_spend(s, EFFORT_ENTRY + e.value_len / EFFORT_BYTES);
 	if (s->is_tree && cell_is_stub(e))
 		return blob_value(&s->state->tree, e);
@@ -53,9 +73,12 @@ structure_value(struct structure *s, uint32_t rank)
 static ALWAYS_INLINE struct entry
 lengths_of(struct structure *s, uint32_t rank)
 {
-	const struct entry e = entry_of(s, rank);
 	struct stub stub;
+	struct entry e;
 
+	if (is_dense_at(s, rank))
+		return dense_lengths(&s->state->dense, rank);
+	e = entry_of(s, rank);
 	if (!s->is_tree || !cell_is_stub(e))
 		return e;
 	stub = stub_of(s->store, e);
@@ -74,6 +97,25 @@ structure_find(struct structure *s, struct slice prefix, struct slice key, uint3
 	const struct sought sought = sought_of(prefix, key);
 
 	structure_spend(s, EFFORT_EDIT);
+	if (s->form == FORM_DENSE)
+		return dense_find(&s->state->dense, &sought, rank);
+	if (s->is_tree)
+		return tree_find(&s->state->tree, &sought, rank);
+	return packed_find(&s->state->packed, &sought, rank);
+}
+
+bool
+structure_find_member(struct structure *s, struct slice member, uint32_t *rank)
+{
+	const uint32_t hash = structure_hash(member), big = htobe32(hash);
+	char prefix[STRUCTURE_HASH_PREFIX] = {0};
+	struct sought sought = {{prefix, sizeof(prefix)}, member,
+	    (uint64_t)hash << 24 | key_word(member.ptr, member.len) >> 8 * sizeof(prefix)};
+
+	memcpy(prefix + 1, &big, sizeof(big));
+	structure_spend(s, EFFORT_EDIT);
+	if (s->form == FORM_DENSE)
+		return dense_find_member(&s->state->dense, &sought, rank);
 	if (s->is_tree)
 		return tree_find(&s->state->tree, &sought, rank);
 	return packed_find(&s->state->packed, &sought, rank);
@@ -89,7 +131,14 @@ void
 structure_look_ahead(const struct structure *s, const uint64_t *words, unsigned n)
 {
 	ASSERT(s->is_tree && n <= STRUCTURE_AHEAD_MAX);
-	tree_look_ahead(&s->state->tree, words, n);
+	if (structure_has_nodes(s))
+		tree_look_ahead(&s->state->tree, words, n);
+}
+
+uint32_t
+structure_follower(const struct structure *s, uint32_t rank)
+{
+	return s->form == FORM_DENSE ? dense_follower(&s->state->dense, rank) : 0;
 }
 
 bool
@@ -97,6 +146,8 @@ structure_search(struct structure *s, struct slice key, uint32_t *rank)
 {
 	ASSERT(!s->is_tree);
 	structure_spend(s, EFFORT_ENTRY + (uint64_t)s->count * 2);
+	if (s->form == FORM_DENSE)
+		return dense_search(&s->state->dense, key, rank);
 	return packed_search(&s->state->packed, key, rank);
 }
 
@@ -135,7 +186,7 @@ edit_end(struct structure *s, const char *end)
 {
 	struct structure_state *state = s->state;
 
-	s->count = s->is_tree ? state->tree.head.count : state->packed.count;
+	s->count = structure_has_nodes(s) ? state->tree.head.count : state->packed.count;
 	if (state->tree.is_draft)
 		undo_forget(&state->tree);
 	else
@@ -170,24 +221,18 @@ takes_packed(const struct structure *s, size_t key_len, size_t value_len)
 	    STRUCTURE_PACKED_BYTES;
 }
 
-/* The packed bytes stay as they are. */
 void
 structure_grow(struct structure *s)
 {
-	struct packed *p = &s->state->packed;
 	char *end;
 
 	if (s->is_tree)
 		return;
-	end = edit_begin(s, EDIT_TREE, 0, 0);
-	state_begin_tree(s, &(struct tree_head){0});
-	if (end == NULL)
+	if ((end = edit_begin(s, EDIT_TREE, 0, 0)) == NULL) {
+		state_begin_tree(s, &(struct tree_head){0});
 		return;
-	if (s->state->tree.is_draft && !spare_item_alloc(s))
-		s->failure = STRUCTURE_NO_MEMORY;
-	packed_index(p, p->count);
-	for (uint32_t rank = 0; rank < p->count && !structure_has_failed(s); rank++)
-		tree_insert(&s->state->tree, rank, p->bytes + p->offsets[rank]);
+	}
+	form_grow(s);
 	edit_end(s, end);
 }
 
@@ -197,6 +242,8 @@ structure_unpack(struct structure *s)
 	const struct slice entries = slice_of(s->state->packed.bytes, s->state->packed.len);
 
 	ASSERT(!s->is_tree);
+	if (s->form == FORM_DENSE)
+		(void)form_put_plain(&s->state->dense, s->state->packed.bytes);
 	structure_remove(s, 0, s->count);
 	structure_grow(s);
 	return entries;
@@ -231,10 +278,10 @@ structure_insert(
 		return;
 	end = entry_put_head(entry, (uint32_t)key_len, (uint32_t)value.len);
 	end = put_bytes(put_bytes(put_bytes(end, prefix), key), value);
-	if (s->is_tree)
-		tree_insert(&s->state->tree, rank, entry);
-	else
+	if (s->form == FORM_PLAIN)
 		packed_splice(&s->state->packed, rank, 0, slice_of(entry, (size_t)(end - entry)));
+	else if (structure_has_nodes(s) || !form_insert(s, rank, entry))
+		tree_insert(&s->state->tree, rank, entry);
 	edit_end(s, end);
 }
 
@@ -255,27 +302,59 @@ replace_entry(struct structure *s, uint32_t rank, struct slice value, char *entr
 	tree_remove(&s->state->tree, rank, 1);
 }
 
-void
-structure_set_value(struct structure *s, uint32_t rank, struct slice value)
+/* Writes an EDIT_VALUE, with room for N more bytes. Returns the copy of VALUE; its PTR is NULL if S
+ * has failed. */
+static ALWAYS_INLINE struct slice
+begin_value(struct structure *s, uint32_t rank, struct slice value, size_t n)
+{
+	char *to = edit_begin(s, EDIT_VALUE, rank, VARINT_MAX + value.len + n);
+
+	if (to != NULL)
+		(void)put_bytes(to = varint_put(to, (uint32_t)value.len), value);
+	return slice_of(to, value.len);
+}
+
+/* The most common write to a dense tree needs no test of any limit. */
+static inline bool
+overwrites_dense(struct structure *s, uint32_t rank, struct slice value)
+{
+	if (!s->is_tree || s->type != STORE_HASH || value.len > SHORT_MAX || rank >= s->count)
+		return false;
+	value = begin_value(s, rank, value, 0);
+	if (value.ptr == NULL || !dense_overwrite(&s->state->dense, rank, value))
+		return false;
+	edit_end(s, value.ptr + value.len);
+	return true;
+}
+
+static ALWAYS_INLINE void
+set_value(struct structure *s, uint32_t rank, struct slice value)
 {
 	const struct entry old = lengths_of(s, rank);
 	const size_t len = old.key_len + value.len;
-	char *to, *end;
+	struct buffer *edits = &s->state->edits;
+	char *end;
 
 	if (!accepts(s, len))
 		return;
 	if (!s->is_tree && value.len > old.value_len &&
 	    !has_packed_room(s, value.len - old.value_len))
 		structure_grow(s);
-	if ((to = edit_begin(s, EDIT_VALUE, rank, VARINT_MAX + value.len + len)) == NULL)
+	if ((value = begin_value(s, rank, value, len)).ptr == NULL)
 		return;
-	to = varint_put(to, (uint32_t)value.len);
-	end = put_bytes(to, value);
-	value.ptr = to;
-	if (!(s->is_tree ? tree_overwrite(&s->state->tree, rank, value)
+	end = edits->data + (value.ptr + value.len - edits->data);
+	if ((s->form != FORM_DENSE || !form_set_value(s, rank, value)) &&
+	    !(s->is_tree ? tree_overwrite(&s->state->tree, rank, value)
 			 : packed_overwrite(&s->state->packed, rank, value)))
 		replace_entry(s, rank, value, end);
 	edit_end(s, end);
+}
+
+void
+structure_set_value(struct structure *s, uint32_t rank, struct slice value)
+{
+	if (s->form != FORM_DENSE || !overwrites_dense(s, rank, value))
+		set_value(s, rank, value);
 }
 
 void
@@ -287,9 +366,10 @@ structure_remove(struct structure *s, uint32_t rank, uint32_t n)
 		return;
 	ASSERT(n <= s->count - rank);
 	structure_spend(s, (uint64_t)n * EFFORT_ENTRY);
-	if (s->is_tree)
-		tree_remove(&s->state->tree, rank, n);
-	else
+	s->state->removed = n;
+	if (s->form == FORM_PLAIN)
 		packed_splice(&s->state->packed, rank, n, SLICE_LITERAL(""));
+	else if (structure_has_nodes(s) || !form_remove(s, rank, n))
+		tree_remove(&s->state->tree, rank, n);
 	edit_end(s, varint_put(to, n));
 }

@@ -21,6 +21,8 @@ state_trim(struct structure_state *state, size_t kept)
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
 		if (unlikely(all[i]->capacity > kept))
 			buffer_fini(all[i]);
+	if (kept < DENSE_WINDOW)
+		dense_fini(&state->dense);
 }
 
 void
@@ -85,21 +87,20 @@ has_wanted_type(const struct structure *s, const struct store_view *view)
 		store_type_family(view->type) == store_type_family(s->wanted_type));
 }
 
-/* VIEW may be torn. False if it is not that of a packed structure. */
-static inline bool
+/* VIEW may be torn. False if the structure is too large. */
+static ALWAYS_INLINE bool
 copy_packed(struct structure *s, const struct store_view *view)
 {
 	const size_t tail_len = key_name_tail_len(slice_of(s->key->data, s->key->len));
 	const size_t len = view->size - tail_len - PACKED_HEADER;
 	struct packed *p = &s->state->packed;
-	uint16_t count;
 
 	if (view->value == NULL || len > sizeof(p->bytes))
 		return false;
-	chunk_read(&count, view->value + tail_len, PACKED_HEADER);
+	chunk_read(&p->header, view->value + tail_len, PACKED_HEADER);
 	store_copy(p->bytes, view->value + tail_len + PACKED_HEADER, len);
 	p->len = (uint32_t)len;
-	s->count = p->count = count;
+	s->count = p->count = p->header;
 	return true;
 }
 
@@ -113,25 +114,45 @@ take_view(struct structure *s, const struct store_view *view)
 	s->stamp.ms = view->ms;
 }
 
-/* Tries to copy a packed structure without a lock. The hint only spares trees a second lookup. */
+/* Tries to copy a small structure without a lock. The hint only spares trees a second lookup. */
 static bool
 open_unlocked(struct structure *s)
 {
 	const unsigned count = s->how & STRUCTURE_COUNT ? STORE_READ_COUNT : 0;
+	const struct item *hint = s->key->hint;
+	const struct packed *p = &s->state->packed;
 	struct store_view view;
 	bool copied;
 
-	if (item_is_large(s->key->hint))
+	if (load_relaxed(&hint->vlen) > PACKED_HEADER + STRUCTURE_PACKED_BYTES)
 		return false;
 	if (!store_read_begin(s->store, s->key, STORE_READ_ANY | STORE_READ_META | count, &view))
 		return true;
 	copied = has_wanted_type(s, &view) && copy_packed(s, &view);
 	if (store_read_end(s->store, &view) && copied) {
 		take_view(s, &view);
+		if (p->header & DENSE_MARK)
+			form_load_dense(s, view.type,
+			    slice_of((const char *)p + offsetof(struct packed, header),
+				PACKED_HEADER + p->len));
 		return true;
 	}
 	state_begin(s, s->state);
 	return false;
+}
+
+static inline enum structure_result
+open_item(struct structure *s, const struct store_view *view)
+{
+	const size_t tail_len = key_name_tail_len(slice_of(s->key->data, s->key->len));
+	const struct slice stored = slice_of(view->value + tail_len, view->size - tail_len);
+
+	if (view->size < tail_len + PACKED_HEADER)
+		return STRUCTURE_INVALID;
+	if (!(dense_bits(stored) & DENSE_MARK))
+		return copy_packed(s, view) ? STRUCTURE_OK : STRUCTURE_INVALID;
+	form_load_dense(s, view->type, stored);
+	return STRUCTURE_OK;
 }
 
 static enum structure_result
@@ -148,7 +169,7 @@ open_locked(struct structure *s)
 		store_entry_count(&s->entry);
 	take_view(s, view);
 	if (!item_is_large(view->item))
-		return copy_packed(s, view) ? STRUCTURE_OK : STRUCTURE_INVALID;
+		return open_item(s, view);
 	state_begin_tree(s, item_tree(view->item));
 	if (!scratch_reserve(&t->key, t->head.longest) ||
 	    !scratch_reserve(&t->value, t->head.longest))
@@ -214,9 +235,9 @@ leave(struct structure *s)
 		return;
 	store_leave(&s->entry);
 	state->edits.len = 0;
-	if (s->is_tree)
+	if (structure_has_nodes(s))
 		undo_forget(&state->tree);
-	if (s->is_tree || state->edits.capacity > SCRATCH_KEPT)
+	if (structure_has_nodes(s) || state->edits.capacity > SCRATCH_KEPT)
 		state_trim(state, SCRATCH_KEPT);
 }
 
@@ -231,7 +252,7 @@ structure_cancel(struct structure *s)
 static bool
 lacks_nodes(const struct structure *s)
 {
-	return s->is_tree && (s->state->tree.lacking | s->state->tree.lacking_size) != 0;
+	return structure_has_nodes(s) && (s->state->tree.lacking | s->state->tree.lacking_size) != 0;
 }
 
 /* Sets aside what the cancelled S has lacked, without evicting S itself. */
@@ -275,28 +296,47 @@ structure_close(struct structure *s)
 bool
 structure_view_is_tree(const struct store_view *view)
 {
-	return item_is_tree(view->item);
+	return view->type != STORE_STRING &&
+	    (item_is_large(view->item) || (dense_bits(item_stored(view->item)) & DENSE_TREE));
+}
+
+/* The thread's own state may belong to the edit that is being observed. */
+static __attribute__((noinline)) struct slice
+expand(enum store_type type, struct slice stored)
+{
+	static _Thread_local char plain[STRUCTURE_PACKED_BYTES];
+	struct dense d;
+
+	d.window = NULL;
+	dense_load(&d, type, stored);
+	return slice_of(plain, form_put_plain(&d, plain));
 }
 
 struct slice
 structure_view_entries(const struct store_view *view)
 {
-	struct item *it = view->item;
-	const size_t skipped = key_name_tail_len(slice_of(it->data, it->nkey)) + PACKED_HEADER;
+	struct slice stored;
 
-	ASSERT(item_type(it) != STORE_STRING && !item_is_large(it));
-	return slice_of(item_value(it) + skipped, it->vlen - skipped);
+	ASSERT(view->type != STORE_STRING && !item_is_large(view->item));
+	stored = item_stored(view->item);
+	if (dense_bits(stored) & DENSE_MARK)
+		return expand(view->type, stored);
+	return slice_of(stored.ptr + PACKED_HEADER, stored.len - PACKED_HEADER);
 }
 
 uint32_t
 structure_view_count(const struct store_view *view)
 {
-	uint16_t count;
+	struct dense_head head;
+	struct slice stored;
 
 	if (item_is_tree(view->item))
 		return item_tree(view->item)->count;
-	memcpy(&count, structure_view_entries(view).ptr - PACKED_HEADER, PACKED_HEADER);
-	return count;
+	stored = item_stored(view->item);
+	if (!(dense_bits(stored) & DENSE_TREE))
+		return dense_bits(stored) & DENSE_COUNT;
+	memcpy(&head, stored.ptr, sizeof(head));
+	return (uint32_t)head.direct + head.links;
 }
 
 uint64_t

@@ -6,6 +6,8 @@
 #ifndef SLAB_TREE_PACKED_H
 #define SLAB_TREE_PACKED_H
 
+#include <assert.h>
+
 #include "slab/structure.h"
 #include "slab/tree/encoding.h"
 
@@ -15,8 +17,12 @@ struct packed {
 	uint32_t count, len;
 	uint32_t known; /* OFFSETS is valid up to this rank */
 	uint16_t offsets[STRUCTURE_PACKED_ENTRIES + 1];
+	uint16_t header; /* as in the item, after a copy */
 	char bytes[STRUCTURE_PACKED_BYTES];
 };
+
+static_assert(offsetof(struct packed, bytes) == offsetof(struct packed, header) + PACKED_HEADER,
+    "a dense structure is read from both");
 
 /* Fills in the offsets up to RANK. */
 void packed_index(struct packed *p, uint32_t rank);

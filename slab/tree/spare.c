@@ -220,7 +220,7 @@ structure_has_room(const struct structure *s, uint64_t bytes)
 	const unsigned slot = quota_slot(st, s->key);
 	const struct quota_slot *pool = &st->slots[slot];
 	const uint64_t pages = (bytes >> st->page_shift) + 1;
-	const uint64_t size = s->is_tree ? tree_bytes(&s->state->tree.head) : 0;
+	const uint64_t size = structure_has_nodes(s) ? tree_bytes(&s->state->tree.head) : 0;
 
 	if (size + bytes > quota_capacity(st, slot) / 2)
 		return false;

@@ -5,15 +5,35 @@
 #ifndef SLAB_TREE_STATE_H
 #define SLAB_TREE_STATE_H
 
+#include "base/key_name.h"
+#include "slab/tree/dense.h"
 #include "slab/tree/packed.h"
 #include "slab/tree/tree.h"
 
 struct structure_state {
 	bool is_open, is_locked;
+	uint32_t removed;    /* entries, by the last removal */
 	struct buffer edits; /* since it was opened; a draft keeps none */
 	struct tree tree;
 	struct packed packed;
+	struct dense dense;
 };
+
+/* The value of the structure IT behind the tail of its key. IT is not large. */
+static inline struct slice
+item_stored(struct item *it)
+{
+	const size_t tail_len = key_name_tail_len(slice_of(it->data, it->nkey));
+
+	return slice_of(item_value(it) + tail_len, it->vlen - tail_len);
+}
+
+/* Has DENSE_MARK if IT is a dense structure. */
+static inline unsigned
+item_dense_bits(struct item *it)
+{
+	return item_type(it) == STORE_STRING || item_is_large(it) ? 0 : dense_bits(item_stored(it));
+}
 
 /* Makes S an empty packed structure that uses STATE. */
 static inline void
@@ -21,12 +41,13 @@ state_begin(struct structure *s, struct structure_state *state)
 {
 	s->state = state;
 	s->found = s->is_tree = false;
+	s->form = FORM_PLAIN;
 	s->type = s->wanted_type;
 	s->count = 0;
 	s->seqno = s->effort = 0;
 	s->failure = STRUCTURE_OK;
 	s->stamp = (struct structure_stamp){.origin = STORE_FROM_CLIENT};
-	state->packed.count = state->packed.len = state->packed.known = 0;
+	state->packed.count = state->packed.len = state->packed.known = state->removed = 0;
 }
 
 /* Makes S the tree HEAD. */
@@ -42,6 +63,7 @@ state_begin_tree(struct structure *s, const struct tree_head *head)
 	t->lacking = t->lacking_size = 0;
 	t->needs_home = false;
 	s->is_tree = true;
+	s->form = FORM_NODES;
 	s->count = head->count;
 }
 
@@ -53,6 +75,36 @@ void state_leave_thread(void);
 
 /* Makes S a tree with the same entries, unless it is one (edit.c). */
 void structure_grow(struct structure *s);
+
+/* ---------------------------------------------------------------- form.c */
+
+/* Makes S the dense structure in STORED. */
+void form_load_dense(struct structure *s, enum store_type type, struct slice stored);
+
+/* Makes a plain S dense if that is worth it, and returns whether it did. */
+bool form_compress(struct structure *s);
+
+/* Makes the packed S a tree with the same entries. What was read from S stays valid. */
+void form_grow(struct structure *s);
+
+/* Gives the tree S nodes. form_settle does so only if S cannot be stored without them, and returns
+ * false if S has failed. For a draft, both may evict. */
+void form_make_nodes(struct structure *s);
+bool form_settle(struct structure *s);
+
+/* Edits of a dense S. False if S has got nodes instead, and the caller must make the edit there. */
+bool form_insert(struct structure *s, uint32_t rank, const char *encoded);
+bool form_set_value(struct structure *s, uint32_t rank, struct slice value);
+bool form_remove(struct structure *s, uint32_t rank, uint32_t n);
+
+/* Writes the entries of the packed D in the plain encoding, and returns their length. */
+size_t form_put_plain(struct dense *d, char to[STRUCTURE_PACKED_BYTES]);
+
+/* The pages of C, and of the other classes of its pool that are shielding dense trees. */
+uint64_t forms_dense_pages(const struct store *st, const struct slab_class *c);
+
+/* Whether any item is dense. No other thread may use the store. */
+bool forms_have_dense(const struct store *st);
 
 /* ---------------------------------------------------------------- commit.c */
 

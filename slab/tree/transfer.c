@@ -177,7 +177,7 @@ make_edits(struct structure *s, struct slice edits, bool is_part)
 	struct edit e;
 
 	while (edits.len > 0 && !structure_has_failed(s)) {
-		if (fetched == 0 && s->is_tree && s->state->tree.head.depth > 1)
+		if (fetched == 0 && structure_has_nodes(s) && s->state->tree.head.depth > 1)
 			fetched = fetch_removals(s, edits);
 		fetched -= fetched > 0;
 		if (!take_edit(&edits, &e))
@@ -216,7 +216,10 @@ structure_view_edits(struct store *st, const struct store_view *view, struct buf
 	struct tree *t = &state.tree;
 
 	ASSERT(structure_view_is_tree(view));
-	state_begin_tree(&s, item_tree(view->item));
+	if (item_is_tree(view->item))
+		state_begin_tree(&s, item_tree(view->item));
+	else
+		form_load_dense(&s, view->type, item_stored(view->item));
 	add_edit_head(to, EDIT_TREE, 0);
 	if (!scratch_reserve(&t->key, t->head.longest) ||
 	    !scratch_reserve(&t->value, t->head.longest))

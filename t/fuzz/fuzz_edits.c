@@ -1,5 +1,6 @@
 /* t/fuzz/fuzz_edits.c: any bytes as the entries of a draft, and then as edits of that structure.
  * The first byte says how often the rest is repeated, so that short inputs make trees.
+ * The input's length chooses the type, and so the encodings that are tried.
  * The rest is also a patch of a string, whose size and growth follow from the first byte.
  */
 #include <stdint.h>
@@ -8,25 +9,45 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+/* The stored structure repeats ENTRIES, byte for byte. */
 static void
-build(struct store *st, const struct store_key *key, struct slice bytes, unsigned times)
+read_back(struct store *st, const struct store_key *key, struct slice entries)
 {
-	struct structure *draft =
-	    structure_draft_new(st, key, SLICE_LITERAL(""), STORE_LIST, false);
+	struct slice rest = entries, name, value;
+	struct structure s;
+
+	structure_init(&s, st, key, SLICE_LITERAL(""), STORE_STRING);
+	ASSERT(structure_open(&s, 0) == STRUCTURE_OK);
+	for (uint32_t rank = 0; rank < s.count; rank++) {
+		rest = rest.len > 0 ? rest : entries;
+		ASSERT(structure_take_entry(&rest, &name, &value));
+		ASSERT(slice_equal(structure_key(&s, rank), name));
+		ASSERT(slice_equal(structure_value(&s, rank), value));
+	}
+	structure_cancel(&s);
+}
+
+static void
+build(struct store *st, const struct store_key *key, enum store_type type, struct slice bytes,
+    unsigned times)
+{
+	struct structure *draft = structure_draft_new(st, key, SLICE_LITERAL(""), type, false);
 
 	ASSERT(draft != NULL);
 	for (unsigned i = 0; i < times; i++)
 		structure_import(draft, bytes);
-	(void)structure_draft_link(draft, NULL, NULL);
+	if (structure_draft_link(draft, NULL, NULL) == STRUCTURE_OK)
+		read_back(st, key, bytes);
 	structure_draft_free(&draft);
 }
 
 static void
-edit(struct store *st, const struct store_key *key, struct slice bytes, bool is_part)
+edit(struct store *st, const struct store_key *key, enum store_type type, struct slice bytes,
+    bool is_part)
 {
 	struct structure s;
 
-	structure_init(&s, st, key, SLICE_LITERAL(""), STORE_LIST);
+	structure_init(&s, st, key, SLICE_LITERAL(""), type);
 	do {
 		uint32_t shifted;
 
@@ -68,6 +89,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const struct store_options options = {.memory_limit = 1u << 20, .index_power = 10};
 	struct store_key key;
+	enum store_type type;
 	struct slice bytes;
 	const char *error;
 	struct store *st;
@@ -78,9 +100,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	store_thread_join();
 	ASSERT(store_new(&st, &options, &error) == 0);
 	key = store_key(st, "k", 1);
-	build(st, &key, bytes, data[0]);
+	type = STORE_HASH + size % (STORE_TYPES - STORE_HASH);
+	build(st, &key, type, bytes, data[0]);
 	for (unsigned i = 0; i < data[0]; i++)
-		edit(st, &key, bytes, i % 4 == 3);
+		edit(st, &key, type, bytes, i % 4 == 3);
 	store_check(st);
 	patch(st, &key, bytes, data[0]);
 	store_check(st);

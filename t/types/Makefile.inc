@@ -12,6 +12,7 @@ EXTRA_DIST += t/resp/diff_field_expiry.py
 CRITERION_UNIT += t/types/test_replies
 
 CRITERION_UNIT += t/types/test_stream
+SCRIPT_TESTS += t/types/memory.py
 SCRIPT_TESTS += t/types/objects.py
 SCRIPT_TESTS += t/types/stream_diff.py
 CRITERION_UNIT += t/types/test_zset

@@ -351,9 +351,10 @@ Test(zset, a_result_that_is_too_large_leaves_the_destination)
 	struct slice words[2 + 100] = {SLICE_LITERAL("SADD"), SLICE_LITERAL("s")};
 	char members[100][36] = {{0}};
 
-	/* A sorted set has such members twice, which is more than half of 12 MiB. */
+	/* A sorted set has such members twice, which is more than half of 12 MiB. Both stay
+	 * below three quarters, so the set is not evicted. */
 	cr_assert(store_limit_set(talk_machine(t, 0)->worker->store, 12u << 20));
-	for (unsigned n = 0; n < 60000;) {
+	for (unsigned n = 0; n < 55000;) {
 		for (unsigned i = 0; i < 100; i++, n++)
 			words[2 + i] =
 			    slice_of(memcpy(members[i], &n, sizeof(n)), sizeof(members[i]));
@@ -361,7 +362,7 @@ Test(zset, a_result_that_is_too_large_leaves_the_destination)
 		hear_number(s, 100);
 	}
 	SAY(s, "SET to before", OK);
-	SAY(s, "ZINTERSTORE to 2 s s",
+	SAY(s, "ZINTERSTORE to 2 s s WEIGHTS 0.1 0.7",
 	    "-OOM a key may use at most half of 'maxmemory' (--memory-limit)\r\n");
 	SAY(s, "GET to", "$6\r\nbefore\r\n");
 	talk_free(t);

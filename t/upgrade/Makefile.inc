@@ -26,6 +26,7 @@ SCRIPT_TESTS += \
 	t/upgrade/sidecar.py \
 	t/upgrade/slots.py \
 	t/upgrade/stored_samples.py \
+	t/upgrade/dense.py \
 	t/upgrade/string_edits.py \
 	t/upgrade/trees.py \
 	t/upgrade/zones.py

@@ -3,19 +3,10 @@
 
 #include <endian.h>
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include "proto/resp/parse.h"
 
 /* A tree is faster than a search through more members. Redis keeps no order beyond this either. */
 #define PACKED_STRINGS_MAX 128u
-
-uint32_t
-members_hash(struct slice member)
-{
-	return (uint32_t)XXH3_64bits(member.ptr, member.len);
-}
 
 struct slice
 members_prefix(char prefix[MEMBERS_PREFIX], struct slice member)
@@ -30,14 +21,11 @@ members_prefix(char prefix[MEMBERS_PREFIX], struct slice member)
 bool
 members_find(struct structure *s, struct slice member, uint32_t *rank)
 {
-	char prefix[MEMBERS_PREFIX];
-
 	if (deadlines_exist(s))
-		return structure_find(s, members_prefix(prefix, member), member, rank) &&
-		    !members_is_expired(s, *rank);
+		return structure_find_member(s, member, rank) && !members_is_expired(s, *rank);
 	if (!s->is_tree)
 		return structure_search(s, member, rank);
-	return structure_find(s, members_prefix(prefix, member), member, rank);
+	return structure_find_member(s, member, rank);
 }
 
 /* ---------------------------------------------------------------- the order of a hash */
@@ -92,8 +80,10 @@ members_remove(struct structure *s, uint32_t rank)
 		deadlines_clear(s, members_at(s, rank));
 	} else if (members_have_order(s)) {
 		char prefix[MEMBERS_PREFIX];
-		uint32_t at = s->count / 2;
+		uint32_t at = structure_follower(s, rank);
 
+		if (at < s->count / 2)
+			at = s->count / 2;
 		(void)members_prefix(prefix, members_at(s, rank));
 		while (at + 1 < s->count && !slice_equal(structure_value(s, at), hash_in(prefix)))
 			at++;

@@ -25,14 +25,18 @@
 #include "slab/structure.h"
 
 #define MEMBERS_SECTION 0
-#define MEMBERS_PREFIX  5u
+#define MEMBERS_PREFIX  STRUCTURE_HASH_PREFIX
 
 #define MEMBERS_ORDER_SECTION 1
 #define MEMBERS_ORDERED_MAX   512u /* as in Redis */
 
 /* ---------------------------------------------------------------- open structures and drafts */
 
-uint32_t members_hash(struct slice member);
+static inline uint32_t
+members_hash(struct slice member)
+{
+	return structure_hash(member);
+}
 
 /* Writes what precedes MEMBER in a tree's key, and returns it. */
 struct slice members_prefix(char prefix[MEMBERS_PREFIX], struct slice member);

@@ -130,10 +130,11 @@ transfer_move(struct conn *c, const struct resp_item *item)
 	if (draft != NULL && !structure_has_failed(draft)) {
 		journal_move_begin(&source.key);
 		notify_begin((enum notify_change)item->event);
-		if (!structure_draft_take(draft, &source.key, item->seqno))
+		if (!structure_draft_take(draft, &source.key, item->seqno) &&
+		    !structure_has_failed(draft))
 			(void)item_delete(&source, NULL);
 		notify_end();
-		moved = link_draft(&t, draft, item) == STRUCTURE_OK;
+		moved = !structure_has_failed(draft) && link_draft(&t, draft, item) == STRUCTURE_OK;
 		journal_move_end();
 	}
 	structure_draft_free(&draft);
