@@ -82,6 +82,8 @@ origin_read(uint8_t flags, struct slice *body, struct origin *origin)
 		if (body->len < ORIGIN_HEAD || p[0] >= PROTOCOLS - PROTOCOL_FIRST || p[2] != 0)
 			return origin_read_whole(body, origin);
 		protocol = p[0];
+		origin->user =
+		    (struct user){.name.ptr = body->ptr + ORIGIN_HEAD, .groups = p[1] & USER_ALL};
 		slice_advance(body, ORIGIN_HEAD);
 	}
 	origin->protocol = (enum protocol)(PROTOCOL_FIRST + protocol);
