@@ -109,6 +109,15 @@ has_left(const struct link *l)
 	return l->leaving && (!link_up(l) || l->count == 0);
 }
 
+/* The node of L is silent and has failed over, so nobody need wait for its answers any longer. A
+ * relayed peer is drained while it is up, and its answers may only be slow. */
+static void
+give_up(struct link *l)
+{
+	if (l->retired == 0 && !l->relayed)
+		link_break(l, "the peer is not responding and has failed over");
+}
+
 /* Returns W's link to NODE. Makes it where there is none; has it connect anew where the node has moved. NULL where
  * memory is out. */
 static struct link *
@@ -123,11 +132,13 @@ update_link(struct worker *w, const struct topology_node *node)
 		link_dial(l);
 	} else if (l->address != address) {
 		link_break(l, "the peer's address changed");
-	} else if (!node->eligible && l->silent && l->retired == 0 && !l->relayed) {
-		/* Who waits for its answers need not wait any longer. A relayed peer is drained while
-		 * it is up, and its answers may only be slow. */
-		link_break(l, "the peer is not responding and has failed over");
+	} else if (!node->eligible && l->silent) {
+		give_up(l);
 	}
+	if (node->eligible)
+		l->failed = 0;
+	else if (l->failed == 0)
+		l->failed = link_up(l) ? link_now(w) : 1;
 	l->address = address;
 	l->leaving = false;
 	return l;
@@ -370,6 +381,10 @@ listen_to(struct link *l, uint64_t now)
 		return;
 	l->silent = true;
 	link_calls_silent(l);
+	/* A crashed node fails over before it is silent, and its sockets stay open until the kernel has
+	 * freed its memory. That takes seconds for a large node. */
+	if (l->failed != 0 && l->heard <= l->failed + TICK_MAX)
+		give_up(l);
 }
 
 /* L is down. The cluster's thread is connecting already, unless the request for that was lost. */

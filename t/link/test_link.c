@@ -469,6 +469,34 @@ take(struct nodes *ns, const char *list, uint64_t epoch)
 	topology_free(&old);
 }
 
+/* Both peers lose their keys while they owe a reply. One has crashed, but its sockets stay open. The
+ * other is heard from afterwards, and is only slow later. */
+static void
+test_a_call_does_not_wait_for_the_exit_of_a_crashed_node(void **state)
+{
+	struct nodes *ns = nodes_make(3);
+	struct worker *w = node_worker(ns, 0);
+	struct link *crashed = link_to(w, 1), *drained = link_to(w, 2);
+	struct asked one = {0}, two = {0};
+
+	(void)state;
+	assert_true(ask(crashed, &one, 0) && ask(drained, &two, 0));
+	take(ns, "a=x:1,b=x:2~,c=x:3~", 2);
+	for (unsigned i = 0; i < 3; i++)
+		look_after(ns, w, 20);
+	drained->heard = link_now(w);
+	for (unsigned i = 0; i < 8; i++)
+		look_after(ns, w, 20);
+	assert_non_null(crashed->broken);
+	assert_false(link_answers(drained));
+	assert_null(drained->broken);
+	links_flush(w);
+	wires_look(ns);
+	assert_int_equal(one.failures, 1);
+	assert_int_equal(two.failures, 0);
+	nodes_free(ns);
+}
+
 static void
 test_links_follow_the_topology(void **state)
 {
@@ -613,6 +641,7 @@ main(void)
 	    cmocka_unit_test(test_queued_calls_last_while_the_peer_answers),
 	    cmocka_unit_test(test_a_pause_of_this_worker_is_no_silence),
 	    cmocka_unit_test(test_a_silent_node_loses_its_links),
+	    cmocka_unit_test(test_a_call_does_not_wait_for_the_exit_of_a_crashed_node),
 	    cmocka_unit_test(test_who_was_away_accuses_nobody),
 	    cmocka_unit_test(test_an_interrupted_turn_takes_no_time_from_the_answer),
 	    cmocka_unit_test(test_a_changed_byte_ends_that_link_alone),
