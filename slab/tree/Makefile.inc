@@ -14,6 +14,7 @@ slab_libslab_a_SOURCES += \
 	slab/tree/form.c \
 	slab/tree/inner.c \
 	slab/tree/leaf.c \
+	slab/tree/legend.c slab/tree/legend.h \
 	slab/tree/node.c slab/tree/node.h \
 	slab/tree/open.c \
 	slab/tree/packed.c slab/tree/packed.h \

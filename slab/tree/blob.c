@@ -12,23 +12,18 @@
 
 #include <sys/param.h>
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include "slab/class.h"
 
-#define INLINE_MAX    256u /* a longer cell would waste more of its leaf than a blob costs */
 #define SORTED_MAX    176u /* the same in the emptier leaves of keys that arrive in any order */
 #define FRONT_MIN     8u   /* for the key_word */
 #define FRONT_MAX     32u  /* such a key stays whole */
 #define EXCESS_MAX    224u
 #define EXCESS_WEIGHT 4u /* so many more bytes in a leaf leave one byte unused */
 
-/* What precedes a member in the two keys of a sorted set. */
-#define BY_HASH_PREFIX  5u
+/* A member of a sorted set follows HASH_PREFIX in one key, and this in the other. */
 #define BY_SCORE_PREFIX 9u
 #define SCORE_MAX       8u
-#define MEMBER_FRONT    (FRONT_MIN - BY_HASH_PREFIX) /* both stubs have so much of the member */
+#define MEMBER_FRONT    (FRONT_MIN - HASH_PREFIX) /* both stubs have so much of the member */
 
 static_assert(ENTRY_HEAD_MAX + FRONT_MAX + REF_BYTES + ENTRY_HEAD_MAX + EXCESS_MAX <= STUB_MAX,
     "a stub fits");
@@ -106,19 +101,36 @@ blob_value(struct tree *t, struct entry cell)
 static uint32_t
 member_offset(const struct tree *t, struct entry e)
 {
-	const uint32_t offset = e.body[0] == 0 ? BY_HASH_PREFIX : BY_SCORE_PREFIX;
+	const uint32_t offset = e.body[0] == 0 ? HASH_PREFIX : BY_SCORE_PREFIX;
 
 	if (t->owner->type != STORE_ZSET || e.value_len > SCORE_MAX)
 		return 0;
-	return e.key_len + BY_HASH_PREFIX > STUB_ABOVE + offset ? offset : 0;
+	return e.key_len + HASH_PREFIX > STUB_ABOVE + offset ? offset : 0;
+}
+
+/* The entry by score usually follows, and then needs no search. */
+static void
+note_twin(struct tree *t, struct node *blob, const struct stub *stub)
+{
+	const bool is_member = t->owner->type == STORE_ZSET && stub->back.len == stub->value_len;
+
+	t->twin = is_member && blob->form == NODE_TAIL ? blob : NULL;
+	t->twin_len = stub_spilled(stub);
+}
+
+static bool
+suits_twin(struct tree *t, struct slice bytes)
+{
+	return t->twin != NULL && *blob_sharer(t->twin) == 0 &&
+	    slice_equal(slice_of(blob_bytes(t->twin), t->twin_len), bytes);
 }
 
 /* The first blob of MEMBER's entry by hash, if it can be shared. */
 static struct node *
 find_twin(struct tree *t, struct slice member)
 {
-	const uint32_t hash = htobe32((uint32_t)XXH3_64bits(member.ptr, member.len));
-	char prefix[BY_HASH_PREFIX] = {0};
+	const uint32_t hash = htobe32(structure_hash(member));
+	char prefix[HASH_PREFIX] = {0};
 	struct sought sought;
 	struct node *blob;
 	struct stub stub;
@@ -251,17 +263,19 @@ struct node *
 blob_make(struct tree *t, struct entry e, char cell[STUB_MAX])
 {
 	const struct stub stub = cut(t, e);
+	const struct slice bytes = slice_of(e.body + stub.front.len, stub_spilled(&stub));
 	struct node *blob = NULL;
 
 	if (!admit(t, e))
 		return NULL;
 	if (member_offset(t, e) == BY_SCORE_PREFIX)
-		blob =
-		    find_twin(t, slice_of(e.body + BY_SCORE_PREFIX, e.key_len - BY_SCORE_PREFIX));
-	if (blob == NULL)
-		blob = write_blobs(t, slice_of(e.body + stub.front.len, stub_spilled(&stub)));
-	if (blob != NULL)
-		write_stub(cell, &stub, ref_of(t->store, blob));
+		blob = suits_twin(t, bytes)
+		    ? t->twin
+		    : find_twin(t, slice_of(e.body + BY_SCORE_PREFIX, e.key_len - BY_SCORE_PREFIX));
+	if (blob == NULL && (blob = write_blobs(t, bytes)) == NULL)
+		return NULL;
+	note_twin(t, blob, &stub);
+	write_stub(cell, &stub, ref_of(t->store, blob));
 	return blob;
 }
 
@@ -280,6 +294,7 @@ blob_release(struct tree *t, struct entry cell, uint32_t leaf)
 	struct node *blob = node_at(st, first);
 
 	if (blob->parent == leaf && *blob_sharer(blob) == 0) {
+		t->twin = t->twin != blob ? t->twin : NULL;
 		node_drop(t, blob,
 		    (uint64_t)last * st->node_size + node_size(st, blob_at(st, first, last)));
 	} else if (leaf != 0) {
@@ -301,6 +316,7 @@ blob_overwrite(struct tree *t, struct entry cell, struct slice value)
 		return false;
 	if (!undo_prepare(t, 0))
 		return true;
+	note_twin(t, blob, &stub);
 	if (spilled > 0)
 		node_write(
 		    t, blob_bytes(blob) + (stub.key_len - stub.front.len), value.ptr, spilled);

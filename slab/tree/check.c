@@ -1,6 +1,6 @@
 /* slab/tree/check.c: the invariants of a tree, for store_check and for loading a memory file. */
 #include "slab/class.h"
-#include "slab/tree/node.h"
+#include "slab/tree/legend.h"
 
 struct survey {
 	const struct store *store;
@@ -72,7 +72,7 @@ stub_is_sound(struct survey *v, uint32_t ref, uint32_t i)
 	const uint32_t first = link_load(stub.link), len = stub_spilled(&stub);
 	struct node *blob;
 
-	if (!leaf->spills || stub.key_len + stub.value_len > v->head->longest || len == 0 ||
+	if (!leaf_spills(leaf) || stub.key_len + stub.value_len > v->head->longest || len == 0 ||
 	    first == 0 || ref_page(st, first) >= st->pages_made)
 		return false;
 	blob = node_at(st, first);
@@ -89,10 +89,12 @@ stub_is_sound(struct survey *v, uint32_t ref, uint32_t i)
 static bool
 leaf_is_sound(struct survey *v, struct node *n, uint32_t ref)
 {
-	const uint32_t end = leaf_size(v->store, n);
-	uint32_t used = 0;
+	const uint32_t end = leaf_size(v->store, n) - legend_size(n);
+	uint32_t used = legend_size(n);
 
-	if (NODE_HEADER + n->count * SLOT_BYTES > n->heap || n->heap + n->used > (int)end)
+	if (NODE_HEADER + n->count * SLOT_BYTES > n->heap || n->heap + n->used > (int)(end + used))
+		return false;
+	if (used > 0 && sizeof(uint16_t) + leaf_legend(v->store, n)->len > used)
 		return false;
 	for (uint32_t i = 0; i < n->count; i++) {
 		const uint32_t at = leaf_slots(n)[i], size = cell_size(v->store, leaf_cell(n, i));

@@ -29,16 +29,23 @@ spend_on(struct structure *s, struct slice decoded)
 static ALWAYS_INLINE struct entry
 entry_of(struct structure *s, uint32_t rank)
 {
-	static const char zeros[1 + 2 * ENTRY_ALLOWANCE] = {1}; /* a head that is not a stub's */
+	static const char zeros[2 * ENTRY_ALLOWANCE];
 
 	if (unlikely(rank >= s->count)) {
 		/* Imported entries need not have the layout that their type expects. */
 		if (!structure_has_failed(s))
 			s->failure = STRUCTURE_INVALID;
-		return (struct entry){zeros + 1, ENTRY_ALLOWANCE, ENTRY_ALLOWANCE};
+		return (struct entry){zeros, ENTRY_ALLOWANCE, ENTRY_ALLOWANCE};
 	}
 	return s->is_tree ? tree_entry(&s->state->tree, rank)
 			  : packed_entry(&s->state->packed, rank);
+}
+
+/* After entry_of. */
+static ALWAYS_INLINE bool
+must_decode(const struct structure *s, uint32_t rank)
+{
+	return s->is_tree && rank < s->count && tree_must_decode(&s->state->tree);
 }
 
 struct slice
@@ -50,8 +57,8 @@ structure_key(struct structure *s, uint32_t rank)
 		return spend_on(s, dense_key(&s->state->dense, rank));
 	e = entry_of(s, rank);
 	structure_spend(s, EFFORT_ENTRY + e.key_len / EFFORT_BYTES);
-	if (s->is_tree && cell_is_stub(e))
-		return blob_key(&s->state->tree, e);
+	if (must_decode(s, rank))
+		return tree_decode_key(&s->state->tree, e);
 	return slice_of(e.body, e.key_len);
 }
 
@@ -64,8 +71,8 @@ structure_value(struct structure *s, uint32_t rank)
 		return spend_on(s, dense_value(&s->state->dense, rank));
 	e = entry_of(s, rank);
 	structure_spend(s, EFFORT_ENTRY + e.value_len / EFFORT_BYTES);
-	if (s->is_tree && cell_is_stub(e))
-		return blob_value(&s->state->tree, e);
+	if (must_decode(s, rank))
+		return tree_decode_value(&s->state->tree, e);
 	return slice_of(e.body + e.key_len, e.value_len);
 }
 
@@ -73,16 +80,12 @@ structure_value(struct structure *s, uint32_t rank)
 static ALWAYS_INLINE struct entry
 lengths_of(struct structure *s, uint32_t rank)
 {
-	struct stub stub;
 	struct entry e;
 
 	if (is_dense_at(s, rank))
 		return dense_lengths(&s->state->dense, rank);
 	e = entry_of(s, rank);
-	if (!s->is_tree || !cell_is_stub(e))
-		return e;
-	stub = stub_of(s->store, e);
-	return (struct entry){NULL, stub.key_len, stub.value_len};
+	return must_decode(s, rank) ? tree_decode_lengths(&s->state->tree, e) : e;
 }
 
 size_t

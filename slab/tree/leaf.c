@@ -6,11 +6,12 @@
  * The leaves of a small tree are only as large as their cells need. A full-sized leaf gives cells to a
  * sibling before it splits, and a thin leaf gives all its cells to its siblings.
  */
-#include "slab/tree/tree.h"
+#include "slab/tree/legend.h"
 
 #define SIZE_STEP  256u /* between the sizes of leaves */
 #define SLACK_PART 64u  /* of a tree's bytes may be free in each leaf */
 #define SHARE_PART 16u  /* a sibling takes cells if this part of it is free */
+#define SHARES_MAX 2u /* for one insert; the new cell may belong into the sibling */
 #define MERGE_PART 16u  /* this part stays free in a merge */
 #define CELL_SHORT 18u  /* with shorter cells, splits are cheaper than sharing and waste little */
 
@@ -64,11 +65,39 @@ set_sizes(struct tree *t, struct node *n, uint32_t count, uint32_t heap, uint32_
 	NODE_SET(t, n->used, used);
 }
 
+static void
+note_stub(struct tree *t, struct node *n)
+{
+	if (!leaf_spills(n))
+		NODE_SET(t, n->traits, n->traits | LEAF_SPILLS);
+}
+
+/* Gives the empty leaf N the legend NAMES of SIZE, which may be 0. */
+static void
+set_legend(struct tree *t, struct node *n, const struct field_names *names, uint32_t size)
+{
+	const uint32_t end = leaf_size(t->store, n);
+
+	if (size == 0 && legend_size(n) == 0)
+		return;
+	if (n->heap < end)
+		undo_save(t, n->data, leaf_room(t->store, n));
+	chunk_write((char *)n + end - size, names, size);
+	set_sizes(t, n, 0, end - size, size);
+	NODE_SET(t, n->traits, size);
+}
+
+static bool
+have_same_legend(const struct store *st, const struct node *a, const struct node *b)
+{
+	return legend_matches(st, a, leaf_legend(st, b), legend_size(b));
+}
+
 /* Makes the gap of N at least SIZE bytes wide. */
 static void
 widen_gap(struct tree *t, struct node *n, uint32_t size)
 {
-	uint32_t heap = leaf_size(t->store, n);
+	uint32_t heap = leaf_size(t->store, n) - legend_size(n);
 	char copy[NODE_SIZE_MAX];
 
 	if (likely(NODE_HEADER + n->count * SLOT_BYTES + size <= n->heap))
@@ -81,7 +110,7 @@ widen_gap(struct tree *t, struct node *n, uint32_t size)
 		bytes_copy(copy + heap, leaf_cell(n, i), len);
 		store_relaxed(&leaf_slots(n)[i], (uint16_t)heap);
 	}
-	chunk_write((char *)n + heap, copy + heap, n->used);
+	chunk_write((char *)n + heap, copy + heap, n->used - legend_size(n));
 	NODE_SET(t, n->heap, heap);
 }
 
@@ -110,7 +139,7 @@ move_cells(
 	node_write(t, slots + n, slots, (size_t)(to->count - at) * SLOT_BYTES);
 	for (uint32_t i = 0; i < n; i++) {
 		const uint32_t len = cell_size(st, leaf_cell(from, first + i));
-		const uint32_t blob = from->spills ? link_load(node_link(st, from, first + i)) : 0;
+		const uint32_t blob = leaf_spills(from) ? link_load(node_link(st, from, first + i)) : 0;
 		uint32_t *holder;
 
 		heap -= len;
@@ -120,8 +149,7 @@ move_cells(
 			continue;
 		holder = node_holder(node_at(st, blob), ref_of(st, from));
 		NODE_SET(t, *holder, ref_of(st, to));
-		if (!to->spills)
-			NODE_SET(t, to->spills, 1);
+		note_stub(t, to);
 	}
 	cut_slots(t, from, first, n, to->heap - heap);
 	set_sizes(t, to, to->count + n, heap, to->used + (to->heap - heap));
@@ -153,7 +181,7 @@ span_within(const struct store *st, struct node *n, enum side side, uint32_t loa
 	return span;
 }
 
-/* A leaf with its parent. A sibling is NULL if it is missing. */
+/* A leaf with its parent. A sibling is NULL if it is missing, or has another legend. */
 struct family {
 	struct node *parent, *leaf, *siblings[2];
 	uint32_t row;
@@ -171,6 +199,9 @@ family_of(const struct tree *t)
 		f.siblings[FRONT] = node_at(t->store, inner_refs(f.parent)[f.row - 1]);
 	if (f.row + 1 < f.parent->count)
 		f.siblings[BACK] = node_at(t->store, inner_refs(f.parent)[f.row + 1]);
+	for (unsigned side = FRONT; side <= BACK; side++)
+		if (f.siblings[side] != NULL && !have_same_legend(t->store, f.siblings[side], f.leaf))
+			f.siblings[side] = NULL;
 	return f;
 }
 
@@ -198,6 +229,7 @@ move_leaf(struct tree *t, struct node *to)
 {
 	struct node *from = t->leaf;
 
+	set_legend(t, to, leaf_legend(t->store, from), legend_size(from));
 	move_cells(t, to, 0, from, 0, from->count);
 	inner_replace(t, from, to);
 	t->leaf = to;
@@ -238,12 +270,14 @@ split(struct tree *t, uint32_t at, uint32_t more)
 
 	if (!inner_make_room(t))
 		return false;
-	for (uint32_t i = at, load = more; size < t->store->node_size && i < left->count; i++) {
+	for (uint32_t i = at, load = more + legend_size(left); size < t->store->node_size && i < left->count; i++) {
 		load += cell_size(t->store, leaf_cell(left, i)) + SLOT_BYTES;
 		size = size_for(t, load);
 	}
 	if ((right = node_take(t, inner_split_cost(t), NODE_LEAF, size)) == NULL)
 		return false;
+	if (at < left->count)
+		set_legend(t, right, leaf_legend(t->store, left), legend_size(left));
 	move_cells(t, right, 0, left, at, left->count - at);
 	inner_attach(t, left, right);
 	if (right->count == 0) {
@@ -308,7 +342,8 @@ seek_room(struct tree *t, uint32_t rank, uint32_t more)
 static bool
 make_room(struct tree *t, uint32_t rank, uint32_t more)
 {
-	bool may_share = t->head.depth > 0 && !has_short_cells(t->leaf);
+	const bool is_inside = rank > 0 && rank < t->head.count;
+	unsigned shares = is_inside && t->head.depth > 0 && !has_short_cells(t->leaf) ? SHARES_MAX : 0;
 
 	do {
 		const uint32_t at = rank - t->base, count = t->leaf->count;
@@ -317,12 +352,12 @@ make_room(struct tree *t, uint32_t rank, uint32_t more)
 
 		if (load <= full_room(t->store))
 			return enlarge(t, load);
-		if (rank > 0 && rank < t->head.count && !is_in_sequence(t->store, t->leaf, at))
-			cut = count / 2;
-		if (cut != at && may_share && share(t, more)) {
-			may_share = false;
+		if (shares > 0 && share(t, more)) {
+			shares--;
 			continue;
 		}
+		if (is_inside && !is_in_sequence(t->store, t->leaf, at))
+			cut = count / 2;
 		if (!split(t, cut, more))
 			return false;
 		if (cut == 0 || cut == count)
@@ -341,22 +376,24 @@ plant(struct tree *t, uint32_t load)
 	return true;
 }
 
-/* Afterwards the finger is on the leaf that has CELL. */
-static bool
-insert_cell(struct tree *t, uint32_t rank, const char *cell)
+/* Puts the finger on a leaf that has room for MORE at RANK. That leaf may be empty. */
+static ALWAYS_INLINE bool
+find_room(struct tree *t, uint32_t rank, uint32_t more)
 {
-	const uint32_t size = cell_size(t->store, cell), more = size + SLOT_BYTES;
-	uint32_t at, heap;
-	struct node *n;
+	if (unlikely(t->head.root == 0))
+		return plant(t, more);
+	return seek_room(t, rank, more) ? undo_prepare(t, 0) : make_room(t, rank, more);
+}
+
+static void
+put_cell(struct tree *t, uint32_t rank, const char *cell, uint32_t size)
+{
+	struct node *n = t->leaf;
+	const uint32_t at = rank - t->base;
+	uint32_t heap;
 	uint16_t *slot;
 
-	if (unlikely(t->head.root == 0)
-		? !plant(t, more)
-		: !(seek_room(t, rank, more) ? undo_prepare(t, 0) : make_room(t, rank, more)))
-		return false;
-	n = t->leaf;
-	at = rank - t->base;
-	widen_gap(t, n, more);
+	widen_gap(t, n, size + SLOT_BYTES);
 	heap = n->heap - size;
 	chunk_write((char *)n + heap, cell, size);
 	slot = leaf_slots(n) + at;
@@ -364,7 +401,6 @@ insert_cell(struct tree *t, uint32_t rank, const char *cell)
 	NODE_SET(t, *slot, heap);
 	set_sizes(t, n, n->count + 1u, heap, n->used + size);
 	inner_recount(t, at, 1);
-	return true;
 }
 
 static __attribute__((noinline)) void
@@ -375,23 +411,57 @@ insert_large(struct tree *t, uint32_t rank, struct entry e)
 
 	if (blob == NULL)
 		return;
-	if (!insert_cell(t, rank, cell)) {
+	if (!find_room(t, rank, cell_size(t->store, cell) + SLOT_BYTES)) {
 		blob_release(t, entry_at(cell), 0);
 		return;
 	}
+	put_cell(t, rank, cell, cell_size(t->store, cell));
 	blob_adopt(t, blob, ref_of(t->store, t->leaf));
-	NODE_SET(t, t->leaf->spills, 1);
+	note_stub(t, t->leaf);
+}
+
+static bool
+suits_leaf(const struct tree *t, const struct coding *c)
+{
+	return c->legend_size > 0 && legend_matches(t->store, t->leaf, &c->names, c->legend_size);
+}
+
+/* ENCODED has SIZE. */
+static __attribute__((noinline)) void
+insert_coded(struct tree *t, uint32_t rank, const char *encoded, uint32_t size)
+{
+	const struct store *st = t->store;
+	struct coding c;
+
+	legend_choose(t, entry_at(encoded), &c);
+	if (c.legend_size > 0 && t->head.root != 0 && seek_room(t, rank, cell_size(st, c.cell) + SLOT_BYTES) && suits_leaf(t, &c)) {
+		if (undo_prepare(t, 0))
+			put_cell(t, rank, c.cell, cell_size(st, c.cell));
+		return;
+	}
+	if (!find_room(t, rank, size + ESCAPE_GROWTH + SLOT_BYTES + c.legend_size))
+		return;
+	if (t->leaf->count == 0)
+		set_legend(t, t->leaf, &c.names, c.legend_size);
+	if (legend_size(t->leaf) > 0) {
+		encoded = suits_leaf(t, &c) ? c.cell : legend_escape(t, encoded, c.cell);
+		size = cell_size(st, encoded);
+	}
+	put_cell(t, rank, encoded, size);
 }
 
 void
 tree_insert(struct tree *t, uint32_t rank, const char *encoded)
 {
 	const struct entry e = entry_at(encoded);
+	const uint32_t size = (uint32_t)(e.body - encoded) + entry_len(e);
 
 	if (entry_len(e) > STUB_ABOVE && blob_is_wanted(t, e))
 		insert_large(t, rank, e);
-	else
-		(void)insert_cell(t, rank, encoded);
+	else if (t->owner->type == STORE_LIST || t->owner->type == STORE_STREAM)
+		insert_coded(t, rank, encoded, size);
+	else if (find_room(t, rank, size + SLOT_BYTES))
+		put_cell(t, rank, encoded, size);
 }
 
 bool
@@ -403,7 +473,7 @@ tree_overwrite(struct tree *t, uint32_t rank, struct slice value)
 
 	if (cell_is_stub(e))
 		return blob_overwrite(t, e, value);
-	if (e.value_len != value.len)
+	if (e.value_len != value.len || legend_size(t->leaf) > 0)
 		return false;
 	if (undo_prepare(t, 0))
 		node_write(t, cell + (e.body - cell) + e.key_len, value.ptr, value.len);
@@ -429,7 +499,7 @@ dissolve(struct tree *t)
 	const struct family f = family_of(t);
 	const uint32_t before = merge_room(st, f.siblings[FRONT]),
 		       behind = merge_room(st, f.siblings[BACK]);
-	struct span front, back = {f.leaf->count, leaf_load(f.leaf)};
+	struct span front, back = {f.leaf->count, leaf_load(f.leaf) - legend_size(f.leaf)};
 
 	if (before + behind < back.load)
 		return false;
@@ -458,7 +528,7 @@ remove_cells(struct tree *t, uint32_t first, uint32_t count)
 
 	for (uint32_t i = first; i < first + count; i++) {
 		size += cell_size(st, leaf_cell(n, i));
-		if (n->spills && cell_is_stub(entry_at(leaf_cell(n, i))))
+		if (leaf_spills(n) && cell_is_stub(entry_at(leaf_cell(n, i))))
 			blob_release(t, entry_at(leaf_cell(n, i)), ref_of(st, n));
 	}
 	cut_slots(t, n, first, count, size);
@@ -501,7 +571,7 @@ fill_leaf(struct tree *t, uint32_t base)
 		return end;
 	tree_descend(t, end);
 	right = t->leaf;
-	if ((n = span_within(t->store, right, FRONT, leaf_free(t->store, left)).count) == 0)
+	if (!have_same_legend(t->store, left, right) || (n = span_within(t->store, right, FRONT, leaf_free(t->store, left)).count) == 0)
 		return end;
 	widen_gap(t, left, leaf_free(t->store, left));
 	move_cells(t, left, left->count, right, 0, n);

@@ -83,7 +83,7 @@ node_link(const struct store *st, struct node *n, uint32_t i)
 static uint32_t
 link_count(const struct node *n)
 {
-	return (n->form == NODE_LEAF ? n->spills : n->form != NODE_TAIL) ? n->count : 0;
+	return (n->form == NODE_LEAF ? leaf_spills(n) : n->form != NODE_TAIL) ? n->count : 0;
 }
 
 uint32_t

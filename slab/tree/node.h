@@ -5,15 +5,16 @@
  *
  *	 0   8      12       16      18     20  21  22     24  26     27       28     30      31          32
  *	 +---+------+--------+-------+------+---+---+------+---+------+--------+------+-------+-----------+
- *	 | - | next | parent | count | heap | 0 | - | kind | - | form | spills | used | saved | shortfall |
+ *	 | - | next | parent | count | heap | 0 | - | kind | - | form | traits | used | saved | shortfall |
  *	 +---+------+--------+-------+------+---+---+------+---+------+--------+------+-------+-----------+
  *
  *	leaf    COUNT offsets of 16 bits in the order of rank, a gap, and from HEAP on the *cells*,
- *	        which take USED bytes. A cell is an encoded entry, or the *stub* of a large entry.
+ *	        which take USED bytes with the legend (legend.h). A cell is an encoded entry, or the
+ *	        *stub* of a large entry.
  *	inner   three arrays with a row for each of COUNT children: the number of entries below the
  *	        child, its reference, and the key_word of its first entry
  *	blob    BLOB_FANOUT references, then bytes. The blobs of an entry are numbered like a heap.
- *	tail    the last blob of an entry: only bytes, from TAIL_HEADER on. Byte 27 is the number of
+ *	tail    the last blob of an entry: only bytes, from TAIL_HEADER on. TRAITS is the number of
  *	        the class that has its size.
  *
  * HEAP is the size of an inner node or a blob. Two stubs may refer to the same blobs. The first blob
@@ -34,6 +35,9 @@
 #define CELL_BODY_MAX  960u /* two cells fit into a leaf */
 #define SHORTFALL_UNIT 16u
 
+#define LEAF_SPILLS 1u /* a cell may be a stub */
+#define LEGEND_MAX 254u /* bytes, which are even */
+
 enum node_form { NODE_LEAF, NODE_INNER, NODE_BLOB, NODE_TAIL };
 
 struct node {
@@ -50,7 +54,7 @@ struct node {
 	uint16_t kind; /* CHUNK_NODE */
 	uint16_t unused_atime;
 	uint8_t form;
-	uint8_t spills; /* a cell may have a blob */
+	uint8_t traits; /* of a leaf: LEAF_SPILLS, plus the size of its legend */
 	union {
 		struct {
 			uint16_t used;
@@ -112,10 +116,22 @@ leaf_size(const struct store *st, const struct node *n)
 }
 
 static inline uint32_t
+legend_size(const struct node *n)
+{
+	return n->traits & ~LEAF_SPILLS;
+}
+
+static inline bool
+leaf_spills(const struct node *n)
+{
+	return n->traits & LEAF_SPILLS;
+}
+
+static inline uint32_t
 node_size(const struct store *st, const struct node *n)
 {
 	if (n->form == NODE_TAIL)
-		return n->spills < st->node_class ? st->classes[n->spills].chunk_size
+		return n->traits < st->node_class ? st->classes[n->traits].chunk_size
 						  : st->node_size;
 	return n->form == NODE_LEAF ? leaf_size(st, n) : n->heap;
 }

@@ -59,7 +59,7 @@ state_begin_tree(struct structure *s, const struct tree_head *head)
 	t->store = s->store;
 	t->owner = s;
 	t->head = *head;
-	t->leaf = NULL;
+	t->leaf = t->twin = NULL;
 	t->lacking = t->lacking_size = 0;
 	t->needs_home = false;
 	s->is_tree = true;

@@ -8,6 +8,7 @@
 
 #include "base/buffer.h"
 #include "slab/structure.h"
+#include "slab/tree/dense_cell.h"
 #include "slab/tree/node.h"
 
 /* For structure.effort. */
@@ -31,6 +32,11 @@ struct tree {
 
 	/* Large keys and values are put together here. Both have room for head.longest. */
 	struct buffer key, value;
+	char digits[DIGITS_MAX], message[SHORT_MAX + DIGITS_MAX]; /* and coded ones here */
+
+	/* The only blob of the member that was written last, or NULL; and its bytes. */
+	struct node *twin;
+	uint32_t twin_len;
 
 	/* For undo.c. */
 	bool is_draft;
@@ -88,8 +94,25 @@ uint32_t tree_home(struct tree *t);
 bool tree_find(struct tree *t, const struct sought *sought, uint32_t *rank);
 void tree_look_ahead(const struct tree *t, const uint64_t *words, unsigned n);
 
+/* ---------------------------------------------------------------- legend.c */
+
+/* Whether the cells of the finger's leaf may differ from their entries. */
+static ALWAYS_INLINE bool
+tree_must_decode(const struct tree *t)
+{
+	return unlikely(t->leaf->traits != 0);
+}
+
+/* For a CELL of the finger's leaf. Each result is valid until the next call of the same function. */
+struct slice tree_decode_key(struct tree *t, struct entry cell);
+struct slice tree_decode_value(struct tree *t, struct entry cell);
+
+/* The result has no body. */
+struct entry tree_decode_lengths(struct tree *t, struct entry cell);
+
 /* ---------------------------------------------------------------- blob.c */
 
+#define INLINE_MAX 256u /* a longer cell would waste more of its leaf than a blob costs */
 #define STUB_ABOVE 41u  /* no shorter entry gets a stub */
 #define STUB_MAX   320u /* bytes */
 
@@ -125,7 +148,7 @@ void tree_remove(struct tree *t, uint32_t rank, uint32_t n);
 /* Fills all leaves. It needs no memory and cannot be undone, so IS_DRAFT is set. */
 void tree_compact(struct tree *t);
 
-/* False if the entry has several blobs, or a value of another length. */
+/* False if the entry is coded, has several blobs, or has a value of another length. */
 bool tree_overwrite(struct tree *t, uint32_t rank, struct slice value);
 
 /* ---------------------------------------------------------------- inner.c */

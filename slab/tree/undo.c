@@ -114,14 +114,14 @@ node_make(struct tree *t, uint32_t ref, enum node_form form, uint32_t size)
 	store_relaxed(&n->parent, 0u);
 	store_relaxed(&n->count, (uint16_t)0);
 	store_relaxed(&n->form, (uint8_t)form);
-	store_relaxed(&n->spills, (uint8_t)0);
+	store_relaxed(&n->traits, (uint8_t)0);
 	store_relaxed(&n->sharer, 0u);
 	if (form == NODE_LEAF)
 		store_relaxed(
 		    &n->shortfall, (uint8_t)((t->store->node_size - size) / SHORTFALL_UNIT));
 	ASSERT(form != NODE_LEAF || leaf_size(t->store, n) == size);
 	if (form == NODE_TAIL)
-		store_relaxed(&n->spills, (uint8_t)class_for(t->store, size));
+		store_relaxed(&n->traits, (uint8_t)class_for(t->store, size));
 	store_relaxed(&n->heap, (uint16_t)(form == NODE_TAIL ? 0 : size));
 	store_release(&n->kind, (uint16_t)CHUNK_NODE);
 	node_count(t->store, ref, 1);

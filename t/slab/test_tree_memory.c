@@ -2,6 +2,7 @@
  * SEED=n chooses another run.
  */
 #include <criterion/criterion.h>
+#include <inttypes.h>
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -106,6 +107,141 @@ Test(tree_memory, follows_the_data)
 			expect_within(thin_out, 0, 0, size, 0);
 		}
 	}
+}
+
+/* ---------------------------------------------------------------- legends */
+
+#define TEXTS 4000u
+
+static uint32_t texts[TEXTS]; /* the seeds of the entries */
+
+/* Most entries suit the legend of their run. The others look like coded cells, or are large. */
+static void
+entry_of_seed(
+    enum store_type type, uint32_t seed, char room[64], struct slice *key, struct slice *value)
+{
+	const uint32_t odd = seed % 64, n = seed / 64;
+
+	*key = slice_of(noise + n % 999, odd == 1 ? 0 : odd == 2 ? 300 : 1 + n % 10);
+	*value = slice_of(odd == 3 ? "\3\0\0" : noise + n % 99, odd > 0 ? n % 4 : 0);
+	if (odd < 6)
+		return;
+	if (type == STORE_LIST) {
+		const int64_t number = ((int64_t)n - 9) * (odd == 6 ? INT64_C(1) << 40 : 1);
+
+		*key = slice_of(
+		    room, (size_t)snprintf(room, 64, odd == 7 ? "0%" PRId64 : "%" PRId64, number));
+		*value = NOTHING;
+	} else {
+		*key = SLICE_LITERAL("\xfd-the-ID");
+		*value = slice_of(room,
+		    (size_t)snprintf(room, 64, "\x0e%s%c%.*s\x13temperature\x0d%05u",
+			odd == 6 ? "device" : "sensor", 8 + n % 3, (int)(n % 3), "12", n % 100000));
+	}
+}
+
+static void
+verify_texts(struct structure *s, uint32_t count)
+{
+	struct slice key, value;
+	char room[64];
+
+	ASSERT(s->count == count);
+	for (uint32_t rank = 0; rank < count; rank++) {
+		entry_of_seed(s->wanted_type, texts[rank], room, &key, &value);
+		ASSERT(slice_equal(structure_key(s, rank), key));
+		ASSERT(slice_equal(structure_value(s, rank), value));
+		ASSERT(structure_value_len(s, rank) == value.len);
+	}
+}
+
+static void
+edit_texts(struct structure *s, uint32_t *model, unsigned where)
+{
+	const uint32_t rank = where == 0 ? 0 : where == 1 ? below(s->count + 1) : s->count;
+	const uint32_t seed = below(1u << 26),
+		       n = rank < s->count ? 1 + below(s->count - rank) / 64 : 0;
+	struct slice key, value;
+	char room[64];
+
+	if (s->count == TEXTS || (s->count > TEXTS / 2 && below(8) == 0)) {
+		memmove(model + rank, model + rank + n, (s->count - rank - n) * sizeof(*model));
+		structure_remove(s, rank, n);
+		return;
+	}
+	memmove(model + rank + 1, model + rank, (s->count - rank) * sizeof(*model));
+	entry_of_seed(s->wanted_type, model[rank] = seed, room, &key, &value);
+	structure_insert(s, rank, NOTHING, key, seed % 7 > 0 ? value : slice_of(noise, value.len));
+	if (seed % 7 == 0)
+		structure_set_value(s, rank, value);
+}
+
+static void
+code_texts(enum store_type type)
+{
+	struct store_key key;
+	struct structure s;
+	uint32_t count = 0;
+
+	st = make_store((struct store_options){.memory_limit = 4u << 20});
+	key = key_of(st, 0);
+	structure_init(&s, st, &key, NOTHING, type);
+	for (unsigned step = 0; step < 120; step++) {
+		static uint32_t edited[TEXTS];
+		const unsigned where = below(4);
+
+		memcpy(edited, texts, sizeof(texts));
+		ASSERT(structure_open(&s, STRUCTURE_WRITE) == STRUCTURE_OK);
+		verify_texts(&s, count);
+		for (unsigned n = below(300); n > 0; n--)
+			edit_texts(&s, edited, where);
+		if (below(8) == 0) {
+			structure_cancel(&s);
+		} else {
+			ASSERT(structure_close(&s) == STRUCTURE_OK);
+			memcpy(texts, edited, sizeof(texts));
+			count = s.count;
+		}
+		structure_fini(&s);
+		move_a_page();
+		store_check(st);
+	}
+	cr_assert_gt(count, TEXTS / 4);
+}
+
+Test(tree_memory, lists_keep_integers_and_whatever_resembles_them)
+{
+	code_texts(STORE_LIST);
+}
+
+Test(tree_memory, streams_keep_messages_with_any_names)
+{
+	code_texts(STORE_STREAM);
+}
+
+static void
+push_suitable(struct structure *s, uint32_t count, uint32_t size UNUSED)
+{
+	struct slice key, value;
+	char room[64];
+
+	while (count-- > 0) {
+		entry_of_seed(
+		    s->wanted_type, 64 * (1000000 + below(99999)) + 8, room, &key, &value);
+		structure_insert(s, s->count, NOTHING, key, value);
+	}
+}
+
+/* Without a legend, these entries take 10 and 39 bytes. */
+Test(tree_memory, legends_shorten_the_cells)
+{
+	uint64_t list;
+
+	st = make_store((struct store_options){.memory_limit = 64u << 20});
+	(void)change(0, STORE_LIST, push_suitable, 10000, 0);
+	cr_assert_leq(list = chunk_bytes(), 65000);
+	(void)change(1, STORE_STREAM, push_suitable, 10000, 0);
+	cr_assert_leq(chunk_bytes() - list, 210000);
 }
 
 /* ---------------------------------------------------------------- sorted sets */
