@@ -16,11 +16,11 @@ from skips import skip
 
 GROWTH = Path(__file__).resolve().parents[2] / "bench" / "growth"
 
-# How much more a write may cost with 16 nodes. Packets must grow, because a write waits at most
-# 1 ms for others to the same replica, and each packet costs instructions.
+# How much more a write may cost with 16 nodes. Packets must grow, because a write waits only
+# briefly for others to the same replica, and each packet costs instructions.
 LIMITS = {
-    "set-primary": {"instructions": 4700, "packets": 0.55, "atomics": 0.2},
-    "lpush-forwarded": {"instructions": 13500, "packets": 1.05, "atomics": 5},
+    "set-primary": {"instructions": 450, "packets": 0.15, "atomics": 0.2},
+    "lpush-forwarded": {"instructions": 900, "packets": 0.35, "atomics": 0.6},
 }
 
 
