@@ -12,7 +12,7 @@ KEYS_MAX = 3000
 EACH = 50  # elements in one command
 BATCH = 1 << 16  # bytes that are sent before their replies are read
 END = b"$3\r\nend\r\n"
-INDEX_BYTES = 64 / 9  # for each key in a full index of Ringcache
+INDEX_BYTES = 8.9  # for each key in a large index of Ringcache. A small one is allocated in advance, and would seem to be free.
 
 # 64 bytes and 128 or 512 elements are Valkey's limits for its compact forms.
 SIZES = (8, 16, 32, 64, 65, 100, 250, 500, 1000, 2000, 4000, 8192)
@@ -157,22 +157,19 @@ def chunk_bytes(slabs: dict[str, str]) -> int:
     return sum(int(slabs[f"{n}:used_chunks"]) * int(slabs[f"{n}:chunk_size"]) for n in classes)
 
 
-def allocated(server: benchlib.Server) -> tuple[int, int]:
-    """Bytes with the allocator's rounding, but without free chunks and client buffers; and the index, if it is not among them."""
+def allocated(server: benchlib.Server) -> float:
+    """Bytes with the allocator's rounding and the index, but without free chunks and client buffers."""
     if server.name == "ringcached":
-        return chunk_bytes(server.stats("slabs")), int(server.stats()["hash_bytes"])
+        return chunk_bytes(server.stats("slabs")) + int(server.stats()["curr_items"]) * INDEX_BYTES
     with socket.create_connection(("127.0.0.1", server.port), 60) as connection:
         lines = exchange(connection, b"*2\r\n" + bulks(b"INFO", b"memory")).decode().split()
-    return next(int(line.split(":")[1]) for line in lines if line.startswith("used_memory:")), 0
+    return next(int(line.split(":")[1]) for line in lines if line.startswith("used_memory:"))
 
 
 def measure(server: benchlib.Server, cell: Cell, keys: int) -> tuple[float, float]:
     """Allocated and resident bytes for each key, on a new server. One small key goes first, for what a server allocates only once."""
     fill(server.port, dataclasses.replace(cell, count=1).requests(range(keys, keys + 1)))
     allocated(server)
-    (before, index_before), resident = allocated(server), server.resident()
+    before, resident = allocated(server), server.resident()
     fill(server.port, cell.requests(range(keys)))
-    after, index = allocated(server)
-    # An index that was allocated in advance is not free.
-    index_growth = max(index - index_before, keys * INDEX_BYTES) if index else 0
-    return (after - before + index_growth) / keys, (server.resident() - resident) / keys
+    return (allocated(server) - before) / keys, (server.resident() - resident) / keys

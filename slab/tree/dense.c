@@ -507,12 +507,43 @@ bisect_direct(struct dense *d, const struct sought *sought, uint32_t *rank)
 	return bisect(d, sought, d->marks[block].cell, direct_end(d, block), rank);
 }
 
+/* Hashes are spread evenly, so this takes about four probes, each of which prints an integer. */
+static __attribute__((noinline)) bool
+interpolate(struct dense *d, const struct sought *sought, uint32_t *rank)
+{
+	const uint64_t hash = sought->word >> 24;
+	uint64_t least = 0, above = (uint64_t)1 << 32;
+	uint32_t low = 0, high = d->cells;
+	char digits[DIGITS_MAX];
+
+	while (low < high) {
+		uint64_t own;
+
+		*rank = low + (uint32_t)((hash - least) * (high - low) / (above - least));
+		own = structure_hash(cell_member(cell_of(d, *rank), digits));
+		if (own == hash)
+			return compare_rank(d, *rank, sought) == 0 ||
+			    bisect(d, sought, low, high, rank);
+		if (own < hash) {
+			low = *rank + 1;
+			least = own;
+		} else {
+			high = *rank;
+			above = own;
+		}
+	}
+	*rank = low;
+	return false;
+}
+
 bool
 dense_find_member(struct dense *d, const struct sought *sought, uint32_t *rank)
 {
 	struct coded member;
 	uint32_t block, end;
 
+	if (d->width != 0 && d->is_tree)
+		return interpolate(d, sought, rank);
 	if (d->width != 0 || is_among_links(d, sought))
 		return dense_find(d, sought, rank);
 	block = find_block(d, sought, false);
