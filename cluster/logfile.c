@@ -6,6 +6,11 @@
 #include <string.h>
 #include <xxhash.h>
 
+/* This replaces XXH3 by a version that uses the CPU's widest vectors. The hashes are the same. */
+#if defined(HAVE_XXH3_DISPATCH)
+#include <xxh_x86dispatch.h>
+#endif
+
 #include "base/assert.h"
 
 /* ---------------------------------------------------------------- the head of a file */
