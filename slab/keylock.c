@@ -23,6 +23,7 @@
 enum { ADMITTED_READ = 1, ADMITTED_WRITE = 2 };
 
 #define PASSED_MAX 256u /* claims */
+#define TRIED_MAX  256u /* keys of a claim that is tried before it queues */
 
 static _Thread_local struct store_claim *entered;
 static _Thread_local bool is_admitted;
@@ -157,9 +158,49 @@ got_last_key(struct store_claim *claim)
 	return __atomic_sub_fetch(&claim->missing, 1, __ATOMIC_ACQ_REL) == 0;
 }
 
+/* Makes LOCK the first in its queue. False if another claim is there, or a hold. */
+static bool
+lock_if_free(struct store *st, struct store_claim *claim, struct store_lock *lock)
+{
+	struct stripe *s = stripe_of(st, lock->note.hash);
+	const struct store_claim *holder;
+	bool is_free;
+
+	stripe_lock(s);
+	holder = s->locks.count > 0 ? holder_of(s, lock->note.hash) : NULL;
+	is_free = holder == NULL &&
+	    (likely(s->holds == NULL) || claim->only_reads || !holds_exist(s, lock->note.hash));
+	lock->has_reserved = lock->awaits_holds = false;
+	lock->claim = is_free ? claim : NULL;
+	if (is_free) {
+		(void)notes_add(&s->locks, &lock->note);
+		notes_recount(s);
+	}
+	stripe_unlock(s);
+	return is_free || holder == claim;
+}
+
+/* This needs no CLAIMS. Other claims take CLAIM for granted, so none passes it, and it waits for none. */
+bool
+store_claim_try(struct store *st, struct store_claim *claim)
+{
+	size_t taken = 0;
+
+	claim->missing = claim->since = 0;
+	claim->settled = claim->meets_open = claim->meets_holds = false;
+	while (taken < claim->count && lock_if_free(st, claim, &claim->locks[taken]))
+		taken++;
+	progress_add(taken * LOCK_WORK);
+	if (taken < claim->count)
+		store_claim_end(st, &(struct store_claim){.locks = claim->locks, .count = taken});
+	return taken == claim->count;
+}
+
 bool
 store_claim_begin(struct store *st, struct store_claim *claim)
 {
+	if (claim->count <= TRIED_MAX && store_claim_try(st, claim))
+		return true;
 	claim->missing = 1; /* so that no other thread grants it before it is in all queues */
 	claim->since = 0;
 	claim->settled = claim->meets_open = claim->meets_holds = false;
@@ -287,6 +328,12 @@ void
 store_claim_leave(struct store_claim *outer)
 {
 	entered = outer;
+}
+
+struct store_claim *
+store_claim_entered(void)
+{
+	return entered;
 }
 
 bool

@@ -75,6 +75,10 @@ struct store_claim {
 /* Queues CLAIM. True if it is granted at once; otherwise GRANTED is called later. */
 bool store_claim_begin(struct store *st, struct store_claim *claim);
 
+/* Grants CLAIM if none of its keys has a queue, or holds that it would wait for. Otherwise CLAIM has
+ * not begun. This takes no lock but those of the stripes, and store_claim_begin tries it first. */
+bool store_claim_try(struct store *st, struct store_claim *claim);
+
 /* Ends CLAIM, granted or not, and passes its keys on. GRANTED is not called after this. */
 void store_claim_end(struct store *st, struct store_claim *claim);
 
@@ -89,6 +93,9 @@ bool store_claim_is_behind_waiter(struct store *st, const struct store_claim *cl
  * commands of other threads finish, so it is a quiescent point. */
 struct store_claim *store_claim_enter(struct store *st, struct store_claim *claim);
 void store_claim_leave(struct store_claim *outer);
+
+/* The claim that the calling thread has entered last, or NULL. */
+struct store_claim *store_claim_entered(void);
 
 /* Items under the keys of CLAIM, which is granted, do not expire after NOW, in milliseconds on the
  * store's clock, until CLAIM ends. */

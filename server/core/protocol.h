@@ -18,6 +18,7 @@
 #include "server/core/worker.h"
 
 struct command_call;
+struct frame;
 struct key_plan;
 struct outcome;
 struct slow_entry;
@@ -117,6 +118,11 @@ struct protocol_ops {
 	/* Makes the transaction for the STEPS of a guest (txn_is_guest), as the user of the inner
 	 * connection C, and does not start it. NULL if STEPS are refused, or memory is out. */
 	struct txn *(*host)(struct conn *c, struct slice steps);
+
+	/* Executes the COMMANDS of FRAME, which has FORWARD_FLAG_TRANSACTION, and answers FRAME now or
+	 * later. Resets V, the inner connection of L. False if COMMANDS are malformed. May be NULL. */
+	bool (*answer_transaction)(
+	    struct link *l, const struct frame *frame, struct conn *v, struct slice commands);
 
 	/* Replaces worker_queue_turn for a connection with conn_front.scripted. */
 	void (*wake_scripted)(struct conn *c);

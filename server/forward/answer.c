@@ -148,8 +148,9 @@ reply_command(struct link *l, const struct frame *request, struct conn *v)
 static enum reader_right
 right_of(const struct frame *frame)
 {
-	unsigned right = (frame->flags & ~(unsigned)(FORWARD_FLAG_ORIGIN | FORWARD_FLAG_FOLLOWS)) >>
-	    FORWARD_RIGHT_SHIFT;
+	const unsigned others =
+	    FORWARD_FLAG_ORIGIN | FORWARD_FLAG_FOLLOWS | FORWARD_FLAG_TRANSACTION;
+	unsigned right = (frame->flags & ~others) >> FORWARD_RIGHT_SHIFT;
 
 	return right < READER_ALL ? (enum reader_right)right : READER_ALL;
 }
@@ -223,6 +224,16 @@ restrict_to(struct conn *v, const struct user *user)
 	v->authenticated = user_is_free(user);
 }
 
+static __attribute__((noinline)) bool
+answer_transaction(struct link *l, const struct frame *frame, struct conn *v, struct slice commands)
+{
+	if (link_role(l) == HANDSHAKE_PEER && protocol_of(v)->answer_transaction != NULL)
+		return protocol_of(v)->answer_transaction(l, frame, v, commands);
+	v->worker->awaits.bars_all = false;
+	conn_inner_reset(v);
+	return false;
+}
+
 bool
 forward_on_command(struct link *l, const struct frame *frame)
 {
@@ -258,6 +269,8 @@ forward_on_command(struct link *l, const struct frame *frame)
 		v->slicing = answerer_of(l)->granted != NULL ? SLICING_LOCKED : SLICING_UNLOCKED;
 	if (await_is_on(v->worker))
 		v->worker->awaits.bars_all = must_queue(l, frame->flags);
+	if (unlikely(frame->flags & FORWARD_FLAG_TRANSACTION))
+		return answer_transaction(l, frame, v, command);
 	misses = load_relaxed(&v->worker->counters.get_misses);
 	v->worker->cluster->forward->attempt = (struct attempt){l, frame->id, origin.token};
 	conn_input(v, command.ptr, command.len);

@@ -49,12 +49,15 @@ ask_for_command(struct worker *w, struct fetch_wait *wait, uint8_t flags, struct
 		return;
 	}
 	v->dialect = origin.dialect;
-	result = protocol_of(v)->parse(v, body, &cmd, &error);
-	if (result == PARSE_MORE && protocol_of(v)->parse_head != NULL &&
-	    protocol_of(v)->parse_head(v, body, &cmd))
-		result = PARSE_STREAM;
-	if ((needs = fetch_needs(result, &cmd, &error)) != 0)
-		fetch_ask(w, wait, cmd.key, needs);
+	do {
+		result = protocol_of(v)->parse(v, body, &cmd, &error);
+		if (result == PARSE_MORE && protocol_of(v)->parse_head != NULL &&
+		    protocol_of(v)->parse_head(v, body, &cmd))
+			result = PARSE_STREAM;
+		if ((needs = fetch_needs(result, &cmd, &error)) != 0)
+			fetch_ask(w, wait, cmd.key, needs);
+		slice_advance(&body, result == PARSE_COMMAND ? cmd.used : body.len);
+	} while ((flags & FORWARD_FLAG_TRANSACTION) && body.len > 0);
 }
 
 static void

@@ -47,6 +47,10 @@ enum { FORWARD_FLAG_PRIMARY = 2 };
  * behind another write (locked.h). */
 enum { FORWARD_FLAG_FOLLOWS = 64 };
 
+/* A flag of COMMAND frames between peers since FRAME_VERSION_0_4: the body has several commands, which
+ * are one transaction (protocol_ops.answer_transaction). */
+enum { FORWARD_FLAG_TRANSACTION = 32 };
+
 /* Two bits of the flags of COMMAND and KEYS frames are an enum reader_right: what a node that does
  * not own the keys may answer reads from. */
 #define FORWARD_RIGHT_SHIFT 2u

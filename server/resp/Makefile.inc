@@ -52,6 +52,7 @@ server_resp_libresp_a_SOURCES = \
 EXTRA_DIST += server/resp/README.md
 include server/resp/types/Makefile.inc
 include server/resp/program/Makefile.inc
+include server/resp/short/Makefile.inc
 include server/resp/admin/Makefile.inc
 include server/resp/slots/Makefile.inc
 include server/resp/sentinel/Makefile.inc

@@ -15,6 +15,7 @@
 #include "server/exec/step.h"
 #include "server/push/notify.h"
 #include "server/resp/impl.h"
+#include "server/resp/short/short.h"
 #include "server/resp/slots/redirect.h"
 #include "server/resp/tally.h"
 
@@ -506,7 +507,7 @@ run_slot_commands(struct conn *c, struct slice *input)
 		return false;
 	n = input->ptr[1] == '2' ? run_slot_gets(c, *input) : run_slot_sets(c, *input);
 	if (n == 0)
-		return false;
+		return input->ptr[1] == '1' && short_run(c, input);
 	redirect_end_wait(c);
 	slice_advance(input, c->worker->ends[n - 1]);
 	return true;
@@ -517,8 +518,10 @@ resp_fast_path(struct conn *c, struct slice *input)
 {
 	unsigned n;
 
-	if (input->len < RESP_PLAIN_MIN || unlikely(c->session == NULL || !is_plain(c)))
+	if (input->len < RESP_PLAIN_MIN || unlikely(c->session == NULL))
 		return false;
+	if (unlikely(!is_plain(c)))
+		return short_run(c, input);
 	if (unlikely(!compat_is_settled(c->worker->server)) &&
 	    (input->ptr[1] != '2' || !unmarked_may_read(c->worker)))
 		return false;
@@ -533,7 +536,9 @@ resp_fast_path(struct conn *c, struct slice *input)
 		unsigned count;
 		const char *keys = resp_plain_mget(input->ptr, input->ptr + input->len, &count);
 
-		return keys != NULL && run_mget(c, input, keys, count);
+		if (keys != NULL)
+			return run_mget(c, input, keys, count);
+		return input->ptr[1] == '1' && short_run(c, input);
 	}
 	slice_advance(input, c->worker->ends[n - 1]);
 	return true;

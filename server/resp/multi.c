@@ -25,12 +25,16 @@ is_in_multi(const struct resp_call *call)
 
 /* NULL after an error reply. */
 static struct resp_multi *
-multi_of(const struct resp_call *call)
+multi_of(struct conn *c)
 {
-	struct resp_session *s = call->session;
+	struct resp_session *s = c->session;
 
-	if (s->multi == NULL && (s->multi = calloc(1, sizeof(*s->multi))) == NULL)
-		resp_memory_error(call->conn);
+	if (s->multi != NULL)
+		return s->multi;
+	if ((s->multi = malloc(sizeof(*s->multi))) != NULL)
+		*s->multi = (struct resp_multi){0};
+	else
+		resp_memory_error(c);
 	return s->multi;
 }
 
@@ -110,22 +114,29 @@ static bool
 queue(const struct resp_call *call)
 {
 	if (call->session->refused || (fits(call) && append(call)))
-		resp_simple(call->conn, "QUEUED");
+		resp_raw(call->conn, SLICE_LITERAL("+QUEUED\r\n"));
 	if (call->session->refused)
 		release(call->session->multi);
 	return true;
 }
 
 void
+resp_multi_begin(struct conn *c)
+{
+	if (multi_of(c) == NULL)
+		return;
+	c->session->divert = queue;
+	c->session->refused = false;
+	resp_ok(c);
+}
+
+void
 resp_exec_multi(const struct resp_call *call)
 {
-	if (is_in_multi(call)) {
+	if (is_in_multi(call))
 		resp_error(call->conn, "ERR MULTI calls can not be nested");
-	} else if (multi_of(call) != NULL) {
-		call->session->divert = queue;
-		call->session->refused = false;
-		resp_ok(call->conn);
-	}
+	else
+		resp_multi_begin(call->conn);
 }
 
 void
@@ -277,7 +288,7 @@ resp_exec_watch(const struct resp_call *call)
 		resp_error(call->conn, "ERR WATCH inside MULTI is not allowed");
 		return;
 	}
-	if ((m = multi_of(call)) == NULL ||
+	if ((m = multi_of(call->conn)) == NULL ||
 	    (m->watch == NULL && (m->watch = txn_watch_new(call->conn->worker)) == NULL)) {
 		conn_close(call->conn, CONN_ERROR);
 	} else if (txn_watch_count(m->watch) + resp_key_count(call) > WATCH_KEYS_MAX) {

@@ -22,11 +22,15 @@ struct resp_multi {
 	size_t commands, keys;
 	struct txn_watch *watch; /* NULL: no key is watched */
 	struct txn_share share;  /* for both */
+	bool is_declined;        /* the fast path has looked at it: see short/short.h */
 
 	/* On the cluster port: a command with a key has come; it got MOVED for SLOT. */
 	bool has_key, has_moved;
 	uint16_t slot;
 };
+
+/* Executes MULTI for C, which is not in one. Replies. */
+void resp_multi_begin(struct conn *c);
 
 /* Takes NULL too. */
 void resp_multi_free(struct resp_multi **multi);

@@ -58,6 +58,9 @@ bool resp_plan_run(struct resp_plan *p);
 bool resp_plan_has_failed(const struct resp_plan *p);
 void resp_plan_reply_failure(struct resp_plan *p, bool is_portion);
 
+/* The reply to a transaction that has failed because of WHY, and may have written. */
+void resp_reply_interrupted(struct conn *c, const struct outcome *why);
+
 /* Replies to the next command of P, which has not failed. Returns false if the connection's output
  * has become full in the middle: the next call goes on. */
 bool resp_plan_reply_next(struct resp_plan *p);

@@ -16,8 +16,8 @@ resp_plan_has_failed(const struct resp_plan *p)
 }
 
 /* An outcome may claim that nothing was changed, which holds only for the last portion. */
-static void
-reply_interrupted(struct conn *c, const struct outcome *why)
+void
+resp_reply_interrupted(struct conn *c, const struct outcome *why)
 {
 	static const char claim[] = ": nothing was changed";
 	char text[OUTCOME_TEXT_MAX];
@@ -49,7 +49,7 @@ resp_plan_reply_failure(struct resp_plan *p, bool is_portion)
 	else if (!is_portion && (result == TXN_REFUSED || result == TXN_UNCONFIRMED))
 		outcome_reply(p->client, (struct reply_to){0}, why);
 	else
-		reply_interrupted(p->client, &why);
+		resp_reply_interrupted(p->client, &why);
 }
 
 /* Earlier rounds come first, and a gathered command is the last of its round. */

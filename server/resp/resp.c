@@ -25,6 +25,7 @@
 #include "server/resp/script/cache.h"
 #include "server/resp/sentinel/sentinel.h"
 #include "server/resp/several.h"
+#include "server/resp/short/short.h"
 #include "server/resp/sidecar/sidecar.h"
 #include "server/resp/slots/map.h"
 #include "server/resp/tally.h"
@@ -379,6 +380,7 @@ static const struct protocol_ops resp_protocol = {
     .report_ended = resp_catch_up,
     .run_step = resp_run_step,
     .host = resp_plan_host,
+    .answer_transaction = short_answer,
     .wake_scripted = wake_scripted,
     .worker_fini = worker_fini,
     .check_stall = resp_check_stall,

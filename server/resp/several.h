@@ -80,6 +80,12 @@ bool is_gathered(unsigned op);
 /* protocol_ops.run_step. */
 void resp_run_step(struct conn *c, struct slice step);
 
+/* Executes and counts CALL as a step whose keys are locked. */
+void step_execute(const struct resp_call *call);
+
+/* Appends a counted step to STEPS that executes COMMAND. */
+void step_append_command(struct buffer *steps, uint8_t dialect, struct slice command);
+
 struct txn;
 
 /* Adds a step to PART that executes a command of SIZE bytes. Returns where the caller writes it, or

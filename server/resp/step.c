@@ -99,6 +99,18 @@ step_add_command(struct txn *t, unsigned part, uint8_t dialect, size_t size, uns
 }
 
 void
+step_append_command(struct buffer *steps, uint8_t dialect, struct slice command)
+{
+	char *p = buffer_extend_counted(steps, STEP_HEAD + command.len);
+
+	if (p == NULL)
+		return;
+	p[0] = STEP_COMMAND;
+	p[1] = (char)dialect;
+	memcpy(p + STEP_HEAD, command.ptr, command.len);
+}
+
+void
 step_add_call(struct txn *t, unsigned part, const struct resp_call *call)
 {
 	const struct slice bytes = call->cmd->resp.bytes;
@@ -209,8 +221,8 @@ has_locked_keys(const struct resp_call *call)
 }
 
 /* The plan counts the client's request, so all that a step adds to the histograms is surplus. */
-static void
-execute_step(const struct resp_call *call)
+void
+step_execute(const struct resp_call *call)
 {
 	struct worker *w = call->conn->worker;
 	const uint64_t before = resp_tally_reads(w);
@@ -237,7 +249,7 @@ run_command(struct conn *c, struct slice bytes)
 		return true;
 	valid = !resp_is_program(&s.call) && can_be_planned(&s.call) && has_locked_keys(&s.call);
 	if (valid)
-		execute_step(&s.call);
+		step_execute(&s.call);
 	resp_call_fini(&s.call);
 	return valid;
 }

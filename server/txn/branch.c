@@ -222,6 +222,9 @@ begin_reply(struct branch *b)
 		outcome_reply(b->conn, (struct reply_to){0}, (struct outcome){.kind = refusal});
 	}
 	b->replied += outq_bytes(out);
+	b->has_popped |= out->is_kept;
+	if (b->is_forwarded && !out->broken)
+		return;
 	size = htole32((uint32_t)outq_bytes(out));
 	if ((to = out->broken ? NULL : b->ops->extend(b, sizeof(size))) != NULL)
 		memcpy(to, &size, sizeof(size));
@@ -497,7 +500,7 @@ lock_keys(struct branch *b)
 	wait->claim.only_reads = !b->writes;
 	wait->claim.is_lone = wait == &b->wait && (b->asked & ASK_END) && b->wanted_count == 1;
 	wait->claim.holds_others = b->uses & USE_GIVES_WAY;
-	wait->claim.rank = b->uses & USE_CALLED ? 1 : 0;
+	wait->claim.rank = (b->uses & USE_CALLED) || b->is_forwarded ? 1 : 0;
 	if (b->asked & ASK_GROW)
 		wait->claim.rank = b->uses & USE_GUARD ? 2 : 3;
 	if (key_wait_begin(b->worker, wait))
@@ -507,7 +510,7 @@ lock_keys(struct branch *b)
 	else if ((b->uses & USE_GIVES_WAY) && !b->is_open && wait->claim.meets_open)
 		branch_answer(b, VERDICT_GIVE_WAY);
 	else
-		counter_add(b->worker, lock_waits, !wait->claim.meets_holds);
+		counter_add(b->worker, lock_waits, !wait->claim.meets_holds && !b->is_forwarded);
 }
 
 /* The item source is asked before the keys are locked, as it is before any command. */
@@ -556,7 +559,7 @@ begin(struct branch *b)
 	}
 	b->state = BRANCH_WAITING;
 	b->begun = b->worker->cluster != NULL ? link_now(b->worker) : 0;
-	if (b->worker->server->source == NULL) {
+	if (b->worker->server->source == NULL || b->is_forwarded) {
 		lock_keys(b);
 		return;
 	}

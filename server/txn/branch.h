@@ -71,6 +71,9 @@ enum verdict {
 /* The outcome with which a transaction fails after VERDICT. */
 enum outcome_kind verdict_outcome(enum verdict verdict);
 
+/* Whether steps of a message with VERDICT may have been executed. */
+bool verdict_has_run(enum verdict verdict);
+
 enum branch_state {
 	BRANCH_NEW,
 	BRANCH_WAITING, /* for the item source or its keys */
@@ -115,6 +118,8 @@ struct branch {
 	enum branch_state state;
 	bool writes;       /* some of its keys are to be written */
 	uint64_t position; /* of the replication backlog before its first step */
+	bool is_forwarded; /* see struct txn_forwarded */
+	bool has_popped;   /* one of its replies had outq.is_kept */
 	const struct link
 	    *sidecar; /* the coordinator's, if that is a sidecar; valid in branch_take */
 

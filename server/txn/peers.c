@@ -150,21 +150,23 @@ static void
 send_replies(struct peer_branch *pb, enum verdict verdict)
 {
 	const char ok = (char)verdict;
+	const struct slice head = slice_of(&ok, !pb->branch.is_forwarded);
 	const struct frame request = {.id = pb->id, .credit = pb->credit};
 	struct branch *b = &pb->branch;
 	struct conn *v = b->conn;
 
 	outq_clear(&v->out, &b->worker->source);
 	v->out = pb->replies;
-	v->out.is_prompt = true;
+	v->out.is_prompt = !b->is_forwarded;
+	v->out.is_kept = b->has_popped;
 	outq_init(&pb->replies);
 	replicate_track_link(pb->link);
 	if (sync_is_on(b->worker) && b->state == BRANCH_OVER && b->writes) {
 		sync_mark_since(b->worker, b->position);
-		if (sync_defer(pb->link, &request, slice_of(&ok, 1), v))
+		if (sync_defer(pb->link, &request, head, v))
 			return;
 	}
-	reply_from(pb->link, pb->id, slice_of(&ok, 1), v, pb->credit);
+	reply_from(pb->link, pb->id, head, v, pb->credit);
 }
 
 static void
@@ -176,6 +178,9 @@ on_answered(struct branch *b, enum verdict verdict)
 	if (pb->link != NULL && link_up(pb->link) &&
 	    (verdict == VERDICT_OK || verdict == VERDICT_SPREAD))
 		send_replies(pb, verdict);
+	else if (pb->link != NULL && b->is_forwarded &&
+	    (verdict == VERDICT_MOVED || (verdict == VERDICT_CUT_SHORT && !b->writes)))
+		reply_flags(pb->link, pb->id, FRAME_NOT_MINE);
 	else if (pb->link != NULL)
 		send_verdict(pb->link, pb->id, verdict);
 	if (pb->link == NULL || b->state == BRANCH_OVER)
@@ -316,6 +321,54 @@ txn_on_frame(struct link *l, const struct frame *frame)
 	if (!(frame->flags & TXN_MORE))
 		send_verdict(l, frame->id, VERDICT_EXPIRED);
 	return true;
+}
+
+/* ---------------------------------------------------------------- forwarded transactions */
+
+void
+txn_forwarded_add_key(struct txn_forwarded *f, struct slice name, bool writes)
+{
+	const char head[] = {
+	    (char)(!writes ? 0 : USE_WRITES | (f->needs_room ? USE_ADDS : 0)), (char)name.len};
+
+	buffer_append(&f->keys, slice_of(head, sizeof(head)));
+	buffer_append(&f->keys, name);
+}
+
+/* Its number is none that a coordinator reaches. */
+void
+txn_forwarded_start(struct txn_forwarded *f, struct link *l, const struct frame *request)
+{
+	struct peer_branch *pb = branch_new(l, request->id | UINT64_C(1) << 63);
+	char origin[ORIGIN_MAX];
+
+	if (pb == NULL) {
+		send_verdict(l, request->id, VERDICT_NO_MEMORY);
+	} else {
+		pb->branch.is_forwarded = true;
+		pb->id = request->id;
+		pb->credit = request->credit;
+		pb->told = pb->heard = link_now(link_worker(l));
+		outq_append_slice(&pb->replies, &link_worker(l)->source, f->head);
+		buffer_append(&pb->message, slice_of(origin, origin_write(f->conn, origin)));
+		buffer_append_u64(&pb->message, 0);
+		buffer_append_counted(&pb->message, buffer_bytes(&f->keys));
+		buffer_append(&pb->message, buffer_bytes(&f->steps));
+		pb->message.failed |= f->keys.failed || f->steps.failed || pb->replies.broken;
+		if (!branch_take(&pb->branch, ASK_WAIT | ASK_END, &pb->message))
+			panic("a forwarded transaction has a malformed message");
+	}
+	buffer_fini(&f->keys);
+	buffer_fini(&f->steps);
+}
+
+enum outcome_kind
+txn_forwarded_failure(uint8_t verdict, bool *has_run)
+{
+	if (verdict >= VERDICT_UNSENT || verdict_outcome((enum verdict)verdict) == OUTCOME_OK)
+		verdict = VERDICT_WRONG;
+	*has_run = verdict_has_run((enum verdict)verdict);
+	return verdict_outcome((enum verdict)verdict);
 }
 
 /* ---------------------------------------------------------------- failures */

@@ -33,6 +33,12 @@ static const struct {
 #undef VERDICT
 };
 
+bool
+verdict_has_run(enum verdict verdict)
+{
+	return verdicts[verdict].ran;
+}
+
 /* ---------------------------------------------------------------- ending */
 
 /* Returns whether replies were waiting. */

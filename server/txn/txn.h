@@ -20,6 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/buffer.h"
 #include "base/slice.h"
 #include "server/command/outcome.h"
 #include "server/command/room.h"
@@ -258,6 +259,26 @@ void txn_begin_watch(struct txn *t, struct txn_watch *watch);
 
 /* Makes T, which has its keys, also lock those of WATCH, and end with TXN_CONFLICT if one has changed. */
 void txn_check_watch(struct txn *t, struct txn_watch *watch);
+
+/* ---------------------------------------------------------------- forwarded transactions */
+
+/* A transaction that has come as a forwarded command, and needs a branch. Its answer is HEAD and the
+ * replies to its STEPS without their sizes; or FRAME_NOT_MINE; or one byte, for txn_forwarded_failure. */
+struct txn_forwarded {
+	const struct conn *conn; /* has its protocol and user */
+	bool needs_room;         /* see txn_require_room */
+	struct slice head;
+	struct buffer keys, steps; /* STEPS are counted */
+};
+
+void txn_forwarded_add_key(struct txn_forwarded *f, struct slice name, bool writes);
+
+/* Answers REQUEST from L with F, whose buffers it frees. The caller has the keys locked, and F gets
+ * them next. The item source has been asked. */
+void txn_forwarded_start(struct txn_forwarded *f, struct link *l, const struct frame *request);
+
+/* The error that the byte VERDICT stands for. Sets *HAS_RUN if steps may have been executed. */
+enum outcome_kind txn_forwarded_failure(uint8_t verdict, bool *has_run);
 
 /* ---------------------------------------------------------------- for server/membership */
 

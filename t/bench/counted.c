@@ -12,6 +12,7 @@
 #include <stdarg.h>
 #include <valgrind/callgrind.h>
 
+#include "cluster/key_encode.h"
 #include "server/journal/impl.h"
 #include "server/near/near.h"
 #include "server/resp/resp.h"
@@ -30,21 +31,25 @@
 #define TURNS_MAX    1000u
 #define MEMORY       ((size_t)64 << 20)
 
+#define LIMITER                                                                                    \
+	"local count = redis.call('INCR', KEYS[1])\n"                                              \
+	"if count == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end\n"                         \
+	"return count <= tonumber(ARGV[2]) and 1 or 0"
+#define LIMITER_SHA "81419ab0cc7d2a58f2a0326079604261c12e1299"
+
 static const struct workload {
 	const char *name;
-	enum { GET, SET, HSET, EXEC, LPUSH } kind;
+	enum { GET, SET, HSET, EXEC, LPUSH, EXEC_TAGGED, EVALSHA } kind;
 	unsigned depth, multi, value_size;
 	unsigned hashes; /* HSET divides KEYS fields among so many keys */
 } workloads[] = {
     {"set-depth32", SET, 32, 1, 32, 0}, /* the first one fills the cache */
-    {"get-depth32", GET, 32, 1, 32, 0},
-    {"get-nopipe", GET, 1, 1, 32, 0},
-    {"get-multi50", GET, 1, 50, 32, 0},
-    {"set-1k-depth16", SET, 16, 1, 1024, 0},
-    {"hset-packed", HSET, 32, 1, 32, 384},
-    {"hset-tree", HSET, 32, 1, 32, 8},
-    {"multi-2-sets", EXEC, 1, 2, 32, 0},
-    {"lpush-depth16", LPUSH, 16, 1, 32, 0},
+    {"get-depth32", GET, 32, 1, 32, 0}, {"get-nopipe", GET, 1, 1, 32, 0},
+    {"get-multi50", GET, 1, 50, 32, 0}, {"set-1k-depth16", SET, 16, 1, 1024, 0},
+    {"hset-packed", HSET, 32, 1, 32, 384}, {"hset-tree", HSET, 32, 1, 32, 8},
+    {"multi-2-sets", EXEC, 1, 2, 32, 0}, {"lpush-depth16", LPUSH, 16, 1, 32, 0},
+    {"evalsha-depth16", EVALSHA, 16, 1, 0, 0},
+    {"multi-tag-depth16", EXEC_TAGGED, 16, 2, 32, 0}, /* the last one, in database 1 */
 };
 
 struct client {
@@ -249,12 +254,40 @@ add_transaction(struct run *r, struct client *c, const struct workload *w)
 }
 
 static void
+add_tagged_transaction(struct run *r, struct client *c, const struct workload *w)
+{
+	const char *tag = next_key(r);
+	const int size = (int)w->value_size;
+
+	r->sent++;
+	add(&c->requests.bytes, "*1\r\n$5\r\nMULTI\r\n");
+	for (unsigned i = 0; i < 2; i++)
+		add(&c->requests.bytes, "*3\r\n$3\r\nSET\r\n$%u\r\n{%s}%u\r\n$%d\r\n%*u\r\n",
+		    KEY_SIZE + 3, tag, i, size, size, r->writes + r->sent);
+	add(&c->requests.bytes, "*1\r\n$4\r\nEXEC\r\n");
+	add(&c->expected, "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n");
+}
+
+static void
+add_script(struct run *r, struct client *c)
+{
+	add(&c->requests.bytes,
+	    "*6\r\n$7\r\nEVALSHA\r\n$40\r\n%s\r\n$1\r\n1\r\n$%u\r\n%s\r\n$5\r\n60000\r\n$3\r\n100\r\n",
+	    LIMITER_SHA, KEY_SIZE, next_key(r));
+	add(&c->expected, ":1\r\n");
+}
+
+static void
 add_request(struct run *r, struct client *c, const struct workload *w)
 {
 	if (w->kind == HSET)
 		add_hset(r, c, w);
 	else if (w->kind == LPUSH)
 		add_lpush(r, c, w);
+	else if (w->kind == EXEC_TAGGED)
+		add_tagged_transaction(r, c, w);
+	else if (w->kind == EVALSHA)
+		add_script(r, c);
 	else if (w->kind == EXEC)
 		add_transaction(r, c, w);
 	else
@@ -331,6 +364,36 @@ choose_any_keys(struct run *r, char prefix)
 	}
 	for (unsigned i = 0; i < KEYS; i++)
 		(void)snprintf(r->keys[i], KEY_SIZE + 1, "%c%0*u", prefix, (int)KEY_SIZE - 1, i);
+}
+
+/* The same for hash tags in database 1, which has them on every ring. All clients select it. */
+static void
+choose_tags(struct run *r)
+{
+	const struct topology *t = r->nodes.nodes[0].cluster.topology;
+	char key[KEY_SIZE + 3], name[KEY_NAME_MAX];
+
+	for (unsigned number = 0, count = 0; count < KEYS; number++) {
+		uint32_t point;
+
+		(void)snprintf(r->keys[count], KEY_SIZE + 1, "%0*u", (int)KEY_SIZE, number);
+		(void)snprintf(key, sizeof(key), "{%s}", r->keys[count]);
+		point = ring_hash_key(r->nodes.kind, key_encode(name, 1, slice_of_string(key)));
+		count += t == NULL || (ring_owner(topology_ring(t), point) == 0) == has_slots(r);
+	}
+	for (struct client *c = r->clients; c < r->clients + CLIENTS; c++)
+		resp_set_dialect(c->conn, 1, false);
+}
+
+static void
+load_script(struct run *r)
+{
+	for (unsigned i = 0; i == 0 || i < r->nodes.count; i++)
+		r->nodes.nodes[i].m.settings.scripts = true;
+	add(&r->clients->requests.bytes, "*3\r\n$6\r\nSCRIPT\r\n$4\r\nLOAD\r\n$%zu\r\n%s\r\n",
+	    sizeof(LIMITER) - 1, LIMITER);
+	add(&r->clients->expected, "$40\r\n%s\r\n", LIMITER_SHA);
+	await_replies(r, r->clients);
 }
 
 static void
@@ -437,6 +500,8 @@ has_workload(const struct run *r, const struct workload *w)
 {
 	if (w->kind == GET)
 		return r->journal == NULL;
+	if (r->journal != NULL && (w->kind == EXEC_TAGGED || w->kind == EVALSHA))
+		return false;
 	if (w->kind == LPUSH && r->journal != NULL)
 		return false;
 	return !r->cached && (w->kind == SET || r->resp);
@@ -470,6 +535,12 @@ main(int argc, char **argv)
 			choose_keys(&run, (char)('A' + i), w->kind == EXEC);
 		if (w->kind == LPUSH)
 			choose_any_keys(&run, 'l');
+		if (w->kind == EVALSHA) {
+			choose_keys(&run, 's', false);
+			load_script(&run);
+		}
+		if (w->kind == EXEC_TAGGED)
+			choose_tags(&run);
 		run.is_counting = false;
 		load(&run, w, KEYS);
 		/* A replica gets edits only after its copy of the tree is complete. */
