@@ -30,14 +30,12 @@ buffer_clear(struct buffer *b)
 	b->len = 0;
 }
 
-static bool
+static __attribute__((noinline)) bool
 make_room(struct buffer *b, size_t n)
 {
 	size_t capacity = b->capacity < CAPACITY_MIN ? CAPACITY_MIN : 2 * b->capacity;
 	char *data;
 
-	if (b->data != NULL && b->capacity - b->len >= n)
-		return true;
 	if (n > SIZE_MAX / 4 - b->len)
 		return false;
 	if (capacity < b->len + n)
@@ -53,8 +51,8 @@ make_room(struct buffer *b, size_t n)
 char *
 buffer_extend(struct buffer *b, size_t n)
 {
-	b->failed = b->failed || !make_room(b, n);
-	if (b->failed)
+	if (unlikely(b->failed || b->data == NULL || b->capacity - b->len < n) &&
+	    (b->failed = b->failed || !make_room(b, n)))
 		return NULL;
 	b->len += n;
 	return b->data + b->len - n;

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/number.h"
 #include "proto/resp/keys.h"
+#include "proto/resp/plain.h"
 
 #define PROTOCOL_ERROR(text) SLICE_LITERAL("-ERR Protocol error: " text "\r\n")
 
@@ -15,6 +16,8 @@
 /* The shortest argument is "$0\r\n\r\n". */
 #define BULK_MIN 6u
 
+#define PLAIN_ARGUMENTS_MAX 64
+
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 bool
@@ -22,6 +25,10 @@ resp_parse_integer(struct slice s, int64_t *out)
 {
 	const size_t sign = s.len > 0 && s.ptr[0] == '-';
 
+	if (s.len == 1 && s.ptr[0] >= '0' && s.ptr[0] <= '9') {
+		*out = s.ptr[0] - '0';
+		return true;
+	}
 	if (s.len > 1 && s.ptr[sign] == '0')
 		return false;
 	return number_parse_i64(s, out);
@@ -138,6 +145,21 @@ check_bulks(struct slice window, const struct resp_limits *limits, struct resp_p
 	return result;
 }
 
+/* The short way for the COUNT arguments from AT on. Returns their end, or NULL unless all are plain. */
+static ALWAYS_INLINE const char *
+take_plain_bulks(const char *at, const char *end, uint32_t count, struct command *cmd)
+{
+	const uint32_t kept = count < RESP_KEPT_WORDS ? count : RESP_KEPT_WORDS;
+	struct slice word;
+
+	for (uint32_t i = 0; i < kept && at != NULL; i++)
+		at = resp_plain_bulk(at, end, &cmd->resp.words[i]);
+	for (uint32_t i = kept; i < count && at != NULL; i++)
+		at = resp_plain_bulk(at, end, &word);
+	cmd->resp.kept = (uint16_t)kept;
+	return at;
+}
+
 /* Checks the whole array, and keeps its first arguments. On success p->at is its length. */
 static enum parse_result
 check_array(struct slice window, const struct resp_limits *limits, struct resp_progress *p,
@@ -146,6 +168,7 @@ check_array(struct slice window, const struct resp_limits *limits, struct resp_p
 	struct slice rest = window;
 	int64_t count = 0;
 	enum parse_result result = take_length(&rest, &count);
+	const char *end;
 	uint16_t n = 0;
 
 	*p = (struct resp_progress){0};
@@ -157,6 +180,12 @@ check_array(struct slice window, const struct resp_limits *limits, struct resp_p
 		return fail(error, PROTOCOL_ERROR("unauthenticated multibulk length"));
 	p->at = (uint32_t)(window.len - rest.len);
 	p->left = cmd->resp.argc = count > 0 ? (uint32_t)count : 0;
+	if (likely(count <= PLAIN_ARGUMENTS_MAX && !limits->stranger) &&
+	    (end = take_plain_bulks(rest.ptr, rest.ptr + rest.len, p->left, cmd)) != NULL &&
+	    (size_t)(end - window.ptr) <= limits->command_max) {
+		*p = (struct resp_progress){.at = (uint32_t)(end - window.ptr)};
+		return PARSE_COMMAND;
+	}
 	while (p->left > 0 && n < RESP_KEPT_WORDS) {
 		result = check_bulk(window, limits, p, &cmd->resp.words[n], &cmd->need, error);
 		if (unlikely(result != PARSE_COMMAND))

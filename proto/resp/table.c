@@ -22,7 +22,8 @@ static_assert(RESP_OP_END < SLOTS / 2, "the index is at most half full");
 /* An index with linear probing. It does not change after the start of the process. */
 static struct slot {
 	const char *word; /* NULL: the slot is empty */
-	uint16_t parent, op;
+	uint64_t tail;    /* see tail_of */
+	uint16_t parent, op, len;
 } slots[SLOTS];
 
 static char
@@ -41,18 +42,29 @@ resp_word_is(struct slice word, const char *lower)
 	return i == word.len && lower[i] == '\0';
 }
 
+/* The last eight bytes of WORD, in lower case. */
+static uint64_t
+tail_of(struct slice word)
+{
+	uint64_t tail = 0;
+
+	for (size_t i = 0; i < word.len; i++)
+		tail = tail << 8 | (unsigned char)lower_of(word.ptr[i]);
+	return tail;
+}
+
 /* Returns the slot of WORD, or the empty slot where it belongs. */
 static struct slot *
 slot_of(unsigned parent, struct slice word)
 {
-	unsigned hash = parent;
+	const uint64_t tail = tail_of(word);
 
-	for (size_t i = 0; i < word.len; i++)
-		hash = hash * 31 + ((unsigned char)word.ptr[i] | 0x20u);
-	for (;; hash++) {
+	for (uint64_t hash = (tail + parent) * UINT64_C(0x9e3779b97f4a7c15) >> 53;; hash++) {
 		struct slot *s = &slots[hash % SLOTS];
 
-		if (s->word == NULL || (s->parent == parent && resp_word_is(word, s->word)))
+		if (s->word == NULL ||
+		    (s->tail == tail && s->parent == parent && s->len == word.len &&
+			(word.len <= sizeof(tail) || resp_word_is(word, s->word))))
 			return s;
 	}
 }
@@ -71,7 +83,8 @@ index_row(unsigned op, unsigned parent, const char *word)
 	struct slot *s = slot_of(parent, slice_of_string(word));
 
 	ASSERT(s->word == NULL && strlen(word) <= WORD_MAX);
-	*s = (struct slot){word, (uint16_t)parent, (uint16_t)op};
+	*s = (struct slot){word, tail_of(slice_of_string(word)), (uint16_t)parent, (uint16_t)op,
+	    (uint16_t)strlen(word)};
 }
 
 static __attribute__((constructor)) void

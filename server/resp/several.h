@@ -95,6 +95,11 @@ char *step_add_command(struct txn *t, unsigned part, uint8_t dialect, size_t siz
 /* Adds such a step for CALL, with the dialect of its connection. */
 void step_add_call(struct txn *t, unsigned part, const struct resp_call *call);
 
+/* The same, or executes CALL at once (txn_step_at_once). True if its reply has been appended to REPLY.
+ * Otherwise CALL must stay until the reply to its step. */
+bool step_run_call(
+    struct txn *t, unsigned part, const struct resp_call *call, struct buffer *reply);
+
 /* Parses such a STEP for C, which gets its dialect. False unless C's user may have it planned;
  * otherwise resp_call_fini must follow. */
 bool step_take_call(struct slice step, struct conn *c, struct stored_call *s);

@@ -239,6 +239,48 @@ step_execute(const struct resp_call *call)
 	}
 }
 
+struct local_step {
+	const struct resp_call *call;
+	const struct program_context *programs;
+};
+
+/* The program has made the checks of run_command. */
+static void
+run_local_step(struct conn *c, const void *context)
+{
+	const struct local_step *step = context;
+	struct resp_call call = *step->call;
+	const uint64_t outer = tracking_writer;
+
+	if ((call.session = resp_session_of(c)) == NULL) {
+		resp_memory_error(c);
+		return;
+	}
+	c->dialect = call.conn->dialect;
+	call.conn = c;
+	call.cmd->resp.call = &call;
+	write_reserve_access =
+	    (call.row->flags & CMD_WRITE) && step->programs->access == RESERVE_ACCESS_ALL
+	    ? RESERVE_ACCESS_ALL
+	    : RESERVE_ACCESS_PART;
+	tracking_writer = step->programs->tokens.writer;
+	step_execute(&call);
+	tracking_writer = outer;
+	call.cmd->resp.call = step->call;
+}
+
+bool
+step_run_call(struct txn *t, unsigned part, const struct resp_call *call, struct buffer *reply)
+{
+	const struct resp_plan *plan = txn_context(t);
+	const enum txn_step result = txn_step_at_once(t, part, !(call->row->flags & CMD_WRITE),
+	    run_local_step, &(struct local_step){call, &plan->programs}, reply);
+
+	if (result == TXN_STEP_DECLINED)
+		step_add_call(t, part, call);
+	return result == TXN_STEP_DONE;
+}
+
 static bool
 run_command(struct conn *c, struct slice bytes)
 {

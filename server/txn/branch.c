@@ -250,7 +250,8 @@ continue_reply(struct branch *b)
 static bool
 has_more(const struct branch *b)
 {
-	return b->steps.len > 0 || outq_bytes(&b->conn->out) > 0 || b->conn->state == CONN_REPORT;
+	return b->has_begun || b->steps.len > 0 || outq_bytes(&b->conn->out) > 0 ||
+	    b->conn->state == CONN_REPORT;
 }
 
 static bool
@@ -291,6 +292,9 @@ run_slice(struct branch *b)
 	write_reserve_access = RESERVE_ACCESS_PART;
 	store_clock_hold(b->now_ms);
 	(void)worker_clock_ms(w);
+	if (unlikely(b->has_begun) && b->conn->state != CONN_REPORT)
+		begin_reply(b);
+	b->has_begun = false;
 	for (unsigned n = 0; n < SLICE_STEPS && bytes < SLICE_BYTES && has_more(b); n++) {
 		if (outq_bytes(&b->conn->out) == 0 || b->conn->state == CONN_REPORT)
 			bytes += run_step(b);
@@ -301,6 +305,44 @@ run_slice(struct branch *b)
 	write_reserve_access = RESERVE_ACCESS_NONE;
 	store_clock_hold(0);
 	(void)worker_clock_ms(w);
+}
+
+bool
+branch_may_step(struct branch *b)
+{
+	ASSERT(b->state == BRANCH_HOLDING);
+	return !b->is_unsecured && !b->has_lapsed && !b->lost_reply && owns_keys(b);
+}
+
+/* The branch checks its lease again before the next step, and before its last answer. */
+bool
+branch_step(struct branch *b, txn_step_function *execute, const void *context, struct buffer *reply)
+{
+	struct worker *w = b->worker;
+	const uint64_t now_ms = w->now_ms;
+	struct outq *out = &b->conn->out;
+	struct change_group *group;
+	struct store_claim *outer;
+
+	b->ops->running(b);
+	outer = store_claim_enter(w->store, &b->wait.claim);
+	group = change_group_enter(&b->group);
+	store_clock_hold(w->now_ms = b->now_ms);
+	b->conn->slicing = SLICING_LOCKED;
+	execute(b->conn, context);
+	write_reserve_access = RESERVE_ACCESS_NONE;
+	store_clock_hold(0);
+	w->now_ms = now_ms;
+	change_group_leave(group);
+	store_claim_leave(outer);
+	b->has_begun = b->conn->state == CONN_REPORT || out->broken || !outq_is_plain(out) ||
+	    outq_bytes(out) > OUTQ_BLOCK || outq_bytes(out) == 0;
+	if (b->has_begun)
+		return false;
+	buffer_append(reply, outq_plain(out));
+	outq_sent(out, &w->source, outq_bytes(out));
+	out->is_kept = false;
+	return true;
 }
 
 /* Made when the keys are locked, so that no later round fails for want of it. */

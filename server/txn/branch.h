@@ -150,6 +150,7 @@ struct branch {
 	bool is_open;      /* it counts in server.open_branches */
 	bool is_gated;     /* earlier keys than WANTED have passed the gate */
 	bool has_run;      /* it has executed a step of the present message */
+	bool has_begun;    /* branch_step has left a step for the next message to finish */
 	bool lingers;      /* it is RUNNING, but has unlocked, and waits for blocked clients */
 	bool secures;      /* the present message has had an empty step */
 	bool is_unsecured; /* the wait for the disks has failed */
@@ -196,6 +197,12 @@ bool branch_awaits_vote(struct branch *b);
 
 /* rights.c: whether the user of B, whose coordinator is a sidecar, may lock b->wanted. */
 bool branch_may_lock(struct branch *b);
+
+/* Whether B, which is HOLDING, may execute a step without a message; and that step. See
+ * txn_step_at_once. False if the step has only begun. */
+bool branch_may_step(struct branch *b);
+bool branch_step(
+    struct branch *b, txn_step_function *execute, const void *context, struct buffer *reply);
 
 /* Ends the present message. B may be freed after this. */
 void branch_answer(struct branch *b, enum verdict verdict);

@@ -46,7 +46,8 @@ branch_delays_move(const struct branch *b)
 	const struct cluster_worker *cw = b->worker->cluster;
 	uint64_t held_until;
 
-	if (cw == NULL || (b->asked & (ASK_END | ASK_GROW)) || b->has_run || b->steps.len > 0)
+	if (cw == NULL || (b->asked & (ASK_END | ASK_GROW)) || b->has_run || b->has_begun ||
+	    b->steps.len > 0)
 		return false;
 	held_until = load_relaxed(&cw->cluster->transactions_held_until);
 	return cw->txn->draining != 0 || (unlikely(held_until != 0) && monotonic_ms() < held_until);

@@ -237,6 +237,8 @@ txn_is_on_sidecar(const struct txn *t)
 /* txn_add_key with bits of enum key_use. */
 void txn_add_key_for(struct txn *t, struct slice name, unsigned use);
 
+void txn_set_writing(struct txn *t, bool is_writing);
+
 /* A part of T has got its verdict. T may be freed after this. */
 void txn_on_verdict(struct txn *t);
 

@@ -209,6 +209,27 @@ txn_add_step(struct txn *t, unsigned part, size_t size, bool only_reads)
 	return buffer_extend_counted(&t->parts[part].message, size);
 }
 
+enum txn_step
+txn_step_at_once(struct txn *t, unsigned part, bool only_reads, txn_step_function *execute,
+    const void *context, struct buffer *reply)
+{
+	struct part *p = &t->parts[part];
+	const bool may_change = p->writes && !only_reads;
+
+	ASSERT(part < t->part_count && t->phase == PHASE_RUN);
+	if (t->part_count > 1 || !p->is_here || !p->holds || p->steps > 0 || t->secures ||
+	    !branch_may_step(&p->branch))
+		return TXN_STEP_DECLINED;
+	if (may_change && !t->is_writing)
+		txn_set_writing(t, true);
+	t->changed |= may_change;
+	if (branch_step(&p->branch, execute, context, reply))
+		return TXN_STEP_DONE;
+	p->steps = 1;
+	p->may_change = may_change;
+	return TXN_STEP_BEGUN;
+}
+
 void
 txn_fill_step(struct txn *t, char *to, struct slice bytes)
 {

@@ -52,8 +52,8 @@ end_delay(struct txn *t)
 	return true;
 }
 
-static void
-set_writing(struct txn *t, bool is_writing)
+void
+txn_set_writing(struct txn *t, bool is_writing)
 {
 	store_relaxed(&t->worker->unfinished, t->worker->unfinished - t->is_writing + is_writing);
 	t->is_writing = is_writing;
@@ -70,7 +70,7 @@ finish(struct txn *t, enum txn_result result)
 	if (w->cluster != NULL)
 		TAILQ_REMOVE(&w->cluster->txn->txns, t, entry);
 	(void)end_delay(t);
-	set_writing(t, false);
+	txn_set_writing(t, false);
 	key_wait_end(&t->turn);
 	t->phase = PHASE_OVER;
 	t->result = result == TXN_REFUSED && t->is_repeated ? TXN_INTERRUPTED : result;
@@ -254,7 +254,7 @@ send_round(struct txn *t)
 		t->secures = false;
 	}
 	for (unsigned i = 0; i < t->part_count && !t->is_writing; i++)
-		set_writing(t, t->parts[i].may_change);
+		txn_set_writing(t, t->parts[i].may_change);
 	for (int here = 0; here <= 1; here++)
 		for (struct part *p = t->parts; p < t->parts + t->part_count; p++)
 			if (p->is_here == here && (p->steps > 0 || t->last_round))
@@ -491,7 +491,7 @@ begin(struct txn *t)
 		retry_or_fail(t, refusal, retry);
 		return;
 	}
-	set_writing(t, false);
+	txn_set_writing(t, false);
 	t->round = 0;
 	t->waits_in_order = t->has_confirmed = t->lapsed = false;
 	t->begun = t->kept = t->worker->cluster != NULL ? clock_of(t->worker) : 0;

@@ -134,6 +134,17 @@ bool txn_has_reserved(const struct txn *t);
  * ONLY_READS it changes nothing, even if its keys are to be written. */
 char *txn_add_step(struct txn *t, unsigned part, size_t size, bool only_reads);
 
+/* Executes a step on V, the inner connection of a branch, like protocol_ops.run_step. */
+typedef void txn_step_function(struct conn *v, const void *context);
+
+enum txn_step { TXN_STEP_DECLINED, TXN_STEP_DONE, TXN_STEP_BEGUN };
+
+/* Has EXECUTE run a step for PART without a round, if this node has all keys of T. Appends its reply to
+ * REPLY. If the step or its reply is long, it has only BEGUN, and goes on as if txn_add_step had added
+ * it. */
+enum txn_step txn_step_at_once(struct txn *t, unsigned part, bool only_reads,
+    txn_step_function *execute, const void *context, struct buffer *reply);
+
 /* Has BYTES, which stay as long as T, copied in slices TO the only step of the only round. */
 void txn_fill_step(struct txn *t, char *to, struct slice bytes);
 

@@ -13,6 +13,7 @@
 #include <valgrind/callgrind.h>
 
 #include "cluster/key_encode.h"
+#include "server/command/await.h"
 #include "server/journal/impl.h"
 #include "server/near/near.h"
 #include "server/resp/resp.h"
@@ -130,8 +131,10 @@ serve(struct run *r)
 	CALLGRIND_TOGGLE_COLLECT;
 	for (struct client *c = r->clients; c < r->clients + CLIENTS; c++)
 		deliver(&c->requests, c->conn);
-	cluster_turn(&r->nodes); /* the requests */
-	cluster_turn(&r->nodes); /* the answers */
+	if (r->nodes.count == 0 && !TAILQ_EMPTY(&r->clients[0].conn->worker->awaits.grants))
+		await_wake(r->clients[0].conn->worker); /* a script has yielded */
+	cluster_turn(&r->nodes);                        /* the requests */
+	cluster_turn(&r->nodes);                        /* the answers */
 	enter_worker(r->clients[0].conn->worker);
 	for (struct client *c = r->clients; c < r->clients + CLIENTS; c++)
 		machine_settle(c->conn, &c->replies, SIZE_MAX);

@@ -35,6 +35,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_import_url \
 	t/fuzz/fuzz_journal \
 	t/fuzz/fuzz_look_ahead \
+	t/fuzz/fuzz_short_multi \
 	t/fuzz/fuzz_meta \
 	t/fuzz/fuzz_near \
 	t/fuzz/fuzz_object \
@@ -126,6 +127,7 @@ t_fuzz_fuzz_topology_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_usage_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER) $(LIBS_PROTO) $(JANSSON_LIBS) -lm
 t_fuzz_fuzz_users_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_vote_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)
+t_fuzz_fuzz_short_multi_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_wake_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_overrides_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_pools_LDADD = $(FUZZ_MAIN) $(LIBS_POOLS)

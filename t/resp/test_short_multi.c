@@ -334,7 +334,7 @@ static void
 move_keys_to(unsigned node)
 {
 	const struct topology_options options = {
-	    .cluster = SLICE_LITERAL("test"), .epoch = 2, .kind = t->ns.kind};
+	    .cluster = SLICE_LITERAL("test"), .epoch = 2, .kind = t->ns.kind, .replicas = 2};
 	const char *list = node == 0 ? "a=x:1,b=x:2~,c=x:3~" : "a=x:1~,b=x:2~,c=x:3";
 
 	for (unsigned i = 0; i < 3; i++) {
@@ -356,16 +356,19 @@ Test(short_multi, a_refused_pipeline_runs_at_the_next_primary)
 	}
 }
 
+/* What node 0 has for node 1 is sent, and never arrives. */
 static void
 break_link(void)
 {
 	struct conn *c = (struct conn *)(uintptr_t)link_conn(link_to(worker_of(0), 1));
+	struct answer lost = {0};
 
-	t->ns.nodes[1].stands = true;
-	turns(5);
+	node_turn(&t->ns, 0);
+	while (conn_want(c) & CONN_WANT_OUTPUT)
+		(void)machine_take(c, &lost, SIZE_MAX);
+	answer_free(&lost);
 	conn_free(&c);
 	wires_look(&t->ns);
-	t->ns.nodes[1].stands = false;
 	nodes_link(&t->ns, 0, 1);
 }
 

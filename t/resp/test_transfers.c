@@ -94,10 +94,17 @@ send_all(struct client *c, struct answer *a)
 	answer_free(a);
 }
 
+/* Whether TXN is sent without MULTI. Otherwise, with one key and no watch, it is a short one. */
+static bool
+is_bare(const struct transaction *txn)
+{
+	return txn->length < 0 && __builtin_popcount(txn->keys) == 1 && (txn - txns) % 3 == 0;
+}
+
 static void
 send_writes(struct client *c)
 {
-	const bool bare = c->txn->length < 0 && __builtin_popcount(c->txn->keys) == 1;
+	const bool bare = is_bare(c->txn);
 	struct answer a = {0};
 	char number[16];
 
@@ -139,7 +146,7 @@ begin(struct client *c)
 static enum fate
 fate_of(const struct transaction *txn, struct slice reply)
 {
-	const bool bare = txn->length < 0 && __builtin_popcount(txn->keys) == 1;
+	const bool bare = is_bare(txn);
 
 	if (slice_is(reply, "*-1\r\n"))
 		return REFUSED;

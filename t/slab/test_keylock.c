@@ -114,6 +114,24 @@ Test(keylock, claims_are_granted_in_order)
 	cr_assert(is_free("a") && is_free("c"));
 }
 
+Test(keylock, a_try_leaves_nothing_behind)
+{
+	struct claim first, tried, last;
+
+	cr_assert(begin(&tried, "abac"));
+	store_claim_end(st, &tried.claim);
+	cr_assert(begin(&first, "c"));
+	cr_assert_not(store_claim_try(st, &tried.claim));
+	cr_assert(begin(&last, "ab"));
+	store_claim_end(st, &last.claim);
+	store_claim_end(st, &first.claim);
+	cr_assert(store_claim_try(st, &tried.claim));
+	cr_assert_not(begin(&last, "b"));
+	store_claim_end(st, &tried.claim);
+	cr_assert(last.grants == 1 && tried.grants == 0);
+	store_claim_end(st, &last.claim);
+}
+
 Test(keylock, only_the_holder_writes)
 {
 	struct store_claim *outer;

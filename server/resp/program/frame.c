@@ -299,7 +299,8 @@ dispatch(struct program_frame *f)
 		f->stage = FRAME_HAS_PLAN;
 		return (f->plan = resp_plan_within(x->txn, call)) != NULL || fail(f);
 	}
-	step_add_call(x->txn, f->part, call);
+	if (step_run_call(x->txn, f->part, call, &f->result))
+		return deliver(f);
 	f->stage = FRAME_HAS_STEP;
 	return false;
 }
