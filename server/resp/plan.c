@@ -341,6 +341,18 @@ on_plan(void *context, unsigned round)
 
 /* ---------------------------------------------------------------- life */
 
+/* NULL if memory is out. */
+static struct resp_plan *
+plan_alloc(struct worker *w)
+{
+	size_t capacity;
+	struct resp_plan *p = (void *)pool_take(&w->pool, sizeof(*p), &capacity);
+
+	if (p != NULL)
+		*p = (struct resp_plan){.worker = w, .capacity = capacity};
+	return p;
+}
+
 static void
 plan_free(struct resp_plan *p)
 {
@@ -356,7 +368,7 @@ plan_free(struct resp_plan *p)
 	buffer_fini(&p->bytes);
 	buffer_fini(&p->commands);
 	buffer_fini(&p->replies);
-	free(p);
+	pool_release(&p->worker->pool, (char *)p, p->capacity);
 }
 
 static void
@@ -428,13 +440,12 @@ struct resp_plan *
 resp_plan_new(struct conn *c)
 {
 	static const struct txn_ops ops = {.plan = on_plan, .done = on_done, .describe = describe};
-	struct resp_plan *p = calloc(1, sizeof(*p));
+	struct resp_plan *p = plan_alloc(c->worker);
 
 	if (p == NULL || (p->txn = txn_new(c, &ops, p)) == NULL) {
-		free(p);
+		resp_plan_free(&p);
 		return NULL;
 	}
-	p->worker = c->worker;
 	p->client = c;
 	p->programs.txn = p->txn;
 	p->begun = c->worker->tally.begun;
@@ -640,15 +651,14 @@ resp_plan_host(struct conn *c, struct slice steps)
 struct resp_plan *
 resp_plan_within(struct txn *t, const struct resp_call *call)
 {
-	struct resp_plan *p = calloc(1, sizeof(*p));
+	struct resp_plan *p = plan_alloc(call->conn->worker);
 	char name[STORE_KEY_MAX];
 	size_t number;
 
 	if (p == NULL || (p->parts = calloc(stored_key_count(call), sizeof(p->parts[0]))) == NULL) {
-		free(p);
+		resp_plan_free(&p);
 		return NULL;
 	}
-	p->worker = call->conn->worker;
 	p->txn = t;
 	p->begun = latency_ticks();
 	add_command(p, call, call->conn->dialect);

@@ -31,6 +31,7 @@ struct gathering {
 
 struct resp_plan {
 	struct worker *worker;
+	size_t capacity;     /* of its buffer, which is from the worker's pool */
 	struct conn *client; /* NULL: it has gone, and the plan frees itself */
 	struct conn *parser; /* an inner connection */
 	struct txn *txn;

@@ -529,15 +529,12 @@ static void
 lock_keys(struct branch *b)
 {
 	struct key_wait *wait = make_wait(b);
-	struct slice keys = b->wanted;
-	struct branch_key k;
 
 	if (wait == NULL) {
 		branch_answer(b, VERDICT_NO_MEMORY);
 		return;
 	}
-	while (branch_take_key(b, &keys, &k))
-		wait->claim.locks[wait->claim.count++].note.hash = k.key.hash;
+	branch_add_locks(b, &wait->claim);
 	wait->claim.is_open = b->is_open;
 	wait->claim.only_reads = !b->writes;
 	wait->claim.is_lone = wait == &b->wait && (b->asked & ASK_END) && b->wanted_count == 1;

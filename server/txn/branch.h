@@ -175,6 +175,9 @@ bool branch_take_name(struct slice *keys, struct branch_key *k);
 /* The same, with the hash. */
 bool branch_take_key(const struct branch *b, struct slice *keys, struct branch_key *k);
 
+/* Gives CLAIM the locks for b->wanted. The steps follow soon, so the items of a few keys are prefetched. */
+void branch_add_locks(const struct branch *b, struct store_claim *claim);
+
 /* message.c: read the message that B has taken, up to its steps. False if it is malformed. */
 bool branch_read_first(struct branch *b);
 bool branch_read_later(struct branch *b);

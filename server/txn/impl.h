@@ -167,6 +167,7 @@ struct txn {
 	bool writes_all;        /* see txn_write_all */
 	uint32_t *index;
 	size_t slots, indexed;
+	size_t found; /* the last key that a search without the index has found */
 
 	/* tearing.c. */
 	size_t compared, first_written; /* so many keys; the number of a key plus 1, or 0 */
@@ -179,6 +180,7 @@ struct txn {
 
 	struct part *parts; /* by node id; those of further keys follow */
 	unsigned part_count, part_room;
+	size_t parts_capacity;  /* of their buffer, which is from the worker's pool */
 	struct txn_share share; /* for their answers */
 	bool keeps_replies;
 

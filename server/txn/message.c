@@ -24,6 +24,23 @@ branch_take_key(const struct branch *b, struct slice *keys, struct branch_key *k
 	return true;
 }
 
+void
+branch_add_locks(const struct branch *b, struct store_claim *claim)
+{
+	struct store_key few[WORKER_BATCH];
+	struct slice keys = b->wanted;
+	struct branch_key k;
+	unsigned n = 0;
+
+	while (n < WORKER_BATCH && branch_take_name(&keys, &k))
+		few[n++] = k.key;
+	store_prepare(b->worker->store, few, n);
+	for (unsigned i = 0; i < n; i++)
+		claim->locks[claim->count++].note.hash = few[i].hash;
+	while (branch_take_key(b, &keys, &k))
+		claim->locks[claim->count++].note.hash = k.key.hash;
+}
+
 static bool
 are_steps(struct slice steps)
 {

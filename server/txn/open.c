@@ -55,9 +55,14 @@ txn_find_key(struct txn *t, struct slice name, size_t *number)
 		*number = (size_t)*slot_of(t, name) - 1;
 		return *number != SIZE_MAX;
 	}
-	for (*number = 0; *number < count; ++*number)
-		if (slice_equal(txn_key_name(t, *number), name))
+	/* A script mostly uses the key that it has used last, and the next script the next key. */
+	for (size_t i = 0; i < count; i++) {
+		*number = t->found + i < count ? t->found + i : t->found + i - count;
+		if (slice_equal(txn_key_name(t, *number), name)) {
+			t->found = *number;
 			return true;
+		}
+	}
 	return false;
 }
 

@@ -190,7 +190,9 @@ parts_make(struct txn *t, bool *retry)
 	t->part_room = alone    ? 1
 	    : t->is_interactive ? (unsigned)topology_count(t->worker->cluster->topology) + 1
 				: n + 1;
-	if ((t->parts = malloc(t->part_room * sizeof(t->parts[0]))) == NULL)
+	t->parts = (void *)pool_take(
+	    &t->worker->pool, t->part_room * sizeof(t->parts[0]), &t->parts_capacity);
+	if (t->parts == NULL)
 		return OUTCOME_NO_MEMORY;
 	t->part_count = n;
 	t->locked = count;
@@ -288,7 +290,7 @@ parts_free(struct txn *t)
 		buffer_fini(&t->parts[i].message);
 		buffer_fini(&t->parts[i].answer);
 	}
-	free(t->parts);
+	pool_release(&t->worker->pool, (char *)t->parts, t->parts_capacity);
 	t->parts = NULL;
 	t->part_count = 0;
 	txn_share_clear(&t->share);

@@ -22,6 +22,7 @@ struct peer_branch {
 	struct branch branch; /* the first member */
 	LIST_ENTRY(peer_branch) chain, all;
 	struct link *link; /* NULL: nobody waits for it, and it is in no chain */
+	size_t capacity;   /* of its buffer, which is from the worker's pool */
 	uint64_t number;
 	struct buffer message; /* as far as it has come */
 	uint64_t id;           /* of the answer that it owes */
@@ -120,7 +121,7 @@ branch_free(struct peer_branch *pb)
 	buffer_fini(&pb->message);
 	outq_clear(&pb->replies, &pb->branch.worker->source);
 	txn_share_clear(&pb->share);
-	free(pb);
+	pool_release(&pb->branch.worker->pool, (char *)pb, pb->capacity);
 }
 
 /* The coordinator of PB is gone, or has given up. */
@@ -243,10 +244,13 @@ branch_new(struct link *l, uint64_t number)
 	    .has_written = has_written,
 	    .describe = describe,
 	    .answered = on_answered};
-	struct peer_branch *pb = answerer_make(l) != NULL ? calloc(1, sizeof(*pb)) : NULL;
+	struct peer_branch *pb;
+	size_t capacity;
 
-	if (pb == NULL)
+	if (answerer_make(l) == NULL ||
+	    (pb = (void *)pool_take(&link_worker(l)->pool, sizeof(*pb), &capacity)) == NULL)
 		return NULL;
+	*pb = (struct peer_branch){.capacity = capacity};
 	branch_init(&pb->branch, link_worker(l), &ops, &pb->share);
 	outq_init(&pb->replies);
 	pb->branch.sidecar = link_role(l) == HANDSHAKE_SIDECAR ? l : NULL;
