@@ -106,7 +106,7 @@ key_wait_begin(struct worker *w, struct key_wait *wait)
 	wait->claim.granted = on_granted;
 	wait->ready = wait->delayed = false;
 	wait->held_since = 0;
-	wait->early = !await_prepare(w);
+	wait->early = !await_prepare(w) || !TAILQ_EMPTY(&w->awaits.early);
 	if (likely(!wait->early))
 		return queue(wait);
 	TAILQ_INSERT_TAIL(&w->awaits.early, wait, entry);

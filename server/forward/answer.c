@@ -175,14 +175,17 @@ passes_refusal(struct link *l, const struct frame *frame, const struct origin *o
 	    answerer_of(l)->refused + (uint32_t)(frame->id - origin->token) >= frame->id;
 }
 
-/* Whether a request from L with FLAGS could overtake a write of its client that waits. */
+/* Whether a request from L with FLAGS could overtake a write of its client that waits. Until all
+ * workers look for locks, a transaction that waits has not locked its keys. */
 static bool
 must_queue(struct link *l, uint8_t flags)
 {
 	const struct answerer *a = answerer_of(l);
 
-	return unlikely(a->waiting_writes > 0) && (flags & FORWARD_FLAG_FOLLOWS) &&
-	    a->granted == NULL;
+	if (likely(LIST_EMPTY(&a->locked)) || a->granted != NULL)
+		return false;
+	return (a->waiting_writes > 0 && (flags & FORWARD_FLAG_FOLLOWS)) ||
+	    !TAILQ_EMPTY(&link_worker(l)->awaits.early);
 }
 
 /* V has refused FRAME, a COMMAND. If that was for a key lock, FRAME waits, and is counted when it

@@ -268,6 +268,18 @@ Test(short_multi, no_command_passes_a_transaction_that_waits)
 	}
 }
 
+/* Another worker of the primary does not look for locks yet. */
+Test(short_multi, no_command_passes_the_first_transaction_of_a_process)
+{
+	start(3);
+	worker_of(1)->awaits.on = true;
+	ask(me, "MULTI;INCR %bx;EXEC;INCR %bx;GET %bx;MULTI;GET %bx;EXEC");
+	turns(50);
+	worker_of(1)->server->awaiting_workers = 1;
+	HEAR(me, ONE ":1\r\n:2\r\n$1\r\n2\r\n" ONE "$1\r\n2\r\n");
+	stop();
+}
+
 static void
 fill_list(unsigned node)
 {
