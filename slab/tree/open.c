@@ -252,7 +252,8 @@ structure_cancel(struct structure *s)
 static bool
 lacks_nodes(const struct structure *s)
 {
-	return structure_has_nodes(s) && (s->state->tree.lacking | s->state->tree.lacking_size) != 0;
+	return structure_has_nodes(s) &&
+	    (s->state->tree.lacking | s->state->tree.lacking_size) != 0;
 }
 
 /* Sets aside what the cancelled S has lacked, without evicting S itself. */
