@@ -9,6 +9,7 @@
 #include "slab/concat.h"
 #include "slab/entry.h"
 #include "slab/patch.h"
+#include "slab/pending.h"
 #include "slab/ref.h"
 #include "slab/seqno.h"
 #include "slab/string_grow.h"
@@ -170,7 +171,7 @@ concat_copy(struct concat *c, enum store_result *result)
 	    .versioned = c->put->version != 0,
 	    .tagged = old.view.marks & STORE_TAGGED};
 	thread_protected = old.view.ref;
-	*result = store_alloc(st, &joined, c->key, &head);
+	*result = pending_alloc(st, &joined, c->key, &head, c->put->mode == STORE_APPEND);
 	if (*result == STORE_OK)
 		*result = write_joined(c, &joined, &old);
 	thread_protected = 0;

@@ -52,9 +52,9 @@ item_init_ext(struct store *st, const struct store_pending *pending, const struc
 	item_init(st, pending->ref, key, &(struct store_head){.size = pending->size}, ext, vlen);
 }
 
-enum store_result
-store_alloc(struct store *st, struct store_pending *pending, const struct store_key *key,
-    const struct store_head *head)
+static ALWAYS_INLINE enum store_result
+alloc(struct store *st, struct store_pending *pending, const struct store_key *key,
+    const struct store_head *head, bool grows)
 {
 	unsigned ext = ext_kind_of(head);
 	uint32_t ext_size = item_ext_size(ext);
@@ -70,6 +70,9 @@ store_alloc(struct store *st, struct store_pending *pending, const struct store_
 	else if (!pieces_admit(st, key, head->size))
 		return STORE_NO_MEMORY;
 	need = value_offset(key->len, ext_size, vlen) + (vlen == VLEN_LARGE ? 0 : vlen);
+	if (grows && vlen != VLEN_LARGE && !load_relaxed(&st->limit_kept) && !store_has_pools(st))
+		need = need + need / SPARE_PART < st->chunk_max ? need + need / SPARE_PART
+								: st->chunk_max;
 	id = quota_class_of_key(st, key, need);
 	pending->ref = store_compresses(st) ? compressor_alloc(st, id, pending, key)
 					    : chunk_alloc(st, id, pending);
@@ -77,6 +80,20 @@ store_alloc(struct store *st, struct store_pending *pending, const struct store_
 		return STORE_NO_MEMORY;
 	item_init(st, pending->ref, key, head, ext, vlen);
 	return STORE_OK;
+}
+
+enum store_result
+store_alloc(struct store *st, struct store_pending *pending, const struct store_key *key,
+    const struct store_head *head)
+{
+	return alloc(st, pending, key, head, false);
+}
+
+enum store_result
+pending_alloc(struct store *st, struct store_pending *pending, const struct store_key *key,
+    const struct store_head *head, bool grows)
+{
+	return alloc(st, pending, key, head, grows);
 }
 
 bool

@@ -5,6 +5,15 @@
 
 #include "slab/state.h"
 
+/* A string that grows at its end gets room for this part of its size again. It would otherwise pass
+ * through every size class, and take a page in each. */
+#define SPARE_PART 4u
+
+/* store_alloc. If the string GROWS and fits into one chunk, that has spare room, unless the room
+ * would cost evictions or count against a pool. */
+enum store_result pending_alloc(struct store *st, struct store_pending *pending,
+    const struct store_key *key, const struct store_head *head, bool grows);
+
 static inline bool
 item_is_too_large(
     const struct store *st, const struct store_key *key, const struct store_head *head)

@@ -1,7 +1,7 @@
 /* slab/string_grow.c: lets a linked string that nobody has pinned grow at its end.
  *
  * A string first uses the rest of its chunk, or of its last piece. Beyond that, a string in one chunk
- * must be copied; the size classes grow geometrically, so that happens ever more rarely. A string in
+ * must be copied; an append leaves spare room, so that happens ever more rarely. A string in
  * pieces gets a new last piece and any further ones. They are allocated and zeroed without the lock,
  * under a head of their own, which afterwards takes the former last piece away.
  *
@@ -17,8 +17,6 @@
 #include "slab/sampled.h"
 #include "slab/seek.h"
 #include "slab/thread.h"
-
-#define SPARE_PART 8u /* a new last piece has room for up to this part of the string again */
 
 #define WRITTEN_MAX ((size_t)1 << 20) /* bytes, with the stripe locked */
 

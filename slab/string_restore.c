@@ -6,6 +6,7 @@
 #include "slab/concat.h"
 #include "slab/entry.h"
 #include "slab/observe.h"
+#include "slab/pending.h"
 #include "slab/ref.h"
 #include "slab/seqno.h"
 #include "slab/string_grow.h"
@@ -184,7 +185,8 @@ make_copy(const struct restore *r, struct store_pending *copy)
 		return result;
 	thread_protected = old.view.ref;
 	if (old.seqno == r->change->before && old.view.size <= r->head->size)
-		result = store_alloc(r->store, copy, r->key, r->head);
+		result = pending_alloc(r->store, copy, r->key, r->head,
+		    old.view.size < r->head->size && !r->grows_at_front);
 	if (result == STORE_OK)
 		result = fill(r, &old, copy);
 	thread_protected = 0;

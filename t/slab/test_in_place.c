@@ -157,7 +157,7 @@ Test(in_place, appends_copy_a_bounded_multiple_of_their_bytes)
 		append(models, 100);
 		copied += view_of(models, false).ref != ref ? models->size : 0;
 	}
-	cr_assert_lt(copied, LONGEST);
+	cr_assert_lt(copied, 6 * CHUNK_TOP);
 	expect(models, 0, models->size);
 }
 
