@@ -1,7 +1,7 @@
 /* slab/tree/blob.c: the part of a large entry that is not in its leaf.
  *
  * The blobs of an entry form a tree, not a chain, so the page mover reaches the item in a few steps.
- * The last blob has the smallest class that fits. If it would just exceed a class, the stub takes the
+ * The last blob has the smallest class that fits. If it would just exceed a class, the excerpt takes the
  * excess.
  *
  * A sorted set has each member in two keys (server/resp/types/zset/zset.h), which share their blobs.
@@ -23,10 +23,10 @@
 /* A member of a sorted set follows HASH_PREFIX in one key, and this in the other. */
 #define BY_SCORE_PREFIX 9u
 #define SCORE_MAX       8u
-#define MEMBER_FRONT    (FRONT_MIN - HASH_PREFIX) /* both stubs have so much of the member */
+#define MEMBER_FRONT    (FRONT_MIN - HASH_PREFIX) /* both excerpts have so much of the member */
 
-static_assert(ENTRY_HEAD_MAX + FRONT_MAX + REF_BYTES + ENTRY_HEAD_MAX + EXCESS_MAX <= STUB_MAX,
-    "a stub fits");
+static_assert(ENTRY_HEAD_MAX + FRONT_MAX + REF_BYTES + ENTRY_HEAD_MAX + EXCESS_MAX <= EXCERPT_MAX,
+    "an excerpt fits");
 
 static char *
 blob_bytes(struct node *n)
@@ -50,25 +50,26 @@ blob_at(const struct store *st, uint32_t first, uint32_t number)
 
 /* The bytes of the body that lie together from OFFSET on. */
 static struct slice
-piece_from(const struct store *st, const struct stub *stub, uint32_t offset)
+piece_from(const struct store *st, const struct excerpt *excerpt, uint32_t offset)
 {
-	const uint32_t spilled = stub_spilled(stub), room = blob_room(st);
-	const uint32_t at = offset - (uint32_t)stub->front.len;
+	const uint32_t spilled = excerpt_spilled(excerpt), room = blob_room(st);
+	const uint32_t at = offset - (uint32_t)excerpt->front.len;
 
-	if (offset < stub->front.len)
-		return slice_of(stub->front.ptr + offset, stub->front.len - offset);
+	if (offset < excerpt->front.len)
+		return slice_of(excerpt->front.ptr + offset, excerpt->front.len - offset);
 	if (at >= spilled)
-		return slice_of(stub->back.ptr + (at - spilled), stub->back.len - (at - spilled));
-	return slice_of(blob_bytes(blob_at(st, link_load(stub->link), at / room)) + at % room,
+		return slice_of(
+		    excerpt->back.ptr + (at - spilled), excerpt->back.len - (at - spilled));
+	return slice_of(blob_bytes(blob_at(st, link_load(excerpt->link), at / room)) + at % room,
 	    MIN(room - at % room, spilled - at));
 }
 
 struct slice
-blob_read(struct tree *t, const struct stub *stub, uint32_t offset, uint32_t len, char *to)
+blob_read(struct tree *t, const struct excerpt *excerpt, uint32_t offset, uint32_t len, char *to)
 {
 	structure_spend(t->owner, len / EFFORT_BYTES);
 	for (uint32_t done = 0; done < len;) {
-		const struct slice piece = piece_from(t->store, stub, offset + done);
+		const struct slice piece = piece_from(t->store, excerpt, offset + done);
 		const uint32_t n = MIN((uint32_t)piece.len, len - done);
 
 		if (n == len)
@@ -82,17 +83,17 @@ blob_read(struct tree *t, const struct stub *stub, uint32_t offset, uint32_t len
 struct slice
 blob_key(struct tree *t, struct entry cell)
 {
-	const struct stub stub = stub_of(t->store, cell);
+	const struct excerpt excerpt = excerpt_of(t->store, cell);
 
-	return blob_read(t, &stub, 0, stub.key_len, t->key.data);
+	return blob_read(t, &excerpt, 0, excerpt.key_len, t->key.data);
 }
 
 struct slice
 blob_value(struct tree *t, struct entry cell)
 {
-	const struct stub stub = stub_of(t->store, cell);
+	const struct excerpt excerpt = excerpt_of(t->store, cell);
 
-	return blob_read(t, &stub, stub.key_len, stub.value_len, t->value.data);
+	return blob_read(t, &excerpt, excerpt.key_len, excerpt.value_len, t->value.data);
 }
 
 /* ---------------------------------------------------------------- sorted sets */
@@ -105,17 +106,18 @@ member_offset(const struct tree *t, struct entry e)
 
 	if (t->owner->type != STORE_ZSET || e.value_len > SCORE_MAX)
 		return 0;
-	return e.key_len + HASH_PREFIX > STUB_ABOVE + offset ? offset : 0;
+	return e.key_len + HASH_PREFIX > EXCERPT_ABOVE + offset ? offset : 0;
 }
 
 /* The entry by score usually follows, and then needs no search. */
 static void
-note_twin(struct tree *t, struct node *blob, const struct stub *stub)
+note_twin(struct tree *t, struct node *blob, const struct excerpt *excerpt)
 {
-	const bool is_member = t->owner->type == STORE_ZSET && stub->back.len == stub->value_len;
+	const bool is_member =
+	    t->owner->type == STORE_ZSET && excerpt->back.len == excerpt->value_len;
 
 	t->twin = is_member && blob->form == NODE_TAIL ? blob : NULL;
-	t->twin_len = stub_spilled(stub);
+	t->twin_len = excerpt_spilled(excerpt);
 }
 
 static bool
@@ -133,16 +135,16 @@ find_twin(struct tree *t, struct slice member)
 	char prefix[HASH_PREFIX] = {0};
 	struct sought sought;
 	struct node *blob;
-	struct stub stub;
+	struct excerpt excerpt;
 	uint32_t rank;
 
 	memcpy(prefix + 1, &hash, sizeof(hash));
 	sought = sought_of(slice_of(prefix, sizeof(prefix)), member);
-	if (!tree_find(t, &sought, &rank) || !cell_is_stub(tree_entry(t, rank)))
+	if (!tree_find(t, &sought, &rank) || !cell_is_excerpt(tree_entry(t, rank)))
 		return NULL;
-	stub = stub_of(t->store, tree_entry(t, rank));
-	blob = node_at(t->store, link_load(stub.link));
-	return stub.front.len == FRONT_MIN && stub.back.len == stub.value_len &&
+	excerpt = excerpt_of(t->store, tree_entry(t, rank));
+	blob = node_at(t->store, link_load(excerpt.link));
+	return excerpt.front.len == FRONT_MIN && excerpt.back.len == excerpt.value_len &&
 		*blob_sharer(blob) == 0
 	    ? blob
 	    : NULL;
@@ -181,7 +183,7 @@ excess_of(const struct store *st, uint32_t len)
 }
 
 /* Chooses the front and the back of E. */
-static struct stub
+static struct excerpt
 cut(const struct tree *t, struct entry e)
 {
 	const uint32_t offset = member_offset(t, e);
@@ -195,7 +197,7 @@ cut(const struct tree *t, struct entry e)
 		back = MIN(excess, e.value_len);
 		front += excess - back;
 	}
-	return (struct stub){e.key_len, e.value_len, slice_of(e.body, front),
+	return (struct excerpt){e.key_len, e.value_len, slice_of(e.body, front),
 	    slice_of(e.body + entry_len(e) - back, back), NULL};
 }
 
@@ -233,18 +235,19 @@ write_blobs(struct tree *t, struct slice bytes)
 }
 
 static void
-write_stub(char *to, const struct stub *stub, uint32_t blob)
+write_excerpt(char *to, const struct excerpt *excerpt, uint32_t blob)
 {
 	char value[REF_BYTES + ENTRY_HEAD_MAX];
 	const char *end = entry_put_head(mempcpy(value, &blob, REF_BYTES),
-	    stub->key_len - (uint32_t)stub->front.len, stub->value_len - (uint32_t)stub->back.len);
+	    excerpt->key_len - (uint32_t)excerpt->front.len,
+	    excerpt->value_len - (uint32_t)excerpt->back.len);
 	const size_t len = (size_t)(end - value);
 
-	to = entry_put_head(to, (uint32_t)stub->front.len, (uint32_t)(len + stub->back.len));
+	to = entry_put_head(to, (uint32_t)excerpt->front.len, (uint32_t)(len + excerpt->back.len));
 	to[-1] = (char)(to[-1] | 0x80);
 	*to++ = 0;
-	to = mempcpy(mempcpy(to, stub->front.ptr, stub->front.len), value, len);
-	memcpy(to, stub->back.ptr, stub->back.len);
+	to = mempcpy(mempcpy(to, excerpt->front.ptr, excerpt->front.len), value, len);
+	memcpy(to, excerpt->back.ptr, excerpt->back.len);
 }
 
 /* Makes sure that the large entry E can be read back. */
@@ -260,10 +263,10 @@ admit(struct tree *t, struct entry e)
 }
 
 struct node *
-blob_make(struct tree *t, struct entry e, char cell[STUB_MAX])
+blob_make(struct tree *t, struct entry e, char cell[EXCERPT_MAX])
 {
-	const struct stub stub = cut(t, e);
-	const struct slice bytes = slice_of(e.body + stub.front.len, stub_spilled(&stub));
+	const struct excerpt excerpt = cut(t, e);
+	const struct slice bytes = slice_of(e.body + excerpt.front.len, excerpt_spilled(&excerpt));
 	struct node *blob = NULL;
 
 	if (!admit(t, e))
@@ -274,8 +277,8 @@ blob_make(struct tree *t, struct entry e, char cell[STUB_MAX])
 		    : find_twin(t, slice_of(e.body + BY_SCORE_PREFIX, e.key_len - BY_SCORE_PREFIX));
 	if (blob == NULL && (blob = write_blobs(t, bytes)) == NULL)
 		return NULL;
-	note_twin(t, blob, &stub);
-	write_stub(cell, &stub, ref_of(t->store, blob));
+	note_twin(t, blob, &excerpt);
+	write_excerpt(cell, &excerpt, ref_of(t->store, blob));
 	return blob;
 }
 
@@ -289,8 +292,9 @@ void
 blob_release(struct tree *t, struct entry cell, uint32_t leaf)
 {
 	const struct store *st = t->store;
-	const struct stub stub = stub_of(st, cell);
-	const uint32_t first = link_load(stub.link), last = blob_count(st, stub_spilled(&stub)) - 1;
+	const struct excerpt excerpt = excerpt_of(st, cell);
+	const uint32_t first = link_load(excerpt.link),
+		       last = blob_count(st, excerpt_spilled(&excerpt)) - 1;
 	struct node *blob = node_at(st, first);
 
 	if (blob->parent == leaf && *blob_sharer(blob) == 0) {
@@ -308,19 +312,19 @@ blob_release(struct tree *t, struct entry cell, uint32_t leaf)
 bool
 blob_overwrite(struct tree *t, struct entry cell, struct slice value)
 {
-	const struct stub stub = stub_of(t->store, cell);
-	const size_t spilled = value.len - stub.back.len;
-	struct node *blob = node_at(t->store, link_load(stub.link));
+	const struct excerpt excerpt = excerpt_of(t->store, cell);
+	const size_t spilled = value.len - excerpt.back.len;
+	struct node *blob = node_at(t->store, link_load(excerpt.link));
 
-	if (stub.value_len != value.len || (spilled > 0 && blob->form != NODE_TAIL))
+	if (excerpt.value_len != value.len || (spilled > 0 && blob->form != NODE_TAIL))
 		return false;
 	if (!undo_prepare(t, 0))
 		return true;
-	note_twin(t, blob, &stub);
+	note_twin(t, blob, &excerpt);
 	if (spilled > 0)
-		node_write(
-		    t, blob_bytes(blob) + (stub.key_len - stub.front.len), value.ptr, spilled);
-	node_write(
-	    t, t->leaf->data + (stub.back.ptr - t->leaf->data), value.ptr + spilled, stub.back.len);
+		node_write(t, blob_bytes(blob) + (excerpt.key_len - excerpt.front.len), value.ptr,
+		    spilled);
+	node_write(t, t->leaf->data + (excerpt.back.ptr - t->leaf->data), value.ptr + spilled,
+	    excerpt.back.len);
 	return true;
 }

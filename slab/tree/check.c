@@ -8,7 +8,8 @@ struct survey {
 	node_filter *reach;
 	void *context;
 	uint64_t bytes;
-	uint64_t shared; /* a sum over the shared blobs, from which their second stubs subtract */
+	uint64_t
+	    shared; /* a sum over the shared blobs, from which their second excerpts subtract */
 	unsigned leaf_depth; /* 0 = no leaf was seen */
 };
 
@@ -62,18 +63,18 @@ has_link_before(const struct store *st, struct node *leaf, uint32_t end, uint32_
 	return false;
 }
 
-/* Cell I of the leaf REF is a stub. */
+/* Cell I of the leaf REF is an excerpt. */
 static bool
-stub_is_sound(struct survey *v, uint32_t ref, uint32_t i)
+excerpt_is_sound(struct survey *v, uint32_t ref, uint32_t i)
 {
 	const struct store *st = v->store;
 	struct node *leaf = node_at(st, ref);
-	const struct stub stub = stub_of(st, entry_at(leaf_cell(leaf, i)));
-	const uint32_t first = link_load(stub.link), len = stub_spilled(&stub);
+	const struct excerpt excerpt = excerpt_of(st, entry_at(leaf_cell(leaf, i)));
+	const uint32_t first = link_load(excerpt.link), len = excerpt_spilled(&excerpt);
 	struct node *blob;
 
-	if (!leaf_spills(leaf) || stub.key_len + stub.value_len > v->head->longest || len == 0 ||
-	    first == 0 || ref_page(st, first) >= st->pages_made)
+	if (!leaf_spills(leaf) || excerpt.key_len + excerpt.value_len > v->head->longest ||
+	    len == 0 || first == 0 || ref_page(st, first) >= st->pages_made)
 		return false;
 	blob = node_at(st, first);
 	if (*blob_sharer(blob) == ref &&
@@ -101,7 +102,7 @@ leaf_is_sound(struct survey *v, struct node *n, uint32_t ref)
 
 		if (at < n->heap || at + size > end)
 			return false;
-		if (cell_is_stub(entry_at(leaf_cell(n, i))) && !stub_is_sound(v, ref, i))
+		if (cell_is_excerpt(entry_at(leaf_cell(n, i))) && !excerpt_is_sound(v, ref, i))
 			return false;
 		used += size;
 	}

@@ -24,7 +24,7 @@ last_entry(struct store *st, struct item *it)
 	struct tree t = {.store = st, .owner = &owner, .head = *item_tree(it)};
 	const struct entry last = tree_entry(&t, t.head.count - 1);
 
-	return slice_of(last.body, cell_is_stub(last) ? 0 : entry_len(last));
+	return slice_of(last.body, cell_is_excerpt(last) ? 0 : entry_len(last));
 }
 
 /* The caller holds the stripe, or the class of a packed item. In that case the result may be torn. */

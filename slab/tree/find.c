@@ -86,7 +86,7 @@ tree_home(struct tree *t)
 static int
 compare_large(struct tree *t, struct entry cell, const struct sought *sought)
 {
-	const struct stub e = stub_of(t->store, cell);
+	const struct excerpt e = excerpt_of(t->store, cell);
 	const struct slice parts[] = {sought->prefix, sought->rest};
 	char copy[NODE_SIZE_MIN];
 	uint32_t at = 0;
@@ -116,7 +116,7 @@ compare_cell(struct tree *t, const char *cell, const struct sought *sought)
 
 	if (likely(word != sought->word))
 		return word < sought->word ? -1 : 1;
-	if (cell_is_stub(e))
+	if (cell_is_excerpt(e))
 		return compare_large(t, e, sought);
 	return key_compare(slice_of(e.body, e.key_len), sought);
 }

@@ -11,7 +11,7 @@
 #define SIZE_STEP  256u /* between the sizes of leaves */
 #define SLACK_PART 64u  /* of a tree's bytes may be free in each leaf */
 #define SHARE_PART 16u  /* a sibling takes cells if this part of it is free */
-#define SHARES_MAX 2u /* for one insert; the new cell may belong into the sibling */
+#define SHARES_MAX 2u   /* for one insert; the new cell may belong into the sibling */
 #define MERGE_PART 16u  /* this part stays free in a merge */
 #define CELL_SHORT 18u  /* with shorter cells, splits are cheaper than sharing and waste little */
 
@@ -66,7 +66,7 @@ set_sizes(struct tree *t, struct node *n, uint32_t count, uint32_t heap, uint32_
 }
 
 static void
-note_stub(struct tree *t, struct node *n)
+note_excerpt(struct tree *t, struct node *n)
 {
 	if (!leaf_spills(n))
 		NODE_SET(t, n->traits, n->traits | LEAF_SPILLS);
@@ -139,7 +139,8 @@ move_cells(
 	node_write(t, slots + n, slots, (size_t)(to->count - at) * SLOT_BYTES);
 	for (uint32_t i = 0; i < n; i++) {
 		const uint32_t len = cell_size(st, leaf_cell(from, first + i));
-		const uint32_t blob = leaf_spills(from) ? link_load(node_link(st, from, first + i)) : 0;
+		const uint32_t blob =
+		    leaf_spills(from) ? link_load(node_link(st, from, first + i)) : 0;
 		uint32_t *holder;
 
 		heap -= len;
@@ -149,7 +150,7 @@ move_cells(
 			continue;
 		holder = node_holder(node_at(st, blob), ref_of(st, from));
 		NODE_SET(t, *holder, ref_of(st, to));
-		note_stub(t, to);
+		note_excerpt(t, to);
 	}
 	cut_slots(t, from, first, n, to->heap - heap);
 	set_sizes(t, to, to->count + n, heap, to->used + (to->heap - heap));
@@ -200,7 +201,8 @@ family_of(const struct tree *t)
 	if (f.row + 1 < f.parent->count)
 		f.siblings[BACK] = node_at(t->store, inner_refs(f.parent)[f.row + 1]);
 	for (unsigned side = FRONT; side <= BACK; side++)
-		if (f.siblings[side] != NULL && !have_same_legend(t->store, f.siblings[side], f.leaf))
+		if (f.siblings[side] != NULL &&
+		    !have_same_legend(t->store, f.siblings[side], f.leaf))
 			f.siblings[side] = NULL;
 	return f;
 }
@@ -270,7 +272,8 @@ split(struct tree *t, uint32_t at, uint32_t more)
 
 	if (!inner_make_room(t))
 		return false;
-	for (uint32_t i = at, load = more + legend_size(left); size < t->store->node_size && i < left->count; i++) {
+	for (uint32_t i = at, load = more + legend_size(left);
+	     size < t->store->node_size && i < left->count; i++) {
 		load += cell_size(t->store, leaf_cell(left, i)) + SLOT_BYTES;
 		size = size_for(t, load);
 	}
@@ -343,7 +346,8 @@ static bool
 make_room(struct tree *t, uint32_t rank, uint32_t more)
 {
 	const bool is_inside = rank > 0 && rank < t->head.count;
-	unsigned shares = is_inside && t->head.depth > 0 && !has_short_cells(t->leaf) ? SHARES_MAX : 0;
+	unsigned shares =
+	    is_inside && t->head.depth > 0 && !has_short_cells(t->leaf) ? SHARES_MAX : 0;
 
 	do {
 		const uint32_t at = rank - t->base, count = t->leaf->count;
@@ -406,7 +410,7 @@ put_cell(struct tree *t, uint32_t rank, const char *cell, uint32_t size)
 static __attribute__((noinline)) void
 insert_large(struct tree *t, uint32_t rank, struct entry e)
 {
-	char cell[STUB_MAX];
+	char cell[EXCERPT_MAX];
 	struct node *blob = blob_make(t, e, cell);
 
 	if (blob == NULL)
@@ -417,7 +421,7 @@ insert_large(struct tree *t, uint32_t rank, struct entry e)
 	}
 	put_cell(t, rank, cell, cell_size(t->store, cell));
 	blob_adopt(t, blob, ref_of(t->store, t->leaf));
-	note_stub(t, t->leaf);
+	note_excerpt(t, t->leaf);
 }
 
 static bool
@@ -434,7 +438,8 @@ insert_coded(struct tree *t, uint32_t rank, const char *encoded, uint32_t size)
 	struct coding c;
 
 	legend_choose(t, entry_at(encoded), &c);
-	if (c.legend_size > 0 && t->head.root != 0 && seek_room(t, rank, cell_size(st, c.cell) + SLOT_BYTES) && suits_leaf(t, &c)) {
+	if (c.legend_size > 0 && t->head.root != 0 &&
+	    seek_room(t, rank, cell_size(st, c.cell) + SLOT_BYTES) && suits_leaf(t, &c)) {
 		if (undo_prepare(t, 0))
 			put_cell(t, rank, c.cell, cell_size(st, c.cell));
 		return;
@@ -456,7 +461,7 @@ tree_insert(struct tree *t, uint32_t rank, const char *encoded)
 	const struct entry e = entry_at(encoded);
 	const uint32_t size = (uint32_t)(e.body - encoded) + entry_len(e);
 
-	if (entry_len(e) > STUB_ABOVE && blob_is_wanted(t, e))
+	if (entry_len(e) > EXCERPT_ABOVE && blob_is_wanted(t, e))
 		insert_large(t, rank, e);
 	else if (t->owner->type == STORE_LIST || t->owner->type == STORE_STREAM)
 		insert_coded(t, rank, encoded, size);
@@ -471,7 +476,7 @@ tree_overwrite(struct tree *t, uint32_t rank, struct slice value)
 	char *cell = leaf_cell(t->leaf, at);
 	const struct entry e = entry_at(cell);
 
-	if (cell_is_stub(e))
+	if (cell_is_excerpt(e))
 		return blob_overwrite(t, e, value);
 	if (e.value_len != value.len || legend_size(t->leaf) > 0)
 		return false;
@@ -528,7 +533,7 @@ remove_cells(struct tree *t, uint32_t first, uint32_t count)
 
 	for (uint32_t i = first; i < first + count; i++) {
 		size += cell_size(st, leaf_cell(n, i));
-		if (leaf_spills(n) && cell_is_stub(entry_at(leaf_cell(n, i))))
+		if (leaf_spills(n) && cell_is_excerpt(entry_at(leaf_cell(n, i))))
 			blob_release(t, entry_at(leaf_cell(n, i)), ref_of(st, n));
 	}
 	cut_slots(t, n, first, count, size);
@@ -571,7 +576,8 @@ fill_leaf(struct tree *t, uint32_t base)
 		return end;
 	tree_descend(t, end);
 	right = t->leaf;
-	if (!have_same_legend(t->store, left, right) || (n = span_within(t->store, right, FRONT, leaf_free(t->store, left)).count) == 0)
+	if (!have_same_legend(t->store, left, right) ||
+	    (n = span_within(t->store, right, FRONT, leaf_free(t->store, left)).count) == 0)
 		return end;
 	widen_gap(t, left, leaf_free(t->store, left));
 	move_cells(t, left, left->count, right, 0, n);

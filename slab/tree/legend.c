@@ -89,7 +89,7 @@ has_integers(const struct tree *t)
 struct slice
 tree_decode_key(struct tree *t, struct entry cell)
 {
-	if (cell_is_stub(cell))
+	if (cell_is_excerpt(cell))
 		return blob_key(t, cell);
 	if (has_integers(t) && is_integer(cell))
 		return cell_member((struct dense_cell){.key = cell.body,
@@ -105,7 +105,7 @@ tree_decode_value(struct tree *t, struct entry cell)
 {
 	const char *value = cell.body + cell.key_len;
 
-	if (cell_is_stub(cell))
+	if (cell_is_excerpt(cell))
 		return blob_value(t, cell);
 	if (legend_size(t->leaf) == 0 || cell.value_len == 0)
 		return slice_of(value, cell.value_len);
@@ -125,11 +125,11 @@ struct entry
 tree_decode_lengths(struct tree *t, struct entry cell)
 {
 	struct tree copy;
-	struct stub stub;
+	struct excerpt excerpt;
 
-	if (cell_is_stub(cell)) {
-		stub = stub_of(t->store, cell);
-		return (struct entry){NULL, stub.key_len, stub.value_len};
+	if (cell_is_excerpt(cell)) {
+		excerpt = excerpt_of(t->store, cell);
+		return (struct entry){NULL, excerpt.key_len, excerpt.value_len};
 	}
 	copy.store = t->store;
 	copy.owner = t->owner;

@@ -1,7 +1,7 @@
 /* slab/tree/legend.h: shorter cells for the leaves of lists and streams.
  *
  * A leaf may end with a *legend*, a struct field_names, which says how its cells are coded. The first
- * entry of an empty leaf chooses it. Cells move only between leaves with the same legend. Stubs are
+ * entry of an empty leaf chooses it. Cells move only between leaves with the same legend. Excerpts are
  * never coded. A list cannot be searched by key, because its keys are coded.
  *
  *	no names   A cell with only a key of 1 to 8 bytes is an integer. A cell with only a value has an

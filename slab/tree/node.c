@@ -42,28 +42,28 @@ tree_head_upgrade(const struct store *st, struct tree_head *head)
 	head->home = (uint8_t)st->node_class;
 }
 
-static struct stub
-old_stub_of(const struct store *st, struct entry cell)
+static struct excerpt
+old_excerpt_of(const struct store *st, struct entry cell)
 {
 	const uint32_t rest = entry_len(cell) % blob_room(st);
 	const uint32_t front = rest > OLD_FRONT_MIN && rest <= CELL_BODY_MAX ? rest : OLD_FRONT_MIN;
 
-	return (struct stub){cell.key_len, cell.value_len, slice_of(cell.body, front),
+	return (struct excerpt){cell.key_len, cell.value_len, slice_of(cell.body, front),
 	    slice_of(cell.body, 0), cell.body + front};
 }
 
-struct stub
-stub_of(const struct store *st, struct entry cell)
+struct excerpt
+excerpt_of(const struct store *st, struct entry cell)
 {
 	const char *link = cell.body + cell.key_len;
 	struct entry rest;
 	uint32_t back;
 
 	if (unlikely(entry_len(cell) > CELL_BODY_MAX))
-		return old_stub_of(st, cell);
+		return old_excerpt_of(st, cell);
 	rest = entry_at(link + REF_BYTES);
 	back = (uint32_t)(link + cell.value_len - rest.body);
-	return (struct stub){cell.key_len + rest.key_len, rest.value_len + back,
+	return (struct excerpt){cell.key_len + rest.key_len, rest.value_len + back,
 	    slice_of(cell.body, cell.key_len), slice_of(rest.body, back), link};
 }
 
@@ -77,7 +77,7 @@ node_link(const struct store *st, struct node *n, uint32_t i)
 	if (n->form == NODE_BLOB)
 		return n->data + (size_t)i * REF_BYTES;
 	e = entry_at(leaf_cell(n, i));
-	return cell_is_stub(e) ? n->data + (stub_of(st, e).link - n->data) : NULL;
+	return cell_is_excerpt(e) ? n->data + (excerpt_of(st, e).link - n->data) : NULL;
 }
 
 static uint32_t

@@ -10,15 +10,15 @@
  *
  *	leaf    COUNT offsets of 16 bits in the order of rank, a gap, and from HEAP on the *cells*,
  *	        which take USED bytes with the legend (legend.h). A cell is an encoded entry, or the
- *	        *stub* of a large entry.
+ *	        *excerpt* of a large entry.
  *	inner   three arrays with a row for each of COUNT children: the number of entries below the
  *	        child, its reference, and the key_word of its first entry
  *	blob    BLOB_FANOUT references, then bytes. The blobs of an entry are numbered like a heap.
  *	tail    the last blob of an entry: only bytes, from TAIL_HEADER on. TRAITS is the number of
  *	        the class that has its size.
  *
- * HEAP is the size of an inner node or a blob. Two stubs may refer to the same blobs. The first blob
- * then has the second stub's leaf as its SHARER.
+ * HEAP is the size of an inner node or a blob. Two excerpts may refer to the same blobs. The first blob
+ * then has the second excerpt's leaf as its SHARER.
  *
  * The stripe of a tree's key guards its nodes. Only PARENT and KIND are read without that lock.
  * The root's parent is the item. PARENT is cleared or changed before the parent is freed, so it
@@ -35,8 +35,8 @@
 #define CELL_BODY_MAX  960u /* two cells fit into a leaf */
 #define SHORTFALL_UNIT 16u
 
-#define LEAF_SPILLS 1u /* a cell may be a stub */
-#define LEGEND_MAX 254u /* bytes, which are even */
+#define LEAF_SPILLS 1u   /* a cell may be an excerpt */
+#define LEGEND_MAX  254u /* bytes, which are even */
 
 enum node_form { NODE_LEAF, NODE_INNER, NODE_BLOB, NODE_TAIL };
 
@@ -193,33 +193,34 @@ blob_count(const struct store *st, uint32_t len)
 	return (len - 1) / blob_room(st) + 1;
 }
 
-/* A stub looks like an entry whose value length is padded with a zero byte:
+/* An excerpt looks like an entry whose value length is padded with a zero byte:
  *
  *	key     the FRONT of the large entry's key: all of it, or at least its key_word
  *	value   the reference of the first blob; the head of an entry, for the bytes of the key and
  *	        of the value in the blobs; the BACK of the value
  *
- * A stub of release 0.3.0 has the head of an entry above CELL_BODY_MAX, the front of its body, and
+ * An excerpt of release 0.3.0 has the head of an entry above CELL_BODY_MAX, the front of its body, and
  * the reference. */
-struct stub {
+struct excerpt {
 	uint32_t key_len, value_len; /* of the large entry */
 	struct slice front, back;
 	const char *link;
 };
 
 static ALWAYS_INLINE bool
-cell_is_stub(struct entry e)
+cell_is_excerpt(struct entry e)
 {
 	return unlikely(entry_len(e) > (e.body[-1] == 0 ? 0 : CELL_BODY_MAX));
 }
 
-struct stub stub_of(const struct store *st, struct entry cell);
+struct excerpt excerpt_of(const struct store *st, struct entry cell);
 
 /* The bytes that are in its blobs. */
 static inline uint32_t
-stub_spilled(const struct stub *stub)
+excerpt_spilled(const struct excerpt *excerpt)
 {
-	return stub->key_len + stub->value_len - (uint32_t)(stub->front.len + stub->back.len);
+	return excerpt->key_len + excerpt->value_len -
+	    (uint32_t)(excerpt->front.len + excerpt->back.len);
 }
 
 static ALWAYS_INLINE uint32_t
@@ -228,7 +229,7 @@ cell_size(const struct store *st, const char *cell)
 	const struct entry e = entry_at(cell);
 
 	if (unlikely(entry_len(e) > CELL_BODY_MAX))
-		return (uint32_t)(stub_of(st, e).link - cell) + REF_BYTES;
+		return (uint32_t)(excerpt_of(st, e).link - cell) + REF_BYTES;
 	return (uint32_t)(e.body - cell) + entry_len(e);
 }
 

@@ -112,30 +112,30 @@ struct entry tree_decode_lengths(struct tree *t, struct entry cell);
 
 /* ---------------------------------------------------------------- blob.c */
 
-#define INLINE_MAX 256u /* a longer cell would waste more of its leaf than a blob costs */
-#define STUB_ABOVE 41u  /* no shorter entry gets a stub */
-#define STUB_MAX   320u /* bytes */
+#define INLINE_MAX    256u /* a longer cell would waste more of its leaf than a blob costs */
+#define EXCERPT_ABOVE 41u  /* no shorter entry gets an excerpt */
+#define EXCERPT_MAX   320u /* bytes */
 
 /* LEN bytes of a large entry's body, from OFFSET on: in place if possible, else copied to TO. */
 struct slice blob_read(
-    struct tree *t, const struct stub *stub, uint32_t offset, uint32_t len, char *to);
+    struct tree *t, const struct excerpt *excerpt, uint32_t offset, uint32_t len, char *to);
 
-/* The key and the value of the large entry whose stub is CELL, in T's buffers if not in place. */
+/* The key and the value of the large entry whose excerpt is CELL, in T's buffers if not in place. */
 struct slice blob_key(struct tree *t, struct entry cell);
 struct slice blob_value(struct tree *t, struct entry cell);
 
-/* Whether E, which is above STUB_ABOVE, is large. */
+/* Whether E, which is above EXCERPT_ABOVE, is large. */
 bool blob_is_wanted(const struct tree *t, struct entry e);
 
-/* Finds or makes the blobs of the large entry E, and writes its stub to CELL. Returns the first blob,
+/* Finds or makes the blobs of the large entry E, and writes its excerpt to CELL. Returns the first blob,
  * or NULL after a failure. Call blob_adopt or blob_release with LEAF 0 next. It moves the finger. */
-struct node *blob_make(struct tree *t, struct entry e, char cell[STUB_MAX]);
+struct node *blob_make(struct tree *t, struct entry e, char cell[EXCERPT_MAX]);
 
-/* LEAF has gained the stub of BLOB, or lost the stub CELL. */
+/* LEAF has gained the excerpt of BLOB, or lost the excerpt CELL. */
 void blob_adopt(struct tree *t, struct node *blob, uint32_t leaf);
 void blob_release(struct tree *t, struct entry cell, uint32_t leaf);
 
-/* tree_overwrite for a stub. */
+/* tree_overwrite for an excerpt. */
 bool blob_overwrite(struct tree *t, struct entry cell, struct slice value);
 
 /* ---------------------------------------------------------------- leaf.c
