@@ -167,11 +167,13 @@ refuses_all(struct link *l, const struct frame *frame)
 	return true;
 }
 
-/* Whether FRAME would pass a write of its client that has been refused: see order_token. */
+/* Whether FRAME would pass a write of its client that has been refused: see order_token. In a
+ * protocol without transactions, a token is that of an mg. */
 static bool
 passes_refusal(struct link *l, const struct frame *frame, const struct origin *origin)
 {
-	return origin->token != 0 && origin->protocol == PROTOCOL_RESP &&
+	return origin->token != 0 &&
+	    link_worker(l)->server->protocols[origin->protocol]->run_step != NULL &&
 	    answerer_of(l)->refused + (uint32_t)(frame->id - origin->token) >= frame->id;
 }
 
