@@ -102,7 +102,4 @@ struct forward_worker {
 	struct attempt attempt;
 };
 
-/* The inner connection of W for a protocol. NULL where memory is out. */
-struct conn *forward_inner(struct worker *w, enum protocol protocol);
-
 #endif

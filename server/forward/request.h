@@ -269,6 +269,9 @@ void forward_work_retries(struct worker *w, bool again);
  * is out: F has failed then. */
 struct conn *forward_ask_owner(struct forward *f, struct slice key);
 
+/* The inner connection of W for a protocol. NULL where memory is out. */
+struct conn *forward_inner(struct worker *w, enum protocol protocol);
+
 /* If V has not executed F because its key is locked, F is tried again at the next tick: true then. */
 bool forward_meets_lock(struct forward *f, struct conn *v);
 

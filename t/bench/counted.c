@@ -38,6 +38,7 @@
 	"return count <= tonumber(ARGV[2]) and 1 or 0"
 #define LIMITER_SHA "81419ab0cc7d2a58f2a0326079604261c12e1299"
 
+/* The last one leaves the clients in database 1. */
 static const struct workload {
 	const char *name;
 	enum { GET, SET, HSET, EXEC, LPUSH, EXEC_TAGGED, EVALSHA } kind;
@@ -45,12 +46,16 @@ static const struct workload {
 	unsigned hashes; /* HSET divides KEYS fields among so many keys */
 } workloads[] = {
     {"set-depth32", SET, 32, 1, 32, 0}, /* the first one fills the cache */
-    {"get-depth32", GET, 32, 1, 32, 0}, {"get-nopipe", GET, 1, 1, 32, 0},
-    {"get-multi50", GET, 1, 50, 32, 0}, {"set-1k-depth16", SET, 16, 1, 1024, 0},
-    {"hset-packed", HSET, 32, 1, 32, 384}, {"hset-tree", HSET, 32, 1, 32, 8},
-    {"multi-2-sets", EXEC, 1, 2, 32, 0}, {"lpush-depth16", LPUSH, 16, 1, 32, 0},
+    {"get-depth32", GET, 32, 1, 32, 0},
+    {"get-nopipe", GET, 1, 1, 32, 0},
+    {"get-multi50", GET, 1, 50, 32, 0},
+    {"set-1k-depth16", SET, 16, 1, 1024, 0},
+    {"hset-packed", HSET, 32, 1, 32, 384},
+    {"hset-tree", HSET, 32, 1, 32, 8},
+    {"multi-2-sets", EXEC, 1, 2, 32, 0},
+    {"lpush-depth16", LPUSH, 16, 1, 32, 0},
     {"evalsha-depth16", EVALSHA, 16, 1, 0, 0},
-    {"multi-tag-depth16", EXEC_TAGGED, 16, 2, 32, 0}, /* the last one, in database 1 */
+    {"multi-tag-depth16", EXEC_TAGGED, 16, 2, 32, 0},
 };
 
 struct client {

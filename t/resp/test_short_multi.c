@@ -118,8 +118,8 @@ static void
 read_all(struct speaker *s)
 {
 	ask(s, "ECHO over");
-	for (unsigned i = 0;
-	     s->received.len < 6 || memcmp(s->received.bytes + s->received.len - 6, "over\r\n", 6) != 0;
+	for (unsigned i = 0; s->received.len < 6 ||
+	     memcmp(s->received.bytes + s->received.len - 6, "over\r\n", 6) != 0;
 	     i++) {
 		cr_assert(i < TALK_TURNS);
 		turns(1);
@@ -174,7 +174,8 @@ run_pipeline(struct random_state r, unsigned nodes, bool is_inline, struct answe
 		answer_add(result, (const char *)&commits, sizeof(commits));
 		resp_tally_sum(worker_of(i)->server, &sum);
 		for (unsigned op = RESP_OP_FIRST; op < RESP_OP_END; op++) {
-			const struct resp_command_tally *tally = &sum.commands[op - OP_RESP_INVALID];
+			const struct resp_command_tally *tally =
+			    &sum.commands[op - OP_RESP_INVALID];
 
 			answer_add(result, (const char *)&tally->calls, sizeof(tally->calls));
 			answer_add(result, (const char *)&tally->failed, sizeof(tally->failed));
@@ -194,10 +195,11 @@ Test(short_multi, replies_and_statistics_are_those_of_a_plan)
 
 		run_pipeline(r, nodes, false, &fast);
 		run_pipeline(r, nodes, true, &planned);
-		while (same < fast.len && same < planned.len && fast.bytes[same] == planned.bytes[same])
+		while (same < fast.len && same < planned.len &&
+		    fast.bytes[same] == planned.bytes[same])
 			same++;
-		cr_assert(same == fast.len && same == planned.len, "%u nodes: byte %zu of %zu differs",
-		    nodes, same, fast.len);
+		cr_assert(same == fast.len && same == planned.len,
+		    "%u nodes: byte %zu of %zu differs", nodes, same, fast.len);
 		answer_free(&fast);
 		answer_free(&planned);
 	}
