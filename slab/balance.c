@@ -180,7 +180,8 @@ window_class(struct store *st, struct slab_class *c, double factor, double news)
 	ghosts = take_ghost_hits(c, sets - c->window_sets);
 	weight = factor * c->per_page * pow(c->chunk_size, exponents[st->options.balance]) /
 	    (double)ghost_window(c);
-	if (class_has_nodes(c) && thread_bytes(st, c->id) > (c->small.count + c->main.count) * c->chunk_size)
+	if (class_has_nodes(c) &&
+	    thread_bytes(st, c->id) > (c->small.count + c->main.count) * c->chunk_size)
 		weight *= (double)(c->small.count + c->main.count) / (double)(c->used + 1);
 	__atomic_load(&c->worth, &old, __ATOMIC_RELAXED);
 	c->urgent = split_loses_items(c);
