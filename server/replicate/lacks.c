@@ -45,6 +45,17 @@ anti_entropy_request(struct replicate_peer *peer)
 }
 
 void
+lacks_request_all(struct replicate *r)
+{
+	struct replicate_peer *peer;
+
+	ASSERT(lock_is_held(&r->lock));
+	LIST_FOREACH(peer, &r->peers, entry)
+		if (load_relaxed(&peer->incarnation) != 0)
+			anti_entropy_request(peer);
+}
+
+void
 lacks_doubt(struct replicate_peer *peer, enum source_trust trust)
 {
 	uint64_t number = add_relaxed(&peer->doubts, 1) + 1;

@@ -25,6 +25,7 @@
 #include "cluster/frame.h"
 
 struct replica_session;
+struct replicate;
 struct replicate_peer;
 struct replicate_worker;
 
@@ -33,6 +34,9 @@ struct replicate_worker;
 /* Requests a round with PEER, because writes may be missing there or here. A worker begins it at
  * one of its next ticks; requests until then are merged. */
 void anti_entropy_request(struct replicate_peer *peer);
+
+/* The same with each peer that any worker has connected to. The caller holds R's lock. */
+void lacks_request_all(struct replicate *r);
 
 /* Records a doubt or a gap, and requests a round. */
 void lacks_doubt(struct replicate_peer *peer, enum source_trust trust);

@@ -192,20 +192,22 @@ mark_begin(struct replicate_worker *w, uint64_t discard)
 }
 
 /* All marks are right. Where items could be stale, the walk may have removed copies that had just
- * come: a round of anti-entropy with each peer brings them back. */
+ * come: a round of anti-entropy with each peer brings them back. The requests come first, or another
+ * worker could resume an earlier round and count it as complete. */
 static void
 mark_finish(struct replicate_worker *w)
 {
 	const uint64_t discard = w->mark_walk->discard;
-	struct replica_session *session;
 
+	if (discard != 0 || w->placement.stale != NULL) {
+		lock_take(&w->replicate->lock);
+		lacks_request_all(w->replicate);
+		lock_release(&w->replicate->lock);
+	}
 	if (discard != 0)
 		store_release(&w->replicate->discards_done, discard);
 	else
 		store_release(&w->replicate->marked_epoch, w->placement.epoch);
-	LIST_FOREACH(session, &w->sessions, entry)
-		if ((discard != 0 || w->placement.stale != NULL) && session->outgoing)
-			anti_entropy_request(session->peer);
 	mark_free(w);
 }
 

@@ -34,7 +34,6 @@ static void
 take_background(struct replicate_worker *w)
 {
 	struct replicate *r = w->replicate;
-	struct replica_session *session;
 	struct backlog_entry *e;
 
 	if (w->id != 0 || !load_relaxed(&r->background_pending))
@@ -42,9 +41,7 @@ take_background(struct replicate_worker *w)
 	lock_take(&r->lock);
 	if (r->background_taken < r->background.tail) {
 		r->background_taken = r->background.tail;
-		LIST_FOREACH(session, &w->sessions, entry)
-			if (session->outgoing)
-				anti_entropy_request(session->peer);
+		lacks_request_all(r);
 	}
 	while ((e = backlog_next(&r->background, &r->background_taken)) != NULL)
 		(void)backlog_append(&w->backlog, (enum backlog_what)e->what,

@@ -1,11 +1,13 @@
 /* t/replicate/test_durable.c: a durable replica can be promoted at any moment. Node 0 is the primary,
  * and node 1 its successor. */
+#include "server/replicate/lacks.h"
 #include "server/replicate/state.h"
 #include "slab/write_reserve.h"
 #include "t/replicate/structures.h"
 
 #define BIG     3000u /* entries: about 80 slices */
 #define MEMBERS 4u
+#define ORDERS  4u
 
 static struct sim sim;
 static struct slice name;
@@ -360,6 +362,97 @@ a_new_process_gets_the_missed_transaction_whole(void **state)
 	converge_at_once(0, 1);
 }
 
+/* Node 0 begins to mend node 1. */
+static void
+open_gap(void)
+{
+	lacks_gap(replicate_peer_get(sim.nodes[0].replicate, sim_ids[1]));
+}
+
+/* Node 0 sends what it has, and nothing arrives yet. */
+static void
+send_all(void)
+{
+	sim_time += 10000;
+	for (unsigned w = 0; w < SIM_WORKERS; w++)
+		sim_turn(&sim, 0, w);
+}
+
+/* All keys move by STEPS nodes. The nodes from FIRST on learn of it. */
+static void
+move_by(unsigned steps, unsigned first)
+{
+	sim_epoch++;
+	sim.shift += steps;
+	for (unsigned node = first; node < sim.count; node++)
+		sim_take_topology(&sim, node);
+}
+
+/* Random steps vary the order of the rounds, one of which could repair the tag by chance. */
+static void
+converge_in_any_order(void)
+{
+	for (unsigned i = 0; i < 5000; i++)
+		sim_step(&sim);
+	assert_true(sim_settle(&sim));
+	for (unsigned i = 0; i < MEMBERS; i++)
+		assert_same(&sim, 0, 1, member(i));
+}
+
+static void
+a_tag_that_leaves_and_returns_during_a_mend_is_repaired(void **state)
+{
+	(void)state;
+	make_tag();
+	for (unsigned round = 0; round < ORDERS; round++) {
+		open_gap();
+		change_tag(300);
+		send_all();
+		move_by(1, 0);
+		send_all();
+		move_by(2, 0);
+		converge_in_any_order();
+	}
+}
+
+/* Node 0 misses a topology, so it drops its items as stale. Its log still has the write. */
+static void
+a_parked_write_does_not_outlive_the_primarys_item(void **state)
+{
+	(void)state;
+	for (unsigned round = 0; round < ORDERS; round++) {
+		open_gap();
+		put(&sim, 0, member(0), 1);
+		send_all();
+		move_by(1, 1);
+		move_by(2, 0);
+		converge_in_any_order();
+		assert_int_equal(seqno_at(&sim, 0, member(0)), 0);
+	}
+}
+
+/* Worker 0 discards the items, but other workers may have all links. */
+static void
+a_discard_requests_rounds_without_the_links_of_worker_0(void **state)
+{
+	char room[NAME_ROOM];
+	const struct slice key = name_of_primary(&sim, 1, room);
+
+	(void)state;
+	put(&sim, 1, key, 1);
+	sim_restart(&sim, 2);
+	for (struct sim_link *l = sim.links; l < sim.links + SIM_LINKS; l++)
+		if (l->used && !l->up && (l->side[0].node != 2 || l->side[0].worker != 0))
+			sim_link_up(&sim, l);
+	assert_true(sim_go_on(&sim));
+	assert_int_equal(replicate_peer_get(sim.nodes[2].replicate, sim_ids[1])->round_worker, 1);
+	assert_same(&sim, 1, 2, key);
+	replicate_discard(sim.nodes[2].replicate);
+	assert_true(sim_go_on(&sim));
+	assert_true(sim_settle(&sim));
+	assert_same(&sim, 1, 2, key);
+}
+
 static void
 a_lost_write_does_not_undo_a_touch(void **state)
 {
@@ -477,6 +570,9 @@ main(void)
 	    TEST(a_long_hold_does_not_end_early),
 	    TEST(a_replica_that_is_ahead_returns_to_the_primarys_tag),
 	    TEST(a_new_process_gets_the_missed_transaction_whole),
+	    TEST(a_tag_that_leaves_and_returns_during_a_mend_is_repaired),
+	    TEST(a_parked_write_does_not_outlive_the_primarys_item),
+	    TEST(a_discard_requests_rounds_without_the_links_of_worker_0),
 	    TEST(a_lost_write_does_not_undo_a_touch),
 	    TEST(a_replica_with_a_leftover_confirms_no_touch),
 	    TEST(a_delete_from_the_last_epoch_is_confirmed),

@@ -5,6 +5,7 @@
 #include "server/replicate/edits/capture.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/edits/wire.h"
+#include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 
 /* A copy may take any time. But if values are replaced faster than they are copied, a hold never
@@ -32,6 +33,14 @@ is_relied_on(const struct replica_session *session)
 {
 	return session->worker->placement.durable &&
 	    placement_is_eligible(session->worker, session->node);
+}
+
+/* Whether POINT has moved away in a durable cluster, where the next primary's state is final. */
+static bool
+has_moved(const struct replica_session *session, uint32_t point)
+{
+	return session->worker->placement.durable &&
+	    !placement_streams_to(session->worker, point, session->node);
 }
 
 /* A deletion can have the sequence number of the item that it deletes. */
@@ -103,7 +112,9 @@ hold_omit(struct replica_session *session, struct job *job)
 	edit_sender_put(
 	    session, message_for(MESSAGE_PARK, job->terms.point), job->terms.held.epoch, &d);
 	/* The successor's state is final (takeover.h), so no copy would fill the gap. */
-	if (!placement_is_eligible(w, w->placement.self) && capture_is_ordered(w, &job->key, NULL))
+	if (has_moved(session, job->terms.point) ||
+	    (!placement_is_eligible(w, w->placement.self) &&
+		capture_is_ordered(w, &job->key, NULL)))
 		jobs_find_hold(jobs_of(session), job->terms.point)->is_void = true;
 	job_leave_hold(jobs_of(session), job);
 }
@@ -128,8 +139,13 @@ release(struct replica_session *session, struct hold *hold)
 	omit_all(session, hold, &jobs->active);
 	for (unsigned i = 0; i < JOB_CLASSES; i++)
 		omit_all(session, hold, &jobs->waiting[i]);
-	hold->is_void |= session->worker->placement.durable &&
-	    !placement_streams_to(session->worker, hold->point, session->node);
+	if (has_moved(session, hold->point)) {
+		hold->is_void = true;
+	} else if (hold->is_void && session->worker->placement.durable) {
+		/* The point has come back. The peer will refuse the writes and copies since then too. */
+		lacks_gap(session->peer);
+		session->greeting_due = true;
+	}
 	edit_sender_put(session,
 	    message_for(MESSAGE_RELEASE | (hold->is_void ? MESSAGE_VOID : 0), hold->point), 0,
 	    NULL);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "server/replicate/edits/wire.h"
+#include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
 #include "slab/structure.h"
@@ -71,6 +72,16 @@ find_omitted(const struct parked_point *p)
 	return NULL;
 }
 
+/* The primary may have dropped the item since an earlier topology, and no round could see M while it
+ * was parked. */
+static void
+take_epoch_of_release(struct replica_session *session, struct released *m)
+{
+	replica_session_check_epoch(
+	    session, &(struct frame){.type = FRAME_REPLICATE, .epoch = m->epoch});
+	m->epoch = m->frame_epoch;
+}
+
 /* A durable replica applies all messages or none: a RENAME without its copy would only delete. */
 void
 parked_release(struct replica_session *session, uint64_t flags, uint64_t frame_epoch)
@@ -96,7 +107,7 @@ parked_release(struct replica_session *session, uint64_t flags, uint64_t frame_e
 		m->flags |= flags & MESSAGE_VOID;
 		m->frame_epoch = frame_epoch;
 		if (durable)
-			m->epoch = frame_epoch;
+			take_epoch_of_release(session, m);
 		if (m->record.in_ms)
 			m->record.sent += now;
 		e->parked.bytes -= queued_size(&m->record);
