@@ -9,7 +9,7 @@ struct words {
 };
 
 /* Each call asks for a later word. */
-static struct slice
+static ALWAYS_INLINE struct slice
 word_at(struct words *w, uint32_t i)
 {
 	ASSERT(i >= w->taken && i < w->argc);
@@ -21,7 +21,7 @@ word_at(struct words *w, uint32_t i)
 }
 
 /* The number in word I, or 0 unless so many words follow it. */
-static uint32_t
+static ALWAYS_INLINE uint32_t
 number_at(struct words *w, uint32_t i)
 {
 	int64_t n;
@@ -95,5 +95,8 @@ resp_movable_keys(const struct resp_row *row, struct resp_reader reader, uint32_
 struct resp_keys
 resp_movable_keys_in(const struct resp_row *row, const struct slice *argv, uint32_t argc)
 {
+	if (row->last == RESP_NUMKEYS) /* several times for each script */
+		return (struct resp_keys){row->first,
+		    number_at(&(struct words){.argv = argv, .argc = argc}, row->first - 1u), 0};
 	return find(row, &(struct words){.argv = argv, .argc = argc});
 }

@@ -46,11 +46,15 @@ resp_word_is(struct slice word, const char *lower)
 static uint64_t
 tail_of(struct slice word)
 {
-	uint64_t tail = 0;
+	const uint64_t ones = UINT64_C(0x0101010101010101);
+	uint64_t tail = 0, low, capitals;
 
 	for (size_t i = 0; i < word.len; i++)
-		tail = tail << 8 | (unsigned char)lower_of(word.ptr[i]);
-	return tail;
+		tail = tail << 8 | (unsigned char)word.ptr[i];
+	/* lower_of for all bytes at once: each sum sets a byte's high bit from its letter on. */
+	low = tail & 0x7f * ones;
+	capitals = (low + (0x80 - 'A') * ones) & ~(low + (0x80 - 'Z' - 1) * ones) & ~tail;
+	return tail | (capitals & 0x80 * ones) >> 2;
 }
 
 /* Returns the slot of WORD, or the empty slot where it belongs. */

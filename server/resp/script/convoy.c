@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "auth/users.h"
+#include "base/key_name.h"
 #include "server/command/routes.h"
 #include "server/exec/watch.h"
 #include "server/resp/function/function.h"
@@ -53,12 +54,18 @@ find_primary(const struct resp_call *call, int *node)
 	return true;
 }
 
-/* Whether CALL, a follower, needs none of the effects of redirect_admit. */
+/* Whether CALL, a follower whose keys are NODE's, needs none of the effects of redirect_admit. */
 static bool
-stays_here(const struct resp_call *call)
+stays_here(const struct resp_call *call, int node)
 {
-	return !resp_is_cluster_client(call->conn) ||
-	    (call->session->moved == NULL && redirect_would_admit(call));
+	if (!resp_is_cluster_client(call->conn))
+		return true;
+	if (call->session->moved != NULL)
+		return false;
+	return call->conn->worker->cluster == NULL ||
+	    (node == ROUTE_LOCAL && call->key->len < KEY_NAME_MAX &&
+		redirect_follows_routes(call->conn)) ||
+	    redirect_would_admit(call);
 }
 
 /* Adds CALL to the plan of its primary, if it may go with the scripts before it. */
@@ -69,10 +76,10 @@ join(struct convoy *v, const struct resp_call *call)
 	unsigned i = 0;
 	int node;
 
-	if (call->row->group != RESP_GROUP_SCRIPTING || call->key == NULL ||
-	    ((call->row->flags & CMD_WRITE) != 0) != v->writes || !resp_is_permitted(call) ||
-	    (order = script_order_of(call)) == SCRIPT_ALONE || can_tear(call) ||
-	    (v->count > 0 && !stays_here(call)) || !find_primary(call, &node))
+	if (call->key == NULL || ((call->row->flags & CMD_WRITE) != 0) != v->writes ||
+	    !resp_is_permitted(call) || (order = script_order_of(call)) == SCRIPT_ALONE ||
+	    can_tear(call) || !find_primary(call, &node) ||
+	    (v->count > 0 && !stays_here(call, node)))
 		return false;
 	while (i < v->plan_count && v->nodes[i] != node)
 		i++;
@@ -98,9 +105,12 @@ take(struct conn *c, struct convoy *v, struct slice bytes)
 	bool has_joined;
 
 	if (bytes.len == 0 || protocol_of(c)->parse(c, bytes, &s.cmd, &error) != PARSE_COMMAND ||
-	    s.cmd.op < RESP_OP_FIRST)
+	    s.cmd.op < RESP_OP_FIRST || resp_row(s.cmd.op)->group != RESP_GROUP_SCRIPTING ||
+	    s.cmd.key.len == 0)
 		return 0;
-	if (!resp_call_init(&s.call, c, &s.cmd, &s.key)) {
+	/* resp_call_init would read the clock each time. */
+	s.key = store_key(c->worker->store, s.cmd.key.ptr, s.cmd.key.len);
+	if (!resp_call_init_hashed(&s.call, c, &s.cmd, &s.key)) {
 		c->out.broken = true; /* its error has passed the earlier replies */
 		return 0;
 	}
