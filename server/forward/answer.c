@@ -273,7 +273,8 @@ forward_on_command(struct link *l, const struct frame *frame)
 	if (protocol_of(v)->run_step != NULL)
 		v->slicing = answerer_of(l)->granted != NULL ? SLICING_LOCKED : SLICING_UNLOCKED;
 	if (await_is_on(v->worker))
-		v->worker->awaits.bars_all = must_queue(l, frame->flags);
+		v->worker->awaits.bars_all =
+		    must_queue(l, frame->flags) || (origin.token != 0 && locked_precedes(l, frame));
 	if (unlikely(frame->flags & FORWARD_FLAG_TRANSACTION))
 		return answer_transaction(l, frame, v, command);
 	misses = load_relaxed(&v->worker->counters.get_misses);

@@ -7,9 +7,11 @@
 #include "items/group.h"
 #include "server/command/await.h"
 #include "server/core/logins.h"
+#include "server/core/protocol.h"
 #include "server/core/report.h"
 #include "server/forward/answer.h"
 #include "server/forward/impl.h"
+#include "server/forward/origin.h"
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
 #include "server/link/cluster.h"
@@ -38,7 +40,7 @@ struct locked {
 	struct key_wait place; /* in the line, for a write that does not wait for its turn */
 	struct store_lock place_lock;
 	struct change_group group; /* of its slices */
-	struct store_lock locks[]; /* of its keys and the line; then the body of FRAME */
+	struct store_lock locks[]; /* its keys, find_awaited, the line; then FRAME's body */
 };
 
 static void
@@ -201,11 +203,57 @@ on_granted(struct key_wait *wait)
 	locked_free(r);
 }
 
-/* NULL if too many requests wait. */
+/* The id of the first request that FRAME must not pass (order_token), or its own. */
+static uint64_t
+first_awaited(struct link *l, const struct frame *frame)
+{
+	struct slice body = frame->body;
+	struct origin origin;
+
+	if (frame->type != FRAME_COMMAND || !origin_read(frame->flags, &body, &origin) ||
+	    origin.token == 0 ||
+	    link_worker(l)->server->protocols[origin.protocol]->run_step == NULL)
+		return frame->id;
+	return frame->id - (uint32_t)(frame->id - origin.token);
+}
+
+/* Counts the writes that wait and that FRAME must not pass. Puts a key of each into LOCKS, unless that
+ * is NULL. Apart from held replies, the list has the newest request first. */
+static unsigned
+find_awaited(struct link *l, const struct frame *frame, struct store_lock *locks)
+{
+	const uint64_t first = first_awaited(l, frame);
+	const struct locked *r;
+	unsigned n = 0;
+
+	LIST_FOREACH(r, &answerer_of(l)->locked, entry) {
+		if (first == frame->id || (r->handler != NULL && r->frame.id < first))
+			break;
+		if (r->handler == NULL || r->wait.claim.only_reads || r->wait.claim.count == 0 ||
+		    r->frame.id >= frame->id)
+			continue;
+		if (locks != NULL)
+			locks[n].note.hash = r->locks[0].note.hash;
+		n++;
+	}
+	return n;
+}
+
+bool
+locked_precedes(struct link *l, const struct frame *frame)
+{
+	const struct answerer *a = answerer_of(l);
+
+	return unlikely(!LIST_EMPTY(&a->locked)) && a->granted == NULL &&
+	    find_awaited(l, frame, NULL) > 0;
+}
+
+/* NULL if too many requests wait. Without a HANDLER, FRAME has been executed. */
 static struct locked *
 locked_new(struct link *l, const struct frame *frame, link_handler *handler, const uint64_t *hashes,
-    unsigned n)
+    unsigned keys)
 {
+	const unsigned n = keys + (handler != NULL ? find_awaited(l, frame, NULL) : 0);
 	const size_t size =
 	    sizeof(struct locked) + (n + 1) * sizeof(struct store_lock) + frame->body.len;
 	struct answerer *a = answerer_of(l);
@@ -222,8 +270,10 @@ locked_new(struct link *l, const struct frame *frame, link_handler *handler, con
 	    .size = size,
 	};
 	r->frame.body.ptr = memcpy(&r->locks[n + 1], frame->body.ptr, frame->body.len);
-	for (unsigned i = 0; i < n; i++)
+	for (unsigned i = 0; i < keys; i++)
 		r->locks[i].note.hash = hashes[i];
+	if (n > keys)
+		(void)find_awaited(l, frame, r->locks + keys);
 	LIST_INSERT_HEAD(&a->locked, r, entry);
 	schedule_heartbeat(r);
 	a->locked_bytes += size;

@@ -39,4 +39,8 @@ void locked_tick(struct worker *w);
 /* Drops the requests of the incoming link L, which has closed. One that has begun is finished. */
 void locked_link_closed(struct link *l);
 
+/* Whether a write waits that FRAME, a COMMAND, must not pass (order_token). That write may still be
+ * refused or lost, so FRAME has to be deferred, and then also queues for a key of each such write. */
+bool locked_precedes(struct link *l, const struct frame *frame);
+
 #endif
