@@ -7,6 +7,7 @@
 #include "server/forward/request.h"
 #include "server/resp/tally.h"
 #include "server/txn/txn.h"
+#include "slab/structure.h"
 #include "t/resp/dialogue.h"
 
 #define OK     "+OK\r\n"
@@ -231,12 +232,12 @@ Test(short_multi, a_blocked_client_is_served_before_the_next_command)
 
 /* ---------------------------------------------------------------- order */
 
-Test(short_multi, a_pipeline_is_under_way_at_once)
+Test(short_multi, transactions_for_one_node_are_under_way_at_once)
 {
 	start(3);
-	ask(me, "MULTI;INCR %bx;INCR %by;EXEC;INCR %bx;MULTI;INCR %cx;EXEC;MULTI;INCR %bx;EXEC");
-	cr_assert_eq(under_way(me), 4);
-	HEAR(me, TWO ":1\r\n:1\r\n:2\r\n" ONE ":1\r\n" ONE ":3\r\n");
+	ask(me, "MULTI;INCR %bx;INCR %by;EXEC;MULTI;INCR %bx;EXEC;MULTI;INCR %cx;EXEC;INCR %bx");
+	cr_assert_eq(under_way(me), 2);
+	HEAR(me, TWO ":1\r\n:1\r\n" ONE ":2\r\n" ONE ":1\r\n:3\r\n");
 	stop();
 }
 
@@ -341,6 +342,68 @@ Test(short_multi, a_job_does_not_arrive_before_its_data)
 	}
 }
 
+Test(short_multi, a_transaction_follows_earlier_commands_and_precedes_later_ones)
+{
+	static const char *const pipelines[][2] = {
+	    {"SET %cdata 1;MULTI;SET %aflag 1;EXEC", OK ONE OK},
+	    {"SET %cdata 1;MULTI;SET %bflag 1;EXEC", OK ONE OK},
+	    {"GET %cdata;MULTI;SET %aflag 1;EXEC", NIL ONE OK},
+	    {"MULTI;SET %cdata 1;EXEC;SET %aflag 1", ONE OK OK},
+	    {"MULTI;SET %cdata 1;EXEC;SET %bflag 1", ONE OK OK},
+	    {"MULTI;GET %cdata;EXEC;SET %aflag 1", ONE NIL OK},
+	    {"MULTI;SET %cdata 1;EXEC;MULTI;SET %aflag 1;EXEC", ONE OK ONE OK},
+	    {"MULTI;SET %cdata 1;EXEC;MULTI;SET %bflag 1;EXEC", ONE OK ONE OK},
+	    {"MULTI;SET %cdata 1;EXEC;PUBLISH news 1;SET %aflag 1", ONE OK ":0\r\n" OK}};
+
+	for (size_t i = 0; i < sizeof(pipelines) / sizeof(pipelines[0]); i++) {
+		start(3);
+		t->ns.nodes[2].stands = true;
+		ask(me, pipelines[i][0]);
+		turns(20);
+		TALK(other, "GET %aflag;GET %bflag", NIL NIL);
+		t->ns.nodes[2].stands = false;
+		HEAR(me, pipelines[i][1]);
+		stop();
+	}
+}
+
+static bool
+has_list(unsigned node)
+{
+	char name[128];
+	const size_t len = (size_t)(stpcpy(stpcpy(name, tags[node]), "l") - name);
+	const struct store_key key = store_key(worker_of(node)->store, name, len);
+	struct store_entry entry;
+	bool is_found;
+
+	store_enter(worker_of(node)->store, &key, &entry);
+	is_found = entry.found;
+	store_leave(&entry);
+	return is_found;
+}
+
+/* The data could still be refused, or be lost with its node. */
+Test(short_multi, a_job_does_not_pass_data_that_waits_for_a_lock)
+{
+	static const char *const pipelines[][2] = {
+	    {"SET %bdata 1;SET %bx 1;RPUSH %bl job", OK OK ":1\r\n"},
+	    {"RPUSH %bdata 1;RPUSH %bx 1;RPUSH %bl job", ":1\r\n:1\r\n:1\r\n"},
+	    {"MULTI;SET %bdata 1;EXEC;MULTI;RPUSH %bl job;EXEC", ONE OK ONE ":1\r\n"}};
+
+	for (size_t i = 0; i < sizeof(pipelines) / sizeof(pipelines[0]); i++) {
+		start(3);
+		hold(1, "data");
+		ask(me, pipelines[i][0]);
+		turns(20);
+		TALK(other, "SET %by 1;RPUSH %bother job", OK ":1\r\n");
+		cr_assert_not(has_list(1), "pipeline %zu", i);
+		key_wait_end(&holder);
+		HEAR(me, pipelines[i][1]);
+		cr_assert(has_list(1));
+		stop();
+	}
+}
+
 /* ---------------------------------------------------------------- failures */
 
 /* Node 1 gives up its keys, and NODE gets the tag %b. */
@@ -363,9 +426,9 @@ Test(short_multi, a_refused_pipeline_runs_at_the_next_primary)
 {
 	for (unsigned node = 0; node <= 2; node += 2) {
 		start(3);
-		ask(me, "MULTI;INCR %bx;INCR %by;EXEC;INCR %by;MULTI;INCR %by;GET %bx;EXEC");
+		ask(me, "MULTI;INCR %bx;INCR %by;EXEC;MULTI;INCR %by;GET %bx;EXEC;INCR %by");
 		move_keys_to(node);
-		HEAR(me, TWO ":1\r\n:1\r\n:2\r\n" TWO ":3\r\n$1\r\n1\r\n");
+		HEAR(me, TWO ":1\r\n:1\r\n" TWO ":2\r\n$1\r\n1\r\n:3\r\n");
 		stop();
 	}
 }

@@ -4,8 +4,8 @@
  *	otherwise                                         it waits for its keys (server/forward/locked.h)
  *	with its keys, it is not admitted or not short    it becomes a branch, which gets them next
  *
- * So it has its place in the queues of its keys from the moment it arrives, and later commands of its
- * client cannot overtake it.
+ * So it has its place in the queues of its keys from the moment it arrives, and later transactions of
+ * its client cannot overtake it.
  */
 #include "server/forward/answer.h"
 #include "proto/resp/write.h"

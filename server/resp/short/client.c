@@ -1,6 +1,9 @@
 /* server/resp/short/client.c: finds short transactions in a client's input, and routes them.
  *
  * A transaction that is declined has had no effect, and stays in the input for multi.c.
+ *
+ * Like a plan, a transaction takes effect after all earlier commands of its connection, and before all
+ * later ones. So only consecutive transactions for one node are under way together.
  */
 #include <strings.h>
 
@@ -30,7 +33,7 @@ struct run {
 	struct short_batch *batch;
 	bool is_open;          /* the next transaction has had its MULTI */
 	bool peers_are_recent; /* all of them are known to take forwarded transactions */
-	bool waits;            /* for earlier writes, with the connection's output full */
+	int node;              /* of the transactions that it has forwarded, or ROUTE_LOCAL */
 	unsigned done;         /* transactions */
 	uint64_t effort;       /* progress_count at its beginning */
 };
@@ -113,9 +116,7 @@ run_here(struct run *r, const struct short_txn *t)
 
 	if (w->cluster != NULL && (!are_local(w, t, &tears) || (tears && !txn_may_tear(w))))
 		return false;
-	if (!short_is_admitted(w, t) ||
-	    (r->waits = t->pushes && w->cluster != NULL && order_blocks_push(c)) ||
-	    (end = write_queued(r, t)) == NULL)
+	if (!short_is_admitted(w, t) || (end = write_queued(r, t)) == NULL)
 		return false;
 	outq_commit(&c->out, end);
 	if (!short_lock_and_execute(c, t, false)) {
@@ -167,7 +168,7 @@ run_one(struct run *r, const struct short_txn *t)
 	    w->cluster != NULL ? command_routes(w)->primary(w, t->keys, false) : ROUTE_LOCAL;
 	char *end;
 
-	if (!stays(c, t, node))
+	if ((r->node != ROUTE_LOCAL && node != r->node) || !stays(c, t, node))
 		return false;
 	if (node == ROUTE_LOCAL)
 		return run_here(r, t);
@@ -175,6 +176,7 @@ run_one(struct run *r, const struct short_txn *t)
 		return false;
 	outq_commit(&c->out, end);
 	short_forward(c, t, (unsigned)node);
+	r->node = node;
 	return true;
 }
 
@@ -259,22 +261,46 @@ decline(struct conn *c, struct slice *input)
 	return !is_open;
 }
 
+/* Whether C executes nothing more until one of its requests is answered. */
+static bool
+await_earlier(struct conn *c)
+{
+	order_drain(c);
+	return conn_full(c);
+}
+
+/* C executes nothing more until all of its requests, which are transactions, are answered. */
+static void
+block_later(struct conn *c)
+{
+	struct forward *f;
+
+	LIST_FOREACH(f, &c->forwards, entry)
+		outq_slot_weigh(&c->out, f->slot, FORWARD_BLOCKS);
+}
+
 /* The look-ahead grows with each success, so that no more is parsed in vain than has been executed. */
 bool
 short_run(struct conn *c, struct slice *input)
 {
 	const bool was_open = c->session->multi != NULL;
-	struct run r = {.conn = c, .is_open = was_open, .effort = progress_count};
+	struct run r = {
+	    .conn = c, .is_open = was_open, .node = ROUTE_LOCAL, .effort = progress_count};
 	struct slice rest = *input;
 
-	if ((!was_open && !take_command(&rest, MULTI)) || !is_plain(c) ||
-	    (r.batch = short_batch_new(c->worker)) == NULL)
+	if ((!was_open && !take_command(&rest, MULTI)) || !is_plain(c))
+		return false;
+	if (!LIST_EMPTY(&c->forwards))
+		return await_earlier(c);
+	if ((r.batch = short_batch_new(c->worker)) == NULL)
 		return false;
 	for (unsigned most = 1; most <= AHEAD_MAX && run_some(&r, input, most) && input->len > 0;)
 		most *= 2;
 	short_batch_free(c->worker, &r.batch);
 	if (r.done == 0)
-		return r.waits || decline(c, input);
+		return decline(c, input);
+	if (r.node != ROUTE_LOCAL)
+		block_later(c);
 	if (was_open) {
 		resp_multi_clear(c);
 		store_relaxed(&c->session->queued, 0u);
