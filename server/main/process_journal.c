@@ -121,7 +121,7 @@ open_journal(struct process *p)
 	    .durable = s->durable,
 	    .ends_durable = !s->durable && s->given[SETTING_durable],
 	    .memory_limit = s->memory_limit,
-	    .buffer_size = s->durable ? 0 : peak_memory_journal(s),
+	    .buffer_size = peak_memory_journal(s),
 	};
 	char error[JOURNAL_ERROR_MAX];
 

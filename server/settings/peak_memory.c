@@ -10,7 +10,7 @@
 
 #define PROGRAM      (16 * MIB)
 #define THREAD       (4 * MIB)
-#define JOURNAL      (32 * MIB)
+#define JOURNAL      (32 * MIB) /* the load of a durable log relies on this size */
 #define CONNECTION   (MIB / 4)
 #define SCRIPT_CACHE (32 * MIB)
 #define FORWARDING   (288 * MIB) /* long replies on their way between nodes */
@@ -24,6 +24,8 @@ peak_memory_budget(uint64_t limit)
 uint64_t
 peak_memory_journal(const struct settings *s)
 {
+	if (s->durable)
+		return JOURNAL;
 	if (s->threads >= 32 && s->memory_limit >= 2048 * MIB)
 		return 4 * JOURNAL;
 	return s->threads >= 16 && s->memory_limit >= 1024 * MIB ? 2 * JOURNAL : JOURNAL;

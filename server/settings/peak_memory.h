@@ -22,7 +22,8 @@ struct peak_memory peak_memory_of(const struct settings *s);
 uint64_t peak_memory_fit(const struct settings *s, uint64_t memory);
 
 /* The size of the journal's buffer: a power of two. It grows with the workers, which fill it faster
- * while the disk stalls, but not beyond a sixteenth of the memory limit. */
+ * while the disk stalls, but not beyond a sixteenth of the memory limit. A durable log always has
+ * the smallest size; see journal_options. */
 uint64_t peak_memory_journal(const struct settings *s);
 
 /* The size of the budget for input, and of that for transactions, with the memory limit LIMIT. */

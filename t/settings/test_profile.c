@@ -103,9 +103,11 @@ Test(profile, the_journals_buffer_grows_with_the_workers_if_the_memory_allows)
 	    {31, 8192, 64}, {32, 2047, 64}, {32, 2048, 128}, {64, 8192, 128}};
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		const struct settings s = {.threads = rows[i][0], .memory_limit = rows[i][1] * MIB};
+		struct settings s = {.threads = rows[i][0], .memory_limit = rows[i][1] * MIB};
 
 		cr_assert_eq(peak_memory_journal(&s), rows[i][2] * MIB);
+		s.durable = true;
+		cr_assert_eq(peak_memory_journal(&s), 32 * MIB);
 	}
 }
 
