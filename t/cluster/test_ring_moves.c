@@ -50,6 +50,27 @@ replicas_are_distinct(void **state)
 	}
 }
 
+/* A witness is such a node. */
+static void
+a_node_without_points_holds_nothing(void **state)
+{
+	static struct node_list l;
+
+	(void)state;
+	nodes_add_many(&l, 3, 11311);
+	l.nodes[0].absent = true;
+	for (enum ring_kind kind = 0; kind < RING_KINDS; kind++) {
+		for (size_t count = 2; count <= 3; count++) {
+			struct ring *ring = ring_of(kind, l.nodes, count);
+			uint16_t holders[3];
+
+			assert_int_equal(ring_holders(ring, 12345, holders, 3), count - 1);
+			assert_true(holders[0] != 0 && holders[count - 2] != 0);
+			ring_free(&ring);
+		}
+	}
+}
+
 /* The owner by name in a ring without one of its nodes. */
 static struct slice
 owner_name(const struct ring *ring, uint32_t point)
@@ -371,6 +392,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(replicas_are_distinct),
+	    cmocka_unit_test(a_node_without_points_holds_nothing),
 	    cmocka_unit_test(who_leaves_is_inherited),
 	    cmocka_unit_test(who_joins_takes_its_share),
 	    cmocka_unit_test(joins_at_a_change_of_points),

@@ -57,7 +57,7 @@ CRITERION_UNIT += t/slab/test_tree_memory
 CRITERION_UNIT += t/slab/test_dense
 
 CRITERION_UNIT += t/slab/test_in_place t/slab/test_presence
-SCRIPT_TESTS += t/slab/lower_limit.py
+SCRIPT_TESTS += t/slab/lower_limit.py t/slab/edited_restart.py
 
 EXTRA_DIST += t/slab/compressed.h t/slab/model.h t/slab/pools.h t/slab/structures.h
 

@@ -15,7 +15,7 @@ import release
 import testlib
 from resp import Error, Resp
 
-SIZES = (5000, 12304, 200000)
+SIZES = (600, 5000, 12304, 200000)
 KEYS = [pattern % n for pattern in ("key%d", "{%d}") for n in range(6)]
 
 
@@ -61,7 +61,7 @@ def beside_an_old_replica(_, __, old):
             cluster.wait_linked()
             cluster.wait_recovered()
             sent = edit_everywhere(cluster, step)
-            assert (sent >= min(SIZES)) == (program == old), sent
+            assert (sent >= SIZES[1]) == (program == old), sent
 
 
 def rollback_after_a_clean_stop(directory, _, old):
