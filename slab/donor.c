@@ -303,9 +303,9 @@ donor_for_limit(struct store *st)
 	for (unsigned slot = 0; slot < slots_made(st); slot++)
 		if (strays_are_unsorted(&st->slots[slot]) && !is_above)
 			return spare;
-	/* A class that has just got a page because it needed one keeps it long enough to use it. But
-	 * under a lower limit, spare pages are what evictions have freed, often in other classes than
-	 * the victims': those of their heads and last pieces. */
+	/* A class that has just got a page because it needed one keeps it long enough to use it.
+	 * Above the limit it does not: evicting large values frees pages in the classes of their heads
+	 * and last pieces, and those pages must go before more values do. */
 	if (spare != 0 &&
 	    (is_above || load_relaxed(&st->strays.left_room) ||
 		load_relaxed(&st->classes[spare].gained) != load_relaxed(&st->now)))

@@ -56,8 +56,7 @@ struct link {
 	uint64_t address;       /* outgoing: a hash of the node's host and peer port */
 	bool leaving;           /* outgoing: its node has left; the last calls are waited for */
 	uint64_t lost;          /* when its last connection ended; 0 = it had none */
-	uint64_t
-	    failed; /* outgoing: when its node lost its keys; 0 = it has them, 1 = L was down then */
+	uint64_t failed;  /* outgoing: when its node failed over; 0 = it has not, 1 = while down */
 	uint64_t dialed;  /* when the cluster's thread was last asked again for a connection */
 	uint64_t heard;   /* when bytes last arrived */
 	uint64_t pinged;  /* when the last PING was sent; 0 = none was */
