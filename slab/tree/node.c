@@ -185,7 +185,7 @@ node_replace(struct store *st, uint32_t owner, uint32_t ref, uint32_t copy)
 	chunk_write(link, &copy, sizeof(copy));
 	if (node_is_blob(to) && *blob_sharer(to) != 0) {
 		link = link_to(st, node_at(st, *blob_sharer(to)), ref);
-		ASSERT(link != NULL);
+		ASSERT(link_load(link) == ref); /* the sharer refers to the blob too */
 		chunk_write(link, &copy, sizeof(copy));
 	}
 	for (uint32_t i = 0; i < link_count(to); i++) {
