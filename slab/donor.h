@@ -27,8 +27,8 @@ uint32_t donor_choose(struct store *st, struct slab_class *to, bool any) REQUIRE
 /* The classes that would gain most and lose least by a move; false = no move is worth it. */
 bool donor_pair(struct store *st, uint32_t *from, uint32_t *to) REQUIRES(st->mover.lock);
 
-/* A class with much more room than it uses, as after many items were deleted or have expired. There
- * is none while some memory was never used, unless there are pools. */
+/* A class with much more room than it uses, as after many items were deleted or have expired. While
+ * some memory was never used and there are no pools, only one with a page that is all but empty. */
 uint32_t donor_loose(struct store *st);
 
 /* The class that gives a page because the store holds too many. */

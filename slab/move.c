@@ -69,19 +69,27 @@ tail_page(const struct store *st, const struct slab_class *c) REQUIRES(c->lock)
 	return ref == 0 || ref_class(st, ref) != c->id ? NONE : ref_page(st, ref);
 }
 
-/* The page of C that is cheapest to give away: an empty one, else that of the item next in line or
- * one drawn at random; NONE = C has none. */
-static uint32_t
-page_choose(struct store *st, struct slab_class *c) REQUIRES(c->lock, st->mover.lock)
+uint32_t
+move_empty_page(const struct store *st, const struct slab_class *c)
 {
-	uint32_t best = NONE;
-	uint64_t least = UINT64_MAX;
-
 	for (uint32_t page = c->roomy, i = 0; page != NONE && i < ROOMY_LOOKS; i++) {
 		if (st->pages[page].used == 0)
 			return page;
 		page = st->pages[page].next;
 	}
+	return NONE;
+}
+
+/* The page of C that is cheapest to give away: an empty one, else that of the item next in line or
+ * one drawn at random; NONE = C has none. */
+static uint32_t
+page_choose(struct store *st, struct slab_class *c) REQUIRES(c->lock, st->mover.lock)
+{
+	uint32_t best = move_empty_page(st, c);
+	uint64_t least = UINT64_MAX;
+
+	if (best != NONE)
+		return best;
 	for (unsigned i = 0; i <= DRAWS && c->npages > 0; i++) {
 		uint32_t page = i == 0 && !mover_gave_up(st)
 		    ? tail_page(st, c)

@@ -5,7 +5,10 @@
 #define SLAB_MOVE_H
 
 #include "base/atomics.h"
-#include "slab/state.h"
+#include "slab/class.h"
+
+/* An empty page among the first of C's pages with room, or NONE. */
+uint32_t move_empty_page(const struct store *st, const struct slab_class *c) REQUIRES(c->lock);
 
 /* Begins to move a page of class FROM to class TO (0 = the pool, and the system if the store is
  * above its limit). False = FROM has no page to give, or LEAVING_MAX pages wait already. No move
