@@ -17,6 +17,11 @@
 #include "slab/tree/due.h"
 #include "slab/tree/state.h"
 
+#define LIST_STEPS_LOG   2u     /* a growing list has 4 sizes for each doubling */
+#define DETOUR_STEPS_LOG 1u     /* and a detour has 2, */
+#define DETOUR_SIZE_MAX  16384u /* up to this many bytes */
+#define DETOUR_PART      128u   /* of a page, that items may use in the class of a detour */
+
 static inline uint32_t
 vlen_of(const struct structure *s)
 {
@@ -70,8 +75,8 @@ spare_item_free(struct structure *s)
 }
 
 /* Makes the chunk REF the spare item. For a tree with a tail this allocates. */
-static bool
-spare_item_init(struct structure *s, uint32_t ref)
+static ALWAYS_INLINE bool
+spare_item_init(struct structure *s, uint32_t ref, uint32_t vlen)
 {
 	struct store_pending pending = {.ref = ref, .size = (uint32_t)s->tail.len};
 	const struct tree_head empty = {0};
@@ -79,10 +84,10 @@ spare_item_init(struct structure *s, uint32_t ref)
 	if (ref == 0)
 		return false;
 	/* The free chunk still names its successor, which the next structure of this size takes. */
-	prefetch_chunk(s->store, load_relaxed(&item_at(s->store, ref)->next), size_of(s));
+	prefetch_chunk(s->store, load_relaxed(&item_at(s->store, ref)->next), size_with(s, vlen));
 	item_init_ext(
-	    s->store, &pending, s->key, EXT_MS | (unsigned)s->type << EXT_TYPE_SHIFT, vlen_of(s));
-	if (structure_has_nodes(s))
+	    s->store, &pending, s->key, EXT_MS | (unsigned)s->type << EXT_TYPE_SHIFT, vlen);
+	if (vlen == VLEN_LARGE)
 		chunk_write(item_tree(item_at(s->store, ref)), &empty, sizeof(empty));
 	if (s->tail.len > 0 &&
 	    store_pending_write(s->store, &pending, s->tail.ptr, s->tail.len) != STORE_OK)
@@ -106,7 +111,37 @@ spare_item_alloc(struct structure *s)
 	spare_item_free(s);
 	return spare_item_init(s,
 	    chunk_alloc(
-		s->store, quota_class_of_key(s->store, s->key, size < most ? size : most), &work));
+		s->store, quota_class_of_key(s->store, s->key, size < most ? size : most), &work),
+	    vlen_of(s));
+}
+
+/* Rounds N up to one of 2^STEPS_LOG sizes for each doubling. */
+static inline uint32_t
+round_coarsely(uint32_t n, unsigned steps_log)
+{
+	const uint32_t mask = (UINT32_MAX >> 1 >> __builtin_clz(n)) >> steps_log;
+
+	return (n + mask) & ~mask;
+}
+
+/* The class for a structure that has outgrown its chunk, and will probably do so again. A list gets
+ * room for more pushes. Any structure makes a *detour* around a class without pages, so that a few
+ * growing keys do not leave a page in each class. Detours end when items stay in the larger class. */
+static inline uint32_t
+class_for_growth(const struct structure *s, uint32_t vlen)
+{
+	const struct store *st = s->store;
+	const bool is_list = s->type == STORE_LIST && s->form == FORM_PLAIN;
+	const uint32_t size = size_with(s, is_list ? round_coarsely(vlen, LIST_STEPS_LOG) : vlen);
+	const uint32_t own = class_for(st, size < st->chunk_max ? size : st->chunk_max);
+	const struct slab_class *detour;
+
+	if (likely(load_relaxed(&st->classes[own].npages) > 0) || size > DETOUR_SIZE_MAX)
+		return own;
+	detour = &st->classes[class_for(st, round_coarsely(size, DETOUR_STEPS_LOG))];
+	return detour->id != 0 && load_relaxed(&detour->used) <= detour->per_page / DETOUR_PART
+	    ? detour->id
+	    : own;
 }
 
 /* spare_item_alloc without eviction, for a caller that holds the stripe. */
@@ -114,13 +149,20 @@ static bool
 spare_item_take(struct structure *s)
 {
 	struct store *st = s->store;
+	const struct item *it = s->found ? s->entry.view.item : NULL;
+	const uint32_t vlen = vlen_of(s);
+	uint32_t id;
 
 	if (s->spare_item != 0)
-		return item_fits(s, s->spare_item, vlen_of(s));
+		return item_fits(s, s->spare_item, vlen);
 	if (structure_has_nodes(s) && s->tail.len > 0)
 		return false;
-	return spare_item_init(
-	    s, chunk_take(st, &st->classes[quota_class_of_key(st, s->key, size_of(s))]));
+	if (it != NULL && vlen != VLEN_LARGE && vlen > it->vlen && !load_relaxed(&st->limit_kept) &&
+	    !store_has_pools(st))
+		id = class_for_growth(s, vlen);
+	else
+		id = quota_class_of_key(st, s->key, size_with(s, vlen));
+	return spare_item_init(s, chunk_take(st, &st->classes[id]), vlen);
 }
 
 /* ---------------------------------------------------------------- writing the item */
@@ -143,7 +185,7 @@ tree_give(struct structure *s, uint32_t ref)
 static ALWAYS_INLINE void
 write_item(struct structure *s, uint32_t ref)
 {
-	const struct packed *p = &s->state->packed;
+	struct packed *p = &s->state->packed;
 	const uint16_t count = (uint16_t)p->count;
 	struct item *it = item_at(s->store, ref);
 	char *to = it->data + s->key->len + item_ext_size(EXT_MS);
@@ -158,7 +200,7 @@ write_item(struct structure *s, uint32_t ref)
 		return;
 	}
 	chunk_write(to + s->tail.len, &count, PACKED_HEADER);
-	chunk_write(to + s->tail.len + PACKED_HEADER, p->bytes, p->len);
+	packed_store(p, to + s->tail.len + PACKED_HEADER);
 }
 
 /* Gives the linked item REF the size of S. Returns the growth. */

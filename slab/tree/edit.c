@@ -247,6 +247,8 @@ structure_unpack(struct structure *s)
 	ASSERT(!s->is_tree);
 	if (s->form == FORM_DENSE)
 		(void)form_put_plain(&s->state->dense, s->state->packed.bytes);
+	else
+		packed_detach(&s->state->packed);
 	structure_remove(s, 0, s->count);
 	structure_grow(s);
 	return entries;

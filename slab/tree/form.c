@@ -120,32 +120,44 @@ make_dense(struct structure *s, bool is_tree)
 }
 
 static bool
-begins_with_numbers(struct packed *p)
+begins_with_numbers(struct slice entries, uint32_t sampled)
 {
+	const char *at = entries.ptr;
 	int64_t n;
 
-	for (uint32_t rank = 0; rank < p->count && rank < SAMPLED; rank++) {
-		const struct entry e = packed_entry(p, rank);
+	for (; sampled > 0 && at < entries.ptr + entries.len; sampled--) {
+		const struct entry e = entry_at(at);
 
 		if (integer_parse(slice_of(e.body, e.key_len), &n) ||
 		    integer_parse(slice_of(e.body + e.key_len, e.value_len), &n))
 			return true;
+		at = e.body + entry_len(e);
 	}
 	return false;
 }
 
-bool
-form_compress(struct structure *s)
+static __attribute__((noinline)) bool
+compress_numbers(struct structure *s)
 {
 	struct packed *p = &s->state->packed;
 	const uint32_t least = PACKED_HEADER + (ITEM_HEADER + s->key->len + p->len) / SAVING_PART;
 	int saving = 0;
 
-	if (s->form != FORM_PLAIN || p->len <= least || !begins_with_numbers(p))
+	if (p->len <= least)
 		return false;
 	for (uint32_t rank = 0; rank < p->count; rank++)
 		saving += dense_saving(s->type, packed_entry(p, rank));
 	return saving >= (int)least && make_dense(s, false);
+}
+
+/* The elements of a list are alike. */
+bool
+form_compress(struct structure *s)
+{
+	return s->form == FORM_PLAIN &&
+	    begins_with_numbers(
+		packed_before_delay(&s->state->packed), s->type == STORE_LIST ? 1 : SAMPLED) &&
+	    compress_numbers(s);
 }
 
 /* A type that lays out its tree anew has just removed all entries, and is about to insert one more. */
@@ -167,7 +179,7 @@ form_grow(struct structure *s)
 		begin_nodes(s);
 		for (uint32_t rank = 0; rank < p->count && !structure_has_failed(s); rank++) {
 			packed_index(p, rank);
-			tree_insert(&s->state->tree, rank, p->bytes + p->offsets[rank]);
+			tree_insert(&s->state->tree, rank, packed_entries(p) + p->offsets[rank]);
 		}
 	}
 }

@@ -146,12 +146,19 @@ open_item(struct structure *s, const struct store_view *view)
 {
 	const size_t tail_len = key_name_tail_len(slice_of(s->key->data, s->key->len));
 	const struct slice stored = slice_of(view->value + tail_len, view->size - tail_len);
+	struct packed *p = &s->state->packed;
 
 	if (view->size < tail_len + PACKED_HEADER)
 		return STRUCTURE_INVALID;
-	if (!(dense_bits(stored) & DENSE_MARK))
-		return copy_packed(s, view) ? STRUCTURE_OK : STRUCTURE_INVALID;
-	form_load_dense(s, view->type, stored);
+	if (dense_bits(stored) & DENSE_MARK) {
+		form_load_dense(s, view->type, stored);
+		return STRUCTURE_OK;
+	}
+	if (stored.len - PACKED_HEADER > sizeof(p->bytes))
+		return STRUCTURE_INVALID;
+	p->entries = stored.ptr + PACKED_HEADER;
+	p->len = (uint32_t)stored.len - PACKED_HEADER;
+	s->count = p->count = dense_bits(stored);
 	return STRUCTURE_OK;
 }
 

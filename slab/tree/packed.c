@@ -1,17 +1,73 @@
 /* slab/tree/packed.c: see packed.h. */
 #include "slab/tree/packed.h"
 
+#include "slab/item.h"
+
+void
+packed_detach(struct packed *p)
+{
+	if (p->is_delayed) {
+		memcpy(p->bytes, p->entries, p->cut);
+		memcpy(
+		    p->bytes + p->cut + p->added, p->entries + p->rest, p->len - p->cut - p->added);
+	} else if (p->entries != p->bytes) {
+		memcpy(p->bytes, p->entries, p->len);
+	}
+	p->entries = p->bytes;
+	p->is_delayed = false;
+}
+
+void
+packed_store(struct packed *p, char *to)
+{
+	uint32_t end;
+
+#if defined(TSAN_BUILD)
+	packed_detach(p); /* chunk_write has no form for ranges that overlap */
+#endif
+	if (!p->is_delayed) {
+		if (to != p->entries)
+			chunk_write(to, p->entries, p->len);
+		return;
+	}
+	end = p->cut + p->added;
+	if (to != p->entries && p->cut > 0)
+		chunk_write(to, p->entries, p->cut);
+	if (to + end != p->entries + p->rest)
+		memmove(to + end, p->entries + p->rest, p->len - end);
+	chunk_write(to + p->cut, p->bytes + p->cut, p->added);
+}
+
+/* Replaces the bytes from CUT to REST with ADDED. No edit is delayed yet. */
+static ALWAYS_INLINE void
+replace(struct packed *p, uint32_t cut, uint32_t rest, struct slice added)
+{
+	const size_t len = p->len - (rest - cut) + added.len;
+
+	ASSERT(len <= sizeof(p->bytes));
+	if (p->entries != p->bytes) {
+		p->is_delayed = true;
+		p->cut = cut;
+		p->rest = rest;
+		p->added = (uint32_t)added.len;
+	} else if (len != p->len && rest < p->len) {
+		memmove(p->bytes + cut + added.len, p->bytes + rest, p->len - rest);
+	}
+	p->len = (uint32_t)len;
+	bytes_copy(p->bytes + cut, added.ptr, added.len);
+}
+
 void
 packed_index(struct packed *p, uint32_t rank)
 {
-	const char *at = p->bytes + p->offsets[p->known];
+	const char *const base = packed_entries(p), *at = base + p->offsets[p->known];
 	uint32_t known = p->known;
 
 	while (known < rank) {
 		const struct entry e = entry_at(at);
 
 		at = e.body + entry_len(e);
-		p->offsets[++known] = (uint16_t)(at - p->bytes);
+		p->offsets[++known] = (uint16_t)(at - base);
 	}
 	p->known = known;
 }
@@ -53,7 +109,7 @@ has_key(struct entry e, struct slice key)
 bool
 packed_search(struct packed *p, struct slice key, uint32_t *rank)
 {
-	const char *at = p->bytes;
+	const char *const base = packed_entries(p), *at = base;
 	uint32_t i = 0;
 
 	while (i < p->count) {
@@ -62,7 +118,7 @@ packed_search(struct packed *p, struct slice key, uint32_t *rank)
 		if (has_key(e, key))
 			break;
 		at = e.body + entry_len(e);
-		p->offsets[++i] = (uint16_t)(at - p->bytes);
+		p->offsets[++i] = (uint16_t)(at - base);
 	}
 	if (i > p->known)
 		p->known = i;
@@ -70,7 +126,7 @@ packed_search(struct packed *p, struct slice key, uint32_t *rank)
 	return i < p->count;
 }
 
-static uint32_t
+static inline uint32_t
 offset_of(struct packed *p, uint32_t rank)
 {
 	if (rank == p->count)
@@ -84,12 +140,10 @@ void
 packed_splice(struct packed *p, uint32_t rank, uint32_t n, struct slice encoded)
 {
 	const uint32_t from = offset_of(p, rank), to = offset_of(p, rank + n);
-	const size_t len = p->len - (to - from) + encoded.len;
 
-	ASSERT(len <= sizeof(p->bytes));
-	memmove(p->bytes + from + encoded.len, p->bytes + to, p->len - to);
-	bytes_copy(p->bytes + from, encoded.ptr, encoded.len);
-	p->len = (uint32_t)len;
+	if (p->is_delayed)
+		packed_detach(p);
+	replace(p, from, to, encoded);
 	p->count = p->count - n + (encoded.len > 0);
 	if (p->known > rank)
 		p->known = rank;
@@ -99,9 +153,10 @@ bool
 packed_overwrite(struct packed *p, uint32_t rank, struct slice value)
 {
 	const struct entry e = packed_entry(p, rank);
+	const uint32_t at = (uint32_t)(e.body - p->entries) + e.key_len;
 
 	if (e.value_len != value.len)
 		return false;
-	bytes_copy(p->bytes + (e.body - p->bytes) + e.key_len, value.ptr, value.len);
+	replace(p, at, at + e.value_len, value);
 	return true;
 }

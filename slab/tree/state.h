@@ -47,6 +47,8 @@ state_begin(struct structure *s, struct structure_state *state)
 	s->seqno = s->effort = 0;
 	s->failure = STRUCTURE_OK;
 	s->stamp = (struct structure_stamp){.origin = STORE_FROM_CLIENT};
+	state->packed.entries = state->packed.bytes;
+	state->packed.is_delayed = false;
 	state->packed.count = state->packed.len = state->packed.known = state->removed = 0;
 }
 

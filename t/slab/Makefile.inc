@@ -53,7 +53,7 @@ CRITERION_UNIT += t/slab/test_stash
 t_slab_test_stash_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=lock_take
 
 CRITERION_UNIT += t/slab/test_flush_marks t/slab/test_structure
-CRITERION_UNIT += t/slab/test_tree_memory
+CRITERION_UNIT += t/slab/test_tree_memory t/slab/test_growth
 CRITERION_UNIT += t/slab/test_dense
 
 CRITERION_UNIT += t/slab/test_in_place t/slab/test_presence

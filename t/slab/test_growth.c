@@ -1,0 +1,76 @@
+/* t/slab/test_growth.c: the chunks and pages that growing structures pass through. */
+#include <criterion/criterion.h>
+
+#include "t/slab/structures.h"
+
+TestSuite(growth, .init = set_up, .fini = tear_down);
+
+/* Adds an entry of SIZE bytes to structure K, and returns the size of its chunk. */
+static uint32_t
+push(uint32_t k, enum store_type type, uint32_t size)
+{
+	const struct store_key key = store_key(st, (const char *)&k, sizeof(k));
+	struct store_entry entry;
+	struct structure s;
+	uint32_t chunk_size;
+
+	structure_init(&s, st, &key, NOTHING, type);
+	ASSERT(structure_open(&s, STRUCTURE_WRITE) == STRUCTURE_OK);
+	structure_insert(&s, s.count, NOTHING, slice_of(noise + s.count, size), NOTHING);
+	ASSERT(structure_close(&s) == STRUCTURE_OK);
+	structure_fini(&s);
+	store_enter(st, &key, &entry);
+	chunk_size = st->classes[ref_class(st, entry.view.ref)].chunk_size;
+	store_leave(&entry);
+	return chunk_size;
+}
+
+static void
+pass_a_second(void)
+{
+	for (unsigned slices = 0; slices < 20; slices++)
+		(void)store_maintenance(st);
+	store_clock_set(st, store_clock(st) + 1);
+}
+
+Test(growth, a_list_seldom_moves)
+{
+	uint32_t sizes[100] = {0};
+	unsigned moves = 0;
+
+	st = make_store((struct store_options){.memory_limit = 1u << 30});
+	for (uint32_t n = 1; n < 100; n++) {
+		for (uint32_t k = 0; k < 200; k++)
+			sizes[n] = push(k, STORE_LIST, 32);
+		moves += sizes[n] != sizes[n - 1];
+		cr_expect_leq(sizes[n], 64 + n * 33 * 4 / 3, "%u entries", n);
+	}
+	cr_expect_leq(moves, 24);
+}
+
+Test(growth, keys_that_grow_in_turn_open_few_classes)
+{
+	uint32_t size = 0;
+
+	st = make_store((struct store_options){.memory_limit = 1u << 30});
+	for (uint32_t k = 0; k < 100; k++)
+		for (uint32_t n = 0; n < 100; n++)
+			size = push(k, STORE_SET_TYPE, 32);
+	cr_expect_leq(st->pages_made, 20);
+	cr_expect_leq(size, 100 * 33 * 108 / 100, "keys that stay get their own class");
+}
+
+Test(growth, vacant_pages_go_before_fresh_ones)
+{
+	const uint32_t keys = 3000;
+
+	st = make_store((struct store_options){.memory_limit = 1u << 30});
+	store_automove_set(st, 1);
+	for (uint32_t n = 0; n < 40; n++) {
+		for (uint32_t k = 0; k < keys; k++)
+			(void)push(k, STORE_SET_TYPE, 32);
+		pass_a_second();
+	}
+	cr_expect_leq(st->pages_made, 16, "%u pages", st->pages_made);
+	cr_expect_eq(st->items, keys);
+}
