@@ -19,7 +19,7 @@ SCRIPT_TESTS += t/resp/tracking.py
 EXTRA_DIST += t/resp/diff_hll_geo.py
 CRITERION_UNIT += t/resp/test_strings t/resp/test_structures
 CRITERION_UNIT += t/resp/test_pushes
-SCRIPT_TESTS += t/resp/diff.py t/resp/strings.py
+SCRIPT_TESTS += t/resp/diff.py t/resp/diff_forms.py t/resp/strings.py
 EXTRA_DIST += t/resp/diff_commands.py t/resp/diff_replies.py t/resp/diff_structures.py
 
 CRITERION_UNIT += t/resp/test_multi t/resp/test_transfers

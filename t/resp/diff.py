@@ -191,10 +191,10 @@ def reduced(stream, problem, attempt):
     return stream, problem
 
 
-def play_rounds(reference, ports, arguments):
+def play_rounds(reference, ports, arguments, kind):
     for number in range(arguments.rounds):
         families = [name for name in arguments.families.split(",") if name not in TYPES or number % 3 > 0]
-        plan = Round(arguments.chance, families, reference, len(ports) > 1)
+        plan = kind(arguments.chance, families, reference, len(ports) > 1)
 
         def attempt(stream):
             run = Run(reference, ports, plan.deadlines)
@@ -213,13 +213,13 @@ def play_rounds(reference, ports, arguments):
             raise AssertionError("round %d:\n%s\n%s" % (number, "\n".join("  %d> %s" % (who, short(command)) for who, command in stream), problem))
 
 
-def standalone(server, chance, reference, arguments):
-    play_rounds(reference, [server.port], arguments)
+def standalone(server, chance, reference, arguments, kind=Round):
+    play_rounds(reference, [server.port], arguments, kind)
 
 
-def cluster(nodes, chance, reference, arguments):
+def cluster(nodes, chance, reference, arguments, kind=Round):
     nodes.wait_linked()
-    play_rounds(reference, [node.port for node in nodes.nodes], arguments)
+    play_rounds(reference, [node.port for node in nodes.nodes], arguments, kind)
 
 
 def setting(story, arguments):
