@@ -1,5 +1,5 @@
 slab_libslab_a_SOURCES += \
-	slab/structure.h \
+	slab/structure.h slab/structure_skip.h \
 	slab/tree/blob.c \
 	slab/tree/check.c \
 	slab/tree/commit.c \
@@ -18,6 +18,7 @@ slab_libslab_a_SOURCES += \
 	slab/tree/node.c slab/tree/node.h \
 	slab/tree/open.c \
 	slab/tree/packed.c slab/tree/packed.h \
+	slab/tree/skip.c \
 	slab/tree/spare.c slab/tree/spare.h \
 	slab/tree/state.h \
 	slab/tree/transfer.c \

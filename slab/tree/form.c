@@ -238,6 +238,13 @@ form_set_value(struct structure *s, uint32_t rank, struct slice value)
 bool
 form_remove(struct structure *s, uint32_t rank, uint32_t n)
 {
+	/* The type is about to lay out its entries anew, and they may not be worth this form. A hash
+	 * that loses its last deadline keeps the form, because a removal must need no memory. */
+	if (!s->is_tree && n == s->count && s->type != STORE_EXPIRING_HASH) {
+		s->form = FORM_PLAIN;
+		s->state->packed.count = s->state->packed.len = s->state->packed.known = 0;
+		return true;
+	}
 	return !begin_edit(s) || end_edit(s, dense_remove(&s->state->dense, rank, n));
 }
 

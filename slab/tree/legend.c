@@ -100,6 +100,17 @@ tree_decode_key(struct tree *t, struct entry cell)
 	return slice_of(cell.body, cell.key_len);
 }
 
+bool
+legend_may_have(struct tree *t, struct entry cell, struct slice key, const struct coded *coded)
+{
+	if (cell_is_excerpt(cell))
+		return excerpt_of(t->store, cell).key_len == key.len;
+	if (has_integers(t) && is_integer(cell))
+		return coded->head == (cell.key_len << CELL_KEY_SHIFT | CELL_INTEGER) &&
+		    memcmp(cell.body, coded->bytes.ptr, cell.key_len) == 0;
+	return slice_equal(tree_decode_key(t, cell), key);
+}
+
 struct slice
 tree_decode_value(struct tree *t, struct entry cell)
 {

@@ -45,4 +45,8 @@ legend_matches(
 /* The cell of the entry ENCODED in the finger's leaf, whose legend does not suit it. May use ROOM. */
 const char *legend_escape(const struct tree *t, const char *encoded, char room[CODED_MAX]);
 
+/* False if CELL of the finger's leaf does not have KEY, whose code_key is CODED. It reads no blob. */
+bool legend_may_have(
+    struct tree *t, struct entry cell, struct slice key, const struct coded *coded);
+
 #endif

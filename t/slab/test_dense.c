@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "slab/structure_skip.h"
 #include "slab/tree/state.h"
 #include "t/slab/structures.h"
 
@@ -521,6 +522,56 @@ resize_list(uint32_t count, struct structure *s)
 	result = structure_close(s);
 	structure_fini(s);
 	return result;
+}
+
+/* Opens the list under the first key, which has the numbers below COUNT, and "007" behind them. */
+static void
+open_numbers(struct structure *s, uint32_t count)
+{
+	static struct store_key key;
+	char text[DIGITS_MAX];
+
+	key = key_of(st, 0);
+	structure_init(s, st, &key, NOTHING, STORE_LIST);
+	ASSERT(structure_open(s, STRUCTURE_WRITE | STRUCTURE_REPLACE) == STRUCTURE_OK);
+	for (uint32_t n = 0; n < count; n++)
+		structure_insert(s, n, NOTHING,
+		    slice_of(text, (size_t)(number_format_u64(text, n) - text)), NOTHING);
+	structure_insert(s, count, NOTHING, SLICE_LITERAL("007"), NOTHING);
+	ASSERT(structure_close(s) == STRUCTURE_OK);
+	ASSERT(structure_open(s, STRUCTURE_WRITE) == STRUCTURE_OK);
+}
+
+Test(dense, a_search_skips_coded_integers)
+{
+	struct structure s;
+
+	st = make_store((struct store_options){.memory_limit = 64u << 20});
+	for (uint32_t count = 200; count <= 20000; count *= 10) {
+		open_numbers(&s, count);
+		cr_assert_eq(s.form, count < 20000 ? FORM_DENSE : FORM_NODES);
+		cr_assert_eq(structure_skip(&s, 0, count, false, SLICE_LITERAL("150")), 150);
+		cr_assert_eq(structure_skip(&s, 0, 100, false, SLICE_LITERAL("150")), 100);
+		cr_assert_eq(structure_skip(&s, 199, 200, true, SLICE_LITERAL("7")), 192);
+		cr_assert_eq(structure_skip(&s, 199, 200, true, SLICE_LITERAL("\7")), 200);
+		cr_assert_eq(structure_skip(&s, count - 9, 10, false, SLICE_LITERAL("007")), 9);
+		structure_cancel(&s);
+		structure_fini(&s);
+	}
+}
+
+Test(dense, an_emptied_packed_structure_is_plain)
+{
+	struct structure s;
+
+	st = make_store((struct store_options){.memory_limit = 64u << 20});
+	open_numbers(&s, 200);
+	cr_assert_eq(s.form, FORM_DENSE);
+	structure_remove(&s, 0, s.count);
+	structure_insert(&s, 0, NOTHING, SLICE_LITERAL("text"), NOTHING);
+	cr_assert_eq(structure_close(&s), STRUCTURE_OK);
+	cr_assert_not(forms_have_dense(st));
+	structure_fini(&s);
 }
 
 Test(dense, shrinks_when_memory_is_full)

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "server/resp/types/list/list.h"
+#include "slab/structure_skip.h"
 
 struct search {
 	struct slice element;
@@ -27,15 +28,33 @@ is_over(const struct collection *k, const struct search *s)
 	    (s->reach > 0 && s->passed == s->reach);
 }
 
+static uint32_t
+next_rank(const struct collection *k, const struct search *s)
+{
+	return s->from_tail ? k->s.count - 1 - s->passed : s->passed;
+}
+
+static void
+pass_others(struct collection *k, struct search *s)
+{
+	const uint32_t end =
+	    s->reach > 0 && s->reach < k->s.count ? (uint32_t)s->reach : k->s.count;
+
+	s->passed +=
+	    structure_skip(&k->s, next_rank(k, s), end - s->passed, s->from_tail, s->element);
+}
+
 /* False if the search is over, or has to pause. */
 static bool
 next_match(struct collection *k, struct search *s, uint32_t *rank)
 {
 	while (!is_over(k, s) && !collection_pause(k)) {
-		*rank = s->from_tail ? k->s.count - 1 - s->passed : s->passed;
+		*rank = next_rank(k, s);
 		s->passed++;
-		if (!slice_equal(structure_key(&k->s, *rank), s->element))
+		if (!slice_equal(structure_key(&k->s, *rank), s->element)) {
+			pass_others(k, s);
 			continue;
+		}
 		if (s->skips == 0) {
 			s->found++;
 			return true;
