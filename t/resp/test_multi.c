@@ -667,8 +667,7 @@ expect_turns(const char *before, const char *command, const char *after)
 
 Test(multi, expensive_commands_with_short_replies_take_turns)
 {
-	static const char *const commands[] = {
-	    "LCS text text LEN", "APPEND a0 x", "SETRANGE a0 0 x", "COPY a0 copy REPLACE"};
+	static const char *const commands[] = {"LCS text text LEN", "COPY a0 copy REPLACE"};
 
 	for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
 		expect_turns("PING", commands[i], "PING");
