@@ -232,11 +232,11 @@ Test(short_multi, a_blocked_client_is_served_before_the_next_command)
 
 /* ---------------------------------------------------------------- order */
 
-Test(short_multi, transactions_for_one_node_are_under_way_at_once)
+Test(short_multi, consecutive_transactions_are_under_way_at_once)
 {
 	start(3);
 	ask(me, "MULTI;INCR %bx;INCR %by;EXEC;MULTI;INCR %bx;EXEC;MULTI;INCR %cx;EXEC;INCR %bx");
-	cr_assert_eq(under_way(me), 2);
+	cr_assert_eq(under_way(me), 3);
 	HEAR(me, TWO ":1\r\n:1\r\n" ONE ":2\r\n" ONE ":1\r\n:3\r\n");
 	stop();
 }
@@ -286,13 +286,13 @@ Test(short_multi, no_command_passes_the_first_transaction_of_a_process)
 static void
 fill_list(unsigned node)
 {
-	static char element[1000];
+	static char element[500];
 	char key[128];
 	const size_t len = (size_t)(stpcpy(stpcpy(key, tags[node]), "l") - key);
 	const struct slice words[] = {
 	    SLICE_LITERAL("RPUSH"), slice_of(key, len), slice_of(element, sizeof(element))};
 
-	for (unsigned i = 0; i < 3000; i++)
+	for (unsigned i = 0; i < 6000; i++)
 		talk_send_words(other, words, 3);
 	read_all(other);
 	other->received.len = 0;
@@ -351,8 +351,10 @@ Test(short_multi, a_transaction_follows_earlier_commands_and_precedes_later_ones
 	    {"MULTI;SET %cdata 1;EXEC;SET %aflag 1", ONE OK OK},
 	    {"MULTI;SET %cdata 1;EXEC;SET %bflag 1", ONE OK OK},
 	    {"MULTI;GET %cdata;EXEC;SET %aflag 1", ONE NIL OK},
-	    {"MULTI;SET %cdata 1;EXEC;MULTI;SET %aflag 1;EXEC", ONE OK ONE OK},
-	    {"MULTI;SET %cdata 1;EXEC;MULTI;SET %bflag 1;EXEC", ONE OK ONE OK},
+	    {"MULTI;SET %cdata 1;EXEC;MULTI;SET %aflag 1;RPUSH %al job;EXEC",
+		ONE OK TWO OK ":1\r\n"},
+	    {"MULTI;SET %cdata 1;EXEC;MULTI;SET %bflag 1;RPUSH %bl job;EXEC",
+		ONE OK TWO OK ":1\r\n"},
 	    {"MULTI;SET %cdata 1;EXEC;PUBLISH news 1;SET %aflag 1", ONE OK ":0\r\n" OK}};
 
 	for (size_t i = 0; i < sizeof(pipelines) / sizeof(pipelines[0]); i++) {

@@ -80,6 +80,7 @@ note_write(struct short_txn *t, unsigned op)
 		t->only_tidies = resp_tidies(op);
 	}
 	t->writes = true;
+	t->pushes |= resp_is_push(op);
 }
 
 /* MULTI and EXEC are the only commands of one word that can follow, so they are not parsed. */

@@ -3,7 +3,8 @@
  * A transaction that is declined has had no effect, and stays in the input for multi.c.
  *
  * Like a plan, a transaction takes effect after all earlier commands of its connection, and before all
- * later ones. So only consecutive transactions for one node are under way together.
+ * later ones. But consecutive short transactions are under way together, and have the order of single
+ * commands among themselves (server/forward/order.h).
  */
 #include <strings.h>
 
@@ -33,7 +34,6 @@ struct run {
 	struct short_batch *batch;
 	bool is_open;          /* the next transaction has had its MULTI */
 	bool peers_are_recent; /* all of them are known to take forwarded transactions */
-	int node;              /* of the transactions that it has forwarded, or ROUTE_LOCAL */
 	unsigned done;         /* transactions */
 	uint64_t effort;       /* progress_count at its beginning */
 };
@@ -116,6 +116,8 @@ run_here(struct run *r, const struct short_txn *t)
 
 	if (w->cluster != NULL && (!are_local(w, t, &tears) || (tears && !txn_may_tear(w))))
 		return false;
+	if (t->pushes && !LIST_EMPTY(&c->forwards))
+		return false;
 	if (!short_is_admitted(w, t) || (end = write_queued(r, t)) == NULL)
 		return false;
 	outq_commit(&c->out, end);
@@ -168,7 +170,7 @@ run_one(struct run *r, const struct short_txn *t)
 	    w->cluster != NULL ? command_routes(w)->primary(w, t->keys, false) : ROUTE_LOCAL;
 	char *end;
 
-	if ((r->node != ROUTE_LOCAL && node != r->node) || !stays(c, t, node))
+	if (!stays(c, t, node))
 		return false;
 	if (node == ROUTE_LOCAL)
 		return run_here(r, t);
@@ -176,7 +178,6 @@ run_one(struct run *r, const struct short_txn *t)
 		return false;
 	outq_commit(&c->out, end);
 	short_forward(c, t, (unsigned)node);
-	r->node = node;
 	return true;
 }
 
@@ -284,8 +285,7 @@ bool
 short_run(struct conn *c, struct slice *input)
 {
 	const bool was_open = c->session->multi != NULL;
-	struct run r = {
-	    .conn = c, .is_open = was_open, .node = ROUTE_LOCAL, .effort = progress_count};
+	struct run r = {.conn = c, .is_open = was_open, .effort = progress_count};
 	struct slice rest = *input;
 
 	if ((!was_open && !take_command(&rest, MULTI)) || !is_plain(c))
@@ -299,8 +299,7 @@ short_run(struct conn *c, struct slice *input)
 	short_batch_free(c->worker, &r.batch);
 	if (r.done == 0)
 		return decline(c, input);
-	if (r.node != ROUTE_LOCAL)
-		block_later(c);
+	block_later(c);
 	if (was_open) {
 		resp_multi_clear(c);
 		store_relaxed(&c->session->queued, 0u);

@@ -5,7 +5,7 @@
  *	its REPLY                                      the reply to EXEC, or one byte: a verdict
  *
  * The keys are one group, so the first stands for all. The request counts as a write even if it only
- * reads, so that no replica answers it. It has the order of a push (server/forward/order.h).
+ * reads, so that no replica answers it.
  */
 #include <assert.h>
 #include <stddef.h>
@@ -68,7 +68,8 @@ request_send(struct forward *f, struct link *l)
 		forward_fail_later(f, OUTCOME_PEER_TOO_OLD);
 		return;
 	}
-	origin_set_token(r->bytes, order_token(f));
+	if (f->has_token)
+		origin_set_token(r->bytes, order_token(f));
 	frame.flags =
 	    origin_flags(f->conn, l, r->origin_len, &frame.body) | FORWARD_FLAG_TRANSACTION;
 	(void)forward_call(f, l, &frame);
@@ -195,20 +196,26 @@ short_forward(struct conn *c, const struct short_txn *t, unsigned node)
 	    .key = request_key,
 	    .describe = request_describe,
 	    .fail = request_fail};
+	const struct forward *before = LIST_FIRST(&c->forwards);
+	const bool has_token = t->pushes || (before != NULL && (before->pipeline & ORDER_HAS_PUSH));
 	char origin[ORIGIN_MAX];
-	const size_t origin_len = origin_add_token(c, origin, origin_write(c, origin));
-	size_t more = t->bytes.len;
+	size_t origin_len = origin_write(c, origin), more = t->bytes.len;
 	struct request *r;
 
 	ASSERT(t->count <= SHORT_FORWARDED_MAX);
+	if (has_token)
+		origin_len = origin_add_token(c, origin, origin_len);
 	for (unsigned i = 0; i < t->count; i++)
 		more += t->keys[i].len;
 	if ((r = forward_open(c, &ops, sizeof(*r), origin_len + more, forward_weight(c))) == NULL)
 		return;
 	r->head.reply_to.op = t->writes ? OP_RESP_SET : OP_RESP_GET; /* for the codes of errors */
 	r->head.idempotent = r->head.several_keys = !t->writes;      /* no write passes a retry */
-	r->head.has_token = r->head.is_push = true;
-	r->head.pipeline |= ORDER_HAS_PUSH;
+	if (has_token) {
+		r->head.has_token = true;
+		r->head.is_push = t->pushes;
+		r->head.pipeline |= ORDER_HAS_PUSH;
+	}
 	r->origin_len = (uint32_t)origin_len;
 	r->size = (uint32_t)(origin_len + t->bytes.len);
 	memcpy(mempcpy(r->bytes, origin, origin_len), t->bytes.ptr, t->bytes.len);

@@ -31,7 +31,7 @@ struct short_txn {
 	struct store_lock *locks;
 	unsigned count;
 	struct slice bytes; /* without MULTI and EXEC */
-	bool writes;
+	bool writes, pushes;
 	bool reads_much;            /* it reads a range or a whole value */
 	bool only_tidies;           /* so far: see resp_tidies */
 	enum reserve_access access; /* of its writes: see server/command/room.h */
