@@ -286,13 +286,13 @@ Test(short_multi, no_command_passes_the_first_transaction_of_a_process)
 static void
 fill_list(unsigned node)
 {
-	static char element[500];
+	static char element[200];
 	char key[128];
 	const size_t len = (size_t)(stpcpy(stpcpy(key, tags[node]), "l") - key);
 	const struct slice words[] = {
 	    SLICE_LITERAL("RPUSH"), slice_of(key, len), slice_of(element, sizeof(element))};
 
-	for (unsigned i = 0; i < 6000; i++)
+	for (unsigned i = 0; i < 15000; i++)
 		talk_send_words(other, words, 3);
 	read_all(other);
 	other->received.len = 0;
