@@ -35,6 +35,6 @@ FAILING(void *, malloc, (size_t n), (n))
 FAILING(void *, calloc, (size_t count, size_t n), (count, n))
 FAILING(void *, realloc, (void *old, size_t n), (old, n))
 FAILING(uint32_t, chunk_alloc, (void *st, uint32_t class, void *pending), (st, class, pending))
-FAILING(uint32_t, chunk_alloc_node, (void *st, unsigned slot), (st, slot))
+FAILING(uint32_t, chunk_alloc_node, (void *st, void *class), (st, class))
 
 #endif
