@@ -9,10 +9,10 @@
 
 #include "t/bench/timed_cluster.h"
 
-#define CLIENTS      16u  /* of a worker */
-#define KEYS         256u /* of a node's clients */
-#define WRITES_LEAST 3000u
-#define RANKS        128u
+#define CLIENTS 16u  /* of a worker */
+#define KEYS    256u /* of a node's clients */
+#define WRITES  400u /* per node, in any cluster: the cost of a push depends on its list */
+#define RANKS   128u
 
 struct command_form {
 	const char *name;
@@ -239,7 +239,7 @@ run_workload(const char *workload)
 	memset(locks, 0, sizeof(locks));
 	CALLGRIND_START_INSTRUMENTATION;
 	CALLGRIND_ZERO_STATS;
-	writes = run_load(f, WRITES_LEAST / timed.count);
+	writes = run_load(f, WRITES);
 	CALLGRIND_DUMP_STATS_AT(workload);
 	CALLGRIND_STOP_INSTRUMENTATION;
 	print_counts(workload, writes);
