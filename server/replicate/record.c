@@ -112,6 +112,6 @@ record_timeless_at(const char *bytes)
 	uint32_t length;
 
 	memcpy(&length, bytes, sizeof(length));
-	return slice_of(
-	    bytes, bytes[offsetof(struct record_head, marks)] & MARK_IN_MS ? 0 : le32toh(length));
+	return slice_of(bytes,
+	    (uint8_t)bytes[offsetof(struct record_head, marks)] & MARK_IN_MS ? 0 : le32toh(length));
 }

@@ -55,7 +55,7 @@ static bool
 has_one_key(const struct command *cmd, const struct resp_row *row)
 {
 	return (row->flags & CMD_KEY) &&
-	    (row->last == row->first ||
+	    (row->last == (int)row->first ||
 		(row->last == -1 && cmd->resp.argc == (uint32_t)row->first + row->step));
 }
 
