@@ -263,7 +263,7 @@ donor_choose(struct store *st, struct slab_class *to, bool any)
 	if (spare != 0 && !mover_gave_up(st))
 		return spare;
 	if (!store_may_evict(st))
-		return 0;
+		return any ? spare : 0;
 	from = donor_for_share(st, to);
 	if (from == 0 && any)
 		from = policy_donor(st, to);

@@ -212,6 +212,26 @@ may_get_page_soon(const struct store *st, unsigned slot)
 	return load_relaxed(&st->slots[slot].leaving) > 0;
 }
 
+/* Until a pool counts as full, a write waits for a spare page of another class. Its refusal would
+ * otherwise depend on when the maintenance thread gets to run. */
+static uint32_t
+alloc_without_reserve(struct store *st, struct slab_class *c)
+{
+	uint32_t ref = 0;
+
+	for (int tries = 0; ref == 0 && tries < TRIES; tries++) {
+		if (!may_get_page_soon(st, c->slot)) {
+			note_shortage(st, c->slot, 0);
+			break;
+		}
+		if (load_relaxed(&c->pool->full_at) != 0 || load_relaxed(&st->automove) == 0 ||
+		    !balance_claim(st, c, CLAIM_MUST))
+			break;
+		ref = chunk_take(st, c);
+	}
+	return ref;
+}
+
 uint32_t
 write_reserve_alloc(struct store *st, struct slab_class *c)
 {
@@ -219,11 +239,8 @@ write_reserve_alloc(struct store *st, struct slab_class *c)
 
 	if (!may_refuse(c->pool) || st->overdraft.is_open)
 		return 0;
-	if (write_reserve_access == RESERVE_ACCESS_NONE) {
-		if (!may_get_page_soon(st, c->slot))
-			note_shortage(st, c->slot, 0);
-		return 0;
-	}
+	if (write_reserve_access == RESERVE_ACCESS_NONE)
+		return alloc_without_reserve(st, c);
 	for (int tries = 0; ref == 0 && tries < TRIES; tries++) {
 		if (!borrow_page(st, c) && !balance_claim(st, c, CLAIM_MUST))
 			break;

@@ -74,3 +74,37 @@ Test(growth, vacant_pages_go_before_fresh_ones)
 	cr_expect_leq(st->pages_made, 16, "%u pages", st->pages_made);
 	cr_expect_eq(st->items, keys);
 }
+
+static void
+ignore_wake(void *context UNUSED)
+{
+}
+
+/* Stores up to MOST strings of SIZE bytes, and returns how many fitted before the first refusal. */
+static uint32_t
+fill(uint32_t most, size_t size)
+{
+	const struct store_head head = {.size = size};
+	uint32_t k = 0;
+
+	for (; k < most; k++) {
+		const struct store_key key = store_key(st, (const char *)&k, sizeof(k));
+
+		if (store_set(st, &key, &head, noise) != STORE_OK)
+			break;
+		store_thread_quiescent();
+	}
+	return k;
+}
+
+/* The maintenance thread never gets to run. */
+Test(growth, no_write_is_refused_while_another_class_has_spare_pages)
+{
+	st = make_store(
+	    (struct store_options){.memory_limit = 16u << 20, .eviction = STORE_EVICT_NONE});
+	store_automove_set(st, 1);
+	store_waker_set(st, ignore_wake, NULL);
+	cr_assert_eq(fill(10000, 500), 10000);
+	cr_expect_geq(fill(20000, 1000), 14000);
+	store_waker_set(st, NULL, NULL);
+}
