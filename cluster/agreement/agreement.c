@@ -466,8 +466,12 @@ note_sender(struct agreement *a, uint64_t from, const struct vote_message *m, ui
 		peer->confirmed = m->epoch;
 	if (m->type == VOTE_GONE)
 		peer->ended = now;
-	if (m->type == VOTE_LEAVING)
+	if (m->type == VOTE_LEAVING) {
+		if (topology_find_id(map.map->topology, from, &index) &&
+		    lease_is_for(map.map, index, peer->leaving))
+			peer->left = peer->leaving;
 		peer->leaving = m->incarnation;
+	}
 	if (m->type == VOTE_WHOLE)
 		peer->whole = m->epoch;
 	/* Its voter answers by its id. */

@@ -82,6 +82,7 @@ struct agreement_peer {
 	uint64_t unfit_until;    /* see durable_report_unfit */
 	uint64_t bad_disk_until; /* the same, if the node has reported itself */
 	uint64_t leaving;        /* the incarnation that is about to end; 0 = none is */
+	uint64_t left;           /* the last such incarnation that had the node's keys */
 	uint64_t whole;          /* the epoch of the last map of which it has had all */
 	uint64_t confirmed;      /* the last epoch for which it said that it has the same map */
 	uint64_t heard;          /* when something last came from it */

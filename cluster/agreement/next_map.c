@@ -147,14 +147,17 @@ return_keys(struct agreement *a, struct draft *d, uint64_t now)
  * resume, so they count from the last map, in which the others have resumed. */
 #define GRACE_LEASES 3u
 
+/* Whether the process that has the keys of the node INDEX stops cleanly, or has done so. Its files
+ * also count if a later process stops before it has got the keys. */
 static bool
 is_leaving(struct agreement *a, unsigned index)
 {
 	const struct map *map = a->voter.vote.map;
+	const struct agreement_peer *peer =
+	    agreement_peer(a, topology_node(map->topology, index)->id);
+	const uint64_t process = map->incarnations[index];
 
-	return map->incarnations[index] != 0 &&
-	    agreement_peer(a, topology_node(map->topology, index)->id)->leaving ==
-	    map->incarnations[index];
+	return process != 0 && (peer->leaving == process || peer->left == process);
 }
 
 /* A keeper is still heard for a moment after its server has ended. */

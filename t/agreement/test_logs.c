@@ -101,6 +101,23 @@ no_failover_voids_the_last_log_of_a_key(void **state)
 	}
 }
 
+/* Finds a key without whose HOLDERS a quorum remains, and returns how many they are. */
+static unsigned
+find_spare_holders(uint16_t *holders)
+{
+	for (unsigned p = 0;; p++) {
+		unsigned voters = 0, n;
+
+		assert_in_range(p, 0, 999);
+		all.points[0] = (uint32_t)random_next(&all.r);
+		n = topology_copies(all.list, all.points[0], holders);
+		for (unsigned i = 0; i < n; i++)
+			voters += is_voter(holders[i]);
+		if (voters < 3)
+			return n;
+	}
+}
+
 /* All holders of a key fail. It gets an empty primary only when the wait, which is extended
  * once, is over. */
 static void
@@ -111,17 +128,7 @@ the_wait_for_logs_ends(void **state)
 
 	(void)state;
 	begin_with_logs(9);
-	for (unsigned p = 0;; p++) {
-		unsigned voters = 0;
-
-		assert_in_range(p, 0, 999);
-		all.points[0] = (uint32_t)random_next(&all.r);
-		n = topology_copies(all.list, all.points[0], holders);
-		for (unsigned i = 0; i < n; i++)
-			voters += is_voter(holders[i]);
-		if (voters < 3)
-			break;
-	}
+	n = find_spare_holders(holders);
 	for (unsigned i = 0; i < n; i++)
 		assembly_crash(&all, holders[i]);
 	assembly_run(&all, 2000);
@@ -131,6 +138,41 @@ the_wait_for_logs_ends(void **state)
 	assembly_run(&all, LOG_WAIT_MS - 1000);
 	assert_true(no_log_is_void());
 	(void)assembly_settle(&all, 3000);
+	assembly_end(&all);
+}
+
+/* The nodes stop cleanly, and are not ready before then. They have memory files instead of logs. */
+static void
+stop_with_memory_files(const uint16_t *nodes, unsigned count)
+{
+	for (unsigned i = 0; i < all.count; i++)
+		all.nodes[i].agreement.options.logs = false;
+	for (unsigned i = 0; i < count; i++) {
+		all.nodes[nodes[i]].ready_due = all.now + LOG_WAIT_MS * MILLISECOND;
+		agreement_leave(&all.nodes[nodes[i]].agreement, all.nodes[nodes[i]].clock);
+	}
+	assembly_run(&all, 500);
+	for (unsigned i = 0; i < count; i++)
+		assembly_kill(&all, nodes[i]);
+	assembly_run(&all, 1000);
+}
+
+static void
+a_second_stop_voids_no_memory_file(void **state)
+{
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+	unsigned n;
+
+	(void)state;
+	begin_with_logs(9);
+	n = find_spare_holders(holders);
+	for (unsigned stop = 0; stop < 3; stop++) {
+		stop_with_memory_files(holders, n);
+		assert_true(no_log_is_void());
+		for (unsigned i = 0; i < n; i++)
+			assembly_start(&all, holders[i], true);
+	}
+	(void)assembly_settle(&all, 5000);
 	assembly_end(&all);
 }
 
@@ -239,6 +281,7 @@ main(int argc, char **argv)
 	    cmocka_unit_test(no_failover_voids_the_last_log_of_a_key),
 	    cmocka_unit_test(a_log_is_awaited_until_its_heirs_are_complete),
 	    cmocka_unit_test(the_wait_for_logs_ends),
+	    cmocka_unit_test(a_second_stop_voids_no_memory_file),
 	    cmocka_unit_test(a_long_refill_voids_no_log),
 	    cmocka_unit_test(a_node_with_an_old_file_follows_the_newest_map),
 	};

@@ -389,6 +389,8 @@ run_default(void)
 	const struct plan second = {.always = 1u << DURABLE_SECOND, .names = " durable-second"};
 	const struct plan refills = {
 	    .always = 1u << JOURNAL | 1u << SLOW_RESYNC, .names = " journal slow-resync"};
+	const struct plan single = {
+	    .always = 1u << STRUCTURES | 1u << SINGLE, .names = " structures single"};
 	const size_t rare_count = sizeof(rare) / sizeof(rare[0]);
 	const struct plan everything = {0};
 	struct plan toggle = {0};
@@ -427,6 +429,8 @@ run_default(void)
 	run_rounds(&refills, 2895134419, 1);
 	/* A replica without room for its copies is asked while the primary restarts. */
 	run_rounds(&refills, 4211608637, 1);
+	/* A node stops again before it has resumed from its memory file. */
+	run_rounds(&single, 1871031234, 1);
 	run_rounds(&everything, 1, ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << QUEUES, .names = " queues"}, 1, QUEUE_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << STRUCTURES, .names = " structures"}, 1,
