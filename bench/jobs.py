@@ -81,6 +81,6 @@ def compare(bench: benchlib.Bench, peer: str, place: clusters.Place, options: ar
             ratios = [Spread(a / b for a, b in zip(ours, samples[0])).text() for ours in samples[1:]]
             rows.append([title, Spread(samples[0]).text(0), Spread(samples[1]).text(0), ratios[0], Spread(samples[2]).text(0), ratios[1]])
             figures[title] = {setup.name: Spread(one).figures() for setup, one in zip(setups, samples)}
-    print("Microseconds of CPU time per job, with one replica. Target at the primary: a ratio of 1.5 or less.\n")
+    print("Microseconds of CPU time per job, with one replica.\n")
     table(["Workload", peer, setups[1].name, "Ratio", setups[2].name, "Ratio"], rows)
     return figures
