@@ -4,12 +4,14 @@ nobase_dist_doc_DATA = \
 	LICENSE \
 	bench/README.md \
 	doc/README.md \
+	doc/alerts.md \
 	doc/backup.md \
 	doc/changes.md \
 	doc/client-tracking.md \
 	doc/cluster-details.md \
 	doc/cluster.md \
 	doc/compression.md \
+	doc/configuration-details.md \
 	doc/configuration.md \
 	doc/cpu-time.svg \
 	doc/dashboard.png \
@@ -26,6 +28,7 @@ nobase_dist_doc_DATA = \
 	doc/limits.md \
 	doc/membership.md \
 	doc/memcached.md \
+	doc/memory-details.md \
 	doc/memory.md \
 	doc/migration.md \
 	doc/monitoring-details.md \

@@ -1,4 +1,4 @@
-# Prometheus alerting rules for the metrics that Ringcache serves with --http. See doc/monitoring.md.
+# Prometheus alerting rules for the metrics that Ringcache serves with --http. See doc/alerts.md.
 groups:
   - name: ringcache
     rules:

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Every page is in the index, every user page with commands has a test, and the runner notices output that differs from a page."""
+"""Every page is in the index and fits its group, every user page with commands has a test, and the runner notices output that differs from a page."""
 
 import re
 
@@ -7,6 +7,9 @@ import runner
 
 NOT_FOR_USERS = {"architecture", "decisions", "formats", "protocol", "testing"}
 LANGUAGES = {"sh", "console", "python", "memcache", "ini", "json", "text"}
+TASK_PAGE_MAX = 10 * 1024
+ABOUT_RELEASES = {"changes.md", "formats.md", "upgrading.md"}
+OLD_RELEASE = re.compile(rb"(?<![\d.])0\.[1-3]\.0(?!\.?\d)")
 
 makefile = (runner.TOP / "t/manual/Makefile.inc").read_text(encoding="utf-8")
 scripts = "".join((runner.TOP / name).read_text(encoding="utf-8") for name in re.findall(r"t/manual/\w+\.py", makefile))
@@ -23,6 +26,13 @@ for path in [runner.TOP / "README.md", *sorted((runner.TOP / "doc").glob("*.md")
     prose = re.sub(r"(?ms)^```.*?^```$", "", path.read_text(encoding="utf-8"))
     assert "\n\n    " not in prose, f"{name}: the runner cannot see indented blocks"
     assert name in tested or languages <= {"text"}, f"{name} has blocks and needs a test"
+
+# A page for a task stays short, and only the pages about releases name an older one.
+for group, rows in re.findall(r"(?ms)^## (\w+)\n(.*?)(?=^## |\Z)", index):
+    for name in re.findall(r"(?m)^\| \[.*?\]\(([\w-]+\.md)\)", rows):
+        page = (runner.TOP / "doc" / name).read_bytes()
+        assert group == "Reference" or len(page) <= TASK_PAGE_MAX, f"doc/{name} is too long: move its edge cases to Reference"
+        assert name in ABOUT_RELEASES or not OLD_RELEASE.search(page), f"doc/{name}: move the remark on an older release to upgrading.md"
 
 assert runner.matches("node  lag\na  0.1 ms\n...\n", "node lag\na 12 s\nb 3 s\n")
 assert not runner.matches("node lag\n", "node delay\n")

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/upgrading.md: the procedures restart the right nodes and lose no item.
+"""doc/upgrading.md and changes.md: the procedures restart the right nodes and lose no item.
 
 Every "package" here is this build. t/upgrade mixes real releases.
 """
@@ -18,7 +18,7 @@ def restarted_by(page, title):
 
 
 runner.require("redis-cli --version", "redis-cli")
-with runner.page("doc/upgrading.md") as opened:
+with runner.page("doc/upgrading.md", "doc/changes.md") as opened:
     runner.start_cluster(opened)
     opened.machines.fill(ITEMS)
     opened.shell("touch ringcached_1.0_amd64.deb")
