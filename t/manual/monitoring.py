@@ -72,6 +72,7 @@ with runner.page("doc/monitoring.md", "doc/troubleshooting.md", "doc/monitoring-
     runner.start_cluster(opened)
     for title in ("Check health", "Dashboard, metrics and probes", "REST API"):
         opened.run(title)
+    opened.take("Check nodes from a load balancer")  # production.py has the cluster for it.
     find_hot_key(opened)
     opened.run("Explain a low hit ratio")
     opened.run("Explain high latency")

@@ -66,6 +66,7 @@ def move_in(page):
     page.run("Verify and switch", 0, 1)
     page.shell(WRITERS + "redis-cli -h 10.0.0.1 FLUSHALL")
     assert page.run("Verify and switch", 1, 2).split() == ["251", "252"]
+    page.run("Start again")
     page.run("Import without replication")
 
 

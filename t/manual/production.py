@@ -12,19 +12,27 @@ SETUP = "Set up a secure cluster"
 NODES = (1, 2, 3)
 
 
-def prepare(page):
-    """Installs the files of doc/security.md, but starts no node.
+def remember_connection(page, security):
+    """To save time, ringctl logs in with a certificate instead of a password."""
+    page.shell(re.sub(r"(?m)^(user|ringctl) .*\n", "", security.text(SETUP, 4)).replace("certs/a.", "clients/ops."))
 
-    To save time, the nodes are small, and all clients log in with certificates instead of passwords.
-    """
-    security = runner.Page(page.machines, "doc/security.md")
+
+def prepare(page, security):
+    """Installs the files of doc/security.md, but starts no node. To save time, the nodes are small."""
     security.run(SETUP, 0, 2)
-    page.shell("ringctl --users=users --no-password users add jobs read,write,script\n"
-               "ringctl certs clients client:app client:ops client:jobs")
-    page.shell(security.text(SETUP, 2).replace("systemctl restart ringcached", "true"))
-    page.shell(re.sub(r"(?m)^(user|ringctl) .*\n", "", security.text(SETUP, 3)).replace("certs/a.", "clients/ops."))
+    assert page.shell("cat ringcached.conf") == page.text("A cache")
+    page.shell("ringctl certs clients client:app client:ops")
+    page.shell(security.text(SETUP, 3).replace("systemctl restart ringcached", "true"))
+    remember_connection(page, security)
     for number in NODES:
         (page.machines.etc(number) / "default" / "ringcached").write_text('OPTIONS="-t 1 -m 64"\n')
+
+
+def prepare_for_redis(page, security):
+    security.run(SETUP, 2, 3)
+    assert page.shell("cat ringcached.conf") == page.text("A job queue")
+    page.shell("for host in 10.0.0.1 10.0.0.2 10.0.0.3; do scp -p users $host:/etc/ringcache/; done")
+    remember_connection(page, security)
 
 
 def redis(page, node, user, command, port=6379):
@@ -58,7 +66,6 @@ def cache(page):
 
 
 def sessions(page):
-    page.shell(r"sed -i '/^server/s/10[.0-9]*/&:6379/g' ~/.config/ringcache/ringctl.conf")
     start(page, "Sessions", "durability: in effect")
     page.run("Sessions", 1)
     assert redis(page, 1, "app", "SET session:1 Ada") == "OK"
@@ -74,14 +81,30 @@ def queue(page):
     for line in "changed, 0 waiting for a restart", "pools in effect: none":
         testlib.wait_for(lambda: all(line in page.machines.log(number) for number in NODES), repr(line))
     page.run("A job queue", 1)
-    assert redis(page, 1, "jobs", """EVAL "return redis.call('LPUSH', KEYS[1], 'mail')" 1 todo""") == "1"
-    assert redis(page, 2, "jobs", "LMOVE todo doing RIGHT LEFT") == "mail"
+    assert redis(page, 1, "app", """EVAL "return redis.call('LPUSH', KEYS[1], 'mail')" 1 todo""") == "1"
+    assert redis(page, 2, "app", "LMOVE todo doing RIGHT LEFT") == "mail"
+    assert redis(page, 3, "app", "KEYS 'do*'") == "doing"
+
+
+def load_balancer(page):
+    """Makes the checks that HAProxy's configuration specifies, and connects to its servers."""
+    text = runner.Page(page.machines, "doc/monitoring.md").text("Check nodes from a load balancer")
+    path, check_port = re.search(r"(?s)httpchk GET (\S+).* check port (\d+) check-ssl", text).groups()
+    servers = re.findall(r"(?m)^ +server \w+ 10\.0\.0\.(\d):(\d+)$", text)
+    assert len(servers) == len(NODES)
+    for node, port in servers:
+        page.shell(f"curl -fsS --cacert certs/ca.pem https://10.0.0.{node}:{check_port}{path}")
+        assert redis(page, node, "app", "PING", port) == "PONG"
 
 
 runner.require("redis-cli --version", "redis-cli")
 # A node dies with the thread that started it, so these threads outlive the page.
 with concurrent.futures.ThreadPoolExecutor(len(NODES)) as STARTERS, runner.page("doc/production.md") as opened:
-    prepare(opened)
+    setup = runner.Page(opened.machines, "doc/security.md")
+    prepare(opened, setup)
     cache(opened)
+    prepare_for_redis(opened, setup)
     sessions(opened)
     queue(opened)
+    setup.run(SETUP, 5, 6)
+    load_balancer(opened)

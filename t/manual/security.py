@@ -50,9 +50,11 @@ def wait_for_voters(page):
 
 
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
-runner.require("command -v stunnel", "stunnel")
+runner.require("command -v stunnel && redis-cli --version", "stunnel or redis-cli")
 with runner.page("doc/security.md", "doc/users.md") as opened:
-    opened.run(SETUP, 0, 4)
+    opened.run(SETUP, 0, 2)
+    opened.take(SETUP, 2, 3)  # production.py runs the step for Redis.
+    opened.run(SETUP, 3, 6)
     wait_for_voters(opened)
     opened.shell("ringctl hotkeys; ringctl bigkeys; ringctl backup secure.rcb")
     opened.shell("mv ~/.config ~/remembered")  # The next checks give their own credentials.
@@ -64,7 +66,7 @@ with runner.page("doc/security.md", "doc/users.md") as opened:
     manage_users(opened)
     opened.shell("mv ~/remembered ~/.config")
     opened.machines.stop(2)
-    opened.run(SETUP, 4)
+    opened.run(SETUP, 6)
     names = [node.split("=")[0] for node in opened.shell("ringctl nodes list").split(",")]
     assert sorted(names) == ["a", "c", "d"], names
     assert opened.shell("ringctl -s 10.0.0.4 --ca=certs/ca.pem --user=ops.login get user:42").strip() == "Ada"
