@@ -3,6 +3,7 @@ cluster_libcluster_a_SOURCES = \
 	cluster/arcs.h \
 	cluster/backup_reader.c cluster/backup_reader.h \
 	cluster/changes.c cluster/changes.h \
+	cluster/checksum.c cluster/checksum.h \
 	cluster/compat_state.h \
 	cluster/digest.c cluster/digest.h \
 	cluster/flush_plan.c cluster/flush_plan.h \

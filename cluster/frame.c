@@ -4,24 +4,12 @@
 #include <assert.h>
 #include <endian.h>
 #include <string.h>
-#include <xxhash.h>
-
-/* This replaces XXH3 by a version that uses the CPU's widest vectors. The hashes are the same. */
-#if defined(HAVE_XXH3_DISPATCH)
-#include <xxh_x86dispatch.h>
-#endif
 
 #include "base/assert.h"
+#include "cluster/checksum.h"
 
+/* XXH3 is inlined up to this length: a call into the library takes longer than a short hash. */
 #define INLINED_MAX 128u
-
-static uint64_t
-hash_long(const char *bytes, size_t n, uint64_t seed)
-{
-	return XXH3_64bits_withSeed(bytes, n, seed);
-}
-
-/* From here on XXH3 is inlined: a call into the library takes longer than a short hash. */
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -58,7 +46,7 @@ check_of(const struct frame_lane *lane, const struct frame_head *head, const cha
 	uint64_t check = XXH3_64bits_withSeed(head, sizeof(*head), seed_of(lane));
 
 	if (n > INLINED_MAX)
-		return hash_long(body, n, check);
+		return checksum_of(body, n, check);
 	return n == 0 ? check : XXH3_64bits_withSeed(body, n, check);
 }
 

@@ -6,12 +6,8 @@
 #include <string.h>
 #include <xxhash.h>
 
-/* This replaces XXH3 by a version that uses the CPU's widest vectors. The hashes are the same. */
-#if defined(HAVE_XXH3_DISPATCH)
-#include <xxh_x86dispatch.h>
-#endif
-
 #include "base/assert.h"
+#include "cluster/checksum.h"
 
 /* ---------------------------------------------------------------- the head of a file */
 
@@ -139,7 +135,7 @@ logfile_block_seal(char to[LOGFILE_BLOCK_HEAD], const struct logfile_block *bloc
 	memcpy(w.magic, LOGFILE_BLOCK_MAGIC, sizeof(w.magic));
 	hash = hash_block_head(&w, id);
 	w.head_check = htole32((uint32_t)hash);
-	w.check = htole64(XXH3_64bits_withSeed(block->payload.ptr, block->payload.len, hash));
+	w.check = htole64(checksum_of(block->payload.ptr, block->payload.len, hash));
 	memcpy(to, &w, sizeof(w));
 }
 
@@ -170,8 +166,7 @@ logfile_block_decode(
 	*used += payload.len;
 	if (bytes.len < *used)
 		return LOGFILE_MORE;
-	if (le64toh(w.check) !=
-	    XXH3_64bits_withSeed(payload.ptr, payload.len, hash_block_head(&w, id)))
+	if (le64toh(w.check) != checksum_of(payload.ptr, payload.len, hash_block_head(&w, id)))
 		return LOGFILE_BAD;
 	*block = (struct logfile_block){
 	    .position = position,
