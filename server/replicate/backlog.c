@@ -38,22 +38,38 @@ backlog_fini(struct backlog *b)
 }
 
 /* The end of a larger ring is also an end of the smaller one, so no entry wraps. */
+static void
+move_entries(struct backlog *b, char *ring, size_t size)
+{
+	ASSERT(size > b->mask || b->head == b->tail);
+	for (uint64_t at = b->tail, end; at < b->head; at = end) {
+		char *to = ring + (at & (size - 1));
+
+		end = (at | b->mask) < b->head ? (at | b->mask) + 1 : b->head;
+		if (to != (char *)backlog_at(b, at))
+			memcpy(to, backlog_at(b, at), end - at);
+	}
+	b->ring = ring;
+	b->mask = size - 1;
+}
+
 bool
 backlog_resize(struct backlog *b, size_t size)
 {
-	char *ring = malloc(size);
+	char *ring = malloc(size), *previous = b->ring;
 
-	ASSERT(size > b->mask || b->head == b->tail);
 	if (ring == NULL)
 		return false;
-	for (uint64_t at = b->tail, end; at < b->head; at = end) {
-		end = (at | b->mask) < b->head ? (at | b->mask) + 1 : b->head;
-		memcpy(ring + (at & (size - 1)), backlog_at(b, at), end - at);
-	}
-	free(b->ring);
-	b->ring = ring;
-	b->mask = size - 1;
+	move_entries(b, ring, size);
+	free(previous);
 	return true;
+}
+
+/* An entry either stays, or moves behind the end of the smaller ring. */
+void
+backlog_confine(struct backlog *b, size_t size)
+{
+	move_entries(b, b->ring, size);
 }
 
 /* Gives up the oldest entries until SIZE more bytes fit. */

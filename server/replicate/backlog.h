@@ -75,6 +75,10 @@ void backlog_fini(struct backlog *b);
  * False if memory is out. */
 bool backlog_resize(struct backlog *b, size_t size);
 
+/* Lets the ring use SIZE bytes, a power of two up to the size that it was made or resized with. Only
+ * an empty backlog can shrink. A small ring stays in the CPU's cache, and needs no fresh pages. */
+void backlog_confine(struct backlog *b, size_t size);
+
 /* Appends an entry and returns it. Where there is no space, it overwrites the oldest ones. */
 struct backlog_entry *backlog_append(
     struct backlog *b, enum backlog_what what, struct slice key, uint64_t seqno, uint32_t writer);

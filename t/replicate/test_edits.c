@@ -1,5 +1,6 @@
 /* t/replicate/test_edits.c: edits and copies of one structure, from node 0 to node 1. */
 #include "server/replicate/edits/backoff.h"
+#include "server/replicate/edits/log.h"
 #include "server/replicate/state.h"
 #include "t/replicate/structures.h"
 
@@ -19,19 +20,25 @@ enter(unsigned worker)
 	return w;
 }
 
-static int
-start(void **state)
+static void
+begin_with_backlog(size_t bytes)
 {
 	static char room[NAME_ROOM];
 
-	(void)state;
-	sim = (struct sim){.count = 2, .copies = 1, .memory = 32u << 20, .backlog = 1u << 20};
+	sim = (struct sim){.count = 2, .copies = 1, .memory = 32u << 20, .backlog = bytes};
 	sim_begin(&sim);
 	name = name_of_primary(&sim, 0, room);
 	(void)enter(0);
 	link_whole(&sim, 0, name, BIG);
 	assert_true(sim_settle(&sim));
 	assert_same(&sim, 0, 1, name);
+}
+
+static int
+start(void **state)
+{
+	(void)state;
+	begin_with_backlog(1u << 20);
 	return 0;
 }
 
@@ -542,6 +549,52 @@ a_burst_above_a_share_causes_no_resync(void **state)
 	}
 }
 
+static uint64_t
+log_bytes(void)
+{
+	uint64_t bytes = 0;
+
+	for (unsigned i = 0; i < SIM_WORKERS; i++)
+		bytes += sim.nodes[0].replicate->logs[i].entries.mask + 1;
+	return bytes;
+}
+
+/* Appends at least BYTES to the logs, with an exchange after each edit. */
+static void
+write_slowly(uint64_t bytes)
+{
+	for (uint64_t done = 0; done < bytes; done += 20 * ENTRY_BYTES) {
+		(void)enter(0);
+		edit(&sim, 0, name, 20, 20);
+		exchange();
+	}
+}
+
+static void
+a_log_takes_memory_only_for_what_a_peer_lacks(void **state)
+{
+	const uint64_t first = SIM_WORKERS * (UINT64_C(256) << 10);
+
+	(void)state;
+	sim_stop(&sim);
+	begin_with_backlog(32u << 20);
+	write_slowly(1u << 20);
+	assert_int_equal(log_bytes(), first);
+	for (unsigned i = 0; i < SIM_WORKERS; i++)
+		sim_link_down(&sim, &sim.links[i]);
+	write_slowly(3u << 20);
+	assert_in_range(log_bytes(), 4u << 20, 32u << 20);
+	for (unsigned i = 0; i < SIM_WORKERS; i++)
+		sim_link_up(&sim, &sim.links[i]);
+	assert_true(sim_settle(&sim));
+	assert_same(&sim, 0, 1, name);
+	assert_int_equal(stats_of(&sim, 0, 1).overruns, 0);
+	assert_int_equal(stats_of(&sim, 1, 0).edits_missed, 0);
+	sim_time += 2000000;
+	exchange();
+	assert_int_equal(log_bytes(), first);
+}
+
 static uint64_t paused_us;
 
 static void
@@ -718,6 +771,7 @@ main(void)
 	    CASE(a_lost_link_leaves_no_omitted_key_stale),
 	    CASE(a_lost_link_leaves_no_refused_key_stale),
 	    CASE(a_burst_above_a_share_causes_no_resync),
+	    CASE(a_log_takes_memory_only_for_what_a_peer_lacks),
 	    CASE(a_copy_does_not_fill_the_link),
 	    CASE(edits_slow_down_after_a_quiet_time_too),
 	    CASE(strings_slow_down_only_for_a_healthy_replica),

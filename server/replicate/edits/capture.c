@@ -185,11 +185,7 @@ keep_last(struct replicate *r, struct replication_part *g, size_t last, uint64_t
 static void
 prefault_log(struct replicate *r, struct replication_part *g, uint32_t point)
 {
-	struct edit_log *log = &r->logs[edit_log_of(r, point)];
-
-	lock_take(&log->lock);
-	backlog_prefault(&log->entries, log->entries.head + g->prefaulted, PREFAULT_STEP);
-	lock_release(&log->lock);
+	edit_log_prefault(r, &r->logs[edit_log_of(r, point)], g->prefaulted, PREFAULT_STEP);
 	g->prefaulted += PREFAULT_STEP;
 }
 

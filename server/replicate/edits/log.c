@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "server/replicate/edits/capture.h"
 #include "server/replicate/mutation.h"
@@ -15,6 +16,11 @@
 #define AHEAD_BYTES  ((uint64_t)2 << 20)
 #define PAUSE_MAX_US 10000u
 
+/* A log begins with so much of its share, and doubles while peers keep it from reusing that. Beyond
+ * DOUBLED_BYTES it takes its whole share, because each step copies the entries. */
+#define FIRST_BYTES   ((uint64_t)256 << 10)
+#define DOUBLED_BYTES ((uint64_t)2 << 20)
+
 /* As in reclaim.c. */
 #define RECLAIM_US    1000000u
 #define RECLAIM_BYTES ((uint64_t)256 << 10)
@@ -23,6 +29,12 @@
 #define RELEASE_BYTES ((uint64_t)2 << 20)
 
 /* ---------------------------------------------------------------- making and freeing */
+
+static uint64_t
+first_size(const struct replicate *r)
+{
+	return MIN(FIRST_BYTES, r->log_share);
+}
 
 bool
 edit_logs_init(struct replicate *r)
@@ -38,6 +50,8 @@ edit_logs_init(struct replicate *r)
 		made &= log->recent != NULL && backlog_init(&log->entries, r->options.backlog / n);
 	}
 	r->log_share = made ? r->logs[0].entries.mask + 1 : 0;
+	for (unsigned i = 0; made && i < n; i++)
+		backlog_confine(&r->logs[i].entries, first_size(r));
 	r->grouped = calloc(GROUPED_KEYS, sizeof(r->grouped[0]));
 	r->awaiting = calloc(n, sizeof(r->awaiting[0]));
 	r->backoffs = tombstones_new(REFUSALS);
@@ -106,20 +120,40 @@ settle_unmarked(struct replicate_worker *w)
 		session->settled = session->settling = w->backlog.head;
 }
 
-/* A log doubles rather than overwrite what a connected peer needs. All logs together can grow by
- * the size of the backlog. An entry of SIZE may need a filler of the same size. */
-static void
+/* Whether an entry of SIZE could overwrite POSITION. It may need a filler of the same size. */
+static bool
+overwrites(const struct backlog *b, size_t size, uint64_t position)
+{
+	return b->head + 2 * (size + 2 * sizeof(struct backlog_entry)) > position + b->mask + 1;
+}
+
+/* Within its share, a log grows rather than overwrite what any peer may lack. Beyond that, it doubles
+ * for a connected peer. All logs together can grow by the size of the backlog. */
+static __attribute__((noinline)) void
 grow_for(struct replicate *r, struct edit_log *log, size_t size)
 {
 	struct backlog *b = &log->entries;
-	const uint64_t needed = load_relaxed(&log->needed), present = b->mask + 1;
+	const uint64_t needed = load_relaxed(&log->needed);
+	uint64_t present;
 
-	if (likely(b->head + 2 * (size + 2 * sizeof(struct backlog_entry)) <= needed + present) ||
-	    needed < b->tail)
+	while ((present = b->mask + 1) < r->log_share &&
+	    overwrites(b, size, load_relaxed(&log->spent)))
+		backlog_confine(b, present < DOUBLED_BYTES ? 2 * present : r->log_share);
+	if (present < r->log_share || !overwrites(b, size, needed) || needed < b->tail)
 		return;
 	if (__atomic_add_fetch(&r->log_growth, present, __ATOMIC_RELAXED) > r->options.backlog ||
 	    !backlog_resize(b, 2 * present))
 		(void)add_relaxed(&r->log_growth, -present);
+}
+
+void
+edit_log_prefault(const struct replicate *r, struct edit_log *log, size_t offset, size_t len)
+{
+	lock_take(&log->lock);
+	if (log->entries.mask + 1 < r->log_share)
+		backlog_confine(&log->entries, r->log_share);
+	backlog_prefault(&log->entries, log->entries.head + offset, len);
+	lock_release(&log->lock);
 }
 
 static void
@@ -149,7 +183,8 @@ edit_log_append(struct replicate_worker *w, const struct store_key *key, uint32_
 	struct backlog_entry *e, *marker;
 
 	ASSERT(lock_is_held(&log->lock));
-	grow_for(w->replicate, log, size);
+	if (unlikely(overwrites(&log->entries, size, load_relaxed(&log->spent))))
+		grow_for(w->replicate, log, size);
 	e = backlog_append_with(
 	    &log->entries, BACKLOG_SET, SLICE_LITERAL(""), w->placement.epoch, more, size);
 	e->point = point;
@@ -254,13 +289,17 @@ static void
 shrink(struct replicate *r, struct edit_log *log, uint64_t acked)
 {
 	struct backlog *b = &log->entries;
-	const uint64_t growth = b->mask + 1 - r->log_share;
+	const uint64_t size = b->mask + 1;
 
-	if (growth == 0 || acked < b->head)
+	if (size == first_size(r) || acked < b->head)
 		return;
 	backlog_release(b, b->head);
-	if (backlog_resize(b, r->log_share))
-		(void)add_relaxed(&r->log_growth, -growth);
+	if (size > r->log_share) {
+		if (!backlog_resize(b, r->log_share))
+			return;
+		(void)add_relaxed(&r->log_growth, r->log_share - size);
+	}
+	backlog_confine(b, first_size(r));
 }
 
 /* Releases some of the entries before ACKED. Returns whether more are left. */
@@ -281,7 +320,7 @@ edit_log_reclaim(struct replicate_worker *w)
 	struct edit_log *log = &w->replicate->logs[w->id];
 	const uint64_t now = w->replicate->transport->clock();
 	const struct replica_session *session;
-	bool goes_on = false;
+	bool goes_on = false, is_quiet;
 	uint64_t acked;
 
 	if (now < log->reclaim_at)
@@ -291,11 +330,12 @@ edit_log_reclaim(struct replicate_worker *w)
 	LIST_FOREACH(session, &w->sessions, entry)
 		if (session->node != NODE_NONE && session->peer->followers[w->id].acked < acked)
 			acked = session->peer->followers[w->id].acked;
-	if (log->entries.head - log->reclaim_head < RECLAIM_BYTES &&
-	    acked >= log->entries.tail + RECLAIM_BYTES)
+	is_quiet = log->entries.head - log->reclaim_head < RECLAIM_BYTES;
+	if (is_quiet && acked >= log->entries.tail + RECLAIM_BYTES)
 		goes_on = release_some(&log->entries, acked);
 	if (!goes_on) {
-		shrink(w->replicate, log, acked);
+		if (is_quiet || log->entries.mask >= w->replicate->log_share)
+			shrink(w->replicate, log, acked);
 		log->reclaim_head = log->entries.head;
 		log->reclaim_at = now + RECLAIM_US;
 	}

@@ -31,6 +31,7 @@ struct edit_log {
 	uint64_t
 	    prompted; /* the peers have the entries before it, or will acknowledge them at once */
 	uint64_t needed; /* what the slowest connected peer is sent next, even if it is silent */
+	uint64_t spent;  /* every peer has acknowledged the entries before it; at most NEEDED */
 	uint64_t large_end, large_bytes; /* of the largest recent group */
 	uint64_t epoch; /* of the latest placement by which entries were sent or skipped */
 	uint64_t
@@ -105,6 +106,9 @@ edit_log_room(const struct replicate *r)
 
 /* Fetches into the CPU's cache what edit_log_append will write for KEY. */
 void edit_log_prefetch(const struct edit_log *log, const struct store_key *key);
+
+/* For a large group: has the kernel provide LEN bytes of LOG, from OFFSET behind its head on. */
+void edit_log_prefault(const struct replicate *r, struct edit_log *log, size_t offset, size_t len);
 
 /* Appends an entry and its marker, and returns room for the SIZE bytes of its record. The caller
  * holds the lock of POINT's log. */

@@ -70,13 +70,21 @@ begin_batch(struct replicate_worker *w, struct edit_log *log)
 	lock_release(&log->lock);
 }
 
+static uint64_t
+acked_by(const struct replica_session *session)
+{
+	return load_relaxed(&session->peer->followers[session->worker->id].acked);
+}
+
 static uint32_t
 send_to_all(struct replicate_worker *w, struct edit_log *log)
 {
 	const uint64_t now = w->replicate->transport->clock();
 	uint64_t needed = load_relaxed(&log->entries.head), applied = needed, prompted = needed;
 	struct replica_session *session;
+	uint64_t spent = needed;
 	uint32_t rest = UINT32_MAX;
+	unsigned members = 1;
 	bool has_jobs = false;
 
 	store_relaxed(&log->epoch, w->placement.epoch);
@@ -85,19 +93,29 @@ send_to_all(struct replicate_worker *w, struct edit_log *log)
 		uint64_t acked;
 		uint32_t left;
 
-		if (session->outgoing && session->node == NODE_NONE)
-			forget_jobs(session, log);
-		if (!session->outgoing || !session_is_up(session) || session->node == NODE_NONE)
+		if (!session->outgoing)
 			continue;
+		if (session->node == NODE_NONE)
+			forget_jobs(session, log);
+		else
+			members++;
+		if (!session_is_up(session) || session->node == NODE_NONE) {
+			if (session_is_up(session) || session->node != NODE_NONE)
+				spent = MIN(spent, acked_by(session));
+			continue;
+		}
 		left = edit_sender_send(session, now);
 		rest = MIN(rest, left);
 		has_jobs |= edit_sender_has_jobs(session);
 		needed = MIN(needed, s->taken);
-		acked = load_relaxed(&session->peer->followers[w->id].acked);
+		acked = acked_by(session);
+		spent = MIN(spent, acked);
 		prompted = MIN(prompted, session->may_owe_ack ? acked : s->taken);
 		if (now < s->acked_at + SILENT_US)
 			applied = MIN(applied, acked);
 	}
+	/* Another worker may have met a member to which this one has never had a link. */
+	store_relaxed(&log->spent, members >= w->placement.count ? spent : MIN(spent, log->spent));
 	store_relaxed(&log->needed, needed);
 	store_relaxed(&log->prompted, prompted);
 	store_relaxed(&log->applied, applied);
