@@ -83,6 +83,15 @@ prefault_request(struct store *st)
 	return true;
 }
 
+void
+prefault_forgo(struct store *st)
+{
+	const size_t used = ((size_t)load_relaxed(&st->pages_made) + 1) << st->page_shift;
+
+	if (!st->huge_pages)
+		reserve_defer(&st->arena, used, pages_prefault_size(st) + st->page_size);
+}
+
 /* Once a second, because threads that have stopped writing to a class would keep their stashes. */
 static void
 empty_stashes(struct store *st)

@@ -15,4 +15,8 @@ bool maintenance_wake(const struct store *st);
 /* Asks the maintenance thread to prefault memory; false = the store has none. */
 bool prefault_request(struct store *st);
 
+/* The caller is about to take a page of which little may ever be used. That page is no reason to
+ * prefault another one. */
+void prefault_forgo(struct store *st);
+
 #endif

@@ -7,6 +7,7 @@
 #include <sys/mman.h>
 
 #include "base/assert.h"
+#include "base/atomics.h"
 #include "slab/reserve.h"
 
 #define HUGE_PAGE    (2u << 20)
@@ -141,7 +142,8 @@ reserve_lags(const struct reserve *r, size_t used, size_t ahead)
 void
 reserve_prefault(struct reserve *r, size_t used, size_t ahead)
 {
-	size_t from = r->touched, to = used + ahead < r->size ? used + ahead : r->size;
+	size_t from = load_relaxed(&r->touched),
+	       to = used + ahead < r->size ? used + ahead : r->size;
 
 	ASSERT(used <= r->size);
 	if (!reserve_lags(r, used, ahead) || !reserve_grow(r, to))
@@ -152,17 +154,29 @@ reserve_prefault(struct reserve *r, size_t used, size_t ahead)
 
 		reserve_touch(r, from, end - from);
 		from = end;
-		__atomic_store_n(&r->touched, from, __ATOMIC_RELAXED);
+		raise_relaxed(&r->touched, from);
 		if (ahead > 0 && from < to)
 			(void)sched_yield(); /* a worker may be waiting for this core */
 	}
 }
 
+/* If a prefault runs meanwhile, either may decide about these bytes. */
+void
+reserve_defer(struct reserve *r, size_t used, size_t ahead)
+{
+	const size_t from = round_huge(__atomic_load_n(&r->touched, __ATOMIC_RELAXED));
+	const size_t to = round_huge(used + ahead / 2);
+
+	if (r->shared || !reserve_lags(r, used, ahead) || to > r->size ||
+	    madvise(r->base + from, to - from, MADV_NOHUGEPAGE) != 0)
+		return;
+	raise_relaxed(&r->touched, to);
+}
+
 void
 reserve_touched(struct reserve *r, size_t bytes)
 {
-	if (r->touched < bytes)
-		__atomic_store_n(&r->touched, bytes, __ATOMIC_RELAXED);
+	raise_relaxed(&r->touched, bytes);
 }
 
 void

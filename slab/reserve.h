@@ -42,6 +42,10 @@ void reserve_prefault(struct reserve *r, size_t used, size_t ahead);
 /* Whether less than half of AHEAD bytes behind the first USED ones are prefaulted. */
 bool reserve_lags(const struct reserve *r, size_t used, size_t ahead);
 
+/* Keeps the range from lagging at USED and AHEAD without prefaulting: the next bytes get small pages,
+ * as requests touch them. Any thread may call this. */
+void reserve_defer(struct reserve *r, size_t used, size_t ahead);
+
 /* Notes that requests have used the first BYTES, and so faulted them in themselves. For the thread
  * that calls reserve_prefault. */
 void reserve_touched(struct reserve *r, size_t bytes);

@@ -6,6 +6,7 @@
 #include "slab/entry.h"
 #include "slab/evict.h"
 #include "slab/large.h"
+#include "slab/maintenance.h"
 #include "slab/observe.h"
 #include "slab/pending.h"
 #include "slab/queue.h"
@@ -144,6 +145,16 @@ class_for_growth(const struct structure *s, uint32_t vlen)
 	    : own;
 }
 
+/* Growing structures mostly pass through the classes that they open, and leave their pages all but
+ * untouched. */
+static inline uint32_t
+expect_growth(struct store *st, uint32_t id)
+{
+	if (unlikely(load_relaxed(&st->classes[id].npages) == 0))
+		prefault_forgo(st);
+	return id;
+}
+
 /* spare_item_alloc without eviction, for a caller that holds the stripe. */
 static bool
 spare_item_take(struct structure *s)
@@ -159,7 +170,7 @@ spare_item_take(struct structure *s)
 		return false;
 	if (it != NULL && vlen != VLEN_LARGE && vlen > it->vlen && !load_relaxed(&st->limit_kept) &&
 	    !store_has_pools(st))
-		id = class_for_growth(s, vlen);
+		id = expect_growth(st, class_for_growth(s, vlen));
 	else
 		id = quota_class_of_key(st, s->key, size_with(s, vlen));
 	return spare_item_init(s, chunk_take(st, &st->classes[id]), vlen);

@@ -1,5 +1,7 @@
 /* t/slab/test_growth.c: the chunks and pages that growing structures pass through. */
 #include <criterion/criterion.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "t/slab/structures.h"
 
@@ -73,6 +75,36 @@ Test(growth, vacant_pages_go_before_fresh_ones)
 	}
 	cr_expect_leq(st->pages_made, 16, "%u pages", st->pages_made);
 	cr_expect_eq(st->items, keys);
+}
+
+static size_t
+resident_bytes(void)
+{
+	static unsigned char pages[(64u << 20) / 4096];
+	const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+	size_t bytes = 0;
+
+	cr_assert_eq(mincore(st->arena.base, 64u << 20, pages), 0);
+	for (size_t i = 0; i < (64u << 20) / page; i++)
+		bytes += pages[i] & 1 ? page : 0;
+	return bytes;
+}
+
+Test(growth, classes_that_keys_pass_through_are_not_prefaulted)
+{
+	size_t before;
+
+	st = make_store((struct store_options){.memory_limit = 1u << 30});
+	store_automove_set(st, 0);
+	(void)store_maintenance(st);
+	before = resident_bytes();
+	for (uint32_t n = 0; n < 20; n++) {
+		for (uint32_t k = 0; k < 400; k++)
+			(void)push(k, STORE_SET_TYPE, 32);
+		(void)store_maintenance(st);
+	}
+	cr_assert_geq(st->pages_made, 15);
+	cr_expect_leq(resident_bytes() - before, 6u << 20, "%zu", resident_bytes() - before);
 }
 
 static void
