@@ -13,6 +13,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/describe.c server/replicate/describe.h \
 	server/replicate/edits/applier.c server/replicate/edits/applier.h \
 	server/replicate/edits/backoff.c server/replicate/edits/backoff.h \
+	server/replicate/edits/brief.c server/replicate/edits/brief.h \
 	server/replicate/edits/capture.c server/replicate/edits/capture.h \
 	server/replicate/edits/copy.c server/replicate/edits/copy.h \
 	server/replicate/edits/hold.c server/replicate/edits/hold.h \

@@ -52,7 +52,7 @@ record_write(char *to, const struct record *r)
 }
 
 /* Whether a node may have sent the record. The peer is trusted, but not to be free of faults. */
-static bool
+static ALWAYS_INLINE bool
 is_valid(const struct record *r)
 {
 	if (r->kind < RECORD_SET || r->kind > RECORD_PATCH || r->key.len == 0 ||
@@ -72,6 +72,12 @@ is_valid(const struct record *r)
 		return r->value.len == 0;
 	return r->size <= STORE_VALUE_MAX && r->offset <= r->size &&
 	    r->value.len <= r->size - r->offset;
+}
+
+bool
+record_is_valid(const struct record *r)
+{
+	return is_valid(r);
 }
 
 bool

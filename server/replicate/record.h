@@ -74,6 +74,9 @@ char *record_write(char *to, const struct record *record);
  * that record_write would have written. */
 bool record_read(struct slice *from, struct record *record);
 
+/* The checks of record_read, for a record that has come in another form. */
+bool record_is_valid(const struct record *record);
+
 /* The record that record_write has written at BYTES, if it can be sent later as it is. Otherwise an
  * empty slice: its SENT has to be renewed. */
 struct slice record_timeless_at(const char *bytes);

@@ -9,6 +9,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_backup \
 	t/fuzz/fuzz_bench \
 	t/fuzz/fuzz_binary \
+	t/fuzz/fuzz_brief \
 	t/fuzz/fuzz_classic \
 	t/fuzz/fuzz_config \
 	t/fuzz/fuzz_conn \
@@ -85,6 +86,7 @@ t_fuzz_fuzz_bench_LDADD = $(FUZZ_MAIN) $(LIBS_BENCH)
 t_fuzz_fuzz_resp_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_rest_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_binary_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
+t_fuzz_fuzz_brief_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_classic_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_config_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_redis_conf_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)

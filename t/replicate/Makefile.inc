@@ -54,7 +54,7 @@ EXTRA_DIST += \
 	t/replicate/sim.h \
 	t/replicate/steps.h \
 	t/replicate/structures.h
-CRITERION_UNIT += t/replicate/test_wall_clock
+CRITERION_UNIT += t/replicate/test_brief t/replicate/test_wall_clock
 
 # The simulator's assertions are cmocka's.
 if HAVE_CMOCKA

@@ -16,6 +16,7 @@ from resp import Error, Resp, encode
 
 SIZE = 900000
 TIMES = 50
+SENT_MAX = 56  # bytes per edit, without the head of its frame
 LOGGED_MAX = 2000  # bytes per edit: more on a slow machine, but far less than one whole value among TIMES edits
 AT = 2145916800123  # in January 2038
 
@@ -66,7 +67,7 @@ def count_bytes(cluster, key, wrap=list):
             commands = [make(n) for n in range(TIMES)]
             sent, *logged = costs(cluster, lambda commands=commands: run(c, wrap(commands)))
             print("%-16s %4.0f bytes sent, %4.0f and %4.0f logged; the command has %d" % (name, sent, *logged, len(encode(*commands[-1]))))
-            assert 0 < sent < 95 and max(logged) < LOGGED_MAX, name
+            assert 0 < sent < SENT_MAX and max(logged) < LOGGED_MAX, name
 
 
 def count_pfadd_bytes(cluster, key):
@@ -74,7 +75,7 @@ def count_pfadd_bytes(cluster, key):
         run(c, [("PFADD", key, *range(5000))])
         assert c.call("STRLEN", key) == 12304
         sent, *logged = costs(cluster, lambda: run(c, [command for n in range(TIMES) for command in (("PFADD", key, -n), ("PFCOUNT", key))]))
-        assert 0 < sent < 190 and max(logged) < LOGGED_MAX, (sent, logged)
+        assert 0 < sent < 2 * SENT_MAX and max(logged) < LOGGED_MAX, (sent, logged)
 
 
 def count_memcached_bytes(cluster, key):
@@ -86,7 +87,7 @@ def count_memcached_bytes(cluster, key):
         for request, reply in ((b"append %s 0 0 3\r\nend\r\n", b"STORED\r\n"), (b"prepend %s 0 0 5\r\nfront\r\n", b"STORED\r\n"),
                                (b"touch %s 100000\r\n", b"TOUCHED\r\n")):
             sent, *logged = costs(cluster, lambda request=request, reply=reply: repeat(request % key, reply))
-            assert 0 < sent < 95 and max(logged) < LOGGED_MAX, (request, sent, logged)
+            assert 0 < sent < SENT_MAX and max(logged) < LOGGED_MAX, (request, sent, logged)
 
 
 def read(node, keys):
@@ -132,7 +133,7 @@ def durable_from_the_journal_of_the_replica(cluster, _):
     keys = edit_all(cluster)
     with Resp(cluster.nodes[0].port) as c:
         sent, *_ = costs(cluster, lambda: run(c, [("BITFIELD", keys[0], "INCRBY", "u8", 0, 0)] * TIMES))
-        assert 0 < sent < 95, "a write that changes nothing sends %d bytes" % sent
+        assert 0 < sent < SENT_MAX, "a write that changes nothing sends %d bytes" % sent
 
     def crash():
         cluster.nodes[0].kill()

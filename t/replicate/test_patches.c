@@ -552,7 +552,7 @@ small_changes_send_no_value(void **state)
 		rewrite(enter(1), &key, 2, 30000);
 		assert_true(sim_settle(&sim));
 		assert_int_equal(patches_applied, 5);
-		assert_in_range(stats_of(&sim, 0, 1).edit_bytes, 1, 6 * 110);
+		assert_in_range(stats_of(&sim, 0, 1).edit_bytes, 1, 6 * 60);
 		expect_equal_and_stop();
 	}
 }

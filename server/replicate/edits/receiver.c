@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "server/replicate/edits/backoff.h"
+#include "server/replicate/edits/brief.h"
 #include "server/replicate/edits/takeover.h"
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/session.h"
@@ -25,46 +26,69 @@
 /* Messages whose items are fetched together, so that they wait for memory at the same time. */
 #define READ_TOGETHER 16u
 
-static bool
-take_short_message(struct slice *from, struct released *m, struct slice *bytes)
-{
-	uint32_t words[2]; /* the epoch, and the size at the front of the record */
-
-	if (from->len < 1 + sizeof(words))
-		return false;
-	memcpy(words, from->ptr + 1, sizeof(words));
-	*bytes = slice_of(from->ptr + MESSAGE_SHORT_HEAD, le32toh(words[1]));
-	if (bytes->len > from->len - MESSAGE_SHORT_HEAD)
-		return false;
-	m->flags = (unsigned char)from->ptr[0] & MESSAGE_MORE;
-	m->epoch = le32toh(words[0]);
-	slice_advance(from, MESSAGE_SHORT_HEAD + bytes->len);
-	return true;
-}
-
-/* Sets the flags and the epoch of M, and BYTES to its record. False if the message is incomplete. */
-static bool
-take_message(struct slice *from, struct released *m, struct slice *bytes)
-{
-	struct slice rest = *from;
-
-	if (rest.len > 0 && (rest.ptr[0] & ~MESSAGE_MORE) == MESSAGE_SHORT)
-		return take_short_message(from, m, bytes);
-	if (!slice_take_u64(&rest, &m->flags) || !slice_take_u64(&rest, &m->epoch) ||
-	    !slice_take_counted(&rest, bytes))
-		return false;
-	*from = rest;
-	return true;
-}
+enum taken { TAKEN_WHOLE, TAKEN_INCOMPLETE, TAKEN_INVALID };
 
 /* The kind of RECORD is 0 if there is none. */
-static bool
+static inline enum taken
 read_record(struct slice bytes, struct record *record)
 {
 	record->kind = 0;
 	return bytes.len == 0 ||
-	    (record_read(&bytes, record) && bytes.len == 0 &&
-		(record->kind != RECORD_SET || record->value.len == record->size));
+		(record_read(&bytes, record) && bytes.len == 0 &&
+		    (record->kind != RECORD_SET || record->value.len == record->size))
+	    ? TAKEN_WHOLE
+	    : TAKEN_INVALID;
+}
+
+static enum taken
+take_short_message(struct slice *from, struct released *m)
+{
+	uint32_t words[2]; /* the epoch, and the size at the front of the record */
+	struct slice bytes;
+
+	if (from->len < 1 + sizeof(words))
+		return TAKEN_INCOMPLETE;
+	memcpy(words, from->ptr + 1, sizeof(words));
+	bytes = slice_of(from->ptr + MESSAGE_SHORT_HEAD, le32toh(words[1]));
+	if (bytes.len > from->len - MESSAGE_SHORT_HEAD)
+		return TAKEN_INCOMPLETE;
+	m->flags = (unsigned char)from->ptr[0] & MESSAGE_MORE;
+	m->epoch = le32toh(words[0]);
+	slice_advance(from, MESSAGE_SHORT_HEAD + bytes.len);
+	return read_record(bytes, &m->record);
+}
+
+static enum taken
+take_brief_message(struct slice *from, struct released *m)
+{
+	struct slice bytes;
+
+	if (from->len < MESSAGE_BRIEF_HEAD)
+		return TAKEN_INCOMPLETE;
+	bytes = slice_of(from->ptr + MESSAGE_BRIEF_HEAD, (unsigned char)from->ptr[1]);
+	if (bytes.len > from->len - MESSAGE_BRIEF_HEAD)
+		return TAKEN_INCOMPLETE;
+	m->flags = (unsigned char)from->ptr[0] & MESSAGE_MORE;
+	slice_advance(from, MESSAGE_BRIEF_HEAD + bytes.len);
+	return brief_read(bytes, &m->record, &m->epoch) ? TAKEN_WHOLE : TAKEN_INVALID;
+}
+
+/* Sets the flags, the epoch and the record of M. */
+static enum taken
+take_message(struct slice *from, struct released *m)
+{
+	const int form = from->len > 0 ? from->ptr[0] & ~MESSAGE_MORE : 0;
+	struct slice rest = *from, bytes;
+
+	if (form == MESSAGE_SHORT)
+		return take_short_message(from, m);
+	if (form == MESSAGE_BRIEF)
+		return take_brief_message(from, m);
+	if (!slice_take_u64(&rest, &m->flags) || !slice_take_u64(&rest, &m->epoch) ||
+	    !slice_take_counted(&rest, &bytes))
+		return TAKEN_INCOMPLETE;
+	*from = rest;
+	return read_record(bytes, &m->record);
 }
 
 /* ---------------------------------------------------------------- reports */
@@ -270,12 +294,13 @@ receive_some(struct replica_session *session, const struct frame *frame, struct 
 	struct released messages[READ_TOGETHER];
 	struct store_key keys[READ_TOGETHER];
 	unsigned count = 0, n = 0;
-	struct slice bytes;
+	enum taken taken;
 
-	while (count < READ_TOGETHER && take_message(rest, &messages[count], &bytes)) {
+	while (count < READ_TOGETHER &&
+	    (taken = take_message(rest, &messages[count])) != TAKEN_INCOMPLETE) {
 		struct released *m = &messages[count++];
 
-		if (!read_record(bytes, &m->record) || m->epoch > frame->epoch)
+		if (taken == TAKEN_INVALID || m->epoch > frame->epoch)
 			return -1;
 		m->frame_epoch = frame->epoch;
 		m->key = m->record.kind != 0 ? &keys[n] : NULL;

@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "server/replicate/describe.h"
+#include "server/replicate/edits/brief.h"
 #include "server/replicate/edits/copy.h"
 #include "server/replicate/edits/hold.h"
 #include "server/replicate/edits/log.h"
@@ -56,18 +57,43 @@ put_long_head(struct buffer *out, uint64_t flags, uint64_t epoch, size_t size)
 			  : mempcpy(mempcpy(to, words, sizeof(words)), &count, sizeof(count));
 }
 
+/* Returns MESSAGE_MORE, or 0 if the message ends its group. */
+static unsigned
+count_message(struct replica_session *session, bool has_record)
+{
+	struct edit_sender *s = &session->sender;
+
+	s->more = s->in_group;
+	s->messages++;
+	bump_relaxed(&session->counts.sent, has_record);
+	return s->in_group ? MESSAGE_MORE : 0;
+}
+
+/* False if RECORD needs another form. */
+static bool
+put_brief(struct replica_session *session, uint64_t epoch, const struct record *record)
+{
+	char message[MESSAGE_BRIEF_HEAD + BRIEF_MAX];
+	size_t size;
+
+	if (!brief_suits(record->kind) || session->is_before_0_4 ||
+	    (size = brief_write(message + MESSAGE_BRIEF_HEAD, record, epoch)) == 0)
+		return false;
+	message[0] = (char)(MESSAGE_BRIEF | count_message(session, true));
+	message[1] = (char)size;
+	buffer_append(&session->sender.out, slice_of(message, MESSAGE_BRIEF_HEAD + size));
+	return true;
+}
+
 /* Returns room for a record of SIZE bytes; NULL if memory is out. */
 static char *
 begin_message(struct replica_session *session, uint64_t flags, uint64_t epoch, size_t size)
 {
 	struct edit_sender *s = &session->sender;
-	const unsigned more = s->in_group ? MESSAGE_MORE : 0;
+	const unsigned more = count_message(session, size > 0);
 	const uint32_t low = htole32((uint32_t)epoch);
 	char *to;
 
-	s->more = s->in_group;
-	s->messages++;
-	bump_relaxed(&session->counts.sent, size > 0);
 	if (flags != 0 || size == 0 || epoch > UINT32_MAX || session->is_before_0_4)
 		return put_long_head(&s->out, flags | more, epoch, size);
 	if ((to = buffer_extend(&s->out, MESSAGE_SHORT_HEAD + size)) == NULL)
@@ -185,6 +211,8 @@ take_entry(struct replica_session *session, const struct backlog_entry *e)
 	}
 	if (record.in_ms)
 		record.sent = wall_clock_sent(session->worker->replicate);
+	if (flags == 0 && put_brief(session, e->seqno, &record))
+		return;
 	to = begin_message(
 	    session, flags, e->seqno, RECORD_HEAD + record.key.len + record.value.len);
 	if (to != NULL)
@@ -205,8 +233,9 @@ take_plain(struct replica_session *session, const struct backlog_entry *e, bool 
 	if (!(is_alone && sorting_covers(&w->sorted_log, session->sender.taken)) &&
 	    !placement_streams_to(w, e->point, session->node))
 		return true;
-	if (record.len == 0 || session->sender.mends || session->is_before_0_4 ||
-	    load_relaxed(&session->peer->takes_union) || edit_sender_has_jobs(session))
+	if (record.len == 0 || brief_suits(record_kind_at(e->key)) || session->sender.mends ||
+	    session->is_before_0_4 || load_relaxed(&session->peer->takes_union) ||
+	    edit_sender_has_jobs(session))
 		return false;
 	if ((to = begin_message(session, 0, e->seqno, record.len)) != NULL)
 		memcpy(to, record.ptr, record.len);

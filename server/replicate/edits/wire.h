@@ -6,9 +6,10 @@
  *
  *	message   [flags 8][epoch 8][size 4][record, or nothing]
  *	          [MESSAGE_SHORT, perhaps with MESSAGE_MORE 1][epoch 4][record]
+ *	          [MESSAGE_BRIEF, perhaps with MESSAGE_MORE 1][size 1][epoch and record, see brief.h]
  *	report    [result 8][message number 8][seqno 8][size 4][key]
  *
- * The short form is for peers with FRAME_VERSION_0_4; the record begins with its size.
+ * The short and brief forms are for peers with FRAME_VERSION_0_4. A record begins with its size.
  * EPOCH is that of the write. Reports name the records that were not applied. They travel in
  * FRAME_WANT frames with WANT_REPORTS, ahead of the ACK. RESULT is an enum apply_result.
  */
@@ -34,6 +35,8 @@ enum {
 /* No message of the long form has both of these flags in its first byte. */
 #define MESSAGE_SHORT      (MESSAGE_PACED | MESSAGE_BULK)
 #define MESSAGE_SHORT_HEAD 5u
+#define MESSAGE_BRIEF      (MESSAGE_SHORT | MESSAGE_RESYNC)
+#define MESSAGE_BRIEF_HEAD 2u
 
 /* With MESSAGE_PARK and MESSAGE_RELEASE, the upper half of the flags is a point of the ring. */
 static inline uint64_t
