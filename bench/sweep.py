@@ -1,6 +1,8 @@
 """The cells of bench/memory: a type, a kind of content and a number of elements. Fills a server with one, and measures it."""
 
 import dataclasses
+import itertools
+import math
 import random
 import socket
 from collections.abc import Callable, Iterator, Sequence
@@ -81,6 +83,19 @@ TYPES: dict[str, tuple[bytes, dict[str, tuple[Maker, ...]]]] = {
         "events": (entry_id, word(b"user_id"), ID, word(b"action"), text(8), word(b"created_at"), INTEGERS["timestamps"])}),
 }
 
+USAGES = {
+    "bulk": f"{EACH} elements in each command",
+    "single": "one element in each command",
+    "turns": "the same, and all keys grow in turns",
+    "scattered": "the same, and each command goes to a random key",
+    "reverse": "LPUSH, or members in the opposite order",
+    "halved": "twice as many elements, of which a random half is deleted; a list or a stream loses its older half",
+    "steady": "twice as many elements, and each of the later ones replaces the oldest: a queue, or a capped stream",
+}
+REMOVERS = {"hash": b"HDEL", "set": b"SREM", "zset": b"ZREM"}
+
+Command = tuple[bytes, ...]  # without its key
+
 
 def bulks(*words: bytes) -> bytes:
     return b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
@@ -91,9 +106,10 @@ class Cell:
     type: str
     content: str
     count: int
+    usage: str = "bulk"
 
     def __str__(self) -> str:
-        return f"{self.type}, {self.count} x {self.content}"
+        return f"{self.type}, {self.count} x {self.content}" + (f", {self.usage}" if self.usage != "bulk" else "")
 
     def size(self) -> int:
         """About the bytes of one key's data."""
@@ -103,16 +119,40 @@ class Cell:
         """How many keys have about DATA bytes."""
         return max(1, min(KEYS_MAX * max(1, data >> 20), data // (self.size() + 10 * self.count)))
 
+    def removal(self, element: Command, left: int) -> Command:
+        """Removes ELEMENT, or the oldest element of a list or a stream. LEFT elements remain."""
+        if self.type in REMOVERS:
+            return REMOVERS[self.type], element[self.type == "zset"]
+        return (b"LPOP",) if self.type == "list" else (b"XTRIM", b"MAXLEN", b"%d" % left)
+
+    def commands(self) -> list[Command]:
+        """What each key gets."""
+        (add, contents), chance, count = TYPES[self.type], random.Random(0), self.count
+        made = 2 * count if self.usage in ("halved", "steady") else count
+        elements = [tuple(make(chance, n) for make in contents[self.content]) for n in range(made)]
+        each = EACH if self.usage in ("bulk", "halved") and self.type != "stream" else 1
+        if self.usage == "reverse" and self.type != "stream":
+            add, elements = b"LPUSH" if self.type == "list" else add, elements[::-1]
+        adds = [(add, *(w for element in elements[i:i + each] for w in element)) for i in range(0, made, each)]
+        if self.usage == "halved":
+            return adds + [self.removal(element, made - 1 - i) for i, element in enumerate(chance.sample(elements, count))]
+        if self.usage == "steady":
+            return adds[:count] + [c for new, old in zip(adds[count:], elements) for c in (new, self.removal(old, count))]
+        return adds
+
     def requests(self, keys: range) -> Iterator[bytes]:
-        """All keys get the same elements."""
-        (command, contents), chance = TYPES[self.type], random.Random(0)
-        makers, each = contents[self.content], 1 if self.type == "stream" else EACH
-        elements = [bulks(*(make(chance, n) for make in makers)) for n in range(self.count)]
-        parts = [(b"*%d\r\n" % (2 + len(makers) * len(elements[i:i + each])) + bulks(command), b"".join(elements[i:i + each]))
-                 for i in range(0, self.count, each)]
-        for key in keys:
-            name = bulks(b"object:%09d" % key)
-            yield from (head + name + tail for head, tail in parts)
+        parts = [(b"*%d\r\n" % (1 + len(command)) + bulks(command[0]), bulks(*command[1:])) for command in self.commands()]
+        names = [bulks(b"object:%09d" % key) for key in keys]
+        step = max(1, BATCH // 4 // max(len(head) + len(tail) for head, tail in parts))
+        if self.usage == "turns":
+            return (head + (tail + head).join(names[i:i + step]) + tail for head, tail in parts for i in range(0, len(names), step))
+        if self.usage == "scattered":
+            order, own = names * len(parts), {name: iter(parts) for name in names}
+            random.Random(0).shuffle(order)
+            return (name.join(next(own[name])) for name in order)
+        gaps = [[tail + head for (_, tail), (head, _) in itertools.pairwise([(b"", b""), *parts[i:i + step], (b"", b"")])]
+                for i in range(0, len(parts), step)]
+        return (name.join(between_names) for name in names for between_names in gaps)
 
 
 def add_size(size: int) -> None:
@@ -120,9 +160,20 @@ def add_size(size: int) -> None:
         contents[f"{size} B"] = (*contents["8 B"][:-1], text(size))
 
 
-def cells(counts: Sequence[int]) -> list[Cell]:
-    return [Cell(name, content, count) for name, (_, contents) in TYPES.items() for content in contents
-            for count in ((1,) if name == "string" else counts)]
+def cells(counts: Sequence[int], usages: Sequence[str]) -> list[Cell]:
+    return [Cell(name, content, count, usage) for name, (_, contents) in TYPES.items() for content in contents
+            for count in ((1,) if name == "string" else counts) for usage in (("bulk",) if name == "string" else usages)]
+
+
+def random_cells(seed: int, usages: Sequence[str]) -> Iterator[Cell]:
+    """Cells between those of the sweep, without end. Two thirds have text."""
+    chance = random.Random(seed)
+    numbers = {name: [content for content in contents if not content.endswith(" B")] for name, (_, contents) in TYPES.items()}
+    while True:
+        name = chance.choice([name for name in TYPES if name != "string"])
+        count, size = (round(math.exp(chance.uniform(math.log(span[0]), math.log(span[-1])))) for span in (COUNTS, SIZES))
+        add_size(size)
+        yield Cell(name, chance.choice((f"{size} B", f"{size} B", chance.choice(numbers[name]))), count, chance.choice(usages))
 
 
 def is_quick(cell: Cell) -> bool:
@@ -168,7 +219,7 @@ def allocated(server: benchlib.Server) -> float:
 
 def measure(server: benchlib.Server, cell: Cell, keys: int) -> tuple[float, float]:
     """Allocated and resident bytes for each key, on a new server. One small key goes first, for what a server allocates only once."""
-    fill(server.port, dataclasses.replace(cell, count=1).requests(range(keys, keys + 1)))
+    fill(server.port, Cell(cell.type, cell.content, 1).requests(range(keys, keys + 1)))
     allocated(server)
     before, resident = allocated(server), server.resident()
     fill(server.port, cell.requests(range(keys)))
