@@ -57,6 +57,7 @@ slab_libslab_a_SOURCES = \
 	slab/thread.c slab/thread.h \
 	slab/timed.c \
 	slab/unlink.c slab/unlink.h \
+	slab/vacant.c slab/vacant.h \
 	slab/walk.c \
 	slab/write.c
 EXTRA_DIST += slab/README.md

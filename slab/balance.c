@@ -331,7 +331,7 @@ claim_start(struct store *st, struct slab_class *c, enum claim how) REQUIRES(st-
 			(void)redirect(st, st->mover.page, &st->mover.to, c);
 		return true;
 	}
-	if (st->mover.nleaving == LEAVING_MAX)
+	if (st->mover.nleaving >= LEAVING_MAX)
 		return false;
 	window_turn(st);
 	from = donor_choose(st, c, how != CLAIM_WANT);
@@ -654,7 +654,7 @@ static enum store_reassign
 reassign_start(struct store *st, int from, int to) REQUIRES(st->mover.lock)
 {
 	ASSERT(from != to && to <= (int)st->nclasses);
-	if (st->mover.page != NONE || st->mover.nleaving == LEAVING_MAX)
+	if (st->mover.page != NONE || st->mover.nleaving >= LEAVING_MAX)
 		return STORE_REASSIGN_BUSY;
 	if (from == -1) {
 		from = (int)donor_any(st, &st->classes[to]);

@@ -35,7 +35,7 @@
 #define RESERVE_SHARE   64u                /* but at most one in so many of all */
 #define GRANTS_OWED     8u                 /* pages that a class may claim in a row */
 #define PREFAULT_LEAST  4u                 /* pages prefaulted */
-#define PREFAULT_GROWTH 4u                 /* one more for so many in use */
+#define PREFAULT_GROWTH 16u                /* one more for so many in use */
 #define PREFAULT_SHARE  64u                /* but at most one in so many of all */
 #define PREFAULT_MOST   ((size_t)32 << 20) /* and no more bytes than this */
 
@@ -252,18 +252,31 @@ pages_prefault_size(const struct store *st)
 	return (size_t)(pages < left ? pages : left) << st->page_shift;
 }
 
+size_t
+page_pool_ready(struct store *st)
+{
+	size_t pages;
+
+	lock_take(&st->pages_lock);
+	pages = st->free_pages - st->free_released;
+	lock_release(&st->pages_lock);
+	return pages << st->page_shift;
+}
+
 uint32_t
 page_pool_take(struct store *st, unsigned slot, enum page_reserve reserve)
 {
 	uint32_t page = NONE;
-	bool cold;
+	bool is_reused, cold;
 
 	lock_take(&st->pages_lock);
+	is_reused = st->free_page != NONE && !st->limit_kept;
 	if (reserve == RESERVE_BEYOND ||
 	    (st->pages_held < pages_allowed(st, reserve) && !slot_is_capped(&st->slots[slot])))
 		page = page_pool_next(st);
 	if (page != NONE) {
 		store_relaxed(&st->pages_held, st->pages_held + 1);
+		store_relaxed(&st->page_takes, st->page_takes + 1);
 		st->pages[page].payer = (uint8_t)slot;
 		quota_charge(st, slot, 1);
 	} else if (!slot_is_capped(&st->slots[slot])) {
@@ -273,7 +286,8 @@ page_pool_take(struct store *st, unsigned slot, enum page_reserve reserve)
 	    reserve_lags(
 		&st->arena, (size_t)st->pages_made << st->page_shift, pages_prefault_size(st));
 	lock_release(&st->pages_lock);
-	if (cold)
+	/* Where one page was vacated, more are likely to follow. */
+	if (cold || (is_reused && page != NONE))
 		(void)prefault_request(st);
 	return page;
 }
@@ -462,6 +476,7 @@ class_add_page(struct store *st, struct slab_class *c, uint32_t page)
 		store_relaxed(&st->page_cut[page], (uint16_t)(c->chunk_size / CHUNK_UNIT));
 	class_room_add(st, c, page);
 	store_relaxed(&c->gained, load_relaxed(&st->now));
+	store_relaxed(&c->last_take, load_relaxed(&st->page_takes));
 	c->n.pages_in++;
 	return true;
 }

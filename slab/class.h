@@ -144,6 +144,7 @@ struct slab_class {
 	uint32_t stray_rest;       /* see STRAY_REST in evict.c */
 	uint32_t stuck_until;      /* atomic: until then it has nothing that the policy may evict */
 	uint32_t gained;           /* the clock when it did */
+	uint32_t last_take;        /* atomic: the store's PAGE_TAKES then */
 	uint32_t earliest;         /* no item of this class expires before; any thread lowers it */
 
 	/* Where allocations go on to look for expired items: a place in PAGES and a chunk there. */
@@ -173,6 +174,8 @@ struct slab_class {
 	uint32_t peak_pages;  /* the most pages that it had in this window */
 	uint32_t window_pages; /* NPAGES when the window began */
 	uint32_t vain_windows; /* windows with top-ups since it was last read late */
+	uint32_t vacated;      /* 1 + the clock when it began to give vacant pages (vacant.c) */
+	uint64_t vacated_in;   /* N.PAGES_IN at that time */
 	bool wanted_top_up;    /* in this window */
 	bool is_read_late;     /* in the last window, many first reads came late, or too late */
 	bool may_top_up;       /* balance_top_up is worth a try; atomic */
@@ -397,6 +400,9 @@ void page_pool_release(struct store *st, uint32_t page);
 
 /* How many bytes behind the pages used so far maintenance prefaults. */
 size_t pages_prefault_size(const struct store *st);
+
+/* The bytes of the free pages that have memory. */
+size_t page_pool_ready(struct store *st);
 
 /* How many pages classes may hold, so that the pool keeps back what RESERVE does not allow. */
 uint32_t pages_allowed(const struct store *st, enum page_reserve reserve) REQUIRES(st->pages_lock);

@@ -9,6 +9,7 @@
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/thread.h"
+#include "slab/vacant.h"
 
 #define WORTH_RATIO    1.3
 #define LOSS_OF_ONLY   1e30 /* above any worth and rate */
@@ -23,8 +24,6 @@
 #define FIT_HITS       100u /* a class fits with this many hits per ghost hit */
 #define CAUTION        4    /* a gain can be overstated by this factor: URGENCY in balance.c */
 #define SAMPLE_ITEMS   16u
-#define FRESH_PART     4u  /* of the memory was never used, while classes give vacant pages */
-#define SPARSE_PART    16u /* moving this part of a page's items costs less than a fresh page */
 
 static double
 class_worth(struct slab_class *c)
@@ -274,48 +273,6 @@ donor_choose(struct store *st, struct slab_class *to, bool any)
 	return from == 0 && any ? spare : from;
 }
 
-/* Whether C has a page that costs next to nothing to empty. */
-static bool
-has_vacant_page(struct store *st, struct slab_class *c)
-{
-	bool is_vacant;
-
-	if (!class_has_spare_page(c))
-		return false;
-	lock_take(&c->lock);
-	is_vacant = c->used * SPARSE_PART <= (uint64_t)c->npages * c->per_page ||
-	    move_empty_page(st, c) != NONE;
-	lock_release(&c->lock);
-	return is_vacant;
-}
-
-/* While classes are taking pages, vacant ones spare them fresh memory. A class that keeps filling
- * and emptying a page gives it at most once a second. Near the limit it keeps the page, which
- * it might not get back. */
-static uint32_t
-donor_vacant(struct store *st)
-{
-	const uint32_t made = load_relaxed(&st->pages_made), limit = load_relaxed(&st->pages_limit);
-	const size_t unheld = made - load_relaxed(&st->pages_held);
-	uint32_t latest = 0;
-
-	if (made > limit - limit / FRESH_PART ||
-	    unheld << st->page_shift >= pages_prefault_size(st))
-		return 0;
-	for (uint32_t id = 1; id <= st->nclasses; id++) {
-		const uint32_t gained = load_relaxed(&st->classes[id].gained);
-
-		latest = gained > latest ? gained : latest;
-	}
-	if (latest + 1 < load_relaxed(&st->now))
-		return 0;
-	for (uint32_t id = 1; id <= st->nclasses; id++)
-		if (load_relaxed(&st->classes[id].gained) < latest &&
-		    has_vacant_page(st, &st->classes[id]))
-			return id;
-	return 0;
-}
-
 uint32_t
 donor_loose(struct store *st)
 {
@@ -324,7 +281,7 @@ donor_loose(struct store *st)
 	if (emptied != 0)
 		return emptied;
 	if (!store_has_pools(st) && page_pool_taken(st) < load_relaxed(&st->pages_limit))
-		return donor_vacant(st);
+		return vacant_sparse_class(st);
 	for (uint32_t id = 1; id <= classes_made(st); id++) {
 		struct slab_class *c = &st->classes[id];
 		uint64_t chunks = (uint64_t)load_relaxed(&c->npages) * c->per_page;

@@ -28,7 +28,7 @@ uint32_t donor_choose(struct store *st, struct slab_class *to, bool any) REQUIRE
 bool donor_pair(struct store *st, uint32_t *from, uint32_t *to) REQUIRES(st->mover.lock);
 
 /* A class with much more room than it uses, as after many items were deleted or have expired. While
- * some memory was never used and there are no pools, only one with a page that is all but empty. */
+ * some memory was never used and there are no pools, only a vacant_sparse_class. */
 uint32_t donor_loose(struct store *st);
 
 /* The class that gives a page because the store holds too many. */

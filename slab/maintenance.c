@@ -22,6 +22,7 @@
 #include "slab/seqno.h"
 #include "slab/stash.h"
 #include "slab/thread.h"
+#include "slab/vacant.h"
 
 #define FREED_SLICE 4096u /* pieces of released values that a slice of maintenance frees */
 
@@ -30,12 +31,14 @@
 static void
 memory_prefault(struct store *st)
 {
-	size_t used, ahead;
+	size_t used, ahead, ready;
 
 	store_relaxed(&st->prefault_requested, false);
 	index_prefault(st);
 	used = (size_t)load_relaxed(&st->pages_made) << st->page_shift;
 	ahead = pages_prefault_size(st);
+	ready = page_pool_ready(st);
+	ahead = ahead > ready ? ahead - ready : 0;
 	reserve_touched(&st->arena, used);
 	if (reserve_grow(&st->arena, used + ahead + READ_MARGIN))
 		reserve_prefault(&st->arena, used, ahead);
@@ -114,6 +117,7 @@ store_maintenance(struct store *st)
 	seqno_note(st);
 	empty_stashes(st);
 	compressor_maintenance(st);
+	vacant_maintenance(st);
 	memory_prefault(st);
 	freed = lazyfree_some(st, FREED_SLICE);
 	if (freed)

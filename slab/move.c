@@ -69,27 +69,19 @@ tail_page(const struct store *st, const struct slab_class *c) REQUIRES(c->lock)
 	return ref == 0 || ref_class(st, ref) != c->id ? NONE : ref_page(st, ref);
 }
 
-uint32_t
-move_empty_page(const struct store *st, const struct slab_class *c)
-{
-	for (uint32_t page = c->roomy, i = 0; page != NONE && i < ROOMY_LOOKS; i++) {
-		if (st->pages[page].used == 0)
-			return page;
-		page = st->pages[page].next;
-	}
-	return NONE;
-}
-
 /* The page of C that is cheapest to give away: an empty one, else that of the item next in line or
  * one drawn at random; NONE = C has none. */
 static uint32_t
 page_choose(struct store *st, struct slab_class *c) REQUIRES(c->lock, st->mover.lock)
 {
-	uint32_t best = move_empty_page(st, c);
+	uint32_t best = NONE;
 	uint64_t least = UINT64_MAX;
 
-	if (best != NONE)
-		return best;
+	for (uint32_t page = c->roomy, i = 0; page != NONE && i < ROOMY_LOOKS; i++) {
+		if (st->pages[page].used == 0)
+			return page;
+		page = st->pages[page].next;
+	}
 	for (unsigned i = 0; i <= DRAWS && c->npages > 0; i++) {
 		uint32_t page = i == 0 && !mover_gave_up(st)
 		    ? tail_page(st, c)
@@ -111,7 +103,7 @@ move_start(struct store *st, uint32_t from, uint32_t to)
 	uint32_t page;
 
 	ASSERT(lock_is_held(&st->mover.lock) && st->mover.page == NONE);
-	if (st->mover.nleaving == LEAVING_MAX)
+	if (st->mover.nleaving >= LEAVING_MAX)
 		return false;
 	lock_take(&c->lock);
 	(void)stashes_empty_locked(st, c);
@@ -338,19 +330,27 @@ chunk_drain(struct store *st, struct slab_class *c, uint32_t ref, bool maintenan
 
 /* ---------------------------------------------------------------- a page */
 
-/* Takes the empty page out of its class. */
+void
+move_send(struct store *st, struct slab_class *c, uint32_t page, uint32_t to)
+{
+	struct mover *m = &st->mover;
+
+	ASSERT(m->nleaving < LEAVING_ROOM);
+	class_remove_page(st, c, page);
+	st->pages[page].state = PAGE_LEAVING;
+	(void)add_relaxed(&c->pool->leaving, 1);
+	m->leaving[m->nleaving++] = (struct leaving){page, to, ++m->left};
+}
+
+/* The page that was being emptied is empty. */
 static void
 move_leave(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 {
 	struct mover *m = &st->mover;
 
-	ASSERT(m->nleaving < LEAVING_MAX);
 	lock_take(&c->lock);
-	class_remove_page(st, c, m->page);
-	st->pages[m->page].state = PAGE_LEAVING;
+	move_send(st, c, m->page, m->to);
 	lock_release(&c->lock);
-	(void)add_relaxed(&c->pool->leaving, 1);
-	m->leaving[m->nleaving++] = (struct leaving){m->page, m->to, ++m->left};
 	store_relaxed(&m->page, NONE);
 	class_granted(&st->classes[m->to], st->classes[m->to].per_page);
 	if (!maintenance_wake(st))
@@ -400,7 +400,7 @@ move_arrivals(struct store *st, uint32_t to)
 	unsigned n = 0;
 	bool came = false;
 
-	ASSERT(lock_is_held(&st->mover.lock) && m->nleaving <= LEAVING_MAX);
+	ASSERT(lock_is_held(&st->mover.lock) && m->nleaving <= LEAVING_ROOM);
 	for (; n < m->nleaving && m->leaving[n].number <= gone; n++) {
 		page_arrive(st, m->leaving[n].page, m->leaving[n].to);
 		came |= m->leaving[n].to == to;

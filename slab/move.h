@@ -7,9 +7,6 @@
 #include "base/atomics.h"
 #include "slab/class.h"
 
-/* An empty page among the first of C's pages with room, or NONE. */
-uint32_t move_empty_page(const struct store *st, const struct slab_class *c) REQUIRES(c->lock);
-
 /* Begins to move a page of class FROM to class TO (0 = the pool, and the system if the store is
  * above its limit). False = FROM has no page to give, or LEAVING_MAX pages wait already. No move
  * may be under way. */
@@ -35,6 +32,11 @@ enum move_state {
  * readers; in a store without one this call waits for them. */
 enum move_state move_step(struct store *st, unsigned budget, bool maintenance)
     REQUIRES(st->mover.lock);
+
+/* Takes the empty PAGE, which is not listed as having room, out of C. It goes to class TO (0 = the
+ * pool) once its readers are gone. Fewer than LEAVING_ROOM pages may be waiting. */
+void move_send(struct store *st, struct slab_class *c, uint32_t page, uint32_t to)
+    REQUIRES(st->mover.lock, c->lock);
 
 /* Hands over the pages whose readers are gone; true = class TO got one of them. */
 bool move_arrivals(struct store *st, uint32_t to) REQUIRES(st->mover.lock);

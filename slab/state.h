@@ -19,7 +19,8 @@
 #define HASH_SECRET_SIZE 192u
 #define MISSED_KEYS      16384u
 #define JOIN_LOCKS       64u
-#define LEAVING_MAX      8u /* empty pages that wait for readers at a time */
+#define LEAVING_MAX      8u   /* no move begins while so many pages wait for readers */
+#define LEAVING_ROOM     128u /* so many may wait, with those that were vacant */
 #define THRIFTY_BELOW    (512u << 20)
 
 /* Bytes that are readable behind the last page: a reader without a lock may use a stale length. */
@@ -37,18 +38,19 @@ struct leaving {
  * anybody. */
 struct mover {
 	struct lock lock;
-	struct leaving leaving[LEAVING_MAX]; /* oldest first */
+	struct leaving leaving[LEAVING_ROOM]; /* oldest first */
 	unsigned nleaving;
-	uint64_t left;     /* the NUMBER given last */
-	uint64_t gone;     /* atomic: no reader uses the pages up to this NUMBER */
-	uint32_t page;     /* the page being emptied; NONE = no page */
-	uint32_t from, to; /* the classes that lose and get it; TO 0 = the system */
-	uint32_t cursor;   /* its chunk that comes next */
-	unsigned passes;   /* walks over the page so far */
-	unsigned waited;   /* of them, those that left a chunk to the maintenance thread */
-	bool waits;        /* the present walk has left one */
-	bool is_forced;    /* the move may evict shielded items */
-	uint32_t gave_up;  /* see mover_gave_up */
+	uint64_t left;       /* the NUMBER given last */
+	uint64_t gone;       /* atomic: no reader uses the pages up to this NUMBER */
+	uint32_t page;       /* the page being emptied; NONE = no page */
+	uint32_t from, to;   /* the classes that lose and get it; TO 0 = the system */
+	uint32_t cursor;     /* its chunk that comes next */
+	unsigned passes;     /* walks over the page so far */
+	unsigned waited;     /* of them, those that left a chunk to the maintenance thread */
+	bool waits;          /* the present walk has left one */
+	bool is_forced;      /* the move may evict shielded items */
+	uint32_t gave_up;    /* see mover_gave_up */
+	uint32_t takes_seen; /* the store's PAGE_TAKES when vacant.c last found no more */
 
 	/* The balancer's window; see balance.c. */
 	uint64_t window_requests; /* hits and sets until the window began */
@@ -211,6 +213,7 @@ struct store {
 	uint32_t pages_charged;  /* pages of the limit that the tables use; see budget.h */
 	uint32_t pages_held;     /* pages in classes, or on their way from one to another */
 	uint32_t pages_borrowed; /* by all pools; see write_reserve.h */
+	uint32_t page_takes;     /* counts the pages that classes took from the pool */
 	bool limit_kept;         /* memory is full: a class gets no new page */
 	unsigned npools;         /* atomic: in the table */
 	uint64_t installs;

@@ -1,4 +1,4 @@
-/* slab/structure_skip.h: speeds up a linear search through an open structure (tree/skip.c). */
+/* slab/structure_skip.h: speeds up searches through an open structure (tree/skip.c). */
 #ifndef SLAB_STRUCTURE_SKIP_H
 #define SLAB_STRUCTURE_SKIP_H
 
@@ -9,5 +9,9 @@
  * integer. The next entry need not have KEY either. */
 uint32_t structure_skip(
     struct structure *s, uint32_t rank, uint32_t most, bool is_backward, struct slice key);
+
+/* For a packed S whose keys are ascending integers: sets *RANK to the number of keys below N. False if
+ * S has no faster way than reading its keys. */
+bool structure_count_below(struct structure *s, int64_t n, uint32_t *rank);
 
 #endif
