@@ -98,13 +98,16 @@ leaf_is_sound(struct survey *v, struct node *n, uint32_t ref)
 	if (used > 0 && sizeof(uint16_t) + leaf_legend(v->store, n)->len > used)
 		return false;
 	for (uint32_t i = 0; i < n->count; i++) {
-		const uint32_t at = leaf_slots(n)[i], size = cell_size(v->store, leaf_cell(n, i));
+		const struct slice cell = leaf_bytes(v->store, n, i);
 
-		if (at < n->heap || at + size > end)
+		if (slot_is_integer(leaf_slots(n)[i]) && legend_size(n) == 0)
 			return false;
-		if (cell_is_excerpt(entry_at(leaf_cell(n, i))) && !excerpt_is_sound(v, ref, i))
+		if (cell.len > 0 &&
+		    (cell.ptr < (char *)n + n->heap || cell.ptr + cell.len > (char *)n + end))
 			return false;
-		used += size;
+		if (leaf_has_excerpt(n, i) && !excerpt_is_sound(v, ref, i))
+			return false;
+		used += (uint32_t)cell.len;
 	}
 	return used == n->used;
 }

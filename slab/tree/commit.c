@@ -18,10 +18,14 @@
 #include "slab/tree/due.h"
 #include "slab/tree/state.h"
 
-#define LIST_STEPS_LOG   2u     /* a growing list has 4 sizes for each doubling */
-#define DETOUR_STEPS_LOG 1u     /* and a detour has 2, */
-#define DETOUR_SIZE_MAX  16384u /* up to this many bytes */
-#define DETOUR_PART      128u   /* of a page, that items may use in the class of a detour */
+#define LIST_STEPS_LOG  2u     /* a growing list has 4 sizes for each doubling */
+#define DETOUR_SIZE_MAX 16384u /* see class_on_the_way */
+#define DETOUR_PART     128u   /* of a page, that items may use in the class of a detour */
+
+/* What a structure that shrinks may leave unused of its chunk: so many bytes, or such a part. */
+#define UNUSED_MIN       24u
+#define UNUSED_PART      12u
+#define LIST_UNUSED_PART 5u /* a list gets room for pushes */
 
 static inline uint32_t
 vlen_of(const struct structure *s)
@@ -125,34 +129,67 @@ round_coarsely(uint32_t n, unsigned steps_log)
 	return (n + mask) & ~mask;
 }
 
-/* The class for a structure that has outgrown its chunk, and will probably do so again. A list gets
- * room for more pushes. Any structure makes a *detour* around a class without pages, so that a few
- * growing keys do not leave a page in each class. Detours end when items stay in the larger class. */
-static inline uint32_t
-class_for_growth(const struct structure *s, uint32_t vlen)
+static inline bool
+allows_detours(const struct store *st)
 {
-	const struct store *st = s->store;
-	const bool is_list = s->type == STORE_LIST && s->form == FORM_PLAIN;
-	const uint32_t size = size_with(s, is_list ? round_coarsely(vlen, LIST_STEPS_LOG) : vlen);
+	return !load_relaxed(&st->limit_kept) && !store_has_pools(st);
+}
+
+/* Apart from so many KNOWN items. */
+static inline bool
+is_all_but_empty(const struct slab_class *c, uint32_t known)
+{
+	return load_relaxed(&c->used) <= c->per_page / DETOUR_PART + known;
+}
+
+/* Class 0 if no chunk is that large. SIZE is at most DETOUR_SIZE_MAX. */
+static inline const struct slab_class *
+detour_for(const struct store *st, uint32_t size)
+{
+	return &st->classes[class_for(st, round_coarsely(size, 0))];
+}
+
+/* The class for a structure of SIZE that will probably move again. It makes a *detour* around a class
+ * without pages, to the next power of two, so that a few keys do not leave a page in each class as
+ * they grow or shrink. Detours end when items stay in the larger class. */
+static inline uint32_t
+class_on_the_way(const struct store *st, uint32_t size)
+{
 	const uint32_t own = class_for(st, size < st->chunk_max ? size : st->chunk_max);
 	const struct slab_class *detour;
 
 	if (likely(load_relaxed(&st->classes[own].npages) > 0) || size > DETOUR_SIZE_MAX)
 		return own;
-	detour = &st->classes[class_for(st, round_coarsely(size, DETOUR_STEPS_LOG))];
-	return detour->id != 0 && load_relaxed(&detour->used) <= detour->per_page / DETOUR_PART
-	    ? detour->id
-	    : own;
+	detour = detour_for(st, size);
+	return detour->id != 0 && is_all_but_empty(detour, 0) ? detour->id : own;
 }
 
 /* Growing structures mostly pass through the classes that they open, and leave their pages all but
- * untouched. */
+ * untouched. A free page needs no prefaulting anyway. */
 static inline uint32_t
 expect_growth(struct store *st, uint32_t id)
 {
-	if (unlikely(load_relaxed(&st->classes[id].npages) == 0))
+	if (unlikely(load_relaxed(&st->classes[id].npages) == 0) &&
+	    load_relaxed(&st->pages_held) == load_relaxed(&st->pages_made))
 		prefault_forgo(st);
 	return id;
+}
+
+static inline bool
+gets_room(const struct structure *s)
+{
+	return s->type == STORE_LIST && s->form == FORM_PLAIN;
+}
+
+/* The class for S, which has the item IT or none. */
+static inline uint32_t
+class_of(const struct structure *s, const struct item *it, uint32_t vlen)
+{
+	if (it == NULL || vlen == VLEN_LARGE || vlen <= it->vlen || !allows_detours(s->store))
+		return quota_class_of_key(s->store, s->key, size_with(s, vlen));
+	if (gets_room(s))
+		vlen = round_coarsely(vlen, LIST_STEPS_LOG);
+	return expect_growth(s->store, class_on_the_way(s->store, size_with(s, vlen)));
 }
 
 /* spare_item_alloc without eviction, for a caller that holds the stripe. */
@@ -162,18 +199,12 @@ spare_item_take(struct structure *s)
 	struct store *st = s->store;
 	const struct item *it = s->found ? s->entry.view.item : NULL;
 	const uint32_t vlen = vlen_of(s);
-	uint32_t id;
 
 	if (s->spare_item != 0)
 		return item_fits(s, s->spare_item, vlen);
 	if (structure_has_nodes(s) && s->tail.len > 0)
 		return false;
-	if (it != NULL && vlen != VLEN_LARGE && vlen > it->vlen && !load_relaxed(&st->limit_kept) &&
-	    !store_has_pools(st))
-		id = expect_growth(st, class_for_growth(s, vlen));
-	else
-		id = quota_class_of_key(st, s->key, size_with(s, vlen));
-	return spare_item_init(s, chunk_take(st, &st->classes[id]), vlen);
+	return spare_item_init(s, chunk_take(st, &st->classes[class_of(s, it, vlen)]), vlen);
 }
 
 /* ---------------------------------------------------------------- writing the item */
@@ -286,12 +317,35 @@ delete_item(struct structure *s)
 	entry_delete(&s->entry, s->seqno);
 }
 
-/* A structure that has shrunk to half of its chunk moves, if that evicts nothing. */
+/* Whether S, which has shrunk, has got a spare item in a smaller class without evicting. It stays on
+ * a detour, to which its next growth would return. */
+static __attribute__((noinline)) bool
+finds_smaller_item(struct structure *s)
+{
+	struct store *st = s->store;
+	const struct slab_class *own = &st->classes[ref_class(st, s->entry.view.ref)];
+	const uint32_t size = size_of(s);
+	uint32_t id = quota_class_peek(st, own->slot, size);
+
+	if (allows_detours(st) && size <= DETOUR_SIZE_MAX) {
+		if (detour_for(st, size) == own && is_all_but_empty(own, 1))
+			return false;
+		if (detour_for(st, size)->id < own->id)
+			id = class_on_the_way(st, size);
+	}
+	if (id >= own->id)
+		return false;
+	if (s->spare_item != 0 || store_has_pools(st))
+		return spare_item_take(s);
+	return spare_item_init(s, chunk_take(st, &st->classes[id]), vlen_of(s));
+}
+
 static ALWAYS_INLINE bool
 stays_in_place(struct structure *s)
 {
 	const uint32_t ref = s->entry.view.ref, vlen = vlen_of(s);
 	const struct item *it = s->entry.view.item;
+	uint32_t chunk_size, unused;
 
 	if (!s->found)
 		return false;
@@ -299,11 +353,13 @@ stays_in_place(struct structure *s)
 		return true;
 	if (!item_fits(s, ref, vlen))
 		return false;
-	if (structure_has_nodes(s) || size_with(s, vlen) > chunk_size_of(s->store, ref) / 2)
+	if (structure_has_nodes(s) || vlen > it->vlen)
 		return true;
-	return quota_class_peek(s->store, ref_slot(s->store, ref), size_of(s)) >=
-	    ref_class(s->store, ref) ||
-	    !spare_item_take(s);
+	chunk_size = chunk_size_of(s->store, ref);
+	unused = chunk_size - size_with(s, vlen);
+	return unused < UNUSED_MIN ||
+	    unused * (gets_room(s) ? LIST_UNUSED_PART : UNUSED_PART) <= chunk_size ||
+	    !finds_smaller_item(s);
 }
 
 /* A removal needs no memory, so a dense tree that has shrunk may keep its item's aux. */

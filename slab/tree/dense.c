@@ -452,21 +452,36 @@ scan(struct dense *d, uint32_t block, uint32_t end, const struct coded *key)
 	return first + d->known;
 }
 
-/* The same in a set of integers, whose KEY has all INTEGER_SIZE bytes in its room. */
+/* The offset of the integer with BYTES from FROM to TO, which lie together, or else TO. */
+static uint32_t
+find_integer(const struct dense *d, uint32_t from, uint32_t to, const char *bytes)
+{
+	while (from < to) {
+		const char *const start = dense_bytes(d, from),
+				  *at = memchr(start, bytes[0], to - from);
+
+		if (at == NULL)
+			break;
+		from += (uint32_t)(at - start) / d->width * d->width;
+		if (memcmp(dense_bytes(d, from), bytes, d->width) == 0)
+			return from;
+		from += d->width;
+	}
+	return to;
+}
+
+/* scan for integers of one width. KEY has all INTEGER_SIZE bytes in its room. */
 static uint32_t
 scan_integers(const struct dense *d, const struct coded *key)
 {
-	uint32_t offset = 0;
+	const uint32_t ends[] = {d->low, d->high, d->len};
 
 	if (!(key->head & CELL_INTEGER) || key->bytes.len > d->width)
 		return d->cells;
-	for (; offset < d->len; offset += d->width) {
-		const char *at = dense_bytes(d, offset);
-
-		if (*at == key->room[0] && memcmp(at, key->room, d->width) == 0)
-			break;
-	}
-	return offset / d->width;
+	for (uint32_t i = 0, offset = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
+		if ((offset = find_integer(d, offset, ends[i], key->room)) < ends[i])
+			return offset / d->width;
+	return d->cells;
 }
 
 bool

@@ -11,7 +11,7 @@
  * Any other entry among them has a cell of its own behind the direct ones.
  *
  * The cells of a tree are divided into *blocks*, each with a *mark* that says where it begins. In a
- * set of integers, the cells are only the integers, with one WIDTH, and need no marks.
+ * set or a packed list of integers, the cells are only the integers, with one WIDTH, and need no marks.
  *
  * The item does not change before dense_store. Edits go to the *window*, a private copy of the
  * range of cells that they have touched. So a small edit copies little, and needs no undo log.

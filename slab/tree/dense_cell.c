@@ -20,7 +20,7 @@ integer_load(struct slice bytes)
 	return (int64_t)n;
 }
 
-static struct slice
+struct slice
 integer_format(struct slice bytes, char digits[DIGITS_MAX])
 {
 	const int64_t n = integer_load(bytes);

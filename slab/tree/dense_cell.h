@@ -128,6 +128,7 @@ integer_store(char *to, int64_t n)
 }
 
 int64_t integer_load(struct slice bytes);
+struct slice integer_format(struct slice bytes, char digits[DIGITS_MAX]);
 
 /* ---------------------------------------------------------------- encoding */
 

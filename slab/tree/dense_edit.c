@@ -3,7 +3,7 @@
 
 #include "slab/tree/dense.h"
 
-#define INTEGERS_MAX  512u /* in a set whose cells have one width */
+#define INTEGERS_MAX  512u /* in a structure whose cells have one width */
 #define MESSAGE_FIRST 8u /* the key of a stream's message begins with this byte, or a higher one */
 
 /* A block with more bytes is split even if it has few cells, since its mark then costs little. */
@@ -12,17 +12,17 @@
 
 /* Beyond these limits, nodes take little more memory than Redis' forms do, and are faster. */
 static const struct limits {
-	uint32_t direct; /* entries */
-	uint32_t entry;  /* bytes of a key and its value */
+	uint32_t direct;     /* entries */
+	uint32_t key, value; /* bytes */
 	uint32_t bytes;
 	uint32_t block; /* cells */
 } limits[STORE_TYPES] = {
-    [STORE_HASH] = {512, 160, 56 << 10, 16},
-    [STORE_SET_TYPE] = {256, 160, 16 << 10, 24},
-    [STORE_ZSET] = {128, 160, 16 << 10, 24},
-    [STORE_LIST] = {4096, 24, 16 << 10, 64},
-    [STORE_STREAM] = {1024, SHORT_MAX, 16 << 10, 24},
-    [STORE_EXPIRING_HASH] = {0, 0, 0, 24},
+    [STORE_HASH] = {512, HASH_PREFIX + 64, 64, 56 << 10, 16},
+    [STORE_SET_TYPE] = {128, HASH_PREFIX + 64, 64, 16 << 10, 24},
+    [STORE_ZSET] = {128, HASH_PREFIX + 64, 64, 16 << 10, 16},
+    [STORE_LIST] = {4096, 24, 24, 16 << 10, 64},
+    [STORE_STREAM] = {1024, SHORT_MAX, SHORT_MAX, 16 << 10, 24},
+    [STORE_EXPIRING_HASH] = {0, 0, 0, 0, 24},
 };
 
 uint32_t
@@ -98,11 +98,14 @@ shift_marks(struct dense *d, uint32_t block, uint32_t cells, uint32_t bytes)
 	}
 }
 
+/* A list is not searched by key. */
 static void
 note_word(struct dense *d, uint32_t block)
 {
 	struct split_key key;
 
+	if (d->type == STORE_LIST)
+		return;
 	cell_key(cell_at(dense_bytes(d, d->marks[block].offset)), &key);
 	d->marks[block].word =
 	    (uint32_t)(sought_of(slice_of(key.prefix, key.prefix_len), key.rest).word >> 32);
@@ -131,21 +134,24 @@ is_long(const struct dense *d, struct dense_mark from, struct dense_mark to, uin
 	    (cells > BLOCK_CELLS && times * (uint32_t)(to.offset - from.offset) > BLOCK_BYTES);
 }
 
-/* Removes the marks of empty blocks, and those between two that would make half a block. */
+/* Removes the marks from FIRST to LAST that begin or end an empty block, or lie between two blocks that
+ * would make half a block. */
 static void
-join_blocks(struct dense *d)
+join_blocks(struct dense *d, uint32_t first, uint32_t last)
 {
-	uint32_t kept = 1;
+	uint32_t kept = first > 0 ? first : 1, i = kept;
 
-	for (uint32_t i = 1; i < d->block_count; i++) {
+	for (; i <= last && i < d->block_count; i++) {
 		const struct dense_mark before = d->marks[kept - 1], after = d->marks[i + 1];
 
 		if (before.cell < d->marks[i].cell && d->marks[i].cell < after.cell &&
 		    is_long(d, before, after, 2))
 			d->marks[kept++] = d->marks[i];
 	}
-	d->marks[kept] = d->marks[d->block_count];
-	d->block_count = kept;
+	if (kept == i)
+		return;
+	memmove(d->marks + kept, d->marks + i, (d->block_count + 1 - i) * sizeof(d->marks[0]));
+	d->block_count -= i - kept;
 	d->block = d->known = d->offsets[0] = 0;
 }
 
@@ -219,7 +225,8 @@ static void
 remove_cells(struct dense *d, uint32_t cell, uint32_t n)
 {
 	const uint32_t to = dense_offset(d, cell + n), from = dense_offset(d, cell);
-	uint32_t block = d->block;
+	const uint32_t first = d->block;
+	uint32_t block = first;
 
 	(void)splice(d, from, to, 0);
 	for (; d->marks[block + 1].cell < cell + n; block++)
@@ -229,10 +236,11 @@ remove_cells(struct dense *d, uint32_t cell, uint32_t n)
 	renumber(d, cell, 0 - n);
 	if (d->cells == 0)
 		d->width = 0;
-	join_blocks(d);
-	(void)dense_offset(d, cell);
-	if (d->block > 0 && d->marks[d->block].cell == cell)
-		note_word(d, d->block);
+	join_blocks(d, first, block + 1);
+	for (block = first > 0 ? first : 1; block < d->block_count && d->marks[block].cell <= cell;
+	     block++)
+		if (d->marks[block].cell == cell)
+			note_word(d, block);
 }
 
 static void
@@ -258,20 +266,21 @@ code_entry(struct dense *d, struct entry e, struct coded *key, struct coded *val
 		code_value_of(d, value, bytes);
 }
 
-/* Whether D may grow by a cell for BYTES of key and value, with a mark, a link and field names. */
+/* Whether D may grow by a cell for such a key and value, with a mark, a link and field names. */
 static bool
-has_room(struct dense *d, size_t bytes)
+has_room(struct dense *d, size_t key_len, size_t value_len)
 {
+	const struct limits *l = &limits[d->type];
 	size_t size;
 
 	dense_measure(d);
-	size = d->size + ENTRY_HEAD_MAX + bytes + sizeof(struct dense_mark);
+	size = d->size + ENTRY_HEAD_MAX + key_len + value_len + sizeof(struct dense_mark);
 	return !d->is_tree ||
-	    (bytes <= limits[d->type].entry && size <= limits[d->type].bytes && size <= d->most &&
-		d->block_count + 1 < DENSE_BLOCKS_MAX);
+	    (key_len <= l->key && value_len <= l->value && key_len + value_len <= SHORT_MAX &&
+		size <= l->bytes && size <= d->most && d->block_count + 1 < DENSE_BLOCKS_MAX);
 }
 
-/* ---------------------------------------------------------------- sets of integers */
+/* ---------------------------------------------------------------- integers of one width */
 
 /* Gives each integer WIDTH bytes, or a cell with a head if that is 0. */
 static void
@@ -302,10 +311,19 @@ change_width(struct dense *d, uint32_t width)
 	d->plain_len = plain_len;
 }
 
+/* One width lets a packed list reach its last element at once. It must not cost much memory. */
+static bool
+suits_list(const struct dense *d, size_t size)
+{
+	return d->type == STORE_LIST && !d->is_tree &&
+	    (d->cells == 0 || (size + 1 >= d->width && size <= d->width + 1));
+}
+
 static bool
 keeps_width(const struct dense *d, const struct coded *key)
 {
-	return d->type == STORE_SET_TYPE && (d->width != 0 || d->cells == 0) &&
+	return (d->width != 0 || d->cells == 0) &&
+	    (d->type == STORE_SET_TYPE || suits_list(d, key->bytes.len)) &&
 	    d->cells < INTEGERS_MAX &&
 	    key->head % (1u << CELL_KEY_SHIFT) == (CELL_INTEGER | (d->is_tree ? CELL_HASHED : 0));
 }
@@ -467,7 +485,7 @@ dense_insert(struct dense *d, uint32_t rank, struct entry e)
 	}
 	d->plain_len +=
 	    (uint32_t)(entry_put_head(head, e.key_len, e.value_len) - head) + entry_len(e);
-	return has_room(d, entry_len(e)) && insert_cell(d, rank, e);
+	return has_room(d, e.key_len, e.value_len) && insert_cell(d, rank, e);
 }
 
 /* VALUE is empty if its head is 0. */
@@ -500,7 +518,7 @@ dense_set_value(struct dense *d, uint32_t rank, struct slice value)
 	uint32_t before;
 	struct coded coded;
 
-	if (!has_room(d, value.len))
+	if (!has_room(d, 0, value.len))
 		return false;
 	if (d->width != 0)
 		change_width(d, 0);

@@ -25,40 +25,40 @@ spend_on(struct structure *s, struct slice decoded)
 	return decoded;
 }
 
-/* Not if is_dense_at. */
-static ALWAYS_INLINE struct entry
-entry_of(struct structure *s, uint32_t rank)
+/* Not if is_dense_at. False if the entry must be decoded; it is then number *I of the finger's leaf. */
+static ALWAYS_INLINE bool
+entry_of(struct structure *s, uint32_t rank, struct entry *e, uint32_t *i)
 {
 	static const char zeros[2 * ENTRY_ALLOWANCE];
+	struct tree *t = &s->state->tree;
 
 	if (unlikely(rank >= s->count)) {
 		/* Imported entries need not have the layout that their type expects. */
 		if (!structure_has_failed(s))
 			s->failure = STRUCTURE_INVALID;
-		return (struct entry){zeros, ENTRY_ALLOWANCE, ENTRY_ALLOWANCE};
+		*e = (struct entry){zeros, ENTRY_ALLOWANCE, ENTRY_ALLOWANCE};
+	} else if (!s->is_tree) {
+		*e = packed_entry(&s->state->packed, rank);
+	} else {
+		*i = tree_seek(t, rank);
+		if (tree_must_decode(t))
+			return false;
+		*e = entry_at(leaf_cell(t->leaf, *i));
 	}
-	return s->is_tree ? tree_entry(&s->state->tree, rank)
-			  : packed_entry(&s->state->packed, rank);
-}
-
-/* After entry_of. */
-static ALWAYS_INLINE bool
-must_decode(const struct structure *s, uint32_t rank)
-{
-	return s->is_tree && rank < s->count && tree_must_decode(&s->state->tree);
+	return true;
 }
 
 struct slice
 structure_key(struct structure *s, uint32_t rank)
 {
 	struct entry e;
+	uint32_t i;
 
 	if (is_dense_at(s, rank))
 		return spend_on(s, dense_key(&s->state->dense, rank));
-	e = entry_of(s, rank);
+	if (!entry_of(s, rank, &e, &i))
+		return tree_decode_key(&s->state->tree, i);
 	structure_spend(s, EFFORT_ENTRY + e.key_len / EFFORT_BYTES);
-	if (must_decode(s, rank))
-		return tree_decode_key(&s->state->tree, e);
 	return slice_of(e.body, e.key_len);
 }
 
@@ -66,13 +66,13 @@ struct slice
 structure_value(struct structure *s, uint32_t rank)
 {
 	struct entry e;
+	uint32_t i;
 
 	if (is_dense_at(s, rank))
 		return spend_on(s, dense_value(&s->state->dense, rank));
-	e = entry_of(s, rank);
+	if (!entry_of(s, rank, &e, &i))
+		return tree_decode_value(&s->state->tree, i);
 	structure_spend(s, EFFORT_ENTRY + e.value_len / EFFORT_BYTES);
-	if (must_decode(s, rank))
-		return tree_decode_value(&s->state->tree, e);
 	return slice_of(e.body + e.key_len, e.value_len);
 }
 
@@ -81,11 +81,11 @@ static ALWAYS_INLINE struct entry
 lengths_of(struct structure *s, uint32_t rank)
 {
 	struct entry e;
+	uint32_t i;
 
 	if (is_dense_at(s, rank))
 		return dense_lengths(&s->state->dense, rank);
-	e = entry_of(s, rank);
-	return must_decode(s, rank) ? tree_decode_lengths(&s->state->tree, e) : e;
+	return entry_of(s, rank, &e, &i) ? e : tree_decode_lengths(&s->state->tree, i);
 }
 
 size_t
@@ -136,12 +136,6 @@ structure_look_ahead(const struct structure *s, const uint64_t *words, unsigned 
 	ASSERT(s->is_tree && n <= STRUCTURE_AHEAD_MAX);
 	if (structure_has_nodes(s))
 		tree_look_ahead(&s->state->tree, words, n);
-}
-
-uint32_t
-structure_follower(const struct structure *s, uint32_t rank)
-{
-	return s->form == FORM_DENSE ? dense_follower(&s->state->dense, rank) : 0;
 }
 
 bool

@@ -280,7 +280,7 @@ tree_fetch_ranks(struct tree *t, const uint32_t *ranks, unsigned n)
 		    t->store, inner_refs(parent)[row + (row + 1 < parent->count)], NODE_HEADER);
 	}
 	for (unsigned i = 0; i < n; i++)
-		__builtin_prefetch(leaf_cell(leaves[i], places[i]));
+		__builtin_prefetch((char *)leaves[i] + leaf_slots(leaves[i])[places[i]] % SLOT_TAG);
 }
 
 bool

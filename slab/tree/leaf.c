@@ -4,12 +4,12 @@
  * undo, so whatever widens the gap saves those bytes.
  *
  * The leaves of a small tree are only as large as their cells need. A full-sized leaf gives cells to a
- * sibling before it splits, and a thin leaf gives all its cells to its siblings.
+ * sibling before it splits. A thin leaf gives all its cells to its siblings, or else becomes smaller.
  */
 #include "slab/tree/legend.h"
 
 #define SIZE_STEP  256u /* between the sizes of leaves */
-#define SLACK_PART 64u  /* of a tree's bytes may be free in each leaf */
+#define SLACK_PART 256u /* of a tree's bytes may be free in each leaf */
 #define SHARE_PART 16u  /* a sibling takes cells if this part of it is free */
 #define SHARES_MAX 2u   /* for one insert; the new cell may belong into the sibling */
 #define MERGE_PART 16u  /* this part stays free in a merge */
@@ -33,6 +33,12 @@ leaf_load(const struct node *n)
 	return n->used + n->count * SLOT_BYTES;
 }
 
+static ALWAYS_INLINE uint32_t
+entry_load(const struct store *st, struct node *n, uint32_t i)
+{
+	return (uint32_t)leaf_bytes(st, n, i).len + SLOT_BYTES;
+}
+
 static uint32_t
 leaf_free(const struct store *st, const struct node *n)
 {
@@ -45,16 +51,21 @@ has_short_cells(const struct node *n)
 	return n->used < n->count * CELL_SHORT;
 }
 
-/* The size of a leaf of T that has LOAD. */
 static uint32_t
-size_for(const struct tree *t, uint32_t load)
+size_with(const struct tree *t, uint64_t room)
 {
-	const uint64_t least =
-	    NODE_HEADER + load + SHORTFALL_UNIT + tree_bytes(&t->head) / SLACK_PART;
+	const uint64_t least = NODE_HEADER + room + SHORTFALL_UNIT;
 	const uint32_t size =
 	    node_size_for(t->store, (least + SIZE_STEP - 1) / SIZE_STEP * SIZE_STEP);
 
 	return size - (size - t->store->node_size) % SHORTFALL_UNIT;
+}
+
+/* The size of a leaf of T that has LOAD, and may grow. */
+static uint32_t
+size_for(const struct tree *t, uint32_t load)
+{
+	return size_with(t, load + tree_bytes(&t->head) / SLACK_PART);
 }
 
 static void
@@ -104,11 +115,11 @@ widen_gap(struct tree *t, struct node *n, uint32_t size)
 		return;
 	undo_save(t, n->data, leaf_room(t->store, n));
 	for (uint32_t i = 0; i < n->count; i++) {
-		const uint32_t len = cell_size(t->store, leaf_cell(n, i));
+		const struct slice cell = leaf_bytes(t->store, n, i);
 
-		heap -= len;
-		bytes_copy(copy + heap, leaf_cell(n, i), len);
-		store_relaxed(&leaf_slots(n)[i], (uint16_t)heap);
+		heap -= (uint32_t)cell.len;
+		bytes_copy(copy + heap, cell.ptr, cell.len);
+		store_relaxed(&leaf_slots(n)[i], slot_moved(leaf_slots(n)[i], heap));
 	}
 	chunk_write((char *)n + heap, copy + heap, n->used - legend_size(n));
 	NODE_SET(t, n->heap, heap);
@@ -138,14 +149,14 @@ move_cells(
 	undo_save(t, slots, (size_t)(to->count - at) * SLOT_BYTES);
 	node_write(t, slots + n, slots, (size_t)(to->count - at) * SLOT_BYTES);
 	for (uint32_t i = 0; i < n; i++) {
-		const uint32_t len = cell_size(st, leaf_cell(from, first + i));
+		const struct slice cell = leaf_bytes(st, from, first + i);
 		const uint32_t blob =
 		    leaf_spills(from) ? link_load(node_link(st, from, first + i)) : 0;
 		uint32_t *holder;
 
-		heap -= len;
-		chunk_write((char *)to + heap, leaf_cell(from, first + i), len);
-		store_relaxed(&slots[i], (uint16_t)heap);
+		heap -= (uint32_t)cell.len;
+		chunk_write((char *)to + heap, cell.ptr, cell.len);
+		store_relaxed(&slots[i], slot_moved(leaf_slots(from)[first + i], heap));
 		if (blob == 0)
 			continue;
 		holder = node_holder(node_at(st, blob), ref_of(st, from));
@@ -173,7 +184,7 @@ span_within(const struct store *st, struct node *n, enum side side, uint32_t loa
 
 	for (; span.count < n->count; span.count++) {
 		const uint32_t i = side == FRONT ? span.count : n->count - 1u - span.count;
-		const uint32_t next = span.load + cell_size(st, leaf_cell(n, i)) + SLOT_BYTES;
+		const uint32_t next = span.load + entry_load(st, n, i);
 
 		if (next > load)
 			break;
@@ -247,11 +258,10 @@ enlarge(struct tree *t, uint32_t load)
 	return to != NULL;
 }
 
-/* Makes the finger's leaf smaller if that frees much and evicts nothing. It keeps room for MORE. */
+/* Makes the finger's leaf as small as SIZE if that frees much and evicts nothing. */
 static void
-trim(struct tree *t, uint32_t more)
+trim(struct tree *t, uint32_t size)
 {
-	const uint32_t size = size_for(t, leaf_load(t->leaf) + more);
 	struct node *to;
 
 	if (size + SIZE_STEP * 3 / 2 <= leaf_size(t->store, t->leaf) &&
@@ -274,7 +284,7 @@ split(struct tree *t, uint32_t at, uint32_t more)
 		return false;
 	for (uint32_t i = at, load = more + legend_size(left);
 	     size < t->store->node_size && i < left->count; i++) {
-		load += cell_size(t->store, leaf_cell(left, i)) + SLOT_BYTES;
+		load += entry_load(t->store, left, i);
 		size = size_for(t, load);
 	}
 	if ((right = node_take(t, inner_split_cost(t), NODE_LEAF, size)) == NULL)
@@ -288,7 +298,7 @@ split(struct tree *t, uint32_t at, uint32_t more)
 		return true;
 	}
 	inner_point(t, left, base);
-	trim(t, more);
+	trim(t, size_for(t, leaf_load(left) + more));
 	return true;
 }
 
@@ -312,16 +322,22 @@ share(struct tree *t, uint32_t more)
 	return true;
 }
 
+static bool
+are_latest(const struct store *st, struct node *n, uint32_t last, uint32_t before)
+{
+	const struct slice cell = leaf_bytes(st, n, last);
+
+	return cell.ptr == (char *)n + n->heap &&
+	    leaf_bytes(st, n, before).ptr == cell.ptr + cell.len;
+}
+
 /* Whether the two latest cells of N lie just before AT, or just after it. More are likely to follow,
  * and a split in the middle would leave half-empty leaves behind. */
 static bool
 is_in_sequence(const struct store *st, struct node *n, uint32_t at)
 {
-	const uint32_t second = n->heap + cell_size(st, (char *)n + n->heap);
-	const uint16_t *slots = leaf_slots(n);
-
-	return (at >= 2 && slots[at - 1] == n->heap && slots[at - 2] == second) ||
-	    (at + 1 < n->count && slots[at] == n->heap && slots[at + 1] == second);
+	return (at >= 2 && are_latest(st, n, at - 1, at - 2)) ||
+	    (at + 1 < n->count && are_latest(st, n, at, at + 1));
 }
 
 /* Puts the finger on the leaf for RANK, and returns whether that has room for MORE. */
@@ -389,8 +405,9 @@ find_room(struct tree *t, uint32_t rank, uint32_t more)
 	return seek_room(t, rank, more) ? undo_prepare(t, 0) : make_room(t, rank, more);
 }
 
+/* TAG is the slot without the offset. */
 static void
-put_cell(struct tree *t, uint32_t rank, const char *cell, uint32_t size)
+put_cell(struct tree *t, uint32_t rank, const char *cell, uint32_t size, uint32_t tag)
 {
 	struct node *n = t->leaf;
 	const uint32_t at = rank - t->base;
@@ -402,7 +419,7 @@ put_cell(struct tree *t, uint32_t rank, const char *cell, uint32_t size)
 	chunk_write((char *)n + heap, cell, size);
 	slot = leaf_slots(n) + at;
 	node_write(t, slot + 1, slot, (size_t)(n->count - at) * SLOT_BYTES);
-	NODE_SET(t, *slot, heap);
+	NODE_SET(t, *slot, size > 0 ? tag + heap : tag);
 	set_sizes(t, n, n->count + 1u, heap, n->used + size);
 	inner_recount(t, at, 1);
 }
@@ -419,7 +436,7 @@ insert_large(struct tree *t, uint32_t rank, struct entry e)
 		blob_release(t, entry_at(cell), 0);
 		return;
 	}
-	put_cell(t, rank, cell, cell_size(t->store, cell));
+	put_cell(t, rank, cell, cell_size(t->store, cell), 0);
 	blob_adopt(t, blob, ref_of(t->store, t->leaf));
 	note_excerpt(t, t->leaf);
 }
@@ -438,21 +455,25 @@ insert_coded(struct tree *t, uint32_t rank, const char *encoded, uint32_t size)
 	struct coding c;
 
 	legend_choose(t, entry_at(encoded), &c);
-	if (c.legend_size > 0 && t->head.root != 0 &&
-	    seek_room(t, rank, cell_size(st, c.cell) + SLOT_BYTES) && suits_leaf(t, &c)) {
+	if (c.legend_size > 0 && t->head.root != 0 && seek_room(t, rank, c.size + SLOT_BYTES) &&
+	    suits_leaf(t, &c)) {
 		if (undo_prepare(t, 0))
-			put_cell(t, rank, c.cell, cell_size(st, c.cell));
+			put_cell(t, rank, c.cell, c.size, c.slot);
 		return;
 	}
 	if (!find_room(t, rank, size + ESCAPE_GROWTH + SLOT_BYTES + c.legend_size))
 		return;
 	if (t->leaf->count == 0)
 		set_legend(t, t->leaf, &c.names, c.legend_size);
+	if (suits_leaf(t, &c)) {
+		put_cell(t, rank, c.cell, c.size, c.slot);
+		return;
+	}
 	if (legend_size(t->leaf) > 0) {
-		encoded = suits_leaf(t, &c) ? c.cell : legend_escape(t, encoded, c.cell);
+		encoded = legend_escape(t, encoded, c.cell);
 		size = cell_size(st, encoded);
 	}
-	put_cell(t, rank, encoded, size);
+	put_cell(t, rank, encoded, size, 0);
 }
 
 void
@@ -466,16 +487,19 @@ tree_insert(struct tree *t, uint32_t rank, const char *encoded)
 	else if (t->owner->type == STORE_LIST || t->owner->type == STORE_STREAM)
 		insert_coded(t, rank, encoded, size);
 	else if (find_room(t, rank, size + SLOT_BYTES))
-		put_cell(t, rank, encoded, size);
+		put_cell(t, rank, encoded, size, 0);
 }
 
 bool
 tree_overwrite(struct tree *t, uint32_t rank, struct slice value)
 {
 	const uint32_t at = tree_seek(t, rank);
-	char *cell = leaf_cell(t->leaf, at);
-	const struct entry e = entry_at(cell);
+	struct entry e;
+	char *cell;
 
+	if (slot_is_integer(leaf_slots(t->leaf)[at]))
+		return false;
+	e = entry_at(cell = leaf_cell(t->leaf, at));
 	if (cell_is_excerpt(e))
 		return blob_overwrite(t, e, value);
 	if (e.value_len != value.len || legend_size(t->leaf) > 0)
@@ -518,10 +542,47 @@ dissolve(struct tree *t)
 	return true;
 }
 
+/* Replaces the finger's leaf and its smaller sibling with one leaf, if they fit and that evicts nothing.
+ * Leaves that were trimmed have no room for each other. */
+static bool
+combine(struct tree *t)
+{
+	const struct family f = family_of(t);
+	const enum side side = f.siblings[FRONT] == NULL ||
+		(f.siblings[BACK] != NULL &&
+		    leaf_load(f.siblings[BACK]) < leaf_load(f.siblings[FRONT]))
+	    ? BACK
+	    : FRONT;
+	const enum side toward = side == FRONT ? BACK : FRONT;
+	struct family other = {.parent = f.parent,
+	    .leaf = f.siblings[side],
+	    .row = side == FRONT ? f.row - 1 : f.row + 1};
+	struct span span;
+	uint32_t load;
+
+	if (other.leaf == NULL)
+		return false;
+	span = (struct span){other.leaf->count, leaf_load(other.leaf) - legend_size(other.leaf)};
+	load = leaf_load(f.leaf) + span.load;
+	if (load > full_room(t->store) - full_room(t->store) / MERGE_PART ||
+	    (other.siblings[toward] = node_try(t, NODE_LEAF, size_with(t, load))) == NULL)
+		return false;
+	move_leaf(t, other.siblings[toward]);
+	give(t, &other, toward, span);
+	inner_detach(t, other.leaf);
+	return true;
+}
+
 static bool
 is_thin(const struct store *st, const struct node *n)
 {
-	return leaf_load(n) < full_room(st) * (has_short_cells(n) ? 7 : 10) / 16;
+	return leaf_load(n) < full_room(st) * (has_short_cells(n) ? 7 : 11) / 16;
+}
+
+static bool
+is_at_an_end(const struct tree *t)
+{
+	return t->base == 0 || t->base + t->leaf->count == t->head.count;
 }
 
 static void
@@ -532,8 +593,8 @@ remove_cells(struct tree *t, uint32_t first, uint32_t count)
 	uint32_t size = 0;
 
 	for (uint32_t i = first; i < first + count; i++) {
-		size += cell_size(st, leaf_cell(n, i));
-		if (leaf_spills(n) && cell_is_excerpt(entry_at(leaf_cell(n, i))))
+		size += (uint32_t)leaf_bytes(st, n, i).len;
+		if (leaf_spills(n) && leaf_has_excerpt(n, i))
 			blob_release(t, entry_at(leaf_cell(n, i)), ref_of(st, n));
 	}
 	cut_slots(t, n, first, count, size);
@@ -542,8 +603,9 @@ remove_cells(struct tree *t, uint32_t first, uint32_t count)
 		return;
 	if (n->count == 0) {
 		inner_detach(t, n);
-	} else if (t->head.depth == 0 || !dissolve(t)) {
-		trim(t, 0);
+	} else if (t->head.depth == 0 || (!dissolve(t) && !combine(t))) {
+		/* The first and the last leaf of a queue are about to be empty. */
+		trim(t, is_at_an_end(t) ? size_for(t, leaf_load(n)) : size_with(t, leaf_load(n)));
 		return;
 	}
 	inner_trim(t);

@@ -4,25 +4,16 @@
 #define MESSAGE_KEY_MIN 8           /* the first byte of a stream's other keys is lower */
 #define PLAIN_MARK      VALUE_WORDS /* no coded message begins with this byte */
 
-static void
-put_cell(char *to, struct slice key, size_t marks, struct slice value)
+/* Returns its size. */
+static uint32_t
+put_cell(char *cell, struct slice key, size_t marks, struct slice value)
 {
-	to = entry_put_head(to, (uint32_t)key.len, (uint32_t)(marks + value.len));
+	char *to = entry_put_head(cell, (uint32_t)key.len, (uint32_t)(marks + value.len));
+
 	bytes_copy(to, key.ptr, key.len);
 	memset(to + key.len, PLAIN_MARK, marks);
 	bytes_copy(to + key.len + marks, value.ptr, value.len);
-}
-
-static bool
-is_integer(struct entry cell)
-{
-	return cell.value_len == 0 && cell.key_len - 1 < INTEGER_SIZE;
-}
-
-static bool
-is_wrapped(struct entry cell)
-{
-	return cell.key_len == 0 && cell.value_len > 0;
+	return (uint32_t)((size_t)(to - cell) + key.len + marks + value.len);
 }
 
 /* ---------------------------------------------------------------- coding */
@@ -34,7 +25,13 @@ choose_integer(struct entry e, struct coding *c)
 
 	if (e.value_len > 0 || !integer_parse(slice_of(e.body, e.key_len), &n))
 		return false;
-	integer_store(entry_put_head(c->cell, integer_size(n), 0), n);
+	if (n >= SLOT_INTEGER_MIN && n < SLOT_INTEGER_MIN + (int64_t)SLOT_IMMEDIATE) {
+		c->slot = SLOT_IMMEDIATE + (uint32_t)(n - SLOT_INTEGER_MIN);
+		return true;
+	}
+	integer_store(c->cell, n);
+	c->size = integer_size(n);
+	c->slot = (c->size - 1) * SLOT_TAG;
 	return true;
 }
 
@@ -49,14 +46,14 @@ choose_names(struct entry e, struct coding *c)
 	if (c->names.len == 0 || sizeof(c->names.len) + c->names.len > LEGEND_MAX)
 		return false;
 	c->names.bytes[c->names.len] = 0;
-	put_cell(c->cell, slice_of(e.body, e.key_len), 0, value.bytes);
+	c->size = put_cell(c->cell, slice_of(e.body, e.key_len), 0, value.bytes);
 	return true;
 }
 
 void
 legend_choose(const struct tree *t, struct entry e, struct coding *c)
 {
-	c->legend_size = c->names.len = 0;
+	c->legend_size = c->slot = c->size = c->names.len = 0;
 	if (t->owner->type == STORE_LIST ? choose_integer(e, c) : choose_names(e, c))
 		c->legend_size = (uint32_t)sizeof(c->names.len) + (c->names.len + 1u) / 2 * 2;
 }
@@ -65,65 +62,55 @@ const char *
 legend_escape(const struct tree *t, const char *encoded, char room[CODED_MAX])
 {
 	const struct entry e = entry_at(encoded);
-	const bool has_names = leaf_legend(t->store, t->leaf)->len > 0;
 
-	if (has_names && e.value_len > 0)
-		put_cell(room, slice_of(e.body, e.key_len), 1,
-		    slice_of(e.body + e.key_len, e.value_len));
-	else if (!has_names && (is_integer(e) || is_wrapped(e)))
-		put_cell(room, SLICE_LITERAL(""), 0,
-		    slice_of(encoded, (size_t)(e.body - encoded) + entry_len(e)));
-	else
+	if (leaf_legend(t->store, t->leaf)->len == 0 || e.value_len == 0)
 		return encoded;
+	(void)put_cell(
+	    room, slice_of(e.body, e.key_len), 1, slice_of(e.body + e.key_len, e.value_len));
 	return room;
 }
 
 /* ---------------------------------------------------------------- decoding */
 
-static bool
-has_integers(const struct tree *t)
+/* The bytes of the integer I of N, as code_key has them. They may lie in ROOM. */
+static inline struct slice
+integer_bytes(const struct store *st, struct node *n, uint32_t i, char room[INTEGER_SIZE])
 {
-	return legend_size(t->leaf) > 0 && leaf_legend(t->store, t->leaf)->len == 0;
+	const int64_t small = (int64_t)leaf_slots(n)[i] - SLOT_IMMEDIATE + SLOT_INTEGER_MIN;
+
+	if (leaf_slots(n)[i] < SLOT_IMMEDIATE)
+		return leaf_bytes(st, n, i);
+	integer_store(room, small);
+	return slice_of(room, integer_size(small));
 }
 
-struct slice
-tree_decode_key(struct tree *t, struct entry cell)
+static inline struct slice
+decode_key(struct tree *t, uint32_t i)
 {
-	if (cell_is_excerpt(cell))
-		return blob_key(t, cell);
-	if (has_integers(t) && is_integer(cell))
-		return cell_member((struct dense_cell){.key = cell.body,
-				       .key_head = cell.key_len << CELL_KEY_SHIFT | CELL_INTEGER},
-		    t->digits);
-	if (has_integers(t) && is_wrapped(cell))
-		cell = entry_at(cell.body);
-	return slice_of(cell.body, cell.key_len);
+	char room[INTEGER_SIZE];
+	struct entry cell;
+
+	if (slot_is_integer(leaf_slots(t->leaf)[i]))
+		return integer_format(integer_bytes(t->store, t->leaf, i, room), t->digits);
+	cell = entry_at(leaf_cell(t->leaf, i));
+	return cell_is_excerpt(cell) ? blob_key(t, cell) : slice_of(cell.body, cell.key_len);
 }
 
-bool
-legend_may_have(struct tree *t, struct entry cell, struct slice key, const struct coded *coded)
+static inline struct slice
+decode_value(struct tree *t, uint32_t i)
 {
-	if (cell_is_excerpt(cell))
-		return excerpt_of(t->store, cell).key_len == key.len;
-	if (has_integers(t) && is_integer(cell))
-		return coded->head == (cell.key_len << CELL_KEY_SHIFT | CELL_INTEGER) &&
-		    memcmp(cell.body, coded->bytes.ptr, cell.key_len) == 0;
-	return slice_equal(tree_decode_key(t, cell), key);
-}
+	struct entry cell;
+	const char *value;
 
-struct slice
-tree_decode_value(struct tree *t, struct entry cell)
-{
-	const char *value = cell.body + cell.key_len;
-
+	if (slot_is_integer(leaf_slots(t->leaf)[i]))
+		return SLICE_LITERAL("");
+	cell = entry_at(leaf_cell(t->leaf, i));
+	value = cell.body + cell.key_len;
 	if (cell_is_excerpt(cell))
 		return blob_value(t, cell);
-	if (legend_size(t->leaf) == 0 || cell.value_len == 0)
+	if (legend_size(t->leaf) == 0 || cell.value_len == 0 ||
+	    leaf_legend(t->store, t->leaf)->len == 0)
 		return slice_of(value, cell.value_len);
-	if (has_integers(t)) {
-		cell = is_wrapped(cell) ? entry_at(cell.body) : cell;
-		return slice_of(cell.body + cell.key_len, cell.value_len);
-	}
 	if (value[0] == PLAIN_MARK)
 		return slice_of(value + 1, cell.value_len - 1);
 	structure_spend(t->owner, EFFORT_EDIT);
@@ -131,20 +118,54 @@ tree_decode_value(struct tree *t, struct entry cell)
 	    leaf_legend(t->store, t->leaf), t->message);
 }
 
+static inline struct slice
+spend_on(struct tree *t, struct slice decoded)
+{
+	structure_spend(t->owner, EFFORT_ENTRY + decoded.len / EFFORT_BYTES);
+	return decoded;
+}
+
+struct slice
+tree_decode_key(struct tree *t, uint32_t i)
+{
+	return spend_on(t, decode_key(t, i));
+}
+
+struct slice
+tree_decode_value(struct tree *t, uint32_t i)
+{
+	return spend_on(t, decode_value(t, i));
+}
+
+bool
+legend_may_have(struct tree *t, uint32_t i, struct slice key, const struct coded *coded)
+{
+	char room[INTEGER_SIZE];
+	struct entry cell;
+
+	if (slot_is_integer(leaf_slots(t->leaf)[i]))
+		return coded->head % (1u << CELL_KEY_SHIFT) == CELL_INTEGER &&
+		    slice_equal(integer_bytes(t->store, t->leaf, i, room), coded->bytes);
+	cell = entry_at(leaf_cell(t->leaf, i));
+	if (cell_is_excerpt(cell))
+		return excerpt_of(t->store, cell).key_len == key.len;
+	return slice_equal(slice_of(cell.body, cell.key_len), key);
+}
+
 /* What the caller has read stays valid. */
 struct entry
-tree_decode_lengths(struct tree *t, struct entry cell)
+tree_decode_lengths(struct tree *t, uint32_t i)
 {
 	struct tree copy;
 	struct excerpt excerpt;
 
-	if (cell_is_excerpt(cell)) {
-		excerpt = excerpt_of(t->store, cell);
+	if (leaf_has_excerpt(t->leaf, i)) {
+		excerpt = excerpt_of(t->store, entry_at(leaf_cell(t->leaf, i)));
 		return (struct entry){NULL, excerpt.key_len, excerpt.value_len};
 	}
 	copy.store = t->store;
 	copy.owner = t->owner;
 	copy.leaf = t->leaf;
-	return (struct entry){NULL, (uint32_t)tree_decode_key(&copy, cell).len,
-	    (uint32_t)tree_decode_value(&copy, cell).len};
+	return (struct entry){NULL, (uint32_t)tree_decode_key(&copy, i).len,
+	    (uint32_t)tree_decode_value(&copy, i).len};
 }

@@ -4,8 +4,8 @@
  * entry of an empty leaf chooses it. Cells move only between leaves with the same legend. Excerpts are
  * never coded. A list cannot be searched by key, because its keys are coded.
  *
- *	no names   A cell with only a key of 1 to 8 bytes is an integer. A cell with only a value has an
- *	           encoded entry there. Any other cell is plain.
+ *	no names   An entry with only a key that is an integer has a tag in its slot (node.h). Its cell
+ *	           has no head, and a small integer has no cell. Any other cell is plain.
  *	names      A value is a message without these field names, or a mark and a plain value.
  */
 #ifndef SLAB_TREE_LEGEND_H
@@ -20,6 +20,7 @@
 struct coding {
 	uint32_t legend_size; /* 0 = none suits it */
 	struct field_names names;
+	uint32_t slot, size; /* SLOT lacks the offset */
 	char cell[CODED_MAX];
 };
 
@@ -45,8 +46,7 @@ legend_matches(
 /* The cell of the entry ENCODED in the finger's leaf, whose legend does not suit it. May use ROOM. */
 const char *legend_escape(const struct tree *t, const char *encoded, char room[CODED_MAX]);
 
-/* False if CELL of the finger's leaf does not have KEY, whose code_key is CODED. It reads no blob. */
-bool legend_may_have(
-    struct tree *t, struct entry cell, struct slice key, const struct coded *coded);
+/* False if entry I of the finger's leaf does not have KEY, whose code_key is CODED. It reads no blob. */
+bool legend_may_have(struct tree *t, uint32_t i, struct slice key, const struct coded *coded);
 
 #endif

@@ -70,14 +70,13 @@ excerpt_of(const struct store *st, struct entry cell)
 char *
 node_link(const struct store *st, struct node *n, uint32_t i)
 {
-	struct entry e;
-
 	if (n->form == NODE_INNER)
 		return (char *)&inner_refs(n)[i];
 	if (n->form == NODE_BLOB)
 		return n->data + (size_t)i * REF_BYTES;
-	e = entry_at(leaf_cell(n, i));
-	return cell_is_excerpt(e) ? n->data + (excerpt_of(st, e).link - n->data) : NULL;
+	if (!leaf_has_excerpt(n, i))
+		return NULL;
+	return n->data + (excerpt_of(st, entry_at(leaf_cell(n, i))).link - n->data);
 }
 
 static uint32_t
@@ -107,6 +106,8 @@ node_first_word(struct node *n)
 		return 0;
 	if (n->form == NODE_INNER)
 		return inner_words(n)[0];
+	if (slot_is_integer(leaf_slots(n)[0]))
+		return 0;
 	e = entry_at(leaf_cell(n, 0));
 	return key_word(e.body, e.key_len);
 }

@@ -8,9 +8,9 @@
  *	 | - | next | parent | count | heap | 0 | - | kind | - | form | traits | used | saved | shortfall |
  *	 +---+------+--------+-------+------+---+---+------+---+------+--------+------+-------+-----------+
  *
- *	leaf    COUNT offsets of 16 bits in the order of rank, a gap, and from HEAP on the *cells*,
+ *	leaf    COUNT *slots* of 16 bits in the order of rank, a gap, and from HEAP on the *cells*,
  *	        which take USED bytes with the legend (legend.h). A cell is an encoded entry, or the
- *	        *excerpt* of a large entry.
+ *	        *excerpt* of a large entry, and its slot is its offset. Integers have other slots.
  *	inner   three arrays with a row for each of COUNT children: the number of entries below the
  *	        child, its reference, and the key_word of its first entry
  *	blob    BLOB_FANOUT references, then bytes. The blobs of an entry are numbered like a heap.
@@ -175,6 +175,37 @@ leaf_slots(struct node *n)
 	return (uint16_t *)(void *)n->data;
 }
 
+/* The slots of a list's integers (legend.h):
+ *
+ *	0sss oooooooooooo   a cell at the offset O has only the integer, in S + 1 bytes; S is not 0
+ *	1nnn nnnnnnnnnnnn   the integer is N + SLOT_INTEGER_MIN, and has no cell
+ */
+#define SLOT_TAG         0x1000u
+#define SLOT_IMMEDIATE   0x8000u
+#define SLOT_INTEGER_MIN (-4096)
+
+static_assert(NODE_SIZE_MAX <= SLOT_TAG, "an offset leaves room for the tag");
+
+static inline bool
+slot_is_integer(uint32_t slot)
+{
+	return unlikely(slot >= SLOT_TAG);
+}
+
+static inline uint32_t
+slot_integer_size(uint32_t slot)
+{
+	return slot < SLOT_IMMEDIATE ? slot / SLOT_TAG + 1 : 0;
+}
+
+/* SLOT, for a cell that lies at OFFSET. */
+static inline uint16_t
+slot_moved(uint32_t slot, uint32_t offset)
+{
+	return (uint16_t)(slot < SLOT_IMMEDIATE ? slot - slot % SLOT_TAG + offset : slot);
+}
+
+/* Not for an integer. */
 static inline char *
 leaf_cell(struct node *n, uint32_t i)
 {
@@ -231,6 +262,24 @@ cell_size(const struct store *st, const char *cell)
 	if (unlikely(entry_len(e) > CELL_BODY_MAX))
 		return (uint32_t)(excerpt_of(st, e).link - cell) + REF_BYTES;
 	return (uint32_t)(e.body - cell) + entry_len(e);
+}
+
+/* The bytes that entry I has in the heap of the leaf N. */
+static ALWAYS_INLINE struct slice
+leaf_bytes(const struct store *st, struct node *n, uint32_t i)
+{
+	const uint32_t slot = leaf_slots(n)[i];
+
+	if (slot_is_integer(slot))
+		return slice_of((char *)n + (slot < SLOT_IMMEDIATE ? slot % SLOT_TAG : 0),
+		    slot_integer_size(slot));
+	return slice_of((char *)n + slot, cell_size(st, (char *)n + slot));
+}
+
+static ALWAYS_INLINE bool
+leaf_has_excerpt(struct node *n, uint32_t i)
+{
+	return !slot_is_integer(leaf_slots(n)[i]) && cell_is_excerpt(entry_at(leaf_cell(n, i)));
 }
 
 /* The reference at LINK, which may be unaligned; 0 if LINK is NULL. */

@@ -3,6 +3,8 @@
 
 #include "slab/item.h"
 
+#define RUN_MIN 32u /* entries */
+
 void
 packed_detach(struct packed *p)
 {
@@ -57,12 +59,31 @@ replace(struct packed *p, uint32_t cut, uint32_t rest, struct slice added)
 	bytes_copy(p->bytes + cut, added.ptr, added.len);
 }
 
+/* Indexes the entries up to RANK that have only a short key, as long as their lengths are the same. No
+ * step has to wait for the length before it. */
+static inline void
+index_run(struct packed *p, const char *base, uint32_t rank)
+{
+	uint32_t known = p->known, at = p->offsets[known];
+	const unsigned char head = (unsigned char)base[at];
+
+	if (head >= 0x80 || head % 2 != 0)
+		return;
+	for (const uint32_t size = 1 + head / 2u; known < rank && (unsigned char)base[at] == head;)
+		p->offsets[++known] = (uint16_t)(at += size);
+	p->known = known;
+}
+
 void
 packed_index(struct packed *p, uint32_t rank)
 {
-	const char *const base = packed_entries(p), *at = base + p->offsets[p->known];
-	uint32_t known = p->known;
+	const char *const base = packed_entries(p), *at;
+	uint32_t known;
 
+	if (rank > p->known + RUN_MIN)
+		index_run(p, base, rank);
+	known = p->known;
+	at = base + p->offsets[known];
 	while (known < rank) {
 		const struct entry e = entry_at(at);
 

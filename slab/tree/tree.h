@@ -77,6 +77,7 @@ tree_seek(struct tree *t, uint32_t rank)
 	return rank - t->base;
 }
 
+/* The cell as it is stored; not for a list. */
 static inline struct entry
 tree_entry(struct tree *t, uint32_t rank)
 {
@@ -103,12 +104,12 @@ tree_must_decode(const struct tree *t)
 	return unlikely(t->leaf->traits != 0);
 }
 
-/* For a CELL of the finger's leaf. Each result is valid until the next call of the same function. */
-struct slice tree_decode_key(struct tree *t, struct entry cell);
-struct slice tree_decode_value(struct tree *t, struct entry cell);
+/* For entry I of the finger's leaf. Each result is valid until the next call of the same function. */
+struct slice tree_decode_key(struct tree *t, uint32_t i);
+struct slice tree_decode_value(struct tree *t, uint32_t i);
 
 /* The result has no body. */
-struct entry tree_decode_lengths(struct tree *t, struct entry cell);
+struct entry tree_decode_lengths(struct tree *t, uint32_t i);
 
 /* ---------------------------------------------------------------- blob.c */
 

@@ -108,6 +108,71 @@ Test(growth, classes_that_keys_pass_through_are_not_prefaulted)
 }
 
 static void
+note_wake(void *is_wanted)
+{
+	*(bool *)is_wanted = true;
+}
+
+/* Maintenance runs only when the store asks for it, and the clock stands still. */
+Test(growth, keys_that_grow_in_turns_leave_no_pages_behind)
+{
+	bool is_wanted = false;
+
+	st = make_store((struct store_options){.memory_limit = 1u << 30});
+	store_automove_set(st, 1);
+	store_waker_set(st, note_wake, &is_wanted);
+	for (uint32_t n = 0; n < 12; n++) {
+		for (uint32_t k = 0; k < 4000; k++) {
+			(void)push(k, STORE_SET_TYPE, 300);
+			if (__atomic_exchange_n(&is_wanted, false, __ATOMIC_RELAXED))
+				(void)store_maintenance(st);
+		}
+	}
+	cr_expect_leq(st->pages_made, 15 + 5, "%u pages for 15 of data", st->pages_made);
+	cr_expect_eq(st->items, 4000);
+	store_waker_set(st, NULL, NULL);
+}
+
+static void
+pop(uint32_t k, enum store_type type)
+{
+	const struct store_key key = store_key(st, (const char *)&k, sizeof(k));
+	struct structure s;
+
+	structure_init(&s, st, &key, NOTHING, type);
+	ASSERT(structure_open(&s, STRUCTURE_WRITE) == STRUCTURE_OK);
+	structure_remove(&s, 0, 1);
+	ASSERT(structure_close(&s) == STRUCTURE_OK);
+	structure_fini(&s);
+}
+
+Test(growth, a_structure_that_shrinks_frees_its_memory)
+{
+	uint64_t bytes = 0;
+
+	st = make_store((struct store_options){.memory_limit = 1u << 30});
+	for (uint32_t n = 0; n < 20 * 500; n++)
+		(void)push(n % 500, STORE_SET_TYPE, 49);
+	for (uint32_t n = 0; n < 8 * 500; n++)
+		pop(n % 500, STORE_SET_TYPE);
+	for (uint32_t id = 1; id <= st->nclasses; id++)
+		bytes += st->classes[id].used * st->classes[id].chunk_size;
+	cr_expect_leq(bytes / 500, (12 * 50 + 40) * 12 / 10);
+}
+
+Test(growth, classes_that_take_turns_stop_trading_a_page)
+{
+	st = make_store((struct store_options){.memory_limit = 1u << 30});
+	store_automove_set(st, 1);
+	for (uint32_t n = 0; n < 100; n++) {
+		(void)push(0, STORE_SET_TYPE, 100u << n % 4);
+		(void)store_maintenance(st);
+		pop(0, STORE_SET_TYPE);
+	}
+	cr_expect(st->page_takes >= 4 && st->page_takes <= 8, "%u pages", st->page_takes);
+}
+
+static void
 ignore_wake(void *context UNUSED)
 {
 }

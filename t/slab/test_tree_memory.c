@@ -120,6 +120,8 @@ static void
 entry_of_seed(
     enum store_type type, uint32_t seed, char room[64], struct slice *key, struct slice *value)
 {
+	static const int64_t edges[] = {
+	    INT64_MIN, -32769, -4097, -129, -1, 127, 28671, INT64_MAX - 1};
 	const uint32_t odd = seed % 64, n = seed / 64;
 
 	*key = slice_of(noise + n % 999, odd == 1 ? 0 : odd == 2 ? 300 : 1 + n % 10);
@@ -127,7 +129,9 @@ entry_of_seed(
 	if (odd < 6)
 		return;
 	if (type == STORE_LIST) {
-		const int64_t number = ((int64_t)n - 9) * (odd == 6 ? INT64_C(1) << 40 : 1);
+		const int64_t number = odd < 12
+		    ? edges[n % 8] + n / 8 % 2
+		    : ((int64_t)n - 9) * (INT64_C(1) << (odd - 12) % 44) / 1024;
 
 		*key = slice_of(
 		    room, (size_t)snprintf(room, 64, odd == 7 ? "0%" PRId64 : "%" PRId64, number));
@@ -227,7 +231,7 @@ push_suitable(struct structure *s, uint32_t count, uint32_t size UNUSED)
 
 	while (count-- > 0) {
 		entry_of_seed(
-		    s->wanted_type, 64 * (1000000 + below(99999)) + 8, room, &key, &value);
+		    s->wanted_type, 64 * (1000000 + below(99999)) + 22, room, &key, &value);
 		structure_insert(s, s->count, NOTHING, key, value);
 	}
 }
@@ -239,7 +243,7 @@ Test(tree_memory, legends_shorten_the_cells)
 
 	st = make_store((struct store_options){.memory_limit = 64u << 20});
 	(void)change(0, STORE_LIST, push_suitable, 10000, 0);
-	cr_assert_leq(list = chunk_bytes(), 65000);
+	cr_assert_leq(list = chunk_bytes(), 54000);
 	(void)change(1, STORE_STREAM, push_suitable, 10000, 0);
 	cr_assert_leq(chunk_bytes() - list, 210000);
 }

@@ -16,7 +16,8 @@ import testlib
 from resp import Resp
 from sweep import Cell
 
-KEYS = 2
+DATA = 1 << 17  # in each cell. The first few keys of a size borrow larger chunks, which spares their class a page.
+sweep.add_size(92)
 # Valkey's bytes for each key.
 PEER = {
     Cell("hash", "8 B", 10): 281,
@@ -30,7 +31,10 @@ PEER = {
     Cell("set", "9-digit ids", 500): 2100,
     Cell("set", "timestamps", 500): 4148,
     Cell("set", "64 B", 128): 10289,
+    Cell("set", "92 B", 270, "single"): 30600,
     Cell("list", "8 B", 500): 5175,
+    Cell("list", "counters", 10000): 20680,
+    Cell("list", "7-digit ids", 10000, "steady"): 53640,
     Cell("list", "counters", 3000): 6193,
     Cell("list", "9-digit ids", 128): 949,
     Cell("zset", "64 B", 128): 10293,
@@ -44,9 +48,10 @@ ODD = [b"007", b"-0", b"+1", b"00", b"-", b"", b"1 ", b"1.0", b"0", b"-1", b"922
 def cells_stay_small(server, _):
     above = {}
     for n, (cell, peer) in enumerate(PEER.items()):
+        keys = DATA // peer
         before = sweep.chunk_bytes(server.stats("slabs"))
-        sweep.fill(server.port, cell.requests(range(n * KEYS, (n + 1) * KEYS)))
-        own = (sweep.chunk_bytes(server.stats("slabs")) - before) / KEYS + sweep.INDEX_BYTES
+        sweep.fill(server.port, cell.requests(range(n * DATA, n * DATA + keys)))
+        own = (sweep.chunk_bytes(server.stats("slabs")) - before) / keys + sweep.INDEX_BYTES
         assert own > cell.count, f"{cell} was not measured"
         above |= {str(cell): round(own / peer, 2)} if own > 1.2 * peer else {}
     assert not above, above

@@ -4,6 +4,7 @@
 #include <endian.h>
 
 #include "proto/resp/parse.h"
+#include "slab/structure_skip.h"
 
 /* A tree is faster than a search through more members. Redis keeps no order beyond this either. */
 #define PACKED_STRINGS_MAX 128u
@@ -130,6 +131,8 @@ numeric_rank(struct structure *s, int64_t number)
 {
 	uint32_t low = 0, high = s->count;
 
+	if (structure_count_below(s, number, &low))
+		return low;
 	for (uint32_t probe = high - 1; low < high; probe = (low + high) / 2) {
 		int64_t other;
 

@@ -102,13 +102,15 @@ insert_ordered(struct structure *s, struct slice member, double score)
 	structure_insert(s, entry, prefix, member, NOTHING);
 }
 
+/* Call this while the entry by hash is unchanged: a small tree computes the other entry from it. */
 static void
-remove_ordered(struct structure *s, struct slice member, double score)
+remove_ordered(struct structure *s, struct zset_place place, struct slice member)
 {
 	char prefix[ZSET_PREFIX];
-	uint32_t entry;
+	uint32_t entry = structure_follower(s, place.entry);
 
-	if (structure_find(s, zset_prefix(prefix, zset_order(score)), member, &entry))
+	if (entry != 0 ||
+	    structure_find(s, zset_prefix(prefix, zset_order(place.score)), member, &entry))
 		structure_remove(s, entry, 1);
 }
 
@@ -138,8 +140,8 @@ zset_put_at(struct structure *s, struct zset_place place, struct slice member, d
 
 	if (s->is_tree) {
 		if (place.found) {
+			remove_ordered(s, place, member);
 			structure_set_value(s, place.entry, value);
-			remove_ordered(s, member, place.score);
 		} else {
 			members_insert(s, place.entry, member, value);
 		}
@@ -171,9 +173,9 @@ zset_remove(struct structure *s, struct slice member)
 
 	if (!place.found)
 		return false;
-	structure_remove(s, place.entry, 1);
 	if (s->is_tree)
-		remove_ordered(s, member, place.score);
+		remove_ordered(s, place, member);
+	structure_remove(s, place.entry, 1);
 	return true;
 }
 
