@@ -38,7 +38,8 @@ status_of(json_t *troubles, const struct topology *t, unsigned index, bool *answ
 }
 
 static void
-advise(json_t *advice, const struct topology *t, unsigned i, enum status status, bool answers)
+advise(json_t *advice, const struct topology *t, json_t *stats, unsigned i, enum status status,
+    bool answers)
 {
 	static const bool none[TOPOLOGY_NODES_MAX];
 	struct slice name = topology_node_name(t, i);
@@ -66,6 +67,11 @@ advise(json_t *advice, const struct topology *t, unsigned i, enum status status,
 		add(advice,
 		    "%.*s has failed over. If it does not fail back after catching up, run: ringctl failover --back %.*s",
 		    len, name.ptr, len, name.ptr);
+	else if (status == STATUS_DOWN && owned > 0 && cluster_can_fail_over(t, stats))
+		add(advice,
+		    "%.*s is down, and an automatic failover is in progress for %.1f%% of the keys. "
+		    "If it has not finished in a few seconds, run: ringctl failover %.*s",
+		    len, name.ptr, owned, len, name.ptr);
 	else if (status == STATUS_DOWN && owned > 0)
 		add(advice,
 		    "%.*s is down, so writes to %.1f%% of the keys fail. Promote its replicas with: ringctl failover %.*s; or remove it permanently "
@@ -216,7 +222,7 @@ advice_of(json_t *troubles, const struct topology *t, json_t *stats)
 		late |= status == STATUS_CATCHING_UP;
 		old |= is_old_node(stats, topology_node_name(t, i));
 		if (!advise_room(advice, stats, topology_node_name(t, i)))
-			advise(advice, t, i, status, answers);
+			advise(advice, t, stats, i, status, answers);
 	}
 	if (late && !waits)
 		add(advice,

@@ -12,12 +12,15 @@
 #define REFUSED  "nothing was changed: "
 #define TURN_OFF "To turn durability off, restart the nodes with --no-durable"
 
+static const bool none[TOPOLOGY_NODES_MAX];
+
 /* The arrays are by index in the topology. */
 struct durability {
 	bool lacks_option[TOPOLOGY_NODES_MAX], incomplete[TOPOLOGY_NODES_MAX];
 	bool awaited[TOPOLOGY_NODES_MAX]; /* down or incomplete, and keys wait for it */
 	bool learns[TOPOLOGY_NODES_MAX], replies_early[TOPOLOGY_NODES_MAX];
-	long long ungrouped;             /* transactions */
+	bool fails_over;     /* the voters are about to end the wait for all awaited nodes */
+	long long ungrouped; /* transactions */
 	double waiting, underreplicated; /* shares of the keys */
 };
 
@@ -68,10 +71,25 @@ share_underreplicated(const struct durability *d, const struct topology *t)
 	return (double)share / (double)RING_SPACE;
 }
 
+/* If a replica turns out to lack writes, the voters mark the node as awaited within seconds. */
+static bool
+fails_over(const struct durability *d, const struct topology *t, json_t *stats)
+{
+	bool can[TOPOLOGY_NODES_MAX];
+
+	if (!topology_is_durable(t) || topology_awaited(t) > 0 || !cluster_can_fail_over(t, stats))
+		return false;
+	for (unsigned i = 0; i < topology_count(t); i++)
+		can[i] = topology_node(t, i)->eligible && !d->awaited[i];
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (d->awaited[i] && moves_irreplaceable(t, i, can) > 0)
+			return false;
+	return true;
+}
+
 static struct durability
 examine(const struct topology *t, json_t *stats)
 {
-	static const bool none[TOPOLOGY_NODES_MAX];
 	const bool all_wait = needs_votes(t, stats);
 	struct durability d = {.waiting = all_wait};
 
@@ -91,6 +109,7 @@ examine(const struct topology *t, json_t *stats)
 			d.waiting += (double)moves_irreplaceable(t, i, none) / (double)RING_SPACE;
 	}
 	d.underreplicated = share_underreplicated(&d, t);
+	d.fails_over = fails_over(&d, t, stats);
 	return d;
 }
 
@@ -164,12 +183,14 @@ status_add_durability(json_t *status, const struct topology *t, json_t *stats)
 		return;
 	d = examine(t, stats);
 	(void)json_object_set_new(status, "durability",
-	    json_pack("{s:b, s:o, s:o, s:o, s:o, s:o, s:f, s:f, s:I}", "in_effect",
+	    json_pack("{s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:f, s:f, s:I}", "in_effect",
 		topology_is_durable(t), "without_option", chosen_nodes(t, d.lacks_option),
 		"sync_second", chosen_nodes(t, d.replies_early), "awaited",
-		chosen_nodes(t, d.awaited), "incomplete", chosen_nodes(t, d.incomplete), "learners",
-		chosen_nodes(t, d.learns), "waiting", d.waiting, "underreplicated",
-		d.underreplicated, "ungrouped_transactions", (json_int_t)d.ungrouped));
+		chosen_nodes(t, d.fails_over ? none : d.awaited), "failing_over",
+		chosen_nodes(t, d.fails_over ? d.awaited : none), "incomplete",
+		chosen_nodes(t, d.incomplete), "learners", chosen_nodes(t, d.learns), "waiting",
+		d.waiting, "underreplicated", d.underreplicated, "ungrouped_transactions",
+		(json_int_t)d.ungrouped));
 }
 
 static void
@@ -210,6 +231,7 @@ status_print_durability(json_t *status)
 		    "--no-ungrouped-transactions refuses them\n",
 		    (long long)ungrouped);
 	print_names(d, "learners", "nodes that have yet to copy items: ");
+	print_names(d, "failing_over", "failover in progress: ");
 	print_names(d, "awaited", "awaited nodes: ");
 	print_names(d, "incomplete", "incomplete nodes (empty, old or damaged data directory): ");
 }
@@ -223,6 +245,11 @@ remedy_of(const struct topology *t, json_t *stats)
 
 	if (*node_names(names, t, d.awaited) == '\0')
 		return NULL;
+	if (d.fails_over)
+		return json_sprintf(
+		    "an automatic failover of %s is in progress, and keeps all confirmed writes. "
+		    "Check again in a few seconds, and start any node that is down with its data directory",
+		    names);
 	if (topology_is_durable(t))
 		return json_sprintf(
 		    "%s%.1f%% of the keys are unavailable and wait for %s. Start each awaited node with its data directory. "

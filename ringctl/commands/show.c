@@ -96,6 +96,20 @@ add_voter_names(json_t *votes, json_t *stats)
 		(void)json_object_set(votes, "majority_zone", zone);
 }
 
+/* A voter counts as heard until its lease ends, even if it is already shown as down. */
+static long long
+count_reachable(json_t *votes, json_t *stats)
+{
+	json_t *names = json_object_get(votes, "names");
+	long long up = number_in(votes, "voters");
+
+	for (size_t i = 0; i < json_array_size(names); i++)
+		up -=
+		    node_figure(stats, slice_of_string(json_string_value(json_array_get(names, i))),
+			"epoch") == NULL;
+	return up > 0 && up < number_in(votes, "heard") ? up : number_in(votes, "heard");
+}
+
 /* How the cluster decides who owns the keys of a node that is gone. */
 static json_t *
 votes_of(const struct topology *t, json_t *stats)
@@ -118,6 +132,7 @@ votes_of(const struct topology *t, json_t *stats)
 	votes = json_pack("{s:I, s:I, s:b}", "voters", (json_int_t)voters, "heard",
 	    (json_int_t)heard, "authority", authority);
 	add_voter_names(votes, stats);
+	(void)json_object_set_new(votes, "reachable", json_integer(count_reachable(votes, stats)));
 	if (voters == 0)
 		(void)json_object_set_new(votes, "why_not", json_string(why_no_votes(t, stats)));
 	if (last != NULL)
@@ -351,7 +366,7 @@ print_votes(json_t *votes)
 			? ""
 			: " is unreachable, so automatic failover is suspended");
 	else
-		(void)printf("\n%lld of %lld voters reachable", number_in(votes, "heard"),
+		(void)printf("\n%lld of %lld voters reachable", number_in(votes, "reachable"),
 		    number_in(votes, "voters"));
 	if (last != NULL)
 		(void)printf("; last failover: %s, %lld s ago, took %.3f s (%s)",

@@ -104,8 +104,28 @@ def status_names_a_weaker_node():
         assert cluster.ringctl("status")["durability"]["sync_second"] == ["n1"]
 
 
+def during_a_failover(*options):
+    """The first reports fall into the 0.8 s in which the voters still count the dead node."""
+    def has_failed_over():
+        said = testlib.run("-s", "127.0.0.1:%d" % cluster.nodes[1].port, "status", program=testlib.ringctl_path())[1]
+        if "no quorum" in said:
+            return False
+        assert "promote" not in said.lower() and "awaited" not in said and "3 of 3" not in said, said
+        assert "has failed over" in said or "automatic failover" in said and "in progress" in said, said
+        return "has failed over" in said
+    with journaled.Nodes(3, ["-t", "1", *options]) as cluster:
+        cluster.change()
+        cluster.ringctl("wait")
+        voting.power_off(cluster.nodes[0])
+        testlib.wait_for(has_failed_over, "the failover")
+
+
 def keys_wait():
     restartable.side_by_side(lambda story: story(), [(without_quorum,), (with_awaited_nodes,), (status_names_a_weaker_node,)])
+
+
+def a_failover_is_in_progress():
+    restartable.side_by_side(during_a_failover, [("--durable", "--placement=single"), *sized([], [("--durable",), ()])])
 
 
 @full_story
@@ -133,4 +153,4 @@ def a_drained_node_reduces_redundancy():
 
 
 if __name__ == "__main__":
-    voting.run([keys_wait, the_first_start_waits_for_all_nodes, a_drained_node_reduces_redundancy], __doc__)
+    voting.run([keys_wait, a_failover_is_in_progress, the_first_start_waits_for_all_nodes, a_drained_node_reduces_redundancy], __doc__)
