@@ -1,4 +1,4 @@
-/* ringctl/commands/users.c: the file of ringcached --users (auth/users.h): adds and removes users, checks passwords. It asks no server; servers read the
+/* ringctl/commands/users.c: the file of ringcached --users (auth/users.h): adds, changes and removes users, checks passwords. It asks no server; servers read the
  * file again by themselves. No password is printed, or taken from the command line, where others could see it.
  *
  * People write such files by hand, too, so all other lines stay as they are. The new file takes the place of the old one in one step. */
@@ -13,6 +13,7 @@
 
 #include "auth/password.h"
 #include "auth/users.h"
+#include "ringctl/buffer.h"
 #include "ringctl/ringctl.h"
 
 #define LINE_MAX_BYTES 65536u
@@ -233,7 +234,7 @@ say(const char *what, const char *name)
 
 /* Ends the program if the COUNT WORDS, which have no hash among them, make no valid line. */
 static void
-check_line(char **words, int count)
+check_line(const char *command, char **words, int count)
 {
 	char *line = NULL;
 	size_t size = 0;
@@ -244,8 +245,25 @@ check_line(char **words, int count)
 		(void)fprintf(out, "%s ", words[i]);
 	(void)fclose(out);
 	if ((wrong = user_line_check(slice_of(allocated(line), size))) != NULL)
-		die(STATUS_USAGE, "invalid arguments for users add: %s", wrong);
+		die(STATUS_USAGE, "invalid arguments for users %s: %s", command, wrong);
 	free(line);
+}
+
+/* Checks the COUNT WORDS of COMMAND: a name, permissions and prefixes. Returns the permissions. */
+static unsigned
+check_grant(const char *command, char **words, int count)
+{
+	unsigned groups;
+
+	check_word(words[0], "name");
+	if (!user_groups_parse(slice_of_string(words[1]), &groups))
+		die(STATUS_USAGE,
+		    "invalid permissions %s: expected all, or a comma-separated list of read, write, flush, dump, watch, administer and script",
+		    words[1]);
+	for (int i = 2; i < count; i++)
+		check_word(words[i], "prefix");
+	check_line(command, words, count);
+	return groups;
 }
 
 /* WORDS are the name, the groups, and prefixes. */
@@ -256,21 +274,13 @@ add_user(const struct options *o, char **words, int count)
 	struct users users;
 	char *line = NULL;
 	size_t size;
-	unsigned groups;
 	FILE *out = allocated(open_memstream(&line, &size));
 
-	check_word(words[0], "name");
-	if (!user_groups_parse(slice_of_string(words[1]), &groups))
-		die(STATUS_USAGE,
-		    "invalid permissions %s: expected all, or a comma-separated list of read, write, flush, dump, watch, administer and script",
-		    words[1]);
-	for (int i = 2; i < count; i++)
-		check_word(words[i], "prefix");
-	check_line(words, count);
+	(void)check_grant("add", words, count);
 	read_users(&users, o, true);
 	if (users_find(&users, slice_of_string(words[0])) != NULL)
 		die(STATUS_REFUSED,
-		    "%s already has a user %s. Use ringctl users password to change the password, or edit the file to change the permissions",
+		    "%s already has a user %s. Use ringctl users password to change the password, or ringctl users permissions to change the permissions",
 		    o->users, words[0]);
 	text = &users.file.text;
 	if (text->len > 0 && text->ptr[text->len - 1] != '\n' && text->ptr[text->len - 1] != '\r')
@@ -308,6 +318,53 @@ static bool
 ends_line(char c)
 {
 	return c == '\n' || c == '\r';
+}
+
+static json_t *
+describe_change(const struct options *o, const char *name)
+{
+	json_t *result = say("changed", name);
+	struct users users;
+
+	read_users(&users, o, false);
+	(void)json_object_set_new(
+	    result, "users", json_pack("[o]", json_of_user(find_user(&users, o, name))));
+	users_fini(&users);
+	return result;
+}
+
+/* WORDS are as for add_user. Prefixes stay unless new ones are given: an omission must not open all
+ * keys to the user. */
+static json_t *
+change_permissions(const struct options *o, char **words, int count)
+{
+	const unsigned groups = check_grant("permissions", words, count);
+	const struct user *user;
+	const char *from, *to;
+	struct users users;
+	struct buffer text = {0};
+	bool keeps_prefixes;
+
+	check_word(words[1], "list of permissions");
+	read_users(&users, o, false);
+	user = find_user(&users, o, words[0]);
+	keeps_prefixes = count == 2 && user->prefix_count > 0;
+	if (keeps_prefixes && (groups & (USER_DUMP | USER_WATCH)) != 0)
+		die(STATUS_USAGE,
+		    "%s has key prefixes, but dump and watch apply to all keys. To remove the prefixes, add the argument '*'",
+		    words[0]);
+	from =
+	    user->hash.len > 0 ? user->hash.ptr + user->hash.len : user->name.ptr + user->name.len;
+	to = keeps_prefixes ? user->prefixes[0].ptr : from;
+	while (!keeps_prefixes && to < users.file.text.ptr + users.file.text.len && !ends_line(*to))
+		to++;
+	for (int i = 1; i < count; i++)
+		buffer_printf(&text, " %s%s", words[i], keeps_prefixes ? " " : "");
+	buffer_put(&text, "", 1);
+	edit(o, &users, from, to, text.data);
+	buffer_fini(&text);
+	users_fini(&users);
+	return describe_change(o, words[0]);
 }
 
 static json_t *
@@ -362,6 +419,8 @@ run_users(const struct options *o, const struct arguments *a, enum status *statu
 		return list_users(o);
 	if (strcmp(what, "add") == 0 && a->count >= 3)
 		return add_user(o, a->words + 1, a->count - 1);
+	if (strcmp(what, "permissions") == 0 && a->count >= 3)
+		return change_permissions(o, a->words + 1, a->count - 1);
 	if (strcmp(what, "password") == 0 && a->count == 2)
 		return change_password(o, a->words[1]);
 	if (strcmp(what, "remove") == 0 && a->count == 2)
@@ -369,7 +428,7 @@ run_users(const struct options *o, const struct arguments *a, enum status *statu
 	if (strcmp(what, "check") == 0 && a->count == 2)
 		return check_user(o, a->words[1], status);
 	die(STATUS_USAGE,
-	    "usage: ringctl users list | add NAME PERMS [PREFIX...] | password NAME | check NAME | remove NAME");
+	    "usage: ringctl users list | add NAME PERMS [PREFIX...] | permissions NAME PERMS [PREFIX...] | password NAME | check NAME | remove NAME");
 }
 
 /* ---------------------------------------------------------------- printing */

@@ -579,6 +579,22 @@ class Ringctl(unittest.TestCase):
         self.assertEqual(self.run_users("remove", "alice")[0], 0)
         self.assertEqual(self.read(), "worker7 read\n* read public:\n")
 
+    def test_permissions_change_and_the_password_stays(self):
+        self.assertEqual(self.run_users("add", "app", "read", "a:*", "b:", password="hunter2")[0], 0)
+        login = self.read().split(" read")[0]
+        with open(self.path, "a", encoding="utf-8") as f:
+            f.write("# by certificate\nworker\tread , write  queue:")
+        for arguments, app, worker in ((["app", "read,script"], "read,script a:* b:", "\tread , write  queue:"),
+                                       (["worker", "read"], "read,script a:* b:", " read queue:"),
+                                       (["app", "write", "c:"], "write c:", " read queue:"),
+                                       (["worker", "all", "*"], "write c:", " all *"),
+                                       (["worker", "dump"], "write c:", " dump")):
+            self.assertEqual(self.run_users("permissions", *arguments)[0], 0)
+            self.assertEqual(self.read(), "%s %s\n# by certificate\nworker%s" % (login, app, worker))
+        self.assertRegex(self.run_users("permissions", "app", "read")[1], r"app +password +read +c:\n")
+        self.assertIn("add the argument '*'", self.run_users("permissions", "app", "read,dump")[1])
+        self.assertEqual(self.run_users("check", "app", password="hunter2")[0], 0)
+
     def test_what_people_wrote_stays(self):
         text = "# people\r\n\r\n  alice\tread , write  user:\r\n# the end"
         with open(self.path, "w", encoding="utf-8", newline="") as f:
@@ -597,7 +613,9 @@ class Ringctl(unittest.TestCase):
         before = self.read()
         for arguments, status in ((["add", "alice", "read"], 1), (["add", "a b", "read"], 2), (["add", "bob", "raed"], 2), (["add", "a:b", "read"], 2),
                                   (["add", "bob", "dump", "x:"], 2), (["add", "bob", "read", "x y"], 2), (["remove", "bob"], 1),
-                                  (["password", "bob"], 1), (["add", "bob"], 2), (["add", "#bob", "read"], 2)):
+                                  (["password", "bob"], 1), (["add", "bob"], 2), (["add", "#bob", "read"], 2),
+                                  (["permissions", "bob", "read"], 1), (["permissions", "alice"], 2), (["permissions", "alice", "raed"], 2),
+                                  (["permissions", "alice", "read,\nwrite"], 2), (["permissions", "alice", "dump", "x:"], 2)):
             with self.subTest(arguments=arguments):
                 self.assertEqual(self.run_users(*arguments, password="hunter2")[0], status)
                 self.assertEqual(self.read(), before)
