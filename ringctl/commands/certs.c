@@ -437,9 +437,11 @@ run_certs(const struct options *o, const struct arguments *a, enum status *statu
 	return json_pack("{s:s, s:o}", "directory", directory, "made", made);
 }
 
-/* Says what to do with the certificate of NODE. */
+#define KEEP_CA_KEY "ca.key signs new certificates. Do not store it on nodes or clients.\n"
+
+/* The commands for a standalone server with the certificate of NODE. */
 static void
-print_next(const char *directory, const char *node)
+print_for_server(const char *directory, const char *node)
 {
 	(void)printf(
 	    "\n"
@@ -449,9 +451,7 @@ print_next(const char *directory, const char *node)
 	    "  ringctl --ca=%s/ca.pem status\n"
 	    "With -o ssl_ca_cert=%s/ca.pem,ssl_verify_mode=2, clients also need a certificate:\n"
 	    "  ringctl --ca=%s/ca.pem --cert=%s/client.pem --key=%s/client.key status\n"
-	    "These commands secure the client port only. For TLS between nodes, with a separate CA\n"
-	    "for clients, see doc/security.md.\n"
-	    "ca.key signs new certificates. Do not store it on nodes or clients.\n",
+	    "These commands secure one server. For a cluster, see doc/security.md.\n" KEEP_CA_KEY,
 	    node, directory, node, directory, node, directory, directory, directory, directory,
 	    directory);
 }
@@ -473,17 +473,26 @@ void
 print_certs(json_t *result)
 {
 	const char *directory = string_in(result, "directory"), *node = NULL;
+	unsigned nodes = 0;
+	bool has_new_ca = false;
 	json_t *one;
 	size_t i;
 
 	json_array_foreach(json_object_get(result, "made"), i, one)
 	{
 		print_certificate(directory, one);
-		if (node == NULL && json_array_size(json_object_get(one, "hosts")) > 0)
+		has_new_ca |= strcmp(string_in(one, "name"), "ca") == 0;
+		if (json_array_size(json_object_get(one, "hosts")) > 0 && nodes++ == 0)
 			node = string_in(one, "name");
 	}
-	if (node != NULL)
-		print_next(directory, node);
+	if (nodes == 1 && has_new_ca)
+		print_for_server(directory, node);
+	else if (nodes > 0)
+		(void)fputs(
+		    "\n"
+		    "Each node needs its own .pem and .key, and ca.pem. Clients need ca.pem.\n"
+		    "For the settings, see \"Set up a secure cluster\" in doc/security.md.\n" KEEP_CA_KEY,
+		    stdout);
 	else
 		(void)printf(
 		    "\n"

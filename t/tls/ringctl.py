@@ -31,7 +31,8 @@ class Making(unittest.TestCase):
     def test_nodes_and_clients(self):
         status, said = ringctl("certs", self.path, "n1=10.0.0.1,cache.example.org", "::1", "client:alice")
         self.assertEqual(status, 0, said)
-        self.assertIn("ssl_chain_cert=%s/n1.pem,ssl_key=%s/n1.key" % (self.path, self.path), said)
+        self.assertIn("Set up a secure cluster", said)
+        self.assertNotIn("ringcached -Z", said)
         text = self.openssl("n1")
         for part in ("CN = n1", "DNS:n1", "IP Address:10.0.0.1", "DNS:cache.example.org", "DNS:localhost", "TLS Web Server Authentication"):
             self.assertIn(part, text)
@@ -42,6 +43,10 @@ class Making(unittest.TestCase):
         for name in os.listdir(self.path):
             mode = stat.S_IMODE(os.stat(os.path.join(self.path, name)).st_mode)
             self.assertEqual(mode, 0o600 if name.endswith(".key") else 0o644, name)
+
+    def test_only_a_single_server_gets_commands(self):
+        self.assertIn("ssl_chain_cert=%s/n1.pem,ssl_key=%s/n1.key" % (self.path, self.path), ringctl("certs", self.path, "n1=10.0.0.1")[1])
+        self.assertIn("Each node needs", ringctl("certs", self.path, "n2=10.0.0.2")[1])
 
     def test_more_later(self):
         self.assertEqual(ringctl("certs", self.path)[0], 0)
