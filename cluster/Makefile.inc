@@ -1,6 +1,7 @@
 noinst_LIBRARIES += cluster/libcluster.a
 cluster_libcluster_a_SOURCES = \
 	cluster/arcs.h \
+	cluster/durable_headroom.h \
 	cluster/backup_reader.c cluster/backup_reader.h \
 	cluster/changes.c cluster/changes.h \
 	cluster/checksum.c cluster/checksum.h \

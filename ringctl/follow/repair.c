@@ -16,6 +16,7 @@
 #define WIDTH_MAX    256u
 #define BATCH_BYTES  ((size_t)2 << 20) /* to aim at: the primary holds the replies in its memory */
 #define PASS_MS      20u               /* between two passes over the doubts */
+#define NOTED_KEYS   3u                /* refused keys that get a line of their own */
 #define FAILURE_MS   200u
 #define RETRY_MS     2000u /* between two attempts at keys that the target has refused */
 #define RETRY_FACTOR 10u   /* and at least so many times the duration of the last attempt */
@@ -42,6 +43,8 @@ struct repairs {
 	bool in_pass, retries;
 	uint64_t began_ms, due_ms, retry_ms;
 	uint64_t refusing, refused; /* keys, in this pass and in the last */
+	uint64_t reported;          /* the last count that the user was told */
+	bool is_full;               /* a refusal in this pass was for lack of memory */
 	json_t *named;              /* the keys that the user was told about */
 };
 
@@ -104,7 +107,8 @@ name_refused(struct repairs *r, uint32_t db, struct slice key, const char *why)
 	json_t *text;
 
 	r->refusing++;
-	if (json_object_size(r->named) == NAMED_KEYS_MAX)
+	r->is_full |= slice_has_prefix(slice_of_string(why), "OOM");
+	if (json_object_size(r->named) == NOTED_KEYS)
 		return;
 	text = skips_key_text(db, key);
 	if (json_object_get(r->named, json_string_value(text)) == NULL) {
@@ -120,8 +124,23 @@ begin_pass(struct repairs *r)
 	r->began_ms = monotonic_ms();
 	r->retries = r->refused > 0 && r->began_ms >= r->retry_ms;
 	r->in_pass = true;
+	r->is_full = false;
 	r->cursor = r->refusing = 0;
 	r->width = 1;
+}
+
+/* The count is repeated only if it has doubled, so that the lines stay few. */
+static void
+report_refused(struct repairs *r)
+{
+	char count[HUMAN_MAX];
+
+	if (r->refused > 0 && r->refused < 2 * r->reported)
+		return;
+	r->reported = r->refused;
+	if (r->refused > 0)
+		progress_note("keys that the target refuses: %s; ringctl keeps trying them%s",
+		    human_count(count, r->refused), r->is_full ? ". " TARGET_IS_FULL : "");
 }
 
 static void
@@ -136,6 +155,7 @@ end_pass(struct applier *a)
 	r->refused = r->refusing;
 	r->due_ms = now + PASS_MS + (r->refused > 0 ? share / 2 : 0);
 	r->in_pass = false;
+	report_refused(r);
 }
 
 static void

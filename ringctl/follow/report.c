@@ -105,10 +105,29 @@ print_count(json_t *result, const char *name, const char *text)
 		    human_count(count, (uint64_t)number_in(result, name)), text);
 }
 
+static void
+print_doubtful(json_t *keys)
+{
+	bool is_full = false;
+
+	for (size_t i = 0; i < json_array_size(keys); i++) {
+		const char *reason = string_in(json_array_get(keys, i), "reason");
+
+		is_full |= slice_has_prefix(slice_of_string(reason), "OOM");
+		if (i < PRINTED_KEYS)
+			(void)printf(
+			    "  %s: %s\n", string_in(json_array_get(keys, i), "text"), reason);
+	}
+	if (json_array_size(keys) > PRINTED_KEYS)
+		(void)printf("  ... --json lists up to %u keys, and ringctl verify finds all\n",
+		    NAMED_KEYS_MAX);
+	if (is_full)
+		(void)puts(TARGET_IS_FULL ". Then start again with --flush");
+}
+
 void
 follow_print(json_t *result)
 {
-	json_t *keys = json_object_get(result, "doubtful_keys");
 	char imported[HUMAN_MAX], commands[HUMAN_MAX], duration[HUMAN_MAX];
 
 	(void)printf("the copy is %s: %s keys from snapshots and %s commands in %s\n",
@@ -119,7 +138,5 @@ follow_print(json_t *result)
 	print_count(result, "resumed", "the stream continued after a broken link or a failover");
 	print_count(result, "stripped", "keys imported without state that Ringcache does not have");
 	print_count(result, "doubtful", "keys that may be missing or wrong in the target");
-	for (size_t i = 0; i < json_array_size(keys) && i < PRINTED_KEYS; i++)
-		(void)printf("  %s: %s\n", string_in(json_array_get(keys, i), "text"),
-		    string_in(json_array_get(keys, i), "reason"));
+	print_doubtful(json_object_get(result, "doubtful_keys"));
 }

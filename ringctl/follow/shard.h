@@ -15,7 +15,10 @@
 #include "ringctl/follow/replies.h"
 #include "ringctl/import/upstream.h"
 
-#define NAMED_KEYS_MAX 100u
+#define NAMED_KEYS_MAX 100u /* in the summary */
+
+#define TARGET_IS_FULL                                                                             \
+	"The target is full: raise its limit with ringctl config set memory-limit, or the max of the keys' pool"
 
 #define WITHOUT_PSYNC                                                                               \
 	"Managed services and proxies often forbid replication. Instead, stop the writers and run " \

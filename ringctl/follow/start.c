@@ -8,6 +8,7 @@
 #include "ringctl/fleet.h"
 #include "ringctl/follow/backlog.h"
 #include "ringctl/follow/follow.h"
+#include "ringctl/import/fit.h"
 #include "ringctl/import/spool.h"
 #include "ringctl/progress.h"
 #include "ringctl/replay/replay.h"
@@ -116,14 +117,27 @@ check_flush(const struct options *o)
 	fleet_fini(&fleet);
 }
 
+static void
+check_room(const struct options *o, const uint64_t source_bytes[KEY_DATABASES])
+{
+	struct fleet fleet;
+	struct fit *fit;
+
+	fleet_init(&fleet, o);
+	fit = fit_new(&fleet, option_text(o, OPTION_FLUSH) != NULL);
+	fit_expect(fit, source_bytes);
+	fit_warn(fit, true);
+	fit_free(&fit);
+	fleet_fini(&fleet);
+}
+
 void
-start_prepare_target(
-    const struct options *o, const struct url *url, struct watch *w, uint64_t source_bytes)
+start_prepare_target(const struct options *o, const struct url *url, struct watch *w,
+    const uint64_t source_bytes[KEY_DATABASES])
 {
 	const struct replay_settings settings = {
 	    .has_database = url->has_database, .database = url->database};
 	struct replay *r = replay_new(o, &settings);
-	char needed[HUMAN_MAX], capacity[HUMAN_MAX];
 
 	if (option_text(o, OPTION_FLUSH) != NULL)
 		check_flush(o);
@@ -136,8 +150,5 @@ start_prepare_target(
 		replay_adopt_functions();
 	check_pools(o, w);
 	(void)watch_poll(w, true);
-	if (source_bytes > watch_capacity(w))
-		progress_note("the source has %s of data, and the target has room for %s; the "
-			      "import stops if the target evicts keys",
-		    human_bytes(needed, source_bytes), human_bytes(capacity, watch_capacity(w)));
+	check_room(o, source_bytes);
 }

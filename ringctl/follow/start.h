@@ -11,9 +11,9 @@ uint64_t start_spool_limit(const struct options *o);
 /* Returns the target's databases that the source is copied to, as bits. */
 unsigned start_databases(const struct options *o, const struct url *url);
 
-/* Reserves those databases, which must be empty unless --flush is given. Warns if SOURCE_BYTES do
- * not fit. */
-void start_prepare_target(
-    const struct options *o, const struct url *url, struct watch *w, uint64_t source_bytes);
+/* Reserves those databases, which must be empty unless --flush is given. Warns if SOURCE_BYTES, by
+ * database, do not fit. */
+void start_prepare_target(const struct options *o, const struct url *url, struct watch *w,
+    const uint64_t source_bytes[KEY_DATABASES]);
 
 #endif

@@ -299,14 +299,12 @@ static void
 inspect(struct survey *s, struct primary *p)
 {
 	const redisReply *info = REDIS_ASK(&p->upstream, "INFO");
-	uint64_t bytes = 0;
 
 	if (info == NULL) {
 		hang_up(p);
 		return;
 	}
-	(void)number_parse_u64(redis_info(info, "used_memory_dataset"), &bytes);
-	s->bytes += bytes;
+	redis_add_sizes(info, &s->settings.url, s->bytes);
 	if (redis_info(info, "min_slaves_good_slaves").len > 0)
 		progress_note(
 		    "%s counts ringctl as a replica for min-replicas-to-write; raise that "

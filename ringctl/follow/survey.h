@@ -33,7 +33,7 @@ struct survey {
 	uint64_t asked_ms;  /* monotonic, before the last survey */
 	enum status status; /* of its first failure */
 	char error[UPSTREAM_ERROR_MAX + URL_HOST_MAX + 16];
-	uint64_t bytes; /* of the source's data, at the start */
+	uint64_t bytes[KEY_DATABASES]; /* of the source's data, at the start */
 
 	struct redis_cluster cluster; /* empty for a single server */
 	struct slots covered;         /* slots that have had a primary */

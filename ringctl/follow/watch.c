@@ -16,7 +16,7 @@
 
 struct figures {
 	uint64_t process; /* a hash of its run_id; 0: it has never answered */
-	uint64_t evictions, writes, database_flushes, memory;
+	uint64_t evictions, writes, database_flushes;
 };
 
 struct node {
@@ -35,7 +35,6 @@ struct watch {
 	struct fleet fleet;
 	struct node *nodes; /* all that were ever seen */
 	uint64_t refreshed_ms;
-	uint64_t capacity;
 };
 
 static const char *
@@ -121,8 +120,6 @@ figures_of(struct slice info)
 			f.process = XXH3_64bits(value.ptr, value.len) | 1;
 		else if (slice_is(name, "evicted_keys"))
 			(void)number_parse_u64(value, &f.evictions);
-		else if (slice_is(name, "maxmemory"))
-			(void)number_parse_u64(value, &f.memory);
 		else if (!slice_take_prefix(&name, "cmdstat_") ||
 		    !slice_take_prefix(&value, "calls=") ||
 		    !number_parse_u64(slice_take_until(&value, ','), &calls))
@@ -188,13 +185,13 @@ static void
 poll_node(struct watch *w, unsigned i, bool is_thorough, struct findings *found)
 {
 	const struct slice request[] = {SLICE_LITERAL("INFO"), SLICE_LITERAL("server"),
-	    SLICE_LITERAL("memory"), SLICE_LITERAL("stats"), SLICE_LITERAL("commandstats")};
+	    SLICE_LITERAL("stats"), SLICE_LITERAL("commandstats")};
 	struct node *n = node_at(w, i);
 	const struct figures before = n->figures;
 	const bool had_answered = n->answered;
 	struct slice info;
 
-	if (!(n->answered = ask_info(w, i, request, 5, &info)))
+	if (!(n->answered = ask_info(w, i, request, 4, &info)))
 		return;
 	n->figures = figures_of(info);
 	if (before.process == n->figures.process) {
@@ -257,14 +254,12 @@ poll_nodes(struct watch *w, bool is_thorough)
 	unsigned holders = 0, silent = 0, restarted = 0;
 	struct findings found = {0};
 
-	w->capacity = 0;
 	for (unsigned i = 0; i < fleet_count(&w->fleet); i++) {
 		if (!fleet_has_keys(&w->fleet, i))
 			continue;
 		poll_node(w, i, is_thorough, &found);
 		holders++;
 		silent += !node_at(w, i)->answered;
-		w->capacity += node_at(w, i)->figures.memory;
 	}
 	for (const struct node *n = w->nodes; n != NULL; n = n->next)
 		restarted += n->has_restarted;
@@ -273,7 +268,6 @@ poll_nodes(struct watch *w, bool is_thorough)
 		n->has_restarted = false;
 	replicas = holders > replicas ? replicas : holders - (holders > 0);
 	found.is_down = silent > replicas;
-	w->capacity /= replicas + 1;
 	found.was_flushed = was_flushed(w);
 	return found;
 }
@@ -303,12 +297,6 @@ watch_list_servers(const struct watch *w, struct buffer *list)
 	}
 	buffer_append(list, slice_of("", 1));
 	(void)allocated(list->failed ? NULL : list);
-}
-
-uint64_t
-watch_capacity(const struct watch *w)
-{
-	return w->capacity;
 }
 
 unsigned

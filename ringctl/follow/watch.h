@@ -28,9 +28,6 @@ struct findings watch_poll(struct watch *w, bool is_thorough);
 /* Appends to LIST a string for --server: the user's servers, and a few other nodes. */
 void watch_list_servers(const struct watch *w, struct buffer *list);
 
-/* Returns how many bytes of items fit, after a poll. */
-uint64_t watch_capacity(const struct watch *w);
-
 /* Returns the databases that have keys, as bits. */
 unsigned watch_databases(struct watch *w);
 

@@ -30,6 +30,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/import/copy.c ringctl/import/copy.h \
 	ringctl/import/crawl.c ringctl/import/crawl.h \
 	ringctl/import/file.c ringctl/import/file.h \
+	ringctl/import/fit.c ringctl/import/fit.h \
 	ringctl/import/interrupt.c ringctl/import/interrupt.h \
 	ringctl/import/memcached.c \
 	ringctl/import/pace.c ringctl/import/pace.h \

@@ -40,14 +40,12 @@ static void
 add_node(struct capacity *c, struct slice name, const struct answer *a)
 {
 	const uint64_t memory = figure(a->stats, "limit_maxbytes", 0),
-		       used = figure(a->stats, "bytes", 0),
 		       item_max = figure(a->settings, "item_size_max", DEFAULT_ITEM_MAX),
 		       items = figure(a->stats, "curr_items", 0);
 
 	c->items += a->cluster != NULL
 	    ? figure_unsigned(node_figure(a->cluster, name, "own_items"), items)
 	    : items;
-	c->free_bytes += memory > used ? memory - used : 0;
 	c->item_max = c->is_known && c->item_max < item_max ? c->item_max : item_max;
 	c->memory = c->memory < memory ? c->memory : memory;
 	c->is_known = true;
@@ -80,7 +78,6 @@ capacity_init(struct capacity *c, const struct fleet *fleet)
 	replicas = fleet->topology != NULL ? topology_options(fleet->topology)->replicas : 0;
 	while (c->copies <= replicas && c->copies < json_object_size(c->evictions))
 		c->copies++;
-	c->free_bytes /= c->copies;
 }
 
 void

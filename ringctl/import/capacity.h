@@ -5,12 +5,10 @@
 #include "ringctl/fleet.h"
 #include "ringctl/import/item.h"
 
-#define CAPACITY_ITEM_HEAD 28u /* bytes of memory for an item, beyond its key and value */
-
 /* The figures of the nodes that have answered. Unless noted, an item counts once, not per replica. */
 struct capacity {
 	bool is_known; /* a node has answered */
-	uint64_t items, free_bytes;
+	uint64_t items;
 	uint64_t item_max, memory; /* the lowest -I and -m; the default -I if nothing is known */
 	unsigned copies;           /* of each item, with the primary's */
 	json_t *evictions;         /* of each node, with those of replicas */

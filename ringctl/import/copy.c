@@ -162,7 +162,7 @@ copy_servers(const struct options *o, const struct upstream_settings *settings, 
 	struct crawl crawl;
 
 	crawl_init(&crawl, o, settings, "Nothing was imported");
-	sink_expect(sink, crawl.bytes);
+	sink_expect_databases(sink, crawl.bytes);
 	interrupt_defer();
 	progress_begin("import");
 	progress_expect(PROGRESS_ITEMS, crawl.keys);

@@ -19,7 +19,7 @@ struct crawl {
 	struct origin origin;
 	struct crawl_part *parts;
 	unsigned count;
-	uint64_t keys, bytes; /* estimates, as in struct survey */
+	uint64_t keys, bytes[KEY_DATABASES]; /* estimates, as in struct survey */
 	struct source_libraries libraries;
 
 	/* The crawl's own. */

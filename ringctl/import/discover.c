@@ -114,7 +114,8 @@ measure(struct crawl *c, const struct crawl_part *part)
 
 		(void)connect_to(&f, c, cluster != NULL ? &cluster->nodes[i] : &part->server);
 		c->keys += f.survey.keys;
-		c->bytes += f.survey.bytes;
+		c->bytes[part->server.database < KEY_DATABASES ? part->server.database : 0] +=
+		    f.survey.bytes;
 		fetcher_fini(&f);
 	}
 }

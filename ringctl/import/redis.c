@@ -42,17 +42,37 @@ next_database(struct slice *lines, uint32_t *database, uint64_t *keys)
 }
 
 /* The memory is divided among the databases by their keys. */
-static void
-read_info(const redisReply *info, struct survey *survey)
+static uint64_t
+bytes_per_key(const redisReply *info)
 {
-	const struct slice run_id = redis_info(info, "run_id");
-	uint64_t bytes = 0, all = 0, keys;
+	uint64_t bytes, all = 0, keys;
 	uint32_t database;
 
 	for (struct slice lines = redis_text(info); next_database(&lines, &database, &keys);)
 		all += keys;
-	if (all > 0 && number_parse_u64(redis_info(info, "used_memory_dataset"), &bytes))
-		survey->bytes = bytes / all * survey->keys;
+	return all > 0 && number_parse_u64(redis_info(info, "used_memory_dataset"), &bytes)
+	    ? bytes / all
+	    : 0;
+}
+
+void
+redis_add_sizes(const redisReply *info, const struct url *url, uint64_t bytes[KEY_DATABASES])
+{
+	const uint64_t each = bytes_per_key(info);
+	uint64_t keys;
+	uint32_t database;
+
+	for (struct slice lines = redis_text(info); next_database(&lines, &database, &keys);)
+		if (!url->has_database || database == url->database)
+			bytes[database < KEY_DATABASES ? database : 0] += each * keys;
+}
+
+static void
+read_info(const redisReply *info, struct survey *survey)
+{
+	const struct slice run_id = redis_info(info, "run_id");
+
+	survey->bytes = bytes_per_key(info) * survey->keys;
 	survey->process = run_id.len > 0 ? XXH3_64bits(run_id.ptr, run_id.len) : 0;
 }
 

@@ -68,6 +68,10 @@ const redisReply *redis_lookup(const redisReply *map, const char *name);
 /* Returns the value of the line NAME in INFO, a reply to that command; empty if there is none. */
 struct slice redis_info(const redisReply *info, const char *name);
 
+/* Adds to BYTES the estimated size of each database that URL covers, from the reply to a full INFO.
+ * A database that Ringcache lacks counts as 0. */
+void redis_add_sizes(const redisReply *info, const struct url *url, uint64_t bytes[KEY_DATABASES]);
+
 /* ---------------------------------------------------------------- Redis Cluster */
 
 #define REDIS_NO_OWNER UINT16_MAX

@@ -12,6 +12,7 @@
 #include "ringctl/backup/libraries.h"
 #include "ringctl/buffer.h"
 #include "ringctl/import/capacity.h"
+#include "ringctl/import/fit.h"
 #include "ringctl/import/pace.h"
 #include "ringctl/import/rivals.h"
 #include "ringctl/key_text.h"
@@ -28,9 +29,10 @@ struct sink {
 	bool has_target;                        /* FLEET has answered */
 	struct fleet fleet;
 	struct capacity before; /* the import */
+	struct fit *fit;        /* NULL without a target */
 	struct pace pace;
 	uint64_t started_ms;
-	atomic_bool has_warned, has_guessed;
+	atomic_bool has_guessed;
 
 	pthread_mutex_t lock;  /* guards the rest */
 	uint64_t items, bytes; /* that were put */
@@ -65,6 +67,7 @@ sink_new(const struct options *o)
 	}
 	s->has_target = fleet_try(&s->fleet, o, &why);
 	capacity_init(&s->before, s->has_target ? &s->fleet : NULL);
+	s->fit = s->has_target ? fit_new(&s->fleet, false) : NULL;
 	if (!s->before.is_known && !o->dry_run && option_text(o, OPTION_STRICT) != NULL)
 		progress_note("--strict cannot notice evictions, because the target refuses stats");
 	return s;
@@ -77,6 +80,7 @@ sink_free(struct sink **s)
 		writer_free(&(*s)->writer);
 	skips_free(&(*s)->skips);
 	capacity_fini(&(*s)->before);
+	fit_free(&(*s)->fit);
 	fleet_fini(&(*s)->fleet);
 	json_decref((*s)->errors);
 	(void)pthread_mutex_destroy(&(*s)->lock);
@@ -90,18 +94,25 @@ sink_label(const struct sink *s)
 	return s->diversion != NULL ? "verify" : "import";
 }
 
+static void
+warn_early(const struct sink *s)
+{
+	if (s->fit != NULL && !s->o->dry_run)
+		fit_warn(s->fit, true);
+}
+
+void
+sink_expect_databases(struct sink *s, const uint64_t bytes[KEY_DATABASES])
+{
+	if (s->fit != NULL)
+		fit_expect(s->fit, bytes);
+	warn_early(s);
+}
+
 void
 sink_expect(struct sink *s, uint64_t bytes)
 {
-	char needed[HUMAN_MAX], available[HUMAN_MAX];
-
-	if (s->before.is_known && bytes > s->before.free_bytes &&
-	    !atomic_exchange(&s->has_warned, true))
-		progress_note(
-		    "warning: the source may not fit: it needs about %s, and the target has %s of "
-		    "memory free%s. A full target evicts items or refuses them; raise its -m",
-		    human_bytes(needed, bytes), human_bytes(available, s->before.free_bytes),
-		    s->before.copies > 1 ? " apart from the replicas" : "");
+	sink_expect_databases(s, (const uint64_t[KEY_DATABASES]){bytes});
 }
 
 void
@@ -233,6 +244,8 @@ sink_put(struct sink_lane *lane, const struct import_item *item, struct writer_r
 	if (lane->writer != NULL)
 		put_with_tail(lane->writer, stored,
 		    item->is_redis ? key_tail(database_of(s, item), item->key) : SLICE_LITERAL(""));
+	if (s->fit != NULL)
+		fit_add(s->fit, stored.key, item->key.len + item->value.len);
 	lane->items++;
 	lane->bytes += item->key.len + item->value.len;
 	return true;
@@ -288,7 +301,7 @@ void
 sink_flush(struct sink_lane *lane)
 {
 	struct sink *s = lane->sink;
-	uint64_t existing, needed;
+	uint64_t existing;
 
 	if (lane->writer != NULL)
 		writer_flush(lane->writer);
@@ -297,10 +310,9 @@ sink_flush(struct sink_lane *lane)
 	(void)pthread_mutex_lock(&s->lock);
 	s->items += lane->items - existing;
 	s->bytes += lane->bytes;
-	needed = s->bytes + s->items * CAPACITY_ITEM_HEAD;
 	(void)pthread_mutex_unlock(&s->lock);
 	lane->items = lane->bytes = 0;
-	sink_expect(s, needed);
+	warn_early(s);
 }
 
 void
@@ -401,6 +413,8 @@ sink_result(struct sink *s, enum status *status)
 	    "milliseconds", (json_int_t)(monotonic_ms() - s->started_ms), "errors", s->errors));
 
 	*status = s->status;
+	if (s->fit != NULL)
+		fit_warn(s->fit, false);
 	add_remains(s, result, counts.stored - counts.taken_back);
 	skips_report(s->skips, result, status);
 	return result;

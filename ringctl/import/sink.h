@@ -41,9 +41,11 @@ struct sink *sink_new_diverted(const struct options *o, const struct sink_divers
 /* Returns the label for the progress display. */
 const char *sink_label(const struct sink *s);
 
-/* Warns if a source of about BYTES will not fit into the target's free memory. Without this call,
- * the warning comes once so much has been put. */
+/* Warns if a source of about BYTES, in all or by database, will not fit into the target's free
+ * memory. Without one of these calls, the warning comes once so much has been put. A dry run warns
+ * only in sink_result, when it knows the whole source. */
 void sink_expect(struct sink *s, uint64_t bytes);
+void sink_expect_databases(struct sink *s, const uint64_t bytes[KEY_DATABASES]);
 
 void sink_lane_init(struct sink_lane *lane, struct sink *s);
 void sink_lane_fini(struct sink_lane *lane);

@@ -3,12 +3,10 @@
 
 #include <sys/param.h>
 
+#include "cluster/durable_headroom.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/pool_set.h"
 #include "server/replicate/session.h"
-
-#define RESERVE_PART 8u /* of -m */
-#define RESERVE_MAX  (UINT64_C(64) << 20)
 
 static bool
 may_evict(struct store *st)
@@ -31,7 +29,7 @@ is_full(struct store *st)
 
 	store_stats(st, &all);
 	used = all.index_bytes;
-	limit = all.memory_limit - MIN(all.memory_limit / RESERVE_PART, RESERVE_MAX);
+	limit = all.memory_limit - durable_headroom(all.memory_limit);
 	if (used + all.memory_used < limit || may_evict(st))
 		return false;
 	for (unsigned id = 1; store_class_stats(st, id, &one); id++)

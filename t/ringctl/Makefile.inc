@@ -5,6 +5,7 @@ SCRIPT_TESTS += \
 	t/ringctl/memory.py \
 	t/ringctl/import_faults.py \
 	t/ringctl/import_rdb.py \
+	t/ringctl/import_room.py \
 	t/ringctl/promote.py \
 	t/ringctl/verify.py \
 	t/ringctl/shutdown.py \

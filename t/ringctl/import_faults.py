@@ -77,7 +77,7 @@ class Losses(Faults):
         with testlib.Cluster(3, ["-t", "1", "-m", "8"]) as cluster:
             cluster.wait_linked()
             self.server = cluster.nodes[0]
-            result = self.run_import("--strict", source.url, status=1, says="apart from the replicas")
+            result = self.run_import("--strict", source.url, status=1, says="which has room for 8.0 MiB")
             with Resp(self.server.port) as client:
                 self.assertAlmostEqual(result["imported"] - result["evicted"], len(client.call("KEYS", "*")), delta=100)
 

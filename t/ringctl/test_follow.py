@@ -200,7 +200,7 @@ def evictions_end_the_run(*_):
         source.pipeline([("SET", n, random.Random(n).randbytes(50000)) for n in range(300)])
         with Follower(target.port, source.url) as follower:
             follower.ended(1, "evicts keys (")
-            assert "the target has room for 8.0 MiB" in follower.output() and "synced" not in follower.output()
+            assert "the target, which has room for 8.0 MiB" in follower.output() and "synced" not in follower.output()
 
 
 @full_story
