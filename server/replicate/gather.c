@@ -79,6 +79,7 @@ gather_end(struct replicate_worker *w)
 	struct replica_session *session;
 	unsigned short_packets = 0;
 
+	g->ends[g->batches++ % GATHER_ENDS] = g->position;
 	LIST_FOREACH(session, &w->sessions, entry) {
 		short_packets += session->batch_bytes > 0 && session->batch_bytes < SHORT_PACKET;
 		session->batch_bytes = 0;
@@ -88,4 +89,15 @@ gather_end(struct replicate_worker *w)
 		    ? GATHER_US
 		    : MIN((short_packets - 1) * GATHER_US, GATHER_MAX_US));
 	g->is_waiting = w->replicate->logs[w->id].is_busy;
+}
+
+uint64_t
+gather_end_before(const struct gather *g, uint64_t position)
+{
+	uint64_t end = 0;
+
+	for (unsigned i = 0; i < GATHER_ENDS; i++)
+		if (g->ends[i] <= position)
+			end = MAX(end, g->ends[i]);
+	return end;
 }

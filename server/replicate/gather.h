@@ -16,12 +16,17 @@ struct replicate_worker;
 #define GATHER_US     1000u
 #define GATHER_MAX_US 4000u
 
+#define GATHER_ENDS 8u /* more batches than are sent while an ACK travels */
+
 /* Times are by the transport's clock. */
 struct gather {
 	uint64_t position;     /* the head of the backlog at the last batch */
 	uint64_t log_position; /* the same for the worker's edit log */
 	uint64_t sent_at, next_at;
 	uint64_t hurried_at; /* when a client last began to wait */
+
+	unsigned batches;
+	uint64_t ends[GATHER_ENDS]; /* POSITION of the last batches, by their number */
 
 	/* Of this turn, or else of the last one. */
 	bool is_hurried;   /* a client has begun to wait, here or at a writer of the log */
@@ -36,6 +41,9 @@ void gather_decide(struct replicate_worker *w);
 
 /* W has sent that batch. Sets the time of the next one. */
 void gather_end(struct replicate_worker *w);
+
+/* Returns the highest position up to POSITION at which a recent batch has ended, or 0. */
+uint64_t gather_end_before(const struct gather *g, uint64_t position);
 
 /* Microseconds from NOW until G needs a turn, or UINT32_MAX. */
 static inline uint32_t

@@ -12,6 +12,7 @@
 #include <endian.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/assert.h"
 #include "base/atomics.h"
@@ -226,12 +227,16 @@ count_delay(struct replica_session *session, uint64_t changed)
 		session->sender.round_trip = us;
 }
 
-/* Whether an entry of B ends at POSITION. An entry ends at FROM, which is not above POSITION.
- * Nobody can tell for entries that were overwritten: true. */
+/* Whether an entry of the backlog ends at POSITION, which is above the acknowledged one. Nobody can
+ * tell for entries that were overwritten: true. Most ACKs name the end of a recent batch, so the
+ * entries are not walked once more for each peer. */
 static bool
-is_entry_end(const struct backlog *b, uint64_t from, uint64_t position)
+is_entry_end(const struct replica_session *session, uint64_t position)
 {
-	uint64_t at = from < b->tail ? b->tail : from;
+	const struct backlog *b = &session->worker->backlog;
+	const uint64_t end = gather_end_before(&session->worker->gather, position);
+	const uint64_t from = MAX(session->stream.acked, end);
+	uint64_t at = MAX(from, b->tail);
 
 	while (at < position && backlog_next(b, &at) != NULL)
 		;
@@ -277,7 +282,7 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 		return false;
 	if (frame->id <= s->acked)
 		return true;
-	if (frame->id != s->framed && !is_entry_end(&session->worker->backlog, s->acked, frame->id))
+	if (frame->id != s->framed && !is_entry_end(session, frame->id))
 		return false;
 	if (unlikely(frame->flags & ACK_REFUSED))
 		stream_mark_refused(session, frame->id, pools, frame->flags & ACK_IGNORED);

@@ -174,6 +174,38 @@ Test(gather, a_batch_beyond_the_sorting_arrives_whole, .fini = end)
 		cr_assert_eq(stats_of(&sim, 0, peer).sent, peer <= COPIES ? WRITES : 0);
 }
 
+/* The replica gets none of the batches, so each ACK is for one that later batches have followed. */
+Test(gather, an_ack_is_checked_from_the_end_of_a_recent_batch, .fini = end)
+{
+	enum { BATCHES = GATHER_ENDS + 3, WRITES = 3, ENTRIES = BATCHES * WRITES };
+	static const char no_time[sizeof(uint64_t)];
+	struct frame ack = {.type = FRAME_ACK, .body = {no_time, sizeof(no_time)}};
+	uint64_t ends[ENTRIES];
+	struct replicate_worker *w;
+
+	begin(1, false);
+	w = enter(0);
+	for (unsigned i = 0; i < ENTRIES; i++) {
+		write_key(0, false);
+		ends[i] = w->backlog.head;
+		if ((i + 1) % WRITES == 0) {
+			sim_time += GATHER_MAX_US;
+			sim_turn(&sim, 0, 0);
+		}
+	}
+	for (unsigned i = 0; i < ENTRIES; i++) {
+		const unsigned batches = (i + 1) / WRITES;
+
+		cr_assert_eq(gather_end_before(&w->gather, ends[i]),
+		    batches + GATHER_ENDS > BATCHES ? ends[batches * WRITES - 1] : 0);
+		ack.id = ends[i] - 8;
+		cr_assert_not(replica_session_receive(w->outgoing[1], &ack));
+		ack.id = ends[i];
+		cr_assert(replica_session_receive(w->outgoing[1], &ack));
+		cr_assert_eq(w->outgoing[1]->stream.acked, ends[i]);
+	}
+}
+
 /* Each entry of the model takes 8 bytes, and has a bit for each node. */
 Test(sorting, finds_the_next_entry_of_a_node_from_any_position)
 {
