@@ -18,6 +18,8 @@ prefetch_items(const struct resp_call *call, bool writes)
 	const struct worker *w = call->conn->worker;
 	const size_t i = place_of(call);
 
+	if (i == 0 && w->batched > 0)
+		structure_prefetch(w->store, &w->keys[0], writes);
 	if (i + 2 < w->batched)
 		structure_prefetch_header(&w->keys[i + 2]);
 	if (i + 1 < w->batched)

@@ -11,7 +11,8 @@
 /* A smaller tree that many commands use is in the cache anyway. */
 #define PREFETCH_ENTRIES_MIN 50000u
 
-/* Fetches the item of the command after CALL, which is likely to be of the same kind. */
+/* Fetches the item of the command after CALL, which is likely to be of the same kind. The first
+ * command of a batch also fetches its own item. */
 void prefetch_items(const struct resp_call *call, bool writes);
 
 /* Fetches the members that CALL and the next commands look up in S, the open tree of CALL. */
