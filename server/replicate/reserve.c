@@ -38,8 +38,23 @@ is_full(struct store *st)
 }
 
 void
+reserve_note_report(const struct replica_session *session)
+{
+	session->worker->has_full_peer |=
+	    session->is_short || session->report.room != POOL_ROOM_FREE;
+}
+
+void
 reserve_tick(struct replicate_worker *w)
 {
+	const struct replica_session *session;
+
+	if (w->has_full_peer) {
+		w->has_full_peer = false;
+		LIST_FOREACH(session, &w->sessions, entry)
+			if (session->outgoing)
+				reserve_note_report(session);
+	}
 	if (w->id == 0 && w->replicate->options.durable)
 		store_relaxed(&w->replicate->is_full,
 		    w->placement.durable && w->placement.copies > 0 &&
@@ -80,17 +95,22 @@ reserve_for_copy(struct replicate *r, const struct store_key *key)
 }
 
 static enum pool_room
+own_room(struct replicate *r, const struct store_key *key)
+{
+	const enum pool_room room = write_reserve_room(r->store, quota_slot(r->store, key));
+
+	return load_relaxed(&r->is_full) ? MAX(room, POOL_ROOM_FULL) : room;
+}
+
+static enum pool_room
 room_of(struct replicate_worker *w, unsigned node, const struct store_key *key)
 {
 	const struct replica_session *session = w->outgoing[node];
 	const struct slice name = slice_of(key->data, key->len);
 	struct replicate *r = w->replicate;
-	enum pool_room room;
 
-	if (node == w->placement.self) {
-		room = write_reserve_room(r->store, quota_slot(r->store, key));
-		return load_relaxed(&r->is_full) ? MAX(room, POOL_ROOM_FULL) : room;
-	}
+	if (node == w->placement.self)
+		return own_room(r, key);
 	if (session == NULL || !session_is_up(session) || !placement_is_eligible(w, node))
 		return POOL_ROOM_FREE;
 	if (session->is_short && !r->options.holds_writes &&
@@ -106,10 +126,14 @@ enum pool_room
 reserve_room(struct replicate_worker *w, const struct store_key *key, bool anywhere)
 {
 	uint16_t holders[HOLDERS_MAX];
-	const unsigned n = anywhere ? w->placement.count
-				    : placement_holders(w, placement_point_cached(w, key), holders);
 	enum pool_room worst = POOL_ROOM_FREE;
+	unsigned n;
 
+	/* While all nodes have room, it does not matter which of them hold KEY. */
+	if (likely(!w->has_full_peer) && own_room(w->replicate, key) == POOL_ROOM_FREE)
+		return POOL_ROOM_FREE;
+	n = anywhere ? w->placement.count
+		     : placement_holders(w, placement_point_cached(w, key), holders);
 	for (unsigned i = 0; i < n; i++) {
 		const enum pool_room room = room_of(w, anywhere ? i : holders[i], key);
 

@@ -21,6 +21,7 @@
 
 #include "slab/write_reserve.h"
 
+struct replica_session;
 struct replicate;
 struct replicate_worker;
 struct store_key;
@@ -30,6 +31,9 @@ struct room_report {
 	enum pool_room room;
 	uint64_t pools; /* a pool_set.h of those that are not free */
 };
+
+/* SESSION, an outgoing one, has taken its peer's report. */
+void reserve_note_report(const struct replica_session *session);
 
 /* Every 20 ms. */
 void reserve_tick(struct replicate_worker *w);

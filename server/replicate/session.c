@@ -271,6 +271,7 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	else if (!(frame->flags & ACK_REFUSED))
 		session->report = (struct room_report){
 		    frame->flags & ACK_LOW ? POOL_ROOM_LOW : POOL_ROOM_FULL, pools};
+	reserve_note_report(session);
 	if (messages > session->sender.acked && frame->id <= s->acked)
 		count_delay(session, changed);
 	if (unlikely(session->unfit != ((frame->flags & ACK_UNFIT) != 0))) {

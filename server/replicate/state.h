@@ -327,10 +327,11 @@ struct replicate_worker {
 	struct replica_session *outgoing[RING_NODES_MAX]; /* by node */
 	struct mark_walk *mark_walk;                      /* worker 0's; NULL = none is under way */
 	bool marks;                                       /* it can go on in the next turn */
-	bool has_written;  /* a client's write was executed on this worker */
-	bool eligible;     /* this node is, by PLACEMENT */
-	bool checks;       /* a background round that this worker began is under way */
-	bool tracks_level; /* a pool had journal=no in the last turn */
+	bool has_written;   /* a client's write was executed on this worker */
+	bool eligible;      /* this node is, by PLACEMENT */
+	bool checks;        /* a background round that this worker began is under way */
+	bool tracks_level;  /* a pool had journal=no in the last turn */
+	bool has_full_peer; /* one has reported a lack of room since before the last tick */
 
 	/* Entries up to this number were appended under an earlier placement, or while items could
 	 * be stale: whether a peer is to get them must be asked of the ring. */
