@@ -41,7 +41,7 @@ server_resp_libresp_a_SOURCES = \
 	server/resp/scan.c \
 	server/resp/session.c server/resp/session.h \
 	server/resp/set.c \
-	server/resp/plan_replies.c \
+	server/resp/plan_memory.c server/resp/plan_replies.c \
 	server/resp/several.c server/resp/several.h \
 	server/resp/slowlog.c \
 	server/resp/stall.c \

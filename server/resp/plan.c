@@ -264,8 +264,9 @@ run_program(struct resp_plan *p, const struct planned *command)
 	if (p->frame == NULL) {
 		if (p->programs.is_convoy)
 			p->programs.access = RESERVE_ACCESS_NONE;
-		p->frame = frame_begin(&p->programs,
-		    slice_of(p->bytes.data + command->at, command->len), command->dialect);
+		p->frame =
+		    frame_begin(&p->programs, slice_of(p->bytes.data + command->at, command->len),
+			command->op, command->argc, command->dialect);
 		p->frame_reply = buffer_begin_counted(&p->replies);
 	}
 	if (p->frame == NULL) {
@@ -290,7 +291,7 @@ static bool
 begin_rounds(struct resp_plan *p)
 {
 	gathering_end(&p->gathering);
-	buffer_fini(&p->replies);
+	buffer_clear(&p->replies);
 	p->planned = p->joined = p->piece.len = p->elements = 0;
 	p->programs.monitored.len = 0;
 	p->programs.effort = progress_count;
@@ -340,36 +341,6 @@ on_plan(void *context, unsigned round)
 }
 
 /* ---------------------------------------------------------------- life */
-
-/* NULL if memory is out. */
-static struct resp_plan *
-plan_alloc(struct worker *w)
-{
-	size_t capacity;
-	struct resp_plan *p = (void *)pool_take(&w->pool, sizeof(*p), &capacity);
-
-	if (p != NULL)
-		*p = (struct resp_plan){.worker = w, .capacity = capacity};
-	return p;
-}
-
-static void
-plan_free(struct resp_plan *p)
-{
-	gathering_end(&p->gathering);
-	receipt_release(p);
-	program_context_fini(&p->programs);
-	txn_share_clear(&p->share);
-	if (p->parts == NULL)
-		txn_free(&p->txn);
-	free(p->parts);
-	if (p->parser != NULL)
-		conn_free(&p->parser);
-	buffer_fini(&p->bytes);
-	buffer_fini(&p->commands);
-	buffer_fini(&p->replies);
-	pool_release(&p->worker->pool, (char *)p, p->capacity);
-}
 
 static void
 note_scripted(const struct resp_plan *p, struct slice lines)
@@ -440,12 +411,10 @@ struct resp_plan *
 resp_plan_new(struct conn *c)
 {
 	static const struct txn_ops ops = {.plan = on_plan, .done = on_done, .describe = describe};
-	struct resp_plan *p = plan_alloc(c->worker);
+	struct resp_plan *p = plan_with_txn(c, &ops);
 
-	if (p == NULL || (p->txn = txn_new(c, &ops, p)) == NULL) {
-		resp_plan_free(&p);
+	if (p == NULL)
 		return NULL;
-	}
 	p->client = c;
 	p->programs.txn = p->txn;
 	p->begun = c->worker->tally.begun;
@@ -496,6 +465,7 @@ add_command(struct resp_plan *p, const struct resp_call *call, uint8_t dialect)
 	    .len = call->cmd->resp.bytes.len,
 	    .first_key = p->keys,
 	    .keys = stored_key_count(call),
+	    .argc = call->argc,
 	    .op = call->cmd->op,
 	    .dialect = dialect,
 	    .pops = (uint8_t)pop_kind_of(call),
@@ -504,6 +474,7 @@ add_command(struct resp_plan *p, const struct resp_call *call, uint8_t dialect)
 	ASSERT(!p->started && (call->key != NULL || command.is_program));
 	if (unlikely(call->session->staged.len > 0)) {
 		ASSERT(p->bytes.len == 0 && call->session->staged.len == command.len);
+		buffer_fini(&p->bytes);
 		p->bytes = call->session->staged;
 		call->session->staged = (struct buffer){0};
 		p->is_staged = true;

@@ -1,4 +1,4 @@
-/* server/resp/plan_impl.h: what plan.c and gather.c share. */
+/* server/resp/plan_impl.h: what the files of a plan share. */
 #ifndef SERVER_RESP_PLAN_IMPL_H
 #define SERVER_RESP_PLAN_IMPL_H
 
@@ -9,7 +9,7 @@
 struct planned {
 	size_t at, len; /* in resp_plan.bytes */
 	size_t first_key;
-	uint32_t keys;
+	uint32_t keys, argc;
 	uint16_t op;
 	uint8_t dialect;
 	bool is_whole, is_program;
@@ -23,15 +23,14 @@ enum stage { STAGE_NONE, STAGE_READ, STAGE_PUT, STAGE_DELETE };
 struct gathering {
 	enum stage stage;
 	const struct planned *command;
-	struct stored_call parsed;
 	struct resp_item *items;
 	struct buffer reply;
-	bool failed; /* REPLY is an error */
+	bool failed;               /* REPLY is an error */
+	struct stored_call parsed; /* the last member; not zeroed */
 };
 
 struct resp_plan {
 	struct worker *worker;
-	size_t capacity;     /* of its buffer, which is from the worker's pool */
 	struct conn *client; /* NULL: it has gone, and the plan frees itself */
 	struct conn *parser; /* an inner connection */
 	struct txn *txn;
@@ -45,7 +44,6 @@ struct resp_plan {
 	struct buffer bytes, commands; /* COMMANDS: an array of struct planned */
 	size_t keys;
 	size_t planned, joined; /* commands that have steps; that have a reply */
-	struct gathering gathering;
 	struct receipt receipt;
 
 	struct program_context programs;
@@ -63,6 +61,9 @@ struct resp_plan {
 	struct slice piece;    /* what is left of the piece that is being sent or joined */
 	size_t joining;        /* where the reply that is being joined begins in REPLIES */
 	size_t passed;         /* bytes of REPLIES that a host has passed on */
+
+	struct resp_plan *next;     /* spare */
+	struct gathering gathering; /* the last member */
 };
 
 static inline struct planned *
@@ -92,6 +93,11 @@ is_error(struct slice reply)
 {
 	return reply.len > 0 && reply.ptr[0] == '-';
 }
+
+/* plan_memory.c: a zeroed plan; the same with a new transaction of C. NULL if memory is out. */
+struct resp_plan *plan_alloc(struct worker *w);
+struct resp_plan *plan_with_txn(struct conn *c, const struct txn_ops *ops);
+void plan_free(struct resp_plan *p);
 
 /* If this fails, so does the transaction. */
 bool plan_parse(struct resp_plan *p, const struct planned *command, struct stored_call *parsed);

@@ -200,7 +200,7 @@ can_tear(const struct resp_call *call)
 	char one[STORE_KEY_MAX], other[STORE_KEY_MAX];
 	struct slice first = {0};
 
-	if (cw == NULL || !(call->row->flags & CMD_WRITE) || writes_one_key(call))
+	if (n < 2 || cw == NULL || !(call->row->flags & CMD_WRITE) || writes_one_key(call))
 		return false;
 	for (uint32_t i = 0; i < n; i++) {
 		if (!resp_row_writes_key(call->row, i))

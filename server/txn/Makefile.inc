@@ -6,6 +6,7 @@ server_txn_libtxn_a_SOURCES = \
 	server/txn/impl.h \
 	server/txn/deputy.c \
 	server/txn/drain.c \
+	server/txn/local.c \
 	server/txn/message.c \
 	server/txn/open.c \
 	server/txn/part.c \
@@ -14,6 +15,7 @@ server_txn_libtxn_a_SOURCES = \
 	server/txn/tbl/verdicts.h \
 	server/txn/tearing.c \
 	server/txn/writes.c \
+	server/txn/reuse.h \
 	server/txn/rights.c \
 	server/txn/txn.c server/txn/txn.h \
 	server/txn/watch.c

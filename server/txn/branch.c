@@ -61,8 +61,8 @@ branch_init(
 		TAILQ_INSERT_TAIL(&w->cluster->txn->branches, b, entry);
 }
 
-static void
-unlock(struct branch *b)
+void
+branch_unlock(struct branch *b)
 {
 	fetch_cancel(b->worker, &b->fetch);
 	write_waiter_cancel(&b->secured);
@@ -86,7 +86,8 @@ unlock(struct branch *b)
 void
 branch_fini(struct branch *b)
 {
-	unlock(b);
+	if (b->state != BRANCH_OVER)
+		branch_unlock(b);
 	if (b->worker->cluster != NULL)
 		TAILQ_REMOVE(&b->worker->cluster->txn->branches, b, entry);
 	if (b->conn != NULL)
@@ -106,7 +107,7 @@ branch_answer(struct branch *b, enum verdict verdict)
 	if (verdict == VERDICT_OK && !(b->asked & ASK_END))
 		b->state = BRANCH_HOLDING;
 	else
-		unlock(b);
+		branch_unlock(b);
 	b->ops->answered(b, verdict);
 }
 
@@ -173,17 +174,24 @@ watch_verdict(struct branch *b)
 	return !checks || watch_set_holds(b->worker, set) ? VERDICT_OK : VERDICT_CONFLICT;
 }
 
-/* B has just been granted its keys, and has entered its claim. */
-static enum verdict
-admit(struct branch *b)
+void
+branch_start_clock(struct branch *b)
 {
 	struct worker *w = b->worker;
-	enum verdict verdict;
 
 	b->now_ms = worker_clock_ms(w);
 	store_claim_stop_expiry(&b->wait.claim, b->now_ms);
 	if (w->cluster != NULL)
 		b->position = replicate_position(w->cluster->replicate);
+}
+
+/* B has just been granted its keys, and has entered its claim. */
+static enum verdict
+admit(struct branch *b)
+{
+	enum verdict verdict;
+
+	branch_start_clock(b);
 	verdict = watch_verdict(b);
 	return verdict == VERDICT_OK ? branch_gate_verdict(b) : verdict;
 }
@@ -346,16 +354,17 @@ branch_step(struct branch *b, txn_step_function *execute, const void *context, s
 }
 
 /* Made when the keys are locked, so that no later round fails for want of it. */
-static bool
-make_conn(struct branch *b)
+bool
+branch_make_conn(struct branch *b)
 {
-	if ((b->conn = conn_inner_new(b->worker, b->origin.protocol)) == NULL)
+	if (b->conn == NULL && (b->conn = conn_inner_new(b->worker, b->origin.protocol)) == NULL)
 		return false;
+	ASSERT(b->conn->protocol == b->origin.protocol);
 	conn_front(b->conn)->for_sidecar = b->sidecar != NULL;
 	if (b->user != NULL)
 		conn_front(b->conn)->user = b->user;
-	else if (b->origin.user.name.len > 0)
-		conn_front(b->conn)->user = &b->origin.user;
+	else
+		conn_front(b->conn)->user = b->origin.user.name.len > 0 ? &b->origin.user : NULL;
 	return true;
 }
 
@@ -386,7 +395,7 @@ work(struct branch *b)
 	b->ops->running(b);
 	outer = store_claim_enter(b->worker->store, &b->wait.claim);
 	if (b->state == BRANCH_WAITING)
-		verdict = make_conn(b) ? admit(b) : VERDICT_NO_MEMORY;
+		verdict = branch_make_conn(b) ? admit(b) : VERDICT_NO_MEMORY;
 	b->state = BRANCH_RUNNING;
 	if (verdict == VERDICT_OK && has_more(b)) {
 		struct change_group *group = change_group_enter(&b->group);
@@ -420,7 +429,7 @@ linger(struct branch *b)
 	for (; b->served < b->lock_count; b->served++) {
 		if (!locks[b->served].has_reserved)
 			continue;
-		unlock(b);
+		branch_unlock(b);
 		b->state = BRANCH_RUNNING;
 		b->lingers = true;
 		b->wait.claim = (struct store_claim){.locks = locks, .count = 1};
@@ -450,8 +459,8 @@ secure(struct branch *b)
 	sync_wait(b->worker, b->position, &b->secured);
 }
 
-static void
-on_keys(struct key_wait *wait)
+void
+branch_on_keys(struct key_wait *wait)
 {
 	struct branch *b = (struct branch *)wait;
 	enum verdict verdict;
@@ -507,7 +516,7 @@ make_wait(struct branch *b)
 	struct growth *g = b->growths;
 
 	if (b->wait.claim.locks == NULL) {
-		b->wait.granted = on_keys;
+		b->wait.granted = branch_on_keys;
 		b->wait.claim.locks = malloc((b->wanted_count + 1) * sizeof(struct store_lock));
 		return b->wait.claim.locks != NULL ? &b->wait : NULL;
 	}
@@ -611,7 +620,7 @@ static void
 host(struct branch *b)
 {
 	b->asked |= ASK_END;
-	if (make_conn(b))
+	if (branch_make_conn(b))
 		txn_host(b);
 	else
 		branch_answer(b, VERDICT_NO_MEMORY);
@@ -643,7 +652,7 @@ branch_take(struct branch *b, unsigned asked, struct buffer *message)
 	else if (is_first || (asked & ASK_GROW))
 		begin(b);
 	else
-		on_keys(&b->wait);
+		branch_on_keys(&b->wait);
 	return true;
 }
 

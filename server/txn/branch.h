@@ -169,6 +169,14 @@ void branch_fini(struct branch *b);
  * answer, if MESSAGE is malformed. */
 bool branch_take(struct branch *b, unsigned asked, struct buffer *message);
 
+/* The pieces of a first and a last message, for txn_lock_at_once. branch_make_conn keeps a connection
+ * that B has, and is false if memory is out. branch_start_clock stops the expiry of the keys, which B
+ * has just got, and notes b->position. branch_on_keys is key_wait.granted. */
+bool branch_make_conn(struct branch *b);
+void branch_start_clock(struct branch *b);
+void branch_on_keys(struct key_wait *wait);
+void branch_unlock(struct branch *b);
+
 /* Takes the next key off KEYS, without hashing it. False after the last, or if it is malformed. */
 bool branch_take_name(struct slice *keys, struct branch_key *k);
 

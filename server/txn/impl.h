@@ -115,6 +115,7 @@ struct part {
 	bool has_branch; /* the primary may have one */
 	bool holds;      /* the primary has granted the locks */
 	bool asked;      /* the verdict on its message is to come */
+	bool has_kit;    /* txn_lock_at_once has made its branch */
 	bool writes;
 	enum verdict verdict;
 
@@ -134,17 +135,20 @@ struct part {
 	struct write_waiter sync;
 };
 
+/* What a part borrows, and leaves for the next transaction (reuse.h). Any of it may be missing. */
+struct txn_kit {
+	struct buffer message, answer;
+	struct conn *conn; /* this and the locks are for txn_lock_at_once */
+	struct store_lock *locks;
+	size_t lock_room;
+};
+
 struct txn {
 	struct worker *worker;
 	struct conn *conn; /* NULL: abandoned */
-	const struct txn_ops *ops;
-	void *context;
 	TAILQ_ENTRY(txn) entry;
 	uint64_t number;
-	char origin[ORIGIN_MAX];
-	size_t origin_len;
 
-	struct buffer names, keys; /* KEYS: an array of struct txn_key */
 	bool loose, tries_once, needs_room;
 	bool secures; /* see txn_secure_next */
 	struct txn_watch *watch;
@@ -209,6 +213,15 @@ struct txn {
 	enum txn_result result;
 	struct outcome why;
 	enum verdict verdict; /* of the part that has made it fail */
+
+	/* txn_renew does not zero the rest. */
+	const struct txn_ops *ops;
+	void *context;
+	struct buffer names, keys; /* KEYS: an array of struct txn_key */
+	struct txn_kit kit;
+	size_t origin_len;
+	char origin[ORIGIN_MAX];
+	struct part only_part; /* PARTS, if PART_ROOM is 1 */
 };
 
 static inline struct txn_key *
@@ -244,6 +257,13 @@ void txn_set_writing(struct txn *t, bool is_writing);
 /* A part of T has got its verdict. T may be freed after this. */
 void txn_on_verdict(struct txn *t);
 
+/* Makes room for the N parts of T, which the caller initializes, and if it MAY_GROW for one on each
+ * node. False if memory is out. */
+bool parts_allocate(struct txn *t, unsigned n, bool may_grow);
+
+/* Whether T becomes a guest if it has N parts. HAS_OWN: one of them is on this node. */
+bool parts_suit_one_peer(const struct txn *t, unsigned n, bool has_own);
+
 /* Divides the keys of T into parts. Returns OUTCOME_OK, or why that is not possible now; *RETRY then
  * says whether waiting can help. */
 enum outcome_kind parts_make(struct txn *t, bool *retry);
@@ -268,6 +288,12 @@ void part_write_key(struct part *part, size_t number);
 /* Sends p->message. txn_on_verdict follows, possibly from here. */
 void part_ask(struct part *p, unsigned flags);
 
+/* P has got its VERDICT. Its transaction may be freed after this. */
+void part_conclude(struct part *p, enum verdict verdict);
+
+/* Makes room for N more bytes in p->answer. */
+void part_expect_answer(struct part *p, size_t n);
+
 /* Unlocks the keys of P, and gives up waiting for its verdict. */
 void part_release(struct part *p);
 
@@ -282,6 +308,19 @@ struct slice txn_node_name(struct worker *w, uint64_t node_id);
 
 /* Sends a frame without a message to the node with NODE_ID, if it is linked. */
 void txn_tell(struct worker *w, uint64_t node_id, unsigned flags, uint64_t number);
+
+/* ---------------------------------------------------------------- local.c */
+
+/* Has the branch of P, which is on this node, take p->message. */
+void part_ask_here(struct part *p);
+
+/* In place of parts_make and the first message: gives T one part that holds all keys. False, without
+ * any effect, unless they are this node's and free, and no check could refuse or delay T. */
+bool txn_lock_at_once(struct txn *t);
+
+/* In place of the last message of such a T. False, without any effect, if that message would do more
+ * than unlock. */
+bool txn_unlock_at_once(struct txn *t);
 
 /* ---------------------------------------------------------------- open.c and host.c */
 

@@ -1,18 +1,16 @@
 /* server/txn/part.c: the coordinator's side of a part: which keys it has, and how its messages reach
- * the branch, on this node or over a link. */
+ * the branch over a link. local.c has a branch on this node. */
 #include <endian.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/assert.h"
 #include "base/monotonic.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
-#include "server/forward/sync.h"
 #include "server/link/write_tracking.h"
-#include "server/replicate/wait.h"
 #include "server/replicate/written_pools.h"
 #include "server/txn/impl.h"
 
@@ -171,6 +169,32 @@ order_parts(struct txn *t, const bool *used, uint16_t *parts)
 	}
 }
 
+bool
+parts_allocate(struct txn *t, unsigned n, bool may_grow)
+{
+	const struct cluster_worker *cw = t->worker->cluster;
+
+	t->part_room =
+	    may_grow && cw != NULL ? (unsigned)topology_count(cw->topology) + 1 : MAX(n, 1);
+	t->parts = &t->only_part;
+	if (t->part_room > 1)
+		t->parts = (void *)pool_take(
+		    &t->worker->pool, t->part_room * sizeof(t->parts[0]), &t->parts_capacity);
+	if (t->parts == NULL)
+		return false;
+	t->part_count = n;
+	t->locked = txn_key_count(t);
+	return true;
+}
+
+/* WAIT could not follow a host to further nodes. */
+bool
+parts_suit_one_peer(const struct txn *t, unsigned n, bool has_own)
+{
+	return t->is_interactive && t->host == NULL && !t->stays && !t->was_declined && n == 1 &&
+	    !has_own && !txn_may_spread(t);
+}
+
 enum outcome_kind
 parts_make(struct txn *t, bool *retry)
 {
@@ -179,6 +203,7 @@ parts_make(struct txn *t, bool *retry)
 	uint16_t parts[TOPOLOGY_NODES_MAX] = {0};
 	const enum outcome_kind refusal = alone ? OUTCOME_OK : route_keys(t, 0, used, retry);
 	unsigned n = alone && t->keys.len > 0;
+	bool has_own;
 	size_t count;
 	struct txn_key *keys = keys_of(t, &count);
 
@@ -187,15 +212,10 @@ parts_make(struct txn *t, bool *retry)
 	for (unsigned i = 0; !alone && i < topology_count(t->worker->cluster->topology); i++)
 		n += used[i];
 	*retry = false;
-	t->part_room = alone    ? 1
-	    : t->is_interactive ? (unsigned)topology_count(t->worker->cluster->topology) + 1
-				: n + 1;
-	t->parts = (void *)pool_take(
-	    &t->worker->pool, t->part_room * sizeof(t->parts[0]), &t->parts_capacity);
-	if (t->parts == NULL)
+	has_own = alone ||
+	    (t->worker->cluster->self != CLUSTER_NOT_LISTED && used[t->worker->cluster->self]);
+	if (!parts_allocate(t, n, t->is_interactive && !parts_suit_one_peer(t, n, has_own)))
 		return OUTCOME_NO_MEMORY;
-	t->part_count = n;
-	t->locked = count;
 	if (alone || n == 0)
 		t->parts[0] = (struct part){.txn = t, .is_here = true};
 	else
@@ -282,15 +302,28 @@ parts_extend(struct txn *t, bool *retry)
 	return refusal;
 }
 
+/* Frees B, unless it is small and can become SPARE. */
+static void
+keep_or_free(struct buffer *spare, struct buffer *b)
+{
+	if (spare->data != NULL) {
+		buffer_fini(b);
+		return;
+	}
+	buffer_clear(b);
+	*spare = *b;
+}
+
 void
 parts_free(struct txn *t)
 {
 	for (unsigned i = 0; i < t->part_count; i++) {
 		part_release(&t->parts[i]);
-		buffer_fini(&t->parts[i].message);
-		buffer_fini(&t->parts[i].answer);
+		keep_or_free(&t->kit.message, &t->parts[i].message);
+		keep_or_free(&t->kit.answer, &t->parts[i].answer);
 	}
-	pool_release(&t->worker->pool, (char *)t->parts, t->parts_capacity);
+	if (t->parts != &t->only_part)
+		pool_release(&t->worker->pool, (char *)t->parts, t->parts_capacity);
 	t->parts = NULL;
 	t->part_count = 0;
 	txn_share_clear(&t->share);
@@ -339,6 +372,12 @@ parts_write_keys(struct txn *t, const struct part *only)
 	size_t count;
 	const struct txn_key *keys = keys_of(t, &count);
 
+	if (first < end && t->parts[first].message.data == NULL &&
+	    t->parts[first].answer.data == NULL && !t->parts[first].message.failed) {
+		t->parts[first].message = t->kit.message;
+		t->parts[first].answer = t->kit.answer;
+		t->kit.message = t->kit.answer = (struct buffer){0};
+	}
 	for (unsigned i = first; i < end; i++)
 		(void)part_begin_keys(&t->parts[i]);
 	for (size_t i = 0; i < count; i++)
@@ -371,7 +410,7 @@ part_release(struct part *p)
 		branch_fini(&p->branch);
 	else if (p->has_branch)
 		txn_tell(p->txn->worker, p->node_id, TXN_RELEASE, p->txn->number);
-	p->has_branch = p->holds = false;
+	p->has_branch = p->holds = p->has_kit = false;
 }
 
 static bool
@@ -385,9 +424,8 @@ are_replies(struct slice replies, size_t count)
 	return replies.len == 0;
 }
 
-/* The transaction of P may be freed after this. */
-static void
-conclude(struct part *p, enum verdict verdict)
+void
+part_conclude(struct part *p, enum verdict verdict)
 {
 	if (verdict == VERDICT_SPREAD && p->txn->conn != NULL)
 		write_tracking_lose(
@@ -412,107 +450,12 @@ conclude(struct part *p, enum verdict verdict)
 	txn_on_verdict(p->txn);
 }
 
-/* Makes room for N more bytes. An answer that grew step by step would be copied whole in one turn. */
-static void
-expect_answer(struct part *p, size_t n)
+/* An answer that grew step by step would be copied whole in one turn. */
+void
+part_expect_answer(struct part *p, size_t n)
 {
 	if (buffer_extend(&p->answer, n) != NULL)
 		p->answer.len -= n;
-}
-
-/* ---------------------------------------------------------------- a branch on this node */
-
-static void
-on_synced(struct write_waiter *waiter, enum outcome_kind result)
-{
-	struct part *p = (void *)((char *)waiter - offsetof(struct part, sync));
-
-	if (result == OUTCOME_OK)
-		conclude(p, VERDICT_OK);
-	else
-		conclude(
-		    p, result == OUTCOME_NOT_SYNCED ? VERDICT_NOT_SYNCED : VERDICT_NOT_REPLICATED);
-}
-
-static void
-on_running(struct branch *b)
-{
-	struct conn *c = ((struct part *)b)->txn->conn;
-	struct branch *host = ((struct part *)b)->txn->host;
-
-	if (host != NULL)
-		host->ops->running(host);
-	else if (c != NULL && b->worker->cluster != NULL)
-		replicate_track_conn(c);
-}
-
-static struct watch_set *
-watch_here(struct branch *b, uint64_t number, bool create)
-{
-	const struct txn *t = ((struct part *)b)->txn;
-
-	return t->watch == NULL && t->host != NULL ? t->host->ops->watch(t->host, number, create)
-						   : &t->watch->here;
-}
-
-static char *
-extend_answer(struct branch *b, size_t n)
-{
-	if (n == OUTQ_BLOCK)
-		expect_answer((struct part *)b, outq_bytes(&b->conn->out));
-	return buffer_extend(&((struct part *)b)->answer, n);
-}
-
-static void
-on_answered(struct branch *b, enum verdict verdict)
-{
-	struct part *p = (struct part *)b;
-	struct conn *c = p->txn->conn;
-
-	p->replies = buffer_bytes(&p->answer);
-	if (verdict != VERDICT_OK || b->state != BRANCH_OVER || !b->writes || c == NULL ||
-	    !b->worker->holds_writes) {
-		conclude(p, verdict);
-		return;
-	}
-	p->sync.done = on_synced;
-	on_running(b);
-	if (b->worker->cluster != NULL)
-		sync_wait(b->worker, b->position, &p->sync);
-	else
-		hold_wait(c, &p->sync);
-}
-
-static bool
-has_written(const struct branch *b)
-{
-	return ((const struct part *)b)->txn->is_writing;
-}
-
-static void
-describe(const struct branch *b, char name[TXN_NAME_MAX])
-{
-	const struct txn *t = ((const struct part *)b)->txn;
-
-	(void)snprintf(name, TXN_NAME_MAX, "a transaction");
-	if (t->ops->describe != NULL)
-		t->ops->describe(t->context, name);
-}
-
-static void
-ask_here(struct part *p)
-{
-	static const struct branch_ops ops = {.running = on_running,
-	    .watch = watch_here,
-	    .extend = extend_answer,
-	    .has_written = has_written,
-	    .describe = describe,
-	    .answered = on_answered};
-
-	if (p->flags & TXN_BEGINS)
-		branch_init(&p->branch, p->txn->worker, &ops, &p->txn->share);
-	if (!branch_take(&p->branch, p->flags & ASK_ANY, &p->message))
-		panic("a transaction has written a malformed message");
 }
 
 /* ---------------------------------------------------------------- a branch on another node */
@@ -585,14 +528,14 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 		else
 			write_tracking_lose(c);
 	}
-	conclude(p, verdict_of_reply(p, flags));
+	part_conclude(p, verdict_of_reply(p, flags));
 }
 
 static void
 on_blocked(struct pending_call *call, uint16_t left)
 {
 	if (part_of_call(call)->answer.len < ANSWER_CREDIT * (size_t)FRAME_CREDIT_UNIT)
-		expect_answer(
+		part_expect_answer(
 		    part_of_call(call), (size_t)left * FRAME_CREDIT_UNIT + FRAME_BODY_MAX);
 	if (!link_resume(call, ANSWER_CREDIT))
 		link_break(call->link, "no room to ask for the rest of a reply");
@@ -601,7 +544,7 @@ on_blocked(struct pending_call *call, uint16_t left)
 static void
 on_failure(struct pending_call *call, enum link_failure why)
 {
-	conclude(part_of_call(call), why == LINK_UNSENT ? VERDICT_UNSENT : VERDICT_LOST);
+	part_conclude(part_of_call(call), why == LINK_UNSENT ? VERDICT_UNSENT : VERDICT_LOST);
 }
 
 static bool
@@ -660,9 +603,9 @@ ask_peer(struct part *p)
 	p->is_sending = true;
 	TAILQ_INSERT_TAIL(&w->cluster->txn->sending, p, entry);
 	if (p->message.failed)
-		conclude(p, VERDICT_NO_MEMORY);
+		part_conclude(p, VERDICT_NO_MEMORY);
 	else if (!send_some(p))
-		conclude(p, VERDICT_UNSENT);
+		part_conclude(p, VERDICT_UNSENT);
 }
 
 void
@@ -675,7 +618,7 @@ part_ask(struct part *p, unsigned flags)
 	p->asked = p->has_branch = true;
 	p->txn->pending++;
 	if (p->is_here)
-		ask_here(p);
+		part_ask_here(p);
 	else
 		ask_peer(p);
 }
@@ -690,7 +633,7 @@ txn_turn_end(struct worker *w)
 		next = TAILQ_NEXT(p, entry);
 		if (send_some(p))
 			continue;
-		conclude(p, VERDICT_UNSENT);
+		part_conclude(p, VERDICT_UNSENT);
 		next = TAILQ_FIRST(&w->cluster->txn->sending);
 	}
 }

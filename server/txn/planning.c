@@ -1,9 +1,11 @@
 /* server/txn/planning.c: the functions of txn.h that describe a transaction and its rounds. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "server/forward/unavailable.h"
 #include "server/txn/impl.h"
+#include "server/txn/reuse.h"
 
 /* ---------------------------------------------------------------- making one */
 
@@ -12,12 +14,51 @@ txn_new(struct conn *c, const struct txn_ops *ops, void *context)
 {
 	struct txn *t = malloc(sizeof(*t)); /* calloc bypasses the thread's cache in glibc */
 
-	ASSERT(worker_is_own(c->worker));
 	if (t == NULL)
 		return NULL;
-	*t = (struct txn){.worker = c->worker, .conn = c, .ops = ops, .context = context};
-	t->origin_len = origin_write(c, t->origin);
+	t->ops = ops;
+	t->context = context;
+	t->names = t->keys = (struct buffer){0};
+	t->kit = (struct txn_kit){0};
+	txn_renew(t, c);
 	return t;
+}
+
+void
+txn_renew(struct txn *t, struct conn *c)
+{
+	ASSERT(worker_is_own(c->worker));
+	memset(t, 0, offsetof(struct txn, ops));
+	t->worker = c->worker;
+	t->conn = c;
+	t->origin_len = origin_write(c, t->origin);
+}
+
+void
+txn_retire(struct txn *t)
+{
+	ASSERT(t->phase == PHASE_NEW || t->phase == PHASE_OVER);
+	parts_free(t);
+	if (t->for_sidecar)
+		txn_watch_free(&t->watch);
+	buffer_clear(&t->names);
+	buffer_clear(&t->keys);
+	free(t->index);
+	t->index = NULL;
+}
+
+size_t
+txn_kept_bytes(const struct txn *t)
+{
+	return sizeof(*t) + t->names.capacity + t->keys.capacity + t->kit.message.capacity +
+	    t->kit.answer.capacity + t->kit.lock_room * sizeof(t->kit.locks[0]) +
+	    (t->kit.conn != NULL ? sizeof(*t->kit.conn) : 0);
+}
+
+struct conn *
+txn_kept_conn(const struct txn *t)
+{
+	return t->kit.conn;
 }
 
 void
@@ -28,13 +69,14 @@ txn_free(struct txn **txn)
 	*txn = NULL;
 	if (t == NULL)
 		return;
-	ASSERT(t->phase == PHASE_NEW || t->phase == PHASE_OVER);
-	parts_free(t);
-	if (t->for_sidecar)
-		txn_watch_free(&t->watch);
+	txn_retire(t);
 	buffer_fini(&t->names);
 	buffer_fini(&t->keys);
-	free(t->index);
+	if (t->kit.conn != NULL)
+		conn_free(&t->kit.conn);
+	buffer_fini(&t->kit.message);
+	buffer_fini(&t->kit.answer);
+	free(t->kit.locks);
 	free(t);
 }
 
@@ -287,7 +329,7 @@ enum txn_result
 txn_result(const struct txn *t, struct outcome *why)
 {
 	ASSERT(t->phase == PHASE_OVER);
-	*why = unavailable_explain(t->worker, t->why);
+	*why = t->result == TXN_DONE ? t->why : unavailable_explain(t->worker, t->why);
 	return t->result;
 }
 

@@ -246,6 +246,8 @@ send_round(struct txn *t)
 	const unsigned last = ASK_WAIT | ASK_END | (t->is_guest ? ASK_HOST : 0);
 
 	ASSERT(t->last_round || t->part_count == 0 || t->parts[0].holds);
+	if (t->last_round && txn_unlock_at_once(t))
+		return;
 	for (unsigned i = 0; unlikely(t->secures) && !t->last_round && i < t->part_count; i++) {
 		if (!t->parts[i].may_change)
 			continue;
@@ -464,26 +466,20 @@ txn_may_spread(const struct txn *t)
 	    !topology_groups(t->worker->cluster->topology, t->db);
 }
 
-/* WAIT could not follow a host to further nodes. */
-static bool
-suits_one_peer(const struct txn *t)
-{
-	return t->is_interactive && t->host == NULL && !t->stays && !t->was_declined &&
-	    t->part_count == 1 && !t->parts[0].is_here && !txn_may_spread(t);
-}
-
 static void
 begin(struct txn *t)
 {
 	bool retry = false;
-	enum outcome_kind refusal;
+	enum outcome_kind refusal = OUTCOME_OK;
 	struct part *first;
 
 	txn_add_guards(t);
 	if (t->keys.failed)
 		refusal = OUTCOME_NO_MEMORY;
-	else
-		refusal = txn_check_groups(t) ? parts_make(t, &retry) : OUTCOME_UNGROUPED;
+	else if (!txn_check_groups(t))
+		refusal = OUTCOME_UNGROUPED;
+	else if (!txn_lock_at_once(t))
+		refusal = parts_make(t, &retry);
 	if (refusal == OUTCOME_OK && t->host != NULL && !t->for_sidecar &&
 	    (txn_has_remote_part(t) || txn_may_spread(t)))
 		refusal = OUTCOME_PEER_CHANGING;
@@ -495,11 +491,13 @@ begin(struct txn *t)
 	t->round = 0;
 	t->waits_in_order = t->has_confirmed = t->lapsed = false;
 	t->begun = t->kept = t->worker->cluster != NULL ? clock_of(t->worker) : 0;
-	t->is_guest = txn_is_on_sidecar(t) ? parts_choose_host(t) : suits_one_peer(t);
+	t->is_guest = txn_is_on_sidecar(t)
+	    ? parts_choose_host(t)
+	    : parts_suit_one_peer(t, t->part_count, t->parts[0].is_here);
 	note_peers(t);
 	t->locks_one_first = t->gives_way = t->has_widened = t->starts_again = false;
 	t->phase = PHASE_LOCK;
-	if (txn_send_deputy(t))
+	if (t->parts[0].holds || txn_send_deputy(t))
 		return;
 	first = t->part_count == 1 ? t->parts : txn_wide_part(t);
 	if (t->is_interactive && !t->is_guest && t->part_count > 0 && first != NULL) {

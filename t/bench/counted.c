@@ -55,6 +55,7 @@ static const struct workload {
     {"multi-2-sets", EXEC, 1, 2, 32, 0},
     {"lpush-depth16", LPUSH, 16, 1, 32, 0},
     {"evalsha-depth16", EVALSHA, 16, 1, 0, 0},
+    {"evalsha-nopipe", EVALSHA, 1, 1, 0, 0},
     {"multi-tag-depth16", EXEC_TAGGED, 16, 2, 32, 0},
 };
 

@@ -12,6 +12,7 @@
 
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/log.h"
+#include "server/replicate/edits/prefetch.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
 #include "slab/string_edit.h"
@@ -126,6 +127,12 @@ log_change(struct replicate_worker *w, const struct store_mutation *m)
 }
 
 /* ---------------------------------------------------------------- groups */
+
+void
+capture_prefetch(const struct replicate_worker *w, uint64_t hash)
+{
+	__builtin_prefetch(&w->replicate->grouped[hash % GROUPED_KEYS], 1);
+}
 
 /* Returns where C goes, or NULL if memory is out. A full group gets no more data, so a change can
  * replace the key's previous one. A script's loop would otherwise overflow memory and the log. */

@@ -69,8 +69,32 @@ take_frame(struct worker *w)
 	return f;
 }
 
+/* stored_call_init without the checks of the parser, which BYTES have passed. */
+static bool
+init_own(struct program_frame *f, struct slice bytes, uint16_t op, uint32_t argc)
+{
+	struct stored_call *s = &f->own;
+	struct command *cmd = &s->cmd;
+	struct conn *c = f->program.conn;
+
+	cmd->op = cmd->resp.named = op;
+	cmd->used = bytes.len;
+	cmd->key = cmd->rest = cmd->value = SLICE_LITERAL("");
+	cmd->resp.bytes = bytes;
+	cmd->resp.argc = argc;
+	cmd->resp.kept = 0;
+	if (!resp_call_init_hashed(&s->call, c, cmd, &s->key))
+		return false;
+	if (s->call.key != NULL) {
+		cmd->key = stored_key_name(&s->call, resp_db(c), 0, cmd->resp.key_bytes);
+		s->key = store_key(c->worker->store, cmd->key.ptr, cmd->key.len);
+	}
+	return true;
+}
+
 struct program_frame *
-frame_begin(struct program_context *x, struct slice command, uint8_t dialect)
+frame_begin(
+    struct program_context *x, struct slice command, uint16_t op, uint32_t argc, uint8_t dialect)
 {
 	struct program_frame *f = take_frame(x->worker);
 	struct conn *c;
@@ -81,7 +105,7 @@ frame_begin(struct program_context *x, struct slice command, uint8_t dialect)
 	c->dialect = dialect;
 	f->aside->endpoint = x->client;
 	conn_front(c)->user = conn_front(f->aside)->user = x->user.name.len > 0 ? &x->user : NULL;
-	if (!stored_call_init(&f->own, c, command)) {
+	if (!init_own(f, command, op, argc)) {
 		frame_free(&f);
 		return NULL;
 	}
@@ -105,7 +129,7 @@ forget_command(struct program_frame *f)
 {
 	if (f->has_issued)
 		resp_call_fini(&f->issued.call);
-	f->has_issued = f->yields = false;
+	f->has_issued = f->yields = f->is_ahead = false;
 	f->words = 0;
 }
 
@@ -283,7 +307,6 @@ static bool
 dispatch(struct program_frame *f)
 {
 	const struct resp_call *call = &f->issued.call;
-	const struct slice bytes = call->cmd->resp.bytes;
 	struct program_context *x = f->context;
 	bool is_whole;
 
@@ -293,7 +316,9 @@ dispatch(struct program_frame *f)
 		tracking_note_scripted(call, x->tokens.reader);
 	if (resp_is_program(call)) {
 		f->stage = FRAME_HAS_CHILD;
-		return (f->child = frame_begin(x, bytes, f->aside->dialect)) != NULL || fail(f);
+		f->child = frame_begin(
+		    x, call->cmd->resp.bytes, call->cmd->op, call->argc, f->aside->dialect);
+		return f->child != NULL || fail(f);
 	}
 	if (!is_whole) {
 		f->stage = FRAME_HAS_PLAN;
@@ -323,7 +348,7 @@ admit(struct program_frame *f)
 	return false;
 }
 
-static bool
+static void
 issue(struct program_frame *f)
 {
 	struct stored_call *s = &f->issued;
@@ -340,17 +365,24 @@ issue(struct program_frame *f)
 	f->stage = FRAME_IS_ASIDE;
 	if (protocol_of(c)->parse(c, bytes, &s->cmd, &error) != PARSE_COMMAND) {
 		resp_error(c, "ERR the command is too large");
-		return true;
+		return;
 	}
 	f->has_issued = resp_call_init(&s->call, c, &s->cmd, &s->key);
 	if (!f->has_issued || !admit(f))
-		return true;
+		return;
 	if (monitor_is_on(c->worker) && f->admit != NULL)
 		monitor_note_scripted(&s->call, &f->context->monitored);
-	if (s->call.key != NULL || resp_is_program(&s->call)) {
-		f->stage = FRAME_LOCKS;
-		return true;
-	}
+	f->stage =
+	    s->call.key != NULL || resp_is_program(&s->call) ? FRAME_LOCKS : FRAME_HAS_NO_KEYS;
+}
+
+static bool
+begin_aside(struct program_frame *f)
+{
+	const struct stored_call *s = &f->issued;
+	struct conn *c = f->aside;
+
+	f->stage = FRAME_IS_ASIDE;
 	(void)worker_clock_ms(c->worker);
 	if (f->admit != NULL)
 		resp_execute(&s->call);
@@ -361,21 +393,47 @@ issue(struct program_frame *f)
 }
 
 static bool
+turn_is_over(const struct program_context *x)
+{
+	return x->work + (progress_count - x->effort) >= TURN_WORK;
+}
+
+/* Only a step runs here. RESUME may be on a fiber, and other commands can nest or wait. */
+bool
+frame_run_ahead(struct program_frame *f)
+{
+	ASSERT(f->stage == FRAME_RESUMES && f->words > 0);
+	if (f->command.failed || turn_is_over(f->context))
+		return false;
+	issue(f);
+	f->awaits_round =
+	    f->stage == FRAME_LOCKS && !resp_is_program(&f->issued.call) && !dispatch(f);
+	f->is_ahead = f->stage != FRAME_RESUMES;
+	if (f->is_ahead)
+		return false;
+	forget_command(f);
+	return true;
+}
+
+static bool
 resume(struct program_frame *f)
 {
-	const struct program_context *x = f->context;
-
-	if (x->work + (progress_count - x->effort) >= TURN_WORK)
+	if (turn_is_over(f->context))
 		return yield(f);
 	forget_command(f);
 	f->ops->resume(&f->program, f->state.data);
 	if (f->is_dropped)
 		return false;
-	if (f->words > 0)
-		return f->command.failed ? fail(f) : issue(f);
-	if (f->yields)
+	if (f->is_ahead)
+		return !f->awaits_round;
+	if (f->words == 0 && f->yields)
 		return yield(f);
-	f->stage = FRAME_REPLIES;
+	if (f->words == 0)
+		f->stage = FRAME_REPLIES;
+	else if (f->command.failed)
+		return fail(f);
+	else
+		issue(f);
 	return true;
 }
 
@@ -399,6 +457,8 @@ advance(struct program_frame *f)
 			return false;
 		frame_end(&f->child);
 		return deliver(f);
+	case FRAME_HAS_NO_KEYS:
+		return begin_aside(f);
 	case FRAME_IS_ASIDE:
 		return run_aside(f);
 	case FRAME_REPLIES:

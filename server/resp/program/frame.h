@@ -44,6 +44,8 @@ struct program_worker {
 	LIST_HEAD(, program_context) contexts;
 	struct program_frame *spare; /* linked by CHILD */
 	unsigned spare_count;
+	struct resp_plan *spare_plans; /* see plan_memory.c */
+	size_t spare_plan_bytes;
 	struct vm *idle; /* Lua interpreters */
 	unsigned idle_count;
 	struct script *recent; /* a reference to the script that was last looked up, or NULL */
@@ -57,7 +59,8 @@ enum frame_stage {
 	FRAME_HAS_STEP, /* the command is one step */
 	FRAME_HAS_PLAN, /* it is split or gathered */
 	FRAME_HAS_CHILD,
-	FRAME_IS_ASIDE, /* it has no keys, and runs on ASIDE */
+	FRAME_HAS_NO_KEYS,
+	FRAME_IS_ASIDE, /* it has begun on ASIDE, or was refused there */
 	FRAME_REPLIES,  /* the program has ended */
 	FRAME_IS_OVER,
 };
@@ -85,9 +88,10 @@ struct program_frame {
 	enum frame_stage stage;
 	struct stored_call own, issued;
 	bool has_issued;
-	size_t replied;     /* bytes */
-	uint64_t begun;     /* in latency ticks */
-	struct conn *aside; /* parses the commands, and executes those without keys */
+	bool is_ahead, awaits_round; /* RESUME has begun its command: see frame_run_ahead */
+	size_t replied;              /* bytes */
+	uint64_t begun;              /* in latency ticks */
+	struct conn *aside;          /* parses the commands, and executes those without keys */
 	unsigned part;
 	struct resp_plan *plan;
 	struct program_frame *child;
@@ -118,13 +122,22 @@ bool program_context_take_step(struct program_context *x, struct slice step, uns
 /* Makes w->programs if it is missing. False if memory is out. */
 bool program_worker_init(struct worker *w);
 
+/* plan_memory.c: frees pw->spare_plans. */
+void plan_free_spares(struct program_worker *pw);
+
 /* protocol_ops.worker_fini. */
 void program_worker_fini(struct worker *w);
 
 /* ---------------------------------------------------------------- frame.c */
 
-/* Runs the executor of COMMAND, which must outlive the frame. NULL if memory is out. */
-struct program_frame *frame_begin(struct program_context *x, struct slice command, uint8_t dialect);
+/* Runs the executor of COMMAND, which must outlive the frame. The parser has found its OP and ARGC.
+ * NULL if memory is out. */
+struct program_frame *frame_begin(
+    struct program_context *x, struct slice command, uint16_t op, uint32_t argc, uint8_t dialect);
+
+/* For RESUME, after the last word of a command. True if the command has run, so that RESUME may go on
+ * with its result. Otherwise RESUME must return, and gets the result as usual. */
+bool frame_run_ahead(struct program_frame *f);
 
 /* For txn_ops.plan. False if F needs another round. Appends its reply to REPLY, which may take
  * several calls. */

@@ -5,6 +5,7 @@
  * (resp_plan_make_convoy). A script that has not run gets a plan of its own when its reply is due.
  */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "auth/users.h"
 #include "base/key_name.h"
@@ -18,9 +19,13 @@
 #include "server/resp/slots/redirect.h"
 
 #define CONVOY_SCRIPTS 64u
+#define AHEAD_MAX      16u
 
 /* No key can be too long in so few bytes, and the parser keeps no progress. */
 #define CONVOY_BYTES ((size_t)60 << 10)
+
+/* Room for about 16 short followers, which saves growing the buffer step by step. */
+#define EXPECTED_BYTES 2048u
 
 struct convoy {
 	struct conn_report report; /* the first member */
@@ -96,31 +101,71 @@ join(struct convoy *v, const struct resp_call *call)
 	return true;
 }
 
-/* Has the command at the front of BYTES join V. Returns its size, or 0 if it does not. */
-static size_t
-take(struct conn *c, struct convoy *v, struct slice bytes)
+/* Scripts that are parsed ahead, so that their routes are looked up together. */
+struct ahead {
+	unsigned count;
+	struct store_key keys[AHEAD_MAX];
+	struct command commands[AHEAD_MAX];
+};
+
+/* Adds the scripts that BYTES begin with to A, until it has MOST. */
+static void
+parse_ahead(struct conn *c, struct ahead *a, struct slice bytes, unsigned most)
 {
 	struct parse_error error;
-	struct stored_call s;
+
+	while (a->count < most && bytes.len > 0) {
+		struct command *cmd = &a->commands[a->count];
+
+		if (protocol_of(c)->parse(c, bytes, cmd, &error) != PARSE_COMMAND ||
+		    cmd->op < RESP_OP_FIRST || resp_row(cmd->op)->group != RESP_GROUP_SCRIPTING ||
+		    cmd->key.len == 0)
+			return;
+		a->keys[a->count++] = store_key(c->worker->store, cmd->key.ptr, cmd->key.len);
+		slice_advance(&bytes, cmd->used);
+	}
+}
+
+/* Whether CMD, which has KEY, has joined V. */
+static bool
+take(struct conn *c, struct convoy *v, struct command *cmd, struct store_key *key)
+{
+	struct resp_call call;
 	bool has_joined;
 
-	if (bytes.len == 0 || protocol_of(c)->parse(c, bytes, &s.cmd, &error) != PARSE_COMMAND ||
-	    s.cmd.op < RESP_OP_FIRST || resp_row(s.cmd.op)->group != RESP_GROUP_SCRIPTING ||
-	    s.cmd.key.len == 0)
-		return 0;
-	/* resp_call_init would read the clock each time. */
-	s.key = store_key(c->worker->store, s.cmd.key.ptr, s.cmd.key.len);
-	if (!resp_call_init_hashed(&s.call, c, &s.cmd, &s.key)) {
+	if (!resp_call_init_hashed(&call, c, cmd, key)) {
 		c->out.broken = true; /* its error has passed the earlier replies */
-		return 0;
+		return false;
 	}
-	has_joined = join(v, &s.call);
+	has_joined = join(v, &call);
 	if (has_joined && v->count > 1) {
-		resp_audit(&s.call);
-		buffer_append_counted(&v->commands, s.cmd.resp.bytes);
+		resp_audit(&call);
+		buffer_append_counted(&v->commands, cmd->resp.bytes);
 	}
-	resp_call_fini(&s.call);
-	return has_joined ? s.cmd.used : 0;
+	resp_call_fini(&call);
+	return has_joined;
+}
+
+/* Has the scripts at the front of BYTES join V, and takes them off. The look-ahead grows with each
+ * success, so that no more is parsed in vain than has joined. */
+static void
+take_all(struct conn *c, struct convoy *v, struct slice *bytes)
+{
+	struct ahead a;
+	unsigned most;
+
+	do {
+		most = MIN(MIN(v->count + 1, AHEAD_MAX), CONVOY_SCRIPTS - v->count);
+		a.count = 0;
+		parse_ahead(c, &a, *bytes, most);
+		if (c->worker->cluster != NULL)
+			command_prepare_routes(c->worker, a.keys, a.count);
+		for (unsigned i = 0; i < a.count; i++) {
+			if (!take(c, v, &a.commands[i], &a.keys[i]))
+				return;
+			slice_advance(bytes, a.commands[i].used);
+		}
+	} while (a.count == most && most > 0);
 }
 
 /* ---------------------------------------------------------------- replies */
@@ -196,7 +241,8 @@ convoy_free(struct conn_report *report)
 	free(v);
 }
 
-/* Muted, tracked, paused and logged commands need the usual way from the input to their executor. */
+/* Muted, tracked, paused and logged commands need the usual way from the input to their executor. A
+ * script that starts at once and has no input behind it gets no followers. */
 void
 script_run(const struct resp_call *call)
 {
@@ -208,7 +254,8 @@ script_run(const struct resp_call *call)
 		return;
 	}
 	if (call->key == NULL || call->cmd->used > CONVOY_BYTES || call->session->mutes != 0 ||
-	    conn_is_tracked(c) || worker_verbose(c->worker) || (v = malloc(sizeof(*v))) == NULL) {
+	    (call->cmd->resp.is_last && txn_may_start(c)) || conn_is_tracked(c) ||
+	    worker_verbose(c->worker) || (v = malloc(sizeof(*v))) == NULL) {
 		run_as_plan(call);
 		return;
 	}
@@ -224,17 +271,21 @@ void
 script_take_followers(struct conn *c, struct slice *input)
 {
 	struct convoy *v = (struct convoy *)c->report;
-	size_t room = input->len < CONVOY_BYTES ? input->len : CONVOY_BYTES, n;
+	struct slice first, followers = slice_of(input->ptr, MIN(input->len, CONVOY_BYTES));
 
 	if (c->report->more != convoy_more || v->has_left || !txn_may_start(c))
 		return;
 	v->has_left = true;
-	if (room == 0 || watch_wanted_any(c->worker, WATCHED_BY_MONITOR | WATCHED_BY_PAUSE) ||
-	    take(c, v, next_command(v)) == 0)
+	if (input->len == 0 || watch_wanted_any(c->worker, WATCHED_BY_MONITOR | WATCHED_BY_PAUSE))
 		return;
-	while (v->count < CONVOY_SCRIPTS && (n = take(c, v, slice_of(input->ptr, room))) > 0) {
-		slice_advance(input, n);
-		room -= n;
-	}
+	if (buffer_extend(&v->commands, EXPECTED_BYTES) != NULL)
+		v->commands.len -= EXPECTED_BYTES;
+	v->unanswered = buffer_bytes(&v->commands);
+	first = next_command(v);
+	take_all(c, v, &first);
+	if (v->count == 0)
+		return;
+	take_all(c, v, &followers);
+	slice_advance(input, (size_t)(followers.ptr - input->ptr));
 	v->unanswered = buffer_bytes(&v->commands);
 }

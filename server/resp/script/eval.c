@@ -224,6 +224,26 @@ note_removal(struct run *r)
 	r->is_removing = false;
 }
 
+/* The worst room for the keys of R. Those of the other scripts in its convoy do not count. */
+static enum pool_room
+room_for_script(const struct run *r)
+{
+	const struct resp_call *call = r->program->call;
+	enum pool_room worst = POOL_ROOM_FREE;
+	struct resp_key k;
+
+	if (!frame_of(r->program)->context->is_convoy)
+		return txn_room(txn_of(r));
+	for (uint32_t i = 0; i < resp_key_count(call); i++) {
+		enum pool_room room;
+
+		resp_key_init(&k, call->conn, call->argv[resp_key_index(call, i)]);
+		room = room_for_key(call->conn->worker, &k.key, false);
+		worst = room > worst ? room : worst;
+	}
+	return worst;
+}
+
 /* Whether there is room for the rest of the script, unless an earlier write has settled that. */
 static bool
 has_room(struct run *r, const struct resp_call *call)
@@ -241,7 +261,7 @@ has_room(struct run *r, const struct resp_call *call)
 		r->frees_nothing = frees_nothing(call->cmd->op);
 		return true;
 	}
-	room = txn_room(x->txn);
+	room = room_for_script(r);
 	own = room_for_key(x->worker, call->key, txn_may_spread(x->txn));
 	if (!r->script->allows_oom &&
 	    !room_admits(own > room ? own : room, r->has_written ? WRITE_UPDATES : kind)) {
@@ -538,6 +558,20 @@ prepare(struct program *p, struct run *r)
 		return true;
 	}
 	return false;
+}
+
+/* The first write of a busy script changes how it is listed, which run_some completes. */
+bool
+script_run_ahead(struct program *p)
+{
+	struct program_frame *f = frame_of(p);
+	struct run *r = (void *)f->state.data;
+
+	if (f->admit != admit || (r->is_busy && !r->has_written) || !frame_run_ahead(f))
+		return false;
+	if (r->is_removing)
+		note_removal(r);
+	return true;
 }
 
 static void

@@ -34,6 +34,10 @@ struct vm *vm_begin_library(struct program *p, struct script *library, struct bu
 /* Runs the script for a short time. NOW is monotonic_us. Only VM_PAUSED allows another call. */
 enum vm_status vm_resume(struct vm *vm, uint64_t now);
 
+/* eval.c: the interpreter has given P the words of a command. True if that has run, and p->result is
+ * its reply. Otherwise the interpreter must pause. */
+bool script_run_ahead(struct program *p);
+
 /* Whether the script only asks if its command is permitted, and expects a boolean. */
 bool vm_only_asks(const struct vm *vm);
 

@@ -84,7 +84,7 @@ execute(lua_State *lua, bool only_asks)
 		return false;
 	}
 	vm->only_asks = only_asks;
-	vm_pause(vm);
+	vm_await_reply(vm);
 	reply = vm->program->result;
 	lua_settop(lua, 0);
 	vm_allow(vm, reply.len);

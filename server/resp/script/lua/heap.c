@@ -97,11 +97,14 @@ take(struct vm *vm, size_t size)
 	struct heap *h = &vm->heap;
 	void **unused, *p;
 
-	if (size > HEAP_SMALL_MAX)
+	if (size > HEAP_SMALL_MAX) {
+		h->took_large = true;
 		return take_block(vm, size);
+	}
 	unused = &h->unused[size / HEAP_GRAIN];
 	if ((p = *unused) != NULL) {
 		*unused = *(void **)p;
+		__builtin_prefetch(*unused, 1);
 		return p;
 	}
 	if (h->rest_size < size) {

@@ -26,7 +26,8 @@ struct heap {
 	void *unused[HEAP_SMALL_MAX / HEAP_GRAIN + 1]; /* lists, by size */
 	char *rest;                                    /* of the newest block for small objects */
 	size_t rest_size;
-	size_t size; /* of all blocks */
+	size_t size;     /* of all blocks */
+	bool took_large; /* an object has got a block since this was cleared */
 };
 
 struct vm {
@@ -36,10 +37,15 @@ struct vm {
 	struct heap heap;
 	lua_State *lua;
 	int globals, main; /* references: the table behind _G; the function that runs a script */
+	lua_CFunction clear_table; /* LuaJIT's table.clear; empties the table at index 1 */
 	unsigned short random[3];
 	bool is_seeded;  /* by a script */
 	bool fills_gaps; /* cjson's limits for sparse arrays were changed */
 	bool is_spoiled; /* it must not serve another script */
+
+	/* Of the last script. */
+	char sha[SHA_LEN];
+	uint32_t array_sizes[2]; /* KEYS and ARGV, plus 1; 0 = the next script gets a new table */
 
 	/* For functions that call no Lua code while they build a string. */
 	char *scratch;
@@ -96,6 +102,9 @@ truncated(double x)
 /* Returns from vm_resume with VM_PAUSED; or with STATUS, for good. */
 void vm_pause(struct vm *vm);
 _Noreturn void vm_stop(struct vm *vm, enum vm_status status);
+
+/* Returns when the command that the script has issued has its reply. */
+void vm_await_reply(struct vm *vm);
 
 /* Until the next check, library functions may work through BYTES without a pause (core/busy.h). */
 void vm_expect(struct vm *vm, size_t bytes);
@@ -172,7 +181,7 @@ int64_t sign_extended(uint64_t bits, size_t width);
 
 /* ---------------------------------------------------------------- libraries */
 
-/* Each sets globals. open_sandbox calls the others, and sets vm->globals. */
+/* Each sets globals. open_sandbox calls the others, and sets vm->globals and vm->clear_table. */
 void open_sandbox(lua_State *lua);
 void open_redis(lua_State *lua);
 void open_patterns(lua_State *lua);

@@ -16,7 +16,7 @@ static const char adapt[] =
     "local metatable_of, weigh = ...\n"
     "local type, rawget, try, text, collect = type, rawget, pcall, tostring, collectgarbage\n"
     "local sort, concat, compile, hex = table.sort, table.concat, loadstring, bit.tohex\n"
-    "dofile, loadfile, print, newproxy, getfenv, setfenv, table.move = nil\n"
+    "dofile, loadfile, print, newproxy, getfenv, setfenv, table.move, table.clear = nil\n"
     "math.mod, string.gfind = math.fmod, string.gmatch\n"
     "local function results(ok, ...)\n"
     "  local message = not ok and type(...) == 'table' and rawget(..., 'err')\n"
@@ -195,6 +195,17 @@ run(lua_State *lua, const char *text)
 	lua_call(lua, 2, 1);
 }
 
+/* Does what `require` would. That also sets a field of `table`, which ADAPT removes. */
+static void
+load_table_clear(lua_State *lua)
+{
+	lua_getfield(lua, LUA_REGISTRYINDEX, "_PRELOAD");
+	lua_getfield(lua, -1, "table.clear");
+	lua_call(lua, 0, 1);
+	vm_of(lua)->clear_table = lua_tocfunction(lua, -1);
+	ASSERT(vm_of(lua)->clear_table != NULL);
+}
+
 void
 open_sandbox(lua_State *lua)
 {
@@ -209,6 +220,7 @@ open_sandbox(lua_State *lua)
 		lua_pushcfunction(lua, *library);
 		lua_call(lua, 0, 0);
 	}
+	load_table_clear(lua);
 	lua_register(lua, "loadstring", load_string);
 	luaL_register(lua, "math", math);
 	luaL_register(lua, "table", table);

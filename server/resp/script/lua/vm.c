@@ -34,8 +34,15 @@
 #define IDLE_MAX      16u
 #define IDLE_HEAP_MAX ((size_t)4 << 20)
 
-/* The upvalues of run_script. They save hashing the same strings for each run. */
-enum { UP_HANDLER = 1, UP_KEYS, UP_ARGV, UP_SHA };
+/* The upvalues of run_script. They save look-ups and allocations for each run. */
+enum {
+	UP_HANDLER = 1,
+	UP_KEYS, /* the names of the globals */
+	UP_ARGV,
+	UP_SCRIPT, /* the function of vm->sha */
+	UP_KEYS_TABLE,
+	UP_ARGV_TABLE,
+};
 
 const bool vm_is_available = true;
 
@@ -53,6 +60,16 @@ vm_stop(struct vm *vm, enum vm_status status)
 	vm->status = status;
 	vm_pause(vm);
 	panic("a stopped script was resumed");
+}
+
+/* A switch of stacks costs more than a short command. But a command needs room on the stack, and
+ * would cancel vm_expect. */
+void
+vm_await_reply(struct vm *vm)
+{
+	if (vm->heap.size > LARGE_HEAP || fiber_depth(vm->fiber) > STACK_LIMIT ||
+	    !script_run_ahead(vm->program))
+		vm_pause(vm);
 }
 
 static void
@@ -115,14 +132,9 @@ vm_compile(lua_State *lua, struct slice text, const char *name)
 
 /* Compiled scripts are kept in the registry, by their SHA-1. False after an error reply. */
 static bool
-push_script(struct vm *vm, lua_State *lua)
+find_script(struct vm *vm, lua_State *lua)
 {
-	if (strcmp(lua_tostring(lua, lua_upvalueindex(UP_SHA)), vm->script->sha) != 0) {
-		lua_pushstring(lua, vm->script->sha);
-		lua_replace(lua, lua_upvalueindex(UP_SHA));
-	}
-	lua_pushvalue(lua, lua_upvalueindex(UP_SHA));
-	lua_rawget(lua, LUA_REGISTRYINDEX);
+	lua_getfield(lua, LUA_REGISTRYINDEX, vm->script->sha);
 	if (!lua_isnil(lua, -1))
 		return true;
 	if (vm_compile(lua, script_body(vm->script), CHUNK_NAME) != 0) {
@@ -135,10 +147,22 @@ push_script(struct vm *vm, lua_State *lua)
 	return true;
 }
 
-static void
-push_array(lua_State *lua, const struct slice *words, uint32_t n)
+static bool
+push_script(struct vm *vm, lua_State *lua)
 {
-	lua_createtable(lua, (int)n, 0);
+	if (memcmp(vm->sha, vm->script->sha, SHA_LEN) != 0) {
+		if (!find_script(vm, lua))
+			return false;
+		lua_replace(lua, lua_upvalueindex(UP_SCRIPT));
+		memcpy(vm->sha, vm->script->sha, SHA_LEN);
+	}
+	lua_pushvalue(lua, lua_upvalueindex(UP_SCRIPT));
+	return true;
+}
+
+static void
+fill_array(lua_State *lua, const struct slice *words, uint32_t n)
+{
 	for (uint32_t i = 0; i < n; i++) {
 		push_slice(lua, words[i]);
 		lua_rawseti(lua, -2, (int)i + 1);
@@ -146,11 +170,47 @@ push_array(lua_State *lua, const struct slice *words, uint32_t n)
 }
 
 static void
-set_array(lua_State *lua, int upvalue, const struct slice *words, uint32_t n)
+push_array(lua_State *lua, const struct slice *words, uint32_t n)
 {
-	lua_pushvalue(lua, lua_upvalueindex(upvalue));
-	push_array(lua, words, n);
-	lua_rawset(lua, -3);
+	lua_createtable(lua, (int)n, 0);
+	fill_array(lua, words, n);
+}
+
+/* Sets the global NAME, which is UP_KEYS or UP_ARGV. The stack is empty. No script can keep a reference
+ * for the next one, so the last table is emptied and used again. */
+static void
+set_array(struct vm *vm, lua_State *lua, int name, const struct slice *words, uint32_t n)
+{
+	const int table = lua_upvalueindex(name - UP_KEYS + UP_KEYS_TABLE);
+	uint32_t *size = &vm->array_sizes[name - UP_KEYS];
+
+	lua_pushvalue(lua, table);
+	if (*size == n + 1 && !lua_getmetatable(lua, 1)) {
+		(void)vm->clear_table(lua);
+		fill_array(lua, words, n);
+	} else {
+		lua_rawgeti(lua, LUA_REGISTRYINDEX, vm->globals);
+		lua_pushvalue(lua, lua_upvalueindex(name));
+		push_array(lua, words, n);
+		lua_pushvalue(lua, -1);
+		lua_replace(lua, table);
+		lua_rawset(lua, -3);
+		*size = n + 1;
+	}
+	lua_settop(lua, 0);
+}
+
+static void
+set_arrays(struct vm *vm, lua_State *lua)
+{
+	const struct resp_call *call = vm->program->call;
+	const uint32_t keys = resp_key_count(call);
+
+	if (vm->heap.took_large) /* a table that has grown would take long to empty */
+		vm->array_sizes[0] = vm->array_sizes[1] = 0;
+	vm->heap.took_large = false;
+	set_array(vm, lua, UP_KEYS, call->argv + 3, keys);
+	set_array(vm, lua, UP_ARGV, call->argv + 3 + keys, call->argc - 3 - keys);
 }
 
 static const char *
@@ -200,6 +260,7 @@ run_function(struct vm *vm, lua_State *lua)
 		lua_pushvalue(lua, lua_upvalueindex(upvalue));
 		lua_pushnil(lua);
 		lua_rawset(lua, -3);
+		vm->array_sizes[upvalue - UP_KEYS] = 0;
 	}
 	if (vm->registered != NULL) {
 		load_library(vm, lua);
@@ -218,21 +279,19 @@ static int
 run_script(lua_State *lua)
 {
 	struct vm *vm = vm_of(lua);
-	const struct resp_call *call = vm->program->call;
-	const uint32_t keys = resp_key_count(call);
+	const bool is_function = vm->script->library != NULL || vm->registered != NULL;
 
+	if (!is_function && !vm->only_compiles)
+		set_arrays(vm, lua);
 	lua_pushvalue(lua, lua_upvalueindex(UP_HANDLER));
-	if (vm->script->library != NULL || vm->registered != NULL)
+	if (is_function)
 		return run_function(vm, lua);
 	if (!push_script(vm, lua))
 		return 0;
-	store_relaxed(&vm->script->compiles, true);
+	if (!load_relaxed(&vm->script->compiles)) /* all workers read this cache line */
+		store_relaxed(&vm->script->compiles, true);
 	if (vm->only_compiles)
 		return 0;
-	lua_rawgeti(lua, LUA_REGISTRYINDEX, vm->globals);
-	set_array(lua, UP_KEYS, call->argv + 3, keys);
-	set_array(lua, UP_ARGV, call->argv + 3 + keys, call->argc - 3 - keys);
-	lua_pop(lua, 1);
 	if (lua_pcall(lua, 0, 1, 1) == 0)
 		reply_value(lua, 0);
 	else
@@ -249,8 +308,8 @@ set_up(lua_State *lua)
 	lua_pushcfunction(lua, note_line);
 	lua_pushliteral(lua, "KEYS");
 	lua_pushliteral(lua, "ARGV");
-	lua_pushliteral(lua, "");
-	lua_pushcclosure(lua, run_script, UP_SHA);
+	lua_settop(lua, lua_gettop(lua) + UP_ARGV_TABLE - UP_ARGV);
+	lua_pushcclosure(lua, run_script, UP_ARGV_TABLE);
 	vm_of(lua)->main = luaL_ref(lua, LUA_REGISTRYINDEX);
 	return 0;
 }

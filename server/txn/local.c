@@ -1,0 +1,272 @@
+/* server/txn/local.c: a part whose branch is on this node.
+ *
+ * An interactive transaction needs two messages even if all of its steps run at once: one to lock,
+ * and one to unlock. If nothing can make either wait or fail, it does without them. Its branch is
+ * then in the state that the message would have left, so any later round works as usual.
+ */
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "server/command/gate.h"
+#include "server/core/compat.h"
+#include "server/forward/route.h"
+#include "server/forward/sync.h"
+#include "server/replicate/edits/prefetch.h"
+#include "server/replicate/replicate.h"
+#include "server/replicate/wait.h"
+#include "server/txn/impl.h"
+
+/* The keys of a transaction that locks without a message. */
+#define KEYS_MAX 128u
+
+/* ---------------------------------------------------------------- messages */
+
+static void
+on_synced(struct write_waiter *waiter, enum outcome_kind result)
+{
+	struct part *p = (void *)((char *)waiter - offsetof(struct part, sync));
+
+	if (result == OUTCOME_OK)
+		part_conclude(p, VERDICT_OK);
+	else
+		part_conclude(
+		    p, result == OUTCOME_NOT_SYNCED ? VERDICT_NOT_SYNCED : VERDICT_NOT_REPLICATED);
+}
+
+static void
+on_running(struct branch *b)
+{
+	struct conn *c = ((struct part *)b)->txn->conn;
+	struct branch *host = ((struct part *)b)->txn->host;
+
+	if (host != NULL)
+		host->ops->running(host);
+	else if (c != NULL && b->worker->cluster != NULL)
+		replicate_track_conn(c);
+}
+
+static struct watch_set *
+watch_here(struct branch *b, uint64_t number, bool create)
+{
+	const struct txn *t = ((struct part *)b)->txn;
+
+	return t->watch == NULL && t->host != NULL ? t->host->ops->watch(t->host, number, create)
+						   : &t->watch->here;
+}
+
+static char *
+extend_answer(struct branch *b, size_t n)
+{
+	if (n == OUTQ_BLOCK)
+		part_expect_answer((struct part *)b, outq_bytes(&b->conn->out));
+	return buffer_extend(&((struct part *)b)->answer, n);
+}
+
+static void
+on_answered(struct branch *b, enum verdict verdict)
+{
+	struct part *p = (struct part *)b;
+	struct conn *c = p->txn->conn;
+
+	p->replies = buffer_bytes(&p->answer);
+	if (verdict != VERDICT_OK || b->state != BRANCH_OVER || !b->writes || c == NULL ||
+	    !b->worker->holds_writes) {
+		part_conclude(p, verdict);
+		return;
+	}
+	p->sync.done = on_synced;
+	on_running(b);
+	if (b->worker->cluster != NULL)
+		sync_wait(b->worker, b->position, &p->sync);
+	else
+		hold_wait(c, &p->sync);
+}
+
+static bool
+has_written(const struct branch *b)
+{
+	return ((const struct part *)b)->txn->is_writing;
+}
+
+static void
+describe(const struct branch *b, char name[TXN_NAME_MAX])
+{
+	const struct txn *t = ((const struct part *)b)->txn;
+
+	(void)snprintf(name, TXN_NAME_MAX, "a transaction");
+	if (t->ops->describe != NULL)
+		t->ops->describe(t->context, name);
+}
+
+static const struct branch_ops local_ops = {.running = on_running,
+    .watch = watch_here,
+    .extend = extend_answer,
+    .has_written = has_written,
+    .describe = describe,
+    .answered = on_answered};
+
+void
+part_ask_here(struct part *p)
+{
+	if (p->flags & TXN_BEGINS)
+		branch_init(&p->branch, p->txn->worker, &local_ops, &p->txn->share);
+	if (!branch_take(&p->branch, p->flags & ASK_ANY, &p->message))
+		panic("a transaction has written a malformed message");
+}
+
+/* ---------------------------------------------------------------- without messages */
+
+/* Whether T only needs its keys: no guard, watch, item source, or check of the room. */
+static bool
+is_plain(const struct txn *t)
+{
+	return t->is_interactive && t->reach == TXN_CLOSED && t->watch == NULL && !t->needs_room &&
+	    !t->for_sidecar && txn_key_count(t) > 0 && txn_key_count(t) <= KEYS_MAX &&
+	    (t->host == NULL || t->host->watch == 0) && t->worker->server->source == NULL;
+}
+
+static bool
+passes_gate(const struct worker *w, unsigned uses)
+{
+	return !(uses & USE_WRITES) || (gate_is_open(w) && compat_is_settled(w->server));
+}
+
+/* Sets the hashes of the kit's locks, and prefetches the items. False if a key is another node's, or
+ * memory is out. */
+static bool
+hash_own_keys(struct txn *t)
+{
+	const size_t count = txn_key_count(t);
+	struct store_key keys[WORKER_BATCH];
+	struct txn_kit *kit = &t->kit;
+	struct worker *w = t->worker;
+
+	if (kit->locks == NULL || kit->lock_room < count) {
+		free(kit->locks);
+		kit->lock_room = count;
+		if ((kit->locks = malloc(count * sizeof(kit->locks[0]))) == NULL)
+			return false;
+	}
+	for (size_t done = 0, n; done < count; done += n) {
+		n = MIN(count - done, WORKER_BATCH);
+		for (size_t i = 0; i < n; i++) {
+			keys[i].data = txn_key_name(t, done + i).ptr;
+			keys[i].len = txn_key_at(t, done + i)->len;
+		}
+		store_prepare(w->store, keys, (unsigned)n);
+		for (size_t i = 0; i < n; i++) {
+			if (w->cluster != NULL && route(w, &keys[i], false) != ROUTE_LOCAL)
+				return false;
+			if (w->cluster != NULL && (txn_key_at(t, done + i)->use & USE_WRITES))
+				capture_prefetch(w->cluster->replicate, keys[i].hash);
+			kit->locks[done + i].note.hash = keys[i].hash;
+		}
+	}
+	return true;
+}
+
+/* Gives the branch of P, which is new, the kit and what a first message would have told it. False if
+ * memory is out. */
+static bool
+equip(struct part *p, unsigned uses)
+{
+	struct txn *t = p->txn;
+	struct branch *b = &p->branch;
+	struct slice origin = slice_of(t->origin, t->origin_len);
+
+	t->gives_way = false;
+	p->message = t->kit.message;
+	for (size_t i = 0; i < txn_key_count(t); i++) {
+		txn_key_at(t, i)->part = 0;
+		part_write_key(p, i);
+	}
+	b->first = p->message;
+	p->message = (struct buffer){0};
+	b->keys = b->wanted = buffer_bytes(&b->first);
+	b->wanted_count = txn_key_count(t);
+	b->asked = ASK_WAIT;
+	b->uses = uses;
+	b->writes = p->writes = uses & USE_WRITES;
+	b->wait.granted = branch_on_keys;
+	b->wait.claim.locks = t->kit.locks;
+	b->wait.claim.count = b->wanted_count;
+	b->wait.claim.only_reads = !b->writes;
+	b->conn = t->kit.conn;
+	t->kit = (struct txn_kit){.answer = t->kit.answer, .lock_room = t->kit.lock_room};
+	p->has_kit = true;
+	return !b->first.failed && origin_read(FORWARD_FLAG_ORIGIN, &origin, &b->origin) &&
+	    branch_make_conn(b);
+}
+
+/* Unlocks the keys of P, and takes the kit back. */
+static void
+release(struct part *p)
+{
+	struct txn_kit *kit = &p->txn->kit;
+	struct branch *b = &p->branch;
+
+	ASSERT(kit->message.data == NULL && kit->conn == NULL && kit->locks == NULL);
+	branch_unlock(b);
+	kit->locks = b->wait.claim.locks;
+	kit->message = b->first;
+	kit->conn = b->conn;
+	b->wait.claim.locks = NULL;
+	b->first = (struct buffer){0};
+	b->conn = NULL;
+	branch_fini(b);
+	buffer_clear(&kit->message);
+	p->has_branch = p->holds = p->has_kit = false;
+}
+
+bool
+txn_lock_at_once(struct txn *t)
+{
+	struct worker *w = t->worker;
+	const struct cluster_worker *cw = w->cluster;
+	struct store_claim *outer;
+	unsigned uses = 0;
+	struct part *p;
+
+	if (!is_plain(t))
+		return false;
+	for (size_t i = 0; i < txn_key_count(t); i++)
+		uses |= txn_key_at(t, i)->use;
+	if ((uses & ~(unsigned)USE_WRITES) || !passes_gate(w, uses) || !hash_own_keys(t) ||
+	    worker_lease_has_ended(w) || !parts_allocate(t, 1, true))
+		return false;
+	p = t->parts;
+	*p = (struct part){.txn = t,
+	    .is_here = true,
+	    .node_id = cw != NULL ? topology_node(cw->topology, cw->self)->id : 0};
+	branch_init(&p->branch, w, &local_ops, &t->share);
+	if (!equip(p, uses) || branch_delays_move(&p->branch) ||
+	    !key_wait_begin(w, &p->branch.wait)) {
+		release(p);
+		parts_free(t);
+		return false;
+	}
+	p->has_branch = p->holds = true;
+	p->branch.view = route_view_of(w);
+	p->branch.state = BRANCH_HOLDING;
+	on_running(&p->branch);
+	outer = store_claim_enter(w->store, &p->branch.wait.claim);
+	branch_start_clock(&p->branch);
+	store_claim_leave(outer);
+	return true;
+}
+
+bool
+txn_unlock_at_once(struct txn *t)
+{
+	struct part *p = t->parts;
+
+	if (t->part_count != 1 || !p->has_kit || p->steps > 0 || txn_has_reserved(t) ||
+	    !passes_gate(t->worker, p->branch.writes ? USE_WRITES : 0) ||
+	    !branch_may_step(&p->branch))
+		return false;
+	on_running(&p->branch);
+	release(p);
+	return true;
+}
