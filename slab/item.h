@@ -11,7 +11,7 @@
  *	         says that there is ext. The bit below marks a copy (STORE_COPY); with ext it is one
  *	         more bit of the version
  *	next,    neighbours in the queue of the item's class: references, next is the older item.
- *	prev     Both are the item's own reference while it is in no queue
+ *	prev     Both are the item's own reference while it is in no queue; an orphan's prev is 0
  *	life     expiry (29 bits, 0 = never), queue bit, STALE, WON
  *	nk       key length; 0 = no item: a free chunk or a piece
  *	ht       heat: hit counter (7 bits) and "was read" (top bit)

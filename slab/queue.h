@@ -33,7 +33,15 @@ queue_class(const struct store *st, const struct item *it)
 static inline bool
 item_detached(uint32_t ref, const struct item *it)
 {
-	return load_relaxed(&it->next) == ref && load_relaxed(&it->prev) == ref;
+	return load_relaxed(&it->next) == ref;
+}
+
+/* Whether a thread has locked the class and unlinked the detached item IT. Without the stripe, the
+ * version cannot tell: it can be torn. The caller holds the class. */
+static inline bool
+item_is_orphan(const struct item *it)
+{
+	return load_relaxed(&it->prev) == 0;
 }
 
 /* Puts the item REF at the head of C's main or small queue and notes in the item which one it

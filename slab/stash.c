@@ -30,10 +30,10 @@ update_apply(struct store *st, struct slab_class *c, struct queue_update update)
 		return;
 	}
 	ASSERT(item_detached(update.ref, item_at(st, update.ref)));
-	if (item_version(item_at(st, update.ref)) != 0)
-		update_enqueue(st, c, update);
-	else
+	if (item_is_orphan(item_at(st, update.ref)))
 		chunk_free_locked(st, c, update.ref);
+	else
+		update_enqueue(st, c, update);
 }
 
 static void

@@ -6,7 +6,7 @@
  * idle owner delays nobody.
  *
  *   - A new item is linked but detached until its update is applied. A thread that unlinks a detached
- *     item always locks the class, so whoever applies the update sees the version 0 and frees the item.
+ *     item always locks the class, so whoever applies the update sees an orphan and frees it.
  *   - An unlinked item stays in its queue, with version 0, until its update is applied. The evictor or
  *     the mover may detach it meanwhile. They then miss it in the index, and apply all updates before
  *     they free it: the update was posted under the stripe lock, and finds the item detached.

@@ -2,7 +2,7 @@
  *
  * Two threads may want the same item at once: one found it by its key, the other by its place in a
  * queue. The second detaches the item first (queue.c) and is then the only one that releases it.
- * The first sees that under the lock of the class, and only sets the item's version to 0.
+ * The first sees that under the lock of the class, and only marks the item (item_is_orphan).
  * README.md, "Detached", tells the whole of it.
  */
 #include "slab/unlink.h"
@@ -99,8 +99,10 @@ item_dequeue_locked(struct store *st, struct slab_class *c, uint32_t ref)
 	struct item *it = item_at(st, ref);
 
 	item_set_version(it, 0);
-	if (item_detached(ref, it))
+	if (item_detached(ref, it)) {
+		store_relaxed(&it->prev, 0u);
 		return false;
+	}
 	queue_remove(st, c, ref);
 	return true;
 }

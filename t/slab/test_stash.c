@@ -168,6 +168,28 @@ Test(stash, writes_seldom_take_a_lock_beside_their_stripe, .disabled = !COUNTS_L
 	cr_assert(stats().evictions > WRITES);
 }
 
+/* Another thread can see one half of each version, and the halves can both be 0. */
+Test(stash, a_new_item_is_queued_while_its_version_changes)
+{
+	char name[16];
+	struct store_entry entry;
+	struct store_key key;
+	struct item *it;
+
+	begin_with(STORE_EVICT_S3FIFO);
+	set_range(KEYS, 3, SIZE, 0);
+	key = key_of(name, KEYS + 2);
+	store_enter(st, &key, &entry);
+	it = item_at(st, entry.view.ref);
+	cr_assert(item_detached(entry.view.ref, it) && entry.view.version <= UINT32_MAX);
+	version_store(it, 0);
+	(void)stashes_empty(st, main_class());
+	version_store(it, entry.view.version);
+	store_leave(&entry);
+	cr_assert(queue_holds(st, entry.view.ref));
+	cr_assert_eq(main_class()->used, KEYS + 3);
+}
+
 static void
 delete_oldest(void)
 {
