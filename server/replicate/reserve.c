@@ -84,14 +84,18 @@ reserve_report(struct replicate *r)
 }
 
 enum reserve_access
-reserve_for_copy(struct replicate *r, const struct store_key *key)
+reserve_for_copy(const struct replica_session *session, const struct store_key *key)
 {
+	struct store *st = session->worker->replicate->store;
 	uint32_t slots;
-	const enum pool_room room = write_reserve_worst_room(r->store, &slots);
 
-	if (likely(slots == 0) || !(slots >> quota_slot(r->store, key) & 1))
+	/* An earlier release has no reserve, and would take every item for a hot one. */
+	if (unlikely(session->is_before_0_4))
 		return RESERVE_ACCESS_NONE;
-	return room == POOL_ROOM_LOW ? RESERVE_ACCESS_ALL : RESERVE_ACCESS_PART;
+	return write_reserve_worst_room(st, &slots) == POOL_ROOM_LOW &&
+		(slots >> quota_slot(st, key) & 1)
+	    ? RESERVE_ACCESS_ALL
+	    : RESERVE_ACCESS_PART;
 }
 
 static enum pool_room

@@ -40,9 +40,10 @@ void reserve_tick(struct replicate_worker *w);
 
 struct room_report reserve_report(struct replicate *r);
 
-/* The access for a copy of KEY in a resync: this node may have needed its own reserve to hold that.
- * The stripe may be locked. */
-enum reserve_access reserve_for_copy(struct replicate *r, const struct store_key *key);
+/* The access for a whole copy of KEY, as in a resync. A copy stands for writes that were admitted, and
+ * the peer may have needed its reserve for them even if this node has not. The stripe may be locked. */
+enum reserve_access reserve_for_copy(
+    const struct replica_session *session, const struct store_key *key);
 
 /* See room_for_key in server/command/room.h. */
 enum pool_room reserve_room(struct replicate_worker *w, const struct store_key *key, bool anywhere);

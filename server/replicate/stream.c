@@ -303,9 +303,9 @@ write_item(
 	record.key = slice_of(e->key, e->nkey);
 	record.value = slice_of(NULL, 0);
 	record.in_ms = false;
-	record.reserve = (uint8_t)(unlikely(f->anti_entropy)
-		? reserve_for_copy(f->session->worker->replicate, entry->key)
-		: e->reserve);
+	record.reserve =
+	    (uint8_t)(unlikely(f->anti_entropy) ? reserve_for_copy(f->session, entry->key)
+						: e->reserve);
 	record.sent = record.offset = 0;
 	describe_head(f->session->worker->replicate, &item, &record);
 	record.warmth = f->anti_entropy || f->stream->sent < f->session->replay_end
@@ -338,7 +338,7 @@ write_packed(struct frame_writer *f, struct store_entry *entry, size_t *need)
 
 	describe_item(r, entry->key, &entry->view, NULL, &d);
 	d.record.warmth = f->anti_entropy ? store_entry_warmth(entry) : STORE_WARMTH_UNKNOWN;
-	d.record.reserve = (uint8_t)reserve_for_copy(r, entry->key);
+	d.record.reserve = (uint8_t)reserve_for_copy(f->session, entry->key);
 	*need = description_size(&d);
 	if (*need > (size_t)(f->limit - f->at))
 		return false;

@@ -200,7 +200,6 @@ def copies_reach_a_full_replica(cluster, *_):
         c.pipeline([("RPUSH", key, *map(job, range(1000))) for key in (source, queue)])
         fill(c)
         assert c.pipeline([("EVAL", RESERVE, 2, queue, reserved)] * 1000) == list(map(job, range(1000)))
-        fill(c, "more")  # the list has left free pages, and only a full primary's resync uses the reserve
         assert cluster.nodes[2].stop() == 0
         cluster.nodes[2].start()
         cluster.wait_recovered()

@@ -163,10 +163,7 @@ send_entry(struct copier *c, struct store_entry *entry, struct structure *s)
 		return send_missing(c);
 	describe_item(c->r, &job->key, &entry->view, NULL, &d);
 	d.record.warmth = store_entry_warmth(entry);
-	d.record.reserve = (uint8_t)reserve_for_copy(c->r, entry->key);
-	/* It stands for a write that was admitted, such as a RENAME. */
-	if (!job->terms.for_round && d.record.reserve == RESERVE_ACCESS_NONE)
-		d.record.reserve = RESERVE_ACCESS_PART;
+	d.record.reserve = (uint8_t)reserve_for_copy(c->session, entry->key);
 	if (d.record.kind == RECORD_SLICE) {
 		c->has_probed = job->terms.probes && c->is_primary && c->copy->cursor.seqno == 0;
 		if (!c->has_probed && c->class == JOB_URGENT && c->copy->cursor.seqno == 0 &&
