@@ -323,6 +323,7 @@ struct replicate_worker {
 	bool last[RING_NODES_MAX];             /* PLACEMENT.last */
 	uint64_t shared_since[RING_NODES_MAX]; /* PLACEMENT.shared_since */
 	bool has_placement;
+	uint64_t drained_epoch;           /* the last in which this node was not eligible, or 0 */
 	struct cached_point *point_cache; /* POINT_CACHE places, all of one kind of ring */
 	struct replica_session *outgoing[RING_NODES_MAX]; /* by node */
 	struct mark_walk *mark_walk;                      /* worker 0's; NULL = none is under way */

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/replicate/anti_entropy.h"
+#include "server/replicate/edits/hold.h"
 #include "server/replicate/mark.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/session.h"
@@ -95,6 +96,8 @@ session_take_placement(struct replica_session *session)
 	stream_unpin(session, &session->stream);
 	if (session->outgoing && session->node != NODE_NONE)
 		w->outgoing[session->node] = session;
+	if (session->outgoing)
+		holds_take_placement(session);
 	lacks_new_placement(session);
 	if (session->anti_entropy != NULL && placement_changes_shared(session))
 		anti_entropy_repeat(session);
@@ -138,6 +141,8 @@ replicate_set_placement(struct replicate_worker *w, const struct replicate_place
 		w->placement.last = w->last;
 	}
 	w->eligible = placement_is_eligible(w, placement->self);
+	if (!w->eligible)
+		w->drained_epoch = placement->epoch;
 	take_changes(w, placement);
 	w->placed_at = w->backlog.head;
 	w->sorted.end = w->sorted_log.end = 0;

@@ -1,5 +1,6 @@
 /* t/replicate/test_durable.c: a durable replica can be promoted at any moment. Node 0 is the primary,
  * and node 1 its successor. */
+#include "server/replicate/apply.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/state.h"
 #include "slab/write_reserve.h"
@@ -415,6 +416,18 @@ a_tag_that_leaves_and_returns_during_a_mend_is_repaired(void **state)
 	}
 }
 
+/* Node 1 could be promoted at any step. */
+static void
+converge_without(struct slice key)
+{
+	for (unsigned i = 0; i < 5000; i++) {
+		sim_step(&sim);
+		assert_int_equal(seqno_at(&sim, 1, key), 0);
+	}
+	converge_in_any_order();
+	assert_int_equal(seqno_at(&sim, 0, key), 0);
+}
+
 /* Node 0 misses a topology, so it drops its items as stale. Its log still has the write. */
 static void
 a_parked_write_does_not_outlive_the_primarys_item(void **state)
@@ -426,9 +439,89 @@ a_parked_write_does_not_outlive_the_primarys_item(void **state)
 		send_all();
 		move_by(1, 1);
 		move_by(2, 0);
-		converge_in_any_order();
-		assert_int_equal(seqno_at(&sim, 0, member(0)), 0);
+		converge_without(member(0));
 	}
+}
+
+/* As a resync does with a write that the next primary lacks. */
+static void
+undo_at_node_0(struct slice text)
+{
+	const struct store_key key = key_at(0, text);
+
+	(void)enter(0);
+	assert_true(apply_drop(sim.nodes[0].replicate, &key, seqno_at(&sim, 0, text), 0));
+}
+
+static void
+a_parked_write_that_was_undone_does_not_return_with_its_key(void **state)
+{
+	(void)state;
+	for (unsigned round = 0; round < ORDERS; round++) {
+		open_gap();
+		put(&sim, 0, member(0), 1);
+		send_all();
+		move_by(1, 0);
+		undo_at_node_0(member(0));
+		move_by(2, 0);
+		converge_without(member(0));
+	}
+}
+
+static bool
+is_first(const void *topology, unsigned node)
+{
+	(void)topology;
+	return node == 0;
+}
+
+static void
+nor_does_one_that_is_parked_only_after_the_failback(void **state)
+{
+	(void)state;
+	for (unsigned round = 0; round < ORDERS; round++) {
+		put(&sim, 0, member(0), 1);
+		replicate_fence(sim.nodes[1].replicate, sim_ids[0], sim_epoch + 1);
+		sim.nodes[0].placement.is_drained = is_first;
+		move_by(1, 0);
+		undo_at_node_0(member(0));
+		sim.nodes[0].placement.is_drained = NULL;
+		move_by(2, 0);
+		open_gap();
+		converge_without(member(0));
+	}
+}
+
+/* Only node 1 has needed its reserve for these writes. */
+static void
+a_resync_restores_what_a_replica_had_in_its_reserve(void **state)
+{
+	char room[NAME_ROOM];
+	uint64_t since;
+
+	(void)state;
+	shrink_successor();
+	since = replicate_position(enter(0));
+	for (unsigned n = 0, made = 0; made < 150; n++) {
+		if (sim_primary(&sim, name_of(n, room)) != 0)
+			continue;
+		(void)enter(0);
+		write_reserve_access = RESERVE_ACCESS_PART;
+		if (made++ % 10 == 0)
+			link_whole(&sim, 0, name_of(n, room), 1000);
+		else
+			assert_int_equal(set_at(0, name_of(n, room), 20000), STORE_OK);
+		write_reserve_access = RESERVE_ACCESS_NONE;
+	}
+	assert_true(sim_settle(&sim));
+	assert_true(is_confirmed(0, since, 1));
+	assert_int_not_equal(write_reserve_room(sim.nodes[1].store, 0), POOL_ROOM_FREE);
+	assert_int_equal(write_reserve_room(sim.nodes[0].store, 0), POOL_ROOM_FREE);
+	sim_restart(&sim, 1);
+	assert_true(sim_settle(&sim));
+	for (unsigned n = 0; n < 1000; n++)
+		assert_same(&sim, 0, 1, name_of(n, room));
+	assert_true(replicate_is_current(enter(1), 0));
 }
 
 /* Worker 0 discards the items, but other workers may have all links. */
@@ -572,6 +665,9 @@ main(void)
 	    TEST(a_new_process_gets_the_missed_transaction_whole),
 	    TEST(a_tag_that_leaves_and_returns_during_a_mend_is_repaired),
 	    TEST(a_parked_write_does_not_outlive_the_primarys_item),
+	    TEST(a_parked_write_that_was_undone_does_not_return_with_its_key),
+	    TEST(nor_does_one_that_is_parked_only_after_the_failback),
+	    TEST(a_resync_restores_what_a_replica_had_in_its_reserve),
 	    TEST(a_discard_requests_rounds_without_the_links_of_worker_0),
 	    TEST(a_lost_write_does_not_undo_a_touch),
 	    TEST(a_replica_with_a_leftover_confirms_no_touch),

@@ -96,7 +96,26 @@ hold_take(
 	    jobs_note_held(jobs_of(session), &key, terms_of(session, hold->point, record, epoch));
 
 	hold->bytes += parks ? queued_size(record) : 0;
+	/* A parked message gets the epoch of its release, with which it would pass the fence. */
+	hold->is_void |=
+	    parks && session->worker->placement.durable && epoch < session->worker->drained_epoch;
 	return parks;
+}
+
+void
+holds_take_placement(struct replica_session *session)
+{
+	const struct replicate_worker *w = session->worker;
+	const struct replicate_placement *p = &w->placement;
+	struct hold *hold;
+
+	if (!p->durable)
+		return;
+	LIST_FOREACH(hold, &jobs_of(session)->holds, all)
+		hold->is_void |= has_moved(session, hold->point) ||
+		    (p->stale != NULL &&
+			p->is_stale(
+			    p->stale, hold->point, w->previous_epoch << TOPOLOGY_EPOCH_SHIFT));
 }
 
 /* The notice has the epoch of the write, so that a peer that has taken over ignores it too. */

@@ -27,6 +27,10 @@ bool hold_take(struct replica_session *session, struct hold *hold, const struct 
  * earlier state of the whole hash tag if this node has failed over. The log is locked. */
 void hold_omit(struct replica_session *session, struct job *job);
 
+/* The worker has a new placement. In a durable cluster, the peer must apply nothing of a hold whose
+ * point has had another primary, because that primary's state has undone the parked writes. */
+void holds_take_placement(struct replica_session *session);
+
 /* Ends the holds that are complete, or have grown too large. Call it between two groups. */
 void holds_release(struct replica_session *session);
 
