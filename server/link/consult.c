@@ -181,6 +181,13 @@ begin(const struct poll_of_nodes *p, const struct topology_node *node)
 	return -1;
 }
 
+bool
+consult_is_other_ring(const struct topology *mine, const struct topology *theirs)
+{
+	return !topology_same_kind(mine, theirs) ||
+	    topology_options(mine)->points != topology_options(theirs)->points;
+}
+
 /* Whether A and B differ in nothing but their nodes. */
 static bool
 are_of_one_kind(const struct topology *a, const struct topology *b)
@@ -232,6 +239,22 @@ take_answer(struct poll_of_nodes *p, unsigned i, struct topology **chosen)
 	return false;
 }
 
+/* Takes an answer that lists this node on another ring, if there is one. */
+static struct topology *
+take_other_ring(struct poll_of_nodes *p)
+{
+	for (unsigned i = 0, self; i < p->count; i++) {
+		struct topology *theirs = p->lists[i];
+
+		if (theirs != NULL && topology_find_id(theirs, p->self, &self) &&
+		    consult_is_other_ring(p->mine, theirs)) {
+			p->lists[i] = NULL;
+			return theirs;
+		}
+	}
+	return NULL;
+}
+
 /* Takes the answers that come until END, as far as they are needed. */
 static struct topology *
 await(struct poll_of_nodes *p, uint64_t end)
@@ -243,7 +266,7 @@ await(struct poll_of_nodes *p, uint64_t end)
 		uint64_t now = monotonic_ms();
 
 		if (now >= end || poll(p->fds, p->count, (int)(end - now)) <= 0)
-			return NULL;
+			break;
 		open = 0;
 		for (unsigned i = 0; i < p->count; i++) {
 			if (p->fds[i].fd >= 0 && p->fds[i].revents != 0 &&
@@ -252,7 +275,7 @@ await(struct poll_of_nodes *p, uint64_t end)
 			open += p->fds[i].fd >= 0;
 		}
 	}
-	return NULL;
+	return take_other_ring(p);
 }
 
 struct topology *

@@ -3,6 +3,7 @@
 #ifndef SERVER_LINK_CONSULT_H
 #define SERVER_LINK_CONSULT_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/handshake.h"
@@ -12,10 +13,13 @@
 struct secrets;
 
 /* Returns the list by which most of the nodes of MINE agree that SELF is none of theirs, where it has the same epoch and all
- * the same options; the caller frees it. NULL where there is none, or a node has the same list as this one. Waits for
- * MILLISECONDS at most. Any thread that holds SECRETS, one at a time. */
+ * the same options, or else any list of that epoch which has SELF on another ring. The caller frees it. NULL where there is
+ * none, or a node has the same list as this one. Waits for MILLISECONDS at most. Any thread that holds SECRETS, one at a time. */
 struct topology *consult(const struct topology *mine, uint64_t self, struct secrets *secrets,
     struct node_tls tls, unsigned milliseconds);
+
+/* Whether the two would give keys to different primaries even if they had the same nodes. */
+bool consult_is_other_ring(const struct topology *mine, const struct topology *theirs);
 
 /* Returns the list that a node of T has, where that is of the same cluster; the caller frees it. NULL where no answer comes
  * within MILLISECONDS. *REFUSAL is why the node has rejected this one, or REFUSAL_NONE. */

@@ -287,7 +287,7 @@ attach_cluster(struct process *p)
 	attached = p->cluster == NULL || membership_attach(p->cluster, &p->server, error);
 	store_thread_leave();
 	if (attached)
-		return 0;
+		return p->cluster != NULL && vet_has_refused(p->cluster) ? EX_CONFIG : 0;
 	log_error("%s", error);
 	return EX_OSERR;
 }

@@ -1,7 +1,9 @@
 #!/usr/bin/python3
-"""A rolling restart cannot take a cache to --ring=slots or away from it: the first node stops, and says why."""
+"""A rolling restart cannot take a cache to --ring=slots or away from it, nor change the ring of a cluster without
+automatic failover: the first node stops, and says why."""
 
 import os
+import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
@@ -29,4 +31,25 @@ def the_peers_have_the_ring():
     try_restart("slots", "native")
 
 
-voting.run([the_state_directory_has_the_ring, the_peers_have_the_ring], __doc__)
+def without_failover():
+    """The peers refuse the node's links, so it would serve keys beside their primaries."""
+    with restartable.Nodes(3, ["--failover=off"]) as cluster:
+        a, b, c = cluster.nodes
+        voting.stop(b, c, how=signal.SIGKILL)
+        options = list(c.options)
+        for option in "--ring=ketama100", "--ring-points=7", "--hash-tags":
+            c.options = [*options, option]
+            c.launch()
+            assert c.wait() == os.EX_CONFIG and "running nodes have the ring native" in c.output(), c.output()
+        a.process.send_signal(signal.SIGSTOP)
+        c.start()
+        a.process.send_signal(signal.SIGCONT)
+        assert c.wait() == os.EX_CONFIG and "running nodes have the ring native" in c.output(), c.output()
+        voting.stop(a, how=signal.SIGKILL)
+        a.options.append("--hash-tags")
+        b.options.append("--hash-tags")
+        voting.start(a, b, c)
+        restartable.write(a, restartable.KEYS, b"new")
+
+
+voting.run([the_state_directory_has_the_ring, the_peers_have_the_ring, without_failover], __doc__)

@@ -62,7 +62,6 @@ def refusals(cluster, chance, seconds):
     cases = [
         ("a different secret (--secret)", [], [], (testlib.Secret(), other)),
         ("a different cluster (--cluster-id)", [], ["--cluster-id=other"], None),
-        ("a different ring", [], ["--ring=ketama100"], None),
         ("a different ring", ["--replicas=0"], [], None),
     ]
     with concurrent.futures.ThreadPoolExecutor() as pool:

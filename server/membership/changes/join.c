@@ -7,6 +7,7 @@
 #include "server/core/server.h"
 #include "server/link/consult.h"
 #include "server/membership/impl.h"
+#include "server/membership/restart/vet.h"
 #include "server/settings/settings.h"
 
 /* The milliseconds for which the answers of others are awaited, and between two questions. */
@@ -68,7 +69,9 @@ join_at_start(struct membership_thread *t)
 	theirs = cl->server->settings->join != NULL
 	    ? ask_one(cl, mine)
 	    : consult(mine, cl->node_id, cl->secrets, cl->tls, CONSULT_MS);
-	if (theirs != NULL) {
+	if (theirs != NULL && cl->server->settings->join == NULL && !vet_ring(t, theirs)) {
+		topology_free(&theirs);
+	} else if (theirs != NULL) {
 		cl->topology = theirs;
 		wait_to_be_listed(t, mine, topology_epoch(theirs));
 	} else if (cl->server->settings->durable && cl->server->settings->join != NULL &&
@@ -176,7 +179,7 @@ join_tick(struct membership_thread *t)
 	end_asking(j);
 	/* The next epoch makes the workers turn to another list, and is harmless for the nodes that have it. */
 	if (j->theirs != NULL && !known_has_met_any(&t->known) &&
-	    topology_epoch(present) == topology_epoch(j->mine) &&
+	    topology_epoch(present) == topology_epoch(j->mine) && vet_ring(t, j->theirs) &&
 	    topology_renew(&top, j->theirs, topology_epoch(present) + 1) == TOPOLOGY_OK) {
 		wait_to_be_listed(t, j->mine, topology_epoch(top));
 		j->mine = NULL;

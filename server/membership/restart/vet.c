@@ -12,6 +12,7 @@
 #include "server/core/server.h"
 #include "server/journal/peek.h"
 #include "server/keeper/state_dir.h"
+#include "server/link/consult.h"
 #include "server/membership/impl.h"
 #include "server/membership/restart/logged.h"
 #include "server/membership/restart/saved.h"
@@ -270,6 +271,35 @@ vet_start(const struct cluster *cl, const struct settings *s, struct journal *jo
 
 /* ---------------------------------------------------------------- while running */
 
+/* Until there are workers, the main thread asks vet_has_refused and ends the start. */
+static bool
+refuse(struct membership_thread *t, const char *error)
+{
+	const struct server *server = t->cluster->server;
+
+	if (vet_has_refused(t->cluster))
+		return false;
+	log_error("%s", error);
+	store_relaxed(&t->join.refused, true);
+	if (server->worker_count > 0 && server->hooks.shutdown != NULL)
+		server->hooks.shutdown(server->hooks.context, false);
+	return false;
+}
+
+bool
+vet_ring(struct membership_thread *t, const struct topology *theirs)
+{
+	char error[SETTINGS_ERROR_MAX];
+
+	if (!consult_is_other_ring(t->cluster->topology, theirs))
+		return true;
+	(void)fail(error,
+	    "the running nodes have the ring %s, or other --ring-points; restore --ring, --ring-points, "
+	    "--hash-tags, --placement and --profile. To change them, stop all nodes first",
+	    ring_kind_name(topology_kind(theirs)));
+	return refuse(t, error);
+}
+
 bool
 vet_topology(struct membership_thread *t, const struct topology *top)
 {
@@ -282,13 +312,7 @@ vet_topology(struct membership_thread *t, const struct topology *top)
 		    keeps_slots(server->settings, t->cluster->topology, top, error))) &&
 	    !lacks_option(server->settings, top))
 		return true;
-	if (vet_has_refused(t->cluster))
-		return false;
-	log_error("%s", error);
-	store_relaxed(&t->join.refused, true);
-	if (server->hooks.shutdown != NULL)
-		server->hooks.shutdown(server->hooks.context, false);
-	return false;
+	return refuse(t, error);
 }
 
 bool

@@ -1,5 +1,5 @@
 /* server/membership/restart/vet.h: refuses a start or a join that would break the promise of --durable,
- * or that has another --placement than the cluster, or disagrees with it on --ring=slots.
+ * or that has another --placement than the cluster, or disagrees with it on the ring.
  *
  * The checks run before the keeper starts and the journal is loaded, so a refusal changes no file,
  * and no peer learns a vote or a flush from the wrong directory.
@@ -29,7 +29,11 @@ bool vet_is_binding(const struct settings *s, const struct topology *saved, bool
  * cluster thread. */
 bool vet_topology(struct membership_thread *t, const struct topology *top);
 
-/* Whether vet_topology has refused one. Any thread. */
+/* The same for THEIRS, a result of consult. Peers with another ring in the same epoch refuse this
+ * node's links, so it would serve their keys without ever learning their topology. */
+bool vet_ring(struct membership_thread *t, const struct topology *theirs);
+
+/* Whether one of these two has refused. Any thread. */
 bool vet_has_refused(const struct cluster *cl);
 
 #endif
