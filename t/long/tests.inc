@@ -20,6 +20,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/faults.py \
 	t/long/full_restarts.py \
 	t/long/growing.py \
+	t/long/growing_values.py \
 	t/long/hot_keys.py \
 	t/long/hung_disk.py \
 	t/long/journals.py \
