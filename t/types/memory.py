@@ -75,6 +75,26 @@ def numbers_come_back_as_they_were_sent(server, _):
             assert [fields[1] for _, fields in c.call("XRANGE", "stream", "-", "+")] == words
 
 
+def a_hash_of_long_values_keeps_its_order(server, chance):
+    fields = [b"field:%d" % n for n in range(500)]
+    with Resp(server.port) as c:
+        c.pipeline([("HSET", "long", field, b"v" * 100) for field in fields])
+        gone = chance.sample(fields, 250)
+        assert c.call("HDEL", "long", *gone) == len(gone)
+        assert c.call("HKEYS", "long") == [field for field in fields if field not in gone]
+
+
+def lists_find_their_integers(server, _):
+    """With one width, in the dense form, and in leaves."""
+    with Resp(server.port) as c:
+        for count, step in ((400, 70), (3000, 9), (9000, 9), (9000, 7654321)):
+            words = [b"%d" % (n * step - 5000) for n in range(count)]
+            c.pipeline([("DEL", "numbers"), ("RPUSH", "numbers", *words)])
+            places = range(0, count, count // 50)
+            assert c.pipeline([("LPOS", "numbers", words[n]) for n in places]) == list(places)
+            assert c.pipeline([("LPOS", "numbers", word) for word in (b"-4999", b"-05000", b"")]) == [None] * 3
+
+
 @contextlib.contextmanager
 def fresh(_):
     with testlib.Server("-m", "1024", "-t", "1").wait_ready() as server:
@@ -82,4 +102,5 @@ def fresh(_):
 
 
 if __name__ == "__main__":
-    testlib.tell([cells_stay_small, numbers_come_back_as_they_were_sent], testlib.arguments_of(__doc__), fresh)
+    testlib.tell([cells_stay_small, numbers_come_back_as_they_were_sent, a_hash_of_long_values_keeps_its_order, lists_find_their_integers],
+                 testlib.arguments_of(__doc__), fresh)
