@@ -56,10 +56,11 @@ struct link {
 	uint64_t address;       /* outgoing: a hash of the node's host and peer port */
 	bool leaving;           /* outgoing: its node has left; the last calls are waited for */
 	uint64_t lost;          /* when its last connection ended; 0 = it had none */
-	uint64_t failed;  /* outgoing: when its node failed over; 0 = it has not, 1 = while down */
-	uint64_t dialed;  /* when the cluster's thread was last asked again for a connection */
-	uint64_t heard;   /* when bytes last arrived */
-	uint64_t pinged;  /* when the last PING was sent; 0 = none was */
+	uint64_t failed; /* outgoing: when its node failed over; 0 = it has not, 1 = while down */
+	uint64_t drains; /* the epoch in which the drain was announced (announce_drain); 0 = none */
+	uint64_t dialed; /* when the cluster's thread was last asked again for a connection */
+	uint64_t heard;  /* when bytes last arrived */
+	uint64_t pinged; /* when the last PING was sent; 0 = none was */
 	uint64_t sounded; /* outgoing: when link_confirms_epoch last sent one */
 	uint64_t silence; /* outgoing: how long a silent node had owed an answer at the last tick */
 	bool silent;      /* outgoing: see link_answers */

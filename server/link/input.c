@@ -24,6 +24,8 @@ link_on_pong(struct link *l, const struct frame *frame)
 {
 	if (l->outgoing && (frame->flags & FRAME_CLOSING))
 		link_retire(l);
+	if (l->outgoing && (frame->flags & FRAME_HANDOVER))
+		l->drains = frame->epoch;
 	return l->outgoing;
 }
 

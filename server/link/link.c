@@ -262,7 +262,7 @@ link_begin(struct link *l, struct link_start *start)
 	l->heard = link_now(w);
 	l->silence = 0;
 	l->silent = l->probed = false;
-	l->retired = 0;
+	l->retired = l->drains = 0;
 	free(l->users);
 	l->users = NULL;
 	l->generation++;

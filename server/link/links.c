@@ -110,11 +110,11 @@ has_left(const struct link *l)
 }
 
 /* The node of L is silent and has failed over, so nobody need wait for its answers any longer. A
- * relayed peer is drained while it is up, and its answers may only be slow. */
+ * peer that is relayed, or has announced its drain, is up, and its answers may only be slow. */
 static void
 give_up(struct link *l)
 {
-	if (l->retired == 0 && !l->relayed)
+	if (l->retired == 0 && !l->relayed && l->drains == 0)
 		link_break(l, "the peer is not responding and has failed over");
 }
 
@@ -135,6 +135,8 @@ update_link(struct worker *w, const struct topology_node *node)
 	} else if (!node->eligible && l->silent) {
 		give_up(l);
 	}
+	if (node->eligible && topology_epoch(w->cluster->topology) > l->drains)
+		l->drains = 0;
 	if (node->eligible)
 		l->failed = 0;
 	else if (l->failed == 0)
@@ -263,6 +265,24 @@ link_retire(struct link *l)
 	end_if_retired(l, l->retired);
 }
 
+/* A topology does not show whether a node has failed or was drained. So a worker that has released
+ * all its keys tells those who send it requests, with a PONG that has FRAME_HANDOVER. The voters may
+ * count on the release only after a later turn (release_give). */
+static void
+announce_drain(struct link *l)
+{
+	const struct cluster_worker *cw = l->worker->cluster;
+	const uint64_t epoch = topology_epoch(cw->topology);
+	unsigned self;
+
+	if (l->drains == epoch || l->role == HANDSHAKE_OPERATOR || !cluster_has_keys(cw) ||
+	    !topology_find_id(cw->next, cw->cluster->node_id, &self) ||
+	    topology_node(cw->next, self)->eligible)
+		return;
+	l->drains = epoch;
+	(void)link_write(l, FRAME_PONG, FRAME_HANDOVER, 0, SLICE_LITERAL(""));
+}
+
 /* How many milliseconds an exiting node waits for a peer to close its link. */
 #define CLOSE_WAIT 500u
 
@@ -382,8 +402,8 @@ listen_to(struct link *l, uint64_t now)
 	l->silent = true;
 	link_calls_silent(l);
 	/* A crashed node fails over before it is silent, and its sockets stay open until the kernel has
-	 * freed its memory. That takes seconds for a large node. */
-	if (l->failed != 0 && l->heard <= l->failed + TICK_MAX)
+	 * freed its memory. That takes seconds for a large node. Only voters are that fast. */
+	if (l->failed != 0 && l->heard <= l->failed + TICK_MAX && l->worker->cluster->votes)
 		give_up(l);
 }
 
@@ -438,7 +458,10 @@ links_tick(struct worker *w)
 		next = LIST_NEXT(l, entry);
 		tick_outgoing(l, now);
 	}
-	LIST_FOREACH(l, &set->incoming, entry)
+	LIST_FOREACH(l, &set->incoming, entry) {
+		if (unlikely(w->cluster->next != NULL))
+			announce_drain(l);
 		if (l->conn != NULL)
 			watch(l, now);
+	}
 }

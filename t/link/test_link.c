@@ -480,6 +480,7 @@ test_a_call_does_not_wait_for_the_exit_of_a_crashed_node(void **state)
 	struct asked one = {0}, two = {0};
 
 	(void)state;
+	w->cluster->votes = true;
 	assert_true(ask(crashed, &one, 0) && ask(drained, &two, 0));
 	take(ns, "a=x:1,b=x:2~,c=x:3~", 2);
 	for (unsigned i = 0; i < 3; i++)
@@ -494,6 +495,32 @@ test_a_call_does_not_wait_for_the_exit_of_a_crashed_node(void **state)
 	wires_look(ns);
 	assert_int_equal(one.failures, 1);
 	assert_int_equal(two.failures, 0);
+	nodes_free(ns);
+}
+
+/* Node 0 takes the next topology, in which node 1 is silent. Returns whether it gives up the link. */
+static bool
+gives_up(struct nodes *ns, const char *list)
+{
+	struct worker *w = node_worker(ns, 0);
+
+	link_to(w, 1)->silent = true;
+	take(ns, list, topology_epoch(w->cluster->topology) + 1);
+	return !link_up(link_to(w, 1));
+}
+
+static void
+test_an_announced_drain_counts_until_the_node_has_keys_again(void **state)
+{
+	struct nodes *ns = nodes_make(2);
+	const struct frame pong = {.type = FRAME_PONG, .flags = FRAME_HANDOVER, .epoch = 1};
+
+	(void)state;
+	assert_true(link_on_pong(link_to(node_worker(ns, 0), 1), &pong));
+	assert_false(gives_up(ns, "a=x:1,b=x:2~"));
+	assert_false(gives_up(ns, "a=x:1,b=x:2+~"));
+	assert_false(gives_up(ns, "a=x:1,b=x:2"));
+	assert_true(gives_up(ns, "a=x:1,b=x:2~"));
 	nodes_free(ns);
 }
 
@@ -642,6 +669,7 @@ main(void)
 	    cmocka_unit_test(test_a_pause_of_this_worker_is_no_silence),
 	    cmocka_unit_test(test_a_silent_node_loses_its_links),
 	    cmocka_unit_test(test_a_call_does_not_wait_for_the_exit_of_a_crashed_node),
+	    cmocka_unit_test(test_an_announced_drain_counts_until_the_node_has_keys_again),
 	    cmocka_unit_test(test_who_was_away_accuses_nobody),
 	    cmocka_unit_test(test_an_interrupted_turn_takes_no_time_from_the_answer),
 	    cmocka_unit_test(test_a_changed_byte_ends_that_link_alone),

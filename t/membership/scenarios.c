@@ -739,6 +739,43 @@ relay_ends(struct round *r)
 		judge_fail(&r->judge, JUDGE_KEYS, "stale: a replica has answered for b");
 }
 
+static bool
+is_drained_at_a(const struct round *r, unsigned node)
+{
+	return !topology_node(r->all.nodes[A].cluster->topology, node)->eligible;
+}
+
+/* A node stalls for much less than a lease, just after it has given its keys up. A write is under
+ * way to it. */
+static void
+drained_node_stalls(struct round *r)
+{
+	const struct judge *j = &r->judge;
+	struct whole_client client = {0};
+	char touch[64];
+
+	(void)snprintf(touch, sizeof(touch), "touch %s 0\r\n",
+	    j->keys[__builtin_ctz(j->nodes[B].keys & JUDGE_COLD)]);
+	ASSERT(whole_connect(&r->all, A, &client));
+	whole_mark(&r->all, A, B, false);
+	while (r->all.nodes[B].keeper.agreement.released == 0) {
+		ASSERT(r->all.now < 20 * SECOND);
+		judge_step(&r->judge, r->all.now + MILLISECOND);
+	}
+	whole_pause(&r->all, B, false, WHOLE_WAITS, 300);
+	ASSERT(!is_drained_at_a(r, B));
+	send_line(r, &client, touch);
+	judge_run(&r->judge, 250);
+	ASSERT(is_drained_at_a(r, B));
+	judge_run(&r->judge, 250);
+	if (!slice_equal(
+		slice_of(client.reply.bytes, client.reply.len), SLICE_LITERAL("TOUCHED\r\n")))
+		judge_fail(j, JUDGE_KEYS, "unavailable: a drain has failed a write: %.*s",
+		    (int)client.reply.len, client.reply.bytes);
+	close_client(r, &client);
+	fail_back_b(r);
+}
+
 #define THREE    .count = 3, .replicas = 1
 #define JOURNALS .journal = true, .slow_resync = true
 
@@ -765,6 +802,7 @@ const struct scenario scenarios[] = {
     {"dead-link-crash", crash_follows_dead_link, {THREE}},
     {"paused-relay", relay_is_paused, {THREE}},
     {"relay-ends", relay_ends, {THREE}},
+    {"stall-in-drain", drained_node_stalls, {THREE}},
     {"failback-resume", failback_meets_resume, {THREE, .memory_file = true, .state_dir = true}},
     {"new-voter", new_voter_awaits_file,
 	{.count = 4, .replicas = 1, .memory_file = true, .state_dir = true}},
