@@ -34,6 +34,7 @@ struct locked {
 	size_t size;
 	struct conn *conn; /* see locked_take_over */
 	uint64_t position; /* of the replication backlog before the request ran */
+	unsigned unserved; /* a held reply also waits for so many LOCKS behind the first, in turn */
 	bool has_written;
 	bool is_in_line;
 	bool is_delayed;       /* by the gate, in its last run */
@@ -173,11 +174,29 @@ run(struct locked *r)
 	store_claim_leave(outer);
 }
 
+/* Whether R, a held reply, goes on to wait for another key. It holds no key while it waits, as in
+ * server/txn/branch.c, because a blocked BLMOVE may need that key. */
+static bool
+awaits_next_key(struct locked *r)
+{
+	while (r->unserved > 0) {
+		key_wait_end(&r->wait);
+		r->locks[0].note.hash = r->locks[r->unserved--].note.hash;
+		r->wait.claim =
+		    (struct store_claim){.locks = r->locks, .count = 1, .pipeline = r->link};
+		if (!key_wait_begin(link_worker(r->link), &r->wait))
+			return true;
+	}
+	return false;
+}
+
 static void
 on_granted(struct key_wait *wait)
 {
 	struct locked *r = (struct locked *)wait;
 
+	if (awaits_next_key(r))
+		return;
 	r->is_delayed = false;
 	if (!link_worker(r->link)->server->settings->durable)
 		leave_line(r);
@@ -306,9 +325,25 @@ locked_defer(struct link *l, const struct frame *frame, link_handler *handler,
 
 /* A wait for replicas has to begin in the topology of its write, so such a reply is not held here. */
 bool
-locked_hold_reply(struct link *l, const struct frame *frame, struct conn *v)
+locked_hold_reply_for(
+    struct link *l, const struct frame *frame, struct conn *v, const uint64_t *shadows, unsigned n)
 {
 	struct locked *r;
+
+	ASSERT(n > 0);
+	if (sync_is_on(v->worker) || (r = locked_new(l, frame, NULL, shadows, n)) == NULL)
+		return false;
+	r->wait.claim.count = 1;
+	r->unserved = n - 1;
+	take_conn(r, v);
+	if (key_wait_begin(link_worker(l), &r->wait))
+		on_granted(&r->wait);
+	return true;
+}
+
+bool
+locked_hold_reply(struct link *l, const struct frame *frame, struct conn *v)
+{
 	uint64_t hash;
 
 	if (!await_take_served(v, &hash))
@@ -319,12 +354,7 @@ locked_hold_reply(struct link *l, const struct frame *frame, struct conn *v)
 		(void)locked_defer(l, frame, forward_on_command, &hash, 1, false);
 		return true;
 	}
-	if (sync_is_on(v->worker) || (r = locked_new(l, frame, NULL, &hash, 1)) == NULL)
-		return false;
-	take_conn(r, v);
-	if (key_wait_begin(link_worker(l), &r->wait))
-		on_granted(&r->wait);
-	return true;
+	return locked_hold_reply_for(l, frame, v, &hash, 1);
 }
 
 void

@@ -32,6 +32,11 @@ void locked_take_over(struct link *l, struct conn *v);
  * has holds: it is executed again when they are gone. */
 bool locked_hold_reply(struct link *l, const struct frame *frame, struct conn *v);
 
+/* The same for a transaction, whose reply waits for the blocked clients of N keys, by their SHADOWS
+ * (slab/keylock.h). */
+bool locked_hold_reply_for(
+    struct link *l, const struct frame *frame, struct conn *v, const uint64_t *shadows, unsigned n);
+
 /* Sends heartbeats for the requests that wait or run in slices, four in each --peer-timeout. A
  * heartbeat is an empty piece of the reply, and renews the request's deadline. */
 void locked_tick(struct worker *w);

@@ -271,6 +271,37 @@ Test(short_multi, no_command_passes_a_transaction_that_waits)
 	}
 }
 
+/* The consumer of one key is on a paused node. The transaction is local, forwarded, or forwarded and
+ * has to wait for a lock. */
+Test(short_multi, the_reply_waits_for_the_blocked_clients_of_all_keys)
+{
+	static const char *const pops[] = {"BLPOP %bl 0", "BLPOP %bm 0", "BLPOP %bn 0"};
+
+	for (unsigned i = 0; i < 9; i++) {
+		struct speaker *consumers[3];
+
+		start(3);
+		for (unsigned key = 0; key < 3; key++)
+			ask(consumers[key] = talk_client(t, key == i % 3 ? 2 : 0), pops[key]);
+		turns(20);
+		if (i >= 6)
+			hold(1, "other");
+		t->ns.nodes[2].stands = true;
+		me = talk_client(t, i < 3 ? 1 : 0);
+		ask(me, "MULTI;RPUSH %bl x;RPUSH %bm x;RPUSH %bn x;SET %bother 1;EXEC");
+		turns(10);
+		key_wait_end(&holder);
+		turns(20);
+		cr_assert_leq(me->received.len, strlen(OK QUEUED QUEUED QUEUED QUEUED "*4\r\n"),
+		    "case %u", i);
+		t->ns.nodes[2].stands = false;
+		HEAR(me, OK QUEUED QUEUED QUEUED QUEUED "*4\r\n:1\r\n:1\r\n:1\r\n" OK);
+		for (unsigned key = 0; key < 3; key++)
+			HEAR(consumers[key], "*2\r\n");
+		stop();
+	}
+}
+
 /* Another worker of the primary does not look for locks yet. */
 Test(short_multi, no_command_passes_the_first_transaction_of_a_process)
 {

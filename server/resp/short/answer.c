@@ -9,6 +9,7 @@
  */
 #include "server/forward/answer.h"
 #include "proto/resp/write.h"
+#include "server/command/await.h"
 #include "server/command/room.h"
 #include "server/command/routes.h"
 #include "server/forward/forward.h"
@@ -26,6 +27,22 @@ defer(struct link *l, const struct frame *frame, const struct short_txn *t)
 	for (unsigned i = 0; i < t->count; i++)
 		hashes[i] = t->keys[i].hash;
 	(void)locked_defer(l, frame, forward_on_command, hashes, t->count, !t->writes);
+}
+
+/* If T has reserved a key for blocked clients, its reply waits for those of all keys that it writes. */
+static bool
+holds_reply(struct link *l, const struct frame *frame, struct conn *v, const struct short_txn *t)
+{
+	uint64_t shadows[SHORT_FORWARDED_MAX], last;
+	unsigned n = 0;
+
+	if (!await_take_served(v, &last))
+		return false;
+	shadows[n++] = last;
+	for (unsigned i = 0; i < t->count && n < SHORT_FORWARDED_MAX; i++)
+		if (short_writes_key(t, i) && store_shadow_of(t->keys[i].hash) != last)
+			shadows[n++] = store_shadow_of(t->keys[i].hash);
+	return locked_hold_reply_for(l, frame, v, shadows, n);
 }
 
 static bool
@@ -77,7 +94,7 @@ answer(struct link *l, const struct frame *frame, struct conn *v, const struct s
 	v->not_owner = !owns_keys(w, t);
 	has_run = !v->not_owner && !must_queue && short_is_admitted(w, t) &&
 	    (has_keys ? short_execute(v, t, false) : short_lock_and_execute(v, t, false));
-	if (has_run && locked_hold_reply(l, frame, v))
+	if (has_run && holds_reply(l, frame, v, t))
 		return;
 	if (has_run || v->not_owner) {
 		reply_command(l, frame, v);
