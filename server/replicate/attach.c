@@ -73,8 +73,14 @@ transport_fail(void *link)
 	link_break(link, "out of memory for replication");
 }
 
+static uint64_t
+unix_us(void)
+{
+	return clock_read_ns(CLOCK_REALTIME) / 1000;
+}
+
 static const struct replicate_transport transport = {transport_frame, transport_frame_end,
-    transport_unsent, monotonic_us, transport_requests, transport_wake, transport_pause,
+    transport_unsent, monotonic_us, unix_us, transport_requests, transport_wake, transport_pause,
     transport_fail};
 
 static uint64_t

@@ -72,10 +72,22 @@ must_be_prompt(const struct replicate_worker *w)
 	    r->options.holds_writes || r->logs[w->id].has_work;
 }
 
+/* Brings the next batch forward to a multiple of GATHER_MAX_US in Unix time. Busy nodes then send
+ * together, and a replica wakes once for all its primaries. */
+static void
+align(struct gather *g, const struct replicate_transport *transport)
+{
+	const uint64_t rest = GATHER_MAX_US - transport->unix_us() % GATHER_MAX_US;
+
+	g->next_at = MIN(g->next_at, transport->clock() + MAX(rest, GATHER_US));
+}
+
 void
 gather_end(struct replicate_worker *w)
 {
+	const struct replicate_transport *transport = w->replicate->transport;
 	struct gather *g = &w->gather;
+	const bool was_early = g->sent_at < g->next_at;
 	struct replica_session *session;
 	unsigned short_packets = 0;
 
@@ -88,6 +100,9 @@ gather_end(struct replicate_worker *w)
 	    (short_packets <= 2 || must_be_prompt(w)
 		    ? GATHER_US
 		    : MIN((short_packets - 1) * GATHER_US, GATHER_MAX_US));
+	/* Batches that are sent for their size would only become more. */
+	if (g->next_at - g->sent_at == GATHER_MAX_US && !was_early && transport->unix_us != NULL)
+		align(g, transport);
 	g->is_waiting = w->replicate->logs[w->id].is_busy;
 }
 

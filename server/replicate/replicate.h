@@ -54,7 +54,8 @@ struct replicate_transport {
 	void (*frame_end)(
 	    void *link, enum frame_type type, uint8_t flags, uint64_t id, const char *end);
 	size_t (*unsent)(const void *link);
-	uint64_t (*clock)(void); /* microseconds; never goes back */
+	uint64_t (*clock)(void);   /* microseconds; never goes back */
+	uint64_t (*unix_us)(void); /* the time that machines share; it can step. May be NULL */
 
 	/* How many requests of clients the thread's worker has served. */
 	uint64_t (*requests)(void);

@@ -109,6 +109,48 @@ Test(gather, the_interval_grows_with_the_packets_of_a_batch)
 		}
 }
 
+static uint64_t unix_offset;
+
+static uint64_t
+unix_us(void)
+{
+	return sim_time + unix_offset;
+}
+
+/* Writes until a batch is sent, and returns the Unix time of that. */
+static uint64_t
+next_batch(void)
+{
+	const uint64_t begun = sim_time;
+
+	write_key(0, false);
+	while (!is_sent()) {
+		cr_assert_leq(sim_time - begun, GATHER_MAX_US + 100);
+		sim_time += 50;
+	}
+	return unix_us();
+}
+
+/* Also after Unix time has stepped, in either direction. */
+Test(gather, the_longest_interval_ends_at_the_same_time_on_all_nodes, .fini = end)
+{
+	static struct replicate_transport transport;
+
+	begin(5, false);
+	transport = sim_transport;
+	transport.unix_us = unix_us;
+	sim.nodes[0].replicate->transport = &transport;
+	for (unsigned step = 0; step < 8; step++) {
+		uint64_t last = 0;
+
+		unix_offset = step * UINT64_C(1300) % 5000;
+		for (unsigned i = 0; i < 4; i++)
+			last = next_batch();
+		cr_assert_lt(last % GATHER_MAX_US, 200, "step %u", step);
+		cr_assert_gt(next_batch() - last, GATHER_MAX_US - 200, "step %u", step);
+	}
+}
+
 Test(gather, a_durable_cluster_keeps_the_shortest_interval, .fini = end)
 {
 	begin(5, true);
