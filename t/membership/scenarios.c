@@ -739,41 +739,39 @@ relay_ends(struct round *r)
 		judge_fail(&r->judge, JUDGE_KEYS, "stale: a replica has answered for b");
 }
 
-static bool
-is_drained_at_a(const struct round *r, unsigned node)
-{
-	return !topology_node(r->all.nodes[A].cluster->topology, node)->eligible;
-}
-
 /* A node stalls for much less than a lease, just after it has given its keys up. A write is under
  * way to it. */
 static void
 drained_node_stalls(struct round *r)
 {
 	const struct judge *j = &r->judge;
+	const unsigned drained = j->nodes[A].keys & 1 ? A : j->nodes[B].keys & 1 ? B : C;
+	const unsigned entry = (drained + 1 + (unsigned)random_below(&r->all.r, 2)) % 3;
 	struct whole_client client = {0};
 	char touch[64];
 
-	(void)snprintf(touch, sizeof(touch), "touch %s 0\r\n",
-	    j->keys[__builtin_ctz(j->nodes[B].keys & JUDGE_COLD)]);
-	ASSERT(whole_connect(&r->all, A, &client));
-	whole_mark(&r->all, A, B, false);
-	while (r->all.nodes[B].keeper.agreement.released == 0) {
+	(void)snprintf(touch, sizeof(touch), "touch %s 0\r\n", j->keys[0]);
+	ASSERT(whole_connect(&r->all, entry, &client));
+	whole_mark(&r->all, entry, drained, false);
+	while (r->all.nodes[drained].keeper.agreement.released == 0) {
 		ASSERT(r->all.now < 20 * SECOND);
 		judge_step(&r->judge, r->all.now + MILLISECOND);
 	}
-	whole_pause(&r->all, B, false, WHOLE_WAITS, 300);
-	ASSERT(!is_drained_at_a(r, B));
+	whole_pause(&r->all, drained, false, WHOLE_WAITS, 300);
+	ASSERT(topology_node(r->all.nodes[entry].cluster->topology, drained)->eligible);
 	send_line(r, &client, touch);
 	judge_run(&r->judge, 250);
-	ASSERT(is_drained_at_a(r, B));
+	ASSERT(!topology_node(r->all.nodes[entry].cluster->topology, drained)->eligible);
 	judge_run(&r->judge, 250);
 	if (!slice_equal(
 		slice_of(client.reply.bytes, client.reply.len), SLICE_LITERAL("TOUCHED\r\n")))
-		judge_fail(j, JUDGE_KEYS, "unavailable: a drain has failed a write: %.*s",
+		judge_fail(j, 0, "unavailable: a drain has failed a write: %.*s",
 		    (int)client.reply.len, client.reply.bytes);
 	close_client(r, &client);
-	fail_back_b(r);
+	while (j->nodes[drained].keys == 0 && r->all.now < 30 * SECOND) {
+		whole_mark(&r->all, entry, drained, true);
+		judge_run(&r->judge, 100);
+	}
 }
 
 #define THREE    .count = 3, .replicas = 1
