@@ -73,4 +73,18 @@ all_nodes(const struct round *r)
 	return (1u << r->all.options.count) - 1;
 }
 
+/* Waits until the exceptions for a lost link and for a failover have passed. */
+static inline void
+await_failover(struct round *r)
+{
+	judge_run(&r->judge, 2500);
+}
+
+/* ---------------------------------------------------------------- scenario_clients.c */
+
+void wait_comes_after_failover(struct round *r);
+void monitor_stays_connected(struct round *r);
+void client_stays_connected(struct round *r);
+void drained_node_stalls(struct round *r);
+
 #endif

@@ -26,13 +26,6 @@ restart_cleanly(struct round *r, unsigned nodes)
 	act_await_ready(r, nodes, READY_MS);
 }
 
-/* Waits until the exceptions for a lost link and for a failover have passed. */
-static void
-await_failover(struct round *r)
-{
-	judge_run(&r->judge, 2500);
-}
-
 /* ---------------------------------------------------------------- stale values */
 
 /* A paused node misses writes that have expired by the time of its resync. */
@@ -524,57 +517,6 @@ replica_is_wanted_in_shutdown(struct round *r)
 	act_start(r, NODE(A) | NODE(B), KEEP_FILES);
 }
 
-static void
-send_line(struct round *r, struct whole_client *client, const char *line)
-{
-	client->request.len = 0;
-	answer_add(&client->request, line, strlen(line));
-	whole_send(&r->all, client);
-}
-
-static void
-close_client(struct round *r, struct whole_client *client)
-{
-	whole_disconnect(&r->all, client);
-	answer_free(&client->request);
-	answer_free(&client->reply);
-}
-
-static bool
-is_linked(const struct round *r, unsigned from, unsigned to)
-{
-	struct replicate_stats stats;
-
-	replicate_stats(r->all.nodes[from].cluster->replicate, r->all.nodes[to].id, &stats);
-	return stats.links > 0;
-}
-
-/* A client writes at a partitioned primary, and waits only after the node has failed over. */
-static void
-wait_comes_after_failover(struct round *r)
-{
-	const unsigned key = (unsigned)__builtin_ctz(r->judge.nodes[A].keys & JUDGE_COLD);
-	struct whole_client client = {0};
-	char touch[64];
-
-	(void)snprintf(touch, sizeof(touch), "touch %s 0\r\n", r->judge.keys[key]);
-	ASSERT(whole_connect(&r->all, A, &client));
-	act_partition(r, NODE(A), NODE(B) | NODE(C), true);
-	send_line(r, &client, touch);
-	await_failover(r);
-	act_heal(r, NODE(A), NODE(B) | NODE(C), true);
-	/* Some rounds wait while the resync is still due. */
-	while ((r->judge.nodes[A].keys != 0 || !is_linked(r, A, B)) && r->all.now < 20 * SECOND)
-		judge_run(&r->judge, 1);
-	judge_run(&r->judge, random_below(&r->all.r, 2) * 2500);
-	send_line(r, &client, "wait 1 500\r\n");
-	judge_run(&r->judge, 600);
-	if (!slice_equal(
-		slice_of(client.reply.bytes, client.reply.len), SLICE_LITERAL("WAIT 0\r\n")))
-		judge_fail(&r->judge, key, "lost: a confirms a write that it never replicated");
-	close_client(r, &client);
-}
-
 /* ---------------------------------------------------------------- journals */
 
 static void
@@ -680,44 +622,6 @@ resume_meets_failback(struct round *r)
 	act_heal(r, NODE(A), NODE(B) | NODE(C), true);
 }
 
-/* A node's lease ends after it has executed a stats command, and before it sends the reply. */
-static void
-monitor_stays_connected(struct round *r)
-{
-	struct whole_client monitor = {0};
-
-	ASSERT(whole_connect(&r->all, A, &monitor));
-	send_line(r, &monitor, "stats replication\r\n");
-	act_pause(r, A, true, WHOLE_ANSWERS);
-	await_failover(r);
-	whole_resume(&r->all, A);
-	judge_run(&r->judge, 100);
-	if (monitor.c == NULL || monitor.reply.len == 0)
-		judge_fail(&r->judge, JUDGE_KEYS, "unavailable: a has not answered stats");
-	close_client(r, &monitor);
-}
-
-/* A node's lease ends while a reply that was ready in time waits behind a forwarded request. */
-static void
-client_stays_connected(struct round *r)
-{
-	const struct judge *j = &r->judge;
-	struct whole_client client = {0};
-	char requests[96];
-
-	(void)snprintf(requests, sizeof(requests), "touch %s 0\r\nget %s\r\n",
-	    j->keys[__builtin_ctz(j->nodes[B].keys & JUDGE_COLD)],
-	    j->keys[__builtin_ctz(j->nodes[A].keys & JUDGE_COLD)]);
-	ASSERT(whole_connect(&r->all, A, &client));
-	act_partition(r, NODE(A), NODE(B) | NODE(C), true);
-	send_line(r, &client, requests);
-	await_failover(r);
-	if (client.c == NULL || memmem(client.reply.bytes, client.reply.len, "VALUE", 5) == NULL)
-		judge_fail(j, JUDGE_KEYS, "unavailable: a has dropped a valid reply");
-	close_client(r, &client);
-	act_heal(r, NODE(A), NODE(B) | NODE(C), true);
-}
-
 /* Reads arrive while a relayed link becomes direct again. Their primary is up, so no replica answers. */
 static void
 relay_ends(struct round *r)
@@ -737,41 +641,6 @@ relay_ends(struct round *r)
 	insist(r, A, JUDGE_GET);
 	if (w->counters.fallback_reads != before)
 		judge_fail(&r->judge, JUDGE_KEYS, "stale: a replica has answered for b");
-}
-
-/* A node stalls for much less than a lease, just after it has given its keys up. A write is under
- * way to it. */
-static void
-drained_node_stalls(struct round *r)
-{
-	const struct judge *j = &r->judge;
-	const unsigned drained = j->nodes[A].keys & 1 ? A : j->nodes[B].keys & 1 ? B : C;
-	const unsigned entry = (drained + 1 + (unsigned)random_below(&r->all.r, 2)) % 3;
-	struct whole_client client = {0};
-	char touch[64];
-
-	(void)snprintf(touch, sizeof(touch), "touch %s 0\r\n", j->keys[0]);
-	ASSERT(whole_connect(&r->all, entry, &client));
-	whole_mark(&r->all, entry, drained, false);
-	while (r->all.nodes[drained].keeper.agreement.released == 0) {
-		ASSERT(r->all.now < 20 * SECOND);
-		judge_step(&r->judge, r->all.now + MILLISECOND);
-	}
-	whole_pause(&r->all, drained, false, WHOLE_WAITS, 300);
-	ASSERT(topology_node(r->all.nodes[entry].cluster->topology, drained)->eligible);
-	send_line(r, &client, touch);
-	judge_run(&r->judge, 250);
-	ASSERT(!topology_node(r->all.nodes[entry].cluster->topology, drained)->eligible);
-	judge_run(&r->judge, 250);
-	if (!slice_equal(
-		slice_of(client.reply.bytes, client.reply.len), SLICE_LITERAL("TOUCHED\r\n")))
-		judge_fail(j, 0, "unavailable: a drain has failed a write: %.*s",
-		    (int)client.reply.len, client.reply.bytes);
-	close_client(r, &client);
-	while (j->nodes[drained].keys == 0 && r->all.now < 30 * SECOND) {
-		whole_mark(&r->all, entry, drained, true);
-		judge_run(&r->judge, 100);
-	}
 }
 
 #define THREE    .count = 3, .replicas = 1
