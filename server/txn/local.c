@@ -13,7 +13,7 @@
 #include "server/core/compat.h"
 #include "server/forward/route.h"
 #include "server/forward/sync.h"
-#include "server/replicate/edits/prefetch.h"
+#include "server/replicate/prefetch.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 #include "server/txn/impl.h"

@@ -11,7 +11,7 @@
 
 #define OK "+OK\r\n"
 
-#define ROUNDS 150u
+#define ROUNDS 300u
 
 struct program_frame;
 
@@ -255,7 +255,7 @@ run_scripts(struct random_state r, unsigned nodes, unsigned depth, struct answer
 	for (unsigned i = 0; i < ROUNDS; i++) {
 		struct answer pipeline = {0};
 
-		full_key = random_below(&r, 8) == 0 ? "nsl"[random_below(&r, 3)] : 0;
+		full_key = random_below(&r, 3) == 0 ? "nsl"[random_below(&r, 3)] : 0;
 		for (uint64_t n = 1 + random_below(&r, depth); n > 0; n--) {
 			const char *const *call =
 			    calls[random_below(&r, sizeof(calls) / sizeof(calls[0]))];

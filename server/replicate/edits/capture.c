@@ -12,7 +12,7 @@
 
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/log.h"
-#include "server/replicate/edits/prefetch.h"
+#include "server/replicate/prefetch.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
 #include "slab/string_edit.h"

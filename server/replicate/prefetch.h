@@ -1,6 +1,6 @@
-/* server/replicate/edits/prefetch.h: for callers that know a write in a group ahead of time. */
-#ifndef SERVER_REPLICATE_EDITS_PREFETCH_H
-#define SERVER_REPLICATE_EDITS_PREFETCH_H
+/* server/replicate/prefetch.h: for callers that know a write in a group ahead of time. */
+#ifndef SERVER_REPLICATE_PREFETCH_H
+#define SERVER_REPLICATE_PREFETCH_H
 
 #include <stdint.h>
 
