@@ -21,7 +21,6 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/edits/job.c server/replicate/edits/job.h \
 	server/replicate/edits/log.c server/replicate/edits/log.h \
 	server/replicate/edits/mend.c server/replicate/edits/mend.h \
-	server/replicate/prefetch.h \
 	server/replicate/edits/receiver.c server/replicate/edits/receiver.h \
 	server/replicate/edits/sender.c server/replicate/edits/sender.h \
 	server/replicate/edits/takeover.c server/replicate/edits/takeover.h \
@@ -41,6 +40,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/placement.c server/replicate/placement.h \
 	server/replicate/pool_set.c server/replicate/pool_set.h \
 	server/replicate/position_table.c server/replicate/position_table.h \
+	server/replicate/prefetch.h \
 	server/replicate/reclaim.c server/replicate/reclaim.h \
 	server/replicate/record.c server/replicate/record.h \
 	server/replicate/refill.c server/replicate/refill.h \

@@ -12,9 +12,9 @@
 
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/log.h"
-#include "server/replicate/prefetch.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/prefetch.h"
 #include "slab/string_edit.h"
 
 /* Strings between these sizes are logged only while the log has room to spare. */
