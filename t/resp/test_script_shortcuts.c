@@ -277,11 +277,21 @@ run_scripts(struct random_state r, unsigned nodes, unsigned depth, struct answer
 }
 
 static void
+expect_same(struct answer with, struct answer without)
+{
+	size_t same = 0;
+
+	while (same < with.len && same < without.len && with.bytes[same] == without.bytes[same])
+		same++;
+	cr_assert(
+	    same == with.len && same == without.len, "byte %zu of %zu differs", same, with.len);
+}
+
+static void
 compare(unsigned nodes, unsigned depth)
 {
 	struct answer with = {0}, without = {0};
 	struct random_state r;
-	size_t same = 0;
 
 	random_init(&r);
 	run_scripts(r, nodes, depth, &with);
@@ -289,10 +299,7 @@ compare(unsigned nodes, unsigned depth)
 	has_shortcuts = false;
 	run_scripts(r, nodes, depth, &without);
 	cr_assert_eq(locks_at_once + unlocks_at_once + commands_at_once, 0);
-	while (same < with.len && same < without.len && with.bytes[same] == without.bytes[same])
-		same++;
-	cr_assert(
-	    same == with.len && same == without.len, "byte %zu of %zu differs", same, with.len);
+	expect_same(with, without);
 	answer_free(&with);
 	answer_free(&without);
 }
