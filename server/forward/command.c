@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "proto/resp/table.h"
+#include "server/command/await.h"
 #include "server/core/worker.h"
 #include "server/forward/impl.h"
 #include "server/forward/kinds.h"
@@ -94,13 +95,20 @@ static void
 command_again(struct forward *f)
 {
 	const struct command_request *r = of(f);
-	struct conn *v = forward_ask_owner(f, command_key(f, 0));
+	const struct slice name = command_key(f, 0);
+	struct conn *v = forward_ask_owner(f, name);
+	uint64_t hash;
 
 	if (v == NULL)
 		return;
 	v->dialect = origin_dialect(r->bytes, r->origin_len);
 	v->worker->cluster->forward->attempt = (struct attempt){.win_token = f->win_token};
 	conn_input(v, r->bytes + r->origin_len, r->size - r->origin_len);
+	if (await_take_served(v, &hash) && !f->conn->inner) {
+		const struct store_key key = store_key(v->worker->store, name.ptr, name.len);
+
+		await_served(f->conn, &key);
+	}
 	forward_answer_here(f, v);
 }
 

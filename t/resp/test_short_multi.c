@@ -466,6 +466,35 @@ Test(short_multi, a_refused_pipeline_runs_at_the_next_primary)
 	}
 }
 
+/* The consumer is on a paused node, and the key moves to the producer's node. */
+Test(short_multi, a_repeated_push_waits_for_the_blocked_clients)
+{
+	static const char *const pushes[][3] = {{"RPUSH %bl x", "", ":1\r\n"},
+	    {"MULTI;RPUSH %bl x;RPUSH %bm x;EXEC", TWO, TWO ":1\r\n:1\r\n"}};
+
+	for (size_t i = 0; i < sizeof(pushes) / sizeof(pushes[0]); i++) {
+		struct speaker *consumer;
+
+		start(3);
+		ask(consumer = talk_client(t, 2), "BLPOP %bl 0");
+		ask(other, "BLPOP %bm 0");
+		turns(20);
+		t->ns.nodes[1].stands = true;
+		ask(me, pushes[i][0]);
+		turns(2);
+		move_keys_to(0);
+		turns(20);
+		t->ns.nodes[1].stands = false;
+		t->ns.nodes[2].stands = true;
+		turns(30);
+		cr_assert_leq(me->received.len, strlen(pushes[i][1]), "case %zu", i);
+		t->ns.nodes[2].stands = false;
+		HEAR(me, pushes[i][2]);
+		HEAR(consumer, "*2\r\n");
+		stop();
+	}
+}
+
 /* What node 0 has for node 1 is sent, and never arrives. */
 static void
 break_link(void)

@@ -91,6 +91,19 @@ request_reply(struct forward *f, struct slice body, bool last)
 	forward_reply(f, body, last);
 }
 
+/* If T has reserved a key for blocked clients, C's reply waits for those of all keys that it writes. */
+static void
+hold_reply(struct conn *c, const struct conn *v, const struct short_txn *t)
+{
+	uint64_t hash;
+
+	if (!await_take_served(v, &hash))
+		return;
+	for (unsigned i = 0; i < t->count; i++)
+		if (short_writes_key(t, i))
+			await_served(c, &t->keys[i]);
+}
+
 /* V is this node's inner connection. Like a command that comes back here, T runs without slices. */
 static void
 run_here(struct forward *f, struct conn *v, const struct short_txn *t)
@@ -107,6 +120,7 @@ run_here(struct forward *f, struct conn *v, const struct short_txn *t)
 	} else {
 		counter_add(w, planned_here, t->count);
 		counter_add(w, txn_commits, 1);
+		hold_reply(f->conn, v, t);
 		forward_answer_here(f, v);
 	}
 }
@@ -118,7 +132,6 @@ request_again(struct forward *f)
 	struct conn *v = forward_ask_owner(f, request_key(f, 0));
 	struct short_batch *b;
 	struct short_txn t;
-	uint64_t hash;
 
 	if (v == NULL)
 		return;
@@ -128,7 +141,6 @@ request_again(struct forward *f)
 		run_here(f, v, &t);
 	else
 		forward_fail_later(f, OUTCOME_NO_MEMORY);
-	(void)await_take_served(v, &hash);
 	conn_inner_reset(v);
 	short_batch_free(v->worker, &b);
 }
