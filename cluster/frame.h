@@ -81,7 +81,7 @@ enum frame_ping_flag {
 	FRAME_STATUS = 1,      /* asks for, or carries, a status (server/replicate/freshness.c) */
 	FRAME_CATCHING_UP = 2, /* in a status: the sender is still loading its keys */
 	FRAME_CLOSING = 4,     /* a PONG without a PING: the sender is exiting (link_retire) */
-	FRAME_HANDOVER = 8,    /* in a PING: see server/replicate/handover.h */
+	FRAME_HANDOVER = 8,    /* PING: server/replicate/handover.h; PONG: the sender is drained */
 	FRAME_POSITIONS = 16,  /* the body has positions (server/replicate/position_table.h) */
 };
 
