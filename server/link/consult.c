@@ -239,7 +239,8 @@ take_answer(struct poll_of_nodes *p, unsigned i, struct topology **chosen)
 	return false;
 }
 
-/* Takes an answer that lists this node on another ring, if there is one. */
+/* Takes an answer that lists this node on another ring, if most of the others give it. A single
+ * answer could come from the one node that is misconfigured. */
 static struct topology *
 take_other_ring(struct poll_of_nodes *p)
 {
@@ -247,7 +248,7 @@ take_other_ring(struct poll_of_nodes *p)
 		struct topology *theirs = p->lists[i];
 
 		if (theirs != NULL && topology_find_id(theirs, p->self, &self) &&
-		    consult_is_other_ring(p->mine, theirs)) {
+		    consult_is_other_ring(p->mine, theirs) && has_majority(p, theirs)) {
 			p->lists[i] = NULL;
 			return theirs;
 		}

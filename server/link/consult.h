@@ -13,7 +13,7 @@
 struct secrets;
 
 /* Returns the list by which most of the nodes of MINE agree that SELF is none of theirs, where it has the same epoch and all
- * the same options, or else any list of that epoch which has SELF on another ring. The caller frees it. NULL where there is
+ * the same options, or else that by which most of them have SELF on another ring. The caller frees it. NULL where there is
  * none, or a node has the same list as this one. Waits for MILLISECONDS at most. Any thread that holds SECRETS, one at a time. */
 struct topology *consult(const struct topology *mine, uint64_t self, struct secrets *secrets,
     struct node_tls tls, unsigned milliseconds);

@@ -35,7 +35,7 @@ def without_failover():
     """The peers refuse the node's links, so it would serve keys beside their primaries."""
     with restartable.Nodes(3, ["--failover=off"]) as cluster:
         a, b, c = cluster.nodes
-        voting.stop(b, c, how=signal.SIGKILL)
+        voting.stop(c, how=signal.SIGKILL)
         options = list(c.options)
         for option in "--ring=ketama100", "--ring-points=7", "--hash-tags":
             c.options = [*options, option]
@@ -45,11 +45,25 @@ def without_failover():
         c.start()
         a.process.send_signal(signal.SIGCONT)
         assert c.wait() == os.EX_CONFIG and "running nodes have the ring native" in c.output(), c.output()
-        voting.stop(a, how=signal.SIGKILL)
+        voting.stop(a, b, how=signal.SIGKILL)
         a.options.append("--hash-tags")
         b.options.append("--hash-tags")
         voting.start(a, b, c)
         restartable.write(a, restartable.KEYS, b"new")
 
 
-voting.run([the_state_directory_has_the_ring, the_peers_have_the_ring, without_failover], __doc__)
+def the_wrong_node_starts_first():
+    """It does not keep the others from starting."""
+    with restartable.Nodes(3, ["--failover=off"]) as cluster:
+        a, b, c = cluster.nodes
+        voting.stop(a, b, c, how=signal.SIGKILL)
+        c.options.append("--hash-tags")
+        voting.start(c)
+        voting.start(a, b)
+        voting.stop(c, how=signal.SIGKILL)
+        c.options.pop()
+        voting.start(c)
+        restartable.write(a, restartable.KEYS, b"new")
+
+
+voting.run([the_state_directory_has_the_ring, the_peers_have_the_ring, without_failover, the_wrong_node_starts_first], __doc__)

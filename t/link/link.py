@@ -22,6 +22,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 import timing
+import voting
 from forms import full_story, sized
 
 GREET = 48
@@ -32,12 +33,14 @@ TIMEOUT = 1.0
 OPTIONS = ["-m", "64", "-t", "2", "-v", "--peer-timeout=%d" % (1000 * TIMEOUT)]
 
 
-def pair(options_a, options_b, secrets=None):
-    """Two nodes that list each other, each with options of its own."""
+def pair(options_a, options_b, secrets=None, absent=False):
+    """Two nodes that list each other, and perhaps an ABSENT third one, each with options of its own."""
     secret = testlib.Secret()
     secret_a, secret_b = secrets or (secret, secret)
     ports = testlib.free_ports(4)
     peers = "--peers=a=127.0.0.1:%d/%d,b=127.0.0.1:%d/%d" % tuple(ports)
+    if absent:
+        peers += ",c=127.0.0.1:%d/%d" % tuple(testlib.free_ports(2))
     a = testlib.Node(ports[0], ["--node=a", peers, "--secret=" + secret_a.name, *OPTIONS, *options_a])
     b = testlib.Node(ports[2], ["--node=b", peers, "--secret=" + secret_b.name, *OPTIONS, *options_b])
     a.peer_port, b.peer_port = ports[1], ports[3]
@@ -62,6 +65,7 @@ def refusals(cluster, chance, seconds):
     cases = [
         ("a different secret (--secret)", [], [], (testlib.Secret(), other)),
         ("a different cluster (--cluster-id)", [], ["--cluster-id=other"], None),
+        ("a different ring", [], ["--ring=ketama100"], None, True),
         ("a different ring", ["--replicas=0"], [], None),
     ]
     with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -69,8 +73,24 @@ def refusals(cluster, chance, seconds):
             one.result()
 
 
-def refusal(text, options_a, options_b, secrets):
-    a, b = pair(options_a, options_b, secrets)
+@full_story
+def two_rings(cluster, chance, seconds):
+    """Neither of two running nodes can tell which is misconfigured, so neither exits."""
+    secret, ports = testlib.Secret(), testlib.free_ports(4)
+    options = ["--peers=a=127.0.0.1:%d/%d,b=127.0.0.1:%d/%d" % tuple(ports), "--secret=" + secret.name, *OPTIONS]
+    a = testlib.Node(ports[0], ["--node=a", *options])
+    a.wait_serving()
+    with voting.paused(a.process.pid):
+        b = testlib.Node(ports[2], ["--node=b", "--ring=ketama100", *options])
+        b.wait_serving()
+    for node in (a, b):
+        node.wait_output("a different ring")
+    time.sleep(1.5)  # in which each asks the other
+    end(a, b)
+
+
+def refusal(text, options_a, options_b, secrets, absent=False):
+    a, b = pair(options_a, options_b, secrets, absent)
     for node in (a, b):
         node.wait_output(text)
     time.sleep(2.5)  # in which both try many times
@@ -557,8 +577,9 @@ def slow_wire(cluster, chance, seconds):
     bad_wire({delays: "", stalls: ""}, chance, seconds)
 
 
-ALONE = [refusals, an_address_of_elsewhere, harm_on_the_wire, slow_wire]
-STORIES = [refusals, another_version, another_version_is_met, an_address_of_elsewhere, unknown_senders, floods, no_descriptors, stands_still,
+ALONE = [refusals, two_rings, an_address_of_elsewhere, harm_on_the_wire, slow_wire]
+STORIES = [refusals, two_rings,
+           another_version, another_version_is_met, an_address_of_elsewhere, unknown_senders, floods, no_descriptors, stands_still,
            a_stuck_node_slows_nobody, harm_on_the_wire, slow_wire]
 
 

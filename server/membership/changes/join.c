@@ -177,6 +177,10 @@ join_tick(struct membership_thread *t)
 	if (!j->asking || !load_acquire(&j->answered))
 		return;
 	end_asking(j);
+	/* Each of two running nodes with different rings would stop for the other. */
+	if (j->theirs != NULL && topology_count(j->theirs) <= 2 &&
+	    consult_is_other_ring(j->mine, j->theirs))
+		topology_free(&j->theirs);
 	/* The next epoch makes the workers turn to another list, and is harmless for the nodes that have it. */
 	if (j->theirs != NULL && !known_has_met_any(&t->known) &&
 	    topology_epoch(present) == topology_epoch(j->mine) && vet_ring(t, j->theirs) &&
