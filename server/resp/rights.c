@@ -1,16 +1,12 @@
 /* server/resp/rights.c: what a Redis command demands of its user (server/command/authorize.h
  * decides), and the refusals in Redis' words. A refusal leaves the connection open.
  */
-#include <stdio.h>
-
 #include "server/command/authorize.h"
 #include "server/command/await.h"
 #include "server/core/logins.h"
 #include "server/resp/acl.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
-
-#define NO_COMMAND "NOPERM User %.*s has no permissions to run the '%s' command"
 
 static bool
 lists_own_keys(const struct resp_call *call)
@@ -101,34 +97,11 @@ resp_has_permission(const struct conn *c, unsigned permissions)
 	return authorize_client(c, demand_of_key(permissions, NULL)).kind == AUTH_PERMITTED;
 }
 
-/* Redis' words come first, since clients match them. A user with Redis' rules gets only those. */
-static bool
-refuse_command(const struct resp_call *call, unsigned permissions)
-{
-	const struct user *user = conn_user(call->conn);
-	const struct slice name = resp_user_name(call->conn);
-	const unsigned missing =
-	    user != NULL && user->rules.len == 0 ? permissions & USER_ALL & ~user->groups : 0;
-	char list[USER_GROUPS * sizeof(",administer")] = "";
-	size_t len = 0;
-
-	if (missing == 0)
-		return resp_refuse(call, NO_COMMAND, (int)name.len, name.ptr, call->row->name);
-	for (unsigned left = missing; left != 0 && len < sizeof(list); left &= left - 1)
-		len += (size_t)snprintf(list + len, sizeof(list) - len, "%s%s", len > 0 ? "," : "",
-		    user_group_name(left));
-	return resp_refuse(call, NO_COMMAND ": add the permission%s %s in the file of --users%s",
-	    (int)name.len, name.ptr, call->row->name, (missing & (missing - 1)) != 0 ? "s" : "",
-	    list,
-	    user->prefix_count > 0 && (missing & (USER_DUMP | USER_WATCH)) != 0
-		? ", and remove the user's key prefixes"
-		: "");
-}
-
 bool
 resp_requires(const struct resp_call *call, unsigned permissions)
 {
 	const struct auth_verdict verdict = verdict_on(call, permissions);
+	struct slice name;
 
 	if (verdict.kind == AUTH_PERMITTED)
 		return true;
@@ -138,7 +111,12 @@ resp_requires(const struct resp_call *call, unsigned permissions)
 	if (verdict.kind == AUTH_FOREIGN_KEY)
 		return resp_refuse(call, "NOPERM No permissions to access a %s",
 		    call->row->flags & RESP_CHANNELS ? "channel" : "key");
-	return refuse_command(call, permissions);
+	name = resp_user_name(call->conn);
+	return resp_refuse(call, "NOPERM User %.*s has no permissions to run the '%s' command%s",
+	    (int)name.len, name.ptr, call->row->name,
+	    permissions == USER_SCRIPT && conn_user(call->conn)->rules.len == 0
+		? ": add the permission script in the file of --users"
+		: "");
 }
 
 void

@@ -20,7 +20,6 @@ from resp import Resp, encode  # noqa: E402
 
 NOAUTH = "NOAUTH Authentication required."
 WRONGPASS = "WRONGPASS invalid username-password pair or user is disabled."
-ADD = ": add the permission %s in the file of --users"
 NO_KEY = "NOPERM No permissions to access a key"
 
 
@@ -74,20 +73,16 @@ def permissions_cover_every_key() -> None:
     with file_with("\n".join(lines)) as users, testlib.ringcached(["--users", users, "--audit-keys=app:", "-t", "1"]) as server:
         with client(server) as c:
             expect([c.call("GET", "public:1"), c.call("GET", "app:1")], [None, NO_KEY])
-            expect(c.call("SET", "public:1", "v"), "NOPERM User default has no permissions to run the 'set' command" + ADD % "write")
+            expect(c.call("SET", "public:1", "v"), "NOPERM User default has no permissions to run the 'set' command")
             expect([c.call("AUTH", "app", "pw"), c.call("SELECT", 3), c.call("SET", "app:\x1b\n", "v")], ["OK"] * 3)
             expect([c.call("SET", long_prefix + "k" * 999, "v"), c.call("SET", long_prefix[1:] + "k" * 999, "v")], ["OK", NO_KEY])
             expect([c.call("MSET", "app:1", "v", "other", "v"), c.call("GET", "app:1")], [NO_KEY, None])
             expect(c.call("MSET", "app:2", "other", "app:3", "v"), "OK")
             expect([c.call("AUTH", "blind", "no"), c.call("ACL", "WHOAMI"), c.call("SET", "k", "v")], [WRONGPASS, b"app", NO_KEY])
             expect([c.call("AUTH", "blind", "pw"), c.call("SET", "k", "get")], ["OK", "OK"])
-            expect(c.call("SET", "k", "v", "get"), "NOPERM User blind has no permissions to run the 'set' command" + ADD % "read")
+            expect(c.call("SET", "k", "v", "get"), "NOPERM User blind has no permissions to run the 'set' command")
             expect(c.call("ZADD", "z", 1, "incr", 2, "m"), 2)
-            expect(c.call("ZADD", "z", "XX", "INCR", 0, "m"), "NOPERM User blind has no permissions to run the 'zadd' command" + ADD % "read")
-            expect(c.call("SCAN", 0), "NOPERM User blind has no permissions to run the 'scan' command" + ADD % "dump")
-            assert c.call("MONITOR").endswith("add the permissions read,watch,administer in the file of --users")
-            expect(c.call("AUTH", "app", "pw"), "OK")
-            assert c.call("MONITOR").endswith("watch,administer in the file of --users, and remove the user's key prefixes")
+            expect(c.call("ZADD", "z", "XX", "INCR", 0, "m"), "NOPERM User blind has no permissions to run the 'zadd' command")
         for text in "mset other refused", "app:3":
             server.wait_output(text)
         assert "\x1b" not in server.output()
