@@ -121,11 +121,8 @@ def during_a_failover(*options):
 
 
 def keys_wait():
-    restartable.side_by_side(lambda story: story(), [(without_quorum,), (with_awaited_nodes,), (status_names_a_weaker_node,)])
-
-
-def a_failover_is_in_progress():
-    restartable.side_by_side(during_a_failover, [("--durable", "--placement=single"), *sized([], [("--durable",), ()])])
+    failovers = [(during_a_failover, *options) for options in [("--durable", "--placement=single"), *sized([], [("--durable",), ()])]]
+    restartable.side_by_side(lambda story, *options: story(*options), [(without_quorum,), (with_awaited_nodes,), (status_names_a_weaker_node,), *failovers])
 
 
 @full_story
@@ -153,4 +150,4 @@ def a_drained_node_reduces_redundancy():
 
 
 if __name__ == "__main__":
-    voting.run([keys_wait, a_failover_is_in_progress, the_first_start_waits_for_all_nodes, a_drained_node_reduces_redundancy], __doc__)
+    voting.run([keys_wait, the_first_start_waits_for_all_nodes, a_drained_node_reduces_redundancy], __doc__)

@@ -87,6 +87,7 @@ def pools():
         assert "in pool default on the target, which has room for 12.0 MiB" in warning(target, source)
 
 
+@full_story
 def a_full_target_gets_few_lines():
     with testlib.ringcached(["-t", "1", "-m", "8", "-M"]) as target, Redis() as source:
         fill(source, 20)
