@@ -73,9 +73,17 @@ take_after(int fd, const struct stat *read)
 	return fchmod(fd, read->st_mode & 07777) == 0;
 }
 
+/* The text of a file differs in length from the file only if that has a byte-order mark. UTF-16
+ * becomes UTF-8, which an editor on Windows also recognizes by its mark. */
+static struct slice
+mark_of(const struct text_file *file)
+{
+	return slice_of_string((size_t)file->stat.st_size != file->text.len ? "\xEF\xBB\xBF" : "");
+}
+
 /* Puts the PARTS, one behind the other, in the place of the file, unless they are no file of users. */
 static void
-replace_file(const struct options *o, const struct stat *read, const struct slice parts[3])
+replace_file(const struct options *o, const struct text_file *read, const struct slice parts[3])
 {
 	char *path = realpath(o->users, NULL), *fresh = NULL, error[USERS_ERROR_MAX];
 	struct users users;
@@ -93,8 +101,8 @@ replace_file(const struct options *o, const struct stat *read, const struct slic
 		    path, fresh);
 	if (fd < 0)
 		die(STATUS_USAGE, "cannot write %s: %s", fresh, strerror(errno));
-	good = write_all(fd, parts[0]) && write_all(fd, parts[1]) && write_all(fd, parts[2]) &&
-	    take_after(fd, read) && fsync(fd) == 0;
+	good = write_all(fd, mark_of(read)) && write_all(fd, parts[0]) && write_all(fd, parts[1]) &&
+	    write_all(fd, parts[2]) && take_after(fd, &read->stat) && fsync(fd) == 0;
 	(void)snprintf(error, sizeof(error), "cannot write %s: %s", fresh, strerror(errno));
 	(void)close(fd);
 	if (good && (good = users_init(&users, fresh, error)))
@@ -121,12 +129,12 @@ edit(const struct options *o, const struct users *users, const char *from, const
 	if (all.len == 0) {
 		const struct slice parts[3] = {slice_of_string(text), {"", 0}, {"", 0}};
 
-		replace_file(o, &users->file.stat, parts);
+		replace_file(o, &users->file, parts);
 	} else {
 		const struct slice parts[3] = {slice_of(all.ptr, (size_t)(from - all.ptr)),
 		    slice_of_string(text), slice_of(to, (size_t)(all.ptr + all.len - to))};
 
-		replace_file(o, &users->file.stat, parts);
+		replace_file(o, &users->file, parts);
 	}
 }
 
@@ -343,9 +351,14 @@ change_permissions(const struct options *o, char **words, int count)
 	const char *from, *to;
 	struct users users;
 	struct buffer text = {0};
+	struct slice old;
 	bool keeps_prefixes;
 
 	check_word(words[1], "list of permissions");
+	/* The rest of a list such as "read, write" would count as new prefixes here, and as none in
+	 * the file. */
+	if (words[1][strlen(words[1]) - 1] == ',' || (count > 2 && words[2][0] == ','))
+		die(STATUS_USAGE, "write the permissions without spaces, as in read,write");
 	read_users(&users, o, false);
 	user = find_user(&users, o, words[0]);
 	keeps_prefixes = count == 2 && user->prefix_count > 0;
@@ -358,10 +371,14 @@ change_permissions(const struct options *o, char **words, int count)
 	to = keeps_prefixes ? user->prefixes[0].ptr : from;
 	while (!keeps_prefixes && to < users.file.text.ptr + users.file.text.len && !ends_line(*to))
 		to++;
+	/* The spaces and tabs around the old words stay. Other blanks, such as no-break spaces, go. */
+	old = text_trimmed(slice_of(from, (size_t)(to - from)));
 	for (int i = 1; i < count; i++)
-		buffer_printf(&text, " %s%s", words[i], keeps_prefixes ? " " : "");
+		buffer_printf(&text, "%s%s", i > 1 || old.ptr == from ? " " : "", words[i]);
+	if (keeps_prefixes && old.ptr + old.len == to)
+		buffer_put(&text, " ", 1);
 	buffer_put(&text, "", 1);
-	edit(o, &users, from, to, text.data);
+	edit(o, &users, old.ptr, old.ptr + old.len, text.data);
 	buffer_fini(&text);
 	users_fini(&users);
 	return describe_change(o, words[0]);

@@ -585,10 +585,10 @@ class Ringctl(unittest.TestCase):
         with open(self.path, "a", encoding="utf-8") as f:
             f.write("# by certificate\nworker\tread , write  queue:")
         for arguments, app, worker in ((["app", "read,script"], "read,script a:* b:", "\tread , write  queue:"),
-                                       (["worker", "read"], "read,script a:* b:", " read queue:"),
-                                       (["app", "write", "c:"], "write c:", " read queue:"),
-                                       (["worker", "all", "*"], "write c:", " all *"),
-                                       (["worker", "dump"], "write c:", " dump")):
+                                       (["worker", "read"], "read,script a:* b:", "\tread  queue:"),
+                                       (["app", "write", "c:"], "write c:", "\tread  queue:"),
+                                       (["worker", "all", "*"], "write c:", "\tall *"),
+                                       (["worker", "dump"], "write c:", "\tdump")):
             self.assertEqual(self.run_users("permissions", *arguments)[0], 0)
             self.assertEqual(self.read(), "%s %s\n# by certificate\nworker%s" % (login, app, worker))
         self.assertRegex(self.run_users("permissions", "app", "read")[1], r"app +password +read +c:\n")
@@ -596,7 +596,7 @@ class Ringctl(unittest.TestCase):
         self.assertEqual(self.run_users("check", "app", password="hunter2")[0], 0)
 
     def test_what_people_wrote_stays(self):
-        text = "# people\r\n\r\n  alice\tread , write  user:\r\n# the end"
+        text = "\ufeff# people\r\n\r\n  alice\tread , write  user:\r\n# the end"
         with open(self.path, "w", encoding="utf-8", newline="") as f:
             f.write(text)
         os.chmod(self.path, 0o640)
@@ -605,8 +605,9 @@ class Ringctl(unittest.TestCase):
             self.assertTrue(f.read().startswith(text + "\nbob scrypt:"))
         self.assertEqual(os.stat(self.path).st_mode & 0o777, 0o640)
         self.assertEqual(self.run_users("remove", "bob")[0], 0)
+        self.assertEqual(self.run_users("permissions", "alice", "read")[0], 0)
         with open(self.path, encoding="utf-8", newline="") as f:
-            self.assertEqual(f.read(), text + "\n")
+            self.assertEqual(f.read(), text.replace("read , write", "read") + "\n")
 
     def test_what_is_refused_changes_nothing(self):
         self.assertEqual(self.run_users("add", "alice", "read", password="hunter2")[0], 0)
@@ -615,7 +616,8 @@ class Ringctl(unittest.TestCase):
                                   (["add", "bob", "dump", "x:"], 2), (["add", "bob", "read", "x y"], 2), (["remove", "bob"], 1),
                                   (["password", "bob"], 1), (["add", "bob"], 2), (["add", "#bob", "read"], 2),
                                   (["permissions", "bob", "read"], 1), (["permissions", "alice"], 2), (["permissions", "alice", "raed"], 2),
-                                  (["permissions", "alice", "read,\nwrite"], 2), (["permissions", "alice", "dump", "x:"], 2)):
+                                  (["permissions", "alice", "read,\nwrite"], 2), (["permissions", "alice", "dump", "x:"], 2),
+                                  (["permissions", "alice", "read,", "write"], 2), (["permissions", "alice", "read", ",write"], 2)):
             with self.subTest(arguments=arguments):
                 self.assertEqual(self.run_users(*arguments, password="hunter2")[0], status)
                 self.assertEqual(self.read(), before)
