@@ -59,19 +59,29 @@ replace(struct packed *p, uint32_t cut, uint32_t rest, struct slice added)
 	bytes_copy(p->bytes + cut, added.ptr, added.len);
 }
 
-/* Indexes the entries up to RANK that have only a short key, as long as their lengths are the same. No
- * step has to wait for the length before it. */
-static inline void
-index_run(struct packed *p, const char *base, uint32_t rank)
+/* Whether an entry that begins with HEAD has only a key, and no other head. */
+static inline bool
+is_short_key(size_t head)
 {
-	uint32_t known = p->known, at = p->offsets[known];
-	const unsigned char head = (unsigned char)base[at];
+	return (head & 0x81) == 0;
+}
 
-	if (head >= 0x80 || head % 2 != 0)
+/* Indexes the entries up to RANK, as long as they have only a short key. While their lengths are the
+ * same, no step has to wait for the length before it. */
+static inline void
+index_run(struct packed *p, const unsigned char *base, uint32_t rank)
+{
+	uint16_t *offset = p->offsets + p->known, *const last = p->offsets + rank;
+	size_t at = *offset;
+	const size_t first = base[at];
+
+	if (!is_short_key(first))
 		return;
-	for (const uint32_t size = 1 + head / 2u; known < rank && (unsigned char)base[at] == head;)
-		p->offsets[++known] = (uint16_t)(at += size);
-	p->known = known;
+	while (offset < last && base[at] == first)
+		*++offset = (uint16_t)(at += 1 + first / 2);
+	while (offset < last && is_short_key(base[at]))
+		*++offset = (uint16_t)(at += 1 + (size_t)base[at] / 2);
+	p->known = (uint32_t)(offset - p->offsets);
 }
 
 void
@@ -81,7 +91,7 @@ packed_index(struct packed *p, uint32_t rank)
 	uint32_t known;
 
 	if (rank > p->known + RUN_MIN)
-		index_run(p, base, rank);
+		index_run(p, (const unsigned char *)base, rank);
 	known = p->known;
 	at = base + p->offsets[known];
 	while (known < rank) {
