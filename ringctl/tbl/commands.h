@@ -86,7 +86,7 @@ COMMAND(warm,      "warm",   "resume [HOST:PORT]",      1, 2, "fetch from one or
 GROUP("Manage users and certificates")
 COMMAND(users,     "users",  "list",                    1, 999, "list the users in the --users file")
 COMMAND(users,     "users",  "add NAME PERMS [PREFIX...]", 1, 999, "add a user with permissions such as read,write, optionally limited to key prefixes")
-COMMAND(users,     "users",  "permissions NAME PERMS [PREFIX...]", 1, 999, "replace a user's permissions, and the key prefixes if any are given; the prefix '*' allows all keys")
+COMMAND(users,     "users",  "permissions NAME PERMS [PREFIX...]", 1, 999, "replace a user's permissions, and any key prefixes ('*' for all keys)")
 COMMAND(users,     "users",  "password NAME",           1, 999, "change a user's password, read from the terminal or standard input")
 COMMAND(users,     "users",  "check NAME",              1, 999, "verify a user's password and show the user's permissions")
 COMMAND(users,     "users",  "remove NAME",             1, 999, "remove a user")
