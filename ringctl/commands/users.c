@@ -371,7 +371,7 @@ change_permissions(const struct options *o, char **words, int count)
 	to = keeps_prefixes ? user->prefixes[0].ptr : from;
 	while (!keeps_prefixes && to < users.file.text.ptr + users.file.text.len && !ends_line(*to))
 		to++;
-	/* The spaces and tabs around the old words stay. Other blanks, such as no-break spaces, go. */
+	/* The spaces and tabs around the old words stay. Other white space, such as U+00A0, goes. */
 	old = text_trimmed(slice_of(from, (size_t)(to - from)));
 	for (int i = 1; i < count; i++)
 		buffer_printf(&text, "%s%s", i > 1 || old.ptr == from ? " " : "", words[i]);

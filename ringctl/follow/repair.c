@@ -16,7 +16,7 @@
 #define WIDTH_MAX    256u
 #define BATCH_BYTES  ((size_t)2 << 20) /* to aim at: the primary holds the replies in its memory */
 #define PASS_MS      20u               /* between two passes over the doubts */
-#define NOTED_KEYS   3u                /* refused keys that get a line of their own */
+#define NOTED_KEYS   3u                /* refused keys that are printed */
 #define FAILURE_MS   200u
 #define RETRY_MS     2000u /* between two attempts at keys that the target has refused */
 #define RETRY_FACTOR 10u   /* and at least so many times the duration of the last attempt */
@@ -43,7 +43,7 @@ struct repairs {
 	bool in_pass, retries;
 	uint64_t began_ms, due_ms, retry_ms;
 	uint64_t refusing, refused; /* keys, in this pass and in the last */
-	uint64_t reported;          /* the last count that the user was told */
+	uint64_t reported;          /* the last count that was printed */
 	bool is_full;               /* a refusal in this pass was for lack of memory */
 	json_t *named;              /* the keys that the user was told about */
 };

@@ -1,5 +1,6 @@
 /* server/main/main.c: the process. STEPS is its whole life: up in this order, down in the reverse. */
 #include <errno.h>
+#include <openssl/crypto.h>
 #include <signal.h>
 #include <sysexits.h>
 #include <time.h>
@@ -678,6 +679,8 @@ main(int argc, char **argv)
 	static struct process process;
 	int status = EXIT_SUCCESS;
 
+	/* Detached threads (link/consult.c) may still use OpenSSL while the process exits. */
+	(void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
 	settings_init(&process.settings);
 	if (configuration_init(&process.configuration, &process.settings, argc, argv, &status))
 		status = process.settings.check_config
