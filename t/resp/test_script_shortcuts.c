@@ -386,15 +386,35 @@ Test(script_shortcuts, a_script_in_a_pipeline_needs_room_only_for_its_own_keys)
 Test(script_shortcuts, leave_nothing_in_the_arguments_of_the_next)
 {
 	static const char *const changes[] = {"KEYS[0] = 1 ARGV.x = 1", "ARGV[2] = 1 KEYS[1] = nil",
-	    "setmetatable(KEYS, {})", "for i = 1, 999 do ARGV[i] = i end"};
+	    "setmetatable(KEYS, {})", "setmetatable(KEYS, ARGV)", "KEYS[0] = 1",
+	    "for i = 1, 999 do ARGV[i] = i end"};
 
 	start(0);
 	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++) {
 		EVAL(me, SIZES, "n", ":2\r\n");
+		EVAL(me, changes[i], "n", "$-1\r\n"); /* its compilation spoils the tables */
 		EVAL(me, changes[i], "n", "$-1\r\n");
 		EVAL(me, SIZES, "n", ":2\r\n");
 	}
 	EVAL(me, SIZES, "", ":1\r\n");
 	EVAL(me, "return type(table.clear)", "", "$3\r\nnil\r\n");
+	stop();
+}
+
+Test(script_shortcuts, do_not_change_the_order_of_the_next_arguments)
+{
+	static const char *const changes[] = {"for i = 1, 15 do ARGV['k' .. i] = 1 end",
+	    "ARGV[1] = nil for i = 1, 15 do ARGV[-i] = 1 end for i = 1, 15 do ARGV[-i] = nil end",
+	    "for i = 1, 15 do ARGV[-i] = 1 end redis.call('GET', KEYS[1])"};
+
+	start(0);
+	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++) {
+		EVAL(me, changes[i], "n", "$-1\r\n");
+		EVAL(me, changes[i], "n", "$-1\r\n");
+		EVAL(me,
+		    "for i = 2, 8 do ARGV[i] = i end "
+		    "local s = '' for i in pairs(ARGV) do s = s .. i end return s",
+		    "n", "$8\r\n12345678\r\n");
+	}
 	stop();
 }

@@ -77,6 +77,7 @@ execute(lua_State *lua, bool only_asks)
 {
 	struct vm *vm = vm_of(lua);
 	const char *error = add_words(vm, lua);
+	const bool has_allocated = vm->heap.has_allocated;
 	struct slice reply;
 
 	if (error != NULL) {
@@ -89,6 +90,7 @@ execute(lua_State *lua, bool only_asks)
 	lua_settop(lua, 0);
 	vm_allow(vm, reply.len);
 	push_reply(lua, &reply);
+	vm->heap.has_allocated = has_allocated;
 	return vm->program->result.ptr[0] != '-';
 }
 

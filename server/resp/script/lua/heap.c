@@ -97,10 +97,9 @@ take(struct vm *vm, size_t size)
 	struct heap *h = &vm->heap;
 	void **unused, *p;
 
-	if (size > HEAP_SMALL_MAX) {
-		h->took_large = true;
+	h->has_allocated = true;
+	if (size > HEAP_SMALL_MAX)
 		return take_block(vm, size);
-	}
 	unused = &h->unused[size / HEAP_GRAIN];
 	if ((p = *unused) != NULL) {
 		*unused = *(void **)p;

@@ -26,8 +26,8 @@ struct heap {
 	void *unused[HEAP_SMALL_MAX / HEAP_GRAIN + 1]; /* lists, by size */
 	char *rest;                                    /* of the newest block for small objects */
 	size_t rest_size;
-	size_t size;     /* of all blocks */
-	bool took_large; /* an object has got a block since this was cleared */
+	size_t size;        /* of all blocks */
+	bool has_allocated; /* since KEYS and ARGV were set, except for replies of commands */
 };
 
 struct vm {

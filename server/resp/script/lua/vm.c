@@ -200,17 +200,19 @@ set_array(struct vm *vm, lua_State *lua, int name, const struct slice *words, ui
 	lua_settop(lua, 0);
 }
 
+/* A table that has changed its shape is not reused: the shape decides the order of `pairs`. That
+ * change takes an allocation. */
 static void
 set_arrays(struct vm *vm, lua_State *lua)
 {
 	const struct resp_call *call = vm->program->call;
 	const uint32_t keys = resp_key_count(call);
 
-	if (vm->heap.took_large) /* a table that has grown would take long to empty */
+	if (vm->heap.has_allocated)
 		vm->array_sizes[0] = vm->array_sizes[1] = 0;
-	vm->heap.took_large = false;
 	set_array(vm, lua, UP_KEYS, call->argv + 3, keys);
 	set_array(vm, lua, UP_ARGV, call->argv + 3 + keys, call->argc - 3 - keys);
+	vm->heap.has_allocated = false;
 }
 
 static const char *
