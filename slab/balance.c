@@ -579,7 +579,9 @@ balance_start(struct store *st) REQUIRES(st->mover.lock)
 		return;
 	from = mover_gave_up(st) ? 0 : donor_loose(st);
 	if (from != 0) {
-		(void)move_start(st, from, 0);
+		if (move_start(st, from, 0))
+			st->mover.is_optional =
+			    page_pool_taken(st) < load_relaxed(&st->pages_limit);
 		return;
 	}
 	if (st->mover.moves_left == 0 || !is_short_of_pages(st) || !donor_pair(st, &from, &to))

@@ -119,6 +119,7 @@ move_start(struct store *st, uint32_t from, uint32_t to)
 		st->mover.passes = 0;
 		st->mover.waits = false;
 		st->mover.waited = 0;
+		st->mover.is_optional = false;
 		st->mover.is_forced = class_shields_items(st, c) && !class_has_spare_page(c);
 	}
 	lock_release(&c->lock);
@@ -155,12 +156,20 @@ displaces_younger(const struct store *st, const struct slab_class *c, const stru
 	return false;
 }
 
+/* A move is no longer optional once a class has claimed the page. */
+static bool
+move_is_optional(const struct store *st)
+{
+	return st->mover.is_optional && st->mover.to == 0;
+}
+
 /* Whether the mover may evict nothing in C. The balancer takes only spare pages from a pool below
  * its minimum, but writes can use up the spare room during the move. */
 static bool
 class_keeps_items(const struct store *st, const struct slab_class *c)
 {
-	return class_eviction(c) == STORE_EVICT_NONE || quota_is_owed(st, c);
+	return class_eviction(c) == STORE_EVICT_NONE || quota_is_owed(st, c) ||
+	    move_is_optional(st);
 }
 
 /* A chunk of C for a copy; 0 = there is none. Up to WORTH other items are evicted for it. One may
@@ -234,7 +243,7 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 		if (!o.part && !owned && !item_is_large(it) && displaces_younger(st, q, it))
 			o.worth = 0;
 		o.evictable = evictable(st, it) && (st->mover.is_forced || !is_awaited) &&
-		    (o.dead || !quota_is_owed(st, c));
+		    (o.dead || (!quota_is_owed(st, c) && !move_is_optional(st)));
 		if (o.worth == 0 && class_eviction(c) == STORE_EVICT_VOLATILE_TTL)
 			o.worth = 1;
 		if (!o.evictable || is_awaited)

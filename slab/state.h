@@ -49,6 +49,7 @@ struct mover {
 	unsigned waited;     /* of them, those that left a chunk to the maintenance thread */
 	bool waits;          /* the present walk has left one */
 	bool is_forced;      /* the move may evict shielded items */
+	bool is_optional;    /* it only saves fresh memory, and is not worth an eviction */
 	uint32_t gave_up;    /* see mover_gave_up */
 	uint32_t takes_seen; /* the store's PAGE_TAKES when vacant.c last found no more */
 

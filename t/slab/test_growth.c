@@ -77,6 +77,41 @@ Test(growth, vacant_pages_go_before_fresh_ones)
 	cr_expect_eq(st->items, keys);
 }
 
+/* The pieces of a value that is being sent cannot move. */
+Test(growth, freeing_a_spare_page_evicts_nothing)
+{
+	enum { VALUES = 40, LISTS = 6000 };
+	static const char value[200000];
+	const struct store_head head = {.size = sizeof(value)};
+	struct store_pin *pins[VALUES / 2];
+
+	st = make_store((struct store_options){.memory_limit = 1u << 30});
+	store_automove_set(st, 1);
+	for (uint32_t k = 0; k < VALUES; k++) {
+		const struct store_key key = store_key(st, (const char *)&k, sizeof(k));
+
+		cr_assert_eq(store_set(st, &key, &head, value), STORE_OK);
+	}
+	for (uint32_t k = 0; k < VALUES; k++) {
+		const struct store_key key = store_key(st, (const char *)&k, sizeof(k));
+		struct store_entry entry;
+
+		store_enter(st, &key, &entry);
+		if (k % 2 == 0)
+			pins[k / 2] = store_entry_pin(&entry);
+		else
+			store_entry_delete(&entry);
+		store_leave(&entry);
+	}
+	for (uint32_t k = 0; k < LISTS; k++)
+		(void)push(VALUES + k, STORE_LIST, 1000);
+	pass_a_second();
+	cr_expect_gt(st->moves.busy, 0);
+	cr_expect_eq(st->items, VALUES / 2 + LISTS);
+	for (uint32_t i = 0; i < VALUES / 2; i++)
+		store_unpin(st, pins[i]);
+}
+
 static size_t
 resident_bytes(void)
 {
