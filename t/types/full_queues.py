@@ -17,6 +17,7 @@ from resp import Error, Resp
 
 OPTIONS = ["-m", "16", "-t", "2", "-M", "--scripts"]
 RESERVE = "local job = redis.call('LPOP', KEYS[1]) if job then redis.call('ZADD', KEYS[2], 1, job) end return job"
+ARCHIVE = "local job = redis.call('ZPOPMIN', KEYS[1])[1] redis.call('RPUSH', KEYS[2], job, job, job) return job"
 ENQUEUE = "redis.call('SET', KEYS[2], ARGV[1]) return redis.call('RPUSH', KEYS[1], ARGV[1])"
 
 
@@ -60,9 +61,12 @@ def scripts_drain(server, *_):
         assert is_oom(c.call("EVAL", ENQUEUE, 2, "q", "data", "x")) and is_oom(transact(c, ("SET", "data", "x"), ("LPOP", "q")))
         assert is_oom(c.call("MSET", "data", "x", "more", "y")) and c.call("EXISTS", "data", "more") == 0
         reserve_all(c, 1000)
+        # A move frees about as much as it takes, so its pages are repaid at once. Only growth stays in the reserve.
+        assert [c.call("EVAL", ARCHIVE, 2, "r", "done") for _ in range(1000)] == sorted(map(job, range(1000)))
         stats = server.stats()
-        assert 0 < int(stats["reserve_used_bytes"]) < int(stats["reserve_bytes"]) == 8 << 20 and stats["reserve_exhausted"] == "0"
-        assert c.call("DEL", "r", *(f"fill:{batch}:{i}" for batch in range(20) for i in range(100))) == 2001
+        assert 512 << 10 < int(stats["reserve_used_bytes"]) < int(stats["reserve_bytes"]) == 8 << 20, stats
+        assert stats["reserve_exhausted"] == "0" and c.call("LLEN", "done") == 3000
+        assert c.call("DEL", "done", *(f"fill:{batch}:{i}" for batch in range(20) for i in range(100))) == 2001
         assert c.call("EVAL", ENQUEUE, 2, "q", "data", "x") == 1
         testlib.wait_for(lambda: server.stats()["reserve_used_bytes"] == "0", "the repayment")
 
