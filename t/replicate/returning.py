@@ -13,9 +13,9 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 
-# A comparison follows the node's start, the list by which others answer for it meanwhile, and the one by which it takes its keys back. Another
-# one may be asked for by the changes that are made meanwhile, and one may be the other node's.
-COMPARISONS = 5
+# Each node may begin a comparison under each topology. A slow restart has three: the first, the failover and the failback.
+# Each may also repeat one, because a client has deleted a wanted key. test_rounds.c has the exact count of a quiet cluster.
+PER_TOPOLOGY, REPEATS = 2, 2
 MEMORY = 32 << 20
 LONG = b"l" * 30000
 STEP = 100
@@ -75,14 +75,16 @@ def main():
         left = len(keys) - len(deleted)
         testlib.wait_for(lambda: is_whole(cluster.nodes, left), "a node that has all its items")
         taken = peak(there) - before
-        rounds = max(int(value) for name, value in back.stats("replication").items() if name.endswith(":comparisons"))
+        stats = back.stats("replication")
+        rounds = max(int(value) for name, value in stats.items() if name.endswith(":comparisons"))
+        topologies = min(int(stats["epoch"]), 3)
         for node in cluster.nodes:
             found = values(node.port, keys)
             assert not [key for key in deleted if key in found], "deleted keys came back"
             assert all(found[key] == b"new" for key in changed), "an older value has won"
             assert sum(value == LONG for value in found.values()) == len(keys[::STEP])
-        print("%d items came back with %d comparisons and %d KiB" % (left, rounds, taken >> 10))
-        assert rounds <= COMPARISONS, "%d comparisons" % rounds
+        print("%d items came back with %d comparisons in %d topologies and %d KiB" % (left, rounds, topologies, taken >> 10))
+        assert rounds <= PER_TOPOLOGY * topologies + REPEATS, "%d comparisons in %d topologies" % (rounds, topologies)
         assert taken < MEMORY, "%d bytes for a node that comes back" % taken
 
 

@@ -71,6 +71,28 @@ Test(rounds, two_at_once_repeat_only_items_in_flight)
 	cr_assert_leq(stats_of(0, 1).compared_sent - before, ITEMS + IN_FLIGHT);
 }
 
+/* The missing keys are three times what the queue of wanted keys takes. */
+Test(rounds, one_round_refills_an_empty_node)
+{
+	enum { ITEMS = 24000 };
+	struct store_stats store;
+	char name[STORE_KEY_MAX + 1];
+
+	begin(2);
+	for (unsigned n = 0; n < ITEMS; n++) {
+		const struct slice key =
+		    slice_of(name, (size_t)snprintf(name, sizeof(name), "%0250u", n));
+
+		put(&sim, sim_primary(&sim, key), key, n);
+	}
+	cr_assert(sim_settle(&sim));
+	sim_restart(&sim, 1);
+	cr_assert(sim_settle(&sim));
+	store_stats(sim.nodes[1].store, &store);
+	cr_assert_eq(store.items, ITEMS);
+	cr_assert_eq(stats_of(1, 0).comparisons, 1);
+}
+
 Test(rounds, each_peer_has_another_worker)
 {
 	uint64_t before;
