@@ -50,7 +50,8 @@ LIBS_GRANT = server/grant/libgrant.a $(LIBS_REPLICATE)
 LIBS_NEAR = server/near/libnear.a $(LIBS_GRANT)
 LIBS_FORWARD = server/forward/libforward.a $(LIBS_NEAR)
 LIBS_TXN = server/txn/libtxn.a $(LIBS_FORWARD)
-LIBS_FANOUT = server/fanout/libfanout.a $(LIBS_TXN)
+LIBS_REGION = server/region/libregion.a $(LIBS_TXN)
+LIBS_FANOUT = server/fanout/libfanout.a $(LIBS_REGION)
 LIBS_RESP = server/resp/libresp.a $(LIBS_FANOUT)
 LIBS_MEMBERSHIP = server/membership/libmembership.a $(LIBS_RESP)
 LIBS_HTTP = server/http/libhttp.a $(LIBS_MEMBERSHIP)
@@ -83,6 +84,11 @@ include server/grant/Makefile.inc
 include server/near/Makefile.inc
 include server/forward/Makefile.inc
 include server/txn/Makefile.inc
+include server/region/Makefile.inc
+include server/region/log/Makefile.inc
+include server/region/stream/Makefile.inc
+include server/region/follow/Makefile.inc
+include server/region/values/Makefile.inc
 include server/fanout/Makefile.inc
 include server/resp/Makefile.inc
 include server/resp/bits/Makefile.inc

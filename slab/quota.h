@@ -61,6 +61,9 @@ bool quota_install(struct store *st, const struct quota_table *table);
 /* Copies the installed table to TABLE. Returns the number of installations so far. */
 uint64_t quota_installed(struct store *st, struct quota_table *table);
 
+/* The same by slot. A slot without a pool is zero. */
+uint64_t quota_slots(struct store *st, struct quota_pool pools[QUOTA_SLOTS]);
+
 /* The lowest maximum, in bytes, that quota_fits accepts. */
 uint64_t quota_smallest_max(const struct store *st);
 

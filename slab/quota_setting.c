@@ -119,6 +119,58 @@ parse_switch(enum quota_switch *out, const char *text, bool is_unset)
 }
 
 static bool
+parse_share(struct quota_pool *p, const char *text, bool is_unset)
+{
+	bool is_on = true;
+
+	p->share = strcasecmp(text, "deletes") == 0 ? QUOTA_SHARE_DELETES
+	    : strcasecmp(text, "values") == 0       ? QUOTA_SHARE_VALUES
+						    : QUOTA_SHARE_NONE;
+	return is_unset || p->share != QUOTA_SHARE_NONE ||
+	    (config_parse_bool(text, &is_on) && !is_on);
+}
+
+static int
+compare_names(const void *a, const void *b)
+{
+	return strcmp(a, b);
+}
+
+static bool
+parse_follow(struct quota_pool *p, const char *text, bool is_unset)
+{
+	char ignored[QUOTA_ERROR_SIZE];
+
+	memset(p->follow, 0, sizeof(p->follow));
+	p->follows = 0;
+	if (is_unset || text[0] == '\0' || strcasecmp(text, "none") == 0)
+		return true;
+	do {
+		const size_t len = strcspn(text, "+");
+
+		if (p->follows == QUOTA_FOLLOW_MAX ||
+		    !quota_name_check(slice_of(text, len), ignored))
+			return false;
+		memcpy(p->follow[p->follows++], text, len);
+		text += len;
+	} while (*text++ == '+');
+	qsort(p->follow, p->follows, sizeof(p->follow[0]), compare_names);
+	for (unsigned i = 1; i < p->follows; i++)
+		if (strcmp(p->follow[i - 1], p->follow[i]) == 0)
+			return false;
+	return true;
+}
+
+static bool
+parse_max_stale(struct quota_pool *p, const char *text, bool is_unset)
+{
+	p->max_stale = is_unset ? 0 : QUOTA_STALE_OFF;
+	return is_unset || strcasecmp(text, "off") == 0 ||
+	    (parse_number(&p->max_stale, text, "seconds", QUOTA_TTL_MAX) &&
+		p->max_stale >= QUOTA_STALE_MIN);
+}
+
+static bool
 parse_value(struct quota_pool *p, enum quota_setting setting, const char *text)
 {
 	bool is_unset = strcasecmp(text, "default") == 0;
@@ -145,6 +197,14 @@ parse_value(struct quota_pool *p, enum quota_setting setting, const char *text)
 		return parse_switch(&p->compress, text, is_unset);
 	case QUOTA_SETTING_JOURNAL:
 		return parse_switch(&p->journal, text, is_unset);
+	case QUOTA_SETTING_SHARE:
+		return parse_share(p, text, is_unset);
+	case QUOTA_SETTING_FOLLOW:
+		return parse_follow(p, text, is_unset);
+	case QUOTA_SETTING_MAX_STALE:
+		return parse_max_stale(p, text, is_unset);
+	case QUOTA_SETTING_REDELETE:
+		return parse_number(&p->redelete, number, "seconds", QUOTA_REDELETE_MAX);
 	case QUOTA_SETTING_COUNT:
 		break;
 	}
@@ -216,6 +276,17 @@ print_switch(enum quota_switch value, char *out)
 	return print_word(value != QUOTA_INHERIT, value == QUOTA_ON ? "yes" : "no", out);
 }
 
+static int
+print_follow(const struct quota_pool *p, char *out)
+{
+	int len = 0;
+
+	for (unsigned i = 0; i < p->follows; i++)
+		len += snprintf(out + len, QUOTA_VALUE_SIZE - (size_t)len, "%s%s", i > 0 ? "+" : "",
+		    p->follow[i]);
+	return len;
+}
+
 size_t
 quota_setting_print(
     const struct quota_pool *p, enum quota_setting setting, char out[QUOTA_VALUE_SIZE])
@@ -238,6 +309,17 @@ quota_setting_print(
 		return (size_t)print_switch(p->compress, out);
 	case QUOTA_SETTING_JOURNAL:
 		return (size_t)print_switch(p->journal, out);
+	case QUOTA_SETTING_SHARE:
+		return (size_t)print_word(p->share != QUOTA_SHARE_NONE,
+		    p->share == QUOTA_SHARE_DELETES ? "deletes" : "values", out);
+	case QUOTA_SETTING_FOLLOW:
+		return (size_t)print_follow(p, out);
+	case QUOTA_SETTING_MAX_STALE:
+		return (size_t)(p->max_stale == QUOTA_STALE_OFF
+			? print_word(true, "off", out)
+			: print_number(p->max_stale, times, out));
+	case QUOTA_SETTING_REDELETE:
+		return (size_t)print_number(p->redelete, times, out);
 	case QUOTA_SETTING_COUNT:
 		break;
 	}

@@ -21,12 +21,16 @@
 #define QUOTA_TTL_MAX      (365u * 86400u)
 #define QUOTA_JITTER_MAX   99u
 #define QUOTA_SMALLEST_MAX (4ull << 20) /* bytes: a pool with a lower maximum cannot work */
+#define QUOTA_FOLLOW_MAX   4u
+#define QUOTA_STALE_MIN    5u /* seconds */
+#define QUOTA_STALE_OFF    UINT32_MAX
+#define QUOTA_REDELETE_MAX 20u /* seconds */
 #define QUOTA_DEFAULT_NAME "default"
 
 /* Buffer sizes, terminator included. */
 #define QUOTA_ERROR_SIZE      384u
 #define QUOTA_VALUE_SIZE      (3u * QUOTA_PREFIX_MAX + 1u)
-#define QUOTA_POOL_TEXT_SIZE  400u
+#define QUOTA_POOL_TEXT_SIZE  600u
 #define QUOTA_TABLE_TEXT_SIZE ((size_t)QUOTA_POOLS_MAX * QUOTA_POOL_TEXT_SIZE)
 
 /* SETTING(symbol, name, what a value must be), in the order of printing. */
@@ -38,7 +42,12 @@
 	SETTING(TTL, "ttl", "whole seconds up to 365 days, such as 90s or 1h")                     \
 	SETTING(JITTER, "jitter", "a whole percentage up to 99%")                                  \
 	SETTING(COMPRESS, "compress", "yes or no")                                                 \
-	SETTING(JOURNAL, "journal", "yes or no")
+	SETTING(JOURNAL, "journal", "yes or no")                                                   \
+	SETTING(SHARE, "share", "deletes, values or no")                                           \
+	SETTING(                                                                                   \
+	    FOLLOW, "follow", "up to 4 different regions, such as east or east+south, or none")    \
+	SETTING(MAX_STALE, "max-stale", "whole seconds from 5s to 365d, such as 60s, or off")      \
+	SETTING(REDELETE, "redelete", "whole seconds up to 20s")
 
 enum quota_setting {
 #define SETTING(symbol, name, expected) QUOTA_SETTING_##symbol,
@@ -55,6 +64,8 @@ struct quota_amount {
 
 enum quota_switch { QUOTA_INHERIT, QUOTA_OFF, QUOTA_ON }; /* INHERIT: the node's option applies */
 
+enum quota_share { QUOTA_SHARE_NONE, QUOTA_SHARE_DELETES, QUOTA_SHARE_VALUES };
+
 /* A setting that is all zeros is unset. */
 struct quota_pool {
 	char name[QUOTA_NAME_MAX + 1]; /* letters, digits, '_' and '-' */
@@ -66,6 +77,13 @@ struct quota_pool {
 	uint32_t ttl;    /* seconds, for items that are written without a TTL */
 	unsigned jitter; /* percent by which a TTL may be shortened */
 	enum quota_switch compress, journal;
+
+	/* Regions: see server/region/README.md. Their names are like those of pools. */
+	enum quota_share share;
+	unsigned follows;
+	char follow[QUOTA_FOLLOW_MAX][QUOTA_NAME_MAX + 1]; /* FOLLOWS of them, sorted */
+	uint32_t max_stale;                                /* seconds, or QUOTA_STALE_OFF */
+	uint32_t redelete;                                 /* seconds */
 };
 
 /* POOLS[0] is the default pool. The others are sorted by name, so an index is not stable. */

@@ -696,7 +696,8 @@ struct store_mutation {
 	 * For FLUSH_AT, the due time on the store's clock, or 0 if the flush was cancelled. */
 	uint64_t version;
 	int slab_class;
-	bool created;                          /* STORE_EVENT_SET: the key had no item */
+	bool created,
+	    replaces; /* SET: the key had no item; the value owes nothing to the last one */
 	const struct structure_change *change; /* see slab/structure.h and slab/string_edit.h */
 };
 

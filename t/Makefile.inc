@@ -49,6 +49,7 @@ include t/resp/Makefile.inc
 include t/types/Makefile.inc
 include t/link/Makefile.inc
 include t/pools/Makefile.inc
+include t/region/Makefile.inc
 include t/warm/Makefile.inc
 include t/lib/Makefile.inc
 include t/cli/Makefile.inc

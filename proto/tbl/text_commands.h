@@ -128,6 +128,10 @@ COMMAND(READ_FROM, ADMIN, "read_from", "<primary|any>", reader, read_from,
     0, NOTHING, OTHER, "choose whether replicas may answer this connection's reads")
 COMMAND(BACKUP, ADMIN, "backup", "[done]", done, backup,
     CMD_ADMIN, DUMP_READ, OTHER, "send all items whose primary is this node")
+COMMAND(CHANGES, ADMIN, "changes", "<pool>", some_words, region,
+    CMD_ADMIN | CMD_UNPADDED | CMD_ENDLESS, FOLLOW, OTHER, "turn this connection into a stream of a shared pool's changes")
+COMMAND(REGIONS_COPY, ADMIN, "regions copy", "<pool>", one_word, region,
+    CMD_ADMIN | CMD_UNPADDED, ADMINISTER, OTHER, "fetch this node's missing items of a pool from the followed regions")
 COMMAND(DEBUGTIME, ADMIN, "debugtime", "<seconds>|p|r", clock, debugtime,
     CMD_ADMIN | CMD_DEBUG, ADMINISTER, OTHER, "move, stop (p) or restart (r) the server's clock")
 COMMAND(DEBUGCOMPRESS, ADMIN, "debugcompress", "", any, debugcompress,

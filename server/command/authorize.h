@@ -26,6 +26,7 @@ enum command_needs {
 	NEEDS_ADMINISTER = USER_ADMINISTER,
 	NEEDS_ADMINISTER_READ_WATCH = USER_ADMINISTER | USER_READ | USER_WATCH,
 	NEEDS_SCRIPT = USER_SCRIPT,
+	NEEDS_FOLLOW = USER_FOLLOW,
 	NEEDS_BY_GROUP = USER_ALL + 1, /* depends on the statistics group in command.rest */
 };
 

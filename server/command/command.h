@@ -20,9 +20,9 @@
 
 /* The columns of a command's row that only the server understands. */
 struct command_row {
-	uint8_t protocol;   /* enum protocol */
-	uint8_t latency;    /* LATENCY_CLASS */
-	uint8_t permission; /* bits of enum user_group; see command_groups */
+	uint8_t protocol;    /* enum protocol */
+	uint8_t latency;     /* LATENCY_CLASS */
+	uint16_t permission; /* bits of enum user_group; see command_groups */
 };
 extern const struct command_row command_rows[];
 

@@ -32,6 +32,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/pool.c server/core/pool.h \
 	server/core/protected.c server/core/protected.h \
 	server/core/protocol.h \
+	server/core/region_hooks.h \
 	server/core/report.c server/core/report.h \
 	server/core/segment.h \
 	server/core/server.c server/core/server.h \

@@ -47,6 +47,7 @@ struct forward_relay;
 struct hold;
 struct link;
 struct listener;
+struct region_reader;
 struct resp_session;
 struct user;
 struct worker;
@@ -68,6 +69,7 @@ enum conn_state {
 	CONN_SWALLOW,  /* the data block of a refused command, which is dropped */
 	CONN_REPORT,   /* not read yet: a long answer is made piece by piece */
 	CONN_LINK,     /* a frame of another node */
+	CONN_CHANGES,  /* a message of a region that follows this one */
 	CONN_CLOSING,  /* dropped, whatever they are */
 	CONN_STATES
 };
@@ -124,12 +126,13 @@ struct conn {
 
 	/* The room of the state. */
 	union {
-		struct conn_keys keys;       /* CONN_KEYS: exec; forward may set FAILED */
-		struct conn_stream *stream;  /* CONN_STREAM: exec */
-		struct forward_relay *relay; /* CONN_RELAY: forward */
-		struct link *link;           /* CONN_LINK: link */
-		struct conn_report *report;  /* CONN_REPORT: core */
-		uint64_t swallow;            /* CONN_SWALLOW: core; bytes that are left to drop */
+		struct conn_keys keys;        /* CONN_KEYS: exec; forward may set FAILED */
+		struct conn_stream *stream;   /* CONN_STREAM: exec */
+		struct forward_relay *relay;  /* CONN_RELAY: forward */
+		struct link *link;            /* CONN_LINK: link */
+		struct region_reader *reader; /* CONN_CHANGES: region */
+		struct conn_report *report;   /* CONN_REPORT: core */
+		uint64_t swallow;             /* CONN_SWALLOW: core; bytes that are left to drop */
 	};
 
 	/* The front end of the protocol. */

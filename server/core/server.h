@@ -45,6 +45,8 @@ struct prefixes;
 struct protocol_ops;
 struct push;
 struct recent;
+struct region;
+struct region_hooks;
 struct resp_server;
 struct sampler;
 struct settings;
@@ -272,6 +274,10 @@ struct server {
 	/* pools, by pools_attach; NULL on a sidecar. */
 	struct pools *pools;
 	const struct pools_hooks *pools_hooks;
+
+	/* region, by region_new; NULL on a sidecar. */
+	struct region *region;
+	const struct region_hooks *region_hooks; /* server/core/region_hooks.h */
 
 	struct health health; /* has its own lock */
 

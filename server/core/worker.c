@@ -16,6 +16,7 @@
 #include "server/core/idle.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
+#include "server/core/region_hooks.h"
 #include "server/core/slow.h"
 #include "server/core/tls_conn.h"
 #include "server/settings/settings.h"
@@ -207,6 +208,12 @@ run_turns(struct worker *w)
 	}
 }
 
+void
+worker_freshen(struct worker *w)
+{
+	w->server->region_hooks->freshen(w);
+}
+
 bool
 worker_turn_end(struct worker *w)
 {
@@ -222,6 +229,8 @@ worker_turn_end(struct worker *w)
 		w->now = store_clock(w->store);
 		if (unlikely(w->cluster != NULL))
 			w->server->cluster_hooks->turn_begin(w);
+		else if (unlikely(w->fresh_until != 0))
+			worker_freshen(w);
 		return true;
 	}
 	w->awake = false;

@@ -80,6 +80,10 @@ struct worker {
 	uint64_t lease_epoch;
 	bool lease_over; /* it was over when an answer was to leave */
 
+	/* The region sets it: from this time on, by answer_clock, a followed pool may be too stale. It counts only with a
+	 * LEASE. 0 = never. */
+	uint64_t fresh_until;
+
 	bool holds_writes; /* their replies wait: --sync=always, or --sync-replicas in a cluster */
 	bool gates_writes; /* HOLDS_WRITES or --durable: writes take no fast path */
 
@@ -123,6 +127,8 @@ struct worker {
 	struct program_worker *programs; /* server/resp/program; NULL until its first use */
 
 	struct reaper *reaper; /* server/resp/types/expiring; NULL until a hash field has a TTL */
+
+	struct region_worker *region; /* server/region; NULL: the server has none */
 
 	LIST_HEAD(, object_upload) object_uploads; /* server/resp/types/object/pieces.c */
 
@@ -273,6 +279,9 @@ worker_is_own(const struct worker *w)
 
 /* ---------------------------------------------------------------- for drivers */
 
+/* Flushes the followed pools that are about to be too stale, and renews W->fresh_until. */
+void worker_freshen(struct worker *w);
+
 /* Begins a turn: reads the clock of the store, once. The driver calls this after each wait, before anything else.
  * Within a turn it does nothing. */
 static inline void
@@ -286,6 +295,8 @@ worker_turn_begin(struct worker *w)
 	w->awake = true;
 	if (unlikely(w->cluster != NULL))
 		w->server->cluster_hooks->turn_begin(w);
+	else if (unlikely(w->fresh_until != 0))
+		worker_freshen(w);
 }
 
 /* Whether W may have stood still until its lease was over. What it has to do was asked before that: the next owner may have
@@ -304,7 +315,8 @@ worker_may_send(struct worker *w, struct conn *c)
 {
 	if (likely(w->lease == NULL) || !conn_has_executed(c) || c->unthrottled)
 		return true;
-	w->lease_over = !answer_may_leave(w->lease, w->lease_epoch);
+	w->lease_over = !answer_may_leave(w->lease, w->lease_epoch) ||
+	    (unlikely(w->fresh_until != 0) && answer_clock() >= w->fresh_until);
 	conn_note_executed(c, w->lease_over);
 	return !w->lease_over;
 }

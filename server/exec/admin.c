@@ -13,6 +13,7 @@
 #include "server/command/flush.h"
 #include "server/command/outcome.h"
 #include "server/core/clock.h"
+#include "server/core/region_hooks.h"
 #include "server/core/tune.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
@@ -200,6 +201,15 @@ exec_warm_resume(struct conn *c, const struct command *cmd, const struct store_k
 		reply = slice_of_string(
 		    replies[server->warm_hooks->resume(server->warm, cmd->admin.words[0])]);
 	exec_reply_unless_quiet(c, cmd, reply);
+}
+
+void
+exec_region(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+	if (c->worker->server->region != NULL)
+		c->worker->server->region_hooks->command(c, cmd);
+	else
+		exec_reply(c, SLICE_LITERAL("SERVER_ERROR a sidecar has no pools: ask a node\r\n"));
 }
 
 /* ---------------------------------------------------------------- the cluster */

@@ -16,6 +16,7 @@
 #include "server/core/input_budget.h"
 #include "server/core/logins.h"
 #include "server/core/objects.h"
+#include "server/core/region_hooks.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
@@ -50,6 +51,8 @@ woken(struct worker *w)
 		w->server->protocols[PROTOCOL_RESP]->woken(w);
 	if (w->server->source != NULL)
 		w->server->source->woken(w);
+	if (w->server->region != NULL)
+		w->server->region_hooks->woken(w);
 }
 
 static void
@@ -71,6 +74,8 @@ static void
 runs(struct worker *w, bool does_run)
 {
 	push_worker_runs(w, does_run);
+	if (w->server->region != NULL)
+		w->server->region_hooks->runs(w, does_run);
 	if (does_run && structure_due_is_possible(w->store))
 		worker_wake(w);
 }

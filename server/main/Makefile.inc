@@ -34,5 +34,6 @@ ringcached_SOURCES = \
 	server/main/process_pools.c \
 	server/main/process_reload.c \
 	server/main/process_store.c \
+	server/main/process_region.c \
 	server/main/process_warm.c
 ringcached_LDADD = $(LIBS_SERVER)

@@ -83,6 +83,14 @@ int attach_pools(struct process *p);
 int start_pools(struct process *p);
 void stop_pools(struct process *p);
 
+/* ---------------------------------------------------------------- process_region.c */
+
+/* The steps of server/region, which do nothing on a sidecar. */
+int open_region(struct process *p);
+void close_region(struct process *p);
+int start_region(struct process *p);
+void stop_region(struct process *p);
+
 /* ---------------------------------------------------------------- process_warm.c */
 
 /* The steps of --warm-from, which do nothing without the option. They return 0, or the exit status

@@ -27,6 +27,7 @@
 #include "server/membership/upgrade/compat.h"
 #include "server/near/near.h"
 #include "server/pools/pools.h"
+#include "server/region/region.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
@@ -229,6 +230,7 @@ static const struct link_hooks link_hooks = {
 	    [FRAME_TRACKING] = tracking_on_frame,
 	    [FRAME_POOLS] = pools_on_frame,
 	    [FRAME_ANNOUNCE] = announce_on_frame,
+	    [FRAME_REGION] = region_on_frame,
 	},
     .from_sidecar = screen_frame,
     .look_ahead = forward_look_ahead,

@@ -24,6 +24,7 @@
 #include "server/membership/upgrade/compat.h"
 #include "server/membership/upgrade/downgrade.h"
 #include "server/near/near.h"
+#include "server/region/region.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
@@ -97,6 +98,8 @@ take_topology(struct worker *w)
 		links_tell_epoch(w);
 	if (w->server->warm != NULL)
 		warm_on_topology(w);
+	if (w->region != NULL)
+		region_on_topology(w, before);
 	publish_taken(w->cluster);
 }
 
@@ -162,6 +165,8 @@ membership_turn_begin(struct worker *w)
 		if (w->server->warm != NULL)
 			warm_tick(w);
 	}
+	if (unlikely(w->fresh_until != 0))
+		worker_freshen(w);
 }
 
 /* Whether replication can go on is asked after the links have sent what they had: only then a full one has room. */

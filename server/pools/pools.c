@@ -1,6 +1,7 @@
 /* server/pools/pools.c: the life cycle, --pool, and the table in the store. See pools.h. */
 #include "base/log.h"
 #include "base/monotonic.h"
+#include "server/core/region_hooks.h"
 #include "server/pools/impl.h"
 #include "server/settings/settings.h"
 #include "slab/quota.h"
@@ -44,6 +45,8 @@ install(struct pools *p)
 	if (!p->must_install || !quota_install(p->store, &next.table))
 		return;
 	p->must_install = false;
+	if (p->server != NULL && p->server->region != NULL)
+		p->server->region_hooks->pools_installed(p->server->region);
 	log_notice("pools in effect: %s", quota_table_print(&next.table, text) > 0 ? text : "none");
 	warn_if_adjusted(p, &next.table);
 }

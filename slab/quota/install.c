@@ -230,6 +230,21 @@ quota_installed(struct store *st, struct quota_table *table)
 	return installs;
 }
 
+uint64_t
+quota_slots(struct store *st, struct quota_pool pools[QUOTA_SLOTS])
+{
+	uint64_t installs;
+
+	memset(pools, 0, QUOTA_SLOTS * sizeof(pools[0]));
+	lock_take(&st->pages_lock);
+	for (unsigned slot = 0; st->rules != NULL && slot < QUOTA_SLOTS; slot++)
+		if (st->rules->pools[slot] != NULL)
+			pools[slot] = *st->rules->pools[slot];
+	installs = st->installs;
+	lock_release(&st->pages_lock);
+	return installs;
+}
+
 static void
 rules_free_list(struct quota_rules *list)
 {

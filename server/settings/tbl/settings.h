@@ -417,6 +417,14 @@ SETTING(replication_backlog, SIZE, OWN, ACTS, 0, "replication-backlog", 64 << 20
 SETTING(refill_rate, SIZE, OWN, ACTS, 0, "refill-rate", 0, 0, 65536 * MIB, "megabytes",
     "refill_rate", NULL,
     "maximum megabytes per second sent to nodes that join or resync; 0 adapts to the client load")
+SETTING(region, STRING, OWN, ACTS, 0, "region", NULL, 0, 0, "name", NULL, NULL,
+    "name of this cluster or server among the regions that share pools. Use the same name on every node")
+SETTING(remote, LIST, OWN, LIVE, 0, "remote", NULL, 0, 0, "name,settings", NULL, NULL,
+    "a region that pools can follow, as in east,servers=e1,e2,e3,user=east.login,ca=east.pem. Repeat the option for each region")
+SETTING(region_backlog, SIZE, OWN, ACTS, 0, "region-backlog", 64 << 20, 1 * MIB, 65536 * MIB,
+    "megabytes", NULL, NULL,
+    "memory for the changes of shared pools that other regions have yet to read; after an overflow, those flush the pool. "
+    "Each 64 MB hold about 900,000 changes")
 SETTING(held_keys_max, U32, OWN, ACTS, 0, "held-keys-max", 0, 0, 1000000000, "keys", NULL, NULL,
     "let sidecars and nodes with --hot-keys cache at most this many of this node's keys, and invalidate the oldest beyond that. "
     "A key counts once for each holder, and takes about 120 bytes outside -m. 0 = one for each KiB of -m, but at least 250,000")

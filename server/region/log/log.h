@@ -1,0 +1,64 @@
+/* server/region/log/log.h: the region log: which keys of shared pools have changed, and when.
+ *
+ * The primary logs its clients' changes, and a replica those that it receives. An entry has the time of its change, and
+ * the time at which this node logged it, which is not earlier. Readers go by the second one.
+ */
+#ifndef SERVER_REGION_LOG_LOG_H
+#define SERVER_REGION_LOG_LOG_H
+
+#include "server/region/impl.h"
+#include "server/region/record.h"
+
+/* Logs a client's change of KEY, whose stripe the caller has locked, and has the replicas log it too. KIND is
+ * REGION_DELETE, REGION_WRITE or REGION_TOUCH. Returns its time, which is taken under the log's lock: so a cursor that has
+ * reached a time has seen every earlier change of this node. */
+uint64_t region_log_change(
+    struct region *r, unsigned slot, enum region_kind kind, const struct store_key *key);
+
+/* Sets STARTS, for the ranges whose primary is W's node, to the time from which on the log has all changes of the pool in
+ * SLOT. It leaves out overflows, which a cursor reports. False if memory is out. */
+bool region_log_starts(struct worker *w, unsigned slot, struct ring_times *starts);
+
+/* Changes when region_log_starts would give a later time for a range that it has given before. Any thread. */
+uint64_t region_log_starts_version(const struct region *r);
+
+struct region_log_stats {
+	uint64_t bytes, used, changes, overwritten;
+	uint64_t
+	    reach; /* nanoseconds for which it has all changes; since its first use if none was overwritten */
+};
+
+/* Any thread. */
+struct region_log_stats region_log_stats(struct region *r);
+
+/* ---------------------------------------------------------------- reading; one thread for each cursor */
+
+struct region_entry {
+	enum region_kind kind;
+	uint64_t time, logged;
+	struct slice key;   /* REGION_FLUSH: a prefix that begins with the pool's */
+	uint32_t databases; /* REGION_FLUSH: a bit mask */
+};
+
+struct region_cursor;
+
+/* Begins at the entries of the pool in SLOT that were logged at SINCE or later. NULL if memory is out. */
+struct region_cursor *region_cursor_new(struct region *r, unsigned slot, uint64_t since);
+void region_cursor_free(struct region_cursor **c);
+
+/* Visits some of the entries that were logged before UNTIL, which is not after region_now. They come in no order, except
+ * that those of one key are in the order of the log. VISIT is called without a lock. A call takes well below a
+ * millisecond, and visits at most REGION_CURSOR_ENTRIES. Returns whether more are left. */
+#define REGION_CURSOR_ENTRIES 512u
+typedef void region_visitor(void *context, const struct region_entry *entry);
+bool region_cursor_read(
+    struct region_cursor *c, uint64_t until, region_visitor *visit, void *context);
+
+/* Every entry that was logged before this time has been visited, or is reported as lost. */
+uint64_t region_cursor_reached(const struct region_cursor *c);
+
+/* If entries that C had yet to visit were overwritten, returns a time after all of them, once. Otherwise 0. Ask it
+ * before you pass on what C has reached. */
+uint64_t region_cursor_take_loss(struct region_cursor *c);
+
+#endif

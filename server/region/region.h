@@ -1,0 +1,39 @@
+/* server/region/region.h: replication between regions. README.md has the rules.
+ *
+ * Every server but a sidecar has a struct region. Until a pool is shared it has no thread, no
+ * observer, no timer and little memory.
+ */
+#ifndef SERVER_REGION_REGION_H
+#define SERVER_REGION_REGION_H
+
+#include <stdbool.h>
+
+struct frame;
+struct link;
+struct region;
+struct server;
+struct topology;
+struct worker;
+
+/* ---------------------------------------------------------------- for the main thread */
+
+/* Sets server->region. Call it after membership_attach and pools_attach, and before there are
+ * workers. False if memory is out. */
+bool region_new(struct server *server);
+
+/* Call these after the workers have started, and before they stop. */
+void region_start(struct region *r);
+void region_stop(struct region *r);
+
+/* Call it after the workers have been freed. *R may be NULL. */
+void region_free(struct region **r);
+
+/* ---------------------------------------------------------------- for the workers of a cluster */
+
+/* W, which has a region_worker, has taken the topology after BEFORE. */
+void region_on_topology(struct worker *w, const struct topology *before);
+
+/* The link_handler of FRAME_REGION. */
+bool region_on_frame(struct link *l, const struct frame *frame);
+
+#endif

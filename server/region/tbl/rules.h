@@ -1,0 +1,4 @@
+/* server/region/tbl/rules.h: the rules that keep the bound on staleness.
+ *
+ * REGION_RULE(symbol, text)
+ */
