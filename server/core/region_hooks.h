@@ -5,8 +5,14 @@
 
 #include "server/core/worker.h"
 
+struct stats_sink;
+
 struct region_hooks {
 	void (*command)(struct conn *c, const struct command *cmd); /* `changes`, `regions copy` */
+
+	/* `stats regions`, which is empty unless a pool is shared. Any thread may reset it. */
+	void (*stats)(struct conn *c, struct stats_sink *sink);
+	void (*stats_reset)(struct region *r);
 
 	/* As in struct front_hooks. */
 	void (*woken)(struct worker *w);

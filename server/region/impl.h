@@ -81,6 +81,11 @@ struct region {
 	bool is_used;       /* atomic: a pool has been shared; the workers tick from then on */
 	bool is_running;    /* atomic: workers may be woken */
 	struct region_pool pools[QUOTA_SLOTS];
+
+	/* Atomic: the log's counters at the last `stats reset`. */
+	struct {
+		uint64_t log_changes, log_overwritten;
+	} reset;
 };
 
 /* worker->region. Only that worker uses it. */

@@ -9,6 +9,7 @@
 #include "server/link/link.h"
 #include "server/region/follow/follow.h"
 #include "server/region/impl.h"
+#include "server/region/stats.h"
 #include "server/region/stream/stream.h"
 #include "server/settings/settings.h"
 
@@ -274,6 +275,8 @@ region_new(struct server *server)
 {
 	static const struct region_hooks hooks = {
 	    .command = command,
+	    .stats = region_stats,
+	    .stats_reset = region_stats_reset,
 	    .woken = woken,
 	    .runs = runs,
 	    .freshen = follow_freshen,

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/losses.h"
 #include "server/core/logins.h"
+#include "server/core/region_hooks.h"
 #include "server/core/slow.h"
 #include "server/core/worker.h"
 #include "server/settings/settings.h"
@@ -66,12 +67,21 @@ stats_reset(struct server *server)
 	prefixes_reset(server->prefixes);
 	slow_log_reset(server->slow);
 	recent_reset(server->recent);
+	if (server->region != NULL)
+		server->region_hooks->stats_reset(server->region);
 }
 
 static void
 stats_warm(struct conn *c, struct stats_sink *sink)
 {
 	c->worker->server->warm_hooks->stats(c, sink);
+}
+
+static void
+stats_regions(struct conn *c, struct stats_sink *sink)
+{
+	if (c->worker->server->region != NULL)
+		c->worker->server->region_hooks->stats(c, sink);
 }
 
 /* The groups that any server has. "detail dump" is never the first word of a command: `stats detail` asks for that
@@ -95,6 +105,7 @@ static const struct stats_group groups[] = {
     {.name = "misses", .tell = stats_misses},
     {.name = "evictions", .prefix = "evictions:", .tell = stats_evictions},
     {.name = "pools", .prefix = "pools:", .tell = stats_pools},
+    {.name = "regions", .prefix = "regions:", .tell = stats_regions},
     {.name = "hotkeys", .prefix = "hotkeys:", .begin = stats_hotkeys, .brief = true},
     {.name = "slow", .prefix = "slow:", .begin = stats_slow, .brief = true},
     {.name = NULL},

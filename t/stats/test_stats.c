@@ -150,8 +150,8 @@ test_all_groups(void **state)
 {
 	static const char *const names[] = {"", "settings", "config", "items", "slabs", "sizes",
 	    "conns", "threads", "latency", "commands", "detail dump", "pubsub", "losses", "misses",
-	    "evictions", "pools", "hotkeys", "slow", "cluster", "activity", "node", "replication",
-	    "near", "nearkeys", "grant", "holders", "sidecar"};
+	    "evictions", "pools", "regions", "hotkeys", "slow", "cluster", "activity", "node",
+	    "replication", "near", "nearkeys", "grant", "holders", "sidecar"};
 	static struct recorder r;
 	static struct nodes ns;
 	const struct stats_group *group = NULL;
@@ -171,7 +171,7 @@ test_all_groups(void **state)
 		/* Here no driver has answers leave, and nothing is evicted or cached, of which these would tell. */
 		assert_true(r.count > before || strcmp(group->name, "latency") == 0 ||
 		    strcmp(group->name, "evictions") == 0 || strcmp(group->name, "nearkeys") == 0 ||
-		    strcmp(group->name, "holders") == 0);
+		    strcmp(group->name, "holders") == 0 || strcmp(group->name, "regions") == 0);
 	}
 	assert_null(stats_group_next(client.c->worker, group));
 	client_free(&client);
