@@ -39,10 +39,13 @@ EXTRA_DIST += \
 	t/lib/redis_nodes.py \
 	t/lib/redis_model.py \
 	t/lib/redis_servers.py \
+	t/lib/regions.py \
 	t/lib/resp.py \
 	t/lib/restartable.py \
 	t/lib/rounds.h \
+	t/lib/shifted_clock.c \
 	t/lib/skips.py \
+	t/lib/slow_links.py \
 	t/lib/strict_epoll.c \
 	t/lib/testlib.py \
 	t/lib/timing.py \
