@@ -1,6 +1,10 @@
 /* server/region/rules.h: the decisions that keep the bound on staleness. README.md explains them.
  *
  * All functions are pure. Times are those of clock.h; NOW is the caller's.
+ *
+ * RULE(SYMBOL) is true, and marks the place where a rule of tbl/rules.h is kept. The search of
+ * t/region compiles rules.c with RULES_CAN_BE_LEFT_OUT, and must find a fault without each rule.
+ * For the rules that callers keep, the search stands in for the caller.
  */
 #ifndef SERVER_REGION_RULES_H
 #define SERVER_REGION_RULES_H
@@ -13,6 +17,19 @@
 #define REGION_SKEW   (250 * REGION_MS) /* S: all clocks of all regions agree within this */
 #define REGION_NEVER  UINT64_MAX
 
+#ifdef RULES_CAN_BE_LEFT_OUT
+enum region_rule {
+#define REGION_RULE(symbol, keeper, text) RULE_##symbol,
+#include "server/region/tbl/rules.h"
+#undef REGION_RULE
+	REGION_RULES
+};
+extern enum region_rule region_rule_left_out; /* REGION_RULES = none */
+#define RULE(symbol) (region_rule_left_out != RULE_##symbol)
+#else
+#define RULE(symbol) true
+#endif
+
 /* The time of the next change, if LAST is the latest that the node has given or received. */
 uint64_t region_next_time(uint64_t last, uint64_t wall);
 
@@ -23,6 +40,17 @@ uint64_t region_log_start(uint64_t now);
 
 /* The progress of a stream that has sent all that was logged before SENT. */
 uint64_t region_progress(uint64_t sent);
+
+/* Whether such a stream may report its progress, if its node has been the primary of its ranges since
+ * TOOK_OVER or longer. A replica logs a change long after it was made, if it lags. */
+bool region_may_report(uint64_t sent, uint64_t took_over);
+
+/* With `redelete`, in seconds: the time before which the changes that are due again at TIME were logged.
+ * It gives the second cursor's beginning for a checkpoint, and its limit for the present time. */
+uint64_t region_repeat_time(uint64_t time, uint32_t redelete);
+
+/* The start of a log for a follower that also needs the changes that it has yet to repeat. */
+uint64_t region_repeat_start(uint64_t start, uint32_t redelete);
 
 /* Whether a log with START may lack changes that a follower with CHECKPOINT needs. */
 bool region_is_gap(uint64_t checkpoint, uint64_t start);
