@@ -398,7 +398,7 @@ apply_remembered(struct options *o, const bool given[OPTION_LETTERS])
 static bool
 only_reads(const struct command *command, const struct arguments *a)
 {
-	if (command->run == run_databases)
+	if (command->run == run_databases || command->run == run_regions)
 		return a->count == 0;
 	if (command->run == run_pools)
 		return a->count == 0 || has_word("list", a->words[0]);

@@ -324,6 +324,64 @@ groups:
           summary: "Warming has stopped for {{ $value }} servers of --warm-from"
           description: "Their keys are misses. Read the reason in ringctl stats warm, then follow Resume warming in migration.md."
 
+      - alert: RingcacheRegionUnreachable
+        expr: max by (job, pool, source) (ringcache_regions_state{state=~"down|refused"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Pool {{ $labels.pool }} gets no changes from region {{ $labels.source }}"
+          description: "Run ringctl regions for the cause: the network, a login, a certificate, a clock or a setting."
+
+      # It has no delay, because half of max-stale is all the time there is. A flush resets the lag, but not the outage.
+      - alert: RingcacheRegionFlushImminent
+        expr: |
+          max by (job, pool, source) (
+            (ringcache_regions_lag_seconds > ringcache_regions_outage_seconds or ringcache_regions_outage_seconds)
+              >= (ringcache_regions_max_stale_seconds > 0) / 2)
+        labels:
+          severity: critical
+        annotations:
+          summary: "Pool {{ $labels.pool }} is {{ $value | humanizeDuration }} behind region {{ $labels.source }}, and is flushed at max-stale"
+          description: "Run ringctl regions for the cause. If the region is lost, clear the pool's follow as ringctl status shows."
+
+      - alert: RingcacheRegionFlushed
+        expr: max by (job, pool, source) (increase(ringcache_regions_flushes_total[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Pool {{ $labels.pool }} was flushed, because changes of region {{ $labels.source }} were missing"
+          description: "Expect more misses, and more load on the database. The node's log has the cause."
+
+      - alert: RingcacheRegionGap
+        expr: max by (job, pool, source) (increase(ringcache_regions_gaps_total[15m]) > 0 and ringcache_regions_max_stale_seconds == 0)
+        labels:
+          severity: warning
+        annotations:
+          summary: "Pool {{ $labels.pool }} has missed changes of region {{ $labels.source }}, and may have stale values"
+          description: "With max-stale=off, a gap flushes nothing. See regions.md for the repair."
+
+      - alert: RingcacheRegionClockOffset
+        expr: max by (job, source) (abs(ringcache_regions_clock_offset_seconds)) > 0.125
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A clock of region {{ $labels.source }} is {{ $value | humanizeDuration }} off"
+          description: "Beyond 250 ms the region counts as down. Check NTP in both regions."
+
+      # The max-stale that counts is the followers'. If this Prometheus scrapes none, the rule assumes 60 s.
+      - alert: RingcacheRegionLogTooShort
+        expr: |
+          ringcache_regions_log_reach_seconds < scalar(max(ringcache_regions_max_stale_seconds > 0) or vector(60))
+            and increase(ringcache_regions_log_overwritten_total[5m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The region log of {{ $labels.instance }} reaches back only {{ $value | humanizeDuration }}"
+          description: "A longer outage makes the followers flush, even within max-stale. Raise --region-backlog."
+
       - alert: RingcacheRestartPending
         expr: ringcache_config_restart_needed > 0
         for: 1h

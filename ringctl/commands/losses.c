@@ -6,45 +6,8 @@
 
 #include "base/losses.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/survey.h"
 #include "ringctl/progress.h"
-
-#define TIMEOUT_MS 500
-
-struct survey {
-	struct options o;
-	const struct topology *t;
-	json_t *cluster_stats;
-	json_t *answers[TOPOLOGY_NODES_MAX];
-};
-
-static json_t *
-ask_at(const struct survey *s, struct address a)
-{
-	const char *why;
-
-	return client_group_at(&s->o, &a, "losses", "aside_journals", &why);
-}
-
-static void
-ask(void *survey, unsigned i)
-{
-	struct survey *s = survey;
-	struct slice list = slice_of_string(s->o.server);
-	struct address a;
-
-	if (s->t != NULL) {
-		const struct slice name = topology_node_name(s->t, i);
-
-		if (node_figure(s->cluster_stats, name, "release") == NULL)
-			return;
-		s->answers[i] = ask_at(s, address_of(topology_node(s->t, i)));
-		/* Through a tunnel, only the node in --server may be reachable. */
-		if (!slice_is(name, string_in(s->cluster_stats, "self")))
-			return;
-	}
-	while (s->answers[i] == NULL && address_next(&list, &a))
-		s->answers[i] = ask_at(s, a);
-}
 
 static json_int_t
 number_of(json_t *stats, const char *label, const char *name)
@@ -90,16 +53,13 @@ void
 status_add_losses(
     json_t *status, const struct options *o, const struct topology *t, json_t *cluster_stats)
 {
-	struct survey s = {.o = *o, .t = t, .cluster_stats = cluster_stats};
-	const unsigned count = t != NULL ? (unsigned)topology_count(t) : 1;
+	struct survey s = {
+	    .group = "losses", .figure = "aside_journals", .t = t, .cluster_stats = cluster_stats};
 	json_t *losses = json_array(), *journals = json_array();
 
-	if (!o->check && s.o.timeout > TIMEOUT_MS)
-		s.o.timeout = TIMEOUT_MS;
-	in_parallel(count, ask, &s);
-	for (unsigned i = 0; i < count; i++) {
-		const struct slice node =
-		    t != NULL ? topology_node_name(t, i) : slice_of_string(o->server);
+	survey_ask(&s, o);
+	for (unsigned i = 0; i < s.count; i++) {
+		const struct slice node = survey_name(&s, i);
 
 		add_reasons(losses, node, s.answers[i]);
 		add_journals(journals, node, s.answers[i]);

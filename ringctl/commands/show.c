@@ -9,6 +9,7 @@
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
 #include "ringctl/commands/losses.h"
+#include "ringctl/commands/regions.h"
 #include "ringctl/commands/standalone.h"
 
 /* Whether the figure NAME is the id of a node: it may be above the numbers of JSON, and is text there. */
@@ -224,6 +225,18 @@ add_forwarded_shares(json_t *result, json_t *nodes)
 	set_forwarded_share(result, all_forwards, all_requests);
 }
 
+/* Returns RESULT with the regions, if it IS_FULL, and sets the exit status. */
+static json_t *
+conclude(json_t *result, const struct options *o, bool is_full, const struct topology *t,
+    json_t *stats, enum status *status)
+{
+	if (is_full)
+		status_add_regions(result, o, t, stats);
+	if (o->check)
+		*status = health_status(json_object_get(result, "troubles"));
+	return result;
+}
+
 static json_t *
 look(const struct options *o, bool is_full, enum status *status)
 {
@@ -238,13 +251,13 @@ look(const struct options *o, bool is_full, enum status *status)
 	json_t *stats = client_cluster_if_any(o, &t), *result, *nodes, *troubles;
 	unsigned long long job;
 
-	result = stats != NULL ? json_object() : standalone_status(o, status);
+	result = stats != NULL ? json_object() : standalone_status(o);
 	if (is_full) {
 		status_add_losses(result, o, stats != NULL ? t : NULL, stats);
 		status_add_settings(result, o, stats != NULL ? t : NULL, stats);
 	}
 	if (stats == NULL)
-		return result;
+		return conclude(result, o, is_full, NULL, NULL, status);
 	nodes = json_array();
 	if (job_runs(stats, &job))
 		(void)json_object_set_new(result, "job", json_integer((json_int_t)job));
@@ -279,8 +292,7 @@ look(const struct options *o, bool is_full, enum status *status)
 	troubles = health_troubles(o, t, stats, o->check);
 	(void)json_object_set_new(result, "troubles", troubles);
 	(void)json_object_set_new(result, "advice", advice_of(troubles, t, stats));
-	if (o->check)
-		*status = health_status(troubles);
+	(void)conclude(result, o, is_full, t, stats, status);
 	json_decref(stats);
 	topology_free(&t);
 	return result;
@@ -449,6 +461,7 @@ print_status(json_t *result)
 		standalone_print_status(result);
 		status_print_pending(result);
 		status_print_losses(result);
+		status_print_regions(result);
 		return;
 	}
 	(void)printf("cluster %s, epoch %lld, %zu nodes", string_in(result, "cluster_id"),
@@ -471,6 +484,7 @@ print_status(json_t *result)
 	status_print_pending(result);
 	print_small_nodes(json_object_get(result, "small_nodes"));
 	status_print_losses(result);
+	status_print_regions(result);
 	print_troubles(json_object_get(result, "troubles"));
 	json_array_foreach(json_object_get(result, "advice"), i, one)(void)
 	    printf("%s%s\n", i == 0 ? "\n" : "", json_string_value(one));

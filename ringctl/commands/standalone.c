@@ -53,7 +53,7 @@ judge_journal(const struct options *o, json_t *node, json_t *troubles)
 }
 
 json_t *
-standalone_status(const struct options *o, enum status *status)
+standalone_status(const struct options *o)
 {
 	json_t *node = ask_server(o), *troubles = json_array();
 
@@ -62,8 +62,6 @@ standalone_status(const struct options *o, enum status *status)
 		    json_pack("{s:s, s:i, s:s+}", "node", string_in(node, "name"), "status",
 			STATUS_NOT_READY, "text", "is not ready: ", string_in(node, "health")));
 	judge_journal(o, node, troubles);
-	if (o->check)
-		*status = health_status(troubles);
 	return json_pack("{s:b, s:[o], s:o, s:[]}", "standalone", true, "nodes", node, "troubles",
 	    troubles, "advice");
 }

@@ -5,7 +5,7 @@
 #include "ringctl/ringctl.h"
 
 /* Return the result of the command for the first server in O that answers. */
-json_t *standalone_status(const struct options *o, enum status *status);
+json_t *standalone_status(const struct options *o);
 json_t *standalone_ready(const struct options *o, enum status *status);
 
 /* Prints a result of standalone_status(). */

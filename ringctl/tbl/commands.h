@@ -39,6 +39,10 @@ COMMAND(databases, "databases", "",                     0, 2, "list the grouped 
 COMMAND(databases, "databases", "group DB",             0, 2, "keep all keys of the empty database DB (1 to 15) on one primary, as for a job queue")
 COMMAND(databases, "databases", "ungroup DB",           0, 2, "spread the keys of the empty database DB over all nodes again")
 
+GROUP("Replicate between regions")
+COMMAND(regions,   "regions", "",                       0, 2, "show each followed region's state and lag, and the time until its pool is flushed")
+COMMAND(regions,   "regions", "copy POOL",              0, 2, "fetch the missing items of a pool with share=values from the regions that it follows")
+
 GROUP("Add, remove and fail over nodes")
 COMMAND(nodes,     "nodes",  "",                        0, 999, "show the topology")
 COMMAND(nodes,     "nodes",  "list",                    0, 999, "print the nodes in --peers format")

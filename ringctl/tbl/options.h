@@ -38,8 +38,8 @@ OPTION('U', "users", "FILE", SOME, "users", "ACL file for the users commands")
 OPTION('P', "no-password", NULL, SOME, "users",
     "users add: create a user who authenticates only with a certificate")
 OPTION('w', "wait", "SECONDS", SOME,
-    "nodes replicas rebalance failover promote shutdown databases downgrade snapshot backup restore import export verify",
-    "timeout: by default 600 for a membership change, shutdown, downgrade or snapshot, else 60")
+    "nodes replicas rebalance failover promote shutdown databases downgrade snapshot regions backup restore import export verify",
+    "timeout: by default 600 for a membership change, shutdown, downgrade, snapshot or copy, else 60")
 OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
     "return as soon as a membership change has started; follow it with ringctl jobs")
 OPTION('c', "check", NULL, SOME, "status",

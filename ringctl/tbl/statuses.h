@@ -11,4 +11,4 @@ STATUS(DOWN,        "status --check and wait: a node is down, or other nodes can
 STATUS(LISTS,       "status --check and wait: nodes have different topologies.")
 STATUS(CATCHING_UP, "status --check and wait: a node is catching up and does not have all of its items yet.")
 STATUS(NOT_ASKED,   "status --check and wait: a node is up but does not respond to ringctl.")
-STATUS(NOT_READY,   "status --check, wait and ready: a node is up but reports a fault, such as no quorum or a failed state directory.")
+STATUS(NOT_READY,   "status --check, wait and ready: a node is up but reports a fault, such as no quorum or a failed state directory. status --check: a followed region is half of max-stale behind.")

@@ -68,7 +68,7 @@ line_name(const struct stats_group *group, const struct stats_figure *figure,
 		return slice_of_string(figure->name);
 	n = snprintf(text, LINE_NAME_MAX, "%s%.*s%s%s", group->prefix != NULL ? group->prefix : "",
 	    (int)label->value.len, label->value.ptr,
-	    label->name != NULL && figure->name[0] != '\0' ? ":" : "", figure->name);
+	    label->name[0] != '\0' && figure->name[0] != '\0' ? ":" : "", figure->name);
 	ASSERT(n > 0 && n < (int)LINE_NAME_MAX);
 	return slice_of(text, (size_t)n);
 }

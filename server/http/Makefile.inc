@@ -55,6 +55,7 @@ dashboard_scripts = \
 	server/http/dashboard/navigation.js \
 	server/http/dashboard/chart.js \
 	server/http/dashboard/events.js \
+	server/http/dashboard/regions.js \
 	server/http/dashboard/overview.js \
 	server/http/dashboard/nodes.js \
 	server/http/dashboard/pools.js \

@@ -37,16 +37,29 @@ put_head(FILE *out, const char *prefix, const char *name, enum stats_kind type, 
 	    type == STATS_COUNTER ? "counter" : "gauge");
 }
 
-/* Writes the name of a sample with its labels: LABEL="VALUE", where LABEL is not NULL, and MORE, which is written as it is. */
+/* Writes NAMES="VALUES". If NAMES has colons, both are split there. */
+static void
+put_labels(FILE *out, struct slice names, struct slice values)
+{
+	while (names.len > 0) {
+		const struct slice name = slice_take_until(&names, ':');
+
+		(void)fprintf(out, "%.*s=\"", (int)name.len, name.ptr);
+		put_text(out, names.len > 0 ? slice_take_until(&values, ':') : values);
+		(void)fputs(names.len > 0 ? "\"," : "\"", out);
+	}
+}
+
+/* Writes the name of a sample with its labels: LABEL="VALUE", unless LABEL is NULL or empty, and MORE, which is written as it is. */
 static void
 put_name(FILE *out, const char *prefix, const char *name, const char *label, struct slice value,
     const char *more)
 {
 	(void)fprintf(out, "%s%s", prefix, name);
-	if (label != NULL) {
-		(void)fprintf(out, "{%s=\"", label);
-		put_text(out, value);
-		(void)fprintf(out, "\"%s%s} ", more[0] != '\0' ? "," : "", more);
+	if (label != NULL && label[0] != '\0') {
+		(void)fputc('{', out);
+		put_labels(out, slice_of_string(label), value);
+		(void)fprintf(out, "%s%s} ", more[0] != '\0' ? "," : "", more);
 	} else {
 		(void)fprintf(out, more[0] != '\0' ? "{%s} " : "%s ", more);
 	}
@@ -250,11 +263,35 @@ put_own(const struct figures *f, const struct family *family, FILE *out)
 		if ((s->label_name != NULL) != has_label)
 			continue;
 		put_name(out, "ringcache_", name, s->label_name, figures_label(f, s), "");
+		if (slice_take_prefix(&value, "-"))
+			(void)fputc('-', out);
 		if (digits > 0 && number_parse_u64(value, &number))
 			(void)fprintf(out, "%llu.%0*llu\n", (unsigned long long)(number / one),
 			    (int)digits, (unsigned long long)(number % one));
 		else
 			(void)fprintf(out, "%.*s\n", (int)value.len, value.ptr);
+	}
+}
+
+void
+exposition_write_states(const struct figures *f, const char *group, const char *figure,
+    const char *const *states, FILE *out)
+{
+	const struct family *family = figures_find(f, group, figure);
+	char name[OWN_NAME_MAX], more[OWN_NAME_MAX];
+
+	if (family == NULL)
+		return;
+	(void)own_name(family, name);
+	put_head(out, "ringcache_", name, STATS_GAUGE, "1 for the current state, otherwise 0");
+	for (uint32_t at = family->first; at != FIGURES_NONE; at = figures_sample(f, at)->next) {
+		const struct sample *s = figures_sample(f, at);
+
+		for (const char *const *state = states; *state != NULL; state++) {
+			(void)snprintf(more, sizeof(more), "%s=\"%s\"", figure, *state);
+			put_name(out, "ringcache_", name, s->label_name, figures_label(f, s), more);
+			(void)fprintf(out, "%d\n", slice_is(figures_value(f, s), *state));
+		}
 	}
 }
 

@@ -15,6 +15,10 @@ struct figures;
  * Times are told in seconds. Texts are left out, and so is what never happens in this server. */
 void exposition_write(struct figures *f, FILE *out);
 
+/* Writes the text FIGURE of GROUP as a gauge, with a sample for each of STATES, which end with NULL. */
+void exposition_write_states(const struct figures *f, const char *group, const char *figure,
+    const char *const *states, FILE *out);
+
 /* Makes exposition_write leave out GROUP, which has none of the memcached exporter's metrics. */
 void exposition_omit(struct figures *f, const char *group);
 

@@ -11,8 +11,14 @@
 #define FRESH_MS 100u
 
 static const char *const groups[] = {"", "settings", "items", "slabs", "misses", "evictions",
-    "hotkeys", "journal", "warm", "pubsub", "losses", "pools", "node", "replication", "near",
-    "grant", "sidecar"};
+    "hotkeys", "journal", "warm", "pubsub", "losses", "pools", "regions", "node", "replication",
+    "near", "grant", "sidecar"};
+
+static const char *const region_states[] = {
+#define STATE(symbol, name, text) name,
+#include "server/region/tbl/states.h"
+#undef STATE
+    NULL};
 
 static bool
 gather(struct http_site *site)
@@ -53,6 +59,7 @@ write_metrics(void *context, FILE *out)
 	struct http_site *site = context;
 
 	exposition_write(&site->figures, out);
+	exposition_write_states(&site->figures, "regions", "state", region_states, out);
 	write_health(site->server, out);
 	write_release(out);
 	latencies_write(&site->latencies, site->server, out);

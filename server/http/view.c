@@ -179,7 +179,10 @@ tell_group(struct json *j, const struct figures *f, const char *group)
 			int n = snprintf(name, sizeof(name), "%s%.*s%s%s",
 			    s->label_name != NULL && family->prefix != NULL ? family->prefix : "",
 			    (int)label.len, label.ptr,
-			    s->label_name != NULL && family->figure.name[0] != '\0' ? ":" : "",
+			    s->label_name != NULL && s->label_name[0] != '\0' &&
+				    family->figure.name[0] != '\0'
+				? ":"
+				: "",
 			    family->figure.name);
 
 			ASSERT(n > 0 && n < (int)sizeof(name));
@@ -191,7 +194,8 @@ tell_group(struct json *j, const struct figures *f, const char *group)
 }
 
 /* What an overview has beside the nodes. */
-static const char *const parts[] = {"", "latency", "slabs", "items", "hotkeys", "journal"};
+static const char *const parts[] = {
+    "", "latency", "slabs", "items", "hotkeys", "journal", "regions"};
 
 #define PARTS (sizeof(parts) / sizeof(parts[0]))
 
@@ -205,7 +209,7 @@ gather(struct http_site *site, const char *const *groups, size_t count)
 /* ---------------------------------------------------------------- activity of all nodes */
 
 static const char *const activity_groups[] = {
-    "hotkeys", "latency", "misses", "slow", "holders", "pools"};
+    "hotkeys", "latency", "misses", "slow", "holders", "pools", "regions"};
 
 #define ACTIVITY_GROUPS (sizeof(activity_groups) / sizeof(activity_groups[0]))
 
@@ -232,9 +236,11 @@ has_number(const struct stat_line *line)
 		whole.len = (size_t)(dot - whole.ptr);
 		fraction = slice_of(dot + 1, line->value.len - whole.len - 1);
 	}
-	return !has_suffix(line->name, ":key") && !has_suffix(line->name, ":node") &&
-	    !has_suffix(line->name, ":name") && !has_suffix(line->name, ":held_by") &&
-	    !has_suffix(line->name, ":prefix") &&
+	if (has_suffix(line->name, ":clock_offset_ms"))
+		(void)slice_take_prefix(&whole, "-");
+	return !has_suffix(line->name, ":region") && !has_suffix(line->name, ":key") &&
+	    !has_suffix(line->name, ":node") && !has_suffix(line->name, ":name") &&
+	    !has_suffix(line->name, ":held_by") && !has_suffix(line->name, ":prefix") &&
 	    !is_text(&(struct stat_line){line->name, whole}) &&
 	    !is_text(&(struct stat_line){line->name, fraction});
 }
@@ -253,7 +259,7 @@ put_activity_group(struct json *j, const char *group, struct slice *text)
 		if (!slice_is(take_part(&name), group))
 			break;
 		/* An entry of a list keeps the group in its name. */
-		if (strcmp(group, "pools") == 0 ||
+		if (strcmp(group, "pools") == 0 || strcmp(group, "regions") == 0 ||
 		    (name.len > 0 && name.ptr[0] >= '0' && name.ptr[0] <= '9'))
 			name = line.name;
 		put_statistic(j, name, line.value, !has_number(&line));

@@ -29,6 +29,9 @@ struct source_status {
 	enum region_state state;
 	char error[REGION_ERROR_SIZE]; /* the cause of DOWN or REFUSED, in printable ASCII */
 
+	/* stats.c, under that lock: when STATE ceased to be STREAMING or STANDBY, in monotonic_ms; or 0. */
+	uint64_t outage_begin;
+
 	/* The rest is atomic. stream/ writes these. */
 	int64_t clock_offset; /* of the source's node that is furthest off; positive = ahead */
 	uint64_t bytes;       /* received */

@@ -111,6 +111,7 @@ reset_status(struct source_status *s)
 
 	s->state = REGION_CONNECTING;
 	s->error[0] = '\0';
+	s->outage_begin = 0;
 	store_relaxed(&s->clock_offset, 0);
 	store_relaxed(&s->is_copying, false);
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
@@ -214,6 +215,8 @@ tick(struct alarm *alarm)
 		TELL_PARTS(forget_times, w);
 	}
 	TELL_PARTS(tick, w);
+	if (w->id == 0)
+		region_stats_tick(w->server->region);
 }
 
 static void

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/monotonic.h"
 #include "server/region/log/log.h"
 #include "server/settings/settings.h"
 #include "server/stats/stats.h"
@@ -21,6 +22,7 @@ struct source_copy {
 	char name[QUOTA_NAME_MAX + 1];
 	enum region_state state;
 	char error[REGION_ERROR_SIZE];
+	uint64_t outage_begin;
 };
 
 /* The milliseconds from BEGIN to END, or no text unless IS_KNOWN. */
@@ -42,7 +44,7 @@ signed_ms(char text[NUMBER_SIZE], int64_t nanoseconds)
 static void
 tell_node(struct stats_sink *sink, struct region *r)
 {
-	const struct stats_label only_prefix = {NULL, SLICE_LITERAL("")}, *label = &only_prefix;
+	const struct stats_label only_prefix = {"", SLICE_LITERAL("")}, *label = &only_prefix;
 	const char *name = r->server->settings->region;
 	const uint64_t changes = load_relaxed(&r->reset.log_changes);
 	const uint64_t overwritten = load_relaxed(&r->reset.log_overwritten);
@@ -97,6 +99,7 @@ copy_pool(struct region *r, unsigned slot, struct quota_pool *settings,
 		memcpy(sources[i].name, pool->sources[i].name, sizeof(sources[i].name));
 		memcpy(sources[i].error, pool->sources[i].status.error, sizeof(sources[i].error));
 		sources[i].state = pool->sources[i].status.state;
+		sources[i].outage_begin = pool->sources[i].status.outage_begin;
 	}
 	lock_release(&r->lock);
 }
@@ -122,6 +125,24 @@ region_stats(struct conn *c, struct stats_sink *sink)
 				tell_source(sink, &settings, &sources[i],
 				    &r->pools[slot].sources[i].status);
 	}
+}
+
+void
+region_stats_tick(struct region *r)
+{
+	lock_take(&r->lock);
+	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
+		for (unsigned i = 0; i < QUOTA_FOLLOW_MAX && r->pools[slot].settings.follows > 0;
+		     i++) {
+			struct source_status *s = &r->pools[slot].sources[i].status;
+
+			if (s->state == REGION_STREAMING || s->state == REGION_STANDBY)
+				s->outage_begin = 0;
+			else if (s->outage_begin == 0)
+				s->outage_begin = monotonic_ms();
+		}
+	}
+	lock_release(&r->lock);
 }
 
 static void

@@ -9,6 +9,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import regions
 import testlib
 from certificates import Certificates
 from web import ask, http_port
@@ -39,6 +40,9 @@ def metrics_are_exported(directory):
     tls = "ssl_chain_cert=%s,ssl_key=%s,ssl_ca_cert=%s" % tuple(map(certificates.file, ("n1.pem", "n1.key", "ca.pem")))
     with testlib.Server(*HTTP, "--data-dir=%s/data" % directory, "--warm-from=127.0.0.1:%d" % testlib.free_ports(1)[0], user="root") as server:
         wanted -= {name for name in scrape(server) if name.startswith(("ringcache_journal_", "ringcache_warm_"))}
+    with testlib.Server(*HTTP, *regions.lone_follower()) as server:
+        testlib.wait_for(lambda: "regions:pages:east:lag_ms" in server.stats("regions"), "a checkpoint")
+        wanted -= {name for name in scrape(server) if name.startswith("ringcache_regions_")}
     with testlib.Cluster(3, [*HTTP, "--peer-tls=require", "-o", tls]) as cluster:
         node = cluster.nodes[0]
         testlib.wait_for(lambda: wanted <= set(scrape(node)), lambda: "the metrics %s" % (wanted - set(scrape(node))))

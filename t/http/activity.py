@@ -14,7 +14,7 @@ import testlib  # noqa: E402
 import web  # noqa: E402
 
 OPTIONS = ["--http=127.0.0.1:0", "-m", "64", "-t", "1", "-v"]
-EMPTY = {"hotkeys": {}, "latency": {}, "misses": {}, "slow": {}, "holders": {}, "pools": {}}
+EMPTY = {"hotkeys": {}, "latency": {}, "misses": {}, "slow": {}, "holders": {}, "pools": {}, "regions": {}}
 
 
 def get(port, path):

@@ -554,3 +554,129 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 1575m
         exp_samples: []
+
+  - name: a region is down for longer than max-stale
+    interval: 1m
+    input_series:
+      - series: 'ringcache_regions_state{job="ringcache", instance="a:9150", pool="pages", source="east", state="down"}'
+        values: 0 0 0 1+0x12 0+0x20
+      - series: 'ringcache_regions_max_stale_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
+        values: 600+0x36
+      - series: 'ringcache_regions_lag_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
+        values: 0 0 0 60+60x8 0 60 120 180 0+0x20
+      - series: 'ringcache_regions_outage_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
+        values: 0 0 0 60+60x12 0+0x20
+      - series: 'ringcache_regions_flushes_total{job="ringcache", instance="a:9150", pool="pages", source="east"}'
+        values: 0+0x11 1+0x24
+      - series: 'ringcache_regions_gaps_total{job="ringcache", instance="a:9150", pool="pages", source="east"}'
+        values: 0+0x15 1+0x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - labels: '{alertname="RingcacheRegionUnreachable"}'
+            value: 1
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - labels: '{alertname="RingcacheRegionUnreachable"}'
+            value: 1
+          - labels: '{alertname="RingcacheRegionFlushImminent"}'
+            value: 1
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 13m
+        exp_samples:
+          - labels: '{alertname="RingcacheRegionUnreachable"}'
+            value: 1
+          - labels: '{alertname="RingcacheRegionFlushImminent"}'
+            value: 1
+          - labels: '{alertname="RingcacheRegionFlushed"}'
+            value: 1
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheRegionFlushed"}'
+            value: 1
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples: []
+
+  - name: a follower lags, though the source streams
+    interval: 1m
+    input_series:
+      - series: 'ringcache_regions_max_stale_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
+        values: 60+0x5
+      - series: 'ringcache_regions_lag_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
+        values: 0.3 29 31 31 0.3 0.3
+      - series: 'ringcache_regions_outage_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
+        values: 0+0x5
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - labels: '{alertname="RingcacheRegionFlushImminent"}'
+            value: 1
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+
+  - name: a gap with max-stale=off
+    interval: 1m
+    input_series:
+      - series: 'ringcache_regions_max_stale_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
+        values: 0+0x10
+      - series: 'ringcache_regions_lag_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
+        values: 100+0x10
+      - series: 'ringcache_regions_outage_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
+        values: 0+0x10
+      - series: 'ringcache_regions_gaps_total{job="ringcache", instance="a:9150", pool="pages", source="east"}'
+        values: 0+0x5 1+0x5
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - labels: '{alertname="RingcacheRegionGap"}'
+            value: 1
+
+  - name: the clock of a source falls behind
+    interval: 1m
+    input_series:
+      - series: 'ringcache_regions_clock_offset_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
+        values: -0.05+0x10 -0.2+0x10
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheRegionClockOffset"}'
+            value: 1
+
+  - name: a young region log is short, and later one that overflows
+    interval: 1m
+    input_series:
+      - series: 'ringcache_regions_max_stale_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
+        values: 300+0x50
+      - series: 'ringcache_regions_log_reach_seconds{job="ringcache", instance="a:9150"}'
+        values: 100+0x50
+      - series: 'ringcache_regions_log_overwritten_total{job="ringcache", instance="a:9150"}'
+        values: 0+0x20 1000+1000x30
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - labels: '{alertname="RingcacheRegionLogTooShort"}'
+            value: 1

@@ -20,6 +20,7 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import regions
 import testlib
 import timing
 from web import ask, http_port, ready_http_port
@@ -159,6 +160,9 @@ def check_contrib(port):
     with tempfile.TemporaryDirectory(prefix="ringcache-") as directory, \
             testlib.Server("--http=127.0.0.1:0", "--data-dir=" + directory, user="root") as server:
         types |= {name: kind for name, kind in scrape(http_port(server))[0].items() if name.startswith("ringcache_journal_")}
+    with testlib.Server("--http=127.0.0.1:0", *regions.lone_follower()) as server:
+        testlib.wait_for(lambda: "regions:pages:east:flush_in_ms" in server.stats("regions"), "a checkpoint")
+        types |= {name: kind for name, kind in scrape(http_port(server))[0].items() if name.startswith("ringcache_regions_")}
     with open(DASHBOARD, encoding="utf-8") as f:
         names = {re.sub("_bucket$", "", name) for name in re.findall(r"\b(?:memcached|ringcache)_[a-z0-9_]+", f.read())}
     assert len(names) > 5 and names <= set(types), names - set(types)

@@ -40,6 +40,11 @@ def pool(name, share, follow=None, max_stale="5s", **more):
     return ",".join([name, *("%s=%s" % setting for setting in settings.items())])
 
 
+def lone_follower():
+    """Options of a server whose pool "pages" follows the region "east", which is down."""
+    return ["--region=west", "--remote=east,servers=127.0.0.1:%d,tls=no" % testlib.free_ports(1)[0], "--pool=" + pool("pages", "deletes", "east", "60s")]
+
+
 def parse_stats(stats):
     """`stats regions` without the prefix, and with numbers as such: {"log_bytes": 0, "pages:east:state": "down"}."""
     def number(text):

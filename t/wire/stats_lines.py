@@ -14,6 +14,7 @@ import struct
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import regions
 import testlib
 
 FILE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "stats_lines.txt")
@@ -22,7 +23,7 @@ OPAQUE = 0xfeedbeef
 # Commands in an order that leaves each of them something to tell.
 ALONE = ["", "settings", "items", "slabs", "sizes", "conns", "threads", "detail", "detail x", "detail on", "detail dump", "detail off",
          "cachedump", "cachedump 1", "cachedump x 0", "cachedump 1000 0", "cachedump 1 0", "cachedump 1 1", "replication", "cluster",
-         "extstore", "Items", "replication more", "nothing", "sizes_disable", "sizes", "sizes_enable", "pubsub", "pools", "reset"]
+         "extstore", "Items", "replication more", "nothing", "sizes_disable", "sizes", "sizes_enable", "pubsub", "pools", "regions", "reset"]
 OF_A_CLUSTER = ["", "threads", "replication", "cluster", "node"]
 OF_TLS = r"\tSTAT (ssl_(?!enabled)|time_since_server_cert)"
 LONG_ENDS = rb"(END|RESET|ERROR|OK|STAT sizes_status (en|dis)abled|(CLIENT|SERVER)_ERROR [^\r]*)\r\n"
@@ -138,6 +139,12 @@ def missed():
         return ["# when items were evicted"] + told(server, ["misses", "evictions"])
 
 
+def follower():
+    with testlib.ringcached(["-m", "64", *regions.lone_follower()]) as server:
+        testlib.wait_for(lambda: "regions:pages:east:flush_in_ms" in server.stats("regions"), "a checkpoint")
+        return ["# with a pool that follows a region"] + told(server, ["regions"])
+
+
 def two_nodes():
     with testlib.Cluster(2, ["-m", "64", "-t", "2"]) as cluster:
         return ["# one of two nodes"] + told(cluster.nodes[0], OF_A_CLUSTER)
@@ -151,7 +158,7 @@ def secure():
 
 
 def main():
-    lines = [line + "\n" for story in (alone, plain, asked, late, missed, two_nodes) for line in story() if not re.match(OF_TLS, line)]
+    lines = [line + "\n" for story in (alone, plain, asked, late, missed, follower, two_nodes) for line in story() if not re.match(OF_TLS, line)]
     lines += [line + "\n" for line in secure()]
     if "--write" in sys.argv[1:]:
         with open(FILE, "w", encoding="utf-8") as f:

@@ -10,6 +10,7 @@ function show(now) {
 	addRates(now);
 	now.rates = totalRates(now);
 	judge(now);
+	if (sharesPools(now) && !document.hidden) refresh(recent, now.nodes.length, showView);
 	$("main").hidden = $("views").hidden = false;
 	$("login").hidden = true;
 	$("logout").hidden = !sessionStorage.getItem("login");
@@ -40,11 +41,12 @@ async function getWithoutKeys() {
 	const answer = await get("v1/cluster"), group = async name => (await read("v1/stats" + name)).body || {};
 	if (!answer.ok) return answer;
 	const time = Date.now() / 1000, now = await answer.json(), stats = await group("");
-	const [journal, slabs, items] = await Promise.all([stats.journal_state ? group("/journal") : {}, ...viewName() === "memory" ? [group("/slabs"), group("/items")] : []]);
+	const [regions, journal, slabs, items] = await Promise.all([group("/regions"),
+		stats.journal_state ? group("/journal") : {}, ...viewName() === "memory" ? [group("/slabs"), group("/items")] : []]);
 	if (!stats.time) throw new Error("no statistics");
 	/* The node's time has whole seconds, which are too coarse for rates. */
 	if (!(Math.abs(time + skew - stats.time) < 3)) skew = stats.time - time;
-	return Response.json({...now, time: time + skew, release: stats.release, stats, journal, slabs, items});
+	return Response.json({...now, time: time + skew, release: stats.release, stats, regions, journal, slabs, items});
 }
 
 let skew;  // seconds by which the node's clock is ahead of the browser's

@@ -100,6 +100,7 @@ function showOverview(now) {
 	put($("history-note"), past.error ? "The last hour: " + absence(past) : blindSpots(now));
 	fill($("figures"), FIGURES.filter(figure => figure.only !== (now.cluster ? "standalone" : "cluster")), makeFigure,
 		(box, figure) => showFigure(box, figure, point, chosen, now));
+	showRegions(now);
 	showLatest("latest", "", LATEST_EVENTS);
 }
 

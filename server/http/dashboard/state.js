@@ -84,7 +84,7 @@ const certificateNote = ends => ends > 0 ? ["The certificate expires on " + date
 function stateOf(now) {
 	const s = ownStats(now);
 	const are = word => now.nodes.filter(node => node.word === word), down = are("down"), idle = are("drained"), behind = are("catching up");
-	const warning = resourceWarning(now);
+	const warnings = [resourceWarning(now), regionWarning(now)].filter(Boolean), warning = warnings.find(([kind]) => kind === "bad") || warnings[0];
 	if (!now.cluster) return warning || ["good", "The server is up", ["Uptime " + age(s.uptime) + ".", ...certificateNote(s.ssl_cert_ends)]];
 	if (s.voters > 0 && s.voters_heard * 2 <= s.voters && !s.authority)
 		return ["bad", shorten(now.cluster.self, 40) + " has no quorum",

@@ -1,7 +1,7 @@
 /* server/membership/status/activity.c: see activity.h.
  *
  * Each group is a separate FRAME_STATS request, the same that ringctl sends, so nodes of 0.2.0
- * answer too. They do not know "latency", "holders" and "pools", and send their general
+ * answer too. They do not know "latency", "holders", "pools" and "regions", and send their general
  * statistics instead, which are dropped. */
 #include "server/membership/status/activity.h"
 
@@ -32,11 +32,12 @@ enum group {
 	GROUP_SLOW,
 	GROUP_HOLDERS,
 	GROUP_POOLS,
+	GROUP_REGIONS,
 	GROUPS
 };
 
 static const char *const group_names[GROUPS] = {
-    "hotkeys", "latency", "misses", "slow", "holders", "pools"};
+    "hotkeys", "latency", "misses", "slow", "holders", "pools", "regions"};
 
 struct activity_cursor {
 	struct stats_cursor base;
@@ -62,7 +63,8 @@ take_text(struct stats_sink *sink, const struct stats_figure *figure,
 	char line[2048];
 	const int n = snprintf(line, sizeof(line), "%.*s%s%s %.*s\n",
 	    label != NULL ? (int)label->value.len : 0, label != NULL ? label->value.ptr : "",
-	    label != NULL ? ":" : "", figure->name, (int)value.len, value.ptr);
+	    label != NULL && label->name[0] != '\0' ? ":" : "", figure->name, (int)value.len,
+	    value.ptr);
 
 	if (n > 0 && n < (int)sizeof(line) && answer->len < ANSWER_MAX)
 		buffer_append(answer, slice_of(line, (size_t)n));
@@ -89,6 +91,8 @@ is_wanted(enum group group, struct slice name)
 		    slice_take_prefix(&name, "write_wait");
 	if (group == GROUP_LATENCY || group == GROUP_POOLS)
 		return colon != NULL;
+	if (group == GROUP_REGIONS)
+		return colon != NULL || slice_is(name, "region") || slice_has_prefix(name, "log_");
 	if (colon == NULL)
 		return true;
 	/* The labelled lines of "misses" are key prefixes. */

@@ -181,7 +181,8 @@ send_text(struct stats_sink *sink, const struct stats_figure *figure,
 		send_lines(r, 0);
 	r->len += (size_t)snprintf(r->text + r->len, sizeof(r->text) - r->len, "%.*s%s%s %.*s\n",
 	    label != NULL ? (int)label->value.len : 0, label != NULL ? label->value.ptr : "",
-	    label != NULL ? ":" : "", figure->name, (int)value.len, value.ptr);
+	    label != NULL && label->name[0] != '\0' ? ":" : "", figure->name, (int)value.len,
+	    value.ptr);
 }
 
 static void tell_voters(struct stats_sink *sink, const struct cluster_worker *cw);
@@ -189,7 +190,7 @@ static void tell_voters(struct stats_sink *sink, const struct cluster_worker *cw
 /* Without a body the frame asks for the figures that `stats cluster` has of each node; that is what other nodes ask
  * for. An operator may ask for "replication", "compat", "job" (which includes the voters), "latency",
  * "hotkeys", "holders", "misses", "slow", "pools", "losses", "commands", "memory" (gather.h),
- * "settings" or "config", which nodes that do not know them take for
+ * "regions", "settings" or "config", which nodes that do not know them take for
  * the same question. */
 bool
 membership_on_stats(struct link *l, const struct frame *frame)
@@ -218,7 +219,8 @@ membership_on_stats(struct link *l, const struct frame *frame)
 	    slice_is(frame->body, "misses") || slice_is(frame->body, "slow") ||
 	    slice_is(frame->body, "holders") || slice_is(frame->body, "settings") ||
 	    slice_is(frame->body, "config") || slice_is(frame->body, "pools") ||
-	    slice_is(frame->body, "commands") || slice_is(frame->body, "losses")) {
+	    slice_is(frame->body, "commands") || slice_is(frame->body, "losses") ||
+	    slice_is(frame->body, "regions")) {
 		(void)stats_group_tell(
 		    link_worker(l), stats_group_find(link_worker(l), frame->body), &r.sink);
 	} else {

@@ -20,6 +20,8 @@ STAT_TEXT(state, TEXT, "", slice_of_string(state_names[source->state]), "standby
 STAT_TEXT(error, TEXT, "", slice_of_string(source->error[0] != '\0' ? source->error : "none"), "why the source is down or refused")
 STAT_TEXT(lag_ms, GAUGE, "milliseconds", span(text, checkpoint != 0, checkpoint, now),
     "time since the moment up to which all changes of the source are applied, including 0.25 s for the clocks")
+STAT(outage_ms, GAUGE, "milliseconds", source->outage_begin != 0 ? monotonic_ms() - source->outage_begin : 0,
+    "time for which the source has not been streaming; a flush resets the lag, but not this")
 STAT(max_stale_seconds, GAUGE, "seconds", max_stale != QUOTA_STALE_OFF ? max_stale : 0, "the pool's max-stale; 0 = off")
 STAT_TEXT(flush_in_ms, GAUGE, "milliseconds", span(text, flush_due != 0 && flush_due != REGION_NEVER, now, flush_due),
     "time until the pool is flushed, if nothing more arrives from the source")
