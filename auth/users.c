@@ -153,7 +153,8 @@ check_prefix(struct slice word)
 {
 	if (word.ptr[0] == '#')
 		return "a key prefix must not start with '#'; put comments on a separate line";
-	if (group_of(word) != 0)
+	/* Release 0.3.0 accepts the prefix "follow". */
+	if (group_of(word) != 0 && group_of(word) != USER_FOLLOW)
 		return "separate permissions with commas; a key prefix must not be the name of a permission";
 	if (memchr(word.ptr, ',', word.len) != NULL)
 		return "separate key prefixes with spaces, not commas";

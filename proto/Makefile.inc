@@ -9,6 +9,7 @@ proto_libproto_a_SOURCES = \
 	proto/escape.c proto/escape.h \
 	proto/meta.c proto/meta.h \
 	proto/plain_read.h \
+	proto/values_pool.h \
 	proto/reply.c proto/reply.h \
 	proto/rest.c proto/rest.h \
 	proto/text.c proto/text.h \

@@ -17,6 +17,7 @@ ringctl_ringctl_SOURCES = \
 	ringctl/secrets.c \
 	ringctl/secure.c \
 	ringctl/session.c ringctl/session.h \
+	ringctl/shared_pools.c ringctl/shared_pools.h \
 	ringctl/skips.c ringctl/skips.h \
 	ringctl/stats.c \
 	ringctl/table.c ringctl/table.h \

@@ -336,6 +336,16 @@ set_pool_option(const char **value, int letter, const char *text)
 	*value = text;
 }
 
+/* --follow is a flag of import, but takes a value with pools. */
+static int
+unwanted_follow(int argc, char **argv)
+{
+	for (int i = 1; i < argc && strcmp(argv[i], "import") != 0; i++)
+		if (strcmp(argv[i], "pools") == 0)
+			return OPTION_FOLLOW;
+	return OPTION_FOLLOW_REGIONS;
+}
+
 static void
 parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **argv)
 {
@@ -346,6 +356,8 @@ parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **ar
 	int letter;
 
 	for (const struct option_row *row = option_rows; row->name != NULL; row++) {
+		if (row->letter == unwanted_follow(argc, argv))
+			continue;
 		long_options_add(&longs, row->name,
 		    row->argument != NULL ? required_argument : no_argument, row->letter);
 		if (row->letter > OPTION_LAST_LETTER)

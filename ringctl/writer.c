@@ -14,11 +14,13 @@
 
 #include "base/number.h"
 #include "cluster/compat_state.h"
+#include "proto/values_pool.h"
 #include "ringctl/buffer.h"
 #include "ringctl/fleet.h"
 #include "ringctl/import/decode.h"
 #include "ringctl/progress.h"
 #include "ringctl/session.h"
+#include "ringctl/shared_pools.h"
 #include "ringctl/skips.h"
 
 /* Even as errors, the replies to a batch fit the server's output limit. The server therefore reads
@@ -319,6 +321,8 @@ count_reply(struct writer_lane *lane, unsigned node, struct slice command, struc
 		die(STATUS_REFUSED,
 		    "the target refuses Redis items since ringctl downgrade, so the load is incomplete. "
 		    "Run ringctl upgrade, then repeat the command");
+	} else if (slice_take_prefix(&line, REPLY_VALUES_POOL)) {
+		shared_pools_end_load(line);
 	} else if (slice_has_prefix(line, "SERVER_ERROR ")) {
 		slice_advance(&line, strlen("SERVER_ERROR "));
 		note_trouble(lane, node, line);

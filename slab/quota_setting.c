@@ -126,6 +126,10 @@ parse_share(struct quota_pool *p, const char *text, bool is_unset)
 	p->share = strcasecmp(text, "deletes") == 0 ? QUOTA_SHARE_DELETES
 	    : strcasecmp(text, "values") == 0       ? QUOTA_SHARE_VALUES
 						    : QUOTA_SHARE_NONE;
+	if (p->share == QUOTA_SHARE_NONE) { /* older releases can read the pool again */
+		memset(p->follow, 0, sizeof(p->follow));
+		p->follows = p->max_stale = p->redelete = 0;
+	}
 	return is_unset || p->share != QUOTA_SHARE_NONE ||
 	    (config_parse_bool(text, &is_on) && !is_on);
 }
@@ -204,7 +208,8 @@ parse_value(struct quota_pool *p, enum quota_setting setting, const char *text)
 	case QUOTA_SETTING_MAX_STALE:
 		return parse_max_stale(p, text, is_unset);
 	case QUOTA_SETTING_REDELETE:
-		return parse_number(&p->redelete, number, "seconds", QUOTA_REDELETE_MAX);
+		return parse_number(&p->redelete, strcasecmp(text, "off") == 0 ? "0" : number,
+		    "seconds", QUOTA_REDELETE_MAX);
 	case QUOTA_SETTING_COUNT:
 		break;
 	}

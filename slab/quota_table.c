@@ -121,13 +121,42 @@ check_prefix(const struct quota_table *t, const struct quota_pool *p, char *erro
 	return true;
 }
 
+/* A follower flushes by prefix, which would also hit a pool with a longer one. */
+static bool
+check_followed(const struct quota_table *t, const struct quota_pool *p, char *error)
+{
+	for (const struct quota_pool *other = t->pools; other < t->pools + t->count; other++)
+		if (other->prefix_len > p->prefix_len &&
+		    memcmp(other->prefix, p->prefix, p->prefix_len) == 0)
+			return refuse(error,
+			    "pool %s cannot follow a region, because %s the keys of pool %s, and a flush would hit both",
+			    p->name, p == t->pools ? "it surrounds" : "its prefix contains",
+			    other->name);
+	return p->max_stale != 0 ||
+	    refuse(error,
+		"pool %s: follow requires max-stale, such as 60s, or off; while a followed region is unreachable, the pool is flushed that often",
+		p->name);
+}
+
+static bool
+check_sharing(const struct quota_table *t, const struct quota_pool *p, char *error)
+{
+	if (p->share == QUOTA_SHARE_NONE && (p->follows > 0 || p->max_stale != 0))
+		return refuse(error, "pool %s: %s requires share=deletes or share=values", p->name,
+		    p->follows > 0 ? "follow" : "max-stale");
+	if (p->redelete != 0 && p->share != QUOTA_SHARE_DELETES)
+		return refuse(error,
+		    "pool %s: redelete requires share=deletes; redelete=off clears it", p->name);
+	return p->follows == 0 || check_followed(t, p, error);
+}
+
 static bool
 check(const struct quota_table *t, char *error)
 {
 	unsigned percent = 0;
 
 	for (const struct quota_pool *p = t->pools; p < t->pools + t->count; p++) {
-		if (!check_prefix(t, p, error))
+		if (!check_prefix(t, p, error) || !check_sharing(t, p, error))
 			return false;
 		if ((p->max.percent > 0 && p->min.percent > p->max.percent) ||
 		    (p->max.bytes > 0 && p->min.bytes > p->max.bytes))

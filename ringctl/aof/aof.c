@@ -4,6 +4,7 @@
 #include "ringctl/import/interrupt.h"
 #include "ringctl/progress.h"
 #include "ringctl/replay/target.h"
+#include "ringctl/shared_pools.h"
 
 #define NAMED_MAX 10u
 
@@ -209,6 +210,7 @@ aof_import(
 		commands = a->commands;
 		is_replayed = a->commands > 0 && !o->dry_run;
 		if (is_replayed) {
+			shared_pools_check_replay(o);
 			for_sink.import.max_ttl = 0; /* it would cut the held deadlines short */
 			keys = replay_log(a);
 		} else {

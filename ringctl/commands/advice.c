@@ -9,6 +9,7 @@
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
 #include "ringctl/commands/room.h"
+#include "ringctl/shared_pools.h"
 
 static void __attribute__((format(printf, 2, 3))) add(json_t *advice, const char *format, ...)
 {
@@ -251,10 +252,15 @@ replicas_in(const struct topology *t)
 }
 
 void
-advice_on_change(const struct topology *now, const struct topology *next, json_t *stats)
+advice_on_change(
+    const struct options *o, const struct topology *now, const struct topology *next, json_t *stats)
 {
 	const unsigned before = replicas_in(now), after = replicas_in(next);
+	const bool ends_failover = cluster_votes(now, stats) &&
+	    !agreement_suits(next, highest_figure(now, stats, "authority") > 0);
 
+	if (ends_failover)
+		shared_pools_check_manual(o);
 	if (after < before && after == 0)
 		(void)fputs(
 		    "ringctl: warning: replication will end, so a node that fails loses its items\n",
@@ -263,8 +269,7 @@ advice_on_change(const struct topology *now, const struct topology *next, json_t
 		(void)fprintf(stderr,
 		    "ringctl: warning: the remaining nodes can hold only %u of %u replicas\n",
 		    after, (unsigned)topology_options(next)->replicas);
-	if (cluster_votes(now, stats) &&
-	    !agreement_suits(next, highest_figure(now, stats, "authority") > 0))
+	if (ends_failover)
 		(void)fputs(
 		    "ringctl: warning: automatic failover will end; it requires replicas and three nodes (two with etcd)\n",
 		    stderr);

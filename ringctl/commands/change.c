@@ -223,7 +223,7 @@ check_plan(const struct options *o, const struct topology *now, const struct top
 	}
 	tell_plan(&plan);
 	stats = client_cluster_of(o, now);
-	advice_on_change(now, next, stats);
+	advice_on_change(o, now, next, stats);
 	json_decref(stats);
 	if (plan.lost > 0 && !o->force && !o->dry_run)
 		die(STATUS_REFUSED,

@@ -34,8 +34,9 @@ void health_tell(json_t *trouble, char *text, size_t size);
 json_t *advice_of(json_t *troubles, const struct topology *t, json_t *stats);
 
 /* Warns on stderr if the change from NOW to NEXT ends replication or automatic failover. STATS are
- * those of `stats cluster`, or NULL. */
-void advice_on_change(const struct topology *now, const struct topology *next, json_t *stats);
+ * those of `stats cluster`, or NULL. Dies if a shared pool needs that failover. */
+void advice_on_change(const struct options *o, const struct topology *now,
+    const struct topology *next, json_t *stats);
 
 /* Whether the node NAME is of version 0.1.0, by STATS of `stats cluster`: such a node can read plain lists only. */
 bool is_old_node(json_t *stats, struct slice name);

@@ -373,7 +373,7 @@ change_by_job(const struct options *o, const struct arguments *a, enum status *s
 		if (o->dry_run || (tries == 0 && !same)) {
 			room_check_goal(o, w.now, w.goal);
 			tell_plan(&plan);
-			advice_on_change(w.now, w.goal, w.stats);
+			advice_on_change(o, w.now, w.goal, w.stats);
 		}
 		if (o->dry_run)
 			result = dry_run_result(w.goal, &plan);

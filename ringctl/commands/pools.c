@@ -9,8 +9,13 @@
 #include "ringctl/usage.h"
 
 #define VALUE_MAX     200u
-#define SETTING_COUNT (sizeof(POOL_OPTIONS) - 1)
 #define COUNT_OF(a)   (sizeof(a) / sizeof((a)[0]))
+#define LETTER_COUNT  (sizeof(POOL_OPTIONS) - 1)
+#define SETTING_COUNT (LETTER_COUNT + COUNT_OF(of_regions))
+
+/* The settings behind those of POOL_OPTIONS. */
+static const enum option_id of_regions[] = {
+    OPTION_SHARE, OPTION_FOLLOW_REGIONS, OPTION_MAX_STALE, OPTION_REDELETE};
 
 /* The statistics of `stats pools` that are added up over the nodes, and those of the worst node. */
 static const char *const summed[] = {"min_bytes", "max_bytes", "memory", "bytes", "items", "hits",
@@ -24,9 +29,17 @@ setting_name(size_t i)
 {
 	const struct option_row *row = option_rows;
 
-	while (row->letter != POOL_OPTIONS[i])
+	while (
+	    row->letter != (i < LETTER_COUNT ? POOL_OPTIONS[i] : (int)of_regions[i - LETTER_COUNT]))
 		row++;
 	return row->name;
+}
+
+/* NULL if the option is not given. */
+static const char *
+given_value(const struct options *o, size_t i)
+{
+	return i < LETTER_COUNT ? o->pool[i] : option_text(o, of_regions[i - LETTER_COUNT]);
 }
 
 /* ---------------------------------------------------------------- the table */
@@ -158,7 +171,10 @@ static void
 write_value(FILE *request, const char *setting, const char *value)
 {
 	const bool is_prefix = strcmp(setting, "prefix") == 0;
+	const bool is_follow = strcmp(setting, "follow") == 0;
 
+	if (is_follow && value[0] == '\0')
+		value = "none";
 	if (value[0] == '\0' || strlen(value) > VALUE_MAX)
 		die(STATUS_USAGE, "the value of --%s is %s", setting,
 		    value[0] == '\0' ? "empty" : "too long");
@@ -166,7 +182,9 @@ write_value(FILE *request, const char *setting, const char *value)
 		die(STATUS_USAGE, "invalid --%s %s: see ringctl help pools", setting, value);
 	(void)fprintf(request, " %s=", setting);
 	for (const unsigned char *c = (const unsigned char *)value; *c != '\0'; c++) {
-		if (isalnum(*c) || strchr(is_prefix ? ":*" : "%.-_", *c) != NULL)
+		if (is_follow && (*c == '+' || *c == ','))
+			(void)fputc('+', request);
+		else if (isalnum(*c) || strchr(is_prefix ? ":*" : "%.-_", *c) != NULL)
 			(void)fputc(*c, request);
 		else if (is_prefix || !isspace(*c))
 			(void)fprintf(request, "%%%02X", *c);
@@ -184,8 +202,8 @@ change_pool(const struct record_target *t, const char *action, const char *name)
 
 	(void)fprintf(request, "pools %s %s", action, name);
 	for (size_t i = 0; i < SETTING_COUNT; i++)
-		if (t->o->pool[i] != NULL)
-			write_value(request, setting_name(i), t->o->pool[i]);
+		if (given_value(t->o, i) != NULL)
+			write_value(request, setting_name(i), given_value(t->o, i));
 	(void)fputs("\r\n", request);
 	(void)fclose(request);
 	(void)send_request(&s, t, slice_of(allocated(text), len));
@@ -222,7 +240,7 @@ run_pools(const struct options *o, const struct arguments *a, enum status *statu
 		die(STATUS_USAGE,
 		    "expected pools list, pools set NAME --SETTING=VALUE... or pools remove NAME");
 	for (size_t i = 0; i < SETTING_COUNT; i++)
-		if (o->pool[i] != NULL && !sets)
+		if (given_value(o, i) != NULL && !sets)
 			die(STATUS_USAGE, "--%s applies only to ringctl pools set",
 			    setting_name(i));
 	if (!lists)
@@ -236,14 +254,26 @@ run_pools(const struct options *o, const struct arguments *a, enum status *statu
 /* ---------------------------------------------------------------- printing */
 
 static json_t *
-settings_row(json_t *pool)
+row_of_settings(json_t *pool, size_t first, size_t end)
 {
 	json_t *row = json_pack("[s]", string_in(pool, "name"));
 
-	for (size_t i = 0; i < SETTING_COUNT; i++)
+	for (size_t i = first; i < end; i++)
 		(void)json_array_append_new(row,
 		    json_string(string_in(json_object_get(pool, "settings"), setting_name(i))));
 	return row;
+}
+
+static json_t *
+settings_row(json_t *pool)
+{
+	return row_of_settings(pool, 0, LETTER_COUNT);
+}
+
+static json_t *
+regions_row(json_t *pool)
+{
+	return row_of_settings(pool, LETTER_COUNT, SETTING_COUNT);
 }
 
 static json_t *
@@ -301,14 +331,33 @@ print_table(json_t *pools, json_t *(*row_of)(json_t *pool), const char *const *t
 }
 
 static void
+print_shared(json_t *pools)
+{
+	const char *settings[COUNT_OF(of_regions) + 1] = {NULL};
+	json_t *shared = json_array();
+
+	for (size_t i = 0; i < COUNT_OF(of_regions); i++)
+		settings[i] = setting_name(LETTER_COUNT + i);
+	for (size_t i = 0; i < json_array_size(pools); i++)
+		if (text_in(json_object_get(json_array_get(pools, i), "settings"), "share") != NULL)
+			(void)json_array_append(shared, json_array_get(pools, i));
+	if (json_array_size(shared) > 0) {
+		print_table(shared, regions_row, settings);
+		(void)putchar('\n');
+	}
+	json_decref(shared);
+}
+
+static void
 print_list(json_t *pools)
 {
-	const char *settings[SETTING_COUNT + 1] = {NULL};
+	const char *settings[LETTER_COUNT + 1] = {NULL};
 
-	for (size_t i = 0; i < SETTING_COUNT; i++)
+	for (size_t i = 0; i < LETTER_COUNT; i++)
 		settings[i] = setting_name(i);
 	print_table(pools, settings_row, settings);
 	(void)putchar('\n');
+	print_shared(pools);
 	print_table(pools, use_row,
 	    (const char *[]){"items", "data MB", "memory MB", "max MB", "hit ratio", "p99 us",
 		"refused writes", NULL});

@@ -387,7 +387,7 @@ steps_run(struct steps *s, enum status *status)
 	if (!s->o->dry_run)
 		await_comparisons(s->o, s->now);
 	tell_plan(&plan);
-	advice_on_change(s->now, s->goal, NULL);
+	advice_on_change(s->o, s->now, s->goal, NULL);
 	if (s->o->dry_run)
 		return dry_run_result(s->wanted, &plan);
 	s->end = monotonic_ms() + (uint64_t)s->o->job_wait * 1000;

@@ -12,6 +12,7 @@
 #include "ringctl/import/spool.h"
 #include "ringctl/progress.h"
 #include "ringctl/replay/replay.h"
+#include "ringctl/shared_pools.h"
 
 #define SPOOL_DEFAULT (UINT64_C(8) << 30)
 
@@ -139,6 +140,7 @@ start_prepare_target(const struct options *o, const struct url *url, struct watc
 	    .has_database = url->has_database, .database = url->database};
 	struct replay *r = replay_new(o, &settings);
 
+	shared_pools_check_replay(o);
 	if (option_text(o, OPTION_FLUSH) != NULL)
 		check_flush(o);
 	if (url->has_database)

@@ -118,6 +118,14 @@ OPTION('o', "compress", "yes|no", SOME, "pools",
     "pools set: compress the pool's items (default: as the node's --compress)")
 OPTION('O', "journal", "yes|no", SOME, "pools",
     "pools set: write the pool's items to the journal in --data-dir")
+LONG_OPTION(SHARE, "share", "WHAT", "pools",
+    "pools set: what other regions can follow: deletes, values or no")
+LONG_OPTION(FOLLOW_REGIONS, "follow", "REGIONS", "pools",
+    "pools set: apply the changes of these regions, such as east or east+south; none stops that")
+LONG_OPTION(MAX_STALE, "max-stale", "SECONDS", "pools",
+    "pools set: flush the pool before it lags this far behind a followed region; 5s or more, or off")
+LONG_OPTION(REDELETE, "redelete", "SECONDS", "pools",
+    "pools set: repeat each delete of a followed region after this time; up to 20s, or off")
 OPTION('j', "json", NULL, ANY, "", "print JSON")
 OPTION('h', "help", NULL, ANY, "", "print this help and exit")
 OPTION('V', "version", NULL, ANY, "", "print the version and exit")

@@ -14,6 +14,8 @@ struct region_hooks {
 	void (*stats)(struct conn *c, struct stats_sink *sink);
 	void (*stats_reset)(struct region *r);
 
+	void (*print_remotes)(struct region *r, char *text, size_t size); /* see remotes_print */
+
 	/* As in struct front_hooks. */
 	void (*woken)(struct worker *w);
 	void (*runs)(struct worker *w, bool runs);

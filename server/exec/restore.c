@@ -1,8 +1,12 @@
 /* server/exec/restore.c: the restore command, which is an `ms` in add mode. See doc/protocol.md. */
+#include <stdio.h>
+
 #include "proto/reply.h"
+#include "proto/values_pool.h"
 #include "server/core/compat.h"
 #include "server/core/objects.h"
 #include "server/exec/impl.h"
+#include "slab/quota.h"
 
 static bool
 has(const struct command *cmd, char flag)
@@ -39,6 +43,22 @@ may_restore_extended(struct conn *c)
 	return false;
 }
 
+/* Replies if it returns false. */
+static bool
+pool_allows(struct conn *c, const struct store_key *key)
+{
+	const struct quota_rules *rules = quota_rules(c->worker->store);
+	const struct quota_pool *pool =
+	    rules != NULL ? rules->pools[quota_match(rules, slice_of(key->data, key->len))] : NULL;
+	char line[QUOTA_NAME_MAX + sizeof(REPLY_VALUES_POOL "\r\n")];
+
+	if (pool == NULL || pool->share != QUOTA_SHARE_VALUES)
+		return true;
+	(void)snprintf(line, sizeof(line), REPLY_VALUES_POOL "%s\r\n", pool->name);
+	exec_reply(c, slice_of_string(line));
+	return false;
+}
+
 /* The receipt is the item's sequence number: unlike a CAS token, it exists with -C too, and no client
  * can choose it. */
 static enum store_result
@@ -61,7 +81,8 @@ static enum store_result
 restore_put(struct conn *c, const struct command *cmd, const struct store_key *key,
     struct store_pending *pending)
 {
-	if ((!has(cmd, 'p') && key_name_form(cmd->key) == 0) || may_restore_extended(c))
+	if (pool_allows(c, key) &&
+	    ((!has(cmd, 'p') && key_name_form(cmd->key) == 0) || may_restore_extended(c)))
 		return has(cmd, 'c') ? add_with_receipt(c, key, pending)
 				     : meta_storage.put(c, cmd, key, pending);
 	store_abort(c->worker->store, pending);
@@ -76,7 +97,7 @@ restore_piece(struct conn *c, const struct command *cmd, const struct store_key 
 
 	if (objects == NULL || c->inner || has(cmd, 'd'))
 		exec_reply(c, REPLY_BAD_FORMAT);
-	else if (may_restore_extended(c))
+	else if (pool_allows(c, key) && may_restore_extended(c))
 		objects->restore(c, cmd, key, &head);
 }
 

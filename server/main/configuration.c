@@ -159,6 +159,7 @@ read_sources(struct configuration *c, struct sources *sources, char *error)
 	    !sources_add_environment(sources, environ, error) ||
 	    !sources_add_command_line(sources, &c->command_line, error) ||
 	    !read_redis_conf(c, sources, error) || !anchor(c, &sources->merged.log_file, error) ||
+	    !sources_resolve_remotes(&sources->merged, c->directory, error) ||
 	    !anchor_data_dir(c, &sources->merged, error) || !sources_check_files(sources, error))
 		return EX_CONFIG;
 	if (!settings_copy_all(&c->own, &sources->merged))
@@ -205,6 +206,9 @@ load(struct configuration *c, struct settings *s, char *error)
 		c->origin[id] = sources.origin[id];
 		sources.origin[id] = NULL;
 	}
+	buffer_fini(&c->remote_origins);
+	c->remote_origins = sources.remote_origins;
+	sources.remote_origins = (struct buffer){0};
 	sources_fini(&sources);
 	(void)fclose(notes);
 	return status;
@@ -281,6 +285,7 @@ configuration_fini(struct configuration *c)
 	for (unsigned id = 0; id < SETTING_COUNT; id++)
 		free(c->origin[id]);
 	forget_redis_conf(c);
+	buffer_fini(&c->remote_origins);
 	free(c->path);
 	free(c->directory);
 	free(c->notes);

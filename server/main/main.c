@@ -28,6 +28,7 @@
 #include "server/main/process.h"
 #include "server/membership/membership.h"
 #include "server/membership/restart/vet.h"
+#include "server/region/remote.h"
 #include "server/resp/function/function.h"
 #include "server/resp/resp.h"
 #include "server/tls/tls.h"
@@ -389,10 +390,19 @@ stop_http(struct process *p)
 		http_stop(&p->http);
 }
 
+static void
+each_second(void *process)
+{
+	struct process *p = process;
+
+	exec_second(&p->server);
+	remotes_follow_files(p->remotes, false);
+}
+
 static int
 start_maintenance(struct process *p)
 {
-	int result = maintenance_start(&p->maintain, p->store, &p->clock, exec_second, &p->server);
+	int result = maintenance_start(&p->maintain, p->store, &p->clock, each_second, p);
 
 	if (result == 0)
 		return 0;
@@ -557,6 +567,7 @@ reload(struct process *p)
 		logins_reload(p->logins);
 	if (p->tls != NULL)
 		tls_reload(p->tls);
+	remotes_follow_files(p->remotes, true);
 	if (p->cluster != NULL)
 		membership_reload(p->cluster);
 }
@@ -584,7 +595,7 @@ serve(struct process *p)
 		log_info("Gracefully stopping");
 	if (p->cluster != NULL && membership_keeper_failed(p->cluster))
 		return EX_SOFTWARE;
-	if (p->cluster != NULL && vet_has_refused(p->cluster))
+	if ((p->cluster != NULL && vet_has_refused(p->cluster)) || pools_have_refused(p->pools))
 		return EX_CONFIG;
 	leave_cluster(p, &sink);
 	return 0;
@@ -606,8 +617,10 @@ static const struct step {
     {listen_privileged, listen_end},
     {open_auth, close_auth},
     {load_certificate, free_certificate},
+    {load_remotes, free_remotes},
     {open_cluster, close_cluster},
     {drop_privileges, NULL},
+    {check_saved_pools, NULL},
     {open_journal, close_journal},
     {vet_cluster, NULL},
     {start_log_file, NULL},
@@ -647,7 +660,9 @@ static const struct step check_steps[] = {
     {listen_privileged, listen_end},
     {open_auth, close_auth},
     {load_certificate, free_certificate},
+    {load_remotes, free_remotes},
     {check_cluster, NULL},
+    {check_saved_pools, NULL},
     {check_warm, NULL},
     {check_directories, NULL},
     {check_redis_data, NULL},

@@ -41,6 +41,7 @@ struct process {
 	struct store *store;
 	struct journal *journal; /* NULL = no --data-dir */
 	struct pools *pools;     /* NULL on a sidecar */
+	struct remotes *remotes;
 	struct listen *listen;
 	struct listen *http_listen; /* NULL = --http was not given */
 	struct tokens *tokens;      /* NULL = --http-token was not given */
@@ -84,6 +85,15 @@ int start_pools(struct process *p);
 void stop_pools(struct process *p);
 
 /* ---------------------------------------------------------------- process_region.c */
+
+/* The step that reads the files of --remote, and its first part for a reload. ERROR has
+ * CONFIG_ERROR_MAX bytes. */
+int load_remotes(struct process *p);
+void free_remotes(struct process *p);
+bool prepare_remotes(struct process *p, const struct settings *s, char *error);
+
+/* The step that refuses options which conflict with a shared pool in the saved table. */
+int check_saved_pools(struct process *p);
 
 /* The steps of server/region, which do nothing on a sidecar. */
 int open_region(struct process *p);

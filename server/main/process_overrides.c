@@ -11,7 +11,9 @@
 #include "server/main/process.h"
 #include "server/push/notify.h"
 #include "server/settings/settings_error.h"
+#include "server/settings/sharing.h"
 #include "server/stats/stats.h"
+#include "slab/quota.h"
 
 static_assert(SETTINGS_ERROR_MAX <= POOLS_OBJECTION_SIZE, "the hooks pass their buffer on");
 
@@ -127,6 +129,18 @@ could_load_journal(const struct process *p, const struct settings *next, char *w
 }
 
 static bool
+suits_shared_pools(const struct process *p, const struct settings *next, char *why)
+{
+	struct sharing_node before, after;
+	struct quota_table table;
+
+	(void)quota_installed(p->store, &table);
+	sharing_node_init(&before, &p->live.wanted.settings);
+	sharing_node_init(&after, next);
+	return sharing_may_become(&before, &after, &table, why);
+}
+
+static bool
 accepts(const struct process *p, const struct pools_proposal *proposal,
     const struct effective *next, char *why)
 {
@@ -147,7 +161,8 @@ accepts(const struct process *p, const struct pools_proposal *proposal,
 			return false;
 	}
 	return keeps_overrides(&p->live.wanted, next, why) &&
-	    could_load_journal(p, &next->settings, why);
+	    could_load_journal(p, &next->settings, why) &&
+	    suits_shared_pools(p, &next->settings, why);
 }
 
 static bool

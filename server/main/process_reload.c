@@ -17,6 +17,7 @@
 #include "server/main/named_option.h"
 #include "server/main/process.h"
 #include "server/push/shared.h"
+#include "server/region/remote.h"
 #include "server/settings/notify_flags.h"
 #include "server/settings/profile.h"
 #include "server/settings/settings_error.h"
@@ -130,7 +131,7 @@ apply(struct process *p, const struct settings *fresh, enum setting_id id, uint6
 	    settings_is_string(id) ? &p->configuration.applied : &p->settings, id, old_room);
 
 	if (id != SETTING_pool) { /* pools_reload applies and logs it */
-		if (!put_into_effect(p, fresh, id, stamp))
+		if (id != SETTING_remote && !put_into_effect(p, fresh, id, stamp))
 			return false;
 		log_notice("changed %s from %s to %s%s", settings_row(id)->name, old_value,
 		    settings_spell(fresh, id, new_room), stamp != 0 ? " (ringctl config)" : "");
@@ -421,7 +422,7 @@ reload_settings(struct process *p)
 		return true;
 	settings_init(&fresh);
 	if ((good = configuration_reload(&p->configuration, &fresh, error) &&
-		    pools_accept(p, error))) {
+		    pools_accept(p, error) && prepare_remotes(p, &fresh, error))) {
 		lock_take(&p->live.lock);
 		good = apply_file(p, error);
 		lock_release(&p->live.lock);
@@ -431,6 +432,8 @@ reload_settings(struct process *p)
 	else if (p->logins != NULL)
 		logins_replace(p->logins, &p->configuration.users);
 	store_relaxed(&p->settings.config_reload_failed, !good);
+	if (good)
+		remotes_commit(p->remotes);
 	if (good && p->pools != NULL)
 		pools_reload(p->pools, &fresh); /* the other nodes may still refuse */
 	settings_fini(&fresh);

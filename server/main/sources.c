@@ -20,6 +20,7 @@
 #include "server/keeper/etcd_url.h"
 #include "server/main/named_option.h"
 #include "server/main/options.h"
+#include "server/settings/remote_option.h"
 #include "server/settings/settings_error.h"
 #include "server/tls/tls_options.h"
 
@@ -39,6 +40,7 @@ sources_fini(struct sources *s)
 {
 	for (unsigned id = 0; id < SETTING_COUNT; id++)
 		free(s->origin[id]);
+	buffer_fini(&s->remote_origins);
 	settings_fini(&s->merged);
 }
 
@@ -65,9 +67,26 @@ note_override(FILE *notes, enum setting_id id, const struct settings *high, cons
 }
 
 static bool
+note_remotes(
+    struct sources *s, const struct settings *layer, enum source source, const char *origin)
+{
+	struct slice list = slice_of_string(layer->remote);
+
+	if (s->source[SETTING_remote] != source)
+		buffer_clear(&s->remote_origins);
+	while (list.len > 0) {
+		buffer_append_counted(&s->remote_origins, remote_list_next_name(&list));
+		buffer_append_counted(&s->remote_origins, slice_of_string(origin));
+	}
+	return !s->remote_origins.failed;
+}
+
+static bool
 merge_given(struct sources *s, const struct settings *layer, enum setting_id id, enum source source,
     const char *origin, char *problem)
 {
+	if (id == SETTING_remote && !note_remotes(s, layer, source, origin))
+		return false;
 	if (s->source[id] == source && settings_is_list(id))
 		return settings_set(&s->merged, id, settings_string(layer, id), problem);
 	if (s->source[id] != source || id != SETTING_verbosity)
@@ -189,10 +208,24 @@ path_of(const struct settings *s, enum setting_id id)
 	return is_path && !settings_is_list(id) ? settings_string(s, id) : NULL;
 }
 
+bool
+sources_resolve_remotes(struct settings *s, const char *base, char *problem)
+{
+	char *resolved;
+
+	if (s->remote == NULL)
+		return true;
+	if ((resolved = remote_list_join(NULL, s->remote, base, problem)) == NULL)
+		return false;
+	free(s->remote);
+	s->remote = resolved;
+	return true;
+}
+
 static bool
 resolve_paths(struct settings *layer, const char *file, char *problem)
 {
-	bool good = true;
+	bool good = sources_resolve_remotes(layer, file, problem);
 
 	for (unsigned id = 0; id < SETTING_COUNT && good; id++) {
 		const char *path = path_of(layer, id);

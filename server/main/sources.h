@@ -9,6 +9,7 @@
 
 #include <stdio.h>
 
+#include "base/buffer.h"
 #include "base/config_file.h"
 #include "server/main/redis_conf/redis_conf.h"
 #include "server/settings/settings.h"
@@ -26,8 +27,9 @@ enum source {
 struct sources {
 	struct settings merged;
 	enum source source[SETTING_COUNT];
-	char *origin[SETTING_COUNT]; /* "FILE:LINE", a variable's name, or NULL for a default */
-	FILE *notes;                 /* gets a line for each override and each ignored line */
+	char *origin[SETTING_COUNT];  /* "FILE:LINE", a variable's name, or NULL for a default */
+	struct buffer remote_origins; /* each remote's name and origin, as counted bytes */
+	FILE *notes;                  /* gets a line for each override and each ignored line */
 };
 
 /* Starts with the defaults. NOTES must outlive S. */
@@ -40,6 +42,9 @@ bool sources_add_file(struct sources *s, const char *path, char *error);
 bool sources_add_environment(struct sources *s, char *const *variables, char *error);
 bool sources_add_command_line(struct sources *s, const struct settings *given, char *error);
 bool sources_add_redis_conf(struct sources *s, const struct redis_conf *conf, char *error);
+
+/* Makes the relative paths of S's remotes start at the directory of the file BASE. */
+bool sources_resolve_remotes(struct settings *s, const char *base, char *problem);
 
 /* Checks that the files, directories and user exist which the file and the environment specify. */
 bool sources_check_files(const struct sources *s, char *error);

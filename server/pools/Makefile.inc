@@ -8,5 +8,6 @@ server_pools_libpools_a_SOURCES = \
 	server/pools/peers.c \
 	server/pools/pools.c server/pools/pools.h \
 	server/pools/propose.c \
-	server/pools/record.c server/pools/record.h
+	server/pools/record.c server/pools/record.h \
+	server/pools/regions.c
 EXTRA_DIST += server/pools/README.md

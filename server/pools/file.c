@@ -48,7 +48,7 @@ read_file(const char *path, const char *kind, char room[POOLS_FILE_MAX], struct 
 
 /* These two take the contents of PATH if they are the latest so far. */
 static void
-load_pools(struct pools *p, const char *path)
+load_pools(struct pools_record *latest, struct quota_table *latest_applied, const char *path)
 {
 	char room[POOLS_FILE_MAX];
 	struct pools_record record;
@@ -59,9 +59,9 @@ load_pools(struct pools *p, const char *path)
 		return;
 	if (!pools_file_decode(&record, &applied, bytes)) {
 		log_warn("ignoring the saved pools in %s: the file is damaged", path);
-	} else if (pools_ballot_compare(record.ballot, p->state.record.ballot) > 0) {
-		p->state.record = record;
-		p->applied = applied;
+	} else if (pools_ballot_compare(record.ballot, latest->ballot) > 0) {
+		*latest = record;
+		*latest_applied = applied;
 	}
 }
 
@@ -128,6 +128,29 @@ pools_peek_settings(const struct settings *s, struct pools_settings *saved)
 	}
 }
 
+void
+pools_peek_table(const struct settings *s, uint64_t node, struct quota_table *table)
+{
+	char path[PATH_MAX], ignored[QUOTA_ERROR_SIZE];
+	struct pools_record record = {0};
+	struct quota_table applied;
+
+	quota_table_init(&record.table);
+	quota_table_init(&record.declared);
+	quota_table_init(&applied);
+	for (unsigned i = 0; i < PLACES; i++) {
+		if (!path_in(s, i, "pools", node, path))
+			continue;
+		if (node == POOLS_LAST_NODE)
+			choose_last_written(path);
+		load_pools(&record, &applied, path);
+	}
+	settings_pools(s, table);
+	if (!pools_tables_equal(table, &applied))
+		(void)pools_declare(&record, table, ignored);
+	*table = record.table;
+}
+
 /* The first place gets the files. All are read, because an option may have been added. */
 bool
 pools_file_init(struct pools *p)
@@ -139,7 +162,7 @@ pools_file_init(struct pools *p)
 		if (!path_in(p->settings, i, "pools", p->node, pools) ||
 		    !path_in(p->settings, i, "settings", p->node, settings))
 			continue;
-		load_pools(p, pools);
+		load_pools(&p->state.record, &p->applied, pools);
 		load_settings(&p->state.settings, settings);
 		if (p->file.path == NULL &&
 		    ((p->file.path = strdup(pools)) == NULL ||

@@ -14,6 +14,8 @@
 
 #define POOLS_REPLY_SIZE (OVERRIDE_CHANGE_SIZE + 64u)
 
+#define POOLS_WHY_SIZE (POOLS_OBJECTION_SIZE + 128u)
+
 #define POOLS_STOPPING "the server is shutting down"
 
 enum pools_action { POOLS_SET, POOLS_REMOVE, POOLS_DECLARE, POOLS_OVERRIDE, POOLS_REHEARSE };
@@ -84,6 +86,8 @@ struct pools {
 
 	bool is_used;     /* atomic. Until it is set, workers do nothing here and send no frames. */
 	unsigned waiting; /* atomic: the length of REQUESTS */
+	bool needs_0_4;   /* atomic: see pools_need_0_4 */
+	bool has_refused; /* atomic: see pools_have_refused */
 
 	struct lock lock; /* guards the rest */
 	struct pools_state state;
@@ -91,7 +95,8 @@ struct pools {
 	struct quota_table applied;      /* the same, when it was last merged into the record */
 	struct pools_change declaration; /* merges OPTIONS */
 	bool is_provisional;             /* the store has OPTIONS before the nodes have agreed */
-	bool is_blocked;                 /* the log has said that an old release is in the way */
+	bool is_blocked;                 /* the log has said what keeps the options out of effect */
+	char sharing_fault[POOLS_WHY_SIZE]; /* the last that the log has shown; empty if none */
 	bool must_install, must_send, is_stopping;
 	TAILQ_HEAD(, pools_request) requests;
 	struct pools_round round;
@@ -138,6 +143,16 @@ void pools_send(struct pools *p, struct worker *w);
 /* Ends the pending change C. WHY is empty with POOLS_DONE. */
 void pools_finish(
     struct pools *p, struct pools_change *c, enum pools_result result, const char *why);
+
+/* Whether all members can share the pools of NEXT that the record does not share yet. */
+bool pools_may_share(
+    const struct pools *p, const struct worker *w, const struct quota_table *next, char *why);
+
+/* Worker 0: logs, once, why the shared pools of the record cannot work. */
+void pools_review_sharing(struct pools *p, const struct worker *w);
+
+/* Whether this node may take TABLE from a peer. If not, the server begins to exit. */
+bool pools_can_run_with(struct pools *p, const struct quota_table *table);
 
 /* Returns the last vote of the node ID, which may be this node, or NULL. */
 const struct pools_vote *pools_vote_of(const struct pools *p, uint64_t id);

@@ -94,7 +94,9 @@ pools_on_frame(struct link *l, const struct frame *frame)
 		return false;
 	lock_take(&p->lock);
 	note_vote(p, link_node_id(l), &theirs.vote);
-	merge(p, &theirs);
+	if (pools_ballot_compare(theirs.record.ballot, p->state.record.ballot) <= 0 ||
+	    pools_can_run_with(p, &theirs.record.table))
+		merge(p, &theirs);
 	pools_wake(p);
 	lock_release(&p->lock);
 	return true;

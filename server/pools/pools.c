@@ -38,6 +38,8 @@ install(struct pools *p)
 	struct pools_record next = p->state.record;
 	struct quota_table installed;
 
+	store_relaxed(
+	    &p->needs_0_4, sharing_is_used(&next.table) || sharing_is_used(&next.declared));
 	if (p->is_provisional)
 		(void)pools_declare(&next, &p->options, error);
 	(void)quota_installed(p->store, &installed);
@@ -116,6 +118,18 @@ pools_exist(struct pools *p)
 	return !quota_table_is_empty(&table);
 }
 
+bool
+pools_need_0_4(const struct pools *p)
+{
+	return p != NULL && load_relaxed(&p->needs_0_4);
+}
+
+bool
+pools_have_refused(const struct pools *p)
+{
+	return p != NULL && load_relaxed(&p->has_refused);
+}
+
 /* ---------------------------------------------------------------- --pool */
 
 /* A declaration that was written but not confirmed must be undone, even by the applied options. */
@@ -138,17 +152,24 @@ bool
 pools_may_reload(struct pools *p, const struct settings *fresh, char error[QUOTA_ERROR_SIZE])
 {
 	struct quota_table options;
+	struct sharing_node restarted;
 	struct pools_state next;
 	bool good;
 
 	settings_pools(fresh, &options);
+	sharing_node_init(&restarted, fresh);
 	lock_take(&p->lock);
 	next = p->state;
 	if (next.vote.memory > 0)
 		next.vote.memory = fresh->memory_limit;
+	sharing_node_reload(&next.vote.sharing, fresh);
 	good = pools_tables_equal(&options, &p->applied) ||
 	    (pools_declare(&next.record, &options, error) &&
-		pools_change_fits(&p->state.record.table, &next.record.table, &next.vote, error));
+		pools_change_fits(&p->state.record.table, &next.record.table, &next.vote, error) &&
+		sharing_permits(
+		    &next.vote.sharing, &p->state.record.table, &next.record.table, error));
+	good = good &&
+	    sharing_may_become(&p->state.vote.sharing, &restarted, &next.record.table, error);
 	lock_release(&p->lock);
 	return good;
 }
@@ -158,7 +179,9 @@ pools_reload(struct pools *p, const struct settings *fresh)
 {
 	lock_take(&p->lock);
 	take_options(p, fresh);
-	if (p->declaration.is_pending)
+	sharing_node_reload(&p->state.vote.sharing, fresh);
+	p->must_send = true;
+	if (p->declaration.is_pending || load_relaxed(&p->is_used))
 		pools_wake(p);
 	lock_release(&p->lock);
 }
@@ -191,6 +214,8 @@ woken(struct worker *w)
 			pools_propose(p, w);
 		if (p->must_install)
 			install(p);
+		if (load_relaxed(&p->needs_0_4))
+			pools_review_sharing(p, w);
 		if (p->must_send && w->cluster != NULL)
 			pools_send(p, w);
 	}
@@ -223,6 +248,7 @@ pools_new(struct store *store, const struct settings *settings, uint64_t node)
 	TAILQ_INIT(&p->requests);
 	pools_state_init(&p->state);
 	quota_table_init(&p->applied);
+	sharing_node_init(&p->state.vote.sharing, settings);
 	note_memory(p);
 	if (!pools_file_init(p)) {
 		pools_free(&p);

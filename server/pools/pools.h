@@ -35,6 +35,11 @@ struct overrides_hooks {
 /* Reads the saved settings before the node knows its id, from the file that was written last. */
 void pools_peek_settings(const struct settings *s, struct pools_settings *saved);
 
+#define POOLS_LAST_NODE UINT64_MAX /* stands for the node whose file was written last */
+
+/* Returns the table that NODE would start with, from its file and the --pool options of S. */
+void pools_peek_table(const struct settings *s, uint64_t node, struct quota_table *table);
+
 /* Gives NODE the saved table of a standalone server, unless it has its own. Call it before pools_new. */
 void pools_adopt_file(const struct settings *s, uint64_t node);
 
@@ -60,6 +65,13 @@ void pools_agreed(struct pools *p, struct quota_table *table);
 
 /* Whether the agreed table has a pool or a setting. P may be NULL. */
 bool pools_exist(struct pools *p);
+
+/* Whether the record has a shared pool, which releases before 0.4.0 cannot read. P may be NULL. */
+bool pools_need_0_4(const struct pools *p);
+
+/* Whether the server is exiting because its options conflict with a pool that the cluster shares.
+ * P may be NULL. */
+bool pools_have_refused(const struct pools *p);
 
 /* ---------------------------------------------------------------- workers */
 

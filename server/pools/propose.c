@@ -15,7 +15,7 @@
 #define COMMAND_MS   10000u /* and so long in total */
 #define BACKOFF_MS   40u    /* doubled after each conflict, up to */
 #define DOUBLINGS    5u
-#define WHY_SIZE     (POOLS_OBJECTION_SIZE + 128u)
+#define WHY_SIZE     POOLS_WHY_SIZE
 
 static_assert(WHY_SIZE >= QUOTA_ERROR_SIZE + 128u, "an error and the name of a node fit");
 static_assert(WHY_SIZE >= COMPAT_WHY_MAX, "compat_permits writes to such a buffer");
@@ -181,6 +181,14 @@ releases_permit(const struct pools *p, struct worker *w, const struct pools_chan
 	    compat_permits(w, use, why);
 }
 
+/* Once the record has a shared pool, the handshake keeps older releases out. */
+static bool
+releases_can_share(
+    const struct pools *p, struct worker *w, const struct quota_table *next, char *why)
+{
+	return load_relaxed(&p->needs_0_4) || !sharing_is_used(next) || compat_permits_0_4(w, why);
+}
+
 static void
 write_record(struct pools *p, struct worker *w, uint64_t now)
 {
@@ -192,7 +200,15 @@ write_record(struct pools *p, struct worker *w, uint64_t now)
 		pools_finish(p, c, POOLS_INVALID, why);
 		return;
 	}
-	if (!releases_permit(p, w, c, COMPAT_WRITES, why)) {
+	if (!pools_may_share(p, w, &next.table, why)) {
+		if (c == &p->declaration && w->cluster != NULL)
+			p->round.change = NULL; /* may_declare has the same votes, and waits */
+		else
+			pools_finish(p, c, POOLS_INVALID, why);
+		return;
+	}
+	if (!releases_permit(p, w, c, COMPAT_WRITES, why) ||
+	    !releases_can_share(p, w, &next.table, why)) {
 		pools_finish(p, c, POOLS_FAILED, why);
 		return;
 	}
@@ -265,16 +281,49 @@ advance(struct pools *p, struct worker *w, uint64_t now)
 /* ---------------------------------------------------------------- the next change */
 
 /* A member that has only not been reached yet does not withdraw the provisional pools. */
-static void
-note_blocked(struct pools *p, const struct worker *w, const char *why)
+static bool
+may_be_starting(const struct worker *w)
 {
-	if (p->is_blocked ||
-	    (load_relaxed(&w->cluster->cluster->old_member) == 0 &&
-		compat_phase(load_relaxed(&w->server->compat)) == COMPAT_UNMARKED))
+	return load_relaxed(&w->cluster->cluster->old_member) == 0 &&
+	    compat_phase(load_relaxed(&w->server->compat)) == COMPAT_UNMARKED;
+}
+
+static bool
+has_older_link(struct worker *w)
+{
+	char ignored[WHY_SIZE];
+
+	return !compat_permits_frames_0_4(w, ignored);
+}
+
+static void
+note_blocked(struct pools *p, const char *why)
+{
+	if (p->is_blocked)
 		return;
 	log_warn("the pool options are not in effect yet: %s", why);
 	p->is_blocked = p->must_install = true;
 	p->is_provisional = false;
+}
+
+/* Shared pools wait until a rolling restart or reload has prepared every member. */
+static bool
+may_declare_sharing(struct pools *p, struct worker *w)
+{
+	struct pools_record next = p->state.record;
+	char why[WHY_SIZE];
+
+	if (w->cluster == NULL || !pools_declare(&next, &p->options, why))
+		return true;
+	if (!pools_may_share(p, w, &next.table, why)) {
+		note_blocked(p, why);
+		return false;
+	}
+	if (releases_can_share(p, w, &next.table, why))
+		return true;
+	if (has_older_link(w) || !may_be_starting(w))
+		note_blocked(p, why);
+	return false;
 }
 
 /* If another node has written the same options, that node sees them through. */
@@ -286,12 +335,14 @@ may_declare(struct pools *p, struct worker *w)
 
 	if (!c->is_pending)
 		return false;
-	if (!c->was_written && pools_tables_equal(&p->options, &p->state.record.declared))
+	if (!c->was_written && pools_tables_equal(&p->options, &p->state.record.declared)) {
 		pools_finish(p, c, POOLS_DONE, "");
-	else if (!releases_permit(p, w, c, COMPAT_READS, why))
-		note_blocked(p, w, why);
-	else
-		return has_quorum(p, w, c, why);
+		return false;
+	}
+	if (releases_permit(p, w, c, COMPAT_READS, why))
+		return may_declare_sharing(p, w) && has_quorum(p, w, c, why);
+	if (!may_be_starting(w))
+		note_blocked(p, why);
 	return false;
 }
 

@@ -193,6 +193,27 @@ take_settings_fields(struct slice *from, struct pools_state *s)
 }
 
 static void
+append_sharing(struct buffer *out, const struct sharing_node *node)
+{
+	buffer_append_u64(out, (uint64_t)node->obstacles << 1 | node->matters);
+	buffer_append_counted(out, slice_of_string(node->region));
+	buffer_append_counted(out, slice_of_string(node->remotes));
+}
+
+static bool
+take_sharing(struct slice *from, struct sharing_node *node)
+{
+	uint64_t flags = 0;
+	const bool good = from->len == 0 ||
+	    (slice_take_u64(from, &flags) && take_line(from, node->region, sizeof(node->region)) &&
+		take_line(from, node->remotes, sizeof(node->remotes)));
+
+	node->matters = flags & 1;
+	node->obstacles = (uint32_t)(flags >> 1);
+	return good;
+}
+
+static void
 append_checksum(struct buffer *out)
 {
 	buffer_append_u64(out, XXH3_64bits(buffer_bytes(out).ptr, buffer_bytes(out).len));
@@ -222,6 +243,7 @@ pools_state_encode(const struct pools_state *s, struct buffer *out)
 	buffer_append_u64(out, s->proposal.is_from_operator);
 	buffer_append_counted(out, slice_of_string(s->proposal.change));
 	buffer_append_counted(out, slice_of_string(s->vote.objection));
+	append_sharing(out, &s->vote.sharing);
 }
 
 /* A later release may append fields. */
@@ -235,7 +257,7 @@ pools_state_decode(struct pools_state *s, struct slice bytes)
 	    take_ballot(&bytes, &v->saved) && slice_take_u64(&bytes, &v->memory) &&
 	    slice_take_u64(&bytes, &v->smallest_max) && take_record(&bytes, &s->record) &&
 	    pools_ballot_compare(s->record.ballot, v->promised) <= 0 &&
-	    take_settings_fields(&bytes, s);
+	    take_settings_fields(&bytes, s) && take_sharing(&bytes, &v->sharing);
 }
 
 void

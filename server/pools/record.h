@@ -18,6 +18,7 @@
 
 #include "base/buffer.h"
 #include "server/pools/overrides.h"
+#include "server/settings/sharing.h"
 #include "slab/quota_table.h"
 
 #define POOLS_OBJECTION_SIZE 512u
@@ -51,6 +52,7 @@ struct pools_vote {
 	uint64_t memory;                      /* its limit in bytes; 0 if it holds no items */
 	uint64_t smallest_max;                /* bytes that a pool needs there */
 	char objection[POOLS_OBJECTION_SIZE]; /* to the proposal of PROMISED; empty if none */
+	struct sharing_node sharing;
 };
 
 struct pools_state {

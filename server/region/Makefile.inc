@@ -5,6 +5,7 @@ server_region_libregion_a_SOURCES = \
 	server/region/stats.c server/region/stats.h \
 	server/region/record.c server/region/record.h \
 	server/region/region.c server/region/region.h \
+	server/region/remote.c server/region/remote.h \
 	server/region/ring_times.c server/region/ring_times.h \
 	server/region/rules.c server/region/rules.h \
 	server/region/tbl/rules.h \

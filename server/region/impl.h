@@ -68,6 +68,7 @@ struct region_pool {
 struct region {
 	struct server *server;
 	struct store *store;
+	struct remotes *remotes; /* remote.h; the process owns them */
 	struct region_clock clock;
 	struct region_worker *workers;
 

@@ -9,6 +9,7 @@
 #include "server/link/link.h"
 #include "server/region/follow/follow.h"
 #include "server/region/impl.h"
+#include "server/region/remote.h"
 #include "server/region/stats.h"
 #include "server/region/stream/stream.h"
 #include "server/settings/settings.h"
@@ -271,13 +272,20 @@ command(struct conn *c, const struct command *cmd)
 	(cmd->op == OP_CHANGES ? stream_command : follow_copy_command)(c, cmd);
 }
 
+static void
+print_remotes(struct region *r, char *text, size_t size)
+{
+	remotes_print(r->remotes, text, size);
+}
+
 /* ---------------------------------------------------------------- life */
 
 bool
-region_new(struct server *server)
+region_new(struct server *server, struct remotes *remotes)
 {
 	static const struct region_hooks hooks = {
 	    .command = command,
+	    .print_remotes = print_remotes,
 	    .stats = region_stats,
 	    .stats_reset = region_stats_reset,
 	    .woken = woken,
@@ -292,6 +300,7 @@ region_new(struct server *server)
 		return false;
 	r->server = server;
 	r->store = server->store;
+	r->remotes = remotes;
 	lock_init(&r->pools_lock, LOCK_REGION_POOLS);
 	lock_init(&r->lock, LOCK_REGION);
 	is_ready = (r->workers = calloc(server->settings->threads, sizeof(*r->workers))) != NULL;

@@ -11,6 +11,7 @@
 struct frame;
 struct link;
 struct region;
+struct remotes;
 struct server;
 struct topology;
 struct worker;
@@ -19,7 +20,7 @@ struct worker;
 
 /* Sets server->region. Call it after membership_attach and pools_attach, and before there are
  * workers. False if memory is out. */
-bool region_new(struct server *server);
+bool region_new(struct server *server, struct remotes *remotes);
 
 /* Call these after the workers have started, and before they stop. */
 void region_start(struct region *r);

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/number.h"
 #include "base/quantity.h"
+#include "server/settings/remote_option.h"
 #include "server/settings/settings_error.h"
 
 enum kind {
@@ -409,6 +410,20 @@ add_pools(struct settings *s, const char *text, char *error)
 	return s->pool != NULL || fail(error, "out of memory");
 }
 
+/* The value is always the canonical text of valid remotes. */
+static bool
+add_remotes(struct settings *s, const char *text, char *error)
+{
+	char *joined = remote_list_join(s->remote, text, NULL, error);
+
+	static_assert(REMOTE_ERROR_SIZE <= SETTINGS_ERROR_MAX, "the buffer is passed on");
+	if (joined == NULL)
+		return false;
+	free(s->remote);
+	s->remote = joined;
+	return true;
+}
+
 static bool
 set_field(const struct setting_row *row, void *field, const char *text)
 {
@@ -497,6 +512,12 @@ settings_set(struct settings *s, enum setting_id id, const char *text, char *err
 	} else if (id == SETTING_pool) {
 		if (!add_pools(s, text, error))
 			return false;
+	} else if (id == SETTING_remote) {
+		if (!add_remotes(s, text, error))
+			return false;
+	} else if (id == SETTING_region &&
+	    !remote_name_check("region", slice_of_string(text), error)) {
+		return false;
 	} else if (text != NULL && !set_field(row, field, text)) {
 		return refuse(row, text, error);
 	}

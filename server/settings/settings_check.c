@@ -1,14 +1,18 @@
 /* server/settings/settings_check.c: rejects settings that conflict, and derives the values that depend
  * on other settings. Runs once, after all options are parsed. See settings.h. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/machine.h"
+#include "cluster/agreement/agreement.h"
+#include "cluster/node_list.h"
 #include "cluster/topology.h"
 #include "server/settings/notify_flags.h"
 #include "server/settings/profile.h"
 #include "server/settings/redis_ports.h"
 #include "server/settings/settings.h"
 #include "server/settings/settings_error.h"
+#include "server/settings/sharing.h"
 
 static bool
 check_sizes(const struct settings *s, char *error)
@@ -179,7 +183,7 @@ check_sidecar(struct settings *s, char *error)
 	    SETTING_peer_names, SETTING_data_dir, SETTING_memory_file, SETTING_warm_from,
 	    SETTING_notify_keyspace_events, SETTING_large_pages, SETTING_hot_keys,
 	    SETTING_hot_keys_rate, SETTING_hot_keys_memory, SETTING_held_keys_max, SETTING_pool,
-	    SETTING_compress};
+	    SETTING_compress, SETTING_region, SETTING_remote, SETTING_region_backlog};
 
 	if (!s->sidecar)
 		return true;
@@ -234,6 +238,46 @@ check_pools(const struct settings *s, char *error)
 
 	settings_pools(s, &table);
 	return s->witness || quota_table_fits(&table, s->memory_limit, error);
+}
+
+/* With --join, only the cluster knows its size: server/pools checks that. */
+static bool
+can_fail_over(const struct settings *s)
+{
+	const struct topology_options options = {.cluster = SLICE_LITERAL("any"),
+	    .epoch = 1,
+	    .kind = RING_NATIVE,
+	    .replicas = s->replicas};
+	char problem[NODE_LIST_PROBLEM_MAX], *peers;
+	struct topology *t = NULL;
+	bool can;
+
+	if (s->peers == NULL || s->join != NULL)
+		return true;
+	peers = node_list_add_ports(slice_of_string(s->peers), REMOTE_DEFAULT_PORT);
+	can = peers == NULL ||
+	    node_list_parse(&t, &options, slice_of_string(peers), problem) != TOPOLOGY_OK ||
+	    agreement_suits(t, s->authority != NULL);
+	topology_free(&t);
+	free(peers);
+	return can;
+}
+
+static bool
+check_regions(const struct settings *s, char *error)
+{
+	struct sharing_node node;
+	struct quota_table table;
+	const struct quota_pool *shared;
+
+	settings_pools(s, &table);
+	sharing_node_init(&node, s);
+	if (!sharing_permits(&node, NULL, &table, error))
+		return false;
+	return (shared = sharing_grows(NULL, &table)) == NULL || can_fail_over(s) ||
+	    fail(error, "pool %s: " SHARING_NEEDS_FAILOVER ", which needs %s", shared->name,
+		s->replicas == 0 ? "--replicas=1 or more"
+				 : "three nodes in --peers, or two and etcd");
 }
 
 static bool
@@ -309,7 +353,7 @@ settings_check(struct settings *s, char *error)
 	    !check_authentication(s, error) || !check_cluster(s, error) || !check_journal(s, error))
 		return false;
 	if (!check_warming(s, error) || !check_notifications(s, error) ||
-	    !check_redis_version(s, error) || !check_pools(s, error) ||
+	    !check_redis_version(s, error) || !check_pools(s, error) || !check_regions(s, error) ||
 	    !redis_ports_check(s, error))
 		return false;
 	if (s->hot_lru_pct + s->warm_lru_pct > 80)

@@ -15,6 +15,7 @@
 #include "server/core/accept.h"
 #include "server/core/clock.h"
 #include "server/core/counters.h"
+#include "server/core/region_hooks.h"
 #include "server/core/worker.h"
 #include "server/push/notify.h"
 #include "server/settings/settings.h"
@@ -216,7 +217,7 @@ tell_option(struct stats_sink *sink, const struct setting_row *row, const char *
 	free(copy);
 }
 
-/* Pools and notifications change while the server runs, but a string of the settings never does. */
+/* Pools, remotes and notifications change while the server runs, but a string of the settings never does. */
 const char *
 stats_spell_option(const struct server *server, unsigned id, char *buffer)
 {
@@ -225,6 +226,10 @@ stats_spell_option(const struct server *server, unsigned id, char *buffer)
 	if (id == SETTING_notify_keyspace_events &&
 	    (flags == 0 || flags != notify_flags_of(server->settings)))
 		return flags != 0 ? notify_flags_text(flags, buffer).ptr : "NULL";
+	if (id == SETTING_remote && server->region != NULL) {
+		server->region_hooks->print_remotes(server->region, buffer, QUOTA_TABLE_TEXT_SIZE);
+		return buffer[0] != '\0' ? buffer : "NULL";
+	}
 	if (id != SETTING_pool || server->pools == NULL)
 		return settings_spell(server->settings, id, buffer);
 	return server->pools_hooks->options(server->pools, buffer) > 0 ? buffer : "NULL";

@@ -15,6 +15,7 @@
 #include "server/membership/restart/recovery.h"
 #include "server/membership/sidecar/attached.h"
 #include "server/membership/status/discovery.h"
+#include "server/pools/pools.h"
 #include "server/settings/settings.h"
 
 /* ---------------------------------------------------------------- before the handshake */
@@ -87,7 +88,9 @@ session_judge(void *context, const struct hello *theirs)
 	    accepted_version(&s->handshake, theirs) < FRAME_VERSION_0_4)
 		return REFUSAL_RING;
 	/* See compat.h. Older releases have a text for this refusal, and none for a new one. */
-	if (accepted_version(&s->handshake, theirs) < cluster_oldest_version(cl->server))
+	if (accepted_version(&s->handshake, theirs) < (pools_need_0_4(cl->server->pools)
+							      ? FRAME_VERSION_0_4
+							      : cluster_oldest_version(cl->server)))
 		return REFUSAL_PROTOCOL;
 	if (theirs->epoch == topology_epoch(cl->topology) &&
 	    theirs->digest != topology_digest(cl->topology))

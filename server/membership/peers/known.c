@@ -112,7 +112,7 @@ reason_of_refusal(const struct session *s, enum refusal refusal)
 	if (refusal == REFUSAL_PROTOCOL && !s->handshake.by_them &&
 	    s->handshake.theirs.node_id != 0)
 		return compat_is_signed(s->handshake.theirs.incarnation)
-		    ? "runs release 0.3.0, and the cluster may hold hash fields with a TTL (upgrade the node; to roll back, see upgrading.md)"
+		    ? "runs release 0.3.0, and the cluster may hold hash fields with a TTL, or shares pools with other regions (upgrade the node; to roll back, see upgrading.md)"
 		    : "runs a release before 0.3.0, and the cluster may hold Redis data or pools (upgrade the "
 		      "node; to roll back, run `ringctl downgrade` first)";
 	return refusal_text(refusal);
