@@ -168,7 +168,8 @@ authorize_any(struct conn *c, const struct command *cmd, struct reply_to to)
 	/* From here on, a command is never taken for a login. */
 	c->authenticated |= user != NULL && has_key && user_is_free(user);
 	if (info->flags & CMD_ADMIN)
-		authorize_note_admin(c, cmd, info->name, scope);
+		authorize_note_admin(
+		    c, cmd, info->name, cmd->op == OP_CHANGES ? cmd->admin.words[0] : scope);
 	return true;
 }
 
