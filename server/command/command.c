@@ -5,6 +5,9 @@
 #include "base/losses.h"
 #include "proto/meta.h"
 #include "proto/resp/table.h"
+#include "server/core/region_hooks.h"
+#include "slab/quota.h"
+#include "server/core/clock.h"
 #include "server/command/authorize.h"
 #include "server/command/await.h"
 #include "server/command/gate.h"
@@ -328,9 +331,11 @@ command_unlink(struct conn *c, const struct command *cmd, const struct store_key
 void
 command_unlink_here(struct worker *w, const struct store_key *key)
 {
+	region_intent = INTENT_WRITE;
 	if (!settings_keep_previous(w->server->settings) &&
 	    gate_refusal(w, GATE_UNLINK, key) == OUTCOME_OK && command_remove(w, key) == STORE_OK)
 		losses_add(LOSS_OVERWRITE_REFUSED, 1);
+	region_intent = INTENT_AS_SEEN;
 }
 
 enum store_result
@@ -347,6 +352,24 @@ command_remove(struct worker *w, const struct store_key *key)
 bool
 command_remove_missing(struct worker *w, const struct store_key *key)
 {
+	if (unlikely(quota_rules(w->store) != NULL) && w->server->region != NULL &&
+	    !w->server->region_hooks->missing(w, key))
+		return false;
 	return w->cluster == NULL ||
 	    w->server->cluster_hooks->delete_missing(w, key) == STORE_NOT_FOUND;
+}
+
+void
+command_remove_in_regions(struct worker *w, const struct store_key *key)
+{
+	if (w->server->region != NULL && w->server->region_hooks->shares(w, key))
+		(void)command_remove_missing(w, key);
+}
+
+void
+command_touch_missing(struct worker *w, const struct store_key *key, int64_t exptime)
+{
+	if (exptime != 0 && quota_rules(w->store) != NULL &&
+	    clock_exptime(w->server->clock, exptime) <= store_clock(w->store))
+		command_remove_in_regions(w, key);
 }

@@ -9,6 +9,7 @@
 #include "server/command/outcome.h"
 #include "server/core/clock.h"
 #include "server/core/compat.h"
+#include "server/core/region_hooks.h"
 #include "server/core/report.h"
 #include "server/settings/settings.h"
 
@@ -113,6 +114,7 @@ flush_here(struct worker *w, const struct flush_request *request)
 	const uint32_t at =
 	    request->delay > 0 ? clock_exptime(w->server->clock, request->delay) : 0;
 
+	server_tell_regions(w->server, NULL, FLUSH_STEP_BEGINS);
 	store_flush(w->store, at);
 	command_flushed(w, at);
 }
@@ -120,9 +122,12 @@ flush_here(struct worker *w, const struct flush_request *request)
 static void
 mark_here(struct worker *w, const struct flush_request *request)
 {
-	command_will_mark(w, request->database);
-	(void)store_flush_prefix_now(
-	    w->store, request->database, request->prefix, STORE_FROM_CLIENT);
+	const struct store_flush_mark mark = {0, request->database, request->prefix};
+
+	command_will_mark(w, mark.database);
+	server_tell_regions(w->server, &mark, FLUSH_STEP_BEGINS);
+	(void)store_flush_prefix_now(w->store, mark.database, mark.prefix, STORE_FROM_CLIENT);
+	server_tell_regions(w->server, &mark, FLUSH_STEP_DONE);
 	counter_add(w, cmd_flush_prefix, 1);
 }
 

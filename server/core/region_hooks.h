@@ -7,6 +7,24 @@
 
 struct stats_sink;
 
+struct store_flush_mark;
+
+/* Why this thread makes its changes, if the store's events do not show that. Set it around the call of the store. */
+enum region_intent {
+	INTENT_AS_SEEN,
+	INTENT_DELETE, /* a delete that leaves an empty item */
+	INTENT_WRITE, /* the removal is only the result of a write: a refused one, or an edit of nothing */
+	INTENT_EXPIRE, /* no client has asked for it, and other regions do the same */
+};
+
+extern _Thread_local enum region_intent region_intent;
+
+enum flush_step {
+	FLUSH_STEP_BEGINS, /* a client's flush is about to take effect on this node */
+	FLUSH_STEP_DONE, /* its mark has; the store's observer sees a flush of all items by itself */
+	FLUSH_STEP_HEARD, /* a peer has passed a new mark on, which may be a follower's */
+};
+
 struct region_hooks {
 	void (*command)(struct conn *c, const struct command *cmd); /* `changes`, `regions copy` */
 
@@ -22,8 +40,31 @@ struct region_hooks {
 
 	void (*freshen)(struct worker *w); /* see worker_freshen */
 
+	/* Whether other regions hear of a client's delete of KEY. */
+	bool (*shares)(const struct worker *w, const struct store_key *key);
+
+	/* A client's delete has not found KEY. False if an item has arrived meanwhile. */
+	bool (*missing)(struct worker *w, const struct store_key *key);
+
+	/* The keys of MARK are flushed, or all keys if that is NULL. */
+	void (*flush)(struct region *r, const struct store_flush_mark *mark, enum flush_step step);
+
 	/* The store has another table of pools. Any thread. */
 	void (*pools_installed)(struct region *r);
 };
+
+/* command_remove_missing, if KEY is in a shared pool. It is for the commands that need not delete an absent key in this
+ * region: one with a CAS token, and a touch, if its EXPTIME is in the past. server/command/command.c has these. */
+void command_remove_in_regions(struct worker *w, const struct store_key *key);
+void command_touch_missing(struct worker *w, const struct store_key *key, int64_t exptime);
+
+/* The hook `flush`, for any server. */
+static inline void
+server_tell_regions(
+    const struct server *server, const struct store_flush_mark *mark, enum flush_step step)
+{
+	if (server->region != NULL)
+		server->region_hooks->flush(server->region, mark, step);
+}
 
 #endif

@@ -23,6 +23,7 @@
 #include "slab/structure.h"
 
 _Thread_local const struct worker *worker_running;
+_Thread_local enum region_intent region_intent;
 
 /* ---------------------------------------------------------------- one worker */
 

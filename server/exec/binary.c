@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "proto/reply.h"
+#include "server/core/region_hooks.h"
 #include "server/command/flush.h"
 #include "server/command/lifetime.h"
 #include "server/command/outcome.h"
@@ -118,6 +119,7 @@ exec_binary_touch(struct conn *c, const struct command *cmd, const struct store_
 	hit = store_entry_has_string(&entry);
 	if (!hit) {
 		store_leave(&entry);
+		command_touch_missing(w, key, (uint32_t)cmd->exptime);
 	} else {
 		store_entry_count(&entry);
 		store_entry_touch(&entry, lifetime_exptime(w, key, (uint32_t)cmd->exptime));
@@ -224,6 +226,8 @@ delete_version(struct worker *w, const struct store_key *key, uint64_t version)
 	else
 		store_entry_delete(&entry);
 	store_leave(&entry);
+	if (result == STORE_NOT_FOUND)
+		command_remove_in_regions(w, key);
 	return result;
 }
 

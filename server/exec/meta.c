@@ -11,6 +11,7 @@
 #include "server/command/lifetime.h"
 #include "server/command/routes.h"
 #include "server/core/logins.h"
+#include "server/core/region_hooks.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
@@ -315,6 +316,8 @@ mg_locked(struct conn *c, const struct command *cmd, const struct store_key *key
 		store_leave(&entry);
 		store_abort(w->store, &pending);
 		win_end(c, key);
+		if (has(cmd, 'T'))
+			command_touch_missing(w, key, cmd->meta.ttl);
 		return false;
 	}
 	mg_change(c, cmd, &entry, created, can_win, seen, &facts);
@@ -579,10 +582,14 @@ exec_meta_delete(struct conn *c, const struct command *cmd, const struct store_k
 		if (!storage_make(w, &emptied, key, &head, ""))
 			result = STORE_NO_MEMORY;
 	}
+	region_intent = INTENT_DELETE;
 	if (result == STORE_OK)
 		result = md_locked(w, cmd, key, &emptied);
+	region_intent = INTENT_AS_SEEN;
 	if (result == STORE_NOT_FOUND && !has(cmd, 'C'))
 		result = command_remove(w, key);
+	else if (result == STORE_NOT_FOUND)
+		command_remove_in_regions(w, key);
 	store_abort(w->store, &emptied);
 	if (result == STORE_NO_MEMORY) {
 		exec_reply(c, REPLY_NO_MEMORY_OTHER);

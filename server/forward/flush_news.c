@@ -19,6 +19,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "server/command/flush.h"
+#include "server/core/region_hooks.h"
 #include "server/forward/call_round.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
@@ -57,6 +58,7 @@ flush_hear(struct worker *w, const struct flush_news *news)
 	ASSERT(worker_is_own(w));
 	store_seqno_raise(w->store, news->order);
 	if (news->version > store_flushed(w->store)) {
+		server_tell_regions(w->server, NULL, FLUSH_STEP_BEGINS);
 		store_flush_seqno(w->store, news->version, STORE_FROM_PEER);
 		command_flushed(w, 0);
 	} else if (later && seconds > 0) {
@@ -137,6 +139,7 @@ uint64_t
 flush_so_far(struct worker *w)
 {
 	server_will_flush(w->server);
+	server_tell_regions(w->server, NULL, FLUSH_STEP_BEGINS);
 	return store_flush_now(w->store, STORE_FROM_CLIENT);
 }
 
@@ -161,6 +164,7 @@ answer_first_round(struct worker *w, uint64_t asked)
 	uint64_t highest;
 
 	server_will_flush(w->server);
+	server_tell_regions(w->server, NULL, FLUSH_STEP_BEGINS);
 	highest = store_seqno(w->store);
 	return flush_is_outdated(asked, highest) ? highest
 						 : store_flush_now(w->store, STORE_FROM_PEER);

@@ -7,6 +7,7 @@
 
 #include "server/command/flush.h"
 #include "server/core/compat.h"
+#include "server/core/region_hooks.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
@@ -50,13 +51,18 @@ uint64_t
 marks_so_far(struct worker *w, struct store_flush_mark mark, enum store_origin origin)
 {
 	command_will_mark(w, mark.database);
-	return store_flush_prefix_now(w->store, mark.database, mark.prefix, origin);
+	server_tell_regions(w->server, &mark, FLUSH_STEP_BEGINS);
+	mark.seqno = store_flush_prefix_now(w->store, mark.database, mark.prefix, origin);
+	server_tell_regions(w->server, &mark, FLUSH_STEP_DONE);
+	return mark.seqno;
 }
 
 bool
 marks_set(struct worker *w, const struct store_flush_mark *mark, enum store_origin origin)
 {
+	server_tell_regions(w->server, mark, FLUSH_STEP_BEGINS);
 	(void)store_flush_prefix(w->store, mark, origin);
+	server_tell_regions(w->server, mark, FLUSH_STEP_DONE);
 	counter_add(w, cmd_flush_prefix, 1);
 	return !flush_is_ahead(w, mark->seqno);
 }
@@ -101,7 +107,8 @@ take_news(struct link *l, const struct frame *frame)
 	struct store_flush_mark mark;
 
 	while (store_flush_mark_decode(&mark, &body))
-		(void)store_flush_prefix(st, &mark, STORE_FROM_PEER);
+		if (store_flush_prefix(st, &mark, STORE_FROM_PEER))
+			server_tell_regions(link_worker(l)->server, &mark, FLUSH_STEP_HEARD);
 	reply(l, frame, 0, store_seqno(st));
 }
 

@@ -9,6 +9,7 @@
 #include "server/link/link.h"
 #include "server/region/follow/follow.h"
 #include "server/region/impl.h"
+#include "server/region/log/log.h"
 #include "server/region/remote.h"
 #include "server/region/stats.h"
 #include "server/region/stream/stream.h"
@@ -290,6 +291,9 @@ region_new(struct server *server, struct remotes *remotes)
 	    .stats_reset = region_stats_reset,
 	    .woken = woken,
 	    .runs = runs,
+	    .shares = region_log_shares,
+	    .missing = region_log_missing,
+	    .flush = region_log_flush,
 	    .freshen = follow_freshen,
 	    .pools_installed = pools_installed,
 	};

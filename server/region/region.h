@@ -37,4 +37,15 @@ void region_on_topology(struct worker *w, const struct topology *before);
 /* The link_handler of FRAME_REGION. */
 bool region_on_frame(struct link *l, const struct frame *frame);
 
+/* ---------------------------------------------------------------- for the cluster thread; R may be NULL */
+
+#define REGION_HANDOVER_MS 30000u
+
+/* Whether the planned change to NEXT has to wait, because a connected follower would find a gap in the log of a
+ * node that gets keys. It says no after it has been asked for PATIENCE_MS. */
+bool region_delays_handover(struct region *r, const struct topology *next, unsigned patience_ms);
+
+/* Whether that has just said yes. */
+bool region_handover_waits(struct region *r);
+
 #endif

@@ -36,6 +36,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/level.c server/replicate/level.h \
 	server/replicate/mark.c server/replicate/mark.h \
 	server/replicate/mutation.c server/replicate/mutation.h \
+	server/replicate/notes.c server/replicate/notes.h \
 	server/replicate/pace.c server/replicate/pace.h \
 	server/replicate/placement.c server/replicate/placement.h \
 	server/replicate/pool_set.c server/replicate/pool_set.h \

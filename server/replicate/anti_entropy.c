@@ -37,6 +37,7 @@
 #include "server/replicate/edits/takeover.h"
 #include "server/replicate/inbox.h"
 #include "server/replicate/mutation.h"
+#include "server/replicate/notes.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/round_walk.h"
 #include "server/replicate/session.h"
@@ -467,6 +468,8 @@ receive_gone(struct replica_session *session, const struct frame *frame)
 		deleted = apply_drop(w->replicate, &key, frame->id, frame->id - 1);
 	else
 		deleted = apply_delete(w->replicate, &key, frame->id);
+	if (deleted)
+		notes_take_removal(w->replicate, &key);
 	if (deleted && lost)
 		custody_count_loss(w->replicate);
 	if (deleted && silent)

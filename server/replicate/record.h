@@ -17,8 +17,10 @@
 #ifndef SERVER_REPLICATE_RECORD_H
 #define SERVER_REPLICATE_RECORD_H
 
+#include <endian.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "items/record.h"
 
@@ -86,6 +88,22 @@ static inline enum record_kind
 record_kind_at(const char *bytes)
 {
 	return (enum record_kind)bytes[4];
+}
+
+/* Its length and its key. */
+static inline size_t
+record_length_at(const char *bytes)
+{
+	uint32_t length;
+
+	memcpy(&length, bytes, sizeof(length));
+	return le32toh(length);
+}
+
+static inline struct slice
+record_key_at(const char *bytes)
+{
+	return slice_of(bytes + RECORD_HEAD, (uint8_t)bytes[5]);
 }
 
 /* Sets the kind, type, base, rank, tail and value of ITEM from a structure's RECORD. */

@@ -64,6 +64,7 @@ replicate_free(struct replicate **rp)
 	tombstones_free(&r->deleted);
 	tombstones_free(&r->stamps);
 	lock_fini(&r->lock);
+	free(r->notes);
 	free(r->wins);
 	free(r->workers);
 	free(r);

@@ -21,6 +21,7 @@
 #include "server/replicate/edits/takeover.h"
 #include "server/replicate/heat.h"
 #include "server/replicate/lacks.h"
+#include "server/replicate/notes.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/pool_set.h"
 #include "server/replicate/shortfall.h"
@@ -71,6 +72,8 @@ replica_session_abort(struct replica_session *session)
 	if (session->outgoing)
 		edit_sender_stop(session);
 	stream_rewind(session, &session->stream);
+	buffer_fini(&session->notes.named);
+	buffer_fini(&session->notes.out);
 }
 
 void
@@ -517,9 +520,16 @@ needs_visit(const struct replica_session *session, const struct frame *frame)
 bool
 replica_session_receive(struct replica_session *session, const struct frame *frame)
 {
+	struct frame rest;
 	bool is_valid;
 
 	ASSERT(replicate_worker_is_own(session->worker) && session_is_up(session));
+	if (unlikely(frame->flags & DATA_NOTES) && frame->type == FRAME_REPLICATE) {
+		rest = *frame;
+		if (!(is_valid = notes_receive(session, &rest)) || rest.body.len == 0)
+			return is_valid;
+		frame = &rest;
+	}
 	is_valid = receive(session, frame);
 	if (needs_visit(session, frame))
 		session->worker->is_quiet = false;

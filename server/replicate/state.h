@@ -41,6 +41,7 @@ struct anti_entropy;
 struct edit_follower;
 struct edit_log;
 struct mark_walk;
+struct notes;
 struct position_table;
 
 /* ---------------------------------------------------------------- peers */
@@ -186,6 +187,14 @@ struct replica_ack {
 	bool unfit;       /* a held ACK: what has made this node fit since is not synced with it */
 };
 
+/* See notes.c. */
+struct session_notes {
+	struct buffer named; /* keys that may need a note */
+	struct buffer out;   /* notes that are not in a frame yet */
+	uint64_t position,
+	    time; /* the worker's changes before TIME lie before POSITION in its backlog */
+};
+
 /* This node's side of a link between one of its workers and one of the peer's. An outgoing session
  * sends the worker's changes, and stays while its link is down, so that the stream can go on. An
  * incoming session applies the peer's changes, and is freed with its link. Either may carry a
@@ -233,6 +242,8 @@ struct replica_session {
 	uint64_t held_until;         /* up to this position */
 	bool ack_sent,
 	    ack_was_fit; /* whether there was an ACK on this link; what the last one said */
+
+	struct session_notes notes; /* the worker's thread only */
 
 	/* The worker writes; others read with the lock held. */
 	struct peer_counts counts;
@@ -369,6 +380,7 @@ struct replicate_worker {
 	void (*on_acked)(void *context);
 	void *on_acked_context;
 
+	unsigned open_groups;
 	struct buffer spare_changes; /* memory for the next group */
 	struct pace log_pace;        /* of the copies of a resync */
 	uint64_t marked;             /* the position behind the last marker in BACKLOG */
@@ -424,6 +436,10 @@ struct replicate {
 	struct tombstones *backoffs; /* see edits/backoff.h */
 	struct edit_log *logs;       /* one for each worker */
 
+	/* See notes.h. The release of HAS_NOTES, which is atomic, publishes NOTES. */
+	bool has_notes;
+	struct notes *notes;
+
 	/* Atomic; see edits/log.h. */
 	bool uses_logs;
 	uint32_t *grouped;   /* by the key's hash: changes in groups that have not ended */
@@ -465,6 +481,12 @@ struct replicate {
 	struct backlog background; /* changes by threads that are no workers */
 	uint64_t background_taken; /* the position up to which worker 0 has taken them */
 };
+
+static inline bool
+notes_are_on(const struct replicate *r)
+{
+	return unlikely(load_acquire(&r->has_notes));
+}
 
 /* Returns the peer with that id, which it makes where there is none; NULL where memory is out. Any
  * thread, without the lock. */

@@ -9,6 +9,7 @@
 
 #include <assert.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/assert.h"
 #include "base/atomics.h"
@@ -20,6 +21,7 @@
 #include "server/replicate/edits/log.h"
 #include "server/replicate/edits/mend.h"
 #include "server/replicate/lacks.h"
+#include "server/replicate/notes.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/pool_set.h"
 #include "server/replicate/reserve.h"
@@ -64,6 +66,7 @@ struct frame_writer {
 	size_t last_size; /* of the last value, as a guess for the next */
 	char *body;       /* NULL = none is open */
 	char *at, *limit;
+	const char *notes_limit; /* the end of the frame, if it has room for notes behind LIMIT */
 };
 
 /* ---------------------------------------------------------------- frames */
@@ -84,14 +87,28 @@ is_unhurried(const struct replica_session *session)
 	    session->stream.sent - session->stream.acked <= w->backlog.mask / 8;
 }
 
+/* Returns the flag for the notes that the open frame gets. */
+static __attribute__((noinline)) uint8_t
+attach_notes(struct frame_writer *f)
+{
+	const char *records_end = f->at;
+
+	f->at = notes_attach(f->session, f->body + DATA_HEAD, f->at, f->notes_limit,
+	    f->anti_entropy && f->session->worker->placement.copies > 1);
+	return f->at != records_end ? DATA_NOTES : 0;
+}
+
 /* Hands the open frame, if there is one, to the link. It has all entries up
  * to the stream's SENT. */
 static void
 frame_close(struct frame_writer *f)
 {
+	uint8_t flags;
+
 	if (f->body == NULL)
 		return;
 	ASSERT(f->at <= f->limit && f->stream->framed <= f->stream->sent);
+	flags = unlikely(f->notes_limit != NULL) ? attach_notes(f) : 0;
 	f->written += (size_t)(f->at - f->body);
 	PROBE_FIRE(2, copies_sent, f->session->peer->id, (size_t)(f->at - f->body));
 	f->stream->framed = f->stream->sent;
@@ -99,13 +116,14 @@ frame_close(struct frame_writer *f)
 		f->session->may_owe_ack = is_unhurried(f->session);
 		f->session->batch_bytes += (size_t)(f->at - f->body);
 	}
+	flags |= f->anti_entropy ? DATA_ANTI_ENTROPY : f->session->may_owe_ack ? DATA_UNHURRIED : 0;
 	transport_of(f->session)
-	    ->frame_end(f->session->link, FRAME_REPLICATE,
-		f->anti_entropy               ? DATA_ANTI_ENTROPY
-		    : f->session->may_owe_ack ? DATA_UNHURRIED
-					      : 0,
-		f->stream->framed, f->at);
+	    ->frame_end(f->session->link, FRAME_REPLICATE, flags, f->stream->framed, f->at);
 	f->body = NULL;
+	if (unlikely(f->session->notes.out.len > 0) && !notes_send(f->session)) {
+		lacks_gap(f->session->peer);
+		f->session->greeting_due = true;
+	}
 }
 
 void
@@ -141,20 +159,26 @@ frame_is_welcome(const struct frame_writer *f)
 static bool
 frame_reserve(struct frame_writer *f, size_t n, uint64_t time)
 {
-	size_t size = DATA_HEAD + n > DATA_BODY ? DATA_HEAD + n : DATA_BODY;
+	size_t size, whole;
+	bool has_notes;
 
-	ASSERT(size <= FRAME_BODY_MAX);
 	if (f->body != NULL && (size_t)(f->limit - f->at) >= n)
 		return true;
 	frame_close(f);
 	if (!frame_is_welcome(f))
 		return false;
-	f->body = transport_of(f->session)->frame(f->session->link, size);
+	/* A note is shorter than its record. */
+	has_notes = notes_are_on(f->session->worker->replicate);
+	size = MAX(DATA_HEAD + n, has_notes ? DATA_BODY / 2 : DATA_BODY);
+	whole = has_notes ? MIN(2 * size, FRAME_BODY_MAX) : size;
+	ASSERT(size <= FRAME_BODY_MAX);
+	f->body = transport_of(f->session)->frame(f->session->link, whole);
 	if (f->body == NULL)
 		return false;
 	f->opened = true;
 	f->at = f->body;
 	f->limit = f->body + size;
+	f->notes_limit = has_notes ? f->body + whole : NULL;
 	memcpy(f->at, &time, sizeof(time));
 	f->at += DATA_HEAD;
 	return true;
@@ -364,6 +388,8 @@ leave_to_log(
 	if (!is_tree && !(unlikely(w->placement.durable) && mend_covers(session, entry->key)) &&
 	    !(edit_logs_are_used(w->replicate) && edit_is_in_flight(session, entry->key)))
 		return false;
+	if (f->notes_limit != NULL)
+		notes_name(session, slice_of(e->key, e->nkey), false);
 	job_request(session, entry->key,
 	    (struct job_terms){.since = e->writer != 0 ? e->seqno : JOB_OWES_NOTHING,
 		.is_urgent = !f->anti_entropy,

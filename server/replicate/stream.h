@@ -32,6 +32,9 @@ enum { DATA_EDITS = 2 };
  * frame or to the next tick. Releases before 0.4.0 ignore it. */
 enum { DATA_UNHURRIED = 4 };
 
+/* The flag of a frame that ends with notes (notes.h); from FRAME_VERSION_0_4 on. */
+enum { DATA_NOTES = 8 };
+
 /* A long value that goes out in pieces, each in a frame of its own. */
 struct long_value {
 	struct store_pin *pin; /* NULL = none is under way */

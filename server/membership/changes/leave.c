@@ -11,6 +11,7 @@
 #include "server/membership/epochs/publish.h"
 #include "server/membership/impl.h"
 #include "server/membership/membership.h"
+#include "server/region/region.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/resp/sentinel/sentinel.h"
@@ -86,6 +87,15 @@ peer_wait(const struct membership_thread *t)
 	    !thread_reaches_primaries(t) || topology_awaited(cl->topology) > 0)
 		return PEER_WAIT_SHORT_MS;
 	return PEER_WAIT_LONG_MS;
+}
+
+unsigned
+leave_region_patience(const struct membership_thread *t)
+{
+	return load_acquire(&t->leave.begun) != 0 &&
+		t->cluster->server->settings->memory_file != NULL
+	    ? PEER_WAIT_SHORT_MS
+	    : REGION_HANDOVER_MS;
 }
 
 /* Whether this node must stay because a peer is loading its keys. Until that peer has them, this
@@ -165,6 +175,7 @@ leave_tick(struct membership_thread *t)
 {
 	struct leave *l = &t->leave;
 	uint64_t begun = load_acquire(&l->begun);
+	const bool awaits_regions = begun != 0 && region_handover_waits(t->cluster->server->region);
 
 	ASSERT(membership_thread_is_own(t));
 	store_relaxed(&t->cluster->catching_up,
@@ -175,7 +186,8 @@ leave_tick(struct membership_thread *t)
 	l->had_clients |= is_named_to_clients(t->cluster);
 	if (awaits_clients(t))
 		return;
-	if (l->until == 0 || awaits_copy(t, begun) || blocker_delays(t))
+	l->delayed |= awaits_regions;
+	if (l->until == 0 || awaits_copy(t, begun) || blocker_delays(t) || awaits_regions)
 		l->until = monotonic_ms() + l->limit;
 	if (!l->delayed && !blocker_delays(t) && l->until > begun + 2 * (uint64_t)l->limit) {
 		log_info("delaying the shutdown until the replicas have copied this node's items");

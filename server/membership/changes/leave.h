@@ -9,7 +9,7 @@
  * connections end. Where no keepers vote, the node ends as it is, and others answer its reads.
  *
  * In either mode the node first waits for any peer that has just restarted and is loading its keys.
- * The time for the handover does not run out while a replica is still copying this node's items.
+ * The time for the handover does not run out while a replica is still copying this node's items, or while it waits for another region.
  * After the handover, Redis Cluster and Sentinel clients get a moment to move.
  */
 #ifndef SERVER_MEMBERSHIP_CHANGES_LEAVE_H
@@ -33,6 +33,9 @@ struct leave {
 
 /* See membership_leave. For the owner of the process. */
 int leave_begin(struct membership_thread *t, unsigned milliseconds);
+
+/* For how many milliseconds a handover may wait for other regions. That is short if a kill would cost the memory file. */
+unsigned leave_region_patience(const struct membership_thread *t);
 
 /* Goes on, every 20 ms. The cluster's thread. */
 void leave_tick(struct membership_thread *t);

@@ -13,6 +13,7 @@
 #include "server/forward/forward.h"
 #include "server/link/link.h"
 #include "server/membership/impl.h"
+#include "server/region/region.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
@@ -257,7 +258,8 @@ release_for(struct cluster *cl, const struct topology *t)
 
 	ASSERT(membership_thread_is_own(cl->thread) && cl->next == NULL);
 	if (blocker_is_fresh(cl->thread) ||
-	    heirs_lack(cl, t, cl->server->settings->durable ? NEARLY_SYNCED_MS : NEARLY_MS))
+	    heirs_lack(cl, t, cl->server->settings->durable ? NEARLY_SYNCED_MS : NEARLY_MS) ||
+	    region_delays_handover(cl->server->region, t, leave_region_patience(cl->thread)))
 		return RELEASE_LATER;
 	refuser = ask_workers(cl, t, false, any_point(cl->thread, t, is_given) ? 0 : TXN_DRAIN_MS);
 	if (refuser != NULL) {

@@ -40,7 +40,7 @@ void release_keys(struct cluster *cl, const struct topology *t);
 
 enum release_result {
 	RELEASE_BEGUN,
-	RELEASE_LATER,   /* a node that gets keys lacks more than the last changes */
+	RELEASE_LATER, /* a node that gets keys lacks more than the last changes, or those that another region needs */
 	RELEASE_REFUSED, /* because of a transaction (blocker.h); an earlier release is undone too */
 };
 

@@ -1,60 +1,154 @@
-/* server/region/log/log.c: see log.h. */
-#include "server/region/log/log.h"
+/* server/region/log/log.c: the life cycle of the log, and its events. */
+#include <stdlib.h>
+#include <sys/param.h>
 
-#pragma GCC diagnostic ignored "-Wunused-parameter"
+#include "base/log.h"
+#include "server/link/cluster.h"
+#include "server/region/log/impl.h"
+#include "server/replicate/notes.h"
+#include "server/settings/settings.h"
 
-const struct region_part log_part = {0};
+#define DEFAULT_BYTES_MIN (UINT64_C(4) << 20)
 
-uint64_t
-region_log_change(
-    struct region *r, unsigned slot, enum region_kind kind, const struct store_key *key)
+/* As with --replication-backlog, the default is at most an eighth of -m. */
+static uint64_t
+bytes_of(const struct settings *s)
 {
-	return (uint64_t){0};
+	const uint64_t share = MAX(s->memory_limit / 8, DEFAULT_BYTES_MIN);
+
+	return s->given[SETTING_region_backlog] ? s->region_backlog : MIN(s->region_backlog, share);
 }
 
-bool
-region_log_starts(struct worker *w, unsigned slot, struct ring_times *starts)
+static bool
+init(struct region *r)
 {
-	return (bool){0};
+	if ((r->log = calloc(1, sizeof(*r->log))) == NULL)
+		return false;
+	r->log->chunks_max = bytes_of(r->server->settings) / LOG_CHUNK_BYTES;
+	return true;
 }
 
-uint64_t
-region_log_starts_version(const struct region *r)
+static void
+fini(struct region *r)
 {
-	return (uint64_t){0};
+	struct region_log *log = r->log;
+
+	if (log == NULL)
+		return;
+	(void)log_observe(r, false);
+	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++)
+		log_pool_free(&log->pools[slot]);
+	if (log->starts != NULL) {
+		ring_times_fini(&log->starts->since);
+		ring_times_fini(&log->starts->primaries);
+		lock_fini(&log->starts->lock);
+	}
+	free(log->starts);
+	free(log);
+	r->log = NULL;
 }
 
-struct region_log_stats
-region_log_stats(struct region *r)
+struct log_starts *
+log_starts_make(struct region *r)
 {
-	return (struct region_log_stats){0};
+	struct log_starts *found = load_acquire(&r->log->starts), *s;
+
+	if (found != NULL || (s = calloc(1, sizeof(*s))) == NULL)
+		return found;
+	lock_init(&s->lock, LOCK_REGION_STARTS);
+	if (__atomic_compare_exchange_n(
+		&r->log->starts, &found, s, false, __ATOMIC_ACQ_REL, __ATOMIC_ACQUIRE))
+		return s;
+	free(s);
+	return found;
 }
 
-struct region_cursor *
-region_cursor_new(struct region *r, unsigned slot, uint64_t since)
+static bool
+has_shared_pool(const struct region_log *log)
 {
-	return (struct region_cursor *){0};
+	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++)
+		if (load_relaxed(&log->pool_starts[slot]) != 0)
+			return true;
+	return false;
 }
 
-void
-region_cursor_free(struct region_cursor **c)
+/* The start is taken last: the log has every change from then on. */
+static void
+begin_pool(struct region *r, unsigned slot)
 {
+	struct region_log *log = r->log;
+
+	store_relaxed(&log->pool_starts[slot], REGION_NEVER);
+	if (!log_pool_reset(r, slot) ||
+	    (r->server->cluster != NULL && log_starts_make(r) == NULL) || !log_observe(r, true)) {
+		log_error(
+		    "out of memory for the region log: other regions cannot follow the pool %s",
+		    r->pools[slot].settings.name);
+		return;
+	}
+	if (load_relaxed(&log->first_use) == 0)
+		store_relaxed(&log->first_use, region_now(&r->clock));
+	store_relaxed(&log->pool_starts[slot], region_log_start(region_now(&r->clock)));
 }
 
-bool
-region_cursor_read(struct region_cursor *c, uint64_t until, region_visitor *visit, void *context)
+static void
+pool_changed(struct region *r, unsigned slot, const struct region_pool *was, bool is_start UNUSED)
 {
-	return (bool){0};
+	struct region_log *log = r->log;
+
+	if (was->generation == load_relaxed(&r->pools[slot].generation))
+		return;
+	if (r->pools[slot].settings.share != QUOTA_SHARE_NONE) {
+		begin_pool(r, slot);
+	} else {
+		store_relaxed(&log->pool_starts[slot], 0);
+		(void)log_observe(r, has_shared_pool(log));
+		if (log->pools[slot] != NULL)
+			log_pool_clear(r, log->pools[slot]);
+	}
+	(void)__atomic_add_fetch(&log->starts_version, 1, __ATOMIC_RELEASE);
 }
 
-uint64_t
-region_cursor_reached(const struct region_cursor *c)
+static void
+forget_times(struct worker *w)
 {
-	return (uint64_t){0};
+	struct region *r = w->server->region;
+	struct region_log *log = r->log;
+
+	lock_take(&r->pools_lock);
+	if (w->cluster != NULL)
+		notes_forget(w->cluster->cluster->replicate);
+	if (load_acquire(&log->starts) != NULL)
+		starts_forget(log->starts);
+	store_relaxed(&log->first_use, 0);
+	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++)
+		if (load_relaxed(&log->pool_starts[slot]) != 0)
+			begin_pool(r, slot);
+	(void)__atomic_add_fetch(&log->starts_version, 1, __ATOMIC_RELEASE);
+	lock_release(&r->pools_lock);
 }
 
-uint64_t
-region_cursor_take_loss(struct region_cursor *c)
+static void
+tick(struct worker *w)
 {
-	return (uint64_t){0};
+	struct region *r = w->server->region;
+	struct log_starts *s = load_acquire(&r->log->starts);
+
+	if (s == NULL)
+		return;
+	notes_tick(w->cluster->replicate, region_now(&r->clock));
+	if (w->id != 0)
+		return;
+	starts_tick(w);
+	handover_tick(w, s);
 }
+
+const struct region_part log_part = {
+    .init = init,
+    .fini = fini,
+    .pool_changed = pool_changed,
+    .forget_times = forget_times,
+    .tick = tick,
+    .on_topology = starts_on_topology,
+    .frames[NEWS_LOG_START] = handover_on_report,
+};

@@ -6,8 +6,13 @@
 #ifndef SERVER_REGION_LOG_LOG_H
 #define SERVER_REGION_LOG_LOG_H
 
+#include "server/core/region_hooks.h"
 #include "server/region/impl.h"
 #include "server/region/record.h"
+
+/* An entry that no cursor has read also takes the changes of its key in the next so many nanoseconds. It then has the time
+ * of the last one, and the `logged` of the first. */
+#define REGION_LOG_MERGE (10 * REGION_MS)
 
 /* Logs a client's change of KEY, whose stripe the caller has locked, and has the replicas log it too. KIND is
  * REGION_DELETE, REGION_WRITE or REGION_TOUCH. Returns its time, which is taken under the log's lock: so a cursor that has
@@ -31,6 +36,11 @@ struct region_log_stats {
 /* Any thread. */
 struct region_log_stats region_log_stats(struct region *r);
 
+/* See struct region_hooks. */
+bool region_log_shares(const struct worker *w, const struct store_key *key);
+bool region_log_missing(struct worker *w, const struct store_key *key);
+void region_log_flush(struct region *r, const struct store_flush_mark *mark, enum flush_step step);
+
 /* ---------------------------------------------------------------- reading; one thread for each cursor */
 
 struct region_entry {
@@ -47,7 +57,7 @@ struct region_cursor *region_cursor_new(struct region *r, unsigned slot, uint64_
 void region_cursor_free(struct region_cursor **c);
 
 /* Visits some of the entries that were logged before UNTIL, which is not after region_now. They come in no order, except
- * that those of one key are in the order of the log. VISIT is called without a lock. A call takes well below a
+ * that those of one key are in the order of the log, and that a flush comes before all later ones. VISIT is called without a lock. A call takes well below a
  * millisecond, and visits at most REGION_CURSOR_ENTRIES. Returns whether more are left. */
 #define REGION_CURSOR_ENTRIES 512u
 typedef void region_visitor(void *context, const struct region_entry *entry);

@@ -258,6 +258,7 @@ end_part(struct replication_part *g)
 	w->writer = g->writer;
 	commit(w, buffer_bytes(&g->changes));
 	w->writer = writer;
+	w->open_groups--;
 	tombstones_free(&g->latest);
 	buffer_clear(&g->changes);
 	buffer_fini(&w->spare_changes);
@@ -284,6 +285,7 @@ group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_or
 	ASSERT(replicate_worker_is_own(w) && (g->worker == NULL || g->worker == w));
 	__builtin_prefetch(&r->grouped[c.hash % GROUPED_KEYS], 1);
 	if (g->worker == NULL) {
+		w->open_groups++;
 		g->changes = w->spare_changes;
 		w->spare_changes = (struct buffer){0};
 	}

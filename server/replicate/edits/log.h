@@ -53,6 +53,9 @@ struct edit_follower {
 	 * a refusal. Stores release, so that a reader finds those. */
 	uint64_t acked;
 	bool fit; /* the link is up, and its last ACK lacked ACK_UNFIT */
+
+	uint64_t
+	    noted; /* atomic: it has the notes (../notes.h) that the log's worker made before this time */
 };
 
 /* False if memory is out. The two _fini functions accept that state. */

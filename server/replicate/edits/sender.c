@@ -13,6 +13,7 @@
 #include "server/replicate/edits/mend.h"
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/lacks.h"
+#include "server/replicate/notes.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/refill.h"
 #include "server/replicate/session.h"
@@ -108,8 +109,11 @@ edit_sender_put(
 {
 	char *to = begin_message(session, flags, epoch, d != NULL ? description_size(d) : 0);
 
-	if (to != NULL && d != NULL)
-		description_write(d, to);
+	if (to == NULL || d == NULL)
+		return;
+	description_write(d, to);
+	if (notes_are_on(session->worker->replicate))
+		notes_name(session, d->record.key, flags & MESSAGE_RESYNC);
 }
 
 bool
@@ -198,6 +202,8 @@ take_entry(struct replica_session *session, const struct backlog_entry *e)
 
 	if (!edit_sender_read(session, e, &record, &point))
 		return;
+	if (notes_are_on(session->worker->replicate))
+		notes_name(session, record.key, false);
 	is_followed = record.kind == RECORD_EDIT && copy_follow(session, &record);
 	if (unlikely(session->sender.mends))
 		mend_hold(session, record.key, point);
@@ -235,7 +241,7 @@ take_plain(struct replica_session *session, const struct backlog_entry *e, bool 
 		return true;
 	if (record.len == 0 || brief_suits(record_kind_at(e->key)) || session->sender.mends ||
 	    session->is_before_0_4 || load_relaxed(&session->peer->takes_union) ||
-	    edit_sender_has_jobs(session))
+	    edit_sender_has_jobs(session) || notes_are_on(w->replicate))
 		return false;
 	if ((to = begin_message(session, 0, e->seqno, record.len)) != NULL)
 		memcpy(to, record.ptr, record.len);
@@ -520,7 +526,9 @@ send_messages(struct replica_session *session, uint64_t now)
 	}
 	if (unlikely(session->greeting_due))
 		wall_clock_send(session);
-	return !session->greeting_due && flush(session, now);
+	return !session->greeting_due &&
+	    (!notes_are_on(session->worker->replicate) || notes_send(session)) &&
+	    flush(session, now);
 }
 
 uint32_t

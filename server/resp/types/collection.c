@@ -3,6 +3,7 @@
 #include "server/command/command.h"
 #include "server/command/lifetime.h"
 #include "server/core/clock.h"
+#include "server/core/region_hooks.h"
 #include "server/exec/count.h"
 #include "server/resp/types/attempt.h"
 #include "server/resp/types/members.h"
@@ -159,9 +160,12 @@ close_written(struct collection *k)
 	result = structure_close(&k->s);
 	notify_then = NOTIFY_PLAIN;
 	notify_end();
-	if (unlikely(!k->s.found) && result == STRUCTURE_OK && k->s.count == 0 &&
-	    !command_remove_missing(k->conn->worker, k->s.key))
-		return STRUCTURE_AGAIN;
+	if (unlikely(!k->s.found) && result == STRUCTURE_OK && k->s.count == 0) {
+		region_intent = INTENT_WRITE;
+		if (!command_remove_missing(k->conn->worker, k->s.key))
+			result = STRUCTURE_AGAIN;
+		region_intent = INTENT_AS_SEEN;
+	}
 	return result;
 }
 

@@ -6,6 +6,7 @@
 #include "server/command/await.h"
 #include "server/command/gate.h"
 #include "server/command/routes.h"
+#include "server/core/region_hooks.h"
 #include "server/exec/pause.h"
 #include "server/push/notify.h"
 #include "server/push/push.h"
@@ -109,7 +110,9 @@ reap(struct worker *w, const struct store_key *key, uint64_t now, uint64_t *effo
 	}
 	structure_init(&s, w->store, key, tail, STORE_HASH);
 	notify_begin(NOTIFY_HEXPIRED);
+	region_intent = INTENT_EXPIRE;
 	is_done = !delete_or_select(w, key, now, whole) || remove_fields(w, &s, now, effort);
+	region_intent = INTENT_AS_SEEN;
 	notify_end();
 	structure_fini(&s);
 	free(whole);
