@@ -225,9 +225,9 @@ parse_line(struct slice line, struct user *u, struct slice *prefixes)
 	if (is_quoted(u->name) || is_quoted(list))
 		return "do not put quotes around names, hashes or permissions";
 	if (list.len == 0)
-		return "missing permissions: expected read, write, flush, dump, watch, administer, script or all";
+		return "missing permissions: expected read, write, flush, dump, watch, administer, script, follow or all";
 	if (!user_groups_parse(list, &u->groups))
-		return "expected comma-separated permissions after the name or password hash: read, write, flush, dump, watch, administer, script or all. To hash "
+		return "expected comma-separated permissions after the name or password hash: read, write, flush, dump, watch, administer, script, follow or all. To hash "
 		       "a password, use ringctl users add";
 	return parse_prefixes(line, u, prefixes);
 }

@@ -266,7 +266,7 @@ check_grant(const char *command, char **words, int count)
 	check_word(words[0], "name");
 	if (!user_groups_parse(slice_of_string(words[1]), &groups))
 		die(STATUS_USAGE,
-		    "invalid permissions %s: expected all, or a comma-separated list of read, write, flush, dump, watch, administer and script",
+		    "invalid permissions %s: expected all, or a comma-separated list of read, write, flush, dump, watch, administer, script and follow",
 		    words[1]);
 	for (int i = 2; i < count; i++)
 		check_word(words[i], "prefix");

@@ -69,6 +69,7 @@ static const struct {
     {USER_DUMP, "dump keys scan slowlog|get"},
     {USER_WATCH, "monitor"},
     {USER_ADMINISTER, "bgsave client|kill config|resetstat config|set"},
+    {USER_FOLLOW, "dump keys monitor"},
     {USER_INFO, "info"},
 };
 
@@ -252,9 +253,10 @@ resp_acl_grant(struct user *user)
 	for (size_t i = 0; i < sizeof(equivalents) / sizeof(equivalents[0]); i++)
 		if (permits_all(user->rules, equivalents[i].commands))
 			user->shared |= equivalents[i].permission;
+	user->groups |= user->shared & USER_FOLLOW; /* no Redis command requires it */
 	if (user_has_key(user, SLICE_LITERAL("")))
 		return;
 	user->shared &= ~(unsigned)(USER_DUMP | USER_WATCH);
 	if (user->prefix_count == 0) /* no keys at all, which user_is_free would take for all */
-		user->shared &= ~(unsigned)(USER_READ | USER_WRITE | USER_FLUSH);
+		user->shared &= ~(unsigned)(USER_READ | USER_WRITE | USER_FLUSH | USER_FOLLOW);
 }

@@ -13,6 +13,7 @@
 #define JOURNAL      (32 * MIB) /* the load of a durable log relies on this size */
 #define CONNECTION   (MIB / 4)
 #define SCRIPT_CACHE (32 * MIB)
+#define RECENT       (32 * MIB)  /* the table of recent changes, for pools with share=values */
 #define FORWARDING   (288 * MIB) /* long replies on their way between nodes */
 
 uint64_t
@@ -42,6 +43,7 @@ peak_memory_of(const struct settings *s)
 
 	m.steady += s->data_dir != NULL ? peak_memory_journal(s) : 0;
 	m.steady += has_peers && !s->sidecar ? 2 * s->replication_backlog : 0;
+	m.steady += s->region != NULL && !s->witness ? s->region_backlog + RECENT : 0;
 	m.peak = m.steady + write_reserve_size_for(limit) + s->conn_limit * CONNECTION +
 	    3 * peak_memory_budget(limit);
 	m.peak += has_peers ? FORWARDING : 0;

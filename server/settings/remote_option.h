@@ -13,7 +13,7 @@
 #include "slab/quota_table.h"
 
 #define REMOTES_MAX         16u
-#define REMOTE_SERVERS_MAX  32u
+#define REMOTE_SERVERS_MAX  64u
 #define REMOTE_DEFAULT_PORT 11211u
 
 /* Buffer sizes, terminator included. */

@@ -72,7 +72,7 @@ Test(users, are_read_as_editors_save_them)
 	    "  write, read \ts  user:\r\n\t\r\n* READ\r\nbj\xC3\xB6rn All",
 	    "\xC2\xA0\n\xC2\xA0# people\nalice\xC2\xA0" HASH
 	    " read,\xC2\xA0write\xC2\xA0\xC2\xA0user: s\xC2\xA0\n*\tread\nbj\xC3\xB6rn\tall",
-	    "bj\xC3\xB6rn read,write,flush,dump,watch,administer,script\r* read,\ralice " HASH
+	    "bj\xC3\xB6rn read,write,flush,dump,watch,administer,script,follow\r* read,\ralice " HASH
 	    " read ,write user: s\r",
 	};
 	struct users users;
@@ -82,6 +82,17 @@ Test(users, are_read_as_editors_save_them)
 		check_clean(&users);
 		users_fini(&users);
 	}
+}
+
+Test(users, keep_a_prefix_that_has_become_a_permission)
+{
+	static const char text[] = "carol read follow\n";
+	struct users users;
+
+	cr_assert(read_bytes(&users, text, strlen(text)), "%s", error);
+	cr_assert_eq(user_named(&users, "carol")->groups, USER_READ);
+	cr_assert(has_key(user_named(&users, "carol"), "followers:1"));
+	users_fini(&users);
 }
 
 Test(users, are_read_from_utf16)

@@ -94,6 +94,21 @@ class Server(Tree):
                     self.assertIn(line, self.read("said"))
                 self.end(process)
 
+    def test_two_regions_follow_each_other(self):
+        process = self.start("", "--regions -p 7000")
+        wait_for(lambda: "kill -STOP" in self.read("said") or process.poll() is not None, "its greeting")
+        self.assertIn("east on 127.0.0.1:7000 and west on 127.0.0.1:7001", self.read("said"))
+
+        def ask(port, request):
+            talk = 'exec 3<>/dev/tcp/127.0.0.1/%d && printf "%s\\r\\nquit\\r\\n" >&3 && cat <&3' % (port, request)
+            return subprocess.run(["nsenter", "-n", "-t", str(process.pid), "bash", "-c", talk], capture_output=True, timeout=PATIENCE, check=True).stdout
+        for port in (7000, 7001):
+            wait_for(lambda: ask(port, "stats regions").count(b":state streaming") == 2, lambda: self.read("said"))
+        wait_for(lambda: ask(7001, r"set sess:1 0 0 5\r\nalice") and b"alice" in ask(7000, "get sess:1"), "the session in east")
+        self.assertIn(b"old", ask(7001, r"set page:1 0 0 3\r\nold\r\nget page:1"))
+        ask(7000, "delete page:1")
+        wait_for(lambda: ask(7001, "get page:1") == b"END\r\n", "the delete in west")
+
     def test_each_durable_node_gets_a_directory(self):
         process = self.start("", "--cluster 3 -u root --durable --data-dir=data")
         wait_for(lambda: "Started" in self.read("said") or process.poll() is not None, "its greeting")

@@ -417,6 +417,42 @@ def pools(helm, chance):
     helm.refuse("0.3.0", compress=True, image={"tag": "0.2.0"})
 
 
+def regions(helm, chance):
+    pages = {"prefix": "page:", "share": "deletes", "follow": ["east", "south"], "max-stale": 60, "redelete": "10s"}
+    remotes = {"east": {"servers": ["e0.example.com", "[2001:db8::1]", "e2:7"], "loginSecret": "login", "caSecret": "ca", "clientCertSecret": "own",
+                        "tlsName": "east"}, "south": {"servers": ["s0"], "tls": False}}
+    west = {"name": "west", "backlog": 200, "remotes": remotes}
+    objects = helm.render(region=west, announce={"domain": "west.example.com"},
+                          pools={"pages": pages, "sessions": {"prefix": "s:", "share": "values", "follow": "east", "max-stale": False}})
+    lines = parsed(objects, "ConfigMap")["data"]["ringcached.conf"].splitlines()
+    assert [line.replace("/etc/ringcache/remotes/", "") for line in lines if line.startswith(("region", "remote", "pool"))] == [
+        "region west", "region-backlog 200",
+        "remote east servers=e0.example.com:11211,[2001:db8::1]:11211,e2:7 user=east/login ca=east/ca.crt cert=east/tls.crt key=east/tls.key tls-name=east",
+        "remote south servers=s0:11211 tls=no",
+        "pool pages,follow=east+south,max-stale=60s,prefix=page:,redelete=10s,share=deletes",
+        "pool sessions,follow=east,max-stale=off,prefix=s:,share=values"], lines
+    assert [one["metadata"]["name"] for one in services_of(objects)[2:]] == ["cache-ringcache-%d" % pod for pod in range(3)]
+
+    # The server finds each file where the volume has it.
+    with open(testlib.certificate(), encoding="ascii") as f:
+        pem = f.read()
+    contents = {"login": {"login": "user:password"}, "ca": {"ca.crt": pem}, "own": {"tls.crt": pem, "tls.key": pem}}
+    os.makedirs(os.path.join(helm.directory, "remotes", "east"))
+    for source in pod_of(objects)["spec"]["volumes"][0]["projected"]["sources"][2:]:
+        for item in source["secret"]["items"]:
+            with open(os.path.join(helm.directory, item["path"]), "w", encoding="ascii") as f:
+                f.write(contents[source["secret"]["name"]][item["key"]])
+    peak = list(memory_needed(*local_arguments(helm, objects)))[1]
+    assert container_of(objects)["resources"]["limits"]["memory"] == "%dMi" % peak and peak > 2816 + 200, peak
+
+    shared = {"pools": {"pages": pages}}
+    helm.refuse("region.name", **shared)
+    helm.refuse("region.remotes.east", region={"name": "west"}, **shared)
+    helm.refuse("automatic failover", region=west, nodes=2, **shared)
+    helm.refuse("durable", region=west, profile="redis", persistence={"enabled": True, "items": True, "size": "8Gi"}, **shared)
+    helm.refuse("0.4.0", region=west, image={"tag": "0.3.0"})
+
+
 def redis_profile(helm, chance):
     volume = {"enabled": True, "items": True, "size": "8Gi"}
     objects = helm.render(profile="redis", persistence=volume, sidecars={"enabled": True})
@@ -488,8 +524,8 @@ def main():
         helm = Helm(directory)
         stories = [as_it_comes, all_that_can_be_said, metrics, pods_stay_as_they_are, wrong_values, no_complaints, secrets_are_kept,
                    as_a_dependency, digits_stay_text, pods_avoid_each_other, only_configuration_restarts_pods, cert_manager, zone_lookup,
-                   values_of_release_0_2, items_on_a_volume, durable, sidecars, pools, limit_is_the_peak, scripts_keep_the_default_timeout,
-                   redis_profile, redis_cluster_profile, redis_ports]
+                   values_of_release_0_2, items_on_a_volume, durable, sidecars, pools, regions, limit_is_the_peak,
+                   scripts_keep_the_default_timeout, redis_profile, redis_cluster_profile, redis_ports]
         testlib.tell(stories, arguments, lambda story: contextlib.nullcontext(helm))
 
 

@@ -45,6 +45,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_pools \
 	t/fuzz/fuzz_positions \
 	t/fuzz/fuzz_redis_conf \
+	t/fuzz/fuzz_remote \
 	t/fuzz/fuzz_replicate \
 	t/fuzz/fuzz_resp \
 	t/fuzz/fuzz_rest \
@@ -132,6 +133,7 @@ t_fuzz_fuzz_vote_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)
 t_fuzz_fuzz_short_multi_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_wake_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_overrides_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_remote_LDADD = $(FUZZ_MAIN) $(LIBS_SETTINGS)
 t_fuzz_fuzz_pools_LDADD = $(FUZZ_MAIN) $(LIBS_POOLS)
 t_fuzz_fuzz_warm_reply_LDADD = $(FUZZ_MAIN) $(LIBS_WARM)
 

@@ -6,6 +6,7 @@ SCRIPT_TESTS += \
 	t/pools/cluster.py \
 	t/pools/settings_cluster.py \
 	t/pools/settings_standalone.py \
+	t/pools/sharing.py \
 	t/pools/standalone.py
 THREAD_TESTS += t/pools/settings_standalone.py t/pools/standalone.py
 EXTRA_DIST += t/pools/configuring.py t/pools/pooling.py

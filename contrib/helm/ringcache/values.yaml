@@ -22,6 +22,7 @@ scripts: false
 compress: false
 # Up to 16 pools by name, and "default", with the settings of doc/pools.md. For example:
 #   sessions: {prefix: "sess:", min: 20%, max: 40%, eviction: noeviction, ttl: 1h, jitter: 10%}
+#   pages: {prefix: "page:", share: deletes, follow: east, max-stale: 60s}
 pools: {}
 # Command-line options, such as ["-v"]. They override the configuration file.
 extraArgs: []
@@ -63,6 +64,22 @@ tls:
   requireClientCertificate: false
   # Accept peers without TLS. Set this for the one upgrade that enables TLS on a running cluster.
   allowPlaintextPeers: false
+
+# Replication between regions (doc/regions.md), for pools with share.
+region:
+  # Name of this cluster among the regions.
+  name: ""
+  # Memory per node in megabytes for changes that other regions have yet to read.
+  backlog: 64
+  # The regions that pools can follow, by name. List every node of such a region in servers. For example:
+  #   east:
+  #     servers: [ringcache-0.east.example.com, ringcache-1.east.example.com, ringcache-2.east.example.com]
+  #     loginSecret: east-login     # a Secret with a line user:password under the key "login"
+  #     caSecret: east-ca           # a Secret with ca.crt; without it, the image's CAs are trusted
+  #     clientCertSecret: east-tls  # a Secret with tls.crt and tls.key, if east requires a certificate
+  #     tlsName: ringcache          # the name in east's certificate, if it is not that of each server
+  #     tls: true
+  remotes: {}
 
 zones:
   # Pass each pod's topology.kubernetes.io/zone to its node, so that replicas are in other zones.
@@ -120,7 +137,7 @@ sentinel:
 announce:
   # Tell them the pod's IP address instead, for clients that cannot resolve those names. Not with tls.
   podIP: false
-  # For clients outside Kubernetes: tell all clients POD.DOMAIN, and give each pod a Service of its own,
+  # For clients and regions outside Kubernetes: tell all clients POD.DOMAIN, and give each pod a Service of its own,
   # with an annotation from which external-dns creates that name.
   domain: ""
   # Type of those Services: LoadBalancer or ClusterIP.
@@ -138,7 +155,7 @@ networkPolicy:
   # Allow only this release's pods and sidecars to reach the peer port.
   enabled: true
   # Sources allowed to reach the client, cluster and sentinel ports, as in a NetworkPolicy's "from".
-  # If empty, all are allowed.
+  # If empty, all are allowed. Include the regions that follow this one.
   clients: []
   # Sources allowed to reach the metrics port, in the same format.
   scrapers: []

@@ -31,6 +31,7 @@ scripts
 {{- if .Values.compress }}
 compress
 {{- end }}
+{{- include "ringcache.regionConfig" . }}
 {{- range $name, $pool := .Values.pools }}
 {{- if $pool }}
 pool {{ $name }}{{ range $setting, $value := $pool }},{{ $setting }}={{ include "ringcache.poolValue" (list $setting $value) }}{{ end }}
@@ -73,6 +74,8 @@ include /etc/ringcache/extra.conf
 {{- define "ringcache.poolValue" -}}
 {{- $value := last . -}}
 {{- if eq (first .) "prefix" }}{{ urlquery $value | replace "+" "%20" | replace "%3A" ":" }}
+{{- else if eq (first .) "follow" }}{{ join "+" $value | default "none" }}
+{{- else if and (eq (first .) "max-stale") (kindIs "bool" $value) }}off
 {{- else if kindIs "bool" $value }}{{ ternary "yes" "no" $value }}
 {{- else if kindIs "string" $value }}{{ $value }}
 {{- else }}{{ int64 $value }}s

@@ -151,6 +151,7 @@ HTTP
 {{- if .Values.persistence.durable }}{{ include "ringcache.checkDurable" . }}{{ end -}}
 {{- if include "ringcache.isRedis" . }}{{ include "ringcache.checkRedis" . }}{{ end -}}
 {{- include "ringcache.checkRedisPorts" . -}}
+{{- include "ringcache.checkRegions" . -}}
 {{- $tls := .Values.tls | default dict -}}
 {{- $issuer := (($tls.certManager).issuerRef).name -}}
 {{- if and $tls.enabled (eq (empty $tls.existingSecret) (empty $issuer)) -}}

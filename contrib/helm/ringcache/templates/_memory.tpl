@@ -50,7 +50,9 @@ The node's memory formula, as in server/settings/peak_memory.c. t/contrib/helm.p
 {{- $program := mul (add 16 (mul 4 $threads)) $MiB -}}
 {{- $steps := min (div $threads 16) (div $limit (mul 1024 $MiB)) 2 -}}
 {{- $journal := ternary 0 (mul (index (list 32 64 128) $steps) $MiB) (empty (include "ringcache.isOn" (list $options "data-dir" ""))) -}}
-{{- $steady := add $limit $tables $program $journal (mul 2 $backlog) -}}
+{{- $regionLog := include "ringcache.bytes" (list $options "region-backlog" "") | default (mul 64 $MiB) -}}
+{{- $regions := ternary (add $regionLog (mul 32 $MiB)) 0 (regexMatch "(?im)^[ \\t]*(--)?region([=\\s]|$)" $options) -}}
+{{- $steady := add $limit $tables $program $journal (mul 2 $backlog) $regions -}}
 
 {{- $reserve := max (div $limit 16) (min (div $limit 2) (mul 16 $MiB)) -}}
 {{- $budget := max (mul 256 $MiB) (div $limit 4) -}}

@@ -56,8 +56,8 @@ sentinel: {{ . | quote }}
 {{- fail (printf "redisCluster.port=%s or the port after it has another use in the pod; choose another port" (include "ringcache.clusterPort" .)) -}}
 {{- else if and (.Values.sentinel).names (not (.Values.sentinel).enabled) -}}
 {{- fail "sentinel.names has no effect without sentinel.enabled=true; set it, or remove the names" -}}
-{{- else if and (or $announce.podIP $announce.domain) (not $ports) -}}
-{{- fail "announce has no effect without profile=redis-cluster, redisCluster.enabled or sentinel.enabled" -}}
+{{- else if and (or $announce.podIP (and $announce.domain (not (.Values.region).name))) (not $ports) -}}
+{{- fail "announce has no effect without profile=redis-cluster, redisCluster.enabled or sentinel.enabled; announce.domain also serves region.name" -}}
 {{- else if and $announce.podIP $announce.domain -}}
 {{- fail "set only one of announce.podIP and announce.domain" -}}
 {{- else if and $announce.podIP (.Values.tls).enabled -}}

@@ -45,7 +45,7 @@ spec:
 {{- range $i := until (int .Values.nodes) }}
 {{- $pod := printf "%s-%d" (include "ringcache.name" $) $i }}
 ---
-# For clients outside Kubernetes. Other nodes send clients to a pod before its probe has succeeded.
+# For clients and regions outside Kubernetes. Other nodes send clients to a pod before its probe has succeeded.
 apiVersion: v1
 kind: Service
 metadata:

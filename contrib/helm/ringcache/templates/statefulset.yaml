@@ -176,7 +176,7 @@ spec:
             {{- end }}
             {{- if (.Values.announce).podIP }}
             - "--announce=$(POD_IP)"
-            {{- else if (.Values.announce).domain }}
+            {{- else if and (.Values.announce).domain (include "ringcache.redisPorts" . | fromYaml) }}
             - "--announce=$(POD_NAME).{{ .Values.announce.domain }}"
             {{- end }}
             {{- range .Values.extraArgs }}
@@ -319,6 +319,7 @@ spec:
                       path: {{ . }}
                     {{- end }}
               {{- end }}
+              {{- include "ringcache.remoteSecrets" . }}
         {{- if $zoneLookup }}
         - name: zone
           emptyDir: {}
