@@ -8,6 +8,7 @@
  */
 #include "slab/concat.h"
 #include "slab/entry.h"
+#include "slab/observe.h"
 #include "slab/patch.h"
 #include "slab/pending.h"
 #include "slab/ref.h"
@@ -304,6 +305,8 @@ copy_link(struct store *st, const struct store_key *key, const struct store_head
 	struct store_entry entry;
 
 	store_enter(st, key, &entry);
+	if (entry.found)
+		retime_begin(&entry);
 	if (!entry.found)
 		result = STORE_NOT_FOUND;
 	else if (store_view_seqno(&entry.view) != seqno)
@@ -315,6 +318,7 @@ copy_link(struct store *st, const struct store_key *key, const struct store_head
 		    &entry, copy, 0, entry.view.marks & (STORE_STALE | STORE_WON));
 	else
 		(void)put_edited(&entry, copy, 0, 0, entry.view.marks & (STORE_STALE | STORE_WON));
+	retime_end();
 	store_leave(&entry);
 	return result;
 }

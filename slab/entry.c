@@ -180,12 +180,14 @@ void
 store_entry_touch_ms(struct store_entry *entry, uint32_t exptime, uint16_t ms)
 {
 	ASSERT(entry->found);
+	retime_begin(entry);
 	if (entry->view.type != STORE_STRING) {
 		structure_expire(entry, exptime, ms);
-		return;
+	} else {
+		entry_set_expiry(entry, exptime, ms);
+		entry_tell(entry, STORE_EVENT_TOUCH, entry->view.version);
 	}
-	entry_set_expiry(entry, exptime, ms);
-	entry_tell(entry, STORE_EVENT_TOUCH, entry->view.version);
+	retime_end();
 }
 
 void
@@ -226,8 +228,10 @@ store_entry_expire(struct store_entry *entry, uint64_t at)
 	}
 	if (!(item_ext_kind(it) & EXT_MS))
 		return false;
+	retime_begin(entry);
 	entry_set_expiry(entry, head.exptime, head.ms);
 	store_entry_patched(entry);
+	retime_end();
 	return true;
 }
 
@@ -476,8 +480,8 @@ entry_index(struct store_entry *entry, uint32_t ref)
 }
 
 bool
-entry_put(struct store_entry *entry, struct store_pending *pending, uint64_t seqno,
-    uint64_t version, uint8_t marks)
+entry_link(struct store_entry *entry, struct store_pending *pending, uint64_t seqno,
+    uint64_t version, uint8_t marks, bool replaces)
 {
 	struct store *st = entry->store;
 	uint32_t ref = pending->ref, old = entry->found ? entry->view.ref : 0;
@@ -506,7 +510,7 @@ entry_put(struct store_entry *entry, struct store_pending *pending, uint64_t seq
 		item_note_expiry(st, ref);
 	interests_tell(entry->view.stripe, entry->key->hash, STORE_EVENT_SET);
 	if (observed(st))
-		observers_tell_put(entry, old == 0);
+		observers_tell_put(entry, old == 0, replaces);
 	return true;
 }
 
@@ -515,4 +519,11 @@ store_entry_put(
     struct store_entry *entry, struct store_pending *pending, uint64_t version, uint8_t marks)
 {
 	return entry_put(entry, pending, seqno_next(entry->store), version, marks);
+}
+
+bool
+store_entry_set(
+    struct store_entry *entry, struct store_pending *pending, uint64_t version, uint8_t marks)
+{
+	return entry_link(entry, pending, seqno_next(entry->store), version, marks, true);
 }

@@ -9,9 +9,16 @@
 /* store_enter, but of VIEW only ITEM, REF and STRIPE are filled in. */
 void entry_open(struct store *st, const struct store_key *key, struct store_entry *entry);
 
-/* store_entry_put of a change with the number SEQNO. */
-bool entry_put(struct store_entry *entry, struct store_pending *pending, uint64_t seqno,
-    uint64_t version, uint8_t marks);
+/* store_entry_put of a change with the number SEQNO. REPLACES is as in struct store_mutation. */
+bool entry_link(struct store_entry *entry, struct store_pending *pending, uint64_t seqno,
+    uint64_t version, uint8_t marks, bool replaces);
+
+static inline bool
+entry_put(struct store_entry *entry, struct store_pending *pending, uint64_t seqno,
+    uint64_t version, uint8_t marks)
+{
+	return entry_link(entry, pending, seqno, version, marks, false);
+}
 
 /* Completes a change of a structure in place: sets its sequence number, expiry and STORE_COPY, and
  * reports it as a new item. */

@@ -13,6 +13,7 @@
 static struct lock changes = LOCK_INITIALIZER(OBSERVERS);
 
 _Thread_local const struct structure_change *thread_change;
+_Thread_local struct store_intent store_intent;
 
 /* "inline" saves the callers in this file a call on the path of every write. */
 inline void
@@ -75,7 +76,7 @@ store_unobserve(struct store *st, store_observer *observer, void *context)
 }
 
 void
-observers_tell_set(const struct store *st, const struct store_key *key, uint32_t ref)
+observers_tell_set(const struct store *st, const struct store_key *key, uint32_t ref, bool replaces)
 {
 	struct store_view view;
 
@@ -86,11 +87,13 @@ observers_tell_set(const struct store *st, const struct store_key *key, uint32_t
 		.key = key,
 		.view = &view,
 		.version = view.version,
-		.slab_class = st->classes[ref_class(st, ref)].number});
+		.slab_class = st->classes[ref_class(st, ref)].number,
+		.replaces = replaces});
 }
 
 static inline void
-tell_entry(const struct store_entry *entry, enum store_event event, uint64_t version, bool created)
+tell_entry(const struct store_entry *entry, enum store_event event, uint64_t version, bool created,
+    bool replaces)
 {
 	observers_tell(entry->store,
 	    &(struct store_mutation){.event = event,
@@ -100,6 +103,7 @@ tell_entry(const struct store_entry *entry, enum store_event event, uint64_t ver
 		.version = version,
 		.slab_class = (int)queue_class(entry->store, entry->view.item)->number,
 		.created = created,
+		.replaces = replaces,
 		.change =
 		    event == STORE_EVENT_SET || event == STORE_EVENT_MARK ? thread_change : NULL});
 }
@@ -107,13 +111,13 @@ tell_entry(const struct store_entry *entry, enum store_event event, uint64_t ver
 void
 observers_tell_entry(const struct store_entry *entry, enum store_event event, uint64_t version)
 {
-	tell_entry(entry, event, version, false);
+	tell_entry(entry, event, version, false, false);
 }
 
 void
-observers_tell_put(const struct store_entry *entry, bool created)
+observers_tell_put(const struct store_entry *entry, bool created, bool replaces)
 {
-	tell_entry(entry, STORE_EVENT_SET, entry->view.version, created);
+	tell_entry(entry, STORE_EVENT_SET, entry->view.version, created, replaces);
 }
 
 /* ---------------------------------------------------------------- heat */

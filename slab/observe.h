@@ -5,6 +5,7 @@
 
 #include "base/atomics.h"
 #include "slab/notes.h"
+#include "slab/sharing.h"
 #include "slab/state.h"
 
 /* Whether any observer is on: else callers need not make a view for it. */
@@ -22,13 +23,28 @@ void observers_tell(const struct store *st, const struct store_mutation *m);
 
 /* Tells all observers that a client has overwritten the item REF in place. The caller holds its
  * stripe; the item is not large. */
-void observers_tell_set(const struct store *st, const struct store_key *key, uint32_t ref);
+void observers_tell_set(
+    const struct store *st, const struct store_key *key, uint32_t ref, bool replaces);
 
 void observers_tell_entry(
     const struct store_entry *entry, enum store_event event, uint64_t version);
 
 /* The same for the item that was just linked. CREATED: it has replaced none. */
-void observers_tell_put(const struct store_entry *entry, bool created);
+void observers_tell_put(const struct store_entry *entry, bool created, bool replaces);
+
+/* Between these two, the thread changes only the expiry of ENTRY's item. */
+static inline void
+retime_begin(const struct store_entry *entry)
+{
+	store_intent.only_expiry = true;
+	store_intent.expiry_before = store_view_expiry(&entry->view);
+}
+
+static inline void
+retime_end(void)
+{
+	store_intent.only_expiry = false;
+}
 
 /* Tells interests and observers of EVENT with the present view of ENTRY. */
 static inline void

@@ -49,6 +49,7 @@ enum structure_result {
 	STRUCTURE_ENTRY_TOO_LARGE, /* an entry is larger than item_size_max */
 	STRUCTURE_INVALID,         /* encoded edits or entries are malformed or do not fit */
 	STRUCTURE_REFUSED,         /* the guard of structure_draft_link has refused */
+	STRUCTURE_NOT_SHARED,      /* its pool cannot share it: see slab/sharing.h */
 };
 
 /* What the item gets with the next change. structure_open fills it in for a client's change. */

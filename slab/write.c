@@ -71,6 +71,12 @@ put_condition(const struct store_entry *entry, const struct store_put *put)
 	return STORE_OK;
 }
 
+static inline bool
+is_unconditional(const struct store_put *put)
+{
+	return put->mode == STORE_SET && !put->compare;
+}
+
 /* Whether IT, whose stripe is locked, can take a value with HEAD in place. */
 static ALWAYS_INLINE bool
 fits_in_place(const struct item *it, const struct store_head *head, bool copy)
@@ -136,7 +142,7 @@ put_in_place(struct store *st, const struct store_key *key, const struct store_h
 		    put->marks, false);
 		interests_tell(entry.view.stripe, key->hash, STORE_EVENT_SET);
 		if (unlikely(observed(st)))
-			observers_tell_set(st, key, entry.view.ref);
+			observers_tell_set(st, key, entry.view.ref, is_unconditional(put));
 	} else {
 		done = *result != STORE_OK;
 	}
@@ -161,7 +167,7 @@ set_in_place(
 	if (likely(fits)) {
 		overwrite(st, s, it, head, value, seqno_next(st), 0, false);
 		if (unlikely(observed(st)))
-			observers_tell_set(st, key, ref_of(st, it));
+			observers_tell_set(st, key, ref_of(st, it), true);
 	}
 	stripe_unlock(s);
 	return fits;
@@ -207,7 +213,8 @@ put_now(struct store *st, const struct store_key *key, struct store_pending *pen
 	store_enter(st, key, &entry);
 	result = put_condition(&entry, put);
 	if (result == STORE_OK) {
-		if (!store_entry_put(&entry, pending, put->version, put->marks))
+		if (!entry_link(&entry, pending, seqno_next(st), put->version, put->marks,
+			is_unconditional(put)))
 			result = STORE_NO_MEMORY;
 		*version = entry.view.version;
 	}

@@ -5,9 +5,6 @@
 #include "base/losses.h"
 #include "proto/meta.h"
 #include "proto/resp/table.h"
-#include "server/core/region_hooks.h"
-#include "slab/quota.h"
-#include "server/core/clock.h"
 #include "server/command/authorize.h"
 #include "server/command/await.h"
 #include "server/command/gate.h"
@@ -17,7 +14,9 @@
 #include "server/command/routes.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
+#include "server/core/region_hooks.h"
 #include "server/settings/settings.h"
+#include "slab/quota.h"
 
 /* The protocol and the latency statistics of each surface. */
 #define CLASSIC_ROW(kind) PROTOCOL_TEXT, LATENCY_CLASS(LATENCY_TEXT, kind)
@@ -364,12 +363,4 @@ command_remove_in_regions(struct worker *w, const struct store_key *key)
 {
 	if (w->server->region != NULL && w->server->region_hooks->shares(w, key))
 		(void)command_remove_missing(w, key);
-}
-
-void
-command_touch_missing(struct worker *w, const struct store_key *key, int64_t exptime)
-{
-	if (exptime != 0 && quota_rules(w->store) != NULL &&
-	    clock_exptime(w->server->clock, exptime) <= store_clock(w->store))
-		command_remove_in_regions(w, key);
 }

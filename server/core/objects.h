@@ -42,6 +42,13 @@ struct object_ops {
 
 	/* Makes the empty PAYLOAD that of FUNCTION DUMP, unless there are no libraries. */
 	void (*dump_functions)(const struct worker *w, struct buffer *payload);
+
+	/* For other regions (doc/formats.md): appends the members of S, which is no stream, to OUT. */
+	void (*write_members)(struct structure *s, struct buffer *out);
+
+	/* Puts the MEMBERS of a structure of TYPE, which may be malformed, into DRAFT. That is new, not a
+	 * tree, and has the family of TYPE. It fails unless all is well. */
+	void (*read_members)(struct structure *draft, unsigned type, struct slice members);
 };
 
 /* Writes the reply to a `restore` with the flag c, which has stored an item with SEQNO. */

@@ -54,9 +54,8 @@ struct region_hooks {
 };
 
 /* command_remove_missing, if KEY is in a shared pool. It is for the commands that need not delete an absent key in this
- * region: one with a CAS token, and a touch, if its EXPTIME is in the past. server/command/command.c has these. */
+ * region: one with a CAS token, and a touch into the past. server/command/command.c has it. */
 void command_remove_in_regions(struct worker *w, const struct store_key *key);
-void command_touch_missing(struct worker *w, const struct store_key *key, int64_t exptime);
 
 /* The hook `flush`, for any server. */
 static inline void

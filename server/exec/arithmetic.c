@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/number.h"
+#include "server/command/missed.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
 #include "slab/quota.h"
@@ -215,6 +216,8 @@ delta_apply(struct conn *c, const struct store_key *key, struct delta *delta)
 	ASSERT(worker_is_own(c->worker) && delta->version <= STORE_VERSION_MAX);
 	note_lookup(c, key);
 	result = change(c->worker, key, delta);
+	if (result == DELTA_NOT_FOUND)
+		missed_edit(c->worker, key);
 	if (unlikely(result == DELTA_NO_MEMORY))
 		quota_count_refusal(c->worker->store, key);
 	else if (!delta->created || result == DELTA_NOT_FOUND)

@@ -6,10 +6,11 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "proto/reply.h"
-#include "server/core/region_hooks.h"
 #include "server/command/flush.h"
 #include "server/command/lifetime.h"
+#include "server/command/missed.h"
 #include "server/command/outcome.h"
+#include "server/core/region_hooks.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
@@ -119,7 +120,7 @@ exec_binary_touch(struct conn *c, const struct command *cmd, const struct store_
 	hit = store_entry_has_string(&entry);
 	if (!hit) {
 		store_leave(&entry);
-		command_touch_missing(w, key, (uint32_t)cmd->exptime);
+		missed_touch(w, key, lifetime_exptime(w, key, (uint32_t)cmd->exptime));
 	} else {
 		store_entry_count(&entry);
 		store_entry_touch(&entry, lifetime_exptime(w, key, (uint32_t)cmd->exptime));

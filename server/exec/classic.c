@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "proto/reply.h"
 #include "server/command/lifetime.h"
-#include "server/core/region_hooks.h"
+#include "server/command/missed.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
@@ -88,8 +88,7 @@ get_and_touch(struct conn *c, const struct store_key *key, bool with_cas, uint32
 	store_enter(c->worker->store, key, &entry);
 	if (!store_entry_has_string(&entry)) {
 		store_leave(&entry);
-		if (exptime != 0 && exptime <= store_clock(c->worker->store))
-			command_remove_in_regions(c->worker, key);
+		missed_touch(c->worker, key, exptime);
 		return false;
 	}
 	store_entry_count(&entry);
@@ -224,7 +223,7 @@ exec_touch(struct conn *c, const struct command *cmd, const struct store_key *ke
 	}
 	store_leave(&entry);
 	if (!found)
-		command_touch_missing(w, key, cmd->exptime);
+		missed_touch(w, key, lifetime_exptime(w, key, cmd->exptime));
 	count_touch(w, key, found);
 	exec_reply_unless_quiet(c, cmd, found ? REPLY_TOUCHED : REPLY_NOT_FOUND);
 }

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "proto/reply.h"
 #include "server/command/lifetime.h"
+#include "server/command/missed.h"
 #include "server/command/routes.h"
 #include "server/core/logins.h"
 #include "server/core/region_hooks.h"
@@ -317,7 +318,7 @@ mg_locked(struct conn *c, const struct command *cmd, const struct store_key *key
 		store_abort(w->store, &pending);
 		win_end(c, key);
 		if (has(cmd, 'T'))
-			command_touch_missing(w, key, cmd->meta.ttl);
+			missed_touch(w, key, lifetime_exptime(w, key, cmd->meta.ttl));
 		return false;
 	}
 	mg_change(c, cmd, &entry, created, can_win, seen, &facts);

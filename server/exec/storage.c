@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "proto/reply.h"
 #include "server/command/lifetime.h"
+#include "server/command/missed.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
@@ -57,10 +58,13 @@ put(struct conn *c, const struct command *cmd, const struct store_key *key,
 	enum store_result result = storage_of(cmd)->put(c, cmd, key, pending);
 
 	counter_add(c->worker, cmd_set, 1);
-	if (unlikely(result == STORE_NO_MEMORY))
+	if (unlikely(result == STORE_NO_MEMORY)) {
 		refuse(c, cmd, key, result);
-	else
-		note_set(c, cmd, key, result);
+		return;
+	}
+	if (unlikely(result == STORE_NOT_STORED || result == STORE_NOT_FOUND))
+		missed_edit(c->worker, key);
+	note_set(c, cmd, key, result);
 }
 
 /* ---------------------------------------------------------------- values that are whole */

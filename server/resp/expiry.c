@@ -3,6 +3,7 @@
 
 #include "server/command/command.h"
 #include "server/command/lifetime.h"
+#include "server/command/missed.h"
 #include "server/core/clock.h"
 #include "server/core/conn.h"
 #include "server/core/worker.h"
@@ -222,6 +223,8 @@ change_once(const struct target *t, struct change *change)
 	store_leave(&entry);
 	if (!change->found && change->deadline == DEADLINE_PAST)
 		return command_remove_missing(t->conn->worker, &t->key) ? STORE_OK : STORE_EXISTS;
+	if (!change->found && !(change->conditions & IF_LATER))
+		missed_expiry(t->conn->worker, &t->key, change->deadline);
 	return done ? STORE_OK : store_expire(t->store, &t->key, seqno, change->deadline);
 }
 
@@ -331,6 +334,22 @@ resp_exec_persist(const struct resp_call *call)
 		.form = EXPIRY_PERSIST, .deadline = DEADLINE_NEVER, .conditions = IF_ANY});
 }
 
+static void
+miss_getex(const struct target *t, const struct expiry_option *option)
+{
+	struct worker *w = t->conn->worker;
+	uint64_t deadline;
+	int64_t time;
+
+	if (has_time(option->form) && resp_parse_integer(option->time, &time) && time > 0 &&
+	    deadline_of(w, option->form, time, &deadline))
+		missed_expiry(w, &t->key, deadline_in_pool(t, option->form, deadline));
+	count_touch(w, &t->key, false);
+	note_get(t->conn, &t->key, false);
+	notify_miss(w, t->db, t->name);
+	resp_null(t->conn);
+}
+
 /* Redis checks the time only if the key exists. */
 static void
 get_and_expire(const struct resp_call *call, const struct expiry_option *option)
@@ -341,10 +360,7 @@ get_and_expire(const struct resp_call *call, const struct expiry_option *option)
 
 	target_of(&t, call, 0);
 	if (!item_peek(&t, 0, &value.view)) {
-		count_touch(t.conn->worker, &t.key, false);
-		note_get(t.conn, &t.key, false);
-		notify_miss(t.conn->worker, t.db, t.name);
-		resp_null(t.conn);
+		miss_getex(&t, option);
 	} else if (!item_reply_wrong_type(t.conn, value.view.type) &&
 	    expiry_option_deadline(call, option, &change.deadline)) {
 		change.conditions = change.deadline == DEADLINE_NEVER ? IF_ANY : 0;

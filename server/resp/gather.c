@@ -8,6 +8,7 @@
 #include "server/resp/several.h"
 #include "server/resp/tally.h"
 #include "server/resp/types/transfer.h"
+#include "slab/sharing.h"
 
 #define VALUES_MAX 2u
 
@@ -135,13 +136,22 @@ apply_all(const struct resp_call *call, struct resp_item *items)
 	return result;
 }
 
-/* A tree lies in its pool's memory, so another pool gets a copy. */
+static bool
+is_shared(struct conn *c, const struct resp_item *item)
+{
+	struct target t;
+
+	target_init(&t, c, item->db, item->name);
+	return store_shares_values(t.store, &t.key);
+}
+
+/* A tree lies in its pool's memory, so another pool gets a copy. So does a pool that may refuse it. */
 static bool
 moves_tree(const struct resp_call *call, const struct resp_item *items)
 {
 	return call->cmd->op != OP_RESP_COPY && stored_key_count(call) == 2 &&
 	    items[1].change == ITEM_PUT && items[1].piece.is_tree &&
-	    resp_item_stays_in_pool(call->conn, &items[1]);
+	    resp_item_stays_in_pool(call->conn, &items[1]) && !is_shared(call->conn, &items[1]);
 }
 
 /* Executes CALL for the next piece of ITEMS. False if another piece follows, and there is no reply yet.
@@ -166,7 +176,7 @@ run_piece(const struct resp_call *call, struct resp_item *items)
 	} else if (is_done || call->conn->inner) {
 		result = apply_all(call, items);
 	}
-	if (item_reply_refusal(call->conn, result))
+	if (resp_item_reply_refusal(call->conn, result))
 		is_done = true;
 	else if (is_done)
 		resp_raw(call->conn, buffer_bytes(&reply));

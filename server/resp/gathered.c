@@ -10,6 +10,7 @@
 #include "server/resp/expiry.h"
 #include "server/resp/item.h"
 #include "server/resp/reply.h"
+#include "server/resp/types/collection.h"
 #include "server/resp/types/transfer.h"
 #include "slab/flush.h"
 
@@ -120,6 +121,23 @@ resp_item_deadline(const struct target *t, const struct resp_item *item)
 	return fresh;
 }
 
+static enum store_result
+apply_structure(const struct target *t, const struct resp_item *item)
+{
+	const enum structure_result result = transfer_store(t, item);
+
+	if (result == STRUCTURE_NOT_SHARED)
+		return STORE_NOT_STORED;
+	return result == STRUCTURE_OK ? STORE_OK : STORE_NO_MEMORY;
+}
+
+bool
+resp_item_reply_refusal(struct conn *c, enum store_result result)
+{
+	return result == STORE_NOT_STORED ? collection_reply_refusal(c, STRUCTURE_NOT_SHARED)
+					  : item_reply_refusal(c, result);
+}
+
 enum store_result
 resp_item_apply(struct conn *c, const struct resp_item *item)
 {
@@ -129,7 +147,7 @@ resp_item_apply(struct conn *c, const struct resp_item *item)
 
 	target_init(&t, c, item->db, item->name);
 	if (item->change == ITEM_PUT && item->piece.type != STORE_STRING)
-		return transfer_store(&t, item) == STRUCTURE_OK ? STORE_OK : STORE_NO_MEMORY;
+		return apply_structure(&t, item);
 	store_head_expire(&head, resp_item_deadline(&t, item));
 	notify_begin((enum notify_change)item->event);
 	if (item->change == ITEM_PUT)

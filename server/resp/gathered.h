@@ -73,6 +73,9 @@ bool resp_item_read(struct conn *c, struct resp_item *item, bool with_value, cha
  * value too. */
 enum store_result resp_item_apply(struct conn *c, const struct resp_item *item);
 
+/* If RESULT of resp_item_apply is a refusal, replies with its error and returns true. */
+bool resp_item_reply_refusal(struct conn *c, enum store_result result);
+
 /* Whether ITEM is in the same pool as its source. */
 bool resp_item_stays_in_pool(struct conn *c, const struct resp_item *item);
 

@@ -8,6 +8,7 @@
 #include "cluster/key_encode.h"
 #include "server/command/command.h"
 #include "server/command/lifetime.h"
+#include "server/command/missed.h"
 #include "server/core/conn.h"
 #include "server/core/worker.h"
 #include "server/exec/count.h"
@@ -344,6 +345,8 @@ item_count_change(const struct target *t, enum store_result result)
 		counter_add(w, unchanged, result != STORE_TOO_LARGE);
 		counter_add(w, store_too_large, result == STORE_TOO_LARGE);
 		counter_add(w, store_no_memory, result == STORE_NO_MEMORY);
+		if (result == STORE_NOT_STORED)
+			missed_edit(w, &t->key);
 	}
 	note_set(t->conn, &as_set, &t->key, result);
 }

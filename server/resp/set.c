@@ -6,6 +6,7 @@
 #include "server/resp/expiry.h"
 #include "server/resp/item.h"
 #include "server/resp/reply.h"
+#include "slab/sharing.h"
 
 struct set {
 	struct slice value;
@@ -60,7 +61,10 @@ exchange_locked(struct store_entry *entry, struct set *set, struct store_pending
 	    (set->expected != NULL && !snapshot_equals(old, t, *set->expected)))
 		return STORE_NOT_STORED;
 	if (set->deadline != DEADLINE_PAST)
-		return store_entry_put(entry, pending, 0, 0) ? STORE_OK : STORE_NO_MEMORY;
+		return (set->mode == STORE_SET ? store_entry_set : store_entry_put)(
+			   entry, pending, 0, 0)
+		    ? STORE_OK
+		    : STORE_NO_MEMORY;
 	if (!entry->found)
 		return STORE_NOT_FOUND;
 	store_entry_delete(entry);

@@ -349,7 +349,7 @@ run_change(struct conn *c, struct slice bytes)
 	    item.source.len > KEY_BYTES_MAX || !take_item(bytes, &item) ||
 	    !may_use(c, &item, USER_WRITE))
 		return false;
-	if (!item_reply_refusal(c, resp_item_apply(c, &item)))
+	if (!resp_item_reply_refusal(c, resp_item_apply(c, &item)))
 		resp_ok(c);
 	return true;
 }

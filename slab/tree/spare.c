@@ -7,6 +7,7 @@
 
 #include "slab/evict.h"
 #include "slab/quota/slot.h"
+#include "slab/sharing.h"
 #include "slab/tree/state.h"
 
 #define BORROW_FACTOR 2u /* a node takes a spare chunk up to so many times its size */
@@ -222,7 +223,8 @@ structure_has_room(const struct structure *s, uint64_t bytes)
 	const uint64_t pages = (bytes >> st->page_shift) + 1;
 	const uint64_t size = structure_has_nodes(s) ? tree_bytes(&s->state->tree.head) : 0;
 
-	if (size + bytes > quota_capacity(st, slot) / 2)
+	if (size + bytes > quota_capacity(st, slot) / 2 ||
+	    (size + bytes > STRUCTURE_SHARED_MAX && store_shares_values(st, s->key)))
 		return false;
 	return eviction_takes_any(load_relaxed(&pool->eviction)) ||
 	    (load_relaxed(&pool->pages) + pages <= load_relaxed(&pool->ceiling) &&

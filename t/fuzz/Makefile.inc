@@ -46,6 +46,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_positions \
 	t/fuzz/fuzz_redis_conf \
 	t/fuzz/fuzz_remote \
+	t/fuzz/fuzz_region_item \
 	t/fuzz/fuzz_replicate \
 	t/fuzz/fuzz_resp \
 	t/fuzz/fuzz_rest \
@@ -120,6 +121,7 @@ t_fuzz_fuzz_meta_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_object_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_pem_LDADD = $(FUZZ_MAIN) $(LIBS_NET)
 t_fuzz_fuzz_positions_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)
+t_fuzz_fuzz_region_item_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_replicate_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_saved_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_script_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)

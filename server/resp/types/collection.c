@@ -9,6 +9,7 @@
 #include "server/resp/types/members.h"
 #include "server/resp/types/prefetch.h"
 #include "server/txn/txn.h"
+#include "slab/sharing.h"
 
 bool
 collection_reply_refusal(struct conn *c, enum structure_result result)
@@ -23,6 +24,9 @@ collection_reply_refusal(struct conn *c, enum structure_result result)
 		resp_error(c, "OOM a key may use at most half of its pool's memory");
 	else if (result == STRUCTURE_TOO_LARGE)
 		resp_error(c, "OOM a key may use at most half of 'maxmemory' (--memory-limit)");
+	else if (result == STRUCTURE_NOT_SHARED)
+		resp_error(c,
+		    "ERR a pool with share=values cannot hold a stream, or a hash, set, list or sorted set above 256 KiB");
 	else if (result != STRUCTURE_OK)
 		resp_error(c, "ERR the key's structure is malformed");
 	return result != STRUCTURE_OK;
@@ -62,6 +66,8 @@ collection_overrun(struct collection *k)
 		!(out->is_kept && a->is_sliced));
 	if (a->is_too_long)
 		k->s.failure = STRUCTURE_NO_MEMORY;
+	else if (a->writes && !structure_has_failed(&k->s) && structure_is_not_shared(&k->s))
+		k->s.failure = STRUCTURE_NOT_SHARED;
 	else if (k->may_pause && (a->is_sliced || slices_are_possible(a)))
 		k->has_paused = true;
 	else
@@ -244,7 +250,8 @@ count(const struct attempt *a, enum structure_result result)
 
 	if (a->writes) {
 		note_lookup(t->conn, &t->key);
-		if (result == STRUCTURE_ENTRY_TOO_LARGE || result == STRUCTURE_TOO_LARGE)
+		if (result == STRUCTURE_ENTRY_TOO_LARGE || result == STRUCTURE_TOO_LARGE ||
+		    result == STRUCTURE_NOT_SHARED)
 			item_count_change(t, STORE_TOO_LARGE);
 		else if (result == STRUCTURE_NO_MEMORY)
 			item_count_change(t, STORE_NO_MEMORY);

@@ -49,7 +49,10 @@ link_draft(const struct target *t, struct structure *draft, const struct resp_it
 	notify_begin((enum notify_change)item->event);
 	result = structure_draft_link(draft, NULL, NULL);
 	notify_end();
-	item_count_change(t, result == STRUCTURE_OK ? STORE_OK : STORE_NO_MEMORY);
+	if (result == STRUCTURE_NOT_SHARED)
+		item_count_change(t, STORE_TOO_LARGE);
+	else
+		item_count_change(t, result == STRUCTURE_OK ? STORE_OK : STORE_NO_MEMORY);
 	if (result == STRUCTURE_OK)
 		resp_item_follow_flush(t, item);
 	return result;

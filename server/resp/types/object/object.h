@@ -12,6 +12,10 @@ extern const struct object_ops resp_object_ops;
 bool object_write(
     struct object_cursor *at, struct structure *s, uint64_t budget, struct buffer *out);
 
+/* See object_ops.write_members and read_members. */
+void object_write_members(struct structure *s, struct buffer *out);
+void object_read_members(struct structure *draft, unsigned type, struct slice members);
+
 /* Builds a draft, so the thread must have no open structure or entry. */
 struct object_builder {
 	enum structure_result failure; /* STRUCTURE_INVALID for a bad object */

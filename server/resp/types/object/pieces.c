@@ -182,5 +182,5 @@ length_of(struct structure *s)
 	return s->type == STORE_STREAM ? stream_meta(s).length : members_count(s);
 }
 
-const struct object_ops resp_object_ops = {
-    object_write, restore, abandon, item_type_name, length_of, functions_dump};
+const struct object_ops resp_object_ops = {object_write, restore, abandon, item_type_name,
+    length_of, functions_dump, object_write_members, object_read_members};
