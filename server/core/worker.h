@@ -313,7 +313,8 @@ worker_lease_has_ended(const struct worker *w)
 static inline bool
 worker_may_send(struct worker *w, struct conn *c)
 {
-	if (likely(w->lease == NULL) || !conn_has_executed(c) || c->unthrottled)
+	if (likely(w->lease == NULL) || c->unthrottled ||
+	    (!conn_has_executed(c) && w->cluster != NULL))
 		return true;
 	w->lease_over = !answer_may_leave(w->lease, w->lease_epoch) ||
 	    (unlikely(w->fresh_until != 0) && answer_clock() >= w->fresh_until);

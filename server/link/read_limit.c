@@ -19,8 +19,11 @@ read_limit_allows(const struct worker *w)
 static uint64_t
 own_until(const struct worker *w)
 {
-	const uint64_t until = load_acquire(&w->lease->until);
+	uint64_t until = load_acquire(&w->lease->until);
 
+	/* A cached copy must not outlast the deadline of a followed pool. */
+	if (w->fresh_until != 0 && w->fresh_until < until)
+		until = w->fresh_until;
 	return load_relaxed(&w->lease->epoch) == w->lease_epoch ? until : 0;
 }
 

@@ -83,6 +83,9 @@ take_topology(struct worker *w)
 	publish_take(cw);
 	idle_update(w);
 	(void)links_update(w);
+	/* Before any command that has waited reads the new keys. */
+	if (w->region != NULL)
+		worker_freshen(w);
 	near_on_topology(w);
 	forward_turn_begin(w);
 	filled_follow(w, before);

@@ -109,6 +109,12 @@ pools_agreed(struct pools *p, struct quota_table *table)
 	lock_release(&p->lock);
 }
 
+uint64_t
+pools_changed_at(const struct pools *p)
+{
+	return p->state.record.ballot.number;
+}
+
 bool
 pools_exist(struct pools *p)
 {

@@ -73,6 +73,10 @@ bool pools_need_0_4(const struct pools *p);
  * P may be NULL. */
 bool pools_have_refused(const struct pools *p);
 
+/* When the table was last changed by any node, in microseconds since 1970; 0 = never. Only for
+ * region_hooks.pools_installed. */
+uint64_t pools_changed_at(const struct pools *p);
+
 /* ---------------------------------------------------------------- workers */
 
 void pools_link_up(struct link *l);

@@ -374,6 +374,12 @@ bool replicate_can_confirm(struct replicate_worker *w, const struct store_key *k
 /* Returns the position in the backlog behind all changes that W has made so far. */
 uint64_t replicate_position(const struct replicate_worker *w);
 
+/* Whether NODE is in sync, and has all changes of W before POSITION that were for it. */
+bool replicate_has_acked(const struct replicate_worker *w, unsigned node, uint64_t position);
+
+/* The last epoch that a complete resync with NODE covers. 0 if NODE is not in sync. */
+uint64_t replicate_resynced_epoch(const struct replicate_worker *w, unsigned node);
+
 /* A wait for the changes that one writer has made between two positions. The fields are
  * those of tracking.c. */
 struct replicate_wait {

@@ -51,6 +51,26 @@ is_in_sync(const struct replica_session *session)
 	return session_is_up(session) && !session->unfit && !lacks_has_gap(session->peer);
 }
 
+bool
+replicate_has_acked(const struct replicate_worker *w, unsigned node, uint64_t position)
+{
+	const struct replica_session *session = w->outgoing[node];
+
+	return session != NULL && is_in_sync(session) && session_acked(session) >= position &&
+	    (!edit_logs_are_used(w->replicate) || !edit_logs_owe(session));
+}
+
+uint64_t
+replicate_resynced_epoch(const struct replicate_worker *w, unsigned node)
+{
+	const struct replica_session *session = w->outgoing[node];
+
+	if (session == NULL || !is_in_sync(session))
+		return 0;
+	return replicate_has_resynced(w, node) ? w->placement.epoch
+					       : load_relaxed(&session->peer->caught_up);
+}
+
 /* Whether NODE has the entry E, which ends at POSITION. A stream skips the entries that are not for its
  * peer. So if NODE may have become a replica after the write, only a resync brings it the item. */
 static bool

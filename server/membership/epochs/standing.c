@@ -93,6 +93,8 @@ standing_look(struct worker *w)
 		if (cw->standing == CLUSTER_ANSWERS)
 			cw->lapsed = link_now(w);
 		cw->standing = standing;
+		if (w->fresh_until != 0)
+			worker_freshen(w);
 		forward_on_standing(w);
 	}
 }

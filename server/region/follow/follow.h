@@ -24,6 +24,11 @@ void follow_copy_command(struct conn *c, const struct command *cmd);
  * REGION_NEVER if it follows no region. Any thread, with any lock. */
 uint64_t follow_checkpoint(const struct region *r, unsigned slot);
 
+/* ---------------------------------------------------------------- the cluster's thread */
+
+/* Whether the nodes that get keys of this node by NEXT have their checkpoints, or were waited for long enough. */
+bool follow_may_hand_over(struct region *r, const struct topology *next);
+
 /* ---------------------------------------------------------------- the thread of stream/ */
 
 /* One source of one pool, for as long as it has the SERIAL of struct region_source. */

@@ -1,0 +1,431 @@
+/* server/region/follow/flushes.c: flushes of a followed pool: at a gap, before the deadline, and when
+ * a client of the source has flushed.
+ *
+ * A flush sets marks in this node's store, and server/forward/marks.c takes them to its peers. It
+ * runs inside a barrier, so no later read lease vouches for an earlier cached copy. The leases that
+ * are out already end before the deadline, so an urgent flush need not wait for them.
+ */
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "base/log.h"
+#include "server/core/compat.h"
+#include "server/region/follow/state.h"
+#include "server/region/values/values.h"
+#include "server/replicate/replicate.h"
+
+#define SAME_FLUSH REGION_SECOND        /* flushes of two nodes that are so close count as one */
+#define FAR_BEHIND REGION_SECOND        /* a stream skips this much after a flush */
+#define LOG_PERIOD (10 * REGION_SECOND) /* a source logs one cause at most so often */
+
+/* ---------------------------------------------------------------- the store */
+
+static struct slice
+prefix_of(const struct followed_pool *pool)
+{
+	return slice_of(pool->settings.prefix, pool->settings.prefix_len);
+}
+
+static void
+raise_horizon(struct region_follow *f, const struct followed_pool *pool, uint64_t time)
+{
+	if (pool->settings.share == QUOTA_SHARE_VALUES)
+		values_raise_horizon(f->region, slot_of(f, pool), time);
+}
+
+/* If the table of marks is full, the whole pool goes. That takes at most one mark for each database. */
+static void
+mark_keys(
+    struct worker *w, const struct followed_pool *pool, uint32_t databases, struct slice prefix)
+{
+	char why[COMPAT_WHY_MAX];
+
+	(void)compat_permits(w, COMPAT_WRITES, why);
+	region_is_applying = true;
+	for (unsigned db = 0; db < KEY_DATABASES; db++) {
+		if (databases >> db & 1)
+			(void)store_flush_prefix_now(w->store, db,
+			    store_has_room_for_mark(w->store, db, prefix) ? prefix
+									  : prefix_of(pool),
+			    STORE_FROM_SELF);
+	}
+	region_is_applying = false;
+}
+
+static bool
+has_items(struct region_follow *f, const struct followed_pool *pool)
+{
+	struct store *st = f->region->store;
+	struct store_stats all;
+	struct quota_stats stats;
+
+	store_stats(st, &all);
+	return all.items > 0 &&
+	    (quota_is_moving(st) || !quota_stats(st, slot_of(f, pool), &stats) || stats.items > 0);
+}
+
+static bool
+is_ineligible(const void *context UNUSED, const struct topology_node *node)
+{
+	return !node->eligible;
+}
+
+/* Whether this node has no item of POOL, and no resync will bring one. */
+static bool
+is_empty(struct worker *w, const struct followed_pool *pool)
+{
+	const struct cluster_worker *cw = w->cluster;
+
+	if (cw != NULL &&
+	    replicate_lacks_any(cw->cluster->replicate, cw->topology,
+		&(struct replicate_need){cw->cluster->node_id, topology_epoch(cw->topology), true,
+		    is_ineligible, NULL}) != REPLICATE_LACKS_NONE)
+		return false;
+	return !has_items(follow_of(w), pool);
+}
+
+/* ---------------------------------------------------------------- unknown checkpoints */
+
+/* Whether this process gets its first keys, and has written all items that they can have. */
+static bool
+is_first_start(struct worker *w)
+{
+	const struct region_follow *f = follow_of(w);
+	const struct cluster_worker *cw = w->cluster;
+
+	if (f->has_served || !f->started_empty || load_relaxed(&f->was_drained))
+		return false;
+	for (unsigned i = 0; cw != NULL && i < topology_count(cw->topology); i++) {
+		uint64_t version;
+
+		if (i != cw->self &&
+		    replicate_past(cw->cluster->replicate, topology_node(cw->topology, i)->id,
+			&version) > REPLICATE_STARTED_EMPTY)
+			return false;
+	}
+	return true;
+}
+
+/* An unknown checkpoint needs no flush if there can be no stale item. */
+static void
+judge_news(struct worker *w, uint64_t now)
+{
+	struct region_follow *f = follow_of(w);
+	const bool is_first = is_first_start(w);
+
+	FOR_EACH_POOL(pool, f)
+	{
+		FOR_EACH_SOURCE(source, pool)
+		{
+			if (source->lowest != 0 || !(is_first || is_empty(w, pool)))
+				continue;
+			checkpoints_raise(source, &f->owned,
+			    region_flushed_checkpoint(
+				is_first && has_items(f, pool) ? f->started : now));
+			checkpoints_new_view(f, source);
+		}
+	}
+	f->has_served = true;
+}
+
+/* ---------------------------------------------------------------- this node's own flushes */
+
+static bool
+is_bounded(const struct followed_pool *pool)
+{
+	return pool->settings.max_stale != QUOTA_STALE_OFF;
+}
+
+/* A peer's flush waits for a gap of this node, which calls for a flush anyway. */
+static enum flush_cause
+cause_of(const struct followed_pool *pool, const struct followed_source *source, uint64_t now)
+{
+	if (source->lowest == RING_TIME_NONE)
+		return FLUSH_FOR_NONE;
+	if (source->gap != 0 && now >= region_gap_flush_time(source->gap))
+		return FLUSH_FOR_GAP;
+	if (now >= checkpoints_flush_time(pool, source->lowest))
+		return source->lowest == 0 ? FLUSH_FOR_UNKNOWN : FLUSH_FOR_DEADLINE;
+	if (is_bounded(pool) && source->gap == 0 &&
+	    source->peer_flushed > pool->flushed[0] + SAME_FLUSH)
+		return FLUSH_FOR_PEER;
+	return FLUSH_FOR_NONE;
+}
+
+static void
+log_cause(const struct followed_pool *pool, struct followed_source *source, enum flush_cause cause,
+    uint64_t now)
+{
+	static const char *const texts[] = {
+	    [FLUSH_FOR_UNKNOWN] =
+		"this node does not know which changes its items have missed, as after a restart",
+	    [FLUSH_FOR_GAP] =
+		"the region's log has a gap, because that region has restarted, has lost nodes or needs a larger --region-backlog",
+	    [FLUSH_FOR_DEADLINE] =
+		"changes have not arrived within max-stale; see ringctl regions, and clear follow if the region is lost",
+	    [FLUSH_FOR_PEER] = "another node has flushed the pool; see its log",
+	};
+
+	if (cause == source->logged_cause && now < source->logged_at + LOG_PERIOD)
+		return;
+	source->logged_cause = cause;
+	source->logged_at = now;
+	log_warn(is_bounded(pool) ? "flushed pool %s, which follows region %s: %s"
+				  : "pool %s may have stale items of region %s (max-stale=off): %s",
+	    pool->settings.name, source->name, texts[cause]);
+}
+
+static void
+count(const struct followed_pool *pool, struct followed_source *source, enum flush_cause cause,
+    uint64_t now)
+{
+	if (cause == FLUSH_FOR_NONE)
+		return;
+	(void)add_relaxed(
+	    &source->status->gaps, cause == FLUSH_FOR_GAP || cause == FLUSH_FOR_UNKNOWN);
+	(void)add_relaxed(&source->status->flushes, is_bounded(pool));
+	log_cause(pool, source, cause, now);
+}
+
+/* POOL has had no item at NOW. */
+static void
+begin_afresh(struct region_follow *f, struct followed_pool *pool, uint64_t now)
+{
+	const uint64_t checkpoint = region_flushed_checkpoint(now);
+
+	for (unsigned db = 0; db < KEY_DATABASES; db++)
+		pool->flushed[db] = now;
+	FOR_EACH_SOURCE(source, pool)
+	{
+		if (source->lowest < checkpoint - FAR_BEHIND)
+			checkpoints_new_view(f, source);
+		if (!region_is_gap(checkpoint, source->gap))
+			source->gap = 0;
+		source->peer_flushed = 0;
+		checkpoints_raise(source, &f->owned, checkpoint);
+		copies_want(f, pool, source, &f->owned);
+	}
+}
+
+static void
+flush_pool(struct worker *w, struct followed_pool *pool, uint64_t now)
+{
+	struct region_follow *f = follow_of(w);
+
+	raise_horizon(f, pool, now);
+	mark_keys(w, pool, STORE_ALL_DATABASES, prefix_of(pool));
+	raise_horizon(f, pool, now);
+	FOR_EACH_SOURCE(source, pool)
+	{
+		const enum flush_cause cause = cause_of(pool, source, now);
+
+		count(pool, source, cause, now);
+		if (cause != FLUSH_FOR_NONE && cause != FLUSH_FOR_PEER)
+			replicas_tell_flushed(w, pool, source, now);
+	}
+	begin_afresh(f, pool, now);
+}
+
+/* With max-stale=off. */
+static void
+pass_gaps(struct region_follow *f, struct followed_pool *pool, uint64_t now)
+{
+	FOR_EACH_SOURCE(source, pool)
+	{
+		if (cause_of(pool, source, now) != FLUSH_FOR_GAP)
+			continue;
+		count(pool, source, FLUSH_FOR_GAP, now);
+		source->gap = 0;
+		copies_want(f, pool, source, &f->owned);
+	}
+}
+
+/* A bit for each cause that POOL has at NOW. */
+static unsigned
+causes_of(struct followed_pool *pool, uint64_t now)
+{
+	unsigned causes = 0;
+
+	FOR_EACH_SOURCE(source, pool)
+	{
+		causes |= 1u << cause_of(pool, source, now);
+	}
+	return causes & ~(1u << FLUSH_FOR_NONE);
+}
+
+/* Does all that is due and needs no flush. Returns whether a flush is due. */
+static bool
+settle(struct worker *w, uint64_t now)
+{
+	struct region_follow *f = follow_of(w);
+	bool is_due = false;
+
+	if (f->has_news)
+		judge_news(w, now);
+	FOR_EACH_POOL(pool, f)
+	{
+		const unsigned causes = causes_of(pool, now);
+
+		if (causes == 1u << FLUSH_FOR_GAP && is_empty(w, pool)) {
+			raise_horizon(f, pool, now);
+			begin_afresh(f, pool, now);
+		} else if (!is_bounded(pool)) {
+			pass_gaps(f, pool, now);
+		} else {
+			is_due |= causes != 0;
+		}
+	}
+	checkpoints_publish(f);
+	store_release(&f->has_news, false);
+	return is_due;
+}
+
+static bool
+is_flush_due(struct worker *w)
+{
+	struct region_follow *f = follow_of(w);
+	bool is_due;
+
+	lock_take(&f->lock);
+	is_due = cluster_epoch_of(w) == (w->cluster != NULL ? f->epoch : 0) &&
+	    settle(w, region_now(&f->region->clock));
+	lock_release(&f->lock);
+	return is_due;
+}
+
+void
+flushes_now(struct worker *w)
+{
+	struct region_follow *f = follow_of(w);
+	struct grant_barrier barrier = {0};
+
+	if (!is_flush_due(w))
+		return;
+	if (w->cluster != NULL)
+		grant_barrier_begin(w->cluster->cluster, &barrier);
+	lock_take(&f->lock);
+	FOR_EACH_POOL(pool, f)
+	{
+		const uint64_t now = region_now(&f->region->clock);
+
+		if (is_bounded(pool) && causes_of(pool, now) != 0)
+			flush_pool(w, pool, now);
+	}
+	checkpoints_publish(f);
+	lock_release(&f->lock);
+	if (w->cluster != NULL)
+		grant_barrier_end(w->cluster->cluster, &barrier);
+}
+
+static void
+on_gate_open(struct flush_gate *gate)
+{
+	flushes_tick(gate->worker);
+}
+
+void
+flushes_tick(struct worker *w)
+{
+	struct flush_gate *gate = &w->region->follow->gate;
+
+	if (follow_has_lease(w) && is_flush_due(w)) {
+		if (w->cluster != NULL && !flush_gate_enter(w, gate, on_gate_open))
+			return;
+		flushes_now(w);
+	}
+	flush_gate_leave(gate);
+}
+
+/* ---------------------------------------------------------------- a source's flushes */
+
+static bool
+begins_with(struct slice text, struct slice prefix)
+{
+	return text.len >= prefix.len && slice_equal(slice_of(text.ptr, prefix.len), prefix);
+}
+
+/* The databases of RECORD that no earlier flush covers. */
+static uint32_t
+databases_due(const struct region_follow *f, const struct followed_pool *pool,
+    const struct region_record *record)
+{
+	struct slice body = record->body;
+	uint64_t databases = 0;
+
+	(void)slice_take_u64(&body, &databases);
+	for (unsigned db = 0; db < KEY_DATABASES; db++)
+		if (region_flush_covers(pool->flushed[db], record->stamp.time))
+			databases &= ~(UINT64_C(1) << db);
+	for (unsigned i = 0; i < MIN(f->recent_count, RECENT_FLUSHES); i++) {
+		const struct recent_flush *recent = &f->recent[i];
+
+		if (region_flush_covers(recent->time, record->stamp.time) &&
+		    begins_with(record->key, slice_of(recent->prefix, recent->len)))
+			databases &= ~(uint64_t)recent->databases;
+	}
+	return (uint32_t)databases & STORE_ALL_DATABASES;
+}
+
+bool
+flushes_cover(struct worker *w, unsigned slot, const struct region_record *record)
+{
+	struct region_follow *f = follow_of(w);
+	bool covers;
+
+	lock_take(&f->lock);
+	raise_horizon(f, &f->pools[slot], record->stamp.time);
+	covers = databases_due(f, &f->pools[slot], record) == 0;
+	lock_release(&f->lock);
+	return covers;
+}
+
+/* Without memory, a flush is only applied more often. */
+static void
+remember(struct region_follow *f, uint32_t databases, struct slice prefix, uint64_t now)
+{
+	struct recent_flush *recent;
+
+	if (f->recent == NULL && (f->recent = calloc(RECENT_FLUSHES, sizeof(*f->recent))) == NULL)
+		return;
+	recent = &f->recent[f->recent_count++ % RECENT_FLUSHES];
+	*recent =
+	    (struct recent_flush){.time = now, .databases = databases, .len = (uint32_t)prefix.len};
+	bytes_copy(recent->prefix, prefix.ptr, prefix.len);
+}
+
+/* The flush also removes what the source has written since, if another stream has brought it first.
+ * A copy restores that, and is cheap because the source's pool is nearly empty. */
+static void
+note_whole_flush(
+    struct region_follow *f, struct followed_pool *pool, uint32_t databases, uint64_t now)
+{
+	for (unsigned db = 0; db < KEY_DATABASES; db++)
+		if (databases >> db & 1)
+			pool->flushed[db] = now;
+	FOR_EACH_SOURCE(source, pool)
+	{
+		copies_want(f, pool, source, &f->owned);
+	}
+}
+
+void
+flushes_apply(struct worker *w, unsigned slot, const struct region_record *record)
+{
+	struct region_follow *f = follow_of(w);
+	struct followed_pool *pool = &f->pools[slot];
+	uint32_t databases;
+
+	lock_take(&f->lock);
+	if (pool->settings.follows > 0 && begins_with(record->key, prefix_of(pool)) &&
+	    (databases = databases_due(f, pool, record)) != 0) {
+		const uint64_t now = region_now(&f->region->clock);
+
+		mark_keys(w, pool, databases, record->key);
+		raise_horizon(f, pool, record->stamp.time);
+		if (record->key.len == pool->settings.prefix_len)
+			note_whole_flush(f, pool, databases, now);
+		else
+			remember(f, databases, record->key, now);
+	}
+	lock_release(&f->lock);
+}
