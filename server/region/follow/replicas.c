@@ -32,6 +32,7 @@ struct parcel {
 	uint64_t packed_at;       /* as link_now */
 	uint32_t generation;      /* of the link */
 	bool is_whole;            /* it has all of SHARED */
+	bool has_marks;           /* the replica has acknowledged MARKS */
 };
 
 struct courier {
@@ -168,6 +169,7 @@ pack(struct worker *w, struct parcel *p, unsigned node, uint64_t resynced)
 		}
 	}
 	p->marks = store_flush_stats(w->store).serial;
+	p->has_marks = false;
 	p->packed_at = link_now(w);
 	p->is_whole = ring_times_highest(&p->shared) <= resynced;
 	p->generation = link_generation(link_to(w, node));
@@ -203,11 +205,21 @@ send_parcel(struct parcel *p, struct link *l, bool asks)
 	}
 }
 
-static bool
-has_marks(struct worker *w, const struct parcel *p, const struct link *l)
+/* Without the lock, which ranks above that of the receipts. */
+static void
+check_marks(struct worker *w, struct courier *courier)
 {
-	return store_flush_stats(w->store).marks == 0 ||
-	    flush_plan_receipt(&w->cluster->cluster->flush, link_incarnation(l)) >= p->marks;
+	const bool has_none = store_flush_stats(w->store).marks == 0;
+	struct flush_plan *plan = &w->cluster->cluster->flush;
+
+	for (unsigned i = 0; i < courier->count; i++) {
+		struct parcel *p = &courier->parcels[i];
+		const struct link *l = link_to(w, i);
+
+		if (p->bodies.len > 0 && !p->has_marks && takes_news(l))
+			p->has_marks =
+			    has_none || flush_plan_receipt(plan, link_incarnation(l)) >= p->marks;
+	}
 }
 
 static void
@@ -225,7 +237,7 @@ serve_replica(struct worker *w, struct parcel *p, unsigned node)
 	}
 	if (!is_current || ring_times_lowest(&p->shared) > resynced)
 		return;
-	if (state->serial != 0 && state->missing == 0 && has_marks(w, p, l)) {
+	if (state->serial != 0 && state->missing == 0 && (p->has_marks || p->bodies.len == 0)) {
 		send_parcel(p, l, p->is_whole && !state->is_informed);
 		discard(f, p, node);
 	}
@@ -237,8 +249,10 @@ static void
 serve_replicas(struct worker *w)
 {
 	struct region_follow *f = follow_of(w);
-	struct courier *courier;
+	struct courier *courier = w->region->follow->courier;
 
+	if (courier != NULL && courier->epoch == topology_epoch(w->cluster->topology))
+		check_marks(w, courier);
 	lock_take(&f->lock);
 	if (topology_epoch(w->cluster->topology) == f->epoch && (courier = courier_of(w)) != NULL) {
 		ranges_forget_doubted(w);
