@@ -53,6 +53,8 @@ nobase_dist_doc_DATA = \
 	doc/redis-sentinel.md \
 	doc/redis-types.md \
 	doc/redis.md \
+	doc/regions-details.md \
+	doc/regions.md \
 	doc/rest.md \
 	doc/restarts.md \
 	doc/scripts.md \

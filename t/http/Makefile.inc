@@ -13,6 +13,7 @@ SCRIPT_TESTS += \
 	t/http/last_hour.py \
 	t/http/metrics.py \
 	t/http/page.py \
+	t/http/page_regions.py \
 	t/http/page_views.py \
 	t/http/protocol.py
 THREAD_TESTS += t/http/metrics.py

@@ -556,38 +556,38 @@ tests:
         exp_samples: []
 
   - name: a region is down for longer than max-stale
-    interval: 1m
+    interval: 5m
     input_series:
       - series: 'ringcache_regions_state{job="ringcache", instance="a:9150", pool="pages", source="east", state="down"}'
         values: 0 0 0 1+0x12 0+0x20
       - series: 'ringcache_regions_max_stale_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
-        values: 600+0x36
+        values: 3000+0x36
       - series: 'ringcache_regions_lag_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
-        values: 0 0 0 60+60x8 0 60 120 180 0+0x20
+        values: 0 0 0 300+300x8 0 300 600 900 0+0x20
       - series: 'ringcache_regions_outage_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
-        values: 0 0 0 60+60x12 0+0x20
+        values: 0 0 0 300+300x12 0+0x20
       - series: 'ringcache_regions_flushes_total{job="ringcache", instance="a:9150", pool="pages", source="east"}'
-        values: 0+0x11 1+0x24
+        values: 0+0x11 1+0x3 2+0x20
       - series: 'ringcache_regions_gaps_total{job="ringcache", instance="a:9150", pool="pages", source="east"}'
         values: 0+0x15 1+0x20
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 2m
+        eval_time: 10m
         exp_samples: []
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 5m
+        eval_time: 25m
         exp_samples:
           - labels: '{alertname="RingcacheRegionUnreachable"}'
             value: 1
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 8m
+        eval_time: 40m
         exp_samples:
           - labels: '{alertname="RingcacheRegionUnreachable"}'
             value: 1
           - labels: '{alertname="RingcacheRegionFlushImminent"}'
             value: 1
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 13m
+        eval_time: 65m
         exp_samples:
           - labels: '{alertname="RingcacheRegionUnreachable"}'
             value: 1
@@ -596,16 +596,16 @@ tests:
           - labels: '{alertname="RingcacheRegionFlushed"}'
             value: 1
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 20m
+        eval_time: 85m
         exp_samples:
           - labels: '{alertname="RingcacheRegionFlushed"}'
             value: 1
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 35m
+        eval_time: 175m
         exp_samples: []
 
   - name: a follower lags, though the source streams
-    interval: 1m
+    interval: 5m
     input_series:
       - series: 'ringcache_regions_max_stale_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
         values: 60+0x5
@@ -615,19 +615,19 @@ tests:
         values: 0+0x5
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 1m
+        eval_time: 5m
         exp_samples: []
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 3m
+        eval_time: 15m
         exp_samples:
           - labels: '{alertname="RingcacheRegionFlushImminent"}'
             value: 1
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 5m
+        eval_time: 25m
         exp_samples: []
 
   - name: a gap with max-stale=off
-    interval: 1m
+    interval: 5m
     input_series:
       - series: 'ringcache_regions_max_stale_seconds{job="ringcache", instance="a:9150", pool="pages", source="east"}'
         values: 0+0x10
@@ -639,10 +639,10 @@ tests:
         values: 0+0x5 1+0x5
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 4m
+        eval_time: 20m
         exp_samples: []
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 8m
+        eval_time: 35m
         exp_samples:
           - labels: '{alertname="RingcacheRegionGap"}'
             value: 1

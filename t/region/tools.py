@@ -11,7 +11,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
 import web  # noqa: E402
-from forms import FULL  # noqa: E402
+from forms import full_test  # noqa: E402
 from passwords import hashed  # noqa: E402
 from regions import Region, World, pool  # noqa: E402
 
@@ -124,7 +124,7 @@ class Tools(unittest.TestCase):
             self.assertEqual((shown["region"], sorted(one["name"] for one in shown["pools"])), ("west", ["regions", "sess"]))
             self.assertEqual(source_of(node, "sess", "-S", west.secret.name)["changes"], merged["changes"])
 
-    @unittest.skipUnless(FULL, "it waits for max-stale")
+    @full_test
     def test_check_fails_from_half_of_max_stale(self):
         east, west = Region("east", 1, [pool("pages", "deletes")]), Region("west", 3, [pool("pages", "deletes", "east", "8s")])
         with World(east, west, delay=0) as world:

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The dashboard's row Regions in a headless Chromium. Screenshots: t/http/page-regions*.png in the build directory."""
+"""The dashboard's row Regions in a headless Chromium. Screenshots lie beside the log: page-regions*.png."""
 
 import os
 import sys

@@ -1,0 +1,60 @@
+#!/usr/bin/python3
+"""doc/regions.md, with two standalone servers. The messages that doc/regions-details.md quotes are the server's."""
+
+import json
+import re
+
+import runner
+from runner import testlib
+
+SETUP = "Share deletes for cache-aside"
+
+
+def settle(page):
+    def is_streaming(region):
+        pools = json.loads(page.shell(region + " regions --json"))["pools"]
+        return all(source["state"] == "streaming" and not source["copying"] for pool in pools for source in pool["sources"])
+    testlib.wait_for(lambda: is_streaming("east") and is_streaming("west"), "sources that stream")
+
+
+def compare_eventually(page, title, index):
+    """The page allows a change one second, which a busy machine can exceed. So its last command is repeated instead."""
+    *first, (last, shown) = runner.PROMPT.findall(page.text(title, index))
+    for command, output in first:
+        assert runner.matches(output, page.shell(command))
+    testlib.wait_for(lambda: runner.matches(shown, page.shell(last.removeprefix("sleep 1; ").strip() + " || true")), shown)
+
+
+def check_messages():
+    code = "".join(path.read_text(encoding="utf-8") for path in (runner.TOP / "server/region").rglob("*.c"))
+    table = (runner.TOP / "doc/regions-details.md").read_text(encoding="utf-8").split("## Messages")[1].split("\n## ")[0]
+    quotes = [quote for cell in re.findall(r"(?m)^\| (`.*?) \|", table) for quote in re.findall("`(.*?)`", cell)]
+    assert len(quotes) > 20
+    assert not [quote for quote in quotes if re.sub(r"\w+=$", "%s=", quote) not in code]
+
+
+check_messages()
+with runner.page("doc/regions.md") as opened:
+    opened.cannot_run("Try it", "it builds the programs")
+    opened.run(SETUP, 0, 2)
+    settle(opened)
+    opened.run(SETUP, 2, 3)
+    compare_eventually(opened, SETUP, 3)
+    assert "permission denied" in opened.shell("! ringctl -s 10.0.0.1 --ca=east/ca.pem --user=east/follower.login set page:1 x")
+
+    opened.run("Share sessions", 0, 1)
+    settle(opened)
+    compare_eventually(opened, "Share sessions", 1)
+    opened.run("Keep a warm standby", 0, 1)
+    settle(opened)
+    opened.run("Keep a warm standby", 1)
+
+    # The region east is cut off from its clients, and keeps a session that ends in west.
+    opened.run("Lose a region", 0, 1)
+    opened.shell("west del sess:42; west set sess:43 bob")
+    opened.run("Lose a region", 1, 2)
+    assert opened.shell("! east get sess:42 2>/dev/null; east get sess:43").strip() == "bob"
+    opened.run("Lose a region", 2)
+    settle(opened)
+    assert opened.shell("west get sess:43").strip() == "bob"
+    opened.run("Monitor regions")
