@@ -95,10 +95,11 @@ class Tools(unittest.TestCase):
         ctl(follower, *re.search(r"ringctl (pools set sess .*)", ctl(follower, "status"))[1].split())
         ctl(follower, "status", "--check")
 
+    @full_test
     def test_cluster_with_logins(self):
         east = Region("east", 1, [pool("sess", "values")], HTTP)
         west = Region("west", 3, [pool("sess", "values", "east", "off")], [*HTTP, "--pool=" + pool("regions", "deletes")], users=True)
-        west.write("users", "* - read,write,dump\nops %s administer\n" % hashed("secret"))
+        west.write("users", "* read,write,dump\nops %s administer\n" % hashed("secret"))
         with World(east, west) as world:
             node = west.nodes[0]
             world.wait_settled()
@@ -120,9 +121,10 @@ class Tools(unittest.TestCase):
             west.write("users", "ops %s administer\n" % hashed("secret"))
             for one in west.nodes:
                 testlib.wait_for(lambda one=one: "authentication required" in ctl(one, "regions", status=None), "a node that requires a login")
-            shown = json.loads(ctl(node, "regions", "--json", "-S", west.secret.name))
+            operator = ["-S", west.secret.name, "-s", "127.0.0.1:%d/%d" % tuple(west.ports[0])]
+            shown = json.loads(ctl(node, "regions", "--json", *operator))
             self.assertEqual((shown["region"], sorted(one["name"] for one in shown["pools"])), ("west", ["regions", "sess"]))
-            self.assertEqual(source_of(node, "sess", "-S", west.secret.name)["changes"], merged["changes"])
+            self.assertEqual(source_of(node, "sess", *operator)["changes"], merged["changes"])
 
     @full_test
     def test_check_fails_from_half_of_max_stale(self):
