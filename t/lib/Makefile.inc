@@ -3,6 +3,7 @@
 SCRIPT_TESTS += \
 	t/lib/netlab.py \
 	t/lib/test_ledger.py \
+	t/lib/test_region_judge.py \
 	t/lib/test_rotation.py \
 	t/lib/test_run_tests.py
 
@@ -39,6 +40,8 @@ EXTRA_DIST += \
 	t/lib/redis_nodes.py \
 	t/lib/redis_model.py \
 	t/lib/redis_servers.py \
+	t/lib/region_judge.py \
+	t/lib/region_load.py \
 	t/lib/regions.py \
 	t/lib/resp.py \
 	t/lib/restartable.py \
@@ -46,6 +49,7 @@ EXTRA_DIST += \
 	t/lib/shifted_clock.c \
 	t/lib/skips.py \
 	t/lib/slow_links.py \
+	t/lib/source_address.c \
 	t/lib/strict_epoll.c \
 	t/lib/testlib.py \
 	t/lib/timing.py \

@@ -15,6 +15,7 @@ import collections
 import contextlib
 import math
 import os
+import shutil
 import signal
 import struct
 import tempfile
@@ -71,15 +72,17 @@ class Node(testlib.Node):
     def __init__(self, region, number, options):
         self.region, self.number, self.name = region, number, "%s%d" % (region.name, number)
         self.earlier_output = ""
+        self.clock_shift = region.clock_shift or 0
+        self.source_address = "127.0.1.%d" % (number + 1)
         self.shift_file = os.path.join(region.directory, self.name + ".shift")
         with open(self.shift_file, "wb") as f:
-            f.write(struct.pack("q", round((region.clock_shift or 0) * 1e9)))
+            f.write(struct.pack("q", round(self.clock_shift * 1e9)))
         super().__init__(region.ports[number][0], options)
 
     def launch(self):
         if os.path.exists(self.log_path):
             self.earlier_output = self.output()
-        with unittest.mock.patch.dict(os.environ, self.region.environment, CLOCK_SHIFT_FILE=self.shift_file):
+        with unittest.mock.patch.dict(os.environ, self.region.environment, CLOCK_SHIFT_FILE=self.shift_file, SOURCE_ADDRESS=self.source_address):
             super().launch()
 
     def output(self):
@@ -92,6 +95,7 @@ class Node(testlib.Node):
     def shift_clock(self, seconds):
         """From now on, its wall clock is SECONDS ahead of the real one. The region needs a clock_shift, which may be 0."""
         assert self.region.clock_shift is not None
+        self.clock_shift = seconds
         with open(self.shift_file, "r+b") as f:
             f.write(struct.pack("q", round(seconds * 1e9)))
 
@@ -186,6 +190,13 @@ class Region(testlib.Cluster):
         self.wait()
         return node
 
+    def leave(self):
+        """Removes the node that has joined last, which becomes a spare again."""
+        self.ringctl("nodes", "remove", self.nodes[-1].name)
+        self.stop_node(self.nodes.pop())
+        shutil.rmtree(os.path.join(self.directory, "node%d" % len(self.nodes)))
+        self.wait()
+
     def kill_node(self, node, with_keeper=False):
         """With the keeper it is like a power cut, which the other nodes notice later."""
         if with_keeper:
@@ -218,6 +229,7 @@ class Region(testlib.Cluster):
 
     def sources(self):
         """The statistics of each source at each running node, by (node's name, pool, source)."""
+        assert not any(node.has_crashed() for node in self.nodes), "a node has crashed"
         return {(node.name, *key): fields for node in self.running() for key, fields in sources_in(node.region_stats()).items()}
 
     def total(self, field, pool_name=None):
@@ -234,9 +246,9 @@ class Region(testlib.Cluster):
 
 class World:
     """Starts REGIONS, each with a --remote for every other. With a DELAY (seconds, one way; it may be 0), each follower
-    reaches each node of a source through a proxy."""
+    reaches each node of a source through a proxy. With OWN_ADDRESSES, a node's connections come from its source_address."""
 
-    def __init__(self, *regions, delay=None):
+    def __init__(self, *regions, delay=None, own_addresses=False):
         self.regions = regions
         self.cleanup = contextlib.ExitStack()
         self.network = None if delay is None else Network()
@@ -245,14 +257,16 @@ class World:
             if self.network:
                 self.proxies[follower, source] = [self.network.proxy(port, delay) for port, _ in source.ports]
             follower.remotes.append(source.as_remote([proxy.port for proxy in self.proxies.get((follower, source), [])]))
-        self._provide_shifts([region for region in regions if region.clock_shift is not None])
+        self._preload("shifted_clock", [region for region in regions if region.clock_shift is not None])
+        self._preload("source_address", regions if own_addresses else [])
 
-    def _provide_shifts(self, regions):
+    def _preload(self, name, regions):
         if regions:
             with unittest.mock.patch.dict(os.environ):
-                self.cleanup.enter_context(preload.library("shifted_clock"))
+                self.cleanup.enter_context(preload.library(name))
                 for region in regions:
-                    region.environment = {name: os.environ[name] for name in ("LD_PRELOAD", "ASAN_OPTIONS")}
+                    libraries = [*region.environment.get("LD_PRELOAD", "").split(), os.environ["LD_PRELOAD"]]
+                    region.environment = {"LD_PRELOAD": " ".join(libraries), "ASAN_OPTIONS": os.environ["ASAN_OPTIONS"]}
 
     def __enter__(self):
         try:
@@ -302,7 +316,8 @@ class World:
             waited = time.monotonic() - begun
             return sources and all(fields["state"] == "streaming" and not fields["copying"] and
                                    fields.get("lag_ms", math.inf) / 1000 < waited - margin for fields in sources)
-        margin = 2 * max(abs(region.clock_shift or 0) for region in self.regions)
+        shifts = [node.clock_shift for region in self.regions for node in region.nodes]
+        margin = max(shifts) - min(shifts)
         begun = time.monotonic()
         testlib.wait_for(settled, lambda: "sources that stream and have caught up: %s" % self.sources())
         return self.losses()

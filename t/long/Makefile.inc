@@ -6,6 +6,7 @@ EXTRA_DIST += \
 	t/long/fault_queues.py \
 	t/long/fault_trial.py \
 	t/long/hung_disk.c \
+	t/long/region_faults.py \
 	t/long/last_runs.txt
 
 t_long_test_rules_SOURCES = t/long/test_rules.c $(SEARCH_SOURCES)

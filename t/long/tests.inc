@@ -32,6 +32,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/random_faults.py \
 	t/long/large_cluster.py \
 	t/long/redis_trials.py \
+	t/long/regions.py \
 	t/long/replication.py \
 	t/long/restarts.py \
 	t/long/simulations.py \

@@ -1,0 +1,87 @@
+"""t/region/faults.py: a small scripted form of t/long/regions.py, with the same load and judge."""
+
+import sys
+import time
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "lib"))
+import region_load
+import voting
+from forms import full_story
+from region_judge import LEASE, SKEW, Excuse, Judge
+from regions import SILENT, Region, World
+
+MAX_STALE = 60  # so that a slow machine causes no flush
+
+
+def two_regions(east, west, max_stale):
+    return World(Region("east", east, region_load.pools("west", max_stale)), Region("west", west, region_load.pools("east", max_stale)), delay=0.04)
+
+
+def settle(world, judge):
+    start = time.monotonic()
+    losses = world.wait_settled()
+    judge.settled.append((start, time.monotonic()))
+    return losses
+
+
+def expect_no_stale_read(judge):
+    violations = judge.verdict()
+    print(dict(judge.counts))
+    assert not violations, violations[0][1]
+    assert judge.counts["those whose change was made during a fault"] and judge.counts["hits on a value from another region"]
+
+
+def a_cut_and_a_crash_in_each_region():
+    judge = Judge(MAX_STALE)
+    with two_regions(3, 3, "%ds" % MAX_STALE) as world:
+        before = settle(world, judge)
+        with region_load.Load(world, judge, 1, keys=300, pause=0.02) as load:
+            load.wait_reads(3)
+            start = time.monotonic()
+            world.cut(how=SILENT)
+            load.wait_reads(2)
+            for region in world.regions:
+                judge.excuses.append(Excuse(region.name, None, time.monotonic(), time.monotonic() + 3 * LEASE))
+                region.kill_node(region.nodes[0])
+            load.wait_reads(2)
+            world.cut()
+            world.heal()
+            judge.faults.append((start, time.monotonic()))
+            # From here on a change could hide a stale value.
+            load.only_reads = True
+            assert not settle(world, judge) - before
+            load.wait_reads(3)
+        expect_no_stale_read(judge)
+
+
+@full_story
+def a_cut_beyond_max_stale():
+    judge = Judge(5)
+    with two_regions(1, 3, "5s") as world:
+        before = settle(world, judge)
+        with region_load.Load(world, judge, 1, keys=2000, pause=0.02) as load:
+            load.wait_reads(3)
+            start = time.monotonic()
+            world.cut(how=SILENT)
+            time.sleep(7)
+            judge.faults.append((start, time.monotonic()))
+            world.heal()
+            assert settle(world, judge) - before
+            load.wait_reads(1)
+        expect_no_stale_read(judge)
+
+
+def the_judge_finds_stale_reads():
+    """It is told of a bound that the servers do not have."""
+    judge = Judge(0)
+    with two_regions(1, 1, "off") as world:
+        world.cut()
+        with region_load.Load(world, judge, 1, keys=300, pause=0.005) as load:
+            load.wait_reads(2)
+            time.sleep(SKEW)
+            load.wait_reads(3)
+    assert len({(read.region, read.key[:4]) for read, _ in judge.verdict()}) == 4, "stale reads in both pools of both regions"
+
+
+voting.run([a_cut_and_a_crash_in_each_region, a_cut_beyond_max_stale, the_judge_finds_stale_reads], __doc__)
