@@ -83,6 +83,7 @@ EXTRA_DIST += \
 	bench/persistent.py \
 	bench/profiles.py \
 	bench/redis bench/jobs.py bench/bullmq_load.js \
+	bench/regions bench/region_cost.py bench/region_setup.py \
 	bench/setups.py \
 	bench/slot_client.py bench/slot_clusters.py bench/slot_cost.py \
 	bench/strings \
