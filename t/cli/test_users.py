@@ -22,7 +22,7 @@ from forms import sized  # noqa: E402
 import timing  # noqa: E402
 from passwords import hashed  # noqa: E402
 
-GROUPS = ["read", "write", "flush", "dump", "watch", "administer"]
+GROUPS = ["read", "write", "flush", "dump", "watch", "administer", "follow"]
 REFUSED = b"CLIENT_ERROR not permitted\r\n"
 FAILURE = b"CLIENT_ERROR authentication failure\r\n"
 TABLES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "proto", "tbl")
@@ -90,6 +90,8 @@ TEXT = {
     "READ_FROM": [("read_from any", "")],
     "WAIT": [("wait 0 1", "")],
     "BACKUP": [("backup", "dump read"), ("backup done", "dump read")],
+    "CHANGES": [("changes default", "follow")],
+    "REGIONS_COPY": [("regions copy default", "administer")],
     "DEBUGCOMPRESS": [("debugcompress", "administer")],
     "DEBUGSPIN": [("debugspin 0", "administer")],
     "DEBUGTIME": [("debugtime 0", "administer")],

@@ -23,7 +23,7 @@ from forms import FULL  # noqa: E402
 from resp import Error, Resp  # noqa: E402
 
 TABLES = Path(__file__).resolve().parents[2] / "proto" / "tbl"
-PERMISSIONS = ["read", "write", "flush", "dump", "watch", "administer", "script"]
+PERMISSIONS = ["read", "write", "flush", "dump", "watch", "administer", "script", "follow"]
 LARGE = b"7" * 20000  # streamed
 # Values for the placeholders of the text commands. All others get 1.
 WORDS = {"exptime": "0", "megabytes": "64", "seconds": "0", "replicas": "0", "class,class,...": "all", "hot percent": "20",

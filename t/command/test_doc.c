@@ -107,6 +107,7 @@ every_need(void **state)
 	row_of_groups("`dump`", USER_DUMP);
 	row_of_groups("`dump` and `read`", USER_DUMP | USER_READ);
 	row_of_groups("`watch`", USER_WATCH);
+	row_of_groups("`follow`", USER_FOLLOW);
 	row_of_groups("`administer`", USER_ADMINISTER);
 }
 

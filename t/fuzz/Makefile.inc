@@ -10,6 +10,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_bench \
 	t/fuzz/fuzz_binary \
 	t/fuzz/fuzz_brief \
+	t/fuzz/fuzz_changes \
 	t/fuzz/fuzz_classic \
 	t/fuzz/fuzz_config \
 	t/fuzz/fuzz_conn \
@@ -89,6 +90,7 @@ t_fuzz_fuzz_resp_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_rest_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_binary_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_brief_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_changes_LDADD = $(FUZZ_MAIN) $(LIBS_REGION)
 t_fuzz_fuzz_classic_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_config_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_redis_conf_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
