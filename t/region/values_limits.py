@@ -32,7 +32,7 @@ def growth_ends_at_the_limit(_, client):
         accepted = sum(not isinstance(reply, Error) for reply in replies)
         assert set(filter(lambda reply: isinstance(reply, Error), replies)) == {REFUSAL}, replies
         assert client.call(length, key) == 20 * accepted
-        assert 200 * KIB < 20 * accepted * 100 * (2 if command == "ZADD" else 1) < 256 * KIB * (2 if command == "ZADD" else 1), (command, accepted)
+        assert 240 * KIB < client.call("MEMORY", "USAGE", key) < 257 * KIB, (command, accepted)
 
 
 def a_long_command_is_refused_whole(_, client):
@@ -89,7 +89,7 @@ STORIES = [growth_ends_at_the_limit, a_long_command_is_refused_whole, no_command
 def main():
     arguments = testlib.arguments_of(__doc__)
     for count in sized([1], [1, 3]):
-        region = Region("east", count, [pool("s", "values"), "late,prefix=late:"])
+        region = Region("east", count, [pool("s", "values"), "late,prefix=late:"], ["--scripts"])
         with World(region), Resp(region.port) as client:
             for story in STORIES:
                 if testlib.is_selected(story, arguments):
