@@ -63,7 +63,7 @@ def check_samples(region):
 
 
 def every_kind_of_item_travels_and_is_copied():
-    table.SAMPLES[:] = [sample for sample in table.SAMPLES if sample.type != "stream" and sample.name not in TOO_LARGE]
+    table.SAMPLES[:] = [sample for sample in table.SAMPLES if sample.type != "stream" and sample.name != "list-above-1-mb"]
     east = Region("east", 1, [ALL_KEYS], table.OPTIONS)
     west = Region("west", 1, [ALL_KEYS + ",follow=east,max-stale=60s,ttl=1h,jitter=50%"], table.OPTIONS)
     with pair(east, west) as p:
@@ -80,13 +80,10 @@ def every_kind_of_item_travels_and_is_copied():
         check_samples(west)
 
 
-TOO_LARGE = {"list-above-1-mb", "zset-slices", "zset-slices-edited"}
-
-
 @full_story
 def an_item_that_does_not_fit_deletes_the_previous_one():
     east = Region("east", 1, [pool("s", "values")], ["-I", "4m"])
-    west = Region("west", 1, [pool("s", "values", "east", "60s", max="4m", evict="none")])
+    west = Region("west", 1, [pool("s", "values", "east", "60s", max="4m", eviction="none")])
     with pair(east, west) as p:
         keys = ["s:%d" % n for n in range(400)]
         p.a.pipeline([["SET", key, "old"] for key in keys] + [["SET", "s:large", "old"], ["HSET", "s:hash", "a", "old"]])
@@ -136,14 +133,12 @@ def a_copy_repairs_a_gap_without_a_flush():
 # ---------------------------------------------------------------- both ways
 
 def edits_in_turn_build_on_each_other(p):
-    for n in range(1, 7):
-        writer, reader = (p.a, p.b) if n % 2 else (p.b, p.a)
+    for n, writer, reader in (1, p.a, p.b), (2, p.b, p.a), (3, p.b, p.a):
         assert writer.call("INCR", "s:counter") == n
         arrives(reader, ("GET", "s:counter"), b"%d" % n)
-        if n > 1:
-            p.world.wait_settled()
-        if n == 3:
-            break
+    p.world.wait_settled()
+    assert p.a.call("INCR", "s:counter") == 4
+    arrives(p.b, ("GET", "s:counter"), b"4")
 
 
 def concurrent_changes_settle(p):
@@ -226,12 +221,12 @@ def hot_keys_settle_and_are_sent_rarely(p):
 def a_blocked_client_gets_an_element(p):
     with Resp(p.west.port) as waiter:
         waiter.send("BLPOP", "s:queue", 0)
-        testlib.wait_for(lambda: b"blocked_clients:1" in waiter_count(p.west), "the blocked client")
+        testlib.wait_for(lambda: b"blocked_clients:1" in client_info(p.west), "the blocked client")
         p.a.call("RPUSH", "s:queue", "job")
         assert waiter.read() == [b"s:queue", b"job"]
 
 
-def waiter_count(region):
+def client_info(region):
     with contextlib.ExitStack() as stack:
         return b"".join(stack.enter_context(Resp(node.port)).call("INFO", "clients") for node in region.nodes)
 
@@ -253,8 +248,66 @@ def two_clusters_follow_each_other():
     two_servers_follow_each_other(3)
 
 
+@full_story
+def values_travel_across_failovers():
+    """Each round has other primaries. In the last one, nodes have keys back for which they still have old entries."""
+    east, west = Region("east", 3, [pool("s", "values", "west", "60s")]), Region("west", 3, [pool("s", "values", "east", "60s")])
+    keys = ["s:%d" % n for n in range(200)]
+    with World(east, west) as world:
+        def read(region):
+            with Resp(region.port) as client:
+                return client.pipeline([["GET", key] for key in keys])
+
+        def write(region, *words):
+            world.wait_settled()
+            with Resp(region.port) as client:
+                client.pipeline([[words[0], key, *words[1:]] for key in keys])
+            world.wait_settled()
+
+        before = world.wait_settled()
+        write(east, "SET", "a")
+        for region in east, west:
+            region.kill_node(region.nodes[0])
+            testlib.wait_for_value(lambda: read(region), [b"a"] * len(keys), "the values after a failover")
+        world.wait_settled()
+        write(west, "APPEND", "b")
+        assert read(east) == read(west) == [b"ab"] * len(keys)
+
+        for region in east, west:
+            region.start_node(region.nodes[0])
+        world.wait_settled()
+        write(east, "APPEND", "c")
+        assert read(east) == read(west) == [b"abc"] * len(keys)
+        world.expect_no_flush(before)
+
+
+@full_story
+def a_copy_has_the_items_of_a_promoted_replica():
+    east, west = Region("east", 3, [pool("s", "values")]), Region("west", 1, [pool("s", "values", "east", "60s")])
+    with pair(east, west) as p:
+        p.a.pipeline([["HSET", "s:%d" % n, "a", n] for n in range(200)])
+        p.world.wait_settled()
+        east.kill_node(east.nodes[0])
+        p.world.wait_settled()
+        assert p.b.call("FLUSHALL") == "OK" and p.text_b.ask(b"regions copy s\r\n") == b"OK\r\n"
+        p.world.wait_settled()
+        assert p.b.pipeline([["HGET", "s:%d" % n, "a"] for n in range(200)]) == [b"%d" % n for n in range(200)]
+
+
+@full_story
+def a_very_large_string_keeps_its_latest_ttl():
+    options = ["-m", "256", "-I", "100m"]
+    with pair(Region("east", 1, [pool("s", "values")], options), Region("west", 1, [pool("s", "values", "east", "60s")], options)) as p:
+        value = table.pattern("large", 80 << 20)
+        assert p.a.call("SET", "s:large", value, "EX", 100) == "OK"
+        p.a.pipeline([["EXPIRE", "s:large", 5000], ["SET", "s:small", 1]])
+        p.world.wait_settled()
+        assert p.b.call("MGET", "s:large", "s:small") == [value, b"1"] and p.b.call("TTL", "s:large") > 4000
+
+
 STORIES = [every_kind_of_item_travels_and_is_copied, an_item_that_does_not_fit_deletes_the_previous_one, a_copy_keeps_its_rate_and_lets_changes_pass,
-           a_copy_repairs_a_gap_without_a_flush, two_servers_follow_each_other, two_clusters_follow_each_other]
+           a_copy_repairs_a_gap_without_a_flush, two_servers_follow_each_other, two_clusters_follow_each_other, values_travel_across_failovers,
+           a_copy_has_the_items_of_a_promoted_replica, a_very_large_string_keeps_its_latest_ttl]
 
 
 def main():
