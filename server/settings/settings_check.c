@@ -147,7 +147,7 @@ check_cluster(const struct settings *s, char *error)
 
 	for (size_t i = 0; s->peers == NULL && s->join == NULL && i < sizeof(ids) / sizeof(ids[0]);
 	     i++)
-		if (s->given[ids[i]])
+		if (s->given[ids[i]] && (ids[i] != SETTING_refill_rate || s->region == NULL))
 			return fail(error,
 			    "--%s applies only to a cluster and requires --peers or --join",
 			    settings_row(ids[i])->name);

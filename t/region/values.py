@@ -83,7 +83,7 @@ def every_kind_of_item_travels_and_is_copied():
 @full_story
 def an_item_that_does_not_fit_deletes_the_previous_one():
     east = Region("east", 1, [pool("s", "values")], ["-I", "4m"])
-    west = Region("west", 1, [pool("s", "values", "east", "60s", max="4m", eviction="none")])
+    west = Region("west", 1, [pool("s", "values", "east", "60s", max="4m", eviction="noeviction")])
     with pair(east, west) as p:
         keys = ["s:%d" % n for n in range(400)]
         p.a.pipeline([["SET", key, "old"] for key in keys] + [["SET", "s:large", "old"], ["HSET", "s:hash", "a", "old"]])

@@ -41,6 +41,7 @@ struct arrival {
 	enum region_verdict verdict; /* of the last judgement */
 	struct region_stamp next;
 	struct structure *draft;
+	bool had_item; /* of a copy: its key had one at first sight */
 };
 
 /* ---------------------------------------------------------------- judging */
@@ -57,26 +58,26 @@ may_repair(const struct values_receiver *v)
 
 /* It is always safe to leave out a copy. */
 static bool
-is_needless_copy(const struct arrival *a, const struct region_stamp *entry, bool has_item)
+is_needless_copy(const struct arrival *a, const struct region_stamp *entry, bool found)
 {
-	if (has_item && !may_repair(a->receiver))
+	if (found && !may_repair(a->receiver))
 		return true;
 	if (entry == NULL)
 		return false;
-	return has_item ? entry->time >= a->body.changed
-			: entry->author != 0 && entry->time > a->body.changed;
+	return found ? entry->time >= a->body.changed
+		     : entry->author != 0 && entry->time > a->body.changed;
 }
 
 /* Without the stripe's lock, only REGION_IGNORE is final. */
 static enum region_verdict
-judge(struct arrival *a, bool has_item)
+judge(struct arrival *a, bool found)
 {
 	const struct key_history h =
 	    key_history_of(a->receiver->region, a->receiver->slot, a->key->hash);
 
 	a->verdict = region_judge(&a->record.stamp, key_history_entry(&h), h.horizon, &a->next);
 	if (a->record.kind == REGION_COPY &&
-	    (a->verdict == REGION_CONFLICT || is_needless_copy(a, key_history_entry(&h), has_item)))
+	    (a->verdict == REGION_CONFLICT || is_needless_copy(a, key_history_entry(&h), found)))
 		a->verdict = REGION_IGNORE;
 	return a->verdict;
 }
@@ -199,19 +200,14 @@ store_structure(struct arrival *a, struct slice bytes)
 	return result == STRUCTURE_OK ? conclude(a) : apply_delete(a);
 }
 
-/* Whether the key has an item that the copy with BYTES need not replace. */
+/* Whether the key has the item of a copy, with BYTES, already. */
 static bool
-keeps_own_item(const struct arrival *a, struct slice bytes)
+has_same_item(const struct arrival *a, struct slice bytes)
 {
 	struct values_receiver *v = a->receiver;
 	const struct body *own = &v->own.body;
-	struct store_entry entry;
 	bool is_same;
 
-	store_enter(v->worker->store, a->key, &entry);
-	store_leave(&entry);
-	if (!entry.found || !may_repair(v))
-		return entry.found;
 	parcel_pack(&v->own, v->worker, v->slot, a->key, NULL);
 	is_same = v->own.content == PARCEL_ITEM && v->own.pin == NULL &&
 	    own->type == a->body.type && own->flags == a->body.flags &&
@@ -228,7 +224,7 @@ store_whole(struct arrival *a, struct slice bytes)
 	struct store *st = a->receiver->worker->store;
 	struct store_pending pending;
 
-	if (a->record.kind == REGION_COPY && keeps_own_item(a, bytes))
+	if (a->had_item && has_same_item(a, bytes))
 		return VALUES_IGNORED;
 	if (a->body.type != STORE_STRING)
 		return store_structure(a, bytes);
@@ -357,6 +353,16 @@ apply_touch(struct arrival *a)
 
 /* ---------------------------------------------------------------- records */
 
+static bool
+has_item(struct store *st, const struct store_key *key)
+{
+	struct store_entry entry;
+
+	store_enter(st, key, &entry);
+	store_leave(&entry);
+	return entry.found;
+}
+
 enum values_result
 values_apply(struct values_receiver *v, const struct region_record *record,
     const struct store_key *key, bool may_store)
@@ -379,7 +385,8 @@ values_apply(struct values_receiver *v, const struct region_record *record,
 	a.head = body_head(&a.body, v->worker->server->clock);
 	if (record->kind == REGION_TOUCH)
 		return apply_touch(&a);
-	is_wanted = may_store && judge(&a, false) == REGION_APPLY;
+	a.had_item = record->kind == REGION_COPY && has_item(v->worker->store, key);
+	is_wanted = may_store && judge(&a, a.had_item) == REGION_APPLY;
 	if (a.body.bits & BODY_PART)
 		return apply_part(&a, is_wanted);
 	return is_wanted ? store_whole(&a, a.body.bytes) : apply_delete(&a);
