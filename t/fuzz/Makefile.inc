@@ -25,6 +25,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_fanout \
 	t/fuzz/fuzz_functions \
 	t/fuzz/fuzz_tracking \
+	t/fuzz/fuzz_follow_news \
 	t/fuzz/fuzz_frame \
 	t/fuzz/fuzz_handshake \
 	t/fuzz/fuzz_hll \
@@ -107,6 +108,7 @@ t_fuzz_fuzz_fanout_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_functions_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_near_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_tracking_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
+t_fuzz_fuzz_follow_news_LDADD = $(FUZZ_MAIN) server/region/libregion.a $(LIBS_CLUSTER)
 t_fuzz_fuzz_frame_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_hll_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_handshake_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)

@@ -8,3 +8,4 @@ SCRIPT_TESTS += t/region/faults.py
 SCRIPT_TESTS += t/region/stream_follower.py t/region/stream_source.py
 THREAD_TESTS += t/region/stream_source.py
 EXTRA_DIST += t/region/messages.py
+SCRIPT_TESTS += t/region/follow.py

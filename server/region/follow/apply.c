@@ -320,13 +320,10 @@ take_step(struct inflow *in)
 }
 
 static void
-work(struct inflow *in)
+work_a_slice(struct inflow *in)
 {
-	uint64_t until;
+	const uint64_t until = monotonic_us() + SLICE_US;
 
-	if (in->is_waiting || (in->current == NULL && !inflow_advance(in)))
-		return;
-	until = monotonic_us() + SLICE_US;
 	while (may_apply(in)) {
 		enum step step = STEP_DONE;
 
@@ -340,6 +337,13 @@ work(struct inflow *in)
 			break;
 		}
 	}
+}
+
+static void
+work(struct inflow *in)
+{
+	if (!in->is_waiting && (in->current != NULL || inflow_advance(in)))
+		work_a_slice(in);
 	if (!in->is_waiting)
 		flush_gate_leave(&in->gate);
 }

@@ -86,8 +86,7 @@ publish_pool(struct followed_pool *pool)
 {
 	uint64_t lowest = RING_TIME_NONE;
 
-	FOR_EACH_SOURCE(source, pool)
-	{
+	FOR_EACH_SOURCE(source, pool) {
 		const uint64_t due = checkpoints_flush_time(pool, source->lowest);
 
 		lowest = MIN(lowest, source->lowest);

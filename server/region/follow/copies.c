@@ -82,8 +82,7 @@ copy_pool(struct region *r, struct slice name)
 		reply = "CLIENT_ERROR the pool follows no region\r\n";
 	else if (pool->settings.share != QUOTA_SHARE_VALUES)
 		reply = "CLIENT_ERROR only a pool with share=values can be copied\r\n";
-	FOR_EACH_SOURCE(source, pool)
-	{
+	FOR_EACH_SOURCE(source, pool) {
 		copies_want(f, pool, source, &f->owned);
 	}
 	lock_release(&f->lock);

@@ -113,10 +113,8 @@ judge_news(struct worker *w, uint64_t now)
 	struct region_follow *f = follow_of(w);
 	const bool is_first = is_first_start(w);
 
-	FOR_EACH_POOL(pool, f)
-	{
-		FOR_EACH_SOURCE(source, pool)
-		{
+	FOR_EACH_POOL(pool, f) {
+		FOR_EACH_SOURCE(source, pool) {
 			if (source->lowest != 0 || !(is_first || is_empty(w, pool)))
 				continue;
 			checkpoints_raise(source, &f->owned,
@@ -147,7 +145,7 @@ cause_of(const struct followed_pool *pool, const struct followed_source *source,
 	if (now >= checkpoints_flush_time(pool, source->lowest))
 		return source->lowest == 0 ? FLUSH_FOR_UNKNOWN : FLUSH_FOR_DEADLINE;
 	if (is_bounded(pool) && source->gap == 0 &&
-	    source->peer_flushed > pool->flushed[0] + SAME_FLUSH)
+	    source->peer_flushed > pool->afresh + SAME_FLUSH)
 		return FLUSH_FOR_PEER;
 	return FLUSH_FOR_NONE;
 }
@@ -193,10 +191,10 @@ begin_afresh(struct region_follow *f, struct followed_pool *pool, uint64_t now)
 {
 	const uint64_t checkpoint = region_flushed_checkpoint(now);
 
+	pool->afresh = now;
 	for (unsigned db = 0; db < KEY_DATABASES; db++)
 		pool->flushed[db] = now;
-	FOR_EACH_SOURCE(source, pool)
-	{
+	FOR_EACH_SOURCE(source, pool) {
 		if (source->lowest < checkpoint - FAR_BEHIND)
 			checkpoints_new_view(f, source);
 		if (!region_is_gap(checkpoint, source->gap))
@@ -215,8 +213,7 @@ flush_pool(struct worker *w, struct followed_pool *pool, uint64_t now)
 	raise_horizon(f, pool, now);
 	mark_keys(w, pool, STORE_ALL_DATABASES, prefix_of(pool));
 	raise_horizon(f, pool, now);
-	FOR_EACH_SOURCE(source, pool)
-	{
+	FOR_EACH_SOURCE(source, pool) {
 		const enum flush_cause cause = cause_of(pool, source, now);
 
 		count(pool, source, cause, now);
@@ -230,8 +227,7 @@ flush_pool(struct worker *w, struct followed_pool *pool, uint64_t now)
 static void
 pass_gaps(struct region_follow *f, struct followed_pool *pool, uint64_t now)
 {
-	FOR_EACH_SOURCE(source, pool)
-	{
+	FOR_EACH_SOURCE(source, pool) {
 		if (cause_of(pool, source, now) != FLUSH_FOR_GAP)
 			continue;
 		count(pool, source, FLUSH_FOR_GAP, now);
@@ -246,8 +242,7 @@ causes_of(struct followed_pool *pool, uint64_t now)
 {
 	unsigned causes = 0;
 
-	FOR_EACH_SOURCE(source, pool)
-	{
+	FOR_EACH_SOURCE(source, pool) {
 		causes |= 1u << cause_of(pool, source, now);
 	}
 	return causes & ~(1u << FLUSH_FOR_NONE);
@@ -262,8 +257,7 @@ settle(struct worker *w, uint64_t now)
 
 	if (f->has_news)
 		judge_news(w, now);
-	FOR_EACH_POOL(pool, f)
-	{
+	FOR_EACH_POOL(pool, f) {
 		const unsigned causes = causes_of(pool, now);
 
 		if (causes == 1u << FLUSH_FOR_GAP && is_empty(w, pool)) {
@@ -304,8 +298,7 @@ flushes_now(struct worker *w)
 	if (w->cluster != NULL)
 		grant_barrier_begin(w->cluster->cluster, &barrier);
 	lock_take(&f->lock);
-	FOR_EACH_POOL(pool, f)
-	{
+	FOR_EACH_POOL(pool, f) {
 		const uint64_t now = region_now(&f->region->clock);
 
 		if (is_bounded(pool) && causes_of(pool, now) != 0)
@@ -402,8 +395,7 @@ note_whole_flush(
 	for (unsigned db = 0; db < KEY_DATABASES; db++)
 		if (databases >> db & 1)
 			pool->flushed[db] = now;
-	FOR_EACH_SOURCE(source, pool)
-	{
+	FOR_EACH_SOURCE(source, pool) {
 		copies_want(f, pool, source, &f->owned);
 	}
 }

@@ -216,11 +216,10 @@ forget_times(struct worker *w)
 	f->started = region_wall();
 	f->started_empty = false;
 	f->recent_count = 0;
-	FOR_EACH_POOL(pool, f)
-	{
+	FOR_EACH_POOL(pool, f) {
+		pool->afresh = 0;
 		memset(pool->flushed, 0, sizeof(pool->flushed));
-		FOR_EACH_SOURCE(source, pool)
-		{
+		FOR_EACH_SOURCE(source, pool) {
 			source->gap = source->peer_flushed = source->logged_at = 0;
 			ring_times_fini(&source->uncopied);
 			checkpoints_reset(f, source, 0);
@@ -310,10 +309,8 @@ fini(struct region *r)
 	if (f == NULL)
 		return;
 	inflows_fini(f);
-	FOR_EACH_POOL(pool, f)
-	{
-		FOR_EACH_SOURCE(source, pool)
-		{
+	FOR_EACH_POOL(pool, f) {
+		FOR_EACH_SOURCE(source, pool) {
 			source_fini(source);
 		}
 	}

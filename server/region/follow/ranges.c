@@ -158,8 +158,7 @@ static void
 forget_flushes(struct region_follow *f)
 {
 	f->recent_count = 0;
-	FOR_EACH_POOL(pool, f)
-	{
+	FOR_EACH_POOL(pool, f) {
 		memset(pool->flushed, 0, sizeof(pool->flushed));
 	}
 }
@@ -180,10 +179,8 @@ ranges_take_topology(struct worker *w)
 		panic("out of memory for the ranges of a node that follows a region");
 	times_combine(&fates, &fates, &f->roles, fate_of, &p);
 	times_combine(&f->owned, &f->owned, &fates, owned_by_fate, &p);
-	FOR_EACH_POOL(pool, f)
-	{
-		FOR_EACH_SOURCE(source, pool)
-		{
+	FOR_EACH_POOL(pool, f) {
+		FOR_EACH_SOURCE(source, pool) {
 			pass_source(&p, pool, source, &fates);
 			if (gains || loses || kind != f->kind || f->epoch == 0)
 				checkpoints_new_view(f, source);
@@ -199,6 +196,8 @@ ranges_take_topology(struct worker *w)
 		forget_flushes(f);
 		store_relaxed(&f->has_news, true);
 	}
+	if (ring_times_lowest(&f->owned) == RING_TIME_NONE)
+		store_relaxed(&f->was_drained, true);
 	f->kind = kind;
 	checkpoints_publish(f);
 	store_release(&f->epoch, p.epoch);
@@ -243,10 +242,8 @@ ranges_forget_doubted(struct worker *w)
 	}
 	if (!any)
 		return;
-	FOR_EACH_POOL(pool, f)
-	{
-		FOR_EACH_SOURCE(source, pool)
-		{
+	FOR_EACH_POOL(pool, f) {
+		FOR_EACH_SOURCE(source, pool) {
 			times_combine(
 			    &source->kept, &source->kept, &f->roles, unless_doubted, doubted);
 		}

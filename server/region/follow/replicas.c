@@ -151,10 +151,8 @@ pack(struct worker *w, struct parcel *p, unsigned node, uint64_t resynced)
 	struct region_follow *f = follow_of(w);
 
 	buffer_clear(&p->bodies);
-	FOR_EACH_POOL(pool, f)
-	{
-		FOR_EACH_SOURCE(source, pool)
-		{
+	FOR_EACH_POOL(pool, f) {
+		FOR_EACH_SOURCE(source, pool) {
 			struct follow_news news = news_of(pool, source);
 
 			times_combine(
@@ -321,10 +319,8 @@ replicas_tell_flushed(struct worker *w, const struct followed_pool *pool,
 static struct followed_source *
 find_source(struct region_follow *f, const struct follow_news *news)
 {
-	FOR_EACH_POOL(pool, f)
-	{
-		FOR_EACH_SOURCE(source, pool)
-		{
+	FOR_EACH_POOL(pool, f) {
+		FOR_EACH_SOURCE(source, pool) {
 			if (slice_is(news->pool, pool->settings.name) &&
 			    slice_is(news->source, source->name))
 				return source;
@@ -435,8 +431,7 @@ follow_may_hand_over(struct region *r, const struct topology *next)
 	bool may = true;
 
 	lock_take(&f->lock);
-	FOR_EACH_POOL(pool, f)
-	{
+	FOR_EACH_POOL(pool, f) {
 		may = !f->has_served;
 	}
 	if (may || heirs_are_informed(f, r->server->cluster, next)) {

@@ -44,6 +44,7 @@ struct followed_pool {
 	struct quota_pool settings;
 	struct followed_source sources[QUOTA_FOLLOW_MAX];
 	uint64_t flushed[KEY_DATABASES]; /* when all its keys were last flushed */
+	uint64_t afresh; /* when a flush last set its checkpoints */
 	uint64_t checkpoint;             /* atomic: see follow_checkpoint */
 };
 
