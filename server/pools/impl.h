@@ -97,6 +97,7 @@ struct pools {
 	bool is_provisional;             /* the store has OPTIONS before the nodes have agreed */
 	bool is_blocked;                 /* the log has said what keeps the options out of effect */
 	char sharing_fault[POOLS_WHY_SIZE]; /* the last that the log has shown; empty if none */
+	uint64_t reviewed;                  /* monotonic_ms of the last search for one */
 	bool must_install, must_send, is_stopping;
 	TAILQ_HEAD(, pools_request) requests;
 	struct pools_round round;

@@ -1,9 +1,12 @@
 /* server/pools/regions.c: whether the cluster as a whole can share pools with other regions.
  * server/settings/sharing.h judges one node. All functions need the lock. */
 #include "base/log.h"
+#include "base/monotonic.h"
 #include "cluster/agreement/agreement.h"
 #include "server/pools/impl.h"
 #include "server/settings/settings.h"
+
+#define REVIEW_MS 500u
 
 #define NAME_OF(top, i) (int)topology_node_name(top, i).len, topology_node_name(top, i).ptr
 
@@ -87,8 +90,8 @@ pools_may_share(
 	    allows_overrides(p, next, why);
 }
 
-void
-pools_review_sharing(struct pools *p, const struct worker *w)
+static void
+review(struct pools *p, const struct worker *w)
 {
 	const struct quota_table *table = &p->state.record.table;
 	const struct quota_pool *pool = sharing_grows(NULL, table);
@@ -106,6 +109,18 @@ pools_review_sharing(struct pools *p, const struct worker *w)
 			  "`ringctl pools set` clears share or follow, followers flush the pool",
 		    why);
 	}
+}
+
+/* Only a cluster has a tick that repeats the call. */
+void
+pools_review_sharing(struct pools *p, const struct worker *w)
+{
+	const uint64_t now = monotonic_ms();
+
+	if (w->cluster != NULL && now - p->reviewed < REVIEW_MS)
+		return;
+	p->reviewed = now;
+	review(p, w);
 }
 
 bool

@@ -13,7 +13,6 @@
 #define JOURNAL      (32 * MIB) /* the load of a durable log relies on this size */
 #define CONNECTION   (MIB / 4)
 #define SCRIPT_CACHE (32 * MIB)
-#define RECENT       (32 * MIB)  /* the table of recent changes, for pools with share=values */
 #define FORWARDING   (288 * MIB) /* long replies on their way between nodes */
 
 uint64_t
@@ -32,6 +31,14 @@ peak_memory_journal(const struct settings *s)
 	return s->threads >= 16 && s->memory_limit >= 1024 * MIB ? 2 * JOURNAL : JOURNAL;
 }
 
+uint64_t
+peak_memory_region_log(const struct settings *s)
+{
+	const uint64_t share = MAX(s->memory_limit / 8, 4 * MIB);
+
+	return s->given[SETTING_region_backlog] ? s->region_backlog : MIN(s->region_backlog, share);
+}
+
 /* Input has one budget. Transactions have another, and keep up to two copies of what it counts. */
 struct peak_memory
 peak_memory_of(const struct settings *s)
@@ -43,7 +50,7 @@ peak_memory_of(const struct settings *s)
 
 	m.steady += s->data_dir != NULL ? peak_memory_journal(s) : 0;
 	m.steady += has_peers && !s->sidecar ? 2 * s->replication_backlog : 0;
-	m.steady += s->region != NULL && !s->witness ? s->region_backlog + RECENT : 0;
+	m.steady += s->region != NULL && !s->witness ? peak_memory_region_log(s) * 3 / 2 : 0;
 	m.peak = m.steady + write_reserve_size_for(limit) + s->conn_limit * CONNECTION +
 	    3 * peak_memory_budget(limit);
 	m.peak += has_peers ? FORWARDING : 0;

@@ -26,6 +26,10 @@ uint64_t peak_memory_fit(const struct settings *s, uint64_t memory);
  * the smallest size; see journal_options. */
 uint64_t peak_memory_journal(const struct settings *s);
 
+/* The size of the region log: --region-backlog, whose default is at most an eighth of -m. The table of
+ * recent changes takes another half of it. */
+uint64_t peak_memory_region_log(const struct settings *s);
+
 /* The size of the budget for input, and of that for transactions, with the memory limit LIMIT. */
 uint64_t peak_memory_budget(uint64_t limit);
 

@@ -18,6 +18,7 @@
 #include "server/core/region_hooks.h"
 #include "server/core/worker.h"
 #include "server/push/notify.h"
+#include "server/settings/peak_memory.h"
 #include "server/settings/settings.h"
 #include "server/stats/impl.h"
 #include "server/stats/prefix.h"
@@ -187,6 +188,21 @@ tell_tls_settings(struct stats_sink *sink, const struct settings *s)
 #undef STAT_YES
 }
 
+static void
+tell_region_settings(struct stats_sink *sink, const struct server *server)
+{
+	const struct stats_label *label = NULL;
+	char buffer[QUOTA_TABLE_TEXT_SIZE];
+
+	STAT_TEXT(
+	    region, TEXT, "", slice_of_string(server->settings->region), "name of this region");
+	STAT_TEXT(remote, TEXT, "",
+	    slice_of_string(stats_spell_option(server, SETTING_remote, buffer)),
+	    "addresses of other regions, and the paths of their files");
+	STAT(region_backlog, GAUGE, "bytes", peak_memory_region_log(server->settings),
+	    "memory for the changes that other regions have yet to read");
+}
+
 void
 stats_settings(struct conn *c, struct stats_sink *sink)
 {
@@ -195,6 +211,8 @@ stats_settings(struct conn *c, struct stats_sink *sink)
 	settings_stats(c->worker->server->settings, tell_setting, sink);
 	if (c->worker->server->tls != NULL)
 		tell_tls_settings(sink, c->worker->server->settings);
+	if (c->worker->server->settings->region != NULL)
+		tell_region_settings(sink, c->worker->server);
 	STAT(client_flags_size, GAUGE, "bytes", sizeof(((struct store_view *)NULL)->flags),
 	    "size of an item's flags");
 }

@@ -133,6 +133,7 @@ def limit_is_the_peak(helm, chance):
                    {"config": "CONN_LIMIT = '5000'  # -c 9\n# threads 9\nscripts yes\nscript-memory 100\r\n-m 1.5g"},
                    {"config": "conn-limit 5000\nenable-largepages no", "extraArgs": ["--conn-limit", "301", "--scripts", "--script-memory=2048k"]},
                    {"scripts": True, "extraArgs": ["--no-scripts", "-C", "--memory-file=" + os.path.join(helm.directory, "items")]},
+                   {"memory": 101, "region": {"name": "west"}}, {"config": "region west", "extraArgs": ["--region-backlog=1g"]},
                    {"scripts": True, "config": "scripts off"}, {"profile": "redis", "memory": 5000, "config": "conn-limit 500"},
                    {"profile": "redis", "persistence": journal, "extraArgs": ["--no-scripts", "-c", "500"]}):
         objects = helm.render(**values)

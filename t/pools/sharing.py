@@ -71,6 +71,7 @@ def remotes_reload(home, chance):
     conf.write_text("region west\n" + east)
     with testlib.Server("--config=%s" % conf) as server:
         assert server.stats("config")["remote"] == "east,%s,user=%s,tls=no" % (SERVERS, login)
+        assert [server.stats("settings")[name] for name in ("region", "remote")] == ["west", server.stats("config")["remote"]]
         refused(ask(server, "set p prefix=p: share=deletes follow=south max-stale=1m"), '"remote south ')
         conf.write_text("region west\n" + east + south)
         assert reload(server) and server.stats("config")["remote"].endswith(";south,%s,tls=no" % SERVERS)

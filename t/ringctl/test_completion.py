@@ -56,7 +56,10 @@ class Completion(unittest.TestCase):
 
     def test_arguments_of_options(self):
         commands = self.offers("")
+        self.assertEqual((self.offers("pools", "--follow", ""), self.offers("pools", "--follow", "east", "s")), (set(), {"set"}))
         for option in tables()["options"]:
+            if option["argument"] == "REGIONS":  # without the command pools, --follow is the flag of import
+                continue
             expected = {None: commands, "FILE": {"my secret", "issued"}}.get(option["argument"], set())
             for word in ["--" + option["name"], *(dash + option["letter"] for dash in ("-", "-j") if option["letter"])]:
                 self.assertEqual(self.offers(word, ""), expected, word)

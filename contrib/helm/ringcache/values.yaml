@@ -70,8 +70,9 @@ region:
   # Name of this cluster among the regions.
   name: ""
   # Memory per node in megabytes for changes that other regions have yet to read.
-  backlog: 64
-  # The regions that pools can follow, by name. List every node of such a region in servers. For example:
+  # 0 means 64, or an eighth of a smaller memory.
+  backlog: 0
+  # The regions that pools can follow, by name. List every pod of such a region in servers. For example:
   #   east:
   #     servers: [ringcache-0.east.example.com, ringcache-1.east.example.com, ringcache-2.east.example.com]
   #     loginSecret: east-login     # a Secret with a line user:password under the key "login"

@@ -6,25 +6,15 @@
 #include "server/link/cluster.h"
 #include "server/region/log/impl.h"
 #include "server/replicate/notes.h"
+#include "server/settings/peak_memory.h"
 #include "server/settings/settings.h"
-
-#define DEFAULT_BYTES_MIN (UINT64_C(4) << 20)
-
-/* As with --replication-backlog, the default is at most an eighth of -m. */
-static uint64_t
-bytes_of(const struct settings *s)
-{
-	const uint64_t share = MAX(s->memory_limit / 8, DEFAULT_BYTES_MIN);
-
-	return s->given[SETTING_region_backlog] ? s->region_backlog : MIN(s->region_backlog, share);
-}
 
 static bool
 init(struct region *r)
 {
 	if ((r->log = calloc(1, sizeof(*r->log))) == NULL)
 		return false;
-	r->log->chunks_max = bytes_of(r->server->settings) / LOG_CHUNK_BYTES;
+	r->log->chunks_max = peak_memory_region_log(r->server->settings) / LOG_CHUNK_BYTES;
 	return true;
 }
 

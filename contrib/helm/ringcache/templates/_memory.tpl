@@ -50,8 +50,8 @@ The node's memory formula, as in server/settings/peak_memory.c. t/contrib/helm.p
 {{- $program := mul (add 16 (mul 4 $threads)) $MiB -}}
 {{- $steps := min (div $threads 16) (div $limit (mul 1024 $MiB)) 2 -}}
 {{- $journal := ternary 0 (mul (index (list 32 64 128) $steps) $MiB) (empty (include "ringcache.isOn" (list $options "data-dir" ""))) -}}
-{{- $regionLog := include "ringcache.bytes" (list $options "region-backlog" "") | default (mul 64 $MiB) -}}
-{{- $regions := ternary (add $regionLog (mul 32 $MiB)) 0 (regexMatch "(?im)^[ \\t]*(--)?region([=\\s]|$)" $options) -}}
+{{- $regionLog := include "ringcache.bytes" (list $options "region-backlog" "") | default (min (mul 64 $MiB) (max (mul 4 $MiB) (div $limit 8))) -}}
+{{- $regions := ternary (div (mul 3 $regionLog) 2) 0 (regexMatch "(?im)^[ \\t]*(--)?region([=\\s]|$)" $options) -}}
 {{- $steady := add $limit $tables $program $journal (mul 2 $backlog) $regions -}}
 
 {{- $reserve := max (div $limit 16) (min (div $limit 2) (mul 16 $MiB)) -}}

@@ -7,7 +7,9 @@ fields optional. The files of the remote NAME are in /etc/ringcache/remotes/NAME
 {{- define "ringcache.regionConfig" -}}
 {{- with (.Values.region).name }}
 region {{ . }}
-region-backlog {{ int ($.Values.region.backlog | default 64) }}
+{{- end }}
+{{- with (.Values.region).backlog }}
+region-backlog {{ int . }}
 {{- end }}
 {{- range $name, $remote := (.Values.region).remotes }}
 {{- with $remote }}
@@ -65,7 +67,7 @@ remote {{ $name }} servers=
 {{- end }}
 
 {{- define "ringcache.checkRegions" -}}
-{{- if and (or (.Values.region).name (.Values.region).remotes) (regexMatch "^v?0\\.[123]($|[^0-9])" (include "ringcache.tag" .)) -}}
+{{- if and (or (.Values.region).name (.Values.region).backlog (.Values.region).remotes) (regexMatch "^v?0\\.[123]($|[^0-9])" (include "ringcache.tag" .)) -}}
 {{- fail (printf "region requires image.tag 0.4.0 or later, not %s" (include "ringcache.tag" .)) -}}
 {{- end -}}
 {{- range $name, $remote := (.Values.region).remotes -}}
