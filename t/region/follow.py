@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """A follower with real servers: it applies changes, keeps its checkpoints through failovers and restarts, and flushes in time."""
 
 import os
@@ -329,7 +329,7 @@ def copies(w, _):
     w.wait_settled()
     expect(west, KEYS)
     assert (west.total("copies"), west.total("copied_items")) == (3, len(KEYS)), west.sources()
-    delete(west, KEYS[:50])
+    assert west.connect().ask(b"flush_all\r\n") == b"OK\r\n"
     w.cut()
     for node in west.nodes:
         assert node.connect().ask(b"regions copy pages\r\n") == b"OK\r\n"

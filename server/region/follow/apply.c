@@ -360,19 +360,22 @@ inflows_work(struct worker *w)
 
 /* ---------------------------------------------------------------- ticks */
 
-/* A copy waits until the changes have caught up, because a late one could delete a copied item. */
+/* A copy waits until the changes have caught up, because a late one could delete a copied item.
+ * Its stamps are later than the request, or the entries of flushed items would cover it. */
 static void
 begin_copy(struct inflow *in)
 {
 	struct region_follow *f = in->follow;
+	uint64_t horizon;
 
 	if (in->share != QUOTA_SHARE_VALUES || in->copy != 0 || !in->has_caught_up)
 		return;
 	lock_take(&f->lock);
 	in->copy = is_void(in) ? 0 : copies_wanted(in->source, &in->ranges);
 	lock_release(&f->lock);
+	horizon = values_horizon(f->region, slot_of_inflow(in));
 	if (in->copy != 0)
-		inflow_ask_for_copy(in, values_horizon(f->region, slot_of_inflow(in)));
+		inflow_ask_for_copy(in, MAX(in->copy, horizon));
 }
 
 static void

@@ -76,7 +76,7 @@ is_empty(struct worker *w, const struct followed_pool *pool)
 {
 	const struct cluster_worker *cw = w->cluster;
 
-	if (cw != NULL &&
+	if (cw != NULL && !follow_of(w)->is_origin &&
 	    replicate_lacks_any(cw->cluster->replicate, cw->topology,
 		&(struct replicate_need){cw->cluster->node_id, topology_epoch(cw->topology), true,
 		    is_ineligible, NULL}) != REPLICATE_LACKS_NONE)
@@ -123,6 +123,7 @@ judge_news(struct worker *w, uint64_t now)
 			checkpoints_new_view(f, source);
 		}
 	}
+	f->is_origin |= is_first;
 	f->has_served = true;
 }
 

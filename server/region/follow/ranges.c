@@ -194,6 +194,7 @@ ranges_take_topology(struct worker *w)
 	}
 	if (gains) {
 		forget_flushes(f);
+		f->is_origin = false;
 		store_relaxed(&f->has_news, true);
 	}
 	if (ring_times_lowest(&f->owned) == RING_TIME_NONE)

@@ -44,7 +44,7 @@ struct followed_pool {
 	struct quota_pool settings;
 	struct followed_source sources[QUOTA_FOLLOW_MAX];
 	uint64_t flushed[KEY_DATABASES]; /* when all its keys were last flushed */
-	uint64_t afresh; /* when a flush last set its checkpoints */
+	uint64_t afresh;                 /* when a flush last set its checkpoints */
 	uint64_t checkpoint;             /* atomic: see follow_checkpoint */
 };
 
@@ -80,11 +80,12 @@ struct region_follow {
 
 	struct lock lock; /* guards the next group */
 	uint32_t kind;
-	uint64_t ids[TOPOLOGY_NODES_MAX];        /* of the nodes in EPOCH */
-	struct ring_times roles;                 /* see ranges.c */
-	struct ring_times owned;                 /* since which epoch this node is the primary */
-	bool has_served;                         /* it has had keys and a lease */
-	uint64_t serials;                        /* of views and parcels */
+	uint64_t ids[TOPOLOGY_NODES_MAX]; /* of the nodes in EPOCH */
+	struct ring_times roles;          /* see ranges.c */
+	struct ring_times owned;          /* since which epoch this node is the primary */
+	bool has_served;                  /* it has had keys and a lease */
+	bool is_origin;   /* no earlier process, here or elsewhere, has written its keys */
+	uint64_t serials; /* of views and parcels */
 	uint64_t handover_since, handover_asked; /* as monotonic_ms */
 	struct parcel_state parcels[TOPOLOGY_NODES_MAX];
 	struct followed_pool pools[QUOTA_SLOTS];
