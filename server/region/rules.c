@@ -59,12 +59,6 @@ region_repeat_time(uint64_t time, uint32_t redelete)
 	return RULE(REPEAT) ? minus(time, redelete * REGION_SECOND) : time;
 }
 
-uint64_t
-region_repeat_start(uint64_t start, uint32_t redelete)
-{
-	return RULE(REPEAT_START) ? start + redelete * REGION_SECOND : start;
-}
-
 bool
 region_is_gap(uint64_t checkpoint, uint64_t start)
 {
@@ -97,6 +91,12 @@ bool
 region_flush_covers(uint64_t flushed, uint64_t time)
 {
 	return RULE(FLUSH_ONCE) && (RULE(FLUSH_AGAIN) ? flushed >= time : flushed > 0);
+}
+
+uint64_t
+region_flush_limit(uint64_t flushed, uint64_t base)
+{
+	return RULE(FLUSH_LIMIT) ? earlier(flushed, base) : flushed;
 }
 
 /* ---------------------------------------------------------------- values */

@@ -49,9 +49,6 @@ bool region_may_report(uint64_t sent, uint64_t took_over);
  * It gives the second cursor's beginning for a checkpoint, and its limit for the present time. */
 uint64_t region_repeat_time(uint64_t time, uint32_t redelete);
 
-/* The start of a log for a follower that also needs the changes that it has yet to repeat. */
-uint64_t region_repeat_start(uint64_t start, uint32_t redelete);
-
 /* Whether a log with START may lack changes that a follower with CHECKPOINT needs. */
 bool region_is_gap(uint64_t checkpoint, uint64_t start);
 
@@ -69,6 +66,9 @@ uint64_t region_deadline(uint64_t checkpoint, uint32_t max_stale);
 
 /* Whether a flush that this node began at FLUSHED stands for a source's flush of those keys at TIME. */
 bool region_flush_covers(uint64_t flushed, uint64_t time);
+
+/* What becomes of FLUSHED when the node stores a record with BASE, which a later flush may remove. */
+uint64_t region_flush_limit(uint64_t flushed, uint64_t base);
 
 /* ---------------------------------------------------------------- values */
 

@@ -243,6 +243,21 @@ def two_servers_follow_each_other(count=1):
         p.world.expect_no_flush(before)
 
 
+def a_write_between_two_flushes_does_not_stay():
+    """The follower applies the first flush after the source has made the second."""
+    east, west = Region("east", 1, [pool("s", "values")]), Region("west", 1, [pool("s", "values", "east", "60s")])
+    with pair(east, west) as p:
+        def sent():
+            return east.nodes[0].region_stats()["s:sent_bytes"]
+        with west.nodes[0].paused():
+            before = sent()
+            assert [p.a.call("FLUSHALL"), p.a.call("SET", "s:k", os.urandom(20000))] == ["OK", "OK"]
+            testlib.wait_for(lambda: sent() > before + 20000, "the value to be sent")
+            assert p.a.call("FLUSHALL") == "OK"
+        p.world.wait_settled()
+        assert p.both("EXISTS", "s:k") == [0, 0]
+
+
 @full_story
 def two_clusters_follow_each_other():
     two_servers_follow_each_other(3)
@@ -307,7 +322,7 @@ def a_very_large_string_keeps_its_latest_ttl():
 
 STORIES = [every_kind_of_item_travels_and_is_copied, an_item_that_does_not_fit_deletes_the_previous_one, a_copy_keeps_its_rate_and_lets_changes_pass,
            a_copy_repairs_a_gap_without_a_flush, two_servers_follow_each_other, two_clusters_follow_each_other, values_travel_across_failovers,
-           a_copy_has_the_items_of_a_promoted_replica, a_very_large_string_keeps_its_latest_ttl]
+           a_copy_has_the_items_of_a_promoted_replica, a_very_large_string_keeps_its_latest_ttl, a_write_between_two_flushes_does_not_stay]
 
 
 def main():

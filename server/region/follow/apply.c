@@ -155,6 +155,9 @@ apply_key(struct inflow *in, const struct region_record *record)
 		store_dismiss(w->store);
 	if (result == VALUES_INVALID)
 		return fail(in, "it has sent a malformed item");
+	if (result == VALUES_APPLIED &&
+	    (record->kind == REGION_WRITE || record->kind == REGION_COPY))
+		flushes_note_item(w, slot_of_inflow(in), record->stamp.base);
 	count(in, record->kind, result);
 	return record->body.len > REGION_BODY_MAX / 8 ? STEP_LONG : STEP_DONE;
 }

@@ -249,6 +249,16 @@ causes_of(struct followed_pool *pool, uint64_t now)
 	return causes & ~(1u << FLUSH_FOR_NONE);
 }
 
+/* Other workers store records meanwhile, so the second look follows the new horizon. */
+static bool
+stays_empty(struct worker *w, const struct followed_pool *pool, uint64_t now)
+{
+	if (!is_empty(w, pool))
+		return false;
+	raise_horizon(follow_of(w), pool, now);
+	return is_empty(w, pool);
+}
+
 /* Does all that is due and needs no flush. Returns whether a flush is due. */
 static bool
 settle(struct worker *w, uint64_t now)
@@ -261,8 +271,7 @@ settle(struct worker *w, uint64_t now)
 	FOR_EACH_POOL(pool, f) {
 		const unsigned causes = causes_of(pool, now);
 
-		if (causes == 1u << FLUSH_FOR_GAP && is_empty(w, pool)) {
-			raise_horizon(f, pool, now);
+		if (causes == 1u << FLUSH_FOR_GAP && stays_empty(w, pool, now)) {
 			begin_afresh(f, pool, now);
 		} else if (!is_bounded(pool)) {
 			pass_gaps(f, pool, now);
@@ -413,6 +422,8 @@ flushes_apply(struct worker *w, unsigned slot, const struct region_record *recor
 	    (databases = databases_due(f, pool, record)) != 0) {
 		const uint64_t now = region_now(&f->region->clock);
 
+		store_relaxed(&pool->reported_flush, now);
+		raise_horizon(f, pool, record->stamp.time);
 		mark_keys(w, pool, databases, record->key);
 		raise_horizon(f, pool, record->stamp.time);
 		if (record->key.len == pool->settings.prefix_len)
@@ -420,5 +431,24 @@ flushes_apply(struct worker *w, unsigned slot, const struct region_record *recor
 		else
 			remember(f, databases, record->key, now);
 	}
+	lock_release(&f->lock);
+}
+
+/* The horizon admits what the source wrote between two flushes, so the first must not stand for the
+ * second. An item that came after the marks finds REPORTED_FLUSH: see values_raise_horizon. */
+void
+flushes_note_item(struct worker *w, unsigned slot, uint64_t base)
+{
+	struct region_follow *f = follow_of(w);
+	struct followed_pool *pool = &f->pools[slot];
+
+	if (likely(base >= load_relaxed(&pool->reported_flush)))
+		return;
+	lock_take(&f->lock);
+	for (unsigned db = 0; db < KEY_DATABASES; db++)
+		pool->flushed[db] = region_flush_limit(pool->flushed[db], base);
+	for (unsigned i = 0; i < MIN(f->recent_count, RECENT_FLUSHES); i++)
+		f->recent[i].time = region_flush_limit(f->recent[i].time, base);
+	store_relaxed(&pool->reported_flush, region_flush_limit(pool->reported_flush, base));
 	lock_release(&f->lock);
 }

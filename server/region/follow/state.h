@@ -45,7 +45,9 @@ struct followed_pool {
 	struct followed_source sources[QUOTA_FOLLOW_MAX];
 	uint64_t flushed[KEY_DATABASES]; /* when all its keys were last flushed */
 	uint64_t afresh;                 /* when a flush last set its checkpoints */
-	uint64_t checkpoint;             /* atomic: see follow_checkpoint */
+	uint64_t
+	    reported_flush;  /* atomic: no flush for a source's client stands for a later time */
+	uint64_t checkpoint; /* atomic: see follow_checkpoint */
 };
 
 /* A source's flush of a part of a pool, which this node has applied. */
@@ -189,6 +191,9 @@ bool flushes_cover(struct worker *w, unsigned slot, const struct region_record *
 
 /* Applies RECORD. The caller has passed a flush_gate. */
 void flushes_apply(struct worker *w, unsigned slot, const struct region_record *record);
+
+/* W has stored an item whose record has BASE. */
+void flushes_note_item(struct worker *w, unsigned slot, uint64_t base);
 
 /* ---------------------------------------------------------------- copies.c; with the lock */
 

@@ -131,7 +131,7 @@ add_entry(struct sender *s, const struct region_entry *entry, uint64_t delay)
 	if (entry->kind == REGION_FLUSH) {
 		record.kind = REGION_FLUSH;
 		record.body = slice_of((const char *)&databases, sizeof(databases));
-	} else if (entry->logged + delay < since_of(s, entry->key)) {
+	} else if (entry->logged + REGION_LOG_MERGE + delay < since_of(s, entry->key)) {
 		return;
 	}
 	if (s->values != NULL && entry->kind != REGION_FLUSH)
