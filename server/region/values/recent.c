@@ -123,7 +123,7 @@ drop_earliest(struct recent_changes *t, struct recent_bucket *b)
 	for (unsigned i = 1; i < WAYS; i++)
 		if (b->stamps[i].time < b->stamps[way].time)
 			way = i;
-	if (b->stamps[way].time > b->horizon)
+	if (RULE(HORIZON_DROPPED) && b->stamps[way].time > b->horizon)
 		b->horizon = b->stamps[way].time;
 	raise_relaxed(&t->dropped, b->horizon);
 	return way;
