@@ -22,7 +22,7 @@ own_until(const struct worker *w)
 	uint64_t until = load_acquire(&w->lease->until);
 
 	/* A cached copy must not outlast the deadline of a followed pool. */
-	if (w->fresh_until != 0 && w->fresh_until < until)
+	if (w->fresh_until != 0 && w->fresh_until < until) /* RULE(READ_LEASE) */
 		until = w->fresh_until;
 	return load_relaxed(&w->lease->epoch) == w->lease_epoch ? until : 0;
 }

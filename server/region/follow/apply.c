@@ -86,7 +86,7 @@ write_key(struct inflow *in, const struct region_record *record, const struct st
 		result = values_apply(
 		    in->receiver, record, key, gate_refusal(w, GATE_WRITE, key) == OUTCOME_OK);
 	else
-		(void)command_remove(w, key);
+		(void)command_remove(w, key); /* RULE(APPLY_ABSENT) */
 	region_is_applying = false;
 	if (replicate != NULL)
 		replicate_track_writer(replicate, writer);
@@ -216,7 +216,7 @@ take_progress(struct inflow *in, uint64_t progress, uint64_t now)
 {
 	struct followed_source *source = in->source;
 
-	if (source->gap != 0)
+	if (source->gap != 0) /* RULE(GAP_HOLDS) */
 		return;
 	if (in->share == QUOTA_SHARE_VALUES && source->lowest + OUTAGE < now &&
 	    checkpoints_lowest(source, &in->ranges) + OUTAGE < now)

@@ -89,7 +89,7 @@ publish_pool(struct followed_pool *pool)
 	FOR_EACH_SOURCE(source, pool) {
 		const uint64_t due = checkpoints_flush_time(pool, source->lowest);
 
-		lowest = MIN(lowest, source->lowest);
+		lowest = MIN(lowest, source->lowest); /* RULE(LOWEST) */
 		store_relaxed(&source->status->checkpoint,
 		    source->lowest != RING_TIME_NONE ? source->lowest : 0);
 		store_relaxed(&source->status->flush_due, due != REGION_NEVER ? MAX(due, 1) : 0);

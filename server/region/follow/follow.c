@@ -105,7 +105,7 @@ follow_freshen(struct worker *w)
 		flushes_now(w);
 		until = load_acquire(&f->fresh_until);
 	}
-	w->fresh_until = until;
+	w->fresh_until = until; /* RULE(LATE_FLUSH) */
 	w->region->follow->has_answered =
 	    w->cluster == NULL || w->cluster->standing == CLUSTER_ANSWERS;
 	if (w->cluster == NULL) {

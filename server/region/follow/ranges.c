@@ -193,7 +193,7 @@ ranges_take_topology(struct worker *w)
 		store_relaxed(&f->parcels[i].serial, 0);
 	}
 	if (gains) {
-		forget_flushes(f);
+		forget_flushes(f); /* RULE(FORGET_FLUSH) */
 		f->is_origin = false;
 		store_relaxed(&f->has_news, true);
 	}

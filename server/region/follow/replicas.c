@@ -235,6 +235,7 @@ serve_replica(struct worker *w, struct parcel *p, unsigned node)
 	}
 	if (!is_current || ring_times_lowest(&p->shared) > resynced)
 		return;
+	/* RULE(ACKNOWLEDGED) */
 	if (state->serial != 0 && state->missing == 0 && (p->has_marks || p->bodies.len == 0)) {
 		send_parcel(p, l, p->is_whole && !state->is_informed);
 		discard(f, p, node);

@@ -186,6 +186,7 @@ find_late_heir(const struct cluster *cl, struct log_starts *s, const struct topo
 		    !map_holds(cl->topology, point, id, &primary))
 			continue;
 		p = find_report(s, id);
+		/* RULE(HANDOVER) */
 		if (p->node_id != id || p->epoch != topology_epoch(cl->topology) ||
 		    region_is_gap(need, p->start))
 			return true;

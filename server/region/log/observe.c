@@ -39,13 +39,14 @@ take_note(void *context, const struct store_key *key, uint64_t time, bool is_tou
 	struct region *r = context;
 	unsigned slot = 0;
 	const enum quota_share share = share_of(r->store, key, &slot);
+	/* RULE(RAISE_REPLICA) */
 	const struct region_entry entry = {.kind = share == QUOTA_SHARE_DELETES ? REGION_DELETE
 		: is_touch                                                      ? REGION_TOUCH
 										: REGION_WRITE,
 	    .time = region_clock_raise(&r->clock, time) ? time : 0,
 	    .key = slice_of(key->data, key->len)};
 
-	if (share != QUOTA_SHARE_NONE)
+	if (share != QUOTA_SHARE_NONE) /* RULE(LOG_REPLICA) */
 		(void)log_append(r, slot, key->hash, entry);
 }
 
@@ -68,7 +69,7 @@ observe_change(struct region *r, const struct store_mutation *m)
 
 	switch (share_of(r->store, m->key, &slot)) {
 	case QUOTA_SHARE_DELETES:
-		if (invalidates(r->store, m))
+		if (invalidates(r->store, m)) /* RULE(LOCAL_REFILL) */
 			(void)region_log_change(r, slot, REGION_DELETE, m->key);
 		break;
 	case QUOTA_SHARE_VALUES:
@@ -100,6 +101,7 @@ region_log_missing(struct worker *w, const struct store_key *key)
 	    (share == QUOTA_SHARE_DELETES && region_intent == INTENT_WRITE))
 		return true;
 	store_enter(w->store, key, &entry);
+	/* RULE(LOG_ABSENT), RULE(LOG_FAILED_EDIT) */
 	if (!entry.found && share == QUOTA_SHARE_VALUES)
 		values_observe_missing(r, slot, key);
 	else if (!entry.found)
@@ -167,6 +169,7 @@ region_log_flush(struct region *r, const struct store_flush_mark *mark, enum flu
 		if (pools[slot].share == QUOTA_SHARE_NONE || !cut_to_pool(pools, slot, &e.key) ||
 		    (step == FLUSH_STEP_HEARD && pools[slot].follows > 0))
 			continue;
+		/* RULE(LOG_FLUSH) */
 		time =
 		    step == FLUSH_STEP_BEGINS ? region_now(&r->clock) : log_append(r, slot, 0, e);
 		if (pools[slot].share == QUOTA_SHARE_VALUES)
@@ -183,7 +186,7 @@ observe(void *context, const struct store_mutation *m)
 	struct region *r = context;
 
 	if (m->event <= STORE_EVENT_MARK) {
-		if (m->origin == STORE_FROM_CLIENT && !region_is_applying)
+		if (m->origin == STORE_FROM_CLIENT && !region_is_applying) /* RULE(NO_ECHO) */
 			observe_change(r, m);
 	} else if (m->event == STORE_EVENT_FLUSH && m->origin != STORE_FROM_DISK) {
 		region_log_flush(r, NULL, FLUSH_STEP_DONE);

@@ -25,7 +25,7 @@ drop_first(struct region_log *log, struct log_pool *pool, struct log_share *s) R
 	struct log_chunk *chunk = log_chunk_at(s, s->first++);
 	const uint32_t changes = chunk->changes;
 
-	lose_before(s, chunk->last + 1 > s->lost ? chunk->last + 1 : s->lost);
+	lose_before(s, chunk->last + 1 > s->lost ? chunk->last + 1 : s->lost); /* RULE(OVERFLOW) */
 	store_relaxed(
 	    &s->oldest, s->first < s->end ? log_chunk_at(s, s->first)->last : REGION_NEVER);
 	free(chunk);

@@ -220,6 +220,7 @@ greet(struct region_reader *reader)
 	    !may_follow(reader->conn, &reader->pool) || has_inner_pool(r, &reader->pool) ||
 	    !ranges_by(&ranges, w, topology))
 		return false;
+	/* RULE(END_STREAM) */
 	if (reader->generation != was.generation || reader->starts_version != was.starts_version ||
 	    reader->kind != was.kind || !are_same(&ranges, &was.ranges)) {
 		sender_free(&reader->sender);
@@ -324,6 +325,7 @@ release(struct conn *c)
 	struct region_reader *reader = c->reader;
 	struct stream_worker *sw = stream_worker_of(c->worker);
 
+	/* RULE(HANDOVER_ENDED) */
 	if (reader->is_counted && (sw->left_ticks == 0 || reader->need <= sw->left_need)) {
 		sw->left_need = reader->need;
 		sw->left_ticks = RETURN_TICKS;

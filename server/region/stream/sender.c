@@ -90,7 +90,7 @@ sender_free(struct sender **sender)
 uint64_t
 sender_need(const struct sender *s, uint64_t checkpoint)
 {
-	return region_repeat_time(checkpoint, s->wish.redelete);
+	return region_repeat_time(checkpoint, s->wish.redelete); /* RULE(HANDOVER_REPEAT) */
 }
 
 void
@@ -260,6 +260,7 @@ report(struct sender *s)
 	const uint64_t sent = sent_until(s);
 
 	check_losses(s);
+	/* RULE(PROGRESS_LEASE) */
 	if (!region_reader_is_primary(s->reader) || (!s->knows_starts && !check_starts(s)))
 		return;
 	s->knows_starts = true;

@@ -221,7 +221,7 @@ trouble_check_greeting(struct trouble *t, const struct region_greeting *g, const
 	if (!check_setting(t, QUOTA_SETTING_PREFIX, "prefix", pool, &g->pool) ||
 	    !check_setting(t, QUOTA_SETTING_SHARE, "share", pool, &g->pool))
 		return false;
-	for (unsigned i = 0; i < g->pool.follows; i++)
+	for (unsigned i = 0; i < g->pool.follows; i++) /* RULE(NO_CHAINS) */
 		if (strcmp(g->pool.follow[i], own) != 0 && !follows(pool, g->pool.follow[i]))
 			return REFUSE(t,
 			    "follows region %s, and changes do not travel along a chain; add %s to follow= of pool %s here",

@@ -138,7 +138,7 @@ apply_delete(struct arrival *a)
 	store_leave(&entry);
 	if (a->verdict == REGION_IGNORE)
 		return VALUES_IGNORED;
-	if (!found && !command_remove_missing(w, a->key))
+	if (!found && !command_remove_missing(w, a->key)) /* RULE(APPLY_ABSENT) */
 		remove_judged(a);
 	if (a->record.kind == REGION_DELETE && (a->verdict == REGION_APPLY || !found))
 		return VALUES_APPLIED;
@@ -374,6 +374,7 @@ values_apply(struct values_receiver *v, const struct region_record *record,
 	if (record->kind != REGION_DELETE && !body_read(record, &a.body))
 		return VALUES_INVALID;
 	/* No entry may be ahead of the clock, or it would cover this node's later writes. */
+	/* RULE(RAISE_RECORD) */
 	if (!region_clock_raise(&v->region->clock, record->stamp.time)) {
 		a.record.stamp = region_stamp_write(region_now(&v->region->clock), 0);
 		if (record->kind == REGION_TOUCH && !(a.body.bits & BODY_LIMIT))
@@ -389,7 +390,7 @@ values_apply(struct values_receiver *v, const struct region_record *record,
 	is_wanted = may_store && judge(&a, a.had_item) == REGION_APPLY;
 	if (a.body.bits & BODY_PART)
 		return apply_part(&a, is_wanted);
-	return is_wanted ? store_whole(&a, a.body.bytes) : apply_delete(&a);
+	return is_wanted ? store_whole(&a, a.body.bytes) : apply_delete(&a); /* RULE(UNSTORABLE) */
 }
 
 struct values_receiver *

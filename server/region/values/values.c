@@ -31,7 +31,7 @@ history_at(const struct values_pool *pool, const struct recent_place *place)
 {
 	struct key_history h = {0};
 
-	if (place->stamp.time > load_acquire(&pool->void_until))
+	if (place->stamp.time > load_acquire(&pool->void_until)) /* RULE(FORGET_ENTRIES) */
 		h.stamp = place->stamp;
 	h.horizon = later(place->horizon, load_relaxed(&pool->horizon));
 	return h;
@@ -167,7 +167,7 @@ values_observe_missing(struct region *r, unsigned slot, const struct store_key *
 void
 values_raise_horizon(struct region *r, unsigned slot, uint64_t time)
 {
-	raise_relaxed(&r->values->pools[slot].horizon, time);
+	raise_relaxed(&r->values->pools[slot].horizon, time); /* RULE(HORIZON_FLUSH) */
 	fence_all(&r->values->pools[slot].horizon);
 }
 
@@ -189,6 +189,7 @@ take_over(struct region *r, unsigned slot, uint64_t void_until)
 
 	values_raise_horizon(r, slot, region_takeover_horizon(region_now(&r->clock)));
 	raise_relaxed(&pool->void_until, void_until);
+	/* RULE(AUTHOR_EPOCH) */
 	store_relaxed(&pool->author, add_relaxed(&r->values->authors, 1) + 1);
 }
 
