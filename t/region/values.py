@@ -192,13 +192,13 @@ def a_longer_ttl_travels_without_the_value(p):
 def marks_and_expired_fields_stay_local(p):
     p.a.pipeline([["SET", "s:stale", 1], ["SET", "s:won", 1, "EX", 100], ["HSET", "s:reaped", "a", 1, "b", 2], ["HPEXPIRE", "s:reaped", 300, "FIELDS", 1, "a"]])
     logged = sum(node.region_stats()["log_changes"] for region in (p.east, p.west) for node in region.nodes)
-    assert p.text_a.ask(b"mg s:won R1000\r\n") == b"HD W\r\n" and p.text_a.ask(b"mg s:placeholder N30\r\n") == b"HD W\r\n"
+    assert p.text_a.ask(b"mg s:won R1000\r\n") == b"HD W\r\n" and p.text_a.ask(b"mg s:lease N30\r\n") == b"HD W\r\n"
     for region in p.east, p.west:
         testlib.wait_for(lambda: any(int(node.stats()["expired_fields"]) for node in region.nodes), "a reaped field")
     p.world.wait_settled()
     if p.east.count == 1:
         assert sum(region.nodes[0].region_stats()["log_changes"] for region in (p.east, p.west)) == logged
-    assert p.b.call("MGET", "s:won", "s:placeholder", "s:stale") == [b"1", None, b"1"] and p.both("HKEYS", "s:reaped") == [[b"b"]] * 2
+    assert p.b.call("MGET", "s:won", "s:lease", "s:stale") == [b"1", None, b"1"] and p.both("HKEYS", "s:reaped") == [[b"b"]] * 2
     assert p.text_a.ask(b"md s:stale I\r\n") == b"HD\r\n"
     arrives(p.b, ("EXISTS", "s:stale"), 0)
 
