@@ -40,4 +40,11 @@ arcs_next(struct arcs *arcs)
 	return true;
 }
 
+/* topology_point for the arcs of another cluster, of which only the topology_kind is known. */
+static inline uint32_t
+arcs_point(enum ring_kind kind, struct slice key)
+{
+	return ring_hash_key(kind, key);
+}
+
 #endif

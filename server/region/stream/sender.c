@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/monotonic.h"
+#include "cluster/arcs.h"
 #include "server/region/stream/source.h"
 #include "server/region/values/values.h"
 
@@ -116,7 +117,7 @@ since_of(const struct sender *s, struct slice key)
 {
 	const struct ring_times *since = &s->wish.since;
 
-	return ring_times_at(since, since->count > 1 ? ring_hash_key(s->wish.kind, key) : 0);
+	return ring_times_at(since, since->count > 1 ? arcs_point(s->wish.kind, key) : 0);
 }
 
 /* Sends ENTRY as if it had happened DELAY later, unless the follower has that already. */

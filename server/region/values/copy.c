@@ -1,6 +1,7 @@
 /* server/region/values/copy.c: see copy.h. All copies of a node share one rate. */
 #include "server/region/values/copy.h"
 
+#include "cluster/arcs.h"
 #include "server/command/routes.h"
 #include "server/region/follow/follow.h"
 #include "server/settings/settings.h"
@@ -22,7 +23,7 @@ visit(void *context, const struct store_key *key, const struct store_view *view 
 	const struct slice name = slice_of(key->data, key->len);
 
 	return quota_slot(c->worker->store, key) == c->slot && !key_name_is_hidden(name) &&
-	    ring_times_at(c->ranges, ring_hash_key(c->kind, name)) != RING_TIME_NONE;
+	    ring_times_at(c->ranges, arcs_point(c->kind, name)) != RING_TIME_NONE;
 }
 
 static bool
