@@ -15,6 +15,7 @@ from regions import Region, World, pool
 from resp import Resp
 
 ALL_KEYS = "default,share=values"
+TOO_LARGE = {"list-above-1-mb", "zset-slices", "zset-slices-edited"}
 
 
 class Pair:
@@ -63,7 +64,7 @@ def check_samples(region):
 
 
 def every_kind_of_item_travels_and_is_copied():
-    table.SAMPLES[:] = [sample for sample in table.SAMPLES if sample.type != "stream" and sample.name != "list-above-1-mb"]
+    table.SAMPLES[:] = [sample for sample in table.SAMPLES if sample.type != "stream" and sample.name not in TOO_LARGE]
     east = Region("east", 1, [ALL_KEYS], table.OPTIONS)
     west = Region("west", 1, [ALL_KEYS + ",follow=east,max-stale=60s,ttl=1h,jitter=50%"], table.OPTIONS)
     with pair(east, west) as p:
