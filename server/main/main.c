@@ -556,22 +556,6 @@ leave_cluster(struct process *p, const struct accept_sink *sink)
 	p->drain = true;
 }
 
-/* After an error in the configuration file, nothing else is reloaded either. */
-static void
-reload(struct process *p)
-{
-	(void)open_log_file(p);
-	if (!reload_settings(p))
-		return;
-	if (p->logins != NULL)
-		logins_reload(p->logins);
-	if (p->tls != NULL)
-		tls_reload(p->tls);
-	remotes_follow_files(p->remotes, true);
-	if (p->cluster != NULL)
-		membership_reload(p->cluster);
-}
-
 /* Accepts connections until a signal ends it. */
 static int
 serve(struct process *p)
@@ -584,7 +568,7 @@ serve(struct process *p)
 		acceptor_run(p->acceptor, &sink, p->signal_fd);
 		event = daemon_next_event(p->signal_fd);
 		if (event == DAEMON_RELOAD)
-			reload(p);
+			reload_all(p);
 	} while (event != DAEMON_STOP && event != DAEMON_STOP_GRACEFULLY);
 	health_stop(&p->server);
 	daemon_notify(p->settings.memory_file != NULL || p->journal != NULL

@@ -136,8 +136,8 @@ int open_log_file(const struct process *p);
 /* ---------------------------------------------------------------- process_reload.c */
 
 /* Rereads the configuration file, applies the LIVE settings that changed in it, and logs the changes
- * that need a restart. On an error, logs it, changes nothing and returns false. */
-bool reload_settings(struct process *p);
+ * that need a restart. Then reloads the users, the certificates and the secrets. */
+void reload_all(struct process *p);
 
 /* The step after which settings may change, and overrides_hooks.apply. */
 int begin_live_settings(struct process *p);

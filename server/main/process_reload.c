@@ -16,11 +16,13 @@
 #include "server/main/daemon.h"
 #include "server/main/named_option.h"
 #include "server/main/process.h"
+#include "server/membership/membership.h"
 #include "server/push/shared.h"
 #include "server/region/remote.h"
 #include "server/settings/notify_flags.h"
 #include "server/settings/profile.h"
 #include "server/settings/settings_error.h"
+#include "server/tls/tls.h"
 
 /* ---------------------------------------------------------------- one setting */
 
@@ -411,7 +413,8 @@ log_failure(const char *error)
 		    (unsigned)geteuid());
 }
 
-bool
+/* On an error, logs it, changes nothing and returns false. */
+static bool
 reload_settings(struct process *p)
 {
 	char error[CONFIG_ERROR_MAX];
@@ -439,4 +442,20 @@ reload_settings(struct process *p)
 	settings_fini(&fresh);
 	store_relaxed(&p->settings.config_reloads, p->settings.config_reloads + 1);
 	return good;
+}
+
+/* After an error in the configuration file, nothing else is reloaded either. */
+void
+reload_all(struct process *p)
+{
+	(void)open_log_file(p);
+	if (!reload_settings(p))
+		return;
+	if (p->logins != NULL)
+		logins_reload(p->logins);
+	if (p->tls != NULL)
+		tls_reload(p->tls);
+	remotes_follow_files(p->remotes, true);
+	if (p->cluster != NULL)
+		membership_reload(p->cluster);
 }
