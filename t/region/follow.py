@@ -7,6 +7,8 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import messages  # noqa: E402
+import stream_follower  # noqa: E402
 import testlib  # noqa: E402
 import voting  # noqa: E402
 from forms import full_story  # noqa: E402
@@ -339,6 +341,25 @@ def copies(w, _):
     expect(west, KEYS)
     assert west.connect().ask(b"regions copy other\r\n") == b"CLIENT_ERROR no such shared pool\r\n"
 
+
+def wrong_records(server, _):
+    """A source reaches nothing outside its pool. The rejected records remove nothing."""
+    def flush(prefix):
+        return messages.record(messages.FLUSH, prefix, time.time_ns(), messages.fields(1))
+
+    keys = [name.encode() + b":1" for name in PLAYED]
+    fill(server, keys + OTHERS)
+    for name, record in [("value", lambda: messages.record(messages.WRITE, b"value:1", 1, b"v")), ("beside", lambda: flush(b"other:")),
+                         ("wide", lambda: flush(b""))]:
+        source = PLAYED[name].accept().greet()
+        source.send(messages.RECORDS, source.subscription().number, 0, record())
+    stream_follower.expect(server, "value", "refused", "the pool has share=deletes")
+    stream_follower.expect(server, "beside", "refused", "a flush outside the pool")
+    wait_for(lambda: present(server, keys + OTHERS) == keys[:2] + OTHERS, "the flush of one pool")
+
+
+PLAYED = {name: stream_follower.Source(name) for name in ("value", "beside", "wide")}
+wrong_records.make = lambda: stream_follower.follower_of({name: stream_follower.plain(source.port) for name, source in PLAYED.items()})
 
 if __name__ == "__main__":
     testlib.tell([story for story in list(globals().values()) if hasattr(story, "make")], testlib.arguments_of(__doc__), lambda story: story.make())

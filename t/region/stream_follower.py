@@ -107,8 +107,6 @@ def what_a_greeting_can_get_wrong(*_):
         "cut": (after_subscribing(RECORDS, 0, messages.record(DELETE, b"cut:1", 1)[:-1]), "invalid message"),
         "bomb": (after_subscribing(RECORDS, len(many), messages.compress(many)), "invalid message"),
         "foreign": (after_subscribing(RECORDS, 0, messages.record(DELETE, b"other:1", 1)), "was rejected"),
-        "value": (after_subscribing(RECORDS, 0, messages.record(messages.WRITE, b"value:1", 1, b"v")), "the pool has share=deletes"),
-        "flush": (after_subscribing(RECORDS, 0, messages.record(messages.FLUSH, b"other:", 1, messages.fields(1))), "a flush outside the pool"),
     }
     sources = {name: Source(name) for name in cases}
     with follower_of({name: plain(source.port) for name, source in sources.items()}) as server:

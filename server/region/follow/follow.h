@@ -70,7 +70,7 @@ void inflow_progress(struct inflow *f, uint64_t progress);
 /* The source may lack changes before START. It goes on with those that it has. */
 void inflow_gap(struct inflow *f, uint64_t start);
 
-/* The caller should not receive more for now. */
+/* The caller should receive no more until the bell rings. */
 bool inflow_is_full(struct inflow *f);
 
 /* NULL; or the inflow takes nothing more, and must be closed. The text is empty if a new inflow may be opened at once, and
