@@ -13,6 +13,7 @@
 
 #include "base/assert.h"
 #include "cluster/ring.h"
+#include "server/replicate/notes.h"
 #include "server/replicate/replicate.h"
 #include "slab/store.h"
 #include "slab/structure.h"
@@ -27,6 +28,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static uint64_t now;
 static uint64_t sent;
+
+static void
+take_note(
+    void *context UNUSED, const struct store_key *key, uint64_t time UNUSED, bool is_touch UNUSED)
+{
+	ASSERT(key->len > 0 && key->len <= STORE_KEY_MAX);
+}
 
 static char *
 frame_room(void *link, size_t body_max)
@@ -196,7 +204,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	ASSERT(store_new(&options.store, &store_options, &error) == 0);
 	store_clock_set(options.store, 100);
 	r = replicate_new(&options);
-	ASSERT(r != NULL);
+	ASSERT(r != NULL && notes_start(r, take_note, NULL));
 	w = replicate_worker_new(r, 0);
 	ASSERT(w != NULL);
 	replicate_set_placement(w, &placement);

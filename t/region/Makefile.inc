@@ -23,3 +23,6 @@ t_region_test_rules_SOURCES = t/region/test_rules.c t/region/search.h t/region/t
 	server/region/ring_times.c server/region/rules.c server/region/values/recent.c
 t_region_test_rules_CPPFLAGS = $(SEARCH_CPPFLAGS)
 t_region_test_rules_LDADD = $(LIBS_CLUSTER)
+CRITERION_UNIT += t/region/test_log
+t_region_test_log_LDADD = server/region/libregion.a $(LIBS_BASE) $(TEST_LIBS)
+SCRIPT_TESTS += t/region/log.py

@@ -60,6 +60,8 @@ CRITERION_UNIT += t/replicate/test_brief t/replicate/test_wall_clock
 if HAVE_CMOCKA
 CRITERION_UNIT += t/replicate/test_rounds
 t_replicate_test_rounds_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
+CRITERION_UNIT += t/replicate/test_notes
+t_replicate_test_notes_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 CRITERION_UNIT += t/replicate/test_gather
 t_replicate_test_gather_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 endif

@@ -57,7 +57,8 @@ drop_oldest(struct region_log *log)
 	struct log_pool *pool = largest_pool(log);
 	struct log_share *s;
 
-	ASSERT(pool != NULL);
+	if (pool == NULL)
+		return;
 	s = pool->shares;
 	for (unsigned i = 1; i < LOG_SHARES; i++)
 		if (load_relaxed(&pool->shares[i].oldest) < load_relaxed(&s->oldest))
