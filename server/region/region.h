@@ -39,13 +39,18 @@ bool region_on_frame(struct link *l, const struct frame *frame);
 
 /* ---------------------------------------------------------------- for the cluster thread; R may be NULL */
 
-#define REGION_HANDOVER_MS 30000u
-
 /* Whether the planned change to NEXT has to wait, because a connected follower would find a gap in the log of a
- * node that gets keys. It says no after it has been asked for PATIENCE_MS. */
-bool region_delays_handover(struct region *r, const struct topology *next, unsigned patience_ms);
+ * node that gets keys. That lasts for at most 30 s after that log has begun. */
+bool region_delays_handover(struct region *r, const struct topology *next);
 
-/* Whether that has just said yes. */
+/* The same for the change by which this node gets its keys back, or gives them up. Ask before the voters hear of
+ * it: they pause for longer after each refusal. */
+bool region_delays_request(struct region *r, bool wants_keys);
+
+/* This node's followers delay no handover any more. */
+void region_stop_delaying(struct region *r);
+
+/* Whether a handover has just been delayed. */
 bool region_handover_waits(struct region *r);
 
 #endif

@@ -181,19 +181,37 @@ def rolling_restart_with_two_replicas():
     rolling_restart(["--replicas=2"])
 
 
+def epoch_of(node):
+    return int(node.stats("cluster")["epoch"])
+
+
 @full_story
-def a_stop_waits_for_a_follower():
-    """Its repeats keep the follower behind the start of the returned node for longer than a stop usually takes."""
-    east, west = pair(redelete="5s")
+def a_stop_and_a_failback_wait_for_a_follower():
+    """Its repeats keep the follower behind the starts for longer than the voters wait for a release.
+    A node that held its writes meanwhile would need an epoch of its own to go on."""
+    east, west = pair(["--replace-after=0"], redelete="4s")
     with World(east, west) as world:
         before = settle(world)
-        east.kill_node(east.nodes[0])
-        east.nodes[0].start()
-        east.nodes[1].process.send_signal(signal.SIGTERM)
-        east.nodes[1].wait_output("delaying the handover")
-        fill(east)
-        east.nodes[1].wait_output("handed this node's keys over")
-        east.nodes[1].wait()
+        epoch = epoch_of(east.nodes[0])
+        east.stop_node(east.nodes[1])
+        assert "delaying the handover" in east.nodes[1].output() and "handed this node's keys over" in east.nodes[1].output()
+        assert epoch_of(east.nodes[0]) == epoch + 1
+        east.start_node(east.nodes[1])
+        assert east.nodes[1].output().count("delaying the handover") == 2
+        assert epoch_of(east.nodes[0]) <= epoch + 3
+        world.expect_no_flush(before)
+
+
+@full_story
+def a_drain_and_a_join_wait_for_a_follower():
+    east, west = pair(spare=1, redelete="4s")
+    with World(east, west) as world:
+        before = settle(world)
+        epoch = epoch_of(east.nodes[0])
+        east.ringctl("failover", "east1")
+        assert "delaying the handover" in east.nodes[1].output() and epoch_of(east.nodes[0]) <= epoch + 2
+        east.ringctl("failover", "--back", "east1")
+        east.join()
         world.expect_no_flush(before)
 
 
@@ -204,7 +222,7 @@ def the_wait_of_a_stop_ends():
     with World(east, west) as world:
         settle(world)
         east.nodes[1].process.send_signal(signal.SIGTERM)
-        east.nodes[1].wait_output("another region is still behind after 6 s")
+        east.nodes[1].wait_output("another region is still behind")
         east.nodes[1].wait_output("handed this node's keys over")
         east.nodes[1].wait()
 
@@ -240,7 +258,8 @@ def main():
     for story in (only_invalidations_are_logged, failover_during_a_cut, failover_of_a_durable_source, failover_with_two_replicas,
                   a_flush_outlives_its_node, what_another_region_has_sent_is_not_logged, a_restart_during_a_cut_is_a_gap,
                   rolling_restart, rolling_restart_of_a_durable_source, rolling_restart_with_two_replicas,
-                  a_stop_waits_for_a_follower, the_wait_of_a_stop_ends, flushes_through_a_sidecar, a_pool_that_is_shared_later):
+                  a_stop_and_a_failback_wait_for_a_follower, a_drain_and_a_join_wait_for_a_follower,
+                  the_wait_of_a_stop_ends, flushes_through_a_sidecar, a_pool_that_is_shared_later):
         if testlib.is_selected(story, arguments):
             print(story.__name__, flush=True)
             story()

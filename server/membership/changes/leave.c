@@ -89,13 +89,18 @@ peer_wait(const struct membership_thread *t)
 	return PEER_WAIT_LONG_MS;
 }
 
-unsigned
-leave_region_patience(const struct membership_thread *t)
+/* Whether the request for the handover has to wait for another region. The wait is short if a kill would cost the
+ * memory file. */
+static bool
+awaits_followers(const struct membership_thread *t, uint64_t begun)
 {
-	return load_acquire(&t->leave.begun) != 0 &&
-		t->cluster->server->settings->memory_file != NULL
-	    ? PEER_WAIT_SHORT_MS
-	    : REGION_HANDOVER_MS;
+	struct cluster *cl = t->cluster;
+
+	if (cl->server->settings->memory_file != NULL &&
+	    monotonic_ms() - begun >= PEER_WAIT_SHORT_MS)
+		region_stop_delaying(cl->server->region);
+	return t->leave.until == 0 && has_keys(cl) && has_heirs(cl) &&
+	    region_delays_request(cl->server->region, false);
 }
 
 /* Whether this node must stay because a peer is loading its keys. Until that peer has them, this
@@ -181,7 +186,8 @@ leave_tick(struct membership_thread *t)
 	store_relaxed(&t->cluster->catching_up,
 	    begun == 0 && !t->room.is_awaited && !awaits_disk(t->cluster->server) &&
 		(t->settle.state != SETTLE_DONE || t->settle.lost));
-	if (begun == 0 || l->done || (l->until == 0 && is_needed(t, begun)))
+	if (begun == 0 || l->done || (l->until == 0 && is_needed(t, begun)) ||
+	    awaits_followers(t, begun))
 		return;
 	l->had_clients |= is_named_to_clients(t->cluster);
 	if (awaits_clients(t))

@@ -34,9 +34,6 @@ struct leave {
 /* See membership_leave. For the owner of the process. */
 int leave_begin(struct membership_thread *t, unsigned milliseconds);
 
-/* For how many milliseconds a handover may wait for other regions. That is short if a kill would cost the memory file. */
-unsigned leave_region_patience(const struct membership_thread *t);
-
 /* Goes on, every 20 ms. The cluster's thread. */
 void leave_tick(struct membership_thread *t);
 

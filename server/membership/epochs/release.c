@@ -261,7 +261,7 @@ release_for(struct cluster *cl, const struct topology *t)
 	if (blocker_is_fresh(cl->thread) ||
 	    heirs_lack(cl, t, cl->server->settings->durable ? NEARLY_SYNCED_MS : NEARLY_MS) ||
 	    (cl->server->region != NULL && !follow_may_hand_over(cl->server->region, t)) ||
-	    region_delays_handover(cl->server->region, t, leave_region_patience(cl->thread)))
+	    region_delays_handover(cl->server->region, t))
 		return RELEASE_LATER;
 	refuser = ask_workers(cl, t, false, any_point(cl->thread, t, is_given) ? 0 : TXN_DRAIN_MS);
 	if (refuser != NULL) {

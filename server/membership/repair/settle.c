@@ -10,6 +10,7 @@
 #include "server/membership/changes/joining.h"
 #include "server/membership/impl.h"
 #include "server/membership/restart/recovery.h"
+#include "server/region/region.h"
 #include "server/replicate/replicate.h"
 
 /* A node that had no link for so many milliseconds is away, as at the start (main.c). */
@@ -286,7 +287,8 @@ settle_by_vote(struct membership_thread *t)
 		return;
 	has_all = has_all_items(t);
 	if (has_all && s->lost && !room_refuses_keys(t->cluster) && !unfit_refuses_keys(t) &&
-	    recovery_may_ask_for_keys(t->cluster))
+	    recovery_may_ask_for_keys(t->cluster) &&
+	    !region_delays_request(t->cluster->server->region, true))
 		votes_ready(t);
 	if (s->state != SETTLE_DONE && (has_all || monotonic_ms() - s->begun >= SETTLE_MS))
 		open_to_all(t, SETTLE_DONE);

@@ -1,8 +1,11 @@
 /* server/region/log/handover.c: what nodes tell each other of their logs, and the wait of a planned handover.
  *
- *	NEWS_LOG_START:  [start 8] and for each shared pool [signature 8][start 8]       little endian
+ *	NEWS_LOG_START:  [start 8][late 8] and for each shared pool [signature 8][start 8]       little endian
  *
  * The first START is the latest that the sender would have for a range of the receiver, by the frame's epoch.
+ * LATE has a bit for each node whose log begins after what the sender's followers need. So all nodes refuse
+ * a handover together, and none holds its writes in vain.
+ *
  * The pools say since when the sender has made notes. Nodes install a table of pools at different moments, so
  * the replica's own start of a pool does not prove that. A process names its pools only after it has served,
  * because until then the report of its predecessor is the one that counts.
@@ -14,16 +17,22 @@
 
 #include "base/log.h"
 #include "base/monotonic.h"
-#include "cluster/agreement/map.h"
 #include "cluster/arcs.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
 #include "server/region/log/impl.h"
 #include "server/region/stream/stream.h"
 
-/* The keeper repeats its request every 20 ms. After this pause it is for another handover. */
-#define REQUEST_PAUSE_MS 5000u
-#define REFUSED_MS       500u
+#define HANDOVER_MS 30000u /* a node counts as late for at most so long after its start has moved */
+
+/* A report with late nodes is repeated, and counts only for a while: its sender may be down. */
+#define REPEAT_MS 250u
+#define LATE_MS   750u
+
+#define REFUSED_MS 500u
+#define QUIET_MS   8000u /* after so long without a handover, the next one is logged again */
+
+#define HEAD_WORDS 2u
 
 /* ---------------------------------------------------------------- reports */
 
@@ -68,14 +77,67 @@ describe_pools(struct region *r, uint64_t *words, uint64_t *latest)
 	return count;
 }
 
+/* The report of NODE_ID. A new one takes the place of the oldest, if there is no other. */
+static struct log_report *
+find_report(struct log_starts *s, uint64_t node_id) REQUIRES(s->lock)
+{
+	struct log_report *p, *oldest = s->reports;
+
+	for (p = s->reports; p < s->reports + TOPOLOGY_NODES_MAX && p->node_id != 0; p++) {
+		if (p->node_id == node_id)
+			return p;
+		oldest = p->epoch < oldest->epoch ? p : oldest;
+	}
+	p = p < s->reports + TOPOLOGY_NODES_MAX ? p : oldest;
+	*p = (struct log_report){.node_id = node_id};
+	return p;
+}
+
+static uint64_t
+bit_of(uint64_t node_id)
+{
+	return UINT64_C(1) << node_id % 64;
+}
+
+/* Returns the nodes whose logs may begin after NEED, and are waited for. *OVERDUE has the others. */
+static uint64_t
+find_late(struct log_starts *s, uint64_t epoch, uint64_t need, uint64_t *overdue) REQUIRES(s->lock)
+{
+	const uint64_t now = monotonic_ms();
+	uint64_t late = 0;
+
+	*overdue = 0;
+	for (unsigned i = 0; i < s->count && need != REGION_NEVER; i++) {
+		struct log_report *p =
+		    s->nodes[i].node_id != 0 ? find_report(s, s->nodes[i].node_id) : NULL;
+
+		if (p == NULL)
+			continue;
+		if (p->epoch == epoch && !region_is_gap(need, p->start)) {
+			p->late_since = 0;
+			continue;
+		}
+		if (p->late_since == 0)
+			p->late_since = now;
+		*(now - p->late_since < HANDOVER_MS && !s->is_impatient ? &late : overdue) |=
+		    bit_of(p->node_id);
+	}
+	return late;
+}
+
 static void
-tell_peers(struct worker *w, struct log_starts *s) REQUIRES(s->lock)
+tell_peers(struct worker *w, struct log_starts *s, uint64_t late) REQUIRES(s->lock)
 {
 	struct region *r = w->server->region;
-	const uint64_t serial = s->serial + region_log_starts_version(r);
-	uint64_t words[1 + 2 * QUOTA_SLOTS], latest = 0;
+	uint64_t words[HEAD_WORDS + 2 * QUOTA_SLOTS] = {0, htole64(late)}, latest = 0, serial;
 	size_t count = 0;
 
+	if (late != s->late_told || (late != 0 && monotonic_ms() - s->late_told_at >= REPEAT_MS)) {
+		s->late_told = late;
+		s->late_told_at = monotonic_ms();
+		s->serial++;
+	}
+	serial = s->serial + region_log_starts_version(r);
 	for (unsigned i = 0; i < s->count; i++) {
 		struct link *l = link_to(w, i);
 
@@ -83,11 +145,11 @@ tell_peers(struct worker *w, struct log_starts *s) REQUIRES(s->lock)
 		    (s->told[i].serial == serial && s->told[i].generation == link_generation(l)))
 			continue;
 		if (count == 0)
-			count = 1 + describe_pools(r, words + 1, &latest);
+			count = HEAD_WORDS + describe_pools(r, words + HEAD_WORDS, &latest);
 		words[0] = htole64(MAX(s->nodes[i].highest, latest));
 		if (link_write(l, FRAME_REGION, NEWS_LOG_START, 0,
-			slice_of(
-			    (const char *)words, (s->has_served ? count : 1) * sizeof(words[0]))))
+			slice_of((const char *)words,
+			    (s->has_served ? count : HEAD_WORDS) * sizeof(words[0]))))
 			s->told[i] = (struct log_told){serial, link_generation(l)};
 	}
 }
@@ -95,45 +157,39 @@ tell_peers(struct worker *w, struct log_starts *s) REQUIRES(s->lock)
 void
 handover_tick(struct worker *w, struct log_starts *s)
 {
+	const uint64_t need = stream_followers_need(w->server->region);
+	uint64_t overdue;
+
 	lock_take(&s->lock);
 	if (s->epoch == topology_epoch(w->cluster->topology))
-		tell_peers(w, s);
+		tell_peers(w, s, find_late(s, s->epoch, need, &overdue));
 	lock_release(&s->lock);
-}
-
-/* The report of NODE_ID, or else the oldest one. */
-static struct log_report *
-find_report(struct log_starts *s, uint64_t node_id) REQUIRES(s->lock)
-{
-	struct log_report *oldest = s->reports;
-
-	for (struct log_report *p = s->reports; p < s->reports + TOPOLOGY_NODES_MAX; p++) {
-		if (p->node_id == node_id || p->node_id == 0)
-			return p;
-		oldest = p->epoch < oldest->epoch ? p : oldest;
-	}
-	return oldest;
 }
 
 bool
 handover_on_report(struct link *l, const struct frame *frame)
 {
 	struct region *r = link_worker(l)->server->region;
-	const size_t pools = frame->body.len / 16;
+	const size_t pools = frame->body.len / 16 - 1;
+	uint64_t start = 0;
 	struct slice body = frame->body;
 	struct log_starts *s;
 	struct log_report *p;
 
-	if (body.len % 16 != 8 || pools > QUOTA_SLOTS)
+	if (body.len < 16 || body.len % 16 != 0 || pools > QUOTA_SLOTS)
 		return false;
 	/* The sender may have got the table of pools first. */
 	if ((s = log_starts_make(r)) == NULL)
 		return true;
 	lock_take(&s->lock);
-	if ((p = find_report(s, link_node_id(l)))->node_id != link_node_id(l))
-		*p = (struct log_report){.node_id = link_node_id(l)};
+	p = find_report(s, link_node_id(l));
+	(void)slice_take_u64(&body, &start);
+	(void)slice_take_u64(&body, &p->late);
+	if (start != p->start)
+		p->late_since = 0;
+	p->start = start;
 	p->epoch = frame->epoch;
-	(void)slice_take_u64(&body, &p->start);
+	p->heard_at = monotonic_ms();
 	for (unsigned i = 0; i < pools; i++) {
 		(void)slice_take_u64(&body, &p->signatures[i]);
 		(void)slice_take_u64(&body, &p->pool_starts[i]);
@@ -154,7 +210,7 @@ handover_take_from(struct region *r, struct log_starts *s, uint64_t node_id)
 	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
 		uint64_t own = load_relaxed(&r->log->pool_starts[slot]), start = from_now;
 
-		for (unsigned i = 0; p->node_id == node_id && i < p->pools; i++)
+		for (unsigned i = 0; i < p->pools; i++)
 			if (p->signatures[i] == signature_of(pools, slot))
 				start = MIN(start, p->pool_starts[i]);
 		if (own != 0 && own < start &&
@@ -166,77 +222,144 @@ handover_take_from(struct region *r, struct log_starts *s, uint64_t node_id)
 
 /* ---------------------------------------------------------------- the wait */
 
-/* Finds a node that gets ranges of this one by NEXT, and whose log begins after NEED. Waiting would not help
- * one that is no replica yet. */
+/* By the index of a primary: its late nodes. */
+struct lateness {
+	uint64_t late[TOPOLOGY_NODES_MAX];
+	uint64_t overdue; /* of this node */
+	unsigned self;
+};
+
+/* False if no node is late or overdue. */
 static bool
-find_late_heir(const struct cluster *cl, struct log_starts *s, const struct topology *next,
-    uint64_t need, uint16_t *heir) REQUIRES(s->lock)
+gather_lateness(struct region *r, struct lateness *l)
 {
-	struct arcs arcs = arcs_of(cl->topology, next);
+	struct log_starts *s = r != NULL ? load_acquire(&r->log->starts) : NULL;
+	const struct topology *t;
+	uint64_t need, any = 0;
 
-	while (arcs_next(&arcs)) {
-		const uint32_t point = (uint32_t)arcs.begin;
-		const struct log_report *p;
-		unsigned primary;
-		uint64_t id;
+	if (s == NULL || !load_acquire(&r->is_used))
+		return false;
+	t = r->server->cluster->topology;
+	need = stream_followers_need(r);
+	l->overdue = 0;
+	l->self = TOPOLOGY_NODES_MAX;
+	lock_take(&s->lock);
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const uint64_t id = topology_node(t, i)->id;
 
-		if (!cluster_owns(cl, cl->topology, point) ||
-		    topology_holders(next, point, heir, 1) == 0 ||
-		    (id = topology_node(next, *heir)->id) == cl->node_id ||
-		    !map_holds(cl->topology, point, id, &primary))
-			continue;
-		p = find_report(s, id);
-		/* RULE(HANDOVER) */
-		if (p->node_id != id || p->epoch != topology_epoch(cl->topology) ||
-		    region_is_gap(need, p->start))
-			return true;
+		if (id == r->server->cluster->node_id) {
+			l->self = i;
+			l->late[i] = find_late(s, topology_epoch(t), need, &l->overdue);
+		} else {
+			const struct log_report *p = find_report(s, id);
+
+			l->late[i] = monotonic_ms() - p->heard_at < LATE_MS ? p->late : 0;
+		}
+		any |= l->late[i];
 	}
-	return false;
+	lock_release(&s->lock);
+	return (any | l->overdue) != 0;
 }
 
+/* A failover can include the failback of a node that has the only copies of some keys. That must not wait. */
 static bool
-keeps_waiting(struct log_starts *s, uint64_t epoch, struct slice heir, unsigned patience_ms)
-    REQUIRES(s->lock)
+may_be_failover(const struct topology *t, const struct topology *next)
+{
+	bool loses = false, gains = false;
+
+	for (unsigned i = 0, j; i < topology_count(t); i++) {
+		if (!topology_find_id(next, topology_node(t, i)->id, &j))
+			continue;
+		loses |= topology_node(t, i)->eligible && !topology_node(next, j)->eligible;
+		gains |= !topology_node(t, i)->eligible && topology_node(next, j)->eligible;
+	}
+	return loses && gains;
+}
+
+static void
+note_verdict(struct log_starts *s, struct slice heir, bool waits)
 {
 	const uint64_t now = monotonic_ms();
+	uint64_t *last = waits ? &s->refused_at : &s->given_up_at;
+	bool is_news;
 
-	if (s->wait_epoch != epoch || now - s->asked_at > REQUEST_PAUSE_MS) {
+	lock_take(&s->lock);
+	is_news = *last == 0 || now - *last >= QUIET_MS;
+	*last = now;
+	lock_release(&s->lock);
+	if (is_news && waits)
 		log_info(
 		    "delaying the handover to %.*s until other regions have read the changes that it lacks",
 		    (int)heir.len, heir.ptr);
-		s->wait_epoch = epoch;
-		s->wait_since = now;
-		s->has_given_up = false;
-	}
-	s->asked_at = now;
-	if (now - s->wait_since < patience_ms) {
-		s->refused_at = now;
-		return true;
-	}
-	if (!s->has_given_up)
+	else if (is_news)
 		log_warn(
-		    "handing keys over to %.*s, although another region is still behind after %u s; that region will have a gap",
-		    (int)heir.len, heir.ptr, patience_ms / 1000);
-	s->has_given_up = true;
+		    "handing keys over to %.*s, although another region is still behind; that region may have a gap",
+		    (int)heir.len, heir.ptr);
+}
+
+static bool
+delays(struct region *r, const struct lateness *l, const struct topology *next)
+{
+	const struct topology *t = r->server->cluster->topology;
+	struct arcs arcs = arcs_of(t, next);
+	struct slice overdue = {0};
+
+	if (may_be_failover(t, next))
+		return false;
+	while (arcs_next(&arcs)) {
+		uint16_t primary, heir;
+		uint64_t id;
+
+		if (topology_holders(t, (uint32_t)arcs.begin, &primary, 1) == 0 ||
+		    topology_holders(next, (uint32_t)arcs.begin, &heir, 1) == 0 ||
+		    (id = topology_node(next, heir)->id) == topology_node(t, primary)->id)
+			continue;
+		if (l->late[primary] & bit_of(id)) {
+			note_verdict(r->log->starts, topology_node_name(next, heir), true);
+			return true;
+		}
+		if (primary == l->self && (l->overdue & bit_of(id)))
+			overdue = topology_node_name(next, heir);
+	}
+	if (overdue.len > 0)
+		note_verdict(r->log->starts, overdue, false);
 	return false;
 }
 
 bool
-region_delays_handover(struct region *r, const struct topology *next, unsigned patience_ms)
+region_delays_handover(struct region *r, const struct topology *next)
+{
+	struct lateness l;
+
+	return gather_lateness(r, &l) && delays(r, &l, next);
+}
+
+bool
+region_delays_request(struct region *r, bool wants_keys)
+{
+	struct topology *next;
+	struct lateness l;
+	bool waits;
+
+	if (!gather_lateness(r, &l) || l.self == TOPOLOGY_NODES_MAX ||
+	    topology_with_mark(&next, r->server->cluster->topology, l.self, wants_keys) !=
+		TOPOLOGY_OK)
+		return false;
+	waits = delays(r, &l, next);
+	topology_free(&next);
+	return waits;
+}
+
+void
+region_stop_delaying(struct region *r)
 {
 	struct log_starts *s = r != NULL ? load_acquire(&r->log->starts) : NULL;
-	uint64_t need;
-	uint16_t heir;
-	bool delays;
 
 	if (s == NULL)
-		return false;
-	need = stream_followers_need(r);
+		return;
 	lock_take(&s->lock);
-	delays = need != REGION_NEVER && find_late_heir(r->server->cluster, s, next, need, &heir) &&
-	    keeps_waiting(s, topology_epoch(next), topology_node_name(next, heir), patience_ms);
+	s->is_impatient = true;
 	lock_release(&s->lock);
-	return delays;
 }
 
 bool

@@ -106,6 +106,9 @@ struct log_report {
 	uint64_t node_id; /* 0 = unused */
 	uint64_t epoch;
 	uint64_t start; /* the latest of its starts for the ranges whose primary is this node */
+	uint64_t late;  /* see handover.c */
+	uint64_t heard_at,
+	    late_since; /* monotonic_ms; the second is since when this node finds it late */
 	unsigned pools;
 	uint64_t signatures[QUOTA_SLOTS], pool_starts[QUOTA_SLOTS];
 };
@@ -131,9 +134,10 @@ struct log_starts {
 
 	struct log_report reports[TOPOLOGY_NODES_MAX];
 
-	/* The handover that waits. Times are monotonic_ms. */
-	uint64_t wait_epoch, wait_since, asked_at, refused_at;
-	bool has_given_up;
+	/* Of handovers. Times are monotonic_ms. */
+	uint64_t late_told, late_told_at;
+	uint64_t refused_at, given_up_at;
+	bool is_impatient; /* see region_stop_delaying */
 
 	/* Worker 0 only: the last report to each node. */
 	struct log_told {
