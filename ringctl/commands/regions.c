@@ -215,9 +215,11 @@ source_row(json_t *pool, json_t *source)
 static void
 print_sources(json_t *pools)
 {
-	static const struct table_column columns[] = {{.title = "pool"}, {.title = "source"},
-	    {.title = "state"}, {.title = "lag"}, {.title = "flush in"}, {.title = "gaps"},
-	    {.title = "flushes"}, {.title = "conflicts"}, {.title = "clock offset"}};
+	static const struct table_column columns[] = {{.title = "pool"},
+	    {.title = "source", .width = 7}, {.title = "state", .width = 10},
+	    {.title = "lag", .width = 7}, {.title = "flush in", .width = 9},
+	    {.title = "gaps", .width = 5}, {.title = "flushes", .width = 8},
+	    {.title = "conflicts", .width = 10}, {.title = "clock offset", .width = 13}};
 	json_t *rows = json_array(), *pool, *source;
 	size_t i, j;
 
@@ -263,8 +265,9 @@ print_errors(json_t *pool, json_t *source)
 static void
 print_as_source(json_t *result)
 {
-	static const struct table_column columns[] = {{.title = "pool"}, {.title = "share"},
-	    {.title = "follower connections"}, {.title = "sent"}};
+	static const struct table_column columns[] = {{.title = "pool"},
+	    {.title = "share", .width = 8}, {.title = "follower connections", .width = 21},
+	    {.title = "sent", .width = 10}};
 	json_t *rows = json_array(), *pool;
 	char text[HUMAN_MAX];
 	size_t i;

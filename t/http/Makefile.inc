@@ -17,6 +17,7 @@ SCRIPT_TESTS += \
 	t/http/page_views.py \
 	t/http/protocol.py
 THREAD_TESTS += t/http/metrics.py
+FULL_ONLY_TESTS += t/http/page_regions.py
 
 EXTRA_DIST += \
 	t/http/alerts.yml \
