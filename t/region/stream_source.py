@@ -95,7 +95,7 @@ def messages_of_a_standalone_source(*_):
         since = after_start()
         keys = [b"pages:%d" % i for i in range(3000)]
         delete(server, [b"local:1", b"carts:1", *keys])
-        middle = time.time_ns()
+        middle = time.time_ns() + SECOND // 50  # the log merges changes within 10 ms
         assert server.connect().ask(b"flush_prefix pages:x\r\n") == b"OK\r\n"
         assert sorted(f.subscribe(since).catch_up()) == sorted([*keys, b"pages:x"])
         assert f.progress <= time.time_ns() - SKEW and f.packed > 0 and not f.gaps
@@ -104,7 +104,7 @@ def messages_of_a_standalone_source(*_):
         # Each range has its own checkpoint, and a flush concerns all ranges.
         f.subscribe([(RING // 4, since), (RING // 2, middle), (RING, NONE)])
         wanted = [key for key in keys if int.from_bytes(hashlib.md5(key).digest()[:4], "little") < RING // 4]
-        assert sorted(f.catch_up(middle + SKEW)) == sorted([*wanted, b"pages:x"])
+        assert sorted(f.catch_up(middle)) == sorted([*wanted, b"pages:x"])
         assert [record.kind for record in f.records if record.key == b"pages:x"] == [FLUSH]
 
         # Another setting keeps the subscription, another prefix ends it, and an outdated subscription is ignored.

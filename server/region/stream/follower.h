@@ -34,6 +34,7 @@ struct tap {
 	struct tap_socket socket;
 	struct trouble trouble; /* it stays until a later connection has proved to work */
 	uint64_t retry_at, backoff;
+	unsigned rebuffs;      /* connections in a row that were answered, but did not last */
 	bool uses_listed_name; /* for the certificate of a member */
 
 	/* Of the present connection. */

@@ -8,7 +8,8 @@
 #include "server/region/stream/follower.h"
 
 #define LOOKUP_TICKS TICKS(1000u)
-#define MEMBER_TICKS TICKS(2000u) /* for which the listed addresses may look for a member */
+#define IDLE_TICKS   TICKS(10000u) /* added to that while no range is missing */
+#define MEMBER_TICKS TICKS(2000u)  /* for which the listed addresses may look for a member */
 #define PLACES_MAX   (REMOTE_SERVERS_MAX + 2 * TOPOLOGY_NODES_MAX)
 
 /* ---------------------------------------------------------------- life */
@@ -233,6 +234,19 @@ places_learn(const struct tap *tap, struct slice members)
 
 /* ---------------------------------------------------------------- the tick */
 
+static bool
+wants_addresses(const struct place *place, bool is_urgent)
+{
+	const uint64_t now = place->feed->follower->now;
+
+	if (LIST_EMPTY(&place->taps) && place->trouble.cause == NULL)
+		return is_urgent || now >= place->due_at;
+	if (!place->feed->is_covered)
+		return now >= place->due_at;
+	return (LIST_EMPTY(&place->taps) || count_taps(place, TAP_CLOSED) > 0) &&
+	    now >= place->due_at + IDLE_TICKS;
+}
+
 static void
 place_tick(struct place *place, bool is_urgent)
 {
@@ -245,14 +259,8 @@ place_tick(struct place *place, bool is_urgent)
 		place->due_at = now + MEMBER_TICKS;
 		return;
 	}
-	if (place->resolve == NULL) {
-		const bool is_new = LIST_EMPTY(&place->taps) && place->trouble.cause == NULL;
-		const bool lacks = LIST_EMPTY(&place->taps) || count_taps(place, TAP_CLOSED) > 0 ||
-		    !feed->is_covered;
-
-		if ((is_new && is_urgent) || (lacks && now >= place->due_at))
-			look_up(place);
-	}
+	if (place->resolve == NULL && wants_addresses(place, is_urgent))
+		look_up(place);
 	LIST_FOREACH(tap, &place->taps, entry)
 		tap_tick(tap);
 }

@@ -20,7 +20,12 @@
 #define PROVEN_TICKS    TICKS(1000u) /* a connection that lasts so long works */
 #define RETRY_MIN_TICKS TICKS(40u)
 #define RETRY_MAX_TICKS TICKS(320u)
-#define REFUSED_TICKS   TICKS(1000u) /* the longest wait after a refusal, which the source may log */
+#define DUPLICATE_TICKS TICKS(1000u)
+
+/* The source audits each attempt. After so many rebuffs they are rare, and rarer if no range needs the node. */
+#define REBUFFS_MAX    16u
+#define REBUFFED_TICKS TICKS(3000u)
+#define NEEDLESS_TICKS TICKS(60000u)
 
 #define LINE_MAX_BYTES 1024u
 #define JITTER_NS      (5 * REGION_MS)
@@ -141,8 +146,7 @@ ping(struct tap *tap)
 static void
 disconnect(struct tap *tap)
 {
-	const uint64_t longest =
-	    tap->trouble.state == REGION_REFUSED ? REFUSED_TICKS : RETRY_MAX_TICKS;
+	const uint64_t longest = tap->rebuffs >= REBUFFS_MAX ? REBUFFED_TICKS : RETRY_MAX_TICKS;
 
 	unsubscribe(tap);
 	tap_socket_close(&tap->socket);
@@ -153,11 +157,16 @@ disconnect(struct tap *tap)
 		tap->phase = TAP_CLOSED;
 	if (tap->trouble.state != REGION_REFUSED)
 		tap->clock_offset = 0;
+	if (tap->phase == TAP_CLOSED && (tap->has_replied || tap->trouble.state == REGION_REFUSED))
+		tap->rebuffs++;
+	else
+		tap->rebuffs = 0;
 	tap->has_replied = tap->has_logged_in = tap->is_paused = false;
 	tap->backoff = tap->backoff == 0 ? RETRY_MIN_TICKS : 2 * tap->backoff;
 	if (tap->backoff > longest)
 		tap->backoff = longest;
-	tap->retry_at = now_of(tap) + (tap->phase == TAP_DUPLICATE ? REFUSED_TICKS : tap->backoff);
+	tap->retry_at =
+	    now_of(tap) + (tap->phase == TAP_DUPLICATE ? DUPLICATE_TICKS : tap->backoff);
 }
 
 /* The login is a `set`, which a server without users would execute. So it is sent only to a source
@@ -514,7 +523,7 @@ keep_up(struct tap *tap)
 		return FAIL(tap, REGION_DOWN, "has stopped answering");
 	if (now - tap->greeted_at == PROVEN_TICKS) {
 		tap->trouble = (struct trouble){0};
-		tap->backoff = 0;
+		tap->backoff = tap->rebuffs = 0;
 	}
 	if (tap->inflow != NULL && now - tap->flowed_at > FLOW_TICKS) {
 		set_flowing(tap, false);
@@ -531,9 +540,12 @@ keep_up(struct tap *tap)
 static bool
 tick(struct tap *tap)
 {
+	const bool is_needless = tap->rebuffs >= REBUFFS_MAX && tap->feed->is_covered;
+
 	switch (tap->phase) {
 	case TAP_CLOSED:
-		return now_of(tap) < tap->retry_at || dial(tap);
+		return now_of(tap) < tap->retry_at + (is_needless ? NEEDLESS_TICKS : 0) ||
+		    dial(tap);
 	case TAP_DUPLICATE: /* a load balancer may lead to another node next time */
 		return now_of(tap) < tap->retry_at || tap->feed->is_covered || dial(tap);
 	case TAP_GREETED:
