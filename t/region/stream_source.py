@@ -113,10 +113,12 @@ def messages_of_a_standalone_source(*_):
         assert f.until(lambda m: m.type == GREETING).number == serial
         assert admin.ask(b"pools set pages prefix=p:\r\n") == b"OK\r\n"
         f.until(lambda _: f.greeting.prefix == b"p:")
+        f.number, f.gaps = 99, []
         f.c.send(messages.message(SUBSCRIBE, 99, serial, messages.subscription([(RING, 1)])) + messages.message(PING, 78))
         f.until(lambda m: m[:2] == (PONG, 78))
         f.c.send(messages.message(PING, 79))
-        assert f.serial != serial and f.take()[:2] == (PONG, 79)
+        f.until(lambda m: m[:2] == (PONG, 79))
+        assert f.serial != serial and not f.gaps
         f.subscribe(since).catch_up(1)
         assert f.gaps
         assert admin.ask(b"pools set pages share=no\r\n") == b"OK\r\n"
