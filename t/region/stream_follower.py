@@ -180,6 +180,21 @@ def sidecars_are_tolerated_and_a_second_server_is_not(*_):
             assert "cannot follow region east" not in server.output()
 
 
+@full_story
+def a_node_without_its_options_says_so(*_):
+    east = Region("east", 1, [pool("east", "deletes")])
+    west = Region("west", 3)
+    with World(east, west):
+        node = west.nodes[2]
+        command = b"pools set east prefix=east: share=deletes follow=east max-stale=off\r\n"
+        testlib.wait_for_reply(lambda: node.connect().ask(command), b"OK\r\n", "the pool")
+        for option, words in (("--remote=", "this node has no remote east"), ("--region=", "this node has no region name")):
+            west.stop_node(node)
+            node.options = [word for word in node.options if not word.startswith(option)]
+            west.start_node(node)
+            expect(node, "east", "refused", words)
+
+
 def logins_and_certificates(*_):
     with tempfile.TemporaryDirectory(prefix="ringcache-") as folder, contextlib.ExitStack() as stack:
         def source(server):
@@ -213,7 +228,8 @@ def logins_and_certificates(*_):
             "misnamed": (secure(tls, more=",tls-name=elsewhere"), "refused", "not valid for the host name elsewhere"),
             "expired": (secure(expired), "refused", "certificate has expired"),
             "anonymous": (secure(mutual), "refused", "requires a client certificate"),
-            "selfmade": (secure(mutual, more=",cert=%s,key=%s" % (certs.file("alone.pem"), certs.file("alone.key"))), "refused", "rejected the client certificate"),
+            "selfmade": (secure(mutual, more=",cert=%s,key=%s" % (certs.file("alone.pem"), certs.file("alone.key"))),
+                         "refused", "rejected the client certificate"),
             "notls": (secure(notls), "refused", "does not use TLS"),
             "plain": (plain(tls), "down", "remove tls=no"),
             "nameless": (secure(nameless), "refused", "start it with --region"),
@@ -286,5 +302,5 @@ def clusters_need_the_same_ring(*_):
 
 if __name__ == "__main__":
     testlib.tell([what_a_greeting_can_get_wrong, members_are_discovered, logins_and_certificates, a_standalone_server_and_a_cluster_follow_each_other,
-                  a_listed_member_is_not_called_directly, clusters_need_the_same_ring, a_fast_source_has_to_wait,
+                  a_listed_member_is_not_called_directly, clusters_need_the_same_ring, a_fast_source_has_to_wait, a_node_without_its_options_says_so,
                   sidecars_are_tolerated_and_a_second_server_is_not], testlib.arguments_of(__doc__), lambda _: contextlib.nullcontext())

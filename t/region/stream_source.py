@@ -130,8 +130,8 @@ def messages_of_a_standalone_source(*_):
         assert f.until(lambda m: m.type == COPIED).number == 5
         assert [record[:2] for record in f.records] == [(COPIED_ITEM, b"carts:kept")], f.records
 
-        for bad in (messages.message(PROGRESS), messages.message(PING, body=b"x"), messages.message(SUBSCRIBE, 1, 1, messages.subscription([(9, 0), (9, 0)])),
-                    messages.message(SUBSCRIBE, 1, 1, messages.subscription([], redelete=21)), messages.message(SUBSCRIBE, 1, 1, messages.subscription([], kind=63))):
+        wishes = [messages.subscription([(9, 0), (9, 0)]), messages.subscription([], redelete=21), messages.subscription([], kind=63)]
+        for bad in (messages.message(PROGRESS), messages.message(PING, body=b"x"), *(messages.message(SUBSCRIBE, 1, 1, wish) for wish in wishes)):
             broken = Follower(server, b"carts")
             broken.c.send(bad)
             assert broken.c.rest() == b""
