@@ -117,7 +117,7 @@ struct node {
 	struct recent_changes *recent;
 	bool has_entries;
 	uint64_t horizon, void_until, author; /* as in struct values_pool */
-	uint64_t lost;                        /* when it last stopped being the primary of a range */
+	uint64_t lost; /* when it last stopped being the primary of a range */
 };
 
 struct history {

@@ -58,7 +58,8 @@ changed(struct world *w, struct value v, int id)
 	if (c->kind == SET) {
 		const bool has_ttl = w->plan.weather == STORM && pick(w, 4) == 0;
 
-		v = (struct value){.is_there = true, .region = c->region, .born = w->now, .first = id};
+		v = (struct value){
+		    .is_there = true, .region = c->region, .born = w->now, .first = id};
 		v.expires = has_ttl ? w->now + 3 * REGION_SECOND / 2 : REGION_NEVER;
 	} else {
 		v.excused |= ~(w->plan.follows[c->region] | BIT(c->region));
@@ -129,7 +130,8 @@ client_preload(struct world *w, unsigned key)
 
 	v.expires = w->judge.changes[id].expires = REGION_NEVER;
 	for (unsigned region = 0; region < w->plan.regions; region++)
-		for (unsigned i = 0; i < NODES && (region == 0 || (w->plan.follows[region] & 1)); i++)
+		for (unsigned i = 0; i < NODES && (region == 0 || (w->plan.follows[region] & 1));
+		     i++)
 			w->regions[region].nodes[i].items[key] = v;
 }
 

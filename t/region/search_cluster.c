@@ -7,7 +7,7 @@
 #include "t/region/search.h"
 
 #define CLOCK_READ UINT64_C(1000) /* real time that passes with each reading of a clock */
-#define ONE_BUCKET 256u /* bytes of a table of recent changes */
+#define ONE_BUCKET 256u           /* bytes of a table of recent changes */
 
 /* ---------------------------------------------------------------- queues and ranges */
 
@@ -90,7 +90,8 @@ node_history(const struct node *n, unsigned key)
 
 	recent_enter(n->recent, key + 1, &place);
 	recent_leave(&place, NULL);
-	return (struct history){place.stamp.time > n->void_until ? place.stamp : (struct region_stamp){0},
+	return (struct history){
+	    place.stamp.time > n->void_until ? place.stamp : (struct region_stamp){0},
 	    later(place.horizon, n->horizon)};
 }
 

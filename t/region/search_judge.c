@@ -196,7 +196,8 @@ judge_conflict(struct world *w, unsigned key)
 void
 judge_flush(struct world *w, struct node *n, uint64_t gap)
 {
-	TRACE(w, "%c%u flushes for %s", 'A' + n->region, n->id, gap != 0 ? "a gap" : "its deadline");
+	TRACE(
+	    w, "%c%u flushes for %s", 'A' + n->region, n->id, gap != 0 ? "a gap" : "its deadline");
 	if (w->plan.weather != STORM)
 		find(w, HARM_FLUSHED, "a needless flush on node", n->id);
 	if (gap != 0 && gap == n->closed_gap)

@@ -145,7 +145,9 @@ mix_theme(struct world *w, struct mix *m, const struct theme *theme)
 		if ((theme->in_a | theme->elsewhere) & BIT(e))
 			m->weights[e] = 1u << pick(w, 2);
 		m->total += m->weights[e];
-		m->region[e] = !(theme->elsewhere & BIT(e)) ? 0 : theme->in_a & BIT(e) ? REGIONS : 1;
+		m->region[e] = !(theme->elsewhere & BIT(e)) ? 0
+		    : theme->in_a & BIT(e)                  ? REGIONS
+							    : 1;
 	}
 }
 
@@ -159,7 +161,8 @@ mix_at_random(struct world *w, struct mix *m)
 		const bool rolls = w->plan.weather == ROLLING && e >= RESYNC;
 		const bool is_basic = e == SET || (e == DELETE && !w->plan.shares_values);
 
-		if (is_possible(&w->plan, e) && (is_basic || rolls || pick(w, e == FLUSH ? 5 : 2) == 0))
+		if (is_possible(&w->plan, e) &&
+		    (is_basic || rolls || pick(w, e == FLUSH ? 5 : 2) == 0))
 			m->weights[e] = (e < FLUSH ? 2u : 1u) << pick(w, 3);
 		m->total += m->weights[e];
 		m->region[e] = is_divided && pick(w, 3) > 0 ? pick(w, w->plan.regions) : REGIONS;
@@ -191,11 +194,15 @@ fault_span(struct world *w)
 static void
 disturb_link(struct world *w, struct region *r, enum event e, unsigned range)
 {
-	const unsigned source = (r->nodes[0].region + 1 + pick(w, w->plan.regions - 1)) % w->plan.regions;
+	const unsigned source =
+	    (r->nodes[0].region + 1 + pick(w, w->plan.regions - 1)) % w->plan.regions;
 	struct stream *s = &r->streams[source][range];
 
-	TRACE(w, "%s from %c to %c", e == COPY ? "copy" : e == CUT ? "cut" : "reset", 'A' + source,
-	    'A' + r->nodes[0].region);
+	TRACE(w, "%s from %c to %c",
+	    e == COPY      ? "copy"
+		: e == CUT ? "cut"
+			   : "reset",
+	    'A' + source, 'A' + r->nodes[0].region);
 	if (e == COPY)
 		s->wants_copy = true;
 	if (e == CUT)
@@ -232,7 +239,8 @@ happen(struct world *w, enum event e, unsigned region)
 	struct region *r = &w->regions[region];
 	const unsigned key = pick(w, w->plan.keys);
 	struct range *range = &r->ranges[key % RANGES];
-	struct node *n = range->replica != NULL && pick(w, 4) == 0 ? range->replica : range->primary;
+	struct node *n =
+	    range->replica != NULL && pick(w, 4) == 0 ? range->replica : range->primary;
 
 	if (e < CACHE)
 		client_change(w, region, key, (enum change_kind)e);
@@ -334,8 +342,9 @@ search_run(uint64_t seed, enum harm wanted, bool is_traced)
 {
 	static struct world world;
 	struct world *w = &world;
-	const struct theme *theme =
-	    seed % SEED_CLASSES < sizeof(themes) / sizeof(themes[0]) ? &themes[seed % SEED_CLASSES] : NULL;
+	const struct theme *theme = seed % SEED_CLASSES < sizeof(themes) / sizeof(themes[0])
+	    ? &themes[seed % SEED_CLASSES]
+	    : NULL;
 	struct mix mix = {0};
 
 	memset(w, 0, sizeof(*w));

@@ -27,8 +27,10 @@ send_entry(struct world *w, struct stream *s, const struct entry *e, uint64_t de
 		return;
 	if (w->plan.shares_values && e->kind != REGION_FLUSH && e->kind != REGION_TOUCH) {
 		const struct history h = node_history(s->source, e->key);
-		const bool is_overtaken = h.stamp.author != s->source->author && h.stamp.base > e->time;
-		const bool may = region_may_send(is_overtaken ? NULL : entry_of(&h), e->time, &m.stamp);
+		const bool is_overtaken =
+		    h.stamp.author != s->source->author && h.stamp.base > e->time;
+		const bool may =
+		    region_may_send(is_overtaken ? NULL : entry_of(&h), e->time, &m.stamp);
 
 		m.kind = may && is_live(w, item) ? REGION_WRITE : REGION_DELETE;
 	}
@@ -56,7 +58,8 @@ read_log(struct world *w, struct stream *s, uint64_t *reached, uint64_t until, b
 	for (unsigned i = 0; i < n->log_count && n->log[i].logged < until; i++) {
 		const struct entry *e = &n->log[i];
 
-		if (e->logged < *reached || (e->kind != REGION_FLUSH && e->key % RANGES != s->range))
+		if (e->logged < *reached ||
+		    (e->kind != REGION_FLUSH && e->key % RANGES != s->range))
 			continue;
 		if (s->queue.count + QUEUE_SPARE >= QUEUE_ROOM || pick(w, 100) < w->plan.slow_sends)
 			until = e->logged;
@@ -212,9 +215,9 @@ apply_flush(struct world *w, struct node *n, uint64_t time)
 static void
 apply_record(struct world *w, struct node *n, const struct message *m)
 {
-	TRACE(w, "%c%u gets kind %d, key %u, time %.9f, base %.9f, author %" PRIu64, 'A' + n->region,
-	    n->id, (int)m->kind, m->key, (double)m->stamp.time / 1e9, (double)m->stamp.base / 1e9,
-	    m->stamp.author);
+	TRACE(w, "%c%u gets kind %d, key %u, time %.9f, base %.9f, author %" PRIu64,
+	    'A' + n->region, n->id, (int)m->kind, m->key, (double)m->stamp.time / 1e9,
+	    (double)m->stamp.base / 1e9, m->stamp.author);
 	if (RULE(RAISE_RECORD))
 		n->last = later(n->last, m->stamp.time);
 	if (m->kind == REGION_FLUSH) {
@@ -247,9 +250,11 @@ flush_pool(struct world *w, struct node *n, uint64_t gap)
 	cluster_wipe(w, n);
 	for (unsigned source = 0; source < REGIONS; source++) {
 		for (unsigned i = 0; i < RANGES; i++) {
-			if (r->ranges[i].primary != n || !(w->plan.follows[n->region] & BIT(source)))
+			if (r->ranges[i].primary != n ||
+			    !(w->plan.follows[n->region] & BIT(source)))
 				continue;
-			node_raise_checkpoint(w, n, source, i, region_flushed_checkpoint(n->flushed));
+			node_raise_checkpoint(
+			    w, n, source, i, region_flushed_checkpoint(n->flushed));
 			r->streams[source][i].wants_copy = w->plan.shares_values;
 		}
 	}
@@ -263,7 +268,8 @@ run_follower(struct world *w, struct stream *s)
 
 	while (queue_take(&s->queue, w->now, &m)) {
 		if (m.type == PROGRESS)
-			n->last = later(n->last, m.time + (RULE(PROGRESS_MARGIN) ? REGION_SKEW : 0));
+			n->last =
+			    later(n->last, m.time + (RULE(PROGRESS_MARGIN) ? REGION_SKEW : 0));
 		if (m.type == RECORD)
 			apply_record(w, n, &m);
 		else if (m.type == GAP)
@@ -286,7 +292,8 @@ stream_close(struct stream *s)
 }
 
 static void
-stream_open(struct world *w, struct stream *s, struct node *follower, unsigned source, unsigned range)
+stream_open(
+    struct world *w, struct stream *s, struct node *follower, unsigned source, unsigned range)
 {
 	const uint64_t since = time_of_range(&follower->checkpoints[source], range);
 	uint64_t start;

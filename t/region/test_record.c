@@ -114,7 +114,8 @@ Test(record, unknown_forms_and_large_sizes_are_refused)
 	b.data[body_len]++;
 	cr_assert_not(is_read(b.data, b.len));
 	buffer_clear(&b);
-	region_record_write(&b, &(struct region_record){REGION_DELETE, {5, 5, 0}, {filler, STORE_KEY_MAX}, {"", 0}});
+	region_record_write(&b,
+	    &(struct region_record){REGION_DELETE, {5, 5, 0}, {filler, STORE_KEY_MAX}, {"", 0}});
 	buffer_append(&b, SLICE_LITERAL("+"));
 	b.data[form] = 8;
 	cr_assert_not(is_read(b.data, b.len));

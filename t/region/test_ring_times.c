@@ -34,7 +34,8 @@ fill(struct random_state *r, struct ring_times *t, uint64_t times[CELLS])
 	const uint64_t cells = random_below(r, CELLS + 1);
 
 	for (unsigned i = 0; i < CELLS; i++) {
-		times[i] = i < cells && random_below(r, 4) > 0 ? random_below(r, 3) : RING_TIME_NONE;
+		times[i] =
+		    i < cells && random_below(r, 4) > 0 ? random_below(r, 3) : RING_TIME_NONE;
 		if (i < cells)
 			cr_assert(ring_times_append(t, (i + 1) * CELL, times[i]));
 	}
