@@ -4,8 +4,10 @@
  * and is max-stale old. So an edit does not make a deleted value new. The exceptions:
  *
  * - A failover has lost the change.
- * - With share=values, or for a flush: the set and the change are less than S apart, and in different
- *   regions or on both sides of a failover that lost the set.
+ * - With share=values, or for a flush: the set and the change are in different regions, and less
+ *   than S apart.
+ * - A failover has lost a write in the value's history, and the change is not S later than that write.
+ * - With redelete: the source's log has lost the delete before its repeat.
  * - A region that does not follow the change's region has edited or copied the value.
  */
 #include "t/region/search.h"
@@ -101,7 +103,10 @@ replaces(const struct world *w, const struct change *c, const struct value *v, u
 		return false;
 	if (!w->plan.shares_values)
 		return is_after(c, v->born, c->kind != FLUSH);
-	return is_after(c, v->born, c->region == v->region && !(w->judge.lost & BIT(v->first)));
+	for (uint64_t lost = v->history & w->judge.lost; lost != 0; lost &= lost - 1)
+		if (!is_after(c, w->judge.changes[__builtin_ctzll(lost)].made, false))
+			return false;
+	return is_after(c, v->born, c->region == v->region);
 }
 
 static bool
