@@ -113,6 +113,7 @@ find_late(struct log_starts *s, uint64_t epoch, uint64_t need, uint64_t *overdue
 
 		if (p == NULL)
 			continue;
+		/* RULE(HANDOVER) */
 		if (p->epoch == epoch && !region_is_gap(need, p->start)) {
 			p->late_since = 0;
 			continue;
