@@ -696,8 +696,8 @@ struct store_mutation {
 	 * For FLUSH_AT, the due time on the store's clock, or 0 if the flush was cancelled. */
 	uint64_t version;
 	int slab_class;
-	bool created,
-	    replaces; /* SET: the key had no item; the value owes nothing to the last one */
+	bool created;  /* STORE_EVENT_SET: the key had no item */
+	bool replaces; /* STORE_EVENT_SET: the value owes nothing to the previous one */
 	const struct structure_change *change; /* see slab/structure.h and slab/string_edit.h */
 };
 
@@ -792,8 +792,7 @@ void store_stats_reset(struct store *st);
 /* For tests: compresses all items that it can without evicting, and returns how many. */
 uint64_t store_compress_all(struct store *st);
 
-/* Checks all invariants and panics where one does not hold. No other thread may call the store
- * meanwhile. */
+/* Panics if an invariant does not hold. No other thread may call the store meanwhile. */
 void store_check(struct store *st);
 
 const char *store_eviction_name(enum store_eviction eviction);

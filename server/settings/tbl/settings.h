@@ -301,7 +301,8 @@ SETTING(keep_previous, BOOL, OWN, LIVE, 0, "keep-previous", false, 0, 0, "", NUL
     "keep a key's previous value if an overwrite is refused, as Redis does; memcached deletes it. --durable always keeps it")
 SETTING(pool, LIST, OWN, LIVE, 0, "pool", NULL, 0, 0, "name,settings", NULL, NULL,
     "give the keys with a prefix their own quota and policies, as in sessions,prefix=sess:,min=20%,max=40%. The other settings are "
-    "eviction, ttl, jitter, compress and journal. Repeat the option for up to 16 pools. The pool named default holds all other keys")
+    "eviction, ttl, jitter, compress and journal, and for regions share, follow, max-stale and redelete. "
+    "Repeat the option for up to 16 pools. The pool named default holds all other keys")
 SETTING(eviction_samples, U32, OWN, ACTS, 0, "eviction-samples", 5, 1, 64, "items",
     "eviction_samples", NULL,
     "number of items that the sampling eviction policies examine per eviction")
@@ -420,11 +421,12 @@ SETTING(refill_rate, SIZE, OWN, ACTS, 0, "refill-rate", 0, 0, 65536 * MIB, "mega
 SETTING(region, STRING, OWN, ACTS, 0, "region", NULL, 0, 0, "name", NULL, NULL,
     "name of this cluster or server among the regions that share pools. Use the same name on every node")
 SETTING(remote, LIST, OWN, LIVE, 0, "remote", NULL, 0, 0, "name,settings", NULL, NULL,
-    "a region that pools can follow, as in east,servers=e1,e2,e3,user=east.login,ca=east.pem. Repeat the option for each region")
+    "a region that pools can follow, as in east,servers=e1,e2,e3,user=east.login,ca=east.pem. The file of user has a line user:password. "
+    "The other settings are cert, key, tls-name and tls=no. Repeat the option for each region")
 SETTING(region_backlog, SIZE, OWN, ACTS, 0, "region-backlog", 64 << 20, 1 * MIB, 65536 * MIB,
     "megabytes", NULL, NULL,
     "memory for the changes of shared pools that other regions have yet to read; after an overflow, those flush the pool. "
-    "Each 64 MB hold about 900,000 changes")
+    "Each 64 MB hold about 900,000 changes. The default is at most an eighth of -m")
 SETTING(held_keys_max, U32, OWN, ACTS, 0, "held-keys-max", 0, 0, 1000000000, "keys", NULL, NULL,
     "let sidecars and nodes with --hot-keys cache at most this many of this node's keys, and invalidate the oldest beyond that. "
     "A key counts once for each holder, and takes about 120 bytes outside -m. 0 = one for each KiB of -m, but at least 250,000")
