@@ -24,13 +24,13 @@ DRAIN = 0.5  # seconds after a run in which the source's CPU time still counts
 
 def count_gets(options: argparse.Namespace, more: str) -> dict[str, float]:
     with tempfile.NamedTemporaryFile() as saved:
-        subprocess.run([SOURCE / "bench/instructions", "--build", options.build, "--servers=ringcached", "--workloads=get-32-text,get-32-resp",
-                        "--requests=200000", f"--more={more}", "--json", saved.name], stdout=subprocess.DEVNULL, check=True)
+        subprocess.run([SOURCE / "bench/instructions", "--build", options.build, "--servers=ringcached", "--workloads=get-32-text,get-1-text",
+                        f"--requests={options.gets}", f"--more={more}", "--json", saved.name], stdout=subprocess.DEVNULL, check=True)
         return {name: counts["ringcached"] for name, counts in json.load(saved).items()}
 
 
 def instructions(options: argparse.Namespace) -> Iterator[Row]:
-    """Instructions per get on a standalone server, at depth 32. They include the work of following an idle source."""
+    """Instructions per get on a standalone server, at depths 32 and 1. They include the work of following an idle source."""
     yield {"pool": "none", **count_gets(options, "")}
     yield {"pool": "not shared", **count_gets(options, f"--pool={UNSHARED}")}
     for mode in MODES:

@@ -6,7 +6,8 @@
 #include "base/key_name.h"
 #include "server/region/record.h"
 
-#define PACK_LEVEL 1
+/* A negative level leaves out entropy coding, which costs the source most of its CPU time here. */
+#define PACK_LEVEL (-1)
 
 enum { AT_NUMBER = 1, AT_VALUE = 9, AT_LENGTH = 17 };
 

@@ -47,6 +47,8 @@ recent_changes_new(size_t bytes)
 		free(t);
 		return NULL;
 	}
+	/* Each write goes to a random bucket, and would miss the TLB. */
+	(void)madvise(t->buckets, t->count * sizeof(*t->buckets), MADV_HUGEPAGE);
 	for (unsigned i = 0; i < SHARES; i++)
 		lock_init(&t->shares[i].lock, LOCK_REGION_RECENT);
 	return t;

@@ -12,6 +12,7 @@
 #define WRITE_EFFORT 200000u /* of one values_sender_write */
 #define SKIP_EFFORT  50u
 #define STRUCTURE_MS 100u
+#define PREFETCHED   16u
 
 #define SENT_SETS 1024u
 #define SENT_WAYS 4u
@@ -24,8 +25,8 @@ struct change {
 
 struct queue {
 	struct buffer bytes;
-	size_t taken;
-	uint64_t earliest; /* no change in it was logged before */
+	size_t taken, prefetched; /* offsets */
+	uint64_t earliest;        /* no change in it was logged before */
 };
 
 /* What was last sent of a key. To forget it costs only another record. */
@@ -76,6 +77,23 @@ queue_peek(const struct queue *q, size_t at, struct change *change)
 	return q->bytes.data + at + sizeof(*change);
 }
 
+/* The items of the next changes have left the CPU's cache, or were written on another core. */
+static void
+queue_prefetch(struct queue *q, struct values_sender *s)
+{
+	struct store_key keys[PREFETCHED];
+	struct change change;
+	const char *name;
+	unsigned n = 0;
+
+	while (n < PREFETCHED && (name = queue_peek(q, q->prefetched, &change)) != NULL) {
+		keys[n++] = (struct store_key){.data = name, .len = change.key_len};
+		key_history_prefetch(s->region, change.hash);
+		q->prefetched += sizeof(change) + change.key_len;
+	}
+	store_prepare(s->worker->store, keys, n);
+}
+
 /* Removes the changes that were taken. */
 static void
 queue_settle(struct queue *q)
@@ -86,7 +104,7 @@ queue_settle(struct queue *q)
 		return;
 	q->bytes.len -= q->taken;
 	memmove(q->bytes.data, q->bytes.data + q->taken, q->bytes.len);
-	q->taken = 0;
+	q->taken = q->prefetched = 0;
 	q->earliest = REGION_NEVER;
 	for (size_t at = 0; queue_peek(q, at, &change) != NULL;
 	     at += sizeof(change) + change.key_len)
@@ -243,6 +261,8 @@ step_queue(struct values_sender *s, struct queue *q, struct buffer *to)
 		change.time = sent->delayed;
 		sent->delayed = 0;
 	}
+	if (q->taken == q->prefetched)
+		queue_prefetch(q, s);
 	q->taken += sizeof(change) + change.key_len;
 	s->effort += SKIP_EFFORT;
 	send_change(s, to, &change, name);
@@ -362,7 +382,6 @@ values_sender_add(struct values_sender *s, const struct region_entry *e)
 	    (uint8_t)e->key.len};
 
 	ASSERT(e->kind != REGION_FLUSH);
-	key_history_prefetch(s->region, change.hash);
 	queue_add(&s->queue, &change, e->key.ptr);
 }
 
