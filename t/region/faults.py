@@ -32,26 +32,35 @@ def expect_no_stale_read(judge):
     assert judge.counts["those whose change was made during a fault"] and judge.counts["hits on a value from another region"]
 
 
-def a_cut_and_a_crash_in_each_region():
+def kill(judge, region, with_keeper=False):
+    judge.excuses.append(Excuse(region.name, None, time.monotonic(), time.monotonic() + 3 * LEASE))
+    region.kill_node(region.nodes[0], with_keeper)
+
+
+def a_quick_restart_then_a_cut_and_two_crashes():
     judge = Judge(MAX_STALE)
     with two_regions(3, 3, "%ds" % MAX_STALE) as world:
         before = settle(world, judge)
-        with region_load.Load(world, judge, 1, keys=300, pause=0.02) as load:
-            load.wait_reads(3)
+        with region_load.Load(world, judge, 1, keys=150, pause=0.02) as load:
+            load.wait_reads(1)
+            # The new process must not replace what its replicas know about the log of the old one.
+            east = world.regions[0]
+            kill(judge, east, with_keeper=True)
+            east.start_node(east.nodes[0])
+            assert not settle(world, judge) - before
             start = time.monotonic()
             world.cut(how=SILENT)
-            load.wait_reads(2)
+            load.wait_reads(1)
             for region in world.regions:
-                judge.excuses.append(Excuse(region.name, None, time.monotonic(), time.monotonic() + 3 * LEASE))
-                region.kill_node(region.nodes[0])
-            load.wait_reads(2)
+                kill(judge, region)
+            load.wait_reads(1)
             world.cut()
             world.heal()
             judge.faults.append((start, time.monotonic()))
             # From here on a change could hide a stale value.
             load.only_reads = True
             assert not settle(world, judge) - before
-            load.wait_reads(3)
+            load.wait_reads(2)
         expect_no_stale_read(judge)
 
 
@@ -84,4 +93,4 @@ def the_judge_finds_stale_reads():
     assert len({(read.region, read.key[:4]) for read, _ in judge.verdict()}) == 4, "stale reads in both pools of both regions"
 
 
-voting.run([a_cut_and_a_crash_in_each_region, a_cut_beyond_max_stale, the_judge_finds_stale_reads], __doc__)
+voting.run([a_quick_restart_then_a_cut_and_two_crashes, a_cut_beyond_max_stale, the_judge_finds_stale_reads], __doc__)

@@ -57,7 +57,6 @@ review_ranges(struct region *r, struct log_starts *s) REQUIRES(s->lock)
 	}
 	for (const struct log_primary *p = s->nodes; p < s->nodes + s->count; p++) {
 		moves_own |= p->node_id == 0 && p->highest >= review.start;
-		s->has_served |= p->node_id == 0 && p->is_current && p->highest != 0;
 	}
 	if (moves_own || s->epoch == 0)
 		(void)__atomic_add_fetch(&r->log->starts_version, 1, __ATOMIC_RELEASE);
@@ -192,6 +191,16 @@ update(struct worker *w, struct log_starts *s) REQUIRES(s->lock)
 		review_ranges(w->server->region, s);
 }
 
+/* A node that has restarted before its failover stands as the primary for a moment, but gets no lease. */
+static void
+note_service(const struct worker *w, struct log_starts *s) REQUIRES(s->lock)
+{
+	if (s->has_served || w->lease == NULL || worker_lease_has_ended(w))
+		return;
+	s->has_served = true;
+	s->serial++;
+}
+
 void
 starts_tick(struct worker *w)
 {
@@ -199,6 +208,7 @@ starts_tick(struct worker *w)
 
 	lock_take(&s->lock);
 	update(w, s);
+	note_service(w, s);
 	lock_release(&s->lock);
 }
 
