@@ -22,7 +22,8 @@ extern _Thread_local enum region_intent region_intent;
 enum flush_step {
 	FLUSH_STEP_BEGINS, /* a client's flush is about to take effect on this node */
 	FLUSH_STEP_DONE, /* its mark has; the store's observer sees a flush of all items by itself */
-	FLUSH_STEP_HEARD, /* a peer has passed a new mark on, which may be a follower's */
+	FLUSH_STEP_HEARD,  /* a peer has passed a new mark on, which may be a follower's */
+	FLUSH_STEP_MISSED, /* this node may have been away when that mark was set */
 };
 
 struct region_hooks {
@@ -37,6 +38,9 @@ struct region_hooks {
 	/* As in struct front_hooks. */
 	void (*woken)(struct worker *w);
 	void (*runs)(struct worker *w, bool runs);
+
+	/* W is stopping, and only followers are still connected: sends them the last changes of all workers. */
+	void (*send_last)(struct worker *w);
 
 	void (*freshen)(struct worker *w); /* see worker_freshen */
 

@@ -321,11 +321,21 @@ drain(struct worker *w)
 		w->driver->drain(w, true);
 }
 
-void
-worker_close_all(struct worker *w)
+static void
+close_conns(struct worker *w, bool keeps_followers)
 {
 	struct conn *c, *next;
 
+	for (c = TAILQ_FIRST(&w->conns); c != NULL; c = next) {
+		next = TAILQ_NEXT(c, all);
+		if (!keeps_followers || c->state != CONN_CHANGES)
+			w->driver->close(c);
+	}
+}
+
+void
+worker_close_all(struct worker *w)
+{
 	ASSERT(worker_is_own(w) && load_relaxed(&w->stopping));
 	worker_adopt(w);
 	if (load_relaxed(&w->draining) || w->unfinished > 0) {
@@ -335,10 +345,11 @@ worker_close_all(struct worker *w)
 		(void)worker_turn_end(w);
 		worker_turn_begin(w);
 	}
-	for (c = TAILQ_FIRST(&w->conns); c != NULL; c = next) {
-		next = TAILQ_NEXT(c, all);
-		w->driver->close(c);
+	if (w->region != NULL) {
+		close_conns(w, true);
+		w->server->region_hooks->send_last(w);
 	}
+	close_conns(w, false);
 }
 
 /* ---------------------------------------------------------------- handing over */

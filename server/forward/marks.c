@@ -8,6 +8,7 @@
 #include "server/command/flush.h"
 #include "server/core/compat.h"
 #include "server/core/region_hooks.h"
+#include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
@@ -99,17 +100,35 @@ take_round(struct link *l, const struct frame *frame)
 	reply(l, frame, flags, store_seqno(w->store));
 }
 
+/* A flush is confirmed without a node that has no keys. One without a lease may have lost its keys. */
+static bool
+may_have_missed_rounds(const struct worker *w)
+{
+	const struct cluster_worker *cw = w->cluster;
+
+	return cw->self == CLUSTER_NOT_LISTED || !topology_node(cw->topology, cw->self)->eligible ||
+	    cw->standing != CLUSTER_ANSWERS || worker_lease_has_ended(w);
+}
+
+/* A frame without an id is the first of its link, and has the marks from while that was down. A node
+ * that is still unreachable may have sent the rounds too. */
 static void
 take_news(struct link *l, const struct frame *frame)
 {
-	struct store *st = link_worker(l)->store;
+	struct worker *w = link_worker(l);
+	unsigned node;
+	const bool was_away =
+	    may_have_missed_rounds(w) && (frame->id == 0 || flush_find_unreachable(w, &node));
 	struct slice body = frame->body;
 	struct store_flush_mark mark;
 
-	while (store_flush_mark_decode(&mark, &body))
-		if (store_flush_prefix(st, &mark, STORE_FROM_PEER))
-			server_tell_regions(link_worker(l)->server, &mark, FLUSH_STEP_HEARD);
-	reply(l, frame, 0, store_seqno(st));
+	while (store_flush_mark_decode(&mark, &body)) {
+		if (store_flush_prefix(w->store, &mark, STORE_FROM_PEER))
+			server_tell_regions(w->server, &mark, FLUSH_STEP_HEARD);
+		if (was_away)
+			server_tell_regions(w->server, &mark, FLUSH_STEP_MISSED);
+	}
+	reply(l, frame, 0, store_seqno(w->store));
 }
 
 /* Every node passes each mark on, so most marks are known and must not invalidate anything. */

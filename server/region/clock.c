@@ -35,14 +35,27 @@ region_clock_raise(struct region_clock *c, uint64_t time)
 	return true;
 }
 
-/* A received time may be S ahead, so only more than twice that shows a step. */
+/* Before a jump forward, changes got times that a follower's own flush may have passed. The two
+ * readings of the uptime enclose that of the wall clock, so a pause of this thread is no jump. */
+static bool
+has_jumped_forward(struct region_clock *c)
+{
+	const uint64_t before = clock_read_ns(CLOCK_BOOTTIME), wall = region_wall();
+	const uint64_t after = clock_read_ns(CLOCK_BOOTTIME), boot = c->boot;
+
+	c->boot = wall - before;
+	return boot != 0 && (int64_t)(wall - after - boot) > (int64_t)REGION_SKEW;
+}
+
+/* A received time may be S ahead, so only more than twice that shows a jump back. */
 bool
 region_clock_restart(struct region_clock *c)
 {
+	const bool has_jumped = has_jumped_forward(c);
 	const uint64_t last = load_relaxed(&c->last), wall = region_wall();
 
 	if (last <= wall + 2 * REGION_SKEW)
-		return false;
+		return has_jumped;
 	store_relaxed(&c->last, wall);
 	return true;
 }

@@ -9,6 +9,7 @@
 /* Zeroed, it follows the wall clock. */
 struct region_clock {
 	uint64_t last; /* atomic: the latest time that was given or received */
+	uint64_t boot; /* of region_clock_restart: the system's start was not later; 0 = unknown */
 };
 
 /* The system's wall clock. */
@@ -20,7 +21,8 @@ uint64_t region_now(struct region_clock *c);
 /* Another node has sent TIME. False, and nothing changes, if that is more than S ahead of the wall clock. */
 bool region_clock_raise(struct region_clock *c, uint64_t time);
 
-/* If the wall clock was set back by more than S, goes on from there and returns true. */
+/* Whether the wall clock has jumped since the last call: forward by more than S, or back by more than
+ * twice that. C goes on from there. Only one thread may call it. */
 bool region_clock_restart(struct region_clock *c);
 
 #endif

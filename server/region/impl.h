@@ -116,7 +116,7 @@ struct region_part {
 	void (*pool_changed)(
 	    struct region *r, unsigned slot, const struct region_pool *was, bool is_start);
 
-	/* The wall clock was set back, so no time that this node has kept is valid. Worker 0. */
+	/* The wall clock has jumped, so no time that this node has kept is valid. Worker 0. */
 	void (*forget_times)(struct worker *w);
 
 	/* Each worker, once a pool has been shared. */

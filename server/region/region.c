@@ -87,13 +87,15 @@ is_same_generation(const struct quota_pool *before, const struct quota_pool *nex
 	return true;
 }
 
-static struct region_source *
-find_source(struct region_pool *pool, const char *name)
+/* QUOTA_FOLLOW_MAX if no source has NAME. */
+static unsigned
+find_source(const struct region_pool *pool, const char *name)
 {
-	for (unsigned i = 0; i < QUOTA_FOLLOW_MAX; i++)
-		if (strcmp(pool->sources[i].name, name) == 0)
-			return &pool->sources[i];
-	return NULL;
+	unsigned i = 0;
+
+	while (i < QUOTA_FOLLOW_MAX && strcmp(pool->sources[i].name, name) != 0)
+		i++;
+	return i;
 }
 
 static bool
@@ -130,12 +132,12 @@ update_sources(struct region *r, struct region_pool *pool, bool keeps) NO_LOCK_A
 		}
 	}
 	for (unsigned i = 0; i < pool->settings.follows; i++) {
-		struct region_source *source;
+		const unsigned unused = find_source(pool, "");
+		struct region_source *source = &pool->sources[unused];
 
-		if (find_source(pool, pool->settings.follow[i]) != NULL)
+		if (find_source(pool, pool->settings.follow[i]) < QUOTA_FOLLOW_MAX)
 			continue;
-		source = find_source(pool, "");
-		ASSERT(source != NULL);
+		ASSERT(unused < QUOTA_FOLLOW_MAX);
 		memcpy(source->name, pool->settings.follow[i], sizeof(source->name));
 		reset_status(&source->status);
 		store_relaxed(&source->serial, ++r->serials);
@@ -212,8 +214,7 @@ tick(struct alarm *alarm)
 
 	alarm_set(w, alarm, worker_clock_ms(w) + REGION_TICK_MS);
 	if (w->id == 0 && region_clock_restart(&w->server->region->clock)) {
-		log_warn(
-		    "the clock was set back: the followed pools and their followers have a gap");
+		log_warn("the clock has jumped: the followed pools and their followers have a gap");
 		TELL_PARTS(forget_times, w);
 	}
 	TELL_PARTS(tick, w);
@@ -291,6 +292,7 @@ region_new(struct server *server, struct remotes *remotes)
 	    .stats_reset = region_stats_reset,
 	    .woken = woken,
 	    .runs = runs,
+	    .send_last = stream_send_last,
 	    .shares = region_log_shares,
 	    .missing = region_log_missing,
 	    .flush = region_log_flush,

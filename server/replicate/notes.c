@@ -116,11 +116,18 @@ notes_tick(struct replicate_worker *w, uint64_t now)
 		return;
 	LIST_FOREACH(session, &w->sessions, entry) {
 		struct session_notes *n = &session->notes;
+		uint64_t *noted = &session->peer->followers[w->id].noted;
 
-		if (!session->outgoing || session_acked(session) < n->position ||
+		if (!session->outgoing)
+			continue;
+		if (n->time > now) { /* the clock was set back */
+			n->time = 0;
+			store_relaxed(noted, 0);
+		}
+		if (session_acked(session) < n->position ||
 		    load_acquire(&session->peer->owed_jobs) > 0)
 			continue;
-		store_relaxed(&session->peer->followers[w->id].noted, MIN(n->time, now));
+		store_relaxed(noted, n->time);
 		n->position = w->backlog.head;
 		n->time = now;
 	}

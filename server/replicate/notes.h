@@ -41,7 +41,7 @@ void notes_tick(struct replicate_worker *w, uint64_t now);
  * 0 stands for this node. *IS_CURRENT is false until a resync has followed the last one. Any thread. */
 uint64_t notes_breaks(struct replicate *r, uint64_t node_id, bool *is_current);
 
-/* The clock was set back. Any thread. */
+/* The clock has jumped. Any thread. */
 void notes_forget(struct replicate *r);
 
 /* ---------------------------------------------------------------- for the worker of a session */

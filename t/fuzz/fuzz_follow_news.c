@@ -1,9 +1,10 @@
-/* t/fuzz/fuzz_follow_news.c: any bytes as the checkpoints that a primary sends to its replica. */
+/* t/fuzz/fuzz_follow_news.c: any bytes as the checkpoints and log starts that nodes send each other. */
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/assert.h"
 #include "server/region/follow/news.h"
+#include "server/region/log/news.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -28,11 +29,24 @@ check_frame(const struct follow_news *news, size_t first)
 	buffer_fini(&body);
 }
 
+static void
+check_log_news(struct slice body)
+{
+	const size_t pairs = body.len / 16;
+	struct log_news news;
+
+	if (log_news_read(body, &news))
+		ASSERT(body.len % 16 == 0 && news.pools == pairs - 1 && news.pools <= QUOTA_SLOTS);
+	else
+		ASSERT(body.len % 16 != 0 || pairs == 0 || pairs > 1 + QUOTA_SLOTS);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct follow_news news;
 
+	check_log_news(slice_of((const char *)data, size));
 	if (!follow_news_read(slice_of((const char *)data, size), &news))
 		return 0;
 	check_frame(&news, 0);

@@ -6,12 +6,19 @@
 
 import os
 import signal
+import struct
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import messages
+import restartable
 import testlib
+import web
+from etcd import Etcd
 from forms import full_story
 from regions import Region, World, pool
+from resp import Resp
 
 KEYS = [b"pages:%d" % n for n in range(300)]
 
@@ -111,6 +118,101 @@ def failover_of_a_durable_source():
 @full_story
 def failover_with_two_replicas():
     failover_during_a_cut(["--replicas=2"])
+
+
+@full_story
+def failover_with_etcd():
+    with Etcd() as etcd:
+        failover_during_a_cut(["--authority=" + etcd.authority()])
+
+
+def delete_in_binary(node, key, cas=0):
+    with node.connect() as c:
+        c.send(struct.pack(">BBHBBHIIQ", 0x80, 4, len(key), 0, 0, 0, len(key), 0, cas) + key)
+        assert c.exactly(24)[:2] == b"\x81\x04"
+
+
+def in_redis(*commands):
+    def run(node, key):
+        with Resp(node.port) as r:
+            replies = r.pipeline([[key if word == "KEY" else word for word in command.split("|")] for command in commands])
+            assert not any(isinstance(reply, Exception) for reply in replies), replies
+    return run
+
+
+WAYS_TO_DELETE = [
+    delete_in_binary,
+    lambda node, key: web.ask(web.http_port(node), "/v1/cache/" + key.decode(), method="DELETE"),
+    in_redis("MULTI", "DEL|KEY", "EXEC"),
+    in_redis("MULTI", "DEL|KEY", "SET|KEY|refill", "EXEC"),
+    in_redis("WATCH|KEY", "MULTI", "UNLINK|KEY", "INCR|a", "INCR|b", "INCR|c", "EXEC"),
+    in_redis("DEL|a|b|KEY|c"),
+    in_redis("EVAL|redis.call('DEL', KEYS[1]) redis.call('SET', KEYS[1], 'refill')|1|KEY"),
+    in_redis("SET|KEY|x", "RENAME|KEY|elsewhere"),
+    in_redis("SET|KEY|x", "MOVE|KEY|1", "SELECT|1", "DEL|KEY"),
+    in_redis("SET|KEY|x", "DEL|KEY", "RPUSH|KEY|x"),
+]
+
+
+@full_story
+def every_way_to_delete_outlives_its_node():
+    """Each way goes through each node, for present and absent keys. A third of them have lost their primary before the follower reads."""
+    east, west = pair(["--scripts", "--http=notls:127.0.0.1:0"])
+    with World(east, west, delay=0) as world:
+        before = settle(world)
+        fill(west)
+        fill(east, KEYS[:120])
+        world.cut()
+        for number, key in enumerate(KEYS[:240]):
+            WAYS_TO_DELETE[number % len(WAYS_TO_DELETE)](east.nodes[number % 3], key)
+        with Resp(east.port) as waiter, Resp(east.port) as pusher:
+            waiter.send("BLPOP", KEYS[240], 0)
+            pusher.call("RPUSH", KEYS[240], "x")
+            assert waiter.read() == [KEYS[240], b"x"]
+        delete(east, KEYS[241:260])
+        time.sleep(0.3)  # `wait` covers only its own connection
+        east.kill_node(east.nodes[0])
+        world.heal()
+        world.expect_no_flush(before)
+        assert present(west) == KEYS[260:], [KEYS.index(key) for key in present(west)]
+
+
+@full_story
+def a_repeat_outlives_its_node():
+    east, west = pair(redelete="3s")
+    with World(east, west) as world:
+        settle(world)
+        time.sleep(3)  # a repeat is not made for what is before a log's start
+        before = settle(world)
+        delete(east, KEYS[::2])
+        settle(world)
+        fill(west)
+        east.kill_node(east.nodes[0])
+        testlib.wait_for(lambda: present(west) == KEYS[1::2], "the repeats")
+        world.expect_no_flush(before)
+
+
+@full_story
+def a_flush_that_a_node_has_missed_is_a_gap():
+    """That node was drained, and gets all keys back. It cannot tell the flush from a follower's, because its pool follows too."""
+    east, west = pair(["--placement=single"], follows_back=True)
+    with World(east, west, delay=0) as world:
+        away = next(node for node in east.nodes if node.name == east.holders(KEYS[0])[0])
+        others = [node for node in east.nodes if node is not away]
+        east.ringctl("failover", away.name)
+        for _ in range(3):
+            settle(world)
+        fill(west)
+        world.cut(follower=west)
+        with away.paused():
+            testlib.wait_for(lambda: not any(restartable.peer_stat(node, away, "links") for node in others), "links that have timed out")
+            with others[0].connect() as c:
+                assert c.ask(b"flush_prefix pages:1\r\n") == b"OK\r\n"
+        east.wait_linked()
+        east.ringctl("failover", "--back", away.name)
+        world.heal()
+        world.wait_settled()
+        assert present(west) == []
 
 
 @full_story
@@ -228,6 +330,62 @@ def the_wait_of_a_stop_ends():
 
 
 @full_story
+def the_wait_ends_after_30_seconds():
+    """The follower never answers the greeting, and only keeps its connection alive."""
+    east = Region("east", 3, [pool("pages", "deletes")])
+    with World(east), east.nodes[1].connect() as c:
+        assert c.ask(b"changes pages\r\n") == b"CHANGES 1\r\n"
+        time.sleep(0.1)
+        east.nodes[1].process.send_signal(signal.SIGTERM)
+        east.nodes[1].wait_output("delaying the handover")
+        for _ in range(100):
+            if "another region is still behind" in east.nodes[1].output():
+                break
+            c.send(messages.message(messages.PING))
+            time.sleep(0.4)
+        assert "another region is still behind" in east.nodes[1].output()
+        east.nodes[1].wait_output("handed this node's keys over")
+        east.nodes[1].wait()
+
+
+def skewed_pair(count, shift):
+    return (Region("east", count, [pool("pages", "deletes")], clock_shift=shift),
+            Region("west", 1, [pool("pages", "deletes", follow="east", max_stale="off")], clock_shift=0))
+
+
+@full_story
+def a_clock_that_was_behind_is_a_gap():
+    """The deletes get times that the follower's checkpoint has passed."""
+    east, west = skewed_pair(1, 0)
+    with World(east, west, delay=0) as world:
+        before = settle(world)
+        fill(west)
+        world.cut()
+        east.nodes[0].shift_clock(-3600)
+        east.nodes[0].wait_output("their followers have a gap")
+        send(east, b"delete " + KEYS[0])
+        east.nodes[0].shift_clock(0)
+        world.heal()
+        assert world.wait_settled() - before
+
+
+@full_story
+def a_source_goes_on_after_its_clock_was_ahead():
+    east, west = skewed_pair(3, 3600)
+    with World(east, west) as world:
+        east.stop_node(east.nodes[2])
+        east.start_node(east.nodes[2])
+        for node in east.nodes:
+            node.shift_clock(0)
+        before = settle(world)
+        fill(west)
+        delete(east, KEYS[::2])
+        east.kill_node(east.nodes[0])
+        world.expect_no_flush(before)
+        assert present(west) == KEYS[1::2]
+
+
+@full_story
 def flushes_through_a_sidecar():
     east, west = pair()
     with World(east, west) as world, testlib.sidecar_of(east) as sidecar:
@@ -259,7 +417,9 @@ def main():
                   a_flush_outlives_its_node, what_another_region_has_sent_is_not_logged, a_restart_during_a_cut_is_a_gap,
                   rolling_restart, rolling_restart_of_a_durable_source, rolling_restart_with_two_replicas,
                   a_stop_and_a_failback_wait_for_a_follower, a_drain_and_a_join_wait_for_a_follower,
-                  the_wait_of_a_stop_ends, flushes_through_a_sidecar, a_pool_that_is_shared_later):
+                  the_wait_of_a_stop_ends, the_wait_ends_after_30_seconds, flushes_through_a_sidecar, a_pool_that_is_shared_later,
+                  failover_with_etcd, every_way_to_delete_outlives_its_node, a_repeat_outlives_its_node, a_flush_that_a_node_has_missed_is_a_gap,
+                  a_clock_that_was_behind_is_a_gap, a_source_goes_on_after_its_clock_was_ahead):
         if testlib.is_selected(story, arguments):
             print(story.__name__, flush=True)
             story()

@@ -138,6 +138,38 @@ def messages_of_a_standalone_source(*_):
         assert server.stop(signal.SIGUSR1) == 0
 
 
+def a_stop_sends_the_last_changes(*_):
+    for io, how in (("event", signal.SIGTERM), ("auto", signal.SIGUSR1)):
+        with testlib.Server(*POOLS, "--io=" + io) as server:
+            f = Follower(server).subscribe(time.time_ns())
+            f.catch_up(1)
+            keys = [b"pages:%d" % i for i in range(100)]
+            delete(server, keys)
+            server.process.send_signal(how)
+            with contextlib.suppress(EOFError, *testlib.HUNG_UP):
+                while True:
+                    m = messages.receive(f.c)
+                    f.records += messages.records_of(m) if m.type == RECORDS else []
+            assert sorted(record.key for record in f.records) == sorted(keys), len(f.records)
+            assert server.wait() == 0 and "has not received" not in server.output()
+
+
+@full_story
+def many_followers_leave_time_for_clients(*_):
+    """The work is counted in bytes: a client's request waits for a part of one round over the followers."""
+    with testlib.Server(*POOLS, "-t", "1") as server:
+        followers, since, c = [Follower(server) for _ in range(200)], after_start(), server.connect()
+        delete(server, [b"pages:" + hashlib.sha512(b"%d" % i).hexdigest().encode() for i in range(1000)])
+        with server.standing_still():
+            for f in followers:
+                f.subscribe(since)
+        sent = [0]
+        while sent[-1] < 200 * 1000 * 64:
+            sent.append(int(c.stats("regions")["regions:pages:sent_bytes"]))
+        assert len(set(sent)) > 8, sent
+        assert len(followers[0].catch_up()) == len(followers[-1].catch_up()) == 1000
+
+
 def deletes_are_repeated(*_):
     with testlib.Server(*POOLS) as server:
         f = Follower(server).subscribe(after_start(), redelete=1)
@@ -231,5 +263,6 @@ def a_node_greets_again_and_needs_its_lease(*_):
 
 
 if __name__ == "__main__":
-    testlib.tell([messages_of_a_standalone_source, deletes_are_repeated, refusals_and_permissions, a_slow_reader_gets_a_gap_and_a_silent_one_is_dropped,
+    testlib.tell([messages_of_a_standalone_source, a_stop_sends_the_last_changes, many_followers_leave_time_for_clients,
+                  deletes_are_repeated, refusals_and_permissions, a_slow_reader_gets_a_gap_and_a_silent_one_is_dropped,
                   a_node_greets_again_and_needs_its_lease], testlib.arguments_of(__doc__), lambda _: contextlib.nullcontext())

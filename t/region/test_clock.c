@@ -57,6 +57,16 @@ Test(clock, only_a_large_step_back_restarts_it)
 	cr_assert_eq(region_now(&c), wall + 1);
 }
 
+Test(clock, a_large_step_forward_restarts_it)
+{
+	cr_assert_not(region_clock_restart(&c));
+	wall += REGION_SKEW;
+	cr_assert_not(region_clock_restart(&c));
+	wall += 600 * REGION_SECOND;
+	cr_assert(region_clock_restart(&c));
+	cr_assert_not(region_clock_restart(&c));
+}
+
 static void *
 take_times(void *times)
 {

@@ -1,8 +1,6 @@
 /* server/region/log/handover.c: what nodes tell each other of their logs, and the wait of a planned handover.
  *
- *	NEWS_LOG_START:  [start 8][late 8] and for each shared pool [signature 8][start 8]       little endian
- *
- * The first START is the latest that the sender would have for a range of the receiver, by the frame's epoch.
+ * START (news.h) is the latest that the sender would have for a range of the receiver, by the frame's epoch.
  * LATE has a bit for each node whose log begins after what the sender's followers need. So all nodes refuse
  * a handover together, and none holds its writes in vain.
  *
@@ -114,7 +112,7 @@ find_late(struct log_starts *s, uint64_t epoch, uint64_t need, uint64_t *overdue
 		if (p == NULL)
 			continue;
 		/* RULE(HANDOVER) */
-		if (p->epoch == epoch && !region_is_gap(need, p->start)) {
+		if (p->epoch == epoch && !region_is_gap(need, p->news.start)) {
 			p->late_since = 0;
 			continue;
 		}
@@ -171,31 +169,25 @@ bool
 handover_on_report(struct link *l, const struct frame *frame)
 {
 	struct region *r = link_worker(l)->server->region;
-	const size_t pools = frame->body.len / 16 - 1;
-	uint64_t start = 0;
-	struct slice body = frame->body;
+	struct log_news news;
 	struct log_starts *s;
 	struct log_report *p;
 
-	if (body.len < 16 || body.len % 16 != 0 || pools > QUOTA_SLOTS)
+	if (!log_news_read(frame->body, &news))
 		return false;
 	/* The sender may have got the table of pools first. */
 	if ((s = log_starts_make(r)) == NULL)
 		return true;
 	lock_take(&s->lock);
 	p = find_report(s, link_node_id(l));
-	(void)slice_take_u64(&body, &start);
-	(void)slice_take_u64(&body, &p->late);
-	if (start != p->start)
+	if (news.start != p->news.start)
 		p->late_since = 0;
-	p->start = start;
+	if (news.pools > 0)
+		p->news = news;
+	p->news.start = news.start;
+	p->news.late = news.late;
 	p->epoch = frame->epoch;
 	p->heard_at = monotonic_ms();
-	for (unsigned i = 0; i < pools; i++) {
-		(void)slice_take_u64(&body, &p->signatures[i]);
-		(void)slice_take_u64(&body, &p->pool_starts[i]);
-		p->pools = i + 1;
-	}
 	lock_release(&s->lock);
 	return true;
 }
@@ -209,15 +201,12 @@ handover_take_from(struct region *r, struct log_starts *s, uint64_t node_id)
 
 	copy_pools(r, pools);
 	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
-		uint64_t own = load_relaxed(&r->log->pool_starts[slot]), start = from_now;
+		uint64_t start = from_now;
 
-		for (unsigned i = 0; i < p->pools; i++)
-			if (p->signatures[i] == signature_of(pools, slot))
-				start = MIN(start, p->pool_starts[i]);
-		if (own != 0 && own < start &&
-		    __atomic_compare_exchange_n(&r->log->pool_starts[slot], &own, start, false,
-			__ATOMIC_RELAXED, __ATOMIC_RELAXED))
-			(void)__atomic_add_fetch(&r->log->starts_version, 1, __ATOMIC_RELEASE);
+		for (unsigned i = 0; i < p->news.pools; i++)
+			if (p->news.signatures[i] == signature_of(pools, slot))
+				start = MIN(start, p->news.pool_starts[i]);
+		log_raise_start(r, slot, start);
 	}
 }
 
@@ -254,7 +243,7 @@ gather_lateness(struct region *r, struct lateness *l)
 		} else {
 			const struct log_report *p = find_report(s, id);
 
-			l->late[i] = monotonic_ms() - p->heard_at < LATE_MS ? p->late : 0;
+			l->late[i] = monotonic_ms() - p->heard_at < LATE_MS ? p->news.late : 0;
 		}
 		any |= l->late[i];
 	}

@@ -6,6 +6,7 @@
 
 #include "cluster/topology.h"
 #include "server/region/log/log.h"
+#include "server/region/log/news.h"
 
 #define LOG_SHARES      16u
 #define LOG_CHUNK_BYTES 8192u
@@ -91,6 +92,9 @@ void log_pool_clear(struct region *r, struct log_pool *pool);
 /* Logs ENTRY, but for its LOGGED, in the share for HASH. A TIME of 0 is the present one. Returns the time. */
 uint64_t log_append(struct region *r, unsigned slot, uint64_t hash, struct region_entry entry);
 
+/* The log of the pool in SLOT, if that is shared, may lack changes from before START. Any thread. */
+void log_raise_start(struct region *r, unsigned slot, uint64_t start);
+
 /* ---------------------------------------------------------------- observe.c */
 
 /* Observes the store and the peers' notes, or stops. False if memory is out. */
@@ -105,12 +109,9 @@ bool log_observe(struct region *r, bool observes);
 struct log_report {
 	uint64_t node_id; /* 0 = unused */
 	uint64_t epoch;
-	uint64_t start; /* the latest of its starts for the ranges whose primary is this node */
-	uint64_t late;  /* see handover.c */
+	struct log_news news;
 	uint64_t heard_at,
 	    late_since; /* monotonic_ms; the second is since when this node finds it late */
-	unsigned pools;
-	uint64_t signatures[QUOTA_SLOTS], pool_starts[QUOTA_SLOTS];
 };
 
 /* A node as the primary of ranges that this one holds. */

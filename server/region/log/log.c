@@ -53,6 +53,19 @@ log_starts_make(struct region *r)
 	return found;
 }
 
+void
+log_raise_start(struct region *r, unsigned slot, uint64_t start)
+{
+	uint64_t own = load_relaxed(&r->log->pool_starts[slot]);
+
+	do {
+		if (own == 0 || own >= start)
+			return;
+	} while (!__atomic_compare_exchange_n(
+	    &r->log->pool_starts[slot], &own, start, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
+	(void)__atomic_add_fetch(&r->log->starts_version, 1, __ATOMIC_RELEASE);
+}
+
 static bool
 has_shared_pool(const struct region_log *log)
 {

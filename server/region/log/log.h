@@ -20,11 +20,12 @@
 uint64_t region_log_change(
     struct region *r, unsigned slot, enum region_kind kind, const struct store_key *key);
 
-/* Sets STARTS, for the ranges whose primary is W's node, to the time from which on the log has all changes of the pool in
- * SLOT. It leaves out overflows, which a cursor reports. False if memory is out. */
-bool region_log_starts(struct worker *w, unsigned slot, struct ring_times *starts);
+/* A follower needs the changes of the pool in SLOT from SINCE on, for ranges whose primary is W's node. Sets *START to the
+ * latest start of the log that is a gap for it, or to 0. It leaves out overflows, which a cursor reports. False if memory is out. */
+bool region_log_gap(
+    struct worker *w, unsigned slot, const struct ring_times *since, uint64_t *start);
 
-/* Changes when region_log_starts would give a later time for a range that it has given before. Any thread. */
+/* Changes when the start of one of this node's own ranges moves. Any thread. */
 uint64_t region_log_starts_version(const struct region *r);
 
 struct region_log_stats {

@@ -149,6 +149,23 @@ make_flush_visible(struct region *r)
 		(void)store_seqno_take(r->store);
 }
 
+/* In a pool that follows, a peer's mark may be a follower's, which must not travel. */
+static void
+flush_pool(struct region *r, unsigned slot, const struct quota_pool *pool,
+    const struct region_entry *e, enum flush_step step)
+{
+	uint64_t time;
+
+	if (step == FLUSH_STEP_MISSED && pool->follows > 0)
+		log_raise_start(r, slot, region_log_start(region_now(&r->clock)));
+	if (step == FLUSH_STEP_MISSED || (step == FLUSH_STEP_HEARD && pool->follows > 0))
+		return;
+	/* RULE(LOG_FLUSH) */
+	time = step == FLUSH_STEP_BEGINS ? region_now(&r->clock) : log_append(r, slot, 0, *e);
+	if (pool->share == QUOTA_SHARE_VALUES)
+		values_raise_horizon(r, slot, time);
+}
+
 void
 region_log_flush(struct region *r, const struct store_flush_mark *mark, enum flush_step step)
 {
@@ -164,16 +181,9 @@ region_log_flush(struct region *r, const struct store_flush_mark *mark, enum flu
 		struct region_entry e = {.kind = REGION_FLUSH,
 		    .key = mark != NULL ? mark->prefix : SLICE_LITERAL(""),
 		    .databases = mark != NULL ? 1u << mark->database : STORE_ALL_DATABASES};
-		uint64_t time;
 
-		if (pools[slot].share == QUOTA_SHARE_NONE || !cut_to_pool(pools, slot, &e.key) ||
-		    (step == FLUSH_STEP_HEARD && pools[slot].follows > 0))
-			continue;
-		/* RULE(LOG_FLUSH) */
-		time =
-		    step == FLUSH_STEP_BEGINS ? region_now(&r->clock) : log_append(r, slot, 0, e);
-		if (pools[slot].share == QUOTA_SHARE_VALUES)
-			values_raise_horizon(r, slot, time);
+		if (pools[slot].share != QUOTA_SHARE_NONE && cut_to_pool(pools, slot, &e.key))
+			flush_pool(r, slot, &pools[slot], &e, step);
 	}
 }
 

@@ -223,55 +223,44 @@ starts_forget(struct log_starts *s)
 
 /* ---------------------------------------------------------------- questions */
 
-static uint64_t
-zero_if_own(const void *context, uint32_t point)
-{
-	const struct cluster_worker *cw = context;
-
-	return cw == NULL || cluster_owns(cw->cluster, cw->topology, point) ? 0 : RING_TIME_NONE;
-}
-
 struct floors {
 	uint64_t pool, pending;
 };
 
-/* The ring_time_rule for the result of zero_if_own and a range's START. */
+/* The ring_time_rule for a follower's checkpoint and a range's START. */
 static uint64_t
-start_if_own(const void *context, uint64_t own, uint64_t start)
+start_if_gap(const void *context, uint64_t since, uint64_t start)
 {
 	const struct floors *floors = context;
 
-	if (own == RING_TIME_NONE)
-		return RING_TIME_NONE;
-	return MAX(floors->pool, start < START_PENDING ? start : floors->pending);
+	start = MAX(floors->pool, start < START_PENDING ? start : floors->pending);
+	return since != RING_TIME_NONE && region_is_gap(since, start) ? start : 0;
 }
 
 bool
-region_log_starts(struct worker *w, unsigned slot, struct ring_times *starts)
+region_log_gap(struct worker *w, unsigned slot, const struct ring_times *since, uint64_t *start)
 {
 	struct region *r = w->server->region;
 	struct log_starts *s = load_acquire(&r->log->starts);
-	const struct cluster_worker *cw = w->cluster;
-	struct floors floors = {load_relaxed(&r->log->pool_starts[slot]), 0};
-	struct ring_times own = {0};
-	bool is_whole;
+	struct floors floors = {0};
+	struct ring_times gaps = {0};
+	bool is_known;
 
-	if (floors.pool == 0 || floors.pool == REGION_NEVER || (cw != NULL && s == NULL) ||
-	    !ring_times_of(&own, cw != NULL ? cw->topology : NULL, zero_if_own, cw))
-		return false;
-	if (cw == NULL) {
-		is_whole = ring_times_combine(starts, &own, &own, start_if_own, &floors);
-	} else {
+	if (s != NULL) {
 		lock_take(&s->lock);
 		update(w, s);
-		floors.pool = MAX(floors.pool, load_relaxed(&r->log->pool_starts[slot]));
 		floors.pending = region_log_start(region_now(&r->clock));
-		is_whole = floors.pool != REGION_NEVER &&
-		    ring_times_combine(starts, &own, &s->since, start_if_own, &floors);
+		is_known = ring_times_copy(&gaps, &s->since);
 		lock_release(&s->lock);
+	} else {
+		is_known = w->cluster == NULL;
 	}
-	ring_times_fini(&own);
-	return is_whole;
+	floors.pool = load_relaxed(&r->log->pool_starts[slot]);
+	is_known = is_known && floors.pool != 0 && floors.pool != REGION_NEVER &&
+	    ring_times_combine(&gaps, since, &gaps, start_if_gap, &floors);
+	*start = ring_times_highest(&gaps);
+	ring_times_fini(&gaps);
+	return is_known;
 }
 
 uint64_t

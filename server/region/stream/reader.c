@@ -1,8 +1,14 @@
 /* server/region/stream/reader.c: the `changes` command, and the connection of a follower after it. */
+#include <linux/sockios.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/param.h>
 
+#include "base/log.h"
+#include "base/monotonic.h"
 #include "proto/reply.h"
 #include "server/command/authorize.h"
+#include "server/core/io.h"
 #include "server/core/logins.h"
 #include "server/link/cluster.h"
 #include "server/region/log/log.h"
@@ -11,6 +17,8 @@
 
 #define SILENCE_TICKS (10000u / REGION_TICK_MS)
 #define RETURN_TICKS  (3000u / REGION_TICK_MS)
+#define SLICE_US      2000u /* in which a worker serves its readers, before it turns to its clients */
+#define LAST_MS       2000u /* for which a stop waits for the followers */
 
 /* Below the limit of a connection, so that it is still read. */
 #define OUTPUT_MAX (CONN_OUTPUT_LIMIT / 2)
@@ -139,12 +147,18 @@ is_outdated(const struct region_reader *reader)
 }
 
 bool
+region_reader_is_current(const struct region_reader *reader)
+{
+	return region_pools_are_current(region_of(reader)) && !is_outdated(reader);
+}
+
+bool
 region_reader_is_primary(const struct region_reader *reader)
 {
 	const struct worker *w = reader->conn->worker;
 	const struct cluster_worker *cw = w->cluster;
 
-	if (!region_pools_are_current(region_of(reader)) || is_outdated(reader))
+	if (!region_reader_is_current(reader))
 		return false;
 	return cw == NULL ||
 	    (cw->standing == CLUSTER_ANSWERS && w->lease != NULL &&
@@ -244,14 +258,6 @@ count_follower(struct region_reader *reader, bool counts)
 	reader->is_counted = counts;
 }
 
-static void
-want_turn(struct worker *w)
-{
-	if (!stream_worker_of(w)->has_more)
-		worker_wake(w);
-	stream_worker_of(w)->has_more = true;
-}
-
 static bool
 begin_subscription(struct region_reader *reader, uint64_t number, struct region_subscription *wish)
 {
@@ -271,7 +277,8 @@ begin_subscription(struct region_reader *reader, uint64_t number, struct region_
 	if ((reader->sender = sender_new(reader, number, wish)) == NULL)
 		return false;
 	reader->need = sender_need(reader->sender, since);
-	want_turn(reader->conn->worker);
+	stream_worker_of(reader->conn->worker)->has_more = true;
+	worker_wake(reader->conn->worker);
 	return true;
 }
 
@@ -331,6 +338,8 @@ release(struct conn *c)
 		sw->left_ticks = RETURN_TICKS;
 	}
 	count_follower(reader, false);
+	if (sw->next == reader)
+		sw->next = LIST_NEXT(reader, entry);
 	LIST_REMOVE(reader, entry);
 	sender_free(&reader->sender);
 	ring_times_fini(&reader->ranges);
@@ -351,7 +360,7 @@ serve(struct region_reader *reader)
 		hang_up(reader);
 	else if (reader->sender != NULL && outq_bytes(&c->out) < OUTPUT_MAX && !c->out.broken &&
 	    sender_run(reader->sender))
-		want_turn(c->worker);
+		stream_worker_of(c->worker)->has_more = true;
 }
 
 static bool
@@ -364,19 +373,29 @@ may_stay(const struct region_reader *reader)
 	    may_follow(c, &reader->pool);
 }
 
+/* Begins a round, or goes on with one. Many followers that catch up must not stall the worker. */
 static void
-serve_all(struct worker *w)
+serve_some(struct worker *w)
 {
-	struct region_reader *reader, *next;
+	struct stream_worker *sw = stream_worker_of(w);
+	const uint64_t until = monotonic_us() + SLICE_US;
+	struct region_reader *reader;
 
-	stream_worker_of(w)->has_more = false;
-	for (reader = LIST_FIRST(&stream_worker_of(w)->readers); reader != NULL; reader = next) {
-		next = LIST_NEXT(reader, entry);
+	if (sw->next == NULL) {
+		sw->next = LIST_FIRST(&sw->readers);
+		sw->has_more = false;
+	}
+	while ((reader = sw->next) != NULL) {
+		sw->next = LIST_NEXT(reader, entry);
 		if (may_stay(reader))
 			serve(reader);
 		else
 			hang_up(reader);
+		if (monotonic_us() >= until)
+			break;
 	}
+	if (sw->next != NULL || sw->has_more)
+		worker_wake(w);
 }
 
 void
@@ -394,14 +413,16 @@ readers_tick(struct worker *w)
 			need = reader->need;
 	}
 	store_relaxed(&sw->need, need);
-	serve_all(w);
+	/* The clock may have been set back. */
+	sw->took_over = MIN(sw->took_over, region_now(&w->server->region->clock));
+	serve_some(w);
 }
 
 void
 readers_woken(struct worker *w)
 {
-	if (stream_worker_of(w)->has_more)
-		serve_all(w);
+	if (stream_worker_of(w)->has_more || stream_worker_of(w)->next != NULL)
+		serve_some(w);
 }
 
 void
@@ -414,6 +435,58 @@ readers_on_topology(struct worker *w, const struct topology *before UNUSED)
 		next = LIST_NEXT(reader, entry);
 		if (!greet(reader))
 			hang_up(reader);
+	}
+}
+
+/* ---------------------------------------------------------------- the worker's end */
+
+/* Closing a socket can discard what the other side has not acknowledged. */
+static bool
+has_delivered(const struct conn *c)
+{
+	int unacknowledged = 0;
+
+	return outq_bytes(&c->out) == 0 &&
+	    (ioctl(c->fd, SIOCOUTQ, &unacknowledged) != 0 || unacknowledged == 0);
+}
+
+/* Ends the subscriptions that have come to END. Returns whether all followers have that much. */
+static bool
+have_all(struct worker *w, uint64_t end)
+{
+	struct region_reader *reader;
+	bool have = true;
+
+	LIST_FOREACH(reader, &stream_worker_of(w)->readers, entry) {
+		if (reader->sender != NULL && sender_sent_until(reader->sender) >= end)
+			sender_free(&reader->sender);
+		have &= reader->sender == NULL && has_delivered(reader->conn);
+	}
+	return have;
+}
+
+/* The release and acquire on ENDED_WORKERS put END after the changes of all workers. */
+void
+stream_send_last(struct worker *w)
+{
+	struct region *r = w->server->region;
+	const struct timespec moment = {0, 1000000};
+	const uint64_t until = monotonic_ms() + LAST_MS;
+	uint64_t end = REGION_NEVER;
+
+	(void)__atomic_add_fetch(&r->streams->ended_workers, 1, __ATOMIC_RELEASE);
+	while (!have_all(w, end)) {
+		if (monotonic_ms() >= until) {
+			log_warn(
+			    "stopping, although another region has not received the last changes");
+			return;
+		}
+		if (end == REGION_NEVER &&
+		    load_acquire(&r->streams->ended_workers) == w->server->worker_count)
+			end = region_now(&r->clock);
+		serve_some(w);
+		w->driver->drain(w, false);
+		(void)nanosleep(&moment, NULL);
 	}
 }
 

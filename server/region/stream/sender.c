@@ -30,7 +30,7 @@ struct sender {
 	struct region_cursor *cursor;
 	struct region_cursor *repeats; /* NULL without redelete */
 	struct values_sender *values;  /* NULL with share=deletes */
-	struct buffer records;         /* empty between runs */
+	struct buffer records;         /* empty between runs, unless the pools have just changed */
 	unsigned pack_pause;
 
 	bool knows_starts, has_lost_repeats;
@@ -204,27 +204,15 @@ note_gap(struct sender *s, uint64_t start)
 		s->gap = start;
 }
 
-static uint64_t
-start_if_gap(const void *unknown_start, uint64_t since, uint64_t start)
-{
-	if (start == RING_TIME_NONE)
-		start = *(const uint64_t *)unknown_start;
-	return since != RING_TIME_NONE && region_is_gap(since, start) ? start : 0;
-}
-
 static bool
 check_starts(struct sender *s)
 {
-	const uint64_t unknown_start =
-	    region_log_start(region_now(&s->worker->server->region->clock));
-	struct ring_times starts = {0};
-	const bool is_known = region_log_starts(s->worker, s->reader->slot, &starts) &&
-	    ring_times_combine(&starts, &s->wish.since, &starts, start_if_gap, &unknown_start);
+	uint64_t start;
 
-	if (is_known)
-		note_gap(s, ring_times_highest(&starts));
-	ring_times_fini(&starts);
-	return is_known;
+	if (!region_log_gap(s->worker, s->reader->slot, &s->wish.since, &start))
+		return false;
+	note_gap(s, start);
+	return true;
 }
 
 static void
@@ -239,9 +227,8 @@ check_losses(struct sender *s)
 	    s->reader->pool.name, s->wish.redelete);
 }
 
-/* The time before which all that was logged has been sent, and all that was due has been repeated. */
-static uint64_t
-sent_until(const struct sender *s)
+uint64_t
+sender_sent_until(const struct sender *s)
 {
 	const uint64_t reached = region_cursor_reached(s->cursor);
 	uint64_t other = REGION_NEVER;
@@ -258,7 +245,7 @@ sent_until(const struct sender *s)
 static void
 report(struct sender *s)
 {
-	const uint64_t sent = sent_until(s);
+	const uint64_t sent = sender_sent_until(s);
 
 	check_losses(s);
 	/* RULE(PROGRESS_LEASE) */
@@ -279,7 +266,7 @@ report(struct sender *s)
 bool
 sender_run(struct sender *s)
 {
-	const bool has_more = collect(s);
+	const bool has_more = s->records.len > 0 || collect(s);
 	struct conn *c = s->reader->conn;
 
 	if (s->records.failed) {
@@ -287,6 +274,9 @@ sender_run(struct sender *s)
 		worker_queue_turn(s->worker, c);
 		return false;
 	}
+	/* With another prefix, the log may have keys that this follower must not see. */
+	if (!region_reader_is_current(s->reader))
+		return false;
 	if (s->records.len > 0)
 		send_records(s);
 	if (s->values != NULL && values_sender_take_copied(s->values))

@@ -29,10 +29,11 @@ struct region_reader {
 
 struct stream_worker {
 	LIST_HEAD(, region_reader) readers;
-	uint64_t took_over; /* when the worker took its topology; 0 = it is the first */
-	bool has_more;      /* a sender has work left, and the worker has woken itself */
-	ZSTD_CCtx *packer;  /* NULL until it is needed */
-	uint64_t need;      /* atomic: the lowest of its readers */
+	struct region_reader *next; /* of the round of serving them; NULL = that has ended */
+	uint64_t took_over;         /* when the worker took its topology; 0 = it is the first */
+	bool has_more;              /* a sender has work left, and the worker has woken itself */
+	ZSTD_CCtx *packer;          /* NULL until it is needed */
+	uint64_t need;              /* atomic: the lowest of its readers */
 
 	/* The lowest need of the readers that have ended lately, whose followers may be on their way back. */
 	uint64_t left_need;
@@ -41,6 +42,7 @@ struct stream_worker {
 
 struct region_streams {
 	uint64_t standalone_id;
+	uint32_t ended_workers; /* atomic: those that make no more changes */
 
 	/* Written under the pools_lock of struct region. */
 	struct follower *follower; /* atomic; NULL until a pool follows */
@@ -66,6 +68,9 @@ void readers_on_topology(struct worker *w, const struct topology *before);
 
 void region_reader_send(struct region_reader *reader, const struct region_message *m);
 
+/* Whether the pools and the log's starts are those of the last greeting. */
+bool region_reader_is_current(const struct region_reader *reader);
+
 /* Whether the last greeting is still true, and no other node can have changed a key of its ranges
  * before this call. */
 bool region_reader_is_primary(const struct region_reader *reader);
@@ -81,6 +86,9 @@ void sender_free(struct sender **s);
 /* Sends a batch of records, and a gap or the progress if one is due. Returns whether it has more to
  * send at once. If memory is out, the connection's output is broken. */
 bool sender_run(struct sender *s);
+
+/* The time before which all that was logged has been sent, and all that was due has been repeated. */
+uint64_t sender_sent_until(const struct sender *s);
 
 void sender_copy(struct sender *s, uint64_t number, uint64_t horizon);
 

@@ -12,4 +12,7 @@ void stream_command(struct conn *c, const struct command *cmd);
  * thread. */
 uint64_t stream_followers_need(struct region *r);
 
+/* See struct region_hooks. */
+void stream_send_last(struct worker *w);
+
 #endif
