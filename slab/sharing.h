@@ -33,10 +33,16 @@ bool store_entry_set(
 
 /* ---------------------------------------------------------------- structures */
 
-#define STRUCTURE_SHARED_MAX ((uint64_t)256 << 10) /* bytes of memory */
+/* The *data* of a structure is the bytes of its members, or fields and values. An empty one counts as 1. */
+#define STRUCTURE_SHARED_MAX    ((uint64_t)256 << 10)
+#define STRUCTURE_DATA_PER_BYTE 3u /* of memory, at most: lists code their integers */
 
-/* Whether the edits of S so far would end in STRUCTURE_NOT_SHARED: they make or grow a stream, or grow
- * another structure beyond the limit. A change with a sequence number was decided elsewhere, and passes. */
-bool structure_is_not_shared(const struct structure *s);
+/* Whether the edits of S so far would end in STRUCTURE_NOT_SHARED: they make or grow a stream, or leave
+ * more data than the limit and are no removal. A change with a sequence number was decided elsewhere,
+ * and passes. Both functions call structure_key. */
+bool structure_is_not_shared(struct structure *s);
+
+/* S is no stream, and MOST is no less than the limit. The time grows with MOST. */
+bool structure_data_exceeds(struct structure *s, uint64_t most);
 
 #endif

@@ -18,6 +18,7 @@ slab_libslab_a_SOURCES += \
 	slab/tree/node.c slab/tree/node.h \
 	slab/tree/open.c \
 	slab/tree/packed.c slab/tree/packed.h \
+	slab/tree/shared.c \
 	slab/tree/skip.c \
 	slab/tree/spare.c slab/tree/spare.h \
 	slab/tree/state.h \

@@ -387,21 +387,6 @@ find_item(struct structure *s, bool *stays)
 	return *stays ? STRUCTURE_OK : STRUCTURE_AGAIN;
 }
 
-bool
-structure_is_not_shared(const struct structure *s)
-{
-	const struct store_view *was = &s->entry.view;
-	uint64_t bytes;
-
-	if (s->count == 0 || s->stamp.seqno != 0 || !store_shares_values(s->store, s->key))
-		return false;
-	if (s->type == STORE_STREAM)
-		return !s->found || s->count > structure_view_count(was);
-	bytes = structure_has_nodes(s) ? tree_bytes(&s->state->tree.head) : 0;
-	return bytes > STRUCTURE_SHARED_MAX &&
-	    !(s->found && item_is_tree(was->item) && bytes <= tree_bytes(item_tree(was->item)));
-}
-
 enum structure_result
 structure_commit(struct structure *s, const struct structure_change *change)
 {

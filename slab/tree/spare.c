@@ -224,7 +224,8 @@ structure_has_room(const struct structure *s, uint64_t bytes)
 	const uint64_t size = structure_has_nodes(s) ? tree_bytes(&s->state->tree.head) : 0;
 
 	if (size + bytes > quota_capacity(st, slot) / 2 ||
-	    (size + bytes > STRUCTURE_SHARED_MAX && store_shares_values(st, s->key)))
+	    ((size + bytes) * STRUCTURE_DATA_PER_BYTE > STRUCTURE_SHARED_MAX &&
+		store_shares_values(st, s->key)))
 		return false;
 	return eviction_takes_any(load_relaxed(&pool->eviction)) ||
 	    (load_relaxed(&pool->pages) + pages <= load_relaxed(&pool->ceiling) &&

@@ -25,14 +25,21 @@ def refuses(client, *command):
 
 
 def growth_ends_at_the_limit(_, client):
-    adders = {"HSET": lambda m: (m, "v"), "SADD": lambda m: (m,), "RPUSH": lambda m: (m,), "ZADD": lambda m: (1, m)}
-    for (command, words), length in zip(adders.items(), ("HLEN", "SCARD", "LLEN", "ZCARD")):
-        key = "s:grown-" + command
-        replies = client.pipeline([[command, key, *(word for m in members(20, first=20 * n) for word in words(m))] for n in range(150)])
-        accepted = sum(not isinstance(reply, Error) for reply in replies)
-        assert set(filter(lambda reply: isinstance(reply, Error), replies)) == {REFUSAL}, replies
-        assert client.call(length, key) == 20 * accepted
-        assert 240 * KIB < client.call("MEMORY", "USAGE", key) < 257 * KIB, (command, accepted)
+    """Each element has SIZE bytes of data, however the store lays it out."""
+    adders = {"HSET": lambda m: (m[:-1], "v"), "SADD": lambda m: (m,), "RPUSH": lambda m: (m,), "ZADD": lambda m: (1.1, m)}
+    for size in sized([64], [8, 64, 1024]):
+        count = 256 * KIB // size
+        for (command, words), length in zip(adders.items(), ("HLEN", "SCARD", "LLEN", "ZCARD")):
+            key = "s:grown-%s-%d" % (command, size)
+            elements = [words(m[::-1]) for m in members(count + 1, size)]
+            client.pipeline([[command, key, *(word for element in elements[n:n + 32] for word in element)] for n in range(0, count, 32)])
+            refuses(client, command, key, *elements[-1])
+            assert client.call(length, key) == count, (command, size)
+    assert client.call("HSET", "s:full", "a", "x" * (256 * KIB - 1)) == 1
+    refuses(client, "HSET", "s:full", "a", "x" * 256 * KIB)
+    assert client.call("HEXPIRE", "s:full", 100, "FIELDS", 1, "a") == [1] and client.call("HSET", "s:full", "a", "y" * (256 * KIB - 1)) == 0
+    assert client.call("RPUSH", "s:numbers", *[10**15] * 16 * KIB) == 16 * KIB
+    refuses(client, "RPUSH", "s:numbers", "")
 
 
 def a_long_command_is_refused_whole(_, client):

@@ -13,7 +13,7 @@
 #include "slab/store.h"
 
 #define BODY_BYTES_MAX     ((size_t)64 << 10) /* that a source puts into one record */
-#define BODY_STRUCTURE_MAX ((size_t)1 << 20)  /* the SIZE of a structure */
+#define BODY_STRUCTURE_MAX ((size_t)2 << 20)  /* the SIZE of a structure */
 
 enum {
 	BODY_TAGGED = 1u,  /* STORE_TAGGED */

@@ -14,8 +14,8 @@
 #define TRIES      4u
 #define WARNING_MS 60000u
 
-/* The same members can take more memory here than where they were written. */
-#define STRUCTURE_SENT_MAX (STRUCTURE_SHARED_MAX * 3 / 2)
+/* A write that drops entries of the layout passes for a removal, and can end a little above the limit. */
+#define STRUCTURE_SENT_MAX (STRUCTURE_SHARED_MAX * 5 / 4)
 
 static_assert(BODY_BYTES_MAX >= STORE_COMPRESSED_MAX, "a larger string can be pinned");
 
@@ -42,11 +42,6 @@ describe(const struct packing *k, const struct store_entry *entry, struct item_r
 	if (item_record_is_provisional(item) ||
 	    (k->share != NULL && !command_routes(w)->share->has(w, k->share, k->key, view)))
 		return false;
-	if (view->type == STORE_STREAM ||
-	    (view->type != STORE_STRING && structure_view_bytes(view) > STRUCTURE_SENT_MAX)) {
-		p->content = PARCEL_UNSHAREABLE;
-		return false;
-	}
 	p->content = PARCEL_ITEM;
 	p->body = (struct body){.type = view->type,
 	    .bits = view->marks & STORE_TAGGED ? BODY_TAGGED : 0,
@@ -78,6 +73,22 @@ pack_string(const struct packing *k)
 	return !is_structure;
 }
 
+static void
+pack_members(const struct packing *k, struct structure *s, const struct item_record *item)
+{
+	struct parcel *p = k->parcel;
+
+	if (s->type == STORE_STREAM || structure_data_exceeds(s, STRUCTURE_SENT_MAX)) {
+		p->content = PARCEL_UNSHAREABLE;
+		return;
+	}
+	item_record_append_tail(item, &p->bytes);
+	k->worker->server->objects->write_members(s, &p->bytes);
+	p->body.size = (uint32_t)p->bytes.len;
+	if (p->bytes.len > BODY_STRUCTURE_MAX)
+		p->content = PARCEL_UNSHAREABLE;
+}
+
 /* False if the key has a string. */
 static bool
 pack_structure(const struct packing *k)
@@ -89,13 +100,8 @@ pack_structure(const struct packing *k)
 
 	structure_init(&s, k->worker->store, k->key, SLICE_LITERAL(""), STORE_STRING);
 	if ((result = structure_open(&s, STRUCTURE_LOCK)) == STRUCTURE_OK) {
-		if (describe(k, &s.entry, &item)) {
-			item_record_append_tail(&item, &p->bytes);
-			k->worker->server->objects->write_members(&s, &p->bytes);
-			p->body.size = (uint32_t)p->bytes.len;
-			p->content =
-			    p->bytes.len > BODY_STRUCTURE_MAX ? PARCEL_UNSHAREABLE : p->content;
-		}
+		if (describe(k, &s.entry, &item))
+			pack_members(k, &s, &item);
 		p->effort += s.effort;
 		structure_cancel(&s);
 	}
