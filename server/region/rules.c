@@ -124,12 +124,13 @@ region_stamp_copy(uint64_t progress, uint64_t checkpoint)
 }
 
 bool
-region_may_send(const struct region_stamp *entry, uint64_t time, struct region_stamp *stamp)
+region_may_send(const struct region_stamp *entry, uint64_t time, uint64_t checkpoint,
+    struct region_stamp *stamp)
 {
-	const bool may = entry != NULL && (entry->time >= time || !RULE(SEND_ENTRY));
+	const bool has_entry = entry != NULL && (entry->time >= time || !RULE(SEND_ENTRY));
 
-	*stamp = may ? *entry : region_stamp_write(time, 0);
-	return may;
+	*stamp = has_entry ? *entry : region_stamp_write(time, 0);
+	return has_entry || (RULE(SEND_CHECKPOINT) ? checkpoint >= time : checkpoint > 0);
 }
 
 /* Nodes whose clocks were raised to the same time give the same time next. */

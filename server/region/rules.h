@@ -94,8 +94,10 @@ struct region_stamp region_stamp_edit(
 struct region_stamp region_stamp_copy(uint64_t progress, uint64_t checkpoint);
 
 /* Whether a source may send a key's present item with ENTRY, which may be NULL, for the change that
- * it has logged with TIME. If not, it sends a delete. Either has *STAMP. */
-bool region_may_send(const struct region_stamp *entry, uint64_t time, struct region_stamp *stamp);
+ * it has logged with TIME. If not, it sends a delete. Either has *STAMP. CHECKPOINT is as above, and
+ * was read before the item. */
+bool region_may_send(const struct region_stamp *entry, uint64_t time, uint64_t checkpoint,
+    struct region_stamp *stamp);
 
 /* Judges RECORD against the key's ENTRY, which may be NULL. Unless it is ignored, *NEXT is the new entry. */
 enum region_verdict region_judge(const struct region_stamp *record,

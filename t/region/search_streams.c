@@ -29,8 +29,8 @@ send_entry(struct world *w, struct stream *s, const struct entry *e, uint64_t de
 		const struct history h = node_history(s->source, e->key);
 		const bool is_overtaken =
 		    h.stamp.author != s->source->author && h.stamp.base > e->time;
-		const bool may =
-		    region_may_send(is_overtaken ? NULL : entry_of(&h), e->time, &m.stamp);
+		const bool may = region_may_send(is_overtaken ? NULL : entry_of(&h), e->time,
+		    is_overtaken ? 0 : s->source->checkpoint, &m.stamp);
 
 		m.kind = may && is_live(w, item) ? REGION_WRITE : REGION_DELETE;
 	}

@@ -4,15 +4,17 @@
 import contextlib
 import os
 import sys
+import threading
 import time
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", name) for name in ("lib", "items")]
 
 import table
 import testlib
+import values_commands
 from forms import full_story
 from regions import Region, World, pool
-from resp import Resp
+from resp import Error, Resp
 
 ALL_KEYS = "default,share=values"
 TOO_LARGE = {"list-above-1-mb", "zset-slices", "zset-slices-edited"}
@@ -129,6 +131,82 @@ def a_copy_repairs_a_gap_without_a_flush():
         arrives(p.b, ("GET", "s:changed"), b"new")
         p.world.wait_settled()
         assert west.total("gaps") > 0 and west.total("flushes") == 0 and p.text_b.ask(b"mg s:same c\r\n") == before
+
+
+@full_story
+def a_copy_extends_the_ttl_of_an_equal_item():
+    with pair(Region("east", 1, [pool("s", "values")]), Region("west", 1, [pool("s", "values", "east", "60s")])) as p:
+        p.a.pipeline([["SET", key, "east", "EX", 5000] for key in ("s:equal", "s:other")])
+        p.world.wait_settled()
+        p.b.pipeline([["SET", "s:equal", "east", "EX", 100], ["SET", "s:other", "west", "EX", 100]])
+        assert p.text_b.ask(b"regions copy s\r\n") == b"OK\r\n"
+        p.world.wait_settled()
+        assert p.b.call("TTL", "s:equal") > 4000 and 0 < p.b.call("TTL", "s:other") <= 100
+
+
+@full_story
+def every_write_command_travels():
+    for count in 1, 3:
+        with World(Region("east", count, [pool("s", "values")], ["--scripts"]), Region("west", 1, [pool("s", "values", "east", "60s")])) as world:
+            values_commands.check(world)
+
+
+@full_story
+def the_first_writes_of_new_regions_arrive():
+    east, west = Region("east", 1, [pool("s", "values", "west", "off")]), Region("west", 1, [pool("s", "values", "east", "off")])
+    with World(east, west) as world, Resp(east.port) as a, Resp(west.port) as b:
+        assert a.call("SET", "s:east", 1) == b.call("SET", "s:west", 1) == "OK"
+        world.wait_settled()
+        assert [client.call("MGET", "s:east", "s:west") for client in (a, b)] == [[b"1", b"1"]] * 2, world.sources()
+
+
+@full_story
+def the_largest_structures_travel():
+    with pair(Region("east", 1, [pool("s", "values")]), Region("west", 1, [pool("s", "values", "east", "60s")])) as p:
+        fields = [b"%08d" % n for n in range(32768)]
+        assert p.a.call("ZADD", "s:zset", *(word for field in fields for word in (0.1, field))) == len(fields)
+        assert p.a.call("HSETEX", "s:hash", "EX", 1000, "FIELDS", len(fields), *(word for field in fields for word in (field, ""))) == 1
+        assert p.a.call("RPUSH", "s:list", *fields) == len(fields)
+        p.world.wait_settled()
+        assert p.b.pipeline([["ZCARD", "s:zset"], ["HLEN", "s:hash"], ["LLEN", "s:list"]]) == [len(fields)] * 3
+
+
+@full_story
+def a_follower_tells_its_clients():
+    options = ["--notify-keyspace-events=EA", "--compress"]
+    with pair(Region("east", 1, [pool("s", "values")]), Region("west", 1, [pool("s", "values", "east", "60s")], options)) as p:
+        with Resp(p.west.port) as listener:
+            listener.call("PSUBSCRIBE", "__keyevent@0__:*")
+            with Resp(p.west.port) as watcher:
+                number = watcher.call("CLIENT", "ID")
+                watcher.call("SUBSCRIBE", "__redis__:invalidate")
+                assert p.b.call("CLIENT", "TRACKING", "ON", "REDIRECT", number) == "OK"
+                for command, event in (("SET", "v"), b"set"), (("DEL",), b"del"), (("HSET", "a", 1), b"restore"), (("EXPIRE", 100), b"restore"), \
+                                      (("EXPIRE", 1000), b"expire"), (("PERSIST",), b"persist"):
+                    p.b.call("TTL", "s:k")
+                    p.a.call(command[0], "s:k", *command[1:])
+                    assert listener.read()[2:] == [b"__keyevent@0__:" + event, b"s:k"], command
+                    assert watcher.read()[2] == [b"s:k"], command
+
+
+@full_story
+def a_standby_keeps_its_journal():
+    east, west = Region("east", 1, [pool("s", "values")]), Region("west", 1, [pool("s", "values", "east", "off")], ["--data-dir={dir}/data"])
+    with World(east, west, delay=0) as world:
+        world.wait_settled()
+        with Resp(east.port) as client:
+            client.pipeline([["SET", "s:string", "v", "EX", 100], ["HSET", "s:hash", "a", "x" * 100000], ["SET", "s:gone", 1]])
+            world.wait_settled()
+            client.pipeline([["EXPIRE", "s:string", 5000], ["DEL", "s:gone"]])
+            world.wait_settled()
+            world.cut()
+            west.stop_node(west.nodes[0])
+            client.call("SET", "s:later", 1)
+        west.start_node(west.nodes[0])
+        with Resp(west.port) as client:
+            assert client.pipeline([["HSTRLEN", "s:hash", "a"], ["EXISTS", "s:gone", "s:later"]]) == [100000, 0] and client.call("TTL", "s:string") > 4000
+            world.heal()
+            arrives(client, ("GET", "s:later"), b"1")
 
 
 # ---------------------------------------------------------------- both ways
@@ -297,6 +375,99 @@ def values_travel_across_failovers():
         world.expect_no_flush(before)
 
 
+@contextlib.contextmanager
+def logins(node, keys):
+    """Creates a session every few milliseconds, and adds the confirmed ones to KEYS."""
+    def run():
+        with Resp(node.port) as client:
+            while not done.wait(0.005):
+                key = "s:%d" % time.monotonic_ns()
+                if not any(isinstance(reply, Error) for reply in client.pipeline([["HSET", key, "user", "ada"], ["EXPIRE", key, 1000]])):
+                    keys.append(key)
+    done = threading.Event()
+    thread = threading.Thread(target=run)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+
+
+@full_story
+def a_standby_gets_the_sessions_of_a_restarting_source(count=1):
+    east, west = Region("east", 3, [pool("s", "values")]), Region("west", count, [pool("s", "values", "east", "off")])
+    with World(east, west, delay=0.02) as world:
+        world.wait_settled()
+        keys = []
+        with logins(east.nodes[0], keys):
+            for region, stop, node in [(east, east.stop_node, 1), (east, east.kill_node, 2), *[(west, west.stop_node, 0)] * (count > 1)]:
+                enough = len(keys) + 50
+                testlib.wait_for(lambda: len(keys) > enough, "more sessions")
+                stop(region.nodes[node])
+                world.wait_settled()
+                region.start_node(region.nodes[node])
+                world.wait_settled()
+        world.wait_settled()
+        with Resp(east.port) as a, Resp(west.port) as b:
+            here, there = (client.pipeline([["EXISTS", key] for key in keys]) for client in (a, b))
+        assert sum(here) > 100 and not [key for key, one, other in zip(keys, here, there) if one > other], (sum(here), sum(there))
+
+
+@full_story
+def a_cluster_as_a_standby_gets_them_too():
+    a_standby_gets_the_sessions_of_a_restarting_source(3)
+
+
+@full_story
+def a_handover_deletes_no_session_in_the_other_region():
+    east, west = Region("east", 3, [pool("s", "values", "west", "60s")]), Region("west", 1, [pool("s", "values", "east", "60s")])
+    keys = ["s:%d" % n for n in range(200)]
+    with pair(east, west) as p, Resp(east.nodes[0].port) as client:
+        client.pipeline([["SET", key, "session"] for key in keys])
+        east.stop_node(east.nodes[1])
+        p.world.wait_settled()
+        assert p.b.call("EXISTS", *keys) == len(keys) and west.total("copied_items") == 0
+
+
+@full_story
+def three_regions_settle():
+    names = ["east", "south", "west"]
+    regions = [Region(name, 1, [pool("s", "values", "+".join(other for other in names if other != name), "60s")],
+                      ["--compress"] if name == "east" else []) for name in names]
+    with World(*regions, delay=0.02) as world, contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(Resp(region.port)) for region in regions]
+        world.wait_settled()
+        for n, client in enumerate(clients):  # a user who moves on, with the commands of a framework
+            assert client.pipeline([["MULTI"], ["HSET", "s:user", n, "x" * 1000], ["PEXPIRE", "s:user", 100000], ["APPEND", "s:expires", ""],
+                                    ["PEXPIRE", "s:expires", 50000], ["HLEN", "s:user"], ["EXEC"]])[-1][-1] == n + 1
+            world.wait_settled()
+        world.cut(regions[2], regions[0])
+        clients[0].call("DEL", "s:user")
+        arrives(clients[1], ("EXISTS", "s:user"), 0)
+        clients[2].pipeline([["HSET", "s:user", "late", 1], ["SET", "s:marker", 1]])
+        arrives(clients[1], ("EXISTS", "s:marker"), 1)
+        assert clients[1].call("HEXISTS", "s:user", 0) == 0
+        world.heal()
+        world.wait_settled()
+        assert [client.call("HEXISTS", "s:user", 0) for client in clients] == [0] * 3
+        assert [client.call("GET", "s:expires") for client in clients] == [b""] * 3
+
+
+@full_story
+def values_travel_after_a_clock_was_set_back():
+    east, west = (Region(name, 1, [pool("s", "values", other, "60s")], clock_shift=0) for name, other in (("east", "west"), ("west", "east")))
+    with pair(east, west) as p:
+        east.nodes[0].shift_clock(3600)
+        p.a.call("MSET", "s:a", "future", "s:b", "future")
+        west.wait_state("refused")
+        east.nodes[0].shift_clock(0)
+        p.world.wait_settled()
+        assert p.a.call("SET", "s:a", "east") == p.b.call("SET", "s:b", "west") == "OK"
+        p.world.wait_settled()
+        assert p.both("MGET", "s:a", "s:b") == [[b"east", b"west"]] * 2
+
+
 @full_story
 def a_copy_has_the_items_of_a_promoted_replica():
     east, west = Region("east", 3, [pool("s", "values")]), Region("west", 1, [pool("s", "values", "east", "60s")])
@@ -323,7 +494,11 @@ def a_very_large_string_keeps_its_latest_ttl():
 
 STORIES = [every_kind_of_item_travels_and_is_copied, an_item_that_does_not_fit_deletes_the_previous_one, a_copy_keeps_its_rate_and_lets_changes_pass,
            a_copy_repairs_a_gap_without_a_flush, two_servers_follow_each_other, two_clusters_follow_each_other, values_travel_across_failovers,
-           a_copy_has_the_items_of_a_promoted_replica, a_very_large_string_keeps_its_latest_ttl, a_write_between_two_flushes_does_not_stay]
+           a_copy_has_the_items_of_a_promoted_replica, a_very_large_string_keeps_its_latest_ttl, a_write_between_two_flushes_does_not_stay,
+           the_largest_structures_travel, a_follower_tells_its_clients, a_standby_keeps_its_journal, a_standby_gets_the_sessions_of_a_restarting_source,
+           a_cluster_as_a_standby_gets_them_too, a_handover_deletes_no_session_in_the_other_region, three_regions_settle,
+           values_travel_after_a_clock_was_set_back, a_copy_extends_the_ttl_of_an_equal_item, every_write_command_travels,
+           the_first_writes_of_new_regions_arrive]
 
 
 def main():

@@ -57,7 +57,8 @@ REGION_RULE(BASE,            STALE,    "an edit's base is not its time")
 REGION_RULE(BASE_PREVIOUS,   MISSED,   "it is at least the base of the previous value")
 REGION_RULE(BASE_CHECKPOINT, MISSED,   "and at least the checkpoint")
 REGION_RULE(AUTHOR_EPOCH,    STALE,    "a node is a new author each time it becomes a primary")
-REGION_RULE(SEND_ENTRY,      STALE,    "an item is sent only with an entry as late as the logged change")
+REGION_RULE(SEND_ENTRY,      STALE,    "an item is sent with its entry only if that is as late as the logged change")
+REGION_RULE(SEND_CHECKPOINT, STALE,    "without such an entry, only if the checkpoint has passed that change")
 REGION_RULE(COPY_STAMP,      STALE,    "a copied item is no later than the source's checkpoint")
 
 /* Arriving records, with share=values */

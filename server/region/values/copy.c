@@ -59,9 +59,8 @@ stamp_of(const struct copy *c, uint64_t progress)
 	return region_stamp_copy(progress, follow_checkpoint(c->worker->server->region, c->slot));
 }
 
-/* The stream ends if the share does not become intact again. */
-static bool
-has_share(struct copy *c)
+bool
+copy_has_share(struct copy *c)
 {
 	struct worker *w = c->worker;
 	uint64_t digest, node_id;
@@ -80,7 +79,7 @@ copy_is_due(struct copy *c, uint64_t progress)
 	const uint64_t base = c->state == COPY_WALKS ? stamp_of(c, progress).base : 0;
 
 	return base != 0 && base >= c->horizon &&
-	    load_relaxed(&v->copies_until) <= monotonic_ns() && has_share(c);
+	    load_relaxed(&v->copies_until) <= monotonic_ns() && copy_has_share(c);
 }
 
 /* The stamp is taken before the item is read. */

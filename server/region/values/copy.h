@@ -13,10 +13,10 @@ struct copy {
 	unsigned slot;
 
 	enum { COPY_NONE, COPY_WALKS, COPY_WALKED } state;
+	struct key_share *share; /* after copy_has_share; NULL on a standalone server */
 
 	/* copy.c's own. */
 	struct item_scan scan;
-	struct key_share *share; /* NULL on a standalone server */
 	struct parcel *parcel;
 	uint64_t horizon;
 	uint64_t requests, served_ms; /* of the worker's clients; when they last grew */
@@ -24,6 +24,9 @@ struct copy {
 
 void copy_begin(struct copy *c, uint64_t horizon);
 void copy_fini(struct copy *c);
+
+/* Whether this node may answer for the items of SHARE now. If that does not become so again, the stream ends. */
+bool copy_has_share(struct copy *c);
 
 /* Whether copy_step may be called now, if the stream has sent PROGRESS. */
 bool copy_is_due(struct copy *c, uint64_t progress);

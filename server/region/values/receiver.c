@@ -42,6 +42,7 @@ struct arrival {
 	struct region_stamp next;
 	struct structure *draft;
 	bool had_item; /* of a copy: its key had one at first sight */
+	uint64_t had_expiry;
 };
 
 /* ---------------------------------------------------------------- judging */
@@ -200,9 +201,21 @@ store_structure(struct arrival *a, struct slice bytes)
 	return result == STRUCTURE_OK ? conclude(a) : apply_delete(a);
 }
 
-/* Whether the key has the item of a copy, with BYTES, already. */
+static uint64_t
+expiry_of(const struct store_head *head)
+{
+	return store_view_expiry(&(struct store_view){.exptime = head->exptime, .ms = head->ms});
+}
+
 static bool
-has_same_item(const struct arrival *a, struct slice bytes)
+is_longer(uint64_t expiry, uint64_t than)
+{
+	return than != 0 && (expiry == 0 || expiry > than + EXPIRY_SLACK_MS);
+}
+
+/* Whether the key has the value of a copy, with BYTES, already. */
+static bool
+has_same_value(const struct arrival *a, struct slice bytes)
 {
 	struct values_receiver *v = a->receiver;
 	const struct body *own = &v->own.body;
@@ -211,8 +224,6 @@ has_same_item(const struct arrival *a, struct slice bytes)
 	parcel_pack(&v->own, v->worker, v->slot, a->key, NULL);
 	is_same = v->own.content == PARCEL_ITEM && v->own.pin == NULL &&
 	    own->type == a->body.type && own->flags == a->body.flags &&
-	    own->expiry + EXPIRY_SLACK_MS >= a->body.expiry &&
-	    a->body.expiry + EXPIRY_SLACK_MS >= own->expiry &&
 	    slice_equal(buffer_bytes(&v->own.bytes), bytes);
 	parcel_empty(&v->own, v->worker);
 	return is_same;
@@ -224,7 +235,8 @@ store_whole(struct arrival *a, struct slice bytes)
 	struct store *st = a->receiver->worker->store;
 	struct store_pending pending;
 
-	if (a->had_item && has_same_item(a, bytes))
+	if (a->had_item && !is_longer(a->had_expiry, expiry_of(&a->head)) &&
+	    !is_longer(expiry_of(&a->head), a->had_expiry) && has_same_value(a, bytes))
 		return VALUES_IGNORED;
 	if (a->body.type != STORE_STRING)
 		return store_structure(a, bytes);
@@ -310,14 +322,7 @@ limits(struct arrival *a, const struct key_history *h, uint64_t present)
 	const uint64_t at = store_clock_ms(a->receiver->worker->store) + a->body.expiry;
 
 	store_head_expire(&a->head, at);
-	return h->stamp.base <= a->record.stamp.time &&
-	    (present == 0 || present > at + EXPIRY_SLACK_MS);
-}
-
-static uint64_t
-expiry_of(const struct store_head *head)
-{
-	return store_view_expiry(&(struct store_view){.exptime = head->exptime, .ms = head->ms});
+	return h->stamp.base <= a->record.stamp.time && is_longer(present, at);
 }
 
 static bool
@@ -353,14 +358,18 @@ apply_touch(struct arrival *a)
 
 /* ---------------------------------------------------------------- records */
 
+/* Whether the copy A has the key's value with a longer TTL. A lost touch leaves no other trace. */
 static bool
-has_item(struct store *st, const struct store_key *key)
+lost_touch(struct arrival *a)
 {
 	struct store_entry entry;
 
-	store_enter(st, key, &entry);
+	store_enter(a->receiver->worker->store, a->key, &entry);
+	a->had_item = entry.found;
+	a->had_expiry = entry.found ? store_view_expiry(&entry.view) : 0;
 	store_leave(&entry);
-	return entry.found;
+	return is_longer(expiry_of(&a->head), a->had_expiry) && !(a->body.bits & BODY_PART) &&
+	    has_same_value(a, a->body.bytes);
 }
 
 enum values_result
@@ -384,9 +393,9 @@ values_apply(struct values_receiver *v, const struct region_record *record,
 	if (record->kind == REGION_DELETE)
 		return apply_delete(&a);
 	a.head = body_head(&a.body, v->worker->server->clock);
-	if (record->kind == REGION_TOUCH)
+	if (record->kind == REGION_TOUCH ||
+	    (record->kind == REGION_COPY && may_store && lost_touch(&a)))
 		return apply_touch(&a);
-	a.had_item = record->kind == REGION_COPY && has_item(v->worker->store, key);
 	is_wanted = may_store && judge(&a, a.had_item) == REGION_APPLY;
 	if (a.body.bits & BODY_PART)
 		return apply_part(&a, is_wanted);

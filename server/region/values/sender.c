@@ -6,13 +6,22 @@
  */
 #include <stdlib.h>
 
+#include "server/region/follow/follow.h"
 #include "server/region/values/copy.h"
 
 #define QUEUE_BYTES  ((size_t)64 << 10)
 #define WRITE_EFFORT 200000u /* of one values_sender_write */
 #define SKIP_EFFORT  50u
 #define STRUCTURE_MS 100u
-#define PREFETCHED   16u
+#define BYTES_PER_MS                                                                               \
+	4096u /* a large structure rests longer, because a follower builds it at once */
+#define PREFETCHED 16u
+
+/* A change without an entry waits for the checkpoint until it is so old. Progress waits with it. */
+#define CHECKPOINT_WAIT REGION_SECOND
+
+/* Older ones travel as deletes, because a hot item would be sent for each. Their follower asks for a copy. */
+#define TAKEOVER_SPAN (3 * REGION_SECOND)
 
 #define SENT_SETS 1024u
 #define SENT_WAYS 4u
@@ -45,6 +54,7 @@ struct values_sender {
 	struct parcel parcel, large; /* the first keeps a large item until the second is empty */
 	struct copy copy;
 	uint64_t author; /* of the pool. Times may have gone back if it has changed. */
+	uint64_t begun;  /* a takeover begins a stream, so earlier changes may lack an entry */
 	uint64_t now_ms, effort;
 	struct sent sent[SENT_SETS][SENT_WAYS];
 };
@@ -154,11 +164,46 @@ send_touch(struct values_sender *s, struct buffer *to, const struct store_key *k
 	store_leave(&entry);
 }
 
+static bool
+is_near_takeover(const struct values_sender *s, const struct change *change)
+{
+	return change->time < s->begun && change->time + TAKEOVER_SPAN > s->begun;
+}
+
+/* For region_may_send. */
+static uint64_t
+checkpoint_for(struct values_sender *s, const struct change *change)
+{
+	return is_near_takeover(s, change) && copy_has_share(&s->copy)
+	    ? follow_checkpoint(s->region, s->slot)
+	    : 0;
+}
+
+/* Whether CHANGE would travel as a delete now, but probably with its item in a moment. */
+static bool
+awaits_checkpoint(struct values_sender *s, const struct change *change)
+{
+	return is_near_takeover(s, change) && change->kind == REGION_WRITE &&
+	    checkpoint_for(s, change) < change->time &&
+	    region_now(&s->region->clock) < change->time + CHECKPOINT_WAIT &&
+	    key_history_of(s->region, s->slot, change->hash).stamp.time < change->time;
+}
+
+static uint64_t
+rest_ms_of(const struct parcel *p)
+{
+	if (p->content == PARCEL_UNSHAREABLE)
+		return STRUCTURE_MS;
+	return p->content == PARCEL_ITEM && p->body.type != STORE_STRING
+	    ? STRUCTURE_MS + p->body.size / BYTES_PER_MS
+	    : 0;
+}
+
 /* Sends the present state of KEY for its change at TIME, or leaves a large item in the parcel. If another
  * region's change has overtaken that change, followers get the item from there. */
 static void
 send_state(struct values_sender *s, struct buffer *to, const struct store_key *key, uint64_t time,
-    struct sent *sent)
+    uint64_t checkpoint, struct sent *sent)
 {
 	struct parcel *p = &s->parcel;
 	const struct region_stamp *entry = key_history_entry(&p->history);
@@ -173,7 +218,10 @@ send_state(struct values_sender *s, struct buffer *to, const struct store_key *k
 		parcel_empty(p, s->worker);
 		return;
 	}
-	if (!region_may_send(is_overtaken ? NULL : entry, time, &p->stamp) ||
+	/* Among the others, the key that was sent last is forgotten last. */
+	sent->due_ms = s->now_ms + rest_ms_of(p);
+	if (!region_may_send(
+		is_overtaken ? NULL : entry, time, is_overtaken ? 0 : checkpoint, &p->stamp) ||
 	    p->content != PARCEL_ITEM) {
 		region_record_write(to,
 		    &(struct region_record){.kind = REGION_DELETE,
@@ -182,9 +230,6 @@ send_state(struct values_sender *s, struct buffer *to, const struct store_key *k
 		parcel_empty(p, s->worker);
 	}
 	sent->time = p->stamp.time;
-	/* Among the others, the key that was sent last is forgotten last. */
-	sent->due_ms = s->now_ms +
-	    (p->content == PARCEL_ITEM && p->body.type != STORE_STRING ? STRUCTURE_MS : 0);
 	p->kind = REGION_WRITE;
 }
 
@@ -193,6 +238,7 @@ send_change(
     struct values_sender *s, struct buffer *to, const struct change *change, const char *name)
 {
 	const struct store_key key = store_key(s->worker->store, name, change->key_len);
+	const uint64_t checkpoint = checkpoint_for(s, change);
 	struct sent none = {0}, *sent;
 
 	if (change->kind == REGION_TOUCH) {
@@ -209,10 +255,10 @@ send_change(
 		sent->delayed = change->time > sent->delayed ? change->time : sent->delayed;
 		return;
 	}
-	parcel_pack(&s->parcel, s->worker, s->slot, &key, NULL);
+	parcel_pack(&s->parcel, s->worker, s->slot, &key, checkpoint != 0 ? s->copy.share : NULL);
 	s->parcel.logged = change->logged;
 	s->effort += s->parcel.effort;
-	send_state(s, to, &key, change->time, sent);
+	send_state(s, to, &key, change->time, checkpoint, sent);
 }
 
 /* ---------------------------------------------------------------- steps */
@@ -246,7 +292,7 @@ step_queue(struct values_sender *s, struct queue *q, struct buffer *to)
 	struct change change;
 	const char *name = queue_peek(q, q->taken, &change);
 
-	if (name == NULL)
+	if (name == NULL || awaits_checkpoint(s, &change))
 		return false;
 	if (s->large.content == PARCEL_ITEM && s->large.hash == change.hash) {
 		write_large(s, to);
@@ -353,6 +399,7 @@ values_sender_new(struct worker *w, unsigned slot, const struct ring_times *rang
 	s->worker = w;
 	s->region = w->server->region;
 	s->slot = slot;
+	s->begun = region_takeover_horizon(region_now(&s->region->clock));
 	s->queue.earliest = s->delayed.earliest = REGION_NEVER;
 	s->copy = (struct copy){.worker = w, .ranges = ranges, .kind = kind, .slot = slot};
 	return s;
