@@ -224,7 +224,7 @@ trouble_check_greeting(struct trouble *t, const struct region_greeting *g, const
 	for (unsigned i = 0; i < g->pool.follows; i++) /* RULE(NO_CHAINS) */
 		if (strcmp(g->pool.follow[i], own) != 0 && !follows(pool, g->pool.follow[i]))
 			return REFUSE(t,
-			    "follows region %s, and changes do not travel along a chain; add %s to follow= of pool %s here",
+			    "follows region %s, and changes do not travel along a chain; add %s to follow= of pool %s here, or remove it there",
 			    g->pool.follow[i], g->pool.follow[i], pool->name);
 	return true;
 }
