@@ -5,6 +5,7 @@
 
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/record.h"
+#include "ringctl/commands/regions.h"
 #include "ringctl/table.h"
 #include "ringctl/usage.h"
 
@@ -210,6 +211,8 @@ change_pool(const struct record_target *t, const char *action, const char *name)
 	session_close(&s);
 	free(text);
 	table = read_table(t);
+	if (option_text(t->o, OPTION_FOLLOW_REGIONS) != NULL)
+		regions_warn_of_sources(t->o, &t->address, name);
 	result = json_pack("{s:s, s:O?, s:s, s:b}", "name", name, "pool",
 	    find_by(json_object_get(table, "pools"), "name", slice_of_string(name)), "storage",
 	    string_in(table, "storage"), "cluster", t->is_member);

@@ -1,4 +1,4 @@
-/* ringctl/commands/regions.c: `regions` and `regions copy`. */
+/* ringctl/commands/regions.c: `regions`, `regions copy`, and the warning of `pools set --follow`. */
 #include "ringctl/commands/regions.h"
 
 #include <stdio.h>
@@ -9,8 +9,9 @@
 #include "ringctl/session.h"
 #include "ringctl/table.h"
 
-#define POLL_MS 100u
-#define TELL_MS 5000u
+#define CONNECT_MS 1500u /* a source is down after a second */
+#define POLL_MS    100u
+#define TELL_MS    5000u
 
 static json_t *
 look(const struct options *o)
@@ -27,6 +28,56 @@ look(const struct options *o)
 		    all.stats[i]);
 	(void)json_object_set_new(regions, "not_asked", answers_forget(&all));
 	return regions;
+}
+
+static const char *
+first_error(json_t *source)
+{
+	return string_in(json_array_get(json_object_get(source, "errors"), 0), "error");
+}
+
+/* ---------------------------------------------------------------- after pools set --follow */
+
+/* Returns a new reference, or NULL if the server does not answer. */
+static json_t *
+sources_at(const struct options *o, const struct address *address, const char *name)
+{
+	const char *why;
+	json_t *stats = client_group_at(o, address, "regions", NULL, &why);
+	json_t *regions = regions_new(), *pool, *sources;
+
+	regions_add(regions, SLICE_LITERAL(""), stats);
+	pool = find_by(json_object_get(regions, "pools"), "name", slice_of_string(name));
+	sources = json_incref(json_object_get(pool, "sources"));
+	json_decref(regions);
+	json_decref(stats);
+	return sources;
+}
+
+void
+regions_warn_of_sources(const struct options *o, const struct address *address, const char *pool)
+{
+	const uint64_t end = monotonic_ms() + CONNECT_MS;
+	json_t *sources = sources_at(o, address, pool), *source;
+	size_t i;
+
+	while (find_by(sources, "state", SLICE_LITERAL("connecting")) != NULL &&
+	    monotonic_ms() < end) {
+		json_decref(sources);
+		rest(POLL_MS);
+		sources = sources_at(o, address, pool);
+	}
+	json_array_foreach(sources, i, source)
+	{
+		if (regions_source_fails(source))
+			(void)fprintf(stderr,
+			    "ringctl: warning: pool %s cannot follow region %s yet: %s%s\n", pool,
+			    string_in(source, "name"), first_error(source),
+			    number_in(source, "max_stale_seconds") > 0
+				? ". The pool may be flushed; to keep its items, clear --follow until that is fixed"
+				: "");
+	}
+	json_decref(sources);
 }
 
 /* ---------------------------------------------------------------- copy */
@@ -71,8 +122,7 @@ require_reachable(json_t *sources)
 		if (regions_source_fails(source))
 			die(STATUS_REFUSED, "cannot copy from region %s (%s): %s",
 			    string_in(source, "name"), string_in(source, "state"),
-			    string_in(
-				json_array_get(json_object_get(source, "errors"), 0), "error"));
+			    first_error(source));
 	}
 }
 

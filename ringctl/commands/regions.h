@@ -13,6 +13,10 @@ void regions_add(json_t *regions, struct slice node, json_t *stats);
 /* Whether the state of SOURCE is down or refused. */
 bool regions_source_fails(json_t *source);
 
+/* Waits briefly for the sources of POOL to answer the server at ADDRESS, and warns of those that fail. */
+void regions_warn_of_sources(
+    const struct options *o, const struct address *address, const char *pool);
+
 /* If a pool is shared, adds "regions" to STATUS, and to its troubles and advice. T and CLUSTER_STATS
  * are NULL for a standalone server. */
 void status_add_regions(

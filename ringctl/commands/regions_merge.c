@@ -246,9 +246,11 @@ advice_for(json_t *pool, json_t *lost)
 			(void)snprintf(others + len, sizeof(others) - len, "%s%s",
 			    len > 0 ? "+" : "", string_in(source, "name"));
 	}
+	/* A source that still follows the lost region would be refused as a chain. */
 	return json_sprintf(
-	    "if region %s is lost, stop following it: ringctl pools set %s --follow=%s",
-	    string_in(lost, "name"), string_in(pool, "name"), others[0] != '\0' ? others : "none");
+	    "if region %s is lost, stop following it%s: ringctl pools set %s --follow=%s",
+	    string_in(lost, "name"), others[0] != '\0' ? " in every region; here" : "",
+	    string_in(pool, "name"), others[0] != '\0' ? others : "none");
 }
 
 static void

@@ -42,8 +42,10 @@ with runner.page("doc/regions.md") as opened:
     compare_eventually(opened, SETUP, 3)
     assert "permission denied" in opened.shell("! ringctl -s 10.0.0.1 --ca=east/ca.pem --user=east/follower.login set page:1 x")
 
+    opened.shell("east set sess:1 earlier")
     opened.run("Share sessions", 0, 1)
     settle(opened)
+    testlib.wait_for(lambda: opened.shell("west get sess:1 || true").strip() == "earlier", "a session from before the pool was shared")
     compare_eventually(opened, "Share sessions", 1)
     opened.run("Keep a warm standby", 0, 1)
     settle(opened)

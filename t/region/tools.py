@@ -59,6 +59,7 @@ class Tools(unittest.TestCase):
             self.check_reset(source, follower)
             self.assertIn("shares only deletes", ctl(follower, "regions", "copy", "pages", status=1))
             self.assertIn("follows no region", ctl(source, "regions", "copy", "sess", status=1))
+            self.check_early_follow(follower)
             world.cut()
             west.wait_state("down")
             self.check_outage(follower)
@@ -84,6 +85,13 @@ class Tools(unittest.TestCase):
             ctl(node, "stats", "reset")
         self.assertEqual((source.region_stats()["log_changes"], follower.source("pages", "east")["changes"]), (0, 0))
 
+    def check_early_follow(self, follower):
+        early = ["pools", "set", "early", "--prefix=early:", "--share=values", "--follow=east", "--max-stale=1h"]
+        said = testlib.wait_for(lambda: re.search("warning: .*", ctl(follower, *early)), "a warning")[0]
+        self.assertRegex(said, "pool early cannot follow region east yet: .* does not share a pool early.* may be flushed")
+        ctl(follower, "pools", "remove", "early")
+        self.assertNotIn("warning", ctl(follower, "pools", "set", "pages", "--follow=east"))
+
     def check_outage(self, follower):
         """Only the pool without a bound is a fault yet."""
         error = source_of(follower, "pages")["errors"][0]["error"]
@@ -94,6 +102,13 @@ class Tools(unittest.TestCase):
         self.assertIn("cannot copy from region east (down)", ctl(follower, "regions", "copy", "sess", status=1))
         ctl(follower, *re.search(r"ringctl (pools set sess .*)", ctl(follower, "status"))[1].split())
         ctl(follower, "status", "--check")
+
+    @full_test
+    def test_advice_keeps_other_sources(self):
+        remotes = ["--remote=%s,servers=127.0.0.1:%d,tls=no" % one for one in zip(("east", "south"), testlib.free_ports(2))]
+        with testlib.Server("-t", "1", "--region=west", *remotes, "--pool=p,prefix=p:,share=values,follow=east+south,max-stale=off") as server:
+            advice = "if region east is lost, stop following it in every region; here: ringctl pools set p --follow=south"
+            testlib.wait_for(lambda: advice in ctl(server, "status"), "the advice")
 
     @full_test
     def test_cluster_with_logins(self):

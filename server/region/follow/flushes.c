@@ -159,7 +159,7 @@ log_cause(const struct followed_pool *pool, struct followed_source *source, enum
 	    [FLUSH_FOR_UNKNOWN] =
 		"this node does not know which changes its items have missed, as after a restart",
 	    [FLUSH_FOR_GAP] =
-		"the region's log has a gap, because that region has restarted, has lost nodes or needs a larger --region-backlog",
+		"the region's log has a gap, because that region has restarted, has lost nodes, began to share the pool after follow was set, or needs a larger --region-backlog",
 	    [FLUSH_FOR_DEADLINE] =
 		"changes have not arrived within max-stale; see ringctl regions, and clear follow if the region is lost",
 	    [FLUSH_FOR_PEER] = "another node has flushed the pool; see its log",
