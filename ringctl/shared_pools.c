@@ -57,7 +57,7 @@ shared_pools_check_manual(const struct options *o)
 	if (pool != NULL)
 		die(STATUS_REFUSED,
 		    "nothing was changed: pool %s is shared with other regions, which requires automatic "
-		    "failover, and that needs replicas and three nodes (two with etcd). First run ringctl "
-		    "pools set %s --share=no. With --force, the regions that follow the pool flush it",
+		    "failover, and that needs replicas and three nodes (two with etcd). To replace a node, add "
+		    "the new one first. To stop sharing, run ringctl pools set %s --share=no. With --force, the regions that follow the pool flush it",
 		    json_string_value(pool), json_string_value(pool));
 }

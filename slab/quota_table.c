@@ -321,9 +321,15 @@ apply_pool(struct quota_table *t, struct slice text, char *error)
 	if (p == NULL)
 		return refuse(error, "cannot add pool %.*s: the limit is %u pools beside default",
 		    QUOTED(name), QUOTA_NAMED_MAX);
-	while (has_word(&text)) {
-		if (!apply_word(p, take_word(&text), error))
-			return false;
+	for (struct slice word, last = SLICE_LITERAL(""); has_word(&text); last = word) {
+		word = take_word(&text);
+		if (apply_word(p, word, error))
+			continue;
+		if (slice_has_prefix(last, "follow=") && memchr(word.ptr, '=', word.len) == NULL)
+			(void)refuse(error,
+			    "pool %s: expected NAME=VALUE, not \"%.*s\"; join several regions as in follow=east+south",
+			    p->name, QUOTED(word));
+		return false;
 	}
 	return true;
 }

@@ -359,7 +359,7 @@ groups:
           severity: warning
         annotations:
           summary: "Pool {{ $labels.pool }} has missed changes of region {{ $labels.source }}, and may have stale values"
-          description: "With max-stale=off, a gap flushes nothing. See regions.md for the repair."
+          description: "With max-stale=off, a gap flushes nothing. Follow Repair a standby in regions-details.md."
 
       - alert: RingcacheRegionClockOffset
         expr: max by (job, source) (abs(ringcache_regions_clock_offset_seconds)) > 0.125

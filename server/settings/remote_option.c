@@ -194,14 +194,24 @@ set_value(struct remote *r, unsigned word, struct slice value, char *error)
 	}
 }
 
+/* Returns WORDS if no setting has that NAME. */
+static unsigned
+find_setting(struct slice name)
+{
+	unsigned word = 0;
+
+	while (word < WORDS && !is_word(name, words[word]))
+		word++;
+	return word;
+}
+
 /* TEXT is NAME=VALUE. Sets *WORD to its setting, and adds that to the bits of *SEEN. */
 static bool
 apply_setting(struct remote *r, struct slice text, unsigned *word, unsigned *seen, char *error)
 {
 	const struct slice name = slice_take_until(&text, '=');
 
-	for (*word = 0; *word < WORDS && !is_word(name, words[*word]);)
-		++*word;
+	*word = find_setting(name);
 	if (*word == WORDS && name.len > 0)
 		return refuse(error, r,
 		    "unknown setting \"%.*s\"; the settings are: servers user ca cert key tls tls-name",
@@ -248,7 +258,8 @@ remote_parse(struct remote *r, struct slice text, char error[REMOTE_ERROR_SIZE])
 		return false;
 	memcpy(r->name, next.ptr, next.len);
 	while ((next = take_word(&text)).len > 0) {
-		if (has_byte(next, '=')) {
+		/* Otherwise "servers=e1 tls no" would list three hosts. */
+		if (has_byte(next, '=') || find_setting(next) < WORDS) {
 			if (!apply_setting(r, next, &word, &seen, error))
 				return false;
 		} else if (word != WORD_SERVERS) {

@@ -154,7 +154,8 @@ def all_nodes_are_checked(home, chance):
         refused(ask(second, "set " + FOLLOWER), '"remote east ', "(node n")
         assert ask(first, "set " + SOURCE) == "OK"
         assert "share and --minority=serve" in ringctl(first, "config", "set", "minority", "serve", status=1)
-        assert "requires automatic failover" in ringctl(first, "-S", cluster.secret.name, "nodes", "remove", "n2", status=1)
+        for change in (["nodes", "remove", "n2"], ["replicas", "0"]):
+            assert "add the new one first" in ringctl(first, "-S", cluster.secret.name, *change, status=1)
         new = joiner(cluster, "--region=west", "--minority=serve")
         assert new.wait() == EX_CONFIG and "cannot take the pools of its cluster: pool p: share and --minority" in new.output(), new.output()
 

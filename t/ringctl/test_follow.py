@@ -322,6 +322,10 @@ def refusals(target, _):
                        check=True, stdout=subprocess.DEVNULL)
         Follower(target.port, source.url).ended(1, "pool p of the target has --ttl")
         assert ask(target, "DBSIZE") == 0
+        with testlib.ringcached([*TARGET, "--region=west", "--pool=p,prefix=k,share=values"]) as shared:
+            assert ask(shared, "SET", "kept", "v") == "OK"
+            Follower(shared.port, source.url, "--flush").ended(1, "pool p has share=values")
+            assert ask(shared, "KEYS", "*") == [b"kept"]
 
 
 def tls_and_a_login(target, _):

@@ -45,6 +45,7 @@ Test(remote, errors_name_the_cause_but_no_password)
 	    {"none servers=e", "cannot be called"},
 	    {"e", "servers= is required"},
 	    {"e servers = e1", "without spaces"},
+	    {"e servers=e1 tls no", "expected tls=VALUE"},
 	    {"e servers=e:0", "\"e:0\" is not a server"},
 	    {"e servers=::1", "[IPv6]:PORT"},
 	    {"e servers=redis://bob:hunter2@e", "not a URL"},
@@ -81,6 +82,7 @@ Test(shared_pool, settings_depend_on_each_other)
 {
 	static const char *const rows[][2] = {
 	    {"p prefix=p: follow=east max-stale=5s", "follow requires share"},
+	    {"p prefix=p: share=deletes follow=east,south max-stale=5s", "follow=east+south"},
 	    {"p prefix=p: max-stale=5s", "max-stale requires share"},
 	    {"p prefix=p: share=deletes follow=east", "requires max-stale"},
 	    {"p prefix=p: share=values redelete=1s", "redelete requires share=deletes"},
