@@ -39,7 +39,7 @@ OPTION('P', "no-password", NULL, SOME, "users",
     "users add: create a user who authenticates only with a certificate")
 OPTION('w', "wait", "SECONDS", SOME,
     "nodes replicas rebalance failover promote shutdown databases downgrade snapshot regions backup restore import export verify",
-    "timeout: by default 600 for a membership change, shutdown, downgrade, snapshot or copy, else 60")
+    "timeout: 600 for a membership change, shutdown, downgrade, snapshot or copy, else 60")
 OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
     "return as soon as a membership change has started; follow it with ringctl jobs")
 OPTION('c', "check", NULL, SOME, "status",
@@ -121,9 +121,9 @@ OPTION('O', "journal", "yes|no", SOME, "pools",
 LONG_OPTION(SHARE, "share", "WHAT", "pools",
     "pools set: what other regions can follow: deletes, values or no")
 LONG_OPTION(FOLLOW_REGIONS, "follow", "REGIONS", "pools",
-    "pools set: apply the changes of these regions, such as east or east+south; none stops that")
+    "pools set: apply the changes of these regions, such as east or east+south, or none")
 LONG_OPTION(MAX_STALE, "max-stale", "SECONDS", "pools",
-    "pools set: flush the pool before it lags this far behind a followed region; 5s or more, or off")
+    "pools set: flush the pool before it lags this far behind a source; 5s or more, or off")
 LONG_OPTION(REDELETE, "redelete", "SECONDS", "pools",
     "pools set: repeat each delete of a followed region after this time; up to 20s, or off")
 OPTION('j', "json", NULL, ANY, "", "print JSON")
