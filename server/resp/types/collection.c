@@ -55,6 +55,16 @@ prepare(struct attempt *a, const struct resp_call *call, uint32_t i, enum store_
 	a->k.may_pause = a->k.has_weighed = a->is_sliced = a->is_too_long = false;
 }
 
+/* This may walk the structure, so it looks only when the effort has passed a power of two. */
+static bool
+outgrows_sharing(struct collection *k)
+{
+	const uint64_t before = k->budget > SLICE_EFFORT ? k->budget - SLICE_EFFORT : 0;
+
+	return (before ^ k->s.effort) > before && !structure_has_failed(&k->s) &&
+	    structure_is_not_shared(&k->s);
+}
+
 void
 collection_overrun(struct collection *k)
 {
@@ -66,7 +76,7 @@ collection_overrun(struct collection *k)
 		!(out->is_kept && a->is_sliced));
 	if (a->is_too_long)
 		k->s.failure = STRUCTURE_NO_MEMORY;
-	else if (a->writes && !structure_has_failed(&k->s) && structure_is_not_shared(&k->s))
+	else if (a->writes && outgrows_sharing(k))
 		k->s.failure = STRUCTURE_NOT_SHARED;
 	else if (k->may_pause && (a->is_sliced || slices_are_possible(a)))
 		k->has_paused = true;
