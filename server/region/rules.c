@@ -73,6 +73,12 @@ region_flushed_checkpoint(uint64_t now)
 	return minus(now, margin(RULE(FLUSH_MARGIN)));
 }
 
+bool
+region_is_harmless_gap(uint64_t quiet, uint64_t start)
+{
+	return start <= region_log_start(quiet + REGION_SKEW);
+}
+
 uint64_t
 region_gap_flush_time(uint64_t start)
 {

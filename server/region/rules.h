@@ -57,6 +57,10 @@ bool region_is_gap(uint64_t checkpoint, uint64_t start);
 /* The checkpoint after a flush of the pool at NOW, or when the pool begins to follow. */
 uint64_t region_flushed_checkpoint(uint64_t now);
 
+/* Whether the first gap that a follower hears of needs no flush: the log has begun less than S after QUIET, before
+ * which no change matters. Changes in two regions that are so close may take either order. */
+bool region_is_harmless_gap(uint64_t quiet, uint64_t start);
+
 /* The time from which on a flush closes the gap before START. */
 uint64_t region_gap_flush_time(uint64_t start);
 

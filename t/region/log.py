@@ -324,7 +324,7 @@ def the_wait_of_a_stop_ends():
     with World(east, west) as world:
         settle(world)
         east.nodes[1].process.send_signal(signal.SIGTERM)
-        east.nodes[1].wait_output("another region is still behind")
+        east.nodes[1].wait_output("a follower may have a gap")
         east.nodes[1].wait_output("handed this node's keys over")
         east.nodes[1].wait()
 
@@ -339,11 +339,11 @@ def the_wait_ends_after_30_seconds():
         east.nodes[1].process.send_signal(signal.SIGTERM)
         east.nodes[1].wait_output("delaying the handover")
         for _ in range(100):
-            if "another region is still behind" in east.nodes[1].output():
+            if "a follower may have a gap" in east.nodes[1].output():
                 break
             c.send(messages.message(messages.PING))
             time.sleep(0.4)
-        assert "another region is still behind" in east.nodes[1].output()
+        assert "a follower may have a gap" in east.nodes[1].output()
         east.nodes[1].wait_output("handed this node's keys over")
         east.nodes[1].wait()
 

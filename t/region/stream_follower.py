@@ -6,6 +6,7 @@ import os
 import select
 import signal
 import socket
+import subprocess
 import sys
 import tempfile
 import time
@@ -20,10 +21,10 @@ from passwords import hashed  # noqa: E402
 from regions import SILENT, Region, World, parse_stats, pool, sources_in  # noqa: E402
 
 
-def follower_of(remotes, *options, **settings):
+def follower_of(remotes, *options, max_stale="off", **settings):
     """A server of region west with a pool for each remote, which has the name of that remote."""
     return testlib.Server("--region=west", "-t", "1", *("--remote=%s,%s" % remote for remote in remotes.items()),
-                          *("--pool=" + pool(name, "deletes", name, "off", **settings) for name in remotes), *options, user="root")
+                          *("--pool=" + pool(name, "deletes", name, max_stale, **settings) for name in remotes), *options, user="root")
 
 
 def plain(*ports):
@@ -48,9 +49,9 @@ def expect(server, name, state, *words):
 class Source:
     """A port on which the test plays a node of the region NAME."""
 
-    def __init__(self, name):
+    def __init__(self, name, address=("127.0.0.1", 0)):
         self.name = name.encode()
-        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.listener = socket.create_server(address)
         self.listener.settimeout(testlib.PATIENCE)
         self.port = self.listener.getsockname()[1]
 
@@ -149,6 +150,31 @@ def members_are_discovered(*_):
         assert c.ask(b"pools set east follow=none\r\n") == b"OK\r\n"
         proxy.c.rest()
         unlisted.c.rest()
+
+
+@full_story
+def a_name_gets_another_address(*_):
+    """The follower has an /etc/hosts of its own, and no name server."""
+    if subprocess.run(["unshare", "-m", "true"], check=False, stderr=subprocess.DEVNULL).returncode != 0:
+        return print("skipped: no mount namespaces")
+    old = Source("east")
+    new = Source("east", ("127.0.0.2", old.port))
+    with tempfile.NamedTemporaryFile("w") as hosts:
+        class Follower(testlib.Server):
+            def command(self):
+                script = 'mount --bind %s /etc/hosts && mount --bind /dev/null /etc/resolv.conf && exec "$0" "$@"' % hosts.name
+                return ["unshare", "-m", "sh", "-c", script, *super().command()]
+
+        def point(address):
+            os.pwrite(hosts.fileno(), b"127.0.0.1 localhost\n%s east.test\n" % address, 0)
+
+        os.chmod(hosts.name, 0o644)
+        point(b"127.0.0.1")
+        with Follower("--region=west", "--remote=east,servers=east.test:%d,tls=no" % old.port, "--pool=" + pool("east", "deletes", "east", "off")) as server:
+            for node, source in enumerate((old, new), 1):
+                source.accept().greet(node=node).subscription()
+                testlib.wait_for(lambda source=source: source.progress() or status(server, "east")["state"] == "streaming", "the stream")
+                point(b"127.0.0.2")  # and the old address falls silent
 
 
 @full_story
@@ -303,4 +329,5 @@ def clusters_need_the_same_ring(*_):
 if __name__ == "__main__":
     testlib.tell([what_a_greeting_can_get_wrong, members_are_discovered, logins_and_certificates, a_standalone_server_and_a_cluster_follow_each_other,
                   a_listed_member_is_not_called_directly, clusters_need_the_same_ring, a_fast_source_has_to_wait, a_node_without_its_options_says_so,
-                  sidecars_are_tolerated_and_a_second_server_is_not], testlib.arguments_of(__doc__), lambda _: contextlib.nullcontext())
+                  sidecars_are_tolerated_and_a_second_server_is_not, a_name_gets_another_address], testlib.arguments_of(__doc__),
+                 lambda _: contextlib.nullcontext())

@@ -13,7 +13,6 @@
 #include "server/forward/forward.h"
 #include "server/link/link.h"
 #include "server/membership/impl.h"
-#include "server/region/follow/follow.h"
 #include "server/region/region.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
@@ -260,7 +259,6 @@ release_for(struct cluster *cl, const struct topology *t)
 	ASSERT(membership_thread_is_own(cl->thread) && cl->next == NULL);
 	if (blocker_is_fresh(cl->thread) ||
 	    heirs_lack(cl, t, cl->server->settings->durable ? NEARLY_SYNCED_MS : NEARLY_MS) ||
-	    (cl->server->region != NULL && !follow_may_hand_over(cl->server->region, t)) ||
 	    region_delays_handover(cl->server->region, t))
 		return RELEASE_LATER;
 	refuser = ask_workers(cl, t, false, any_point(cl->thread, t, is_given) ? 0 : TXN_DRAIN_MS);

@@ -189,7 +189,7 @@ apply_flush(struct inflow *in, struct region_record *record)
 		in->is_waiting = true;
 		return STEP_LATER;
 	}
-	flushes_apply(w, slot_of_inflow(in), record);
+	flushes_apply(w, slot_of_inflow(in), in->source, record);
 	(void)add_relaxed(&in->status->changes, 1);
 	return STEP_LONG;
 }
@@ -226,6 +226,21 @@ take_progress(struct inflow *in, uint64_t progress, uint64_t now)
 	in->has_caught_up = progress + OUTAGE >= now;
 }
 
+/* The source cannot tell a first start from a restart, so it reports a gap to a follower that has
+ * begun at about the same time. */
+static void
+take_gap(struct inflow *in, const struct letter *letter)
+{
+	struct followed_source *source = in->source;
+	const uint64_t checkpoint = checkpoints_lowest(source, &in->ranges);
+
+	if (checkpoint == source->first && checkpoint != 0 &&
+	    region_is_harmless_gap(source->quiet, letter->time + letter->behind))
+		source->harmless = MAX(source->harmless, letter->time);
+	if (region_is_gap(MAX(checkpoint, source->harmless), letter->time))
+		source->gap = MAX(source->gap, letter->time);
+}
+
 static enum step
 apply_notice(struct inflow *in, const struct letter *letter)
 {
@@ -240,8 +255,7 @@ apply_notice(struct inflow *in, const struct letter *letter)
 	if (applies && letter->kind == LETTER_PROGRESS) {
 		take_progress(in, letter->time, now);
 	} else if (applies && letter->kind == LETTER_GAP) {
-		if (region_is_gap(checkpoints_lowest(source, &in->ranges), letter->time))
-			source->gap = MAX(source->gap, letter->time);
+		take_gap(in, letter);
 	} else if (applies && in->copy != 0) {
 		copies_end(source, &in->ranges, in->copy);
 		in->copy = 0;

@@ -2,6 +2,7 @@
  * follows from them. */
 #include <sys/param.h>
 
+#include "base/log.h"
 #include "server/region/follow/state.h"
 
 /* A pool is flushed this part of its max-stale before the deadline, within the two limits. That
@@ -29,10 +30,35 @@ set_outside(const void *time, uint64_t a UNUSED, uint64_t range)
 }
 
 void
+checkpoints_lose(struct region_follow *f)
+{
+	if (!f->is_lost)
+		log_error(
+		    "out of memory for the checkpoints of followed regions; their pools will be flushed");
+	f->is_lost = true;
+	store_relaxed(&f->was_drained, true); /* so this is no first start */
+	store_release(&f->epoch, 0);
+	ring_times_fini(&f->roles);
+	ring_times_fini(&f->owned);
+	FOR_EACH_POOL(pool, f) {
+		FOR_EACH_SOURCE(source, pool) {
+			ring_times_fini(&source->own);
+			ring_times_fini(&source->kept);
+			source->lowest = RING_TIME_NONE;
+			checkpoints_new_view(f, source);
+		}
+	}
+}
+
+void
 checkpoints_reset(struct region_follow *f, struct followed_source *source, uint64_t time)
 {
-	times_combine(&source->own, &f->owned, &f->owned, set_within, &time);
-	times_combine(&source->kept, &f->owned, &f->owned, set_outside, &time);
+	if (!ring_times_combine(&source->own, &f->owned, &f->owned, set_within, &time) ||
+	    !ring_times_combine(&source->kept, &f->owned, &f->owned, set_outside, &time))
+		checkpoints_lose(f);
+	source->first = time;
+	source->quiet = time + REGION_SKEW;
+	source->harmless = 0;
 	source->lowest = ring_times_lowest(&source->own);
 	if (source->lowest == 0)
 		store_release(&f->has_news, true);
@@ -47,7 +73,7 @@ raise_within(const void *time, uint64_t checkpoint, uint64_t range)
 void
 checkpoints_raise(struct followed_source *source, const struct ring_times *ranges, uint64_t time)
 {
-	times_combine(&source->own, &source->own, ranges, raise_within, &time);
+	(void)ring_times_combine(&source->own, &source->own, ranges, raise_within, &time);
 	source->lowest = ring_times_lowest(&source->own);
 }
 
@@ -55,10 +81,10 @@ uint64_t
 checkpoints_lowest(const struct followed_source *source, const struct ring_times *ranges)
 {
 	struct ring_times part = {0};
-	uint64_t lowest;
+	uint64_t lowest = 0;
 
-	times_combine(&part, &source->own, ranges, ring_time_within, NULL);
-	lowest = ring_times_lowest(&part);
+	if (ring_times_combine(&part, &source->own, ranges, ring_time_within, NULL))
+		lowest = ring_times_lowest(&part);
 	ring_times_fini(&part);
 	return lowest;
 }
@@ -123,7 +149,7 @@ checkpoints_publish(struct region_follow *f)
 			continue;
 		}
 		store_release(&pool->checkpoint, lowest != RING_TIME_NONE ? lowest : 0);
-		deadline = MIN(deadline, deadline_of(pool, lowest));
+		deadline = MIN(deadline, deadline_of(pool, f->is_lost ? 0 : lowest));
 		is_bounded |= pool->settings.max_stale != QUOTA_STALE_OFF;
 	}
 	store_release(&f->fresh_until, is_bounded ? on_answer_clock(f, deadline) : 0);

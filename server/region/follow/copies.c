@@ -27,8 +27,9 @@ copies_want(struct region_follow *f, const struct followed_pool *pool,
 	if (pool->settings.share != QUOTA_SHARE_VALUES)
 		return;
 	now = region_now(&f->region->clock);
-	times_combine(&source->uncopied, &source->uncopied, ranges, wanted_at, &now);
-	times_combine(&source->uncopied, &source->uncopied, &f->owned, ring_time_within, NULL);
+	(void)ring_times_combine(&source->uncopied, &source->uncopied, ranges, wanted_at, &now);
+	(void)ring_times_combine(
+	    &source->uncopied, &source->uncopied, &f->owned, ring_time_within, NULL);
 	publish(source);
 }
 
@@ -40,7 +41,7 @@ copies_wanted(const struct followed_source *source, const struct ring_times *ran
 
 	if (source->gap != 0 || ring_times_lowest(&source->uncopied) == RING_TIME_NONE)
 		return 0;
-	times_combine(&part, &source->uncopied, ranges, ring_time_within, NULL);
+	(void)ring_times_combine(&part, &source->uncopied, ranges, ring_time_within, NULL);
 	wanted = ring_times_highest(&part);
 	ring_times_fini(&part);
 	return wanted != RING_TIME_NONE ? wanted : 0;
@@ -58,7 +59,8 @@ copies_end(struct followed_source *source, const struct ring_times *ranges, uint
 {
 	if (ring_times_lowest(&source->uncopied) == RING_TIME_NONE)
 		return;
-	times_combine(&source->uncopied, &source->uncopied, ranges, unless_copied, &wanted);
+	(void)ring_times_combine(
+	    &source->uncopied, &source->uncopied, ranges, unless_copied, &wanted);
 	if (ring_times_lowest(&source->uncopied) == RING_TIME_NONE)
 		(void)add_relaxed(&source->status->copies, 1);
 	publish(source);

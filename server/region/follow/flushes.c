@@ -9,6 +9,7 @@
 #include <sys/param.h>
 
 #include "base/log.h"
+#include "base/monotonic.h"
 #include "server/core/compat.h"
 #include "server/region/follow/state.h"
 #include "server/region/values/values.h"
@@ -33,23 +34,26 @@ raise_horizon(struct region_follow *f, const struct followed_pool *pool, uint64_
 		values_raise_horizon(f->region, slot_of(f, pool), time);
 }
 
-/* If the table of marks is full, the whole pool goes. That takes at most one mark for each database. */
-static void
+/* If the table of marks is full, the whole pool goes, and it returns false. That takes at most one mark
+ * for each database. */
+static bool
 mark_keys(
     struct worker *w, const struct followed_pool *pool, uint32_t databases, struct slice prefix)
 {
 	char why[COMPAT_WHY_MAX];
+	bool has_room = true;
 
 	(void)compat_permits(w, COMPAT_WRITES, why);
 	region_is_applying = true;
 	for (unsigned db = 0; db < KEY_DATABASES; db++) {
-		if (databases >> db & 1)
-			(void)store_flush_prefix_now(w->store, db,
-			    store_has_room_for_mark(w->store, db, prefix) ? prefix
-									  : prefix_of(pool),
-			    STORE_FROM_SELF);
+		if (!(databases >> db & 1))
+			continue;
+		has_room = has_room && store_has_room_for_mark(w->store, db, prefix);
+		(void)store_flush_prefix_now(
+		    w->store, db, has_room ? prefix : prefix_of(pool), STORE_FROM_SELF);
 	}
 	region_is_applying = false;
+	return has_room;
 }
 
 static bool
@@ -115,11 +119,14 @@ judge_news(struct worker *w, uint64_t now)
 
 	FOR_EACH_POOL(pool, f) {
 		FOR_EACH_SOURCE(source, pool) {
-			if (source->lowest != 0 || !(is_first || is_empty(w, pool)))
+			if ((source->lowest != 0 && !source->may_have_passed_gap) ||
+			    !(is_first || is_empty(w, pool)))
 				continue;
-			checkpoints_raise(source, &f->owned,
-			    region_flushed_checkpoint(
-				is_first && has_items(f, pool) ? f->started : now));
+			source->first = region_flushed_checkpoint(
+			    is_first && has_items(f, pool) ? f->started : now);
+			source->quiet = source->first + REGION_SKEW;
+			source->may_have_passed_gap = false;
+			checkpoints_raise(source, &f->owned, source->first);
 			checkpoints_new_view(f, source);
 		}
 	}
@@ -145,10 +152,18 @@ cause_of(const struct followed_pool *pool, const struct followed_source *source,
 		return FLUSH_FOR_GAP;
 	if (now >= checkpoints_flush_time(pool, source->lowest))
 		return source->lowest == 0 ? FLUSH_FOR_UNKNOWN : FLUSH_FOR_DEADLINE;
+	if (is_bounded(pool) && source->may_have_passed_gap)
+		return FLUSH_FOR_OFF;
 	if (is_bounded(pool) && source->gap == 0 &&
 	    source->peer_flushed > pool->afresh + SAME_FLUSH)
 		return FLUSH_FOR_PEER;
 	return FLUSH_FOR_NONE;
+}
+
+static bool
+flushes(const struct followed_pool *pool, enum flush_cause cause)
+{
+	return is_bounded(pool) || cause == FLUSH_FOR_MARKS;
 }
 
 static void
@@ -163,14 +178,19 @@ log_cause(const struct followed_pool *pool, struct followed_source *source, enum
 	    [FLUSH_FOR_DEADLINE] =
 		"changes have not arrived within max-stale; see ringctl regions, and clear follow if the region is lost",
 	    [FLUSH_FOR_PEER] = "another node has flushed the pool; see its log",
+	    [FLUSH_FOR_OFF] =
+		"max-stale is no longer off, and the pool may have had a gap meanwhile",
+	    [FLUSH_FOR_MARKS] =
+		"that region's clients have flushed more prefixes than this node can remember",
 	};
 
 	if (cause == source->logged_cause && now < source->logged_at + LOG_PERIOD)
 		return;
 	source->logged_cause = cause;
 	source->logged_at = now;
-	log_warn(is_bounded(pool) ? "flushed pool %s, which follows region %s: %s"
-				  : "pool %s may have stale items of region %s (max-stale=off): %s",
+	log_warn(flushes(pool, cause)
+		? "flushed pool %s, which follows region %s: %s"
+		: "pool %s may have stale items of region %s (max-stale=off): %s",
 	    pool->settings.name, source->name, texts[cause]);
 }
 
@@ -182,7 +202,7 @@ count(const struct followed_pool *pool, struct followed_source *source, enum flu
 		return;
 	(void)add_relaxed(
 	    &source->status->gaps, cause == FLUSH_FOR_GAP || cause == FLUSH_FOR_UNKNOWN);
-	(void)add_relaxed(&source->status->flushes, is_bounded(pool));
+	(void)add_relaxed(&source->status->flushes, flushes(pool, cause));
 	log_cause(pool, source, cause, now);
 }
 
@@ -201,6 +221,7 @@ begin_afresh(struct region_follow *f, struct followed_pool *pool, uint64_t now)
 		if (!region_is_gap(checkpoint, source->gap))
 			source->gap = 0;
 		source->peer_flushed = 0;
+		source->may_have_passed_gap = false;
 		checkpoints_raise(source, &f->owned, checkpoint);
 		copies_want(f, pool, source, &f->owned);
 	}
@@ -212,7 +233,7 @@ flush_pool(struct worker *w, struct followed_pool *pool, uint64_t now)
 	struct region_follow *f = follow_of(w);
 
 	raise_horizon(f, pool, now);
-	mark_keys(w, pool, STORE_ALL_DATABASES, prefix_of(pool));
+	(void)mark_keys(w, pool, STORE_ALL_DATABASES, prefix_of(pool));
 	raise_horizon(f, pool, now);
 	FOR_EACH_SOURCE(source, pool) {
 		const enum flush_cause cause = cause_of(pool, source, now);
@@ -233,6 +254,7 @@ pass_gaps(struct region_follow *f, struct followed_pool *pool, uint64_t now)
 			continue;
 		count(pool, source, FLUSH_FOR_GAP, now);
 		source->gap = 0;
+		source->may_have_passed_gap = true;
 		copies_want(f, pool, source, &f->owned);
 	}
 }
@@ -259,6 +281,15 @@ stays_empty(struct worker *w, const struct followed_pool *pool, uint64_t now)
 	return is_empty(w, pool);
 }
 
+static void
+note_quiet(struct worker *w, struct followed_pool *pool, uint64_t now)
+{
+	FOR_EACH_SOURCE(source, pool) {
+		if (source->lowest == source->first && is_empty(w, pool))
+			source->quiet = now;
+	}
+}
+
 /* Does all that is due and needs no flush. Returns whether a flush is due. */
 static bool
 settle(struct worker *w, uint64_t now)
@@ -271,6 +302,7 @@ settle(struct worker *w, uint64_t now)
 	FOR_EACH_POOL(pool, f) {
 		const unsigned causes = causes_of(pool, now);
 
+		note_quiet(w, pool, now);
 		if (causes == 1u << FLUSH_FOR_GAP && stays_empty(w, pool, now)) {
 			begin_afresh(f, pool, now);
 		} else if (!is_bounded(pool)) {
@@ -291,7 +323,7 @@ is_flush_due(struct worker *w)
 	bool is_due;
 
 	lock_take(&f->lock);
-	is_due = cluster_epoch_of(w) == (w->cluster != NULL ? f->epoch : 0) &&
+	is_due = !f->is_lost && cluster_epoch_of(w) == (w->cluster != NULL ? f->epoch : 0) &&
 	    settle(w, region_now(&f->region->clock));
 	lock_release(&f->lock);
 	return is_due;
@@ -330,8 +362,11 @@ void
 flushes_tick(struct worker *w)
 {
 	struct flush_gate *gate = &w->region->follow->gate;
+	const bool has_lease = follow_has_lease(w);
 
-	if (follow_has_lease(w) && is_flush_due(w)) {
+	if (has_lease)
+		store_relaxed(&follow_of(w)->leased_at, monotonic_ms());
+	if (has_lease && is_flush_due(w)) {
 		if (w->cluster != NULL && !flush_gate_enter(w, gate, on_gate_open))
 			return;
 		flushes_now(w);
@@ -411,7 +446,8 @@ note_whole_flush(
 }
 
 void
-flushes_apply(struct worker *w, unsigned slot, const struct region_record *record)
+flushes_apply(struct worker *w, unsigned slot, struct followed_source *source,
+    const struct region_record *record)
 {
 	struct region_follow *f = follow_of(w);
 	struct followed_pool *pool = &f->pools[slot];
@@ -421,12 +457,14 @@ flushes_apply(struct worker *w, unsigned slot, const struct region_record *recor
 	if (pool->settings.follows > 0 && begins_with(record->key, prefix_of(pool)) &&
 	    (databases = databases_due(f, pool, record)) != 0) {
 		const uint64_t now = region_now(&f->region->clock);
+		const bool is_whole = record->key.len == pool->settings.prefix_len;
 
 		store_relaxed(&pool->reported_flush, now);
 		raise_horizon(f, pool, record->stamp.time);
-		mark_keys(w, pool, databases, record->key);
+		if (!mark_keys(w, pool, databases, record->key) && !is_whole && source->serial != 0)
+			count(pool, source, FLUSH_FOR_MARKS, now);
 		raise_horizon(f, pool, record->stamp.time);
-		if (record->key.len == pool->settings.prefix_len)
+		if (is_whole)
 			note_whole_flush(f, pool, databases, now);
 		else
 			remember(f, databases, record->key, now);

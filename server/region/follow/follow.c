@@ -4,19 +4,14 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "base/monotonic.h"
 #include "server/pools/pools.h"
 #include "server/region/follow/state.h"
 
 /* So close to the deadline, any worker flushes before it executes a command. */
 #define URGENT (100 * REGION_MS)
 
-void
-times_combine(struct ring_times *to, const struct ring_times *a, const struct ring_times *b,
-    ring_time_rule *rule, const void *context)
-{
-	if (!ring_times_combine(to, a, b, rule, context))
-		panic("out of memory for the checkpoints of a followed region");
-}
+#define STRANDED_MS 4000u /* longer than any failover */
 
 uint64_t
 ring_time_replaced(const void *context UNUSED, uint64_t a, uint64_t b)
@@ -56,13 +51,6 @@ drop_answers(struct worker *w)
 	}
 }
 
-static void
-make_worker(struct worker *w)
-{
-	if ((w->region->follow = calloc(1, sizeof(struct follow_worker))) == NULL)
-		panic("out of memory for a worker that follows a region");
-}
-
 static uint64_t
 epoch_of(const struct worker *w)
 {
@@ -87,17 +75,19 @@ follow_freshen(struct worker *w)
 {
 	static const struct answer_lease endless = {.until = UINT64_MAX};
 	struct region_follow *f = follow_of(w);
+	struct follow_worker *fw;
 	uint64_t now, until;
 
 	if (!load_acquire(&f->is_used))
 		return;
 	if (unlikely(w->region->follow == NULL))
-		make_worker(w);
+		w->region->follow = calloc(1, sizeof(*fw));
+	fw = w->region->follow;
 	if (unlikely(epoch_of(w) > load_acquire(&f->epoch)))
 		take_topology(w);
 	now = answer_clock();
 	if (unlikely(now >= w->fresh_until) && w->fresh_until != 0 &&
-	    w->region->follow->has_answered)
+	    (fw == NULL || fw->has_answered))
 		drop_answers(w);
 	until = load_acquire(&f->fresh_until);
 	if (unlikely(load_acquire(&f->has_news) || (until != 0 && now + URGENT >= until)) &&
@@ -106,8 +96,8 @@ follow_freshen(struct worker *w)
 		until = load_acquire(&f->fresh_until);
 	}
 	w->fresh_until = until; /* RULE(LATE_FLUSH) */
-	w->region->follow->has_answered =
-	    w->cluster == NULL || w->cluster->standing == CLUSTER_ANSWERS;
+	if (likely(fw != NULL))
+		fw->has_answered = w->cluster == NULL || w->cluster->standing == CLUSTER_ANSWERS;
 	if (w->cluster == NULL) {
 		w->lease = until != 0 ? &endless : NULL;
 		w->lease_over = false;
@@ -132,6 +122,12 @@ uint64_t
 follow_view(struct region *r, struct follow_source source)
 {
 	return load_acquire(&r->follow->pools[source.slot].sources[source.index].view);
+}
+
+bool
+follow_is_stranded(const struct region *r)
+{
+	return load_relaxed(&r->follow->leased_at) + STRANDED_MS < monotonic_ms();
 }
 
 /* A node that has just started may not have the keys that its first topology gives it. */
@@ -161,6 +157,7 @@ source_fini(struct followed_source *source)
 	ring_times_fini(&source->kept);
 	ring_times_fini(&source->uncopied);
 	source->serial = source->gap = source->peer_flushed = source->logged_at = 0;
+	source->may_have_passed_gap = false;
 }
 
 /* The checkpoint of a source that is new to this process. If the table of pools is older than the
@@ -242,6 +239,7 @@ tick(struct worker *w)
 		return;
 	if (w->id == 0)
 		flushes_tick(w);
+	inflows_work(w); /* for those that had to stop without a wait */
 	inflows_tick(w);
 	if (w->cluster != NULL)
 		replicas_tick(w);

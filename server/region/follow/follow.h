@@ -24,10 +24,8 @@ void follow_copy_command(struct conn *c, const struct command *cmd);
  * REGION_NEVER if it follows no region. Any thread, with any lock. */
 uint64_t follow_checkpoint(const struct region *r, unsigned slot);
 
-/* ---------------------------------------------------------------- the cluster's thread */
-
-/* Whether the nodes that get keys of this node by NEXT have their checkpoints, or were waited for long enough. */
-bool follow_may_hand_over(struct region *r, const struct topology *next);
+/* Whether the NODE with that index in EPOCH has yet to get the checkpoints of this node's keys. Any thread. */
+bool follow_awaits_receipt(struct region *r, uint64_t epoch, unsigned node);
 
 /* ---------------------------------------------------------------- the thread of stream/ */
 
@@ -51,10 +49,14 @@ bool follow_position(struct region *r, struct follow_source source, struct follo
 /* Changes when all inflows of SOURCE have to be opened again: after this node's ranges have changed, for example. */
 uint64_t follow_view(struct region *r, struct follow_source source);
 
+/* Whether this node has had no lease for so long that others have its keys, or nobody has. */
+bool follow_is_stranded(const struct region *r);
+
 struct inflow;
 
 /* RANGES, which is copied, are those that the source's node sends. They are within those of VIEW. The inflow writes to the
- * eventfd BELL when it has room again, breaks, or wants a copy. NULL if memory is out. */
+ * eventfd BELL when it has room again, breaks, or wants a copy. NULL if memory is out, or the closed inflows of SOURCE
+ * have too much left. */
 struct inflow *inflow_open(struct region *r, struct follow_source source, uint64_t view,
     const struct ring_times *ranges, int bell);
 
@@ -67,8 +69,8 @@ void inflow_records(struct inflow *f, struct buffer *records);
 /* All changes before PROGRESS have been sent, unless a gap says otherwise. */
 void inflow_progress(struct inflow *f, uint64_t progress);
 
-/* The source may lack changes before START. It goes on with those that it has. */
-void inflow_gap(struct inflow *f, uint64_t start);
+/* The source may lack changes before START. It goes on with those that it has. Its clock is BEHIND by so much. */
+void inflow_gap(struct inflow *f, uint64_t start, uint64_t behind);
 
 /* The caller should receive no more until the bell rings. */
 bool inflow_is_full(struct inflow *f);

@@ -5,6 +5,7 @@
 #include <sys/eventfd.h>
 
 #define INFLOW_BYTES ((size_t)1 << 20) /* from here on it is full */
+#define CLOSED_BYTES ((size_t)8 << 20) /* in the closed inflows of a source, before new ones wait */
 
 static size_t
 size_of(const struct letter *letter)
@@ -42,15 +43,30 @@ set_failure(struct inflow *in, const char *why)
 
 /* ---------------------------------------------------------------- the thread of stream/ */
 
+/* Each greeting of a source closes an inflow, which may be full. */
+static bool
+has_backlog(struct region_follow *f, const struct followed_source *source)
+{
+	const struct inflow *in;
+	size_t bytes = 0;
+
+	lock_take(&f->mail_lock);
+	LIST_FOREACH(in, &f->inflows, of_node)
+		if (in->source == source && in->is_closed)
+			bytes += in->bytes;
+	lock_release(&f->mail_lock);
+	return bytes >= CLOSED_BYTES;
+}
+
 struct inflow *
 inflow_open(struct region *r, struct follow_source source, uint64_t view,
     const struct ring_times *ranges, int bell)
 {
 	struct region_follow *f = r->follow;
 	struct followed_pool *pool = &f->pools[source.slot];
-	struct inflow *in = malloc(sizeof(*in));
+	struct inflow *in;
 
-	if (in == NULL)
+	if (has_backlog(f, &pool->sources[source.index]) || (in = malloc(sizeof(*in))) == NULL)
 		return NULL;
 	*in = (struct inflow){.follow = f,
 	    .pool = pool,
@@ -94,7 +110,7 @@ inflow_close(struct inflow **f)
 
 /* Takes RECORDS, which may be NULL. Nothing may follow a letter that was lost. */
 static void
-post(struct inflow *in, enum letter_kind kind, uint64_t time, struct buffer *records)
+post(struct inflow *in, struct letter head, struct buffer *records)
 {
 	struct letter *letter = malloc(sizeof(*letter));
 	bool wakes = false;
@@ -104,7 +120,7 @@ post(struct inflow *in, enum letter_kind kind, uint64_t time, struct buffer *rec
 		set_failure(in, "this node is out of memory");
 		return;
 	}
-	*letter = (struct letter){.kind = kind, .time = time};
+	*letter = head;
 	if (records != NULL) {
 		letter->records = *records;
 		*records = (struct buffer){0};
@@ -126,26 +142,26 @@ void
 inflow_records(struct inflow *f, struct buffer *records)
 {
 	if (records->len > 0 || records->failed)
-		post(f, LETTER_RECORDS, 0, records);
+		post(f, (struct letter){.kind = LETTER_RECORDS}, records);
 	buffer_clear(records);
 }
 
 void
 inflow_progress(struct inflow *f, uint64_t progress)
 {
-	post(f, LETTER_PROGRESS, progress, NULL);
+	post(f, (struct letter){.kind = LETTER_PROGRESS, .time = progress}, NULL);
 }
 
 void
-inflow_gap(struct inflow *f, uint64_t start)
+inflow_gap(struct inflow *f, uint64_t start, uint64_t behind)
 {
-	post(f, LETTER_GAP, start, NULL);
+	post(f, (struct letter){.kind = LETTER_GAP, .time = start, .behind = behind}, NULL);
 }
 
 void
 inflow_copied(struct inflow *f)
 {
-	post(f, LETTER_COPIED, 0, NULL);
+	post(f, (struct letter){.kind = LETTER_COPIED}, NULL);
 }
 
 bool

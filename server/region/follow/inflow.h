@@ -12,7 +12,7 @@
 struct letter {
 	STAILQ_ENTRY(letter) entry;
 	enum letter_kind { LETTER_RECORDS, LETTER_PROGRESS, LETTER_GAP, LETTER_COPIED } kind;
-	uint64_t time;
+	uint64_t time, behind;
 	struct buffer records;
 };
 

@@ -1,7 +1,7 @@
 /* server/region/follow/ranges.c: what a new topology does to the checkpoints.
  *
  * The first worker that takes a topology moves them on for the whole node. In place of a time, each
- * step of region_follow.roles has the index of the primary and the ROLE_ bits.
+ * step of region_follow.roles has the index of the primary, that of its heir, and the ROLE_ bits.
  */
 #include "server/region/follow/state.h"
 #include "server/replicate/replicate.h"
@@ -10,7 +10,8 @@ enum {
 	ROLE_OWNS = 1,   /* this node is the primary */
 	ROLE_HOLDS = 2,  /* it is the primary or a replica */
 	ROLE_SHARED = 4, /* another holder is eligible */
-	ROLE_SHIFT = 3,
+	HEIR_SHIFT = 3,  /* the first eligible replica, or else the primary */
+	ROLE_SHIFT = 19,
 };
 
 /* What becomes of the checkpoint of a range. */
@@ -34,7 +35,7 @@ role_at(const void *worker, uint32_t point)
 	const struct cluster_worker *cw = ((const struct worker *)worker)->cluster;
 	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 	uint64_t role;
-	unsigned n;
+	unsigned n, heir = 0;
 
 	if (cw == NULL)
 		return ROLE_OWNS | ROLE_HOLDS;
@@ -46,8 +47,10 @@ role_at(const void *worker, uint32_t point)
 			role |= ROLE_HOLDS;
 		else if (topology_node(cw->topology, holders[i])->eligible)
 			role |= ROLE_SHARED;
+		if (heir == 0 && topology_node(cw->topology, holders[i])->eligible)
+			heir = i;
 	}
-	return role;
+	return role | (uint64_t)holders[heir] << HEIR_SHIFT;
 }
 
 static bool
@@ -76,16 +79,27 @@ fate_of_takeover(const struct passage *p, uint64_t previous, uint64_t before, ui
 	    : FATE_UNKNOWN;
 }
 
-/* After a failover the new primary can be behind this replica, and a resync can bring its older
- * items here. A primary that stays eligible has handed all its writes over. */
+/* A resync can bring the new primary's items to this replica, so they must not be older than its
+ * checkpoint. A primary that stays eligible has handed all its writes over. After a failover, only
+ * the heir is known to have them: see replicas.c. */
+static bool
+is_successor_current(const struct passage *p, uint64_t before, uint64_t after)
+{
+	const struct region_follow *f = follow_of(p->worker);
+	const struct topology *t = p->worker->cluster->topology;
+
+	return is_eligible(t, f->ids[before >> ROLE_SHIFT]) ||
+	    (p->epoch == f->epoch + 1 &&
+		f->ids[(uint16_t)(before >> HEIR_SHIFT)] ==
+		    topology_node(t, (unsigned)(after >> ROLE_SHIFT))->id);
+}
+
 static uint64_t
 fate_of(const void *passage, uint64_t before, uint64_t after)
 {
 	const struct passage *p = passage;
-	const struct cluster_worker *cw = p->worker->cluster;
 	const bool owned = before != RING_TIME_NONE && (before & ROLE_OWNS);
 	const bool owns = after != RING_TIME_NONE && (after & ROLE_OWNS);
-	uint64_t previous;
 
 	*p->gains |= owns && !owned;
 	*p->loses |= owned && !owns;
@@ -93,11 +107,11 @@ fate_of(const void *passage, uint64_t before, uint64_t after)
 		return FATE_FORGOTTEN;
 	if (before == RING_TIME_NONE || (owned && owns))
 		return owns ? FATE_OWNED : FATE_KEPT;
-	previous = follow_of(p->worker)->ids[before >> ROLE_SHIFT];
 	if (owns)
-		return fate_of_takeover(p, previous, before, after);
-	return (before & ROLE_HOLDS) && is_eligible(cw->topology, previous) ? FATE_KEPT
-									    : FATE_FORGOTTEN;
+		return fate_of_takeover(
+		    p, follow_of(p->worker)->ids[before >> ROLE_SHIFT], before, after);
+	return (before & ROLE_HOLDS) && is_successor_current(p, before, after) ? FATE_KEPT
+									       : FATE_FORGOTTEN;
 }
 
 static uint64_t
@@ -135,22 +149,29 @@ gained_in(const void *epoch, uint64_t since, uint64_t b UNUSED)
 	return since == *(const uint64_t *)epoch ? since : RING_TIME_NONE;
 }
 
-static void
+static bool
 pass_source(const struct passage *p, const struct followed_pool *pool,
     struct followed_source *source, const struct ring_times *fates)
 {
 	struct region_follow *f = follow_of(p->worker);
 	struct ring_times all = {0};
+	const bool is_whole =
+	    ring_times_combine(&all, &source->kept, &source->own, ring_time_replaced, NULL) &&
+	    ring_times_combine(&source->own, &all, fates, own_by_fate, p) &&
+	    ring_times_combine(&source->kept, &all, fates, kept_by_fate, NULL);
 
-	times_combine(&all, &source->kept, &source->own, ring_time_replaced, NULL);
-	times_combine(&source->own, &all, fates, own_by_fate, p);
-	times_combine(&source->kept, &all, fates, kept_by_fate, NULL);
-	times_combine(&all, &f->owned, &f->owned, gained_in, &p->epoch);
-	copies_want(f, pool, source, &all);
+	if (ring_times_combine(&all, &f->owned, &f->owned, gained_in, &p->epoch))
+		copies_want(f, pool, source, &all);
 	ring_times_fini(&all);
 	source->lowest = ring_times_lowest(&source->own);
-	if (source->lowest == RING_TIME_NONE)
+	/* Only the previous primary knows whether it has passed one. */
+	source->may_have_passed_gap |=
+	    *p->gains && f->epoch != 0 && pool->settings.max_stale == QUOTA_STALE_OFF;
+	if (source->lowest == RING_TIME_NONE) {
 		source->gap = source->peer_flushed = 0;
+		source->may_have_passed_gap = false;
+	}
+	return is_whole;
 }
 
 /* An earlier flush may have missed items that were on their way to this node as a replica. */
@@ -173,15 +194,15 @@ ranges_take_topology(struct worker *w)
 	const struct passage p = {
 	    w, t != NULL ? topology_epoch(t) : 1, region_now(&f->region->clock), &gains, &loses};
 	struct ring_times fates = f->roles;
+	bool is_whole;
 
 	f->roles = (struct ring_times){0};
-	if (!ring_times_of(&f->roles, t, role_at, w))
-		panic("out of memory for the ranges of a node that follows a region");
-	times_combine(&fates, &fates, &f->roles, fate_of, &p);
-	times_combine(&f->owned, &f->owned, &fates, owned_by_fate, &p);
+	is_whole = ring_times_of(&f->roles, t, role_at, w) &&
+	    ring_times_combine(&fates, &fates, &f->roles, fate_of, &p) &&
+	    ring_times_combine(&f->owned, &f->owned, &fates, owned_by_fate, &p);
 	FOR_EACH_POOL(pool, f) {
 		FOR_EACH_SOURCE(source, pool) {
-			pass_source(&p, pool, source, &fates);
+			is_whole = is_whole && pass_source(&p, pool, source, &fates);
 			if (gains || loses || kind != f->kind || f->epoch == 0)
 				checkpoints_new_view(f, source);
 		}
@@ -189,7 +210,7 @@ ranges_take_topology(struct worker *w)
 	ring_times_fini(&fates);
 	for (unsigned i = 0; i < TOPOLOGY_NODES_MAX; i++) {
 		f->ids[i] = t != NULL && i < topology_count(t) ? topology_node(t, i)->id : 0;
-		f->parcels[i].is_informed = false;
+		f->parcels[i].is_informed = f->parcels[i].is_ready = false;
 		store_relaxed(&f->parcels[i].serial, 0);
 	}
 	if (gains) {
@@ -200,8 +221,11 @@ ranges_take_topology(struct worker *w)
 	if (ring_times_lowest(&f->owned) == RING_TIME_NONE)
 		store_relaxed(&f->was_drained, true);
 	f->kind = kind;
+	if (!is_whole)
+		checkpoints_lose(f);
+	f->is_lost = !is_whole;
 	checkpoints_publish(f);
-	store_release(&f->epoch, p.epoch);
+	store_release(&f->epoch, is_whole ? p.epoch : 0);
 }
 
 /* ---------------------------------------------------------------- as a replica */
@@ -214,10 +238,10 @@ copied_from(const void *node, uint64_t role, uint64_t b UNUSED)
 	return is_replica && role >> ROLE_SHIFT == *(const unsigned *)node ? 0 : RING_TIME_NONE;
 }
 
-void
+bool
 ranges_copied_from(const struct region_follow *f, unsigned node, struct ring_times *to)
 {
-	times_combine(to, &f->roles, &f->roles, copied_from, &node);
+	return ring_times_combine(to, &f->roles, &f->roles, copied_from, &node);
 }
 
 static uint64_t
@@ -245,8 +269,9 @@ ranges_forget_doubted(struct worker *w)
 		return;
 	FOR_EACH_POOL(pool, f) {
 		FOR_EACH_SOURCE(source, pool) {
-			times_combine(
-			    &source->kept, &source->kept, &f->roles, unless_doubted, doubted);
+			if (!ring_times_combine(
+				&source->kept, &source->kept, &f->roles, unless_doubted, doubted))
+				ring_times_fini(&source->kept);
 		}
 	}
 }

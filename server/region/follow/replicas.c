@@ -7,21 +7,17 @@
  *	each worker        notes its backlog's head ... acknowledged ^     <--- receipt
  *
  * All workers count, because a client's write can be the reason why a change was ignored.
+ * The replicas that would take over earlier must have all that too. So the checkpoint stays valid when
+ * one of them does, and two nodes can fail together.
  */
 #include <stdlib.h>
 
-#include "base/monotonic.h"
 #include "cluster/arcs.h"
 #include "server/region/follow/news.h"
 #include "server/region/follow/state.h"
 #include "server/replicate/replicate.h"
 
 #define PARCEL_MS 100u /* between two parcels for a replica that has had one */
-
-/* A planned handover waits at most so long for its heirs to have checkpoints. It is asked for again
- * and again; after a longer pause it counts as a new one. */
-#define HANDOVER_MS       2000u
-#define HANDOVER_PAUSE_MS 5000u
 
 struct parcel {
 	struct pending_call call; /* the first member */
@@ -33,6 +29,8 @@ struct parcel {
 	uint32_t generation;      /* of the link */
 	bool is_whole;            /* it has all of SHARED */
 	bool has_marks;           /* the replica has acknowledged MARKS */
+	uint64_t confirmed;       /* the serial of the last whole one that was ready to be sent */
+	bool is_behind[TOPOLOGY_NODES_MAX]; /* that node would take over some of SHARED earlier */
 };
 
 struct courier {
@@ -92,9 +90,14 @@ find_replicas(struct courier *courier, const struct topology *t)
 		    ? 0
 		    : topology_holders(t, (uint32_t)arcs.begin, holders, TOPOLOGY_HOLDERS_MAX);
 
-		for (unsigned i = 1; i < n; i++)
-			if (!share_arc(&courier->parcels[holders[i]].shared, &arcs, since))
+		for (unsigned i = 1; i < n; i++) {
+			struct parcel *p = &courier->parcels[holders[i]];
+
+			if (!share_arc(&p->shared, &arcs, since))
 				return false;
+			for (unsigned j = 1; j < i; j++)
+				p->is_behind[holders[j]] = topology_node(t, holders[j])->eligible;
+		}
 	}
 	return true;
 }
@@ -155,7 +158,7 @@ pack(struct worker *w, struct parcel *p, unsigned node, uint64_t resynced)
 		FOR_EACH_SOURCE(source, pool) {
 			struct follow_news news = news_of(pool, source);
 
-			times_combine(
+			p->bodies.failed |= !ring_times_combine(
 			    &news.times, &source->own, &p->shared, if_resynced, &resynced);
 			for (size_t i = 0; i < news.times.count; i += FOLLOW_NEWS_STEPS) {
 				const size_t begin = buffer_begin_counted(&p->bodies);
@@ -220,6 +223,15 @@ check_marks(struct worker *w, struct courier *courier)
 	}
 }
 
+static bool
+awaits_others(const struct parcel *p, uint64_t serial)
+{
+	for (unsigned i = 0; i < p->courier->count; i++)
+		if (p->is_behind[i] && p->courier->parcels[i].confirmed < serial)
+			return true;
+	return false;
+}
+
 static void
 serve_replica(struct worker *w, struct parcel *p, unsigned node)
 {
@@ -235,13 +247,27 @@ serve_replica(struct worker *w, struct parcel *p, unsigned node)
 	}
 	if (!is_current || ring_times_lowest(&p->shared) > resynced)
 		return;
+	/* Two parcels that are not whole could wait for each other. */
+	if (!p->is_whole && ring_times_highest(&p->shared) <= resynced)
+		discard(f, p, node);
 	/* RULE(ACKNOWLEDGED) */
 	if (state->serial != 0 && state->missing == 0 && (p->has_marks || p->bodies.len == 0)) {
+		if (p->is_whole)
+			p->confirmed = state->serial;
+		if (awaits_others(p, state->serial))
+			return;
 		send_parcel(p, l, p->is_whole && !state->is_informed);
 		discard(f, p, node);
 	}
 	if (state->serial == 0 && (!state->is_informed || link_now(w) >= p->packed_at + PARCEL_MS))
 		pack(w, p, node, resynced);
+}
+
+/* Whether NODE is about to fail over. One that has done so is awaited, so that it knows that on its return. */
+static bool
+is_lost(struct worker *w, unsigned node)
+{
+	return topology_node(w->cluster->topology, node)->eligible && !takes_news(link_to(w, node));
 }
 
 static void
@@ -255,10 +281,15 @@ serve_replicas(struct worker *w)
 	lock_take(&f->lock);
 	if (topology_epoch(w->cluster->topology) == f->epoch && (courier = courier_of(w)) != NULL) {
 		ranges_forget_doubted(w);
-		for (unsigned i = 0; i < courier->count && follow_has_lease(w); i++) {
+		for (unsigned i = 0; i < courier->count; i++) {
+			const bool is_served =
+			    courier->parcels[i].shared.count > 0 && follow_has_lease(w);
+
 			courier->parcels[i].courier = courier;
-			if (courier->parcels[i].shared.count > 0)
+			if (is_served)
 				serve_replica(w, &courier->parcels[i], i);
+			f->parcels[i].is_ready =
+			    !is_served || f->parcels[i].is_informed || is_lost(w, i);
 		}
 	}
 	lock_release(&f->lock);
@@ -347,6 +378,7 @@ keep(struct link *l, const struct frame *frame, struct follow_news *news)
 	const uint64_t highest = ring_times_highest(&news->times);
 	struct ring_times ranges = {0};
 	unsigned primary;
+	bool is_kept;
 
 	if (source == NULL || frame->epoch != f->epoch ||
 	    topology_epoch(w->cluster->topology) != f->epoch ||
@@ -354,11 +386,13 @@ keep(struct link *l, const struct frame *frame, struct follow_news *news)
 	    !replicate_is_current(w->cluster->replicate, primary) ||
 	    highest > region_wall() + REGION_SKEW)
 		return false;
-	ranges_copied_from(f, primary, &ranges);
-	times_combine(&ranges, &news->times, &ranges, ring_time_within, NULL);
-	times_combine(&source->kept, &source->kept, &ranges, ring_time_replaced, NULL);
+	is_kept = ranges_copied_from(f, primary, &ranges) &&
+	    ring_times_combine(&ranges, &news->times, &ranges, ring_time_within, NULL) &&
+	    ring_times_combine(&source->kept, &source->kept, &ranges, ring_time_replaced, NULL);
 	ring_times_fini(&ranges);
-	return true;
+	if (!is_kept) /* the new times may have been lower */
+		ring_times_fini(&source->kept);
+	return is_kept;
 }
 
 bool
@@ -401,49 +435,18 @@ replicas_on_flushed(struct link *l, const struct frame *frame)
 
 /* ---------------------------------------------------------------- planned handovers */
 
-static bool
-heirs_are_informed(
-    const struct region_follow *f, const struct cluster *cl, const struct topology *next)
-{
-	struct arcs arcs = arcs_of(cl->topology, next);
-
-	while (arcs_next(&arcs)) {
-		uint16_t holders[TOPOLOGY_HOLDERS_MAX], heir;
-		const uint32_t point = (uint32_t)arcs.begin;
-		unsigned n;
-
-		if (!cluster_owns(cl, cl->topology, point) ||
-		    topology_holders(next, point, &heir, 1) == 0)
-			continue;
-		n = topology_holders(cl->topology, point, holders, TOPOLOGY_HOLDERS_MAX);
-		for (unsigned i = 1; i < n; i++)
-			if (f->ids[holders[i]] == topology_node(next, heir)->id &&
-			    !f->parcels[holders[i]].is_informed)
-				return false;
-	}
-	return true;
-}
-
 bool
-follow_may_hand_over(struct region *r, const struct topology *next)
+follow_awaits_receipt(struct region *r, uint64_t epoch, unsigned node)
 {
 	struct region_follow *f = r->follow;
-	const uint64_t now = monotonic_ms();
-	bool may = true;
+	bool awaits = false;
 
+	if (!load_acquire(&f->is_used))
+		return false;
 	lock_take(&f->lock);
 	FOR_EACH_POOL(pool, f) {
-		may = !f->has_served;
-	}
-	if (may || heirs_are_informed(f, r->server->cluster, next)) {
-		f->handover_since = 0;
-		may = true;
-	} else {
-		if (f->handover_since == 0 || now > f->handover_asked + HANDOVER_PAUSE_MS)
-			f->handover_since = now;
-		f->handover_asked = now;
-		may = now > f->handover_since + HANDOVER_MS;
+		awaits = f->has_served && (epoch != f->epoch || !f->parcels[node].is_ready);
 	}
 	lock_release(&f->lock);
-	return may;
+	return awaits;
 }

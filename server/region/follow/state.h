@@ -20,7 +20,9 @@ enum flush_cause {
 	FLUSH_FOR_UNKNOWN,
 	FLUSH_FOR_GAP,
 	FLUSH_FOR_DEADLINE,
-	FLUSH_FOR_PEER
+	FLUSH_FOR_PEER,
+	FLUSH_FOR_OFF,
+	FLUSH_FOR_MARKS
 };
 
 struct followed_source {
@@ -33,8 +35,14 @@ struct followed_source {
 	struct ring_times kept;     /* those that it has got as a replica */
 	struct ring_times uncopied; /* when a copy of a range was last asked for */
 	uint64_t lowest;            /* of OWN */
-	uint64_t gap;          /* progress does not count until a flush has covered this start */
-	uint64_t peer_flushed; /* when a peer has flushed because of this source; 0 = done */
+	uint64_t gap;             /* progress does not count until a flush has covered this start */
+	uint64_t peer_flushed;    /* when a peer has flushed because of this source; 0 = done */
+	bool may_have_passed_gap; /* with max-stale=off */
+
+	/* A range whose checkpoint is still FIRST has never heard from the source. */
+	uint64_t first;
+	uint64_t quiet;    /* when `follow` was set, or the pool was last empty at that stage */
+	uint64_t harmless; /* gaps up to this start need no flush */
 
 	enum flush_cause logged_cause;
 	uint64_t logged_at;
@@ -62,6 +70,7 @@ struct parcel_state {
 	uint64_t serial;  /* atomic; 0 = none */
 	unsigned missing; /* workers that have yet to confirm it */
 	bool is_informed; /* the replica has taken a parcel of this epoch */
+	bool is_ready;    /* a planned handover need not wait for that */
 };
 
 LIST_HEAD(inflows, inflow);
@@ -72,8 +81,9 @@ struct region_follow {
 	bool started_empty;
 
 	/* Atomic. */
-	bool is_used;     /* a pool has followed a region */
-	bool was_drained; /* this node has had no keys in some topology */
+	bool is_used;       /* a pool has followed a region */
+	bool was_drained;   /* this node has had no keys in some topology */
+	uint64_t leased_at; /* when worker 0 last had a lease, as monotonic_ms */
 
 	/* Atomic, and written under the lock. */
 	uint64_t epoch;       /* of ROLES; 0 = none yet, 1 on a standalone server */
@@ -88,7 +98,7 @@ struct region_follow {
 	bool has_served;                  /* it has had keys and a lease */
 	bool is_origin;   /* no earlier process, here or elsewhere, has written its keys */
 	uint64_t serials; /* of views and parcels */
-	uint64_t handover_since, handover_asked; /* as monotonic_ms */
+	bool is_lost;     /* see checkpoints_lose */
 	struct parcel_state parcels[TOPOLOGY_NODES_MAX];
 	struct followed_pool pools[QUOTA_SLOTS];
 	struct recent_flush *recent; /* RECENT_FLUSHES of them, or NULL */
@@ -139,10 +149,6 @@ slot_of(const struct region_follow *f, const struct followed_pool *pool)
 /* Whether W may write and flush as a primary in this turn. */
 bool follow_has_lease(const struct worker *w);
 
-/* ring_times_combine. A follower cannot go on without its checkpoints, so it panics if memory is out. */
-void times_combine(struct ring_times *to, const struct ring_times *a, const struct ring_times *b,
-    ring_time_rule *rule, const void *context);
-
 /* A rule without a context: B where it has a time, and otherwise A. */
 ring_time_rule ring_time_replaced;
 
@@ -151,14 +157,18 @@ ring_time_rule ring_time_replaced;
 /* Has all inflows of SOURCE opened again. */
 void checkpoints_new_view(struct region_follow *f, struct followed_source *source);
 
+/* Memory is out for a change that must not be left out. The node forgets its ranges, and answers
+ * nothing until it has taken its topology again. All checkpoints are unknown then. */
+void checkpoints_lose(struct region_follow *f);
+
 /* Gives the ranges of this node the checkpoint TIME, and its replicas' ranges too. 0 = unknown. */
 void checkpoints_reset(struct region_follow *f, struct followed_source *source, uint64_t time);
 
-/* Raises the checkpoints of RANGES to TIME. */
+/* Raises the checkpoints of RANGES to TIME, unless memory is out. */
 void checkpoints_raise(
     struct followed_source *source, const struct ring_times *ranges, uint64_t time);
 
-/* The lowest checkpoint of RANGES. */
+/* The lowest checkpoint of RANGES. 0 if memory is out. */
 uint64_t checkpoints_lowest(const struct followed_source *source, const struct ring_times *ranges);
 
 /* When POOL is flushed if its checkpoint stays at CHECKPOINT. REGION_NEVER if it is not. */
@@ -173,7 +183,7 @@ void checkpoints_publish(struct region_follow *f);
 void ranges_take_topology(struct worker *w);
 
 /* Sets TO to the ranges whose primary has the index NODE, and whose replica this node is. */
-void ranges_copied_from(const struct region_follow *f, unsigned node, struct ring_times *to);
+bool ranges_copied_from(const struct region_follow *f, unsigned node, struct ring_times *to);
 
 /* Forgets the checkpoints of the primaries whose writes this node may have missed. */
 void ranges_forget_doubted(struct worker *w);
@@ -189,15 +199,16 @@ void flushes_now(struct worker *w);
 /* Whether this node has applied a flush that stands for RECORD, whose prefix is within the pool. */
 bool flushes_cover(struct worker *w, unsigned slot, const struct region_record *record);
 
-/* Applies RECORD. The caller has passed a flush_gate. */
-void flushes_apply(struct worker *w, unsigned slot, const struct region_record *record);
+/* Applies RECORD of SOURCE. The caller has passed a flush_gate. */
+void flushes_apply(struct worker *w, unsigned slot, struct followed_source *source,
+    const struct region_record *record);
 
 /* W has stored an item whose record has BASE. */
 void flushes_note_item(struct worker *w, unsigned slot, uint64_t base);
 
 /* ---------------------------------------------------------------- copies.c; with the lock */
 
-/* Asks for a copy of RANGES, if POOL shares values. */
+/* Asks for a copy of RANGES, if POOL shares values and there is memory. */
 void copies_want(struct region_follow *f, const struct followed_pool *pool,
     struct followed_source *source, const struct ring_times *ranges);
 

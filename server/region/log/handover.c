@@ -18,6 +18,7 @@
 #include "cluster/arcs.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
+#include "server/region/follow/follow.h"
 #include "server/region/log/impl.h"
 #include "server/region/stream/stream.h"
 
@@ -97,22 +98,26 @@ bit_of(uint64_t node_id)
 	return UINT64_C(1) << node_id % 64;
 }
 
-/* Returns the nodes whose logs may begin after NEED, and are waited for. *OVERDUE has the others. */
+/* Returns the nodes that are waited for: their logs may begin after NEED, or they lack checkpoints.
+ * *OVERDUE has the others. */
 static uint64_t
-find_late(struct log_starts *s, uint64_t epoch, uint64_t need, uint64_t *overdue) REQUIRES(s->lock)
+find_late(struct region *r, struct log_starts *s, uint64_t epoch, uint64_t need, uint64_t *overdue)
+    REQUIRES(s->lock)
 {
 	const uint64_t now = monotonic_ms();
 	uint64_t late = 0;
 
 	*overdue = 0;
-	for (unsigned i = 0; i < s->count && need != REGION_NEVER; i++) {
+	for (unsigned i = 0; i < s->count; i++) {
 		struct log_report *p =
 		    s->nodes[i].node_id != 0 ? find_report(s, s->nodes[i].node_id) : NULL;
 
 		if (p == NULL)
 			continue;
 		/* RULE(HANDOVER) */
-		if (p->epoch == epoch && !region_is_gap(need, p->news.start)) {
+		if ((need == REGION_NEVER ||
+			(p->epoch == epoch && !region_is_gap(need, p->news.start))) &&
+		    !follow_awaits_receipt(r, epoch, i)) {
 			p->late_since = 0;
 			continue;
 		}
@@ -161,7 +166,7 @@ handover_tick(struct worker *w, struct log_starts *s)
 
 	lock_take(&s->lock);
 	if (s->epoch == topology_epoch(w->cluster->topology))
-		tell_peers(w, s, find_late(s, s->epoch, need, &overdue));
+		tell_peers(w, s, find_late(w->server->region, s, s->epoch, need, &overdue));
 	lock_release(&s->lock);
 }
 
@@ -239,7 +244,7 @@ gather_lateness(struct region *r, struct lateness *l)
 
 		if (id == r->server->cluster->node_id) {
 			l->self = i;
-			l->late[i] = find_late(s, topology_epoch(t), need, &l->overdue);
+			l->late[i] = find_late(r, s, topology_epoch(t), need, &l->overdue);
 		} else {
 			const struct log_report *p = find_report(s, id);
 
@@ -279,11 +284,11 @@ note_verdict(struct log_starts *s, struct slice heir, bool waits)
 	lock_release(&s->lock);
 	if (is_news && waits)
 		log_info(
-		    "delaying the handover to %.*s until other regions have read the changes that it lacks",
+		    "delaying the handover to %.*s until it can continue the streams between regions without a gap",
 		    (int)heir.len, heir.ptr);
 	else if (is_news)
 		log_warn(
-		    "handing keys over to %.*s, although another region is still behind; that region may have a gap",
+		    "handing keys over to %.*s, although it cannot continue the streams between regions yet; a follower may have a gap",
 		    (int)heir.len, heir.ptr);
 }
 

@@ -84,7 +84,7 @@ read_position(const struct tap *tap, struct follow_position *p)
 	    ring_times_combine(&p->since, &p->since, &tap->greeting.ranges, ring_time_within, NULL);
 }
 
-/* Takes over the SINCE of P. If memory is out, the next tick tries again. */
+/* Takes over the SINCE of P. If there is no inflow to be had, the next tick tries again. */
 static void
 subscribe_at(struct tap *tap, struct follow_position *p)
 {
@@ -127,6 +127,7 @@ subscribe(struct tap *tap)
 	return fits;
 }
 
+/* The source's handovers wait for the checkpoint, but that of a stranded node does not move. */
 static void
 ping(struct tap *tap)
 {
@@ -138,7 +139,9 @@ ping(struct tap *tap)
 	send_message(tap,
 	    (struct region_message){.type = MESSAGE_PING,
 		.number = monotonic_ns(),
-		.value = checkpoint < MESSAGE_VALUE_MAX ? checkpoint : MESSAGE_VALUE_MAX});
+		.value = checkpoint < MESSAGE_VALUE_MAX && !follow_is_stranded(region_of(tap))
+		    ? checkpoint
+		    : MESSAGE_VALUE_MAX});
 }
 
 /* ---------------------------------------------------------------- connections */
@@ -331,7 +334,9 @@ on_greeting(struct tap *tap, const struct region_message *m)
 		return true;
 	}
 	tap->serial = m->number;
-	return subscribe(tap);
+	/* The next tick answers a later greeting, so a flood of them uses no memory. */
+	unsubscribe(tap);
+	return !is_first || subscribe(tap);
 }
 
 static bool
@@ -362,7 +367,8 @@ on_news(struct tap *tap, const struct region_message *m)
 	if (m->type == MESSAGE_GAP) {
 		if (!check_time(tap, region_progress(m->value)))
 			return false;
-		inflow_gap(tap->inflow, m->value);
+		inflow_gap(tap->inflow, m->value,
+		    tap->clock_offset < 0 ? (uint64_t)-tap->clock_offset : 0);
 		return true;
 	}
 	if (!check_time(tap, m->value + REGION_SKEW))
@@ -534,7 +540,8 @@ keep_up(struct tap *tap)
 	if (now - tap->pinged_at >= PING_TICKS && tap->socket.out.len == 0)
 		ping(tap);
 	return attend(tap) &&
-	    ((tap->is_subscribed && tap->view == tap->feed->position.view) || subscribe(tap));
+	    ((tap->is_subscribed && tap->view == tap->feed->position.view) ||
+		tap->socket.out.len > 0 || subscribe(tap));
 }
 
 static bool
