@@ -187,7 +187,7 @@ test_a_name_proves_nothing(void **state UNUSED)
 static struct slice
 transact(struct slice keys, struct slice step)
 {
-	const char origin[] = {PROTOCOL_RESP - PROTOCOL_FIRST, USER_ALL, 1, '*'};
+	const char origin[] = {PROTOCOL_RESP - PROTOCOL_FIRST, (char)USER_ALL, 1, '*'};
 	struct buffer b = {0};
 	struct slice answer;
 
