@@ -47,6 +47,10 @@ bool region_delays_handover(struct region *r, const struct topology *next);
  * it: they pause for longer after each refusal. */
 bool region_delays_request(struct region *r, bool wants_keys);
 
+/* For a restarted node that is still a primary by the topology. Whether it has to let its replicas take over, which
+ * have its log and its checkpoints. Meanwhile it neither asks for its keys nor resyncs items that it has loaded. */
+bool region_awaits_failover(struct region *r);
+
 /* This node's followers delay no handover any more. */
 void region_stop_delaying(struct region *r);
 

@@ -9,7 +9,7 @@ import region_load
 import voting
 from forms import full_story
 from region_judge import LEASE, SKEW, Excuse, Judge
-from regions import SILENT, Region, World
+from regions import SILENT, Region, World, pool
 
 MAX_STALE = 60  # so that a slow machine causes no flush
 
@@ -64,6 +64,44 @@ def a_quick_restart_then_a_cut_and_two_crashes():
         expect_no_stale_read(judge)
 
 
+def quick_restarts(options, follows=True):
+    """The new process could be ready before the lease of the previous one has ended."""
+    def pools(source):
+        return [pool("pages", "deletes", source, "%ds" % MAX_STALE)]
+
+    east, west = Region("east", 3, pools(follows and "west"), options), Region("west", 1, pools("east"))
+    keys = [b"pages:%d" % n for n in range(100)]
+    with World(east, west) as world:
+        for node in east.nodes:
+            world.wait_settled()
+            before = world.wait_settled()
+            for region in world.regions:
+                with region.connect() as c:
+                    assert all(c.set(key, b"v") == b"STORED\r\n" for key in keys)
+                    assert region is west or c.ask(b"wait 1 10000\r\n") == b"WAIT 1\r\n"
+            east.kill_node(node, with_keeper=True)
+            east.start_node(node)
+            world.expect_no_flush(before)
+            for region in world.regions:
+                with region.connect() as c:
+                    assert all(c.get(key) == b"v" for key in keys)
+
+
+@full_story
+def a_quick_restart_is_a_failover():
+    quick_restarts([])
+
+
+@full_story
+def a_quick_restart_with_a_journal():
+    quick_restarts(["--data-dir={dir}/data"])
+
+
+@full_story
+def a_quick_restart_of_a_durable_source():
+    quick_restarts(["--durable", "--data-dir={dir}/data"], follows=False)
+
+
 @full_story
 def a_cut_beyond_max_stale():
     judge = Judge(5)
@@ -93,4 +131,5 @@ def the_judge_finds_stale_reads():
     assert len({(read.region, read.key[:4]) for read, _ in judge.verdict()}) == 4, "stale reads in both pools of both regions"
 
 
-voting.run([a_quick_restart_then_a_cut_and_two_crashes, a_cut_beyond_max_stale, the_judge_finds_stale_reads], __doc__)
+voting.run([a_quick_restart_then_a_cut_and_two_crashes, a_quick_restart_is_a_failover, a_quick_restart_with_a_journal,
+            a_quick_restart_of_a_durable_source, a_cut_beyond_max_stale, the_judge_finds_stale_reads], __doc__)

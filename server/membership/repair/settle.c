@@ -286,7 +286,8 @@ settle_by_vote(struct membership_thread *t)
 	if (s->state == SETTLE_DONE && !s->lost)
 		return;
 	has_all = has_all_items(t);
-	if (has_all && s->lost && !room_refuses_keys(t->cluster) && !unfit_refuses_keys(t) &&
+	if (s->lost && !region_awaits_failover(t->cluster->server->region) && has_all &&
+	    !room_refuses_keys(t->cluster) && !unfit_refuses_keys(t) &&
 	    recovery_may_ask_for_keys(t->cluster) &&
 	    !region_delays_request(t->cluster->server->region, true))
 		votes_ready(t);

@@ -12,6 +12,7 @@
 #include "server/membership/restart/logged.h"
 #include "server/membership/restart/lone.h"
 #include "server/membership/restart/recovery_impl.h"
+#include "server/region/region.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
@@ -46,7 +47,8 @@ apply_state(struct cluster *cl)
 	    held || r->state != RECOVERY_DONE || r->catches_up || r->misleads ||
 		logged_is_busy(r->logged) || replicate_discards(cl->replicate));
 	replicate_suspend(cl->replicate,
-	    held || r->state == RECOVERY_PENDING || r->exposed || logged_hears(r->logged));
+	    held || r->state == RECOVERY_PENDING || r->exposed || logged_hears(r->logged) ||
+		(r->state == RECOVERY_RESUMES && region_awaits_failover(cl->server->region)));
 }
 
 /* A log that has not been judged, or that of a cluster of one, may still be discarded, and the

@@ -16,11 +16,13 @@
 #include "base/log.h"
 #include "base/monotonic.h"
 #include "cluster/arcs.h"
+#include "cluster/changes.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
 #include "server/region/follow/follow.h"
 #include "server/region/log/impl.h"
 #include "server/region/stream/stream.h"
+#include "server/settings/settings.h"
 
 #define HANDOVER_MS 30000u /* a node counts as late for at most so long after its start has moved */
 
@@ -30,6 +32,8 @@
 
 #define REFUSED_MS 500u
 #define QUIET_MS   8000u /* after so long without a handover, the next one is logged again */
+
+#define FAILOVER_MS 5000u /* a restarted node waits so long for its failover */
 
 #define HEAD_WORDS 2u
 
@@ -367,6 +371,61 @@ region_handover_waits(struct region *r)
 		return false;
 	lock_take(&s->lock);
 	waits = s->refused_at != 0 && monotonic_ms() - s->refused_at < REFUSED_MS;
+	lock_release(&s->lock);
+	return waits;
+}
+
+/* ---------------------------------------------------------------- a quick restart */
+
+/* False if a range has no replica, or a peer has not served or may have missed writes. A failover could then drop
+ * items that only this node's files have. A peer that has not reported yet is no obstacle. */
+static bool
+replicas_may_take_over(const struct cluster *cl, struct log_starts *s) REQUIRES(s->lock)
+{
+	const struct topology *t = cl->topology;
+	bool away[TOPOLOGY_NODES_MAX];
+	unsigned self;
+
+	if (!topology_find_id(t, cl->node_id, &self) || !topology_node(t, self)->eligible)
+		return false;
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const struct topology_node *node = topology_node(t, i);
+		const struct log_report *p;
+
+		away[i] = !node->eligible;
+		if (i == self || away[i] || node->witness)
+			continue;
+		p = find_report(s, node->id);
+		if (p->epoch == topology_epoch(t) &&
+		    (p->news.pools == 0 || p->news.start >= START_PENDING))
+			return false;
+	}
+	return !changes_need(t, self, away);
+}
+
+/* Voters that wait for this node's files must not give up first. */
+static uint64_t
+failover_wait_ms(const struct settings *s)
+{
+	return s->recover_wait > 0 ? MIN(FAILOVER_MS, s->recover_wait * 1000 / 2) : FAILOVER_MS;
+}
+
+bool
+region_awaits_failover(struct region *r)
+{
+	struct log_starts *s = r != NULL ? load_acquire(&r->log->starts) : NULL;
+	const uint64_t now = monotonic_ms();
+	bool waits;
+
+	if (s == NULL || !load_acquire(&r->is_used))
+		return false;
+	lock_take(&s->lock);
+	if (s->failover_end == 0)
+		s->failover_end = now + failover_wait_ms(r->server->settings);
+	waits = now < s->failover_end && !s->has_served &&
+	    replicas_may_take_over(r->server->cluster, s);
+	if (!waits)
+		s->failover_end = now;
 	lock_release(&s->lock);
 	return waits;
 }

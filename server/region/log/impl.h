@@ -138,7 +138,8 @@ struct log_starts {
 	/* Of handovers. Times are monotonic_ms. */
 	uint64_t late_told, late_told_at;
 	uint64_t refused_at, given_up_at;
-	bool is_impatient; /* see region_stop_delaying */
+	bool is_impatient;     /* see region_stop_delaying */
+	uint64_t failover_end; /* of region_awaits_failover; 0 = it has not begun */
 
 	/* Worker 0 only: the last report to each node. */
 	struct log_told {
