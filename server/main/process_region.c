@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "server/link/cluster.h"
 #include "server/main/process.h"
+#include "server/membership/epochs/votes.h"
 #include "server/region/region.h"
 #include "server/region/remote.h"
 #include "server/settings/sharing.h"
@@ -85,10 +86,14 @@ check_saved_pools(struct process *p)
 int
 open_region(struct process *p)
 {
-	if (p->settings.sidecar || region_new(&p->server, p->remotes))
+	if (p->settings.sidecar)
 		return 0;
-	log_error("out of memory");
-	return EX_OSERR;
+	if (!region_new(&p->server, p->remotes)) {
+		log_error("out of memory");
+		return EX_OSERR;
+	}
+	region_stay_silent(p->server.region, votes_lease(&p->settings));
+	return 0;
 }
 
 void

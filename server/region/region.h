@@ -7,6 +7,7 @@
 #define SERVER_REGION_REGION_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct frame;
 struct link;
@@ -21,6 +22,10 @@ struct worker;
 /* Sets server->region. Call it after membership_attach and pools_attach, and before there are
  * workers. False if memory is out. */
 bool region_new(struct server *server, struct remotes *remotes);
+
+/* A durable node that restarts as a primary lets its failover pass before it connects. Its replicas would otherwise
+ * doubt what they have, and their logs would begin anew. LEASE is in nanoseconds. */
+void region_stay_silent(struct region *r, uint64_t lease);
 
 /* Call these after the workers have started, and before they stop. */
 void region_start(struct region *r);

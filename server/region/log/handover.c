@@ -11,6 +11,7 @@
 #include <endian.h>
 #include <string.h>
 #include <sys/param.h>
+#include <time.h>
 #include <xxhash.h>
 
 #include "base/log.h"
@@ -33,7 +34,8 @@
 #define REFUSED_MS 500u
 #define QUIET_MS   8000u /* after so long without a handover, the next one is logged again */
 
-#define FAILOVER_MS 5000u /* a restarted node waits so long for its failover */
+#define FAILOVER_MS   5000u /* a restarted node waits so long for its failover */
+#define SILENT_LEASES 2u    /* a failover takes a little more than one */
 
 #define HEAD_WORDS 2u
 
@@ -386,7 +388,8 @@ replicas_may_take_over(const struct cluster *cl, struct log_starts *s) REQUIRES(
 	bool away[TOPOLOGY_NODES_MAX];
 	unsigned self;
 
-	if (!topology_find_id(t, cl->node_id, &self) || !topology_node(t, self)->eligible)
+	if (topology_is_durable(t) || !topology_find_id(t, cl->node_id, &self) ||
+	    !topology_node(t, self)->eligible)
 		return false;
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct topology_node *node = topology_node(t, i);
@@ -408,6 +411,24 @@ static uint64_t
 failover_wait_ms(const struct settings *s)
 {
 	return s->recover_wait > 0 ? MIN(FAILOVER_MS, s->recover_wait * 1000 / 2) : FAILOVER_MS;
+}
+
+void
+region_stay_silent(struct region *r, uint64_t lease)
+{
+	const struct cluster *cl = r->server->cluster;
+	const uint64_t wait = SILENT_LEASES * lease;
+	const struct timespec pause = {
+	    (time_t)(wait / REGION_SECOND), (long)(wait % REGION_SECOND)};
+	unsigned self;
+
+	if (cl == NULL || !load_acquire(&r->is_used) || !topology_is_durable(cl->topology) ||
+	    !topology_find_id(cl->topology, cl->node_id, &self) ||
+	    !topology_node(cl->topology, self)->eligible)
+		return;
+	log_info("waiting %llu ms, so that the replicas can continue the streams between regions",
+	    (unsigned long long)(wait / REGION_MS));
+	(void)nanosleep(&pause, NULL);
 }
 
 bool
