@@ -7,6 +7,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "lib"))
 import region_load
 import voting
+from etcd import Etcd
 from forms import full_story
 from region_judge import LEASE, SKEW, Excuse, Judge
 from regions import SILENT, Region, World, pool
@@ -40,7 +41,8 @@ def kill(judge, region, with_keeper=False):
 def a_quick_restart_then_a_cut_and_two_crashes():
     judge = Judge(MAX_STALE)
     with two_regions(3, 3, "%ds" % MAX_STALE) as world:
-        before = settle(world, judge)
+        settle(world, judge)
+        before = settle(world, judge)  # now the followers have passed the starts of the replicas' logs too
         with region_load.Load(world, judge, 1, keys=150, pause=0.02) as load:
             load.wait_reads(1)
             # The new process must not replace what its replicas know about the log of the old one.
@@ -93,6 +95,12 @@ def a_quick_restart_is_a_failover():
 
 
 @full_story
+def a_quick_restart_with_etcd():
+    with Etcd() as etcd:
+        quick_restarts(["--authority=" + etcd.authority()])
+
+
+@full_story
 def a_quick_restart_with_a_journal():
     quick_restarts(["--data-dir={dir}/data"])
 
@@ -119,6 +127,7 @@ def a_cut_beyond_max_stale():
         expect_no_stale_read(judge)
 
 
+@full_story
 def the_judge_finds_stale_reads():
     """It is told of a bound that the servers do not have."""
     judge = Judge(0)
@@ -132,4 +141,4 @@ def the_judge_finds_stale_reads():
 
 
 voting.run([a_quick_restart_then_a_cut_and_two_crashes, a_quick_restart_is_a_failover, a_quick_restart_with_a_journal,
-            a_quick_restart_of_a_durable_source, a_cut_beyond_max_stale, the_judge_finds_stale_reads], __doc__)
+            a_quick_restart_with_etcd, a_quick_restart_of_a_durable_source, a_cut_beyond_max_stale, the_judge_finds_stale_reads], __doc__)

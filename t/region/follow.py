@@ -72,6 +72,7 @@ def sleep_past_bound(since):
     time.sleep(max(0, since + MAX_STALE - time.monotonic()))
 
 
+@full_story
 @world(followers=3)
 def failover_during_outage(w, _):
     east, west, before = begin(w)
@@ -113,7 +114,7 @@ def restart_is_a_gap(w, _):
     west.start_node(*west.nodes)
     expect(west, OTHERS)
     assert (west.total("gaps"), west.total("flushes")) == (1, 1)
-    assert "flushed pool pages, which follows region east: this node does not know" in west.output()
+    west.nodes[0].wait_output("flushed pool pages, which follows region east: this node does not know")
 
 
 @full_story

@@ -96,6 +96,7 @@ def settle(world):
     return world.wait_settled()
 
 
+@full_story
 def failover_during_a_cut(options=()):
     east, west = pair(options)
     with World(east, west, delay=0) as world:

@@ -93,7 +93,6 @@ def what_a_greeting_can_get_wrong(*_):
     later = time.time_ns() + 3600 * SECOND
     many = messages.record(DELETE, b"bomb:1", 1) * 40000
     cases = {
-        "old": (lambda s: s.accept(b"ERROR\r\n"), "a release without regions"),
         "noise": (lambda s: s.accept(b"\x1b[2J\xff\r\n"), '"?[2J?"'),
         "newer": (lambda s: s.accept(b"CHANGES 2\r\n"), "upgrade this region"),
         "name": (lambda s: s.accept().greet(region=b"so\nuth"), "belongs to region so?uth, not name"),
@@ -108,6 +107,8 @@ def what_a_greeting_can_get_wrong(*_):
         "cut": (after_subscribing(RECORDS, 0, messages.record(DELETE, b"cut:1", 1)[:-1]), "invalid message"),
         "bomb": (after_subscribing(RECORDS, len(many), messages.compress(many)), "invalid message"),
         "foreign": (after_subscribing(RECORDS, 0, messages.record(DELETE, b"other:1", 1)), "was rejected"),
+        # The last, so that no timeout comes between its two refusals.
+        "old": (lambda s: s.accept(b"ERROR\r\n"), "a release without regions"),
     }
     sources = {name: Source(name) for name in cases}
     with follower_of({name: plain(source.port) for name, source in sources.items()}) as server:

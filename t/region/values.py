@@ -269,7 +269,15 @@ def a_longer_ttl_travels_without_the_value(p):
 
 
 def marks_and_expired_fields_stay_local(p):
-    p.a.pipeline([["SET", "s:stale", 1], ["SET", "s:won", 1, "EX", 100], ["HSET", "s:reaped", "a", 1, "b", 2], ["HPEXPIRE", "s:reaped", 300, "FIELDS", 1, "a"]])
+    def field_arrives(ms):
+        def is_there():
+            return p.b.call("HPTTL", "s:reaped", "FIELDS", 1, "a")[0] > 0
+        p.a.pipeline([["HSET", "s:reaped", "a", 1, "b", 2], ["HPEXPIRE", "s:reaped", ms, "FIELDS", 1, "a"]])
+        testlib.wait_for(lambda: is_there() or not p.a.call("HEXISTS", "s:reaped", "a"), "a field that arrives or expires")
+        return is_there()
+
+    p.a.pipeline([["SET", "s:stale", 1], ["SET", "s:won", 1, "EX", 100]])
+    assert any(field_arrives(ms) for ms in (300, 2000, 20000))
     logged = sum(node.region_stats()["log_changes"] for region in (p.east, p.west) for node in region.nodes)
     assert p.text_a.ask(b"mg s:won R1000\r\n") == b"HD W\r\n" and p.text_a.ask(b"mg s:lease N30\r\n") == b"HD W\r\n"
     for region in p.east, p.west:
