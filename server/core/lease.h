@@ -27,14 +27,21 @@ answer_clock(void)
 	return clock_read_ns(CLOCK_BOOTTIME);
 }
 
-/* Whether answers by the topology of EPOCH may leave. */
+/* Whether answers by the topology of EPOCH may leave. They may not from LIMIT on, unless that is 0. */
+static inline bool
+answer_may_leave_before(const struct answer_lease *l, uint64_t epoch, uint64_t limit)
+{
+	/* The order pairs with that of keeper_page. */
+	const uint64_t until = load_acquire(&l->until), lease_epoch = load_relaxed(&l->epoch);
+	const uint64_t now = answer_clock();
+
+	return serve_may_send(epoch, lease_epoch, until, now) && (limit == 0 || now < limit);
+}
+
 static inline bool
 answer_may_leave(const struct answer_lease *l, uint64_t epoch)
 {
-	/* The order pairs with that of keeper_page. */
-	uint64_t until = load_acquire(&l->until);
-
-	return serve_may_send(epoch, load_relaxed(&l->epoch), until, answer_clock());
+	return answer_may_leave_before(l, epoch, 0);
 }
 
 #endif

@@ -316,8 +316,7 @@ worker_may_send(struct worker *w, struct conn *c)
 	if (likely(w->lease == NULL) || c->unthrottled ||
 	    (!conn_has_executed(c) && w->cluster != NULL))
 		return true;
-	w->lease_over = !answer_may_leave(w->lease, w->lease_epoch) ||
-	    (unlikely(w->fresh_until != 0) && answer_clock() >= w->fresh_until);
+	w->lease_over = !answer_may_leave_before(w->lease, w->lease_epoch, w->fresh_until);
 	conn_note_executed(c, w->lease_over);
 	return !w->lease_over;
 }
