@@ -343,7 +343,7 @@ groups:
           severity: critical
         annotations:
           summary: "Pool {{ $labels.pool }} is {{ $value | humanizeDuration }} behind region {{ $labels.source }}, and is flushed at max-stale"
-          description: "Run ringctl regions for the cause. If the region is lost, clear the pool's follow as ringctl status shows."
+          description: "Run ringctl regions for the cause. If the region stays down, clear the pool's follow as ringctl status shows."
 
       - alert: RingcacheRegionFlushed
         expr: max by (job, pool, source) (increase(ringcache_regions_flushes_total[15m])) > 0

@@ -209,7 +209,7 @@ copy_pool(const struct options *o, const char *pool)
 	while (poll_nodes(&c)) {
 		if (monotonic_ms() >= begun + (uint64_t)o->job_wait * 1000)
 			die(STATUS_REFUSED,
-			    "the copy has not ended within the time of --wait, and goes on; watch it with ringctl regions");
+			    "the copy has not ended within the time of --wait, and continues; watch it with ringctl regions");
 		if (monotonic_ms() >= tell_at) {
 			progress_note("%lld items copied so far", c.items);
 			tell_at += TELL_MS;

@@ -248,7 +248,7 @@ advice_for(json_t *pool, json_t *lost)
 	}
 	/* A source that still follows the lost region would be refused as a chain. */
 	return json_sprintf(
-	    "if region %s is lost, stop following it%s: ringctl pools set %s --follow=%s",
+	    "if region %s stays down, stop following it%s: ringctl pools set %s --follow=%s",
 	    string_in(lost, "name"), others[0] != '\0' ? " in every region; here" : "",
 	    string_in(pool, "name"), others[0] != '\0' ? others : "none");
 }

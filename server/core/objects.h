@@ -47,7 +47,7 @@ struct object_ops {
 	void (*write_members)(struct structure *s, struct buffer *out);
 
 	/* Puts the MEMBERS of a structure of TYPE, which may be malformed, into DRAFT. That is new, not a
-	 * tree, and has the family of TYPE. It fails unless all is well. */
+	 * tree, and has the family of TYPE. Any error makes it fail. */
 	void (*read_members)(struct structure *draft, unsigned type, struct slice members);
 };
 

@@ -21,7 +21,7 @@ extern _Thread_local enum region_intent region_intent;
 
 enum flush_step {
 	FLUSH_STEP_BEGINS, /* a client's flush is about to take effect on this node */
-	FLUSH_STEP_DONE, /* its mark has; the store's observer sees a flush of all items by itself */
+	FLUSH_STEP_DONE,   /* its mark has; the store's observer sees a flush of all items anyway */
 	FLUSH_STEP_HEARD,  /* a peer has passed a new mark on, which may be a follower's */
 	FLUSH_STEP_MISSED, /* this node may have been away when that mark was set */
 };

@@ -35,7 +35,7 @@ struct overrides_hooks {
 /* Reads the saved settings before the node knows its id, from the file that was written last. */
 void pools_peek_settings(const struct settings *s, struct pools_settings *saved);
 
-#define POOLS_LAST_NODE UINT64_MAX /* stands for the node whose file was written last */
+#define POOLS_LAST_NODE UINT64_MAX /* means the node whose file was written last */
 
 /* Returns the table that NODE would start with, from its file and the --pool options of S. */
 void pools_peek_table(const struct settings *s, uint64_t node, struct quota_table *table);

@@ -22,7 +22,7 @@ uint64_t region_now(struct region_clock *c);
 bool region_clock_raise(struct region_clock *c, uint64_t time);
 
 /* Whether the wall clock has jumped since the last call: forward by more than S, or back by more than
- * twice that. C goes on from there. Only one thread may call it. */
+ * twice that. C continues from there. Only one thread may call it. */
 bool region_clock_restart(struct region_clock *c);
 
 #endif

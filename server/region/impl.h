@@ -78,7 +78,7 @@ struct region {
 	struct region_follow *follow;
 	struct region_values *values;
 
-	struct lock pools_lock; /* held while the parts are told of a change */
+	struct lock pools_lock; /* held while the parts are notified of a change */
 	struct lock lock;
 	uint64_t serials GUARDED_BY(pools_lock);
 	uint64_t installed; /* atomic: the serial of the quota_rules that POOLS reflects */

@@ -19,7 +19,7 @@ struct ring_step {
 	uint64_t end, time;
 };
 
-/* Neighbours have different times. Points behind the last step have none. */
+/* Neighbours have different times. Points after the last step have none. */
 struct ring_times {
 	struct ring_step *steps;
 	size_t count, room;
@@ -27,7 +27,7 @@ struct ring_times {
 
 void ring_times_fini(struct ring_times *t);
 
-/* Gives TIME to the points behind the last step, up to END, which is at most RING_SPACE. */
+/* Gives TIME to the points after the last step, up to END, which is at most RING_SPACE. */
 bool ring_times_append(struct ring_times *t, uint64_t end, uint64_t time);
 
 uint64_t ring_times_at(const struct ring_times *t, uint32_t point);

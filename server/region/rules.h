@@ -68,7 +68,7 @@ uint64_t region_gap_flush_time(uint64_t start);
  * REGION_NEVER then. CHECKPOINT is 0 if it is unknown. */
 uint64_t region_deadline(uint64_t checkpoint, uint32_t max_stale);
 
-/* Whether a flush that this node began at FLUSHED stands for a source's flush of those keys at TIME. */
+/* Whether a flush that this node began at FLUSHED covers a source's flush of those keys at TIME. */
 bool region_flush_covers(uint64_t flushed, uint64_t time);
 
 /* What becomes of FLUSHED when the node stores a record with BASE, which a later flush may remove. */

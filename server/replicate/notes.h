@@ -38,7 +38,7 @@ void notes_enter(struct replicate *r, const struct store_key *key, uint64_t time
 void notes_tick(struct replicate_worker *w, uint64_t now);
 
 /* Counts the events after which this node may lack notes of the primary NODE_ID, or lose its items.
- * 0 stands for this node. *IS_CURRENT is false until a resync has followed the last one. Any thread. */
+ * 0 means this node. *IS_CURRENT is false until a resync has followed the last one. Any thread. */
 uint64_t notes_breaks(struct replicate *r, uint64_t node_id, bool *is_current);
 
 /* The clock has jumped. Any thread. */
@@ -46,7 +46,7 @@ void notes_forget(struct replicate *r);
 
 /* ---------------------------------------------------------------- for the worker of a session */
 
-#define NOTES_END 4u /* the bytes behind the last note */
+#define NOTES_END 4u /* the bytes after the last note */
 
 /* A record of KEY is on its way to the peer. With RELAYS this node may not be the key's primary. Any lock may be held. */
 void notes_name(struct replica_session *session, struct slice key, bool relays);

@@ -107,7 +107,7 @@ class Tools(unittest.TestCase):
     def test_advice_keeps_other_sources(self):
         remotes = ["--remote=%s,servers=127.0.0.1:%d,tls=no" % one for one in zip(("east", "south"), testlib.free_ports(2))]
         with testlib.Server("-t", "1", "--region=west", *remotes, "--pool=p,prefix=p:,share=values,follow=east+south,max-stale=off") as server:
-            advice = "if region east is lost, stop following it in every region; here: ringctl pools set p --follow=south"
+            advice = "if region east stays down, stop following it in every region; here: ringctl pools set p --follow=south"
             testlib.wait_for(lambda: advice in ctl(server, "status"), "the advice")
 
     @full_test

@@ -18,7 +18,7 @@
 #define CLOCK_STEPS  16u /* records between two looks at the clock */
 #define RECALL_AHEAD 256u
 
-/* A closed inflow that has applied nothing for so many ticks is dropped. */
+/* A closed inflow that has applied nothing for this many ticks is dropped. */
 #define IDLE_TICKS_MAX (5000u / REGION_TICK_MS)
 
 /* Changes that arrive so late may have turned into deletes, so a copy follows. */

@@ -176,7 +176,7 @@ log_cause(const struct followed_pool *pool, struct followed_source *source, enum
 	    [FLUSH_FOR_GAP] =
 		"the region's log has a gap, because that region has restarted, has lost nodes, began to share the pool after follow was set, or needs a larger --region-backlog",
 	    [FLUSH_FOR_DEADLINE] =
-		"changes have not arrived within max-stale; see ringctl regions, and clear follow if the region is lost",
+		"changes have not arrived within max-stale; see ringctl regions, and clear follow if the region stays down",
 	    [FLUSH_FOR_PEER] = "another node has flushed the pool; see its log",
 	    [FLUSH_FOR_OFF] =
 		"max-stale is no longer off, and the pool may have had a gap meanwhile",

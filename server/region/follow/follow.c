@@ -35,7 +35,7 @@ follow_has_lease(const struct worker *w)
 	return load_acquire(&cw->cluster->settled) && !load_relaxed(&cw->cluster->returning);
 }
 
-/* W has stood still past its deadline, and may have read stale items since. worker_may_send will not
+/* W was paused past its deadline, and may have read stale items since. worker_may_send will not
  * notice that once the deadline is renewed. */
 static void
 drop_answers(struct worker *w)

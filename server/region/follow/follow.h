@@ -35,7 +35,7 @@ struct follow_source {
 	uint64_t serial;
 };
 
-/* Where this node stands with a source. */
+/* This node's position in a source's changes. */
 struct follow_position {
 	uint64_t view;           /* see follow_view */
 	bool has_kind;           /* false on a standalone server */
@@ -49,7 +49,7 @@ bool follow_position(struct region *r, struct follow_source source, struct follo
 /* Changes when all inflows of SOURCE have to be opened again: after this node's ranges have changed, for example. */
 uint64_t follow_view(struct region *r, struct follow_source source);
 
-/* Whether this node has had no lease for so long that others have its keys, or nobody has. */
+/* Whether this node has had no lease for so long that its keys have another primary, or none. */
 bool follow_is_stranded(const struct region *r);
 
 struct inflow;
@@ -69,7 +69,7 @@ void inflow_records(struct inflow *f, struct buffer *records);
 /* All changes before PROGRESS have been sent, unless a gap says otherwise. */
 void inflow_progress(struct inflow *f, uint64_t progress);
 
-/* The source may lack changes before START. It goes on with those that it has. Its clock is BEHIND by so much. */
+/* The source may lack changes before START. It continues with those that it has. Its clock is BEHIND by so much. */
 void inflow_gap(struct inflow *f, uint64_t start, uint64_t behind);
 
 /* The caller should receive no more until the bell rings. */

@@ -53,9 +53,8 @@ struct followed_pool {
 	struct followed_source sources[QUOTA_FOLLOW_MAX];
 	uint64_t flushed[KEY_DATABASES]; /* when all its keys were last flushed */
 	uint64_t afresh;                 /* when a flush last set its checkpoints */
-	uint64_t
-	    reported_flush;  /* atomic: no flush for a source's client stands for a later time */
-	uint64_t checkpoint; /* atomic: see follow_checkpoint */
+	uint64_t reported_flush; /* atomic: no flush for a source's client covers a later time */
+	uint64_t checkpoint;     /* atomic: see follow_checkpoint */
 };
 
 /* A source's flush of a part of a pool, which this node has applied. */
@@ -196,7 +195,7 @@ void flushes_tick(struct worker *w);
 /* The same at once, and without a wait for cached copies. W has its lease. */
 void flushes_now(struct worker *w);
 
-/* Whether this node has applied a flush that stands for RECORD, whose prefix is within the pool. */
+/* Whether this node has applied a flush that covers RECORD, whose prefix is within the pool. */
 bool flushes_cover(struct worker *w, unsigned slot, const struct region_record *record);
 
 /* Applies RECORD of SOURCE. The caller has passed a flush_gate. */
@@ -230,7 +229,7 @@ void replicas_tell_flushed(struct worker *w, const struct followed_pool *pool,
 
 /* ---------------------------------------------------------------- apply.c, inflow.c */
 
-/* W was woken: goes on with its inflows. */
+/* W was woken: continues its inflows. */
 void inflows_work(struct worker *w);
 void inflows_tick(struct worker *w);
 void inflows_worker_fini(struct worker *w);

@@ -23,7 +23,7 @@ struct log_entry {
 	uint64_t logged, time;
 	uint16_t databases;
 	uint8_t kind : 7;
-	bool is_merged : 1; /* it also stands for changes up to REGION_LOG_MERGE after LOGGED */
+	bool is_merged : 1; /* it also covers changes up to REGION_LOG_MERGE after LOGGED */
 	uint8_t nkey;
 	char key[];
 };

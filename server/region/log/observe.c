@@ -50,7 +50,7 @@ take_note(void *context, const struct store_key *key, uint64_t time, bool is_tou
 		(void)log_append(r, slot, key->hash, entry);
 }
 
-/* Whether M, which is a client's, asks that nobody reads the key's previous value any more. */
+/* Whether M, which is a client's, asks that no client reads the key's previous value any more. */
 static bool
 invalidates(const struct store *st, const struct store_mutation *m)
 {

@@ -152,7 +152,7 @@ add_chunk(struct region_log *log, struct log_pool *pool, struct log_share *s) RE
 	return chunk;
 }
 
-/* Lets the key's last entry, at the offset RECENT - 1, stand for E too. So a hot key takes little room. */
+/* Lets the key's last entry, at the offset RECENT - 1, cover E too. So a hot key takes little room. */
 static bool
 merge(struct log_share *s, struct log_chunk *chunk, unsigned recent, const struct region_entry *e)
     REQUIRES(s->lock)

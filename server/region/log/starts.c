@@ -191,7 +191,7 @@ update(struct worker *w, struct log_starts *s) REQUIRES(s->lock)
 		review_ranges(w->server->region, s);
 }
 
-/* A node that has restarted before its failover stands as the primary for a moment, but gets no lease. */
+/* A node that has restarted before its failover is listed as the primary for a moment, but gets no lease. */
 static void
 note_service(const struct worker *w, struct log_starts *s) REQUIRES(s->lock)
 {

@@ -9,6 +9,6 @@ server_region_libregion_a_SOURCES += \
 	server/region/stream/stream.c server/region/stream/stream.h \
 	server/region/stream/tap.c \
 	server/region/stream/thread.c \
-	server/region/stream/trouble.c server/region/stream/trouble.h \
+	server/region/stream/diagnosis.c server/region/stream/diagnosis.h \
 	server/region/stream/wire.c server/region/stream/wire.h
 EXTRA_DIST += server/region/stream/README.md

@@ -159,28 +159,28 @@ enum weight { NO_FAULT, STRANGER_IS_DOWN, NODE_IS_DOWN, IS_REFUSED };
 
 struct suspect {
 	enum weight weight;
-	const struct trouble *trouble;
+	const struct diagnosis *diagnosis;
 	const struct place *place;
 	const char *node_name;
 };
 
 static void
-weigh(struct suspect *worst, const struct trouble *trouble, const struct place *place,
+weigh(struct suspect *worst, const struct diagnosis *diagnosis, const struct place *place,
     const struct tap *tap)
 {
 	const bool is_node = place->member != 0 || (tap != NULL && tap->greeting.node != 0);
 	enum weight weight = is_node ? NODE_IS_DOWN : STRANGER_IS_DOWN;
 
-	if (trouble->state == REGION_REFUSED)
+	if (diagnosis->state == REGION_REFUSED)
 		weight = IS_REFUSED;
-	if (trouble->cause != NULL && weight > worst->weight)
+	if (diagnosis->cause != NULL && weight > worst->weight)
 		*worst = (struct suspect){
-		    weight, trouble, place, tap != NULL ? tap->greeting.node_name : ""};
+		    weight, diagnosis, place, tap != NULL ? tap->greeting.node_name : ""};
 }
 
-/* Sets T to the trouble of the likeliest suspect, or to none. */
+/* Sets T to the diagnosis of the likeliest suspect, or to none. */
 static enum weight
-find_trouble(const struct feed *feed, struct trouble *t)
+find_diagnosis(const struct feed *feed, struct diagnosis *t)
 {
 	struct suspect worst = {NO_FAULT, NULL, NULL, NULL};
 	const struct place *place;
@@ -188,33 +188,33 @@ find_trouble(const struct feed *feed, struct trouble *t)
 	bool is_ipv6, has_name;
 
 	LIST_FOREACH(place, &feed->places, entry) {
-		weigh(&worst, &place->trouble, place, NULL);
+		weigh(&worst, &place->diagnosis, place, NULL);
 		LIST_FOREACH(tap, &place->taps, entry)
-			weigh(&worst, &tap->trouble, place, tap);
+			weigh(&worst, &tap->diagnosis, place, tap);
 	}
-	if (worst.trouble == NULL)
+	if (worst.diagnosis == NULL)
 		return NO_FAULT;
 	is_ipv6 = strchr(worst.place->server.host, ':') != NULL;
 	has_name = worst.node_name[0] != '\0';
-	trouble_set(t, worst.trouble->state, "%s%s%s%s%s:%u %s", worst.node_name,
+	diagnosis_set(t, worst.diagnosis->state, "%s%s%s%s%s:%u %s", worst.node_name,
 	    has_name ? " at " : "", is_ipv6 ? "[" : "", worst.place->server.host,
-	    is_ipv6 ? "]" : "", worst.place->server.port, worst.trouble->text);
-	t->cause = worst.trouble->cause;
+	    is_ipv6 ? "]" : "", worst.place->server.port, worst.diagnosis->text);
+	t->cause = worst.diagnosis->cause;
 	return worst.weight;
 }
 
 static enum weight
-find_fault(const struct feed *feed, struct trouble *t)
+find_fault(const struct feed *feed, struct diagnosis *t)
 {
 	if (feed->follower->region->server->settings->region == NULL)
-		trouble_set(
+		diagnosis_set(
 		    t, REGION_REFUSED, "this node has no region name; start it with --region");
 	else if (feed->access == NULL)
-		trouble_set(t, REGION_REFUSED,
+		diagnosis_set(t, REGION_REFUSED,
 		    "this node has no remote %s; add --remote %s,servers=... and reload",
 		    feed->name, feed->name);
 	else
-		return find_trouble(feed, t);
+		return find_diagnosis(feed, t);
 	return IS_REFUSED;
 }
 
@@ -232,7 +232,7 @@ has_open_tap(const struct feed *feed)
 
 /* Returns the state. T, which is zeroed, gets what the log should have. */
 static enum region_state
-judge(const struct feed *feed, struct trouble *t)
+judge(const struct feed *feed, struct diagnosis *t)
 {
 	const uint64_t waited = feed->follower->now - feed->covered_at;
 	enum weight weight;
@@ -248,7 +248,7 @@ judge(const struct feed *feed, struct trouble *t)
 			return REGION_DOWN;
 		if (waited >= PATIENCE_TICKS && feed->has_position) {
 			if (weight == NO_FAULT)
-				trouble_set(t, REGION_DOWN,
+				diagnosis_set(t, REGION_DOWN,
 				    "no node that has answered is the primary of some keys; check that region with ringctl status");
 			return REGION_DOWN;
 		}
@@ -259,7 +259,7 @@ judge(const struct feed *feed, struct trouble *t)
 }
 
 static void
-log_once(struct feed *feed, const struct trouble *t)
+log_once(struct feed *feed, const struct diagnosis *t)
 {
 	for (unsigned i = 0; i < feed->logged_count; i++)
 		if (feed->logged[i] == t->cause)
@@ -303,8 +303,8 @@ publish(struct feed *feed, enum region_state state, const char *error)
 static void
 report(struct feed *feed)
 {
-	struct trouble trouble = {0};
-	const enum region_state state = judge(feed, &trouble);
+	struct diagnosis diagnosis = {0};
+	const enum region_state state = judge(feed, &diagnosis);
 
 	if (state == REGION_STREAMING && !feed->has_streamed) {
 		log_notice("pool %s follows region %s", feed->pool.name, feed->name);
@@ -312,9 +312,9 @@ report(struct feed *feed)
 	}
 	if (state != REGION_CONNECTING)
 		feed->has_streamed = state == REGION_STREAMING;
-	if (trouble.cause != NULL)
-		log_once(feed, &trouble);
-	publish(feed, state, state >= REGION_DOWN ? trouble.text : "");
+	if (diagnosis.cause != NULL)
+		log_once(feed, &diagnosis);
+	publish(feed, state, state >= REGION_DOWN ? diagnosis.text : "");
 }
 
 void

@@ -10,7 +10,7 @@
 
 #include "server/region/follow/follow.h"
 #include "server/region/remote.h"
-#include "server/region/stream/trouble.h"
+#include "server/region/stream/diagnosis.h"
 
 #define TICKS(ms) ((ms) / REGION_TICK_MS)
 
@@ -32,7 +32,7 @@ struct tap {
 
 	enum tap_phase phase;
 	struct tap_socket socket;
-	struct trouble trouble; /* it stays until a later connection has proved to work */
+	struct diagnosis diagnosis; /* it stays until a later connection has proved to work */
 	uint64_t retry_at, backoff;
 	unsigned rebuffs;      /* connections in a row that were answered, but did not last */
 	bool uses_listed_name; /* for the certificate of a member */
@@ -67,7 +67,7 @@ struct place {
 	uint64_t due_at;         /* of the next look-up */
 	bool is_known;           /* places_learn's mark */
 	struct resolve *resolve;
-	struct trouble trouble; /* it has no address */
+	struct diagnosis diagnosis; /* it has no address */
 };
 
 struct feed {

@@ -35,7 +35,7 @@ place_leave(struct place *place)
 		tap_free(&tap);
 	}
 	resolve_cancel(&place->resolve);
-	place->trouble.cause = NULL;
+	place->diagnosis.cause = NULL;
 }
 
 static void
@@ -123,10 +123,10 @@ on_addresses(void *context, const struct address_list *list)
 		if (!has_tap(place, &list->at[i]))
 			(void)tap_new(place, &list->at[i]);
 	if (LIST_EMPTY(&place->taps))
-		trouble_set(&place->trouble, REGION_DOWN,
+		diagnosis_set(&place->diagnosis, REGION_DOWN,
 		    "cannot be resolved; check the host name and DNS");
 	else
-		place->trouble.cause = NULL;
+		place->diagnosis.cause = NULL;
 }
 
 static void
@@ -239,7 +239,7 @@ wants_addresses(const struct place *place, bool is_urgent)
 {
 	const uint64_t now = place->feed->follower->now;
 
-	if (LIST_EMPTY(&place->taps) && place->trouble.cause == NULL)
+	if (LIST_EMPTY(&place->taps) && place->diagnosis.cause == NULL)
 		return is_urgent || now >= place->due_at;
 	if (!place->feed->is_covered)
 		return now >= place->due_at;

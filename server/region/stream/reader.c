@@ -214,7 +214,7 @@ send_greeting(struct region_reader *reader)
 	return is_whole;
 }
 
-/* Tells the follower the present state. The subscription goes on if it is still valid. False if the
+/* Sends the follower the present state. The subscription stays if it is still valid. False if the
  * stream has to end. */
 static bool
 greet(struct region_reader *reader)
@@ -259,22 +259,23 @@ count_follower(struct region_reader *reader, bool counts)
 }
 
 static bool
-begin_subscription(struct region_reader *reader, uint64_t number, struct region_subscription *wish)
+begin_subscription(
+    struct region_reader *reader, uint64_t number, struct region_subscription *request)
 {
 	uint64_t since;
 
 	sender_free(&reader->sender);
 	if (!ring_times_combine(
-		&wish->since, &wish->since, &reader->ranges, ring_time_within, NULL))
+		&request->since, &request->since, &reader->ranges, ring_time_within, NULL))
 		return false;
-	since = ring_times_lowest(&wish->since);
+	since = ring_times_lowest(&request->since);
 	count_follower(reader, since != RING_TIME_NONE);
 	reader->need = REGION_NEVER;
 	if (since == RING_TIME_NONE)
 		return true;
 	if (reader->conn->worker->cluster != NULL)
-		wish->kind = reader->kind;
-	if ((reader->sender = sender_new(reader, number, wish)) == NULL)
+		request->kind = reader->kind;
+	if ((reader->sender = sender_new(reader, number, request)) == NULL)
 		return false;
 	reader->need = sender_need(reader->sender, since);
 	stream_worker_of(reader->conn->worker)->has_more = true;
@@ -286,11 +287,11 @@ begin_subscription(struct region_reader *reader, uint64_t number, struct region_
 static bool
 subscribe(struct region_reader *reader, const struct region_message *m)
 {
-	struct region_subscription wish;
-	const bool is_done = region_subscription_read(m->body, &wish) &&
-	    (m->value != reader->serial || begin_subscription(reader, m->number, &wish));
+	struct region_subscription request;
+	const bool is_done = region_subscription_read(m->body, &request) &&
+	    (m->value != reader->serial || begin_subscription(reader, m->number, &request));
 
-	ring_times_fini(&wish.since);
+	ring_times_fini(&request.since);
 	return is_done;
 }
 
@@ -373,7 +374,7 @@ may_stay(const struct region_reader *reader)
 	    may_follow(c, &reader->pool);
 }
 
-/* Begins a round, or goes on with one. Many followers that catch up must not stall the worker. */
+/* Begins a round, or continues one. Many followers that catch up must not stall the worker. */
 static void
 serve_some(struct worker *w)
 {

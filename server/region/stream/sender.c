@@ -25,7 +25,7 @@ struct sender {
 	struct region_reader *reader;
 	struct worker *worker;
 	uint64_t number, copy_number;
-	struct region_subscription wish;
+	struct region_subscription request;
 
 	struct region_cursor *cursor;
 	struct region_cursor *repeats; /* NULL without redelete */
@@ -42,26 +42,26 @@ struct sender {
 /* ---------------------------------------------------------------- life */
 
 struct sender *
-sender_new(struct region_reader *reader, uint64_t number, struct region_subscription *wish)
+sender_new(struct region_reader *reader, uint64_t number, struct region_subscription *request)
 {
 	struct worker *w = reader->conn->worker;
 	struct region *r = w->server->region;
-	const uint64_t since = ring_times_lowest(&wish->since);
+	const uint64_t since = ring_times_lowest(&request->since);
 	struct sender *s = malloc(sizeof(*s));
 	bool is_whole;
 
 	if (s == NULL)
 		return NULL;
-	*s = (struct sender){.reader = reader, .worker = w, .number = number, .wish = *wish};
-	wish->since = (struct ring_times){0};
+	*s = (struct sender){.reader = reader, .worker = w, .number = number, .request = *request};
+	request->since = (struct ring_times){0};
 	is_whole = (s->cursor = region_cursor_new(r, reader->slot, since)) != NULL;
 	if (reader->pool.share == QUOTA_SHARE_VALUES) {
-		s->wish.redelete = 0;
-		s->values = values_sender_new(w, reader->slot, &s->wish.since, s->wish.kind);
+		s->request.redelete = 0;
+		s->values = values_sender_new(w, reader->slot, &s->request.since, s->request.kind);
 		is_whole &= s->values != NULL;
-	} else if (s->wish.redelete > 0) {
-		s->repeats =
-		    region_cursor_new(r, reader->slot, region_repeat_time(since, s->wish.redelete));
+	} else if (s->request.redelete > 0) {
+		s->repeats = region_cursor_new(
+		    r, reader->slot, region_repeat_time(since, s->request.redelete));
 		is_whole &= s->repeats != NULL;
 	}
 	if (!is_whole)
@@ -82,7 +82,7 @@ sender_free(struct sender **sender)
 		region_cursor_free(&s->repeats);
 	if (s->cursor != NULL)
 		region_cursor_free(&s->cursor);
-	ring_times_fini(&s->wish.since);
+	ring_times_fini(&s->request.since);
 	buffer_fini(&s->records);
 	free(s);
 	*sender = NULL;
@@ -91,7 +91,7 @@ sender_free(struct sender **sender)
 uint64_t
 sender_need(const struct sender *s, uint64_t checkpoint)
 {
-	return region_repeat_time(checkpoint, s->wish.redelete); /* RULE(HANDOVER_REPEAT) */
+	return region_repeat_time(checkpoint, s->request.redelete); /* RULE(HANDOVER_REPEAT) */
 }
 
 void
@@ -115,9 +115,9 @@ send_value(struct sender *s, enum region_message_type type, uint64_t number, uin
 static uint64_t
 since_of(const struct sender *s, struct slice key)
 {
-	const struct ring_times *since = &s->wish.since;
+	const struct ring_times *since = &s->request.since;
 
-	return ring_times_at(since, since->count > 1 ? arcs_point(s->wish.kind, key) : 0);
+	return ring_times_at(since, since->count > 1 ? arcs_point(s->request.kind, key) : 0);
 }
 
 /* Sends ENTRY as if it had happened DELAY later, unless the follower has that already. */
@@ -152,7 +152,7 @@ visit_again(void *sender, const struct region_entry *entry)
 {
 	struct sender *s = sender;
 
-	add_entry(s, entry, s->wish.redelete * REGION_SECOND);
+	add_entry(s, entry, s->request.redelete * REGION_SECOND);
 }
 
 /* Returns whether more can be collected at once. */
@@ -165,8 +165,8 @@ collect(struct sender *s)
 	if (s->values == NULL) {
 		has_more = region_cursor_read(s->cursor, now, visit, s);
 		if (s->repeats != NULL)
-			has_more |= region_cursor_read(
-			    s->repeats, region_repeat_time(now, s->wish.redelete), visit_again, s);
+			has_more |= region_cursor_read(s->repeats,
+			    region_repeat_time(now, s->request.redelete), visit_again, s);
 		return has_more;
 	}
 	has_more = values_sender_is_full(s->values) || region_cursor_read(s->cursor, now, visit, s);
@@ -209,7 +209,7 @@ check_starts(struct sender *s)
 {
 	uint64_t start;
 
-	if (!region_log_gap(s->worker, s->reader->slot, &s->wish.since, &start))
+	if (!region_log_gap(s->worker, s->reader->slot, &s->request.since, &start))
 		return false;
 	note_gap(s, start);
 	return true;
@@ -224,7 +224,7 @@ check_losses(struct sender *s)
 	s->has_lost_repeats = true;
 	log_warn("pool %s: the region log has overwritten deletes before a follower's redelete=%us "
 		 "has repeated them; raise --region-backlog",
-	    s->reader->pool.name, s->wish.redelete);
+	    s->reader->pool.name, s->request.redelete);
 }
 
 uint64_t
@@ -236,7 +236,7 @@ sender_sent_until(const struct sender *s)
 	if (s->values != NULL)
 		other = values_sender_holds(s->values);
 	else if (s->repeats != NULL)
-		other = region_cursor_reached(s->repeats) + s->wish.redelete * REGION_SECOND;
+		other = region_cursor_reached(s->repeats) + s->request.redelete * REGION_SECOND;
 	return other < reached ? other : reached;
 }
 

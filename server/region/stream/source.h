@@ -80,7 +80,7 @@ bool region_reader_is_primary(const struct region_reader *reader);
 /* Serves the subscription NUMBER, whose ranges are within those of READER, and takes over its SINCE.
  * NULL if memory is out. */
 struct sender *sender_new(
-    struct region_reader *reader, uint64_t number, struct region_subscription *wish);
+    struct region_reader *reader, uint64_t number, struct region_subscription *request);
 void sender_free(struct sender **s);
 
 /* Sends a batch of records, and a gap or the progress if one is due. Returns whether it has more to

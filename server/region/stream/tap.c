@@ -1,6 +1,6 @@
 /* server/region/stream/tap.c: the follower's end of a connection to one node of a source.
  *
- * Functions that return a bool return false after they have set the tap's trouble, or have found it
+ * Functions that return a bool return false after they have set the tap's diagnosis, or have found it
  * to be a duplicate. Their caller then closes the connection.
  */
 #include <errno.h>
@@ -16,13 +16,13 @@
 #define PING_TICKS      TICKS(240u)
 #define SILENCE_TICKS   TICKS(2000u)
 #define HANDSHAKE_TICKS TICKS(3000u)
-#define FLOW_TICKS      TICKS(1000u) /* without records or progress, a subscription stands still */
+#define FLOW_TICKS      TICKS(1000u) /* without records or progress, a subscription is stalled */
 #define PROVEN_TICKS    TICKS(1000u) /* a connection that lasts so long works */
 #define RETRY_MIN_TICKS TICKS(40u)
 #define RETRY_MAX_TICKS TICKS(320u)
 #define DUPLICATE_TICKS TICKS(1000u)
 
-/* The source audits each attempt. After so many rebuffs they are rare, and rarer if no range needs the node. */
+/* The source audits each attempt. After this many refusals they are rare, and rarer if no range needs the node. */
 #define REBUFFS_MAX    16u
 #define REBUFFED_TICKS TICKS(3000u)
 #define NEEDLESS_TICKS TICKS(60000u)
@@ -30,7 +30,7 @@
 #define LINE_MAX_BYTES 1024u
 #define JITTER_NS      (5 * REGION_MS)
 
-#define FAIL(tap, state, ...) (trouble_set(&(tap)->trouble, (state), __VA_ARGS__), false)
+#define FAIL(tap, state, ...) (diagnosis_set(&(tap)->diagnosis, (state), __VA_ARGS__), false)
 #define FAIL_INVALID(tap)                                                                          \
 	FAIL(tap, REGION_REFUSED,                                                                  \
 	    "sent an invalid message; check for a proxy that changes the bytes")
@@ -89,7 +89,7 @@ static void
 subscribe_at(struct tap *tap, struct follow_position *p)
 {
 	const struct feed *feed = tap->feed;
-	const struct region_subscription wish = {
+	const struct region_subscription request = {
 	    p->has_kind ? p->kind : 0, feed->pool.redelete, p->since};
 	struct buffer body = {0};
 
@@ -100,7 +100,7 @@ subscribe_at(struct tap *tap, struct follow_position *p)
 	tap->is_subscribed = true;
 	tap->view = p->view;
 	tap->subscription = ++tap->requests;
-	region_subscription_write(&body, &wish);
+	region_subscription_write(&body, &request);
 	tap->socket.out.failed |= body.failed;
 	send_message(tap,
 	    (struct region_message){
@@ -119,7 +119,7 @@ subscribe(struct tap *tap)
 	unsubscribe(tap);
 	if (read_position(tap, &p)) {
 		fits = !p.has_kind || tap->greeting.epoch == 0 ||
-		    trouble_check_kind(&tap->trouble, p.kind, tap->greeting.kind);
+		    diagnosis_check_kind(&tap->diagnosis, p.kind, tap->greeting.kind);
 		if (fits)
 			subscribe_at(tap, &p);
 	}
@@ -155,12 +155,13 @@ disconnect(struct tap *tap)
 	tap_socket_close(&tap->socket);
 	ring_times_fini(&tap->greeting.ranges);
 	if (tap->phase == TAP_DUPLICATE)
-		tap->trouble = (struct trouble){0};
+		tap->diagnosis = (struct diagnosis){0};
 	else
 		tap->phase = TAP_CLOSED;
-	if (tap->trouble.state != REGION_REFUSED)
+	if (tap->diagnosis.state != REGION_REFUSED)
 		tap->clock_offset = 0;
-	if (tap->phase == TAP_CLOSED && (tap->has_replied || tap->trouble.state == REGION_REFUSED))
+	if (tap->phase == TAP_CLOSED &&
+	    (tap->has_replied || tap->diagnosis.state == REGION_REFUSED))
 		tap->rebuffs++;
 	else
 		tap->rebuffs = 0;
@@ -214,11 +215,12 @@ check_socket(struct tap *tap)
 
 	if (!tap->socket.has_failed)
 		return true;
-	trouble_of_socket(&tap->trouble, &tap->socket, tap->has_replied, certified_name(tap, name));
-	if (trouble_is_wrong_name(&tap->socket)) {
+	diagnosis_of_socket(
+	    &tap->diagnosis, &tap->socket, tap->has_replied, certified_name(tap, name));
+	if (diagnosis_is_wrong_name(&tap->socket)) {
 		tap->uses_listed_name = !tap->uses_listed_name;
 		if (tap->uses_listed_name && tap->place->member != 0 && tap->backoff == 0)
-			tap->trouble = (struct trouble){0};
+			tap->diagnosis = (struct diagnosis){0};
 	}
 	return false;
 }
@@ -259,7 +261,8 @@ check_clock(struct tap *tap, uint64_t sent_ns, uint64_t clock)
 
 	if (sent_ns > now || sent_ns < tap->asked_ns)
 		return FAIL_INVALID(tap);
-	is_right = trouble_check_clock(&tap->trouble, offset, trip / 2 + (trip - (now - sent_ns)));
+	is_right =
+	    diagnosis_check_clock(&tap->diagnosis, offset, trip / 2 + (trip - (now - sent_ns)));
 	if (trip < tap->fastest_ns)
 		tap->fastest_ns = trip;
 	if (!is_right || trip <= tap->fastest_ns + tap->fastest_ns / 2 + JITTER_NS)
@@ -281,7 +284,7 @@ check_time(struct tap *tap, uint64_t time)
 static bool
 check_settings(struct tap *tap)
 {
-	return trouble_check_greeting(&tap->trouble, &tap->greeting,
+	return diagnosis_check_greeting(&tap->diagnosis, &tap->greeting,
 	    region_of(tap)->server->settings->region, tap->feed->name, &tap->feed->pool);
 }
 
@@ -374,7 +377,7 @@ on_news(struct tap *tap, const struct region_message *m)
 	if (!check_time(tap, m->value + REGION_SKEW))
 		return false;
 	inflow_progress(tap->inflow, m->value);
-	tap->trouble = (struct trouble){0};
+	tap->diagnosis = (struct diagnosis){0};
 	return true;
 }
 
@@ -408,11 +411,11 @@ on_line(struct tap *tap, struct slice line)
 	if (slice_is(line, CHANGES_ACCEPTED)) {
 		tap->phase = TAP_ACCEPTED;
 	} else if (!tap->has_logged_in && feed->access->user[0] != '\0' &&
-	    trouble_wants_login(line)) {
+	    diagnosis_wants_login(line)) {
 		feed->needs_login = true;
 		ask(tap);
 	} else if (!tap->has_logged_in || !slice_is(line, "STORED")) {
-		trouble_of_reply(&tap->trouble, line, feed->access->user, feed->pool.name);
+		diagnosis_of_reply(&tap->diagnosis, line, feed->access->user, feed->pool.name);
 		return false;
 	}
 	return true;
@@ -528,13 +531,13 @@ keep_up(struct tap *tap)
 	if (now - tap->heard_at > SILENCE_TICKS)
 		return FAIL(tap, REGION_DOWN, "has stopped answering");
 	if (now - tap->greeted_at == PROVEN_TICKS) {
-		tap->trouble = (struct trouble){0};
+		tap->diagnosis = (struct diagnosis){0};
 		tap->backoff = tap->rebuffs = 0;
 	}
 	if (tap->inflow != NULL && now - tap->flowed_at > FLOW_TICKS) {
 		set_flowing(tap, false);
 		if (now - tap->heard_at < FLOW_TICKS)
-			trouble_set(&tap->trouble, REGION_DOWN,
+			diagnosis_set(&tap->diagnosis, REGION_DOWN,
 			    "reports no progress, as a node without a quorum does; check that region with ringctl status");
 	}
 	if (now - tap->pinged_at >= PING_TICKS && tap->socket.out.len == 0)

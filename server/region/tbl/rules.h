@@ -47,8 +47,8 @@ REGION_RULE(DEADLINE,        STALE,    "a pool is flushed before its checkpoint 
 REGION_RULE(DEADLINE_MARGIN, STALE,    "that deadline is S earlier, which outlasts a read lease")
 REGION_RULE(LATE_FLUSH,      STALE,    "after the deadline, the pool's commands fail")
 REGION_RULE(READ_LEASE,      STALE,    "after the deadline, no read lease is granted")
-REGION_RULE(FLUSH_ONCE,      FLUSHED,  "one flush stands for all reports of an earlier flush")
-REGION_RULE(FLUSH_AGAIN,     STALE,    "it does not stand for a later one")
+REGION_RULE(FLUSH_ONCE,      FLUSHED,  "one flush covers all reports of an earlier flush")
+REGION_RULE(FLUSH_AGAIN,     STALE,    "it does not cover a later one")
 REGION_RULE(FLUSH_LIMIT,     STALE,    "nor for one that is later than a value that has arrived since")
 REGION_RULE(FORGET_FLUSH,    STALE,    "nor for keys that the node has taken over since")
 

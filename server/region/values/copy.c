@@ -9,10 +9,10 @@
 #define SCAN_STEPS  8u
 #define STEP_EFFORT 300u
 
-/* A paused copy goes on at the next tick, so it may save up the time until then. */
+/* A paused copy continues at the next tick, so it may save up the time until then. */
 #define BURST_NS (REGION_MS * 2 * REGION_TICK_MS)
 
-/* Without --refill-rate, copies rest so many times their effort while the worker has clients. */
+/* Without --refill-rate, copies rest this many times their effort while the worker has clients. */
 #define REST_FACTOR 10u
 #define CLIENTS_MS  100u
 

@@ -1,5 +1,5 @@
-/* server/region/stream/trouble.c: see trouble.h. Each text follows the address of a node. */
-#include "server/region/stream/trouble.h"
+/* server/region/stream/diagnosis.c: see diagnosis.h. Each text follows the address of a node. */
+#include "server/region/stream/diagnosis.h"
 
 #include <inttypes.h>
 #include <openssl/err.h>
@@ -12,10 +12,10 @@
 
 #define REPLY_SHOWN 200u
 
-#define REFUSE(t, ...) (trouble_set((t), REGION_REFUSED, __VA_ARGS__), false)
+#define REFUSE(t, ...) (diagnosis_set((t), REGION_REFUSED, __VA_ARGS__), false)
 
 void
-trouble_set(struct trouble *t, enum region_state state, const char *format, ...)
+diagnosis_set(struct diagnosis *t, enum region_state state, const char *format, ...)
 {
 	va_list arguments;
 
@@ -35,44 +35,44 @@ verdict_of(const struct tap_socket *s)
 }
 
 bool
-trouble_is_wrong_name(const struct tap_socket *s)
+diagnosis_is_wrong_name(const struct tap_socket *s)
 {
 	return verdict_of(s) == X509_V_ERR_HOSTNAME_MISMATCH ||
 	    verdict_of(s) == X509_V_ERR_IP_ADDRESS_MISMATCH;
 }
 
 static void
-blame_certificate(struct trouble *t, const struct tap_socket *s, const char *name)
+blame_certificate(struct diagnosis *t, const struct tap_socket *s, const char *name)
 {
 	const long verdict = verdict_of(s);
 	const char *reason = X509_verify_cert_error_string(verdict);
 
-	if (trouble_is_wrong_name(s))
-		trouble_set(t, REGION_REFUSED,
+	if (diagnosis_is_wrong_name(s))
+		diagnosis_set(t, REGION_REFUSED,
 		    "has a certificate that is not valid for the host name %s; put one of its names in servers= or tls-name= of --remote",
 		    name);
 	else if (verdict == X509_V_ERR_CERT_HAS_EXPIRED || verdict == X509_V_ERR_CERT_NOT_YET_VALID)
-		trouble_set(t, REGION_REFUSED,
+		diagnosis_set(t, REGION_REFUSED,
 		    "has a certificate outside its validity period (%s); renew it, or check the clocks",
 		    reason);
 	else
-		trouble_set(t, REGION_REFUSED,
+		diagnosis_set(t, REGION_REFUSED,
 		    "has an untrusted certificate (%s); check ca= of --remote", reason);
 }
 
 static void
-blame_tls(struct trouble *t, unsigned long code)
+blame_tls(struct diagnosis *t, unsigned long code)
 {
 	const char *reason = tls_error_text(code, "unknown error");
 
 	switch (ERR_GET_REASON(code)) {
 	case SSL_R_WRONG_VERSION_NUMBER:
 	case SSL_R_PACKET_LENGTH_TOO_LONG:
-		trouble_set(t, REGION_REFUSED,
+		diagnosis_set(t, REGION_REFUSED,
 		    "does not use TLS on this port; start it with -Z, or add tls=no to --remote");
 		break;
 	case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-		trouble_set(
+		diagnosis_set(
 		    t, REGION_REFUSED, "requires a client certificate; add cert= to --remote");
 		break;
 	case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
@@ -81,32 +81,33 @@ blame_tls(struct trouble *t, unsigned long code)
 	case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
 	case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
 	case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-		trouble_set(t, REGION_REFUSED,
+		diagnosis_set(t, REGION_REFUSED,
 		    "rejected the client certificate (%s); check cert= of --remote", reason);
 		break;
 	default:
-		trouble_set(t, REGION_DOWN, "failed in TLS (%s); see its log", reason);
+		diagnosis_set(t, REGION_DOWN, "failed in TLS (%s); see its log", reason);
 	}
 }
 
 /* A TLS port just closes a plaintext connection, and so does a proxy without a backend. */
 void
-trouble_of_socket(struct trouble *t, const struct tap_socket *s, bool has_replied, const char *name)
+diagnosis_of_socket(
+    struct diagnosis *t, const struct tap_socket *s, bool has_replied, const char *name)
 {
 	if (verdict_of(s) != X509_V_OK)
 		blame_certificate(t, s, name);
 	else if (s->tls_error != 0)
 		blame_tls(t, s->tls_error);
 	else if (!s->is_connected)
-		trouble_set(t, REGION_DOWN, "cannot be reached: %s", strerror(s->error));
+		diagnosis_set(t, REGION_DOWN, "cannot be reached: %s", strerror(s->error));
 	else if (!has_replied && s->ssl == NULL)
-		trouble_set(t, REGION_DOWN,
+		diagnosis_set(t, REGION_DOWN,
 		    "closed the connection without a reply; if it uses TLS, remove tls=no from --remote");
 	else if (!has_replied)
-		trouble_set(
+		diagnosis_set(
 		    t, REGION_DOWN, "closed the TLS connection without a reply; see its log");
 	else
-		trouble_set(t, REGION_DOWN, "closed the connection");
+		diagnosis_set(t, REGION_DOWN, "closed the connection");
 }
 
 /* ---------------------------------------------------------------- replies */
@@ -119,65 +120,65 @@ is_reply(struct slice line, struct slice reply)
 }
 
 bool
-trouble_wants_login(struct slice line)
+diagnosis_wants_login(struct slice line)
 {
 	return is_reply(line, REPLY_UNAUTHENTICATED) || is_reply(line, REPLY_NOT_PERMITTED);
 }
 
 static void
-blame_stranger(struct trouble *t, struct slice line)
+blame_stranger(struct diagnosis *t, struct slice line)
 {
 	char shown[REPLY_SHOWN];
 
 	region_text_copy(shown, sizeof(shown), line);
 	if (slice_has_prefix(line, "\x15\x03"))
-		trouble_set(
+		diagnosis_set(
 		    t, REGION_REFUSED, "uses TLS on this port; remove tls=no from --remote");
 	else if (slice_has_prefix(line, "SERVER_ERROR DENIED"))
-		trouble_set(t, REGION_REFUSED,
+		diagnosis_set(t, REGION_REFUSED,
 		    "runs in protected mode; start it with --users, and add user= to --remote");
 	else if (slice_has_prefix(line, "SERVER_ERROR ") ||
 	    is_reply(line, REPLY_TOO_MANY_CONNECTIONS))
-		trouble_set(t, REGION_DOWN, "replied \"%s\"", shown);
+		diagnosis_set(t, REGION_DOWN, "replied \"%s\"", shown);
 	else if (slice_has_prefix(line, "CHANGES "))
-		trouble_set(t, REGION_REFUSED,
+		diagnosis_set(t, REGION_REFUSED,
 		    "runs a release with another format (\"%s\"); upgrade this region", shown);
 	else
-		trouble_set(t, REGION_REFUSED,
+		diagnosis_set(t, REGION_REFUSED,
 		    "is not a Ringcache client port, or runs a release without regions (it replied \"%s\"); upgrade it, or correct servers= of --remote",
 		    shown);
 }
 
 void
-trouble_of_reply(struct trouble *t, struct slice line, const char *user, const char *pool)
+diagnosis_of_reply(struct diagnosis *t, struct slice line, const char *user, const char *pool)
 {
-	if (trouble_wants_login(line) && user[0] == '\0')
-		trouble_set(t, REGION_REFUSED,
+	if (diagnosis_wants_login(line) && user[0] == '\0')
+		diagnosis_set(t, REGION_REFUSED,
 		    "requires a login with the permission follow for pool %s; add user= to --remote",
 		    pool);
 	else if (is_reply(line, REPLY_NOT_PERMITTED))
-		trouble_set(t, REGION_REFUSED,
+		diagnosis_set(t, REGION_REFUSED,
 		    "does not permit user %s to follow pool %s; give that user the permission follow, for the pool's whole prefix",
 		    user, pool);
 	else if (is_reply(line, REPLY_AUTH_FAILURE))
-		trouble_set(t, REGION_REFUSED,
+		diagnosis_set(t, REGION_REFUSED,
 		    "refused the login of user %s: wrong name or password; check the file in user= of --remote",
 		    user);
 	else if (slice_is(line, CHANGES_FORBIDDEN))
-		trouble_set(t, REGION_REFUSED,
+		diagnosis_set(t, REGION_REFUSED,
 		    "runs with -X, which forbids followers; start it without -X");
 	else if (slice_is(line, CHANGES_NO_REGION))
-		trouble_set(t, REGION_REFUSED, "has no region name; start it with --region");
+		diagnosis_set(t, REGION_REFUSED, "has no region name; start it with --region");
 	else if (slice_is(line, CHANGES_NOT_SHARED))
-		trouble_set(t, REGION_REFUSED,
+		diagnosis_set(t, REGION_REFUSED,
 		    "does not share a pool %s; give it that pool, with the same prefix and share",
 		    pool);
 	else if (slice_is(line, CHANGES_NESTED))
-		trouble_set(t, REGION_REFUSED,
+		diagnosis_set(t, REGION_REFUSED,
 		    "has another pool within the prefix of pool %s, whose changes would not travel; change one of the prefixes",
 		    pool);
 	else if (slice_is(line, CHANGES_NO_LEASES))
-		trouble_set(t, REGION_DOWN,
+		diagnosis_set(t, REGION_DOWN,
 		    "is in a cluster without automatic failover; check that region with ringctl status");
 	else
 		blame_stranger(t, line);
@@ -186,7 +187,7 @@ trouble_of_reply(struct trouble *t, struct slice line, const char *user, const c
 /* ---------------------------------------------------------------- greetings */
 
 static bool
-check_setting(struct trouble *t, enum quota_setting setting, const char *name,
+check_setting(struct diagnosis *t, enum quota_setting setting, const char *name,
     const struct quota_pool *own, const struct quota_pool *theirs)
 {
 	char here[QUOTA_VALUE_SIZE], there[QUOTA_VALUE_SIZE];
@@ -208,7 +209,7 @@ follows(const struct quota_pool *pool, const char *region)
 }
 
 bool
-trouble_check_greeting(struct trouble *t, const struct region_greeting *g, const char *own,
+diagnosis_check_greeting(struct diagnosis *t, const struct region_greeting *g, const char *own,
     const char *source, const struct quota_pool *pool)
 {
 	if (strcmp(g->region, own) == 0)
@@ -242,7 +243,7 @@ databases_of(uint32_t kind, char text[4 * KEY_DATABASES])
 }
 
 bool
-trouble_check_kind(struct trouble *t, uint32_t own, uint32_t theirs)
+diagnosis_check_kind(struct diagnosis *t, uint32_t own, uint32_t theirs)
 {
 	const uint32_t ring = RING_GROUPED - 1;
 	char here[4 * KEY_DATABASES], there[4 * KEY_DATABASES];
@@ -258,7 +259,7 @@ trouble_check_kind(struct trouble *t, uint32_t own, uint32_t theirs)
 }
 
 bool
-trouble_check_clock(struct trouble *t, int64_t offset, uint64_t error)
+diagnosis_check_clock(struct diagnosis *t, int64_t offset, uint64_t error)
 {
 	const uint64_t distance = (uint64_t)imaxabs(offset);
 
