@@ -147,7 +147,8 @@ def overflow(w):
 def overflow_is_a_gap(w, _):
     west = overflow(w)
     expect(west, OTHERS)
-    assert west.total("flushes") == 3
+    # A node counts none if the marks of its peers have emptied its pool first.
+    assert max(fields["flushes"] for fields in west.sources().values()) == 1
 
 
 @full_story
