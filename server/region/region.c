@@ -212,7 +212,6 @@ tick(struct alarm *alarm)
 {
 	struct worker *w = ((struct region_worker *)alarm)->worker;
 
-	alarm_set(w, alarm, worker_clock_ms(w) + REGION_TICK_MS);
 	if (w->id == 0 && region_clock_restart(&w->server->region->clock)) {
 		log_warn("the clock has jumped: the followed pools and their followers have a gap");
 		TELL_PARTS(forget_times, w);
@@ -220,6 +219,8 @@ tick(struct alarm *alarm)
 	TELL_PARTS(tick, w);
 	if (w->id == 0)
 		region_stats_tick(w->server->region);
+	/* Last, or a slow tick would be due again at once, and the worker would serve no client. */
+	alarm_set(w, alarm, worker_clock_ms(w) + REGION_TICK_MS);
 }
 
 static void

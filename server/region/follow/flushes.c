@@ -63,9 +63,10 @@ has_items(struct region_follow *f, const struct followed_pool *pool)
 	struct store_stats all;
 	struct quota_stats stats;
 
+	if (!quota_is_moving(st) && quota_stats(st, slot_of(f, pool), &stats))
+		return stats.items > 0;
 	store_stats(st, &all);
-	return all.items > 0 &&
-	    (quota_is_moving(st) || !quota_stats(st, slot_of(f, pool), &stats) || stats.items > 0);
+	return all.items > 0;
 }
 
 static bool
