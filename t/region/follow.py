@@ -4,6 +4,7 @@
 import contextlib
 import http.client
 import os
+import pathlib
 import signal
 import struct
 import sys
@@ -180,12 +181,17 @@ def long_outage(w, _):
     expect(west, KEYS + OTHERS)
 
 
+def is_stopped(pid):
+    return all(path.read_text().rpartition(")")[2].split()[0] == "T" for path in pathlib.Path("/proc/%d/task" % pid).glob("*/stat"))
+
+
 def pause(w):
     east, west, _ = begin(w)
     w.cut()
     with west.nodes[0].connect() as c:
         assert c.get(KEYS[0]) == b"v"
         with voting.paused(*(pid for node in west.nodes for pid in (node.pid, *voting.children_of(node)))):
+            wait_for(lambda: is_stopped(west.nodes[0].pid), "SIGSTOP to reach every thread")
             since = time.monotonic()
             c.send(b"".join(b"get %s\r\n" % key for key in KEYS))
             sleep_past_bound(since)
