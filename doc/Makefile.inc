@@ -67,7 +67,8 @@ nobase_dist_doc_DATA = \
 	doc/upgrading.md \
 	doc/users.md
 doc_DATA = doc/installed/README.md
-EXTRA_DIST += README.md doc/architecture.md doc/decisions.md doc/testing.md
+EXTRA_DIST += README.md doc/architecture.md doc/decisions.md doc/extending.md doc/fault-search.md doc/layers.md doc/paths.md \
+	doc/testing.md doc/writing-tests.md
 CLEANFILES += doc/installed/README.md
 doc/installed/README.md: README.md
 	@$(MKDIR_P) doc/installed

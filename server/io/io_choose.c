@@ -1,6 +1,6 @@
 /* server/io/io_choose.c: which driver serves the connections.
  *
- * io_uring costs less CPU time per request than readiness and a receive and a send of one's own (doc/decisions.md), so
+ * io_uring costs less CPU time per request than readiness and a receive and a send of one's own (see README.md), so
  * it is taken where it works. Many systems forbid it: that is said once, and all else is the same.
  */
 #include <errno.h>

@@ -5,7 +5,7 @@ import re
 
 import runner
 
-NOT_FOR_USERS = {"architecture", "decisions", "formats", "protocol", "testing"}
+NOT_FOR_USERS = {"architecture", "decisions", "extending", "fault-search", "formats", "layers", "paths", "protocol", "testing", "writing-tests"}
 LANGUAGES = {"sh", "console", "python", "memcache", "ini", "json", "text"}
 TASK_PAGE_MAX = 10 * 1024
 START_MAX = 12 * 1024
@@ -30,7 +30,7 @@ for path in [runner.TOP / "README.md", *sorted((runner.TOP / "doc").glob("*.md")
 
 # A page for a task stays short, and only the pages about releases name an older one.
 for group, rows in re.findall(r"(?ms)^## (\w+)\n(.*?)(?=^## |\Z)", index):
-    for name in re.findall(r"(?m)^\| \[.*?\]\(([\w-]+\.md)\)", rows):
+    for name in re.findall(r"(?m)^\| (?:\[.*?\]\(|`doc/)([\w-]+\.md)[)`]", rows):
         page = (runner.TOP / "doc" / name).read_bytes()
         assert group == "Reference" or len(page) <= TASK_PAGE_MAX, f"doc/{name} is too long: move its edge cases to Reference"
         assert name in ABOUT_RELEASES or not OLD_RELEASE.search(page), f"doc/{name}: move the remark on an older release to upgrading.md"
