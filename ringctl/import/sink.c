@@ -285,7 +285,7 @@ sink_put_libraries(struct sink *s, struct slice payload)
 	}
 	if (s->o->dry_run) {
 		progress_note(
-		    "the source has libraries of functions, for which a target needs --scripts");
+		    "the source has libraries of functions; the target needs --scripts, which the Redis profiles set");
 		return;
 	}
 	fleet_init(&fleet, s->o);
