@@ -571,6 +571,9 @@ def too_many_flushes(play, _):
     source = sources["east"].accept().greet()
     source.subscription()
     fill(server, [b"east:kept", *OTHERS])
+    # A mark stays until a sweep has visited all items. With few items, a slow build would never fill the table.
+    for start in range(0, 400000, 5000):
+        fill(server, [b"ballast:%d" % i for i in range(start, start + 5000)])
     with Resp(server.port) as r:
         assert set(r.pipeline([command for db in range(1, 16) for command in (("SELECT", db), ("SET", "other", "v"))])) == {"OK"}
     for start in range(0, 20000, 500):
