@@ -21,6 +21,7 @@
 #include <event2/event.h>
 #include <event2/http.h>
 #include <event2/listener.h>
+#include <limits.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
@@ -223,6 +224,9 @@ on_connection(struct event_base *base, void *entrance)
 		session_init(&arrival->session, io);
 		bufferevent_setwatermark(
 		    io, EV_READ, 0, HEAD_MAX + BODY_MAX(h->site.server->settings->item_size_max));
+		/* libevent writes 16 KB per turn by default, and a flood frees a round within a
+		 * few turns. The kernel still sends what it has taken. */
+		(void)bufferevent_set_max_single_write(io, INT_MAX);
 		(void)evbuffer_add_cb(bufferevent_get_input(io), on_bytes, arrival);
 	}
 	if (++round->accepted == ROUND_CONNS)

@@ -32,6 +32,7 @@ DASHBOARD = os.path.join(CONTRIB, "grafana", "ringcache.json")
 LEFT_OUT = re.compile(r"memcached_(extstore_|proxy_|slab_temporary_items)")
 SAMPLE = re.compile(r'([a-z][a-z0-9_]*)(?:\{((?:[a-z]+="(?:[^"\\\n]|\\[\\"n])*",?)+)\})? (-?[0-9.]+)')
 CONNS_MAX = 128
+LIFE_MIN = 0.01
 
 
 def scrape(port):
@@ -234,6 +235,24 @@ def sockets_of(server):
     return sum(link.startswith("socket:") for link in links)
 
 
+def check_probes(port, path, count):
+    """COUNT connections ask one after the other, the last ones too late for a flood. A request that
+    comes within LIFE_MIN is answered, and no answer is cut short."""
+    begun = time.monotonic()
+    with contextlib.ExitStack() as stack:
+        probes = []
+        for c in [stack.enter_context(testlib.Connection(port)) for _ in range(count)]:
+            with contextlib.suppress(ConnectionError):
+                c.send(b"GET %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n" % path)
+            probes.append((c, time.monotonic() - begun > LIFE_MIN / 2))
+            time.sleep(0.001)
+        for c, is_late in probes:
+            head, _, body = c.rest().partition(b"\r\n\r\n")
+            if head or not is_late:
+                assert head.startswith(b"HTTP/1.1 200 "), head
+                assert b"\r\nContent-Length: %d\r\n" % len(body) in head + b"\r\n", (head, len(body))
+
+
 def check_disturbers(server, port):
     """Beside them no get has to wait in most moments (the machine may be busy), and probes get their answers."""
     client = server.connect()
@@ -245,7 +264,8 @@ def check_disturbers(server, port):
             print("beside %d disturbers a get takes %.1f ms at most" % (count, 1000 * longest), flush=True)
             timing.check(longest < 0.05, "a get took %.3f s" % longest)
             for _ in range(5):
-                assert ask(port, "/healthz")[0] == 200 and scrape(port)
+                check_probes(port, b"/healthz", 1)
+                check_probes(port, b"/metrics", 30)
                 assert sockets_of(server) <= sockets + CONNS_MAX + 8, "%d sockets" % sockets_of(server)
             assert disturber.poll() is None
         finally:
