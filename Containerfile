@@ -11,7 +11,7 @@ WORKDIR /src
 RUN autoreconf -fi && mkdir /build && cd /build && /src/configure --prefix=/usr --with-lua && make -j"$(nproc)" && make install-strip DESTDIR=/out
 
 FROM debian:12-slim
-RUN apt-get update && apt-get install -y --no-install-recommends libevent-2.1-7 libevent-core-2.1-7 libevent-extra-2.1-7 libevent-openssl-2.1-7 libhiredis0.14 libjansson4 libluajit-5.1-2 liblzf1 libssl3 liburcu8 liburing2 libxxhash0 lua-cjson libzstd1 && rm -rf /var/lib/apt/lists/*
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates libevent-2.1-7 libevent-core-2.1-7 libevent-extra-2.1-7 libevent-openssl-2.1-7 libhiredis0.14 libjansson4 libluajit-5.1-2 liblzf1 libssl3 liburcu8 liburing2 libxxhash0 lua-cjson libzstd1 && rm -rf /var/lib/apt/lists/*
 COPY --from=build /out/usr/bin /usr/bin
 USER 11211:11211
 EXPOSE 11211 21211 6379 6380 16379 26379

@@ -40,6 +40,11 @@ def image_has_no_default_options():
     assert re.findall(r"(?m)^(?:ENTRYPOINT|CMD) .*", (TOP / "Containerfile").read_text()) == ['ENTRYPOINT ["ringcached"]']
 
 
+def image_has_a_trust_store():
+    """It is the default for etcd, other regions and ringctl, and Debian's slim image has none."""
+    assert "ca-certificates" in (TOP / "Containerfile").read_text().rpartition("\nFROM ")[2].split()
+
+
 def configure_explains_musl(directory):
     """The cached results are those of musl. --srcdir has links only, because configure refuses a configured tree."""
     source = pathlib.Path(directory, "source")
@@ -62,6 +67,7 @@ def monitoring_files_are_installed(directory):
 def main():
     image_gets_sources_only()
     image_has_no_default_options()
+    image_has_a_trust_store()
     for check in (configure_explains_musl, monitoring_files_are_installed):
         with tempfile.TemporaryDirectory(prefix="ringcache-packaging-") as directory:
             check(directory)
