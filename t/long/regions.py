@@ -1,3 +1,4 @@
+#!/usr/bin/python3
 """t/long/regions.py: three nodes and five follow each other, 80 ms apart, under random faults. Requires root.
 
 Clients change and read a pool that shares deletes and one that shares values, through every node. Each round has a
