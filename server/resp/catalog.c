@@ -158,7 +158,8 @@ static const struct {
     {{{"RW", "access", "update"}, 3}, {{0}, 0},
 	" decr decrby incr incrby incrbyfloat hincrby hincrbyfloat eval evalsha fcall "},
     {{{"RW", "access", "delete"}, 3}, {{0}, 0},
-	" getdel lpop rpop lmpop blpop brpop blmpop spop zpopmax zpopmin zmpop bzmpop bzpopmax bzpopmin "},
+	" getdel hgetdel lpop rpop lmpop blpop brpop blmpop spop zpopmax zpopmin zmpop bzmpop bzpopmax "
+	"bzpopmin "},
     {{{"RW", "insert"}, 2}, {{0}, 0},
 	" append pfadd hsetnx linsert lpush lpushx rpush rpushx sadd xgroup|create xgroup|createconsumer "},
     {{{"RW", "update"}, 2}, {{0}, 0},

@@ -83,6 +83,9 @@ def permissions_cover_every_key() -> None:
             expect(c.call("SET", "k", "v", "get"), "NOPERM User blind has no permissions to run the 'set' command")
             expect(c.call("ZADD", "z", 1, "incr", 2, "m"), 2)
             expect(c.call("ZADD", "z", "XX", "INCR", 0, "m"), "NOPERM User blind has no permissions to run the 'zadd' command")
+            expect(c.call("HSET", "h", "f", "secret"), 1)
+            for name in "hgetex", "hgetdel":
+                expect(c.call(name, "h", "FIELDS", 1, "f"), "NOPERM User blind has no permissions to run the '%s' command" % name)
         for text in "mset other refused", "app:3":
             server.wait_output(text)
         assert "\x1b" not in server.output()

@@ -177,6 +177,8 @@ Test(tools, command_describes_the_table)
 	SAY(s, "COMMAND GETKEYSANDFLAGS LMOVE a b LEFT LEFT",
 	    "*2\r\n*2\r\n$1\r\na\r\n*3\r\n+RW\r\n+access\r\n+delete\r\n"
 	    "*2\r\n$1\r\nb\r\n*2\r\n+RW\r\n+insert\r\n");
+	SAY(s, "COMMAND GETKEYSANDFLAGS HGETDEL h FIELDS 1 f",
+	    "*1\r\n*2\r\n$1\r\nh\r\n*3\r\n+RW\r\n+access\r\n+delete\r\n");
 	SAY(s, "COMMAND GETKEYS get", "-ERR Invalid number of arguments specified for command\r\n");
 	SAY(s, "COMMAND GETKEYS client id", "-ERR The command has no key arguments\r\n");
 	SAY(s, "COMMAND GETKEYS nothing k", "-ERR Invalid command specified\r\n");

@@ -13,7 +13,7 @@ RESP(HPEXPIRE, "hpexpire", HASH, -6, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET,
 RESP(HPEXPIREAT, "hpexpireat", HASH, -6, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hpexpireat,
     "key unix-time-milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
     "Sets the expiry of fields to a Unix time in milliseconds.")
-RESP(HGETEX, "hgetex", HASH, -5, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hgetex,
+RESP(HGETEX, "hgetex", HASH, -5, 1, 1, 1, CMD_WRITE | RESP_FAST, READ_WRITE, SET, hgetex,
     "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] FIELDS numfields field [field ...]",
     "Returns the values of fields, and sets or removes their expiry.")
 RESP(HSETEX, "hsetex", HASH, -6, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hsetex,
@@ -22,7 +22,7 @@ RESP(HSETEX, "hsetex", HASH, -6, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hse
 
 RESP(HEXPIRETIME, "hexpiretime", HASH, -5, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, hexpiretime,
     "key FIELDS numfields field [field ...]", "Returns the expiry of fields as a Unix time in seconds.")
-RESP(HGETDEL, "hgetdel", HASH, -5, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hgetdel,
+RESP(HGETDEL, "hgetdel", HASH, -5, 1, 1, 1, CMD_WRITE | RESP_FAST, READ_WRITE, SET, hgetdel,
     "key FIELDS numfields field [field ...]", "Returns the values of fields, and removes the fields.")
 RESP(HPERSIST, "hpersist", HASH, -5, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hpersist,
     "key FIELDS numfields field [field ...]", "Removes the expiry of fields.")
