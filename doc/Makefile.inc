@@ -16,7 +16,6 @@ nobase_dist_doc_DATA = \
 	doc/cpu-time.svg \
 	doc/dashboard.png \
 	doc/durable.md \
-	doc/export.md \
 	doc/formats.md \
 	doc/from-redis.md \
 	doc/guarantees.md \

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/migration.md, import.md and export.md: the items of memcached and of files arrive in Ringcache, and return to memcached."""
+"""doc/migration.md and import.md: the items of memcached and of files arrive in Ringcache, and return to memcached."""
 
 import tempfile
 
@@ -52,7 +52,7 @@ def warm(page, state_dir):
 
 
 runner.require("command -v memcached redis-server && redis-cli --version", "memcached, redis-server or redis-cli")
-with runner.page("doc/migration.md", "doc/import.md", "doc/export.md") as page:
+with runner.page("doc/migration.md", "doc/import.md") as page:
     page.background("ringcached -u root -t 1 -l 10.0.0.1", on=1)
     page.machines.wait_for_port(1, "10.0.0.1")
     start_old_caches(page)

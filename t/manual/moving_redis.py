@@ -100,7 +100,7 @@ runner.require("command -v redis-server && redis-cli --version", "redis-server o
 runner.require("/usr/bin/python3 -c 'import redis'", "redis-py")
 with runner.page("doc/from-redis.md", "doc/to-redis.md") as opened:
     opened.shell(CERTIFICATES)
-    opened.background("env RINGCACHE_OPT_USER=root " + opened.text("Translate redis.conf").strip() + " -t 1 -l 10.0.0.1", on=1)
+    opened.background("env RINGCACHE_OPT_USER=root " + opened.text("Start Ringcache").strip() + " -t 1 -l 10.0.0.1", on=1)
     opened.background(SECURE, on=3)
     opened.background(REDIS, on=OLD)
     for machine in 1, 3, OLD:
