@@ -101,10 +101,10 @@ def recover(page):
 def replace(page):
     """Node b fails and is replaced by d. Later its machine comes back."""
     page.machines.stop(2)
-    page.run("Replace a failed node", 0, 1)
-    check(page, a=1, c=3)
     page.shell("ssh 10.0.0.4 'rm -f /var/lib/ringcached/*'")  # A new machine has no state.
-    page.run("Add a node")
+    page.shell(page.text("Add a node").replace("ringctl wait", ""))
+    runner.testlib.wait_for(lambda: "\nd " in page.shell("ringctl status || true"), "the new node in the status")
+    page.run("Replace a failed node", 0, 1)
     check(page, a=1, c=3, d=4)
     page.machines.start(2)
     check(page, a=1, c=3, d=4)
