@@ -18,7 +18,8 @@ INTRODUCTION = """\
 
 This page shows the status of every command of Redis 7.2, and the later commands that Ringcache has. [Redis clients](redis.md) explains how to use them.
 Some commands [differ from Redis](redis-differences.md) in details.
-The permission is the one that a user of [`--users`](users.md#permissions-of-redis-commands) needs. `SET` with `GET` or `IFEQ`, and `ZADD` with `INCR`, also need `read`.
+The permission is the one that a user of [`--users`](users.md#permissions-of-redis-commands) needs.
+`SET` with `GET` or `IFEQ`, and `ZADD` with `INCR`, also need `read`.
 A command that is not supported returns an error, and the connection stays open.
 """
 OWN = "Ringcache's own commands"
