@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """doc/from-redis.md and to-redis.md: a live Redis moves into Ringcache and back, also with logins and TLS."""
 
+import re
+
 import runner
 
 OLD = 4  # the machine of Redis
@@ -96,11 +98,21 @@ def move_securely(page):
     assert "1 library" in page.run(title, 2)
 
 
+def move_with_requirepass(page):
+    """The variables that the pages name are enough, so the commands stay as they are."""
+    page.shell("redis-cli -h 10.0.0.4 CONFIG SET requirepass secret")
+    for name, title in ("from-redis", "Check"), ("to-redis", "Prepare Redis"):
+        variables = re.search(r"`export (RINGCTL_.*?)`", (runner.TOP / f"doc/{name}.md").read_text(encoding="utf-8"))[1]
+        (command, _), = runner.PROMPT.findall(page.text(title))
+        page.shell(f"! {command.strip()}")
+        page.shell(f"{variables.replace('=PASSWORD', '=secret')} {command.strip()}")
+
+
 runner.require("command -v redis-server && redis-cli --version", "redis-server or redis-cli")
 runner.require("/usr/bin/python3 -c 'import redis'", "redis-py")
 with runner.page("doc/from-redis.md", "doc/to-redis.md") as opened:
     opened.shell(CERTIFICATES)
-    opened.background("env RINGCACHE_OPT_USER=root " + opened.text("Start Ringcache").strip() + " -t 1 -l 10.0.0.1", on=1)
+    opened.background("env RINGCACHE_OPT_USER=root " + opened.text("Start Ringcache").strip() + " -t 1", on=1)
     opened.background(SECURE, on=3)
     opened.background(REDIS, on=OLD)
     for machine in 1, 3, OLD:
@@ -109,3 +121,4 @@ with runner.page("doc/from-redis.md", "doc/to-redis.md") as opened:
     move_in(opened)
     move_back(opened)
     move_securely(opened)
+    move_with_requirepass(opened)
