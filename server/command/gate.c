@@ -6,6 +6,7 @@
 #include "server/command/room.h"
 #include "server/command/routes.h"
 #include "server/journal/journal.h"
+#include "slab/quota.h"
 
 /* Whether writes wait for a journal in STATE. The time counts from the first write that has. */
 static bool
@@ -82,6 +83,8 @@ has_room(struct conn *c, const struct command *cmd, const struct store_key *key)
 	    (room = room_for_key(w, key, false)) == POOL_ROOM_FREE ||
 	    room_admits(room, write_effect_of(w, cmd, key)))
 		return true;
+	counter_add(w, store_no_memory, 1);
+	quota_count_refusal(w->store, key);
 	outcome_reply(c, command_reply_to(cmd), (struct outcome){.kind = OUTCOME_NO_MEMORY});
 	return false;
 }

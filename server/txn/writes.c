@@ -4,6 +4,7 @@
 #include "server/link/cluster.h"
 #include "server/replicate/restate.h"
 #include "server/txn/impl.h"
+#include "slab/quota.h"
 
 bool
 branch_is_delayed(const struct branch *b, struct key_wait *wait)
@@ -20,16 +21,15 @@ branch_is_delayed(const struct branch *b, struct key_wait *wait)
 	return false;
 }
 
+/* Sets K to the first key that has no room. */
 static bool
-lacks_room(const struct branch *b)
+lacks_room(const struct branch *b, struct branch_key *k)
 {
-	struct branch_key k;
-
 	if (!(b->uses & USE_ADDS) || !write_reserve_is_needed(b->worker->store))
 		return false;
-	for (struct slice keys = b->wanted; branch_take_key(b, &keys, &k);)
-		if ((k.use & (USE_ADDS | USE_GUARD)) == USE_ADDS &&
-		    room_for_key(b->worker, &k.key, false) != POOL_ROOM_FREE)
+	for (struct slice keys = b->wanted; branch_take_key(b, &keys, k);)
+		if ((k->use & (USE_ADDS | USE_GUARD)) == USE_ADDS &&
+		    room_for_key(b->worker, &k->key, false) != POOL_ROOM_FREE)
 			return true;
 	return false;
 }
@@ -45,8 +45,9 @@ branch_gate_verdict(const struct branch *b)
 
 	if (b->writes && !compat_permits(b->worker, COMPAT_WRITES, why))
 		return VERDICT_REFUSED;
-	if (lacks_room(b)) {
+	if (lacks_room(b, &k)) {
 		counter_add(b->worker, store_no_memory, 1);
+		quota_count_refusal(b->worker->store, &k.key);
 		return VERDICT_NO_MEMORY;
 	}
 	if (!b->writes || gate_is_open(b->worker))

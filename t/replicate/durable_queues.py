@@ -101,6 +101,12 @@ def queues_survive_kills():
             check(victim, confirmed)
 
 
+def refusals(cluster):
+    """The two counters that the alerts watch."""
+    return (sum(int(node.stats()["store_no_memory"]) for node in cluster.nodes),
+            sum(int(node.stats("pools")["pools:default:refused_writes"]) for node in cluster.nodes))
+
+
 def a_full_replica_stops_producers_but_not_consumers():
     job = b"j" * 20000
     with restartable.Nodes(3, [*DURABLE, "-m", "64"], {1: ["-m", "16"]}) as cluster, Resp(cluster.nodes[0].port) as c:
@@ -111,8 +117,10 @@ def a_full_replica_stops_producers_but_not_consumers():
             if isinstance(reply := c.call("RPUSH", key, job, job), Error):
                 break
         assert "OOM" in str(reply), reply
+        assert refusals(cluster) == (1, 1), refusals(cluster)
         results = c.pipeline([("MULTI",), ("RPUSH", key, job), ("DEL", key), ("EXEC",)])[-1]
         assert results.startswith("OOM command not allowed"), results
+        assert refusals(cluster) == (2, 2), refusals(cluster)
         assert c.call("LMOVE", keys[0], keys[1], "LEFT", "RIGHT") == job
         for key in keys:
             assert c.call("LPOP", key, 50) == [job] * 50
