@@ -99,6 +99,18 @@ groups:
           summary: "{{ $labels.instance }} is evicting items that are still needed"
           description: "More than 10% of the stored items had been evicted shortly before. More memory (-m) would raise the hit ratio."
 
+      # Padding and the headroom of a durable cluster can make writes fail from about 80%.
+      - alert: RingcacheNearlyFull
+        expr: >-
+          sum by (job, instance) (ringcache_pools_bytes and ringcache_pools_evicts == 0)
+          / on (job, instance) memcached_limit_bytes > 0.75
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Items that cannot be evicted fill {{ $value | humanizePercentage }} of {{ $labels.instance }}"
+          description: "The node will reject writes when it is full. Run ringctl memory, then delete items or raise -m."
+
       - alert: RingcacheRefusesItems
         expr: rate(memcached_item_no_memory_total[5m]) > 0
         for: 5m

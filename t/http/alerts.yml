@@ -497,6 +497,36 @@ tests:
           - labels: '{alertname="RingcachePoolTooSmall", pool="pages"}'
             value: 1
 
+  - name: two nodes are nearly full, and one of them can evict
+    interval: 1m
+    input_series:
+      - series: 'memcached_limit_bytes{job="ringcache", instance="a:9150"}'
+        values: 100x30
+      - series: 'ringcache_pools_bytes{job="ringcache", instance="a:9150", pool="default"}'
+        values: 50x30
+      - series: 'ringcache_pools_evicts{job="ringcache", instance="a:9150", pool="default"}'
+        values: 0x30
+      - series: 'ringcache_pools_bytes{job="ringcache", instance="a:9150", pool="sessions"}'
+        values: 30x30
+      - series: 'ringcache_pools_evicts{job="ringcache", instance="a:9150", pool="sessions"}'
+        values: 0x30
+      - series: 'memcached_limit_bytes{job="ringcache", instance="b:9150"}'
+        values: 100x30
+      - series: 'ringcache_pools_bytes{job="ringcache", instance="b:9150", pool="default"}'
+        values: 10x30
+      - series: 'ringcache_pools_evicts{job="ringcache", instance="b:9150", pool="default"}'
+        values: 0x30
+      - series: 'ringcache_pools_bytes{job="ringcache", instance="b:9150", pool="pages"}'
+        values: 85x30
+      - series: 'ringcache_pools_evicts{job="ringcache", instance="b:9150", pool="pages"}'
+        values: 1x30
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheNearlyFull", instance="a:9150"}'
+            value: 1
+
   - name: one node keeps running slow commands
     interval: 1m
     input_series:
