@@ -12,5 +12,7 @@ with runner.page("doc/backup.md") as page:
     page.shell('aws() { if [ "$3" = - ]; then cat >~/object; else cat ~/object; fi; }')
     for title in "Take a backup", "Send a backup to object storage", "Check a backup", "Restore a backup":
         page.run(title)
-    for port in 11212, 11213:
+    page.shell("ringctl set greeting wrong")
+    page.run("Return to a backup")
+    for port in 11211, 11212, 11213:
         assert page.shell("ringctl -s %d get greeting" % port).strip() == "hello"
