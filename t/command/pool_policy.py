@@ -288,7 +288,8 @@ def set_too_much(client, key):
 
 
 def push_too_much(client, key):
-    assert client.pipeline([("MULTI",), ("DEL", key), ("RPUSH", key, *[b"x" * 40] * 90), ("EXEC",)])[-1][1] == 90
+    """A replica would finish a small transaction with its reserve. This list exceeds half of its pool."""
+    assert client.pipeline([("MULTI",), ("DEL", key), ("RPUSH", key, *[b"x" * 30000] * 90), ("EXEC",)])[-1][1] == 90
 
 
 @full_story

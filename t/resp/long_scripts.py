@@ -36,7 +36,8 @@ def invalidate(setting, _, count):
             keys = [b"wordpress:post_meta:%d:a-long-group" % n for n in range(first, first + 5000)]
             assert c.pipeline([("SADD", "tag", *keys), ("MSET", *(word for key in keys for word in (key, "v")))]) == [5000, "OK"]
         begun = time.monotonic()
-        assert c.call("EVAL", INVALIDATE, 1, "tag") is None
+        reply = c.call("EVAL", INVALIDATE, 1, "tag")
+        assert reply is None, reply
         print(f"{(time.monotonic() - begun) / count * 1e6:.1f} microseconds for each of {count} keys")
         assert c.call("DBSIZE") == 1
 
