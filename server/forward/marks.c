@@ -220,6 +220,19 @@ receipt_of(const struct link *l)
 	return flush_plan_receipt(&link_worker(l)->cluster->cluster->flush, link_incarnation(l));
 }
 
+/* A receipt comes on the link of worker 0, so the rounds of its marks may have missed L. A node without
+ * keys has to hear of that, because its region log would lack those flushes: see take_news. */
+static bool
+needs_all_marks(const struct link *l)
+{
+	const struct worker *w = link_worker(l);
+	unsigned node;
+
+	return w->server->settings->region != NULL &&
+	    !(topology_find_id(w->cluster->topology, link_node_id(l), &node) &&
+		topology_node(w->cluster->topology, node)->eligible);
+}
+
 void
 forward_send_marks(struct link *l)
 {
@@ -227,7 +240,7 @@ forward_send_marks(struct link *l)
 
 	if (marks.marks == 0 || !marks_can_send(l))
 		return;
-	for (uint64_t serial = receipt_of(l); serial < marks.serial;) {
+	for (uint64_t serial = needs_all_marks(l) ? 0 : receipt_of(l); serial < marks.serial;) {
 		if (!send_news(l, 0, &serial)) {
 			link_break(l, "cannot send the flush marks: the link's output is full");
 			return;

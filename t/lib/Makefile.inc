@@ -40,6 +40,7 @@ EXTRA_DIST += \
 	t/lib/redis_nodes.py \
 	t/lib/redis_model.py \
 	t/lib/redis_servers.py \
+	t/lib/refused_port.c \
 	t/lib/region_judge.py \
 	t/lib/region_load.py \
 	t/lib/regions.py \

@@ -4,16 +4,20 @@
     log.py [--only STORY]
 """
 
+import contextlib
 import os
 import signal
 import struct
 import sys
 import time
+import unittest.mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import messages
+import preload
 import restartable
 import testlib
+import voting
 import web
 from etcd import Etcd
 from forms import full_story
@@ -214,6 +218,46 @@ def a_flush_that_a_node_has_missed_is_a_gap():
         world.heal()
         world.wait_settled()
         assert present(west) == []
+
+
+def flush_past_a_drained_node(cut_off):
+    """CUT_OFF starts a server that cannot connect to the drained node, which gets all keys back before the follower reads.
+    The rounds of the flush still reach it: a sidecar leaves them to a node with keys, and a node uses a relay."""
+    east, west = pair(["--placement=single", "--replace-after=0"], follows_back=True)
+    with World(east, west, delay=0) as world, contextlib.ExitStack() as stack:
+        holders = east.holders(KEYS[0])
+        away = next(node for node in east.nodes if node.name == holders[0])
+        third = next(node for node in east.nodes if node.name not in holders)
+        east.ringctl("failover", away.name)
+        stack.enter_context(preload.library("refused_port"))
+        with unittest.mock.patch.dict(os.environ, REFUSED_PORT=str(east.ports[away.number][1])):
+            entry = cut_off(east, third, stack)
+        for _ in range(3):
+            before = settle(world)
+        fill(west)
+        world.cut(follower=west)
+        with entry.connect() as c:
+            testlib.wait_for_reply(lambda: c.ask(b"flush_prefix pages:1\r\n"), b"OK\r\n", "the flush")
+        east.ringctl("failover", "--back", away.name)
+        world.heal()
+        losses = world.wait_settled() - before
+        assert present(west) == [key for key in KEYS if not key.startswith(b"pages:1")] and not losses, (len(present(west)), losses)
+
+
+@full_story
+def a_flush_through_a_sidecar_that_cannot_reach_a_drained_node():
+    def sidecar(east, node, stack):
+        return stack.enter_context(testlib.Server("--sidecar", "--join=" + east.list[node.number].split("=")[1], "--secret=" + east.secret.name, "-t", "1"))
+    flush_past_a_drained_node(sidecar)
+
+
+@full_story
+def a_flush_through_a_node_that_cannot_reach_a_drained_node():
+    def restarted(east, node, _):
+        east.stop_node(node)
+        voting.start(node)
+        return node
+    flush_past_a_drained_node(restarted)
 
 
 @full_story
@@ -420,7 +464,8 @@ def main():
                   a_stop_and_a_failback_wait_for_a_follower, a_drain_and_a_join_wait_for_a_follower,
                   the_wait_of_a_stop_ends, the_wait_ends_after_30_seconds, flushes_through_a_sidecar, a_pool_that_is_shared_later,
                   failover_with_etcd, every_way_to_delete_outlives_its_node, a_repeat_outlives_its_node, a_flush_that_a_node_has_missed_is_a_gap,
-                  a_clock_that_was_behind_is_a_gap, a_source_goes_on_after_its_clock_was_ahead):
+                  a_clock_that_was_behind_is_a_gap, a_source_goes_on_after_its_clock_was_ahead,
+                  a_flush_through_a_sidecar_that_cannot_reach_a_drained_node, a_flush_through_a_node_that_cannot_reach_a_drained_node):
         if testlib.is_selected(story, arguments):
             print(story.__name__, flush=True)
             story()

@@ -1,4 +1,5 @@
 /* t/resp/test_flush.c: FLUSHDB, FLUSHALL and flush_prefix, on one server and across nodes. */
+#include "server/core/region_hooks.h"
 #include "slab/flush.h"
 #include "t/resp/dialogue.h"
 
@@ -452,5 +453,42 @@ Test(flush, asks_a_node_that_has_joined_since_it_began)
 	t->ns.nodes[1].stands = false;
 	HEAR(s, OK);
 	cr_assert_not(holds(t, 2, "k"));
+	talk_free(t);
+}
+
+static unsigned missed_flushes;
+
+static void
+count_missed(
+    struct region *r UNUSED, const struct store_flush_mark *mark UNUSED, enum flush_step step)
+{
+	missed_flushes += step == FLUSH_STEP_MISSED;
+}
+
+/* The rounds take the link of the client's worker, and the receipt comes on that of worker 0. So a receipt
+ * does not show that the node has put the flush into its region log. */
+Test(flush, counts_as_missed_on_a_new_link_to_a_drained_node)
+{
+	static const struct region_hooks hooks = {.flush = count_missed};
+	struct talk *t = talk_new_replicated(3, 1);
+	struct speaker *s = talk_client(t, 0);
+	struct server *drained = &talk_machine(t, 2)->server;
+
+	for (unsigned i = 0; i < 3; i++) {
+		talk_machine(t, i)->settings.region = strdup("east");
+		take_list(t, i, 2, "a=x:1,b=x:2,c=x:3~");
+	}
+	talk_ask(s, "FLUSH_PREFIX k");
+	pass(t, 400);
+	HEAR(s, OK);
+	link_break(link_to(node_worker(&t->ns, 0), 2), "a test");
+	pass(t, 40);
+	drained->region = (struct region *)(void *)t;
+	drained->region_hooks = &hooks;
+	nodes_link(&t->ns, 0, 2);
+	for (unsigned i = 0; i < 50; i++)
+		nodes_turn(&t->ns, 0);
+	drained->region = NULL;
+	cr_assert_gt(missed_flushes, 0);
 	talk_free(t);
 }
