@@ -570,18 +570,20 @@ def too_many_flushes(play, _):
     server, sources, _ = play
     source = sources["east"].accept().greet()
     source.subscription()
-    fill(server, [b"east:kept", *OTHERS])
-    # A mark stays until a sweep has visited all items. With few items, a slow build would never fill the table.
-    for start in range(0, 400000, 5000):
-        fill(server, [b"ballast:%d" % i for i in range(start, start + 5000)])
-    with Resp(server.port) as r:
-        assert set(r.pipeline([command for db in range(1, 16) for command in (("SELECT", db), ("SET", "other", "v"))])) == {"OK"}
-    for start in range(0, 20000, 500):
-        source.send(messages.RECORDS, source.number, 0, b"".join(
-            messages.record(messages.FLUSH, b"east:%05d" % i, time.time_ns(), messages.fields(0xffff)) for i in range(start, start + 500)))
-        wait_for(lambda start=start: source.progress() or stream_follower.status(server, "east")["changes"] == start + 500, "the flushes")
-        if stream_follower.status(server, "east")["flushes"]:
-            break
+    with source.answering_pings():
+        fill(server, [b"east:kept", *OTHERS])
+        # A mark stays until a sweep has visited all items. With few items, a slow build would never fill the table.
+        for start in range(0, 400000, 5000):
+            fill(server, [b"ballast:%d" % i for i in range(start, start + 5000)])
+            source.progress()
+        with Resp(server.port) as r:
+            assert set(r.pipeline([command for db in range(1, 16) for command in (("SELECT", db), ("SET", "other", "v"))])) == {"OK"}
+        for start in range(0, 20000, 500):
+            source.send(messages.RECORDS, source.number, 0, b"".join(
+                messages.record(messages.FLUSH, b"east:%05d" % i, time.time_ns(), messages.fields(0xffff)) for i in range(start, start + 500)))
+            wait_for(lambda start=start: source.progress() or stream_follower.status(server, "east")["changes"] == start + 500, "the flushes")
+            if stream_follower.status(server, "east")["flushes"]:
+                break
     assert present(server, [b"east:kept", *OTHERS]) == OTHERS
     server.wait_output("more prefixes than this node can remember")
 

@@ -9,6 +9,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
@@ -54,6 +55,7 @@ class Source:
         self.listener = socket.create_server(address)
         self.listener.settimeout(testlib.PATIENCE)
         self.port = self.listener.getsockname()[1]
+        self.sending = threading.Lock()
 
     def is_called(self):
         return bool(select.select([self.listener], [], [], 0)[0])
@@ -73,7 +75,24 @@ class Source:
         return self
 
     def send(self, *message):
-        self.c.send(messages.message(*message))
+        with self.sending:
+            self.c.send(messages.message(*message))
+
+    @contextlib.contextmanager
+    def answering_pings(self):
+        """A follower hangs up on a source that is silent for two seconds, which a slow step of a story can take."""
+        def answer():
+            while not done.is_set():
+                if self.c.buffer or select.select([self.c.socket], [], [], 0.05)[0]:
+                    if (m := messages.receive(self.c)).type == PING:
+                        self.send(PONG, m.number, time.time_ns())
+        done, thread = threading.Event(), threading.Thread(target=answer, daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            done.set()
+            thread.join()
 
     def subscription(self):
         while (m := messages.receive(self.c)).type == PING:
