@@ -313,8 +313,10 @@ worker_lease_has_ended(const struct worker *w)
 static inline bool
 worker_may_send(struct worker *w, struct conn *c)
 {
-	if (likely(w->lease == NULL) || c->unthrottled ||
-	    (!conn_has_executed(c) && w->cluster != NULL))
+	if (likely(w->lease == NULL) || c->unthrottled)
+		return true;
+	/* A standalone server notes no commands, and its lease ends only at FRESH_UNTIL. */
+	if (!conn_has_executed(c) && (w->cluster != NULL || answer_clock() < w->fresh_until))
 		return true;
 	w->lease_over = !answer_may_leave_before(w->lease, w->lease_epoch, w->fresh_until);
 	conn_note_executed(c, w->lease_over);
