@@ -183,6 +183,9 @@ write_entry(struct log_chunk *chunk, const struct region_entry *e)
 	to->nkey = (uint8_t)e->key.len;
 	memcpy(to->key, e->key.ptr, e->key.len);
 	chunk->used += log_entry_size(e->key.len);
+	/* Or the release of the lock after the next entry would wait for that cache line. */
+	if (chunk->used + 64 < sizeof(chunk->bytes))
+		__builtin_prefetch(chunk->bytes + chunk->used + 64, 1);
 }
 
 /* Returns whether the log has grown by a chunk. */

@@ -4,7 +4,9 @@
  *	                |      ^  '---> large --> parts, between other records
  *	                '--> delayed (a structure that was sent less than 100 ms ago)
  */
+#include <stdalign.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "server/region/follow/follow.h"
 #include "server/region/values/copy.h"
@@ -56,7 +58,7 @@ struct values_sender {
 	uint64_t author; /* of the pool. Times may have gone back if it has changed. */
 	uint64_t begun;  /* a takeover begins a stream, so earlier changes may lack an entry */
 	uint64_t now_ms, effort;
-	struct sent sent[SENT_SETS][SENT_WAYS];
+	alignas(64) struct sent sent[SENT_SETS][SENT_WAYS]; /* a set is two cache lines */
 };
 
 static uint64_t
@@ -99,6 +101,8 @@ queue_prefetch(struct queue *q, struct values_sender *s)
 	while (n < PREFETCHED && (name = queue_peek(q, q->prefetched, &change)) != NULL) {
 		keys[n++] = (struct store_key){.data = name, .len = change.key_len};
 		key_history_prefetch(s->region, change.hash);
+		__builtin_prefetch(&s->sent[change.hash % SENT_SETS][0]);
+		__builtin_prefetch(&s->sent[change.hash % SENT_SETS][SENT_WAYS / 2]);
 		q->prefetched += sizeof(change) + change.key_len;
 	}
 	store_prepare(s->worker->store, keys, n);
@@ -392,10 +396,11 @@ values_sender_write(struct values_sender *s, struct buffer *to, size_t room, uin
 struct values_sender *
 values_sender_new(struct worker *w, unsigned slot, const struct ring_times *ranges, uint32_t kind)
 {
-	struct values_sender *s = calloc(1, sizeof(*s));
+	struct values_sender *s = aligned_alloc(alignof(struct values_sender), sizeof(*s));
 
 	if (s == NULL)
 		return NULL;
+	memset(s, 0, sizeof(*s));
 	s->worker = w;
 	s->region = w->server->region;
 	s->slot = slot;
