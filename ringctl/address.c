@@ -5,6 +5,7 @@
  * HOST is 127.0.0.1 where it is left out, and PORT 11211. "/PEER-PORT" may follow, as in the list of nodes. Several of
  * them are separated by commas: the first that answers is asked.
  */
+#include <errno.h>
 #include <string.h>
 
 #include "base/host_port.h"
@@ -49,22 +50,29 @@ parse_host_port(struct slice text, struct address *a)
 	return true;
 }
 
-static void
+/* Returns whether TEXT leaves the port to the default. */
+static bool
 parse(struct slice text, struct address *a)
 {
 	const char *slash = memrchr(text.ptr, '/', text.len);
 	const size_t len = slash != NULL ? (size_t)(slash - text.ptr) : text.len;
+	const bool is_path = text.len > 0 && text.ptr[0] == '/';
+	bool lacks_port;
 
-	*a = (struct address){.host = text, .port = DEFAULT_PORT};
-	if (text.len > 0 && text.ptr[0] == '/')
-		return;
+	*a = (struct address){.host = text, .port = is_path ? DEFAULT_PORT : 0};
+	if (is_path)
+		return false;
 	if (len == 0 || !parse_host_port(slice_of(text.ptr, len), a) ||
 	    (slash != NULL &&
 		!host_port_number(slice_of(slash + 1, text.len - len - 1), &a->peer_port)))
 		refuse(text);
+	lacks_port = a->port == 0;
+	if (lacks_port)
+		a->port = DEFAULT_PORT;
 	a->guessed = a->peer_port == 0;
 	if (a->guessed && a->port + TOPOLOGY_PEER_PORT <= UINT16_MAX)
 		a->peer_port = (uint16_t)(a->port + TOPOLOGY_PEER_PORT);
+	return lacks_port;
 }
 
 void
@@ -92,8 +100,32 @@ address_next(struct slice *list, struct address *a)
 		text.len = (size_t)(comma - text.ptr);
 		slice_advance(list, text.len + 1);
 	}
-	parse(text, a);
+	(void)parse(text, a);
 	return true;
+}
+
+static bool
+has_default_port(const char *list)
+{
+	struct slice rest = slice_of_string(list);
+	struct address a;
+
+	while (rest.len > 0)
+		if (parse(slice_take_until(&rest, ','), &a))
+			return true;
+	return false;
+}
+
+const char *
+address_hint(const struct options *o, const char *why)
+{
+	if (strcmp(why, strerror(ECONNREFUSED)) != 0 && strcmp(why, "timed out") != 0)
+		return "";
+	if (!o->has_server)
+		return ". For another address, use --server=HOST:PORT; a Redis profile listens on port 6379";
+	return has_default_port(o->server)
+	    ? " on the default port, 11211. For another port, write HOST:PORT; a Redis profile listens on 6379"
+	    : "";
 }
 
 struct address

@@ -213,6 +213,7 @@ apply(struct options *o, int letter, const char *value)
 	case 's':
 		address_check(value);
 		o->server = value;
+		o->has_server = true;
 		return;
 	case 'S':
 		o->secret = value;

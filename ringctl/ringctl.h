@@ -50,6 +50,7 @@ struct options {
 	int wait;                          /* seconds */
 	int job_wait;                      /* the same for a job */
 	bool json, force, check, dry_run, back, no_wait, no_password, yes;
+	bool has_server;  /* SERVER is not the default */
 	bool has_timeout; /* TIMEOUT is not the default */
 	bool tls, clear;  /* at the port of clients; CLEAR counts */
 	bool has_redis_db;
@@ -103,6 +104,10 @@ bool address_next(struct slice *list, struct address *a);
 
 /* Dies where LIST has anything else. */
 void address_check(const char *list);
+
+/* Returns what to append to WHY, the reason for which --server did not answer: a remark on the
+ * default address or port if the connection to it failed, and otherwise "". */
+const char *address_hint(const struct options *o, const char *why);
 
 /* Returns the address of a node in the list of nodes. */
 struct address address_of(const struct topology_node *node);

@@ -50,7 +50,8 @@ client_give_up(const struct options *o, const char *why)
 	/* The secret has been tried wherever it helps. */
 	if (why == client_locked && o->secret != NULL)
 		why = client_needs_user;
-	die(client_is_refusal(why) ? STATUS_REFUSED : STATUS_NO_SERVER, "%s: %s", o->server, why);
+	die(client_is_refusal(why) ? STATUS_REFUSED : STATUS_NO_SERVER, "%s: %s%s", o->server, why,
+	    address_hint(o, why));
 }
 
 bool

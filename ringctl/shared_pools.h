@@ -2,7 +2,21 @@
 #ifndef RINGCTL_SHARED_POOLS_H
 #define RINGCTL_SHARED_POOLS_H
 
-#include "ringctl/ringctl.h"
+#include "ringctl/fleet.h"
+
+/* The pools of a target, with which a dry run predicts shared_pools_end_load. */
+struct shared_pools;
+
+/* If FLEET is NULL or does not list its pools, no key is refused. */
+struct shared_pools *shared_pools_new(const struct fleet *fleet);
+void shared_pools_free(struct shared_pools **p);
+
+/* Returns whether the item that is stored under NAME belongs to a pool with share=values, and notes
+ * that pool. Any thread. */
+bool shared_pools_refuse(struct shared_pools *p, struct slice name);
+
+/* Returns a new string that explains the noted refusal, or NULL if there was none. */
+json_t *shared_pools_refusal(const struct shared_pools *p);
 
 /* Ends a load after the server has refused an item of POOL, which has share=values. */
 _Noreturn void shared_pools_end_load(struct slice pool);

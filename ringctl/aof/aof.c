@@ -209,8 +209,9 @@ aof_import(
 	if (aof_survey(a) && check_databases(a)) {
 		commands = a->commands;
 		is_replayed = a->commands > 0 && !o->dry_run;
-		if (is_replayed) {
+		if (a->commands > 0 && (is_replayed || sink_has_target(a->sink)))
 			shared_pools_check_replay(o);
+		if (is_replayed) {
 			for_sink.import.max_ttl = 0; /* it would cut the held deadlines short */
 			keys = replay_log(a);
 		} else {

@@ -1,6 +1,7 @@
 /* ringctl/backup/backup.c: ringctl backup. */
 #include <stdio.h>
 
+#include "ringctl/backup/libraries.h"
 #include "ringctl/backup/output.h"
 #include "ringctl/backup/walk.h"
 #include "ringctl/progress.h"
@@ -10,6 +11,8 @@ struct backup {
 	struct fleet fleet;
 	struct output out;
 	struct output_batch batches[WALK_LANES];
+	bool has_functions; /* they take one record, which only one lane gets */
+	uint64_t libraries;
 };
 
 static void
@@ -26,6 +29,12 @@ visit(void *backup, unsigned lane, const struct walk_item *item)
 {
 	struct backup *b = backup;
 
+	if (item->kind == WALK_HIDDEN)
+		return; /* only the node that wrote it has a use for it */
+	if (item->kind == WALK_FUNCTIONS) {
+		b->has_functions = true;
+		b->libraries = libraries_count(item->value);
+	}
 	output_add(&b->out, &b->batches[lane], item->record);
 }
 
@@ -72,9 +81,11 @@ run_backup(const struct options *o, const struct arguments *a, enum status *stat
 	interruptions = walk_cluster(&b->fleet, &walk);
 	output_finish(&b->out);
 	progress_end();
-	result = json_pack("{s:o, s:I, s:I, s:I, s:I, s:i, s:f}", "file",
+	result = json_pack("{s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:i, s:f}", "file",
 	    json_of(slice_of_string(a->words[0])), "created", (json_int_t)b->out.created, "items",
-	    (json_int_t)b->out.totals.items, "bytes", (json_int_t)b->out.totals.bytes, "file_bytes",
+	    (json_int_t)b->out.totals.items, "keys",
+	    (json_int_t)(b->out.totals.items - b->has_functions), "libraries",
+	    (json_int_t)b->libraries, "bytes", (json_int_t)b->out.totals.bytes, "file_bytes",
 	    (json_int_t)b->out.file.position, "interruptions", (int)interruptions, "seconds",
 	    (double)(monotonic_ms() - began) / 1000);
 	in_parallel(fleet_count(&b->fleet), tell_done, b);
@@ -87,10 +98,12 @@ void
 print_backup(json_t *result)
 {
 	const char *file = string_in(result, "file");
-	char items[HUMAN_MAX], bytes[HUMAN_MAX];
+	char items[HUMAN_MAX], libraries[LIBRARIES_TEXT_MAX], bytes[HUMAN_MAX];
 
-	(void)printf("saved %s items to %s (%s) in %.1f s\n",
-	    human_count(items, (uint64_t)number_in(result, "items")),
+	(void)printf("saved %s item%s%s to %s (%s) in %.1f s\n",
+	    human_count(items, (uint64_t)number_in(result, "keys")),
+	    number_in(result, "keys") == 1 ? "" : "s",
+	    libraries_describe(libraries, number_in(result, "libraries")),
 	    strcmp(file, "-") == 0 ? "standard output" : file,
 	    human_bytes(bytes, (uint64_t)number_in(result, "file_bytes")),
 	    json_real_value(json_object_get(result, "seconds")));

@@ -1,6 +1,7 @@
 /* ringctl/backup/libraries.c: see libraries.h. */
 #include "ringctl/backup/libraries.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "proto/resp/library.h"
@@ -93,4 +94,28 @@ restore_libraries(const struct options *o, const struct fleet *fleet, struct sli
 	session_close(&s);
 	buffer_fini(&code);
 	return failed;
+}
+
+uint64_t
+libraries_count(struct slice payload)
+{
+	struct buffer code = {0};
+	uint64_t count = 0;
+
+	if (!library_restore_begin(&payload))
+		return 0;
+	while (payload.len > 0 && library_restore(&payload, &code) == NULL)
+		count++;
+	buffer_fini(&code);
+	return count;
+}
+
+const char *
+libraries_describe(char text[LIBRARIES_TEXT_MAX], long long count)
+{
+	text[0] = '\0';
+	if (count > 0)
+		(void)snprintf(text, LIBRARIES_TEXT_MAX, " and %lld %s of functions", count,
+		    count == 1 ? "library" : "libraries");
+	return text;
 }

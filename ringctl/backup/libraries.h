@@ -9,4 +9,11 @@
 uint64_t restore_libraries(
     const struct options *o, const struct fleet *fleet, struct slice payload);
 
+/* Returns how many intact libraries PAYLOAD has. */
+uint64_t libraries_count(struct slice payload);
+
+/* Writes " and 2 libraries of functions", or "" if COUNT is 0. Returns TEXT. */
+#define LIBRARIES_TEXT_MAX 64
+const char *libraries_describe(char text[LIBRARIES_TEXT_MAX], long long count);
+
 #endif

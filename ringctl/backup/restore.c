@@ -21,6 +21,7 @@
 #include "ringctl/buffer.h"
 #include "ringctl/fleet.h"
 #include "ringctl/progress.h"
+#include "ringctl/shared_pools.h"
 #include "ringctl/writer.h"
 
 #define LANES    4u
@@ -36,6 +37,7 @@ struct restore {
 	off_t start;   /* of the backup in a regular file; -1 for a pipe */
 	uint64_t size; /* bytes of a regular file */
 	struct writer *writer;
+	struct shared_pools *pools;  /* of the target; only in a dry run */
 	uint64_t created;            /* Unix time */
 	struct backup_totals totals; /* after a pass */
 
@@ -214,6 +216,27 @@ is_supported(const struct logfile_record *item)
 	return item->type < LOGFILE_TYPES && !(item->marks & LOGFILE_STALE);
 }
 
+/* Any thread. The first record with libraries counts. */
+static void
+keep_libraries(struct restore *r, const struct logfile_record *item)
+{
+	if (!__atomic_exchange_n(&r->has_functions, true, __ATOMIC_RELAXED))
+		buffer_put(&r->functions, item->value.ptr, item->value.len);
+}
+
+static void
+predict(struct restore *r, const struct logfile_record *item, uint64_t now)
+{
+	if (is_supported(item)) {
+		r->expired += item->expiry != 0 && (uint64_t)item->expiry + (item->ms != 0) <= now;
+		(void)shared_pools_refuse(r->pools, item->key);
+	} else if (item->type == LOGFILE_FUNCTIONS) {
+		keep_libraries(r, item);
+	} else {
+		r->unsupported++;
+	}
+}
+
 static void
 check_all(struct restore *r)
 {
@@ -223,11 +246,8 @@ check_all(struct restore *r)
 
 	begin_pass(r, "check");
 	while (read_chunk(r, chunk))
-		while (r->o->dry_run && backup_chunk_next(chunk, &item)) {
-			r->unsupported += !is_supported(&item) && item.type != LOGFILE_FUNCTIONS;
-			r->expired += is_supported(&item) && item.expiry != 0 &&
-			    (uint64_t)item.expiry + (item.ms != 0) <= now;
-		}
+		while (r->o->dry_run && backup_chunk_next(chunk, &item))
+			predict(r, &item, now);
 	progress_end();
 	free(chunk);
 	expect(r, BACKUP_END);
@@ -256,6 +276,8 @@ take_from_journal(void *restore, const struct logfile_record *item)
 	progress_add(1, item->key.len + item->value.len);
 	if (r->lane != NULL)
 		send_item(r->lane, item);
+	else
+		(void)shared_pools_refuse(r->pools, item->key);
 }
 
 static void
@@ -270,7 +292,7 @@ pass_journal(struct restore *r)
 	progress_end();
 }
 
-/* Returns how many items of CHUNK are not supported. The first item with libraries is kept for later. */
+/* Returns how many items of CHUNK are not supported. The libraries are kept for later. */
 static uint64_t
 send_chunk(struct restore *r, struct writer_lane *lane, struct backup_chunk *chunk)
 {
@@ -282,8 +304,8 @@ send_chunk(struct restore *r, struct writer_lane *lane, struct backup_chunk *chu
 			send_item(lane, &item);
 		else if (item.type != LOGFILE_FUNCTIONS)
 			unsupported++;
-		else if (!__atomic_exchange_n(&r->has_functions, true, __ATOMIC_RELAXED))
-			buffer_put(&r->functions, item.value.ptr, item.value.len);
+		else
+			keep_libraries(r, &item);
 	return unsupported;
 }
 
@@ -463,23 +485,29 @@ put_count(json_t *result, const char *name, uint64_t count)
 }
 
 /* A dry run needs no server, so that a backup can be checked anywhere. */
-static void
+static enum status
 dry_run(struct restore *r, json_t *result)
 {
 	struct census census = {0};
-	enum target target;
 	const char *why;
+	const bool has_target = fleet_try(&census.fleet, r->o, &why);
+	enum target target;
+	json_t *refusal;
 
+	r->pools = shared_pools_new(has_target ? &census.fleet : NULL);
 	if (r->is_journal)
 		pass_journal(r);
 	else
 		check_all(r);
 	put_count(result, "expired", r->expired);
-	target =
-	    fleet_try(&census.fleet, r->o, &why) ? take_settled_census(&census) : TARGET_UNKNOWN;
+	target = has_target ? take_settled_census(&census) : TARGET_UNKNOWN;
 	(void)json_object_set_new(result, "target_has_items",
 	    target == TARGET_UNKNOWN ? json_null() : json_boolean(target == TARGET_HAS_ITEMS));
+	if ((refusal = shared_pools_refusal(r->pools)) != NULL)
+		(void)json_object_set_new(result, "refusal", refusal);
+	shared_pools_free(&r->pools);
 	fleet_fini(&census.fleet);
+	return refusal != NULL ? STATUS_REFUSED : STATUS_OK;
 }
 
 static enum status
@@ -497,11 +525,11 @@ restore(struct restore *r, json_t *result)
 		read_from_start(r);
 	}
 	counts = send_all(r);
+	put_count(result, "stored_keys", counts.stored);
 	if (r->has_functions) {
 		refused = restore_libraries(r->o, &census.fleet, buffer_bytes(&r->functions));
 		counts.stored += refused == 0;
 		put_count(result, "refused_libraries", refused);
-		buffer_fini(&r->functions);
 	}
 	put_count(result, "stored", counts.stored);
 	put_count(result, "existing", counts.existing);
@@ -528,12 +556,12 @@ run_restore(const struct options *o, const struct arguments *a, enum status *sta
 	open_backup(&r, a->words[0]);
 	put_count(result, "created", r.created);
 	put_count(result, "age_seconds", age_of(r.created));
-	if (o->dry_run)
-		dry_run(&r, result);
-	else
-		*status = restore(&r, result);
+	*status = o->dry_run ? dry_run(&r, result) : restore(&r, result);
 	put_count(result, "unsupported", r.unsupported);
 	put_count(result, "items", r.totals.items);
+	put_count(result, "keys", r.totals.items - r.has_functions);
+	put_count(
+	    result, "libraries", r.has_functions ? libraries_count(buffer_bytes(&r.functions)) : 0);
 	put_count(result, "bytes", r.totals.bytes);
 	(void)json_object_set_new(
 	    result, "seconds", json_real((double)(monotonic_ms() - began) / 1000));
@@ -542,6 +570,7 @@ run_restore(const struct options *o, const struct arguments *a, enum status *sta
 		    result, "journal", json_string(r.journal.damaged ? "damaged" : "intact"));
 		journal_source_fini(&r.journal);
 	}
+	buffer_fini(&r.functions);
 	backup_reader_fini(&r.reader);
 	(void)close(r.fd);
 	return result;
@@ -579,20 +608,24 @@ print_restore(json_t *result)
 {
 	json_t *target = json_object_get(result, "target_has_items");
 	const char *journal = text_in(result, "journal");
-	char items[HUMAN_MAX], other[HUMAN_MAX], age[TEXT_MAX];
+	char items[HUMAN_MAX], other[HUMAN_MAX], libraries[LIBRARIES_TEXT_MAX], age[TEXT_MAX];
 
-	(void)human_count(items, (uint64_t)number_in(result, "items"));
+	(void)human_count(items, (uint64_t)number_in(result, "keys"));
+	(void)libraries_describe(
+	    libraries, number_in(result, "libraries") - number_in(result, "refused_libraries"));
 	if (target == NULL)
-		(void)printf("restored %s of %s items in %.1f s\n",
-		    human_count(other, (uint64_t)number_in(result, "stored")), items,
-		    json_real_value(json_object_get(result, "seconds")));
+		(void)printf("restored %s of %s items%s in %.1f s\n",
+		    human_count(other, (uint64_t)number_in(result, "stored_keys")), items,
+		    libraries, json_real_value(json_object_get(result, "seconds")));
 	else
-		(void)printf("the %s %s is %s: %s items, %s\n",
+		(void)printf("the %s %s is %s: %s items%s, %s\n",
 		    journal != NULL ? "journal" : "backup",
 		    describe_age(age, (uint64_t)number_in(result, "created")),
-		    journal != NULL ? journal : "intact", items,
+		    journal != NULL ? journal : "intact", items, libraries,
 		    human_bytes(other, (uint64_t)number_in(result, "bytes")));
 	print_exceptions(result);
+	if (text_in(result, "refusal") != NULL)
+		(void)puts(text_in(result, "refusal"));
 	if (target != NULL)
 		(void)printf("dry run: nothing was restored; the target %s\n",
 		    json_is_null(target)       ? "could not be checked"

@@ -506,7 +506,8 @@ look(const struct options *o, char *text, size_t size, struct outlook *outlook)
 	if (seen == NULL && client_is_refusal(why))
 		client_give_up(o, why);
 	if (seen == NULL) {
-		(void)snprintf(text, size, "%s is not responding: %s", o->server, why);
+		(void)snprintf(
+		    text, size, "%s is not responding: %s%s", o->server, why, address_hint(o, why));
 		return STATUS_NO_SERVER;
 	}
 	outlook->nodes = (unsigned)topology_count(t);

@@ -17,12 +17,12 @@ bool regions_source_fails(json_t *source);
 void regions_warn_of_sources(
     const struct options *o, const struct address *address, const char *pool);
 
-/* If a pool is shared, adds "regions" to STATUS, and to its troubles and advice. T and CLUSTER_STATS
- * are NULL for a standalone server. */
+/* If a pool is shared, adds "regions" to STATUS, and appends to its problems and advice. T and
+ * CLUSTER_STATS are NULL for a standalone server. */
 void status_add_regions(
     json_t *status, const struct options *o, const struct topology *t, json_t *cluster_stats);
 
-/* For a standalone server, it includes those troubles and that advice. */
+/* For a standalone server, it includes those problems and that advice. */
 void status_print_regions(json_t *status);
 
 #endif

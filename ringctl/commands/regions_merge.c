@@ -205,7 +205,7 @@ behind_ms(json_t *source)
 }
 
 static bool
-is_trouble(json_t *source)
+is_unhealthy(json_t *source)
 {
 	const long long max_stale = number_in(source, "max_stale_seconds");
 
@@ -213,7 +213,7 @@ is_trouble(json_t *source)
 }
 
 static json_t *
-trouble_of(json_t *pool, json_t *source)
+problem_of(json_t *pool, json_t *source)
 {
 	json_t *error = json_array_get(json_object_get(source, "errors"), 0);
 	char behind[HUMAN_MAX], left[HUMAN_MAX], flush[2 * HUMAN_MAX] = "";
@@ -261,10 +261,10 @@ judge(json_t *status, json_t *pool)
 
 	json_array_foreach(json_object_get(pool, "sources"), i, source)
 	{
-		if (!is_trouble(source))
+		if (!is_unhealthy(source))
 			continue;
 		(void)json_array_append_new(
-		    json_object_get(status, "troubles"), trouble_of(pool, source));
+		    json_object_get(status, "troubles"), problem_of(pool, source));
 		(void)json_array_append_new(
 		    json_object_get(status, "advice"), advice_for(pool, source));
 	}
@@ -290,7 +290,7 @@ status_add_regions(
 }
 
 static void
-print_own_troubles(json_t *status)
+print_own_problems(json_t *status)
 {
 	json_t *one;
 	size_t i;
@@ -326,5 +326,5 @@ status_print_regions(json_t *status)
 		}
 	}
 	if (json_is_true(json_object_get(status, "standalone")))
-		print_own_troubles(status);
+		print_own_problems(status);
 }

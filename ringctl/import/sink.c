@@ -17,6 +17,7 @@
 #include "ringctl/import/rivals.h"
 #include "ringctl/key_text.h"
 #include "ringctl/progress.h"
+#include "ringctl/shared_pools.h"
 
 /* Redis takes any 63 bits, but `restore` does not. The target shortens this expiry further. */
 #define LATEST_MS (UINT32_MAX * UINT64_C(1000))
@@ -28,8 +29,9 @@ struct sink {
 	const struct sink_diversion *diversion; /* may be NULL */
 	bool has_target;                        /* FLEET has answered */
 	struct fleet fleet;
-	struct capacity before; /* the import */
-	struct fit *fit;        /* NULL without a target */
+	struct capacity before;     /* the import */
+	struct fit *fit;            /* NULL without a target */
+	struct shared_pools *pools; /* NULL except in a dry run */
 	struct pace pace;
 	uint64_t started_ms;
 	atomic_bool has_guessed;
@@ -68,6 +70,8 @@ sink_new(const struct options *o)
 	s->has_target = fleet_try(&s->fleet, o, &why);
 	capacity_init(&s->before, s->has_target ? &s->fleet : NULL);
 	s->fit = s->has_target ? fit_new(&s->fleet, false) : NULL;
+	if (o->dry_run)
+		s->pools = shared_pools_new(s->has_target ? &s->fleet : NULL);
 	if (!s->before.is_known && !o->dry_run && option_text(o, OPTION_STRICT) != NULL)
 		progress_note("--strict cannot notice evictions, because the target refuses stats");
 	return s;
@@ -78,6 +82,8 @@ sink_free(struct sink **s)
 {
 	if ((*s)->writer != NULL)
 		writer_free(&(*s)->writer);
+	if ((*s)->pools != NULL)
+		shared_pools_free(&(*s)->pools);
 	skips_free(&(*s)->skips);
 	capacity_fini(&(*s)->before);
 	fit_free(&(*s)->fit);
@@ -180,10 +186,12 @@ put_with_tail(struct writer_lane *writer, struct writer_item stored, struct slic
 }
 
 static enum skip
-predict_refusal(struct sink *s, const struct import_item *item, size_t largest)
+predict_refusal(struct sink *s, const struct import_item *item, struct slice name, size_t largest)
 {
 	const enum skip why = capacity_refusal(&s->before, item, largest);
 
+	if (shared_pools_refuse(s->pools, name))
+		return SKIP_REFUSED;
 	if (why != SKIP_NONE && !s->before.is_known && !atomic_exchange(&s->has_guessed, true))
 		progress_note(
 		    "%s does not report its settings, so the dry run assumes the default -I",
@@ -198,7 +206,8 @@ examine(struct sink_lane *lane, const struct import_item *item, struct writer_it
 	struct sink *s = lane->sink;
 	struct fingerprint f;
 	const size_t largest = fingerprint_init(&f, item, realtime_ms());
-	const enum skip why = s->o->dry_run ? predict_refusal(s, item, largest) : SKIP_NONE;
+	const enum skip why =
+	    s->o->dry_run ? predict_refusal(s, item, stored->key, largest) : SKIP_NONE;
 
 	if (why != SKIP_NONE) {
 		sink_skip_key(s, why, item->database, item->key);
@@ -329,6 +338,12 @@ sink_skip_key(struct sink *s, enum skip why, unsigned database, struct slice key
 	skips_add(s->skips, why, database, key);
 }
 
+bool
+sink_has_target(const struct sink *s)
+{
+	return s->has_target;
+}
+
 struct skips *
 sink_skips(struct sink *s)
 {
@@ -411,7 +426,11 @@ sink_result(struct sink *s, enum status *status)
 	    "taken_back", (json_int_t)counts.taken_back, "rewritten", (json_int_t)counts.rewritten,
 	    "unconfirmed", (json_int_t)counts.unconfirmed, "bytes_read", (json_int_t)s->bytes,
 	    "milliseconds", (json_int_t)(monotonic_ms() - s->started_ms), "errors", s->errors));
+	json_t *refusal = s->pools != NULL ? shared_pools_refusal(s->pools) : NULL;
 
+	if (refusal != NULL)
+		sink_fail(s, STATUS_REFUSED, "%s", json_string_value(refusal));
+	json_decref(refusal);
 	*status = s->status;
 	if (s->fit != NULL)
 		fit_warn(s->fit, false);

@@ -73,6 +73,9 @@ void sink_skip(struct sink *s, enum skip why);
 /* Counts KEY of the source's DATABASE. */
 void sink_skip_key(struct sink *s, enum skip why, unsigned database, struct slice key);
 
+/* Whether the target has answered. Only a dry run goes on without it. */
+bool sink_has_target(const struct sink *s);
+
 /* Returns the skips that become part of the result. */
 struct skips *sink_skips(struct sink *s);
 

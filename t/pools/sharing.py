@@ -121,6 +121,25 @@ def values_are_not_restored(home, chance):
         assert client.get(b"p:1") is not None
 
 
+def dry_runs_predict_the_refusal(home, chance):
+    def lines(*keys):
+        (home / "items.jsonl").write_text("".join('{"key": "%s", "value": "v"}\n' % key for key in keys))
+        return str(home / "items.jsonl")
+
+    pools = ("--pool=p,prefix=p%2C,share=values", "--pool=inner,prefix=p%2Cown")
+    with testlib.Server("--region=west", *pools) as server, server.connect() as client:
+        assert "would import 2 items" in ringctl(server, "import", "--dry-run", lines("other", "p,own1"))
+        said = ringctl(server, "import", "--dry-run", lines("other", "p,own1", "p,1"), status=1)
+        assert "would import 2 items" in said and "pool p has share=values" in said and "p,1" in said, said
+        (home / "log.aof").write_bytes(b"*3\r\n$3\r\nSET\r\n$3\r\np,1\r\n$3\r\nold\r\n")
+        assert "pool p has share=values" in ringctl(server, "import", "--dry-run", str(home / "log.aof"), status=1)
+        for key, status in ((b"p,own1", 0), (b"p,1", 1)):
+            client.set(key, b"old")
+            ringctl(server, "backup", str(home / "backup"))
+            said = ringctl(server, "restore", "--dry-run", str(home / "backup"), status=status)
+            assert ("pool p has share=values" in said) == bool(status), said
+
+
 def acl_users_can_follow(home, chance):
     conf = home / "redis.conf"
     conf.write_text("save ''\nuser all on >pw ~p:* +@all\nuser reader on >pw ~* +@read\nuser keyless on >pw +@all\n")
@@ -214,6 +233,6 @@ def directory(story):
         yield pathlib.Path(path)
 
 
-testlib.tell([options_conflict, files_are_checked, remotes_reload, saved_pools_are_checked, values_are_not_restored, acl_users_can_follow,
-              all_nodes_are_checked, a_rolling_restart_shares_a_pool, two_nodes_cannot_share, older_releases_stay_out],
+testlib.tell([options_conflict, files_are_checked, remotes_reload, saved_pools_are_checked, values_are_not_restored, dry_runs_predict_the_refusal,
+              acl_users_can_follow, all_nodes_are_checked, a_rolling_restart_shares_a_pool, two_nodes_cannot_share, older_releases_stay_out],
              testlib.arguments_of(__doc__), directory)

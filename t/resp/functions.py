@@ -5,6 +5,7 @@
 """
 
 import contextlib
+import json
 import os
 import shutil
 import signal
@@ -176,10 +177,12 @@ def a_backup_has_them(cluster, chance, folder):
     for name in "f", "g":
         load(cluster.nodes[0], name, 1, 400000)
     assert call(cluster.nodes[0], "SET", "functions", "a key") == "OK"
-    assert (result := ringctl(cluster.nodes[1], "backup", folder + "/backup"))[0] == 0 and "saved 2 items" in result[1], result
+    assert (result := ringctl(cluster.nodes[1], "backup", folder + "/backup"))[0] == 0 and "saved 1 item and 2 libraries of functions" in result[1], result
     with testlib.ringcached(SCRIPTS) as target:
         load(target, "f", 2)
-        assert (result := ringctl(target, "restore", folder + "/backup"))[0] == 0, result
+        checked = json.loads(ringctl(target, "restore", "--dry-run", "--json", folder + "/backup")[1])
+        assert (checked["items"], checked["keys"], checked["libraries"]) == (2, 1, 2), checked
+        assert (result := ringctl(target, "restore", folder + "/backup"))[0] == 0 and "1 of 1 items and 2 libraries" in result[1], result
         assert [call(target, *words) for words in (("FCALL", "f", 0), ("FCALL", "g", 0), ("GET", "functions"))] == [2, 1, b"a key"]
     with testlib.ringcached() as target:
         assert (result := ringctl(target, "restore", folder + "/backup"))[0] == 1 and "2 libraries of functions refused" in result[1], result

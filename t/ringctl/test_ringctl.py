@@ -93,6 +93,19 @@ class Usage(unittest.TestCase):
         self.refused("requires --secret", "nodes", "set", "a=127.0.0.1:1")
         self.refused("cannot read the secret file /nowhere", "--secret=/nowhere", "nodes", "set", "a=127.0.0.1:1")
 
+    def test_the_default_port_is_named(self):
+        host = "127.66.%d.%d" % divmod(os.getpid() % 65536, 256)
+        with socket.socket() as closed:
+            try:
+                closed.bind((host, 11211))  # so that no other program can answer there
+            except OSError:
+                self.skipTest("another program has port 11211 on all addresses")
+            for command in (["status"], ["get", "k"], ["latency"], ["backup", "-"], ["wait", "--timeout=1"]):
+                status, _, err = run("-s", host, *command)
+                self.assertEqual(status, 3, err)
+                self.assertIn("Connection refused on the default port, 11211", err)
+            self.assertEqual(run("-s", host + ":11211", "status")[2], "ringctl: %s:11211: Connection refused\n" % host)
+
     def test_nobody_answers(self):
         status, out, err = ringctl(testlib.free_ports(1)[0], "status")
         self.assertEqual((status, out), (3, ""))
