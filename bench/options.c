@@ -355,7 +355,7 @@ void
 options_print_help(void)
 {
 	printf(
-	    "usage: ringbench [options]\n\nLoad generator and benchmark for the memcached and Redis protocols.\n\n");
+	    "usage: ringbench [options]\n\nLoad generator and benchmark for the memcached and Redis protocols.\nDefaults are in brackets.\n\n");
 	for (size_t i = 0; i < ROW_COUNT; i++) {
 		const struct option_row *row = &rows[i];
 		char left[64];

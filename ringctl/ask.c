@@ -68,8 +68,10 @@ answers_require_one(const struct answers *all, enum status otherwise)
 		if (client_is_refusal(all->why[i]) && !client_is_refusal(all->why[shown]))
 			shown = i;
 	}
-	die(client_is_refusal(all->why[shown]) ? STATUS_REFUSED : otherwise, "%s: %s%s",
-	    all->o->server, all->t != NULL ? "no node has answered: " : "", all->why[shown]);
+	if (client_is_refusal(all->why[shown]))
+		die(STATUS_REFUSED, "%s: %s", all->o->server, all->why[shown]);
+	die(otherwise, "%s: %s%s", all->o->server, all->t != NULL ? "no node has answered: " : "",
+	    all->why[shown]);
 }
 
 json_t *

@@ -439,6 +439,14 @@ refuse_option(const struct option_row *row)
 	if (row->scope != SCOPE_SOME)
 		die(STATUS_USAGE, "--%s applies only to commands that connect to a server",
 		    row->name);
+	if (slice_has_prefix(slice_of_string(row->name), "target-"))
+		die(STATUS_USAGE,
+		    "--%s applies only to ringctl export; import and verify take --source-%s",
+		    row->name, row->name + strlen("target-"));
+	if (slice_has_prefix(slice_of_string(row->name), "source-"))
+		die(STATUS_USAGE,
+		    "--%s applies only to ringctl import and verify; export takes --target-%s",
+		    row->name, row->name + strlen("source-"));
 	if (last == NULL)
 		die(STATUS_USAGE, "--%s applies only to ringctl %s", row->name, row->commands);
 	die(STATUS_USAGE, "--%s applies only to ringctl %.*s and%s", row->name,
@@ -503,8 +511,7 @@ main(int argc, char **argv)
 	command = command_require(argv[optind]);
 	arguments = (struct arguments){argc - optind - 1, argv + optind + 1};
 	if (arguments.count < command->least || arguments.count > command->most)
-		die(STATUS_USAGE, "usage: ringctl %s%s%s", command->name,
-		    command->arguments[0] != '\0' ? " " : "", command->arguments);
+		command_refuse_arguments(command);
 	refuse_unused_options(given, command, &arguments);
 	if (command_is_remote(command))
 		apply_remembered(&options, given);

@@ -141,6 +141,8 @@ operator_close(struct peer_client **op)
 
 /* ---------------------------------------------------------------- frames */
 
+const char operator_empty_reply[] = "the node rejected the request";
+
 /* Collects the answer to the request ID in ANSWER, which is empty. False, and why, where there is none. */
 static bool
 collect(struct peer_client *op, uint64_t id, struct buffer *answer, const char **why)
@@ -159,7 +161,7 @@ collect(struct peer_client *op, uint64_t id, struct buffer *answer, const char *
 		return true;
 	*why = frame.flags & FRAME_NOT_MINE
 	    ? "the node is not the key's primary in its own topology"
-	    : "the node rejected the request";
+	    : operator_empty_reply;
 	return false;
 }
 

@@ -310,6 +310,9 @@ void operator_close(struct peer_client **op);
 /* Returns the list of nodes that the node has. */
 struct topology *operator_topology(struct peer_client *op, const char **why);
 
+/* The reason that is given for a reply without any bytes. */
+extern const char operator_empty_reply[];
+
 /* Returns `stats GROUP` of the node, like operator_group. */
 json_t *operator_group_on(struct peer_client *op, const char *group, const char **why);
 

@@ -240,7 +240,12 @@ skips_print(json_t *result)
 		const size_t shown = r->loses ? json_array_size(names) : 0;
 		char text[HUMAN_MAX];
 
-		if (count > 0)
+		if (count > 0 && is_dry_run && r == &reasons[SKIP_TAKEN_BACK])
+			(void)printf(
+			    "would leave out %s of those: busy keys, which changed in the source "
+			    "meanwhile. To copy them, stop the writers first, or use --follow with Redis\n",
+			    human_count(text, count));
+		else if (count > 0)
 			(void)printf("%s%s %s: %s\n",
 			    is_dry_run && !is_skipped(r) ? "would have " : "", r->verb,
 			    human_count(text, count), r->text);

@@ -196,8 +196,7 @@ operator_known_group(
 	if (json_object_get(stats, "forwarded_in") == NULL)
 		return stats;
 	json_decref(stats);
-	*why =
-	    "authentication required; use --user=FILE (the peer port does not provide these statistics)";
+	*why = client_needs_user;
 	return NULL;
 }
 
@@ -320,8 +319,7 @@ client_group_at(const struct options *o, const struct address *a, const char *gr
 	if (stats != NULL && figure != NULL && json_object_get(stats, figure) == NULL) {
 		json_decref(stats);
 		stats = NULL;
-		*why =
-		    !at_peer_port ? client_unsupported : "authentication required; use --user=FILE";
+		*why = !at_peer_port ? client_unsupported : client_needs_user;
 	}
 	return stats;
 }

@@ -49,6 +49,17 @@ command_require(const char *name)
 	return command;
 }
 
+void
+command_refuse_arguments(const struct command *command)
+{
+	const char *space = command->arguments[0] != '\0' ? " " : "";
+
+	if (command[1].run == command->run)
+		die(STATUS_USAGE, "usage: ringctl %s%s%s; ringctl help %s shows the other forms",
+		    command->name, space, command->arguments, command->name);
+	die(STATUS_USAGE, "usage: ringctl %s%s%s", command->name, space, command->arguments);
+}
+
 bool
 command_is_remote(const struct command *command)
 {
@@ -125,7 +136,9 @@ print_overview(void)
 	    "\n"
 	    "Exit status: 0 success, 1 not found or rejected, 2 usage error, 3 server not responding.\n"
 	    "status --check and wait also use: 4 a node is down, 5 topologies differ, 6 a node is catching up,\n"
-	    "7 a node is up but does not respond to ringctl, 8 a node is up but not ready.");
+	    "7 a node is up but does not respond to ringctl, 8 a node is up but not ready.\n"
+	    "\n"
+	    "See man ringctl for details.");
 }
 
 void

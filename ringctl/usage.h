@@ -30,6 +30,9 @@ const struct command *command_find(const char *name);
 /* The same, but dies if there is no such command. */
 const struct command *command_require(const char *name);
 
+/* Dies with the usage of COMMAND, which is the first row of its name. */
+_Noreturn void command_refuse_arguments(const struct command *command);
+
 /* Whether COMMAND connects to a server. */
 bool command_is_remote(const struct command *command);
 

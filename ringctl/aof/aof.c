@@ -219,6 +219,8 @@ aof_import(
 		}
 	}
 	result = sink_result(a->sink, status);
+	if (commands > 0) /* they can load and delete libraries */
+		(void)json_object_del(result, "libraries");
 	if (is_replayed)
 		(void)json_object_set_new(result, "imported", json_integer((json_int_t)keys));
 	(void)json_object_set_new(result, "bytes_read", json_integer((json_int_t)a->bytes));

@@ -458,7 +458,8 @@ check_target(const struct restore *r, struct census *census)
 	if (target == TARGET_HAS_ITEMS)
 		die(STATUS_REFUSED,
 		    "the target already has items. A restore keeps them, but brings back every key that "
-		    "was deleted since the %s %s. Use --force to restore anyway",
+		    "was deleted since the %s %s. Use --force to restore anyway. To go back to the saved "
+		    "values instead, first empty the target with ringctl flush-all",
 		    r->is_journal ? "journal" : "backup", describe_age(age, r->created));
 }
 
@@ -588,7 +589,7 @@ print_exceptions(json_t *result)
 	    {"no_memory", "refused, because the target is full; raise its -m or the pool's max"},
 	    {"invalid", "refused as malformed structures"},
 	    {"refused_libraries",
-		"libraries of functions refused; the target needs --scripts, and the user the permission script"},
+		"libraries of functions refused; start the target with --scripts, and give the user the permission script"},
 	    {"unsupported", "of a type that only a newer ringctl can restore"},
 	    {"unconfirmed", "stored, but not confirmed by the replicas; check ringctl status"},
 	    {"evicted",

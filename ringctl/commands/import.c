@@ -5,6 +5,7 @@
 #include <sys/resource.h>
 
 #include "ringctl/aof/aof.h"
+#include "ringctl/backup/libraries.h"
 #include "ringctl/follow/follow.h"
 #include "ringctl/import/copy.h"
 #include "ringctl/import/file.h"
@@ -124,15 +125,16 @@ print_import(json_t *result)
 {
 	const long long imported = number_in(result, "imported");
 	const long long commands = number_in(result, "commands");
-	char count[HUMAN_MAX], bytes[HUMAN_MAX], duration[HUMAN_MAX];
+	char count[HUMAN_MAX], libraries[LIBRARIES_TEXT_MAX], bytes[HUMAN_MAX], duration[HUMAN_MAX];
 
 	if (json_object_get(result, "snapshots") != NULL) {
 		follow_print(result);
 		return;
 	}
-	(void)printf("%s %s item%s (%s read in %s)\n",
+	(void)printf("%s %s item%s%s (%s read in %s)\n",
 	    json_is_true(json_object_get(result, "dry_run")) ? "would import" : "imported",
 	    human_count(count, (uint64_t)imported), imported == 1 ? "" : "s",
+	    libraries_describe(libraries, number_in(result, "libraries")),
 	    human_bytes(bytes, (uint64_t)number_in(result, "bytes_read")),
 	    human_duration(duration, (uint64_t)(number_in(result, "milliseconds") + 999) / 1000));
 	if (commands > 0)

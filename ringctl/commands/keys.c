@@ -41,7 +41,7 @@ refuse_error(struct slice line)
 {
 	if (slice_has_prefix(line, "CLIENT_ERROR flush_") &&
 	    memmem(line.ptr, line.len, "not allowed", strlen("not allowed")) != NULL)
-		die(STATUS_REFUSED, "%.*s: " FLUSH_FORBIDDEN, (int)line.len, line.ptr);
+		die(STATUS_REFUSED, "flush not allowed: " FLUSH_FORBIDDEN);
 	if (is_error(line))
 		die(STATUS_REFUSED, "the server replied: %.*s", (int)line.len, line.ptr);
 }

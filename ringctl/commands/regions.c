@@ -13,11 +13,20 @@
 #define POLL_MS    100u
 #define TELL_MS    5000u
 
+/* A node that shares no pool sends an empty reply. An older one sends other statistics, which add
+ * nothing. */
+static json_t *
+ask_peer_port(const struct options *o, const struct address *a, const char *group, const char **why)
+{
+	json_t *stats = operator_group(o, a, group, why);
+
+	return stats == NULL && *why == operator_empty_reply ? allocated(json_object()) : stats;
+}
+
 static json_t *
 look(const struct options *o)
 {
-	/* An older node answers at the peer port with other statistics, which add nothing. */
-	struct answers all = {.o = o, .group = "regions", .at_peer_port = operator_group};
+	struct answers all = {.o = o, .group = "regions", .at_peer_port = ask_peer_port};
 	json_t *regions = regions_new();
 
 	answers_ask(&all);

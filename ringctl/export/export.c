@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "proto/resp/library.h"
+#include "ringctl/backup/libraries.h"
 #include "ringctl/key_text.h"
 #include "ringctl/progress.h"
 
@@ -250,17 +251,14 @@ void
 print_export(json_t *result)
 {
 	const long long exported = number_in(result, "exported");
-	const long long libraries = number_in(result, "libraries");
 	const long long version = number_in(result, "rdb_version");
 	const char *target = string_in(result, "target");
-	char count[HUMAN_MAX], bytes[HUMAN_MAX], duration[HUMAN_MAX];
+	char count[HUMAN_MAX], libraries[LIBRARIES_TEXT_MAX], bytes[HUMAN_MAX], duration[HUMAN_MAX];
 
-	(void)printf("%s %s item%s",
+	(void)printf("%s %s item%s%s",
 	    json_is_true(json_object_get(result, "dry_run")) ? "would export" : "exported",
-	    human_count(count, (uint64_t)exported), exported == 1 ? "" : "s");
-	if (libraries > 0)
-		(void)printf(
-		    " and %lld librar%s of functions", libraries, libraries == 1 ? "y" : "ies");
+	    human_count(count, (uint64_t)exported), exported == 1 ? "" : "s",
+	    libraries_describe(libraries, number_in(result, "libraries")));
 	(void)printf(" to %s (%s read in %s)\n",
 	    strcmp(target, "-") == 0 ? "standard output" : target,
 	    human_bytes(bytes, (uint64_t)number_in(result, "bytes_read")),

@@ -48,6 +48,8 @@ add_node(struct capacity *c, struct slice name, const struct answer *a)
 	    : items;
 	c->item_max = c->is_known && c->item_max < item_max ? c->item_max : item_max;
 	c->memory = c->memory < memory ? c->memory : memory;
+	c->has_scripts |= strcmp(string_in(a->settings, "scripts"), "yes") == 0;
+	c->lacks_scripts |= strcmp(string_in(a->settings, "scripts"), "no") == 0;
 	c->is_known = true;
 	(void)json_object_setn_new_nocheck(c->evictions, name.ptr, name.len,
 	    json_integer((json_int_t)figure(a->stats, "evictions", 0)));

@@ -7,7 +7,8 @@
 
 /* The figures of the nodes that have answered. Unless noted, an item counts once, not per replica. */
 struct capacity {
-	bool is_known; /* a node has answered */
+	bool is_known;                   /* a node has answered */
+	bool has_scripts, lacks_scripts; /* some node reports --scripts as on; as off */
 	uint64_t items;
 	uint64_t item_max, memory; /* the lowest -I and -m; the default -I if nothing is known */
 	unsigned copies;           /* of each item, with the primary's */

@@ -38,6 +38,7 @@ struct sink {
 
 	pthread_mutex_t lock;  /* guards the rest */
 	uint64_t items, bytes; /* that were put */
+	uint64_t libraries;    /* that the target has accepted, or would */
 	enum status status;
 	json_t *errors;
 };
@@ -282,28 +283,52 @@ sink_take_back(
 	}
 }
 
-void
-sink_put_libraries(struct sink *s, struct slice payload)
+/* Returns how many of COUNT libraries the target would refuse. */
+static uint64_t
+predict_libraries(struct sink *s, uint64_t count)
+{
+	if (count > 0 && s->before.lacks_scripts) {
+		sink_fail(s, STATUS_REFUSED,
+		    "the target would refuse the source's libraries of functions: it needs --scripts");
+		return count;
+	}
+	if (count > 0 && !s->before.has_scripts)
+		progress_note(
+		    "the source has libraries of functions; the target needs --scripts, which the Redis profiles set");
+	return 0;
+}
+
+/* Returns how many libraries the target has refused. */
+static uint64_t
+load_libraries(struct sink *s, struct slice payload)
 {
 	struct fleet fleet;
 	uint64_t refused;
+
+	fleet_init(&fleet, s->o);
+	if ((refused = restore_libraries(s->o, &fleet, payload)) > 0)
+		sink_fail(s, STATUS_REFUSED,
+		    "the target has refused libraries of functions: %" PRIu64
+		    ". Start it with --scripts, and give the user the permission script",
+		    refused);
+	fleet_fini(&fleet);
+	return refused;
+}
+
+void
+sink_put_libraries(struct sink *s, struct slice payload)
+{
+	uint64_t count;
 
 	if (s->diversion != NULL) {
 		s->diversion->put_libraries(s->diversion->context, payload);
 		return;
 	}
-	if (s->o->dry_run) {
-		progress_note(
-		    "the source has libraries of functions; the target needs --scripts, which the Redis profiles set");
-		return;
-	}
-	fleet_init(&fleet, s->o);
-	if ((refused = restore_libraries(s->o, &fleet, payload)) > 0)
-		sink_fail(s, STATUS_REFUSED,
-		    "the target has refused libraries of functions: %" PRIu64
-		    "; it needs --scripts, and the user the permission script",
-		    refused);
-	fleet_fini(&fleet);
+	count = libraries_count(payload);
+	count -= s->o->dry_run ? predict_libraries(s, count) : load_libraries(s, payload);
+	(void)pthread_mutex_lock(&s->lock);
+	s->libraries += count;
+	(void)pthread_mutex_unlock(&s->lock);
 }
 
 void
@@ -431,6 +456,7 @@ sink_result(struct sink *s, enum status *status)
 	if (refusal != NULL)
 		sink_fail(s, STATUS_REFUSED, "%s", json_string_value(refusal));
 	json_decref(refusal);
+	(void)json_object_set_new(result, "libraries", json_integer((json_int_t)s->libraries));
 	*status = s->status;
 	if (s->fit != NULL)
 		fit_warn(s->fit, false);

@@ -106,7 +106,7 @@ upstream_deny(struct upstream *s)
 		return upstream_fail(s, STATUS_REFUSED,
 		    "authentication failed; check %s user and password", side->whose);
 	return upstream_fail(s, STATUS_REFUSED,
-	    "authentication required; use %s=FILE with a NAME:PASSWORD line, or set %s",
+	    "authentication required; use %s=FILE with a NAME:PASSWORD line (:PASSWORD for Redis' requirepass), or set %s",
 	    side->user_option, side->variable);
 }
 

@@ -56,15 +56,15 @@ COMMAND(rebalance, "rebalance", "",                     0, 0, "fail back all dra
 COMMAND(jobs,      "jobs",   "",                        0, 0, "show the progress of the current membership change, or the last result")
 COMMAND(cancel,    "cancel", "[JOB]",                   0, 1, "cancel the membership change; completed steps are not undone")
 COMMAND(failover,  "failover", "NODE",                  1, 1, "drain NODE, whether it is up or down, and promote its replicas; --back fails back")
-COMMAND(promote,   "promote", "NODE...",                1, 999, "--durable: give up dead or incomplete nodes, and promote the best copies left")
+COMMAND(promote,   "promote", "NODE...",                1, 999, "in a durable cluster, give up dead or incomplete nodes; this can lose writes")
 
 GROUP("Stop clients, or stop or roll back the cluster")
 COMMAND(pause,     "pause",  "SECONDS",                 1, 1, "make all writes wait, on all nodes")
 COMMAND(unpause,   "unpause", "",                       0, 0, "end a pause early")
-COMMAND(kill_scripts, "kill-scripts", "",               0, 0, "stop long Lua scripts and functions on all nodes; --force also those that have written")
+COMMAND(kill_scripts, "kill-scripts", "",               0, 0, "stop long Lua scripts on all nodes; with --force, also those that have written")
 COMMAND(shutdown,  "shutdown", "",                      0, 0, "stop all nodes together, so that their journals or memory files stay valid")
-COMMAND(downgrade, "downgrade", "",                     0, 0, "prepare a rollback to 0.2.0: refuse Redis commands, and delete items it cannot hold")
-COMMAND(upgrade,   "upgrade", "",                       0, 0, "accept Redis commands again after downgrade, and reject nodes of 0.2.0")
+COMMAND(downgrade, "downgrade", "",                     0, 0, "delete Redis data and refuse Redis commands; some rollbacks need this (see upgrading.md)")
+COMMAND(upgrade,   "upgrade", "",                       0, 0, "accept Redis commands again after downgrade")
 
 GROUP("Read and delete keys")
 COMMAND(get,       "get",    "KEY",                     1, 1, "print the value of KEY, or the type and up to 1000 elements of a Redis structure")
@@ -85,7 +85,7 @@ COMMAND(backup,    "backup", "FILE",                    1, 1, "save all items to
 COMMAND(restore,   "restore", "FILE",                   1, 1, "load a backup without replacing any item; a FILE of - is standard input")
 COMMAND(restore,   "restore", "DIR",                    1, 1, "load a journal that a server has set aside, without replacing any item")
 COMMAND(snapshot,  "snapshot", "",                      0, 0, "compact the journal of each node, and wait until its snapshot is on the disk")
-COMMAND(warm,      "warm",   "resume [HOST:PORT]",      1, 2, "fetch from one or all old servers of --warm-from again")
+COMMAND(warm,      "warm",   "resume [HOST:PORT]",      1, 2, "resume fetching misses from one or all servers of --warm-from")
 
 GROUP("Manage users and certificates")
 COMMAND(users,     "users",  "list",                    1, 999, "list the users in the --users file")

@@ -17,9 +17,9 @@
 OPTION('s', "server", "HOST:PORT", REMEMBERED, "",
     "any node, or a comma-separated list of nodes to try in order (default: 127.0.0.1:11211)")
 OPTION('S', "secret", "FILE", REMEMBERED, "",
-    "cluster secret; required to change the topology, and to query nodes that require SASL")
+    "cluster secret; required to change the topology, and replaces --user for most queries")
 OPTION('u', "user", "FILE", REMEMBERED, "",
-    "file with a NAME:PASSWORD line, for nodes that use --users or -Y")
+    "file with a NAME:PASSWORD line, for nodes with --users, -Y or a password in redis.conf")
 OPTION('Z', "tls", NULL, REMEMBERED, "",
     "use TLS on the client port and verify the server's certificate")
 OPTION('A', "ca", "FILE", REMEMBERED, "",
@@ -39,16 +39,16 @@ OPTION('P', "no-password", NULL, SOME, "users",
     "users add: create a user who authenticates only with a certificate")
 OPTION('w', "wait", "SECONDS", SOME,
     "nodes replicas rebalance failover promote shutdown databases downgrade snapshot regions backup restore import export verify",
-    "timeout: 600 for a membership change, shutdown, downgrade, snapshot or copy, else 60")
+    "time limit (default: 60; 600 for a membership change, shutdown, snapshot or regions copy)")
 OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
     "return as soon as a membership change has started; follow it with ringctl jobs")
 OPTION('c', "check", NULL, SOME, "status",
     "status: exit with a non-zero status if the cluster is unhealthy")
 OPTION('n', "dry-run", NULL, SOME, "config nodes replicas rebalance failover promote restore import export",
-    "show what a membership change, restore, import or export would do, and change nothing")
+    "show what the command would do, and change nothing")
 OPTION('f', "force", NULL, SOME, "nodes replicas failover shutdown upgrade kill-scripts flush-prefix backup restore import export",
     "skip the safety checks, even if data would be lost")
-OPTION('y', "yes", NULL, SOME, "promote flush-all", "promote, flush-all: accept the loss of data without a question")
+OPTION('y', "yes", NULL, SOME, "promote flush-all", "promote, flush-all: accept the loss of data without asking")
 OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
 OPTION('D', "redis-db", "N", SOME, "ring get flush-all import export verify",
     "the Redis database of the keys; for import, the one to store them in")
@@ -87,11 +87,11 @@ OPTION('k', "source-key", "FILE", SOME, "import verify",
 LONG_OPTION(FORMAT, "format", "rdb|jsonl", "export",
     "export: the format of FILE (default: by its extension; jsonl for -)")
 LONG_OPTION(RELEASE, "release", "RELEASE", "export",
-    "export: the release that gets the data, such as redis-6.2, redis-8 or valkey-9")
+    "export: the release that will load the data, such as redis-6.2, redis-8 or valkey-9")
 LONG_OPTION(EXISTING, "existing", "ACTION", "export",
     "export: what to do if the target has keys: flush, replace or keep")
 LONG_OPTION(TARGET_HASH, "target-hash", "NAME", "export",
-    "export: the clients' hashing over a pool of memcached, as for --warm-hash")
+    "export: the clients' hashing for a memcached pool, as for --warm-hash")
 LONG_OPTION(TARGET_USER, "target-user", "FILE", "export",
     "export: file with a NAME:PASSWORD line for the target; or set RINGCTL_TARGET_PASSWORD")
 LONG_OPTION(TARGET_TLS, "target-tls", NULL, "export",

@@ -29,5 +29,5 @@ SKIP(PENDING,    "pending_lost", "stripped", true, "exported without the pending
 SKIP(LIBRARY,    "libraries_lost", "left out", true, "library of functions, which needs Redis 7.0 or later")
 SKIP(CONFLICT,   "conflicts",   "kept",    true,  "of the keys that the target already had, those whose value differs from the source's")
 SKIP(EVICTED,    "evicted",     "evicted", true,  "the target was full; raise its -m and import again")
-SKIP(TAKEN_BACK, "taken_back",  "deleted", true,  "changed in the source during the copy, or could not be checked. "
+SKIP(TAKEN_BACK, "taken_back",  "deleted", true,  "the target's copies of keys that changed in the source meanwhile, or could not be checked. "
     "To copy them, stop the source's writers and import again, or use --follow with Redis")

@@ -40,9 +40,10 @@ options_license(FILE *out)
 	(void)fprintf(
 	    out, "Copyright (c) the Ringcache authors. All rights reserved.\n\n%s\n", license);
 	(void)fprintf(out,
-	    "Uses libevent (BSD-3-Clause), OpenSSL's libcrypto (Apache-2.0), userspace RCU\n"
-	    "(LGPL-2.1) and xxHash (BSD-2-Clause). Depending on the build, also uses\n"
-	    "liburing (LGPL-2.1 or MIT) and libsasl2 (BSD-3-Clause-Attribution).\n");
+	    "Uses libevent (BSD-3-Clause), OpenSSL (Apache-2.0), userspace RCU (LGPL-2.1),\n"
+	    "xxHash (BSD-2-Clause), Jansson (MIT), Zstandard (BSD-3-Clause) and LibLZF\n"
+	    "(BSD-2-Clause). Depending on the build, also uses liburing (LGPL-2.1 or MIT),\n"
+	    "LuaJIT (MIT), Lua CJSON (MIT) and libsasl2 (BSD-3-Clause-Attribution).\n");
 }
 
 /* Prints TEXT from column COLUMN on, in lines up to TEXT_RIGHT. */
@@ -198,6 +199,10 @@ options_help(FILE *out)
 	help_place(out, PLACE_SUB);
 	help_place(out, PLACE_OWNSUB);
 	help_compat(out);
+	(void)fputs(
+	    "\nThe defaults are those of --profile=cache. man ringcached explains each choice,\n"
+	    "the configuration file, signals and exit statuses.\n",
+	    out);
 }
 
 /* ---------------------------------------------------------------- the manual page */
@@ -297,12 +302,13 @@ static const char man_head[] =
     "Redis clients connect to the same port, and see the same items.\n"
     "With \\-\\-peers or \\-\\-join, several nodes form one replicated cache in which any node serves any key.\n"
     "By default, ringcached listens on port 11211 on all interfaces and uses 64 megabytes for items.\n"
+    "To replace a Redis server, use \\-\\-profile=redis or \\-\\-redis\\-conf, which change many of the defaults below.\n"
     ".SH OPTIONS\n";
 
 static const char man_tail[] =
     ".SH VALUES\n"
     "Spaces and quotes around a value are ignored. An option and its value may be passed as one argument, as in\n"
-    "\"\\-m 1024\". Sizes accept the suffixes k, m, g and t (64m, 64MB, 1.5g). Times accept us, ms, s, min, h and d.\n"
+    "\"\\-m 1024\". Sizes accept the suffixes k, m, g and t (64m, 64MB, 1.5g, 4Gi). Times accept us, ms, s, min, h and d.\n"
     "A file name keeps its trailing space if a file with that exact name exists.\n"
     ".SH CONFIGURATION FILE\n"
     "The \\-\\-config file has one option per line, by its long name: \"memory\\-limit 4096\" or \"memory\\-limit = 4096\".\n"
@@ -315,7 +321,7 @@ static const char man_tail[] =
     ".B SIGTERM, SIGINT\n"
     "Shut down. With automatic failover, a cluster node first hands its keys over to other nodes, waiting\n"
     "up to \\-\\-peer\\-timeout, and answers the requests that it has received.\n"
-    "It waits up to 4 minutes for a peer that is still resyncing its items.\n"
+    "It waits up to 4 minutes for a peer that is still resyncing its items, or 6 seconds with \\-e.\n"
     ".TP\n"
     ".B SIGUSR1\n"
     "Shut down gracefully, after answering the requests already received. A cluster node also waits for forwarded\n"
@@ -323,8 +329,9 @@ static const char man_tail[] =
     "With \\-e, all three signals save the cache.\n"
     ".TP\n"
     ".B SIGHUP\n"
-    "Reload the \\-\\-config file, the users (\\-\\-users, \\-Y, \\-S), the TLS certificate and the \\-\\-secret file, as the\n"
-    "\\-u user. If the \\-\\-config file has an error, nothing is reloaded. Changes that need a restart are logged.\n"
+    "Reload the \\-\\-config and \\-\\-redis\\-conf files, the users (\\-\\-users, \\-Y, \\-S), the TLS certificate, the files\n"
+    "of \\-\\-remote and the \\-\\-secret file, as the \\-u user, and reopen the \\-\\-log\\-file.\n"
+    "If a configuration file has an error, nothing is reloaded. Changes that need a restart are logged.\n"
     "If the secret has changed, the node connects with the new secret and also accepts the previous one until the\n"
     "next SIGHUP.\n"
     ".SH ENVIRONMENT\n"
@@ -352,7 +359,11 @@ static const char man_tail[] =
     "Invalid option value, or any error not listed here.\n"
     ".TP\n"
     ".B 64\n"
-    "Conflicting options, or an option that this build does not support.\n"
+    "Conflicting options, an option that this build does not support, an invalid port, protocol or certificate,\n"
+    "or a start as root without \\-u.\n"
+    ".TP\n"
+    ".B 65\n"
+    "The saved libraries of functions cannot be loaded.\n"
     ".TP\n"
     ".B 67\n"
     "Unknown user.\n"
@@ -366,12 +377,15 @@ static const char man_tail[] =
     ".B 71\n"
     "Operating system error, such as a port that is already in use.\n"
     ".TP\n"
+    ".B 73\n"
+    "The \\-\\-log\\-file cannot be opened.\n"
+    ".TP\n"
     ".B 75\n"
     "No \\-\\-join node responded.\n"
     ".TP\n"
     ".B 78\n"
     "Invalid configuration file, RINGCACHE_OPT_* variable, peer list, node name or secret.\n"
-    "With \\-\\-durable, also a start that would lose items.\n"
+    "Also a \\-\\-data\\-dir that is in use, and with \\-\\-durable, a start that would lose items.\n"
     ".SH NOTES\n"
     "Without \\-\\-log\\-file, the log goes to standard error, or to syslog if \\-d is given without \\-v.\n"
     "With \\-d, the command returns once the server is ready or has failed to start.\n"

@@ -682,6 +682,7 @@ main(int argc, char **argv)
 
 	/* Detached threads (link/consult.c) may still use OpenSSL while the process exits. */
 	(void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+	log_init("ringcached", log_get_level(), false);
 	settings_init(&process.settings);
 	if (configuration_init(&process.configuration, &process.settings, argc, argv, &status))
 		status = process.settings.check_config

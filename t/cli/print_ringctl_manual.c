@@ -83,25 +83,26 @@ static const char head[] =
     ".\\\" Generated from ringctl's option and command tables by make manual.\n"
     ".TH RINGCTL 1\n"
     ".SH NAME\n"
-    "ringctl \\- inspect and manage a Ringcache cluster\n"
+    "ringctl \\- inspect and manage a Ringcache server or cluster\n"
     ".SH SYNOPSIS\n"
     ".B ringctl\n"
     ".RI [ option ...]\n"
     ".I command\n"
     ".RI [ argument ...]\n"
     ".SH DESCRIPTION\n"
-    "Connects to any node of a cluster and prints the result as text, or as JSON with\n"
+    "Connects to a standalone server or to any node of a cluster, and prints the result as text, or as JSON with\n"
     ".BR \\-\\-json .\n"
     "If a command fails, that JSON is an object with the members error and status, unless the command has a result.\n"
     "Options may come before or after the command. An argument of\n"
     ".B \\-\\-\n"
     "ends the options.\n";
 
-static const char tail[] =
+static const char connecting[] =
     ".SH CHOOSING A SERVER\n"
     ".B \\-\\-server\n"
     "accepts a host, a port or both (10.0.0.1:11212, cache1, 11212, [::1]:11212), or the path of a Unix socket.\n"
-    "The defaults are 127.0.0.1 and 11211. Given a comma\\-separated list, ringctl uses the first server that responds.\n"
+    "The defaults are 127.0.0.1 and 11211. A server with a Redis profile listens on 6379, so write HOST:6379.\n"
+    "Given a comma\\-separated list, ringctl uses the first server that responds.\n"
     ".SH REMEMBERING THE CONNECTION\n"
     "The options from \\-\\-server to \\-\\-timeout can be set in variables such as RINGCTL_SERVER and RINGCTL_NO_TLS, or in\n"
     "ringcache/ringctl.conf under $XDG_CONFIG_HOME (default: ~/.config). \\-\\-config or RINGCTL_CONFIG names another file.\n"
@@ -118,14 +119,17 @@ static const char tail[] =
     ".B \\-S\n"
     "require authentication. For the first two, use\n"
     ".B \\-\\-user\n"
-    "with a file whose first line is NAME:PASSWORD.\n"
+    "with a file whose first line is NAME:PASSWORD. The requirepass of a redis.conf is the password of the user default.\n"
     ".PP\n"
     "Alternatively, use\n"
     ".B \\-\\-secret\n"
-    "with the cluster secret. ringctl then connects to the peer ports, where all commands work, except those that move\n"
-    "items in bulk.\n"
+    "with the cluster secret. ringctl then connects to the peer ports, where it can inspect the cluster, change its\n"
+    "topology, settings and pools, and use single keys. These commands still need \\-\\-user: backup, restore, import, export,\n"
+    "verify, bigkeys, flush\\-all, flush\\-prefix, pause, unpause, kill\\-scripts, snapshot, warm, and stats with most arguments.\n"
     "The default peer port is the client port + 10000. Specify a different one after a slash:\n"
-    "\\-\\-server=10.0.0.1:11211/7000.\n"
+    "\\-\\-server=10.0.0.1:11211/7000.\n";
+
+static const char changing[] =
     ".SH CHANGING SETTINGS\n"
     ".B config set\n"
     "changes settings on all nodes, after each node that is up has checked them. The values are saved, and override\n"
@@ -152,7 +156,9 @@ static const char tail[] =
     "moves keys in the same way.\n"
     "The command returns after the last step. If it is interrupted, run it again to continue.\n"
     ".PP\n"
-    "Start a new node before you add it, with a\n"
+    "A node that is started with\n"
+    ".B \\-\\-join\n"
+    "adds itself. Otherwise, start the new node before you add it, with a\n"
     ".B \\-\\-peers\n"
     "list that includes it. The change is rejected if the new node does not respond or has a different secret, or if\n"
     "items would be lost. ringctl first reports how many keys will move and how many would be lost.\n"
@@ -161,13 +167,13 @@ static const char tail[] =
     ".B \\-\\-force\n"
     "skips the checks.\n"
     ".PP\n"
-    "A change is complete when all nodes report the new epoch, or when\n"
+    "Without automatic failover, a change is complete when all nodes report the new epoch, or when\n"
     ".B \\-\\-timeout\n"
     "expires. A node that missed the change gets it from its peers when it reconnects. Use\n"
     ".B ringctl wait\n"
     "to wait until all items have moved.\n"
     ".SH FAILOVER\n"
-    "A cluster of three or more nodes fails over automatically when a node goes down, and fails back when the node\n"
+    "A cluster of three or more nodes, or two with etcd, fails over automatically when a node goes down, and fails back when the node\n"
     "has caught up.\n"
     ".B ringctl status\n"
     "shows how many voters are reachable and the last failover, or why automatic failover is off.\n"
@@ -185,13 +191,13 @@ static const char tail[] =
     "seconds for the node to catch up, then makes it the primary for its keys again.\n"
     ".SH WAITING\n"
     ".B ringctl wait\n"
-    "returns when all nodes are up, have the same topology and have caught up. After\n"
+    "returns when all nodes are up, have the same topology and have caught up, and a new cluster can fail over. After\n"
     ".B \\-\\-timeout\n"
     "seconds (default: 600), it exits with the status of the remaining problem. Times accept a unit: 90s, 5m.\n";
 
 static const char backups[] =
     ".SH MEMORY\n"
-    "\\fBmemory\\fR counts each key once. It is exact up to 100,000 items per node; above that it takes a sample and shows the errors.\n"
+    "\\fBmemory\\fR counts each key once. It is exact up to 100,000 items per node; above that it takes a sample and shows the margins of error.\n"
     "In a prefix, * stands for ids, as in \\fBringctl memory 'user:*:'\\fR. Prefixes and keys need the permission dump.\n"
     "If a node does not answer, \\fBmemory\\fR and \\fBcommands\\fR show the other nodes and fail.\n"
     ".SH BACKUP AND RESTORE\n"
@@ -206,7 +212,9 @@ static const char backups[] =
     "Keys that were deleted since the backup come back, so a target that has items requires\n"
     ".BR \\-\\-force .\n"
     ".B \\-\\-dry\\-run\n"
-    "checks the backup and needs no server.\n";
+    "checks the backup, and works without a server too.\n"
+    ".PP\n"
+    "A pool with share=values refuses the items of a restore or an import. A dry run reports that, and exits with status 1.\n";
 
 static const char importing[] =
     ".SH IMPORTING\n"
@@ -310,7 +318,10 @@ static const char examples[] =
     "ringctl status \\-\\-json | jq '.nodes[] | select(.state == \"unreachable\") | .name'\n"
     ".fi\n"
     ".SH SEE ALSO\n"
-    ".BR ringcached (1)\n";
+    ".BR ringcached (1),\n"
+    ".BR ringbench (1)\n"
+    ".PP\n"
+    "The manual, with pages such as upgrading.md, is in the package's documentation directory.\n";
 
 int
 main(void)
@@ -318,7 +329,8 @@ main(void)
 	(void)fputs(head, stdout);
 	put_options();
 	put_commands();
-	(void)fputs(tail, stdout);
+	(void)fputs(connecting, stdout);
+	(void)fputs(changing, stdout);
 	(void)fputs(backups, stdout);
 	(void)fputs(importing, stdout);
 	(void)fputs(following, stdout);

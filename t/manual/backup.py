@@ -8,7 +8,7 @@ with runner.page("doc/backup.md") as page:
     for port in 11211, 11212, 11213:
         page.background("ringcached -u nobody -l 127.0.0.1 -p %d" % port)
         testlib.wait_for(lambda: page.shell("ringctl -s %d ready >/dev/null 2>&1 || echo no" % port) == "", "a server")
-    page.shell("ringctl set greeting hello")
+    page.shell("ringctl set greeting hello && ringctl set farewell goodbye")
     page.shell('aws() { if [ "$3" = - ]; then cat >~/object; else cat ~/object; fi; }')
     for title in "Take a backup", "Send a backup to object storage", "Check a backup", "Restore a backup":
         page.run(title)

@@ -140,6 +140,16 @@ def dry_runs_predict_the_refusal(home, chance):
             assert ("pool p has share=values" in said) == bool(status), said
 
 
+def the_secret_shows_that_nothing_is_shared(home, chance):
+    (home / "logins").write_text("user:password\n")
+    secret, (port, peer) = testlib.Secret(), testlib.free_ports(2)
+    with testlib.Node(port, ["--peers=a=127.0.0.1:%d/%d" % (port, peer), "--secret=" + secret.name, "-Y", str(home / "logins")]) as node:
+        secretly = ["-s", "127.0.0.1:%d/%d" % (port, peer), "-S", secret.name]
+        ringctl(node, *secretly, "--timeout=60", "wait")
+        assert "No pool is shared" in ringctl(node, *secretly, "regions")
+        assert "use --user" in ringctl(node, *secretly, "bigkeys", status=1)
+
+
 def acl_users_can_follow(home, chance):
     conf = home / "redis.conf"
     conf.write_text("save ''\nuser all on >pw ~p:* +@all\nuser reader on >pw ~* +@read\nuser keyless on >pw +@all\n")
@@ -234,5 +244,6 @@ def directory(story):
 
 
 testlib.tell([options_conflict, files_are_checked, remotes_reload, saved_pools_are_checked, values_are_not_restored, dry_runs_predict_the_refusal,
-              acl_users_can_follow, all_nodes_are_checked, a_rolling_restart_shares_a_pool, two_nodes_cannot_share, older_releases_stay_out],
+              the_secret_shows_that_nothing_is_shared, acl_users_can_follow, all_nodes_are_checked,
+              a_rolling_restart_shares_a_pool, two_nodes_cannot_share, older_releases_stay_out],
              testlib.arguments_of(__doc__), directory)

@@ -207,7 +207,9 @@ def an_import_copies_them(server, chance, folder):
             load(reference, name, 1)
         load(server, "f", 2)
         assert call(reference, "SET", "k", "v") == "OK"
-        assert "needs --scripts" in ringctl(server, "import", "--dry-run", source)[1] and call(server, "FCALL", "g", 0) == NOT_FOUND
+        assert (result := ringctl(without_scripts, "import", "--dry-run", source))[0] == 1 and "needs --scripts" in result[1], result
+        assert (result := ringctl(server, "import", "--dry-run", source))[0] == 0 and "--scripts" not in result[1], result
+        assert "1 item and 2 libraries" in result[1] and call(server, "FCALL", "g", 0) == NOT_FOUND, result
         assert (result := ringctl(server, "import", source))[0] == 0, result
         assert [call(server, "FCALL", name, 0) for name in "fg"] == [2, 1]
         assert (result := ringctl(without_scripts, "import", source))[0] == 1 and "libraries of functions: 2" in result[1], result

@@ -58,6 +58,14 @@ class Help(unittest.TestCase):
             self.assertEqual((status, set(re.findall(r"(?m)^  ([a-z]+) ", text))), (0, {name}), text)
             self.assertEqual(ringctl("help", name), (0, text))
 
+    def test_missing_arguments(self):
+        self.assertEqual(ringctl("get"), (2, "ringctl: usage: ringctl get KEY\n"))
+        self.assertEqual(ringctl("import"), (2, "ringctl: usage: ringctl import URL; ringctl help import shows the other forms\n"))
+
+    def test_options_of_the_other_side(self):
+        self.assertIn("verify take --source-user", ringctl("verify", "--target-user=f", "dump.rdb")[1])
+        self.assertIn("export takes --target-ca", ringctl("export", "--source-ca=f", "dump.rdb")[1])
+
     def test_options_of_a_command(self):
         text = ringctl("nodes", "--help")[1]
         for word in ("nodes add", "--dry-run", "--secret"):

@@ -421,12 +421,12 @@ SETTING(refill_rate, SIZE, OWN, ACTS, 0, "refill-rate", 0, 0, 65536 * MIB, "mega
 SETTING(region, STRING, OWN, ACTS, 0, "region", NULL, 0, 0, "name", NULL, NULL,
     "name of this cluster or server among the regions that share pools. Use the same name on every node")
 SETTING(remote, LIST, OWN, LIVE, 0, "remote", NULL, 0, 0, "name,settings", NULL, NULL,
-    "a region that pools can follow, as in east,servers=e1,e2,e3,user=east.login,ca=east.pem. The file of user has a line user:password. "
+    "a region that pools can follow, as in east,servers=e1,e2,e3,user=east.login,ca=east.pem. user is a file with a NAME:PASSWORD line. "
     "The other settings are cert, key, tls-name and tls=no. Repeat the option for each region")
 SETTING(region_backlog, SIZE, OWN, ACTS, 0, "region-backlog", 64 << 20, 1 * MIB, 65536 * MIB,
     "megabytes", NULL, NULL,
-    "memory for the changes of shared pools that other regions have yet to read; after an overflow, those flush the pool. "
-    "Each 64 MB hold about 900,000 changes. The default is at most an eighth of -m")
+    "memory for the changes of shared pools that other regions have yet to read; after an overflow, those regions flush the pool. "
+    "64 MB can hold about 900,000 changes. The default is at most an eighth of -m")
 SETTING(held_keys_max, U32, OWN, ACTS, 0, "held-keys-max", 0, 0, 1000000000, "keys", NULL, NULL,
     "let sidecars and nodes with --hot-keys cache at most this many of this node's keys, and invalidate the oldest beyond that. "
     "A key counts once for each holder, and takes about 120 bytes outside -m. 0 = one for each KiB of -m, but at least 250,000")
@@ -511,12 +511,12 @@ SETTING(announce, STRING, OWN, ACTS, 0, "announce", NULL, 0, 0, "host[:offset]",
 SETTING(redis_version, STRING, OWN, ACTS, 0, "redis-version", NULL, 0, 0, "version", NULL, NULL,
     "report this Redis version in HELLO and INFO. It changes no command; the client-side caches of redis-py and Jedis require 7.4.0 (default: 7.2.4, or 7.4.0 with --profile=redis)")
 SETTING(scripts, BOOL, OWN, LIVE, 0, "scripts", false, 0, 0, "", "scripts", NULL,
-    "let Redis clients run Lua scripts (EVAL). With --users, a user also needs the permission script")
+    "let Redis clients run Lua scripts and functions (EVAL, FCALL). With --users, a user also needs the permission script")
 SETTING(script_timeout, U32, OWN, LIVE, 0, "script-timeout", 5000, 1, 3600000, "milliseconds",
     "script_timeout", NULL,
-    "stop a Lua script that runs for longer than this. The default excuses waits for other nodes, and 10 microseconds per key")
+    "stop a Lua script that runs for longer than this. The default limit does not count waits for other nodes, and adds 10 microseconds per key")
 SETTING(script_max_time, U32, OWN, LIVE, 0, "max-script-time", 600000, 1, 86400000, "milliseconds",
-    "max_script_time", NULL, "without --script-timeout, stop a Lua script after this time in all")
+    "max_script_time", NULL, "without --script-timeout, stop a Lua script after this total time, including waits")
 SETTING(finish_scripts, BOOL, OWN, LIVE, 0, "finish-scripts", false, 0, 0, "", NULL, NULL,
     "apply no time limit to a Lua script that has written, as in Redis; SCRIPT KILL FORCE still stops it. --durable always does this")
 SETTING(script_memory, SIZE, OWN, LIVE, 0, "script-memory", 64 << 20, 1 * MIB, 1024 * MIB,
@@ -526,6 +526,6 @@ SETTING(script_memory, SIZE, OWN, LIVE, 0, "script-memory", 64 << 20, 1 * MIB, 1
 SETTING(log_file, STRING, OWN, ACTS, 0, "log-file", NULL, 0, 0, "file", NULL, NULL,
     "append the log to this file, as the -u user and with timestamps. SIGHUP reopens the file (default: standard error)")
 SETTING(log_format, LOG, OWN, ACTS, 0, "log-format", LOG_FORMAT_TEXT, 0, 0, "format", "log_format",
-    NULL, "format of the log on standard error")
+    NULL, "format of the log on standard error or in --log-file")
 
 #undef MIB
