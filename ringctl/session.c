@@ -29,6 +29,9 @@ static const char client_locked[] =
 static const char client_silent[] =
     "the server closed the connection without a reply. If it uses TLS, add --tls. If it accepts only the binary protocol (-S), use "
     "--secret=FILE with the cluster secret";
+static const char client_only_redis[] =
+    "this port speaks only the Redis protocol. ringctl needs a Ringcache port that accepts memcached's "
+    "text protocol; check --server, and the server's -B and -l";
 
 bool
 client_needs_secret(const char *why)
@@ -219,7 +222,8 @@ ask(struct session *s, struct slice request, struct slice *line)
 {
 	ASSERT(s->is_open && !s->awaits_reply);
 	s->awaits_reply = session_send(s, request);
-	return s->awaits_reply && session_line(s, line);
+	return s->awaits_reply && session_line(s, line) &&
+	    (!slice_has_prefix(*line, "-") || session_fail(s, client_only_redis));
 }
 
 /* Connects again, with a login as --user. Only for a server that has asked for one.

@@ -106,6 +106,12 @@ class Usage(unittest.TestCase):
                 self.assertIn("Connection refused on the default port, 11211", err)
             self.assertEqual(run("-s", host + ":11211", "status")[2], "ringctl: %s:11211: Connection refused\n" % host)
 
+    def test_a_port_for_redis_only(self):
+        with testlib.ringcached(["-t", "1", "-B", "resp"]) as server:
+            status, _, err = ringctl(server.port, "status")
+        self.assertEqual(status, 3, err)
+        self.assertIn("speaks only the Redis protocol", err)
+
     def test_nobody_answers(self):
         status, out, err = ringctl(testlib.free_ports(1)[0], "status")
         self.assertEqual((status, out), (3, ""))
