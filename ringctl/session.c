@@ -217,13 +217,21 @@ session_connect(struct session *s, const struct session_kind *kind, const struct
 	return s->is_open;
 }
 
+/* A Redis server answers "get" with a bulk string, and ringctl's other requests with an error. No
+ * reply of the text protocol begins like these. */
+static bool
+is_redis_reply(struct slice line)
+{
+	return slice_has_prefix(line, "-") || slice_has_prefix(line, "$");
+}
+
 static bool
 ask(struct session *s, struct slice request, struct slice *line)
 {
 	ASSERT(s->is_open && !s->awaits_reply);
 	s->awaits_reply = session_send(s, request);
 	return s->awaits_reply && session_line(s, line) &&
-	    (!slice_has_prefix(*line, "-") || session_fail(s, client_only_redis));
+	    (!is_redis_reply(*line) || session_fail(s, client_only_redis));
 }
 
 /* Connects again, with a login as --user. Only for a server that has asked for one.

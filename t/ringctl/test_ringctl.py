@@ -108,9 +108,10 @@ class Usage(unittest.TestCase):
 
     def test_a_port_for_redis_only(self):
         with testlib.ringcached(["-t", "1", "-B", "resp"]) as server:
-            status, _, err = ringctl(server.port, "status")
-        self.assertEqual(status, 3, err)
-        self.assertIn("speaks only the Redis protocol", err)
+            for words in ["status"], ["get", "k"], ["set", "k", "v"]:
+                status, _, err = ringctl(server.port, *words)
+                self.assertEqual(status, 3, err)
+                self.assertIn("speaks only the Redis protocol", err)
 
     def test_nobody_answers(self):
         status, out, err = ringctl(testlib.free_ports(1)[0], "status")
