@@ -19,6 +19,8 @@ struct durability {
 	bool lacks_option[TOPOLOGY_NODES_MAX], incomplete[TOPOLOGY_NODES_MAX];
 	bool awaited[TOPOLOGY_NODES_MAX]; /* down or incomplete, and keys wait for it */
 	bool learns[TOPOLOGY_NODES_MAX], replies_early[TOPOLOGY_NODES_MAX];
+	bool evicts[TOPOLOGY_NODES_MAX], skips_journal[TOPOLOGY_NODES_MAX];
+	bool is_limited;     /* some node evicts or skips the journal */
 	bool fails_over;     /* the voters are about to end the wait for all awaited nodes */
 	long long ungrouped; /* transactions */
 	double waiting, underreplicated; /* shares of the keys */
@@ -102,6 +104,9 @@ examine(const struct topology *t, json_t *stats)
 		d.awaited[i] = (!up || d.incomplete[i]) && (holds || all_wait);
 		d.replies_early[i] = !node->witness && has_flag(t, stats, i, "durable") &&
 		    !has_flag(t, stats, i, "sync_always");
+		d.evicts[i] = has_flag(t, stats, i, "evicting_pools");
+		d.skips_journal[i] = has_flag(t, stats, i, "unjournaled_pools");
+		d.is_limited |= d.evicts[i] || d.skips_journal[i];
 		d.ungrouped +=
 		    figure_number(node_figure(stats, topology_node_name(t, i), "txn_ungrouped"));
 		d.learns[i] = has_flag(t, stats, i, "learning");
@@ -183,10 +188,12 @@ status_add_durability(json_t *status, const struct topology *t, json_t *stats)
 		return;
 	d = examine(t, stats);
 	(void)json_object_set_new(status, "durability",
-	    json_pack("{s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:f, s:f, s:I}", "in_effect",
-		topology_is_durable(t), "without_option", chosen_nodes(t, d.lacks_option),
-		"sync_second", chosen_nodes(t, d.replies_early), "awaited",
-		chosen_nodes(t, d.fails_over ? none : d.awaited), "failing_over",
+	    json_pack("{s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:f, s:f, s:I}",
+		"in_effect", topology_is_durable(t) && !d.is_limited, "limited",
+		topology_is_durable(t) && d.is_limited, "evicting", chosen_nodes(t, d.evicts),
+		"unjournaled", chosen_nodes(t, d.skips_journal), "without_option",
+		chosen_nodes(t, d.lacks_option), "sync_second", chosen_nodes(t, d.replies_early),
+		"awaited", chosen_nodes(t, d.fails_over ? none : d.awaited), "failing_over",
 		chosen_nodes(t, d.fails_over ? d.awaited : none), "incomplete",
 		chosen_nodes(t, d.incomplete), "learners", chosen_nodes(t, d.learns), "waiting",
 		d.waiting, "underreplicated", d.underreplicated, "ungrouped_transactions",
@@ -204,6 +211,16 @@ print_names(json_t *durability, const char *key, const char *title)
 		    i + 1 == json_array_size(names) ? "\n" : "");
 }
 
+static const char *
+verdict_of(json_t *durability)
+{
+	if (json_is_true(json_object_get(durability, "in_effect")))
+		return "in effect";
+	if (json_is_true(json_object_get(durability, "limited")))
+		return "LIMITED; confirmed writes can be lost. Check ringctl config eviction and ringctl pools";
+	return "NOT in effect; it requires automatic failover, and all nodes up with --durable";
+}
+
 void
 status_print_durability(json_t *status)
 {
@@ -214,10 +231,9 @@ status_print_durability(json_t *status)
 
 	if (d == NULL)
 		return;
-	(void)printf("\ndurability: %s\n",
-	    json_is_true(json_object_get(d, "in_effect"))
-		? "in effect"
-		: "NOT in effect; it requires automatic failover, and all nodes up with --durable");
+	(void)printf("\ndurability: %s\n", verdict_of(d));
+	print_names(d, "evicting", "nodes that evict items when they or a pool are full: ");
+	print_names(d, "unjournaled", "nodes that have a pool with journal=no: ");
 	print_names(d, "without_option", "nodes without --durable: ");
 	print_names(d, "sync_second",
 	    "nodes with --sync=second, whose failure can undo the last writes to their keys: ");

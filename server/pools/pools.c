@@ -32,6 +32,25 @@ warn_if_adjusted(const struct pools *p, const struct quota_table *table)
 }
 
 static void
+warn_if_not_durable(const struct pools *p, const struct quota_table *table)
+{
+	if (!p->settings->durable || p->settings->witness)
+		return;
+	for (unsigned i = 0; i < table->count; i++) {
+		const struct quota_pool *pool = &table->pools[i];
+
+		if (pool->has_eviction && pool->eviction != STORE_EVICT_NONE)
+			log_warn(
+			    "pool %s has eviction=%s: despite --durable, it deletes items when it is full",
+			    pool->name, store_eviction_name(pool->eviction));
+		if (pool->journal == QUOTA_OFF)
+			log_warn(
+			    "pool %s has journal=no: despite --durable, a restart can lose its items",
+			    pool->name);
+	}
+}
+
+static void
 install(struct pools *p)
 {
 	char text[QUOTA_TABLE_TEXT_SIZE], error[QUOTA_ERROR_SIZE];
@@ -51,6 +70,7 @@ install(struct pools *p)
 		p->server->region_hooks->pools_installed(p->server->region);
 	log_notice("pools in effect: %s", quota_table_print(&next.table, text) > 0 ? text : "none");
 	warn_if_adjusted(p, &next.table);
+	warn_if_not_durable(p, &next.table);
 }
 
 void

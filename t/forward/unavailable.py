@@ -104,6 +104,37 @@ def status_names_a_weaker_node():
         assert cluster.ringctl("status")["durability"]["sync_second"] == ["n1"]
 
 
+def status_reports_keys_that_can_be_lost():
+    def expect(evicting, unjournaled):
+        def seen():
+            found = cluster.ringctl("status")["durability"]
+            return found["in_effect"], found["limited"], found["evicting"], found["unjournaled"]
+
+        limited = bool(evicting or unjournaled)
+        testlib.wait_for_value(seen, (not limited, limited, evicting, unjournaled), "the durability in status")
+        expect_ringctl(cluster, 0, "durability: LIMITED" if limited else "durability: in effect", "status")
+
+    with journaled.Nodes(3, ["--durable"], own_options={1: ["--eviction=lru"]}) as cluster, resp.Resp(cluster.nodes[0].port) as c:
+        everyone = ["n0", "n1", "n2"]
+        cluster.nodes[1].wait_output("is lru: despite --durable")
+        expect(["n1"], [])
+        assert c.call("CONFIG", "SET", "maxmemory-policy", "volatile-ttl") == "OK"
+        cluster.nodes[0].wait_output("volatile-ttl: despite --durable")
+        expect(["n0", "n1"], [])
+        cluster.ringctl("config", "set", "eviction", "lfu")
+        cluster.nodes[2].wait_output("lfu: despite --durable")
+        expect(everyone, [])
+        cluster.ringctl("config", "set", "eviction", "noeviction")
+        expect([], [])
+        for setting, lists in ("eviction=lru", (everyone, [])), ("journal=no", ([], everyone)):
+            with cluster.nodes[0].connect() as text:
+                assert text.ask(b"pools set cache,prefix=c:,%s\r\n" % setting.encode()) == b"OK\r\n"
+                cluster.nodes[2].wait_output("pool cache has %s: despite --durable" % setting)
+                expect(*lists)
+                assert text.ask(b"pools remove cache\r\n") == b"OK\r\n"
+        expect([], [])
+
+
 def during_a_failover(*options):
     """The first reports fall into the 0.8 s in which the voters still count the dead node."""
     def has_failed_over():
@@ -150,4 +181,4 @@ def a_drained_node_reduces_redundancy():
 
 
 if __name__ == "__main__":
-    voting.run([keys_wait, the_first_start_waits_for_all_nodes, a_drained_node_reduces_redundancy], __doc__)
+    voting.run([keys_wait, status_reports_keys_that_can_be_lost, the_first_start_waits_for_all_nodes, a_drained_node_reduces_redundancy], __doc__)

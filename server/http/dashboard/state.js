@@ -60,6 +60,8 @@ function lastFailover(now) {
 
 /* What happens when a node is lost. */
 function outlook(now) {
+	const isWeak = ({stats}) => stats && (stats.evicting_pools > 0 || stats.unjournaled_pools > 0);
+	if (now.cluster.durable && now.nodes.some(isWeak)) return "Durability is limited, so confirmed writes can be lost; ringctl status shows why.";
 	if (now.cluster.durable) return "Automatic failover and durability are on.";
 	if (now.nodes.some(({stats}) => stats && stats.durable)) return "Durability is not in effect; ringctl status shows why.";
 	return ownStats(now).voters > 0 ? "Automatic failover is on." : "Automatic failover is off; ringctl status shows why.";

@@ -35,8 +35,10 @@
 #include "server/membership/upgrade/downgrade.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
+#include "server/settings/settings.h"
 #include "server/stats/stats.h"
 #include "server/tls/tls.h"
+#include "slab/quota.h"
 
 /* Room for the lines of one node. */
 #define FIGURES_MAX 2816u
@@ -99,6 +101,27 @@ write_journal_figures(struct journal *journal, char *text, size_t size)
 	    (unsigned long long)s.bytes);
 }
 
+/* The same for the pools whose confirmed writes can be lost despite --durable, if there are any. */
+static size_t
+write_weak_pools(const struct server *server, char *text, size_t size)
+{
+	unsigned evicting = 0, unjournaled = 0;
+	struct quota_stats s;
+
+	if (!server->settings->durable || server->settings->witness)
+		return 0;
+	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
+		if (!quota_stats(server->store, slot, &s))
+			continue;
+		evicting += s.eviction != STORE_EVICT_NONE;
+		unjournaled += s.pool.journal == QUOTA_OFF;
+	}
+	if (evicting + unjournaled == 0)
+		return 0;
+	return (size_t)snprintf(
+	    text, size, "evicting_pools %u\nunjournaled_pools %u\n", evicting, unjournaled);
+}
+
 /* Writes the lines of W's node; returns their length. */
 static size_t
 write_figures(const struct worker *w, char text[FIGURES_MAX])
@@ -125,6 +148,7 @@ write_figures(const struct worker *w, char text[FIGURES_MAX])
 	    server->cluster, w->cluster->topology, text + len, FIGURES_MAX - len);
 	len += blocker_write_figures(server->cluster, text + len, FIGURES_MAX - len);
 	len += write_journal_figures(server->journal, text + len, FIGURES_MAX - len);
+	len += write_weak_pools(server, text + len, FIGURES_MAX - len);
 	len += (size_t)snprintf(text + len, FIGURES_MAX - len,
 	    "health %s\nhealth_reason %s\nrelease " PACKAGE_VERSION "\n", health_name(health.state),
 	    health.state == HEALTH_OK ? "none" : health.reason);
@@ -240,6 +264,8 @@ static const struct stats_figure node_figures[] = {
     {"journal_behind_seconds", STATS_GAUGE, "seconds",
 	"age of the oldest write that the journal has not synced", false},
     {"journal_bytes", STATS_GAUGE, "bytes", "size of the log in --data-dir", false},
+    {"evicting_pools", STATS_GAUGE, "number", "pools that evict despite --durable", false},
+    {"unjournaled_pools", STATS_GAUGE, "number", "pools with journal=no despite --durable", false},
     {"cannot_store", STATS_TEXT, "", "why the node lacks room for some of its items", false},
     {"awaits_room", STATS_GAUGE, "number",
 	"1 if a join, failback or job waits for that room, otherwise 0", false},
