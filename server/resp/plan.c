@@ -228,8 +228,12 @@ lacks_room_for_pops(const struct resp_plan *p)
 static bool
 lacks_room(const struct resp_plan *p)
 {
-	return lacks_room_for_pops(p) ||
-	    (p->updates_first && !txn_is_guest(p->txn) && txn_room(p->txn) == POOL_ROOM_LOW);
+	if (lacks_room_for_pops(p))
+		return true;
+	if (!p->updates_first || txn_is_guest(p->txn) || txn_room(p->txn) != POOL_ROOM_LOW)
+		return false;
+	txn_count_refusal(p->txn);
+	return true;
 }
 
 /* Whether a convoy should not begin its next program. Blocked clients come first. */

@@ -6,6 +6,7 @@
 #include "server/forward/unavailable.h"
 #include "server/txn/impl.h"
 #include "server/txn/reuse.h"
+#include "slab/quota.h"
 
 /* ---------------------------------------------------------------- making one */
 
@@ -202,8 +203,9 @@ txn_part_of(const struct txn *t, size_t key)
 	return txn_key_at(t, key)->part;
 }
 
-enum pool_room
-txn_room(const struct txn *t)
+/* Unless the result is POOL_ROOM_FREE, sets FULLEST to a key that has this room. */
+static enum pool_room
+worst_room(const struct txn *t, struct store_key *fullest)
 {
 	enum pool_room worst = POOL_ROOM_FREE;
 
@@ -217,9 +219,30 @@ txn_room(const struct txn *t)
 		if (!(txn_key_at(t, i)->use & USE_WRITES))
 			continue;
 		room = room_for_key(t->worker, &key, false);
-		worst = room > worst ? room : worst;
+		if (room > worst) {
+			worst = room;
+			*fullest = key;
+		}
 	}
 	return worst;
+}
+
+enum pool_room
+txn_room(const struct txn *t)
+{
+	struct store_key unused;
+
+	return worst_room(t, &unused);
+}
+
+void
+txn_count_refusal(const struct txn *t)
+{
+	struct store_key key = {0};
+
+	counter_add(t->worker, store_no_memory, 1);
+	if (worst_room(t, &key) != POOL_ROOM_FREE)
+		quota_count_refusal(t->worker->store, &key);
 }
 
 bool

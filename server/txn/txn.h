@@ -124,6 +124,9 @@ unsigned txn_part_of(const struct txn *t, size_t key);
 /* The worst room for the keys that T may write, as far as this node knows. */
 enum pool_room txn_room(const struct txn *t);
 
+/* Counts a write that was refused because of txn_room, in the pool that has the least room. */
+void txn_count_refusal(const struct txn *t);
+
 /* Whether another node is the primary of a key. */
 bool txn_has_remote_part(const struct txn *t);
 

@@ -13,6 +13,8 @@ import web  # noqa: E402
 from resp import Resp  # noqa: E402
 
 OPTIONS = ["--http=127.0.0.1:0", "-m", "64", "-t", "1"]
+SCRIPTS = ["--scripts"] if testlib.run("--check-config", "--scripts")[0] == 0 else []
+SMALL_POOL = "--pool=a,prefix=a:,max=4m,eviction=noeviction"
 READS = 11  # of read_in_all_ways
 
 
@@ -90,11 +92,45 @@ class Pools(unittest.TestCase):
             self.assertIn("its pool", r.pipeline([("RPUSH", "a:list", *[b"x" * 4000] * 10)] * 60)[-1])
 
     def test_a_refused_write_counts_once(self):
-        with testlib.Server(*OPTIONS, "--pool=a,prefix=a:,max=4m,eviction=noeviction") as server, server.connect() as c, server.connect() as r:
+        with testlib.Server(*OPTIONS, SMALL_POOL) as server, server.connect() as c, server.connect() as r:
             value = b"x" * 10000
             refused = sum(c.set(b"a:%d" % n, value) != b"STORED\r\n" for n in range(500))
             self.assertTrue(r.ask(b"*3\r\n$3\r\nSET\r\n$5\r\na:new\r\n$10000\r\n%s\r\n" % value).startswith(b"-OOM"))
             self.assertEqual(stat([server], "a", "refused_writes", "evicts"), [refused + 1, 0])
+
+    def expect_each_refusal_once(self, nodes):
+        value, (first, second, other) = b"x" * 10000, ("a:{k}1", "a:{k}2", "b:{k}")
+        writes = [[("MSET", first, value, second, value)], [("RPUSH", first, value)], [("HSET", first, "f", value)],
+                  [("MULTI",), ("SET", first, value), ("SET", second, value), ("EXEC",)]]
+        if SCRIPTS:
+            writes += [[("EVAL", "redis.call('SET', KEYS[1], ARGV[1])", 2, *keys, value)] for keys in ((first, second), (other, first))]
+        with Resp(nodes[0].port) as r:
+            r.pipeline([("SET", "a:{k}:%d" % n, value) for n in range(500)])
+        for node in nodes:
+            with Resp(node.port) as r:
+                for commands in writes:
+                    before, = stat(nodes, "a", "refused_writes")
+                    self.assertIn("OOM", r.pipeline(commands)[-1])
+                    self.assertEqual(stat(nodes, "a", "refused_writes"), [before + 1], commands[0][0])
+        self.assertEqual(stat(nodes, "default", "refused_writes"), [0])
+
+    def test_refused_transactions_and_scripts_count_once(self):
+        with testlib.Server(*OPTIONS, *SCRIPTS, SMALL_POOL) as server, Resp(server.port) as r:
+            self.expect_each_refusal_once([server])
+            # A short write to a small hash admits a transaction until the reserve is low.
+            r.call("HSET", "a:hash", "f", 1)
+            for n in range(2000):
+                before, = stat([server], "a", "refused_writes")
+                reply = r.pipeline([("MULTI",), ("HSET", "a:hash", "f", 1), ("SET", "a:more:%d" % n, b"x" * 10000), ("EXEC",)])[-1]
+                if reply != [0, "OK"]:
+                    break
+            self.assertRegex(reply, "^OOM command not allowed")
+            self.assertEqual(stat([server], "a", "refused_writes"), [before + 1])
+
+    def test_refusals_count_once_through_any_node(self):
+        with testlib.Cluster(2, [*OPTIONS, *SCRIPTS, SMALL_POOL, "--hash-tags", "--replicas=0"]) as cluster:
+            testlib.wait_for(lambda: all("pools:a:items" in node.stats("pools") for node in cluster.nodes), "the pool")
+            self.expect_each_refusal_once(cluster.nodes)
 
     def test_cluster(self):
         with testlib.Cluster(3, [*OPTIONS, "-v", "--failover=auto", "--hot-keys", "--hot-keys-rate=1", "--pool=a,prefix=007"]) as cluster:

@@ -16,6 +16,7 @@
 #include "server/resp/script/script.h"
 #include "server/resp/script/vm.h"
 #include "server/settings/settings.h"
+#include "slab/quota.h"
 
 /* Without an explicit --script-timeout, each key that a script has locked adds this much time. */
 #define KEY_US 10u
@@ -265,7 +266,12 @@ has_room(struct run *r, const struct resp_call *call)
 	own = room_for_key(x->worker, call->key, txn_may_spread(x->txn));
 	if (!r->script->allows_oom &&
 	    !room_admits(own > room ? own : room, r->has_written ? WRITE_UPDATES : kind)) {
-		counter_add(x->worker, store_no_memory, 1);
+		if (own < room) {
+			txn_count_refusal(x->txn);
+		} else {
+			counter_add(x->worker, store_no_memory, 1);
+			quota_count_refusal(x->worker->store, call->key);
+		}
 		return !item_reply_refusal(call->conn, STORE_NO_MEMORY);
 	}
 	x->access = RESERVE_ACCESS_PART;

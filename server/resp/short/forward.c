@@ -12,6 +12,7 @@
 
 #include "server/command/await.h"
 #include "server/command/gate.h"
+#include "server/command/room.h"
 #include "server/core/protocol.h"
 #include "server/forward/order.h"
 #include "server/forward/origin.h"
@@ -20,6 +21,7 @@
 #include "server/resp/plan.h"
 #include "server/resp/short/impl.h"
 #include "server/txn/txn.h"
+#include "slab/quota.h"
 
 struct request {
 	struct forward head;
@@ -104,6 +106,18 @@ hold_reply(struct conn *c, const struct conn *v, const struct short_txn *t)
 			await_served(c, &t->keys[i]);
 }
 
+static void
+count_refusal(struct worker *w, const struct short_txn *t)
+{
+	counter_add(w, store_no_memory, 1);
+	for (unsigned i = 0; i < t->count; i++)
+		if (short_writes_key(t, i) &&
+		    room_for_key(w, &t->keys[i], false) != POOL_ROOM_FREE) {
+			quota_count_refusal(w->store, &t->keys[i]);
+			return;
+		}
+}
+
 /* V is this node's inner connection. Like a command that comes back here, T runs without slices. */
 static void
 run_here(struct forward *f, struct conn *v, const struct short_txn *t)
@@ -111,7 +125,7 @@ run_here(struct forward *f, struct conn *v, const struct short_txn *t)
 	struct worker *w = v->worker;
 
 	if (t->access != RESERVE_ACCESS_ALL && !short_has_room(w, t)) {
-		counter_add(w, store_no_memory, 1);
+		count_refusal(w, t);
 		forward_fail_later(f, OUTCOME_NO_MEMORY);
 	} else if (t->writes && !gate_is_open(w)) {
 		forward_retry_later(f, OUTCOME_TOO_FEW_REPLICAS);

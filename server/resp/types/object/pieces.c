@@ -14,6 +14,7 @@
 #include "server/resp/types/collection.h"
 #include "server/resp/types/members.h"
 #include "server/resp/types/object/object.h"
+#include "slab/quota.h"
 
 /* Nothing evicts a draft, so it is given up if the next piece takes this long. */
 #define PATIENCE_MS 60000u
@@ -137,6 +138,7 @@ finish(struct object_upload *u, const struct store_head *head, char *receipt)
 	case STRUCTURE_TOO_LARGE:
 	case STRUCTURE_NO_MEMORY:
 		counter_add(w, store_no_memory, 1);
+		quota_count_refusal(w->store, &u->key);
 		return REPLY_NO_MEMORY;
 	default:
 		return REPLY_BAD_STRUCTURE;
