@@ -10,6 +10,7 @@
 #include <xxhash.h>
 
 #include "server/journal/impl.h"
+#include "server/journal/peek.h"
 
 /* Little endian. */
 struct marker_bytes {
@@ -39,10 +40,7 @@ marker_read(struct journal *j, char error[JOURNAL_ERROR_MAX])
 		return false;
 	}
 	if (!j->options.durable && !j->options.ends_durable) {
-		(void)snprintf(error, JOURNAL_ERROR_MAX,
-		    "%.300s was last used with --durable. Add that option, or pass --durable=no to "
-		    "turn the server into a cache, which may drop items",
-		    j->options.directory);
+		(void)snprintf(error, JOURNAL_ERROR_MAX, JOURNAL_WAS_DURABLE, j->options.directory);
 		return false;
 	}
 	j->marker.exists = true;

@@ -1,6 +1,12 @@
 /* server/journal/peek.c: see peek.h. */
 #include "server/journal/peek.h"
 
+#include <dirent.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
 #include "base/buffer.h"
 #include "server/journal/impl.h"
 #include "server/journal/reader.h"
@@ -46,4 +52,28 @@ journal_peek(const struct journal *j, struct buffer *note, bool *has_keys)
 	reader_fini(&reader);
 	*has_keys = with_keys > 0;
 	return good && !note->failed;
+}
+
+enum journal_presence
+journal_look_for(const char *directory)
+{
+	DIR *list = opendir(directory);
+	const struct dirent *entry;
+	bool found = false;
+
+	if (list == NULL)
+		return errno == ENOENT ? JOURNAL_ABSENT : JOURNAL_UNREADABLE;
+	while (!found && (entry = readdir(list)) != NULL)
+		found = slice_has_prefix(slice_of_string(entry->d_name), "journal-");
+	(void)closedir(list);
+	return found ? JOURNAL_FOUND : JOURNAL_ABSENT;
+}
+
+bool
+journal_is_marked_durable(const char *directory)
+{
+	char path[PATH_MAX];
+
+	(void)snprintf(path, sizeof(path), "%s/" MARKER_NAME, directory);
+	return access(path, F_OK) == 0;
 }

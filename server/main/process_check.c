@@ -4,11 +4,13 @@
 #include <libgen.h>
 #include <limits.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <sysexits.h>
 
 #include "base/log.h"
+#include "server/journal/peek.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
 #include "server/membership/membership.h"
@@ -75,6 +77,11 @@ check_directories(struct process *p)
 		log_error("data-dir: %s is not a directory", s->data_dir);
 		return EX_CONFIG;
 	}
+	if (s->data_dir != NULL && !s->durable && !s->given[SETTING_durable] &&
+	    journal_is_marked_durable(s->data_dir)) {
+		log_error("--data-dir: " JOURNAL_WAS_DURABLE, s->data_dir);
+		return EX_CONFIG;
+	}
 	if (s->unix_socket != NULL && strlen(s->unix_socket) >= sizeof(address.sun_path)) {
 		log_error(
 		    "unix-socket: the path is longer than %zu bytes", sizeof(address.sun_path) - 1);
@@ -82,7 +89,8 @@ check_directories(struct process *p)
 	}
 	return has_directory(s, SETTING_unix_socket, LOG_LEVEL_ERROR) &&
 		has_directory(s, SETTING_data_dir, LOG_LEVEL_ERROR) &&
-		has_directory(s, SETTING_memory_file, LOG_LEVEL_ERROR)
+		has_directory(s, SETTING_memory_file, LOG_LEVEL_ERROR) &&
+		(!daemon_has_log_file(s) || has_directory(s, SETTING_log_file, LOG_LEVEL_ERROR))
 	    ? 0
 	    : EX_CONFIG;
 }
@@ -133,5 +141,10 @@ report_valid(struct process *p)
 	(void)fflush(stdout);
 	(void)fprintf(stderr, "memory: %llu MiB when full, and at most %llu MiB at the peak\n",
 	    (unsigned long long)memory.steady >> 20, (unsigned long long)memory.peak >> 20);
+	(void)fprintf(stderr,
+	    "provide %llu MiB; the peak assumes that %u clients use up every buffer at once, "
+	    "as with huge pipelines or transactions\n",
+	    (unsigned long long)MIN(memory.steady + memory.steady / 3, memory.peak) >> 20,
+	    p->settings.conn_limit);
 	return 0;
 }

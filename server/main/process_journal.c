@@ -1,5 +1,4 @@
 /* server/main/process_journal.c: opens, loads and starts the journal (--data-dir). See process.h. */
-#include <dirent.h>
 #include <errno.h>
 #include <limits.h>
 #include <linux/magic.h>
@@ -15,6 +14,7 @@
 #include "base/monotonic.h"
 #include "server/http/http.h"
 #include "server/journal/journal.h"
+#include "server/journal/peek.h"
 #include "server/link/cluster.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
@@ -38,6 +38,15 @@ suggest_durable(const struct settings *s)
 }
 
 static void
+warn_of_eviction(const struct settings *s)
+{
+	if (s->durable && !s->witness && s->eviction != STORE_EVICT_NONE)
+		log_warn("the eviction policy is %s: despite --durable, a full node deletes items. "
+			 "Set eviction to noeviction to keep them",
+		    store_eviction_name(s->eviction));
+}
+
+static void
 warn_of_tmpfs(const char *directory)
 {
 	struct statfs info;
@@ -48,20 +57,6 @@ warn_of_tmpfs(const char *directory)
 		    "--data-dir %s is on a tmpfs, so the journal takes memory and a reboot loses "
 		    "it; choose a directory on a disk",
 		    directory);
-}
-
-static bool
-has_journal(const char *directory)
-{
-	DIR *list = directory != NULL ? opendir(directory) : NULL;
-	const struct dirent *entry = NULL;
-
-	if (list == NULL)
-		return false;
-	while ((entry = readdir(list)) != NULL && strncmp(entry->d_name, "journal-", 8) != 0)
-		continue;
-	(void)closedir(list);
-	return entry != NULL;
 }
 
 /* A container often gets the volume that Redis had. The result is PATH or NULL. */
@@ -89,7 +84,9 @@ check_redis_data(struct process *p)
 
 	if (file == NULL)
 		return 0;
-	if (p->settings.ignore_redis_data || has_journal(p->settings.data_dir)) {
+	if (p->settings.ignore_redis_data ||
+	    (p->settings.data_dir != NULL &&
+		journal_look_for(p->settings.data_dir) == JOURNAL_FOUND)) {
 		log_warn(
 		    "not loading Redis' data in %s; move the file away once its keys are imported",
 		    file);
@@ -134,6 +131,7 @@ open_journal(struct process *p)
 		return EX_CONFIG;
 	}
 	suggest_durable(s);
+	warn_of_eviction(s);
 	warn_of_tmpfs(s->data_dir);
 	return 0;
 }

@@ -14,7 +14,9 @@
 #include "net/local.h"
 #include "net/resolve.h"
 #include "server/core/listen.h"
+#include "server/journal/peek.h"
 #include "server/link/cluster.h"
+#include "server/membership/restart/vet.h"
 #include "server/membership/ring_names.h"
 #include "server/settings/settings.h"
 #include "server/settings/settings_error.h"
@@ -282,6 +284,9 @@ bootstrap_check(const struct settings *settings, char *error)
 		return false;
 	good = settings->node == NULL ||
 	    (find_named(t, settings, &self, error) && check_redis_ports(t, self, settings, error));
+	/* A topology in the log overrides --peers. */
+	if (good && settings->durable && journal_look_for(settings->data_dir) == JOURNAL_ABSENT)
+		good = vet_can_vote(settings, t, error);
 	topology_free(&t);
 	return good;
 }

@@ -88,7 +88,7 @@ class Config(unittest.TestCase):
                               ("help", "command line"), ("replicas 2", "--peers"), ("a\0", "NUL"),
                               ("ssl_min_version 9", "ssl_min_version"), ("-o ssl_keyformat=jks", "PEM or DER"), ("ssl_ciphers none", "cipher"),
                               ("memory-file none/items", "directory"), ("memory-file .", "is a directory"),
-                              ("unix-socket none/socket", "directory"),
+                              ("unix-socket none/socket", "directory"), ("log-file none/log", "directory"),
                               ("maxmemory 1gb", '"memory-limit"'), ("BIND 127.0.0.1", '"listen"'),
                               ("warm-from a:x", "a:x"), ("warm-hash dali", 'did you mean "dalli"'), ("cluster-id my shop", "spaces"),
                               ("enable-shutdown =", "requires a value"), ("enable-shutdown: # blank", "requires a value"),
@@ -112,7 +112,8 @@ class Config(unittest.TestCase):
     def test_check_needs_no_user(self):
         self.write("threads 2\n")
         self.assertEqual(run(self.option, "--check-config"),
-                         (0, "the configuration is valid\nmemory: 104 MiB when full, and at most 1144 MiB at the peak\n"))
+                         (0, "the configuration is valid\nmemory: 104 MiB when full, and at most 1144 MiB at the peak\n"
+                             "provide 138 MiB; the peak assumes that 1024 clients use up every buffer at once, as with huge pipelines or transactions\n"))
         if IS_ROOT:
             self.write("threads 2\nuser nobdy\n")
             self.assertEqual(run(self.option, "--check-config"), (78, f'{self.path}:2: the user "nobdy" does not exist\n'))
@@ -122,7 +123,7 @@ class Config(unittest.TestCase):
         with Server() as server:
             text = f"listen 127.0.0.1\nport {server.port}\nhttp 127.0.0.1:{server.port}\nmemory-file items\npidfile pid\n" \
                 f"peers a=127.0.0.1/1\nsecret {secret.name}\n"
-            self.assertRegex("%d %s" % self.check(text), r"^0 the configuration is valid\nmemory: .*\n$")
+            self.assertRegex("%d %s" % self.check(text), r"^0 the configuration is valid\nmemory: .*\nprovide .*\n$")
         self.assertEqual(os.listdir(self.directory), ["main.conf"])
         (self.directory / "junk").write_text("junk\n")
         for line in ("users junk", "secret junk", "enable-ssl\nssl_chain_cert junk", "node b", "memory-file none/items"):

@@ -66,6 +66,21 @@ def conflicting_options():
         assert done.returncode != 0 and "--durable and %s cannot" % option in done.stderr, done
 
 
+def check_config_counts_the_voters():
+    def check(data, peers, *options):
+        return run("--check-config", "--durable", "--data-dir=%s" % data, "--secret=" + secret.name, "--peers=" + peers, *options)
+
+    secret, two = testlib.Secret(), "a=127.0.0.1:1,b=127.0.0.1:2"
+    with data_dir() as data:
+        for path in data, data / "new":
+            done = check(path, two)
+            assert done.returncode == EX_CONFIG and "two nodes cannot decide" in done.stderr, done
+        for good in ["a=127.0.0.1:1"], [two + ",c=127.0.0.1:3!"], [two, "--authority=etcd:http://127.0.0.1:4"]:
+            assert check(data, *good).returncode == 0, good
+        with standalone(data, "--durable"):
+            assert check(data, two).returncode == 0, "a log may have a topology with more nodes"
+
+
 def the_option_is_missing():
     with data_dir() as data, data_dir() as other:
         (other / "conf").write_text("durable no\n")
@@ -73,6 +88,8 @@ def the_option_is_missing():
             with standalone(data, "--durable") as server:
                 fill(Resp(server.port), KEYS[:1])
             expect_refusal(data, [], "last used with --durable", "--durable=no")
+            assert "last used with --durable" in run("--check-config", "--data-dir=%s" % data).stderr
+            assert run("--check-config", "--data-dir=%s" % data, "--durable=no").returncode == 0
             with mock.patch.dict(os.environ, variables), standalone(data, "-M", *options) as server:
                 assert Resp(server.port).call("DEL", KEYS[0]) == 1 and "--durable" not in server.output()
         for option in "-M", "--sync=always":
@@ -169,5 +186,5 @@ def limits_change():
 
 
 if __name__ == "__main__":
-    voting.run([conflicting_options, the_option_is_missing, the_items_do_not_fit, the_journal_is_damaged, a_node_starts_standalone,
-                a_full_disk_gets_no_idle_notes, an_overwrite_is_refused, limits_change], __doc__)
+    voting.run([conflicting_options, check_config_counts_the_voters, the_option_is_missing, the_items_do_not_fit, the_journal_is_damaged,
+                a_node_starts_standalone, a_full_disk_gets_no_idle_notes, an_overwrite_is_refused, limits_change], __doc__)

@@ -156,16 +156,15 @@ check_votes(void *start, uint64_t node, const struct topology *t, bool is_voted)
 
 /* ---------------------------------------------------------------- the members */
 
-static bool
-can_vote(const struct start *s, const struct topology *t)
+bool
+vet_can_vote(const struct settings *s, const struct topology *t, char *error)
 {
-	if (!s->settings->durable || topology_count(t) == 1 ||
-	    agreement_suits(t, s->settings->authority != NULL))
+	if (!s->durable || topology_count(t) == 1 || agreement_suits(t, s->authority != NULL))
 		return true;
 	if (topology_options(t)->replicas == 0)
-		return fail(s->error,
+		return fail(error,
 		    "--durable: the cluster has no replicas; run `ringctl replicas 1` first");
-	return fail(s->error,
+	return fail(error,
 	    "--durable: two nodes cannot decide which of them has the last writes; add a third "
 	    "node, a --witness or --authority=etcd:URL first, or pass --durable=no");
 }
@@ -178,7 +177,7 @@ may_resume(const struct start *s, const struct topology *saved)
 		return fail(s->error,
 		    "%s belongs to a cluster of one node; to grow it, " HOW_TO_GROW,
 		    s->settings->data_dir);
-	if (!can_vote(s, saved))
+	if (!vet_can_vote(s->settings, saved, s->error))
 		return false;
 	if (s->settings->peers != NULL &&
 	    (!job_is_reached(saved, s->given) ||
@@ -196,7 +195,7 @@ static bool
 may_begin(const struct start *s)
 {
 	return (s->settings->join != NULL && topology_options(s->given)->replicas > 0) ||
-	    can_vote(s, s->given);
+	    vet_can_vote(s->settings, s->given, s->error);
 }
 
 /* Before a new cluster's first vote there are no items, and a mistake in --peers can be corrected. */

@@ -20,6 +20,9 @@ struct topology;
 bool vet_start(
     const struct cluster *cl, const struct settings *s, struct journal *journal, char *error);
 
+/* False with the reason and the remedy in ERROR if S has --durable, and the nodes of T cannot vote. */
+bool vet_can_vote(const struct settings *s, const struct topology *t, char *error);
+
 /* Whether a node must start with the topology SAVED in its journal, whatever --peers says. COMPLETE
  * is the result of logged_was_complete. */
 bool vet_is_binding(const struct settings *s, const struct topology *saved, bool complete);
