@@ -7,6 +7,7 @@ nobase_dist_doc_DATA = \
 	doc/alerts.md \
 	doc/backup.md \
 	doc/changes.md \
+	doc/client-failover.md \
 	doc/client-tracking.md \
 	doc/cluster-details.md \
 	doc/cluster.md \
@@ -30,7 +31,6 @@ nobase_dist_doc_DATA = \
 	doc/memory-details.md \
 	doc/memory.md \
 	doc/migration.md \
-	doc/monitoring-details.md \
 	doc/monitoring.md \
 	doc/moving-details.md \
 	doc/options.md \

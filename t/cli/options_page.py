@@ -17,7 +17,7 @@ INTRODUCTION = """\
 <!-- Generated from the table of settings by `make manual`. -->
 
 These are the options of `ringcached`. The [configuration file](configuration.md#the-configuration-file) uses the long names without the dashes.
-Sizes and times [accept units](configuration.md#values-and-addresses), and some options [must match on all nodes](configuration.md#cluster-options).
+Sizes and times [accept units](configuration.md#values-and-addresses).
 If *Reload* says yes, a [reload](configuration.md#reload-the-configuration) applies a change. Other changes need a restart.
 """
 SECTIONS = {
@@ -26,6 +26,7 @@ SECTIONS = {
     "EXTENDED OPTIONS": "## Extended options\n\nOn the command line, write `-o NAME` or `-o NAME=VALUE`. To turn a flag off, write `-o no_NAME`.",
 }
 RELOAD = "A reload applies a change."
+MUST_MATCH = {"secret", "cluster-id", "placement", "ring", "hash-tags"}
 
 
 def read_entries(manual, section):
@@ -53,6 +54,8 @@ def row(lines, on_by_default):
     if match and name != "authority":  # That default is only a part of the value.
         text, default = match[1] + ".", markdown(match[2])
     parts = [markdown(text)]
+    if name in MUST_MATCH:
+        parts.append("[Must match on all nodes](configuration.md#cluster-options).")
     for line in rest:
         if line.startswith("Default: "):
             default = f"`{line.removeprefix('Default: ')[:-1]}`"

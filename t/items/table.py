@@ -64,7 +64,7 @@ class Sample:
 
     @property
     def is_cacheable(self):
-        """doc/hot-keys.md, "What is not cached"."""
+        """doc/limits.md, "Cached copies"."""
         return not (self.marks or self.is_tree or self.deadlines or (self.type == "string" and len(self.value) > 64 << 10))
 
 

@@ -68,11 +68,10 @@ def check_through_tunnel(machines):
 
 
 runner.require("command -v promtool", "promtool")
-with runner.page("doc/monitoring.md", "doc/troubleshooting.md", "doc/monitoring-details.md", "doc/rest.md") as opened:
+with runner.page("doc/monitoring.md", "doc/troubleshooting.md", "doc/rest.md") as opened:
     runner.start_cluster(opened)
     for title in ("Check health", "Dashboard, metrics and probes", "REST API"):
         opened.run(title)
-    opened.take("Check nodes from a load balancer")  # production.py has the cluster for it.
     find_hot_key(opened)
     opened.run("Explain a low hit ratio")
     opened.run("Explain high latency")

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/production.md: each configuration file gives a secure three-node cluster that does its job."""
+"""doc/production.md and client-failover.md: each configuration file gives a secure three-node cluster that does its job."""
 
 import concurrent.futures
 import re
@@ -88,7 +88,7 @@ def queue(page):
 
 def load_balancer(page):
     """Makes the checks that HAProxy's configuration specifies, and connects to its servers."""
-    text = runner.Page(page.machines, "doc/monitoring.md").text("Check nodes from a load balancer")
+    text = page.text("Use a load balancer")
     path, check_port = re.search(r"(?s)httpchk GET (\S+).* check port (\d+) check-ssl", text).groups()
     servers = re.findall(r"(?m)^ +server \w+ 10\.0\.0\.(\d):(\d+)$", text)
     assert len(servers) == len(NODES)
@@ -99,7 +99,8 @@ def load_balancer(page):
 
 runner.require("redis-cli --version", "redis-cli")
 # A node dies with the thread that started it, so these threads outlive the page.
-with concurrent.futures.ThreadPoolExecutor(len(NODES)) as STARTERS, runner.page("doc/production.md") as opened:
+with concurrent.futures.ThreadPoolExecutor(len(NODES)) as STARTERS, \
+        runner.page("doc/production.md", "doc/client-failover.md") as opened:
     setup = runner.Page(opened.machines, "doc/security.md")
     prepare(opened, setup)
     cache(opened)
