@@ -5,6 +5,8 @@
  */
 #include "server/link/consult.h"
 
+#include <errno.h>
+#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <poll.h>
 #include <pthread.h>
@@ -27,8 +29,8 @@
 
 /* What a thread needs, which frees it. */
 struct question {
-	int fd; /* the thread sends the list there, or REFUSAL as one byte, and closes it */
-	uint8_t refusal; /* enum refusal: why the other node has rejected a try */
+	int fd; /* the thread sends the list there, or FAILURE, which is shorter, and closes it */
+	struct consult_failure failure;
 	char host[TOPOLOGY_NAME_MAX + 1];
 	uint16_t port;
 	struct hello mine;
@@ -61,7 +63,7 @@ ask(struct question *q, struct slice secret)
 
 	if (!peer_client_handshake(p, &q->mine, secret)) {
 		if (p->handshake.by_them)
-			q->refusal = (uint8_t)p->handshake.refusal;
+			q->failure.refusal = (uint8_t)p->handshake.refusal;
 		return false;
 	}
 	p->epoch = q->mine.epoch;
@@ -71,15 +73,39 @@ ask(struct question *q, struct slice secret)
 	    send(q->fd, text.ptr, text.len, MSG_NOSIGNAL) == (ssize_t)text.len;
 }
 
+/* Why a try on C has failed. Call it before anything else can change errno. */
+static enum consult_fault
+fault_of(const struct channel *c)
+{
+	if (c->fd < 0)
+		return CONSULT_UNREACHABLE;
+	if (errno == EAGAIN)
+		return CONSULT_SILENT;
+	if (c->ssl == NULL)
+		return CONSULT_CLOSED_PLAIN;
+	if (SSL_get_verify_result(c->ssl) != X509_V_OK)
+		return CONSULT_UNTRUSTED;
+	/* OpenSSL reports the other side's alerts from this offset on. */
+	if (ERR_GET_LIB(c->tls_error) == ERR_LIB_SSL &&
+	    ERR_GET_REASON(c->tls_error) >= SSL_AD_REASON_OFFSET &&
+	    ERR_GET_REASON(c->tls_error) <= SSL_AD_REASON_OFFSET + UINT8_MAX)
+		return CONSULT_DISTRUSTS_US;
+	return SSL_get0_peer_certificate(c->ssl) == NULL ? CONSULT_NO_TLS : CONSULT_CLOSED_TLS;
+}
+
 /* Connects to TO and asks with SECRET. If TLS is NULL, uses plaintext. */
 static bool
 try(struct question *q, const struct resolved_address *to, struct slice secret, SSL_CTX *tls)
 {
 	struct channel *c = &q->client.channel;
-	const bool passed =
-	    channel_connect(c, (const struct sockaddr *)&to->address, to->len, STEP_MS) &&
-	    (tls == NULL || channel_start_tls(c, tls, q->host)) && ask(q, secret);
+	enum consult_fault fault;
+	bool passed;
 
+	errno = 0;
+	passed = channel_connect(c, (const struct sockaddr *)&to->address, to->len, STEP_MS) &&
+	    (tls == NULL || channel_start_tls(c, tls, q->host)) && ask(q, secret);
+	if (!passed && (fault = fault_of(c)) > q->failure.fault)
+		q->failure.fault = (uint8_t)fault;
 	channel_close(c);
 	return passed;
 }
@@ -93,6 +119,8 @@ thread_main(void *arg)
 
 	(void)pthread_setname_np(pthread_self(), "consult");
 	resolve_now(q->host, q->port, &list);
+	if (list.count == 0)
+		q->failure.fault = CONSULT_UNRESOLVED;
 	for (unsigned i = 0; i < q->secrets->count * list.count && !passed; i++) {
 		const struct slice secret = q->secrets->list[i % q->secrets->count];
 		const struct resolved_address *to = &list.at[i / q->secrets->count];
@@ -100,8 +128,8 @@ thread_main(void *arg)
 		passed = try(q, to, secret, q->tls) ||
 		    (q->tls != NULL && q->clear && try(q, to, secret, NULL));
 	}
-	if (q->fd >= 0 && !passed && q->refusal != REFUSAL_NONE)
-		(void)send(q->fd, &q->refusal, 1, MSG_NOSIGNAL);
+	if (q->fd >= 0 && !passed)
+		(void)send(q->fd, &q->failure, sizeof(q->failure), MSG_NOSIGNAL);
 	if (q->fd >= 0)
 		(void)close(q->fd);
 	question_free(q);
@@ -306,16 +334,16 @@ consult(const struct topology *mine, uint64_t self, struct secrets *secrets, str
 
 struct topology *
 consult_node(const struct topology *t, unsigned node, struct secrets *secrets, struct node_tls tls,
-    unsigned milliseconds, enum refusal *refusal)
+    unsigned milliseconds, struct consult_failure *failure)
 {
 	const struct poll_of_nodes p = {.mine = t, .secrets = secrets, .tls = tls};
 	struct pollfd answer = {.fd = begin(&p, topology_node(t, node)), .events = POLLIN};
 
-	*refusal = REFUSAL_NONE;
+	*failure = (struct consult_failure){REFUSAL_NONE, CONSULT_SILENT};
 	if (answer.fd < 0)
 		return NULL;
 	(void)poll(&answer, 1, (int)milliseconds);
-	return consult_answer(answer.fd, refusal);
+	return consult_answer(answer.fd, failure);
 }
 
 int
@@ -329,19 +357,43 @@ consult_as_sidecar(
 }
 
 struct topology *
-consult_answer(int fd, enum refusal *refusal)
+consult_answer(int fd, struct consult_failure *failure)
 {
 	struct topology *theirs = NULL;
 	char bytes[TOPOLOGY_TEXT_MAX];
 	const ssize_t n = recv(fd, bytes, sizeof(bytes), MSG_DONTWAIT);
 
-	*refusal = REFUSAL_NONE;
+	*failure = (struct consult_failure){REFUSAL_NONE, CONSULT_SILENT};
 	(void)close(fd);
-	if (n == 1)
-		*refusal = (enum refusal)bytes[0];
+	if (n == (ssize_t)sizeof(*failure))
+		memcpy(failure, bytes, sizeof(*failure));
 	else if (n > 0)
 		(void)topology_decode(&theirs, slice_of(bytes, (size_t)n));
 	return theirs;
+}
+
+const char *
+consult_fault_text(enum consult_fault fault)
+{
+	static const char *const texts[CONSULT_FAULTS] = {
+	    [CONSULT_SILENT] =
+		"did not answer in time. Check that this is its peer port, and that no firewall blocks it",
+	    [CONSULT_UNRESOLVED] = "has a name that does not resolve",
+	    [CONSULT_UNREACHABLE] =
+		"accepts no connection. Check that the node runs, and that this is its peer port",
+	    [CONSULT_NO_TLS] =
+		"did not answer with TLS. Check that it has the same --peer-tls, and that this is its peer port",
+	    [CONSULT_CLOSED_PLAIN] =
+		"ended the handshake. If the cluster has --peer-tls=require, this node needs that option and a certificate too. Otherwise check that this is its peer port",
+	    [CONSULT_CLOSED_TLS] =
+		"ended the handshake after TLS was set up. Check that this node has a node certificate, and that this is its peer port",
+	    [CONSULT_DISTRUSTS_US] =
+		"rejected this node's certificate. Check that it is a valid node certificate from the cluster's CA",
+	    [CONSULT_UNTRUSTED] =
+		"has a certificate that this node does not accept. Check that both use the same CA, and that the certificate is valid for this address",
+	};
+
+	return texts[fault];
 }
 
 void

@@ -12,6 +12,27 @@
 
 struct secrets;
 
+/* Why a node gave no topology. Of several tries, the highest value is reported. */
+enum consult_fault {
+	CONSULT_SILENT,
+	CONSULT_UNRESOLVED,
+	CONSULT_UNREACHABLE,
+	CONSULT_NO_TLS,
+	CONSULT_CLOSED_PLAIN,
+	CONSULT_CLOSED_TLS,
+	CONSULT_DISTRUSTS_US,
+	CONSULT_UNTRUSTED,
+	CONSULT_FAULTS
+};
+
+struct consult_failure {
+	uint8_t refusal; /* enum refusal: why the node has rejected this one, or REFUSAL_NONE */
+	uint8_t fault;   /* enum consult_fault: what happened otherwise */
+};
+
+/* Returns what happened and what to check, as a sentence that follows the node's address. */
+const char *consult_fault_text(enum consult_fault fault);
+
 /* Returns the list by which most of the nodes of MINE agree that SELF is none of theirs, where it has the same epoch and all
  * the same options, or else that by which most of them have SELF on another ring. The caller frees it. NULL where there is
  * none, or a node has the same list as this one. Waits for MILLISECONDS at most. Any thread that holds SECRETS, one at a time. */
@@ -22,16 +43,16 @@ struct topology *consult(const struct topology *mine, uint64_t self, struct secr
 bool consult_is_other_ring(const struct topology *mine, const struct topology *theirs);
 
 /* Returns the list that a node of T has, where that is of the same cluster; the caller frees it. NULL where no answer comes
- * within MILLISECONDS. *REFUSAL is why the node has rejected this one, or REFUSAL_NONE. */
+ * within MILLISECONDS. *FAILURE then says why. */
 struct topology *consult_node(const struct topology *t, unsigned node, struct secrets *secrets,
-    struct node_tls tls, unsigned milliseconds, enum refusal *refusal);
+    struct node_tls tls, unsigned milliseconds, struct consult_failure *failure);
 
 /* Begins the same for a sidecar. Returns a socket that becomes readable within seconds, or -1. */
 int consult_as_sidecar(
     const struct topology *t, unsigned node, struct secrets *secrets, struct node_tls tls);
 
 /* Closes FD, which is such a socket, and returns what has arrived, like consult_node. */
-struct topology *consult_answer(int fd, enum refusal *refusal);
+struct topology *consult_answer(int fd, struct consult_failure *failure);
 
 /* Offers T to one of its nodes, as an operator would, and does not wait for that. */
 void consult_offer(

@@ -123,11 +123,37 @@ class Secured(unittest.TestCase):
         self.wait_for_status("voters: n0, n1, n3")
         self.assertRegex(self.ctl("jobs").stdout, r"^job \d+ is done")
 
+    @full_test
+    def test_the_secret_shows_stopped_warming(self):
+        with testlib.ringcached(["-t", "1"]) as old:
+            self.member(0, "--warm-from=127.0.0.1:%d" % old.port)
+            self.member(1)
+            self.member(2)
+            self.wait_for_status("warming from 127.0.0.1:%d is stopped" % old.port)
+
     def test_a_signal_stops_a_waiting_joiner(self):
         for sig in signal.SIGTERM, signal.SIGINT, signal.SIGUSR1:
             node = self.joiner().wait_output("waiting for a node to respond")
             self.assertEqual(node.stop(sig), 0)
             self.assertIn("stopped by a signal", node.output())
+
+    def test_a_joiner_names_a_tls_mismatch(self):
+        def expect(member, text, *options):
+            node = self.start(3, "--node=n3=" + self.places[3], "--join=" + self.places[member], *options)
+            node.wait_output("127.0.0.1:%s %s" % (self.places[member].split("/")[1], text))
+            node.kill()
+
+        other = Certificates(self.enterContext(tempfile.TemporaryDirectory()))
+        self.member(0)
+        self.member(1, "--peer-tls=off")
+        expect(0, "ended the handshake. If the cluster has --peer-tls=require", "--peer-tls=off")
+        with testlib.Server("--sidecar", "-t", "1", "--join=" + self.places[0], "--secret=" + self.secret.name) as sidecar:
+            sidecar.wait_output("ended the handshake. If the cluster has --peer-tls=require")
+        expect(1, "did not answer with TLS")
+        expect(2, "accepts no connection")
+        expect(0, "has a certificate that this node does not accept", *other.options()[1:])
+        both = other.write("both.pem", other.read("ca.pem") + self.certs.read("ca.pem"))
+        expect(0, "rejected this node's certificate", *other.options("ssl_ca_cert=" + both)[1:])
 
     def test_a_joiner_with_a_wrong_secret(self):
         self.member(0)

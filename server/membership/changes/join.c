@@ -38,13 +38,13 @@ ask_one(const struct cluster *cl, const struct topology *mine)
 {
 	const uint64_t end = monotonic_ms() + 2 * CONSULT_MS, self = cl->node_id;
 	struct topology *theirs = NULL;
-	enum refusal refusal;
+	struct consult_failure failure;
 	unsigned index;
 
 	for (unsigned i = 0; i < topology_count(mine) && theirs == NULL && monotonic_ms() < end;
 	     i++)
 		if (topology_node(mine, i)->id != self)
-			theirs = consult_node(mine, i, cl->secrets, cl->tls, CONSULT_MS, &refusal);
+			theirs = consult_node(mine, i, cl->secrets, cl->tls, CONSULT_MS, &failure);
 	/* One that has not begun either may be the next to ask this node. */
 	if (theirs != NULL &&
 	    (topology_find_id(theirs, self, &index) ||

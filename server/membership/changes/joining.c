@@ -140,21 +140,38 @@ stop_is_pending(void)
 		sigismember(&set, SIGUSR1) == 1);
 }
 
-/* Asks each node of TARGETS once, and returns the first topology. Describes a rejection in ERROR. */
+/* Logs each fault of NODE once. *LOGGED has a bit for each. */
+static void
+log_fault(const struct topology_node *node, enum consult_fault fault, unsigned *logged)
+{
+	const bool is_ipv6 = memchr(node->host.ptr, ':', node->host.len) != NULL;
+
+	if (!(*logged & 1u << fault))
+		log_notice("--join: waiting for a node to respond; %s%.*s%s:%u %s",
+		    is_ipv6 ? "[" : "", (int)node->host.len, node->host.ptr, is_ipv6 ? "]" : "",
+		    node->peer_port, consult_fault_text(fault));
+	*logged |= 1u << fault;
+}
+
+/* Asks each node of TARGETS once, and returns the first topology. Describes a rejection in ERROR.
+ * LOGGED is NULL, or has an entry for log_fault per node. */
 static struct topology *
-ask_each(const struct topology *targets, const struct cluster *cl, char *error)
+ask_each(const struct topology *targets, const struct cluster *cl, unsigned *logged, char *error)
 {
 	struct topology *theirs = NULL;
 
 	for (unsigned i = 0; i < topology_count(targets) && theirs == NULL && !stop_is_pending();
 	     i++) {
 		const struct slice name = topology_node_name(targets, i);
-		enum refusal refusal;
+		struct consult_failure failure;
 
-		theirs = consult_node(targets, i, cl->secrets, cl->tls, ANSWER_MS, &refusal);
-		if (refusal != REFUSAL_NONE)
+		theirs = consult_node(targets, i, cl->secrets, cl->tls, ANSWER_MS, &failure);
+		if (failure.refusal != REFUSAL_NONE)
 			(void)fail(error, "--join: %.*s rejected this node: it %s", (int)name.len,
-			    name.ptr, refusal_text(refusal));
+			    name.ptr, refusal_text((enum refusal)failure.refusal));
+		else if (theirs == NULL && logged != NULL)
+			log_fault(topology_node(targets, i), (enum consult_fault)failure.fault,
+			    &logged[i]);
 	}
 	return theirs;
 }
@@ -205,7 +222,7 @@ fall_back(struct start *s, const struct cluster *cl, char *error)
 	if (s->saved == NULL || stop_is_pending())
 		return NULL;
 	if (!s->lasts)
-		return ask_each(s->saved, cl, error);
+		return ask_each(s->saved, cl, NULL, error);
 	log_notice("%s; starting with the saved topology",
 	    error[0] != '\0' ? error : "--join: no node responded");
 	saved = s->saved;
@@ -220,12 +237,13 @@ ask(struct start *s, const struct cluster *cl, char *error)
 {
 	const struct timespec rest = {0, ANSWER_MS / 2 * 1000000};
 	uint64_t end = monotonic_ms() + PATIENCE_MS;
-	bool told = false, told_rejection = false;
+	unsigned logged[TOPOLOGY_NODES_MAX] = {0};
+	bool told_rejection = false;
 
 	error[0] = '\0';
 	while (monotonic_ms() < end) {
 		uint64_t begun = monotonic_ms();
-		struct topology *theirs = ask_each(s->targets, cl, error);
+		struct topology *theirs = ask_each(s->targets, cl, logged, error);
 
 		if (theirs != NULL || (theirs = fall_back(s, cl, error)) != NULL)
 			return theirs;
@@ -235,9 +253,6 @@ ask(struct start *s, const struct cluster *cl, char *error)
 		}
 		if (error[0] != '\0' && !told_rejection)
 			log_warn("%s; still trying", error);
-		else if (!told)
-			log_notice("--join: waiting for a node to respond");
-		told = true;
 		told_rejection = error[0] != '\0';
 		if (monotonic_ms() - begun < ANSWER_MS)
 			(void)nanosleep(&rest, NULL);

@@ -138,17 +138,30 @@ note_refusal(struct follow *f, const struct follow_search *s, enum refusal refus
 	f->refusals |= bit;
 }
 
+/* Only a sidecar that has never found the cluster is likely to be misconfigured. */
+static void
+note_fault(struct follow *f, const struct follow_search *s, enum consult_fault fault)
+{
+	const uint32_t bit = UINT32_C(1) << fault;
+
+	if (f->agreed_at == 0 && !(f->faults & bit))
+		log_notice("--join: %s %s", s->name, consult_fault_text(fault));
+	f->faults |= bit;
+}
+
 static void
 search_end(struct membership_thread *t, struct follow_search *s)
 {
 	const struct cluster *cl = t->cluster;
-	enum refusal refusal;
-	struct topology *top = consult_answer(s->fd, &refusal);
+	struct consult_failure failure;
+	struct topology *top = consult_answer(s->fd, &failure);
 
 	s->fd = -1;
 	s->next = monotonic_ms() + PAUSE_MS;
-	if (refusal != REFUSAL_NONE)
-		note_refusal(&t->follow, s, refusal);
+	if (failure.refusal != REFUSAL_NONE)
+		note_refusal(&t->follow, s, (enum refusal)failure.refusal);
+	else if (failure.fault != CONSULT_SILENT)
+		note_fault(&t->follow, s, (enum consult_fault)failure.fault);
 	if (top != NULL && is_lost(&t->follow, LOST_MS) &&
 	    !(cl->sidecars.has_topology &&
 		slice_equal(topology_encode(top), topology_encode(cl->topology)))) {

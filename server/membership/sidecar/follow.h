@@ -28,6 +28,7 @@ struct follow {
 	unsigned asked[2];  /* nodes so far: of SEEDS, and of the topology */
 	uint64_t agreed_at; /* when a node last had this topology, as monotonic_ms; 0 = never */
 	uint32_t refusals;  /* a bit for each enum refusal since then */
+	uint32_t faults;    /* a bit for each enum consult_fault that was logged */
 	struct health_report rejection, loss;
 };
 
