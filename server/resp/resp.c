@@ -259,10 +259,20 @@ code_of(const struct outcome *outcome, const struct reply_to *to)
 	return c->worker->server->settings->retryable_errors ? "-LOADING " : "-ERR ";
 }
 
+/* Redis' own LOADING means that nothing was executed, so the text must say if that is not certain. */
+static bool
+needs_caveat(const char *code, const struct outcome *outcome, const struct reply_to *to)
+{
+	return strcmp(code, "-LOADING ") == 0 && (command_infos[to->op].flags & CMD_WRITE) &&
+	    (outcome->kind == OUTCOME_PEER_SILENT || outcome->kind == OUTCOME_PEER_WRONG ||
+		outcome->kind == OUTCOME_PEER_MEMORY);
+}
+
 static char *
 write_outcome(char *p, const struct reply_to *to, const struct outcome *outcome)
 {
 	char text[OUTCOME_TEXT_MAX];
+	const char *code;
 
 	if (outcome->kind == OUTCOME_OK)
 		return resp_write_raw(p, RESP_OK);
@@ -270,8 +280,10 @@ write_outcome(char *p, const struct reply_to *to, const struct outcome *outcome)
 		return resp_write_integer(p, outcome->replicas);
 	if (outcome->client != NULL && outcome_is_outage(outcome->kind))
 		sentinel_note_outage(outcome->client);
-	p = stpcpy(p, code_of(outcome, to));
-	p = resp_write_text(p, outcome_text(outcome, text));
+	code = code_of(outcome, to);
+	p = resp_write_text(stpcpy(p, code), outcome_text(outcome, text));
+	if (needs_caveat(code, outcome, to))
+		p = resp_write_raw(p, SLICE_LITERAL("; the write may have been executed"));
 	return resp_write_raw(p, SLICE_LITERAL("\r\n"));
 }
 

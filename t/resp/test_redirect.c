@@ -454,3 +454,16 @@ Test(redirect, a_write_that_may_be_applied_is_not_repeated, .init = start_slots,
 	turns(1000);
 	TALK(me, "INCR %b", "-CLUSTERDOWN peer b cannot be reached\r\n");
 }
+
+Test(redirect, loading_says_that_a_write_may_be_applied, .init = start_slots, .fini = stop)
+{
+	struct speaker *reader = client_of(0, PORT_CLIENT);
+
+	talk_machine(t, 0)->settings.retryable_errors = true;
+	t->ns.nodes[1].stands = true;
+	ask(plain, "INCR %b");
+	ask(reader, "GET %b");
+	cr_assert(reply_has(
+	    plain, "-LOADING peer b did not answer; the write may have been executed\r\n"));
+	cr_assert(!reply_has(reader, "may have been executed"));
+}
