@@ -629,7 +629,8 @@ print_restore(json_t *result)
 		(void)puts(text_in(result, "refusal"));
 	if (target != NULL)
 		(void)printf("dry run: nothing was restored; the target %s\n",
-		    json_is_null(target)       ? "could not be checked"
-			: json_is_true(target) ? "has items, so a restore needs --force"
-					       : "is empty");
+		    json_is_null(target) ? "could not be checked"
+			: json_is_true(target)
+			? "has items. Empty it with ringctl flush-all, or add only the missing keys with --force"
+			: "is empty");
 }

@@ -61,9 +61,10 @@ latest_topology(
 		;
 	if (topology_epoch(*t) > epoch)
 		(void)fprintf(stderr,
-		    "ringctl: %s has the outdated topology epoch %llu; other nodes have epoch %llu\n",
+		    "ringctl: continuing with the latest topology, epoch %llu; %s was still at epoch %llu\n",
+		    (unsigned long long)topology_epoch(*t),
 		    asked != NULL ? asked : "the first node that responded",
-		    (unsigned long long)epoch, (unsigned long long)topology_epoch(*t));
+		    (unsigned long long)epoch);
 }
 
 /* ---------------------------------------------------------------- comparisons */

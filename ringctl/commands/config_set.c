@@ -91,7 +91,10 @@ add_value(struct buffer *out, struct slice value, const char *name)
 			die(STATUS_USAGE,
 			    "the value of %s has a character that is not printable ASCII", name);
 		if (is_apart && isalnum(last) && isalnum(next) && !(isdigit(last) && isalpha(next)))
-			die(STATUS_USAGE, "the value of %s has a space in it", name);
+			die(STATUS_USAGE, "the value of %s has a space in it; %s", name,
+			    strcmp(name, "pool") == 0
+				? "pools have their own command, as in: ringctl pools set default --ttl=48h"
+				: "write it without spaces, and separate the parts of a list with commas");
 		buffer_append(out, slice_of(value.ptr, 1));
 		slice_advance(&value, 1);
 		last = next;

@@ -55,6 +55,7 @@ def bad_input_changes_nothing(directory, _):
             assert reason in printed and "hunter2" not in printed, (words, printed)
         for words in (["set"], ["set", "threads"], ["set", "threads", "1 2"], ["set", "threads", "1\r\nflush_all\x01"], ["unset"], ["unset", "threads=1"]):
             config(server, *words, status=2)
+        assert "ringctl pools set" in config(server, "set", "pool", "default ttl=48h", status=2)
         assert "did you mean" in config(server, "get", "treads", status=1)
         changes = config_json(server, "set", "--dry-run", "conn-limit=77", "threads=3")["changes"]
         assert [bool(changes[name]["needs_restart"]) for name in ("conn-limit", "threads")] == [False, True], changes

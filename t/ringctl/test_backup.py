@@ -121,7 +121,7 @@ class Backups(unittest.TestCase):
         target = self.server(items=live)
         ringctl(source.port, "backup", self.file)
         self.assertRegex(ringctl(target.port, "restore", self.file, status=1)[1], r"already has items.* old\)\. Use --force")
-        self.assertIn(b"needs --force", ringctl(target.port, "restore", "--dry-run", "--force", self.file)[0])
+        self.assertIn(b"ringctl flush-all, or add only the missing keys with --force", ringctl(target.port, "restore", "--dry-run", "--force", self.file)[0])
         assert_same(self.saved(target), live)
         result = json.loads(ringctl(target.port, "--json", "restore", "--force", self.file, status=1)[0])
         self.assertEqual([result[name] for name in ("items", "stored", "existing", "too_large")], [3, 1, 1, 1])

@@ -735,7 +735,7 @@ class Change(unittest.TestCase):
             last.wait_serving()
             status, out, err = ringctl(last.port, "--json", "-S", cluster.secret.name, "nodes", "set", ",".join(every[:2][::-1]))
             self.assertEqual((status, json.loads(out)["epoch"]), (0, 4), err)
-            self.assertIn("ringctl: n2 has the outdated topology epoch 1; other nodes have epoch 3", err)
+            self.assertIn("ringctl: continuing with the latest topology, epoch 3; n2 was still at epoch 1", err)
             self.assertEqual(epochs(cluster)[:2], [4, 4])
 
     def test_a_lost_node_is_taken_out(self):
