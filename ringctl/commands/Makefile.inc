@@ -42,4 +42,5 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/standalone.c ringctl/commands/standalone.h \
 	ringctl/commands/steps.c \
 	ringctl/commands/top.c \
-	ringctl/commands/users.c
+	ringctl/commands/users.c \
+	ringctl/commands/warming.c ringctl/commands/warming.h

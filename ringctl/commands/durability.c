@@ -2,12 +2,14 @@
 #include "ringctl/commands/durability.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "cluster/agreement/agreement.h"
 #include "cluster/arcs.h"
 #include "cluster/holders.h"
 #include "cluster/node_names.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/survey.h"
 
 #define REFUSED  "nothing was changed: "
 #define TURN_OFF "To turn durability off, restart the nodes with --no-durable"
@@ -200,6 +202,57 @@ status_add_durability(json_t *status, const struct topology *t, json_t *stats)
 		(json_int_t)d.ungrouped));
 }
 
+/* Returns `stats GROUP` of a standalone server, or NULL. */
+static json_t *
+ask_standalone(const struct options *o, const char *group)
+{
+	struct survey s = {.group = group};
+
+	survey_ask(&s, o);
+	return s.answers[0];
+}
+
+/* Returns the names of the pools whose FIGURE in `stats pools` has VALUE. */
+static json_t *
+pools_with(json_t *pools, const char *figure, const char *value)
+{
+	json_t *names = json_array(), *found;
+	const char *key;
+
+	json_object_foreach(pools, key, found)
+	{
+		struct slice rest = slice_of_string(key), name;
+
+		(void)slice_take_prefix(&rest, "pools:");
+		name = slice_take_until(&rest, ':');
+		if (slice_is(rest, figure) && strcmp(string_in(pools, key), value) == 0)
+			(void)json_array_append_new(names, json_of(name));
+	}
+	return names;
+}
+
+void
+status_add_standalone_durability(json_t *status, const struct options *o)
+{
+	json_t *settings = ask_standalone(o, "settings");
+	json_t *pools =
+	    strcmp(string_in(settings, "durable"), "yes") == 0 ? ask_standalone(o, "pools") : NULL;
+
+	if (json_object_size(pools) > 0) {
+		json_t *evicting = pools_with(pools, "evicts", "1"),
+		       *unjournaled = pools_with(pools, "journal", "0");
+		const bool is_limited =
+		    json_array_size(evicting) + json_array_size(unjournaled) > 0;
+
+		(void)json_object_set_new(status, "durability",
+		    json_pack("{s:b, s:b, s:o, s:o, s:s}", "in_effect", !is_limited, "limited",
+			is_limited, "evicting_pools", evicting, "unjournaled_pools", unjournaled,
+			"sync", string_in(settings, "sync")));
+	}
+	json_decref(pools);
+	json_decref(settings);
+}
+
 static void
 print_names(json_t *durability, const char *key, const char *title)
 {
@@ -234,6 +287,11 @@ status_print_durability(json_t *status)
 	(void)printf("\ndurability: %s\n", verdict_of(d));
 	print_names(d, "evicting", "nodes that evict items when they or a pool are full: ");
 	print_names(d, "unjournaled", "nodes that have a pool with journal=no: ");
+	print_names(
+	    d, "evicting_pools", "pools that evict items when they or the server are full: ");
+	print_names(d, "unjournaled_pools", "pools with journal=no: ");
+	if (strcmp(string_in(d, "sync"), "second") == 0)
+		(void)printf("with --sync=second, a crash can undo the last writes\n");
 	print_names(d, "without_option", "nodes without --durable: ");
 	print_names(d, "sync_second",
 	    "nodes with --sync=second, whose failure can undo the last writes to their keys: ");

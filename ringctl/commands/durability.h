@@ -16,6 +16,8 @@ json_t *chosen_nodes(const struct topology *t, const bool *chosen);
 
 /* Adds "durability" to the result of `status`, if durability_is_wanted. */
 void status_add_durability(json_t *status, const struct topology *t, json_t *stats);
+/* The same for a standalone server, if it has --durable. */
+void status_add_standalone_durability(json_t *status, const struct options *o);
 void status_print_durability(json_t *status);
 
 /* If keys wait for a node, adds the remedy to ADVICE and returns true. */

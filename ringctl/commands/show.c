@@ -11,6 +11,7 @@
 #include "ringctl/commands/losses.h"
 #include "ringctl/commands/regions.h"
 #include "ringctl/commands/standalone.h"
+#include "ringctl/commands/warming.h"
 
 /* Whether the figure NAME is the id of a node: it may be above the numbers of JSON, and is text there. */
 static bool
@@ -225,13 +226,17 @@ add_forwarded_shares(json_t *result, json_t *nodes)
 	set_forwarded_share(result, all_forwards, all_requests);
 }
 
-/* Returns RESULT with the regions, if it IS_FULL, and sets the exit status. */
+/* Returns RESULT with its last parts, if it IS_FULL, and sets the exit status. */
 static json_t *
 conclude(json_t *result, const struct options *o, bool is_full, const struct topology *t,
     json_t *stats, enum status *status)
 {
-	if (is_full)
+	if (is_full) {
 		status_add_regions(result, o, t, stats);
+		status_add_warming(result, o, t, stats);
+	}
+	if (is_full && t == NULL)
+		status_add_standalone_durability(result, o);
 	if (o->check)
 		*status = health_status(json_object_get(result, "troubles"));
 	return result;
@@ -459,9 +464,11 @@ print_status(json_t *result)
 
 	if (json_is_true(json_object_get(result, "standalone"))) {
 		standalone_print_status(result);
+		status_print_durability(result);
 		status_print_pending(result);
 		status_print_losses(result);
 		status_print_regions(result);
+		status_print_warming(result);
 		return;
 	}
 	(void)printf("cluster %s, epoch %lld, %zu nodes", string_in(result, "cluster_id"),
@@ -485,6 +492,7 @@ print_status(json_t *result)
 	print_small_nodes(json_object_get(result, "small_nodes"));
 	status_print_losses(result);
 	status_print_regions(result);
+	status_print_warming(result);
 	print_troubles(json_object_get(result, "troubles"));
 	json_array_foreach(json_object_get(result, "advice"), i, one)(void)
 	    printf("%s%s\n", i == 0 ? "\n" : "", json_string_value(one));

@@ -219,7 +219,7 @@ report_loaded(const struct process *p)
 	const struct journal_loaded *loaded = journal_loaded(p->journal);
 
 	if (loaded->found)
-		log_notice("loaded %llu items from %s in %.2f s%s",
+		log_notice("loaded %llu items (keys and internal records) from %s in %.2f s%s",
 		    (unsigned long long)loaded->items, p->settings.data_dir,
 		    (double)loaded->milliseconds / 1000,
 		    loaded->clean ? "" : "; the last run did not stop cleanly");

@@ -54,7 +54,9 @@ trust_changed(struct trust *trust, unsigned source, uint64_t before)
 	if (trust_phase(now->state) == TRUST_WARMING)
 		log_notice("warming from %s", s->address->address);
 	else if (trust_phase(now->state) == TRUST_STOPPED && trust_phase(before) != TRUST_STOPPED)
-		log_warn("stopped warming from %s: %s; see \"Resume warming\" in migration.md",
+		log_warn(
+		    "stopped warming from %s: %s. It stays stopped until you run ringctl warm resume; "
+		    "first see \"Resume warming\" in migration.md",
 		    s->address->address, warm_reason_text(now->reason));
 	warm_wake(warm, 0);
 }

@@ -172,6 +172,24 @@ def an_overwrite_is_refused():
         assert c.pipeline([("GET", "string"), ("LPOP", "list"), ("EXISTS", "source", "set")]) == [b"old", b"old", 2]
 
 
+def status_and_log_of_a_standalone_server():
+    def expect(text):
+        status, said = testlib.run("-t", "60000", "-s", "127.0.0.1:%d" % server.port, "status", "--check", program=testlib.ringctl_path())
+        assert status == 0 and text in said, said
+
+    with data_dir() as data:
+        with standalone(data, "--durable") as server, server.connect() as text:
+            assert text.set(b"key", b"value") == b"STORED\r\n"
+            expect("\ndurability: in effect\n")
+            for setting, line in (b"eviction=lru", "are full: cache\n"), (b"journal=no", "journal=no: cache\n"):
+                assert text.ask(b"pools set cache,prefix=c:,%s\r\n" % setting) == b"OK\r\n"
+                expect("\ndurability: LIMITED")
+                expect(line)
+                assert text.ask(b"pools remove cache\r\n") == b"OK\r\n"
+        with standalone(data, "--durable") as server:
+            server.wait_output(" items (keys and internal records) from ")
+
+
 def limits_change():
     with data_dir() as data, standalone(data, "--durable", "-m32", "--compress") as server, server.connect() as text:
         c, value = Resp(server.port), os.urandom(len(VALUE))
@@ -187,4 +205,5 @@ def limits_change():
 
 if __name__ == "__main__":
     voting.run([conflicting_options, check_config_counts_the_voters, the_option_is_missing, the_items_do_not_fit, the_journal_is_damaged,
-                a_node_starts_standalone, a_full_disk_gets_no_idle_notes, an_overwrite_is_refused, limits_change], __doc__)
+                a_node_starts_standalone, a_full_disk_gets_no_idle_notes, an_overwrite_is_refused, limits_change,
+                status_and_log_of_a_standalone_server], __doc__)

@@ -255,6 +255,17 @@ def a_node_without_the_option_stops_warming(stack, _):
     second.restart()
     wait_stat([first], old.address + ":reason", "a node runs without the same --warm-from and --warm-hash")
     expect([second.connect().ask(line) for line in (b"stats warm\r\n", b"warm resume all\r\n")], [b"ERROR\r\n"] * 2)
+    first.wait_output("until you run ringctl warm resume")
+
+    def status():
+        return testlib.run("-s", "127.0.0.1:%d" % second.port, "status", "--check", program=testlib.ringctl_path())
+
+    second.options += [warm_from(old)]
+    second.restart()
+    line = "warming from %s is stopped; the reason at that time, on n0: a node runs without" % old.address
+    testlib.wait_for(lambda: (found := status())[0] == 0 and line in found[1] and "ringctl warm resume" in found[1], status)
+    resume(cluster.nodes, old)
+    assert "warming" not in status()[1]
 
 
 def a_node_of_the_last_release_stops_warming_and_serves(stack, _):

@@ -214,7 +214,7 @@ static void tell_voters(struct stats_sink *sink, const struct cluster_worker *cw
 /* Without a body the frame asks for the figures that `stats cluster` has of each node; that is what other nodes ask
  * for. An operator may ask for "replication", "compat", "job" (which includes the voters), "latency",
  * "hotkeys", "holders", "misses", "slow", "pools", "losses", "commands", "memory" (gather.h),
- * "regions", "settings" or "config", which nodes that do not know them take for
+ * "regions", "warm", "settings" or "config", which nodes that do not know them take for
  * the same question. */
 bool
 membership_on_stats(struct link *l, const struct frame *frame)
@@ -244,7 +244,8 @@ membership_on_stats(struct link *l, const struct frame *frame)
 	    slice_is(frame->body, "holders") || slice_is(frame->body, "settings") ||
 	    slice_is(frame->body, "config") || slice_is(frame->body, "pools") ||
 	    slice_is(frame->body, "commands") || slice_is(frame->body, "losses") ||
-	    slice_is(frame->body, "regions")) {
+	    slice_is(frame->body, "regions") ||
+	    (slice_is(frame->body, "warm") && link_worker(l)->server->warm != NULL)) {
 		(void)stats_group_tell(
 		    link_worker(l), stats_group_find(link_worker(l), frame->body), &r.sink);
 	} else {
