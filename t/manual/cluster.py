@@ -56,7 +56,8 @@ def restart_all(page):
 
 
 def grow_and_shrink(page):
-    page.run("Add a node")
+    page.take("Add a node", 0, 1)  # security.py runs the step for TLS.
+    page.run("Add a node", 1)
     check(page, **THREE, d=4)
     page.run("Remove a node")
     assert "done" in page.run("Follow or cancel a change")
@@ -102,8 +103,7 @@ def replace(page):
     """Node b fails and is replaced by d. Later its machine comes back."""
     page.machines.stop(2)
     page.shell("ssh 10.0.0.4 'rm -f /var/lib/ringcached/*'")  # A new machine has no state.
-    page.shell(page.text("Add a node").replace("ringctl wait", ""))
-    runner.testlib.wait_for(lambda: "\nd " in page.shell("ringctl status || true"), "the new node in the status")
+    page.run("Add a node", 1, 3)
     page.run("Replace a failed node", 0, 1)
     check(page, a=1, c=3, d=4)
     page.machines.start(2)

@@ -97,7 +97,7 @@ class Machines:
         (etc / "default").mkdir(parents=True)
         shutil.copy(TOP / "contrib" / "ringcached.conf.sample", etc / "ringcached.conf")
         shutil.copy(TOP / "debian" / "ringcached.default", etc / "default" / "ringcached")
-        (etc / "hosts").write_text("127.0.0.1 localhost\n")
+        (etc / "hosts").write_text("127.0.0.1 localhost\n10.0.0.2 cache.example.org\n")  # A node plays the load balancer.
         for name in FROM_ETC:
             source = Path("/etc", name)
             if source.is_dir():

@@ -1,8 +1,6 @@
 #!/usr/bin/python3
 """doc/migration.md and import.md: the items of memcached and of files arrive in Ringcache, and return to memcached."""
 
-import tempfile
-
 import runner
 
 OLD = 4  # the machine of the old caches
@@ -37,24 +35,32 @@ def load_redis_files(page):
         page.shell("ringctl -s 10.0.0.1 flush-all --yes")
 
 
-def warm(page, state_dir):
+def warm(page):
+    """On a new cluster of one node. The full form of production.py warms a running secure cluster."""
     title = "Switch with --warm-from"
     for port in 11211, 11212:
         page.shell(f"ringctl -s 10.0.0.4:{port} set user:42 Grace")
-    prepare, start = page.text(title).replace("/var/lib/ringcached", state_dir).split("\n", 1)
-    page.shell(prepare)
-    page.background(start.rstrip() + " --warm-timeout=60000", on=5)  # a busy machine must not look like a dead old server
-    page.machines.wait_for_port(5, "10.0.0.5")
-    with page.machines.connect(5) as client:
+    page.shell("umask 077; echo a secret of sixteen bytes >/etc/secret; chown ringcached /etc/secret", on=2)
+    # A busy machine must not look like a dead old server.
+    others = "warm-timeout 60000\npeer-timeout 60000\nthreads 1\npeers a=10.0.0.2\nsecret secret\n"
+    (page.machines.etc(2) / "ringcached.conf").write_text(page.text(title) + others)
+    page.machines.start(2)
+    remember(page, "10.0.0.2")
+    with page.machines.connect(2) as client:
         runner.testlib.wait_for(lambda: client.stats("warm")["servers_warming"] == "2", "both old servers")
         page.run(title, 1)
         page.converse("Resume warming", client)
+
+
+def remember(page, server):
+    page.shell(f"mkdir -p ~/.config/ringcache; echo server {server} > ~/.config/ringcache/ringctl.conf")
 
 
 runner.require("command -v memcached redis-server && redis-cli --version", "memcached, redis-server or redis-cli")
 with runner.page("doc/migration.md", "doc/import.md") as page:
     page.background("ringcached -u root -t 1 -l 10.0.0.1", on=1)
     page.machines.wait_for_port(1, "10.0.0.1")
+    remember(page, "10.0.0.1")
     start_old_caches(page)
     load_redis_files(page)
     for section in ("Import a memcached pool", "Log in to the source", "Load a JSON Lines file", "Check the result",
@@ -62,5 +68,4 @@ with runner.page("doc/migration.md", "doc/import.md") as page:
         page.run(section)
     for key in "11211:0", "11212:999":
         assert page.shell(f"ringctl -s 10.0.0.1 get {key}").strip() == "old"
-    with tempfile.TemporaryDirectory() as directory:
-        warm(page, directory)
+    warm(page)

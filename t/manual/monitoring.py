@@ -70,8 +70,11 @@ def check_through_tunnel(machines):
 runner.require("command -v promtool", "promtool")
 with runner.page("doc/monitoring.md", "doc/troubleshooting.md", "doc/rest.md") as opened:
     runner.start_cluster(opened)
-    for title in ("Check health", "Dashboard, metrics and probes", "REST API"):
-        opened.run(title)
+    runner.remember_connection(opened)
+    opened.run("Check health")
+    opened.run("Dashboard, metrics and probes", 0, 1)
+    opened.take("Dashboard, metrics and probes", 1)  # security.py runs the command for HTTPS.
+    opened.run("REST API")
     find_hot_key(opened)
     opened.run("Explain a low hit ratio")
     opened.run("Explain high latency")

@@ -1,11 +1,15 @@
 #!/usr/bin/python3
-"""doc/production.md and client-failover.md: each configuration file gives a secure three-node cluster that does its job."""
+"""doc/production.md and client-failover.md: each configuration file gives a secure three-node cluster that does its job.
+
+The procedures of other pages must work on these clusters too. The full form runs the slow ones.
+"""
 
 import concurrent.futures
 import re
 import signal
 
 import runner
+from forms import FULL
 from runner import testlib
 
 SETUP = "Set up a secure cluster"
@@ -63,6 +67,52 @@ def cache(page):
     page.run("A cache", 1)
     assert redis(page, 1, "app", "SET user:1 Ada", 11211) == "OK"
     assert "NOAUTH" in redis(page, 2, None, "GET user:1", 11211)
+    if FULL:
+        warm(page)
+
+
+def follow(page, name, title, first=0, last=None):
+    return runner.Page(page.machines, f"doc/{name}.md").run(title, first, last)
+
+
+def warm(page):
+    title = "Switch with --warm-from"
+    for port in 11211, 11212:
+        page.background(f"memcached -u root -t 1 -p {port}", on=4)
+        testlib.wait_for(lambda: "STORED" in page.shell(f"ringctl -F /dev/null -s 10.0.0.4:{port} set user:42 Grace || true"), "memcached")
+    lines = runner.Page(page.machines, "doc/migration.md").text(title)
+    for number in NODES:
+        (page.machines.etc(number) / "ringcached.conf").write_text(page.text("A cache") + lines + "warm-timeout 60000\n")
+    follow(page, "cluster", "Rolling restart")
+    follow(page, "migration", title, 1)
+
+
+def write_behind(page):
+    """The default TTL must not reach the stream."""
+    client = runner.Page(page.machines, "doc/users.md").text("Log in with redis-py")
+    recipe = runner.Page(page.machines, "doc/recipes.md").text("Write-behind with a stream")
+    page.python(client + recipe[recipe.index("def "):] + "save_user(1, 'Ada')\nassert store.ttl('{users}:writes') == -1")
+
+
+def return_to_a_backup(page):
+    page.shell("ringctl backup cache.rcb && ringctl set doing wrong")
+    follow(page, "backup", "Return to a backup")
+    assert redis(page, 2, "ops", "FLUSHALL") != "OK"
+    assert redis(page, 3, "app", "LRANGE doing 0 -1") == "mail"
+
+
+def operate(page):
+    follow(page, "cluster", "Rolling restart")
+    follow(page, "cluster", "Restart all nodes")
+    follow(page, "cluster", "Drain a node")
+    follow(page, "cluster", "Rotate the secret")
+    follow(page, "membership", "Spread replicas over zones")
+    follow(page, "membership", "Add a node")
+    follow(page, "membership", "Remove a node")
+    follow(page, "monitoring", "Check health")
+    follow(page, "troubleshooting", "Explain a low hit ratio")
+    follow(page, "troubleshooting", "Explain high latency")
+    assert redis(page, 2, "app", "LRANGE doing 0 -1") == "mail"
 
 
 def sessions(page):
@@ -71,6 +121,7 @@ def sessions(page):
     assert redis(page, 1, "app", "SET session:1 Ada") == "OK"
     assert redis(page, 2, "ops", "FLUSHALL") != "OK"
     assert 80000 < int(redis(page, 3, "app", "TTL session:1")) <= 86400
+    write_behind(page)
 
 
 def queue(page):
@@ -95,9 +146,12 @@ def load_balancer(page):
     for node, port in servers:
         page.shell(f"curl -fsS --cacert certs/ca.pem https://10.0.0.{node}:{check_port}{path}")
         assert redis(page, node, "app", "PING", port) == "PONG"
+    page.run("Use a load balancer", 1)
 
 
-runner.require("redis-cli --version", "redis-cli")
+runner.require("redis-cli --version && /usr/bin/python3 -c 'import redis'", "redis-cli or redis-py")
+if FULL:
+    runner.require("command -v memcached", "memcached")
 # A node dies with the thread that started it, so these threads outlive the page.
 with concurrent.futures.ThreadPoolExecutor(len(NODES)) as STARTERS, \
         runner.page("doc/production.md", "doc/client-failover.md") as opened:
@@ -109,3 +163,7 @@ with concurrent.futures.ThreadPoolExecutor(len(NODES)) as STARTERS, \
     queue(opened)
     setup.run(SETUP, 5, 6)
     load_balancer(opened)
+    return_to_a_backup(opened)
+    if FULL:
+        setup.run(SETUP, 4, 5)  # Changes of the topology need a node's certificate.
+        operate(opened)

@@ -35,7 +35,7 @@ class Database(dict):
     save = dict.__setitem__
 for user_id, value in (1, "Ada"), (2, "Alan"), (1, "Grace"):
     save_user(user_id, value)
-assert store.get("{users}:value:1") == b"Grace"
+assert load_user(None, 1) == b"Grace"
 try:
     write_batch(None)  # A worker that fails loses no entry.
 except AttributeError:
@@ -44,6 +44,8 @@ assert store.xlen("{users}:writes") == 3
 db = Database()
 write_batch(db)
 assert db == {1: b"Grace", 2: b"Alan"} and store.xlen("{users}:writes") == 0
+db[3], db.load = b"Edsger", db.get
+assert load_user(db, 3) == b"Edsger"
 """,
     "Locks": """
 first = acquire("job", ttl=600)

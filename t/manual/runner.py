@@ -170,3 +170,7 @@ def start_cluster(opened):
     Page(opened.machines, "doc/cluster.md").run("Start a cluster", 0, 2)
     opened.machines.wait_for_voters(a=1, b=2, c=3)
     opened.shell("ringctl -s 10.0.0.1 wait")
+
+
+def remember_connection(opened):
+    Page(opened.machines, "doc/cluster.md").run("Remember the connection")

@@ -45,8 +45,19 @@ def renew(page):
 
 
 def wait_for_voters(page):
-    metric = "curl -sS --cacert certs/ca.pem https://10.0.0.1:9150/metrics | grep '^ringcache_cluster_voters{'"
-    testlib.wait_for(lambda: page.shell(metric).split()[1] == "3", "three voters")
+    metrics = runner.Page(page.machines, "doc/monitoring.md")
+    testlib.wait_for(lambda: metrics.run("Dashboard, metrics and probes", 1).split()[1] == "3", "three voters")
+
+
+def replace_a_node(page):
+    page.machines.stop(2)
+    pool_client = page.text("Stay logged in after a reconnect", 1)
+    page.python(pool_client + "for n in range(20): cache.get(f'user:{n}')\nassert len(pool.hasher.nodes) == 2")
+    runner.Page(page.machines, "doc/membership.md").run("Add a node", 0, 3)
+    runner.Page(page.machines, "doc/recovery.md").run("Replace a failed node", 0, 1)
+    names = [node.split("=")[0] for node in page.shell("ringctl nodes list").split(",")]
+    assert sorted(names) == ["a", "c", "d"], names
+    assert page.shell("ringctl -s 10.0.0.4 get user:42").strip() == "Ada"
 
 
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
@@ -54,19 +65,16 @@ runner.require("command -v stunnel && redis-cli --version", "stunnel or redis-cl
 with runner.page("doc/security.md", "doc/users.md") as opened:
     opened.run(SETUP, 0, 2)
     opened.take(SETUP, 2, 3)  # production.py runs the step for Redis.
-    opened.run(SETUP, 3, 6)
+    opened.run(SETUP, 3)
     wait_for_voters(opened)
     opened.shell("ringctl hotkeys; ringctl bigkeys; ringctl backup secure.rcb")
     opened.shell("mv ~/.config ~/remembered")  # The next checks give their own credentials.
     opened.run("Log in", 0, 2)
+    opened.take("Log in with redis-py")  # production.py runs it on the durable cluster.
     opened.run("Stay logged in after a reconnect")
     refusals(opened)
     through_stunnel(opened)
     renew(opened)
     manage_users(opened)
     opened.shell("mv ~/remembered ~/.config")
-    opened.machines.stop(2)
-    opened.run(SETUP, 6)
-    names = [node.split("=")[0] for node in opened.shell("ringctl nodes list").split(",")]
-    assert sorted(names) == ["a", "c", "d"], names
-    assert opened.shell("ringctl -s 10.0.0.4 --ca=certs/ca.pem --user=ops.login get user:42").strip() == "Ada"
+    replace_a_node(opened)

@@ -20,6 +20,7 @@ def restarted_by(page, title):
 runner.require("redis-cli --version", "redis-cli")
 with runner.page("doc/upgrading.md", "doc/changes.md") as opened:
     runner.start_cluster(opened)
+    runner.remember_connection(opened)
     opened.machines.fill(ITEMS)
     opened.shell("touch ringcached_1.0_amd64.deb")
     assert restarted_by(opened, "Upgrade a cluster") == [1, 2, 3]
