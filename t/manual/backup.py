@@ -6,7 +6,7 @@ from machines import testlib
 
 with runner.page("doc/backup.md") as page:
     for port in 11211, 11212, 11213:
-        page.background("ringcached -u nobody -l 127.0.0.1 -p %d" % port)
+        page.background("ringcached -u nobody -t 1 -l 127.0.0.1 -p %d %s" % (port, "--profile=redis -m 4096" * (port == 11212)))
         testlib.wait_for(lambda: page.shell("ringctl -s %d ready >/dev/null 2>&1 || echo no" % port) == "", "a server")
     page.shell("ringctl set greeting hello && ringctl set farewell goodbye")
     page.shell('aws() { if [ "$3" = - ]; then cat >~/object; else cat ~/object; fi; }')

@@ -163,7 +163,7 @@ with concurrent.futures.ThreadPoolExecutor(len(NODES)) as STARTERS, \
     queue(opened)
     setup.run(SETUP, 5, 6)
     load_balancer(opened)
+    setup.run(SETUP, 4, 5)  # Changes need a node's certificate.
     return_to_a_backup(opened)
     if FULL:
-        setup.run(SETUP, 4, 5)  # Changes of the topology need a node's certificate.
         operate(opened)

@@ -63,6 +63,8 @@ def replace_a_node(page):
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
 runner.require("command -v stunnel && redis-cli --version", "stunnel or redis-cli")
 with runner.page("doc/security.md", "doc/users.md") as opened:
+    for number in 1, 2, 3, 4:  # Small nodes save time.
+        (opened.machines.etc(number) / "default" / "ringcached").write_text('OPTIONS="-t 2 -m 64"\n')
     opened.run(SETUP, 0, 2)
     opened.take(SETUP, 2, 3)  # production.py runs the step for Redis.
     opened.run(SETUP, 3)
