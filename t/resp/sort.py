@@ -36,7 +36,8 @@ def long_inputs_are_sorted(ports, chance, count):
         with Resp(port) as c:
             assert c.call("SORT", key) == texts(range(count)), key
             assert c.call("SORT_RO", key, "ALPHA", "DESC", "LIMIT", count // 2, 3) == sorted(texts(numbers))[::-1][count // 2:][:3]
-            assert c.call("SORT", key, "BY", "w:*", "GET", "#", "GET", "h:*->f", "STORE", "result") == 2 * count
+            stored = c.call("SORT", key, "BY", "w:*", "GET", "#", "GET", "h:*->f", "STORE", "result")
+            assert stored == 2 * count, (key, stored)
             assert c.call("LRANGE", "result", 0, -1) == [word for n in by_weight for word in (n, b"%d" % -int(n))]
             assert c.call("SORT_RO", "zset", "BY", "nosort", "DESC", "LIMIT", 300, 700) == by_weight[::-1][300:1000]
 
@@ -92,9 +93,9 @@ def main():
     with tempfile.NamedTemporaryFile("w") as users:
         print("app {0} read,write,script app:\nreader {0} read app:\n* all".format(passwords.hashed("pw")), file=users, flush=True)
         os.chmod(users.name, 0o644)
-        options = ["--users=" + users.name, "--scripts"]
         # A pause of the machine must not fail a node over, or end a transaction.
-        with testlib.Cluster(3, ["-t", "2", "-m", "512", "--failover=off", "--peer-timeout=60000", *options]) as cluster:
+        options = ["--users=" + users.name, "--scripts", "--peer-timeout=60000"]
+        with testlib.Cluster(3, ["-t", "2", "-m", "512", "--failover=off", *options]) as cluster:
             cluster.wait_linked()
             with testlib.sidecar_of(cluster, *options) as sidecar:
                 for story in long_inputs_are_sorted, large_values_and_odd_keys, weights_are_isolated, each_key_needs_its_permission:
