@@ -14,6 +14,8 @@
 #define LOAD  1200000u
 #define LOOKS 200000u
 
+#define HOTTEST 10u
+
 static double weights[KEYS];
 
 /* Zipf's distribution with the exponent 0.9: WEIGHTS[I] is the chance of the first I + 1 keys. */
@@ -118,13 +120,15 @@ load(struct sim *sim)
 	turns(sim, true);
 }
 
-/* Hits in 1000 reads at NODE, of keys whose primary is PRIMARY. */
+/* Hits in 1000 reads at NODE, of keys whose primary is PRIMARY. A client refills a key after a miss.
+ * That counts for the few hottest keys, each of which has several per cent of all reads. */
 static double
 ratio(struct sim *sim, unsigned primary, unsigned node, uint64_t seed)
 {
 	struct random_state r = {seed};
 	char text[32];
 	unsigned hits = 0, all = 0;
+	bool refilled[HOTTEST] = {false};
 
 	for (unsigned i = 0; i < LOOKS; i++) {
 		unsigned n = draw(&r);
@@ -133,7 +137,9 @@ ratio(struct sim *sim, unsigned primary, unsigned node, uint64_t seed)
 		if (sim_primary(sim, name) != primary)
 			continue;
 		all++;
-		hits += reads(sim->nodes[node].store, name, 0);
+		hits += reads(sim->nodes[node].store, name, 0) || (n < HOTTEST && refilled[n]);
+		if (n < HOTTEST)
+			refilled[n] = true;
 	}
 	return 1000.0 * hits / all;
 }
@@ -143,6 +149,7 @@ copies_are_worth_as_much(void **state)
 {
 	struct sim sim = {.count = 2, .copies = 1, .memory = 12u << 20, .backlog = 8u << 20};
 	struct store_stats stats;
+	double mean = 0;
 
 	(void)state;
 	random_init(&sim.chance);
@@ -161,7 +168,10 @@ copies_are_worth_as_much(void **state)
 		    (unsigned long long)stats.evictions);
 		assert_true(stats.evictions > KEYS / 4);
 		assert_true(after >= 0.98 * before);
+		mean += before / 2;
 	}
+	/* Without hints, the mean is about 830. */
+	assert_true(mean >= 839);
 	sim_stop(&sim);
 }
 
