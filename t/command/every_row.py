@@ -225,6 +225,11 @@ def is_logged(row):
     return "CMD_ENDLESS" not in row.flags and row.grammar != "credentials"
 
 
+def needs_the_other_node(row):
+    """Flushes reach all nodes, and the libraries of functions have n1 as their primary."""
+    return (row.needs == "FLUSH" and row.name != "swapdb") or row.name in ("function|load", "function|restore", "function|delete", "function|flush")
+
+
 def walk(client, entry, primary):
     """Sends every row to ENTRY, with a key of PRIMARY. ENTRY and PRIMARY are pairs of a node and a key that it owns."""
     key, forwarded = primary[1], entry != primary
@@ -246,7 +251,7 @@ def walk(client, entry, primary):
             is_blocking_pop = "RESP_BLOCKING" in row.flags and not row.name.startswith("xread")
             expected[entry if is_blocking_pop else primary][class_of(row)] += 1
             expected[primary]["resp:get_miss"] += row.executor in READ_A_SOURCE or row.name == "geosearchstore"
-            if forwarded or (row.needs == "FLUSH" and row.name != "swapdb" and entry[0].is_node):
+            if forwarded or (entry[0].is_node and needs_the_other_node(row)):
                 protocol = "text" if client is Rest else client.name
                 expected[entry]["%s:forwarded_%s" % (protocol, "change" if "CMD_WRITE" in row.flags else "read")] += 1
             return observers[entry].slow_commands()

@@ -124,6 +124,8 @@ def play(ports, reference, arguments):
         commands = Commands(arguments.chance)
         for _ in range(ROUND_COMMANDS):
             words = commands.next()
+            if is_old and words[0] in (b"XREAD", b"XREADGROUP") and b"+" in words:  # an ID since Redis 7.4
+                continue
             expected, got = (comparable(client.call(*words), is_old) for client in (theirs, arguments.chance.choice(ours)))
             assert expected == got, "round %d: %s\n%s" % (number, short(words), difference(expected, got))
             if is_old and got[0] != b"-":
