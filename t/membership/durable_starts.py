@@ -65,10 +65,17 @@ def change_peers(added):
         voting.start(*old)
         cluster.expect_warm()
         for node in old:
+            node.wait_output("have not joined (n3")
             node.wait_output("starting with the saved topology of 3 nodes")
+        old[0].wait_output("warning: --replicas is 2, but the cluster has 1")
         cluster.ringctl("wait")
         cluster.ringctl("nodes", "add", "n3=" + cluster.addresses["n3"])
         cluster.expect_warm()
+        voting.stop(old[1])
+        old[1].options = [*without(old[1], "--peers"), peers(dict(list(cluster.addresses.items())[:3]))]
+        voting.start(old[1])
+        old[1].wait_output("notice: the cluster has members that --peers does not list (n3)")
+        assert "warning: --peers" not in old[1].output(), old[1].output()
 
 
 def peers_gain_a_node():

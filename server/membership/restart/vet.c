@@ -8,7 +8,7 @@
 #include "base/buffer.h"
 #include "base/log.h"
 #include "cluster/agreement/agreement.h"
-#include "cluster/agreement/job.h"
+#include "cluster/node_names.h"
 #include "server/core/server.h"
 #include "server/journal/peek.h"
 #include "server/keeper/state_dir.h"
@@ -169,6 +169,64 @@ vet_can_vote(const struct settings *s, const struct topology *t, char *error)
 	    "node, a --witness or --authority=etcd:URL first, or pass --durable=no");
 }
 
+#define USES_SAVED "; starting with the saved topology of %zu nodes"
+
+/* Joins, removals, moves and new zones need no edit of --peers, so they cause no warning. */
+static void
+report_peers(const struct topology *given, const struct topology *saved)
+{
+	bool added[TOPOLOGY_NODES_MAX] = {false}, unknown[TOPOLOGY_NODES_MAX] = {false};
+	bool moved[TOPOLOGY_NODES_MAX] = {false}, differs[TOPOLOGY_NODES_MAX] = {false};
+	const size_t count = topology_count(saved);
+	char names[NODE_NAMES_MAX];
+	unsigned index;
+
+	for (unsigned i = 0; i < count; i++)
+		added[i] = !topology_find_id(given, topology_node(saved, i)->id, &index);
+	for (unsigned i = 0; i < topology_count(given); i++) {
+		const struct topology_node *node = topology_node(given, i), *member;
+
+		unknown[i] = !topology_find_id(saved, node->id, &index);
+		if (unknown[i])
+			continue;
+		member = topology_node(saved, index);
+		moved[i] = !slice_equal(node->host, member->host) || node->port != member->port ||
+		    node->peer_port != member->peer_port;
+		differs[i] = node->weight != member->weight ||
+		    (node->zone.len > 0 && !slice_equal(node->zone, member->zone));
+	}
+	if (*node_names(names, saved, added) != '\0')
+		log_notice("the cluster has members that --peers does not list (%s)" USES_SAVED,
+		    names, count);
+	if (*node_names(names, given, unknown) != '\0')
+		log_notice(
+		    "--peers lists nodes that were removed or have not joined (%s)" USES_SAVED,
+		    names, count);
+	if (*node_names(names, given, moved) != '\0')
+		log_notice("--peers has another address for %s than at the last stop", names);
+	if (*node_names(names, given, differs) != '\0')
+		log_warn("--peers has another weight or zone for %s than the cluster" USES_SAVED
+			 ". Correct --peers, or change the cluster with `ringctl nodes`",
+		    names, count);
+}
+
+static void
+report_differences(const struct topology *given, const struct topology *saved)
+{
+	const struct topology_options *ours = topology_options(given);
+	const struct topology_options *theirs = topology_options(saved);
+
+	report_peers(given, saved);
+	if (ours->replicas != theirs->replicas)
+		log_warn("--replicas is %u, but the cluster has %u" USES_SAVED
+			 ". Correct the option, or change the cluster with `ringctl replicas`",
+		    (unsigned)ours->replicas, (unsigned)theirs->replicas, topology_count(saved));
+	if (ours->points != theirs->points)
+		log_warn("--ring-points is %u, but the cluster has %u" USES_SAVED
+			 ". Correct the option: a durable cluster keeps its ring",
+		    (unsigned)ours->points, (unsigned)theirs->points, topology_count(saved));
+}
+
 /* Beside a longer --peers, the files of a cluster of one may be an old copy (lone.h). */
 static bool
 may_resume(const struct start *s, const struct topology *saved)
@@ -179,14 +237,8 @@ may_resume(const struct start *s, const struct topology *saved)
 		    s->settings->data_dir);
 	if (!vet_can_vote(s->settings, saved, s->error))
 		return false;
-	if (s->settings->peers != NULL &&
-	    (!job_is_reached(saved, s->given) ||
-		topology_options(saved)->points != topology_options(s->given)->points))
-		log_warn(
-		    "--peers, --replicas or --ring-points differs from the cluster's; starting with "
-		    "the saved topology of %zu nodes. Change a durable cluster with --join, "
-		    "`ringctl nodes` or `ringctl replicas`",
-		    topology_count(saved));
+	if (s->settings->peers != NULL)
+		report_differences(s->given, saved);
 	return true;
 }
 
