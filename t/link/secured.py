@@ -4,6 +4,7 @@
 import json
 import os
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -154,6 +155,13 @@ class Secured(unittest.TestCase):
         expect(0, "has a certificate that this node does not accept", *other.options()[1:])
         both = other.write("both.pem", other.read("ca.pem") + self.certs.read("ca.pem"))
         expect(0, "rejected this node's certificate", *other.options("ssl_ca_cert=" + both)[1:])
+
+    @full_test
+    def test_a_sidecar_names_a_silent_seed(self):
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            seed = "--join=127.0.0.1:%d/%d" % (self.ports[0], silent.getsockname()[1])
+            with testlib.Server("--sidecar", "-t", "1", seed, "--secret=" + self.secret.name) as sidecar:
+                sidecar.wait_output("did not answer in time")
 
     def test_a_joiner_with_a_wrong_secret(self):
         self.member(0)

@@ -160,7 +160,7 @@ search_end(struct membership_thread *t, struct follow_search *s)
 	s->next = monotonic_ms() + PAUSE_MS;
 	if (failure.refusal != REFUSAL_NONE)
 		note_refusal(&t->follow, s, (enum refusal)failure.refusal);
-	else if (failure.fault != CONSULT_SILENT)
+	else if (top == NULL)
 		note_fault(&t->follow, s, (enum consult_fault)failure.fault);
 	if (top != NULL && is_lost(&t->follow, LOST_MS) &&
 	    !(cl->sidecars.has_topology &&
