@@ -191,7 +191,7 @@ status_add_durability(json_t *status, const struct topology *t, json_t *stats)
 	d = examine(t, stats);
 	(void)json_object_set_new(status, "durability",
 	    json_pack("{s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:f, s:f, s:I}",
-		"in_effect", topology_is_durable(t) && !d.is_limited, "limited",
+		"in_effect", topology_is_durable(t), "limited",
 		topology_is_durable(t) && d.is_limited, "evicting", chosen_nodes(t, d.evicts),
 		"unjournaled", chosen_nodes(t, d.skips_journal), "without_option",
 		chosen_nodes(t, d.lacks_option), "sync_second", chosen_nodes(t, d.replies_early),
@@ -245,9 +245,9 @@ status_add_standalone_durability(json_t *status, const struct options *o)
 		    json_array_size(evicting) + json_array_size(unjournaled) > 0;
 
 		(void)json_object_set_new(status, "durability",
-		    json_pack("{s:b, s:b, s:o, s:o, s:s}", "in_effect", !is_limited, "limited",
-			is_limited, "evicting_pools", evicting, "unjournaled_pools", unjournaled,
-			"sync", string_in(settings, "sync")));
+		    json_pack("{s:b, s:b, s:o, s:o, s:s}", "in_effect", true, "limited", is_limited,
+			"evicting_pools", evicting, "unjournaled_pools", unjournaled, "sync",
+			string_in(settings, "sync")));
 	}
 	json_decref(pools);
 	json_decref(settings);
@@ -267,10 +267,10 @@ print_names(json_t *durability, const char *key, const char *title)
 static const char *
 verdict_of(json_t *durability)
 {
-	if (json_is_true(json_object_get(durability, "in_effect")))
-		return "in effect";
 	if (json_is_true(json_object_get(durability, "limited")))
 		return "LIMITED; confirmed writes can be lost. Check ringctl config eviction and ringctl pools";
+	if (json_is_true(json_object_get(durability, "in_effect")))
+		return "in effect";
 	return "NOT in effect; it requires automatic failover, and all nodes up with --durable";
 }
 

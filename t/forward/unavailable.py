@@ -111,7 +111,7 @@ def status_reports_keys_that_can_be_lost():
             return found["in_effect"], found["limited"], found["evicting"], found["unjournaled"]
 
         limited = bool(evicting or unjournaled)
-        testlib.wait_for_value(seen, (not limited, limited, evicting, unjournaled), "the durability in status")
+        testlib.wait_for_value(seen, (True, limited, evicting, unjournaled), "the durability in status")
         expect_ringctl(cluster, 0, "durability: LIMITED" if limited else "durability: in effect", "status")
 
     with journaled.Nodes(3, ["--durable"], own_options={1: ["--eviction=lru"]}) as cluster, resp.Resp(cluster.nodes[0].port) as c:

@@ -5,6 +5,7 @@
 """
 
 import contextlib
+import json
 import os
 import pathlib
 import subprocess
@@ -176,6 +177,8 @@ def status_and_log_of_a_standalone_server():
     def expect(text):
         status, said = testlib.run("-t", "60000", "-s", "127.0.0.1:%d" % server.port, "status", "--check", program=testlib.ringctl_path())
         assert status == 0 and text in said, said
+        _, said = testlib.run("-j", "-t", "60000", "-s", "127.0.0.1:%d" % server.port, "status", program=testlib.ringctl_path())
+        assert json.loads(said)["durability"]["in_effect"], said
 
     with data_dir() as data:
         with standalone(data, "--durable") as server, server.connect() as text:
