@@ -62,16 +62,17 @@ void
 print_verify(json_t *result)
 {
 	const long long differences = number_in(result, "differences");
+	const bool is_complete = json_is_true(json_object_get(result, "complete"));
 	char source[HUMAN_MAX], cluster[HUMAN_MAX], count[HUMAN_MAX];
 
 #define DIFFERENCE(symbol, name, text) print_kind(result, name, text);
 #include "ringctl/tbl/differences.h"
 #undef DIFFERENCE
+	if (!is_complete && differences == 0 && number_in(result, "source_keys") == 0)
+		return;
 	(void)printf(
 	    "%s%s difference%s (keys: %s in the source, %s in the cluster; TTLs may differ by %g s)\n",
-	    json_is_true(json_object_get(result, "complete"))
-		? ""
-		: "INCOMPLETE: the source was not read to its end; so far ",
+	    is_complete ? "" : "INCOMPLETE: the source was not read to its end; so far ",
 	    differences == 0 ? "no" : human_count(count, (uint64_t)differences),
 	    differences == 1 ? "" : "s",
 	    human_count(source, (uint64_t)number_in(result, "source_keys")),

@@ -94,6 +94,11 @@ class Verify(Case):
         self.assertEqual((result["differences"], bool(result["errors"])), (len(finds), status is not None), result)
         return result
 
+    def backup(self):
+        path = str(self.directory / "backup.rcb")
+        self.ringctl("backup", path, status=0)
+        return path
+
     def saved(self, source):
         source.pipeline([("SAVE",)])
         return os.path.join(source.directory.name, "dump.rdb")
@@ -255,6 +260,9 @@ class Verify(Case):
             self.assertFalse(self.verify(url("redis", relay), status=1, says="SCAN failed")["complete"])
         with open(self.saved(source), "rb") as whole:
             self.assertIn("INCOMPLETE", self.ringctl("verify", self.file("cut.rdb", whole.read()[:-12]), status=1).stdout)
+        refused = self.ringctl("verify", self.backup(), status=1)
+        self.assertIn("ringctl restore", refused.stderr)
+        self.assertEqual(refused.stdout, "")
         source.kill()
         self.assertIn("Nothing was compared", self.ringctl("verify", source.url, status=3).stderr)
 
