@@ -3,6 +3,7 @@
 
 #include <time.h>
 
+#include "base/key_name.h"
 #include "base/log.h"
 #include "base/losses.h"
 #include "items/record.h"
@@ -92,6 +93,8 @@ read_item(void *reading, const struct store_key *key)
 	struct logfile_record put = {0};
 	struct store_entry entry;
 
+	if (key_name_is_hidden(slice_of(key->data, key->len)))
+		return true;
 	store_enter(r->source->store, key, &entry);
 	if (entry.found) {
 		const struct item_record item = item_record_of(entry.store, key, &entry.view);

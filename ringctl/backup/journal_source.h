@@ -21,7 +21,7 @@ struct journal_source {
 void journal_source_init(struct journal_source *source, const char *directory);
 void journal_source_fini(struct journal_source *source);
 
-/* Visits each item once. ITEM is valid during the call. */
+/* Visits each item once, except the server's hidden ones. ITEM is valid during the call. */
 typedef void journal_source_visitor(void *context, const struct logfile_record *item);
 void journal_source_each(
     const struct journal_source *source, journal_source_visitor *visit, void *context);

@@ -194,4 +194,7 @@ enum blockage { BLOCKAGE_NONE, BLOCKAGE_WAITS, BLOCKAGE_GIVEN_UP };
 enum blockage blockage_of(json_t *stats, const struct topology *t);
 enum blockage blockage_ask(const struct options *o, const struct topology *t);
 
+/* The column "primary" for a NODE of `status`. Older releases also count their internal records. */
+long long primary_keys(json_t *node);
+
 #endif

@@ -246,9 +246,9 @@ static json_t *
 look(const struct options *o, bool is_full, enum status *status)
 {
 	static const char *const names[] = {"id", "state", "epoch", "uptime", "threads",
-	    "curr_connections", "curr_items", "bytes", "own_items", "own_bytes", "copy_items",
-	    "copy_bytes", "limit_maxbytes", "evictions", "cmd_set", "get_hits", "get_misses",
-	    "forwarded_out", "forwarded_in", "forward_errors", "client_requests_10s",
+	    "curr_connections", "curr_items", "bytes", "own_items", "own_keys", "own_bytes",
+	    "copy_items", "copy_bytes", "limit_maxbytes", "evictions", "cmd_set", "get_hits",
+	    "get_misses", "forwarded_out", "forwarded_in", "forward_errors", "client_requests_10s",
 	    "client_forwards_10s", "lag_operations", "lag_us", "voters", "voters_heard",
 	    "authority", "lease_us", "failovers", "keeper_down", "state_dir_failed", "ready",
 	    "health"};
@@ -424,6 +424,13 @@ print_small_nodes(json_t *names)
 		    json_string_value(json_array_get(names, i)));
 }
 
+long long
+primary_keys(json_t *node)
+{
+	return number_in(
+	    node, json_object_get(node, "own_keys") != NULL ? "own_keys" : "own_items");
+}
+
 static void
 print_nodes_table(json_t *nodes)
 {
@@ -445,10 +452,9 @@ print_nodes_table(json_t *nodes)
 		(void)printf(
 		    "%-20s %-12s %6lld %8lld %6lld %10lld %10lld %8lld %7lld %8.1f %9s %9s  %s\n",
 		    string_in(one, "name"), node_state(one), number_in(one, "epoch"),
-		    number_in(one, "uptime"), number_in(one, "curr_connections"),
-		    number_in(one, "own_items"), number_in(one, "copy_items"),
-		    number_in(one, "bytes") >> 20, number_in(one, "limit_maxbytes") >> 20,
-		    (double)number_in(one, "lag_us") / 1000,
+		    number_in(one, "uptime"), number_in(one, "curr_connections"), primary_keys(one),
+		    number_in(one, "copy_items"), number_in(one, "bytes") >> 20,
+		    number_in(one, "limit_maxbytes") >> 20, (double)number_in(one, "lag_us") / 1000,
 		    hit_ratio(ratio, number_in(one, "get_hits"), number_in(one, "get_misses")),
 		    hit_ratio(share, forwards, number_in(one, "client_requests_10s") - forwards),
 		    string_in(one, "release"));

@@ -129,7 +129,7 @@ node_row(json_t *answers, json_t *node)
 	if (json_object_get(node, "epoch") == NULL)
 		return row;
 	add_cell(row, json_sprintf("%.1f%%", percent_in(node, "share")));
-	add_cell(row, json_sprintf("%lld", number_in(node, "own_items")));
+	add_cell(row, json_sprintf("%lld", primary_keys(node)));
 	add_cell(row, json_sprintf("%lld", number_in(node, "copy_items")));
 	add_cell(row, json_sprintf("%lld", number_in(node, "bytes") >> 20));
 	add_cell(row, json_sprintf("%lld", number_in(node, "limit_maxbytes") >> 20));

@@ -5,6 +5,7 @@ import collections
 import concurrent.futures
 import os
 import sys
+import tempfile
 import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
@@ -39,6 +40,20 @@ def consume(node, take, taken, over):
             jobs = take(c)
             assert not isinstance(jobs, Error), jobs
             taken += map(int, jobs)
+
+
+def tools_skip_receipts(cluster, keys):
+    primary = cluster.nodes[0]
+    status, table = testlib.run("-t", "60000", "-s", "127.0.0.1:%d" % primary.port, "status", program=testlib.ringctl_path())
+    assert status == 0 and sum(int(row.split()[5]) for row in table.splitlines()[3:6]) == keys, table
+    with tempfile.TemporaryDirectory() as folder:
+        assert cluster.ringctl("backup", folder + "/backup.rcb")["keys"] == keys
+    primary.kill()
+    journal = os.path.join(cluster.folder.name, primary.name, "data")
+    with testlib.ringcached(["-t", "1"]) as target:
+        status, said = testlib.run("-t", "60000", "-s", "127.0.0.1:%d" % target.port, "restore", journal, program=testlib.ringctl_path())
+        with target.connect() as c:
+            assert status == 0 and int(c.stats()["curr_items"]) == keys, said
 
 
 def pops_survive_kills():
@@ -78,6 +93,8 @@ def pops_survive_kills():
         assert int(primary.stats()["curr_items"]) > 2, "there are no receipts"
         assert sorted(c.call("KEYS", "*")) == [b"jobs", b"x"] and c.call("DBSIZE") == 2
         assert c.call("SET", "last", 1) == "OK" and events.read()[2] == b"last"
+        assert c.call("DEL", "jobs") == 1
+        tools_skip_receipts(cluster, keys=2)
 
 
 def errors_of_a_failover():

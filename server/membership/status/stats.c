@@ -41,7 +41,7 @@
 #include "slab/quota.h"
 
 /* Room for the lines of one node. */
-#define FIGURES_MAX 2816u
+#define FIGURES_MAX 2848u
 
 /* ---------------------------------------------------------------- this node's figures */
 
@@ -120,6 +120,18 @@ write_weak_pools(const struct server *server, char *text, size_t size)
 		return 0;
 	return (size_t)snprintf(
 	    text, size, "evicting_pools %u\nunjournaled_pools %u\n", evicting, unjournaled);
+}
+
+static uint64_t
+count_keys(const struct store *st)
+{
+	struct store_keyspace counts[KEY_DATABASES];
+	uint64_t keys = 0;
+
+	store_keyspace(st, counts);
+	for (unsigned db = 0; db < KEY_DATABASES; db++)
+		keys += counts[db].keys;
+	return keys;
 }
 
 /* Writes the lines of W's node; returns their length. */

@@ -14,6 +14,8 @@ NODE_STAT(curr_items, GAUGE, "items", store.items, "items stored, including repl
 NODE_STAT(bytes, GAUGE, "bytes", store.bytes, "memory used by items, including headers")
 NODE_STAT(own_items, GAUGE, "items", less(store.items, store.copies),
     "items for which the node is the primary")
+NODE_STAT(own_keys, GAUGE, "keys", count_keys(server->store),
+    "own_items without the server's internal records; the node's share of DBSIZE in all databases")
 NODE_STAT(own_bytes, GAUGE, "bytes", less(store.bytes, store.copy_bytes),
     "memory used by items for which the node is the primary")
 NODE_STAT(copy_items, GAUGE, "items", store.copies, "items stored as replicas")
