@@ -314,7 +314,7 @@ static const char examples[] =
     "ringctl backup \\- | zstd >cache.rcb.zst\n"
     "zstd \\-dc cache.rcb.zst | ringctl restore \\-\n"
     "ringctl import \\-\\-strict dump.rdb && ringctl verify dump.rdb\n"
-    "ringctl import \\-\\-follow redis://10.0.0.4:6379\n"
+    "ringctl import \\-\\-follow redis://10.0.0.5:6379\n"
     "ringctl status \\-\\-json | jq '.nodes[] | select(.state == \"unreachable\") | .name'\n"
     ".fi\n"
     ".SH SEE ALSO\n"

@@ -3,11 +3,11 @@
 
 import runner
 
-OLD = 4  # the machine of the old caches
+OLD = 5  # the machine of the old caches
 FILL = """
 import socket
 def fill(port, command, end):
-    with socket.create_connection(("10.0.0.4", port)) as s:
+    with socket.create_connection(("10.0.0.5", port)) as s:
         s.sendall(b"".join(command % (port, n) for n in range(1000)) + end)
         s.makefile("rb").read()
 for port in 11211, 11212:
@@ -22,13 +22,13 @@ def start_old_caches(page):
         page.background(f"memcached -u root -t 1 -o no_lru_maintainer -p {port} {more}", on=OLD)
     page.background("redis-server --protected-mode no --save '' --appendonly yes --appendfsync always --logfile /dev/null", on=OLD)
     for port in 11211, 11212, 11213, 6379:
-        probe = f"(: </dev/tcp/10.0.0.4/{port}) 2>/dev/null && echo up || true"
+        probe = f"(: </dev/tcp/10.0.0.5/{port}) 2>/dev/null && echo up || true"
         runner.testlib.wait_for(lambda: "up" in page.shell(probe), f"port {port}")
     page.python(FILL)
 
 
 def load_redis_files(page):
-    page.shell("redis-cli -h 10.0.0.4 SAVE")
+    page.shell("redis-cli -h 10.0.0.5 SAVE")
     for title in "Load an RDB file", "Replay an AOF":
         page.run(title)
         assert page.shell("ringctl -s 10.0.0.1 get 6379:5").strip() == "old"
@@ -39,7 +39,7 @@ def warm(page):
     """On a new cluster of one node. The full form of production.py warms a running secure cluster."""
     title = "Switch with --warm-from"
     for port in 11211, 11212:
-        page.shell(f"ringctl -s 10.0.0.4:{port} set user:42 Grace")
+        page.shell(f"ringctl -s 10.0.0.5:{port} set user:42 Grace")
     page.shell("umask 077; echo a secret of sixteen bytes >/etc/secret; chown ringcached /etc/secret", on=2)
     # A busy machine must not look like a dead old server.
     others = "warm-timeout 60000\npeer-timeout 60000\nthreads 1\npeers a=10.0.0.2\nsecret secret\n"

@@ -5,10 +5,10 @@ import re
 
 import runner
 
-OLD = 4  # the machine of Redis
+OLD = 5  # the machine of Redis
 CERTIFICATES = """
 ringctl certs certs c=10.0.0.3
-ringctl certs old r=10.0.0.4
+ringctl certs old r=10.0.0.5
 cp old/ca.pem redis-ca.pem
 echo secret | ringctl --users=users users add ops read,write,dump,flush,script
 echo secret | ringctl --users=users users add reader read,dump
@@ -19,19 +19,19 @@ REDIS = """redis-server --protected-mode no --save '' --logfile /dev/null --repl
     --tls-port 6390 --tls-cert-file old/r.pem --tls-key-file old/r.key --tls-auth-clients no"""
 SECURE = """ringcached --profile=redis -u root -t 1 -m 64 --users=users \
     -Z -o ssl_chain_cert=certs/c.pem,ssl_key=certs/c.key"""
-FILL = "{ seq -f 'SET key:%g old' 1000; echo RPUSH queue job; } | redis-cli -h 10.0.0.4 --pipe"
+FILL = "{ seq -f 'SET key:%g old' 1000; echo RPUSH queue job; } | redis-cli -h 10.0.0.5 --pipe"
 # Runs the command in {0} until it is synced, writes to the source, and interrupts it.
 FOLLOW = """rm -f followed
 {0} > followed & pid=$!
 until grep -qs ^synced followed; do kill -0 $pid; sleep 0.02; done
 cat followed
-redis-cli -h 10.0.0.4 -r 250 INCR counter > /dev/null
+redis-cli -h 10.0.0.5 -r 250 INCR counter > /dev/null
 kill -INT $pid
 wait $pid
 grep -q '^the copy is complete' followed
 """
 WRITERS = """
-stop_writers() { redis-cli -h 10.0.0.4 INCR counter; }
+stop_writers() { redis-cli -h 10.0.0.5 INCR counter; }
 start_writers_on_ringcache() { redis-cli -h 10.0.0.1 INCR counter; }
 """
 ALL_TYPES = """
@@ -48,7 +48,7 @@ ours.xreadgroup("group", "worker", {"stream": ">"})
 """
 SAME_KEYS = """
 from redis import Redis
-ours, theirs = Redis("10.0.0.1", db=3), Redis("10.0.0.4", %d, db=3)
+ours, theirs = Redis("10.0.0.1", db=3), Redis("10.0.0.5", %d, db=3)
 for read in (("GET", b"binary \\xff"), ("HGETALL", "hash"), ("SMEMBERS", "set"), ("ZSCORE", "zset", "a"),
              ("LRANGE", "list", 0, -1), ("XRANGE", "stream", "-", "+"), ("XPENDING", "stream", "group")):
     assert theirs.execute_command(*read) == ours.execute_command(*read), read
@@ -81,26 +81,26 @@ def move_back(page):
     page.python(SAME_KEYS % 6379)
     page.run("Write an RDB file")
     page.background("redis-server --port 6380 --protected-mode no --logfile /dev/null", on=OLD)
-    runner.testlib.wait_for(lambda: page.shell("redis-cli -h 10.0.0.4 -p 6380 PING || true") == "PONG\n", "the loaded file")
+    runner.testlib.wait_for(lambda: page.shell("redis-cli -h 10.0.0.5 -p 6380 PING || true") == "PONG\n", "the loaded file")
     page.python(SAME_KEYS % 6380)
 
 
 def move_securely(page):
     """The rules of the page's Redis user must be enough for each step."""
     title = "Use logins and TLS"
-    page.shell("""redis-cli -h 10.0.0.4 FUNCTION LOAD $'#!lua name=lib\\nredis.register_function("f", function() return 1 end)'""")
+    page.shell("""redis-cli -h 10.0.0.5 FUNCTION LOAD $'#!lua name=lib\\nredis.register_function("f", function() return 1 end)'""")
     page.run(title, 0, 2)
     dry_run = page.text(title, 1).strip()
     page.shell(FOLLOW.format(dry_run.replace("--dry-run", "--follow --flush")))
     page.shell(dry_run.replace("import --dry-run", "verify"))
-    assert page.shell("redis-cli -h 10.0.0.4 ACL LOG").strip() == ""
+    assert page.shell("redis-cli -h 10.0.0.5 ACL LOG").strip() == ""
     page.shell("echo reader:secret > ops.login")
     assert "1 library" in page.run(title, 2)
 
 
 def move_with_requirepass(page):
     """The variables that the pages name are enough, so the commands stay as they are."""
-    page.shell("redis-cli -h 10.0.0.4 CONFIG SET requirepass secret")
+    page.shell("redis-cli -h 10.0.0.5 CONFIG SET requirepass secret")
     for name, title in ("from-redis", "Check"), ("to-redis", "Prepare Redis"):
         variables = re.search(r"`export (RINGCTL_.*?)`", (runner.TOP / f"doc/{name}.md").read_text(encoding="utf-8"))[1]
         (command, _), = runner.PROMPT.findall(page.text(title))

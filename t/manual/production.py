@@ -78,8 +78,8 @@ def follow(page, name, title, first=0, last=None):
 def warm(page):
     title = "Switch with --warm-from"
     for port in 11211, 11212:
-        page.background(f"memcached -u root -t 1 -p {port}", on=4)
-        testlib.wait_for(lambda: "STORED" in page.shell(f"ringctl -F /dev/null -s 10.0.0.4:{port} set user:42 Grace || true"), "memcached")
+        page.background(f"memcached -u root -t 1 -p {port}", on=5)
+        testlib.wait_for(lambda: "STORED" in page.shell(f"ringctl -F /dev/null -s 10.0.0.5:{port} set user:42 Grace || true"), "memcached")
     lines = runner.Page(page.machines, "doc/migration.md").text(title)
     for number in NODES:
         (page.machines.etc(number) / "ringcached.conf").write_text(page.text("A cache") + lines + "warm-timeout 60000\n")
@@ -89,7 +89,7 @@ def warm(page):
 
 def write_behind(page):
     """The default TTL must not reach the stream."""
-    client = runner.Page(page.machines, "doc/users.md").text("Log in with redis-py")
+    client = page.text("Connect the application")
     recipe = runner.Page(page.machines, "doc/recipes.md").text("Write-behind with a stream")
     page.python(client + recipe[recipe.index("def "):] + "save_user(1, 'Ada')\nassert store.ttl('{users}:writes') == -1")
 
@@ -108,6 +108,10 @@ def operate(page):
     follow(page, "cluster", "Rotate the secret")
     follow(page, "membership", "Spread replicas over zones")
     follow(page, "membership", "Add a node")
+    assert re.search(r"(?m)^d +up( +\d+){3} +0 +0 ", page.shell("ringctl status")), "the fourth node is no spare"
+    before = len(page.machines.log(2))
+    page.shell("ssh 10.0.0.2 systemctl restart ringcached; ringctl wait")
+    assert "warning: --peers" not in page.machines.log(2)[before:]
     follow(page, "membership", "Remove a node")
     follow(page, "monitoring", "Check health")
     follow(page, "troubleshooting", "Explain a low hit ratio")
@@ -147,6 +151,7 @@ def load_balancer(page):
         page.shell(f"curl -fsS --cacert certs/ca.pem https://10.0.0.{node}:{check_port}{path}")
         assert redis(page, node, "app", "PING", port) == "PONG"
     page.run("Use a load balancer", 1)
+    assert redis(page, 1, "app", "EXISTS probe") == "0"
 
 
 runner.require("redis-cli --version && /usr/bin/python3 -c 'import redis'", "redis-cli or redis-py")

@@ -72,7 +72,6 @@ with runner.page("doc/security.md", "doc/users.md") as opened:
     opened.shell("ringctl hotkeys; ringctl bigkeys; ringctl backup secure.rcb")
     opened.shell("mv ~/.config ~/remembered")  # The next checks give their own credentials.
     opened.run("Log in", 0, 2)
-    opened.take("Log in with redis-py")  # production.py runs it on the durable cluster.
     opened.run("Stay logged in after a reconnect")
     refusals(opened)
     through_stunnel(opened)
