@@ -179,6 +179,7 @@ def a_standalone_directory_cannot_join():
 def the_only_journal_is_damaged():
     with Nodes(1) as cluster:
         a = cluster.nodes[0]
+        cluster.ringctl("wait")
         cluster.ringctl("status", "--check")
         cluster.wait_for_notes()
         voting.stop(a)

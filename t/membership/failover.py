@@ -378,7 +378,7 @@ def the_living_are_named(cluster, chance):
 
 STORIES = [killed, frozen, restarted_while_marked, marked_by_itself, alive, wrong_input, two_operators, memory_is_full,
            errors_in_time, the_living_are_named]
-MORE_OPTIONS = {errors_in_time: [], memory_is_full: [*PATIENT, "-m", "8"]}
+MORE_OPTIONS = {errors_in_time: [], marked_by_itself: [*PATIENT, "--refill-rate=1"], memory_is_full: [*PATIENT, "-m", "8"]}
 
 
 def started(options, seed):
