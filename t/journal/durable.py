@@ -78,7 +78,8 @@ def check_config_counts_the_voters():
             assert done.returncode == EX_CONFIG and "two nodes cannot decide" in done.stderr, done
         for good in ["a=127.0.0.1:1"], [two + ",c=127.0.0.1:3!"], [two, "--authority=etcd:http://127.0.0.1:4"]:
             assert check(data, *good).returncode == 0, good
-        with standalone(data, "--durable"):
+        with standalone(data, "--durable") as server:
+            fill(Resp(server.port), KEYS[:1])  # the port opens before the journal
             assert check(data, two).returncode == 0, "a log may have a topology with more nodes"
 
 
