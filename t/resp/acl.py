@@ -124,6 +124,37 @@ class Acl(unittest.TestCase):
                 replies = [c.call("EVAL", "return redis.call(ARGV[1], KEYS[1])", 1, "none", command) for command in ("GET", "DEL")]
                 self.assertEqual([is_refusal(reply) for reply in replies], [False, True], replies)
 
+    def test_rules_hold_in_a_transaction_that_is_sent_in_one_piece(self):
+        text = 'rename-command LPOP ""\n' + "".join(f"user {name} on >pw ~* +@all {rules}\n" for name, rules in (
+            ("app", "-@stream -hset"), ("nomulti", "-multi"), ("noexec", "-exec"), ("strings", "-@all +@string +@keyspace +@transaction")))
+
+        def check(port):
+            with Resp(port) as c:
+                wait_for(lambda: c.call("HSET", "first", "f", 1) in (0, 1), "the first Redis data")
+                table = [(name.decode(), *["k"] * (abs(arity) - 1)) for name, arity, flags, first, *_ in c.call("COMMAND")
+                         if first == 1 and "pubsub" not in flags and "blocking" not in flags and name != b"watch"]
+            for name, least in (("app", 10), ("strings", 60), ("default", 1)):
+                with Resp(port) if name == "default" else logged_in(port, name) as c:
+                    forbidden = [words for words in table if is_refusal(c.call(*words))]
+                    self.assertGreaterEqual(len(forbidden), least)
+                    for words in forbidden:
+                        c.call("DEL", "k")
+                        replies = c.pipeline([["MULTI"], ["SET", "k", 1], words, ["EXEC"], ["EXISTS", "k"]])
+                        self.assertTrue(is_refusal(replies[2]) and "EXECABORT" in replies[3] and replies[4] == 0, (name, words, replies))
+                        c.call("MULTI")
+                        self.assertIn("EXECABORT", c.pipeline([words, ["EXEC"]])[1], (name, words))
+                    self.assertEqual(c.pipeline([["MULTI"], ["INCR", "k"], ["EXEC"]])[2], [1])
+            for name, refused in (("nomulti", 0), ("noexec", 2)):
+                with logged_in(port, name) as c:
+                    replies = c.pipeline([["MULTI"], ["GET", "k"], ["EXEC"]])
+                    self.assertTrue(is_refusal(replies[refused]), (name, replies))
+
+        with self.serve(text) as server:
+            check(server.port)
+        with Cluster(2, ["--redis-conf=" + self.conf(text), "-t", "1", "--placement=sharded"]) as cluster:
+            for node in cluster.nodes:
+                check(node.port)
+
     def test_sort_and_listings_need_no_node_that_is_down(self):
         option = "--redis-conf=" + self.conf("user own on >pw ~app:* +@all\n")
         with Cluster(3, [option, "-t", "1", "--placement=sharded", "--failover=off", "--failover-wait=0"]) as cluster:  # no voter is needed

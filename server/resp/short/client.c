@@ -13,7 +13,9 @@
 #include "server/command/gate.h"
 #include "server/command/routes.h"
 #include "server/core/compat.h"
+#include "server/core/logins.h"
 #include "server/forward/order.h"
+#include "server/resp/acl.h"
 #include "server/resp/impl.h"
 #include "server/resp/multi.h"
 #include "server/resp/short/impl.h"
@@ -32,6 +34,7 @@
 struct run {
 	struct conn *conn;
 	struct short_batch *batch;
+	struct slice rules;    /* the ACL rules of its user, if any */
 	bool is_open;          /* the next transaction has had its MULTI */
 	bool peers_are_recent; /* all of them are known to take forwarded transactions */
 	unsigned done;         /* transactions */
@@ -161,6 +164,16 @@ stays(struct conn *c, const struct short_txn *t, int node)
 		redirect_count_staying(c, t->keys, 1) == 1);
 }
 
+/* A client of the fast path may use every key, but its rules can forbid single commands. */
+static bool
+is_permitted(const struct run *r, const struct short_txn *t)
+{
+	for (unsigned i = 0; r->rules.len > 0 && i < t->count; i++)
+		if (!resp_acl_permits(r->rules, t->commands[i].op))
+			return false;
+	return true;
+}
+
 static bool
 run_one(struct run *r, const struct short_txn *t)
 {
@@ -170,7 +183,7 @@ run_one(struct run *r, const struct short_txn *t)
 	    w->cluster != NULL ? command_routes(w)->primary(w, t->keys, false) : ROUTE_LOCAL;
 	char *end;
 
-	if (!stays(c, t, node))
+	if (!is_permitted(r, t) || !stays(c, t, node))
 		return false;
 	if (node == ROUTE_LOCAL)
 		return run_here(r, t);
@@ -290,6 +303,12 @@ short_run(struct conn *c, struct slice *input)
 
 	if ((!was_open && !take_command(&rest, MULTI)) || !is_plain(c))
 		return false;
+	if (conn_user(c) != NULL) {
+		r.rules = conn_user(c)->rules;
+		if (!resp_acl_permits(r.rules, OP_RESP_MULTI) ||
+		    !resp_acl_permits(r.rules, OP_RESP_EXEC))
+			return false;
+	}
 	if (!LIST_EMPTY(&c->forwards))
 		return await_earlier(c);
 	if ((r.batch = short_batch_new(c->worker)) == NULL)
