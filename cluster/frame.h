@@ -45,6 +45,7 @@
  *	7   Redis data, prefix marks and their frames. Both ends learn it: see cluster/compat_state.h
  *	8   what release 0.4.0 adds: edits of strings, expiry of hash fields, functions, and
  *	    operators' commands for all nodes. Both ends learn it
+ *	9   what release 0.5.0 adds. Both ends learn it
  */
 #define FRAME_VERSION          2u
 #define FRAME_VERSION_0_2      3u /* that of release 0.2.0 */
@@ -54,7 +55,8 @@
 #define FRAME_VERSION_WARM     6u
 #define FRAME_VERSION_REDIS    7u
 #define FRAME_VERSION_0_4      8u
-#define FRAME_VERSION_ACCEPTED FRAME_VERSION_0_4 /* in a HELLO */
+#define FRAME_VERSION_0_5      9u
+#define FRAME_VERSION_ACCEPTED FRAME_VERSION_0_5 /* in a HELLO */
 
 #define FRAME_HEAD        32u
 #define FRAME_MAX         (128u << 10)

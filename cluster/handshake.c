@@ -18,6 +18,9 @@ static const char knows_sidecars[] = {'s', 'i', 'd', 'e'};
 static const char knows_0_4[sizeof(knows_sidecars)] = {'0', '.', '4', '+'};
 #define KNOWS_AT (HANDSHAKE_NONCE - sizeof(knows_sidecars))
 
+static const char accepts[] = {'t', 'a', 'k', 'e', 's', FRAME_VERSION_ACCEPTED};
+#define ACCEPTS_AT (KNOWS_AT - sizeof(accepts))
+
 struct wire_hello {
 	unsigned char cluster[TOPOLOGY_CLUSTER_ID];
 	uint64_t node_id, incarnation, epoch, digest, version, flushed;
@@ -150,8 +153,20 @@ send_greet(struct handshake *h, const unsigned char *nonce)
 	memcpy(greet.nonce, nonce, HANDSHAKE_NONCE);
 	memcpy(
 	    greet.nonce + KNOWS_AT, h->asks ? knows_0_4 : knows_sidecars, sizeof(knows_sidecars));
+	if (h->asks)
+		memcpy(greet.nonce + ACCEPTS_AT, accepts, sizeof(accepts));
 	memcpy(output_reserve(h, sizeof(greet)), &greet, sizeof(greet));
 	transcript_add(h, &greet, sizeof(greet));
+}
+
+static uint32_t
+accepted_in(const unsigned char *nonce)
+{
+	if (memcmp(nonce + KNOWS_AT, knows_0_4, sizeof(knows_0_4)) != 0)
+		return 0;
+	if (memcmp(nonce + ACCEPTS_AT, accepts, sizeof(accepts) - 1) != 0)
+		return FRAME_VERSION_0_4;
+	return nonce[KNOWS_AT - 1];
 }
 
 /* Adds a PROVE to the output. False where memory is out: the output stays as it was. */
@@ -260,8 +275,7 @@ take_greet(struct handshake *h, const unsigned char *bytes)
 		fail(h, REFUSAL_TOO_OLD, true);
 		return;
 	}
-	h->asker_knows_0_4 =
-	    h->asks || memcmp(greet.nonce + KNOWS_AT, knows_0_4, sizeof(knows_0_4)) == 0;
+	h->asker_accepts = accepted_in(greet.nonce);
 	h->version = common_version(h, le32toh(greet.highest));
 	h->step = STEP_PROVE;
 	if (h->asks && !send_prove(h))

@@ -28,7 +28,8 @@
  * If the asker's role is HANDSHAKE_SIDECAR, and only then, the key is the sidecar secret
  * (sidecar_secret.h). An older node would close the connection as for a wrong secret, so an answerer
  * that knows sidecars says so in the last four bytes of its nonce. An asker says there that it knows
- * FRAME_VERSION_0_4.
+ * FRAME_VERSION_0_4. From release 0.5.0 on, the six bytes before those are "takes" and the asker's
+ * FRAME_VERSION_ACCEPTED.
  *
  * Pure: bytes in, bytes out, no socket and no clock; the caller brings the nonce. All messages have fixed lengths.
  */
@@ -103,8 +104,8 @@ struct handshake {
 	bool by_them; /* the other side refused */
 	struct hello theirs;
 	uint64_t key_out, key_in;
-	uint32_t version; /* of the frames: FRAME_VERSION to FRAME_VERSION_MAX */
-	bool asker_knows_0_4;
+	uint32_t version;       /* of the frames: FRAME_VERSION to FRAME_VERSION_MAX */
+	uint32_t asker_accepts; /* for the answerer: that version, or 0 before release 0.4.0 */
 
 	/* For handshake.c only. */
 	unsigned char transcript[2 * HANDSHAKE_GREET + 2 * HANDSHAKE_PROVE];

@@ -180,8 +180,7 @@ shake_hands(struct whole_node *from, struct session *asker, struct whole_node *t
 	world->link_keys += 2;
 	asker->handshake.version = answerer->handshake.version = FRAME_VERSION_MAX;
 	/* The ring of slots admits no earlier release. */
-	asker->handshake.asker_knows_0_4 = answerer->handshake.asker_knows_0_4 =
-	    world->options.slots;
+	answerer->handshake.asker_accepts = world->options.slots ? FRAME_VERSION_ACCEPTED : 0;
 	by_asker = session_judge(asker, &hello);
 	world->current = to;
 	by_answerer = session_judge(answerer, &asker->handshake.mine);

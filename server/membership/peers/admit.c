@@ -61,7 +61,7 @@ accepted_version(const struct handshake *h, const struct hello *theirs)
 		return theirs->worker > h->version ? theirs->worker : h->version;
 	if (!compat_is_signed(theirs->incarnation))
 		return h->version;
-	return h->asker_knows_0_4 ? FRAME_VERSION_0_4 : FRAME_VERSION_REDIS;
+	return h->asker_accepts != 0 ? h->asker_accepts : FRAME_VERSION_REDIS;
 }
 
 /* Admits also a node that this node's topology does not list: it may have been taken out and not know. It gets the
