@@ -16,6 +16,7 @@ COMMITS = {
     "0.1.0": "97fe39304a4c5892a9b0215407387223f6db93ca",
     "0.2.0": "22f4bdf0f5e6aa551c0fdb28763d53c03889153b",
     "0.3.0": "c6f81762d2d280c21059e400d5631f824942830b",
+    "0.4.0": "8525f9b24fc35563a9813b2883e6397d30d53739",
 }
 
 # Saves CPU time: automake skips the tests, and the server's common headers are precompiled in place of
