@@ -31,6 +31,7 @@ slab_libslab_a_SOURCES = \
 	slab/notes.c slab/notes.h \
 	slab/observe.c slab/observe.h \
 	slab/sharing.h \
+	slab/memory_ceiling.c slab/memory_ceiling.h \
 	slab/overdraft.c slab/overdraft.h \
 	slab/policy.c slab/policy.h \
 	slab/write_reserve.c slab/write_reserve.h \

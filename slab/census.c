@@ -37,9 +37,9 @@ struct store_census {
 
 /* SplitMix64 (Steele, Lea and Flood, 2014). */
 static uint64_t
-next_random(struct store_census *census)
+next_random(uint64_t *state)
 {
-	uint64_t z = census->random += UINT64_C(0x9e3779b97f4a7c15);
+	uint64_t z = *state += UINT64_C(0x9e3779b97f4a7c15);
 
 	z = (z ^ z >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
 	z = (z ^ z >> 27) * UINT64_C(0x94d049bb133111eb);
@@ -49,7 +49,7 @@ next_random(struct store_census *census)
 static double
 next_distance(struct store_census *census)
 {
-	return -census->gap * log((double)((next_random(census) >> 11) + 1) * 0x1p-53);
+	return -census->gap * log((double)((next_random(&census->random) >> 11) + 1) * 0x1p-53);
 }
 
 struct store_census *
@@ -73,7 +73,7 @@ store_census_new(struct store *st, struct store_census_size size, uint64_t seed)
 	census->store = st;
 	census->random = seed;
 	census->steps = steps;
-	census->first = (uint32_t)next_random(census) % steps;
+	census->first = (uint32_t)next_random(&census->random) % steps;
 	census->count = (uint32_t)count;
 	census->mask = slots - 1;
 	if (count < steps) {
@@ -257,4 +257,51 @@ store_census_step(struct store_census *census, store_census_visitor *visit, void
 			return false;
 	}
 	return true;
+}
+
+/* ---------------------------------------------------------------- the largest item */
+
+#define LARGEST_PROBES 32u
+
+/* 0 unless REF is a linked item of SLOTS, and its key has HASH. */
+static uint64_t
+bytes_if_linked(struct store *st, uint64_t hash, uint32_t ref, uint32_t slots)
+{
+	struct stripe *s = stripe_of(st, hash);
+	struct slot slot;
+	uint64_t bytes = 0;
+
+	stripe_lock(s);
+	if (ref != 0 && index_find_ref(st, hash, ref, &slot) && (slots >> ref_slot(st, ref) & 1))
+		bytes = item_asks(item_at(st, ref));
+	stripe_unlock(s);
+	return bytes;
+}
+
+uint64_t
+store_census_largest(struct store *st, uint32_t slots)
+{
+	struct largest_item *largest = &st->largest;
+	const uint32_t pages = load_relaxed(&st->pages_made);
+	uint64_t most = bytes_if_linked(st, largest->hash, largest->ref, slots);
+
+	for (unsigned i = 0; pages > 0 && i < LARGEST_PROBES; i++) {
+		const uint64_t random = next_random(&largest->random);
+		uint32_t offset, ref;
+		uint64_t hash, bytes;
+
+		ref = chunk_with_byte(st, (uint32_t)(random >> 32) % pages,
+		    (uint32_t)random % st->page_size, &offset);
+		if (ref == 0 || load_acquire(&item_at(st, ref)->nkey) != 0)
+			continue;
+		if ((ref = part_owner(st, ref)) == 0)
+			continue;
+		hash = item_key(st, item_at(st, ref)).hash;
+		if ((bytes = bytes_if_linked(st, hash, ref, slots)) > most) {
+			most = bytes;
+			largest->hash = hash;
+			largest->ref = ref;
+		}
+	}
+	return most;
 }

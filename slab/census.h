@@ -51,4 +51,9 @@ bool store_census_step(struct store_census *census, store_census_visitor *visit,
  * visits every item. */
 uint64_t store_census_sure_bytes(const struct store_census *census);
 
+/* The bytes of the largest item known in SLOTS, a bit for each. A call measures that item again, and
+ * makes a few probes for a larger one: an item with a tenth of the memory is found within about one
+ * call. Only one thread may call it. */
+uint64_t store_census_largest(struct store *st, uint32_t slots);
+
 #endif

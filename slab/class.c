@@ -195,8 +195,10 @@ class_random(struct slab_class *c)
 uint32_t
 pages_allowed(const struct store *st, enum page_reserve reserve)
 {
+	const uint32_t gap = (uint32_t)(memory_ceiling(st) >> st->page_shift) - st->pages_limit;
+	const uint32_t drafted = st->pages_drafted < gap ? st->pages_drafted : gap;
 	const uint32_t usable =
-	    st->pages_limit - st->pages_charged - write_reserve_pages_inside(st);
+	    st->pages_limit + drafted - st->pages_charged - write_reserve_pages_inside(st);
 	uint32_t kept = store_may_evict(st) ? st->pages_limit / RESERVE_SHARE : 0;
 
 	ASSERT(lock_is_held(&st->pages_lock));
@@ -325,7 +327,7 @@ page_pool_release(struct store *st, uint32_t page)
 	store_relaxed(&st->pages_held, st->pages_held - 1);
 	quota_charge(st, p->payer, -1);
 	store_relaxed(&st->limit_kept, st->pages_held >= pages_allowed(st, RESERVE_KEPT));
-	write_reserve_settle(st);
+	write_reserve_repay(st, p->payer);
 	lock_release(&st->pages_lock);
 }
 

@@ -4,6 +4,7 @@
 #define SLAB_CLASS_H
 
 #include "slab/item.h"
+#include "slab/memory_ceiling.h"
 #include "slab/ref.h"
 #include "slab/state.h"
 #include "slab/write_reserve.h"
@@ -385,7 +386,7 @@ enum page_reserve {
 	RESERVE_KEPT,  /* not at all */
 	RESERVE_SOME,  /* half of them: for a class that has nothing */
 	RESERVE_ALL,   /* for a class that can have nothing else */
-	RESERVE_BEYOND /* past all limits: see overdraft.h and write_reserve.h */
+	RESERVE_BEYOND /* past all limits: see memory_ceiling.h and write_reserve.h */
 };
 
 /* A free page for the caller to put into a class of SLOT; NONE = a limit is reached. The page

@@ -35,7 +35,9 @@ pieces_admit(struct store *st, const struct store_key *key, size_t size)
 	struct slab_class *c = slot_class(st, quota_slot(st, key), st->piece_class);
 
 	/* The head and the last piece may need a page each. */
-	if (!store_has_pools(st) || size + (size_t)2 * st->page_size <= quota_capacity(st, c->slot))
+	if (!store_has_pools(st) ||
+	    size + (size_t)2 * st->page_size <= quota_capacity(st, c->slot) ||
+	    memory_ceiling_covers(st, c->slot))
 		return true;
 	lock_take(&c->lock);
 	c->n.no_memory++;

@@ -23,6 +23,7 @@ void
 overdraft_begin(struct store *st)
 {
 	st->overdraft = (struct overdraft){.is_open = true};
+	memory_ceiling_applies = true;
 }
 
 void
@@ -160,7 +161,7 @@ overdraft_make_room(struct store *st, struct slab_class *c)
 		free_dead_items(st);
 		if (!class_has_room(c))
 			free_spare_pages(st);
-		if (class_has_room(c) || take_page(st, c))
+		if (class_has_room(c) || memory_ceiling_take_page(st, c) || take_page(st, c))
 			return true;
 	} while (compact_if_grown(st, c->slot) || advance_clock(st));
 	o->exhausted_slots |= 1u << c->slot;
@@ -190,6 +191,7 @@ overdraft_end(struct store *st)
 		free_spare_pages(st);
 	}
 	st->overdraft.is_open = false;
+	memory_ceiling_applies = false;
 	write_reserve_adopt(st);
 	/* These evictions belong to the load, whose observer counts them. */
 	for (uint64_t steps = (uint64_t)page_pool_excess(st) * STEPS_PER_PAGE;

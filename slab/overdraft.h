@@ -5,8 +5,8 @@
  * snapshot has left. So before an allocation evicts or fails, it
  *
  *  1. compresses, and frees all dead items and all pages that classes can spare;
- *  2. takes a page above the limit, or above its pool's, up to a sixteenth more, and
- *     the reserve (write_reserve.h) that the original writes may have used;
+ *  2. takes a page above the limit, or above its pool's: up to the ceiling (memory_ceiling.h), or
+ *     else a sixteenth more, and the reserve (write_reserve.h) that the writes may have used;
  *  3. compacts the trees, or else moves the clock on by a second, and begins again.
  *
  * The clock comes last, because a later record may extend the life of an item that is due. If the

@@ -3,6 +3,7 @@
 #ifndef SLAB_PENDING_H
 #define SLAB_PENDING_H
 
+#include "slab/memory_ceiling.h"
 #include "slab/state.h"
 
 /* A string that grows at its end gets room for this part of its size again. It would otherwise pass
@@ -18,8 +19,11 @@ static inline bool
 item_is_too_large(
     const struct store *st, const struct store_key *key, const struct store_head *head)
 {
-	return key->len + head->size + st->options.item_overhead + (head->flags != 0 ? 4 : 0) >
-	    st->options.item_size_max;
+	const size_t bytes =
+	    key->len + head->size + st->options.item_overhead + (head->flags != 0 ? 4 : 0);
+
+	return unlikely(bytes > st->options.item_size_max) &&
+	    (!memory_ceiling_applies || bytes > st->options.item_size_ceiling);
 }
 
 /* Makes the fresh chunk of PENDING an item with the bits EXT, the length field VLEN and no expiry. */

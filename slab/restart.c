@@ -409,7 +409,7 @@ meta_check(const struct store *st, struct meta *m)
 		return "the memory file was created with a much higher memory limit (-m)";
 	if (h->page_shift != st->page_shift || h->page_ref_shift != st->page_ref_shift)
 		return "the memory limit (-m) has crossed 16 GB, or a power of two from 128 GB on, which changes the layout of items";
-	if (h->item_size_max > st->options.item_size_max)
+	if (h->item_size_max > st->options.item_size_ceiling)
 		return "the memory file was created with a higher item size limit (-I)";
 	if (h->classes == 0 || h->classes % st->nclasses != 0)
 		return OTHER_CLASSES;

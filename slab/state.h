@@ -109,6 +109,7 @@ struct quota_slot {
 	/* Written under PAGES; see write_reserve.h. FULL_AT is 0, or the bytes in use when pages ran out. */
 	uint32_t borrowed;
 	uint64_t full_at;
+	bool is_above_limit; /* see memory_ceiling.h; FULL_AT is its limit then */
 
 	uint32_t changes, sorted; /* atomic: changes of prefixes, and those that a walk has seen */
 	bool has_strays;          /* atomic */
@@ -140,6 +141,12 @@ struct overdraft {
 	uint32_t time;            /* up to which the clock may be moved */
 	uint64_t nodes;           /* that trees have taken since they were last compacted */
 	uint32_t exhausted_slots; /* a bit for each slot that got no room at that time */
+};
+
+/* What store_census_largest has found. Only its caller uses this. */
+struct largest_item {
+	uint64_t hash, random;
+	uint32_t ref; /* 0 = none; it may be stale */
 };
 
 struct store {
@@ -188,6 +195,7 @@ struct store {
 	uint32_t stash_unit;        /* a stash gets a chunk for so many in use; see stash.h */
 	uint32_t layout_pages;      /* the limit for which the size classes were chosen */
 	uint32_t pages_max;         /* pages that there are addresses for */
+	uint32_t pages_ceiling;     /* see memory_ceiling.h; 0 = none */
 	uint8_t *size_class;        /* the class for a size in CHUNK_UNITs, rounded up */
 	struct slab_class *classes; /* numbered from 1 to classes_made */
 	struct observer observers[STORE_OBSERVERS_MAX];
@@ -214,6 +222,7 @@ struct store {
 	uint32_t pages_charged;  /* pages of the limit that the tables use; see budget.h */
 	uint32_t pages_held;     /* pages in classes, or on their way from one to another */
 	uint32_t pages_borrowed; /* by all pools; see write_reserve.h */
+	uint32_t pages_drafted;  /* see memory_ceiling_count_draft */
 	uint32_t page_takes;     /* counts the pages that classes took from the pool */
 	bool limit_kept;         /* memory is full: a class gets no new page */
 	unsigned npools;         /* atomic: in the table */
@@ -262,6 +271,8 @@ struct store {
 	size_t sections_size;
 	const char *restart_error;
 
+	bool halves_keys; /* atomic; see memory_ceiling_halve_keys */
+	struct largest_item largest;
 	struct overdraft overdraft;
 	struct ages ages;
 

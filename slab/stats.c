@@ -103,6 +103,10 @@ store_stats(struct store *st, struct store_stats *s)
 	s->copy_bytes = thread_copy_bytes(st);
 	lock_take(&st->pages_lock);
 	s->memory_limit = (uint64_t)st->pages_limit << st->page_shift;
+	s->memory_ceiling = memory_ceiling(st);
+	if (st->pages_held > st->pages_limit)
+		s->memory_above_limit = (uint64_t)(st->pages_held - st->pages_limit)
+		    << st->page_shift;
 	s->memory_free = (uint64_t)st->free_pages << st->page_shift;
 	if (write_reserve_is_needed(st))
 		s->reserve_bytes = (uint64_t)write_reserve_pages(st) << st->page_shift;

@@ -1,6 +1,7 @@
 /* slab/store.c: makes and frees stores; their clock, flushes and limit. */
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -47,17 +48,38 @@ memory_max_default(size_t limit)
 	return most;
 }
 
+uint64_t
+memory_ceiling_mappable(uint64_t limit)
+{
+	const uint64_t reserve = write_reserve_size_for(limit);
+	uint64_t reached = REFS_BY_UNIT;
+
+	if (limit > REFS_BY_UNIT / 2)
+		reached = UINT64_C(1) << (32 + CHUNKS_SHIFT);
+	while (reached < limit)
+		reached *= 2;
+	reached = MIN(reached, memory_max_default(limit));
+	return MAX(reached, limit + reserve) - reserve;
+}
+
 static void
 options_default(struct store_options *o)
 {
-	if (o->memory_max == 0)
+	const size_t reserve = write_reserve_size_for(o->memory_limit);
+
+	if (o->memory_max == 0) {
 		o->memory_max = memory_max_default(o->memory_limit);
+		if (o->memory_ceiling > o->memory_limit)
+			o->memory_max = MAX(o->memory_max, o->memory_ceiling + reserve);
+	}
 	if (o->memory_max < o->memory_limit)
 		o->memory_max = o->memory_limit;
 	if (o->memory_file != NULL || o->huge_pages)
 		o->memory_max = o->memory_limit;
 	if (o->item_size_max == 0)
 		o->item_size_max = 1u << 20;
+	o->memory_ceiling = MIN(o->memory_ceiling, o->memory_max);
+	o->item_size_ceiling = MAX(o->item_size_ceiling, o->item_size_max);
 	if (o->index_power == 0)
 		o->index_power = 16;
 	if (o->threads == 0)
@@ -99,10 +121,10 @@ static void
 choose_references(struct store *st)
 {
 	struct store_options *o = &st->options;
-	size_t pages = o->memory_limit >> st->page_shift, reached;
+	size_t pages = MAX(o->memory_limit, o->memory_ceiling) >> st->page_shift, reached;
 
-	st->by_page =
-	    o->by_page || (o->memory_limit > REFS_BY_UNIT / 2 && o->memory_max > REFS_BY_UNIT);
+	st->by_page = o->by_page || o->memory_ceiling > REFS_BY_UNIT ||
+	    (o->memory_limit > REFS_BY_UNIT / 2 && o->memory_max > REFS_BY_UNIT);
 	st->page_ref_shift = st->page_shift - (st->by_page ? CHUNKS_SHIFT : CHUNK_UNIT_SHIFT);
 	while (pages > pages_reached(st->page_ref_shift))
 		st->page_ref_shift--;
@@ -111,6 +133,17 @@ choose_references(struct store *st)
 		o->memory_max = reached << st->page_shift;
 	if (st->by_page && o->chunk_min < st->page_size >> st->page_ref_shift)
 		o->chunk_min = st->page_size >> st->page_ref_shift;
+}
+
+/* The write reserve needs addresses above the ceiling. */
+static void
+choose_ceiling(struct store *st)
+{
+	const uint32_t wanted = (uint32_t)(st->options.memory_ceiling >> st->page_shift);
+	const uint32_t most = st->pages_max - write_reserve_pages(st);
+
+	if (wanted != 0)
+		st->pages_ceiling = MAX(st->pages_limit, MIN(wanted, most));
 }
 
 static void
@@ -129,6 +162,7 @@ choose_units(struct store *st)
 	if (st->options.memory_file != NULL)
 		restart_keep_pages(st);
 	ASSERT(st->pages_limit > 0 && st->pages_limit <= st->pages_max);
+	choose_ceiling(st);
 	st->chunk_max = st->page_size / 2 < CHUNK_TOP ? st->page_size / 2 : CHUNK_TOP;
 	if (st->options.chunk_min > st->chunk_max)
 		st->options.chunk_min = st->chunk_max;

@@ -28,6 +28,7 @@ struct store_stats {
 	uint64_t memory_limit, memory_used,
 	    memory_free; /* bytes of pages: all, in classes, in the pool */
 	uint64_t reserve_bytes, reserve_used, reserve_exhausted; /* see write_reserve.h */
+	uint64_t memory_ceiling, memory_above_limit;             /* see memory_ceiling.h */
 	/* bytes of pages used at least once; all of the limit when only the reserve is left */
 	uint64_t memory_taken;
 	uint64_t index_bytes, index_buckets, overflow_buckets;

@@ -45,7 +45,7 @@ enum structure_result {
 	STRUCTURE_AGAIN,      /* nothing was changed, and memory was set aside: open it again */
 	STRUCTURE_WRONG_TYPE, /* the key has a string, or a structure of another type */
 	STRUCTURE_NO_MEMORY,
-	STRUCTURE_TOO_LARGE,       /* it would take more than half of the memory limit */
+	STRUCTURE_TOO_LARGE,       /* it would exceed memory_ceiling_key_max */
 	STRUCTURE_ENTRY_TOO_LARGE, /* an entry is larger than item_size_max */
 	STRUCTURE_INVALID,         /* encoded edits or entries are malformed or do not fit */
 	STRUCTURE_REFUSED,         /* the guard of structure_draft_link has refused */
@@ -237,6 +237,9 @@ uint32_t structure_edits_shift(struct slice edits, uint32_t count);
 struct structure *structure_draft_new(struct store *st, const struct store_key *key,
     struct slice tail, enum store_type type, bool is_tree);
 void structure_draft_free(struct structure **draft);
+
+/* Until DRAFT is freed, its present size does not count against the limit. See memory_ceiling.h. */
+void structure_draft_exempt(struct structure *draft);
 
 /* Deletes the item under KEY, and gives its entries to DRAFT, an empty tree, in constant time. False,
  * and the item stays, unless it is a tree with SEQNO, or if DRAFT has failed for lack of memory. */

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "slab/balance.h"
+#include "slab/compress/policy.h"
 #include "slab/evict.h"
 #include "slab/release.h"
 #include "slab/stash.h"
@@ -58,17 +59,16 @@ write_reserve_pages(const struct store *st)
 uint32_t
 write_reserve_pages_inside(const struct store *st)
 {
-	const uint32_t outside = st->pages_max - st->pages_limit;
-	const uint32_t least = least_pages(st, st->pages_limit);
+	const uint32_t limit = load_relaxed(&st->pages_limit);
+	const uint32_t outside = st->pages_max - limit, least = least_pages(st, limit);
 
 	return outside < least && write_reserve_is_needed(st) ? least - outside : 0;
 }
 
 /* ---------------------------------------------------------------- room */
 
-/* Of the chunks in use. */
-static uint64_t
-slot_bytes(const struct store *st, unsigned slot)
+uint64_t
+write_reserve_slot_bytes(const struct store *st, unsigned slot)
 {
 	uint64_t bytes = 0;
 
@@ -91,7 +91,8 @@ room_now(const struct store *st, unsigned slot)
 		return POOL_ROOM_FREE;
 	if (borrowed > 0 && 2 * load_relaxed(&st->pages_borrowed) >= write_reserve_pages(st))
 		return POOL_ROOM_LOW;
-	return 4 * borrowed >= write_reserve_pages(st) || slot_bytes(st, slot) >= full_at
+	return 4 * borrowed >= write_reserve_pages(st) ||
+		write_reserve_slot_bytes(st, slot) >= full_at
 	    ? POOL_ROOM_FULL
 	    : POOL_ROOM_FREE;
 }
@@ -123,12 +124,14 @@ write_reserve_worst_room(struct store *st, uint32_t *slots)
 bool
 write_reserve_bars(struct store *st, struct slab_class *c)
 {
-	if (load_relaxed(&c->pool->borrowed) == 0) {
+	if (load_relaxed(&c->pool->borrowed) == 0 && !load_relaxed(&c->pool->is_above_limit)) {
 		store_relaxed(&c->has_borrowed, false);
 		return false;
 	}
-	return write_reserve_access == RESERVE_ACCESS_NONE && !st->overdraft.is_open &&
-	    room_now(st, c->slot) != POOL_ROOM_FREE;
+	if (write_reserve_access != RESERVE_ACCESS_NONE || st->overdraft.is_open ||
+	    memory_ceiling_covers(st, c->slot) || compress_role == ROLE_SLICE)
+		return false;
+	return room_now(st, c->slot) != POOL_ROOM_FREE;
 }
 
 /* ---------------------------------------------------------------- borrowing */
@@ -150,12 +153,33 @@ set_borrowed(struct store *st, struct quota_slot *s, uint32_t pages) REQUIRES(st
 	store_relaxed(&s->borrowed, pages);
 }
 
+/* Replication, a load or a lower limit can leave SLOT with more pages than its limit. It is then
+ * full while its items exceed that limit, and new data must stay out of its free chunks. */
+static void
+follow_excess(struct store *st, unsigned slot) REQUIRES(st->pages_lock)
+{
+	struct quota_slot *s = &st->slots[slot];
+	const uint32_t allowed = MIN(s->ceiling, pages_allowed(st, RESERVE_ALL));
+	const uint64_t bytes = MAX((uint64_t)allowed << st->page_shift, 1);
+
+	if (s->eviction != STORE_EVICT_NONE || s->pages <= allowed + st->pages_borrowed) {
+		store_relaxed(&s->is_above_limit, false);
+		return;
+	}
+	store_relaxed(&s->is_above_limit, true);
+	store_relaxed(&s->full_at, bytes);
+	for (uint32_t n = 1; n <= st->nclasses; n++)
+		store_relaxed(&slot_class(st, slot, n)->has_borrowed, true);
+}
+
 /* A pool that evicts some items can be at its limit for good, so only a debt makes it full. */
 void
 write_reserve_settle(struct store *st) REQUIRES(st->pages_lock)
 {
 	ASSERT(lock_is_held(&st->pages_lock));
 	for (struct quota_slot *s = st->slots; s < st->slots + slots_made(st); s++) {
+		if (st->pages_ceiling != 0)
+			follow_excess(st, (unsigned)(s - st->slots));
 		if (likely(s->full_at == 0))
 			continue;
 		set_borrowed(st, s, MIN(s->borrowed, excess_of(st, s)));
@@ -164,6 +188,17 @@ write_reserve_settle(struct store *st) REQUIRES(st->pages_lock)
 			(st->pages_held < pages_allowed(st, RESERVE_KEPT) && !slot_is_capped(s))))
 			store_relaxed(&s->full_at, UINT64_C(0));
 	}
+}
+
+/* Above the limit, a consumer that moves a whole queue would otherwise use up the reserve. */
+void
+write_reserve_repay(struct store *st, unsigned slot) REQUIRES(st->pages_lock)
+{
+	struct quota_slot *s = &st->slots[slot];
+
+	if (st->pages_ceiling != 0 && s->borrowed > 0)
+		set_borrowed(st, s, s->borrowed - 1);
+	write_reserve_settle(st);
 }
 
 /* SLOT has run out of pages, and has borrowed so many more. */
@@ -175,7 +210,7 @@ note_shortage(struct store *st, unsigned slot, uint32_t pages)
 
 	if (load_relaxed(&s->full_at) == 0)
 		stashes_empty_all(st);
-	bytes = slot_bytes(st, slot);
+	bytes = write_reserve_slot_bytes(st, slot);
 	lock_take(&st->pages_lock);
 	if (s->borrowed == 0)
 		store_relaxed(&s->full_at, MAX(bytes, 1));
@@ -212,6 +247,15 @@ may_get_page_soon(const struct store *st, unsigned slot)
 	return load_relaxed(&st->slots[slot].leaving) > 0;
 }
 
+/* After a large delete or copy, a pool has room long before its excess pages have gone. */
+static bool
+counts_as_full(const struct store *st, unsigned slot)
+{
+	if (load_relaxed(&st->slots[slot].is_above_limit))
+		return room_now(st, slot) != POOL_ROOM_FREE;
+	return load_relaxed(&st->slots[slot].full_at) != 0;
+}
+
 /* Until a pool counts as full, a write waits for a spare page of another class. Its refusal would
  * otherwise depend on when the maintenance thread gets to run. */
 static uint32_t
@@ -224,7 +268,7 @@ alloc_without_reserve(struct store *st, struct slab_class *c)
 			note_shortage(st, c->slot, 0);
 			break;
 		}
-		if (load_relaxed(&c->pool->full_at) != 0 || load_relaxed(&st->automove) == 0 ||
+		if (counts_as_full(st, c->slot) || load_relaxed(&st->automove) == 0 ||
 		    !balance_claim(st, c, CLAIM_MUST))
 			break;
 		ref = chunk_take(st, c);
@@ -239,6 +283,9 @@ write_reserve_alloc(struct store *st, struct slab_class *c)
 
 	if (!may_refuse(c->pool) || st->overdraft.is_open)
 		return 0;
+	while (memory_ceiling_take_page(st, c))
+		if ((ref = chunk_take(st, c)) != 0)
+			return ref;
 	if (write_reserve_access == RESERVE_ACCESS_NONE)
 		return alloc_without_reserve(st, c);
 	for (int tries = 0; ref == 0 && tries < TRIES; tries++) {
@@ -255,6 +302,8 @@ write_reserve_alloc(struct store *st, struct slab_class *c)
 void
 write_reserve_adopt(struct store *st)
 {
+	if (memory_ceiling_has_room(st))
+		return;
 	for (unsigned slot = 0; slot < slots_made(st); slot++) {
 		const uint32_t half = write_reserve_pages(st) / 2;
 		uint32_t pages;

@@ -51,7 +51,10 @@ enum pool_room write_reserve_worst_room(struct store *st, uint32_t *slots);
 uint32_t write_reserve_pages(const struct store *st);
 uint32_t write_reserve_pages_inside(const struct store *st);
 
-/* Whether this thread must not take a chunk of C, which has borrowed a page. */
+/* The bytes of the chunks that SLOT has in use. */
+uint64_t write_reserve_slot_bytes(const struct store *st, unsigned slot);
+
+/* Whether this thread must not take a chunk of C, which may have pages above the limit. */
 bool write_reserve_bars(struct store *st, struct slab_class *c);
 
 /* The last resort of an allocation: a chunk of C, or 0. */
@@ -60,7 +63,11 @@ uint32_t write_reserve_alloc(struct store *st, struct slab_class *c);
 /* Pages or limits have changed. The caller holds PAGES. */
 void write_reserve_settle(struct store *st);
 
-/* A load has ended. Counts the pages above the limits as borrowed, up to half of the reserve. */
+/* The same, after SLOT has given back a page. */
+void write_reserve_repay(struct store *st, unsigned slot);
+
+/* A load has ended. Unless the ceiling covers them, counts the pages above the limits as borrowed, up
+ * to half of the reserve. */
 void write_reserve_adopt(struct store *st);
 
 #endif

@@ -72,15 +72,15 @@ gate_refusal(struct worker *w, enum gate_change change, const struct store_key *
 	return disk_refusal(w);
 }
 
-/* A durable cluster refuses what a replica might not store. */
+/* A cluster refuses what a replica might not store. */
 static bool
 has_room(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
 	struct worker *w = c->worker;
 	enum pool_room room;
 
-	if (w->cluster == NULL || !w->server->settings->durable || key == NULL ||
-	    (room = room_for_key(w, key, false)) == POOL_ROOM_FREE ||
+	if (w->cluster == NULL || !(w->server->settings->durable || w->checks_room) ||
+	    key == NULL || (room = room_for_key(w, key, false)) == POOL_ROOM_FREE ||
 	    room_admits(room, write_effect_of(w, cmd, key)))
 		return true;
 	counter_add(w, store_no_memory, 1);

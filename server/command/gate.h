@@ -41,8 +41,8 @@ bool gate_passes(struct conn *c, const struct command *cmd, const struct store_k
 static inline bool
 gate_is_open(const struct worker *w)
 {
-	return likely(
-	    !w->gates_writes && (w->cluster == NULL || w->server->settings->min_replicas == 0));
+	return likely(!w->gates_writes &&
+	    (w->cluster == NULL || (w->server->settings->min_replicas | w->checks_room) == 0));
 }
 
 #endif

@@ -41,6 +41,15 @@ static const char *const RELEASED[] = {
     "hot-keys-rate hot-keys-memory share-reads no-share-reads sync-replicas held-keys-max "
     "failover-grace resync-interval recover-wait notify-keyspace-events subscriber-buffer "
     "tracking-table-max-keys redis-version scripts no-scripts script-timeout script-memory",
+    /* 0.4.0 */
+    "profile redis-conf ignore-redis-data no-ignore-redis-data keep-tcp "
+    "no-keep-tcp protected-mode no-protected-mode share-config no-share-config local-settings "
+    "no-local-settings keep-previous no-keep-previous durable no-durable placement region "
+    "remote region-backlog sample-slow-log no-sample-slow-log slow-arguments no-slow-arguments "
+    "latency-threshold retryable-errors no-retryable-errors ungrouped-transactions "
+    "no-ungrouped-transactions bcast no-bcast redis-cluster-port redis-replica-port "
+    "sentinel-port sentinel-names announce max-script-time finish-scripts no-finish-scripts "
+    "log-file",
 };
 
 /* Blanks behind a flag, as in "-d ", are letters to getopt. */

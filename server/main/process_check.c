@@ -10,6 +10,7 @@
 #include <sysexits.h>
 
 #include "base/log.h"
+#include "base/machine.h"
 #include "server/journal/peek.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
@@ -133,7 +134,11 @@ report_profile(const struct process *p)
 int
 report_valid(struct process *p)
 {
-	const struct peak_memory memory = peak_memory_of(&p->settings);
+	const uint64_t ceiling = peak_memory_ceiling(&p->settings, machine_memory());
+	const struct peak_memory memory = peak_memory_of(&p->settings, ceiling);
+	const bool is_chosen = p->settings.memory_ceiling != 0;
+	/* The default ceiling follows what is provided. */
+	const struct peak_memory needed = peak_memory_of(&p->settings, is_chosen ? ceiling : 0);
 
 	(void)printf("the configuration is valid\n");
 	if (settings_replace_redis(&p->settings))
@@ -144,7 +149,13 @@ report_valid(struct process *p)
 	(void)fprintf(stderr,
 	    "provide %llu MiB; the peak assumes that %u clients use up every buffer at once, "
 	    "as with huge pipelines or transactions\n",
-	    (unsigned long long)MIN(memory.steady + memory.steady / 3, memory.peak) >> 20,
+	    (unsigned long long)MIN(needed.at_ceiling + needed.steady / 3, needed.peak) >> 20,
 	    p->settings.conn_limit);
+	if (ceiling > p->settings.memory_limit)
+		(void)fprintf(stderr,
+		    "the peak includes %llu MiB for a memory ceiling of %llu MiB%s\n",
+		    (unsigned long long)(memory.at_ceiling - memory.steady) >> 20,
+		    (unsigned long long)ceiling >> 20,
+		    is_chosen ? "" : ", which follows the available memory");
 	return 0;
 }

@@ -30,6 +30,7 @@
 #include "server/replicate/state.h"
 #include "server/replicate/wins.h"
 #include "slab/flush.h"
+#include "slab/memory_ceiling.h"
 
 /* The marks that a record can change. The others are fixed when an item is made. */
 #define MARKS_MUTABLE (STORE_STALE | STORE_WON)
@@ -606,6 +607,7 @@ apply_data(struct replica_session *session, const struct frame *frame)
 		return false;
 	memcpy(&session->ack.time, rest.ptr, sizeof(session->ack.time));
 	rest = slice_of(rest.ptr + DATA_HEAD, rest.len - DATA_HEAD);
+	memory_ceiling_applies = true;
 	while (valid && rest.len > 0) {
 		unsigned n = read_records(r, &rest, records, keys, &valid);
 
@@ -618,6 +620,7 @@ apply_data(struct replica_session *session, const struct frame *frame)
 			(void)apply_if_authorised(&ctx, frame);
 		}
 	}
+	memory_ceiling_applies = false;
 	/* If this node becomes the primary, its own stamps must be above those of the peer. */
 	store_seqno_raise(r->store, stamp);
 	PROBE_FIRE(2, copies_taken, session->peer->id, frame->body.len);

@@ -17,10 +17,12 @@
 #include "server/replicate/level.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
+#include "server/replicate/reserve.h"
 #include "server/replicate/state.h"
 #include "server/replicate/stream.h"
 #include "server/replicate/wait.h"
 #include "server/settings/settings.h"
+#include "slab/memory_ceiling.h"
 
 /* A frame of edits with this size is usually a slice of a copy or of a large group. */
 #define LONG_FRAME ((size_t)16 << 10)
@@ -310,6 +312,7 @@ void
 replicate_on_tick(struct worker *w)
 {
 	(void)replicate_tick(w->cluster->replicate);
+	w->checks_room = reserve_is_scarce(w->cluster->replicate);
 	wait_check_all(w);
 	replicate_ask_status(w);
 	warn_of_small_peer(w->cluster);

@@ -7,34 +7,17 @@
 #include "server/replicate/placement.h"
 #include "server/replicate/pool_set.h"
 #include "server/replicate/session.h"
+#include "slab/memory_ceiling.h"
 
-static bool
-may_evict(struct store *st)
+static uint32_t
+cramped_slots(const struct replicate_worker *w)
 {
-	struct quota_stats pool;
+	struct store *st = w->replicate->store;
 
-	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++)
-		if (quota_stats(st, slot, &pool) && pool.eviction != STORE_EVICT_NONE)
-			return true;
-	return false;
-}
-
-/* Pages stay in their class after a delete, so only chunks in use count. */
-static bool
-is_full(struct store *st)
-{
-	struct store_class_stats one;
-	struct store_stats all;
-	uint64_t used, limit;
-
-	store_stats(st, &all);
-	used = all.index_bytes;
-	limit = all.memory_limit - durable_headroom(all.memory_limit);
-	if (used + all.memory_used < limit || may_evict(st))
-		return false;
-	for (unsigned id = 1; store_class_stats(st, id, &one); id++)
-		used += one.used_chunks * one.chunk_size;
-	return used >= limit;
+	if (w->placement.copies == 0 || (!w->placement.durable && !memory_ceiling_exists(st)))
+		return 0;
+	return memory_ceiling_cramped_slots(
+	    st, w->placement.durable ? durable_headroom(store_limit(st)) : 0);
 }
 
 void
@@ -55,10 +38,31 @@ reserve_tick(struct replicate_worker *w)
 			if (session->outgoing)
 				reserve_note_report(session);
 	}
-	if (w->id == 0 && w->replicate->options.durable)
-		store_relaxed(&w->replicate->is_full,
-		    w->placement.durable && w->placement.copies > 0 &&
-			is_full(w->replicate->store));
+	if (w->id == 0)
+		store_relaxed(&w->replicate->cramped_slots, cramped_slots(w));
+}
+
+bool
+reserve_is_scarce(const struct replicate_worker *w)
+{
+	const struct replica_session *session;
+	const struct replicate *r = w->replicate;
+
+	if (!memory_ceiling_exists(r->store))
+		return false;
+	if (load_relaxed(&r->cramped_slots) != 0 || memory_ceiling_is_in_use(r->store))
+		return true;
+	LIST_FOREACH(session, &w->sessions, entry)
+		if (session->outgoing && session_is_up(session) &&
+		    session->report.room != POOL_ROOM_FREE && !session->report.takes_copies)
+			return true;
+	return false;
+}
+
+static bool
+takes_copies(const struct replicate *r)
+{
+	return load_relaxed(&r->cramped_slots) == 0 && memory_ceiling_has_room(r->store);
 }
 
 struct room_report
@@ -66,14 +70,15 @@ reserve_report(struct replicate *r)
 {
 	struct room_report report = {.pools = POOL_SET_ALL};
 	const struct quota_rules *rules;
+	const uint32_t cramped = load_relaxed(&r->cramped_slots);
 	uint32_t slots, bits = 0;
 
 	report.room = write_reserve_worst_room(r->store, &slots);
-	if (load_relaxed(&r->is_full)) {
-		report.room = MAX(report.room, POOL_ROOM_FULL);
+	if (likely((slots |= cramped) == 0))
 		return report;
-	}
-	if (likely(slots == 0) || (rules = quota_rules(r->store)) == NULL)
+	report.room = MAX(report.room, POOL_ROOM_FULL);
+	report.takes_copies = takes_copies(r);
+	if ((rules = quota_rules(r->store)) == NULL)
 		return report;
 	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++)
 		if ((slots >> slot & 1) && rules->pools[slot] != NULL)
@@ -101,25 +106,28 @@ reserve_for_copy(const struct replica_session *session, const struct store_key *
 static enum pool_room
 own_room(struct replicate *r, const struct store_key *key)
 {
-	const enum pool_room room = write_reserve_room(r->store, quota_slot(r->store, key));
+	const unsigned slot = quota_slot(r->store, key);
+	const enum pool_room room = write_reserve_room(r->store, slot);
 
-	return load_relaxed(&r->is_full) ? MAX(room, POOL_ROOM_FULL) : room;
+	return load_relaxed(&r->cramped_slots) >> slot & 1 ? MAX(room, POOL_ROOM_FULL) : room;
 }
 
 static enum pool_room
-room_of(struct replicate_worker *w, unsigned node, const struct store_key *key)
+room_of(struct replicate_worker *w, unsigned node, const struct store_key *key, bool is_primary)
 {
 	const struct replica_session *session = w->outgoing[node];
 	const struct slice name = slice_of(key->data, key->len);
 	struct replicate *r = w->replicate;
 
 	if (node == w->placement.self)
-		return own_room(r, key);
+		return is_primary || !takes_copies(r) ? own_room(r, key) : POOL_ROOM_FREE;
 	if (session == NULL || !session_is_up(session) || !placement_is_eligible(w, node))
 		return POOL_ROOM_FREE;
 	if (session->is_short && !r->options.holds_writes &&
 	    pool_set_has(session->short_pools, r->store, name))
 		return POOL_ROOM_LOW;
+	if (!is_primary && session->report.takes_copies)
+		return POOL_ROOM_FREE;
 	return session->report.room != POOL_ROOM_FREE &&
 		pool_set_has(session->report.pools, r->store, name)
 	    ? session->report.room
@@ -136,10 +144,13 @@ reserve_room(struct replicate_worker *w, const struct store_key *key, bool anywh
 	/* While all nodes have room, it does not matter which of them hold KEY. */
 	if (likely(!w->has_full_peer) && own_room(w->replicate, key) == POOL_ROOM_FREE)
 		return POOL_ROOM_FREE;
+	if (anywhere && topology_is_single(w->placement.topology))
+		anywhere = false;
 	n = anywhere ? w->placement.count
 		     : placement_holders(w, placement_point_cached(w, key), holders);
 	for (unsigned i = 0; i < n; i++) {
-		const enum pool_room room = room_of(w, anywhere ? i : holders[i], key);
+		const enum pool_room room =
+		    room_of(w, anywhere ? i : holders[i], key, anywhere || i == 0);
 
 		worst = MAX(worst, room);
 	}

@@ -1,11 +1,12 @@
 /* server/replicate/reserve.h: whether the holders of a key have memory for more data.
  *
- * Each node reports its full pools (slab/write_reserve.h) in its ACKs, so that no transaction begins
- * that a replica could not finish. A record carries the access to the reserve that its write had.
+ * A primary has room below its memory limit, and a replica below its ceiling (slab/memory_ceiling.h).
+ * Each node reports its full pools (slab/write_reserve.h) in its ACKs, so that no write begins that a
+ * replica could not finish. A record carries the access to the reserve that its write had.
  *
- * In a durable cluster that covers single commands too. A replica that refuses an edit needs a whole
- * copy of the structure, and has no memory for that either. Not even a pop could be confirmed then.
- * So a durable node counts as full a little below its limit.
+ * A replica that misses an edit needs a whole copy of the structure, beside its old value. So a node
+ * is cramped, and full in either role, once its largest item would not fit below the ceiling a second
+ * time. A durable node also keeps a margin there for the writes that are on their way.
  *
  * If replies do not wait for the replicas, no client learns of a refusal, and a failover can undo the
  * write at any later time. So a replica that has refused a write also has no room in that write's
@@ -29,7 +30,8 @@ struct store_key;
 /* What a node reports. */
 struct room_report {
 	enum pool_room room;
-	uint64_t pools; /* a pool_set.h of those that are not free */
+	uint64_t pools;    /* a pool_set.h of those that are not free */
+	bool takes_copies; /* it lacks room only as a primary */
 };
 
 /* SESSION, an outgoing one, has taken its peer's report. */
@@ -37,6 +39,10 @@ void reserve_note_report(const struct replica_session *session);
 
 /* Every 20 ms. */
 void reserve_tick(struct replicate_worker *w);
+
+/* Whether an allocation could succeed here although a holder has no room. Each write that adds data
+ * must then ask reserve_room. */
+bool reserve_is_scarce(const struct replicate_worker *w);
 
 struct room_report reserve_report(struct replicate *r);
 

@@ -36,6 +36,7 @@ enum {
 	/* A room_report. Its pools take the place of the refused ones, unless there are any. */
 	ACK_FULL = 8,
 	ACK_LOW = 16,
+	ACK_TAKES_COPIES = 128, /* see room_report */
 };
 
 /* ---------------------------------------------------------------- making and freeing */
@@ -272,8 +273,9 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	if (likely(!(frame->flags & ACK_FULL)))
 		session->report.room = POOL_ROOM_FREE;
 	else if (!(frame->flags & ACK_REFUSED))
-		session->report = (struct room_report){
-		    frame->flags & ACK_LOW ? POOL_ROOM_LOW : POOL_ROOM_FULL, pools};
+		session->report =
+		    (struct room_report){frame->flags & ACK_LOW ? POOL_ROOM_LOW : POOL_ROOM_FULL,
+			pools, frame->flags & ACK_TAKES_COPIES};
 	reserve_note_report(session);
 	if (messages > session->sender.acked && frame->id <= s->acked)
 		count_delay(session, changed);
@@ -339,7 +341,8 @@ write_ack(struct replica_session *session, struct replica_ack *ack)
 	session->ack_was_fit = !ack->unfit && is_fit(session);
 	transport->frame_end(session->link, FRAME_ACK,
 	    (ack->refuses ? ACK_REFUSED : 0) | (ack->ignores ? ACK_IGNORED : 0) |
-		(session->ack_was_fit ? 0 : ACK_UNFIT) | room_flags[report.room],
+		(session->ack_was_fit ? 0 : ACK_UNFIT) | room_flags[report.room] |
+		(report.takes_copies ? ACK_TAKES_COPIES : 0),
 	    ack->position, body + count * sizeof(words[0]));
 	ack->due = ack->is_deferred = ack->refuses = ack->ignores = false;
 }
@@ -404,6 +407,7 @@ has_reported_room(const struct replica_session *session)
 	uint64_t pools = POOL_SET_ALL;
 
 	return session->report.room == report.room && session->report.pools == report.pools &&
+	    session->report.takes_copies == report.takes_copies &&
 	    session->is_short == shortfall_pools(session, &pools) && session->short_pools == pools;
 }
 

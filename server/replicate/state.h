@@ -466,7 +466,7 @@ struct replicate {
 	uint64_t discards, discards_done;         /* see replicate_discard */
 	const struct replicate_ranges *discarded; /* by the last discard; NULL = all items */
 	bool has_history;        /* it has executed a write, or see replicate_inherit */
-	bool is_full;            /* see reserve.h */
+	uint32_t cramped_slots;  /* see reserve.h */
 	bool defers_copies;      /* see replicate_defer_copies */
 	bool suspended;          /* see replicate_suspend */
 	bool wrote_alone;        /* see replicate_note_alone */

@@ -9,6 +9,7 @@ server_settings_libsettings_a_SOURCES = \
 	server/settings/sentinel_names.c server/settings/sentinel_names.h \
 	server/settings/settings_check.c \
 	server/settings/settings_error.h \
+	server/settings/settings_store.c \
 	server/settings/settings_values.c \
 	server/settings/sharing.c server/settings/sharing.h \
 	server/settings/tbl/settings.h

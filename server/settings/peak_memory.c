@@ -4,16 +4,18 @@
 #include <sys/param.h>
 
 #include "server/settings/settings.h"
+#include "slab/memory_ceiling.h"
 #include "slab/write_reserve.h"
 
 #define MIB (UINT64_C(1) << 20)
 
-#define PROGRAM      (16 * MIB)
-#define THREAD       (4 * MIB)
-#define JOURNAL      (32 * MIB) /* the load of a durable log relies on this size */
-#define CONNECTION   (MIB / 4)
-#define SCRIPT_CACHE (32 * MIB)
-#define FORWARDING   (288 * MIB) /* long replies on their way between nodes */
+#define PROGRAM       (16 * MIB)
+#define THREAD        (4 * MIB)
+#define JOURNAL       (32 * MIB) /* the load of a durable log relies on this size */
+#define CONNECTION    (MIB / 4)
+#define SCRIPT_CACHE  (32 * MIB)
+#define FORWARDING    (288 * MIB) /* long replies on their way between nodes */
+#define BUDGETS_LEAST (64 * MIB)  /* that the default ceiling leaves */
 
 uint64_t
 peak_memory_budget(uint64_t limit)
@@ -41,21 +43,48 @@ peak_memory_region_log(const struct settings *s)
 
 /* Input has one budget. Transactions have another, and keep up to two copies of what it counts. */
 struct peak_memory
-peak_memory_of(const struct settings *s)
+peak_memory_of(const struct settings *s, uint64_t ceiling)
 {
 	const bool has_peers = s->peers != NULL || s->join != NULL;
-	const uint64_t limit = s->memory_limit;
+	const uint64_t limit = s->memory_limit, above = MAX(ceiling, limit) - limit;
 	const uint64_t tables = s->memory_file != NULL || s->large_pages ? limit / 3 : limit / 4;
 	struct peak_memory m = {.steady = limit + tables + PROGRAM + s->threads * THREAD};
 
 	m.steady += s->data_dir != NULL ? peak_memory_journal(s) : 0;
 	m.steady += has_peers && !s->sidecar ? 2 * s->replication_backlog : 0;
 	m.steady += s->region != NULL && !s->witness ? peak_memory_region_log(s) * 3 / 2 : 0;
-	m.peak = m.steady + write_reserve_size_for(limit) + s->conn_limit * CONNECTION +
+	m.at_ceiling = m.steady + above + above / 4;
+	m.peak = m.at_ceiling + write_reserve_size_for(limit) + s->conn_limit * CONNECTION +
 	    3 * peak_memory_budget(limit);
 	m.peak += has_peers ? FORWARDING : 0;
 	m.peak += s->scripts ? 4 * s->script_memory + SCRIPT_CACHE : 0;
 	return m;
+}
+
+/* A memory file and huge pages cannot grow. Without peers or a journal, nothing needs to. */
+static bool
+can_exceed_limit(const struct settings *s)
+{
+	if (s->memory_file != NULL || s->large_pages || s->sidecar || s->witness)
+		return false;
+	return s->peers != NULL || s->join != NULL || s->data_dir != NULL;
+}
+
+uint64_t
+peak_memory_ceiling(const struct settings *s, uint64_t memory)
+{
+	const uint64_t limit = s->memory_limit;
+	const uint64_t taken = peak_memory_of(s, 0).steady + write_reserve_size_for(limit) +
+	    MAX(memory / 8, BUDGETS_LEAST);
+	const uint64_t above = (memory - MIN(memory, taken)) / 5 * 4 / MIB * MIB;
+
+	if (s->memory_ceiling == 0 && !s->durable && !settings_replace_redis(s))
+		return 0;
+	if (!can_exceed_limit(s))
+		return limit;
+	if (s->memory_ceiling != 0)
+		return MAX(s->memory_ceiling, limit);
+	return MIN(limit + above, memory_ceiling_mappable(limit));
 }
 
 static bool
@@ -65,7 +94,8 @@ fits(const struct settings *s, uint64_t limit, uint64_t memory)
 
 	trial.memory_limit = limit;
 	trial.replication_backlog = settings_backlog(&trial);
-	return peak_memory_of(&trial).steady + write_reserve_size_for(limit) <= memory - memory / 4;
+	return peak_memory_of(&trial, 0).steady + write_reserve_size_for(limit) <=
+	    memory - memory / 4;
 }
 
 /* There are eight steps from one power of two to the next, so the result rarely changes when a new

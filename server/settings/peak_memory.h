@@ -11,11 +11,17 @@ struct settings;
 
 /* In bytes. */
 struct peak_memory {
-	uint64_t steady; /* when it is full of items, and its clients send short commands */
-	uint64_t peak;   /* when they also use up every budget at once */
+	uint64_t steady;     /* when it is full of items, and its clients send short commands */
+	uint64_t at_ceiling; /* the same, when replication or a load has filled it to the ceiling */
+	uint64_t peak;       /* when its clients also use up every budget at once */
 };
 
-struct peak_memory peak_memory_of(const struct settings *s);
+/* CEILING is that of peak_memory_ceiling. */
+struct peak_memory peak_memory_of(const struct settings *s, uint64_t ceiling);
+
+/* The memory ceiling (slab/memory_ceiling.h) of a process that may use MEMORY bytes, or 0 if it has
+ * none. By default, a node at its ceiling leaves an eighth of MEMORY for the budgets. */
+uint64_t peak_memory_ceiling(const struct settings *s, uint64_t memory);
 
 /* The largest memory limit, of at least 8 MiB, with which a full node and its reserve take three
  * quarters of MEMORY. The last quarter is for the budgets. No LIVE setting of S matters. */

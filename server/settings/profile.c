@@ -87,6 +87,12 @@ profile_apply(struct settings *s, uint64_t memory)
 #undef DEFAULT
 }
 
+uint64_t
+profile_item_ceiling(const struct settings *s)
+{
+	return settings_replace_redis(s) && !s->given[SETTING_item_size_max] ? ITEM_MAX : 0;
+}
+
 bool
 profile_covers(const struct settings *s, enum setting_id id)
 {

@@ -11,6 +11,10 @@
 /* Fills in the defaults for a process that may use MEMORY bytes. It allocates nothing. */
 void profile_apply(struct settings *s, uint64_t memory);
 
+/* If -I of S follows -m, returns its highest default, which an item of a peer or of the journal can
+ * have reached. Otherwise 0. */
+uint64_t profile_item_ceiling(const struct settings *s);
+
 /* Whether the default of ID can depend on the profile of S. */
 bool profile_covers(const struct settings *s, enum setting_id id);
 

@@ -14,7 +14,8 @@ struct draft {
 	struct structure structure;
 	struct structure_state state;
 	struct store_key key;
-	char names[]; /* the key, then the tail */
+	uint32_t pages; /* that do not count against the limit */
+	char names[];   /* the key, then the tail */
 };
 
 struct structure *
@@ -42,6 +43,24 @@ structure_draft_new(struct store *st, const struct store_key *key, struct slice 
 	return s;
 }
 
+static void
+draft_count_pages(struct structure *draft, uint64_t bytes)
+{
+	struct draft *d = (struct draft *)draft;
+	const uint32_t pages = (uint32_t)(bytes >> draft->store->page_shift);
+
+	memory_ceiling_count_draft(draft->store, d->pages, pages);
+	d->pages = pages;
+}
+
+void
+structure_draft_exempt(struct structure *draft)
+{
+	if (structure_has_nodes(draft) &&
+	    memory_ceiling_covers(draft->store, quota_slot(draft->store, draft->key)))
+		draft_count_pages(draft, tree_bytes(&draft->state->tree.head));
+}
+
 void
 structure_draft_free(struct structure **draft)
 {
@@ -49,6 +68,7 @@ structure_draft_free(struct structure **draft)
 
 	if (s == NULL)
 		return;
+	draft_count_pages(s, 0);
 	if (structure_has_nodes(s) && s->spare_item != 0)
 		tree_give(s, s->spare_item);
 	structure_fini(s);

@@ -255,7 +255,9 @@ accepts(struct structure *s, size_t bytes)
 {
 	if (structure_has_failed(s))
 		return false;
-	if (unlikely(bytes > s->store->options.item_size_max + ENTRY_ALLOWANCE))
+	if (unlikely(bytes > s->store->options.item_size_max + ENTRY_ALLOWANCE) &&
+	    (!memory_ceiling_applies ||
+		bytes > s->store->options.item_size_ceiling + ENTRY_ALLOWANCE))
 		s->failure = STRUCTURE_ENTRY_TOO_LARGE;
 	return !structure_has_failed(s);
 }

@@ -148,27 +148,13 @@ spare_nodes_fill(struct tree *t)
 
 /* ---------------------------------------------------------------- for an edit */
 
-/* The bytes that a tree in SLOT may have beyond MOST. A consumer must get rid of the element that it has
- * popped, and a tree that is loaded may fill its nodes differently. */
-static uint64_t
-tolerance(const struct store *st, unsigned slot, uint64_t most)
-{
-	const bool evicts = eviction_takes_any(load_relaxed(&st->slots[slot].eviction));
-
-	if (unlikely(st->overdraft.is_open))
-		return evicts ? most / 2 : 2 * most;
-	if (write_reserve_access != RESERVE_ACCESS_ALL)
-		return 0;
-	return evicts ? most / 8 : 2 * most;
-}
-
 static bool
 may_grow(const struct tree *t, unsigned slot, uint64_t growth)
 {
 	const uint64_t bytes = tree_bytes(&t->head) + growth;
-	const uint64_t most = quota_capacity(t->store, slot) / 2;
 
-	return bytes <= most || bytes <= most + tolerance(t->store, slot, most);
+	return bytes <= quota_capacity(t->store, slot) / 2 ||
+	    bytes <= memory_ceiling_key_max(t->store, slot);
 }
 
 static enum structure_result
@@ -223,7 +209,7 @@ structure_has_room(const struct structure *s, uint64_t bytes)
 	const uint64_t pages = (bytes >> st->page_shift) + 1;
 	const uint64_t size = structure_has_nodes(s) ? tree_bytes(&s->state->tree.head) : 0;
 
-	if (size + bytes > quota_capacity(st, slot) / 2 ||
+	if (size + bytes > memory_ceiling_key_max(st, slot) ||
 	    ((size + bytes) * STRUCTURE_DATA_PER_BYTE > STRUCTURE_SHARED_MAX &&
 		store_shares_values(st, s->key)))
 		return false;

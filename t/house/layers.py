@@ -26,6 +26,7 @@ MAY |= {room: BELOW | set(house.ROOMS[: i + 1]) for i, room in enumerate(house.R
 FACES = {
     "slab": {"slab/store.h", "slab/flush.h", "slab/look.h", "slab/keylock.h", "slab/holds.h", "slab/string_edit.h", "slab/overdraft.h", "slab/census.h",
              "slab/database_scan.h", "slab/structure_skip.h", "slab/sharing.h",
+             "slab/memory_ceiling.h",
              "slab/write_reserve.h", "slab/loan.h", "slab/compress/compressor.h", "slab/quota.h", "slab/quota_table.h", "slab/structure.h"},
     "replicate": {f"server/replicate/{name}.h"
                   for name in ("admission", "attach", "custody", "handover", "notes", "position_table", "prefetch", "replicate", "shortfall",

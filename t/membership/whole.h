@@ -129,6 +129,7 @@ struct whole_node {
 	uint64_t last_reading;
 	bool machine_is_down;
 	size_t memory;
+	size_t ceiling; /* --memory-ceiling at its next start; 0 = its store cannot exceed -m */
 	char name[2], memory_file[256];
 	struct sim_disk disk;
 	uint64_t disk_busy; /* the journal does nothing before */

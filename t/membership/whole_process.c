@@ -109,6 +109,7 @@ choose_settings(struct whole_node *n)
 	s->placement = o->single ? PLACEMENT_SINGLE : PLACEMENT_SHARDED;
 	s->replication_backlog = BACKLOG;
 	s->memory_limit = n->memory;
+	s->memory_ceiling = n->ceiling;
 	s->item_size_max = 64 << 10;
 	s->replicas = o->replicas;
 	s->state_dir = o->state_dir ? (char *)(uintptr_t)o->directory : NULL;
@@ -148,7 +149,7 @@ open_store(struct whole_node *n)
 	bool restarted;
 
 	settings_store_options(&m->settings, &options);
-	options.memory_max = options.memory_limit;
+	options.memory_max = n->ceiling != 0 ? 2 * n->ceiling : options.memory_limit;
 	options.wall = (uint64_t)time(NULL);
 	options.hash_seed = random_next(&world->r);
 	if (store_new(&m->server.store, &options, &why) != 0)

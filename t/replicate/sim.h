@@ -67,6 +67,7 @@ struct sim_node {
 struct sim {
 	unsigned count, copies;
 	size_t memory, backlog;
+	size_t ceiling; /* of the nodes that start next; 0 = none */
 	unsigned min_replicas;
 	bool durable, compresses;
 	const struct replicate_disk *disk;
@@ -187,6 +188,7 @@ sim_node_start(struct sim *sim, unsigned i)
 {
 	struct sim_node *node = &sim->nodes[i];
 	struct store_options options = {.memory_limit = sim->memory,
+	    .memory_ceiling = sim->ceiling,
 	    .index_power = 8,
 	    .item_size_max = 1u << 20,
 	    .compress = sim->compresses,

@@ -8,6 +8,7 @@
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
+#include "slab/memory_ceiling.h"
 #include "slab/structure.h"
 
 /* A group is long from this effort on. */
@@ -32,8 +33,10 @@ apply(struct replica_session *session, struct released *m)
 	replica_session_check_epoch(session, &origin);
 	a->applying = m->group;
 	outer = change_group_enter(m->group != 0 ? &a->group : NULL);
+	memory_ceiling_applies = true;
 	result = m->is_fenced ? APPLY_REFUSED
 			      : apply_logged(session, &origin, &m->record, m->key, m->draft);
+	memory_ceiling_applies = false;
 	change_group_leave(outer);
 	structure_draft_free(&m->draft);
 	if (result == APPLY_REFUSED && !m->is_fenced && m->group != 0)

@@ -16,6 +16,7 @@
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
+#include "slab/memory_ceiling.h"
 #include "slab/structure.h"
 #include "slab/write_reserve.h"
 
@@ -150,8 +151,10 @@ take_slice(struct replica_session *session, struct structure **draft, const stru
 	ASSERT(replicate_worker_is_own(session->worker));
 	record_decode_structure(slice, &item);
 	if ((item.rank > 0 || !backoff_lasts(r, &key)) &&
-	    item_draft_add(&loader, draft, &item) == ITEM_STORED)
+	    item_draft_add(&loader, draft, &item) == ITEM_STORED) {
+		structure_draft_exempt(*draft);
 		return;
+	}
 	structure_draft_free(draft);
 	shortfall_note(session, &key, loader.failure);
 	backoff_begin(r, &key);
@@ -279,8 +282,10 @@ receive(struct replica_session *session, struct released *m)
 	m->number = ++e->messages;
 	m->draft = NULL;
 	write_reserve_access = m->record.kind != 0 ? m->record.reserve : RESERVE_ACCESS_NONE;
+	memory_ceiling_applies = true;
 	if (!feed_drafts(session, m))
 		m->record.kind = 0;
+	memory_ceiling_applies = false;
 	write_reserve_access = RESERVE_ACCESS_NONE;
 	return dispatch(session, m) && !e->reports.failed;
 }

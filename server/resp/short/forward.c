@@ -127,7 +127,7 @@ run_here(struct forward *f, struct conn *v, const struct short_txn *t)
 	if (t->access != RESERVE_ACCESS_ALL && !short_has_room(w, t)) {
 		count_refusal(w, t);
 		forward_fail_later(f, OUTCOME_NO_MEMORY);
-	} else if (t->writes && !gate_is_open(w)) {
+	} else if (t->writes && (w->gates_writes || w->server->settings->min_replicas > 0)) {
 		forward_retry_later(f, OUTCOME_TOO_FEW_REPLICAS);
 	} else if (!short_lock_and_execute(v, t, true)) {
 		forward_retry_later(f, OUTCOME_KEY_LOCKED);

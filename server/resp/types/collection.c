@@ -9,6 +9,7 @@
 #include "server/resp/types/members.h"
 #include "server/resp/types/prefetch.h"
 #include "server/txn/txn.h"
+#include "slab/memory_ceiling.h"
 #include "slab/sharing.h"
 
 bool
@@ -20,6 +21,9 @@ collection_reply_refusal(struct conn *c, enum structure_result result)
 		(void)item_reply_refusal(c, STORE_NO_MEMORY);
 	else if (result == STRUCTURE_ENTRY_TOO_LARGE)
 		(void)item_reply_refusal(c, STORE_TOO_LARGE);
+	else if (result == STRUCTURE_TOO_LARGE && memory_ceiling_limits_keys(c->worker->store))
+		resp_error(c,
+		    "OOM a key may use at most half of --memory-ceiling, so that a replica can copy it");
 	else if (result == STRUCTURE_TOO_LARGE && quota_rules(c->worker->store) != NULL)
 		resp_error(c, "OOM a key may use at most half of its pool's memory");
 	else if (result == STRUCTURE_TOO_LARGE)

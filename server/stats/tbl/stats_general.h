@@ -72,6 +72,10 @@ COUNTED_IF(load_relaxed(&server->settings->idle_timeout) > 0, idle_kicks)
 COUNTED(bytes_read)
 COUNTED(bytes_written)
 STAT(limit_maxbytes, GAUGE, "bytes", store.memory_limit, "memory limit for items (-m)")
+STAT(memory_ceiling_bytes, GAUGE, "bytes", store.memory_ceiling,
+    "item memory that replication and the load of a journal may use (--memory-ceiling)")
+STAT(memory_above_limit_bytes, GAUGE, "bytes", store.memory_above_limit,
+    "item memory in use above the memory limit")
 STAT(reserve_bytes, GAUGE, "bytes", store.reserve_bytes,
     "memory with which admitted transactions can finish in a full pool")
 STAT(reserve_used_bytes, GAUGE, "bytes", store.reserve_used, "the part of that reserve in use")
