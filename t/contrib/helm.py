@@ -135,6 +135,7 @@ def limit_is_the_peak(helm, chance):
                    {"scripts": True, "extraArgs": ["--no-scripts", "-C", "--memory-file=" + os.path.join(helm.directory, "items")]},
                    {"memory": 101, "region": {"name": "west"}}, {"config": "region west", "extraArgs": ["--region-backlog=1g"]},
                    {"scripts": True, "config": "scripts off"}, {"profile": "redis", "memory": 5000, "config": "conn-limit 500"},
+                   {"persistence": {**journal, "durable": "always"}}, {"profile": "redis", "config": "conn-limit 500\nmemory-ceiling 3g"},
                    {"profile": "redis", "persistence": journal, "extraArgs": ["--no-scripts", "-c", "500"]}):
         objects = helm.render(**values)
         steady, peak = memory_needed(*local_arguments(helm, objects))

@@ -37,7 +37,10 @@ The node's memory formula, as in server/settings/peak_memory.c. t/contrib/helm.p
 {{- if and $found (not (regexMatch "(?i)^\\W*no[-_]|[\\s=\"'](no|off|false|0)\\W*$" (last $found | default ""))) }}true{{ end -}}
 {{- end }}
 
-{{/* YAML with "steady" and "peak" in MiB, as `ringcached --check-config` prints them. */}}
+{{/*
+YAML with "steady" and "peak" in MiB, as `ringcached --check-config` prints them. "ceiling" is the
+--memory-ceiling that the chart chooses, or 0. Twice the limit lets a replica copy any key again.
+*/}}
 {{- define "ringcache.memory" -}}
 {{- $MiB := 1048576 -}}
 {{- $options := include "ringcache.options" . -}}
@@ -54,15 +57,25 @@ The node's memory formula, as in server/settings/peak_memory.c. t/contrib/helm.p
 {{- $regions := ternary (div (mul 3 $regionLog) 2) 0 (regexMatch "(?im)^[ \\t]*(--)?region([=\\s]|$)" $options) -}}
 {{- $steady := add $limit $tables $program $journal (mul 2 $backlog) $regions -}}
 
+{{- $ownCeiling := include "ringcache.bytes" (list $options "memory-ceiling" "") | default 0 | int64 -}}
+{{- $keepsItems := or (include "ringcache.isRedis" .) (include "ringcache.isOn" (list $options "durable" "")) -}}
+{{- $isBefore05 := regexMatch "^v?0\\.[1-4]($|[^0-9])" (include "ringcache.tag" .) -}}
+{{- $ceiling := 0 -}}
+{{- if and $keepsItems (not (or $ownCeiling $isBefore05 $isPreallocated)) -}}
+{{- $ceiling = min (div (mul 2 $limit) $MiB) 16777216 -}}
+{{- end -}}
+{{- $above := ternary (sub (max $limit $ownCeiling (mul $ceiling $MiB)) $limit) 0 (empty $isPreallocated) -}}
+
 {{- $reserve := max (div $limit 16) (min (div $limit 2) (mul 16 $MiB)) -}}
 {{- $budget := max (mul 256 $MiB) (div $limit 4) -}}
 {{- $forwarding := mul 288 $MiB -}}
-{{- $peak := add $steady $reserve (mul $connections (div $MiB 4)) (mul 3 $budget) $forwarding -}}
+{{- $peak := add $steady $above (div $above 4) $reserve (mul $connections (div $MiB 4)) (mul 3 $budget) $forwarding -}}
 {{- if include "ringcache.isOn" (list $options "scripts" "") -}}
 {{- $scriptMiB := ternary 64 (max 64 (min 1024 (div $limit (mul 16 $MiB)))) (empty (include "ringcache.isRedis" .)) -}}
 {{- $script := include "ringcache.bytes" (list $options "script-memory" "") | default (mul $scriptMiB $MiB) -}}
 {{- $peak = add $peak (mul 4 $script) (mul 32 $MiB) -}}
 {{- end -}}
 steady: {{ div $steady $MiB }}
+ceiling: {{ $ceiling }}
 peak: {{ div $peak $MiB }}
 {{- end }}

@@ -179,6 +179,10 @@ spec:
             {{- else if and (.Values.announce).domain (include "ringcache.redisPorts" . | fromYaml) }}
             - "--announce=$(POD_NAME).{{ .Values.announce.domain }}"
             {{- end }}
+            {{- $ceiling := (include "ringcache.memory" . | fromYaml).ceiling | int64 }}
+            {{- if and $ceiling (not .Values.resources) }}
+            - "--memory-ceiling={{ $ceiling }}"
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ . | toJson }}
             {{- end }}
