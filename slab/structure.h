@@ -238,6 +238,9 @@ struct structure *structure_draft_new(struct store *st, const struct store_key *
     struct slice tail, enum store_type type, bool is_tree);
 void structure_draft_free(struct structure **draft);
 
+/* The memory that DRAFT has taken from the store. */
+uint64_t structure_draft_bytes(const struct structure *draft);
+
 /* Until DRAFT is freed, its present size does not count against the limit. See memory_ceiling.h. */
 void structure_draft_exempt(struct structure *draft);
 

@@ -12,6 +12,7 @@
 #define KEYS_MAX (SLOTS / 2)
 
 #define ITEM_HEAD_LEAST 24u /* bytes of an item besides its key and value */
+#define ITEM_HEAD_MOST  64u
 
 struct missing_key {
 	uint64_t hash; /* 0 = the slot is free */
@@ -49,6 +50,7 @@ rebuild(struct missing *m)
 	struct missing next = {.keys = calloc(SLOTS, sizeof(*m->keys)),
 	    .shift = m->shift,
 	    .has_refused = m->has_refused,
+	    .needs = m->needs,
 	    .is_inexact = m->is_inexact};
 	const uint32_t slots = m->keys != NULL ? SLOTS : 0;
 	uint32_t count = 0;
@@ -91,6 +93,23 @@ missing_add(struct missing *m, const struct store_key *key, const struct store_v
 	slot->bytes = bytes_of(key, view);
 }
 
+void
+missing_add_refused(struct journal *j, const struct store_key *key, enum structure_result why)
+{
+	struct missing_needs *needs = &j->missing.needs;
+	struct store_entry entry;
+
+	store_enter_from(j->store, key, &entry, STORE_FROM_DISK);
+	if (entry.found && entry.view.type != STORE_STRING)
+		needs->bytes += structure_view_bytes(&entry.view);
+	else if (entry.found)
+		needs->bytes += entry.view.size;
+	store_leave(&entry);
+	needs->exceeds_item_max |= why == STRUCTURE_ENTRY_TOO_LARGE;
+	needs->exceeds_key_max |= why == STRUCTURE_TOO_LARGE;
+	missing_add(&j->missing, key, NULL, MISSING_REFUSED);
+}
+
 struct adding {
 	struct missing *missing;
 	enum missing_cause cause;
@@ -112,12 +131,31 @@ missing_add_all(struct journal *j, enum missing_cause cause)
 	    &(struct adding){&j->missing, cause});
 }
 
+/* Every record counts that has left no item. The leaves of a tree may be only half full. */
+static void
+count_needs(struct journal *j, const struct store_key *key, const struct logfile_record *record)
+{
+	struct missing_needs *needs = &j->missing.needs;
+	const uint64_t factor = record->type == LOGFILE_STRING ? 1 : 2;
+	struct store_entry entry;
+
+	store_enter_from(j->store, key, &entry, STORE_FROM_DISK);
+	if (!entry.found) {
+		needs->bytes += ITEM_HEAD_MOST + key->len + factor * record->value.len;
+		needs->largest =
+		    MAX(needs->largest, (uint64_t)ITEM_HEAD_MOST + key->len + record->size);
+	}
+	store_leave(&entry);
+}
+
 void
 missing_follow(struct journal *j, const struct store_key *key, const struct logfile_record *record)
 {
 	struct missing_key *slot;
 	struct store_entry entry;
 
+	if (j->missing.has_refused && record->kind != LOGFILE_REMOVE)
+		count_needs(j, key, record);
 	if (!is_sampled(&j->missing, key->hash) ||
 	    (slot = slot_of(&j->missing, key->hash))->cause == MISSING_NOT)
 		return;

@@ -8,6 +8,7 @@
 
 #include "cluster/logfile.h"
 #include "slab/store.h"
+#include "slab/structure.h"
 
 struct journal;
 
@@ -20,17 +21,28 @@ enum missing_cause {
 	MISSING_CAUSES
 };
 
+/* What a load would have needed for the records that the store has refused. */
+struct missing_needs {
+	uint64_t bytes;   /* more memory; an estimate that errs on the high side */
+	uint64_t largest; /* the bytes of the largest record */
+	bool exceeds_item_max, exceeds_key_max;
+};
+
 /* Zeroed at first. */
 struct missing {
 	struct missing_key *keys; /* NULL until the first drop */
 	uint32_t used;
 	unsigned shift; /* the sample has one key of 2^SHIFT */
 	bool has_refused, is_inexact;
+	struct missing_needs needs;
 };
 
 /* The item of KEY is dropped. VIEW is NULL if the store has refused the present record. */
 void missing_add(struct missing *m, const struct store_key *key, const struct store_view *view,
     enum missing_cause cause);
+
+/* The store has refused a record of KEY for the reason WHY. Its item is about to be dropped. */
+void missing_add_refused(struct journal *j, const struct store_key *key, enum structure_result why);
 
 /* All items in J's store are about to be dropped. */
 void missing_add_all(struct journal *j, enum missing_cause cause);

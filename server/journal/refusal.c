@@ -1,7 +1,10 @@
 /* server/journal/refusal.c: with --durable, refuses a start that would lose items. */
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "server/journal/impl.h"
+#include "slab/memory_ceiling.h"
+#include "slab/write_reserve.h"
 
 static bool
 has_peers(const struct journal *j)
@@ -53,15 +56,47 @@ refusal_of_foreign_log(struct journal *j)
 		"Start with the node's --peers or --join");
 }
 
+static unsigned long long
+megabytes_for(uint64_t bytes)
+{
+	return (bytes >> 20) + 1;
+}
+
+/* The load had the ceiling or its overdraft. An eighth is for padding. */
+static void
+name_size(const struct journal *j, char *out, size_t size)
+{
+	const struct missing_needs *needs = &j->missing.needs;
+	const uint64_t limit = store_limit(j->store);
+	const uint64_t had = MAX(memory_ceiling(j->store), limit + write_reserve_size_for(limit));
+	const uint64_t largest =
+	    needs->largest > store_item_max(j->store) ? needs->largest : needs->bytes;
+
+	if (needs->exceeds_item_max)
+		(void)snprintf(out, size, "Start with --max-item-size=%llum",
+		    megabytes_for(MIN(largest, STORE_VALUE_MAX - 1)));
+	else if (needs->exceeds_key_max)
+		(void)snprintf(out, size,
+		    "Start with --memory-limit=%llum, and as high a max for the pool",
+		    megabytes_for(MAX(limit, 2 * needs->bytes)));
+	else
+		(void)snprintf(out, size,
+		    "Start with --memory-ceiling=%llum, or with as high an -m, and provide the memory for it",
+		    megabytes_for((had + needs->bytes) / 8 * 9));
+}
+
 bool
 refusal_of_limits(struct journal *j)
 {
 	const uint64_t items = j->options.durable ? missing_refused(j) : 0;
-	char reason[128];
+	char reason[128], remedy[128];
 
-	(void)snprintf(reason, sizeof(reason),
-	    "-m, -I or a pool's max is too small for %llu of its items", (unsigned long long)items);
-	return items > 0 && refuse(j, reason, "Raise the limit to its previous value or more");
+	if (items == 0)
+		return false;
+	(void)snprintf(reason, sizeof(reason), "%s is too small for %llu of its items",
+	    j->missing.needs.exceeds_item_max ? "-I" : "the memory", (unsigned long long)items);
+	name_size(j, remedy, sizeof(remedy));
+	return refuse(j, reason, remedy);
 }
 
 const char *

@@ -57,8 +57,8 @@ replay_postpone(struct replay *r, const struct store_key *key)
 void
 replay_drop(struct replay *r, const struct store_key *key)
 {
+	missing_add_refused(r->journal, key, r->loader.failure);
 	replay_postpone(r, key);
-	missing_add(&r->journal->missing, key, NULL, MISSING_REFUSED);
 }
 
 /* The server may have overwritten the value in place, without memory for both. */

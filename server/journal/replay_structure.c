@@ -125,12 +125,20 @@ end_slice(struct replay *r, const struct store_key *key, const struct logfile_re
 }
 
 static void
+drop_draft(struct replay *r, const struct store_key *key)
+{
+	if (r->draft != NULL)
+		r->journal->missing.needs.bytes += structure_draft_bytes(r->draft);
+	replay_drop(r, key);
+}
+
+static void
 add_entries(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
 	if (record->offset == 0)
 		begin_slice(r, key, record);
 	if (r->is_amid_slice && join(&r->slice, key, record) && !end_slice(r, key, record))
-		replay_drop(r, key);
+		drop_draft(r, key);
 }
 
 static void
@@ -147,7 +155,7 @@ edit_draft(struct replay *r, const struct item_record *edits)
 	else
 		item_draft_edit(r->draft, edits, false);
 	if (r->draft != NULL && structure_has_failed(r->draft))
-		replay_drop(r, edits->key);
+		drop_draft(r, edits->key);
 }
 
 /* ---------------------------------------------------------------- linked structures */

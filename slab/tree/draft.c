@@ -53,12 +53,17 @@ draft_count_pages(struct structure *draft, uint64_t bytes)
 	d->pages = pages;
 }
 
+uint64_t
+structure_draft_bytes(const struct structure *draft)
+{
+	return structure_has_nodes(draft) ? tree_bytes(&draft->state->tree.head) : 0;
+}
+
 void
 structure_draft_exempt(struct structure *draft)
 {
-	if (structure_has_nodes(draft) &&
-	    memory_ceiling_covers(draft->store, quota_slot(draft->store, draft->key)))
-		draft_count_pages(draft, tree_bytes(&draft->state->tree.head));
+	if (memory_ceiling_covers(draft->store, quota_slot(draft->store, draft->key)))
+		draft_count_pages(draft, structure_draft_bytes(draft));
 }
 
 void

@@ -104,7 +104,7 @@ def the_items_do_not_fit():
         with standalone(data, "--durable") as server:
             fill(Resp(server.port), KEYS)
             server.kill()
-        for options in ["-m6"], ["-I10k"], ["-m12", "--pool=items,prefix=item:,max=4m"]:
+        for options in ["-m6", "--memory-ceiling=6"], ["-I10k"], ["-m4", "--memory-ceiling=7"]:
             expect_refusal(data, ["--durable", *options], "too small", "--durable=no")
         with standalone(data, "--durable", "-m16") as server:
             assert Resp(server.port).call("DBSIZE") == len(KEYS)

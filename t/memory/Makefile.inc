@@ -1,7 +1,9 @@
 SCRIPT_TESTS += \
+	t/memory/ceiling.py \
+	t/memory/ceiling_cluster.py \
 	t/memory/counters.py \
 	t/memory/idle.py \
 	t/memory/limit.py \
 	t/memory/uploads.py
 
-EXTRA_DIST += t/memory/fill.py
+EXTRA_DIST += t/memory/backlog.py t/memory/fill.py

@@ -109,7 +109,7 @@ def refusals(cluster):
 
 def a_full_replica_stops_producers_but_not_consumers():
     job = b"j" * 20000
-    with restartable.Nodes(3, [*DURABLE, "-m", "64"], {1: ["-m", "16"]}) as cluster, Resp(cluster.nodes[0].port) as c:
+    with restartable.Nodes(3, [*DURABLE, "-m", "64"], {1: ["-m", "16", "--memory-ceiling=16"]}) as cluster, Resp(cluster.nodes[0].port) as c:
         keys = list(itertools.islice((key for key in restartable.KEYS if cluster.holders(key)[1] == "n1"), 4))
         for key in keys:
             testlib.wait_for(lambda: c.call("DEL", key) == 0, "a confirmed write")
