@@ -1,5 +1,6 @@
-/* cluster/durable_headroom.h: the memory that a node of a durable cluster keeps free for the writes
- * that it gets as a replica. The server enforces it, and ringctl plans with it. */
+/* cluster/durable_headroom.h: the memory that a node of a durable cluster keeps free below its
+ * ceiling, for the writes that are on their way to it.
+ * The server enforces it, and ringctl plans with it. */
 #ifndef CLUSTER_DURABLE_HEADROOM_H
 #define CLUSTER_DURABLE_HEADROOM_H
 

@@ -103,7 +103,7 @@ store_stats(struct store *st, struct store_stats *s)
 	s->copy_bytes = thread_copy_bytes(st);
 	lock_take(&st->pages_lock);
 	s->memory_limit = (uint64_t)st->pages_limit << st->page_shift;
-	s->memory_ceiling = memory_ceiling(st);
+	s->memory_ceiling = memory_ceiling_exists(st) ? memory_ceiling(st) : 0;
 	if (st->pages_held > st->pages_limit)
 		s->memory_above_limit = (uint64_t)(st->pages_held - st->pages_limit)
 		    << st->page_shift;

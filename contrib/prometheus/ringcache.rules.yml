@@ -99,7 +99,7 @@ groups:
           summary: "{{ $labels.instance }} is evicting items that are still needed"
           description: "More than 10% of the stored items had been evicted shortly before. More memory (-m) would raise the hit ratio."
 
-      # Padding and the headroom of a durable cluster can make writes fail from about 80%.
+      # Padding, or a memory ceiling close to -m, can make writes fail from about 80%.
       - alert: RingcacheNearlyFull
         expr: >-
           sum by (job, instance) (ringcache_pools_bytes and ringcache_pools_evicts == 0)

@@ -36,10 +36,22 @@ figure(json_t *stats, const char *name, uint64_t otherwise)
 				      : figure_unsigned(json_string_value(value), otherwise);
 }
 
+/* See memory_ceiling_key_max in slab/memory_ceiling.h. */
+static uint64_t
+key_max_of(const struct answer *a)
+{
+	const uint64_t limit = figure(a->stats, "limit_maxbytes", 0);
+	const uint64_t ceiling = figure(a->stats, "memory_ceiling_bytes", 0);
+
+	if (ceiling == 0 || strcmp(string_in(a->settings, "evictions"), "off") != 0)
+		return limit / 2;
+	return a->cluster != NULL && ceiling / 2 < limit ? ceiling / 2 : limit;
+}
+
 static void
 add_node(struct capacity *c, struct slice name, const struct answer *a)
 {
-	const uint64_t memory = figure(a->stats, "limit_maxbytes", 0),
+	const uint64_t key_max = key_max_of(a),
 		       item_max = figure(a->settings, "item_size_max", DEFAULT_ITEM_MAX),
 		       items = figure(a->stats, "curr_items", 0);
 
@@ -47,7 +59,7 @@ add_node(struct capacity *c, struct slice name, const struct answer *a)
 	    ? figure_unsigned(node_figure(a->cluster, name, "own_items"), items)
 	    : items;
 	c->item_max = c->is_known && c->item_max < item_max ? c->item_max : item_max;
-	c->memory = c->memory < memory ? c->memory : memory;
+	c->key_max = c->key_max < key_max ? c->key_max : key_max;
 	c->has_scripts |= strcmp(string_in(a->settings, "scripts"), "yes") == 0;
 	c->lacks_scripts |= strcmp(string_in(a->settings, "scripts"), "no") == 0;
 	c->is_known = true;
@@ -62,7 +74,7 @@ capacity_init(struct capacity *c, const struct fleet *fleet)
 	unsigned replicas;
 
 	*c = (struct capacity){.item_max = DEFAULT_ITEM_MAX,
-	    .memory = UINT64_MAX,
+	    .key_max = UINT64_MAX,
 	    .copies = 1,
 	    .evictions = allocated(json_object())};
 	if (fleet == NULL)
@@ -94,7 +106,7 @@ capacity_refusal(const struct capacity *c, const struct import_item *item, size_
 	if ((item->is_structure ? largest : item->key.len + item->value.len + ITEM_OVERHEAD) >
 	    c->item_max)
 		return SKIP_TOO_LARGE;
-	return item->is_structure && item->value.len > c->memory / 2 ? SKIP_NO_MEMORY : SKIP_NONE;
+	return item->is_structure && item->value.len > c->key_max ? SKIP_NO_MEMORY : SKIP_NONE;
 }
 
 /* Primaries and replicas evict on their own, and count alike. Only the primaries' items tell which. */

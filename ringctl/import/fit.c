@@ -132,13 +132,15 @@ static void
 measure(const struct fit *f, struct node *n)
 {
 	const uint64_t limit = figure_unsigned(text_in(n->stats, "limit_maxbytes"), 0);
-	uint64_t used = f->will_flush ? 0 : figure_unsigned(text_in(n->stats, "bytes"), 0);
+	const uint64_t ceiling = figure_unsigned(text_in(n->stats, "memory_ceiling_bytes"), 0);
+	const uint64_t used = f->will_flush ? 0 : figure_unsigned(text_in(n->stats, "bytes"), 0);
+	uint64_t usable = limit;
 
 	if (keeps_headroom(f, n))
-		used +=
-		    durable_headroom(limit) + figure_unsigned(text_in(n->stats, "hash_bytes"), 0);
+		usable = minus(MIN(limit, MAX(limit, ceiling) - durable_headroom(limit)),
+		    figure_unsigned(text_in(n->stats, "hash_bytes"), 0));
 	n->is_known = true;
-	n->room = minus(limit, used);
+	n->room = minus(usable, used);
 	for (unsigned i = 0; i < f->table.count; i++)
 		n->pool_room[i] = room_of_pool(f, n, i, limit);
 }

@@ -19,7 +19,7 @@ SKIP(NO_DATABASE, "no_database", "skipped", true, "in a database that the target
 SKIP(REFUSED,    "refused",     "skipped", true,  "the target refused to store it")
 SKIP(MOVED,      "moved",       "skipped", true,  "moved to another Redis Cluster node; import again")
 SKIP(UNREADABLE, "unreadable",  "skipped", true,  "the source refused to return it")
-SKIP(NO_MEMORY,  "no_memory",   "skipped", true,  "the target or its pool is full, or the key needs more than half of its -m")
+SKIP(NO_MEMORY,  "no_memory",   "skipped", true,  "the target or its pool is full, or the key is too large for its memory")
 SKIP(INVALID,    "invalid",     "skipped", true,  "invalid line")
 SKIP(NOT_REPLAYED, "not_replayed", "skipped", true, "a command of the AOF could not be applied to it")
 SKIP(STRIPPED,   "stripped",    "stripped", true, "imported without state that Ringcache does not have")

@@ -6,10 +6,12 @@
 #include <sysexits.h>
 
 #include "base/log.h"
+#include "base/machine.h"
 #include "server/core/tune.h"
 #include "server/main/named_option.h"
 #include "server/main/process.h"
 #include "server/push/notify.h"
+#include "server/settings/peak_memory.h"
 #include "server/settings/settings_error.h"
 #include "server/settings/sharing.h"
 #include "server/stats/stats.h"
@@ -109,7 +111,15 @@ may_set(const struct process *p, const struct settings *next, enum setting_id id
 	return true;
 }
 
-/* A node that does not evict keeps its items under a lower limit, but could not load them again. A
+static uint64_t
+memory_for_load(const struct settings *s)
+{
+	const uint64_t ceiling = peak_memory_ceiling(s, machine_memory());
+
+	return ceiling != 0 ? ceiling : s->memory_limit;
+}
+
+/* A node that does not evict keeps its items under a lower limit, but must load them again. A
  * fifth of the memory is left for what the size classes waste. */
 static bool
 could_load_journal(const struct process *p, const struct settings *next, char *why)
@@ -118,13 +128,13 @@ could_load_journal(const struct process *p, const struct settings *next, char *w
 	uint64_t needed;
 
 	if (next->data_dir == NULL || next->eviction != STORE_EVICT_NONE ||
-	    next->memory_limit >= p->live.wanted.settings.memory_limit)
+	    memory_for_load(next) >= memory_for_load(&p->live.wanted.settings))
 		return true;
 	store_stats(p->store, &stats);
 	needed = stats.bytes + stats.bytes / 4;
-	return needed <= next->memory_limit ||
+	return needed <= memory_for_load(next) ||
 	    fail(why,
-		"the items need a memory-limit of %llu megabytes, so the next start could not load the journal; delete some first",
+		"the items need a memory-limit or memory-ceiling of %llu megabytes, so the next start could not load the journal; delete some first",
 		(unsigned long long)(needed >> 20) + 1);
 }
 

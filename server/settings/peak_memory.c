@@ -65,7 +65,7 @@ peak_memory_of(const struct settings *s, uint64_t ceiling)
 static bool
 can_exceed_limit(const struct settings *s)
 {
-	if (s->memory_file != NULL || s->large_pages || s->sidecar || s->witness)
+	if (s->memory_file != NULL || s->large_pages || s->witness)
 		return false;
 	return s->peers != NULL || s->join != NULL || s->data_dir != NULL;
 }
@@ -78,7 +78,7 @@ peak_memory_ceiling(const struct settings *s, uint64_t memory)
 	    MAX(memory / 8, BUDGETS_LEAST);
 	const uint64_t above = (memory - MIN(memory, taken)) / 5 * 4 / MIB * MIB;
 
-	if (s->memory_ceiling == 0 && !s->durable && !settings_replace_redis(s))
+	if (s->sidecar || (s->memory_ceiling == 0 && !s->durable && !settings_replace_redis(s)))
 		return 0;
 	if (!can_exceed_limit(s))
 		return limit;

@@ -139,6 +139,10 @@ def a_journal_stays_loadable(directory, _):
         for words in (["set", "memory-limit", "9"], ["unset", "memory-limit"]):
             assert "could not load the journal" in config(server, *words, status=1)
         config(server, "set", "memory-limit", "16")
+        config(server, "set", "memory-ceiling", "32", "memory-limit", "4")
+        assert "could not load the journal" in config(server, "set", "memory-ceiling", "8", status=1)
+        server.restart()
+        assert server.stats()["curr_items"] == "100"
 
 
 def a_later_restriction_wins(directory, _):

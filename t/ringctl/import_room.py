@@ -36,8 +36,8 @@ def warning(target, source, *options):
 
 
 def one_primary_with_headroom():
-    """Three nodes hold what one holds, less an eighth. What passes the dry run does fit."""
-    with journaled.Nodes(3, ["--durable", "--placement=single", *SMALL]) as cluster, Redis() as source:
+    """Three nodes hold what one holds, less an eighth if the ceiling is as low as -m. What passes the dry run does fit."""
+    with journaled.Nodes(3, ["--durable", "--placement=single", "--memory-ceiling=16", *SMALL]) as cluster, Redis() as source:
         target = cluster.nodes[2]
         cluster.ringctl("wait")
         fill(source, 14)
@@ -48,6 +48,16 @@ def one_primary_with_headroom():
         assert (done.returncode, done.stderr) == (0, ""), done
         fill(source, 4, "more:")
         assert "on node n0, which has room for 2." in warning(target, source)
+
+
+def one_key_fills_the_target():
+    with journaled.Nodes(3, ["--profile=redis", *SMALL]) as cluster, Redis() as source:
+        cluster.ringctl("wait")
+        for _ in range(120):
+            source.pipeline([("RPUSH", "queue", *(os.urandom(1000) for _ in range(100)))])
+        assert warning(cluster.nodes[0], source, "--strict") == ""
+        done = run_import(cluster.nodes[0], source, "--strict")
+        assert (done.returncode, done.stderr) == (0, ""), done
 
 
 def grouped_databases_and_hash_tags():
@@ -109,4 +119,5 @@ def a_full_target_gets_few_lines():
 if __name__ == "__main__":
     if not shutil.which("redis-server"):
         testlib.skip("redis-server is not installed")
-    voting.run([one_primary_with_headroom, grouped_databases_and_hash_tags, weights, pools, a_full_target_gets_few_lines], __doc__)
+    voting.run([one_primary_with_headroom, one_key_fills_the_target,
+                grouped_databases_and_hash_tags, weights, pools, a_full_target_gets_few_lines], __doc__)

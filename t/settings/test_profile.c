@@ -121,8 +121,31 @@ Test(profile, a_full_durable_node_leaves_a_quarter_of_the_memory)
 		s.peers = s.data_dir = text;
 		profile_apply(&s, memory);
 		s.replication_backlog = settings_backlog(&s);
-		cr_assert_leq(peak_memory_of(&s).steady, memory - memory / 4);
-		cr_assert_geq(peak_memory_of(&s).steady, memory / 2);
+		cr_assert_leq(peak_memory_of(&s, 0).steady, memory - memory / 4);
+		cr_assert_geq(peak_memory_of(&s, 0).steady, memory / 2);
 		cr_assert_leq(s.item_size_max, s.memory_limit / 2);
+	}
+}
+
+Test(profile, a_node_at_its_default_ceiling_leaves_an_eighth_of_the_memory)
+{
+	for (uint64_t memory = 512 * MIB; memory < MIB * MIB; memory += memory / 7) {
+		for (unsigned part = 2; part <= 32; part *= 4) {
+			char text[] = "x";
+			struct settings s;
+			uint64_t ceiling;
+
+			settings_init(&s);
+			s.peers = s.data_dir = text;
+			s.memory_limit = memory / part;
+			s.replication_backlog = settings_backlog(&s) / 2;
+			cr_assert_eq(peak_memory_ceiling(&s, memory), 0, "a cache has none");
+			s.durable = true;
+			ceiling = peak_memory_ceiling(&s, memory);
+			cr_assert_geq(ceiling, s.memory_limit);
+			cr_assert_geq(ceiling, memory < 16384 * MIB ? memory / 2 : 8192 * MIB);
+			cr_assert_leq(peak_memory_of(&s, ceiling).at_ceiling, memory - memory / 8);
+			cr_assert_eq(peak_memory_ceiling(&s, s.memory_limit), s.memory_limit);
+		}
 	}
 }
