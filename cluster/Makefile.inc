@@ -11,6 +11,7 @@ cluster_libcluster_a_SOURCES = \
 	cluster/frame.c cluster/frame.h \
 	cluster/handshake.c cluster/handshake.h \
 	cluster/history.c cluster/history.h \
+	cluster/identity.h \
 	cluster/holders.c cluster/holders.h \
 	cluster/key_encode.c cluster/key_encode.h \
 	cluster/layout.c cluster/layout.h \

@@ -27,6 +27,8 @@ struct wire_hello {
 	uint8_t role, refusal;
 	uint16_t worker;
 	uint32_t started;
+	uint64_t identity;
+	uint8_t is_binding, has_quorum, unused[6];
 };
 
 static_assert(sizeof(struct wire_hello) == HANDSHAKE_HELLO, "layout");
@@ -39,6 +41,7 @@ static_assert(offsetof(struct wire_hello, flushed) == 56, "layout");
 static_assert(offsetof(struct wire_hello, role) == 64, "layout");
 static_assert(offsetof(struct wire_hello, worker) == 66, "layout");
 static_assert(offsetof(struct wire_hello, started) == 68, "layout");
+static_assert(offsetof(struct wire_hello, identity) == HANDSHAKE_HELLO_0_4, "layout");
 
 struct wire_greet {
 	char magic[8];
@@ -63,6 +66,18 @@ refusal_text(enum refusal refusal)
 
 	return refusal < REFUSALS ? texts[refusal]
 				  : "rejected the connection for an unknown reason";
+}
+
+static size_t
+hello_size(const struct handshake *h)
+{
+	return h->lacks_identity ? HANDSHAKE_HELLO_0_4 : HANDSHAKE_HELLO;
+}
+
+static size_t
+prove_size(const struct handshake *h)
+{
+	return hello_size(h) + HANDSHAKE_MAC;
 }
 
 /* ---------------------------------------------------------------- proofs */
@@ -153,8 +168,7 @@ send_greet(struct handshake *h, const unsigned char *nonce)
 	memcpy(greet.nonce, nonce, HANDSHAKE_NONCE);
 	memcpy(
 	    greet.nonce + KNOWS_AT, h->asks ? knows_0_4 : knows_sidecars, sizeof(knows_sidecars));
-	if (h->asks)
-		memcpy(greet.nonce + ACCEPTS_AT, accepts, sizeof(accepts));
+	memcpy(greet.nonce + ACCEPTS_AT, accepts, sizeof(accepts));
 	memcpy(output_reserve(h, sizeof(greet)), &greet, sizeof(greet));
 	transcript_add(h, &greet, sizeof(greet));
 }
@@ -162,11 +176,9 @@ send_greet(struct handshake *h, const unsigned char *nonce)
 static uint32_t
 accepted_in(const unsigned char *nonce)
 {
-	if (memcmp(nonce + KNOWS_AT, knows_0_4, sizeof(knows_0_4)) != 0)
-		return 0;
-	if (memcmp(nonce + ACCEPTS_AT, accepts, sizeof(accepts) - 1) != 0)
-		return FRAME_VERSION_0_4;
-	return nonce[KNOWS_AT - 1];
+	if (memcmp(nonce + ACCEPTS_AT, accepts, sizeof(accepts) - 1) == 0)
+		return nonce[KNOWS_AT - 1];
+	return memcmp(nonce + KNOWS_AT, knows_0_4, sizeof(knows_0_4)) == 0 ? FRAME_VERSION_0_4 : 0;
 }
 
 /* Adds a PROVE to the output. False where memory is out: the output stays as it was. */
@@ -185,15 +197,18 @@ send_prove(struct handshake *h)
 	    .refusal = m->refusal,
 	    .worker = htole16(m->worker),
 	    .started = htole32(m->started),
+	    .identity = htole64(m->identity.number),
+	    .is_binding = m->identity.is_binding,
+	    .has_quorum = m->identity.has_quorum,
 	};
 	unsigned char bytes[HANDSHAKE_PROVE];
 
 	memcpy(hello.cluster, m->cluster, sizeof(hello.cluster));
 	memcpy(bytes, &hello, sizeof(hello));
-	if (!proof(h, h->asks ? "asker" : "answerer", bytes, sizeof(hello), bytes + sizeof(hello)))
+	if (!proof(h, h->asks ? "asker" : "answerer", bytes, hello_size(h), bytes + hello_size(h)))
 		return false;
-	memcpy(output_reserve(h, HANDSHAKE_PROVE), bytes, sizeof(bytes));
-	transcript_add(h, bytes, HANDSHAKE_PROVE);
+	memcpy(output_reserve(h, prove_size(h)), bytes, prove_size(h));
+	transcript_add(h, bytes, prove_size(h));
 	return true;
 }
 
@@ -225,7 +240,7 @@ done(struct handshake *h)
 {
 	uint64_t to_answerer, to_asker;
 
-	ASSERT(h->transcript_len == sizeof(h->transcript));
+	ASSERT(h->transcript_len == 2 * (HANDSHAKE_GREET + prove_size(h)));
 	if (!frame_key(h, "to answerer", &to_answerer) || !frame_key(h, "to asker", &to_asker)) {
 		fail(h, REFUSAL_MEMORY, false);
 		return;
@@ -276,6 +291,7 @@ take_greet(struct handshake *h, const unsigned char *bytes)
 		return;
 	}
 	h->asker_accepts = accepted_in(greet.nonce);
+	h->lacks_identity = accepted_in(greet.nonce) < FRAME_VERSION_0_5;
 	h->version = common_version(h, le32toh(greet.highest));
 	h->step = STEP_PROVE;
 	if (h->asks && !send_prove(h))
@@ -283,11 +299,11 @@ take_greet(struct handshake *h, const unsigned char *bytes)
 }
 
 static void
-hello_read(struct hello *hello, const unsigned char *bytes)
+hello_read(struct hello *hello, const unsigned char *bytes, size_t size)
 {
-	struct wire_hello wire;
+	struct wire_hello wire = {0};
 
-	memcpy(&wire, bytes, sizeof(wire));
+	memcpy(&wire, bytes, size);
 	memcpy(hello->cluster, wire.cluster, sizeof(wire.cluster));
 	hello->node_id = le64toh(wire.node_id);
 	hello->incarnation = le64toh(wire.incarnation);
@@ -299,6 +315,8 @@ hello_read(struct hello *hello, const unsigned char *bytes)
 	hello->refusal = wire.refusal;
 	hello->worker = le16toh(wire.worker);
 	hello->started = le32toh(wire.started);
+	hello->identity = (struct identity_claim){
+	    le64toh(wire.identity), wire.is_binding != 0, wire.has_quorum != 0};
 }
 
 /* The answerer turns to that one of its other secrets which the asker has proved with BYTES, if any. */
@@ -310,7 +328,7 @@ choose_secret(struct handshake *h, const unsigned char *bytes)
 
 	for (unsigned i = 0; i < h->other_count && !h->asks; i++) {
 		h->secret = h->others[i];
-		if (proof_holds(h, "asker", bytes, HANDSHAKE_HELLO, bytes + HANDSHAKE_HELLO,
+		if (proof_holds(h, "asker", bytes, hello_size(h), bytes + hello_size(h),
 			REFUSAL_SECRET, &refusal))
 			return;
 	}
@@ -326,13 +344,13 @@ take_prove(struct handshake *h, const unsigned char *bytes)
 	if (!h->asks)
 		h->for_sidecar = bytes[offsetof(struct wire_hello, role)] == HANDSHAKE_SIDECAR;
 	choose_secret(h, bytes);
-	if (!proof_holds(h, h->asks ? "answerer" : "asker", bytes, HANDSHAKE_HELLO,
-		bytes + HANDSHAKE_HELLO, REFUSAL_SECRET, &refusal)) {
+	if (!proof_holds(h, h->asks ? "answerer" : "asker", bytes, hello_size(h),
+		bytes + hello_size(h), REFUSAL_SECRET, &refusal)) {
 		fail(h, refusal, false);
 		return;
 	}
-	transcript_add(h, bytes, HANDSHAKE_PROVE);
-	hello_read(&h->theirs, bytes);
+	transcript_add(h, bytes, prove_size(h));
+	hello_read(&h->theirs, bytes, hello_size(h));
 	if (h->theirs.refusal != REFUSAL_NONE) {
 		fail(h, (enum refusal)h->theirs.refusal, true);
 		return;
@@ -381,9 +399,9 @@ handshake_begin(struct handshake *h, const unsigned char *nonce)
 size_t
 handshake_wants(const struct handshake *h)
 {
-	static const size_t sizes[] = {
+	const size_t sizes[] = {
 	    [STEP_GREET] = HANDSHAKE_GREET,
-	    [STEP_PROVE] = HANDSHAKE_PROVE,
+	    [STEP_PROVE] = prove_size(h),
 	    [STEP_CLOSE] = HANDSHAKE_CLOSE,
 	    [STEP_OVER] = 0,
 	};

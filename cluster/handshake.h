@@ -28,10 +28,16 @@
  * If the asker's role is HANDSHAKE_SIDECAR, and only then, the key is the sidecar secret
  * (sidecar_secret.h). An older node would close the connection as for a wrong secret, so an answerer
  * that knows sidecars says so in the last four bytes of its nonce. An asker says there that it knows
- * FRAME_VERSION_0_4. From release 0.5.0 on, the six bytes before those are "takes" and the asker's
- * FRAME_VERSION_ACCEPTED.
+ * FRAME_VERSION_0_4. From release 0.5.0 on, the six bytes before those are "takes" and the sender's
+ * FRAME_VERSION_ACCEPTED. If both ends accept FRAME_VERSION_0_5, each HELLO goes on with the
+ * cluster's identity (identity.h):
  *
- * Pure: bytes in, bytes out, no socket and no clock; the caller brings the nonce. All messages have fixed lengths.
+ *	 72       80         81         82     88
+ *	 +--------+----------+----------+------+
+ *	 | number |is binding|has quorum|unused|
+ *	 +--------+----------+----------+------+
+ *
+ * Pure: bytes in, bytes out, no socket and no clock; the caller brings the nonce. The GREETs fix all lengths.
  */
 #ifndef CLUSTER_HANDSHAKE_H
 #define CLUSTER_HANDSHAKE_H
@@ -41,12 +47,14 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "cluster/identity.h"
 #include "cluster/topology.h"
 
 #define HANDSHAKE_FIRST_BYTE 'r' /* of a GREET */
 #define HANDSHAKE_NONCE      32u
 #define HANDSHAKE_GREET      (16u + HANDSHAKE_NONCE)
-#define HANDSHAKE_HELLO      72u
+#define HANDSHAKE_HELLO      88u
+#define HANDSHAKE_HELLO_0_4  72u
 #define HANDSHAKE_MAC        32u
 #define HANDSHAKE_PROVE      (HANDSHAKE_HELLO + HANDSHAKE_MAC)
 #define HANDSHAKE_CLOSE      (8u + HANDSHAKE_MAC)
@@ -75,6 +83,7 @@ struct hello {
 	uint32_t
 	    started; /* see server/membership/status/discovery.h; 0 from nodes of version 0.1.0, which do not read it */
 	uint16_t worker; /* of a peer that is the asker: the worker that owns the link */
+	struct identity_claim identity;
 };
 
 /* Decides about a node that has proved that it knows the secret; REFUSAL_NONE lets it in. */
@@ -106,6 +115,7 @@ struct handshake {
 	uint64_t key_out, key_in;
 	uint32_t version;       /* of the frames: FRAME_VERSION to FRAME_VERSION_MAX */
 	uint32_t asker_accepts; /* for the answerer: that version, or 0 before release 0.4.0 */
+	bool lacks_identity;    /* the other end predates FRAME_VERSION_0_5 */
 
 	/* For handshake.c only. */
 	unsigned char transcript[2 * HANDSHAKE_GREET + 2 * HANDSHAKE_PROVE];

@@ -136,6 +136,9 @@ struct agreement {
 	bool halts;    /* set by the caller: all nodes are about to stop, so it opens no ballot */
 	bool fenced;   /* the server has gone on as another incarnation: see agreement_gone */
 
+	/* Set by the caller: the cluster's identity as the server knows it (cluster/identity.h), or 0. */
+	uint64_t identity;
+
 	struct voter voter;
 	struct authority authority;
 	struct agreement_outage outage;

@@ -315,6 +315,8 @@ is_ours(const struct authority *o, const struct map *own, const struct map *map)
 
 	if (own->history != 0 || map->history == 0)
 		return own->history == map->history;
+	if (o->identity != 0 && o->identity != map->history)
+		return false;
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct topology_node *node = topology_node(t, i), *there;
 

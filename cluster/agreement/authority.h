@@ -64,6 +64,8 @@ struct authority {
 	uint64_t id; /* the number of the store, or one of the above */
 	uint64_t node, incarnation, silence, lease;
 	uint64_t process; /* its first incarnation */
+	uint64_t
+	    identity; /* set by the caller: the history that the node's items belong to, or 0 */
 	bool
 	    begun; /* the store has something of this process: what an earlier one has asked for does nothing any more */
 	bool stopped;  /* the process that answers for keys has ended */

@@ -22,6 +22,15 @@ durable_rules(const struct agreement *a)
 	return topology_is_durable(present(a));
 }
 
+uint64_t
+durable_history(const struct agreement *a)
+{
+	const uint64_t voted = a->voter.vote.map->history;
+	const uint64_t known = voted != 0 ? voted : a->identity;
+
+	return durable_rules(a) && known != 0 ? known : a->random | 1;
+}
+
 static bool
 is_primary(const struct topology_node *node)
 {

@@ -23,6 +23,10 @@ enum durable_option { DURABLE_UNSET, DURABLE_ON, DURABLE_OFF };
 /* Whether the newest map is durable. */
 bool durable_rules(const struct agreement *a);
 
+/* The history of a map that no voter of the newest one decides. A durable cluster keeps its own,
+ * which is its identity. */
+uint64_t durable_history(const struct agreement *a);
+
 /* Sends this node's option to all nodes if the map differs from it. With each lease request. */
 void durable_announce(struct agreement *a);
 

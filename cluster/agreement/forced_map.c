@@ -36,7 +36,7 @@ make(struct agreement *a, const struct map *request)
 	const struct map *present = a->voter.vote.map;
 	struct map form = *request, *map;
 
-	form.history = present->history != 0 ? present->history : a->random | 1;
+	form.history = present->history != 0 ? present->history : durable_history(a);
 	form.job = present->job;
 	if (a->authority.id != AUTHORITY_NONE &&
 	    (map_authority(present) != 0 || present->voter_count == 0)) {

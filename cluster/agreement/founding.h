@@ -6,7 +6,7 @@
  * with the id of its voter, or answers with a newer map, and then all begins again from there. When all have answered, it
  * opens a ballot in which exactly these voters must promise, and exactly these must accept (proposer_found): one that
  * loses its file in between is another voter, and the ballot is lost. The new map names voters, and has a random history
- * of its own.
+ * of its own, unless the cluster is durable.
  *
  * While one node is missing this cannot be done, because that node may still go by the old map. Only a person can say
  * that it is dead, by a list without it.

@@ -697,7 +697,7 @@ found(struct agreement *a, struct draft *d, uint64_t now)
 	const struct topology *t = a->voter.vote.map->topology;
 
 	a->random = (a->random + topology_epoch(t)) * UINT64_C(0x9e3779b97f4a7c15);
-	d->form.history = a->random | 1;
+	d->form.history = durable_history(a);
 	d->form.voter_count = 0;
 	(void)next_voters(a, &d->form, now);
 	for (unsigned i = 0; i < topology_count(t); i++)

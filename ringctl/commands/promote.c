@@ -145,6 +145,27 @@ has_started(const struct promote *p UNUSED, const struct member *m)
 	return stat_of(m, "incarnation") != 0 && !stat_of(m, "awaits_etcd");
 }
 
+/* The copies and the epochs of two clusters cannot be compared. */
+static void
+check_identity(const struct promote *p, unsigned i)
+{
+	const struct slice name = topology_node_name(p->t, i);
+	const struct peer_client *one = p->members[i].op;
+
+	for (unsigned j = 0; one != NULL && j < p->count; j++) {
+		const struct slice other_name = topology_node_name(p->t, j);
+		const struct peer_client *other = p->members[j].op;
+
+		if (other != NULL &&
+		    identity_conflicts(
+			&one->handshake.theirs.identity, &other->handshake.theirs.identity))
+			die(STATUS_REFUSED,
+			    "nothing was changed: nodes %.*s and %.*s differ in the cluster's identity. "
+			    "Stop the node with the wrong data directory; see their logs",
+			    (int)name.len, name.ptr, (int)other_name.len, other_name.ptr);
+	}
+}
+
 /* Asks all nodes of the newest topology. */
 static void
 gather(struct promote *p)
@@ -153,6 +174,8 @@ gather(struct promote *p)
 		close_members(p);
 		p->count = (unsigned)topology_count(p->t);
 		in_parallel(p->count, open_member, p);
+		for (unsigned i = 0; i < p->count; i++)
+			check_identity(p, i);
 		(void)await_members(p, has_started, (uint64_t)p->o->timeout);
 		is_newest = true;
 		for (struct member *m = p->members; m < p->members + p->count; m++) {

@@ -242,6 +242,15 @@ conclude(json_t *result, const struct options *o, bool is_full, const struct top
 	return result;
 }
 
+/* Nodes before release 0.5.0 report none. */
+static json_t *
+identity_in(json_t *stats)
+{
+	const char *text = text_in(stats, "cluster_identity");
+
+	return text != NULL && strlen(text) == IDENTITY_TEXT - 1 ? json_string(text) : json_null();
+}
+
 static json_t *
 look(const struct options *o, bool is_full, enum status *status)
 {
@@ -267,6 +276,7 @@ look(const struct options *o, bool is_full, enum status *status)
 	if (job_runs(stats, &job))
 		(void)json_object_set_new(result, "job", json_integer((json_int_t)job));
 	(void)json_object_set_new(result, "cluster_id", json_of(topology_options(t)->cluster));
+	(void)json_object_set_new(result, "cluster_identity", identity_in(stats));
 	(void)json_object_set_new(result, "epoch", json_integer((json_int_t)topology_epoch(t)));
 	(void)json_object_set_new(result, "ring", json_string(ring_kind_name(topology_kind(t))));
 	(void)json_object_set_new(result, "replicas", json_integer(topology_options(t)->replicas));
@@ -481,8 +491,11 @@ print_status(json_t *result)
 	    number_in(result, "epoch"), json_array_size(nodes));
 	if (number_in(result, "zones") > 1)
 		(void)printf(" in %lld zones", number_in(result, "zones"));
-	(void)printf(", ring %s, %lld replica%s\n\n", string_in(result, "ring"),
+	(void)printf(", ring %s, %lld replica%s", string_in(result, "ring"),
 	    number_in(result, "replicas"), number_in(result, "replicas") == 1 ? "" : "s");
+	if (json_is_string(json_object_get(result, "cluster_identity")))
+		(void)printf(", identity %s", string_in(result, "cluster_identity"));
+	(void)fputs("\n\n", stdout);
 	print_nodes_table(nodes);
 	if (json_is_real(share))
 		(void)printf("\n%.2f%% of the requests in the last 10 s were forwarded\n",

@@ -83,6 +83,7 @@ struct keeper_message {
 
 struct keeper_options {
 	uint64_t node, incarnation;
+	uint64_t identity;     /* see struct authority */
 	uint64_t lease;        /* nanoseconds */
 	uint64_t recover_wait; /* nanoseconds; see struct agreement_options */
 	uint64_t save_wait;    /* the same */

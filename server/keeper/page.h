@@ -62,6 +62,7 @@ struct keeper_page {
 	 * cluster/agreement/agreement.h. */
 	uint64_t covered_epoch, covered_until[TOPOLOGY_NODES_MAX];
 	uint32_t learner_rank;
+	uint64_t identity; /* see struct agreement */
 
 	/* The workers write these. */
 	_Alignas(64) uint32_t threads;  /* atomic: that there are */

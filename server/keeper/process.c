@@ -292,6 +292,7 @@ keeper_take_message(struct keeper_process *k, const struct keeper_message *m, in
 {
 	struct topology *t = NULL;
 
+	k->agreement.identity = load_relaxed(&k->page->identity);
 	if (m->type == KEEPER_FORCE)
 		forced_map_decide(&k->agreement, slice_of(m->text, m->length), now);
 	else if (m->length > 0 && topology_decode(&t, slice_of(m->text, m->length)) != TOPOLOGY_OK)
@@ -504,6 +505,7 @@ keeper_tick(struct keeper_process *k, uint64_t now)
 		watch_disk(k, now);
 	}
 	report_stop(k, now);
+	k->agreement.identity = load_relaxed(&k->page->identity);
 	k->agreement.halts = now < load_relaxed(&k->page->halt_until);
 	agreement_tick(&k->agreement, now);
 	tell_follow(k);
@@ -613,6 +615,7 @@ begin(struct keeper_process *k)
 	topology_free(&list);
 	if (!good || (k->base = event_base_new()) == NULL)
 		return false;
+	k->agreement.authority.identity = o->identity;
 	k->hear = event_new(k->base, k->server, EV_READ | EV_PERSIST, on_message, k);
 	k->tick = event_new(k->base, -1, EV_PERSIST, on_tick, k);
 	return registry_begin(k) && k->hear != NULL && k->tick != NULL &&

@@ -168,7 +168,7 @@ visit_file(struct state_dir *d, const char *name, state_dir_visitor *visit, void
 
 	if (read_named(d, name, "members") &&
 	    topology_decode(&t, slice_of(d->bytes, d->size)) == TOPOLOGY_OK) {
-		visit(context, d->node, t, false);
+		visit(context, d->node, t, 0);
 		topology_free(&t);
 	} else if (read_named(d, name, "voter") &&
 	    vote_file_decode(&vote, slice_of(d->bytes, d->size))) {
@@ -176,7 +176,7 @@ visit_file(struct state_dir *d, const char *name, state_dir_visitor *visit, void
 		struct map *proposal = (struct map *)(uintptr_t)vote.proposal;
 
 		if (map != NULL)
-			visit(context, d->node, map->topology, map->history != 0);
+			visit(context, d->node, map->topology, map->history);
 		map_free(&map);
 		map_free(&proposal);
 	}

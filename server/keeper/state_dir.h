@@ -34,9 +34,10 @@ int state_dir_probe(void *arg);
 /* Stores BYTES as members-ID. */
 int state_dir_store_members(void *arg);
 
-/* Visits the topology in each readable voter-ID and members-ID of the directory PATH. NODE is the ID. */
+/* Visits the topology in each readable voter-ID and members-ID of the directory PATH. NODE is the ID.
+ * HISTORY is that of the map, or 0 if nobody has voted on T. */
 typedef void state_dir_visitor(
-    void *context, uint64_t node, const struct topology *t, bool is_voted);
+    void *context, uint64_t node, const struct topology *t, uint64_t history);
 void state_dir_visit(const char *path, state_dir_visitor *visit, void *context);
 
 #endif

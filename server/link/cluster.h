@@ -193,6 +193,8 @@ struct cluster {
 	    lacks_directory; /* atomic: the cause of INCOMPLETE, which lasts until it has keys again */
 	bool alone;          /* atomic: it serves without having met all of its peers */
 
+	uint64_t identity; /* atomic: see server/membership/restart/identity.h; 0 = none */
+
 	/* The cluster's thread sets it for one publish_topology: the items are those of this topology,
 	 * and the topologies since do not matter. NULL = they are those of TOPOLOGY. */
 	const struct topology *resumes_from;

@@ -10,9 +10,12 @@
 #include <openssl/ssl.h>
 #include <poll.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "cluster/secrets.h"
@@ -36,10 +39,11 @@ struct question {
 	struct hello mine;
 	struct secrets *secrets; /* which the thread holds */
 	struct peer_client client;
-	SSL_CTX *tls;   /* NULL: in clear text */
-	bool clear;     /* in clear text where that fails */
-	size_t offered; /* the length of OFFER; 0 = the other node is asked for its list */
-	char offer[];   /* a list for the other node */
+	SSL_CTX *tls;     /* NULL: in clear text */
+	bool clear;       /* in clear text where that fails */
+	bool wants_hello; /* the answer is the node's struct hello */
+	size_t offered;   /* the length of OFFER; 0 = the other node is asked for its list */
+	char offer[];     /* a list for the other node */
 };
 
 static void
@@ -66,6 +70,8 @@ ask(struct question *q, struct slice secret)
 			q->failure.refusal = (uint8_t)p->handshake.refusal;
 		return false;
 	}
+	if (q->wants_hello)
+		return send(q->fd, &p->handshake.theirs, sizeof(struct hello), MSG_NOSIGNAL) > 0;
 	p->epoch = q->mine.epoch;
 	if (q->offered > 0)
 		return peer_client_deliver(p, FRAME_TOPOLOGY, slice_of(q->offer, q->offered));
@@ -142,7 +148,7 @@ thread_main(void *arg)
 struct poll_of_nodes {
 	const struct topology *mine;
 	uint64_t self;
-	bool is_sidecar;
+	bool is_sidecar, wants_hello;
 	struct secrets *secrets;
 	struct node_tls tls;
 	unsigned count;
@@ -160,6 +166,7 @@ question_new(
 	if (q == NULL)
 		return NULL;
 	q->fd = fd;
+	q->wants_hello = p->wants_hello;
 	memcpy(q->host, node->host.ptr, node->host.len);
 	q->port = node->peer_port;
 	/* With its id, another node's log tells of a refusal of this node once, and not of an operator's, too. */
@@ -207,6 +214,19 @@ begin(const struct poll_of_nodes *p, const struct topology_node *node)
 	(void)close(ends[0]);
 	(void)close(ends[1]);
 	return -1;
+}
+
+static void
+begin_all(struct poll_of_nodes *p)
+{
+	for (unsigned i = 0; i < topology_count(p->mine) && p->count < ASKED_MAX; i++) {
+		const struct topology_node *node = topology_node(p->mine, i);
+
+		if (node->id == p->self)
+			continue;
+		p->ids[p->count] = node->id;
+		p->fds[p->count++] = (struct pollfd){.fd = begin(p, node), .events = POLLIN};
+	}
 }
 
 bool
@@ -315,14 +335,7 @@ consult(const struct topology *mine, uint64_t self, struct secrets *secrets, str
 	uint64_t end = monotonic_ms() + milliseconds;
 	struct topology *chosen;
 
-	for (unsigned i = 0; i < topology_count(mine) && p.count < ASKED_MAX; i++) {
-		const struct topology_node *node = topology_node(mine, i);
-
-		if (node->id == self)
-			continue;
-		p.ids[p.count] = node->id;
-		p.fds[p.count++] = (struct pollfd){.fd = begin(&p, node), .events = POLLIN};
-	}
+	begin_all(&p);
 	chosen = await(&p, end);
 	for (unsigned i = 0; i < p.count; i++) {
 		if (p.fds[i].fd >= 0)
@@ -402,4 +415,79 @@ consult_offer(const struct topology *t, unsigned node, struct secrets *secrets, 
 	const struct poll_of_nodes p = {.mine = t, .secrets = secrets, .tls = tls};
 
 	(void)begin_thread(question_new(&p, topology_node(t, node), -1, topology_encode(t)));
+}
+
+/* ---------------------------------------------------------------- the identity */
+
+/* Waits for the next answer. False if it is not the hello of the node that was asked. */
+static bool
+next_hello(struct poll_of_nodes *p, struct hello *hello)
+{
+	if (poll(p->fds, p->count, STEP_MS) <= 0)
+		return false;
+	for (unsigned i = 0; i < p->count; i++) {
+		ssize_t n;
+
+		if (p->fds[i].revents == 0)
+			continue;
+		n = recv(p->fds[i].fd, hello, sizeof(*hello), 0);
+		(void)close(p->fds[i].fd);
+		p->fds[i].fd = -1;
+		return n == (ssize_t)sizeof(*hello) && hello->node_id == p->ids[i];
+	}
+	return false;
+}
+
+/* Ends as soon as the open answers cannot change the result, so a hung node delays no start. */
+static uint64_t
+await_identity(struct poll_of_nodes *p, const struct identity_claim *own)
+{
+	const unsigned nodes = p->count + 1;
+	unsigned foreign = 0;
+	struct hello theirs;
+
+	for (unsigned open = p->count;
+	     open > 0 && identity_is_outnumbered(nodes, foreign + open, true); open--) {
+		if (!next_hello(p, &theirs))
+			continue;
+		if (theirs.identity.number == own->number && theirs.identity.has_quorum)
+			return 0;
+		if (identity_conflicts(own, &theirs.identity) &&
+		    identity_is_outnumbered(nodes, ++foreign, theirs.identity.has_quorum))
+			return theirs.identity.number;
+	}
+	return 0;
+}
+
+/* A child process asks. A thread that outlived the wait could hold a lock of OpenSSL or of the
+ * resolver while the keeper is forked. */
+uint64_t
+consult_identity(const struct topology *t, uint64_t self, const struct identity_claim *own,
+    struct secrets *secrets, struct node_tls tls, unsigned milliseconds)
+{
+	struct poll_of_nodes p = {
+	    .mine = t, .self = self, .secrets = secrets, .tls = tls, .wants_hello = true};
+	uint64_t theirs = 0;
+	int ends[2];
+	pid_t child;
+
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
+		return 0;
+	if ((child = fork()) == 0) {
+		/* It shares the lock on the data directory, and the listeners. */
+		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+		begin_all(&p);
+		theirs = await_identity(&p, own);
+		(void)send(ends[1], &theirs, sizeof(theirs), MSG_NOSIGNAL);
+		_exit(EXIT_SUCCESS);
+	}
+	(void)close(ends[1]);
+	if (child > 0) {
+		(void)poll(&(struct pollfd){.fd = ends[0], .events = POLLIN}, 1, (int)milliseconds);
+		(void)recv(ends[0], &theirs, sizeof(theirs), MSG_DONTWAIT);
+		(void)kill(child, SIGKILL);
+		(void)waitpid(child, NULL, 0);
+	}
+	(void)close(ends[0]);
+	return theirs;
 }

@@ -39,6 +39,11 @@ const char *consult_fault_text(enum consult_fault fault);
 struct topology *consult(const struct topology *mine, uint64_t self, struct secrets *secrets,
     struct node_tls tls, unsigned milliseconds);
 
+/* Returns the identity of the nodes of T if they outnumber SELF, which has OWN; otherwise 0. Waits
+ * for MILLISECONDS at most, and leaves no thread behind, so the caller may fork afterwards. */
+uint64_t consult_identity(const struct topology *t, uint64_t self, const struct identity_claim *own,
+    struct secrets *secrets, struct node_tls tls, unsigned milliseconds);
+
 /* Whether the two would give keys to different primaries even if they had the same nodes. */
 bool consult_is_other_ring(const struct topology *mine, const struct topology *theirs);
 

@@ -42,6 +42,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/repair/room.c server/membership/repair/room.h \
 	server/membership/repair/settle.c server/membership/repair/settle.h \
 	server/membership/repair/unfit.c server/membership/repair/unfit.h \
+	server/membership/restart/identity.c server/membership/restart/identity.h \
 	server/membership/restart/loaders.c server/membership/restart/loaders.h \
 	server/membership/restart/logged.c server/membership/restart/logged.h \
 	server/membership/restart/logged_impl.h \

@@ -40,6 +40,7 @@
 #include "server/membership/repair/room.h"
 #include "server/membership/repair/settle.h"
 #include "server/membership/repair/unfit.h"
+#include "server/membership/restart/identity.h"
 #include "server/membership/restart/loaders.h"
 #include "server/membership/sidecar/follow.h"
 #include "server/membership/status/diagnosis.h"
@@ -102,6 +103,7 @@ struct membership_thread {
 	bool accept_paused;   /* until the next tick: no descriptors or memory were left */
 	uint64_t ticks;
 	struct known known;
+	struct own_identity identity;
 	struct compat compat;
 	struct addresses addresses;
 	struct diagnosis diagnosis;

@@ -255,6 +255,7 @@ member_tick(struct membership_thread *t)
 	joining_tick(t);
 	addresses_tick(t);
 	publish_postponed(t);
+	identity_tick(t);
 	recovery_tick(t);
 	growth_tick(t);
 	settle_tick(t);
@@ -337,6 +338,7 @@ membership_thread_new(struct cluster *cl, char *error)
 	t->wake_fd = t->met_fd = t->settle.fd = t->leave.fd = -1;
 	TAILQ_INIT(&t->accepted);
 	TAILQ_INIT(&t->dials);
+	identity_init(t);
 	known_init(&t->known, cl);
 	compat_review(t);
 	requests_init(t);

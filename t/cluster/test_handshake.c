@@ -117,6 +117,26 @@ friends_meet(void **state)
 }
 
 static void
+identities_are_exchanged(void **state)
+{
+	struct pair p;
+	const struct identity_claim *a = &p.b.theirs.identity, *b = &p.a.theirs.identity;
+
+	(void)state;
+	begin(&p, SECRET, SECRET);
+	p.a.mine.identity = (struct identity_claim){.number = UINT64_MAX, .is_binding = true};
+	p.b.mine.identity = (struct identity_claim){.number = 3, .has_quorum = true};
+	talk(&p);
+	assert_true(a->number == UINT64_MAX && a->is_binding && !a->has_quorum);
+	assert_true(b->number == 3 && !b->is_binding && b->has_quorum);
+	assert_true(identity_conflicts(a, b) && identity_conflicts(b, a));
+	assert_false(identity_conflicts(a, a));
+	assert_false(identity_conflicts(a, &(struct identity_claim){.number = 3}));
+	assert_false(
+	    identity_conflicts(b, &(struct identity_claim){.number = 5, .has_quorum = true}));
+}
+
+static void
 the_sidecar_secret_proves_one_role(void **state)
 {
 	const unsigned char nonce[HANDSHAKE_NONCE] = {1};
@@ -330,6 +350,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(friends_meet),
+	    cmocka_unit_test(identities_are_exchanged),
 	    cmocka_unit_test(every_known_secret_is_taken),
 	    cmocka_unit_test(the_sidecar_secret_proves_one_role),
 	    cmocka_unit_test(strangers_learn_nothing),

@@ -15,6 +15,7 @@ EXTRA_DIST += \
 	t/lib/clients.h \
 	t/lib/crashes.py \
 	t/lib/durable_nodes.py \
+	t/lib/volumes.py \
 	t/lib/etcd.py \
 	t/lib/expected_skips.py \
 	t/lib/failing_disk.c \

@@ -19,6 +19,7 @@ SCRIPT_TESTS += \
 	t/membership/costs.py \
 	t/membership/deaths.py \
 	t/membership/durable_starts.py \
+	t/membership/identity.py \
 	t/membership/durable_stops.py \
 	t/membership/epochs.py \
 	t/membership/events.py \

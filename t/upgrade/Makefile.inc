@@ -9,6 +9,7 @@ SCRIPT_TESTS += \
 	t/upgrade/command_lines.py \
 	t/upgrade/drain.py \
 	t/upgrade/field_expiry.py \
+	t/upgrade/identity.py \
 	t/upgrade/files.py \
 	t/upgrade/full_restart.py \
 	t/upgrade/functions.py \

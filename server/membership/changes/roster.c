@@ -57,7 +57,7 @@ struct search {
 };
 
 static void
-consider(void *search, uint64_t node, const struct topology *t, bool is_voted)
+consider(void *search, uint64_t node, const struct topology *t, uint64_t history)
 {
 	struct search *s = search;
 	struct topology *copy;
@@ -65,7 +65,7 @@ consider(void *search, uint64_t node, const struct topology *t, bool is_voted)
 
 	if (!topology_find_id(t, node, &index) || !s->is_self(s->context, t, index))
 		return;
-	s->has_voted |= is_voted;
+	s->has_voted |= history != 0;
 	if ((s->newest == NULL || topology_epoch(t) > topology_epoch(s->newest)) &&
 	    topology_renew(&copy, t, topology_epoch(t)) == TOPOLOGY_OK) {
 		topology_free(&s->newest);

@@ -99,6 +99,7 @@ votes_start(
 	const struct keeper_options options = {.etcd = settings->authority != NULL ? &etcd : NULL,
 	    .node = cl->node_id,
 	    .incarnation = cl->incarnation,
+	    .identity = cl->identity,
 	    .lease = votes_lease(settings),
 	    .witness = settings->witness,
 	    .recover_wait = loads ? wait : 0,
@@ -524,6 +525,7 @@ on_follow(struct membership_thread *t, const struct keeper_message *m)
 		urge_voters(t, top);
 	} else if (vet_topology(t, top)) {
 		compat_on_map(t, top, &m->nodes);
+		identity_on_map(t, m->history, top);
 		recovery_on_follow(t, m, top);
 		if (m->epoch > epoch) {
 			t->events.decision = m;

@@ -34,6 +34,8 @@ accept_session_ended(struct session *s, enum session_end end)
 		join_on_other_list(t, &s->handshake.theirs);
 		recovery_on_tie(t, &s->handshake.theirs);
 	}
+	if (end == SESSION_REFUSED && !is_sidecar && s->handshake.refusal == REFUSAL_IDENTITY)
+		identity_on_refusal(t, s);
 	session_free(s, !handed);
 }
 

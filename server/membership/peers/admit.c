@@ -32,6 +32,7 @@ admit_hello(const struct cluster *cl)
 	    .flushed = store_flushed(cl->server->store),
 	    .role = cl->server->settings->sidecar ? HANDSHAKE_SIDECAR : HANDSHAKE_PEER,
 	    .started = discovery_started(cl->discovery),
+	    .identity = identity_of_node(cl),
 	};
 
 	topology_cluster_id(cl->topology, hello.cluster);
@@ -64,12 +65,23 @@ accepted_version(const struct handshake *h, const struct hello *theirs)
 	return h->asker_accepts != 0 ? h->asker_accepts : FRAME_VERSION_REDIS;
 }
 
+/* The asker refuses, because only it knows whether it has reached the node that it lists. The
+ * answerer learns from that refusal that another cluster counts it as a member. */
+static enum refusal
+judge_foreign(struct session *s, const struct hello *theirs)
+{
+	s->is_foreign = true;
+	if (s->dial == NULL)
+		return REFUSAL_NONE;
+	return dial_peer(s->dial) == theirs->node_id ? REFUSAL_IDENTITY : REFUSAL_NODE;
+}
+
 /* Admits also a node that this node's topology does not list: it may have been taken out and not know. It gets the
  * topology over the link then, and goes on serving its clients by asking the nodes of that list. */
 enum refusal
 session_judge(void *context, const struct hello *theirs)
 {
-	const struct session *s = context;
+	struct session *s = context;
 	const struct cluster *cl = s->thread->cluster;
 
 	ASSERT(membership_thread_is_own(s->thread));
@@ -83,6 +95,8 @@ session_judge(void *context, const struct hello *theirs)
 		return s->dial->node_id == theirs->node_id ? REFUSAL_NONE : REFUSAL_NODE;
 	if (theirs->node_id == cl->node_id)
 		return REFUSAL_SELF;
+	if (identity_is_foreign(cl, &theirs->identity))
+		return judge_foreign(s, theirs);
 	/* An earlier release cannot read this topology, and would go on with its own ring. */
 	if (ring_kind_base(topology_kind(cl->topology)) == RING_SLOTS &&
 	    accepted_version(&s->handshake, theirs) < FRAME_VERSION_0_4)
@@ -127,6 +141,7 @@ learn(struct membership_thread *t, const struct session *s)
 
 	if (theirs->role != HANDSHAKE_PEER)
 		return;
+	identity_on_peer(t, &theirs->identity);
 	store_seqno_raise(
 	    store, theirs->version < STORE_SEQNO_MAX ? theirs->version : STORE_SEQNO_MAX);
 	learn_flush(t->cluster, theirs->flushed);
@@ -204,6 +219,9 @@ bool
 admit(struct membership_thread *t, struct session *s)
 {
 	ASSERT(membership_thread_is_own(t) && s->handshake.state == HANDSHAKE_DONE);
+	/* This node may have become bound during the handshake. */
+	if (s->is_foreign || identity_is_foreign(t->cluster, &s->handshake.theirs.identity))
+		return false;
 	if (tunnel_is_requested(s))
 		return tunnel_open(t, s);
 	if (thread_is_sidecar(t))

@@ -566,6 +566,8 @@ dial_session_ended(struct session *s, enum session_end end)
 		try_failed(d, s, outcome_of(s, end));
 	else
 		try_elsewhere(d);
+	if (end == SESSION_REFUSED && s->handshake.refusal == REFUSAL_IDENTITY)
+		identity_on_refusal(t, s);
 	session_free(s, true);
 }
 

@@ -80,6 +80,22 @@ known_is_failing(const struct known *k, uint64_t node_id)
 	return node != NULL && node->outcome != REFUSAL_NONE;
 }
 
+bool
+known_is_foreign(const struct known *k, uint64_t node_id)
+{
+	const struct known_node *node = node_find(k, node_id);
+
+	return node != NULL && node->outcome == REFUSAL_IDENTITY;
+}
+
+bool
+known_lacks_identity(const struct known *k, uint64_t node_id)
+{
+	const struct known_node *node = node_find(k, node_id);
+
+	return node != NULL && node->lacks_identity;
+}
+
 /* A peer that disagrees about --peer-tls closes the connection without a word, and so does a proxy in
  * front of a peer that is down. Only the first also dials this node. */
 const char *
@@ -129,6 +145,7 @@ note_mismatch(struct known_node *node, const struct session *s)
 	case REFUSAL_RING:
 	case REFUSAL_NODE:
 	case REFUSAL_SELF:
+	case REFUSAL_IDENTITY:
 		node->mismatch = reason_of_refusal(s, (enum refusal)node->outcome);
 		break;
 	case KNOWN_NO_TLS:
@@ -381,6 +398,7 @@ known_outcome(struct known *k, uint64_t node_id, const struct session *s, unsign
 		node->release = compat_is_signed(s->handshake.theirs.incarnation)
 		    ? KNOWN_NEW_RELEASE
 		    : KNOWN_OLD_RELEASE;
+		node->lacks_identity = s->handshake.lacks_identity;
 		tell_link(k, node);
 		node->met = true;
 		return;

@@ -28,10 +28,11 @@ enum known_release { KNOWN_NO_RELEASE, KNOWN_OLD_RELEASE, KNOWN_NEW_RELEASE };
 
 struct known_node {
 	uint64_t node_id;
-	bool met;          /* a handshake has succeeded since this process started */
-	bool warned;       /* the log has warned that it stays down */
-	uint8_t outcome;   /* of the last attempt: enum refusal, or one of those above */
-	uint8_t release;   /* enum known_release */
+	bool met;            /* a handshake has succeeded since this process started */
+	bool warned;         /* the log has warned that it stays down */
+	bool lacks_identity; /* see struct handshake */
+	uint8_t outcome;     /* of the last attempt: enum refusal, or one of those above */
+	uint8_t release;     /* enum known_release */
 	uint32_t version;  /* of the frames that it knew when it last proved itself; 0 = not yet */
 	uint32_t replaced; /* so many times since this process started */
 	uint64_t replaced_at; /* the last time, as monotonic_ms */
@@ -62,6 +63,10 @@ void known_fini(struct known *k);
 /* An attempt to meet the node has ended: with REFUSAL_NONE; or a refusal, which S tells more about; or one of those above,
  * where S may be NULL. */
 void known_outcome(struct known *k, uint64_t node_id, const struct session *s, unsigned outcome);
+
+/* Whether the node's last handshake showed another identity, or a release that knows none. */
+bool known_is_foreign(const struct known *k, uint64_t node_id);
+bool known_lacks_identity(const struct known *k, uint64_t node_id);
 
 /* A worker has lost its link to the node, which may still be there. */
 void known_link_lost(struct known *k, uint64_t node_id);

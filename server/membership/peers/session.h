@@ -45,6 +45,7 @@ struct session {
 	bool heard;       /* the other end has sent something */
 	bool closed;      /* the other end has closed the connection during the handshake */
 	bool passed;      /* another process has the socket, too */
+	bool is_foreign;  /* the other end has another identity, and gets no link */
 	struct event *io, *timeout;
 	struct secrets *secrets; /* which this session holds, for the handshake */
 	struct handshake handshake;

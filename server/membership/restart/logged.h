@@ -18,6 +18,9 @@
  *	 +--------+-------+---------+- - - - - - +- - - - - - - - - - - +
  *
  * PROCESS is an incarnation that has asked for keys, so the voters may name it at any time.
+ * The cluster's identity fills two gaps in the head of the positions, which release 0.4.0 ignores:
+ * the high half is at byte 56 of the note, and the low half at byte 68. That release clears the low
+ * half in its own notes, so a journal never keeps an identity that its items may have left.
  * While the cluster's thread runs, only that thread calls these functions.
  */
 #ifndef SERVER_MEMBERSHIP_RESTART_LOGGED_H
@@ -102,5 +105,8 @@ void logged_has_keys(struct logged *l);
 /* Reads the section of NOTE, which any node may have written, as saved_decode does. *COMPLETE is
  * what logged_was_complete would return. */
 bool logged_decode_saved(struct saved *saved, bool *complete, struct slice note);
+
+/* Returns the identity in NOTE, or 0. It is binding if the note's topology is durable. */
+uint64_t logged_decode_identity(struct slice note);
 
 #endif

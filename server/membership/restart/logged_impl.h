@@ -26,6 +26,7 @@
 struct note_state {
 	uint64_t epoch, incarnation, process, flush;
 	uint64_t flags; /* enum logged_flag, and more above them */
+	uint64_t identity;
 };
 
 struct logged {

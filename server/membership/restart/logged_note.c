@@ -17,6 +17,32 @@
 
 #define SYNC_WAIT_MS 1000u /* see logged_may_ask_for_keys */
 
+/* In place of the positions' WAITED, which only peers use, and above their FLAGS. */
+#define IDENTITY_HIGH_AT (NOTE_HEAD + 40u)
+#define IDENTITY_LOW_AT  (NOTE_HEAD + 52u)
+
+static void
+encode_identity(char *note, uint64_t identity)
+{
+	const uint32_t high = htole32((uint32_t)(identity >> 32)),
+		       low = htole32((uint32_t)identity);
+
+	memcpy(note + IDENTITY_HIGH_AT, &high, sizeof(high));
+	memcpy(note + IDENTITY_LOW_AT, &low, sizeof(low));
+}
+
+uint64_t
+logged_decode_identity(struct slice note)
+{
+	uint32_t high, low;
+
+	if (note.len < NOTE_HEAD + POSITIONS_HEAD)
+		return 0;
+	memcpy(&high, note.ptr + IDENTITY_HIGH_AT, sizeof(high));
+	memcpy(&low, note.ptr + IDENTITY_LOW_AT, sizeof(low));
+	return low != 0 ? (uint64_t)le32toh(high) << 32 | le32toh(low) : 0;
+}
+
 static bool
 is_durable(const struct logged *l)
 {
@@ -125,7 +151,8 @@ logged_write(struct logged *l, const struct saved *saved, unsigned flags)
 	const unsigned faults = note_flags(l, flags);
 	const struct note_state state = {topology_epoch(saved->topology), saved->incarnation,
 	    process_of(l, flags), saved->flush.order,
-	    flags | (unsigned)saved->forgetful << 8 | faults << 9 | (uint64_t)saved->compat << 32};
+	    flags | (unsigned)saved->forgetful << 8 | faults << 9 | (uint64_t)saved->compat << 32,
+	    load_relaxed(&l->cl->identity)};
 	const uint64_t head[] = {
 	    htole64(NOTE_FORMAT | (uint64_t)faults << 32), htole64(state.process)};
 	const uint64_t now = monotonic_ms();
@@ -143,6 +170,7 @@ logged_write(struct logged *l, const struct saved *saved, unsigned flags)
 	l->noted_announcements = position_table_announcements(l->cl->replicate);
 	memcpy(l->note, head, NOTE_HEAD);
 	len += positions_encode(present_positions(l, flags), l->note + len);
+	encode_identity(l->note, state.identity);
 	len += saved_encode(saved, l->note + len);
 	position = journal_note(l->journal, slice_of(l->note, len));
 	store_release(&l->cl->noted_flush, saved->flush.order);

@@ -95,6 +95,9 @@ take_section(struct cluster *cl, struct slice section)
 			(void)forget_foreign_flushes(cl);
 	} else if (is_ours(cl, &r->saved)) {
 		saved_resume_flush(cl, &r->saved, is_eligible(cl, r->saved.topology));
+		if (r->logged != NULL && topology_is_durable(r->saved.topology))
+			cl->identity =
+			    logged_decode_identity(journal_loaded(cl->server->journal)->note);
 	} else {
 		const bool was_forgetful = r->saved.forgetful;
 

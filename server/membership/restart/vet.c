@@ -32,7 +32,9 @@ struct start {
 	uint64_t node;
 	char *error;
 	bool votes_fit;
-	bool has_moved; /* some file has none of the given addresses */
+	bool has_moved;         /* some file has none of the given addresses */
+	struct topology *saved; /* from the journal's note, or NULL */
+	uint64_t identity;      /* to which the files bind the node, or 0 */
 };
 
 static bool
@@ -137,9 +139,32 @@ is_same_node(const struct start *s, const struct saved *saved)
 		s->settings->data_dir, (int)name.len, name.ptr);
 }
 
+static bool
+has_durable_note(const struct start *s)
+{
+	return s->saved != NULL && topology_is_durable(s->saved);
+}
+
+/* The voter's file has the identity before the journal does, and may be on another volume. */
+static bool
+has_same_identity(
+    struct start *s, const char *directory, const struct topology *t, uint64_t history)
+{
+	if (!has_durable_note(s) && topology_is_durable(t))
+		s->identity = history;
+	if (s->identity == 0 || s->identity == history)
+		return true;
+	identity_advise(s->settings);
+	return fail(s->error,
+	    "refusing to join: %s belongs to the cluster with the identity " IDENTITY_FORMAT
+	    ", but %s/voter-%016" PRIx64 " has the identity " IDENTITY_FORMAT
+	    ". If the items are the right ones, delete that file",
+	    s->settings->data_dir, s->identity, directory, s->node, history);
+}
+
 /* A state_dir_visitor. Nodes may share a state directory. */
 static void
-check_votes(void *start, uint64_t node, const struct topology *t, bool is_voted)
+check_votes(void *start, uint64_t node, const struct topology *t, uint64_t history)
 {
 	struct start *s = start;
 	const struct settings *settings = s->settings;
@@ -148,8 +173,9 @@ check_votes(void *start, uint64_t node, const struct topology *t, bool is_voted)
 
 	if (node != s->node)
 		return;
-	if (is_voted && (settings->durable || topology_is_durable(t)))
-		s->votes_fit &= is_same_cluster(s, directory, t);
+	if (history != 0 && (settings->durable || topology_is_durable(t)))
+		s->votes_fit &=
+		    is_same_cluster(s, directory, t) && has_same_identity(s, directory, t, history);
 	else
 		s->votes_fit &= keeps_slots(settings, s->given, t, s->error);
 }
@@ -276,7 +302,6 @@ check_journal(struct start *s, struct journal *journal)
 {
 	struct buffer note = {0};
 	struct saved saved = {0};
-	struct topology *t;
 	bool has_keys = false, complete = false, good;
 
 	if (journal != NULL && !journal_peek(journal, &note, &has_keys))
@@ -289,20 +314,34 @@ check_journal(struct start *s, struct journal *journal)
 		    s->settings->data_dir);
 	else
 		good = may_begin(s);
-	t = (struct topology *)(uintptr_t)saved.topology;
-	if (t != NULL && topology_count(t) > 1)
+	s->saved = (struct topology *)(uintptr_t)saved.topology;
+	if (s->saved != NULL && topology_count(s->saved) > 1)
 		journal_expect_peers(journal);
-	topology_free(&t);
+	if (has_durable_note(s))
+		s->identity = logged_decode_identity(buffer_bytes(&note));
 	buffer_fini(&note);
 	return good;
 }
 
+/* A cluster of one has nobody to ask, and is bound only by the items that it has yet to load. */
+static bool
+check_peers(const struct start *s, struct cluster *cl)
+{
+	const struct topology *members = has_durable_note(s) && !s->has_moved ? s->saved : s->given;
+
+	if (topology_count(members) == 1)
+		return true;
+	cl->identity = s->identity;
+	return identity_vet(cl, s->settings, members, s->error);
+}
+
 bool
-vet_start(const struct cluster *cl, const struct settings *s, struct journal *journal, char *error)
+vet_start(struct cluster *cl, const struct settings *s, struct journal *journal, char *error)
 {
 	const char *state_dir = s->state_dir != NULL ? s->state_dir : s->data_dir;
-	struct start start = {s, cl->topology, cl->node_id, error, true, false};
+	struct start start = {s, cl->topology, cl->node_id, error, true, false, NULL, 0};
 	char path[PATH_MAX];
+	bool good;
 
 	if (s->sidecar)
 		return true;
@@ -311,20 +350,21 @@ vet_start(const struct cluster *cl, const struct settings *s, struct journal *jo
 	if (lacks_option(s, cl->topology))
 		return fail(error, LACKS_OPTION);
 	/* The journal itself stops a node that has lost the option, so a cache need not look. */
-	if (!check_journal(&start, s->durable || s->given[SETTING_durable] ? journal : NULL))
-		return false;
-	if (state_dir != NULL)
+	good = check_journal(&start, s->durable || s->given[SETTING_durable] ? journal : NULL);
+	if (good && state_dir != NULL)
 		state_dir_visit(state_dir, check_votes, &start);
-	if (s->durable && state_dir != NULL && start.votes_fit && !start.has_moved)
+	good = good && start.votes_fit && check_peers(&start, cl);
+	if (good && s->durable && state_dir != NULL && !start.has_moved)
 		(void)unlink(name_moved(s, path));
-	return start.votes_fit;
+	topology_free(&start.saved);
+	return good;
 }
 
 /* ---------------------------------------------------------------- while running */
 
 /* Until there are workers, the main thread asks vet_has_refused and ends the start. */
-static bool
-refuse(struct membership_thread *t, const char *error)
+bool
+vet_refuse(struct membership_thread *t, const char *error)
 {
 	const struct server *server = t->cluster->server;
 
@@ -348,7 +388,7 @@ vet_ring(struct membership_thread *t, const struct topology *theirs)
 	    "the running nodes have the ring %s, or other --ring-points; restore --ring, --ring-points, "
 	    "--hash-tags, --placement and --profile. To change them, stop all nodes first",
 	    ring_kind_name(topology_kind(theirs)));
-	return refuse(t, error);
+	return vet_refuse(t, error);
 }
 
 bool
@@ -363,7 +403,7 @@ vet_topology(struct membership_thread *t, const struct topology *top)
 		    keeps_slots(server->settings, t->cluster->topology, top, error))) &&
 	    !lacks_option(server->settings, top))
 		return true;
-	return refuse(t, error);
+	return vet_refuse(t, error);
 }
 
 bool

@@ -16,9 +16,8 @@ struct settings;
 struct topology;
 
 /* Compares the first topology of CL with the settings and the files. JOURNAL is open, or NULL. False
- * with the reason and the remedy in ERROR. For the main thread. */
-bool vet_start(
-    const struct cluster *cl, const struct settings *s, struct journal *journal, char *error);
+ * with the reason and the remedy in ERROR. Sets cl->identity. For the main thread. */
+bool vet_start(struct cluster *cl, const struct settings *s, struct journal *journal, char *error);
 
 /* False with the reason and the remedy in ERROR if S has --durable, and the nodes of T cannot vote. */
 bool vet_can_vote(const struct settings *s, const struct topology *t, char *error);
@@ -36,7 +35,10 @@ bool vet_topology(struct membership_thread *t, const struct topology *top);
  * node's links, so it would serve their keys without ever learning their topology. */
 bool vet_ring(struct membership_thread *t, const struct topology *theirs);
 
-/* Whether one of these two has refused. Any thread. */
+/* Logs ERROR, begins that exit, and returns false. */
+bool vet_refuse(struct membership_thread *t, const char *error);
+
+/* Whether one of these has refused. Any thread. */
 bool vet_has_refused(const struct cluster *cl);
 
 #endif

@@ -4,6 +4,7 @@
  * them when the last answer has come or failed.
  */
 #include "server/membership/status/stats.h"
+#include "cluster/identity.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -414,6 +415,19 @@ tell_voters(struct stats_sink *sink, const struct cluster_worker *cw)
 }
 
 static void
+tell_identity(struct stats_sink *sink, const struct cluster *cl)
+{
+	const uint64_t identity = load_relaxed(&cl->identity);
+	const struct stats_label *label = NULL;
+	char text[IDENTITY_TEXT] = "none";
+
+	if (identity != 0)
+		(void)snprintf(text, sizeof(text), IDENTITY_FORMAT, identity);
+	STAT_TEXT(cluster_identity, TEXT, "", slice_of_string(text),
+	    "random number from the cluster's first start, or none");
+}
+
+static void
 tell_cluster(struct stats_sink *sink, const struct cluster_worker *cw)
 {
 	const struct topology *t = cw->topology;
@@ -424,6 +438,7 @@ tell_cluster(struct stats_sink *sink, const struct cluster_worker *cw)
 	if (cw->self != CLUSTER_NOT_LISTED)
 		self = topology_node_name(t, cw->self);
 	STAT_TEXT(cluster_id, TEXT, "", o->cluster, "cluster name");
+	tell_identity(sink, cw->cluster);
 	STAT(epoch, GAUGE, "number", o->epoch, "topology epoch");
 	STAT_TEXT(
 	    ring, TEXT, "", slice_of_string(ring_kind_name(o->kind)), "consistent hashing scheme");
