@@ -219,15 +219,26 @@ note_shortage(struct store *st, unsigned slot, uint32_t pages)
 	lock_release(&st->pages_lock);
 }
 
+/* A move holds its element twice, and an element can be larger than the reserve. */
+static uint32_t
+pages_accessible(const struct store *st)
+{
+	const uint32_t all = write_reserve_pages(st);
+
+	if (write_reserve_access != RESERVE_ACCESS_ALL)
+		return all - all / 4;
+	if (!memory_ceiling_has_room(st))
+		return all;
+	return all + (uint32_t)(st->options.item_size_max >> st->page_shift);
+}
+
 static bool
 borrow_page(struct store *st, struct slab_class *c)
 {
-	const uint32_t all = write_reserve_pages(st);
-	const uint32_t most = write_reserve_access == RESERVE_ACCESS_ALL ? all : all - all / 4;
 	uint32_t page;
 	bool has_gained;
 
-	if (load_relaxed(&st->pages_borrowed) >= most ||
+	if (load_relaxed(&st->pages_borrowed) >= pages_accessible(st) ||
 	    (page = page_pool_take(st, c->slot, RESERVE_BEYOND)) == NONE)
 		return false;
 	note_shortage(st, c->slot, 1);

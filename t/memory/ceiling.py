@@ -66,8 +66,10 @@ def the_log_exceeds_a_lowered_limit():
 def a_limit_falls_at_run_time():
     with testlib.ringcached([*PROFILE, "-m32"]) as server, Resp(server.port) as c:
         push(c, "queue", 12000)
+        assert c.call("SET", "large", b"l" * (3 * MIB)) == "OK"
         assert c.call("CONFIG", "SET", "maxmemory", "4mb") == "OK"
         expect_only_removals(c, "queue")
+        assert c.call("RENAME", "large", "larger than the reserve") == "OK"
         assert c.call("CONFIG", "SET", "maxmemory", "32mb") == "OK" and c.call("SET", "new", JOB) == "OK"
 
 
