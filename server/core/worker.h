@@ -86,7 +86,7 @@ struct worker {
 
 	bool holds_writes; /* their replies wait: --sync=always, or --sync-replicas in a cluster */
 	bool gates_writes; /* HOLDS_WRITES or --durable: writes take no fast path */
-	bool checks_room;  /* the same for now, because a node of the cluster is short of memory */
+	bool checks_room;  /* nor do they while a node of the cluster is short of memory */
 
 	struct pool pool;
 	struct outq_source source;
