@@ -6,6 +6,7 @@ slab_libslab_a_SOURCES = \
 	slab/census.c slab/census.h \
 	slab/check.c \
 	slab/class.c slab/class.h \
+	slab/compact.c slab/compact.h \
 	slab/concat.c slab/concat.h \
 	slab/donor.c slab/donor.h \
 	slab/entry.c slab/entry.h \

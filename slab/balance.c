@@ -24,6 +24,7 @@
 #include <math.h>
 
 #include "slab/balance.h"
+#include "slab/compact.h"
 #include "slab/compress/hooks.h"
 #include "slab/donor.h"
 #include "slab/evict.h"
@@ -46,6 +47,7 @@
 #define NOISE_FACTOR     2    /* ghost hits up to so many times those by chance count for nothing */
 #define NOISE_SETS       4096 /* that count is random, so one is added per this many writes */
 #define CLAIM_MOST       32768 /* units of work for a chunk that cannot come in another way */
+#define SPARE_SHARE      32    /* a cache seeks spare pages again if they are one in so many */
 #define CLAIM_TRIES      16
 #define REST_FULL        10  /* milliseconds between two slices of maintenance */
 #define REST             20  /* the same while memory is not full */
@@ -481,6 +483,26 @@ balance_claim_due(struct store *st, struct slab_class *c)
 }
 
 bool
+balance_claim_spare(struct store *st, struct slab_class *c)
+{
+	bool came = false;
+
+	if (load_relaxed(&c->has_borrowed) && write_reserve_bars(st, c))
+		return false;
+	if (load_relaxed(&st->automove) != 0 && mover_take(st, true)) {
+		move_await(st, st->mover.left);
+		(void)move_arrivals(st, 0);
+		came = class_has_room(c) || claim_reserve(st, c, RESERVE_KEPT);
+		if (!came && !mover_gave_up(st) && donor_with_spare(st, c) != 0)
+			came = claim_press(st, c);
+		lock_release(&st->mover.lock);
+	}
+	if (!came)
+		store_relaxed(&c->pool->lacks_spare, true);
+	return came;
+}
+
+bool
 balance_claim_by_policy(struct store *st, struct slab_class *c)
 {
 	struct victim own;
@@ -562,14 +584,59 @@ is_short_of_pages(const struct store *st)
 	return load_relaxed(&st->limit_kept);
 }
 
+/* Clears LACKS_SPARE in the pools that could get pages without evicting. A busy cache always has a
+ * few spare pages, which are not worth a request's wait. */
+static void
+review_spare_pages(struct store *st) REQUIRES(st->mover.lock)
+{
+	const unsigned count = slots_made(st);
+	uint64_t own[QUOTA_SLOTS] = {0}, all = 0;
+
+	for (uint32_t id = 1; id <= count * st->nclasses; id++) {
+		const struct slab_class *c = &st->classes[id];
+		const uint64_t chunks = (uint64_t)load_relaxed(&c->npages) * c->per_page;
+		const uint64_t used = load_relaxed(&c->used);
+
+		if (chunks >= used + c->per_page) {
+			own[c->slot] += (chunks - used) / c->per_page;
+			all += (chunks - used) / c->per_page;
+		}
+	}
+	for (unsigned slot = 0; slot < count; slot++) {
+		struct quota_slot *s = &st->slots[slot];
+		const uint64_t spare = slot_is_capped(s) ? own[slot] : all;
+		const bool evicts = eviction_takes_any(load_relaxed(&s->eviction));
+		const uint32_t ignored = evicts ? 1 + load_relaxed(&s->pages) / SPARE_SHARE : 0;
+
+		if (spare > ignored && load_relaxed(&s->lacks_spare))
+			store_relaxed(&s->lacks_spare, false);
+	}
+}
+
+/* The pages above the limit that will go without another eviction. */
+static uint32_t
+pages_expected(const struct store *st) REQUIRES(st->mover.lock)
+{
+	uint32_t pages = pages_to_pool(st);
+
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		pages += compact_advance(st, &st->slots[slot]);
+	return pages;
+}
+
 /* Starts the next move, if there is reason for one. */
 static void
 balance_start(struct store *st) REQUIRES(st->mover.lock)
 {
 	uint32_t from, to, cost;
 
+	from = mover_gave_up(st) ? 0 : donor_for_advance(st);
+	if (from != 0) {
+		st->mover.is_optional = move_start(st, from, 0);
+		return;
+	}
 	from = mover_gave_up(st) ? 0 : donor_for_quota(st);
-	if (from == 0 && page_pool_excess(st) > pages_to_pool(st))
+	if (from == 0 && page_pool_excess(st) > pages_expected(st))
 		from = donor_for_limit(st);
 	if (from != 0) {
 		(void)move_start(st, from, 0);
@@ -601,6 +668,7 @@ balance_maintenance(struct store *st)
 		return REST_MOVER;
 	window_turn(st);
 	(void)move_arrivals(st, 0);
+	review_spare_pages(st);
 	if (st->mover.page == NONE)
 		balance_start(st);
 	if (st->mover.page != NONE)

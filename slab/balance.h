@@ -25,6 +25,10 @@ bool balance_top_up(struct store *st, struct slab_class *c);
  * donor_for_share, or strays have left a page to spare. */
 bool balance_claim_due(struct store *st, struct slab_class *c);
 
+/* Like CLAIM_MUST, but only if another class has a page to spare. If none has, it sets LACKS_SPARE in
+ * C's pool, so that evictions need not ask again. Maintenance clears that once memory was freed. */
+bool balance_claim_spare(struct store *st, struct slab_class *c);
+
 /* Like CLAIM_MUST, but only if C has a victim and there is a policy_donor. */
 bool balance_claim_by_policy(struct store *st, struct slab_class *c);
 

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "slab/class.h"
+#include "slab/compact.h"
 #include "slab/maintenance.h"
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
@@ -470,6 +471,7 @@ class_add_page(struct store *st, struct slab_class *c, uint32_t page)
 	store_relaxed(&p->flushed, load_relaxed(&st->flushes));
 	p->state = PAGE_ACTIVE;
 	p->roomy = false;
+	store_relaxed(&p->slack, (uint8_t)SLACK_NONE);
 	c->pages[c->npages] = page;
 	store_relaxed(&c->npages, c->npages + 1);
 	/* Release: a walk over the pages may not have seen a new pool's classes yet. */

@@ -33,6 +33,7 @@ struct page {
 	enum page_state state;
 	bool roomy;    /* the class lists it among its pages with room */
 	uint8_t payer; /* PAGES: the slot that it is charged to, unless it is free */
+	uint8_t slack; /* atomic; see compact.h */
 };
 
 /* A doubly linked list of references: the newest item is at HEAD, the oldest at TAIL. */
@@ -173,15 +174,16 @@ struct slab_class {
 	uint32_t wary;        /* counts windows down since it was URGENT */
 	uint32_t topped_up;   /* counts windows down since it last needed a top-up */
 	uint32_t peak_pages;  /* the most pages that it had in this window */
-	uint32_t window_pages; /* NPAGES when the window began */
-	uint32_t vain_windows; /* windows with top-ups since it was last read late */
-	uint32_t vacated;      /* 1 + the clock when it began to give vacant pages (vacant.c) */
-	uint64_t vacated_in;   /* N.PAGES_IN at that time */
-	bool wanted_top_up;    /* in this window */
-	bool is_read_late;     /* in the last window, many first reads came late, or too late */
-	bool may_top_up;       /* balance_top_up is worth a try; atomic */
-	bool urgent;           /* split_loses_items, when the window began */
-	bool quiet;            /* nobody hit the class between the last two marks */
+	uint32_t window_pages;   /* NPAGES when the window began */
+	uint32_t vain_windows;   /* windows with top-ups since it was last read late */
+	uint32_t vacated;        /* 1 + the clock when it began to give vacant pages (vacant.c) */
+	uint64_t vacated_in;     /* N.PAGES_IN at that time */
+	uint64_t missed_savings; /* bytes, in this walk, for want of a chunk (compact.c) */
+	bool wanted_top_up;      /* in this window */
+	bool is_read_late;       /* in the last window, many first reads came late, or too late */
+	bool may_top_up;         /* balance_top_up is worth a try; atomic */
+	bool urgent;             /* split_loses_items, when the window began */
+	bool quiet;              /* nobody hit the class between the last two marks */
 
 	struct split split;
 } __attribute__((aligned(CACHE_LINE)));

@@ -1,6 +1,7 @@
 /* slab/donor.c: see donor.h. */
 #include <math.h>
 
+#include "slab/compact.h"
 #include "slab/compress/hooks.h"
 #include "slab/donor.h"
 #include "slab/ghost.h"
@@ -318,12 +319,22 @@ donor_for_limit(struct store *st)
 }
 
 uint32_t
+donor_for_advance(struct store *st)
+{
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		for (uint32_t n = st->nclasses; st->slots[slot].advance > 0 && n > 0; n--)
+			if (class_has_spare_page(slot_class(st, slot, n)))
+				return slot_class(st, slot, n)->id;
+	return 0;
+}
+
+uint32_t
 donor_for_quota(struct store *st)
 {
 	for (unsigned slot = 0; store_has_pools(st) && slot < slots_made(st); slot++) {
 		const struct quota_slot *s = &st->slots[slot];
-		const bool is_above =
-		    load_relaxed(&s->pages) - s->leaving > load_relaxed(&s->ceiling);
+		const bool is_above = load_relaxed(&s->pages) - s->leaving >
+		    (uint64_t)load_relaxed(&s->ceiling) + compact_advance(st, s);
 		const uint32_t first = slot * st->nclasses + 1, last = first + st->nclasses - 1;
 		uint32_t from;
 

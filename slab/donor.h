@@ -34,6 +34,9 @@ uint32_t donor_loose(struct store *st);
 /* The class that gives a page because the store holds too many. */
 uint32_t donor_for_limit(struct store *st) REQUIRES(st->mover.lock);
 
+/* A class with a spare page, in a pool that has yet to repay an advance (compact.h). */
+uint32_t donor_for_advance(struct store *st) REQUIRES(st->mover.lock);
+
 /* The class that gives a page because its pool is above its ceiling, or was removed. */
 uint32_t donor_for_quota(struct store *st) REQUIRES(st->mover.lock);
 

@@ -15,6 +15,7 @@
  */
 #include "slab/evict.h"
 #include "slab/balance.h"
+#include "slab/compact.h"
 #include "slab/compress/hooks.h"
 #include "slab/expire.h"
 #include "slab/overdraft.h"
@@ -530,6 +531,8 @@ make_room(struct store *st, struct slab_class *c)
 		return true;
 	if (unlikely(st->overdraft.is_open) && overdraft_make_room(st, c))
 		return true;
+	if (unlikely(!load_relaxed(&c->pool->lacks_spare)) && balance_claim_spare(st, c))
+		return true;
 	if (class_eviction(c) == STORE_EVICT_NONE)
 		return stashes_empty(st, c) || expire_class(st, c) > 0 ||
 		    balance_claim(st, c, store_has_pools(st) ? CLAIM_NEED : CLAIM_WANT);
@@ -652,6 +655,15 @@ share_begin(const struct store_pending *pending)
 	thread_share = thread_worked + (share > pending->worked ? share - pending->worked : 0);
 }
 
+/* Returns REF, which was wanted in C. If it is larger, and no eviction will free it, compaction must. */
+static uint32_t
+note_slack(struct store *st, const struct slab_class *c, uint32_t ref)
+{
+	if (ref_class(st, ref) != c->id && !eviction_takes_any(class_eviction(c)))
+		compact_expect(st, ref);
+	return ref;
+}
+
 /* Makes room for a chunk of C, or of a larger class, and takes it. */
 static uint32_t
 chunk_make(struct store *st, struct slab_class *c)
@@ -668,7 +680,7 @@ chunk_make(struct store *st, struct slab_class *c)
 		ref = chunk_try(st, c);
 	if (ref == 0 && store_may_evict(st))
 		ref = chunk_press(st, c);
-	return ref != 0 ? ref : chunk_last_resort(st, c);
+	return ref != 0 ? note_slack(st, c, ref) : chunk_last_resort(st, c);
 }
 
 uint32_t
@@ -695,7 +707,7 @@ chunk_alloc_node(struct store *st, struct slab_class *c)
 	ref = chunk_try(st, c);
 	if (ref == 0 && store_may_evict(st))
 		ref = c->number == st->node_class ? chunk_of_new_page(st, c) : chunk_press(st, c);
-	return ref != 0 ? ref : chunk_last_resort(st, c);
+	return ref != 0 ? note_slack(st, c, ref) : chunk_last_resort(st, c);
 }
 
 uint32_t

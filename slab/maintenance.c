@@ -10,6 +10,7 @@
 
 #include "slab/balance.h"
 #include "slab/budget.h"
+#include "slab/compact.h"
 #include "slab/compress/dictionary.h"
 #include "slab/compress/hooks.h"
 #include "slab/expire.h"
@@ -135,6 +136,8 @@ store_maintenance(struct store *st)
 		delay = 0;
 	quota_free_replaced(st);
 	if (strays_maintenance(st))
+		delay = 0;
+	if (compact_maintenance(st))
 		delay = 0;
 	moves = balance_maintenance(st);
 	return delay < moves ? delay : moves;

@@ -384,8 +384,12 @@ move_await(struct store *st, uint64_t left)
 static void
 page_arrive(struct store *st, uint32_t page, uint32_t to) REQUIRES(st->mover.lock)
 {
+	struct quota_slot *payer = &st->slots[st->pages[page].payer];
+
 	ASSERT(st->pages[page].state == PAGE_LEAVING && to <= classes_made(st));
-	(void)sub_relaxed(&st->slots[st->pages[page].payer].leaving, 1);
+	(void)sub_relaxed(&payer->leaving, 1);
+	if (to == 0 && payer->advance > 0)
+		payer->advance--;
 	if (to == 0 || !page_pool_transfer(st, page, st->classes[to].slot)) {
 		if (load_relaxed(&st->pages_held) > load_relaxed(&st->pages_limit))
 			reserve_release(&st->arena, (size_t)page << st->page_shift, st->page_size);

@@ -2,6 +2,7 @@
 #include "slab/overdraft.h"
 
 #include "slab/balance.h"
+#include "slab/compact.h"
 #include "slab/compress/policy.h"
 #include "slab/evict.h"
 #include "slab/expire.h"
@@ -11,6 +12,7 @@
 #include "slab/tree/node.h"
 
 #define OVERDRAFT_SHARE  16u
+#define SLACK_SHARE      32u /* of the pages are taken between two compactions */
 #define DICTIONARY_SHARE 8u
 #define SLICES_MAX       16u        /* of the compressor, for one allocation */
 #define SINGLE_SECONDS   16u        /* the clock takes the last so many one by one */
@@ -79,6 +81,16 @@ free_spare_pages(struct store *st)
 				break;
 	}
 	lock_release(&st->mover.lock);
+}
+
+/* The journal repeats the removals, but not the compaction that made room for the next writes. */
+static void
+free_slack(struct store *st)
+{
+	if (st->page_takes - st->overdraft.page_takes <= st->pages_held / SLACK_SHARE)
+		return;
+	compact_all(st, free_spare_pages);
+	st->overdraft.page_takes = st->page_takes;
 }
 
 static uint64_t
@@ -157,6 +169,7 @@ overdraft_make_room(struct store *st, struct slab_class *c)
 	if (o->exhausted_slots >> c->slot & 1)
 		return false;
 	compress_backlog(st);
+	free_slack(st);
 	do {
 		free_dead_items(st);
 		if (!class_has_room(c))
@@ -184,6 +197,7 @@ overdraft_end(struct store *st)
 	if (is_overdrawn(st)) {
 		free_dead_items(st);
 		compress_backlog(st);
+		compact_all(st, free_spare_pages);
 		free_spare_pages(st);
 	}
 	if (is_overdrawn(st) && st->overdraft.nodes > 0) {

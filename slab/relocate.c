@@ -1,5 +1,6 @@
 /* slab/relocate.c: see relocate.h. */
 #include "slab/relocate.h"
+#include "slab/compact.h"
 #include "slab/compress/value.h"
 #include "slab/expire.h"
 #include "slab/index.h"
@@ -15,12 +16,26 @@
 #define WORK_COPY   2048u /* copied bytes that count as a unit of work */
 #define PIECES_MANY 64    /* pieces of a value that only the maintenance thread gives a new owner */
 
+/* Gives TO the key and the ext of IT, and VALUE. */
+static void
+body_write(struct item *to, const struct item *it, struct slice value)
+{
+	const uint32_t nkey = load_relaxed(&it->nkey), ext = item_ext_size(item_ext_kind(it));
+	const struct aux aux = {.references = 1, .size = (uint32_t)value.len};
+
+	chunk_write(to->data, it->data, nkey + ext);
+	if (vlen_pinnable(aux.size))
+		chunk_write(aux_at(to, nkey, ext), &aux, sizeof(aux));
+	chunk_write((char *)to + value_offset(nkey, ext, aux.size), value.ptr, value.len);
+}
+
 /* Copies a detached item into the fresh chunk REF, whose version is 0. A thread that walks over the
  * page knows an item by its key length; so before that, the links must say that the copy is in no
  * queue. A reader with a stale hint may still find the key of an earlier item in the chunk; it does
- * not believe that while the version is 0, so the version comes last. */
+ * not believe that while the version is 0, so the version comes last.
+ * The copy gets VALUE instead of the item's, unless that is NULL. */
 static void
-item_copy(struct item *to, uint32_t ref, const struct item *it)
+item_copy(struct item *to, uint32_t ref, const struct item *it, const struct slice *value)
 {
 	ASSERT(version_load(to) << 1 == 0);
 	store_relaxed(&to->next, ref);
@@ -28,9 +43,12 @@ item_copy(struct item *to, uint32_t ref, const struct item *it)
 	store_release(&to->nkey, load_relaxed(&it->nkey));
 	store_relaxed(&to->life, load_relaxed(&it->life));
 	store_relaxed(&to->heat, load_relaxed(&it->heat));
-	store_relaxed(&to->vlen, load_relaxed(&it->vlen));
+	store_relaxed(&to->vlen, value != NULL ? (uint16_t)value->len : load_relaxed(&it->vlen));
 	store_relaxed(&to->atime, load_relaxed(&it->atime));
-	chunk_write(to->data, it->data, item_head_size(it) - ITEM_HEADER);
+	if (value != NULL)
+		body_write(to, it, *value);
+	else
+		chunk_write(to->data, it->data, item_head_size(it) - ITEM_HEADER);
 	thread_worked += item_head_size(it) / WORK_COPY;
 	fence_stores_after(to->version); /* pairs with the one in version_load_first */
 	version_store(to, version_load(it));
@@ -49,6 +67,22 @@ pieces_own(struct store *st, struct item *it, uint32_t owner)
 	}
 }
 
+/* Lets the index and the queues refer to COPY, the finished copy of the detached item REF. */
+static void
+item_switch(struct store *st, uint32_t ref, uint32_t copy, struct slot slot)
+{
+	struct item *it = item_at(st, ref), *new = item_at(st, copy);
+
+	thread_count_growth(st, queue_class_id(st, it), item_is_copy(it), -item_asks(it));
+	thread_count_growth(st, queue_class_id(st, new), item_is_copy(it), item_asks(new));
+	store_relaxed(&slot.bucket->refs[slot.n], copy);
+	item_set_version(it, 0);
+	queue_attach(st, queue_class(st, new), copy);
+	item_note_expiry(st, copy);
+	if (item_type(new) == STORE_EXPIRING_HASH)
+		due_note(st, copy);
+}
+
 /* Copies the detached item REF to COPY, and lets the slot and the pieces refer to that. TOLD: the
  * pieces do so already, and this thread has a hold of the item for that. */
 static void
@@ -62,21 +96,27 @@ item_transfer(struct store *st, uint32_t ref, uint32_t copy, struct slot slot, b
 		pieces_own(st, it, copy);
 	if (item_is_large(it))
 		seek_forget_all(st, ref);
-	item_copy(new, copy, it);
-	thread_count_bytes(st, queue_class_id(st, it), -item_asks(it));
-	thread_count_bytes(st, queue_class_id(st, new), item_asks(new));
+	item_copy(new, copy, it, NULL);
 	if (item_is_compressed(it)) {
 		compressed_link(st, new);
 		compressed_unlink(st, it);
 	}
 	if (item_is_tree(it))
 		store_release(&node_at(st, item_tree(it)->root)->parent, copy);
-	store_relaxed(&slot.bucket->refs[slot.n], copy);
-	item_set_version(it, 0);
-	queue_attach(st, queue_class(st, new), copy);
-	item_note_expiry(st, copy);
-	if (item_type(new) == STORE_EXPIRING_HASH)
-		due_note(st, copy);
+	item_switch(st, ref, copy, slot);
+	compact_follow(st, ref, copy);
+}
+
+void
+item_reencode(struct store *st, uint32_t ref, uint32_t copy, struct slot slot, struct slice value)
+{
+	const struct item *it = item_at(st, ref);
+
+	ASSERT(item_detached(ref, it) && item_type(it) != STORE_STRING && value.len < VLEN_LARGE);
+	item_copy(item_at(st, copy), copy, it, &value);
+	ASSERT(item_head_size(item_at(st, copy)) <= st->classes[ref_class(st, copy)].chunk_size);
+	item_switch(st, ref, copy, slot);
+	item_release_later(st, ref);
 }
 
 void
@@ -170,6 +210,32 @@ item_relocate(struct store *st, uint32_t ref, uint32_t copy)
 	return !pinned;
 }
 
+/* The stripe keeps the item in the same queue meanwhile. */
+bool
+item_try_detach(struct store *st, uint32_t ref)
+{
+	struct item *it = item_at(st, ref);
+	const uint64_t hash = item_key(st, it).hash;
+	struct stripe *s = stripe_of(st, hash);
+	struct slot slot;
+	bool held;
+
+	stripe_lock(s);
+	held =
+	    index_find_ref(st, hash, ref, &slot) && !item_dead(st, it) && queue_try_detach(st, ref);
+	stripe_unlock(s);
+	return held;
+}
+
+bool
+item_try_relocate(struct store *st, uint32_t ref, uint32_t copy)
+{
+	if (item_try_detach(st, ref))
+		return item_relocate(st, ref, copy);
+	chunk_free(st, copy);
+	return false;
+}
+
 /* Copies a piece into a fresh chunk, which becomes a piece when all else is there. */
 static void
 piece_copy(struct piece *to, const struct piece *from)
@@ -200,7 +266,7 @@ is_piece_of(struct store *st, uint32_t ref, uint32_t owner)
 	return is;
 }
 
-/* Puts COPY in the place of REF; false = REF is no piece of OWNER. */
+/* Puts COPY in the place of REF; false = REF is no piece of OWNER, or does not fit. */
 static bool
 piece_replace(struct store *st, uint32_t owner, uint32_t ref, uint32_t copy)
 {
@@ -209,7 +275,8 @@ piece_replace(struct store *st, uint32_t owner, uint32_t ref, uint32_t copy)
 	uint32_t prev = load_relaxed(&piece->prev), next = load_relaxed(&piece->next);
 	uint32_t *link;
 
-	if (!is_piece_of(st, ref, owner))
+	if (!is_piece_of(st, ref, owner) ||
+	    PIECE_HEADER + piece->used > st->classes[ref_class(st, copy)].chunk_size)
 		return false;
 	link = prev == 0 ? &item_aux(it)->piece : &piece_at(st, prev)->next;
 	ASSERT(load_relaxed(link) == ref);
@@ -253,8 +320,10 @@ part_relocate(struct store *st, uint32_t ref, uint32_t copy)
 	    !item_pinned(it, false) &&
 	    (piece_replace(st, owner, ref, copy) ||
 		(item_is_tree(it) && node_replace(st, owner, ref, copy)));
-	if (done)
+	if (done) {
 		strays_note(st, &st->classes[ref_class(st, copy)], it);
+		compact_follow(st, ref, copy);
+	}
 	stripe_unlock(s);
 	chunk_free(st, done ? ref : copy);
 	return done;

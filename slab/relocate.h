@@ -5,10 +5,22 @@
 #define SLAB_RELOCATE_H
 
 #include "slab/class.h"
+#include "slab/index.h"
 
 /* Puts COPY in the place of the detached item REF and frees REF. If another thread has unlinked the
  * item meanwhile, frees both. If it is pinned or does not fit, puts it back and returns false. */
 bool item_relocate(struct store *st, uint32_t ref, uint32_t copy);
+
+/* Detaches what the chunk REF holds if that is a live, queued item, and returns whether it did. */
+bool item_try_detach(struct store *st, uint32_t ref);
+
+/* item_try_detach, and then item_relocate. */
+bool item_try_relocate(struct store *st, uint32_t ref, uint32_t copy);
+
+/* Puts COPY in the SLOT of the detached structure REF, with the same entries stored as VALUE. Here the
+ * caller holds the stripe and has announced a change. It calls deferred_free after the unlock. */
+void item_reencode(
+    struct store *st, uint32_t ref, uint32_t copy, struct slot slot, struct slice value);
 
 /* Puts the detached item REF back into its queue, or frees it if it was unlinked meanwhile. */
 void item_put_back(struct store *st, uint32_t ref);
@@ -19,7 +31,7 @@ bool pieces_many(const struct store *st, struct item *it);
 /* The item of the piece or node REF; 0 = none. */
 uint32_t part_owner(const struct store *st, uint32_t ref);
 
-/* Moves the piece or node REF to COPY, which is no smaller. False if it cannot move now. */
+/* Moves the piece or node REF to COPY. False if it does not fit, or cannot move now. */
 bool part_relocate(struct store *st, uint32_t ref, uint32_t copy);
 
 #endif

@@ -121,8 +121,23 @@ struct quota_slot {
 	uint64_t refused_commands;     /* atomic */
 	uint32_t claim_at;             /* atomic: the second after it last had to evict, or 0 */
 
+	uint32_t advance; /* MOVE: pages; see compact.h */
+	bool lacks_spare; /* atomic: see balance_claim_spare */
+
 	uint64_t until_review
 	    __attribute__((aligned(CACHE_LINE))); /* atomic: bytes; see subset.c */
+};
+
+/* The current or last walk of compact.c. Only the maintenance thread uses it, or a load. */
+struct compaction {
+	bool is_walking;
+	uint32_t page, chunk, rank; /* RANK: within the tree of that chunk */
+	uint32_t rest;              /* slices before the next walk */
+	uint64_t saved;             /* bytes */
+
+	/* The store when the walk began. BEGAN is 1 + the clock, or 0 before the first walk. */
+	uint32_t began, pages_held, pages_limit;
+	uint64_t seqno;
 };
 
 /* Where the maintenance thread looks for strays. */
@@ -140,6 +155,7 @@ struct overdraft {
 	bool is_open, has_failed;
 	uint32_t time;            /* up to which the clock may be moved */
 	uint64_t nodes;           /* that trees have taken since they were last compacted */
+	uint32_t page_takes;      /* the store's, after the last compact_all */
 	uint32_t exhausted_slots; /* a bit for each slot that got no room at that time */
 };
 
@@ -281,6 +297,7 @@ struct store {
 	uint32_t stashes_emptied; /* the clock when it last did that */
 
 	struct stray_walk strays;
+	struct compaction compaction;
 	struct quota_slot slots[QUOTA_SLOTS];
 
 	/* Atomic: 8 bits of the hashes of the last keys that reads have missed; see split.c. */

@@ -115,23 +115,6 @@ destination(struct store *st, const struct slab_class *c, uint32_t ref)
 	return &st->classes[quota_class(st, home, size < c->chunk_size ? size : c->chunk_size)];
 }
 
-/* Detaches the item REF if it is queued. The stripe keeps it in the same queue meanwhile. */
-static bool
-detach(struct store *st, uint32_t ref)
-{
-	struct item *it = item_at(st, ref);
-	const uint64_t hash = item_key(st, it).hash;
-	struct stripe *s = stripe_of(st, hash);
-	struct slot slot;
-	bool held;
-
-	stripe_lock(s);
-	held =
-	    index_find_ref(st, hash, ref, &slot) && !item_dead(st, it) && queue_try_detach(st, ref);
-	stripe_unlock(s);
-	return held;
-}
-
 /* Moves the chunk REF of C to COPY, or frees COPY. */
 static bool
 chunk_move(struct store *st, const struct slab_class *c, uint32_t ref, uint32_t copy)
@@ -143,10 +126,7 @@ chunk_move(struct store *st, const struct slab_class *c, uint32_t ref, uint32_t 
 	thread_worked += MOVE_WORK;
 	if (load_relaxed(&item_at(st, ref)->nkey) == 0 && takes_parts)
 		return part_relocate(st, ref, copy);
-	if (detach(st, ref))
-		return item_relocate(st, ref, copy);
-	chunk_free(st, copy);
-	return false;
+	return item_try_relocate(st, ref, copy);
 }
 
 /* Whether C's pool or the store is nearly full, apart from the room that strays have left in C. */
@@ -173,7 +153,7 @@ overflow_evict(
 	if (owner == 0 || ref_slot(st, owner) != to->slot || !slot_is_capped(to->pool) ||
 	    !eviction_takes_any(class_eviction(c)))
 		return false;
-	if (!memory_is_short(st, c) || !detach(st, owner))
+	if (!memory_is_short(st, c) || !item_try_detach(st, owner))
 		return false;
 	/* Another item may have got the owner's chunk meanwhile. */
 	if (!item_is_large(item_at(st, owner)) || part_owner(st, ref) != owner ||

@@ -19,6 +19,7 @@ slab_libslab_a_SOURCES += \
 	slab/tree/open.c \
 	slab/tree/packed.c slab/tree/packed.h \
 	slab/tree/shared.c \
+	slab/tree/shrink.c slab/tree/shrink.h \
 	slab/tree/skip.c \
 	slab/tree/spare.c slab/tree/spare.h \
 	slab/tree/state.h \

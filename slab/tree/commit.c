@@ -3,6 +3,7 @@
  * A tree with nodes keeps its item. Any other structure does so while it fits its chunk, and otherwise moves to
  * the *spare item*, which is in the making until then.
  */
+#include "slab/compact.h"
 #include "slab/entry.h"
 #include "slab/evict.h"
 #include "slab/large.h"
@@ -355,6 +356,7 @@ stays_in_place(struct structure *s)
 		return false;
 	if (structure_has_nodes(s) || vlen > it->vlen)
 		return true;
+	compact_expect(s->store, ref);
 	chunk_size = chunk_size_of(s->store, ref);
 	unused = chunk_size - size_with(s, vlen);
 	return unused < UNUSED_MIN ||
@@ -370,6 +372,7 @@ stays_padded(struct structure *s)
 	    !item_fits(s, s->entry.view.ref, PIN_MIN + 1))
 		return false;
 	s->state->dense.size = PIN_MIN + 1 - (uint32_t)s->tail.len;
+	compact_expect(s->store, s->entry.view.ref);
 	return true;
 }
 
@@ -419,39 +422,4 @@ structure_commit(struct structure *s, const struct structure_change *change)
 	if (unlikely(s->type == STORE_EXPIRING_HASH) && s->count > 0 && result == STRUCTURE_OK)
 		due_note(s->store, s->entry.view.ref);
 	return result;
-}
-
-/* ---------------------------------------------------------------- compacting */
-
-static void
-compact_item(void *context, const struct store_key *key, const struct store_view *view,
-    int slab_class UNUSED)
-{
-	struct structure *s = context;
-	struct tree *t = &s->state->tree;
-
-	if (!item_is_tree(view->item))
-		return;
-	s->key = key;
-	s->type = view->type;
-	t->head = *item_tree(view->item);
-	t->leaf = NULL;
-	tree_compact(t);
-	(void)resize(s, queue_class(s->store, view->item), view->ref);
-	tree_give(s, view->ref);
-	queue_move_tree(s->store, view->ref, tree_home(t));
-}
-
-/* The thread's own state may belong to the edit that needs the memory. */
-void
-trees_compact(struct store *st)
-{
-	struct structure_state state = {.tree = {.store = st, .is_draft = true}};
-	struct structure s = {.is_tree = true, .form = FORM_NODES, .store = st, .state = &state};
-	uint64_t cursor = 0;
-
-	state.tree.owner = &s;
-	while (store_walk(st, &cursor, compact_item, &s))
-		;
-	undo_forget(&state.tree);
 }

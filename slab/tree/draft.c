@@ -5,6 +5,7 @@
  */
 #include <stdlib.h>
 
+#include "slab/compact.h"
 #include "slab/flush.h"
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
@@ -94,6 +95,13 @@ finish(struct structure *draft)
 	return !structure_has_failed(draft);
 }
 
+static bool
+is_dense_tree(const struct store_entry *entry, uint64_t seqno)
+{
+	return entry->found && entry->view.version == seqno &&
+	    (item_dense_bits(entry->view.item) & DENSE_TREE);
+}
+
 /* Copies the item under KEY to DRAFT if it is a dense tree with SEQNO. */
 static bool
 copy_dense(struct structure *draft, const struct store_key *key, uint64_t seqno)
@@ -106,8 +114,7 @@ copy_dense(struct structure *draft, const struct store_key *key, uint64_t seqno)
 		return false;
 	}
 	store_enter(draft->store, key, &entry);
-	is_dense = entry.found && entry.view.version == seqno &&
-	    (item_dense_bits(entry.view.item) & DENSE_TREE);
+	is_dense = is_dense_tree(&entry, seqno);
 	if (is_dense) {
 		form_load_dense(draft, entry.view.type, item_stored(entry.view.item));
 		dense_detach(&draft->state->dense);
@@ -130,12 +137,18 @@ structure_draft_take(struct structure *draft, const struct store_key *key, uint6
 	if (!finish(draft))
 		return false;
 	store_enter(draft->store, key, &entry);
+	/* Compaction has made the tree dense meanwhile, which happens once per version. */
+	if (!is_copied && is_dense_tree(&entry, seqno)) {
+		store_leave(&entry);
+		return structure_draft_take(draft, key, seqno);
+	}
 	taken = entry.found && entry.view.version == seqno &&
 	    (is_copied || item_is_tree(entry.view.item));
 	if (taken && !is_copied) {
 		state_begin_tree(draft, item_tree(entry.view.item));
 		tree_give(draft, draft->spare_item);
 		store_relaxed(&item_tree(entry.view.item)->root, 0u);
+		compact_follow(draft->store, entry.view.ref, draft->spare_item);
 		strays_note(draft->store, queue_class(draft->store, entry.view.item),
 		    item_at(draft->store, draft->spare_item));
 	}

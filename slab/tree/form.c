@@ -2,6 +2,8 @@
  *
  *	packed   FORM_PLAIN  -- if that saves a tenth -->  FORM_DENSE
  *	tree     FORM_DENSE  -- when it outgrows that -->  FORM_NODES
+ *
+ * Only compaction makes a tree with nodes dense again (shrink.c).
  */
 #include "slab/class.h"
 #include "slab/quota/slot.h"
@@ -96,6 +98,46 @@ form_settle(struct structure *s)
 		s->state->dense.size > dense_room(s, s->store->chunk_max)))
 		form_make_nodes(s);
 	return !structure_has_failed(s);
+}
+
+/* ---------------------------------------------------------------- from nodes */
+
+static bool
+copy_entry_to_dense(struct structure *s, uint32_t rank)
+{
+	struct tree *t = &s->state->tree;
+	struct entry e = tree_decode_lengths(t, tree_seek(t, rank));
+	char body[SHORT_MAX];
+
+	if (entry_len(e) > sizeof(body))
+		return false;
+	if (e.key_len > 0)
+		memcpy(body, structure_key(s, rank).ptr, e.key_len);
+	if (e.value_len > 0)
+		memcpy(body + e.key_len, structure_value(s, rank).ptr, e.value_len);
+	e.body = body;
+	structure_spend(s, EFFORT_EDIT);
+	return dense_insert(&s->state->dense, rank, e);
+}
+
+bool
+form_copy_to_dense(struct structure *s)
+{
+	const uint32_t sections = s->type == STORE_HASH || s->type == STORE_ZSET ? 2 : 1;
+	struct tree *t = &s->state->tree;
+	struct dense *d = &s->state->dense;
+
+	ASSERT(structure_has_nodes(s));
+	if (s->count > sections * dense_direct_max(s->type) || !prepare_edit(s))
+		return false;
+	if (!scratch_reserve(&t->key, SHORT_MAX) || !scratch_reserve(&t->value, SHORT_MAX))
+		return false;
+	dense_begin(d, s->type, true);
+	for (uint32_t rank = 0; rank < s->count; rank++)
+		if (!copy_entry_to_dense(s, rank))
+			return false;
+	dense_measure(d);
+	return d->size <= d->most;
 }
 
 /* ---------------------------------------------------------------- from the plain form */

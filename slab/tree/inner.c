@@ -210,6 +210,23 @@ inner_trim(struct tree *t)
 	}
 }
 
+void
+inner_pack(struct tree *t)
+{
+	const struct node *root = node_at(t->store, t->head.root);
+	uint32_t size = ROOT_SIZE_MIN;
+	struct node *smaller;
+
+	if (t->head.depth != 1)
+		return;
+	while (size < NODE_HEADER + root->count * ROW_BYTES)
+		size *= 2;
+	if ((smaller = node_smaller(t, root, node_size_for(t->store, size))) != NULL) {
+		move_root(t, smaller);
+		t->leaf = NULL;
+	}
+}
+
 static void remove_row(struct tree *t, struct node *n, uint32_t row);
 
 /* Merges the child in ROW of PARENT into the child before, if both are thin. */

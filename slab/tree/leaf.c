@@ -6,6 +6,7 @@
  * The leaves of a small tree are only as large as their cells need. A full-sized leaf gives cells to a
  * sibling before it splits. A thin leaf gives all its cells to its siblings, or else becomes smaller.
  */
+#include "slab/compact.h"
 #include "slab/tree/legend.h"
 
 #define SIZE_STEP  256u /* between the sizes of leaves */
@@ -14,6 +15,12 @@
 #define SHARES_MAX 2u   /* for one insert; the new cell may belong into the sibling */
 #define MERGE_PART 16u  /* this part stays free in a merge */
 #define CELL_SHORT 18u  /* with shorter cells, splits are cheaper than sharing and waste little */
+
+/* For tree_pack. It fills so many leaves at once, if that frees such a part of them. */
+#define PACK_LEAVES        32u
+#define PACK_PART          16u
+#define PACK_PART_SEQUENCE 28u
+#define PACK_STEP          64u /* between the sizes of its leaves below SIZE_STEP */
 
 static uint32_t
 leaf_room(const struct store *st, const struct node *n)
@@ -52,13 +59,18 @@ has_short_cells(const struct node *n)
 }
 
 static uint32_t
-size_with(const struct tree *t, uint64_t room)
+size_in_steps(const struct tree *t, uint64_t room, uint32_t step)
 {
 	const uint64_t least = NODE_HEADER + room + SHORTFALL_UNIT;
-	const uint32_t size =
-	    node_size_for(t->store, (least + SIZE_STEP - 1) / SIZE_STEP * SIZE_STEP);
+	const uint32_t size = node_size_for(t->store, (least + step - 1) / step * step);
 
 	return size - (size - t->store->node_size) % SHORTFALL_UNIT;
+}
+
+static uint32_t
+size_with(const struct tree *t, uint64_t room)
+{
+	return size_in_steps(t, room, SIZE_STEP);
 }
 
 /* The size of a leaf of T that has LOAD, and may grow. */
@@ -599,6 +611,9 @@ remove_cells(struct tree *t, uint32_t first, uint32_t count)
 	}
 	cut_slots(t, n, first, count, size);
 	inner_recount(t, first, -count);
+	/* The pops of a long queue leave no slack. */
+	if ((t->head.depth <= 1 || !is_at_an_end(t)) && t->owner->found)
+		compact_expect(t->store, t->owner->entry.view.ref);
 	if (n->count > 0 && !is_thin(st, n))
 		return;
 	if (n->count == 0) {
@@ -625,24 +640,26 @@ tree_remove(struct tree *t, uint32_t rank, uint32_t n)
 
 /* ---------------------------------------------------------------- compacting */
 
-/* Fills the leaf that begins at BASE from the next leaf. Returns the rank at which to continue. */
+/* Fills the leaf that begins at BASE from the next leaf, apart from KEPT bytes. Returns the rank at
+ * which to continue. */
 static uint32_t
-fill_leaf(struct tree *t, uint32_t base)
+fill_leaf(struct tree *t, uint32_t base, uint32_t kept)
 {
 	struct node *left, *right;
 	uint32_t end, n;
 
 	tree_descend(t, base);
 	left = t->leaf;
-	if ((end = base + left->count) == t->head.count)
+	if ((end = base + left->count) == t->head.count || leaf_free(t->store, left) <= kept)
 		return end;
 	tree_descend(t, end);
 	right = t->leaf;
 	if (!have_same_legend(t->store, left, right) ||
-	    (n = span_within(t->store, right, FRONT, leaf_free(t->store, left)).count) == 0)
+	    (n = span_within(t->store, right, FRONT, leaf_free(t->store, left) - kept).count) == 0)
 		return end;
 	widen_gap(t, left, leaf_free(t->store, left));
 	move_cells(t, left, left->count, right, 0, n);
+	structure_spend(t->owner, (uint64_t)left->count * EFFORT_ENTRY);
 	inner_recount(t, 0, -n);
 	inner_point(t, left, base);
 	inner_recount(t, end - base, n);
@@ -657,5 +674,63 @@ tree_compact(struct tree *t)
 {
 	ASSERT(t->is_draft);
 	for (uint32_t rank = 0; rank < t->head.count;)
-		rank = fill_leaf(t, rank);
+		rank = fill_leaf(t, rank, 0);
+}
+
+/* Whether the leaves from BASE on have a PART free, beyond KEPT bytes each. *END is the rank behind. */
+static bool
+are_worth_filling(struct tree *t, uint32_t base, uint32_t kept, uint32_t part, uint32_t *end)
+{
+	uint32_t size = 0, unused = 0, leaves = 0;
+
+	for (*end = base; leaves < PACK_LEAVES && *end < t->head.count; leaves++) {
+		tree_descend(t, *end);
+		*end += t->leaf->count;
+		size += leaf_size(t->store, t->leaf);
+		unused += leaf_free(t->store, t->leaf);
+	}
+	return unused >= leaves * kept + size / part;
+}
+
+/* Gives the leaf that has RANK the smallest size for its cells. */
+static void
+fit_leaf(struct tree *t, uint32_t rank)
+{
+	struct node *to;
+	uint32_t load;
+
+	tree_descend(t, rank);
+	load = leaf_load(t->leaf);
+	if (leaf_free(t->store, t->leaf) < leaf_size(t->store, t->leaf) / 4)
+		return;
+	to = node_smaller(
+	    t, t->leaf, size_in_steps(t, load, load < SIZE_STEP ? PACK_STEP : SIZE_STEP));
+	if (to != NULL)
+		move_leaf(t, to);
+}
+
+/* Where keys arrive in any order, full leaves would all split at their next insert. */
+uint32_t
+tree_pack(struct tree *t, uint32_t rank)
+{
+	const bool is_sequence = t->owner->type == STORE_LIST || t->owner->type == STORE_STREAM;
+	const uint32_t kept =
+	    is_sequence || t->head.depth <= 1 ? 0 : full_room(t->store) / MERGE_PART;
+	uint32_t end;
+
+	ASSERT(t->is_draft && rank < t->head.count);
+	rank -= tree_seek(t, rank);
+	if (!are_worth_filling(t, rank, kept, is_sequence ? PACK_PART_SEQUENCE : PACK_PART, &end))
+		rank = end;
+	while (rank < end) {
+		const uint32_t next = fill_leaf(t, rank, kept);
+
+		if (next != rank)
+			fit_leaf(t, rank);
+		rank = next;
+	}
+	if (rank < t->head.count)
+		return rank;
+	inner_pack(t);
+	return 0;
 }

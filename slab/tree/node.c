@@ -141,6 +141,18 @@ node_owner(const struct store *st, uint32_t ref)
 	return climb(st, ref, path, &depth);
 }
 
+uint32_t
+node_size_guess(const struct store *st, uint32_t ref)
+{
+	const struct node *n = node_at(st, ref);
+	const struct node header = {.heap = load_relaxed(&n->heap),
+	    .form = load_relaxed(&n->form),
+	    .traits = load_relaxed(&n->traits),
+	    .shortfall = load_relaxed(&n->shortfall)};
+
+	return node_size(st, &header);
+}
+
 static char *
 link_to(const struct store *st, struct node *n, uint32_t child)
 {

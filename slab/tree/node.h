@@ -316,6 +316,9 @@ uint64_t node_first_word(struct node *n);
  * start of a chunk. */
 uint32_t node_owner(const struct store *st, uint32_t ref);
 
+/* The node_size of REF, for a thread without the stripe. The result may be any number. */
+uint32_t node_size_guess(const struct store *st, uint32_t ref);
+
 /* Puts the fresh chunk COPY in the place of the node REF. False if REF does not belong to the tree
  * OWNER, which is linked and whose stripe is locked. */
 bool node_replace(struct store *st, uint32_t owner, uint32_t ref, uint32_t copy);

@@ -94,6 +94,10 @@ void form_grow(struct structure *s);
 void form_make_nodes(struct structure *s);
 bool form_settle(struct structure *s);
 
+/* Copies the entries of S, which has nodes and keeps them, to its dense state. False if they do not
+ * fit that form. */
+bool form_copy_to_dense(struct structure *s);
+
 /* Edits of a dense S. False if S has got nodes instead, and the caller must make the edit there. */
 bool form_insert(struct structure *s, uint32_t rank, const char *encoded);
 bool form_set_value(struct structure *s, uint32_t rank, struct slice value);

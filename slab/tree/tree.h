@@ -149,6 +149,10 @@ void tree_remove(struct tree *t, uint32_t rank, uint32_t n);
 /* Fills all leaves. It needs no memory and cannot be undone, so IS_DRAFT is set. */
 void tree_compact(struct tree *t);
 
+/* The same for a few leaves from RANK on, if they are thin. It also makes nodes smaller, with
+ * compact_chunk. Returns the rank at which to continue, or 0 at the end. */
+uint32_t tree_pack(struct tree *t, uint32_t rank);
+
 /* False if the entry is coded, has several blobs, or has a value of another length. */
 bool tree_overwrite(struct tree *t, uint32_t rank, struct slice value);
 
@@ -159,6 +163,9 @@ bool inner_make_room(struct tree *t);
 
 /* Makes a root with many free rows smaller, if that evicts nothing. */
 void inner_trim(struct tree *t);
+
+/* The same for tree_pack. */
+void inner_pack(struct tree *t);
 
 /* The inner nodes that a split of the finger's leaf takes. */
 uint32_t inner_split_cost(const struct tree *t);
@@ -237,6 +244,9 @@ struct node *node_take(struct tree *t, uint32_t nodes, enum node_form form, uint
 
 /* Returns a node for a step that is prepared, if there is a free chunk. NULL is no failure. */
 struct node *node_try(struct tree *t, enum node_form form, uint32_t size);
+
+/* For tree_pack: a node of SIZE that saves memory in place of OLD, or NULL. */
+struct node *node_smaller(struct tree *t, const struct node *old, uint32_t size);
 
 /* Has N freed when the edits are complete. With the nodes below it, it has BYTES. */
 void node_drop(struct tree *t, struct node *n, uint64_t bytes);

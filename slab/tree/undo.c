@@ -9,6 +9,7 @@
 #include <limits.h>
 
 #include "slab/class.h"
+#include "slab/compact.h"
 
 /* At each level, a step saves a few nodes and the parents of their children. */
 #define UNDO_PER_LEVEL ((size_t)8 * NODE_SIZE_MAX)
@@ -156,6 +157,14 @@ node_try(struct tree *t, enum node_form form, uint32_t size)
 	const uint32_t ref = chunk_take(t->store, spare_class(t->owner, size));
 
 	return ref != 0 ? node_make(t, ref, form, size) : NULL;
+}
+
+struct node *
+node_smaller(struct tree *t, const struct node *old, uint32_t size)
+{
+	const uint32_t ref = compact_chunk(t->store, size, node_size(t->store, old));
+
+	return ref != 0 ? node_make(t, ref, old->form, size) : NULL;
 }
 
 void

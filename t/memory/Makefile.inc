@@ -4,6 +4,7 @@ SCRIPT_TESTS += \
 	t/memory/counters.py \
 	t/memory/idle.py \
 	t/memory/limit.py \
+	t/memory/reuse.py \
 	t/memory/uploads.py
 
 EXTRA_DIST += t/memory/backlog.py t/memory/fill.py

@@ -539,7 +539,8 @@ run_model(struct store_options options, bool is_roomy)
 			(void)store_maintenance(st);
 		for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++)
 			ASSERT(st->slots[slot].pages <= before[slot] ||
-			    st->slots[slot].pages <= st->slots[slot].max);
+			    st->slots[slot].pages <=
+				(uint64_t)st->slots[slot].max + st->slots[slot].advance);
 		if (i % 900 == 0 && is_roomy)
 			assert_sorted(&m);
 		if (i % 2500 == 0)
