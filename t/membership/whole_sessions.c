@@ -181,6 +181,7 @@ shake_hands(struct whole_node *from, struct session *asker, struct whole_node *t
 	asker->handshake.version = answerer->handshake.version = FRAME_VERSION_MAX;
 	/* The ring of slots admits no earlier release. */
 	answerer->handshake.asker_accepts = world->options.slots ? FRAME_VERSION_ACCEPTED : 0;
+	asker->handshake.asker_accepts = answerer->handshake.asker_accepts;
 	by_asker = session_judge(asker, &hello);
 	world->current = to;
 	by_answerer = session_judge(answerer, &asker->handshake.mine);
