@@ -60,7 +60,7 @@ def masked(line):
     if not found:
         return re.sub(r"\b\d+\b", "N", line)
     prefix, label, colon, name, value = found.groups(default="")
-    if re.fullmatch(r"-?\d+(\.\d+)?", value) and name != "id":
+    if re.fullmatch(r"-?\d+(\.\d+)?", value) and name not in ("id", "cluster_identity"):
         value = re.sub(r"^-?\d+", "N", value)
         value = value[:1] + re.sub(r"\d", "N", value[1:])
     else:
