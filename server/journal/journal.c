@@ -346,20 +346,23 @@ finish(struct journal *j)
 	remove_spare(j);
 }
 
-void
+uint64_t
 journal_close(struct journal **out)
 {
 	struct journal *j = *out;
+	uint64_t stop_id = 0;
 
 	if (j == NULL)
-		return;
+		return 0;
 	if (j->store != NULL) {
 		journal_take_clock(j);
 		stop_threads(j);
 		finish(j);
+		stop_id = j->id ^ j->writer.place;
 		store_unobserve(j->store, journal_observe, j);
 		saver_fini(j);
 	}
 	journal_free(j);
 	*out = NULL;
+	return stop_id;
 }

@@ -107,6 +107,7 @@ struct journal_loaded {
 	 * acknowledged nor loaded; or empty. It may be from an earlier process than NOTE. */
 	struct slice skipped_note;
 	uint64_t flush_done; /* the ORDER of the last journal_flush_done, or 0 */
+	uint64_t stop_id;    /* if CLEAN: what journal_close returned to the writer; otherwise 0 */
 	uint64_t items, bytes, milliseconds;
 };
 const struct journal_loaded *journal_loaded(const struct journal *j);
@@ -119,8 +120,9 @@ bool journal_forget_flushes(struct journal *j);
 int journal_start(struct journal *j);
 
 /* Writes and syncs everything, stops the threads and frees *J, which may be NULL. No other thread
- * may use the store any more, and after journal_load the calling thread has joined it. */
-void journal_close(struct journal **j);
+ * may use the store any more, and after journal_load the calling thread has joined it. Returns a
+ * number that identifies the end of this log, or 0. */
+uint64_t journal_close(struct journal **j);
 
 /* ---------------------------------------------------------------- positions
  *

@@ -546,6 +546,7 @@ report(const struct load *l, uint64_t began_at)
 	    .flush_done = l->replay.flush_done,
 	    .found = j->exists,
 	    .clean = is_clean(l) && l->end != 0,
+	    .stop_id = is_clean(l) && l->end != 0 ? j->id ^ l->end : 0,
 	    .complete =
 		j->exists && !l->damaged && !l->is_foreign && !(l->last.flags & LOGFILE_PARTIAL),
 	    .has_gap = l->replay.has_gap,

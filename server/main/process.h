@@ -16,6 +16,9 @@
 /* Result of a step: a signal has stopped the start, and the process exits with status 0. */
 #define STEP_STOPPED (-1)
 
+/* The store_section with a random number that identifies one save of a memory file. */
+#define SECTION_STOP_ID 16u
+
 #define OVERRIDE_ORIGIN "ringctl config set"
 
 /* The sources of the running server's settings. A reload and a change of the cluster-wide values, which
@@ -53,8 +56,10 @@ struct process {
 	struct maintain *maintain;
 	struct http *http;
 	int signal_fd;
-	int ready_fd;     /* -1 in the foreground */
-	uint32_t clients; /* as many as may be connected */
+	int ready_fd;          /* -1 in the foreground */
+	uint32_t clients;      /* as many as may be connected */
+	uint64_t hash_seed;    /* of the store */
+	bool has_saved_region; /* region_save awaits its seal */
 	bool has_pid_file;
 	bool drain; /* stop gracefully */
 };
@@ -94,6 +99,12 @@ bool prepare_remotes(struct process *p, const struct settings *s, char *error);
 
 /* The step that refuses options which conflict with a shared pool in the saved table. */
 int check_saved_pools(struct process *p);
+
+/* The position between regions has hashes of keys. If one is saved, this takes its HASH_SEED. */
+void peek_region(struct process *p);
+
+/* Ties the position that close_region has saved to the items that were saved with STOP_ID. */
+void seal_region(struct process *p, uint64_t stop_id);
 
 /* The steps of server/region, which do nothing on a sidecar. */
 int open_region(struct process *p);

@@ -139,7 +139,8 @@ open_journal(struct process *p)
 void
 close_journal(struct process *p)
 {
-	journal_close(&p->journal);
+	if (p->journal != NULL)
+		seal_region(p, journal_close(&p->journal));
 }
 
 /* ---------------------------------------------------------------- loading */

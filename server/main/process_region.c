@@ -1,12 +1,15 @@
 /* server/main/process_region.c: the steps of server/region. See process.h. */
+#include <limits.h>
 #include <sysexits.h>
 
 #include "base/log.h"
+#include "server/journal/journal.h"
 #include "server/link/cluster.h"
 #include "server/main/process.h"
 #include "server/membership/epochs/votes.h"
 #include "server/region/region.h"
 #include "server/region/remote.h"
+#include "server/region/restart/file.h"
 #include "server/settings/sharing.h"
 
 bool
@@ -83,15 +86,62 @@ check_saved_pools(struct process *p)
 	return EX_CONFIG;
 }
 
+/* False if the server saves no items. */
+static bool
+find_position(const struct settings *s, char path[PATH_MAX])
+{
+	if (s->data_dir != NULL)
+		return snprintf(path, PATH_MAX, "%s/regions", s->data_dir) < PATH_MAX;
+	return s->memory_file != NULL &&
+	    snprintf(path, PATH_MAX, "%s.regions", s->memory_file) < PATH_MAX;
+}
+
+void
+peek_region(struct process *p)
+{
+	char path[PATH_MAX];
+
+	if (find_position(&p->settings, path))
+		position_peek_seed(path, &p->hash_seed);
+}
+
+void
+seal_region(struct process *p, uint64_t stop_id)
+{
+	char path[PATH_MAX];
+
+	if (p->has_saved_region && find_position(&p->settings, path))
+		region_seal(path, stop_id);
+}
+
+/* 0 unless the items are from a clean stop. */
+static uint64_t
+loaded_stop_id(const struct process *p)
+{
+	const struct slice section = store_section(p->store, SECTION_STOP_ID);
+	uint64_t stop_id = 0;
+	const char *why;
+
+	if (p->journal != NULL)
+		return journal_loaded(p->journal)->stop_id;
+	if (store_restarted(p->store, &why) && section.len == sizeof(stop_id))
+		memcpy(&stop_id, section.ptr, sizeof(stop_id));
+	return stop_id;
+}
+
 int
 open_region(struct process *p)
 {
+	char path[PATH_MAX];
+
 	if (p->settings.sidecar)
 		return 0;
 	if (!region_new(&p->server, p->remotes)) {
 		log_error("out of memory");
 		return EX_OSERR;
 	}
+	if (find_position(&p->settings, path))
+		region_load(p->server.region, path, loaded_stop_id(p));
 	region_stay_silent(p->server.region, votes_lease(&p->settings));
 	return 0;
 }
@@ -99,6 +149,10 @@ open_region(struct process *p)
 void
 close_region(struct process *p)
 {
+	char path[PATH_MAX];
+
+	if (p->server.region != NULL && find_position(&p->settings, path))
+		p->has_saved_region = region_save(p->server.region, path, p->hash_seed);
 	region_free(&p->server.region);
 }
 

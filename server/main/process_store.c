@@ -20,6 +20,15 @@ read_clock(void *clock)
 	return clock_ms(clock);
 }
 
+static uint64_t
+random_number(void)
+{
+	uint64_t number;
+
+	ASSERT(getrandom(&number, sizeof(number), 0) == (ssize_t)sizeof(number));
+	return number;
+}
+
 /* What became of the memory file. The clock goes on where the saved items' was. */
 static void
 take_up_clock(struct process *p)
@@ -82,8 +91,9 @@ open_store(struct process *p)
 	settings_store_options(&p->settings, &options);
 	options.has_sections = p->cluster != NULL;
 	options.wall = (uint64_t)time(NULL);
-	ASSERT(getrandom(&options.hash_seed, sizeof(options.hash_seed), 0) ==
-	    (ssize_t)sizeof(options.hash_seed));
+	p->hash_seed = random_number();
+	peek_region(p);
+	options.hash_seed = p->hash_seed;
 	if (options.memory_file != NULL)
 		daemon_notify(TAKE_OVER_TIME);
 	store_thread_join();
@@ -100,14 +110,19 @@ open_store(struct process *p)
 static void
 save_store(struct process *p)
 {
-	struct store_section cluster = {.type = STORE_SECTION_CLUSTER};
+	const uint64_t stop_id = random_number();
+	struct store_section sections[] = {
+	    {.type = STORE_SECTION_CLUSTER}, {.type = SECTION_STOP_ID}};
 	int result;
 
 	if (p->settings.memory_file == NULL)
 		return;
 	if (p->cluster != NULL)
-		cluster.bytes = membership_save(p->cluster, p->store);
-	result = store_save(p->store, (uint64_t)time(NULL), &cluster, 1);
+		sections[0].bytes = membership_save(p->cluster, p->store);
+	if (p->has_saved_region)
+		sections[1].bytes = slice_of((const char *)&stop_id, sizeof(stop_id));
+	result = store_save(p->store, (uint64_t)time(NULL), sections, 2);
+	seal_region(p, stop_id);
 	if (result == 0)
 		log_info("saved the cache to %s for a warm restart", p->settings.memory_file);
 	else

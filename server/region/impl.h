@@ -78,12 +78,17 @@ struct region {
 	struct region_follow *follow;
 	struct region_values *values;
 
+	/* Constant once there are workers. Zero unless a saved position was loaded. */
+	struct region_resumed *resumed;
+	struct region_downtime downtime;
+
 	struct lock pools_lock; /* held while the parts are notified of a change */
 	struct lock lock;
 	uint64_t serials GUARDED_BY(pools_lock);
-	uint64_t installed; /* atomic: the serial of the quota_rules that POOLS reflects */
-	bool is_used;       /* atomic: a pool has been shared; the workers tick from then on */
-	bool is_running;    /* atomic: workers may be woken */
+	uint64_t installed;    /* atomic: the serial of the quota_rules that POOLS reflects */
+	bool is_used;          /* atomic: a pool has been shared; the workers tick from then on */
+	bool is_running;       /* atomic: workers may be woken */
+	bool has_had_follower; /* atomic */
 	struct region_pool pools[QUOTA_SLOTS];
 
 	/* Atomic: the log's counters at the last `stats reset`. */
@@ -97,6 +102,7 @@ struct region_worker {
 	struct alarm tick;
 	struct worker *worker;
 	bool ticks;
+	uint64_t epoch; /* of the last topology that the parts were told of */
 
 	/* Each part makes its own when it needs one, and frees it in `worker_fini`. */
 	struct stream_worker *streams;
@@ -131,7 +137,7 @@ struct region_part {
 	bool (*frames[NEWS_KINDS])(struct link *l, const struct frame *frame);
 };
 
-extern const struct region_part log_part, stream_part, follow_part, values_part;
+extern const struct region_part resumed_part, log_part, stream_part, follow_part, values_part;
 
 /* Whether this thread is applying a change or a flush of another region. To replication, the journal
  * and all other observers that is a client's write; the region log leaves it out. */

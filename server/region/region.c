@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "server/core/region_hooks.h"
+#include "server/link/cluster.h"
 #include "server/link/link.h"
 #include "server/region/follow/follow.h"
 #include "server/region/impl.h"
@@ -17,7 +18,7 @@
 
 /* A part may use those before it. */
 static const struct region_part *const parts[] = {
-    &log_part, &values_part, &follow_part, &stream_part};
+    &resumed_part, &log_part, &values_part, &follow_part, &stream_part};
 
 #define PARTS (sizeof(parts) / sizeof(parts[0]))
 
@@ -243,6 +244,7 @@ runs(struct worker *w, bool does_run)
 	if (does_run) {
 		*rw = (struct region_worker){.tick.ring = tick, .worker = w};
 		w->region = rw;
+		rw->epoch = cluster_epoch_of(w);
 		if (load_acquire(&w->server->region->is_used)) {
 			follow_prepare(w);
 			worker_wake(w);
@@ -258,6 +260,7 @@ void
 region_on_topology(struct worker *w, const struct topology *before)
 {
 	TELL_PARTS(on_topology, w, before);
+	w->region->epoch = topology_epoch(w->cluster->topology);
 }
 
 bool

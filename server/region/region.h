@@ -23,6 +23,15 @@ struct worker;
  * workers. False if memory is out. */
 bool region_new(struct server *server, struct remotes *remotes);
 
+/* Takes up the position that region_save has left at PATH, if it was sealed with ITEMS, and deletes
+ * the file. Call it before there are workers. restart/README.md has the rules. */
+void region_load(struct region *r, const char *path, uint64_t items);
+
+/* Saves the position after the workers have been freed. The next store needs the same HASH_SEED.
+ * If the result is true, seal the file once the items are saved. ITEMS identifies that save. */
+bool region_save(struct region *r, const char *path, uint64_t hash_seed);
+void region_seal(const char *path, uint64_t items);
+
 /* A durable node that restarts as a primary lets its failover pass before it connects. Its replicas would otherwise
  * doubt what they have, and their logs would begin anew. LEASE is in nanoseconds. */
 void region_stay_silent(struct region *r, uint64_t lease);

@@ -108,6 +108,12 @@ ring_times_combine(struct ring_times *to, const struct ring_times *a, const stru
 }
 
 uint64_t
+ring_time_replaced(const void *context UNUSED, uint64_t a, uint64_t b)
+{
+	return b != RING_TIME_NONE ? b : a;
+}
+
+uint64_t
 ring_time_within(const void *context UNUSED, uint64_t a, uint64_t b)
 {
 	return b != RING_TIME_NONE ? a : RING_TIME_NONE;
@@ -132,4 +138,33 @@ ring_times_of(struct ring_times *to, const struct topology *topology,
 		is_whole =
 		    ring_times_append(&made, arcs.end, time_at(context, (uint32_t)arcs.begin));
 	return conclude(to, &made, is_whole);
+}
+
+void
+ring_times_write(struct buffer *to, const struct ring_times *t)
+{
+	for (size_t i = 0; i < t->count; i++) {
+		buffer_append_u64(to, t->steps[i].end);
+		buffer_append_u64(to, t->steps[i].time);
+	}
+}
+
+bool
+ring_times_read(struct slice bytes, struct ring_times *to)
+{
+	struct ring_step step;
+	bool is_valid = true;
+
+	ring_times_fini(to);
+	for (uint64_t begin = 0; is_valid && bytes.len > 0; begin = step.end) {
+		step.end = 0;
+		is_valid = slice_take_u64(&bytes, &step.end) &&
+		    slice_take_u64(&bytes, &step.time) && step.end > begin &&
+		    step.end <= RING_SPACE &&
+		    (step.time <= INT64_MAX || step.time == RING_TIME_NONE) &&
+		    ring_times_append(to, step.end, step.time);
+	}
+	if (!is_valid)
+		ring_times_fini(to);
+	return is_valid;
 }

@@ -10,6 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/buffer.h"
+
 #define RING_TIME_NONE UINT64_MAX
 
 struct topology;
@@ -46,9 +48,16 @@ bool ring_times_combine(struct ring_times *to, const struct ring_times *a,
 /* A rule without a context: A, at the points where B has a time. */
 ring_time_rule ring_time_within;
 
+/* A rule without a context: B where it has a time, and otherwise A. */
+ring_time_rule ring_time_replaced;
+
 /* Gives each range of TOPOLOGY the time that TIME_AT returns for one of its points. If TOPOLOGY is NULL,
  * the whole ring is one range. */
 bool ring_times_of(struct ring_times *to, const struct topology *topology,
     uint64_t (*time_at)(const void *context, uint32_t point), const void *context);
+
+/* The steps as pairs of numbers. If BYTES are malformed or memory is out, TO is left empty. */
+void ring_times_write(struct buffer *to, const struct ring_times *t);
+bool ring_times_read(struct slice bytes, struct ring_times *to);
 
 #endif

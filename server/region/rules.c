@@ -65,6 +65,12 @@ region_is_gap(uint64_t checkpoint, uint64_t start)
 	return RULE(GAP) && checkpoint < start;
 }
 
+bool
+region_is_foreign_progress(uint64_t progress, struct region_downtime downtime)
+{
+	return progress > downtime.stopped && progress < region_progress(downtime.started);
+}
+
 /* ---------------------------------------------------------------- a follower */
 
 uint64_t

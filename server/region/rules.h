@@ -52,6 +52,15 @@ uint64_t region_repeat_time(uint64_t time, uint32_t redelete);
 /* Whether a log with START may lack changes that a follower with CHECKPOINT needs. */
 bool region_is_gap(uint64_t checkpoint, uint64_t start);
 
+/* From a clean stop to the start that has loaded its position. */
+struct region_downtime {
+	uint64_t stopped, started;
+};
+
+/* Whether only a process that ran during DOWNTIME can have reported PROGRESS. If a follower has such
+ * a checkpoint, the loaded position may be outdated, as in a snapshot of the volume. */
+bool region_is_foreign_progress(uint64_t progress, struct region_downtime downtime);
+
 /* ---------------------------------------------------------------- a follower */
 
 /* The checkpoint after a flush of the pool at NOW, or when the pool begins to follow. */

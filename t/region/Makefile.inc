@@ -9,7 +9,7 @@ SCRIPT_TESTS += t/region/faults.py
 SCRIPT_TESTS += t/region/stream_follower.py t/region/stream_source.py
 THREAD_TESTS += t/region/stream_source.py
 EXTRA_DIST += t/region/messages.py
-SCRIPT_TESTS += t/region/follow.py
+SCRIPT_TESTS += t/region/follow.py t/region/restart.py
 
 CRITERION_UNIT += t/region/test_clock t/region/test_record t/region/test_ring_times
 t_region_test_clock_LDADD = server/region/libregion.a $(LIBS_BASE) $(TEST_LIBS)

@@ -5,7 +5,6 @@ import contextlib
 import http.client
 import os
 import pathlib
-import signal
 import struct
 import sys
 import time
@@ -107,11 +106,11 @@ def flushes_of_the_source(w, _):
         assert r.pipeline([("SELECT", 15), ("GET", "pages:1")]) == ["OK", None]
 
 
-@world(options=["-e", "{dir}/memory"])
-def restart_is_a_gap(w, _):
+@world(options=["--data-dir={dir}/data", "--sync=always"])
+def crash_is_a_gap(w, _):
     east, west, _ = begin(w)
     w.cut()
-    west.nodes[0].stop(signal.SIGUSR1)
+    west.kill_node(west.nodes[0])
     west.start_node(*west.nodes)
     expect(west, OTHERS)
     assert (west.total("gaps"), west.total("flushes")) == (1, 1)
@@ -119,13 +118,11 @@ def restart_is_a_gap(w, _):
 
 
 @full_story
-@world(followers=3, options=["--data-dir={dir}/data"])
-def restart_of_a_cluster_is_a_gap(w, _):
+@world(followers=3, options=["--data-dir={dir}/data", "--sync=always"])
+def crash_of_a_cluster_is_a_gap(w, _):
     east, west, _ = begin(w)
     w.cut()
-    west.ringctl("shutdown")
-    for node in west.nodes:
-        node.wait()
+    voting.power_off(*west.nodes)
     west.start_node(*west.nodes)
     expect(west, OTHERS)
     assert west.total("gaps") > 0 and west.total("flushes") > 0

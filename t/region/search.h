@@ -107,6 +107,7 @@ struct node {
 	uint64_t overwritten; /* later than all entries that the log has lost */
 	struct ring_times starts;
 	uint64_t took_over;
+	bool has_saved; /* its position, at some stop */
 
 	struct ring_times checkpoints[REGIONS];
 	uint64_t checkpoint; /* the lowest, of all sources and the ranges whose primary it is */
@@ -161,13 +162,13 @@ struct region {
 enum weather {
 	CALM,    /* nothing fails: no flush, and no needless miss */
 	ROLLING, /* one region restarts its replicas and hands over to them: no flush */
-	OUTAGE,  /* one short cut, and one crash in each region: no flush */
+	OUTAGE,  /* one short cut, and one crash or clean restart in each region: no flush */
 	STORM,   /* anything */
 };
 
 struct plan {
 	enum weather weather;
-	bool shares_values, has_skew;
+	bool shares_values, has_skew, stops_cleanly;
 	unsigned regions, nodes[REGIONS], keys;
 	uint64_t follows[REGIONS];
 	uint32_t max_stale, redelete; /* seconds */
@@ -232,6 +233,7 @@ void cluster_fini(struct region *r);
 void cluster_tick(struct world *w, struct region *r);
 void cluster_drain(struct world *w, struct range *range);
 void cluster_fail(struct world *w, struct node *n, uint64_t isolated_for); /* 0 = it restarts */
+void cluster_restart(struct world *w, struct region *r, uint64_t downtime);
 void cluster_resync(struct world *w, struct range *range);
 void cluster_replicate(struct world *w, struct node *n, unsigned range, struct message m);
 void cluster_write(struct world *w, struct node *n, struct message m);

@@ -177,7 +177,8 @@ static void
 begin_anew(struct world *w, struct node *n, unsigned range)
 {
 	drop_items(n->items, range);
-	set_time(w, &n->starts, range, region_log_start(node_now(w, n)));
+	if (RULE(SAVED_ONCE) || !n->has_saved)
+		set_time(w, &n->starts, range, region_log_start(node_now(w, n)));
 	for (unsigned source = 0; source < REGIONS; source++)
 		set_time(w, &n->checkpoints[source], range, 0);
 }
@@ -388,6 +389,49 @@ cluster_fail(struct world *w, struct node *n, uint64_t isolated_for)
 			fail_over(w, range, i);
 		cluster_resync(w, range);
 	}
+}
+
+/* A file without room leaves out the oldest entries. */
+static void
+save_and_load(struct world *w, struct node *n, uint64_t downtime)
+{
+	n->has_saved = true;
+	n->stalled_until = w->now + downtime;
+	if (w->plan.weather == STORM && pick(w, 4) == 0)
+		node_overflow(n, pick(w, n->log_count + 1));
+	if (!RULE(SAVED_LOG))
+		n->log_count = 0;
+	if (!RULE(SAVED_ENTRIES))
+		clear_entries(n);
+	for (unsigned i = 0; i < RANGES; i++) {
+		for (unsigned source = 0; source < REGIONS && !RULE(DOWNTIME); source++)
+			set_time(w, &n->checkpoints[source], i,
+			    time_of_range(&n->checkpoints[source], i) + downtime);
+		if (!RULE(RESUME))
+			begin_anew(w, n, i);
+	}
+	find_checkpoint(w, n);
+}
+
+/* All nodes of R stop cleanly. Its clients go on during the DOWNTIME, which only adds cases. */
+void
+cluster_restart(struct world *w, struct region *r, uint64_t downtime)
+{
+	const unsigned self = r->nodes[0].region;
+
+	TRACE(w, "%c restarts cleanly", 'A' + self);
+	for (unsigned i = 0; i < RANGES; i++) {
+		cluster_drain(w, &r->ranges[i]);
+		cluster_resync(w, &r->ranges[i]);
+		drop_items(r->cached, i);
+		for (unsigned other = 0; other < REGIONS; other++) {
+			stream_close(&r->streams[other][i]);
+			stream_close(&w->regions[other].streams[self][i]);
+			w->regions[other].cut_until[self] = w->now + downtime;
+		}
+	}
+	for (unsigned id = 0; id < NODES; id++)
+		save_and_load(w, &r->nodes[id], downtime);
 }
 
 static void

@@ -27,6 +27,7 @@ enum event {
 	ISOLATE,
 	RESYNC,
 	HAND_OVER,
+	RESTART, /* only in themes, and in an outage */
 	EVENTS
 };
 
@@ -48,6 +49,9 @@ static const struct theme {
     {true, 3, BIT(EDIT) | BIT(COPY), BIT(SET) | BIT(EDIT) | BIT(COPY)},
     {true, 2, BIT(SET) | BIT(FLUSH), BIT(RESET)},
     {false, 2, BIT(DELETE), BIT(SET) | BIT(CACHE) | BIT(EVICT) | BIT(STALL)},
+    {false, 2, BIT(DELETE) | BIT(RESTART) | BIT(CRASH), BIT(SET) | BIT(RESTART) | BIT(CUT)},
+    {true, 2, BIT(SET) | BIT(DELETE) | BIT(RESTART) | BIT(CRASH),
+	BIT(SET) | BIT(EDIT) | BIT(RESTART) | BIT(FLUSH)},
 };
 
 struct mix {
@@ -157,7 +161,7 @@ mix_at_random(struct world *w, struct mix *m)
 	const unsigned rolling = pick(w, w->plan.regions);
 	const bool is_divided = pick(w, 2) == 0;
 
-	for (unsigned e = 0; e < EVENTS; e++) {
+	for (unsigned e = 0; e < RESTART; e++) {
 		const bool rolls = w->plan.weather == ROLLING && e >= RESYNC;
 		const bool is_basic = e == SET || (e == DELETE && !w->plan.shares_values);
 
@@ -252,6 +256,8 @@ happen(struct world *w, enum event e, unsigned region)
 		r->lag = pick(w, 5) * 8 * TICK;
 	else if (e == CRASH || e == ISOLATE)
 		cluster_fail(w, n, e == ISOLATE ? fault_span(w) : 0);
+	else if (e == RESTART)
+		cluster_restart(w, r, fault_span(w));
 	else if (e == RESYNC)
 		cluster_resync(w, range);
 	else if (e == HAND_OVER)
@@ -272,14 +278,16 @@ random_events(struct world *w, const struct mix *m)
 	}
 }
 
-/* All links are cut for a second, and meanwhile a node of each region crashes. */
+/* All links are cut for a second, and meanwhile a node of each region crashes, or all restart. */
 static void
 outage(struct world *w, unsigned tick)
 {
 	for (unsigned i = 0; i < w->plan.regions; i++) {
 		for (unsigned source = 0; source < REGIONS && tick == 4; source++)
 			w->regions[i].cut_until[source] = w->now + REGION_SECOND;
-		if (tick == 12)
+		if (tick == 12 && w->plan.stops_cleanly)
+			cluster_restart(w, &w->regions[i], 12 * TICK);
+		else if (tick == 12)
 			happen(w, CRASH, i);
 	}
 }
@@ -354,6 +362,7 @@ search_run(uint64_t seed, enum harm wanted, bool is_traced)
 	w->wanted = wanted;
 	w->is_traced = is_traced;
 	make_plan(w, theme);
+	w->plan.stops_cleanly = seed % 4 == 2;
 	world_init(w);
 	for (unsigned key = 0; key < w->plan.keys; key++)
 		if (pick(w, 4) > 0)

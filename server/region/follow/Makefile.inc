@@ -8,5 +8,6 @@ server_region_libregion_a_SOURCES += \
 	server/region/follow/news.c server/region/follow/news.h \
 	server/region/follow/ranges.c \
 	server/region/follow/replicas.c \
+	server/region/follow/saved.c \
 	server/region/follow/state.h
 EXTRA_DIST += server/region/follow/README.md

@@ -118,6 +118,7 @@ judge_news(struct worker *w, uint64_t now)
 	struct region_follow *f = follow_of(w);
 	const bool is_first = is_first_start(w);
 
+	checkpoints_resume(w);
 	FOR_EACH_POOL(pool, f) {
 		FOR_EACH_SOURCE(source, pool) {
 			if ((source->lowest != 0 && !source->may_have_passed_gap) ||
@@ -419,8 +420,8 @@ flushes_cover(struct worker *w, unsigned slot, const struct region_record *recor
 }
 
 /* Without memory, a flush is only applied more often. */
-static void
-remember(struct region_follow *f, uint32_t databases, struct slice prefix, uint64_t now)
+void
+flushes_remember(struct region_follow *f, uint32_t databases, struct slice prefix, uint64_t now)
 {
 	struct recent_flush *recent;
 
@@ -468,7 +469,7 @@ flushes_apply(struct worker *w, unsigned slot, struct followed_source *source,
 		if (is_whole)
 			note_whole_flush(f, pool, databases, now);
 		else
-			remember(f, databases, record->key, now);
+			flushes_remember(f, databases, record->key, now);
 	}
 	lock_release(&f->lock);
 }

@@ -13,12 +13,6 @@
 
 #define STRANDED_MS 4000u /* longer than any failover */
 
-uint64_t
-ring_time_replaced(const void *context UNUSED, uint64_t a, uint64_t b)
-{
-	return b != RING_TIME_NONE ? b : a;
-}
-
 /* ---------------------------------------------------------------- the deadline of a worker */
 
 bool
@@ -155,6 +149,7 @@ source_fini(struct followed_source *source)
 {
 	ring_times_fini(&source->own);
 	ring_times_fini(&source->kept);
+	ring_times_fini(&source->saved);
 	ring_times_fini(&source->uncopied);
 	source->serial = source->gap = source->peer_flushed = source->logged_at = 0;
 	source->may_have_passed_gap = false;

@@ -4,6 +4,7 @@
  * step of region_follow.roles has the index of the primary, that of its heir, and the ROLE_ bits.
  */
 #include "server/region/follow/state.h"
+#include "server/region/restart/resumed.h"
 #include "server/replicate/replicate.h"
 
 enum {
@@ -214,7 +215,8 @@ ranges_take_topology(struct worker *w)
 		store_relaxed(&f->parcels[i].serial, 0);
 	}
 	if (gains) {
-		forget_flushes(f); /* RULE(FORGET_FLUSH) */
+		if (!resumed_is_starting(w, p.epoch))
+			forget_flushes(f); /* RULE(FORGET_FLUSH) */
 		f->is_origin = false;
 		store_relaxed(&f->has_news, true);
 	}

@@ -33,6 +33,7 @@ struct followed_source {
 
 	struct ring_times own;      /* the checkpoints of this node's ranges; 0 = unknown */
 	struct ring_times kept;     /* those that it has got as a replica */
+	struct ring_times saved;    /* both at the last clean stop: see checkpoints_resume */
 	struct ring_times uncopied; /* when a copy of a range was last asked for */
 	uint64_t lowest;            /* of OWN */
 	uint64_t gap;             /* progress does not count until a flush has covered this start */
@@ -148,9 +149,6 @@ slot_of(const struct region_follow *f, const struct followed_pool *pool)
 /* Whether W may write and flush as a primary in this turn. */
 bool follow_has_lease(const struct worker *w);
 
-/* A rule without a context: B where it has a time, and otherwise A. */
-ring_time_rule ring_time_replaced;
-
 /* ---------------------------------------------------------------- checkpoints.c; with the lock */
 
 /* Has all inflows of SOURCE opened again. */
@@ -175,6 +173,9 @@ uint64_t checkpoints_flush_time(const struct followed_pool *pool, uint64_t check
 
 /* Call it after any change: sets the deadline and the statistics. */
 void checkpoints_publish(struct region_follow *f);
+
+/* saved.c: gives the resumed ranges without a checkpoint their saved one. W has its lease. */
+void checkpoints_resume(struct worker *w);
 
 /* ---------------------------------------------------------------- ranges.c; with the lock */
 
@@ -201,6 +202,10 @@ bool flushes_cover(struct worker *w, unsigned slot, const struct region_record *
 /* Applies RECORD of SOURCE. The caller has passed a flush_gate. */
 void flushes_apply(struct worker *w, unsigned slot, struct followed_source *source,
     const struct region_record *record);
+
+/* Notes a flush of PREFIX at NOW. The caller has the lock, or there are no workers. */
+void flushes_remember(
+    struct region_follow *f, uint32_t databases, struct slice prefix, uint64_t now);
 
 /* W has stored an item whose record has BASE. */
 void flushes_note_item(struct worker *w, unsigned slot, uint64_t base);

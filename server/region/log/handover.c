@@ -62,6 +62,15 @@ copy_pools(struct region *r, struct quota_pool pools[QUOTA_SLOTS])
 		(void)region_pool_settings(r, slot, &pools[slot]);
 }
 
+uint64_t
+region_log_signature(struct region *r, unsigned slot)
+{
+	struct quota_pool pools[QUOTA_SLOTS];
+
+	copy_pools(r, pools);
+	return signature_of(pools, slot);
+}
+
 /* Writes the signatures and starts of the pools, and returns the number of words. Raises *LATEST to the starts. */
 static size_t
 describe_pools(struct region *r, uint64_t *words, uint64_t *latest)
@@ -203,21 +212,28 @@ handover_on_report(struct link *l, const struct frame *frame)
 	return true;
 }
 
+uint64_t
+handover_pool_start(struct log_starts *s, uint64_t node_id, uint64_t signature)
+{
+	const struct log_report *p = find_report(s, node_id);
+
+	for (unsigned i = 0; i < p->news.pools; i++)
+		if (p->news.signatures[i] == signature)
+			return p->news.pool_starts[i];
+	return REGION_NEVER;
+}
+
 void
 handover_take_from(struct region *r, struct log_starts *s, uint64_t node_id)
 {
-	const struct log_report *p = find_report(s, node_id);
 	const uint64_t from_now = region_log_start(region_now(&r->clock));
 	struct quota_pool pools[QUOTA_SLOTS];
 
 	copy_pools(r, pools);
 	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
-		uint64_t start = from_now;
+		const uint64_t start = handover_pool_start(s, node_id, signature_of(pools, slot));
 
-		for (unsigned i = 0; i < p->news.pools; i++)
-			if (p->news.signatures[i] == signature_of(pools, slot))
-				start = MIN(start, p->news.pool_starts[i]);
-		log_raise_start(r, slot, start);
+		log_raise_start(r, slot, MIN(start, from_now));
 	}
 }
 

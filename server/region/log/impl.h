@@ -79,6 +79,12 @@ struct region_log {
 	uint64_t starts_version;
 	struct log_starts *starts; /* made when a pool of a cluster is first shared */
 
+	/* Constant once there are workers: the starts at the last clean stop. */
+	struct log_saved {
+		uint64_t generation; /* of the pool that they belong to */
+		struct ring_times starts;
+	} saved[QUOTA_SLOTS];
+
 	bool observes; /* guarded by the pools_lock */
 };
 
@@ -91,6 +97,14 @@ void log_pool_clear(struct region *r, struct log_pool *pool);
 
 /* Logs ENTRY, but for its LOGGED, in the share for HASH. A TIME of 0 is the present one. Returns the time. */
 uint64_t log_append(struct region *r, unsigned slot, uint64_t hash, struct region_entry entry);
+
+/* Appends a copy of CHUNK to the share S of the pool in SLOT. False if memory is out. */
+bool log_append_chunk(
+    struct region *r, unsigned slot, struct log_share *s, const struct log_chunk *chunk);
+
+/* Sets TO, which is empty, to the saved starts of the pool in SLOT within the RESUMED ranges. */
+void log_resumed_starts(
+    struct region *r, unsigned slot, const struct ring_times *resumed, struct ring_times *to);
 
 /* The log of the pool in SLOT, if that is shared, may lack changes from before START. Any thread. */
 void log_raise_start(struct region *r, unsigned slot, uint64_t start);
@@ -157,6 +171,10 @@ void starts_on_topology(struct worker *w, const struct topology *before);
 void starts_forget(struct log_starts *s);
 void handover_tick(struct worker *w, struct log_starts *s);
 bool handover_on_report(struct link *l, const struct frame *frame);
+
+/* The start that NODE_ID has reported for the pool with SIGNATURE, or REGION_NEVER. */
+uint64_t handover_pool_start(struct log_starts *s, uint64_t node_id, uint64_t signature)
+    REQUIRES(s->lock);
 
 /* This node gets ranges of the primary NODE_ID, so no pool's start is before that node's. */
 void handover_take_from(struct region *r, struct log_starts *s, uint64_t node_id) REQUIRES(s->lock);

@@ -26,8 +26,10 @@ fini(struct region *r)
 	if (log == NULL)
 		return;
 	(void)log_observe(r, false);
-	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++)
+	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
 		log_pool_free(&log->pools[slot]);
+		ring_times_fini(&log->saved[slot].starts);
+	}
 	if (log->starts != NULL) {
 		ring_times_fini(&log->starts->since);
 		ring_times_fini(&log->starts->primaries);

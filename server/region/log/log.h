@@ -28,6 +28,9 @@ bool region_log_gap(
 /* Changes when the start of one of this node's own ranges moves. Any thread. */
 uint64_t region_log_starts_version(const struct region *r);
 
+/* Equal in all processes that share the pool in SLOT in the same way, with the same keys. Any thread. */
+uint64_t region_log_signature(struct region *r, unsigned slot);
+
 struct region_log_stats {
 	uint64_t bytes, used, changes, overwritten;
 	uint64_t

@@ -242,6 +242,24 @@ log_append(struct region *r, unsigned slot, uint64_t hash, struct region_entry e
 	return entry.time;
 }
 
+bool
+log_append_chunk(
+    struct region *r, unsigned slot, struct log_share *s, const struct log_chunk *chunk)
+{
+	struct region_log *log = r->log;
+	struct log_chunk *copy;
+
+	lock_take(&s->lock);
+	if ((copy = add_chunk(log, log->pools[slot], s)) != NULL) {
+		*copy = *chunk;
+		store_relaxed(&s->oldest, log_chunk_at(s, s->first)->last);
+	}
+	lock_release(&s->lock);
+	if (load_relaxed(&log->chunks) > log->chunks_max)
+		drop_oldest(log);
+	return copy != NULL;
+}
+
 /* ---------------------------------------------------------------- statistics */
 
 struct region_log_stats

@@ -13,6 +13,7 @@
 #include "cluster/arcs.h"
 #include "server/link/cluster.h"
 #include "server/region/log/impl.h"
+#include "server/region/restart/resumed.h"
 #include "server/replicate/notes.h"
 #include "server/replicate/replicate.h"
 
@@ -237,6 +238,35 @@ start_if_gap(const void *context, uint64_t since, uint64_t start)
 	return since != RING_TIME_NONE && region_is_gap(since, start) ? start : 0;
 }
 
+/* The ring_time_rule for a follower's checkpoint and a range's SAVED start. */
+static uint64_t
+saved_start_if_gap(const void *downtime, uint64_t since, uint64_t saved)
+{
+	if (saved == RING_TIME_NONE ||
+	    region_is_foreign_progress(since, *(const struct region_downtime *)downtime))
+		return RING_TIME_NONE;
+	return start_if_gap(&(struct floors){0}, since, saved);
+}
+
+/* In a resumed range, the log continues that of the previous process. The pool's start does not
+ * count there: a node that has kept its keys has missed no flush. */
+static bool
+resume_gaps(
+    struct worker *w, unsigned slot, const struct ring_times *since, struct ring_times *gaps)
+{
+	struct region *r = w->server->region;
+	struct ring_times resumed = {0}, saved = {0};
+	bool is_known;
+
+	resumed_ranges(w, &resumed);
+	log_resumed_starts(r, slot, &resumed, &saved);
+	is_known = ring_times_combine(&saved, since, &saved, saved_start_if_gap, &r->downtime) &&
+	    ring_times_combine(gaps, gaps, &saved, ring_time_replaced, NULL);
+	ring_times_fini(&resumed);
+	ring_times_fini(&saved);
+	return is_known;
+}
+
 bool
 region_log_gap(struct worker *w, unsigned slot, const struct ring_times *since, uint64_t *start)
 {
@@ -257,7 +287,8 @@ region_log_gap(struct worker *w, unsigned slot, const struct ring_times *since, 
 	}
 	floors.pool = load_relaxed(&r->log->pool_starts[slot]);
 	is_known = is_known && floors.pool != 0 && floors.pool != REGION_NEVER &&
-	    ring_times_combine(&gaps, since, &gaps, start_if_gap, &floors);
+	    ring_times_combine(&gaps, since, &gaps, start_if_gap, &floors) &&
+	    resume_gaps(w, slot, since, &gaps);
 	*start = ring_times_highest(&gaps);
 	ring_times_fini(&gaps);
 	return is_known;

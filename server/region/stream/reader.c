@@ -256,6 +256,8 @@ count_follower(struct region_reader *reader, bool counts)
 	if (counts != reader->is_counted)
 		(void)(counts ? add_relaxed(followers, 1) : sub_relaxed(followers, 1));
 	reader->is_counted = counts;
+	if (counts)
+		store_relaxed(&region_of(reader)->has_had_follower, true);
 }
 
 static bool

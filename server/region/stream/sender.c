@@ -245,7 +245,7 @@ sender_sent_until(const struct sender *s)
 static void
 report(struct sender *s)
 {
-	const uint64_t sent = sender_sent_until(s);
+	const uint64_t sent = sender_sent_until(s), progress = region_progress(sent);
 
 	check_losses(s);
 	/* RULE(PROGRESS_LEASE) */
@@ -257,8 +257,9 @@ report(struct sender *s)
 	s->gap = 0;
 	if (!region_may_report(sent, stream_worker_of(s->worker)->took_over))
 		return;
-	if (region_progress(sent) > s->progress)
-		s->progress = region_progress(sent);
+	if (progress > s->progress &&
+	    !region_is_foreign_progress(progress, s->worker->server->region->downtime))
+		s->progress = progress;
 	send_value(s, MESSAGE_PROGRESS, s->number, s->progress);
 	s->due_ms = monotonic_ms() + PROGRESS_MS;
 }

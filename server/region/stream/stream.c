@@ -3,6 +3,7 @@
 #include <sys/random.h>
 
 #include "base/log.h"
+#include "server/region/restart/resumed.h"
 #include "server/region/stream/follower.h"
 #include "server/region/stream/source.h"
 #include "server/settings/settings.h"
@@ -96,6 +97,8 @@ stream_followers_need(struct region *r)
 {
 	uint64_t lowest = REGION_NEVER;
 
+	if (resumed_delays_handovers(r))
+		return 0;
 	for (uint32_t id = 0; id < r->server->settings->threads; id++) {
 		const uint64_t need = load_relaxed(&r->streams->workers[id].need);
 

@@ -52,6 +52,13 @@ REGION_RULE(FLUSH_AGAIN,     STALE,    "it does not cover a later one")
 REGION_RULE(FLUSH_LIMIT,     STALE,    "nor for one that is later than a value that has arrived since")
 REGION_RULE(FORGET_FLUSH,    STALE,    "nor for keys that the node has taken over since")
 
+/* A clean restart */
+REGION_RULE(RESUME,          FLUSHED,  "a node that stops cleanly keeps its checkpoints and its log's starts")
+REGION_RULE(SAVED_LOG,       STALE,    "it keeps a start only with the entries since then")
+REGION_RULE(SAVED_ENTRIES,   STALE,    "and its horizon only with its recent changes")
+REGION_RULE(SAVED_ONCE,      STALE,    "a later crash does not bring the saved position back")
+REGION_RULE(DOWNTIME,        STALE,    "a checkpoint ages while the node is down")
+
 /* Stamps, with share=values */
 REGION_RULE(BASE,            STALE,    "an edit's base is not its time")
 REGION_RULE(BASE_PREVIOUS,   MISSED,   "it is at least the base of the previous value")

@@ -5,6 +5,7 @@ server_region_libregion_a_SOURCES += \
 	server/region/values/parcel.c server/region/values/parcel.h \
 	server/region/values/receiver.c \
 	server/region/values/recent.c server/region/values/recent.h \
+	server/region/values/saved.c \
 	server/region/values/sender.c \
 	server/region/values/values.c server/region/values/values.h
 EXTRA_DIST += server/region/values/README.md

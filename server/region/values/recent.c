@@ -76,6 +76,14 @@ recent_changes_clear(struct recent_changes *t)
 	store_relaxed(&t->dropped, 0);
 }
 
+void
+recent_changes_visit(const struct recent_changes *t, recent_visitor *visit, void *context)
+{
+	for (const struct recent_bucket *b = t->buckets; b < t->buckets + t->count; b++)
+		for (unsigned way = 0; way < WAYS && b->hashes[way] != 0; way++)
+			visit(context, b->hashes[way], &b->stamps[way]);
+}
+
 uint64_t
 recent_changes_dropped(const struct recent_changes *t)
 {

@@ -20,6 +20,10 @@ void recent_changes_free(struct recent_changes **t);
 /* Removes all entries and horizons. */
 void recent_changes_clear(struct recent_changes *t);
 
+/* Visits all entries. No other thread may use T meanwhile. */
+typedef void recent_visitor(void *context, uint64_t hash, const struct region_stamp *stamp);
+void recent_changes_visit(const struct recent_changes *t, recent_visitor *visit, void *context);
+
 /* The highest horizon of all buckets. */
 uint64_t recent_changes_dropped(const struct recent_changes *t);
 

@@ -7,6 +7,7 @@
 #include "server/command/missed.h"
 #include "server/link/cluster.h"
 #include "server/region/follow/follow.h"
+#include "server/region/restart/resumed.h"
 #include "server/region/values/impl.h"
 #include "slab/sharing.h"
 
@@ -193,7 +194,15 @@ take_over(struct region *r, unsigned slot, uint64_t void_until)
 	store_relaxed(&pool->author, add_relaxed(&r->values->authors, 1) + 1);
 }
 
-/* Between epochs that are not adjacent, any range may have gone and come back. A worker may write keys until it
+void
+values_forget_histories(struct region *r)
+{
+	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++)
+		take_over(r, slot, region_now(&r->clock));
+}
+
+/* Between epochs that are not adjacent, any range may have gone and come back, unless the node was
+ * down and has kept its keys. A worker may write keys until it
  * has taken the topology, so each one comes here. */
 static void
 on_topology(struct worker *w, const struct topology *before)
@@ -205,7 +214,8 @@ on_topology(struct worker *w, const struct topology *before)
 	if (table_of(r) == NULL)
 		return;
 	gains = loses = before == NULL ||
-	    topology_epoch(cw->topology) > topology_epoch(before) + 1 ||
+	    (topology_epoch(cw->topology) > topology_epoch(before) + 1 &&
+		!resumed_is_starting(w, 0)) ||
 	    topology_regrouped(before, cw->topology) != 0;
 	if (loses)
 		raise_relaxed(&r->values->lost, region_now(&r->clock));

@@ -17,6 +17,9 @@ void values_observe_missing(struct region *r, unsigned slot, const struct store_
 /* Call it BEFORE keys of the pool in SLOT are flushed at TIME, and again after that. */
 void values_raise_horizon(struct region *r, unsigned slot, uint64_t time);
 
+/* Any key may have changed without an entry until now. */
+void values_forget_histories(struct region *r);
+
 /* The base that a copied item needs to be stored. */
 uint64_t values_horizon(struct region *r, unsigned slot);
 
