@@ -3,6 +3,7 @@ server_command_libcommand_a_SOURCES = \
 	server/command/authorize.c server/command/authorize.h \
 	server/command/await.c server/command/await.h \
 	server/command/command.c server/command/command.h \
+	server/command/delivery.c server/command/delivery.h \
 	server/command/fetch.c server/command/fetch.h \
 	server/command/flush.c server/command/flush.h \
 	server/command/gate.c server/command/gate.h \

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "server/command/await.h"
+#include "server/command/delivery.h"
 #include "server/command/room.h"
 #include "server/command/routes.h"
 #include "server/journal/journal.h"
@@ -23,16 +24,31 @@ awaits_disk(struct worker *w, enum journal_state state)
 	return worker_clock_ms(w) - *since < w->server->settings->failover_wait;
 }
 
-bool
-gate_delays(struct worker *w, const struct store_key *key)
+/* A pop begins to wait earlier than other writes. */
+static bool
+pop_awaits_disk(const struct worker *w, enum journal_state state)
 {
+	return state == JOURNAL_OK && w->holds_writes && journal_is_stalled(w->commit.journal);
+}
+
+bool
+gate_delays(struct worker *w, enum gate_change change, const struct store_key *key)
+{
+	enum journal_state state;
+
 	if (!w->server->settings->durable || w->commit.journal == NULL)
 		return false;
-	if (awaits_disk(w, journal_write_state(w->commit.journal))) {
+	state = journal_write_state(w->commit.journal);
+	if (awaits_disk(w, state) || (change == GATE_POP && pop_awaits_disk(w, state))) {
 		(void)commit_position(w); /* the sync wakes W */
 		return true;
 	}
-	return w->cluster != NULL && command_routes(w)->awaits_replicas(w, key);
+	if (w->cluster == NULL)
+		return false;
+	if (command_routes(w)->awaits_replicas(w, key))
+		return true;
+	return change == GATE_POP && command_routes(w)->delays_pop(w, key) &&
+	    !command_routes(w)->lacks_replicas(w, key);
 }
 
 void
@@ -65,9 +81,11 @@ enum outcome_kind
 gate_refusal(struct worker *w, enum gate_change change, const struct store_key *key)
 {
 	ASSERT(worker_is_own(w));
-	if (change != GATE_WRITE || likely(gate_is_open(w)))
+	if ((change != GATE_WRITE && change != GATE_POP) || likely(gate_is_open(w)))
 		return OUTCOME_OK;
 	if (w->cluster != NULL && command_routes(w)->lacks_replicas(w, key))
+		return OUTCOME_TOO_FEW_REPLICAS;
+	if (w->cluster != NULL && change == GATE_POP && command_routes(w)->refuses_pop(w, key))
 		return OUTCOME_TOO_FEW_REPLICAS;
 	return disk_refusal(w);
 }
@@ -93,15 +111,18 @@ bool
 gate_passes(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
 	unsigned flags = command_infos[cmd->op].flags;
+	enum gate_change change = GATE_TOUCH;
 	enum outcome_kind refusal;
 
 	if (!(flags & CMD_WRITE) || gate_is_open(c->worker))
 		return true;
-	if (!(flags & CMD_READ) && gate_delays(c->worker, key)) {
+	if (!(flags & CMD_READ))
+		change = delivery_is_pop(cmd->op) ? GATE_POP : GATE_WRITE;
+	if (change != GATE_TOUCH && gate_delays(c->worker, change, key)) {
 		await_delay(c, key);
 		return false;
 	}
-	refusal = gate_refusal(c->worker, flags & CMD_READ ? GATE_TOUCH : GATE_WRITE, key);
+	refusal = gate_refusal(c->worker, change, key);
 	if (likely(refusal == OUTCOME_OK))
 		return has_room(c, cmd, key);
 	if (refusal != OUTCOME_TOO_FEW_REPLICAS)

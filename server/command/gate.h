@@ -18,6 +18,7 @@
 
 enum gate_change {
 	GATE_WRITE, /* a command that stores, changes or deletes */
+	GATE_POP,   /* a write whose reply has what it removes: see delivery.h */
 	GATE_TOUCH, /* a read that may change more than the item's heat: gat, mg with T, N, R or E */
 	GATE_UNLINK /* the item is removed because a new value for it was refused */
 };
@@ -28,7 +29,7 @@ enum outcome_kind gate_refusal(
 
 /* With --durable: whether a write of KEY should wait for the disk or the replicas to catch up
  * (key_wait_delay). Ask this first: gate_refusal reports these faults only after a deadline. */
-bool gate_delays(struct worker *w, const struct store_key *key);
+bool gate_delays(struct worker *w, enum gate_change change, const struct store_key *key);
 
 /* Has the delayed writes try again: after a sync, or in a cluster at each tick. */
 void gate_check(struct worker *w);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "server/command/delivery.h"
 #include "server/command/gate.h"
 #include "server/command/outcome.h"
 #include "server/core/protocol.h"
@@ -14,7 +15,7 @@
 #define HOLD_WEIGHT 128u
 
 struct hold {
-	TAILQ_ENTRY(hold) entry; /* in the worker's list, which is sorted by POSITION and BEGUN */
+	TAILQ_ENTRY(hold) entry; /* in the worker's list, which is sorted by BEGUN */
 	LIST_ENTRY(hold) of_conn;
 	struct conn *conn;
 	struct segment *slot; /* NULL: it has a WAITER instead */
@@ -23,6 +24,7 @@ struct hold {
 	uint32_t begun; /* on the store's clock */
 	uint32_t count;
 	struct reply_to to;
+	uint64_t popped_at; /* in latency ticks; 0 unless the reply has removed data */
 };
 
 struct hold *
@@ -38,6 +40,7 @@ hold_begin(struct conn *c)
 		return NULL;
 	}
 	outq_slot_flush_now(slot);
+	c->out.is_kept = false;
 	*h = (struct hold){.conn = c, .slot = slot, .begun = w->now};
 	TAILQ_INSERT_TAIL(&w->commit.holds, h, entry);
 	LIST_INSERT_HEAD(&c->holds, h, of_conn);
@@ -75,6 +78,8 @@ hold_end(struct hold *h, struct reply_to to, unsigned count, bool whole)
 		(void)outq_end_group(&h->conn->out, &w->source);
 	h->to = to;
 	h->count = count;
+	if (h->conn->out.is_kept)
+		h->popped_at = w->tally.begun;
 	h->position = commit_position(w);
 	if (count == 0 || commit_is_synced(w, h->position))
 		release(h);
@@ -133,6 +138,20 @@ replace_replies(const struct hold *h)
 		(void)outq_fill(&c->out, src, h->slot, reply, (size_t)(end - reply));
 }
 
+/* H is overdue. A pop goes to the end of the list, so that the writes behind it can still fail. */
+static bool
+waits_longer(struct worker *w, struct hold *h)
+{
+	const bool pops = h->waiter != NULL ? h->waiter->pops : delivery_is_pop(h->to.op);
+
+	if (!pops || !delivery_is_guarded(w))
+		return false;
+	h->begun = w->now;
+	TAILQ_REMOVE(&w->commit.holds, h, entry);
+	TAILQ_INSERT_TAIL(&w->commit.holds, h, entry);
+	return true;
+}
+
 void
 holds_check(struct worker *w)
 {
@@ -145,12 +164,16 @@ holds_check(struct worker *w)
 
 		if (!synced && w->now <= h->begun + HOLD_SECONDS)
 			return;
+		if (!synced && waits_longer(w, h))
+			continue;
 		if (h->waiter != NULL) {
 			end_wait(h, synced);
 			continue;
 		}
 		if (!synced)
 			replace_replies(h);
+		else if (h->popped_at != 0 && delivery_is_given_up(h->conn, h->popped_at))
+			delivery_fail(w, DELIVERY_CLOSED);
 		worker_queue_turn(w, h->conn);
 		release(h);
 	}
@@ -164,6 +187,8 @@ holds_drop(struct conn *c)
 	ASSERT(c->worker->cluster == NULL);
 	for (h = LIST_FIRST(&c->holds); h != NULL; h = next) {
 		next = LIST_NEXT(h, of_conn);
+		if (h->popped_at != 0)
+			delivery_fail(c->worker, DELIVERY_CLOSED);
 		hold_free(h);
 	}
 }

@@ -7,7 +7,7 @@
  * The reply is written as usual, behind an open slot at which sending stops (server/core/outq.h).
  * The connection keeps executing commands, so a pipeline shares its syncs. The slot is closed when
  * the log is synced (server/core/commit.h). If that takes HOLD_SECONDS, an error replaces the
- * reply. The write is not undone.
+ * reply, except that of a guarded pop (delivery.h). The write is not undone.
  *
  * The worker that owns the connection calls all functions. In a cluster, server/forward/sync.h
  * does this job, together with the wait for replicas.
@@ -39,6 +39,8 @@ void hold_end(struct hold *h, struct reply_to to, unsigned count, bool whole);
 struct write_waiter {
 	/* Called once, now or later, with OUTCOME_OK or the reason for the failure. */
 	void (*done)(struct write_waiter *waiter, enum outcome_kind result);
+
+	bool pops; /* it waits for a pop: see delivery.h */
 
 	/* Set while it waits, by hold_wait or sync_wait. */
 	void (*cancel)(struct write_waiter *waiter);

@@ -101,6 +101,13 @@ struct command_routes {
 	/* With --durable: whether it should wait for its replicas. LACKS_REPLICAS is false then. */
 	bool (*awaits_replicas)(struct worker *w, const struct store_key *key);
 
+	/* The same two questions for a pop that passes as a write: see server/forward/pop_gate.h. */
+	bool (*delays_pop)(struct worker *w, const struct store_key *key);
+	bool (*refuses_pop)(struct worker *w, const struct store_key *key);
+
+	/* Whether this node or its cluster is durable. */
+	bool (*is_durable)(const struct worker *w);
+
 	/* A write of C was refused and has no reply to say so: its writer's next `wait` fails. */
 	void (*refused_silently)(struct conn *c);
 

@@ -10,6 +10,7 @@
 #include "proto/reply.h"
 #include "server/command/authorize.h"
 #include "server/command/await.h"
+#include "server/command/delivery.h"
 #include "server/command/fetch.h"
 #include "server/command/hold.h"
 #include "server/core/errand.h"
@@ -146,6 +147,7 @@ exec_second(void *server)
 
 	health_second(s);
 	losses_log(LOSSES_LOG_PAUSE);
+	delivery_log();
 	uploads_second(s->uploads, store_clock(s->store));
 	input_budget_second(s);
 	pools_second(s);

@@ -90,7 +90,8 @@ held_sets(struct conn *c, unsigned n)
 	struct worker *w = c->worker;
 	struct hold *h;
 
-	if (gate_delays(w, &w->keys[0]) || gate_refusal(w, GATE_WRITE, &w->keys[0]) != OUTCOME_OK)
+	if (gate_delays(w, GATE_WRITE, &w->keys[0]) ||
+	    gate_refusal(w, GATE_WRITE, &w->keys[0]) != OUTCOME_OK)
 		return 0;
 	h = w->holds_writes ? hold_begin(c) : NULL;
 	n = exec_sets(c, w->sets, w->keys, n);

@@ -23,6 +23,7 @@ server_forward_libforward_a_SOURCES = \
 	server/forward/names.c \
 	server/forward/order.c server/forward/order.h \
 	server/forward/origin.c server/forward/origin.h \
+	server/forward/pop_gate.c server/forward/pop_gate.h \
 	server/forward/readers.c server/forward/readers.h \
 	server/forward/relay.c \
 	server/forward/remainder.c \

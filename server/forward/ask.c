@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "server/command/await.h"
+#include "server/command/delivery.h"
 #include "server/core/logins.h"
 #include "server/forward/fetching.h"
 #include "server/forward/impl.h"
@@ -355,6 +356,15 @@ note_error(const struct forward *f, struct slice body)
 		write_tracking_lose(f->conn);
 }
 
+/* F is a write that has taken more than a tick, and BODY is the end of its reply. */
+static __attribute__((noinline)) void
+check_delivery(const struct forward *f, struct slice body)
+{
+	if (delivery_is_pop(f->reply_to.op) && (f->received > 0 || delivery_has_data(body)) &&
+	    delivery_is_given_up(f->conn, f->begun))
+		delivery_fail(f->conn->worker, DELIVERY_CLOSED);
+}
+
 static void
 on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 {
@@ -389,6 +399,8 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 			note_error(f, body);
 		if (unlikely(!TAILQ_EMPTY(&f->conn->worker->cluster->forward->retries)))
 			order_fail_overtaken(f);
+		if (unlikely(!f->is_delaying))
+			check_delivery(f, body);
 	}
 	if (unlikely(flags & FORWARD_REFUSES))
 		forward_fail(f, outcome_of_refusal(flags));

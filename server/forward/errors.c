@@ -1,6 +1,7 @@
 /* server/forward/errors.c: requests that end without an answer: the client gets an error in its place, which names
  * the node. If the client wants no reply to a write, its next `wait` reports the failure. */
 #include "base/assert.h"
+#include "server/command/delivery.h"
 #include "server/core/protocol.h"
 #include "server/core/worker.h"
 #include "server/forward/request.h"
@@ -34,6 +35,13 @@ forward_outcome(const struct forward *f, enum outcome_kind error)
 	    .client = f->conn};
 }
 
+static bool
+may_have_run(const struct forward *f, enum outcome_kind error)
+{
+	return f->partial || error == OUTCOME_PEER_SILENT || error == OUTCOME_NOT_REPLICATED ||
+	    error == OUTCOME_NOT_SYNCED;
+}
+
 void
 forward_fail(struct forward *f, enum outcome_kind error)
 {
@@ -50,6 +58,8 @@ forward_fail(struct forward *f, enum outcome_kind error)
 	if (!f->reads && outcome_loses_write(error) &&
 	    (end == reply || (f->slot != NULL && outq_slot_discards(f->slot))))
 		write_tracking_lose(c);
+	if (delivery_is_pop(f->reply_to.op) && may_have_run(f, error))
+		delivery_fail(c->worker, DELIVERY_FAILED);
 	if (f->partial) {
 		forward_break(c);
 		return;

@@ -13,6 +13,7 @@
 #include "server/forward/flush_gate.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/forward.h"
+#include "server/forward/pop_gate.h"
 #include "server/forward/shared_read.h"
 #include "server/link/cluster.h"
 
@@ -75,6 +76,8 @@ struct forward_worker {
 	TAILQ_HEAD(, sync_hold) syncing;
 	uint64_t sync_since;
 	bool sync_ran_write; /* since sync_mark, even if the command changed nothing */
+	bool sync_ran_pop, sync_has_popped; /* likewise; and it has removed something */
+	struct pop_gate pop_gate;
 
 	/* The mg that is winning (sync_win_begin), and its request if a client has sent it here. */
 	bool is_winning;

@@ -49,7 +49,7 @@ schedule_heartbeat(struct locked *r)
 {
 	struct worker *w = link_worker(r->link);
 
-	r->heartbeat = link_now(w) + w->server->settings->peer_timeout / 4;
+	r->heartbeat = link_now(w) + sync_heartbeat_ms(w);
 	TAILQ_INSERT_TAIL(&w->cluster->forward->locked, r, by_heartbeat);
 }
 

@@ -37,7 +37,7 @@ bool locked_hold_reply(struct link *l, const struct frame *frame, struct conn *v
 bool locked_hold_reply_for(
     struct link *l, const struct frame *frame, struct conn *v, const uint64_t *shadows, unsigned n);
 
-/* Sends heartbeats for the requests that wait or run in slices, four in each --peer-timeout. A
+/* Sends heartbeats for the requests that wait or run in slices, every sync_heartbeat_ms. A
  * heartbeat is an empty piece of the reply, and renews the request's deadline. */
 void locked_tick(struct worker *w);
 

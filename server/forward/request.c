@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/probes.h"
+#include "server/command/delivery.h"
 #include "server/core/protocol.h"
 #include "server/forward/fetching.h"
 #include "server/forward/impl.h"
@@ -199,8 +200,13 @@ forward_end(struct forward *f)
 void
 forward_conn_closed(struct conn *c)
 {
-	while (!LIST_EMPTY(&c->forwards))
-		forward_free(LIST_FIRST(&c->forwards));
+	struct forward *f;
+
+	while ((f = LIST_FIRST(&c->forwards)) != NULL) {
+		if (f->state == FORWARD_ASKED && delivery_is_pop(f->reply_to.op))
+			delivery_fail(c->worker, DELIVERY_CLOSED);
+		forward_free(f);
+	}
 }
 
 void

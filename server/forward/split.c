@@ -9,11 +9,13 @@
 #include "server/forward/cached.h"
 #include "server/forward/impl.h"
 #include "server/forward/kinds.h"
+#include "server/forward/pop_gate.h"
 #include "server/forward/readers.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
 #include "server/forward/share.h"
 #include "server/forward/sync.h"
+#include "server/forward/unavailable.h"
 #include "server/replicate/admission.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/reserve.h"
@@ -221,6 +223,9 @@ const struct command_routes forward_routes = {
     .lacks_replicas = lacks_replicas,
     .room = room,
     .awaits_replicas = awaits_replicas,
+    .delays_pop = pop_gate_delays,
+    .refuses_pop = pop_gate_refuses,
+    .is_durable = unavailable_is_error,
     .refused_silently = replicate_fail_conn,
     .execute_replicated = sync_execute,
     .win_begin = sync_win_begin,

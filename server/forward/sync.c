@@ -6,17 +6,22 @@
 #include <sys/param.h>
 
 #include "base/assert.h"
+#include "cluster/arcs.h"
 #include "server/command/await.h"
+#include "server/command/delivery.h"
 #include "server/command/hold.h"
 #include "server/forward/answer.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
 #include "server/replicate/handover.h"
+#include "server/replicate/prospect.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/restate.h"
 #include "server/replicate/wait.h"
 #include "server/replicate/wins.h"
 #include "server/settings/settings.h"
+
+#define HEARTBEAT_MAX_MS 60u
 
 /* A reply that waits for replicas or the disk, in the worker's list SYNCING. */
 struct sync_hold {
@@ -27,6 +32,8 @@ struct sync_hold {
 	uint64_t beaten;   /* how long it had waited at its last heartbeat */
 	bool is_flush;     /* it waits for no replica, and needs no lease */
 	bool is_win;       /* the reply leaves even if the wait fails */
+	bool is_pop;       /* a guarded one */
+	bool has_popped;   /* the reply has removed data; a WAITER knows that itself */
 	bool awaits_note;  /* POSITION is not known yet: see flush_is_noted */
 	bool hopeless;     /* the key has moved, or the cluster has too few nodes */
 
@@ -51,7 +58,7 @@ static const struct forward_ops local_ops;
 void
 sync_mark(struct worker *w)
 {
-	w->cluster->forward->sync_since = replicate_position(w->cluster->replicate);
+	sync_mark_since(w, replicate_position(w->cluster->replicate));
 	w->cluster->forward->sync_ran_write = false;
 }
 
@@ -60,6 +67,13 @@ sync_mark_since(struct worker *w, uint64_t position)
 {
 	w->cluster->forward->sync_since = position;
 	w->cluster->forward->sync_ran_write = true;
+	w->cluster->forward->sync_ran_pop = w->cluster->forward->sync_has_popped = false;
+}
+
+void
+sync_mark_pop(struct worker *w)
+{
+	w->cluster->forward->sync_ran_pop = true;
 }
 
 static bool
@@ -92,6 +106,12 @@ replicas_needed(const struct worker *w)
 	return asked > least ? asked : least;
 }
 
+unsigned
+sync_replicas_needed(const struct worker *w)
+{
+	return replicas_needed(w);
+}
+
 /* Begins to wait for the writes since sync_mark. NULL if memory is out. */
 static struct sync_hold *
 hold_new(struct worker *w, size_t head_len)
@@ -115,6 +135,8 @@ hold_new(struct worker *w, size_t head_len)
 	h->begun = link_now(w);
 	h->hopeless = need > replicate_copies(r);
 	h->is_win = is_win;
+	h->has_popped = fw->sync_has_popped;
+	h->is_pop = (fw->sync_ran_pop || h->has_popped) && delivery_is_guarded(w);
 	h->head_len = head_len;
 	outq_init(&h->out);
 	TAILQ_INSERT_TAIL(&fw->syncing, h, entry);
@@ -136,6 +158,8 @@ hold_free(struct worker *w, struct sync_hold *h)
 void
 sync_cancel(struct forward *f)
 {
+	if (f->sync->has_popped)
+		delivery_fail(f->conn->worker, DELIVERY_CLOSED);
 	hold_free(f->conn->worker, f->sync);
 }
 
@@ -147,9 +171,25 @@ sync_link_closed(struct link *l)
 
 	for (h = TAILQ_FIRST(&w->cluster->forward->syncing); h != NULL; h = next) {
 		next = TAILQ_NEXT(h, entry);
-		if (h->link == l)
-			hold_free(w, h);
+		if (h->link != l)
+			continue;
+		if (h->has_popped)
+			delivery_fail(w, DELIVERY_LINK);
+		hold_free(w, h);
 	}
+}
+
+/* A long wait can outlast its entries in the backlog, and then nobody knows its keys. */
+static bool
+keeps_all_keys(const struct cluster_worker *cw, const struct topology *from)
+{
+	struct arcs arcs = arcs_of(from, cw->topology);
+
+	while (arcs_next(&arcs))
+		if (cluster_owns(cw->cluster, from, (uint32_t)arcs.begin) &&
+		    !cluster_owns(cw->cluster, cw->topology, (uint32_t)arcs.begin))
+			return false;
+	return true;
 }
 
 void
@@ -157,10 +197,11 @@ forward_on_topology(struct worker *w, const struct topology *from)
 {
 	const struct cluster_worker *cw = w->cluster;
 	const bool planned = handover_was_planned(w->cluster->cluster, from, w->cluster->topology);
+	const bool keeps_keys = forward_is_syncing(w) && keeps_all_keys(cw, from);
 	struct sync_hold *h;
 
 	TAILQ_FOREACH(h, &cw->forward->syncing, entry)
-		if (!h->is_flush &&
+		if (!h->is_flush && !(h->is_pop && keeps_keys) &&
 		    !replicate_wait_survives(cw->replicate, &h->wait, from, cw->topology, planned))
 			h->hopeless = true;
 }
@@ -256,7 +297,10 @@ sync_execute(struct conn *c, const struct command_call *call, unsigned replicas)
 		return;
 	}
 	f = sync_is_on(c->worker) ? sync_begin(c, call->cmd) : NULL;
+	c->out.is_kept = false;
 	execute_write(c, call);
+	c->worker->cluster->forward->sync_ran_pop = delivery_is_pop(call->cmd->op);
+	c->worker->cluster->forward->sync_has_popped = c->out.is_kept;
 	c->worker->cluster->forward->sync_ran_write = c->state != CONN_REPORT;
 	if (f != NULL && !call->more_keys)
 		(void)outq_end_group(&c->out, &c->worker->source);
@@ -335,6 +379,8 @@ sync_wait(struct worker *w, uint64_t position, struct write_waiter *waiter)
 	struct sync_hold *h;
 
 	sync_mark_since(w, position);
+	if (waiter->pops)
+		sync_mark_pop(w);
 	if (!must_wait(w)) {
 		waiter->done(waiter, OUTCOME_OK);
 	} else if ((h = hold_new(w, 0)) == NULL) {
@@ -376,6 +422,7 @@ sync_defer(struct link *l, const struct frame *request, struct slice head, struc
 
 	if (!must_wait(w))
 		return false;
+	w->cluster->forward->sync_has_popped = v->out.is_kept;
 	if ((h = hold_new(w, head.len)) == NULL) {
 		outq_clear(&v->out, &w->source);
 		reply_failure(l, request->id, OUTCOME_NOT_REPLICATED);
@@ -484,6 +531,8 @@ finish(struct worker *w, struct sync_hold *h, enum outcome_kind result)
 		(void)add_relaxed(&w->server->commits.timeouts, 1);
 	else if (result != OUTCOME_OK)
 		counter_add(w, sync_failures, 1);
+	else if (h->has_popped && f != NULL && delivery_is_given_up(f->conn, f->begun))
+		delivery_fail(w, DELIVERY_CLOSED);
 	if (h->link != NULL)
 		reply_to_peer(w, h, result);
 	hold_free(w, h);
@@ -514,8 +563,23 @@ is_on_disk(struct worker *w, struct sync_hold *h)
 	return !h->awaits_note && commit_is_synced(w, h->position);
 }
 
-/* In a durable cluster, a reply outwaits the failover of a replica. Its link gets heartbeats, as
- * in locked.h. */
+uint64_t
+sync_heartbeat_ms(const struct worker *w)
+{
+	return MIN(w->server->settings->peer_timeout / 4, HEARTBEAT_MAX_MS);
+}
+
+/* See locked.h. */
+static void
+send_heartbeat(struct sync_hold *h, uint64_t waited, uint64_t interval)
+{
+	if (h->link == NULL || waited < h->beaten + interval)
+		return;
+	h->beaten = waited;
+	(void)link_write(h->link, FRAME_REPLY, 0, h->id, SLICE_LITERAL(""));
+}
+
+/* In a durable cluster, a reply outwaits the failover of a replica. */
 static bool
 is_overdue(struct worker *w, struct sync_hold *h, uint64_t waited)
 {
@@ -526,10 +590,7 @@ is_overdue(struct worker *w, struct sync_hold *h, uint64_t waited)
 	if (!topology_is_durable(w->cluster->topology) || !cluster_has_keys(w->cluster) ||
 	    (h->link != NULL && link_role(h->link) == HANDSHAKE_OPERATOR))
 		return waited >= replicate_hold_limit(w);
-	if (h->link != NULL && waited >= h->beaten + s->peer_timeout / 4) {
-		h->beaten = waited;
-		(void)link_write(h->link, FRAME_REPLY, 0, h->id, SLICE_LITERAL(""));
-	}
+	send_heartbeat(h, waited, s->peer_timeout / 4);
 	return waited >= MAX(s->failover_wait, replicate_hold_limit(w));
 }
 
@@ -559,6 +620,43 @@ check(struct worker *w, struct sync_hold *h)
 		replicate_note_waiting(w, waited);
 }
 
+/* Whether the replicas have the pop of H. One that has refused it catches up, or is voted out. */
+static bool
+is_replicated(struct worker *w, struct sync_hold *h)
+{
+	struct cluster_worker *cw = w->cluster;
+
+	if (cw->standing != CLUSTER_ANSWERS || !replicate_wait_done(cw->replicate, &h->wait))
+		return false;
+	if (replication_result(cw->replicate, &h->wait) == OUTCOME_OK)
+		return true;
+	h->hopeless = !cluster_has_keys(cw) || topology_node(cw->topology, cw->self)->awaited;
+	return !h->hopeless && prospect_is_level(cw->replicate, h->wait.end, h->wait.need);
+}
+
+/* Finishes the pop H if its result is known. The disk of a node that was drained does not matter:
+ * its heirs have the pop. */
+static void
+check_pop(struct worker *w, struct sync_hold *h)
+{
+	const uint64_t waited = link_now(w) - h->begun;
+
+	h->wait.need = MIN(h->wait.need, replicas_needed(w));
+	if (h->hopeless) {
+		finish(w, h, OUTCOME_NOT_REPLICATED);
+		return;
+	}
+	send_heartbeat(h, waited, sync_heartbeat_ms(w));
+	if (is_replicated(w, h)) {
+		if (is_on_disk(w, h) || !cluster_has_keys(w->cluster))
+			finish(w, h, OUTCOME_OK);
+		return;
+	}
+	replicate_note_waiting(w, waited);
+	if (waited >= replicate_hold_limit(w))
+		prospect_note_waiting(w->cluster->replicate);
+}
+
 /* A failure can close a connection, which frees other holds. So the walk takes the first hold each
  * time and moves it to the end, until it meets its own marker. */
 void
@@ -573,7 +671,10 @@ sync_check(struct worker *w)
 	while ((h = TAILQ_FIRST(&fw->syncing)) != &marker) {
 		TAILQ_REMOVE(&fw->syncing, h, entry);
 		TAILQ_INSERT_TAIL(&fw->syncing, h, entry);
-		check(w, h);
+		if (h->is_pop)
+			check_pop(w, h);
+		else
+			check(w, h);
 	}
 	TAILQ_REMOVE(&fw->syncing, &marker, entry);
 }

@@ -7,6 +7,9 @@
  * set aside. If the replicas do not acknowledge within three quarters of --peer-timeout, an error
  * replaces the reply. The write is not undone.
  *
+ * The reply of a guarded pop (server/command/delivery.h) has no such limit. It fails only if a
+ * failover takes its key away before the replicas have the pop.
+ *
  * Without these options, only a reply of mg with the win flag waits, for one replica and at most a
  * quarter of --peer-timeout. It is never replaced by an error, which would leave the key without a
  * winner.
@@ -54,6 +57,15 @@ void sync_mark(struct worker *w);
 
 /* The same for writes that have begun earlier, at POSITION of the backlog. */
 void sync_mark_since(struct worker *w, uint64_t position);
+
+/* After either: the writes belong to a pop. */
+void sync_mark_pop(struct worker *w);
+
+/* How many replicas a reply waits for. */
+unsigned sync_replicas_needed(const struct worker *w);
+
+/* How often a peer hears that its request still waits. Its --peer-timeout may be shorter than W's. */
+uint64_t sync_heartbeat_ms(const struct worker *w);
 
 /* Has WAITER (server/command/hold.h) wait for the tracked writer's writes since POSITION. */
 void sync_wait(struct worker *w, uint64_t position, struct write_waiter *waiter);

@@ -122,6 +122,12 @@ struct saved_tree {
 	uint64_t hash, position; /* of the key, and at which its last copy began */
 };
 
+/* See journal_watch_stall. The saver writes it. */
+struct stall {
+	uint64_t step, bytes;
+	uint64_t synced, steps; /* atomic: journal_synced has been SYNCED for so many steps */
+};
+
 /* See journal_watch_window. */
 #define WINDOW_STEP_US (SECOND_US / 10)
 #define WINDOW_STEPS   19u
@@ -236,6 +242,7 @@ struct journal {
 	struct bell writer_bell, syncer_bell, saver_bell;
 	_Alignas(64) uint64_t safe; /* journal_synced */
 	uint64_t overdue;           /* writes are not admitted while SAFE is below this */
+	struct stall stall;
 	uint64_t disk_bytes, segment_count, dropped_segments, skipped_values, snapshot_percent;
 
 	/* Each belongs to the thread that calls its step function. */
@@ -354,6 +361,9 @@ void journal_watch_lag(struct journal *j);
 
 /* If journal_has_window, the saver calls this every WINDOW_STEP_US, to bound what a crash can undo. */
 void journal_watch_window(struct journal *j);
+
+/* The same in any durable journal, for journal_is_stalled. */
+void journal_watch_stall(struct journal *j);
 
 /* Appends the last note again. */
 void journal_repeat_note(struct journal *j) REQUIRES(j->lock);

@@ -185,6 +185,10 @@ enum journal_state journal_state(const struct journal *j);
  * faster than they are saved: no write is confirmed and no snapshot ends until they pause. With
  * --durable --sync=second, it is BEHIND while journal_synced lacks a change from 2 s ago. */
 enum journal_state journal_write_state(const struct journal *j);
+
+/* Whether the disk of a durable journal has had work for half a second, and has made no progress.
+ * After three seconds, journal_write_state is JOURNAL_BEHIND. Any thread. */
+bool journal_is_stalled(const struct journal *j);
 const char *journal_state_name(enum journal_state state);
 
 /* server/stats/tbl/stats_journal.h explains the fields. */

@@ -491,6 +491,8 @@ saver_step(struct journal *j)
 	report_starvation(j, &o);
 	if (journal_has_window(j))
 		journal_watch_window(j);
+	if (j->options.durable)
+		journal_watch_stall(j);
 	if (!o.may_append || omit_delays_copies(j))
 		return false;
 	if (!is_amid_item(s) && is_due(j, &o)) {
@@ -514,8 +516,8 @@ uint64_t
 saver_rest(struct journal *j)
 {
 	if (!j->saver.is_busy)
-		return journal_has_window(j) ? WINDOW_STEP_US - journal_now(j) % WINDOW_STEP_US
-					     : SECOND_US;
+		return j->options.durable ? WINDOW_STEP_US - journal_now(j) % WINDOW_STEP_US
+					  : SECOND_US;
 	return journal_state(j) == JOURNAL_OK ? BUSY_REST_US : 10 * BUSY_REST_US;
 }
 

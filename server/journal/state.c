@@ -188,10 +188,45 @@ journal_state(const struct journal *j)
 	return state;
 }
 
+/* Steps are counted, not timed, so a pause of this process does not count against the disk. */
+void
+journal_watch_stall(struct journal *j)
+{
+	const uint64_t step = journal_now(j) / WINDOW_STEP_US, synced = journal_synced(j);
+	struct stall *s = &j->stall;
+	uint64_t bytes;
+
+	lock_take(&j->lock);
+	bytes = j->synced.bytes; /* these grow amid a large item too */
+	lock_release(&j->lock);
+	if (synced != s->synced || bytes != s->bytes || synced >= journal_position(j))
+		store_relaxed(&s->steps, 0);
+	else if (step != s->step)
+		store_relaxed(&s->steps, s->steps + 1);
+	store_release(&s->synced, synced);
+	s->bytes = bytes;
+	s->step = step;
+}
+
+static bool
+has_stalled_for(const struct journal *j, uint64_t steps)
+{
+	return load_acquire(&j->stall.synced) == journal_synced(j) &&
+	    load_relaxed(&j->stall.steps) >= steps;
+}
+
+bool
+journal_is_stalled(const struct journal *j)
+{
+	return has_stalled_for(j, SECOND_US / 2 / WINDOW_STEP_US);
+}
+
 static bool
 is_overdue(const struct journal *j)
 {
-	return journal_has_window(j) && load_relaxed(&j->overdue) > journal_synced(j);
+	if (!journal_has_window(j))
+		return has_stalled_for(j, 3 * SECOND_US / WINDOW_STEP_US);
+	return load_relaxed(&j->overdue) > journal_synced(j);
 }
 
 enum journal_state

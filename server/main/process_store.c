@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/losses.h"
+#include "server/command/delivery.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
 #include "server/membership/membership.h"
@@ -139,6 +140,7 @@ close_store(struct process *p)
 		(void)membership_save(p->cluster, p->store);
 	close_journal(p);
 	losses_log(0);
+	delivery_log();
 	pools_free(&p->pools);
 	store_free(&p->store);
 	store_thread_leave();

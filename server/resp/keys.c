@@ -26,10 +26,13 @@ resp_exec_getdel(const struct resp_call *call)
 {
 	struct snapshot last;
 	struct target t;
+	bool found;
 
 	target_of(&t, call, 0);
-	item_count_read(&t, item_delete(&t, &last));
-	pop_keep_reply(call->conn);
+	found = item_delete(&t, &last);
+	item_count_read(&t, found);
+	if (found)
+		pop_keep_reply(call->conn);
 	snapshot_reply(&last, &t);
 }
 

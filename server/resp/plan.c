@@ -15,6 +15,7 @@
 #include "base/monotonic.h"
 #include "proto/resp/write.h"
 #include "server/command/command.h"
+#include "server/command/delivery.h"
 #include "server/command/routes.h"
 #include "server/core/worker.h"
 #include "server/resp/admin/monitor.h"
@@ -376,6 +377,8 @@ on_done(void *context)
 	note_scripted(p, buffer_bytes(&p->programs.monitored));
 	if (txn_is_hosted(p->txn))
 		txn_host_answer(p->txn, p->replies.failed);
+	else if (p->pops && (p->worker->holds_writes || p->worker->cluster != NULL))
+		plan_check_delivery(p);
 	if (p->client == NULL) {
 		plan_free(p);
 		return;
@@ -486,6 +489,10 @@ add_command(struct resp_plan *p, const struct resp_call *call, uint8_t dialect)
 		buffer_append(&p->bytes, call->cmd->resp.bytes);
 	}
 	p->pops |= command.pops != POPS_NOTHING;
+	if (!(call->row->flags & CMD_WRITE))
+		p->has_read = true;
+	else if (p->has_read && pop_follows_read(command.op) && delivery_is_guarded(p->worker))
+		p->pops = true;
 	if (p->pops)
 		txn_keep_replies(p->txn);
 	buffer_append(&p->commands, slice_of((const char *)&command, sizeof(command)));

@@ -35,7 +35,7 @@ struct resp_plan {
 	struct conn *parser; /* an inner connection */
 	struct txn *txn;
 	uint64_t begun; /* in latency ticks */
-	bool started, over, writes, pops;
+	bool started, over, writes, pops, has_read;
 	bool has_plain_write, updates_first, only_tidies; /* see note_first_write */
 	enum reserve_access first_access;
 	bool is_move;   /* its only command moves_between_groups */
@@ -106,6 +106,9 @@ bool plan_parse(struct resp_plan *p, const struct planned *command, struct store
  * piece of that reply, which is the last one if p->elements is 0 afterwards. */
 bool plan_has_pieces(const struct resp_plan *p);
 struct slice plan_next_piece(struct resp_plan *p);
+
+/* plan_replies.c: P, which pops, is over. Counts it unless its client gets what it has removed. */
+void plan_check_delivery(const struct resp_plan *p);
 
 void gathering_begin(struct resp_plan *p, const struct planned *command);
 

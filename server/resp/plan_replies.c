@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "server/command/command.h"
+#include "server/command/delivery.h"
 #include "server/core/worker.h"
 #include "server/resp/item.h"
 #include "server/resp/plan_impl.h"
@@ -13,6 +14,41 @@ resp_plan_has_failed(const struct resp_plan *p)
 	struct outcome why;
 
 	return txn_result(p->txn, &why) != TXN_DONE || p->replies.failed;
+}
+
+/* The replies of several parts are not joined yet, so such a plan always may have. */
+static bool
+may_have_data(const struct resp_plan *p)
+{
+	const struct slice all[] = {buffer_bytes(&p->replies), txn_peek_replies(p->txn)};
+	struct slice reply;
+
+	for (unsigned i = 0; i < 2; i++)
+		for (struct slice rest = all[i]; slice_take_counted(&rest, &reply);)
+			if (delivery_has_data(reply))
+				return true;
+	for (size_t key = 0; plan_client_commands(p) > 1 && key < p->keys; key++)
+		if (txn_part_of(p->txn, key) != 0)
+			return true;
+	return false;
+}
+
+void
+plan_check_delivery(const struct resp_plan *p)
+{
+	struct outcome why;
+	enum txn_result result;
+
+	if (!delivery_is_guarded(p->worker))
+		return;
+	result = txn_result(p->txn, &why);
+	if (result == TXN_INTERRUPTED && p->is_move)
+		return; /* see txn_secure_next: one of the keys has the element */
+	if (result == TXN_INTERRUPTED || result == TXN_UNCONFIRMED)
+		delivery_fail(p->worker, p->client != NULL ? DELIVERY_FAILED : DELIVERY_CLOSED);
+	else if (result == TXN_DONE && txn_has_written(p->txn) &&
+	    (p->client == NULL || delivery_is_given_up(p->client, p->begun)) && may_have_data(p))
+		delivery_fail(p->worker, DELIVERY_CLOSED);
 }
 
 /* An outcome may claim that nothing was changed, which holds only for the last portion. */

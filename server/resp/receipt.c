@@ -1,7 +1,8 @@
 /* server/resp/receipt.c: see receipt.h.
  *
- *	RECEIPT_PUT name serial is_repeated [replies]    as a plan's last command, it lacks the replies
+ *	RECEIPT_PUT name serial is_repeated              a plan's last command, which becomes two steps:
  *	RECEIPT_GET name serial is_repeated              the replies, null to go on, or an error
+ *	RECEIPT_PUT name serial life replies             LIFE is LASTING, or any other word
  */
 #include "server/resp/receipt.h"
 
@@ -12,18 +13,23 @@
 #include "base/monotonic.h"
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
+#include "server/link/link.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
 #include "server/resp/plan_impl.h"
 #include "server/settings/settings.h"
 
-/* A receipt expires after LIFE_MS, and a transaction is repeated only in the first half of that. */
-#define LIFE_MS 60000u
+/* A receipt expires after this time, and a transaction is repeated only in the first half of it. */
+#define LIFE_MS         60000u
+#define LASTING_LIFE_MS (24u * 3600 * 1000)
+#define LASTING         "lasting"
+
+#define SWEEP_MS 30000u
 
 #define SERIAL_SIZE sizeof(uint64_t)
 #define REPLIES_MAX ((size_t)1 << 20)
 
-enum { NAME = 1, SERIAL, IS_REPEATED, REPLIES };
+enum { NAME = 1, SERIAL, IS_REPEATED, LIFE = IS_REPEATED, REPLIES };
 
 /* ---------------------------------------------------------------- at the client's node */
 
@@ -86,29 +92,91 @@ receipt_add(struct resp_plan *p)
 		return;
 	p->receipt.slot = slot + 1;
 	p->receipt.begun = monotonic_ms();
+	p->receipt.lasts = p->pops;
 	add_command(p, slot, ++w->programs->receipts.serial);
 	if (p->receipt.stage != RECEIPT_NONE)
 		txn_allow_repetition(p->txn);
+}
+
+/* Starts an empty transaction in SLOT, which goes on without its client C. */
+static void
+clear_slot(struct conn *c, struct receipt_slots *slots, unsigned slot)
+{
+	struct resp_plan *p = resp_plan_new(c);
+
+	if (p == NULL)
+		return;
+	add_command(p, slot, ++slots->serial);
+	if (p->receipt.stage != RECEIPT_NONE) {
+		slots->used[slot / 64] |= UINT64_C(1) << slot % 64;
+		p->receipt.slot = slot + 1;
+		(void)resp_plan_run(p);
+	}
+	resp_plan_free(&p);
+}
+
+static void
+sweep(struct alarm *alarm)
+{
+	struct receipt_slots *slots = (struct receipt_slots *)alarm;
+	struct conn *c = conn_inner_new(slots->worker, PROTOCOL_RESP);
+
+	slots->worker = NULL;
+	if (c == NULL)
+		return;
+	for (unsigned slot = 0; slot < RECEIPT_SLOTS; slot++)
+		if ((slots->lasting[slot / 64] & ~slots->used[slot / 64]) >> slot % 64 & 1)
+			clear_slot(c, slots, slot);
+	conn_free(&c);
 }
 
 void
 receipt_release(struct resp_plan *p)
 {
 	const unsigned slot = p->receipt.slot - 1;
+	const uint64_t bit = UINT64_C(1) << slot % 64;
+	struct receipt_slots *slots;
 
-	if (p->receipt.slot != 0)
-		p->worker->programs->receipts.used[slot / 64] &= ~(UINT64_C(1) << slot % 64);
+	if (p->receipt.slot == 0)
+		return;
+	slots = &p->worker->programs->receipts;
+	slots->used[slot / 64] &= ~bit;
+	if (p->pops)
+		slots->lasting[slot / 64] |= bit;
+	else if (!resp_plan_has_failed(p))
+		slots->lasting[slot / 64] &= ~bit;
+	if ((slots->lasting[slot / 64] & bit) && slots->worker == NULL) {
+		slots->worker = p->worker;
+		slots->sweep.ring = sweep;
+		alarm_set(p->worker, &slots->sweep, p->worker->now_ms + SWEEP_MS);
+	}
+}
+
+/* Release 0.4.0 has no lasting receipts. */
+static bool
+meets_older_node(struct worker *w)
+{
+	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
+		const struct link *l = link_to(w, i);
+
+		if (l != NULL && link_up(l) && link_version(l) < FRAME_VERSION_0_5)
+			return true;
+	}
+	return false;
 }
 
 bool
 receipt_begin(struct resp_plan *p)
 {
 	p->receipt.stage = RECEIPT_UNREAD;
+	if (p->receipt.lasts && meets_older_node(p->worker))
+		p->receipt.lasts = false;
 	if (!txn_is_repeated(p->txn))
 		return true;
 	ASSERT(slice_has_prefix(slice_of(p->bytes.data + p->bytes.len - 7, 4), "$1\r\n"));
 	p->bytes.data[p->bytes.len - 3] = '1'; /* IS_REPEATED is the last word of the plan */
-	return monotonic_ms() - p->receipt.begun < LIFE_MS / 2;
+	return monotonic_ms() - p->receipt.begun <
+	    (p->receipt.lasts ? LASTING_LIFE_MS : LIFE_MS) / 2;
 }
 
 /* ---------------------------------------------------------------- the plan at the primary */
@@ -127,6 +195,8 @@ add_step(struct resp_plan *p, unsigned op, struct slice replies)
 		return;
 	for (unsigned i = NAME; i < REPLIES; i++)
 		words[i] = parsed.call.argv[i];
+	if (op == OP_RESP_RECEIPT_PUT && p->pops)
+		words[LIFE] = SLICE_LITERAL(LASTING);
 	command->is_whole = true;
 	to = step_add_command(p->txn, part_of(p, command, 0),
 	    RESP_DIALECT_QUIET | RESP_DIALECT_REMOVES, words_size(words, n), op);
@@ -235,13 +305,14 @@ static bool
 store_receipt(const struct resp_call *call, struct slice replies)
 {
 	const struct slice serial = call->argv[SERIAL];
+	const uint32_t life = slice_is(call->argv[LIFE], LASTING) ? LASTING_LIFE_MS : LIFE_MS;
 	struct store_head head = {.size = serial.len + replies.len};
 	struct store_pending pending;
 	uint64_t version;
 	struct target t;
 
 	target_of(&t, call, 0);
-	store_head_expire(&head, call->conn->worker->now_ms + LIFE_MS);
+	store_head_expire(&head, call->conn->worker->now_ms + life);
 	return store_alloc_value(t.store, &pending, &t.key, &head, t.tail) == STORE_OK &&
 	    store_pending_write(t.store, &pending, serial.ptr, serial.len) == STORE_OK &&
 	    store_pending_write(t.store, &pending, replies.ptr, replies.len) == STORE_OK &&

@@ -8,6 +8,9 @@
  *	name    KEY_HIDDEN, the random id of the client's node, its worker, and a slot of that worker
  *	value   [serial 8][the replies, each counted; none if they are too long]
  *
+ * A pop may have to outwait a long outage, so its receipt is *lasting*. The client's node frees that
+ * memory with an empty transaction when the slot is idle.
+ *
  * One transaction at a time uses a slot, and the serial rises. A late repetition therefore finds a higher
  * serial, and is refused. The worker that owns the plan calls all functions.
  */
@@ -17,6 +20,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "server/core/alarm.h"
 #include "server/core/conn.h"
 
 struct resp_plan;
@@ -25,8 +29,11 @@ struct resp_plan;
 
 /* Part of a worker. */
 struct receipt_slots {
+	struct alarm sweep;    /* the first member */
+	struct worker *worker; /* NULL unless SWEEP is set */
 	uint64_t serial;
 	uint64_t used[RECEIPT_SLOTS / 64];
+	uint64_t lasting[RECEIPT_SLOTS / 64]; /* the slot may have such a receipt */
 };
 
 /* Part of a plan, whose last command is the receipt's unless the stage is RECEIPT_NONE. */
@@ -34,6 +41,7 @@ struct receipt {
 	enum { RECEIPT_NONE, RECEIPT_UNREAD, RECEIPT_ASKED, RECEIPT_READ, RECEIPT_WRITTEN } stage;
 	unsigned slot;  /* plus 1; 0 except on the client's node */
 	uint64_t begun; /* as monotonic_ms */
+	bool lasts;     /* on the client's node: every primary so far has made it lasting */
 };
 
 /* Whether the transactions of the client C get receipts now: another node is the single primary of a

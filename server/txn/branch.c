@@ -349,6 +349,7 @@ branch_step(struct branch *b, txn_step_function *execute, const void *context, s
 		return false;
 	buffer_append(reply, outq_plain(out));
 	outq_sent(out, &w->source, outq_bytes(out));
+	b->has_popped |= out->is_kept;
 	out->is_kept = false;
 	return true;
 }

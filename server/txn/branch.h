@@ -56,9 +56,10 @@ struct branch_key {
 enum {
 	ASK_WAIT = 1,   /* first message: wait for locked keys, instead of answering BUSY */
 	ASK_END = 2,    /* unlock after the steps */
+	ASK_POPS = 32,  /* see txn_keep_replies; since FRAME_VERSION_0_5 */
 	ASK_GROW = 64,  /* lock these keys too, ahead of those who wait for them */
 	ASK_HOST = 128, /* the only message of a guest: see host.c */
-	ASK_ANY = ASK_WAIT | ASK_END | ASK_GROW | ASK_HOST,
+	ASK_ANY = ASK_WAIT | ASK_END | ASK_POPS | ASK_GROW | ASK_HOST,
 };
 
 enum verdict {

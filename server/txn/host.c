@@ -118,6 +118,8 @@ txn_host(struct branch *b)
 	t->for_sidecar = b->sidecar != NULL;
 	if (b->uses & USE_CALLED)
 		txn_answer_call(t);
+	if (t->keeps_replies) /* an older release does not say so */
+		b->asked |= ASK_POPS;
 	b->hosted = t;
 	b->state = BRANCH_HOSTING;
 	b->position = replicate_position(w->cluster->replicate);

@@ -24,7 +24,7 @@ enum {
 	TXN_BEGINS = 4,   /* the first frame of the first message */
 	TXN_MORE = 8,     /* the message goes on. Without bytes: the coordinator is still there */
 	TXN_RELEASE = 16, /* no message and no answer: unlock */
-	TXN_UNWATCH = 32, /* the same: end the watch */
+	TXN_UNWATCH = 32, /* the same: end the watch. In a frame with an id, it is ASK_POPS */
 };
 
 #define TXN_CHAINS 1024u

@@ -71,12 +71,15 @@ on_answered(struct branch *b, enum verdict verdict)
 	struct conn *c = p->txn->conn;
 
 	p->replies = buffer_bytes(&p->answer);
+	if (p->txn->host != NULL)
+		p->txn->host->has_popped |= b->has_popped;
 	if (verdict != VERDICT_OK || b->state != BRANCH_OVER || !b->writes || c == NULL ||
 	    !b->worker->holds_writes) {
 		part_conclude(p, verdict);
 		return;
 	}
 	p->sync.done = on_synced;
+	p->sync.pops = p->txn->keeps_replies;
 	on_running(b);
 	if (b->worker->cluster != NULL)
 		sync_wait(b->worker, b->position, &p->sync);
@@ -112,6 +115,8 @@ part_ask_here(struct part *p)
 {
 	if (p->flags & TXN_BEGINS)
 		branch_init(&p->branch, p->txn->worker, &local_ops, &p->txn->share);
+	if (p->txn->keeps_replies)
+		p->flags |= ASK_POPS;
 	if (!branch_take(&p->branch, p->flags & ASK_ANY, &p->message))
 		panic("a transaction has written a malformed message");
 }

@@ -554,6 +554,8 @@ send_last(struct part *p, struct link *l, struct slice bytes)
 	    .reply = on_reply, .fail = on_failure, .blocked = on_blocked};
 	uint64_t id;
 
+	if (p->txn->keeps_replies && link_version(l) >= FRAME_VERSION_0_5)
+		p->flags |= ASK_POPS;
 	p->call = (struct pending_call){.kind = &kind};
 	return (id = link_expect(l, &p->call)) != 0 &&
 	    write_frame(l, p->flags, id, p->txn->number, bytes);

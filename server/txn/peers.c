@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "server/command/delivery.h"
 #include "server/forward/answer.h"
 #include "server/forward/sync.h"
 #include "server/link/write_tracking.h"
@@ -164,6 +165,8 @@ send_replies(struct peer_branch *pb, enum verdict verdict)
 	replicate_track_link(pb->link);
 	if (sync_is_on(b->worker) && b->state == BRANCH_OVER && b->writes) {
 		sync_mark_since(b->worker, b->position);
+		if (b->asked & ASK_POPS)
+			sync_mark_pop(b->worker);
 		if (sync_defer(pb->link, &request, head, v))
 			return;
 	}
@@ -176,6 +179,8 @@ on_answered(struct branch *b, enum verdict verdict)
 	struct peer_branch *pb = (struct peer_branch *)b;
 
 	pb->heard = link_now(b->worker);
+	if (b->has_popped && (pb->link == NULL || !link_up(pb->link)))
+		delivery_fail(b->worker, DELIVERY_LINK);
 	if (pb->link != NULL && link_up(pb->link) &&
 	    (verdict == VERDICT_OK || verdict == VERDICT_SPREAD))
 		send_replies(pb, verdict);
@@ -308,7 +313,7 @@ txn_on_frame(struct link *l, const struct frame *frame)
 
 	if (link_role(l) == HANDSHAKE_OPERATOR || !slice_take_u64(&bytes, &number))
 		return false;
-	if (frame->flags & TXN_UNWATCH) {
+	if ((frame->flags & TXN_UNWATCH) && frame->id == 0) {
 		if ((watch = watch_find(l, number)) != NULL)
 			watch_free(watch);
 		return true;
@@ -416,7 +421,7 @@ peer_branches_tick(struct worker *w)
 		if (!owes_answer(pb) && now - pb->heard >= w->server->settings->peer_timeout) {
 			branch_expire(pb);
 		} else if (owes_answer(pb) && pb->link != NULL &&
-		    now - pb->told >= txn_heartbeat_ms(w)) {
+		    now - pb->told >= sync_heartbeat_ms(w)) {
 			pb->told = now;
 			(void)link_write(pb->link, FRAME_REPLY, 0, pb->id, SLICE_LITERAL(""));
 		}

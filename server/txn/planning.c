@@ -336,6 +336,12 @@ txn_next_reply(struct txn *t, unsigned part)
 	return reply;
 }
 
+struct slice
+txn_peek_replies(const struct txn *t)
+{
+	return t->part_count > 0 ? t->parts[0].replies : SLICE_LITERAL("");
+}
+
 size_t
 txn_held_bytes(const struct txn *t)
 {

@@ -110,15 +110,24 @@ has_lost_node(const struct txn *t)
 		!cluster_has_keys(w->cluster));
 }
 
+/* A repeated pop may have run, so it outwaits any outage for its receipt. */
+static bool
+may_wait(const struct txn *t, bool retry)
+{
+	if (retry && link_now(t->worker) < t->deadline && !unavailable_lasts(t->worker, t->why))
+		return true;
+	return t->is_repeated && t->keeps_replies && t->why.kind != OUTCOME_NO_MEMORY &&
+	    t->why.kind != OUTCOME_PEER_WRONG && !conn_has_left(t->conn);
+}
+
 /* Starts again at the next tick if that can help, or fails with ERROR. */
 static void
 retry_or_fail(struct txn *t, enum outcome_kind error, bool retry)
 {
 	t->why.kind = error;
 	t->has_lost_node = t->runs_once && has_lost_node(t);
-	if (!retry || t->tries_once || t->has_lost_node || t->changed || t->conn == NULL ||
-	    t->worker->cluster == NULL || link_now(t->worker) >= t->deadline ||
-	    unavailable_lasts(t->worker, t->why)) {
+	if (t->tries_once || t->has_lost_node || t->changed || t->conn == NULL ||
+	    t->worker->cluster == NULL || !may_wait(t, retry)) {
 		finish(t, t->changed ? TXN_INTERRUPTED : TXN_REFUSED);
 		return;
 	}
@@ -577,6 +586,7 @@ txn_is_idle(const struct txn *t)
 void
 txn_cancel(struct txn *t)
 {
+	t->changed |= t->conn == NULL && t->host == NULL && t->is_writing;
 	finish(t, t->changed ? TXN_INTERRUPTED : TXN_REFUSED);
 	t->ops->done(t->context);
 }

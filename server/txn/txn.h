@@ -85,7 +85,7 @@ void txn_require_room(struct txn *t);
 /* T, which has its keys, is the command of a called sleeper (wake/wake.h), and passes reservations. */
 void txn_answer_call(struct txn *t);
 
-/* The replies of other nodes have what T has removed, so they may overdraw the budget. */
+/* T is a pop (server/command/delivery.h). Its replies may overdraw the budget. */
 void txn_keep_replies(struct txn *t);
 
 /* T is refused where it would otherwise start again at a later tick. */
@@ -96,6 +96,7 @@ void txn_run_once(struct txn *t);
 
 /* T, which has a single part, recognizes that it has been executed. So it starts again even after it
  * has lost that answer, or was not confirmed in time. If it then fails, it counts as interrupted.
+ * A pop keeps starting again for as long as an outage lasts and its client waits.
  * txn_may_repeat is false if T has a script or a watch. */
 bool txn_may_repeat(const struct txn *t);
 void txn_allow_repetition(struct txn *t);
@@ -161,6 +162,9 @@ void txn_lacks_memory(struct txn *t);
 /* The reply to the next step of PART in the round that has just ended. It is valid until the
  * next round is planned; after the last round, as long as T. */
 struct slice txn_next_reply(struct txn *t, unsigned part);
+
+/* The counted replies of the first part that txn_next_reply has not taken. */
+struct slice txn_peek_replies(const struct txn *t);
 
 /* The bytes of replies that T keeps. */
 size_t txn_held_bytes(const struct txn *t);

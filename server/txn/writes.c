@@ -6,6 +6,12 @@
 #include "server/txn/impl.h"
 #include "slab/quota.h"
 
+static enum gate_change
+change_of(const struct branch *b)
+{
+	return b->asked & ASK_POPS ? GATE_POP : GATE_WRITE;
+}
+
 bool
 branch_is_delayed(const struct branch *b, struct key_wait *wait)
 {
@@ -14,7 +20,7 @@ branch_is_delayed(const struct branch *b, struct key_wait *wait)
 	if (!b->writes || b->is_gated || b->state != BRANCH_WAITING || !b->worker->gates_writes)
 		return false;
 	for (struct slice keys = b->wanted; branch_take_key(b, &keys, &k);)
-		if ((k.use & USE_WRITES) && gate_delays(b->worker, &k.key)) {
+		if ((k.use & USE_WRITES) && gate_delays(b->worker, change_of(b), &k.key)) {
 			key_wait_delay(wait);
 			return true;
 		}
@@ -54,7 +60,7 @@ branch_gate_verdict(const struct branch *b)
 		return VERDICT_OK;
 	while (refusal == OUTCOME_OK && branch_take_key(b, &keys, &k))
 		if (k.use & USE_WRITES)
-			refusal = gate_refusal(b->worker, GATE_WRITE, &k.key);
+			refusal = gate_refusal(b->worker, change_of(b), &k.key);
 	while (verdict < VERDICT_REFUSED && verdict_outcome(verdict) != refusal)
 		verdict++;
 	return verdict;

@@ -36,6 +36,7 @@ EXTRA_DIST += \
 	t/lib/nodes.h \
 	t/lib/passwords.py \
 	t/lib/port_blocks.py \
+	t/lib/pops.py \
 	t/lib/preload.py \
 	t/lib/random.h \
 	t/lib/redis_nodes.py \

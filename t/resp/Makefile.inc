@@ -24,7 +24,7 @@ EXTRA_DIST += t/resp/diff_commands.py t/resp/diff_replies.py t/resp/diff_structu
 
 CRITERION_UNIT += t/resp/test_multi t/resp/test_transfers
 CRITERION_UNIT += t/resp/test_short_multi
-SCRIPT_TESTS += t/resp/transfers.py t/resp/receipts.py
+SCRIPT_TESTS += t/resp/transfers.py t/resp/receipts.py t/resp/slow_pops.py
 THREAD_TESTS += t/resp/transfers.py
 
 if HAVE_LUA

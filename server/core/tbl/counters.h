@@ -38,6 +38,7 @@ COUNTER(slow_requests,     "requests",    "requests that took longer than --slow
 COUNTER(slow_waits,        "requests",    "requests that were slow only because they queued behind other requests")
 COUNTER(conn_yields,       "turns",       "times a connection yielded to other connections with work still pending")
 COUNTER(blocked_wakeups,   "times",       "times a blocked Redis client was woken to try its command again")
+COUNTER(pops_undelivered,  "requests",    "pops that ran, or may have, and whose reply was lost in a disconnection, a stop or a failover")
 COUNTER(expired_fields,    "fields",      "hash fields that were removed because they had expired")
 COUNTER(lock_waits,        "requests",    "commands and transactions that waited for a key that a transaction had locked")
 COUNTER(txn_commits,       "transactions", "transactions and commands with several keys that ran to their end")

@@ -1,6 +1,7 @@
 /* server/resp/types/pops.c: see pops.h. */
 #include "server/resp/types/pops.h"
 
+#include "server/command/delivery.h"
 #include "server/core/worker.h"
 #include "server/txn/budget.h"
 #include "server/txn/txn.h"
@@ -28,17 +29,30 @@ pop_kind_of(const struct resp_call *call)
 	case OP_RESP_BRPOPLPUSH:
 	case OP_RESP_GETDEL:
 		return POPS_ONE;
-	case OP_RESP_LMPOP:
-	case OP_RESP_BLMPOP:
-	case OP_RESP_ZMPOP:
-	case OP_RESP_BZMPOP:
-	case OP_RESP_XREADGROUP:
-	case OP_RESP_EVAL:
-	case OP_RESP_EVALSHA:
-	case OP_RESP_FCALL:
-		return POPS_MANY;
 	default:
-		return POPS_NOTHING;
+		return delivery_is_pop(call->cmd->op) ? POPS_MANY : POPS_NOTHING;
+	}
+}
+
+bool
+pop_follows_read(unsigned op)
+{
+	switch (op) {
+	case OP_RESP_DEL:
+	case OP_RESP_UNLINK:
+	case OP_RESP_HDEL:
+	case OP_RESP_LREM:
+	case OP_RESP_LTRIM:
+	case OP_RESP_SREM:
+	case OP_RESP_XDEL:
+	case OP_RESP_XTRIM:
+	case OP_RESP_ZREM:
+	case OP_RESP_ZREMRANGEBYLEX:
+	case OP_RESP_ZREMRANGEBYRANK:
+	case OP_RESP_ZREMRANGEBYSCORE:
+		return true;
+	default:
+		return false;
 	}
 }
 

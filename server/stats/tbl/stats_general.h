@@ -91,6 +91,7 @@ COUNTED(conn_yields)
 STAT(blocked_clients, GAUGE, "connections", load_relaxed(&server->blocked_clients),
     "Redis clients that are waiting in a blocking command")
 COUNTED(blocked_wakeups)
+COUNTED(pops_undelivered)
 COUNTED(expired_fields)
 COUNTED(lock_waits)
 COUNTED(txn_commits)

@@ -39,7 +39,7 @@ may_write(struct worker *w, const struct store_key *key)
 	return (w->cluster == NULL ||
 		   (command_routes(w)->primary(w, key, false) == ROUTE_LOCAL &&
 		       !worker_lease_has_ended(w))) &&
-	    !gate_delays(w, key) && gate_refusal(w, GATE_WRITE, key) == OUTCOME_OK;
+	    !gate_delays(w, GATE_WRITE, key) && gate_refusal(w, GATE_WRITE, key) == OUTCOME_OK;
 }
 
 /* Deletes the hash if all its fields have expired, which takes constant time. Returns whether only

@@ -1,0 +1,80 @@
+/* server/replicate/prospect.c: see prospect.h. */
+#include "server/replicate/prospect.h"
+
+#include "base/assert.h"
+#include "server/replicate/edits/log.h"
+#include "server/replicate/lacks.h"
+#include "server/replicate/placement.h"
+
+static bool
+follows(const struct replica_session *session)
+{
+	return session != NULL && session_is_up(session) && !session->unfit && !session->is_short &&
+	    !lacks_has_gap(session->peer);
+}
+
+static bool
+awaits_copy(const struct replica_session *session, const struct store_key *key, uint32_t point)
+{
+	struct replicate *r = session->worker->replicate;
+	const unsigned log = edit_log_of(r, point);
+	const struct jobs *jobs = &session->peer->followers[log].jobs;
+	bool awaits;
+
+	lock_take(&r->logs[log].lock);
+	awaits = jobs_find_hold(jobs, point) != NULL || jobs_owe(jobs, key, STORE_SEQNO_MAX);
+	lock_release(&r->logs[log].lock);
+	return awaits;
+}
+
+bool
+prospect_is_good(struct replicate_worker *w, const struct store_key *key, unsigned need)
+{
+	const uint32_t point = placement_point_cached(w, key);
+	uint16_t holders[HOLDERS_MAX];
+	const unsigned n = placement_holders(w, point, holders);
+	unsigned ready = 0;
+
+	ASSERT(replicate_worker_is_own(w));
+	for (const uint16_t *node = holders; node < holders + n; node++) {
+		const struct replica_session *session = w->outgoing[*node];
+
+		if (*node == w->placement.self || !placement_is_eligible(w, *node))
+			continue;
+		if (!w->placement.durable) {
+			ready += follows(session);
+			continue;
+		}
+		if (!follows(session))
+			return false;
+		if (load_relaxed(&session->peer->owed_jobs) > 0 && awaits_copy(session, key, point))
+			return false;
+		ready++;
+	}
+	return ready >= need;
+}
+
+bool
+prospect_is_level(const struct replicate_worker *w, uint64_t position, unsigned need)
+{
+	unsigned level = 0;
+
+	for (unsigned i = 0; i < w->placement.count; i++) {
+		if (!w->placement.is_follower[i])
+			continue;
+		if (!follows(w->outgoing[i]) || !replicate_has_resynced(w, i) ||
+		    !replicate_has_acked(w, i, position))
+			return false;
+		level++;
+	}
+	return level >= need;
+}
+
+/* admission_tick clears the times of those that keep up. */
+void
+prospect_note_waiting(struct replicate_worker *w)
+{
+	for (unsigned i = 0; i < w->placement.count; i++)
+		if (w->placement.is_follower[i] && w->admission.blocks_since[i] == 0)
+			w->admission.blocks_since[i] = w->replicate->transport->clock();
+}
