@@ -85,6 +85,7 @@ enum frame_ping_flag {
 	FRAME_CLOSING = 4,     /* a PONG without a PING: the sender is exiting (link_retire) */
 	FRAME_HANDOVER = 8,    /* PING: server/replicate/handover.h; PONG: the sender is drained */
 	FRAME_POSITIONS = 16,  /* the body has positions (server/replicate/position_table.h) */
+	FRAME_WAIVER = 32,     /* the body is a waiver (server/replicate/waiver.h) */
 };
 
 /* A frame. The body of a received one points into the received bytes. */

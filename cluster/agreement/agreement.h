@@ -46,7 +46,7 @@ struct agreement_caller {
 
 	/* The server would keep its replicas of the node INDEX of the map of EPOCH in a failover, if
 	 * that node's last lease began before the returned time. 0 = it would not, or does not know.
-	 * For its own index: whether it has all ranges of which it is a regular holder. */
+	 * For its own index: an enum regular_ranges (grace.h). */
 	uint64_t (*covered_until)(void *context, uint64_t epoch, unsigned index);
 
 	/* Returns the RANK of the server's holder_report (complete.h). Called after covered_until. */

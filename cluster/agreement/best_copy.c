@@ -34,8 +34,11 @@ best_copy_grade(const struct survivors *s, unsigned index, uint32_t point)
 	if (!topology_node(t, index)->eligible)
 		return !node->has_items ? COPY_NONE : is_regular ? COPY_OLD : COPY_UNFINISHED;
 	lowest = node->learning.ranks[map_roles_of(t, point).owner];
-	return lowest == 0 || rank < lowest || (is_regular && !s->job_runs) ? COPY_COMPLETE
-									    : COPY_UNFINISHED;
+	if (lowest == 0 || rank < lowest)
+		return COPY_COMPLETE;
+	if (!is_regular || s->job_runs)
+		return COPY_UNFINISHED;
+	return node->has_refused ? COPY_DAMAGED : COPY_COMPLETE;
 }
 
 /* The voters take a regular eligible holder for complete, and may promote it at any time. A job's

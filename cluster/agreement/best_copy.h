@@ -16,7 +16,7 @@
 enum copy_grade {
 	COPY_NONE,
 	COPY_UNFINISHED, /* a learner's: the latest writes, and any part of the other items */
-	COPY_DAMAGED,    /* from an incomplete directory */
+	COPY_DAMAGED,    /* from an incomplete directory, or without a refused write */
 	COPY_OLD,        /* it was complete when its node was voted out */
 	COPY_COMPLETE,
 	COPY_GRADES
@@ -24,7 +24,8 @@ enum copy_grade {
 
 struct survivor {
 	bool is_up, is_incomplete, has_items;
-	uint64_t age; /* seconds since it last served keys */
+	bool has_refused; /* so LEARNING applies to its regular ranges too */
+	uint64_t age;     /* seconds since it last served keys */
 	struct learning learning;
 };
 

@@ -7,13 +7,8 @@
 #include "cluster/changes.h"
 #include "cluster/holders.h"
 
-/* A node's place among the holders of one range. */
-struct place {
-	bool holds;
-	unsigned primary, rank;
-};
-
-static struct place
+/* Leaves IS_REGULAR false. */
+static struct holder_place
 place_of(const struct topology *t, uint32_t point, uint64_t id)
 {
 	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
@@ -21,10 +16,11 @@ place_of(const struct topology *t, uint32_t point, uint64_t id)
 
 	for (unsigned i = 0, rank = 0; i < n; i++) {
 		if (topology_node(t, holders[i])->id == id)
-			return (struct place){true, holders[0], rank};
+			return (struct holder_place){
+			    .holds = true, .primary = holders[0], .rank = rank};
 		rank += topology_node(t, holders[i])->eligible;
 	}
-	return (struct place){0};
+	return (struct holder_place){0};
 }
 
 /* Whether a node that learns from the rank LOWEST on, or not at all, learns at RANK. */
@@ -42,8 +38,8 @@ learning_follow(
 	struct learning next = {{0}};
 
 	while (arcs_next(&arcs)) {
-		const struct place after = place_of(to, (uint32_t)arcs.begin, id);
-		struct place before;
+		const struct holder_place after = place_of(to, (uint32_t)arcs.begin, id);
+		struct holder_place before;
 
 		if (after.rank == 0 || learns_at(next.ranks[after.primary], after.rank))
 			continue;
@@ -161,6 +157,16 @@ position_in(const struct range *r, uint64_t id)
 	return i;
 }
 
+struct holder_place
+holder_place_of(const struct topology *t, uint32_t point, uint64_t id)
+{
+	const struct range r = range_at(t, point);
+	struct holder_place place = place_of(t, point, id);
+
+	place.is_regular = r.roles[position_in(&r, id)] == REGULAR;
+	return place;
+}
+
 bool
 learning_turns_regular(
     const struct learning *l, const struct topology *from, const struct topology *to, uint64_t id)
@@ -196,10 +202,14 @@ is_known_complete(const struct range *r, unsigned i, const struct complete_view 
 
 	if (r->roles[i] == NO_HOLDER || (RULE(DURABLE_UP) && !map_set_has(&v->up, r->nodes[i])))
 		return false;
-	if (has_copied(r, i, v) || !RULE(DURABLE_REPORT))
+	if (i == r->primary || !RULE(DURABLE_REPORT) ||
+	    (!RULE(DURABLE_REFUSED) && has_copied(r, i, v)))
 		return true;
-	report = v->reports[r->nodes[i]];
-	return report != NULL && !map_set_has(&report->lacks, r->nodes[r->primary]);
+	if ((report = v->reports[r->nodes[i]]) == NULL)
+		return false;
+	if (r->roles[i] == REGULAR && report->rank == 0)
+		return true;
+	return !map_set_has(&report->lacks, r->nodes[r->primary]);
 }
 
 static bool

@@ -1,7 +1,7 @@
 /* cluster/agreement/complete.h: which holders of a range have all of its items.
  *
  * A topology makes a node a holder at once, and the items follow in a resync. Until then the node is
- * a *learner* of that range. It confirms new writes, but if it became the primary, the source rule
+ * a *learner* of that range. It takes new writes, but if it became the primary, the source rule
  * (source.h) would delete every item that it lacks on all other holders.
  *
  * So each node tracks what it learns, and reports that with its lease requests (grace.h). The voters
@@ -20,6 +20,15 @@
 #include "cluster/agreement/map.h"
 
 #define RANK_SUCCESSOR 1u
+
+/* A node's place among the holders of one range. */
+struct holder_place {
+	bool holds;
+	bool is_regular; /* it is eligible, and no stand-in */
+	unsigned primary, rank;
+};
+
+struct holder_place holder_place_of(const struct topology *t, uint32_t point, uint64_t id);
 
 /* What one node learns, by the index of the primary. 0 = it has all ranges of that primary. */
 struct learning {
@@ -61,8 +70,8 @@ struct complete_view {
  *
  *  - a new primary, and a holder that fails back, is up and complete;
  *  - if an eligible holder goes, one that is up and complete stays;
- *  - only a stand-in is an eligible learner, unless a job runs. So the map itself records that the
- *    other eligible holders are complete, and their promotion needs no report.
+ *  - only a stand-in becomes an eligible learner, unless a job runs. So any other eligible holder
+ *    knows from the map that it is complete, until it refuses a write.
  *
  * Walks over both rings. t/agreement/search_durable.c tries every order of events. */
 bool complete_allows(

@@ -1,8 +1,9 @@
 /* cluster/agreement/durable.h: the voters of a durable cluster (--durable).
  *
- * A write is confirmed only when all eligible holders of its key have synced it. So an eligible
- * holder that has copied its range has every confirmed write, however far it lags. The voters keep
- * that true: they propose only maps that complete_allows (complete.h), and no timer overrides that.
+ * A write is confirmed only when all eligible holders of its key have synced it, except for those that
+ * report themselves as incomplete throughout the epoch. So an eligible holder that reports itself as
+ * complete has every confirmed write, however far it lags. The voters keep that true: they propose
+ * only maps that complete_allows (complete.h), and no timer overrides that.
  *
  * The disk of a silent node may be lost, so only nodes that are up count. A restarted node is up once
  * a map names its new process, and it asks for that only if its directory is complete.

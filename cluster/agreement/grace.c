@@ -58,10 +58,12 @@ static bool
 has_regular_ranges(struct agreement *a)
 {
 	const struct topology *t = a->voter.vote.map->topology;
+	const enum regular_ranges least =
+	    a->voter.vote.map->job.state == MAP_JOB_RUNS ? REGULAR_COMPLETE : REGULAR_UNPROVEN;
 	unsigned self;
 
 	return topology_find_id(t, a->options.node, &self) &&
-	    a->options.caller->covered_until(a->options.context, topology_epoch(t), self) != 0;
+	    a->options.caller->covered_until(a->options.context, topology_epoch(t), self) >= least;
 }
 
 void

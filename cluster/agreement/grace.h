@@ -20,6 +20,13 @@
 
 struct agreement;
 
+/* What a server knows of the ranges of which it is a regular holder. */
+enum regular_ranges {
+	REGULAR_DOUBTED,  /* it has refused a write, or does not go by the present map yet */
+	REGULAR_UNPROVEN, /* it has them all, unless a job runs */
+	REGULAR_COMPLETE,
+};
+
 /* What a node knows about a peer, or about itself. */
 struct grace_peer {
 	struct holder_report report; /* the last one, by the indices of the map of EPOCH */

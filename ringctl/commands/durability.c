@@ -21,6 +21,7 @@ struct durability {
 	bool lacks_option[TOPOLOGY_NODES_MAX], incomplete[TOPOLOGY_NODES_MAX];
 	bool awaited[TOPOLOGY_NODES_MAX]; /* down or incomplete, and keys wait for it */
 	bool learns[TOPOLOGY_NODES_MAX], replies_early[TOPOLOGY_NODES_MAX];
+	bool lacks_writes[TOPOLOGY_NODES_MAX];
 	bool evicts[TOPOLOGY_NODES_MAX], skips_journal[TOPOLOGY_NODES_MAX];
 	bool is_limited;     /* some node evicts or skips the journal */
 	bool fails_over;     /* the voters are about to end the wait for all awaited nodes */
@@ -66,9 +67,12 @@ share_underreplicated(const struct durability *d, const struct topology *t)
 		const unsigned regular = topology_regular_copies(t, (uint32_t)arcs.begin);
 		unsigned complete = 0;
 
-		for (unsigned i = 0; i < n; i++)
+		for (unsigned i = 0; i < n; i++) {
+			const bool *lacks = i < regular ? d->lacks_writes : d->learns;
+
 			complete += topology_node(t, holders[i])->eligible &&
-			    !d->awaited[holders[i]] && (i < regular || !d->learns[holders[i]]);
+			    !d->awaited[holders[i]] && (i == 0 || !lacks[holders[i]]);
+		}
 		if (complete <= topology_options(t)->replicas && complete < members)
 			share += arcs.end - arcs.begin;
 	}
@@ -84,7 +88,7 @@ fails_over(const struct durability *d, const struct topology *t, json_t *stats)
 	if (!topology_is_durable(t) || topology_awaited(t) > 0 || !cluster_can_fail_over(t, stats))
 		return false;
 	for (unsigned i = 0; i < topology_count(t); i++)
-		can[i] = topology_node(t, i)->eligible && !d->awaited[i];
+		can[i] = topology_node(t, i)->eligible && !d->awaited[i] && !d->lacks_writes[i];
 	for (unsigned i = 0; i < topology_count(t); i++)
 		if (d->awaited[i] && moves_irreplaceable(t, i, can) > 0)
 			return false;
@@ -111,6 +115,7 @@ examine(const struct topology *t, json_t *stats)
 		d.is_limited |= d.evicts[i] || d.skips_journal[i];
 		d.ungrouped +=
 		    figure_number(node_figure(stats, topology_node_name(t, i), "txn_ungrouped"));
+		d.lacks_writes[i] = has_flag(t, stats, i, "lacks_writes");
 		d.learns[i] = has_flag(t, stats, i, "learning");
 		if (!all_wait && (d.awaited[i] || has_flag(t, stats, i, "withheld")))
 			d.waiting += (double)moves_irreplaceable(t, i, none) / (double)RING_SPACE;
@@ -144,6 +149,8 @@ trouble_of(const struct durability *d, const struct topology *t, json_t *stats, 
 			has_flag(t, stats, i, "voters")
 		    ? "is waiting for --durable to take effect"
 		    : NULL;
+	if (d->lacks_writes[i])
+		return "is incomplete: it has refused or missed writes, and has not copied them yet";
 	if (node->awaited || d->learns[i])
 		return "is catching up";
 	if (!node->eligible && !node->witness && d->underreplicated > 0)

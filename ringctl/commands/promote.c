@@ -279,6 +279,7 @@ describe_survivor(struct promote *p, unsigned i)
 	*s = (struct survivor){.is_up = m->op != NULL,
 	    .is_incomplete = stat_of(m, "incomplete") != 0,
 	    .has_items = stat_of(m, "items") != 0,
+	    .has_refused = stat_of(m, "lacks_writes") != 0,
 	    .age = stat_of(m, "age")};
 	for (unsigned j = 0; s->is_up && j < p->count; j++)
 		s->learning.ranks[j] = topology_epoch(m->t) == topology_epoch(p->t)

@@ -88,18 +88,14 @@ admission_is_closed(struct replicate_worker *w, const struct store_key *key, uin
 	const uint64_t now = w->replicate->transport->clock();
 	const uint32_t point = placement_point_cached(w, key);
 	struct admission *a = &w->admission;
-	uint16_t holders[HOLDERS_MAX];
-	const unsigned n = placement_holders(w, point, holders);
-	bool lacks_replica = replicate_least_copies(w) > 0;
+	uint16_t nodes[HOLDERS_MAX];
+	const unsigned n = waiver_confirmers(w, point, nodes);
 	uint64_t since = UINT64_MAX, owed = 0, copying;
 
 	ASSERT(replicate_worker_is_own(w) && w->placement.durable);
-	if (n == 0 || holders[0] != w->placement.self)
+	if (placement_primary_at(w, point) != w->placement.self)
 		return false;
-	for (const uint16_t *node = holders + 1; node < holders + n; node++) {
-		if (!placement_is_eligible(w, *node))
-			continue;
-		lacks_replica = false;
+	for (const uint16_t *node = nodes; node < nodes + n; node++) {
 		if (is_behind(w, *node, now))
 			since = MIN(since, begun(&a->blocks_since[*node], now));
 		else if (is_late(w, a->owed_since[*node], now) &&
@@ -108,7 +104,7 @@ admission_is_closed(struct replicate_worker *w, const struct store_key *key, uin
 	}
 	copying = note_copy(a, point, owed, now);
 	since = MIN(since, copying);
-	if (lacks_replica)
+	if (n == 0 && replicate_least_copies(w) > 0)
 		since = begun(&a->alone_since, now);
 	*waited = since < now ? (now - since) / 1000 : 0;
 	return since != UINT64_MAX;
@@ -136,8 +132,10 @@ admission_tick(struct replicate_worker *w)
 		const struct replica_session *session = w->outgoing[i];
 		const bool is_owed = session != NULL && load_relaxed(&session->peer->owed_jobs) > 0;
 
-		if (!w->placement.is_follower[i])
+		if (!waiver_is_follower(w, i)) {
+			a->blocks_since[i] = a->owed_since[i] = 0;
 			continue;
+		}
 		followers++;
 		if (session != NULL && session->counts.lag_since != 0 &&
 		    now > session->counts.lag_since + LAG_US)

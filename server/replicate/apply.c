@@ -89,15 +89,21 @@ count_result(struct replica_session *session, bool is_applied)
 	bump_relaxed(is_applied ? &session->counts.applied : &session->counts.stale, 1);
 }
 
+/* Whether the primary need not fail the writes that this node refuses. */
+static bool
+spares_writes(const struct replica_session *session)
+{
+	return shortfall_delays_writes(session) ||
+	    (!session->worker->eligible && shortfall_is_sidelined(session->worker->replicate));
+}
+
 static void
 refuse_in_ack(const struct apply_context *ctx)
 {
 	struct replica_ack *ack = ctx->ack;
 	uint64_t pools;
 
-	if (ctx->anti_entropy ||
-	    (ack == &ctx->session->ack && !ctx->session->worker->eligible &&
-		shortfall_is_sidelined(ctx->session->worker->replicate)))
+	if (ctx->anti_entropy || (ack == &ctx->session->ack && spares_writes(ctx->session)))
 		return;
 	pools = pool_set_of(ctx->session->worker->replicate->store, ctx->record->key);
 	ack->pools = ack->refuses ? pool_set_union(ack->pools, pools) : pools;

@@ -30,6 +30,7 @@ enum apply_result {
 	APPLY_OUTDATED, /* the record is from an earlier topology, and may have been ignored */
 	APPLY_REFUSED,  /* this node will not store the item */
 	APPLY_BEHIND,   /* as APPLY_MISSING, but an older string stays until the copy comes */
+	APPLY_NO_ROOM, /* as APPLY_REFUSED, but the write does not fail: see shortfall_delays_writes */
 };
 
 /* Applies a record of an edit log as if it had come in the frame ORIGIN. A RECORD_SLICE links

@@ -2,12 +2,14 @@
  * links; the rest of replication sees them through replicate.h. */
 #include "server/replicate/attach.h"
 
+#include <sys/param.h>
 #include <sys/random.h>
 #include <time.h>
 
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/monotonic.h"
+#include "cluster/agreement/complete.h"
 #include "cluster/agreement/stale.h"
 #include "cluster/arcs.h"
 #include "server/core/clock.h"
@@ -135,6 +137,8 @@ replicate_start(struct cluster *cl)
 	    .resync_interval = server->settings->resync_interval * UINT64_C(1000000),
 	    .loaded_version = cl->loaded_version,
 	    .min_replicas = server->settings->min_replicas,
+	    .required_replicas =
+		MAX(server->settings->min_replicas, server->settings->sync_replicas),
 	    .holds_writes = server->settings->sync == JOURNAL_SYNC_ALWAYS ||
 		server->settings->sync_replicas > 0,
 	    .durable = server->settings->durable};
@@ -174,6 +178,17 @@ can_replace_another(const struct topology *t)
 }
 
 static void
+add_follower(struct replicate_placement *p, unsigned node, uint32_t point)
+{
+	const struct holder_place place = holder_place_of(p->topology, point, p->ids[node]);
+
+	if (!p->is_follower[node] || place.rank < p->lowest_rank[node])
+		p->lowest_rank[node] = (uint8_t)place.rank;
+	p->is_regular[node] |= place.is_regular;
+	p->is_follower[node] = true;
+}
+
+static void
 find_followers(struct replicate_placement *p, const struct topology *t)
 {
 	struct arcs arcs = arcs_of(t, t);
@@ -188,9 +203,12 @@ find_followers(struct replicate_placement *p, const struct topology *t)
 
 		if (n == 0 || nodes[0] != p->self)
 			continue;
-		for (unsigned i = 1; i < n; i++)
-			if (!drained(t, nodes[i]))
-				p->is_follower[nodes[i]] = has_any = true;
+		for (unsigned i = 1; i < n; i++) {
+			if (drained(t, nodes[i]))
+				continue;
+			add_follower(p, nodes[i], (uint32_t)arcs.begin);
+			has_any = true;
+		}
 		p->lacks_follower |= !has_any && p->copies > 0;
 	}
 	p->may_be_alone = p->durable && p->lacks_follower &&
@@ -339,8 +357,10 @@ replicate_on_link_up(struct link *l)
 		transport_fail(l);
 	else if (link_version(l) < FRAME_VERSION_0_2)
 		replica_session_compares_always(*session);
-	if (*session != NULL)
+	if (*session != NULL) {
 		(*session)->is_before_0_4 = link_version(l) < FRAME_VERSION_0_4;
+		(*session)->is_before_0_5 = link_version(l) < FRAME_VERSION_0_5;
+	}
 	position_table_on_link_up(l);
 	replicate_ask_status(w);
 }

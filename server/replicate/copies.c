@@ -22,7 +22,9 @@ replicate_copies(const struct replicate_worker *w)
 unsigned
 replicate_least_copies(const struct replicate_worker *w)
 {
-	return replicate_copies(w) > 0 && !w->placement.may_be_alone;
+	if (w->placement.durable)
+		return w->placement.lacks_follower && !w->placement.may_be_alone;
+	return replicate_copies(w) > 0;
 }
 
 bool

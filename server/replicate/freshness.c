@@ -161,6 +161,8 @@ replicate_on_ping(struct link *l, const struct frame *frame)
 
 	if ((frame->flags & FRAME_HANDOVER) && session != NULL)
 		return handover_receive(session, frame);
+	if ((frame->flags & FRAME_WAIVER) && session != NULL)
+		return waiver_receive(session, frame);
 	if ((frame->flags & FRAME_POSITIONS) && session != NULL)
 		return position_table_receive(l, frame);
 	if (!(frame->flags & FRAME_STATUS) || session == NULL)
@@ -199,13 +201,15 @@ take_lag(const struct cluster *cl, struct replicate_peer *peer, uint64_t asked, 
 bool
 replicate_on_pong(struct link *l, const struct frame *frame)
 {
-	const struct replica_session *session = *link_session(l);
+	struct replica_session *session = *link_session(l);
 	struct freshness *f;
 	struct slice body = frame->body;
 	uint64_t lag = 0, held = 0;
 
 	if (!link_on_pong(l, frame))
 		return false;
+	if ((frame->flags & FRAME_WAIVER) && session != NULL)
+		return waiver_receive(session, frame);
 	if ((frame->flags & FRAME_POSITIONS) && session != NULL)
 		return position_table_receive(l, frame);
 	if (frame->id == 0 || session == NULL || frame->id > answer_clock())

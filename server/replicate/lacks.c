@@ -163,6 +163,7 @@ note_restart(struct replicate_peer *peer, uint64_t incarnation, uint64_t epoch)
 	if (before == 0 || before == incarnation)
 		return;
 	store_relaxed(&peer->restarted_in, epoch);
+	store_relaxed(&peer->waivers.taken, 0);
 	if (load_relaxed(&peer->freshness.unwatched))
 		lacks_doubt(peer, SOURCE_BEHIND);
 }

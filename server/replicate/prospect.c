@@ -9,7 +9,7 @@
 static bool
 follows(const struct replica_session *session)
 {
-	return session != NULL && session_is_up(session) && !session->unfit && !session->is_short &&
+	return session != NULL && session_is_up(session) && !session->unfit &&
 	    !lacks_has_gap(session->peer);
 }
 
@@ -32,15 +32,13 @@ prospect_is_good(struct replicate_worker *w, const struct store_key *key, unsign
 {
 	const uint32_t point = placement_point_cached(w, key);
 	uint16_t holders[HOLDERS_MAX];
-	const unsigned n = placement_holders(w, point, holders);
+	const unsigned n = waiver_confirmers(w, point, holders);
 	unsigned ready = 0;
 
 	ASSERT(replicate_worker_is_own(w));
 	for (const uint16_t *node = holders; node < holders + n; node++) {
 		const struct replica_session *session = w->outgoing[*node];
 
-		if (*node == w->placement.self || !placement_is_eligible(w, *node))
-			continue;
 		if (!w->placement.durable) {
 			ready += follows(session);
 			continue;
@@ -60,7 +58,7 @@ prospect_is_level(const struct replicate_worker *w, uint64_t position, unsigned 
 	unsigned level = 0;
 
 	for (unsigned i = 0; i < w->placement.count; i++) {
-		if (!w->placement.is_follower[i])
+		if (!waiver_is_follower(w, i))
 			continue;
 		if (!follows(w->outgoing[i]) || !replicate_has_resynced(w, i) ||
 		    !replicate_has_acked(w, i, position))
@@ -75,6 +73,6 @@ void
 prospect_note_waiting(struct replicate_worker *w)
 {
 	for (unsigned i = 0; i < w->placement.count; i++)
-		if (w->placement.is_follower[i] && w->admission.blocks_since[i] == 0)
+		if (waiver_is_follower(w, i) && w->admission.blocks_since[i] == 0)
 			w->admission.blocks_since[i] = w->replicate->transport->clock();
 }

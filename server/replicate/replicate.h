@@ -113,8 +113,10 @@ struct replicate_placement {
 
 	/* Only with --durable. A follower is an eligible replica of some keys of this node. */
 	bool is_follower[RING_NODES_MAX];
-	bool lacks_follower; /* some keys have none */
-	bool may_be_alone;   /* and no node could stand in */
+	bool is_regular[RING_NODES_MAX];     /* for some of those keys it is no stand-in */
+	uint8_t lowest_rank[RING_NODES_MAX]; /* see cluster/agreement/complete.h */
+	bool lacks_follower;                 /* some keys have none */
+	bool may_be_alone;                   /* and no node could stand in */
 };
 
 struct replicate_options {
@@ -132,8 +134,9 @@ struct replicate_options {
 	uint64_t
 	    loaded_version;    /* the last version of the loaded memory file; 0 = none was loaded */
 	unsigned min_replicas; /* see replicate_refuses */
-	bool holds_writes;     /* every reply to a write waits for the replicas */
-	bool durable;          /* --durable */
+	unsigned required_replicas; /* that, or --sync-replicas if it is higher */
+	bool holds_writes;          /* every reply to a write waits for the replicas */
+	bool durable;               /* --durable */
 };
 
 /* ---------------------------------------------------------------- the process */
@@ -201,7 +204,8 @@ bool replica_session_receive(struct replica_session *session, const struct frame
 unsigned replicate_copies(const struct replicate_worker *w);
 
 /* How many replicas a write needs to count as synced: 1, unless none can be had. In a durable
- * cluster even a wait for 0 replicas waits for the eligible ones. */
+ * cluster even a wait for 0 replicas waits for all that can be promoted. So it is 1 there only
+ * until the keys without a replica have got their stand-in. */
 unsigned replicate_least_copies(const struct replicate_worker *w);
 
 /* Whether a peer is connected that has not acknowledged all changes of W. */
@@ -234,6 +238,11 @@ bool replicate_has_resynced(const struct replicate_worker *w, unsigned node);
  * (cluster/agreement/complete.h). 0 = it has all. */
 uint8_t replicate_learner_rank(struct replicate *r, uint64_t node_id);
 void replicate_set_learner_rank(struct replicate *r, uint64_t node_id, uint8_t rank);
+
+/* Whether this node has refused a write (shortfall_is_binding), and has been a learner ever since.
+ * The ranks then apply to its regular ranges too. The cluster thread sets it. */
+bool replicate_has_refused(const struct replicate *r);
+void replicate_set_refused(struct replicate *r, bool has_refused);
 
 /* While DEFERS is set, a resync waits if it is due only because this node is a learner. */
 void replicate_defer_copies(struct replicate *r, bool defers);

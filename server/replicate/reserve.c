@@ -23,8 +23,7 @@ cramped_slots(const struct replicate_worker *w)
 void
 reserve_note_report(const struct replica_session *session)
 {
-	session->worker->has_full_peer |=
-	    session->is_short || session->report.room != POOL_ROOM_FREE;
+	session->worker->has_full_peer |= session->report.room != POOL_ROOM_FREE;
 }
 
 void
@@ -123,9 +122,6 @@ room_of(struct replicate_worker *w, unsigned node, const struct store_key *key, 
 		return is_primary || !takes_copies(r) ? own_room(r, key) : POOL_ROOM_FREE;
 	if (session == NULL || !session_is_up(session) || !placement_is_eligible(w, node))
 		return POOL_ROOM_FREE;
-	if (session->is_short && !r->options.holds_writes &&
-	    pool_set_has(session->short_pools, r->store, name))
-		return POOL_ROOM_LOW;
 	if (!is_primary && session->report.takes_copies)
 		return POOL_ROOM_FREE;
 	return session->report.room != POOL_ROOM_FREE &&

@@ -8,10 +8,6 @@
  * is cramped, and full in either role, once its largest item would not fit below the ceiling a second
  * time. A durable node also keeps a margin there for the writes that are on their way.
  *
- * If replies do not wait for the replicas, no client learns of a refusal, and a failover can undo the
- * write at any later time. So a replica that has refused a write also has no room in that write's
- * pool, until it has copied what it lacks.
- *
  * Only W's thread calls these functions.
  */
 #ifndef SERVER_REPLICATE_RESERVE_H

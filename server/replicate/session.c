@@ -171,7 +171,7 @@ replica_session_up(struct replicate_worker *w, void *link, unsigned node, uint64
 	session->link = link;
 	w->is_quiet = false;
 	session->peer_incarnation = incarnation;
-	session->is_before_0_4 = false;
+	session->is_before_0_4 = session->is_before_0_5 = false;
 	store_relaxed(&session->counts.links, outgoing);
 	edit_followers_meet(w->replicate, session->peer, incarnation);
 	if (outgoing) {
@@ -254,8 +254,8 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 {
 	struct stream *s = &session->stream;
 	struct slice rest = frame->body;
-	uint64_t changed, messages = 0, received = 0, pools = POOL_SET_ALL;
-	bool is_short;
+	uint64_t changed, messages = 0, received = 0, pools = POOL_SET_ALL, short_pools;
+	bool is_unfit;
 
 	if (!session->outgoing || rest.len < sizeof(changed) || frame->id > s->framed)
 		return false;
@@ -265,10 +265,10 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	    (!slice_take_u64(&rest, &messages) || !slice_take_u64(&rest, &received) ||
 		(rest.len > 0 && !slice_take_u64(&rest, &pools))))
 		return false;
-	is_short = slice_take_u64(&rest, &session->short_pools);
+	/* A durable replica of release 0.4.0 adds a word while it lacks a write that it has refused. */
+	is_unfit = slice_take_u64(&rest, &short_pools) || (frame->flags & ACK_UNFIT);
 	if (rest.len > 0)
 		return false;
-	session->is_short = is_short;
 	session->sender.received = received;
 	if (likely(!(frame->flags & ACK_FULL)))
 		session->report.room = POOL_ROOM_FREE;
@@ -279,12 +279,12 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	reserve_note_report(session);
 	if (messages > session->sender.acked && frame->id <= s->acked)
 		count_delay(session, changed);
-	if (unlikely(session->unfit != ((frame->flags & ACK_UNFIT) != 0))) {
+	if (unlikely(session->unfit != is_unfit)) {
 		session->unfit = !session->unfit;
 		session->worker->acked = true;
 		store_relaxed(&session->peer->unfit, session->unfit);
 	}
-	if (!edit_sender_take_ack(session, messages, !(frame->flags & ACK_UNFIT)))
+	if (!edit_sender_take_ack(session, messages, !is_unfit))
 		return false;
 	if (frame->id <= s->acked)
 		return true;
@@ -298,20 +298,14 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	return true;
 }
 
-/* Writes are confirmed without an ineligible node. If it refuses one after it has asked for its keys,
- * only this keeps the primary from handing them over. */
 static bool
 is_fit(const struct replica_session *session)
 {
-	const struct replicate_worker *w = session->worker;
-
-	return lacks_is_fit(session->peer) &&
-	    (likely(w->eligible) || !w->placement.durable ||
-		shortfall_of(w->replicate, session->peer->id, false) == SHORTFALL_NONE);
+	return lacks_is_fit(session->peer) && !shortfall_makes_unfit(session);
 }
 
 /* ACK stays due if the link has no room. Older peers send no messages, and get no count. A cluster
- * with such a peer has no pools. Only a durable cluster has a fifth word: see shortfall_pools. */
+ * with such a peer has no pools. */
 static void
 write_ack(struct replica_session *session, struct replica_ack *ack)
 {
@@ -322,11 +316,9 @@ write_ack(struct replica_session *session, struct replica_ack *ack)
 	const uint64_t pools = !ack->refuses ? report.pools
 	    : ack->ignores                   ? POOL_SET_ALL
 					     : ack->pools;
-	uint64_t short_pools = POOL_SET_ALL;
-	const bool is_short = shortfall_pools(session, &short_pools);
-	const uint64_t words[] = {ack->time, htole64(ack->messages), htole64(ack->received),
-	    htole64(pools), htole64(short_pools)};
-	const size_t count = is_short ? 5 : pools != POOL_SET_ALL ? 4 : ack->received != 0 ? 3 : 1;
+	const uint64_t words[] = {
+	    ack->time, htole64(ack->messages), htole64(ack->received), htole64(pools)};
+	const size_t count = pools != POOL_SET_ALL ? 4 : ack->received != 0 ? 3 : 1;
 	char *body =
 	    edit_receiver_report(session) ? transport->frame(session->link, sizeof(words)) : NULL;
 
@@ -336,8 +328,6 @@ write_ack(struct replica_session *session, struct replica_ack *ack)
 	session->ack_sent = true;
 	if (!ack->refuses || report.room == POOL_ROOM_FREE)
 		session->report = report;
-	session->is_short = is_short;
-	session->short_pools = short_pools;
 	session->ack_was_fit = !ack->unfit && is_fit(session);
 	transport->frame_end(session->link, FRAME_ACK,
 	    (ack->refuses ? ACK_REFUSED : 0) | (ack->ignores ? ACK_IGNORED : 0) |
@@ -404,11 +394,9 @@ static bool
 has_reported_room(const struct replica_session *session)
 {
 	const struct room_report report = reserve_report(session->worker->replicate);
-	uint64_t pools = POOL_SET_ALL;
 
 	return session->report.room == report.room && session->report.pools == report.pools &&
-	    session->report.takes_copies == report.takes_copies &&
-	    session->is_short == shortfall_pools(session, &pools) && session->short_pools == pools;
+	    session->report.takes_copies == report.takes_copies;
 }
 
 void

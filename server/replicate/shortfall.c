@@ -7,14 +7,18 @@
 #include <assert.h>
 
 #include "base/atomics.h"
-#include "server/replicate/pool_set.h"
+#include "cluster/agreement/complete.h"
+#include "server/replicate/placement.h"
 #include "server/replicate/state.h"
+#include "slab/memory_ceiling.h"
 
 /* The bits below these stand for the slots of full pools. */
 #define TORN                 (UINT64_C(1) << 29)
 #define ABOVE_HALF_OF_MEMORY (UINT64_C(1) << 30)
 #define ABOVE_ITEM_SIZE      (UINT64_C(1) << 31)
 #define RECENT_SHIFT         32u
+
+#define LONG_COPY_US 250000u
 
 static_assert(QUOTA_SLOTS <= 29, "a bit for each slot");
 
@@ -49,6 +53,35 @@ bool
 shortfall_is_torn(const struct replicate_peer *peer)
 {
 	return load_relaxed(&peer->shortfall) & TORN;
+}
+
+/* While all nodes are eligible, a confirmed write must survive the loss of any disk. */
+void
+shortfall_note_copy(struct replica_session *session, struct slice name, uint64_t began)
+{
+	struct replicate_worker *w = session->worker;
+	const struct replicate_placement *p = &w->placement;
+	struct replicate_peer *peer = session->peer;
+	uint64_t now;
+
+	if (!p->durable || !w->eligible || p->last == NULL || load_relaxed(&peer->rounds) == 0)
+		return;
+	now = peer->transport->clock();
+	if (now < began + LONG_COPY_US)
+		return;
+	/* A stand-in that is a learner has given its waiver already. */
+	if (load_relaxed(&peer->learner_rank) == 0 || now < load_relaxed(&peer->long_copy_until) ||
+	    holder_place_of(p->topology, placement_point(w, name), p->ids[p->self]).is_regular)
+		store_relaxed(&peer->long_copy_until, now + LONG_COPY_US);
+}
+
+bool
+shortfall_has_long_copy(struct replicate *r, uint64_t node_id)
+{
+	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
+	const uint64_t until = peer != NULL ? load_relaxed(&peer->long_copy_until) : 0;
+
+	return until != 0 && r->transport->clock() < until;
 }
 
 void
@@ -104,31 +137,41 @@ shortfall_of(struct replicate *r, uint64_t node_id, bool recent)
 }
 
 bool
-shortfall_pools(const struct replica_session *session, uint64_t *pools)
+shortfall_matters(const struct replicate *r)
 {
-	struct store *st = session->worker->replicate->store;
-	const uint32_t causes = (uint32_t)load_relaxed(&session->peer->shortfall);
-	const struct quota_rules *rules;
-	uint32_t bits = 0;
+	return load_relaxed(&r->is_durable) || memory_ceiling_exists(r->store);
+}
 
-	if (likely(causes == 0) || !session->worker->placement.durable)
-		return false;
-	rules = quota_rules(st);
-	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
-		if (!(causes >> slot & 1) || shortfall_of_slot(st, slot) == SHORTFALL_NONE)
-			continue;
-		if (rules == NULL)
-			bits = 1;
-		else if (rules->pools[slot] != NULL)
-			bits |= UINT32_C(1) << (rules->pools[slot] - rules->table.pools);
-	}
-	if (causes & (ABOVE_HALF_OF_MEMORY | ABOVE_ITEM_SIZE)) {
-		*pools = POOL_SET_ALL;
-		return true;
-	}
-	if (bits != 0)
-		*pools = rules != NULL ? pool_set_from(rules, bits) : POOL_SET_ALL;
-	return bits != 0;
+bool
+shortfall_is_binding(struct replicate *r, uint64_t node_id)
+{
+	return shortfall_matters(r) && shortfall_of(r, node_id, false) != SHORTFALL_NONE;
+}
+
+bool
+shortfall_makes_unfit(const struct replica_session *session)
+{
+	return unlikely(load_relaxed(&session->peer->shortfall) != 0) &&
+	    shortfall_is_binding(session->worker->replicate, session->peer->id);
+}
+
+bool
+shortfall_delays_writes(const struct replica_session *session)
+{
+	return session->worker->placement.durable && !session->is_before_0_5 &&
+	    shortfall_makes_unfit(session);
+}
+
+bool
+replicate_has_refused(const struct replicate *r)
+{
+	return load_relaxed(&r->has_refused);
+}
+
+void
+replicate_set_refused(struct replicate *r, bool has_refused)
+{
+	store_relaxed(&r->has_refused, has_refused);
 }
 
 bool

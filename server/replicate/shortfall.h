@@ -2,7 +2,12 @@
  *
  * A resync ends even if items were refused, and what a primary lacks is deleted. So a refusal is
  * remembered until this node has begun and completed a round with that peer without another one.
- * server/membership/repair/room.h draws the consequences. Any thread may call these functions.
+ *
+ * With --durable or a Redis profile, a shortfall is *binding*: the node's acknowledgements say that it
+ * is unfit, so it confirms nothing of that peer. In a durable cluster, a refused write therefore does
+ * not fail. It waits until the node has caught up, has given a waiver (waiver.h) or is voted out.
+ *
+ * server/membership/repair draws the other consequences. Any thread may call these functions.
  */
 #ifndef SERVER_REPLICATE_SHORTFALL_H
 #define SERVER_REPLICATE_SHORTFALL_H
@@ -23,6 +28,12 @@ void shortfall_note(
 void shortfall_note_torn(struct replica_session *session, struct slice name);
 bool shortfall_is_torn(const struct replicate_peer *peer);
 
+/* After a failover, a second replica can differ from the new primary by one edit, and writes to that
+ * tree would wait for its whole copy. So in a durable cluster, a long copy in that resync makes this
+ * node incomplete too. The first function takes each slice of NAME, whose copy has run since BEGAN. */
+void shortfall_note_copy(struct replica_session *session, struct slice name, uint64_t began);
+bool shortfall_has_long_copy(struct replicate *r, uint64_t node_id);
+
 /* For the rounds that this node begins. */
 void shortfall_round_begin(struct replicate_peer *peer);
 void shortfall_round_complete(struct replicate_peer *peer);
@@ -33,9 +44,14 @@ enum shortfall { SHORTFALL_NONE, SHORTFALL_POOL, SHORTFALL_MEMORY, SHORTFALL_ITE
  * With RECENT, only the refusals since the start of the last round count. Hold no lock of the store. */
 enum shortfall shortfall_of(struct replicate *r, uint64_t node_id, bool recent);
 
-/* Whether the cluster is durable and this node lacks items of SESSION's peer. If so, sets *POOLS to
- * their pools (pool_set.h). */
-bool shortfall_pools(const struct replica_session *session, uint64_t *pools);
+/* Whether a shortfall would be binding, and whether this node has one with NODE_ID, or with the peer
+ * of SESSION. Hold no lock of the store. */
+bool shortfall_matters(const struct replicate *r);
+bool shortfall_is_binding(struct replicate *r, uint64_t node_id);
+bool shortfall_makes_unfit(const struct replica_session *session);
+
+/* Whether that peer keeps a write waiting that this node has just refused, instead of failing it. */
+bool shortfall_delays_writes(const struct replica_session *session);
 
 /* Whether this node has just started, and may still leave its keys to their replicas. */
 bool shortfall_can_yield(const struct replicate *r);

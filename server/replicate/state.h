@@ -34,6 +34,7 @@
 #include "server/replicate/reserve.h"
 #include "server/replicate/sorting.h"
 #include "server/replicate/stream.h"
+#include "server/replicate/waiver.h"
 #include "server/replicate/written_pools.h"
 #include "slab/quota.h"
 
@@ -160,8 +161,10 @@ struct replicate_peer {
 
 	uint64_t
 	    late_at; /* atomic: when some worker last found it too far behind; see admission.c */
-	uint64_t shortfall; /* atomic; see shortfall.c */
+	uint64_t shortfall;       /* atomic; see shortfall.c */
+	uint64_t long_copy_until; /* the same */
 
+	struct peer_waivers waivers;
 	struct freshness freshness;
 	struct handover handover; /* the last one that the peer has announced */
 
@@ -214,6 +217,7 @@ struct replica_session {
 	/* Of an outgoing session. */
 	struct stream stream;
 	struct edit_sender sender;
+	struct session_waiver waiver;
 	uint64_t settled;      /* the peer has the entries of the markers before this position */
 	uint64_t settling;     /* the next value of SETTLED, once the peer has reached GOALS */
 	uint64_t incarnation;  /* of the peer that acknowledged STREAM.ACKED; 0 = none */
@@ -227,10 +231,9 @@ struct replica_session {
 	bool unfit;         /* the peer's last ACK had ACK_UNFIT */
 	bool is_level;      /* see level.h */
 	bool is_before_0_4; /* the peer on the last link knows no RECORD_PATCH */
+	bool is_before_0_5;
 
 	/* From the peer's ACKs; in an incoming session, as last sent. */
-	bool is_short; /* the result of shortfall_pools, with SHORT_POOLS */
-	uint64_t short_pools;
 	struct room_report report;
 
 	/* Of what the peer sends. The pieces of its stream and those of anti-entropy mix, so there
@@ -467,6 +470,8 @@ struct replicate {
 	const struct replicate_ranges *discarded; /* by the last discard; NULL = all items */
 	bool has_history;        /* it has executed a write, or see replicate_inherit */
 	uint32_t cramped_slots;  /* see reserve.h */
+	bool is_durable;         /* as in the latest placement */
+	bool has_refused;        /* see replicate_has_refused */
 	bool defers_copies;      /* see replicate_defer_copies */
 	bool suspended;          /* see replicate_suspend */
 	bool wrote_alone;        /* see replicate_note_alone */

@@ -8,6 +8,7 @@
  * only if all peers have them.
  */
 #include "base/assert.h"
+#include "cluster/agreement/complete.h"
 #include "cluster/agreement/map.h"
 #include "cluster/agreement/serve.h"
 #include "cluster/arcs.h"
@@ -84,6 +85,19 @@ has_entry(
 	    (!edit_logs_are_used(w->replicate) || edit_is_confirmed(session, e));
 }
 
+/* Whether NODE is still copying POINT as the stand-in of a durable cluster. It then counts only
+ * for the replicas that the options require. */
+static bool
+is_copying(const struct replicate_worker *w, unsigned node, uint32_t point, unsigned counted)
+{
+	const struct replicate_placement *p = &w->placement;
+
+	return p->durable && p->replaced > 0 &&
+	    counted >= w->replicate->options.required_replicas &&
+	    !replicate_has_resynced(w, node) &&
+	    !holder_place_of(p->topology, point, p->ids[node]).is_regular;
+}
+
 /* How many replicas count for the entry E, which ends at POSITION. An ineligible node is never
  * promoted with its items, so its copies protect nothing. A key can have an extra holder for a
  * while. That holder can be promoted too, so the last replica counts only if it has the write.
@@ -91,20 +105,19 @@ has_entry(
 static unsigned
 replicas_of_entry(struct replicate_worker *w, struct backlog_entry *e, uint64_t position)
 {
-	uint16_t holders[HOLDERS_MAX];
+	const uint32_t point = placement_entry_point(w, e);
+	uint16_t nodes[HOLDERS_MAX];
 	struct serve_copy copies[HOLDERS_MAX];
-	unsigned n = placement_holders(w, placement_entry_point(w, e), holders), count = 0;
+	unsigned n = waiver_confirmers(w, point, nodes), count = 0;
 	bool lacking = false;
 
 	for (unsigned i = 0; i < n; i++) {
-		if (holders[i] == w->placement.self || !placement_is_eligible(w, holders[i]))
-			continue;
-		copies[count] = (struct serve_copy){.has = has_entry(w, holders[i], e, position),
-		    .last = w->placement.last != NULL && w->placement.last[holders[i]]};
+		copies[count] = (struct serve_copy){.has = has_entry(w, nodes[i], e, position),
+		    .last = w->placement.last != NULL && w->placement.last[nodes[i]]};
 		if (!copies[count].has && w->replicate->options.durable)
 			return 0;
 		lacking |= !copies[count].has && !copies[count].last;
-		count++;
+		count += !is_copying(w, nodes[i], point, count);
 	}
 	n = e->refused ? 0 : serve_copies(copies, count);
 	if (lacking && n >= w->placement.copies)
@@ -112,18 +125,20 @@ replicas_of_entry(struct replicate_worker *w, struct backlog_entry *e, uint64_t 
 	return n;
 }
 
-/* How many replicas WAIT needs for E. */
-static unsigned
-need_of(struct replicate_worker *w, const struct replicate_wait *wait, struct backlog_entry *e)
+/* Whether E is on the replicas that WAIT needs. In a durable cluster, those include every replica
+ * that can be promoted. */
+static bool
+is_replicated(struct replicate_worker *w, const struct replicate_wait *wait,
+    struct backlog_entry *e, uint64_t position)
 {
-	uint16_t holders[HOLDERS_MAX];
+	uint16_t nodes[HOLDERS_MAX];
 
 	if (wait->need > 0 || !w->placement.durable)
-		return wait->need;
-	for (unsigned n = placement_holders(w, placement_entry_point(w, e), holders); n-- > 0;)
-		if (holders[n] != w->placement.self && placement_is_eligible(w, holders[n]))
-			return 1;
-	return 0;
+		return replicas_of_entry(w, e, position) >= wait->need;
+	for (unsigned n = waiver_confirmers(w, placement_entry_point(w, e), nodes); n-- > 0;)
+		if (!has_entry(w, nodes[n], e, position))
+			return false;
+	return true;
 }
 
 bool
@@ -137,7 +152,8 @@ replicate_can_confirm(struct replicate_worker *w, const struct store_key *key)
 	for (unsigned i = 0; i < n; i++) {
 		const struct replica_session *session = w->outgoing[holders[i]];
 
-		if (holders[i] != w->placement.self && placement_is_eligible(w, holders[i]))
+		if (holders[i] != w->placement.self && placement_is_eligible(w, holders[i]) &&
+		    !waiver_is_in_effect(w, holders[i]))
 			copies[count++] =
 			    (struct serve_copy){.has = session != NULL && is_in_sync(session),
 				.last = w->placement.last != NULL && w->placement.last[holders[i]]};
@@ -344,13 +360,22 @@ eligible_have_tail(const struct replicate_worker *w)
 	for (unsigned i = 0; i < w->placement.count; i++) {
 		const struct replica_session *session = w->outgoing[i];
 
-		if (w->placement.is_follower[i] &&
+		if (waiver_is_follower(w, i) &&
 		    (session == NULL || !is_in_sync(session) ||
 			session_acked(session) < w->backlog.tail || !replicate_has_resynced(w, i) ||
 			(edit_logs_are_used(w->replicate) && edit_logs_owe(session))))
 			return false;
 	}
 	return true;
+}
+
+static bool
+skips_follower(const struct replicate_worker *w)
+{
+	for (unsigned i = 0; i < w->placement.count; i++)
+		if (w->placement.is_follower[i] && !waiver_is_follower(w, i))
+			return true;
+	return false;
 }
 
 /* Whether the writes that have left the backlog are on all their replicas. Nobody knows their keys
@@ -361,7 +386,7 @@ has_replicas_before_tail(const struct replicate_worker *w)
 	unsigned down = 0;
 
 	if (w->replicate->options.durable)
-		return eligible_have_tail(w) && !w->placement.lacks_follower;
+		return eligible_have_tail(w) && !w->placement.lacks_follower && !skips_follower(w);
 	for (unsigned i = 0; i < w->placement.count; i++) {
 		if (w->outgoing[i] == NULL || session_is_up(w->outgoing[i]))
 			continue;
@@ -496,8 +521,7 @@ replicate_wait_done(struct replicate_worker *w, struct replicate_wait *wait)
 
 		if (looks == WAIT_ENTRIES_MAX)
 			return false;
-		if (is_waited_for(wait, e) &&
-		    (e->refused || replicas_of_entry(w, e, after) < need_of(w, wait, e)) &&
+		if (is_waited_for(wait, e) && (e->refused || !is_replicated(w, wait, e, after)) &&
 		    !passes_refused(w, wait, e))
 			return wait->refused = e->refused;
 		wait->checked = after;

@@ -405,6 +405,8 @@ replicate_tick(struct replicate_worker *w)
 			continue;
 		session->ack.due |= session->ack.is_deferred;
 		lacks_tick(session);
+		if (session->outgoing)
+			waiver_tick(session);
 		tick_round(session);
 		replica_session_report_fit(session);
 		more |= anti_entropy_runs(session, false);

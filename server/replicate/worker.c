@@ -134,6 +134,7 @@ replicate_set_placement(struct replicate_worker *w, const struct replicate_place
 	w->is_quiet = false;
 	w->previous_epoch = w->placement.epoch;
 	w->placement = *placement;
+	store_relaxed(&w->replicate->is_durable, placement->durable);
 	memcpy(w->ids, placement->ids, placement->count * sizeof(*placement->ids));
 	w->placement.ids = w->ids;
 	if (placement->last != NULL) {

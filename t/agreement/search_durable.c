@@ -2,6 +2,7 @@
  *
  * Four nodes share a real ring. The voters have no policy: they try every change of one node's marks,
  * and decide it if the rule allows that. One disk is lost while each range has two complete holders.
+ * Or else one replica refuses a write, which is confirmed without it.
  * A primary that is up must have all items, and so must some eligible holder of each range.
  */
 #include <string.h>
@@ -14,6 +15,9 @@
 
 #define NODES    4u
 #define ARCS_MAX 32u
+
+/* A refusal comes while so many maps are left, which keeps the search small. */
+#define REFUSAL_MAPS 5u
 
 enum mark { PLAIN, REPLACED, AWAITED, FAILED_OVER, FAILED_OVER_AND_REPLACED, MARKS };
 
@@ -123,6 +127,19 @@ lose_disk(const struct state *before, unsigned node)
 	search_next(&s, "node # loses its disk", node, 0, 0);
 }
 
+static void
+refuse_write(const struct state *before, unsigned node, unsigned primary)
+{
+	struct state s = *before;
+
+	s.disks--;
+	s.maps = REFUSAL_MAPS - 2;
+	s.items[node] &= ~layout_of(&s)->owns[primary];
+	s.ranks[node][primary] = RANK_SUCCESSOR;
+	s.learns_regular[node] = true;
+	search_next(&s, "node # refuses a write of node #", node, primary, 0);
+}
+
 static const char *
 model(const void *state)
 {
@@ -149,6 +166,9 @@ model(const void *state)
 		for (unsigned primary = 0; primary < NODES; primary++) {
 			struct state next = *s;
 
+			if (s->disks > 0 && s->maps >= REFUSAL_MAPS && n != primary &&
+			    (s->items[n] & layout_of(s)->owns[primary]))
+				refuse_write(s, n, primary);
 			if (s->ranks[n][primary] == 0 || (s->empty & (1u << n | 1u << primary)))
 				continue;
 			resync(&next, n, primary);
@@ -211,6 +231,7 @@ search_durable(void)
 {
 	try_case("durable, one replica", TOPOLOGY("1"), 20000,
 	    (const int[]){RULE_DURABLE_UP, RULE_DURABLE_REPORT, RULE_DURABLE_PRIMARY,
-		RULE_DURABLE_REGULAR, RULE_DURABLE_LAST, RULE_DURABLE_FAILBACK, -1});
+		RULE_DURABLE_REGULAR, RULE_DURABLE_LAST, RULE_DURABLE_FAILBACK,
+		RULE_DURABLE_REFUSED, -1});
 	try_case("durable, two replicas", TOPOLOGY("2"), 5000, (const int[]){-1});
 }

@@ -179,9 +179,10 @@ shake_hands(struct whole_node *from, struct session *asker, struct whole_node *t
 
 	world->link_keys += 2;
 	asker->handshake.version = answerer->handshake.version = FRAME_VERSION_MAX;
-	/* The ring of slots admits no earlier release. */
-	answerer->handshake.asker_accepts = world->options.slots ? FRAME_VERSION_ACCEPTED : 0;
-	asker->handshake.asker_accepts = answerer->handshake.asker_accepts;
+	/* The ring of slots and durable clusters admit no release before 0.4.0. */
+	if (world->options.slots || world->options.durable)
+		asker->handshake.asker_accepts = answerer->handshake.asker_accepts =
+		    FRAME_VERSION_ACCEPTED;
 	by_asker = session_judge(asker, &hello);
 	world->current = to;
 	by_answerer = session_judge(answerer, &asker->handshake.mine);

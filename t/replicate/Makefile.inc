@@ -28,6 +28,7 @@ SCRIPT_TESTS += \
 	t/replicate/cut.py \
 	t/replicate/durable_queues.py \
 	t/replicate/full_restart.py \
+	t/replicate/incomplete.py \
 	t/replicate/journals.py \
 	t/replicate/stops.py \
 	t/replicate/kept_writes.py \

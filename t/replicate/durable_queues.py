@@ -127,19 +127,19 @@ def a_full_replica_stops_producers_but_not_consumers():
         testlib.wait_for(lambda: not isinstance(c.call("RPUSH", key, job), Error), "room for a job")
 
 
-def a_refusal_stops_producers_that_do_not_wait():
-    """Otherwise a failover could undo any number of old writes."""
+def a_replica_that_refuses_a_write_is_voted_out():
+    """Otherwise a failover could undo any number of old writes that did not wait."""
     options = [*DURABLE, "--sync=second", "-I", "4m"]
     with restartable.Nodes(3, options, {1: ["-I", "1m"]}) as cluster, Resp(cluster.nodes[0].port) as c:
         large, small = itertools.islice((key for key in restartable.KEYS if list(cluster.holders(key)[:2]) == ["n0", "n1"]), 2)
-        for command in ("SET", large), ("HSET", large, "field"):
+        for command in [("HSET", large, "field"), ("SET", large)][:sized(1, 2)]:
             testlib.wait_for(lambda: c.call("SET", small, "1") == "OK", "a write")
             assert c.call(*command, b"x" * (2 << 20)) in ("OK", 1)
-            testlib.wait_for(lambda: "OOM" in str(c.call("SET", small, "2")), "a refused write")
-            assert c.call("DEL", large) == 1
-        testlib.wait_for(lambda: c.call("SET", small, "3") == "OK", "a write after the delete")
+            restartable.wait_failover(cluster.nodes, cluster.nodes[1])
+            testlib.wait_for(lambda: c.call("DEL", large) == 1, "the delete")
+            cluster.settle()
 
 
 if __name__ == "__main__":
     voting.run([queues_survive_kills, a_full_replica_stops_producers_but_not_consumers,
-                a_refusal_stops_producers_that_do_not_wait], __doc__)
+                a_replica_that_refuses_a_write_is_voted_out], __doc__)

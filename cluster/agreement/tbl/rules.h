@@ -51,6 +51,7 @@ AGREEMENT_RULE(LEARNER_STAYS, "a learner stays one when the topology changes aga
 AGREEMENT_RULE(LEARNER_SILENT, "a holder that has not reported in this epoch counts as a learner")
 AGREEMENT_RULE(DURABLE_UP, "a holder that is down may have lost its disk")
 AGREEMENT_RULE(DURABLE_REPORT, "a stand-in is complete only by its own report")
+AGREEMENT_RULE(DURABLE_REFUSED, "so is a regular holder, because it may have refused a write")
 AGREEMENT_RULE(DURABLE_PRIMARY, "a new primary is complete")
 AGREEMENT_RULE(DURABLE_REGULAR, "a new regular holder is complete")
 AGREEMENT_RULE(DURABLE_LAST, "the last complete holder is never voted out")

@@ -13,6 +13,7 @@
 #include "server/membership/impl.h"
 #include "server/membership/restart/recovery.h"
 #include "server/replicate/position_table.h"
+#include "server/replicate/replicate.h"
 #include "server/stats/stats.h"
 
 static void
@@ -47,6 +48,8 @@ promotion_tell(struct worker *w, struct stats_sink *sink)
 	tell_keeper(cl->keeper.page, sink);
 	STAT(incomplete, GAUGE, "number", load_relaxed(&cl->lacks_directory),
 	    "1 if the data directory was empty, old or damaged");
+	STAT(lacks_writes, GAUGE, "number", replicate_has_refused(cl->replicate),
+	    "1 if the node could not store a write, and has not caught up");
 	STAT(age, GAUGE, "seconds", position_table_idle_ms(cl->replicate) / 1000,
 	    "upper bound of the time since the node last served keys");
 	STAT(job_runs, GAUGE, "number", job_board_runs(&cl->job), "1 during a membership change");

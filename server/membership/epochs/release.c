@@ -16,6 +16,7 @@
 #include "server/region/region.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
+#include "server/replicate/waiver.h"
 #include "server/settings/settings.h"
 #include "server/txn/txn.h"
 
@@ -198,6 +199,21 @@ release_keys(struct cluster *cl, const struct topology *t)
 #define NEARLY_MS        20u
 #define NEARLY_SYNCED_MS 250u /* with --durable, where the lag includes up to two syncs */
 
+/* Whether the node INDEX of T must have all writes at POINT as a replica. An incomplete holder stays
+ * incomplete under T. */
+static bool
+is_relied_on(const struct cluster *cl, const struct topology *t, unsigned index, uint32_t point)
+{
+	const struct topology_node *node = topology_node(t, index);
+	unsigned now;
+
+	if (!topology_is_durable(t) || node->id == cl->node_id ||
+	    !topology_find_id(cl->topology, node->id, &now) ||
+	    !topology_node(cl->topology, now)->eligible)
+		return node->eligible;
+	return node->eligible && !waiver_covers(cl->replicate, cl->topology, point, node->id);
+}
+
 /* Finds the nodes that T gives something of this node's keys: they become the owner, or the first copy. */
 static void
 find_heirs(const struct cluster *cl, const struct topology *t, bool heirs[TOPOLOGY_NODES_MAX])
@@ -219,11 +235,11 @@ find_heirs(const struct cluster *cl, const struct topology *t, bool heirs[TOPOLO
 		if (n > 0)
 			heirs[holders[0]] = true;
 		if (i < n)
-			heirs[holders[i]] = true;
+			heirs[holders[i]] |= is_relied_on(cl, t, holders[i], (uint32_t)arcs.begin);
 		/* Waits take the writes to keys that were handed over for confirmed. */
 		while (topology_is_durable(now) && ++i < n &&
 		    (fails_back || topology_node(t, holders[0])->id != cl->node_id))
-			heirs[holders[i]] |= topology_node(t, holders[i])->eligible;
+			heirs[holders[i]] |= is_relied_on(cl, t, holders[i], (uint32_t)arcs.begin);
 	}
 }
 

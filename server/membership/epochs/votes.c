@@ -544,6 +544,7 @@ on_follow(struct membership_thread *t, const struct keeper_message *m)
 	note_job(t, m);
 	settle_on_vote(t, m->flag);
 	t->votes.followed = true;
+	inherit_tell_keeper(t->cluster);
 }
 
 static void

@@ -2,6 +2,7 @@
 #include "server/membership/repair/inherit.h"
 
 #include "base/log.h"
+#include "cluster/agreement/grace.h"
 #include "cluster/arcs.h"
 #include "cluster/changes.h"
 #include "server/link/cluster.h"
@@ -135,11 +136,18 @@ covered_until(const struct cluster *cl, uint64_t id, bool learns)
 	    : 0;
 }
 
+static enum regular_ranges
+regular_ranges(const struct cluster *cl)
+{
+	if (replicate_has_refused(cl->replicate))
+		return REGULAR_DOUBTED;
+	return cl->thread->learner.has_regular ? REGULAR_COMPLETE : REGULAR_UNPROVEN;
+}
+
 void
 inherit_tell_keeper(const struct cluster *cl)
 {
 	const struct holder_report report = learner_report(cl);
-	const bool has_regular = cl->thread->learner.has_regular;
 	struct keeper_page *p = cl->keeper.page;
 
 	for (unsigned i = 0; i < topology_count(cl->topology); i++) {
@@ -147,7 +155,7 @@ inherit_tell_keeper(const struct cluster *cl)
 
 		store_relaxed(&p->covered_until[i],
 		    id != cl->node_id ? covered_until(cl, id, map_set_has(&report.lacks, i))
-				      : has_regular);
+				      : regular_ranges(cl));
 	}
 	store_relaxed(&p->learner_rank, report.rank);
 	store_release(&p->covered_epoch, topology_epoch(cl->topology));

@@ -11,10 +11,14 @@
 #include "server/journal/journal.h"
 #include "server/membership/epochs/publish.h"
 #include "server/membership/impl.h"
+#include "server/membership/repair/inherit.h"
 #include "server/membership/restart/recovery.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/shortfall.h"
+#include "server/replicate/waiver.h"
 #include "server/settings/settings.h"
+
+#define RENEW_MS 200u /* between two requests for a new epoch */
 
 /* ---------------------------------------------------------------- deferring a copy */
 
@@ -59,7 +63,8 @@ static void
 begin_deferral(struct cluster *cl, const struct topology *from, const struct topology *to)
 {
 	if (!votes_rule(cl) || cl->thread->learner.deferred_at != 0 ||
-	    topology_replaced(to) <= topology_replaced(from) || !may_defer(cl, to) ||
+	    shortfall_matters(cl->replicate) || topology_replaced(to) <= topology_replaced(from) ||
+	    !may_defer(cl, to) ||
 	    replicate_has_room(cl->replicate, share_of(cl, to) / share_of(cl, from)))
 		return;
 	log_notice(
@@ -103,6 +108,53 @@ is_voted_out(const struct cluster *cl, const struct topology *from, const struct
 	    !topology_node(to, after)->eligible;
 }
 
+static bool
+lacks_write_of(const struct cluster *cl, const struct topology_node *node)
+{
+	if (node->id == cl->node_id || !node->eligible || node->witness ||
+	    !shortfall_matters(cl->replicate))
+		return false;
+	return shortfall_is_binding(cl->replicate, node->id) ||
+	    shortfall_has_long_copy(cl->replicate, node->id);
+}
+
+/* Makes this node a learner of each primary in T whose write it has refused. Returns whether that is
+ * news. */
+static bool
+note_refusals(const struct cluster *cl, const struct topology *t)
+{
+	struct learner *l = &cl->thread->learner;
+	bool is_news = false;
+
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const uint64_t id = topology_node(t, i)->id;
+		uint8_t rank;
+
+		if (!lacks_write_of(cl, topology_node(t, i)))
+			continue;
+		rank = replicate_learner_rank(cl->replicate, id);
+		is_news |= rank != RANK_SUCCESSOR || !replicate_has_refused(cl->replicate);
+		if (rank == 0 && l->refused_at == 0)
+			l->refused_at = monotonic_ms();
+		replicate_set_learner_rank(cl->replicate, id, RANK_SUCCESSOR);
+		replicate_set_refused(cl->replicate, true);
+		map_set_remove(&l->copied, i);
+		l->complete_in = 0;
+	}
+	return is_news;
+}
+
+static void
+begin_epoch(struct learner *l, const struct cluster *cl, const struct topology *t)
+{
+	l->complete_in = l->position = 0;
+	l->learns_throughout = learning_of(cl, t);
+	l->refused_throughout = replicate_has_refused(cl->replicate);
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (topology_node(t, i)->id != cl->node_id && l->learns_throughout.ranks[i] == 0)
+			waiver_forget(cl->replicate, topology_node(t, i)->id);
+}
+
 void
 learner_follow(struct cluster *cl, const struct topology *from, const struct topology *to)
 {
@@ -112,15 +164,13 @@ learner_follow(struct cluster *cl, const struct topology *from, const struct top
 	if (from == NULL || is_voted_out(cl, from, to)) {
 		memset(l.ranks, RANK_SUCCESSOR, sizeof(l.ranks));
 	} else {
+		if (cl->thread != NULL)
+			(void)note_refusals(cl, from);
 		l = learning_of(cl, from);
 		keeps_regular =
 		    topology_is_durable(to) && !learning_turns_regular(&l, from, to, cl->node_id);
 		learning_follow(&l, from, to, cl->node_id);
 		begin_deferral(cl, from, to);
-	}
-	if (cl->thread != NULL) {
-		cl->thread->learner.complete_in = cl->thread->learner.position = 0;
-		cl->thread->learner.has_regular &= keeps_regular;
 	}
 	for (unsigned i = 0; i < topology_count(to); i++) {
 		const struct topology_node *node = topology_node(to, i);
@@ -128,6 +178,10 @@ learner_follow(struct cluster *cl, const struct topology *from, const struct top
 		if (node->id != cl->node_id)
 			replicate_set_learner_rank(cl->replicate, node->id,
 			    node->eligible && !node->witness ? l.ranks[i] : 0);
+	}
+	if (cl->thread != NULL) {
+		begin_epoch(&cl->thread->learner, cl, to);
+		cl->thread->learner.has_regular &= keeps_regular;
 	}
 }
 
@@ -145,8 +199,38 @@ static bool
 has_refused(const struct cluster *cl, uint64_t id)
 {
 	return (cl->server->journal != NULL || cl->server->settings->memory_file != NULL) &&
-	    (!cl->thread->settle.lost || topology_is_durable(cl->topology)) &&
-	    shortfall_of(cl->replicate, id, false) != SHORTFALL_NONE;
+	    !cl->thread->settle.lost && shortfall_of(cl->replicate, id, false) != SHORTFALL_NONE;
+}
+
+static void
+ask_for_new_epoch(struct learner *l, const struct cluster *cl)
+{
+	struct topology *next;
+
+	if (monotonic_ms() < l->renewed_at + RENEW_MS)
+		return;
+	l->renewed_at = monotonic_ms();
+	if (topology_renew(&next, cl->topology, topology_epoch(cl->topology) + 1) == TOPOLOGY_OK)
+		thread_publish_own(cl->thread, next);
+}
+
+/* Lets the primary INDEX confirm writes without this node, as far as no voter can take the node for
+ * complete. A process without keys cannot know what the process before it has reported. */
+static void
+waive(struct learner *l, const struct cluster *cl, unsigned index)
+{
+	const struct topology_node *primary = topology_node(cl->topology, index);
+	const struct waiver_terms terms = {.epoch = topology_epoch(cl->topology),
+	    .rank = l->learns_throughout.ranks[index],
+	    .covers_regular = l->refused_throughout};
+
+	if (!topology_is_durable(cl->topology) || !votes_rule(cl) || !cl->thread->votes.followed ||
+	    cl->thread->settle.lost || !recovery_has_synced_topology(cl))
+		return;
+	if (terms.rank != 0)
+		waiver_give(cl->replicate, primary->id, terms);
+	if ((terms.rank != RANK_SUCCESSOR || !terms.covers_regular) && lacks_write_of(cl, primary))
+		ask_for_new_epoch(l, cl);
 }
 
 /* With --sync=always, a copy must survive a power cut before the voters rely on it. */
@@ -169,7 +253,12 @@ find_copied(struct learner *l, const struct cluster *cl)
 		replicate_stats(cl->replicate, topology_node(cl->topology, i)->id, &stats);
 		if (stats.compared < l->epoch ||
 		    (durable && (cl->stale != NULL || recovery_is_pending(cl))) ||
-		    has_refused(cl, topology_node(cl->topology, i)->id))
+		    lacks_write_of(cl, topology_node(cl->topology, i)) ||
+		    has_refused(cl, topology_node(cl->topology, i)->id)) {
+			waive(l, cl, i);
+			continue;
+		}
+		if (!waiver_withdraw(cl->replicate, topology_node(cl->topology, i)->id))
 			continue;
 		map_set_add(&l->copied, i);
 		if (durable || commit_is_on(cl->server)) {
@@ -178,7 +267,12 @@ find_copied(struct learner *l, const struct cluster *cl)
 		}
 	}
 	l->complete_in = learns ? 0 : l->epoch;
-	l->has_regular |= !learns;
+	if (learns)
+		return;
+	l->has_regular = true;
+	l->refused_throughout = false;
+	l->refused_at = 0;
+	replicate_set_refused(cl->replicate, false);
 }
 
 void
@@ -190,14 +284,19 @@ learner_tick(struct membership_thread *t)
 
 	ASSERT(membership_thread_is_own(t));
 	end_deferral(l, t->cluster);
+	if (note_refusals(cl, top) && cl->keeper.page != NULL)
+		inherit_tell_keeper(cl);
 	if (l->complete_in == topology_epoch(top))
 		return;
 	if (l->epoch != topology_epoch(top) || l->position == 0)
 		find_copied(l, cl);
 	if (l->position != 0 && journal_synced(cl->server->journal) < l->position)
 		return;
-	for (unsigned i = 0; i < topology_count(top); i++)
-		if (map_set_has(&l->copied, i))
-			replicate_set_learner_rank(cl->replicate, topology_node(top, i)->id, 0);
+	for (unsigned i = 0; i < topology_count(top); i++) {
+		if (!map_set_has(&l->copied, i))
+			continue;
+		replicate_set_learner_rank(cl->replicate, topology_node(top, i)->id, 0);
+		l->learns_throughout.ranks[i] = 0;
+	}
 	l->position = 0;
 }

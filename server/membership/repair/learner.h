@@ -3,6 +3,11 @@
  *
  *	a topology adds ranges --> learner --resync with their primary--> --journal synced--> complete
  *
+ * A node that must keep all items becomes a learner again if it refuses a write
+ * (server/replicate/shortfall.h). In a durable cluster, a learner lets its primaries confirm writes
+ * without it (server/replicate/waiver.h). After a refusal that takes a new epoch, because the node
+ * may have reported in this one that it is complete.
+ *
  * Waiting writes start a re-replication at once (replace.h), but need only the new writes copied.
  * So a stand-in without room for the other items defers its resync until --replace-after is over.
  *
@@ -21,6 +26,14 @@ struct learner {
 	uint64_t complete_in; /* the last epoch in which the node had nothing left to learn */
 	bool has_regular;     /* it learns only as a stand-in; kept up in a durable cluster */
 	uint64_t deferred_at; /* as monotonic_ms; 0 = the copy is not deferred */
+
+	/* What has held ever since the present epoch began. */
+	struct learning learns_throughout;
+	bool refused_throughout;
+
+	uint64_t renewed_at; /* when the node last asked for a new epoch, as monotonic_ms */
+	uint64_t
+	    refused_at; /* when it refused a write as a complete holder; 0 = it has caught up */
 
 	/* The primaries of EPOCH whose items are in the journal once it is synced up to POSITION. */
 	struct map_set copied;

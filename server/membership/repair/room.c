@@ -60,14 +60,14 @@ worst_shortfall(const struct cluster *cl, const struct topology *t, bool recent)
 }
 
 /* A cluster can be full for good. If that prevented failbacks, no rolling restart would end. But
- * a durable node must not become the primary without all items. */
+ * a node that keeps all items must not become the primary without all items. */
 static bool
 lacks_room(struct cluster *cl)
 {
 	const enum shortfall worst = worst_shortfall(cl, cl->topology, false);
 
 	if ((worst == SHORTFALL_POOL || worst == SHORTFALL_MEMORY) &&
-	    !topology_is_durable(cl->topology))
+	    !shortfall_matters(cl->replicate))
 		return job_board_runs(&cl->job) ||
 		    (cl->thread->join.listed != NULL && !cl->thread->settle.was_whole);
 	return worst != SHORTFALL_NONE;
@@ -143,11 +143,13 @@ retry(struct room *r, const struct cluster *cl, uint64_t now)
 {
 	struct replicate_stats stats;
 	struct store_stats store;
-	const bool hurries = r->held_since != 0 || topology_is_durable(cl->topology);
+	const bool hurries = r->held_since != 0 || shortfall_matters(cl->replicate);
 
 	store_stats(cl->server->store, &store);
 	r->spare = spare_bytes(&store) < r->spare ? spare_bytes(&store) : r->spare;
-	if (spare_bytes(&store) > r->spare + store.memory_limit / FREED_PART) {
+	if (spare_bytes(&store) > r->spare + store.memory_limit / FREED_PART ||
+	    (hurries && r->digest != topology_digest(cl->topology))) {
+		r->digest = topology_digest(cl->topology);
 		r->spare = spare_bytes(&store);
 		r->tried_at = now;
 		r->pause = hurries ? 0 : PAUSE_MIN_MS;

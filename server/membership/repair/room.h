@@ -22,6 +22,7 @@ struct room {
 	uint64_t look_at;
 	uint64_t tried_at, pause; /* the last resync for a shortfall, and the time until the next */
 	uint64_t spare;           /* free bytes at that time */
+	uint64_t digest;          /* of the topology when the pause was last reset */
 	uint64_t held_since;      /* since when a change waits for this node; 0 = none does */
 	const char *reason;       /* as last logged, or NULL */
 	bool is_awaited;          /* atomic: a change waits, and another resync has not helped */

@@ -32,6 +32,15 @@ report(struct membership_thread *t, uint64_t node_id, const char *why)
 	    (int)name.len, name.ptr, why);
 }
 
+/* A stand-in may have the room. But if a learner lacks it, a drain would only burden more nodes. */
+static bool
+lacks_room(const struct membership_thread *t)
+{
+	const uint64_t since = t->learner.refused_at;
+
+	return since != 0 && t->unfit.looked >= since + BAD_MS && t->room.reason != NULL;
+}
+
 void
 unfit_tick(struct membership_thread *t)
 {
@@ -45,6 +54,8 @@ unfit_tick(struct membership_thread *t)
 	u->looked = monotonic_ms();
 	if (journal_write_state(cl->server->journal) == JOURNAL_OK) {
 		u->bad_since = 0;
+		if (lacks_room(t))
+			report(t, cl->node_id, "it cannot store all of its items");
 		report(t, admission_take_blocker(cl->replicate),
 		    "its replication or its disk stays behind");
 		return;

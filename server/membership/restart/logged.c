@@ -152,6 +152,7 @@ find_fault(const struct logged *l, bool from_saved)
 static void
 vouch_for_replicas(struct logged *l)
 {
+	replicate_set_refused(l->cl->replicate, l->loaded_flags & NOTE_HAS_REFUSED);
 	for (unsigned i = 0; i < topology_count(l->topology); i++) {
 		const uint64_t id = topology_node(l->topology, i)->id;
 

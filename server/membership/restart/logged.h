@@ -96,6 +96,9 @@ enum logged_flag {
 /* Appends a note with SAVED and the enum logged_flag FLAGS if one is due. Every 20 ms. */
 void logged_write(struct logged *l, const struct saved *saved, unsigned flags);
 
+/* See recovery_has_synced_topology. L may be NULL. */
+bool logged_has_synced_topology(const struct logged *l);
+
 /* The node is about to ask for keys. Returns true once a note says so and is synced, together with
  * the items before it, or in a cache if the disk takes too long.
  * logged_has_keys ends the request. */

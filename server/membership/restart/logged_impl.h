@@ -17,10 +17,11 @@
 #define NOTE_MAX    (NOTE_HEAD + POSITIONS_MAX + SAVED_MAX)
 
 /* Flags of a note. */
-#define NOTE_HAS_STALE    1u /* the log still has items that the node had found to be stale */
-#define NOTE_HAS_OLD_PEER 2u /* see has_old_peer */
-#define NOTE_HAS_WINDOW   4u /* writes were acknowledged before they were synced */
-#define NOTE_INCOMPLETE   8u /* LOGGED_INCOMPLETE, with --durable */
+#define NOTE_HAS_STALE    1u  /* the log still has items that the node had found to be stale */
+#define NOTE_HAS_OLD_PEER 2u  /* see has_old_peer */
+#define NOTE_HAS_WINDOW   4u  /* writes were acknowledged before they were synced */
+#define NOTE_INCOMPLETE   8u  /* LOGGED_INCOMPLETE, with --durable */
+#define NOTE_HAS_REFUSED  16u /* replicate_has_refused, in a durable cluster */
 
 /* What makes a note due at once when it changes. */
 struct note_state {
@@ -60,7 +61,8 @@ struct logged {
 
 	struct note_state noted;
 	uint64_t noted_at, noted_version, noted_announcements;
-	uint64_t changed_at; /* of the last note that followed a write */
+	uint64_t first_epoch, first_position; /* of the first note with the present topology */
+	uint64_t changed_at;                  /* of the last note that followed a write */
 	struct {
 		uint64_t position, time, version;
 	} unsynced;           /* a note whose time is yet to be announced; POSITION 0 = none */

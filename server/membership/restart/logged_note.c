@@ -7,6 +7,7 @@
 #include "server/membership/restart/logged_impl.h"
 #include "server/membership/restart/recovery.h"
 #include "server/replicate/position_table.h"
+#include "server/replicate/replicate.h"
 
 /* Milliseconds between two notes, while the store changes and while it does not. With
  * --sync=always a change is noted at the next tick. */
@@ -106,8 +107,10 @@ note_flags(struct logged *l, unsigned flags)
 {
 	const bool has_stale = (flags & LOGGED_DOOMED) ||
 	    (!(flags & (LOGGED_UNDECIDED | LOGGED_CLEAN)) && has_stale_items(l));
+	const bool has_refused = is_durable(l) && replicate_has_refused(l->cl->replicate);
 
-	return (has_stale ? NOTE_HAS_STALE : 0) | (is_exact(l) ? 0 : NOTE_HAS_WINDOW) |
+	return (has_stale ? NOTE_HAS_STALE : 0) | (has_refused ? NOTE_HAS_REFUSED : 0) |
+	    (is_exact(l) ? 0 : NOTE_HAS_WINDOW) |
 	    ((flags & LOGGED_INCOMPLETE) && is_durable(l) ? NOTE_INCOMPLETE : 0) |
 	    (!(flags & LOGGED_CLEAN) && has_old_peer(l) ? NOTE_HAS_OLD_PEER : 0);
 }
@@ -181,8 +184,19 @@ logged_write(struct logged *l, const struct saved *saved, unsigned flags)
 		await_sync(l, position);
 	if (l->asked_position == 0 && l->process != 0 && state.process == l->process)
 		l->asked_position = position;
+	if (l->first_epoch != state.epoch && !(flags & LOGGED_UNDECIDED)) {
+		l->first_epoch = state.epoch;
+		l->first_position = position;
+	}
 	l->noted = state;
 	l->noted_at = now;
+}
+
+bool
+logged_has_synced_topology(const struct logged *l)
+{
+	return l != NULL && l->first_epoch == topology_epoch(l->cl->topology) &&
+	    journal_synced(l->journal) >= l->first_position;
 }
 
 bool

@@ -51,6 +51,9 @@ void recovery_free(struct cluster *cl);
 /* Every 20 ms. */
 void recovery_tick(struct membership_thread *t);
 
+/* Whether the present topology, and what this node has to copy under it, would survive a power cut. */
+bool recovery_has_synced_topology(const struct cluster *cl);
+
 /* The keeper's message M tells the node to follow TOP, which is published next if it is newer. */
 void recovery_on_follow(
     struct membership_thread *t, const struct keeper_message *m, const struct topology *top);

@@ -34,3 +34,9 @@ recovery_may_ask_for_keys(struct cluster *cl)
 	return !recovery_is_held(cl) &&
 	    (logged == NULL || (!logged_is_busy(logged) && logged_may_ask_for_keys(logged)));
 }
+
+bool
+recovery_has_synced_topology(const struct cluster *cl)
+{
+	return cl->recovery != NULL && logged_has_synced_topology(cl->recovery->logged);
+}

@@ -109,6 +109,12 @@ coverage_is_learner(const struct cluster_worker *cw)
 	return false;
 }
 
+bool
+coverage_lacks_writes(const struct cluster_worker *cw)
+{
+	return cw->cluster->replicate != NULL && replicate_has_refused(cw->cluster->replicate);
+}
+
 static struct slice
 ratio(char text[NODE_NAMES_MAX], uint32_t points)
 {

@@ -22,4 +22,7 @@ void coverage_tell(struct stats_sink *sink, const struct cluster_worker *cw);
 /* Whether this node has yet to copy some of its ranges. */
 bool coverage_is_learner(const struct cluster_worker *cw);
 
+/* Whether that includes a write that it could not store. */
+bool coverage_lacks_writes(const struct cluster_worker *cw);
+
 #endif

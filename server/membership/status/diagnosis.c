@@ -9,6 +9,7 @@
 #include "server/core/server.h"
 #include "server/membership/impl.h"
 #include "server/membership/restart/recovery.h"
+#include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
 
 #define LOOK_MS 100u /* between two looks at a healthy node */
@@ -230,6 +231,17 @@ awaits_first_vote(
 	return found(r, HEALTH_STARTING, "the cluster is choosing its voters");
 }
 
+/* A rolling restart must not go on to the node that has the only complete copy. */
+static bool
+lacks_writes(const struct membership_thread *t, struct health_report *r)
+{
+	if (!replicate_has_refused(t->cluster->replicate))
+		return false;
+	if (t->room.reason == NULL)
+		return found(r, HEALTH_INCOMPLETE, "it has yet to copy writes that it has missed");
+	return found(r, HEALTH_INCOMPLETE, "it cannot store all of its items: %s", t->room.reason);
+}
+
 /* Until all nodes have met, a majority serves its own keys, but cannot fail over the rest. */
 static void
 note_incomplete_bootstrap(const struct membership_thread *t, struct health_report *r)
@@ -260,7 +272,7 @@ examine(const struct membership_thread *t, struct health_report *r)
 		    r, HEALTH_STATE_DIR, "cannot write to --state-dir, so the node does not vote");
 	return waits_for_peers(t, &peers, r) || waits_for_logs(t, &peers, r) ||
 	    awaits_first_vote(t, &peers, r) || cannot_write(t, &votes, r) ||
-	    waits_for_memory_file(t, r) || has_dead_link(t, &peers, r);
+	    waits_for_memory_file(t, r) || has_dead_link(t, &peers, r) || lacks_writes(t, r);
 }
 
 /* The keeper of a node that has just started needs time to connect to the voters. */

@@ -93,5 +93,7 @@ NODE_STAT(incomplete, GAUGE, "number", load_relaxed(&server->cluster->incomplete
     "1 if the node's data directory may lack confirmed writes (--durable), otherwise 0")
 NODE_STAT(learning, GAUGE, "number", coverage_is_learner(w->cluster),
     "1 while the node has yet to copy the items of keys that it has begun to hold, otherwise 0")
+NODE_STAT(lacks_writes, GAUGE, "number", coverage_lacks_writes(w->cluster),
+    "1 if the node has refused or missed a replicated write and has not caught up, otherwise 0")
 NODE_STAT(txn_ungrouped, COUNTER, "transactions", sum.txn_ungrouped,
     "transactions that wrote keys without a common hash tag, so that a failure could have left a part")

@@ -41,6 +41,8 @@ apply(struct replica_session *session, struct released *m)
 	structure_draft_free(&m->draft);
 	if (result == APPLY_REFUSED && !m->is_fenced && m->group != 0)
 		shortfall_note_torn(session, m->record.key);
+	if (result == APPLY_REFUSED && !m->is_fenced && shortfall_delays_writes(session))
+		result = APPLY_DONE;
 	/* The outdated item must not be read. The primary's next status says for how long. */
 	if (result == APPLY_MISSING && session->worker->placement.durable)
 		store_relaxed(&session->peer->freshness.held, UINT64_MAX);

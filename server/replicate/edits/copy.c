@@ -44,7 +44,8 @@ enum step {
 	STEP_REPEAT,  /* the job begins again */
 	STEP_BULK,    /* the same, in the class JOB_BULK */
 	STEP_SENT,
-	STEP_DROP, /* the job is of no use any more */
+	STEP_DROP,   /* the job is of no use any more */
+	STEP_CANCEL, /* the same, but its writes do not fail, because the peer is unfit */
 };
 
 struct copier {
@@ -237,6 +238,7 @@ begin_job(const struct copier *c)
 static void
 end_job(const struct copier *c, enum step result)
 {
+	const bool drops = result == STEP_DROP || result == STEP_CANCEL;
 	struct job *job = c->copy->job;
 
 	if (result != STEP_SENT && c->copy->cursor.seqno != 0)
@@ -244,7 +246,7 @@ end_job(const struct copier *c, enum step result)
 	if (result == STEP_DROP && job->terms.since != JOB_OWES_NOTHING)
 		edit_sender_refuse(c->session, &job->key, store_seqno(c->r->store));
 	lock_take(c->lock);
-	if (result == STEP_DROP && job_holds(job))
+	if (drops && job_holds(job))
 		hold_omit(c->session, job);
 	if (result == STEP_BULK)
 		job_make_bulk(c->jobs, job);
@@ -258,7 +260,7 @@ end_job(const struct copier *c, enum step result)
 		bump_relaxed(
 		    &c->session->counts.compared_sent, job->terms.for_round && !c->has_probed);
 	} else {
-		(result == STEP_DROP ? job_free : job_repeat)(c->jobs, job);
+		(drops ? job_free : job_repeat)(c->jobs, job);
 	}
 	lock_release(c->lock);
 	*c->copy = (struct tree_copy){0};
@@ -418,12 +420,12 @@ copy_follow(struct replica_session *session, const struct record *edit)
 }
 
 void
-copy_cancel(struct replica_session *session, const struct store_key *key)
+copy_cancel(struct replica_session *session, const struct store_key *key, bool fails_writes)
 {
 	for (enum job_class class = 0; class < JOB_CLASSES; class ++) {
 		const struct copier c = copier_of(session, class);
 
 		if (c.copy->job != NULL && c.copy->job->key.hash == key->hash)
-			end_job(&c, STEP_DROP);
+			end_job(&c, fails_writes ? STEP_DROP : STEP_CANCEL);
 	}
 }

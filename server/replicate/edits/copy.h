@@ -14,6 +14,6 @@ void copy_send(struct replica_session *session, size_t bytes, uint64_t now);
 bool copy_follow(struct replica_session *session, const struct record *edit);
 
 /* The peer has no memory for KEY. */
-void copy_cancel(struct replica_session *session, const struct store_key *key);
+void copy_cancel(struct replica_session *session, const struct store_key *key, bool fails_writes);
 
 #endif

@@ -409,13 +409,16 @@ edit_logs_owe(const struct replica_session *session)
 {
 	const struct replicate_worker *w = session->worker;
 
+	if (load_acquire(&session->peer->owed_jobs) > 0)
+		return true;
 	for (unsigned i = 0; i < w->replicate->options.workers; i++)
 		if (w->logged[i].position != 0 && !is_trusted(session, i))
 			return true;
-	return load_acquire(&session->peer->owed_jobs) > 0;
+	return false;
 }
 
-/* A refusal is noted before its job ends, and both before the acknowledgement. */
+/* A refusal is noted before its job ends, and both before the acknowledgement. A durable peer may
+ * turn unfit instead. */
 bool
 edit_is_confirmed(const struct replica_session *session, struct backlog_entry *e)
 {
@@ -440,5 +443,7 @@ edit_is_confirmed(const struct replica_session *session, struct backlog_entry *e
 	if (tombstones_count(peer->refusals) > 0)
 		e->refused |= tombstone_find(peer->refusals, key.hash) >= e->seqno ||
 		    tombstones_forgotten(peer->refusals) >= e->seqno;
+	if (session->worker->placement.durable && !load_acquire(&peer->followers[place.log].fit))
+		return false;
 	return !owed && !e->refused;
 }

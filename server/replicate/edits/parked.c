@@ -82,6 +82,29 @@ take_epoch_of_release(struct replica_session *session, struct released *m)
 	m->epoch = m->frame_epoch;
 }
 
+static void
+free_point(struct parked *parked, struct parked_point *p)
+{
+	for (struct queued *q = STAILQ_FIRST(&p->messages), *next; q != NULL; q = next) {
+		next = STAILQ_NEXT(q, entry);
+		parked->bytes -= queued_size(&q->message.record);
+		structure_draft_free(&q->message.draft);
+		free(q);
+	}
+	LIST_REMOVE(p, entry);
+	free(p);
+}
+
+static void
+note_omitted(struct replica_session *session, struct slice name)
+{
+	const struct store_key key =
+	    store_key(session->worker->replicate->store, name.ptr, name.len);
+
+	shortfall_note(session, &key, STRUCTURE_AGAIN);
+	shortfall_note_torn(session, name);
+}
+
 /* A durable replica applies all messages or none: a RENAME without its copy would only delete. */
 void
 parked_release(struct replica_session *session, uint64_t flags, uint64_t frame_epoch)
@@ -97,8 +120,12 @@ parked_release(struct replica_session *session, uint64_t flags, uint64_t frame_e
 	if (durable &&
 	    (session->worker->eligible || frame_epoch > session->worker->placement.epoch) &&
 	    !(flags & MESSAGE_VOID) && (omitted = find_omitted(p)) != NULL) {
+		note_omitted(session, omitted->record.key);
+		if (shortfall_delays_writes(session)) {
+			free_point(&e->parked, p);
+			return;
+		}
 		flags |= MESSAGE_VOID;
-		shortfall_note_torn(session, omitted->record.key);
 	}
 	for (struct queued *q = STAILQ_FIRST(&p->messages), *next; q != NULL; q = next) {
 		struct released *m = &q->message;
@@ -117,17 +144,6 @@ parked_release(struct replica_session *session, uint64_t flags, uint64_t frame_e
 	free(p);
 }
 
-static void
-free_point(struct parked_point *p)
-{
-	for (struct queued *q = STAILQ_FIRST(&p->messages), *next; q != NULL; q = next) {
-		next = STAILQ_NEXT(q, entry);
-		structure_draft_free(&q->message.draft);
-		free(q);
-	}
-	free(p);
-}
-
 void
 parked_clear(struct parked *parked)
 {
@@ -135,7 +151,7 @@ parked_clear(struct parked *parked)
 		for (struct parked_point *p = LIST_FIRST(&parked->points[i]), *next; p != NULL;
 		     p = next) {
 			next = LIST_NEXT(p, entry);
-			free_point(p);
+			free_point(parked, p);
 		}
 	*parked = (struct parked){0};
 }

@@ -158,8 +158,9 @@ take_slice(struct replica_session *session, struct structure **draft, const stru
 	structure_draft_free(draft);
 	shortfall_note(session, &key, loader.failure);
 	backoff_begin(r, &key);
-	edit_receiver_add_report(
-	    &session->receiver, APPLY_REFUSED, session->receiver.messages, slice);
+	edit_receiver_add_report(&session->receiver,
+	    shortfall_delays_writes(session) ? APPLY_NO_ROOM : APPLY_REFUSED,
+	    session->receiver.messages, slice);
 }
 
 static struct queued *
@@ -207,6 +208,10 @@ feed_drafts(struct replica_session *session, struct released *m)
 		take_edit(e, &m->record);
 	if (m->record.kind != RECORD_SLICE)
 		return !(m->flags & MESSAGE_DRAFT);
+	if (*draft == NULL)
+		e->drafts_began[class_of(m)] = session->peer->transport->clock();
+	else
+		shortfall_note_copy(session, m->record.key, e->drafts_began[class_of(m)]);
 	take_slice(session, draft, &m->record);
 	if (*draft != NULL && !(m->record.flags & RECORD_LAST))
 		return false;

@@ -16,10 +16,12 @@ struct edit_receiver {
 	struct buffer in;           /* an incomplete message */
 	STAILQ_HEAD(, queued) held; /* messages that wait for the end of their group */
 	size_t held_bytes;
-	uint64_t messages, applied;            /* APPLIED counts those in the applier too */
-	uint64_t fence;                        /* of takeover_enter, for the present frame */
-	struct structure *drafts[JOB_CLASSES]; /* their version is in stamp.seqno */
-	struct buffer reports;                 /* not sent yet */
+	uint64_t messages, applied; /* APPLIED counts those in the applier too */
+	uint64_t fence;             /* of takeover_enter, for the present frame */
+	struct structure *drafts[JOB_CLASSES];
+	uint64_t drafts_began[JOB_CLASSES];
+	/* by the transport's clock */ /* their version is in stamp.seqno */
+	struct buffer reports;         /* not sent yet */
 	struct parked parked;
 	struct applier applier;
 };

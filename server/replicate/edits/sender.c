@@ -408,12 +408,15 @@ edit_sender_take_reports(struct replica_session *session, struct slice reports)
 		if (!slice_take_u64(&reports, &result) || !slice_take_u64(&reports, &ticket) ||
 		    !slice_take_u64(&reports, &seqno) || !slice_take_counted(&reports, &name) ||
 		    name.len == 0 || name.len > STORE_KEY_MAX || result == APPLY_DONE ||
-		    result > APPLY_BEHIND || ticket == 0 || ticket > session->sender.messages)
+		    result > APPLY_NO_ROOM || ticket == 0 || ticket > session->sender.messages)
 			return false;
 		key = store_key(session->worker->replicate->store, name.ptr, name.len);
 		if (result == APPLY_REFUSED) {
 			edit_sender_refuse(session, &key, seqno);
-			copy_cancel(session, &key);
+			copy_cancel(session, &key, true);
+		} else if (result == APPLY_NO_ROOM) {
+			confirm(session, false); /* before the job ends: see edit_is_confirmed */
+			copy_cancel(session, &key, false);
 		} else {
 			note_missing(session, &key, ticket, (enum apply_result)result);
 		}
