@@ -40,7 +40,8 @@ function adviseDown(down, now) {
 	const [it, its, name] = down.length === 1 ? ["it", "its", quoted(down[0].name)] : ["them", "their", "NODE"], when = since > 0 ? "Down since " + clock(since) + ". " : "";
 	const notes = down.length > 3 ? [down.slice(0, 8).map(node => shorten(node.name, 20)).join(", ") + (down.length > 8 ? ", \u2026" : "")] : [];
 	if (down.every(node => node.witness)) notes.push(when + "No keys are affected, but the cluster has fewer voters.");
-	else if (keys === 0) notes.push(when + "Failover is complete: replicas serve " + its + " keys.", "Restart " + it + ", or remove " + it + " permanently: ringctl nodes remove " + name);
+	else if (keys === 0) notes.push(when + "Failover is complete: replicas serve " + its + " keys.", "Restart " + it +
+		(now.cluster.durable ? ", with an empty data directory if " + its + " data is lost." : ", or remove " + it + " permanently: ringctl nodes remove " + name));
 	else if (ownStats(now).voters > 0 && now.time * 1000 - since < 3000) notes.push(when + "Failover is in progress for " + percent(keys) + " of the keys.");
 	else if (now.cluster.durable) notes.push(when + "Requests for " + percent(keys) + " of the keys fail.", "Restart " + it + ". If " + its + " data is gone for good: ringctl promote " + name);
 	else notes.push(when + "Writes to " + percent(keys) + " of the keys fail.", "Restart " + it + ", or promote " + its + " replicas: ringctl failover " + name);
