@@ -7,6 +7,9 @@
 #include "slab/evict.h"
 #include "slab/quota/slot.h"
 
+#define GROWTH_PART 8u
+#define GROWTH_MOST (UINT64_C(64) << 20)
+
 _Thread_local bool memory_ceiling_applies;
 
 bool
@@ -122,6 +125,13 @@ memory_ceiling_key_max(const struct store *st, unsigned slot)
 	return load_relaxed(&st->replicated) ? memory_ceiling(st) / 2 : UINT64_MAX;
 }
 
+/* An item of BYTES keeps growing until its primary has heard that this node is full. */
+static uint64_t
+room_for_copy(uint64_t bytes)
+{
+	return bytes + MIN(bytes / GROWTH_PART, GROWTH_MOST);
+}
+
 /* Pages stay in their class after a delete, so only chunks in use count. */
 uint32_t
 memory_ceiling_cramped_slots(struct store *st, uint64_t margin)
@@ -132,7 +142,7 @@ memory_ceiling_cramped_slots(struct store *st, uint64_t margin)
 	uint64_t used = 0, largest;
 	uint32_t slots = 0;
 
-	if (held + MAX(held, margin) < ceiling)
+	if (held + MAX(room_for_copy(held), margin) < ceiling)
 		return 0;
 	for (unsigned slot = 0; slot < slots_made(st); slot++) {
 		if (load_relaxed(&st->slots[slot].eviction) != STORE_EVICT_NONE)
@@ -141,5 +151,5 @@ memory_ceiling_cramped_slots(struct store *st, uint64_t margin)
 		slots |= UINT32_C(1) << slot;
 	}
 	largest = st->pages_ceiling != 0 && slots != 0 ? store_census_largest(st, slots) : 0;
-	return used + MAX(largest, margin) >= ceiling + drafted ? slots : 0;
+	return used + MAX(room_for_copy(largest), margin) >= ceiling + drafted ? slots : 0;
 }

@@ -62,7 +62,7 @@ def a_rename_leaves_room_for_writes():
 
 
 def a_replica_copies_a_list_beside_its_old_one():
-    ceiling = "--memory-ceiling=%d" % (LIMIT * 3 // 2)
+    ceiling = "--memory-ceiling=%d" % (LIMIT * 7 // 4)
     with restartable.Nodes(3, [*PROFILE, DATA_DIR, ceiling]) as cluster:
         primary, replica, third = roles(cluster)
         fill(primary)
@@ -108,7 +108,7 @@ def a_key_grows_only_while_it_can_be_copied():
             assert push_until_refused(c, "queue") > 880 * LIMIT and c.call("DEL", "queue") == 1
         restart_with(cluster, replica, "--memory-ceiling", LIMIT)
         with connect(primary) as c:
-            push(c, "queue", 400 * LIMIT)
+            push(c, "queue", 370 * LIMIT)
             # Other keys must not take the room for the copy either.
             set_strings(c, 100 * LIMIT)
             assert c.call("SET", "filler", JOB * (200 * LIMIT)) == "OK"

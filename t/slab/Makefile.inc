@@ -40,7 +40,7 @@ THREAD_TESTS += \
 	t/slab/test_versions \
 	t/slab/test_versions_by_page
 endif
-CRITERION_UNIT += t/slab/test_census t/slab/test_observe t/slab/test_sampled t/slab/test_scan
+CRITERION_UNIT += t/slab/test_ceiling t/slab/test_census t/slab/test_observe t/slab/test_sampled t/slab/test_scan
 if HAVE_CMOCKA
 UNIT += t/slab/test_compressor t/slab/test_quota t/slab/test_quota_hits
 UNIT += t/slab/test_codec t/slab/test_codec_races t/slab/test_holds
