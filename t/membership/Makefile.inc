@@ -54,10 +54,12 @@ t_membership_test_whole_LDADD = $(LIBS_SERVER) $(TEST_LIBS)
 t_membership_test_whole_SOURCES = \
 	t/membership/actions.c \
 	t/membership/faults.c t/membership/faults.h \
+	t/membership/faults_list.c \
 	t/membership/judge.c t/membership/judge.h \
 	t/membership/judge_clients.c \
 	t/membership/judge_health.c \
 	t/membership/judge_history.c t/membership/judge_history.h \
+	t/membership/judge_list.c t/membership/judge_list.h \
 	t/membership/judge_pipelines.c \
 	t/membership/judge_queues.c t/membership/judge_queues.h \
 	t/membership/scenarios.c \

@@ -704,6 +704,9 @@ const struct family families[] = {
     {"toggle", mode_is_toggled, 1, .needs_durable = true},
     {"unmounted", volume_is_unmounted, 1, .needs_durable = true},
     {"death-in-change", node_dies_in_change, 1, .needs_durable = true},
+    {"list-holder", list_holder_fails, 20, .needs_list = true},
+    {"limits", limits_change, 6, .needs_list = true},
+    {"low-ceiling", ceiling_is_low, 14, .needs_list = true},
     {.name = NULL},
 };
 

@@ -21,6 +21,7 @@ struct family {
 	bool overlaps;    /* it can happen during another fault */
 	bool needs_votes; /* it cannot happen with --replicas=0 */
 	bool needs_durable;
+	bool needs_list; /* whole_options.large_list */
 };
 
 struct scenario {
@@ -39,6 +40,12 @@ extern const struct scenario scenarios[];
 
 /* Lets a fault of F happen, and counts it. */
 void fault_happen(struct round *r, const struct family *f);
+
+/* ---------------------------------------------------------------- faults_list.c */
+
+void list_holder_fails(struct round *r);
+void limits_change(struct round *r);
+void ceiling_is_low(struct round *r);
 
 /* ---------------------------------------------------------------- actions.c */
 

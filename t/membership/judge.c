@@ -296,6 +296,7 @@ judge_step(struct judge *j, uint64_t limit)
 		note_drained(j);
 	j->changed = false;
 	judge_queues_step(j);
+	judge_list_step(j);
 	if (a->replied || a->now >= j->due)
 		judge_clients_run(j);
 }
@@ -327,7 +328,7 @@ judge_begin(struct judge *j, struct whole *a)
 	a->refused = on_refused;
 	a->context = j;
 	a->keys = j->keys;
-	a->key_count = a->options.queues ? 0 : JUDGE_KEYS;
+	a->key_count = a->options.queues || a->options.large_list ? 0 : JUDGE_KEYS;
 	for (unsigned key = 0; key < JUDGE_KEYS; key++) {
 		(void)snprintf(j->keys[key], sizeof(j->keys[key]), "k%u.%u", key, salt);
 		j->points[key] = ring_hash_key(
@@ -346,6 +347,7 @@ connection_fini(struct judge *j, struct whole_client *c)
 void
 judge_end(struct judge *j)
 {
+	judge_list_end(j);
 	for (size_t i = 0; i < sizeof(j->clients) / sizeof(j->clients[0]); i++)
 		connection_fini(j, &j->clients[i].connection);
 	for (unsigned i = 0; i < WHOLE_NODES; i++)

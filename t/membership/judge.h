@@ -10,6 +10,7 @@
 #define T_MEMBERSHIP_JUDGE_H
 
 #include "t/membership/judge_history.h"
+#include "t/membership/judge_list.h"
 #include "t/membership/judge_queues.h"
 
 /* Sets of keys, a bit each. */
@@ -102,6 +103,7 @@ struct judge {
 	struct judge_pipeline pipelines[WHOLE_NODES];
 	struct random_state pipeline_random;
 	struct judge_queues queues;
+	struct judge_list list;
 	uint64_t due, stamp;
 	unsigned large; /* the percentage of values that are large */
 	bool rests;     /* background clients send nothing */
@@ -191,7 +193,8 @@ void judge_check_held_keys(struct judge *j);
 /* Waits until all nodes own their keys, and with --durable until all holders are complete. */
 void judge_await_calm(struct judge *j);
 
-/* Under -M a job or a durable failback waits for a node that lacks memory. An operator frees some. */
+/* Under -M a job or a durable failback waits for a node that lacks memory. An operator frees some.
+ * With a large list the ceiling must be enough. */
 void judge_make_room(struct judge *j);
 
 /* All faults are healed. The cluster must accept writes, all nodes must get their keys back, and

@@ -238,7 +238,8 @@ void
 judge_send_flush(struct judge *j, unsigned node)
 {
 	struct judge_client *client = &j->clients[CLIENTS - 1];
-	const char *command = j->history.count % 2 == 0 ? "flush_all" : "flush_prefix k";
+	const bool is_total = j->history.count % 2 == 0 && !j->all->options.large_list;
+	const char *command = is_total ? "flush_all" : "flush_prefix k";
 
 	if (!begin(j, client, node, JUDGE_FLUSH))
 		return;

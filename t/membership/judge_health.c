@@ -184,6 +184,8 @@ is_calm(struct whole *a)
 void
 judge_make_room(struct judge *j)
 {
+	if (j->all->options.large_list)
+		return;
 	for (unsigned i = 0; i < j->all->options.count; i++) {
 		const struct cluster *cl = j->all->nodes[i].cluster;
 
@@ -300,4 +302,8 @@ judge_settle(struct judge *j)
 	judge_insist(j, JUDGE_ANY_NODE, JUDGE_HOT, JUDGE_GET, JUDGE_WRITABLE_MS);
 	j->rests = false;
 	judge_queues_settle(j);
+	if (j->all->options.large_list) {
+		judge_list_expect_pops(j, 0, JUDGE_WRITABLE_MS);
+		judge_list_audit(j);
+	}
 }

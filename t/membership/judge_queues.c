@@ -32,26 +32,14 @@ write_prefix(const struct judge *j, unsigned n, char prefix[NAME_ROOM])
 
 /* ---------------------------------------------------------------- requests */
 
-/* Adds a command whose words have no spaces. */
 static void __attribute__((format(printf, 2, 3)))
 add(struct judge_queue *q, const char *format, ...)
 {
-	struct buffer out = {0};
-	unsigned words = 1;
-	char text[512], *rest;
 	va_list args;
 
 	va_start(args, format);
-	(void)vsnprintf(text, sizeof(text), format, args);
+	whole_add_command(&q->connection, format, args);
 	va_end(args);
-	for (const char *p = text; *p != '\0'; p++)
-		words += *p == ' ';
-	buffer_printf(&out, "*%u\r\n", words);
-	for (char *word = strtok_r(text, " ", &rest); word != NULL;
-	     word = strtok_r(NULL, " ", &rest))
-		buffer_printf(&out, "$%zu\r\n%s\r\n", strlen(word), word);
-	answer_add(&q->connection.request, out.data, out.len);
-	buffer_fini(&out);
 	q->replies++;
 }
 

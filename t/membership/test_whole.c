@@ -58,7 +58,8 @@ enum variant {
 	DURABLE,
 	DURABLE_SECOND,
 	SINGLE,
-	SLOTS
+	SLOTS,
+	LARGE_LIST
 };
 
 static const struct {
@@ -82,6 +83,7 @@ static const struct {
     [DURABLE_SECOND] = {"durable-second", 0},
     [SINGLE] = {"single", 0},
     [SLOTS] = {"slots", 0},
+    [LARGE_LIST] = {"large-list", 0},
 };
 
 /* What the command line asks for. The sets have a bit for each row of their table. */
@@ -139,6 +141,7 @@ draw_family(const struct plan *p, struct round *r, bool overlaps)
 	for (const struct family *f = families; f->name != NULL; f++) {
 		if ((p->families != 0 && !(p->families >> (f - families) & 1)) ||
 		    (overlaps && !f->overlaps) || (f->needs_durable && !r->all.options.durable) ||
+		    (f->needs_list && !r->all.options.large_list) ||
 		    (f->needs_votes && r->all.options.replicas == 0))
 			continue;
 		weights += f->weight;
@@ -158,6 +161,8 @@ play_faults(const struct plan *p, struct round *r)
 		act_fill_memory(r, JUDGE_ANY_NODE);
 		r->judge.large = 70;
 	}
+	if (r->all.options.large_list)
+		judge_list_begin(&r->judge);
 	while (count-- > 0 && (f = draw_family(p, r, false)) != NULL) {
 		r->overlap = random_below(&r->all.r, 3) > 0 ? draw_family(p, r, true) : NULL;
 		r->faults = 0;
@@ -212,6 +217,18 @@ make_durable(struct whole_options *o, const struct plan *p, struct random_state 
 	o->slow_resync |= random_below(r, 4) == 0 && !(p->never >> SLOW_RESYNC & 1);
 }
 
+/* In half of the rounds, copying a full node takes 2 to 8 s. */
+static void
+make_large_list(struct whole_options *o, struct random_state *r)
+{
+	o->large_list = o->structures = o->no_eviction = true;
+	o->small_memory = 0;
+	o->slow_resync = false;
+	o->backlog = (size_t)64 << 10 << random_below(r, 5);
+	if (random_below(r, 2) == 0)
+		o->refill_rate = WHOLE_LIST_MEMORY / (2 + random_below(r, 7));
+}
+
 static void
 run_round(const struct plan *p, uint64_t seed)
 {
@@ -229,7 +246,10 @@ run_round(const struct plan *p, uint64_t seed)
 	o.structures = p->always >> STRUCTURES & 1;
 	o.hot_keys = p->always >> HOT_KEYS & 1;
 	o.journal |= p->always >> JOURNAL & 1;
+	o.durable |= p->always >> LARGE_LIST & 1;
 	make_durable(&o, p, &random);
+	if ((p->always >> LARGE_LIST & 1) && p->scenario == NULL)
+		make_large_list(&o, &random);
 	o.memory_file &= !o.journal;
 	o.slow_resync |= p->always >> SLOW_RESYNC & 1;
 	r.counts = totals->faults;

@@ -15,6 +15,7 @@
 #ifndef T_MEMBERSHIP_WHOLE_H
 #define T_MEMBERSHIP_WHOLE_H
 
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -30,8 +31,12 @@
 #define NEVER       UINT64_MAX
 
 #define WHOLE_NODES       5u
-#define WHOLE_GROUPED_DB  2u  /* with whole_options.queues */
+#define WHOLE_GROUPED_DB  2u  /* with whole_options.queues or large_list */
 #define WHOLE_DESCRIPTORS 16u /* per node */
+
+/* -m and --memory-ceiling with whole_options.large_list, until a fault changes them. */
+#define WHOLE_LIST_MEMORY  ((size_t)8 << 20)
+#define WHOLE_LIST_CEILING (4 * WHOLE_LIST_MEMORY)
 
 /* The options with which all nodes are started. */
 struct whole_options {
@@ -48,6 +53,9 @@ struct whole_options {
 	bool no_eviction;      /* -M */
 	bool structures;       /* some keys are hashes, and have Redis clients */
 	bool queues;           /* see judge_queues.h; with DURABLE and STRUCTURES */
+	bool large_list;       /* see judge_list.h; with DURABLE and STRUCTURES */
+	size_t backlog;        /* --replication-backlog; 0 = a tiny one */
+	size_t refill_rate;    /* --refill-rate, in bytes a second */
 	bool hot_keys;         /* --hot-keys --hot-keys-rate=1 */
 	bool single;           /* --placement=single */
 	bool slots;            /* --ring=slots, unless SINGLE */
@@ -248,7 +256,8 @@ whole_has_path(const struct whole *a, unsigned node, unsigned other, const struc
 
 /* ---------------------------------------------------------------- whole_process.c */
 
-/* Starts a node that is down, with the files that it has. */
+/* Starts a node that is down, with the files that it has. If its journal does not fit under a lowered
+ * ceiling, the ceiling is raised until it does. */
 void whole_start(struct whole *a, unsigned node);
 
 /* SIGKILL. The keeper reports it, unless the MACHINE loses power. */
@@ -281,6 +290,10 @@ extern const struct io_driver whole_driver;
 
 /* Connects CLIENT, which is closed. False if the node accepts no client now. */
 bool whole_connect(struct whole *a, unsigned node, struct whole_client *client);
+
+/* Adds a Redis command, whose words have no spaces, to client->request. */
+void whole_add_command(struct whole_client *client, const char *format, va_list args)
+    __attribute__((format(printf, 2, 0)));
 
 /* Sends the bytes of client->request, and forgets the last reply. */
 void whole_send(struct whole *a, struct whole_client *client);

@@ -70,7 +70,7 @@ WRAP(enum topology_status, node_list_parse,
 {
 	struct topology_options grouped = *options;
 
-	if (world != NULL && world->options.queues)
+	if (world != NULL && (world->options.queues || world->options.large_list))
 		grouped.grouped = 1u << WHOLE_GROUPED_DB;
 	return __real_node_list_parse(t, &grouped, list, problem);
 }
@@ -107,13 +107,14 @@ choose_settings(struct whole_node *n)
 	s->ring_points = o->single ? 0 : o->ring_points;
 	s->ring = o->slots && !o->single ? RING_SLOTS : RING_NATIVE;
 	s->placement = o->single ? PLACEMENT_SINGLE : PLACEMENT_SHARDED;
-	s->replication_backlog = BACKLOG;
+	s->replication_backlog = o->backlog != 0 ? o->backlog : BACKLOG;
 	s->memory_limit = n->memory;
 	s->memory_ceiling = n->ceiling;
 	s->item_size_max = 64 << 10;
 	s->replicas = o->replicas;
 	s->state_dir = o->state_dir ? (char *)(uintptr_t)o->directory : NULL;
 	s->memory_file = o->memory_file ? n->memory_file : NULL;
+	s->refill_rate = o->refill_rate;
 	s->hot_keys = o->hot_keys;
 	s->hot_keys_rate = 1;
 	if (o->journal) {
@@ -140,7 +141,8 @@ read_clock(void *clock)
 	return clock_ms(clock);
 }
 
-static void
+/* False if the journal refuses the start. */
+static bool
 open_store(struct whole_node *n)
 {
 	struct machine *m = &n->m;
@@ -156,7 +158,8 @@ open_store(struct whole_node *n)
 		panic("cannot make the store: %s", why);
 	restarted = store_restarted(m->server.store, &why);
 	if (m->server.journal != NULL) {
-		ASSERT(journal_load(m->server.journal, m->server.store, NULL, NULL) == 0);
+		if (journal_load(m->server.journal, m->server.store, NULL, NULL) != 0)
+			return false;
 		restarted = journal_loaded(m->server.journal)->found;
 	}
 	if (store_epoch(m->server.store) != 0)
@@ -172,6 +175,22 @@ open_store(struct whole_node *n)
 	store_waker_set(m->server.store, wake_maintenance, n);
 	whole_note(world, "%s starts%s%s", n->name, n->vote_file ? ", with its voter's file" : "",
 	    restarted ? ", with its items" : "");
+	return true;
+}
+
+static void
+raise_ceiling(struct whole_node *n)
+{
+	struct server *server = &n->m.server;
+
+	if (n->ceiling == 0 || n->ceiling >= WHOLE_LIST_CEILING)
+		panic("%s refuses to start: %s", n->name, journal_refusal(server->journal));
+	n->ceiling += 1u << 20;
+	whole_note(
+	    world, "%s refuses to start, and gets --memory-ceiling=%zu", n->name, n->ceiling >> 20);
+	whole_journal_close(n, true);
+	store_free(&server->store);
+	membership_free(&n->cluster);
 }
 
 static void
@@ -202,7 +221,11 @@ whole_start(struct whole *a, unsigned node)
 	if ((n->cluster = membership_new(&m->settings, NULL, NULL, error)) == NULL ||
 	    !membership_keep(n->cluster, &m->settings, whole_journal_open(n), false, error))
 		panic("cannot start: %s", error);
-	open_store(n);
+	if (!open_store(n)) {
+		raise_ceiling(n);
+		whole_start(a, node);
+		return;
+	}
 	m->server.settings = &m->settings;
 	m->server.clock = &m->clock;
 	if (!exec_init(&m->server) || (a->options.structures && !resp_init(&m->server)) ||

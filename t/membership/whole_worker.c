@@ -1,5 +1,7 @@
 /* t/membership/whole_worker.c: the worker of a simulated node (whole.h): its turns, and the driver
  * that carries the bytes of its clients and links. */
+#include <stdio.h>
+
 #include "server/command/await.h"
 #include "server/link/link.h"
 #include "server/membership/membership.h"
@@ -428,6 +430,33 @@ whole_connect(struct whole *a, unsigned node, struct whole_client *client)
 	client->request.len = client->at = 0;
 	LIST_INSERT_HEAD(&n->clients, client, entry);
 	return true;
+}
+
+static void
+add_head(struct answer *request, char type, size_t number)
+{
+	char head[32];
+
+	answer_add(request, head, (size_t)snprintf(head, sizeof(head), "%c%zu\r\n", type, number));
+}
+
+void
+whole_add_command(struct whole_client *client, const char *format, va_list args)
+{
+	unsigned words = 1;
+	char *text, *rest;
+
+	ASSERT(vasprintf(&text, format, args) > 0);
+	for (const char *p = strchr(text, ' '); p != NULL; p = strchr(p + 1, ' '))
+		words++;
+	add_head(&client->request, '*', words);
+	for (char *word = strtok_r(text, " ", &rest); word != NULL;
+	     word = strtok_r(NULL, " ", &rest)) {
+		add_head(&client->request, '$', strlen(word));
+		answer_add(&client->request, word, strlen(word));
+		answer_add(&client->request, "\r\n", 2);
+	}
+	free(text);
 }
 
 void
