@@ -24,9 +24,10 @@ OPTIONS = ["-p", str(PORT), "-u", "root", "-v", "-m", str(MEMORY_MB), "--replica
 # For Setup.features. At this rate, even a light load makes keys hot.
 FEATURES = ["--hot-keys", "--hot-keys-rate=1", "--compress"]
 
-# SYNC is that of the journal, or None without --data-dir.
-Setup = collections.namedtuple("Setup", "nodes replicas threads memory_file state_dir minority zones features sync durable etcd structures single slots",
-                               defaults=[False, None, False, False, False, False, False])
+# SYNC is that of the journal, or None without --data-dir. REFILL_RATE is in MB/s; 0 = no limit.
+Setup = collections.namedtuple("Setup",
+                               "nodes replicas threads memory_file state_dir minority zones features sync durable etcd structures single slots refill_rate",
+                               defaults=[False, None, False, False, False, False, False, 0])
 
 
 class FaultCluster:
@@ -92,6 +93,7 @@ class FaultCluster:
         command += [self.etcd_option] if setup.etcd else []
         command += ["--hash-tags"] if setup.structures else []  # Only keys of one primary fail together.
         command += ["--placement=single"] if setup.single else ["--ring=slots"] if setup.slots else []
+        command += ["--refill-rate=%d" % setup.refill_rate] if setup.refill_rate else []
         command += FEATURES if setup.features else []
         with open(os.path.join(self.directory, "n%d.log" % node), "ab") as log:
             self._end_log_reader(node)

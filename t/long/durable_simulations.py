@@ -10,7 +10,10 @@ import simulations
 
 SEEDS = 1000
 FORMS = ["durable"], ["durable-second"], ["queues"], ["queues", "durable-second"], ["queues", "single"], ["queues", "slots"]
+LIST_SEEDS = 100  # each takes as long as ten others
+LIST_FORMS = ["large-list"], ["large-list", "single"], ["large-list", "replicas-2"], ["large-list", "durable-second"]
 
 first = int(os.environ.get("SEED") or time.time())
-failed = sum(simulations.run_whole(argparse.Namespace(first=first, seeds=SEEDS, jobs=1, names=names)) for names in FORMS)
+failed = sum(simulations.run_whole(argparse.Namespace(first=first, seeds=seeds, jobs=1, names=names))
+             for seeds, forms in ((SEEDS, FORMS), (LIST_SEEDS, LIST_FORMS)) for names in forms)
 sys.exit(1 if failed else 0)

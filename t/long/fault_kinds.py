@@ -6,16 +6,22 @@ causes more than a single failure. It calls expect_unnoticed() if doc/guarantees
 requests do not fail.
 """
 
+import contextlib
 import itertools
+import random
 import signal
+import time
 
 import testlib
+from fault_list import LargeList
 from fault_trial import WRITABLE_WITHIN
+from faultcluster import MEMORY_MB
 from ledger import Violation
 from ledger_client import COLD
 
 RECOVER_WAIT = 60  # seconds for which a restarted cluster may wait for a missing node's items
 PAUSE_SKEW = 0.4  # seconds within which all nodes must pause, and resume, to avoid a failover
+POPS_WITHIN = 4  # seconds after one failure: twice the promise, because the machine may be busy
 
 
 def pick(t):
@@ -400,13 +406,84 @@ def evict_while_one_is_away(t):
     come_back(node)
 
 
+# ---------------------------------------------------------------- a large list in a durable cluster
+
+def end_holder(t, large, node):
+    begin = time.monotonic()
+    take_down(t, node)
+    large.failures.append((begin, time.monotonic()))
+
+
+def restart_with(t, large, node, options):
+    end_holder(t, large, node)
+    t.start(node, options=options)
+    t.await_recovery()
+
+
+@contextlib.contextmanager
+def large_list(t):
+    """Yields a list of up to 80 % of the limit, under load, on nodes that may be full.
+    Afterwards the list is deleted, because the other checks need room."""
+    large, limit = LargeList(t.cluster, random.Random(t.chance.random())), MEMORY_MB << 20
+    share, fill = t.chance.uniform(0.2, 0.8), min(1, t.chance.uniform(0.2, 1.2))
+    large.fill(share * limit, fill * limit)
+    t.note("nodes %s have a list of %d confirmed elements, and %d strings" % (large.holders(), len(large.pushed), large.fillers))
+    try:
+        with large.load():
+            t.sleep(0.3, 0.6)
+            yield large
+            t.await_recovery()
+    finally:
+        t.violations += large.check()
+        t.counts["confirmed pops"] += len(large.delivered)
+    if found := t.wait_until(large.delete, WRITABLE_WITHIN):
+        t.violations.append(Violation("not writable", found))
+
+
+def lose_holder(t, large):
+    """Pops go on while another node copies the list."""
+    node = t.chance.choice(large.holders())
+    begin = time.monotonic()
+    end_holder(t, large, node)
+    t.sleep(POPS_WITHIN + 1, POPS_WITHIN + 3)
+    if (pause := large.longest_pause(begin)) > POPS_WITHIN:
+        t.violations.append(Violation("no pops", "for %.1f s" % pause))
+    t.start(node)
+
+
+def fail_with_large_list(t):
+    with large_list(t) as large:
+        lose_holder(t, large)
+
+
+def rename_large_list_and_fail(t):
+    """A replica that has refused the rename must not confirm the next push."""
+    with large_list(t) as large:
+        t.note("rename: %r" % large.move())
+        t.wait_until(lambda: None if large.push() else "full", 3)
+        lose_holder(t, large)
+
+
+def change_limits(t):
+    """The holders restart in turn with another -m, which may be less than they hold, and then with the old one."""
+    with large_list(t) as large:
+        holders = shuffled(t, large.holders())
+        for megabytes in (MEMORY_MB * t.chance.choice((1, 2, 3, 6)) // 4, MEMORY_MB):
+            for node in holders:
+                restart_with(t, large, node, ["-m", str(megabytes)])
+            t.note("rename: %r" % large.move())
+
+
+LIST_FAULTS = [fail_with_large_list, rename_large_list_and_fail, change_limits]
 FAULTS = [kill_one, restart_one_at_once, stop_one, rolling_restart, pause_one, pause_and_overflow, isolate_one, partial_partition, kill_keeper,
           pause_keeper, flush_while_healthy, flush_during_partition, kill_two, restart_all_cleanly, kill_all, flush_and_restart_all,
           restart_all_with_an_outdated_node, stop_all_and_start_most, restart_the_rest_during_partition, cut_links_at_random, evict_while_one_is_away,
           zone_outage, restart_beside_failed_state_dir, hasty_rolling_restart, return_with_wrong_secret, restart_beside_blocked_stderr, pause_all,
-          drain_and_fail_back, remove_and_add, stop_and_start_in_any_order, kill_all_and_lose_a_disk]
+          drain_and_fail_back, remove_and_add, stop_and_start_in_any_order, kill_all_and_lose_a_disk, *LIST_FAULTS]
 # The values that a fault requires for some fields of the Setup.
 REQUIRES = {zone_outage: {"zones": [True], "nodes": [5, 6, 9]}, restart_beside_failed_state_dir: {"state_dir": [True], "etcd": [False]},
-            evict_while_one_is_away: {"durable": [False]}}
+            evict_while_one_is_away: {"durable": [False]},
+            **{fault: {"durable": [True], "structures": [True], "refill_rate": [0, 1, 2]} for fault in LIST_FAULTS}}
 # A full cache may evict any item, so the cluster cannot be checked for lost writes afterwards.
-FINAL_FAULTS = [evict_while_one_is_away]
+# That fault and those with a large list also require different setups.
+FINAL_FAULTS = [evict_while_one_is_away, *LIST_FAULTS]

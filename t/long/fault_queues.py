@@ -13,8 +13,8 @@ numbers = itertools.count(1)
 
 
 class Connection(resp.Resp):
-    def __init__(self, cluster, node):
-        self.socket = cluster.connect(node, TIMEOUT).socket
+    def __init__(self, cluster, node, timeout=TIMEOUT):
+        self.socket = cluster.connect(node, timeout).socket
         self.file = self.socket.makefile("rb")
 
 

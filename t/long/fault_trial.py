@@ -265,6 +265,10 @@ class Trial:
         """All nodes are up and connected, so the cluster must recover completely."""
         if not self.expect_writable(self.nodes):
             raise Stuck()
+        self.await_recovery()
+
+    def await_recovery(self):
+        """The part of settle() that needs no free memory."""
         found = self.wait_until(self.cluster.unsettled, SETTLED_WITHIN)
         if found:
             self.violations.append(Violation("not recovered", "after %d s, %s" % (SETTLED_WITHIN, found)))

@@ -10,6 +10,7 @@ items, and change their pools during the faults. The checks:
 
 - No read returns a deleted, overwritten, flushed or expired value, except as t/lib/ledger.py lists.
 - No write that was waited for is lost to a single failure, or with --durable to any fault.
+- A large list in a durable cluster loses no element, with full memory, slow copies or changed limits (fault_list.py).
 - All keys are writable while a majority of the voters is up and connected.
 - Requests do not fail during a planned change, or when all nodes pause.
 - The cluster recovers completely after each fault, and no node crashes.
@@ -39,7 +40,7 @@ EXAMPLES = 2  # violations of each kind that are printed for one fault
 SETUPS = {"nodes": (3, 3, 5), "replicas": (1, 1, 2), "threads": (1, 2), "memory_file": (False, True), "state_dir": (False, True),
           "minority": ("readonly", "refuse"), "zones": (False,), "features": (False, True),
           "sync": (None, None, "second", "always"), "durable": (False, True), "etcd": (False, False, True), "structures": (False, True),
-          "single": (False, False, False, True), "slots": (False, False, True)}
+          "single": (False, False, False, True), "slots": (False, False, True), "refill_rate": (0,)}
 
 
 def random_setup(chance, faults):
