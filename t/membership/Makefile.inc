@@ -49,7 +49,7 @@ WHOLE_WRAPPED = \
 	join_on_other_list keeper_start keeper_stop log_write madvise membership_thread_start \
 	msync mutation_observe nanosleep port_open posix_fallocate recvmsg secret_of sendmsg \
 	session_free session_new session_stop socket time tombstones_new worker_hand_over_link \
-	worker_wake node_list_parse refill_holds_round shortfall_note mutation_propagate
+	worker_wake node_list_parse refill_holds_round mutation_propagate
 t_membership_test_whole_LDADD = $(LIBS_SERVER) $(TEST_LIBS)
 t_membership_test_whole_SOURCES = \
 	t/membership/actions.c \

@@ -109,16 +109,6 @@ on_evicted(void *judge, struct slice key)
 			j->history.evicted[i] = judge_now(j);
 }
 
-static void
-on_refused(void *judge, struct slice key)
-{
-	struct judge *j = judge;
-
-	for (unsigned i = 0; i < JUDGE_KEYS && key.ptr[0] == 'k'; i++)
-		if (slice_equal(key, slice_of_string(j->keys[i])))
-			write_history_refused(&j->history, i, judge_now(j));
-}
-
 /* ---------------------------------------------------------------- watching the nodes */
 
 static uint32_t
@@ -325,7 +315,6 @@ judge_begin(struct judge *j, struct whole *a)
 		j->traced = traced;
 	write_history_init(&j->history, &a->options);
 	a->evicted = on_evicted;
-	a->refused = on_refused;
 	a->context = j;
 	a->keys = j->keys;
 	a->key_count = a->options.queues || a->options.large_list ? 0 : JUDGE_KEYS;
@@ -353,6 +342,6 @@ judge_end(struct judge *j)
 	for (unsigned i = 0; i < WHOLE_NODES; i++)
 		connection_fini(j, &j->pipelines[i].client.connection);
 	judge_queues_end(j);
-	j->all->evicted = j->all->refused = NULL;
+	j->all->evicted = NULL;
 	write_history_fini(&j->history);
 }

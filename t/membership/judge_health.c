@@ -261,19 +261,6 @@ await_clients(struct judge *j)
 			judge_step(j, NEVER);
 }
 
-static bool
-any_lacks_items(const struct whole *a)
-{
-	for (unsigned i = 0; i < a->options.count; i++) {
-		const struct replicate_peer *peer;
-
-		LIST_FOREACH(peer, &a->nodes[i].cluster->replicate->peers, entry)
-			if (peer->shortfall != 0)
-				return true;
-	}
-	return false;
-}
-
 void
 judge_settle(struct judge *j)
 {
@@ -290,8 +277,6 @@ judge_settle(struct judge *j)
 	write_history_settle(&j->history, judge_now(j));
 	judge_insist(j, JUDGE_ANY_NODE, JUDGE_ALL, JUDGE_GET, JUDGE_WRITABLE_MS);
 	j->undrained = 0;
-	if (j->all->options.sync_second && !any_lacks_items(j->all))
-		write_history_copied(&j->history);
 	/* Under -M, nodes may have had no memory to replace the lost replicas. */
 	if (!j->all->options.no_eviction) {
 		j->failed = 0;

@@ -101,28 +101,13 @@ write_history_failover(struct write_history *h, unsigned node, uint32_t keys, ui
 	for (struct write *w = h->writes + 1; w < h->writes + h->count; w++) {
 		/* Writes stop soon after a disk fails, and the last ones stay unsynced meanwhile. */
 		bool stuck = h->options->sync_second && w->ended <= h->undecided_since + window;
-		bool recent = w->ended == NEVER || w->refused ||
+		bool recent = w->ended == NEVER ||
 		    ((stuck || w->ended + THREE_LEASES >= now) &&
 			w->ended + window >= h->undecided_since);
 
 		w->in_failover |=
 		    recent && (w->kind == WRITE_FLUSH ? w->node == node : keys >> w->key & 1);
 	}
-}
-
-void
-write_history_refused(struct write_history *h, unsigned key, uint64_t now)
-{
-	for (struct write *w = h->writes + 1; w < h->writes + h->count; w++)
-		w->refused |= h->options->sync_second && w->kind == WRITE_SET && w->key == key &&
-		    (w->ended == NEVER || w->ended + SYNC_WINDOW >= now);
-}
-
-void
-write_history_copied(struct write_history *h)
-{
-	for (struct write *w = h->writes + 1; w < h->writes + h->count; w++)
-		w->refused = false;
 }
 
 void

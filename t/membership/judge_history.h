@@ -74,7 +74,7 @@ struct write {
 	unsigned copies; /* replicas that had it at the time CONFIRMED */
 
 	/* What has happened since it began. */
-	bool troubled, in_failover, refused;
+	bool troubled, in_failover;
 	unsigned failures; /* the most that came together */
 };
 
@@ -122,10 +122,6 @@ void write_history_votes_lost(struct write_history *h, unsigned failures);
 
 /* NODE fails or loses KEYS (a bit each), of which it was the primary. */
 void write_history_failover(struct write_history *h, unsigned node, uint32_t keys, uint64_t now);
-
-/* A replica has no room for KEY; and no replica lacks anything any more. */
-void write_history_refused(struct write_history *h, unsigned key, uint64_t now);
-void write_history_copied(struct write_history *h);
 
 /* A topology has drained every node that has failed. */
 void write_history_decided(struct write_history *h);

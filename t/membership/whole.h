@@ -183,7 +183,6 @@ struct whole {
 
 	/* Is called for each item that a node evicts. */
 	void (*evicted)(void *context, struct slice key);
-	void (*refused)(void *context, struct slice key); /* a replica had no room for it */
 	void *context;
 
 	/* Faults: the percentages of keepers' mail that are lost and repeated, its longest delay,

@@ -56,14 +56,6 @@ WRAP(void, mutation_propagate,
 	__real_mutation_propagate(w, what, key, seqno);
 }
 
-WRAP(void, shortfall_note,
-    (struct replica_session * session, const struct store_key *key, enum structure_result why))
-{
-	if (world != NULL && world->refused != NULL)
-		world->refused(world->context, slice_of(key->data, key->len));
-	__real_shortfall_note(session, key, why);
-}
-
 WRAP(enum topology_status, node_list_parse,
     (struct topology * *t, const struct topology_options *options, struct slice list,
 	char *problem))
