@@ -427,7 +427,7 @@ def large_list(t):
     large, limit = LargeList(t.cluster, random.Random(t.chance.random())), MEMORY_MB << 20
     share, fill = t.chance.uniform(0.2, 0.8), min(1, t.chance.uniform(0.2, 1.2))
     large.fill(share * limit, fill * limit)
-    t.note("nodes %s have a list of %d confirmed elements, and %d strings" % (large.holders(), len(large.pushed), large.fillers))
+    t.note("nodes %s have a list of %d confirmed elements, and %d strings" % (large.holders(), len(large.pushed), len(large.fillers)))
     try:
         with large.load():
             t.sleep(0.3, 0.6)
@@ -440,9 +440,8 @@ def large_list(t):
         t.violations.append(Violation("not writable", found))
 
 
-def lose_holder(t, large):
+def lose_holder(t, large, node):
     """Pops go on while another node copies the list."""
-    node = t.chance.choice(large.holders())
     begin = time.monotonic()
     end_holder(t, large, node)
     t.sleep(POPS_WITHIN + 1, POPS_WITHIN + 3)
@@ -453,15 +452,16 @@ def lose_holder(t, large):
 
 def fail_with_large_list(t):
     with large_list(t) as large:
-        lose_holder(t, large)
+        lose_holder(t, large, t.chance.choice(large.holders()))
 
 
 def rename_large_list_and_fail(t):
     """A replica that has refused the rename must not confirm the next push."""
     with large_list(t) as large:
+        primary = large.holders()[0]
         t.note("rename: %r" % large.move())
-        t.wait_until(lambda: None if large.push() else "full", 3)
-        lose_holder(t, large)
+        t.wait_until(lambda: None if large.push(1) else "full", 3)
+        lose_holder(t, large, primary)
 
 
 def change_limits(t):

@@ -7,6 +7,7 @@ A pop without a result has taken nothing, unless its connection closed or a node
 import collections
 import contextlib
 import itertools
+import json
 import time
 
 import resp
@@ -45,7 +46,7 @@ class LargeList:
         self.pop_times = []
         self.failed_pops = []  # (begin, end, error or None)
         self.failures = []  # (begin, end)
-        self.fillers = 0
+        self.fillers = []
 
     def call(self, *commands):
         """Returns the last reply, or None if the connection ends first, and whether it is confirmed."""
@@ -95,20 +96,23 @@ class LargeList:
         while size < list_bytes and self.push(BATCH):
             size += BATCH * ELEMENT_SIZE
         while size < all_bytes:
-            self.fillers += 1
-            size += FILLER_SIZE
-            if self.call(["SET", "{large}filler%d" % self.fillers, self.chance.randbytes(FILLER_SIZE)])[0] != "OK":
+            keys = ["{large}filler%d" % (len(self.fillers) + n) for n in range(10)]
+            self.fillers += keys
+            size += len(keys) * FILLER_SIZE
+            if self.call(*(["SET", key, self.chance.randbytes(FILLER_SIZE)] for key in keys))[0] != "OK":
                 return
 
     def delete(self):
         """Returns None, or the problem."""
-        reply, _ = self.call(["DEL", *KEYS, *("{large}filler%d" % (n + 1) for n in range(self.fillers))])
+        reply, _ = self.call(["DEL", *KEYS, *self.fillers])
         return None if isinstance(reply, int) else "DEL: %r" % reply
 
     def holders(self):
-        """The nodes that have the list, which is by far their largest item."""
-        sizes = {node: int(self.cluster.stats(node, "").get("bytes", 0)) for node in self.cluster.nodes}
-        return sorted(sorted(sizes, key=sizes.get)[-1 - self.cluster.replicas:])
+        """The nodes that have the list, its primary first."""
+        status, output = self.cluster.ringctl(self.cluster.nodes[0], "--json", "ring", KEYS[0])
+        assert status == 0, output
+        found = json.loads(output)
+        return [int(name[1:]) for name in (found["owner"], *found["copies"])]
 
     @contextlib.contextmanager
     def load(self):
