@@ -203,6 +203,8 @@ static const char *const RELEASED[] = {
     "tls ca",
     /* 0.3.0 */
     "shard user values",
+    /* 0.4.0 */
+    "slots fsync command",
 };
 
 /* What getopt_long wants: its value for a row is the row's number above all letters. */

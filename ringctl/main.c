@@ -295,6 +295,9 @@ static const char *const RELEASED[] = {
     /* 0.3.0 */
     ("config redis-db max-ttl rate parallel source-hash source-user source-tls source-ca "
      "source-cert source-key prefix min max eviction ttl jitter compress journal"),
+    /* 0.4.0 */
+    ("yes strict skipped follow flush spool differences ttl-tolerance format release existing "
+     "target-hash target-user target-tls target-ca target-cert target-key share max-stale redelete"),
 };
 
 /* Prints the help for the command on the command line, if there is one. The remaining options are

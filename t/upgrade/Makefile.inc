@@ -21,11 +21,13 @@ SCRIPT_TESTS += \
 	t/upgrade/rest.py \
 	t/upgrade/rolling.py \
 	t/upgrade/rolling_failover.py \
+	t/upgrade/rolling_queue.py \
 	t/upgrade/rolling_redis.py \
 	t/upgrade/samples.py \
 	t/upgrade/settings.py \
 	t/upgrade/sidecar.py \
 	t/upgrade/slots.py \
+	t/upgrade/stored_cluster.py \
 	t/upgrade/stored_samples.py \
 	t/upgrade/dense.py \
 	t/upgrade/string_edits.py \
@@ -39,7 +41,9 @@ FULL_ONLY_TESTS += \
 	t/upgrade/zones.py
 
 EXTRA_DIST += \
+	t/upgrade/cluster-0.4.0.tar.xz \
 	t/upgrade/memory_file_4.xz \
 	t/upgrade/redis_items.py \
 	t/upgrade/release.py \
-	t/upgrade/samples-0.3.0.tar.xz
+	t/upgrade/samples-0.3.0.tar.xz \
+	t/upgrade/samples-0.4.0.tar.xz

@@ -51,7 +51,16 @@ LINES_0_3 = r"""
 {cluster} --hash-tags --hot-keys --hot-keys-rate=50 --share-reads --sync-replicas=1 --failover-grace=100
 {cluster} --ha --hot-keys-m=4 --sh --held=1000 --res=60 --rec=1 --no-wa
 """.strip().splitlines()
-LINES_OF = {"0.1.0": LINES, "0.2.0": LINES + CLUSTER_LINES, "0.3.0": LINES + CLUSTER_LINES + LINES_0_3}
+
+# Options that release 0.4.0 introduced.
+LINES_0_4 = r"""
+--profile=redis -m 64 --no-protected-mode --latency-threshold=5 --max-script-time=9000 --no-bcast
+--prof=redis -m 64 --lat=5 --max-s=9000 --fin --sam --slow-a --ret --no-un --ig
+--region=west --region-b=8 --pool=a,prefix=a:,share=values
+{cluster} --profile=redis -m 64 --no-du --no-share-c --local-s
+""".strip().splitlines()
+LINES_OF = {"0.1.0": LINES, "0.2.0": LINES + CLUSTER_LINES, "0.3.0": LINES + CLUSTER_LINES + LINES_0_3,
+            "0.4.0": LINES + CLUSTER_LINES + LINES_0_3 + LINES_0_4}
 PROGRAMS = ("ringcached", "ringctl/ringctl", "ringbench")
 
 
@@ -129,7 +138,9 @@ def main():
             if os.access(new, os.X_OK):
                 count = compare_abbreviations(os.path.join(old, program), new, meanings[program])
                 print("%s: %d options and abbreviations of %s" % (version, count, program))
-        print("%s: %d command lines have the same settings" % (version, compare_settings(version, lines)))
+        # The last release has all command lines, and all settings of the earlier ones.
+        if FULL or version == list(release.COMMITS)[-1]:
+            print("%s: %d command lines have the same settings" % (version, compare_settings(version, lines)))
 
 
 if __name__ == "__main__":

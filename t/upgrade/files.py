@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What releases 0.2.0 and 0.3.0 have stored loads in this build.
+"""What releases 0.2.0 to 0.4.0 have stored loads in this build.
 
     files.py [--only NAME]
 """
@@ -209,8 +209,9 @@ def main():
     arguments = testlib.arguments_of(__doc__)
     common = [memory_file_of_one_server, memory_file_with_pools, memory_file_of_a_node, state_directory, etcd_keys, users_file]
     newer = [memory_file_5, journal_3, backup_3, configuration_file]
-    stories = {"0.2.0": sized([memory_file_of_one_server, memory_file_with_pools, state_directory, etcd_keys, users_file], common),
-               "0.3.0": sized([memory_file_of_a_node, state_directory, users_file], common) + newer}
+    stories = {"0.2.0": sized([memory_file_of_one_server, memory_file_with_pools, users_file], common),
+               "0.3.0": sized([configuration_file], common + newer),
+               "0.4.0": sized([memory_file_of_a_node, state_directory, etcd_keys, users_file, memory_file_5], common + newer)}
     for version in stories:
         print("release", version)
         testlib.tell(stories[version], arguments, temporary_directory, release.programs(version))

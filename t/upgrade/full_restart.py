@@ -14,7 +14,7 @@ import redis_items
 import restartable
 import testlib
 import voting
-from forms import sized
+from forms import full_story, sized
 from journaled import DATA_DIR
 from restartable import KEYS, MEMORY_FILE, STATE_DIR, delete, expect, read, stop, wait_failover, write
 
@@ -71,15 +71,15 @@ def a_rollback_starts_empty():
             writes_can_be_read(cluster)
 
 
-def files_of_0_3_keep_all_items():
-    old = release.server("0.3.0")
+def files_keep_all_items(version):
+    old = release.server(version)
     for options in sized([[DATA_DIR]], [[DATA_DIR], [MEMORY_FILE, STATE_DIR]]):
         with restartable.Nodes(3, options, program=old) as cluster:
             write(cluster.nodes[0], KEYS, b"old")
             delete(cluster.nodes[0], KEYS[1::2])
             redis_items.store(cluster.nodes[0], replicas=1)
             # 0.3.0 refuses a newer memory file with trees.
-            for program in [testlib.ringcached_path(), *sized([], [old] if DATA_DIR in options else [])]:
+            for program in [testlib.ringcached_path(), *sized([], [old] if DATA_DIR in options or version != "0.3.0" else [])]:
                 cluster.stop()
                 start_as(program, cluster)
                 cluster.settle(KEYS[::2], {b"old"})
@@ -88,5 +88,15 @@ def files_of_0_3_keep_all_items():
             writes_can_be_read(cluster)
 
 
+@full_story
+def files_of_0_3_keep_all_items():
+    files_keep_all_items("0.3.0")
+
+
+def files_of_0_4_keep_all_items():
+    files_keep_all_items("0.4.0")
+
+
 if __name__ == "__main__":
-    voting.run([upgrade_with_a_state_directory, upgrade_without_a_state_directory, a_rollback_starts_empty, files_of_0_3_keep_all_items], __doc__)
+    voting.run([upgrade_with_a_state_directory, upgrade_without_a_state_directory, a_rollback_starts_empty,
+                files_of_0_3_keep_all_items, files_of_0_4_keep_all_items], __doc__)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A journal and a backup of the samples of t/items, which release 0.3.0 wrote, load whole. This needs no git history.
+"""A journal and a backup of the samples of t/items, which earlier releases wrote, load whole. This needs no git history.
 
     stored_samples.py [--only NAME]
     stored_samples.py --make VERSION    writes samples-VERSION.tar.xz with that release; run it in the source root
@@ -22,12 +22,13 @@ import release
 import paths
 import table
 import testlib
+from forms import FULL
 
-VERSIONS = ["0.3.0"]
+VERSIONS = ["0.3.0", "0.4.0"]
 
 
-def archive_of(version):
-    return HERE / ("samples-%s.tar.xz" % version)
+def archive_of(kind, version):
+    return HERE / ("%s-%s.tar.xz" % (kind, version))
 
 
 def without_owner(member):
@@ -36,26 +37,37 @@ def without_owner(member):
     return member
 
 
-def make(version):
-    programs = release.programs(version)
-    build = paths.Build(programs + "/ringcached", programs + "/ringctl/ringctl", is_0_3_0=version == "0.3.0")
-    if build.is_0_3_0:
-        table.keep_samples_of_0_3_0()
-    with paths.directory() as path, tarfile.open(archive_of(version), "w:xz", preset=9) as archive:
-        Path(path, "tokens.json").write_text(json.dumps(paths.write_journal(build, path + "/journal", "before edits")))
-        paths.write_backup(build, path + "/cache.rcb")
+def pack(path, kind, version):
+    with tarfile.open(archive_of(kind, version), "w:xz", preset=9) as archive:
         for name in sorted(os.listdir(path)):
             archive.add(Path(path, name), name, filter=without_owner)
 
 
 @contextlib.contextmanager
-def unpacked(version):
-    """Yields the directory, the CAS tokens and the samples."""
-    with paths.directory() as path, tarfile.open(archive_of(version)) as archive:
+def unpack(kind, version):
+    with paths.directory() as path, tarfile.open(archive_of(kind, version)) as archive:
         for member in filter(tarfile.TarInfo.isfile, archive):
             file = Path(path, member.name)
             file.parent.mkdir(mode=0o700, exist_ok=True)
             file.write_bytes(archive.extractfile(member).read())
+        yield path
+
+
+def make(version):
+    programs = release.programs(version)
+    build = paths.Build(programs + "/ringcached", programs + "/ringctl/ringctl", is_0_3_0=version == "0.3.0")
+    if build.is_0_3_0:
+        table.keep_samples_of_0_3_0()
+    with paths.directory() as path:
+        Path(path, "tokens.json").write_text(json.dumps(paths.write_journal(build, path + "/journal", "before edits")))
+        paths.write_backup(build, path + "/cache.rcb")
+        pack(path, "samples", version)
+
+
+@contextlib.contextmanager
+def unpacked(version):
+    """Yields the directory, the CAS tokens and the samples."""
+    with unpack("samples", version) as path:
         tokens = json.loads(Path(path, "tokens.json").read_text())
         by_name = {sample.name: sample for sample in table.SAMPLES}
         yield path, tokens, [by_name[name] for name in tokens]
@@ -82,7 +94,8 @@ def main():
         return
     arguments = testlib.arguments_of(__doc__)
     for version in VERSIONS:
-        testlib.tell([journal, restored_journal, backup], arguments, lambda _: unpacked(version))
+        stories = [journal, restored_journal, backup] if FULL or version == VERSIONS[-1] else [journal]
+        testlib.tell(stories, arguments, lambda _: unpacked(version))
 
 
 if __name__ == "__main__":
