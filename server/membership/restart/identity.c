@@ -200,6 +200,12 @@ identity_on_map(struct membership_thread *t, uint64_t history, const struct topo
 	ASSERT(membership_thread_is_own(t));
 	if (history == 0)
 		return;
+	if (history != own->number && identity_of_node(t->cluster).is_binding)
+		log_warn(
+		    "the cluster's identity changes from " IDENTITY_FORMAT " to " IDENTITY_FORMAT
+		    ", through a node or a directory of release 0.4.0; check that every node has its own "
+		    "data directory",
+		    own->number, history);
 	if (history != own->number)
 		*own = (struct own_identity){.number = history};
 	own->is_voted = true;
