@@ -23,8 +23,10 @@ struct journal_part {
 	struct journal *journal; /* NULL until the first record */
 	uint32_t id;
 	uint32_t *omitted; /* the counter that has this group, once a change got no record */
-	const struct store_key *source; /* of the move in progress */
-	uint64_t source_seqno;          /* 0 until SOURCE is deleted */
+
+	/* Set once the source of a move is deleted. */
+	void (*end_move)(struct journal_part *part, const struct store_key *source);
+	bool has_source; /* the log has its value */
 };
 
 struct replication_part {
@@ -37,11 +39,19 @@ struct replication_part {
 	uint32_t count;    /* of the changes */
 	bool is_mixed;     /* they have several keys */
 	uint32_t writer;
+	size_t last; /* the offset of the last change */
+};
+
+/* See change_group_begin_move. */
+struct group_move {
+	const struct store_key *source; /* NULL = none is in progress */
+	uint64_t seqno;
 };
 
 struct change_group {
 	struct journal_part journal;
 	struct replication_part replication;
+	struct group_move move;
 };
 
 /* The group that this thread has entered, or NULL. For observers. */
@@ -65,6 +75,12 @@ change_group_leave(struct change_group *outer)
 {
 	change_group_current = outer;
 }
+
+/* Between these calls, the thread deletes the item with SEQNO under SOURCE, and then stores its value
+ * under another key. So observers can name the source instead of copying the value. Either step may
+ * fail. Outside a group, the calls have no effect. */
+void change_group_begin_move(const struct store_key *source, uint64_t seqno);
+void change_group_end_move(void);
 
 /* Ends the journal's part and then replication's, and empties GROUP. Call it before a key is unlocked,
  * and before waiting for the disk or for replicas. */

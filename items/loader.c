@@ -3,6 +3,7 @@
 
 #include "slab/flush.h"
 #include "slab/string_edit.h"
+#include "slab/string_move.h"
 
 /* ---------------------------------------------------------------- strings */
 
@@ -182,12 +183,35 @@ item_draft_store(struct item_loader *l, struct structure *draft, const struct it
 	return result_of_structure(l, structure_draft_link(draft, l->condition, l->context));
 }
 
-enum item_result
-item_load_moved(struct item_loader *l, const struct item_record *r, const struct store_key *source)
+/* ---------------------------------------------------------------- renames */
+
+static enum item_result
+move_string(struct item_loader *l, const struct item_record *r, const struct store_key *source)
+{
+	const struct store_head head = item_record_head(r);
+	struct store_pending pending;
+	enum store_result result;
+
+	if (key_name_tail_len(slice_of(source->data, source->len)) > 0 ||
+	    key_name_tail_len(slice_of(r->key->data, r->key->len)) > 0)
+		return ITEM_MISSING_BASE;
+	result = store_alloc(l->store, &pending, r->key, &head);
+	if (result == STORE_OK)
+		result = string_move(l->store, source, r->base, l->origin, &pending);
+	if (result == STORE_OK)
+		result = item_put(l, r, &pending);
+	store_abort(l->store, &pending);
+	return item_result_of(l, result);
+}
+
+static enum item_result
+move_tree(struct item_loader *l, const struct item_record *r, const struct store_key *source)
 {
 	struct structure *draft = structure_draft_new(l->store, r->key, r->tail, r->type, true);
 	enum item_result result = ITEM_MISSING_BASE;
 
+	if (draft != NULL)
+		draft->stamp.origin = l->origin;
 	if (draft != NULL && !structure_has_failed(draft) &&
 	    structure_draft_take(draft, source, r->base))
 		result = item_draft_store(l, draft, r);
@@ -195,4 +219,15 @@ item_load_moved(struct item_loader *l, const struct item_record *r, const struct
 		result = item_fail(l, draft != NULL ? draft->failure : STRUCTURE_AGAIN);
 	structure_draft_free(&draft);
 	return result;
+}
+
+enum item_result
+item_load_moved(struct item_loader *l, const struct item_record *r)
+{
+	struct store_key source;
+
+	if (r->value.len == 0 || r->value.len > STORE_KEY_MAX)
+		return ITEM_MISSING_BASE;
+	source = store_key(l->store, r->value.ptr, r->value.len);
+	return r->type == STORE_STRING ? move_string(l, r, &source) : move_tree(l, r, &source);
 }

@@ -82,9 +82,11 @@ void item_draft_edit(struct structure *draft, const struct item_record *edits, b
 enum item_result item_draft_store(
     struct item_loader *l, struct structure *draft, const struct item_record *r);
 
-/* Stores the tree of SOURCE, which has the sequence number BASE, under the key of R instead. */
-enum item_result item_load_moved(
-    struct item_loader *l, const struct item_record *r, const struct store_key *source);
+/* ---------------------------------------------------------------- renames */
+
+/* The VALUE of R is the name of a tree or string with the sequence number BASE. Stores that item
+ * under the key of R instead. After ITEM_OUTDATED the previous name has no item either. */
+enum item_result item_load_moved(struct item_loader *l, const struct item_record *r);
 
 /* ---------------------------------------------------------------- the inline path for strings */
 

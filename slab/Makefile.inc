@@ -24,6 +24,7 @@ slab_libslab_a_SOURCES = \
 	slab/presence.c slab/presence.h slab/database_scan.h \
 	slab/seek.c slab/seek.h \
 	slab/string_grow.c slab/string_grow.h \
+	slab/string_move.c slab/string_move.h \
 	slab/loan.h \
 	slab/look.h \
 	slab/maintenance.c slab/maintenance.h \

@@ -6,7 +6,7 @@
 static void
 end_part(struct journal_part *g)
 {
-	ASSERT(g->source == NULL || g->source_seqno == 0);
+	ASSERT(g->end_move == NULL);
 	if (g->journal != NULL) {
 		journal_append(
 		    g->journal, &(struct logfile_record){.kind = LOGFILE_COMMIT, .group = g->id});
@@ -43,62 +43,67 @@ journal_group_join(struct journal *j, const struct store_mutation *m)
 
 /* ---------------------------------------------------------------- moves */
 
-void
-journal_move_begin(const struct store_key *source)
-{
-	if (change_group_current != NULL)
-		change_group_current->journal.source = source;
-}
-
-/* Logs the source of G. A TOUCH without a sequence number changes nothing. */
+/* A TOUCH without a sequence number changes nothing. */
 static void
-log_source(const struct journal_part *g, enum logfile_kind kind)
+log_source(const struct journal_part *g, const struct store_key *source, enum logfile_kind kind)
 {
 	journal_append(g->journal,
-	    &(struct logfile_record){.kind = (uint8_t)kind,
-		.group = g->id,
-		.key = slice_of(g->source->data, g->source->len)});
+	    &(struct logfile_record){
+		.kind = (uint8_t)kind, .group = g->id, .key = slice_of(source->data, source->len)});
 }
 
-/* The loader needs the tree until the target's record. Until then, the TOUCH shows that the
- * group has changed the key. */
+static void
+end_move(struct journal_part *g, const struct store_key *source)
+{
+	log_source(g, source, LOGFILE_REMOVE);
+	g->end_move = NULL;
+	g->has_source = false;
+}
+
+/* The loader needs the value until the target's record. Until then, the TOUCH shows that the
+ * group has changed the key. Once the stripe is unlocked, the saver would find nothing to copy, and
+ * the source would seem to be saved. */
 bool
 journal_move_takes(struct journal *j, const struct store_mutation *m)
 {
+	const struct store_key *source = change_group_current->move.source;
 	struct journal_part *g = &change_group_current->journal;
 
-	if (g->source == NULL || g->source->hash != m->key->hash)
+	if (source == NULL || source->hash != m->key->hash)
 		return false;
 	(void)journal_group_join(j, m);
-	g->source_seqno = store_view_seqno(m->view);
-	log_source(g, LOGFILE_TOUCH);
+	g->end_move = end_move;
+	g->has_source = !large_value_is_owed(j, source) && !load_relaxed(&j->has_holes) &&
+	    !load_relaxed(&j->copies_moves);
+	log_source(g, source, LOGFILE_TOUCH);
 	return true;
 }
 
-void
-journal_move_describe(const struct item_record *tree, struct logfile_record *r, struct buffer *room)
+const struct group_move *
+journal_current_move(void)
 {
-	const struct journal_part *g = journal_current_part();
-
-	if (g == NULL || g->source_seqno == 0)
-		return;
-	item_record_append_tail(tree, room);
-	buffer_append(room, slice_of(g->source->data, g->source->len));
-	if (room->failed)
-		return;
-	r->version = g->source_seqno;
-	r->value = buffer_bytes(room);
+	if (change_group_current == NULL || change_group_current->journal.end_move == NULL)
+		return NULL;
+	return &change_group_current->move;
 }
 
 void
-journal_move_end(void)
+journal_move_describe(const struct item_record *item, struct logfile_record *r, struct buffer *room)
 {
-	struct journal_part *g = journal_current_part();
+	const struct logged_edit head = {
+	    htole64(item->token), htole32(item->size), htole32(EDIT_IS_MOVE)};
+	const struct group_move *move = journal_current_move();
 
-	if (g == NULL)
+	if (move == NULL)
 		return;
-	if (g->source_seqno != 0)
-		log_source(g, LOGFILE_REMOVE);
-	g->source = NULL;
-	g->source_seqno = 0;
+	if (item->type == STORE_STRING)
+		buffer_append(room, slice_of((const char *)&head, sizeof(head)));
+	item_record_append_tail(item, room);
+	buffer_append(room, slice_of(move->source->data, move->source->len));
+	if (room->failed)
+		return;
+	r->version = move->seqno;
+	r->value = buffer_bytes(room);
+	if (change_group_current->journal.has_source)
+		r->warmth = DEFERRED_HAS_SOURCE;
 }

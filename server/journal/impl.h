@@ -89,6 +89,7 @@ struct deferred {
 	uint64_t end;      /* the position behind its PUT; 0 until then */
 	uint64_t seqno;
 	bool is_edit;
+	bool is_for_snapshot; /* older segments have the value, so no write waits for it */
 	uint8_t len;
 	char key[];
 };
@@ -224,6 +225,7 @@ struct journal {
 	    logged_time; /* on the store's clock: the block of some record has at least this time */
 	bool snapshot_is_starved; /* large values must leave the buffer to the saver */
 	bool owes_too_much;       /* see journal_write_state */
+	bool copies_moves;        /* see watch_moves in writer.c */
 	bool writer_asleep;
 	bool stopping;
 	enum journal_state state;
@@ -243,6 +245,7 @@ struct journal {
 	_Alignas(64) uint64_t safe; /* journal_synced */
 	uint64_t overdue;           /* writes are not admitted while SAFE is below this */
 	struct stall stall;
+	uint64_t saving_until; /* see journal_is_saving */
 	uint64_t disk_bytes, segment_count, dropped_segments, skipped_values, snapshot_percent;
 
 	/* Each belongs to the thread that calls its step function. */
@@ -424,9 +427,10 @@ journal_complete_put(
 
 /* ---------------------------------------------------------------- large_string.c */
 
-/* Precedes the patch in the DEFERRED of an edit. Little endian. Unless OFFSET is EDIT_IS_PATCH, only new
- * bytes follow, which belong there. */
+/* Precedes the patch in the DEFERRED of an edit. Little endian. With EDIT_IS_MOVE, the string's
+ * previous name follows instead. With any other OFFSET, only new bytes follow, which belong there. */
 #define EDIT_IS_PATCH UINT32_MAX
+#define EDIT_IS_MOVE  (UINT32_MAX - 1)
 struct logged_edit {
 	uint64_t version; /* as in a PUT */
 	uint32_t size, offset;
@@ -453,6 +457,13 @@ void large_string_log(
 bool large_string_log_edit(
     struct journal *j, const struct store_mutation *m, const struct logfile_record *put);
 
+/* Appends R, which leaves the string or tree of KEY to the saver. The caller wakes the writer. */
+void large_value_defer(
+    struct journal *j, const struct store_key *key, const struct logfile_record *r);
+
+/* Whether the saver may still owe that value. The stripe is locked. */
+bool large_value_is_owed(const struct journal *j, const struct store_key *key);
+
 /* The log has an edit of KEY that ends at POSITION, which is 1 for an earlier process. */
 void large_string_note_edit(struct journal *j, const struct store_key *key, uint64_t position);
 
@@ -467,12 +478,15 @@ struct journal_part *journal_current_part(void);
 /* The group for the record of M, or 0. Only if the thread has a current group. */
 uint32_t journal_group_join(struct journal *j, const struct store_mutation *m);
 
-/* True if M deletes the source of a move, which journal_move_end will log. The same condition. */
+/* True if M deletes the source of a move, which is logged when that ends. The same condition. */
 bool journal_move_takes(struct journal *j, const struct store_mutation *m);
 
-/* If TREE is the target of a move, names the source in R, whose value then lies in ROOM. */
+/* The thread's move, if the journal has taken its source; else NULL. */
+const struct group_move *journal_current_move(void);
+
+/* If ITEM is the target of a move, names the source in R, whose value then lies in ROOM. */
 void journal_move_describe(
-    const struct item_record *tree, struct logfile_record *r, struct buffer *room);
+    const struct item_record *item, struct logfile_record *r, struct buffer *room);
 
 /* ---------------------------------------------------------------- omit.c */
 

@@ -204,9 +204,4 @@ struct journal_stats {
 };
 void journal_stats(struct journal *j, struct journal_stats *stats);
 
-/* Between these calls, the thread gives the tree under SOURCE to another key, so a load need not wait
- * for a new copy. Outside a change_group, or without a journal, they have no effect. */
-void journal_move_begin(const struct store_key *source);
-void journal_move_end(void);
-
 #endif

@@ -42,3 +42,10 @@ journal_has_kept(struct journal *j, uint64_t position)
 		journal_hurry(j);
 	return has_kept;
 }
+
+bool
+journal_is_saving(const struct journal *j)
+{
+	return j != NULL && journal_state(j) <= JOURNAL_BEHIND &&
+	    journal_now(j) < load_relaxed(&j->saving_until);
+}

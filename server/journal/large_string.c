@@ -3,15 +3,15 @@
  * A change takes one of three forms. Only the last removes the previous value
  * before the log has the next one.
  *
- *  1. An edit: a DEFERRED that has the changed bytes.
+ *  1. An edit: a DEFERRED that has the changed bytes, or the string's previous name.
  *  2. The whole value, in consecutive parts, if the buffer has room.
  *  3. A plain DEFERRED. With --sync=always, a load ignores it until the saver has logged the value.
  *
  * An edit is of no use without its base. So the saver also follows up on the edit of a string that it
  * owes or is copying. A slot remembers that; keys that share one are only saved more often.
  *
- * Release 0.3.0 reads every DEFERRED of a string as a removal. So that a rollback keeps the edited
- * strings, a clean stop logs them whole. */
+ * Release 0.3.0 reads every DEFERRED of a string as a removal, and 0.4.0 that of a rename. So that
+ * a rollback keeps the edited strings, a clean stop logs them whole. */
 #include <assert.h>
 #include <sys/statvfs.h>
 
@@ -53,19 +53,35 @@ large_string_put(struct journal *j, const struct logfile_record *put,
 	    buffer_put_read(&j->buffer, &whole, read_value, item, limit);
 }
 
-/* Whether the saver owes the value of KEY, or is copying it. The key's stripe orders the accesses that
- * matter: an outdated SAVED_UNTIL only causes a needless copy. */
+/* The key's stripe orders the accesses that matter: an outdated SAVED_UNTIL only causes a needless
+ * copy. */
+bool
+large_value_is_owed(const struct journal *j, const struct store_key *key)
+{
+	return load_relaxed(&slot_of(j, key)->deferred) > load_relaxed(&j->strings.saved_until);
+}
+
+/* Whether the saver owes the value of KEY, or is copying it. */
 static bool
 may_lack_base(const struct journal *j, const struct store_key *key)
 {
-	return load_relaxed(&slot_of(j, key)->deferred) > load_relaxed(&j->strings.saved_until) ||
+	return large_value_is_owed(j, key) ||
 	    load_relaxed(&j->strings.pinned) == (key->hash | HASH_IN_USE);
 }
 
-static void
-note_deferred(struct journal *j, const struct store_key *key)
+/* Another thread may append at once, and the saver would never reach a later position. */
+void
+large_value_defer(struct journal *j, const struct store_key *key, const struct logfile_record *r)
 {
-	raise_relaxed(&slot_of(j, key)->deferred, journal_position(j));
+	const size_t size = logfile_record_size(r);
+	uint64_t position;
+
+	ASSERT(r->kind == LOGFILE_DEFERRED && size <= BUFFER_RECORD_MAX);
+	if (buffer_claim(&j->buffer, size, j->buffer.size, &position))
+		buffer_publish(&j->buffer, position, r, logfile_record_length(r));
+	else
+		buffer_overflow(&j->buffer);
+	raise_relaxed(&slot_of(j, key)->deferred, position + size);
 }
 
 void
@@ -112,8 +128,25 @@ large_string_log_edit(
 	if (has_base)
 		large_string_note_edit(j, m->key, journal_position(j));
 	else
-		note_deferred(j, m->key);
+		raise_relaxed(&slot_of(j, m->key)->deferred, journal_position(j));
 	return true;
+}
+
+/* False unless ITEM, whose PUT would be R, is the target of a move whose source the log has. */
+static bool
+log_move(struct journal *j, const struct item_record *item, struct logfile_record r)
+{
+	struct buffer room = {0};
+
+	r.kind = LOGFILE_DEFERRED;
+	r.warmth = 0;
+	journal_move_describe(item, &r, &room);
+	if (r.warmth == DEFERRED_HAS_SOURCE) {
+		journal_append(j, &r);
+		large_string_note_edit(j, item->key, journal_position(j));
+	}
+	buffer_fini(&room);
+	return r.warmth == DEFERRED_HAS_SOURCE;
 }
 
 /* Only a change that could lose a value takes the saver's part of the buffer. */
@@ -124,15 +157,14 @@ large_string_log(struct journal *j, const struct store_mutation *m, struct logfi
 	const size_t share = load_relaxed(&j->put_limit) / 4;
 	const bool yields = m->created || load_relaxed(&j->snapshot_is_starved);
 
-	if (large_string_put(j, put, &item, yields ? share : 3 * share))
+	if (log_move(j, &item, *put) || large_string_put(j, put, &item, yields ? share : 3 * share))
 		return;
 	put->kind = LOGFILE_DEFERRED;
 	put->version = 0;
 	put->warmth = !m->created || (j->options.durable && put->cause == LOGFILE_BY_CLIENT)
 	    ? DEFERRED_IS_OWED
 	    : 0;
-	journal_append(j, put);
-	note_deferred(j, m->key);
+	large_value_defer(j, m->key, put);
 }
 
 /* ---------------------------------------------------------------- a clean stop */
@@ -216,8 +248,9 @@ large_string_save_edited(struct journal *j)
 		result = item_scan_run(&scan, STOP_SCAN_STEPS);
 	item_scan_fini(&scan);
 	if (result != ITEM_SCAN_DONE)
-		log_notice("journal: release 0.3.0 may not load some large strings in %s; before "
-			   "a rollback, save a snapshot while no client writes",
+		log_notice(
+		    "journal: earlier releases may not load some large strings in %s; before "
+		    "a rollback, save a snapshot while no client writes",
 		    j->options.directory);
 	journal_settle(j);
 }

@@ -110,6 +110,13 @@ missing_add_refused(struct journal *j, const struct store_key *key, enum structu
 	missing_add(&j->missing, key, NULL, MISSING_REFUSED);
 }
 
+void
+missing_rename(struct missing *m, const struct store_key *source, const struct store_key *key)
+{
+	if (m->keys != NULL && slot_of(m, source->hash)->cause != MISSING_NOT)
+		missing_add(m, key, NULL, slot_of(m, source->hash)->cause);
+}
+
 struct adding {
 	struct missing *missing;
 	enum missing_cause cause;

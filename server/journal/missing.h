@@ -44,6 +44,9 @@ void missing_add(struct missing *m, const struct store_key *key, const struct st
 /* The store has refused a record of KEY for the reason WHY. Its item is about to be dropped. */
 void missing_add_refused(struct journal *j, const struct store_key *key, enum structure_result why);
 
+/* The item of SOURCE has been renamed to KEY. If it was dropped, KEY is missing for the same cause. */
+void missing_rename(struct missing *m, const struct store_key *source, const struct store_key *key);
+
 /* All items in J's store are about to be dropped. */
 void missing_add_all(struct journal *j, enum missing_cause cause);
 

@@ -149,7 +149,7 @@ log_small_tree(struct journal *j, const struct store_mutation *m, struct logfile
 	bool is_logged;
 
 	if (!j->options.durable || structure_view_bytes(m->view) > SMALL_TREE ||
-	    (change_group_current != NULL && change_group_current->journal.source_seqno != 0))
+	    journal_current_move() != NULL)
 		return false;
 	structure_view_edits(j->store, m->view, &edits);
 	r.kind = LOGFILE_EDITS;
@@ -170,7 +170,11 @@ defer_tree(struct journal *j, const struct item_record *tree, bool is_new, struc
 	r->version = 0;
 	r->warmth = j->options.durable && !is_new ? DEFERRED_IS_OWED : 0;
 	journal_move_describe(tree, r, &room);
-	journal_append(j, r);
+	if (r->warmth == DEFERRED_HAS_SOURCE)
+		journal_append(j, r);
+	else
+		large_value_defer(j, tree->key, r);
+	wake_writer(j);
 	buffer_fini(&room);
 }
 

@@ -61,6 +61,25 @@ replay_drop(struct replay *r, const struct store_key *key)
 	replay_postpone(r, key);
 }
 
+/* If the source was in a deleted segment, the key is a miss until the snapshot's copy. */
+void
+replay_move(struct replay *r, const struct item_record *item)
+{
+	const enum item_result result = item_load_moved(&r->loader, item);
+
+	if (result == ITEM_NO_MEMORY) {
+		replay_drop(r, item->key);
+	} else if (result != ITEM_STORED) {
+		replay_postpone(r, item->key);
+		if (item->value.len > 0 && item->value.len <= STORE_KEY_MAX) {
+			const struct store_key source =
+			    store_key(r->store, item->value.ptr, item->value.len);
+
+			missing_rename(&r->journal->missing, &source, item->key);
+		}
+	}
+}
+
 /* The server may have overwritten the value in place, without memory for both. */
 static void
 put(struct replay *r, const struct store_key *key, const struct logfile_record *record)
@@ -101,11 +120,15 @@ edit(struct replay *r, struct item_record item)
 	item.token = le64toh(logged.version);
 	item.offset = le32toh(logged.offset);
 	item.size = le32toh(logged.size);
-	if (item.offset != EDIT_IS_PATCH && item.value.len <= STRING_EDIT_BYTES_MAX)
+	if (item.offset < EDIT_IS_MOVE && item.value.len <= STRING_EDIT_BYTES_MAX)
 		item.value = string_patch_of(patch, item.offset == 0, item.offset, item.value);
-	else if (item.offset != EDIT_IS_PATCH)
+	else if (item.offset < EDIT_IS_MOVE)
 		item.base = 0;
 	large_string_note_edit(r->journal, item.key, 1);
+	if (item.offset == EDIT_IS_MOVE && is_live(r, &item)) {
+		replay_move(r, &item);
+		return;
+	}
 	result = is_live(r, &item) ? item_load(&r->loader, &item) : ITEM_MISSING_BASE;
 	if (result == ITEM_MISSING_BASE)
 		(void)store_delete(r->store, item.key);

@@ -79,6 +79,9 @@ void replay_postpone(struct replay *r, const struct store_key *key);
 /* Removes the item under KEY, which the log has but the store cannot keep. */
 void replay_drop(struct replay *r, const struct store_key *key);
 
+/* Applies a rename, as item_load_moved does. */
+void replay_move(struct replay *r, const struct item_record *item);
+
 /* ---------------------------------------------------------------- replay_structure.c */
 
 /* Applies a record whose type is not that of a string. */

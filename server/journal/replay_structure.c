@@ -195,24 +195,14 @@ add_edits(struct replay *r, const struct store_key *key, const struct logfile_re
 	buffer_fini(&r->edits.bytes);
 }
 
-/* Without the source, the key is a miss until the saver's copy. A durable log always has that. */
 static void
 move_tree(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
 	struct item_record item = item_of(r, key, record, record->value);
-	bool moved = false;
 
 	replay_abandon_tree(r, key);
 	item.base = record->version;
-	if (item.value.len > 0 && item.value.len <= STORE_KEY_MAX) {
-		const struct store_key source = store_key(r->store, item.value.ptr, item.value.len);
-
-		moved = item_load_moved(&r->loader, &item, &source) == ITEM_STORED;
-	}
-	if (!moved && r->journal->options.durable)
-		replay_postpone(r, key);
-	else if (!moved)
-		replay_drop(r, key);
+	replay_move(r, &item);
 }
 
 void

@@ -39,6 +39,7 @@ enqueue(struct journal *j, const struct logfile_record *r, uint64_t position)
 	    .behind = position + logfile_record_size(r),
 	    .seqno = r->seqno,
 	    .is_edit = r->version != 0,
+	    .is_for_snapshot = r->warmth == DEFERRED_HAS_SOURCE,
 	    .len = (uint8_t)r->key.len};
 	memcpy(d->key, r->key.ptr, r->key.len);
 	lock_take(&j->lock);
@@ -73,6 +74,8 @@ saver_defer(struct journal *j, struct slice records, uint64_t position)
 	for (; logfile_record_decode(&r, &records) == LOGFILE_OK; position = end - records.len) {
 		if (r.kind != LOGFILE_DEFERRED || r.warmth == DEFERRED_HAS_BASE)
 			continue;
+		if (r.warmth == DEFERRED_HAS_SOURCE && position >= j->writer.unfinished.moved)
+			continue;
 		has_work = true;
 		if (!enqueue(j, &r, position))
 			saver_skip(j, "keep up with large values", ENOBUFS);
@@ -91,6 +94,8 @@ saver_confirm(struct journal *j, uint64_t synced)
 		j->deferred_count--;
 		free(d);
 	}
+	while (d != NULL && (d->is_for_snapshot || (d->end != 0 && d->end <= synced)))
+		d = STAILQ_NEXT(d, link);
 	return d != NULL && d->position < synced ? d->position : synced;
 }
 
@@ -138,7 +143,7 @@ is_superseded(const struct journal *j, const struct store_view *view)
 {
 	const struct deferred *d = j->saver.source;
 
-	return d != NULL && d->seqno != store_view_seqno(view) &&
+	return d != NULL && !d->is_for_snapshot && d->seqno != store_view_seqno(view) &&
 	    (d->is_edit || !journal_is_strict(j) || large_string_is_huge(j, view));
 }
 

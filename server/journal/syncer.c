@@ -7,6 +7,9 @@
 /* Dropping pages has a price per call. */
 #define FORGET_BYTES ((uint64_t)4 << 20)
 
+/* While a value is saved, a sync begins at least once a second, and may take as long again. */
+#define SAVING_US (2 * SECOND_US)
+
 /* A sync also comes after half a segment, so that the kernel never has much to write at once. */
 bool
 syncer_is_due(const struct journal *j, uint64_t now)
@@ -95,6 +98,8 @@ publish_sync(struct journal *j, const struct round *r)
 	j->stats.sync_microseconds += now - r->began_at;
 	j->synced = r->mark;
 	report_synced(j);
+	if (j->safe < j->synced.position && j->deferred_count > 0)
+		store_relaxed(&j->saving_until, now + SAVING_US);
 	journal_unlock_and_tell(j);
 }
 

@@ -48,6 +48,18 @@ is_owed(const struct logfile_record *r, bool is_strict)
 	return is_marked || r->group != 0 || (!is_string && r->cause == LOGFILE_BY_CLIENT);
 }
 
+static void
+read_deferred(
+    struct unfinished *u, const struct logfile_record *r, uint64_t position, bool is_strict)
+{
+	if (r->warmth == DEFERRED_HAS_SOURCE) {
+		if (u->has_snapshot)
+			u->moved = position + 1;
+	} else if (is_owed(r, is_strict)) {
+		u->owed = position + 1;
+	}
+}
+
 void
 unfinished_read(struct unfinished *u, struct slice records, uint64_t position, bool is_strict)
 {
@@ -57,8 +69,8 @@ unfinished_read(struct unfinished *u, struct slice records, uint64_t position, b
 	for (; logfile_record_decode(&r, &records) == LOGFILE_OK; position = end - records.len) {
 		if (r.group != 0)
 			read_grouped(u, &r, position);
-		if (r.kind == LOGFILE_DEFERRED && is_owed(&r, is_strict))
-			u->owed = position + 1;
+		if (r.kind == LOGFILE_DEFERRED)
+			read_deferred(u, &r, position, is_strict);
 		else if (r.kind == LOGFILE_FLUSH && r.value.len > 0)
 			read_saved(u, &r);
 	}

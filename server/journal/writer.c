@@ -17,8 +17,9 @@
 #define EXCESS_LAGGING 2u
 #define EXCESS_MAX     6u
 
-/* Without --sync=always, clients can keep renaming trees faster than the saver copies them. */
+/* Clients can keep renaming values faster than the saver copies them for a snapshot. */
 #define MOVES_WAIT_US (5 * SECOND_US)
+#define MOVES_QUEUED  1024u
 
 /* Writes are refused if a value is deferred after so many buffers, or so long, of provisional blocks. */
 #define OWED_BUFFERS 2u
@@ -338,14 +339,14 @@ needs_empty_block(const struct journal *j, const struct orders *o)
 	    (!j->settling && !o->saves_space && journal_now(j) - w->block_at >= SECOND_US);
 }
 
-/* The walk may have seen the changes of an open group, or missed a tree that has moved. A load needs
+/* The walk may have seen the changes of an open group, or missed a value that has moved. A load needs
  * the older segments until both are complete in the newer ones. */
 static bool
 needs_old_segments(const struct journal *j, const struct orders *o)
 {
 	const struct unfinished *u = &j->writer.unfinished;
 
-	return open_groups_begin_before(&u->groups, o->snapshot_end) ||
+	return open_groups_begin_before(&u->groups, o->snapshot_end) || u->saved < u->moved ||
 	    (unfinished_lacks_value(u) &&
 		(journal_is_strict(j) || journal_now(j) - o->snapshot_walked_at < MOVES_WAIT_US));
 }
@@ -377,6 +378,24 @@ watch_debt(struct journal *j, const struct logfile_block *block)
 	}
 }
 
+/* Call it after buffer_peek: a snapshot that begins later finds the values under their new names.
+ * If renames keep a snapshot from ending, they count as new values, for which writes wait. */
+static void
+watch_moves(struct journal *j)
+{
+	const uint64_t now = journal_now(j);
+	bool copies;
+
+	lock_take(&j->lock);
+	j->writer.unfinished.has_snapshot =
+	    j->stage == SNAPSHOT_WALKING || j->stage == SNAPSHOT_WALKED;
+	copies = j->deferred_count > MOVES_QUEUED ||
+	    (j->stage == SNAPSHOT_WALKED && now > j->snapshot_walked_at + MOVES_WAIT_US);
+	lock_release(&j->lock);
+	if (copies != j->copies_moves)
+		store_relaxed(&j->copies_moves, copies);
+}
+
 static bool
 write_records(struct journal *j, struct orders *o)
 {
@@ -385,6 +404,8 @@ write_records(struct journal *j, struct orders *o)
 	const struct slice records = buffer_peek(&j->buffer, payload_max(j), &kinds);
 	struct logfile_block block;
 
+	if ((kinds & 1u << LOGFILE_DEFERRED) || j->copies_moves)
+		watch_moves(j);
 	if (kinds & (BUFFER_HAS_GROUP | 1u << LOGFILE_DEFERRED | 1u << LOGFILE_FLUSH))
 		unfinished_read(u, records, j->buffer.tail, journal_is_strict(j));
 	if (u->groups.incomplete) {

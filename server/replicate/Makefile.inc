@@ -21,6 +21,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/edits/job.c server/replicate/edits/job.h \
 	server/replicate/edits/log.c server/replicate/edits/log.h \
 	server/replicate/edits/mend.c server/replicate/edits/mend.h \
+	server/replicate/edits/move.c server/replicate/edits/move.h \
 	server/replicate/edits/receiver.c server/replicate/edits/receiver.h \
 	server/replicate/edits/sender.c server/replicate/edits/sender.h \
 	server/replicate/edits/takeover.c server/replicate/edits/takeover.h \

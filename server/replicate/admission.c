@@ -115,7 +115,7 @@ static uint64_t
 blamed_from(const struct admission *a, const struct replica_session *session, uint64_t since)
 {
 	if (!awaits_resync(session))
-		return since + BLOCKS_US;
+		return MAX(since, load_relaxed(&session->peer->freshness.busy_at)) + BLOCKS_US;
 	return since + RESYNC_BLOCKS_US + 2 * (MAX(a->most_behind_at, since) - since);
 }
 

@@ -31,6 +31,7 @@ enum apply_result {
 	APPLY_REFUSED,  /* this node will not store the item */
 	APPLY_BEHIND,   /* as APPLY_MISSING, but an older string stays until the copy comes */
 	APPLY_NO_ROOM, /* as APPLY_REFUSED, but the write does not fail: see shortfall_delays_writes */
+	APPLY_NO_SOURCE, /* only in reports: see edits/move.h */
 };
 
 /* Applies a record of an edit log as if it had come in the frame ORIGIN. A RECORD_SLICE links

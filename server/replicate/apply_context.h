@@ -87,7 +87,7 @@ void apply_note_refused(const struct apply_context *ctx, enum structure_result w
 /* The key does not have the string that the RECORD_PATCH of CTX builds on. */
 void apply_miss_patch(struct apply_context *ctx);
 
-/* Applies a record of a kind from RECORD_PACKED to RECORD_NOTICE. */
+/* Applies a record of a kind from RECORD_PACKED to RECORD_NOTICE, or a RECORD_MOVE. */
 void apply_structure(struct apply_context *ctx);
 
 #endif

@@ -14,6 +14,14 @@ replicate_of(const struct apply_context *ctx)
 	return ctx->session->worker->replicate;
 }
 
+static bool
+is_of_tree(const struct record *record)
+{
+	if (record->kind == RECORD_MOVE)
+		return record->offset != STORE_STRING;
+	return record->flags & RECORD_TREE;
+}
+
 /* Unlike a string, a structure never changes without a new sequence number. */
 static bool
 may_replace(void *context, const struct store_entry *entry)
@@ -57,7 +65,7 @@ refuse(struct apply_context *ctx, enum structure_result why)
 {
 	if (!drop_older(ctx, !apply_makes_room(ctx)))
 		return;
-	if (ctx->record->flags & RECORD_TREE)
+	if (is_of_tree(ctx->record))
 		backoff_begin(replicate_of(ctx), &ctx->key);
 	if (ctx->session->worker->eligible && !apply_keeps_previous(ctx))
 		losses_add(LOSS_COPY_REFUSED, 1);
@@ -68,7 +76,7 @@ refuse(struct apply_context *ctx, enum structure_result why)
 static void
 miss_edit(struct apply_context *ctx)
 {
-	if ((ctx->record->flags & RECORD_TREE) && backoff_lasts(replicate_of(ctx), &ctx->key)) {
+	if (is_of_tree(ctx->record) && backoff_lasts(replicate_of(ctx), &ctx->key)) {
 		apply_note_refused(ctx, STRUCTURE_AGAIN);
 	} else {
 		ctx->is_missing = true;
@@ -112,6 +120,36 @@ load(struct apply_context *ctx)
 		apply_note_put(ctx, result == ITEM_STORED);
 }
 
+/* The applier has seen the source (edits/move.h), but it may have expired or been evicted since. */
+static void
+move(struct apply_context *ctx)
+{
+	struct replicate_worker *w = ctx->session->worker;
+	const struct record *record = ctx->record;
+	struct item_loader loader = apply_loader(ctx, may_replace);
+	struct item_record item = apply_item(ctx);
+	enum item_result result;
+	struct store_key source;
+
+	item.type = (uint8_t)record->offset;
+	item.base = record->version;
+	item.token = item.offset = 0;
+	item_record_split(&item, record->key, record->value);
+	source = store_key(loader.store, item.value.ptr, item.value.len);
+	change_group_begin_move(&source, item.base);
+	result = item_load_moved(&loader, &item);
+	change_group_end_move();
+	if (result == ITEM_NO_MEMORY)
+		refuse(ctx, loader.failure);
+	else if (result != ITEM_STORED && drop_older(ctx, w->placement.durable))
+		miss_edit(ctx);
+	else
+		apply_note_put(ctx, result == ITEM_STORED);
+	/* The deletion that follows finds no item, and so would not be passed on. */
+	if (ctx->self_is_primary)
+		mutation_propagate(w, BACKLOG_DELETE, item.value, item.base);
+}
+
 void
 apply_structure(struct apply_context *ctx)
 {
@@ -120,6 +158,8 @@ apply_structure(struct apply_context *ctx)
 		(void)drop_older(ctx, !apply_makes_room(ctx));
 	else if (ctx->record->kind == RECORD_SLICE && ctx->draft == NULL)
 		refuse(ctx, STRUCTURE_AGAIN);
+	else if (ctx->record->kind == RECORD_MOVE)
+		move(ctx);
 	else
 		load(ctx);
 }

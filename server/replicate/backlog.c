@@ -10,6 +10,8 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 
+#define FITTED_MAX ((size_t)1 << 30)
+
 /* The ring is larger than the CPU's cache, so an append prefetches this far ahead. */
 #define PREFETCH_BYTES 512u
 #define LINE_BYTES     64u
@@ -50,7 +52,7 @@ move_entries(struct backlog *b, char *ring, size_t size)
 			memcpy(to, backlog_at(b, at), end - at);
 	}
 	b->ring = ring;
-	b->mask = size - 1;
+	store_relaxed(&b->mask, size - 1);
 }
 
 bool
@@ -63,6 +65,17 @@ backlog_resize(struct backlog *b, size_t size)
 	move_entries(b, ring, size);
 	free(previous);
 	return true;
+}
+
+size_t
+backlog_fit(struct backlog *b, size_t bytes)
+{
+	const size_t present = b->mask + 1;
+	size_t size = present;
+
+	while (size / 2 < bytes && size < FITTED_MAX)
+		size *= 2;
+	return size > present && backlog_resize(b, size) ? size - present : 0;
 }
 
 /* An entry either stays, or moves behind the end of the smaller ring. */

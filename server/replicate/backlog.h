@@ -75,6 +75,10 @@ void backlog_fini(struct backlog *b);
  * False if memory is out. */
 bool backlog_resize(struct backlog *b, size_t size);
 
+/* Enlarges the ring until BYTES take at most half of it, and returns by how much. 0 if they do
+ * already, or memory is out. The ring must not be confined. */
+size_t backlog_fit(struct backlog *b, size_t bytes);
+
 /* Lets the ring use SIZE bytes, a power of two up to the size that it was made or resized with. Only
  * an empty backlog can shrink. A small ring stays in the CPU's cache, and needs no fresh pages. */
 void backlog_confine(struct backlog *b, size_t size);

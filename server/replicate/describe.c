@@ -22,6 +22,18 @@ describe_item(struct replicate *r, const struct store_key *key, const struct sto
 }
 
 void
+describe_move(struct replicate *r, const struct store_key *key, const struct store_view *view,
+    const struct group_move *move, struct description *d)
+{
+	const struct structure_change change = {
+	    move->seqno, slice_of(move->source->data, move->source->len)};
+
+	describe_item(r, key, view, &change, d);
+	d->record.kind = RECORD_MOVE;
+	d->record.offset = view->type;
+}
+
+void
 describe_deletion(const struct store_key *key, uint64_t seqno, struct description *d)
 {
 	*d = (struct description){

@@ -36,6 +36,10 @@ struct description {
  * RECORD_PATCH, which has no room for a version that a client has chosen. */
 void describe_item(struct replicate *r, const struct store_key *key, const struct store_view *view,
     const struct structure_change *change, struct description *d);
+
+/* A RECORD_MOVE for the item in VIEW, which MOVE has just stored. */
+void describe_move(struct replicate *r, const struct store_key *key, const struct store_view *view,
+    const struct group_move *move, struct description *d);
 void describe_deletion(const struct store_key *key, uint64_t seqno, struct description *d);
 
 /* Changes the result of describe_item. */

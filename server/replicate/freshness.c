@@ -5,7 +5,7 @@
  *
  *	replica                                    primary
  *	PING, FRAME_STATUS, id = my clock    -->
- *	                                     <--   PONG, the same id, [lag 8][held 8]
+ *	                                     <--   PONG, the same id, [lag 8][held 8][busy 8]
  *
  * LAG is the age in microseconds of the primary's oldest write that the replica has not
  * acknowledged, over all workers. The replica therefore has every write made before ID - LAG. That
@@ -14,6 +14,9 @@
  *
  * A copy can hold back a hash tag for longer (edits/hold.h). HELD, which is left out if it is 0, has
  * a bit for each bucket of points with a hold. The replica serves no reads of those points.
+ *
+ * The primary asks its replica in the same way. BUSY, which is also left out if it is 0, says that a
+ * large write delays the acknowledgements of a durable replica. That lag is not held against it.
  *
  * Without voters no failover ends the wait, so a replica also stays fresh while the primary's host
  * answers and its process does not: a process that has exited or is hung makes no writes.
@@ -30,6 +33,7 @@
 #include "server/core/lease.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
+#include "server/journal/kept.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
 #include "server/replicate/attach.h"
@@ -43,6 +47,9 @@
 
 /* A stale replica has caught up when its lag is below this. */
 #define CAUGHT_UP_US 100000u
+
+/* Work on a large write counts for so long, which includes its sync. */
+#define BUSY_US 1000000u
 
 #define LAG_UNKNOWN UINT64_MAX
 
@@ -78,6 +85,17 @@ note_complete(struct replicate_peer *peer, uint64_t at)
 		store_relaxed(&peer->freshness.complete_at, at);
 }
 
+/* Whether this node is getting on with a large write: it receives or applies one of PEER, or its
+ * journal saves one. A durable primary admits no writes for a late replica, so that work ends. */
+static bool
+is_busy(const struct cluster *cl, const struct replicate_peer *peer)
+{
+	const uint64_t at = load_relaxed(&peer->freshness.large_write_at);
+
+	return cl->replicate->options.durable &&
+	    (peer->transport->clock() < at + BUSY_US || journal_is_saving(cl->server->journal));
+}
+
 /* ---------------------------------------------------------------- the primary */
 
 /* What the streams of all workers to one peer have in common. */
@@ -93,7 +111,7 @@ add_stream(struct streams *all, const struct replica_session *session)
 	uint64_t since = load_relaxed(&counts->lag_since);
 
 	all->intact += load_relaxed(&counts->links) > 0 &&
-	    load_relaxed(&counts->lag_bytes) <= session->worker->backlog.mask;
+	    load_relaxed(&counts->lag_bytes) <= load_relaxed(&session->worker->backlog.mask);
 	if (since != 0 && since < all->oldest)
 		all->oldest = since;
 }
@@ -157,7 +175,8 @@ replicate_on_ping(struct link *l, const struct frame *frame)
 {
 	const struct cluster *cl = link_worker(l)->cluster->cluster;
 	struct replica_session *session = *link_session(l);
-	uint64_t status[2];
+	uint64_t status[3];
+	size_t words = 3;
 
 	if ((frame->flags & FRAME_HANDOVER) && session != NULL)
 		return handover_receive(session, frame);
@@ -171,9 +190,12 @@ replicate_on_ping(struct link *l, const struct frame *frame)
 		position_table_on_status(session, frame->body);
 	status[0] = htole64(lag_of(cl->replicate, session->peer));
 	status[1] = htole64(held_buckets(cl->replicate, session->peer));
+	status[2] = htole64(link_version(l) >= FRAME_VERSION_0_5 && is_busy(cl, session->peer));
+	while (words > 1 && status[words - 1] == 0)
+		words--;
 	(void)link_write(l, FRAME_PONG,
 	    FRAME_STATUS | (load_relaxed(&cl->catching_up) ? FRAME_CATCHING_UP : 0), frame->id,
-	    slice_of((const char *)status, status[1] != 0 ? sizeof(status) : sizeof(status[0])));
+	    slice_of((const char *)status, words * sizeof(status[0])));
 	return true;
 }
 
@@ -185,6 +207,12 @@ take_lag(const struct cluster *cl, struct replicate_peer *peer, uint64_t asked, 
 {
 	const bool lags = lag != LAG_UNKNOWN && lag >= fresh_for(cl) / 1000;
 
+	/* The replica serves no reads, but it has not lost touch. */
+	if (lag != LAG_UNKNOWN && is_busy(cl, peer) && is_in_touch(cl, peer, asked)) {
+		raise_relaxed(&peer->freshness.quiet_at, asked);
+		if (lags)
+			return;
+	}
 	/* So many writes are not just in flight if the primary fails now. The first answer on a new
 	 * link does not count, because the writes from the moment of the break are being replayed. */
 	if (lags && peer->freshness.lagged && lacks_trust(peer) == SOURCE_CURRENT)
@@ -204,7 +232,7 @@ replicate_on_pong(struct link *l, const struct frame *frame)
 	struct replica_session *session = *link_session(l);
 	struct freshness *f;
 	struct slice body = frame->body;
-	uint64_t lag = 0, held = 0;
+	uint64_t lag = 0, held = 0, busy = 0;
 
 	if (!link_on_pong(l, frame))
 		return false;
@@ -214,9 +242,11 @@ replicate_on_pong(struct link *l, const struct frame *frame)
 		return position_table_receive(l, frame);
 	if (frame->id == 0 || session == NULL || frame->id > answer_clock())
 		return true;
-	if (slice_take_u64(&body, &lag))
-		(void)slice_take_u64(&body, &held);
+	if (slice_take_u64(&body, &lag) && slice_take_u64(&body, &held))
+		(void)slice_take_u64(&body, &busy);
 	f = &session->peer->freshness;
+	if (busy != 0)
+		store_relaxed(&f->busy_at, session->peer->transport->clock());
 	store_relaxed(&f->held, held);
 	store_relaxed(&f->flags, frame->flags);
 	store_relaxed(&f->answered, frame->id);

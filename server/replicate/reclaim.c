@@ -26,12 +26,27 @@ lowest_acked(const struct replicate_worker *w)
 	return acked;
 }
 
+static void
+shrink(struct replicate_worker *w)
+{
+	struct backlog *b = &w->backlog;
+
+	if (lowest_acked(w) < b->head)
+		return;
+	backlog_release(b, b->head);
+	w->reclaim.released = b->head;
+	if (backlog_resize(b, b->mask + 1 - w->reclaim.growth))
+		w->reclaim.growth = 0;
+}
+
 void
 reclaim_tick(struct replicate_worker *w)
 {
 	struct reclaim *r = &w->reclaim;
 	uint64_t appended = w->backlog.head - r->head, now, acked;
 
+	if (unlikely(r->growth != 0))
+		shrink(w);
 	if (w->backlog.head - w->backlog.tail < BUSY_BYTES ||
 	    (now = w->replicate->transport->clock()) < r->next)
 		return;

@@ -12,6 +12,7 @@
 struct replicate_worker;
 
 struct reclaim {
+	uint64_t growth;   /* bytes by which a large group has enlarged the backlog */
 	uint64_t next;     /* the next look, by the transport's clock */
 	uint64_t head;     /* of the backlog at the last look */
 	uint64_t released; /* all peers had acknowledged the entries before this position */

@@ -51,19 +51,26 @@ record_write(char *to, const struct record *r)
 	return to + sizeof(head) + r->key.len;
 }
 
+static bool
+is_valid_move(const struct record *r)
+{
+	return r->offset < STORE_TYPES && r->version != 0 &&
+	    r->value.len > key_name_tail_len(r->key) && record_source(r).len <= STORE_KEY_MAX;
+}
+
 /* Whether a node may have sent the record. The peer is trusted, but not to be free of faults. */
 static ALWAYS_INLINE bool
 is_valid(const struct record *r)
 {
-	if (r->kind < RECORD_SET || r->kind > RECORD_PATCH || r->key.len == 0 ||
+	if (r->kind < RECORD_SET || r->kind > RECORD_MOVE || r->key.len == 0 ||
 	    r->key.len > STORE_KEY_MAX)
 		return false;
 	if (r->seqno == 0 || r->seqno > STORE_SEQNO_MAX || r->stamp > STORE_SEQNO_MAX ||
 	    r->version > STORE_VERSION_MAX || r->expiry < 0 ||
 	    (r->marks & ~(STORE_STALE | STORE_WON | STORE_TAGGED)) != 0)
 		return false;
-	if (r->kind == RECORD_PATCH)
-		return r->size <= STORE_VALUE_MAX;
+	if (r->kind >= RECORD_PATCH)
+		return r->size <= STORE_VALUE_MAX && (r->kind == RECORD_PATCH || is_valid_move(r));
 	if (r->kind >= RECORD_PACKED && r->kind != RECORD_NOTICE)
 		return (r->flags & RECORD_TYPE) != STORE_STRING &&
 		    (r->flags & RECORD_TYPE) < STORE_TYPES &&

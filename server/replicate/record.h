@@ -13,6 +13,9 @@
  * The VALUE of a structure's record is the tail of its key, followed by encoded entries or edits
  * (slab/structure.h). Its FLAGS have the type. The VALUE of a RECORD_PATCH is a patch
  * (slab/string_edit.h).
+ *
+ * The VALUE of a RECORD_MOVE is the tail of its key, followed by the item's previous name. Its
+ * OFFSET is the type, because a string needs its FLAGS.
  */
 #ifndef SERVER_REPLICATE_RECORD_H
 #define SERVER_REPLICATE_RECORD_H
@@ -47,6 +50,7 @@ enum record_kind {
 	RECORD_SLICE,  /* entries of a tree, from the rank OFFSET on */
 	RECORD_NOTICE, /* the item was replaced, and a job will send it */
 	RECORD_PATCH,  /* as RECORD_EDIT, for a string of SIZE bytes; from FRAME_VERSION_0_4 on */
+	RECORD_MOVE, /* renames the item with the sequence number VERSION; from FRAME_VERSION_0_5 on */
 };
 
 struct record {
@@ -104,6 +108,15 @@ static inline struct slice
 record_key_at(const char *bytes)
 {
 	return slice_of(bytes + RECORD_HEAD, (uint8_t)bytes[5]);
+}
+
+/* The previous name in a RECORD_MOVE. */
+static inline struct slice
+record_source(const struct record *move)
+{
+	const size_t tail = key_name_tail_len(move->key);
+
+	return slice_of(move->value.ptr + tail, move->value.len - tail);
 }
 
 /* Sets the kind, type, base, rank, tail and value of ITEM from a structure's RECORD. */

@@ -84,6 +84,10 @@ struct freshness {
 	bool sole;      /* there are voters, and changes_waits_skip_nobody */
 	bool voted;     /* voters decide the topology */
 	bool unwatched; /* LAPSED, and no voters could tell whether the peer was running */
+
+	/* On the transport's clock: see is_busy in freshness.c. */
+	uint64_t large_write_at; /* when this node last got on with a large write of the peer */
+	uint64_t busy_at;        /* when the peer last said so of itself */
 };
 
 /* What this process knows of another node. It is made when the first session with the node is
@@ -231,7 +235,7 @@ struct replica_session {
 	bool unfit;         /* the peer's last ACK had ACK_UNFIT */
 	bool is_level;      /* see level.h */
 	bool is_before_0_4; /* the peer on the last link knows no RECORD_PATCH */
-	bool is_before_0_5;
+	bool is_before_0_5; /* nor RECORD_MOVE */
 
 	/* From the peer's ACKs; in an incoming session, as last sent. */
 	struct room_report report;
@@ -322,6 +326,7 @@ struct admission {
 
 /* A worker as a writer of one edit log. */
 struct logged {
+	size_t needed;     /* bytes for the large group that is ending */
 	uint64_t position; /* behind its last entry */
 	uint32_t grouped;  /* entries that the ending group has yet to append */
 	bool is_news;      /* it has added an entry or a job in this turn */

@@ -147,7 +147,7 @@ replicate_totals(struct replicate *r, struct replicate_totals *totals)
 
 		if (w == NULL)
 			continue;
-		totals->backlog_bytes += w->backlog.mask + 1;
+		totals->backlog_bytes += load_relaxed(&w->backlog.mask) + 1;
 		totals->backlog_used +=
 		    load_relaxed(&w->backlog.head) - load_relaxed(&w->backlog.tail);
 	}

@@ -136,22 +136,32 @@ apply_all(const struct resp_call *call, struct resp_item *items)
 	return result;
 }
 
+/* Whether CALL may give the memory of its first item to the second. A value lies in its pool's
+ * memory, so another pool gets a copy. So does a pool that may refuse it. */
 static bool
-is_shared(struct conn *c, const struct resp_item *item)
+prepare_move(const struct resp_call *call, struct resp_item *items)
 {
-	struct target t;
+	const unsigned op = call->cmd->op;
+	struct target source, t;
 
-	target_init(&t, c, item->db, item->name);
-	return store_shares_values(t.store, &t.key);
+	if (op != OP_RESP_RENAME && op != OP_RESP_RENAMENX && op != OP_RESP_MOVE)
+		return false;
+	target_init(&source, call->conn, items[0].db, items[0].name);
+	target_init(&t, call->conn, items[1].db, items[1].name);
+	if (quota_slot(t.store, &source.key) != quota_slot(t.store, &t.key) ||
+	    store_shares_values(t.store, &t.key))
+		return false;
+	items[0].moves_string = source.tail.len == 0 && t.tail.len == 0;
+	return true;
 }
 
-/* A tree lies in its pool's memory, so another pool gets a copy. So does a pool that may refuse it. */
+/* Whether the value that ITEM puts has stayed in the store. */
 static bool
-moves_tree(const struct resp_call *call, const struct resp_item *items)
+puts_large_value(const struct resp_item *item)
 {
-	return call->cmd->op != OP_RESP_COPY && stored_key_count(call) == 2 &&
-	    items[1].change == ITEM_PUT && items[1].piece.is_tree &&
-	    resp_item_stays_in_pool(call->conn, &items[1]) && !is_shared(call->conn, &items[1]);
+	if (item->change != ITEM_PUT)
+		return false;
+	return item->piece.type == STORE_STRING ? item->value.ptr == NULL : item->piece.is_tree;
 }
 
 /* Executes CALL for the next piece of ITEMS. False if another piece follows, and there is no reply yet.
@@ -160,6 +170,7 @@ static bool
 run_piece(const struct resp_call *call, struct resp_item *items)
 {
 	const uint32_t n = stored_key_count(call);
+	const bool may_move = prepare_move(call, items);
 	char *copies[VALUES_MAX] = {NULL};
 	enum store_result result = STORE_OK;
 	struct buffer reply = {.failed = !read_items(call, items, copies)};
@@ -170,8 +181,8 @@ run_piece(const struct resp_call *call, struct resp_item *items)
 	is_done = !gather_has_more(items, n);
 	if (reply.failed) {
 		result = STORE_NO_MEMORY;
-	} else if (moves_tree(call, items)) {
-		result = transfer_move(call->conn, &items[1]) ? STORE_OK : STORE_NO_MEMORY;
+	} else if (may_move && puts_large_value(&items[1])) {
+		result = transfer_move(call->conn, &items[1]);
 		is_done = true;
 	} else if (is_done || call->conn->inner) {
 		result = apply_all(call, items);

@@ -13,6 +13,7 @@
 #include "server/resp/types/collection.h"
 #include "server/resp/types/transfer.h"
 #include "slab/flush.h"
+#include "slab/string_move.h"
 
 #define SAME_OBJECT "ERR source and destination objects are the same"
 
@@ -42,6 +43,11 @@ read_value(const struct target *t, struct resp_item *item, char **copy)
 	item->piece.next = 0;
 	if (s.view.type != STORE_STRING)
 		return transfer_read(t, item, copy);
+	if (item->moves_string && s.view.size >= STRING_MOVE_SIZE_MIN) {
+		item->value = (struct slice){NULL, s.view.size};
+		snapshot_release(&s, t);
+		return true;
+	}
 	*copy = malloc((size_t)s.view.size + 1);
 	if (*copy != NULL) {
 		snapshot_copy(&s, t, *copy);

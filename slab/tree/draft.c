@@ -136,7 +136,7 @@ structure_draft_take(struct structure *draft, const struct store_key *key, uint6
 		form_make_nodes(draft);
 	if (!finish(draft))
 		return false;
-	store_enter(draft->store, key, &entry);
+	store_enter_from(draft->store, key, &entry, draft->stamp.origin);
 	/* Compaction has made the tree dense meanwhile, which happens once per version. */
 	if (!is_copied && is_dense_tree(&entry, seqno)) {
 		store_leave(&entry);

@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include "base/log.h"
+#include "slab/string_move.h"
 
 #define SHIFTS 4096u
 
@@ -266,20 +267,47 @@ rig_link_list(struct rig *r, unsigned key, bool is_tree, struct random_state *ch
 	structure_draft_free(&s);
 }
 
+static bool
+move_tree(struct rig *r, const struct store_key *from, uint64_t seqno, const struct store_key *to)
+{
+	struct structure *s =
+	    structure_draft_new(r->store, to, SLICE_LITERAL(""), STORE_LIST, true);
+	const bool moved = !structure_has_failed(s) && structure_draft_take(s, from, seqno);
+
+	if (moved)
+		(void)structure_draft_link(s, NULL, NULL);
+	structure_draft_free(&s);
+	return moved;
+}
+
+static bool
+move_string(
+    struct rig *r, const struct store_key *from, struct rig_item item, const struct store_key *to)
+{
+	const struct store_head head = {.flags = item.id, .size = item.size};
+	struct store_pending pending;
+	uint64_t version;
+
+	if (store_alloc(r->store, &pending, to, &head) != STORE_OK ||
+	    string_move(r->store, from, item.version, STORE_FROM_CLIENT, &pending) != STORE_OK)
+		return false;
+	(void)store_put(r->store, to, &pending, &(struct store_put){.any_type = true}, &version);
+	return true;
+}
+
 bool
 rig_move(struct rig *r, unsigned from, unsigned to)
 {
-	struct rig_key k;
-	struct structure *s =
-	    structure_draft_new(r->store, rig_key(r, &k, to), SLICE_LITERAL(""), STORE_LIST, true);
-	const uint64_t seqno = rig_get(r, from).version;
+	const struct rig_item item = rig_get(r, from);
+	struct rig_key source, target;
 	bool moved;
 
-	journal_move_begin(rig_key(r, &k, from));
-	if ((moved = !structure_has_failed(s) && structure_draft_take(s, &k.key, seqno)))
-		(void)structure_draft_link(s, NULL, NULL);
-	journal_move_end();
-	structure_draft_free(&s);
+	change_group_begin_move(rig_key(r, &source, from), item.version);
+	if (item.size > 0)
+		moved = move_string(r, &source.key, item, rig_key(r, &target, to));
+	else
+		moved = move_tree(r, &source.key, item.version, rig_key(r, &target, to));
+	change_group_end_move();
 	return moved;
 }
 

@@ -77,7 +77,7 @@ bool rig_edit(struct rig *r, unsigned key, struct random_state *chance);
 /* Stores a random list whole. */
 void rig_link_list(struct rig *r, unsigned key, bool is_tree, struct random_state *chance);
 
-/* Renames a tree. False if FROM has none. */
+/* Renames a tree or a string. False if FROM has neither. */
 bool rig_move(struct rig *r, unsigned from, unsigned to);
 
 /* Checks every byte of a string. The ID of a structure is a digest, and its SIZE is 0. */

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <errno.h>
 
+#include "server/journal/kept.h"
 #include "t/journal/rig.h"
 
 static struct rig rig;
@@ -249,6 +250,94 @@ Test(trees, need_no_copy_to_survive_a_rename)
 	cr_assert(id_of(0) == 0 && id_of(1) == id);
 }
 
+/* Returns whether the rename is confirmed while the saver stands still. */
+static bool
+rename_at_once(unsigned from, unsigned to)
+{
+	(void)change_group_enter(&group);
+	cr_assert(rig_move(&rig, from, to));
+	change_group_leave(NULL);
+	change_group_end(&group);
+	sync_without_saver();
+	return journal_synced(rig.journal) == journal_position(rig.journal);
+}
+
+Test(trees, and_large_strings_are_renamed_without_a_copy)
+{
+	const uint32_t id = start_with_tree(JOURNAL_SYNC_ALWAYS);
+	uint64_t before;
+
+	rig_set(&rig, 5, (struct rig_item){.id = 7, .size = 100000});
+	rig_sync(&rig);
+	before = journal_position(rig.journal);
+	cr_assert(rename_at_once(0, 1) && rename_at_once(5, 0) && rename_at_once(1, 2));
+	rig_sync(&rig);
+	cr_assert_lt(journal_position(rig.journal), before + 1000);
+	rig_restart(&rig, RIG_POWER_LOSS);
+	cr_assert(id_of(0) == 7 && id_of(1) == 0 && id_of(2) == id && id_of(5) == 0);
+}
+
+Test(trees, are_copied_if_they_are_renamed_before_they_are_saved)
+{
+	uint32_t id;
+
+	(void)start_with_tree(JOURNAL_SYNC_ALWAYS);
+	rig_link_list(&rig, 0, true, &chance);
+	id = id_of(0);
+	cr_assert(!rename_at_once(0, 1) && !rename_at_once(1, 2));
+	rig_sync(&rig);
+	rig_restart(&rig, RIG_POWER_LOSS);
+	cr_assert_eq(id_of(2), id);
+}
+
+Test(trees, and_strings_that_do_not_fit_are_missed_under_their_new_name)
+{
+	rig_make_durable(&rig);
+	(void)start_with_tree(JOURNAL_SYNC_ALWAYS);
+	rig_set(&rig, 5, (struct rig_item){.id = 7, .size = 200000});
+	rig_sync(&rig);
+	cr_assert(rename_at_once(5, 6));
+	rig_end(&rig, RIG_KILL);
+	rig.store_options.item_size_max = 100000;
+	cr_assert_not(rig_try_start(&rig));
+}
+
+Test(trees, excuse_a_late_sync_only_while_the_disk_advances)
+{
+	(void)start_with_tree(JOURNAL_SYNC_ALWAYS);
+	rig_pass(&rig, 3 * SECOND_US);
+	set(2, 1);
+	cr_assert_not(journal_is_saving(rig.journal));
+	rig_link_list(&rig, 0, true, &chance);
+	sync_without_saver();
+	cr_assert(journal_is_saving(rig.journal));
+	rig_pass(&rig, 3 * SECOND_US);
+	cr_assert_not(journal_is_saving(rig.journal));
+}
+
+Test(trees, delay_a_snapshot_with_their_renames_only_for_a_while)
+{
+	const uint32_t id = start_with_tree(JOURNAL_SYNC_ALWAYS);
+	const uint64_t snapshots = rig_stats(&rig).snapshots;
+	unsigned key = 0;
+
+	journal_snapshot(rig.journal);
+	while (rig.journal->saver.items == 0)
+		cr_assert(saver_step(rig.journal));
+	rig.journal->saver.scan.is_walked = true;
+	for (; rename_at_once(key, key + 1); key++) {
+		cr_assert(key < 30 && rig_stats(&rig).snapshots == snapshots);
+		(void)saver_step(rig.journal);
+		rig_pass(&rig, SECOND_US);
+	}
+	cr_assert_geq(key, 5);
+	rig_sync(&rig);
+	cr_assert_gt(rig_stats(&rig).snapshots, snapshots);
+	cr_assert(rename_at_once(key + 1, 0));
+	rig_restart(&rig, RIG_POWER_LOSS);
+	cr_assert_eq(id_of(0), id);
+}
+
 /* The walk sees only the previous name, which is gone when the saver wants to copy the tree. */
 Test(trees, survive_a_rename_during_a_snapshot)
 {
@@ -273,7 +362,7 @@ Test(trees, survive_a_snapshot_while_they_have_no_name)
 	struct rig_key k;
 
 	(void)change_group_enter(&group);
-	journal_move_begin(rig_key(&rig, &k, 0));
+	change_group_begin_move(rig_key(&rig, &k, 0), rig_get(&rig, 0).version);
 	rig_delete(&rig, 0);
 	change_group_leave(NULL);
 	journal_snapshot(rig.journal);
@@ -304,6 +393,7 @@ Test(trees, delay_other_writes_only_until_their_group_ends)
 	uint64_t position;
 
 	(void)start_with_tree(JOURNAL_SYNC_ALWAYS);
+	rig_link_list(&rig, 0, true, &chance);
 	rename_in_group();
 	set(2, 1);
 	position = journal_position(rig.journal);

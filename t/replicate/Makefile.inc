@@ -32,9 +32,11 @@ SCRIPT_TESTS += \
 	t/replicate/journals.py \
 	t/replicate/stops.py \
 	t/replicate/kept_writes.py \
+	t/replicate/large_writes.py \
 	t/replicate/missed.py \
 	t/replicate/moves.py \
 	t/replicate/old_memory_file.py \
+	t/replicate/renames.py \
 	t/replicate/replaced.py \
 	t/replicate/replication.py \
 	t/replicate/returning.py \
@@ -61,6 +63,8 @@ CRITERION_UNIT += t/replicate/test_brief t/replicate/test_wall_clock
 if HAVE_CMOCKA
 CRITERION_UNIT += t/replicate/test_rounds
 t_replicate_test_rounds_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
+CRITERION_UNIT += t/replicate/test_moves
+t_replicate_test_moves_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 CRITERION_UNIT += t/replicate/test_notes
 t_replicate_test_notes_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 CRITERION_UNIT += t/replicate/test_gather

@@ -3,6 +3,7 @@
 #define T_REPLICATE_STRUCTURES_H
 
 #include "items/group.h"
+#include "slab/string_move.h"
 #include "slab/structure.h"
 #include "t/replicate/steps.h"
 
@@ -78,6 +79,43 @@ seqno_at(struct sim *sim, unsigned node, struct slice name)
 	seqno = entry.found ? store_view_seqno(&entry.view) : 0;
 	store_leave(&entry);
 	return seqno;
+}
+
+/* Renames a tree or a string as RENAME does. Any other item stays. */
+static inline void
+move_item(struct sim *sim, unsigned node, struct slice from, struct slice to)
+{
+	struct store *st = sim->nodes[node].store;
+	const struct store_key source = store_key(st, from.ptr, from.len);
+	const struct store_key target = store_key(st, to.ptr, to.len);
+	struct change_group group = {0}, *outer = change_group_enter(&group);
+	uint64_t seqno = seqno_at(sim, node, from);
+	struct store_head head = {0};
+	struct store_pending pending;
+	struct store_entry entry;
+
+	store_enter(st, &source, &entry);
+	head.size = store_entry_has_string(&entry) ? entry.view.size : 0;
+	store_leave(&entry);
+	change_group_begin_move(&source, seqno);
+	if (head.size > 0) {
+		assert_int_equal(store_alloc(st, &pending, &target, &head), STORE_OK);
+		assert_int_equal(
+		    string_move(st, &source, seqno, STORE_FROM_CLIENT, &pending), STORE_OK);
+		assert_int_equal(
+		    store_put(st, &target, &pending, &(struct store_put){.any_type = true}, &seqno),
+		    STORE_OK);
+	} else {
+		struct structure *draft =
+		    structure_draft_new(st, &target, SLICE_LITERAL(""), STORE_LIST, true);
+
+		if (structure_draft_take(draft, &source, seqno))
+			assert_int_equal(structure_draft_link(draft, NULL, NULL), STRUCTURE_OK);
+		structure_draft_free(&draft);
+	}
+	change_group_end_move();
+	change_group_leave(outer);
+	change_group_end(&group);
 }
 
 /* Appends all that must be equal on the holders of NAME. */

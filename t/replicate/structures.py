@@ -160,7 +160,9 @@ def tag_with_a_long_list(cluster):
 
 
 def rename(c, tag, step):
-    c.pipeline([("MULTI",), ("SET", tag + "step", step), ("RENAME", tag + str(1 - step % 2), tag + str(step % 2)), ("EXEC",)])
+    """Unlike RENAME, this makes the replica wait for a copy."""
+    source, target = tag + str(1 - step % 2), tag + str(step % 2)
+    c.pipeline([("MULTI",), ("SET", tag + "step", step), ("COPY", source, target), ("DEL", source), ("EXEC",)])
 
 
 def manual_failover_during_a_copy(cluster, chance, count):

@@ -1,5 +1,5 @@
-/* t/replicate/test_groups.c: random changes and transactions on structures and strings, from both
- * workers and under faults. All holders converge. While no node has lost anything, a replica only
+/* t/replicate/test_groups.c: random changes, renames and transactions on structures and strings,
+ * from both workers and under faults. All holders converge. While no node has lost anything, a replica only
  * ever shows a hash tag as the primary had it between two transactions, and has each waited write.
  * A durable replica also keeps its tags whole after an overflow.
  * REPLICATION_ROUNDS multiplies the rounds.
@@ -84,6 +84,25 @@ change(unsigned node, struct slice name)
 	}
 }
 
+/* Sometimes the source first gets a version that no replica hears of. */
+static void
+rename_member(unsigned node, unsigned n)
+{
+	const unsigned i = below(MEMBERS);
+	struct slice from = member(n, i);
+	struct store_entry entry;
+	struct store_key key;
+	char name[32];
+
+	from.ptr = memcpy(name, from.ptr, from.len);
+	key = store_key(sim.nodes[node].store, from.ptr, from.len);
+	store_enter_from(sim.nodes[node].store, &key, &entry, STORE_FROM_DISK);
+	if (entry.found && structure_view_is_tree(&entry.view) && below(4) == 0)
+		store_entry_touch(&entry, 0);
+	store_leave(&entry);
+	move_item(&sim, node, from, member(n, (i + 1 + below(MEMBERS - 1)) % MEMBERS));
+}
+
 static void
 read_state(unsigned n, unsigned node, uint64_t *state)
 {
@@ -127,7 +146,10 @@ command(unsigned n)
 	replicate_track_writer(sim.nodes[f->node].workers[f->worker], 1 + n);
 	outer = change_group_enter(f->is_open ? &f->group : NULL);
 	for (unsigned i = 0; i <= f->is_open && sim_is_primary(&sim, member(n, 0), f->node); i++)
-		change(f->node, member(n, below(MEMBERS)));
+		if (n % 2 == 0 && below(4) == 0)
+			rename_member(f->node, n);
+		else
+			change(f->node, member(n, below(MEMBERS)));
 	change_group_leave(outer);
 	if (!f->is_open || below(2) == 0)
 		commit(n);

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "server/core/server.h"
 #include "server/journal/journal.h"
+#include "server/journal/kept.h"
 #include "server/membership/impl.h"
 #include "server/replicate/admission.h"
 
@@ -61,7 +62,7 @@ unfit_tick(struct membership_thread *t)
 		return;
 	}
 	(void)admission_take_blocker(cl->replicate);
-	if (u->bad_since == 0)
+	if (u->bad_since == 0 || journal_is_saving(cl->server->journal))
 		u->bad_since = u->looked;
 	u->bad_until = u->looked + BAD_MS;
 	if (u->looked >= u->bad_since + BAD_MS)

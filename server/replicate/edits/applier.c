@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/replicate/edits/move.h"
 #include "server/replicate/edits/takeover.h"
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/session.h"
@@ -18,6 +19,15 @@
 
 /* Beyond this, the link is read only as fast as its messages are applied. */
 #define QUEUE_MAX ((size_t)64 << 20)
+
+static void
+keep_source(struct replica_session *session, const struct record *move)
+{
+	struct queued *next = STAILQ_FIRST(&session->receiver.applier.queue);
+
+	if (next != NULL && move_would_lose_source(session, move, &next->message.record))
+		next->message.is_fenced = true;
+}
 
 /* A record that was too old for this node's topology can be sent again under a newer one. */
 static void
@@ -39,6 +49,8 @@ apply(struct replica_session *session, struct released *m)
 	memory_ceiling_applies = false;
 	change_group_leave(outer);
 	structure_draft_free(&m->draft);
+	if ((result == APPLY_REFUSED || result == APPLY_MISSING) && m->record.kind == RECORD_MOVE)
+		keep_source(session, &m->record);
 	if (result == APPLY_REFUSED && !m->is_fenced && m->group != 0)
 		shortfall_note_torn(session, m->record.key);
 	if (result == APPLY_REFUSED && !m->is_fenced && shortfall_delays_writes(session))
@@ -62,13 +74,6 @@ end_group_if_applied(struct applier *a)
 		change_group_end(&a->group);
 }
 
-void
-applier_end(struct applier *a)
-{
-	a->arriving = 0;
-	end_group_if_applied(a);
-}
-
 struct queued *
 queued_new(const struct released *m)
 {
@@ -85,11 +90,25 @@ queued_new(const struct released *m)
 }
 
 static void
+queued_free(struct queued *q)
+{
+	structure_draft_free(&q->message.draft);
+	free(q);
+}
+
+static void
 enqueue(struct replica_session *session, struct queued *q)
 {
 	struct applier *a = &session->receiver.applier;
 
+	if (a->intake == INTAKE_HALTED) {
+		queued_free(q);
+		return;
+	}
 	q->position = a->position;
+	q->is_unchecked = a->intake == INTAKE_FIRST;
+	if (q->is_unchecked)
+		a->intake = INTAKE_REST;
 	if (!applier_is_busy(a)) {
 		STAILQ_INIT(&a->queue);
 		(void)takeover_enter(session->peer);
@@ -99,12 +118,37 @@ enqueue(struct replica_session *session, struct queued *q)
 	a->bytes += queued_size(&q->message.record);
 }
 
+/* Gives up the queue, whose first group has not begun, because the move M lacks its source. */
+static void
+halt(struct replica_session *session, const struct released *m)
+{
+	struct applier *a = &session->receiver.applier;
+
+	edit_receiver_add_report(&session->receiver, APPLY_NO_SOURCE, m->number, &m->record);
+	bump_relaxed(&session->counts.edits_missed, 1);
+	session->ack.due = true;
+	a->intake = INTAKE_HALTED;
+	a->position = STAILQ_FIRST(&a->queue)->position;
+	for (struct queued *q = STAILQ_FIRST(&a->queue), *next; q != NULL; q = next) {
+		next = STAILQ_NEXT(q, entry);
+		queued_free(q);
+	}
+	STAILQ_INIT(&a->queue);
+	a->bytes = 0;
+	takeover_leave(session->peer);
+}
+
 static void
 apply_first(struct replica_session *session)
 {
 	struct applier *a = &session->receiver.applier;
 	struct queued *q = STAILQ_FIRST(&a->queue);
+	const struct released *move = q->is_unchecked ? move_find_sourceless(session, q) : NULL;
 
+	if (move != NULL) {
+		halt(session, move);
+		return;
+	}
 	STAILQ_REMOVE_HEAD(&a->queue, entry);
 	a->bytes -= queued_size(&q->message.record);
 	apply(session, &q->message);
@@ -123,9 +167,9 @@ admit(struct replica_session *session, struct released *m)
 	m->is_fenced = (m->flags & MESSAGE_VOID) ||
 	    (m->epoch < session->receiver.fence && !(m->flags & MESSAGE_RESYNC));
 	m->group = a->arriving;
-	while (a->bytes > QUEUE_MAX)
+	while (a->bytes > QUEUE_MAX && a->intake != INTAKE_REST)
 		apply_first(session);
-	return applier_is_busy(a) || a->effort >= LONG_EFFORT;
+	return applier_is_busy(a) || a->effort >= LONG_EFFORT || a->intake != INTAKE_PLAIN;
 }
 
 void
@@ -139,7 +183,10 @@ applier_put(struct replica_session *session, struct released *m)
 	}
 	while (applier_is_busy(&session->receiver.applier))
 		apply_first(session);
-	apply(session, m);
+	if (likely(session->receiver.applier.intake != INTAKE_HALTED))
+		apply(session, m);
+	else
+		structure_draft_free(&m->draft);
 }
 
 void
@@ -153,11 +200,28 @@ applier_take(struct replica_session *session, struct queued *q)
 	free(q);
 }
 
+void
+applier_end(struct replica_session *session)
+{
+	struct applier *a = &session->receiver.applier;
+
+	a->arriving = 0;
+	end_group_if_applied(a);
+	if (likely(a->intake == INTAKE_PLAIN) || a->intake == INTAKE_HALTED)
+		return;
+	a->intake = INTAKE_PLAIN;
+	while (applier_is_busy(a) && STAILQ_FIRST(&a->queue)->position == a->position &&
+	    a->effort < LONG_EFFORT)
+		apply_first(session);
+}
+
 uint64_t
 applier_position(const struct replica_session *session)
 {
 	const struct queued *first = STAILQ_FIRST(&session->receiver.applier.queue);
 
+	if (unlikely(session->receiver.applier.intake == INTAKE_HALTED))
+		return session->receiver.applier.position;
 	return first != NULL ? first->position : session->receiver.applied;
 }
 
@@ -184,6 +248,7 @@ applier_turn(struct replica_session *session)
 		applier_finish(session);
 	else
 		apply_slice(session, SLICE_EFFORT + (took < 1000 ? took : 1000) * 500);
+	edit_receiver_note_progress(session);
 	return applier_is_busy(&session->receiver.applier);
 }
 

@@ -1,7 +1,7 @@
 /* server/replicate/edits/applier.h: applies the messages that a receiver has released, in order.
  *
- * A long group is applied in slices, one in each turn, and later messages wait for it. A queued
- * message is never given up. The queue is applied at once if the link closes or the topology changes,
+ * A long group is applied in slices, one in each turn, and later messages wait for it. A group
+ * that has begun is never given up. The queue is applied at once if the link closes or the topology changes,
  * and replicate_fence waits for it. So no node becomes a primary with a part of a group.
  *
  * Only the session's worker calls these functions.
@@ -30,6 +30,7 @@ struct released {
 struct queued {
 	STAILQ_ENTRY(queued) entry;
 	uint64_t position; /* the same for all messages of a release */
+	bool is_unchecked; /* it begins a release that may have moves */
 	struct released message;
 	char bytes[]; /* the record's key and value */
 };
@@ -57,6 +58,14 @@ struct applier {
 	uint64_t groups;
 	uint64_t arriving, applying; /* 0 = none */
 	struct change_group group;
+
+	/* See move.h. A release with moves is queued whole, so that it can be checked. */
+	enum applier_intake {
+		INTAKE_PLAIN,
+		INTAKE_FIRST, /* the next message begins such a release */
+		INTAKE_REST,
+		INTAKE_HALTED, /* messages are ignored, and POSITION stays */
+	} intake;
 };
 
 static inline bool
@@ -67,15 +76,18 @@ applier_is_busy(const struct applier *a)
 
 /* Call this before the messages of one release. POSITION may be acknowledged without them. */
 static inline void
-applier_begin(struct applier *a, uint64_t position, bool is_group)
+applier_begin(struct applier *a, uint64_t position, bool is_group, bool has_moves)
 {
+	ASSERT(a->intake == INTAKE_PLAIN);
+	if (unlikely(has_moves))
+		a->intake = INTAKE_FIRST;
 	a->arriving = is_group ? ++a->groups : 0;
 	a->position = position;
 	a->effort = a->copying;
 }
 
 /* Call this after them. */
-void applier_end(struct applier *a);
+void applier_end(struct replica_session *session);
 
 /* Applies M, or queues a copy. Takes over its draft. The caller is within takeover_enter. */
 void applier_put(struct replica_session *session, struct released *m);

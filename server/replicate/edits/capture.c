@@ -186,6 +186,7 @@ keep_last(struct replicate *r, struct replication_part *g, size_t last, uint64_t
 	memmove(g->changes.data, g->changes.data + last, g->changes.len);
 	(void)add_relaxed(&r->grouped[hash % GROUPED_KEYS], 1 - g->count);
 	g->count = 1;
+	g->last = 0;
 }
 
 /* A group enters its log in one step, and page faults would take most of that time. */
@@ -227,6 +228,30 @@ log_group(struct replicate_worker *w, struct slice changes, unsigned i)
 	lock_release(&r->logs[i].lock);
 }
 
+/* A group with many keys can be larger than a log, and its markers larger than the backlog. Both
+ * shrink again when the peers have it. */
+static __attribute__((noinline)) void
+make_room(struct replicate_worker *w, struct slice changes)
+{
+	struct replicate *r = w->replicate;
+	size_t markers = 0;
+	struct store_key key;
+	struct grouped c;
+
+	while (take_grouped(&changes, &c, &key)) {
+		markers += sizeof(struct backlog_entry) + key.len + sizeof(struct edit_place);
+		if (c.size != 0)
+			w->logged[edit_log_of(r, c.point)].needed +=
+			    sizeof(struct backlog_entry) + c.size;
+	}
+	w->reclaim.growth += backlog_fit(&w->backlog, markers);
+	for (unsigned i = 0; i < r->options.workers; i++) {
+		if (w->logged[i].needed > r->log_share / 2)
+			edit_log_fit(r, &r->logs[i], w->logged[i].needed);
+		w->logged[i].needed = 0;
+	}
+}
+
 static void
 commit(struct replicate_worker *w, struct slice changes)
 {
@@ -234,6 +259,8 @@ commit(struct replicate_worker *w, struct slice changes)
 	struct store_key key;
 	struct grouped c;
 
+	if (unlikely(changes.len >= LARGE_GROUP) && w->placement.copies > 0)
+		make_room(w, changes);
 	for (struct slice rest = changes; take_grouped(&rest, &c, &key);) {
 		if (c.size != 0)
 			w->logged[edit_log_of(r, c.point)].grouped++;
@@ -266,6 +293,46 @@ end_part(struct replication_part *g)
 	g->changes = (struct buffer){0};
 }
 
+/* Whether M stores the value whose deletion is the last change of G, under the same hash tag. */
+static bool
+completes_move(
+    struct replicate_worker *w, const struct replication_part *g, const struct store_mutation *m)
+{
+	const struct store_key *source = change_group_current->move.source;
+	const struct slice name = slice_of(m->key->data, m->key->len);
+	const size_t most = RECORD_HEAD + name.len + key_name_tail_len(name) + STORE_KEY_MAX;
+	struct grouped last;
+
+	if (m->event != STORE_EVENT_SET || g->count == 0 || g->latest != NULL ||
+	    g->changes.len + most > edit_log_room(w->replicate))
+		return false;
+	memcpy(&last, g->changes.data + g->last, sizeof(last));
+	return last.hash == source->hash && last.size == RECORD_HEAD + source->len &&
+	    topology_are_grouped(w->placement.topology, name, slice_of(source->data, source->len));
+}
+
+/* A replica needs the source for a RECORD_MOVE, so its deletion has to follow. */
+static __attribute__((noinline)) bool
+group_add_move(struct replicate_worker *w, const struct store_mutation *m, struct grouped c)
+{
+	struct replication_part *g = &change_group_current->replication;
+	const size_t deletion = g->changes.len - g->last;
+	struct description d;
+	char *to;
+
+	describe_move(w->replicate, m->key, m->view, &change_group_current->move, &d);
+	d.record.reserve = write_reserve_access;
+	c.size = (uint32_t)description_size(&d);
+	c.point = placement_point_cached(w, m->key);
+	if (place_change(w->replicate, g, &c) == NULL)
+		return false;
+	to = g->changes.data + g->last;
+	g->last = g->changes.len - deletion;
+	memmove(g->changes.data + g->last, to, deletion);
+	description_write(&d, mempcpy(mempcpy(to, &c, sizeof(c)), m->key->data, c.nkey));
+	return true;
+}
+
 /* False if memory is out. The change then goes out alone, and replicas repair the wrong order. */
 static bool
 group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_ordered)
@@ -292,6 +359,8 @@ group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_or
 	g->end = end_part;
 	g->worker = w;
 	g->is_mixed = g->is_mixed || (pending > 0 && !begins_with(g, m->key));
+	if (unlikely(change_group_current->move.source != NULL) && completes_move(w, g, m))
+		return group_add_move(w, m, c);
 	if (is_ordered || (g->logged & bit)) {
 		describe_change(w, m, pending, &d);
 		if ((replaces_all = pending < edit_log_room(r) && outweighs_tree(g, m)))
@@ -306,6 +375,7 @@ group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_or
 	to = mempcpy(mempcpy(to, &c, sizeof(c)), m->key->data, c.nkey);
 	if (c.size != 0)
 		description_write(&d, to);
+	g->last = pending;
 	if (replaces_all)
 		keep_last(r, g, pending, c.hash);
 	else if (c.size != 0 && !g->is_mixed && pending >= g->prefaulted + PREFAULT_STEP)

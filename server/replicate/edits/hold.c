@@ -4,6 +4,7 @@
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/capture.h"
 #include "server/replicate/edits/log.h"
+#include "server/replicate/edits/move.h"
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
@@ -77,12 +78,18 @@ holds_begin(struct replica_session *session, uint64_t position)
 	const struct backlog_entry *e;
 
 	do {
+		enum record_kind kind;
 		struct record record;
 		uint32_t point;
 
 		e = backlog_next(&w->replicate->logs[w->id].entries, &position);
-		if ((record_kind_at(e->key) == RECORD_NOTICE || unlikely(session->is_before_0_4)) &&
-		    edit_sender_read(session, e, &record, &point) && record.kind == RECORD_NOTICE)
+		kind = record_kind_at(e->key);
+		if (likely(
+			kind != RECORD_NOTICE && kind != RECORD_MOVE && !session->is_before_0_4) ||
+		    !edit_sender_read(session, e, &record, &point))
+			continue;
+		if (record.kind == RECORD_NOTICE ||
+		    (record.kind == RECORD_MOVE && move_needs_copy(session, &record)))
 			begin(session, point, &record, e->seqno);
 	} while (e->writer != 0);
 }

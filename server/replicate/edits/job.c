@@ -4,12 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/progress.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/edits/mend.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 
-#define BUCKETS 4096u
+#define FIRST_BUCKETS 4096u
 
 static enum job_class
 class_of(const struct job *job)
@@ -100,7 +101,7 @@ next_of(const struct jobs *jobs, const struct store_key *key, const struct job *
 	if (jobs->buckets == NULL)
 		return NULL;
 	job = after != NULL ? LIST_NEXT(after, bucket)
-			    : LIST_FIRST(&jobs->buckets[key->hash % BUCKETS]);
+			    : LIST_FIRST(&jobs->buckets[key->hash % jobs->bucket_count]);
 	while (job != NULL && job->key.hash != key->hash)
 		job = LIST_NEXT(job, bucket);
 	return job;
@@ -144,6 +145,28 @@ jobs_clear(struct jobs *jobs)
 	clear_queue(jobs, &jobs->sent);
 	free(jobs->buckets);
 	jobs->buckets = NULL;
+	jobs->bucket_count = 0;
+}
+
+/* A large transaction has a job for each key. Without memory, the chains only get longer. */
+static void
+add_buckets(struct jobs *jobs)
+{
+	const size_t n = jobs->bucket_count == 0 ? FIRST_BUCKETS : 4 * jobs->bucket_count;
+	struct job_bucket *buckets = calloc(n, sizeof(*buckets));
+
+	if (buckets == NULL)
+		return;
+	for (size_t i = 0; i < jobs->bucket_count; i++)
+		for (struct job *job = LIST_FIRST(&jobs->buckets[i]), *next; job != NULL;
+		     job = next) {
+			next = LIST_NEXT(job, bucket);
+			LIST_INSERT_HEAD(&buckets[job->key.hash % n], job, bucket);
+			progress_add(sizeof(*job));
+		}
+	free(jobs->buckets);
+	jobs->buckets = buckets;
+	jobs->bucket_count = n;
 }
 
 static void
@@ -151,8 +174,9 @@ insert(struct jobs *jobs, const struct store_key *key, enum job_state state, str
 {
 	struct job *job;
 
-	if (jobs->buckets == NULL)
-		jobs->buckets = calloc(BUCKETS, sizeof(jobs->buckets[0]));
+	progress_add(sizeof(*job));
+	if (jobs->count >= 4 * jobs->bucket_count)
+		add_buckets(jobs);
 	if (jobs->buckets == NULL || (job = malloc(sizeof(*job) + key->len)) == NULL) {
 		lacks_gap(jobs->peer);
 		return;
@@ -160,7 +184,8 @@ insert(struct jobs *jobs, const struct store_key *key, enum job_state state, str
 	*job = (struct job){
 	    .terms = terms, .state = state, .key = {.len = key->len, .hash = key->hash}};
 	job->key.data = memcpy(job->name, key->data, key->len);
-	LIST_INSERT_HEAD(&jobs->buckets[key->hash % BUCKETS], job, bucket);
+	LIST_INSERT_HEAD(&jobs->buckets[key->hash % jobs->bucket_count], job, bucket);
+	jobs->count++;
 	TAILQ_INSERT_TAIL(queue_of(jobs, job), job, queue);
 	count(jobs, job, 1);
 }
@@ -215,6 +240,8 @@ job_free(struct jobs *jobs, struct job *job)
 	count(jobs, job, UINT32_MAX);
 	TAILQ_REMOVE(queue_of(jobs, job), job, queue);
 	LIST_REMOVE(job, bucket);
+	jobs->count--;
+	progress_add(sizeof(*job));
 	free(job);
 }
 
@@ -254,6 +281,15 @@ jobs_owe(const struct jobs *jobs, const struct store_key *key, uint64_t seqno)
 {
 	for (const struct job *job = NULL; (job = next_of(jobs, key, job)) != NULL;)
 		if (job->terms.since <= seqno)
+			return true;
+	return false;
+}
+
+bool
+jobs_will_copy(const struct jobs *jobs, const struct store_key *key)
+{
+	for (const struct job *job = NULL; (job = next_of(jobs, key, job)) != NULL;)
+		if (job->state < JOB_PARKED && !job->terms.probes)
 			return true;
 	return false;
 }

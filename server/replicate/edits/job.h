@@ -71,7 +71,8 @@ struct hold {
 struct jobs {
 	struct replicate_peer *peer;
 	struct job_queue waiting[JOB_CLASSES], active, sent;
-	struct job_bucket *buckets;   /* NULL until the first job */
+	struct job_bucket *buckets; /* NULL until the first job */
+	size_t count, bucket_count;
 	uint32_t unsent[JOB_CLASSES]; /* atomic */
 	uint32_t unsent_mends;        /* atomic */
 	LIST_HEAD(, hold) holds, hold_buckets[HOLD_BUCKETS];
@@ -114,6 +115,9 @@ void jobs_note_missing(
 
 /* Whether the change SEQNO of KEY reaches the peer only with a job. */
 bool jobs_owe(const struct jobs *jobs, const struct store_key *key, uint64_t seqno);
+
+/* Whether a copy of KEY is still to be sent. */
+bool jobs_will_copy(const struct jobs *jobs, const struct store_key *key);
 
 /* ---------------------------------------------------------------- holds */
 

@@ -156,6 +156,18 @@ edit_log_prefault(const struct replicate *r, struct edit_log *log, size_t offset
 	lock_release(&log->lock);
 }
 
+void
+edit_log_fit(struct replicate *r, struct edit_log *log, size_t bytes)
+{
+	struct backlog *b = &log->entries;
+
+	lock_take(&log->lock);
+	if (b->mask + 1 < r->log_share)
+		backlog_confine(b, r->log_share);
+	(void)add_relaxed(&r->log_growth, backlog_fit(b, bytes));
+	lock_release(&log->lock);
+}
+
 static void
 end_group(struct edit_log *log)
 {

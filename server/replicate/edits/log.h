@@ -113,6 +113,10 @@ void edit_log_prefetch(const struct edit_log *log, const struct store_key *key);
 /* For a large group: has the kernel provide LEN bytes of LOG, from OFFSET behind its head on. */
 void edit_log_prefault(const struct replicate *r, struct edit_log *log, size_t offset, size_t len);
 
+/* Makes room for a large group of so many BYTES in LOG, until all peers have it. The group
+ * would otherwise overwrite its own beginning, and every peer would have a gap. */
+void edit_log_fit(struct replicate *r, struct edit_log *log, size_t bytes);
+
 /* Appends an entry and its marker, and returns room for the SIZE bytes of its record. The caller
  * holds the lock of POINT's log. */
 char *edit_log_append(struct replicate_worker *w, const struct store_key *key, uint32_t point,

@@ -22,6 +22,7 @@
 
 #define REPORT_HEAD  24u
 #define REPORTS_BODY ((size_t)16 << 10)
+#define LARGE_WRITE  ((size_t)256 << 10)
 #define HELD_MAX     ((size_t)3 << 30)
 
 /* Messages whose items are fetched together, so that they wait for memory at the same time. */
@@ -230,7 +231,9 @@ apply_held(struct replica_session *session, struct released *last)
 	const bool releases = last->flags & MESSAGE_RELEASE;
 
 	ASSERT(last->number == e->messages && e->applied < last->number);
-	applier_begin(&e->applier, e->applied, last->number > e->applied + 1 || releases);
+	applier_begin(&e->applier, e->applied, last->number > e->applied + 1 || releases,
+	    e->holds_move || (releases && e->may_park_move));
+	e->holds_move = false;
 	for (struct queued *q; (q = take_held(e)) != NULL;) {
 		q->message.frame_epoch = last->frame_epoch;
 		applier_take(session, q);
@@ -239,7 +242,7 @@ apply_held(struct replica_session *session, struct released *last)
 		parked_release(session, last->flags, last->frame_epoch);
 	if (last->record.kind != 0)
 		applier_put(session, last);
-	applier_end(&e->applier);
+	applier_end(session);
 	e->applied = last->number;
 }
 
@@ -256,6 +259,7 @@ hold(struct edit_receiver *e, struct released *m)
 	if (STAILQ_EMPTY(&e->held))
 		STAILQ_INIT(&e->held);
 	STAILQ_INSERT_TAIL(&e->held, q, entry);
+	e->holds_move |= m->record.kind == RECORD_MOVE;
 	e->held_bytes += queued_size(&m->record);
 	return true;
 }
@@ -265,6 +269,10 @@ static bool
 dispatch(struct replica_session *session, struct released *m)
 {
 	if ((m->flags & MESSAGE_PARK) && m->record.kind != 0) {
+		struct edit_receiver *e = &session->receiver;
+
+		e->may_park_move =
+		    m->record.kind == RECORD_MOVE || (e->may_park_move && e->parked.bytes > 0);
 		if (!parked_add(session, m))
 			return false;
 		m->record.kind = 0;
@@ -283,8 +291,11 @@ receive(struct replica_session *session, struct released *m)
 	if (m->flags & MESSAGE_DISCARD) {
 		discard(e);
 		e->applied = e->messages;
+		e->applier.intake = INTAKE_PLAIN;
 	}
 	m->number = ++e->messages;
+	if (unlikely(e->applier.intake == INTAKE_HALTED))
+		return true;
 	m->draft = NULL;
 	write_reserve_access = m->record.kind != 0 ? m->record.reserve : RESERVE_ACCESS_NONE;
 	memory_ceiling_applies = true;
@@ -332,6 +343,16 @@ receive_some(struct replica_session *session, const struct frame *frame, struct 
 	return (int)count;
 }
 
+void
+edit_receiver_note_progress(struct replica_session *session)
+{
+	const struct edit_receiver *e = &session->receiver;
+
+	if (unlikely(e->in.len + e->held_bytes + e->parked.bytes + e->applier.bytes > LARGE_WRITE))
+		store_relaxed(
+		    &session->peer->freshness.large_write_at, session->peer->transport->clock());
+}
+
 bool
 edit_receiver_take(struct replica_session *session, const struct frame *frame)
 {
@@ -363,6 +384,7 @@ edit_receiver_take(struct replica_session *session, const struct frame *frame)
 	e->in.len = rest.len;
 	if (e->in.len == 0 && e->in.capacity > WIRE_BUFFER_KEPT)
 		buffer_fini(&e->in);
+	edit_receiver_note_progress(session);
 	session->ack.messages = applier_position(session);
 	session->ack.received = e->messages;
 	session->ack.time = frame->id;

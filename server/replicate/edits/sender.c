@@ -11,6 +11,7 @@
 #include "server/replicate/edits/hold.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/edits/mend.h"
+#include "server/replicate/edits/move.h"
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/notes.h"
@@ -183,7 +184,8 @@ edit_sender_read(struct replica_session *session, const struct backlog_entry *e,
 		lacks_gap(session->peer);
 		return false;
 	}
-	if (unlikely(session->is_before_0_4) && record->kind == RECORD_PATCH) {
+	if ((unlikely(session->is_before_0_4) && record->kind == RECORD_PATCH) ||
+	    (unlikely(session->is_before_0_5) && record->kind == RECORD_MOVE)) {
 		record->kind = RECORD_NOTICE;
 		record->value.len = 0;
 	}
@@ -397,35 +399,6 @@ note_missing(struct replica_session *session, const struct store_key *key, uint6
 	lock_release(&log_of(session)->lock);
 }
 
-bool
-edit_sender_take_reports(struct replica_session *session, struct slice reports)
-{
-	while (reports.len > 0) {
-		uint64_t result, ticket, seqno;
-		struct store_key key;
-		struct slice name;
-
-		if (!slice_take_u64(&reports, &result) || !slice_take_u64(&reports, &ticket) ||
-		    !slice_take_u64(&reports, &seqno) || !slice_take_counted(&reports, &name) ||
-		    name.len == 0 || name.len > STORE_KEY_MAX || result == APPLY_DONE ||
-		    result > APPLY_NO_ROOM || ticket == 0 || ticket > session->sender.messages)
-			return false;
-		key = store_key(session->worker->replicate->store, name.ptr, name.len);
-		if (result == APPLY_REFUSED) {
-			edit_sender_refuse(session, &key, seqno);
-			copy_cancel(session, &key, true);
-		} else if (result == APPLY_NO_ROOM) {
-			confirm(session, false); /* before the job ends: see edit_is_confirmed */
-			copy_cancel(session, &key, false);
-		} else {
-			note_missing(session, &key, ticket, (enum apply_result)result);
-		}
-	}
-	return true;
-}
-
-/* ---------------------------------------------------------------- starting and stopping */
-
 /* The peer forgets what it has not applied, so the jobs that have begun wait again. */
 static void
 take_back_jobs(struct replica_session *session)
@@ -447,6 +420,54 @@ take_back_jobs(struct replica_session *session)
 	memset(session->sender.copies, 0, sizeof(session->sender.copies));
 	session->sender.in_group = false;
 }
+
+/* The peer has halted at the move with SEQNO (move.h). It acknowledges the messages that it has
+ * ignored together with the next one, so they must confirm nothing. */
+static void
+go_back(struct replica_session *session, uint64_t seqno)
+{
+	struct edit_sender *s = &session->sender;
+
+	move_note_halt(session, seqno);
+	lock_take(&log_of(session)->lock);
+	take_back_jobs(session);
+	lock_release(&log_of(session)->lock);
+	s->count = 0;
+	edit_sender_start(session);
+	edit_sender_put(session, MESSAGE_DISCARD, 0, NULL);
+	log_of(session)->has_work = true;
+}
+
+bool
+edit_sender_take_reports(struct replica_session *session, struct slice reports)
+{
+	while (reports.len > 0) {
+		uint64_t result, ticket, seqno;
+		struct store_key key;
+		struct slice name;
+
+		if (!slice_take_u64(&reports, &result) || !slice_take_u64(&reports, &ticket) ||
+		    !slice_take_u64(&reports, &seqno) || !slice_take_counted(&reports, &name) ||
+		    name.len == 0 || name.len > STORE_KEY_MAX || result == APPLY_DONE ||
+		    result > APPLY_NO_SOURCE || ticket == 0 || ticket > session->sender.messages)
+			return false;
+		key = store_key(session->worker->replicate->store, name.ptr, name.len);
+		if (result == APPLY_REFUSED) {
+			edit_sender_refuse(session, &key, seqno);
+			copy_cancel(session, &key, true);
+		} else if (result == APPLY_NO_ROOM) {
+			confirm(session, false); /* before the job ends: see edit_is_confirmed */
+			copy_cancel(session, &key, false);
+		} else if (result == APPLY_NO_SOURCE) {
+			go_back(session, seqno);
+		} else {
+			note_missing(session, &key, ticket, (enum apply_result)result);
+		}
+	}
+	return true;
+}
+
+/* ---------------------------------------------------------------- starting and stopping */
 
 void
 edit_sender_start(struct replica_session *session)

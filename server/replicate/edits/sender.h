@@ -41,6 +41,11 @@ struct edit_sender {
 	uint64_t received, bulk_at;
 	uint64_t round_trip; /* the shortest time to an ACK, in microseconds; 0 = unknown */
 
+	/* Before this position, the moves from this sequence number on are copied: see move.h. */
+	struct {
+		uint64_t position, seqno;
+	} halt;
+
 	/* A queue. Acknowledging MESSAGES confirms the log up to POSITION. */
 	struct checkpoint {
 		uint64_t messages, position;
@@ -65,7 +70,7 @@ bool edit_sender_take_reports(struct replica_session *session, struct slice repo
 /* ---------------------------------------------------------------- for copy.c and hold.c */
 
 /* Reads the log's entry E, and returns whether the peer is to get it. For a peer that knows no
- * patches, a patch is a notice. */
+ * patches or no moves, such a record is a notice. */
 bool edit_sender_read(struct replica_session *session, const struct backlog_entry *e,
     struct record *record, uint32_t *point);
 

@@ -1,12 +1,13 @@
 /* server/resp/types/transfer.c: see transfer.h. */
 #include "server/resp/types/transfer.h"
 
+#include "items/group.h"
 #include "server/exec/count.h"
-#include "server/journal/journal.h"
 #include "server/resp/item.h"
 #include "server/resp/types/collection.h"
 #include "server/resp/types/zset/zset.h"
 #include "slab/flush.h"
+#include "slab/string_move.h"
 
 /* A structure that was evicted since the caller has looked at it is missing. */
 bool
@@ -119,29 +120,73 @@ transfer_store(const struct target *t, const struct resp_item *item)
 	return result;
 }
 
+/* ---------------------------------------------------------------- renames */
+
 /* If the source has just been evicted, the draft stays empty, as if the target had been evicted. */
-bool
+static enum store_result
+move_tree(const struct target *source, const struct target *t, const struct resp_item *item)
+{
+	struct structure *draft =
+	    structure_draft_new(t->store, &t->key, t->tail, item->piece.type, true);
+	bool moved = false;
+
+	if (draft != NULL && !structure_has_failed(draft)) {
+		notify_begin((enum notify_change)item->event);
+		if (!structure_draft_take(draft, &source->key, item->seqno) &&
+		    !structure_has_failed(draft))
+			(void)item_delete(source, NULL);
+		notify_end();
+		moved = !structure_has_failed(draft) && link_draft(t, draft, item) == STRUCTURE_OK;
+	}
+	structure_draft_free(&draft);
+	return moved ? STORE_OK : STORE_NO_MEMORY;
+}
+
+static enum store_result
+move_string(const struct target *source, const struct target *t, const struct resp_item *item)
+{
+	const struct store_put put = {.mode = STORE_SET, .any_type = true};
+	struct store_head head = {.flags = item->flags, .size = item->value.len};
+	struct store_pending pending;
+	enum store_result result;
+	uint64_t version;
+
+	store_head_expire(&head, resp_item_deadline(t, item));
+	note_lookup(t->conn, &t->key);
+	result = store_alloc(t->store, &pending, &t->key, &head);
+	notify_begin((enum notify_change)item->event);
+	if (result == STORE_OK)
+		result =
+		    string_move(t->store, &source->key, item->seqno, STORE_FROM_CLIENT, &pending);
+	if (result == STORE_OK)
+		result = store_put(t->store, &t->key, &pending, &put, &version);
+	notify_end();
+	if (result == STORE_NOT_FOUND) {
+		(void)item_delete(source, NULL);
+		(void)item_delete(t, NULL);
+		return STORE_OK;
+	}
+	item_count_set(t, STORE_SET, result);
+	if (result == STORE_OK)
+		resp_item_follow_flush(t, item);
+	return result;
+}
+
+enum store_result
 transfer_move(struct conn *c, const struct resp_item *item)
 {
 	struct target source, t;
-	struct structure *draft;
-	bool moved = false;
+	enum store_result result;
 
 	target_init(&source, c, item->source_db, item->source);
 	target_init(&t, c, item->db, item->name);
-	draft = structure_draft_new(t.store, &t.key, t.tail, item->piece.type, true);
-	if (draft != NULL && !structure_has_failed(draft)) {
-		journal_move_begin(&source.key);
-		notify_begin((enum notify_change)item->event);
-		if (!structure_draft_take(draft, &source.key, item->seqno) &&
-		    !structure_has_failed(draft))
-			(void)item_delete(&source, NULL);
-		notify_end();
-		moved = !structure_has_failed(draft) && link_draft(&t, draft, item) == STRUCTURE_OK;
-		journal_move_end();
-	}
-	structure_draft_free(&draft);
-	return moved;
+	change_group_begin_move(&source.key, item->seqno);
+	if (item->piece.type == STORE_STRING)
+		result = move_string(&source, &t, item);
+	else
+		result = move_tree(&source, &t, item);
+	change_group_end_move();
+	return result;
 }
 
 /* ---------------------------------------------------------------- for programs */

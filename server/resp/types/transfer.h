@@ -36,7 +36,8 @@ bool transfer_read(const struct target *t, struct resp_item *item, char **copy);
 /* Adds the piece of ITEM to the draft of T's connection, and links that if the piece is the last. */
 enum structure_result transfer_store(const struct target *t, const struct resp_item *item);
 
-/* Moves the source of ITEM, a tree on this node, to ITEM's key in constant time. False if memory is out. */
-bool transfer_move(struct conn *c, const struct resp_item *item);
+/* Moves the source of ITEM, a tree or a large string on this node, to ITEM's key without a copy.
+ * Results as of resp_item_apply. */
+enum store_result transfer_move(struct conn *c, const struct resp_item *item);
 
 #endif
