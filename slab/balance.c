@@ -48,6 +48,7 @@
 #define NOISE_SETS       4096 /* that count is random, so one is added per this many writes */
 #define CLAIM_MOST       32768 /* units of work for a chunk that cannot come in another way */
 #define SPARE_SHARE      32    /* a cache seeks spare pages again if they are one in so many */
+#define SPARE_TRIES      3
 #define CLAIM_TRIES      16
 #define REST_FULL        10  /* milliseconds between two slices of maintenance */
 #define REST             20  /* the same while memory is not full */
@@ -482,6 +483,28 @@ balance_claim_due(struct store *st, struct slab_class *c)
 	return came;
 }
 
+/* claim_press, but it starts no move that evicts. */
+static bool
+claim_spare(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
+{
+	const uint64_t end = thread_worked + CLAIM_MOST;
+
+	for (unsigned failures = 0; failures < SPARE_TRIES && thread_worked++ < end;) {
+		uint32_t from;
+
+		move_await(st, st->mover.left);
+		(void)move_arrivals(st, 0);
+		if (class_has_room(c) || claim_reserve(st, c, RESERVE_KEPT))
+			return true;
+		if ((from = donor_with_spare(st, c)) == 0)
+			return false;
+		if (st->mover.page == NONE && !move_start(st, from, c->id))
+			return false;
+		failures += move_step(st, STEP_MOST, false) == MOVE_GIVEN_UP;
+	}
+	return false;
+}
+
 bool
 balance_claim_spare(struct store *st, struct slab_class *c)
 {
@@ -490,11 +513,7 @@ balance_claim_spare(struct store *st, struct slab_class *c)
 	if (load_relaxed(&c->has_borrowed) && write_reserve_bars(st, c))
 		return false;
 	if (load_relaxed(&st->automove) != 0 && mover_take(st, true)) {
-		move_await(st, st->mover.left);
-		(void)move_arrivals(st, 0);
-		came = class_has_room(c) || claim_reserve(st, c, RESERVE_KEPT);
-		if (!came && !mover_gave_up(st) && donor_with_spare(st, c) != 0)
-			came = claim_press(st, c);
+		came = claim_spare(st, c);
 		lock_release(&st->mover.lock);
 	}
 	if (!came)
@@ -584,31 +603,34 @@ is_short_of_pages(const struct store *st)
 	return load_relaxed(&st->limit_kept);
 }
 
-/* Clears LACKS_SPARE in the pools that could get pages without evicting. A busy cache always has a
- * few spare pages, which are not worth a request's wait. */
-static void
-review_spare_pages(struct store *st) REQUIRES(st->mover.lock)
+/* The pages that the classes of SLOT could get without an eviction. */
+static uint64_t
+spare_pages_for(const struct store *st, unsigned slot) REQUIRES(st->mover.lock)
 {
-	const unsigned count = slots_made(st);
-	uint64_t own[QUOTA_SLOTS] = {0}, all = 0;
+	uint64_t pages = 0;
 
-	for (uint32_t id = 1; id <= count * st->nclasses; id++) {
+	for (uint32_t id = 1; id <= classes_made(st); id++) {
 		const struct slab_class *c = &st->classes[id];
 		const uint64_t chunks = (uint64_t)load_relaxed(&c->npages) * c->per_page;
 		const uint64_t used = load_relaxed(&c->used);
 
-		if (chunks >= used + c->per_page) {
-			own[c->slot] += (chunks - used) / c->per_page;
-			all += (chunks - used) / c->per_page;
-		}
+		if (chunks >= used + c->per_page && quota_may_move(st, c, slot_class(st, slot, 1)))
+			pages += (chunks - used) / c->per_page;
 	}
-	for (unsigned slot = 0; slot < count; slot++) {
+	return pages;
+}
+
+/* Clears LACKS_SPARE where memory was freed. A busy cache always has a few spare pages, which are not
+ * worth a request's wait. */
+static void
+review_spare_pages(struct store *st) REQUIRES(st->mover.lock)
+{
+	for (unsigned slot = 0; slot < slots_made(st); slot++) {
 		struct quota_slot *s = &st->slots[slot];
-		const uint64_t spare = slot_is_capped(s) ? own[slot] : all;
 		const bool evicts = eviction_takes_any(load_relaxed(&s->eviction));
 		const uint32_t ignored = evicts ? 1 + load_relaxed(&s->pages) / SPARE_SHARE : 0;
 
-		if (spare > ignored && load_relaxed(&s->lacks_spare))
+		if (load_relaxed(&s->lacks_spare) && spare_pages_for(st, slot) > ignored)
 			store_relaxed(&s->lacks_spare, false);
 	}
 }
@@ -647,7 +669,7 @@ balance_start(struct store *st) REQUIRES(st->mover.lock)
 	from = mover_gave_up(st) ? 0 : donor_loose(st);
 	if (from != 0) {
 		if (move_start(st, from, 0))
-			st->mover.is_optional =
+			st->mover.is_optional = !store_compresses(st) ||
 			    page_pool_taken(st) < load_relaxed(&st->pages_limit);
 		return;
 	}

@@ -12,11 +12,12 @@
 #include "slab/tree/node.h"
 #include "slab/tree/shrink.h"
 
-#define SLICE_WORK   2048u
-#define MOVE_WORK    4u /* for a chunk that moves */
-#define ADVANCE_MAX  8u /* pages */
-#define REST_LEAST   4u /* slices between two walks, plus as many as the last walk took */
-#define REST_SECONDS 2u /* at most, after a walk that has saved a page */
+#define SLICE_WORK     2048u
+#define MOVE_WORK      4u /* for a chunk that moves */
+#define PAGES_PER_WORK 4u /* whose flags are read */
+#define ADVANCE_MAX    8u /* pages */
+#define REST_LEAST     4u /* slices between two walks, plus as many as the last walk took */
+#define REST_SECONDS   2u /* at most, after a walk that has saved a page */
 
 /* ---------------------------------------------------------------- room for copies */
 
@@ -114,10 +115,12 @@ move_to_smaller_chunk(struct store *st, const struct slab_class *c, uint32_t ref
 		return;
 	saving = c->chunk_size - st->classes[ref_class(st, copy)].chunk_size;
 	thread_worked += MOVE_WORK;
-	if (is_part ? part_relocate(st, ref, copy) : item_try_relocate(st, ref, copy))
+	if (is_part ? part_relocate(st, ref, copy) : item_try_relocate(st, ref, copy)) {
 		st->compaction.saved += saving;
-	else
+		bump_relaxed(is_part ? &st->moves.piece_rescues : &st->moves.rescues, 1);
+	} else {
 		compact_expect(st, ref);
+	}
 }
 
 /* ---------------------------------------------------------------- the walk */
@@ -186,6 +189,8 @@ walk_some(struct store *st, struct compaction *w, uint64_t end) REQUIRES(st->mov
 {
 	ASSERT(w->is_walking);
 	for (; w->page < load_relaxed(&st->pages_made); w->page++) {
+		if (w->page % PAGES_PER_WORK == 0 && thread_worked++ >= end)
+			return;
 		if (is_due(st, w->page) && !walk_page(st, w, end))
 			return;
 		w->chunk = w->rank = 0;

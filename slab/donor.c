@@ -429,7 +429,9 @@ bid_of(struct store *st, unsigned slot) REQUIRES(st->mover.lock)
 		const double worth = class_worth(c), pages = load_relaxed(&c->npages);
 		double gain = 0, loss = INFINITY;
 
-		if (load_relaxed(&c->ghost_rate) > 0 && class_is_full(st, c))
+		/* While there are spare pages, a class takes one of those when it needs one. */
+		if (load_relaxed(&c->ghost_rate) > 0 && class_is_full(st, c) &&
+		    load_relaxed(&c->pool->lacks_spare))
 			gain = worth * page_factor(st, c, pages);
 		if (pages > 0 && !has_given_enough(st, c))
 			loss = fmax(worth * page_factor(st, c, pages - 1), c->stake);

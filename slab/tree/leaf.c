@@ -20,7 +20,7 @@
 #define PACK_LEAVES        32u
 #define PACK_PART          16u
 #define PACK_PART_SEQUENCE 28u
-#define PACK_STEP          64u /* between the sizes of its leaves below SIZE_STEP */
+#define PACK_STEP          64u /* between the sizes of a tree's only leaf */
 
 static uint32_t
 leaf_room(const struct store *st, const struct node *n)
@@ -692,19 +692,18 @@ are_worth_filling(struct tree *t, uint32_t base, uint32_t kept, uint32_t part, u
 	return unused >= leaves * kept + size / part;
 }
 
-/* Gives the leaf that has RANK the smallest size for its cells. */
+/* Gives the leaf that has RANK a smaller size. Larger trees keep to the few classes of SIZE_STEP. */
 static void
 fit_leaf(struct tree *t, uint32_t rank)
 {
+	const bool is_only = t->head.depth == 0;
 	struct node *to;
-	uint32_t load;
 
 	tree_descend(t, rank);
-	load = leaf_load(t->leaf);
-	if (leaf_free(t->store, t->leaf) < leaf_size(t->store, t->leaf) / 4)
+	if (!is_only && leaf_free(t->store, t->leaf) < leaf_size(t->store, t->leaf) / 4)
 		return;
 	to = node_smaller(
-	    t, t->leaf, size_in_steps(t, load, load < SIZE_STEP ? PACK_STEP : SIZE_STEP));
+	    t, t->leaf, size_in_steps(t, leaf_load(t->leaf), is_only ? PACK_STEP : SIZE_STEP));
 	if (to != NULL)
 		move_leaf(t, to);
 }

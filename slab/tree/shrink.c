@@ -83,6 +83,7 @@ store_dense(struct shrinking *g, struct slot slot)
 		return 0;
 	if (!queue_try_detach(st, g->view->ref)) {
 		chunk_free(st, copy);
+		compact_expect(st, g->view->ref);
 		return 0;
 	}
 	if (s->tail.len > 0)
@@ -100,6 +101,10 @@ shrink_step(struct shrinking *g, struct slot slot, uint32_t *rank)
 	uint64_t saved;
 
 	*rank = 0;
+	if (load_acquire(&item_aux(g->view->item)->references) != 1) {
+		compact_expect(g->structure.store, g->view->ref);
+		return 0;
+	}
 	if (!structure_has_nodes(&g->structure))
 		return store_dense(g, slot);
 	if (first == 0 && form_copy_to_dense(&g->structure) && (saved = store_dense(g, slot)) > 0)
@@ -135,8 +140,7 @@ tree_shrink(struct store *st, uint32_t ref, uint32_t *rank)
 	key = item_key(st, it);
 	stripe = stripe_of(st, key.hash);
 	stripe_lock(stripe);
-	if (!index_find_ref(st, key.hash, ref, &slot) || !is_candidate(it) || item_dead(st, it) ||
-	    load_acquire(&item_aux(it)->references) != 1) {
+	if (!index_find_ref(st, key.hash, ref, &slot) || !is_candidate(it) || item_dead(st, it)) {
 		stripe_unlock(stripe);
 		return 0;
 	}

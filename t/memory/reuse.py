@@ -67,7 +67,8 @@ def send(client, commands):
 class Subject:
     """A server or a cluster, and the model of its keys."""
 
-    def __init__(self, server, chance):
+    def __init__(self, server, chance, is_cache):
+        self.is_cache = is_cache
         self.nodes = getattr(server, "nodes", [server])
         self.chance, self.keys, self.numbers = chance, [], itertools.count(1)
         self.connect()
@@ -76,8 +77,13 @@ class Subject:
         self.client = Resp(self.nodes[0].port, version=3)
         self.monitors = [node.connect() for node in self.nodes]
 
+    def restart(self):
+        assert self.nodes[0].stop() == 0
+        self.nodes[0].start()
+        self.connect()
+
     def evictions(self):
-        return sum(int(monitor.stats()["evictions"]) for monitor in self.monitors)
+        return sum(int(monitor.stats()["evictions"]) for monitor in self.monitors) if self.is_cache else 0
 
     def memory(self):
         """The bytes of the chunks in use, on the fullest node."""
@@ -91,7 +97,8 @@ class Subject:
         return [not isinstance(reply, Error) for reply in replies]
 
     def new_key(self, kind):
-        self.keys.append(Key(b"k:%d" % next(self.numbers), kind))
+        tail = b"long" * 80 if len(self.keys) % 50 == 7 else b""
+        self.keys.append(Key(b"k:%d" % next(self.numbers) + tail, kind))
         return self.keys[-1]
 
     def fill(self, draw):
@@ -225,10 +232,12 @@ MODES = ["profile", "cache", "noeviction", "pool", "cache_pool", "replicas", "jo
 
 @contextlib.contextmanager
 def start(mode, megabytes):
+    """The journal has no room above the limit, so that its load must reuse memory too."""
     with tempfile.TemporaryDirectory() as directory:
         pool = f"--pool=keys,prefix=k:,max={megabytes}m"
         options = {"cache": [], "noeviction": ["-M"], "pool": [pool + ",eviction=noeviction"], "cache_pool": [pool],
-                   "journal": [*PROFILE, "--data-dir", directory], "memory_file": [*PROFILE, "-e", directory + "/memory"]}.get(mode, PROFILE)
+                   "journal": [*PROFILE, "--data-dir", directory, f"--memory-ceiling={megabytes}"],
+                   "memory_file": [*PROFILE, "-e", directory + "/memory"]}.get(mode, PROFILE)
         options = [*options, "-t", "1", "-m", str(2 * megabytes if "pool" in mode else megabytes)]
         with testlib.Cluster(2, options) if mode == "replicas" else testlib.ringcached(options) as server:
             yield server
@@ -236,37 +245,50 @@ def start(mode, megabytes):
 
 def check_case(mode, workload, arguments):
     chance = random.Random(f"{arguments.seed} {mode} {workload.__name__}")
-    size = chance.choice([700, 1500, 5000])
+    size, is_cache = chance.choice([700, 1500, 5000]), "cache" in mode
     with start(mode, arguments.megabytes) as server, start(mode, arguments.megabytes) as other:
-        used, fresh = Subject(server, chance), Subject(other, chance)
+        used, fresh = Subject(server, chance, is_cache), Subject(other, chance, is_cache)
         workload(used)
         if mode in ("journal", "memory_file"):
-            server.stop()
-            server.start()
-            used.connect()
+            used.restart()
         begun = time.monotonic()
         checked(send(fresh.client, [command for key in used.keys for command, _ in key.add(key.elements)]))
         contents = send(fresh.client, [key.read() for key in used.keys])
         needed, room = fresh.memory(), fresh.accepts(size)
 
         # A cache that is filled too early evicts, and so gets no second try.
-        testlib.wait_for(lambda: used.memory() <= needed + room * (1 - SHARE) / (2 if "cache" in mode else 1),
+        testlib.wait_for(lambda: used.memory() <= needed + room * (1 - SHARE) / (2 if is_cache else 1),
                          lambda: f"{used.memory()} bytes in use instead of {needed}")
         for key, found, expected in zip(used.keys, send(used.client, [key.read() for key in used.keys]), contents):
             is_same = sorted(found) == sorted(expected) if key.kind == "set" else found == expected
             assert is_same or (not found and used.evictions() > 0), key.name
         taken = [used.accepts(size)]
-        if "cache" not in mode:
+        if not is_cache:
             testlib.wait_for(lambda: sum(taken) >= SHARE * room or taken.append(used.accepts(size)), lambda: f"{sum(taken)} of {room} bytes")
         took = time.monotonic() - begun
         print(f"{mode}:{workload.__name__}: {sum(taken) / room:.0%} of {room} bytes, {len(taken)} tries, {took:.1f} s", flush=True)
         assert sum(taken) >= SHARE * room
         timing.check(took < SECONDS, f"{mode}:{workload.__name__} took {took:.1f} s")
+        if mode == "journal":
+            count = used.client.call("DBSIZE")
+            used.restart()
+            assert used.client.call("DBSIZE") == count
+
+
+def check_growth_in_turns(megabytes):
+    """Keys that grow in turns leave pages in every size class. A pool must use those before it evicts."""
+    with start("cache_pool", megabytes) as server:
+        s = Subject(server, None, True)
+        keys = itertools.cycle([s.new_key("hash") for _ in range(300 * megabytes)])
+        s.fill(lambda: (next(keys), [200]))
+        share = s.memory() / (megabytes << 20)
+        print(f"growth in turns: the first eviction at {share:.0%} of the pool")
+        assert share >= SHARE
 
 
 def main():
     arguments = testlib.arguments_of(__doc__, megabytes=sized(8, 16))
-    short = [("profile", payloads), ("cache", payloads), ("replicas", payloads), ("journal", payloads_of_trees), ("pool", shorter_values),
+    short = [("profile", payloads), ("cache", payloads), ("replicas", payloads), ("journal", trims), ("pool", shorter_values),
              ("cache_pool", scattered_keys), ("noeviction", sparse_trees), ("profile", every_type)]
     cases = list(itertools.product(MODES, WORKLOADS))
     if arguments.only:
@@ -274,6 +296,8 @@ def main():
     assert cases, "no such case"
     for mode, workload in sized(short, cases):
         check_case(mode, workload, arguments)
+    if not arguments.only:
+        check_growth_in_turns(arguments.megabytes)
 
 
 if __name__ == "__main__":

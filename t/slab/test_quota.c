@@ -341,6 +341,7 @@ balancer_takes_no_page_from_a_pool_below_its_minimum(void **state UNUSED)
 		assert_true(put('a', n++, 300));
 	for (unsigned i = 1; i <= st->nclasses; i++)
 		slot_class(st, 0, i)->worth = 1;
+	c->pool->lacks_spare = true; /* as after any eviction */
 	c->ghost_rate = 1;
 	c->worth = 100;
 	assert_true(balancer_takes_from(1));
