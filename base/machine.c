@@ -101,3 +101,38 @@ machine_memory(void)
 
 	return MIN(physical, limit);
 }
+
+/* MemAvailable of proc(5), or UINT64_MAX. */
+static uint64_t
+read_available(void)
+{
+	static const char name[] = "MemAvailable:";
+	FILE *f = fopen("/proc/meminfo", "re");
+	uint64_t bytes = UINT64_MAX, kilobytes;
+	char line[128];
+
+	if (f == NULL)
+		return bytes;
+	while (fgets(line, sizeof(line), f) != NULL) {
+		const char *number = line + strcspn(line, "0123456789");
+
+		if (strncmp(line, name, sizeof(name) - 1) == 0 &&
+		    number_parse_u64(slice_of(number, strcspn(number, " ")), &kilobytes))
+			bytes = kilobytes << 10;
+	}
+	(void)fclose(f);
+	return bytes;
+}
+
+uint64_t
+machine_memory_at_start(void)
+{
+	static uint64_t bytes;
+
+	if (bytes == 0) {
+		const uint64_t all = machine_memory(), available = read_available();
+
+		bytes = MIN(all, available);
+	}
+	return bytes;
+}

@@ -7,6 +7,10 @@
 /* In bytes: the physical memory, or the limit of the process' cgroup if that is lower. */
 uint64_t machine_memory(void);
 
+/* The same, but at most what other processes had left at the first call, which must precede the
+ * start of other threads that call it. */
+uint64_t machine_memory_at_start(void);
+
 /* The lowest memory limit of the process' cgroup and its ancestors, in version 1 or 2 (cgroups(7)),
  * or UINT64_MAX. ROOT precedes /proc and /sys; it is empty except in tests. */
 uint64_t machine_cgroup_memory(const char *root);

@@ -96,13 +96,20 @@ memory_ceiling_halve_keys(struct store *st, bool halves)
 		store_relaxed(&st->halves_keys, halves);
 }
 
+static bool
+allows_large_keys(const struct store *st, unsigned slot)
+{
+	return st->pages_ceiling != 0 && !load_relaxed(&st->halves_keys) &&
+	    load_relaxed(&st->slots[slot].eviction) == STORE_EVICT_NONE;
+}
+
 bool
 memory_ceiling_limits_keys(const struct store *st)
 {
 	for (unsigned slot = 0; slot < slots_made(st); slot++)
-		if (!has_ceiling(st, slot))
+		if (!allows_large_keys(st, slot))
 			return false;
-	return !load_relaxed(&st->halves_keys);
+	return true;
 }
 
 /* A consumer must get rid of the element that it has popped, and a tree that is loaded may fill its
@@ -120,7 +127,7 @@ memory_ceiling_key_max(const struct store *st, unsigned slot)
 	}
 	if (is_consumer || st->overdraft.is_open || memory_ceiling_covers(st, slot))
 		return UINT64_MAX;
-	if (!has_ceiling(st, slot) || load_relaxed(&st->halves_keys))
+	if (!allows_large_keys(st, slot))
 		return half;
 	return load_relaxed(&st->replicated) ? memory_ceiling(st) / 2 : UINT64_MAX;
 }

@@ -5,6 +5,7 @@
 
 #include "slab/memory_ceiling.h"
 #include "slab/state.h"
+#include "slab/write_reserve.h"
 
 /* A string that grows at its end gets room for this part of its size again. It would otherwise pass
  * through every size class, and take a page in each. */
@@ -15,6 +16,13 @@
 enum store_result pending_alloc(struct store *st, struct store_pending *pending,
     const struct store_key *key, const struct store_head *head, bool grows);
 
+/* Whether this thread repeats or moves data, which may be from before item_size_max was lowered. */
+static inline bool
+item_was_accepted(void)
+{
+	return memory_ceiling_applies || write_reserve_access == RESERVE_ACCESS_ALL;
+}
+
 static inline bool
 item_is_too_large(
     const struct store *st, const struct store_key *key, const struct store_head *head)
@@ -23,7 +31,7 @@ item_is_too_large(
 	    key->len + head->size + st->options.item_overhead + (head->flags != 0 ? 4 : 0);
 
 	return unlikely(bytes > st->options.item_size_max) &&
-	    (!memory_ceiling_applies || bytes > st->options.item_size_ceiling);
+	    (!item_was_accepted() || bytes > st->options.item_size_ceiling);
 }
 
 /* Makes the fresh chunk of PENDING an item with the bits EXT, the length field VLEN and no expiry. */

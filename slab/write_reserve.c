@@ -229,7 +229,7 @@ pages_accessible(const struct store *st)
 		return all - all / 4;
 	if (!memory_ceiling_has_room(st))
 		return all;
-	return all + (uint32_t)(st->options.item_size_max >> st->page_shift);
+	return all + (uint32_t)(st->options.item_size_ceiling >> st->page_shift);
 }
 
 static bool

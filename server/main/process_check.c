@@ -156,6 +156,6 @@ report_valid(struct process *p)
 		    "the peak includes %llu MiB for a memory ceiling of %llu MiB%s\n",
 		    (unsigned long long)(memory.at_ceiling - memory.steady) >> 20,
 		    (unsigned long long)ceiling >> 20,
-		    is_chosen ? "" : ", which follows the available memory");
+		    is_chosen ? "" : ", or less if other processes use memory");
 	return 0;
 }

@@ -20,6 +20,16 @@ cramped_slots(const struct replicate_worker *w)
 	    st, w->placement.durable ? durable_headroom(store_limit(st)) : 0);
 }
 
+/* Such a peer refuses a structure above half of its pool. */
+static bool
+has_peer_without_ceiling(const struct replicate_worker *w)
+{
+	for (unsigned node = 0; node < w->placement.count; node++)
+		if (w->outgoing[node] != NULL && w->outgoing[node]->is_before_0_5)
+			return true;
+	return false;
+}
+
 void
 reserve_note_report(const struct replica_session *session)
 {
@@ -37,8 +47,10 @@ reserve_tick(struct replicate_worker *w)
 			if (session->outgoing)
 				reserve_note_report(session);
 	}
-	if (w->id == 0)
-		store_relaxed(&w->replicate->cramped_slots, cramped_slots(w));
+	if (w->id != 0)
+		return;
+	store_relaxed(&w->replicate->cramped_slots, cramped_slots(w));
+	memory_ceiling_halve_keys(w->replicate->store, has_peer_without_ceiling(w));
 }
 
 bool

@@ -28,7 +28,7 @@ settings_store_options(const struct settings *s, struct store_options *options)
 {
 	*options = (struct store_options){
 	    .memory_limit = s->memory_limit,
-	    .memory_ceiling = peak_memory_ceiling(s, machine_memory()),
+	    .memory_ceiling = peak_memory_ceiling(s, machine_memory_at_start()),
 	    .item_size_ceiling = profile_item_ceiling(s),
 	    .process_overhead = process_overhead(s),
 	    .item_size_max = s->item_size_max,

@@ -3,6 +3,7 @@
  * An edit is encoded first, and then made from those bytes. So its arguments may point into the
  * structure, and observers get exactly what was done.
  */
+#include "slab/pending.h"
 #include "slab/tree/state.h"
 
 #define EDIT_HEAD_MAX (1 + VARINT_MAX + ENTRY_HEAD_MAX)
@@ -256,8 +257,7 @@ accepts(struct structure *s, size_t bytes)
 	if (structure_has_failed(s))
 		return false;
 	if (unlikely(bytes > s->store->options.item_size_max + ENTRY_ALLOWANCE) &&
-	    (!memory_ceiling_applies ||
-		bytes > s->store->options.item_size_ceiling + ENTRY_ALLOWANCE))
+	    (!item_was_accepted() || bytes > s->store->options.item_size_ceiling + ENTRY_ALLOWANCE))
 		s->failure = STRUCTURE_ENTRY_TOO_LARGE;
 	return !structure_has_failed(s);
 }

@@ -53,14 +53,16 @@ def a_restart_forgets_a_raised_limit():
 
 
 def the_log_exceeds_a_lowered_limit():
+    large = b"l" * (7 * MIB)
     with tempfile.TemporaryDirectory() as data:
         with with_journal(data, "-m64") as server, Resp(server.port) as c:
             keys = set_strings(c, 24000)
-            assert c.call("SET", "large", b"l" * (7 * MIB)) == "OK"  # above the -I that follows from -m12
+            assert c.call("SET", "large", large) == "OK" and c.call("RPUSH", "queue", large) == 1  # above the -I that follows from -m12
             assert c.call("DEL", *keys[:22000]) == 22000
         with with_journal(data, "-m12") as server, Resp(server.port) as c:
-            assert (c.call("DBSIZE"), c.call("STRLEN", "large")) == (2001, 7 * MIB)
-            assert c.call("SET", "new", JOB) == "OK" and stat(server, "memory_above_limit_bytes") == 0
+            assert (c.call("DBSIZE"), c.call("STRLEN", "large")) == (2002, 7 * MIB)
+            assert c.call("LMOVE", "queue", "active", "LEFT", "RIGHT") == large and c.call("DEL", "active") == 1
+            assert c.call("SET", "new", JOB) == "OK"
 
 
 def a_limit_falls_at_run_time():

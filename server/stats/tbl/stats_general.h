@@ -73,7 +73,7 @@ COUNTED(bytes_read)
 COUNTED(bytes_written)
 STAT(limit_maxbytes, GAUGE, "bytes", store.memory_limit, "memory limit for items (-m)")
 STAT(memory_ceiling_bytes, GAUGE, "bytes", store.memory_ceiling,
-    "item memory that replication and the load of a journal may use (--memory-ceiling)")
+    "item memory that replication and the load of a journal may use (--memory-ceiling), or 0")
 STAT(memory_above_limit_bytes, GAUGE, "bytes", store.memory_above_limit,
     "item memory in use above the memory limit")
 STAT(reserve_bytes, GAUGE, "bytes", store.reserve_bytes,
