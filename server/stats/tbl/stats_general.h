@@ -106,9 +106,9 @@ STAT(hash_power_level, GAUGE, "power of 2", power_of(store.index_buckets *BUCKET
 STAT(hash_bytes, GAUGE, "bytes", store.index_bytes, "memory used by the hash table")
 STAT_ABSENT(hash_is_expanding, GAUGE, "flag", "1 while the hash table grows")
 STAT(slab_reassign_rescues, COUNTER, "items", store.rescued,
-    "items rescued from pages that moved to another slab class")
+    "items rescued from pages that moved to another slab class, or compacted")
 STAT(slab_reassign_chunk_rescues, COUNTER, "chunks", store.rescued_pieces,
-    "chunks of large items rescued from moved pages")
+    "chunks of large items rescued from moved pages, or compacted")
 STAT(slab_reassign_inline_reclaim, COUNTER, "items", store.reclaimed_in_moves,
     "expired or flushed items reclaimed from moved pages")
 STAT(slab_reassign_busy_items, COUNTER, "items", store.busy_in_moves,
