@@ -167,6 +167,7 @@ struct agreement {
 	uint64_t graces;                      /* how many grace periods this node has begun */
 	uint64_t refused_at, retry_at;        /* see durable_rest */
 	uint64_t blocked_since, blocked_last; /* when durable.h first and last refused a failover */
+	uint64_t unfit_until;                 /* the latest of any peer */
 
 	/* The ballot of this node's voter, and where there are too few voters, the founding for it. */
 	enum agreement_phase phase;

@@ -327,7 +327,7 @@ durable_note_unfit(struct agreement *a, uint64_t node, uint64_t reporter, uint64
 
 	if (!topology_find_id(present(a), node, &index))
 		return;
-	agreement_peer(a, node)->unfit_until = now + a->options.lease / 2;
+	a->unfit_until = agreement_peer(a, node)->unfit_until = now + a->options.lease / 2;
 	if (reporter == node)
 		agreement_peer(a, node)->bad_disk_until = now + a->options.lease;
 }
@@ -352,6 +352,28 @@ durable_has_bad_disk(struct agreement *a, unsigned index, uint64_t now)
 	return false;
 }
 
+/* Without --durable, only a node with a Redis profile that lacks room reports itself. */
+static bool
+drain_in_cache(
+    struct agreement *a, struct topology_node *nodes, const struct map_set *unfit, uint64_t now)
+{
+	const size_t count = topology_count(present(a));
+	const struct holder_report *reports[TOPOLOGY_NODES_MAX];
+	bool away[TOPOLOGY_NODES_MAX];
+
+	for (unsigned i = 0; i < count; i++) {
+		away[i] = !nodes[i].eligible || !is_up(a, i, now);
+		reports[i] = grace_report_of(a, i, away[i], now);
+	}
+	for (unsigned i = 0; i < count; i++) {
+		if (map_set_has(unfit, i) && !complete_needs(present(a), i, away, reports)) {
+			nodes[i].eligible = false;
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Half of the nodes stay. Fewer would only share the fate of the unfit ones, with fewer copies. */
 bool
 durable_drain_unfit(struct agreement *a, struct topology_node *nodes, uint64_t now)
@@ -359,7 +381,7 @@ durable_drain_unfit(struct agreement *a, struct topology_node *nodes, uint64_t n
 	struct map_set unfit = {{0}};
 	unsigned count = 0, primaries = 0;
 
-	for (unsigned i = 0; durable_rules(a) && i < topology_count(present(a)); i++) {
+	for (unsigned i = 0; now < a->unfit_until && i < topology_count(present(a)); i++) {
 		if (!is_primary(&nodes[i]) || !is_up(a, i, now))
 			continue;
 		primaries++;
@@ -368,6 +390,9 @@ durable_drain_unfit(struct agreement *a, struct topology_node *nodes, uint64_t n
 			count++;
 		}
 	}
-	return count > 0 && 2 * (primaries - count) >= topology_members(present(a)) &&
-	    try_marks(a, nodes, &unfit, FAILED_OVER, &unfit, now);
+	if (count == 0 || 2 * (primaries - count) < topology_members(present(a)))
+		return false;
+	if (!durable_rules(a))
+		return drain_in_cache(a, nodes, &unfit, now);
+	return try_marks(a, nodes, &unfit, FAILED_OVER, &unfit, now);
 }

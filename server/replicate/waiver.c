@@ -248,7 +248,7 @@ waiver_is_follower(const struct replicate_worker *w, unsigned node)
 	    .rank = w->placement.lowest_rank[node], .is_regular = w->placement.is_regular[node]};
 
 	return w->placement.is_follower[node] &&
-	    (w->replicate->options.required_replicas > 0 || !covers(waiver_of(w, node), best));
+	    !(waiver_is_in_effect(w, node) && covers(waiver_of(w, node), best));
 }
 
 bool

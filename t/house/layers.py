@@ -30,7 +30,7 @@ FACES = {
              "slab/write_reserve.h", "slab/loan.h", "slab/compress/compressor.h", "slab/quota.h", "slab/quota_table.h", "slab/structure.h"},
     "replicate": {f"server/replicate/{name}.h"
                   for name in ("admission", "attach", "custody", "handover", "notes", "position_table", "prefetch", "replicate", "shortfall",
-                               "prospect", "reserve", "restate", "wait", "wait_disk", "wins", "written_pools")},
+                               "prospect", "reserve", "restate", "wait", "wait_disk", "waiver", "wins", "written_pools")},
 }
 FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
 # Only the server's own code can replay a journal, encode its structures, and read a HyperLogLog.

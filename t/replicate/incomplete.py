@@ -97,6 +97,7 @@ def a_stand_in_delays_no_write_and_is_not_promoted():
         assert insist(third, "LINDEX", "queue", 0) == job(20)
 
 
+@full_story
 def a_stand_in_that_has_caught_up_has_every_write():
     with restartable.Nodes(3, [*QUEUE, "--refill-rate=4"]) as cluster:
         primary, replica, third = roles(cluster)
@@ -197,8 +198,33 @@ def without_a_journal_a_node_without_room_takes_no_keys():
         assert call(third, "LLEN", "queue") == 1000
 
 
+@full_story
+def without_a_journal_a_refusing_replica_is_replaced():
+    with restartable.Nodes(3, PROFILE) as cluster:
+        primary, replica, third = roles(cluster)
+        restart_with(cluster, replica, "-I", "1m")
+        insist(primary, "SET", "large", LARGE)
+        restartable.wait_failover(cluster.nodes, replica)
+        testlib.wait_for(lambda: third.stats()["curr_items"] == "1", "the stand-in's copy")
+        restartable.stop(primary)
+        assert insist(third, "GET", "large") == LARGE
+
+
+@full_story
+def a_refusal_costs_one_epoch():
+    with restartable.Nodes(4, [*QUEUE, "--replicas=2"]) as cluster:
+        primary, first, _, spare = roles(cluster)
+        restart_with(cluster, spare, "-I", "1m")
+        insist(primary, "SET", "large", LARGE)
+        epoch = voting.topology(primary)[0]
+        restartable.stop(first)
+        testlib.wait_for(lambda: restartable.peer_stat(spare, primary, "refused") >= 4, "several resyncs")
+        assert voting.topology(primary)[0] <= epoch + 4  # the failover, the stand-in, the refusal, a new voter
+
+
 if __name__ == "__main__":
     voting.run([a_stand_in_delays_no_write_and_is_not_promoted, a_stand_in_that_has_caught_up_has_every_write,
                 options_can_require_the_stand_in, a_second_replica_that_needs_a_copy_delays_no_write,
                 a_replica_without_room_is_voted_out_and_returns, a_refusal_outlasts_a_restart,
-                without_a_journal_a_node_without_room_takes_no_keys], __doc__)
+                without_a_journal_a_node_without_room_takes_no_keys, without_a_journal_a_refusing_replica_is_replaced,
+                a_refusal_costs_one_epoch], __doc__)

@@ -16,6 +16,7 @@
 #include "server/region/region.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
+#include "server/replicate/shortfall.h"
 #include "server/replicate/waiver.h"
 #include "server/settings/settings.h"
 #include "server/txn/txn.h"
@@ -200,18 +201,22 @@ release_keys(struct cluster *cl, const struct topology *t)
 #define NEARLY_SYNCED_MS 250u /* with --durable, where the lag includes up to two syncs */
 
 /* Whether the node INDEX of T must have all writes at POINT as a replica. An incomplete holder stays
- * incomplete under T. */
+ * incomplete under T, and may need that change to get room. */
 static bool
 is_relied_on(const struct cluster *cl, const struct topology *t, unsigned index, uint32_t point)
 {
 	const struct topology_node *node = topology_node(t, index);
 	unsigned now;
 
-	if (!topology_is_durable(t) || node->id == cl->node_id ||
+	if (!node->eligible || !shortfall_matters(cl->replicate) || node->id == cl->node_id ||
 	    !topology_find_id(cl->topology, node->id, &now) ||
 	    !topology_node(cl->topology, now)->eligible)
 		return node->eligible;
-	return node->eligible && !waiver_covers(cl->replicate, cl->topology, point, node->id);
+	if (cluster_owns(cl, t, point) && map_roles_of(cl->topology, point).copy == now &&
+	    replicate_would_drop(cl->replicate, node->id))
+		return false;
+	return !topology_is_durable(t) ||
+	    !waiver_covers(cl->replicate, cl->topology, point, node->id);
 }
 
 /* Finds the nodes that T gives something of this node's keys: they become the owner, or the first copy. */

@@ -134,7 +134,7 @@ note_refusals(const struct cluster *cl, const struct topology *t)
 			continue;
 		rank = replicate_learner_rank(cl->replicate, id);
 		is_news |= rank != RANK_SUCCESSOR || !replicate_has_refused(cl->replicate);
-		if (rank == 0 && l->refused_at == 0)
+		if (rank == 0 && !replicate_has_refused(cl->replicate))
 			l->refused_at = monotonic_ms();
 		replicate_set_learner_rank(cl->replicate, id, RANK_SUCCESSOR);
 		replicate_set_refused(cl->replicate, true);
@@ -147,6 +147,7 @@ note_refusals(const struct cluster *cl, const struct topology *t)
 static void
 begin_epoch(struct learner *l, const struct cluster *cl, const struct topology *t)
 {
+	(void)note_refusals(cl, t);
 	l->complete_in = l->position = 0;
 	l->learns_throughout = learning_of(cl, t);
 	l->refused_throughout = replicate_has_refused(cl->replicate);

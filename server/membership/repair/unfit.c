@@ -7,6 +7,7 @@
 #include "server/journal/kept.h"
 #include "server/membership/impl.h"
 #include "server/replicate/admission.h"
+#include "server/replicate/shortfall.h"
 
 #define LOOK_MS 100u
 #define LOG_MS  10000u
@@ -49,14 +50,18 @@ unfit_tick(struct membership_thread *t)
 	struct unfit *u = &t->unfit;
 
 	ASSERT(membership_thread_is_own(t));
-	if (!topology_is_durable(cl->topology) || !votes_rule(cl) || cl->server->journal == NULL ||
+	if (!shortfall_matters(cl->replicate) || !votes_rule(cl) ||
 	    monotonic_ms() < u->looked + LOOK_MS)
 		return;
 	u->looked = monotonic_ms();
+	if (lacks_room(t)) {
+		report(t, cl->node_id, "it cannot store all of its items");
+		store_relaxed(&cl->replica_wanted, true);
+	}
+	if (!topology_is_durable(cl->topology) || cl->server->journal == NULL)
+		return;
 	if (journal_write_state(cl->server->journal) == JOURNAL_OK) {
 		u->bad_since = 0;
-		if (lacks_room(t))
-			report(t, cl->node_id, "it cannot store all of its items");
 		report(t, admission_take_blocker(cl->replicate),
 		    "its replication or its disk stays behind");
 		return;

@@ -1,9 +1,9 @@
-/* server/membership/repair/unfit.h: has the voters of a durable cluster drain a node that blocks writes.
+/* server/membership/repair/unfit.h: has the voters drain a node that blocks writes.
  *
- * Writes wait for every eligible holder, also for one that is up. So a node reports itself while its
+ * Durable writes wait for every eligible holder, also if it is up. So a node reports itself while its
  * disk does not work or it cannot store a write, and a primary reports a replica that stays behind.
- * The node fails back like any other, once its disk works and it has caught up. For the cluster's
- * thread.
+ * The node fails back like any other, once its disk works and it has caught up. With a Redis
+ * profile, a lack of room counts without --durable too. For the cluster's thread.
  */
 #ifndef SERVER_MEMBERSHIP_REPAIR_UNFIT_H
 #define SERVER_MEMBERSHIP_REPAIR_UNFIT_H
