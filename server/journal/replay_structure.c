@@ -125,20 +125,21 @@ end_slice(struct replay *r, const struct store_key *key, const struct logfile_re
 }
 
 static void
-drop_draft(struct replay *r, const struct store_key *key)
+drop_draft(struct replay *r, const struct store_key *key, uint64_t bytes)
 {
-	if (r->draft != NULL)
-		r->journal->missing.needs.bytes += structure_draft_bytes(r->draft);
+	r->journal->missing.needs.bytes += bytes;
 	replay_drop(r, key);
 }
 
 static void
 add_entries(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
+	const uint64_t drafted = r->draft != NULL ? structure_draft_bytes(r->draft) : 0;
+
 	if (record->offset == 0)
 		begin_slice(r, key, record);
 	if (r->is_amid_slice && join(&r->slice, key, record) && !end_slice(r, key, record))
-		drop_draft(r, key);
+		drop_draft(r, key, drafted);
 }
 
 static void
@@ -155,7 +156,7 @@ edit_draft(struct replay *r, const struct item_record *edits)
 	else
 		item_draft_edit(r->draft, edits, false);
 	if (r->draft != NULL && structure_has_failed(r->draft))
-		drop_draft(r, edits->key);
+		drop_draft(r, edits->key, structure_draft_bytes(r->draft));
 }
 
 /* ---------------------------------------------------------------- linked structures */

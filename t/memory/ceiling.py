@@ -86,6 +86,7 @@ def a_pool_loads_beyond_its_max():
 
 def a_refused_start_names_a_size():
     for fill, limits in ((lambda c: set_strings(c, 20000), ["-m4", "--memory-ceiling=8"]),
+                         (lambda c: (push(c, "queue", 20000), c.call("SAVE")), ["-m4", "--memory-ceiling=8"]),
                          (lambda c: push(c, "queue", 20000), ["-m4", "--memory-ceiling=8"]),
                          (lambda c: c.call("SET", "large", b"l" * (3 * MIB)), ["-m32", "-I1m"]),
                          (lambda c: c.call("RPUSH", "large", b"l" * (3 * MIB)), ["-m32", "-I1m"])):
@@ -95,7 +96,7 @@ def a_refused_start_names_a_size():
                 count = c.call("DBSIZE")
             status, said = testlib.run(*PROFILE, "--data-dir=" + data, *limits, "-u", "root", "-l", "127.0.0.1", "-p", "-1")
             advice = re.search(r"Start with (--[a-z-]+=(\d+)m)", said)
-            assert status != 0 and advice and int(advice[2]) < 50, said
+            assert status != 0 and advice and int(advice[2]) < 100, said
             with with_journal(data, *limits, advice[1]) as server, Resp(server.port) as c:
                 assert c.call("DBSIZE") == count
 
