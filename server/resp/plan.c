@@ -307,7 +307,7 @@ begin_rounds(struct resp_plan *p)
 		txn_secure_next(p->txn, true);
 	if (p->programs.is_convoy)
 		txn_note_convoy(p->txn);
-	return !lacks_room(p) && (likely(p->receipt.stage == RECEIPT_NONE) || receipt_begin(p));
+	return (likely(p->receipt.stage == RECEIPT_NONE) || receipt_begin(p)) && !lacks_room(p);
 }
 
 static bool
@@ -551,7 +551,7 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect
 	if (call->cmd->op == OP_RESP_SORT || call->cmd->op == OP_RESP_SORT_RO)
 		sort_declare(call, p->txn, dialect & RESP_DIALECT_DB);
 	if (unlikely(is_receipt))
-		p->receipt.stage = RECEIPT_UNREAD;
+		receipt_declare(p, call);
 	else if (call->row->group == RESP_GROUP_SCRIPTING)
 		script_declare(call, p->txn, dialect & RESP_DIALECT_DB);
 	else if ((call->row->flags & CMD_WRITE) && !p->has_plain_write && call->key != NULL)

@@ -9,6 +9,7 @@
 #include <endian.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "base/monotonic.h"
 #include "server/core/worker.h"
@@ -26,8 +27,9 @@
 
 #define SWEEP_MS 30000u
 
-#define SERIAL_SIZE sizeof(uint64_t)
-#define REPLIES_MAX ((size_t)1 << 20)
+#define SERIAL_SIZE     sizeof(uint64_t)
+#define REPLIES_MAX     ((size_t)1 << 20)
+#define POP_REPLIES_MAX ((size_t)16 << 20)
 
 enum { NAME = 1, SERIAL, IS_REPEATED, LIFE = IS_REPEATED, REPLIES };
 
@@ -165,6 +167,24 @@ meets_older_node(struct worker *w)
 	return false;
 }
 
+/* P is repeated. If it has not run after all, it draws on the reserve. */
+static void
+admit_repetition(struct resp_plan *p)
+{
+	if (!p->pops)
+		return;
+	p->updates_first = false;
+	txn_forgo_room(p->txn);
+}
+
+void
+receipt_declare(struct resp_plan *p, const struct resp_call *call)
+{
+	p->receipt.stage = RECEIPT_UNREAD;
+	if (slice_is(call->argv[IS_REPEATED], "1"))
+		admit_repetition(p);
+}
+
 bool
 receipt_begin(struct resp_plan *p)
 {
@@ -173,6 +193,7 @@ receipt_begin(struct resp_plan *p)
 		p->receipt.lasts = false;
 	if (!txn_is_repeated(p->txn))
 		return true;
+	admit_repetition(p);
 	ASSERT(slice_has_prefix(slice_of(p->bytes.data + p->bytes.len - 7, 4), "$1\r\n"));
 	p->bytes.data[p->bytes.len - 3] = '1'; /* IS_REPEATED is the last word of the plan */
 	return monotonic_ms() - p->receipt.begun <
@@ -241,6 +262,14 @@ has_popped_nothing(const struct resp_plan *p)
 	    slice_take_counted(&replies, &reply) && resp_take(&reply, &head) && head.type == '_';
 }
 
+static bool
+can_store_replies(const struct resp_plan *p)
+{
+	const size_t most = p->pops ? POP_REPLIES_MAX : REPLIES_MAX;
+
+	return !p->replies.failed && p->replies.len <= MIN(most, store_item_max(p->worker->store));
+}
+
 /* A receipt that was found is written again, so that the answer waits until it is confirmed. */
 bool
 receipt_write(struct resp_plan *p)
@@ -256,8 +285,7 @@ receipt_write(struct resp_plan *p)
 		p->joined++;
 	} else {
 		add_step(p, OP_RESP_RECEIPT_PUT,
-		    p->replies.len <= REPLIES_MAX && !p->replies.failed ? buffer_bytes(&p->replies)
-									: SLICE_LITERAL(""));
+		    can_store_replies(p) ? buffer_bytes(&p->replies) : SLICE_LITERAL(""));
 	}
 	return true;
 }

@@ -23,6 +23,7 @@
 #include "server/core/alarm.h"
 #include "server/core/conn.h"
 
+struct resp_call;
 struct resp_plan;
 
 #define RECEIPT_SLOTS 4096u /* of a worker; further transactions get no receipt */
@@ -50,6 +51,9 @@ bool receipt_is_due(const struct conn *c);
 
 /* Before P starts, with all of its commands: adds a receipt if one is due, and P may be repeated. */
 void receipt_add(struct resp_plan *p);
+
+/* CALL, the last command of P, is that of a receipt. On any node. */
+void receipt_declare(struct resp_plan *p, const struct resp_call *call);
 
 /* Frees the slot of P, if it has one. */
 void receipt_release(struct resp_plan *p);

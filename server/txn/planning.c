@@ -115,6 +115,12 @@ txn_require_room(struct txn *t)
 }
 
 void
+txn_forgo_room(struct txn *t)
+{
+	t->needs_room = false;
+}
+
+void
 txn_answer_call(struct txn *t)
 {
 	for (size_t i = 0; i < txn_key_count(t); i++)

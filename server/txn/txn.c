@@ -326,6 +326,8 @@ has_run_whole_or_not(const struct txn *t, const struct part *p)
 static void
 repeat(struct txn *t, const struct part *p)
 {
+	if (t->keeps_replies)
+		txn_forgo_room(t);
 	t->is_repeated = true;
 	t->changed = false;
 	t->why.peer = txn_node_name(t->worker, p->node_id);

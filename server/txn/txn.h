@@ -82,6 +82,9 @@ void txn_loosen(struct txn *t);
  * room (server/command/room.h). Steps get RESERVE_ACCESS_PART unless they raise that. */
 void txn_require_room(struct txn *t);
 
+/* Undoes that for a repeated pop, which must reach its receipt even on a full node. */
+void txn_forgo_room(struct txn *t);
+
 /* T, which has its keys, is the command of a called sleeper (wake/wake.h), and passes reservations. */
 void txn_answer_call(struct txn *t);
 

@@ -125,9 +125,12 @@ def a_replica_is_drained():
 def a_receipt_outlasts_an_outage():
     with durable_nodes.Nodes(3, QUEUE) as cluster:
         primary, replica, third = cluster.nodes
-        pops = [Pop(third.port, kind) for kind in (PLAIN, BLOCKING) * 5]
+        large = "RPUSH KEY job" + (" " + "x" * 100000) * 12, "EXISTS KEY", "LPOP KEY 20"
+        adding = *LIST, "MULTI;SET KEY:state 1;LPOP KEY;EXEC"
+        pops = [Pop(third.port, kind) for kind in (large, adding, *(PLAIN, BLOCKING) * 4)]
         with hanging(cluster, [replica]):
             begin(pops)
+            cluster.wait_logged()
             voting.power_off(primary, replica)
         time.sleep(sized(CLUSTER_TIMEOUTS, 65))
         voting.start(primary, replica)
