@@ -27,6 +27,14 @@ awaits_copy(const struct replica_session *session, const struct store_key *key, 
 	return awaits;
 }
 
+/* Only --min-replicas or --sync-replicas makes a confirmation wait for such a holder. */
+static bool
+is_copying(const struct replicate_worker *w, unsigned node, uint32_t point)
+{
+	return !replicate_has_resynced(w, node) &&
+	    waiver_covers(w->replicate, w->placement.topology, point, w->placement.ids[node]);
+}
+
 bool
 prospect_is_good(struct replicate_worker *w, const struct store_key *key, unsigned need)
 {
@@ -43,7 +51,7 @@ prospect_is_good(struct replicate_worker *w, const struct store_key *key, unsign
 			ready += follows(session);
 			continue;
 		}
-		if (!follows(session))
+		if (!follows(session) || is_copying(w, *node, point))
 			return false;
 		if (load_relaxed(&session->peer->owed_jobs) > 0 && awaits_copy(session, key, point))
 			return false;

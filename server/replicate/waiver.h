@@ -78,7 +78,7 @@ bool waiver_is_follower(const struct replicate_worker *w, unsigned node);
 /* Whether NODE may be left out for some point. */
 bool waiver_is_in_effect(const struct replicate_worker *w, unsigned node);
 
-/* ---------------------------------------------------------------- the primary's cluster thread */
+/* ---------------------------------------------------------------- any thread of the primary */
 
 /* Whether the node ID has a waiver for POINT in T, the present topology, and has not withdrawn it. */
 bool waiver_covers(struct replicate *r, const struct topology *t, uint32_t point, uint64_t id);

@@ -158,7 +158,7 @@ def a_stop_is_logged():
             expect_counted([primary], 1)
 
 
-def no_pop_runs_during_a_copy():
+def a_slow_copy_takes_no_job():
     # The option makes confirmations wait for the stand-in.
     with durable_nodes.Nodes(3, [*QUEUE, "--min-replicas=1", "--refill-rate=1"]) as cluster, Resp(cluster.nodes[2].port) as c:
         for count in range(100, 6001, 100):
@@ -174,6 +174,7 @@ def no_pop_runs_during_a_copy():
             return sum(isinstance(reply, list) for reply in replies)
         jobs = testlib.wait_for(delivered, "a job")
         assert c.call("LLEN", "jobs") == count - jobs, {reply for reply in replies if isinstance(reply, Error)}
+        print("%d pops were refused during the copy" % (len(replies) - jobs))
 
 
 def side_by_side(*stories):
@@ -183,7 +184,7 @@ def side_by_side(*stories):
     return [all_stories]
 
 
-GATE = [a_server_outwaits_its_disk, a_queue_outwaits_its_disks, a_receipt_outlasts_an_outage, no_pop_runs_during_a_copy]
+GATE = [a_server_outwaits_its_disk, a_queue_outwaits_its_disks, a_receipt_outlasts_an_outage, a_slow_copy_takes_no_job]
 FULL = [*GATE, a_ring_outwaits_its_disks, a_primary_is_drained, a_replica_is_drained, a_stop_is_logged, idle_receipts_are_freed]
 
 with preload.library("failing_disk"):
