@@ -5,6 +5,7 @@
  * key ends in zeros.
  */
 #include "slab/tail.h"
+#include "base/progress.h"
 #include "slab/compress/value.h"
 #include "slab/ref.h"
 #include "slab/seek.h"
@@ -113,6 +114,7 @@ store_view_read(
 	ref = seek(st, view->item, stored_size(view->item) - view->size + offset, &bytes);
 	while (n > bytes.len) {
 		chunk_read(to, bytes.ptr, bytes.len);
+		progress_add(bytes.len);
 		to += bytes.len;
 		n -= bytes.len;
 		ref = load_relaxed(&piece_at(st, ref)->next);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "server/replicate/edits/move.h"
 #include "server/replicate/edits/takeover.h"
@@ -74,6 +75,17 @@ end_group_if_applied(struct applier *a)
 		change_group_end(&a->group);
 }
 
+/* A huge string takes so long that the worker would seem to hang. */
+static __attribute__((noinline)) const char *
+copy_in_steps(char *to, struct slice from)
+{
+	for (size_t at = 0; at < from.len; at += PROGRESS_STEP) {
+		memcpy(to + at, from.ptr + at, MIN(from.len - at, PROGRESS_STEP));
+		progress_add(PROGRESS_STEP);
+	}
+	return to;
+}
+
 struct queued *
 queued_new(const struct released *m)
 {
@@ -85,7 +97,10 @@ queued_new(const struct released *m)
 	q->message = *m;
 	q->message.key = NULL;
 	q->message.record.key.ptr = memcpy(q->bytes, key.ptr, key.len);
-	q->message.record.value.ptr = memcpy(q->bytes + key.len, value.ptr, value.len);
+	if (unlikely(value.len > PROGRESS_STEP))
+		q->message.record.value.ptr = copy_in_steps(q->bytes + key.len, value);
+	else
+		q->message.record.value.ptr = memcpy(q->bytes + key.len, value.ptr, value.len);
 	return q;
 }
 
@@ -151,6 +166,7 @@ apply_first(struct replica_session *session)
 	}
 	STAILQ_REMOVE_HEAD(&a->queue, entry);
 	a->bytes -= queued_size(&q->message.record);
+	progress_add(queued_size(&q->message.record));
 	apply(session, &q->message);
 	free(q);
 	end_group_if_applied(a);
