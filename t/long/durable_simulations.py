@@ -10,7 +10,7 @@ import simulations
 
 SEEDS = 1000
 FORMS = ["durable"], ["durable-second"], ["queues"], ["queues", "durable-second"], ["queues", "single"], ["queues", "slots"]
-LIST_SEEDS = 100  # each takes as long as ten others
+LIST_SEEDS = 50  # each takes about 2 s
 LIST_FORMS = ["large-list"], ["large-list", "single"], ["large-list", "replicas-2"], ["large-list", "durable-second"]
 
 first = int(os.environ.get("SEED") or time.time())

@@ -15,7 +15,6 @@ import time
 import testlib
 from fault_list import LargeList
 from fault_trial import WRITABLE_WITHIN
-from faultcluster import MEMORY_MB
 from ledger import Violation
 from ledger_client import COLD
 
@@ -424,7 +423,7 @@ def restart_with(t, large, node, options):
 def large_list(t):
     """Yields a list of up to 80 % of the limit, under load, on nodes that may be full.
     Afterwards the list is deleted, because the other checks need room."""
-    large, limit = LargeList(t.cluster, random.Random(t.chance.random())), MEMORY_MB << 20
+    large, limit = LargeList(t.cluster, random.Random(t.chance.random())), t.setup.memory_mb << 20
     share, fill = t.chance.uniform(0.2, 0.8), min(1, t.chance.uniform(0.2, 1.2))
     large.fill(share * limit, fill * limit)
     t.note("nodes %s have a list of %d confirmed elements, and %d strings" % (large.holders(), len(large.pushed), len(large.fillers)))
@@ -468,7 +467,7 @@ def change_limits(t):
     """The holders restart in turn with another -m, which may be less than they hold, and then with the old one."""
     with large_list(t) as large:
         holders = shuffled(t, large.holders())
-        for megabytes in (MEMORY_MB * t.chance.choice((1, 2, 3, 6)) // 4, MEMORY_MB):
+        for megabytes in (t.setup.memory_mb * t.chance.choice((1, 2, 3, 6)) // 4, t.setup.memory_mb):
             for node in holders:
                 restart_with(t, large, node, ["-m", str(megabytes)])
             t.note("rename: %r" % large.move())
@@ -483,7 +482,7 @@ FAULTS = [kill_one, restart_one_at_once, stop_one, rolling_restart, pause_one, p
 # The values that a fault requires for some fields of the Setup.
 REQUIRES = {zone_outage: {"zones": [True], "nodes": [5, 6, 9]}, restart_beside_failed_state_dir: {"state_dir": [True], "etcd": [False]},
             evict_while_one_is_away: {"durable": [False]},
-            **{fault: {"durable": [True], "structures": [True], "refill_rate": [0, 1, 2]} for fault in LIST_FAULTS}}
+            **{fault: {"durable": [True], "structures": [True], "refill_rate": [0, 6, 12], "memory_mb": [64]} for fault in LIST_FAULTS}}
 # A full cache may evict any item, so the cluster cannot be checked for lost writes afterwards.
 # That fault and those with a large list also require different setups.
 FINAL_FAULTS = [evict_while_one_is_away, *LIST_FAULTS]

@@ -18,7 +18,7 @@ from ledger_client import Load
 KEYS = ["{large}%d" % n for n in range(4)]
 CONSUMERS = 8
 ELEMENT_SIZE, FILLER_SIZE = 1000, 8000
-BATCH = 100
+BATCH = 500
 PATIENCE = 60  # seconds; a pop that has run waits for its confirmation
 
 
@@ -96,7 +96,7 @@ class LargeList:
         while size < list_bytes and self.push(BATCH):
             size += BATCH * ELEMENT_SIZE
         while size < all_bytes:
-            keys = ["{large}filler%d" % (len(self.fillers) + n) for n in range(10)]
+            keys = ["{large}filler%d" % (len(self.fillers) + n) for n in range(50)]
             self.fillers += keys
             size += len(keys) * FILLER_SIZE
             if self.call(*(["SET", key, self.chance.randbytes(FILLER_SIZE)] for key in keys))[0] != "OK":
@@ -130,8 +130,8 @@ class LargeList:
         """Yields the violations, once the load has ended and the cluster has recovered."""
         present = []
         for key in KEYS:
-            for first in itertools.count(0, 10 * BATCH):
-                elements, _ = self.call(["LRANGE", key, first, first + 10 * BATCH - 1])
+            for first in itertools.count(0, BATCH):
+                elements, _ = self.call(["LRANGE", key, first, first + BATCH - 1])
                 if not isinstance(elements, list):
                     yield Violation("failed read", "%s: %r" % (key, elements))
                     return

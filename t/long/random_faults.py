@@ -33,14 +33,14 @@ import netlab
 import testlib
 from fault_kinds import FAULTS, FINAL_FAULTS, REQUIRES
 from fault_trial import Stuck, Trial
-from faultcluster import FaultCluster, Setup
+from faultcluster import MEMORY_MB, FaultCluster, Setup
 
 FAULTS_PER_CLUSTER = 4
 EXAMPLES = 2  # violations of each kind that are printed for one fault
 SETUPS = {"nodes": (3, 3, 5), "replicas": (1, 1, 2), "threads": (1, 2), "memory_file": (False, True), "state_dir": (False, True),
           "minority": ("readonly", "refuse"), "zones": (False,), "features": (False, True),
           "sync": (None, None, "second", "always"), "durable": (False, True), "etcd": (False, False, True), "structures": (False, True),
-          "single": (False, False, False, True), "slots": (False, False, True), "refill_rate": (0,)}
+          "single": (False, False, False, True), "slots": (False, False, True), "refill_rate": (0,), "memory_mb": (MEMORY_MB,)}
 
 
 def random_setup(chance, faults):
