@@ -33,6 +33,7 @@
 #define QUEUE_ROUNDS     UNLESS_SANITIZED(SIZED(4u, 20u), SIZED(1u, 4u))
 #define DURABLE_ROUNDS   UNLESS_SANITIZED(20u, SIZED(2u, 10u))
 #define SLOTS_ROUNDS     UNLESS_SANITIZED(SIZED(6u, 20u), SIZED(1u, 4u))
+#define LIST_ROUNDS      UNLESS_SANITIZED(SIZED(3u, 12u), SIZED(0u, 2u))
 #define SCENARIO_ROUNDS  UNLESS_SANITIZED(4u, SIZED(1u, 2u))
 
 /* Rounds that share a process. A failure ends the process, and the next one goes on behind it. */
@@ -401,6 +402,18 @@ static const struct {
     {"", 90951},             /* a relay is partitioned from the primary */
 };
 
+static void
+run_list_rounds(void)
+{
+	static const char *const names[] = {
+	    "large-list", "single", "list-holder", "limits", "low-ceiling"};
+	struct plan p = {0};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		(void)plan_add(&p, names[i]);
+	run_rounds(&p, 102, LIST_ROUNDS);
+}
+
 /* The run of `make check`, with the same seeds each time. */
 static void
 run_default(void)
@@ -465,6 +478,7 @@ run_default(void)
 	    1, SLOTS_ROUNDS);
 	run_rounds(&durable, 1, DURABLE_ROUNDS);
 	run_rounds(&second, 1 + DURABLE_ROUNDS, DURABLE_ROUNDS);
+	run_list_rounds();
 }
 
 /* ---------------------------------------------------------------- the process */
