@@ -19,14 +19,14 @@ MEMORY_MB = 16
 BACKLOG_MB = 1
 ZONES = 3
 # Apart from these small sizes, which let a light load fill them, the nodes run with the defaults.
-OPTIONS = ["-p", str(PORT), "-u", "root", "-v", "--replication-backlog=%d" % BACKLOG_MB]
+OPTIONS = ["-p", str(PORT), "-u", "root", "-v", "-m", str(MEMORY_MB), "--replication-backlog=%d" % BACKLOG_MB]
 
 # For Setup.features. At this rate, even a light load makes keys hot.
 FEATURES = ["--hot-keys", "--hot-keys-rate=1", "--compress"]
 
 # SYNC is that of the journal, or None without --data-dir. REFILL_RATE is in MB/s; 0 = no limit.
-Setup = collections.namedtuple("Setup",
-                               "nodes replicas threads memory_file state_dir minority zones features sync durable etcd structures single slots refill_rate memory_mb",
+Setup = collections.namedtuple("Setup", "nodes replicas threads memory_file state_dir minority zones features sync durable etcd structures single slots "
+                               "refill_rate memory_mb",
                                defaults=[False, None, False, False, False, False, False, 0, MEMORY_MB])
 
 
@@ -83,9 +83,10 @@ class FaultCluster:
         setup, (memory, state) = self.setup, self._directories(node)
         for directory in (memory, state):
             os.makedirs(directory, exist_ok=True)
+        memory_limit = ["-m", str(setup.memory_mb)] if setup.memory_mb != MEMORY_MB else []
         command = [*testlib.node_command(PORT), *OPTIONS, "-l", self.lab.address(node), "--node=n%d" % node, "-t", str(setup.threads),
                    "--peers=" + ",".join(map(self.entry, self.nodes)), "--secret=" + (self.wrong_secret if wrong_secret else self.secret).name,
-                   "--replicas=%d" % setup.replicas, "--minority=" + setup.minority, "-m", str(setup.memory_mb), *options]
+                   "--replicas=%d" % setup.replicas, "--minority=" + setup.minority, *memory_limit, *options]
         command += ["-e", os.path.join(memory, "items")] if setup.memory_file else []
         command += ["--state-dir=" + state] if setup.state_dir else []
         command += ["--data-dir=" + memory, "--sync=" + setup.sync] if setup.sync else []

@@ -420,11 +420,11 @@ def restart_with(t, large, node, options):
 
 
 @contextlib.contextmanager
-def large_list(t):
+def large_list(t, least_share=0.1, least_fill=0.1):
     """Yields a list of up to 80 % of the limit, under load, on nodes that may be full.
     Afterwards the list is deleted, because the other checks need room."""
     large, limit = LargeList(t.cluster, random.Random(t.chance.random())), t.setup.memory_mb << 20
-    share, fill = t.chance.uniform(0.2, 0.8), min(1, t.chance.uniform(0.2, 1.2))
+    share, fill = t.chance.uniform(least_share, 0.8), t.chance.uniform(least_fill, 1)
     large.fill(share * limit, fill * limit)
     t.note("nodes %s have a list of %d confirmed elements, and %d strings" % (large.holders(), len(large.pushed), len(large.fillers)))
     try:
@@ -455,8 +455,8 @@ def fail_with_large_list(t):
 
 
 def rename_large_list_and_fail(t):
-    """A replica that has refused the rename must not confirm the next push."""
-    with large_list(t) as large:
+    """A replica that has refused the rename must not confirm the next push. A second copy of the list exceeds the limit."""
+    with large_list(t, least_share=0.45, least_fill=0.7) as large:
         primary = large.holders()[0]
         t.note("rename: %r" % large.move())
         t.wait_until(lambda: None if large.push(1) else "full", 3)

@@ -18,7 +18,7 @@ from ledger_client import Load
 KEYS = ["{large}%d" % n for n in range(4)]
 CONSUMERS = 8
 ELEMENT_SIZE, FILLER_SIZE = 1000, 8000
-BATCH = 500
+BATCH = 100  # elements; after a push of a quarter of the backlog, the replicas would copy the whole list
 PATIENCE = 60  # seconds; a pop that has run waits for its confirmation
 
 
