@@ -68,6 +68,7 @@ change(struct jobs *jobs, struct job *job, enum job_state state, struct job_term
 	const struct job old = *job;
 	struct job_queue *from = queue_of(jobs, job);
 
+	progress_add(sizeof(*job));
 	job->state = state;
 	job->terms = terms;
 	count(jobs, job, 1);
