@@ -42,8 +42,9 @@ is_behind(const struct replicate_worker *w, unsigned node, uint64_t now)
 }
 
 /* Writes that wait for a copy are acknowledged, so they are no part of the lag. */
-static bool
-awaits_copy(const struct replica_session *session, const struct store_key *key, uint32_t point)
+bool
+admission_awaits_copy(
+    const struct replica_session *session, const struct store_key *key, uint32_t point)
 {
 	struct replicate *r = session->worker->replicate;
 	const unsigned log = edit_log_of(r, point);
@@ -99,7 +100,7 @@ admission_is_closed(struct replicate_worker *w, const struct store_key *key, uin
 		if (is_behind(w, *node, now))
 			since = MIN(since, begun(&a->blocks_since[*node], now));
 		else if (is_late(w, a->owed_since[*node], now) &&
-		    awaits_copy(w->outgoing[*node], key, point))
+		    admission_awaits_copy(w->outgoing[*node], key, point))
 			owed = a->owed_since[*node];
 	}
 	copying = note_copy(a, point, owed, now);

@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct replica_session;
 struct replicate;
 struct replicate_worker;
 struct store_key;
@@ -20,6 +21,10 @@ struct store_key;
  * milliseconds. W's thread, also for the tick. */
 bool admission_is_closed(struct replicate_worker *w, const struct store_key *key, uint64_t *waited);
 void admission_tick(struct replicate_worker *w);
+
+/* Whether the peer of SESSION gets a change of KEY, which is at POINT, only with a copy. */
+bool admission_awaits_copy(
+    const struct replica_session *session, const struct store_key *key, uint32_t point);
 
 /* Returns a replica that has blocked writes for too long since the last call, or 0. Any thread. */
 uint64_t admission_take_blocker(struct replicate *r);

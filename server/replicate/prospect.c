@@ -2,7 +2,7 @@
 #include "server/replicate/prospect.h"
 
 #include "base/assert.h"
-#include "server/replicate/edits/log.h"
+#include "server/replicate/admission.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 
@@ -11,20 +11,6 @@ follows(const struct replica_session *session)
 {
 	return session != NULL && session_is_up(session) && !session->unfit &&
 	    !lacks_has_gap(session->peer);
-}
-
-static bool
-awaits_copy(const struct replica_session *session, const struct store_key *key, uint32_t point)
-{
-	struct replicate *r = session->worker->replicate;
-	const unsigned log = edit_log_of(r, point);
-	const struct jobs *jobs = &session->peer->followers[log].jobs;
-	bool awaits;
-
-	lock_take(&r->logs[log].lock);
-	awaits = jobs_find_hold(jobs, point) != NULL || jobs_owe(jobs, key, STORE_SEQNO_MAX);
-	lock_release(&r->logs[log].lock);
-	return awaits;
 }
 
 /* Only --min-replicas or --sync-replicas makes a confirmation wait for such a holder. */
@@ -53,7 +39,8 @@ prospect_is_good(struct replicate_worker *w, const struct store_key *key, unsign
 		}
 		if (!follows(session) || is_copying(w, *node, point))
 			return false;
-		if (load_relaxed(&session->peer->owed_jobs) > 0 && awaits_copy(session, key, point))
+		if (load_relaxed(&session->peer->owed_jobs) > 0 &&
+		    admission_awaits_copy(session, key, point))
 			return false;
 		ready++;
 	}
