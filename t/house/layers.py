@@ -24,9 +24,9 @@ MAY = {
 }
 MAY |= {room: BELOW | set(house.ROOMS[: i + 1]) for i, room in enumerate(house.ROOMS)}
 FACES = {
-    "slab": {"slab/store.h", "slab/flush.h", "slab/look.h", "slab/keylock.h", "slab/holds.h", "slab/string_edit.h", "slab/string_move.h", "slab/overdraft.h", "slab/census.h",
+    "slab": {"slab/store.h", "slab/flush.h", "slab/look.h", "slab/keylock.h", "slab/holds.h", "slab/string_edit.h", "slab/string_move.h",
              "slab/database_scan.h", "slab/structure_skip.h", "slab/sharing.h",
-             "slab/memory_ceiling.h",
+             "slab/census.h", "slab/memory_ceiling.h", "slab/overdraft.h",
              "slab/write_reserve.h", "slab/loan.h", "slab/compress/compressor.h", "slab/quota.h", "slab/quota_table.h", "slab/structure.h"},
     "replicate": {f"server/replicate/{name}.h"
                   for name in ("admission", "attach", "custody", "handover", "notes", "position_table", "prefetch", "replicate", "shortfall",
