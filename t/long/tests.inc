@@ -26,6 +26,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/journals.py \
 	t/long/large_objects.py \
 	t/long/large_pops.py \
+	t/long/long_backlog.py \
 	t/long/order.py \
 	t/long/partitions.py \
 	t/long/pool_table.py \
