@@ -77,12 +77,18 @@ unfinished_read(struct unfinished *u, struct slice records, uint64_t position, b
 }
 
 bool
-unfinished_lacks_value(const struct unfinished *u)
+unfinished_awaits_group(const struct unfinished *u)
 {
 	for (size_t i = 0; i < u->groups.count; i++)
 		if (u->groups.all[i].is_awaited)
 			return true;
-	return u->saved < u->owed;
+	return false;
+}
+
+bool
+unfinished_lacks_value(const struct unfinished *u)
+{
+	return unfinished_awaits_group(u) || u->saved < u->owed;
 }
 
 void

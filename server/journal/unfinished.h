@@ -26,6 +26,9 @@ struct unfinished {
  * and such strings if they were edited. */
 void unfinished_read(struct unfinished *u, struct slice records, uint64_t position, bool is_strict);
 
+/* Whether an open group has changed a key before the saver could copy it. */
+bool unfinished_awaits_group(const struct unfinished *u);
+
 /* Whether a load that ended here would lack a value that is owed. */
 bool unfinished_lacks_value(const struct unfinished *u);
 

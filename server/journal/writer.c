@@ -346,9 +346,13 @@ needs_old_segments(const struct journal *j, const struct orders *o)
 {
 	const struct unfinished *u = &j->writer.unfinished;
 
-	return open_groups_begin_before(&u->groups, o->snapshot_end) || u->saved < u->moved ||
-	    (unfinished_lacks_value(u) &&
-		(journal_is_strict(j) || journal_now(j) - o->snapshot_walked_at < MOVES_WAIT_US));
+	if (open_groups_begin_before(&u->groups, o->snapshot_end) || u->saved < u->moved ||
+	    unfinished_awaits_group(u))
+		return true;
+	if (!unfinished_lacks_value(u))
+		return false;
+	return journal_is_strict(j) || j->options.durable ||
+	    journal_now(j) - o->snapshot_walked_at < MOVES_WAIT_US;
 }
 
 /* Only with --sync=always may a load skip written blocks: nothing in them was acknowledged. */
