@@ -210,6 +210,17 @@ covers(uint64_t word, struct holder_place place)
 	    ((word & REGULAR) || !place.is_regular);
 }
 
+bool
+waiver_excuses_stand_in(const struct replica_session *session, uint32_t point)
+{
+	const struct replicate_placement *p = &session->worker->placement;
+	const struct peer_waivers *waivers = &session->peer->waivers;
+
+	return is_outstanding(waivers) && !session->is_before_0_5 && p->self < p->count &&
+	    covers(load_relaxed(&waivers->given) & ~REGULAR,
+		holder_place_of(p->topology, point, p->ids[p->self]));
+}
+
 unsigned
 waiver_confirmers(const struct replicate_worker *w, uint32_t point, uint16_t *nodes)
 {

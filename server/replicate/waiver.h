@@ -67,6 +67,9 @@ void waiver_tick(struct replica_session *session);
 /* Takes a PING or a PONG with FRAME_WAIVER. False if it breaks the protocol. */
 bool waiver_receive(struct replica_session *session, const struct frame *frame);
 
+/* Whether this node is a stand-in at POINT, and the peer of SESSION has not returned its waiver. */
+bool waiver_excuses_stand_in(const struct replica_session *session, uint32_t point);
+
 /* Puts the replicas that must have a write at POINT into NODES, which has HOLDERS_MAX places, and
  * returns their number. These are the eligible replicas in failover order. Those with a waiver are
  * left out, unless --min-replicas or --sync-replicas needs them. */

@@ -35,7 +35,7 @@ def write(c, *commands):
     def executed():
         reply = str(c.pipeline(commands)[-1])
         assert "OOM" not in reply, reply
-        return "nothing was changed" not in reply
+        return "nothing was changed" not in reply and "no node can answer" not in reply
     testlib.wait_for(executed, "a write")
 
 

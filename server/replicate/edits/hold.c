@@ -32,8 +32,11 @@ key_of(const struct replica_session *session, const struct record *record)
 static bool
 is_relied_on(const struct replica_session *session)
 {
-	return session->worker->placement.durable &&
-	    placement_is_eligible(session->worker, session->node);
+	const struct replicate_worker *w = session->worker;
+
+	if (!w->placement.durable || !placement_is_eligible(w, session->node))
+		return false;
+	return w->placement.is_regular[session->node] || !waiver_is_in_effect(w, session->node);
 }
 
 /* Whether POINT has moved away in a durable cluster, where the next primary's state is final. */

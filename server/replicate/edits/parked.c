@@ -119,7 +119,8 @@ parked_release(struct replica_session *session, uint64_t flags, uint64_t frame_e
 		return;
 	if (durable &&
 	    (session->worker->eligible || frame_epoch > session->worker->placement.epoch) &&
-	    !(flags & MESSAGE_VOID) && (omitted = find_omitted(p)) != NULL) {
+	    !(flags & MESSAGE_VOID) && (omitted = find_omitted(p)) != NULL &&
+	    !waiver_excuses_stand_in(session, p->point)) {
 		note_omitted(session, omitted->record.key);
 		if (shortfall_delays_writes(session)) {
 			free_point(&e->parked, p);
