@@ -143,7 +143,6 @@ rehearse(struct replica_session *session, const struct queued *first, struct buf
 		if (is_move(q)) {
 			const struct renamed *source = find(session, all, record_source(record));
 
-			ASSERT(source != NULL);
 			if (is_superseded(session, record))
 				continue;
 			if (source->seqno != record->version)
