@@ -44,6 +44,7 @@ def rollback_after_a_clean_stop(directory, _, old):
             rename(c)
         server.kill()
         server.start()
+        check(server)
         assert server.stop() == 0
         server.program = old
         server.start()
