@@ -17,7 +17,7 @@ nobase_dist_doc_DATA = \
 	doc/cpu-time.svg \
 	doc/dashboard.png \
 	doc/durable.md \
-	doc/formats.md \
+	doc/dev/formats.md \
 	doc/from-redis.md \
 	doc/guarantees.md \
 	doc/hot-keys.md \
@@ -66,12 +66,12 @@ nobase_dist_doc_DATA = \
 	doc/upgrading.md \
 	doc/users.md
 doc_DATA = doc/installed/README.md
-EXTRA_DIST += README.md doc/architecture.md doc/decisions.md doc/extending.md doc/fault-search.md doc/layers.md doc/paths.md \
-	doc/testing.md doc/writing-tests.md
+EXTRA_DIST += README.md doc/decisions.md doc/dev/README.md doc/dev/architecture.md doc/dev/extending.md doc/dev/fault-search.md \
+	doc/dev/layers.md doc/dev/paths.md doc/dev/testing.md doc/dev/writing-tests.md
 CLEANFILES += doc/installed/README.md
 doc/installed/README.md: README.md
 	@$(MKDIR_P) doc/installed
-	$(AM_V_GEN)$(SED) '/(doc.\(architecture\|decisions\|testing\).md)/d' $(srcdir)/README.md >$@
+	$(AM_V_GEN)$(SED) '/(doc\/dev\//d' $(srcdir)/README.md >$@
 
 dist_man_MANS = doc/ringbench.1 doc/ringcached.1 doc/ringctl.1
 

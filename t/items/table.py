@@ -328,7 +328,7 @@ class Client:
 # ---------------------------------------------------------------- checking
 
 def name_of(sample, names):
-    """The form in which the key is stored (doc/formats.md, "Key names"). A long form is looked up in NAMES."""
+    """The form in which the key is stored (doc/dev/formats.md, "Key names"). A long form is looked up in NAMES."""
     if sample.database == 0 and 1 <= len(sample.key) <= 250:
         return sample.key
     if len(sample.key) <= 246:

@@ -5,7 +5,7 @@ import re
 
 import runner
 
-NOT_FOR_USERS = {"architecture", "decisions", "extending", "fault-search", "formats", "layers", "paths", "protocol", "testing", "writing-tests"}
+WITHOUT_EXAMPLES = {"decisions", "protocol"}
 LANGUAGES = {"sh", "console", "python", "memcache", "ini", "json", "text"}
 TASK_PAGE_MAX = 10 * 1024
 START_MAX = 12 * 1024
@@ -16,11 +16,14 @@ makefile = (runner.TOP / "t/manual/Makefile.inc").read_text(encoding="utf-8")
 scripts = "".join((runner.TOP / name).read_text(encoding="utf-8") for name in re.findall(r"t/manual/\w+\.py", makefile))
 tested = re.findall(r'"([^"]+)"', "".join(re.findall(r"\brunner\.page\((.*?)\)", scripts)))
 index = (runner.TOP / "doc/README.md").read_text(encoding="utf-8")
+indexes = index + (runner.TOP / "doc/dev/README.md").read_text(encoding="utf-8")
+for path in [*runner.TOP.glob("doc/*.md"), *runner.TOP.glob("doc/dev/*.md")]:
+    assert path.stem == "README" or re.search(rf"[(/]{path.name}\) \|", indexes), f"no index lists {path}"
+    assert path.name in ABOUT_RELEASES or not OLD_RELEASE.search(path.read_bytes()), f"{path}: move the remark on an older release to upgrading.md"
+
 for path in [runner.TOP / "README.md", *sorted((runner.TOP / "doc").glob("*.md"))]:
     name = str(path.relative_to(runner.TOP))
-    listed = f"]({path.name}) |" in index or f"| `{name}` |" in index
-    assert listed or path.stem == "README", f"doc/README.md does not list {name}"
-    if path.stem in NOT_FOR_USERS:
+    if path.stem in WITHOUT_EXAMPLES:
         continue
     languages = {block.language for block in runner.read_blocks(path)}
     assert languages <= LANGUAGES, f"{name}: unknown kind of block"
@@ -28,12 +31,11 @@ for path in [runner.TOP / "README.md", *sorted((runner.TOP / "doc").glob("*.md")
     assert "\n\n    " not in prose, f"{name}: the runner cannot see indented blocks"
     assert name in tested or languages <= {"text"}, f"{name} has blocks and needs a test"
 
-# A page for a task stays short, and only the pages about releases name an older one.
+# A page for a task stays short.
 for group, rows in re.findall(r"(?ms)^## (\w+)\n(.*?)(?=^## |\Z)", index):
     for name in re.findall(r"(?m)^\| (?:\[.*?\]\(|`doc/)([\w-]+\.md)[)`]", rows):
         page = (runner.TOP / "doc" / name).read_bytes()
         assert group == "Reference" or len(page) <= TASK_PAGE_MAX, f"doc/{name} is too long: move its edge cases to Reference"
-        assert name in ABOUT_RELEASES or not OLD_RELEASE.search(page), f"doc/{name}: move the remark on an older release to upgrading.md"
 
 start = re.findall(r"(?m)^\| \[.*?\]\((.*?)\)", re.search(r"(?ms)^## Start\n(.*?)^## ", index)[1])
 assert start and sum((runner.TOP / "doc" / name).stat().st_size for name in start) <= START_MAX, "the pages of Start are too long"

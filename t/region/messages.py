@@ -1,4 +1,4 @@
-"""t/region/messages.py: the messages between regions, as doc/formats.md specifies them."""
+"""t/region/messages.py: the messages between regions, as doc/dev/formats.md specifies them."""
 
 import collections
 import ctypes

@@ -25,7 +25,7 @@ def ringctl(port, *arguments, status=0, **options):
 
 
 def records_of(backup):
-    """Reads a backup as doc/formats.md describes it, without the checksums."""
+    """Reads a backup as doc/dev/formats.md describes it, without the checksums."""
     assert backup[:8] == b"RINGLOG\n"
     at = 80
     while at < len(backup):
