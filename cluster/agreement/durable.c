@@ -287,6 +287,37 @@ find_absent(struct agreement *a, const struct map_set *silent, uint64_t now)
 	return absent;
 }
 
+/* Whether the node INDEX is up, and may lack writes of PRIMARY even as a regular holder. */
+static bool
+lacks_writes_of(struct agreement *a, unsigned index, unsigned primary, uint64_t now)
+{
+	const struct holder_report *report = grace_report_of(a, index, false, now);
+
+	if (!is_primary(topology_node(present(a), index)) || !is_up(a, index, now))
+		return false;
+	return report != NULL && report->rank != 0 && map_set_has(&report->lacks, primary);
+}
+
+/* An incomplete replica would inherit the ranges of an awaited node, unless it is awaited too. */
+static bool
+await_with_replicas(struct agreement *a, struct topology_node *nodes, const struct map_set *absent,
+    const struct map_set *silent, uint64_t now)
+{
+	const size_t count = topology_count(present(a));
+	struct map_set chosen = *absent;
+
+	for (unsigned primary = 0; primary < count; primary++) {
+		if (!map_set_has(absent, primary) || nodes[primary].awaited)
+			continue;
+		for (unsigned i = 0; i < count; i++)
+			if (lacks_writes_of(a, i, primary, now))
+				map_set_add(&chosen, i);
+	}
+	if (memcmp(&chosen, absent, sizeof(chosen)) == 0 || !has_other_primary(a, &chosen, now))
+		return false;
+	return try_mark(a, nodes, &chosen, AWAITED, silent, now);
+}
+
 bool
 durable_fail_over(
     struct agreement *a, struct topology_node *nodes, const struct map_set *silent, uint64_t now)
@@ -301,8 +332,10 @@ durable_fail_over(
 	if (a->blocked_last < a->since || now > a->blocked_last + a->options.lease)
 		a->blocked_since = now;
 	a->blocked_last = now;
-	return now >= a->blocked_since + AWAIT_LEASES * a->options.lease &&
-	    try_marks(a, nodes, &absent, AWAITED, silent, now);
+	if (now < a->blocked_since + AWAIT_LEASES * a->options.lease)
+		return false;
+	return try_marks(a, nodes, &absent, AWAITED, silent, now) ||
+	    await_with_replicas(a, nodes, &absent, silent, now);
 }
 
 bool

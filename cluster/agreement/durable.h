@@ -9,7 +9,8 @@
  * a map names its new process, and it asks for that only if its directory is complete.
  *
  * A silent node that cannot fail over is marked as awaited (topology.h), which frees the ranges that
- * do not need it. When no range needs it any more, it fails over, resyncs and fails back.
+ * do not need it. When no range needs it any more, it fails over, resyncs and fails back. A replica
+ * that has refused a write of that node gets the same mark, so that it inherits nothing.
  */
 #ifndef CLUSTER_AGREEMENT_DURABLE_H
 #define CLUSTER_AGREEMENT_DURABLE_H

@@ -212,6 +212,10 @@ is_relied_on(const struct cluster *cl, const struct topology *t, unsigned index,
 	    !topology_find_id(cl->topology, node->id, &now) ||
 	    !topology_node(cl->topology, now)->eligible)
 		return node->eligible;
+	/* The range keeps its primary, whose writes go on waiting for that node. */
+	if (node->awaited && !topology_node(cl->topology, now)->awaited &&
+	    cluster_owns(cl, t, point))
+		return false;
 	if (cluster_owns(cl, t, point) && map_roles_of(cl->topology, point).copy == now &&
 	    replicate_would_drop(cl->replicate, node->id))
 		return false;
