@@ -82,8 +82,12 @@ static void
 write_back(struct sim_disk *d, struct sim_file *f, bool all)
 {
 	const uint64_t share = all ? 8 : random_below(&d->chance, 9);
+	const bool *first = f->room > 0 ? memchr(f->dirty, true, f->room / SECTOR) : NULL;
 
-	for (size_t i = 0; i * SECTOR < f->size; i++) {
+	if (first == NULL)
+		return;
+	f->cache_differs |= !all;
+	for (size_t i = (size_t)(first - f->dirty); i * SECTOR < f->size; i++) {
 		if (f->dirty[i] && random_below(&d->chance, 8) < share)
 			memcpy(f->medium + i * SECTOR, f->bytes + i * SECTOR, SECTOR);
 		f->dirty[i] = false;
@@ -352,6 +356,8 @@ forget(struct journal_disk *disk, int fd, uint64_t size)
 {
 	struct sim_file *f = file_of(disk, fd);
 
+	if (!f->cache_differs)
+		return;
 	for (size_t i = 0; (i + 1) * SECTOR <= size && i * SECTOR < f->size; i++)
 		if (!f->dirty[i])
 			memcpy(f->bytes + i * SECTOR, f->medium + i * SECTOR, SECTOR);

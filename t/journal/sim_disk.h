@@ -25,6 +25,7 @@ enum {
 struct sim_file {
 	uint32_t number; /* 0 = a free entry */
 	bool listed, listed_on_medium;
+	bool cache_differs; /* from MEDIUM, in sectors that are not dirty */
 	char *bytes, *medium;
 	bool *dirty; /* by sector */
 	size_t size, medium_size, room, allocated;

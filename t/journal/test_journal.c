@@ -560,6 +560,7 @@ Test(faults, a_newer_format_is_refused_untouched)
 
 	f = write_with_a_delete_in_the_middle(&offset);
 	memcpy(f->medium + 8, "\x04\x00\xfb\xff", 4);
+	f->cache_differs = true;
 	used = sim_disk_used(&rig.disk);
 	cr_assert_null(journal_open(&rig.options, error));
 	cr_assert(

@@ -170,8 +170,10 @@ add_push(struct judge *j, struct list_client *c, unsigned key, unsigned count)
 	c->first = l->pushed;
 	c->count = count;
 	for (unsigned i = 0; i < count; i++) {
-		buffer_printf(&elements, " %0*u%0*u", (int)ID_DIGITS, l->pushed,
-		    (int)(l->element_size - ID_DIGITS), 0u);
+		const size_t padding = l->element_size - ID_DIGITS;
+
+		buffer_printf(&elements, " %0*u", (int)ID_DIGITS, l->pushed);
+		memset(buffer_extend(&elements, padding), '0', padding);
 		l->states[l->pushed++] = ELEMENT_UNSURE;
 	}
 	add(c, "RPUSH {%u}%u%.*s", l->tag, key, (int)elements.len, elements.data);
