@@ -291,6 +291,13 @@ lose_node(struct round *r, unsigned node)
 	return alone;
 }
 
+/* The loss of a disk is survived unless another holder is incomplete. Then it takes an operator. */
+static bool
+may_lose_disk(const struct round *r, unsigned node)
+{
+	return (r->judge.refusing & ~(1u << node)) == 0;
+}
+
 static void
 node_dies_for_good(struct round *r)
 {
@@ -298,10 +305,11 @@ node_dies_for_good(struct round *r)
 	const unsigned wait = JUDGE_WRITABLE_MS + (lose_node(r, node) ? 0 : 2 * RECOVER_WAIT_MS);
 
 	bring_up(r, all_nodes(r) & ~(1u << node));
-	judge_insist(&r->judge, any_other(r, node), JUDGE_ALL, JUDGE_GET, wait);
-	judge_insist(&r->judge, any_other(r, node), JUDGE_HOT | some_keys(r), JUDGE_SET_PLAIN,
-	    JUDGE_WRITABLE_MS);
-	act_start(r, 1u << node, LOSE_VOTE_FILE | LOSE_MEMORY_FILE);
+	judge_insist_after_failure(&r->judge, any_other(r, node), JUDGE_ALL, JUDGE_GET, wait);
+	judge_insist_after_failure(&r->judge, any_other(r, node), JUDGE_HOT | some_keys(r),
+	    JUDGE_SET_PLAIN, JUDGE_WRITABLE_MS);
+	act_start(
+	    r, 1u << node, may_lose_disk(r, node) ? LOSE_VOTE_FILE | LOSE_MEMORY_FILE : KEEP_FILES);
 }
 
 /* The node returns without its journal, or with a damaged one, and may crash once more. */
@@ -315,7 +323,9 @@ disk_is_lost(struct round *r)
 	bring_up(r, below(r, all_nodes(r)) & ~(1u << node));
 	judge_run(&r->judge, maybe(r) ? 0 : below(r, 1200));
 	oldest = sim_disk_nth(&r->all.nodes[node].disk, 0);
-	if (maybe(r)) {
+	if (!may_lose_disk(r, node)) {
+		act_start(r, 1u << node, KEEP_FILES);
+	} else if (maybe(r)) {
 		whole_note(&r->all, "the journal of %c is damaged", 'a' + node);
 		sim_file_flip(oldest, below(r, (unsigned)oldest->size / 2 + 1));
 		act_start(r, 1u << node, KEEP_FILES);
@@ -343,9 +353,13 @@ journal_is_old(struct round *r)
 	judge_send(&r->judge, JUDGE_ANY_NODE, JUDGE_ALL, JUDGE_ANY_CHANGE);
 	judge_run(&r->judge, r->all.options.sync_second ? OLD_COPY_SECOND_MS : OLD_COPY_MS);
 	(void)lose_node(r, node);
-	whole_note(&r->all, "%c gets an old journal", 'a' + node);
-	sim_disk_fini(&r->all.nodes[node].disk);
-	r->all.nodes[node].disk = copy;
+	if (may_lose_disk(r, node)) {
+		whole_note(&r->all, "%c gets an old journal", 'a' + node);
+		sim_disk_fini(&r->all.nodes[node].disk);
+		r->all.nodes[node].disk = copy;
+	} else {
+		sim_disk_fini(&copy);
+	}
 	bring_up(r, all_nodes(r));
 }
 

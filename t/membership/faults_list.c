@@ -84,7 +84,7 @@ limits_change(struct round *r)
 	for (unsigned i = 0; i < r->all.options.count; i++) {
 		if (!(nodes >> i & 1))
 			continue;
-		restart_with(r, i, memory, WHOLE_LIST_CEILING, KEEP_FILES);
+		restart_with(r, i, memory, WHOLE_AMPLE_CEILING, KEEP_FILES);
 		judge_await_calm(&r->judge);
 	}
 	judge_list_expect_pops(&r->judge, 300, FAILOVER_GAP_MS);
@@ -112,5 +112,5 @@ ceiling_is_low(struct round *r)
 		act_start(r, 1u << primary, KEEP_FILES);
 		judge_run(&r->judge, below(r, 2000));
 	}
-	restart_with(r, node, WHOLE_LIST_MEMORY, WHOLE_LIST_CEILING, KEEP_FILES);
+	restart_with(r, node, WHOLE_LIST_MEMORY, WHOLE_AMPLE_CEILING, KEEP_FILES);
 }

@@ -9,6 +9,7 @@
 #include "base/number.h"
 #include "cluster/ring.h"
 #include "server/forward/flush_news.h"
+#include "server/replicate/shortfall.h"
 
 /* The cluster waits --recover-wait for nodes that have stopped cleanly with the only copy of a range.
  * It counts from their last message, shortly before their exit. */
@@ -224,6 +225,22 @@ watch_tunnels(struct judge *j, unsigned node)
 	j->nodes[node].dead_tunnels = dead;
 }
 
+/* A node with an ample ceiling has no excuse for being incomplete. */
+static void
+watch_refusals(struct judge *j, unsigned node)
+{
+	const struct whole_node *n = &j->all->nodes[node];
+
+	if (!j->all->options.durable || !j->all->options.no_eviction || (j->refusing >> node & 1) ||
+	    n->ceiling == WHOLE_AMPLE_CEILING)
+		return;
+	for (unsigned i = 0; i < j->all->options.count; i++)
+		if (i != node && shortfall_is_binding(n->cluster->replicate, j->all->nodes[i].id))
+			j->refusing |= 1u << node;
+	if (j->refusing >> node & 1)
+		whole_note(j->all, "    %s has refused a write", n->name);
+}
+
 static void
 watch(struct judge *j, unsigned node)
 {
@@ -252,6 +269,7 @@ watch(struct judge *j, unsigned node)
 		return;
 	n->last_up = j->all->now;
 	watch_tunnels(j, node);
+	watch_refusals(j, node);
 	n->incarnation = real->cluster->incarnation;
 	if (!same || topology_epoch(real->cluster->topology) != n->epoch)
 		note_topology(j, node, real->cluster->topology);

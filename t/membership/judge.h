@@ -95,8 +95,10 @@ struct judge {
 	struct judge_node nodes[WHOLE_NODES];
 	unsigned failed;    /* nodes since the cluster last settled, a bit each */
 	unsigned undrained; /* those of them that no topology has drained since */
-	bool changed;       /* a node has taken a topology in this step */
-	bool disorderly;    /* one of the failures was not JUDGE_ORDERLY */
+	unsigned
+	    refusing; /* with --durable: nodes that have lacked a write since all were complete */
+	bool changed; /* a node has taken a topology in this step */
+	bool disorderly; /* one of the failures was not JUDGE_ORDERLY */
 
 	/* One client for each key, the background clients, and one for flushes and filling. */
 	struct judge_client clients[JUDGE_KEYS + JUDGE_BACKGROUND + 1];
@@ -182,12 +184,18 @@ void judge_pipelines_run(struct judge *j);
 void judge_insist(struct judge *j, unsigned node, uint32_t keys, enum judge_request request,
     unsigned milliseconds);
 
+/* The same after one failure. An incomplete holder is not promoted, so it counts as a second
+ * failure: the rule of judge_check_held_keys then applies. */
+void judge_insist_after_failure(struct judge *j, unsigned node, uint32_t keys,
+    enum judge_request request, unsigned milliseconds);
+
 /* If a majority of the voters is up and connected, the cluster must accept writes within
  * MILLISECONDS. Returns whether there is such a majority. */
 bool judge_check_writable(struct judge *j, unsigned milliseconds);
 
-/* If there is such a majority, a durable cluster must serve each key that has a regular eligible
- * holder on a node that is up, unless more than two nodes are down, awaited or failed over. */
+/* If there is such a majority, a durable cluster must serve each key that has a regular, eligible
+ * and complete holder that is up, unless more than two nodes are down, awaited, failed over or
+ * incomplete. */
 void judge_check_held_keys(struct judge *j);
 
 /* Waits until all nodes own their keys, and with --durable until all holders are complete. */

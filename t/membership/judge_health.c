@@ -12,6 +12,9 @@
 /* All nodes have their keys back this long after the last fault is healed. */
 #define FAIL_BACK (30 * SECOND)
 
+/* After several failures, a key with a complete holder is served within this time. */
+#define HELD_MS (4 * JUDGE_WRITABLE_MS)
+
 /* A replica has a write this long after its acknowledgement. */
 #define REPLICATED (2 * SECOND)
 
@@ -24,8 +27,9 @@ is_pending(const struct judge *j, uint32_t keys)
 	return false;
 }
 
-void
-judge_insist(struct judge *j, unsigned node, uint32_t keys, enum judge_request request,
+/* Returns the KEYS for which the request has not succeeded. */
+static uint32_t
+attempt(struct judge *j, unsigned node, uint32_t keys, enum judge_request request,
     unsigned milliseconds)
 {
 	uint64_t end = j->all->now + milliseconds * MILLISECOND;
@@ -39,13 +43,28 @@ judge_insist(struct judge *j, unsigned node, uint32_t keys, enum judge_request r
 		for (unsigned key = 0; key < JUDGE_KEYS; key++)
 			keys &= ~((uint32_t)j->clients[key].succeeded << key);
 		if (keys == 0)
-			return;
+			return 0;
 		judge_run(j, RETRY_MS);
 	} while (!last);
+	return keys;
+}
+
+static void
+expect_none(struct judge *j, uint32_t keys, enum judge_request request, unsigned milliseconds)
+{
+	if (keys == 0)
+		return;
 	judge_fail(j, (unsigned)__builtin_ctz(keys),
 	    "unavailable: k%d cannot be %s at %c for %u ms", __builtin_ctz(keys),
 	    request == JUDGE_GET ? "read" : "written",
 	    'a' + j->clients[__builtin_ctz(keys)].connection.node, milliseconds);
+}
+
+void
+judge_insist(struct judge *j, unsigned node, uint32_t keys, enum judge_request request,
+    unsigned milliseconds)
+{
+	expect_none(j, attempt(j, node, keys, request, milliseconds), request, milliseconds);
 }
 
 /* ---------------------------------------------------------------- during faults */
@@ -99,47 +118,76 @@ judge_check_writable(struct judge *j, unsigned milliseconds)
 		if (!is_up(&a->nodes[node]) || !has_majority(a, node))
 			continue;
 		whole_note(a, "%c has a majority, so it must accept writes", 'a' + node);
-		judge_insist(j, node, JUDGE_HOT, JUDGE_SET_PLAIN, milliseconds);
+		judge_insist_after_failure(j, node, JUDGE_HOT, JUDGE_SET_PLAIN, milliseconds);
 		return true;
 	}
 	return false;
 }
 
+/* Whether NODE can rely on HOLDER. */
 static bool
-is_serving(const struct judge *j, const struct topology_node *node)
+is_serving(const struct judge *j, unsigned node, const struct topology_node *holder)
 {
-	return node->eligible && is_up(&j->all->nodes[node->name.ptr[0] - 'a']);
+	const unsigned i = (unsigned)(holder->name.ptr[0] - 'a');
+
+	return holder->eligible && is_up(&j->all->nodes[i]) && !whole_is_apart(j->all, node, i) &&
+	    !(j->refusing >> i & 1);
 }
 
 static uint32_t
-keys_with_holder(const struct judge *j, const struct topology *t)
+keys_with_holder(const struct judge *j, unsigned node)
 {
+	const struct topology *t = j->all->nodes[node].cluster->topology;
 	uint32_t keys = 0;
 	unsigned out = 0;
 
+	/* An incomplete holder can prevent the drain of a node whose disk fails. */
+	for (unsigned i = 0; i < j->all->options.count; i++)
+		if (j->all->nodes[i].disk.failing != 0 && (j->refusing & ~(1u << i)) != 0)
+			return 0;
 	for (unsigned i = 0; i < topology_count(t); i++)
-		out += !is_serving(j, topology_node(t, i)) || topology_node(t, i)->awaited;
+		out += !is_serving(j, node, topology_node(t, i)) || topology_node(t, i)->awaited;
 	for (unsigned key = 0; key < JUDGE_KEYS && out <= 2; key++) {
 		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 
 		(void)topology_copies(t, j->points[key], holders);
 		for (unsigned i = 0; i < topology_regular_copies(t, j->points[key]); i++)
-			keys |= (uint32_t)is_serving(j, topology_node(t, holders[i])) << key;
+			keys |= (uint32_t)is_serving(j, node, topology_node(t, holders[i])) << key;
 	}
 	return keys;
+}
+
+/* A holder can refuse a write meanwhile. */
+static void
+insist_on_held(struct judge *j, unsigned node, uint32_t keys, enum judge_request request)
+{
+	const unsigned refusing = j->refusing;
+
+	keys = attempt(j, node, keys, request, HELD_MS);
+	if (j->refusing != refusing)
+		keys &= keys_with_holder(j, node);
+	expect_none(j, keys, request, HELD_MS);
+}
+
+void
+judge_insist_after_failure(struct judge *j, unsigned node, uint32_t keys,
+    enum judge_request request, unsigned milliseconds)
+{
+	keys = attempt(j, node, keys, request, milliseconds);
+	if (keys != 0 && j->refusing != 0)
+		insist_on_held(j, node, keys & keys_with_holder(j, node), request);
+	else
+		expect_none(j, keys, request, milliseconds);
 }
 
 void
 judge_check_held_keys(struct judge *j)
 {
 	for (unsigned node = 0; node < j->all->options.count; node++) {
-		uint32_t keys;
-
 		if (!is_up(&j->all->nodes[node]) || !has_majority(j->all, node))
 			continue;
-		keys = keys_with_holder(j, j->all->nodes[node].cluster->topology);
-		judge_insist(j, node, keys, JUDGE_GET, 4 * JUDGE_WRITABLE_MS);
-		judge_insist(j, node, keys & JUDGE_HOT, JUDGE_SET_PLAIN, 4 * JUDGE_WRITABLE_MS);
+		insist_on_held(j, node, keys_with_holder(j, node), JUDGE_GET);
+		insist_on_held(j, node, keys_with_holder(j, node) & JUDGE_HOT, JUDGE_SET_PLAIN);
 		return;
 	}
 }
@@ -174,11 +222,20 @@ is_calm(struct whole *a)
 		    topology_count(t) != a->options.count || !topology_node(t, i)->eligible ||
 		    (a->options.durable &&
 			(topology_replaced(t) > 0 || n->cluster->thread->settle.lost ||
-			    may_fail_over(a, n))) ||
+			    replicate_has_refused(n->cluster->replicate) || may_fail_over(a, n))) ||
 		    !settle_has_caught_up(n->cluster->thread))
 			return false;
 	}
 	return true;
+}
+
+/* Whether `ringctl status` advises the operator to free memory. */
+static bool
+asks_for_room(const struct cluster *cl)
+{
+	const struct room *room = &cl->thread->room;
+
+	return room->is_awaited || (room->reason != NULL && replicate_has_refused(cl->replicate));
 }
 
 void
@@ -189,7 +246,7 @@ judge_make_room(struct judge *j)
 	for (unsigned i = 0; i < j->all->options.count; i++) {
 		const struct cluster *cl = j->all->nodes[i].cluster;
 
-		if (cl == NULL || !cl->thread->room.is_awaited)
+		if (cl == NULL || !asks_for_room(cl))
 			continue;
 		judge_insist(j, JUDGE_ANY_NODE, JUDGE_ALL, JUDGE_GET, JUDGE_WRITABLE_MS);
 		if (j->all->options.durable)
@@ -212,6 +269,7 @@ judge_await_calm(struct judge *j)
 			judge_make_room(j);
 		judge_run(j, 40);
 	}
+	j->refusing = 0;
 }
 
 /* Whether the nodes that have an item of KEY have the same, and are as many as they should be. */

@@ -60,7 +60,8 @@ enum variant {
 	DURABLE_SECOND,
 	SINGLE,
 	SLOTS,
-	LARGE_LIST
+	LARGE_LIST,
+	CEILING
 };
 
 static const struct {
@@ -85,6 +86,7 @@ static const struct {
     [SINGLE] = {"single", 0},
     [SLOTS] = {"slots", 0},
     [LARGE_LIST] = {"large-list", 0},
+    [CEILING] = {"ceiling", 50}, /* of the durable rounds with small memory */
 };
 
 /* What the command line asks for. The sets have a bit for each row of their table. */
@@ -216,13 +218,15 @@ make_durable(struct whole_options *o, const struct plan *p, struct random_state 
 	o->replicas += o->replicas == 0;
 	o->no_eviction = o->small_memory != 0;
 	o->slow_resync |= random_below(r, 4) == 0 && !(p->never >> SLOW_RESYNC & 1);
+	o->ceiling = o->no_eviction && p->scenario == NULL &&
+	    draw_variant(p, &(struct random_state){r->state}, CEILING);
 }
 
 /* In half of the rounds, copying a full node takes 2 to 8 s. */
 static void
 make_large_list(struct whole_options *o, struct random_state *r)
 {
-	o->large_list = o->structures = o->no_eviction = true;
+	o->large_list = o->ceiling = o->structures = o->no_eviction = true;
 	o->small_memory = 0;
 	o->slow_resync = false;
 	o->backlog = (size_t)64 << 10 << random_below(r, 5);
@@ -261,7 +265,9 @@ run_round(const struct plan *p, uint64_t seed)
 		: o.journal ? " --data-dir --sync=always"
 			    : "",
 	    o.refuses ? " --minority=refuse" : "", o.small_memory ? " -m 1" : "",
-	    o.no_eviction ? " -M" : "");
+	    o.ceiling           ? " -M --memory-ceiling=32"
+		: o.no_eviction ? " -M"
+				: "");
 	judge_begin(&r.judge, &r.all);
 	r.judge.history.n_failures = p->always >> N_FAILURES & 1;
 	bootstrap(&r);
@@ -402,16 +408,29 @@ static const struct {
     {"", 90951},             /* a relay is partitioned from the primary */
 };
 
+/* NAMES are those of the command line. */
 static void
-run_list_rounds(void)
+run_named(const char *names, uint64_t seed, uint64_t count)
 {
-	static const char *const names[] = {
-	    "large-list", "single", "list-holder", "limits", "low-ceiling"};
 	struct plan p = {0};
+	char copy[sizeof(p.names)], *rest = copy;
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		(void)plan_add(&p, names[i]);
-	run_rounds(&p, 102, LIST_ROUNDS);
+	(void)snprintf(copy, sizeof(copy), "%s", names);
+	while (rest != NULL)
+		ASSERT(plan_add(&p, strsep(&rest, " ")));
+	run_rounds(&p, seed, count);
+}
+
+static void
+run_memory_rounds(void)
+{
+	/* A node dies during its removal, and a full node cannot copy its items. */
+	run_named("durable no-ceiling", 11252, 1);
+	/* A primary dies just after its replica has refused a write; so do all nodes. */
+	run_named("durable no-eviction no-ceiling death", 7030, 1);
+	run_named("durable no-eviction no-ceiling death", 7001, 1);
+	run_named("durable no-eviction ceiling", 1, QUEUE_ROUNDS);
+	run_named("large-list single list-holder limits low-ceiling", 102, LIST_ROUNDS);
 }
 
 /* The run of `make check`, with the same seeds each time. */
@@ -426,7 +445,6 @@ run_default(void)
 	    .always = 1u << STRUCTURES | 1u << SINGLE, .names = " structures single"};
 	const size_t rare_count = sizeof(rare) / sizeof(rare[0]);
 	const struct plan everything = {0};
-	struct plan toggle = {0};
 
 	for (const struct scenario *s = scenarios; s->name != NULL; s++) {
 		struct plan p = {0};
@@ -440,11 +458,7 @@ run_default(void)
 		(void)plan_add(&p, rare[i].scenario);
 		run_rounds(&p, rare[i].seed, 1);
 	}
-	(void)plan_add(&toggle, "queues");
-	(void)plan_add(&toggle, "toggle");
-	run_rounds(&toggle, 19, 1); /* a gap is closed while the mode is off */
-	/* A node dies during its removal, and a full node cannot copy its items. */
-	run_rounds(&durable, 11252, 1);
+	run_named("queues toggle", 19, 1); /* a gap is closed while the mode is off */
 	/* No write follows the last one that an old copy of a journal lacks. */
 	run_rounds(&durable, 206263, 1);
 	/* A replica is reported as behind, catches up, and then its primary's disk is lost. */
@@ -454,7 +468,7 @@ run_default(void)
 	/* A node stops while its disk and that of a replica fail. */
 	run_rounds(&second, 302341, 1);
 	/* A full replica succeeds a primary whose disk is lost. */
-	run_rounds(&second, 300606, 1);
+	run_named("durable-second ceiling", 300606, 1);
 	/* One voter has voted for a failback that a crashed primary can no longer release. */
 	run_rounds(&second, 2000534, 1);
 	/* While a restarted primary is refilled, another replica fails back; the primary fails over. */
@@ -478,7 +492,7 @@ run_default(void)
 	    1, SLOTS_ROUNDS);
 	run_rounds(&durable, 1, DURABLE_ROUNDS);
 	run_rounds(&second, 1 + DURABLE_ROUNDS, DURABLE_ROUNDS);
-	run_list_rounds();
+	run_memory_rounds();
 }
 
 /* ---------------------------------------------------------------- the process */

@@ -175,10 +175,10 @@ machine_begin(struct whole *a, unsigned index)
 	n->rate = random_below(&a->r, MILLISECOND / 100);
 	n->memory = (size_t)(a->options.small_memory >> index & 1 ? 1 : 4) << 20;
 	n->memory *= a->options.queues ? 4 : 1;
-	if (a->options.large_list) {
+	if (a->options.large_list)
 		n->memory = WHOLE_LIST_MEMORY;
-		n->ceiling = WHOLE_LIST_CEILING;
-	}
+	if (a->options.ceiling)
+		n->ceiling = WHOLE_AMPLE_CEILING;
 	(void)snprintf(
 	    n->memory_file, sizeof(n->memory_file), "%s/%c", a->options.directory, n->name[0]);
 	TAILQ_INIT(&n->sessions);

@@ -34,9 +34,9 @@
 #define WHOLE_GROUPED_DB  2u  /* with whole_options.queues or large_list */
 #define WHOLE_DESCRIPTORS 16u /* per node */
 
-/* -m and --memory-ceiling with whole_options.large_list, until a fault changes them. */
-#define WHOLE_LIST_MEMORY  ((size_t)8 << 20)
-#define WHOLE_LIST_CEILING (4 * WHOLE_LIST_MEMORY)
+/* -m with whole_options.large_list, and --memory-ceiling, until a fault changes them. */
+#define WHOLE_LIST_MEMORY   ((size_t)8 << 20)
+#define WHOLE_AMPLE_CEILING (4 * WHOLE_LIST_MEMORY)
 
 /* The options with which all nodes are started. */
 struct whole_options {
@@ -51,6 +51,7 @@ struct whole_options {
 	bool refuses;          /* --minority=refuse instead of the default */
 	unsigned small_memory; /* the nodes, a bit each, that have -m 1 instead of -m 4 */
 	bool no_eviction;      /* -M */
+	bool ceiling;          /* the nodes have an ample --memory-ceiling; with DURABLE */
 	bool structures;       /* some keys are hashes, and have Redis clients */
 	bool queues;           /* see judge_queues.h; with DURABLE and STRUCTURES */
 	bool large_list;       /* see judge_list.h; with DURABLE and STRUCTURES */

@@ -175,7 +175,7 @@ raise_ceiling(struct whole_node *n)
 {
 	struct server *server = &n->m.server;
 
-	if (n->ceiling == 0 || n->ceiling >= WHOLE_LIST_CEILING)
+	if (n->ceiling == 0 || n->ceiling >= WHOLE_AMPLE_CEILING)
 		panic("%s refuses to start: %s", n->name, journal_refusal(server->journal));
 	n->ceiling += 1u << 20;
 	whole_note(

@@ -222,9 +222,29 @@ def a_refusal_costs_one_epoch():
         assert voting.topology(primary)[0] <= epoch + 4  # the failover, the stand-in, the refusal, a new voter
 
 
+@full_story
+def only_the_keys_of_a_failed_primary_and_its_refusing_replica_wait():
+    with restartable.Nodes(3, ["-m", "64", "-I", "4m", DATA_DIR, "--durable"]) as cluster:
+        primary, replica, third = roles(cluster)
+        restart_with(cluster, replica, "-I", "1m")
+        keys = restartable.KEYS[:40]
+        restartable.write(third, keys, b"old")
+        others = [key for key in keys if third.name in cluster.holders(key)]
+        insist(primary, "SET", "queue", LARGE)
+        voting.stop(primary, how=signal.SIGKILL)
+        for key in others:
+            insist(third, "SET", key, "new")
+        assert isinstance(call(third, "GET", "queue"), Error)
+        cluster.nodes.sort(key=lambda node: node is primary)
+        assert cluster.ringctl("status")["durability"]["awaited"] == [primary.name]
+        cluster.ringctl("promote", "--yes", primary.name)
+        for key in keys:
+            assert insist(third, "GET", key) == (b"new" if key in others else b"old")
+
+
 if __name__ == "__main__":
     voting.run([a_stand_in_delays_no_write_and_is_not_promoted, a_stand_in_that_has_caught_up_has_every_write,
                 options_can_require_the_stand_in, a_second_replica_that_needs_a_copy_delays_no_write,
                 a_replica_without_room_is_voted_out_and_returns, a_refusal_outlasts_a_restart,
                 without_a_journal_a_node_without_room_takes_no_keys, without_a_journal_a_refusing_replica_is_replaced,
-                a_refusal_costs_one_epoch], __doc__)
+                a_refusal_costs_one_epoch, only_the_keys_of_a_failed_primary_and_its_refusing_replica_wait], __doc__)
