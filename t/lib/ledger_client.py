@@ -178,9 +178,13 @@ class PoolChanges(Load):
 
     pause = 2.0
 
+    def __init__(self, client, seed, has_room=True):
+        self.policies = (b"lru", b"noeviction", b"default") if has_room else (b"noeviction", b"default")
+        super().__init__(client, seed)
+
     def step(self):
         pick = self.chance.choice
         name, prefix = pick(((b"hot", b"hot:"), (b"cold", b"cold:1"), (b"cold", b"cold:2")))
-        settings = b"prefix=%s eviction=%s compress=%s" % (prefix, pick((b"lru", b"noeviction", b"default")), pick((b"no", b"default")))
+        settings = b"prefix=%s eviction=%s compress=%s" % (prefix, pick(self.policies), pick((b"no", b"default")))
         change = b"remove " + name if self.chance.random() < 0.2 else b"set %s %s" % (name, settings)
         self.client.counts["pool changes"] += self.client.command(b"pools " + change)

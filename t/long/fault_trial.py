@@ -281,7 +281,9 @@ class Trial:
             for node in self.nodes:
                 stack.callback(Load(stack.enter_context(self.client(node)), self.chance.getrandbits(32)).finish)
             if self.setup.features:
-                stack.callback(PoolChanges(stack.enter_context(self.client(self.chance.choice(self.nodes))), self.chance.getrandbits(32)).finish)
+                client = stack.enter_context(self.client(self.chance.choice(self.nodes)))
+                has_room = self.setup.memory_mb == MEMORY_MB  # the faults with a large list fill the memory
+                stack.callback(PoolChanges(client, self.chance.getrandbits(32), has_room).finish)
             if self.setup.structures:
                 self.queues = Queues(self.cluster, self.chance.getrandbits(32))
                 stack.callback(self.queues.finish)
