@@ -8,6 +8,7 @@
 
 #include "base/atomics.h"
 #include "cluster/agreement/complete.h"
+#include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
 #include "slab/memory_ceiling.h"
@@ -19,6 +20,9 @@
 #define RECENT_SHIFT         32u
 
 #define LONG_COPY_US 250000u
+
+/* While all nodes are eligible, a short pause is better than writes on one disk. */
+#define LONG_COPY_ALL_UP_US 1000000u
 
 static_assert(QUOTA_SLOTS <= 29, "a bit for each slot");
 
@@ -55,19 +59,22 @@ shortfall_is_torn(const struct replicate_peer *peer)
 	return load_relaxed(&peer->shortfall) & TORN;
 }
 
-/* While all nodes are eligible, a confirmed write must survive the loss of any disk. */
 void
 shortfall_note_copy(struct replica_session *session, struct slice name, uint64_t began)
 {
 	struct replicate_worker *w = session->worker;
 	const struct replicate_placement *p = &w->placement;
 	struct replicate_peer *peer = session->peer;
+	const bool are_all_up = p->last == NULL;
 	uint64_t now;
 
-	if (!p->durable || !w->eligible || p->last == NULL || load_relaxed(&peer->rounds) == 0)
+	if (!p->durable || !w->eligible || load_relaxed(&peer->rounds) == 0)
+		return;
+	/* A large write alone must not reduce redundancy. */
+	if (are_all_up && !lacks_has_gap(peer))
 		return;
 	now = peer->transport->clock();
-	if (now < began + LONG_COPY_US)
+	if (now < began + (are_all_up ? LONG_COPY_ALL_UP_US : LONG_COPY_US))
 		return;
 	/* A stand-in that is a learner has given its waiver already. */
 	if (load_relaxed(&peer->learner_rank) == 0 || now < load_relaxed(&peer->long_copy_until) ||

@@ -28,7 +28,7 @@ void shortfall_note(
 void shortfall_note_torn(struct replica_session *session, struct slice name);
 bool shortfall_is_torn(const struct replicate_peer *peer);
 
-/* After a failover, a second replica can differ from the new primary by one edit, and writes to that
+/* After a crash or a failover, a replica can differ from its primary by one edit, and writes to that
  * tree would wait for its whole copy. So in a durable cluster, a long copy in that resync makes this
  * node incomplete too. The first function takes each slice of NAME, whose copy has run since BEGAN. */
 void shortfall_note_copy(struct replica_session *session, struct slice name, uint64_t began);

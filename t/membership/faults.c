@@ -721,6 +721,7 @@ const struct family families[] = {
     {"list-holder", list_holder_fails, 20, .needs_list = true},
     {"limits", limits_change, 6, .needs_list = true},
     {"low-ceiling", ceiling_is_low, 14, .needs_list = true},
+    {"list-crash", all_crash_with_list, 10, .needs_list = true},
     {.name = NULL},
 };
 

@@ -46,6 +46,7 @@ void fault_happen(struct round *r, const struct family *f);
 void list_holder_fails(struct round *r);
 void limits_change(struct round *r);
 void ceiling_is_low(struct round *r);
+void all_crash_with_list(struct round *r);
 
 /* ---------------------------------------------------------------- actions.c */
 

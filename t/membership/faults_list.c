@@ -6,6 +6,9 @@
 /* Pops resume within 2 s of a failure. The consumers need a moment to notice. */
 #define FAILOVER_GAP_MS 2500u
 
+/* The same after the start of all nodes, which first have to vote. */
+#define RESTART_GAP_MS 4000u
+
 /* A replica without room is voted out within this time. */
 #define REFUSAL_GAP_MS 5000u
 
@@ -72,6 +75,21 @@ list_holder_fails(struct round *r)
 	judge_list_audit(&r->judge);
 	overlap(r);
 	act_start(r, 1u << node, KEEP_FILES);
+}
+
+/* The primary and a replica may differ by one edit. Pops must not wait for a copy of the list. */
+void
+all_crash_with_list(struct round *r)
+{
+	if (below(r, 3) > 0) {
+		act_kill(r, 1u << any_replica(r), true);
+		judge_run(&r->judge, below(r, 200));
+	}
+	act_kill(r, all_nodes(r), below(r, 2) == 0);
+	act_start(r, all_nodes(r), KEEP_FILES);
+	judge_list_expect_pops(&r->judge, 0, RESTART_GAP_MS);
+	judge_list_expect_pops(&r->judge, below(r, 3000), FAILOVER_GAP_MS);
+	overlap(r);
 }
 
 /* Some nodes restart in turn with another -m, which may be less than they hold. */

@@ -431,6 +431,8 @@ run_memory_rounds(void)
 	run_named("durable no-eviction no-ceiling death", 7001, 1);
 	run_named("durable no-eviction ceiling", 1, QUEUE_ROUNDS);
 	run_named("large-list single list-holder limits low-ceiling", 102, LIST_ROUNDS);
+	/* All nodes crash while the replica lacks a pop, and copies are slow. */
+	run_named("large-list single list-crash", 4, 1);
 }
 
 /* The run of `make check`, with the same seeds each time. */
