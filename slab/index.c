@@ -93,9 +93,41 @@ table_bytes(const struct store *st)
 	return load_relaxed(&st->nbuckets) * sizeof(struct bucket);
 }
 
-/* Takes an empty overflow bucket: its number, 0 = there is no memory. */
+/* The item of this thread's last index_reserve. */
+static _Thread_local uint32_t thread_reserved;
+
+/* Whether there is memory for COUNT new overflow buckets, besides a spare one for each thread. */
+static bool
+overflow_has_room(struct store *st, size_t count)
+{
+	return reserve_grow(&st->overflow,
+	    overflow_bytes(st) + (count + st->options.threads) * sizeof(struct bucket));
+}
+
+bool
+index_reserve(struct store *st, uint32_t ref)
+{
+	bool has_room;
+
+	lock_take(&st->overflow_lock);
+	has_room = overflow_has_room(st, 0);
+	lock_release(&st->overflow_lock);
+	thread_reserved = has_room ? ref : 0;
+	return has_room;
+}
+
+static bool
+overflow_claim_spare(struct store *st, uint32_t ref)
+{
+	if (ref != thread_reserved)
+		return false;
+	thread_reserved = 0;
+	return reserve_grow(&st->overflow, overflow_bytes(st) + sizeof(struct bucket));
+}
+
+/* Takes an empty overflow bucket for the item REF: its number, 0 = there is no memory. */
 static uint32_t
-overflow_take(struct store *st)
+overflow_take(struct store *st, uint32_t ref)
 {
 	struct bucket *all = (struct bucket *)(void *)st->overflow.base;
 	uint32_t n = 0;
@@ -104,7 +136,7 @@ overflow_take(struct store *st)
 	if (st->overflow_free != 0) {
 		n = st->overflow_free;
 		st->overflow_free = all[n].next;
-	} else if (reserve_grow(&st->overflow, ((size_t)st->overflow_made + 1) * sizeof(*all))) {
+	} else if (overflow_has_room(st, 1) || overflow_claim_spare(st, ref)) {
 		n = st->overflow_made;
 		store_relaxed(&st->overflow_made, n + 1);
 	}
@@ -157,7 +189,7 @@ chain_insert(struct store *st, struct bucket *b, uint8_t tag, uint32_t ref)
 			b = next;
 			continue;
 		}
-		n = chain < CHAIN_MAX ? overflow_take(st) : 0;
+		n = chain < CHAIN_MAX ? overflow_take(st, ref) : 0;
 		if (n == 0)
 			return false;
 		bucket_set(overflow_at(st, n), 0, tag, ref);

@@ -241,6 +241,10 @@ bool index_find_ref(const struct store *st, uint64_t hash, uint32_t ref, struct 
 bool index_insert(struct store *st, uint64_t hash, uint32_t ref);
 void index_remove(struct store *st, uint64_t hash, struct slot slot);
 
+/* Ensures that this thread's index_insert of REF finds memory, for a value that cannot go back to its
+ * previous key. False if the kernel has none. Each call replaces the thread's last reservation. */
+bool index_reserve(struct store *st, uint32_t ref);
+
 /* This thread has made the table too full, and calls index_split_some after each entry until it is
  * not. Other threads need not read the count of items, whose cache line every writer changes. */
 extern _Thread_local bool thread_grows_index;

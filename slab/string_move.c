@@ -4,6 +4,7 @@
 #include "base/progress.h"
 #include "slab/class.h"
 #include "slab/concat.h"
+#include "slab/index.h"
 #include "slab/ref.h"
 #include "slab/seek.h"
 
@@ -70,6 +71,8 @@ string_move(struct store *st, const struct store_key *source, uint64_t seqno,
 	store_enter_from(st, source, &entry, origin);
 	if (!has_string(&entry, seqno, to->size))
 		result = STORE_NOT_FOUND;
+	else if (!index_reserve(st, to->ref))
+		result = STORE_NO_MEMORY;
 	else if (may_give_pieces(&entry, to))
 		give_pieces(&entry, to);
 	else

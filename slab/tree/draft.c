@@ -7,6 +7,7 @@
 
 #include "slab/compact.h"
 #include "slab/flush.h"
+#include "slab/index.h"
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/tree/state.h"
@@ -136,6 +137,10 @@ structure_draft_take(struct structure *draft, const struct store_key *key, uint6
 		form_make_nodes(draft);
 	if (!finish(draft))
 		return false;
+	if (!index_reserve(draft->store, draft->spare_item)) {
+		draft->failure = STRUCTURE_NO_MEMORY;
+		return false;
+	}
 	store_enter_from(draft->store, key, &entry, draft->stamp.origin);
 	/* Compaction has made the tree dense meanwhile, which happens once per version. */
 	if (!is_copied && is_dense_tree(&entry, seqno)) {

@@ -54,7 +54,7 @@ t_slab_test_stash_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=lock_take
 
 CRITERION_UNIT += t/slab/test_flush_marks t/slab/test_structure
 CRITERION_UNIT += t/slab/test_tree_memory t/slab/test_growth
-CRITERION_UNIT += t/slab/test_dense t/slab/test_compact
+CRITERION_UNIT += t/slab/test_dense t/slab/test_compact t/slab/test_rename
 
 CRITERION_UNIT += t/slab/test_in_place t/slab/test_presence
 SCRIPT_TESTS += t/slab/lower_limit.py t/slab/edited_restart.py
