@@ -433,7 +433,8 @@ balance_claim(struct store *st, struct slab_class *c, enum claim how)
 	ASSERT(c->id > 0 && c->id <= classes_made(st));
 	if (slot_is_stuck(st, c))
 		return false;
-	if (load_relaxed(&st->automove) == 0 && how == CLAIM_WANT)
+	if (load_relaxed(&st->automove) == 0 && how == CLAIM_WANT &&
+	    class_eviction(c) != STORE_EVICT_NONE)
 		return false;
 	if (how >= CLAIM_NEED &&
 	    claim_reserve(st, c, how == CLAIM_MUST ? RESERVE_ALL : RESERVE_SOME))
@@ -512,7 +513,7 @@ balance_claim_spare(struct store *st, struct slab_class *c)
 
 	if (load_relaxed(&c->has_borrowed) && write_reserve_bars(st, c))
 		return false;
-	if (load_relaxed(&st->automove) != 0 && mover_take(st, true)) {
+	if (balance_reuses_pages(st) && mover_take(st, true)) {
 		came = claim_spare(st, c);
 		lock_release(&st->mover.lock);
 	}
@@ -664,7 +665,7 @@ balance_start(struct store *st) REQUIRES(st->mover.lock)
 		(void)move_start(st, from, 0);
 		return;
 	}
-	if (load_relaxed(&st->automove) == 0)
+	if (!balance_reuses_pages(st))
 		return;
 	from = mover_gave_up(st) ? 0 : donor_loose(st);
 	if (from != 0) {
@@ -673,7 +674,8 @@ balance_start(struct store *st) REQUIRES(st->mover.lock)
 			    page_pool_taken(st) < load_relaxed(&st->pages_limit);
 		return;
 	}
-	if (st->mover.moves_left == 0 || !is_short_of_pages(st) || !donor_pair(st, &from, &to))
+	if (load_relaxed(&st->automove) == 0 || st->mover.moves_left == 0 ||
+	    !is_short_of_pages(st) || !donor_pair(st, &from, &to))
 		return;
 	cost = st->classes[to].urgent || store_has_pools(st) ? 1 : URGENCY;
 	st->mover.moves_left -= cost < st->mover.moves_left ? cost : st->mover.moves_left;
@@ -781,6 +783,12 @@ store_reassign(struct store *st, int from, int to)
 	result = reassign_start(st, from, to);
 	lock_release(&st->mover.lock);
 	return result;
+}
+
+bool
+balance_reuses_pages(const struct store *st)
+{
+	return load_relaxed(&st->automove) != 0 || write_reserve_is_needed(st);
 }
 
 void

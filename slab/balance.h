@@ -36,4 +36,8 @@ bool balance_claim_by_policy(struct store *st, struct slab_class *c);
  * due. */
 unsigned balance_maintenance(struct store *st);
 
+/* Whether freed memory goes to other classes. Without automove it still does if a pool can refuse
+ * writes, because that pool might otherwise refuse them until a restart. */
+bool balance_reuses_pages(const struct store *st);
+
 #endif

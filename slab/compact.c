@@ -5,6 +5,7 @@
  */
 #include "slab/compact.h"
 
+#include "slab/balance.h"
 #include "slab/quota/slot.h"
 #include "slab/relocate.h"
 #include "slab/stash.h"
@@ -230,7 +231,7 @@ compact_maintenance(struct store *st)
 
 	if (st->overdraft.is_open)
 		return false;
-	if (!w->is_walking && (load_relaxed(&st->automove) == 0 || !has_rested(st, w)))
+	if (!w->is_walking && (!balance_reuses_pages(st) || !has_rested(st, w)))
 		return false;
 	if (!lock_try(&st->mover.lock))
 		return false;

@@ -1,6 +1,7 @@
 /* slab/vacant.c: see vacant.h. */
 #include "slab/vacant.h"
 
+#include "slab/balance.h"
 #include "slab/move.h"
 #include "slab/quota/slot.h"
 
@@ -87,7 +88,7 @@ vacant_maintenance(struct store *st)
 {
 	uint64_t left;
 
-	if (st->overdraft.is_open || load_relaxed(&st->automove) == 0 || !lock_try(&st->mover.lock))
+	if (st->overdraft.is_open || !balance_reuses_pages(st) || !lock_try(&st->mover.lock))
 		return;
 	left = collect(st);
 	lock_release(&st->mover.lock);

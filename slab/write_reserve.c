@@ -279,8 +279,7 @@ alloc_without_reserve(struct store *st, struct slab_class *c)
 			note_shortage(st, c->slot, 0);
 			break;
 		}
-		if (counts_as_full(st, c->slot) || load_relaxed(&st->automove) == 0 ||
-		    !balance_claim(st, c, CLAIM_MUST))
+		if (counts_as_full(st, c->slot) || !balance_claim(st, c, CLAIM_MUST))
 			break;
 		ref = chunk_take(st, c);
 	}

@@ -126,6 +126,18 @@ Test(compact, packed_structures_get_smaller_chunks)
 	expect_compacted(&shape, fill_and_thin_out(&shape), 80);
 }
 
+Test(compact, a_store_that_refuses_writes_needs_no_automove)
+{
+	const struct shape shape = {.count = 10, .size = 300, .kept = 10};
+	const struct shape other = {.count = 5, .size = 300};
+	const uint32_t keys = fill_and_thin_out(&shape);
+
+	store_automove_set(st, 0);
+	expect_compacted(&shape, keys, 80);
+	for (uint32_t k = 0; k < keys; k++)
+		cr_assert(add_list(&other, keys + k));
+}
+
 Test(compact, thin_leaves_are_packed)
 {
 	const struct shape shape = {.count = 40000, .size = 10, .kept = 2};
