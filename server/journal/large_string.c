@@ -69,19 +69,31 @@ may_lack_base(const struct journal *j, const struct store_key *key)
 	    load_relaxed(&j->strings.pinned) == (key->hash | HASH_IN_USE);
 }
 
-/* Another thread may append at once, and the saver would never reach a later position. */
-void
-large_value_defer(struct journal *j, const struct store_key *key, const struct logfile_record *r)
+/* As buffer_put, but returns the position behind R, or 0. journal_position will not do: another thread
+ * may append at once, and the saver would never reach that later position. */
+static uint64_t
+put_deferred(struct journal *j, const struct logfile_record *r, size_t limit)
 {
 	const size_t size = logfile_record_size(r);
 	uint64_t position;
 
 	ASSERT(r->kind == LOGFILE_DEFERRED && size <= BUFFER_RECORD_MAX);
-	if (buffer_claim(&j->buffer, size, j->buffer.size, &position))
-		buffer_publish(&j->buffer, position, r, logfile_record_length(r));
-	else
+	if (!buffer_claim(&j->buffer, size, limit, &position))
+		return 0;
+	buffer_publish(&j->buffer, position, r, logfile_record_length(r));
+	return position + size;
+}
+
+void
+large_value_defer(struct journal *j, const struct store_key *key, const struct logfile_record *r)
+{
+	uint64_t end = put_deferred(j, r, j->buffer.size);
+
+	if (end == 0) {
 		buffer_overflow(&j->buffer);
-	raise_relaxed(&slot_of(j, key)->deferred, position + size);
+		end = journal_position(j);
+	}
+	raise_relaxed(&slot_of(j, key)->deferred, end);
 }
 
 void
@@ -90,8 +102,8 @@ large_string_note_edit(struct journal *j, const struct store_key *key, uint64_t 
 	raise_relaxed(&slot_of(j, key)->edited, position);
 }
 
-/* Appends CHANGE of a string with SIZE bytes, whose PUT would be R. */
-static bool
+/* Appends CHANGE of a string with SIZE bytes, whose PUT would be R. Returns as put_deferred. */
+static uint64_t
 put_edit(struct journal *j, struct logfile_record r, const struct structure_change *change,
     uint32_t size, uint8_t warmth)
 {
@@ -104,7 +116,7 @@ put_edit(struct journal *j, struct logfile_record r, const struct structure_chan
 	r.version = change->before;
 	r.value = slice_of(bytes, sizeof(head) + change->edits.len);
 	r.warmth = warmth;
-	return buffer_put(&j->buffer, &r, j->buffer.size / 2);
+	return put_deferred(j, &r, j->buffer.size / 2);
 }
 
 /* Edits can keep a huge value from being saved, because the saver needs many steps for it. */
@@ -115,6 +127,7 @@ large_string_log_edit(
 	const struct item_record item = item_record_of(j->store, m->key, m->view);
 	const bool has_base = !may_lack_base(j, m->key);
 	uint8_t warmth = DEFERRED_HAS_BASE;
+	uint64_t end;
 
 	if (j->options.scope != JOURNAL_ALL || (!has_base && put->value.len == item.size))
 		return false;
@@ -123,12 +136,12 @@ large_string_log_edit(
 			return true;
 		warmth = large_string_is_huge(j, m->view) ? DEFERRED_IS_OWED : 0;
 	}
-	if (!put_edit(j, *put, m->change, item.size, warmth))
+	if ((end = put_edit(j, *put, m->change, item.size, warmth)) == 0)
 		return false;
 	if (has_base)
-		large_string_note_edit(j, m->key, journal_position(j));
+		large_string_note_edit(j, m->key, end);
 	else
-		raise_relaxed(&slot_of(j, m->key)->deferred, journal_position(j));
+		raise_relaxed(&slot_of(j, m->key)->deferred, end);
 	return true;
 }
 
@@ -219,7 +232,7 @@ take(void *context, const struct store_key *key)
 		stop->bytes += item.size;
 		goes_on = has_room(j, stop->bytes) &&
 		    put_edit(j, journal_record_of(j, &item, LOGFILE_BY_EVICTION), &nothing,
-			item.size, 0);
+			item.size, 0) != 0;
 	}
 	store_leave(&entry);
 	if (stop->bytes >= STOP_BATCH_BYTES || buffer_used(&j->buffer) > j->buffer.size / 8) {

@@ -21,6 +21,7 @@ t_journal_test_failures_LDFLAGS = $(FAILURES_LDFLAGS) -Wl,--wrap=replay_block
 t_journal_test_full_SOURCES = t/journal/test_full.c $(JOURNAL_RIG)
 t_journal_test_groups_SOURCES = t/journal/test_groups.c $(JOURNAL_RIG)
 t_journal_test_groups_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_append
+t_journal_test_large_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_position
 t_journal_test_journal_SOURCES = t/journal/test_journal.c $(JOURNAL_RIG)
 t_journal_test_large_SOURCES = t/journal/test_large.c $(JOURNAL_RIG)
 t_journal_test_threads_SOURCES = t/journal/test_threads.c $(JOURNAL_RIG)

@@ -217,6 +217,34 @@ Test(large, an_edit_does_not_lose_the_value_that_is_being_saved)
 	}
 }
 
+static bool has_other_writer;
+
+__typeof__(journal_position) real_position __asm__("__real_journal_position");
+__typeof__(journal_position) wrap_position __asm__("__wrap_journal_position");
+
+uint64_t
+wrap_position(const struct journal *j)
+{
+	if (has_other_writer)
+		journal_append(rig.journal, &(struct logfile_record){.kind = LOGFILE_FLUSH});
+	return real_position(j);
+}
+
+Test(large, a_saved_string_is_not_owed_if_another_write_has_followed_its_edit)
+{
+	struct rig_key k;
+
+	start_with_value(JOURNAL_SYNC_ALWAYS, HUGE_VALUE);
+	execute(OVERWRITE, HUGE_VALUE);
+	has_other_writer = true;
+	execute(PATCH, HUGE_VALUE);
+	has_other_writer = false;
+	cr_assert(large_value_is_owed(rig.journal, rig_key(&rig, &k, 0)));
+	rig_sync(&rig);
+	cr_assert_not(large_value_is_owed(rig.journal, &k.key));
+	rig_fini(&rig);
+}
+
 /* The bytes overwrite others, are appended, or are prepended. */
 Test(large, an_edit_without_a_patch_loads)
 {
