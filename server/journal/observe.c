@@ -161,6 +161,24 @@ log_small_tree(struct journal *j, const struct store_mutation *m, struct logfile
 	return is_logged;
 }
 
+/* All writes would wait for the copy of a tree. So edits beyond the usual bound are logged too if they
+ * are much shorter, and leave a quarter of the buffer to the writes that are already admitted. */
+static bool
+log_long_edits(struct journal *j, const struct store_mutation *m, struct logfile_record r)
+{
+	if (!j->options.durable || m->change == NULL || m->change->before == 0 ||
+	    m->change->edits.len > structure_view_bytes(m->view) / 2)
+		return false;
+	r.kind = LOGFILE_EDITS;
+	r.version = m->change->before;
+	r.value = m->change->edits;
+	if (!buffer_put_parts(&j->buffer, &r, buffer_base_size(&j->buffer) / 4 * 3))
+		return false;
+	save_tree_follow(j, m);
+	wake_writer(j);
+	return true;
+}
+
 static void
 defer_tree(struct journal *j, const struct item_record *tree, bool is_new, struct logfile_record *r)
 {
@@ -202,7 +220,7 @@ log_structure(struct journal *j, const struct store_mutation *m)
 		log_hole(j, m);
 	else if (journal_complete_put(&r, &item, room))
 		log_change(j, m, &r);
-	else if (item.tail.len > 0 || !log_small_tree(j, m, r))
+	else if (!log_long_edits(j, m, r) && (item.tail.len > 0 || !log_small_tree(j, m, r)))
 		defer_tree(j, &item, m->created, &r);
 }
 

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "server/journal/kept.h"
+#include "slab/structure.h"
 #include "t/journal/rig.h"
 
 static struct rig rig;
@@ -369,6 +370,80 @@ Test(trees, survive_a_snapshot_while_they_have_no_name)
 	rig_sync(&rig);
 	rig_restart(&rig, RIG_POWER_LOSS);
 	cr_assert_eq(id_of(0), id);
+}
+
+/* The saver looks for the renamed tree while a second rename, which began after the walk, has it. */
+Test(trees, keep_the_old_segments_however_long_a_rename_takes)
+{
+	const uint32_t id = start_with_tree(JOURNAL_SYNC_SECOND);
+	struct rig_key k;
+
+	for (uint32_t n = 1; n <= 40; n++)
+		set(2, n);
+	rig_delete(&rig, 2);
+	journal_snapshot(rig.journal);
+	while (rig.journal->stage != SNAPSHOT_WALKING || rig.journal->saver.items == 0)
+		cr_assert(saver_step(rig.journal));
+	rename_in_group();
+	change_group_end(&group);
+	rig.journal->saver.scan.is_walked = true;
+	while (rig.journal->stage != SNAPSHOT_WALKED)
+		cr_assert(saver_step(rig.journal));
+	sync_without_saver();
+	(void)change_group_enter(&group);
+	change_group_begin_move(rig_key(&rig, &k, 1), rig_get(&rig, 1).version);
+	rig_delete(&rig, 1);
+	change_group_leave(NULL);
+	rig_sync(&rig);
+	rig_pass(&rig, 10 * SECOND_US);
+	rig_sync(&rig);
+	rig_restart(&rig, RIG_POWER_LOSS);
+	cr_assert_eq(id_of(1), id);
+}
+
+static void
+push(size_t size)
+{
+	static const char element[RIG_VALUE_MAX];
+	enum structure_result result;
+	struct structure s;
+	struct rig_key k;
+
+	structure_init(&s, rig.store, rig_key(&rig, &k, 0), SLICE_LITERAL(""), STORE_LIST);
+	do {
+		cr_assert_eq(structure_open(&s, STRUCTURE_WRITE), STRUCTURE_OK);
+		structure_insert(
+		    &s, s.count, SLICE_LITERAL(""), slice_of(element, size), SLICE_LITERAL(""));
+	} while ((result = structure_close(&s)) == STRUCTURE_AGAIN);
+	cr_assert_eq(result, STRUCTURE_OK);
+	structure_fini(&s);
+}
+
+/* Two such pushes do not fit into the buffer together. */
+Test(trees, are_copied_for_a_long_push_only_if_the_buffer_lacks_room)
+{
+	rig_make_durable(&rig);
+	(void)start_with_tree(JOURNAL_SYNC_ALWAYS);
+	for (unsigned i = 0; i < 15; i++) {
+		push(20000);
+		rig_sync(&rig);
+	}
+	for (unsigned pushes = 1; pushes <= 2; pushes++) {
+		uint32_t id;
+
+		for (unsigned i = 0; i < pushes; i++)
+			push(rig.journal->buffer.size / 8 * 5);
+		id = id_of(0);
+		sync_without_saver();
+		cr_assert_eq(
+		    journal_synced(rig.journal) == journal_position(rig.journal), pushes == 1);
+		if (pushes > 1)
+			rig_sync(&rig);
+		cr_assert_eq(rig_stats(&rig).errors, 0);
+		rig_restart(&rig, RIG_POWER_LOSS);
+		cr_assert_eq(id_of(0), id);
+		rig_sync(&rig);
+	}
 }
 
 Test(trees, survive_a_flush_of_their_previous_name)
