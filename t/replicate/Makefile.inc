@@ -65,6 +65,9 @@ CRITERION_UNIT += t/replicate/test_rounds
 t_replicate_test_rounds_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 CRITERION_UNIT += t/replicate/test_moves
 t_replicate_test_moves_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
+CRITERION_UNIT += t/replicate/test_large_holds
+t_replicate_test_large_holds_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
+t_replicate_test_large_holds_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=holder_place_of
 CRITERION_UNIT += t/replicate/test_notes
 t_replicate_test_notes_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 CRITERION_UNIT += t/replicate/test_gather

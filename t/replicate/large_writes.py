@@ -56,6 +56,30 @@ def a_transaction_may_exceed_the_backlog():
         testlib.wait_for(lambda: ask(others[0], "DBSIZE") == count + 1, "all keys")
 
 
+def a_large_push_does_not_copy_the_queue():
+    with tempfile.TemporaryDirectory() as disk:
+        directories = {n: ["--data-dir=%s/%d" % (disk, n)] for n in range(3)}
+        with restartable.Nodes(3, [*QUEUE, "-m", "1000", "-t", "4"], directories) as cluster:
+            primary = primary_of(cluster)
+            others = [node for node in cluster.nodes if node is not primary]
+            job, count = b"x" * 1000, 20000
+
+            def copies():
+                return [restartable.peer_stat(primary, node, "tree_copies") for node in others]
+            with Resp(primary.port) as c:
+                for _ in range(100):
+                    write(c, ("RPUSH", "queue", *[job] * 1000))
+                cluster.settle()
+                before = copies(), voting.topology(primary)
+                for commands in ([("RPUSH", "queue", job * count)], [("RPUSH", "queue", *[job] * count)],
+                                 [("MULTI",), *[("RPUSH", "queue", job)] * count, ("EXEC",)]):
+                    with small_writes(primary):
+                        write(c, *commands)
+                    assert (copies(), voting.topology(primary)) == before
+            primary.kill()
+            assert ask(others[0], "LLEN", "queue") == 100001 + 2 * count
+
+
 def a_replica_may_take_seconds_to_save_a_copy():
     """Only in the full form: it needs a large key, and a machine that delays no node by itself."""
     with tempfile.TemporaryDirectory() as disk:
@@ -74,4 +98,5 @@ def a_replica_may_take_seconds_to_save_a_copy():
 
 
 if __name__ == "__main__":
-    voting.run([a_transaction_may_exceed_the_backlog, *sized([], [a_replica_may_take_seconds_to_save_a_copy])], __doc__)
+    voting.run([a_transaction_may_exceed_the_backlog,
+                *sized([], [a_large_push_does_not_copy_the_queue, a_replica_may_take_seconds_to_save_a_copy])], __doc__)

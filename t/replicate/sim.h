@@ -10,6 +10,7 @@
 #include <sys/queue.h>
 
 #include "server/replicate/replicate.h"
+#include "server/replicate/waiver.h"
 #include "slab/store.h"
 #include "t/lib/random.h"
 #include "t/lib/unit.h"
@@ -472,7 +473,11 @@ sim_deliver(struct sim *sim, struct sim_link *link, unsigned which)
 	STAILQ_REMOVE_HEAD(&from->sent, entry);
 	from->unsent -= m->frame.body.len;
 	replicate_worker_enter(sim->nodes[to->node].workers[to->worker]);
-	assert_true(replica_session_receive(to->session, &m->frame));
+	if ((m->frame.type == FRAME_PING || m->frame.type == FRAME_PONG) &&
+	    (m->frame.flags & FRAME_WAIVER))
+		assert_true(waiver_receive(to->session, &m->frame));
+	else
+		assert_true(replica_session_receive(to->session, &m->frame));
 	sim->delivered++;
 	free(m);
 	return true;

@@ -9,6 +9,7 @@
 #include "server/replicate/edits/capture.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/log.h"
@@ -26,6 +27,9 @@
 #define LARGE_GROUP   ((size_t)1 << 20)
 #define PREFAULT_STEP ((size_t)64 << 10)
 
+/* The copy of a smaller tree delays its key only for a moment. */
+#define LARGE_TREE ((uint64_t)4 << 20)
+
 /* A change in a group. Its key and its record follow. */
 struct grouped {
 	uint64_t hash, seqno;
@@ -33,6 +37,7 @@ struct grouped {
 	uint32_t size; /* of the record; 0 = the change is for the backlog */
 	uint16_t nkey;
 	uint8_t reserve; /* enum reserve_access */
+	bool is_excess;  /* see describe_change */
 };
 
 /* ---------------------------------------------------------------- strings */
@@ -87,8 +92,19 @@ logs_string(struct replicate_worker *w, const struct store_mutation *m, size_t p
 	    load_relaxed(&log->entries.head) <= load_relaxed(&log->applied) + 2 * room;
 }
 
-/* Describes M in a notice if the log has no room for it after the PENDING bytes of its group. */
-static void
+/* Whether a group of so many BYTES is better than a copy of the tree that M edits. */
+static __attribute__((noinline)) bool
+spares_tree(const struct replicate_worker *w, const struct store_mutation *m, size_t bytes)
+{
+	const uint64_t tree = structure_view_bytes(m->view);
+
+	return w->placement.copies > 0 && tree >= LARGE_TREE && bytes <= tree / 2 &&
+	    bytes <= MIN(w->replicate->options.backlog, STORE_VALUE_MAX);
+}
+
+/* Describes M in a notice if the log has no room for it after the PENDING bytes of its group. The edit
+ * of a large tree stays an edit. It is then an *excess*, for which this returns true. */
+static bool
 describe_change(struct replicate_worker *w, const struct store_mutation *m, size_t pending,
     struct description *d)
 {
@@ -96,7 +112,7 @@ describe_change(struct replicate_worker *w, const struct store_mutation *m, size
 
 	if (m->event == STORE_EVENT_DELETE) {
 		describe_deletion(m->key, m->version, d);
-		return;
+		return false;
 	}
 	describe_item(r, m->key, m->view,
 	    m->view->type != STORE_STRING || is_patch(w, m) ? m->change : NULL, d);
@@ -105,9 +121,13 @@ describe_change(struct replicate_worker *w, const struct store_mutation *m, size
 	else if (d->record.kind == RECORD_SLICE ||
 	    (d->record.kind == RECORD_SET && !logs_string(w, m, pending)))
 		describe_without_value(d, RECORD_NOTICE);
-	if (pending + description_size(d) > edit_log_room(r))
-		describe_without_value(d, RECORD_NOTICE);
 	d->record.reserve = write_reserve_access;
+	if (likely(pending + description_size(d) <= edit_log_room(r)))
+		return false;
+	if (d->record.kind == RECORD_EDIT && spares_tree(w, m, pending + description_size(d)))
+		return true;
+	describe_without_value(d, RECORD_NOTICE);
+	return false;
 }
 
 static void
@@ -117,10 +137,13 @@ log_change(struct replicate_worker *w, const struct store_mutation *m)
 	const uint32_t point = placement_point_cached(w, m->key);
 	struct edit_log *log = &r->logs[edit_log_of(r, point)];
 	struct description d;
+	bool is_excess;
 
 	edit_log_prefetch(log, m->key);
-	describe_change(w, m, 0, &d);
+	is_excess = describe_change(w, m, 0, &d);
 	lock_take(&log->lock);
+	if (unlikely(is_excess) && !edit_log_admit(r, log, description_size(&d)))
+		describe_without_value(&d, RECORD_NOTICE);
 	description_write(
 	    &d, edit_log_append(w, m->key, point, d.record.seqno, description_size(&d), false));
 	lock_release(&log->lock);
@@ -134,8 +157,9 @@ capture_prefetch(const struct replicate_worker *w, uint64_t hash)
 	__builtin_prefetch(&w->replicate->grouped[hash % GROUPED_KEYS], 1);
 }
 
-/* Returns where C goes, or NULL if memory is out. A full group gets no more data, so a change can
- * replace the key's previous one. A script's loop would otherwise overflow memory and the log. */
+/* Returns where C goes, or NULL if memory is out. In a full group only an excess has data, so any
+ * other change can replace the key's previous one. A script's loop would otherwise overflow memory
+ * and the log. */
 static char *
 place_change(struct replicate *r, struct replication_part *g, const struct grouped *c)
 {
@@ -147,7 +171,7 @@ place_change(struct replicate *r, struct replication_part *g, const struct group
 		g->latest = tombstones_new(LATEST_KEYS);
 	if (g->latest != NULL && (at = (size_t)tombstone_find(g->latest, c->hash)) != 0) {
 		memcpy(&previous, g->changes.data + at, sizeof(previous));
-		if (previous.nkey == c->nkey && previous.size == c->size)
+		if (previous.nkey == c->nkey && previous.size == c->size && !c->is_excess)
 			return g->changes.data + at;
 	}
 	if ((to = buffer_extend(&g->changes, sizeof(*c) + c->nkey + c->size)) == NULL)
@@ -176,6 +200,19 @@ outweighs_tree(const struct replication_part *g, const struct store_mutation *m)
 {
 	return g->changes.len >= LARGE_GROUP && !g->is_mixed && m->event == STORE_EVENT_SET &&
 	    structure_view_is_tree(m->view) && structure_view_bytes(m->view) / 2 < g->changes.len;
+}
+
+/* Whether G has one key, which is copied in any case. */
+static bool
+is_copied(const struct replication_part *g)
+{
+	struct grouped first;
+
+	if (g->count == 0 || g->is_mixed)
+		return false;
+	memcpy(&first, g->changes.data, sizeof(first));
+	return first.size != 0 &&
+	    record_kind_at(g->changes.data + sizeof(first) + first.nkey) == RECORD_NOTICE;
 }
 
 /* Forgets all changes of G but the last, which begins at LAST and has the same key. */
@@ -211,6 +248,22 @@ take_grouped(struct slice *changes, struct grouped *c, struct store_key *key)
 	return true;
 }
 
+/* Appends a notice in place of the record of C, which lies behind KEY. */
+static __attribute__((noinline)) void
+append_notice(
+    struct replicate_worker *w, const struct store_key *key, const struct grouped *c, bool more)
+{
+	struct slice bytes = slice_of(key->data + key->len, c->size);
+	struct record record;
+	const bool is_valid = record_read(&bytes, &record);
+
+	ASSERT(is_valid);
+	record.kind = RECORD_NOTICE;
+	record.value.len = 0;
+	(void)record_write(
+	    edit_log_append(w, key, c->point, c->seqno, RECORD_HEAD + key->len, more), &record);
+}
+
 /* Appends those of CHANGES that belong to the log I, in one step. */
 static void
 log_group(struct replicate_worker *w, struct slice changes, unsigned i)
@@ -221,10 +274,15 @@ log_group(struct replicate_worker *w, struct slice changes, unsigned i)
 	struct grouped c;
 
 	lock_take(&r->logs[i].lock);
-	while (*left > 0 && take_grouped(&changes, &c, &key))
-		if (c.size != 0 && edit_log_of(r, c.point) == i)
+	while (*left > 0 && take_grouped(&changes, &c, &key)) {
+		if (c.size == 0 || edit_log_of(r, c.point) != i)
+			continue;
+		if (unlikely(c.is_excess) && !edit_log_admit(r, &r->logs[i], c.size))
+			append_notice(w, &key, &c, --*left > 0);
+		else
 			memcpy(edit_log_append(w, &key, c.point, c.seqno, c.size, --*left > 0),
 			    key.data + key.len, c.size);
+	}
 	lock_release(&r->logs[i].lock);
 }
 
@@ -259,7 +317,7 @@ commit(struct replicate_worker *w, struct slice changes)
 	struct store_key key;
 	struct grouped c;
 
-	if (unlikely(changes.len >= LARGE_GROUP) && w->placement.copies > 0)
+	if (unlikely(changes.len >= MIN(LARGE_GROUP, r->log_share)) && w->placement.copies > 0)
 		make_room(w, changes);
 	for (struct slice rest = changes; take_grouped(&rest, &c, &key);) {
 		if (c.size != 0)
@@ -362,9 +420,12 @@ group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_or
 	if (unlikely(change_group_current->move.source != NULL) && completes_move(w, g, m))
 		return group_add_move(w, m, c);
 	if (is_ordered || (g->logged & bit)) {
-		describe_change(w, m, pending, &d);
-		if ((replaces_all = pending < edit_log_room(r) && outweighs_tree(g, m)))
+		c.is_excess = describe_change(w, m, pending, &d);
+		replaces_all = pending < edit_log_room(r) && outweighs_tree(g, m);
+		if (replaces_all || (unlikely(c.is_excess) && is_copied(g))) {
 			describe_without_value(&d, RECORD_NOTICE);
+			c.is_excess = false;
+		}
 		c.size = (uint32_t)description_size(&d);
 		c.point = placement_point_cached(w, m->key);
 		edit_log_prefetch(&r->logs[edit_log_of(r, c.point)], m->key);

@@ -21,6 +21,9 @@
 #define FIRST_BYTES   ((uint64_t)256 << 10)
 #define DOUBLED_BYTES ((uint64_t)2 << 20)
 
+/* For edit_log_admit, all logs together can grow by so many times the size of the backlog. */
+#define ADMITTED_BACKLOGS 4u
+
 /* As in reclaim.c. */
 #define RECLAIM_US    1000000u
 #define RECLAIM_BYTES ((uint64_t)256 << 10)
@@ -166,6 +169,30 @@ edit_log_fit(struct replicate *r, struct edit_log *log, size_t bytes)
 		backlog_confine(b, r->log_share);
 	(void)add_relaxed(&r->log_growth, backlog_fit(b, bytes));
 	lock_release(&log->lock);
+}
+
+/* Half a share stays free for the entries that follow, which may not make the log grow any more. */
+bool
+edit_log_admit(struct replicate *r, struct edit_log *log, size_t size)
+{
+	struct backlog *b = &log->entries;
+	const uint64_t needed = load_relaxed(&log->needed), applied = load_relaxed(&log->applied);
+	const uint64_t lacked = b->head - MAX(b->tail, MIN(needed, applied));
+	uint64_t wanted, growth;
+
+	ASSERT(lock_is_held(&log->lock));
+	if (b->mask + 1 < r->log_share)
+		backlog_confine(b, r->log_share);
+	for (wanted = b->mask + 1; wanted < lacked + 2 * size + r->log_share / 2;)
+		wanted *= 2;
+	if ((growth = wanted - (b->mask + 1)) == 0)
+		return true;
+	if (__atomic_add_fetch(&r->log_growth, growth, __ATOMIC_RELAXED) <=
+		ADMITTED_BACKLOGS * r->options.backlog &&
+	    backlog_resize(b, wanted))
+		return true;
+	(void)add_relaxed(&r->log_growth, -growth);
+	return false;
 }
 
 static void

@@ -96,7 +96,7 @@ edit_log_lowers(bool *flag)
 	return load_relaxed(flag) && __atomic_exchange_n(flag, false, __ATOMIC_ACQ_REL);
 }
 
-/* The most bytes of records that one change or group may append. */
+/* The most bytes of records that one change or group may append without edit_log_admit. */
 static inline size_t
 edit_log_room(const struct replicate *r)
 {
@@ -116,6 +116,10 @@ void edit_log_prefault(const struct replicate *r, struct edit_log *log, size_t o
 /* Makes room for a large group of so many BYTES in LOG, until all peers have it. The group
  * would otherwise overwrite its own beginning, and every peer would have a gap. */
 void edit_log_fit(struct replicate *r, struct edit_log *log, size_t bytes);
+
+/* Makes room for a record of SIZE bytes beyond edit_log_room, so that it overwrites nothing that a
+ * connected peer lacks. False if the logs cannot grow so far. Hold LOG's lock until it is appended. */
+bool edit_log_admit(struct replicate *r, struct edit_log *log, size_t size);
 
 /* Appends an entry and its marker, and returns room for the SIZE bytes of its record. The caller
  * holds the lock of POINT's log. */
