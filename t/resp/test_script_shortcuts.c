@@ -1,7 +1,8 @@
 /* t/resp/test_script_shortcuts.c: scripts behave the same with and without their shortcuts: locks
  * without messages (server/txn/local.c), and commands that run on the interpreter's stack.
  *
- * The linker puts the __wrap_ functions in front of the shortcuts, the check for room, and MONITOR's log.
+ * The linker puts the __wrap_ functions in front of the shortcuts, the check for room, MONITOR's log
+ * and the clock.
  *
  *	SEED=n t/resp/test_script_shortcuts
  */
@@ -21,8 +22,9 @@ static char tags[3][64]; /* one of each node */
 
 static bool has_shortcuts = true;
 static unsigned locks_at_once, unlocks_at_once, commands_at_once;
-static char full_key;           /* the last byte of the keys that have no room */
-static struct answer monitored; /* the lines for MONITOR */
+static char full_key;              /* the last byte of the keys that have no room */
+static struct answer monitored;    /* the lines for MONITOR */
+static struct timespec stopped_at; /* the monotonic clock, unless it is zero */
 
 /* NOLINTBEGIN */
 void __wrap_monitor_log_append(struct worker *w, struct slice lines);
@@ -32,6 +34,8 @@ bool __real_frame_run_ahead(struct program_frame *f);
 bool __wrap_frame_run_ahead(struct program_frame *f);
 bool __wrap_write_reserve_is_needed(const struct store *st);
 enum pool_room __wrap_room_for_key(struct worker *w, const struct store_key *key, bool anywhere);
+int __real_clock_gettime(clockid_t id, struct timespec *ts);
+int __wrap_clock_gettime(clockid_t id, struct timespec *ts);
 
 static bool
 count(unsigned *counter, bool has_worked)
@@ -77,6 +81,15 @@ __wrap_monitor_log_append(struct worker *w UNUSED, struct slice lines)
 
 	while (slice_take_counted(&lines, &text))
 		answer_add(&monitored, text.ptr, text.len);
+}
+
+int
+__wrap_clock_gettime(clockid_t id, struct timespec *ts)
+{
+	if (id != CLOCK_MONOTONIC || stopped_at.tv_sec == 0)
+		return __real_clock_gettime(id, ts);
+	*ts = stopped_at;
+	return 0;
 }
 /* NOLINTEND */
 
@@ -368,6 +381,8 @@ Test(script_shortcuts, a_script_in_a_pipeline_needs_room_only_for_its_own_keys)
 	struct answer pipeline = {0};
 
 	start(0);
+	/* After CONVOY_US, the second script would take its own locks. */
+	cr_assert_eq(clock_gettime(CLOCK_MONOTONIC, &stopped_at), 0);
 	full_key = 'f';
 	add_call(&pipeline, "EVAL", INCR, tags[0], "n");
 	add_call(&pipeline, "EVAL", INCR, tags[0], "f");
