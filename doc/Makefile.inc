@@ -21,6 +21,7 @@ nobase_dist_doc_DATA = \
 	doc/from-redis.md \
 	doc/guarantees.md \
 	doc/hot-keys.md \
+	doc/how-it-works.md \
 	doc/import.md \
 	doc/install.md \
 	doc/journal.md \

@@ -8,7 +8,7 @@ import runner
 WITHOUT_EXAMPLES = {"decisions", "protocol"}
 LANGUAGES = {"sh", "console", "python", "memcache", "ini", "json", "text"}
 TASK_PAGE_MAX = 10 * 1024
-START_MAX = 12 * 1024
+START_MAX = 6 * 1024
 ABOUT_RELEASES = {"changes.md", "formats.md", "upgrading.md"}
 OLD_RELEASE = re.compile(rb"(?<![\d.])0\.[1-3]\.0(?!\.?\d)")
 
@@ -38,7 +38,7 @@ for group, rows in re.findall(r"(?ms)^## (\w+)\n(.*?)(?=^## |\Z)", index):
         assert group == "Reference" or len(page) <= TASK_PAGE_MAX, f"doc/{name} is too long: move its edge cases to Reference"
 
 start = re.findall(r"(?m)^\| \[.*?\]\((.*?)\)", re.search(r"(?ms)^## Start\n(.*?)^## ", index)[1])
-assert start and sum((runner.TOP / "doc" / name).stat().st_size for name in start) <= START_MAX, "the pages of Start are too long"
+assert start and max((runner.TOP / "doc" / name).stat().st_size for name in start) <= START_MAX, "a page of Start is too long"
 
 assert runner.matches("node  lag\na  0.1 ms\n...\n", "node lag\na 12 s\nb 3 s\n")
 assert not runner.matches("node lag\n", "node delay\n")
