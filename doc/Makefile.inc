@@ -61,6 +61,9 @@ nobase_dist_doc_DATA = \
 	doc/security-details.md \
 	doc/security.md \
 	doc/sidecar.md \
+	doc/start-cache.md \
+	doc/start-queue.md \
+	doc/start-redis.md \
 	doc/to-redis.md \
 	doc/transactions.md \
 	doc/troubleshooting.md \

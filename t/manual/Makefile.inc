@@ -18,6 +18,7 @@ SCRIPT_TESTS += \
 	t/manual/persistence.py \
 	t/manual/pools.py \
 	t/manual/production.py \
+	t/manual/quick_starts.py \
 	t/manual/readme.py \
 	t/manual/recipes.py \
 	t/manual/redis_cluster.py \

@@ -28,9 +28,8 @@ def start(page, port, options):
 
 
 def one_server(page):
-    page.start("Start one server", on=4)
-    wait_for_server(page, 4, PORT)
-    page.run("Start one server", 1, on=4)
+    start(page, PORT, "")
+    page.shell("redis-cli SET greeting hello", on=4)
     page.run("Defaults", on=4)
 
 
