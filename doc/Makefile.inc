@@ -4,15 +4,10 @@ nobase_dist_doc_DATA = \
 	LICENSE \
 	bench/README.md \
 	doc/README.md \
-	doc/alerts.md \
 	doc/backup.md \
 	doc/changes.md \
 	doc/client-failover.md \
-	doc/client-tracking.md \
-	doc/cluster-details.md \
 	doc/cluster.md \
-	doc/compression.md \
-	doc/configuration-details.md \
 	doc/configuration.md \
 	doc/cpu-time.svg \
 	doc/dashboard.png \
@@ -23,17 +18,12 @@ nobase_dist_doc_DATA = \
 	doc/hot-keys.md \
 	doc/how-it-works.md \
 	doc/import.md \
-	doc/install.md \
-	doc/journal.md \
 	doc/kubernetes.md \
 	doc/limits.md \
 	doc/membership.md \
-	doc/memcached.md \
-	doc/memory-details.md \
 	doc/memory.md \
 	doc/migration.md \
 	doc/monitoring.md \
-	doc/moving-details.md \
 	doc/options.md \
 	doc/persistence.md \
 	doc/pools.md \
@@ -43,24 +33,16 @@ nobase_dist_doc_DATA = \
 	doc/queues.md \
 	doc/recipes.md \
 	doc/recovery.md \
-	doc/redis-cluster-details.md \
 	doc/redis-cluster.md \
 	doc/redis-commands.md \
-	doc/redis-conf.md \
 	doc/redis-profile.md \
-	doc/redis-details.md \
 	doc/redis-differences.md \
-	doc/redis-sentinel.md \
 	doc/redis-types.md \
 	doc/redis.md \
-	doc/regions-details.md \
 	doc/regions.md \
 	doc/rest.md \
-	doc/restarts.md \
 	doc/scripts.md \
-	doc/security-details.md \
 	doc/security.md \
-	doc/sidecar.md \
 	doc/start-cache.md \
 	doc/start-queue.md \
 	doc/start-redis.md \

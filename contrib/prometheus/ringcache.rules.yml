@@ -1,4 +1,4 @@
-# Prometheus alerting rules for the metrics that Ringcache serves with --http. See doc/alerts.md.
+# Prometheus alerting rules for the metrics that Ringcache serves with --http. See doc/monitoring.md.
 groups:
   - name: ringcache
     rules:
@@ -371,7 +371,7 @@ groups:
           severity: warning
         annotations:
           summary: "Pool {{ $labels.pool }} has missed changes of region {{ $labels.source }}, and may have stale values"
-          description: "With max-stale=off, a gap flushes nothing. Follow Repair a standby in regions-details.md."
+          description: "With max-stale=off, a gap flushes nothing. Follow Repair a standby in regions.md."
 
       - alert: RingcacheRegionClockOffset
         expr: max by (job, source) (abs(ringcache_regions_clock_offset_seconds)) > 0.125

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The client settings that doc/memcached.md recommends work on a cluster.
+"""The client settings that doc/migration.md recommends work on a cluster.
 
 The other settings are tried only if their harm does not depend on a race."""
 

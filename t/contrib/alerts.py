@@ -31,7 +31,7 @@ def rules_are_tested_and_explained():
     subprocess.run(["promtool", "test", "rules", CASES], check=True)
     alerts = set(re.findall(r"alert: (\w+)", RULES.read_text()))
     assert alerts == set(re.findall(r'alertname="(\w+)"', CASES.read_text()))
-    assert alerts == set(re.findall(r"(?m)^\| `(Ringcache\w+)`", (TOP / "doc/alerts.md").read_text(encoding="utf-8")))
+    assert alerts == set(re.findall(r"(?m)^\| `(Ringcache\w+)`", (TOP / "doc/monitoring.md").read_text(encoding="utf-8")))
 
 
 def metrics_are_exported(directory):

@@ -127,6 +127,7 @@ def change_shares(page):
 
 
 with runner.page("doc/cluster.md", "doc/membership.md", "doc/recovery.md") as opened:
+    opened.cannot_run("Recover from a crash of all nodes", "t/replicate/journals.py restarts clusters", 0, 1)
     for task in (start_and_restart, restart_all, grow_and_shrink, set_zones, rotate_secret, drain,
                  recover, replace, change_shares, lose_quorum):
         task(opened)

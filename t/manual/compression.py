@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/compression.md: idle items shrink, and read as before."""
+"""Compression in doc/pools.md: idle items shrink, and read as before."""
 
 import json
 
@@ -15,10 +15,10 @@ def read_all(client):
     return [client.line() for _ in range(2 * len(VALUES) + 1)]
 
 
-with runner.page("doc/compression.md") as page:
-    page.start("Turn it on", 0)
+with runner.page("doc/pools.md#Compress values") as page:
+    page.start("Compress values", 0)
     page.machines.wait_for_port(DESK, "127.0.0.1")
-    page.run("Turn it on", 1)
+    page.run("Compress values", 1)
     with page.machines.connect(DESK, "127.0.0.1") as connection:
         connection.send(b"".join(b"set %s 0 0 %d noreply\r\n%s\r\n" % (key.encode(), len(value), value) for key, value in VALUES.items()))
         before = read_all(connection)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/configuration.md and its details: a setting changes on all nodes; two nodes fail over with etcd, which lists them as the page shows."""
+"""doc/configuration.md: a setting changes on all nodes; two nodes fail over with etcd, which lists them as the page shows."""
 
 import base64
 import json
@@ -34,7 +34,7 @@ def change_a_setting(page):
 
 
 runner.require("command -v etcd", "etcd")
-with runner.page("doc/configuration.md", "doc/configuration-details.md") as page:
+with runner.page("doc/configuration.md") as page:
     assert "--peers" in page.run("Configuration")
     change_a_setting(page)
     assert "is valid" in page.run("The configuration file")
@@ -45,7 +45,7 @@ with runner.page("doc/configuration.md", "doc/configuration-details.md") as page
     page.start(TITLE, on=1)
     page.background(page.text(TITLE).replace("-l 10.0.0.1", "-l 10.0.0.2"), on=2)
     wait_for_states(page, "owns", "owns")
-    shown, real = json.loads(page.text("etcd")), listing(page)
+    shown, real = json.loads(page.text("Discover nodes in etcd")), listing(page)
     assert shown["cluster"] | {"epoch": 0} == real["cluster"] | {"epoch": 0}, real
     assert shown["nodes"][0] == real["nodes"][0], real
     page.shell("ringctl -s 10.0.0.1 wait")

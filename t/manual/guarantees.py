@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/guarantees.md: confirmed writes survive a partition, the minority refuses writes, and a
+"""doc/guarantees.md: replicated writes survive a partition, the minority refuses writes, and a
 cluster with -e keeps its items across a full restart."""
 
 import json
@@ -14,7 +14,7 @@ with runner.page("doc/guarantees.md") as page:
     machines = page.machines
     runner.start_cluster(page)
     with machines.connect(1) as client:
-        page.converse("Replication", client, 1)
+        page.converse("Replication", client)
     primary = page.shell("ringctl -s 10.0.0.1 --json ring order:7")
     minority = 1 + "abc".index(json.loads(primary)["owner"])
     majority = [number for number in (1, 2, 3) if number != minority]

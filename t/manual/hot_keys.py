@@ -26,7 +26,7 @@ def cached_twice(page):
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
 with runner.page("doc/hot-keys.md") as opened:
     runner.start_cluster(opened)
-    opened.run("Turn it on")
+    opened.run("Cache hot keys on every node")
     opened.shell("ringctl -s 10.0.0.1 set config old")
     (opened.machines.home / "load.py").write_text(LOAD)
     opened.background("/usr/bin/python3 load.py")

@@ -7,14 +7,13 @@ import runner
 
 WITHOUT_EXAMPLES = {"decisions", "protocol"}
 LANGUAGES = {"sh", "console", "python", "memcache", "ini", "json", "text"}
-TASK_PAGE_MAX = 10 * 1024
+TASK_PAGE_MAX = 22 * 1024
+SECTION_MAX = 7 * 1024
 START_MAX = 6 * 1024
 ABOUT_RELEASES = {"changes.md", "formats.md", "upgrading.md"}
 OLD_RELEASE = re.compile(rb"(?<![\d.])0\.[1-3]\.0(?!\.?\d)")
 
-makefile = (runner.TOP / "t/manual/Makefile.inc").read_text(encoding="utf-8")
-scripts = "".join((runner.TOP / name).read_text(encoding="utf-8") for name in re.findall(r"t/manual/\w+\.py", makefile))
-tested = re.findall(r'"([^"]+)"', "".join(re.findall(r"\brunner\.page\((.*?)\)", scripts)))
+tested = runner.tested()
 index = (runner.TOP / "doc/README.md").read_text(encoding="utf-8")
 indexes = index + (runner.TOP / "doc/dev/README.md").read_text(encoding="utf-8")
 for path in [*runner.TOP.glob("doc/*.md"), *runner.TOP.glob("doc/dev/*.md")]:
@@ -31,11 +30,12 @@ for path in [runner.TOP / "README.md", *sorted((runner.TOP / "doc").glob("*.md")
     assert "\n\n    " not in prose, f"{name}: the runner cannot see indented blocks"
     assert name in tested or languages <= {"text"}, f"{name} has blocks and needs a test"
 
-# A page for a task stays short.
-for group, rows in re.findall(r"(?ms)^## (\w+)\n(.*?)(?=^## |\Z)", index):
-    for name in re.findall(r"(?m)^\| (?:\[.*?\]\(|`doc/)([\w-]+\.md)[)`]", rows):
-        page = (runner.TOP / "doc" / name).read_bytes()
-        assert group == "Reference" or len(page) <= TASK_PAGE_MAX, f"doc/{name} is too long: move its edge cases to Reference"
+# A page has a whole topic, but the text under one heading stays short.
+for name in re.findall(r"(?m)^\| \[.*?\]\(([\w-]+\.md)\)", index.split("## Reference")[0]):
+    page = (runner.TOP / "doc" / name).read_bytes()
+    assert len(page) <= TASK_PAGE_MAX, f"doc/{name} is too long: move internal rules beside the code"
+    for section in re.split(rb"(?m)^#+ ", page):
+        assert len(section) <= SECTION_MAX, f"doc/{name}: {section.splitlines()[0]} is too long: give each task a heading"
 
 start = re.findall(r"(?m)^\| \[.*?\]\((.*?)\)", re.search(r"(?ms)^## Start\n(.*?)^## ", index)[1])
 assert start and max((runner.TOP / "doc" / name).stat().st_size for name in start) <= START_MAX, "a page of Start is too long"

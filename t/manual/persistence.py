@@ -27,4 +27,3 @@ with runner.page("doc/persistence.md") as page:
         page.run(TITLE, 3)
         page.run("Save a snapshot now")
         page.run("Monitor the journal")
-    page.cannot_run("Recover a cluster", "t/replicate/journals.py restarts clusters", 0, 1)

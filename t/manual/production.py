@@ -21,6 +21,11 @@ def remember_connection(page, security):
     page.shell(re.sub(r"(?m)^(user|ringctl) .*\n", "", security.text(SETUP, 4)).replace("certs/a.", "clients/ops."))
 
 
+def file_for(page, title):
+    """The durable files add lines to that for a cache."""
+    return page.text("A cache") + ("" if title == "A cache" else "\n" + page.text(title))
+
+
 def prepare(page, security):
     """Installs the files of doc/security.md, but starts no node. To save time, the nodes are small."""
     security.run(SETUP, 0, 2)
@@ -34,7 +39,7 @@ def prepare(page, security):
 
 def prepare_for_redis(page, security):
     security.run(SETUP, 2, 3)
-    assert page.shell("cat ringcached.conf") == page.text("A job queue")
+    assert page.shell("cat ringcached.conf") == file_for(page, "A job queue")
     page.shell("for host in 10.0.0.1 10.0.0.2 10.0.0.3; do scp -p users $host:/etc/ringcache/; done")
     remember_connection(page, security)
 
@@ -46,7 +51,7 @@ def redis(page, node, user, command, port=6379):
 
 def install(page, title):
     for number in NODES:
-        (page.machines.etc(number) / "ringcached.conf").write_text(page.text(title))
+        (page.machines.etc(number) / "ringcached.conf").write_text(file_for(page, title))
 
 
 def start(page, title, status):
@@ -161,6 +166,7 @@ if FULL:
 with concurrent.futures.ThreadPoolExecutor(len(NODES)) as STARTERS, \
         runner.page("doc/production.md", "doc/client-failover.md") as opened:
     setup = runner.Page(opened.machines, "doc/security.md")
+    opened.cannot_run("Run a container", "it changes the system; t/package builds the image")
     prepare(opened, setup)
     cache(opened)
     prepare_for_redis(opened, setup)

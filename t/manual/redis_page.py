@@ -94,5 +94,5 @@ with runner.page("doc/redis.md", "doc/transactions.md", "doc/pubsub.md") as page
         page.background(f"ringcached -u root -l 127.0.0.1 -p {port} -t 2 --node={name} --peers={PEERS} --secret=secret "
                         "--failover=off --peer-timeout=60000 --sync-replicas=1")
     page.shell("ringctl wait")
-    for title in dict.fromkeys(block.title for block in page.blocks):
+    for title in dict.fromkeys(block.title for block in page.blocks if block.language != "text"):
         SECTIONS.get(title, runner.Page.run)(page, title)

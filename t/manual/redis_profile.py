@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/redis-profile.md and redis-conf.md: one server and three nodes on the default ports, protected mode, and a redis.conf."""
+"""doc/redis-profile.md: one server and three nodes on the default ports, protected mode, and a redis.conf."""
 
 import runner
 from machines import testlib
@@ -64,6 +64,12 @@ def peers_ignore_protected_mode(page):
     assert ask(page, 5, "10.0.0.4", b"get a\r\n", 7005).startswith(b"-DENIED ")
 
 
+def outgrow(page):
+    page.run("Outgrow one primary")
+    assert len(set(page.shell("for key in $(seq 20); do ringctl -s 10.0.0.1:6379 ring $key | grep ^primary; done").splitlines())) == 3
+    assert page.shell("redis-cli -h 10.0.0.3 MGET one two").split() == ["1", "2"]
+
+
 def redis_conf(page):
     """The file has the page's users. The server's user is the package's, because Redis may not be installed."""
     path = page.machines.etc(5) / "redis" / "redis.conf"
@@ -77,10 +83,11 @@ def redis_conf(page):
         assert page.shell(f"redis-cli --no-auth-warning --user app --pass secret SET {key} 1", on=5).startswith(expected)
 
 
-with runner.page("doc/redis-profile.md", "doc/redis-conf.md") as opened:
+with runner.page("doc/redis-profile.md") as opened:
     one_server(opened)
     protected_mode(opened)
     opened.run("Start three nodes")
     opened.run("Change settings at run time")
+    outgrow(opened)
     peers_ignore_protected_mode(opened)
     redis_conf(opened)

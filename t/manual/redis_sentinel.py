@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/redis-sentinel.md: the sentinel port in a rolling restart, redis-py's Sentinel, and protected mode."""
+"""doc/client-failover.md: the sentinel port in a rolling restart, redis-py's Sentinel, and protected mode."""
 
 import runner
 from machines import testlib
@@ -18,7 +18,7 @@ def protected_mode(page):
 
 
 runner.require("/usr/bin/python3 -c 'import redis'", "python3-redis")
-with runner.page("doc/redis-sentinel.md") as opened:
+with runner.page("doc/client-failover.md#Use Sentinel") as opened:
     runner.Page(opened.machines, "doc/redis-profile.md").run("Start three nodes", 0, 1)
-    opened.run("Turn on the sentinel port")
+    opened.run("Use Sentinel")
     protected_mode(opened)

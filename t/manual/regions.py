@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/regions.md, with two standalone servers. The messages that doc/regions-details.md quotes are the server's."""
+"""doc/regions.md, with two standalone servers. The messages that it quotes are the server's."""
 
 import json
 import re
@@ -27,7 +27,7 @@ def compare_eventually(page, title, index):
 
 def check_messages():
     code = "".join(path.read_text(encoding="utf-8") for path in (runner.TOP / "server/region").rglob("*.c"))
-    table = (runner.TOP / "doc/regions-details.md").read_text(encoding="utf-8").split("## Messages")[1].split("\n## ")[0]
+    table = (runner.TOP / "doc/regions.md").read_text(encoding="utf-8").split("## Messages")[1].split("\n## ")[0]
     quotes = [quote for cell in re.findall(r"(?m)^\| (`.*?) \|", table) for quote in re.findall("`(.*?)`", cell)]
     assert len(quotes) > 20
     assert not [quote for quote in quotes if re.sub(r"\w+=$", "%s=", quote) not in code]

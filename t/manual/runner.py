@@ -10,7 +10,7 @@ from machines import DESK, TOP, Machines, testlib
 
 import netlab
 
-FENCE = re.compile(r"(?ms)^#+ (?P<title>[^\n]*)$|^```(?P<language>\w*)\n(?P<text>.*?)^```$")
+FENCE = re.compile(r"(?ms)^(?P<level>#+) (?P<title>[^\n]*)$|^```(?P<language>\w*)\n(?P<text>.*?)^```$")
 PROMPT = re.compile(r"(?m)^\$ ((?:.*\\\n)*.*\n)((?:(?!\$ ).*\n)*)")
 TOKEN = re.compile(r" c(\d+)")
 NUMBER = r"[-+]?\d[\d.,]*(?: ?(?:[kKMG]i?B?|B|[nmuµ]?s|min|%)(?!\w))?"
@@ -25,17 +25,33 @@ class Block:
     title: str
     language: str
     text: str
+    part: str  # PATH#TITLE, with the last heading of level 1 or 2
 
 
 def read_blocks(path):
     """The fenced blocks of a page, each with the heading above it."""
-    blocks, title = [], ""
+    blocks, title, part = [], "", ""
     for match in FENCE.finditer((TOP / path).read_text(encoding="utf-8")):
         if match["title"]:
             title = match["title"]
+            part = f"{path}#{title}" if len(match["level"]) <= 2 else part
         else:
-            blocks.append(Block(title, match["language"], match["text"]))
+            blocks.append(Block(title, match["language"], match["text"], part))
     return blocks
+
+
+def tested():
+    """The pages and parts that the scripts pass to page()."""
+    makefile = (TOP / "t/manual/Makefile.inc").read_text(encoding="utf-8")
+    scripts = "".join((TOP / name).read_text(encoding="utf-8") for name in re.findall(r"t/manual/\w+\.py", makefile))
+    return re.findall(r'"([^"]+)"', "".join(re.findall(r"\brunner\.page\((.*?)\)", scripts)))
+
+
+def blocks_of(name):
+    """The blocks of the part PATH#TITLE, or those of the page PATH that are in no script's part."""
+    path, _, title = name.partition("#")
+    parts = tested()
+    return [block for block in read_blocks(path) if (block.part == name if title else block.part not in parts)]
 
 
 def matches(shown, printed):
@@ -62,7 +78,7 @@ class Page:
     def __init__(self, machines, *paths):
         self.path = " or ".join(paths)
         self.machines = machines
-        self.blocks = [block for path in paths for block in read_blocks(path)]
+        self.blocks = [block for path in paths for block in blocks_of(path)]
         self.unused = list(self.blocks)
 
     def take(self, title, first=0, last=None):

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""doc/sidecar.md: its sidecar serves a cluster of one node."""
+"""doc/hot-keys.md: its sidecar serves a cluster of one node."""
 
 import runner
 
-with runner.page("doc/sidecar.md") as page:
+with runner.page("doc/hot-keys.md#Start a sidecar") as page:
     page.shell("ip address add 10.0.0.1/32 dev lo; (umask 077; echo a secret of sixteen bytes >ringcached.secret)")
     page.background("ringcached -u root -l 10.0.0.1 -t 1 --peers=10.0.0.1 --secret=ringcached.secret")
     page.run("Start a sidecar", 0, 1)
@@ -11,5 +11,5 @@ with runner.page("doc/sidecar.md") as page:
     page.shell("for _ in $(seq 600); do ringctl ready && break; sleep 0.1; done; ringctl ready")
     page.run("Start a sidecar", 2)
     page.shell("for user in app ops; do echo a long password | ringctl --users=users users add $user all; done")
-    page.run("Use it with users and TLS")
+    page.run("Give a sidecar users and TLS")
     assert "ops" not in page.shell("ringctl --users=sidecar.users users list")

@@ -1,5 +1,5 @@
 """t/tls/credentials.py: takes every credential to every port and protocol, and compares the outcome
-with the table in doc/security-details.md."""
+with the table in doc/security.md."""
 
 import base64
 import dataclasses
@@ -19,7 +19,7 @@ from certificates import BOTH_USES, LOOPBACK, PEER_GREETING, Certificates  # noq
 from passwords import hashed  # noqa: E402
 from resp import encode  # noqa: E402
 
-MANUAL = Path(__file__).resolve().parents[2] / "doc" / "security-details.md"
+MANUAL = Path(__file__).resolve().parents[2] / "doc" / "security.md"
 PASSWORD, TOKEN = "correct-horse-battery", "0123456789abcdef0123456789abcdef"
 VERSIONS = (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)
 

@@ -164,7 +164,7 @@ networkPolicy:
   sidecars: []
 
 # Resource requests and limits. If empty, the memory request covers a full node, and the limit is the
-# node's peak (doc/memory-details.md), which also follows from options in config and extraArgs.
+# node's peak (doc/memory.md), which also follows from options in config and extraArgs.
 resources: {}
 # Time allowed for shutdown. A pod first waits for any recently restarted pod to catch up.
 terminationGracePeriodSeconds: 300
