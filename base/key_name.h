@@ -1,4 +1,4 @@
-/* base/key_name.h: the names under which keys are stored. doc/formats.md is the specification.
+/* base/key_name.h: the names under which keys are stored. doc/dev/formats.md is the specification.
  *
  * A Redis client has 16 databases and keys of up to 64 KiB. The store, the ring and all files know
  * only names of 1 to 250 bytes. Most keys of database 0 are their own name; memcached clients always

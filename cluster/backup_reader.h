@@ -1,4 +1,4 @@
-/* cluster/backup_reader.h: reads and checks a backup. doc/formats.md is the specification.
+/* cluster/backup_reader.h: reads and checks a backup. doc/dev/formats.md is the specification.
  *
  * The reader takes its bytes from a function, front to back, so a pipe will do. It accepts any
  * bytes, and hands out nothing from a block that is not valid as a whole. Its memory is one block

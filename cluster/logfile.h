@@ -1,4 +1,4 @@
-/* cluster/logfile.h: the bytes of journal segments and backups. doc/formats.md is the specification.
+/* cluster/logfile.h: the bytes of journal segments and backups. doc/dev/formats.md is the specification.
  *
  * A file is a head and then blocks. A block holds whole records and has a checksum. Records also
  * work without a block. All numbers are little endian. Nothing here does I/O or allocates, and the

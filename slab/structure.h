@@ -196,7 +196,7 @@ struct slice structure_unpack(struct structure *s);
 
 /* ---------------------------------------------------------------- encoded entries and edits
  *
- * Both encodings are the same on all machines, and are stored in files (doc/formats.md). */
+ * Both encodings are the same on all machines, and are stored in files (doc/dev/formats.md). */
 
 /* Takes the first entry off ENTRIES. False at their end, or if they are malformed. */
 bool structure_take_entry(struct slice *entries, struct slice *key, struct slice *value);

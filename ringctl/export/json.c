@@ -1,4 +1,4 @@
-/* ringctl/export/json.c: JSON Lines as a target; see export.h. doc/formats.md has the format.
+/* ringctl/export/json.c: JSON Lines as a target; see export.h. doc/dev/formats.md has the format.
  *
  * The text is written directly. A tree of jansson would take many times the memory of a large key.
  */

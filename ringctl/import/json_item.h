@@ -1,4 +1,4 @@
-/* ringctl/import/json_item.h: one line of a JSON Lines file, as doc/formats.md describes it.
+/* ringctl/import/json_item.h: one line of a JSON Lines file, as doc/dev/formats.md describes it.
  *
  *	{"key": "user:1", "value": "Ada", "flags": 0, "ttl": 3600}
  *	{"key": "jobs", "db": 2, "type": "list", "value": ["a", "b"], "expires_ms": 1800000000000}

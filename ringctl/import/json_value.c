@@ -1,4 +1,4 @@
-/* ringctl/import/json_value.c: see json_value.h. doc/formats.md has the format.
+/* ringctl/import/json_value.c: see json_value.h. doc/dev/formats.md has the format.
  *
  * The target checks what needs a view of the whole structure, such as the owners of pending entries. */
 #include "ringctl/import/json_value.h"

@@ -43,7 +43,7 @@ struct object_ops {
 	/* Makes the empty PAYLOAD that of FUNCTION DUMP, unless there are no libraries. */
 	void (*dump_functions)(const struct worker *w, struct buffer *payload);
 
-	/* For other regions (doc/formats.md): appends the members of S, which is no stream, to OUT. */
+	/* For other regions (doc/dev/formats.md): appends the members of S, which is no stream, to OUT. */
 	void (*write_members)(struct structure *s, struct buffer *out);
 
 	/* Puts the MEMBERS of a structure of TYPE, which may be malformed, into DRAFT. That is new, not a

@@ -85,7 +85,7 @@ bool pools_state_merge(struct pools_state *s, const struct pools_state *theirs);
 typedef bool pools_vote_test(const struct pools_vote *v, struct pools_ballot ballot);
 pools_vote_test pools_vote_promises, pools_vote_accepts, pools_vote_accepts_settings;
 
-/* The body of a POOLS frame, and the contents of the two files (doc/formats.md). APPLIED is the node's
+/* The body of a POOLS frame, and the contents of the two files (doc/dev/formats.md). APPLIED is the node's
  * own --pool options. If BYTES are malformed, a decoder returns false and its results are undefined. */
 void pools_state_encode(const struct pools_state *s, struct buffer *out);
 bool pools_state_decode(struct pools_state *s, struct slice bytes);

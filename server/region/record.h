@@ -1,4 +1,4 @@
-/* server/region/record.h: one change on its way to another region. doc/formats.md has the format.
+/* server/region/record.h: one change on its way to another region. doc/dev/formats.md has the format.
  *
  *	 +--------+--------+------+--------+--------+----------+-----+----------+------+
  *	 | kind 1 | form 1 | nk 1 | time 8 | base 8 | author 8 | key | length 4 | body |

@@ -1,4 +1,4 @@
-/* server/settings/peak_memory.h: how much memory a node can need. The manual (doc/memory-details.md)
+/* server/settings/peak_memory.h: how much memory a node can need. The manual (doc/memory.md)
  * and the Helm chart have the same formula. */
 #ifndef SERVER_SETTINGS_PEAK_MEMORY_H
 #define SERVER_SETTINGS_PEAK_MEMORY_H

@@ -246,7 +246,7 @@ count_ranges(const struct ring *ring)
 	return ranges;
 }
 
-/* The table in doc/redis-details.md, as means of several clusters. */
+/* The balance and the number of ranges, as means of several clusters. */
 Test(slot, nodes_have_about_equal_shares)
 {
 	enum { CLUSTERS = 16 };

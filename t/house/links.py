@@ -7,6 +7,7 @@ from pathlib import Path
 import house
 
 LINK = re.compile(r"\]\(([^)\s]+)\)")
+PAGE_NAME = re.compile(r"(?:\bdoc/[a-z/]*|(?<=see )|(?<= in ))[a-z-]+\.md\b")
 HEADING = re.compile(r"^#+ +(.*)$")
 
 
@@ -49,4 +50,12 @@ if listed and readme.exists():
         if name.endswith(".md"):
             text = readme.read_text(encoding="utf-8") if name == "README.md" else (house.root / name).read_text(encoding="utf-8")
             check(name, text, house.root, installed)
+
+# Messages, alerts and comments name pages without a link.
+pages = {path.name for path in house.files(["doc"], {".md"})}
+for path in house.files(house.ALL, {".c", ".h", ".yml", ".yaml", ".txt", ".1"}):
+    for number, line in house.lines(path):
+        for name in PAGE_NAME.findall(line):
+            if name not in pages and not (house.root / name).exists():
+                house.find(path, number, f"there is no page {name}")
 house.finish()

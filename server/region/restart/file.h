@@ -1,5 +1,5 @@
 /* server/region/restart/file.h: the file that takes a node's position from a clean stop to the next
- * start. doc/formats.md has the format. Only the main thread calls these functions.
+ * start. doc/dev/formats.md has the format. Only the main thread calls these functions.
  *
  *	[magic 8][hash seed 8] [kind 8][pool 8][length 4][body]... [items 8][birth 8][checksum 8]
  *

@@ -1,4 +1,4 @@
-/* server/region/stream/wire.h: the messages between regions. doc/formats.md has the format.
+/* server/region/stream/wire.h: the messages between regions. doc/dev/formats.md has the format.
  *
  *	 +--------+----------+---------+----------+------+
  *	 | type 1 | number 8 | value 8 | length 4 | body |

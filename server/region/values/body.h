@@ -1,4 +1,4 @@
-/* server/region/values/body.h: the body of a record with an item or an expiry. doc/formats.md has the format.
+/* server/region/values/body.h: the body of a record with an item or an expiry. doc/dev/formats.md has the format.
  *
  *	 +--------+--------+---------+----------+-----------------+-----------+-------+
  *	 | type 1 | bits 1 | flags 4 | expiry 8 | size 4 offset 4 | changed 8 | bytes |

@@ -1,6 +1,6 @@
 /* server/resp/function/libset.h: all libraries, as one immutable value with a version. Any thread.
  *
- * Its *record* is what nodes send and save. <x> is [size 4][x]; doc/formats.md has the details.
+ * Its *record* is what nodes send and save. <x> is [size 4][x]; doc/dev/formats.md has the details.
  *
  *	record     [number 8][hash 8] <library>*
  *	library    <name><code> <[SHA-1 40][reach 1][order 1]> <function>*

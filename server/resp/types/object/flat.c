@@ -1,5 +1,5 @@
 /* server/resp/types/object/flat.c: a structure as one entry for each member, whatever its layout is.
- * doc/formats.md has the format. A score or a deadline precedes the member in the entry's key. */
+ * doc/dev/formats.md has the format. A score or a deadline precedes the member in the entry's key. */
 #include <endian.h>
 #include <math.h>
 
