@@ -19,7 +19,6 @@ SCRIPT_TESTS += \
 	t/manual/persistence.py \
 	t/manual/pools.py \
 	t/manual/production.py \
-	t/manual/quick_starts.py \
 	t/manual/readme.py \
 	t/manual/recipes.py \
 	t/manual/redis_cluster.py \
@@ -31,9 +30,13 @@ SCRIPT_TESTS += \
 	t/manual/scripts.py \
 	t/manual/security.py \
 	t/manual/sidecar.py \
+	t/manual/start_cache.py \
+	t/manual/start_queue.py \
+	t/manual/start_redis.py \
 	t/manual/upgrading.py
 
 EXTRA_DIST += \
 	t/manual/README.md \
 	t/manual/machines.py \
+	t/manual/quick_start.py \
 	t/manual/runner.py

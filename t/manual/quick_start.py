@@ -1,5 +1,4 @@
-#!/usr/bin/python3
-"""The three quick starts: each runs from top to bottom, and its last command stops its servers."""
+"""Follows a quick start from top to bottom. Its last command must stop its servers."""
 
 import contextlib
 import os
@@ -33,12 +32,3 @@ def follow(page):
         for pid in processes(page):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(int(pid), signal.SIGKILL)
-
-
-runner.require("/usr/bin/python3 -c 'import pymemcache, redis, rq' && redis-cli --version", "pymemcache, redis-py, RQ or redis-cli")
-with runner.page("doc/start-cache.md") as opened:
-    follow(opened)
-with runner.page("doc/start-redis.md") as opened:
-    follow(opened)
-with runner.page("doc/start-queue.md") as opened:
-    follow(opened)
