@@ -27,15 +27,16 @@
 struct sync_hold {
 	TAILQ_ENTRY(sync_hold) entry;
 	struct replicate_wait wait;
-	uint64_t position; /* of the log: see commit_position */
-	uint64_t begun;    /* as link_now */
-	uint64_t beaten;   /* how long it had waited at its last heartbeat */
-	bool is_flush;     /* it waits for no replica, and needs no lease */
-	bool is_win;       /* the reply leaves even if the wait fails */
-	bool is_pop;       /* a guarded one */
-	bool has_popped;   /* the reply has removed data; a WAITER knows that itself */
-	bool awaits_note;  /* POSITION is not known yet: see flush_is_noted */
-	bool hopeless;     /* the key has moved, or the cluster has too few nodes */
+	uint64_t position;  /* of the log: see commit_position */
+	uint64_t begun;     /* as link_now */
+	uint64_t beaten;    /* how long it had waited at its last heartbeat */
+	bool is_flush;      /* it waits for no replica, and needs no lease */
+	bool is_win;        /* the reply leaves even if the wait fails */
+	bool is_pop;        /* a guarded one */
+	bool has_popped;    /* the reply has removed data; a WAITER knows that itself */
+	bool is_replicated; /* of a pop: whichever replica is promoted has it */
+	bool awaits_note;   /* POSITION is not known yet: see flush_is_noted */
+	bool hopeless;      /* the key has moved, or the cluster has too few nodes */
 
 	/* For a client: its request, or a waiter. If both are NULL: for the request ID from LINK. */
 	struct forward *forward;
@@ -304,6 +305,7 @@ sync_execute(struct conn *c, const struct command_call *call, unsigned replicas)
 	c->worker->cluster->forward->sync_ran_write = c->state != CONN_REPORT;
 	if (f != NULL && !call->more_keys)
 		(void)outq_end_group(&c->out, &c->worker->source);
+	c->worker->cluster->acked |= c->out.is_kept; /* so that check_pop runs in this turn */
 	if (f != NULL)
 		sync_answer(f);
 }
@@ -620,16 +622,22 @@ check(struct worker *w, struct sync_hold *h)
 		replicate_note_waiting(w, waited);
 }
 
-/* Whether the replicas have the pop of H. One that has refused it catches up, or is voted out. */
+/* Whether the replicas have the pop of H. One that has refused it catches up, or is voted out.
+ * A promoted replica refuses all writes of its old primary, so an acknowledgement needs no lease. */
 static bool
 is_replicated(struct worker *w, struct sync_hold *h)
 {
 	struct cluster_worker *cw = w->cluster;
+	const bool has_lease = cw->standing == CLUSTER_ANSWERS;
 
-	if (cw->standing != CLUSTER_ANSWERS || !replicate_wait_done(cw->replicate, &h->wait))
+	if (!has_lease && !topology_is_durable(cw->topology))
+		return false;
+	if (!replicate_wait_done(cw->replicate, &h->wait))
 		return false;
 	if (replication_result(cw->replicate, &h->wait) == OUTCOME_OK)
 		return true;
+	if (!has_lease)
+		return false;
 	h->hopeless = !cluster_has_keys(cw) || topology_node(cw->topology, cw->self)->awaited;
 	return !h->hopeless && prospect_is_level(cw->replicate, h->wait.end, h->wait.need);
 }
@@ -642,12 +650,18 @@ check_pop(struct worker *w, struct sync_hold *h)
 	const uint64_t waited = link_now(w) - h->begun;
 
 	h->wait.need = MIN(h->wait.need, replicas_needed(w));
-	if (h->hopeless) {
+	if (h->hopeless && !h->is_replicated) {
 		finish(w, h, OUTCOME_NOT_REPLICATED);
 		return;
 	}
+	/* The end of the lease would close a connection whose replies have not been checked. */
+	if (h->forward != NULL)
+		(void)worker_may_send(w, h->forward->conn);
 	send_heartbeat(h, waited, sync_heartbeat_ms(w));
-	if (is_replicated(w, h)) {
+	if (h->is_replicated || is_replicated(w, h)) {
+		h->is_replicated = topology_is_durable(w->cluster->topology);
+		if (w->cluster->standing != CLUSTER_ANSWERS)
+			return;
 		if (is_on_disk(w, h) || !cluster_has_keys(w->cluster))
 			finish(w, h, OUTCOME_OK);
 		return;

@@ -327,6 +327,9 @@ release_late(struct cluster *cl, const struct topology *t)
 	    !any_point(cl->thread, t, is_given))
 		return;
 	call_workers(cl, t, true);
+	/* After a pause, acknowledgements that confirm pops may still be unread. */
+	if (topology_is_durable(cl->topology))
+		wait_for_others(cl, t, OVERLAP_MS);
 	store_release(&cl->next, (const struct topology *)NULL);
 }
 
