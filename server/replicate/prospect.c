@@ -30,6 +30,8 @@ prospect_is_good(struct replicate_worker *w, const struct store_key *key, unsign
 	unsigned ready = 0;
 
 	ASSERT(replicate_worker_is_own(w));
+	if (w->placement.durable && load_relaxed(&w->replicate->is_ending))
+		return false;
 	for (const uint16_t *node = holders; node < holders + n; node++) {
 		const struct replica_session *session = w->outgoing[*node];
 
@@ -70,4 +72,10 @@ prospect_note_waiting(struct replicate_worker *w)
 	for (unsigned i = 0; i < w->placement.count; i++)
 		if (waiver_is_follower(w, i) && w->admission.blocks_since[i] == 0)
 			w->admission.blocks_since[i] = w->replicate->transport->clock();
+}
+
+void
+prospect_set_ending(struct replicate *r, bool is_ending)
+{
+	store_relaxed(&r->is_ending, is_ending);
 }

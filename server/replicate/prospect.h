@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct replicate;
 struct replicate_worker;
 struct store_key;
 
@@ -21,5 +22,9 @@ bool prospect_is_level(const struct replicate_worker *w, uint64_t position, unsi
 
 /* A pop waits for its confirmation, so replicas that stay behind block a write (admission.h). */
 void prospect_note_waiting(struct replicate_worker *w);
+
+/* Whether this node is about to exit without a handover. Its replicas may exit first, so a durable
+ * node runs no more pops. Any thread. */
+void prospect_set_ending(struct replicate *r, bool is_ending);
 
 #endif

@@ -477,6 +477,7 @@ struct replicate {
 	uint32_t cramped_slots;  /* see reserve.h */
 	bool is_durable;         /* as in the latest placement */
 	bool has_refused;        /* see replicate_has_refused */
+	bool is_ending;          /* see prospect_set_ending */
 	bool defers_copies;      /* see replicate_defer_copies */
 	bool suspended;          /* see replicate_suspend */
 	bool wrote_alone;        /* see replicate_note_alone */

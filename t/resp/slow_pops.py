@@ -122,6 +122,37 @@ def a_replica_is_drained():
     outwait_drain(1)
 
 
+def a_hung_primary_delivers_what_its_replica_has_confirmed():
+    with durable_nodes.Nodes(3, QUEUE) as cluster:
+        primary, replica, third = cluster.nodes
+        pops = [Pop(primary.port, kind) for kind in (PLAIN, BLOCKING) * 4]
+        with contextlib.ExitStack() as stack:
+            with hanging(cluster, [replica]):
+                begin(pops)
+                stack.enter_context(voting.paused(primary.process.pid))
+            restartable.wait_failover([replica, third], primary)
+        expect_no_loss(pops, cluster.settle)
+
+
+def stopping_all_nodes_takes_no_job():
+    with durable_nodes.Nodes(3, QUEUE) as cluster:
+        primary, replica, third = cluster.nodes
+        pops = [Pop(primary.port, kind) for kind in (PLAIN, BLOCKING)]
+        for node in third, replica, primary:
+            node.process.terminate()
+        time.sleep(0.5)  # half of the wait for a handover
+        with voting.paused(replica.process.pid):
+            for pop in pops:
+                pop.send()
+            primary.process.wait(testlib.PATIENCE)
+        for node in replica, third:
+            node.process.wait(testlib.PATIENCE)
+        voting.start(*cluster.nodes)
+        cluster.settle()
+        voting.wait_writable(cluster.nodes)
+        assert [pop.left() for pop in pops] == [1, 1]
+
+
 def a_receipt_outlasts_an_outage():
     with durable_nodes.Nodes(3, QUEUE) as cluster:
         primary, replica, third = cluster.nodes
@@ -185,7 +216,8 @@ def side_by_side(*stories):
 
 
 GATE = [a_server_outwaits_its_disk, a_queue_outwaits_its_disks, a_receipt_outlasts_an_outage, a_slow_copy_takes_no_job]
-FULL = [*GATE, a_ring_outwaits_its_disks, a_primary_is_drained, a_replica_is_drained, a_stop_is_logged, idle_receipts_are_freed]
+FULL = [*GATE, a_ring_outwaits_its_disks, a_primary_is_drained, a_replica_is_drained, a_stop_is_logged, idle_receipts_are_freed,
+        a_hung_primary_delivers_what_its_replica_has_confirmed, stopping_all_nodes_takes_no_job]
 
 with preload.library("failing_disk"):
     voting.run(FULL if "--only" in sys.argv else sized(side_by_side(*GATE), FULL), __doc__)

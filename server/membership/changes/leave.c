@@ -13,6 +13,7 @@
 #include "server/membership/membership.h"
 #include "server/region/region.h"
 #include "server/replicate/attach.h"
+#include "server/replicate/prospect.h"
 #include "server/replicate/replicate.h"
 #include "server/resp/sentinel/sentinel.h"
 #include "server/settings/settings.h"
@@ -200,8 +201,11 @@ leave_tick(struct membership_thread *t)
 		l->delayed = true;
 	}
 	/* Without heirs the voters must know too, so that they wait for the memory file. */
-	if (has_keys(t->cluster) && votes_rule(t->cluster))
+	if (has_keys(t->cluster) && votes_rule(t->cluster)) {
 		votes_leave(t);
+		prospect_set_ending(
+		    t->cluster->replicate, !load_relaxed(&t->cluster->keeper.page->handover));
+	}
 	if (has_keys(t->cluster) && has_heirs(t->cluster) && monotonic_ms() < l->until)
 		return;
 	if (has_keys(t->cluster))
