@@ -225,20 +225,29 @@ watch_tunnels(struct judge *j, unsigned node)
 	j->nodes[node].dead_tunnels = dead;
 }
 
-/* A node with an ample ceiling has no excuse for being incomplete. */
+/* A node with an ample ceiling has no excuse for refusing a write. */
+static bool
+lacks_write(const struct whole_node *n, uint64_t primary)
+{
+	if (n->all->options.large_list && shortfall_has_long_copy(n->cluster->replicate, primary))
+		return true;
+	return n->ceiling != WHOLE_AMPLE_CEILING &&
+	    shortfall_is_binding(n->cluster->replicate, primary);
+}
+
 static void
 watch_refusals(struct judge *j, unsigned node)
 {
-	const struct whole_node *n = &j->all->nodes[node];
+	struct whole *a = j->all;
 
-	if (!j->all->options.durable || !j->all->options.no_eviction || (j->refusing >> node & 1) ||
-	    n->ceiling == WHOLE_AMPLE_CEILING)
+	if (!a->options.durable || !a->options.no_eviction || (j->refusing >> node & 1))
 		return;
-	for (unsigned i = 0; i < j->all->options.count; i++)
-		if (i != node && shortfall_is_binding(n->cluster->replicate, j->all->nodes[i].id))
+	a->current = &a->nodes[node];
+	for (unsigned i = 0; i < a->options.count; i++)
+		if (i != node && lacks_write(&a->nodes[node], a->nodes[i].id))
 			j->refusing |= 1u << node;
 	if (j->refusing >> node & 1)
-		whole_note(j->all, "    %s has refused a write", n->name);
+		whole_note(a, "    %c lacks a write", 'a' + node);
 }
 
 static void
