@@ -109,7 +109,7 @@ def a_rename_in_full_memory():
 
 
 def all_crash_while_the_replica_lacks_a_pop():
-    with queue(58000, 38000, "-m", "128") as (primary, replica, third, client), primary.connect() as c:
+    with queue(58000, 38000, "-m", "128", "--refill-rate=10") as (primary, replica, third, client), primary.connect() as c:
         direct = redis.Redis(port=primary.port)
         replica.process.send_signal(signal.SIGSTOP)
         c.send(b"*2\r\n$4\r\nRPOP\r\n$5\r\nqueue\r\n")
@@ -118,8 +118,13 @@ def all_crash_while_the_replica_lacks_a_pop():
         voting.power_off(primary, replica, third)
         voting.start(primary, replica, third)
         left = insist(client.llen, "queue")
+        begin = time.monotonic()
+        insist(client.rpop, "queue")
+        pause = time.monotonic() - begin
+        print("58 MB, all nodes crash: the first pop succeeds %.2f s after the first read" % pause)
         delivered, _ = pop_during(lambda: None, client)
-        assert left >= 57999 and client.llen("queue") == left - delivered
+        assert left >= 57999 and client.llen("queue") == left - 1 - delivered
+        timing.check(pause < 2, "pops resume within 2 s")
 
 
 if __name__ == "__main__":

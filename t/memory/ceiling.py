@@ -84,6 +84,14 @@ def a_pool_loads_beyond_its_max():
             assert c.call("SET", "other", JOB) == "OK" and c.call("LPOP", "job:queue") == JOB
 
 
+def a_cache_evicts_only_down_to_a_lowered_limit():
+    with testlib.ringcached(["-m64"]) as server, Resp(server.port) as c, server.connect() as text:
+        assert set(c.pipeline([["SET", number, os.urandom(100000)] for number in range(600)])) == {"OK"}
+        assert text.ask(b"cache_memlimit 24\r\n") == b"OK\r\n"
+        testlib.wait_for(lambda: int(server.stats("slabs")["total_malloced"]) <= 24 * MIB, "the lower limit")
+        assert (count := c.call("DBSIZE")) > 200, count
+
+
 def a_refused_start_names_a_size():
     for fill, limits in ((lambda c: set_strings(c, 20000), ["-m4", "--memory-ceiling=8"]),
                          (lambda c: (push(c, "queue", 20000), c.call("SAVE")), ["-m4", "--memory-ceiling=8"]),
@@ -103,4 +111,5 @@ def a_refused_start_names_a_size():
 
 if __name__ == "__main__":
     voting.run([one_key_fills_the_limit, a_restart_forgets_a_raised_limit, the_log_exceeds_a_lowered_limit,
-                a_limit_falls_at_run_time, a_pool_loads_beyond_its_max, a_refused_start_names_a_size], __doc__)
+                a_limit_falls_at_run_time, a_pool_loads_beyond_its_max, a_cache_evicts_only_down_to_a_lowered_limit,
+                a_refused_start_names_a_size], __doc__)
