@@ -71,7 +71,7 @@ shortfall_note_copy(struct replica_session *session, struct slice name, uint64_t
 	if (!p->durable || !w->eligible || load_relaxed(&peer->rounds) == 0)
 		return;
 	/* A large write alone must not reduce redundancy. */
-	if (are_all_up && !lacks_has_gap(peer))
+	if (are_all_up && !lacks_has_gap(peer) && lacks_trust(peer) == SOURCE_CURRENT)
 		return;
 	now = peer->transport->clock();
 	if (now < began + (are_all_up ? LONG_COPY_ALL_UP_US : LONG_COPY_US))
