@@ -630,12 +630,13 @@ is_replicated(struct worker *w, struct sync_hold *h)
 	struct cluster_worker *cw = w->cluster;
 	const bool has_lease = cw->standing == CLUSTER_ANSWERS;
 
-	if (!has_lease && !topology_is_durable(cw->topology))
-		return false;
 	if (!replicate_wait_done(cw->replicate, &h->wait))
 		return false;
-	if (replication_result(cw->replicate, &h->wait) == OUTCOME_OK)
+	if (replication_result(cw->replicate, &h->wait) == OUTCOME_OK) {
+		if (!has_lease && topology_is_durable(cw->topology))
+			h->is_replicated = replicate_wait_end(cw->replicate, &h->wait) > 0;
 		return true;
+	}
 	if (!has_lease)
 		return false;
 	h->hopeless = !cluster_has_keys(cw) || topology_node(cw->topology, cw->self)->awaited;
@@ -659,7 +660,6 @@ check_pop(struct worker *w, struct sync_hold *h)
 		(void)worker_may_send(w, h->forward->conn);
 	send_heartbeat(h, waited, sync_heartbeat_ms(w));
 	if (h->is_replicated || is_replicated(w, h)) {
-		h->is_replicated = topology_is_durable(w->cluster->topology);
 		if (w->cluster->standing != CLUSTER_ANSWERS)
 			return;
 		if (is_on_disk(w, h) || !cluster_has_keys(w->cluster))
