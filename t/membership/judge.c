@@ -246,8 +246,13 @@ watch_refusals(struct judge *j, unsigned node)
 	for (unsigned i = 0; i < a->options.count; i++)
 		if (i != node && lacks_write(&a->nodes[node], a->nodes[i].id))
 			j->refusing |= 1u << node;
-	if (j->refusing >> node & 1)
-		whole_note(a, "    %c lacks a write", 'a' + node);
+	if (!(j->refusing >> node & 1))
+		return;
+	whole_note(a, "    %c lacks a write", 'a' + node);
+	if (a->options.ceiling &&
+	    topology_epoch(a->nodes[node].cluster->topology) == j->calm_epoch && j->failed == 0)
+		judge_fail(
+		    j, JUDGE_KEYS, "unsettled: %c is incomplete without a fault", 'a' + node);
 }
 
 static void

@@ -107,8 +107,9 @@ struct judge {
 	struct judge_queues queues;
 	struct judge_list list;
 	uint64_t due, stamp;
-	unsigned large; /* the percentage of values that are large */
-	bool rests;     /* background clients send nothing */
+	uint64_t calm_epoch; /* at the end of the last judge_await_calm */
+	unsigned large;      /* the percentage of values that are large */
+	bool rests;          /* background clients send nothing */
 
 	char keys[JUDGE_KEYS][16];
 	uint32_t points[JUDGE_KEYS];

@@ -174,7 +174,7 @@ judge_insist_after_failure(struct judge *j, unsigned node, uint32_t keys,
     enum judge_request request, unsigned milliseconds)
 {
 	keys = attempt(j, node, keys, request, milliseconds);
-	if (keys != 0 && j->refusing != 0)
+	if (keys != 0 && j->refusing != 0 && __builtin_popcount(j->refusing | j->failed) > 1)
 		insist_on_held(j, node, keys & keys_with_holder(j, node), request);
 	else
 		expect_none(j, keys, request, milliseconds);
@@ -270,6 +270,7 @@ judge_await_calm(struct judge *j)
 		judge_run(j, 40);
 	}
 	j->refusing = 0;
+	j->calm_epoch = topology_epoch(j->all->nodes[0].cluster->topology);
 }
 
 /* Whether the nodes that have an item of KEY have the same, and are as many as they should be. */
