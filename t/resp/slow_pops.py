@@ -19,6 +19,7 @@ import testlib  # noqa: E402
 import voting  # noqa: E402
 from disks import Disk  # noqa: E402
 from forms import sized  # noqa: E402
+from journaled import DATA_DIR  # noqa: E402
 from pops import BLOCKING, KINDS, LIST, PLAIN, Pop, expect_no_loss  # noqa: E402
 from resp import Error, Resp  # noqa: E402
 
@@ -135,22 +136,23 @@ def a_hung_primary_delivers_what_its_replica_has_confirmed():
 
 
 def stopping_all_nodes_takes_no_job():
-    with durable_nodes.Nodes(3, QUEUE) as cluster:
+    with restartable.Nodes(3, [*QUEUE, DATA_DIR]) as cluster:
         primary, replica, third = cluster.nodes
+        voting.wait_writable(cluster.nodes)
         pops = [Pop(primary.port, kind) for kind in (PLAIN, BLOCKING)]
-        for node in third, replica, primary:
-            node.process.terminate()
-        time.sleep(0.5)  # half of the wait for a handover
+        voting.stop(third)
+        voting.wait_stat([primary], "voters_heard", 2)
+        primary.process.terminate()
+        time.sleep(0.3)  # of the second for which it waits for a handover
         with voting.paused(replica.process.pid):
             for pop in pops:
                 pop.send()
             primary.process.wait(testlib.PATIENCE)
-        for node in replica, third:
-            node.process.wait(testlib.PATIENCE)
+        voting.stop(replica)
         voting.start(*cluster.nodes)
         cluster.settle()
         voting.wait_writable(cluster.nodes)
-        assert [pop.left() for pop in pops] == [1, 1]
+        assert (left := [pop.left() for pop in pops]) == [1, 1], left
 
 
 def a_receipt_outlasts_an_outage():
