@@ -43,7 +43,7 @@ on_running(struct branch *b)
 
 	if (host != NULL)
 		host->ops->running(host);
-	else if (c != NULL && b->worker->cluster != NULL)
+	else if (c != NULL && conn_can_wait(c) && b->worker->cluster != NULL)
 		replicate_track_conn(c);
 }
 

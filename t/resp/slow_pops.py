@@ -180,6 +180,16 @@ def idle_receipts_are_freed():
         testlib.wait_for(lambda: int(cluster.nodes[0].stats()["bytes"]) < len(job), "an empty receipt")
 
 
+def a_promoted_node_frees_its_receipts():
+    with durable_nodes.Nodes(3, QUEUE) as cluster, Resp(cluster.nodes[1].port) as c:
+        job = os.urandom(500000)
+        assert c.call("RPUSH", "jobs", job) == 1 and c.call("RPOP", "jobs") == job
+        voting.stop(cluster.nodes[0])
+        time.sleep(30)
+        testlib.wait_for(lambda: int(cluster.nodes[1].stats()["bytes"]) < len(job), "an empty receipt")
+        assert c.call("RPUSH", "jobs", "next") == 1
+
+
 def a_stop_is_logged():
     with durable_nodes.Nodes(3, QUEUE) as cluster:
         primary, replica, third = cluster.nodes
@@ -219,7 +229,7 @@ def side_by_side(*stories):
 
 GATE = [a_server_outwaits_its_disk, a_queue_outwaits_its_disks, a_receipt_outlasts_an_outage, a_slow_copy_takes_no_job]
 FULL = [*GATE, a_ring_outwaits_its_disks, a_primary_is_drained, a_replica_is_drained, a_stop_is_logged, idle_receipts_are_freed,
-        a_hung_primary_delivers_what_its_replica_has_confirmed, stopping_all_nodes_takes_no_job]
+        a_hung_primary_delivers_what_its_replica_has_confirmed, stopping_all_nodes_takes_no_job, a_promoted_node_frees_its_receipts]
 
 with preload.library("failing_disk"):
     voting.run(FULL if "--only" in sys.argv else sized(side_by_side(*GATE), FULL), __doc__)
