@@ -33,6 +33,8 @@ EXTRA_DIST += \
 	t/lib/machine.h \
 	t/lib/mail.h \
 	t/lib/announcing.h \
+	t/lib/modes.py \
+	t/lib/modes.txt \
 	t/lib/nodes.h \
 	t/lib/passwords.py \
 	t/lib/port_blocks.py \

@@ -26,13 +26,15 @@ import subprocess
 import sys
 import tempfile
 import time
+import traceback
 import urllib.parse
 
 import crashes
+import modes
 from port_blocks import free_ports
 from skips import SKIPPED, skip, skip_part  # noqa: F401
 
-PATIENCE = 60.0
+PATIENCE = float(os.environ.get("TEST_PATIENCE", 60))
 MORE_ARGS = os.environ.get("RINGCACHED_ARGS", "").split()
 ORACLE_OPTIONS = ["-o", "no_lru_maintainer,no_lru_crawler"]
 IS_ROOT = os.geteuid() == 0
@@ -425,6 +427,11 @@ class Node(Server):
     def listen_options(self):
         return ["-l", "127.0.0.1", "-p", str(self.fixed), "-U", "0"]
 
+    def command(self):
+        if not modes.MODE or self.program != ringcached_path():
+            return super().command()
+        return [self.program, *modes.node_options(self.options, self.directory.name)]
+
     def wait_started(self):
         self.port = self.fixed
         self.note_tls([self.port])
@@ -758,19 +765,28 @@ def arguments_of(description, **numbers):
 
 def is_selected(story, arguments):
     """Whether STORY is to run. script/run_tests.py sets $UNSTABLE_CASES from t/unstable.txt."""
-    if story.__name__ in os.environ.get("UNSTABLE_CASES", "").split():
+    if story.__name__ in os.environ.get("UNSTABLE_CASES", "").split() or modes.leaves_out(story.__name__):
         return False
     return arguments.only == story.__name__ if arguments.only else not getattr(story, "is_left_out", False)
 
 
 def tell(stories, arguments, setting, *more):
-    """Runs each story (or the one asked for) as story(cluster, chance, *MORE), where setting(story) makes its cluster."""
+    """Runs each story (or the one asked for) as story(cluster, chance, *MORE), where setting(story) makes its cluster.
+    With $RINGCACHED_MODE, the stories after a failed one still run."""
+    failed = []
     for story in stories:
         if is_selected(story, arguments):
             begun = time.monotonic()
-            with setting(story) as cluster:
-                story(cluster, arguments.chance, *more)
+            try:
+                with setting(story) as cluster:
+                    story(cluster, arguments.chance, *more)
+            except Exception:
+                if not modes.MODE:
+                    raise
+                failed.append(story.__name__)
+                print("%sFAILED: " % traceback.format_exc(), end="")
             print("%-32s %.1f s" % (story.__name__, time.monotonic() - begun), flush=True)
+    assert not failed, "failed in mode %s: %s" % (modes.MODE, ", ".join(failed))
 
 
 def run_again(tests, **environment):

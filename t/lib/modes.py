@@ -1,0 +1,93 @@
+"""t/lib/modes.py: runs a cluster test in another mode, with RINGCACHED_MODE=durable, slots or single.
+
+Every testlib.Node of the server under test gets the mode's options, unless the test has made that
+choice itself. t/lib/modes.txt lists the cases that a mode leaves out.
+"""
+
+import atexit
+import functools
+import os
+import shutil
+import sys
+import tempfile
+from pathlib import Path
+from typing import NamedTuple
+
+
+class Mode(NamedTuple):
+    option: str
+    unless: tuple[str, ...]  # a node is left alone if one of its options begins like this
+
+
+MODES = {
+    "durable": Mode("--durable", unless=("--durable", "--no-durable")),
+    "single": Mode("--placement=single", unless=("--placement", "--ring", "--profile")),
+    "slots": Mode("--ring=slots", unless=("--placement=single", "--ring=", "--profile")),
+}
+MODE = os.environ.get("RINGCACHED_MODE", "")
+if MODE and MODE not in MODES:
+    sys.exit("RINGCACHED_MODE must be one of: " + ", ".join(MODES))
+
+# --durable refuses these. Most tests pass them only to keep a cluster simple and its topology fixed.
+NOT_DURABLE = ("--failover=off", "--replicas=0")
+LIST = Path(__file__).resolve().with_suffix(".txt")
+
+
+def _value(options, name):
+    return next((option.partition("=")[2] for option in options if option.startswith(name + "=")), "")
+
+
+@functools.cache
+def _data_dir(_node_directory):
+    """A node keeps its directory when it restarts. Syncs to a real disk would make the tests slow."""
+    path = tempfile.mkdtemp(prefix="ringcache-data-", dir="/dev/shm")
+    atexit.register(shutil.rmtree, path, ignore_errors=True)
+    return path
+
+
+@functools.cache
+def _etcd():
+    from etcd import Etcd  # which imports testlib, which imports this module
+    return Etcd(1)
+
+
+def _fit_for_durable(options, directory):
+    options = [option for option in options if option not in NOT_DURABLE]
+    if not _value(options, "--data-dir"):
+        options.append("--data-dir=" + _data_dir(directory))
+    cannot_vote = len(_value(options, "--peers").split(",")) == 2
+    if cannot_vote and not _value(options, "--authority"):
+        cluster = os.path.basename(_value(options, "--secret"))
+        options.append("--authority=%s/%s" % (_etcd().authority(), cluster))
+    return options
+
+
+def applies_to(options):
+    return bool(MODE) and not any(option.startswith(("--sidecar", *MODES[MODE].unless)) for option in options)
+
+
+def node_options(options, directory):
+    """The options of a node in this mode. Its temporary DIRECTORY identifies the node."""
+    if not applies_to(options):
+        return options
+    if MODE == "durable":
+        options = _fit_for_durable(options, directory)
+    return [*options, MODES[MODE].option]
+
+
+def entries():
+    """The lines of the list, each as modes, script, cases, link to the manual and reason."""
+    for line in LIST.read_text(encoding="utf-8").splitlines():
+        if line and not line.startswith("#"):
+            what, link, reason = line.split(" | ")
+            modes, script, *cases = what.split()
+            yield modes.split(","), script, cases, link, reason
+
+
+def leaves_out(case):
+    """Whether this mode leaves out the CASE of the running script. Prints the reason if so."""
+    for modes, script, cases, link, reason in entries() if MODE else ():
+        if MODE in modes and case in cases and Path(sys.argv[0]).resolve().match(script):
+            print("%s is left out: %s (%s)" % (case, reason, link), flush=True)
+            return True
+    return False
