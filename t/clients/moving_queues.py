@@ -3,7 +3,6 @@
 
 import multiprocessing
 import os
-import subprocess
 import tempfile
 import time
 
@@ -16,6 +15,7 @@ from following import Follower
 from forms import sized
 from redis_servers import Redis, RedisCluster
 from resp import Error, Resp
+from ringctl_runner import run_ringctl
 
 rq = need("rq", "python3-rq")
 processes = multiprocessing.get_context("fork")
@@ -130,8 +130,7 @@ class Application:
 
 
 def ringctl(port, *arguments):
-    done = subprocess.run([testlib.ringctl_path(), "-s", f"127.0.0.1:{port}", *arguments], capture_output=True, text=True, timeout=testlib.PATIENCE)
-    assert done.returncode == 0, (arguments, done.stdout, done.stderr)
+    run_ringctl(*arguments, at=port)
 
 
 def move(source, primaries, target):

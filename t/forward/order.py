@@ -21,6 +21,7 @@ import resp
 import testlib
 import voting
 from forms import full_story
+from ringctl_runner import run_ringctl
 
 OPTIONS = ["-m", "64", "-t", "2"]
 # On a busy machine a primary can be silent for long enough that its replica serves reads, or takes over.
@@ -237,8 +238,7 @@ def restart(cluster, chance, _):
 
 
 def ringctl(cluster, *arguments):
-    status, output = testlib.run("-s", "127.0.0.1:%d" % cluster.nodes[0].port, "-S", cluster.secret.name, *arguments, program=testlib.ringctl_path())
-    assert status == 0, output
+    run_ringctl(*arguments, at=cluster.nodes[0].port, secret=cluster.secret)
 
 
 @full_story

@@ -12,7 +12,6 @@ import os
 import pathlib
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
 
@@ -24,6 +23,7 @@ import testlib
 import voting
 from forms import full_story, sized
 from resp import Resp
+from ringctl_runner import run_ringctl
 
 KEYS = [b"item:%d" % n for n in range(2000)]
 LARGE = b"v" * 10000
@@ -31,10 +31,8 @@ LONG_KEY = "k" * 300
 
 
 def ringctl(server, *arguments, status=0):
-    done = subprocess.run([testlib.ringctl_path(), "-s", "127.0.0.1:%d" % server.port, *arguments],
-                          capture_output=True, text=True, timeout=testlib.PATIENCE, check=False)
-    assert done.returncode == status, done
-    return json.loads(done.stdout) if "-j" in arguments else done.stdout + done.stderr
+    done = run_ringctl(*arguments, at=server.port, status=status)
+    return json.loads(done.stdout) if "-j" in arguments else done.output
 
 
 def losses(server):

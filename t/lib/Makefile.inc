@@ -50,6 +50,7 @@ EXTRA_DIST += \
 	t/lib/regions.py \
 	t/lib/resp.py \
 	t/lib/restartable.py \
+	t/lib/ringctl_runner.py \
 	t/lib/rounds.h \
 	t/lib/shifted_clock.c \
 	t/lib/skips.py \

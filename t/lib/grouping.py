@@ -1,12 +1,12 @@
 """t/lib/grouping.py: what the tests of `ringctl databases` share. CLUSTER is a restartable.Nodes."""
 
 import contextlib
-import subprocess
 import threading
 import time
 
 import testlib
 from resp import Error, Resp, encode
+from ringctl_runner import run_ringctl
 
 DB = 3
 KEYS = [b"", b"{a}", b"{b}", b"x" * 300, b"y" * 300 + b"{c}", *(b"key:%d" % n for n in range(20))]
@@ -45,8 +45,8 @@ def command(cluster, *words):
 
 def ringctl(cluster, *words):
     """Returns the exit status and all output."""
-    done = subprocess.run(command(cluster, *words), capture_output=True, text=True, check=False)
-    return done.returncode, done.stdout + done.stderr
+    done = run_ringctl(*command(cluster, *words)[1:], status=None, timeout=None)
+    return done.returncode, done.output
 
 
 def expect(cluster, words, status, text):

@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import testlib  # noqa: E402
 from certificates import Certificates  # noqa: E402
 from forms import full_test  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 
 class Secured(unittest.TestCase):
@@ -52,11 +53,9 @@ class Secured(unittest.TestCase):
         return nodes
 
     def ctl(self, *words, cert="n1", secret=True):
-        return subprocess.run(
-            [testlib.ringctl_path(), "-s", ",".join(self.places[:3]), "--no-tls", "--ca", self.certs.file("ca.pem"),
-             "--cert", self.certs.file(cert + ".pem"), "--key", self.certs.file(cert + ".key"),
-             *(["-S", self.secret.name] if secret else []), *words],
-            capture_output=True, text=True, timeout=3 * testlib.PATIENCE, check=False)
+        return run_ringctl("--no-tls", "--ca", self.certs.file("ca.pem"), "--cert", self.certs.file(cert + ".pem"),
+                           "--key", self.certs.file(cert + ".key"), *words,
+                           at=",".join(self.places[:3]), secret=self.secret if secret else None, status=None, timeout=3 * testlib.PATIENCE)
 
     def wait_for_status(self, text):
         testlib.wait_for(lambda: text in self.ctl("status").stdout, lambda: "%r in %s" % (text, self.ctl("status")))

@@ -22,6 +22,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import testlib
 import timing
 from forms import full_story, sized
+from ringctl_runner import run_ringctl
 
 CLIENTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "clients")
 OPTIONS = ["-m", "64", "-t", "2", "--peer-timeout=1000", "--failover-wait=60000", "--failover=auto"]
@@ -94,8 +95,7 @@ class Writer(threading.Thread):
 
 def ringctl(cluster, *arguments):
     nodes = ",".join("127.0.0.1:%d" % node.port for node in cluster.nodes if node.alive())
-    status, output = testlib.run("-s", nodes, "-S", cluster.secret.name, *arguments, program=testlib.ringctl_path())
-    assert status == 0, "ringctl %s: %d: %s" % (" ".join(arguments), status, output)
+    run_ringctl(*arguments, at=nodes, secret=cluster.secret)
 
 
 def fill(cluster, copies):

@@ -22,6 +22,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import testlib  # noqa: E402
 from etcd import Etcd  # noqa: E402
 from forms import sized  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 PLAIN = ["-m", "64", "-t", "2", "--failover=auto", "--replicas=1", "--peer-timeout=1000"]
 OPTIONS = [*PLAIN]
@@ -141,9 +142,7 @@ def restarting(node):
 
 def ringctl(cluster, *arguments):
     print("%.3f: ringctl %s" % (time.monotonic(), " ".join(arguments)), flush=True)
-    status, output = testlib.run("-s", "127.0.0.1:%d" % cluster.nodes[0].port, "-S", cluster.secret.name, *arguments, program=testlib.ringctl_path())
-    assert status == 0, "ringctl %s: %d: %s" % (" ".join(arguments), status, output)
-    return output
+    return run_ringctl(*arguments, at=cluster.nodes[0].port, secret=cluster.secret).output
 
 
 def fill(cluster, copies=1):

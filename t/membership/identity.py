@@ -4,7 +4,6 @@
 import contextlib
 import os
 import shutil
-import subprocess
 import sys
 from pathlib import Path
 
@@ -17,6 +16,7 @@ import voting  # noqa: E402
 from durable_nodes import DURABLE, EX_CONFIG  # noqa: E402
 from etcd import Etcd, text64  # noqa: E402
 from forms import full_story  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 from volumes import Nodes, identity_of  # noqa: E402
 
 ADVICE = "stop all nodes, mount every node's own data directory"
@@ -24,8 +24,7 @@ INTERIM = [b"interim:%d" % n for n in range(30)]
 
 
 def ringctl(cluster, node, *arguments):
-    command = [testlib.ringctl_path(), "-s", "%s:%d" % (node.host, node.port), "-S", cluster.secret.name, *arguments]
-    return subprocess.run(command, capture_output=True, text=True, timeout=testlib.PATIENCE, check=False)
+    return run_ringctl(*arguments, at="%s:%d" % (node.host, node.port), secret=cluster.secret, status=None)
 
 
 def write_interim(node):

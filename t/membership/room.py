@@ -9,6 +9,7 @@ import restartable  # noqa: E402
 import testlib  # noqa: E402
 from forms import sized  # noqa: E402
 from resp import Resp  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 KEYS = restartable.KEYS[:40]
 LARGE = b"v" * 100000
@@ -19,9 +20,8 @@ SMALL_ITEMS = ["-I", "64k"]
 
 
 def ringctl(cluster, *arguments, status, says):
-    result = testlib.run("-s", "127.0.0.1:%d" % cluster.nodes[0].port, "-S", cluster.secret.name, *arguments,
-                         program=testlib.ringctl_path())
-    assert result[0] == status and says in result[1], result
+    done = run_ringctl(*arguments, at=cluster.nodes[0].port, secret=cluster.secret, status=status)
+    assert says in done.output, done
 
 
 def wait_refusal(cluster, node, why):

@@ -7,6 +7,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 
 import testlib
+from ringctl_runner import run_ringctl
 
 
 def ask(server, words):
@@ -22,9 +23,7 @@ def table(server):
 
 
 def ringctl(server, *words, status=0):
-    result = testlib.run("-t", "60000", "-s", "127.0.0.1:%d" % server.port, *words, program=testlib.ringctl_path())
-    assert result[0] == status, result
-    return result[1]
+    return run_ringctl("-t", "60000", *words, at=server.port, status=status).output
 
 
 def converge(servers, *pools):

@@ -4,7 +4,6 @@
 import json
 import os
 import re
-import subprocess
 import sys
 import unittest
 
@@ -14,6 +13,7 @@ import web  # noqa: E402
 from forms import full_test  # noqa: E402
 from passwords import hashed  # noqa: E402
 from regions import Region, World, pool  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 HTTP = ["--http=notls:127.0.0.1:0", "-t", "1"]
 NOT_READY = 8
@@ -21,10 +21,7 @@ NOT_READY = 8
 
 def ctl(server, *arguments, status=0):
     """Returns both outputs."""
-    done = subprocess.run([testlib.ringctl_path(), "-t", "60000", "-s", "127.0.0.1:%d" % server.port, *arguments],
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
-    assert status in (None, done.returncode), (arguments, done.returncode, done.stdout)
-    return done.stdout
+    return run_ringctl("-t", "60000", *arguments, at=server.port, status=status, timeout=None).output
 
 
 def source_of(server, name, *arguments):

@@ -6,7 +6,6 @@
 
 import base64
 import os
-import subprocess
 import sys
 import tempfile
 
@@ -17,14 +16,14 @@ import restartable
 import testlib
 import web
 from resp import Error, Resp
+from ringctl_runner import run_ringctl
 
 FLUSHED = [b"gone:%d" % n for n in range(60)]
 KEPT = [b"kept:%d" % n for n in range(60)]
 
 
 def ringctl(server, *words):
-    command = [testlib.ringctl_path(), "-s", "127.0.0.1:%d" % server.port, "flush-prefix", *words]
-    return subprocess.run(command, capture_output=True, timeout=testlib.PATIENCE, check=False)
+    return run_ringctl("flush-prefix", *words, at=server.port, status=None)
 
 
 def delete(server, prefix, login=None):
@@ -39,12 +38,12 @@ def rest_and_ringctl(directory, chance):
         assert [delete(server, prefix) for prefix in ("a?b", "a" * 201, "", "a/b%20c")] == [400, 400, 404, 204]
         assert [ringctl(server, prefix).returncode for prefix in ("r*", "", "r x", "r" * 201)] == [2] * 4
         assert c.call("MGET", *keys) == [None, b"v", b"v", b"v", b"v"]
-        assert ringctl(server, "r:").stdout == ringctl(server, "--force", "r*").stdout == b"OK\n"
+        assert ringctl(server, "r:").stdout == ringctl(server, "--force", "r*").stdout == "OK\n"
         assert c.call("MGET", *keys) == [None, b"v", None, None, b"v"]
         testlib.wait_for(lambda: server.stats()["flush_marks"] == "0", "the marks to be dropped")
         assert [server.stats()[name] for name in ("cmd_flush_prefix", "cmd_flush", "curr_items")] == ["3", "0", "2"]
     with testlib.ringcached(["-v", "-F", "--http=127.0.0.1:0"]) as server:
-        assert delete(server, "a") == 403 and b"not allowed" in ringctl(server, "a").stderr
+        assert delete(server, "a") == 403 and "not allowed" in ringctl(server, "a").stderr
 
 
 def users_flush_only_their_prefixes(directory, chance):

@@ -19,6 +19,7 @@ import passwords
 import testlib
 from diff import Reference
 from resp import Error, Resp
+from ringctl_runner import run_ringctl
 from transfers import together
 
 SCRIPTS = ["-m", "64", "-t", "2", "--scripts", "--script-timeout=60000"]
@@ -76,7 +77,8 @@ def eventually(server, *words):
 
 
 def ringctl(server, *arguments):
-    return testlib.run("-s", "127.0.0.1:%d" % server.port, *arguments, program=testlib.ringctl_path())
+    done = run_ringctl(*arguments, at=server.port, status=None)
+    return done.returncode, done.output
 
 
 def sidecar_of(cluster, folder):

@@ -11,6 +11,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
 from resp import Resp  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 AT = (int(time.time()) + 86400) * 1000 + 123
 KEYS = [b"", b"plain", b"\xf5\n\xc1\x81k", b"{tag}a", b"x" * 300 + b"{tag}", b"y" * 65536]
@@ -49,8 +50,7 @@ def wrong(server, late=0):
 
 
 def ringctl(server, *arguments):
-    subprocess.run([testlib.ringctl_path(), "-t", "60000", "-s", f"127.0.0.1:{server.port}", *arguments],
-                   stdout=subprocess.DEVNULL, check=True)
+    run_ringctl("-t", "60000", *arguments, at=server.port, timeout=None)
 
 
 def memory_file(directory):

@@ -3,25 +3,24 @@
 import collections
 import os
 import struct
-import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
+from ringctl_runner import ringctl_command, run_ringctl  # noqa: E402
 
 Item = collections.namedtuple("Item", "key value flags expiry tagged", defaults=(0, 0, False))
 PUT, PIECE, END = 1, 2, 8
 
 
 def command(port, *arguments):
-    return [testlib.ringctl_path(), "-s", "127.0.0.1:%d" % port, "-t", "600000", *map(str, arguments)]
+    return ringctl_command("-t", "600000", *arguments, at=port)
 
 
 def ringctl(port, *arguments, status=0, **options):
     """Returns standard output as bytes, and standard error as text."""
-    done = subprocess.run(command(port, *arguments), capture_output=True, timeout=3 * testlib.PATIENCE, check=False, **options)
-    assert done.returncode == status, (arguments, done.returncode, done.stdout[:1000], done.stderr)
-    return done.stdout, done.stderr.decode()
+    done = run_ringctl("-t", "600000", *arguments, at=port, status=status, timeout=3 * testlib.PATIENCE, **options)
+    return done.raw_stdout, done.stderr
 
 
 def records_of(backup):

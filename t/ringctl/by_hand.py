@@ -13,12 +13,12 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import testlib  # noqa: E402
 from passwords import hashed  # noqa: E402
 from resp import Error, Resp  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 
 def ctl(server, *words, status=0):
-    done = subprocess.run([testlib.ringctl_path(), "-s", str(server.port), *words], stdin=subprocess.DEVNULL, capture_output=True, timeout=60)
-    assert done.returncode == status, (words, done)
-    return json.loads(done.stdout) if "--json" in words else (done.stdout + done.stderr).decode()
+    done = run_ringctl(*words, at=str(server.port), status=status)
+    return json.loads(done.stdout) if "--json" in words else done.output
 
 
 def structures_are_shown(node, r):

@@ -6,7 +6,6 @@ import base64
 import json
 import os
 import random
-import subprocess
 import sys
 import tempfile
 import unittest
@@ -17,15 +16,15 @@ import passwords  # noqa: E402
 import resp  # noqa: E402
 import testlib  # noqa: E402
 import web  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 OPTIONS = ["--http=127.0.0.1:0", "-m", "128", "-t", "2"]
 LISTS = {"prefixes": "prefix_text", "types": "type", "databases": "database", "ttls": "ttl"}
 
 
 def ringctl(server, *words):
-    done = subprocess.run([testlib.ringctl_path(), "-t", "60s", "-s", str(server.port), *words], capture_output=True,
-                          timeout=testlib.PATIENCE, check=False)
-    return done.returncode, done.stdout.decode(), done.stderr.decode()
+    done = run_ringctl("-t", "60s", *words, at=str(server.port), status=None)
+    return done.returncode, done.stdout, done.stderr
 
 
 def ask(server, *words):

@@ -2,13 +2,13 @@
 
 import json
 import os
-import subprocess
 import sys
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
 from forms import full_test  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 OPTIONS = ["-m", "64", "-t", "1", "--failover=auto", "--replicas=1"]
 SLOWLY = ["--refill-rate=1"]  # megabytes a second: a job lasts for some seconds
@@ -16,8 +16,7 @@ ITEMS = 24000  # of a kilobyte
 
 
 def ringctl(cluster, *arguments):
-    done = subprocess.run([testlib.ringctl_path(), "-s", "127.0.0.1:%d" % cluster.nodes[0].port, "-t", "10000", "-S", cluster.secret.name, *arguments],
-                          capture_output=True, text=True, timeout=3 * testlib.PATIENCE, check=False)
+    done = run_ringctl("-t", "10000", *arguments, at=cluster.nodes[0].port, secret=cluster.secret, status=None, timeout=3 * testlib.PATIENCE)
     return done.returncode, done.stdout, done.stderr
 
 

@@ -9,6 +9,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 
 class Remembered(unittest.TestCase):
@@ -21,7 +22,8 @@ class Remembered(unittest.TestCase):
 
     def ringctl(self, *arguments, **variables):
         environment = {name: value for name, value in os.environ.items() if name not in ("RINGCTL_CONFIG", "XDG_CONFIG_HOME")}
-        return testlib.run(*arguments, program=testlib.ringctl_path(), env={**environment, "HOME": str(self.home), **variables})
+        done = run_ringctl(*arguments, status=None, env={**environment, "HOME": str(self.home), **variables})
+        return done.returncode, done.output
 
     def test_precedence(self):
         """No server runs at these paths, so the error names the one that was chosen."""

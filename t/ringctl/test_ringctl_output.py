@@ -15,6 +15,7 @@ import urllib.parse
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
 from resp import Resp  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 # Each key, and how ringctl prints it.
 KEYS = {
@@ -29,7 +30,8 @@ KEYS = {
 
 
 def ringctl(*arguments):
-    return testlib.run(*arguments, program=testlib.ringctl_path())
+    done = run_ringctl(*arguments, status=None)
+    return done.returncode, done.output
 
 
 def ask(server, *arguments):

@@ -15,6 +15,7 @@ from certificates import Certificates  # noqa: E402
 from forms import full_test  # noqa: E402
 from redis_servers import EVERY_TYPE_KEYS, Redis, RedisCluster, checked, every_type  # noqa: E402
 from resp import Resp  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 from test_import import Case, Relay, answering, fill, put, url  # noqa: E402
 
 LATER = int(time.time()) * 1000 + 86400000
@@ -79,10 +80,8 @@ class Verify(Case):
         return server
 
     def ringctl(self, *arguments, status, **environment):
-        done = subprocess.run([testlib.ringctl_path(), "-t", "60000", "-s", f"127.0.0.1:{self.server.port}", *arguments], capture_output=True,
-                              env={**os.environ, **environment}, timeout=3 * testlib.PATIENCE, check=False, text=True)
-        self.assertEqual(done.returncode, status, done)
-        self.assertNotIn("\x1b", done.stdout + done.stderr)
+        done = run_ringctl("-t", "60000", *arguments, at=self.server.port, status=status, timeout=3 * testlib.PATIENCE, env={**os.environ, **environment})
+        self.assertNotIn("\x1b", done.output)
         return done
 
     def verify(self, *arguments, finds=(), status=None, says=""):

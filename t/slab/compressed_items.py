@@ -2,7 +2,6 @@
 
 import os
 import struct
-import subprocess
 import sys
 import tempfile
 
@@ -10,6 +9,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import testlib  # noqa: E402
 import web  # noqa: E402
 from resp import Resp, encode  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 TEXT = b"".join(b'{"id":%d,"name":"user%d"},' % (n * 7919 % 100003, n * n % 99991) for n in range(3000))
 LONG_KEY = b"x" * 300
@@ -129,7 +129,7 @@ def memory_file(directory):
 
 
 def ringctl(server, *arguments):
-    subprocess.run([testlib.ringctl_path(), "-t", "60000", "-s", f"127.0.0.1:{server.port}", *arguments], stdout=subprocess.DEVNULL, check=True)
+    run_ringctl("-t", "60000", *arguments, at=server.port, timeout=None)
 
 
 def journal_and_backup(directory):

@@ -5,7 +5,6 @@ a client asks another node for is counted once. `ringctl bigkeys`: the largest i
 import json
 import os
 import struct
-import subprocess
 import sys
 import time
 import urllib.parse
@@ -13,6 +12,7 @@ import urllib.parse
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 import timing
+from ringctl_runner import run_ringctl
 
 OPTIONS = ["-m", "64", "-t", "2"]
 TRIES = 20
@@ -31,10 +31,9 @@ def hotkeys(c):
 
 
 def ringctl(port, *words):
-    command = [testlib.ringctl_path(), "-s", "127.0.0.1:%d" % port, "-t", "10000", *words]
-    done = subprocess.run(command, capture_output=True, timeout=testlib.PATIENCE, check=False)
-    assert (done.returncode, done.stderr) == (0, b""), done
-    return done.stdout.decode("utf-8")
+    done = run_ringctl("-t", "10000", *words, at=port)
+    assert done.stderr == "", done
+    return done.stdout
 
 
 def ask_for(c, keys):

@@ -5,13 +5,13 @@ text."""
 import json
 import os
 import re
-import subprocess
 import sys
 import time
 import urllib.parse
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 OPTIONS = ["-m", "64", "-t", "2"]
 REASONS = ["after_eviction", "after_expiry", "after_delete", "after_flush", "never_there"]
@@ -20,10 +20,9 @@ RUN = 1000
 
 
 def ringctl(port, *words):
-    command = [testlib.ringctl_path(), "-s", "127.0.0.1:%d" % port, "-t", "10000", "misses", *words]
-    done = subprocess.run(command, capture_output=True, timeout=testlib.PATIENCE, check=False)
-    assert (done.returncode, done.stderr) == (0, b""), done
-    return done.stdout.decode("ascii")
+    done = run_ringctl("-t", "10000", "misses", *words, at=port)
+    assert done.stderr == "" and done.stdout.isascii(), done
+    return done.stdout
 
 
 def in_runs(c, request, answer, keys=KEYS):

@@ -18,6 +18,7 @@ from forms import sized  # noqa: E402
 from certificates import BOTH_USES, LOOPBACK, PEER_GREETING, Certificates  # noqa: E402
 from passwords import hashed  # noqa: E402
 from resp import encode  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 MANUAL = Path(__file__).resolve().parents[2] / "doc" / "security.md"
 PASSWORD, TOKEN = "correct-horse-battery", "0123456789abcdef0123456789abcdef"
@@ -79,9 +80,9 @@ class Cluster:
         assert status == 0, said
 
     def ringctl(self, who, *words):
-        return testlib.run("-s", "127.0.0.1:%d/%d" % (self.port, self.peer_port), "-t", "60000", "--ca=" + self.nodes_ca.file("ca.pem"),
-                           "--cert=%s.pem" % who.certificate, "--key=%s.key" % who.certificate,
-                           *(["-S", self.secret.name] if who.secret else []), *words, program=testlib.ringctl_path())
+        done = run_ringctl("-t", "60000", "--ca=" + self.nodes_ca.file("ca.pem"), "--cert=%s.pem" % who.certificate, "--key=%s.key" % who.certificate, *words,
+                           at="127.0.0.1:%d/%d" % (self.port, self.peer_port), secret=self.secret if who.secret else None, status=None)
+        return done.returncode, done.output
 
     def connect(self, who, version, port):
         if version not in who.contexts:

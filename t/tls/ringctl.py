@@ -10,11 +10,12 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from certificates import Certificates, SecureServer  # noqa: E402
-from testlib import ringctl_path, run  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 
 def ringctl(*arguments):
-    return run(*arguments, program=ringctl_path())
+    done = run_ringctl(*arguments, status=None)
+    return done.returncode, done.output
 
 
 class Making(unittest.TestCase):

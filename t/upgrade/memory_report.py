@@ -8,11 +8,13 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import release  # noqa: E402
 import web  # noqa: E402
-from testlib import Node, Secret, Server, free_ports, ringctl_path, run, wait_for  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
+from testlib import Node, Secret, Server, free_ports, wait_for  # noqa: E402
 
 
 def ringctl(node, *words):
-    return run("-t", "60s", "-s", str(node.port), *words, program=ringctl_path())
+    done = run_ringctl("-t", "60s", *words, at=str(node.port), status=None)
+    return done.returncode, done.output
 
 
 def main():

@@ -10,7 +10,6 @@ By SIGUSR1 the nodes of 0.1.0 end gracefully: what they have been asked for they
 
 import os
 import signal
-import subprocess
 import sys
 import time
 
@@ -19,7 +18,8 @@ sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), name) f
 import growing  # noqa: E402
 import release  # noqa: E402
 import restartable  # noqa: E402
-from testlib import Cluster, arguments_of, ringcached_path, ringctl_path, wait_for  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
+from testlib import Cluster, arguments_of, ringcached_path, wait_for  # noqa: E402
 
 # A node of 0.1.0 that ends gracefully may wait for others in vain, for twice the time of --peer-timeout.
 OPTIONS = ["-t", "2", "-m", "64", "--replicas=1", "--peer-timeout=2000"]
@@ -31,11 +31,9 @@ def ringctl(cluster, *arguments):
     """Asks the nodes that are up."""
     servers = ",".join("127.0.0.1:%d" % node.port for node in cluster.nodes if node.port not in growing.Client.restarting)
     begun = time.monotonic()
-    done = subprocess.run([ringctl_path(), "-s", servers, "-S", cluster.secret.name, *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          check=False)
-    print("%.3f: ringctl %s took %.1f s\n%s" % (begun, " ".join(arguments), time.monotonic() - begun, done.stdout), end="", flush=True)
-    assert done.returncode == 0, "ringctl %s: %d: %s" % (" ".join(arguments), done.returncode, done.stdout)
-    return done.stdout
+    output = run_ringctl(*arguments, at=servers, secret=cluster.secret, timeout=None).output
+    print("%.3f: ringctl %s took %.1f s\n%s" % (begun, " ".join(arguments), time.monotonic() - begun, output), end="", flush=True)
+    return output
 
 
 def fill(cluster):

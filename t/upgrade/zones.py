@@ -8,7 +8,8 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import release  # noqa: E402
-from testlib import Cluster, ringcached_path, ringctl_path, wait_for  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
+from testlib import Cluster, ringcached_path, wait_for  # noqa: E402
 
 KEYS = [b"key:%d" % n for n in range(2000)]
 
@@ -19,9 +20,8 @@ def missed(node):
 
 
 def ringctl(cluster, *words):
-    done = subprocess.run([ringctl_path(), "-s", "127.0.0.1:%d" % cluster.nodes[0].port, "-S", cluster.secret.name, "-t", "60000", *words],
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
-    return done.returncode, done.stdout
+    done = run_ringctl("-t", "60000", *words, at=cluster.nodes[0].port, secret=cluster.secret, status=None, timeout=None)
+    return done.returncode, done.output
 
 
 def change(cluster, *words):
