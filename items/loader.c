@@ -2,8 +2,8 @@
 #include "items/loader.h"
 
 #include "slab/flush.h"
-#include "slab/string_edit.h"
-#include "slab/string_move.h"
+#include "slab/strings/string_edit.h"
+#include "slab/strings/string_move.h"
 
 /* ---------------------------------------------------------------- strings */
 

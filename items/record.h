@@ -13,7 +13,7 @@
 /* What the VALUE of a record is. slab/structure.h has the encodings of entries and edits. */
 enum item_kind {
 	ITEM_STRING, /* the bytes from OFFSET on, of a string that has SIZE bytes */
-	ITEM_PATCH,  /* a patch (slab/string_edit.h) of the string with the sequence number BASE */
+	ITEM_PATCH, /* a patch (slab/strings/string_edit.h) of the string with the sequence number BASE */
 	ITEM_PACKED, /* all entries of a packed structure */
 	ITEM_SLICE,  /* entries of a tree, from RANK on */
 	ITEM_EDITS,  /* edits that lead from the structure with the sequence number BASE to SEQNO */

@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "proto/resp/table.h"
 
-/* The executors of these commands must read only in the ways that see a loan (slab/loan.h).
+/* The executors of these commands must read only in the ways that see a loan (slab/locks/loan.h).
  * t/near/replies.py compares each with the primary. */
 static const bool reads_copies[RESP_OP_END] = {
 #define READS(symbol) [OP_##symbol] = true,

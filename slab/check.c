@@ -6,9 +6,9 @@
 #include "slab/presence.h"
 #include "slab/queue.h"
 #include "slab/release.h"
-#include "slab/sampled.h"
-#include "slab/seek.h"
+#include "slab/sampling/sampled.h"
 #include "slab/stash.h"
+#include "slab/strings/seek.h"
 #include "slab/tree/node.h"
 
 /* A queue is doubly linked, counts right, and holds linked items of its class only. */

@@ -3,11 +3,11 @@
 #ifndef SLAB_CLASS_H
 #define SLAB_CLASS_H
 
+#include "slab/headroom/memory_ceiling.h"
+#include "slab/headroom/write_reserve.h"
 #include "slab/item.h"
-#include "slab/memory_ceiling.h"
 #include "slab/ref.h"
 #include "slab/state.h"
-#include "slab/write_reserve.h"
 
 #define HEAD_MIN  48u    /* bytes of the smallest chunk */
 #define CHUNK_TOP 65536u /* bytes of the largest chunk that any store has */

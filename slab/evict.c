@@ -18,7 +18,7 @@
 #include "slab/compact.h"
 #include "slab/compress/hooks.h"
 #include "slab/expire.h"
-#include "slab/overdraft.h"
+#include "slab/headroom/overdraft.h"
 #include "slab/policy.h"
 #include "slab/queue.h"
 #include "slab/quota/slot.h"

@@ -16,7 +16,7 @@
  * (expire_class).
  */
 #include "slab/expire.h"
-#include "slab/notes.h"
+#include "slab/locks/notes.h"
 #include "slab/queue.h"
 #include "slab/release.h"
 #include "slab/stash.h"

@@ -10,7 +10,7 @@
 #include "slab/index.h"
 #include "slab/read.h"
 #include "slab/ref.h"
-#include "slab/sampled.h"
+#include "slab/sampling/sampled.h"
 #include "slab/split.h"
 #include "slab/thread.h"
 

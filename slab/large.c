@@ -11,7 +11,7 @@
 #include "slab/index.h"
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
-#include "slab/seek.h"
+#include "slab/strings/seek.h"
 #include "slab/thread.h"
 
 uint64_t

@@ -19,7 +19,7 @@
 #include "slab/index.h"
 #include "slab/quota/slot.h"
 #include "slab/release.h"
-#include "slab/sampled.h"
+#include "slab/sampling/sampled.h"
 #include "slab/seqno.h"
 #include "slab/stash.h"
 #include "slab/thread.h"

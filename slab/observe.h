@@ -4,7 +4,7 @@
 #define SLAB_OBSERVE_H
 
 #include "base/atomics.h"
-#include "slab/notes.h"
+#include "slab/locks/notes.h"
 #include "slab/sharing.h"
 #include "slab/state.h"
 

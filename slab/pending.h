@@ -3,9 +3,9 @@
 #ifndef SLAB_PENDING_H
 #define SLAB_PENDING_H
 
-#include "slab/memory_ceiling.h"
+#include "slab/headroom/memory_ceiling.h"
+#include "slab/headroom/write_reserve.h"
 #include "slab/state.h"
-#include "slab/write_reserve.h"
 
 /* A string that grows at its end gets room for this part of its size again. It would otherwise pass
  * through every size class, and take a page in each. */

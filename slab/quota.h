@@ -7,7 +7,7 @@
 #ifndef SLAB_QUOTA_H
 #define SLAB_QUOTA_H
 
-#include "slab/quota_table.h"
+#include "slab/quota/quota_table.h"
 #include "slab/store.h"
 
 #define QUOTA_SLOTS QUOTA_POOLS_MAX

@@ -9,10 +9,10 @@
 #include "slab/expire.h"
 #include "slab/ghost.h"
 #include "slab/hot.h"
-#include "slab/loan.h"
+#include "slab/locks/loan.h"
 #include "slab/queue.h"
 #include "slab/release.h"
-#include "slab/tail.h"
+#include "slab/strings/tail.h"
 
 #define TRIES_MAX 4
 #define HOW_SOUND 0x80u /* in VIEW.how: the view needs no check at the end */

@@ -5,7 +5,7 @@
 #include "slab/keyspace.h"
 #include "slab/presence.h"
 #include "slab/queue.h"
-#include "slab/seek.h"
+#include "slab/strings/seek.h"
 #include "slab/tree/node.h"
 #include "slab/unlink.h"
 

@@ -7,7 +7,7 @@
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/release.h"
-#include "slab/seek.h"
+#include "slab/strings/seek.h"
 #include "slab/thread.h"
 #include "slab/tree/due.h"
 #include "slab/tree/node.h"

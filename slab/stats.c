@@ -7,7 +7,7 @@
 #include "slab/compress/codec.h"
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
-#include "slab/sampled.h"
+#include "slab/sampling/sampled.h"
 #include "slab/stash.h"
 #include "slab/thread.h"
 

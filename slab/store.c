@@ -14,9 +14,9 @@
 #include "slab/page_size.h"
 #include "slab/quota/slot.h"
 #include "slab/restart.h"
-#include "slab/sampled.h"
-#include "slab/seek.h"
+#include "slab/sampling/sampled.h"
 #include "slab/seqno.h"
+#include "slab/strings/seek.h"
 #include "slab/thread.h"
 
 #define LIMIT_MIN    (1u << 20)

@@ -289,7 +289,7 @@ enum store_result {
 	STORE_EXISTS, /* the item has another version, or a newer sequence number */
 	STORE_TOO_LARGE,
 	STORE_NO_MEMORY,
-	STORE_BUSY, /* the key is locked, and the caller was not admitted: see slab/keylock.h */
+	STORE_BUSY, /* the key is locked, and the caller was not admitted: see locks/keylock.h */
 };
 
 /* What an item is to be. */
@@ -698,7 +698,7 @@ struct store_mutation {
 	int slab_class;
 	bool created;  /* STORE_EVENT_SET: the key had no item */
 	bool replaces; /* STORE_EVENT_SET: the value owes nothing to the previous one */
-	const struct structure_change *change; /* see slab/structure.h and slab/string_edit.h */
+	const struct structure_change *change; /* see structure.h and strings/string_edit.h */
 };
 
 /* Called for each mutation with the stripe locked: it must not block, and of the store it may call

@@ -15,7 +15,7 @@
 #include "slab/queue.h"
 #include "slab/read.h"
 #include "slab/release.h"
-#include "slab/sampled.h"
+#include "slab/sampling/sampled.h"
 #include "slab/seqno.h"
 #include "slab/stash.h"
 #include "slab/thread.h"

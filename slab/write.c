@@ -4,7 +4,6 @@
  * the stripe locked, and take no memory. All others make a new item first, without a lock, and then
  * link it in place of the old one (entry.c).
  */
-#include "slab/concat.h"
 #include "slab/entry.h"
 #include "slab/expire.h"
 #include "slab/flush.h"
@@ -12,6 +11,7 @@
 #include "slab/keyspace.h"
 #include "slab/observe.h"
 #include "slab/seqno.h"
+#include "slab/strings/concat.h"
 #include "slab/unlink.h"
 
 /* Whether a change that another node has decided may be stored: STORE_OK if it is newer than the

@@ -8,8 +8,8 @@ ringctl_aof_libparsers_a_SOURCES = \
 
 ringctl_ringctl_SOURCES += \
 	ringctl/aof/aof.c ringctl/aof/aof.h \
+	ringctl/aof/deadlines.c \
 	ringctl/aof/files.c \
 	ringctl/aof/impl.h \
 	ringctl/aof/load.c \
-	ringctl/aof/release.c \
 	ringctl/aof/survey.c

@@ -36,7 +36,7 @@ figure(json_t *stats, const char *name, uint64_t otherwise)
 				      : figure_unsigned(json_string_value(value), otherwise);
 }
 
-/* See memory_ceiling_key_max in slab/memory_ceiling.h. */
+/* See memory_ceiling_key_max in slab/headroom/memory_ceiling.h. */
 static uint64_t
 key_max_of(const struct answer *a)
 {

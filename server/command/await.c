@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "base/monotonic.h"
-#include "slab/holds.h"
+#include "slab/locks/holds.h"
 
 /* So many grants are served in a row before the worker turns to its sockets. */
 #define GRANTS_AT_ONCE 256u

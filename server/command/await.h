@@ -1,4 +1,4 @@
-/* server/command/await.h: waiting for locked keys (slab/keylock.h) without blocking the worker.
+/* server/command/await.h: waiting for locked keys (slab/locks/keylock.h) without blocking the worker.
  *
  * A command whose key is locked is not executed. It stays in its connection's input, and a claim
  * takes its place in the key's queue. When the claim is granted, the connection runs again. So
@@ -17,7 +17,7 @@
 #include <sys/queue.h>
 
 #include "server/core/worker.h"
-#include "slab/keylock.h"
+#include "slab/locks/keylock.h"
 
 /* ---------------------------------------------------------------- claims of a worker */
 

@@ -5,7 +5,7 @@
  *
  *	before it runs   the gate admits it only if it can be confirmed at present (gate.h)
  *	afterwards       its reply waits without a time limit (hold.h, server/forward/sync.h)
- *	if that is lost  it is sent again if it has a receipt (server/resp/receipt.h), or counted
+ *	if that is lost  it is sent again if it has a receipt (server/resp/plan/receipt.h), or counted
  *
  * The worker that owns the connection calls these functions, except delivery_log.
  */

@@ -1,5 +1,5 @@
 /* server/command/room.h: decides before the first write whether memory suffices for a command, a
- * transaction or a script. What is admitted finishes with the reserve (slab/write_reserve.h).
+ * transaction or a script. What is admitted finishes with the reserve (slab/headroom/write_reserve.h).
  *
  *	the first write   is admitted while the room is    and gets
  *	WRITE_ADDS        FREE                             RESERVE_ACCESS_PART
@@ -13,7 +13,7 @@
 
 #include <stdbool.h>
 
-#include "slab/write_reserve.h"
+#include "slab/headroom/write_reserve.h"
 
 struct command;
 struct store_key;

@@ -12,7 +12,7 @@
 #include "proto/command.h"
 #include "server/core/worker.h"
 #include "server/settings/settings.h"
-#include "slab/write_reserve.h"
+#include "slab/headroom/write_reserve.h"
 
 struct command_call;
 struct key_plan;

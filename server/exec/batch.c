@@ -16,7 +16,7 @@
 #include "server/exec/impl.h"
 #include "server/exec/pause.h"
 #include "server/exec/step.h"
-#include "slab/holds.h"
+#include "slab/locks/holds.h"
 
 /* A push may have to wait for a write to another node (server/forward/order.h), and the commands
  * behind it are parsed again then. So it ends a batch of this size if its client has such writes. */

@@ -24,7 +24,7 @@
 #include "server/link/sidecar.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
-#include "slab/holds.h"
+#include "slab/locks/holds.h"
 
 /* Long values under way on one link. */
 #define STREAMS_MAX 4096u

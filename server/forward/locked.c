@@ -18,7 +18,7 @@
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 #include "server/settings/settings.h"
-#include "slab/holds.h"
+#include "slab/locks/holds.h"
 
 /* Bytes of the requests of one link. */
 #define LOCKED_MAX ((size_t)128 << 20)

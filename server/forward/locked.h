@@ -33,7 +33,7 @@ void locked_take_over(struct link *l, struct conn *v);
 bool locked_hold_reply(struct link *l, const struct frame *frame, struct conn *v);
 
 /* The same for a transaction, whose reply waits for the blocked clients of N keys, by their SHADOWS
- * (slab/keylock.h). */
+ * (slab/locks/keylock.h). */
 bool locked_hold_reply_for(
     struct link *l, const struct frame *frame, struct conn *v, const uint64_t *shadows, unsigned n);
 

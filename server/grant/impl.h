@@ -12,7 +12,7 @@
 #include "server/core/worker.h"
 #include "server/grant/grant.h"
 #include "server/link/cluster.h"
-#include "slab/holds.h"
+#include "slab/locks/holds.h"
 
 #define NS_PER_MS       UINT64_C(1000000)
 #define HOLDER_NAME_MAX 80u

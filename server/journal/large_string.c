@@ -17,7 +17,7 @@
 
 #include "base/log.h"
 #include "server/journal/impl.h"
-#include "slab/string_edit.h"
+#include "slab/strings/string_edit.h"
 
 /* A stop saves edited strings in batches, and for a limited time. */
 #define STOP_BATCH_BYTES ((uint64_t)8 << 20)

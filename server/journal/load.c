@@ -16,7 +16,7 @@
 #include "server/journal/reader.h"
 #include "server/journal/replay.h"
 #include "slab/flush.h"
-#include "slab/overdraft.h"
+#include "slab/headroom/overdraft.h"
 
 /* Bounds on the store's clock, which has room for 17 years. Items that expired more than HISTORY
  * seconds ago are simply expired, and a longer downtime than DOWNTIME counts as that. */

@@ -3,8 +3,8 @@
 #include <sys/param.h>
 
 #include "server/journal/impl.h"
-#include "slab/memory_ceiling.h"
-#include "slab/write_reserve.h"
+#include "slab/headroom/memory_ceiling.h"
+#include "slab/headroom/write_reserve.h"
 
 static bool
 has_peers(const struct journal *j)

@@ -1,14 +1,14 @@
 /* server/journal/replay.c: see replay.h. */
 #include "server/journal/replay.h"
 
-#include "slab/overdraft.h"
-#include "slab/string_edit.h"
+#include "slab/headroom/overdraft.h"
+#include "slab/strings/string_edit.h"
 
 #define BATCH 16u /* records whose keys are fetched together */
 
 /* The store's clock follows the log's, so that expired items make room. It stays CLOCK_LAG seconds
  * behind, because a touch may have waited in the buffer while its item was due. If memory
- * is short, the store moves it further (slab/overdraft.h). */
+ * is short, the store moves it further (slab/headroom/overdraft.h). */
 #define CLOCK_LAG 10u
 
 void

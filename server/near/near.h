@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "server/link/link.h"
-#include "slab/loan.h"
+#include "slab/locks/loan.h"
 
 struct near_copy;
 struct stats_sink;

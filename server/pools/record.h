@@ -19,7 +19,7 @@
 #include "base/buffer.h"
 #include "server/pools/overrides.h"
 #include "server/settings/sharing.h"
-#include "slab/quota_table.h"
+#include "slab/quota/quota_table.h"
 
 #define POOLS_OBJECTION_SIZE 512u
 

@@ -1,7 +1,7 @@
 /* server/region/rules.c: see rules.h. */
 #include "server/region/rules.h"
 
-#include "slab/quota_table.h"
+#include "slab/quota/quota_table.h"
 
 static uint64_t
 later(uint64_t a, uint64_t b)

@@ -30,7 +30,7 @@
 #include "server/replicate/state.h"
 #include "server/replicate/wins.h"
 #include "slab/flush.h"
-#include "slab/memory_ceiling.h"
+#include "slab/headroom/memory_ceiling.h"
 
 /* The marks that a record can change. The others are fixed when an item is made. */
 #define MARKS_MUTABLE (STORE_STALE | STORE_WON)

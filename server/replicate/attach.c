@@ -24,7 +24,7 @@
 #include "server/replicate/stream.h"
 #include "server/replicate/wait.h"
 #include "server/settings/settings.h"
-#include "slab/memory_ceiling.h"
+#include "slab/headroom/memory_ceiling.h"
 
 /* A frame of edits with this size is usually a slice of a copy or of a large group. */
 #define LONG_FRAME ((size_t)16 << 10)

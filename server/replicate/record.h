@@ -12,7 +12,7 @@
  *
  * The VALUE of a structure's record is the tail of its key, followed by encoded entries or edits
  * (slab/structure.h). Its FLAGS have the type. The VALUE of a RECORD_PATCH is a patch
- * (slab/string_edit.h).
+ * (slab/strings/string_edit.h).
  *
  * The VALUE of a RECORD_MOVE is the tail of its key, followed by the item's previous name. Its
  * OFFSET is the type, because a string needs its FLAGS.

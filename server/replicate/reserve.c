@@ -7,7 +7,7 @@
 #include "server/replicate/placement.h"
 #include "server/replicate/pool_set.h"
 #include "server/replicate/session.h"
-#include "slab/memory_ceiling.h"
+#include "slab/headroom/memory_ceiling.h"
 
 static uint32_t
 cramped_slots(const struct replicate_worker *w)

@@ -1,7 +1,7 @@
 /* server/replicate/reserve.h: whether the holders of a key have memory for more data.
  *
- * A primary has room below its memory limit, and a replica below its ceiling (slab/memory_ceiling.h).
- * Each node reports its full pools (slab/write_reserve.h) in its ACKs, so that no write begins that a
+ * A primary has room below its memory limit, and a replica below its ceiling (slab/headroom/memory_ceiling.h).
+ * Each node reports its full pools (slab/headroom/write_reserve.h) in its ACKs, so that no write begins that a
  * replica could not finish. A record carries the access to the reserve that its write had.
  *
  * A replica that misses an edit needs a whole copy of the structure, beside its old value. So a node
@@ -16,7 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "slab/write_reserve.h"
+#include "slab/headroom/write_reserve.h"
 
 struct replica_session;
 struct replicate;

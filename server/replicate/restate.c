@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/state.h"
-#include "slab/string_edit.h"
+#include "slab/strings/string_edit.h"
 
 void
 restate_observe(void *context, const struct store_mutation *m)

@@ -11,7 +11,7 @@
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
-#include "slab/memory_ceiling.h"
+#include "slab/headroom/memory_ceiling.h"
 
 /* The bits below these stand for the slots of full pools. */
 #define TORN                 (UINT64_C(1) << 29)

@@ -15,7 +15,7 @@
 #include "server/exec/step.h"
 #include "server/push/notify.h"
 #include "server/resp/impl.h"
-#include "server/resp/short/short.h"
+#include "server/resp/short_multi/short.h"
 #include "server/resp/slots/redirect.h"
 #include "server/resp/tally.h"
 

@@ -14,10 +14,10 @@
 #include "server/exec/count.h"
 #include "server/exec/watch.h"
 #include "server/push/notify.h"
-#include "server/resp/expiry.h"
+#include "server/resp/keys/expiry.h"
 #include "server/resp/reply.h"
-#include "slab/loan.h"
-#include "slab/string_edit.h"
+#include "slab/locks/loan.h"
+#include "slab/strings/string_edit.h"
 #include "slab/structure.h"
 
 /* Watchers see every write and removal under memcached's name for it. */

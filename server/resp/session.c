@@ -11,7 +11,7 @@
 #include "server/link/cluster.h"
 #include "server/resp/abandoned.h"
 #include "server/resp/admin/monitor.h"
-#include "server/resp/multi.h"
+#include "server/resp/plan/multi.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/reply.h"
 #include "server/resp/sentinel/sentinel.h"

@@ -10,7 +10,7 @@
 #include "server/core/input_budget.h"
 #include "server/forward/request.h"
 #include "server/resp/impl.h"
-#include "server/resp/multi.h"
+#include "server/resp/plan/multi.h"
 
 #define HOARD_MIN ((size_t)1 << 20)
 

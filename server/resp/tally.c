@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "server/command/command.h"
-#include "server/resp/tools.h"
+#include "server/resp/admin/tools.h"
 
 #include "server/settings/settings.h"
 

@@ -22,8 +22,8 @@
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 #include "server/replicate/wait_disk.h"
+#include "server/resp/admin/tools.h"
 #include "server/resp/impl.h"
-#include "server/resp/tools.h"
 
 #define POLL_MS 20u  /* a standalone server looks at its journal at least this often */
 #define ASK_MS  100u /* for a round of questions to other nodes */

@@ -4,8 +4,8 @@
 #include <sys/param.h>
 
 #include "server/settings/settings.h"
-#include "slab/memory_ceiling.h"
-#include "slab/write_reserve.h"
+#include "slab/headroom/memory_ceiling.h"
+#include "slab/headroom/write_reserve.h"
 
 #define MIB (UINT64_C(1) << 20)
 

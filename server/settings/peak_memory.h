@@ -19,7 +19,7 @@ struct peak_memory {
 /* CEILING is that of peak_memory_ceiling. */
 struct peak_memory peak_memory_of(const struct settings *s, uint64_t ceiling);
 
-/* The memory ceiling (slab/memory_ceiling.h) of a process that may use MEMORY bytes, or 0 if it has
+/* The memory ceiling (slab/headroom/memory_ceiling.h) of a process that may use MEMORY bytes, or 0 if it has
  * none. By default, a node at its ceiling leaves an eighth of MEMORY for the budgets. */
 uint64_t peak_memory_ceiling(const struct settings *s, uint64_t memory);
 

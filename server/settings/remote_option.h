@@ -10,7 +10,7 @@
 #ifndef SERVER_SETTINGS_REMOTE_OPTION_H
 #define SERVER_SETTINGS_REMOTE_OPTION_H
 
-#include "slab/quota_table.h"
+#include "slab/quota/quota_table.h"
 
 #define REMOTES_MAX         16u
 #define REMOTE_SERVERS_MAX  64u

@@ -17,7 +17,7 @@
 #include "base/log.h"
 #include "cluster/ring.h"
 #include "server/journal/journal.h"
-#include "slab/quota_table.h"
+#include "slab/quota/quota_table.h"
 #include "slab/store.h"
 
 /* CHOICE(symbol, name, text): the enumerations of the table beside STORE_EVICTIONS. */

@@ -11,7 +11,7 @@
 #include "server/core/objects.h"
 #include "server/core/server.h"
 #include "server/settings/settings.h"
-#include "slab/census.h"
+#include "slab/sampling/census.h"
 
 #define SAMPLE_KEYS   100000u
 #define SAMPLE_PROBES 32768u

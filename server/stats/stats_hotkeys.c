@@ -11,7 +11,7 @@
 #include "server/core/worker.h"
 #include "server/settings/settings.h"
 #include "server/stats/impl.h"
-#include "slab/holds.h"
+#include "slab/locks/holds.h"
 #include "slab/structure.h"
 
 /* Workers in one piece. */

@@ -13,7 +13,7 @@
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/release.h"
-#include "slab/sampled.h"
+#include "slab/sampling/sampled.h"
 #include "slab/seqno.h"
 #include "slab/thread.h"
 #include "slab/tree/due.h"

@@ -1,7 +1,7 @@
 /* slab/tree/open.c: opens and closes structures, and describes them to holders of a view. */
 #include "slab/compress/hooks.h"
 #include "slab/index.h"
-#include "slab/loan.h"
+#include "slab/locks/loan.h"
 #include "slab/thread.h"
 #include "slab/tree/spare.h"
 #include "slab/tree/state.h"

@@ -6,7 +6,7 @@
 #include "auth/password.h"
 #include "proto/resp/table.h"
 #include "server/main/redis_conf/syntax.h"
-#include "server/resp/acl.h"
+#include "server/resp/acl/acl.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,7 +5,7 @@
  */
 #include <stdint.h>
 
-#include "slab/string_edit.h"
+#include "slab/strings/string_edit.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

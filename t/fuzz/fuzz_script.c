@@ -4,9 +4,9 @@
  * also a script, a reply, and MessagePack. The server must answer, and leave no memory behind.
  */
 #include "proto/resp/take.h"
+#include "server/resp/plan/several.h"
 #include "server/resp/resp.h"
 #include "server/resp/script/cache.h"
-#include "server/resp/several.h"
 #include "t/lib/machine.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

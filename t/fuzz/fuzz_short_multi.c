@@ -7,9 +7,9 @@
 
 #include "base/buffer.h"
 #include "base/log.h"
+#include "server/resp/plan/several.h"
 #include "server/resp/resp.h"
-#include "server/resp/several.h"
-#include "server/resp/short/impl.h"
+#include "server/resp/short_multi/impl.h"
 #include "t/lib/nodes.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -24,10 +24,10 @@ MAY = {
 }
 MAY |= {room: BELOW | set(house.ROOMS[: i + 1]) for i, room in enumerate(house.ROOMS)}
 FACES = {
-    "slab": {"slab/store.h", "slab/flush.h", "slab/look.h", "slab/keylock.h", "slab/holds.h", "slab/string_edit.h", "slab/string_move.h",
-             "slab/database_scan.h", "slab/structure_skip.h", "slab/sharing.h",
-             "slab/census.h", "slab/memory_ceiling.h", "slab/overdraft.h",
-             "slab/write_reserve.h", "slab/loan.h", "slab/compress/compressor.h", "slab/quota.h", "slab/quota_table.h", "slab/structure.h"},
+    "slab": {f"slab/{name}.h"
+             for name in ("store", "flush", "look", "database_scan", "sharing", "structure", "structure_skip", "quota", "quota/quota_table",
+                          "compress/compressor", "headroom/memory_ceiling", "headroom/overdraft", "headroom/write_reserve",
+                          "locks/holds", "locks/keylock", "locks/loan", "sampling/census", "strings/string_edit", "strings/string_move")},
     "replicate": {f"server/replicate/{name}.h"
                   for name in ("admission", "attach", "custody", "handover", "notes", "position_table", "prefetch", "replicate", "shortfall",
                                "prospect", "reserve", "restate", "wait", "wait_disk", "waiver", "wins", "written_pools")},

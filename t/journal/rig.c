@@ -4,7 +4,7 @@
 #include <xxhash.h>
 
 #include "base/log.h"
-#include "slab/string_move.h"
+#include "slab/strings/string_move.h"
 
 #define SHIFTS 4096u
 

@@ -3,7 +3,7 @@
 #define T_REPLICATE_STRUCTURES_H
 
 #include "items/group.h"
-#include "slab/string_move.h"
+#include "slab/strings/string_move.h"
 #include "slab/structure.h"
 #include "t/replicate/steps.h"
 

@@ -3,7 +3,7 @@
 #include "server/replicate/apply.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/state.h"
-#include "slab/write_reserve.h"
+#include "slab/headroom/write_reserve.h"
 #include "t/replicate/structures.h"
 
 #define BIG     3000u /* entries: about 80 slices */

@@ -6,7 +6,7 @@
 #include <xxhash.h>
 
 #include "server/replicate/state.h"
-#include "slab/string_edit.h"
+#include "slab/strings/string_edit.h"
 #include "t/replicate/structures.h"
 
 #define STEPS    2500u

@@ -3,8 +3,8 @@
 #include "server/command/await.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
-#include "server/resp/multi.h"
-#include "server/resp/several.h"
+#include "server/resp/plan/multi.h"
+#include "server/resp/plan/several.h"
 #include "t/resp/dialogue.h"
 
 #define OK     "+OK\r\n"

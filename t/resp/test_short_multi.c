@@ -1,5 +1,5 @@
-/* t/resp/test_short_multi.c: transactions that arrive in one piece (server/resp/short). They are
- * pipelined, keep their order, and behave like those that are planned.
+/* t/resp/test_short_multi.c: transactions that arrive in one piece (server/resp/short_multi).
+ * They are pipelined, keep their order, and behave like those that are planned.
  *
  *	SEED=n t/resp/test_short_multi
  */

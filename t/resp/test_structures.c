@@ -3,7 +3,7 @@
 #include "proto/resp/keys.h"
 #include "server/core/outq_edit.h"
 #include "server/resp/reply.h"
-#include "slab/keylock.h"
+#include "slab/locks/keylock.h"
 #include "t/resp/dialogue.h"
 
 #define WRONG        "-" RESP_WRONG_TYPE "\r\n"

@@ -1,8 +1,8 @@
 /* t/slab/test_ceiling.c: who may use the memory between the limit and the ceiling, and how much. */
 #include <criterion/criterion.h>
 
-#include "slab/memory_ceiling.h"
-#include "slab/write_reserve.h"
+#include "slab/headroom/memory_ceiling.h"
+#include "slab/headroom/write_reserve.h"
 #include "t/slab/structures.h"
 
 #define MIB     (UINT64_C(1) << 20)

@@ -3,7 +3,7 @@
 #include <criterion/criterion.h>
 #include <math.h>
 
-#include "slab/census.h"
+#include "slab/sampling/census.h"
 #include "t/slab/structures.h"
 
 #define ROUNDS 200u

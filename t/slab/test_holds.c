@@ -2,7 +2,7 @@
 #include <pthread.h>
 
 #include "base/atomics.h"
-#include "slab/holds.h"
+#include "slab/locks/holds.h"
 #include "t/lib/unit.h"
 
 struct claim {

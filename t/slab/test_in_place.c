@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "slab/class.h"
-#include "slab/string_edit.h"
+#include "slab/strings/string_edit.h"
 #include "t/lib/random.h"
 
 #define KEYS     4u

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/atomics.h"
-#include "slab/keylock.h"
+#include "slab/locks/keylock.h"
 
 struct claim {
 	struct store_claim claim;

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "slab/index.h"
-#include "slab/string_move.h"
+#include "slab/strings/string_move.h"
 #include "t/slab/structures.h"
 
 #define SIZE    STRING_MOVE_SIZE_MIN

@@ -10,7 +10,7 @@ RESP(WATCH, "watch", TRANSACTIONS, -2, 1, -1, 1, CMD_READ | RESP_FAST | RESP_UNQ
 RESP(UNWATCH, "unwatch", TRANSACTIONS, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, unwatch,
     "", "Ends all watches.")
 
-/* See server/resp/receipt.h. */
+/* See server/resp/plan/receipt.h. */
 RESP(RECEIPT_GET, "receipt_get", TRANSACTIONS, 4, 1, 1, 1, CMD_READ | RESP_INTERNAL, READ, OTHER, receipt_get,
     "key serial repeated", "Returns the replies of a transaction that has been executed.")
 RESP(RECEIPT_PUT, "receipt_put", TRANSACTIONS, -4, 1, 1, 1, CMD_WRITE | RESP_INTERNAL, WRITE, OTHER, receipt_put,

@@ -10,7 +10,7 @@
 #include "base/number.h"
 #include "server/main/redis_conf/impl.h"
 #include "server/main/redis_conf/syntax.h"
-#include "server/resp/acl.h"
+#include "server/resp/acl/acl.h"
 #include "server/settings/settings_error.h"
 
 static_assert(ACL_PROBLEM_MAX <= CONFIG_PROBLEM_MAX && SETTINGS_ERROR_MAX <= CONFIG_PROBLEM_MAX,

@@ -10,7 +10,7 @@
 #include "base/key_name.h"
 #include "cluster/topology.h"
 #include "server/main/redis_conf/impl.h"
-#include "server/resp/acl.h"
+#include "server/resp/acl/acl.h"
 #include "server/settings/redis_ports.h"
 #include "server/settings/settings_error.h"
 

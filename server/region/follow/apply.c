@@ -12,7 +12,7 @@
 #include "server/region/follow/inflow.h"
 #include "server/region/values/values.h"
 #include "server/replicate/replicate.h"
-#include "slab/holds.h"
+#include "slab/locks/holds.h"
 
 #define SLICE_US     500u
 #define CLOCK_STEPS  16u /* records between two looks at the clock */

@@ -14,7 +14,7 @@
 #include "base/buffer.h"
 #include "cluster/topology.h"
 #include "server/region/ring_times.h"
-#include "slab/quota_table.h"
+#include "slab/quota/quota_table.h"
 
 /* The replies to `changes`, without their line ends. The first has the version of the messages. */
 #define CHANGES_ACCEPTED   "CHANGES 1"

@@ -10,7 +10,7 @@
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
-#include "slab/memory_ceiling.h"
+#include "slab/headroom/memory_ceiling.h"
 #include "slab/structure.h"
 
 /* A group is long from this effort on. */

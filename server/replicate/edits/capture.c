@@ -16,7 +16,7 @@
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/prefetch.h"
-#include "slab/string_edit.h"
+#include "slab/strings/string_edit.h"
 
 /* Strings between these sizes are logged only while the log has room to spare. */
 #define SHORT_STRING 4096u

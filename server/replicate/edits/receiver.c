@@ -16,9 +16,9 @@
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
-#include "slab/memory_ceiling.h"
+#include "slab/headroom/memory_ceiling.h"
+#include "slab/headroom/write_reserve.h"
 #include "slab/structure.h"
-#include "slab/write_reserve.h"
 
 #define REPORT_HEAD  24u
 #define REPORTS_BODY ((size_t)16 << 10)

@@ -7,7 +7,7 @@
 #include "proto/resp/number.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/admin/monitor_log.h"
-#include "server/resp/tools.h"
+#include "server/resp/admin/tools.h"
 #include "server/settings/settings.h"
 
 /* The end of a line has so many bytes to say what was left out. */

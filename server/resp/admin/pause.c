@@ -15,12 +15,12 @@
 #include "server/forward/request.h"
 #include "server/link/cluster.h"
 #include "server/resp/admin/admin.h"
+#include "server/resp/admin/tools.h"
 #include "server/resp/impl.h"
-#include "server/resp/multi.h"
+#include "server/resp/plan/multi.h"
+#include "server/resp/plan/several.h"
 #include "server/resp/script/script.h"
-#include "server/resp/several.h"
 #include "server/resp/slots/redirect.h"
-#include "server/resp/tools.h"
 
 /* CLIENT PAUSE waits at most so long for earlier writes, and asks so often. */
 #define DRAIN_MS 5000u

@@ -9,8 +9,8 @@
 #include "server/exec/count.h"
 #include "server/push/notify.h"
 #include "server/resp/item.h"
-#include "slab/loan.h"
-#include "slab/string_edit.h"
+#include "slab/locks/loan.h"
+#include "slab/strings/string_edit.h"
 
 #define TRIES_MAX    1000
 #define IN_PLACE_MAX 64u        /* operations under one lock */

@@ -12,8 +12,8 @@
 #include "proto/resp/take.h"
 #include "server/resp/blocking/conditions.h"
 #include "server/resp/impl.h"
+#include "server/resp/plan/several.h"
 #include "server/resp/pubsub.h"
-#include "server/resp/several.h"
 #include "server/resp/tally.h"
 #include "server/txn/budget.h"
 

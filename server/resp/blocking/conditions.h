@@ -2,7 +2,7 @@
 #ifndef SERVER_RESP_BLOCKING_CONDITIONS_H
 #define SERVER_RESP_BLOCKING_CONDITIONS_H
 
-#include "server/resp/plan.h"
+#include "server/resp/plan/plan.h"
 #include "server/txn/wake/wake.h"
 
 /* The first byte of a condition. Peers exchange these numbers. */

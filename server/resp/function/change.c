@@ -8,12 +8,12 @@
 #include <time.h>
 
 #include "base/monotonic.h"
+#include "server/resp/admin/tools.h"
 #include "server/resp/function/impl.h"
 #include "server/resp/item.h"
 #include "server/resp/program/frame.h"
 #include "server/resp/script/vm.h"
 #include "server/resp/slots/local.h"
-#include "server/resp/tools.h"
 
 #define LOCK_KEY                                                                                   \
 	"\n\xff"                                                                                   \

@@ -1,8 +1,8 @@
 /* server/resp/function/list.c: FUNCTION LIST and DUMP, as programs. */
 #include "base/glob.h"
+#include "server/resp/admin/tools.h"
 #include "server/resp/function/impl.h"
 #include "server/resp/program.h"
-#include "server/resp/tools.h"
 
 struct listing {
 	bool has_fetched;

@@ -8,7 +8,7 @@
 #include "server/push/notify.h"
 #include "server/resp/hll/value.h"
 #include "server/resp/program.h"
-#include "slab/keylock.h"
+#include "slab/locks/keylock.h"
 
 /* ---------------------------------------------------------------- one key */
 

@@ -6,7 +6,7 @@
 
 #include "server/resp/admin/monitor.h"
 #include "server/resp/impl.h"
-#include "server/resp/plan.h"
+#include "server/resp/plan/plan.h"
 #include "server/resp/tally.h"
 
 #define SPARE_FRAMES 8u

@@ -13,9 +13,9 @@
 #include "server/exec/watch.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
-#include "server/resp/plan.h"
+#include "server/resp/plan/plan.h"
+#include "server/resp/plan/several.h"
 #include "server/resp/script/script.h"
-#include "server/resp/several.h"
 #include "server/resp/slots/redirect.h"
 
 #define CONVOY_SCRIPTS 64u

@@ -11,7 +11,7 @@
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
-#include "server/resp/plan.h"
+#include "server/resp/plan/plan.h"
 #include "server/resp/program/frame.h"
 #include "server/resp/script/script.h"
 #include "server/resp/script/vm.h"

@@ -20,7 +20,7 @@
 #include "server/push/rights.h"
 #include "server/push/subscriber.h"
 #include "server/resp/impl.h"
-#include "server/resp/several.h"
+#include "server/resp/plan/several.h"
 #include "server/resp/sidecar/sidecar.h"
 
 #define AGENTS_MAX 32768u /* of one link */

@@ -7,8 +7,8 @@
 #include "server/core/report.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
+#include "server/resp/admin/tools.h"
 #include "server/resp/slots/map.h"
-#include "server/resp/tools.h"
 
 /* One step of a long reply copies so many bytes. */
 #define PIECE_BYTES ((size_t)64 << 10)

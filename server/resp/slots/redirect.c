@@ -9,7 +9,7 @@
 #include "server/link/link.h"
 #include "server/resp/announce.h"
 #include "server/resp/impl.h"
-#include "server/resp/multi.h"
+#include "server/resp/plan/multi.h"
 #include "server/resp/slots/local.h"
 #include "server/settings/settings.h"
 

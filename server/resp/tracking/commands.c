@@ -6,8 +6,8 @@
 #include "server/command/authorize.h"
 #include "server/core/logins.h"
 #include "server/core/report.h"
+#include "server/resp/admin/tools.h"
 #include "server/resp/impl.h"
-#include "server/resp/tools.h"
 #include "server/resp/tracking/impl.h"
 #include "server/settings/settings.h"
 

@@ -8,7 +8,7 @@
 
 #include "server/resp/tracking/impl.h"
 #include "server/settings/settings.h"
-#include "slab/keylock.h"
+#include "slab/locks/keylock.h"
 
 /* A key counts once more towards the limit for so many bytes. */
 #define KEY_WEIGHT_BYTES 256u

@@ -9,7 +9,7 @@
 #include "server/resp/types/members.h"
 #include "server/resp/types/prefetch.h"
 #include "server/txn/txn.h"
-#include "slab/memory_ceiling.h"
+#include "slab/headroom/memory_ceiling.h"
 #include "slab/sharing.h"
 
 bool

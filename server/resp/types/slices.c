@@ -14,7 +14,7 @@
 
 #include "server/command/await.h"
 #include "server/command/routes.h"
-#include "server/resp/several.h"
+#include "server/resp/plan/several.h"
 #include "server/resp/types/attempt.h"
 #include "server/txn/budget.h"
 

@@ -7,7 +7,7 @@
 #include "server/resp/types/collection.h"
 #include "server/resp/types/zset/zset.h"
 #include "slab/flush.h"
-#include "slab/string_move.h"
+#include "slab/strings/string_move.h"
 
 /* A structure that was evicted since the caller has looked at it is missing. */
 bool

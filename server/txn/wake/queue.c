@@ -12,7 +12,7 @@
 #include "server/command/await.h"
 #include "server/settings/settings.h"
 #include "server/txn/wake/impl.h"
-#include "slab/keylock.h"
+#include "slab/locks/keylock.h"
 
 /* How long a called ticket holds up its queue. This is halved for each overdue ticket, so any number
  * of tickets from a hung node take twice as long as one. */

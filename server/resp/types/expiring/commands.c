@@ -2,7 +2,7 @@
  *
  * Functions that parse return false after an error reply. */
 #include "server/core/compat.h"
-#include "server/resp/expiry.h"
+#include "server/resp/keys/expiry.h"
 #include "server/resp/types/collection.h"
 #include "server/resp/types/expiring/deadlines.h"
 #include "server/resp/types/expiring/reaper.h"

@@ -10,8 +10,8 @@
 #include "server/exec/pause.h"
 #include "server/push/notify.h"
 #include "server/push/push.h"
-#include "server/resp/expiry.h"
 #include "server/resp/item.h"
+#include "server/resp/keys/expiry.h"
 #include "server/resp/types/expiring/deadlines.h"
 #include "server/resp/types/members.h"
 

@@ -1,0 +1,6 @@
+server_resp_libresp_a_SOURCES += \
+	server/resp/acl/acl.h \
+	server/resp/acl/acl_rules.c \
+	server/resp/acl/acl_users.c \
+	server/resp/acl/rights.c
+EXTRA_DIST += server/resp/acl/README.md

@@ -1,0 +1,262 @@
+/* server/resp/acl/acl_rules.c: see acl.h. Most categories follow from the columns of a row. The lists
+ * below have the commands for which Redis has decided otherwise. */
+#include <assert.h>
+
+#include "proto/resp/table.h"
+#include "server/command/authorize.h"
+#include "server/command/command.h"
+#include "server/resp/acl/acl.h"
+
+/* clang-format off */
+#define CATEGORIES(ONE)                                                                            \
+	ONE(KEYSPACE, "keyspace") ONE(READ, "read") ONE(WRITE, "write") ONE(SET, "set")            \
+	ONE(SORTED_SET, "sortedset") ONE(LIST, "list") ONE(HASH, "hash") ONE(STRING, "string")     \
+	ONE(BITMAP, "bitmap") ONE(HYPERLOGLOG, "hyperloglog") ONE(GEO, "geo")                      \
+	ONE(STREAM, "stream") ONE(PUBSUB, "pubsub") ONE(ADMIN, "admin") ONE(FAST, "fast")          \
+	ONE(SLOW, "slow") ONE(BLOCKING, "blocking") ONE(DANGEROUS, "dangerous")                    \
+	ONE(CONNECTION, "connection") ONE(TRANSACTION, "transaction") ONE(SCRIPTING, "scripting")
+
+#define ONE(symbol, name) CATEGORY_##symbol,
+enum { CATEGORIES(ONE) CATEGORY_COUNT };
+#undef ONE
+#define ONE(symbol, name) IN_##symbol = 1u << CATEGORY_##symbol,
+enum { CATEGORIES(ONE) };
+#undef ONE
+#define ONE(symbol, name) "@" name,
+static const char *const names[] = {CATEGORIES(ONE)};
+#undef ONE
+/* clang-format on */
+
+static_assert(CATEGORY_COUNT == RESP_CATEGORIES, "the header has the number");
+
+/* A name in a list also stands for its subcommands. Later rows override earlier ones. */
+static const struct {
+	uint32_t added, removed;
+	const char *commands;
+} exceptions[] = {
+    {IN_ADMIN | IN_DANGEROUS, 0,
+	"client|list client|no-evict config lastsave latency module monitor pfdebug pfselftest role "
+	"slowlog"},
+    {IN_ADMIN | IN_DANGEROUS, 0, "cluster|count-failure-reports cluster|replicas cluster|slaves"},
+    {IN_DANGEROUS, 0, "flushall flushdb flush_prefix info keys restore sort sort_ro swapdb"},
+    {IN_KEYSPACE, 0, "dbsize flushall flushdb flush_prefix swapdb"},
+    {IN_SET | IN_SORTED_SET | IN_LIST, IN_KEYSPACE, "sort sort_ro"},
+    {IN_CONNECTION, IN_KEYSPACE, "asking command wait waitaof"},
+    {IN_FAST, IN_SLOW, "swapdb"},
+    {IN_SCRIPTING, IN_ADMIN | IN_DANGEROUS | IN_READ | IN_WRITE,
+	"eval eval_ro evalsha evalsha_ro fcall fcall_ro function script"},
+    {IN_WRITE, 0, "function|delete function|flush function|load function|restore"},
+    {0, IN_READ, "watch"},
+    {0, IN_ADMIN | IN_DANGEROUS | IN_PUBSUB,
+	"config|help latency|help module|help pubsub|help slowlog|help"},
+};
+
+/* Commands of Redis and Valkey that a rule may name even if this server lacks them. */
+#define OTHER_COMMANDS                                                                              \
+	"acl|dryrun acl|log client|capa client|import-source cluster "                              \
+	"clusterscan commandlog config|rewrite debug failover hgetdel hgetex hsetex latency|graph " \
+	"migrate module|load module|loadex module|unload msetex pfdebug pfselftest psync "          \
+	"replconf replicaof restore-asking script|debug sentinel shutdown slaveof sync"
+
+/* A permission applies in the other protocols if the user may run all of these commands. */
+static const struct {
+	unsigned permission;
+	const char *commands;
+} equivalents[] = {
+    {USER_READ, "get mget pttl"},
+    {USER_WRITE, "append decrby del expire incrby persist psetex set setex setnx"},
+    {USER_FLUSH, "flushall flushdb"},
+    {USER_DUMP, "dump keys scan slowlog|get"},
+    {USER_WATCH, "monitor"},
+    {USER_ADMINISTER, "bgsave client|kill config|resetstat config|set"},
+    {USER_FOLLOW, "dump keys monitor"},
+    {USER_INFO, "info"},
+};
+
+/* Does not change after the start of the process. */
+static uint32_t categories[RESP_OP_END];
+
+/* Whether NAME is COMMAND, or the container of the subcommand COMMAND. */
+static bool
+covers(struct slice name, struct slice command)
+{
+	return command.len >= name.len && slice_equal(name, slice_of(command.ptr, name.len)) &&
+	    (command.len == name.len || command.ptr[name.len] == '|');
+}
+
+static bool
+is_listed(const char *list, struct slice command)
+{
+	for (struct slice rest = slice_of_string(list); rest.len > 0;)
+		if (covers(slice_take_until(&rest, ' '), command))
+			return true;
+	return false;
+}
+
+static unsigned
+find_command(struct slice name)
+{
+	const bool has_two_words = name.len > 0 && memchr(name.ptr, '|', name.len) != NULL;
+	const unsigned op = resp_find(RESP_OP_NONE, slice_take_until(&name, '|'));
+
+	return op != RESP_OP_NONE && has_two_words ? resp_find(op, name) : op;
+}
+
+/* ---------------------------------------------------------------- categories */
+
+static uint32_t
+categories_of(unsigned op)
+{
+	static const uint32_t of_group[RESP_GROUP_SCRIPTING + 1] = {[RESP_GROUP_STRING] = IN_STRING,
+	    [RESP_GROUP_GENERIC] = IN_KEYSPACE,
+	    [RESP_GROUP_CONNECTION] = IN_CONNECTION,
+	    [RESP_GROUP_PUBSUB] = IN_PUBSUB,
+	    [RESP_GROUP_TRANSACTIONS] = IN_TRANSACTION,
+	    [RESP_GROUP_BITMAP] = IN_BITMAP,
+	    [RESP_GROUP_HASH] = IN_HASH,
+	    [RESP_GROUP_SET] = IN_SET,
+	    [RESP_GROUP_LIST] = IN_LIST,
+	    [RESP_GROUP_SORTED_SET] = IN_SORTED_SET,
+	    [RESP_GROUP_STREAM] = IN_STREAM,
+	    [RESP_GROUP_HYPERLOGLOG] = IN_HYPERLOGLOG,
+	    [RESP_GROUP_GEO] = IN_GEO,
+	    [RESP_GROUP_SCRIPTING] = IN_SCRIPTING};
+	const struct resp_row *row = resp_row(op);
+	uint32_t in = of_group[row->group] | (row->flags & RESP_FAST ? IN_FAST : IN_SLOW);
+
+	if ((row->flags & RESP_CONTAINER) && op != OP_RESP_COMMAND)
+		return IN_SLOW;
+	if (row->flags & (CMD_READ | CMD_WRITE))
+		in |= row->flags & CMD_WRITE ? IN_WRITE : IN_READ;
+	if (row->flags & RESP_BLOCKING)
+		in |= IN_BLOCKING;
+	if (command_rows[op].permission & USER_ADMINISTER)
+		in |= IN_ADMIN | IN_DANGEROUS;
+	for (size_t i = 0; i < sizeof(exceptions) / sizeof(exceptions[0]); i++)
+		if (is_listed(exceptions[i].commands, slice_of_string(row->name)))
+			in = (in & ~exceptions[i].removed) | exceptions[i].added;
+	return in;
+}
+
+static __attribute__((constructor)) void
+categorize(void)
+{
+	for (unsigned op = RESP_OP_FIRST; op < RESP_OP_END; op++)
+		categories[op] = categories_of(op);
+}
+
+const char *
+resp_category_name(unsigned category)
+{
+	ASSERT(category < RESP_CATEGORIES);
+	return names[category];
+}
+
+unsigned
+resp_category_find(struct slice name)
+{
+	unsigned category = 0;
+
+	while (category < RESP_CATEGORIES && !resp_word_is(name, names[category] + 1))
+		category++;
+	return category;
+}
+
+bool
+resp_category_has(unsigned category, unsigned op)
+{
+	ASSERT(category <= RESP_CATEGORIES && op < RESP_OP_END);
+	return categories[op] >> category & 1;
+}
+
+/* ---------------------------------------------------------------- rules */
+
+bool
+resp_acl_is_known(struct slice name)
+{
+	if (slice_take_prefix(&name, "@"))
+		return slice_is(name, "all") || resp_category_find(name) < RESP_CATEGORIES;
+	return find_command(name) != RESP_OP_NONE || is_listed(OTHER_COMMANDS, name);
+}
+
+bool
+resp_acl_is_exempt(struct slice name)
+{
+	const unsigned op = find_command(name);
+
+	return op != RESP_OP_NONE && (resp_row(op)->flags & CMD_UNAUTHENTICATED);
+}
+
+/* FLUSH_PREFIX, which Redis lacks, can do all that FLUSHDB does. */
+static bool
+applies(struct slice name, unsigned op)
+{
+	if (slice_take_prefix(&name, "@"))
+		return slice_is(name, "all") || resp_category_has(resp_category_find(name), op);
+	return covers(name, slice_of_string(resp_row(op)->name)) ||
+	    (op == OP_RESP_FLUSH_PREFIX && slice_is(name, "flushdb"));
+}
+
+bool
+resp_acl_permits(struct slice rules, unsigned op)
+{
+	bool permits = false;
+
+	if (rules.len == 0 || op < RESP_OP_FIRST ||
+	    (resp_row(op)->flags & (RESP_INTERNAL | CMD_UNAUTHENTICATED)))
+		return true;
+	while (rules.len > 0) {
+		struct slice rule = slice_take_until(&rules, ' ');
+
+		if (slice_take_prefix(&rule, permits ? "-" : "+") && applies(rule, op))
+			permits = !permits;
+	}
+	return permits;
+}
+
+/* The permissions that OP can require, whatever its arguments. */
+static unsigned
+permissions_of(unsigned op)
+{
+	const struct resp_row *row = resp_row(op);
+	unsigned permissions = command_rows[op].permission & USER_ALL;
+
+	if (row->flags & RESP_INTERNAL)
+		return 0;
+	if ((row->flags & RESP_GET_OPTION) || op == OP_RESP_ZADD)
+		permissions |= USER_READ;
+	if (op == OP_RESP_CONFIG_SET || op == OP_RESP_CLIENT_LIST)
+		permissions |= USER_ADMINISTER;
+	if (op == OP_RESP_CONFIG_SET || op == OP_RESP_SUBSCRIBE || op == OP_RESP_PSUBSCRIBE)
+		permissions |= USER_WATCH;
+	return permissions;
+}
+
+static bool
+permits_all(struct slice rules, const char *commands)
+{
+	for (struct slice rest = slice_of_string(commands); rest.len > 0;)
+		if (!resp_acl_permits(rules, find_command(slice_take_until(&rest, ' '))))
+			return false;
+	return true;
+}
+
+void
+resp_acl_grant(struct user *user)
+{
+	user->groups = user->shared = 0;
+	if (user->is_disabled)
+		return;
+	for (unsigned op = RESP_OP_FIRST; op < RESP_OP_END; op++)
+		if ((permissions_of(op) & ~user->groups) && resp_acl_permits(user->rules, op))
+			user->groups |= permissions_of(op);
+	for (size_t i = 0; i < sizeof(equivalents) / sizeof(equivalents[0]); i++)
+		if (permits_all(user->rules, equivalents[i].commands))
+			user->shared |= equivalents[i].permission;
+	user->groups |= user->shared & USER_FOLLOW; /* no Redis command requires it */
+	if (user_has_key(user, SLICE_LITERAL("")))
+		return;
+	user->shared &= ~(unsigned)(USER_DUMP | USER_WATCH);
+	if (user->prefix_count == 0) /* no keys at all, which user_is_free would take for all */
+		user->shared &= ~(unsigned)(USER_READ | USER_WRITE | USER_FLUSH | USER_FOLLOW);
+}

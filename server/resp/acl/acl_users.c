@@ -1,0 +1,278 @@
+/* server/resp/acl/acl_users.c: ACL USERS, LIST and GETUSER. Users of every source are described by the
+ * rules of Redis that permit the same commands. */
+#include "auth/password.h"
+#include "server/command/authorize.h"
+#include "server/command/command.h"
+#include "server/core/logins.h"
+#include "server/resp/acl/acl.h"
+#include "server/resp/admin/tools.h"
+#include "server/resp/impl.h"
+#include "server/settings/settings.h"
+
+/* The users of this node, under their names for Redis clients. */
+struct roll {
+	struct buffer users;                  /* struct user */
+	struct buffer names;                  /* of -Y or -S */
+	struct buffer commands[USER_ALL + 1]; /* the rules for each set of permissions, on demand */
+	struct buffer keys, channels, line;   /* of the user that is being described */
+};
+
+static void
+add_user(struct roll *r, struct user user)
+{
+	buffer_append(&r->users, slice_of((const char *)&user, sizeof(user)));
+}
+
+/* Clients that have not logged in are the user "default" to Redis, unless that name is taken. */
+static void
+add_list(struct roll *r, const struct users *users)
+{
+	const bool has_default = users_find(users, SLICE_LITERAL(USER_DEFAULT)) != NULL;
+
+	for (unsigned i = 0; i < users->count; i++) {
+		struct user user = users->list[i];
+
+		if (slice_is(user.name, USER_ANYBODY)) {
+			if (users->is_acl)
+				continue;
+			user.hash = SLICE_LITERAL(PASSWORD_ANY);
+			user.name = has_default ? user.name : SLICE_LITERAL(USER_DEFAULT);
+		}
+		add_user(r, user);
+	}
+}
+
+static void
+roll_fini(struct roll *r)
+{
+	for (unsigned i = 0; i <= USER_ALL; i++)
+		buffer_fini(&r->commands[i]);
+	buffer_fini(&r->users);
+	buffer_fini(&r->names);
+	buffer_fini(&r->keys);
+	buffer_fini(&r->channels);
+	buffer_fini(&r->line);
+}
+
+/* If memory is out, replies and returns false. */
+static bool
+roll_init(struct roll *r, struct conn *c)
+{
+	const struct worker *w = c->worker;
+	struct user user = {.name = SLICE_LITERAL(USER_DEFAULT), .groups = USER_ALL};
+
+	*r = (struct roll){0};
+	if (w->users != NULL) {
+		add_list(r, &w->users->users);
+	} else if (w->server->logins != NULL) {
+		logins_names(w->server->logins, &r->names);
+		for (struct slice rest = buffer_bytes(&r->names);
+		     slice_take_counted(&rest, &user.name);)
+			add_user(r, user);
+	} else {
+		user.hash = SLICE_LITERAL(PASSWORD_ANY);
+		add_user(r, user);
+	}
+	if (!r->users.failed && !r->names.failed)
+		return true;
+	roll_fini(r);
+	resp_memory_error(c);
+	return false;
+}
+
+static size_t
+count_of(const struct roll *r)
+{
+	return r->users.len / sizeof(struct user);
+}
+
+static const struct user *
+user_at(const struct roll *r, size_t i)
+{
+	ASSERT(i < count_of(r));
+	return (const struct user *)(const void *)r->users.data + i;
+}
+
+/* ---------------------------------------------------------------- descriptions */
+
+static bool
+permits(const struct user *user, unsigned op)
+{
+	return user_has(
+	    user, op == OP_RESP_CONFIG_SET ? USER_ADMINISTER : command_rows[op].permission);
+}
+
+/* Writes the categories that USER lacks, and then the commands for which those are wrong. */
+static void
+write_commands(struct buffer *text, const struct user *user)
+{
+	char coarse[64];
+
+	(void)snprintf(coarse, sizeof(coarse), "+@all%s%s%s%s",
+	    user_has(user, USER_READ) ? "" : " -@read",
+	    user_has(user, USER_WRITE) ? "" : " -@write",
+	    user_has(user, USER_SCRIPT) ? "" : " -@scripting",
+	    user_has(user, USER_ADMINISTER) ? "" : " -@admin");
+	buffer_printf(text, "%s", coarse);
+	for (unsigned op = RESP_OP_FIRST; op < RESP_OP_END; op++)
+		if (resp_is_public(op) &&
+		    permits(user, op) != resp_acl_permits(slice_of_string(coarse), op))
+			buffer_printf(
+			    text, " %c%s", permits(user, op) ? '+' : '-', resp_row(op)->name);
+}
+
+static struct slice
+commands_of(struct roll *r, const struct user *user)
+{
+	struct buffer *text = &r->commands[user->groups & USER_ALL];
+	struct slice rules = user->rules;
+
+	while (rules.len > 0 && rules.ptr[0] != '+' && rules.ptr[0] != '-')
+		(void)slice_take_until(&rules, ' ');
+	if (rules.len > 0)
+		return rules;
+	if (text->len == 0)
+		write_commands(text, user);
+	return buffer_bytes(text);
+}
+
+/* Writes the prefixes of USER as patterns that begin with MARK. */
+static void
+write_prefixes(struct buffer *text, const struct user *user, char mark)
+{
+	if (user_has_key(user, SLICE_LITERAL("")))
+		buffer_printf(text, "%c*", mark);
+	for (unsigned i = 0; i < user->prefix_count; i++) {
+		const struct slice prefix = user->prefixes[i];
+
+		buffer_printf(text, "%s%c", i > 0 ? " " : "", mark);
+		for (size_t j = 0; j < prefix.len; j++) {
+			if (memchr("*?[\\", prefix.ptr[j], 4) != NULL)
+				buffer_printf(text, "\\");
+			buffer_append(text, slice_of(prefix.ptr + j, 1));
+		}
+		buffer_printf(text, "*");
+	}
+}
+
+static void
+append_word(struct buffer *text, struct slice word)
+{
+	if (text->len > 0 && word.len > 0)
+		buffer_printf(text, " ");
+	buffer_append(text, word);
+}
+
+/* Fills r->keys and r->channels. */
+static void
+describe_patterns(struct roll *r, const struct user *user)
+{
+	r->keys.len = r->channels.len = 0;
+	write_prefixes(&r->keys, user, '~');
+	if (user->rules.len == 0)
+		write_prefixes(&r->channels, user, '&');
+	for (struct slice rules = user->rules; rules.len > 0;) {
+		const struct slice rule = slice_take_until(&rules, ' ');
+
+		if (slice_has_prefix(rule, "&"))
+			append_word(&r->channels, rule);
+	}
+}
+
+static struct slice
+line_of(struct roll *r, const struct user *user)
+{
+	struct buffer *line = &r->line;
+
+	describe_patterns(r, user);
+	line->len = 0;
+	buffer_printf(line, "user %.*s %s%s sanitize-payload", (int)user->name.len, user->name.ptr,
+	    user->is_disabled ? "off" : "on", slice_is(user->hash, PASSWORD_ANY) ? " nopass" : "");
+	for (unsigned i = 0; i < password_list_count(user->hash); i++)
+		buffer_printf(
+		    line, " #%.*s", (int)PASSWORD_SHA256_LEN, password_list_at(user->hash, i).ptr);
+	append_word(line, buffer_bytes(&r->keys));
+	if (!slice_is(buffer_bytes(&r->channels), "&*"))
+		append_word(line, SLICE_LITERAL("resetchannels"));
+	append_word(line, buffer_bytes(&r->channels));
+	append_word(line, commands_of(r, user));
+	return buffer_bytes(line);
+}
+
+static void
+reply_user(struct conn *c, struct roll *r, const struct user *user)
+{
+	const bool needs_no_password = slice_is(user->hash, PASSWORD_ANY);
+
+	describe_patterns(r, user);
+	resp_map(c, 6);
+	resp_bulk_string(c, "flags");
+	resp_set(c, needs_no_password ? 3 : 2);
+	resp_bulk_string(c, user->is_disabled ? "off" : "on");
+	if (needs_no_password)
+		resp_bulk_string(c, "nopass");
+	resp_bulk_string(c, "sanitize-payload");
+	resp_bulk_string(c, "passwords");
+	resp_array(c, password_list_count(user->hash));
+	for (unsigned i = 0; i < password_list_count(user->hash); i++)
+		resp_bulk(c, password_list_at(user->hash, i));
+	resp_bulk_string(c, "commands");
+	resp_bulk(c, commands_of(r, user));
+	resp_bulk_string(c, "keys");
+	resp_bulk(c, buffer_bytes(&r->keys));
+	resp_bulk_string(c, "channels");
+	resp_bulk(c, buffer_bytes(&r->channels));
+	resp_bulk_string(c, "selectors");
+	resp_array(c, 0);
+}
+
+/* ---------------------------------------------------------------- the commands */
+
+void
+resp_exec_acl_list(const struct resp_call *call)
+{
+	const bool names_only = call->cmd->op == OP_RESP_ACL_USERS;
+	struct roll r;
+
+	if (!roll_init(&r, call->conn))
+		return;
+	resp_array(call->conn, count_of(&r));
+	for (size_t i = 0; i < count_of(&r); i++)
+		resp_bulk(
+		    call->conn, names_only ? user_at(&r, i)->name : line_of(&r, user_at(&r, i)));
+	roll_fini(&r);
+}
+
+void
+resp_exec_acl_getuser(const struct resp_call *call)
+{
+	struct roll r;
+	size_t i = 0;
+
+	if (!roll_init(&r, call->conn))
+		return;
+	while (i < count_of(&r) && !slice_equal(user_at(&r, i)->name, call->argv[2]))
+		i++;
+	if (i < count_of(&r))
+		reply_user(call->conn, &r, user_at(&r, i));
+	else
+		resp_null(call->conn);
+	roll_fini(&r);
+}
+
+void
+resp_exec_acl_change(const struct resp_call *call)
+{
+	const struct worker *w = call->conn->worker;
+	const char *where = "define them with --users or --redis-conf, and restart";
+
+	if (w->users != NULL && !w->users->users.is_acl)
+		where = "change the file of --users on every node, with ringctl users";
+	else if (w->users != NULL)
+		where =
+		    "edit the file of --redis-conf or its aclfile on every node, and send SIGHUP";
+	else if (w->server->logins != NULL)
+		where = "edit the password file of -Y or -S on every node, and send SIGHUP";
+	resp_error(call->conn, "ERR '%s' is not supported, because users are defined in files: %s",
+	    call->row->name, where);
+}

@@ -1,0 +1,158 @@
+/* server/resp/acl/rights.c: what a Redis command demands of its user (server/command/authorize.h
+ * decides), and the refusals in Redis' words. A refusal leaves the connection open.
+ */
+#include "server/command/authorize.h"
+#include "server/command/await.h"
+#include "server/core/logins.h"
+#include "server/resp/acl/acl.h"
+#include "server/resp/function/function.h"
+#include "server/resp/impl.h"
+
+static bool
+lists_own_keys(const struct resp_call *call)
+{
+	const unsigned op = call->cmd->op;
+
+	return (op == OP_RESP_SCAN || op == OP_RESP_KEYS || op == OP_RESP_RANDOMKEY) &&
+	    conn_user(call->conn) != NULL && user_lists_own_keys(conn_user(call->conn));
+}
+
+static unsigned
+groups_of(const struct resp_call *call)
+{
+	unsigned groups = command_groups(call->cmd);
+
+	if (unlikely(function_is_subcommand(call)) && function_is_inert(call))
+		return 0;
+	if (unlikely(groups == USER_DUMP) && lists_own_keys(call))
+		return USER_READ;
+	for (uint32_t i = 3; (call->row->flags & RESP_GET_OPTION) && i < call->argc; i++)
+		if (resp_word_is(call->argv[i], "get") || resp_word_is(call->argv[i], "ifeq"))
+			groups |= USER_READ;
+	/* ZADD INCR returns a score. Its options are all words before the last two. */
+	for (uint32_t i = 2; call->cmd->op == OP_RESP_ZADD && i + 2 < call->argc; i++) {
+		if (resp_word_is(call->argv[i], "incr"))
+			groups |= USER_READ;
+		else if (call->argv[i].len != 2 || call->argv[i].ptr[0] <= '9')
+			break;
+	}
+	return groups;
+}
+
+static const struct slice *
+flushed_prefix(const struct resp_call *call)
+{
+	static const struct slice everything = {"", 0};
+
+	return call->cmd->op == OP_RESP_FLUSH_PREFIX ? &call->argv[1] : &everything;
+}
+
+/* In Redis' rules, key patterns restrict neither channels nor FLUSHDB and FLUSHALL. */
+static struct auth_verdict
+verdict_of_rules(const struct resp_call *call, const struct user *user, unsigned permissions)
+{
+	const unsigned op = call->cmd->op;
+
+	if (!user_has(user, permissions) || !resp_acl_permits(user->rules, op))
+		return (struct auth_verdict){AUTH_NO_PERMISSION, SLICE_LITERAL("")};
+	if (op == OP_RESP_FLUSH_PREFIX)
+		return authorize_user(user, demand_of_key(0, flushed_prefix(call)));
+	for (uint32_t i = 0, n = resp_key_count(call); i < n; i++) {
+		const struct slice name = call->argv[resp_key_index(call, i)];
+
+		if (call->row->flags & RESP_CHANNELS
+			? !user_has_channel(user, name, op == OP_RESP_PSUBSCRIBE)
+			: !user_has_key(user, name))
+			return (struct auth_verdict){AUTH_FOREIGN_KEY, name};
+	}
+	return (struct auth_verdict){AUTH_PERMITTED, SLICE_LITERAL("")};
+}
+
+/* The keys are checked as the client wrote them, without their database. */
+static struct auth_verdict
+verdict_on(const struct resp_call *call, unsigned permissions)
+{
+	const struct user *user = conn_user(call->conn);
+	const uint32_t count = resp_key_count(call);
+	struct auth_verdict verdict;
+
+	if (unlikely(user != NULL && user->rules.len > 0))
+		return verdict_of_rules(call, user, permissions);
+	if (count == 0)
+		return authorize_client(call->conn,
+		    demand_of_key(
+			permissions, command_is_flush(call->cmd) ? flushed_prefix(call) : NULL));
+	verdict = authorize_client(
+	    call->conn, demand_of_key(permissions, &call->argv[resp_key_index(call, 0)]));
+	if (count == 1 || verdict.kind != AUTH_PERMITTED)
+		return verdict;
+	return authorize_client(call->conn,
+	    (struct demand){
+		permissions, &call->argv[resp_key_index(call, 1)], count - 1, call->row->step});
+}
+
+bool
+resp_has_permission(const struct conn *c, unsigned permissions)
+{
+	return authorize_client(c, demand_of_key(permissions, NULL)).kind == AUTH_PERMITTED;
+}
+
+bool
+resp_requires(const struct resp_call *call, unsigned permissions)
+{
+	const struct auth_verdict verdict = verdict_on(call, permissions);
+	struct slice name;
+
+	if (verdict.kind == AUTH_PERMITTED)
+		return true;
+	if (verdict.kind == AUTH_NO_LOGIN)
+		return resp_refuse(call, "NOAUTH Authentication required.");
+	authorize_note_refusal(call->conn, call->row->name, verdict.key);
+	if (verdict.kind == AUTH_FOREIGN_KEY)
+		return resp_refuse(call, "NOPERM No permissions to access a %s",
+		    call->row->flags & RESP_CHANNELS ? "channel" : "key");
+	name = resp_user_name(call->conn);
+	return resp_refuse(call, "NOPERM User %.*s has no permissions to run the '%s' command%s",
+	    (int)name.len, name.ptr, call->row->name,
+	    permissions == USER_SCRIPT && conn_user(call->conn)->rules.len == 0
+		? ": add the permission script in the file of --users"
+		: "");
+}
+
+void
+resp_audit(const struct resp_call *call)
+{
+	const struct conn *c = call->conn;
+	const struct server *server = c->worker->server;
+
+	if (call->row->flags & CMD_ADMIN)
+		authorize_note_admin(c, call->cmd, call->row->name, *flushed_prefix(call));
+	if (likely(server->audited == NULL) || call->key == NULL || command_has_waited(c))
+		return;
+	for (uint32_t i = 0, n = resp_key_count(call); i < n; i++)
+		(void)conn_audit_key(
+		    c, call->row->name, call->argv[resp_key_index(call, i)], false);
+}
+
+bool
+resp_authorize(const struct resp_call *call)
+{
+	struct conn *c = call->conn;
+	const struct user *user = conn_user(c);
+
+	if (call->row->flags & CMD_UNAUTHENTICATED)
+		return true;
+	if (user != NULL || !c->authenticated) {
+		if (!resp_requires(call, groups_of(call)))
+			return false;
+		c->authenticated |= user != NULL && user_is_free(user); /* opens the fast path */
+	}
+	resp_audit(call);
+	return true;
+}
+
+bool
+resp_is_permitted(const struct resp_call *call)
+{
+	return verdict_on(call, groups_of(call)).kind == AUTH_PERMITTED;
+}

@@ -1,0 +1,614 @@
+/* server/resp/admin/config.c: CONFIG: the settings that have a counterpart in Redis, under Redis' names.
+ *
+ * CONFIG SET changes the tunables of server/core/tune.h on this node, or with --share-config on all
+ * nodes. A parameter that it cannot change accepts only its present value.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "base/glob.h"
+#include "base/key_name.h"
+#include "base/number.h"
+#include "server/command/authorize.h"
+#include "server/core/tune.h"
+#include "server/link/cluster.h"
+#include "server/push/notify.h"
+#include "server/push/shared.h"
+#include "server/resp/admin/tools.h"
+#include "server/resp/impl.h"
+#include "server/resp/pubsub.h"
+#include "server/resp/script/cache.h"
+#include "server/resp/tally.h"
+#include "server/resp/tracking.h"
+#include "server/resp/types/stream/common.h"
+#include "server/resp/types/zset/zset.h"
+#include "server/settings/settings.h"
+#include "server/stats/stats.h"
+#include "slab/structure.h"
+
+#define VALUE_MAX 64u
+#define WHY_MAX   128u
+
+/* PARAMETER(symbol, name) */
+#define PARAMETERS(PARAMETER)                                                                      \
+	PARAMETER(ACTIVE_DEFRAG, "activedefrag")                                                   \
+	PARAMETER(APPENDFSYNC, "appendfsync")                                                      \
+	PARAMETER(APPENDONLY, "appendonly")                                                        \
+	PARAMETER(BIND, "bind")                                                                    \
+	PARAMETER(BUSY_THRESHOLD, "busy-reply-threshold")                                          \
+	PARAMETER(OUTPUT_LIMITS, "client-output-buffer-limit")                                     \
+	PARAMETER(CLUSTER_READS, "cluster-allow-reads-when-down")                                  \
+	PARAMETER(CLUSTER_ENABLED, "cluster-enabled")                                              \
+	PARAMETER(CLUSTER_TIMEOUT, "cluster-node-timeout")                                         \
+	PARAMETER(CLUSTER_COVERAGE, "cluster-require-full-coverage")                               \
+	PARAMETER(DAEMONIZE, "daemonize")                                                          \
+	PARAMETER(DATABASES, "databases")                                                          \
+	PARAMETER(DIR, "dir")                                                                      \
+	PARAMETER(HASH_ENTRIES, "hash-max-listpack-entries")                                       \
+	PARAMETER(IO_THREADS, "io-threads")                                                        \
+	PARAMETER(LATENCY_THRESHOLD, "latency-monitor-threshold")                                  \
+	PARAMETER(LIST_DEPTH, "list-compress-depth")                                               \
+	PARAMETER(LIST_SIZE, "list-max-listpack-size")                                             \
+	PARAMETER(LOGFILE, "logfile")                                                              \
+	PARAMETER(LOGLEVEL, "loglevel")                                                            \
+	PARAMETER(LUA_TIME, "lua-time-limit")                                                      \
+	PARAMETER(MAXCLIENTS, "maxclients")                                                        \
+	PARAMETER(MAXMEMORY, "maxmemory")                                                          \
+	PARAMETER(POLICY, "maxmemory-policy")                                                      \
+	PARAMETER(SAMPLES, "maxmemory-samples")                                                    \
+	PARAMETER(MIN_REPLICAS, "min-replicas-to-write")                                           \
+	PARAMETER(NOTIFY, "notify-keyspace-events")                                                \
+	PARAMETER(PIDFILE, "pidfile")                                                              \
+	PARAMETER(PORT, "port")                                                                    \
+	PARAMETER(PROTECTED, "protected-mode")                                                     \
+	PARAMETER(BULK_MAX, "proto-max-bulk-len")                                                  \
+	PARAMETER(REPL_BACKLOG, "repl-backlog-size")                                               \
+	PARAMETER(REPLICAOF, "replicaof")                                                          \
+	PARAMETER(SAVE, "save")                                                                    \
+	PARAMETER(INTSET_ENTRIES, "set-max-intset-entries")                                        \
+	PARAMETER(SLAVEOF, "slaveof")                                                              \
+	PARAMETER(SLOW_THRESHOLD, "slowlog-log-slower-than")                                       \
+	PARAMETER(SLOW_LENGTH, "slowlog-max-len")                                                  \
+	PARAMETER(STREAM_BLOCK, "stream-node-max-entries")                                         \
+	PARAMETER(BACKLOG, "tcp-backlog")                                                          \
+	PARAMETER(TIMEOUT, "timeout")                                                              \
+	PARAMETER(TRACKING_KEYS, "tracking-table-max-keys")                                        \
+	PARAMETER(UNIX_SOCKET, "unixsocket")                                                       \
+	PARAMETER(ZSET_ENTRIES, "zset-max-listpack-entries")
+
+enum parameter {
+#define PARAMETER(symbol, name) PARAMETER_##symbol,
+	PARAMETERS(PARAMETER)
+#undef PARAMETER
+	    PARAMETER_COUNT
+};
+
+static const char *const names[] = {
+#define PARAMETER(symbol, name) name,
+    PARAMETERS(PARAMETER)
+#undef PARAMETER
+};
+
+static const enum parameter tuned[TUNABLES] = {
+    [TUNE_MEMORY] = PARAMETER_MAXMEMORY,
+    [TUNE_CLIENTS] = PARAMETER_MAXCLIENTS,
+    [TUNE_EVICTION] = PARAMETER_POLICY,
+    [TUNE_IDLE_TIMEOUT] = PARAMETER_TIMEOUT,
+    [TUNE_SLOW_THRESHOLD] = PARAMETER_SLOW_THRESHOLD,
+    [TUNE_SLOW_LENGTH] = PARAMETER_SLOW_LENGTH,
+};
+
+/* By verbosity. */
+static const char *const log_levels[] = {"notice", "verbose", "debug"};
+
+/* ---------------------------------------------------------------- CONFIG GET */
+
+static int64_t
+number_of(const struct conn *c, enum parameter parameter)
+{
+	const struct settings *s = c->worker->server->settings;
+	const int64_t slow = load_relaxed(&s->slow_threshold);
+	const int64_t spike = load_relaxed(&s->latency_threshold);
+	struct endpoint local;
+
+	switch (parameter) {
+	case PARAMETER_BUSY_THRESHOLD:
+	case PARAMETER_LUA_TIME:
+		return load_relaxed(&c->worker->server->resp->scripts->busy_ms);
+	case PARAMETER_CLUSTER_TIMEOUT:
+		return s->peer_timeout;
+	case PARAMETER_DATABASES:
+		return KEY_DATABASES;
+	case PARAMETER_HASH_ENTRIES:
+	case PARAMETER_INTSET_ENTRIES:
+		return STRUCTURE_PACKED_ENTRIES;
+	case PARAMETER_ZSET_ENTRIES:
+		return ZSET_PACKED_MAX;
+	case PARAMETER_LIST_DEPTH:
+		return 0;
+	case PARAMETER_LIST_SIZE:
+		return -1; /* Redis' code for 4 KiB */
+	case PARAMETER_IO_THREADS:
+		return s->threads;
+	case PARAMETER_LATENCY_THRESHOLD:
+		return slow == 0 || spike == 0 ? 0 : MAX(spike, (slow + 999) / 1000);
+	case PARAMETER_MAXCLIENTS:
+		return load_relaxed(&s->conn_limit);
+	case PARAMETER_MAXMEMORY:
+		return (int64_t)store_limit(c->worker->store);
+	case PARAMETER_SAMPLES:
+		return s->eviction_samples;
+	case PARAMETER_MIN_REPLICAS:
+		return s->min_replicas;
+	case PARAMETER_PORT:
+		endpoint_local(c->fd, &local);
+		return local.port;
+	case PARAMETER_BULK_MAX:
+		return (int64_t)s->item_size_max;
+	case PARAMETER_REPL_BACKLOG:
+		return (int64_t)s->replication_backlog;
+	case PARAMETER_SLOW_THRESHOLD:
+		return slow == 0 || (slow == 1 && load_relaxed(&s->slow_logs_all)) ? slow - 1
+										   : slow;
+	case PARAMETER_SLOW_LENGTH:
+		return load_relaxed(&s->slow_length);
+	case PARAMETER_STREAM_BLOCK:
+		return stream_block(c);
+	case PARAMETER_BACKLOG:
+		return s->backlog;
+	case PARAMETER_TRACKING_KEYS:
+		return load_relaxed(&s->tracking_keys);
+	case PARAMETER_TIMEOUT:
+		return load_relaxed(&s->idle_timeout);
+	default:
+		panic("%s is not a number", names[parameter]);
+	}
+}
+
+static const char *
+fsync_of(const struct settings *s)
+{
+	if (s->sync == JOURNAL_SYNC_ALWAYS)
+		return "always";
+	return s->sync == JOURNAL_SYNC_SECOND ? "everysec" : "no";
+}
+
+static struct slice
+text_or(const char *text, const char *otherwise)
+{
+	return slice_of_string(text != NULL ? text : otherwise);
+}
+
+static struct slice
+yes_or_no(bool is_on)
+{
+	return slice_of_string(is_on ? "yes" : "no");
+}
+
+/* The result may lie in TEXT. */
+static struct slice
+value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
+{
+	const struct server *server = c->worker->server;
+	const struct settings *s = server->settings;
+	const uint32_t verbosity = load_relaxed(&s->verbosity);
+
+	static_assert(NOTIFY_TEXT_MAX <= VALUE_MAX, "the flags fit");
+	switch (parameter) {
+	case PARAMETER_APPENDFSYNC:
+		return slice_of_string(fsync_of(s));
+	case PARAMETER_APPENDONLY:
+		return yes_or_no(server->journal != NULL);
+	case PARAMETER_BIND:
+		return text_or(s->listen, "* -::*");
+	case PARAMETER_OUTPUT_LIMITS:
+		(void)snprintf(text, VALUE_MAX, "normal 0 0 0 slave 0 0 0 pubsub %" PRIu64 " 0 0",
+		    load_relaxed(&s->subscriber_buffer));
+		return slice_of_string(text);
+	case PARAMETER_ACTIVE_DEFRAG:
+	case PARAMETER_CLUSTER_COVERAGE:
+		return yes_or_no(false);
+	case PARAMETER_CLUSTER_ENABLED:
+		return yes_or_no(resp_is_cluster_client(c));
+	case PARAMETER_CLUSTER_READS:
+		return yes_or_no(s->given[SETTING_minority] && s->minority != MINORITY_REFUSE);
+	case PARAMETER_DAEMONIZE:
+		return yes_or_no(s->daemonize);
+	case PARAMETER_DIR:
+		return text_or(s->data_dir, "");
+	case PARAMETER_LOGLEVEL:
+		return slice_of_string(log_levels[verbosity < 2 ? verbosity : 2]);
+	case PARAMETER_POLICY:
+		return slice_of_string(resp_eviction_policy(server));
+	case PARAMETER_NOTIFY:
+		return notify_flags_text(notify_flags(server), text);
+	case PARAMETER_PIDFILE:
+		return text_or(s->pid_file, "");
+	case PARAMETER_PROTECTED:
+		return yes_or_no(s->protected_mode);
+	case PARAMETER_UNIX_SOCKET:
+		return text_or(s->unix_socket, "");
+	case PARAMETER_LOGFILE:
+		return text_or(s->log_file, "");
+	case PARAMETER_REPLICAOF:
+	case PARAMETER_SAVE:
+	case PARAMETER_SLAVEOF:
+		return SLICE_LITERAL("");
+	default:
+		return slice_of(
+		    text, (size_t)snprintf(text, VALUE_MAX, "%" PRId64, number_of(c, parameter)));
+	}
+}
+
+/* The client port is no part of a Redis Cluster. */
+static bool
+is_known(const struct conn *c, unsigned parameter)
+{
+	return resp_is_cluster_client(c) || parameter == PARAMETER_CLUSTER_ENABLED ||
+	    !slice_has_prefix(slice_of_string(names[parameter]), "cluster-");
+}
+
+void
+resp_exec_config_get(const struct resp_call *call)
+{
+	bool wanted[PARAMETER_COUNT] = {false};
+	char text[VALUE_MAX];
+	size_t count = 0;
+
+	if (!resp_has_few_arguments(call))
+		return;
+	for (unsigned p = 0; p < PARAMETER_COUNT; p++) {
+		for (uint32_t i = 2; i < call->argc && is_known(call->conn, p); i++)
+			wanted[p] |= glob_match_nocase(call->argv[i], slice_of_string(names[p]));
+		count += wanted[p];
+	}
+	resp_map(call->conn, count);
+	for (unsigned p = 0; p < PARAMETER_COUNT; p++) {
+		if (!wanted[p])
+			continue;
+		resp_bulk_string(call->conn, names[p]);
+		resp_bulk(call->conn, value_of(call->conn, p, text));
+	}
+}
+
+/* ---------------------------------------------------------------- CONFIG SET */
+
+/* All values are checked before the first is set. */
+struct config_changes {
+	bool named[PARAMETER_COUNT];
+	uint64_t tunables[TUNABLES];
+	uint32_t verbosity, notify, busy_ms, spike_ms, stream_block, tracking_keys;
+	char why[WHY_MAX];
+};
+
+/* In Redis, 1k is 1000 bytes and 1kb is 1024. */
+static const char *
+parse_memory(struct slice value, uint64_t *bytes)
+{
+	static const struct {
+		const char *name;
+		uint64_t bytes;
+	} units[] = {{"", 1}, {"b", 1}, {"k", 1000}, {"kb", 1u << 10}, {"m", 1000000},
+	    {"mb", 1u << 20}, {"g", 1000000000}, {"gb", 1u << 30}};
+	struct slice digits = {value.ptr, 0};
+
+	while (
+	    digits.len < value.len && value.ptr[digits.len] >= '0' && value.ptr[digits.len] <= '9')
+		digits.len++;
+	slice_advance(&value, digits.len);
+	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
+		if (resp_word_is(value, units[i].name) && number_parse_u64(digits, bytes) &&
+		    !__builtin_mul_overflow(*bytes, units[i].bytes, bytes))
+			return NULL;
+	return "argument must be a memory value";
+}
+
+static const char *
+parse_between(struct slice value, int64_t least, int64_t most, uint64_t *n, char why[WHY_MAX])
+{
+	int64_t number;
+
+	if (!resp_parse_integer(value, &number))
+		return "argument couldn't be parsed into an integer";
+	*n = (uint64_t)number;
+	if (number >= least && number <= most)
+		return NULL;
+	(void)snprintf(why, WHY_MAX,
+	    "argument must be between %" PRId64 " and %" PRId64 " inclusive", least, most);
+	return why;
+}
+
+/* Redis logs every command with 0, and none with -1. */
+static const char *
+parse_threshold(struct slice value, uint64_t *tunable, char why[WHY_MAX])
+{
+	const char *error = parse_between(value, -1, INT64_MAX, tunable, why);
+
+	++*tunable;
+	return error;
+}
+
+static const char *
+parse_clients(const struct server *server, struct slice value, uint64_t *clients, char why[WHY_MAX])
+{
+	const char *error = parse_between(value, 1, UINT32_MAX, clients, why);
+	uint32_t possible;
+
+	if (error != NULL || *clients == load_relaxed(&server->settings->conn_limit))
+		return error;
+	if ((possible = tune_possible_clients(server, (uint32_t)*clients)) == *clients)
+		return NULL;
+	(void)snprintf(why, WHY_MAX,
+	    "The operating system is not able to handle the specified number of clients, try with %" PRIu32,
+	    possible);
+	return why;
+}
+
+static const char *
+parse_policy(struct slice value, uint64_t *eviction)
+{
+	for (*eviction = 0; *eviction <= STORE_EVICT_NONE; ++*eviction)
+		if (resp_word_is(value, resp_eviction_name((enum store_eviction) * eviction)))
+			return NULL;
+	return "argument(s) must be one of the following: volatile-lru, volatile-lfu, volatile-random, "
+	       "volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction";
+}
+
+static const char *
+parse_level(struct slice value, uint32_t *verbosity)
+{
+	for (*verbosity = 2; *verbosity > 0; --*verbosity)
+		if (resp_word_is(value, log_levels[*verbosity]))
+			return NULL;
+	if (resp_word_is(value, "notice") || resp_word_is(value, "warning"))
+		return NULL;
+	return "argument(s) must be one of the following: debug, verbose, notice, warning";
+}
+
+/* 0 means no limit. A block has fewer messages than bytes in any case. */
+static const char *
+parse_block(struct slice value, uint32_t *messages)
+{
+	uint64_t n;
+
+	if (!number_parse_u64(value, &n))
+		return "argument couldn't be parsed into an integer";
+	*messages = n > 0 && n < STREAM_BLOCK_BYTES ? (uint32_t)n : STREAM_BLOCK_BYTES;
+	return NULL;
+}
+
+static const char *
+parse_milliseconds(struct slice value, uint32_t *milliseconds)
+{
+	uint64_t n;
+
+	if (!number_parse_u64(value, &n))
+		return "argument couldn't be parsed into an integer";
+	*milliseconds = n < UINT32_MAX ? (uint32_t)n : UINT32_MAX;
+	return NULL;
+}
+
+/* In Redis, 0 means no limit. */
+static const char *
+parse_tracking_keys(struct slice value, uint32_t *keys)
+{
+	const uint64_t most = (uint64_t)settings_row(SETTING_tracking_keys)->max;
+	uint64_t n;
+
+	if (!number_parse_u64(value, &n))
+		return "argument couldn't be parsed into an integer";
+	*keys = (uint32_t)(n > 0 && n < most ? n : most);
+	return NULL;
+}
+
+static bool
+is_present_value(const struct conn *c, enum parameter parameter, struct slice value)
+{
+	char text[VALUE_MAX];
+
+	/* All values but the notifications' flags end with a NUL. */
+	return resp_word_is(value, value_of(c, parameter, text).ptr);
+}
+
+/* Returns why VALUE is refused, or NULL. */
+static const char *
+parse_value(
+    const struct conn *c, enum parameter p, struct slice value, struct config_changes *changes)
+{
+	uint64_t *tunables = changes->tunables;
+
+	if (changes->named[p])
+		return "duplicate parameter";
+	changes->named[p] = true;
+	switch (p) {
+	case PARAMETER_BUSY_THRESHOLD:
+	case PARAMETER_LUA_TIME:
+		return parse_milliseconds(value, &changes->busy_ms);
+	case PARAMETER_LATENCY_THRESHOLD:
+		return parse_milliseconds(value, &changes->spike_ms);
+	case PARAMETER_MAXMEMORY:
+		return parse_memory(value, &tunables[TUNE_MEMORY]);
+	case PARAMETER_MAXCLIENTS:
+		return parse_clients(
+		    c->worker->server, value, &tunables[TUNE_CLIENTS], changes->why);
+	case PARAMETER_POLICY:
+		return parse_policy(value, &tunables[TUNE_EVICTION]);
+	case PARAMETER_TIMEOUT:
+		return parse_between(
+		    value, 0, INT32_MAX, &tunables[TUNE_IDLE_TIMEOUT], changes->why);
+	case PARAMETER_SLOW_THRESHOLD:
+		return parse_threshold(value, &tunables[TUNE_SLOW_THRESHOLD], changes->why);
+	case PARAMETER_SLOW_LENGTH:
+		return parse_between(
+		    value, 0, INT64_MAX, &tunables[TUNE_SLOW_LENGTH], changes->why);
+	case PARAMETER_LOGLEVEL:
+		return parse_level(value, &changes->verbosity);
+	case PARAMETER_STREAM_BLOCK:
+		return parse_block(value, &changes->stream_block);
+	case PARAMETER_TRACKING_KEYS:
+		return parse_tracking_keys(value, &changes->tracking_keys);
+	case PARAMETER_NOTIFY:
+		return notify_flags_parse(value, &changes->notify)
+		    ? NULL
+		    : "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
+	default:
+		return is_present_value(c, p, value) ? NULL : "can't set immutable config";
+	}
+}
+
+static bool
+refuse_value(struct conn *c, enum parameter parameter, const char *why)
+{
+	resp_error(c, "ERR CONFIG SET failed (possibly related to argument '%s') - %s",
+	    names[parameter], why);
+	return false;
+}
+
+/* Such a parameter only chooses how Redis lays out a collection in memory. */
+static bool
+tunes_encoding(struct slice name)
+{
+	return name.len < VALUE_MAX &&
+	    (resp_word_is(name, "set-max-intset-entries") ||
+		resp_word_is(name, "list-compress-depth") ||
+		resp_word_is(name, "stream-node-max-bytes") ||
+		glob_match_nocase(SLICE_LITERAL("*-max-listpack-*"), name) ||
+		glob_match_nocase(SLICE_LITERAL("*-max-ziplist-*"), name));
+}
+
+static bool
+changes_cluster(const struct conn *c, const struct config_changes *changes)
+{
+	struct server *server = c->worker->server;
+
+	return (changes->named[PARAMETER_POLICY] &&
+		   strcmp(resp_eviction_policy(server),
+		       resp_eviction_name((enum store_eviction)changes->tunables[TUNE_EVICTION])) !=
+		       0) ||
+	    (changes->named[PARAMETER_NOTIFY] &&
+		changes->notify != shared_setting(server, SHARED_NOTIFY_FLAGS).value) ||
+	    (changes->named[PARAMETER_STREAM_BLOCK] &&
+		changes->stream_block != shared_setting(server, SHARED_STREAM_BLOCK).value);
+}
+
+/* False if the client has an error. */
+static bool
+parse_change(const struct resp_call *call, uint32_t i, struct config_changes *changes)
+{
+	const struct slice name = call->argv[i];
+	const char *why;
+	unsigned p = 0;
+
+	while (p < PARAMETER_COUNT && !resp_word_is(name, names[p]))
+		p++;
+	if (p == PARAMETER_NOTIFY ? !resp_may_set_notify_flags(call)
+				  : !resp_requires(call, USER_ADMINISTER))
+		return false;
+	if (tunes_encoding(name))
+		return true;
+	if (p == PARAMETER_COUNT || !is_known(call->conn, p)) {
+		resp_error(call->conn,
+		    "ERR Unknown option or number of arguments for CONFIG SET - '%.*s'",
+		    resp_shown(name), name.ptr);
+		return false;
+	}
+	why = parse_value(call->conn, p, call->argv[i + 1], changes);
+	if (why == NULL && call->conn->worker->server->settings->sidecar &&
+	    changes_cluster(call->conn, changes))
+		why = "a sidecar cannot change the cluster's settings: set this on a node";
+	return why == NULL || refuse_value(call->conn, p, why);
+}
+
+static bool
+share(const struct conn *c, enum shared_name name, uint64_t value)
+{
+	struct server *server = c->worker->server;
+
+	return shared_setting_change(
+	    server, name, value, server->cluster != NULL ? server->cluster->node_id : 0);
+}
+
+/* The memory limit comes first: no check can promise that the store accepts it. The others have
+ * been checked, or fail only if memory is out. False if the client has an error. */
+static bool
+apply_tunables(struct conn *c, const struct config_changes *changes, bool *is_shared)
+{
+	const struct server *server = c->worker->server;
+	const bool shares =
+	    load_relaxed(&server->settings->share_config) && !server->settings->sidecar;
+
+	static_assert(TUNE_MEMORY == 0, "a refusal changes nothing");
+	for (enum tunable what = 0; what < TUNABLES; what++) {
+		const uint64_t value = changes->tunables[what];
+
+		if (!changes->named[tuned[what]])
+			continue;
+		*is_shared |= shares;
+		if (shares ? share(c, (enum shared_name)(SHARED_TUNABLE + (unsigned)what), value)
+			   : tune(server, what, value))
+			continue;
+		if (what == TUNE_MEMORY)
+			return refuse_value(c, PARAMETER_MAXMEMORY,
+			    "the limit must be at least 1mb, and within what the node has reserved");
+		if (what == TUNE_SLOW_LENGTH)
+			return refuse_value(c, PARAMETER_SLOW_LENGTH, "out of memory");
+	}
+	return true;
+}
+
+static void
+apply(const struct resp_call *call, const struct config_changes *changes)
+{
+	struct conn *c = call->conn;
+	const struct server *server = c->worker->server;
+	bool is_shared = false;
+
+	if (!apply_tunables(c, changes, &is_shared))
+		return;
+	/* The permission depends on the parameter, so resp_authorize() cannot audit this command. */
+	for (unsigned p = 0; p < PARAMETER_COUNT; p++)
+		if (changes->named[p])
+			authorize_note_admin(
+			    c, call->cmd, call->row->name, slice_of_string(names[p]));
+	if (changes->named[PARAMETER_TRACKING_KEYS])
+		tracking_set_limit(c->worker, changes->tracking_keys);
+	if (changes->named[PARAMETER_LOGLEVEL])
+		tune_verbosity(server, changes->verbosity);
+	if (changes->named[PARAMETER_STREAM_BLOCK])
+		is_shared |= share(c, SHARED_STREAM_BLOCK, changes->stream_block);
+	if (changes->named[PARAMETER_BUSY_THRESHOLD] || changes->named[PARAMETER_LUA_TIME])
+		store_relaxed(&server->resp->scripts->busy_ms, changes->busy_ms);
+	if (changes->named[PARAMETER_LATENCY_THRESHOLD])
+		store_relaxed(&server->settings->latency_threshold, changes->spike_ms);
+	if (changes->named[PARAMETER_NOTIFY])
+		is_shared |= share(c, SHARED_NOTIFY_FLAGS, changes->notify);
+	if (is_shared)
+		resp_announce_settings(call);
+	else
+		resp_ok(c);
+}
+
+void
+resp_exec_config_set(const struct resp_call *call)
+{
+	struct config_changes changes = {0};
+
+	if (call->argc % 2 != 0) {
+		resp_syntax_error(call->conn);
+		return;
+	}
+	for (uint32_t i = 2; i < call->argc; i += 2)
+		if (!parse_change(call, i, &changes))
+			return;
+	apply(call, &changes);
+}
+
+void
+resp_exec_config_resetstat(const struct resp_call *call)
+{
+	stats_reset(call->conn->worker->server);
+	resp_tally_reset(call->conn->worker->server);
+	resp_ok(call->conn);
+}

@@ -1,0 +1,483 @@
+/* server/resp/admin/info.c: INFO and MEMORY: the statistics of this node under Redis' names.
+ *
+ * Only the counts of keys and changes cover the cluster. Clients send INFO when they connect, so it
+ * never fails or waits because of another node: it leaves that node's keys out, and reports that.
+ */
+#include <inttypes.h>
+#include <sys/resource.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include "server/core/accept.h"
+#include "server/core/clock.h"
+#include "server/forward/keyspace.h"
+#include "server/link/cluster.h"
+#include "server/push/push.h"
+#include "server/resp/admin/replication.h"
+#include "server/resp/admin/tools.h"
+#include "server/resp/script/cache.h"
+#include "server/resp/sentinel/sentinel.h"
+#include "server/resp/slots/local.h"
+#include "server/resp/tally.h"
+#include "server/settings/settings.h"
+#include "server/stats/process.h"
+#include "server/txn/wake/wake.h"
+
+/* One reply in the making. */
+struct info {
+	struct buffer text;
+	struct conn *conn;
+	const struct server *server;
+	struct store_stats store;
+	struct push_stats push;
+	struct resp_tally tally;
+	const struct store_keyspace *keyspace;
+	uint64_t unsaved;
+	unsigned missing; /* nodes whose keys KEYSPACE lacks */
+};
+
+static void
+number(struct info *info, const char *name, uint64_t value)
+{
+	buffer_printf(&info->text, "%s:%" PRIu64 "\r\n", name, value);
+}
+
+static void
+text(struct info *info, const char *name, const char *value)
+{
+	buffer_printf(&info->text, "%s:%s\r\n", name, value);
+}
+
+/* NAME in bytes, and NAME_human such as 1.50M. */
+static void
+bytes(struct info *info, const char *name, uint64_t value)
+{
+	double scaled = (double)value;
+	unsigned unit = 0;
+
+	for (; scaled >= 1024 && unit < 5; unit++)
+		scaled /= 1024;
+	number(info, name, value);
+	buffer_printf(
+	    &info->text, "%s_human:%.*f%c\r\n", name, unit > 0 ? 2 : 0, scaled, "BKMGTP"[unit]);
+}
+
+static double
+ratio(uint64_t part, uint64_t whole)
+{
+	return whole > 0 ? (double)part / (double)whole : 0;
+}
+
+/* Pages are never less than the items in them, but the two are not read at the same moment. */
+static uint64_t
+peak_of(const struct store_stats *store)
+{
+	return store->memory_taken > store->bytes ? store->memory_taken : store->bytes;
+}
+
+/* ---------------------------------------------------------------- sections */
+
+static void
+section_server(struct info *info)
+{
+	const uint32_t uptime = clock_uptime(info->server->clock);
+	struct utsname system = {0};
+	struct endpoint local;
+
+	(void)uname(&system);
+	endpoint_local(info->conn->fd, &local);
+	text(info, "redis_version", resp_reported_version(info->conn));
+	text(info, "server_name", "ringcache");
+	text(info, "ringcache_version", PACKAGE_VERSION);
+	text(info, "redis_git_sha1", "00000000");
+	number(info, "redis_git_dirty", 0);
+	text(info, "redis_mode", resp_mode(info->conn));
+	buffer_printf(
+	    &info->text, "os:%s %s %s\r\n", system.sysname, system.release, system.machine);
+	number(info, "arch_bits", 8 * sizeof(void *));
+	number(info, "process_id", (uint64_t)getpid());
+	text(info, "run_id", info->server->resp->run_id);
+	number(info, "tcp_port", local.port);
+	number(info, "server_time_usec", clock_read_ns(CLOCK_REALTIME) / 1000);
+	number(info, "uptime_in_seconds", uptime);
+	number(info, "uptime_in_days", uptime / (24 * 60 * 60));
+}
+
+static void
+section_clients(struct info *info)
+{
+	const struct wake_census awaited = wake_census(info->server);
+
+	number(info, "connected_clients", workers_connections(info->server));
+	number(info, "cluster_connections", 0);
+	number(info, "maxclients", load_relaxed(&info->server->settings->conn_limit));
+	number(info, "blocked_clients", load_relaxed(&info->server->blocked_clients));
+	number(info, "tracking_clients", load_relaxed(&info->server->client_tracking.clients));
+	number(info, "pubsub_clients", info->push.clients);
+	number(info, "total_blocking_keys", awaited.all);
+	number(info, "total_blocking_keys_on_nokey", awaited.ending);
+}
+
+static void
+section_memory(struct info *info)
+{
+	const struct store_stats *store = &info->store;
+	const uint64_t resident = process_resident();
+
+	bytes(info, "used_memory", store->bytes);
+	bytes(info, "used_memory_rss", resident);
+	bytes(info, "used_memory_peak", peak_of(store));
+	number(info, "used_memory_overhead", store->index_bytes);
+	number(info, "used_memory_dataset", store->bytes);
+	bytes(info, "total_system_memory",
+	    (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE));
+	bytes(info, "used_memory_lua", load_relaxed(&info->server->resp->scripts->memory));
+	bytes(info, "used_memory_scripts", load_relaxed(&info->server->resp->scripts->bytes));
+	number(info, "number_of_cached_scripts", load_relaxed(&info->server->resp->scripts->count));
+	bytes(info, "maxmemory", store->memory_limit);
+	text(info, "maxmemory_policy", resp_eviction_policy(info->server));
+	buffer_printf(
+	    &info->text, "mem_fragmentation_ratio:%.2f\r\n", ratio(resident, store->bytes));
+	text(info, "mem_allocator", "slab");
+}
+
+static void
+section_persistence(struct info *info)
+{
+	struct journal_stats journal = {.state = JOURNAL_OK};
+	const char *status;
+
+	if (info->server->journal != NULL)
+		journal_stats(info->server->journal, &journal);
+	status = journal.state == JOURNAL_OK || journal.state == JOURNAL_BEHIND ? "ok" : "err";
+	number(info, "loading", 0);
+	number(info, "async_loading", 0);
+	number(info, "rdb_changes_since_last_save", info->unsaved);
+	number(info, "rdb_bgsave_in_progress", journal.snapshot_running);
+	number(info, "rdb_last_save_time", resp_last_save(info->server));
+	text(info, "rdb_last_bgsave_status", status);
+	number(info, "rdb_saves", journal.snapshots);
+	number(info, "aof_enabled", info->server->journal != NULL);
+	number(info, "aof_rewrite_in_progress", journal.snapshot_running);
+	number(info, "aof_rewrite_scheduled", journal.snapshot_wanted);
+	text(info, "aof_last_bgrewrite_status", status);
+	text(info, "aof_last_write_status", status);
+	if (info->server->journal != NULL)
+		number(info, "aof_current_size", journal.bytes);
+}
+
+static void
+section_stats(struct info *info)
+{
+	struct accept_stats accepted;
+	struct counters sum;
+
+	counters_sum(info->server, &sum);
+	counters_accept(info->server, &accepted);
+	number(info, "total_connections_received", sum.total_connections);
+	number(info, "total_commands_processed", info->tally.requests);
+	number(info, "instantaneous_ops_per_sec", resp_tally_requests(info->server, LATENCY_1));
+	number(info, "total_net_input_bytes", sum.bytes_read);
+	number(info, "total_net_output_bytes", sum.bytes_written);
+	number(info, "rejected_connections", accepted.rejected);
+	number(info, "expired_keys", info->store.reclaimed);
+	number(info, "evicted_keys", info->store.evictions);
+	number(info, "keyspace_hits", sum.get_hits);
+	number(info, "keyspace_misses", sum.get_misses);
+	number(info, "pubsub_channels", info->push.channels);
+	number(info, "pubsub_patterns", info->push.patterns);
+	number(info, "pubsubshard_channels", info->push.shard_channels);
+	number(info, "tracking_total_keys", load_relaxed(&info->server->client_tracking.keys));
+	number(info, "tracking_total_items", load_relaxed(&info->server->client_tracking.keys));
+	number(
+	    info, "tracking_total_prefixes", load_relaxed(&info->server->client_tracking.prefixes));
+	number(info, "total_error_replies", info->tally.all_errors);
+	number(info, "acl_access_denied_auth", sum.auth_errors);
+}
+
+static void
+section_replication(struct info *info)
+{
+	resp_write_replication(&info->text, info->conn);
+}
+
+static void
+section_cpu(struct info *info)
+{
+	struct rusage usage = {0};
+
+	(void)getrusage(RUSAGE_SELF, &usage);
+	buffer_printf(&info->text, "used_cpu_sys:%ld.%06ld\r\nused_cpu_user:%ld.%06ld\r\n",
+	    (long)usage.ru_stime.tv_sec, (long)usage.ru_stime.tv_usec, (long)usage.ru_utime.tv_sec,
+	    (long)usage.ru_utime.tv_usec);
+}
+
+static void
+section_modules(struct info *info UNUSED)
+{
+}
+
+static void
+section_commandstats(struct info *info)
+{
+	for (unsigned op = RESP_OP_FIRST; op < RESP_OP_END; op++) {
+		const struct resp_command_tally *t = &info->tally.commands[op - OP_RESP_INVALID];
+		uint64_t microseconds;
+
+		if (t->calls + t->rejected == 0 || !resp_is_public(op))
+			continue;
+		microseconds = latency_microseconds(info->server->latency, t->ticks);
+		buffer_printf(&info->text,
+		    "cmdstat_%s:calls=%" PRIu64 ",usec=%" PRIu64 ",usec_per_call=%.2f,"
+		    "rejected_calls=%" PRIu64 ",failed_calls=%" PRIu64 "\r\n",
+		    resp_row(op)->name, t->calls, microseconds, ratio(microseconds, t->calls),
+		    t->rejected, t->failed);
+	}
+}
+
+static void
+section_errorstats(struct info *info)
+{
+	for (unsigned i = 0; i < RESP_ERROR_CODES; i++)
+		if (info->tally.errors[i] > 0)
+			buffer_printf(&info->text, "errorstat_%s:count=%" PRIu64 "\r\n",
+			    resp_error_code(info->server, i), info->tally.errors[i]);
+}
+
+/* By the kinds of `stats latency`, not by command. */
+static void
+section_latencystats(struct info *info)
+{
+	static const char *const kinds[] = {
+#define LATENCY(symbol, name, text) name,
+#include "server/core/tbl/latencies.h"
+#undef LATENCY
+	};
+
+	for (unsigned kind = 0; kind < LATENCY_KINDS; kind++) {
+		struct latency_figures f;
+
+		latency_figures(
+		    info->server->latency, LATENCY_CLASS(LATENCY_RESP, kind), LATENCY_ALL, &f);
+		if (f.count > 0)
+			buffer_printf(&info->text,
+			    "latency_percentiles_usec_%s:p50=%.3f,p99=%.3f,p99.9=%.3f\r\n",
+			    kinds[kind], ratio(f.p50, 1000), ratio(f.p99, 1000),
+			    ratio(f.p999, 1000));
+	}
+}
+
+static void
+section_cluster(struct info *info)
+{
+	number(info, "cluster_enabled", resp_is_cluster_client(info->conn));
+}
+
+static void
+section_ringcache(struct info *info)
+{
+	const struct cluster_worker *cw = info->conn->worker->cluster;
+
+	number(info, "ringcache_nodes", survey_node_count(info->conn->worker));
+	number(info, "ringcache_nodes_not_counted", info->missing);
+	number(
+	    info, "ringcache_replicas", cw != NULL ? topology_options(cw->topology)->replicas : 0);
+	number(info, "ringcache_epoch", cw != NULL ? topology_epoch(cw->topology) : 0);
+	number(info, "ringcache_items", info->store.items);
+	number(info, "ringcache_replica_items", info->store.copies);
+}
+
+static void
+section_keyspace(struct info *info)
+{
+	for (unsigned db = 0; db < KEY_DATABASES; db++)
+		if (info->keyspace[db].keys > 0)
+			buffer_printf(&info->text,
+			    "db%u:keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=0\r\n", db,
+			    info->keyspace[db].keys, info->keyspace[db].expiring);
+}
+
+static void
+section_sentinel(struct info *info)
+{
+	sentinel_write_info(&info->text, info->conn);
+}
+
+static const struct section {
+	const char *name, *heading;
+	void (*write)(struct info *info);
+	bool only_in_all;
+	bool asks_nodes;
+	enum { NOT_ON_SENTINEL, ALSO_ON_SENTINEL, ONLY_ON_SENTINEL } where;
+} sections[] = {
+    {"server", "Server", section_server, .where = ALSO_ON_SENTINEL},
+    {"clients", "Clients", section_clients, .where = ALSO_ON_SENTINEL},
+    {"memory", "Memory", .write = section_memory},
+    {"persistence", "Persistence", section_persistence, .asks_nodes = true},
+    {"stats", "Stats", section_stats, .where = ALSO_ON_SENTINEL},
+    {"replication", "Replication", .write = section_replication},
+    {"cpu", "CPU", section_cpu, .where = ALSO_ON_SENTINEL},
+    {"modules", "Modules", .write = section_modules},
+    {"commandstats", "Commandstats", section_commandstats, .only_in_all = true},
+    {"errorstats", "Errorstats", .write = section_errorstats},
+    {"latencystats", "Latencystats", section_latencystats, .only_in_all = true},
+    {"cluster", "Cluster", .write = section_cluster},
+    {"ringcache", "Ringcache", section_ringcache, .asks_nodes = true},
+    {"keyspace", "Keyspace", section_keyspace, .asks_nodes = true},
+    {"sentinel", "Sentinel", section_sentinel, .where = ONLY_ON_SENTINEL},
+};
+
+#define SECTIONS (sizeof(sections) / sizeof(sections[0]))
+
+/* ---------------------------------------------------------------- INFO */
+
+struct info_survey {
+	struct survey survey;
+	bool wanted[SECTIONS];
+	bool must_ask;
+	struct keyspace_counts counts;
+};
+
+static void
+reply_info(const struct info_survey *s)
+{
+	struct conn *c = s->survey.conn;
+	struct info info = {.conn = c,
+	    .server = c->worker->server,
+	    .keyspace = s->counts.databases,
+	    .unsaved = s->counts.unsaved,
+	    .missing = s->survey.missing};
+
+	store_stats(c->worker->store, &info.store);
+	push_stats(info.server->push, &info.push);
+	local_count_topics(c, &info.push);
+	resp_tally_sum(info.server, &info.tally);
+	for (size_t i = 0; i < SECTIONS; i++) {
+		if (!s->wanted[i])
+			continue;
+		buffer_printf(
+		    &info.text, "%s# %s\r\n", info.text.len > 0 ? "\r\n" : "", sections[i].heading);
+		sections[i].write(&info);
+	}
+	resp_reply_text(c, &info.text);
+}
+
+static bool
+info_step(struct survey *survey)
+{
+	struct info_survey *s = (void *)survey;
+
+	if (!s->must_ask) {
+		reply_info(s);
+		return false;
+	}
+	s->must_ask = false;
+	survey->reporter = local_reporter(survey->conn);
+	keyspace_ask_counts(survey, SURVEY_RESPONSIVE);
+	return true;
+}
+
+static bool
+info_merge(struct survey *survey, struct slice answer)
+{
+	return keyspace_merge_counts(&((struct info_survey *)(void *)survey)->counts, answer);
+}
+
+static void
+want(struct info_survey *s, struct slice word)
+{
+	const bool all = resp_word_is(word, "all") || resp_word_is(word, "everything");
+	const bool usual = resp_word_is(word, "default");
+	const bool is_sentinel = s->survey.conn->session->port == PORT_SENTINEL;
+
+	for (size_t i = 0; i < SECTIONS; i++) {
+		if (sections[i].where == (is_sentinel ? NOT_ON_SENTINEL : ONLY_ON_SENTINEL))
+			continue;
+		s->wanted[i] |= all || (usual && !sections[i].only_in_all) ||
+		    resp_word_is(word, sections[i].name);
+		s->must_ask |= s->wanted[i] && sections[i].asks_nodes;
+	}
+}
+
+void
+resp_exec_info(const struct resp_call *call)
+{
+	static const struct survey_ops ops = {.step = info_step, .merge = info_merge};
+	struct info_survey *s;
+
+	if (!resp_has_few_arguments(call) ||
+	    (s = survey_begin(call->conn, command_reply_to(call->cmd), &ops, sizeof(*s))) == NULL)
+		return;
+	if (call->argc == 1)
+		want(s, SLICE_LITERAL("default"));
+	for (uint32_t i = 1; i < call->argc; i++)
+		want(s, call->argv[i]);
+}
+
+/* ---------------------------------------------------------------- MEMORY */
+
+static void
+reply_count(struct conn *c, const char *name, uint64_t value)
+{
+	resp_bulk_string(c, name);
+	resp_integer(c, (int64_t)value);
+}
+
+static void
+reply_ratio(struct conn *c, const char *name, uint64_t part, uint64_t whole)
+{
+	resp_bulk_string(c, name);
+	resp_double(c, ratio(part, whole));
+}
+
+void
+resp_exec_memory_stats(const struct resp_call *call)
+{
+	struct conn *c = call->conn;
+	struct store_stats s;
+
+	store_stats(c->worker->store, &s);
+	resp_map(c, 9);
+	reply_count(c, "peak.allocated", peak_of(&s));
+	reply_count(c, "total.allocated", s.bytes);
+	reply_count(c, "overhead.total", s.index_bytes);
+	reply_count(c, "keys.count", s.items);
+	reply_count(c, "keys.bytes-per-key", s.items > 0 ? s.bytes / s.items : 0);
+	reply_count(c, "dataset.bytes", s.bytes);
+	reply_ratio(c, "dataset.percentage", 100 * s.bytes, s.bytes + s.index_bytes);
+	reply_ratio(c, "peak.percentage", 100 * s.bytes, peak_of(&s));
+	reply_ratio(c, "fragmentation", process_resident(), s.bytes);
+}
+
+void
+resp_exec_memory_doctor(const struct resp_call *call)
+{
+	struct buffer report = {0};
+	struct store_stats s;
+
+	store_stats(call->conn->worker->store, &s);
+	buffer_printf(&report,
+	    "Items use %.0f%% of this node's memory limit.\n"
+	    "Evicted items: %" PRIu64 ". Failed allocations: %" PRIu64 ".\n",
+	    100 * ratio(s.bytes, s.memory_limit), s.evictions, s.no_memory);
+	if (s.evictions > 0)
+		buffer_printf(&report,
+		    "The memcached command `stats misses` estimates what more memory would gain.\n");
+	resp_reply_text(call->conn, &report);
+}
+
+void
+resp_exec_memory_malloc_stats(const struct resp_call *call)
+{
+	struct store_class_stats class;
+	struct buffer report = {0};
+
+	buffer_printf(&report, "%5s %10s %8s %12s %12s\n", "class", "chunk_size", "pages",
+	    "used_chunks", "free_chunks");
+	for (unsigned i = 1; store_class_stats(call->conn->worker->store, i, &class); i++)
+		if (class.pages > 0)
+			buffer_printf(&report,
+			    "%5u %10" PRIu32 " %8" PRIu64 " %12" PRIu64 " %12" PRIu64 "\n", i,
+			    class.chunk_size, class.pages, class.used_chunks, class.free_chunks);
+	resp_reply_text(call->conn, &report);
+}

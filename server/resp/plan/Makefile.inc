@@ -1,0 +1,16 @@
+server_resp_libresp_a_SOURCES += \
+	server/resp/plan/exec.c \
+	server/resp/plan/gather.c \
+	server/resp/plan/gathered.c server/resp/plan/gathered.h \
+	server/resp/plan/lone_plan.c \
+	server/resp/plan/mget.c \
+	server/resp/plan/multi.c server/resp/plan/multi.h \
+	server/resp/plan/plan.c server/resp/plan/plan.h \
+	server/resp/plan/plan_impl.h \
+	server/resp/plan/plan_memory.c \
+	server/resp/plan/plan_replies.c \
+	server/resp/plan/portions.c \
+	server/resp/plan/receipt.c server/resp/plan/receipt.h \
+	server/resp/plan/several.c server/resp/plan/several.h \
+	server/resp/plan/step.c
+EXTRA_DIST += server/resp/plan/README.md

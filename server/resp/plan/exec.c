@@ -1,0 +1,304 @@
+/* server/resp/plan/exec.c: EXEC: runs the queue of a MULTI, as the connection's report.
+ *
+ * The commands with keys run first, as one plan (plan.h). Then the reply is written, and a command
+ * without keys runs on the client's connection when its place in the reply has come. So no key is
+ * locked while a client is slow to read.
+ *
+ * A command that sees or changes all keys, such as DBSIZE or FLUSHDB, must run after the commands
+ * before it and before those behind it. It ends a *stretch* of the queue, and each stretch has a
+ * plan of its own.
+ */
+#include <stdlib.h>
+
+#include "server/core/report.h"
+#include "server/core/worker.h"
+#include "server/resp/admin/monitor.h"
+#include "server/resp/function/function.h"
+#include "server/resp/impl.h"
+#include "server/resp/plan/multi.h"
+#include "server/resp/plan/plan.h"
+#include "server/resp/plan/several.h"
+#include "server/resp/tracking.h"
+
+/* One call of the report plans or answers at most so many commands, and plans so many bytes. */
+#define COMMANDS_AT_ONCE 1024u
+#define BYTES_AT_ONCE    ((size_t)256 << 10)
+
+/* The first byte of a queued command, once its stretch has begun. */
+enum queued { QUEUED_PLANNED, QUEUED_KEYLESS, QUEUED_DENIED, QUEUED_UNPAIRED };
+
+struct execution {
+	struct conn_report report; /* the first member */
+	struct conn *conn;
+	struct resp_multi *multi;
+	struct buffer
+	    stretch;       /* the present one: like the queue, without planned commands' bytes */
+	struct slice rest; /* of STRETCH: the commands that have no reply yet */
+	struct slice unplanned;     /* the commands behind it, in the queue */
+	size_t discarded;           /* bytes of the queue whose memory is released */
+	uint8_t dialect;            /* of the first of them */
+	bool is_planned;            /* the stretch has all of its commands */
+	struct resp_plan *plan;     /* of that stretch; NULL if it has no keys */
+	struct conn_report *nested; /* of a command without keys */
+	bool has_replied;           /* its replies have begun */
+	bool has_begun;             /* the head of the reply is written */
+	bool has_failed;            /* PLAN has: no more commands run */
+};
+
+/* ---------------------------------------------------------------- planning a stretch */
+
+static bool
+ends_stretch(const struct resp_call *call)
+{
+	const unsigned group = call->row->group;
+
+	return (group == RESP_GROUP_GENERIC || group == RESP_GROUP_SERVER ||
+		   group == RESP_GROUP_SCRIPTING || call->cmd->op == OP_RESP_CLIENT_TRACKING) &&
+	    call->cmd->op != OP_RESP_TIME;
+}
+
+/* The dialect after CALL, which has no keys. */
+static uint8_t
+dialect_after(const struct resp_call *call, uint8_t dialect)
+{
+	int64_t db;
+
+	if (call->cmd->op != OP_RESP_SELECT || !resp_parse_integer(call->argv[1], &db) || db < 0 ||
+	    db > RESP_DIALECT_DB)
+		return dialect;
+	return (uint8_t)((dialect & ~RESP_DIALECT_DB) | db);
+}
+
+/* The user's permissions may have changed since the command was queued. */
+static enum queued
+kind_of(const struct resp_call *call)
+{
+	if (!resp_is_permitted(call))
+		return QUEUED_DENIED;
+	if (call->key == NULL && (!resp_is_program(call) || function_is_inert(call)))
+		return QUEUED_KEYLESS;
+	return has_whole_pairs(call) ? QUEUED_PLANNED : QUEUED_UNPAIRED;
+}
+
+static bool
+make_plan(struct conn *c, struct execution *e)
+{
+	return e->plan != NULL || (e->plan = resp_plan_new(c)) != NULL;
+}
+
+/* Watched keys are checked with the first stretch. */
+static bool
+add_watch(struct conn *c, struct execution *e)
+{
+	if (e->has_begun || e->multi->watch == NULL)
+		return true;
+	if (!make_plan(c, e))
+		return false;
+	txn_check_watch(resp_plan_txn(e->plan), e->multi->watch);
+	return true;
+}
+
+static void
+begin_stretch(const struct conn *c, struct execution *e)
+{
+	resp_plan_free(&e->plan);
+	e->stretch.len = 0;
+	e->dialect = c->dialect;
+	e->is_planned = e->has_replied = false;
+}
+
+/* Adds ENTRY of the queue to the stretch. False if memory is out. */
+static bool
+plan_one(struct conn *c, struct execution *e, struct slice entry)
+{
+	struct stored_call s;
+	enum queued kind;
+	bool good = true;
+
+	if (!stored_call_init(&s, c, slice_of(entry.ptr + 1, entry.len - 1)))
+		return false;
+	kind = kind_of(&s.call);
+	e->multi->queue.data[entry.ptr - e->multi->queue.data] = (char)kind;
+	buffer_append_counted(
+	    &e->stretch, slice_of(entry.ptr, kind == QUEUED_PLANNED ? 1 : entry.len));
+	if (unlikely(c->session->tracker != NULL) && kind != QUEUED_DENIED)
+		tracking_note(&s.call, e->dialect & RESP_DIALECT_DB);
+	if (kind == QUEUED_PLANNED && (good = make_plan(c, e)))
+		resp_plan_add(e->plan, &s.call, e->dialect);
+	if (kind == QUEUED_KEYLESS) {
+		e->dialect = dialect_after(&s.call, e->dialect);
+		e->is_planned = ends_stretch(&s.call);
+	}
+	if (monitor_is_on(c->worker) && kind != QUEUED_DENIED)
+		monitor_note_queued(&s.call, e->dialect & RESP_DIALECT_DB);
+	resp_call_fini(&s.call);
+	return good && !e->stretch.failed;
+}
+
+/* The plan has a copy, and its primaries get another. */
+static void
+discard_planned(struct execution *e)
+{
+	const size_t planned = e->multi->queue.len - e->unplanned.len;
+
+	if (planned - e->discarded < BYTES_AT_ONCE)
+		return;
+	buffer_release_pages(&e->multi->queue, e->discarded, planned);
+	e->discarded = planned;
+}
+
+/* False if memory is out. */
+static bool
+plan_some(struct conn *c, struct execution *e)
+{
+	const size_t before = e->unplanned.len;
+	struct slice entry;
+
+	for (unsigned i = 0; i < COMMANDS_AT_ONCE && before - e->unplanned.len < BYTES_AT_ONCE &&
+	     !e->is_planned && slice_take_counted(&e->unplanned, &entry);
+	     i++)
+		if (!plan_one(c, e, entry))
+			return false;
+	e->is_planned |= e->unplanned.len == 0;
+	e->rest = buffer_bytes(&e->stretch);
+	discard_planned(e);
+	return !e->is_planned || add_watch(c, e);
+}
+
+/* ---------------------------------------------------------------- the reply */
+
+/* The executor finds the connection as it would outside a transaction, and its report runs within
+ * this one. False if it has closed the connection. */
+static bool
+run_keyless(struct conn *c, struct execution *e, const struct resp_call *call)
+{
+	bool is_open;
+
+	report_suspend(c);
+	resp_execute(call);
+	is_open = c->state != CONN_CLOSING;
+	if (c->state == CONN_REPORT)
+		e->nested = c->report;
+	report_resume(c, &e->report);
+	return is_open;
+}
+
+/* Replies to ENTRY of the queue. REPORT_MORE: the reply is not complete, and the next call goes on. */
+static enum report_result
+reply_to(struct conn *c, struct execution *e, struct slice entry)
+{
+	struct stored_call s;
+	bool is_open = true;
+
+	if (e->has_failed) {
+		resp_plan_reply_failure(e->plan, false);
+	} else if (entry.ptr[0] == QUEUED_PLANNED) {
+		return resp_plan_reply_next(e->plan) ? REPORT_DONE : REPORT_MORE;
+	} else if (entry.ptr[0] == QUEUED_DENIED) {
+		resp_error(c,
+		    "NOPERM ACLs rules changed between the moment the transaction was accumulated "
+		    "and the EXEC call. This command is no longer allowed");
+	} else if (stored_call_init(&s, c, slice_of(entry.ptr + 1, entry.len - 1))) {
+		if (entry.ptr[0] == QUEUED_KEYLESS)
+			is_open = run_keyless(c, e, &s.call);
+		else
+			resp_arity_error(&s.call);
+		resp_call_fini(&s.call);
+	}
+	return is_open ? REPORT_DONE : REPORT_CLOSE;
+}
+
+/* The plan of the present stretch is over. False if its failure is the whole reply. */
+static bool
+begin_reply(struct conn *c, struct execution *e)
+{
+	e->has_failed = e->plan != NULL && resp_plan_has_failed(e->plan);
+	e->has_replied = true;
+	if (unlikely(c->session->unlogged.len > 0))
+		monitor_end_queued(c, !e->has_failed);
+	if (e->has_begun)
+		return true;
+	txn_watch_free(&e->multi->watch);
+	e->has_begun = true;
+	if (e->has_failed)
+		resp_plan_reply_failure(e->plan, false);
+	else
+		resp_array(c, e->multi->commands);
+	return !e->has_failed;
+}
+
+static enum report_result
+reply_some(struct conn *c, struct execution *e)
+{
+	for (unsigned i = 0; i < COMMANDS_AT_ONCE && e->nested == NULL && !conn_full(c); i++) {
+		struct slice *commands =
+		    e->rest.len == 0 && e->has_failed ? &e->unplanned : &e->rest;
+		struct slice rest = *commands, entry;
+		enum report_result result;
+
+		if (!slice_take_counted(&rest, &entry))
+			break;
+		if ((result = reply_to(c, e, entry)) != REPORT_DONE)
+			return result;
+		*commands = rest;
+	}
+	return e->rest.len > 0 || e->unplanned.len > 0 || e->nested != NULL ? REPORT_MORE
+									    : REPORT_DONE;
+}
+
+static enum report_result
+execution_more(struct conn *c, struct conn_report *report)
+{
+	struct execution *e = (struct execution *)report;
+
+	if (e->nested != NULL) {
+		const enum report_result result = e->nested->more(c, e->nested);
+
+		if (result != REPORT_DONE)
+			return result;
+		report_free(&e->nested);
+	}
+	if (e->rest.len == 0 && e->has_replied && !e->has_failed)
+		begin_stretch(c, e);
+	if (!e->is_planned && !plan_some(c, e))
+		return REPORT_CLOSE;
+	if (!e->is_planned)
+		return REPORT_MORE;
+	if (e->plan != NULL && !resp_plan_run(e->plan))
+		return REPORT_PAUSE;
+	return begin_reply(c, e) ? reply_some(c, e) : REPORT_DONE;
+}
+
+/* The plan may use the watch until it is freed. */
+static void
+execution_free(struct conn_report *report)
+{
+	struct execution *e = (struct execution *)report;
+
+	if (e->nested != NULL)
+		report_free(&e->nested);
+	if (monitor_is_on(e->conn->worker) || unlikely(e->conn->session->unlogged.len > 0))
+		monitor_note_exec(e->conn);
+	resp_plan_free(&e->plan);
+	resp_multi_free(&e->multi);
+	buffer_fini(&e->stretch);
+	free(e);
+}
+
+void
+resp_multi_execute(struct conn *c, struct resp_multi *multi)
+{
+	struct execution *e = malloc(sizeof(*e));
+
+	if (e == NULL) {
+		resp_multi_free(&multi);
+		resp_memory_error(c);
+		return;
+	}
+	*e = (struct execution){.report = {.more = execution_more, .free = execution_free},
+	    .conn = c,
+	    .multi = multi,
+	    .unplanned = buffer_bytes(&multi->queue)};
+	begin_stretch(c, e);
+	report_begin(c, &e->report);
+}

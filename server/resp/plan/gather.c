@@ -1,0 +1,384 @@
+/* server/resp/plan/gather.c: runs the commands of gathered.h: at once if all keys are on this node, and
+ * otherwise in the rounds of a plan (plan.h). */
+#include <stdlib.h>
+
+#include "server/core/worker.h"
+#include "server/resp/item.h"
+#include "server/resp/plan/plan_impl.h"
+#include "server/resp/plan/several.h"
+#include "server/resp/tally.h"
+#include "server/resp/types/transfer.h"
+#include "slab/sharing.h"
+
+#define VALUES_MAX 2u
+
+static const struct {
+	resp_gathered *decide;
+	uint32_t values; /* it needs those of so many of its first items */
+} commands[RESP_OP_END] = {
+    [OP_RESP_RENAME] = {resp_gathered_rename, 1},
+    [OP_RESP_RENAMENX] = {resp_gathered_renamenx, 1},
+    [OP_RESP_COPY] = {resp_gathered_copy, 1},
+    [OP_RESP_MOVE] = {resp_gathered_move, 1},
+    [OP_RESP_LCS] = {resp_gathered_lcs, VALUES_MAX},
+    [OP_RESP_MSETNX] = {resp_gathered_msetnx, 0},
+};
+
+bool
+is_gathered(unsigned op)
+{
+	return commands[op].decide != NULL;
+}
+
+/* Whether the command OP needs the value of item I. */
+static bool
+gather_needs_value(unsigned op, uint32_t i)
+{
+	return i < commands[op].values;
+}
+
+/* Returns the items of CALL with their names, for the caller to free. NULL if memory is out. */
+static struct resp_item *
+gather_items(const struct resp_call *call)
+{
+	const uint32_t n = stored_key_count(call);
+	const unsigned db = resp_db(call->conn);
+	struct resp_item *items = calloc(n, sizeof(*items));
+
+	for (uint32_t i = 0; items != NULL && i < n; i++) {
+		items[i].name = call->argv[resp_key_index(call, i < resp_key_count(call) ? i : 0)];
+		items[i].db = i == 1 ? resp_gathered_target_db(call, db) : db;
+	}
+	return items;
+}
+
+/* Calls the command's function for ITEMS, which have been read. Its reply goes to REPLY, not to the
+ * connection's output, because a write may yet fail. */
+static void
+gather_decide(const struct resp_call *call, struct resp_item *items, struct buffer *reply)
+{
+	struct conn *c = call->conn;
+	const struct outq before = c->out;
+	char *p;
+
+	reply->len = 0;
+	outq_init(&c->out);
+	commands[call->cmd->op].decide(call, items, stored_key_count(call));
+	reply->failed |= c->out.broken;
+	if ((p = buffer_extend(reply, outq_bytes(&c->out))) != NULL)
+		(void)outq_take(&c->out, &c->worker->source, p, outq_bytes(&c->out));
+	outq_clear(&c->out, &c->worker->source);
+	c->out = before;
+}
+
+/* Whether the N ITEMS put a piece of a structure that is not its last. */
+static bool
+gather_has_more(const struct resp_item *items, uint32_t n)
+{
+	return n == 2 && items[1].change == ITEM_PUT && items[1].piece.next != 0;
+}
+
+/* Whether the command OP takes back its puts if one is refused. The keys of MSETNX did not exist, so
+ * deleting them restores what was there. */
+static bool
+gather_takes_back(unsigned op)
+{
+	return op == OP_RESP_MSETNX;
+}
+
+/* A put was refused: replaces the changes of the N ITEMS by those that are still to be made. */
+static void
+gather_cancel(unsigned op, struct resp_item *items, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		items[i].change = gather_takes_back(op) ? ITEM_DELETE : ITEM_KEEP;
+}
+
+/* ---------------------------------------------------------------- on one node */
+
+static bool
+read_items(const struct resp_call *call, struct resp_item *items, char *copies[VALUES_MAX])
+{
+	for (uint32_t i = 0; i < stored_key_count(call); i++) {
+		const bool with_value = gather_needs_value(call->cmd->op, i);
+
+		if (!resp_item_read(
+			call->conn, &items[i], with_value, with_value ? &copies[i] : NULL))
+			return false;
+	}
+	return true;
+}
+
+/* Applies the changes of the kind CHANGE, and returns the first refusal. */
+static enum store_result
+apply(const struct resp_call *call, const struct resp_item *items, enum item_change change)
+{
+	enum store_result first = STORE_OK;
+
+	for (uint32_t i = 0; i < stored_key_count(call); i++) {
+		const enum store_result result =
+		    items[i].change == change ? resp_item_apply(call->conn, &items[i]) : STORE_OK;
+
+		first = first != STORE_OK ? first : result;
+	}
+	return first;
+}
+
+/* A source is deleted only after its target has been stored. */
+static enum store_result
+apply_all(const struct resp_call *call, struct resp_item *items)
+{
+	const enum store_result result = apply(call, items, ITEM_PUT);
+
+	if (result != STORE_OK)
+		gather_cancel(call->cmd->op, items, stored_key_count(call));
+	(void)apply(call, items, ITEM_DELETE);
+	return result;
+}
+
+/* Whether CALL may give the memory of its first item to the second. A value lies in its pool's
+ * memory, so another pool gets a copy. So does a pool that may refuse it. */
+static bool
+prepare_move(const struct resp_call *call, struct resp_item *items)
+{
+	const unsigned op = call->cmd->op;
+	struct target source, t;
+
+	if (op != OP_RESP_RENAME && op != OP_RESP_RENAMENX && op != OP_RESP_MOVE)
+		return false;
+	target_init(&source, call->conn, items[0].db, items[0].name);
+	target_init(&t, call->conn, items[1].db, items[1].name);
+	if (quota_slot(t.store, &source.key) != quota_slot(t.store, &t.key) ||
+	    store_shares_values(t.store, &t.key))
+		return false;
+	items[0].moves_string = source.tail.len == 0 && t.tail.len == 0;
+	return true;
+}
+
+/* Whether the value that ITEM puts has stayed in the store. */
+static bool
+puts_large_value(const struct resp_item *item)
+{
+	if (item->change != ITEM_PUT)
+		return false;
+	return item->piece.type == STORE_STRING ? item->value.ptr == NULL : item->piece.is_tree;
+}
+
+/* Executes CALL for the next piece of ITEMS. False if another piece follows, and there is no reply yet.
+ * A client's connection cannot keep the keys locked, so it stores no such piece. */
+static bool
+run_piece(const struct resp_call *call, struct resp_item *items)
+{
+	const uint32_t n = stored_key_count(call);
+	const bool may_move = prepare_move(call, items);
+	char *copies[VALUES_MAX] = {NULL};
+	enum store_result result = STORE_OK;
+	struct buffer reply = {.failed = !read_items(call, items, copies)};
+	bool is_done;
+
+	if (!reply.failed)
+		gather_decide(call, items, &reply);
+	is_done = !gather_has_more(items, n);
+	if (reply.failed) {
+		result = STORE_NO_MEMORY;
+	} else if (may_move && puts_large_value(&items[1])) {
+		result = transfer_move(call->conn, &items[1]);
+		is_done = true;
+	} else if (is_done || call->conn->inner) {
+		result = apply_all(call, items);
+	}
+	if (resp_item_reply_refusal(call->conn, result))
+		is_done = true;
+	else if (is_done)
+		resp_raw(call->conn, buffer_bytes(&reply));
+	for (unsigned i = 0; i < VALUES_MAX; i++)
+		free(copies[i]);
+	buffer_fini(&reply);
+	return is_done;
+}
+
+/* A copy of several pieces, as a step of a transaction. The step's bytes stay until it has ended. */
+struct long_copy {
+	struct conn_report report; /* the first member */
+	struct slice bytes;
+	uint32_t rank;
+};
+
+/* Executes CALL for the piece at RANK. Returns the rank of the next piece, or 0 after the reply. */
+static uint32_t
+run_from(const struct resp_call *call, uint32_t rank)
+{
+	struct resp_item *items = gather_items(call);
+
+	if (items == NULL) {
+		(void)item_reply_refusal(call->conn, STORE_NO_MEMORY);
+		return 0;
+	}
+	items[0].piece.rank = rank;
+	rank = run_piece(call, items) ? 0 : items[0].piece.next;
+	free(items);
+	return rank;
+}
+
+static enum report_result
+long_copy_more(struct conn *c, struct conn_report *report)
+{
+	struct long_copy *copy = (struct long_copy *)report;
+	struct stored_call s;
+
+	if (!stored_call_init(&s, c, copy->bytes))
+		return REPORT_DONE;
+	copy->rank = run_from(&s.call, copy->rank);
+	resp_call_fini(&s.call);
+	return copy->rank != 0 ? REPORT_PAUSE : REPORT_DONE;
+}
+
+static void
+long_copy_free(struct conn_report *report)
+{
+	free(report);
+}
+
+void
+resp_exec_gathered(const struct resp_call *call)
+{
+	const uint32_t rank = run_from(call, 0);
+	struct long_copy *copy;
+
+	if (rank == 0)
+		return;
+	if (!call->conn->inner) {
+		call->session->is_repeated = true;
+		run_as_plan(call);
+	} else if ((copy = malloc(sizeof(*copy))) == NULL) {
+		resp_memory_error(call->conn);
+	} else {
+		ASSERT(call->conn->slicing == SLICING_LOCKED);
+		*copy = (struct long_copy){
+		    {long_copy_more, long_copy_free}, call->cmd->resp.bytes, rank};
+		report_begin(call->conn, &copy->report);
+	}
+}
+
+/* ---------------------------------------------------------------- in the rounds of a plan */
+
+void
+gathering_end(struct gathering *g)
+{
+	if (g->stage == STAGE_NONE)
+		return;
+	resp_call_fini(&g->parsed.call);
+	free(g->items);
+	buffer_fini(&g->reply);
+	g->stage = STAGE_NONE;
+}
+
+static void
+gathering_read(struct resp_plan *p)
+{
+	struct gathering *g = &p->gathering;
+
+	g->stage = STAGE_READ;
+	for (uint32_t i = 0; g->items != NULL && i < g->command->keys; i++)
+		step_add_read(p->txn, part_of(p, g->command, i), &g->items[i],
+		    gather_needs_value(g->command->op, i));
+}
+
+void
+gathering_begin(struct resp_plan *p, const struct planned *command)
+{
+	struct gathering *g = &p->gathering;
+
+	ASSERT(worker_is_own(p->worker) && g->stage == STAGE_NONE);
+	if (!plan_parse(p, command, &g->parsed))
+		return;
+	g->command = command;
+	g->failed = false;
+	if ((g->items = gather_items(&g->parsed.call)) == NULL)
+		txn_lacks_memory(p->txn);
+	gathering_read(p);
+}
+
+static void
+gathering_fail(struct gathering *g, struct slice reply)
+{
+	if (g->failed)
+		return;
+	g->failed = true;
+	buffer_fini(&g->reply);
+	buffer_append(&g->reply,
+	    is_error(reply) ? reply : SLICE_LITERAL("-ERR a peer sent an invalid reply\r\n"));
+}
+
+static bool
+has_step(const struct gathering *g, enum stage stage, uint32_t item)
+{
+	return stage == STAGE_READ ||
+	    g->items[item].change == (stage == STAGE_PUT ? ITEM_PUT : ITEM_DELETE);
+}
+
+/* The first stage after AFTER that has steps, or STAGE_NONE. */
+static enum stage
+next_stage(const struct gathering *g, enum stage after)
+{
+	for (unsigned stage = after + 1u; stage <= STAGE_DELETE; stage++)
+		for (uint32_t i = 0; i < g->command->keys; i++)
+			if (has_step(g, (enum stage)stage, i))
+				return (enum stage)stage;
+	return STAGE_NONE;
+}
+
+void
+gathering_advance(struct resp_plan *p)
+{
+	struct gathering *g = &p->gathering;
+	enum stage next;
+
+	ASSERT(worker_is_own(p->worker) && g->stage != STAGE_NONE);
+	for (uint32_t i = 0; i < g->command->keys; i++) {
+		struct slice reply;
+
+		if (!has_step(g, g->stage, i))
+			continue;
+		reply = txn_next_reply(p->txn, part_of(p, g->command, i));
+		if (g->stage == STAGE_READ ? !step_take_item(reply, &g->items[i]) : is_error(reply))
+			gathering_fail(g, reply);
+	}
+	if (g->stage == STAGE_READ && !g->failed)
+		gather_decide(&g->parsed.call, g->items, &g->reply);
+	if (g->stage == STAGE_PUT && g->failed)
+		gather_cancel(g->command->op, g->items, g->command->keys);
+	if (g->stage == STAGE_PUT && gather_has_more(g->items, g->command->keys)) {
+		txn_forget_reply(p->txn, g->items[0].value.len);
+		g->items[0].piece.rank = g->items[0].piece.next;
+		g->items[1].change = ITEM_KEEP;
+		gathering_read(p);
+		return;
+	}
+	if ((next = next_stage(g, g->stage)) == STAGE_NONE) {
+		buffer_append_counted(&p->replies, buffer_bytes(&g->reply));
+		p->replies.failed |= g->reply.failed;
+		p->joined++;
+		if (!(g->command->dialect & RESP_DIALECT_QUIET))
+			resp_tally_composed(
+			    p->worker, g->command->op, p->begun, is_error(buffer_bytes(&g->reply)));
+		gathering_end(g);
+		return;
+	}
+	g->stage = next;
+	if (p->is_move)
+		txn_secure_next(
+		    p->txn, next == STAGE_PUT && !gather_has_more(g->items, g->command->keys));
+	for (uint32_t i = 0; i < g->command->keys; i++)
+		if (has_step(g, next, i))
+			step_add_change(p->txn, part_of(p, g->command, i), &g->items[i]);
+}
+
+bool
+gathering_needs_round(const struct gathering *g)
+{
+	if (g->stage != STAGE_PUT)
+		return g->stage == STAGE_READ;
+	return gather_takes_back(g->command->op) || gather_has_more(g->items, g->command->keys) ||
+	    next_stage(g, g->stage) != STAGE_NONE;
+}

@@ -1,0 +1,91 @@
+/* server/resp/plan/gathered.h: commands whose keys depend on each other, such as RENAME.
+ *
+ * The caller locks the keys and reads them at their primaries. A function of this file then decides
+ * on these snapshots, without touching the store, and the caller applies the changes. So the same
+ * function serves on one node, across nodes and inside MULTI.
+ *
+ * A structure is read and put in pieces. The caller repeats all of this for each piece, and the target
+ * changes with the last one. If the source is evicted meanwhile, the command finds no source.
+ */
+#ifndef SERVER_RESP_PLAN_GATHERED_H
+#define SERVER_RESP_PLAN_GATHERED_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/slice.h"
+#include "slab/store.h"
+
+struct conn;
+struct resp_call;
+struct target;
+
+enum item_change { ITEM_KEEP, ITEM_PUT, ITEM_DELETE };
+
+/* Which part of a structure the value of an item is. All zero for a string. */
+struct item_piece {
+	uint8_t type; /* enum store_type */
+	bool is_tree;
+	uint32_t rank; /* of its first entry. The caller of resp_item_read sets it. */
+	uint32_t next; /* the rank of the next piece; 0 = this is the last */
+};
+
+struct resp_item {
+	/* The caller sets these. For MOVE and COPY, items[1] is in resp_gathered_target_db. */
+	struct slice name; /* the client's key */
+	unsigned db;
+	bool
+	    moves_string; /* the VALUE of a large string gets only its length, and a NULL pointer */
+
+	/* resp_item_read sets these, and ITEM_PUT stores them. */
+	bool found;
+	uint32_t flags;
+	uint64_t ttl_ms;    /* remaining; 0 = no expiry */
+	struct slice value; /* needed of items[0] for RENAME, COPY and MOVE, and of both for LCS */
+	uint64_t seqno;     /* of that value; 0 if there is none, or it comes from the client */
+	struct item_piece piece;
+	bool is_members; /* see struct transfer_put */
+
+	uint64_t flushed; /* store_flushed_key when it was read */
+
+	/* The command's function sets these. */
+	enum item_change change;
+	uint8_t event;       /* enum notify_change */
+	struct slice source; /* with a SEQNO: the key that had the value */
+	unsigned source_db;
+};
+
+/* Replies to CALL, also to its syntax errors, and marks the changes in the N ITEMS. A value to put
+ * may point into another item or into the arguments. */
+typedef void resp_gathered(const struct resp_call *call, struct resp_item *items, size_t n);
+resp_gathered resp_gathered_rename, resp_gathered_renamenx, resp_gathered_copy, resp_gathered_move,
+    resp_gathered_lcs, resp_gathered_msetnx;
+
+/* The database of the second key of CALL. It is DB, that of the first, unless MOVE or COPY
+ * specifies another valid one. */
+unsigned resp_gathered_target_db(const struct resp_call *call, unsigned db);
+
+/* Reads ITEM at its primary. With WITH_VALUE, item->value points to *COPY, which the caller frees.
+ * False if memory is out. */
+bool resp_item_read(struct conn *c, struct resp_item *item, bool with_value, char **copy);
+
+/* Makes ITEM's change at its primary, counts it and notifies subscribers. It writes no reply. If a
+ * string is refused, the previous value is removed. A flush that overlaps the command removes the new
+ * value too. */
+enum store_result resp_item_apply(struct conn *c, const struct resp_item *item);
+
+/* If RESULT of resp_item_apply is a refusal, replies with its error and returns true. */
+bool resp_item_reply_refusal(struct conn *c, enum store_result result);
+
+/* Whether ITEM is in the same pool as its source. */
+bool resp_item_stays_in_pool(struct conn *c, const struct resp_item *item);
+
+/* The deadline for ITEM under T. A copied or renamed value keeps its expiry. Without one it gets
+ * the default TTL of T's pool, unless it was in that pool already. */
+uint64_t resp_item_deadline(const struct target *t, const struct resp_item *item);
+
+/* The last part of resp_item_apply: ITEM has just been stored under T. */
+void resp_item_follow_flush(const struct target *t, const struct resp_item *item);
+
+#endif

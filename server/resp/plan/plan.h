@@ -1,0 +1,91 @@
+/* server/resp/plan/plan.h: commands with keys, run as one transaction (server/txn/txn.h).
+ *
+ * A plan turns its commands into steps for their keys' primaries, and joins the replies:
+ *
+ *	whole      all keys of the command have one primary, which executes it as it is
+ *	split      MGET, MSET, DEL, UNLINK, EXISTS, TOUCH, _lookup: the same command for each key on its own
+ *	gathered   the others (gathered.h): a round each to read the items, to put, and to delete
+ *	programs   program.h: a round for each command that they issue
+ *
+ * The worker that owns the connection calls all functions.
+ */
+#ifndef SERVER_RESP_PLAN_PLAN_H
+#define SERVER_RESP_PLAN_PLAN_H
+
+#include <stdbool.h>
+
+#include "base/buffer.h"
+#include "server/core/report.h"
+#include "server/resp/call.h"
+#include "server/txn/txn.h"
+
+/* A command with more keys is split even at one primary, so that other clients get their turns. */
+#define PLAN_WHOLE_MAX 4096u
+
+/* The same for the command OP. The executor of _lookup takes only one key. */
+static inline uint32_t
+plan_whole_max(unsigned op)
+{
+	return op == OP_RESP_LOOKUP ? 1 : PLAN_WHOLE_MAX;
+}
+
+/* The keys of one plan. They are routed in one turn, and locked in one. */
+#define PLAN_KEYS_MAX 250000u
+
+struct resp_plan;
+
+/* NULL if memory is out. */
+struct resp_plan *resp_plan_new(struct conn *c);
+
+/* A plan of just CALL, which is not in a MULTI. NULL if memory is out. */
+struct resp_plan *resp_plan_of(const struct resp_call *call);
+
+/* Takes NULL too. A plan that has begun to execute goes on by itself. */
+void resp_plan_free(struct resp_plan **plan);
+
+/* For what has to be set before the start. */
+struct txn *resp_plan_txn(struct resp_plan *p);
+
+/* Copies CALL, which has keys or is a program. It will run with DIALECT. */
+void resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect);
+
+/* Starts P as soon as its connection may, and returns whether it is over. Call it from the
+ * connection's report, which is woken when there is news. */
+bool resp_plan_run(struct resp_plan *p);
+
+/* Whether P, which is over, has failed or has found a watched key changed; and the reply for that.
+ * IS_PORTION: P has only some of the command's writes. */
+bool resp_plan_has_failed(const struct resp_plan *p);
+void resp_plan_reply_failure(struct resp_plan *p, bool is_portion);
+
+/* The reply to a transaction that has failed because of WHY, and may have written. */
+void resp_reply_interrupted(struct conn *c, const struct outcome *why);
+
+/* Replies to the next command of P, which has not failed. Returns false if the connection's output
+ * has become full in the middle: the next call goes on. */
+bool resp_plan_reply_next(struct resp_plan *p);
+
+/* Takes the next reply instead, which is not that of an MGET. It is valid until the next call. */
+struct slice resp_plan_short_reply(struct resp_plan *p);
+
+/* For a report: runs P, and replies to its next command or with its failure. */
+enum report_result resp_plan_report(struct resp_plan *p);
+
+/* Before the start: the commands of P are programs that need not be atomic together. P is tried
+ * once, and skips the rest of them if it should release its keys. */
+void resp_plan_make_convoy(struct resp_plan *p);
+
+/* Whether the next command of such a P, which is over, has had no effect and has no reply. Call
+ * it once for each command, before resp_plan_report. */
+bool resp_plan_has_skipped(struct resp_plan *p);
+
+/* protocol_ops.host. */
+struct txn *resp_plan_host(struct conn *c, struct slice steps);
+
+/* A plan of CALL within the rounds of T, which has locked its keys. NULL if memory is out. */
+struct resp_plan *resp_plan_within(struct txn *t, const struct resp_call *call);
+
+/* Plans the next round of such a plan and returns false, or appends its reply to REPLY. */
+bool resp_plan_advance(struct resp_plan *p, struct buffer *reply);
+
+#endif

@@ -1,0 +1,120 @@
+/* server/resp/plan/plan_impl.h: what the files of a plan share. */
+#ifndef SERVER_RESP_PLAN_PLAN_IMPL_H
+#define SERVER_RESP_PLAN_PLAN_IMPL_H
+
+#include "server/resp/plan/plan.h"
+#include "server/resp/plan/several.h"
+#include "server/resp/program/frame.h"
+
+struct planned {
+	size_t at, len; /* in resp_plan.bytes */
+	size_t first_key;
+	uint32_t keys, argc;
+	uint16_t op;
+	uint8_t dialect;
+	bool is_whole, is_program;
+	uint8_t pops; /* enum pop_kind */
+};
+
+/* What the steps of the last round were for. */
+enum stage { STAGE_NONE, STAGE_READ, STAGE_PUT, STAGE_DELETE };
+
+/* The gathered command that is under way. */
+struct gathering {
+	enum stage stage;
+	const struct planned *command;
+	struct resp_item *items;
+	struct buffer reply;
+	bool failed;               /* REPLY is an error */
+	struct stored_call parsed; /* the last member; not zeroed */
+};
+
+struct resp_plan {
+	struct worker *worker;
+	struct conn *client; /* NULL: it has gone, and the plan frees itself */
+	struct conn *parser; /* an inner connection */
+	struct txn *txn;
+	uint64_t begun; /* in latency ticks */
+	bool started, over, writes, pops, has_read;
+	bool has_plain_write, updates_first, only_tidies; /* see note_first_write */
+	enum reserve_access first_access;
+	bool is_move;   /* its only command moves_between_groups */
+	bool is_staged; /* it has one long command, from resp_session.staged */
+
+	struct buffer bytes, commands; /* COMMANDS: an array of struct planned */
+	size_t keys;
+	size_t planned, joined; /* commands that have steps; that have a reply */
+	struct receipt receipt;
+
+	struct program_context programs;
+	struct program_frame *frame; /* of the command PLANNED */
+	size_t frame_reply;          /* where its reply begins in REPLIES */
+	struct txn_share share;      /* with programs: for REPLIES */
+	uint64_t convoy_ends;        /* as monotonic_us; 0 = it skips the rest */
+	unsigned *parts;             /* of each key, if TXN is another plan's; otherwise NULL */
+
+	uint32_t elements;          /* of the reply that is being joined: pieces that were taken */
+	char number[RESP_HEAD_MAX]; /* a piece that no primary has sent */
+
+	struct buffer replies; /* counted: those of earlier rounds */
+	struct slice unsent;   /* of REPLIES */
+	struct slice piece;    /* what is left of the piece that is being sent or joined */
+	size_t joining;        /* where the reply that is being joined begins in REPLIES */
+	size_t passed;         /* bytes of REPLIES that a host has passed on */
+
+	struct resp_plan *next;     /* spare */
+	struct gathering gathering; /* the last member */
+};
+
+static inline struct planned *
+plan_command_at(const struct resp_plan *p, size_t i)
+{
+	return (struct planned *)(void *)p->commands.data + i;
+}
+
+/* The commands of P without that of its receipt. */
+static inline size_t
+plan_client_commands(const struct resp_plan *p)
+{
+	return p->commands.len / sizeof(struct planned) - (p->receipt.stage != RECEIPT_NONE);
+}
+
+/* A guest has one part, its host, which also gets the programs that have no keys. */
+static inline unsigned
+part_of(const struct resp_plan *p, const struct planned *command, uint32_t key)
+{
+	if (p->parts != NULL)
+		return p->parts[key];
+	return txn_is_guest(p->txn) ? 0 : txn_part_of(p->txn, command->first_key + key);
+}
+
+static inline bool
+is_error(struct slice reply)
+{
+	return reply.len > 0 && reply.ptr[0] == '-';
+}
+
+/* plan_memory.c: a zeroed plan; the same with a new transaction of C. NULL if memory is out. */
+struct resp_plan *plan_alloc(struct worker *w);
+struct resp_plan *plan_with_txn(struct conn *c, const struct txn_ops *ops);
+void plan_free(struct resp_plan *p);
+
+/* If this fails, so does the transaction. */
+bool plan_parse(struct resp_plan *p, const struct planned *command, struct stored_call *parsed);
+
+/* Whether a whole or split command of the round that has ended still lacks its reply; and the next
+ * piece of that reply, which is the last one if p->elements is 0 afterwards. */
+bool plan_has_pieces(const struct resp_plan *p);
+struct slice plan_next_piece(struct resp_plan *p);
+
+/* plan_replies.c: P, which pops, is over. Counts it unless its client gets what it has removed. */
+void plan_check_delivery(const struct resp_plan *p);
+
+void gathering_begin(struct resp_plan *p, const struct planned *command);
+
+/* Takes the replies of the last stage, and adds the steps of the next one, or ends the command. */
+void gathering_advance(struct resp_plan *p);
+bool gathering_needs_round(const struct gathering *g);
+void gathering_end(struct gathering *g);
+
+#endif

@@ -1,0 +1,68 @@
+/* server/resp/plan/receipt.h: lets a node repeat a client's transaction whose answer a failover has lost.
+ *
+ * A job that BRPOP has removed on the primary and its replica would be gone if the primary crashed
+ * before it answered. So the transaction also stores its replies, in a hidden item: the *receipt*. With a
+ * single primary, the replica has the receipt exactly if it has the writes. A transaction that finds its
+ * receipt executes nothing and answers from that, so the client's node can send it again.
+ *
+ *	name    KEY_HIDDEN, the random id of the client's node, its worker, and a slot of that worker
+ *	value   [serial 8][the replies, each counted; none if they are too long]
+ *
+ * A pop may have to outwait a long outage, so its receipt is *lasting*. The client's node frees that
+ * memory with an empty transaction when the slot is idle.
+ *
+ * One transaction at a time uses a slot, and the serial rises. A late repetition therefore finds a higher
+ * serial, and is refused. The worker that owns the plan calls all functions.
+ */
+#ifndef SERVER_RESP_PLAN_RECEIPT_H
+#define SERVER_RESP_PLAN_RECEIPT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "server/core/alarm.h"
+#include "server/core/conn.h"
+
+struct resp_call;
+struct resp_plan;
+
+#define RECEIPT_SLOTS 4096u /* of a worker; further transactions get no receipt */
+
+/* Part of a worker. */
+struct receipt_slots {
+	struct alarm sweep;    /* the first member */
+	struct worker *worker; /* NULL unless SWEEP is set */
+	uint64_t serial;
+	uint64_t used[RECEIPT_SLOTS / 64];
+	uint64_t lasting[RECEIPT_SLOTS / 64]; /* the slot may have such a receipt */
+};
+
+/* Part of a plan, whose last command is the receipt's unless the stage is RECEIPT_NONE. */
+struct receipt {
+	enum { RECEIPT_NONE, RECEIPT_UNREAD, RECEIPT_ASKED, RECEIPT_READ, RECEIPT_WRITTEN } stage;
+	unsigned slot;  /* plus 1; 0 except on the client's node */
+	uint64_t begun; /* as monotonic_ms */
+	bool lasts;     /* on the client's node: every primary so far has made it lasting */
+};
+
+/* Whether the transactions of the client C get receipts now: another node is the single primary of a
+ * durable cluster, and confirms every write. */
+bool receipt_is_due(const struct conn *c);
+
+/* Before P starts, with all of its commands: adds a receipt if one is due, and P may be repeated. */
+void receipt_add(struct resp_plan *p);
+
+/* CALL, the last command of P, is that of a receipt. On any node. */
+void receipt_declare(struct resp_plan *p, const struct resp_call *call);
+
+/* Frees the slot of P, if it has one. */
+void receipt_release(struct resp_plan *p);
+
+/* In round 0 of P, which has a receipt. False if it is too late for a repetition. */
+bool receipt_begin(struct resp_plan *p);
+
+/* On the primary, before and after the client's commands. False if P needs another round first. */
+bool receipt_read(struct resp_plan *p);
+bool receipt_write(struct resp_plan *p);
+
+#endif

@@ -1,0 +1,369 @@
+/* server/resp/plan/several.c: chooses how a command with several keys is run.
+ *
+ *	at once       all keys are this node's, and can be locked without waiting
+ *	one by one    MGET, unless its keys are one group or on a standalone server (mget.c)
+ *	in portions   DEL, UNLINK, MSET, EXISTS and TOUCH with very many keys (portions.c)
+ *	in a convoy   scripts (script/convoy.c)
+ *	as a plan     all others (plan.h). EXISTS and TOUCH lock each primary on its own.
+ */
+#include "server/resp/plan/several.h"
+
+#include <stdlib.h>
+
+#include "cluster/key_encode.h"
+#include "items/group.h"
+#include "proto/resp/write.h"
+#include "server/command/await.h"
+#include "server/command/gate.h"
+#include "server/command/routes.h"
+#include "server/core/protocol.h"
+#include "server/core/report.h"
+#include "server/link/cluster.h"
+#include "server/replicate/wait.h"
+#include "server/resp/item.h"
+#include "server/resp/plan/plan.h"
+#include "server/resp/script/script.h"
+
+/* ---------------------------------------------------------------- commands and their keys */
+
+bool
+stored_call_init(struct stored_call *s, struct conn *c, struct slice bytes)
+{
+	struct parse_error error;
+
+	if (bytes.len > 0 && protocol_of(c)->parse(c, bytes, &s->cmd, &error) == PARSE_COMMAND &&
+	    s->cmd.op >= RESP_OP_FIRST)
+		return resp_call_init(&s->call, c, &s->cmd, &s->key);
+	resp_error(c, "ERR the command of this transaction cannot be parsed here");
+	return false;
+}
+
+void
+report_suspend(struct conn *c)
+{
+	if (c->worker->cluster != NULL)
+		replicate_track_conn(c); /* a turn that only continues a report has not done so */
+	c->session->is_amid_reply = true;
+	conn_set_state(c, CONN_COMMANDS);
+}
+
+void
+report_resume(struct conn *c, struct conn_report *report)
+{
+	c->session->is_amid_reply = false;
+	report_begin(c, report);
+}
+
+bool
+has_whole_pairs(const struct resp_call *call)
+{
+	const struct resp_row *row = call->row;
+
+	return row->last != -1 || (call->argc - (uint32_t)row->first) % (uint32_t)row->step == 0;
+}
+
+uint32_t
+stored_key_count(const struct resp_call *call)
+{
+	return call->cmd->op == OP_RESP_MOVE ? 2 : resp_key_count(call);
+}
+
+struct slice
+stored_key_name(const struct resp_call *call, unsigned db, uint32_t i, char name[STORE_KEY_MAX])
+{
+	const uint32_t argument = resp_key_index(call, call->cmd->op == OP_RESP_MOVE ? 0 : i);
+
+	if (i == 1)
+		db = resp_gathered_target_db(call, db);
+	return key_encode(name, db, call->argv[argument]);
+}
+
+static size_t
+head_size(size_t n)
+{
+	size_t size = sizeof("$0\r\n") - 1;
+
+	for (; n >= 10; n /= 10)
+		size++;
+	return size;
+}
+
+size_t
+words_size(const struct slice *words, unsigned n)
+{
+	size_t size = head_size(n);
+
+	for (unsigned i = 0; i < n; i++)
+		size += head_size(words[i].len) + words[i].len + 2;
+	return size;
+}
+
+/* The writers of numbers may touch bytes behind their end, so heads are copied. */
+static char *
+write_head(char *p, char type, size_t n)
+{
+	char head[RESP_HEAD_MAX];
+
+	return mempcpy(p, head, (size_t)(resp_write_head(head, type, n) - head));
+}
+
+void
+write_words(char *p, const struct slice *words, unsigned n)
+{
+	p = write_head(p, '*', n);
+	for (unsigned i = 0; i < n; i++) {
+		p = resp_write_raw(write_head(p, '$', words[i].len), words[i]);
+		p = resp_write_raw(p, SLICE_LITERAL("\r\n"));
+	}
+}
+
+/* ---------------------------------------------------------------- at once */
+
+#define LOCKS_ON_STACK 32u
+#define COPIED_AT_ONCE ((size_t)2 << 20)
+
+/* Sets the hashes of LOCKS. False if a key is another node's, or has no room for CALL. */
+static bool
+hash_own_keys(const struct resp_call *call, struct store_lock *locks, uint32_t n)
+{
+	struct worker *w = call->conn->worker;
+	const bool needs_room = resp_adds_data(call->cmd->op) && write_reserve_is_needed(w->store);
+	char buffer[STORE_KEY_MAX];
+
+	for (uint32_t i = 0; i < n; i++) {
+		const struct slice name = stored_key_name(call, resp_db(call->conn), i, buffer);
+		const struct store_key key = store_key(w->store, name.ptr, name.len);
+
+		if ((w->cluster != NULL &&
+			command_routes(w)->primary(w, &key, false) != ROUTE_LOCAL) ||
+		    (needs_room && room_for_key(w, &key, false) != POOL_ROOM_FREE))
+			return false;
+		locks[i].note.hash = key.hash;
+	}
+	return true;
+}
+
+static bool
+run_locked(const struct resp_call *call, struct store_lock *locks, uint32_t n)
+{
+	struct worker *w = call->conn->worker;
+	struct key_wait wait = {
+	    .claim = {.locks = locks, .count = n, .only_reads = !(call->row->flags & CMD_WRITE)}};
+	const bool granted = key_wait_begin(w, &wait);
+
+	if (granted) {
+		struct store_claim *outer = store_claim_enter(w->store, &wait.claim);
+		struct change_group group = {0}, *outer_group = change_group_enter(&group);
+
+		store_claim_stop_expiry(&wait.claim, worker_clock_ms(w));
+		write_reserve_access =
+		    resp_adds_data(call->cmd->op) ? RESERVE_ACCESS_PART : RESERVE_ACCESS_ALL;
+		resp_execute(call);
+		write_reserve_access = RESERVE_ACCESS_NONE;
+		change_group_leave(outer_group);
+		change_group_end(&group);
+		store_claim_leave(outer);
+		counter_add(w, txn_commits, 1);
+	}
+	key_wait_end(&wait);
+	return granted;
+}
+
+/* Whether CALL is an MGET that would copy too much into the output. No budget covers that memory if
+ * the client does not read, but one covers the replies of a plan. Large values are not copied. */
+static bool
+copies_too_much(const struct resp_call *call)
+{
+	const uint32_t n = resp_key_count(call);
+	struct store_view view;
+	size_t copied = 0;
+	struct target t;
+
+	if (call->cmd->op != OP_RESP_MGET)
+		return false;
+	if (n * store_copied_max(call->conn->worker->store) <= COPIED_AT_ONCE)
+		return false;
+	for (uint32_t i = 0; i < n && copied <= COPIED_AT_ONCE; i++) {
+		target_of(&t, call, i);
+		if (item_peek(&t, 0, &view) && store_view_is_copied(&view))
+			copied += view.size;
+	}
+	return copied > COPIED_AT_ONCE;
+}
+
+bool
+can_tear(const struct resp_call *call)
+{
+	const uint32_t n = stored_key_count(call);
+	const struct cluster_worker *cw = call->conn->worker->cluster;
+	const unsigned db = resp_db(call->conn);
+	char one[STORE_KEY_MAX], other[STORE_KEY_MAX];
+	struct slice first = {0};
+
+	if (n < 2 || cw == NULL || !(call->row->flags & CMD_WRITE) || writes_one_key(call))
+		return false;
+	for (uint32_t i = 0; i < n; i++) {
+		if (!resp_row_writes_key(call->row, i))
+			continue;
+		if (first.len == 0)
+			first = stored_key_name(call, db, i, one);
+		else if (!topology_are_grouped(
+			     cw->topology, first, stored_key_name(call, db, i, other)))
+			return true;
+	}
+	return false;
+}
+
+static bool
+run_at_once(const struct resp_call *call)
+{
+	const struct conn *c = call->conn;
+	const uint32_t n = stored_key_count(call);
+	struct store_lock few[LOCKS_ON_STACK], *locks;
+	bool ran, tears;
+
+	if (resp_is_program(call) || n > PLAN_WHOLE_MAX || c->worker->server->source != NULL ||
+	    ((call->row->flags & CMD_WRITE) && (!gate_is_open(c->worker) || !txn_may_start(c))))
+		return false;
+	if ((tears = can_tear(call)) && !txn_may_tear(c->worker))
+		return false;
+	locks = n <= LOCKS_ON_STACK ? few : malloc(n * sizeof(*locks));
+	ran = locks != NULL && hash_own_keys(call, locks, n) && !copies_too_much(call) &&
+	    run_locked(call, locks, n);
+	if (locks != few)
+		free(locks);
+	counter_add(c->worker, txn_ungrouped, ran && tears);
+	return ran;
+}
+
+/* ---------------------------------------------------------------- the choice */
+
+/* Whether the keys of CALL have one point on the ring, so that they always have one primary. */
+static bool
+is_one_group(const struct resp_call *call, unsigned db)
+{
+	const struct cluster_worker *cw = call->conn->worker->cluster;
+	char buffer[STORE_KEY_MAX];
+	uint32_t first = 0;
+
+	for (uint32_t i = 0; cw != NULL && i < stored_key_count(call); i++) {
+		const uint32_t point =
+		    topology_point(cw->topology, stored_key_name(call, db, i, buffer));
+
+		if (i > 0 && point != first)
+			return false;
+		first = point;
+	}
+	return true;
+}
+
+static bool
+is_tagged(const struct resp_call *call, unsigned db, uint32_t i)
+{
+	char buffer[STORE_KEY_MAX];
+
+	return topology_is_tagged(
+	    call->conn->worker->cluster->topology, stored_key_name(call, db, i, buffer));
+}
+
+bool
+moves_between_groups(const struct resp_call *call, unsigned db)
+{
+	const struct cluster_worker *cw = call->conn->worker->cluster;
+
+	switch (call->cmd->op) {
+	case OP_RESP_LMOVE:
+	case OP_RESP_BLMOVE:
+	case OP_RESP_RPOPLPUSH:
+	case OP_RESP_BRPOPLPUSH:
+	case OP_RESP_SMOVE:
+	case OP_RESP_RENAME:
+	case OP_RESP_RENAMENX:
+	case OP_RESP_MOVE:
+		/* An untagged string bypasses the edit log, even if it has the point of the other key. */
+		return cw != NULL &&
+		    (topology_is_durable(cw->topology) || call->conn->worker->holds_writes) &&
+		    !(is_one_group(call, db) &&
+			(resp_is_program(call) ||
+			    (is_tagged(call, db, 0) && is_tagged(call, db, 1))));
+	default:
+		return false;
+	}
+}
+
+bool
+writes_one_key(const struct resp_call *call)
+{
+	switch (call->cmd->op) {
+	case OP_RESP_COPY:
+	case OP_RESP_BLPOP:
+	case OP_RESP_BRPOP:
+	case OP_RESP_LMPOP:
+	case OP_RESP_BLMPOP:
+	case OP_RESP_BZPOPMIN:
+	case OP_RESP_BZPOPMAX:
+	case OP_RESP_ZMPOP:
+	case OP_RESP_BZMPOP:
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* A replica may lack a write from before the WATCH, and EXEC would not notice that the client has
+ * read a stale value. So such reads run as plans, which ask only primaries. */
+static bool
+reads_under_watch(const struct resp_call *call)
+{
+	return unlikely(call->session->multi != NULL) && call->conn->worker->cluster != NULL &&
+	    !(call->row->flags & CMD_WRITE);
+}
+
+/* Only a transaction asks the item source for keys other than a command's first. */
+static bool
+goes_one_by_one(const struct resp_call *call)
+{
+	return call->cmd->op == OP_RESP_MGET && call->conn->worker->server->source == NULL &&
+	    !reads_under_watch(call) &&
+	    (resp_key_count(call) > PLAN_WHOLE_MAX || !is_one_group(call, resp_db(call->conn)));
+}
+
+static bool
+goes_in_portions(const struct resp_call *call)
+{
+	return resp_key_count(call) > PORTION_KEYS && call->cmd->op != OP_RESP_MGET &&
+	    !is_gathered(call->cmd->op) && !(call->row->flags & RESP_PROGRAM);
+}
+
+bool
+resp_needs_locks(const struct resp_call *call)
+{
+	if (resp_is_program(call))
+		return true;
+	return call->key != NULL &&
+	    (call->cmd->op == OP_RESP_WATCH || stored_key_count(call) > 1 ||
+		reads_under_watch(call));
+}
+
+void
+resp_run_several(const struct resp_call *call)
+{
+	if (call->conn->inner)
+		call->conn->not_owner = true; /* peers send these as transactions */
+	else if (call->cmd->op == OP_RESP_WATCH)
+		resp_execute(call);
+	else if (!has_whole_pairs(call))
+		resp_arity_error(call);
+	else if (!moves_between_groups(call, resp_db(call->conn)) && run_at_once(call))
+		return;
+	else if (goes_one_by_one(call))
+		mget_one_by_one(call);
+	else if (goes_in_portions(call))
+		run_in_portions(call);
+	else if (resp_key_count(call) > PLAN_KEYS_MAX)
+		resp_error(call->conn, "ERR a transaction can have at most %u keys", PLAN_KEYS_MAX);
+	else if (call->row->group == RESP_GROUP_SCRIPTING)
+		script_run(call);
+	else
+		run_as_plan(call);
+}

@@ -1,0 +1,177 @@
+/* server/resp/short_multi/execute.c: executes a short transaction at its primary, in one piece.
+ *
+ * Nothing here can pause. So the work is estimated first, when the keys are locked, from the sizes of
+ * the values that the commands may go through.
+ */
+#include "items/group.h"
+#include "server/command/await.h"
+#include "server/command/gate.h"
+#include "server/command/room.h"
+#include "server/core/compat.h"
+#include "server/resp/plan/several.h"
+#include "server/resp/short_multi/impl.h"
+#include "server/txn/budget.h"
+#include "slab/structure.h"
+
+/* Bytes of those values. No budget counts replies of this size. */
+#define WORK_MAX TXN_SHARE_FREE
+
+/* ---------------------------------------------------------------- admission */
+
+bool
+short_has_room(struct worker *w, const struct short_txn *t)
+{
+	if (!t->writes || !write_reserve_is_needed(w->store))
+		return true;
+	for (unsigned i = 0; i < t->count; i++)
+		if (short_writes_key(t, i) && room_for_key(w, &t->keys[i], false) != POOL_ROOM_FREE)
+			return false;
+	return true;
+}
+
+bool
+short_is_admitted(struct worker *w, const struct short_txn *t)
+{
+	return (!t->writes || (gate_is_open(w) && compat_is_settled(w->server))) &&
+	    short_has_room(w, t) && !worker_lease_has_ended(w);
+}
+
+/* ---------------------------------------------------------------- the estimate */
+
+/* The values that make a command take longer, the larger they are. */
+enum slowed_by { SLOWED_BY_ANY, SLOWED_BY_STRINGS, SLOWED_BY_NONE };
+
+static enum slowed_by
+slowed_by(const struct command *cmd)
+{
+	static const uint8_t table[RESP_OP_END] = {
+#define NONE(symbol)    [OP_RESP_##symbol] = SLOWED_BY_NONE,
+#define STRINGS(symbol) [OP_RESP_##symbol] = SLOWED_BY_STRINGS,
+	    /* clang-format off */
+	    NONE(SETEX) NONE(PSETEX) NONE(SETNX) NONE(MSET) NONE(INCR) NONE(INCRBY) NONE(DECR)
+	    NONE(DECRBY) NONE(STRLEN) NONE(GETBIT) NONE(DEL) NONE(UNLINK) NONE(EXISTS) NONE(TYPE)
+	    NONE(TTL) NONE(PTTL) NONE(HSET) NONE(HMSET) NONE(HSETNX) NONE(HDEL) NONE(HINCRBY)
+	    NONE(HINCRBYFLOAT) NONE(HEXISTS) NONE(HLEN) NONE(SADD) NONE(SREM) NONE(SISMEMBER)
+	    NONE(SCARD) NONE(ZADD) NONE(ZINCRBY) NONE(ZREM) NONE(ZSCORE) NONE(ZRANK) NONE(ZREVRANK)
+	    NONE(ZCARD) NONE(ZCOUNT) NONE(LPUSH) NONE(LPUSHX) NONE(RPUSH) NONE(RPUSHX) NONE(LLEN)
+	    NONE(XLEN)
+	    STRINGS(EXPIRE) STRINGS(EXPIREAT) STRINGS(PEXPIRE) STRINGS(PEXPIREAT) STRINGS(PERSIST)
+	/* clang-format on */
+#undef NONE
+#undef STRINGS
+	};
+
+	/* Without options, SET returns no value and XADD trims nothing. */
+	if ((cmd->op == OP_RESP_SET && cmd->resp.argc == 3) ||
+	    (cmd->op == OP_RESP_XADD && slice_is(cmd->resp.words[2], "*")))
+		return SLOWED_BY_NONE;
+	return (enum slowed_by)table[cmd->op];
+}
+
+static uint64_t
+size_of(struct store *st, const struct store_key *key, enum slowed_by slowed)
+{
+	struct store_entry entry;
+	uint64_t size = 0;
+
+	store_enter(st, key, &entry);
+	if (store_entry_has_string(&entry))
+		size = entry.view.size;
+	else if (entry.found && slowed == SLOWED_BY_ANY)
+		size = structure_view_bytes(&entry.view);
+	store_leave(&entry);
+	return size;
+}
+
+/* Earlier commands may have added their bytes to a value. */
+static bool
+may_take_long(struct store *st, const struct short_txn *t)
+{
+	uint64_t work = 0;
+
+	for (unsigned i = 0; i < t->count && work <= WORK_MAX; i++) {
+		const enum slowed_by slowed = slowed_by(&t->commands[i]);
+
+		if (slowed != SLOWED_BY_NONE)
+			work += size_of(st, &t->keys[i], slowed) +
+			    (slowed == SLOWED_BY_ANY ? t->bytes.len / 16 : 0);
+	}
+	return work > WORK_MAX;
+}
+
+/* ---------------------------------------------------------------- executing */
+
+static void
+execute_commands(struct conn *c, const struct short_txn *t)
+{
+	struct resp_call call;
+
+	resp_array(c, t->count);
+	for (unsigned i = 0; i < t->count; i++) {
+		if (!resp_call_init_hashed(&call, c, &t->commands[i], &t->keys[i]))
+			continue;
+		write_reserve_access =
+		    (uint8_t)(short_writes_key(t, i) ? t->access : RESERVE_ACCESS_PART);
+		step_execute(&call);
+		resp_call_fini(&call);
+	}
+	write_reserve_access = RESERVE_ACCESS_NONE;
+	ASSERT(c->state == CONN_COMMANDS);
+}
+
+/* As after a single command, blocked clients are served before the reply leaves. */
+static void
+await_blocked_clients(struct conn *c, const struct store_claim *claim)
+{
+	for (size_t i = 0; i < claim->count; i++)
+		if (unlikely(claim->locks[i].has_reserved))
+			await_served(c, &(struct store_key){.hash = claim->locks[i].note.hash});
+}
+
+bool
+short_execute(struct conn *c, const struct short_txn *t, bool must_run)
+{
+	struct store_claim *claim = store_claim_entered();
+	struct change_group group = {0}, *outer;
+	struct worker *w = c->worker;
+	uint64_t now;
+
+	ASSERT(claim != NULL && claim->count >= t->count);
+	if (!must_run && may_take_long(w->store, t))
+		return false;
+	now = worker_clock_ms(w);
+	store_claim_stop_expiry(claim, now);
+	store_clock_hold(now);
+	c->slicing = SLICING_NONE;
+	c->session->is_amid_reply = true;
+	outer = change_group_enter(&group);
+	execute_commands(c, t);
+	change_group_leave(outer);
+	change_group_end(&group);
+	c->session->is_amid_reply = false;
+	store_clock_hold(0);
+	await_blocked_clients(c, claim);
+	return true;
+}
+
+bool
+short_lock_and_execute(struct conn *c, const struct short_txn *t, bool must_run)
+{
+	struct store_claim claim = {.locks = t->locks,
+	    .count = t->count,
+	    .only_reads = !t->writes,
+	    .is_lone = t->count == 1};
+	struct store *st = c->worker->store;
+	struct store_claim *outer;
+	bool has_run;
+
+	for (unsigned i = 0; i < t->count; i++)
+		t->locks[i].note.hash = t->keys[i].hash;
+	if (!await_prepare(c->worker) || !store_claim_try(st, &claim))
+		return false;
+	outer = store_claim_enter(st, &claim);
+	has_run = short_execute(c, t, must_run);
+	store_claim_leave(outer);
+	store_claim_end(st, &claim);
+	return has_run;
+}

@@ -1,0 +1,162 @@
+/* slab/headroom/memory_ceiling.c: see memory_ceiling.h. */
+#include "slab/headroom/memory_ceiling.h"
+
+#include <sys/param.h>
+
+#include "slab/evict.h"
+#include "slab/quota/slot.h"
+#include "slab/sampling/census.h"
+
+#define GROWTH_PART 8u
+#define GROWTH_MOST (UINT64_C(64) << 20)
+
+_Thread_local bool memory_ceiling_applies;
+
+bool
+memory_ceiling_exists(const struct store *st)
+{
+	return st->pages_ceiling != 0;
+}
+
+uint64_t
+memory_ceiling(const struct store *st)
+{
+	return (uint64_t)MAX(st->pages_ceiling, load_relaxed(&st->pages_limit)) << st->page_shift;
+}
+
+static bool
+has_ceiling(const struct store *st, unsigned slot)
+{
+	return st->pages_ceiling != 0 &&
+	    !eviction_takes_any(load_relaxed(&st->slots[slot].eviction));
+}
+
+bool
+memory_ceiling_covers(const struct store *st, unsigned slot)
+{
+	return memory_ceiling_applies && has_ceiling(st, slot);
+}
+
+/* ---------------------------------------------------------------- pages */
+
+bool
+memory_ceiling_has_room(const struct store *st)
+{
+	const uint64_t taken = (uint64_t)load_relaxed(&st->pages_held) +
+	    load_relaxed(&st->pages_charged) + write_reserve_pages_inside(st);
+
+	return st->pages_ceiling != 0 && taken << st->page_shift < memory_ceiling(st);
+}
+
+bool
+memory_ceiling_is_in_use(const struct store *st)
+{
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		if (load_relaxed(&st->slots[slot].is_above_limit))
+			return true;
+	return false;
+}
+
+bool
+memory_ceiling_take_page(struct store *st, struct slab_class *c)
+{
+	uint32_t page;
+	bool has_gained;
+
+	if (!memory_ceiling_covers(st, c->slot) || !memory_ceiling_has_room(st) ||
+	    (page = page_pool_take(st, c->slot, RESERVE_BEYOND)) == NONE)
+		return false;
+	lock_take(&st->pages_lock);
+	write_reserve_settle(st);
+	lock_release(&st->pages_lock);
+	lock_take(&c->lock);
+	has_gained = class_add_page(st, c, page);
+	lock_release(&c->lock);
+	return has_gained;
+}
+
+void
+memory_ceiling_count_draft(struct store *st, uint32_t before, uint32_t now)
+{
+	if (before == now)
+		return;
+	lock_take(&st->pages_lock);
+	ASSERT(st->pages_drafted >= before);
+	store_relaxed(&st->pages_drafted, st->pages_drafted - before + now);
+	quota_limits_update(st);
+	lock_release(&st->pages_lock);
+}
+
+/* ---------------------------------------------------------------- large keys */
+
+void
+memory_ceiling_halve_keys(struct store *st, bool halves)
+{
+	if (load_relaxed(&st->halves_keys) != halves)
+		store_relaxed(&st->halves_keys, halves);
+}
+
+static bool
+allows_large_keys(const struct store *st, unsigned slot)
+{
+	return st->pages_ceiling != 0 && !load_relaxed(&st->halves_keys) &&
+	    load_relaxed(&st->slots[slot].eviction) == STORE_EVICT_NONE;
+}
+
+bool
+memory_ceiling_limits_keys(const struct store *st)
+{
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		if (!allows_large_keys(st, slot))
+			return false;
+	return true;
+}
+
+/* A consumer must get rid of the element that it has popped, and a tree that is loaded may fill its
+ * nodes differently. In a pool that cannot evict, only the memory limits those two. */
+uint64_t
+memory_ceiling_key_max(const struct store *st, unsigned slot)
+{
+	const uint64_t half = quota_capacity(st, slot) / 2;
+	const bool is_consumer = write_reserve_access == RESERVE_ACCESS_ALL;
+
+	if (eviction_takes_any(load_relaxed(&st->slots[slot].eviction))) {
+		if (st->overdraft.is_open)
+			return half + half / 2;
+		return is_consumer ? half + half / 8 : half;
+	}
+	if (is_consumer || st->overdraft.is_open || memory_ceiling_covers(st, slot))
+		return UINT64_MAX;
+	if (!allows_large_keys(st, slot))
+		return half;
+	return load_relaxed(&st->replicated) ? memory_ceiling(st) / 2 : UINT64_MAX;
+}
+
+/* An item of BYTES keeps growing until its primary has heard that this node is full. */
+static uint64_t
+room_for_copy(uint64_t bytes)
+{
+	return bytes + MIN(bytes / GROWTH_PART, GROWTH_MOST);
+}
+
+/* Pages stay in their class after a delete, so only chunks in use count. */
+uint32_t
+memory_ceiling_cramped_slots(struct store *st, uint64_t margin)
+{
+	const uint64_t ceiling = memory_ceiling(st);
+	const uint64_t held = (uint64_t)load_relaxed(&st->pages_held) << st->page_shift;
+	const uint64_t drafted = (uint64_t)load_relaxed(&st->pages_drafted) << st->page_shift;
+	uint64_t used = 0, largest;
+	uint32_t slots = 0;
+
+	if (held + MAX(room_for_copy(held), margin) < ceiling)
+		return 0;
+	for (unsigned slot = 0; slot < slots_made(st); slot++) {
+		if (load_relaxed(&st->slots[slot].eviction) != STORE_EVICT_NONE)
+			continue;
+		used += write_reserve_slot_bytes(st, slot);
+		slots |= UINT32_C(1) << slot;
+	}
+	largest = st->pages_ceiling != 0 && slots != 0 ? store_census_largest(st, slots) : 0;
+	return used + MAX(room_for_copy(largest), margin) >= ceiling + drafted ? slots : 0;
+}

@@ -1,0 +1,70 @@
+/* slab/headroom/memory_ceiling.h: memory above the limit, for writes that were accepted before.
+ *
+ * The limit decides whether a client may add data. A write that a primary has accepted, or that a
+ * journal holds, is past that decision: refusing it would lose it. So in a pool that cannot evict
+ * any item, a thread that repeats such writes may take pages up to the ceiling, whatever the limit
+ * and the pool's max are.
+ *
+ *	0                          limit                       ceiling
+ *	<------ clients' writes ----->
+ *	<------ replication, resyncs and loads ------------------>
+ *
+ * A pool above its limit keeps its items and counts as full. The write reserve (write_reserve.h)
+ * comes on top of what the store holds, so removals work even at the ceiling. Maintenance returns
+ * the pages above the limit to the system as they become free.
+ *
+ * A store has a ceiling if store_options.memory_ceiling is set. Any thread that has joined the store
+ * may call the functions, with no lock held unless noted. */
+#ifndef SLAB_HEADROOM_MEMORY_CEILING_H
+#define SLAB_HEADROOM_MEMORY_CEILING_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct slab_class;
+struct store;
+
+/* Whether the writes of this thread were accepted before. */
+extern _Thread_local bool memory_ceiling_applies;
+
+/* The highest ceiling for which a store with LIMIT needs no more addresses than without one. */
+uint64_t memory_ceiling_mappable(uint64_t limit);
+
+bool memory_ceiling_exists(const struct store *st);
+
+/* In bytes. It is never below the limit. Any lock may be held. */
+uint64_t memory_ceiling(const struct store *st);
+
+/* Whether a page is left below the ceiling. Any lock may be held. */
+bool memory_ceiling_has_room(const struct store *st);
+
+/* Whether a pool holds more than its limit and the reserve that is in use. */
+bool memory_ceiling_is_in_use(const struct store *st);
+
+/* A replica keeps a value until its replacement is complete. If the items that are never evicted
+ * leave too little room for a second copy of the largest item, or less than MARGIN bytes, returns a
+ * bit for each of their slots, and otherwise 0. One thread calls it, several times a second. */
+uint32_t memory_ceiling_cramped_slots(struct store *st, uint64_t margin);
+
+/* While HALVES is set, a key may take only half of its pool, as in a store without a ceiling. */
+void memory_ceiling_halve_keys(struct store *st, bool halves);
+
+/* Whether the ceiling, and not the limit, bounds the size of a key in every pool. */
+bool memory_ceiling_limits_keys(const struct store *st);
+
+/* ---------------------------------------------------------------- for slab/ */
+
+/* Whether this thread may exceed the limits of SLOT. Any lock may be held. */
+bool memory_ceiling_covers(const struct store *st, unsigned slot);
+
+/* The bytes to which this thread may grow a structure in SLOT. Any lock may be held. */
+uint64_t memory_ceiling_key_max(const struct store *st, unsigned slot);
+
+/* Gives C a page if memory_ceiling_covers it and one is left. */
+bool memory_ceiling_take_page(struct store *st, struct slab_class *c);
+
+/* A copy in progress has gone from BEFORE to NOW pages. They do not count against the limit, so
+ * that a large copy does not stop the clients' writes. */
+void memory_ceiling_count_draft(struct store *st, uint32_t before, uint32_t now);
+
+#endif
