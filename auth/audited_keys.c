@@ -22,25 +22,19 @@ is_separator(char c)
 	return c == ',' || (unsigned char)c <= ' ';
 }
 
-static bool
-is_quote(char c)
-{
-	return c == '"' || c == '\'';
-}
-
 /* Takes the next word off REST, without quotes. Quotes may also enclose the whole list. */
 static struct slice
 next_word(struct slice *rest)
 {
 	struct slice word;
 
-	while (rest->len > 0 && (is_separator(rest->ptr[0]) || is_quote(rest->ptr[0])))
+	while (rest->len > 0 && (is_separator(rest->ptr[0]) || byte_is_quote(rest->ptr[0])))
 		slice_advance(rest, 1);
 	word = slice_of(rest->ptr, 0);
 	while (word.len < rest->len && !is_separator(word.ptr[word.len]))
 		word.len++;
 	slice_advance(rest, word.len);
-	while (word.len > 0 && is_quote(word.ptr[word.len - 1]))
+	while (word.len > 0 && byte_is_quote(word.ptr[word.len - 1]))
 		word.len--;
 	return word;
 }
@@ -77,7 +71,7 @@ audited_keys_match(const struct audited_keys *keys, struct slice key)
 	for (size_t i = 0; keys != NULL && i < keys->count; i++) {
 		const struct slice prefix = keys->prefixes[i];
 
-		if (key.len >= prefix.len && slice_equal(slice_of(key.ptr, prefix.len), prefix))
+		if (slice_begins_with(key, prefix))
 			return true;
 	}
 	return false;

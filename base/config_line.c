@@ -4,18 +4,14 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/slice.h"
+
 #define SPACES " \t\v\f"
 
 static bool
 is_space(char c)
 {
 	return c != '\0' && strchr(SPACES, c) != NULL;
-}
-
-static bool
-is_quote(char c)
-{
-	return c == '"' || c == '\'';
 }
 
 /* Replaces the characters that text pasted from a web page or a word processor brings along. */
@@ -77,7 +73,7 @@ parse_words(struct config_line *line, char *text)
 			return "the line has too many words; put each option on its own line";
 		line->argv[line->argc++] = out;
 		while (*text != '\0' && *text != '#' && !is_space(*text)) {
-			if (!is_quote(*text)) {
+			if (!byte_is_quote(*text)) {
 				text += text[0] == '\\' && text[1] != '\0';
 				*out++ = *text++;
 			} else if (!copy_quoted(&text, &out)) {
@@ -100,7 +96,7 @@ clean_value(char *text)
 	char before = ' ';
 
 	while (*text != '\0' && !(*text == '#' && (is_space(before) || before == '\0'))) {
-		if (is_quote(*text) && (is_space(before) || before == ',')) {
+		if (byte_is_quote(*text) && (is_space(before) || before == ',')) {
 			if (!copy_quoted(&text, &out))
 				return false;
 			before = '\0';

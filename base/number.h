@@ -60,6 +60,13 @@ number_format_line(char *p, uint64_t v)
 	return p + number_shorts[v].len + 2;
 }
 
+/* Writes V to TEXT, and returns the digits. */
+static inline struct slice
+number_slice(char text[NUMBER_U64_MAX_LEN], uint64_t v)
+{
+	return slice_of(text, (size_t)(number_format_u64(text, v) - text));
+}
+
 /* Returns how many digits V has. */
 size_t number_length_u64(uint64_t v);
 

@@ -110,6 +110,12 @@ slice_advance(struct slice *s, size_t n)
 }
 
 static inline bool
+slice_begins_with(struct slice s, struct slice prefix)
+{
+	return s.len >= prefix.len && slice_equal(slice_of(s.ptr, prefix.len), prefix);
+}
+
+static inline bool
 slice_has_prefix(struct slice s, const char *prefix)
 {
 	return s.len >= strlen(prefix) && memcmp(s.ptr, prefix, strlen(prefix)) == 0;
@@ -141,6 +147,12 @@ static inline bool
 byte_is_space(char c)
 {
 	return c == ' ' || (c >= '\t' && c <= '\r');
+}
+
+static inline bool
+byte_is_quote(char c)
+{
+	return c == '"' || c == '\'';
 }
 
 #endif

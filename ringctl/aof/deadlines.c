@@ -26,7 +26,7 @@ plan(struct release *r, struct slice key, const struct slice *field, uint64_t at
 {
 	char text[NUMBER_U64_MAX_LEN];
 	const struct slice argv[] = {field != NULL ? WORD("HPEXPIREAT") : WORD("PEXPIREAT"), key,
-	    target_number(text, at), WORD("FIELDS"), WORD("1"), field != NULL ? *field : key};
+	    number_slice(text, at), WORD("FIELDS"), WORD("1"), field != NULL ? *field : key};
 
 	target_encode(&r->commands, argv, field != NULL ? 6 : 3);
 }

@@ -59,7 +59,7 @@ put_fields(struct aof *a, uint32_t db, struct slice key, struct slice object)
 		if (event.n.time_ms > 0)
 			aof_send(a, db,
 			    (struct slice[]){WORD("HPEXPIREAT"), key,
-				target_number(text, (uint64_t)event.n.time_ms), WORD("FIELDS"),
+				number_slice(text, (uint64_t)event.n.time_ms), WORD("FIELDS"),
 				WORD("1"), event.name},
 			    6);
 	}
@@ -98,7 +98,7 @@ put_held(struct loader *l, const struct import_item *item)
 		    4);
 	if (item->expires_ms != 0)
 		aof_send(l->a, db,
-		    (struct slice[]){WORD("PEXPIREAT"), key, target_number(text, item->expires_ms)},
+		    (struct slice[]){WORD("PEXPIREAT"), key, number_slice(text, item->expires_ms)},
 		    3);
 }
 

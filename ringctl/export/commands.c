@@ -86,7 +86,7 @@ add_member(struct builder *b, enum rdb_family family, const struct rdb_event *e)
 	if (b->count >= COMMAND_WORDS || b->words.len >= COMMAND_BYTES || e->n.time_ms != 0)
 		emit_collected(b, command_of(family), NULL);
 	if (e->n.time_ms != 0)
-		EMIT(b, WORD("HPEXPIREAT"), b->key, number_text(text, (uint64_t)e->n.time_ms),
+		EMIT(b, WORD("HPEXPIREAT"), b->key, number_slice(text, (uint64_t)e->n.time_ms),
 		    WORD("FIELDS"), WORD("1"), e->name);
 }
 
@@ -112,7 +112,7 @@ add_meta(struct builder *b, const struct rdb_event *e)
 	collect(b, stream_id_text(last, e->n.id));
 	if (has_counts(b)) {
 		collect(b, WORD("ENTRIESADDED"));
-		collect(b, number_text(added, e->n.added));
+		collect(b, number_slice(added, e->n.added));
 		collect(b, WORD("MAXDELETEDID"));
 		collect(b, stream_id_text(deleted, e->n.deleted_id));
 	}
@@ -124,7 +124,7 @@ add_group(struct builder *b, const struct rdb_event *e)
 {
 	char id[STREAM_ID_TEXT_MAX], read[NUMBER_U64_MAX_LEN];
 	const struct slice words[] = {WORD("XGROUP"), WORD("CREATE"), b->key, e->name,
-	    stream_id_text(id, e->n.id), WORD("ENTRIESREAD"), number_text(read, e->n.count)};
+	    stream_id_text(id, e->n.id), WORD("ENTRIESREAD"), number_slice(read, e->n.count)};
 
 	b->emit(b->context, words, has_counts(b) && (int64_t)e->n.count >= 0 ? 7 : 5);
 	b->group.len = b->pendings.len = 0;
@@ -165,8 +165,8 @@ claim(struct builder *b, struct rdb_id id)
 	if (p != NULL)
 		EMIT(b, WORD("XCLAIM"), b->key, buffer_bytes(&b->group), buffer_bytes(&b->consumer),
 		    WORD("0"), stream_id_text(text, id), WORD("TIME"),
-		    number_text(time, p->delivered_ms), WORD("RETRYCOUNT"),
-		    number_text(count, p->deliveries), WORD("FORCE"), WORD("JUSTID"));
+		    number_slice(time, p->delivered_ms), WORD("RETRYCOUNT"),
+		    number_slice(count, p->deliveries), WORD("FORCE"), WORD("JUSTID"));
 }
 
 static void

@@ -25,12 +25,6 @@ bool events_next(struct events *e, struct rdb_event *event);
 #define STREAM_ID_TEXT_MAX 48u
 struct slice stream_id_text(char text[STREAM_ID_TEXT_MAX], struct rdb_id id);
 
-static inline struct slice
-number_text(char text[NUMBER_U64_MAX_LEN], uint64_t number)
-{
-	return slice_of(text, (size_t)(number_format_u64(text, number) - text));
-}
-
 /* Begins zeroed, except for X. */
 struct converter {
 	struct exporter *x;

@@ -206,12 +206,13 @@ send_set(struct redis_output *r, const struct walk_item *item)
 
 	if (item->expires_ms != 0 && r->x->release.number >= RELEASE(6, 2)) {
 		words[n++] = WORD("PXAT");
-		words[n++] = number_text(text, item->expires_ms);
+		words[n++] = number_slice(text, item->expires_ms);
 	} else if (item->expires_ms != 0) {
 		const uint64_t now = realtime_ms();
 
 		words[n++] = WORD("PX");
-		words[n++] = number_text(text, item->expires_ms > now ? item->expires_ms - now : 1);
+		words[n++] =
+		    number_slice(text, item->expires_ms > now ? item->expires_ms - now : 1);
 	}
 	if (r->x->existing == EXISTING_KEEP)
 		words[n++] = WORD("NX");
@@ -236,7 +237,7 @@ send_restore(struct redis_output *r, const struct entry *e)
 {
 	char text[NUMBER_U64_MAX_LEN];
 	const struct slice words[] = {WORD("RESTORE"), e->item.key,
-	    number_text(text, e->item.expires_ms), payload_of(r, e), WORD("ABSTTL"),
+	    number_slice(text, e->item.expires_ms), payload_of(r, e), WORD("ABSTTL"),
 	    WORD("REPLACE")};
 
 	emit(r, words, r->x->existing == EXISTING_KEEP ? 5 : 6);
@@ -252,7 +253,7 @@ send_step(struct redis_output *r, struct entry *e)
 	e->exists = e->has_lost_pending = false;
 	e->awaited = e->selects = e->link->database != database;
 	if (e->selects)
-		REDIS_QUEUE(&e->link->upstream, WORD("SELECT"), number_text(text, database));
+		REDIS_QUEUE(&e->link->upstream, WORD("SELECT"), number_slice(text, database));
 	e->link->database = database;
 	if (e->step == STEP_SET)
 		send_set(r, &e->item);
@@ -264,7 +265,7 @@ send_step(struct redis_output *r, struct entry *e)
 		return;
 	commands_rebuild(&e->item, r->x->release, emit, r);
 	if (e->item.expires_ms != 0)
-		EMIT(r, WORD("PEXPIREAT"), e->item.key, number_text(text, e->item.expires_ms));
+		EMIT(r, WORD("PEXPIREAT"), e->item.key, number_slice(text, e->item.expires_ms));
 }
 
 /* ---------------------------------------------------------------- batches */

@@ -317,7 +317,7 @@ send_batch(struct pipeline *p)
 	b->replicas = p->target.replicas;
 	if (b->replicas > 0)
 		target_encode(&b->commands,
-		    (struct slice[]){SLICE_LITERAL("WAIT"), target_number(text, b->replicas),
+		    (struct slice[]){SLICE_LITERAL("WAIT"), number_slice(text, b->replicas),
 			SLICE_LITERAL(WAIT_MS)},
 		    3);
 	b->sent_ms = monotonic_ms();

@@ -279,7 +279,7 @@ replay_repair(
 	char text[NUMBER_U64_MAX_LEN];
 	const struct slice argv[] = {
 	    payload.len > 0 ? SLICE_LITERAL("RESTORE") : SLICE_LITERAL("DEL"), key,
-	    target_number(text, expires_ms), payload, SLICE_LITERAL("ABSTTL")};
+	    number_slice(text, expires_ms), payload, SLICE_LITERAL("ABSTTL")};
 
 	r->db = db;
 	r->is_repairing = true;

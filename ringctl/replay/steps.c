@@ -43,7 +43,7 @@ guard_fields(struct replay *r, unsigned db, const struct step *step)
 	argv[0] = SLICE_LITERAL("HPTTL");
 	argv[1] = step->argv[1];
 	argv[2] = SLICE_LITERAL("FIELDS");
-	argv[3] = target_number(count, step->field_count);
+	argv[3] = number_slice(count, step->field_count);
 	memcpy(argv + 4, step->argv + step->fields, step->field_count * sizeof(*argv));
 	pipeline_add(&r->pipeline, db, argv, step->field_count + 4, CHECK_OUTLIVES);
 	pipeline_add_key(&r->pipeline, db, step->argv[1], READS_WRITES);
@@ -149,7 +149,7 @@ transfer_within(struct replay *r, unsigned db, unsigned to_db, const struct step
 	const struct slice from = step->argv[1], to = step->argv[step->argc - 1];
 	const struct deadline deadline = expiries_get(&r->expiries, key_hash(db, from));
 	char text[NUMBER_U64_MAX_LEN];
-	const struct slice number = target_number(text, to_db);
+	const struct slice number = number_slice(text, to_db);
 	const struct slice move[] = {step->argv[0], from, number};
 	const struct slice copy[] = {
 	    step->argv[0], from, to, SLICE_LITERAL("DB"), number, SLICE_LITERAL("REPLACE")};

@@ -19,12 +19,6 @@ explain(struct session *s, int error)
 	return secure_failure(&s->channel, "the server closed the connection");
 }
 
-struct slice
-target_number(char text[NUMBER_U64_MAX_LEN], uint64_t number)
-{
-	return slice_of(text, (size_t)(number_format_u64(text, number) - text));
-}
-
 void
 target_encode(struct buffer *b, const struct slice *argv, uint32_t argc)
 {
@@ -44,7 +38,7 @@ target_encode_select(struct buffer *b, unsigned db)
 {
 	char text[NUMBER_U64_MAX_LEN];
 
-	target_encode(b, (struct slice[]){SLICE_LITERAL("SELECT"), target_number(text, db)}, 2);
+	target_encode(b, (struct slice[]){SLICE_LITERAL("SELECT"), number_slice(text, db)}, 2);
 }
 
 /* ---------------------------------------------------------------- replies */
@@ -297,7 +291,7 @@ target_scan(
 {
 	const uint64_t end = end_of_patience(t);
 	char text[NUMBER_U64_MAX_LEN];
-	const struct slice from = target_number(text, cursor);
+	const struct slice from = number_slice(text, cursor);
 	const struct slice count = SLICE_LITERAL("COUNT"), page = SLICE_LITERAL("1000");
 
 	do {

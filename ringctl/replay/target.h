@@ -57,7 +57,4 @@ struct target_reply target_call(
 uint64_t target_scan(
     struct target *t, unsigned db, const struct slice *hash, uint64_t cursor, struct buffer *names);
 
-/* Writes NUMBER to TEXT, as a word of a command. */
-struct slice target_number(char text[NUMBER_U64_MAX_LEN], uint64_t number);
-
 #endif

@@ -76,12 +76,6 @@ is_separator(char c)
 	return c == ',' || byte_is_space(c);
 }
 
-static bool
-is_quote(char c)
-{
-	return c == '"' || c == '\'';
-}
-
 /* The word is empty at the end of TEXT. Separators within quotes are a part of it. */
 static struct slice
 take_word(struct slice *text)
@@ -98,7 +92,7 @@ take_word(struct slice *text)
 			break;
 		if (c == quote)
 			quote = '\0';
-		else if (quote == '\0' && is_quote(c))
+		else if (quote == '\0' && byte_is_quote(c))
 			quote = c;
 	}
 	if (word.len > 0)
@@ -216,7 +210,7 @@ apply_setting(struct remote *r, struct slice text, unsigned *word, unsigned *see
 		return refuse(error, r,
 		    "unknown setting \"%.*s\"; the settings are: servers user ca cert key tls tls-name",
 		    QUOTED(name));
-	if (text.len > 0 && is_quote(*text.ptr)) {
+	if (text.len > 0 && byte_is_quote(*text.ptr)) {
 		if (text.len < 2 || text.ptr[text.len - 1] != *text.ptr)
 			return refuse(error, r, "a value lacks its closing quote");
 		text = slice_of(text.ptr + 1, text.len - 2);

@@ -378,12 +378,6 @@ flushes_tick(struct worker *w)
 
 /* ---------------------------------------------------------------- a source's flushes */
 
-static bool
-begins_with(struct slice text, struct slice prefix)
-{
-	return text.len >= prefix.len && slice_equal(slice_of(text.ptr, prefix.len), prefix);
-}
-
 /* The databases of RECORD that no earlier flush covers. */
 static uint32_t
 databases_due(const struct region_follow *f, const struct followed_pool *pool,
@@ -400,7 +394,7 @@ databases_due(const struct region_follow *f, const struct followed_pool *pool,
 		const struct recent_flush *recent = &f->recent[i];
 
 		if (region_flush_covers(recent->time, record->stamp.time) &&
-		    begins_with(record->key, slice_of(recent->prefix, recent->len)))
+		    slice_begins_with(record->key, slice_of(recent->prefix, recent->len)))
 			databases &= ~(uint64_t)recent->databases;
 	}
 	return (uint32_t)databases & STORE_ALL_DATABASES;
@@ -456,7 +450,7 @@ flushes_apply(struct worker *w, unsigned slot, struct followed_source *source,
 	uint32_t databases;
 
 	lock_take(&f->lock);
-	if (pool->settings.follows > 0 && begins_with(record->key, prefix_of(pool)) &&
+	if (pool->settings.follows > 0 && slice_begins_with(record->key, prefix_of(pool)) &&
 	    (databases = databases_due(f, pool, record)) != 0) {
 		const uint64_t now = region_now(&f->region->clock);
 		const bool is_whole = record->key.len == pool->settings.prefix_len;

@@ -118,26 +118,19 @@ prefix_of(const struct quota_pool *pool)
 	return slice_of(pool->prefix, pool->prefix_len);
 }
 
-static bool
-begins_with(struct slice s, struct slice prefix)
-{
-	return s.len >= prefix.len &&
-	    (prefix.len == 0 || memcmp(s.ptr, prefix.ptr, prefix.len) == 0);
-}
-
 /* Cuts *PREFIX to the keys of the pool in SLOT. False if that pool has none of them. */
 static bool
 cut_to_pool(const struct quota_pool *pools, unsigned slot, struct slice *prefix)
 {
-	if (begins_with(prefix_of(&pools[slot]), *prefix)) {
+	if (slice_begins_with(prefix_of(&pools[slot]), *prefix)) {
 		*prefix = prefix_of(&pools[slot]);
 		return true;
 	}
 	for (unsigned i = 0; i < QUOTA_SLOTS; i++)
 		if (pools[i].prefix_len > pools[slot].prefix_len &&
-		    begins_with(*prefix, prefix_of(&pools[i])))
+		    slice_begins_with(*prefix, prefix_of(&pools[i])))
 			return false;
-	return begins_with(*prefix, prefix_of(&pools[slot]));
+	return slice_begins_with(*prefix, prefix_of(&pools[slot]));
 }
 
 /* The store reports no flush of all items that has nothing to remove. A new sequence number makes it do so.

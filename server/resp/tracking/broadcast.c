@@ -170,7 +170,7 @@ broadcast_note(struct tracking_worker *tw, const struct store_mutation *m)
 		return;
 	lock_take(&tw->lock);
 	LIST_FOREACH(p, &tw->prefixes, entry)
-		if (begins_with(parts.head, p->text)) {
+		if (slice_begins_with(parts.head, p->text)) {
 			collect(tw, p, m, &parts);
 			matches = true;
 		}

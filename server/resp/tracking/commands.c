@@ -120,7 +120,7 @@ check_overlap(struct conn *c, struct slice prefix, struct slice others, const ch
 	struct slice other;
 
 	while (slice_take_counted(&others, &other))
-		if (begins_with(prefix, other) || begins_with(other, prefix)) {
+		if (slice_begins_with(prefix, other) || slice_begins_with(other, prefix)) {
 			resp_error(c,
 			    "ERR Prefix '%.*s' overlaps with %s prefix '%.*s'. Prefixes for a single "
 			    "client must not overlap.",

@@ -142,12 +142,6 @@ tracking_worker_of(struct worker *w)
 #define TRACKING_COUNT(tw, name, n)                                                                \
 	((void)add_relaxed(&(tw)->server->client_tracking.name, (uint64_t)(n)))
 
-static inline bool
-begins_with(struct slice key, struct slice prefix)
-{
-	return key.len >= prefix.len && slice_equal(slice_of(key.ptr, prefix.len), prefix);
-}
-
 /* ---------------------------------------------------------------- worker.c */
 
 void *tracking_find(void *const *tree, uint64_t number);
