@@ -99,15 +99,6 @@ find_source(const struct region_pool *pool, const char *name)
 	return i;
 }
 
-static bool
-follows(const struct quota_pool *settings, const char *name)
-{
-	for (unsigned i = 0; i < settings->follows; i++)
-		if (strcmp(settings->follow[i], name) == 0)
-			return true;
-	return false;
-}
-
 static void
 reset_status(struct source_status *s)
 {
@@ -127,7 +118,7 @@ static void
 update_sources(struct region *r, struct region_pool *pool, bool keeps) NO_LOCK_ANALYSIS
 {
 	for (unsigned i = 0; i < QUOTA_FOLLOW_MAX; i++) {
-		if (!keeps || !follows(&pool->settings, pool->sources[i].name)) {
+		if (!keeps || !quota_pool_follows(&pool->settings, pool->sources[i].name)) {
 			pool->sources[i].name[0] = '\0';
 			store_relaxed(&pool->sources[i].serial, 0);
 		}

@@ -120,19 +120,10 @@ earlier(const struct quota_table *table, const struct quota_pool *p)
 }
 
 static bool
-follows(const struct quota_pool *p, const char *name)
-{
-	for (unsigned i = 0; i < p->follows; i++)
-		if (strcmp(p->follow[i], name) == 0)
-			return true;
-	return false;
-}
-
-static bool
 grows(const struct quota_pool *was, const struct quota_pool *p)
 {
 	for (unsigned i = 0; i < p->follows; i++)
-		if (!follows(was, p->follow[i]))
+		if (!quota_pool_follows(was, p->follow[i]))
 			return true;
 	return p->share != QUOTA_SHARE_NONE && p->share != was->share;
 }
@@ -161,7 +152,7 @@ sharing_permits(const struct sharing_node *node, const struct quota_table *befor
 		if (!check_obstacles(node->obstacles, p, error) || !check_region(node, p, error))
 			return false;
 		for (unsigned j = 0; j < p->follows; j++)
-			if (!follows(was, p->follow[j]) &&
+			if (!quota_pool_follows(was, p->follow[j]) &&
 			    !check_source(node, p, p->follow[j], error))
 				return false;
 	}
@@ -199,13 +190,4 @@ bool
 sharing_is_used(const struct quota_table *table)
 {
 	return sharing_grows(NULL, table) != NULL;
-}
-
-bool
-sharing_has_values(const struct quota_table *table)
-{
-	for (unsigned i = 0; i < table->count; i++)
-		if (table->pools[i].share == QUOTA_SHARE_VALUES)
-			return true;
-	return false;
 }

@@ -61,8 +61,7 @@ bool sharing_may_become(const struct sharing_node *before, const struct sharing_
 const struct quota_pool *sharing_grows(
     const struct quota_table *before, const struct quota_table *after);
 
-/* Whether TABLE has a shared pool; one with share=values. */
+/* Whether TABLE has a shared pool. */
 bool sharing_is_used(const struct quota_table *table);
-bool sharing_has_values(const struct quota_table *table);
 
 #endif

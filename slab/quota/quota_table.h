@@ -145,6 +145,15 @@ uint64_t quota_pool_min(const struct quota_pool *p, uint64_t limit);
 uint64_t quota_pool_max(const struct quota_pool *p, uint64_t limit);
 
 static inline bool
+quota_pool_follows(const struct quota_pool *p, const char *region)
+{
+	for (unsigned i = 0; i < p->follows; i++)
+		if (strcmp(p->follow[i], region) == 0)
+			return true;
+	return false;
+}
+
+static inline bool
 quota_switch_is_on(enum quota_switch value, bool node_option)
 {
 	return value == QUOTA_INHERIT ? node_option : value == QUOTA_ON;

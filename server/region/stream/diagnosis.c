@@ -199,15 +199,6 @@ check_setting(struct diagnosis *t, enum quota_setting setting, const char *name,
 		name, there, own->name, name, here);
 }
 
-static bool
-follows(const struct quota_pool *pool, const char *region)
-{
-	for (unsigned i = 0; i < pool->follows; i++)
-		if (strcmp(pool->follow[i], region) == 0)
-			return true;
-	return false;
-}
-
 bool
 diagnosis_check_greeting(struct diagnosis *t, const struct region_greeting *g, const char *own,
     const char *source, const struct quota_pool *pool)
@@ -223,7 +214,8 @@ diagnosis_check_greeting(struct diagnosis *t, const struct region_greeting *g, c
 	    !check_setting(t, QUOTA_SETTING_SHARE, "share", pool, &g->pool))
 		return false;
 	for (unsigned i = 0; i < g->pool.follows; i++) /* RULE(NO_CHAINS) */
-		if (strcmp(g->pool.follow[i], own) != 0 && !follows(pool, g->pool.follow[i]))
+		if (strcmp(g->pool.follow[i], own) != 0 &&
+		    !quota_pool_follows(pool, g->pool.follow[i]))
 			return REFUSE(t,
 			    "follows region %s, and changes do not travel along a chain; add %s to follow= of pool %s here, or remove it there",
 			    g->pool.follow[i], g->pool.follow[i], pool->name);
