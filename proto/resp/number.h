@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/number.h"
 #include "base/slice.h"
 
 /* The most bytes of an integer, and of a float with its terminator. */
@@ -22,5 +23,26 @@ bool resp_parse_float(struct slice s, long double *out);
 /* Writes the finite V at P, which has RESP_FLOAT_MAX bytes, and returns the end. The text has no
  * exponent, at most 17 decimals, and no trailing zeros. */
 char *resp_format_float(char *p, long double v);
+
+#define STREAM_ID_TEXT_MAX (2 * NUMBER_U64_MAX_LEN + 8)
+
+/* Writes an ID such as "1526919030474-55" to TEXT, and returns it. */
+static inline struct slice
+stream_format_id(char text[STREAM_ID_TEXT_MAX], uint64_t ms, uint64_t seq)
+{
+	char *p = number_format_u64(text, ms);
+
+	*p++ = '-';
+	return slice_of(text, (size_t)(number_format_u64(p, seq) - text));
+}
+
+/* The position of a range's INDEX among LENGTH bytes or bits. A negative index counts from the end. */
+static inline int64_t
+resp_range_position(int64_t index, int64_t length)
+{
+	if (index >= 0)
+		return index;
+	return index + length > 0 ? index + length : 0;
+}
 
 #endif

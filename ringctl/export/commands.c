@@ -3,6 +3,7 @@
 
 #include "base/number.h"
 #include "proto/resp/double.h"
+#include "proto/resp/number.h"
 #include "ringctl/export/convert.h"
 
 #define COMMAND_BYTES ((size_t)1 << 20)
@@ -109,12 +110,12 @@ add_meta(struct builder *b, const struct rdb_event *e)
 		    WORD("MKSTREAM"));
 		EMIT(b, WORD("XGROUP"), WORD("DESTROY"), b->key, WORD("g"));
 	}
-	collect(b, stream_id_text(last, e->n.id));
+	collect(b, stream_format_id(last, e->n.id.ms, e->n.id.seq));
 	if (has_counts(b)) {
 		collect(b, WORD("ENTRIESADDED"));
 		collect(b, number_slice(added, e->n.added));
 		collect(b, WORD("MAXDELETEDID"));
-		collect(b, stream_id_text(deleted, e->n.deleted_id));
+		collect(b, stream_format_id(deleted, e->n.deleted_id.ms, e->n.deleted_id.seq));
 	}
 	emit_collected(b, WORD("XSETID"), NULL);
 }
@@ -124,7 +125,8 @@ add_group(struct builder *b, const struct rdb_event *e)
 {
 	char id[STREAM_ID_TEXT_MAX], read[NUMBER_U64_MAX_LEN];
 	const struct slice words[] = {WORD("XGROUP"), WORD("CREATE"), b->key, e->name,
-	    stream_id_text(id, e->n.id), WORD("ENTRIESREAD"), number_slice(read, e->n.count)};
+	    stream_format_id(id, e->n.id.ms, e->n.id.seq), WORD("ENTRIESREAD"),
+	    number_slice(read, e->n.count)};
 
 	b->emit(b->context, words, has_counts(b) && (int64_t)e->n.count >= 0 ? 7 : 5);
 	b->group.len = b->pendings.len = 0;
@@ -164,7 +166,7 @@ claim(struct builder *b, struct rdb_id id)
 
 	if (p != NULL)
 		EMIT(b, WORD("XCLAIM"), b->key, buffer_bytes(&b->group), buffer_bytes(&b->consumer),
-		    WORD("0"), stream_id_text(text, id), WORD("TIME"),
+		    WORD("0"), stream_format_id(text, id.ms, id.seq), WORD("TIME"),
 		    number_slice(time, p->delivered_ms), WORD("RETRYCOUNT"),
 		    number_slice(count, p->deliveries), WORD("FORCE"), WORD("JUSTID"));
 }
@@ -182,7 +184,7 @@ add_stream_event(struct builder *b, const struct rdb_event *e)
 		collect(b, e->value);
 		break;
 	case RDB_MESSAGE:
-		id = stream_id_text(text, e->n.id);
+		id = stream_format_id(text, e->n.id.ms, e->n.id.seq);
 		emit_collected(b, WORD("XADD"), &id);
 		b->has_messages = true;
 		break;

@@ -47,15 +47,6 @@ events_next(struct events *e, struct rdb_event *event)
 	return false;
 }
 
-struct slice
-stream_id_text(char text[STREAM_ID_TEXT_MAX], struct rdb_id id)
-{
-	char *p = number_format_u64(text, id.ms);
-
-	*p++ = '-';
-	return slice_of(text, (size_t)(number_format_u64(p, id.seq) - text));
-}
-
 /* ---------------------------------------------------------------- encoding anew */
 
 struct survey {

@@ -21,10 +21,6 @@ void events_init(struct events *e, const struct walk_item *item, uint64_t now_ms
  * structure cannot be read. */
 bool events_next(struct events *e, struct rdb_event *event);
 
-/* Writes ID as "1526919030474-55" to TEXT, and returns it. */
-#define STREAM_ID_TEXT_MAX 48u
-struct slice stream_id_text(char text[STREAM_ID_TEXT_MAX], struct rdb_id id);
-
 /* Begins zeroed, except for X. */
 struct converter {
 	struct exporter *x;

@@ -9,6 +9,7 @@
 #include "base/utf8.h"
 #include "proto/base64.h"
 #include "proto/resp/double.h"
+#include "proto/resp/number.h"
 #include "ringctl/export/convert.h"
 #include "ringctl/import/lines.h"
 #include "ringctl/outfile.h"
@@ -133,7 +134,7 @@ put_id(struct buffer *out, const char *name, struct rdb_id id)
 		put_name(out, name);
 	else
 		separate(out);
-	put_string(out, stream_id_text(text, id), false);
+	put_string(out, stream_format_id(text, id.ms, id.seq), false);
 }
 
 /* A parser would take -0 and very large scores for integers. */

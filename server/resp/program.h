@@ -81,6 +81,9 @@ bool program_passes_error(struct program *p);
 /* Drops what has been written to p->conn. */
 void program_clear_reply(struct program *p);
 
+/* Replaces the reply by the error for a failed allocation, and returns false. */
+bool program_lack_memory(struct program *p);
+
 /* Accounts for N more bytes that the program holds (server/txn/budget.h). If the budget is used up,
  * replaces the reply by an error and returns false. */
 bool program_reserve(struct program *p, size_t n);

@@ -14,7 +14,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct stream_id id, again;
 
 	if (stream_parse_id(input, UINT64_MAX, &id)) {
-		ASSERT(stream_parse_id(stream_format_id(text, id), 0, &again));
+		ASSERT(stream_parse_id(stream_format_id(text, id.ms, id.seq), 0, &again));
 		ASSERT(stream_id_equal(id, again));
 	}
 	while (stream_take_word(&input, &word)) {

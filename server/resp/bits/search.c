@@ -1,6 +1,7 @@
 /* server/resp/bits/search.c: BITCOUNT and BITPOS. They read a snapshot, without a lock. */
 #include <endian.h>
 
+#include "proto/resp/number.h"
 #include "server/resp/item.h"
 
 #define WORD_BITS 64
@@ -27,22 +28,14 @@ parse_unit(const struct resp_call *call, uint32_t i, struct search *s)
 	return false;
 }
 
-/* A negative index counts from the end. */
-static int64_t
-position_of(int64_t index, int64_t length)
-{
-	if (index >= 0)
-		return index;
-	return index + length > 0 ? index + length : 0;
-}
-
 /* Passes the bytes that hold the range to VISIT. False if the range is empty. */
 static bool
 visit_range(
     const struct snapshot *value, const struct target *t, struct search *s, snapshot_visitor *visit)
 {
 	const int64_t length = (int64_t)value->view.size * 8 / s->unit;
-	const int64_t first = position_of(s->first, length), last = position_of(s->last, length);
+	const int64_t first = resp_range_position(s->first, length),
+		      last = resp_range_position(s->last, length);
 
 	if (first > last || first >= length)
 		return false;

@@ -92,6 +92,14 @@ program_clear_reply(struct program *p)
 }
 
 bool
+program_lack_memory(struct program *p)
+{
+	program_clear_reply(p);
+	resp_memory_error(p->conn);
+	return false;
+}
+
+bool
 program_passes_error(struct program *p)
 {
 	struct slice text = p->result;

@@ -3,6 +3,7 @@
  * APPEND and SETRANGE write in place if they can (slab/strings/string_edit.h). Otherwise they build a new
  * item, and start again if another writer was faster.
  */
+#include "proto/resp/number.h"
 #include "server/core/conn.h"
 #include "server/exec/count.h"
 #include "server/push/notify.h"
@@ -30,15 +31,6 @@ resp_exec_strlen(const struct resp_call *call)
 		resp_integer(t.conn, view.size);
 }
 
-/* A negative index counts from the end. */
-static int64_t
-position_of(int64_t index, int64_t size)
-{
-	if (index >= 0)
-		return index;
-	return index + size > 0 ? index + size : 0;
-}
-
 struct range {
 	size_t offset, len;
 };
@@ -46,8 +38,8 @@ struct range {
 static struct range
 range_of(int64_t size, int64_t start, int64_t end)
 {
-	const int64_t first = position_of(start, size);
-	const int64_t last = end < size ? position_of(end, size) : size - 1;
+	const int64_t first = resp_range_position(start, size);
+	const int64_t last = end < size ? resp_range_position(end, size) : size - 1;
 
 	if (size == 0 || first > last || (start < 0 && end < start))
 		return (struct range){0, 0};

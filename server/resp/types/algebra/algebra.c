@@ -27,11 +27,9 @@ fini(void *state)
 }
 
 static bool
-lack_memory(struct algebra *a)
+out_of_memory_stage(struct algebra *a)
 {
-	program_clear_reply(a->program);
-	resp_memory_error(a->program->conn);
-	return false;
+	return program_lack_memory(a->program);
 }
 
 /* False if it has replied with an error. The members count twice, for the reply that they become. */
@@ -43,7 +41,7 @@ check_memory(struct algebra *a)
 
 	if (a->heads.items.failed || a->member.failed || a->candidates.failed || a->probe.failed ||
 	    a->members.failed || a->sorted.items.failed)
-		return lack_memory(a);
+		return program_lack_memory(a->program);
 	if (bytes <= before)
 		return true;
 	a->reserved = bytes + BATCH_MEMBERS * BATCH_MEMBER_BYTES;
@@ -126,7 +124,7 @@ algebra_receive_batch(struct algebra *a)
 	a->held += in->batch.capacity;
 	in->unread = buffer_bytes(&in->batch);
 	if (in->batch.failed)
-		a->stage = lack_memory;
+		a->stage = out_of_memory_stage;
 	return !in->batch.failed;
 }
 
@@ -222,7 +220,7 @@ start(struct algebra *a)
 	const uint32_t count = resp_key_count(call) - first;
 
 	if ((a->inputs = calloc(count, sizeof(*a->inputs))) == NULL)
-		return lack_memory(a);
+		return program_lack_memory(a->program);
 	a->input_count = count;
 	a->held = count * sizeof(*a->inputs);
 	for (uint32_t i = 0; i < count; i++) {

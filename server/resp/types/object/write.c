@@ -1,6 +1,7 @@
 /* server/resp/types/object/write.c: writes a structure as an object. See object.h.
  *
  * Each step writes a few fields, and returns the next stage. */
+#include "proto/resp/rdb_writer.h"
 #include "server/resp/types/object/object.h"
 #include "server/resp/types/zset/zset.h"
 
@@ -12,21 +13,6 @@
 
 enum stage { HEAD, MEMBERS, COUNTING, MESSAGES, GROUPS, PENDINGS, CONSUMERS, OWNED, DONE };
 
-static void
-add_length(struct buffer *out, uint64_t n)
-{
-	char bytes[DUMP_LENGTH_MAX];
-
-	buffer_append(out, slice_of(bytes, (size_t)(dump_write_length(bytes, n) - bytes)));
-}
-
-static void
-add_string(struct buffer *out, struct slice string)
-{
-	add_length(out, string.len);
-	buffer_append(out, string);
-}
-
 static struct object_ranks
 ranks_of(struct stream_span span)
 {
@@ -37,7 +23,7 @@ ranks_of(struct stream_span span)
 static struct object_ranks
 announce(struct buffer *out, struct stream_span span)
 {
-	add_length(out, span.count);
+	rdb_put_length(out, span.count);
 	return ranks_of(span);
 }
 
@@ -62,7 +48,7 @@ write_head(struct object_cursor *at, struct structure *s, struct buffer *out)
 		at->members = ranks_of(stream_messages(s, STREAM_ALL));
 		return COUNTING;
 	}
-	add_length(out, members_count_living(s));
+	rdb_put_length(out, members_count_living(s));
 	at->members = (struct object_ranks){0, members_count(s)};
 	return is_over(at->members) ? DONE : MEMBERS;
 }
@@ -78,15 +64,15 @@ write_member(struct object_cursor *at, struct structure *s, struct buffer *out)
 	if (members_is_expired(s, rank))
 		return is_over(at->members) ? DONE : MEMBERS;
 	if (s->type == STORE_ZSET) {
-		add_string(out, zset_at(s, rank, &score));
+		rdb_put_string(out, zset_at(s, rank, &score));
 		memcpy(&bits, &score, sizeof(bits));
 		buffer_append_u64(out, bits);
 	} else {
-		add_string(
+		rdb_put_string(
 		    out, s->type == STORE_LIST ? structure_key(s, rank) : members_at(s, rank));
 	}
 	if (store_type_family(s->type) == STORE_HASH)
-		add_string(out, structure_value(s, rank));
+		rdb_put_string(out, structure_value(s, rank));
 	if (deadlines_exist(s)) {
 		const uint64_t deadline = deadlines_get(s, members_at(s, rank));
 
@@ -100,8 +86,8 @@ write_member(struct object_cursor *at, struct structure *s, struct buffer *out)
 static void
 add_id(struct buffer *out, struct stream_id id)
 {
-	add_length(out, id.ms);
-	add_length(out, id.seq);
+	rdb_put_length(out, id.ms);
+	rdb_put_length(out, id.seq);
 }
 
 static void
@@ -128,7 +114,7 @@ static enum stage
 count_pack(struct object_cursor *at, struct structure *s, struct buffer *out)
 {
 	if (is_over(at->members)) {
-		add_length(out, at->packs);
+		rdb_put_length(out, at->packs);
 		at->members = ranks_of(stream_messages(s, STREAM_ALL));
 		return MESSAGES;
 	}
@@ -161,7 +147,7 @@ add_pack(struct object_ranks *messages, struct structure *s, struct buffer *out)
 	const uint32_t n = pack_length(s, *messages);
 	struct listpack_writer pack;
 
-	add_length(out, sizeof(base));
+	rdb_put_length(out, sizeof(base));
 	add_raw_id(out, base);
 	pack = listpack_begin(out);
 	listpack_add_integer(&pack, n);
@@ -182,11 +168,11 @@ write_messages(struct object_cursor *at, struct structure *s, struct buffer *out
 		return MESSAGES;
 	}
 	meta = stream_meta(s);
-	add_length(out, meta.length);
+	rdb_put_length(out, meta.length);
 	add_id(out, meta.last_id);
 	add_id(out, meta.first_id);
 	add_id(out, meta.max_deleted_id);
-	add_length(out, meta.entries_added);
+	rdb_put_length(out, meta.entries_added);
 	at->groups = announce(out, stream_groups(s));
 	return GROUPS;
 }
@@ -201,9 +187,9 @@ write_group(struct object_cursor *at, struct structure *s, struct buffer *out)
 	if (is_over(at->groups))
 		return DONE;
 	group = stream_group_at(s, at->groups.next);
-	add_string(out, stream_name_at(s, at->groups.next++));
+	rdb_put_string(out, stream_name_at(s, at->groups.next++));
 	add_id(out, group.last_id);
-	add_length(out, (uint64_t)group.entries_read);
+	rdb_put_length(out, (uint64_t)group.entries_read);
 	at->group = group.number;
 	at->ids = announce(out, stream_pendings(s, group.number, STREAM_ALL));
 	return PENDINGS;
@@ -221,7 +207,7 @@ write_pending(struct object_cursor *at, struct structure *s, struct buffer *out)
 	pending = stream_pending_at(s, at->group, at->ids.next++);
 	add_raw_id(out, pending.id);
 	buffer_append_u64(out, (uint64_t)pending.delivered_ms);
-	add_length(out, pending.deliveries);
+	rdb_put_length(out, pending.deliveries);
 	return PENDINGS;
 }
 
@@ -233,7 +219,7 @@ write_consumer(struct object_cursor *at, struct structure *s, struct buffer *out
 	if (is_over(at->consumers))
 		return GROUPS;
 	consumer = stream_consumer_at(s, at->consumers.next);
-	add_string(out, stream_name_at(s, at->consumers.next++));
+	rdb_put_string(out, stream_name_at(s, at->consumers.next++));
 	buffer_append_u64(out, (uint64_t)consumer.seen_ms);
 	if (!at->is_for_dump)
 		buffer_append_u64(out, (uint64_t)consumer.active_ms);

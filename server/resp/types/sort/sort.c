@@ -179,14 +179,6 @@ key_of(struct sort *s, const struct question *q)
 	return buffer_bytes(&s->key);
 }
 
-static bool
-lack_memory(const struct sort *s)
-{
-	program_clear_reply(s->program);
-	resp_memory_error(s->program->conn);
-	return false;
-}
-
 /* Passes the answers to all questions to ANSWER, and goes on with THEN. A command cannot be taken
  * back, so all keys are checked before its first word. */
 static bool
@@ -205,7 +197,7 @@ look_up(struct sort *s, sort_answer *answer, sort_stage *then)
 			return false;
 	}
 	if (s->key.failed)
-		return lack_memory(s);
+		return program_lack_memory(s->program);
 	if (s->lookups == 0)
 		return go(s, take_answers);
 	program_word(p, SLICE_LITERAL("_lookup"));
@@ -536,7 +528,7 @@ check_memory(struct sort *s)
 
 	if (s->options.outputs.failed || s->batch.failed || s->records.failed ||
 	    s->heap.items.failed || s->questions.failed || s->entries.failed)
-		return lack_memory(s);
+		return program_lack_memory(s->program);
 	if (bytes <= before)
 		return true;
 	s->reserved = bytes + BATCH_MEMBERS * BATCH_MEMBER_BYTES;

@@ -161,21 +161,12 @@ stream_must_exist(struct collection *k)
 
 /* ---------------------------------------------------------------- replies */
 
-struct slice
-stream_format_id(char text[STREAM_ID_TEXT_MAX], struct stream_id id)
-{
-	char *p = number_format_u64(text, id.ms);
-
-	*p++ = '-';
-	return slice_of(text, (size_t)(number_format_u64(p, id.seq) - text));
-}
-
 void
 stream_reply_id(struct conn *c, struct stream_id id)
 {
 	char text[STREAM_ID_TEXT_MAX];
 
-	resp_bulk(c, stream_format_id(text, id));
+	resp_bulk(c, stream_format_id(text, id.ms, id.seq));
 }
 
 void

@@ -3,11 +3,11 @@
 #define SERVER_RESP_TYPES_STREAM_COMMON_H
 
 #include "base/number.h"
+#include "proto/resp/number.h"
 #include "server/resp/types/collection.h"
 #include "server/resp/types/stream/stream.h"
 
-#define STREAM_ID_TEXT_MAX (2 * NUMBER_U64_MAX_LEN + 8)
-#define STREAM_INVALID_ID  "ERR Invalid stream ID specified as stream command argument"
+#define STREAM_INVALID_ID "ERR Invalid stream ID specified as stream command argument"
 
 /* The most bytes and messages in a block, which is what trimming with "~" removes at a time. */
 #define STREAM_BLOCK_BYTES 4096u
@@ -50,7 +50,6 @@ bool stream_refuse_subcommand(const struct resp_call *call, const char *containe
 
 /* ---------------------------------------------------------------- replies */
 
-struct slice stream_format_id(char text[STREAM_ID_TEXT_MAX], struct stream_id id);
 void stream_reply_id(struct conn *c, struct stream_id id);
 void stream_reply_message(struct collection *k, uint32_t rank);
 
