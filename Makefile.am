@@ -146,6 +146,7 @@ EXTRA_DIST += \
 	debian/source/format \
 	script/bootstrap \
 	script/lib.sh \
+	script/long.sh \
 	script/quick_build.mk \
 	script/rotation.py \
 	script/run_tests.py \

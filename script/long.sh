@@ -1,0 +1,125 @@
+# shellcheck shell=bash disable=SC2154
+# script/long.sh: the parts of script/test long, and their rotation. Uses the functions and variables of script/test.
+
+# install_tarball [configure's arguments...]: builds the tarball in build/clang, and installs it in
+# build/clang/installed. clang finds its warnings before it optimizes.
+install_tarball() (
+	rm -rf build/clang && unpack_tarball build/clang/source && cd build/clang || exit
+	source/configure --quiet "$@" --prefix=/usr CC=clang CFLAGS=-O0 &&
+		make_all && make -s install DESTDIR="$PWD/installed"
+)
+export -f install_tarball
+
+# The other steps run every test, so a few unoptimized ones show that make check works in the tarball.
+distcheck() {
+	local programs='t/base/test_number t/core/test_clock t/exec/test_commands t/forward/test_gate t/link/test_link
+		t/main/test_options t/proto/test_classic t/replicate/test_record t/slab/test_index'
+	local scripts='t/cli/test_lifecycle.py t/cli/test_manual.sh t/forward/origin.py t/house/headers.py t/io/choice.py
+		t/upgrade/memory_file.py t/wire/behaviours.py'
+	local more='t/cli/print_manual t/cli/print_ringbench_manual t/cli/print_ringctl_manual t/cluster/owners'
+
+	programs=${programs//[$'\n\t']/ } scripts=${scripts//[$'\n\t']/ }
+	XZ_OPT=-1 make -C build/dist -j"$(nproc)" distcheck DISTCHECK_CONFIGURE_FLAGS=CFLAGS=-O0 \
+		"check_PROGRAMS=$programs $more" "TESTS=$programs $scripts"
+}
+export -f distcheck
+
+part_full_plain() {
+	build_plain && tests long-full-plain build/plain check-plain-full
+}
+
+part_full_address() {
+	build_address && tests long-full-address build/address check-sanitized-full
+}
+
+part_old_releases() {
+	build_plain && run build-old-releases "$step_limit" build_old_releases 0.1.0 0.2.0 0.3.0 0.4.0 &&
+		tests long-old-releases build/plain check-old-releases
+}
+
+part_clang() {
+	run clang "$step_limit" install_tarball "${strict[@]}" &&
+		run clang-server 300 try_server build/clang/installed/usr/bin/ringcached -u nobody
+}
+
+part_unstable() {
+	[ -n "$(unstable_tests)" ] || return 0
+	build_plain && tests long-unstable build/plain check-unstable
+}
+
+part_random() {
+	build_plain && tests long-random build/plain check-random
+}
+
+part_timing() {
+	build_plain && TIME_BOUNDS=on tests long-timing build/plain check-timing
+}
+
+part_seeds() {
+	build_plain && TEST_FORM=short tests long-seeds build/plain check-plain
+}
+
+part_sanitized() {
+	build_address && tests long-address build/address check-sanitized-faults
+}
+
+part_races() {
+	build_threads && tests long-threads build/threads check-threads-faults
+}
+
+part_fuzz() {
+	run build-fuzz "$step_limit" build_tree build/fuzz "${strict[@]}" --enable-fuzzers --enable-sanitize=address,undefined \
+		CC=clang "${sanitized[0]}" &&
+		run fuzz "$step_limit" make -C build/fuzz -j"$(nproc)" fuzz FUZZ_SECONDS="${FUZZ_SECONDS:-30}"
+}
+
+part_distcheck() {
+	run configure-dist "$step_limit" configure_tree build/dist --disable-dependency-tracking &&
+		run distcheck "$step_limit" distcheck
+}
+
+# long_test NAME: one test of make check-long.
+long_test() {
+	local path
+
+	path=$(printf '%s\n' "${long_tests[@]}" | grep -E "/$1(\.py)?$")
+	if [[ $path != t/long/* || $1 = arm64 ]]; then
+		run packages "$step_limit" script/bootstrap long || return
+	fi
+	case $path in
+	t/package/* | t/long/arm64.py) TEST_LIMIT=${TEST_LIMIT:-5400} run_scripts "long-$1" "$path" ;;
+	*) build_plain && TIME_BOUNDS=on tests "long-$1" build/plain check-long LONG_ONLY="$path" ;;
+	esac
+}
+
+rotation() {
+	"$python" script/rotation.py "$last_runs" "$@"
+}
+
+# Runs the part $step, and records the run if it covers the whole part.
+run_part() {
+	local begin=$((SECONDS - building)) failed_before=$failed skipped_before=$skipped outcome=passed
+
+	unbuilt=0
+	if declare -F "part_$step" >/dev/null; then
+		"part_$step"
+	else
+		long_test "$step"
+	fi
+	((skipped == skipped_before)) || outcome=skips
+	((failed == failed_before)) || outcome=failed
+	((${#only[@]} > 0 || unbuilt)) && return
+	rotation record "$step" $((SECONDS - building - begin)) $outcome || failed=$((failed + 1))
+}
+
+# The oldest part runs however long it takes, or short rotations would never reach a long part.
+rotate() {
+	step=$(rotation first "${steps[@]}") || exit
+	while [ -n "$step" ]; do
+		echo "rotate: $step, after $((SECONDS / 60)) of $minutes minutes"
+		run_part
+		((unbuilt)) && return
+		mapfile -t steps < <(printf '%s\n' "${steps[@]}" | grep -vxF "$step")
+		step=$(rotation next $((minutes * 60 - SECONDS)) "${steps[@]}") || exit
+	done
+}
