@@ -1,6 +1,23 @@
 # shellcheck shell=bash disable=SC2154
 # script/long.sh: the parts of script/test long, and their rotation. Uses the functions and variables of script/test.
 
+# A part that takes more than 20 minutes on two slow cores is divided into this many shards: PART.1,
+# PART.2 and so on. Each shard runs every Nth test, and has its own turn in the rotation.
+declare -A shards=([full_address]=2 [full_plain]=3 [sanitized]=5 [seeds]=2)
+
+# shards_of PART...: prints the shards of each divided part, and the names of the other parts.
+shards_of() {
+	local part
+
+	for part; do
+		if [[ -n $part && -n ${shards[$part]:-} ]]; then
+			seq -f "$part.%g" "${shards[$part]}"
+		else
+			echo "$part"
+		fi
+	done
+}
+
 # install_tarball [configure's arguments...]: builds the tarball in build/clang, and installs it in
 # build/clang/installed. clang finds its warnings before it optimizes.
 install_tarball() (
@@ -96,13 +113,16 @@ rotation() {
 	"$python" script/rotation.py "$last_runs" "$@"
 }
 
-# Runs the part $step, and records the run if it covers the whole part.
+# Runs the part or shard $step, and records the run unless it had only some of the tests.
 run_part() {
 	local begin=$((SECONDS - building)) failed_before=$failed skipped_before=$skipped outcome=passed
+	local part=${step%.*} shard=''
 
+	# shellcheck disable=SC2034 # count_tests reads it
+	[ "$part" = "$step" ] || shard=${step#*.}/${shards[$part]}
 	unbuilt=0
-	if declare -F "part_$step" >/dev/null; then
-		"part_$step"
+	if declare -F "part_$part" >/dev/null; then
+		"part_$part"
 	else
 		long_test "$step"
 	fi

@@ -15,6 +15,7 @@ Environment:
     TEST_LIMIT   Seconds after which a test is killed and fails (default: 600).
     TEST_ONLY    Run only these tests, separated by spaces.
     TEST_REPEAT  The command that repeats a test whose path is appended to it.
+    TEST_SHARD   I/N: run every Nth test in alphabetical order, starting with the Ith. TEST_ONLY overrides it.
 """
 
 import collections
@@ -43,6 +44,7 @@ JOBS = int(os.environ.pop("TEST_JOBS", min(len(os.sched_getaffinity(0)) + 1, 12)
 TIME_LIMIT = int(os.environ.pop("TEST_LIMIT", 600))
 ONLY = os.environ.pop("TEST_ONLY", "").split()
 REPEAT = os.environ.pop("TEST_REPEAT", f"make -C {Path.cwd()} run-tests TESTS=")
+SHARD, SHARDS = map(int, (os.environ.pop("TEST_SHARD", "") or "1/1").split("/"))
 PROGRESS_SECONDS = 60
 LOG_LINES = 40
 SUMMARY_LINES = 7
@@ -216,6 +218,15 @@ def abort(number: int, _frame: object) -> None:
     os._exit(128 + number)
 
 
+def selected(tests: list[str]) -> list[str]:
+    """Keeps the order. A test that is listed twice runs once."""
+    tests = list(dict.fromkeys(tests))
+    if ONLY:
+        return [test for test in tests if split(test)[1] in ONLY]
+    shard = sorted(tests)[SHARD - 1::SHARDS]
+    return [test for test in tests if test in shard]
+
+
 def main() -> int:
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, abort)
@@ -226,7 +237,7 @@ def main() -> int:
     tests = unstable if sys.argv[1:] == ["--unstable"] else [test for test in sys.argv[1:] if test not in unstable]
     if unknown := set(ONLY) - {split(test)[1] for test in tests}:
         sys.exit("These tests are not part of this step: " + " ".join(sorted(unknown)))
-    results = run_all([test for test in tests if not ONLY or split(test)[1] in ONLY])
+    results = run_all(selected(tests))
     reruns = [result for result in results if result.outcome == "failed" and not result.crashed][:int(os.environ.get("RERUNS", 0))]
     results = [rerun_alone(result) if result in reruns else result for result in results]
     for result in results:

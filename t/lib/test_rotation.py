@@ -16,7 +16,8 @@ FILES = {
     "script/lib.sh": "build_tree() { :; }\n",
     "t/unstable.txt": "",
     "t/long/tests.inc": "".join(f"\tt/long/{name}.py\n" for name in ("a", "b", "c", "broken")),
-    "build/plain/Makefile": "check-long:\n\t@test $$TEST_FORM = full && echo $(if $(findstring broken,$(LONG_ONLY)),0 1,1 0) 0 0 >test-totals\n",
+    "build/plain/Makefile": "check-long:\n\t@test $$TEST_FORM = full && echo $(if $(findstring broken,$(LONG_ONLY)),0 1,1 0) 0 0 >test-totals\n"
+                            "check-plain:\n\t@echo shard=$$TEST_SHARD && echo 1 0 0 0 >test-totals\n",
 }
 HOURS = 9000
 
@@ -43,7 +44,7 @@ class Rotation(unittest.TestCase):
     def rotate(self, minutes, status=0):
         done = self.long("rotate", minutes)
         self.assertEqual(done.returncode, status, done)
-        return re.findall(r"^rotate: (\w+)", done.stdout, re.M)
+        return re.findall(r"^rotate: ([\w.]+)", done.stdout, re.M)
 
     def test_the_oldest_parts_that_fit_run_once_each(self):
         self.given(a=(2003, 60), b=(2001, 60), broken=(2002, HOURS), c=None)
@@ -72,6 +73,14 @@ class Rotation(unittest.TestCase):
         self.long("a")
         self.long("b", "t/long/b.py")
         self.assertEqual(self.rotate("1")[0], "b")
+
+    def test_a_divided_part_runs_whole_or_by_shard(self):
+        for arguments, shards in (["seeds"], ["1/2", "2/2"]), (["seeds.2"], ["2/2"]), (["seeds", "t/x.py"], [""]):
+            self.assertEqual(re.findall("shard=(.*)", self.long(*arguments).stdout), shards)
+        self.assertEqual(re.findall(r"^seeds\S*", self.file.read_text(), re.M), ["seeds.1", "seeds.2"])
+        self.assertEqual(self.long("seeds.3").returncode, 2)
+        self.given(**{"seeds": None, "seeds.2": (2001, HOURS)})
+        self.assertEqual(self.rotate("1"), ["seeds.2"])
 
     def test_bad_input_is_refused(self):
         for arguments in ([], ["0"], ["1.5"], ["soon"], ["5", "a"], ["5", "t/long/a.py"]):

@@ -1,6 +1,7 @@
 """t/lib/test_run_tests.py: script/run_tests.py reruns a failed test but no crash, and fails unexpected skips."""
 
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -82,6 +83,11 @@ class Reports(unittest.TestCase):
 
     def test_one_test_of_a_step_can_be_selected(self):
         self.assertEqual(totals("pass", arguments=["t/case.py", "t/missing.py"], TEST_ONLY="t/case.py"), PASSED)
+
+    def test_each_test_runs_once_in_one_shard(self):
+        tests = ["t/case.py " + name for name in "cabc"]
+        summaries = [run("assert False", arguments=tests, TEST_SHARD=shard)[1] for shard in ("1/2", "2/2")]
+        self.assertEqual([sorted(re.findall(r"t/case.py (\w):", summary)) for summary in summaries], [["a", "c"], ["b"]])
 
 
 class TimeBounds(unittest.TestCase):
