@@ -23,18 +23,19 @@ class Run(NamedTuple):
     outcome: str
 
 
-# A part that has never run is expected to take half of the budget for a part.
-NEVER = Run(datetime.min, 600, "")
+# A part that has never run comes first, and fits as long as any time is left.
+NEVER = Run(datetime.min, 0, "")
 
 
 def load(path: Path) -> dict[str, Run]:
-    runs = {}
+    """If a part has several lines, the latest run counts. So appending one file to another merges them."""
+    runs: dict[str, Run] = {}
     text = path.read_text(encoding="utf-8-sig", errors="replace") if path.exists() else ""
     for number, line in enumerate(text.splitlines(), 1):
         if words := line.partition("#")[0].split():
             try:
                 part, end, seconds, outcome = words
-                runs[part] = Run(datetime.strptime(end, TIME_FORMAT), int(seconds), outcome)
+                runs[part] = max(runs.get(part, NEVER), Run(datetime.strptime(end, TIME_FORMAT), int(seconds), outcome))
             except ValueError:
                 sys.exit(f"{path}:{number}: expected PART YYYY-MM-DDTHH:MM:SSZ SECONDS OUTCOME; correct or delete the line")
     return runs

@@ -50,6 +50,15 @@ class Rotation(unittest.TestCase):
         self.given(a=(2003, 60), b=(2001, 60), broken=(2002, HOURS), c=None)
         self.assertEqual(self.rotate("10"), ["c", "b", "a"])
 
+    def test_parts_that_never_ran_come_first_in_a_short_rotation_too(self):
+        self.given(a=(2001, 1), b=None, c=None)
+        self.assertEqual(self.rotate("1"), ["b", "c", "a"])
+
+    def test_the_latest_of_two_records_counts(self):
+        self.given(a=(2001, HOURS), b=(2002, HOURS))
+        self.file.write_text(self.file.read_text() + f"a 2003-01-01T00:00:00Z {HOURS} passed\nc 2000-01-01T00:00:00Z {HOURS} passed\n")
+        self.assertEqual(self.rotate("1"), ["b"])
+
     def test_a_slow_part_gets_its_turn(self):
         self.given(a=(2002, HOURS), b=(2001, HOURS))
         self.assertEqual(self.rotate("1"), ["b"])
