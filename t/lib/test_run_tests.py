@@ -18,6 +18,7 @@ import forms, skips, testlib, timing
 FIRST = not os.path.exists("ran")
 open("ran", "w").close()
 """
+BYTECODE = {"PYTHONPYCACHEPREFIX": sys.pycache_prefix} if sys.pycache_prefix else {"PYTHONDONTWRITEBYTECODE": "1"}
 PASSED, FAILED, SKIPPED = "1 0 0 0", "0 1 0 0", "0 0 1 0"
 
 
@@ -29,7 +30,7 @@ def run(body, arguments=("t/case.py",), unstable="# t/case.py", **environment):
         (tree / "t/unstable.txt").write_text(unstable + " | test | a symptom\n")
         (tree / "t/case.py").write_text(f"{PROLOGUE}\ndef main():\n    {body}\ntiming.run(main)\n")
         done = subprocess.run([sys.executable, RUNNER, *arguments], cwd=tree, capture_output=True, check=False,
-                              env={"PATH": os.environ["PATH"], "PYTHONDONTWRITEBYTECODE": "1", "srcdir": directory, **environment})
+                              env={"PATH": os.environ["PATH"], **BYTECODE, "srcdir": directory, **environment})
         numbers = (tree / "test-totals").read_text().strip()
         assert done.returncode == (numbers.split()[1] != "0"), done
         return numbers, (tree / "test-summary").read_text()

@@ -35,13 +35,11 @@ t_resp_test_script_shortcuts_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=frame_run_ahead 
 	-Wl,--wrap=room_for_key,--wrap=write_reserve_is_needed,--wrap=monitor_log_append
 endif
 SCRIPT_TESTS += t/resp/acl.py t/resp/scripts.py
-SCRIPT_TESTS += t/resp/scripts.py
 SCRIPT_TESTS += t/resp/functions.py
 EXTRA_DIST += t/resp/diff_functions.py
 
 CRITERION_UNIT += t/resp/test_redirect
 SCRIPT_TESTS += t/resp/redirects.py t/resp/abandoned.py
-SCRIPT_TESTS += t/resp/redirects.py
 SCRIPT_TESTS += t/resp/slot_setups.py
 CRITERION_UNIT += t/resp/test_local
 SCRIPT_TESTS += t/resp/fan_out.py
