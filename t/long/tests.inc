@@ -18,7 +18,6 @@ LONG_SCRIPT_TESTS = \
 	t/long/etcd.py \
 	t/long/failover_heat.py \
 	t/long/faults.py \
-	t/long/full_restarts.py \
 	t/long/growing.py \
 	t/long/growing_values.py \
 	t/long/hot_keys.py \
@@ -38,8 +37,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/restarts.py \
 	t/long/simulations.py \
 	t/long/steady.py \
-	t/long/structure_kills.py \
-	t/long/structure_restarts.py \
+	t/long/structures.py \
 	t/long/threads.py \
 	t/long/upgrades.py \
 	t/long/advice.py \

@@ -67,7 +67,7 @@ def keeps_all_items(count, options, restarts):
 
 @full_story
 def every_item_is_kept(stride=3):
-    """Each cluster gets one in STRIDE of the restarts; t/long/full_restarts.py runs them all.
+    """Each cluster gets one in STRIDE of the restarts; t/long/journals.py runs them all.
 
     Two groups: sixteen sanitized nodes that start at once can starve a worker for longer than a lease."""
     for group in [(3, [STATE_DIR]), (3, []), (2, [])], [(5, [STATE_DIR]), (3, ["--replicas=0"])]:
