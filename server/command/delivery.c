@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "proto/resp/table.h"
 #include "server/command/routes.h"
+#include "server/core/durable.h"
 #include "server/core/worker.h"
 #include "server/settings/settings.h"
 
@@ -53,7 +54,7 @@ delivery_is_guarded(const struct worker *w)
 {
 	const struct settings *s = w->server->settings;
 
-	if (s->durable || settings_replace_redis(s))
+	if (DURABLE_OPTION(GUARD_POPS, s) || settings_replace_redis(s))
 		return true;
 	return s->sidecar && w->cluster != NULL && command_routes(w)->is_durable(w);
 }

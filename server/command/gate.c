@@ -6,6 +6,7 @@
 #include "server/command/delivery.h"
 #include "server/command/room.h"
 #include "server/command/routes.h"
+#include "server/core/durable.h"
 #include "server/journal/journal.h"
 #include "slab/quota.h"
 
@@ -15,7 +16,7 @@ awaits_disk(struct worker *w, enum journal_state state)
 {
 	uint64_t *since = &w->commit.behind_since;
 
-	if (state != JOURNAL_BEHIND || !w->server->settings->durable) {
+	if (state != JOURNAL_BEHIND || !DURABLE_OPTION(WRITES_WAIT, w->server->settings)) {
 		*since = 0;
 		return false;
 	}
@@ -36,7 +37,7 @@ gate_delays(struct worker *w, enum gate_change change, const struct store_key *k
 {
 	enum journal_state state;
 
-	if (!w->server->settings->durable || w->commit.journal == NULL)
+	if (!DURABLE_OPTION(WRITES_WAIT, w->server->settings) || w->commit.journal == NULL)
 		return false;
 	state = journal_write_state(w->commit.journal);
 	if (awaits_disk(w, state) || (change == GATE_POP && pop_awaits_disk(w, state))) {
@@ -97,8 +98,9 @@ has_room(struct conn *c, const struct command *cmd, const struct store_key *key)
 	struct worker *w = c->worker;
 	enum pool_room room;
 
-	if (w->cluster == NULL || !(w->server->settings->durable || w->checks_room) ||
-	    key == NULL || (room = room_for_key(w, key, false)) == POOL_ROOM_FREE ||
+	if (w->cluster == NULL ||
+	    !(DURABLE_OPTION(REPLICA_ROOM, w->server->settings) || w->checks_room) || key == NULL ||
+	    (room = room_for_key(w, key, false)) == POOL_ROOM_FREE ||
 	    room_admits(room, write_effect_of(w, cmd, key)))
 		return true;
 	counter_add(w, store_no_memory, 1);

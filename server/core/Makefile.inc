@@ -10,6 +10,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/conn_io.h \
 	server/core/client_share.c server/core/client_share.h \
 	server/core/counters.c server/core/counters.h \
+	server/core/durable.c server/core/durable.h \
 	server/core/endpoint.c server/core/endpoint.h \
 	server/core/errand.c server/core/errand.h \
 	server/core/health.c server/core/health.h \
@@ -43,6 +44,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/worker.c server/core/worker.h \
 	server/core/yield.c server/core/yield.h \
 	server/core/tbl/counters.h \
+	server/core/tbl/durable_rules.h \
 	server/core/tbl/health.h \
 	server/core/tbl/latencies.h \
 	server/core/tbl/slow_places.h

@@ -29,6 +29,7 @@
 #include "base/assert.h"
 #include "server/command/flush.h"
 #include "server/core/clock.h"
+#include "server/core/durable.h"
 #include "server/core/protocol.h"
 #include "server/forward/call_round.h"
 #include "server/forward/flush_news.h"
@@ -484,7 +485,7 @@ begin_request(struct conn *c, struct reply_to to, const struct flush_request *re
 void
 forward_flush(struct conn *c, struct reply_to to, const struct flush_request *request)
 {
-	if (topology_is_durable(c->worker->cluster->topology) &&
+	if (DURABLE_TOPOLOGY(NO_DELAYED_FLUSH, c->worker->cluster->topology) &&
 	    milliseconds_to(c->worker, request->delay) > 0)
 		outcome_reply(c, to,
 		    (struct outcome){.kind = OUTCOME_REFUSED,

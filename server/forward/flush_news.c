@@ -19,6 +19,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "server/command/flush.h"
+#include "server/core/durable.h"
 #include "server/core/region_hooks.h"
 #include "server/forward/call_round.h"
 #include "server/forward/flush_news.h"
@@ -394,10 +395,11 @@ flush_tick(struct worker *w)
 
 	if (w->id != 0)
 		return;
-	if (topology_is_durable(w->cluster->topology))
+	if (DURABLE_TOPOLOGY(NO_DELAYED_FLUSH, w->cluster->topology))
 		cancel_delayed(w);
 	pass_on_to_all(w);
-	if (w->cluster->forward->due != NULL || topology_is_durable(w->cluster->topology) ||
+	if (w->cluster->forward->due != NULL ||
+	    DURABLE_TOPOLOGY(NO_DELAYED_FLUSH, w->cluster->topology) ||
 	    !flush_plan_due(plan, now, &order))
 		return;
 	if (w->cluster->votes && (!flush_has_quorum(w) || flush_find_unreachable(w, &node)))

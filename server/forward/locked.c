@@ -6,6 +6,7 @@
 
 #include "items/group.h"
 #include "server/command/await.h"
+#include "server/core/durable.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
@@ -198,7 +199,7 @@ on_granted(struct key_wait *wait)
 	if (awaits_next_key(r))
 		return;
 	r->is_delayed = false;
-	if (!link_worker(r->link)->server->settings->durable)
+	if (!DURABLE_OPTION(WRITES_WAIT, link_worker(r->link)->server->settings))
 		leave_line(r);
 	if ((r->conn == NULL && link_up(r->link)) || is_unfinished(r))
 		run(r);

@@ -2,6 +2,7 @@
 #include "server/forward/pop_gate.h"
 
 #include "server/command/delivery.h"
+#include "server/core/durable.h"
 #include "server/forward/sync.h"
 #include "server/replicate/prospect.h"
 #include "server/replicate/wait.h"
@@ -29,7 +30,7 @@ rule(struct worker *w, const struct store_key *key)
 	if (wait->since == 0 || now - wait->last > FORGET_MS)
 		wait->since = now;
 	wait->last = now;
-	if (s->durable && now - wait->since < s->failover_wait)
+	if (DURABLE_OPTION(POP_WAITS, s) && now - wait->since < s->failover_wait)
 		return POP_WAITS;
 	replicate_want_replica(w);
 	return POP_IS_REFUSED;

@@ -5,6 +5,7 @@
  * each node is asked once for all of its keys (keys.c).
  */
 #include "server/command/routes.h"
+#include "server/core/durable.h"
 #include "server/forward/answer.h"
 #include "server/forward/cached.h"
 #include "server/forward/impl.h"
@@ -170,7 +171,7 @@ is_blocked(struct worker *w, const struct store_key *key, bool for_too_long)
 {
 	uint64_t waited;
 
-	if (!topology_is_durable(w->cluster->topology) ||
+	if (!DURABLE_TOPOLOGY(ADMISSION, w->cluster->topology) ||
 	    !admission_is_closed(w->cluster->replicate, key, &waited))
 		return false;
 	replicate_want_replica(w);

@@ -10,6 +10,7 @@
 #include "server/command/await.h"
 #include "server/command/delivery.h"
 #include "server/command/hold.h"
+#include "server/core/durable.h"
 #include "server/forward/answer.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
@@ -589,7 +590,8 @@ is_overdue(struct worker *w, struct sync_hold *h, uint64_t waited)
 
 	if (h->is_win)
 		return waited >= s->peer_timeout / 4;
-	if (!topology_is_durable(w->cluster->topology) || !cluster_has_keys(w->cluster) ||
+	if (!DURABLE_TOPOLOGY(OUTWAIT_FAILOVER, w->cluster->topology) ||
+	    !cluster_has_keys(w->cluster) ||
 	    (h->link != NULL && link_role(h->link) == HANDSHAKE_OPERATOR))
 		return waited >= replicate_hold_limit(w);
 	send_heartbeat(h, waited, s->peer_timeout / 4);
@@ -604,7 +606,7 @@ check(struct worker *w, struct sync_hold *h)
 	const uint64_t waited = link_now(w) - h->begun;
 	const bool overdue = is_overdue(w, h, waited);
 
-	if (!h->is_win && topology_is_durable(cw->topology))
+	if (!h->is_win && DURABLE_TOPOLOGY(LOWER_NEED, cw->topology))
 		h->wait.need = MIN(h->wait.need, replicas_needed(w));
 	if (!h->hopeless && !is_on_disk(w, h)) {
 		if (overdue)
@@ -633,7 +635,7 @@ is_replicated(struct worker *w, struct sync_hold *h)
 	if (!replicate_wait_done(cw->replicate, &h->wait))
 		return false;
 	if (replication_result(cw->replicate, &h->wait) == OUTCOME_OK) {
-		if (!has_lease && topology_is_durable(cw->topology))
+		if (!has_lease && DURABLE_TOPOLOGY(POP_AFTER_LEASE, cw->topology))
 			h->is_replicated = replicate_wait_end(cw->replicate, &h->wait) > 0;
 		return true;
 	}

@@ -2,6 +2,7 @@
 #include "server/forward/unavailable.h"
 
 #include "cluster/node_names.h"
+#include "server/core/durable.h"
 #include "server/core/worker.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
@@ -12,7 +13,8 @@ bool
 unavailable_is_error(const struct worker *w)
 {
 	return w->cluster != NULL &&
-	    (w->server->settings->durable || topology_is_durable(w->cluster->topology));
+	    (DURABLE_OPTION(NO_MISS, w->server->settings) ||
+		DURABLE_TOPOLOGY(NO_MISS, w->cluster->topology));
 }
 
 /* Finds the node that has not taken the request. An error without a name is about this node. */

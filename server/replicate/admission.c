@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "base/assert.h"
+#include "server/core/durable.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
@@ -93,7 +94,7 @@ admission_is_closed(struct replicate_worker *w, const struct store_key *key, uin
 	const unsigned n = waiver_confirmers(w, point, nodes);
 	uint64_t since = UINT64_MAX, owed = 0, copying;
 
-	ASSERT(replicate_worker_is_own(w) && w->placement.durable);
+	ASSERT(replicate_worker_is_own(w) && DURABLE(ADMISSION, w));
 	if (placement_primary_at(w, point) != w->placement.self)
 		return false;
 	for (const uint16_t *node = nodes; node < nodes + n; node++) {

@@ -31,6 +31,7 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "server/core/durable.h"
 #include "server/replicate/compare.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/edits/mend.h"
@@ -270,7 +271,8 @@ send_frame(struct anti_entropy *ae, enum frame_type type, const void *body, size
 {
 	uint8_t flags = type == FRAME_DIFFER ? opening_flags(ae) : 0;
 
-	if (type == FRAME_COMPARED && ae->session->worker->placement.durable && is_incomplete(ae))
+	if (type == FRAME_COMPARED && DURABLE(WHOLE_ROUND, ae->session->worker) &&
+	    is_incomplete(ae))
 		flags = ROUND_INCOMPLETE;
 	return replica_session_send(ae->session, type, flags, ae->mine.seed, body, n);
 }
@@ -485,7 +487,7 @@ receive_gone(struct replica_session *session, const struct frame *frame)
 static bool
 spoils_round(const struct replica_session *session, const struct frame *frame)
 {
-	return session->worker->placement.durable &&
+	return DURABLE(WHOLE_ROUND, session->worker) &&
 	    (frame->epoch < placement_since(session->worker, session->node) ||
 		(frame->type == FRAME_COMPARED && (frame->flags & ROUND_INCOMPLETE)));
 }
@@ -598,7 +600,7 @@ has_answered(const struct anti_entropy *ae)
 static bool
 serves_mend(struct anti_entropy *ae)
 {
-	if (!ae->session->worker->placement.durable || ae->round.background || !has_answered(ae))
+	if (!DURABLE(MEND, ae->session->worker) || ae->round.background || !has_answered(ae))
 		return true;
 	if (!is_incomplete(ae))
 		mend_note_compared(ae->session, &ae->round);

@@ -17,6 +17,7 @@
 #include "base/atomics.h"
 #include "base/losses.h"
 #include "base/probes.h"
+#include "server/core/durable.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/apply_context.h"
 #include "server/replicate/authority.h"
@@ -347,7 +348,7 @@ apply_touch(struct apply_context *ctx)
 		mutation_propagate(ctx->session->worker, BACKLOG_TOUCH, record->key, record->seqno);
 	if (present >= record->seqno || record->seqno <= store_flushed_key(r->store, &ctx->key))
 		return;
-	ctx->is_missing = ctx->session->worker->placement.durable;
+	ctx->is_missing = DURABLE(WHOLE_TOUCH, ctx->session->worker);
 	ask_for_set(ctx);
 }
 
@@ -423,7 +424,7 @@ apply_record(struct apply_context *ctx)
 	case RECORD_SET:
 		if (unlikely(record->warmth == STORE_COLD) && decline(ctx))
 			break;
-		if (unlikely(ctx->session->worker->placement.durable) && has_value(ctx))
+		if (unlikely(DURABLE(TOUCH_IN_PLACE, ctx->session->worker)) && has_value(ctx))
 			apply_touch(ctx);
 		else if (record->value.len == record->size)
 			apply_set(ctx);
@@ -488,7 +489,7 @@ is_authorised(struct apply_context *ctx, const struct frame *frame)
 
 	ctx->self_is_primary = ctx->late = false;
 	ctx->sender_is_primary = true;
-	if (unlikely(w->placement.durable))
+	if (unlikely(DURABLE(PRIMARY_ONLY, w)))
 		return authority_admits(ctx, frame);
 	if (ctx->anti_entropy) {
 		const uint32_t point = placement_point(w, ctx->record->key);

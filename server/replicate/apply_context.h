@@ -2,6 +2,7 @@
 #ifndef SERVER_REPLICATE_APPLY_CONTEXT_H
 #define SERVER_REPLICATE_APPLY_CONTEXT_H
 
+#include "server/core/durable.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
@@ -29,7 +30,7 @@ struct apply_context {
 static inline bool
 apply_keeps_previous(const struct apply_context *ctx)
 {
-	return ctx->session->worker->placement.durable &&
+	return DURABLE(KEEP_PREVIOUS, ctx->session->worker) &&
 	    (ctx->session->worker->eligible || ctx->ahead);
 }
 
@@ -37,7 +38,7 @@ apply_keeps_previous(const struct apply_context *ctx)
 static inline bool
 apply_makes_room(const struct apply_context *ctx)
 {
-	if (ctx->session->worker->placement.durable && !apply_keeps_previous(ctx))
+	if (DURABLE(SET_ASIDE, ctx->session->worker) && !apply_keeps_previous(ctx))
 		custody_expect_loss(ctx->session->worker->replicate);
 	return !apply_keeps_previous(ctx);
 }

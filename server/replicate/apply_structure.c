@@ -1,6 +1,7 @@
 /* server/replicate/apply_structure.c: applies the records of structures, and handles edits that do not
  * fit; see apply_context.h. */
 #include "base/losses.h"
+#include "server/core/durable.h"
 #include "server/replicate/apply_context.h"
 #include "server/replicate/edits/backoff.h"
 #include "server/replicate/edits/capture.h"
@@ -93,7 +94,7 @@ apply_miss_patch(struct apply_context *ctx)
 
 	ctx->is_behind =
 	    !capture_is_ordered(w, &ctx->key, NULL) && !ctx->late && !ctx->self_is_primary;
-	ctx->is_missing = drop_older(ctx, ctx->is_behind || w->placement.durable);
+	ctx->is_missing = drop_older(ctx, ctx->is_behind || DURABLE(KEEP_BASE, w));
 	if (ctx->is_missing)
 		bump_relaxed(&ctx->session->counts.edits_missed, 1);
 	else
@@ -114,7 +115,7 @@ load(struct apply_context *ctx)
 	if (result == ITEM_NO_MEMORY)
 		refuse(ctx, loader.failure);
 	else if (result != ITEM_STORED && item.kind == ITEM_EDITS &&
-	    drop_older(ctx, ctx->session->worker->placement.durable))
+	    drop_older(ctx, DURABLE(KEEP_BASE, ctx->session->worker)))
 		miss_edit(ctx);
 	else
 		apply_note_put(ctx, result == ITEM_STORED);
@@ -141,7 +142,7 @@ move(struct apply_context *ctx)
 	change_group_end_move();
 	if (result == ITEM_NO_MEMORY)
 		refuse(ctx, loader.failure);
-	else if (result != ITEM_STORED && drop_older(ctx, w->placement.durable))
+	else if (result != ITEM_STORED && drop_older(ctx, DURABLE(KEEP_BASE, w)))
 		miss_edit(ctx);
 	else
 		apply_note_put(ctx, result == ITEM_STORED);

@@ -13,6 +13,7 @@
 #include "cluster/agreement/stale.h"
 #include "cluster/arcs.h"
 #include "server/core/clock.h"
+#include "server/core/durable.h"
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
@@ -211,7 +212,7 @@ find_followers(struct replicate_placement *p, const struct topology *t)
 		}
 		p->lacks_follower |= !has_any && p->copies > 0;
 	}
-	p->may_be_alone = p->durable && p->lacks_follower &&
+	p->may_be_alone = DURABLE_TOPOLOGY(MAY_BE_ALONE, t) && p->lacks_follower &&
 	    (primaries == 1 || topology_awaited(t) > 0 || !can_replace_another(t));
 }
 
@@ -252,7 +253,7 @@ replicate_on_topology(struct worker *w)
 		some_last |= last[i];
 	}
 	placement.last = some_last ? last : NULL;
-	if (w->server->settings->durable || placement.durable)
+	if (DURABLE_OPTION(FOLLOWERS, w->server->settings) || DURABLE_TOPOLOGY(FOLLOWERS, t))
 		find_followers(&placement, t);
 	replicate_set_placement(cw->replicate, &placement);
 }

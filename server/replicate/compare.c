@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "server/core/durable.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/authority.h"
 #include "server/replicate/edits/capture.h"
@@ -282,7 +283,7 @@ compare_listed(struct replica_session *session, bool initiator, const struct sto
 	if (!found && !placement_both_hold_at(w, point, session->node))
 		return VERDICT_NOTHING;
 	if (ours.seqno != theirs->seqno)
-		return w->placement.durable
+		return DURABLE(PRIMARY_WINS, w)
 		    ? compare_durably(session, key, ours.seqno, theirs, deleted)
 		    : compare_versions(session, key, point, ours.seqno, theirs, deleted);
 	if (ours.expiry == theirs->expiry && ours.marks == theirs->marks)

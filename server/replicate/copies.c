@@ -1,6 +1,7 @@
 /* server/replicate/copies.c: whether the replicas of this node's keys are there and up to date, and
  * what commands must do where they are not. */
 #include "base/assert.h"
+#include "server/core/durable.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/mutation.h"
@@ -22,7 +23,7 @@ replicate_copies(const struct replicate_worker *w)
 unsigned
 replicate_least_copies(const struct replicate_worker *w)
 {
-	if (w->placement.durable)
+	if (DURABLE(LEAST_COPIES, w))
 		return w->placement.lacks_follower && !w->placement.may_be_alone;
 	return replicate_copies(w) > 0;
 }

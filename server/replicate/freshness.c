@@ -30,6 +30,7 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "cluster/changes.h"
+#include "server/core/durable.h"
 #include "server/core/lease.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
@@ -92,7 +93,7 @@ is_busy(const struct cluster *cl, const struct replicate_peer *peer)
 {
 	const uint64_t at = load_relaxed(&peer->freshness.large_write_at);
 
-	return cl->replicate->options.durable &&
+	return DURABLE_OPTION(BUSY_REPLICA, &cl->replicate->options) &&
 	    (peer->transport->clock() < at + BUSY_US || journal_is_saving(cl->server->journal));
 }
 
@@ -160,7 +161,9 @@ held_buckets(const struct replicate *r, const struct replicate_peer *peer)
 		held |= (uint64_t)(n > 0) << i;
 		jobs += n;
 	}
-	return r->options.durable && load_acquire(&peer->owed_jobs) > jobs ? UINT64_MAX : held;
+	return DURABLE_OPTION(OWED_UNREAD, &r->options) && load_acquire(&peer->owed_jobs) > jobs
+	    ? UINT64_MAX
+	    : held;
 }
 
 /* After `ringctl shutdown` no node accepts writes, so replicas miss none while the links close. */

@@ -3,6 +3,7 @@
 
 #include <sys/param.h>
 
+#include "server/core/durable.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/state.h"
 
@@ -68,7 +69,7 @@ must_be_prompt(const struct replicate_worker *w)
 {
 	const struct replicate *r = w->replicate;
 
-	return has_waited_lately(&w->gather, w->gather.sent_at) || w->placement.durable ||
+	return has_waited_lately(&w->gather, w->gather.sent_at) || DURABLE(SHORT_BATCHES, w) ||
 	    r->options.holds_writes || r->logs[w->id].has_work;
 }
 

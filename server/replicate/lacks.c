@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "cluster/agreement/complete.h"
+#include "server/core/durable.h"
 #include "server/replicate/compare.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/shortfall.h"
@@ -177,7 +178,7 @@ lacks_link_up(struct replica_session *session, uint64_t incarnation)
 
 	note_contact(w->replicate, peer, incarnation);
 	/* Either process may have lost unconfirmed writes that the other has. */
-	if (w->placement.durable && load_relaxed(&peer->last_incarnation) != incarnation)
+	if (DURABLE(GAP_ON_MEETING, w) && load_relaxed(&peer->last_incarnation) != incarnation)
 		lacks_gap(peer);
 	note_restart(peer, incarnation, w->placement.epoch);
 	if (!session->outgoing ||
@@ -375,7 +376,7 @@ replicate_is_current(struct replicate_worker *w, unsigned primary)
 	const struct replicate_peer *peer;
 
 	/* A durable replica keeps the values that refused writes have replaced. */
-	if (unlikely(w->placement.durable) && primary != w->placement.self &&
+	if (unlikely(DURABLE(REFUSED_UNREAD, w)) && primary != w->placement.self &&
 	    (peer = peer_of(w, primary)) != NULL && load_relaxed(&peer->shortfall) != 0)
 		return false;
 	return lacks_trust_of(w, primary) == SOURCE_CURRENT;

@@ -7,6 +7,7 @@
 
 #include "base/atomics.h"
 #include "base/monotonic.h"
+#include "server/core/durable.h"
 #include "server/link/link.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/level.h"
@@ -126,7 +127,7 @@ position_table_read(struct replicate *r, const struct topology *top, struct posi
 
 	lock_take(&r->lock);
 	ASSERT(!is_frozen(t));
-	t->durable = topology_is_durable(top);
+	t->durable = DURABLE_TOPOLOGY(SYNCED_POSITION, top);
 	*p = (struct positions){.node = t->own.node,
 	    .epoch = topology_epoch(top),
 	    .time = log_time(t),

@@ -2,6 +2,7 @@
 #include "server/replicate/prospect.h"
 
 #include "base/assert.h"
+#include "server/core/durable.h"
 #include "server/replicate/admission.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
@@ -30,12 +31,12 @@ prospect_is_good(struct replicate_worker *w, const struct store_key *key, unsign
 	unsigned ready = 0;
 
 	ASSERT(replicate_worker_is_own(w));
-	if (w->placement.durable && load_relaxed(&w->replicate->is_ending))
+	if (DURABLE(POP_PROSPECT, w) && load_relaxed(&w->replicate->is_ending))
 		return false;
 	for (const uint16_t *node = holders; node < holders + n; node++) {
 		const struct replica_session *session = w->outgoing[*node];
 
-		if (!w->placement.durable) {
+		if (!DURABLE(POP_PROSPECT, w)) {
 			ready += follows(session);
 			continue;
 		}

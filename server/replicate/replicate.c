@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "server/core/durable.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/mutation.h"
@@ -38,7 +39,8 @@ replicate_new(const struct replicate_options *options)
 		replicate_free(&r);
 		return NULL;
 	}
-	store_observe(r->store, options->durable ? restate_observe : mutation_observe, r);
+	store_observe(
+	    r->store, DURABLE_OPTION(RESTATE, options) ? restate_observe : mutation_observe, r);
 	store_replicated(r->store, true);
 	return r;
 }

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "cluster/durable_headroom.h"
+#include "server/core/durable.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/pool_set.h"
 #include "server/replicate/session.h"
@@ -14,10 +15,10 @@ cramped_slots(const struct replicate_worker *w)
 {
 	struct store *st = w->replicate->store;
 
-	if (w->placement.copies == 0 || (!w->placement.durable && !memory_ceiling_exists(st)))
+	if (w->placement.copies == 0 || (!DURABLE(HEADROOM, w) && !memory_ceiling_exists(st)))
 		return 0;
 	return memory_ceiling_cramped_slots(
-	    st, w->placement.durable ? durable_headroom(store_limit(st)) : 0);
+	    st, DURABLE(HEADROOM, w) ? durable_headroom(store_limit(st)) : 0);
 }
 
 /* Such a peer refuses a structure above half of its pool. */

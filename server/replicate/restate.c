@@ -2,6 +2,7 @@
 #include "server/replicate/restate.h"
 
 #include "base/assert.h"
+#include "server/core/durable.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/state.h"
 #include "slab/strings/string_edit.h"
@@ -23,7 +24,7 @@ restate_observe(void *context, const struct store_mutation *m)
 bool
 restate_is_on(const struct replicate_worker *w)
 {
-	return w->placement.durable && w->placement.copies > 0;
+	return DURABLE(RESTATE, w) && w->placement.copies > 0;
 }
 
 /* A mark gets a new stamp, so a replica that has refused the item does not take this for a repeat. */

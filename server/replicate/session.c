@@ -16,6 +16,7 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "server/core/durable.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/edits/takeover.h"
@@ -483,7 +484,7 @@ receive(struct replica_session *session, const struct frame *frame)
 	replica_session_check_epoch(session, frame);
 	switch (frame->type) {
 	case FRAME_REPLICATE:
-		if (unlikely(session->worker->placement.durable))
+		if (unlikely(DURABLE(FENCE, session->worker)))
 			return apply_fenced(session, frame);
 		return unlikely(session->worker->busy) ? apply_paced(session, frame)
 						       : apply_data(session, frame);

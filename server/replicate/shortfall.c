@@ -8,6 +8,7 @@
 
 #include "base/atomics.h"
 #include "cluster/agreement/complete.h"
+#include "server/core/durable.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
@@ -48,7 +49,7 @@ shortfall_note_torn(struct replica_session *session, struct slice name)
 {
 	const struct replicate_placement *placement = &session->worker->placement;
 
-	if (placement->durable && topology_is_tagged(placement->topology, name))
+	if (DURABLE(TORN_TAG, session->worker) && topology_is_tagged(placement->topology, name))
 		(void)__atomic_fetch_or(
 		    &session->peer->shortfall, TORN | TORN << RECENT_SHIFT, __ATOMIC_SEQ_CST);
 }
@@ -68,7 +69,7 @@ shortfall_note_copy(struct replica_session *session, struct slice name, uint64_t
 	const bool are_all_up = p->last == NULL;
 	uint64_t now;
 
-	if (!p->durable || !w->eligible || load_relaxed(&peer->rounds) == 0)
+	if (!DURABLE(LONG_COPY, w) || !w->eligible || load_relaxed(&peer->rounds) == 0)
 		return;
 	/* A large write alone must not reduce redundancy. */
 	if (are_all_up && !lacks_has_gap(peer) && lacks_trust(peer) == SOURCE_CURRENT)
@@ -146,7 +147,8 @@ shortfall_of(struct replicate *r, uint64_t node_id, bool recent)
 bool
 shortfall_matters(const struct replicate *r)
 {
-	return load_relaxed(&r->is_durable) || memory_ceiling_exists(r->store);
+	return DURABLE_COPY(SHORTFALL, load_relaxed(&r->is_durable)) ||
+	    memory_ceiling_exists(r->store);
 }
 
 bool
@@ -165,7 +167,7 @@ shortfall_makes_unfit(const struct replica_session *session)
 bool
 shortfall_delays_writes(const struct replica_session *session)
 {
-	return session->worker->placement.durable && !session->is_before_0_5 &&
+	return DURABLE(DELAY_REFUSED, session->worker) && !session->is_before_0_5 &&
 	    shortfall_makes_unfit(session);
 }
 

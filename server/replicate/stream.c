@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "base/probes.h"
+#include "server/core/durable.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/authority.h"
 #include "server/replicate/describe.h"
@@ -282,7 +283,7 @@ write_deleted(struct frame_writer *f, const struct backlog_entry *e, const struc
 	struct record record = {
 	    .kind = RECORD_DELETE, .key = slice_of(e->key, e->nkey), .seqno = deleted_up_to(w, e)};
 
-	if (unlikely(w->placement.durable) && !load_acquire(&w->replicate->suspended)) {
+	if (unlikely(DURABLE(PRIMARY_DELETES, w)) && !load_acquire(&w->replicate->suspended)) {
 		record.seqno = authority_deleted(w, key);
 		if (placement_is_primary(w, record.key, w->placement.self))
 			f->at = record_write(f->at, &record);
@@ -321,7 +322,7 @@ write_item(
 	size_t room = (size_t)(f->limit - f->at), size;
 
 	/* A replica acknowledges a touch even if it lacks the item, so a durable one gets both. */
-	record.kind = e->what == BACKLOG_TOUCH && !f->session->worker->placement.durable
+	record.kind = e->what == BACKLOG_TOUCH && !DURABLE(WHOLE_TOUCH, f->session->worker)
 	    ? RECORD_TOUCH
 	    : RECORD_SET;
 	record.key = slice_of(e->key, e->nkey);
@@ -385,7 +386,7 @@ leave_to_log(
 	if (f->anti_entropy && capture_is_ordered(w, entry->key, view) &&
 	    placement_has_third_primary(session, slice_of(e->key, e->nkey)))
 		return true;
-	if (!is_tree && !(unlikely(w->placement.durable) && mend_covers(session, entry->key)) &&
+	if (!is_tree && !(unlikely(DURABLE(MEND, w)) && mend_covers(session, entry->key)) &&
 	    !(edit_logs_are_used(w->replicate) && edit_is_in_flight(session, entry->key)))
 		return false;
 	if (f->notes_limit != NULL)
@@ -427,7 +428,7 @@ write_present(struct frame_writer *f, const struct backlog_entry *e, const struc
 static bool
 is_old_delete(struct replicate_worker *w, const struct backlog_entry *e)
 {
-	return unlikely(w->placement.durable) && e->what == BACKLOG_DELETE &&
+	return unlikely(DURABLE(OLD_DELETE, w)) && e->what == BACKLOG_DELETE &&
 	    e->seqno >> TOPOLOGY_EPOCH_SHIFT < w->placement.epoch &&
 	    !load_acquire(&w->replicate->suspended) &&
 	    placement_is_primary(w, slice_of(e->key, e->nkey), w->placement.self);
@@ -595,7 +596,7 @@ stream_mark_refused(struct replica_session *session, uint64_t position, uint64_t
 
 	while (at < position && (e = backlog_next(b, &at)) != NULL)
 		if ((all || e->what == BACKLOG_SET || is_old_delete(session->worker, e) ||
-			(e->what == BACKLOG_TOUCH && session->worker->placement.durable)) &&
+			(e->what == BACKLOG_TOUCH && DURABLE(WHOLE_TOUCH, session->worker))) &&
 		    is_for_peer(session, e) && pool_set_has(pools, st, slice_of(e->key, e->nkey))) {
 			e->refused = true;
 			refusals_add(&session->worker->refusals, e->writer, pools, at);

@@ -12,6 +12,7 @@
 #include "cluster/agreement/map.h"
 #include "cluster/agreement/serve.h"
 #include "cluster/arcs.h"
+#include "server/core/durable.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
@@ -92,7 +93,7 @@ is_copying(const struct replicate_worker *w, unsigned node, uint32_t point, unsi
 {
 	const struct replicate_placement *p = &w->placement;
 
-	return p->durable && p->replaced > 0 &&
+	return DURABLE(STAND_IN, w) && p->replaced > 0 &&
 	    counted >= w->replicate->options.required_replicas &&
 	    !replicate_has_resynced(w, node) &&
 	    !holder_place_of(p->topology, point, p->ids[node]).is_regular;
@@ -114,7 +115,7 @@ replicas_of_entry(struct replicate_worker *w, struct backlog_entry *e, uint64_t 
 	for (unsigned i = 0; i < n; i++) {
 		copies[count] = (struct serve_copy){.has = has_entry(w, nodes[i], e, position),
 		    .last = w->placement.last != NULL && w->placement.last[nodes[i]]};
-		if (!copies[count].has && w->replicate->options.durable)
+		if (!copies[count].has && DURABLE_OPTION(ALL_HOLDERS, &w->replicate->options))
 			return 0;
 		lacking |= !copies[count].has && !copies[count].last;
 		count += !is_copying(w, nodes[i], point, count);
@@ -133,7 +134,7 @@ is_replicated(struct replicate_worker *w, const struct replicate_wait *wait,
 {
 	uint16_t nodes[HOLDERS_MAX];
 
-	if (wait->need > 0 || !w->placement.durable)
+	if (wait->need > 0 || !DURABLE(NONE_REQUIRED, w))
 		return replicas_of_entry(w, e, position) >= wait->need;
 	for (unsigned n = waiver_confirmers(w, placement_entry_point(w, e), nodes); n-- > 0;)
 		if (!has_entry(w, nodes[n], e, position))
@@ -385,7 +386,7 @@ has_replicas_before_tail(const struct replicate_worker *w)
 {
 	unsigned down = 0;
 
-	if (w->replicate->options.durable)
+	if (DURABLE_OPTION(ALL_HAVE_TAIL, &w->replicate->options))
 		return eligible_have_tail(w) && !w->placement.lacks_follower && !skips_follower(w);
 	for (unsigned i = 0; i < w->placement.count; i++) {
 		if (w->outgoing[i] == NULL || session_is_up(w->outgoing[i]))
@@ -505,13 +506,13 @@ replicate_wait_done(struct replicate_worker *w, struct replicate_wait *wait)
 	if (wait->checked < w->backlog.tail) {
 		if (is_refused_before_tail(w, wait))
 			return wait->refused = true;
-		if (wait->need == 0 && w->placement.durable ? !eligible_have_tail(w)
-							    : !has_replicas_before_tail(w))
+		if (wait->need == 0 && DURABLE(NONE_REQUIRED, w) ? !eligible_have_tail(w)
+								 : !has_replicas_before_tail(w))
 			return false;
 		wait->checked = w->backlog.tail;
 	}
 	if (unlikely(wait->checked < w->placed_at) && wait->checked < wait->end &&
-	    (w->replicate->options.durable || awaits_resync(w)))
+	    (DURABLE_OPTION(RESEND, &w->replicate->options) || awaits_resync(w)))
 		resend(w, wait);
 	if (unlikely(wait->refused))
 		return true;
@@ -613,7 +614,7 @@ replicate_wait_end(struct replicate_worker *w, const struct replicate_wait *wait
 		writes->refused_at = w->replicate->transport->clock();
 	} else if (acked == replicate_copies(w)) {
 		writes->unconfirmed = next_unconfirmed(w, wait);
-	} else if (acked > 0 || (w->placement.durable && replicate_wait_is_met(wait))) {
+	} else if (acked > 0 || (DURABLE(NONE_REQUIRED, w) && replicate_wait_is_met(wait))) {
 		writes->confirmed = wait->end;
 		writes->copies = acked;
 	}

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "server/core/durable.h"
 #include "server/replicate/admission.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/edits/log.h"
@@ -395,7 +396,7 @@ replicate_tick(struct replicate_worker *w)
 	heat_tick(w);
 	reclaim_tick(w);
 	reserve_tick(w);
-	if (w->placement.durable)
+	if (DURABLE(ADMISSION, w))
 		admission_tick(w);
 	if (edit_logs_are_used(w->replicate))
 		edit_log_reclaim(w);

@@ -15,6 +15,7 @@
 #include "base/assert.h"
 #include "base/buffer.h"
 #include "server/command/outcome.h"
+#include "server/core/durable.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
 #include "server/link/cluster.h"
@@ -251,7 +252,7 @@ is_done_here(struct waiter *waiter)
 	struct worker *w = waiter->worker;
 	struct replicate_worker *r = w->cluster->replicate;
 
-	if ((waiter->flags & WAIT_SYNCED) && !topology_is_durable(w->cluster->topology))
+	if ((waiter->flags & WAIT_SYNCED) && !DURABLE_TOPOLOGY(WAIT_SYNCS, w->cluster->topology))
 		return wait_disk_is_over(w, &waiter->disk, waiter->flags, waiter->need);
 	if ((waiter->flags & WAIT_SYNCED) && replicate_least_copies(r) == 0)
 		waiter->wait.need = 0;
@@ -290,7 +291,7 @@ waiter_finish(struct waiter *waiter)
 		waiter->is_synced = false;
 	}
 	waiter->is_synced &= waiter->begun &&
-	    (topology_is_durable(waiter->worker->cluster->topology)
+	    (DURABLE_TOPOLOGY(WAIT_SYNCS, waiter->worker->cluster->topology)
 		    ? replicate_wait_is_met(&waiter->wait)
 		    : waiter->disk.state == WAIT_DISK_SYNCED && !waiter->wait.refused);
 	if (waiter->acked < waiter->need && waiter->need <= replicate_copies(r))

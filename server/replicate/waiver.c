@@ -14,6 +14,7 @@
 
 #include "base/assert.h"
 #include "cluster/agreement/complete.h"
+#include "server/core/durable.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/session.h"
 
@@ -195,7 +196,7 @@ waiver_of(const struct replicate_worker *w, unsigned node)
 	const struct replica_session *session = w->outgoing[node];
 	uint64_t taken;
 
-	if (!w->placement.durable || session == NULL)
+	if (!DURABLE(WAIVER, w) || session == NULL)
 		return 0;
 	taken = load_relaxed(&session->peer->waivers.taken);
 	if (likely(taken >> EPOCH_SHIFT != w->placement.epoch) || taken == session->waiver.ended)

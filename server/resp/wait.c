@@ -13,6 +13,7 @@
 #include <sys/param.h>
 
 #include "server/core/alarm.h"
+#include "server/core/durable.h"
 #include "server/core/report.h"
 #include "server/core/worker.h"
 #include "server/journal/kept.h"
@@ -74,7 +75,7 @@ resp_note_untracked(struct conn *c)
 {
 	const struct cluster_worker *cw = c->worker->cluster;
 
-	if (cw != NULL && c->session->untracked == 0 && !topology_is_durable(cw->topology))
+	if (cw != NULL && c->session->untracked == 0 && !DURABLE_TOPOLOGY(WAIT_SYNCS, cw->topology))
 		c->session->untracked = processes_of(c->worker);
 }
 
@@ -189,7 +190,7 @@ static struct waiter *
 begin_step(const struct waitaof *a)
 {
 	struct conn *c = a->conn;
-	const bool is_durable = topology_is_durable(c->worker->cluster->topology);
+	const bool is_durable = DURABLE_TOPOLOGY(WAIT_SYNCS, c->worker->cluster->topology);
 	const uint64_t left = time_left(a);
 
 	if (a->step == STEP_PRIMARIES)
@@ -227,7 +228,7 @@ end_step(struct waitaof *a, unsigned replicas, bool is_synced)
 		return false;
 	}
 	a->in_memory = replicas;
-	if (topology_is_durable(w->cluster->topology))
+	if (DURABLE_TOPOLOGY(WAIT_SYNCS, w->cluster->topology))
 		a->replicas = MAX(a->replicas, replicas);
 	a->step = a->step == STEP_PRIMARIES && replicas < a->need ? STEP_REPLICAS : STEP_BARRIER;
 	return a->replicas < a->need && (a->step == STEP_REPLICAS || a->replicas < replicas);

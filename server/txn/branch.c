@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "server/core/compat.h"
+#include "server/core/durable.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
 #include "server/forward/route.h"
@@ -377,7 +378,8 @@ must_finish(struct branch *b)
 	const struct cluster_worker *cw = b->worker->cluster;
 
 	if (cw == NULL || b->group.replication.count == 0 ||
-	    !b->worker->server->settings->durable || !branch_is_primary(b, cw->topology))
+	    !DURABLE_OPTION(FINISH_BRANCH, b->worker->server->settings) ||
+	    !branch_is_primary(b, cw->topology))
 		return false;
 	return b->has_lapsed = true;
 }

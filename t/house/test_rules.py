@@ -32,6 +32,10 @@ TABLE = "\tstatic const int rows[] = {\n" + "\t    1,\n" * 90 + "\t};\n"
 
 # rule, the file that is added, its text, a piece of the finding (None: there must be none); one that is not about that file bears its place
 CASES = [
+    ("durable", "server/txn/option.c", "bool b = s->durable;\n", "without a rule"),
+    ("durable", "server/resp/flag.c", "bool b = topology_is_durable(t);\n", "without a rule"),
+    ("durable", "server/membership/ok.c", "bool b = s->durable;\n", None),
+    ("durable", "server/core/tbl/durable_rules.h", "DURABLE_RULE(IDLE, OPTION, harm)\n", "the code reads no flag"),
     ("layers", "server/exec/ok.c", '#include "server/core/worker.h"\n#include "slab/store.h"\n', None),
     ("layers", "server/exec/impl.h", '#include "server/core/worker.h"\n', None),
     ("layers", "server/loose.c", '#include "slab/store.h"\n', "stands in no room"),

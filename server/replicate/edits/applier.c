@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "server/core/durable.h"
 #include "server/replicate/edits/move.h"
 #include "server/replicate/edits/takeover.h"
 #include "server/replicate/edits/wire.h"
@@ -57,7 +58,7 @@ apply(struct replica_session *session, struct released *m)
 	if (result == APPLY_REFUSED && !m->is_fenced && shortfall_delays_writes(session))
 		result = APPLY_DONE;
 	/* The outdated item must not be read. The primary's next status says for how long. */
-	if (result == APPLY_MISSING && session->worker->placement.durable)
+	if (result == APPLY_MISSING && DURABLE(MISSED_UNREAD, session->worker))
 		store_relaxed(&session->peer->freshness.held, UINT64_MAX);
 	if (result == APPLY_OUTDATED && m->epoch >= m->frame_epoch)
 		result = APPLY_REFUSED;

@@ -2,6 +2,7 @@
  * with the level in the lowest bits. */
 #include "server/replicate/edits/backoff.h"
 
+#include "server/core/durable.h"
 #include "server/replicate/state.h"
 
 #define FIRST_US   UINT64_C(1000000)
@@ -19,7 +20,7 @@ backoff_begin(struct replicate *r, const struct store_key *key)
 
 	if (now < end)
 		return;
-	level = r->options.durable || end == 0 || now > end + FORGIVEN_US
+	level = DURABLE_OPTION(PROMPT_RETRY, &r->options) || end == 0 || now > end + FORGIVEN_US
 	    ? 0
 	    : level + (level < LEVEL_MAX);
 	tombstone_put(

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "server/core/durable.h"
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/mutation.h"
@@ -71,7 +72,8 @@ spares_value(const struct replicate_worker *w, const struct store_mutation *m)
 	if (m->event != STORE_EVENT_TOUCH)
 		return is_patch(w, m);
 	return m->view->size >= STRING_EDIT_SIZE_MIN &&
-	    (w->placement.durable || edit_logs_are_used(w->replicate)) && members_take_patches(w);
+	    (DURABLE(TOUCH_BY_LOG, w) || edit_logs_are_used(w->replicate)) &&
+	    members_take_patches(w);
 }
 
 /* ---------------------------------------------------------------- records */

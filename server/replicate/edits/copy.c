@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "server/core/durable.h"
 #include "server/replicate/authority.h"
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/capture.h"
@@ -112,7 +113,7 @@ send_missing(const struct copier *c)
 	uint64_t seqno = tombstone_find(c->r->deleted, job->key.hash);
 	struct description d;
 
-	if (c->is_primary && placement->durable)
+	if (c->is_primary && DURABLE(PRIMARY_DELETES, c->session->worker))
 		seqno = authority_deleted(c->session->worker, &job->key);
 	else if (c->is_primary && load_relaxed(&c->r->has_history) &&
 	    job->terms.epoch >= placement->own_since && placement->stale == NULL)

@@ -1,6 +1,7 @@
 /* server/replicate/edits/hold.c: see hold.h. */
 #include "server/replicate/edits/hold.h"
 
+#include "server/core/durable.h"
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/capture.h"
 #include "server/replicate/edits/log.h"
@@ -34,7 +35,7 @@ is_relied_on(const struct replica_session *session)
 {
 	const struct replicate_worker *w = session->worker;
 
-	if (!w->placement.durable || !placement_is_eligible(w, session->node))
+	if (!DURABLE(HOLD_TO_END, w) || !placement_is_eligible(w, session->node))
 		return false;
 	return w->placement.is_regular[session->node] || !waiver_is_in_effect(w, session->node);
 }
@@ -43,7 +44,7 @@ is_relied_on(const struct replica_session *session)
 static bool
 has_moved(const struct replica_session *session, uint32_t point)
 {
-	return session->worker->placement.durable &&
+	return DURABLE(VOID_MOVED, session->worker) &&
 	    !placement_streams_to(session->worker, point, session->node);
 }
 
@@ -107,8 +108,8 @@ hold_take(
 
 	hold->bytes += parks ? queued_size(record) : 0;
 	/* A parked message gets the epoch of its release, with which it would pass the fence. */
-	hold->is_void |=
-	    parks && session->worker->placement.durable && epoch < session->worker->drained_epoch;
+	hold->is_void |= parks && DURABLE(VOID_DRAINED, session->worker) &&
+	    epoch < session->worker->drained_epoch;
 	return parks;
 }
 
@@ -119,7 +120,7 @@ holds_take_placement(struct replica_session *session)
 	const struct replicate_placement *p = &w->placement;
 	struct hold *hold;
 
-	if (!p->durable)
+	if (!DURABLE(VOID_MOVED, w))
 		return;
 	LIST_FOREACH(hold, &jobs_of(session)->holds, all)
 		hold->is_void |= has_moved(session, hold->point) ||
@@ -170,7 +171,7 @@ release(struct replica_session *session, struct hold *hold)
 		omit_all(session, hold, &jobs->waiting[i]);
 	if (has_moved(session, hold->point)) {
 		hold->is_void = true;
-	} else if (hold->is_void && session->worker->placement.durable) {
+	} else if (hold->is_void && DURABLE(GAP_ON_RETURN, session->worker)) {
 		/* The point has come back. The peer will refuse the writes and copies since then too. */
 		lacks_gap(session->peer);
 		session->greeting_due = true;

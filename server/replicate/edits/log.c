@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "server/core/durable.h"
 #include "server/replicate/edits/capture.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
@@ -482,7 +483,7 @@ edit_is_confirmed(const struct replica_session *session, struct backlog_entry *e
 	if (tombstones_count(peer->refusals) > 0)
 		e->refused |= tombstone_find(peer->refusals, key.hash) >= e->seqno ||
 		    tombstones_forgotten(peer->refusals) >= e->seqno;
-	if (session->worker->placement.durable && !load_acquire(&peer->followers[place.log].fit))
+	if (DURABLE(FIT_LOG, session->worker) && !load_acquire(&peer->followers[place.log].fit))
 		return false;
 	return !owed && !e->refused;
 }

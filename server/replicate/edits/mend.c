@@ -3,6 +3,7 @@
  * A round adds its jobs before it publishes its end, and readers look at the end first. */
 #include "server/replicate/edits/mend.h"
 
+#include "server/core/durable.h"
 #include "server/replicate/edits/capture.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/placement.h"
@@ -13,7 +14,7 @@ mend_needs_round(const struct replica_session *session)
 	const struct replicate_worker *w = session->worker;
 	const struct replicate_peer *peer = session->peer;
 
-	if (!w->placement.durable || !placement_is_eligible(w, session->node))
+	if (!DURABLE(MEND, w) || !placement_is_eligible(w, session->node))
 		return false;
 	/* A gap that was closed before the cluster became durable has had no mend. */
 	return (load_acquire(&peer->mended_gaps) < load_relaxed(&peer->gaps) &&
@@ -56,8 +57,7 @@ mend_note_compared(struct replica_session *session, const struct lacks_round *ro
 bool
 mend_covers(const struct replica_session *session, const struct store_key *key)
 {
-	return session->worker->placement.durable &&
-	    capture_is_ordered(session->worker, key, NULL) &&
+	return DURABLE(MEND, session->worker) && capture_is_ordered(session->worker, key, NULL) &&
 	    (mend_is_due(session) || load_acquire(&session->peer->mend_jobs) > 0);
 }
 

@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "base/number.h"
+#include "server/core/durable.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
@@ -186,6 +187,6 @@ move_would_lose_source(
 {
 	const struct store_key source = key_of(session, record_source(move));
 
-	return session->worker->placement.durable && next->kind == RECORD_DELETE &&
+	return DURABLE(KEEP_SOURCE, session->worker) && next->kind == RECORD_DELETE &&
 	    slice_equal(next->key, record_source(move)) && stored_seqno(session, &source) != 0;
 }

@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 
+#include "server/core/durable.h"
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
@@ -112,12 +113,11 @@ parked_release(struct replica_session *session, uint64_t flags, uint64_t frame_e
 	struct edit_receiver *e = &session->receiver;
 	struct parked_point *p = find(&e->parked, message_point(flags));
 	const uint32_t now = clock_of(session);
-	const bool durable = session->worker->placement.durable;
 	const struct released *omitted;
 
 	if (p == NULL)
 		return;
-	if (durable &&
+	if (DURABLE(WHOLE_RELEASE, session->worker) &&
 	    (session->worker->eligible || frame_epoch > session->worker->placement.epoch) &&
 	    !(flags & MESSAGE_VOID) && (omitted = find_omitted(p)) != NULL &&
 	    !waiver_excuses_stand_in(session, p->point)) {
@@ -134,7 +134,7 @@ parked_release(struct replica_session *session, uint64_t flags, uint64_t frame_e
 		next = STAILQ_NEXT(q, entry);
 		m->flags |= flags & MESSAGE_VOID;
 		m->frame_epoch = frame_epoch;
-		if (durable)
+		if (DURABLE(RELEASE_EPOCH, session->worker))
 			take_epoch_of_release(session, m);
 		if (m->record.in_ms)
 			m->record.sent += now;

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "server/core/durable.h"
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/brief.h"
 #include "server/replicate/edits/copy.h"
@@ -526,7 +527,7 @@ make_messages(struct replica_session *session, uint64_t now)
 {
 	struct edit_sender *s = &session->sender;
 
-	if (unlikely(session->worker->placement.durable || s->mends) && !s->in_group)
+	if (unlikely(DURABLE(MEND, session->worker) || s->mends) && !s->in_group)
 		mend_update(session);
 	if (s->taken < load_relaxed(&log_of(session)->entries.tail))
 		skip_lost(session);

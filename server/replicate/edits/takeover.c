@@ -3,6 +3,7 @@
 
 #include <sched.h>
 
+#include "server/core/durable.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/edits/capture.h"
 #include "server/replicate/edits/mend.h"
@@ -111,7 +112,7 @@ takeover_overrules(struct replica_session *session, const struct store_key *key,
 	const struct slice name = slice_of(key->data, key->len);
 	struct store_entry entry;
 
-	if (w->placement.durable) {
+	if (DURABLE(PRIMARY_WINS, w)) {
 		if (placement_is_primary(w, name, w->placement.self) &&
 		    !load_acquire(&w->replicate->suspended))
 			overrule(session, key, seqno);

@@ -13,6 +13,7 @@
 #include "auth/users.h"
 #include "base/monotonic.h"
 #include "server/core/alarm.h"
+#include "server/core/durable.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
 #include "server/resp/function/impl.h"
@@ -358,7 +359,8 @@ share_step(struct survey *survey)
 	}
 	if (x->worst_file == FUNCTIONS_SAVING)
 		return rest(x);
-	if (x->worst_file == FUNCTIONS_SAVED || !(s->durable || s->sync == JOURNAL_SYNC_ALWAYS))
+	if (x->worst_file == FUNCTIONS_SAVED ||
+	    !(DURABLE_OPTION(SAVED_FUNCTIONS, s) || s->sync == JOURNAL_SYNC_ALWAYS))
 		return finish(x);
 	resp_error(
 	    survey->conn, "MISCONF a node cannot save the libraries to its disk; see its log");

@@ -12,6 +12,7 @@
 #include <sys/param.h>
 
 #include "base/monotonic.h"
+#include "server/core/durable.h"
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
@@ -42,7 +43,7 @@ receipt_is_due(const struct conn *c)
 	const struct cluster_worker *cw = w->cluster;
 
 	return w->holds_writes && cw != NULL && !c->inner && topology_is_single(cw->topology) &&
-	    topology_is_durable(cw->topology) &&
+	    DURABLE_TOPOLOGY(RECEIPT, cw->topology) &&
 	    load_relaxed(&w->server->settings->eviction) == STORE_EVICT_NONE &&
 	    !cluster_owns(cw->cluster, cw->topology, RING_SINGLE_POINT);
 }

@@ -16,6 +16,7 @@
 #include "server/command/await.h"
 #include "server/command/gate.h"
 #include "server/command/routes.h"
+#include "server/core/durable.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
 #include "server/link/cluster.h"
@@ -282,7 +283,8 @@ moves_between_groups(const struct resp_call *call, unsigned db)
 	case OP_RESP_MOVE:
 		/* An untagged string bypasses the edit log, even if it has the point of the other key. */
 		return cw != NULL &&
-		    (topology_is_durable(cw->topology) || call->conn->worker->holds_writes) &&
+		    (DURABLE_TOPOLOGY(SAFE_MOVE, cw->topology) ||
+			call->conn->worker->holds_writes) &&
 		    !(is_one_group(call, db) &&
 			(resp_is_program(call) ||
 			    (is_tagged(call, db, 0) && is_tagged(call, db, 1))));

@@ -13,6 +13,7 @@
 #include "server/command/gate.h"
 #include "server/command/routes.h"
 #include "server/core/compat.h"
+#include "server/core/durable.h"
 #include "server/core/logins.h"
 #include "server/forward/order.h"
 #include "server/resp/acl/acl.h"
@@ -146,8 +147,9 @@ may_forward(struct run *r, const struct short_txn *t, unsigned node)
 	char why[COMPAT_WHY_MAX];
 
 	if (t->count > SHORT_FORWARDED_MAX || t->reads_much || !short_is_one_group(w, t) ||
-	    l == NULL || !link_answers(l) || !gate_is_open(w) || w->server->settings->durable ||
-	    w->server->settings->sidecar || !short_has_room(w, t))
+	    l == NULL || !link_answers(l) || !gate_is_open(w) ||
+	    DURABLE_OPTION(WRITES_WAIT, w->server->settings) || w->server->settings->sidecar ||
+	    !short_has_room(w, t))
 		return false;
 	r->peers_are_recent = r->peers_are_recent || compat_permits_frames_0_4(w, why);
 	return r->peers_are_recent;
