@@ -158,7 +158,6 @@ pools_have_refused(const struct pools *p)
 
 /* ---------------------------------------------------------------- --pool */
 
-/* A declaration that was written but not confirmed must be undone, even by the applied options. */
 static void
 take_options(struct pools *p, const struct settings *settings)
 {
@@ -166,7 +165,7 @@ take_options(struct pools *p, const struct settings *settings)
 
 	settings_pools(settings, &p->options);
 	p->declaration = (struct pools_change){.action = POOLS_DECLARE,
-	    .is_pending = was_written || !pools_tables_equal(&p->options, &p->applied),
+	    .is_pending = !pools_tables_equal(&p->options, &p->applied),
 	    .was_written = was_written};
 	if (p->round.change == &p->declaration)
 		p->round.change = NULL;

@@ -189,6 +189,18 @@ releases_can_share(
 	return load_relaxed(&p->needs_0_4) || !sharing_is_used(next) || compat_permits_0_4(w, why);
 }
 
+/* Until a written declaration is confirmed, the record may end up with either the old or the new
+ * options. A placeholder that equals neither makes a reload or a restart declare them again. */
+static void
+forget_applied_options(struct pools *p)
+{
+	char why[WHY_SIZE];
+
+	quota_table_init(&p->applied);
+	if (!quota_table_set(&p->applied, SLICE_LITERAL("unconfirmed,prefix=(unconfirmed)"), why))
+		panic("%s", why);
+}
+
 static void
 write_record(struct pools *p, struct worker *w, uint64_t now)
 {
@@ -212,6 +224,8 @@ write_record(struct pools *p, struct worker *w, uint64_t now)
 		pools_finish(p, c, POOLS_FAILED, why);
 		return;
 	}
+	if (c == &p->declaration)
+		forget_applied_options(p);
 	next.ballot = p->round.ballot;
 	pools_state_write(&p->state, &next);
 	c->was_written = p->round.has_written = true;

@@ -7,6 +7,8 @@ import tempfile
 from pathlib import Path
 
 from pooling import ask, converge, reload, ringctl, table, testlib
+import preload
+from disks import Disk
 from forms import full_story
 
 SESSIONS = "sessions,prefix=sess:,min=20%,max=40%,eviction=noeviction,ttl=1h,jitter=10%"
@@ -107,6 +109,25 @@ def the_latest_change_wins(directory, _):
         assert table(server) == ["a,prefix=a,ttl=5s", "c,prefix=c"]
 
 
+def options_apply_after_an_interrupted_change(directory, _):
+    """The server dies when it has saved the pools of its new options, but has not yet noted the options as applied."""
+    (directory / "state").mkdir()
+    saved, state_dir = directory / "state/pools-0000000000000000", "--state-dir=%s/state" % directory
+    with start(state_dir, "--pool=a,prefix=a") as server:
+        assert ask(server, "set c prefix=c") == "OK"
+    disk = Disk(str(directory / "state"))
+    for options in "a,prefix=a", "b,prefix=b":
+        syncs = disk.syncs()
+        with preload.library("failing_disk"), disk.hanging():
+            server = start(state_dir, "--pool=b,prefix=b")
+            testlib.wait_for(lambda: disk.syncs() > syncs, "a sync")
+            server.kill()
+        saved.with_suffix(".new").rename(saved)
+        with start(state_dir, "--pool=" + options) as server:
+            assert sorted(table(server)) == [options, "c,prefix=c"]
+            assert ask(server, "set c prefix=c") == "OK"
+
+
 @contextlib.contextmanager
 def scratch(_):
     with tempfile.TemporaryDirectory(prefix="ringcache-") as name:
@@ -114,4 +135,5 @@ def scratch(_):
 
 
 testlib.tell([ringctl_changes_and_lists, bad_input_is_refused, pools_survive_a_crash, the_journal_loads_into_the_pools,
-              disk_faults_are_reported, the_latest_change_wins], testlib.arguments_of(__doc__), scratch)
+              disk_faults_are_reported, the_latest_change_wins, options_apply_after_an_interrupted_change],
+             testlib.arguments_of(__doc__), scratch)
