@@ -210,6 +210,14 @@ is_just_retired(struct worker *w, int owner)
 	    (link_leaves_relay(l) || link_now(w) - link_heard(l) < REPLICATED_MS);
 }
 
+static bool
+is_stalled(struct worker *w, int node)
+{
+	const struct link *l = link_to(w, (unsigned)node);
+
+	return l != NULL && link_up(l) && !link_answers(l);
+}
+
 /* The next holder of KEY in place of OWNER, which is away or refuses. REFUSALS of them have refused already. OWNER where there
  * is none. */
 static int
@@ -239,7 +247,8 @@ next_holder(struct worker *w, const struct store_key *key, int owner, unsigned r
 		if (last_resort == owner)
 			last_resort = here ? ROUTE_LOCAL : with_right(holders[i], READER_ALL);
 	}
-	return last_resort;
+	/* The last resort is likely to miss, and most stalls end before the read's deadline. */
+	return is_stalled(w, owner) ? owner : last_resort;
 }
 
 /* Whether OWNER has not answered a write yet that is in the list of its connection from F on. */

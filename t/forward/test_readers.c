@@ -439,6 +439,50 @@ test_who_has_not_compared_is_not_believed(void **state)
 	scene_free(s);
 }
 
+/* As during a join without voters: the only replica has nothing yet, and the primary stalls. */
+static void
+test_an_empty_replica_outwaits_a_stall(void **state)
+{
+	struct scene *s = scene_new(3, 1, 0, false);
+	struct client client = client_of(&s->ns, 0);
+	struct answer asked = {0}, wanted = {0};
+
+	(void)state;
+	s->unread[0] = s->unread[1] = s->overtaking = true;
+	s->ns.nodes[LOST].stands = true;
+	start_anew(s, 0);
+	start_anew(s, 1);
+	add_text_reads(s, &asked);
+	ask_alone(s, &asked, &wanted);
+	assert_true(machine_receive(client.c, asked.bytes, asked.len));
+	for (unsigned turn = 0; turn < 100 && client.received.len < wanted.len; turn++) {
+		s->ns.nodes[LOST].stands = turn < 20;
+		nodes_turn(&s->ns, 20);
+		(void)client_serve(&client);
+	}
+	compare(&client.received, &wanted);
+	client_free(&client);
+	answer_free(&asked);
+	answer_free(&wanted);
+	scene_free(s);
+}
+
+static void
+test_an_empty_replica_misses_if_the_stall_lasts(void **state)
+{
+	struct scene *s = scene_new(3, 1, 0, true);
+
+	(void)state;
+	s->unread[0] = s->unread[1] = s->overtaking = true;
+	s->ns.nodes[LOST].stands = true;
+	start_anew(s, 0);
+	start_anew(s, 1);
+	read_all(s, 0, false, 1700);
+	read_all(s, 0, true, 1700);
+	read_all(s, 0, false, 200);
+	scene_free(s);
+}
+
 /* A read that stands behind a write of the same client sees it, however long the owner is away: with DOWN without links, else
  * because it stands still. */
 static void
@@ -626,6 +670,8 @@ main(void)
 	    cmocka_unit_test(test_copies_answer_for_a_node_that_has_just_started),
 	    cmocka_unit_test(test_without_copies_keys_are_missed),
 	    cmocka_unit_test(test_who_has_not_compared_is_not_believed),
+	    cmocka_unit_test(test_an_empty_replica_outwaits_a_stall),
+	    cmocka_unit_test(test_an_empty_replica_misses_if_the_stall_lasts),
 	    cmocka_unit_test(test_reads_do_not_overtake_writes),
 	    cmocka_unit_test(test_a_read_behind_a_write_stays_with_the_primary),
 	    cmocka_unit_test(test_copies_are_read_when_they_are_there),
