@@ -120,6 +120,9 @@ class Lab:
             signal.signal(signal.SIGINT, signal.SIG_IGN)
             signal.signal(signal.SIGTERM, signal.SIG_IGN)
             self.control.close()
+            # A switch that waits for a CPU stalls all links at once, which no test has asked for.
+            with contextlib.suppress(PermissionError):
+                os.setpriority(os.PRIO_PROCESS, 0, -15)
             _Switch(devices, theirs, seed, self.network).run()
             self._delete()
         finally:
