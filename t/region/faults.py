@@ -1,7 +1,5 @@
 """t/region/faults.py: a small scripted form of t/long/regions.py, with the same load and judge."""
 
-import math
-import re
 import sys
 import time
 from pathlib import Path
@@ -15,7 +13,6 @@ from region_judge import LEASE, SKEW, Excuse, Judge
 from regions import SILENT, Region, World, pool
 
 MAX_STALE = 60  # so that a slow machine causes no flush
-ATTEMPTS = 4
 
 
 def two_regions(east, west, max_stale):
@@ -41,30 +38,11 @@ def kill(judge, region, with_keeper=False):
     region.kill_node(region.nodes[0], with_keeper)
 
 
-def stalls(world, victims):
-    """How often the logs have reported the loss of a node that is not among the VICTIMS of the story."""
-    nodes = [node for region in world.regions for node in region.nodes]
-    others = "|".join(node.name for node in nodes if node not in victims)
-    return sum(len(re.findall(r"node (%s) has failed over|peer (%s) is down" % (others, others), node.output())) for node in nodes)
-
-
-def until_undisturbed(attempt):
-    """A loaded machine can stall a second node for a lease. That is a double failure, after which followers must flush.
-    ATTEMPT returns False only then, and one attempt has to meet all assertions."""
-    for _ in range(ATTEMPTS):
-        if attempt():
-            return
-        print("a second node has stalled; repeating", flush=True)
-    raise AssertionError("a second node has failed in each of %d attempts" % ATTEMPTS)
-
-
-def restart_cut_and_crash():
+def a_quick_restart_then_a_cut_and_two_crashes():
     judge = Judge(MAX_STALE)
     with two_regions(3, 3, "%ds" % MAX_STALE) as world:
         settle(world, judge)
         before = settle(world, judge)  # now the followers have passed the starts of the replicas' logs too
-        victims = [region.nodes[0] for region in world.regions]
-        earlier_stalls = stalls(world, victims)
         with region_load.Load(world, judge, 1, keys=150, pause=0.02) as load:
             load.wait_reads(1)
             # The new process must not replace what its replicas know about the log of the old one.
@@ -85,18 +63,8 @@ def restart_cut_and_crash():
             load.only_reads = True
             losses |= settle(world, judge) - before
             load.wait_reads(2)
-        if stalls(world, victims) > earlier_stalls and (losses or judge.verdict()):
-            # Even then, no read that insists on the primary may be stale.
-            judge.excuses += [Excuse(region.name, [node.name for node in region.nodes], 0, math.inf) for region in world.regions]
-            assert not (violations := judge.verdict()), violations[0][1]
-            return False
         assert not losses, losses
         expect_no_stale_read(judge)
-    return True
-
-
-def a_quick_restart_then_a_cut_and_two_crashes():
-    until_undisturbed(restart_cut_and_crash)
 
 
 def quick_restarts(options, follows=True):
@@ -109,7 +77,7 @@ def quick_restarts(options, follows=True):
 
     def restart(node):
         world.wait_settled()
-        before, earlier_stalls = world.wait_settled(), stalls(world, [node])
+        before = world.wait_settled()
         for region in world.regions:
             with region.connect() as c:
                 assert all(c.set(key, b"v") == b"STORED\r\n" for key in keys)
@@ -117,17 +85,14 @@ def quick_restarts(options, follows=True):
         east.kill_node(node, with_keeper=True)
         east.start_node(node)
         losses = world.wait_settled() - before
-        if losses and stalls(world, [node]) > earlier_stalls:
-            return False
         assert not losses, losses
         for region in world.regions:
             with region.connect() as c:
                 assert all(c.get(key) == b"v" for key in keys)
-        return True
 
     with World(east, west) as world:
         for node in east.nodes:
-            until_undisturbed(lambda node=node: restart(node))
+            restart(node)
 
 
 @full_story

@@ -49,11 +49,7 @@ def filled(options, counts=(1, 1), max_stale="300s", **more):
         store(east, PAGES + SESSIONS)
         store(west, PAGES)
         assert not world.wait_settled()
-        try:
-            yield world, east, west
-        except AssertionError as error:
-            error.follows_failover = any("has failed over" in node.output() for node in east.nodes)
-            raise
+        yield world, east, west
 
 
 def signal_all(region):
@@ -112,13 +108,7 @@ def a_server_with_a_memory_file():
 
 
 def a_cluster_with_journals():
-    """A loaded machine can stall a node for a lease. A failover just after the start is a gap, so the story repeats then."""
-    for attempts_left in reversed(range(4)):
-        try:
-            return restart_with_unsent_changes(JOURNAL, (3, 1), shut_down)
-        except AssertionError as error:
-            if not attempts_left or not getattr(error, "follows_failover", False):
-                raise
+    restart_with_unsent_changes(JOURNAL, (3, 1), shut_down)
 
 
 @full_story
