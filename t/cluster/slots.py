@@ -160,7 +160,6 @@ def new_nodes_and_sidecars_take_the_ring():
         cluster.wait_member(new := cluster.join(first))
         assert cluster.ringctl("status", node=new)["ring"] == "slots" and int(voting.own_stats(new)["own_items"]) > 0
         cluster.settle(restartable.KEYS, {b"kept"})
-        cluster.list = ["n0=" + cluster.addresses["n0"]]
         with testlib.sidecar_of(cluster) as sidecar:
             restartable.expect([sidecar], restartable.KEYS, {b"kept"})
 

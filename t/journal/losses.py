@@ -225,15 +225,11 @@ def peers_gain_a_node_while_all_are_stopped():
         restartable.write(first, KEYS, b"1")
         cluster.wait_steady()
         voting.stop(*cluster.nodes)
-        ports = testlib.free_ports(2)
-        cluster.addresses["n3"] = "127.0.0.1:%d/%d" % tuple(ports)
-        peers = ",".join("%s=%s" % entry for entry in cluster.addresses.items())
+        cluster.numbers.append(cluster.add_address())
         for node in cluster.nodes:
-            voting.set_option(node, "--peers", peers)
+            voting.set_option(node, "--peers", cluster.peers())
         voting.start(*cluster.nodes)
-        options = [option for option in cluster.common if not option.startswith(("--peers", "--data-dir"))]
-        options += ["--peers=" + peers, "--node=n3", "--data-dir=%s/n3" % cluster.folder.name]
-        cluster.nodes.append(restartable.Node("n3", ports[0], options, None, None, 0).wait_serving())
+        cluster.launch(3).wait_serving()
         cluster.settle()
         lost = misses(first)
         print("  %d lost: %s" % (lost, losses(first)))

@@ -57,6 +57,7 @@ EXTRA_DIST += \
 	t/lib/slow_links.py \
 	t/lib/source_address.c \
 	t/lib/strict_epoll.c \
+	t/lib/testcluster.py \
 	t/lib/testlib.py \
 	t/lib/timing.py \
 	t/lib/twemproxy.py \

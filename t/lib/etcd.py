@@ -32,10 +32,10 @@ def path():
     return found
 
 
-def start_in_lab(lab, machine, directory):
+def start_in_lab(lab, machine, directory, logs=None):
     """Starts one member on a MACHINE of a netlab.Lab. Returns its process and the nodes' option."""
     url = "http://%s:2379" % lab.address(machine)
-    with open(os.path.join(directory, "etcd.log"), "ab") as log:
+    with open(os.path.join(logs or directory, "etcd.log"), "ab") as log:
         process = lab.popen(machine, [path(), "--data-dir", os.path.join(directory, "etcd"), "--listen-client-urls", url, "--advertise-client-urls", url,
                                       "--unsafe-no-fsync"], stdout=log, stderr=log, preexec_fn=testlib.die_with_parent)
     return process, "--authority=etcd:" + url

@@ -54,15 +54,12 @@ class Nodes(restartable.Nodes):
         self.chance = random.Random(seed)
         self.replicas = int(self.nodes[0].stats("settings")["replicas"])
         self.model = dict.fromkeys(KEYS)
-        self.numbers = itertools.count()
-
-    def running(self):
-        return [node for node in self.nodes if node.alive()]
+        self.versions = itertools.count()
 
     def change(self, confirm=True):
         """Writes two thirds of the keys and deletes the others. With CONFIRM the replicas have all that."""
         deleted = self.chance.sample(KEYS, len(KEYS) // 3)
-        value = b"%d" % next(self.numbers)
+        value = b"%d" % next(self.versions)
         requests = restartable.sets(KEYS, value) + [b"delete %s\r\n" % key for key in deleted]
         if confirm and self.replicas:
             requests.append(b"wait %d 10000\r\n" % self.replicas)

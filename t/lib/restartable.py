@@ -17,11 +17,9 @@ import json
 import multiprocessing
 import os
 import socket
-import subprocess
-import tempfile
 import unittest.mock
 
-import netlab
+import testcluster
 import testlib
 import voting
 
@@ -115,62 +113,20 @@ def start_and_wait_ready(node):
     os.unlink(path)
 
 
-class Node(testlib.Node):
-    """A node on the loopback interface, or on the machine NUMBER of LAB."""
+class Nodes(testcluster.Nodes):
+    """COUNT nodes that have settled, with their directories in memory. MORE is for testcluster.Nodes."""
 
-    def __init__(self, name, port, options, program, lab, number):
-        self.name, self.lab, self.number = name, lab, number
-        self.host = lab.address(number) if lab else "127.0.0.1"
-        self.prefix = ["ip", "netns", "exec", lab.name(number)] if lab else []
-        super().__init__(port, options, program=program)
-
-    def listen_options(self):
-        return ["-l", self.host, "-p", str(self.fixed), "-U", "0"]
-
-    def command(self):
-        return [*self.prefix, *super().command()]
-
-    def connect(self):
-        if self.lab is None:
-            return testlib.Connection(self.port)
-        return testlib.Connection(testlib.secured(self.lab.connect(self.number, self.host, self.port), self.port))
-
-    def stats(self, what=""):
-        with self.connect() as c:
-            return c.stats(what)
-
-    def wait_serving(self):
-        def serves():
-            self.assert_alive()
-            with contextlib.suppress(OSError, EOFError), self.connect() as c:
-                return c.ask(b"version\r\n").startswith(b"VERSION")
-        testlib.wait_for(serves, "%s to serve" % self.name)
-        return self
-
-
-class Nodes(testlib.Cluster):
-    """COUNT nodes that have settled. In OPTIONS, {directory} stands for a directory of the node's own."""
-
-    def __init__(self, count, options=(), own_options=None, program=None, lab=None):
-        self.secret = testlib.Secret()
-        self.folder = tempfile.TemporaryDirectory(prefix="ringcache-", dir="/dev/shm", ignore_cleanup_errors=True)
-        self.lab = lab
-        ports = [testlib.free_ports(2) for _ in range(count)]
-        peers = ",".join("n%d=%s:%d/%d" % (i, lab.address(i + 1) if lab else "127.0.0.1", *ports[i]) for i in range(count))
-        common = ["-m", "16", "-t", "2", "-v", "--peers=" + peers, "--secret=" + self.secret.name, *options]
-        self.common, self.addresses = common, dict(entry.split("=") for entry in peers.split(","))
-        nodes = []
-        for i in range(count):
-            directory = os.path.join(self.folder.name, "n%d" % i)
-            os.mkdir(directory)
-            own = [option.format(directory=directory) for option in ["--node=n%d" % i, *common, *(own_options or {}).get(i, [])]]
-            nodes.append(Node("n%d" % i, ports[i][0], own, program, lab, i + 1))
-        self._hold(nodes, 0)
-        for node in nodes:
-            node.wait_serving()
+    def __init__(self, count, options=(), own_options=None, program=None, **more):
+        super().__init__(count, ["-m", "16", "-t", "2", "-v", *options], own_options, program=program, in_memory=True, **more)
+        self.start_all()
+        self.program = None  # a node that joins runs the server under test
         if count > 2 and self._can_fail_over():
-            testlib.wait_for(lambda: all(node.votes() for node in nodes), "the first vote")
+            self.wait_votes()
         self.settle()
+
+    def name_of(self, number):
+        """Names decide the placement of keys, so they are the same in a lab."""
+        return "n%d" % (number - self.first_number)
 
     def joining(self, options, name, target):
         """OPTIONS of the node NAME, with --join=TARGET in place of --peers."""
@@ -178,14 +134,8 @@ class Nodes(testlib.Cluster):
                 "--node=%s=%s" % (name, self.addresses[name]), "--join=" + self.addresses[target.name]]
 
     def join(self, target, *options):
-        """Starts one more node on the loopback interface, with further OPTIONS."""
-        name, ports = "n%d" % len(self.addresses), testlib.free_ports(2)
-        self.addresses[name] = "127.0.0.1:%d/%d" % tuple(ports)
-        directory = os.path.join(self.folder.name, name)
-        os.mkdir(directory)
-        own = [option.format(directory=directory) for option in self.joining([*self.common, *options], name, target)]
-        self.nodes.append(Node(name, ports[0], own, None, None, 0))
-        return self.nodes[-1].wait_serving()
+        """Starts one more node, with further OPTIONS."""
+        return self.launch(self.add_address(), *options, join=[target.number]).wait_serving()
 
     def wait_member(self, node):
         testlib.wait_for(lambda: node.name + "=" in self.nodes[0].stats("cluster")["topology"], "%s to join" % node.name)
@@ -222,25 +172,13 @@ class Nodes(testlib.Cluster):
             testlib.wait_for(lambda: not any(node.name in drained(other) for other in nodes), "the failback of %s" % node.name)
 
     def ringctl(self, *arguments, node=None):
-        """Returns ringctl's JSON output. It must exit with status 0."""
-        node = node or next(node for node in self.nodes if node.alive())
-        command = [*node.prefix, testlib.ringctl_path(), "-j", "-s", "%s:%d" % (node.host, node.port), "-S", self.secret.name, *arguments]
-        done = subprocess.run(command, capture_output=True, timeout=testlib.PATIENCE, check=False)
-        assert done.returncode == 0, done
-        return json.loads(done.stdout)
+        """With ringctl's default timeout, because other nodes may be hung."""
+        return json.loads(self.run_ringctl("-j", *arguments, node=node).stdout)
 
     def keys_of(self, *holders, among=KEYS[:120]):
         """The keys whose primary and first replicas are HOLDERS."""
         names = [node.name for node in holders]
         return [key for key in among if self.holders(key)[:len(names)] == names]
-
-    def output(self):
-        return "\n".join("%s:\n%s" % (node.name, node.output()[-7900 // len(self.nodes):]) for node in self.nodes)
-
-    def stop(self):
-        running = [node for node in self.nodes if node.alive()]
-        stop(*running)
-        return max([node.process.returncode for node in running], key=abs, default=0)
 
 
 def stop(*nodes):
@@ -254,10 +192,7 @@ def stop(*nodes):
 @contextlib.contextmanager
 def in_lab(count, options=()):
     """Nodes on the machines of a netlab.Lab."""
-    reason = netlab.skip_reason()
-    if reason:
-        testlib.skip(reason)
-    with netlab.Lab(count) as lab, Nodes(count, options, lab=lab) as cluster:
+    with testcluster.new_lab(count) as lab, Nodes(count, options, lab=lab) as cluster:
         yield cluster
 
 

@@ -227,7 +227,7 @@ class Server:
 
     is_node = False
 
-    def __init__(self, *args, program=None, listen=True, user="nobody", verbose=1, **popen):
+    def __init__(self, *args, program=None, listen=True, user="nobody", verbose=1, log_path=None, **popen):
         self.program = program or ringcached_path()
         self.options = ["-" + "v" * verbose] if verbose else []
         if program is None:
@@ -245,7 +245,7 @@ class Server:
         self.directory = tempfile.TemporaryDirectory(prefix="ringcache-")
         os.chmod(self.directory.name, 0o777)
         self.port_file = os.path.join(self.directory.name, "ports")
-        self.log_path = os.path.join(self.directory.name, "log")
+        self.log_path = log_path or os.path.join(self.directory.name, "log")
         self.clients = []
         self.port = None
         self.launch()
@@ -260,11 +260,14 @@ class Server:
         with contextlib.suppress(FileNotFoundError):
             os.unlink(self.port_file)
         crashes.show_report(self.log_path)
-        with open(self.log_path, "wb") as log:
+        with self.open_log() as log:
             self.process = subprocess.Popen(
                 self.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                 env=dict(os.environ, MEMCACHED_PORT_FILENAME=self.port_file), **self.popen)
         crashes.watch(self.process)
+
+    def open_log(self):
+        return open(self.log_path, "wb")
 
     def command(self):
         return [self.program, *self.options]

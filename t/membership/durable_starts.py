@@ -52,14 +52,12 @@ def wrong_directories():
 def change_peers(added):
     with Nodes(3) as cluster:
         old = list(cluster.nodes)
-        cluster.addresses.update({"n%d" % (3 + i): new_address() for i in range(added)})
+        cluster.numbers += [cluster.add_address() for _ in range(added)]
         voting.stop(*old)
         set_peers(cluster, old)
         voting.set_option(old[0], "--replicas", 2)
-        for name, address in list(cluster.addresses.items())[3:]:
-            options = [*(option for option in cluster.common if not option.startswith(("--peers", "--data-dir"))), peers(cluster.addresses),
-                       "--node=" + name, "--data-dir=%s/%s" % (cluster.folder.name, name)]
-            cluster.nodes.append(restartable.Node(name, int(address.split(":")[1].split("/")[0]), options, None, None, 0).wait_serving())
+        for number in cluster.numbers[3:]:
+            cluster.launch(number).wait_serving()
         if added > 1:
             cluster.let_timers_expire()
         voting.start(*old)
@@ -93,10 +91,7 @@ def all_nodes_move():
         ports = [testlib.free_ports(2) for _ in cluster.nodes]
         cluster.crash()
         for node in cluster.nodes:
-            node.fixed, peer_port = ports.pop()
-            node.options += ["-p", str(node.fixed)]
-            node.wait_started()
-            cluster.addresses[node.name] = "127.0.0.1:%d/%d" % (node.fixed, peer_port)
+            cluster.move(node.number, ports.pop())
             Path(cluster.data_dir(node), "moved").touch()
         set_peers(cluster, cluster.nodes)
         voting.start(*cluster.nodes)

@@ -283,7 +283,7 @@ def lost_tokens_are_not_given_again(cluster):
 
 def write_until_the_crash(cluster, node, keys, in_flight):
     with contextlib.suppress(OSError, EOFError), node.connect() as c:
-        for number in cluster.numbers:
+        for number in cluster.versions:
             key, value = keys[number % len(keys)], None if number % 7 == 0 else b"%d" % number
             in_flight[key] = value
             reply = c.set(key, value) if value else c.ask(b"delete %s\r\n" % key)

@@ -85,7 +85,6 @@ def a_server_outwaits_its_disk():
 
 def outwait_disks(options, kinds):
     with durable_nodes.Nodes(3, options) as cluster:
-        cluster.list = ["n0=" + cluster.addresses["n0"]]
         with testlib.sidecar_of(cluster, "--scripts") as sidecar:
             entries = [cluster.nodes[0], cluster.nodes[2], sidecar]
             pops = [Pop(node.port, kind) for kind in kinds for node in entries]
