@@ -185,9 +185,6 @@ class Nodes(redis_nodes.RedisNodes):
             master = int(sentinel.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1])
         self.victim, = (node for node in self.nodes if node.port == master)
 
-    def running(self):
-        return [node for node in self.nodes if node.alive()]
-
     def seeds(self, mode):
         """The victim comes first, so that clients depend on it as much as they can."""
         pairs = sorted(zip(self.nodes, self.redis_ports), key=lambda pair: pair[0] is not self.victim)
@@ -209,11 +206,10 @@ class Nodes(redis_nodes.RedisNodes):
         self.settle()
 
     def join(self):
-        port, peer = testlib.free_ports(2)
+        number = self.add_address()
         self.redis_ports.append(redis_nodes.new_ports())
-        self.nodes.append(testlib.Node(port, [*voting.OPTIONS, "--node=n3=127.0.0.1:%d/%d" % (port, peer), "--join=127.0.0.1:%d/%d" % tuple(self.ports[0]),
-                                              "--secret=" + self.secret.name, *self.options, *redis_nodes.options_of(self.redis_ports[-1])]))
-        self.nodes[-1].wait_serving()
+        self.launch_with(number, [*voting.OPTIONS, *self.membership(number, join=[0]), "--secret=" + self.secret.name, *self.options,
+                                  *redis_nodes.options_of(self.redis_ports[-1])]).wait_serving()
         testlib.wait_for(lambda: all(len(voting.topology(node)[1]) == len(self.nodes) for node in self.nodes), "the new member")
         self.settle()
 

@@ -59,7 +59,7 @@ def survives(fault):
     """Another node restarts during the fault. After the fault, the node's vote is needed."""
     with voting.Nodes(3) as cluster:
         broken, restarted, third = cluster.nodes
-        with fault(cluster.directories[0]):
+        with fault(cluster.directory_of(0)):
             voting.stop(restarted)
             voting.wait_writable([broken, third])
             voting.start(restarted)
@@ -84,7 +84,7 @@ def a_disk_hangs():
 @full_story
 def the_voter_is_replaced():
     """The node notices the fault without waiting for a vote."""
-    with voting.Nodes(4) as cluster, missing(cluster.directories[0]):
+    with voting.Nodes(4) as cluster, missing(cluster.directory_of(0)):
         voting.wait_stat(cluster.nodes, "voter_names", "n1,n2,n3")
         voting.stop(cluster.nodes[1], how=signal.SIGKILL)
         voting.wait_writable([cluster.nodes[0], *cluster.nodes[2:]])

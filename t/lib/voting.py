@@ -3,33 +3,20 @@
 import contextlib
 import os
 import signal
-import tempfile
 import time
 
+import testcluster
 import testlib
+from testcluster import children_of, has_exited, stop  # noqa: F401
 
 OPTIONS = ["-m", "16", "-t", "1", "-v"]
 KEYS = [b"key:%d" % n for n in range(60)]
-
-
-def children_of(node):
-    """The pid of the node's keeper in a list, which is empty with --failover=off."""
-    with open("/proc/%d/task/%d/children" % (node.pid, node.pid)) as f:
-        return [int(pid) for pid in f.read().split()]
 
 
 def keeper_of(node):
     """The pid of the node's keeper."""
     (keeper,) = children_of(node)
     return keeper
-
-
-def has_exited(pid):
-    try:
-        with open("/proc/%d/stat" % pid) as f:
-            return f.read().rsplit(") ", 1)[1][0] == "Z"
-    except (FileNotFoundError, ProcessLookupError):
-        return True
 
 
 @contextlib.contextmanager
@@ -44,16 +31,6 @@ def paused(*pids):
             with contextlib.suppress(ProcessLookupError):
                 signal.pidfd_send_signal(handle, signal.SIGCONT)
             os.close(handle)
-
-
-def stop(*nodes, how=signal.SIGTERM):
-    """Signals NODES together, and waits for their servers and keepers to exit."""
-    keepers = [pid for node in nodes for pid in children_of(node)]
-    for node in nodes:
-        node.process.send_signal(how)
-    for node in nodes:
-        node.process.wait(testlib.PATIENCE)
-    testlib.wait_for(lambda: all(map(has_exited, keepers)), "keepers that exit")
 
 
 def power_off(*nodes):
@@ -124,45 +101,15 @@ def wait_writable(nodes):
         testlib.wait_for(lambda: accepts_writes(node, value), lambda: "writes through port %d: %s" % (node.port, topology(node)))
 
 
-class Nodes(testlib.Cluster):
-    """A cluster in which each node has its own state directory and can have its own options."""
+class Nodes(testcluster.Nodes):
+    """A healthy cluster. With STATE, each node has a state directory. With VOTES, the nodes have voted."""
 
     def __init__(self, count, options=(), zones=None, own_options=None, state=True, votes=True):
-        self.secret = testlib.Secret()
-        self.folder = tempfile.TemporaryDirectory(prefix="ringcache-state-")
-        self.directories = [os.path.join(self.folder.name, "n%d" % i) for i in range(count)]
-        self.zones = zones
-        self.ports = [testlib.free_ports(2) for _ in range(count)]
-        nodes = []
-        for i, directory in enumerate(self.directories):
-            os.mkdir(directory)
-            own = [*(["--state-dir=" + directory] if state else []), *(own_options or {}).get(i, [])]
-            nodes.append(testlib.Node(self.ports[i][0], [
-                *OPTIONS, "--node=n%d" % i, "--peers=" + self.peers(), "--secret=" + self.secret.name, *options, *own]))
-        self._hold(nodes, 0)
-        for node in nodes:
-            node.wait_serving()
+        super().__init__(count, [*OPTIONS, *options, *(["--state-dir={directory}"] if state else [])], own_options, zones=zones)
+        self.start_all()
         if votes:
-            testlib.wait_for(lambda: all(own_stats(node)["voters"] != "0" for node in nodes), "the first vote")
-        wait_healthy(nodes)
-
-    def entry(self, i):
-        return "n%d=127.0.0.1:%d/%d%s" % (i, *self.ports[i], "@" + self.zones[i] if self.zones else "")
-
-    def peers(self, numbers=None):
-        return ",".join(map(self.entry, numbers or range(len(self.ports))))
-
-    def move(self, i, ports):
-        """Gives a stopped node new ports. Its --peers is not changed."""
-        node = self.nodes[i]
-        self.ports[i] = ports
-        node.fixed = self.ports[i][0]
-        node.options[node.options.index("-p") + 1] = str(node.fixed)
-
-    def stop(self):
-        running = [node for node in self.nodes if node.alive()]
-        stop(*running)
-        return max([node.process.returncode for node in running], key=abs)
+            testlib.wait_for(lambda: all(own_stats(node)["voters"] != "0" for node in self.nodes), "the first vote")
+        wait_healthy(self.nodes)
 
 
 def run(stories, description):

@@ -60,7 +60,7 @@ def two_nodes_without_voters_move():
     """The operator's change of a weight makes them save a topology."""
     with voting.Nodes(2, votes=False) as cluster:
         cluster.ringctl("nodes", "set", cluster.entry(0) + "*2," + cluster.entry(1))
-        testlib.wait_for(lambda: all(os.listdir(directory) for directory in cluster.directories), "saved topologies")
+        testlib.wait_for(lambda: all(os.listdir(cluster.directory_of(i)) for i in cluster.numbers), "saved topologies")
         restart_at(cluster, new_ports(0, 1))
         assert "*2#" in voting.topology(cluster.nodes[1])[1][0]
 
