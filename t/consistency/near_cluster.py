@@ -13,8 +13,7 @@ import crashes
 import ledger
 import netlab
 import testlib
-import votinglab
-from faultcluster import OPTIONS, PORT, FaultCluster, Setup
+from faultcluster import PORT, FaultCluster, Setup
 
 HTTP_PORT = 9150
 THREADS = 2
@@ -27,37 +26,25 @@ class NearCluster(FaultCluster):
 
     def __init__(self, nodes, sidecars, options, directory, seed):
         # By default, a node without quorum may serve stale reads.
-        setup = Setup(nodes, replicas=1, threads=THREADS, memory_file=False, state_dir=True, minority="refuse", zones=False)
-        super().__init__(setup, directory, seed, more_machines=1 + sidecars + WITH_ETCD)
-        self.options = ["--hot-keys", "--http=127.0.0.1:%d" % HTTP_PORT, *options]
-        self.newcomer = nodes + 1
-        self.sidecars = list(range(nodes + 2, nodes + 2 + sidecars))
-        self.machines = [*self.nodes, self.newcomer, *self.sidecars]
-
-    @contextlib.contextmanager
-    def coordinated(self):
-        """Runs etcd for the nodes that start in the body."""
-        self.machines.append(len(self.machines) + 1)
-        with open(os.path.join(self.directory, "etcd.log"), "ab") as log, votinglab.coordinator(self.lab, self.machines[-1], log) as option:
-            self.options.append(option)
-            yield
+        setup = Setup(nodes, replicas=1, threads=THREADS, memory_file=False, state_dir=True, minority="refuse", zones=False, etcd=WITH_ETCD)
+        super().__init__(setup, directory, seed, more_machines=1 + sidecars)
+        self.servers.common += ["--hot-keys", "--http=127.0.0.1:%d" % HTTP_PORT, *options]
+        self.newcomer = self.servers.add_address()
+        self.sidecars = [self.servers.add_address() for _ in range(sidecars)]
+        self.machines = [*self.nodes, self.newcomer, *self.sidecars, *self.etcd_machines]
 
     def holders(self):
         return self.nodes + self.sidecars
 
     def start(self, node):
         if node < self.newcomer:
-            super().start(node, options=self.options)
-            return
-        command = [*testlib.node_command(PORT), "-t", str(THREADS), "-l", self.address(node),
-                   "--join=" + ",".join(map(self.lab.address, range(1, self.newcomer)))]
-        if node == self.newcomer:
-            command += [*OPTIONS, "--node=" + self.entry(node), "--secret=" + self.secret.name, "--minority=refuse", *self.options]
+            super().start(node)
+        elif node == self.newcomer:
+            self.processes[node] = self.servers.launch(node, join=self.servers.numbers).process
         else:
-            command += ["--sidecar", "-p", str(PORT), "-u", "root", "-v", "-m", "16", "--secret=" + self.sidecar_secret(),
-                        "--http=127.0.0.1:%d" % HTTP_PORT]
-        with open(os.path.join(self.directory, "n%d.log" % node), "ab") as log:
-            self.processes[node] = self.lab.popen(node, command, stdout=log, stderr=log, preexec_fn=testlib.die_with_parent)
+            options = ["--sidecar", "--join=" + ",".join(map(self.lab.address, self.servers.numbers)), "-t", str(THREADS), "-v", "-m", "16",
+                       "--secret=" + self.sidecar_secret(), "--http=127.0.0.1:%d" % HTTP_PORT]
+            self.processes[node] = self.servers.launch_with(node, options, host=self.address(node)).process
 
     def sidecar_secret(self):
         path = Path(self.directory, "sidecar.secret")
@@ -113,8 +100,7 @@ def running(nodes, sidecars, seed, options=()):
     """A NearCluster that has settled. OPTIONS are for its nodes."""
     if reason := netlab.skip_reason():
         testlib.skip(reason)
-    with tempfile.TemporaryDirectory(prefix="ringcache-") as directory, NearCluster(nodes, sidecars, options, directory, seed) as cluster, \
-            cluster.coordinated() if WITH_ETCD else contextlib.nullcontext():
+    with tempfile.TemporaryDirectory(prefix="ringcache-") as directory, NearCluster(nodes, sidecars, options, directory, seed) as cluster:
         try:
             for node in cluster.holders():
                 cluster.start(node)
