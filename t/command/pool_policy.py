@@ -19,12 +19,11 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 import journaled
-import netlab
 import passwords
 import restartable
+import testcluster
 import testlib
 import voting
-import votinglab
 import web
 from forms import full_story, sized
 from resp import Error, Resp
@@ -346,10 +345,7 @@ def replicas_refill_what_the_journal_left_out(_folder, _chance):
 
 def a_replica_that_was_cut_off_refills_nothing(_folder, _chance):
     """Both nodes reach etcd, so neither fails over. Then etcd is unreachable until the primary is back."""
-    if netlab.skip_reason():
-        testlib.skip(netlab.skip_reason())
-    with netlab.Lab(3) as lab, tempfile.TemporaryFile() as log, votinglab.coordinator(lab, 3, log) as authority, \
-            restartable.Nodes(2, [journaled.DATA_DIR, authority, "--pool=off,prefix=key,journal=no"], lab=lab) as cluster:
+    with testcluster.new_lab(3) as lab, restartable.Nodes(2, [journaled.DATA_DIR, "--pool=off,prefix=key,journal=no"], lab=lab, with_etcd=True) as cluster:
         primary = cluster.nodes[0]
         testlib.wait_for(lambda: all(node.votes() for node in cluster.nodes), "the first vote")
         cluster.settle()

@@ -7,42 +7,26 @@
 """
 
 import contextlib
-import tempfile
 
-import etcd
-import netlab
+import testcluster
 import testlib
 
 PORT = 11211
 PEER_PORT = 11212
+OPTIONS = ["-m", "64", "-t", "2", "-v"]
 
 
 class Nodes:
-    """The servers of one cluster, numbered from 1."""
+    """Requests to the SERVERS of a testcluster.Nodes, by their numbers."""
 
-    def __init__(self, lab, count, options, log):
-        self.lab = lab
-        self.secret = testlib.Secret()
-        self.numbers = range(1, count + 1)
-        peers = ",".join("n%d=%s:%d/%d" % (n, lab.address(n), PORT, PEER_PORT) for n in self.numbers)
-        common = ["-p", str(PORT), "-U", "0", "-u", "root", "-m", "64", "-t", "2", "-v", "--peers=" + peers,
-                  "--secret=" + self.secret.name, *options]
-        self.processes = {
-            n: lab.popen(n, [*testlib.node_command(PORT), "-l", lab.address(n), "--node=n%d" % n, *common],
-                         stderr=log, preexec_fn=testlib.die_with_parent) for n in self.numbers}
+    def __init__(self, servers):
+        self.servers, self.lab, self.numbers = servers, servers.lab, servers.numbers
 
     def connect(self, number):
-        def connected():
-            try:
-                return self.lab.connect(number, self.lab.address(number), PORT)
-            except ConnectionRefusedError:
-                return None
-
-        return testlib.Connection(testlib.secured(testlib.wait_for(connected, "node %d to listen" % number), PORT))
+        return self.servers[number].connect()
 
     def stats(self, number, what=""):
-        with self.connect(number) as c:
-            return c.stats(what)
+        return self.servers[number].stats(what)
 
     def topology(self, number):
         """The epoch at the node NUMBER, and the numbers of the nodes that have no keys."""
@@ -90,44 +74,19 @@ class Nodes:
         testlib.wait_for(lambda: all(lag == "0" for n in self.numbers for name, lag in self.stats(n, "replication").items()
                                      if name.endswith(":lag_operations")), "replication")
 
-    def kill(self):
-        for process in self.processes.values():
-            process.kill()
-            process.wait()
-
-
-@contextlib.contextmanager
-def coordinator(lab, machine, log):
-    """Runs etcd on MACHINE, and yields the option that makes nodes use it."""
-    url = "http://%s:2379" % lab.address(machine)
-    with tempfile.TemporaryDirectory(prefix="ringcache-") as directory:
-        process = lab.popen(machine, [etcd.path(), "--data-dir", directory, "--listen-client-urls", url,
-                                      "--advertise-client-urls", url, "--unsafe-no-fsync"],
-                            stdout=log, stderr=log, preexec_fn=testlib.die_with_parent)
-        try:
-            yield "--authority=etcd:" + url
-        finally:
-            process.kill()
-            process.wait()
+    def kill(self, number):
+        """The node does not return."""
+        self.servers[number].kill()
+        self.servers.nodes.remove(self.servers[number])
 
 
 @contextlib.contextmanager
 def cluster(options=(), count=3, with_etcd=False):
     """Nodes that have settled. None may have exited at the end."""
-    reason = netlab.skip_reason()
-    if reason:
-        testlib.skip(reason)
-    with netlab.Lab(count + with_etcd) as lab, tempfile.TemporaryFile() as log, contextlib.ExitStack() as stack:
-        if with_etcd:
-            options = [*options, stack.enter_context(coordinator(lab, count + 1, log))]
-        nodes = Nodes(lab, count, options, log)
-        try:
-            testlib.wait_for(nodes.is_settled, "the cluster to settle")
-            yield nodes
-            assert all(process.poll() is None for process in nodes.processes.values()), "a node has exited"
-        except BaseException:
-            log.seek(0)
-            print(log.read().decode(errors="replace")[-8000:])
-            raise
-        finally:
-            nodes.kill()
+    with testcluster.new_lab(count + with_etcd) as lab, \
+            testcluster.Nodes(count, [*OPTIONS, *options], lab=lab, ports=(PORT, PEER_PORT), with_etcd=with_etcd, kill_at_end=True) as servers:
+        servers.start_all()
+        nodes = Nodes(servers)
+        testlib.wait_for(nodes.is_settled, "the cluster to settle")
+        yield nodes
+        assert servers.alive(), "a node has exited"

@@ -66,7 +66,7 @@ def two_nodes(nodes, chance):
 def primary_seems_stopped(nodes, chance):
     """Node 1 cannot tell a process that has exited from a firewall that refuses connections."""
     nodes.fill(KEYS, b"old")
-    nodes.processes.pop(2).kill()
+    nodes.kill(2)
     time.sleep(TWO_LEASES)
     found = nodes.read(1, KEYS)
     assert [key for key in KEYS if found[key] == b"old"] == nodes.write(1, KEYS, b"new")
@@ -88,14 +88,14 @@ def isolated_primary_with_etcd(nodes, chance):
 def overflowed_backlog(nodes, chance):
     """Node 1 is paused while the backlog of node 2 overflows. It resumes when node 2 is paused, with old frames in its sockets."""
     nodes.fill(KEYS, b"old")
-    nodes.processes[1].send_signal(signal.SIGSTOP)
+    nodes.servers[1].signal(signal.SIGSTOP)
     time.sleep(TWO_LEASES)
     written = nodes.write(2, KEYS, b"new")
     nodes.write(2, [b"%0200d" % n for n in range(20000)], b"x")
-    nodes.processes[2].send_signal(signal.SIGSTOP)
-    nodes.processes[1].send_signal(signal.SIGCONT)
+    nodes.servers[2].signal(signal.SIGSTOP)
+    nodes.servers[1].signal(signal.SIGCONT)
     assert written and b"old" not in nodes.read(3, written).values()
-    nodes.processes[2].send_signal(signal.SIGCONT)
+    nodes.servers[2].signal(signal.SIGCONT)
     testlib.wait_for(lambda: set(nodes.read(1, written).values()) == {b"new"}, "the new values")
 
 
