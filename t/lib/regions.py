@@ -18,11 +18,11 @@ import os
 import shutil
 import signal
 import struct
-import tempfile
 import time
 import unittest.mock
 
 import preload
+import testcluster
 import testlib
 import voting
 from passwords import hashed
@@ -66,27 +66,16 @@ def sources_in(stats):
     return dict(found)
 
 
-class Node(testlib.Node):
-    """Its output() includes that of its earlier runs."""
-
+class Node(testcluster.Node):
     def __init__(self, region, number, options):
-        self.region, self.number, self.name = region, number, "%s%d" % (region.name, number)
-        self.earlier_output = ""
+        self.region = region
         self.clock_shift = region.clock_shift or 0
         self.source_address = "127.0.1.%d" % (number + 1)
-        self.shift_file = os.path.join(region.directory, self.name + ".shift")
+        self.shift_file = os.path.join(region.directory, region.name_of(number) + ".shift")
         with open(self.shift_file, "wb") as f:
             f.write(struct.pack("q", round(self.clock_shift * 1e9)))
-        super().__init__(region.ports[number][0], options)
-
-    def launch(self):
-        if os.path.exists(self.log_path):
-            self.earlier_output = self.output()
-        with unittest.mock.patch.dict(os.environ, self.region.environment, CLOCK_SHIFT_FILE=self.shift_file, SOURCE_ADDRESS=self.source_address):
-            super().launch()
-
-    def output(self):
-        return self.earlier_output + super().output()
+        environment = dict(region.environment, CLOCK_SHIFT_FILE=self.shift_file, SOURCE_ADDRESS=self.source_address)
+        super().__init__(region, number, options, environment=environment)
 
     def note_tls(self, ports):
         self.secure = self.region.tls
@@ -111,24 +100,25 @@ class Node(testlib.Node):
         return sources_in(self.region_stats()).get((pool_name, source), {})
 
 
-class Region(testlib.Cluster):
+class Region(testcluster.Nodes):
     """A standalone server if COUNT is 1, or else a cluster with automatic failover. A World starts it.
 
     POOLS are values for --pool. In OPTIONS, {dir} stands for a directory of the node's own. With TLS, its client port
     speaks TLS. With USERS, its followers log in. SPARE is the number of nodes that may join; followers know their
-    addresses from the start. CLOCK_SHIFT is in seconds."""
+    addresses from the start. CLOCK_SHIFT is in seconds. The output() of a node includes that of its earlier runs."""
+
+    node_class = Node
 
     def __init__(self, name, count=1, pools=(), options=(), tls=False, users=False, spare=0, clock_shift=None):
-        self.name, self.count, self.pools, self.options = name, count, list(pools), list(options)
+        self.name, self.count, self.pools = name, count, list(pools)
+        self.options = [option.replace("{dir}", "{directory}") for option in options]
         self.tls, self.has_users, self.clock_shift = tls or testlib.SPEAKS_TLS, users, clock_shift
-        self.ports = [testlib.free_ports(2) for _ in range(count + spare)]
-        self.list = [self.entry(number) for number in range(count)]
-        self.secret = testlib.Secret()
-        self.folder = tempfile.TemporaryDirectory(prefix="ringcache-region-")
-        self.directory = self.folder.name
+        super().__init__(count, ["--state-dir={directory}"])
+        for _ in range(spare):
+            self.add_address()
+        self.directory = self.logs = self.folder.name
         self.remotes = []  # values for --remote
         self.environment = {}
-        self._hold([], 0)
         if users:
             self.users_file, self.login_file = self.write("users", USERS), self.write("login", LOGIN)
 
@@ -139,33 +129,22 @@ class Region(testlib.Cluster):
             f.write(text)
         return path
 
-    def entry(self, number):
-        return "%s%d=127.0.0.1:%d/%d" % (self.name, number, *self.ports[number])
+    def name_of(self, number):
+        return "%s%d" % (self.name, number)
 
     def as_remote(self, ports=None):
         """The value of --remote with which a follower reaches this region, at PORTS if they are not the nodes' own."""
-        servers = ",".join("127.0.0.1:%d" % port for port in ports or [port for port, _ in self.ports])
+        servers = ",".join("127.0.0.1:%d" % port for port in ports or [port for port, _ in self.ports.values()])
         return ",".join([self.name, "servers=" + servers, "ca=" + testlib.certificate() if self.tls else "tls=no",
                          *(["user=" + self.login_file] if self.has_users else [])])
 
-    def _launch_node(self, membership):
-        number = len(self.nodes)
-        own = os.path.join(self.directory, "node%d" % number)
-        os.mkdir(own)
+    def launch(self, number, *more, join=()):
         options = [*OPTIONS, "--region=" + self.name, *("--remote=" + remote for remote in self.remotes), *("--pool=" + text for text in self.pools)]
         options += testlib.tls_options() if self.tls and not testlib.SPEAKS_TLS else []
         options += ["--users=" + self.users_file] if self.has_users else []
         if self.count > 1:
-            options += ["--secret=" + self.secret.name, "--state-dir=" + own, *membership]
-        self.nodes.append(Node(self, number, options + [option.replace("{dir}", own) for option in self.options]))
-        return self.nodes[-1]
-
-    def launch(self):
-        for number in range(self.count):
-            self._launch_node(["--node=%s%d" % (self.name, number), "--peers=" + ",".join(self.list)])
-
-    def running(self):
-        return [node for node in self.nodes if node.alive()]
+            options += [*self.common, *self.membership(number, join)]
+        return self.launch_with(number, [*options, *self.options, *more])
 
     @property
     def port(self):
@@ -176,15 +155,14 @@ class Region(testlib.Cluster):
         for node in self.running():
             node.wait_serving()
         if self.count > 1 and self.alive():
-            testlib.wait_for(lambda: all(node.votes() for node in self.nodes), "nodes that vote")
+            self.wait_votes()
             self.wait_recovered()
             for node in self.nodes:
                 testlib.wait_for(lambda: self._all_linked(node), "links of all nodes")
 
     def join(self):
         """Adds a spare node, and returns it when it has its keys."""
-        node = self._launch_node(["--node=" + self.entry(len(self.nodes)), "--join=" + ",".join(entry.split("=")[1] for entry in self.list)])
-        node.wait_serving()
+        node = self.launch(len(self.nodes), join=self.numbers).wait_serving()
         testlib.wait_for(lambda: node.name + "=" in self.nodes[0].stats("cluster")["topology"], "the new member")
         self.ringctl("wait")
         self.wait()
@@ -194,7 +172,7 @@ class Region(testlib.Cluster):
         """Removes the node that has joined last, which becomes a spare again."""
         self.ringctl("nodes", "remove", self.nodes[-1].name)
         self.stop_node(self.nodes.pop())
-        shutil.rmtree(os.path.join(self.directory, "node%d" % len(self.nodes)))
+        shutil.rmtree(self.directory_of(len(self.nodes)))
         self.wait()
 
     def kill_node(self, node, with_keeper=False):
@@ -218,14 +196,6 @@ class Region(testlib.Cluster):
         for node in self.nodes:
             self.stop_node(node)
             self.start_node(node)
-
-    def stop(self):
-        running = self.running()
-        voting.stop(*running)
-        return max([node.process.returncode for node in self.nodes if node in running or node.has_crashed()], key=abs, default=0)
-
-    def output(self):
-        return "\n".join("---- %s\n%s" % (node.name, node.output()[-6000:]) for node in self.nodes)
 
     def sources(self):
         """The statistics of each source at each running node, by (node's name, pool, source)."""
@@ -255,7 +225,7 @@ class World:
         self.proxies = {}  # by (follower, source): one for each node
         for follower, source in [(one, other) for one in regions for other in regions if one is not other]:
             if self.network:
-                self.proxies[follower, source] = [self.network.proxy(port, delay) for port, _ in source.ports]
+                self.proxies[follower, source] = [self.network.proxy(port, delay) for port, _ in source.ports.values()]
             follower.remotes.append(source.as_remote([proxy.port for proxy in self.proxies.get((follower, source), [])]))
         self._preload("shifted_clock", [region for region in regions if region.clock_shift is not None])
         self._preload("source_address", regions if own_addresses else [])
@@ -271,7 +241,7 @@ class World:
     def __enter__(self):
         try:
             for region in self.regions:
-                region.launch()
+                region.launch_all()
             for region in self.regions:
                 for node in region.nodes:
                     node.wait_serving()
@@ -289,10 +259,10 @@ class World:
                 self.cleanup.callback(region.kill)
             for region in self.regions:
                 if kind is not None:
-                    print(region.output())
+                    print(region.last_output())
                 else:
                     status = region.stop()
-                    assert status == 0, "a node ended with %d: %s" % (status, region.output())
+                    assert status == 0, "a node ended with %d: %s" % (status, region.last_output())
 
     def links(self, follower=None, source=None, node=None):
         """The proxies through which FOLLOWER reads from NODE of SOURCE. None stands for all."""

@@ -72,7 +72,7 @@ def start(region):
 
 
 def directory_of(region):
-    return Path(region.directory, "node0")
+    return Path(region.directory_of(0))
 
 
 # ---------------------------------------------------------------- nothing is flushed
