@@ -20,14 +20,14 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-import etcd
 import history
 import netlab
+import testcluster
 import testlib
 from forms import sized
 
 PORT = 11211
-OPTIONS = ["-p", str(PORT), "-U", "0", "-u", "root", "-m", "64", "-t", "2", "-v", "--failover=auto"]
+OPTIONS = ["-m", "64", "-t", "2", "-v", "--failover=auto"]
 AWAY = float(os.environ.get("FAULTS_AWAY", "5"))  # seconds for which the etcd is cut off
 HAS_ETCD = bool(os.environ.get("RINGCACHED_ETCD"))
 LEASE = 1.5 if HAS_ETCD else 0.8  # seconds: so long a node may answer that no other one hears
@@ -42,55 +42,34 @@ Setting = collections.namedtuple("Setting", "count copies files options stories 
 
 
 class Nodes:
-    """One cluster on the machines of LAB, by the numbers of its nodes, with clients beside each."""
+    """The SERVERS of a testcluster.Nodes, by their numbers, with clients beside each."""
 
-    def __init__(self, lab, directory, setting, chance):
-        self.lab = lab
-        self.directory = directory
+    def __init__(self, servers, setting, chance):
+        self.servers, self.lab, self.numbers = servers, servers.lab, servers.numbers
+        self.machine = self.lab.count  # of the etcd
         self.copies = setting.copies
-        self.secret = testlib.Secret()
-        self.numbers = list(range(1, setting.count + 1))
-        self.options = [*OPTIONS, *setting.options, "--replicas=%d" % setting.copies, "--secret=" + self.secret.name,
-                        "--peers=" + ",".join("n%d=%s:%d" % (n, lab.address(n), PORT) for n in self.numbers)]
-        self.processes = {}
+        self.options = setting.options
         self.may_lose = setting.may_lose
         self.lost_by_killed = 0
-        self.etcd = None
-        if HAS_ETCD:
-            self.start_etcd()
         self.broken = 0.0  # when the last node was lost
         self.returned = 0.0  # how long after the last fault clients of each node wrote all keys
-        if setting.files:
-            self.options.append("--state-dir=" + directory)
-        for n in self.numbers:
-            self.start(n)
+        servers.launch_all()
         testlib.wait_for(lambda: min(self.list_at(n)[0] for n in self.numbers) > 1, "nodes that vote")
         self.history = history.History(self.copies, "--minority=refuse" not in setting.options)
         self.chance = chance
 
-    def start_etcd(self):
-        """On a machine of its own, behind the nodes."""
-        self.machine = len(self.numbers) + 1
-        self.etcd, option = etcd.start_in_lab(self.lab, self.machine, self.directory)
-        self.options.append(option)
-
     def start(self, number):
-        with open(os.path.join(self.directory, "n%d.log" % number), "ab") as log:
-            self.processes[number] = self.lab.popen(number, [
-                *testlib.node_command(PORT), "-l", self.lab.address(number), "--node=n%d" % number, *self.options,
-                *["--data-dir=%s/data%d" % (self.directory, number)] * ("--durable" in self.options)],
-                stderr=log, preexec_fn=testlib.die_with_parent)
+        self.servers.launch(number)
 
     def kill(self, number):
-        self.processes[number].kill()
-        self.processes[number].wait()
+        self.servers[number].kill()
         self.broken = time.monotonic()
 
     def cut(self, sources, targets):
         """Nothing passes from SOURCES to TARGETS."""
-        if self.etcd and len(targets) == len(self.numbers) - 1:
+        if HAS_ETCD and len(targets) == len(self.numbers) - 1:
             targets = [*targets, self.machine]
-        elif self.etcd and len(sources) == len(self.numbers) - 1:
+        elif HAS_ETCD and len(sources) == len(self.numbers) - 1:
             sources = [*sources, self.machine]
         for source in sources:
             for target in targets:
@@ -98,7 +77,7 @@ class Nodes:
         self.broken = time.monotonic()
 
     def part(self, *groups):
-        if self.etcd:
+        if HAS_ETCD:
             most = max(groups, key=len)
             groups = [[*group, self.machine] if group is most and len(group) > 1 else group for group in groups]
             groups += [[self.machine]] if len(most) == 1 else []
@@ -107,7 +86,7 @@ class Nodes:
 
     def connections(self, number):
         """The ports of those that the machine has with others."""
-        with open("/proc/%d/net/tcp" % self.processes[number].pid, encoding="ascii") as f:
+        with open("/proc/%d/net/tcp" % self.servers[number].pid, encoding="ascii") as f:
             fields = [line.split() for line in f.readlines()[1:]]
         return [int(local.split(":")[1], 16) for _, local, remote, state, *_ in fields
                 if state == "01" and local.split(":")[0] != remote.split(":")[0] and int(local.split(":")[1], 16) >= EPHEMERAL]
@@ -121,19 +100,12 @@ class Nodes:
         self.signal(number, signal.SIGCONT, True)
 
     def signal(self, number, what, whole):
-        pid = self.processes[number].pid
-
-        def children():
-            with open("/proc/%d/task/%d/children" % (pid, pid)) as f:
-                return [int(word) for word in f.read().split()]
-        keepers = testlib.wait_for(children, "the keeper of node %d" % number)
+        keepers = testlib.wait_for(lambda: testcluster.children_of(self.servers[number]), "the keeper of node %d" % number)
         assert len(keepers) == 1, keepers
-        for one in [pid, *keepers] if whole else [pid]:
-            os.kill(one, what)
+        self.servers[number].signal(what, keeper=whole)
 
     def connect(self, number, patience=testlib.PATIENCE):
-        s = self.lab.connect(number, self.lab.address(number), PORT, patience)
-        return testlib.Connection(testlib.secured(s, PORT), patience)
+        return self.servers[number].connect(patience)
 
     def assert_refuses(self, number):
         """The node answers, and accepts no change."""
@@ -258,11 +230,6 @@ class Nodes:
             testlib.wait_for(lambda: self.counted_losses() - counted >= len(missed), "the nodes to count the loss of %s" % sorted(missed))
             print("    %d keys were lost, and counted" % len(missed))
 
-    def stop(self):
-        for process in self.processes.values():
-            process.terminate()
-        return [process.wait(testlib.PATIENCE) for process in self.processes.values()]
-
 
 def dies(nodes, chance):
     lost = chance.choice(nodes.numbers)
@@ -276,8 +243,8 @@ def end_in_turn(nodes, chance):
     errors = +nodes.history.errors
     for n in chance.sample(nodes.numbers, len(nodes.numbers)):
         begun = time.monotonic()
-        nodes.processes[n].send_signal(chance.choice((signal.SIGTERM, signal.SIGUSR1)))
-        assert nodes.processes[n].wait(testlib.PATIENCE) == 0
+        nodes.servers[n].signal(chance.choice((signal.SIGTERM, signal.SIGUSR1)))
+        assert nodes.servers[n].wait() == 0
         print("ended after %.2f s" % (time.monotonic() - begun), end=", ", flush=True)
         nodes.wait_taken(n)
         nodes.start(n)
@@ -577,10 +544,13 @@ SOME = [dies, freezes, is_cut_off, reads_alone] + sized([], [lose_some_ways, los
 
 def tell(setting, stories, arguments, directory):
     """What happens to the nodes of one cluster."""
+    options = [*OPTIONS, *setting.options, "--replicas=%d" % setting.copies, *["--state-dir=" + directory] * setting.files]
+    journals = {n: ["--data-dir=%s/data%d" % (directory, n)] for n in range(1, setting.count + 1) if "--durable" in options}
     with netlab.Lab(setting.count + HAS_ETCD, arguments.seed) as lab:
+        servers = testcluster.Nodes(setting.count, options, journals, lab=lab, ports=(PORT,), with_etcd=HAS_ETCD, logs=directory)
         nodes = None
         try:
-            nodes = Nodes(lab, directory, setting, arguments.chance)
+            nodes = Nodes(servers, setting, arguments.chance)
             for story in stories:
                 for _ in range(max(arguments.rounds, 1)):
                     begun = time.monotonic()
@@ -591,19 +561,14 @@ def tell(setting, stories, arguments, directory):
                             story(nodes, arguments.chance)
                     print("%-32s %.1f s, %.1f s to return, epoch %d, %s" % (
                         story.__name__, time.monotonic() - begun, nodes.returned, nodes.list_at(1)[0], nodes.history.summary()), flush=True)
-            assert nodes.stop() == [0] * setting.count
+            assert servers.alive() and servers.stop() == 0
         except BaseException:
             if nodes:
                 nodes.history.save(os.path.join(directory, "answers"))
             print("logs of the nodes, and what they answered: %s" % directory)
             raise
         finally:
-            if nodes:
-                for n in nodes.numbers:
-                    nodes.kill(n)
-                if nodes.etcd:
-                    nodes.etcd.kill()
-                    nodes.etcd.wait()
+            servers.close()
 
 
 def main():
