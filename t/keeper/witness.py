@@ -10,10 +10,9 @@ import contextlib
 import os
 import signal
 import sys
-import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-import netlab
+import testcluster
 import testlib
 import voting
 from forms import sized
@@ -21,37 +20,6 @@ from forms import sized
 PORT = 11211
 NUMBERS = (1, 2, 3)
 WITNESS = 3
-
-
-class Node:
-    """Has what the functions in voting.py need of a testlib.Node."""
-
-    port = PORT
-
-    def __init__(self, lab, number, secret, log):
-        self.lab, self.number, self.log = lab, number, log
-        peers = ",".join("n%d=%s:%d" % (n, lab.address(n), PORT) for n in NUMBERS)
-        self.command = [*testlib.node_command(PORT), *voting.OPTIONS, "-u", "root", "-l", lab.address(number), "--node=n%d" % number,
-                        "--peers=" + peers, "--secret=" + secret.name, *(["--witness"] if number == WITNESS else [])]
-        self.start()
-
-    def start(self):
-        self.process = self.lab.popen(self.number, self.command, stderr=self.log, preexec_fn=testlib.die_with_parent)
-        self.pid = self.process.pid
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-
-    def connect(self):
-        def connected():
-            with contextlib.suppress(ConnectionRefusedError):
-                return self.lab.connect(self.number, self.lab.address(self.number), PORT, testlib.PATIENCE)
-        return testlib.Connection(testlib.secured(testlib.wait_for(connected, "node %d to listen" % self.number), PORT))
-
-    def stats(self, what=""):
-        with self.connect() as c:
-            return c.stats(what)
 
 
 def write(node, value, wait):
@@ -119,25 +87,16 @@ def survive(nodes, fault, victim):
 
 def main():
     arguments = testlib.arguments_of(__doc__)
-    if netlab.skip_reason():
-        testlib.skip(netlab.skip_reason())
-    secret = testlib.Secret()
-    with netlab.Lab(len(NUMBERS), arguments.seed) as lab, tempfile.TemporaryFile() as log:
-        nodes = [Node(lab, number, secret, log) for number in NUMBERS]
-        try:
-            testlib.wait_for(lambda: all("!" in voting.topology(node)[1][-1] for node in nodes), "a topology with a witness")
-            wait_whole(nodes)
-            for fault, some in ((crashes, nodes[::2]), (hangs, nodes[1:2]), (is_partitioned, nodes[:1]), (restarts, nodes[1:2])):
-                for victim in sized(some, nodes) if testlib.is_selected(fault, arguments) else []:
-                    print("node %d %s" % (victim.number, fault.__name__), flush=True)
-                    survive(nodes, fault, victim)
-        except BaseException:
-            log.seek(0)
-            print(log.read().decode(errors="replace")[-8000:])
-            raise
-        finally:
-            for node in nodes:
-                node.kill()
+    with testcluster.new_lab(len(NUMBERS), arguments.seed) as lab, \
+            testcluster.Nodes(len(NUMBERS), voting.OPTIONS, {WITNESS: ["--witness"]}, lab=lab, ports=(PORT,), kill_at_end=True) as cluster:
+        cluster.start_all()
+        nodes = cluster.nodes
+        testlib.wait_for(lambda: all("!" in voting.topology(node)[1][-1] for node in nodes), "a topology with a witness")
+        wait_whole(nodes)
+        for fault, some in ((crashes, nodes[::2]), (hangs, nodes[1:2]), (is_partitioned, nodes[:1]), (restarts, nodes[1:2])):
+            for victim in sized(some, nodes) if testlib.is_selected(fault, arguments) else []:
+                print("node %d %s" % (victim.number, fault.__name__), flush=True)
+                survive(nodes, fault, victim)
 
 
 if __name__ == "__main__":
