@@ -6,43 +6,27 @@
 
 import os
 import sys
-import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-import netlab
+import testcluster
 import testlib
 from forms import full_story, sized
 
 COUNT = 5
 PORT = 11211
 # Tests re-replication in a cluster that does not vote.
-OPTIONS = ["-p", str(PORT), "-U", "0", "-u", "root", "-m", "64", "-t", "2", "--replicas=2", "--peer-timeout=500", "--replace-after=1", "--failover=off"]
+OPTIONS = ["-m", "64", "-t", "2", "--replicas=2", "--peer-timeout=500", "--replace-after=1", "--failover=off"]
 
 
-class Nodes:
+class Nodes(testcluster.Nodes):
     """COUNT nodes of one cluster on the machines of LAB, by their numbers."""
 
-    def __init__(self, lab, log):
-        self.lab = lab
-        self.secret = testlib.Secret()
-        self.numbers = range(1, COUNT + 1)
-        peers = ",".join("n%d=%s:%d" % (n, lab.address(n), PORT) for n in self.numbers)
-        self.processes = [
-            lab.popen(n, [*testlib.node_command(PORT), "-l", lab.address(n), "--node=n%d" % n, "--peers=" + peers,
-                          "--secret=" + self.secret.name, *OPTIONS], stderr=log) for n in self.numbers]
-
-    def connect(self, number):
-        """A client beside the node: no fault comes between them."""
-        def connected():
-            try:
-                return self.lab.connect(number, self.lab.address(number), PORT)
-            except ConnectionRefusedError:
-                return None
-        return testlib.Connection(testlib.secured(testlib.wait_for(connected, "node %d that serves" % number), PORT))
+    def __init__(self, lab):
+        super().__init__(COUNT, OPTIONS, lab=lab, ports=(PORT,))
 
     def list_at(self, number):
         """The epoch of the node's list, and the numbers of those that are replaced."""
-        with self.connect(number) as c:
+        with self[number].connect() as c:
             figures = c.stats("cluster")
         words = figures.get("full_topology", figures["topology"]).split(" ")
         return int(words[2]), [n for n, node in zip(self.numbers, words[-1].split(",")) if "+" in node]
@@ -51,7 +35,7 @@ class Nodes:
         """Whether the nodes NUMBERS have all items three times, and need not compare what they hold."""
         held = {}
         for number in numbers:
-            with self.connect(number) as c:
+            with self[number].connect() as c:
                 for key in c.metadump():
                     held[key] = held.get(key, 0) + 1
                 figures = c.stats("replication")
@@ -59,27 +43,17 @@ class Nodes:
                 return False
         return set(held.values()) == {3}
 
-    def stop(self):
-        for process in self.processes:
-            process.terminate()
-        return [process.wait(testlib.PATIENCE) for process in self.processes]
-
-    def kill(self):
-        for process in self.processes:
-            process.kill()
-            process.wait()
-
 
 def write(nodes, number, keys, value):
     """At the node NUMBER; those that are not stored belong to nodes that it does not reach. Returns the others."""
-    with nodes.connect(number) as c:
+    with nodes[number].connect() as c:
         c.send(b"".join(b"set %s 0 0 %d\r\n%s\r\n" % (key, len(value), value) for key in keys))
         return [key for key in keys if c.line() == b"STORED\r\n"]
 
 
 def check(nodes, numbers, wanted):
     for number in numbers:
-        with nodes.connect(number) as c:
+        with nodes[number].connect() as c:
             wrong = [key for key, value in wanted.items() if c.get(key) != value]
         assert not wrong, "node %d lacks %d of %d items, first %r" % (number, len(wrong), len(wanted), wrong[0])
 
@@ -110,7 +84,7 @@ def a_part_with_fewer_nodes_changes_nothing(nodes, wanted):
     check(nodes, most, written)
 
     # The primaries of the other keys may be accepting writes, so their replicas must not answer.
-    with nodes.connect(1) as c:
+    with nodes[1].connect() as c:
         unreachable = [key for key in wanted if key not in written]
         testlib.wait_for(lambda: all(c.get(key) is None for key in unreachable),
                          lambda: "misses, not %r" % [(key, value) for key in unreachable if (value := c.get(key))][:10])
@@ -123,30 +97,18 @@ STORIES = [two_nodes_do_not_reach_each_other, a_part_with_fewer_nodes_changes_no
 def main(keys=sized(100, 400)):
     arguments = testlib.arguments_of(__doc__, keys=keys)
     wanted = {b"key:%d" % n: b"old" for n in range(arguments.keys)}
-    reason = netlab.skip_reason()
-    if reason:
-        testlib.skip(reason)
-    with netlab.Lab(COUNT, arguments.seed) as lab, tempfile.TemporaryFile() as log:
-        nodes = Nodes(lab, log)
-        try:
-            for number in nodes.numbers:
-                nodes.connect(number).close()
-            testlib.wait_for(lambda: len(write(nodes, 1, list(wanted), b"old")) == len(wanted), "items that are stored")
-            testlib.wait_for(lambda: nodes.are_whole(nodes.numbers), "copies")
-            for story in STORIES:
-                if testlib.is_selected(story, arguments):
-                    story(nodes, wanted)
-                    testlib.wait_for(lambda: len({repr(nodes.list_at(n)) for n in nodes.numbers}) == 1 and nodes.list_at(1)[1] == []
-                                     and nodes.are_whole(nodes.numbers), "one cluster again")
-                    check(nodes, nodes.numbers, wanted)
-                    print(story.__name__, flush=True)
-            assert nodes.stop() == [0] * COUNT
-        except BaseException:
-            log.seek(0)
-            print(log.read().decode(errors="replace")[-8000:])
-            raise
-        finally:
-            nodes.kill()
+    with testcluster.new_lab(COUNT, arguments.seed) as lab, Nodes(lab) as nodes:
+        nodes.start_all()
+        testlib.wait_for(lambda: len(write(nodes, 1, list(wanted), b"old")) == len(wanted), "items that are stored")
+        testlib.wait_for(lambda: nodes.are_whole(nodes.numbers), "copies")
+        for story in STORIES:
+            if testlib.is_selected(story, arguments):
+                story(nodes, wanted)
+                testlib.wait_for(lambda: len({repr(nodes.list_at(n)) for n in nodes.numbers}) == 1 and nodes.list_at(1)[1] == []
+                                 and nodes.are_whole(nodes.numbers), "one cluster again")
+                check(nodes, nodes.numbers, wanted)
+                print(story.__name__, flush=True)
+        assert nodes.alive()
 
 
 if __name__ == "__main__":
