@@ -13,12 +13,11 @@ import logging
 import os
 import subprocess
 import sys
-import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
-import netlab
 import passwords
+import testcluster
 import testlib
 import voting
 from forms import full_story
@@ -36,46 +35,36 @@ KEYS = ["app:%d" % n for n in range(40)]
 ERRORS = (redis.RedisError, redis.exceptions.RedisClusterException)
 
 
-class Nodes:
-    def __init__(self, lab, directory, log, options):
-        self.lab, self.log, self.processes = lab, log, {}
-        self.secret = testlib.Secret()
-        self.login = os.path.join(directory, "login")
-        users = os.path.join(directory, "users")
+class Nodes(testcluster.Nodes):
+    def __init__(self, lab, options):
+        super().__init__(len(MEMBERS), lab=lab, ports=(CLIENT, PEER), kill_at_end=True)
+        self.login = os.path.join(self.folder.name, "login")
+        users = os.path.join(self.folder.name, "users")
         with open(self.login, "w", encoding="ascii") as f:
             f.write("ops:secret\n")
         with open(users, "w", encoding="ascii") as f:
             f.write("ops %s all\napp %s read,write app:\n" % (passwords.hashed("secret"), passwords.hashed("password")))
-        self.options = ["-p", str(CLIENT), "-u", "root", "-m", "64", "-t", "1", "-v", "--secret=" + self.secret.name, "--users=" + users,
-                        *testlib.tls_options(), "--redis-cluster-port=%d" % CLUSTER, "--sentinel-port=%d" % SENTINEL, *options]
-        for n in MEMBERS:
-            self.start(n, "--node=n%d" % n, "--peers=" + ",".join(map(self.entry, MEMBERS)))
+        self.common += ["-m", "64", "-t", "1", "-v", "--users=" + users, *testlib.tls_options(),
+                        "--redis-cluster-port=%d" % CLUSTER, "--sentinel-port=%d" % SENTINEL, *options]
 
-    def entry(self, n):
-        return "n%d=%s:%d/%d" % (n, self.lab.address(n), CLIENT, PEER)
-
-    def start(self, n, *options):
+    def launch(self, n, **how):
         assert self.lab.popen(n, ["nft", NAT]).wait() == 0
-        address = self.lab.address(n)
-        self.processes[n] = self.lab.popen(
-            n, [testlib.ringcached_path(), *testlib.MORE_ARGS, "-l", address, "--announce=%s:%d" % (address, OFFSET), *self.options, *options],
-            stderr=self.log, preexec_fn=testlib.die_with_parent)
+        return super().launch(n, "--announce=%s:%d" % (self.host_of(n), OFFSET), **how)
 
-    def ringctl(self, n, *words):
+    def administer(self, n, *words):
         """What ringctl prints on the machine N, or None if it fails."""
-        process = self.lab.popen(n, [testlib.ringctl_path(), "-j", "-s", "%s:%d" % (self.lab.address(n), CLIENT), "-S", self.secret.name,
-                                     "-u", self.login, "--ca=" + testlib.certificate(), *words], stdout=subprocess.PIPE, stderr=self.log)
-        output = process.communicate()[0]
-        return json.loads(output) if process.returncode == 0 else None
+        done = self.run_ringctl("-j", "-u", self.login, "--ca=" + testlib.certificate(), *words, node=self[n], status=None)
+        print(done.stderr, end="")
+        return json.loads(done.stdout) if done.returncode == 0 else None
 
     def settle(self, n):
-        testlib.wait_for(lambda: self.ringctl(n, "wait") is not None, "the cluster to settle")
+        testlib.wait_for(lambda: self.administer(n, "wait") is not None, "the cluster to settle")
 
     def options_for_clients(self):
         return {"username": "app", "password": "password", "ssl": True, "ssl_ca_certs": testlib.certificate(),
                 "socket_timeout": 1, "socket_connect_timeout": 1, "decode_responses": True}
 
-    def connect(self, n, port):
+    def client(self, n, port):
         return redis.Redis(self.lab.address(n), port + OFFSET, **{**self.options_for_clients(), "socket_timeout": testlib.PATIENCE})
 
     def number_of(self, host):
@@ -83,10 +72,10 @@ class Nodes:
 
     def primaries(self, n):
         """The nodes in the slot map of the node N."""
-        return {self.number_of(entry[2][0]) for entry in self.connect(n, CLUSTER).execute_command("CLUSTER", "SLOTS")}
+        return {self.number_of(entry[2][0]) for entry in self.client(n, CLUSTER).execute_command("CLUSTER", "SLOTS")}
 
     def master(self, n):
-        address = self.connect(n, SENTINEL).execute_command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
+        address = self.client(n, SENTINEL).execute_command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
         assert address is None or int(address[1]) == CLIENT + OFFSET, address
         return address and self.number_of(address[0])
 
@@ -137,25 +126,14 @@ class Application:
 @contextlib.contextmanager
 def scene(options):
     """Yields the nodes, an application that has written, the Sentinel client's master, and another node."""
-    if netlab.skip_reason():
-        testlib.skip(netlab.skip_reason())
-    with netlab.Lab(APPLICATION) as lab, tempfile.TemporaryDirectory() as directory, tempfile.TemporaryFile() as log:
-        nodes = Nodes(lab, directory, log, options)
-        try:
-            nodes.settle(1)
-            with lab.inside(APPLICATION):
-                victim = nodes.master(1)
-                application = Application(nodes, victim)
-                application.works()
-                yield nodes, application, victim, victim % len(MEMBERS) + 1
-        except BaseException:
-            log.seek(0)
-            print(log.read().decode(errors="replace")[-8000:])
-            raise
-        finally:
-            for process in nodes.processes.values():
-                process.kill()
-                process.wait()
+    with testcluster.new_lab(APPLICATION) as lab, Nodes(lab, options) as nodes:
+        nodes.launch_all()
+        nodes.settle(1)
+        with lab.inside(APPLICATION):
+            victim = nodes.master(1)
+            application = Application(nodes, victim)
+            application.works()
+            yield nodes, application, victim, victim % len(MEMBERS) + 1
 
 
 def fails_over_and_back(nodes, application, victim, other, fault):
@@ -185,7 +163,7 @@ def in_the_minority(nodes, victim):
     """The clients still reach VICTIM, which must send them away."""
     def refuses(*command):
         try:
-            nodes.connect(victim, CLUSTER).execute_command(*command)
+            nodes.client(victim, CLUSTER).execute_command(*command)
         except redis.ResponseError as error:
             return str(error).startswith("CLUSTERDOWN")
         except redis.ConnectionError:
@@ -220,23 +198,22 @@ def minority(options=("--ring=slots",)):
 
 def removal_and_join(options=("--ring=slots",)):
     with scene(options) as (nodes, application, victim, other):
-        nodes.start(JOINER, "--node=" + nodes.entry(JOINER), "--join=%s:%d/%d" % (nodes.lab.address(other), CLIENT, PEER))
-        testlib.wait_for(lambda: "n%d" % JOINER in json.dumps(nodes.ringctl(other, "nodes")), "the join")
+        nodes.launch(nodes.add_address(), join=[other])
+        testlib.wait_for(lambda: "n%d" % JOINER in json.dumps(nodes.administer(other, "nodes")), "the join")
         nodes.settle(other)
-        assert nodes.ringctl(other, "nodes", "remove", "n%d" % victim) is not None
+        assert nodes.administer(other, "nodes", "remove", "n%d" % victim) is not None
         assert victim not in nodes.primaries(other) and nodes.master(other) == nodes.master(JOINER) != victim
         for _ in "while the removed node runs", "after its exit":
             for kind in application.clients:
                 application.finds_all(kind)
             application.works()
-            nodes.processes[victim].terminate()
-            nodes.processes[victim].wait(testlib.PATIENCE)
+            nodes[victim].stop()
 
 
 @full_story
 def hang(options=("--ring=slots",)):
     with scene(options) as (nodes, application, victim, other):
-        fails_over_and_back(nodes, application, victim, other, voting.paused(nodes.processes[victim].pid))
+        fails_over_and_back(nodes, application, victim, other, voting.paused(nodes[victim].pid))
 
 
 @full_story
