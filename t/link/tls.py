@@ -4,42 +4,31 @@ has no certificate of a node."""
 import contextlib
 import os
 import socket
-import subprocess
 import sys
 import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import testcluster  # noqa: E402
 import testlib  # noqa: E402
 from certificates import Certificates  # noqa: E402
 from forms import sized  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 VALUE = os.urandom(200000)
 
 
-class Nodes:
+class Nodes(testcluster.Nodes):
     """Three nodes, which speak to each other as MODES say: see --peer-tls; "" = it is not given."""
 
     def __init__(self, certificates, modes, with_secret=True, cert="n1"):
-        ports = testlib.free_ports(6)
-        self.peer_ports = ports[1::2]
-        self.secret = testlib.Secret()
-        peers = "--peers=" + ",".join("n%d=127.0.0.1:%d/%d" % (i, ports[2 * i], ports[2 * i + 1]) for i in range(3))
-        common = [peers, "--failover=auto", "-m", "64", "-t", "2"] + (["--secret=" + self.secret.name] if with_secret else [])
-        self.nodes = []
+        super().__init__(3, ["--failover=auto", "-m", "64", "-t", "2"], kill_at_end=True)
+        if not with_secret:
+            self.common.remove("--secret=" + self.secret.name)
         for i, mode in enumerate(modes):
             # Clients of these nodes speak no TLS.
             own = ["--peer-tls=" + mode, *certificates.options(name=cert if i == 0 else "n1")[1:]] if mode else []
-            self.nodes.append(testlib.Node(ports[2 * i], ["--node=n%d" % i, *common, *own]))
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, kind, value, trace):
-        for node in self.nodes:
-            if kind is not None:
-                print(node.output())
-            node.kill()
+            self.launch(i, *own)
 
     def figures(self):
         return self.nodes[0].stats("cluster")
@@ -77,7 +66,7 @@ def check_refused(certificates):
 
 def check_closing_peer(certificates):
     """A peer closes the connection in the middle of the TLS handshake. The node dials again."""
-    with Nodes(certificates, ("require",)) as cluster, socket.create_server(("127.0.0.1", cluster.peer_ports[1])) as peer:
+    with Nodes(certificates, ("require",)) as cluster, socket.create_server(("127.0.0.1", cluster.ports[1][1])) as peer:
         peer.settimeout(testlib.PATIENCE)
         for _ in range(10):
             with peer.accept()[0] as dialed:
@@ -93,9 +82,8 @@ def check_operator(certificates, cluster):
     certificates.make_expired("expired")
     for cert, why in (("client", "not a client certificate"), ("expired", "rejected the --cert certificate"), ("n1", None)):
         for command in (["rebalance"], ["failover", "n1"], ["failover", "--back", "n1"]):
-            done = subprocess.run([testlib.ringctl_path(), "-s", "127.0.0.1:%d" % cluster.nodes[0].port, "--no-tls", "--ca", certificates.file("ca.pem"),
-                                   "--cert", certificates.file(cert + ".pem"), "--key", certificates.file(cert + ".key"), *command],
-                                  capture_output=True, text=True, timeout=testlib.PATIENCE, check=False)
+            done = run_ringctl("--no-tls", "--ca", certificates.file("ca.pem"), "--cert", certificates.file(cert + ".pem"),
+                               "--key", certificates.file(cert + ".key"), *command, at=cluster.nodes[0].port, status=None)
             assert done.returncode == 1 and why in done.stderr if why else done.returncode == 0, done
 
 
