@@ -10,8 +10,10 @@ import tempfile
 import time
 
 import table
+import testcluster
 import testlib
 import voting
+from ringctl_runner import run_ringctl
 
 Build = collections.namedtuple("Build", "server ringctl is_0_3_0", defaults=[False])
 
@@ -21,8 +23,7 @@ def this_build():
 
 
 def ringctl(build, server, *words):
-    status, text = testlib.run("-t", "60000", "-s", "127.0.0.1:%d" % server.port, *words, program=build.ringctl)
-    assert status == 0, text
+    run_ringctl("-t", "60000", *words, at=server.port, program=build.ringctl)
 
 
 def standalone(build, *options):
@@ -44,21 +45,31 @@ def store(server, between=lambda: None):
 NAMES = ("primary", "replica106", "replica51")
 
 
-class Nodes(testlib.Cluster):
+class Nodes(testcluster.Nodes):
     """One node for each of BUILDS. The first node is the primary of all samples."""
 
     def __init__(self, builds):
-        self.secret = testlib.Secret()
-        ports = [testlib.free_ports(2) for _ in builds]
-        self.places = ["127.0.0.1:%d/%d" % tuple(pair) for pair in ports]
-        peers = ",".join("%s=%s*%d" % (NAMES[i], place, 1 if i else 100) for i, place in enumerate(self.places))
-        common = [*table.OPTIONS, "--hash-tags", "--ring-points=1", "--peers=" + peers, "--secret=" + self.secret.name]
-        self._hold([testlib.Node(ports[i][0], ["--node=" + NAMES[i], *common], program=build.server) for i, build in enumerate(builds)], 0)
+        self.builds = builds
+        super().__init__(len(builds), [*table.OPTIONS, "--hash-tags", "--ring-points=1"])
+        self.launch_all()
         self.wait()
         self.wait_linked()
         if len(builds) > 2:
-            testlib.wait_for(lambda: all(node.votes() for node in self.nodes), "nodes that vote")
+            self.wait_votes()
         self.wait_recovered()
+
+    def name_of(self, number):
+        return NAMES[number]
+
+    def program_of(self, number):
+        return self.builds[number].server
+
+    def entry(self, number):
+        return "%s*%d" % (super().entry(number), 1 if number else 100)
+
+    def stop(self):
+        """One by one, and a node that has exited earlier counts too."""
+        return testlib.Cluster.stop(self)
 
     def expect_one_primary(self):
         stats = self.nodes[0].stats("cluster")
@@ -213,11 +224,10 @@ def restored_journal(source, target):
 
 @contextlib.contextmanager
 def sidecar_of(cluster, build):
-    status, secret = testlib.run("-S", cluster.secret.name, "sidecar-secret", program=build.ringctl)
-    assert status == 0, secret
+    secret = run_ringctl("sidecar-secret", secret=cluster.secret, program=build.ringctl).output
     with tempfile.NamedTemporaryFile(buffering=0) as file:
         file.write(secret.encode())
-        with standalone(build, "--sidecar", "--join=" + cluster.places[0], "--secret=" + file.name) as sidecar:
+        with standalone(build, "--sidecar", "--join=" + cluster.address_of(0), "--secret=" + file.name) as sidecar:
             testlib.wait_for(lambda: sidecar.stats()["health"] == "ok", "a sidecar that is ready")
             yield sidecar
 
