@@ -7,13 +7,13 @@ import os
 import resource
 import shutil
 import socket
-import subprocess
 import sys
 import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import certificates  # noqa: E402
+import testcluster  # noqa: E402
 import testlib  # noqa: E402
 import voting  # noqa: E402
 import web  # noqa: E402
@@ -23,28 +23,22 @@ NOT_READY = 8  # exit status of ringctl
 PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
 
 
-class Site:
+class Site(testcluster.Nodes):
     """Nodes with --http that a stand-in for systemd starts one by one."""
 
     def __init__(self, count):
-        self.secret, self.ports = testlib.Secret(), testlib.free_ports(3 * count)
-        self.peers = ",".join("n%d=127.0.0.1:%d/%d" % (i, *self.ports[3 * i:3 * i + 2]) for i in range(count))
-        self.directory = tempfile.TemporaryDirectory()
-        self.nodes, self.managers = {}, {}
+        super().__init__(count, ["-t", "2"], kill_at_end=True)
+        self.http_ports, self.managers = testlib.free_ports(count), {}
 
     def start(self, i, *options):
-        if i in self.nodes:
+        if i in self.managers:
             self.nodes[i].stop()
             self.managers[i].close()
-        path = tempfile.mktemp(dir=self.directory.name)
+        path = tempfile.mktemp(dir=self.folder.name)
         self.managers[i] = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.managers[i].bind(path)
         self.managers[i].settimeout(20)
-        os.environ["NOTIFY_SOCKET"] = path
-        self.nodes[i] = testlib.Node(self.ports[3 * i], [
-            "--peers=" + self.peers, "--node=n%d" % i, "--secret=" + self.secret.name,
-            "--http=127.0.0.1:%d" % self.ports[3 * i + 2], "-t", "2", *options])
-        del os.environ["NOTIFY_SOCKET"]
+        self.launch(i, "--http=127.0.0.1:%d" % self.http_ports[i], *options, environment={"NOTIFY_SOCKET": path})
 
     def notified(self, i, text):
         """Waits until systemd is told TEXT. READY=1 must not come before."""
@@ -53,20 +47,18 @@ class Site:
         return message.decode()
 
     def start_in_order(self, options=lambda i: ()):
-        for i in range(len(self.ports) // 3):
+        for i in self.numbers:
             self.start(i, *options(i))
             self.notified(i, b"READY=1")
-        assert self.ringctl(0, "wait")[0] == 0
+        assert self.administer(0, "wait")[0] == 0
 
     def http(self, i, path):
-        status, _, body = web.ask(self.ports[3 * i + 2], path)
+        status, _, body = web.ask(self.http_ports[i], path)
         return status, body.decode()
 
-    def ringctl(self, i, *arguments):
-        done = subprocess.run(
-            [testlib.ringctl_path(), "-s", "127.0.0.1:%d" % self.ports[3 * i], "-S", self.secret.name, *arguments],
-            capture_output=True, text=True, check=False)
-        return done.returncode, done.stdout + done.stderr
+    def administer(self, i, *arguments):
+        done = self.run_ringctl(*arguments, node=self[i], status=None)
+        return done.returncode, done.output
 
     def await_unready(self, i, reason):
         testlib.wait_for(lambda: reason in self.http(i, "/readyz")[1], lambda: str(self.http(i, "/readyz")))
@@ -76,18 +68,11 @@ class Site:
         for i in indexes:
             testlib.wait_for(lambda: self.http(i, "/readyz")[0] == 200, lambda: str(self.http(i, "/readyz")))
 
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        for node in self.nodes.values():
-            node.kill()
-
 
 def a_misconfigured_node_stops_a_rolling_restart():
     wrong = testlib.Secret()
     with Site(3) as site:
-        tls = certificates.Certificates(site.directory.name)
+        tls = certificates.Certificates(site.folder.name)
         site.start_in_order()
         for options, reason in ((["--secret=" + wrong.name], "secret"), (["--cluster-id=other"], "cluster"),
                                 ([*tls.options(), "--peer-tls=require"], "TLS")):
@@ -104,7 +89,7 @@ def a_misconfigured_node_stops_a_rolling_restart():
 def a_node_without_quorum_is_alive_but_not_ready():
     with Site(3) as site:
         site.start_in_order()
-        testlib.wait_for(lambda: all(node.votes() for node in site.nodes.values()), "nodes that vote")
+        site.wait_votes()
         others = [pid for i in (1, 2) for pid in (site.nodes[i].pid, voting.keeper_of(site.nodes[i]))]
         with voting.paused(*others):
             site.await_unready(0, "no quorum: 1 of 3 voters")
@@ -117,7 +102,7 @@ def a_node_without_quorum_is_alive_but_not_ready():
 
         with voting.paused(voting.keeper_of(site.nodes[1])):
             site.await_unready(1, "keeper")
-            status, text = site.ringctl(0, "status", "--check")
+            status, text = site.administer(0, "status", "--check")
             assert status != 0 and "n1 is not ready: the keeper" in text, text
             site.await_ready(0, 2)
         site.await_ready(1)
@@ -130,9 +115,9 @@ def a_majority_without_its_state_is_reported():
         site.nodes[2].kill()
         site.start(1)
         site.await_unready(0, "only 1 of 3 voters are up and have kept their state")
-        testlib.wait_for(lambda: "quorum" in site.ringctl(0, "status")[1], "the advice to start n2")
-        assert "nodes remove" not in site.ringctl(0, "status")[1]
-        voting.power_off(site.nodes.pop(0), site.nodes.pop(1))
+        testlib.wait_for(lambda: "quorum" in site.administer(0, "status")[1], "the advice to start n2")
+        assert "nodes remove" not in site.administer(0, "status")[1]
+        voting.power_off(*site.nodes[:2])
         site.start(0)
         site.start(1)
         site.notified(0, b"READY=1")
@@ -142,23 +127,23 @@ def a_majority_without_its_state_is_reported():
 @full_story
 def five_nodes_start_in_order_twice():
     with Site(5) as site:
-        directories = [tempfile.mkdtemp(dir=site.directory.name) for _ in range(5)]
+        directories = [tempfile.mkdtemp(dir=site.folder.name) for _ in range(5)]
         for _ in range(2):
             site.start_in_order(lambda i: ["--state-dir=" + directories[i]])
-            voting.power_off(*site.nodes.values())
+            voting.power_off(*site.nodes)
 
 
 @full_story
 def a_failed_state_directory_is_reported():
     with Site(3) as site:
-        directories = [tempfile.mkdtemp(dir=site.directory.name) for _ in range(3)]
+        directories = [tempfile.mkdtemp(dir=site.folder.name) for _ in range(3)]
         site.start_in_order(lambda i: ["--state-dir=" + directories[i]])
         shutil.rmtree(directories[0])
         open(directories[0], "w").close()
         site.start(2, "--state-dir=" + directories[2])
         site.await_unready(0, "--state-dir")
-        testlib.wait_for(lambda: site.ringctl(1, "status", "--check")[0] == NOT_READY, "a failed check")
-        assert site.ringctl(1, "--wait=1", "wait")[0] == NOT_READY
+        testlib.wait_for(lambda: site.administer(1, "status", "--check")[0] == NOT_READY, "a failed check")
+        assert site.administer(1, "--wait=1", "wait")[0] == NOT_READY
 
 
 @full_story
@@ -167,7 +152,7 @@ def a_dead_link_to_a_live_node_is_reported():
     with Site(3) as site:
         site.start_in_order()
         # Before the first vote, n2 would be ready as a node that waits for its peers to start.
-        testlib.wait_for(lambda: all(node.votes() for node in site.nodes.values()), "nodes that vote")
+        site.wait_votes()
         limits = resource.prlimit(site.nodes[0].pid, resource.RLIMIT_NOFILE)
         resource.prlimit(site.nodes[0].pid, resource.RLIMIT_NOFILE, (3, limits[1]))
         site.start(2)
