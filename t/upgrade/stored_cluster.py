@@ -21,6 +21,7 @@ import paths
 import pooling
 import redis_items
 import stored_samples
+import testcluster
 import testlib
 import voting
 from resp import Resp
@@ -32,15 +33,12 @@ LIBRARY = "#!lua name=stored\nredis.register_function('length', function(keys) r
 EXPORTS = {"items.jsonl": [], "items.rdb": ["--release=redis-7.4"]}
 
 
-class Nodes(testlib.Cluster):
+class Nodes(testcluster.Nodes):
     """Each start gives the nodes new ports."""
 
     def __init__(self, path, program=None):
-        self.secret = testlib.Secret()
-        ports = [testlib.free_ports(2) for _ in range(3)]
-        peers = ",".join("n%d=127.0.0.1:%d/%d" % (i, *pair) for i, pair in enumerate(ports))
-        common = [*OPTIONS, "--durable", "--peers=" + peers, "--secret=" + self.secret.name]
-        self._hold([testlib.Node(ports[i][0], ["--node=n%d" % i, "--data-dir=%s/n%d" % (path, i), *common], program=program) for i in range(3)], 0)
+        super().__init__(3, [*OPTIONS, "--durable"], {i: ["--data-dir=%s/n%d" % (path, i)] for i in range(3)}, program=program)
+        self.launch_all()
         self.wait()
         voting.wait_writable(self.nodes)
         self.wait_recovered()
