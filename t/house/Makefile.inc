@@ -4,6 +4,7 @@ SCRIPT_TESTS += \
 	t/house/asserts.py \
 	t/house/banned.py \
 	t/house/calls.py \
+	t/house/clusters.py \
 	t/house/durable.py \
 	t/house/format.py \
 	t/house/headers.py \
