@@ -134,6 +134,7 @@ EXTRA_DIST += \
 	.clang-tidy \
 	.containerignore \
 	.dockerignore \
+	.eslintrc.json \
 	.flake8 \
 	Containerfile \
 	debian/changelog \

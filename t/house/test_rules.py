@@ -90,6 +90,7 @@ CASES = [
     ("lint", "t/house/house.py", "import os\n", None),
     ("lint", "script/new", "#!/bin/sh\nrm $1\n", "SC2086"),
     ("lint", "bench/new", "#!/usr/bin/python3\ndef f(x):\n    return x\n", "missing a type annotation"),
+    ("lint", "server/http/dashboard/x.js", "window.x ||= 1;\nmissing();\n", "x.js:2: 'missing' is not defined"),
     ("links", "contrib/x.yml", "description: Follow the steps in gone.md.\n", "there is no page gone.md"),
     ("links", "doc/x.md", "[rooms](../server/core/README.md#core)\n", None),
     ("links", "doc/x.md", "[rooms](server/core/README.md)\n", "there is no server/core/README.md"),
