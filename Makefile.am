@@ -153,4 +153,5 @@ EXTRA_DIST += \
 	script/run_tests.py \
 	script/server \
 	script/smoke.sh \
-	script/test
+	script/test \
+	t/.clang-tidy

@@ -18,4 +18,5 @@ SCRIPT_TESTS += \
 
 EXTRA_DIST += \
 	t/house/house.py \
-	t/house/older_scripts.txt
+	t/house/older_scripts.txt \
+	t/house/older_tests.txt

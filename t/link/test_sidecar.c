@@ -28,7 +28,8 @@ attach_as(enum handshake_role role)
 	struct link_start *start = malloc(sizeof(*start));
 
 	assert_non_null(start);
-	*start = (struct link_start){.fd = -1, .role = role, .version = FRAME_VERSION_ACCEPTED};
+	*start =
+	    (struct link_start){.fd = -1, .role = (uint8_t)role, .version = FRAME_VERSION_ACCEPTED};
 	link_adopt(s.w, start);
 	s.role = role;
 	s.conn = newest(s.w);
