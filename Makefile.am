@@ -146,6 +146,7 @@ EXTRA_DIST += \
 	debian/rules \
 	debian/source/format \
 	script/bootstrap \
+	script/coverage.sh \
 	script/lib.sh \
 	script/long.sh \
 	script/quick_build.mk \

@@ -156,5 +156,11 @@ AC_ARG_WITH([sysusersdir],
 	[sysusersdir=$withval], [sysusersdir='${prefix}/lib/sysusers.d'])
 AC_SUBST([sysusersdir])
 
+# Comes last, because only make can expand this value of LIBS (t/lib/Makefile.inc).
+AC_ARG_ENABLE([coverage],
+	[AS_HELP_STRING([--enable-coverage], [count executed lines and branches (for script/test coverage)])])
+AM_CONDITIONAL([COVERAGE], [test "x$enable_coverage" = xyes])
+AM_COND_IF([COVERAGE], [LIBS="$LIBS \$(COVERAGE_LIBS)"])
+
 AC_CONFIG_FILES([Makefile])
 AC_OUTPUT

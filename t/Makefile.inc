@@ -122,6 +122,11 @@ PLAIN_TESTS = $(HOUSE_TESTS) $(filter-out t/house/% $(RANDOM_FAULT_TESTS) $(FULL
 check-plain:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(PLAIN_TESTS)'
 
+# script/test coverage
+COVERED = $(filter-out t/house/% t/lib/%,$(PLAIN_TESTS))
+check-coverage:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(COVERED))
+
 # script/test quick: the source checks, the wire tests, and the unit tests except for long randomized ones.
 NOT_QUICK = t/fuzz/% t/agreement/test_agreement t/agreement/test_authority t/cluster/test_ring_% t/core/test_hotkeys t/forward/test_forward \
 	t/membership/test_whole% t/journal/test_crashes t/replicate/test_converge t/replicate/test_replicate t/slab/test_sampled t/slab/test_stops \
@@ -216,4 +221,4 @@ check-long:
 
 .PHONY: test-programs run-tests check-plain check-plain-rest check-quick check-threads check-threads-rest check-threads-faults check-sanitized \
 	check-sanitized-rest check-plain-full check-sanitized-full check-old-releases \
-	check-sanitized-faults check-random check-timing check-unstable check-long
+	check-coverage check-sanitized-faults check-random check-timing check-unstable check-long

@@ -66,6 +66,16 @@ EXTRA_DIST += \
 	t/lib/votinglab.py \
 	t/lib/web.py
 
+# Each link compiles coverage.c with the path of its program. The tests' own code is not counted.
+EXTRA_DIST += t/lib/coverage.c t/lib/coverage.ld
+if COVERAGE
+UNCOUNTED = -fno-profile-arcs -fno-test-coverage
+AM_CFLAGS += -fprofile-arcs -ftest-coverage -fprofile-update=atomic -fdata-sections
+TEST_CFLAGS += $(UNCOUNTED)
+COVERAGE_LIBS = $(UNCOUNTED) -DPROGRAM='"$(abs_builddir)/$@"' $(srcdir)/t/lib/coverage.c -lgcov \
+	-MMD -MF /dev/null -Wl,--wrap=__gcov_init,-T,$(srcdir)/t/lib/coverage.ld
+endif
+
 EXTRA_DIST += t/lib/failures.h
 FAILURES_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=chunk_alloc,--wrap=chunk_alloc_node
