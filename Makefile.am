@@ -136,6 +136,7 @@ EXTRA_DIST += \
 	.dockerignore \
 	.eslintrc.json \
 	.flake8 \
+	CONTRIBUTING.md \
 	Containerfile \
 	debian/changelog \
 	debian/control \
@@ -146,6 +147,7 @@ EXTRA_DIST += \
 	debian/rules \
 	debian/source/format \
 	script/bootstrap \
+	script/compile_commands \
 	script/coverage.sh \
 	script/lib.sh \
 	script/long.sh \

@@ -16,7 +16,7 @@ ROOMS = ("journal", "settings", "tls", "core", "io", "keeper", "push", "stats", 
 LIBRARIES = ("base", "slab", "items", "proto", "cluster", "cluster/agreement", "auth", "net", *(f"server/{room}" for room in ROOMS))
 CODE = LAYERS + ("ringctl", "t", "bench")
 ALL = CODE + ("script", "doc", "contrib", ".ci")
-TOP_FILES = ("README.md", "Makefile.am", "configure.ac")
+TOP_FILES = ("README.md", "CONTRIBUTING.md", "Makefile.am", "configure.ac")
 SKIPPED = 77
 
 root = Path(sys.argv[1] if len(sys.argv) > 1 else os.environ.get("srcdir", "."))
