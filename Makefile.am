@@ -136,6 +136,7 @@ EXTRA_DIST += \
 	.dockerignore \
 	.eslintrc.json \
 	.flake8 \
+	.github/workflows/test.yml \
 	CONTRIBUTING.md \
 	Containerfile \
 	debian/changelog \
