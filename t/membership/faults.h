@@ -94,5 +94,6 @@ void wait_comes_after_failover(struct round *r);
 void monitor_stays_connected(struct round *r);
 void client_stays_connected(struct round *r);
 void drained_node_stalls(struct round *r);
+void promoted_node_frees_receipt(struct round *r);
 
 #endif

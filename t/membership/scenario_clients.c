@@ -1,6 +1,7 @@
 /* t/membership/scenario_clients.c: the scenarios (scenarios.c) that have a client of their own, and
  * check its replies themselves. */
 #include "server/replicate/replicate.h"
+#include "server/resp/program/frame.h"
 #include "t/membership/faults.h"
 
 enum { A, B, C };
@@ -129,4 +130,44 @@ drained_node_stalls(struct round *r)
 		whole_mark(&r->all, entry, drained, true);
 		judge_run(&r->judge, 100);
 	}
+}
+
+static bool
+has_lasting_receipt(const struct round *r, unsigned node)
+{
+	const struct program_worker *pw = r->all.nodes[node].m.worker->programs;
+
+	return pw != NULL && pw->receipts.lasting[0] != 0;
+}
+
+static void
+pop_through(struct round *r, unsigned node)
+{
+	struct whole_client client = {0};
+
+	r->all.key_count = 0; /* the route caches get keys that are not the judge's */
+	ASSERT(whole_connect(&r->all, node, &client));
+	send_line(r, &client, "*3\r\n$5\r\nRPUSH\r\n$4\r\njobs\r\n$3\r\njob\r\nRPOP jobs\r\n");
+	judge_run(&r->judge, 500);
+	ASSERT(slice_is(slice_of(client.reply.bytes, client.reply.len), ":1\r\n$3\r\njob\r\n"));
+	ASSERT(has_lasting_receipt(r, node));
+	close_client(r, &client);
+}
+
+/* A node becomes the primary between a pop of its client and the sweep that frees the receipt. */
+void
+promoted_node_frees_receipt(struct round *r)
+{
+	r->judge.rests = true;
+	pop_through(r, B);
+	pop_through(r, C);
+	act_stop(r, NODE(A));
+	while (has_lasting_receipt(r, B) || has_lasting_receipt(r, C)) {
+		if (r->all.now > 50 * SECOND)
+			judge_fail(
+			    &r->judge, JUDGE_KEYS, "unsettled: an idle receipt is not freed");
+		judge_run(&r->judge, 500);
+	}
+	act_start(r, NODE(A), KEEP_FILES);
+	r->judge.rests = false;
 }

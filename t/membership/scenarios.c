@@ -645,6 +645,7 @@ relay_ends(struct round *r)
 
 #define THREE    .count = 3, .replicas = 1
 #define JOURNALS .journal = true, .slow_resync = true
+#define RECEIPTS .durable = true, .single = true, .structures = true
 
 const struct scenario scenarios[] = {
     {"expired-overwrite", overwrites_expire, {THREE}},
@@ -695,5 +696,6 @@ const struct scenario scenarios[] = {
 	{.count = 3, .replicas = 2, .memory_file = true, .state_dir = true}},
     {"lease-end-stats", monitor_stays_connected, {THREE}},
     {"lease-end-pipeline", client_stays_connected, {THREE}},
+    {"promoted-receipt", promoted_node_frees_receipt, {THREE, RECEIPTS}},
     {.name = NULL},
 };

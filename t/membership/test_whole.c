@@ -245,10 +245,10 @@ run_round(const struct plan *p, uint64_t seed)
 	o = p->scenario != NULL ? p->scenario->options : draw_options(p, &random);
 	/* Few points are quick, and give each round another ring. */
 	o.ring_points = 8 + (unsigned)random_below(&random, 16);
-	o.single = p->always >> SINGLE & 1;
+	o.single |= p->always >> SINGLE & 1;
 	o.slots = p->always >> SLOTS & 1;
 	o.directory = directory;
-	o.structures = p->always >> STRUCTURES & 1;
+	o.structures |= p->always >> STRUCTURES & 1;
 	o.hot_keys = p->always >> HOT_KEYS & 1;
 	o.journal |= p->always >> JOURNAL & 1;
 	o.durable |= p->always >> LARGE_LIST & 1;
