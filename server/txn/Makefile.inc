@@ -14,6 +14,7 @@ server_txn_libtxn_a_SOURCES = \
 	server/txn/planning.c \
 	server/txn/tbl/verdicts.h \
 	server/txn/tearing.c \
+	server/txn/worker.c \
 	server/txn/writes.c \
 	server/txn/reuse.h \
 	server/txn/rights.c \

@@ -257,6 +257,9 @@ void txn_set_writing(struct txn *t, bool is_writing);
 /* A part of T has got its verdict. T may be freed after this. */
 void txn_on_verdict(struct txn *t);
 
+/* Sends the heartbeats of T, or starts it again if it is paused. T may be freed after this. */
+void txn_on_tick(struct txn *t);
+
 /* Makes room for the N parts of T, which the caller initializes, and if it MAY_GROW for one on each
  * node. False if memory is out. */
 bool parts_allocate(struct txn *t, unsigned n, bool may_grow);

@@ -8,13 +8,10 @@
  */
 #include "server/txn/txn.h"
 
-#include <stdlib.h>
-
 #include "base/assert.h"
 #include "base/monotonic.h"
 #include "server/forward/request.h"
 #include "server/forward/unavailable.h"
-#include "server/link/write_tracking.h"
 #include "server/settings/settings.h"
 #include "server/txn/impl.h"
 
@@ -548,6 +545,18 @@ txn_on_verdict(struct txn *t)
 		t->ops->done(t->context);
 }
 
+void
+txn_on_tick(struct txn *t)
+{
+	if (end_delay(t))
+		worker_queue_turn(t->worker, t->conn);
+	keep_locks(t);
+	if (t->phase == PHASE_PAUSED) {
+		t->phase = PHASE_ROUTE;
+		txn_on_verdict(t);
+	}
+}
+
 bool
 txn_may_start(const struct conn *c)
 {
@@ -617,82 +626,4 @@ txn_abandon(struct txn *t)
 		here->sync.done(&here->sync, OUTCOME_OK);
 	else if (here != NULL && t->worker->cluster == NULL && !t->is_interactive)
 		branch_hurry(&here->branch);
-}
-
-/* ---------------------------------------------------------------- the worker */
-
-bool
-txn_worker_init(struct worker *w)
-{
-	struct txn_worker *tw = calloc(1, sizeof(*tw));
-
-	if (tw == NULL)
-		return false;
-	TAILQ_INIT(&tw->txns);
-	TAILQ_INIT(&tw->sending);
-	TAILQ_INIT(&tw->branches);
-	w->cluster->txn = tw;
-	return true;
-}
-
-/* All connections are closed, so what is left has been abandoned. */
-void
-txn_worker_fini(struct worker *w)
-{
-	struct txn_worker *tw = w->cluster->txn;
-
-	if (tw == NULL)
-		return;
-	while (!TAILQ_EMPTY(&tw->txns))
-		txn_cancel(TAILQ_FIRST(&tw->txns));
-	peer_branches_free(w);
-	free(tw);
-	w->cluster->txn = NULL;
-}
-
-/* A transaction that starts again may end and be freed, so each moves to the end of the list first. */
-void
-txn_tick(struct worker *w)
-{
-	struct txn_worker *tw = w->cluster->txn;
-	struct txn *t;
-
-	tw->ticks++;
-	peer_branches_tick(w);
-	branches_tick(w);
-	while ((t = TAILQ_FIRST(&tw->txns)) != NULL && t->tick != tw->ticks) {
-		t->tick = tw->ticks;
-		TAILQ_REMOVE(&tw->txns, t, entry);
-		TAILQ_INSERT_TAIL(&tw->txns, t, entry);
-		if (end_delay(t))
-			worker_queue_turn(w, t->conn);
-		keep_locks(t);
-		if (t->phase == PHASE_PAUSED) {
-			t->phase = PHASE_ROUTE;
-			txn_on_verdict(t);
-		}
-	}
-}
-
-void
-txn_lose_writes(struct link *l)
-{
-	struct worker *w = link_worker(l);
-	struct conn *c;
-	struct txn *t;
-
-	TAILQ_FOREACH(c, &w->conns, all)
-		if (c->links_written & link_write_bit(l))
-			write_tracking_lose(c);
-	TAILQ_FOREACH(t, &w->cluster->txn->txns, entry)
-		if (t->conn != NULL && t->is_guest && t->part_count == 1 && t->parts[0].writes &&
-		    t->parts[0].node_id == link_node_id(l))
-			write_tracking_lose(t->conn);
-}
-
-bool
-txn_is_busy(const struct worker *w)
-{
-	return !TAILQ_EMPTY(&w->cluster->txn->txns) || !TAILQ_EMPTY(&w->cluster->txn->branches) ||
-	    remainders_are_fetched(w);
 }
