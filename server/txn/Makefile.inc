@@ -11,7 +11,9 @@ server_txn_libtxn_a_SOURCES = \
 	server/txn/open.c \
 	server/txn/part.c \
 	server/txn/peers.c \
+	server/txn/phase.h \
 	server/txn/planning.c \
+	server/txn/tbl/phases.h \
 	server/txn/tbl/verdicts.h \
 	server/txn/tearing.c \
 	server/txn/worker.c \

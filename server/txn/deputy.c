@@ -65,7 +65,7 @@ txn_send_deputy(struct txn *t)
 	memcpy(deputy->origin, t->origin, t->origin_len);
 	txn_open(deputy, TXN_WIDE, t->db);
 	t->deputy = deputy;
-	t->awaits_deputy = true;
+	txn_enter(t, PHASE_DEPUTY);
 	txn_suspend(t);
 	txn_start(deputy);
 	return true;
@@ -80,8 +80,8 @@ pass_on(struct txn *deputy)
 	if (link_now(deputy->worker) >= deputy->serves_until || !part_is_linked(deputy->parts))
 		return deputy;
 	TAILQ_FOREACH(other, &deputy->worker->cluster->txn->txns, entry) {
-		if (other->principal == NULL || other->phase != PHASE_LOCK || other->advancing ||
-		    other->db != deputy->db)
+		if (other->principal == NULL || !phase_is_locking(other->phase) ||
+		    other->advancing || other->db != deputy->db)
 			continue;
 		deputy->principal = other->principal;
 		deputy->principal->deputy = deputy;

@@ -12,6 +12,7 @@
 #include "server/link/link.h"
 #include "server/settings/settings.h"
 #include "server/txn/branch.h"
+#include "server/txn/phase.h"
 #include "server/txn/txn.h"
 
 /* What the key of every guard begins with: see open.c. */
@@ -87,17 +88,6 @@ void watch_add_node(struct txn_watch *watch, uint64_t node_id);
 
 /* ---------------------------------------------------------------- txn.c and part.c */
 
-enum phase {
-	PHASE_NEW,
-	PHASE_ROUTE,
-	PHASE_PAUSED, /* it starts again at the next tick */
-	PHASE_LOCK,
-	PHASE_FILL, /* see txn_fill_step */
-	PHASE_RUN,
-	PHASE_GROW, /* between two rounds, it locks further keys */
-	PHASE_OVER,
-};
-
 struct txn_key {
 	uint32_t at; /* in txn.names */
 	uint8_t len;
@@ -160,7 +150,7 @@ struct txn {
 	struct branch *host;           /* it is hosted here, for this branch's coordinator */
 	bool for_sidecar;              /* that is a sidecar, so the keys may be anywhere */
 	bool runs_once, has_lost_node; /* see txn_run_once */
-	bool was_declined, is_suspended, starts_again;
+	bool was_declined, is_suspended;
 
 	/* open.c. */
 	enum txn_reach reach;
@@ -179,7 +169,7 @@ struct txn {
 
 	/* deputy.c. */
 	struct txn *deputy, *principal; /* each other's, until the deputy is dismissed */
-	bool is_deputy, awaits_deputy;
+	bool is_deputy;
 	uint64_t serves_until; /* a deputy takes further principals, as link_now; 0 = no guard */
 
 	struct part *parts; /* by node id; those of further keys follow */
@@ -195,9 +185,7 @@ struct txn {
 	enum phase phase;
 	unsigned round;
 	unsigned pending; /* parts that are ASKED */
-	bool waits_in_order, has_confirmed, last_round, advancing;
-	bool locks_one_first;            /* the other parts have not been asked for their keys */
-	bool gives_way;                  /* see USE_GIVES_WAY */
+	bool advancing;
 	bool changed;                    /* a write may have been applied */
 	bool is_repeatable, is_repeated; /* see txn_allow_repetition */
 	bool is_writing;                 /* or is about to be; it counts in worker.unfinished */
@@ -223,6 +211,16 @@ struct txn {
 	char origin[ORIGIN_MAX];
 	struct part only_part; /* PARTS, if PART_ROOM is 1 */
 };
+
+/* Every change of phase goes through here. */
+static ALWAYS_INLINE void
+txn_enter(struct txn *t, enum phase next)
+{
+	if (unlikely(!phase_leads_to(t->phase, next)))
+		panic("a transaction cannot go from %s to %s", phase_name(t->phase),
+		    phase_name(next));
+	t->phase = next;
+}
 
 static inline struct txn_key *
 txn_key_at(const struct txn *t, size_t number)
@@ -281,12 +279,13 @@ enum outcome_kind parts_extend(struct txn *t, bool *retry);
 /* Releases and frees them. */
 void parts_free(struct txn *t);
 
-/* Writes all but the steps of the first message of each part, or only of ONLY. */
-void parts_write_keys(struct txn *t, const struct part *only);
+/* Writes all but the steps of the first message of each part, or only of ONLY. Each key also gets
+ * the bits of enum key_use in USE. */
+void parts_write_keys(struct txn *t, const struct part *only, unsigned use);
 
 /* Begin the keys in the message of P, for buffer_end_counted, and append the key with NUMBER. */
 size_t part_begin_keys(struct part *p);
-void part_write_key(struct part *part, size_t number);
+void part_write_key(struct part *part, size_t number, unsigned use);
 
 /* Sends p->message. txn_on_verdict follows, possibly from here. */
 void part_ask(struct part *p, unsigned flags);

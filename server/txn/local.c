@@ -181,11 +181,10 @@ equip(struct part *p, unsigned uses)
 	struct branch *b = &p->branch;
 	struct slice origin = slice_of(t->origin, t->origin_len);
 
-	t->gives_way = false;
 	p->message = t->kit.message;
 	for (size_t i = 0; i < txn_key_count(t); i++) {
 		txn_key_at(t, i)->part = 0;
-		part_write_key(p, i);
+		part_write_key(p, i, 0);
 	}
 	b->first = p->message;
 	p->message = (struct buffer){0};

@@ -190,7 +190,7 @@ ask_for_keys(struct txn *t, struct part *p)
 			continue;
 		if (begin == 0)
 			begin = part_begin_keys(p);
-		part_write_key(p, i);
+		part_write_key(p, i, 0);
 	}
 	if (begin == 0 && !p->message.failed)
 		return;
@@ -201,8 +201,7 @@ ask_for_keys(struct txn *t, struct part *p)
 void
 txn_lock_further(struct txn *t)
 {
-	t->phase = PHASE_GROW;
-	t->gives_way = false;
+	txn_enter(t, PHASE_GROW);
 	for (unsigned i = 0; i < t->part_count; i++)
 		ask_for_keys(t, &t->parts[i]);
 	if (!t->has_widened)

@@ -345,7 +345,7 @@ part_begin_keys(struct part *p)
 }
 
 void
-part_write_key(struct part *part, size_t number)
+part_write_key(struct part *part, size_t number, unsigned use)
 {
 	const struct txn *t = part->txn;
 	const struct txn_key *key = txn_key_at(t, number);
@@ -354,8 +354,7 @@ part_write_key(struct part *part, size_t number)
 
 	if (p == NULL)
 		return;
-	p[0] = (char)(key->use | (t->reach != TXN_CLOSED ? USE_OPEN : 0) |
-	    (t->gives_way ? USE_GIVES_WAY : 0) |
+	p[0] = (char)(key->use | use | (t->reach != TXN_CLOSED ? USE_OPEN : 0) |
 	    (t->needs_room && t->round == 0 && (key->use & USE_WRITES) ? USE_ADDS : 0));
 	p[1] = (char)key->len;
 	memcpy(p + 2, t->names.data + key->at, key->len);
@@ -364,7 +363,7 @@ part_write_key(struct part *part, size_t number)
 }
 
 void
-parts_write_keys(struct txn *t, const struct part *only)
+parts_write_keys(struct txn *t, const struct part *only, unsigned use)
 {
 	const unsigned first = only != NULL ? (unsigned)(only - t->parts) : 0;
 	const unsigned end = only != NULL ? first + 1 : t->part_count;
@@ -382,7 +381,7 @@ parts_write_keys(struct txn *t, const struct part *only)
 		(void)part_begin_keys(&t->parts[i]);
 	for (size_t i = 0; i < count; i++)
 		if (keys[i].part >= first && keys[i].part < end)
-			part_write_key(&t->parts[keys[i].part], i);
+			part_write_key(&t->parts[keys[i].part], i, use);
 	for (unsigned i = first; i < end; i++)
 		buffer_end_counted(&t->parts[i].message, begin);
 }

@@ -422,9 +422,12 @@ txn_note_several(struct txn *t)
 bool
 txn_start_again(struct txn *t)
 {
-	t->starts_again = t->stays && txn_may_start_again(t);
+	const bool starts_again = t->stays && txn_may_start_again(t);
+
 	t->stays = false;
-	return t->starts_again;
+	if (starts_again)
+		txn_enter(t, PHASE_RESTART);
+	return starts_again;
 }
 
 void

@@ -1,10 +1,7 @@
 /* server/txn/txn.c: the coordinator: two-phase locking over the parts of a transaction.
  *
- *	ROUTE --one part, or loose: keys and steps in one message-------> RUN --> OVER
- *	  |  `--several parts--> LOCK --all are granted-----------------> RUN, a round at a time
- *	PAUSED <--a primary is away or busy, and nothing has changed--------'
- *
- * It moves on whenever all parts that were asked have their verdict.
+ * txn_on_verdict drives it: whenever all parts that were asked have their verdict, it calls the
+ * function for the present phase. tbl/phases.h has the phases, and README.md their diagram.
  */
 #include "server/txn/txn.h"
 
@@ -69,7 +66,7 @@ finish(struct txn *t, enum txn_result result)
 	(void)end_delay(t);
 	txn_set_writing(t, false);
 	key_wait_end(&t->turn);
-	t->phase = PHASE_OVER;
+	txn_enter(t, PHASE_OVER);
 	t->result = result == TXN_REFUSED && t->is_repeated ? TXN_INTERRUPTED : result;
 	if (t->watch != NULL && t->loose) {
 		t->watch->broken |= result != TXN_DONE;
@@ -130,7 +127,7 @@ retry_or_fail(struct txn *t, enum outcome_kind error, bool retry)
 	}
 	parts_free(t);
 	txn_dismiss_deputy(t);
-	t->phase = PHASE_PAUSED;
+	txn_enter(t, PHASE_PAUSED);
 }
 
 static void
@@ -138,7 +135,7 @@ start_again(struct txn *t)
 {
 	parts_free(t);
 	txn_dismiss_deputy(t);
-	t->phase = PHASE_ROUTE;
+	txn_enter(t, PHASE_ROUTE);
 }
 
 static bool
@@ -208,22 +205,27 @@ keep_locks(struct txn *t)
 		part_keep(&t->parts[i]);
 }
 
+/* Returns whether the round is the last. */
 static bool
 plan_round(struct txn *t)
 {
-	bool failed;
-
 	for (unsigned i = 0; i < t->part_count; i++) {
 		t->parts[i].steps = 0;
 		t->parts[i].may_change = t->parts[i].secures = false;
 	}
 	if (t->is_interactive)
 		txn_share_clear(&t->share);
-	t->last_round = t->ops->plan(t->context, t->round++);
-	failed = t->keys.failed || t->parts[0].message.failed;
+	return t->ops->plan(t->context, t->round++);
+}
+
+static bool
+lacks_memory(const struct txn *t)
+{
+	bool failed = t->keys.failed || t->parts[0].message.failed;
+
 	for (unsigned i = 0; i < t->part_count; i++)
 		failed |= t->parts[i].message.failed;
-	return !failed;
+	return failed;
 }
 
 /* T has keys that are not locked. A guard that comes late can deadlock, unless T starts again. */
@@ -247,14 +249,17 @@ grow(struct txn *t)
 
 /* Other nodes are asked first, so that this one's steps do not delay theirs. */
 static void
-send_round(struct txn *t)
+send_round(struct txn *t, bool is_last)
 {
 	const unsigned last = ASK_WAIT | ASK_END | (t->is_guest ? ASK_HOST : 0);
 
-	ASSERT(t->last_round || t->part_count == 0 || t->parts[0].holds);
-	if (t->last_round && txn_unlock_at_once(t))
-		return;
-	for (unsigned i = 0; unlikely(t->secures) && !t->last_round && i < t->part_count; i++) {
+	ASSERT(is_last || t->part_count == 0 || t->parts[0].holds);
+	if (is_last) {
+		txn_enter(t, PHASE_LAST_ROUND);
+		if (txn_unlock_at_once(t))
+			return;
+	}
+	for (unsigned i = 0; unlikely(t->secures) && !is_last && i < t->part_count; i++) {
 		if (!t->parts[i].may_change)
 			continue;
 		buffer_append_counted(&t->parts[i].message, SLICE_LITERAL(""));
@@ -265,8 +270,8 @@ send_round(struct txn *t)
 		txn_set_writing(t, t->parts[i].may_change);
 	for (int here = 0; here <= 1; here++)
 		for (struct part *p = t->parts; p < t->parts + t->part_count; p++)
-			if (p->is_here == here && (p->steps > 0 || t->last_round))
-				part_ask(p, t->last_round ? last : 0);
+			if (p->is_here == here && (p->steps > 0 || is_last))
+				part_ask(p, is_last ? last : 0);
 }
 
 static void
@@ -277,27 +282,29 @@ fill_step(struct txn *t)
 
 	t->fill_to = mempcpy(t->fill_to, t->unfilled.ptr, n);
 	slice_advance(&t->unfilled, n);
-	t->phase = t->unfilled.len > 0 ? PHASE_FILL : PHASE_RUN;
-	if (t->phase == PHASE_FILL)
+	if (t->unfilled.len > 0)
 		txn_yield(t);
 	else
-		send_round(t);
+		send_round(t, true);
 }
 
 static void
 run_round(struct txn *t)
 {
-	t->phase = PHASE_RUN;
-	if (!plan_round(t))
+	bool is_last;
+
+	txn_enter(t, PHASE_RUN);
+	is_last = plan_round(t);
+	if (lacks_memory(t))
 		retry_or_fail(t, OUTCOME_NO_MEMORY, false);
-	else if (t->starts_again)
+	else if (t->phase == PHASE_RESTART)
 		start_again(t);
 	else if (t->locked < txn_key_count(t))
 		grow(t);
 	else if (t->unfilled.len > 0)
-		fill_step(t);
+		txn_enter(t, PHASE_FILL);
 	else
-		send_round(t);
+		send_round(t, is_last);
 }
 
 /* Whether a primary is known to have given up the locks of T. */
@@ -316,7 +323,7 @@ has_lapsed(struct txn *t)
 static bool
 has_run_whole_or_not(const struct txn *t, const struct part *p)
 {
-	return t->part_count == 1 && t->last_round &&
+	return t->part_count == 1 && t->phase == PHASE_LAST_ROUND &&
 	    (is_unconfirmed(p->verdict) || (p->verdict == VERDICT_LOST && t->is_guest));
 }
 
@@ -342,7 +349,7 @@ after_round(struct txn *t)
 		repeat(t, worst);
 	else if (worst->verdict != VERDICT_OK)
 		fail_for(t, worst);
-	else if (t->last_round)
+	else if (t->phase == PHASE_LAST_ROUND)
 		finish(t, TXN_DONE);
 	else if (t->is_interactive && has_lapsed(t))
 		retry_or_fail(t, OUTCOME_LOCKS_EXPIRED, true);
@@ -359,7 +366,7 @@ after_round(struct txn *t)
 static void
 confirm_locks(struct txn *t)
 {
-	t->has_confirmed = true;
+	txn_enter(t, PHASE_CONFIRM);
 	for (unsigned i = 0; i < t->part_count; i++)
 		part_ask(&t->parts[i], 0);
 }
@@ -371,7 +378,7 @@ commit(struct txn *t)
 {
 	if (has_lapsed(t))
 		retry_or_fail(t, OUTCOME_LOCKS_EXPIRED, true);
-	else if (t->part_count > 1 && !t->has_confirmed &&
+	else if (t->part_count > 1 && t->phase != PHASE_CONFIRM &&
 	    clock_of(t->worker) - t->begun >= CONFIRM_MS)
 		confirm_locks(t);
 	else
@@ -386,17 +393,14 @@ lock_first(struct txn *t, struct part *p)
 		part_release(&t->parts[i]);
 		t->parts[i].verdict = VERDICT_OK;
 	}
-	t->locks_one_first = t->part_count > 1;
-	t->waits_in_order = true;
-	t->gives_way = t->deputy != NULL;
-	parts_write_keys(t, p);
+	txn_enter(t, t->part_count > 1 ? PHASE_LOCK_FIRST : PHASE_LOCK_WAIT);
+	parts_write_keys(t, p, t->deputy != NULL ? USE_GIVES_WAY : 0);
 	part_ask(p, t->deputy != NULL ? ASK_WAIT | ASK_GROW : ASK_WAIT);
 }
 
 static void
 after_deputy(struct txn *t)
 {
-	t->awaits_deputy = false;
 	if (t->parts[0].verdict == VERDICT_OK)
 		lock_first(t, t->parts);
 	else
@@ -407,37 +411,24 @@ after_deputy(struct txn *t)
 static void
 lock_others(struct txn *t)
 {
-	t->locks_one_first = false;
-	t->waits_in_order = t->gives_way = t->reach == TXN_WIDE;
+	const bool is_wide = t->reach == TXN_WIDE;
+
+	txn_enter(t, is_wide ? PHASE_LOCK_WAIT : PHASE_LOCK_TRY);
 	for (struct part *p = t->parts; p < t->parts + t->part_count; p++) {
 		if (p->holds)
 			continue;
-		parts_write_keys(t, p);
-		part_ask(p, t->reach == TXN_WIDE ? ASK_WAIT | ASK_GROW : 0);
+		parts_write_keys(t, p, is_wide ? USE_GIVES_WAY : 0);
+		part_ask(p, is_wide ? ASK_WAIT | ASK_GROW : 0);
 	}
 }
 
-/* Waits for the first part that is busy. A transaction that waits at a node holds locks only at
- * nodes with lower ids, so there is no deadlock. */
+/* Waits for the first part that lacks its locks, if there is one. A transaction that waits at a node
+ * holds locks only at nodes with lower ids, so there is no deadlock. */
 static void
-after_locking(struct txn *t)
+lock_in_order(struct txn *t)
 {
-	const struct part *worst = worst_part(t);
 	struct part *next = t->parts, *end = t->parts + t->part_count;
 
-	if (worst->verdict == VERDICT_GIVE_WAY && t->reach == TXN_CLOSED &&
-	    link_now(t->worker) < t->deadline) {
-		lock_first(t, &t->parts[worst - t->parts]);
-		return;
-	}
-	if (worst->verdict != VERDICT_OK && (worst->verdict != VERDICT_BUSY || t->waits_in_order)) {
-		fail_for(t, worst);
-		return;
-	}
-	if (t->locks_one_first) {
-		lock_others(t);
-		return;
-	}
 	while (next < end && next->holds)
 		next++;
 	if (next == end) {
@@ -448,11 +439,61 @@ after_locking(struct txn *t)
 		part_release(p);
 		p->verdict = VERDICT_OK;
 	}
-	t->waits_in_order = true;
-	t->gives_way = next > t->parts;
-	parts_write_keys(t, next);
+	txn_enter(t, PHASE_LOCK_WAIT);
+	parts_write_keys(t, next, next > t->parts ? USE_GIVES_WAY : 0);
 	part_ask(next, ASK_WAIT);
 }
+
+static void
+after_locking(struct txn *t)
+{
+	const struct part *worst = worst_part(t);
+	const bool may_go_on = worst->verdict == VERDICT_OK ||
+	    (worst->verdict == VERDICT_BUSY && t->phase == PHASE_LOCK_TRY);
+
+	if (worst->verdict == VERDICT_GIVE_WAY && t->reach == TXN_CLOSED &&
+	    link_now(t->worker) < t->deadline)
+		lock_first(t, &t->parts[worst - t->parts]);
+	else if (!may_go_on)
+		fail_for(t, worst);
+	else if (t->phase == PHASE_LOCK_FIRST)
+		lock_others(t);
+	else
+		lock_in_order(t);
+}
+
+static void
+after_confirming(struct txn *t)
+{
+	const struct part *worst = worst_part(t);
+
+	if (worst->verdict == VERDICT_OK)
+		commit(t);
+	else
+		fail_for(t, worst);
+}
+
+/* T has its parts, and no locks. If it needs only one round, the keys go with the steps. */
+static void
+ask_for_locks(struct txn *t)
+{
+	struct part *first = t->part_count == 1 ? t->parts : txn_wide_part(t);
+
+	if (t->is_interactive && !t->is_guest && t->part_count > 0 && first != NULL) {
+		lock_first(t, first);
+		return;
+	}
+	parts_write_keys(t, NULL, 0);
+	if (t->part_count <= 1 || t->loose) {
+		run_round(t);
+		return;
+	}
+	txn_enter(t, PHASE_LOCK_TRY);
+	for (unsigned i = 0; i < t->part_count; i++)
+		part_ask(&t->parts[i], 0);
+}
+
+/* ---------------------------------------------------------------- starting and advancing */
 
 static void
 note_peers(struct txn *t)
@@ -479,7 +520,6 @@ begin(struct txn *t)
 {
 	bool retry = false;
 	enum outcome_kind refusal = OUTCOME_OK;
-	struct part *first;
 
 	txn_add_guards(t);
 	if (t->keys.failed)
@@ -497,28 +537,54 @@ begin(struct txn *t)
 	}
 	txn_set_writing(t, false);
 	t->round = 0;
-	t->waits_in_order = t->has_confirmed = t->lapsed = false;
+	t->lapsed = false;
 	t->begun = t->kept = t->worker->cluster != NULL ? clock_of(t->worker) : 0;
 	t->is_guest = txn_is_on_sidecar(t)
 	    ? parts_choose_host(t)
 	    : parts_suit_one_peer(t, t->part_count, t->parts[0].is_here);
 	note_peers(t);
-	t->locks_one_first = t->gives_way = t->has_widened = t->starts_again = false;
-	t->phase = PHASE_LOCK;
-	if (t->parts[0].holds || txn_send_deputy(t))
-		return;
-	first = t->part_count == 1 ? t->parts : txn_wide_part(t);
-	if (t->is_interactive && !t->is_guest && t->part_count > 0 && first != NULL) {
-		lock_first(t, first);
-		return;
-	}
-	parts_write_keys(t, NULL);
-	if (t->part_count <= 1 || t->loose) {
+	t->has_widened = false;
+	if (t->parts[0].holds) /* by txn_lock_at_once */
 		run_round(t);
-		return;
+	else if (!txn_send_deputy(t))
+		ask_for_locks(t);
+}
+
+/* T has all that its phase has waited for. False if no further work follows in this turn. */
+static bool
+advance(struct txn *t)
+{
+	switch (t->phase) {
+	case PHASE_ROUTE:
+		begin(t);
+		break;
+	case PHASE_DEPUTY:
+		after_deputy(t);
+		break;
+	case PHASE_LOCK_FIRST:
+	case PHASE_LOCK_TRY:
+	case PHASE_LOCK_WAIT:
+		after_locking(t);
+		break;
+	case PHASE_CONFIRM:
+		after_confirming(t);
+		break;
+	case PHASE_FILL:
+		fill_step(t);
+		break;
+	case PHASE_RUN:
+	case PHASE_GROW:
+	case PHASE_LAST_ROUND:
+		after_round(t);
+		break;
+	case PHASE_PAUSED:
+	case PHASE_OVER:
+		return false;
+	case PHASE_NEW:
+	case PHASE_RESTART:
+		panic("a transaction cannot advance in %s", phase_name(t->phase));
 	}
-	for (unsigned i = 0; i < t->part_count; i++)
-		part_ask(&t->parts[i], 0);
+	return true;
 }
 
 /* Parts on this node answer from within part_ask, so this is not entered twice. */
@@ -528,18 +594,8 @@ txn_on_verdict(struct txn *t)
 	if (t->advancing)
 		return;
 	t->advancing = true;
-	while (t->pending == 0 && !t->is_suspended && t->phase != PHASE_PAUSED &&
-	    t->phase != PHASE_OVER)
-		if (t->phase == PHASE_ROUTE)
-			begin(t);
-		else if (t->awaits_deputy)
-			after_deputy(t);
-		else if (t->phase == PHASE_LOCK)
-			after_locking(t);
-		else if (t->phase == PHASE_FILL)
-			fill_step(t);
-		else
-			after_round(t);
+	while (t->pending == 0 && !t->is_suspended && advance(t))
+		continue;
 	t->advancing = false;
 	if (t->phase == PHASE_OVER)
 		t->ops->done(t->context);
@@ -552,7 +608,7 @@ txn_on_tick(struct txn *t)
 		worker_queue_turn(t->worker, t->conn);
 	keep_locks(t);
 	if (t->phase == PHASE_PAUSED) {
-		t->phase = PHASE_ROUTE;
+		txn_enter(t, PHASE_ROUTE);
 		txn_on_verdict(t);
 	}
 }
@@ -569,7 +625,7 @@ txn_start(struct txn *t)
 	struct worker *w = t->worker;
 
 	ASSERT(t->phase == PHASE_NEW && (t->conn == NULL || txn_may_start(t->conn)));
-	t->phase = PHASE_ROUTE;
+	txn_enter(t, PHASE_ROUTE);
 	if (w->cluster != NULL) {
 		t->number = ++w->cluster->txn->numbers;
 		t->deadline = link_now(w) + forward_patience(w) + w->server->settings->peer_timeout;
@@ -591,7 +647,7 @@ bool
 txn_is_idle(const struct txn *t)
 {
 	return !t->is_repeated &&
-	    (t->phase == PHASE_NEW || t->phase == PHASE_PAUSED || t->phase == PHASE_LOCK);
+	    (t->phase == PHASE_NEW || t->phase == PHASE_PAUSED || phase_is_locking(t->phase));
 }
 
 void
@@ -600,6 +656,19 @@ txn_cancel(struct txn *t)
 	t->changed |= t->conn == NULL && t->host == NULL && t->is_writing;
 	finish(t, t->changed ? TXN_INTERRUPTED : TXN_REFUSED);
 	t->ops->done(t->context);
+}
+
+/* Whether ending T now could leave a part of it. HERE is its part on this node, if that is asked. */
+static bool
+must_run_to_end(const struct txn *t, const struct part *here)
+{
+	if (t->phase == PHASE_GROW)
+		return true;
+	if (t->phase != PHASE_RUN && t->phase != PHASE_LAST_ROUND)
+		return false;
+	if (t->loose || (t->stays && txn_is_on_sidecar(t)))
+		return false;
+	return here == NULL || here->branch.state != BRANCH_WAITING;
 }
 
 /* A single part on another node goes on by itself once it has all of its message. */
@@ -613,9 +682,7 @@ txn_abandon(struct txn *t)
 	for (unsigned i = 0; i < t->part_count; i++)
 		if (t->parts[i].is_here && t->parts[i].asked)
 			here = &t->parts[i];
-	if (t->phase != PHASE_GROW &&
-	    (t->phase != PHASE_RUN || t->loose || (t->stays && txn_is_on_sidecar(t)) ||
-		(here != NULL && here->branch.state == BRANCH_WAITING))) {
+	if (!must_run_to_end(t, here)) {
 		txn_cancel(t);
 		return;
 	}
