@@ -35,7 +35,7 @@ static void
 on_done(void *context)
 {
 	struct txn *deputy = context, *t = deputy->principal;
-	const enum outcome_kind why = deputy->why.kind;
+	const enum outcome_kind why = deputy->failure.why.kind;
 
 	txn_free(&deputy);
 	if (t == NULL)
@@ -53,17 +53,20 @@ txn_send_deputy(struct txn *t)
 	static const struct txn_ops ops = {.plan = on_plan, .done = on_done};
 	struct txn *deputy;
 
-	if (!t->writes_all || t->reach != TXN_GROUP || t->is_guest || t->part_count != 1 ||
-	    t->expects_one_slot || (deputy = calloc(1, sizeof(*deputy))) == NULL)
+	if (!t->options.writes_all || t->scope.reach != TXN_GROUP || t->role == ROLE_GUEST ||
+	    t->part_count != 1 || t->options.expects_one_slot ||
+	    (deputy = calloc(1, sizeof(*deputy))) == NULL)
 		return false;
 	deputy->worker = t->worker;
 	deputy->ops = &ops;
 	deputy->context = deputy;
 	deputy->principal = t;
-	deputy->is_deputy = deputy->is_interactive = deputy->stays = true;
+	deputy->role = ROLE_DEPUTY;
+	deputy->kind = KIND_INTERACTIVE;
+	deputy->options.stays = true;
 	deputy->origin_len = t->origin_len;
 	memcpy(deputy->origin, t->origin, t->origin_len);
-	txn_open(deputy, TXN_WIDE, t->db);
+	txn_open(deputy, TXN_WIDE, t->scope.db);
 	t->deputy = deputy;
 	txn_enter(t, PHASE_DEPUTY);
 	txn_suspend(t);
@@ -81,7 +84,7 @@ pass_on(struct txn *deputy)
 		return deputy;
 	TAILQ_FOREACH(other, &deputy->worker->cluster->txn->txns, entry) {
 		if (other->principal == NULL || !phase_is_locking(other->phase) ||
-		    other->advancing || other->db != deputy->db)
+		    other->advancing || other->scope.db != deputy->scope.db)
 			continue;
 		deputy->principal = other->principal;
 		deputy->principal->deputy = deputy;

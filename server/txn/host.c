@@ -115,10 +115,10 @@ txn_host(struct branch *b)
 	}
 	t->conn = NULL;
 	t->host = b;
-	t->for_sidecar = b->sidecar != NULL;
+	t->role = b->sidecar != NULL ? ROLE_SIDECAR_HOST : ROLE_HOST;
 	if (b->uses & USE_CALLED)
 		txn_answer_call(t);
-	if (t->keeps_replies) /* an older release does not say so */
+	if (t->options.keeps_replies) /* an older release does not say so */
 		b->asked |= ASK_POPS;
 	b->hosted = t;
 	b->state = BRANCH_HOSTING;
@@ -152,23 +152,24 @@ static enum verdict
 verdict_of(const struct txn *t)
 {
 	if (t->result == TXN_DONE)
-		return txn_has_remote_part(t) && !t->for_sidecar ? VERDICT_SPREAD : VERDICT_OK;
+		return txn_has_remote_part(t) && t->role == ROLE_HOST ? VERDICT_SPREAD : VERDICT_OK;
 	if (t->result == TXN_CONFLICT)
 		return VERDICT_CONFLICT;
 	if (t->result == TXN_UNCONFIRMED)
-		return t->verdict;
-	if (t->why.kind == OUTCOME_NO_MEMORY)
+		return t->failure.verdict;
+	if (t->failure.why.kind == OUTCOME_NO_MEMORY)
 		return t->changed ? VERDICT_REPLY_LOST : VERDICT_NO_MEMORY;
-	if (t->why.kind == OUTCOME_UNGROUPED)
+	if (t->failure.why.kind == OUTCOME_UNGROUPED)
 		return t->changed ? VERDICT_STRAYED : VERDICT_UNGROUPED;
-	if (t->has_lost_node && !t->changed)
+	if (t->failure.has_lost_node && !t->changed)
 		return VERDICT_DROPPED;
 	if (t->changed)
-		return t->verdict == VERDICT_BUSY ? VERDICT_STUCK : VERDICT_CUT_SHORT;
-	if (t->verdict == VERDICT_OK || t->verdict == VERDICT_CUT_SHORT ||
-	    t->verdict >= VERDICT_UNSENT)
-		return t->reach == TXN_WIDE && !t->for_sidecar ? VERDICT_DECLINED : VERDICT_MOVED;
-	return t->verdict;
+		return t->failure.verdict == VERDICT_BUSY ? VERDICT_STUCK : VERDICT_CUT_SHORT;
+	if (t->failure.verdict == VERDICT_OK || t->failure.verdict == VERDICT_CUT_SHORT ||
+	    t->failure.verdict >= VERDICT_UNSENT)
+		return t->scope.reach == TXN_WIDE && t->role == ROLE_HOST ? VERDICT_DECLINED
+									  : VERDICT_MOVED;
+	return t->failure.verdict;
 }
 
 void

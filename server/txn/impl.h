@@ -133,74 +133,136 @@ struct txn_kit {
 	size_t lock_room;
 };
 
+/* How the rounds of a transaction depend on each other. It is set before the start. */
+enum txn_kind {
+	KIND_PLAIN,       /* its commands are known in advance */
+	KIND_LOOSE,       /* see txn_loosen */
+	KIND_INTERACTIVE, /* see txn_make_interactive */
+};
+
+/* For whom it runs. Each attempt chooses between the first two; the others never change. */
+enum txn_role {
+	ROLE_CLIENT,       /* for a client of this node */
+	ROLE_GUEST,        /* the same, but another node hosts it */
+	ROLE_HOST,         /* for the guest of another node */
+	ROLE_SIDECAR_HOST, /* for the guest of a sidecar, so the keys may be anywhere */
+	ROLE_DEPUTY,       /* for another transaction: see deputy.c */
+};
+
+/* See txn_allow_repetition. It only moves down this list. */
+enum txn_repetition {
+	REPETITION_FORBIDDEN,
+	REPETITION_ALLOWED,
+	REPETITION_BEGUN, /* an earlier attempt may have been executed */
+};
+
+/* What the caller has asked for, with the function of txn.h that explains it. */
+struct txn_options {
+	bool tries_once;       /* txn_try_once */
+	bool runs_once;        /* txn_run_once */
+	bool needs_room;       /* txn_require_room */
+	bool keeps_replies;    /* txn_keep_replies */
+	bool writes_all;       /* txn_write_all */
+	bool expects_one_slot; /* txn_expect_one_slot */
+	bool is_convoy;        /* txn_note_convoy */
+	bool stays;            /* txn_stay */
+	bool secures;          /* txn_secure_next */
+};
+
+/* open.c: the keys that a transaction may add, and their guards. */
+struct txn_scope {
+	enum txn_reach reach;
+	unsigned db;
+	unsigned guards;  /* so many of its keys are guards */
+	bool has_widened; /* it lacks a guard that it should have had from the start */
+	size_t guarded;   /* so many keys have a guard */
+};
+
+/* open.c: finds a key by its name. */
+struct txn_index {
+	uint32_t *slots;
+	size_t size, count; /* of the slots; of the keys in them */
+	size_t found;       /* the last key that a search without the slots has found */
+};
+
+/* tearing.c: whether a failure could leave a part of the writes. */
+struct txn_tearing {
+	enum {
+		TEARING_NOT_FOUND,
+		TEARING_POSSIBLE, /* two written keys have no common hash tag */
+		TEARING_EXEMPT,   /* see txn_note_untearable */
+	} state;
+	size_t compared;      /* so many keys */
+	size_t first_written; /* the number of a key plus 1, or 0 */
+};
+
+/* Only in a cluster. */
+struct txn_times {
+	uint64_t deadline;  /* for another start, as link_now */
+	uint64_t begun;     /* when it asked for its first lock, on the system's clock */
+	uint64_t kept;      /* when the primaries last heard of it, likewise */
+	uint64_t asked_at;  /* since when it waits for peers, as monotonic_us; or 0 */
+	uint64_t waited_us; /* see txn_waited_us */
+	uint32_t tick;      /* the last one that has seen it */
+};
+
+/* The last failure. It stays when the transaction starts again. */
+struct txn_failure {
+	struct outcome why;
+	enum verdict verdict; /* of the last part that has failed */
+	bool has_lost_node;   /* see txn_run_once */
+	bool was_declined;    /* by a host, in any attempt */
+};
+
 struct txn {
+	/* Whose it is. */
 	struct worker *worker;
-	struct conn *conn; /* NULL: abandoned */
+	struct conn *conn;     /* NULL: abandoned, hosted, or a deputy */
+	struct branch *host;   /* has brought the guest's message, and gets the answer */
+	struct segment *delay; /* earlier replies wait before this slot, to leave in one send */
 	TAILQ_ENTRY(txn) entry;
 	uint64_t number;
+	enum txn_role role;
+	enum txn_kind kind;
+	struct txn_options options;
 
-	bool loose, tries_once, needs_room;
-	bool secures; /* see txn_secure_next */
+	/* The state machine. It advances unless a part is pending or it is suspended. */
+	enum phase phase; /* see txn_enter */
+	unsigned round;
+	unsigned pending;     /* parts that are ASKED */
+	bool is_suspended;    /* until txn_resume */
+	bool advancing;       /* txn_on_verdict is on the stack */
+	struct key_wait turn; /* without keys: see txn_yield */
+	struct txn_times times;
+
+	/* What has happened so far. */
+	bool is_writing; /* a write was sent; it counts in worker.unfinished */
+	bool changed;    /* a write may have been applied, so it cannot start again */
+	bool lapsed;     /* the primaries may have given up the locks of this attempt */
+	enum txn_repetition repetition;
+	enum txn_result result; /* in PHASE_OVER */
+	struct txn_failure failure;
+
+	/* About its keys. */
+	size_t locked; /* so many have been asked for */
+	struct txn_scope scope;
+	struct txn_index index;
+	struct txn_tearing tearing;
 	struct txn_watch *watch;
 	size_t watch_from;    /* the first key that is one of WATCH */
 	uint64_t watch_place; /* its place there */
 
-	bool is_interactive;
-	bool is_guest, stays;          /* another node hosts it; none may */
-	struct branch *host;           /* it is hosted here, for this branch's coordinator */
-	bool for_sidecar;              /* that is a sidecar, so the keys may be anywhere */
-	bool runs_once, has_lost_node; /* see txn_run_once */
-	bool was_declined, is_suspended;
-
-	/* open.c. */
-	enum txn_reach reach;
-	unsigned db, guards;
-	size_t guarded, locked; /* so many keys have a guard; have been asked for */
-	bool has_widened;       /* it lacks a guard that it should have had from the start */
-	bool expects_one_slot;  /* see txn_expect_one_slot */
-	bool writes_all;        /* see txn_write_all */
-	uint32_t *index;
-	size_t slots, indexed;
-	size_t found; /* the last key that a search without the index has found */
-
-	/* tearing.c. */
-	size_t compared, first_written; /* so many keys; the number of a key plus 1, or 0 */
-	bool can_tear, is_untearable, is_convoy;
-
-	/* deputy.c. */
-	struct txn *deputy, *principal; /* each other's, until the deputy is dismissed */
-	bool is_deputy;
-	uint64_t serves_until; /* a deputy takes further principals, as link_now; 0 = no guard */
-
+	/* The parts of this attempt. */
 	struct part *parts; /* by node id; those of further keys follow */
 	unsigned part_count, part_room;
 	size_t parts_capacity;  /* of their buffer, which is from the worker's pool */
 	struct txn_share share; /* for their answers */
-	bool keeps_replies;
-
-	struct key_wait turn; /* without keys: see txn_yield */
-	struct slice unfilled;
+	struct slice unfilled;  /* what PHASE_FILL has yet to copy to FILL_TO */
 	char *fill_to;
 
-	enum phase phase;
-	unsigned round;
-	unsigned pending; /* parts that are ASKED */
-	bool advancing;
-	bool changed;                    /* a write may have been applied */
-	bool is_repeatable, is_repeated; /* see txn_allow_repetition */
-	bool is_writing;                 /* or is about to be; it counts in worker.unfinished */
-	bool lapsed;                     /* the primaries may have given up on it */
-	uint64_t deadline;               /* for another start, as link_now */
-	uint64_t begun;               /* when it asked for its first lock, on the system's clock */
-	uint64_t kept;                /* when the primaries last heard of it, likewise */
-	uint64_t asked_at, waited_us; /* see txn_waited_us; as monotonic_us, 0 = it does not wait */
-	uint32_t tick;                /* the last one that has seen it */
-	struct segment
-	    *delay; /* earlier replies wait in front of this slot, to leave in one send */
-
-	enum txn_result result;
-	struct outcome why;
-	enum verdict verdict; /* of the part that has made it fail */
+	/* deputy.c. */
+	struct txn *deputy, *principal; /* each other's, until the deputy is dismissed */
+	uint64_t serves_until; /* a deputy takes further principals, as link_now; 0 = no guard */
 
 	/* txn_renew does not zero the rest. */
 	const struct txn_ops *ops;

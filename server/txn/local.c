@@ -79,7 +79,7 @@ on_answered(struct branch *b, enum verdict verdict)
 		return;
 	}
 	p->sync.done = on_synced;
-	p->sync.pops = p->txn->keeps_replies;
+	p->sync.pops = p->txn->options.keeps_replies;
 	on_running(b);
 	if (b->worker->cluster != NULL)
 		sync_wait(b->worker, b->position, &p->sync);
@@ -115,7 +115,7 @@ part_ask_here(struct part *p)
 {
 	if (p->flags & TXN_BEGINS)
 		branch_init(&p->branch, p->txn->worker, &local_ops, &p->txn->share);
-	if (p->txn->keeps_replies)
+	if (p->txn->options.keeps_replies)
 		p->flags |= ASK_POPS;
 	if (!branch_take(&p->branch, p->flags & ASK_ANY, &p->message))
 		panic("a transaction has written a malformed message");
@@ -127,9 +127,10 @@ part_ask_here(struct part *p)
 static bool
 is_plain(const struct txn *t)
 {
-	return t->is_interactive && t->reach == TXN_CLOSED && t->watch == NULL && !t->needs_room &&
-	    !t->for_sidecar && txn_key_count(t) > 0 && txn_key_count(t) <= KEYS_MAX &&
-	    (t->host == NULL || t->host->watch == 0) && t->worker->server->source == NULL;
+	return t->kind == KIND_INTERACTIVE && t->scope.reach == TXN_CLOSED && t->watch == NULL &&
+	    !t->options.needs_room && t->role != ROLE_SIDECAR_HOST && txn_key_count(t) > 0 &&
+	    txn_key_count(t) <= KEYS_MAX && (t->host == NULL || t->host->watch == 0) &&
+	    t->worker->server->source == NULL;
 }
 
 static bool

@@ -23,11 +23,11 @@
 static uint32_t *
 slot_of(const struct txn *t, struct slice name)
 {
-	size_t i = store_key(t->worker->store, name.ptr, name.len).hash % t->slots;
+	size_t i = store_key(t->worker->store, name.ptr, name.len).hash % t->index.size;
 
-	while (t->index[i] != 0 && !slice_equal(txn_key_name(t, t->index[i] - 1), name))
-		i = (i + 1) % t->slots;
-	return &t->index[i];
+	while (t->index.slots[i] != 0 && !slice_equal(txn_key_name(t, t->index.slots[i] - 1), name))
+		i = (i + 1) % t->index.size;
+	return &t->index.slots[i];
 }
 
 static bool
@@ -35,15 +35,15 @@ update_index(struct txn *t)
 {
 	const size_t count = txn_key_count(t);
 
-	if (2 * count > t->slots) {
-		free(t->index);
-		t->slots = 4 * count;
-		t->indexed = 0;
-		t->index = calloc(t->slots, sizeof(t->index[0]));
+	if (2 * count > t->index.size) {
+		free(t->index.slots);
+		t->index.size = 4 * count;
+		t->index.count = 0;
+		t->index.slots = calloc(t->index.size, sizeof(t->index.slots[0]));
 	}
-	for (; t->index != NULL && t->indexed < count; t->indexed++)
-		*slot_of(t, txn_key_name(t, t->indexed)) = (uint32_t)t->indexed + 1;
-	return t->index != NULL;
+	for (; t->index.slots != NULL && t->index.count < count; t->index.count++)
+		*slot_of(t, txn_key_name(t, t->index.count)) = (uint32_t)t->index.count + 1;
+	return t->index.slots != NULL;
 }
 
 bool
@@ -57,9 +57,10 @@ txn_find_key(struct txn *t, struct slice name, size_t *number)
 	}
 	/* A script mostly uses the key that it has used last, and the next script the next key. */
 	for (size_t i = 0; i < count; i++) {
-		*number = t->found + i < count ? t->found + i : t->found + i - count;
+		*number =
+		    t->index.found + i < count ? t->index.found + i : t->index.found + i - count;
 		if (slice_equal(txn_key_name(t, *number), name)) {
-			t->found = *number;
+			t->index.found = *number;
 			return true;
 		}
 	}
@@ -71,22 +72,22 @@ txn_find_key(struct txn *t, struct slice name, size_t *number)
 void
 txn_open(struct txn *t, enum txn_reach reach, unsigned db)
 {
-	ASSERT(t->is_interactive);
-	if (t->reach == TXN_CLOSED)
-		t->db = db;
-	t->reach = reach > t->reach ? reach : t->reach;
+	ASSERT(t->kind == KIND_INTERACTIVE);
+	if (t->scope.reach == TXN_CLOSED)
+		t->scope.db = db;
+	t->scope.reach = reach > t->scope.reach ? reach : t->scope.reach;
 }
 
 void
 txn_expect_one_slot(struct txn *t)
 {
-	t->expects_one_slot = true;
+	t->options.expects_one_slot = true;
 }
 
 enum txn_reach
 txn_reach(const struct txn *t)
 {
-	return t->reach;
+	return t->scope.reach;
 }
 
 /* Returns whether the guard is new. */
@@ -99,14 +100,14 @@ add_guard(struct txn *t, unsigned db, struct slice tag)
 	struct slice name;
 	size_t number;
 
-	if (tag.len == 0 && t->deputy != NULL && db == t->db && !txn_may_start_again(t))
+	if (tag.len == 0 && t->deputy != NULL && db == t->scope.db && !txn_may_start_again(t))
 		return false;
 	p = mempcpy(mempcpy(mempcpy(p, "{", 1), tag.ptr, tag.len), "}", 1);
 	name = key_encode(buffer, db, slice_of(key, (size_t)(p - key)));
 	if (txn_find_key(t, name, &number))
 		return false;
 	txn_add_key_for(t, name, use);
-	t->guards++;
+	t->scope.guards++;
 	return true;
 }
 
@@ -120,7 +121,7 @@ guard_key(struct txn *t, struct slice name)
 	if (tag.len > KEY_HEAD_MAX)
 		tag.len = 0;
 	if (tag.len == 0)
-		t->reach = TXN_WIDE;
+		t->scope.reach = TXN_WIDE;
 	return add_guard(t, key.db, tag) && tag.len == 0;
 }
 
@@ -138,23 +139,23 @@ txn_add_guards(struct txn *t)
 	const bool alone =
 	    t->worker->cluster == NULL || topology_is_single(t->worker->cluster->topology);
 
-	if (t->expects_one_slot && t->reach == TXN_GROUP && has_one_untagged_key(t))
-		t->reach = TXN_CLOSED;
-	if (t->reach == TXN_CLOSED)
+	if (t->options.expects_one_slot && t->scope.reach == TXN_GROUP && has_one_untagged_key(t))
+		t->scope.reach = TXN_CLOSED;
+	if (t->scope.reach == TXN_CLOSED)
 		return;
-	for (; !alone && t->guarded < txn_key_count(t); t->guarded++)
-		if (!(txn_key_at(t, t->guarded)->use & USE_GUARD))
-			t->has_widened |= guard_key(t, txn_key_name(t, t->guarded));
-	if (t->guards != 1 || t->reach == TXN_WIDE) {
-		t->reach = TXN_WIDE;
-		t->has_widened |= add_guard(t, alone ? 0 : t->db, SLICE_LITERAL(""));
+	for (; !alone && t->scope.guarded < txn_key_count(t); t->scope.guarded++)
+		if (!(txn_key_at(t, t->scope.guarded)->use & USE_GUARD))
+			t->scope.has_widened |= guard_key(t, txn_key_name(t, t->scope.guarded));
+	if (t->scope.guards != 1 || t->scope.reach == TXN_WIDE) {
+		t->scope.reach = TXN_WIDE;
+		t->scope.has_widened |= add_guard(t, alone ? 0 : t->scope.db, SLICE_LITERAL(""));
 	}
 }
 
 struct part *
 txn_wide_part(const struct txn *t)
 {
-	for (size_t i = txn_key_count(t); t->reach == TXN_WIDE && i-- > 0;)
+	for (size_t i = txn_key_count(t); t->scope.reach == TXN_WIDE && i-- > 0;)
 		if (txn_key_at(t, i)->use & USE_WIDE)
 			return &t->parts[txn_key_at(t, i)->part];
 	return NULL;
@@ -165,7 +166,7 @@ txn_wide_part(const struct txn *t)
 void
 txn_grow(struct txn *t, struct slice name, bool writes)
 {
-	t->has_widened |= t->reach == TXN_CLOSED;
+	t->scope.has_widened |= t->scope.reach == TXN_CLOSED;
 	txn_open(t, TXN_GROUP, key_name_db(name));
 	txn_add_key(t, name, writes);
 	txn_add_guards(t);
@@ -176,13 +177,13 @@ txn_grow(struct txn *t, struct slice name, bool writes)
 static bool
 is_due(const struct txn *t, size_t number)
 {
-	return ((txn_key_at(t, number)->use & USE_WIDE) != 0) == t->has_widened;
+	return ((txn_key_at(t, number)->use & USE_WIDE) != 0) == t->scope.has_widened;
 }
 
 static void
 ask_for_keys(struct txn *t, struct part *p)
 {
-	const bool may_wait = !t->has_widened || t->worker->cluster != NULL;
+	const bool may_wait = !t->scope.has_widened || t->worker->cluster != NULL;
 	size_t begin = 0;
 
 	for (size_t i = t->locked; i < txn_key_count(t); i++) {
@@ -204,7 +205,7 @@ txn_lock_further(struct txn *t)
 	txn_enter(t, PHASE_GROW);
 	for (unsigned i = 0; i < t->part_count; i++)
 		ask_for_keys(t, &t->parts[i]);
-	if (!t->has_widened)
+	if (!t->scope.has_widened)
 		t->locked = txn_key_count(t);
-	t->has_widened = false;
+	t->scope.has_widened = false;
 }

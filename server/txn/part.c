@@ -103,7 +103,7 @@ node_refusal(const struct txn *t, unsigned node, bool *retry)
 
 	*retry = false;
 	if (l == NULL || !link_up(l)) {
-		*retry = forward_node_awaited(w, node, t->deadline) != 0;
+		*retry = forward_node_awaited(w, node, t->times.deadline) != 0;
 		return OUTCOME_PEER_DOWN;
 	}
 	if (link_version(l) < FRAME_VERSION_REDIS)
@@ -138,7 +138,7 @@ route_keys(struct txn *t, size_t from, bool used[TOPOLOGY_NODES_MAX], bool *retr
 		if (found != ROUTE_LOCAL && (!exists || !used[node]))
 			refusal = node_refusal(t, node, retry);
 		if (refusal != OUTCOME_OK) {
-			t->why.peer =
+			t->failure.why.peer =
 			    txn_node_name(w, exists ? topology_node(topology, node)->id : 0);
 			return refusal;
 		}
@@ -191,8 +191,8 @@ parts_allocate(struct txn *t, unsigned n, bool may_grow)
 bool
 parts_suit_one_peer(const struct txn *t, unsigned n, bool has_own)
 {
-	return t->is_interactive && t->host == NULL && !t->stays && !t->was_declined && n == 1 &&
-	    !has_own && !txn_may_spread(t);
+	return t->kind == KIND_INTERACTIVE && t->host == NULL && !t->options.stays &&
+	    !t->failure.was_declined && n == 1 && !has_own && !txn_may_spread(t);
 }
 
 enum outcome_kind
@@ -214,7 +214,8 @@ parts_make(struct txn *t, bool *retry)
 	*retry = false;
 	has_own = alone ||
 	    (t->worker->cluster->self != CLUSTER_NOT_LISTED && used[t->worker->cluster->self]);
-	if (!parts_allocate(t, n, t->is_interactive && !parts_suit_one_peer(t, n, has_own)))
+	if (!parts_allocate(
+		t, n, t->kind == KIND_INTERACTIVE && !parts_suit_one_peer(t, n, has_own)))
 		return OUTCOME_NO_MEMORY;
 	if (alone || n == 0)
 		t->parts[0] = (struct part){.txn = t, .is_here = true};
@@ -237,7 +238,7 @@ host_of(const struct txn *t)
 
 	if (watch == NULL)
 		return first;
-	if (t->loose && t->watch_place == 0) {
+	if (t->kind == KIND_LOOSE && t->watch_place == 0) {
 		if (watch->host_id != 0)
 			txn_tell(t->worker, watch->host_id, TXN_UNWATCH, watch->number);
 		watch->host_id = first;
@@ -248,12 +249,13 @@ host_of(const struct txn *t)
 bool
 parts_choose_host(struct txn *t)
 {
-	struct part host = {.txn = t, .writes = t->writes_all};
+	struct part host = {.txn = t, .writes = t->options.writes_all};
 
-	if (t->stays)
+	if (t->options.stays)
 		t->part_count = 0;
 	if (t->part_count == 0 ||
-	    (t->watch == NULL && !t->is_interactive && (t->loose || t->part_count == 1)))
+	    (t->watch == NULL && t->kind != KIND_INTERACTIVE &&
+		(t->kind == KIND_LOOSE || t->part_count == 1)))
 		return false;
 	host.node_id = host_of(t);
 	for (unsigned i = 0; i < t->part_count; i++)
@@ -335,7 +337,7 @@ size_t
 part_begin_keys(struct part *p)
 {
 	const struct txn *t = p->txn;
-	const uint64_t watch = t->host != NULL && !t->for_sidecar ? t->host->watch : 0;
+	const uint64_t watch = t->role == ROLE_HOST ? t->host->watch : 0;
 
 	if (!p->holds) {
 		buffer_append(&p->message, slice_of(t->origin, t->origin_len));
@@ -354,8 +356,8 @@ part_write_key(struct part *part, size_t number, unsigned use)
 
 	if (p == NULL)
 		return;
-	p[0] = (char)(key->use | use | (t->reach != TXN_CLOSED ? USE_OPEN : 0) |
-	    (t->needs_room && t->round == 0 && (key->use & USE_WRITES) ? USE_ADDS : 0));
+	p[0] = (char)(key->use | use | (t->scope.reach != TXN_CLOSED ? USE_OPEN : 0) |
+	    (t->options.needs_room && t->round == 0 && (key->use & USE_WRITES) ? USE_ADDS : 0));
 	p[1] = (char)key->len;
 	memcpy(p + 2, t->names.data + key->at, key->len);
 	if (key->use & (USE_WATCH | USE_CHECK))
@@ -436,9 +438,9 @@ part_conclude(struct part *p, enum verdict verdict)
 	    !(p->secures && are_replies(p->replies, p->steps + 1)))
 		verdict = VERDICT_WRONG;
 	stop_asking(p);
-	if (p->txn->asked_at != 0 && p->txn->pending == 0) {
-		p->txn->waited_us += monotonic_us() - p->txn->asked_at;
-		p->txn->asked_at = 0;
+	if (p->txn->times.asked_at != 0 && p->txn->pending == 0) {
+		p->txn->times.waited_us += monotonic_us() - p->txn->times.asked_at;
+		p->txn->times.asked_at = 0;
 	}
 	p->verdict = verdict;
 	p->holds = verdict == VERDICT_OK && !(p->flags & ASK_END);
@@ -482,9 +484,9 @@ verdict_of_reply(struct part *p, uint8_t flags)
 static bool
 has_room_for(struct part *p, size_t n)
 {
-	if (p->txn->keeps_replies)
+	if (p->txn->options.keeps_replies)
 		txn_share_overdraw(&p->txn->share, p->txn->worker->server, n);
-	return p->txn->keeps_replies ||
+	return p->txn->options.keeps_replies ||
 	    p->answer.len + n <= 1 + p->steps * (sizeof(uint32_t) + SHORT_REPLY_MAX) ||
 	    txn_share_grow_reply(&p->txn->share, p->txn->worker->server, n);
 }
@@ -496,8 +498,8 @@ note_pools(const struct txn *t, const struct conn *c)
 {
 	enum { PROGRAM_KEYS_MAX = 64 };
 	const struct quota_rules *rules = quota_rules(t->worker->store);
-	const bool is_known =
-	    !t->writes_all && (!t->is_interactive || txn_key_count(t) <= PROGRAM_KEYS_MAX);
+	const bool is_known = !t->options.writes_all &&
+	    (t->kind != KIND_INTERACTIVE || txn_key_count(t) <= PROGRAM_KEYS_MAX);
 	uint32_t bits = WRITTEN_POOLS_UNKNOWN;
 
 	if (rules == NULL)
@@ -513,7 +515,7 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 {
 	struct part *p = part_of_call(call);
 	const struct txn *t = p->txn;
-	struct conn *c = t->for_sidecar ? t->host->ops->guest(t->host) : t->conn;
+	struct conn *c = t->role == ROLE_SIDECAR_HOST ? t->host->ops->guest(t->host) : t->conn;
 	const struct link *l;
 
 	p->answer.failed = p->answer.failed || !has_room_for(p, body.len);
@@ -553,7 +555,7 @@ send_last(struct part *p, struct link *l, struct slice bytes)
 	    .reply = on_reply, .fail = on_failure, .blocked = on_blocked};
 	uint64_t id;
 
-	if (p->txn->keeps_replies && link_version(l) >= FRAME_VERSION_0_5)
+	if (p->txn->options.keeps_replies && link_version(l) >= FRAME_VERSION_0_5)
 		p->flags |= ASK_POPS;
 	p->call = (struct pending_call){.kind = &kind};
 	return (id = link_expect(l, &p->call)) != 0 &&
@@ -598,8 +600,9 @@ ask_peer(struct part *p)
 
 	if ((p->flags & TXN_BEGINS) && (l = link_of(w, p->node_id)) != NULL)
 		p->generation = link_generation(l);
-	if (p->txn->is_interactive && !p->txn->is_guest && p->txn->asked_at == 0)
-		p->txn->asked_at = monotonic_us();
+	if (p->txn->kind == KIND_INTERACTIVE && p->txn->role != ROLE_GUEST &&
+	    p->txn->times.asked_at == 0)
+		p->txn->times.asked_at = monotonic_us();
 	p->sent = 0;
 	p->is_sending = true;
 	TAILQ_INSERT_TAIL(&w->cluster->txn->sending, p, entry);

@@ -40,12 +40,12 @@ txn_retire(struct txn *t)
 {
 	ASSERT(t->phase == PHASE_NEW || t->phase == PHASE_OVER);
 	parts_free(t);
-	if (t->for_sidecar)
+	if (t->role == ROLE_SIDECAR_HOST)
 		txn_watch_free(&t->watch);
 	buffer_clear(&t->names);
 	buffer_clear(&t->keys);
-	free(t->index);
-	t->index = NULL;
+	free(t->index.slots);
+	t->index.slots = NULL;
 }
 
 size_t
@@ -84,12 +84,12 @@ txn_free(struct txn **txn)
 void
 txn_add_key_for(struct txn *t, struct slice name, unsigned use)
 {
-	const unsigned implied = t->writes_all && !(use & USE_GUARD) ? USE_WRITES : 0;
+	const unsigned implied = t->options.writes_all && !(use & USE_GUARD) ? USE_WRITES : 0;
 	const struct txn_key key = {.at = (uint32_t)t->names.len,
 	    .len = (uint8_t)name.len,
 	    .use = (uint8_t)(use | implied)};
 
-	ASSERT((t->phase == PHASE_NEW || t->is_interactive) && name.len > 0 &&
+	ASSERT((t->phase == PHASE_NEW || t->kind == KIND_INTERACTIVE) && name.len > 0 &&
 	    name.len <= STORE_KEY_MAX);
 	buffer_append(&t->names, name);
 	t->keys.failed |= t->names.failed;
@@ -105,19 +105,19 @@ txn_add_key(struct txn *t, struct slice name, bool writes)
 void
 txn_loosen(struct txn *t)
 {
-	t->loose = true;
+	t->kind = KIND_LOOSE;
 }
 
 void
 txn_require_room(struct txn *t)
 {
-	t->needs_room = true;
+	t->options.needs_room = true;
 }
 
 void
 txn_forgo_room(struct txn *t)
 {
-	t->needs_room = false;
+	t->options.needs_room = false;
 }
 
 void
@@ -130,44 +130,45 @@ txn_answer_call(struct txn *t)
 void
 txn_keep_replies(struct txn *t)
 {
-	t->keeps_replies = true;
+	t->options.keeps_replies = true;
 }
 
 void
 txn_try_once(struct txn *t)
 {
-	t->tries_once = true;
+	t->options.tries_once = true;
 }
 
 void
 txn_run_once(struct txn *t)
 {
-	t->runs_once = true;
+	t->options.runs_once = true;
 }
 
 bool
 txn_may_repeat(const struct txn *t)
 {
-	return !t->runs_once && !t->tries_once && !t->stays && t->watch == NULL;
+	return !t->options.runs_once && !t->options.tries_once && !t->options.stays &&
+	    t->watch == NULL;
 }
 
 void
 txn_allow_repetition(struct txn *t)
 {
 	ASSERT(t->phase == PHASE_NEW && txn_may_repeat(t));
-	t->is_repeatable = true;
+	t->repetition = REPETITION_ALLOWED;
 }
 
 bool
 txn_is_repeated(const struct txn *t)
 {
-	return t->is_repeated;
+	return t->repetition == REPETITION_BEGUN;
 }
 
 bool
 txn_has_lost_node(const struct txn *t)
 {
-	return t->has_lost_node;
+	return t->failure.has_lost_node;
 }
 
 size_t
@@ -179,7 +180,7 @@ txn_key_count(const struct txn *t)
 void
 txn_begin_watch(struct txn *t, struct txn_watch *watch)
 {
-	t->loose = true;
+	t->kind = KIND_LOOSE;
 	t->watch = watch;
 	t->watch_place = watch->count;
 	for (size_t i = 0; !t->names.failed && i < t->keys.len / sizeof(struct txn_key); i++) {
@@ -288,7 +289,7 @@ txn_step_at_once(struct txn *t, unsigned part, bool only_reads, txn_step_functio
 	const bool may_change = p->writes && !only_reads;
 
 	ASSERT(part < t->part_count && t->phase == PHASE_RUN);
-	if (t->part_count > 1 || !p->is_here || !p->holds || p->steps > 0 || t->secures ||
+	if (t->part_count > 1 || !p->is_here || !p->holds || p->steps > 0 || t->options.secures ||
 	    !branch_may_step(&p->branch))
 		return TXN_STEP_DECLINED;
 	if (may_change && !t->is_writing)
@@ -304,7 +305,7 @@ txn_step_at_once(struct txn *t, unsigned part, bool only_reads, txn_step_functio
 void
 txn_fill_step(struct txn *t, char *to, struct slice bytes)
 {
-	ASSERT(t->part_count == 1 && !t->is_interactive);
+	ASSERT(t->part_count == 1 && t->kind != KIND_INTERACTIVE);
 	t->fill_to = to;
 	t->unfilled = bytes;
 }
@@ -364,7 +365,8 @@ enum txn_result
 txn_result(const struct txn *t, struct outcome *why)
 {
 	ASSERT(t->phase == PHASE_OVER);
-	*why = t->result == TXN_DONE ? t->why : unavailable_explain(t->worker, t->why);
+	*why =
+	    t->result == TXN_DONE ? t->failure.why : unavailable_explain(t->worker, t->failure.why);
 	return t->result;
 }
 
@@ -373,16 +375,16 @@ txn_result(const struct txn *t, struct outcome *why)
 void
 txn_make_interactive(struct txn *t)
 {
-	t->is_interactive = true;
+	t->kind = KIND_INTERACTIVE;
 }
 
 void
 txn_write_all(struct txn *t)
 {
 	ASSERT(t->phase == PHASE_NEW);
-	for (size_t i = 0; !t->writes_all && i < txn_key_count(t); i++)
+	for (size_t i = 0; !t->options.writes_all && i < txn_key_count(t); i++)
 		txn_key_at(t, i)->use |= USE_WRITES;
-	t->writes_all = true;
+	t->options.writes_all = true;
 }
 
 void *
@@ -394,37 +396,37 @@ txn_context(const struct txn *t)
 bool
 txn_is_guest(const struct txn *t)
 {
-	return t->is_guest;
+	return t->role == ROLE_GUEST;
 }
 
 void
 txn_stay(struct txn *t)
 {
-	t->stays = true;
+	t->options.stays = true;
 }
 
 void
 txn_secure_next(struct txn *t, bool secures)
 {
-	t->secures = secures;
+	t->options.secures = secures;
 }
 
 void
 txn_note_several(struct txn *t)
 {
-	if (!t->stays || !txn_is_on_sidecar(t))
+	if (!t->options.stays || !txn_is_on_sidecar(t))
 		return;
-	t->stays = false;
+	t->options.stays = false;
 	if (txn_key_count(t) == 0)
-		txn_open(t, TXN_WIDE, t->db);
+		txn_open(t, TXN_WIDE, t->scope.db);
 }
 
 bool
 txn_start_again(struct txn *t)
 {
-	const bool starts_again = t->stays && txn_may_start_again(t);
+	const bool starts_again = t->options.stays && txn_may_start_again(t);
 
-	t->stays = false;
+	t->options.stays = false;
 	if (starts_again)
 		txn_enter(t, PHASE_RESTART);
 	return starts_again;
@@ -452,7 +454,7 @@ txn_has_written(const struct txn *t)
 uint64_t
 txn_waited_us(const struct txn *t)
 {
-	return t->waited_us;
+	return t->times.waited_us;
 }
 
 void

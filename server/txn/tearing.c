@@ -9,13 +9,13 @@
 void
 txn_note_untearable(struct txn *t, bool is_untearable)
 {
-	t->is_untearable = is_untearable;
+	t->tearing.state = is_untearable ? TEARING_EXEMPT : TEARING_NOT_FOUND;
 }
 
 void
 txn_note_convoy(struct txn *t)
 {
-	t->is_convoy = true;
+	t->options.is_convoy = true;
 }
 
 bool
@@ -28,17 +28,20 @@ bool
 txn_check_groups(struct txn *t)
 {
 	const struct cluster_worker *cw = t->worker->cluster;
+	struct txn_tearing *tearing = &t->tearing;
 
-	if (cw == NULL || t->is_untearable || txn_key_count(t) < 2)
+	if (cw == NULL || tearing->state == TEARING_EXEMPT || txn_key_count(t) < 2)
 		return true;
-	for (; t->compared < txn_key_count(t) && !t->can_tear; t->compared++) {
-		if ((txn_key_at(t, t->compared)->use & (USE_WRITES | USE_GUARD)) != USE_WRITES)
+	while (tearing->compared < txn_key_count(t) && tearing->state == TEARING_NOT_FOUND) {
+		const size_t key = tearing->compared++;
+
+		if ((txn_key_at(t, key)->use & (USE_WRITES | USE_GUARD)) != USE_WRITES)
 			continue;
-		if (t->first_written == 0)
-			t->first_written = t->compared + 1;
-		else
-			t->can_tear = !topology_are_grouped(cw->topology,
-			    txn_key_name(t, t->first_written - 1), txn_key_name(t, t->compared));
+		if (tearing->first_written == 0)
+			tearing->first_written = key + 1;
+		else if (!topology_are_grouped(cw->topology,
+			     txn_key_name(t, tearing->first_written - 1), txn_key_name(t, key)))
+			tearing->state = TEARING_POSSIBLE;
 	}
-	return !t->can_tear || txn_may_tear(t->worker);
+	return tearing->state == TEARING_NOT_FOUND || txn_may_tear(t->worker);
 }

@@ -67,15 +67,18 @@ finish(struct txn *t, enum txn_result result)
 	txn_set_writing(t, false);
 	key_wait_end(&t->turn);
 	txn_enter(t, PHASE_OVER);
-	t->result = result == TXN_REFUSED && t->is_repeated ? TXN_INTERRUPTED : result;
-	if (t->watch != NULL && t->loose) {
+	t->result = result;
+	if (result == TXN_REFUSED && t->repetition == REPETITION_BEGUN)
+		t->result = TXN_INTERRUPTED;
+	if (t->watch != NULL && t->kind == KIND_LOOSE) {
 		t->watch->broken |= result != TXN_DONE;
 		return;
 	}
-	if (t->is_deputy)
+	if (t->role == ROLE_DEPUTY)
 		return;
 	counter_add(w, txn_commits, result == TXN_DONE);
-	if (unlikely(t->can_tear) && t->changed && !t->is_guest && !t->is_convoy)
+	if (unlikely(t->tearing.state == TEARING_POSSIBLE) && t->changed && t->role != ROLE_GUEST &&
+	    !t->options.is_convoy)
 		counter_add(w, txn_ungrouped, 1);
 	counter_add(w, txn_conflicts, result == TXN_CONFLICT);
 	counter_add(w, txn_failures, result != TXN_DONE && result != TXN_CONFLICT);
@@ -97,9 +100,9 @@ has_lost_node(const struct txn *t)
 
 	if (w->cluster == NULL || t->round == 0)
 		return false;
-	if (t->is_guest)
-		return t->verdict == VERDICT_LOST || t->verdict == VERDICT_DROPPED;
-	return monotonic_ms() - t->begun >= SUSPECT_MS &&
+	if (t->role == ROLE_GUEST)
+		return t->failure.verdict == VERDICT_LOST || t->failure.verdict == VERDICT_DROPPED;
+	return monotonic_ms() - t->times.begun >= SUSPECT_MS &&
 	    (worker_lease_has_ended(w) || w->cluster->standing != CLUSTER_ANSWERS ||
 		!cluster_has_keys(w->cluster));
 }
@@ -108,19 +111,21 @@ has_lost_node(const struct txn *t)
 static bool
 may_wait(const struct txn *t, bool retry)
 {
-	if (retry && link_now(t->worker) < t->deadline && !unavailable_lasts(t->worker, t->why))
+	if (retry && link_now(t->worker) < t->times.deadline &&
+	    !unavailable_lasts(t->worker, t->failure.why))
 		return true;
-	return t->is_repeated && t->keeps_replies && t->why.kind != OUTCOME_NO_MEMORY &&
-	    t->why.kind != OUTCOME_PEER_WRONG && !conn_has_left(t->conn);
+	return t->repetition == REPETITION_BEGUN && t->options.keeps_replies &&
+	    t->failure.why.kind != OUTCOME_NO_MEMORY && t->failure.why.kind != OUTCOME_PEER_WRONG &&
+	    !conn_has_left(t->conn);
 }
 
 /* Starts again at the next tick if that can help, or fails with ERROR. */
 static void
 retry_or_fail(struct txn *t, enum outcome_kind error, bool retry)
 {
-	t->why.kind = error;
-	t->has_lost_node = t->runs_once && has_lost_node(t);
-	if (t->tries_once || t->has_lost_node || t->changed || t->conn == NULL ||
+	t->failure.why.kind = error;
+	t->failure.has_lost_node = t->options.runs_once && has_lost_node(t);
+	if (t->options.tries_once || t->failure.has_lost_node || t->changed || t->conn == NULL ||
 	    t->worker->cluster == NULL || !may_wait(t, retry)) {
 		finish(t, t->changed ? TXN_INTERRUPTED : TXN_REFUSED);
 		return;
@@ -169,10 +174,10 @@ worst_part(const struct txn *t)
 static void
 fail_for(struct txn *t, const struct part *p)
 {
-	t->why = (struct outcome){
+	t->failure.why = (struct outcome){
 	    .kind = verdict_outcome(p->verdict), .peer = txn_node_name(t->worker, p->node_id)};
-	t->verdict = p->verdict;
-	t->was_declined |= p->verdict == VERDICT_DECLINED;
+	t->failure.verdict = p->verdict;
+	t->failure.was_declined |= p->verdict == VERDICT_DECLINED;
 	if (p->verdict == VERDICT_DECLINED && txn_may_start_again(t))
 		start_again(t);
 	else if (p->verdict == VERDICT_CONFLICT)
@@ -180,7 +185,7 @@ fail_for(struct txn *t, const struct part *p)
 	else if (is_unconfirmed(p->verdict))
 		finish(t, TXN_UNCONFIRMED);
 	else
-		retry_or_fail(t, t->why.kind, verdicts[p->verdict].retry);
+		retry_or_fail(t, t->failure.why.kind, verdicts[p->verdict].retry);
 }
 
 /* ---------------------------------------------------------------- rounds */
@@ -197,10 +202,10 @@ keep_locks(struct txn *t)
 {
 	const uint64_t now = clock_of(t->worker), heartbeat = txn_heartbeat_ms(t->worker);
 
-	if (now - t->kept < heartbeat)
+	if (now - t->times.kept < heartbeat)
 		return;
-	t->lapsed |= now - t->kept >= 3 * heartbeat;
-	t->kept = now;
+	t->lapsed |= now - t->times.kept >= 3 * heartbeat;
+	t->times.kept = now;
 	for (unsigned i = 0; i < t->part_count; i++)
 		part_keep(&t->parts[i]);
 }
@@ -213,7 +218,7 @@ plan_round(struct txn *t)
 		t->parts[i].steps = 0;
 		t->parts[i].may_change = t->parts[i].secures = false;
 	}
-	if (t->is_interactive)
+	if (t->kind == KIND_INTERACTIVE)
 		txn_share_clear(&t->share);
 	return t->ops->plan(t->context, t->round++);
 }
@@ -237,7 +242,7 @@ grow(struct txn *t)
 
 	if (!txn_check_groups(t))
 		retry_or_fail(t, OUTCOME_UNGROUPED, false);
-	else if (t->has_widened && txn_may_start_again(t))
+	else if (t->scope.has_widened && txn_may_start_again(t))
 		start_again(t);
 	else if (txn_is_on_sidecar(t))
 		retry_or_fail(t, OUTCOME_NOT_PERMITTED, false);
@@ -251,7 +256,7 @@ grow(struct txn *t)
 static void
 send_round(struct txn *t, bool is_last)
 {
-	const unsigned last = ASK_WAIT | ASK_END | (t->is_guest ? ASK_HOST : 0);
+	const unsigned last = ASK_WAIT | ASK_END | (t->role == ROLE_GUEST ? ASK_HOST : 0);
 
 	ASSERT(is_last || t->part_count == 0 || t->parts[0].holds);
 	if (is_last) {
@@ -259,12 +264,12 @@ send_round(struct txn *t, bool is_last)
 		if (txn_unlock_at_once(t))
 			return;
 	}
-	for (unsigned i = 0; unlikely(t->secures) && !is_last && i < t->part_count; i++) {
+	for (unsigned i = 0; unlikely(t->options.secures) && !is_last && i < t->part_count; i++) {
 		if (!t->parts[i].may_change)
 			continue;
 		buffer_append_counted(&t->parts[i].message, SLICE_LITERAL(""));
 		t->parts[i].secures = true;
-		t->secures = false;
+		t->options.secures = false;
 	}
 	for (unsigned i = 0; i < t->part_count && !t->is_writing; i++)
 		txn_set_writing(t, t->parts[i].may_change);
@@ -324,17 +329,17 @@ static bool
 has_run_whole_or_not(const struct txn *t, const struct part *p)
 {
 	return t->part_count == 1 && t->phase == PHASE_LAST_ROUND &&
-	    (is_unconfirmed(p->verdict) || (p->verdict == VERDICT_LOST && t->is_guest));
+	    (is_unconfirmed(p->verdict) || (p->verdict == VERDICT_LOST && t->role == ROLE_GUEST));
 }
 
 static void
 repeat(struct txn *t, const struct part *p)
 {
-	if (t->keeps_replies)
+	if (t->options.keeps_replies)
 		txn_forgo_room(t);
-	t->is_repeated = true;
+	t->repetition = REPETITION_BEGUN;
 	t->changed = false;
-	t->why.peer = txn_node_name(t->worker, p->node_id);
+	t->failure.why.peer = txn_node_name(t->worker, p->node_id);
 	retry_or_fail(t, verdict_outcome(p->verdict), true);
 }
 
@@ -345,13 +350,13 @@ after_round(struct txn *t)
 
 	for (const struct part *p = t->parts; p < t->parts + t->part_count; p++)
 		t->changed |= p->may_change && verdicts[p->verdict].ran;
-	if (unlikely(t->is_repeatable) && has_run_whole_or_not(t, worst))
+	if (unlikely(t->repetition != REPETITION_FORBIDDEN) && has_run_whole_or_not(t, worst))
 		repeat(t, worst);
 	else if (worst->verdict != VERDICT_OK)
 		fail_for(t, worst);
 	else if (t->phase == PHASE_LAST_ROUND)
 		finish(t, TXN_DONE);
-	else if (t->is_interactive && has_lapsed(t))
+	else if (t->kind == KIND_INTERACTIVE && has_lapsed(t))
 		retry_or_fail(t, OUTCOME_LOCKS_EXPIRED, true);
 	else if (t->locked < txn_key_count(t))
 		txn_lock_further(t);
@@ -379,7 +384,7 @@ commit(struct txn *t)
 	if (has_lapsed(t))
 		retry_or_fail(t, OUTCOME_LOCKS_EXPIRED, true);
 	else if (t->part_count > 1 && t->phase != PHASE_CONFIRM &&
-	    clock_of(t->worker) - t->begun >= CONFIRM_MS)
+	    clock_of(t->worker) - t->times.begun >= CONFIRM_MS)
 		confirm_locks(t);
 	else
 		run_round(t);
@@ -411,7 +416,7 @@ after_deputy(struct txn *t)
 static void
 lock_others(struct txn *t)
 {
-	const bool is_wide = t->reach == TXN_WIDE;
+	const bool is_wide = t->scope.reach == TXN_WIDE;
 
 	txn_enter(t, is_wide ? PHASE_LOCK_WAIT : PHASE_LOCK_TRY);
 	for (struct part *p = t->parts; p < t->parts + t->part_count; p++) {
@@ -451,8 +456,8 @@ after_locking(struct txn *t)
 	const bool may_go_on = worst->verdict == VERDICT_OK ||
 	    (worst->verdict == VERDICT_BUSY && t->phase == PHASE_LOCK_TRY);
 
-	if (worst->verdict == VERDICT_GIVE_WAY && t->reach == TXN_CLOSED &&
-	    link_now(t->worker) < t->deadline)
+	if (worst->verdict == VERDICT_GIVE_WAY && t->scope.reach == TXN_CLOSED &&
+	    link_now(t->worker) < t->times.deadline)
 		lock_first(t, &t->parts[worst - t->parts]);
 	else if (!may_go_on)
 		fail_for(t, worst);
@@ -479,12 +484,13 @@ ask_for_locks(struct txn *t)
 {
 	struct part *first = t->part_count == 1 ? t->parts : txn_wide_part(t);
 
-	if (t->is_interactive && !t->is_guest && t->part_count > 0 && first != NULL) {
+	if (t->kind == KIND_INTERACTIVE && t->role != ROLE_GUEST && t->part_count > 0 &&
+	    first != NULL) {
 		lock_first(t, first);
 		return;
 	}
 	parts_write_keys(t, NULL, 0);
-	if (t->part_count <= 1 || t->loose) {
+	if (t->part_count <= 1 || t->kind == KIND_LOOSE) {
 		run_round(t);
 		return;
 	}
@@ -501,9 +507,9 @@ note_peers(struct txn *t)
 	for (const struct part *p = t->parts; p < t->parts + t->part_count; p++) {
 		if (p->is_here)
 			continue;
-		if (t->watch != NULL && t->loose)
+		if (t->watch != NULL && t->kind == KIND_LOOSE)
 			watch_add_node(t->watch, p->node_id);
-		if (t->delay == NULL && t->conn != NULL && t->why.kind == OUTCOME_OK)
+		if (t->delay == NULL && t->conn != NULL && t->failure.why.kind == OUTCOME_OK)
 			t->delay = outq_slot(&t->conn->out, &t->worker->source, 0);
 	}
 }
@@ -511,8 +517,17 @@ note_peers(struct txn *t)
 bool
 txn_may_spread(const struct txn *t)
 {
-	return t->reach == TXN_WIDE && t->worker->cluster != NULL &&
-	    !topology_groups(t->worker->cluster->topology, t->db);
+	return t->scope.reach == TXN_WIDE && t->worker->cluster != NULL &&
+	    !topology_groups(t->worker->cluster->topology, t->scope.db);
+}
+
+/* Returns whether another node hosts this attempt of T. */
+static bool
+choose_host(struct txn *t)
+{
+	if (txn_is_on_sidecar(t))
+		return parts_choose_host(t);
+	return parts_suit_one_peer(t, t->part_count, t->parts[0].is_here);
 }
 
 static void
@@ -528,7 +543,7 @@ begin(struct txn *t)
 		refusal = OUTCOME_UNGROUPED;
 	else if (!txn_lock_at_once(t))
 		refusal = parts_make(t, &retry);
-	if (refusal == OUTCOME_OK && t->host != NULL && !t->for_sidecar &&
+	if (refusal == OUTCOME_OK && t->role == ROLE_HOST &&
 	    (txn_has_remote_part(t) || txn_may_spread(t)))
 		refusal = OUTCOME_PEER_CHANGING;
 	if (refusal != OUTCOME_OK) {
@@ -538,12 +553,13 @@ begin(struct txn *t)
 	txn_set_writing(t, false);
 	t->round = 0;
 	t->lapsed = false;
-	t->begun = t->kept = t->worker->cluster != NULL ? clock_of(t->worker) : 0;
-	t->is_guest = txn_is_on_sidecar(t)
-	    ? parts_choose_host(t)
-	    : parts_suit_one_peer(t, t->part_count, t->parts[0].is_here);
+	t->times.begun = t->times.kept = t->worker->cluster != NULL ? clock_of(t->worker) : 0;
+	if (choose_host(t))
+		t->role = ROLE_GUEST;
+	else if (t->role == ROLE_GUEST)
+		t->role = ROLE_CLIENT;
 	note_peers(t);
-	t->has_widened = false;
+	t->scope.has_widened = false;
 	if (t->parts[0].holds) /* by txn_lock_at_once */
 		run_round(t);
 	else if (!txn_send_deputy(t))
@@ -628,15 +644,16 @@ txn_start(struct txn *t)
 	txn_enter(t, PHASE_ROUTE);
 	if (w->cluster != NULL) {
 		t->number = ++w->cluster->txn->numbers;
-		t->deadline = link_now(w) + forward_patience(w) + w->server->settings->peer_timeout;
-		t->tick = w->cluster->txn->ticks;
+		t->times.deadline =
+		    link_now(w) + forward_patience(w) + w->server->settings->peer_timeout;
+		t->times.tick = w->cluster->txn->ticks;
 		TAILQ_INSERT_TAIL(&w->cluster->txn->txns, t, entry);
 	}
-	if (t->watch != NULL && t->watch->broken && !t->loose)
+	if (t->watch != NULL && t->watch->broken && t->kind != KIND_LOOSE)
 		finish(t, TXN_CONFLICT);
 	else if (t->keys.failed || t->names.failed)
 		retry_or_fail(t, OUTCOME_NO_MEMORY, false);
-	else if (t->keys.len == 0 && !t->is_interactive)
+	else if (t->keys.len == 0 && t->kind != KIND_INTERACTIVE)
 		panic("a transaction without keys");
 	txn_on_verdict(t);
 }
@@ -646,7 +663,7 @@ txn_start(struct txn *t)
 bool
 txn_is_idle(const struct txn *t)
 {
-	return !t->is_repeated &&
+	return t->repetition != REPETITION_BEGUN &&
 	    (t->phase == PHASE_NEW || t->phase == PHASE_PAUSED || phase_is_locking(t->phase));
 }
 
@@ -666,7 +683,7 @@ must_run_to_end(const struct txn *t, const struct part *here)
 		return true;
 	if (t->phase != PHASE_RUN && t->phase != PHASE_LAST_ROUND)
 		return false;
-	if (t->loose || (t->stays && txn_is_on_sidecar(t)))
+	if (t->kind == KIND_LOOSE || (t->options.stays && txn_is_on_sidecar(t)))
 		return false;
 	return here == NULL || here->branch.state != BRANCH_WAITING;
 }
@@ -687,10 +704,10 @@ txn_abandon(struct txn *t)
 		return;
 	}
 	t->conn = NULL;
-	if (!t->for_sidecar)
+	if (t->role != ROLE_SIDECAR_HOST)
 		t->watch = NULL;
 	if (here != NULL && here->branch.state == BRANCH_OVER)
 		here->sync.done(&here->sync, OUTCOME_OK);
-	else if (here != NULL && t->worker->cluster == NULL && !t->is_interactive)
+	else if (here != NULL && t->worker->cluster == NULL && t->kind != KIND_INTERACTIVE)
 		branch_hurry(&here->branch);
 }

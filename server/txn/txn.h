@@ -75,7 +75,8 @@ void txn_free(struct txn **txn);
 /* Adds the key with the stored NAME, which is copied. Keys are numbered from 0, and may repeat. */
 void txn_add_key(struct txn *t, struct slice name, bool writes);
 
-/* Lets each part lock, execute and unlock without regard to the others. T must not write. */
+/* Lets each part lock, execute and unlock without regard to the others. T must neither write nor be
+ * interactive. */
 void txn_loosen(struct txn *t);
 
 /* The first write of T adds data, so each primary refuses the locks unless it and its replicas have

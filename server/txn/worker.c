@@ -44,8 +44,8 @@ txn_tick(struct worker *w)
 	tw->ticks++;
 	peer_branches_tick(w);
 	branches_tick(w);
-	while ((t = TAILQ_FIRST(&tw->txns)) != NULL && t->tick != tw->ticks) {
-		t->tick = tw->ticks;
+	while ((t = TAILQ_FIRST(&tw->txns)) != NULL && t->times.tick != tw->ticks) {
+		t->times.tick = tw->ticks;
 		TAILQ_REMOVE(&tw->txns, t, entry);
 		TAILQ_INSERT_TAIL(&tw->txns, t, entry);
 		txn_on_tick(t);
@@ -63,8 +63,8 @@ txn_lose_writes(struct link *l)
 		if (c->links_written & link_write_bit(l))
 			write_tracking_lose(c);
 	TAILQ_FOREACH(t, &w->cluster->txn->txns, entry)
-		if (t->conn != NULL && t->is_guest && t->part_count == 1 && t->parts[0].writes &&
-		    t->parts[0].node_id == link_node_id(l))
+		if (t->conn != NULL && t->role == ROLE_GUEST && t->part_count == 1 &&
+		    t->parts[0].writes && t->parts[0].node_id == link_node_id(l))
 			write_tracking_lose(t->conn);
 }
 
