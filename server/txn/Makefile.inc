@@ -1,5 +1,6 @@
 noinst_LIBRARIES += server/txn/libtxn.a
 server_txn_libtxn_a_SOURCES = \
+	server/txn/abandon.c \
 	server/txn/branch.c server/txn/branch.h \
 	server/txn/budget.c server/txn/budget.h \
 	server/txn/host.c \

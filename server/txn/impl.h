@@ -314,6 +314,9 @@ void txn_add_key_for(struct txn *t, struct slice name, unsigned use);
 
 void txn_set_writing(struct txn *t, bool is_writing);
 
+/* Closes t->delay. Returns whether replies were waiting. */
+bool txn_end_delay(struct txn *t);
+
 /* A part of T has got its verdict. T may be freed after this. */
 void txn_on_verdict(struct txn *t);
 

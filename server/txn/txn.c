@@ -35,9 +35,8 @@ verdict_has_run(enum verdict verdict)
 
 /* ---------------------------------------------------------------- ending */
 
-/* Returns whether replies were waiting. */
-static bool
-end_delay(struct txn *t)
+bool
+txn_end_delay(struct txn *t)
 {
 	if (t->delay == NULL)
 		return false;
@@ -63,7 +62,7 @@ finish(struct txn *t, enum txn_result result)
 	txn_dismiss_deputy(t);
 	if (w->cluster != NULL)
 		TAILQ_REMOVE(&w->cluster->txn->txns, t, entry);
-	(void)end_delay(t);
+	(void)txn_end_delay(t);
 	txn_set_writing(t, false);
 	key_wait_end(&t->turn);
 	txn_enter(t, PHASE_OVER);
@@ -82,6 +81,14 @@ finish(struct txn *t, enum txn_result result)
 		counter_add(w, txn_ungrouped, 1);
 	counter_add(w, txn_conflicts, result == TXN_CONFLICT);
 	counter_add(w, txn_failures, result != TXN_DONE && result != TXN_CONFLICT);
+}
+
+void
+txn_cancel(struct txn *t)
+{
+	t->changed |= t->conn == NULL && t->host == NULL && t->is_writing;
+	finish(t, t->changed ? TXN_INTERRUPTED : TXN_REFUSED);
+	t->ops->done(t->context);
 }
 
 /* The system's clock, which also counts the time in which this worker did not run. */
@@ -620,7 +627,7 @@ txn_on_verdict(struct txn *t)
 void
 txn_on_tick(struct txn *t)
 {
-	if (end_delay(t))
+	if (txn_end_delay(t))
 		worker_queue_turn(t->worker, t->conn);
 	keep_locks(t);
 	if (t->phase == PHASE_PAUSED) {
@@ -656,58 +663,4 @@ txn_start(struct txn *t)
 	else if (t->keys.len == 0 && t->kind != KIND_INTERACTIVE)
 		panic("a transaction without keys");
 	txn_on_verdict(t);
-}
-
-/* ---------------------------------------------------------------- without its client */
-
-bool
-txn_is_idle(const struct txn *t)
-{
-	return t->repetition != REPETITION_BEGUN &&
-	    (t->phase == PHASE_NEW || t->phase == PHASE_PAUSED || phase_is_locking(t->phase));
-}
-
-void
-txn_cancel(struct txn *t)
-{
-	t->changed |= t->conn == NULL && t->host == NULL && t->is_writing;
-	finish(t, t->changed ? TXN_INTERRUPTED : TXN_REFUSED);
-	t->ops->done(t->context);
-}
-
-/* Whether ending T now could leave a part of it. HERE is its part on this node, if that is asked. */
-static bool
-must_run_to_end(const struct txn *t, const struct part *here)
-{
-	if (t->phase == PHASE_GROW)
-		return true;
-	if (t->phase != PHASE_RUN && t->phase != PHASE_LAST_ROUND)
-		return false;
-	if (t->kind == KIND_LOOSE || (t->options.stays && txn_is_on_sidecar(t)))
-		return false;
-	return here == NULL || here->branch.state != BRANCH_WAITING;
-}
-
-/* A single part on another node goes on by itself once it has all of its message. */
-void
-txn_abandon(struct txn *t)
-{
-	struct part *here = NULL;
-
-	ASSERT(t->phase != PHASE_NEW && t->phase != PHASE_OVER && !t->advancing);
-	(void)end_delay(t);
-	for (unsigned i = 0; i < t->part_count; i++)
-		if (t->parts[i].is_here && t->parts[i].asked)
-			here = &t->parts[i];
-	if (!must_run_to_end(t, here)) {
-		txn_cancel(t);
-		return;
-	}
-	t->conn = NULL;
-	if (t->role != ROLE_SIDECAR_HOST)
-		t->watch = NULL;
-	if (here != NULL && here->branch.state == BRANCH_OVER)
-		here->sync.done(&here->sync, OUTCOME_OK);
-	else if (here != NULL && t->worker->cluster == NULL && t->kind != KIND_INTERACTIVE)
-		branch_hurry(&here->branch);
 }
