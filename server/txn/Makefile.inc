@@ -8,6 +8,7 @@ server_txn_libtxn_a_SOURCES = \
 	server/txn/deputy.c \
 	server/txn/drain.c \
 	server/txn/local.c \
+	server/txn/log.c \
 	server/txn/message.c \
 	server/txn/open.c \
 	server/txn/part.c \

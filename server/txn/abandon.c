@@ -33,9 +33,11 @@ txn_abandon(struct txn *t)
 		if (t->parts[i].is_here && t->parts[i].asked)
 			here = &t->parts[i];
 	if (!must_run_to_end(t, here)) {
+		txn_log(t, "cancelled: its client has left");
 		txn_cancel(t);
 		return;
 	}
+	txn_log(t, "continuing without its client");
 	t->conn = NULL;
 	if (t->role != ROLE_SIDECAR_HOST)
 		t->watch = NULL;

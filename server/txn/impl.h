@@ -412,6 +412,16 @@ bool txn_send_deputy(struct txn *t);
 /* Harmless without a deputy. */
 void txn_dismiss_deputy(struct txn *t);
 
+/* ---------------------------------------------------------------- log.c */
+
+/* Like txn_log. The first two add t->failure.why. */
+void txn_log_failure(const struct txn *t, const char *decision);
+void txn_log_result(const struct txn *t);
+void part_log_verdict(const struct part *p);
+
+/* At a primary, for the transaction with NUMBER whose coordinator is at the end of L. */
+void txn_log_peer(const struct link *l, uint64_t number, const char *decision);
+
 /* ---------------------------------------------------------------- peers.c */
 
 /* Sends heartbeats for the branches of other nodes, and ends those whose coordinator is silent. */

@@ -443,6 +443,8 @@ part_conclude(struct part *p, enum verdict verdict)
 		p->txn->times.asked_at = 0;
 	}
 	p->verdict = verdict;
+	if (unlikely(verdict != VERDICT_OK))
+		part_log_verdict(p);
 	p->holds = verdict == VERDICT_OK && !(p->flags & ASK_END);
 	if (!p->holds && !p->is_here && verdict < VERDICT_UNSENT)
 		p->has_branch = false;

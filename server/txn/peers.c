@@ -383,8 +383,9 @@ txn_forwarded_failure(uint8_t verdict, bool *has_run)
 /* ---------------------------------------------------------------- failures */
 
 static void
-branch_expire(struct peer_branch *pb)
+branch_expire(struct peer_branch *pb, const char *decision)
 {
+	txn_log_peer(pb->link, pb->number, decision);
 	counter_add(pb->branch.worker, txn_expired, pb->branch.state == BRANCH_HOLDING);
 	branch_drop(pb);
 }
@@ -399,7 +400,7 @@ txn_link_closed(struct link *l)
 	for (pb = LIST_FIRST(&tw->all_peers); pb != NULL; pb = next) {
 		next = LIST_NEXT(pb, all);
 		if (pb->link == l)
-			branch_expire(pb);
+			branch_expire(pb, "dropped: its link has closed");
 	}
 	for (unsigned i = 0; i < TXN_CHAINS; i++)
 		for (watch = LIST_FIRST(&tw->watches[i]); watch != NULL; watch = rest) {
@@ -419,7 +420,7 @@ peer_branches_tick(struct worker *w)
 	for (pb = LIST_FIRST(&w->cluster->txn->all_peers); pb != NULL; pb = next) {
 		next = LIST_NEXT(pb, all);
 		if (!owes_answer(pb) && now - pb->heard >= w->server->settings->peer_timeout) {
-			branch_expire(pb);
+			branch_expire(pb, "dropped: its coordinator is silent");
 		} else if (owes_answer(pb) && pb->link != NULL &&
 		    now - pb->told >= sync_heartbeat_ms(w)) {
 			pb->told = now;

@@ -65,10 +65,12 @@ finish(struct txn *t, enum txn_result result)
 	(void)txn_end_delay(t);
 	txn_set_writing(t, false);
 	key_wait_end(&t->turn);
-	txn_enter(t, PHASE_OVER);
 	t->result = result;
 	if (result == TXN_REFUSED && t->repetition == REPETITION_BEGUN)
 		t->result = TXN_INTERRUPTED;
+	if (unlikely(result != TXN_DONE))
+		txn_log_result(t);
+	txn_enter(t, PHASE_OVER);
 	if (t->watch != NULL && t->kind == KIND_LOOSE) {
 		t->watch->broken |= result != TXN_DONE;
 		return;
@@ -130,6 +132,8 @@ may_wait(const struct txn *t, bool retry)
 static void
 retry_or_fail(struct txn *t, enum outcome_kind error, bool retry)
 {
+	const bool is_same_outage = t->phase == PHASE_ROUTE && t->failure.why.kind == error;
+
 	t->failure.why.kind = error;
 	t->failure.has_lost_node = t->options.runs_once && has_lost_node(t);
 	if (t->options.tries_once || t->failure.has_lost_node || t->changed || t->conn == NULL ||
@@ -137,14 +141,17 @@ retry_or_fail(struct txn *t, enum outcome_kind error, bool retry)
 		finish(t, t->changed ? TXN_INTERRUPTED : TXN_REFUSED);
 		return;
 	}
+	if (!is_same_outage)
+		txn_log_failure(t, "retrying at the next tick");
 	parts_free(t);
 	txn_dismiss_deputy(t);
 	txn_enter(t, PHASE_PAUSED);
 }
 
 static void
-start_again(struct txn *t)
+start_again(struct txn *t, const char *reason)
 {
+	txn_log(t, "retrying now: %s", reason);
 	parts_free(t);
 	txn_dismiss_deputy(t);
 	txn_enter(t, PHASE_ROUTE);
@@ -186,7 +193,7 @@ fail_for(struct txn *t, const struct part *p)
 	t->failure.verdict = p->verdict;
 	t->failure.was_declined |= p->verdict == VERDICT_DECLINED;
 	if (p->verdict == VERDICT_DECLINED && txn_may_start_again(t))
-		start_again(t);
+		start_again(t, "the host has declined");
 	else if (p->verdict == VERDICT_CONFLICT)
 		finish(t, TXN_CONFLICT);
 	else if (is_unconfirmed(p->verdict))
@@ -250,7 +257,7 @@ grow(struct txn *t)
 	if (!txn_check_groups(t))
 		retry_or_fail(t, OUTCOME_UNGROUPED, false);
 	else if (t->scope.has_widened && txn_may_start_again(t))
-		start_again(t);
+		start_again(t, "a further key needs a guard");
 	else if (txn_is_on_sidecar(t))
 		retry_or_fail(t, OUTCOME_NOT_PERMITTED, false);
 	else if ((refusal = parts_extend(t, &retry)) != OUTCOME_OK)
@@ -310,7 +317,7 @@ run_round(struct txn *t)
 	if (lacks_memory(t))
 		retry_or_fail(t, OUTCOME_NO_MEMORY, false);
 	else if (t->phase == PHASE_RESTART)
-		start_again(t);
+		start_again(t, "the planner has asked for it");
 	else if (t->locked < txn_key_count(t))
 		grow(t);
 	else if (t->unfilled.len > 0)
@@ -344,6 +351,7 @@ repeat(struct txn *t, const struct part *p)
 {
 	if (t->options.keeps_replies)
 		txn_forgo_room(t);
+	txn_log(t, "may have run, but its receipt allows a retry");
 	t->repetition = REPETITION_BEGUN;
 	t->changed = false;
 	t->failure.why.peer = txn_node_name(t->worker, p->node_id);
@@ -378,6 +386,7 @@ after_round(struct txn *t)
 static void
 confirm_locks(struct txn *t)
 {
+	txn_log(t, "confirming its locks, which were slow");
 	txn_enter(t, PHASE_CONFIRM);
 	for (unsigned i = 0; i < t->part_count; i++)
 		part_ask(&t->parts[i], 0);

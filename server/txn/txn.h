@@ -193,6 +193,10 @@ void txn_abandon(struct txn *t);
 /* Ends T, which has started, at once: its worker is about to be freed. */
 void txn_cancel(struct txn *t);
 
+/* Logs a rare decision about T at debug level. The text must not contain a client's bytes. */
+void txn_log(const struct txn *t, const char *format, ...)
+    __attribute__((format(printf, 2, 3), cold));
+
 /* ---------------------------------------------------------------- interactive transactions */
 
 /* Before the start: the steps of T depend on earlier replies. T need not have keys. */

@@ -95,5 +95,6 @@ void monitor_stays_connected(struct round *r);
 void client_stays_connected(struct round *r);
 void drained_node_stalls(struct round *r);
 void promoted_node_frees_receipt(struct round *r);
+void retry_is_logged(struct round *r);
 
 #endif

@@ -1,5 +1,6 @@
 /* t/membership/scenario_clients.c: the scenarios (scenarios.c) that have a client of their own, and
  * check its replies themselves. */
+#include "base/log.h"
 #include "server/replicate/replicate.h"
 #include "server/resp/program/frame.h"
 #include "t/membership/faults.h"
@@ -168,6 +169,60 @@ promoted_node_frees_receipt(struct round *r)
 			    &r->judge, JUDGE_KEYS, "unsettled: an idle receipt is not freed");
 		judge_run(&r->judge, 500);
 	}
+	act_start(r, NODE(A), KEEP_FILES);
+	r->judge.rests = false;
+}
+
+static void
+expect_logged(const struct round *r, const char *text, bool is_expected)
+{
+	const struct answer *log = r->all.debug_log;
+	const bool is_logged =
+	    log->len > 0 && memmem(log->bytes, log->len, text, strlen(text)) != NULL;
+
+	if (is_logged != is_expected)
+		judge_fail(
+		    &r->judge, JUDGE_KEYS, "the log %s '%s'", is_logged ? "has" : "lacks", text);
+}
+
+/* The debug log explains an aborted EXEC, and a pop whose answer is lost with its primary. */
+void
+retry_is_logged(struct round *r)
+{
+	const enum log_level level = log_get_level();
+	struct whole_client client = {0};
+	struct answer log = {0};
+
+	r->judge.rests = true;
+	r->all.debug_log = &log;
+	log_set_level(LOG_LEVEL_DEBUG);
+	pop_through(r, C);
+	expect_logged(r, "transaction", false);
+
+	ASSERT(whole_connect(&r->all, C, &client));
+	send_line(r, &client,
+	    "*2\r\n$5\r\nWATCH\r\n$6\r\nsecret\r\nRPUSH secret secret\r\n"
+	    "MULTI\r\nDEL secret\r\nEXEC\r\n");
+	judge_run(&r->judge, 500);
+	expect_logged(r, "verdict CONFLICT for node a", true);
+	expect_logged(r, "aborted: a watched key has changed", true);
+
+	r->all.nodes[A].disk_busy = r->all.now + 100 * MILLISECOND; /* delays the answer */
+	send_line(r, &client, "RPOP secret\r\n");
+	judge_run(&r->judge, 50);
+	act_kill(r, NODE(A), true);
+	judge_run(&r->judge, JUDGE_WRITABLE_MS);
+	ASSERT(slice_is(slice_of(client.reply.bytes, client.reply.len), "$6\r\nsecret\r\n"));
+	expect_logged(r, "(worker 0, guest, LAST_ROUND): verdict LOST for node a", true);
+	expect_logged(r, "its receipt allows a retry", true);
+	expect_logged(r, "retrying at the next tick: peer a did not answer", true);
+	expect_logged(r, "answering from its receipt", true);
+	expect_logged(r, "secret", false);
+
+	log_set_level(level);
+	r->all.debug_log = NULL;
+	answer_free(&log);
+	close_client(r, &client);
 	act_start(r, NODE(A), KEEP_FILES);
 	r->judge.rests = false;
 }

@@ -697,5 +697,6 @@ const struct scenario scenarios[] = {
     {"lease-end-stats", monitor_stays_connected, {THREE}},
     {"lease-end-pipeline", client_stays_connected, {THREE}},
     {"promoted-receipt", promoted_node_frees_receipt, {THREE, RECEIPTS}},
+    {"logged-retry", retry_is_logged, {THREE, RECEIPTS}},
     {.name = NULL},
 };

@@ -194,8 +194,9 @@ struct whole {
 	unsigned blocked[WHOLE_NODES][WHOLE_NODES];
 	uint64_t blocked_since[WHOLE_NODES][WHOLE_NODES];
 
-	bool traces;         /* events and the nodes' logs go to stderr as they happen */
-	struct answer story; /* the events so far, a line each */
+	struct answer *debug_log; /* gets the nodes' debug lines, unless it is NULL */
+	bool traces;              /* events and the nodes' logs go to stderr as they happen */
+	struct answer story;      /* the events so far, a line each */
 };
 
 /* The simulation that runs; NULL = time and chance are the system's. */

@@ -67,12 +67,18 @@ WRAP(void, log_write, (enum log_level level, const char *format, ...))
 	char line[LOG_LINE_MAX];
 	va_list args;
 
-	if (world == NULL || (!world->traces && level > LOG_LEVEL_ERROR) || level > LOG_LEVEL_INFO)
+	if (world == NULL || (level == LOG_LEVEL_DEBUG && world->debug_log == NULL))
+		return;
+	if (level > LOG_LEVEL_ERROR && level < LOG_LEVEL_DEBUG && !world->traces)
 		return;
 	va_start(args, format);
 	(void)vsnprintf(line, sizeof(line), format, args);
 	va_end(args);
 	whole_note(world, "    %s logs: %s", world->current ? world->current->name : "?", line);
+	if (level == LOG_LEVEL_DEBUG) {
+		answer_add(world->debug_log, line, strlen(line));
+		answer_add(world->debug_log, "\n", 1);
+	}
 }
 
 /* ---------------------------------------------------------------- files */

@@ -91,8 +91,12 @@ receipt_add(struct resp_plan *p)
 	unsigned slot;
 
 	if (!p->writes || p->is_staged || !receipt_is_due(p->client) || !txn_may_repeat(p->txn) ||
-	    !program_worker_init(w) || !take_slot(&w->programs->receipts, &slot))
+	    !program_worker_init(w))
 		return;
+	if (!take_slot(&w->programs->receipts, &slot)) {
+		txn_log(p->txn, "gets no receipt: all slots are in use");
+		return;
+	}
 	p->receipt.slot = slot + 1;
 	p->receipt.begun = monotonic_ms();
 	p->receipt.lasts = p->pops;
@@ -113,6 +117,7 @@ clear_slot(struct conn *c, struct receipt_slots *slots, unsigned slot)
 	if (p->receipt.stage != RECEIPT_NONE) {
 		slots->used[slot / 64] |= UINT64_C(1) << slot % 64;
 		p->receipt.slot = slot + 1;
+		txn_log(p->txn, "freeing the idle receipt in slot %u", slot);
 		(void)resp_plan_run(p);
 	}
 	resp_plan_free(&p);
@@ -197,8 +202,10 @@ receipt_begin(struct resp_plan *p)
 	admit_repetition(p);
 	ASSERT(slice_has_prefix(slice_of(p->bytes.data + p->bytes.len - 7, 4), "$1\r\n"));
 	p->bytes.data[p->bytes.len - 3] = '1'; /* IS_REPEATED is the last word of the plan */
-	return monotonic_ms() - p->receipt.begun <
-	    (p->receipt.lasts ? LASTING_LIFE_MS : LIFE_MS) / 2;
+	if (monotonic_ms() - p->receipt.begun < (p->receipt.lasts ? LASTING_LIFE_MS : LIFE_MS) / 2)
+		return true;
+	txn_log(p->txn, "too late for a retry: its receipt may have expired");
+	return false;
 }
 
 /* ---------------------------------------------------------------- the plan at the primary */
@@ -241,11 +248,13 @@ receipt_read(struct resp_plan *p)
 	}
 	reply = txn_next_reply(p->txn, part_of(p, plan_command_at(p, plan_client_commands(p)), 0));
 	if (!resp_take(&reply, &found) || found.type == '-') {
+		txn_log(p->txn, "its receipt cannot show whether it has run");
 		txn_lacks_memory(p->txn);
 		return false;
 	}
 	if (found.type == '_')
 		return true;
+	txn_log(p->txn, "has run before: answering from its receipt");
 	counter_add(p->worker, txn_replays, 1);
 	buffer_append(&p->replies, found.text);
 	p->planned = p->joined = plan_client_commands(p);
