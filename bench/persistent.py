@@ -17,6 +17,9 @@ from typing import Any, Self
 import benchlib
 from clusters import Stuck
 
+sys.path.append(str(Path(__file__).resolve().parent.parent / "t" / "lib"))
+from ringctl_runner import run_ringctl  # noqa: E402
+
 PATIENCE = 300.0  # seconds
 
 
@@ -200,7 +203,7 @@ class Ringcache(Node):
 
     def ringctl(self, *arguments: str) -> None:
         program = self.setup.bench.build / "ringctl" / "ringctl"
-        subprocess.run([program, "-s", f"127.0.0.1:{self.server.port}", *arguments], stdout=subprocess.DEVNULL, check=True)
+        run_ringctl(*arguments, at=self.server.port, program=program, timeout=None)
 
     def import_file(self, file: Path) -> tuple[float, int]:
         """The seconds of `ringctl import`, and its peak resident size. That of wait4() would include Python's."""

@@ -14,7 +14,8 @@ SCRIPT_TESTS += \
 	t/house/rules.py \
 	t/house/sizes.py \
 	t/house/test_rules.py \
-	t/house/words.py
+	t/house/words.py \
+	t/house/wrappers.py
 
 EXTRA_DIST += \
 	t/house/house.py \

@@ -107,6 +107,8 @@ CASES = [
     ("words", "doc/x.md", "run /home/me/ringcached\n", "a path of one machine"),
     ("words", "script/x", "cd /home/me/ringcache\n", "a path of one machine"),
     ("words", "slab/old.c", "// return 5;\n", "code in a comment"),
+    ("wrappers", "t/slab/x.py", "def ctl():\n    subprocess.run([])\n", "starts a process"),
+    ("wrappers", "t/slab/x.py", "def ctl():\n    run_ringctl()\n", None),
 ]
 
 
