@@ -190,7 +190,7 @@ releases_can_share(
 }
 
 /* Until a written declaration is confirmed, the record may end up with either the old or the new
- * options. A placeholder that equals neither makes a reload or a restart declare them again. */
+ * options. A table that equals neither makes a reload or a restart declare them again. */
 static void
 forget_applied_options(struct pools *p)
 {
