@@ -8,9 +8,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* Opens PATH, writes BYTES, of which a directory gets none, and syncs it. */
-static int
-write_synced(const char *path, int flags, struct slice bytes)
+int
+write_small_file(const char *path, int flags, struct slice bytes, bool sync)
 {
 	int fd = open(path, flags | O_CLOEXEC, 0600), error = 0;
 
@@ -24,25 +23,33 @@ write_synced(const char *path, int flags, struct slice bytes)
 		else
 			error = n < 0 ? errno : EIO;
 	}
-	if (error == 0 && fsync(fd) != 0)
+	if (error == 0 && sync && fsync(fd) != 0)
 		error = errno;
-	(void)close(fd);
+	if (close(fd) != 0 && error == 0)
+		error = errno;
 	return error;
 }
 
 int
-replace_file(const char *path, struct slice bytes)
+replace_file_with(const char *path, int creation, struct slice bytes)
 {
 	char fresh[PATH_MAX];
 	int error;
 
 	if (snprintf(fresh, sizeof(fresh), "%s.new", path) >= (int)sizeof(fresh))
 		return ENAMETOOLONG;
-	(void)unlink(fresh);
-	error = write_synced(fresh, O_WRONLY | O_CREAT | O_EXCL, bytes);
+	if (creation == O_EXCL)
+		(void)unlink(fresh);
+	error = write_small_file(fresh, O_WRONLY | O_CREAT | creation, bytes, true);
 	if (error != 0)
 		return error;
 	if (rename(fresh, path) != 0)
 		return errno;
-	return write_synced(dirname(fresh), O_RDONLY | O_DIRECTORY, SLICE_LITERAL(""));
+	return write_small_file(dirname(fresh), O_RDONLY | O_DIRECTORY, SLICE_LITERAL(""), true);
+}
+
+int
+replace_file(const char *path, struct slice bytes)
+{
+	return replace_file_with(path, O_EXCL, bytes);
 }

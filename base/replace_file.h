@@ -8,4 +8,10 @@
  * 0 or an errno. It blocks, so no worker may call it. */
 int replace_file(const char *path, struct slice bytes);
 
+/* The same. CREATION is O_EXCL to delete a leftover PATH.new, as above, or O_TRUNC to reuse it. */
+int replace_file_with(const char *path, int creation, struct slice bytes);
+
+/* Opens PATH with FLAGS and mode 0600, writes BYTES, and closes it. Returns 0 or an errno. */
+int write_small_file(const char *path, int flags, struct slice bytes, bool sync);
+
 #endif

@@ -11,11 +11,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/replace_file.h"
+
+#define OVERWRITE (O_WRONLY | O_CREAT | O_TRUNC)
+
 static int
-name_file(const struct state_dir *d, const char *kind, const char *suffix, char path[PATH_MAX])
+name_file(const struct state_dir *d, const char *kind, char path[PATH_MAX])
 {
-	int len =
-	    snprintf(path, PATH_MAX, "%s/%s-%016" PRIx64 "%s", d->path, kind, d->node, suffix);
+	int len = snprintf(path, PATH_MAX, "%s/%s-%016" PRIx64, d->path, kind, d->node);
 
 	return len > 0 && len < PATH_MAX ? 0 : ENAMETOOLONG;
 }
@@ -25,7 +28,7 @@ static int
 read_file(const struct state_dir *d, const char *kind, char *bytes, size_t *size)
 {
 	char path[PATH_MAX];
-	int fd, error = name_file(d, kind, "", path);
+	int fd, error = name_file(d, kind, path);
 	size_t have = 0;
 	ssize_t n;
 
@@ -41,48 +44,15 @@ read_file(const struct state_dir *d, const char *kind, char *bytes, size_t *size
 	return error;
 }
 
-static int
-write_file(const char *path, const char *bytes, size_t size, bool sync)
-{
-	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), error = 0;
-
-	if (fd < 0)
-		return errno;
-	for (size_t done = 0; done < size && error == 0;) {
-		ssize_t n = write(fd, bytes + done, size - done);
-
-		if (n > 0)
-			done += (size_t)n;
-		else
-			error = n < 0 ? errno : EIO;
-	}
-	if (error == 0 && sync && fsync(fd) != 0)
-		error = errno;
-	return close(fd) != 0 && error == 0 ? errno : error;
-}
-
-/* A rename is on the disk once its directory is. */
-static int
-sync_directory(const char *path)
-{
-	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), error;
-
-	if (fd < 0)
-		return errno;
-	error = fsync(fd) != 0 ? errno : 0;
-	(void)close(fd);
-	return error;
-}
-
 int
 state_dir_probe(void *arg)
 {
 	char path[PATH_MAX];
-	int error = name_file(arg, "probe", "", path);
+	int error = name_file(arg, "probe", path);
 
 	if (error != 0)
 		return error;
-	error = write_file(path, "\n", 1, false);
+	error = write_small_file(path, OVERWRITE, SLICE_LITERAL("\n"), false);
 	(void)unlink(path);
 	return error;
 }
@@ -107,35 +77,32 @@ store_peers(struct state_dir *d)
 {
 	const uint64_t peers = htole64(d->peers);
 	char path[PATH_MAX];
-	int error = name_file(d, "peers", "", path);
+	int error = name_file(d, "peers", path);
 
 	if (error == 0)
-		error = write_file(path, (const char *)&peers, sizeof(peers), true);
+		error = write_small_file(
+		    path, OVERWRITE, slice_of((const char *)&peers, sizeof(peers)), true);
 	if (error == 0)
 		d->saved_peers = d->peers;
 	return error;
 }
 
 static int
-replace_file(const struct state_dir *d, const char *kind)
+store_file(const struct state_dir *d, const char *kind)
 {
-	char path[PATH_MAX], fresh[PATH_MAX];
-	int error = name_file(d, kind, ".new", fresh);
+	char path[PATH_MAX];
+	const int error = name_file(d, kind, path);
 
-	if (error == 0)
-		error = name_file(d, kind, "", path);
-	if (error == 0)
-		error = write_file(fresh, d->bytes, d->size, true);
-	if (error == 0 && rename(fresh, path) != 0)
-		error = errno;
-	return error == 0 ? sync_directory(d->path) : error;
+	if (error != 0)
+		return error;
+	return replace_file_with(path, O_TRUNC, slice_of(d->bytes, d->size));
 }
 
 int
 state_dir_store(void *arg)
 {
 	struct state_dir *d = arg;
-	const int error = replace_file(d, "voter");
+	const int error = store_file(d, "voter");
 
 	return error == 0 && d->peers != d->saved_peers ? store_peers(d) : error;
 }
@@ -143,7 +110,7 @@ state_dir_store(void *arg)
 int
 state_dir_store_members(void *arg)
 {
-	return replace_file(arg, "members");
+	return store_file(arg, "members");
 }
 
 /* Reads the file NAME into D if it is of KIND, and sets d->node. */
