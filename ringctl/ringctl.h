@@ -178,6 +178,9 @@ void stats_add_line(json_t *stats, struct slice line);
 /* BYTES as a JSON text; where they are not UTF-8, those above 127 as \xHH. NULL where memory is out. */
 json_t *json_of(struct slice bytes);
 
+/* Sets the member NAME of OBJECT. */
+void put_count(json_t *object, const char *name, uint64_t count);
+
 /* Return what OBJECT has under NAME: 0, NULL and "-" if it has nothing. */
 long long number_in(json_t *object, const char *name);
 const char *text_in(json_t *object, const char *name);

@@ -71,6 +71,12 @@ json_of(struct slice bytes)
 	return text;
 }
 
+void
+put_count(json_t *object, const char *name, uint64_t count)
+{
+	(void)json_object_set_new(object, name, json_integer((json_int_t)count));
+}
+
 long long
 number_in(json_t *object, const char *name)
 {

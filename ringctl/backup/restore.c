@@ -479,12 +479,6 @@ evictions_since(const struct census *before)
 
 /* ---------------------------------------------------------------- the command */
 
-static void
-put_count(json_t *result, const char *name, uint64_t count)
-{
-	(void)json_object_set_new(result, name, json_integer((json_int_t)count));
-}
-
 /* A dry run needs no server, so that a backup can be checked anywhere. */
 static enum status
 dry_run(struct restore *r, json_t *result)

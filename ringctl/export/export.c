@@ -213,12 +213,6 @@ choose_target(struct exporter *x, char *where)
 	return type;
 }
 
-static void
-set_count(json_t *result, const char *name, uint64_t count)
-{
-	(void)json_object_set_new(result, name, json_integer((json_int_t)count));
-}
-
 json_t *
 run_export(const struct options *o, const struct arguments *a, enum status *status)
 {
@@ -231,12 +225,12 @@ run_export(const struct options *o, const struct arguments *a, enum status *stat
 	x->skips = skips_new(o);
 	x->result = allocated(json_pack("{s:b, s:o, s:i, s:[]}", "dry_run", o->dry_run, "target",
 	    printable_text(slice_of_string(a->words[0])), "exported", 0, "errors"));
-	set_count(x->result, "interruptions", copy_cluster(&r));
-	set_count(x->result, "exported", x->exported);
-	set_count(x->result, "libraries", x->libraries);
-	set_count(x->result, "evicted", x->evicted);
-	set_count(x->result, "bytes_read", r.bytes);
-	set_count(x->result, "milliseconds", monotonic_ms() - began);
+	put_count(x->result, "interruptions", copy_cluster(&r));
+	put_count(x->result, "exported", x->exported);
+	put_count(x->result, "libraries", x->libraries);
+	put_count(x->result, "evicted", x->evicted);
+	put_count(x->result, "bytes_read", r.bytes);
+	put_count(x->result, "milliseconds", monotonic_ms() - began);
 	if (x->evicted > 0 && option_text(o, OPTION_STRICT) != NULL)
 		export_fail(
 		    x, "--strict: the target has evicted %s keys", human_count(count, x->evicted));
