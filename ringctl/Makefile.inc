@@ -11,6 +11,7 @@ ringctl_ringctl_SOURCES = \
 	ringctl/option_ids.h \
 	ringctl/outfile.c ringctl/outfile.h \
 	ringctl/parallel.c \
+	ringctl/process.c \
 	ringctl/progress.c ringctl/progress.h \
 	ringctl/remembered.c ringctl/remembered.h \
 	ringctl/ringctl.h \

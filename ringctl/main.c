@@ -1,11 +1,8 @@
 /* ringctl/main.c: options, the choice of the command, and the two ways to print. */
 #include <getopt.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "base/key_name.h"
 #include "base/long_options.h"
@@ -13,7 +10,6 @@
 #include "base/quantity.h"
 #include "base/text_file.h"
 #include "ringctl/commands/config.h"
-#include "ringctl/progress.h"
 #include "ringctl/remembered.h"
 #include "ringctl/ringctl.h"
 #include "ringctl/usage.h"
@@ -25,86 +21,6 @@
 #define RATE_MAX     100000000u
 #define PARALLEL_MAX 64u
 #define COUNT_OF(a)  (sizeof(a) / sizeof((a)[0]))
-
-/* Where the option that is being applied was set, or NULL for the command line. */
-static const char *option_place;
-
-static void (*die_hook)(void);
-
-static bool wants_json;
-
-void
-on_die(void (*clean_up)(void))
-{
-	die_hook = clean_up;
-}
-
-/* One line, so that it also fits among the lines of a command that reports as it goes. */
-static void
-print_json_error(enum status status, const char *text)
-{
-	json_t *error =
-	    json_pack("{s:o, s:i}", "error", json_of(slice_of_string(text)), "status", (int)status);
-
-	flockfile(stdout);
-	if (json_dumpf(error, stdout, JSON_PRESERVE_ORDER) == 0)
-		(void)putchar('\n');
-	json_decref(error);
-}
-
-void
-die(enum status status, const char *format, ...)
-{
-	static char text[8192];
-	va_list arguments;
-	int n = 0;
-
-	progress_erase();
-	/* Never unlocked: if several threads fail, only the first one reports. */
-	flockfile(stderr);
-	if (die_hook != NULL)
-		die_hook();
-	if (option_place != NULL)
-		n = snprintf(text, sizeof(text), "%.4096s: ", option_place);
-	va_start(arguments, format);
-	(void)vsnprintf(text + n, sizeof(text) - (size_t)n, format, arguments);
-	va_end(arguments);
-	(void)fprintf(stderr, "ringctl: %s\n", text);
-	if (wants_json)
-		print_json_error(status, text);
-	(void)fflush(NULL);
-	/* At once: what the callers hold is nobody's to free, and no leak. */
-	_exit((int)status);
-}
-
-void *
-allocated(void *memory)
-{
-	if (memory == NULL)
-		die(STATUS_USAGE, "out of memory");
-	return memory;
-}
-
-void
-require_consent(void)
-{
-	char line[16];
-
-	if (!isatty(STDIN_FILENO))
-		die(STATUS_REFUSED,
-		    "nothing was changed: to accept this, repeat the command with --yes");
-	(void)fputs("Type yes to accept this: ", stderr);
-	if (fgets(line, sizeof(line), stdin) == NULL || strcmp(line, "yes\n") != 0)
-		die(STATUS_REFUSED, "nothing was changed");
-}
-
-void
-rest(unsigned milliseconds)
-{
-	const struct timespec time = {milliseconds / 1000, (long)(milliseconds % 1000) * 1000000};
-
-	(void)nanosleep(&time, NULL);
-}
 
 /* Reads a length of time, in UNITs of MS milliseconds unless a unit stands behind it; returns it in these. */
 static int
@@ -201,7 +117,7 @@ _Noreturn static void
 exit_with_usage_error(void)
 {
 	(void)fputs("Run ringctl --help for usage.\n", stderr);
-	if (wants_json)
+	if (error_style.is_json)
 		print_json_error(STATUS_USAGE, "unknown option, or an option without its argument");
 	exit(STATUS_USAGE);
 }
@@ -371,7 +287,7 @@ parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **ar
 			shorts[n++] = ':';
 	}
 	long_options_keep_abbreviations(&longs, RELEASED, COUNT_OF(RELEASED));
-	wants_json = has_json_option(argc, argv, shorts, longs.rows);
+	error_style.is_json = has_json_option(argc, argv, shorts, longs.rows);
 	while ((letter = getopt_long(argc, argv, shorts, longs.rows, NULL)) != -1) {
 		const char *of_pool = strchr(POOL_LETTERS, letter);
 
@@ -398,7 +314,7 @@ apply_remembered(struct options *o, const bool given[OPTION_LETTERS])
 
 		if (value == NULL)
 			continue;
-		option_place = options[row->letter].place;
+		error_style.place = options[row->letter].place;
 		if (row->letter == 't')
 			o->timeout = time_of("timeout", value, 600000, "milliseconds", 1);
 		else if (row->letter == 'Z' && strcmp(value, "no") == 0)
@@ -406,7 +322,7 @@ apply_remembered(struct options *o, const bool given[OPTION_LETTERS])
 		else
 			apply(o, row->letter, value);
 	}
-	option_place = NULL;
+	error_style.place = NULL;
 	o->has_timeout = options['t'].value != NULL;
 }
 

@@ -73,6 +73,16 @@ struct arguments {
 	char **words;
 };
 
+/* ---------------------------------------------------------------- process.c */
+
+/* How die reports. main.c sets it before any thread starts. */
+extern struct error_style {
+	const char *place; /* where the current option was set, or NULL for the command line */
+	bool is_json;      /* also with print_json_error */
+} error_style;
+
+void print_json_error(enum status status, const char *text);
+
 /* Ends the program. */
 _Noreturn void die(enum status status, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
