@@ -63,7 +63,7 @@ pipeline_fini(struct pipeline *p)
 	batch_fini(&p->filling);
 	batch_fini(&p->sent);
 	doubts_fini(&p->doubts);
-	target_fini(&p->target);
+	replay_target_fini(&p->target);
 }
 
 /* ---------------------------------------------------------------- filling */

@@ -23,7 +23,7 @@ replay_new(const struct options *o, const struct replay_settings *settings)
 	for (uint8_t db = 0; db < REPLAY_DATABASES; db++)
 		r->order[db] = settings->order != NULL ? settings->order[db] : db;
 	(void)allocated(expiries_init(&r->expiries, DEADLINE_KEYS) ? r : NULL);
-	target_init(&r->pipeline.target, o);
+	replay_target_init(&r->pipeline.target, o);
 	r->owns_functions = replay_lacks_functions(r);
 	return r;
 }

@@ -223,7 +223,7 @@ target_prepare(struct target *t)
 }
 
 void
-target_init(struct target *t, const struct options *o)
+replay_target_init(struct target *t, const struct options *o)
 {
 	*t = (struct target){.last_used_ms = monotonic_ms()};
 	fleet_init(&t->fleet, o);
@@ -234,7 +234,7 @@ target_init(struct target *t, const struct options *o)
 }
 
 void
-target_fini(struct target *t)
+replay_target_fini(struct target *t)
 {
 	session_close(&t->session);
 	fleet_fini(&t->fleet);

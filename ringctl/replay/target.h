@@ -30,8 +30,8 @@ struct target_reply {
 };
 
 /* Connects, or dies. O must outlive T. */
-void target_init(struct target *t, const struct options *o);
-void target_fini(struct target *t);
+void replay_target_init(struct target *t, const struct options *o);
+void replay_target_fini(struct target *t);
 
 /* Makes sure that the connection is open. No reply may be outstanding. */
 void target_prepare(struct target *t);
