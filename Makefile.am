@@ -27,7 +27,7 @@ LIBS_CLUSTER = cluster/libcluster.a $(LIBS_BASE) $(LIBCRYPTO_LIBS) $(XXHASH_LIBS
 LIBS_AGREEMENT = cluster/agreement/libagreement.a $(LIBS_CLUSTER)
 LIBS_AUTH = auth/libauth.a $(LIBS_BASE) $(LIBCRYPTO_LIBS)
 LIBS_NET = net/libnet.a $(LIBS_CLUSTER)
-LIBS_IMPORT = ringctl/import/libparsers.a $(LIBS_PROTO) $(JANSSON_LIBS) $(LIBCRYPTO_LIBS)
+LIBS_IMPORT = ringctl/parsers/libparsers.a $(LIBS_PROTO) $(JANSSON_LIBS) $(LIBCRYPTO_LIBS)
 LIBS_AOF = ringctl/aof/libparsers.a ringctl/replay/libtranslate.a $(LIBS_PROTO) $(XXHASH_LIBS)
 # The rooms of the server, from the top down: each calls those behind it only.
 LIBS_JOURNAL = server/journal/libjournal.a cluster/libcluster.a $(LIBS_ITEMS)
@@ -101,6 +101,8 @@ include server/http/Makefile.inc
 include server/main/Makefile.inc
 include ringctl/Makefile.inc
 include ringctl/commands/Makefile.inc
+include ringctl/parsers/Makefile.inc
+include ringctl/upstream/Makefile.inc
 include ringctl/backup/Makefile.inc
 include ringctl/replay/Makefile.inc
 include ringctl/aof/Makefile.inc

@@ -13,6 +13,7 @@ ringctl_ringctl_SOURCES = \
 	ringctl/parallel.c \
 	ringctl/process.c \
 	ringctl/progress.c ringctl/progress.h \
+	ringctl/record.c ringctl/record.h \
 	ringctl/remembered.c ringctl/remembered.h \
 	ringctl/ringctl.h \
 	ringctl/secrets.c \
@@ -28,7 +29,7 @@ ringctl_ringctl_SOURCES = \
 	ringctl/tbl/options.h \
 	ringctl/tbl/skips.h \
 	ringctl/tbl/statuses.h
-ringctl_ringctl_LDADD = ringctl/import/libredis.a ringctl/import/libparsers.a \
+ringctl_ringctl_LDADD = ringctl/upstream/libredis.a ringctl/parsers/libparsers.a \
 	ringctl/aof/libparsers.a ringctl/replay/libtranslate.a \
 	server/resp/libresp.a $(LIBS_JOURNAL) \
 	net/libnet.a auth/libauth.a $(LIBS_AGREEMENT) $(LIBS_PROTO) $(HIREDIS_LIBS) $(JANSSON_LIBS)

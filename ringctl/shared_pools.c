@@ -6,7 +6,7 @@
 
 #include "base/key_name.h"
 #include "proto/escape.h"
-#include "ringctl/commands/record.h"
+#include "ringctl/record.h"
 
 #define WOULD_WIN "has share=values, so loaded items would replace newer values in other regions"
 #define REMEDY                                                                                     \

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-#include "ringctl/import/item.h"
+#include "ringctl/parsers/item.h"
 #include "ringctl/ringctl.h"
 
 struct skips;

@@ -17,7 +17,7 @@
 #include "proto/values_pool.h"
 #include "ringctl/buffer.h"
 #include "ringctl/fleet.h"
-#include "ringctl/import/decode.h"
+#include "ringctl/parsers/decode.h"
 #include "ringctl/progress.h"
 #include "ringctl/session.h"
 #include "ringctl/shared_pools.h"

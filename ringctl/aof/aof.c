@@ -1,10 +1,10 @@
 /* ringctl/aof/aof.c: see aof.h. */
 #include "ringctl/aof/impl.h"
 #include "ringctl/import/capacity.h"
-#include "ringctl/import/interrupt.h"
 #include "ringctl/progress.h"
 #include "ringctl/replay/target.h"
 #include "ringctl/shared_pools.h"
+#include "ringctl/upstream/interrupt.h"
 
 #define NAMED_MAX 10u
 

@@ -7,9 +7,9 @@
 
 #include "ringctl/aof/impl.h"
 #include "ringctl/buffer.h"
-#include "ringctl/import/rdb_file.h"
-#include "ringctl/import/spool.h"
 #include "ringctl/key_text.h"
+#include "ringctl/parsers/rdb_file.h"
+#include "ringctl/upstream/spool.h"
 
 #define COPY_BYTES ((size_t)64 << 10)
 

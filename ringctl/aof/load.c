@@ -7,11 +7,11 @@
 #include "proto/resp/rdb.h"
 #include "proto/resp/table.h"
 #include "ringctl/aof/impl.h"
-#include "ringctl/import/interrupt.h"
 #include "ringctl/import/rdb_load.h"
 #include "ringctl/progress.h"
 #include "ringctl/replay/target.h"
 #include "ringctl/replay/translate.h"
+#include "ringctl/upstream/interrupt.h"
 
 #define WORD(text)       SLICE_LITERAL(text)
 #define STEP_COMMANDS    4096u

@@ -5,7 +5,7 @@
 #include "base/number.h"
 #include "proto/resp/keys.h"
 #include "ringctl/aof/impl.h"
-#include "ringctl/import/rdb_file.h"
+#include "ringctl/parsers/rdb_file.h"
 #include "ringctl/progress.h"
 #include "ringctl/replay/translate.h"
 

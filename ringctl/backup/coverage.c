@@ -6,7 +6,7 @@
 #include <xxhash.h>
 
 #include "cluster/arcs.h"
-#include "ringctl/import/spool.h"
+#include "ringctl/upstream/spool.h"
 
 #define FILED_BYTES ((size_t)64 << 10) /* of hashes in one write */
 

@@ -30,7 +30,6 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/misses.c \
 	ringctl/commands/nodes.c \
 	ringctl/commands/pools.c \
-	ringctl/commands/record.c ringctl/commands/record.h \
 	ringctl/commands/promote.c \
 	ringctl/commands/regions.c ringctl/commands/regions.h ringctl/commands/regions_merge.c \
 	ringctl/commands/survey.c ringctl/commands/survey.h \

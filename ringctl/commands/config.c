@@ -12,8 +12,8 @@
 
 #include "base/closest.h"
 #include "ringctl/commands/config.h"
-#include "ringctl/commands/record.h"
 #include "ringctl/key_text.h"
+#include "ringctl/record.h"
 
 /* How long `ringctl status` waits for the settings of a node. */
 #define STATUS_TIMEOUT_MS 500

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "ringctl/commands/config.h"
-#include "ringctl/commands/record.h"
 #include "ringctl/key_text.h"
+#include "ringctl/record.h"
 
 #define COUNT_OF(a) (sizeof(a) / sizeof((a)[0]))
 

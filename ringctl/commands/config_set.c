@@ -7,8 +7,8 @@
 #include <strings.h>
 
 #include "ringctl/commands/config.h"
-#include "ringctl/commands/record.h"
 #include "ringctl/key_text.h"
+#include "ringctl/record.h"
 
 #define REQUEST_MAX 1900u /* below the server's limit for a line */
 

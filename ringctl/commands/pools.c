@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "ringctl/commands/commands.h"
-#include "ringctl/commands/record.h"
 #include "ringctl/commands/regions.h"
+#include "ringctl/record.h"
 #include "ringctl/table.h"
 #include "ringctl/usage.h"
 

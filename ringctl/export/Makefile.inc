@@ -1,7 +1,7 @@
 EXTRA_DIST += ringctl/export/README.md
 
-# These files need hiredis's flags; see ringctl/import/Makefile.inc.
-ringctl_import_libredis_a_SOURCES += \
+# These files need hiredis's flags; see ringctl/upstream/Makefile.inc.
+ringctl_upstream_libredis_a_SOURCES += \
 	ringctl/export/redis_links.c ringctl/export/redis_links.h \
 	ringctl/export/redis_target.c
 

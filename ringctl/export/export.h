@@ -8,8 +8,8 @@
 
 #include "ringctl/backup/walk.h"
 #include "ringctl/export/release.h"
-#include "ringctl/import/upstream.h"
 #include "ringctl/skips.h"
+#include "ringctl/upstream/upstream.h"
 
 /* What to do with the keys that a live target has already. */
 enum existing { EXISTING_REFUSE, EXISTING_FLUSH, EXISTING_REPLACE, EXISTING_KEEP };

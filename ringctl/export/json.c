@@ -11,8 +11,8 @@
 #include "proto/resp/double.h"
 #include "proto/resp/number.h"
 #include "ringctl/export/convert.h"
-#include "ringctl/import/lines.h"
 #include "ringctl/outfile.h"
+#include "ringctl/parsers/lines.h"
 
 #define BATCH_BYTES ((size_t)256 << 10)
 #define PART_BYTES  ((size_t)12 << 20) /* a larger value continues on the next line */

@@ -8,8 +8,8 @@
 #include "base/number.h"
 #include "cluster/sharding.h"
 #include "ringctl/export/export.h"
-#include "ringctl/import/source.h"
 #include "ringctl/key_text.h"
+#include "ringctl/upstream/source.h"
 
 #define BATCH_ITEMS      500u
 #define SEND_BYTES       ((size_t)256 << 10)

@@ -5,7 +5,7 @@
 #define RINGCTL_EXPORT_REDIS_LINKS_H
 
 #include "ringctl/export/export.h"
-#include "ringctl/import/redis_client.h"
+#include "ringctl/upstream/redis_client.h"
 
 #define RUN_ID_MAX 64u
 

@@ -1,9 +1,9 @@
 EXTRA_DIST += ringctl/follow/README.md
 
-ringctl_import_libparsers_a_SOURCES += ringctl/follow/replies.c ringctl/follow/replies.h
+ringctl_parsers_libparsers_a_SOURCES += ringctl/follow/replies.c ringctl/follow/replies.h
 
 # These include hiredis's header.
-ringctl_import_libredis_a_SOURCES += \
+ringctl_upstream_libredis_a_SOURCES += \
 	ringctl/follow/follow.c ringctl/follow/follow.h \
 	ringctl/follow/link.c \
 	ringctl/follow/repair.c \

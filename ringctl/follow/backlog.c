@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "ringctl/buffer.h"
-#include "ringctl/import/spool.h"
+#include "ringctl/upstream/spool.h"
 
 #define KEPT_BYTES (1u << 20) /* of the file, when it is empty */
 

@@ -2,7 +2,7 @@
 #ifndef RINGCTL_FOLLOW_FOLLOW_H
 #define RINGCTL_FOLLOW_FOLLOW_H
 
-#include "ringctl/import/upstream.h"
+#include "ringctl/upstream/upstream.h"
 
 /* Dies if O has options that contradict --follow, or that require it. SOURCE is the argument. */
 void follow_check_options(const struct options *o, const char *source);

@@ -11,8 +11,8 @@
 #include <stdio.h>
 
 #include "ringctl/follow/shard.h"
-#include "ringctl/import/redis_client.h"
 #include "ringctl/progress.h"
+#include "ringctl/upstream/redis_client.h"
 
 #define POLL_MS        20
 #define ACK_MS         250u

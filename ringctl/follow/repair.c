@@ -9,9 +9,9 @@
 
 #include "base/number.h"
 #include "ringctl/follow/applier.h"
-#include "ringctl/import/redis_client.h"
 #include "ringctl/progress.h"
 #include "ringctl/skips.h"
+#include "ringctl/upstream/redis_client.h"
 
 #define WIDTH_MAX    256u
 #define BATCH_BYTES  ((size_t)2 << 20) /* to aim at: the primary holds the replies in its memory */

@@ -5,7 +5,7 @@
 #include <stdint.h>
 
 #include "cluster/slot.h"
-#include "ringctl/import/url.h"
+#include "ringctl/parsers/url.h"
 
 #define REPLID_LEN   40u
 #define EOF_MARK_LEN 40u

@@ -13,7 +13,7 @@
 
 #include "ringctl/follow/backlog.h"
 #include "ringctl/follow/replies.h"
-#include "ringctl/import/upstream.h"
+#include "ringctl/upstream/upstream.h"
 
 #define NAMED_KEYS_MAX 100u /* in the summary */
 

@@ -8,8 +8,8 @@
 
 #include "base/number.h"
 #include "ringctl/follow/applier.h"
-#include "ringctl/import/rdb_file.h"
 #include "ringctl/import/sink.h"
+#include "ringctl/parsers/rdb_file.h"
 #include "ringctl/progress.h"
 
 #define STEP_KEYS  32768u

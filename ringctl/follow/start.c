@@ -9,10 +9,10 @@
 #include "ringctl/follow/backlog.h"
 #include "ringctl/follow/follow.h"
 #include "ringctl/import/fit.h"
-#include "ringctl/import/spool.h"
 #include "ringctl/progress.h"
 #include "ringctl/replay/replay.h"
 #include "ringctl/shared_pools.h"
+#include "ringctl/upstream/spool.h"
 
 #define SPOOL_DEFAULT (UINT64_C(8) << 30)
 

@@ -3,7 +3,7 @@
 #define RINGCTL_FOLLOW_START_H
 
 #include "ringctl/follow/watch.h"
-#include "ringctl/import/url.h"
+#include "ringctl/parsers/url.h"
 
 /* Returns how many bytes the backlogs of all shards may have. */
 uint64_t start_spool_limit(const struct options *o);

@@ -6,7 +6,7 @@
 #define RINGCTL_FOLLOW_SURVEY_H
 
 #include "ringctl/follow/shard.h"
-#include "ringctl/import/redis_client.h"
+#include "ringctl/upstream/redis_client.h"
 
 #define CANDIDATES_MAX 64u
 

@@ -3,7 +3,7 @@
 #define RINGCTL_IMPORT_CAPACITY_H
 
 #include "ringctl/fleet.h"
-#include "ringctl/import/item.h"
+#include "ringctl/parsers/item.h"
 
 /* The figures of the nodes that have answered. Unless noted, an item counts once, not per replica. */
 struct capacity {

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "ringctl/import/crawl.h"
-#include "ringctl/import/interrupt.h"
 #include "ringctl/progress.h"
+#include "ringctl/upstream/crawl.h"
+#include "ringctl/upstream/interrupt.h"
 
 /* Two readings of an unchanged TTL differ by the round trip, and because memcached's clock ticks
  * once a second, or less often under load. */

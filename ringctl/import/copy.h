@@ -10,7 +10,7 @@
 #define RINGCTL_IMPORT_COPY_H
 
 #include "ringctl/import/sink.h"
-#include "ringctl/import/upstream.h"
+#include "ringctl/upstream/upstream.h"
 
 /* Dies, with nothing written, if a server cannot be used at the start. A server that fails later
  * is reported to SINK, and the other servers are still copied. */

@@ -12,10 +12,10 @@
 #include "base/closest.h"
 #include "cluster/logfile.h"
 #include "proto/resp/library.h"
-#include "ringctl/import/json_value.h"
-#include "ringctl/import/lines.h"
-#include "ringctl/import/rdb_file.h"
 #include "ringctl/key_text.h"
+#include "ringctl/parsers/json_value.h"
+#include "ringctl/parsers/lines.h"
+#include "ringctl/parsers/rdb_file.h"
 #include "ringctl/progress.h"
 
 #define REPORTED_MAX 10u   /* invalid lines that get a message */

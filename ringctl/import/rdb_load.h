@@ -3,8 +3,8 @@
 #define RINGCTL_IMPORT_RDB_LOAD_H
 
 #include "ringctl/import/file.h"
-#include "ringctl/import/rdb_file.h"
 #include "ringctl/import/sink.h"
+#include "ringctl/parsers/rdb_file.h"
 
 struct rdb_load {
 	const struct options *o;

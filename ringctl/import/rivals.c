@@ -5,7 +5,7 @@
 
 #include "ringctl/buffer.h"
 #include "ringctl/progress.h"
-#include "ringctl/verify/lookup.h"
+#include "ringctl/upstream/lookup.h"
 
 #define ITEMS_MAX     8192u
 #define KEY_BYTES_SUM ((size_t)1 << 20)

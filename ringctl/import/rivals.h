@@ -8,7 +8,7 @@
 
 #include "ringctl/fleet.h"
 #include "ringctl/skips.h"
-#include "ringctl/verify/fingerprint.h"
+#include "ringctl/upstream/fingerprint.h"
 #include "ringctl/writer.h"
 
 struct rivals;

@@ -13,11 +13,11 @@
 #include "ringctl/buffer.h"
 #include "ringctl/import/capacity.h"
 #include "ringctl/import/fit.h"
-#include "ringctl/import/pace.h"
 #include "ringctl/import/rivals.h"
 #include "ringctl/key_text.h"
 #include "ringctl/progress.h"
 #include "ringctl/shared_pools.h"
+#include "ringctl/upstream/pace.h"
 
 /* Redis takes any 63 bits, but `restore` does not. The target shortens this expiry further. */
 #define LATEST_MS (UINT32_MAX * UINT64_C(1000))

@@ -8,7 +8,7 @@
 #ifndef RINGCTL_IMPORT_SINK_H
 #define RINGCTL_IMPORT_SINK_H
 
-#include "ringctl/import/item.h"
+#include "ringctl/parsers/item.h"
 #include "ringctl/ringctl.h"
 #include "ringctl/skips.h"
 #include "ringctl/writer.h"

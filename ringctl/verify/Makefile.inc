@@ -4,9 +4,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/tbl/differences.h \
 	ringctl/verify/collect.c \
 	ringctl/verify/findings.c \
-	ringctl/verify/fingerprint.c ringctl/verify/fingerprint.h \
 	ringctl/verify/ledger.c ringctl/verify/ledger.h \
-	ringctl/verify/lookup.c ringctl/verify/lookup.h \
 	ringctl/verify/piles.c ringctl/verify/piles.h \
 	ringctl/verify/recheck.c \
 	ringctl/verify/verify.c ringctl/verify/verify.h

@@ -5,7 +5,7 @@
 #include "ringctl/backup/walk.h"
 #include "ringctl/import/rdb_load.h"
 #include "ringctl/progress.h"
-#include "ringctl/verify/lookup.h"
+#include "ringctl/upstream/lookup.h"
 #include "ringctl/verify/verify.h"
 
 #define STEP_KEYS 1024u

@@ -6,7 +6,7 @@
 #ifndef RINGCTL_VERIFY_LEDGER_H
 #define RINGCTL_VERIFY_LEDGER_H
 
-#include "ringctl/verify/fingerprint.h"
+#include "ringctl/upstream/fingerprint.h"
 
 #define LEDGER_LIBRARIES KEY_DATABASES /* the database of the libraries of functions */
 

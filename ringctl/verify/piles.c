@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "ringctl/buffer.h"
-#include "ringctl/import/spool.h"
+#include "ringctl/upstream/spool.h"
 
 struct place {
 	uint64_t offset, len; /* a length of 0: nowhere */

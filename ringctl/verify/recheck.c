@@ -7,7 +7,7 @@
 
 #include "ringctl/buffer.h"
 #include "ringctl/progress.h"
-#include "ringctl/verify/lookup.h"
+#include "ringctl/upstream/lookup.h"
 #include "ringctl/verify/piles.h"
 #include "ringctl/verify/verify.h"
 

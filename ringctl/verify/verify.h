@@ -9,9 +9,9 @@
 #include <stdio.h>
 
 #include "ringctl/fleet.h"
-#include "ringctl/import/crawl.h"
 #include "ringctl/import/file.h"
 #include "ringctl/skips.h"
+#include "ringctl/upstream/crawl.h"
 #include "ringctl/verify/ledger.h"
 
 #define VERIFY_NO_AOF                                                                                 \

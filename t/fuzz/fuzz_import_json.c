@@ -3,8 +3,8 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "ringctl/import/json_value.h"
-#include "ringctl/import/lines.h"
+#include "ringctl/parsers/json_value.h"
+#include "ringctl/parsers/lines.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* t/fuzz/fuzz_import_memcached.c: any line from memcached. What is accepted is within the limits. */
 #include <stdint.h>
 
-#include "ringctl/import/memcached_reply.h"
+#include "ringctl/parsers/memcached_reply.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

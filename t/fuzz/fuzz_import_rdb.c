@@ -3,7 +3,7 @@
 #include <stdint.h>
 
 #include "proto/resp/rdb.h"
-#include "ringctl/import/rdb_file.h"
+#include "ringctl/parsers/rdb_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

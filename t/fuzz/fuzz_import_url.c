@@ -1,7 +1,7 @@
 /* t/fuzz/fuzz_import_url.c: any URL. An accepted one has servers, and none overlaps the login. */
 #include <stdint.h>
 
-#include "ringctl/import/url.h"
+#include "ringctl/parsers/url.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,10 +2,10 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "ringctl/import/decode.h"
-#include "ringctl/import/json_item.h"
-#include "ringctl/import/memcached_reply.h"
-#include "ringctl/import/url.h"
+#include "ringctl/parsers/decode.h"
+#include "ringctl/parsers/json_item.h"
+#include "ringctl/parsers/memcached_reply.h"
+#include "ringctl/parsers/url.h"
 
 #define COUNT_OF(a) (sizeof(a) / sizeof((a)[0]))
 

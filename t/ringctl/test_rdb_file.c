@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "proto/resp/rdb.h"
-#include "ringctl/import/rdb_file.h"
+#include "ringctl/parsers/rdb_file.h"
 
 #define END        "\xff\0\0\0\0\0\0\0\0"
 #define MODULE_ID  "\x81\0\0\0\0\0\0\x04\0" /* AAAAAAAAB */

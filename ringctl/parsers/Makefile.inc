@@ -1,0 +1,12 @@
+# A library, so that tests and fuzzers can link it.
+noinst_LIBRARIES += ringctl/parsers/libparsers.a
+ringctl_parsers_libparsers_a_SOURCES = \
+	ringctl/parsers/decode.c ringctl/parsers/decode.h \
+	ringctl/parsers/item.h \
+	ringctl/parsers/json_item.c ringctl/parsers/json_item.h \
+	ringctl/parsers/json_value.c ringctl/parsers/json_value.h \
+	ringctl/parsers/lines.c ringctl/parsers/lines.h \
+	ringctl/parsers/memcached_reply.c ringctl/parsers/memcached_reply.h \
+	ringctl/parsers/rdb_file.c ringctl/parsers/rdb_file.h \
+	ringctl/parsers/url.c ringctl/parsers/url.h
+EXTRA_DIST += ringctl/parsers/README.md
