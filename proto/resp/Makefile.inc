@@ -2,6 +2,7 @@ EXTRA_DIST += proto/resp/README.md
 proto_libproto_a_SOURCES += \
 	proto/resp/double.c proto/resp/double.h \
 	proto/resp/dump.c proto/resp/dump.h \
+	proto/resp/encode.h \
 	proto/resp/library.c proto/resp/library.h \
 	proto/resp/rdb.c proto/resp/rdb.h \
 	proto/resp/rdb_input.c proto/resp/rdb_input.h \

@@ -1,6 +1,7 @@
 /* server/resp/blocking/conditions.c: see conditions.h. */
 #include "server/resp/blocking/conditions.h"
 
+#include "proto/resp/encode.h"
 #include "proto/resp/number.h"
 #include "proto/resp/take.h"
 #include "server/core/worker.h"
@@ -181,14 +182,6 @@ block_request_meets_crowd(const struct resp_call *call, const struct block_reque
 	return true;
 }
 
-static void
-append_word(struct buffer *to, struct slice word)
-{
-	buffer_printf(to, "$%zu\r\n", word.len);
-	buffer_append(to, word);
-	buffer_append(to, SLICE_LITERAL("\r\n"));
-}
-
 void
 block_request_narrow(const struct resp_call *call, const struct block_request *request,
     const bool *chosen, uint32_t count, struct buffer *to)
@@ -196,26 +189,26 @@ block_request_narrow(const struct resp_call *call, const struct block_request *r
 	const uint32_t first = resp_key_index(call, 0), keys = request->keys;
 	char text[RESP_INTEGER_MAX];
 
-	buffer_printf(to, "*%u\r\n", call->argc - keys + count);
+	resp_encode_count(to, call->argc - keys + count);
 	for (uint32_t i = 0; i < call->argc; i++)
 		if (i + 1 == first && call->row->last == RESP_NUMKEYS)
-			append_word(
+			resp_encode_word(
 			    to, slice_of(text, (size_t)(resp_format_integer(text, count) - text)));
 		else if (i < first || i >= first + keys || chosen[i - first])
-			append_word(to, call->argv[i]);
+			resp_encode_word(to, call->argv[i]);
 }
 
 /* ---------------------------------------------------------------- probes */
 
-/* Adds the command with the HEAD and the key number I of CALL to *PLAN. Frees that if memory is out. */
+/* Adds the command NAME with the key number I of CALL to *PLAN. Frees that if memory is out. */
 static void
-add_probe(struct resp_plan **plan, const struct resp_call *call, const char *head, uint32_t i)
+add_probe(struct resp_plan **plan, const struct resp_call *call, const char *name, uint32_t i)
 {
+	const struct slice words[] = {slice_of_string(name), call->argv[resp_key_index(call, i)]};
 	struct buffer bytes = {0};
 	struct stored_call probe;
 
-	buffer_append(&bytes, slice_of_string(head));
-	append_word(&bytes, call->argv[resp_key_index(call, i)]);
+	resp_encode(&bytes, words, 2);
 	if (bytes.failed || !stored_call_init(&probe, call->conn, buffer_bytes(&bytes))) {
 		resp_plan_free(plan);
 	} else {
@@ -231,7 +224,7 @@ probe_plan(const struct resp_call *call, uint32_t count)
 	struct resp_plan *plan = resp_plan_new(call->conn);
 
 	for (uint32_t i = 0; plan != NULL && i < count; i++)
-		add_probe(&plan, call, "*2\r\n$6\r\nEXISTS\r\n", i);
+		add_probe(&plan, call, "EXISTS", i);
 	if (plan != NULL)
 		txn_loosen(resp_plan_txn(plan));
 	return plan;
@@ -265,7 +258,7 @@ dollars_plan(const struct resp_call *call)
 
 	for (uint32_t i = 0; plan != NULL && i < resp_key_count(call); i++)
 		if (slice_is(id_of(call, i), "$"))
-			add_probe(&plan, call, "*2\r\n$6\r\nXPROBE\r\n", i);
+			add_probe(&plan, call, "XPROBE", i);
 	return plan;
 }
 
@@ -273,7 +266,7 @@ dollars_plan(const struct resp_call *call)
 void
 dollars_replace(const struct resp_call *call, struct resp_plan *plan, struct buffer *to)
 {
-	buffer_printf(to, "*%u\r\n", call->argc);
+	resp_encode_count(to, call->argc);
 	for (uint32_t i = 0; i < call->argc; i++) {
 		struct slice word = call->argv[i];
 
@@ -284,6 +277,6 @@ dollars_replace(const struct resp_call *call, struct resp_plan *plan, struct buf
 			word =
 			    resp_take(&reply, &id) && id.type == '$' ? id.text : SLICE_LITERAL("0");
 		}
-		append_word(to, word);
+		resp_encode_word(to, word);
 	}
 }
