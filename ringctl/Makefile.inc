@@ -15,6 +15,7 @@ ringctl_ringctl_SOURCES = \
 	ringctl/progress.c ringctl/progress.h \
 	ringctl/record.c ringctl/record.h \
 	ringctl/remembered.c ringctl/remembered.h \
+	ringctl/resp_session.c ringctl/resp_session.h \
 	ringctl/ringctl.h \
 	ringctl/secrets.c \
 	ringctl/secure.c \

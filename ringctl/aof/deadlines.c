@@ -28,7 +28,7 @@ plan(struct release *r, struct slice key, const struct slice *field, uint64_t at
 	const struct slice argv[] = {field != NULL ? WORD("HPEXPIREAT") : WORD("PEXPIREAT"), key,
 	    number_slice(text, at), WORD("FIELDS"), WORD("1"), field != NULL ? *field : key};
 
-	target_encode(&r->commands, argv, field != NULL ? 6 : 3);
+	buffer_put_command(&r->commands, argv, field != NULL ? 6 : 3);
 }
 
 static void
@@ -73,7 +73,7 @@ static bool
 read_page(struct release *r, const struct slice *hash, struct slice names)
 {
 	struct target *t = r->target;
-	struct target_reply reply;
+	struct session_reply reply;
 	struct slice rest, name;
 	bool ok;
 
@@ -82,12 +82,12 @@ read_page(struct release *r, const struct slice *hash, struct slice names)
 	target_encode_select(&t->session.output, r->db);
 	for (rest = names; slice_take_counted(&rest, &name);) {
 		if (hash != NULL)
-			target_encode(&t->session.output,
+			buffer_put_command(&t->session.output,
 			    (struct slice[]){
 				WORD("HPEXPIRETIME"), *hash, WORD("FIELDS"), WORD("1"), name},
 			    5);
 		else if (is_asked(r, hash, name))
-			target_encode(
+			buffer_put_command(
 			    &t->session.output, (struct slice[]){WORD("PEXPIRETIME"), name}, 2);
 	}
 	ok = target_read(t, &reply);

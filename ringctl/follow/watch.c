@@ -72,7 +72,7 @@ connect_to(struct watch *w, unsigned i, struct session *s)
 		return s->is_open;
 	password = slice_of_string(user_of(&w->o));
 	name = slice_take_until(&password, ' ');
-	target_encode(&s->output, (struct slice[]){SLICE_LITERAL("AUTH"), name, password}, 3);
+	buffer_put_command(&s->output, (struct slice[]){SLICE_LITERAL("AUTH"), name, password}, 3);
 	return session_line(s, &line);
 }
 
@@ -85,7 +85,7 @@ ask_info(struct watch *w, unsigned i, const struct slice *argv, uint32_t argc, s
 
 	if (!s->is_open && !connect_to(w, i, s))
 		return false;
-	target_encode(&s->output, argv, argc);
+	buffer_put_command(&s->output, argv, argc);
 	if (!session_line(s, &line))
 		return false;
 	if (!slice_take_prefix(&line, "$") || !number_parse_u32(line, &len) || len > INFO_MAX)

@@ -115,7 +115,7 @@ pipeline_add(struct pipeline *p, unsigned db, const struct slice *argv, uint32_t
 		target_encode_select(&b->commands, b->db = db);
 		(void)add_entry(b, CHECK_SELECT);
 	}
-	target_encode(&b->commands, argv, argc);
+	buffer_put_command(&b->commands, argv, argc);
 	(void)add_entry(b, check);
 }
 
@@ -142,7 +142,7 @@ static const char expired_early[] = "it may have expired in the target before a 
 
 /* -1 stands for no deadline, and -2 for a missing key or field. */
 static bool
-read_ttls(struct target *t, struct entry *entry, struct target_reply reply)
+read_ttls(struct target *t, struct entry *entry, struct session_reply reply)
 {
 	const bool is_list = reply.type == '*';
 
@@ -159,7 +159,7 @@ static bool
 read_reply(struct pipeline *p, struct entry *entry)
 {
 	char text[SESSION_QUOTE_MAX];
-	struct target_reply reply;
+	struct session_reply reply;
 
 	if (!target_read(&p->target, &reply))
 		return false;
@@ -184,7 +184,7 @@ read_replies(struct pipeline *p)
 {
 	static const char broken[] = "the connection to the target broke";
 	const struct batch *b = &p->sent;
-	struct target_reply reply;
+	struct session_reply reply;
 
 	for (size_t i = 0; i < count_of(b); i++)
 		if (entry_at(b, i)->check != CHECK_UNSENT && !read_reply(p, entry_at(b, i)))
@@ -316,7 +316,7 @@ send_batch(struct pipeline *p)
 	target_prepare(&p->target);
 	b->replicas = p->target.replicas;
 	if (b->replicas > 0)
-		target_encode(&b->commands,
+		buffer_put_command(&b->commands,
 		    (struct slice[]){SLICE_LITERAL("WAIT"), number_slice(text, b->replicas),
 			SLICE_LITERAL(WAIT_MS)},
 		    3);

@@ -179,13 +179,13 @@ swap(struct replay *r, const struct step *step)
 
 /* Sends a command once. Returns false if the connection has broken. */
 static bool
-ask(struct replay *r, const struct slice *argv, uint32_t argc, struct target_reply *reply)
+ask(struct replay *r, const struct slice *argv, uint32_t argc, struct session_reply *reply)
 {
 	struct target *t = &r->pipeline.target;
 
 	pipeline_flush(&r->pipeline);
 	target_prepare(t);
-	target_encode(&t->session.output, argv, argc);
+	buffer_put_command(&t->session.output, argv, argc);
 	return target_read(t, reply) && target_skip(t, reply);
 }
 
@@ -205,7 +205,7 @@ replay_lacks_functions(struct replay *r)
 	if (atomic_load(&has_claimed_functions))
 		return true;
 	/* A refusal must not end the program here, and a long reply is of no interest. */
-	target_encode(&t->session.output,
+	buffer_put_command(&t->session.output,
 	    (struct slice[]){SLICE_LITERAL("FUNCTION"), SLICE_LITERAL("LIST")}, 2);
 	if (!session_line(&t->session, &line))
 		return false;
@@ -227,7 +227,7 @@ apply_function(struct replay *r, const struct step *step)
 	const bool is_load = step->op == OP_RESP_FUNCTION_LOAD;
 	const char *why = NULL;
 	char text[SESSION_QUOTE_MAX];
-	struct target_reply reply;
+	struct session_reply reply;
 
 	if (!r->owns_functions && !is_load)
 		why = "the target has libraries of its own, or runs without --scripts";
@@ -248,7 +248,7 @@ void
 replay_global(struct replay *r, const struct step *step)
 {
 	const uint32_t db = replay_target_db(r, r->db);
-	struct target_reply reply;
+	struct session_reply reply;
 
 	if (step->op == OP_RESP_FLUSHALL) {
 		replay_wipe(r, ~0u);

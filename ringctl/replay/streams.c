@@ -47,14 +47,14 @@ parse(struct deletion *d, const struct step *step)
 
 /* Sends a read behind all writes. False unless its reply is an array, whose elements follow. */
 static bool
-query(struct deletion *d, const struct slice *argv, uint32_t argc, struct target_reply *reply)
+query(struct deletion *d, const struct slice *argv, uint32_t argc, struct session_reply *reply)
 {
 	struct target *t = &d->r->pipeline.target;
 
 	pipeline_flush(&d->r->pipeline);
 	target_prepare(t);
 	target_encode_select(&t->session.output, d->db);
-	target_encode(&t->session.output, argv, argc);
+	buffer_put_command(&t->session.output, argv, argc);
 	if (!target_read(t, reply))
 		return false;
 	return target_read(t, reply) && reply->type == '*';
@@ -64,7 +64,7 @@ static bool
 read_group(struct deletion *d)
 {
 	struct target *t = &d->r->pipeline.target;
-	struct target_reply map, reply;
+	struct session_reply map, reply;
 
 	if (!target_read(t, &map))
 		return false;
@@ -86,7 +86,7 @@ read_group(struct deletion *d)
 static bool
 read_groups(struct deletion *d)
 {
-	struct target_reply list;
+	struct session_reply list;
 	bool ok = query(d, (struct slice[]){WORD("XINFO"), WORD("GROUPS"), d->key}, 3, &list);
 
 	for (int64_t i = 0; ok && i < list.number; i++)
@@ -97,7 +97,7 @@ read_groups(struct deletion *d)
 static bool
 ask_if_pending(struct deletion *d, struct slice group, struct slice id, bool *is_pending)
 {
-	struct target_reply list;
+	struct session_reply list;
 
 	if (!query(
 		d, (struct slice[]){WORD("XPENDING"), d->key, group, id, id, WORD("1")}, 6, &list))

@@ -3,8 +3,6 @@
 
 #include <errno.h>
 
-#include "proto/resp/write.h"
-
 #define REPLY_LINE_MAX  ((size_t)128 << 10)
 #define CONNECT_TIMEOUT 10000 /* milliseconds */
 #define IDLE_MS         500u  /* a server closes idle connections after a second at the earliest */
@@ -20,25 +18,11 @@ explain(struct session *s, int error)
 }
 
 void
-target_encode(struct buffer *b, const struct slice *argv, uint32_t argc)
-{
-	size_t most = RESP_HEAD_MAX;
-	char *p;
-
-	for (uint32_t i = 0; i < argc; i++)
-		most += RESP_HEAD_MAX + argv[i].len + 2;
-	p = resp_write_head(buffer_reserve(b, most), '*', argc);
-	for (uint32_t i = 0; i < argc; i++)
-		p = resp_write_bulk(p, argv[i]);
-	b->len = (size_t)(p - b->data);
-}
-
-void
 target_encode_select(struct buffer *b, unsigned db)
 {
 	char text[NUMBER_U64_MAX_LEN];
 
-	target_encode(b, (struct slice[]){SLICE_LITERAL("SELECT"), number_slice(text, db)}, 2);
+	buffer_put_command(b, (struct slice[]){SLICE_LITERAL("SELECT"), number_slice(text, db)}, 2);
 }
 
 /* ---------------------------------------------------------------- replies */
@@ -53,33 +37,8 @@ reject(const struct target *t, struct slice error)
 				     : "; check the user in the --user file");
 }
 
-static bool
-read_element(struct session *s, struct target_reply *reply)
-{
-	static const char foreign[] = "the reply is not in the Redis protocol";
-	struct slice line;
-
-	if (!session_line(s, &line))
-		return false;
-	if (line.len == 0)
-		return session_fail(s, foreign);
-	*reply = (struct target_reply){line.ptr[0], 0, slice_of(line.ptr + 1, line.len - 1)};
-	if (reply->type == '+' || reply->type == '-')
-		return true;
-	if ((reply->type != ':' && reply->type != '$' && reply->type != '*') ||
-	    !number_parse_i64(reply->text, &reply->number))
-		return session_fail(s, foreign);
-	reply->text.len = 0;
-	if (reply->type != '$' || reply->number < 0)
-		return true;
-	if (!session_bytes(s, (size_t)reply->number + 2, &reply->text))
-		return false;
-	reply->text.len -= 2;
-	return true;
-}
-
 static void
-check_login(const struct target *t, const struct target_reply *reply)
+check_login(const struct target *t, const struct session_reply *reply)
 {
 	if (reply->type == '-' &&
 	    (slice_has_prefix(reply->text, "NOPERM") || slice_has_prefix(reply->text, "NOAUTH") ||
@@ -88,9 +47,9 @@ check_login(const struct target *t, const struct target_reply *reply)
 }
 
 bool
-target_read(struct target *t, struct target_reply *reply)
+target_read(struct target *t, struct session_reply *reply)
 {
-	if (read_element(&t->session, reply)) {
+	if (resp_session_read(&t->session, INT64_MAX, reply)) {
 		check_login(t, reply);
 		return true;
 	}
@@ -102,9 +61,9 @@ target_read(struct target *t, struct target_reply *reply)
 }
 
 bool
-target_skip(struct target *t, const struct target_reply *reply)
+target_skip(struct target *t, const struct session_reply *reply)
 {
-	struct target_reply element;
+	struct session_reply element;
 
 	for (int64_t left = reply->type == '*' ? reply->number : 0; left > 0; left--) {
 		if (!target_read(t, &element))
@@ -118,10 +77,10 @@ target_skip(struct target *t, const struct target_reply *reply)
 /* ---------------------------------------------------------------- connecting */
 
 static bool
-greet_with(struct target *t, const struct slice *argv, uint32_t argc, struct target_reply *reply)
+greet_with(struct target *t, const struct slice *argv, uint32_t argc, struct session_reply *reply)
 {
-	target_encode(&t->session.output, argv, argc);
-	if (!read_element(&t->session, reply))
+	buffer_put_command(&t->session.output, argv, argc);
+	if (!resp_session_read(&t->session, INT64_MAX, reply))
 		return false;
 	check_login(t, reply);
 	return true;
@@ -143,25 +102,21 @@ note_process(struct target *t, struct slice info)
 	memcpy(t->run_id, run_id, sizeof(run_id));
 }
 
-/* A server without users refuses AUTH with a plain error, which does no harm. */
 static bool
 connect_to(struct target *t, const struct address *address)
 {
 	static const struct session_kind kind = {REPLY_LINE_MAX, UINT64_MAX, explain};
 	const struct slice info[] = {SLICE_LITERAL("INFO"), SLICE_LITERAL("server")};
 	struct options o = *t->fleet.o;
-	struct target_reply reply;
+	struct session_reply reply;
 
 	o.timeout = o.has_timeout ? o.timeout : CONNECT_TIMEOUT;
 	if (!session_connect(&t->session, &kind, &o, address))
 		return false;
 	if (o.user != NULL) {
-		struct slice password = slice_of_string(user_of(&o));
-		const struct slice name = slice_take_until(&password, ' ');
-
-		if (!greet_with(
-			t, (struct slice[]){SLICE_LITERAL("AUTH"), name, password}, 3, &reply))
+		if (!resp_session_log_in(&t->session, &o, &reply))
 			return false;
+		check_login(t, &reply);
 	}
 	if (!greet_with(t, &SLICE_LITERAL("READWRITE"), 1, &reply) ||
 	    !greet_with(t, info, 2, &reply))
@@ -208,7 +163,7 @@ void
 target_prepare(struct target *t)
 {
 	const uint64_t end = end_of_patience(t);
-	struct target_reply reply;
+	struct session_reply reply;
 
 	if (t->session.is_open && monotonic_ms() > t->last_used_ms + IDLE_MS)
 		(void)greet_with(t, &SLICE_LITERAL("PING"), 1, &reply);
@@ -242,19 +197,19 @@ replay_target_fini(struct target *t)
 
 /* ---------------------------------------------------------------- single commands */
 
-struct target_reply
+struct session_reply
 target_call(struct target *t, unsigned db, const struct slice *argv, uint32_t argc)
 {
 	const uint64_t end = end_of_patience(t);
 	char text[SESSION_QUOTE_MAX];
-	struct target_reply reply;
+	struct session_reply reply;
 
 	for (;; target_refresh(t)) {
 		bool has_reply;
 
 		target_prepare(t);
 		target_encode_select(&t->session.output, db);
-		target_encode(&t->session.output, argv, argc);
+		buffer_put_command(&t->session.output, argv, argc);
 		has_reply = target_read(t, &reply);
 		has_reply = has_reply && target_read(t, &reply);
 		if (has_reply && reply.type != '-')
@@ -270,7 +225,7 @@ target_call(struct target *t, unsigned db, const struct slice *argv, uint32_t ar
 static bool
 read_page(struct target *t, uint64_t *cursor, struct buffer *names)
 {
-	struct target_reply reply, list;
+	struct session_reply reply, list;
 
 	if (!target_read(t, &reply) || !number_parse_u64(reply.text, cursor) ||
 	    !target_read(t, &list))

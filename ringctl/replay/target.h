@@ -9,7 +9,7 @@
 
 #include "base/number.h"
 #include "ringctl/fleet.h"
-#include "ringctl/session.h"
+#include "ringctl/resp_session.h"
 
 #define TARGET_RUN_ID_MAX 64u
 
@@ -22,13 +22,6 @@ struct target {
 	char run_id[TARGET_RUN_ID_MAX];
 };
 
-/* One element of a reply. The elements of an array follow it. */
-struct target_reply {
-	char type;         /* '+', '-', ':', '$' or '*' */
-	int64_t number;    /* an integer, or a length; -1 for nil */
-	struct slice text; /* valid until the next read */
-};
-
 /* Connects, or dies. O must outlive T. */
 void replay_target_init(struct target *t, const struct options *o);
 void replay_target_fini(struct target *t);
@@ -39,17 +32,16 @@ void target_prepare(struct target *t);
 /* Reads the topology again, after a write was not confirmed. */
 void target_refresh(struct target *t);
 
-/* Appends a command to B, which may be t->session.output: the next read sends that. */
-void target_encode(struct buffer *b, const struct slice *argv, uint32_t argc);
+/* Appends SELECT to B, which may be t->session.output: the next read sends that. */
 void target_encode_select(struct buffer *b, unsigned db);
 
 /* Read one element, or skip the elements of an array. False if the connection has broken. */
-bool target_read(struct target *t, struct target_reply *reply);
-bool target_skip(struct target *t, const struct target_reply *reply);
+bool target_read(struct target *t, struct session_reply *reply);
+bool target_skip(struct target *t, const struct session_reply *reply);
 
 /* Sends a command that may be repeated, in database DB, until its reply is no error. Returns the
  * first element of that reply, and dies after --wait seconds. */
-struct target_reply target_call(
+struct session_reply target_call(
     struct target *t, unsigned db, const struct slice *argv, uint32_t argc);
 
 /* One call of SCAN, or of HSCAN without values unless HASH is NULL. Replaces the contents of NAMES
