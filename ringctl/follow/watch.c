@@ -5,9 +5,11 @@
 
 #include "base/key_name.h"
 #include "base/losses.h"
+#include "base/number.h"
 #include "proto/resp/table.h"
+#include "ringctl/fleet.h"
 #include "ringctl/key_text.h"
-#include "ringctl/replay/target.h"
+#include "ringctl/resp_session.h"
 
 #define INFO_MAX    (1u << 20)
 #define TIMEOUT_MS  1000
@@ -66,31 +68,28 @@ connect_to(struct watch *w, unsigned i, struct session *s)
 {
 	static const struct session_kind kind = {INFO_MAX, UINT64_MAX, explain};
 	const struct address address = fleet_address(&w->fleet, i);
-	struct slice password, name, line;
+	struct session_reply reply;
 
 	if (!session_connect(s, &kind, &w->o, &address) || w->o.user == NULL)
 		return s->is_open;
-	password = slice_of_string(user_of(&w->o));
-	name = slice_take_until(&password, ' ');
-	buffer_put_command(&s->output, (struct slice[]){SLICE_LITERAL("AUTH"), name, password}, 3);
-	return session_line(s, &line);
+	return resp_session_log_in(s, &w->o, &reply);
 }
 
 static bool
 ask_info(struct watch *w, unsigned i, const struct slice *argv, uint32_t argc, struct slice *info)
 {
 	struct session *s = &node_at(w, i)->session;
-	struct slice line;
-	uint32_t len;
+	struct session_reply reply;
 
 	if (!s->is_open && !connect_to(w, i, s))
 		return false;
 	buffer_put_command(&s->output, argv, argc);
-	if (!session_line(s, &line))
+	if (!resp_session_read(s, INFO_MAX, &reply))
 		return false;
-	if (!slice_take_prefix(&line, "$") || !number_parse_u32(line, &len) || len > INFO_MAX)
+	if (reply.type != '$' || reply.number < 0)
 		return session_fail(s, "INFO is refused");
-	return session_bytes(s, len + 2, info);
+	*info = reply.text;
+	return true;
 }
 
 /* NAME is "set" or "xgroup|create". */
