@@ -6,7 +6,7 @@
 
 #include "proto/resp/library.h"
 #include "ringctl/progress.h"
-#include "ringctl/session.h"
+#include "ringctl/resp_session.h"
 
 #define REPLY_MAX       4096u
 #define DEFAULT_TIMEOUT 30000 /* milliseconds: more than a node waits for the others */
@@ -17,28 +17,6 @@ explain(struct session *s, int error UNUSED)
 	return secure_failure(&s->channel, "the server did not answer a Redis command");
 }
 
-/* Sends a command of three words, and reads the first line of its reply. */
-static bool
-ask(struct session *s, const char *name, struct slice first, struct slice second,
-    struct slice *line)
-{
-	const struct slice words[] = {slice_of_string(name), first, second};
-	struct slice value;
-
-	buffer_printf(&s->output, "*3\r\n");
-	for (size_t i = 0; i < 3; i++) {
-		buffer_printf(&s->output, "$%zu\r\n", words[i].len);
-		buffer_put(&s->output, words[i].ptr, words[i].len);
-		buffer_printf(&s->output, "\r\n");
-	}
-	if (!session_line(s, line))
-		return false;
-	if (!slice_has_prefix(*line, "$"))
-		return true;
-	*line = SLICE_LITERAL("+OK");
-	return session_line(s, &value);
-}
-
 /* The reply to AUTH does not matter: a server may need no login, and otherwise refuses the libraries. */
 static bool
 connect_to(struct session *s, const struct options *o, const struct fleet *fleet, unsigned node)
@@ -46,29 +24,32 @@ connect_to(struct session *s, const struct options *o, const struct fleet *fleet
 	static const struct session_kind kind = {REPLY_MAX, UINT64_MAX, explain};
 	const struct address address = fleet_address(fleet, node);
 	struct options patient = *o;
-	struct slice password, name, line;
+	struct session_reply reply;
 
 	patient.timeout = o->has_timeout ? o->timeout : DEFAULT_TIMEOUT;
 	if (!session_connect(s, &kind, &patient, &address))
 		return false;
 	if (o->user == NULL)
 		return true;
-	password = slice_of_string(user_of(o));
-	name = slice_take_until(&password, ' ');
-	return ask(s, "AUTH", name, password, &line);
+	return resp_session_log_in(s, o, &reply);
 }
 
 /* Returns NULL, or why the target lacks the library. That may be in TEXT. */
 static const char *
 load(struct session *s, struct slice code, char text[SESSION_QUOTE_MAX])
 {
-	struct slice line;
+	const struct slice words[] = {SLICE_LITERAL("FUNCTION"), SLICE_LITERAL("LOAD"), code};
+	struct session_reply reply;
 
-	if (!s->is_open || !ask(s, "FUNCTION", SLICE_LITERAL("LOAD"), code, &line))
+	if (!s->is_open)
 		return s->why != NULL ? s->why : "no node has keys";
-	if (slice_is(line, "+OK") || slice_has_prefix(line, "-ERR Library '"))
+	buffer_put_command(&s->output, words, 3);
+	/* The reply is the library's name, which is a part of its code. */
+	if (!resp_session_read(s, (int64_t)code.len, &reply))
+		return s->why;
+	if (reply.type == '$' || slice_has_prefix(reply.text, "ERR Library '"))
 		return NULL;
-	return session_quote(text, line);
+	return session_quote(text, reply.text);
 }
 
 uint64_t
