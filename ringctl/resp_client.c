@@ -5,6 +5,8 @@
 #include <hiredis/hiredis.h>
 #include <stdio.h>
 
+#include "ringctl/resp_session.h"
+
 #define INPUT_MAX (UINT64_C(1) << 31)
 
 static const char not_redis[] =
@@ -18,7 +20,7 @@ explain(struct session *s, int error)
 						  : "the server closed the connection");
 }
 
-static const struct session_kind kind = {.input_max = INPUT_MAX, .explain = explain};
+static const struct session_kind kind = {INPUT_MAX, INPUT_MAX, explain};
 
 /* hiredis limits the depth of arrays. */
 static json_t *
@@ -49,18 +51,11 @@ json_of_reply(const redisReply *reply) /* NOLINT(misc-no-recursion) */
 static json_t *
 exchange(struct resp_client *c, const char *const *words)
 {
-	struct buffer *out = &c->session.output;
 	struct slice bytes;
 	void *reply = NULL;
 	json_t *result;
-	size_t count = 0;
 
-	while (words[count] != NULL)
-		count++;
-	buffer_printf(out, "*%zu\r\n", count);
-	for (size_t i = 0; i < count; i++)
-		buffer_printf(out, "$%zu\r\n%s\r\n", strlen(words[i]), words[i]);
-	(void)allocated(out->failed ? NULL : out);
+	buffer_put_strings(&c->session.output, words);
 	while (reply == NULL) {
 		if (!session_some(&c->session, &bytes))
 			return NULL;
@@ -89,23 +84,16 @@ resp_bytes(json_t *reply)
 				     : SLICE_LITERAL("");
 }
 
-/* A server without users answers with ERR, and needs no login. */
 static bool
 log_in(struct resp_client *c)
 {
-	char name[USER_MAX + 1], *password;
-	json_t *reply;
-	bool good;
+	struct session_reply reply;
 
-	(void)snprintf(name, sizeof(name), "%s", user_of(c->o));
-	password = strchrnul(name, ' ');
-	if (*password != '\0')
-		*password++ = '\0';
-	reply = exchange(c, RESP_WORDS("AUTH", name, password));
-	good = reply != NULL &&
-	    (!resp_is_error(reply, "WRONGPASS") || session_fail(&c->session, client_refused));
-	json_decref(reply);
-	return good;
+	if (!resp_session_log_in(&c->session, c->o, &reply))
+		return false;
+	if (reply.type == '-' && slice_has_prefix(reply.text, "WRONGPASS"))
+		return session_fail(&c->session, client_refused);
+	return true;
 }
 
 /* A server without the Redis protocol would take each word of a request for a command. So the first
