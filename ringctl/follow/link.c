@@ -12,6 +12,7 @@
 
 #include "ringctl/follow/shard.h"
 #include "ringctl/progress.h"
+#include "ringctl/resp_session.h"
 #include "ringctl/upstream/redis_client.h"
 
 #define POLL_MS        20
@@ -225,14 +226,16 @@ static bool
 request_stream(struct link *l, bool continues, struct slice *line)
 {
 	const char *replid = continues ? l->replid.text : "?";
-	char offset[24], request[128];
-	const int len =
-	    snprintf(offset, sizeof(offset), "%" PRId64, continues ? (int64_t)l->offset + 1 : -1);
+	struct buffer request = {0};
+	char offset[24];
+	bool is_sent;
 
-	(void)snprintf(request, sizeof(request), "*3\r\n$5\r\nPSYNC\r\n$%zu\r\n%s\r\n$%d\r\n%s\r\n",
-	    strlen(replid), replid, len, offset);
+	(void)snprintf(offset, sizeof(offset), "%" PRId64, continues ? (int64_t)l->offset + 1 : -1);
+	buffer_put_strings(&request, (const char *const[]){"PSYNC", replid, offset, NULL});
 	l->heard_ms = monotonic_ms();
-	return session_send(&l->upstream.session, slice_of_string(request)) && read_line(l, line);
+	is_sent = session_send(&l->upstream.session, buffer_bytes(&request));
+	buffer_fini(&request);
+	return is_sent && read_line(l, line);
 }
 
 static bool

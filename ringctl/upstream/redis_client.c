@@ -8,36 +8,19 @@
 #include "base/number.h"
 #include "ringctl/parsers/item.h"
 #include "ringctl/progress.h"
+#include "ringctl/resp_session.h"
 
 #define REPLY_MAX ((size_t)IMPORT_VALUE_MAX + (1u << 20))
 #define NODES_MAX 4096u
 
 /* ---------------------------------------------------------------- requests and replies */
 
-static void
-write_head(struct upstream *s, char type, size_t count)
-{
-	char head[NUMBER_U64_MAX_LEN + 8] = {type};
-
-	upstream_write(s, slice_of(head, (size_t)(number_format_line(head + 1, count) - head)));
-}
-
-static void
-write_word(struct upstream *s, struct slice word)
-{
-	write_head(s, '$', word.len);
-	upstream_write(s, word);
-	upstream_write(s, SLICE_LITERAL("\r\n"));
-}
-
 void
 redis_queue(struct upstream *s, const struct slice *words, size_t count)
 {
 	if (s->is_asking)
-		upstream_write(s, SLICE_LITERAL("*1\r\n$6\r\nASKING\r\n"));
-	write_head(s, '*', count);
-	for (size_t i = 0; i < count; i++)
-		write_word(s, words[i]);
+		buffer_put_command(&s->session.output, &SLICE_LITERAL("ASKING"), 1);
+	buffer_put_command(&s->session.output, words, count);
 }
 
 static redisReply *
@@ -83,14 +66,8 @@ redis_next(struct upstream *s)
 const redisReply *
 redis_ask(struct upstream *s, const char *const *words)
 {
-	size_t count = 0;
-
 	ASSERT(!s->is_asking);
-	while (words[count] != NULL)
-		count++;
-	write_head(s, '*', count);
-	for (size_t i = 0; i < count; i++)
-		write_word(s, slice_of_string(words[i]));
+	buffer_put_strings(&s->session.output, words);
 	return redis_next(s);
 }
 
