@@ -173,6 +173,7 @@ fetcher_recover(struct fetcher *f, bool has_advanced)
 	const uint64_t now = monotonic_ms();
 
 	f->status = s->status;
+	f->needs_no_login = s->needs_no_login;
 	f->may_pass = s->is_unavailable ||
 	    (s->status == STATUS_NO_SERVER && !s->is_lost && (!s->is_silent || f->cluster != NULL));
 	(void)snprintf(f->error, sizeof(f->error), "%s: %s", f->link->server.name, s->error);

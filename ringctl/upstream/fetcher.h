@@ -35,6 +35,7 @@ struct fetcher {
 	/* The last failure. STATUS_OK if there was none, or if the caller's work was interrupted. */
 	enum status status;
 	bool may_pass;
+	bool needs_no_login;                                        /* see struct upstream */
 	char error[sizeof(struct url_server) + UPSTREAM_ERROR_MAX]; /* with the server's name */
 
 	/* The fetcher's own. */

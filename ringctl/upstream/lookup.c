@@ -121,8 +121,7 @@ open_fetcher(struct target_lookup *t, enum url_protocol protocol, unsigned datab
 	(void)host_copy(server.host, sizeof(server.host), t->fleet->server.host);
 	(void)host_copy(server.name, sizeof(server.name), slice_of_string(t->fleet->name));
 	fetcher_init(f, &t->origins[protocol], &server, NULL);
-	if (fetcher_connect(f) == NULL && !fetcher_recover(f, false) &&
-	    strstr(f->error, "has no password") != NULL)
+	if (fetcher_connect(f) == NULL && !fetcher_recover(f, false) && f->needs_no_login)
 		t->settings[protocol].url.login = (struct login_file){0};
 	return f;
 }

@@ -127,8 +127,9 @@ log_in(struct upstream *s)
 			 : REDIS_ASK(s, "AUTH", login->password);
 	if (reply == NULL)
 		return false;
-	if (redis_is_error(reply, "ERR AUTH <password> called without") ||
-	    redis_is_error(reply, "ERR Client sent AUTH, but no password"))
+	s->needs_no_login = redis_is_error(reply, "ERR AUTH <password> called without") ||
+	    redis_is_error(reply, "ERR Client sent AUTH, but no password");
+	if (s->needs_no_login)
 		return upstream_fail(
 		    s, STATUS_REFUSED, "the server has no password; connect without one");
 	return reply->type == REDIS_REPLY_STATUS || upstream_deny(s);

@@ -35,6 +35,7 @@ struct upstream {
 	bool is_unavailable; /* or that it cannot serve yet, as during a failover */
 	bool is_silent;      /* or that it has not answered within the timeout */
 	bool is_lost;        /* or that it has restarted */
+	bool needs_no_login; /* or that it has refused a login, because it has no password */
 	bool has_meta;       /* memcached: the server has `mg` */
 	bool is_asking; /* Redis: ASKING precedes each queued command, and its reply is dropped */
 	bool refuses_dump, lacks_field_ttls; /* Redis: as earlier replies have shown */
