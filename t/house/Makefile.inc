@@ -5,6 +5,7 @@ SCRIPT_TESTS += \
 	t/house/banned.py \
 	t/house/calls.py \
 	t/house/clusters.py \
+	t/house/copies.py \
 	t/house/durable.py \
 	t/house/format.py \
 	t/house/headers.py \

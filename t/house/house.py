@@ -14,6 +14,9 @@ ROOMS = ("journal", "settings", "tls", "core", "io", "keeper", "push", "stats", 
          "warm", "replicate", "grant", "near", "forward", "txn", "region", "fanout", "resp", "membership", "http", "main")
 # The directories that are built as libraries, from the bottom up.
 LIBRARIES = ("base", "slab", "items", "proto", "cluster", "cluster/agreement", "auth", "net", *(f"server/{room}" for room in ROOMS))
+# The layers of ringctl/, from the bottom up. "shared" stands for its files outside a directory.
+RINGCTL = (("parsers",), ("shared",), ("upstream",), ("backup",), ("import",), ("replay",), ("aof", "follow", "export", "verify"), ("commands",))
+RINGCTL_RANKS = {part: rank for rank, parts in enumerate(RINGCTL) for part in parts}
 CODE = LAYERS + ("ringctl", "t", "bench")
 ALL = CODE + ("script", "doc", "contrib", ".ci")
 TOP_FILES = ("README.md", "CONTRIBUTING.md", "Makefile.am", "configure.ac")
@@ -55,6 +58,21 @@ def code_lines(path):
 
     pattern = r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\''
     return list(enumerate(re.sub(pattern, blank, text, flags=re.S).split("\n"), 1))
+
+
+def ringctl_part(path):
+    """The entry of RINGCTL for a file of ringctl/."""
+    if len(path.parts) > 2:
+        return path.parts[1]
+    return "commands" if path.stem in ("main", "usage", "remembered") else "shared"
+
+
+def ringctl_may_use(user, used):
+    """Whether one file of ringctl/ may use another. All may use the tables."""
+    high, low = ringctl_part(user), ringctl_part(used)
+    if low in (high, "tbl"):
+        return True
+    return high in RINGCTL_RANKS and low in RINGCTL_RANKS and RINGCTL_RANKS[high] > RINGCTL_RANKS[low]
 
 
 def find(path, number, text):

@@ -3,9 +3,11 @@
 base <- slab, proto <- cluster <- cluster/agreement <- auth, net <- server; the rooms of server use each other in the order of house.ROOMS, from the bottom up. Inner
 headers stay in their folder: those that FACES does not name, and each impl.h. Includes are written from the top; slab, items, proto and
 cluster know no socket and read no clock, proto knows no thread. slab/look.h, the store's face for the fast path, is for the files
-of FAST alone: all others take slab/store.h. BYPASSES keeps callers from going around the module that does a job for all."""
+of FAST alone: all others take slab/store.h. BYPASSES keeps callers from going around the module that does a job for all.
+The parts of ringctl use each other in the order of house.RINGCTL."""
 
 import re
+from pathlib import Path
 
 import house
 
@@ -97,6 +99,8 @@ def check_quoted(path, number, name):
         return
     elif target not in MAY[user]:
         house.find(path, number, f'{user} must not know {target} ("{name}")')
+    elif target == "ringctl" and not house.ringctl_may_use(path, Path(name)):
+        house.find(path, number, f'"{name}" is not below {house.ringctl_part(path)} in house.RINGCTL')
     elif target != user and (name not in FACES.get(target, {name}) or parts[-1] == "impl.h"):
         house.find(path, number, f'"{name}" is an inner header of {target}')
     elif target != user and name in FAST and str(path) not in FAST[name]:

@@ -13,6 +13,8 @@ FILE_MAX = 800
 FUNCTION_MAX = 80
 SERVER_FILE_MAX = 700
 SERVER_FUNCTION_MAX = 60
+# The most sources and headers at the top of a directory.
+TOP_MAX = {"server/resp": 35, "slab": 90}
 NAME = re.compile(r"(\w+)\(")
 TABLE = re.compile(r"\tstatic const .*\{$")
 
@@ -53,6 +55,10 @@ for path in house.files(house.CODE, {".c", ".h", ".py", ".sh"}):
 for directory in (*house.LIBRARIES, "ringctl", "bench"):
     if house.files([directory], {".c"}) and not (house.root / directory / "README.md").exists():
         house.find(directory, 1, "has no README.md")
+for directory, most in TOP_MAX.items():
+    count = len(list((house.root / directory).glob("*.[ch]")))
+    if count > most:
+        house.find(directory, 1, f"{count} sources and headers, {most} are the most: move a subject into a subdirectory")
 if lengths:
     print(f"{len(lengths)} functions, median {statistics.median(lengths):.0f} lines")
 house.finish()
