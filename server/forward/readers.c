@@ -221,7 +221,7 @@ is_stalled(struct worker *w, int node)
 /* The next holder of KEY in place of OWNER, which is away or refuses. REFUSALS of them have refused already. OWNER where there
  * is none. */
 static int
-next_holder(struct worker *w, const struct store_key *key, int owner, unsigned refusals)
+next_holder(struct worker *w, const struct store_key *key, int owner, unsigned refusals, bool late)
 {
 	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 	unsigned n = replicate_holders(w->cluster->replicate, key, holders);
@@ -248,7 +248,9 @@ next_holder(struct worker *w, const struct store_key *key, int owner, unsigned r
 			last_resort = here ? ROUTE_LOCAL : with_right(holders[i], READER_ALL);
 	}
 	/* The last resort is likely to miss, and most stalls end before the read's deadline. */
-	return is_stalled(w, owner) ? owner : last_resort;
+	if (!late && is_stalled(w, owner))
+		return owner;
+	return last_resort;
 }
 
 /* Whether OWNER has not answered a write yet that is in the list of its connection from F on. */
@@ -317,7 +319,7 @@ reader_of(struct conn *c, struct store_key *key, int owner)
 	if (likely(link_node_answers(c->worker, (unsigned)owner)) ||
 	    awaits_write(LIST_FIRST(&c->forwards), owner) || route_is_paused(c->worker, key))
 		return owner;
-	reader = next_holder(c->worker, key, owner, 0);
+	reader = next_holder(c->worker, key, owner, 0, false);
 	if (reader == owner && is_lost(c->worker, owner))
 		reader = ROUTE_LOCAL;
 	return confirm(c->worker, key, owner, reader);
@@ -360,7 +362,7 @@ reader_again(struct forward *f, struct store_key *key)
 		f->late = false;
 		return owner;
 	}
-	reader = next_holder(w, key, owner, f->refusals);
+	reader = next_holder(w, key, owner, f->refusals, f->late);
 	if (reader == owner && ((f->late && may_answer(w) && !is_voted(w)) || is_lost(w, owner)))
 		reader = ROUTE_LOCAL;
 	return confirm(w, key, owner, reader);

@@ -483,6 +483,19 @@ test_an_empty_replica_misses_if_the_stall_lasts(void **state)
 	scene_free(s);
 }
 
+static void
+test_a_resyncing_replica_answers_if_the_stall_lasts(void **state)
+{
+	struct scene *s = scene_new(3, 1, 0, false);
+
+	(void)state;
+	s->unread[0] = s->unread[1] = s->overtaking = true;
+	s->ns.nodes[LOST].stands = true;
+	node_worker(&s->ns, 1)->cluster->replicate->outgoing[LOST]->peer->caught_up = 0;
+	read_all(s, 0, false, 1700);
+	scene_free(s);
+}
+
 /* A read that stands behind a write of the same client sees it, however long the owner is away: with DOWN without links, else
  * because it stands still. */
 static void
@@ -672,6 +685,7 @@ main(void)
 	    cmocka_unit_test(test_who_has_not_compared_is_not_believed),
 	    cmocka_unit_test(test_an_empty_replica_outwaits_a_stall),
 	    cmocka_unit_test(test_an_empty_replica_misses_if_the_stall_lasts),
+	    cmocka_unit_test(test_a_resyncing_replica_answers_if_the_stall_lasts),
 	    cmocka_unit_test(test_reads_do_not_overtake_writes),
 	    cmocka_unit_test(test_a_read_behind_a_write_stays_with_the_primary),
 	    cmocka_unit_test(test_copies_are_read_when_they_are_there),
