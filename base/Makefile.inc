@@ -19,6 +19,7 @@ base_libbase_a_SOURCES = \
 	base/lcs.c base/lcs.h \
 	base/lock.c base/lock.h \
 	base/log.c base/log.h \
+	base/log_limit.c base/log_limit.h \
 	base/log_queue.c base/log_queue.h \
 	base/long_options.c base/long_options.h \
 	base/losses.c base/losses.h base/tbl/losses.h \

@@ -55,6 +55,7 @@ void
 forward_retry_later(struct forward *f, enum outcome_kind error)
 {
 	if (f->outdated || !unavailable_lasts(f->conn->worker, forward_outcome(f, error))) {
+		forward_trace(f, "waits for a retry", error);
 		enqueue(f, error);
 		return;
 	}

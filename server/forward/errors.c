@@ -1,6 +1,8 @@
 /* server/forward/errors.c: requests that end without an answer: the client gets an error in its place, which names
  * the node. If the client wants no reply to a write, its next `wait` reports the failure. */
 #include "base/assert.h"
+#include "base/log.h"
+#include "base/log_limit.h"
 #include "server/command/delivery.h"
 #include "server/core/protocol.h"
 #include "server/core/worker.h"
@@ -35,6 +37,24 @@ forward_outcome(const struct forward *f, enum outcome_kind error)
 	    .client = f->conn};
 }
 
+void
+forward_trace(const struct forward *f, const char *decision, enum outcome_kind why)
+{
+	struct outcome outcome = {.kind = why};
+	char text[OUTCOME_TEXT_MAX];
+	const char *kind = "write";
+	struct slice reason;
+
+	if (!log_limit_admits((uintptr_t)decision + why))
+		return;
+	if (f != NULL) {
+		outcome = forward_outcome(f, why);
+		kind = f->reads ? "read" : "write";
+	}
+	reason = outcome_text(&outcome, text);
+	log_debug("forwarding: %s %s: %.*s", kind, decision, (int)reason.len, reason.ptr);
+}
+
 static bool
 may_have_run(const struct forward *f, enum outcome_kind error)
 {
@@ -52,6 +72,7 @@ forward_fail(struct forward *f, enum outcome_kind error)
 	    f->silent ? reply : protocol_of(c)->write_outcome(reply, &f->reply_to, &outcome);
 
 	ASSERT(worker_is_own(c->worker));
+	forward_trace(f, "fails", error);
 	f->error = (uint8_t)error;
 	if (error != OUTCOME_PEER_TOO_OLD) /* the front end asks again in another protocol */
 		counter_add(c->worker, forward_errors, 1);

@@ -304,6 +304,11 @@ struct outcome forward_outcome(const struct forward *f, enum outcome_kind error)
 /* Ends F with an error in place of its answer. Breaks the connection where a part of the answer is with the client. */
 void forward_fail(struct forward *f, enum outcome_kind error);
 
+/* Logs DECISION, a literal, at debug level and at a limited rate. F is NULL for a write that
+ * this node has executed for a peer or a transaction. */
+void forward_trace(const struct forward *f, const char *decision, enum outcome_kind why)
+    __attribute__((cold));
+
 /* Closes SLOT of F with TIMES copies of ERROR in place of what it holds. */
 void forward_fail_slot(struct forward *f, struct segment *slot, struct slice error, unsigned times);
 

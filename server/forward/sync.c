@@ -536,6 +536,8 @@ finish(struct worker *w, struct sync_hold *h, enum outcome_kind result)
 		counter_add(w, sync_failures, 1);
 	else if (h->has_popped && f != NULL && delivery_is_given_up(f->conn, f->begun))
 		delivery_fail(w, DELIVERY_CLOSED);
+	if (result != OUTCOME_OK && f == NULL)
+		forward_trace(NULL, "is not confirmed", result);
 	if (h->link != NULL)
 		reply_to_peer(w, h, result);
 	hold_free(w, h);

@@ -58,6 +58,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/sorting.c server/replicate/sorting.h \
 	server/replicate/stats.c \
 	server/replicate/stream.c server/replicate/stream.h \
+	server/replicate/trace.c server/replicate/trace.h \
 	server/replicate/tracking.c \
 	server/replicate/turn.c \
 	server/replicate/wait.c server/replicate/wait.h \

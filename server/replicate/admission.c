@@ -8,6 +8,7 @@
 #include "server/replicate/edits/log.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/trace.h"
 
 /* The limits of the lag. Writes whose replies wait should not pile up unconfirmed. */
 #define LAG_US      1000000u
@@ -121,6 +122,13 @@ blamed_from(const struct admission *a, const struct replica_session *session, ui
 	return since + RESYNC_BLOCKS_US + 2 * (MAX(a->most_behind_at, since) - since);
 }
 
+static void
+trace_blocker(const struct replica_session *session)
+{
+	trace_peer(session->peer, "writes wait",
+	    awaits_resync(session) ? "it is down or needs a resync" : "it lags too far behind");
+}
+
 /* If most replicas are behind, the fault is more likely this node's. */
 void
 admission_tick(struct replicate_worker *w)
@@ -147,6 +155,8 @@ admission_tick(struct replicate_worker *w)
 			a->blocks_since[i] = 0;
 			continue;
 		}
+		if (a->blocks_since[i] != 0 && session != NULL)
+			trace_blocker(session);
 		behind++;
 		if (a->blocks_since[i] != 0 && now > blamed_from(a, session, a->blocks_since[i]))
 			blocker = w->placement.ids[i];

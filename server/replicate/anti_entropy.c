@@ -44,6 +44,7 @@
 #include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
+#include "server/replicate/trace.h"
 
 #define DIFFER_BODY sizeof(struct digest_set)
 #define DIGEST_BODY (sizeof(uint64_t) * DIGEST_PARTS)
@@ -170,8 +171,10 @@ anti_entropy_new(struct replica_session *session, uint64_t seed, bool initiator,
 	    .context = &ae->mine};
 	session->anti_entropy = ae;
 	lacks_round_begin(session, &ae->round);
-	if (!background)
+	if (!background) {
 		bump_relaxed(&session->counts.comparisons, 1);
+		trace_peer(session->peer, "resync begins", initiator ? "due here" : "due there");
+	}
 	return ae;
 }
 
@@ -221,7 +224,7 @@ anti_entropy_begin(struct replica_session *session, bool background)
 	ASSERT(!anti_entropy_runs(session, false));
 	anti_entropy_abort(session);
 	if (anti_entropy_new(session, seed, true, background) == NULL)
-		anti_entropy_request(session->peer);
+		anti_entropy_request(session->peer, "no memory for the last resync");
 }
 
 bool
@@ -246,7 +249,7 @@ anti_entropy_abort(struct replica_session *session)
 	if (ae == NULL)
 		return;
 	if (!ae->round.background && (ae->round.initiator || ae->ends_sent[END_SENT]))
-		anti_entropy_request(session->peer);
+		anti_entropy_request(session->peer, "the last resync was interrupted");
 	anti_entropy_free(session);
 }
 
@@ -647,6 +650,8 @@ finish(struct anti_entropy *ae)
 	lacks_round_finish(session, &ae->round, is_incomplete(ae), ae->inbox.leaves);
 	if (ae->round.background)
 		bump_relaxed(&session->counts.checks, 1);
+	else if (!is_incomplete(ae) && !ae->inbox.leaves)
+		trace_peer(session->peer, "resync ends", "all items are compared");
 	anti_entropy_free(session);
 }
 

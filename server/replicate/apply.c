@@ -29,6 +29,7 @@
 #include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
+#include "server/replicate/trace.h"
 #include "server/replicate/wins.h"
 #include "slab/flush.h"
 #include "slab/headroom/memory_ceiling.h"
@@ -148,7 +149,8 @@ request_from_primary(const struct apply_context *ctx)
 	unsigned n = placement_holders(w, placement_point(w, ctx->record->key), holders);
 
 	if (n > 0 && w->outgoing[holders[0]] != NULL)
-		anti_entropy_request(w->outgoing[holders[0]]->peer);
+		anti_entropy_request(
+		    w->outgoing[holders[0]]->peer, "a replica has sent one of its items");
 }
 
 /* Whether the peer, which holds the record's key as this node does, is all that the key has of replicas. */
@@ -316,7 +318,8 @@ ask_for_set(const struct apply_context *ctx)
 	body[0] = (char)key.len;
 	memcpy(body + 1, key.ptr, key.len);
 	if (!replica_session_send_want(ctx->session, slice_of(body, 1 + key.len), WANT_ALONE))
-		anti_entropy_request(ctx->session->peer);
+		anti_entropy_request(
+		    ctx->session->peer, "the link did not take the request for an item");
 }
 
 /* Applies a new expiry and the marks that the item has at the primary. Where the item is not here
@@ -521,6 +524,13 @@ apply_admitted(struct apply_context *ctx)
 	write_reserve_access = RESERVE_ACCESS_NONE;
 }
 
+static __attribute__((noinline)) void
+note_unauthorised(struct replica_session *session)
+{
+	bump_relaxed(&session->counts.refused, 1);
+	trace_peer(session->peer, "write refused", "the topology has changed");
+}
+
 /* Returns whether the record was authorised. */
 static inline bool
 apply_if_authorised(struct apply_context *ctx, const struct frame *frame)
@@ -535,7 +545,7 @@ apply_if_authorised(struct apply_context *ctx, const struct frame *frame)
 	else if (authorised)
 		apply_record(ctx);
 	else
-		bump_relaxed(&ctx->session->counts.refused, 1);
+		note_unauthorised(ctx->session);
 	/* A primary that is several epochs behind must not confirm a write that may not be applied. */
 	if (unlikely(!authorised || ctx->late) && !ctx->anti_entropy &&
 	    ctx->record->kind != RECORD_EVICT &&

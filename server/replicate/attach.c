@@ -23,6 +23,7 @@
 #include "server/replicate/reserve.h"
 #include "server/replicate/state.h"
 #include "server/replicate/stream.h"
+#include "server/replicate/trace.h"
 #include "server/replicate/wait.h"
 #include "server/settings/settings.h"
 #include "slab/headroom/memory_ceiling.h"
@@ -350,7 +351,10 @@ replicate_on_link_up(struct link *l)
 	ASSERT(*session == NULL && worker_is_own(w));
 	if (link_role(l) != HANDSHAKE_PEER)
 		return;
-	if (!topology_find_id(w->cluster->topology, node_id, &node))
+	if (topology_find_id(w->cluster->topology, node_id, &node))
+		trace_name_peer(w->cluster->cluster->replicate, node_id,
+		    topology_node(w->cluster->topology, node)->name);
+	else
 		node = CLUSTER_NOT_LISTED;
 	*session = replica_session_up(
 	    w->cluster->replicate, l, node, node_id, link_incarnation(l), link_outgoing(l));

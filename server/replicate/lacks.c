@@ -9,6 +9,7 @@
 #include "server/replicate/placement.h"
 #include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
+#include "server/replicate/trace.h"
 
 /* A node begins a round itself if its peer should have, after so many microseconds. It hears of the
  * peer's round only after the peer has walked over its store, so a large index adds to the time. */
@@ -38,40 +39,41 @@ anti_entropy_due(struct replicate_peer *peer)
 }
 
 void
-anti_entropy_request(struct replicate_peer *peer)
+anti_entropy_request(struct replicate_peer *peer, const char *why)
 {
+	trace_peer(peer, "resync requested", why);
 	anti_entropy_due(peer);
 	store_relaxed(&peer->compared, 0);
 	(void)add_relaxed(&peer->anti_entropy_wanted, 1);
 }
 
 void
-lacks_request_all(struct replicate *r)
+lacks_request_all(struct replicate *r, const char *why)
 {
 	struct replicate_peer *peer;
 
 	ASSERT(lock_is_held(&r->lock));
 	LIST_FOREACH(peer, &r->peers, entry)
 		if (load_relaxed(&peer->incarnation) != 0)
-			anti_entropy_request(peer);
+			anti_entropy_request(peer, why);
 }
 
 void
-lacks_doubt(struct replicate_peer *peer, enum source_trust trust)
+lacks_doubt(struct replicate_peer *peer, enum source_trust trust, const char *why)
 {
 	uint64_t number = add_relaxed(&peer->doubts, 1) + 1;
 
 	ASSERT(trust != SOURCE_CURRENT);
 	if (trust == SOURCE_VOID)
 		raise_relaxed(&peer->last_void, number);
-	anti_entropy_request(peer);
+	anti_entropy_request(peer, why);
 }
 
 void
-lacks_gap(struct replicate_peer *peer)
+lacks_gap(struct replicate_peer *peer, const char *why)
 {
 	(void)add_relaxed(&peer->gaps, 1);
-	anti_entropy_request(peer);
+	anti_entropy_request(peer, why);
 }
 
 void
@@ -81,7 +83,7 @@ replicate_doubt(struct replicate *r, uint64_t node_id, enum source_trust trust)
 
 	if (peer == NULL)
 		panic("out of memory for the state of a peer");
-	lacks_doubt(peer, trust);
+	lacks_doubt(peer, trust, "this node may have missed its writes");
 }
 
 void
@@ -127,7 +129,7 @@ replicate_compare(struct replicate *r, uint64_t node_id)
 	struct replicate_peer *peer = replicate_peer_get(r, node_id);
 
 	if (peer != NULL)
-		anti_entropy_request(peer);
+		anti_entropy_request(peer, "this node may lack items");
 }
 
 /* ---------------------------------------------------------------- links */
@@ -149,7 +151,7 @@ note_contact(struct replicate *r, struct replicate_peer *peer, uint64_t incarnat
 		store_relaxed(&peer->first_incarnation, incarnation);
 		store_relaxed(&peer->wrote_alone, load_relaxed(&r->wrote_alone));
 		if (peer->wrote_alone)
-			lacks_gap(peer);
+			lacks_gap(peer, "gap: this node accepted writes before they met");
 	}
 	lock_release(&r->lock);
 }
@@ -166,7 +168,7 @@ note_restart(struct replicate_peer *peer, uint64_t incarnation, uint64_t epoch)
 	store_relaxed(&peer->restarted_in, epoch);
 	store_relaxed(&peer->waivers.taken, 0);
 	if (load_relaxed(&peer->freshness.unwatched))
-		lacks_doubt(peer, SOURCE_BEHIND);
+		lacks_doubt(peer, SOURCE_BEHIND, "it restarted while out of touch");
 }
 
 /* Of two nodes, the one with the lower index begins the round for a new incarnation. */
@@ -179,7 +181,7 @@ lacks_link_up(struct replica_session *session, uint64_t incarnation)
 	note_contact(w->replicate, peer, incarnation);
 	/* Either process may have lost unconfirmed writes that the other has. */
 	if (DURABLE(GAP_ON_MEETING, w) && load_relaxed(&peer->last_incarnation) != incarnation)
-		lacks_gap(peer);
+		lacks_gap(peer, "gap: first contact with its process");
 	note_restart(peer, incarnation, w->placement.epoch);
 	if (!session->outgoing ||
 	    exchange_incarnation(&peer->incarnation, incarnation) == incarnation)
@@ -190,7 +192,7 @@ lacks_link_up(struct replica_session *session, uint64_t incarnation)
 	anti_entropy_due(peer);
 	store_relaxed(&peer->compared, 0);
 	if (session->node > w->placement.self)
-		anti_entropy_request(peer);
+		anti_entropy_request(peer, "it has a new process");
 }
 
 /* Nobody waits for an ineligible node, so it can miss confirmed writes unnoticed. A sole replica
@@ -200,7 +202,7 @@ lacks_link_down(struct replica_session *session)
 {
 	if (!session->worker->eligible && !load_relaxed(&session->peer->freshness.sole) &&
 	    !handover_excuses_break(session))
-		lacks_doubt(session->peer, SOURCE_BEHIND);
+		lacks_doubt(session->peer, SOURCE_BEHIND, "the link broke in a drain");
 }
 
 void
@@ -242,11 +244,11 @@ lacks_take_greeting(struct replica_session *session, const struct frame *frame)
 	struct replicate_peer *peer = session->peer;
 
 	if (frame->flags & GREETING_ALONE) {
-		lacks_doubt(peer, SOURCE_VOID);
+		lacks_doubt(peer, SOURCE_VOID, "it accepted writes before they met");
 		tombstones_clear(r->deleted);
 		store_relaxed(&r->peer_wrote_alone, true);
 	} else if (frame->flags & GREETING_GAP) {
-		lacks_doubt(peer, SOURCE_BEHIND);
+		lacks_doubt(peer, SOURCE_BEHIND, "it reports a gap");
 	}
 	store_relaxed(&peer->has_items,
 	    (frame->flags & GREETING_ITEMS) || load_relaxed(&peer->compares_always));
@@ -314,7 +316,7 @@ lacks_new_placement(struct replica_session *session)
 	if (!placement_changes_shared(session))
 		peer_stays_compared(session->peer, since, w->placement.epoch);
 	else if (session->node > w->placement.self)
-		anti_entropy_request(session->peer);
+		anti_entropy_request(session->peer, "the topology changed the shared keys");
 	else
 		anti_entropy_due(session->peer);
 }
@@ -672,7 +674,7 @@ lacks_round_finish(
 	store_relaxed(&peer->listed, round->epoch);
 	store_relaxed(&peer->left_to_others, leaves);
 	if (repeat || leaves) {
-		anti_entropy_request(peer);
+		anti_entropy_request(peer, "the last resync left out items");
 		return;
 	}
 	store_relaxed(&peer->caught_up, round->epoch);

@@ -32,15 +32,15 @@ struct replicate_worker;
 /* ---------------------------------------------------------------- events */
 
 /* Requests a round with PEER, because writes may be missing there or here. A worker begins it at
- * one of its next ticks; requests until then are merged. */
-void anti_entropy_request(struct replicate_peer *peer);
+ * one of its next ticks; requests until then are merged. WHY is a literal for the log (trace.h). */
+void anti_entropy_request(struct replicate_peer *peer, const char *why);
 
 /* The same with each peer that any worker has connected to. The caller holds R's lock. */
-void lacks_request_all(struct replicate *r);
+void lacks_request_all(struct replicate *r, const char *why);
 
 /* Records a doubt or a gap, and requests a round. */
-void lacks_doubt(struct replicate_peer *peer, enum source_trust trust);
-void lacks_gap(struct replicate_peer *peer);
+void lacks_doubt(struct replicate_peer *peer, enum source_trust trust, const char *why);
+void lacks_gap(struct replicate_peer *peer, const char *why);
 
 /* The link of SESSION has come up, to the process INCARNATION of the peer; or it has gone down. */
 void lacks_link_up(struct replica_session *session, uint64_t incarnation);

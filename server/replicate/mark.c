@@ -201,7 +201,7 @@ mark_finish(struct replicate_worker *w)
 
 	if (discard != 0 || w->placement.stale != NULL) {
 		lock_take(&w->replicate->lock);
-		lacks_request_all(w->replicate);
+		lacks_request_all(w->replicate, "this node has dropped stale items");
 		lock_release(&w->replicate->lock);
 	}
 	if (discard != 0)

@@ -210,7 +210,7 @@ is_whole(struct replica_session *session)
 {
 	if (likely(!session->notes.named.failed && !session->notes.out.failed))
 		return true;
-	lacks_gap(session->peer);
+	lacks_gap(session->peer, "gap: no memory for the region notes");
 	session->worker->replicate->transport->fail(session->link);
 	return false;
 }

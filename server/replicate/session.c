@@ -106,7 +106,7 @@ stream_start(struct replica_session *session, uint64_t incarnation)
 	} else if (load_acquire(&w->replicate->suspended) && w->backlog.head > 0) {
 		/* The items may be stale, and a new process would serve them as their replica. */
 		session->stream.acked = w->backlog.head;
-		lacks_gap(session->peer);
+		lacks_gap(session->peer, "gap: the items of this node may be stale");
 	} else {
 		session->stream.acked = w->backlog.tail;
 		session->unfit = w->replicate->options.disk != NULL; /* until its first ACK */
@@ -114,7 +114,8 @@ stream_start(struct replica_session *session, uint64_t incarnation)
 		if (w->backlog.tail > 0 &&
 		    load_relaxed(&session->peer->incarnation) == incarnation &&
 		    load_relaxed(&session->peer->listed) != 0)
-			lacks_gap(session->peer);
+			lacks_gap(
+			    session->peer, "gap: the backlog does not reach back to its start");
 	}
 	stream_rewind(session, &session->stream);
 	session->incarnation = incarnation;
@@ -138,10 +139,10 @@ replica_session_skip_overwritten(struct replica_session *session)
 	stream_rewind(session, &session->stream);
 	bump_relaxed(&session->counts.overruns, 1);
 	if (has_only_relayed(session->worker->replicate)) {
-		anti_entropy_request(session->peer);
+		anti_entropy_request(session->peer, "the backlog overflowed during a refill");
 		return;
 	}
-	lacks_gap(session->peer);
+	lacks_gap(session->peer, "gap: the backlog overflowed");
 	session->greeting_due = true;
 }
 
@@ -445,7 +446,7 @@ replica_session_check_epoch(struct replica_session *session, const struct frame 
 	if (frame->type == FRAME_REPLICATE || anti_entropy)
 		if (frame->epoch < placement_since(w, session->node) ||
 		    (anti_entropy && frame->epoch > w->placement.epoch))
-			anti_entropy_request(session->peer);
+			anti_entropy_request(session->peer, "a frame is from another topology");
 }
 
 /* Counts the time that it takes to apply what a round brings, so that this node asks for more a little later where it

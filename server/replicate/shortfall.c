@@ -12,6 +12,7 @@
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
+#include "server/replicate/trace.h"
 #include "slab/headroom/memory_ceiling.h"
 
 /* The bits below these stand for the slots of full pools. */
@@ -40,6 +41,9 @@ shortfall_note(
 		causes = ABOVE_HALF_OF_MEMORY;
 	else if (why == STRUCTURE_AGAIN)
 		causes |= load_relaxed(all) & UINT32_MAX;
+	trace_peer(session->peer, "write refused",
+	    causes == ABOVE_ITEM_SIZE ? "the item exceeds -I"
+				      : "this node has no memory for the item");
 	causes |= load_relaxed(all) & TORN;
 	(void)__atomic_fetch_or(all, causes | causes << RECENT_SHIFT, __ATOMIC_SEQ_CST);
 }

@@ -176,6 +176,10 @@ struct replicate_peer {
 	struct peer_counts closed; /* sums of the sessions that were freed */
 	uint64_t unlogged;         /* its last incarnation that ran without --data-dir */
 	LIST_ENTRY(replicate_peer) entry;
+
+	/* For the log, and cut to fit. Written once, before the release of HAS_NAME. */
+	char name[64];
+	bool has_name;
 };
 
 /* ---------------------------------------------------------------- sessions */

@@ -28,6 +28,7 @@
 #include "server/replicate/reserve.h"
 #include "server/replicate/session.h"
 #include "server/replicate/state.h"
+#include "server/replicate/trace.h"
 #include "server/replicate/wall_clock.h"
 #include "slab/structure.h"
 
@@ -122,7 +123,7 @@ frame_close(struct frame_writer *f)
 	    ->frame_end(f->session->link, FRAME_REPLICATE, flags, f->stream->framed, f->at);
 	f->body = NULL;
 	if (unlikely(f->session->notes.out.len > 0) && !notes_send(f->session)) {
-		lacks_gap(f->session->peer);
+		lacks_gap(f->session->peer, "gap: the link did not take the region notes");
 		f->session->greeting_due = true;
 	}
 }
@@ -293,14 +294,14 @@ write_deleted(struct frame_writer *f, const struct backlog_entry *e, const struc
 	 * Other nodes may have valid copies, so only older versions count as deleted. */
 	if (!load_relaxed(&w->replicate->has_written) && e->what == BACKLOG_SET) {
 		if (e->seqno == 0) {
-			anti_entropy_request(f->session->peer);
+			anti_entropy_request(f->session->peer, "a requested item was dropped");
 			return;
 		}
 		record.seqno = e->seqno - 1;
 	}
 	/* This node has listed the item under an earlier topology, and may have dropped it since. */
 	if (e->seqno == 0 && f->anti_entropy && anti_entropy_is_outdated(f->session)) {
-		anti_entropy_request(f->session->peer);
+		anti_entropy_request(f->session->peer, "an item was listed in an earlier topology");
 		return;
 	}
 	/* The peer has asked for an item that is gone meanwhile, and may have an older one. */
@@ -594,6 +595,7 @@ stream_mark_refused(struct replica_session *session, uint64_t position, uint64_t
 	uint64_t at = session->stream.acked < b->tail ? b->tail : session->stream.acked;
 	struct backlog_entry *e;
 
+	trace_peer(session->peer, "writes not confirmed", "it has refused them");
 	while (at < position && (e = backlog_next(b, &at)) != NULL)
 		if ((all || e->what == BACKLOG_SET || is_old_delete(session->worker, e) ||
 			(e->what == BACKLOG_TOUCH && DURABLE(WHOLE_TOUCH, session->worker))) &&

@@ -42,7 +42,7 @@ take_background(struct replicate_worker *w)
 	lock_take(&r->lock);
 	if (r->background_taken < r->background.tail) {
 		r->background_taken = r->background.tail;
-		lacks_request_all(r);
+		lacks_request_all(r, "the backlog of the background threads overflowed");
 	}
 	while ((e = backlog_next(&r->background, &r->background_taken)) != NULL)
 		(void)backlog_append(&w->backlog, (enum backlog_what)e->what,

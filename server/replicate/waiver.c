@@ -17,6 +17,7 @@
 #include "server/core/durable.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/session.h"
+#include "server/replicate/trace.h"
 
 #define RANK_BITS   UINT64_C(0xff)
 #define REGULAR     (UINT64_C(1) << 8)
@@ -155,6 +156,16 @@ all_have_settled(struct replicate *r, const struct replicate_peer *peer, uint64_
 	return settled == r->options.workers;
 }
 
+static void
+trace_waiver(const struct replicate_peer *peer, uint64_t word)
+{
+	if (word & CLOSING)
+		trace_peer(peer, "waiver withdrawn", "writes will wait for it again");
+	else
+		trace_peer(
+		    peer, "waiver received", "it is incomplete, so writes need not wait for it");
+}
+
 bool
 waiver_receive(struct replica_session *session, const struct frame *frame)
 {
@@ -171,6 +182,8 @@ waiver_receive(struct replica_session *session, const struct frame *frame)
 			raise_relaxed(&peer->waivers.returned, word);
 		return true;
 	}
+	if (word > load_relaxed(&peer->waivers.taken))
+		trace_waiver(peer, word);
 	raise_relaxed(&peer->waivers.taken, word);
 	if ((word & CLOSING) && all_have_settled(session->worker->replicate, peer, word))
 		send_word(session, FRAME_PONG, word);

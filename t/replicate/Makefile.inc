@@ -26,6 +26,7 @@ SCRIPT_TESTS += \
 	t/replicate/background_resync.py \
 	t/replicate/converge.py \
 	t/replicate/cut.py \
+	t/replicate/debug_log.py \
 	t/replicate/durable_queues.py \
 	t/replicate/full_restart.py \
 	t/replicate/incomplete.py \

@@ -161,7 +161,7 @@ do_fault(struct load *l)
 		return;
 	do_fullness(sim);
 	if (l->anti_entropy) {
-		anti_entropy_request(link->side[0].session->peer);
+		anti_entropy_request(link->side[0].session->peer, "a test");
 		return;
 	}
 	if (link->up)

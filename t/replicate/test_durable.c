@@ -367,7 +367,7 @@ a_new_process_gets_the_missed_transaction_whole(void **state)
 static void
 open_gap(void)
 {
-	lacks_gap(replicate_peer_get(sim.nodes[0].replicate, sim_ids[1]));
+	lacks_gap(replicate_peer_get(sim.nodes[0].replicate, sim_ids[1]), "a test");
 }
 
 /* Node 0 sends what it has, and nothing arrives yet. */

@@ -208,7 +208,7 @@ run_round_until(struct sim *sim, enum frame_type type)
 	struct sim_link *link = &sim->links[0];
 
 	assert_true(link->side[0].node == 0 && link->side[1].node == 1);
-	anti_entropy_request(link->side[0].session->peer);
+	anti_entropy_request(link->side[0].session->peer, "a test");
 	for (unsigned i = 0; i < 1000; i++) {
 		const struct sim_message *m;
 

@@ -119,7 +119,7 @@ send_missing(const struct copier *c)
 	    job->terms.epoch >= placement->own_since && placement->stale == NULL)
 		seqno = store_seqno(c->r->store);
 	else
-		anti_entropy_request(c->session->peer);
+		anti_entropy_request(c->session->peer, "an item was gone before its copy");
 	if (seqno == 0)
 		return STEP_DROP;
 	describe_deletion(&job->key, seqno, &d);

@@ -9,6 +9,7 @@
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/trace.h"
 
 /* A copy may take any time. But if values are replaced faster than they are copied, a hold never
  * ends, and the peer's state gets older without limit. So a notice this late ends the hold. */
@@ -66,6 +67,9 @@ begin(struct replica_session *session, uint32_t point, const struct record *noti
 	const struct store_key key = key_of(session, notice);
 	struct hold *hold;
 
+	trace_peer(session->peer, "copying a key",
+	    notice->kind == RECORD_MOVE ? "it may lack the source of a rename"
+					: "the write cannot be sent as an edit");
 	job_add(jobs_of(session), &key, terms_of(session, point, notice, epoch));
 	session->sender.announced += notice->size;
 	if ((hold = jobs_find_hold(jobs_of(session), point)) == NULL)
@@ -173,7 +177,7 @@ release(struct replica_session *session, struct hold *hold)
 		hold->is_void = true;
 	} else if (hold->is_void && DURABLE(GAP_ON_RETURN, session->worker)) {
 		/* The point has come back. The peer will refuse the writes and copies since then too. */
-		lacks_gap(session->peer);
+		lacks_gap(session->peer, "gap: its parked writes are discarded");
 		session->greeting_due = true;
 	}
 	edit_sender_put(session,

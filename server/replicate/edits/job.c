@@ -179,7 +179,7 @@ insert(struct jobs *jobs, const struct store_key *key, enum job_state state, str
 	if (jobs->count >= 4 * jobs->bucket_count)
 		add_buckets(jobs);
 	if (jobs->buckets == NULL || (job = malloc(sizeof(*job) + key->len)) == NULL) {
-		lacks_gap(jobs->peer);
+		lacks_gap(jobs->peer, "gap: no memory for a copy");
 		return;
 	}
 	*job = (struct job){
@@ -315,7 +315,7 @@ jobs_begin_hold(struct jobs *jobs, uint32_t point)
 	if (hold != NULL)
 		return hold;
 	if ((hold = malloc(sizeof(*hold))) == NULL) {
-		lacks_gap(jobs->peer);
+		lacks_gap(jobs->peer, "gap: no memory to delay writes for a copy");
 		return NULL;
 	}
 	*hold = (struct hold){.point = point, .began = jobs->peer->transport->clock()};

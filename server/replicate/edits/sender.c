@@ -19,6 +19,7 @@
 #include "server/replicate/placement.h"
 #include "server/replicate/refill.h"
 #include "server/replicate/session.h"
+#include "server/replicate/trace.h"
 
 #define FRAME_BYTES   ((size_t)32 << 10)
 #define TURN_BYTES    ((uint64_t)512 << 10) /* of the log in one turn, unless a job needs its end */
@@ -182,7 +183,7 @@ edit_sender_read(struct replica_session *session, const struct backlog_entry *e,
 		return false;
 	/* Release 0.2.0 reads no log, and a binary memcached key can look like a tagged name. */
 	if (unlikely(load_relaxed(&session->peer->takes_union))) {
-		lacks_gap(session->peer);
+		lacks_gap(session->peer, "gap: release 0.2.0 accepts no edits");
 		return false;
 	}
 	if ((unlikely(session->is_before_0_4) && record->kind == RECORD_PATCH) ||
@@ -454,14 +455,19 @@ edit_sender_take_reports(struct replica_session *session, struct slice reports)
 			return false;
 		key = store_key(session->worker->replicate->store, name.ptr, name.len);
 		if (result == APPLY_REFUSED) {
+			trace_peer(session->peer, "edit not confirmed", "it has refused the edit");
 			edit_sender_refuse(session, &key, seqno);
 			copy_cancel(session, &key, true);
 		} else if (result == APPLY_NO_ROOM) {
+			trace_peer(session->peer, "copy cancelled", "it has no memory");
 			confirm(session, false); /* before the job ends: see edit_is_confirmed */
 			copy_cancel(session, &key, false);
 		} else if (result == APPLY_NO_SOURCE) {
+			trace_peer(
+			    session->peer, "copying a key", "it lacks the source of a rename");
 			go_back(session, seqno);
 		} else {
+			trace_peer(session->peer, "copying a key", "it could not apply an edit");
 			note_missing(session, &key, ticket, (enum apply_result)result);
 		}
 	}
@@ -491,7 +497,7 @@ edit_sender_stop(struct replica_session *session)
 static void
 skip_lost(struct replica_session *session)
 {
-	lacks_gap(session->peer);
+	lacks_gap(session->peer, "gap: an edit log overflowed");
 	session->greeting_due = true;
 	bump_relaxed(&session->counts.overruns, 1);
 	lock_take(&log_of(session)->lock);

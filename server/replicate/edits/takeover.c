@@ -50,7 +50,7 @@ compare_again(struct replica_session *session)
 	if (anti_entropy_runs(session, false))
 		anti_entropy_repeat(session);
 	else
-		anti_entropy_request(session->peer);
+		anti_entropy_request(session->peer, "it has a write that this node lacks");
 }
 
 /* A key in an open group is about to get a new sequence number, unless it only shares a counter. */
