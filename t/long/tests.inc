@@ -14,6 +14,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/converge.py \
 	t/long/database_groups.py \
 	t/long/deaths.py \
+	t/long/durable_rules.py \
 	t/long/durable_simulations.py \
 	t/long/etcd.py \
 	t/long/failover_heat.py \

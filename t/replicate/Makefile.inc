@@ -28,6 +28,7 @@ SCRIPT_TESTS += \
 	t/replicate/cut.py \
 	t/replicate/debug_log.py \
 	t/replicate/durable_queues.py \
+	t/replicate/durable_replies.py \
 	t/replicate/full_restart.py \
 	t/replicate/incomplete.py \
 	t/replicate/journals.py \
@@ -69,6 +70,10 @@ t_replicate_test_moves_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS
 CRITERION_UNIT += t/replicate/test_large_holds
 t_replicate_test_large_holds_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 t_replicate_test_large_holds_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=holder_place_of
+CRITERION_UNIT += t/replicate/test_durable_rules
+t_replicate_test_durable_rules_LDADD = $(LIBS_FORWARD) $(CRITERION_LIBS) $(CMOCKA_LIBS)
+t_replicate_test_durable_rules_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=holder_place_of,--wrap=custody_expect_loss,--wrap=link_write,--wrap=item_load_moved
 CRITERION_UNIT += t/replicate/test_notes
 t_replicate_test_notes_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 CRITERION_UNIT += t/replicate/test_gather

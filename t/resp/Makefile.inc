@@ -22,7 +22,7 @@ CRITERION_UNIT += t/resp/test_pushes
 SCRIPT_TESTS += t/resp/diff.py t/resp/diff_forms.py t/resp/strings.py
 EXTRA_DIST += t/resp/diff_commands.py t/resp/diff_replies.py t/resp/diff_structures.py
 
-CRITERION_UNIT += t/resp/test_multi t/resp/test_transfers
+CRITERION_UNIT += t/resp/test_multi t/resp/test_transfers t/resp/test_replica_room
 CRITERION_UNIT += t/resp/test_short_multi
 SCRIPT_TESTS += t/resp/transfers.py t/resp/receipts.py t/resp/slow_pops.py
 THREAD_TESTS += t/resp/transfers.py
