@@ -29,7 +29,8 @@ if MODE and MODE not in MODES:
     sys.exit("RINGCACHED_MODE must be one of: " + ", ".join(MODES))
 
 # --durable refuses these. Most tests pass them only to keep a cluster simple and its topology fixed.
-NOT_DURABLE = ("--failover=off", "--replicas=0")
+# The journal replaces a memory file.
+NOT_DURABLE = ("--failover=off", "--replicas=0", "--memory-file=")
 LIST = Path(__file__).resolve().with_suffix(".txt")
 
 
@@ -52,7 +53,7 @@ def _etcd():
 
 
 def _fit_for_durable(options, directory):
-    options = [option for option in options if option not in NOT_DURABLE]
+    options = [option for option in options if not option.startswith(NOT_DURABLE)]
     if not _value(options, "--data-dir"):
         options.append("--data-dir=" + _data_dir(directory))
     cannot_vote = len(_value(options, "--peers").split(",")) == 2

@@ -773,6 +773,13 @@ def is_selected(story, arguments):
     return arguments.only == story.__name__ if arguments.only else not getattr(story, "is_left_out", False)
 
 
+def _ignores_mode(made):
+    """Whether a story's setting is a standalone server, or a cluster whose options decide what $RINGCACHED_MODE would."""
+    if isinstance(made, Cluster):
+        return not any(modes.applies_to(node.options) for node in made.nodes)
+    return isinstance(made, Server) and not made.is_node
+
+
 def tell(stories, arguments, setting, *more):
     """Runs each story (or the one asked for) as story(cluster, chance, *MORE), where setting(story) makes its cluster.
     With $RINGCACHED_MODE, the stories after a failed one still run."""
@@ -782,6 +789,9 @@ def tell(stories, arguments, setting, *more):
             begun = time.monotonic()
             try:
                 with setting(story) as cluster:
+                    if modes.MODE and _ignores_mode(cluster):
+                        print("%s is the same in this mode" % story.__name__, flush=True)
+                        continue
                     story(cluster, arguments.chance, *more)
             except Exception:
                 if not modes.MODE:
