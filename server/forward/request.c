@@ -128,6 +128,30 @@ forward_open(
 	return NULL;
 }
 
+struct local_write {
+	struct forward forward;
+	struct slow_entry noted; /* not cleared */
+};
+
+struct forward *
+forward_open_local(struct conn *c, const struct forward_ops *ops, const struct command *cmd,
+    const struct store_key *key)
+{
+	struct local_write *r = forward_open(
+	    c, ops, offsetof(struct local_write, noted), sizeof(r->noted), FORWARD_WEIGHT);
+
+	if (r == NULL)
+		return NULL;
+	slow_note_write(c, cmd, key, &r->noted);
+	return &r->forward;
+}
+
+void
+forward_describe_local(const struct forward *f, struct slow_entry *e)
+{
+	slow_describe_noted(&((const struct local_write *)f)->noted, e);
+}
+
 void
 forward_withdraw(struct forward *f)
 {

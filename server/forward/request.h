@@ -206,6 +206,12 @@ void *forward_new(struct conn *c, const struct forward_ops *ops, size_t fixed, s
 void *forward_open(
     struct conn *c, const struct forward_ops *ops, size_t fixed, size_t more, size_t weight);
 
+/* forward_open for the write CMD on KEY, which this node executes itself. OPS must have
+ * forward_describe_local. */
+struct forward *forward_open_local(struct conn *c, const struct forward_ops *ops,
+    const struct command *cmd, const struct store_key *key);
+void forward_describe_local(const struct forward *f, struct slow_entry *e);
+
 /* Takes F out of all lists and releases it. Its reply slot stays as it is. */
 void forward_free(struct forward *f);
 

@@ -241,14 +241,14 @@ local_fail(struct forward *f, struct slice error)
 	forward_fail_one(f, error);
 }
 
-static const struct forward_ops local_ops = {.fail = local_fail};
+static const struct forward_ops local_ops = {
+    .fail = local_fail, .describe = forward_describe_local};
 
 /* Returns NULL if C is an inner connection or memory is out. */
 static struct forward *
-sync_begin(struct conn *c, const struct command *cmd)
+sync_begin(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
-	struct forward *f =
-	    c->inner ? NULL : forward_open(c, &local_ops, sizeof(*f), 0, FORWARD_WEIGHT);
+	struct forward *f = c->inner ? NULL : forward_open_local(c, &local_ops, cmd, key);
 
 	if (f == NULL)
 		return NULL;
@@ -298,7 +298,7 @@ sync_execute(struct conn *c, const struct command_call *call, unsigned replicas)
 		replicate_hold_end(c, command_reply_to(call->cmd), &hold);
 		return;
 	}
-	f = sync_is_on(c->worker) ? sync_begin(c, call->cmd) : NULL;
+	f = sync_is_on(c->worker) ? sync_begin(c, call->cmd, call->key) : NULL;
 	c->out.is_kept = false;
 	execute_write(c, call);
 	c->worker->cluster->forward->sync_ran_pop = delivery_is_pop(call->cmd->op);
@@ -345,7 +345,7 @@ sync_win_begin(struct conn *c, const struct command *cmd, const struct store_key
 	    (sync_is_on(w) && (c->inner || !command_only_reads(cmd))))
 		return;
 	sync_mark(w);
-	fw->winner = sync_begin(c, cmd);
+	fw->winner = sync_begin(c, cmd, key);
 	fw->is_winning = c->inner || fw->winner != NULL;
 }
 

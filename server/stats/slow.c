@@ -116,6 +116,31 @@ slow_describe(struct conn *c, struct slice bytes, struct slow_entry *e)
 	return i;
 }
 
+void
+slow_note_write(const struct conn *c, const struct command *cmd, const struct store_key *key,
+    struct slow_entry *e)
+{
+	const unsigned flags = command_infos[cmd->op].flags;
+
+	e->keys = key != NULL && (flags & (CMD_KEY | CMD_KEYS));
+	slow_key_set(e, e->keys > 0 ? slice_of(key->data, key->len) : SLICE_LITERAL(""));
+	e->bytes = flags & CMD_VALUE ? cmd->size : 0;
+	e->word_count = 0;
+	if (is_quoted(c))
+		protocol_of(c)->quote_command(cmd, e);
+}
+
+void
+slow_describe_noted(const struct slow_entry *noted, struct slow_entry *e)
+{
+	e->keys = noted->keys;
+	e->bytes = noted->bytes;
+	e->key_len = noted->key_len;
+	memcpy(e->key, noted->key, sizeof(e->key));
+	e->word_count = noted->word_count;
+	memcpy(e->words, noted->words, sizeof(e->words));
+}
+
 /* ---------------------------------------------------------------- the log */
 
 /* Fills in when E ends and what it weighs, by its times in ticks. Whether the log takes it. */

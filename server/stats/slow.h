@@ -31,6 +31,14 @@ const char *slow_command_name(const struct slow_entry *e);
  * Returns how many whole requests it has looked at. */
 unsigned slow_describe(struct conn *c, struct slice bytes, struct slow_entry *e);
 
+/* Notes in E the write CMD on KEY, which may be NULL. The input is gone by the time that its wait
+ * for a replica turns out to be slow. Sets only the fields that slow_describe_noted reads. */
+void slow_note_write(const struct conn *c, const struct command *cmd, const struct store_key *key,
+    struct slow_entry *e);
+
+/* slow_describe for a write that slow_note_write has NOTED. */
+void slow_describe_noted(const struct slow_entry *noted, struct slow_entry *e);
+
 /* Whether the time from BEGUN to the begin of this turn, both in ticks, makes a request slow. */
 static inline bool
 slow_is_since(const struct worker *w, uint64_t begun)

@@ -37,6 +37,18 @@ def the_slow_log_quotes_commands(_, chance):
                 assert logged(c, "SADD", "s", *["m" * 200] * 9)[0][0][-1] == b"... (7 more arguments)"
 
 
+def the_slow_log_describes_writes_that_wait(_, chance):
+    with testlib.Cluster(2, [*PROFILE, "--sync-replicas=1"]) as cluster, Resp(cluster.nodes[0].port) as c:
+        testlib.wait_for_value(lambda: c.call("SET", "k", "old"), "OK", "a confirmed write")
+        assert logged(c, "SET", "k", "new") == [([b"SET", b"k", b"new"], b"")]
+        for size in 5, 500000:
+            with cluster.nodes[0].connect() as memcached:
+                assert c.call("SLOWLOG", "RESET") == "OK" and memcached.set(b"key", b"v" * size) == b"STORED\r\n"
+                log = memcached.stats("slow")
+            entries = [name.removesuffix("command") for name, value in log.items() if value == "set"]
+            assert {(log.get(entry + "key"), log[entry + "size"]) for entry in entries} == {("key", str(size))}, log
+
+
 def the_slow_log_keeps_secrets(_, chance):
     with testlib.ringcached(PROFILE) as node, Resp(node.port) as c:
         for words in ("AUTH secret", "ATUH secret", "AUTH", "HELLO 2 AUTH user secret", "ACL SETUSER user >secret", "CONFIG SET requirepass secret"):
@@ -84,7 +96,7 @@ def lolwut_names_both_versions(_, chance):
 
 
 def main():
-    stories = [the_slow_log_quotes_commands, the_slow_log_keeps_secrets, the_slow_log_shows_values_only_to_readers,
+    stories = [the_slow_log_quotes_commands, the_slow_log_describes_writes_that_wait, the_slow_log_keeps_secrets, the_slow_log_shows_values_only_to_readers,
                latency_has_its_own_threshold, info_counts_the_replicas_that_are_up, lolwut_names_both_versions]
     testlib.tell(stories, testlib.arguments_of(__doc__), lambda story: contextlib.nullcontext())
 
