@@ -7,6 +7,7 @@ import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import differ
+import modes
 from differ import Batch, Cas, Command, Mismatch
 from forms import sized
 
@@ -24,6 +25,8 @@ CONFIGURATIONS = [
     ("reqs-1", _BIG + ["-R", "1"], _BIG + ["-R", "1"]),
 ]
 CLUSTER = False  # several nodes: each has its own counts of prefixes
+NO_DELAYED_FLUSH = modes.leaves_out("delayed_flush")
+NO_OVERSIZED_VALUES = modes.leaves_out("oversized_values")
 ITEM_MAX = {"small": 512 << 10, "large": 2 << 20}
 
 DIFFERENCES = {
@@ -150,7 +153,7 @@ class Generator:
             return rng.randrange(0, 1500)
         if kind < 0.995:
             return min(rng.randrange(0, 20000), self.item_max + 200)
-        if self.item_max > 100000 and rng.random() < 0.7:
+        if NO_OVERSIZED_VALUES or (self.item_max > 100000 and rng.random() < 0.7):
             return rng.randrange(20000, 70000)
         return self.item_max - rng.choice([rng.randrange(0, 400), rng.randrange(48, 70), -1, 0, 1, 500])
 
@@ -386,7 +389,7 @@ class Generator:
         kind = rng.random()
         if kind < 0.6:
             return Command(self.line(b"flush_all", *rng.choice([[], [b"0"], [b"-1"], [b"0", b"noreply"], [b"noreply"]])))
-        if kind < 0.8:
+        if kind < 0.8 or NO_DELAYED_FLUSH:
             return Command(self.line(b"flush_all", rng.choice([b"abc", b"1x"])))
         # One that is never due. What an earlier one took must be gone first: memcached brings it back otherwise.
         short = [k for k in _KEYS if len(k) < 100]

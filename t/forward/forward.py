@@ -13,6 +13,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import modes
 import testlib
 import timing
 from forms import full_story, sized
@@ -167,7 +168,8 @@ def first_difference(got, wanted):
 
 
 def long_values(cluster, chance, seconds):
-    """Values up to 1 MB are stored and read at any node, sent whole or in pieces. A set that is too large removes the old value."""
+    """Values up to 1 MB are stored and read at any node, sent whole or in pieces. A set that is too large removes the old value,
+    except in a durable cluster."""
     ends = time.monotonic() + seconds
     while time.monotonic() < ends:
         k = b"long:%d" % chance.randrange(30)
@@ -186,7 +188,7 @@ def long_values(cluster, chance, seconds):
             if chance.randrange(4) == 0:
                 c.send(b"set %s 0 0 2000000\r\n%s\r\nget %s\r\n" % (k, b"z" * 2000000, k))
                 assert c.line() == b"SERVER_ERROR object too large for cache\r\n"
-                assert c.line() == b"END\r\n"
+                assert read_values(c) == ({k: v} if modes.DURABLE else {}, b"END\r\n")
 
 
 def long_lines(cluster, chance, seconds):
@@ -354,7 +356,7 @@ def a_node_dies(cluster, chance, seconds):
 def a_node_dies_in_a_long_value(cluster, chance, seconds):
     """A node dies while clients send or read 1 MB: each gets the right answer, an error, or the end of its connection."""
     fill(cluster, 60, 900000)
-    dead, other = cluster.nodes[2], cluster.nodes[0]
+    dead, _, other = cluster.by_role(key(0))
     clients = [testlib.Connection(other.port) for _ in range(60)]
     for n, c in enumerate(clients):
         c.send(b"get %s\r\n" % key(n) if n % 2 else b"set %s 0 0 900000\r\n%s" % (key(n), b"x" * 300000))
@@ -376,21 +378,19 @@ def a_node_dies_in_a_long_value(cluster, chance, seconds):
     dead.start()
 
 
-NOTICED = "peer n2 is down"
-
-
 def long_values_outlive_a_node(cluster, chance, seconds):
     """A node dies while 1 MB values pass to it, and comes back: the other node sends them again, and they are stored."""
-    dead, other = cluster.nodes[2], cluster.nodes[0]
+    dead, _, other = cluster.by_role(key(0))
+    notice = "peer %s is down" % cluster.name_of(dead)
     for _ in range(sized(1, 3)):
         clients = [testlib.Connection(other.port) for _ in range(20)]
         for n, c in enumerate(clients):
             c.send(b"set %s 0 0 900000\r\n%s" % (key(n), value_of(key(n), 900000)[:300000]))
         # The node has received all of that when it answers what was sent behind it.
         assert testlib.Connection(other.port).ask(b"mn\r\n") == b"MN\r\n"
-        noticed = other.output().count(NOTICED)
+        noticed = other.output().count(notice)
         dead.kill()
-        testlib.wait_for(lambda: other.output().count(NOTICED) > noticed, "notice of the node that died")
+        testlib.wait_for(lambda: other.output().count(notice) > noticed, "notice of the node that died")
         for n, c in enumerate(clients):
             c.send(value_of(key(n), 900000)[300000:900000] + b"\r\nget %s\r\n" % key(n))
         dead.start()

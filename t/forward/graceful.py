@@ -25,7 +25,7 @@ def ends_gracefully(cluster, node, meanwhile=lambda: None):
 
 def answers_of_others_are_waited_for(cluster, chance):
     """They stand still when the node is told to end, and for a while after that."""
-    first, others = cluster.nodes[0], cluster.nodes[1:]
+    *others, first = cluster.by_role(KEYS[0])
     c = first.connect()
     for key in KEYS:
         assert c.set(key, b"value") == b"STORED\r\n"

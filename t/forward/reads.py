@@ -125,7 +125,7 @@ def asked_of(node):
 def one_of_three_dies(cluster, chance, seconds):
     """Its process ends at once. It comes back empty, and still no key is missed."""
     fill(cluster, 2)
-    lost = chance.choice(cluster.nodes)
+    lost = cluster.by_role(key(chance.randrange(KEYS)))[0]
     read_during(cluster, [lost], lost.kill, sized(seconds / 4, seconds))
     read_during(cluster, [lost], lost.start, sized(seconds / 2, seconds))
 
@@ -133,7 +133,7 @@ def one_of_three_dies(cluster, chance, seconds):
 def one_of_three_stands_still(cluster, chance, seconds):
     """It goes on later, and is responding again."""
     fill(cluster, 2)
-    lost = chance.choice(cluster.nodes)
+    lost = cluster.by_role(key(chance.randrange(KEYS)))[0]
     try:
         read_during(cluster, [lost], lambda: os.kill(lost.pid, signal.SIGSTOP), seconds)
     finally:

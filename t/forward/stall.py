@@ -117,11 +117,18 @@ def measure(cluster, failover):
     timing.check(then <= max(2 * usual, TIMEOUT / 8), "own keys took %.1f ms, before %.1f ms" % (1000 * then, 1000 * usual))
 
 
+def with_failover(cluster, _):
+    measure(cluster, True)
+
+
+def without_failover(cluster, _):
+    measure(cluster, False)
+
+
 def main():
     arguments = testlib.arguments_of(__doc__)
-    for failover in (True, False):
-        with testlib.Cluster(3, OPTIONS if failover else OPTIONS + MANUAL, arguments.seed) as cluster:
-            measure(cluster, failover)
+    options = {with_failover: OPTIONS, without_failover: OPTIONS + MANUAL}
+    testlib.tell(list(options), arguments, lambda story: testlib.Cluster(3, options[story], arguments.seed))
 
 
 if __name__ == "__main__":

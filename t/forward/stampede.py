@@ -12,6 +12,7 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
+import modes
 import testlib
 import voting
 import web
@@ -37,6 +38,11 @@ def roles(cluster):
 
 def stat(server, name):
     return int(server.stats()[name])
+
+
+def waits(server):
+    """A durable cluster counts a win like any other write."""
+    return stat(server, "win_waits") + stat(server, "win_unconfirmed") + stat(server, "sync_writes")
 
 
 def forwards(server, action):
@@ -128,7 +134,8 @@ def a_replica_chooses_no_winner(primary, replica, other):
 def healthy_cluster(cluster, chance):
     nodes = roles(cluster)
     for case in reads_insist, shared_reads_are_fresh, only_the_winner_waits, a_replica_chooses_no_winner:
-        case(*nodes)
+        if not modes.leaves_out(case.__name__):
+            case(*nodes)
 
 
 def a_win_needs_no_replica(cluster, chance):
@@ -183,11 +190,12 @@ def a_win_outlives_its_reply(cluster, chance):
         for (prepare, request, won, lost), key in zip(WINS[:2], keys):
             assert writer.set(key, b"v") == b"STORED\r\n" and writer.ask(prepare.replace(KEY, key)) == b"HD\r\n"
             cases.append(([stack.enter_context(other.connect()) for _ in range(4)], request.replace(KEY, key), won, lost))
+        before = waits(writer)
         with replica.standing_still():
             for clients, request, _, _ in cases:
                 for c in clients:
                     c.send(request * 5)
-            testlib.wait_for(lambda: stat(writer, "win_waits") + stat(writer, "win_unconfirmed") >= len(cases), "the wins")
+            testlib.wait_for(lambda: waits(writer) >= before + len(cases), "the wins")
             primary.kill()
         for clients, _, won, lost in cases:
             replies = sorted(c.line() for c in clients for _ in range(5))

@@ -11,6 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import journaled  # noqa: E402
 import resp  # noqa: E402
+import modes  # noqa: E402
 import restartable  # noqa: E402
 import testlib  # noqa: E402
 import voting  # noqa: E402
@@ -55,7 +56,8 @@ def without_quorum():
     with journaled.Nodes(3, ["--durable", *OPTIONS]) as cluster:
         a, b, c = cluster.nodes
         cluster.change()
-        keys = [cluster.keys_of(*holders, among=KEYS[:20])[0] for holders in ([a], [b, a], [b, c])]
+        placements = [[a]] if modes.SINGLE else [[a], [b, a], [b, c]]
+        keys = [cluster.keys_of(*holders, among=KEYS[:20])[0] for holders in placements]
         cluster.ringctl("wait")
         expect_ringctl(cluster, 0, "durability: in effect", "status", "--check")
         for text, *words in (("three nodes", "nodes", "remove", "n2"), ("requires a replica", "replicas", "0"), ("--no-durable", "downgrade"),
@@ -72,20 +74,22 @@ def without_quorum():
 def with_awaited_nodes():
     """A request that waited for a failover would outlast the test."""
     with journaled.Nodes(5, ["--durable", *OPTIONS, "--failover-wait=60000", "--read-replicas"]) as cluster, sidecar_of(cluster) as sidecar:
-        a, _, _, d, e = cluster.nodes
+        d, e, a, _, _ = cluster.nodes
+        most = 1 if modes.SINGLE else 0.249  # of the keys are on these two nodes alone
         cluster.change()
         web.ready_http_port(sidecar)
         voting.power_off(d, e)
         testlib.wait_for(lambda: all(server.stats("node")["awaited_nodes"] != "0" for server in (*cluster.running(), sidecar)), "the mark")
         found = journaled.values(a, KEYS)
         waiting = [key for key in KEYS if found[key] != cluster.model[key]]
-        assert {found[key] for key in waiting} == {ERROR} and len(waiting) < len(KEYS) / 4, found
+        assert {found[key] for key in waiting} == {ERROR} and len(waiting) <= most * len(KEYS), found
         names = voting.own_stats(a)["awaited_names"]
         for server in a, sidecar:
             expect_errors(server, waiting[0], names)
         durability = cluster.ringctl("status")["durability"]
-        assert ",".join(durability["awaited"]) == names and 0 < durability["waiting"] < 0.25 and durability["underreplicated"] > 0, durability
-        for words in ["nodes", "remove", "n3", "n4"], ["failover", "n4"], ["rebalance"], ["databases", "group", "1"]:
+        assert ",".join(durability["awaited"]) == names and 0 < durability["waiting"] <= most, durability
+        assert durability["underreplicated"] > 0 or modes.SINGLE, durability
+        for words in ["nodes", "remove", d.name, e.name], ["failover", e.name], ["rebalance"], ["databases", "group", "1"]:
             expect_ringctl(cluster, 1, "ringctl promote " + names, *words)
         voting.wait_stat([a], "health", "waiting_for_peers")
         if not sized(False, True):

@@ -37,9 +37,9 @@ def not_of(cluster, node, count):
     with node.connect() as c:
         while len(keys) < count:
             key, n = b"key:%d" % n, n + 1
-            before = int(node.stats("cluster")["n0:forwarded_out"])
+            before = int(node.stats("cluster")[cluster.name_of(node) + ":forwarded_out"])
             assert c.ask(b"mg %s\r\n" % key) == b"EN\r\n"
-            if int(node.stats("cluster")["n0:forwarded_out"]) > before:
+            if int(node.stats("cluster")[cluster.name_of(node) + ":forwarded_out"]) > before:
                 keys.append(key)
     return keys
 
@@ -57,7 +57,7 @@ def settled(cluster):
 
 def unread(cluster, keys, size, request, answer):
     """CLIENTS clients send GETS requests each and read nothing: the memory of the nodes is bounded. Then two of them read all answers."""
-    node = cluster.nodes[0]
+    node = cluster.nodes[2]
     base = [one.rss() for one in cluster.nodes]
     clients = [testlib.Connection(node.port) for _ in range(CLIENTS)]
     asked = [keys[n % len(keys)] for n in range(GETS)]
@@ -97,7 +97,7 @@ def meta_got(key, value):
 
 
 def story(cluster, chance, size, request, answer):
-    keys = not_of(cluster, cluster.nodes[0], 40)
+    keys = not_of(cluster, cluster.nodes[2], 40)
     fill(cluster, keys, size)
     unread(cluster, keys, size, request, answer)
 
@@ -123,7 +123,7 @@ def values_that_are_copied_of_meta(cluster, chance):
 @full_story
 def after_small_ones(cluster, chance):
     """A connection that got short answers so far gets long ones: the memory of the nodes is bounded all the same."""
-    keys = not_of(cluster, cluster.nodes[0], 40)
+    keys = not_of(cluster, cluster.nodes[2], 40)
     fill(cluster, keys, 60000)
     fill(cluster, [b"small"], 10)
 

@@ -51,6 +51,19 @@ if listed and readme.exists():
             text = readme.read_text(encoding="utf-8") if name == "README.md" else (house.root / name).read_text(encoding="utf-8")
             check(name, text, house.root, installed)
 
+# Each case that a mode leaves out exists, and so does the heading that rules it out.
+left_out = Path("t/lib/modes.txt")
+for number, line in house.lines(left_out) if (house.root / left_out).exists() else ():
+    if line.strip() and not line.startswith("#"):
+        what, link, _ = line.split(" | ")
+        _, scripts, *cases = what.split()
+        page, heading = link.split("#")
+        if not (house.root / page).exists() or heading not in anchors(house.root / page):
+            house.find(left_out, number, f"there is no {link}")
+        words = {word for script in house.root.glob(scripts) for word in re.findall(r"\w+", script.read_text(encoding="utf-8"))}
+        for case in sorted(set(cases) - words):
+            house.find(left_out, number, f"{scripts} has no case {case}")
+
 # Messages, alerts and comments name pages without a link.
 pages = {path.name for path in house.files(["doc"], {".md"})}
 for path in house.files(house.ALL, {".c", ".h", ".yml", ".yaml", ".txt", ".1"}):

@@ -46,18 +46,18 @@ class Activity(unittest.TestCase):
                     get(port, "/v1/activity")["nodes"][0]["hotkeys"])))
 
     def test_other_nodes(self):
-        with testlib.Cluster(3, [*OPTIONS, "--slow-threshold=1"]) as cluster, cluster.nodes[1].connect() as c:
-            port = web.http_port(cluster.nodes[0])
-            key = next(key for key in ("%03d" % n for n in range(100)) if cluster.holders(key.encode())[0] == "n1")
+        with testlib.Cluster(3, [*OPTIONS, "--slow-threshold=1"]) as cluster, cluster.nodes[0].connect() as c:
+            port = web.http_port(cluster.nodes[1])
+            key = next(key for key in ("%03d" % n for n in range(100)) if cluster.holders(key.encode())[0] == "n0")
 
             def reported():
                 nodes = get(port, "/v1/activity")["nodes"]
-                other = nodes[1]
+                other = nodes[0]
                 return (key, key) in keys_of(other["hotkeys"]) & keys_of(other["slow"]) and "meta:get_miss:p99" in other["latency"] and nodes
             nodes = keep_hot(c, key.encode(), reported)
             self.assertEqual([node["name"] for node in nodes], ["n0", "n1", "n2"])
-            self.assertIsInstance(nodes[1]["hotkeys"]["hotkeys:1:share"], float)
-            self.assertGreaterEqual(nodes[1]["misses"]["all"], 2000)
+            self.assertIsInstance(nodes[0]["hotkeys"]["hotkeys:1:share"], float)
+            self.assertGreaterEqual(nodes[0]["misses"]["all"], 2000)
             self.assertTrue(all("key_rate" in node["hotkeys"] and "slow:21:time" not in node["slow"] for node in nodes))
 
             cluster.nodes[2].process.send_signal(signal.SIGSTOP)

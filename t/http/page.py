@@ -17,6 +17,7 @@ import testlib  # noqa: E402
 import web  # noqa: E402
 from dashboard import Page  # noqa: E402
 from forms import FULL  # noqa: E402
+from modes import SINGLE, leaves_out  # noqa: E402
 from passwords import hashed  # noqa: E402
 
 ITEMS = 300
@@ -87,7 +88,11 @@ def check_figures(page, cluster):
         assert row[8:10] == [told["%s:%s_items" % (row[0], kind)] for kind in ("own", "copy")], (row, told)
         assert row[7].endswith(" of 64 MB") and row[10].endswith(" of 1.0 k"), row
     assert abs(sum(float(row[2].rstrip("%")) for row in rows) - 100) < 0.5, rows
-    testlib.wait_for(lambda: 0 < float(page.rows("#rows")[0][5].rstrip("%\u2013") or 0) < 100, "a share of forwarded requests")
+
+    def forwards_its_share():
+        share = float(page.rows("#rows")[2][5].rstrip("%\u2013") or 0)
+        return share > 99 if SINGLE else 0 < share < 100
+    testlib.wait_for(forwards_its_share, "a share of forwarded requests")
     assert page.text("#count") == "3 of 3 up" and not page.run(WARM), page.run(WARM)
 
 
@@ -329,7 +334,8 @@ def main():
             page.open(site)
             page.wait_headline("The cluster is healthy")
             timed(check_figures, page, cluster)
-            timed(check_activity, page, cluster)
+            if not leaves_out("check_activity"):
+                timed(check_activity, page, cluster)
             timed(check_loss, page, cluster)
             messages = page.messages()
             assert not messages, messages[:5]

@@ -6,6 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import browser  # noqa: E402
+import modes  # noqa: E402
 import testlib  # noqa: E402
 import web  # noqa: E402
 from dashboard import Page  # noqa: E402
@@ -49,4 +50,5 @@ def main():
 if __name__ == "__main__":
     if browser.why_none():
         testlib.skip(browser.why_none())
-    main()
+    if not modes.leaves_out("main"):
+        main()

@@ -27,6 +27,7 @@ MODES = {
 MODE = os.environ.get("RINGCACHED_MODE", "")
 if MODE and MODE not in MODES:
     sys.exit("RINGCACHED_MODE must be one of: " + ", ".join(MODES))
+DURABLE, SINGLE = MODE == "durable", MODE == "single"
 
 # --durable refuses these. Most tests pass them only to keep a cluster simple and its topology fixed.
 # The journal replaces a memory file.
@@ -71,7 +72,7 @@ def node_options(options, directory):
     """The options of a node in this mode. Its temporary DIRECTORY identifies the node."""
     if not applies_to(options):
         return options
-    if MODE == "durable":
+    if DURABLE:
         options = _fit_for_durable(options, directory)
     return [*options, MODES[MODE].option]
 

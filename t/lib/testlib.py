@@ -573,6 +573,14 @@ class Cluster:
         found = self.ringctl("ring", key.decode())
         return [found["owner"], *found["copies"]]
 
+    def by_role(self, key):
+        """All nodes: the primary of KEY, then its replicas, then the others."""
+        holders = [self.nodes[int(name[1:])] for name in self.holders(key)]
+        return holders + [node for node in self.nodes if node not in holders]
+
+    def name_of(self, node):
+        return "n%d" % self.nodes.index(node)
+
     def stop(self):
         return max([node.stop() for node in self.nodes], key=abs)
 
@@ -774,10 +782,8 @@ def is_selected(story, arguments):
 
 
 def _ignores_mode(made):
-    """Whether a story's setting is a standalone server, or a cluster whose options decide what $RINGCACHED_MODE would."""
-    if isinstance(made, Cluster):
-        return not any(modes.applies_to(node.options) for node in made.nodes)
-    return isinstance(made, Server) and not made.is_node
+    """Whether a story's setting is a cluster whose own options decide what $RINGCACHED_MODE would."""
+    return isinstance(made, Cluster) and not any(modes.applies_to(node.options) for node in made.nodes)
 
 
 def tell(stories, arguments, setting, *more):

@@ -11,6 +11,7 @@ from pathlib import Path
 from configuring import change, config, config_json, converge, redis_config_set, values
 from pooling import ringctl, testlib
 from etcd import Etcd
+import modes
 from forms import full_story
 
 
@@ -44,8 +45,8 @@ def restarts(cluster):
     converge(cluster.nodes, memory_limit="48", idle_timeout="3600")
     assert [node.stats()["threads"] for node in cluster.nodes] == ["2", "2", "1"]
     testlib.wait_for(lambda: "Restart pending for threads 2 (now 1) on n2" in ringctl(first, "status"), "a pending restart")
-    testlib.wait_for(lambda: any(b"threads" in file.read_bytes() for file in cluster.directory.glob("n2/settings-" + "?" * 16)),
-                     "the saved value")
+    directory = Path(values(third, "data-dir" if modes.DURABLE else "state-dir")[0])
+    testlib.wait_for(lambda: any(b"threads" in file.read_bytes() for file in directory.glob("settings-" + "?" * 16)), "the saved value")
     third.restart()
     assert third.stats()["threads"] == "2" and config_json(first, "diff", "threads", "timeout", "maxmemory")["settings"] == {}
 
@@ -95,7 +96,8 @@ def without_failover(cluster, _):
     first, second, third = cluster.nodes
     an_earlier_config_set_stays_undone(cluster)
     assert "cluster secret" in config(first, "set", "enable-shutdown", "yes", status=1)
-    assert "not saved on n1" in config(first, "-S", cluster.secret.name, "set", "enable-shutdown", "yes")
+    is_saved = "not saved on n1" not in config(first, "-S", cluster.secret.name, "set", "enable-shutdown", "yes")
+    assert is_saved == modes.DURABLE
     third.restart()
     converge(cluster.nodes, enable_shutdown="yes")
     with testlib.sidecar_of(cluster) as sidecar:
@@ -149,7 +151,7 @@ def three_nodes(story):
             stack.enter_context(unittest.mock.patch.dict(os.environ, MEMCACHED_SASL_PWDB=str(directory / "users")))
             common.append("-S")
         cluster = stack.enter_context(testlib.Cluster.of([testlib.Node(ports[2 * i], [*common, "--node=n%d" % i, *own[i]]) for i in range(3)]))
-        cluster.secret, cluster.list, cluster.directory = secret, peers, directory
+        cluster.secret, cluster.list = secret, peers
         if story is not on_the_peer_port:
             cluster.wait()
         if story not in (without_failover, on_the_peer_port):

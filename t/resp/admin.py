@@ -9,6 +9,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import modes  # noqa: E402
 import passwords  # noqa: E402
 import restartable  # noqa: E402
 import testlib  # noqa: E402
@@ -138,13 +139,14 @@ def wait_held(node, count):
 
 
 def pause_holds_writes(cluster):
-    admin, reader, node = connect(cluster.nodes[0]), connect(cluster.nodes[2]), cluster.nodes[1]
+    own = b"own"
+    node, *others = cluster.by_role(own)
+    admin, reader = map(connect, others)
     writers = [connect(node) for _ in range(4)]
     memcached = [STACK.enter_context(node.connect()) for _ in range(4)]
     assert writers[0].pipeline([["FLUSHALL"], ["SET", "k", "old"], ["MULTI"], ["INCR", "n"]])[-1] == "QUEUED"
     library = "#!lua name=l\nredis.register_function{function_name='one', callback=function() return 1 end, flags={'no-writes'}}"
     has_library = has_scripts(node) and admin.call("FUNCTION", "LOAD", library) == b"l"
-    own = cluster.keys_of(node)[0]
     memcached[0].send(b"set %s 0 0 50000\r\n" % own + b"x" * 30000)
     assert admin.call("CLIENT", "PAUSE", FOREVER, "WRITE") == "OK" and admin.call("CLIENT", "PAUSE", 1, "WRITE") == "OK"
     for client, words in zip(writers, (["EXEC"], ["SET", "k", "new"], ["PUBLISH", "news", "x"], ["SET", "left", 1])):
@@ -268,7 +270,9 @@ def permissions_and_options():
             app, monitor, admin = connect(first, "app", "pw"), connect(first, "ops", "pw"), connect(second)
             for words in (["MONITOR"], ["SAVE"], ["CLIENT", "PAUSE", 1], ["CLIENT", "UNPAUSE"], ["CLIENT", "LIST", "USER", "ops"]):
                 assert app.call(*words).startswith("NOPERM"), words
-            assert admin.call("CLIENT", "LIST").count(b"\n") == 1 and "--data-dir" in admin.call("SAVE")
+            assert admin.call("CLIENT", "LIST").count(b"\n") == 1
+            saved = admin.call("SAVE")
+            assert saved == "OK" if modes.DURABLE else "--data-dir" in saved
             assert monitor.call("MONITOR") == "OK"
             first.wait_output("monitor")
             users.seek(0)

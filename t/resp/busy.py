@@ -20,12 +20,12 @@ def key_of(cluster, node):
 
 
 def spinning_worker_fails_over(cluster, _):
-    key = key_of(cluster, "n1")
-    with Resp(cluster.nodes[0].port) as c, cluster.nodes[1].connect() as victim:
+    key = key_of(cluster, "n0")
+    with Resp(cluster.nodes[1].port) as c, cluster.nodes[0].connect() as victim:
         if victim.ask(b"debugtime 0\r\n") == b"ERROR\r\n":
             testlib.skip("it requires --enable-debug-commands")
         victim.send(b"debugspin 4\r\n")
-        testlib.wait_for(lambda: "n1 has failed over" in cluster.nodes[0].output(), "the failover")
+        testlib.wait_for(lambda: "n0 has failed over" in cluster.nodes[1].output(), "the failover")
         assert c.call("SET", key, 1) == "OK"
 
 
@@ -35,24 +35,24 @@ def misses(cluster):
 
 def script_is_not_rerun(cluster, entry):
     """It only reads, so that nothing else keeps it from starting again."""
-    key = key_of(cluster, "n1")
+    key = key_of(cluster, "n0")
     before = misses(cluster)
     with Resp(entry.port) as c:
         c.send("EVAL_RO", "while true do redis.call('GET', KEYS[1]) end", 1, key)
-        testlib.wait_for(lambda: misses(cluster)[1] > before[1], "the script")
-        with cluster.nodes[1].standing_still():
-            testlib.wait_for(lambda: "n1 has failed over" in cluster.nodes[0].output(), "the failover")
+        testlib.wait_for(lambda: misses(cluster)[0] > before[0], "the script")
+        with cluster.nodes[0].standing_still():
+            testlib.wait_for(lambda: "n0 has failed over" in cluster.nodes[1].output(), "the failover")
         with contextlib.suppress(EOFError):  # a node whose lease has ended closes the connection
             assert isinstance(c.read(), Error)
-        assert misses(cluster)[::2] == before[::2], (before, misses(cluster))
+        assert misses(cluster)[1:] == before[1:], (before, misses(cluster))
 
 
 def script_of_another_node(cluster, _):
-    script_is_not_rerun(cluster, cluster.nodes[0])
+    script_is_not_rerun(cluster, cluster.nodes[1])
 
 
 def script_of_the_primary(cluster, _):
-    script_is_not_rerun(cluster, cluster.nodes[1])
+    script_is_not_rerun(cluster, cluster.nodes[0])
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import modes  # noqa: E402
 import testlib  # noqa: E402
 from resp import Resp  # noqa: E402
 from ringctl_runner import run_ringctl  # noqa: E402
@@ -97,14 +98,17 @@ def replicas(_directory):
     with testlib.Cluster(2, options) as cluster:
         first, second = cluster.nodes
         cluster.wait_linked()
+        # Slots require an early tag in a long key.
+        long_key = "{tag}" + "b" * 300 if modes.MODE == "slots" else "b" * 300 + "{tag}"
         assert len({cluster.ringctl("ring", f"--redis-db={db}", key)["point"]
-                    for db, key in ((0, "tag"), (0, "a{tag}"), (9, "b" * 300 + "{tag}"))}) == 1
+                    for db, key in ((0, "tag"), (0, "a{tag}"), (9, long_key))}) == 1
         with Resp(first.port) as client:
             testlib.wait_for(lambda: client.call("DEL", "plain") == 0, "Redis writes")
         fill(first)
         done = subprocess.run([testlib.ringctl_path(), "-t", "60000", "-s", f"127.0.0.1:{first.port}", "-S", cluster.secret.name, "downgrade"],
                               capture_output=True, text=True, check=False)
-        assert done.returncode == 1 and "--hash-tags" in done.stderr, done
+        obstacle = modes.MODE or "--hash-tags"
+        assert done.returncode == 1 and obstacle in done.stderr, done
         count = str(len(list(items())))
         testlib.wait_for(lambda: all(node.stats()["curr_items"] == count for node in cluster.nodes), "replicas")
         with Resp(first.port) as client:

@@ -55,11 +55,12 @@ def more_keys_than_a_transaction(server, *_):
 
 def waiting_is_not_running(cluster, *_):
     """The default timeout is 5 s. The node with the key is paused for longer, within --peer-timeout."""
-    key = next(key for key in (b"k%d" % n for n in range(99)) if cluster.holders(key)[0] == "n1")
-    with Resp(cluster.nodes[0].port) as c:
+    key = b"k"
+    primary, other, *_ = cluster.by_role(key)
+    with Resp(other.port) as c:
         c.send("EVAL", "local key = ARGV[1] for i = 1, 20000 do redis.call('INCR', key) end return 1", 0, key)
         time.sleep(0.1)
-        with cluster.nodes[1].standing_still():
+        with primary.standing_still():
             time.sleep(5.5)
         assert c.read() == 1
 
@@ -194,7 +195,7 @@ def setting(story):
     with tempfile.TemporaryDirectory(prefix="ringcache-") as directory:
         os.chmod(directory, 0o777)
         durable = ["--data-dir", directory + "/data", "--durable"]
-        alone = {invalidate: [], more_keys_than_a_transaction: [], second_limit: ["--max-script-time=100"],
+        alone = {invalidate: [], more_keys_than_a_transaction: ["--script-timeout=600000"], second_limit: ["--max-script-time=100"],
                  durable_script_has_no_timeout: [*durable, "--script-timeout=200"], stop_waits_for_script: durable}
         more = {waiting_is_not_running: ["--failover=off", "--peer-timeout=60000"], change_gives_up: ["--script-timeout=600000"]}
         count = 4 if story is primary_is_removed else 3

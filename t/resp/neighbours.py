@@ -25,8 +25,8 @@ def keys_of(cluster, node, count):
 
 
 def long_replies(cluster, _):
-    """The lists are at n1, and the clients at n0."""
-    (listed, text), port = keys_of(cluster, "n1", 2), cluster.nodes[0].port
+    """The lists are at n0, and the clients at n1."""
+    (listed, text), port = keys_of(cluster, "n0", 2), cluster.nodes[1].port
     with Resp(port) as c:
         c.pipeline([("RPUSH", listed, *ELEMENTS), ("SET", text, b"t" * 500000)])
         idle = [Resp(port) for _ in range(3)]

@@ -199,17 +199,17 @@ def nor_in_a_failover(cluster, chance, steps):
 def copies_reach_a_full_replica(cluster, *_):
     """A RENAME sends a whole copy, and so does the resync after a restart."""
     cluster.wait_recovered()
-    source, renamed, queue, reserved = itertools.islice((key for key in (b"k%d" % n for n in range(99)) if cluster.holders(key) == ["n1", "n2"]), 4)
-    with Resp(cluster.nodes[0].port) as c:
+    source, renamed, queue, reserved = itertools.islice((key for key in (b"k%d" % n for n in range(99)) if cluster.holders(key) == ["n0", "n1"]), 4)
+    with Resp(cluster.nodes[2].port) as c:
         c.pipeline([("RPUSH", key, *map(job, range(1000))) for key in (source, queue)])
         fill(c)
         assert c.pipeline([("EVAL", RESERVE, 2, queue, reserved)] * 1000) == list(map(job, range(1000)))
-        assert cluster.nodes[2].stop() == 0
-        cluster.nodes[2].start()
+        assert cluster.nodes[1].stop() == 0
+        cluster.nodes[1].start()
         cluster.wait_recovered()
         assert c.call("RENAME", source, renamed) == "OK"
         c.call("WAIT", 1, 20000)  # it can report 0, because a full replica has refused some of the strings
-        fail_over(cluster, 1)
+        fail_over(cluster, 0)
         assert c.pipeline([("LLEN", renamed), ("ZCARD", reserved)]) == [1000, 1000]
 
 

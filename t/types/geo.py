@@ -7,6 +7,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import modes
 import passwords
 import testlib
 from resp import Resp
@@ -73,10 +74,10 @@ def standalone(server, chance):
 
 
 def across_nodes(cluster, chance):
-    """The client's node is not the primary of the source. There is a destination on each node."""
+    """The client's node is not the primary of the source. There is a destination on each primary."""
     cluster.wait_recovered()
     targets = {cluster.holders(key)[0]: key for key in (b"k:%d" % n for n in range(12))}
-    assert len(targets) == 3
+    assert len(targets) == (1 if modes.SINGLE else 3)
     run(cluster.nodes[int(cluster.holders(b"k:places")[0][1:]) - 1].port, chance, targets.values())
 
 
