@@ -76,6 +76,23 @@ part_seeds() {
 	build_plain && TEST_FORM=short tests long-seeds build/plain check-plain
 }
 
+# in_mode MODE: the short forms, which have all of their stories in a mode (t/lib/forms.py).
+in_mode() {
+	build_plain && RINGCACHED_MODE=$1 TEST_FORM=short tests "long-mode-$1" build/plain check-mode
+}
+
+part_mode_durable() {
+	in_mode durable
+}
+
+part_mode_single() {
+	in_mode single
+}
+
+part_mode_slots() {
+	in_mode slots
+}
+
 part_sanitized() {
 	build_address && tests long-address build/address check-sanitized-faults
 }

@@ -208,6 +208,11 @@ check-old-releases:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter $(OLD_RELEASE_TESTS),$(TESTS)))
 check-random:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(RANDOM_FAULT_TESTS))
+# The scripts that start a cluster, for RINGCACHED_MODE (t/lib/modes.py). Two start theirs through another script.
+CLUSTER_TESTS = $(call tests_with,\b(Cluster|[A-Za-z]*Nodes|Region|votinglab)[^ a-z]) t/forward/differences.py t/resp/diff_forms.py
+MODE_TESTS = $(filter t/forward/% t/resp/% t/types/% t/pools/% t/http/%,$(filter $(CLUSTER_TESTS),$(SCRIPT_TESTS)))
+check-mode:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(MODE_TESTS))
 check-timing:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(shell grep -o '^t/[^ ]*' $(srcdir)/t/timing_dependent.txt)'
 check-unstable:
@@ -221,4 +226,4 @@ check-long:
 
 .PHONY: test-programs run-tests check-plain check-plain-rest check-quick check-threads check-threads-rest check-threads-faults check-sanitized \
 	check-sanitized-rest check-plain-full check-sanitized-full check-old-releases \
-	check-coverage check-sanitized-faults check-random check-timing check-unstable check-long
+	check-coverage check-sanitized-faults check-random check-mode check-timing check-unstable check-long

@@ -6,6 +6,8 @@ t/lib/rounds.h does the same for test programs."""
 
 import os
 
+import modes
+
 FULL = os.environ.get("TEST_FORM") == "full"
 
 
@@ -14,8 +16,9 @@ def sized(short, full):
 
 
 def full_story(story):
-    """Marks a story that testlib.tell and testlib.is_selected leave out of the short form. --only still selects it."""
-    story.is_left_out = not FULL
+    """Marks a story that testlib.tell and testlib.is_selected leave out of the short form. --only still selects it,
+    and so does $RINGCACHED_MODE."""
+    story.is_left_out = not (FULL or modes.MODE)
     return story
 
 
