@@ -786,19 +786,14 @@ def _ignores_mode(made):
     return isinstance(made, Cluster) and not any(modes.applies_to(node.options) for node in made.nodes)
 
 
-def tell(stories, arguments, setting, *more):
-    """Runs each story (or the one asked for) as story(cluster, chance, *MORE), where setting(story) makes its cluster.
-    With $RINGCACHED_MODE, the stories after a failed one still run."""
+def run_each(stories, arguments, run_one):
+    """Calls run_one(story) for each selected story. With $RINGCACHED_MODE, the stories after a failed one still run."""
     failed = []
     for story in stories:
         if is_selected(story, arguments):
             begun = time.monotonic()
             try:
-                with setting(story) as cluster:
-                    if modes.MODE and _ignores_mode(cluster):
-                        print("%s is the same in this mode" % story.__name__, flush=True)
-                        continue
-                    story(cluster, arguments.chance, *more)
+                run_one(story)
             except Exception:
                 if not modes.MODE:
                     raise
@@ -806,6 +801,17 @@ def tell(stories, arguments, setting, *more):
                 print("%sFAILED: " % traceback.format_exc(), end="")
             print("%-32s %.1f s" % (story.__name__, time.monotonic() - begun), flush=True)
     assert not failed, "failed in mode %s: %s" % (modes.MODE, ", ".join(failed))
+
+
+def tell(stories, arguments, setting, *more):
+    """Runs each story (or the one asked for) as story(cluster, chance, *MORE), where setting(story) makes its cluster."""
+    def run_one(story):
+        with setting(story) as cluster:
+            if modes.MODE and _ignores_mode(cluster):
+                print("%s is not repeated: its options override the mode" % story.__name__)
+            else:
+                story(cluster, arguments.chance, *more)
+    run_each(stories, arguments, run_one)
 
 
 def run_again(tests, **environment):

@@ -3,7 +3,6 @@
 import contextlib
 import os
 import signal
-import time
 
 import testcluster
 import testlib
@@ -114,9 +113,4 @@ class Nodes(testcluster.Nodes):
 
 def run(stories, description):
     """Runs STORIES, which make their own clusters, or the one that --only names."""
-    arguments = testlib.arguments_of(description)
-    for story in stories:
-        if testlib.is_selected(story, arguments):
-            begun = time.monotonic()
-            story()
-            print("%-48s %.1f s" % (story.__name__, time.monotonic() - begun), flush=True)
+    testlib.run_each(stories, testlib.arguments_of(description), lambda story: story())
