@@ -56,6 +56,7 @@ EXTRA_DIST += \
 	t/lib/skips.py \
 	t/lib/slow_links.py \
 	t/lib/source_address.c \
+	t/lib/story_runner.py \
 	t/lib/strict_epoll.c \
 	t/lib/testcluster.py \
 	t/lib/testlib.py \
