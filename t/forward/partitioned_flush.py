@@ -9,6 +9,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
+import modes
 import testlib
 import votinglab
 from forms import full_story
@@ -35,7 +36,8 @@ def isolate(nodes):
 
 def refused_without_quorum(nodes, chance):
     isolate(nodes)
-    for command in b"flush_all\r\n", b"flush_all 1\r\n":
+    delayed = [] if modes.leaves_out("delayed_flush") else [b"flush_all 1\r\n"]
+    for command in b"flush_all\r\n", *delayed:
         assert flush(nodes, 1, command) == b"SERVER_ERROR cannot flush: this node has no quorum\r\n"
     nodes.lab.heal()
     testlib.wait_for(nodes.is_settled, "the cluster to settle")

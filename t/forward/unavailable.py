@@ -89,7 +89,8 @@ def with_awaited_nodes():
         durability = cluster.ringctl("status")["durability"]
         assert ",".join(durability["awaited"]) == names and 0 < durability["waiting"] <= most, durability
         assert durability["underreplicated"] > 0 or modes.SINGLE, durability
-        for words in ["nodes", "remove", d.name, e.name], ["failover", e.name], ["rebalance"], ["databases", "group", "1"]:
+        grouping = [] if modes.SINGLE else [["databases", "group", "1"]]  # a single primary has all databases grouped
+        for words in ["nodes", "remove", d.name, e.name], ["failover", e.name], ["rebalance"], *grouping:
             expect_ringctl(cluster, 1, "ringctl promote " + names, *words)
         voting.wait_stat([a], "health", "waiting_for_peers")
         if not sized(False, True):

@@ -13,6 +13,7 @@ import time
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", name) for name in ("lib", "command")]
 import every_row  # noqa: E402
+import modes  # noqa: E402
 import passwords  # noqa: E402
 import testlib  # noqa: E402
 import voting  # noqa: E402
@@ -208,7 +209,8 @@ def scripts_on_one_slot_need_no_other_node():
 
 
 def clients_are_not_bounced_while_slots_move():
-    with RedisNodes(3, ["--ring=slots", "-t", "2"]) as cluster:
+    # A durable cluster cannot shrink to two nodes.
+    with RedisNodes(4 if modes.DURABLE else 3, ["--ring=slots", "-t", "2"]) as cluster:
         wait_moved(cluster, 0, tag_of(cluster, 1), 1)
         with following(cluster, 0) as follower:
             for change in (["failover", "n0"], ["failover", "--back", "n0"], ["nodes", "remove", "n2"], ["nodes", "add", cluster.entry(2)]):
@@ -237,7 +239,7 @@ def a_node_without_quorum_sends_clients_away():
         own, foreign = tag_of(cluster, 0), tag_of(cluster, 1)
         voting.power_off(*cluster.nodes[1:])
         with Resp(cluster.redis_ports[0].cluster) as c:
-            testlib.wait_for(lambda: isinstance(c.call("SET", own, "v"), Error), "the end of the lease")
+            testlib.wait_for(lambda: c.call("SET", own, "v").startswith("CLUSTERDOWN "), "the end of the lease")
             for words in (["SET", own, "v"], ["INCR", own], ["SET", foreign, "v"], ["MSET", own, 1, foreign, 1], ["FLUSHALL"]):
                 reply = c.call(*words)
                 assert reply.startswith("CLUSTERDOWN "), (words, reply)
