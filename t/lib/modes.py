@@ -65,7 +65,8 @@ def _fit_for_durable(options, directory):
 
 
 def applies_to(options):
-    return bool(MODE) and not any(option.startswith(("--sidecar", *MODES[MODE].unless)) for option in options)
+    is_clustered = any(option.startswith(("--peers", "--join")) for option in options)
+    return bool(MODE) and is_clustered and not any(option.startswith(("--sidecar", *MODES[MODE].unless)) for option in options)
 
 
 def node_options(options, directory):
