@@ -86,7 +86,9 @@ def output_of(test: str) -> str:
 
 def command_of(test: str) -> list[str]:
     variables, path, arguments = split(test)
-    if cases := [entry.split()[-1] for entry in unstable_tests() if entry.split()[:-1] == [test, "--only"]]:
+    in_this_mode = "RINGCACHED_MODE=%s " % os.environ.get("RINGCACHED_MODE")
+    entries = [entry.removeprefix(in_this_mode).split() for entry in unstable_tests()]
+    if cases := [words[-1] for words in entries if words[:-1] == [test, "--only"]]:
         variables.append("UNSTABLE_CASES=" + " ".join(cases))
     if path.endswith((".py", ".sh")):
         program = [sys.executable if path.endswith(".py") else "bash", str(SOURCE / path)]
