@@ -213,7 +213,7 @@ def check_near_caches(page):
 def check_pools(page):
     """One pool evicts and another refuses writes. The panel adds up both nodes."""
     assert page.run("return document.querySelector('#pools').hidden")
-    pools = ["--pool=sessions,prefix=<i>,min=4m,max=4m,eviction=noeviction", "--pool=pages,prefix=page:,max=4m"]
+    pools = ["--pool=sessions,prefix=<i>,min=4m,max=4m,eviction=noeviction", "--pool=pages,prefix=page:,max=4m" + DURABLE * ",eviction=lru"]
     with testlib.Cluster(2, [*pools, "-m", "64", "-t", "1", "--http=127.0.0.1:0", "-v"]) as cluster, cluster.nodes[0].connect() as c:
         testlib.wait_for(lambda: all("pools:pages:items" in node.stats("pools") for node in cluster.nodes), "the pools")
         for number in range(1000):
