@@ -98,20 +98,14 @@ must_wait(struct worker *w)
 }
 
 /* A failover would lose a write that is only on the primary's disk. */
-static unsigned
-replicas_needed(const struct worker *w)
+unsigned
+sync_replicas_needed(const struct worker *w)
 {
 	const unsigned least =
 	    w->commit.journal != NULL ? replicate_least_copies(w->cluster->replicate) : 0;
 	const unsigned asked = w->server->settings->sync_replicas;
 
 	return asked > least ? asked : least;
-}
-
-unsigned
-sync_replicas_needed(const struct worker *w)
-{
-	return replicas_needed(w);
 }
 
 /* Begins to wait for the writes since sync_mark. NULL if memory is out. */
@@ -121,7 +115,7 @@ hold_new(struct worker *w, size_t head_len)
 	struct replicate_worker *r = w->cluster->replicate;
 	struct forward_worker *fw = w->cluster->forward;
 	const bool is_win = fw->has_won;
-	const unsigned need = is_win ? 1 : replicas_needed(w);
+	const unsigned need = is_win ? 1 : sync_replicas_needed(w);
 	struct sync_hold *h = calloc(1, sizeof(*h) + head_len);
 
 	ASSERT(worker_is_own(w) && (w->gates_writes || is_win));
@@ -288,7 +282,7 @@ execute_write(struct conn *c, const struct command_call *call)
 void
 sync_execute(struct conn *c, const struct command_call *call, unsigned replicas)
 {
-	const unsigned least = replicas_needed(c->worker);
+	const unsigned least = sync_replicas_needed(c->worker);
 	struct replicate_hold hold;
 	struct forward *f;
 
@@ -609,7 +603,7 @@ check(struct worker *w, struct sync_hold *h)
 	const bool overdue = is_overdue(w, h, waited);
 
 	if (!h->is_win && DURABLE_TOPOLOGY(LOWER_NEED, cw->topology))
-		h->wait.need = MIN(h->wait.need, replicas_needed(w));
+		h->wait.need = MIN(h->wait.need, sync_replicas_needed(w));
 	if (!h->hopeless && !is_on_disk(w, h)) {
 		if (overdue)
 			finish(w, h, OUTCOME_NOT_SYNCED);
@@ -626,23 +620,28 @@ check(struct worker *w, struct sync_hold *h)
 		replicate_note_waiting(w, waited);
 }
 
-/* Whether the replicas have the pop of H. One that has refused it catches up, or is voted out.
- * A promoted replica refuses all writes of its old primary, so an acknowledgement needs no lease. */
+/* A promoted replica refuses all writes of its old primary, so its acknowledgement needs no lease.
+ * Without one, WAIT must not advance, or a failover would no longer make it hopeless. */
 static bool
-is_replicated(struct worker *w, struct sync_hold *h)
+is_acknowledged(struct replicate_worker *r, struct replicate_wait *wait)
 {
-	struct cluster_worker *cw = w->cluster;
-	const bool has_lease = cw->standing == CLUSTER_ANSWERS;
+	const uint64_t checked = wait->checked;
 
+	if (replicate_wait_done(r, wait) && replication_result(r, wait) == OUTCOME_OK &&
+	    replicate_wait_end(r, wait) > 0)
+		return true;
+	wait->checked = MAX(checked, wait->begin);
+	return false;
+}
+
+/* Whether the replicas have the pop of H. One that has refused it catches up, or is voted out. */
+static bool
+is_replicated(struct cluster_worker *cw, struct sync_hold *h)
+{
 	if (!replicate_wait_done(cw->replicate, &h->wait))
 		return false;
-	if (replication_result(cw->replicate, &h->wait) == OUTCOME_OK) {
-		if (!has_lease && DURABLE_TOPOLOGY(POP_AFTER_LEASE, cw->topology))
-			h->is_replicated = replicate_wait_end(cw->replicate, &h->wait) > 0;
+	if (replication_result(cw->replicate, &h->wait) == OUTCOME_OK)
 		return true;
-	}
-	if (!has_lease)
-		return false;
 	h->hopeless = !cluster_has_keys(cw) || topology_node(cw->topology, cw->self)->awaited;
 	return !h->hopeless && prospect_is_level(cw->replicate, h->wait.end, h->wait.need);
 }
@@ -654,7 +653,7 @@ check_pop(struct worker *w, struct sync_hold *h)
 {
 	const uint64_t waited = link_now(w) - h->begun;
 
-	h->wait.need = MIN(h->wait.need, replicas_needed(w));
+	h->wait.need = MIN(h->wait.need, sync_replicas_needed(w));
 	if (h->hopeless && !h->is_replicated) {
 		finish(w, h, OUTCOME_NOT_REPLICATED);
 		return;
@@ -663,9 +662,12 @@ check_pop(struct worker *w, struct sync_hold *h)
 	if (h->forward != NULL)
 		(void)worker_may_send(w, h->forward->conn);
 	send_heartbeat(h, waited, sync_heartbeat_ms(w));
-	if (h->is_replicated || is_replicated(w, h)) {
-		if (w->cluster->standing != CLUSTER_ANSWERS)
+	if (w->cluster->standing != CLUSTER_ANSWERS) {
+		if (!h->is_replicated && DURABLE_TOPOLOGY(POP_AFTER_LEASE, w->cluster->topology))
+			h->is_replicated = is_acknowledged(w->cluster->replicate, &h->wait);
+		if (h->is_replicated)
 			return;
+	} else if (h->is_replicated || is_replicated(w->cluster, h)) {
 		if (is_on_disk(w, h) || !cluster_has_keys(w->cluster))
 			finish(w, h, OUTCOME_OK);
 		return;

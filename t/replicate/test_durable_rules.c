@@ -394,6 +394,30 @@ Test(rules, a_pop_that_is_acknowledged_without_a_lease_stays_confirmed)
 	cr_assert_eq(delivered, 1);
 }
 
+Test(rules, a_pop_on_one_disk_does_not_outlast_the_lease)
+{
+	struct write_waiter pop = {.done = on_done, .pops = true};
+	struct topology *next;
+
+	drain_replicas();
+	attach_worker();
+	cluster.node_id = topology_node(topology, 0)->id;
+	settings.durable = worker.gates_writes = true;
+	edit(&sim, 0, tagged, 0, 1);
+	sync_wait(&worker, since, &pop);
+	cluster_worker.standing = CLUSTER_WAITS;
+	sync_check(&worker);
+	cr_assert_eq(
+	    topology_parse(&next, topology_options(topology), SLICE_LITERAL("d:1")), TOPOLOGY_OK);
+	cluster_worker.topology = next;
+	forward_on_topology(&worker, topology);
+	cluster_worker.standing = CLUSTER_ANSWERS;
+	sync_check(&worker);
+	cr_assert(TAILQ_EMPTY(&forward.syncing));
+	cr_assert_eq(delivered, 0);
+	topology_free(&next);
+}
+
 /* ---------------------------------------------------------------- memory */
 
 Test(rules, a_node_reports_that_it_is_full_while_replicated_writes_still_fit)
