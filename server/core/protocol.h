@@ -55,7 +55,7 @@ struct protocol_ops {
 	struct slice (*guess_key)(struct slice command);
 
 	/* Answers the plain requests that INPUT begins with, and takes them off. False if there are
-	 * none. Called while exec_fast_path is true. NULL if server/exec/step.c does it, or nobody. */
+	 * none. Called while FAST_INPUT is open. NULL if server/exec/step.c does it, or nobody. */
 	bool (*fast_path)(struct conn *c, struct slice *input);
 
 	/* The input is HELD bytes of a long command that has at least NEED. May pause C. Returns with how

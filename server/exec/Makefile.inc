@@ -10,6 +10,7 @@ server_exec_libexec_a_SOURCES = \
 	server/exec/crawler.c \
 	server/exec/exec.c server/exec/exec.h \
 	server/exec/export.c server/exec/export.h \
+	server/exec/fast_path.h server/exec/tbl/guards.h \
 	server/exec/fetch_ahead.c \
 	server/exec/impl.h \
 	server/exec/login.c \

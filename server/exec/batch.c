@@ -13,6 +13,7 @@
 #include "server/command/await.h"
 #include "server/command/routes.h"
 #include "server/core/logins.h"
+#include "server/exec/fast_path.h"
 #include "server/exec/impl.h"
 #include "server/exec/pause.h"
 #include "server/exec/step.h"
@@ -155,7 +156,7 @@ recall_ahead(const struct conn *c, unsigned i, unsigned n)
 {
 	const struct worker *w = c->worker;
 
-	while (++i < n && exec_fast_path(c)) {
+	while (++i < n && fast_path_is_open(c, FAST_INPUT, FAST_NONE)) {
 		const unsigned flags = command_infos[w->commands[i].op].flags;
 
 		if ((flags & (CMD_KEY | CMD_READ | CMD_WRITE)) == (CMD_KEY | CMD_WRITE))

@@ -59,18 +59,6 @@ void exec_keys_end(struct conn *c);
 /* The requests that a run may consist of: keys of a multi-get, and the forms of proto/plain_read.h. */
 enum read_form { READ_KEY, READ_GET, READ_MG, READ_BINARY };
 
-/* Whether the fast path may answer C: its client may read and write, and nobody wants to be told of each request. */
-static inline bool
-exec_fast_path(const struct conn *c)
-{
-	const struct worker *w = c->worker;
-	const struct settings *settings = w->server->settings;
-
-	return c->authenticated && !w->awaits.bars_all && load_relaxed(&settings->verbosity) <= 1 &&
-	    !load_relaxed(&settings->detail_enabled) &&
-	    !watch_wanted_any(w, 1u << WATCH_FETCHERS | 1u << WATCH_MUTATIONS | WATCHED_BY_OTHERS);
-}
-
 /* Answers up to N (at least 1) reads in a row. KEYS are prepared and lie in the requests. Returns how many are
  * answered: fewer than N where the output is full, or where the next one is not simple and needs the parser's way or
  * exec_key. */

@@ -3,6 +3,7 @@
 #include "server/command/gate.h"
 #include "server/command/hold.h"
 #include "server/command/keys.h"
+#include "server/exec/fast_path.h"
 #include "server/exec/step.h"
 
 /* routed_forward on a node with a near cache. */
@@ -78,7 +79,7 @@ routed_sets(struct conn *c, unsigned n, struct slice input)
 {
 	static const struct forward_how how = {.reply_to.op = OP_SET};
 
-	if (!gate_is_open(c->worker))
+	if (!fast_path_is_open(c, FAST_ROUTED_SETS, FAST_INPUT))
 		return 0;
 	return routed_sets_with(c, sets_from, c->worker->sets, n, input, &how);
 }

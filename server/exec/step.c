@@ -13,6 +13,7 @@
 #include "server/command/await.h"
 #include "server/core/protocol.h"
 #include "server/exec/exec.h"
+#include "server/exec/fast_path.h"
 
 /* Recognises a plain read between P and END: see proto/plain_read.h. */
 typedef size_t plain_read(const char *p, const char *end, struct slice *key);
@@ -82,7 +83,7 @@ run_reads(struct conn *c, struct slice *input, enum read_form form, plain_read *
 	size_t used;
 
 	used = read(input->ptr, input->ptr + input->len, &key);
-	if (used == 0)
+	if (used == 0 || !fast_path_is_open(c, FAST_READS, FAST_INPUT))
 		return false;
 	worker_begin_reads(w, latency_of(form));
 	if (used == input->len) {
@@ -128,6 +129,8 @@ run_sets(struct conn *c, struct slice input)
 	store_prepare(w->store, w->keys, n);
 	if (unlikely(w->cluster != NULL))
 		return routed_sets(c, n, input);
+	if (!fast_path_is_open(c, FAST_SETS, FAST_INPUT))
+		return 0;
 	if (unlikely(w->gates_writes))
 		return held_sets(c, n);
 	n = exec_sets(c, w->sets, w->keys, n);
@@ -144,7 +147,7 @@ run_keys(struct conn *c, struct slice *input)
 	size_t used = likely(c->worker->cluster == NULL) ? classic_plain_keys(*input, &keys) : 0;
 	size_t before;
 
-	if (used == 0)
+	if (used == 0 || !fast_path_is_open(c, FAST_READS, FAST_INPUT))
 		return false;
 	before = (size_t)(keys.ptr - input->ptr);
 	multiget_begin(c, OP_GET, 0, keys, used - before - keys.len);
@@ -178,7 +181,7 @@ exec_step_commands(struct conn *c, struct slice *input)
 {
 	if (input->len == 0)
 		return false;
-	if (exec_fast_path(c) && run(c, input))
+	if (fast_path_is_open(c, FAST_INPUT, FAST_NONE) && run(c, input))
 		return true;
 	return batch_step(c, input);
 }

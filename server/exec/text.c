@@ -13,6 +13,7 @@
 #include "server/command/outcome.h"
 #include "server/core/listen.h"
 #include "server/core/logins.h"
+#include "server/exec/fast_path.h"
 #include "server/exec/impl.h"
 #include "server/tls/tls.h"
 
@@ -112,7 +113,9 @@ text_write_outcome(char *p, const struct reply_to *to, const struct outcome *out
 static void
 text_plan_keys(const struct conn *c, struct key_plan *plan)
 {
-	plan->runs = plan->op == OP_GET && exec_fast_path(c) ? &exec_key_runs : NULL;
+	const bool is_fast = plan->op == OP_GET && fast_path_is_open(c, FAST_READS, FAST_NONE);
+
+	plan->runs = is_fast ? &exec_key_runs : NULL;
 	plan->form = plan->ends ? READ_GET : READ_KEY;
 }
 

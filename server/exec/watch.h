@@ -22,7 +22,7 @@
 /* memcached has as many. */
 #define WATCHERS_MAX 20u
 
-/* Stays set in server.watched under --audit-keys, so that exec_fast_path needs no test of its own. */
+/* Stays set in server.watched under --audit-keys, so that the fast path needs no test of its own. */
 #define WATCHED_BY_AUDIT (1u << WATCH_COUNT)
 
 /* The same while a Redis client is in MONITOR, and during CLIENT PAUSE. */

@@ -5,6 +5,7 @@ server_resp_libresp_a_SOURCES = \
 	server/resp/call.c server/resp/call.h \
 	server/resp/connection.c \
 	server/resp/fast.c \
+	server/resp/guards.h \
 	server/resp/impl.h \
 	server/resp/item.c server/resp/item.h \
 	server/resp/mute.c server/resp/mute.h \

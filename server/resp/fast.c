@@ -7,13 +7,12 @@
 #include "cluster/key_encode.h"
 #include "proto/resp/plain.h"
 #include "proto/resp/write.h"
-#include "server/command/gate.h"
 #include "server/command/keys.h"
 #include "server/command/lifetime.h"
 #include "server/core/compat.h"
 #include "server/exec/read_loop.h"
 #include "server/exec/step.h"
-#include "server/push/notify.h"
+#include "server/resp/guards.h"
 #include "server/resp/impl.h"
 #include "server/resp/short_multi/short.h"
 #include "server/resp/slots/redirect.h"
@@ -153,12 +152,12 @@ runs_read_copy(struct conn *c, unsigned form UNUSED, const struct store_key *key
 static const struct key_runs get_runs = {
     runs_reads, runs_read_one, runs_reads_own, runs_reads_sized, runs_read_copy};
 
-/* An inner connection gets its session from its first parsed command. */
+/* An inner connection gets its session from its first parsed command. The client's node has tested
+ * the guards of the client's session. */
 void
 resp_plan_keys(const struct conn *c, struct key_plan *plan)
 {
-	if (c->session != NULL && exec_fast_path(c) &&
-	    !(notify_flags(c->worker->server) & NOTIFY_CLASS_MISS))
+	if (c->session != NULL && fast_path_is_open(c, FAST_RESP_GETS, FAST_NONE))
 		plan->runs = &get_runs;
 }
 
@@ -191,7 +190,7 @@ cut_gets(struct conn *c, struct slice input)
 	while (n < WORKER_BATCH && (at = resp_plain_get(at, end, &key)) != NULL &&
 	    name_key(w, n, db, key))
 		w->ends[n++] = (size_t)(at - input.ptr);
-	if (n == 0 || unlikely(notify_flags(w->server) & NOTIFY_CLASS_MISS))
+	if (n == 0 || !resp_path_is_open(c, FAST_RESP_GETS, FAST_RESP_PLAIN))
 		return 0;
 	worker_begin_reads(w, LATENCY_RESP);
 	if (n == 1)
@@ -329,8 +328,8 @@ run_mget(struct conn *c, struct slice *input, const char *at, unsigned count)
 	struct plain_mget m;
 
 	m.count = count;
-	if (count > MGET_KEYS_MAX || w->cluster != NULL || w->server->source != NULL ||
-	    (notify_flags(w->server) & NOTIFY_CLASS_MISS) ||
+	if (count > MGET_KEYS_MAX || w->cluster != NULL ||
+	    !resp_path_is_open(c, FAST_RESP_MGET, FAST_RESP_PLAIN) ||
 	    (at = mget_cut_keys(&m, resp_db(c), at, end)) == NULL)
 		return false;
 	store_prepare(w->store, m.keys, count);
@@ -402,7 +401,7 @@ cut_sets(struct conn *c, struct slice input, struct resp_plain_set sets[WORKER_B
 	uint64_t any_ttl = 0;
 	unsigned n = 0;
 
-	if (!gate_is_open(w))
+	if (!resp_path_is_open(c, FAST_RESP_SETS, FAST_RESP_PLAIN))
 		return 0;
 	while (n < WORKER_BATCH && (at = resp_plain_set(at, end, &sets[n])) != NULL &&
 	    sets[n].value.len <= SERVER_INLINE_VALUE_MAX && name_key(w, n, db, sets[n].key)) {
@@ -479,19 +478,8 @@ run_slot_sets(struct conn *c, struct slice input)
 
 /* ---------------------------------------------------------------- the entry */
 
-/* Whether the commands of C, which has a session, need none of the checks of run.c, apart from those
- * for session.special. */
-static ALWAYS_INLINE bool
-is_plain(const struct conn *c)
-{
-	const struct resp_session *s = c->session;
-
-	return s->multi == NULL && s->mutes == 0 && s->tracker == NULL && !resp_is_no_touch(c);
-}
-
-/* Only a write marks a cluster, and its Redis clients may never write. */
-static __attribute__((noinline, cold)) bool
-unmarked_may_read(struct worker *w)
+__attribute__((noinline)) bool
+resp_unmarked_may_read(struct worker *w)
 {
 	char why[COMPAT_WHY_MAX];
 
@@ -501,11 +489,9 @@ unmarked_may_read(struct worker *w)
 static __attribute__((noinline)) bool
 run_slot_commands(struct conn *c, struct slice *input)
 {
-	unsigned n;
+	const unsigned n =
+	    input->ptr[1] == '2' ? run_slot_gets(c, *input) : run_slot_sets(c, *input);
 
-	if (c->session->moved != NULL)
-		return false;
-	n = input->ptr[1] == '2' ? run_slot_gets(c, *input) : run_slot_sets(c, *input);
 	if (n == 0)
 		return input->ptr[1] == '1' && short_run(c, input);
 	redirect_end_wait(c);
@@ -520,17 +506,10 @@ resp_fast_path(struct conn *c, struct slice *input)
 
 	if (input->len < RESP_PLAIN_MIN || unlikely(c->session == NULL))
 		return false;
-	if (unlikely(!is_plain(c)))
+	if (!resp_path_is_open(c, FAST_RESP_PLAIN, FAST_INPUT))
 		return short_run(c, input);
-	if (unlikely(!compat_is_settled(c->worker->server)) &&
-	    (input->ptr[1] != '2' || !unmarked_may_read(c->worker)))
-		return false;
-	if (unlikely(c->session->special != 0)) {
-		if (c->session->subscriptions > 0 || !resp_is_cluster_client(c))
-			return false;
-		if (c->worker->cluster != NULL)
-			return run_slot_commands(c, input);
-	}
+	if (unlikely(c->session->special != 0) && c->worker->cluster != NULL)
+		return run_slot_commands(c, input);
 	n = input->ptr[1] == '2' ? run_gets(c, *input) : run_sets(c, *input);
 	if (n == 0) {
 		unsigned count;

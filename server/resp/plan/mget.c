@@ -11,7 +11,7 @@
 #include "server/command/await.h"
 #include "server/command/command.h"
 #include "server/core/report.h"
-#include "server/exec/exec.h"
+#include "server/exec/fast_path.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan/several.h"
 
@@ -54,9 +54,12 @@ mget_more(struct conn *c, struct conn_report *report)
 
 	report_suspend(c);
 	store_relaxed(&c->dialect, (uint8_t)(dialect | RESP_DIALECT_ELEMENT));
-	while (m->rest.len > left && !conn_full(c) && !c->out.broken)
-		if (!(exec_fast_path(c) && resp_fast_path(c, &m->rest)) && !run_get(c, &m->rest))
+	while (m->rest.len > left && !conn_full(c) && !c->out.broken) {
+		if (fast_path_is_open(c, FAST_INPUT, FAST_NONE) && resp_fast_path(c, &m->rest))
+			continue;
+		if (!run_get(c, &m->rest))
 			break;
+	}
 	store_relaxed(&c->dialect, dialect);
 	store_relaxed(&c->session->last_op, last_op);
 	report_resume(c, report);

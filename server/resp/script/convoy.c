@@ -10,8 +10,8 @@
 #include "auth/users.h"
 #include "base/key_name.h"
 #include "server/command/routes.h"
-#include "server/exec/watch.h"
 #include "server/resp/function/function.h"
+#include "server/resp/guards.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/several.h"
@@ -65,8 +65,6 @@ stays_here(const struct resp_call *call, int node)
 {
 	if (!resp_is_cluster_client(call->conn))
 		return true;
-	if (call->session->moved != NULL)
-		return false;
 	return call->conn->worker->cluster == NULL ||
 	    (node == ROUTE_LOCAL && call->key->len < KEY_NAME_MAX &&
 		redirect_follows_routes(call->conn)) ||
@@ -241,8 +239,7 @@ convoy_free(struct conn_report *report)
 	free(v);
 }
 
-/* Muted, tracked, paused and logged commands need the usual way from the input to their executor. A
- * script that starts at once and has no input behind it gets no followers. */
+/* A script that starts at once and has no input behind it gets no followers. */
 void
 script_run(const struct resp_call *call)
 {
@@ -253,9 +250,9 @@ script_run(const struct resp_call *call)
 		resp_execute(call);
 		return;
 	}
-	if (call->key == NULL || call->cmd->used > CONVOY_BYTES || call->session->mutes != 0 ||
-	    (call->cmd->resp.is_last && txn_may_start(c)) || conn_is_tracked(c) ||
-	    worker_verbose(c->worker) || (v = malloc(sizeof(*v))) == NULL) {
+	if (call->key == NULL || call->cmd->used > CONVOY_BYTES ||
+	    (call->cmd->resp.is_last && txn_may_start(c)) ||
+	    !resp_path_is_open(c, FAST_CONVOY, FAST_NONE) || (v = malloc(sizeof(*v))) == NULL) {
 		run_as_plan(call);
 		return;
 	}
@@ -266,7 +263,8 @@ script_run(const struct resp_call *call)
 	report_begin(c, &v->report);
 }
 
-/* The plans start in the same step, so the keys still have these primaries. */
+/* The plans start in the same step, so the keys still have these primaries. Since script_run, the
+ * server may have changed, but the client has run no command. */
 void
 script_take_followers(struct conn *c, struct slice *input)
 {
@@ -276,7 +274,7 @@ script_take_followers(struct conn *c, struct slice *input)
 	if (c->report->more != convoy_more || v->has_left || !txn_may_start(c))
 		return;
 	v->has_left = true;
-	if (input->len == 0 || watch_wanted_any(c->worker, WATCHED_BY_MONITOR | WATCHED_BY_PAUSE))
+	if (input->len == 0 || !fast_path_is_open(c, FAST_CONVOY, FAST_NONE))
 		return;
 	if (buffer_extend(&v->commands, EXPECTED_BYTES) != NULL)
 		v->commands.len -= EXPECTED_BYTES;

@@ -17,6 +17,7 @@
 #include "server/core/logins.h"
 #include "server/forward/order.h"
 #include "server/resp/acl/acl.h"
+#include "server/resp/guards.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan/multi.h"
 #include "server/resp/short_multi/impl.h"
@@ -244,20 +245,12 @@ run_some(struct run *r, struct slice *input, unsigned most)
 	return n == most;
 }
 
-/* Whether the commands of C need none of the checks of run.c, and its MULTI, if any, has just begun. */
+/* Whether S, which has a MULTI or a WATCH, has had only the MULTI. */
 static bool
-is_plain(const struct conn *c)
+has_just_begun(const struct resp_session *s)
 {
-	const struct resp_session *s = c->session;
-	const struct server *server = c->worker->server;
-
-	if (s->multi != NULL &&
-	    (s->divert == NULL || s->multi->has_key || s->refused || s->multi->commands > 0 ||
-		s->multi->is_declined || s->multi->watch != NULL))
-		return false;
-	return !c->inner && s->mutes == 0 && s->tracker == NULL && s->subscriptions == 0 &&
-	    s->moved == NULL && s->port != PORT_SENTINEL && !load_relaxed(&s->killed) &&
-	    server->source == NULL && compat_is_settled(server);
+	return s->divert != NULL && !s->multi->has_key && !s->refused && s->multi->commands == 0 &&
+	    !s->multi->is_declined && s->multi->watch == NULL;
 }
 
 /* Executes the MULTI of the transaction at the front of INPUT, so that it is not parsed here again. */
@@ -303,7 +296,9 @@ short_run(struct conn *c, struct slice *input)
 	struct run r = {.conn = c, .is_open = was_open, .effort = progress_count};
 	struct slice rest = *input;
 
-	if ((!was_open && !take_command(&rest, MULTI)) || !is_plain(c))
+	if (was_open ? !has_just_begun(c->session) : !take_command(&rest, MULTI))
+		return false;
+	if (!resp_path_is_open(c, FAST_SHORT_MULTI, FAST_INPUT))
 		return false;
 	if (conn_user(c) != NULL) {
 		r.rules = conn_user(c)->rules;
