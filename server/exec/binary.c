@@ -345,6 +345,8 @@ write_outcome(char *p, const struct reply_to *to, const struct outcome *outcome)
 		return to->noreply ? p : reply_binary_status(p, &asked, BINARY_STATUS_OK, 0);
 	if (outcome->kind == OUTCOME_NOT_PERMITTED)
 		return reply_binary_status(p, &asked, BINARY_STATUS_AUTH_ERROR, 0);
+	if (outcome->kind == OUTCOME_NO_MEMORY && (command_infos[to->op].flags & CMD_VALUE))
+		return reply_binary_status(p, &asked, BINARY_STATUS_ENOMEM, 0);
 	return reply_binary_failure(
 	    p, &to->binary, BINARY_STATUS_TEMPORARY, outcome_text(outcome, text));
 }

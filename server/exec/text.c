@@ -97,6 +97,8 @@ text_write_outcome(char *p, const struct reply_to *to, const struct outcome *out
 
 	if (to->noreply && command_infos[to->op].surface != SURFACE_META)
 		return p;
+	if (outcome->kind == OUTCOME_NO_MEMORY && (command_infos[to->op].flags & CMD_VALUE))
+		return reply_slice(p, REPLY_NO_MEMORY);
 	switch (outcome->kind) {
 	case OUTCOME_OK:
 		return reply_slice(p, REPLY_OK);

@@ -437,6 +437,6 @@ item_reply_refusal(struct conn *c, enum store_result result)
 		    "ERR string exceeds maximum allowed size (--max-item-size is %zu bytes)",
 		    store_item_max(c->worker->store));
 	else if (result == STORE_NO_MEMORY)
-		resp_error(c, "OOM command not allowed when used memory > 'maxmemory'.");
+		resp_error(c, ITEM_NO_MEMORY);
 	return item_is_refused(result);
 }

@@ -16,6 +16,9 @@
 #include "server/resp/call.h"
 #include "slab/store.h"
 
+/* Redis' error for a write that finds no room. */
+#define ITEM_NO_MEMORY "OOM command not allowed when used memory > 'maxmemory'."
+
 /* A key of a command. It may point into itself, so do not copy it. */
 struct target {
 	struct conn *conn;

@@ -19,6 +19,7 @@
 #include "server/resp/blocking.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
+#include "server/resp/item.h"
 #include "server/resp/mute.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/several.h"
@@ -278,6 +279,8 @@ write_outcome(char *p, const struct reply_to *to, const struct outcome *outcome)
 		return resp_write_raw(p, RESP_OK);
 	if (outcome->kind == OUTCOME_REPLICAS)
 		return resp_write_integer(p, outcome->replicas);
+	if (outcome->kind == OUTCOME_NO_MEMORY && (command_infos[to->op].flags & CMD_WRITE))
+		return resp_write_raw(p, SLICE_LITERAL("-" ITEM_NO_MEMORY "\r\n"));
 	if (outcome->client != NULL && outcome_is_outage(outcome->kind))
 		sentinel_note_outage(outcome->client);
 	code = code_of(outcome, to);
