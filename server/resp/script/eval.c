@@ -82,24 +82,36 @@ script_authorize(const struct resp_call *call)
 
 /* ---------------------------------------------------------------- the commands of a script */
 
+/* The commands of the server, the connection and scripting that lack Redis' flag `noscript`. */
+static __attribute__((noinline)) bool
+is_tool_for_scripts(const struct resp_call *call)
+{
+	static const uint16_t others[] = {OP_RESP_PING, OP_RESP_ECHO, OP_RESP_SELECT, OP_RESP_TIME,
+	    OP_RESP_DBSIZE, OP_RESP_INFO, OP_RESP_LASTSAVE, OP_RESP_FLUSHDB, OP_RESP_FLUSHALL,
+	    OP_RESP_FLUSH_PREFIX, OP_RESP_SWAPDB, OP_RESP_LOLWUT, OP_RESP_READONLY,
+	    OP_RESP_READWRITE};
+	struct slice rest, container;
+
+	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+		if (call->cmd->op == others[i])
+			return true;
+	rest = slice_of_string(call->row->name);
+	container = slice_take_until(&rest, '|');
+	return slice_is(container, "command") || slice_is(container, "memory") ||
+	    slice_is(container, "slowlog") || slice_is(rest, "help");
+}
+
 static bool
 is_for_scripts(const struct resp_call *call)
 {
-	static const uint16_t others[] = {OP_RESP_PING, OP_RESP_ECHO, OP_RESP_SELECT, OP_RESP_TIME,
-	    OP_RESP_DBSIZE, OP_RESP_INFO, OP_RESP_LASTSAVE, OP_RESP_MEMORY_USAGE, OP_RESP_FLUSHDB,
-	    OP_RESP_FLUSHALL, OP_RESP_FLUSH_PREFIX};
-
 	switch (call->row->group) {
 	case RESP_GROUP_CONNECTION:
 	case RESP_GROUP_SERVER:
-		for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
-			if (call->cmd->op == others[i])
-				return true;
-		return false;
+	case RESP_GROUP_SCRIPTING:
+		return is_tool_for_scripts(call);
 	case RESP_GROUP_PUBSUB:
 		return !(call->row->flags & RESP_SUBSCRIBED);
 	case RESP_GROUP_TRANSACTIONS:
-	case RESP_GROUP_SCRIPTING:
 		return false;
 	default:
 		return true;
