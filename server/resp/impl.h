@@ -71,6 +71,9 @@ bool resp_authorize(const struct resp_call *call);
 /* The same question without a reply and without audit lines. */
 bool resp_is_permitted(const struct resp_call *call);
 
+/* Whether CALL is refused for a key, a channel or a flushed prefix, which is then *KEY. */
+bool resp_has_foreign_key(const struct resp_call *call, struct slice *key);
+
 /* The audit lines alone, for a CALL that is permitted. */
 void resp_audit(const struct resp_call *call);
 

@@ -156,3 +156,12 @@ resp_is_permitted(const struct resp_call *call)
 {
 	return verdict_on(call, groups_of(call)).kind == AUTH_PERMITTED;
 }
+
+bool
+resp_has_foreign_key(const struct resp_call *call, struct slice *key)
+{
+	const struct auth_verdict verdict = verdict_on(call, groups_of(call));
+
+	*key = verdict.key;
+	return verdict.kind == AUTH_FOREIGN_KEY;
+}

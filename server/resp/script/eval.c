@@ -140,17 +140,14 @@ static bool
 is_permitted(const struct resp_call *call)
 {
 	const struct user *user = conn_user(call->conn);
+	struct slice key;
 
 	if (user == NULL || resp_is_permitted(call))
 		return true;
-	for (uint32_t i = 0; i < resp_key_count(call); i++) {
-		const struct slice key = call->argv[resp_key_index(call, i)];
-
-		if (user_has_key(user, key))
-			continue;
+	if (resp_has_foreign_key(call, &key)) {
 		authorize_note_refusal(call->conn, call->row->name, key);
 		return resp_refuse(call, "ERR ACL failure in script: No permissions to access a %s",
-		    call->key != NULL ? "key" : "channel");
+		    call->row->flags & RESP_CHANNELS ? "channel" : "key");
 	}
 	authorize_note_refusal(call->conn, call->row->name,
 	    call->key != NULL ? call->argv[resp_key_index(call, 0)] : SLICE_LITERAL(""));
