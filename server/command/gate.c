@@ -2,6 +2,7 @@
 #include "server/command/gate.h"
 
 #include "base/assert.h"
+#include "proto/resp/table.h"
 #include "server/command/await.h"
 #include "server/command/delivery.h"
 #include "server/command/room.h"
@@ -102,6 +103,9 @@ has_room(struct conn *c, const struct command *cmd, const struct store_key *key)
 	    !(DURABLE_OPTION(REPLICA_ROOM, w->server->settings) || w->checks_room) || key == NULL ||
 	    (room = room_for_key(w, key, false)) == POOL_ROOM_FREE ||
 	    room_admits(room, write_effect_of(w, cmd, key)))
+		return true;
+	/* With STORE, such a command has two keys and runs as a transaction. */
+	if (cmd->op >= RESP_OP_FIRST && resp_row(cmd->op)->last == RESP_STORE_OPTION)
 		return true;
 	counter_add(w, store_no_memory, 1);
 	quota_count_refusal(w->store, key);

@@ -275,6 +275,8 @@ has_room(struct run *r, const struct resp_call *call)
 	own = room_for_key(x->worker, call->key, txn_may_spread(x->txn));
 	if (!r->script->allows_oom &&
 	    !room_admits(own > room ? own : room, r->has_written ? WRITE_UPDATES : kind)) {
+		if (call->row->last == RESP_STORE_OPTION && resp_key_count(call) == 1)
+			return true; /* it has no STORE */
 		if (own < room) {
 			txn_count_refusal(x->txn);
 		} else {
