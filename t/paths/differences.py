@@ -1,0 +1,52 @@
+"""t/paths/differences.py: the ways in which a path may differ from a single command at the primary. Any other one is a fault."""
+
+import re
+from typing import NamedTuple
+
+from samples import TOP
+
+
+class Difference(NamedTuple):
+    """The section LINK of the manual contains QUOTE. The other fields are patterns: REPLY for a part of the replies, the rest for a whole name."""
+
+    link: str
+    quote: str
+    paths: str
+    commands: str
+    conditions: str = ".*"
+    aspects: str = ".*"
+    reply: str = ""
+
+
+HASH_WRITES = "hset|hmset|hsetnx|hsetex|hgetex|hincrby.*|hp?expire(at)?"
+DIFFERENCES = [
+    Difference("scripts.md#enable-scripts", "a script cannot call", ".*script.*",
+               r"(acl|client|config|latency|module|script|function)\|(?!help).*|role|hello|unwatch|.?unsubscribe|eval.*|fcall.*",
+               reply="not allowed from script"),
+    Difference("redis-differences.md#keys-and-strings", "Refused in `MULTI`", ".*_multi", r"hello|client\|reply",
+               reply="not allowed inside a transaction"),
+    Difference("redis-profile.md#users-and-acl-rules", "Through a sidecar, a user with key prefixes cannot", "sidecar/.*", "flushdb|flushall",
+               conditions="acl_pattern.*", reply="NOPERM"),
+    Difference("users.md#audit-log", "A script that starts again", ".*/pipelined_scripts", "move", conditions="audit", aspects="events"),
+    Difference("memory.md#transactions-on-a-full-node", "a single command is refused only if it needs more memory", "standalone/(alone|pipelined)",
+               "append|incr.*|decr.*|setrange|setbit|bitfield|lset|sadd|zadd|zincrby|cas", conditions="full_memory"),
+    Difference("memory.md#transactions-on-a-full-node", "Another node admits any short write", "forwarded/.*_multi|(forwarded|sidecar)/script", "hset",
+               conditions="full_memory", reply="^1"),
+    Difference("memory.md#transactions-on-a-full-node", "a sidecar admits none", "sidecar/.*_multi", HASH_WRITES, conditions="full_memory", reply="OOM"),
+]
+
+
+def is_documented(condition, path, command, aspect, seen):
+    for row in DIFFERENCES:
+        pairs = ((row.conditions, condition), (row.paths, path), (row.commands, command), (row.aspects, aspect))
+        if all(re.fullmatch(*pair) for pair in pairs) and re.search(row.reply, " ".join(seen["replies"])):
+            return True
+    return False
+
+
+def check_manual():
+    for row in DIFFERENCES:
+        page, anchor = row.link.split("#")
+        parts = re.split(r"^##+ (.*)$", (TOP / "doc" / page).read_text(), flags=re.M)
+        anchors = ["", *(re.sub(r"[^\w-]", "", heading.lower().replace(" ", "-")) for heading in parts[1::2])]
+        assert row.quote in dict(zip(anchors, parts[::2])).get(anchor, ""), "doc/%s does not say: %s" % (row.link, row.quote)
