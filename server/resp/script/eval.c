@@ -8,6 +8,7 @@
 #include "server/command/authorize.h"
 #include "server/core/logins.h"
 #include "server/link/cluster.h"
+#include "server/resp/admin/monitor.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
@@ -289,7 +290,19 @@ has_room(struct run *r, const struct resp_call *call)
 	return true;
 }
 
-/* program_frame.admit. A script's writes are replicated when it ends, so WAIT finds no replicas. */
+/* A script's writes are replicated when it ends, so WAIT finds no replicas. */
+static void
+answer_wait(const struct run *r, const struct resp_call *call)
+{
+	if (monitor_is_on(call->conn->worker))
+		monitor_note_scripted(call, &frame_of(r->program)->context->monitored);
+	if (call->cmd->op == OP_RESP_WAITAOF)
+		resp_exec_waitaof(call);
+	else
+		resp_integer(call->conn, 0);
+}
+
+/* program_frame.admit. */
 static bool
 admit(void *state, const struct resp_call *call)
 {
@@ -304,12 +317,8 @@ admit(void *state, const struct resp_call *call)
 	}
 	if (!is_valid(call) || !is_permitted(call) || !has_valid_keys(call, txn_of(r)))
 		return false;
-	if (op == OP_RESP_WAITAOF) {
-		resp_exec_waitaof(call);
-		return false;
-	}
-	if (op == OP_RESP_WAIT) {
-		resp_integer(call->conn, 0);
+	if (op == OP_RESP_WAIT || op == OP_RESP_WAITAOF) {
+		answer_wait(r, call);
 		return false;
 	}
 	if (writes && (r->script->shebang.no_writes || !(r->program->call->row->flags & CMD_WRITE)))
