@@ -2,13 +2,16 @@
 #include <stdlib.h>
 
 #include "server/fanout/impl.h"
+#include "server/settings/settings.h"
 
 bool
 fanout_init(struct worker *w)
 {
 	if (w->id == 0) {
 		lock_init(&fanout_node_of(w)->lock, LOCK_ANNOUNCERS);
-		push_set_relay(w->server->push, &publish_relay);
+		/* A node ends the link of a sidecar that relays an event. */
+		if (!w->server->settings->sidecar)
+			push_set_relay(w->server->push, &publish_relay);
 	}
 	w->cluster->fanout = calloc(1, sizeof(struct fanout_worker));
 	return w->cluster->fanout != NULL;

@@ -216,6 +216,10 @@ class Notified(Observed):
         self.admin.must(*(["SET", fence, 1] for fence in fences))
         return self.until(fences, lambda: [b" ".join(self.listener.read()[2:]).decode()])
 
+    def note(self, aspect, text):
+        assert not text.endswith(":hash keymiss"), "the key exists: " + text
+        super().note(aspect, text)
+
 
 class Invalidating(Observed):
     """Another client has cached all keys."""

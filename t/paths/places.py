@@ -88,3 +88,4 @@ def started(has_rules, options):
             Place("cluster_port", primary, ports[nodes.index(primary)][0], [tag], primary, nodes),
             Place("standalone", standalone, standalone.port, [tag], standalone, [standalone]),
         ]
+        assert {node.stats("sidecar")["violations"] for node in nodes} == {"0"}

@@ -2,7 +2,9 @@
 #include "base/key_name.h"
 #include "proto/resp/write.h"
 #include "server/core/conn.h"
+#include "server/exec/count.h"
 #include "server/exec/value.h"
+#include "server/push/notify.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
 #include "server/resp/plan/several.h"
@@ -24,15 +26,24 @@ reply_long_key(const struct target *t)
 	return s.found;
 }
 
-/* To MGET, a structure is a miss. */
+/* To MGET and the statistics, a structure is a miss. As in Redis, it causes no `keymiss`. */
 static void
 reply_no_string(const struct resp_call *call, const struct target *t)
 {
+	struct conn *c = t->conn;
+	const bool is_mget = call->cmd->op == OP_RESP_MGET || (c->dialect & RESP_DIALECT_ELEMENT);
+	const bool needs_type = !is_mget || (notify_flags(c->worker->server) & NOTIFY_CLASS_MISS);
 	struct store_view view;
+	const bool is_structure = needs_type && item_peek(t, 0, &view) && view.type != STORE_STRING;
 
-	if (call->cmd->op == OP_RESP_MGET || (t->conn->dialect & RESP_DIALECT_ELEMENT) ||
-	    !item_peek(t, 0, &view) || !item_reply_wrong_type(t->conn, view.type))
-		resp_null(t->conn);
+	if (is_structure && !is_mget)
+		(void)item_reply_wrong_type(c, view.type);
+	else
+		resp_null(c);
+	count_get(c->worker, &t->key, false);
+	note_get(c, &t->key, false);
+	if (!is_structure)
+		notify_miss(c->worker, t->db, t->name);
 }
 
 static void
@@ -47,9 +58,10 @@ reply_value(const struct resp_call *call, uint32_t i)
 	else
 		hit = value_read(
 		    t.conn, &t.key, STORE_READ_VALUE | target_access(&t), &resp_value_format);
-	if (!hit)
+	if (hit)
+		item_count_read(&t, true);
+	else
 		reply_no_string(call, &t);
-	item_count_read(&t, hit);
 }
 
 void
