@@ -44,7 +44,7 @@ CONDITIONS = [
     ("audit", WITH_AUDIT, "events", conditions.Audited),
 ]
 
-# The short form runs these samples under every condition, and each other sample under one.
+# The short form runs these samples under every condition, and each other sample under one, at fewer places.
 ALWAYS = {"GET $string", "GET $none", "SET $string new", "MGET $string $none $hash $string2", "HSET $hash c 3",
           "get $string $none $string2", "set $string 0 0 3 | new", "mg $string v"}
 
@@ -59,6 +59,8 @@ def can_take(sample, place, way):
     if place.name == "two_primaries" and len(sample.keys) < 2:
         return False
     if place.name == "cluster_port" and sample.protocol != "redis":
+        return False
+    if place.name in ("cluster_port", "standalone") and not FULL and sample.text not in ALWAYS:
         return False
     return way in CLIENTS[sample.protocol].WAYS
 

@@ -126,6 +126,11 @@ class Full(Plain):
     def takes(self, sample):
         return bool(sample.keys) and not sample.flushes
 
+    def send(self, c, way, case):
+        super().send(c, way, case)
+        for reply in self.seen[case.sample.number]["replies"]:
+            assert "memory" not in reply or re.search("OOM command not allowed|storing object| 130 ", reply), (str(case.sample), reply)
+
     def limit(self, size, is_full):
         """Waits until all nodes know. The probes need no memory, so only the check of the room refuses them."""
         writes = [["SETRANGE", "{%s}:probe" % tag, 0, "x"] for tag in self.place.tags]
