@@ -47,16 +47,17 @@ fast_path_is_open(const struct conn *c, unsigned paths, unsigned passed)
 	const struct worker *w = c->worker;
 	const struct settings *settings = w->server->settings;
 	uint32_t watched = 0;
+	bool is_open = true;
 
 #define GUARD(condition, open)                                                                     \
-	if (GUARD_APPLIES(open, paths, passed) && unlikely(condition))                             \
-		return false;
+	if (GUARD_APPLIES(open, paths, passed))                                                    \
+		is_open = is_open && !(condition);
 #define WATCH_GUARD(bits, open)                                                                    \
 	if (GUARD_APPLIES(open, paths, passed))                                                    \
 		watched |= (bits);
 #define REDIS_GUARD(condition, open)
 #include "server/exec/tbl/guards.h"
-	return watched == 0 || !watch_wanted_any(w, watched);
+	return is_open && (watched == 0 || !watch_wanted_any(w, watched));
 }
 
 #endif

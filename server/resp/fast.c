@@ -190,7 +190,7 @@ cut_gets(struct conn *c, struct slice input)
 	while (n < WORKER_BATCH && (at = resp_plain_get(at, end, &key)) != NULL &&
 	    name_key(w, n, db, key))
 		w->ends[n++] = (size_t)(at - input.ptr);
-	if (n == 0 || !resp_path_is_open(c, FAST_RESP_GETS, FAST_RESP_PLAIN))
+	if (n == 0 || unlikely(!resp_path_is_open(c, FAST_RESP_GETS, FAST_RESP_PLAIN)))
 		return 0;
 	worker_begin_reads(w, LATENCY_RESP);
 	if (n == 1)

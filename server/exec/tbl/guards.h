@@ -51,11 +51,11 @@ REDIS_GUARD(resp_is_no_touch(c), FAST_EXECUTED)
 /* A subscriber, a client of the sentinel port, or a client that has been redirected. */
 REDIS_GUARD(unlikely(s->special != 0) && !is_plain_cluster_client(c), FAST_NONE)
 
-/* A member may be too old for Redis commands. The next row decides for GETs, and the first script
- * of a convoy has asked for all. */
-REDIS_GUARD(!compat_is_settled(c->worker->server), FAST_RESP_GETS | FAST_CONVOY)
+/* A member may be too old for Redis commands. GETs need only the first row, and the second one
+ * covers transactions. The first script of a convoy has asked for all. */
 REDIS_GUARD(unlikely(!compat_is_settled(c->worker->server)) && !resp_unmarked_may_read(c->worker),
-    FAST_RESP_MGET | FAST_RESP_SETS | FAST_EXECUTED)
+    FAST_EXECUTED)
+REDIS_GUARD(!compat_is_settled(c->worker->server), FAST_RESP_GETS | FAST_CONVOY)
 
 /* A peer sends its transactions in frames of their own. */
 REDIS_GUARD(c->inner, FAST_RESP_PLAIN | FAST_CONVOY)
