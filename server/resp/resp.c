@@ -279,7 +279,7 @@ write_outcome(char *p, const struct reply_to *to, const struct outcome *outcome)
 		return resp_write_raw(p, RESP_OK);
 	if (outcome->kind == OUTCOME_REPLICAS)
 		return resp_write_integer(p, outcome->replicas);
-	if (outcome->kind == OUTCOME_NO_MEMORY && (command_infos[to->op].flags & CMD_WRITE))
+	if (outcome->kind == OUTCOME_NO_MEMORY && to->op >= RESP_OP_FIRST && resp_adds_data(to->op))
 		return resp_write_raw(p, SLICE_LITERAL("-" ITEM_NO_MEMORY "\r\n"));
 	if (outcome->client != NULL && outcome_is_outage(outcome->kind))
 		sentinel_note_outage(outcome->client);

@@ -19,6 +19,6 @@ Test(replica_room, a_report_stops_writes_at_once)
 	replica->report = (struct room_report){.room = POOL_ROOM_FULL, .pools = POOL_SET_ALL};
 	reserve_note_report(replica);
 	talk_ask(client, "APPEND %s 2", key);
-	HEAR(client, "-OOM out of memory\r\n");
+	HEAR(client, "-OOM command not allowed when used memory > 'maxmemory'.\r\n");
 	talk_free(t);
 }
