@@ -104,6 +104,7 @@ frame_begin(
 	c = f->program.conn;
 	c->dialect = dialect;
 	f->aside->endpoint = x->client;
+	f->aside->reads_primary = false;
 	conn_front(c)->user = conn_front(f->aside)->user = x->user.name.len > 0 ? &x->user : NULL;
 	if (!init_own(f, command, op, argc)) {
 		frame_free(&f);

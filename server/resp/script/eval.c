@@ -321,13 +321,17 @@ admit(void *state, const struct resp_call *call)
 		answer_wait(r, call);
 		return false;
 	}
+	/* A sidecar's clients get a node's keys, but not what its other clients have sent. */
+	if (frame_of(r->program)->context->for_sidecar &&
+	    (op == OP_RESP_SLOWLOG_GET || op == OP_RESP_SLOWLOG_RESET))
+		return resp_refuse(call, "ERR This Redis command is not allowed from script");
 	if (writes && (r->script->shebang.no_writes || !(r->program->call->row->flags & CMD_WRITE)))
 		return resp_refuse(
 		    call, "ERR Write commands are not allowed from read-only scripts.");
 	if (writes && !has_room(r, call))
 		return false;
 	resp_audit(call);
-	if (!writes)
+	if (!writes || op == OP_RESP_SWAPDB) /* which always fails */
 		return true;
 	if (call->key == NULL)
 		txn_note_effect(txn_of(r));
