@@ -109,6 +109,8 @@ def transactions(sidecar, node):
             assert near.call("EVALSHA", "0" * 40, 2, *KEYS).startswith("NOSCRIPT") and near.call("EVALSHA", shas[0], 1, "k", *KEYS) == 0
             assert near.pipeline([["MULTI"], *(["EVALSHA", sha, 0, *KEYS] for sha in shas[1:]), ["EXEC"]])[-1] == [1, 2]
             assert near.call("WAIT", 1, 30000) == 1 and far.call("MGET", *KEYS) == [b"3"] * 20
+            slow_log = ("EVAL", "return redis.call('slowlog', 'get')", 1, "k")
+            assert isinstance(far.call(*slow_log), list) and "not allowed from script" in near.call(*slow_log)
         assert near.call("CLIENT", "TRACKING", "ON") == "OK"
         near.pipeline([["MULTI"], ["MGET", *KEYS], ["EXEC"]])
         far.call("MSET", *(word for key in KEYS for word in (key, 0)))
