@@ -67,8 +67,9 @@ def send(client, commands):
 class Subject:
     """A server or a cluster, and the model of its keys."""
 
-    def __init__(self, server, chance, is_cache):
-        self.is_cache = is_cache
+    def __init__(self, server, chance, mode):
+        self.is_cache = "cache" in mode
+        self.keeps_previous = mode in ("profile", "replicas", "journal", "memory_file")
         self.nodes = getattr(server, "nodes", [server])
         self.chance, self.keys, self.numbers = chance, [], itertools.count(1)
         self.connect()
@@ -176,8 +177,12 @@ def shorter_values(s):
     s.fill(lambda: (s.new_key(s.chance.choice(["string", "hash"])), [3000]))
     checked(s.client.pipeline([("DEL", s.keys.pop().name) for _ in range(3)]))
     writes = [(key, *key.add({min(key.elements): bytes(s.chance.randrange(10, 900))})[0]) for key in s.keys]
-    for key, _, elements in itertools.compress(writes, s.write([command for _, command, _ in writes])):
-        key.elements.update(elements)
+    for (key, _, elements), is_accepted in zip(writes, s.write([command for _, command, _ in writes])):
+        if is_accepted:
+            key.elements.update(elements)
+        elif key.kind == "string" and not s.keeps_previous:
+            assert s.client.call("GET", key.name) is None, "as in memcached, a refused SET deletes the previous value"
+            s.keys.remove(key)
 
 
 def scattered_keys(s):
@@ -247,7 +252,7 @@ def check_case(mode, workload, arguments):
     chance = random.Random(f"{arguments.seed} {mode} {workload.__name__}")
     size, is_cache = chance.choice([700, 1500, 5000]), "cache" in mode
     with start(mode, arguments.megabytes) as server, start(mode, arguments.megabytes) as other:
-        used, fresh = Subject(server, chance, is_cache), Subject(other, chance, is_cache)
+        used, fresh = Subject(server, chance, mode), Subject(other, chance, mode)
         workload(used)
         if mode in ("journal", "memory_file"):
             used.restart()
@@ -278,7 +283,7 @@ def check_case(mode, workload, arguments):
 def check_growth_in_turns(megabytes):
     """Keys that grow in turns leave pages in every size class. A pool must use those before it evicts."""
     with start("cache_pool", megabytes) as server:
-        s = Subject(server, None, True)
+        s = Subject(server, None, "cache_pool")
         keys = itertools.cycle([s.new_key("hash") for _ in range(300 * megabytes)])
         s.fill(lambda: (next(keys), [200]))
         share = s.memory() / (megabytes << 20)
