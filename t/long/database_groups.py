@@ -135,10 +135,7 @@ def a_node_joins():
             change(cluster, "group")
             old = primary(cluster)
             fill(old, "kept")
-            port, peer_port = testlib.free_ports(2)
-            target = voting.topology(old)[1][0].split("=")[1].split("*")[0]
-            new = testlib.Node(port, ["-m", "16", f"--node=n3=127.0.0.1:{port}/{peer_port}", "--join=" + target, "--secret=" + cluster.secret.name, *options])
-            cluster.nodes.append(new.wait_serving())
+            cluster.join(cluster.nodes[0])
             testlib.wait_for(lambda: len(voting.topology(old)[1]) == 4, "the new node")
             cluster.wait_recovered()
             expect(cluster, "nodes remove " + old.name, 0, "")
