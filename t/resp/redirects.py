@@ -233,13 +233,21 @@ def permissions_come_before_redirects():
             assert [reply.split()[0] for reply in c.pipeline([["GET", "b"], ["SET", "a", 1], ["GET", "a"]])] == ["NOPERM", "NOPERM", "MOVED"]
 
 
+def is_down(port, key):
+    """If the lease ends between a command and its reply, the node closes the connection."""
+    try:
+        return ask(port, "SET", key, "v").startswith("CLUSTERDOWN ")
+    except EOFError:
+        return False
+
+
 def a_node_without_quorum_sends_clients_away():
     """Short timeouts, because the commands first wait for a failover."""
     with RedisNodes(3, ["--ring=slots", "--minority=refuse", "--failover-wait=300", "--peer-timeout=500"]) as cluster:
         own, foreign = tag_of(cluster, 0), tag_of(cluster, 1)
         voting.power_off(*cluster.nodes[1:])
+        testlib.wait_for(lambda: is_down(cluster.redis_ports[0].cluster, own), "the end of the lease")
         with Resp(cluster.redis_ports[0].cluster) as c:
-            testlib.wait_for(lambda: c.call("SET", own, "v").startswith("CLUSTERDOWN "), "the end of the lease")
             for words in (["SET", own, "v"], ["INCR", own], ["SET", foreign, "v"], ["MSET", own, 1, foreign, 1], ["FLUSHALL"]):
                 reply = c.call(*words)
                 assert reply.startswith("CLUSTERDOWN "), (words, reply)
