@@ -33,6 +33,11 @@ DURABLE, SINGLE = MODE == "durable", MODE == "single"
 # The journal replaces a memory file.
 NOT_DURABLE = ("--failover=off", "--replicas=0", "--memory-file=")
 LIST = Path(__file__).resolve().with_suffix(".txt")
+if DURABLE:
+    # Syncs to a real disk would make the tests slow. Made before any fork, because a child runs no exit handlers.
+    DATA = tempfile.mkdtemp(prefix="ringcache-data-", dir="/dev/shm")
+    os.chmod(DATA, 0o755)
+    atexit.register(shutil.rmtree, DATA, ignore_errors=True)
 
 
 def _value(options, name):
@@ -41,10 +46,8 @@ def _value(options, name):
 
 @functools.cache
 def _data_dir(_node_directory):
-    """A node keeps its directory when it restarts. Syncs to a real disk would make the tests slow."""
-    path = tempfile.mkdtemp(prefix="ringcache-data-", dir="/dev/shm")
-    atexit.register(shutil.rmtree, path, ignore_errors=True)
-    return path
+    """A node keeps its directory when it restarts."""
+    return tempfile.mkdtemp(dir=DATA)
 
 
 @functools.cache
