@@ -64,16 +64,12 @@ part_unstable() {
 	build_plain && tests long-unstable build/plain check-unstable
 }
 
-part_random() {
-	build_plain && tests long-random build/plain check-random
-}
-
 part_timing() {
 	build_plain && TIME_BOUNDS=on tests long-timing build/plain check-timing
 }
 
 part_seeds() {
-	build_plain && TEST_FORM=short tests long-seeds build/plain check-plain
+	build_plain && TEST_FORM=short tests long-seeds build/plain check-seeds
 }
 
 # in_mode MODE: the short forms, which have all of their stories in a mode (t/lib/forms.py).
@@ -91,6 +87,11 @@ part_mode_single() {
 
 part_mode_slots() {
 	in_mode slots
+}
+
+# The system's OpenSSL configuration may prefer curves that cost milliseconds per connection.
+part_tls() {
+	build_plain && RINGCACHED_TLS=1 OPENSSL_CONF=/dev/null TEST_FORM=short tests long-tls build/plain check-tls
 }
 
 part_sanitized() {
@@ -140,6 +141,8 @@ run_part() {
 	unbuilt=0
 	if declare -F "part_$part" >/dev/null; then
 		"part_$part"
+	elif [[ " ${larger_runs[*]} " == *" $part "* ]]; then
+		build_plain && tests "long-$part" build/plain check-larger PART="$part"
 	else
 		long_test "$step"
 	fi

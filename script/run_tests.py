@@ -5,7 +5,8 @@
 Writes each test's output to a .log file in the build directory, as make check does. The totals go to
 test-totals, the durations to test-times, and a summary of each failed or flaky test to test-summary.
 Unlike make check, it fails a test for an unexpected skip (t/lib/expected_skips.py), and leaves out
-the tests and cases of t/unstable.txt. TESTS=--unstable runs the entries of that list instead.
+the tests and cases of t/unstable.txt. TESTS=--unstable runs the entries of that list instead,
+and TESTS=--part=NAME a section of t/long/larger_runs.txt.
 
 Environment:
     RERUNS       Run up to this many failed tests once more, alone (default: none). A test that
@@ -66,6 +67,28 @@ class Result:
 def unstable_tests() -> list[str]:
     lines = (SOURCE / "t" / "unstable.txt").read_text(encoding="utf-8").splitlines()
     return [line.split("|")[0].strip() for line in lines if line.strip() and not line.startswith("#")]
+
+
+def tests_of_part(name: str) -> list[str]:
+    text = (SOURCE / "t" / "long" / "larger_runs.txt").read_text(encoding="utf-8")
+    section = text.partition(f"[{name}]\n")[2].partition("\n[")[0]
+    seed = int(os.environ.get("SEED", 1))
+    tests = []
+    for line in section.splitlines():
+        if repeated := re.fullmatch(r"(\d+)x (.*)", line):
+            tests += [f"SEED={seed + n} {repeated[2]}" for n in range(int(repeated[1]))]
+        elif line and not line.startswith("#"):
+            tests.append(line)
+    return tests
+
+
+def requested(arguments: list[str]) -> list[str]:
+    unstable = unstable_tests()
+    if arguments == ["--unstable"]:
+        return unstable
+    if arguments and arguments[0].startswith("--part="):
+        arguments = tests_of_part(arguments[0].removeprefix("--part="))
+    return [test for test in arguments if test not in unstable]
 
 
 def split(test: str) -> tuple[list[str], str, list[str]]:
@@ -235,8 +258,7 @@ def main() -> int:
     # Some tests run make themselves. Only t/unstable.txt may leave out a case.
     for name in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL", "UNSTABLE_CASES"):
         os.environ.pop(name, None)
-    unstable = unstable_tests()
-    tests = unstable if sys.argv[1:] == ["--unstable"] else [test for test in sys.argv[1:] if test not in unstable]
+    tests = requested(sys.argv[1:])
     if unknown := set(ONLY) - {split(test)[1] for test in tests}:
         sys.exit("These tests are not part of this step: " + " ".join(sorted(unknown)))
     results = run_all(selected(tests))

@@ -113,7 +113,7 @@ run-tests: test-programs
 	@srcdir='$(abs_srcdir)'; export srcdir; $(RC_TEST_ENVIRONMENT) \
 	$(PYTHON3) $(srcdir)/script/run_tests.py $(TESTS)
 
-# Scripts whose result depends on when their random faults strike: script/test long random.
+# Scripts whose result depends on when their random faults strike: script/test long replication.
 RANDOM_FAULT_TESTS = t/forward/stall.py t/replicate/absences.py t/replicate/converge.py
 # script/test runs these before it builds anything.
 LINT_TESTS = t/house/format.py t/house/lint.py
@@ -201,14 +201,20 @@ check-sanitized-rest:
 
 # The other parts of script/test long, which sets TEST_FORM=full.
 OLD_RELEASE_TESTS = t/upgrade/% $(call tests_with,^import release)
+PLAIN_FULL = $(filter-out $(OLD_RELEASE_TESTS),$(filter $(SHORTENED),$(PLAIN_REST) $(THREAD_SCRIPT_TESTS) $(FULL_ONLY_TESTS)))
 check-plain-full:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter-out $(OLD_RELEASE_TESTS),$(filter $(SHORTENED),$(PLAIN_REST) $(filter-out $(PLAIN_REST),$(THREAD_SCRIPT_TESTS)) $(FULL_ONLY_TESTS))))
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(PLAIN_FULL))
+check-seeds:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter-out $(HOUSE_TESTS) $(PLAIN_FULL) $(OLD_RELEASE_TESTS),$(PLAIN_TESTS)))
 check-sanitized-full:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call sanitized,$(filter $(SHORTENED) $(PLAIN_INSTEAD) $(THREAD_SCRIPT_TESTS),$(SANITIZED_TESTS)))
 check-old-releases:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter $(OLD_RELEASE_TESTS),$(TESTS)))
-check-random:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(RANDOM_FAULT_TESTS))
+# Left out: scripts that start no server, run it under gdb, or choose for themselves who speaks TLS.
+TLS_DIRECTORIES = wire diff exec stats consistency clients cluster link replicate forward keeper membership hostile
+NOT_WITH_TLS = t/cluster/nutcracker.py t/keeper/etcd_client.py t/exec/probes.py t/link/link.py t/link/tls.py
+check-tls:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter-out $(NOT_WITH_TLS),$(filter $(TLS_DIRECTORIES:%=t/%/%),$(SCRIPT_TESTS))))
 # The scripts that start a cluster, for RINGCACHED_MODE (t/lib/modes.py). Two start theirs through another script.
 CLUSTER_TESTS = $(call tests_with,\b(Cluster|[A-Za-z]*Nodes|Region|votinglab)[^ a-z]) t/forward/differences.py t/resp/diff_forms.py
 MODE_TESTS = $(filter t/forward/% t/resp/% t/types/% t/pools/% t/http/%,$(filter $(CLUSTER_TESTS),$(SCRIPT_TESTS)))
@@ -218,13 +224,20 @@ check-timing:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(shell grep -o '^t/[^ ]*' $(srcdir)/t/timing_dependent.txt)'
 check-unstable:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK:check=run-tests) TESTS=--unstable
+# PART=name selects a section of t/long/larger_runs.txt.
+check-larger:
+	TEST_LIMIT=$${TEST_LIMIT:-5400} PYTHONUNBUFFERED=1 $(MAKE) $(AM_MAKEFLAGS) $(CHECK:check=run-tests) \
+		TESTS=--part=$(PART) check_PROGRAMS='$(LONG_PROGRAMS)'
 
+# The programs that the files of t/long and the table of durable rules mention, and those that are no tests.
+LONG_PROGRAMS = $(filter-out $(TESTS),$(check_PROGRAMS)) \
+	$(filter $(addprefix t/,$(shell cd $(srcdir) && grep -ohE '\w+/test_\w+' t/long/*.py t/long/*.txt server/core/tbl/durable_rules.h)),$(UNIT))
 # One test at a time. LONG_ONLY=word selects the tests whose path contains the word.
 LONG_TESTS = $(foreach test,$(LONG_UNIT) $(LONG_SCRIPT_TESTS),$(if $(findstring $(or $(LONG_ONLY),t/),$(test)),$(test)))
 check-long:
 	TEST_FORM=full TEST_JOBS=1 TEST_LIMIT=$${TEST_LIMIT:-5400} PYTHONUNBUFFERED=1 $(MAKE) $(AM_MAKEFLAGS) $(CHECK:check=run-tests) \
-		TESTS='$(LONG_TESTS)' check_PROGRAMS='$(check_PROGRAMS) $(LONG_UNIT)'
+		TESTS='$(LONG_TESTS)' check_PROGRAMS='$(LONG_PROGRAMS) $(LONG_UNIT)'
 
 .PHONY: test-programs run-tests check-plain check-plain-rest check-quick check-threads check-threads-rest check-threads-faults check-sanitized \
 	check-sanitized-rest check-plain-full check-sanitized-full check-old-releases \
-	check-coverage check-sanitized-faults check-random check-mode check-timing check-unstable check-long
+	check-coverage check-sanitized-faults check-seeds check-tls check-larger check-mode check-timing check-unstable check-long

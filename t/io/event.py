@@ -13,14 +13,6 @@ SHORT = (
     ("hostile/cve.py",),
     ("io/silent.py",),
 )
-LONG = (
-    ("cli/test_lifecycle.py",),
-    ("hostile/clients.py",),
-    ("wire/behaviours.py",),
-    ("diff/classic.py",),
-    ("consistency/single_key.py",),
-    ("memory/uploads.py",),
-)
 
 
 def main(tests):

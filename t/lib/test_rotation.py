@@ -15,9 +15,11 @@ FILES = {
     "script/bootstrap": "#!/bin/sh\n",
     "script/lib.sh": "build_tree() { :; }\n",
     "t/unstable.txt": "",
+    "t/long/larger_runs.txt": "# [comment]\n[more]\nt/x.py\n",
     "t/long/tests.inc": "".join(f"\tt/long/{name}.py\n" for name in ("a", "b", "c", "broken")),
     "build/plain/Makefile": "check-long:\n\t@test $$TEST_FORM = full && echo $(if $(findstring broken,$(LONG_ONLY)),0 1,1 0) 0 0 >test-totals\n"
-                            "check-plain:\n\t@echo shard=$$TEST_SHARD && echo 1 0 0 0 >test-totals\n",
+                            "check-larger:\n\t@echo part=$(PART) && echo 1 0 0 0 >test-totals\n"
+                            "check-seeds:\n\t@echo shard=$$TEST_SHARD && echo 1 0 0 0 >test-totals\n",
 }
 HOURS = 9000
 
@@ -90,6 +92,11 @@ class Rotation(unittest.TestCase):
         self.assertEqual(self.long("seeds.3").returncode, 2)
         self.given(**{"seeds": None, "seeds.2": (2001, HOURS)})
         self.assertEqual(self.rotate("1"), ["seeds.2"])
+
+    def test_a_section_of_the_larger_runs_is_a_part(self):
+        self.assertIn("part=more", self.long("more").stdout)
+        self.assertRegex(self.file.read_text(), r"\nmore .* passed")
+        self.assertEqual(self.long("comment").returncode, 2)
 
     def test_bad_input_is_refused(self):
         for arguments in ([], ["0"], ["1.5"], ["soon"], ["5", "a"], ["5", "t/long/a.py"]):

@@ -22,11 +22,12 @@ BYTECODE = {"PYTHONPYCACHEPREFIX": sys.pycache_prefix} if sys.pycache_prefix els
 PASSED, FAILED, SKIPPED = "1 0 0 0", "0 1 0 0", "0 0 1 0"
 
 
-def run(body, arguments=("t/case.py",), unstable="# t/case.py", **environment):
+def run(body, arguments=("t/case.py",), unstable="# t/case.py", larger_runs="", **environment):
     """Runs a test whose main function is BODY. Returns the totals and the summary."""
     with tempfile.TemporaryDirectory() as directory:
         tree = Path(directory)
-        (tree / "t").mkdir()
+        (tree / "t/long").mkdir(parents=True)
+        (tree / "t/long/larger_runs.txt").write_text(larger_runs)
         (tree / "t/unstable.txt").write_text(unstable + " | test | a symptom\n")
         (tree / "t/case.py").write_text(f"{PROLOGUE}\ndef main():\n    {body}\ntiming.run(main)\n")
         done = subprocess.run([sys.executable, RUNNER, *arguments], cwd=tree, capture_output=True, check=False,
@@ -39,6 +40,14 @@ def run(body, arguments=("t/case.py",), unstable="# t/case.py", **environment):
 def totals(body, **more):
     """The numbers of tests that passed, failed, were skipped and were rerun."""
     return run(body, **more)[0]
+
+
+class LargerRuns(unittest.TestCase):
+    def test_a_part_runs_its_section_and_repeats_with_other_seeds(self):
+        table = "[a]\nt/case.py a\n[b]\n# t/case.py\n2x t/case.py b\n\n[c]\nt/case.py c\n"
+        numbers, summary = run("assert os.environ['SEED'] == '7'", ["--part=b"], larger_runs=table, SEED="7")
+        self.assertEqual(numbers, "1 1 0 0")
+        self.assertIn("SEED=8 t/case.py b", summary)
 
 
 class Reruns(unittest.TestCase):

@@ -7,6 +7,7 @@ EXTRA_DIST += \
 	t/long/fault_queues.py \
 	t/long/fault_trial.py \
 	t/long/hung_disk.c \
+	t/long/larger_runs.txt \
 	t/long/region_faults.py \
 	t/long/last_runs.txt
 

@@ -6,49 +6,25 @@ LONG_UNIT = \
 	t/long/stops
 
 LONG_SCRIPT_TESTS = \
-	t/long/absences.py \
-	t/long/acknowledged.py \
 	t/long/arm64.py \
 	t/long/busy_worker.py \
-	t/long/compressed.py \
-	t/long/converge.py \
 	t/long/database_groups.py \
-	t/long/deaths.py \
 	t/long/durable_rules.py \
 	t/long/durable_simulations.py \
-	t/long/etcd.py \
-	t/long/failover_heat.py \
-	t/long/faults.py \
-	t/long/growing.py \
 	t/long/growing_values.py \
 	t/long/hot_keys.py \
 	t/long/hung_disk.py \
-	t/long/journals.py \
-	t/long/large_objects.py \
 	t/long/large_pops.py \
 	t/long/long_backlog.py \
-	t/long/order.py \
-	t/long/partitions.py \
-	t/long/pool_table.py \
 	t/long/random_faults.py \
 	t/long/large_cluster.py \
-	t/long/redis_trials.py \
 	t/long/regions.py \
-	t/long/replication.py \
 	t/long/restarts.py \
 	t/long/simulations.py \
 	t/long/steady.py \
-	t/long/structures.py \
-	t/long/threads.py \
-	t/long/upgrades.py \
 	t/long/advice.py \
-	t/long/differences.py \
 	t/long/everything.py \
-	t/long/forwarding.py \
 	t/long/memory_mixes.py \
-	t/long/libevent.py \
-	t/long/tls.py \
-	t/long/tracking_failovers.py \
 	t/clients/client_caches.py \
 	t/clients/job_queues.py \
 	t/clients/queue_failover.py \

@@ -94,8 +94,8 @@ def a_part_with_fewer_nodes_changes_nothing(nodes, wanted):
 STORIES = [two_nodes_do_not_reach_each_other, a_part_with_fewer_nodes_changes_nothing]
 
 
-def main(keys=sized(100, 400)):
-    arguments = testlib.arguments_of(__doc__, keys=keys)
+def main():
+    arguments = testlib.arguments_of(__doc__, keys=sized(100, 400))
     wanted = {b"key:%d" % n: b"old" for n in range(arguments.keys)}
     with testcluster.new_lab(COUNT, arguments.seed) as lab, Nodes(lab) as nodes:
         nodes.start_all()

@@ -66,10 +66,11 @@ def keeps_all_items(count, options, restarts):
 
 
 @full_story
-def every_item_is_kept(stride=3):
-    """Each cluster gets one in STRIDE of the restarts; t/long/journals.py runs them all.
+def every_item_is_kept():
+    """Each cluster gets one in $RESTART_STRIDE of the restarts.
 
     Two groups: sixteen sanitized nodes that start at once can starve a worker for longer than a lease."""
+    stride = int(os.environ.get("RESTART_STRIDE", 3))
     for group in [(3, [STATE_DIR]), (3, []), (2, [])], [(5, [STATE_DIR]), (3, ["--replicas=0"])]:
         restartable.side_by_side(keeps_all_items, [(*cluster, RESTARTS[n % stride::stride]) for n, cluster in enumerate(group)])
 
