@@ -227,16 +227,16 @@ check-unstable:
 # PART=name selects a section of t/long/larger_runs.txt.
 check-larger:
 	TEST_LIMIT=$${TEST_LIMIT:-5400} PYTHONUNBUFFERED=1 $(MAKE) $(AM_MAKEFLAGS) $(CHECK:check=run-tests) \
-		TESTS=--part=$(PART) check_PROGRAMS='$(LONG_PROGRAMS)'
+		TESTS=--part=$(PART) check_PROGRAMS='$(USED_BY_LONG)'
 
 # The programs that the files of t/long and the table of durable rules mention, and those that are no tests.
-LONG_PROGRAMS = $(filter-out $(TESTS),$(check_PROGRAMS)) \
+USED_BY_LONG = $(filter-out $(TESTS),$(check_PROGRAMS)) \
 	$(filter $(addprefix t/,$(shell cd $(srcdir) && grep -ohE '\w+/test_\w+' t/long/*.py t/long/*.txt server/core/tbl/durable_rules.h)),$(UNIT))
 # One test at a time. LONG_ONLY=word selects the tests whose path contains the word.
 LONG_TESTS = $(foreach test,$(LONG_UNIT) $(LONG_SCRIPT_TESTS),$(if $(findstring $(or $(LONG_ONLY),t/),$(test)),$(test)))
 check-long:
 	TEST_FORM=full TEST_JOBS=1 TEST_LIMIT=$${TEST_LIMIT:-5400} PYTHONUNBUFFERED=1 $(MAKE) $(AM_MAKEFLAGS) $(CHECK:check=run-tests) \
-		TESTS='$(LONG_TESTS)' check_PROGRAMS='$(LONG_PROGRAMS) $(LONG_UNIT)'
+		TESTS='$(LONG_TESTS)' check_PROGRAMS='$(USED_BY_LONG) $(LONG_UNIT)'
 
 .PHONY: test-programs run-tests check-plain check-plain-rest check-quick check-threads check-threads-rest check-threads-faults check-sanitized \
 	check-sanitized-rest check-plain-full check-sanitized-full check-old-releases \
