@@ -112,7 +112,14 @@ class Text:
         arguments = re.sub(r"<([^>|]*).*?>", lambda m: words.get(m.group(1), m.group(1) if "|" in m.group(0) else "1"), arguments)
         line = " ".join([row.name, *arguments.split(), *(["T0"] if row.symbol == "MG" else [])])
         self.c.send(line.encode() + b"\r\n" + (value + b"\r\n" if "CMD_VALUE" in row.flags else b""))
-        return self.c.rest() == b"" if row.executor == "quit" else self.c.line() != b"CLIENT_ERROR not permitted\r\n"
+        if row.executor == "quit":
+            return self.c.rest() == b""
+        reply = self.c.line()
+        # A backup enters the slow log when it ends.
+        if row.executor == "backup" and reply.startswith(b"OK "):
+            while not reply.startswith(b"END"):
+                reply = self.c.line()
+        return reply != b"CLIENT_ERROR not permitted\r\n"
 
     def stats(self, what):
         return self.c.stats(what) if what != "reset" else self.c.ask(b"stats reset\r\n")
