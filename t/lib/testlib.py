@@ -46,6 +46,11 @@ os.environ["RINGCTL_CONFIG"] = os.devnull
 _libc = ctypes.CDLL(None, use_errno=True)
 _PR_SET_PDEATHSIG = 1
 
+# By default, malloc maps and unmaps the buffer of each large recv, which costs more than the recv.
+_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3
+_libc.mallopt(_M_MMAP_THRESHOLD, 32 << 20)
+_libc.mallopt(_M_TRIM_THRESHOLD, 64 << 20)
+
 
 def ringcached_path():
     """The binary under test: $RINGCACHED or the one in the directory that the test runs in."""
