@@ -13,6 +13,7 @@ nobase_dist_doc_DATA = \
 	doc/dashboard.png \
 	doc/durable.md \
 	doc/dev/formats.md \
+	doc/dev/tools.md \
 	doc/from-redis.md \
 	doc/guarantees.md \
 	doc/hot-keys.md \

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The pages on monitoring, troubleshooting and REST, and contrib/prometheus/README.md: the commands print what the pages show."""
+"""The pages on monitoring, troubleshooting, REST and the protocol, and contrib/prometheus/README.md: the commands print what the pages show."""
 
 import contextlib
 import socket
@@ -68,13 +68,17 @@ def check_through_tunnel(machines):
 
 
 runner.require("command -v promtool", "promtool")
-with runner.page("doc/monitoring.md", "doc/troubleshooting.md", "doc/rest.md") as opened:
+with runner.page("doc/monitoring.md", "doc/troubleshooting.md", "doc/rest.md", "doc/protocol.md") as opened:
     runner.start_cluster(opened)
     runner.remember_connection(opened)
     opened.run("Check health")
     opened.run("Dashboard, metrics and probes", 0, 1)
     opened.take("Dashboard, metrics and probes", 1)  # security.py runs the command for HTTPS.
-    opened.run("REST API")
+    for title in "Store, read and delete an item", "Write only if nothing has changed", "Statistics", "Look up a statistic of a feature":
+        opened.run(title)
+    with opened.machines.connect(1) as client:
+        for title in "Classic commands", "Meta commands", "Waiting for replicas":
+            opened.converse(title, client)
     find_hot_key(opened)
     opened.run("Explain a low hit ratio")
     opened.run("Explain high latency")

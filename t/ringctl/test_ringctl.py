@@ -222,9 +222,11 @@ class Commands(unittest.TestCase):
             self.assertRegex(out, r"(?m)^%s +up " % name)
 
     def test_every_figure_is_documented(self):
-        path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "doc", "protocol.md")
-        with open(path, encoding="utf-8") as f:
-            text = f.read()
+        text = ""
+        for page in ("protocol.md", "dev/tools.md"):
+            path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "doc", page)
+            with open(path, encoding="utf-8") as f:
+                text += f.read()
         for name in self.cluster.nodes[0].stats("cluster"):
             self.assertIn("`%s`" % name.split(":")[-1], text.replace("`<node>:", "`"))
 
