@@ -47,7 +47,6 @@ nobase_dist_doc_DATA = \
 	doc/start-cache.md \
 	doc/start-queue.md \
 	doc/start-redis.md \
-	doc/to-redis.md \
 	doc/transactions.md \
 	doc/troubleshooting.md \
 	doc/upgrading.md \

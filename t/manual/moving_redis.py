@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/from-redis.md and to-redis.md: a live Redis moves into Ringcache and back, also with logins and TLS."""
+"""doc/from-redis.md: a live Redis moves into Ringcache and back, also with logins and TLS."""
 
 import re
 
@@ -75,9 +75,8 @@ def move_in(page):
 def move_back(page):
     page.python(ALL_TYPES)
     page.run("Prepare Redis")
-    page.shell("ringctl -s 10.0.0.1:6379 pause 600 && ringctl -s 10.0.0.1:6379 status --check")
     page.run("Copy the keys")
-    page.run("Verify and switch", 2)
+    page.run("Verify and switch back")
     page.python(SAME_KEYS % 6379)
     page.run("Write an RDB file")
     page.background("redis-server --port 6380 --protected-mode no --logfile /dev/null", on=OLD)
@@ -99,10 +98,10 @@ def move_securely(page):
 
 
 def move_with_requirepass(page):
-    """The variables that the pages name are enough, so the commands stay as they are."""
+    """The variables that the page names are enough, so the commands stay as they are."""
     page.shell("redis-cli -h 10.0.0.5 CONFIG SET requirepass secret")
-    for name, title in ("from-redis", "Check"), ("to-redis", "Prepare Redis"):
-        variables = re.search(r"`export (RINGCTL_.*?)`", (runner.TOP / f"doc/{name}.md").read_text(encoding="utf-8"))[1]
+    variables = re.search(r"`export (RINGCTL_.*?)`", (runner.TOP / "doc/from-redis.md").read_text(encoding="utf-8"))[1]
+    for title in "Check", "Prepare Redis":
         (command, _), = runner.PROMPT.findall(page.text(title))
         page.shell(f"! {command.strip()}")
         page.shell(f"{variables.replace('=PASSWORD', '=secret')} {command.strip()}")
@@ -110,7 +109,7 @@ def move_with_requirepass(page):
 
 runner.require("command -v redis-server && redis-cli --version", "redis-server or redis-cli")
 runner.require("/usr/bin/python3 -c 'import redis'", "redis-py")
-with runner.page("doc/from-redis.md", "doc/to-redis.md") as opened:
+with runner.page("doc/from-redis.md") as opened:
     opened.shell(CERTIFICATES)
     opened.background("env RINGCACHE_OPT_USER=root " + opened.text("Start Ringcache").strip() + " -t 1", on=1)
     opened.background(SECURE, on=3)
