@@ -49,7 +49,7 @@ def warm(page):
     with page.machines.connect(2) as client:
         runner.testlib.wait_for(lambda: client.stats("warm")["servers_warming"] == "2", "both old servers")
         page.run(title, 1)
-        page.converse("Resume warming", client)
+        page.run("Resume warming")
 
 
 def remember(page, server):

@@ -1,14 +1,15 @@
 #!/usr/bin/python3
-"""doc/pools.md, on a standalone server."""
+"""doc/pools.md and limits.md, on a standalone server."""
 
 import shlex
 
 import runner
 
-with runner.page("doc/pools.md") as page:
+runner.require("redis-cli --version", "redis-cli")
+with runner.page("doc/pools.md", "doc/limits.md") as page:
     page.background("ringcached -u root -l 127.0.0.1 -t 1 --state-dir=.")
     page.shell("for _ in $(seq 600); do ringctl ready && break; sleep 0.1; done; ringctl ready")
-    page.run("Create a pool")
-    page.run("List, change and remove pools")
+    for title in "Limits", "Create a pool", "List, change and remove pools", "Set a default TTL and jitter", "When a pool is full", "Monitor pools":
+        page.run(title)
     lines = page.take("Declare pools in the configuration file")[0].text
     page.shell("echo %s >pools.conf; ringcached --config=pools.conf --check-config" % shlex.quote(lines))

@@ -10,6 +10,7 @@ with runner.page("doc/hot-keys.md#Start a sidecar") as page:
     page.background(page.take("Start a sidecar", 1, 2)[0].text)
     page.shell("for _ in $(seq 600); do ringctl ready && break; sleep 0.1; done; ringctl ready")
     page.run("Start a sidecar", 2)
+    page.run("Monitor sidecars")
     page.shell("for user in app ops; do echo a long password | ringctl --users=users users add $user all; done")
     page.run("Give a sidecar users and TLS")
     assert "ops" not in page.shell("ringctl --users=sidecar.users users list")
