@@ -5,7 +5,7 @@ import re
 
 import runner
 
-WITHOUT_EXAMPLES = {"decisions", "protocol"}
+WITHOUT_EXAMPLES = {"decisions"}
 LANGUAGES = {"sh", "console", "python", "memcache", "ini", "json", "text"}
 TASK_PAGE_MAX = 22 * 1024
 SECTION_MAX = 7 * 1024
