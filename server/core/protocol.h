@@ -115,6 +115,9 @@ struct protocol_ops {
 	 * The keys are locked and have passed the gate. NULL if the protocol has no transactions. */
 	void (*run_step)(struct conn *c, struct slice step);
 
+	/* With run_step: whether the first write among the counted STEPS is WRITE_UPDATES (command/room.h). */
+	bool (*updates_first)(struct conn *c, struct slice steps);
+
 	/* Makes the transaction for the STEPS of a guest (txn_is_guest), as the user of the inner
 	 * connection C, and does not start it. NULL if STEPS are refused, or memory is out. */
 	struct txn *(*host)(struct conn *c, struct slice steps);

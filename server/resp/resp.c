@@ -394,6 +394,7 @@ static const struct protocol_ops resp_protocol = {
     .is_subscribed = resp_is_subscribed,
     .report_ended = resp_catch_up,
     .run_step = resp_run_step,
+    .updates_first = resp_updates_first,
     .host = resp_plan_host,
     .answer_transaction = short_answer,
     .wake_scripted = wake_scripted,

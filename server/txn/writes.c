@@ -1,6 +1,7 @@
 /* server/txn/writes.c: what a branch does for the keys that it may write, before and after its steps. */
 #include "server/command/gate.h"
 #include "server/core/compat.h"
+#include "server/core/protocol.h"
 #include "server/link/cluster.h"
 #include "server/replicate/restate.h"
 #include "server/txn/impl.h"
@@ -27,17 +28,26 @@ branch_is_delayed(const struct branch *b, struct key_wait *wait)
 	return false;
 }
 
-/* Sets K to the first key that has no room. */
+/* Sets K to the first key that has no room for a first write of this KIND. */
+static bool
+find_full_key(const struct branch *b, enum write_effect kind, struct branch_key *k)
+{
+	for (struct slice keys = b->wanted; branch_take_key(b, &keys, k);)
+		if ((k->use & (USE_ADDS | USE_GUARD)) == USE_ADDS &&
+		    !room_admits(room_for_key(b->worker, &k->key, false), kind))
+			return true;
+	return false;
+}
+
+/* A sidecar cannot tell an update from an addition, but its steps come with the keys. */
 static bool
 lacks_room(const struct branch *b, struct branch_key *k)
 {
-	if (!(b->uses & USE_ADDS) || !write_reserve_is_needed(b->worker->store))
+	if (!(b->uses & USE_ADDS) || !write_reserve_is_needed(b->worker->store) ||
+	    !find_full_key(b, WRITE_ADDS, k))
 		return false;
-	for (struct slice keys = b->wanted; branch_take_key(b, &keys, k);)
-		if ((k->use & (USE_ADDS | USE_GUARD)) == USE_ADDS &&
-		    room_for_key(b->worker, &k->key, false) != POOL_ROOM_FREE)
-			return true;
-	return false;
+	return !protocol_of(b->conn)->updates_first(b->conn, b->steps) ||
+	    find_full_key(b, WRITE_UPDATES, k);
 }
 
 enum verdict

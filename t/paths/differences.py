@@ -18,7 +18,6 @@ class Difference(NamedTuple):
     reply: str = ""
 
 
-HASH_WRITES = "hset|hmset|hsetnx|hsetex|hgetex|hincrby.*|hp?expire(at)?"
 DIFFERENCES = [
     Difference("scripts.md#enable-scripts", "a script cannot call", ".*script.*",
                r"(acl|client|config|latency|module|script|function)\|(?!help).*|role|hello|unwatch|.?unsubscribe|eval.*|fcall.*",
@@ -35,7 +34,6 @@ DIFFERENCES = [
                ".*", conditions="full_memory"),
     Difference("memory.md#transactions-on-a-full-node", "Another node admits any short write", "forwarded/.*_multi|(forwarded|sidecar)/script", "hset",
                conditions="full_memory", reply="^1"),
-    Difference("memory.md#transactions-on-a-full-node", "a sidecar admits none", "sidecar/.*_multi", HASH_WRITES, conditions="full_memory", reply="OOM"),
 ]
 
 

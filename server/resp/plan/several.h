@@ -77,8 +77,9 @@ bool is_gathered(unsigned op);
 
 /* ---------------------------------------------------------------- step.c */
 
-/* protocol_ops.run_step. */
+/* protocol_ops.run_step and updates_first. */
 void resp_run_step(struct conn *c, struct slice step);
+bool resp_updates_first(struct conn *c, struct slice steps);
 
 /* Executes and counts CALL as a step whose keys are locked. */
 void step_execute(const struct resp_call *call);

@@ -207,6 +207,25 @@ step_take_call(struct slice step, struct conn *c, struct stored_call *s)
 	return false;
 }
 
+bool
+resp_updates_first(struct conn *c, struct slice steps)
+{
+	bool writes = false, updates = false;
+	struct stored_call s;
+	struct slice step;
+
+	while (!writes && slice_take_counted(&steps, &step)) {
+		if (step.len > sizeof(uint64_t) && step.ptr[0] == STEP_WRITER)
+			slice_advance(&step, 1 + sizeof(uint64_t));
+		if (!step_take_call(step, c, &s))
+			return false;
+		writes = s.call.row->flags & CMD_WRITE;
+		updates = writes && write_effect_of(c->worker, &s.cmd, s.call.key) == WRITE_UPDATES;
+		resp_call_fini(&s.call);
+	}
+	return updates;
+}
+
 static bool
 has_locked_keys(const struct resp_call *call)
 {

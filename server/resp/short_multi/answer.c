@@ -46,11 +46,11 @@ holds_reply(struct link *l, const struct frame *frame, struct conn *v, const str
 }
 
 static bool
-first_write_adds(struct worker *w, const struct short_txn *t)
+first_write_adds(const struct short_txn *t)
 {
 	for (unsigned i = 0; i < t->count; i++)
 		if (short_writes_key(t, i))
-			return write_effect_of(w, &t->commands[i], &t->keys[i]) == WRITE_ADDS;
+			return resp_adds_data(t->commands[i].op);
 	return false;
 }
 
@@ -58,7 +58,7 @@ static void
 hand_over(
     struct link *l, const struct frame *frame, const struct conn *v, const struct short_txn *t)
 {
-	struct txn_forwarded forwarded = {.conn = v, .needs_room = first_write_adds(v->worker, t)};
+	struct txn_forwarded forwarded = {.conn = v, .needs_room = first_write_adds(t)};
 	char head[RESP_HEAD_MAX];
 
 	for (unsigned i = 0; i < t->count; i++) {
