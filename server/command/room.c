@@ -18,14 +18,12 @@ is_short_hash_write(const struct command *cmd)
 	    cmd->resp.bytes.len <= UPDATE_BYTES;
 }
 
-static bool
-may_be_small_hash(struct worker *w, const struct store_key *key)
+bool
+room_is_small_hash(struct worker *w, const struct store_key *key)
 {
 	struct store_entry entry;
 	bool is_small;
 
-	if (w->cluster != NULL && command_routes(w)->primary(w, key, false) != ROUTE_LOCAL)
-		return !w->server->settings->sidecar;
 	store_enter(w->store, key, &entry);
 	is_small = entry.found && store_type_family(entry.view.type) == STORE_HASH &&
 	    !structure_view_is_tree(&entry.view);
@@ -46,8 +44,11 @@ write_effect_of(struct worker *w, const struct command *cmd, const struct store_
 {
 	if (!adds_data(cmd))
 		return WRITE_REMOVES;
-	return key != NULL && is_short_hash_write(cmd) && may_be_small_hash(w, key) ? WRITE_UPDATES
-										    : WRITE_ADDS;
+	if (key == NULL || !is_short_hash_write(cmd))
+		return WRITE_ADDS;
+	if (w->cluster != NULL && command_routes(w)->primary(w, key, false) != ROUTE_LOCAL)
+		return w->server->settings->sidecar ? WRITE_ADDS : WRITE_MAY_UPDATE;
+	return room_is_small_hash(w, key) ? WRITE_UPDATES : WRITE_ADDS;
 }
 
 enum pool_room

@@ -22,13 +22,17 @@ struct worker;
 enum write_effect {
 	WRITE_ADDS,
 	WRITE_UPDATES, /* a short write to a small hash, such as the state of a job or a worker */
-	WRITE_REMOVES, /* also moves, acknowledgements and changes of an expiry */
+	WRITE_MAY_UPDATE, /* one of those two: only the key's primary knows, which is another node */
+	WRITE_REMOVES,    /* also moves, acknowledgements and changes of an expiry */
 };
 
-/* CMD writes KEY, or has it as its first key. KEY may be NULL. A key that this node does not hold is
- * assumed to exist. */
+/* CMD writes KEY, or has it as its first key. KEY may be NULL. A sidecar gets WRITE_ADDS for
+ * WRITE_MAY_UPDATE. */
 enum write_effect write_effect_of(
     struct worker *w, const struct command *cmd, const struct store_key *key);
+
+/* Whether a short write to KEY, which this node holds, is an update. */
+bool room_is_small_hash(struct worker *w, const struct store_key *key);
 
 /* The worst room that the primary or a replica has for KEY. What other nodes have reported can be
  * 20 ms old. With ANYWHERE, of all nodes. */
@@ -38,7 +42,7 @@ static inline bool
 room_admits(enum pool_room room, enum write_effect kind)
 {
 	return room == POOL_ROOM_FREE || kind == WRITE_REMOVES ||
-	    (kind == WRITE_UPDATES && room == POOL_ROOM_FULL);
+	    (kind != WRITE_ADDS && room == POOL_ROOM_FULL);
 }
 
 /* The access for CMD as a single command. Without any, it is refused only if its allocation fails. */

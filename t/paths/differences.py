@@ -32,8 +32,6 @@ DIFFERENCES = [
     Difference("users.md#audit-log", "A script that starts again", ".*/pipelined_scripts", "move", conditions="audit", aspects="events"),
     Difference("memory.md#transactions-on-a-full-node", "a single command is refused only if it needs more memory", "standalone/(alone|pipelined)",
                ".*", conditions="full_memory"),
-    Difference("memory.md#transactions-on-a-full-node", "Another node admits any short write", "forwarded/.*_multi|(forwarded|sidecar)/script", "hset",
-               conditions="full_memory", reply="^1"),
 ]
 
 

@@ -213,18 +213,41 @@ def copies_reach_a_full_replica(cluster, *_):
         assert c.pipeline([("LLEN", renamed), ("ZCARD", reserved)]) == [1000, 1000]
 
 
+def only_small_hashes_are_updated(cluster, *_):
+    """Through each node, and with further keys on all nodes."""
+    def attempts(c, key):
+        write = ("HSET", key, "state", "done")
+        return [transact(c, write), transact(c, ("MGET", *range(20)), write), c.call("EVAL", "return redis.pcall(unpack(ARGV))", 0, *write)]
+
+    cluster.wait_recovered()
+    clients = [Resp(node.port) for node in cluster.nodes]
+    c = clients[0]
+    assert c.pipeline([("HSET", key, "state", "open") for key in ("{j}small", "{j}large")]) == [1, 1]
+    assert c.pipeline([("HSET", "{j}large", n, job(n, 100000)) for n in range(40)]) == [1] * 40 and c.call("WAIT", 1, 20000) >= 1
+    for c in clients:
+        assert c.call("CONFIG", "SET", "maxmemory", "2mb") == "OK"
+    fill(c, "{j}fill")
+    for c in clients:
+        testlib.wait_for(lambda: all(map(is_oom, attempts(c, "{j}large"))), "the refusals for a large hash")
+        assert all(map(is_oom, attempts(c, "{j}new")))
+        assert attempts(c, "{j}small") == [[0], [[None] * 20, 0], 0]
+
+
 @contextlib.contextmanager
 def setting(story):
     with tempfile.TemporaryDirectory(prefix="ringcache-") as directory:
         os.chmod(directory, 0o777)
         more = {with_memory_file: ["-e", directory + "/memory"], replay_finishes: ["--data-dir", directory + "/data", "--durable", "--sync=second"],
+                only_small_hashes_are_updated: ["--hash-tags"],
                 in_a_pool: ["-m", "64", "--eviction=lru", "--pool=jobs prefix=p: max=8m eviction=noeviction"]}.get(story, [])
         options = [option for option in OPTIONS if story is not in_a_pool or option != "-M"] + more
-        with testlib.Cluster(3, options) if story in (nor_in_a_failover, copies_reach_a_full_replica) else testlib.ringcached(options) as made:
+        is_clustered = story in (nor_in_a_failover, copies_reach_a_full_replica, only_small_hashes_are_updated)
+        with testlib.Cluster(3, options) if is_clustered else testlib.ringcached(options) as made:
             yield made
 
 
 if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__, steps=3000)
     testlib.tell([scripts_drain, a_long_queue_drains, with_memory_file, in_a_pool, producers_leave_room, tidy_producers_leave_room,
-                  replay_finishes, nothing_is_lost, nor_in_a_failover, copies_reach_a_full_replica], arguments, setting, arguments.steps)
+                  replay_finishes, nothing_is_lost, nor_in_a_failover, copies_reach_a_full_replica, only_small_hashes_are_updated],
+                 arguments, setting, arguments.steps)

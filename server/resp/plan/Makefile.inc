@@ -12,5 +12,6 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/plan/portions.c \
 	server/resp/plan/receipt.c server/resp/plan/receipt.h \
 	server/resp/plan/several.c server/resp/plan/several.h \
-	server/resp/plan/step.c
+	server/resp/plan/step.c \
+	server/resp/plan/update.c
 EXTRA_DIST += server/resp/plan/README.md

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "server/command/lifetime.h"
+#include "server/command/room.h"
 #include "server/core/conn.h"
 #include "server/push/notify.h"
 #include "server/resp/item.h"
@@ -70,6 +71,8 @@ resp_item_read(struct conn *c, struct resp_item *item, bool with_value, char **c
 		return read_value(&t, item, copy);
 	item->found = item_peek(&t, 0, &view);
 	describe(item, c->worker, &view);
+	if (store_type_family(item->piece.type) == STORE_HASH)
+		item->piece.is_tree = !room_is_small_hash(c->worker, &t.key);
 	return true;
 }
 

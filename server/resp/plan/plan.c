@@ -322,6 +322,8 @@ on_plan(void *context, unsigned round)
 		txn_lacks_memory(p->txn);
 		return true;
 	}
+	if (unlikely(p->may_update) && !plan_admit_update(p, round))
+		return false;
 	if (has_receipt && !receipt_read(p))
 		return false;
 	if (!join(p)) {
@@ -509,7 +511,10 @@ note_first_write(struct resp_plan *p, const struct resp_call *call, unsigned db)
 	const enum write_effect kind = write_effect_of(p->worker, call->cmd, &key);
 
 	p->has_plain_write = true;
-	p->updates_first = kind == WRITE_UPDATES;
+	p->may_update = kind == WRITE_MAY_UPDATE;
+	if (p->may_update)
+		p->first_write = command_count(p) - 1;
+	p->updates_first = kind == WRITE_UPDATES || p->may_update;
 	p->only_tidies = resp_tidies(call->cmd->op);
 	if (kind == WRITE_ADDS)
 		txn_require_room(p->txn);
@@ -577,6 +582,8 @@ resp_plan_run(struct resp_plan *p)
 	if (!p->started && txn_may_start(p->client)) {
 		if (unlikely(p->worker->holds_writes))
 			receipt_add(p);
+		if (unlikely(p->may_update))
+			plan_prepare_update(p);
 		p->started = true;
 		if (command_count(p) > 1)
 			txn_note_several(p->txn);

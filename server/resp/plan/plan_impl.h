@@ -37,6 +37,8 @@ struct resp_plan {
 	uint64_t begun; /* in latency ticks */
 	bool started, over, writes, pops, has_read;
 	bool has_plain_write, updates_first, only_tidies; /* see note_first_write */
+	bool may_update, awaits_probe;                    /* see update.c */
+	size_t first_write;                               /* among COMMANDS, if MAY_UPDATE */
 	enum reserve_access first_access;
 	bool is_move;   /* its only command moves_between_groups */
 	bool is_staged; /* it has one long command, from resp_session.staged */
@@ -109,6 +111,10 @@ struct slice plan_next_piece(struct resp_plan *p);
 
 /* plan_replies.c: P, which pops, is over. Counts it unless its client gets what it has removed. */
 void plan_check_delivery(const struct resp_plan *p);
+
+/* update.c, if p->may_update: before the start; and in each round, which ends if the result is false. */
+void plan_prepare_update(struct resp_plan *p);
+bool plan_admit_update(struct resp_plan *p, unsigned round);
 
 void gathering_begin(struct resp_plan *p, const struct planned *command);
 

@@ -110,6 +110,10 @@ bool step_take_call(struct slice step, struct conn *c, struct stored_call *s);
 void step_add_read(struct txn *t, unsigned part, const struct resp_item *item, bool with_value);
 bool step_take_item(struct slice reply, struct resp_item *item);
 
+/* Adds a step that settles the WRITE_MAY_UPDATE of CALL; and whether its REPLY shows an update. */
+void step_add_probe(struct txn *t, unsigned part, const struct resp_call *call);
+bool step_shows_update(struct slice reply);
+
 /* Adds a step that applies the change of ITEM. Its reply is OK or an error. */
 void step_add_change(struct txn *t, unsigned part, const struct resp_item *item);
 

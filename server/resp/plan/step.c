@@ -140,6 +140,25 @@ step_take_item(struct slice reply, struct resp_item *item)
 	return (item->found || slice_take_prefix(&reply, "0")) && take_item(reply, item);
 }
 
+void
+step_add_probe(struct txn *t, unsigned part, const struct resp_call *call)
+{
+	const struct resp_item item = {
+	    .db = resp_db(call->conn), .name = call->argv[resp_key_index(call, 0)]};
+
+	step_add_read(t, part, &item, false);
+}
+
+/* Before release 0.5.0, a read without the value shows no hash as a tree. */
+bool
+step_shows_update(struct slice reply)
+{
+	struct resp_item item;
+
+	return step_take_item(reply, &item) && store_type_family(item.piece.type) == STORE_HASH &&
+	    !item.piece.is_tree;
+}
+
 static char *
 write_key(char *p, struct slice key)
 {

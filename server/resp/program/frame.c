@@ -274,7 +274,7 @@ run_aside(struct program_frame *f)
 /* ---------------------------------------------------------------- commands */
 
 /* Sets f->part, and *IS_WHOLE to whether it has all keys. False if some have to be locked first. */
-static bool
+static ALWAYS_INLINE bool
 find_keys(struct program_frame *f, bool *is_whole)
 {
 	const struct resp_call *call = &f->issued.call;
@@ -377,6 +377,40 @@ issue(struct program_frame *f)
 	    s->call.key != NULL || resp_is_program(&s->call) ? FRAME_LOCKS : FRAME_HAS_NO_KEYS;
 }
 
+bool
+frame_settle_effect(struct program_frame *f, enum write_effect *kind)
+{
+	if (f->has_probed)
+		*kind = f->is_update ? WRITE_UPDATES : WRITE_ADDS;
+	else
+		f->stage = FRAME_PROBES;
+	return f->has_probed;
+}
+
+static bool
+probe(struct program_frame *f)
+{
+	bool is_whole;
+
+	if (find_keys(f, &is_whole)) {
+		step_add_probe(f->context->txn, f->part, &f->issued.call);
+		f->stage = FRAME_HAS_PROBE;
+	}
+	return false;
+}
+
+static bool
+issue_again(struct program_frame *f)
+{
+	f->is_update = step_shows_update(txn_next_reply(f->context->txn, f->part));
+	resp_call_fini(&f->issued.call);
+	f->has_issued = false;
+	f->has_probed = true;
+	issue(f);
+	f->has_probed = false;
+	return true;
+}
+
 static bool
 begin_aside(struct program_frame *f)
 {
@@ -444,6 +478,10 @@ advance(struct program_frame *f)
 	switch (f->stage) {
 	case FRAME_RESUMES:
 		return resume(f);
+	case FRAME_PROBES:
+		return probe(f);
+	case FRAME_HAS_PROBE:
+		return issue_again(f);
 	case FRAME_LOCKS:
 		return dispatch(f);
 	case FRAME_HAS_STEP:

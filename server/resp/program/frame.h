@@ -55,6 +55,8 @@ struct program_worker {
 
 enum frame_stage {
 	FRAME_RESUMES,
+	FRAME_PROBES, /* see frame_settle_effect */
+	FRAME_HAS_PROBE,
 	FRAME_LOCKS,    /* keys of the command are being locked */
 	FRAME_HAS_STEP, /* the command is one step */
 	FRAME_HAS_PLAN, /* it is split or gathered */
@@ -88,6 +90,7 @@ struct program_frame {
 	enum frame_stage stage;
 	struct stored_call own, issued;
 	bool has_issued;
+	bool has_probed, is_update;  /* see frame_settle_effect */
 	bool is_ahead, awaits_round; /* RESUME has begun its command: see frame_run_ahead */
 	size_t replied;              /* bytes */
 	uint64_t begun;              /* in latency ticks */
@@ -138,6 +141,10 @@ struct program_frame *frame_begin(
 /* For RESUME, after the last word of a command. True if the command has run, so that RESUME may go on
  * with its result. Otherwise RESUME must return, and gets the result as usual. */
 bool frame_run_ahead(struct program_frame *f);
+
+/* For ADMIT: replaces WRITE_MAY_UPDATE in *KIND with what the key's primary has found. If the result
+ * is false, ADMIT returns false without a reply, and gets the command again when that is known. */
+bool frame_settle_effect(struct program_frame *f, enum write_effect *kind);
 
 /* For txn_ops.plan. False if F needs another round. Appends its reply to REPLY, which may take
  * several calls. */

@@ -1,5 +1,6 @@
 /* server/resp/script/eval.c: EVAL, its variants and SCRIPT LOAD as programs; what a script may do. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/key_name.h"
 #include "base/log.h"
@@ -260,7 +261,7 @@ static bool
 has_room(struct run *r, const struct resp_call *call)
 {
 	struct program_context *x = frame_of(r->program)->context;
-	enum pool_room room, own;
+	enum pool_room room, own, worst;
 	enum write_effect kind;
 
 	if (x->access != RESERVE_ACCESS_NONE || call->key == NULL ||
@@ -274,8 +275,13 @@ has_room(struct run *r, const struct resp_call *call)
 	}
 	room = room_for_script(r);
 	own = room_for_key(x->worker, call->key, txn_may_spread(x->txn));
-	if (!r->script->allows_oom &&
-	    !room_admits(own > room ? own : room, r->has_written ? WRITE_UPDATES : kind)) {
+	worst = r->script->allows_oom ? POOL_ROOM_FREE : MAX(own, room);
+	if (r->has_written)
+		kind = WRITE_UPDATES;
+	if (kind == WRITE_MAY_UPDATE && worst == POOL_ROOM_FULL &&
+	    !frame_settle_effect(frame_of(r->program), &kind))
+		return false;
+	if (!room_admits(worst, kind)) {
 		if (call->row->last == RESP_STORE_OPTION && resp_key_count(call) == 1)
 			return true; /* it has no STORE */
 		if (own < room) {

@@ -1,0 +1,39 @@
+/* server/resp/plan/update.c: admits a plan whose first write is WRITE_MAY_UPDATE (command/room.h).
+ *
+ * The kind of the key matters only while the room is FULL. The transaction is then interactive. With
+ * one primary it is a guest, and the host decides. With several, its first round probes the key.
+ */
+#include "server/resp/plan/plan_impl.h"
+
+void
+plan_prepare_update(struct resp_plan *p)
+{
+	p->may_update = txn_room(p->txn) == POOL_ROOM_FULL;
+	if (p->may_update && p->programs.worker == NULL)
+		p->commands.failed |= !program_context_init(&p->programs, p->client, p->txn);
+}
+
+bool
+plan_admit_update(struct resp_plan *p, unsigned round)
+{
+	const struct planned *command = plan_command_at(p, p->first_write);
+	const unsigned part = part_of(p, command, 0);
+	struct stored_call parsed;
+
+	if (round == 0) {
+		p->awaits_probe =
+		    p->updates_first && !txn_is_guest(p->txn) && txn_room(p->txn) == POOL_ROOM_FULL;
+		if (p->awaits_probe && plan_parse(p, command, &parsed)) {
+			step_add_probe(p->txn, part, &parsed.call);
+			resp_call_fini(&parsed.call);
+		}
+		return !p->awaits_probe;
+	}
+	if (p->awaits_probe && !step_shows_update(txn_next_reply(p->txn, part))) {
+		txn_count_refusal(p->txn);
+		txn_lacks_memory(p->txn);
+		return false;
+	}
+	p->awaits_probe = false;
+	return true;
+}
