@@ -29,7 +29,6 @@ DIFFERENCES = [
     Difference("redis-profile.md#users-and-acl-rules", "Through a sidecar, a user with key prefixes cannot", "sidecar/.*", "flushdb|flushall",
                conditions="acl_pattern.*", reply="NOPERM"),
     Difference("redis-differences.md#data-types", "only outside transactions and scripts", ".*", "pfcount", conditions="invalidations", aspects="events"),
-    Difference("users.md#audit-log", "A script that starts again", ".*/pipelined_scripts", "move", conditions="audit", aspects="events"),
     Difference("memory.md#transactions-on-a-full-node", "a single command is refused only if it needs more memory", "standalone/(alone|pipelined)",
                ".*", conditions="full_memory"),
 ]
