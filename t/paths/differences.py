@@ -26,8 +26,6 @@ DIFFERENCES = [
                reply="not allowed from script"),
     Difference("redis-differences.md#keys-and-strings", "Refused in `MULTI`", ".*_multi", r"hello|client\|reply",
                reply="not allowed inside a transaction"),
-    Difference("redis-profile.md#users-and-acl-rules", "Through a sidecar, a user with key prefixes cannot", "sidecar/.*", "flushdb|flushall",
-               conditions="acl_pattern.*", reply="NOPERM"),
     Difference("redis-differences.md#data-types", "only outside transactions and scripts", ".*", "pfcount", conditions="invalidations", aspects="events"),
     Difference("memory.md#transactions-on-a-full-node", "a single command is refused only if it needs more memory", "standalone/(alone|pipelined)",
                ".*", conditions="full_memory"),

@@ -19,6 +19,7 @@
 #include "server/fanout/fanout.h"
 #include "server/push/rights.h"
 #include "server/push/subscriber.h"
+#include "server/resp/acl/acl.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan/several.h"
 #include "server/resp/sidecar/sidecar.h"
@@ -328,6 +329,19 @@ run_subscribe(struct agent *a, struct slice body)
 	return true;
 }
 
+/* In Redis' rules, key patterns restrict neither FLUSHDB nor FLUSHALL. */
+static bool
+may_flush(const struct conn *c, const struct flush_request *request)
+{
+	const struct user *user = conn_user(c);
+	const struct slice *prefix = &request->prefix;
+
+	if (user != NULL && user->rules.len > 0 && prefix->len == 0 &&
+	    resp_acl_permits(user->rules, request->by_mark ? OP_RESP_FLUSHDB : OP_RESP_FLUSHALL))
+		prefix = NULL;
+	return authorize_client(c, demand_of_key(USER_FLUSH, prefix)).kind == AUTH_PERMITTED;
+}
+
 static bool
 run_flush(struct agent *a, struct slice body)
 {
@@ -346,7 +360,7 @@ run_flush(struct agent *a, struct slice body)
 	    .prefix = body,
 	    .delay = delay < UINT32_MAX ? (int64_t)delay : UINT32_MAX,
 	    .slices = (unsigned)slices};
-	if (authorize_client(a->conn, demand_of_key(USER_FLUSH, &body)).kind != AUTH_PERMITTED) {
+	if (!may_flush(a->conn, &request)) {
 		authorize_note_refusal(a->conn, "flush", body);
 		outcome_reply(a->conn, to, (struct outcome){.kind = OUTCOME_NOT_PERMITTED});
 		return true;
