@@ -215,9 +215,9 @@ TLS_DIRECTORIES = wire diff exec stats consistency clients cluster link replicat
 NOT_WITH_TLS = t/cluster/nutcracker.py t/keeper/etcd_client.py t/exec/probes.py t/link/link.py t/link/tls.py
 check-tls:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter-out $(NOT_WITH_TLS),$(filter $(TLS_DIRECTORIES:%=t/%/%),$(SCRIPT_TESTS))))
-# The scripts that start a cluster, for RINGCACHED_MODE (t/lib/modes.py). Two start theirs through another script.
-CLUSTER_TESTS = $(call tests_with,\b(Cluster|[A-Za-z]*Nodes|Region|votinglab)[^ a-z]) t/forward/differences.py t/resp/diff_forms.py
-MODE_TESTS = $(filter t/forward/% t/resp/% t/types/% t/pools/% t/http/%,$(filter $(CLUSTER_TESTS),$(SCRIPT_TESTS)))
+# The scripts that start a cluster, for RINGCACHED_MODE (t/lib/modes.py). Three start theirs through another script.
+CLUSTER_TESTS = $(call tests_with,\b(Cluster|[A-Za-z]*Nodes|Region|votinglab)[^ a-z]) t/forward/differences.py t/resp/diff_forms.py t/paths/agree.py
+MODE_TESTS = $(filter t/forward/% t/resp/% t/types/% t/pools/% t/http/% t/paths/%,$(filter $(CLUSTER_TESTS),$(SCRIPT_TESTS)))
 check-mode:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(MODE_TESTS))
 check-timing:
