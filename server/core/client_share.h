@@ -8,6 +8,7 @@
  *	forwarded = forwarded_out + shared_reads + planned_away
  *
  * EXECUTED is what the latency histograms count as run on this node; counters.h has the other terms.
+ * LOCAL never goes back, so a term that is subtracted must be raised before the histograms.
  */
 #ifndef SERVER_CORE_CLIENT_SHARE_H
 #define SERVER_CORE_CLIENT_SHARE_H

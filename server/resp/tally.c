@@ -157,8 +157,8 @@ resp_tally_composed(struct worker *w, unsigned op, uint64_t begun, bool failed)
 {
 	struct resp_command_tally *tally = resp_tally_command(w, op);
 
-	latency_note_late(w->latencies, command_rows[op].latency, begun, 1);
 	counter_add(w, surplus, 1);
+	latency_note_late(w->latencies, command_rows[op].latency, begun, 1);
 	resp_tally_calls(tally, 1, begun);
 	bump_relaxed(&tally->failed, failed);
 }

@@ -109,12 +109,16 @@ def talk(node, has_lua, a, b):
     return requests + 5
 
 
-def reset_counts(cluster):
-    """The counts lag by up to a second, so this first lets them catch up."""
+def wait_for_counts(nodes):
+    """The counts lag by up to a second. This lets them catch up."""
     def uptimes():
-        return [int(voting.own_stats(node)["uptime"]) for node in cluster.nodes]
+        return [int(voting.own_stats(node)["uptime"]) for node in nodes]
     before = uptimes()
     testlib.wait_for(lambda: all(new >= old + 2 for new, old in zip(uptimes(), before)), "two more seconds of uptime")
+
+
+def reset_counts(cluster):
+    wait_for_counts(cluster.nodes)
     for node in cluster.nodes:
         assert node.connect().ask(b"stats reset\r\n") == b"RESET\r\n"
 
@@ -135,6 +139,24 @@ def one_slot_stays_on_its_node():
         indirect = talk(other, has_lua, a, b)
         expected[other.name] = (indirect, indirect)
         expect_counts(cluster, expected)
+
+
+def slow_requests_count_once():
+    # Outlasts the time for which pipelined scripts run together, so the next script is started again.
+    spin = "local function now() local t = redis.call('TIME') return t[1] * 1e6 + t[2] end local last = now() + 10000 while now() < last do end"
+    with restartable.Nodes(2, [SLOTS, "--scripts", "--failover=off", "--peer-timeout=60000"]) as cluster:
+        primary, other = cluster.nodes
+        key = cluster.keys_of(primary, among=restartable.KEYS[:16])[0]
+        with Resp(primary.port) as direct, Resp(other.port) as indirect:
+            scripts = 0 if "LuaJIT" in str(direct.call("EVAL", "", 0)) else 3
+            reset_counts(cluster)
+            with voting.paused(primary.pid):
+                indirect.send("WATCH", key)
+                wait_for_counts([other])
+            assert indirect.read() == "OK" and indirect.call("UNWATCH") == "OK"
+            for c in direct, indirect:
+                assert c.pipeline([("EVAL", spin, 1, key)] * scripts) == [None] * scripts
+        expect_counts(cluster, {primary.name: (scripts, 0), other.name: (scripts + 1, scripts + 1)})
 
 
 def status_shows_recent_forwards():
@@ -180,4 +202,4 @@ def other_rings_are_refused():
 
 
 voting.run([slots_are_those_of_redis, ring_shows_keys_outside_their_slot, one_slot_stays_on_its_node, status_shows_recent_forwards,
-            new_nodes_and_sidecars_take_the_ring, other_rings_are_refused], __doc__)
+            slow_requests_count_once, new_nodes_and_sidecars_take_the_ring, other_rings_are_refused], __doc__)

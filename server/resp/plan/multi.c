@@ -210,10 +210,10 @@ watching_more(struct conn *c, struct conn_report *report)
 	}
 	if (!r->over)
 		return REPORT_PAUSE;
-	if (txn_has_remote_part(r->txn)) {
+	if (txn_has_remote_part(r->txn))
 		counter_add(c->worker, planned_away, 1);
-		counter_add(c->worker, surplus, 1); /* WATCH has counted as executed here */
-	}
+	else
+		counter_add(c->worker, planned_here, 1);
 	if (txn_result(r->txn, &why) == TXN_DONE)
 		resp_ok(c);
 	else
@@ -271,6 +271,7 @@ watch_keys(const struct resp_call *call, struct txn_watch *watch, struct txn_sha
 		txn_watch_break(watch);
 		resp_error(call->conn, OVER_BUDGET);
 	} else {
+		counter_add(call->conn->worker, surplus, 1); /* watching_more counts the request */
 		txn_begin_watch(r->txn, watch);
 		r->conn = call->conn;
 		r->report = (struct conn_report){.more = watching_more, .free = watching_free};

@@ -399,7 +399,8 @@ on_done(void *context)
 	}
 	if (txn_is_guest(p->txn) && !resp_plan_has_failed(p))
 		note_scripted(p, txn_next_reply(p->txn, 0));
-	count_plan(p);
+	if (likely(!p->is_counted))
+		count_plan(p);
 	p->unsent = buffer_bytes(&p->replies);
 	p->over = true;
 	if (p->client->session != NULL)
@@ -586,6 +587,12 @@ resp_plan_make_convoy(struct resp_plan *p)
 {
 	p->programs.is_convoy = true;
 	txn_try_once(p->txn);
+}
+
+void
+resp_plan_mark_counted(struct resp_plan *p)
+{
+	p->is_counted = true;
 }
 
 bool

@@ -79,6 +79,9 @@ void resp_plan_make_convoy(struct resp_plan *p);
  * it once for each command, before resp_plan_report. */
 bool resp_plan_has_skipped(struct resp_plan *p);
 
+/* Before the start: P repeats a skipped command, which has already counted as a request. */
+void resp_plan_mark_counted(struct resp_plan *p);
+
 /* protocol_ops.host. */
 struct txn *resp_plan_host(struct conn *c, struct slice steps);
 

@@ -40,8 +40,9 @@ struct resp_plan {
 	bool may_update, awaits_probe;                    /* see update.c */
 	size_t first_write;                               /* among COMMANDS, if MAY_UPDATE */
 	enum reserve_access first_access;
-	bool is_move;   /* its only command moves_between_groups */
-	bool is_staged; /* it has one long command, from resp_session.staged */
+	bool is_move;    /* its only command moves_between_groups */
+	bool is_staged;  /* it has one long command, from resp_session.staged */
+	bool is_counted; /* see resp_plan_mark_counted */
 
 	struct buffer bytes, commands; /* COMMANDS: an array of struct planned */
 	size_t keys;

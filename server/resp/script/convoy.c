@@ -190,6 +190,8 @@ next_plan(struct conn *c, struct convoy *v)
 		return NULL;
 	if (resp_requires(&s.call, USER_SCRIPT) && (v->alone = resp_plan_of(&s.call)) == NULL)
 		resp_memory_error(c);
+	if (shared != NULL && v->alone != NULL)
+		resp_plan_mark_counted(v->alone);
 	resp_call_fini(&s.call);
 	return v->alone;
 }
