@@ -75,6 +75,11 @@ struct slow_worker {
 	uint64_t told;
 	const struct conn *culprit;
 
+	/* The last command that had to wait: its connection, its turn, and its address in the input. */
+	const struct conn *waiter;
+	uint64_t waiter_turn;
+	uintptr_t waiter_at;
+
 	struct slow_open open[SLOW_OPEN];
 };
 

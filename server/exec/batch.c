@@ -17,6 +17,7 @@
 #include "server/exec/impl.h"
 #include "server/exec/pause.h"
 #include "server/exec/step.h"
+#include "server/stats/slow.h"
 #include "slab/locks/holds.h"
 
 /* A push may have to wait for a write to another node (server/forward/order.h), and the commands
@@ -179,7 +180,9 @@ batch_execute(struct conn *c, unsigned n, struct slice input, bool *all)
 			if (await_take_stay(c) || command_waits(c)) {
 				recall_ahead(c, i, n);
 				*all = false;
-				return i > 0 ? c->worker->ends[i - 1] : 0;
+				done = i > 0 ? c->worker->ends[i - 1] : 0;
+				slow_note_waiting(c, input.ptr + done);
+				return done;
 			}
 			if (c->state == CONN_RELAY)
 				done = (i > 0 ? c->worker->ends[i - 1] : 0) + COMMAND_HEAD_MAX;

@@ -103,6 +103,8 @@ command_again(struct forward *f)
 		return;
 	v->dialect = origin_dialect(r->bytes, r->origin_len);
 	v->worker->cluster->forward->attempt = (struct attempt){.win_token = f->win_token};
+	if (slow_is_since(v->worker, f->begun))
+		slow_skip_turn(v);
 	conn_input(v, r->bytes + r->origin_len, r->size - r->origin_len);
 	if (await_take_served(v, &hash) && !f->conn->inner) {
 		const struct store_key key = store_key(v->worker->store, name.ptr, name.len);

@@ -292,6 +292,38 @@ slow_closed(struct conn *c)
 
 /* ---------------------------------------------------------------- requests of one turn */
 
+void
+slow_skip_turn(const struct conn *v)
+{
+	note_culprit(v);
+}
+
+void
+slow_note_waiting(const struct conn *c, const char *at)
+{
+	struct slow_worker *slow = c->worker->slow;
+
+	slow->waiter = c;
+	slow->waiter_turn = c->worker->tally.begun;
+	slow->waiter_at = (uintptr_t)at;
+}
+
+/* Cuts the commands that will be started again off INPUT. False if C has run no others. */
+static bool
+keep_executed(const struct conn *c, struct slice *input)
+{
+	const struct slow_worker *slow = c->worker->slow;
+	const uintptr_t executed = slow->waiter_at - (uintptr_t)input->ptr;
+
+	if (c->inner && c->not_owner)
+		return false;
+	if (slow->waiter != c || slow->waiter_turn != c->worker->tally.begun || !conn_full(c))
+		return true;
+	if (executed < input->len)
+		input->len = executed;
+	return input->len > 0;
+}
+
 /* The answers of C are late by NOW, and the worker was busy with it since FROM. */
 static void
 tell_turn(struct conn *c, struct slice input, uint64_t from, uint64_t now)
@@ -343,7 +375,7 @@ slow_served(struct conn *c, struct slice input, uint64_t now)
 	} else if (o->conn == c) {
 		spend(o, from, now);
 		close_request(o, c);
-	} else if (worker_is_late(w, now)) {
+	} else if (worker_is_late(w, now) && keep_executed(c, &input)) {
 		tell_turn(c, input, from, now);
 	}
 }

@@ -22,6 +22,10 @@ void slow_closed(struct conn *c);
 /* C's request has taken its time by design so far, so it counts from this turn on. */
 void slow_restart(const struct conn *c);
 
+/* The command of C that begins at AT stays in the input. Neither it nor the commands behind it are
+ * logged before they run. */
+void slow_note_waiting(const struct conn *c, const char *at);
+
 /* The name of E's command, or a word in parentheses if it is not known. */
 const char *slow_command_name(const struct slow_entry *e);
 
@@ -45,6 +49,9 @@ slow_is_since(const struct worker *w, uint64_t begun)
 {
 	return unlikely((int64_t)(w->tally.begun - begun) > load_relaxed(&w->tally.limit));
 }
+
+/* The inner connection V is about to run a request that slow_tell will log: V adds no second entry. */
+void slow_skip_turn(const struct conn *v);
 
 /* Tells the log of E, a request of C that is over. Its times are in ticks. */
 void slow_tell(const struct conn *c, struct slow_entry *e);

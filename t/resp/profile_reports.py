@@ -8,7 +8,9 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import passwords
+import restartable
 import testlib
+import voting
 from resp import Resp
 
 PROFILE = ["--profile=redis", "-m", "64", "-t", "2"]
@@ -47,6 +49,32 @@ def the_slow_log_describes_writes_that_wait(_, chance):
                 log = memcached.stats("slow")
             entries = [name.removesuffix("command") for name, value in log.items() if value == "set"]
             assert {(log.get(entry + "key"), log[entry + "size"]) for entry in entries} == {("key", str(size))}, log
+
+
+def a_command_that_waits_for_its_key_is_reported_once(_, chance):
+    with testlib.ringcached(PROFILE) as node, Resp(node.port) as c, Resp(node.port) as holder, node.connect() as memcached:
+        def has_waited():
+            assert c.call("CONFIG", "RESETSTAT") == "OK"
+            holder.send("EVAL", SPIN, 1, "k")
+            entries = [words for words, _ in logged(c, "SET", "k", "v") if words[0] == b"SET"]
+            assert holder.read() is None
+            assert entries == [[b"SET", b"k", b"v"]], entries
+            stats = memcached.stats()
+            assert stats["cmd_set"] == "1" and b"cmdstat_set:calls=1," in c.call("INFO", "commandstats")
+            return stats["lock_waits"] != "0"
+        if "LuaJIT" not in str(c.call("EVAL", "", 0)):
+            testlib.wait_for(has_waited, "a SET that waits for the script")
+
+
+def a_command_that_returns_to_its_node_is_logged_once(_, chance):
+    with restartable.Nodes(3, PROFILE) as cluster:
+        primary, replica = [node for name in cluster.holders(b"z") for node in cluster.nodes if node.name == name][:2]
+        with Resp(replica.port) as c:
+            assert c.call("CONFIG", "SET", "slowlog-log-slower-than", 0) == "OK"
+            with voting.paused(primary.pid):
+                c.call("ZCARD", "z")
+            entries = [entry[3] for entry in c.call("SLOWLOG", "GET", -1)]
+        assert entries.count([b"ZCARD", b"z"]) == 1, entries
 
 
 def the_slow_log_keeps_secrets(_, chance):
@@ -97,6 +125,7 @@ def lolwut_names_both_versions(_, chance):
 
 def main():
     stories = [the_slow_log_quotes_commands, the_slow_log_describes_writes_that_wait, the_slow_log_keeps_secrets, the_slow_log_shows_values_only_to_readers,
+               a_command_that_waits_for_its_key_is_reported_once, a_command_that_returns_to_its_node_is_logged_once,
                latency_has_its_own_threshold, info_counts_the_replicas_that_are_up, lolwut_names_both_versions]
     testlib.tell(stories, testlib.arguments_of(__doc__), lambda story: contextlib.nullcontext())
 
