@@ -50,12 +50,42 @@ resp_session_read(struct session *s, int64_t string_max, struct session_reply *r
 	return true;
 }
 
+/* Sets *IS_OPEN if a client without a login is told that "default" is the only user. */
+static bool
+ask_users(struct session *s, bool *is_open)
+{
+	struct session_reply list, user;
+
+	*is_open = false;
+	buffer_put_strings(&s->output, (const char *const[]){"ACL", "USERS", NULL});
+	if (!resp_session_read(s, 0, &list))
+		return false;
+	for (int64_t i = 0; list.type == '*' && i < list.number; i++) {
+		if (!resp_session_read(s, (int64_t)s->kind->line_max, &user))
+			return false;
+		*is_open = list.number == 1 && slice_is(user.text, "default");
+	}
+	return true;
+}
+
 bool
 resp_session_log_in(struct session *s, const struct options *o, struct session_reply *reply)
 {
 	struct slice password = slice_of_string(user_of(o));
 	const struct slice name = slice_take_until(&password, ' ');
+	bool is_open;
 
 	buffer_put_command(&s->output, (struct slice[]){SLICE_LITERAL("AUTH"), name, password}, 3);
-	return resp_session_read(s, (int64_t)s->kind->line_max, reply);
+	if (!resp_session_read(s, (int64_t)s->kind->line_max, reply))
+		return false;
+	if (reply->type != '-' || !slice_has_prefix(reply->text, "WRONGPASS"))
+		return true;
+	/* The next read invalidates the server's text. */
+	reply->text =
+	    SLICE_LITERAL("WRONGPASS invalid username-password pair or user is disabled.");
+	if (!ask_users(s, &is_open))
+		return false;
+	if (is_open)
+		*reply = (struct session_reply){.type = '+', .text = SLICE_LITERAL("OK")};
+	return true;
 }

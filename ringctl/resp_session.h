@@ -20,7 +20,7 @@ void buffer_put_strings(struct buffer *b, const char *const *strings);
 bool resp_session_read(struct session *s, int64_t string_max, struct session_reply *reply);
 
 /* Logs in to the cluster as --user, which must be set. A refusal is a reply, not a failure.
- * A server without users accepts only the name "default", and answers others with WRONGPASS. */
+ * A server whose only user is "default", without a password, needs no login: the reply is OK. */
 bool resp_session_log_in(struct session *s, const struct options *o, struct session_reply *reply);
 
 #endif

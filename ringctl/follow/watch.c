@@ -62,7 +62,6 @@ node_at(struct watch *w, unsigned i)
 	return w->nodes = n;
 }
 
-/* A server without users refuses AUTH, which does no harm. */
 static bool
 connect_to(struct watch *w, unsigned i, struct session *s)
 {

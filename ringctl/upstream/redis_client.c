@@ -113,6 +113,22 @@ redis_info(const redisReply *info, const char *name)
 
 /* ---------------------------------------------------------------- logging in */
 
+/* Whether the server, which has answered AUTH with REFUSAL, has neither users nor a password. */
+static bool
+needs_no_login(struct upstream *s, const redisReply *refusal)
+{
+	const redisReply *users;
+
+	if (!redis_is_error(refusal, "WRONGPASS"))
+		return redis_is_error(refusal, "ERR AUTH <password> called without") ||
+		    redis_is_error(refusal, "ERR Client sent AUTH, but no password");
+	users = REDIS_ASK(s, "ACL", "USERS");
+	if (users == NULL || users->type != REDIS_REPLY_ARRAY || users->elements != 1)
+		return false;
+	return users->element[0]->type == REDIS_REPLY_STRING &&
+	    strcmp(users->element[0]->str, "default") == 0;
+}
+
 /* The reply is never shown: an error for an unknown command repeats the arguments. */
 static bool
 log_in(struct upstream *s)
@@ -127,12 +143,13 @@ log_in(struct upstream *s)
 			 : REDIS_ASK(s, "AUTH", login->password);
 	if (reply == NULL)
 		return false;
-	s->needs_no_login = redis_is_error(reply, "ERR AUTH <password> called without") ||
-	    redis_is_error(reply, "ERR Client sent AUTH, but no password");
+	if (reply->type == REDIS_REPLY_STATUS)
+		return true;
+	s->needs_no_login = needs_no_login(s, reply);
 	if (s->needs_no_login)
 		return upstream_fail(
 		    s, STATUS_REFUSED, "the server has no password; connect without one");
-	return reply->type == REDIS_REPLY_STATUS || upstream_deny(s);
+	return upstream_deny(s);
 }
 
 bool

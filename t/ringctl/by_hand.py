@@ -120,6 +120,19 @@ def a_login_is_used(directory):
         assert node.wait() == 0 and "notice: shutting down\n" in node.output()
 
 
+def only_a_server_with_users_checks_the_login(directory):
+    login, acl = directory / "wrong", directory / "acl"
+    login.write_text("ops:wrong\n")
+    login.chmod(0o600)
+    with testlib.Server("-t", "1") as server:
+        ctl(server, "unpause", "-u", str(login))
+    for default in "on nopass ~* +@all", "off":
+        acl.write_text(f"save ''\nuser default {default}\nuser ops on >right ~* +@all\n")
+        acl.chmod(0o644)
+        with testlib.Server("-t", "1", f"--redis-conf={acl}") as server:
+            assert "authentication failed" in ctl(server, "unpause", "-u", str(login), status=1)
+
+
 def main():
     with testlib.Cluster(3, ["--scripts", "--script-timeout=60000"]) as cluster, Resp(cluster.nodes[0].port) as r:
         structures_are_shown(cluster.nodes[1], r)
@@ -131,6 +144,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="ringcache-") as directory:
         os.chmod(directory, 0o777)
         a_login_is_used(pathlib.Path(directory))
+        only_a_server_with_users_checks_the_login(pathlib.Path(directory))
 
 
 main()

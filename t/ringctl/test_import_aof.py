@@ -181,6 +181,12 @@ class Commands(Case):
         self.import_log(log_of(*[["APPEND", n % 200, "x" * 30000] for n in range(400)]), status=1)
         self.assertIn("the target has evicted items", self.errors)
 
+    def test_a_server_without_users_ignores_the_login(self):
+        (self.directory / "login").write_text("mover:secret\n")
+        (self.directory / "login").chmod(0o600)
+        self.start()
+        self.assertEqual(self.import_log(log_of("SET a 1"), "--user", self.directory / "login")["imported"], 1)
+
     def test_login(self):
         (self.directory / "users").write_text("mover:secret\n")
         self.directory.chmod(0o755)

@@ -277,8 +277,10 @@ class Verify(Case):
             self.assertEqual({json.loads(line).get("key") for line in file}, {None, *["%0150d" % n for n in range(count)]})
         self.assertIn("set TMPDIR", self.ringctl("verify", path, status=1, TMPDIR=str(self.directory / "missing")).stderr)
 
-    def test_a_cluster_without_users_ignores_the_default_login(self):
-        self.verify("--user", self.file("login", b"default:S3c-password\n"), self.source([("SET", "k", "v")]).url, finds={"k": "missing"})
+    def test_a_cluster_without_users_ignores_the_login(self):
+        source = self.source([("SET", "k", "v")])
+        for name in b"default", b"me":
+            self.verify("--user", self.file("login", name + b":S3c-password\n"), source.url, finds={"k": "missing"})
 
     @full_test
     def test_a_cluster_with_users_and_tls(self):
