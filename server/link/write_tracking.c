@@ -88,6 +88,12 @@ write_tracking_settle(struct conn *c, bool confirmed)
 	c->reported = c->unconfirmed;
 }
 
+bool
+write_tracking_knows_all(const struct link *l)
+{
+	return l->count == 0;
+}
+
 struct conn *
 write_tracking_guest(struct link *l)
 {

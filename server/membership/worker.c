@@ -28,6 +28,7 @@
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
+#include "server/replicate/wait_failback.h"
 #include "server/resp/abandoned.h"
 #include "server/resp/function/function.h"
 #include "server/resp/sentinel/sentinel.h"
@@ -83,6 +84,7 @@ take_topology(struct worker *w)
 	publish_take(cw);
 	idle_update(w);
 	(void)links_update(w);
+	wait_failback_ask(w, before);
 	/* Before any command that has waited reads the new keys. */
 	if (w->region != NULL)
 		worker_freshen(w);

@@ -63,6 +63,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/turn.c \
 	server/replicate/wait.c server/replicate/wait.h \
 	server/replicate/wait_disk.c server/replicate/wait_disk.h \
+	server/replicate/wait_failback.c server/replicate/wait_failback.h \
 	server/replicate/waiver.c server/replicate/waiver.h \
 	server/replicate/wall_clock.c server/replicate/wall_clock.h \
 	server/replicate/wins.c server/replicate/wins.h \

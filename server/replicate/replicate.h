@@ -440,6 +440,10 @@ bool replicate_wait_survives(struct replicate_worker *w, struct replicate_wait *
  * wait confirms them. */
 void replicate_fail_writes(struct replicate_worker *w);
 
+/* Whether the next wait of WRITER would fail for such a write. The caller must report the loss,
+ * because no wait does any more. */
+bool replicate_take_loss(struct replicate_worker *w, uint32_t writer);
+
 /* A write of the tracked writer was not executed, and the writer cannot know: its next wait fails. */
 void replicate_fail_writer(struct replicate_worker *w);
 

@@ -386,6 +386,7 @@ struct replicate_worker {
 	struct written_pools written_pools;
 	bool has_losers;   /* there has been one */
 	uint64_t discards; /* how many of the process's discards have failed this worker's writes */
+	uint64_t failed;   /* the head of the backlog at the last replicate_fail_writes */
 	uint64_t timed;    /* entries before this position have their time */
 	bool hurries;      /* see replicate_hurry */
 	bool acked;        /* a peer has acknowledged something in this turn */

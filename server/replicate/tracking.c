@@ -497,6 +497,24 @@ replicate_fail_writes(struct replicate_worker *w)
 		e->refused = true;
 	}
 	refusals_add(&w->refusals, REFUSALS_ANY_WRITER, POOL_SET_ALL, w->backlog.head);
+	w->failed = w->backlog.head;
+}
+
+bool
+replicate_take_loss(struct replicate_worker *w, uint32_t writer)
+{
+	struct tracked_writes *writes = &w->writes[writer % TRACKED_WRITERS];
+	const bool is_loser = report_loss(w, writer, POOL_SET_ALL);
+	struct loser *loser = find_loser(w, writer, writer);
+
+	ASSERT(replicate_worker_is_own(w));
+	if (is_loser && loser != NULL)
+		loser->writer = 0;
+	forget_refused(w, writes);
+	if (writes->writer != writer || writes->unconfirmed >= w->failed)
+		return is_loser;
+	writes->unconfirmed = w->failed;
+	return true;
 }
 
 bool

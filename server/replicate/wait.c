@@ -24,6 +24,7 @@
 #include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait_disk.h"
+#include "server/replicate/wait_failback.h"
 #include "server/replicate/written_pools.h"
 #include "server/settings/settings.h"
 
@@ -277,10 +278,11 @@ waiter_finish(struct waiter *waiter)
 {
 	struct replicate_worker *r = waiter->worker->cluster->replicate;
 	unsigned acked = waiter->begun ? replicate_wait_end(r, &waiter->wait) : 0;
+	const struct conn *c = waiter->conn != NULL ? waiter->conn : link_conn(waiter->link);
 
 	ASSERT(!waiter->done);
 	waiter->done = true;
-	waiter->unconfirmed |= waiter->conn != NULL && !waiter->holds && waiter->conn->unconfirmed;
+	waiter->unconfirmed |= c != NULL && !waiter->holds && c->unconfirmed;
 	waiter->unsynced = !commit_is_synced(waiter->worker, waiter->position);
 	if (acked < waiter->acked)
 		waiter->acked = acked;
@@ -671,6 +673,8 @@ replicate_on_wait(struct link *l, const struct frame *frame)
 	if (link_outgoing(l) || !slice_take_u64(&rest, &terms) ||
 	    (rest.len > 0 && !slice_take_u64(&rest, &pools)) || rest.len > 0)
 		return false;
+	if (frame->flags == WAIT_COLLECTS)
+		return wait_failback_answer(l, frame->id, writer_of(link_conn(l)));
 	waiter = waiter_new(link_worker(l), (uint32_t)terms, terms >> 32, false);
 	if (waiter == NULL)
 		return false;

@@ -19,6 +19,7 @@ enum wait_flag {
 	WAIT_BARRIER =
 	    2, /* with it: the node syncs once it has all its replicas of other nodes' keys */
 	WAIT_EVERYWHERE = 4, /* not sent: all nodes with keys are asked */
+	WAIT_COLLECTS = 8,   /* since FRAME_VERSION_0_5, and alone: see wait_failback.h */
 };
 
 /* Zeroed at first. */

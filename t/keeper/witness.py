@@ -85,6 +85,18 @@ def survive(nodes, fault, victim):
     assert voting.own_stats(nodes[-1])["curr_items"] == "0"
 
 
+def a_failover_fails_only_earlier_writers(nodes):
+    """No request goes to the node while it hangs, so the witness keeps its link."""
+    victim, witness = nodes[0], nodes[-1]
+    with witness.connect() as earlier:
+        assert {earlier.set(key, b"unconfirmed") for key in voting.KEYS} == {b"STORED\r\n"}
+        with hangs(victim):
+            testlib.wait_for(lambda: "~" in voting.topology(witness)[1][0], "a failover")
+        wait_whole(nodes)
+        write(witness, b"after the failback", wait=True)
+        assert earlier.ask(b"wait 1 60000\r\n") == b"WAIT 0\r\n"
+
+
 def main():
     arguments = testlib.arguments_of(__doc__)
     with testcluster.new_lab(len(NUMBERS), arguments.seed) as lab, \
@@ -93,6 +105,8 @@ def main():
         nodes = cluster.nodes
         testlib.wait_for(lambda: all("!" in voting.topology(node)[1][-1] for node in nodes), "a topology with a witness")
         wait_whole(nodes)
+        if testlib.is_selected(a_failover_fails_only_earlier_writers, arguments):
+            a_failover_fails_only_earlier_writers(nodes)
         for fault, some in ((crashes, nodes[::2]), (hangs, nodes[1:2]), (is_partitioned, nodes[:1]), (restarts, nodes[1:2])):
             for victim in sized(some, nodes) if testlib.is_selected(fault, arguments) else []:
                 print("node %d %s" % (victim.number, fault.__name__), flush=True)
