@@ -15,8 +15,6 @@ import signal
 import subprocess
 import sys
 import tempfile
-import urllib.error
-import urllib.request
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import testlib  # noqa: E402
@@ -94,6 +92,8 @@ class Member:
 
     def ask(self, where, body=None, token=None):
         """What it answers to BODY at WHERE, such as /v3/kv/range."""
+        import urllib.error
+        import urllib.request  # which is slow, and most scripts that import this module start no etcd
         request = urllib.request.Request(self.url + where, json.dumps(body or {}).encode(), {"Authorization": token} if token else {})
         try:
             with urllib.request.urlopen(request, timeout=10, context=self.etcd.context) as answer:

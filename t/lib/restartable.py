@@ -17,7 +17,6 @@ import json
 import multiprocessing
 import os
 import socket
-import unittest.mock
 
 import testcluster
 import testlib
@@ -105,7 +104,7 @@ def wait_failover(survivors, *failed):
 def start_and_wait_ready(node):
     """Starts NODE as `systemctl start` does, which returns at READY=1."""
     path = os.path.join(node.directory.name, "notify")
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager, unittest.mock.patch.dict(os.environ, NOTIFY_SOCKET=path):
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager, testlib.environment_with(NOTIFY_SOCKET=path):
         manager.bind(path)
         manager.settimeout(testlib.PATIENCE)
         node.launch()

@@ -18,7 +18,6 @@ import os
 import signal
 import subprocess
 import tempfile
-import unittest.mock
 
 import etcd
 import netlab
@@ -88,7 +87,7 @@ class Node(testlib.Node):
         return [*self.prefix, *super().command()]
 
     def launch(self):
-        with unittest.mock.patch.dict(os.environ, self.environment) if self.environment else contextlib.nullcontext():
+        with testlib.environment_with(**self.environment):
             super().launch()
 
     def connect(self, timeout=testlib.PATIENCE, port=None, host=None):

@@ -211,6 +211,19 @@ def without_tls(*ports):
             tunnel.wait()
 
 
+@contextlib.contextmanager
+def environment_with(**variables):
+    """Sets VARIABLES in the body of the with statement. Importing unittest.mock for this would slow the start of most scripts."""
+    before = {name: os.environ[name] for name in variables if name in os.environ}
+    os.environ.update(variables)
+    try:
+        yield
+    finally:
+        for name in variables.keys() - before.keys():
+            os.environ.pop(name, None)
+        os.environ.update(before)
+
+
 def die_with_parent():
     """For the child: it is killed when the test ends, however that comes about (but not where it changes its user)."""
     _libc.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
