@@ -10,7 +10,7 @@ import tempfile
 
 import client  # noqa: F401
 import testlib
-from forms import full_story
+from forms import full_story, sized
 from redis_setup import BULLMQ, connect, need, redis, run
 
 OPTIONS = ["-m", "4", "-t", "1", "-M", "--scripts"]
@@ -43,7 +43,7 @@ if __name__ == "__main__":
             continue
         with testlib.ringcached(OPTIONS) as server:
             story(server.port, 0)
-        for db in 0, 4:
+        for db in sized([0], [0, 4]):
             with testlib.Cluster(3, OPTIONS) as cluster:
                 cluster.wait_linked()
                 cluster.ringctl("databases", "group", "4")

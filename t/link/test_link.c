@@ -7,6 +7,7 @@
 
 #include "server/link/impl.h"
 #include "t/lib/nodes.h"
+#include "t/lib/rounds.h"
 
 #define CALLS 200u
 
@@ -204,12 +205,19 @@ test_output_has_a_limit(void **state)
 	nodes_free(ns);
 }
 
+/* The short form jumps to the last byte of each request. */
+static size_t
+next_cut(size_t taken)
+{
+	return taken + (taken % 100 == 1 ? SIZED(98u, 1u) : 1u);
+}
+
 /* A call fails as unsent if the kernel has taken no byte of its request, and as lost otherwise. */
 static void
 test_what_has_not_left_is_known(void **state)
 {
 	(void)state;
-	for (size_t taken = 0; taken <= 300; taken++) {
+	for (size_t taken = 0; taken <= 300; taken = next_cut(taken)) {
 		struct nodes *ns = nodes_make(2);
 		struct link *l = link_to(node_worker(ns, 0), 1);
 		struct asked asked[3] = {0};

@@ -421,18 +421,49 @@ run_named(const char *names, uint64_t seed, uint64_t count)
 	run_rounds(&p, seed, count);
 }
 
+/* Seeds that have found faults of logic. */
 static void
-run_memory_rounds(void)
+run_found_seeds(const struct plan *durable, const struct plan *second)
 {
+	const struct plan refills = {
+	    .always = 1u << JOURNAL | 1u << SLOW_RESYNC, .names = " journal slow-resync"};
+	const struct plan single = {
+	    .always = 1u << STRUCTURES | 1u << SINGLE, .names = " structures single"};
+
+	run_named("queues toggle", 19, 1); /* a gap is closed while the mode is off */
+	/* No write follows the last one that an old copy of a journal lacks. */
+	run_rounds(durable, 206263, 1);
+	/* A replica is reported as behind, catches up, and then its primary's disk is lost. */
+	run_rounds(durable, 205994, 1);
+	/* The voters are still deciding a failover when a partition ends. */
+	run_rounds(durable, 1012438, 1);
+	/* A node stops while its disk and that of a replica fail. */
+	run_rounds(second, 302341, 1);
+	/* A full replica succeeds a primary whose disk is lost. */
+	run_named("durable-second ceiling", 300606, 1);
+	/* One voter has voted for a failback that a crashed primary can no longer release. */
+	run_rounds(second, 2000534, 1);
+	/* While a restarted primary is refilled, another replica fails back; the primary fails over. */
+	run_rounds(&refills, 2895134059, 1);
+	run_rounds(&refills, 2895134419, 1);
+	/* A replica without room for its copies is asked while the primary restarts. */
+	run_rounds(&refills, 4211608637, 1);
+	/* A node stops again before it has resumed from its memory file. */
+	run_rounds(&single, 1871031234, 1);
 	/* A node dies during its removal, and a full node cannot copy its items. */
 	run_named("durable no-ceiling", 11252, 1);
 	/* A primary dies just after its replica has refused a write; so do all nodes. */
 	run_named("durable no-eviction no-ceiling death", 7030, 1);
 	run_named("durable no-eviction no-ceiling death", 7001, 1);
-	run_named("durable no-eviction ceiling", 1, QUEUE_ROUNDS);
-	run_named("large-list single list-holder limits low-ceiling", 102, LIST_ROUNDS);
 	/* All nodes crash while the replica lacks a pop, and copies are slow. */
 	run_named("large-list single list-crash", 4, 1);
+}
+
+static void
+run_memory_rounds(void)
+{
+	run_named("durable no-eviction ceiling", 1, QUEUE_ROUNDS);
+	run_named("large-list single list-holder limits low-ceiling", 102, LIST_ROUNDS);
 }
 
 /* The run of `make check`, with the same seeds each time. */
@@ -441,10 +472,6 @@ run_default(void)
 {
 	const struct plan durable = {.always = 1u << DURABLE, .names = " durable"};
 	const struct plan second = {.always = 1u << DURABLE_SECOND, .names = " durable-second"};
-	const struct plan refills = {
-	    .always = 1u << JOURNAL | 1u << SLOW_RESYNC, .names = " journal slow-resync"};
-	const struct plan single = {
-	    .always = 1u << STRUCTURES | 1u << SINGLE, .names = " structures single"};
 	const size_t rare_count = sizeof(rare) / sizeof(rare[0]);
 	const struct plan everything = {0};
 
@@ -460,26 +487,8 @@ run_default(void)
 		(void)plan_add(&p, rare[i].scenario);
 		run_rounds(&p, rare[i].seed, 1);
 	}
-	run_named("queues toggle", 19, 1); /* a gap is closed while the mode is off */
-	/* No write follows the last one that an old copy of a journal lacks. */
-	run_rounds(&durable, 206263, 1);
-	/* A replica is reported as behind, catches up, and then its primary's disk is lost. */
-	run_rounds(&durable, 205994, 1);
-	/* The voters are still deciding a failover when a partition ends. */
-	run_rounds(&durable, 1012438, 1);
-	/* A node stops while its disk and that of a replica fail. */
-	run_rounds(&second, 302341, 1);
-	/* A full replica succeeds a primary whose disk is lost. */
-	run_named("durable-second ceiling", 300606, 1);
-	/* One voter has voted for a failback that a crashed primary can no longer release. */
-	run_rounds(&second, 2000534, 1);
-	/* While a restarted primary is refilled, another replica fails back; the primary fails over. */
-	run_rounds(&refills, 2895134059, 1);
-	run_rounds(&refills, 2895134419, 1);
-	/* A replica without room for its copies is asked while the primary restarts. */
-	run_rounds(&refills, 4211608637, 1);
-	/* A node stops again before it has resumed from its memory file. */
-	run_rounds(&single, 1871031234, 1);
+	if (UNLESS_SANITIZED(true, is_full_form()))
+		run_found_seeds(&durable, &second);
 	run_rounds(&everything, 1, ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << QUEUES, .names = " queues"}, 1, QUEUE_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << STRUCTURES, .names = " structures"}, 1,

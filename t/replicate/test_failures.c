@@ -68,7 +68,9 @@ fail_at(enum write write, unsigned first, bool persists)
 	struct slice name;
 	bool is_lost;
 
-	sim = (struct sim){.count = 2, .copies = 1, .memory = 16u << 20, .backlog = 32u << 20};
+	sim = (struct sim){.count = 2, .copies = 1, .memory = 16u << 20};
+	/* AddressSanitizer marks every byte of a backlog, so only the many edits get a large one. */
+	sim.backlog = write == TREE_EDITS ? 32u << 20 : 4u << 20;
 	sim.chance.state = 1;
 	sim_start(&sim);
 	name = name_of_primary(&sim, 0, room);

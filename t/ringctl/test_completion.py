@@ -13,6 +13,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
+from forms import sized  # noqa: E402
 
 SCRIPT = Path(__file__).resolve().parents[2] / "contrib" / "completions" / "ringctl"
 os.environ["PATH"] = os.path.dirname(os.path.abspath(testlib.ringctl_path())) + os.pathsep + os.environ["PATH"]
@@ -57,7 +58,9 @@ class Completion(unittest.TestCase):
     def test_arguments_of_options(self):
         commands = self.offers("")
         self.assertEqual((self.offers("pools", "--follow", ""), self.offers("pools", "--follow", "east", "s")), (set(), {"set"}))
-        for option in tables()["options"]:
+        options = tables()["options"]
+        one_of_each_kind = {(option["argument"], bool(option["letter"])): option for option in options}.values()
+        for option in sized(one_of_each_kind, options):
             if option["argument"] == "REGIONS":  # without the command pools, --follow is the flag of import
                 continue
             expected = {None: commands, "FILE": {"my secret", "issued"}}.get(option["argument"], set())
