@@ -18,6 +18,8 @@ SCRIPT_TESTS = \
 	t/keeper/etcd_faults.py
 # Slow tests that have no short form, so that script/test leaves them to long.
 FULL_ONLY_TESTS = t/slab/test_quota_hits t/slab/test_stops
+# So it does with the tests of its rotation, and of a benchmark script.
+FULL_ONLY_TESTS += t/lib/test_rotation.py t/bench/slot_availability.py
 # Programs that make check does not build.
 EXTRA_PROGRAMS = $(LONG_UNIT)
 
@@ -188,6 +190,12 @@ PLAIN_INSTEAD += t/agreement/test_grace t/bench/ringbench.py t/consistency/singl
 # These programs repeat the same few paths millions of times, and other tests take them under a sanitizer:
 PLAIN_INSTEAD += t/agreement/test_agreement t/agreement/test_authority t/agreement/test_job t/cluster/test_moves \
 	t/core/test_hotkeys t/core/test_outq t/replicate/test_heat t/resp/test_pubsub t/types/test_list
+# These tests fill the memory, send large values, kill nodes or start hundreds of processes. Cheaper tests
+# of the same features run under a sanitizer:
+PLAIN_INSTEAD += t/bench/large.py t/cli/test_flags.py t/cli/test_redis_conf.py t/cli/test_redis_cluster_profile.py \
+	t/clients/moving_queues.py t/clients/smart_faults.py t/journal/durable.py t/journal/structures.py t/resp/profile_defaults.py \
+	t/resp/sentinel_faults.py t/ringctl/import_faults.py t/ringctl/import_room.py t/ringctl/test_ringctl_output.py \
+	t/types/full_queues.py t/slab/test_compressor t/slab/test_restart_by_page t/slab/test_storm_by_page
 THREAD_SCRIPT_TESTS = $(filter %.py,$(THREADS_REST))
 # These programs run in both plain and address: programs that ask which build they are in, threads that
 # race at full speed, and base, which has code of its own for sanitizers.
