@@ -2,7 +2,7 @@
 
 # The compiler writes the dependency files itself. Automake's tracking starts several more processes
 # for each object, in configure and again in make.
-AM_CFLAGS += -pipe -MMD -MP
+AM_CFLAGS += -pipe -MMD -MP $(if $(findstring gcc,$(CC)),-fpch-deps)
 quick_objects := $(patsubst %.c,%.o,$(filter %.c,$(SOURCES)))
 quick_dependencies := $(wildcard $(addsuffix *.d,precompiled/ $(sort $(dir $(quick_objects)))))
 include $(quick_dependencies)
@@ -14,6 +14,21 @@ DEFAULT_INCLUDES += $(patsubst %.gch,-include %,$(filter %.gch,$^))
 
 # This source defines a macro that changes OpenSSL's headers.
 unshared = server/resp/script/source.o
+# This one has its own struct seal.
+unshared += server/region/restart/file.o
+
+with_link = $(addprefix server/,link pools warm grant near txn region fanout)
+
+# These directories have half of the code, and a small part of the run time. With a sanitizer, -Og
+# compiles them a quarter faster than -O1. It causes false warnings, so they are left to other builds.
+# Objects that share a precompiled header need the same flags.
+ifneq ($(RC_SAN_CFLAGS),)
+cold = auth net ringctl $(with_link) $(addprefix server/,settings tls keeper resp membership http main)
+$(addsuffix /%.o,$(cold)): CFLAGS += -Og -w
+# -Og cannot compile a call of an ALWAYS_INLINE function through a pointer.
+unshared += server/resp/fast.o
+server/resp/fast.o: CFLAGS += -O1
+endif
 
 # $(call precompile,NAME,DIRECTORIES,HEADERS)
 define precompile
@@ -24,17 +39,25 @@ endef
 
 $(eval $(call precompile,slab,slab,slab/state.h))
 $(eval $(call precompile,worker,$(addprefix server/,push stats command exec),server/core/worker.h))
-$(eval $(call precompile,link,$(addprefix server/,link pools grant near txn fanout),server/core/worker.h server/link/cluster.h))
+$(eval $(call precompile,link,$(with_link),server/core/worker.h server/link/cluster.h))
 $(eval $(call precompile,replicate,server/replicate,server/replicate/state.h))
 $(eval $(call precompile,forward,server/forward,server/forward/impl.h))
 $(eval $(call precompile,resp,server/resp,server/resp/call.h))
 $(eval $(call precompile,membership,server/membership,server/membership/impl.h))
-$(eval $(call precompile,ringctl,ringctl/commands ringctl/backup,ringctl/ringctl.h))
+$(eval $(call precompile,ringctl,ringctl,ringctl/ringctl.h))
 
 precompiled/%.h.gch: precompiled/%.h
 	$(AM_V_CC)$(COMPILE) -x c-header -c -o $@ $<
 
+$(CRITERION_UNIT): LIBS += t/lib/no_certificates.o -Wl,--export-dynamic-symbol=mbedtls_x509_crt_parse_file
+$(CRITERION_UNIT): t/lib/no_certificates.o
+t/lib/no_certificates.o: t/lib/no_certificates.c
+	$(AM_V_CC)$(MKDIR_P) $(@D) && $(COMPILE) -c -o $@ $<
+
+# The objects in BORROWED are copied from the build directory LENDER instead of compiled (script/test).
+$(BORROWED): private CC = cp $(LENDER)/$@ $(LENDER)/$(@:.o=.d) $(@D) && :
+
 mostlyclean-am: mostlyclean-quick
 mostlyclean-quick:
-	rm -rf precompiled $(quick_dependencies)
+	rm -rf precompiled t/lib/no_certificates.[do] $(quick_dependencies)
 .PHONY: mostlyclean-quick

@@ -35,6 +35,7 @@ EXTRA_DIST += \
 	t/lib/announcing.h \
 	t/lib/modes.py \
 	t/lib/modes.txt \
+	t/lib/no_certificates.c \
 	t/lib/nodes.h \
 	t/lib/passwords.py \
 	t/lib/port_blocks.py \
