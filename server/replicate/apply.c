@@ -116,7 +116,7 @@ void
 apply_note_refused(const struct apply_context *ctx, enum structure_result why)
 {
 	/* What the primary lacks is deleted. Replicas would otherwise pass the item back and forth. */
-	if (!ctx->self_is_primary || shortfall_can_yield(ctx->session->worker->replicate))
+	if (!ctx->self_is_primary || shortfall_can_yield(ctx->session))
 		shortfall_note(ctx->session, &ctx->key, why);
 	else if (ctx->anti_entropy)
 		(void)replica_session_send_gone(

@@ -103,6 +103,14 @@ disk_is_synced(void *link, uint64_t position)
 
 static const struct replicate_disk disk = {disk_position, disk_is_synced};
 
+static bool
+serves(void *link)
+{
+	const struct cluster_worker *cw = link_worker(link)->cluster;
+
+	return load_acquire(&cw->cluster->settled) && cw->standing == CLUSTER_ANSWERS;
+}
+
 static unsigned
 holders(const void *topology, uint32_t point, uint16_t *to, unsigned want)
 {
@@ -148,7 +156,7 @@ replicate_start(struct cluster *cl)
 	ASSERT(getrandom(&options.seed, sizeof(options.seed), 0) == (ssize_t)sizeof(options.seed));
 	cl->replicate = replicate_new(&options);
 	if (cl->replicate != NULL)
-		cl->replicate->settled = &cl->settled;
+		cl->replicate->serves = serves;
 	return cl->replicate != NULL;
 }
 

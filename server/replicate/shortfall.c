@@ -188,9 +188,11 @@ replicate_set_refused(struct replicate *r, bool has_refused)
 }
 
 bool
-shortfall_can_yield(const struct replicate *r)
+shortfall_can_yield(const struct replica_session *session)
 {
-	return r->settled != NULL && !load_acquire(r->settled);
+	const struct replicate *r = session->worker->replicate;
+
+	return r->serves != NULL && session_is_up(session) && !r->serves(session->link);
 }
 
 /* Sequentially consistent, like the note and its reading: a refusal is either acknowledged as one, or

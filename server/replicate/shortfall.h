@@ -53,8 +53,9 @@ bool shortfall_makes_unfit(const struct replica_session *session);
 /* Whether that peer keeps a write waiting that this node has just refused, instead of failing it. */
 bool shortfall_delays_writes(const struct replica_session *session);
 
-/* Whether this node has just started, and may still leave its keys to their replicas. */
-bool shortfall_can_yield(const struct replicate *r);
+/* Whether this node may still leave its keys to their replicas: it has just started, or has no
+ * lease. Only for the worker of SESSION. */
+bool shortfall_can_yield(const struct replica_session *session);
 
 /* While a node is sidelined, it asks for no keys. No write depends on it then, so its refusals need
  * not fail the waits of its primaries. Call shortfall_note before asking. */

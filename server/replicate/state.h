@@ -434,8 +434,8 @@ session_acked(const struct replica_session *session)
 struct replicate {
 	/* Never changed. */
 	struct replicate_options options;
-	const bool *settled; /* cluster.settled, or NULL */
-	bool is_sidelined;   /* atomic; see shortfall.h */
+	bool (*serves)(void *link); /* whether LINK's worker serves its keys; NULL = always */
+	bool is_sidelined;          /* atomic; see shortfall.h */
 	struct store *store;
 	const struct replicate_transport *transport;
 	uint64_t log_share;               /* bytes of an edit log that has not grown */

@@ -7,6 +7,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import restartable  # noqa: E402
 import testlib  # noqa: E402
+import voting  # noqa: E402
 from forms import sized  # noqa: E402
 from resp import Resp  # noqa: E402
 from ringctl_runner import run_ringctl  # noqa: E402
@@ -77,17 +78,21 @@ def joins_with_less_memory(*options):
         restartable.expect([new], MANY, {VALUE})
 
 
-def restarts_with_smaller_items(*options):
+def restarts_with_smaller_items(*options, stop=restartable.stop):
     with restartable.Nodes(3, ["-m", "64", *options]) as cluster:
         a, _, c = cluster.nodes
         restartable.write(a, KEYS, LARGE)
-        restartable.stop(c)
+        stop(c)
         c.options += SMALL_ITEMS
         c.start()
         wait_refusal(cluster, c, "larger than its -I")
         restartable.expect([a], KEYS, {LARGE})
         cluster.ringctl("failover", "--back", "--force", c.name)
         cluster.settle(KEYS, {LARGE, None})
+
+
+def returns_before_its_failover(*options):
+    restarts_with_smaller_items(*options, stop=voting.power_off)
 
 
 def leaves_too_little_memory(*options):
@@ -131,7 +136,8 @@ def grows_when_full(*options):
 STORIES = [joins_with_smaller_items, joins_with_smaller_elements, joins_with_less_memory, restarts_with_smaller_items,
            leaves_too_little_memory, leaves_to_a_smaller_node, grows_when_full]
 SHORT = [[(joins_with_less_memory,), (restarts_with_smaller_items, MANUAL)]]
-FULL = [*([(story,), (story, MANUAL)] for story in STORIES), [(leaves_to_a_smaller_node, "--replicas=0")]]
+FULL = [*([(story,), (story, MANUAL)] for story in STORIES), [(leaves_to_a_smaller_node, "--replicas=0")],
+        [(returns_before_its_failover,), (returns_before_its_failover, "--refill-rate=2")]]
 
 if __name__ == "__main__":
     for cases in sized(SHORT, FULL):

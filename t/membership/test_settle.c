@@ -1,4 +1,7 @@
 /* t/membership/test_settle.c: a node that has marked itself owns its keys again, whatever lists others make at the same time. */
+#include "server/keeper/page.h"
+#include "server/replicate/apply_context.h"
+#include "server/replicate/shortfall.h"
 #include "t/membership/scene.h"
 
 /* Node A has the list of EPOCH, in which it is marked. Nobody else lives. */
@@ -76,6 +79,105 @@ a_new_node_answers_before_it_has_keys(void **state)
 	scene_end(&s);
 }
 
+/* By its previous topology, a worker would serve misses and delete the items that it refuses. */
+static void
+a_node_answers_only_when_its_workers_have_the_topology(void **state)
+{
+	struct topology *next;
+	struct scene s;
+
+	(void)state;
+	begin(&s);
+	s.thread.settle.state = SETTLE_LEARNS;
+	s.cluster->settled = false;
+	assert_int_equal(topology_renew(&next, s.cluster->topology, 3), TOPOLOGY_OK);
+	thread_publish_own(&s.thread, next);
+	settle_tick(&s.thread);
+	assert_int_equal(s.thread.settle.state, SETTLE_DONE);
+	assert_false(s.cluster->settled);
+	scene_take(&s);
+	settle_tick(&s.thread);
+	assert_true(s.cluster->settled);
+	scene_end(&s);
+}
+
+/* A resync brings A one of its own items in vain. Returns whether A tells B to delete it. */
+static bool
+refusal_deletes(struct scene *s, enum structure_result why)
+{
+	const struct record record = {.key = SLICE_LITERAL("key"), .seqno = 5};
+	const struct apply_context ctx = {
+	    .session = node_worker(&s->nodes, 0)->cluster->replicate->outgoing[1],
+	    .record = &record,
+	    .key = store_key(s->cluster->server->store, record.key.ptr, record.key.len),
+	    .anti_entropy = true,
+	    .self_is_primary = true};
+	const size_t before = link_unsent(ctx.session->link);
+
+	apply_note_refused(&ctx, why);
+	return link_unsent(ctx.session->link) > before;
+}
+
+static void
+only_a_primary_that_serves_deletes_what_it_cannot_store(void **state)
+{
+	struct scene s;
+
+	(void)state;
+	scene_begin(&s, 3, 1);
+	assert_true(refusal_deletes(&s, STRUCTURE_ENTRY_TOO_LARGE));
+	s.cluster->settled = false;
+	assert_false(refusal_deletes(&s, STRUCTURE_ENTRY_TOO_LARGE));
+	s.cluster->settled = true;
+	node_worker(&s.nodes, 0)->cluster->standing = CLUSTER_WAITS;
+	assert_false(refusal_deletes(&s, STRUCTURE_ENTRY_TOO_LARGE));
+	assert_false(refusal_deletes(&s, STRUCTURE_NO_MEMORY));
+	scene_end(&s);
+}
+
+static void
+begin_without_room(struct scene *s)
+{
+	scene_begin(s, 3, 1);
+	s->thread.settle = (struct settle){.begun = 1, .fd = -1};
+	s->cluster->settled = false;
+	shortfall_sideline(s->cluster->replicate, true);
+}
+
+static void
+a_node_without_room_gives_the_voters_time_to_drain_it(void **state)
+{
+	struct scene s;
+
+	(void)state;
+	begin_without_room(&s);
+	assert_false(room_refuses_keys(s.cluster));
+	s.thread.settle.begun = monotonic_ms();
+	s.cluster->lease = UINT64_C(600) * 1000000000;
+	assert_true(room_refuses_keys(s.cluster));
+	shortfall_sideline(s.cluster->replicate, false);
+	assert_false(room_refuses_keys(s.cluster));
+	scene_end(&s);
+}
+
+static void
+a_node_without_room_waits_to_hear_whether_there_are_voters(void **state)
+{
+	static struct keeper_page page = {.rule = KEEPER_UNKNOWN};
+	struct scene s;
+
+	(void)state;
+	begin_without_room(&s);
+	s.cluster->keeper.page = &page;
+	settle_tick(&s.thread);
+	assert_int_equal(s.thread.settle.state, SETTLE_LEARNS);
+	page.rule = KEEPER_VOTES;
+	settle_tick(&s.thread);
+	assert_true(s.cluster->settled);
+	s.cluster->keeper.page = NULL;
+	scene_end(&s);
+}
+
 /* Others own A's keys: they get the list first, and A takes it when they have. */
 static void
 the_keys_are_released_first(void **state)
@@ -141,6 +243,10 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(the_mark_goes_again_where_it_comes_back),
 	    cmocka_unit_test(a_new_node_answers_before_it_has_keys),
+	    cmocka_unit_test(a_node_answers_only_when_its_workers_have_the_topology),
+	    cmocka_unit_test(only_a_primary_that_serves_deletes_what_it_cannot_store),
+	    cmocka_unit_test(a_node_without_room_gives_the_voters_time_to_drain_it),
+	    cmocka_unit_test(a_node_without_room_waits_to_hear_whether_there_are_voters),
 	    cmocka_unit_test(the_keys_are_released_first),
 	    cmocka_unit_test(an_operator_may_mean_the_mark),
 	};

@@ -9,6 +9,7 @@
 #include "cluster/agreement/job.h"
 #include "server/core/server.h"
 #include "server/membership/impl.h"
+#include "server/membership/restart/recovery.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/shortfall.h"
 
@@ -22,6 +23,8 @@
 #define PAUSE_MAX_MS 32000u
 #define IDLE_FACTOR  20u
 #define FREED_PART   16u /* of -m: so much new free memory resets the pause */
+
+#define FAILOVER_LEASES 2u /* after a start, until the voters have drained the node */
 
 static const char *const reasons[] = {
     [SHORTFALL_NONE] = NULL,
@@ -88,10 +91,20 @@ is_drained(const struct cluster *cl)
 	    !topology_node(cl->topology, self)->eligible;
 }
 
+/* A quick restart can end before its failover. If that takes longer, the voters probably have no
+ * complete holder for the keys, and nobody serves them while this node waits. */
+static bool
+expects_failover(const struct cluster *cl)
+{
+	if (topology_is_durable(cl->topology) || recovery_is_source(cl))
+		return false;
+	return monotonic_ms() - cl->thread->settle.begun < FAILOVER_LEASES * cl->lease / 1000000;
+}
+
 bool
 room_refuses_keys(struct cluster *cl)
 {
-	return is_drained(cl) && room_is_short(cl);
+	return (is_drained(cl) || expects_failover(cl)) && room_is_short(cl);
 }
 
 /* Returns the goal of the running job, or NULL. */

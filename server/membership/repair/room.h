@@ -32,7 +32,7 @@ struct room {
  * only during a membership change. */
 bool room_is_short(struct cluster *cl);
 
-/* Whether this node must stay ineligible; whether the running job must not take its next step. */
+/* Whether this node must not ask for keys; whether the running job must not take its next step. */
 bool room_refuses_keys(struct cluster *cl);
 bool room_stops_job(struct cluster *cl);
 

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "cluster/changes.h"
 #include "server/membership/changes/joining.h"
+#include "server/membership/epochs/publish.h"
 #include "server/membership/impl.h"
 #include "server/membership/restart/recovery.h"
 #include "server/region/region.h"
@@ -37,13 +38,23 @@ settle_wait(const struct membership_thread *t, unsigned milliseconds)
 	(void)poll(&done, 1, (int)milliseconds);
 }
 
-/* This node answers others from now on, for what it owns by the present list. */
+/* A worker with the previous topology would still act as the primary of items that it lacks. */
+static void
+open_if_due(struct membership_thread *t)
+{
+	if (t->settle.state == SETTLE_LEARNS || load_relaxed(&t->cluster->settled) ||
+	    !publish_is_taken(t->cluster))
+		return;
+	store_release(&t->cluster->settled, true);
+	(void)eventfd_write(t->settle.fd, 1);
+}
+
+/* This node answers others as soon as it can, for what it owns by the present list. */
 static void
 open_to_all(struct membership_thread *t, enum settle_state state)
 {
 	t->settle.state = state;
-	store_release(&t->cluster->settled, true);
-	(void)eventfd_write(t->settle.fd, 1);
+	open_if_due(t);
 }
 
 /* Whether the node, to which there is no link, is not just about to get one. */
@@ -291,6 +302,9 @@ settle_by_vote(struct membership_thread *t)
 	    recovery_may_ask_for_keys(t->cluster) &&
 	    !region_delays_request(t->cluster->server->region, true))
 		votes_ready(t);
+	/* If it turns out that there are no voters, this node must drain itself. */
+	if (!votes_rule(t->cluster) && room_is_short(t->cluster))
+		return;
 	if (s->state != SETTLE_DONE && (has_all || monotonic_ms() - s->begun >= SETTLE_MS))
 		open_to_all(t, SETTLE_DONE);
 }
@@ -396,6 +410,7 @@ settle_tick(struct membership_thread *t)
 	ASSERT(membership_thread_is_own(t));
 	if (s->begun == 0)
 		s->begun = now;
+	open_if_due(t);
 	if (votes_may_rule(t->cluster)) {
 		settle_by_vote(t);
 		return;
