@@ -101,6 +101,25 @@ a_node_answers_only_when_its_workers_have_the_topology(void **state)
 	scene_end(&s);
 }
 
+static void
+a_slow_start_does_not_count_as_silence_of_the_peers(void **state)
+{
+	struct scene s;
+
+	(void)state;
+	begin(&s);
+	known_fini(&s.thread.known);
+	known_init(&s.thread.known, s.cluster);
+	s.thread.settle.state = SETTLE_LEARNS;
+	nodes_microseconds += 5000000;
+	settle_tick(&s.thread);
+	assert_int_equal(s.thread.settle.state, SETTLE_LEARNS);
+	s.thread.settle.begun = 1;
+	settle_tick(&s.thread);
+	assert_int_equal(s.thread.settle.state, SETTLE_DONE);
+	scene_end(&s);
+}
+
 /* A resync brings A one of its own items in vain. Returns whether A tells B to delete it. */
 static bool
 refusal_deletes(struct scene *s, enum structure_result why)
@@ -244,6 +263,7 @@ main(void)
 	    cmocka_unit_test(the_mark_goes_again_where_it_comes_back),
 	    cmocka_unit_test(a_new_node_answers_before_it_has_keys),
 	    cmocka_unit_test(a_node_answers_only_when_its_workers_have_the_topology),
+	    cmocka_unit_test(a_slow_start_does_not_count_as_silence_of_the_peers),
 	    cmocka_unit_test(only_a_primary_that_serves_deletes_what_it_cannot_store),
 	    cmocka_unit_test(a_node_without_room_gives_the_voters_time_to_drain_it),
 	    cmocka_unit_test(a_node_without_room_waits_to_hear_whether_there_are_voters),

@@ -64,8 +64,13 @@ is_away(const struct membership_thread *t, uint64_t node_id)
 	struct replicate_stats stats;
 
 	replicate_stats(t->cluster->replicate, node_id, &stats);
-	return stats.links == 0 &&
-	    (known_is_unreachable(&t->known, node_id) || stats.down_us > HEAR_MS * UINT64_C(1000));
+	if (stats.links > 0)
+		return false;
+	if (known_is_unreachable(&t->known, node_id))
+		return true;
+	/* DOWN_US includes the part of the start in which this node did not try to connect. */
+	return stats.down_us > HEAR_MS * UINT64_C(1000) &&
+	    monotonic_ms() - t->settle.begun > HEAR_MS;
 }
 
 /* ---------------------------------------------------------------- nodes that need not be waited for */
