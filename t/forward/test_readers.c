@@ -15,6 +15,9 @@
 #define KEYS 60u
 #define LOST 2u /* the node that is lost */
 
+/* Replicas go stale by the real clock, so no test may outlast a lease. */
+#define LONG_LEASE_NS (UINT64_C(600) * 1000000000)
+
 /* A cluster, and a node without one that has the same items. */
 struct scene {
 	struct nodes ns;
@@ -109,6 +112,8 @@ scene_new(unsigned count, unsigned replicas, uint32_t version, bool kept)
 		assert_true(turn < 10000);
 		nodes_turn(&s->ns, 20);
 	}
+	for (unsigned i = 0; i < count; i++)
+		s->ns.nodes[i].cluster.lease = LONG_LEASE_NS;
 	answer_free(&asked);
 	answer_free(&same);
 	answer_free(&ignored);
@@ -368,6 +373,7 @@ test_a_short_silence_is_no_loss_of_quorum(void **state)
 
 	(void)state;
 	s->ns.nodes[0].m.settings.minority = MINORITY_READONLY;
+	s->ns.nodes[0].cluster.lease = UINT64_C(800) * 1000000;
 	lose(s, LOST);
 	w->cluster->replicate->outgoing[LOST]->peer->freshness.complete_at = 0;
 	assert_false(reader_trusts(w, LOST));
