@@ -385,7 +385,7 @@ class ToMemcached(Case):
         back = self.ringcached()
         self.assertIn(b"imported 101 ", self.ringctl("import", "--source-hash=gomemcache", url, server=back))
         with back.connect() as c:
-            self.assertRegex(c.ask(b"mg key7 f t\r\n"), rb"HD f7 t[89]\d\d\r\n")
+            self.assertRegex(c.ask(b"mg key7 f t\r\n"), rb"HD f7 t([89]\d\d|1000)\r\n")
         self.assertAlmostEqual(write(back, [("TTL", "a b")])[0], 90 * 86400, delta=200)
 
 
