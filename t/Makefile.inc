@@ -125,8 +125,8 @@ PLAIN_TESTS = $(HOUSE_TESTS) $(filter-out t/house/% $(RANDOM_FAULT_TESTS) $(FULL
 check-plain:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(PLAIN_TESTS)'
 
-# script/test coverage
-COVERED = $(filter-out t/house/% t/lib/%,$(PLAIN_TESTS))
+# script/test coverage. The larger program would break the bound on memory of counters.py.
+COVERED = $(filter-out t/house/% t/lib/% t/memory/counters.py,$(PLAIN_TESTS))
 check-coverage:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(COVERED))
 
