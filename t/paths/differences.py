@@ -27,6 +27,7 @@ DIFFERENCES = [
     Difference("redis-differences.md#keys-and-strings", "Refused in `MULTI`", ".*_multi", r"hello|client\|reply",
                reply="not allowed inside a transaction"),
     Difference("redis-differences.md#data-types", "only outside transactions and scripts", ".*", "pfcount", conditions="invalidations", aspects="events"),
+    Difference("users.md#audit-log", "A script that starts again", ".*/pipelined_scripts", "move", conditions="audit", aspects="events"),
     Difference("memory.md#transactions-on-a-full-node", "a single command is refused only if it needs more memory", "standalone/(alone|pipelined)",
                ".*", conditions="full_memory"),
 ]

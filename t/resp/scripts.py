@@ -224,14 +224,6 @@ def commands_are_audited(cluster, chance, rounds):
         assert lines("app at " + address) == ["eval app:1", "eval app:2", "eval app:{t}",
                                               "flushdb refused", "get x refused", "set app:{t}2"], lines(".*" + address)
 
-    # Each script is new, and starts again when it leaves its hash tag.
-    for number, node in enumerate(cluster.nodes):
-        with Resp(node.port) as c:
-            client = r"\* at tcp:127.0.0.1:%d" % c.socket.getsockname()[1]
-            assert c.call("EVAL", "redis.call('get', KEYS[1]) redis.call('ttl', ARGV[1]) return %d" % number, 1, "app:{t}", "app:far") == number
-        testlib.wait_for(lambda: {"eval app:{t}", "ttl app:far"} <= set(lines(client)), "the audit lines")
-        assert lines(client) == ["eval app:{t}", "get app:{t}", "ttl app:far"], lines(client)
-
 
 def main():
     arguments = testlib.arguments_of(__doc__, rounds=sized(16, 60))
@@ -247,7 +239,7 @@ def main():
         options = {replies_equal_those_of_redis: patient, transfers_keep_their_sum: patient, a_group_stays_whole_if_a_node_is_killed: [],
                    pipelines_keep_their_order: patient, wait_confirms_undeclared_keys: patient,
                    users_keep_to_their_rights: [*patient, "--users=" + users.name],
-                   commands_are_audited: [*patient, "--users=" + users.name, "--audit-keys=app:", "--hash-tags"]}
+                   commands_are_audited: [*patient, "--users=" + users.name, "--audit-keys=app:"]}
         common = ["-m", "64", "-t", "2", "--scripts", "--script-timeout=60000"]
         testlib.tell(list(options), arguments, lambda story: testlib.Cluster(3, common + options[story]), arguments.rounds)
 

@@ -298,7 +298,7 @@ begin_rounds(struct resp_plan *p)
 	gathering_end(&p->gathering);
 	buffer_clear(&p->replies);
 	p->planned = p->joined = p->piece.len = p->elements = 0;
-	p->programs.monitored.len = p->programs.audited.len = 0;
+	p->programs.monitored.len = 0;
 	p->programs.effort = progress_count;
 	p->programs.access = p->first_access;
 	frame_end(&p->frame);
@@ -370,24 +370,12 @@ count_plan(const struct resp_plan *p)
 	    p->begun, 1);
 }
 
-/* Whether P, which is over, leaves its commands to its guest, or to a plan for each script. */
-static bool
-is_handed_back(const struct resp_plan *p)
-{
-	struct outcome why;
-
-	return (txn_is_hosted(p->txn) || p->programs.is_convoy) &&
-	    txn_result(p->txn, &why) == TXN_REFUSED;
-}
-
 static void
 on_done(void *context)
 {
 	struct resp_plan *p = context;
 
 	frame_end(&p->frame);
-	if (unlikely(p->programs.audited.len > 0) && !is_handed_back(p))
-		program_audit_flush(&p->programs);
 	note_scripted(p, buffer_bytes(&p->programs.monitored));
 	if (txn_is_hosted(p->txn))
 		txn_host_answer(p->txn, p->replies.failed);

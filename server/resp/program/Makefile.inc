@@ -1,6 +1,5 @@
 server_resp_libresp_a_SOURCES += \
 	server/resp/program.h \
-	server/resp/program/audit.c \
 	server/resp/program/context.c \
 	server/resp/program/frame.c server/resp/program/frame.h \
 	server/resp/program/program.c

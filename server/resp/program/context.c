@@ -89,8 +89,6 @@ program_context_fini(struct program_context *x)
 		return;
 	LIST_REMOVE(x, entry);
 	buffer_fini(&x->monitored);
-	if (unlikely(x->audited.data != NULL))
-		buffer_fini(&x->audited);
 	buffer_fini(&x->names);
 	buffer_fini(&x->prefixes);
 }

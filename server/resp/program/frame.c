@@ -321,8 +321,6 @@ dispatch(struct program_frame *f)
 		    x, call->cmd->resp.bytes, call->cmd->op, call->argc, f->aside->dialect);
 		return f->child != NULL || fail(f);
 	}
-	if (unlikely(x->audited.len > 0) && (call->row->flags & CMD_WRITE))
-		program_audit_flush(x);
 	if (!is_whole) {
 		f->stage = FRAME_HAS_PLAN;
 		return (f->plan = resp_plan_within(x->txn, call)) != NULL || fail(f);

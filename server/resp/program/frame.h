@@ -34,7 +34,6 @@ struct program_context {
 	uint64_t reporter;             /* the client's: see local_reporter */
 
 	struct buffer monitored; /* the commands of its scripts: see monitor_note_scripted */
-	struct buffer audited;   /* counted: the opcode and the key of each audit line that waits */
 
 	uint64_t effort; /* progress_count when the present turn began */
 	size_t work;     /* since then, in the same unit */
@@ -131,12 +130,6 @@ void plan_free_spares(struct program_worker *pw);
 
 /* protocol_ops.worker_fini. */
 void program_worker_fini(struct worker *w);
-
-/* ---------------------------------------------------------------- audit.c */
-
-/* Audits that the command OP uses KEY, at the latest in program_audit_flush. */
-void program_audit_key(struct program_context *x, uint16_t op, struct slice key);
-void program_audit_flush(struct program_context *x);
 
 /* ---------------------------------------------------------------- frame.c */
 

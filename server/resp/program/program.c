@@ -58,7 +58,6 @@ program_may_read(struct program *p, struct slice key)
 
 	if (user != NULL &&
 	    authorize_user(user, demand_of_key(USER_READ, &key)).kind != AUTH_PERMITTED) {
-		program_audit_flush(f->context);
 		authorize_note_refusal(f->aside, name, key);
 		program_clear_reply(p);
 		resp_error(p->conn, "NOPERM No permissions to access a key");
@@ -70,7 +69,7 @@ program_may_read(struct program *p, struct slice key)
 		return false;
 	}
 	if (unlikely(p->conn->worker->server->audited != NULL))
-		program_audit_key(f->context, p->call->cmd->op, key);
+		(void)conn_audit_key(f->aside, name, key, false);
 	return true;
 }
 

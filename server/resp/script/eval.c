@@ -139,14 +139,13 @@ is_valid(const struct resp_call *call)
 }
 
 static bool
-is_permitted(const struct run *r, const struct resp_call *call)
+is_permitted(const struct resp_call *call)
 {
 	const struct user *user = conn_user(call->conn);
 	struct slice key;
 
 	if (user == NULL || resp_is_permitted(call))
 		return true;
-	program_audit_flush(frame_of(r->program)->context);
 	if (resp_has_foreign_key(call, &key)) {
 		authorize_note_refusal(call->conn, call->row->name, key);
 		return resp_refuse(call, "ERR ACL failure in script: No permissions to access a %s",
@@ -309,18 +308,6 @@ answer_wait(const struct run *r, const struct resp_call *call)
 		resp_integer(call->conn, 0);
 }
 
-static void
-audit_command(const struct run *r, const struct resp_call *call)
-{
-	struct program_context *x = frame_of(r->program)->context;
-
-	if (call->key == NULL)
-		resp_audit(call);
-	else if (unlikely(x->worker->server->audited != NULL))
-		for (uint32_t i = 0; i < resp_key_count(call); i++)
-			program_audit_key(x, call->cmd->op, call->argv[resp_key_index(call, i)]);
-}
-
 /* program_frame.admit. */
 static bool
 admit(void *state, const struct resp_call *call)
@@ -334,7 +321,7 @@ admit(void *state, const struct resp_call *call)
 		answer_acl_check(call);
 		return false;
 	}
-	if (!is_valid(call) || !is_permitted(r, call) || !has_valid_keys(call, txn_of(r)))
+	if (!is_valid(call) || !is_permitted(call) || !has_valid_keys(call, txn_of(r)))
 		return false;
 	if (op == OP_RESP_WAIT || op == OP_RESP_WAITAOF) {
 		answer_wait(r, call);
@@ -349,13 +336,11 @@ admit(void *state, const struct resp_call *call)
 		    call, "ERR Write commands are not allowed from read-only scripts.");
 	if (writes && !has_room(r, call))
 		return false;
-	audit_command(r, call);
+	resp_audit(call);
 	if (!writes || op == OP_RESP_SWAPDB) /* which always fails */
 		return true;
-	if (call->key == NULL) {
-		program_audit_flush(frame_of(r->program)->context);
+	if (call->key == NULL)
 		txn_note_effect(txn_of(r));
-	}
 	if (!r->has_written)
 		set_busy(r, false);
 	r->has_written = frame_of(r->program)->keeps_reply = true;
