@@ -118,11 +118,15 @@ class Acl(unittest.TestCase):
                 self.assertEqual(refusals(node.port), expected)
             status, secret = run("--secret=" + cluster.secret.name, "sidecar-secret", program=ringctl_path())
             self.assertEqual(status, 0, secret)
-            options = [option, "--sidecar", "--join=" + cluster.list[0].split("=")[1], "--secret=" + self.write("secret", secret)]
+            wider = "--redis-conf=" + self.write("sidecar.conf", Path(option.partition("=")[2]).read_text().replace(text, ACL.replace("-FLUSHALL", "")))
+            options = [wider, "--sidecar", "--join=" + cluster.list[0].split("=")[1], "--secret=" + self.write("secret", secret)]
             with Node(free_ports(1)[0], options).wait_serving() as sidecar, logged_in(sidecar.port, "script") as c:
                 wait_for(lambda: c.call("GET", "none") is None, "the sidecar's links")
                 replies = [c.call("EVAL", "return redis.call(ARGV[1], KEYS[1])", 1, "none", command) for command in ("GET", "DEL")]
                 self.assertEqual([is_refusal(reply) for reply in replies], [False, True], replies)
+                with logged_in(sidecar.port, "ops") as ops:
+                    self.assertTrue(is_refusal(ops.call("FLUSHALL")))
+                    self.assertEqual(ops.call("FLUSHDB"), "OK")
 
     def test_rules_hold_in_a_transaction_that_is_sent_in_one_piece(self):
         text = 'rename-command LPOP ""\n' + "".join(f"user {name} on >pw ~* +@all {rules}\n" for name, rules in (

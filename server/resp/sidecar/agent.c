@@ -336,9 +336,17 @@ may_flush(const struct conn *c, const struct flush_request *request)
 	const struct user *user = conn_user(c);
 	const struct slice *prefix = &request->prefix;
 
-	if (user != NULL && user->rules.len > 0 && prefix->len == 0 &&
-	    resp_acl_permits(user->rules, request->by_mark ? OP_RESP_FLUSHDB : OP_RESP_FLUSHALL))
-		prefix = NULL;
+	if (user != NULL && user->rules.len > 0) {
+		unsigned op = OP_RESP_FLUSH_PREFIX;
+
+		if (prefix->len == 0) {
+			op = request->by_mark ? OP_RESP_FLUSHDB : OP_RESP_FLUSHALL;
+			prefix = NULL;
+		}
+		/* The sidecar's client may also speak a memcached protocol. */
+		if (!resp_acl_permits(user->rules, op) && !(user->shared & USER_FLUSH))
+			return false;
+	}
 	return authorize_client(c, demand_of_key(USER_FLUSH, prefix)).kind == AUTH_PERMITTED;
 }
 
