@@ -1,13 +1,19 @@
 /* t/auth/test_users.c: files of users as people write them, and what a user may do. */
 #include <criterion/criterion.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "auth/acl.h"
+#include "auth/audited_keys.h"
+#include "auth/auth_sasl.h"
 #include "auth/login_cache.h"
 #include "auth/password.h"
+#include "auth/password_file.h"
 #include "auth/users.h"
+#include "t/lib/failures.h"
 
 /* The hash of "secret". */
 #define HASH                                                                                       \
@@ -151,6 +157,29 @@ Test(users, are_refused_with_line_and_reason)
 	cr_assert_not_null(strstr(error, "/nowhere/users"));
 }
 
+Test(users, have_names_of_at_most_255_bytes_without_zeros)
+{
+	char line[300];
+
+	(void)snprintf(line, sizeof(line), "%0256d read", 0);
+	cr_assert_str_eq(
+	    user_line_check(slice_of_string(line)), "the user name is longer than 255 bytes");
+	cr_assert_null(user_line_check(slice_of_string(line + 1)));
+	cr_assert_str_eq(user_line_check(SLICE_LITERAL("a\0b read")), "the file is not UTF-8 text");
+}
+
+Test(users, have_permissions_whose_names_can_be_read_back)
+{
+	for (unsigned bit = 1; bit <= USER_NO_BCAST; bit <<= 1) {
+		unsigned groups;
+		char list[64];
+
+		(void)snprintf(list, sizeof(list), "read,%s", user_group_name(bit));
+		cr_assert(user_groups_parse(slice_of_string(list), &groups));
+		cr_assert_eq(groups, USER_READ | bit);
+	}
+}
+
 Test(users, many_are_found)
 {
 	char *text = NULL, name[16];
@@ -197,6 +226,26 @@ Test(passwords, fit_their_hash_alone)
 		cr_assert_not(password_is_hash(slice_of(hash, n)), "%zu bytes are enough", n);
 }
 
+Test(passwords, have_no_hash_with_a_stray_character)
+{
+	for (size_t i = 0; i < strlen(HASH); i++) {
+		char hash[] = HASH;
+
+		hash[i] = 'g';
+		cr_assert_not(password_is_hash(slice_of_string(hash)), "%s", hash);
+	}
+}
+
+Test(passwords, fail_if_they_are_too_long_or_sasl_has_not_started)
+{
+	static const char bytes[4 * USER_TEXT_MAX];
+	const struct slice word = SLICE_LITERAL("a"), too_long = {bytes, sizeof(bytes)};
+
+	cr_assert_not(auth_sasl_check(too_long, word));
+	cr_assert_not(auth_sasl_check(word, too_long));
+	cr_assert_not(auth_sasl_check(word, word));
+}
+
 static enum login_answer
 answer_of(const struct login_cache *cache, const char *name, const char *hash, const char *password)
 {
@@ -229,4 +278,151 @@ Test(login_cache, keeps_right_ones_among_many_wrong_ones)
 	cr_assert_eq(answer_of(&cache, "alice", "h", "secret"), LOGIN_RIGHT);
 	cr_assert_eq(answer_of(&cache, "alic", "eh", "secret"), LOGIN_NEW);
 	cr_assert_eq(answer_of(&cache, "alice", "other", "secret"), LOGIN_NEW);
+}
+
+/* ---------------------------------------------------------------- Redis' rules */
+
+static bool
+is_known(struct slice name)
+{
+	return name.len > 0;
+}
+
+/* Commas separate the words of LINE. */
+static bool
+add_rules(struct acl *acl, const char *line)
+{
+	char text[128], *rest = text, *words[16];
+	size_t count = 0;
+
+	(void)snprintf(text, sizeof(text), "%s", line);
+	while (rest != NULL)
+		words[count++] = strsep(&rest, ",");
+	return acl_add(acl, words, count, error);
+}
+
+static bool
+logs_in(const struct users *users, const char *name, const char *password)
+{
+	return password_list_fits(slice_of_string(password), user_named(users, name)->hash);
+}
+
+Test(acl, resetpass_ends_all_passwords_and_nopass)
+{
+	struct acl acl = {.is_known = is_known};
+	struct users users;
+
+	cr_assert(add_rules(&acl, "app,on,>a,>b,resetpass,>c"));
+	cr_assert(add_rules(&acl, "default,on,nopass,resetpass"));
+	cr_assert(acl_finish(&acl, NULL, &users));
+	cr_assert(logs_in(&users, "app", "c"));
+	cr_assert_not(logs_in(&users, "app", "a") || logs_in(&users, "app", "b"));
+	cr_assert_not(logs_in(&users, "default", ""));
+	cr_assert_null(users_anybody(&users));
+	users_fini(&users);
+	acl_fini(&acl);
+}
+
+Test(acl, refuses_users_beyond_its_limits)
+{
+	struct acl acl = {.is_known = is_known};
+
+	cr_assert_not(add_rules(&acl, "app,&news +@all"));
+	cr_assert_str_eq(error, "a channel pattern must not contain spaces");
+	cr_assert_not(add_rules(&acl, "app,>a,>b,>c,>d,>e"));
+	cr_assert_str_eq(error, "a user can have at most 4 passwords");
+	acl.count = USER_ACL_MAX - 1;
+	cr_assert(add_rules(&acl, "app,>a,>b,>c,>d,>a"));
+	cr_assert_not(add_rules(&acl, "other"));
+	cr_assert_str_eq(error, "there are more than 4096 users");
+	acl_fini(&acl);
+}
+
+/* ---------------------------------------------------------------- without memory */
+
+/* A user who lacked a prefix or a rule could do too much, so ATTEMPT must fail as a whole. */
+static void
+fail_each(bool (*attempt)(void))
+{
+	bool has_worked = false;
+
+	for (unsigned first = 1; !has_worked; first++) {
+		failures = (__typeof__(failures)){.is_armed = true, .first = first};
+		has_worked = attempt();
+		failures.is_armed = false;
+		cr_assert_eq(has_worked, failures.count < first, "allocation %u", first);
+		cr_assert_gt(failures.count, 0);
+	}
+}
+
+static bool
+make_acl(void)
+{
+	struct acl acl = {.is_known = is_known};
+	struct users users;
+	bool good;
+
+	buffer_printf(&acl.disabled, " -keys");
+	cr_assert(add_rules(&acl, "app,on,>a,~app:*,&news,+@all,-del"));
+	good = acl_finish(&acl, "secret", &users);
+	cr_assert_eq(users.count, good ? 2 : 0);
+	users_fini(&users);
+	acl_fini(&acl);
+	return good;
+}
+
+static bool
+read_and_copy_user(void)
+{
+	static const char text[] = "app read app:\n";
+	struct users users;
+	struct user *copy;
+
+	if (!read_bytes(&users, text, strlen(text))) {
+		cr_assert_not_null(strstr(error, strerror(ENOMEM)), "%s", error);
+		return false;
+	}
+	copy = user_copy(user_named(&users, "app"));
+	users_fini(&users);
+	if (copy == NULL)
+		return false;
+	cr_assert(has_key(copy, "app:1") && !has_key(copy, "other"));
+	free(copy);
+	return true;
+}
+
+static bool
+read_passwords(void)
+{
+	const int fd = memfd_create("passwords", MFD_CLOEXEC);
+	struct password_file file;
+	char path[64];
+	bool good;
+
+	cr_assert_gt(dprintf(fd, "a:b\n"), 0);
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	good = password_file_init(&file, path, false);
+	cr_assert_eq(password_file_check(&file, SLICE_LITERAL("a"), SLICE_LITERAL("b")),
+	    good ? PASSWORD_RIGHT : PASSWORD_NO_USER);
+	password_file_fini(&file);
+	(void)close(fd);
+	return good;
+}
+
+static bool
+audit_a_prefix(void)
+{
+	struct audited_keys *keys = audited_keys_new(SLICE_LITERAL("app:"));
+	const bool matches = audited_keys_match(keys, SLICE_LITERAL("app:1"));
+
+	audited_keys_free(&keys);
+	return matches;
+}
+
+Test(failures, leave_no_partial_rules)
+{
+	fail_each(make_acl);
+	fail_each(read_and_copy_user);
+	fail_each(read_passwords);
+	fail_each(audit_a_prefix);
 }
