@@ -8,22 +8,25 @@ CRITERION_UNIT += \
 	t/journal/test_full \
 	t/journal/test_groups \
 	t/journal/test_journal \
-	t/journal/test_large
+	t/journal/test_large \
+	t/journal/test_load
 UNIT += t/journal/test_threads
 THREAD_TESTS += t/journal/test_threads
 
 JOURNAL_RIG = t/journal/rig.c t/journal/rig.h t/journal/sim_disk.c t/journal/sim_disk.h
-t_journal_test_aside_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fstatvfs
+t_journal_test_aside_LDFLAGS = $(FAILURES_LDFLAGS) -Wl,--wrap=fstatvfs,--wrap=linkat
 t_journal_test_crashes_SOURCES = t/journal/test_crashes.c $(JOURNAL_RIG)
 t_journal_test_durable_SOURCES = t/journal/test_durable.c $(JOURNAL_RIG)
 t_journal_test_failures_SOURCES = t/journal/test_failures.c $(JOURNAL_RIG)
-t_journal_test_failures_LDFLAGS = $(FAILURES_LDFLAGS) -Wl,--wrap=replay_block
+t_journal_test_failures_LDFLAGS = $(FAILURES_LDFLAGS) \
+	-Wl,--wrap=replay_block,--wrap=reallocarray,--wrap=aligned_alloc
 t_journal_test_full_SOURCES = t/journal/test_full.c $(JOURNAL_RIG)
 t_journal_test_groups_SOURCES = t/journal/test_groups.c $(JOURNAL_RIG)
 t_journal_test_groups_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_append
 t_journal_test_large_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_position
 t_journal_test_journal_SOURCES = t/journal/test_journal.c $(JOURNAL_RIG)
 t_journal_test_large_SOURCES = t/journal/test_large.c $(JOURNAL_RIG)
+t_journal_test_load_SOURCES = t/journal/test_load.c $(JOURNAL_RIG)
 t_journal_test_threads_SOURCES = t/journal/test_threads.c $(JOURNAL_RIG)
 t_journal_test_threads_LDADD = $(LIBS_JOURNAL)
 t_fuzz_fuzz_journal_SOURCES = t/fuzz/fuzz_journal.c $(JOURNAL_RIG)

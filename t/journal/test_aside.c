@@ -1,19 +1,36 @@
-/* t/journal/test_aside.c: which logs stay set aside, and what they contain. The files are real; only
- * the free space is simulated. */
+/* t/journal/test_aside.c: which logs stay set aside, what they contain, and directories that
+ * cannot be used. The files are real; only the free space and failures are simulated. */
 #include <criterion/criterion.h>
+#include <errno.h>
 #include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include "base/log.h"
+#include "base/losses.h"
 #include "server/journal/aside.h"
 #include "server/journal/impl.h"
+#include "t/lib/failures.h"
 
 static char directory[] = "/dev/shm/ringcache-XXXXXX";
 static struct journal *journal;
 static struct store *store;
 static unsigned room_for = JOURNAL_ASIDES; /* with more logs set aside, the disk is full */
+static bool is_full, refuses_links;
+
+__typeof__(linkat) real_linkat __asm__("__real_linkat");
+__typeof__(linkat) wrap_linkat __asm__("__wrap_linkat");
+
+int
+wrap_linkat(int from_directory, const char *from, int to_directory, const char *to, int flags)
+{
+	if (!refuses_links)
+		return real_linkat(from_directory, from, to_directory, to, flags);
+	errno = EPERM;
+	return -1;
+}
 
 int __wrap_fstatvfs(int fd, struct statvfs *space);
 
@@ -25,7 +42,7 @@ __wrap_fstatvfs(int fd, struct statvfs *space)
 	(void)fd;
 	*space = (struct statvfs){.f_frsize = 1u << 30,
 	    .f_blocks = 1,
-	    .f_bavail = journal_asides(journal, logs) <= room_for};
+	    .f_bavail = !is_full && journal_asides(journal, logs) <= room_for};
 	return 0;
 }
 
@@ -163,4 +180,110 @@ Test(aside, logs_give_way_to_the_live_one)
 	room_for = 0;
 	write_a_segment();
 	cr_assert_eq(items_in(1), 0);
+}
+
+#define PATH_SIZE 128
+
+static const char *
+path_of(const char *name, char path[PATH_SIZE])
+{
+	(void)snprintf(path, PATH_SIZE, "%s/%s", directory, name);
+	return path;
+}
+
+Test(aside, a_disk_without_hard_links_keeps_no_partial_log)
+{
+	struct journal_aside logs[JOURNAL_ASIDES];
+	char path[PATH_SIZE];
+
+	drop(5, true);
+	refuses_links = true;
+	drop(2, true);
+	cr_assert_eq(journal_asides(journal, logs), 1);
+	cr_assert(logs[0].number == 1 && logs[0].lost == 5);
+	cr_assert_neq(access(path_of("set-aside-2", path), F_OK), 0);
+}
+
+Test(aside, an_empty_directory_is_no_log)
+{
+	char path[PATH_SIZE], error[JOURNAL_ERROR_MAX];
+	struct journal_aside logs[JOURNAL_ASIDES];
+	struct journal_salvage salvage;
+
+	stop();
+	cr_assert_eq(mkdir(path_of("set-aside-1", path), 0700), 0);
+	start();
+	cr_assert_eq(journal_asides(journal, logs), 0);
+	cr_assert_not(journal_salvage(&salvage, path, error));
+	cr_assert_not_null(strstr(error, "it has no journal"), "%s", error);
+}
+
+Test(aside, a_disk_without_room_for_a_segment_is_full)
+{
+	stop();
+	is_full = true;
+	start();
+	cr_assert_eq(journal_state(journal), JOURNAL_FULL);
+}
+
+/* Also removes PATH. */
+static void
+expect_refusal(const char *path, int reason)
+{
+	char error[JOURNAL_ERROR_MAX], expected[JOURNAL_ERROR_MAX];
+
+	cr_assert_null(journal_open(&(struct journal_options){.directory = directory}, error));
+	(void)snprintf(expected, sizeof(expected), "cannot use %s: %s", path, strerror(reason));
+	cr_assert_str_eq(error, expected);
+	cr_assert_eq(remove(path), 0);
+}
+
+Test(aside, a_segment_or_marker_that_is_no_file_prevents_the_start)
+{
+	char path[PATH_SIZE];
+
+	stop();
+	cr_assert_eq(symlink("journal-0000000001.log", path_of("journal-0000000009.log", path)), 0);
+	expect_refusal(path, ELOOP);
+	cr_assert_eq(mkfifo(path, 0600), 0);
+	expect_refusal(path, EINVAL);
+	cr_assert_eq(mkfifo(path_of(MARKER_NAME, path), 0600), 0);
+	expect_refusal(path, ESPIPE);
+	start();
+	cr_assert(journal_loaded(journal)->clean);
+}
+
+Test(aside, a_start_without_memory_unlocks_the_directory)
+{
+	char error[JOURNAL_ERROR_MAX];
+
+	stop();
+	for (unsigned first = 1; journal == NULL; first++) {
+		failures = (__typeof__(failures)){.is_armed = true, .first = first};
+		journal = journal_open(&(struct journal_options){.directory = directory}, error);
+		failures.is_armed = false;
+		cr_assert_eq(journal != NULL, failures.count < first);
+		cr_assert(journal != NULL || strstr(error, "memory") != NULL, "%s", error);
+	}
+	journal_close(&journal);
+	start();
+	cr_assert(journal_loaded(journal)->clean);
+}
+
+Test(aside, a_salvage_without_memory_fails_or_counts_its_losses)
+{
+	bool has_failed = true;
+
+	drop(5, true);
+	for (unsigned first = 1; has_failed; first++) {
+		uint64_t items;
+
+		failures = (__typeof__(failures)){.is_armed = true, .first = first};
+		losses_reset();
+		items = items_in(1);
+		items += losses_read(LOSS_LOAD_NO_ROOM).items;
+		failures.is_armed = false;
+		has_failed = failures.count >= first;
+		cr_assert(items == 5 || (items == 0 && has_failed), "allocation %u", first);
+	}
 }
