@@ -276,13 +276,26 @@ is_short_of_space(const struct journal *j)
 	    (uint64_t)space.f_bavail * space.f_frsize < j->options.segment_size + SPACE_MARGIN;
 }
 
+/* An operator may have put a log back since the start, or left a link to one. */
+static uint32_t
+next_free_number(struct asides *a)
+{
+	char name[NAME_SIZE];
+	struct stat info;
+
+	do
+		(void)name_of(++a->last_number, name);
+	while (fstatat(dirfd(a->directory), name, &info, AT_SYMLINK_NOFOLLOW) == 0);
+	return a->last_number;
+}
+
 static void
 keep(struct journal *j, struct journal_aside log)
 {
 	struct asides *a = j->asides;
 	int error;
 
-	a->latest = log.number = ++a->last_number;
+	a->latest = log.number = next_free_number(a);
 	log.time = j->disk->wall(j->disk);
 	if ((error = link_files(j, &log)) != 0) {
 		log_warn("journal: cannot set the log in %s aside: %s", a->parent, strerror(error));

@@ -287,3 +287,18 @@ Test(aside, a_salvage_without_memory_fails_or_counts_its_losses)
 		cr_assert(items == 5 || (items == 0 && has_failed), "allocation %u", first);
 	}
 }
+
+Test(aside, a_name_that_an_operator_has_taken_is_skipped)
+{
+	char path[PATH_SIZE], elsewhere[PATH_SIZE];
+
+	drop(5, true);
+	stop();
+	cr_assert_eq(rename(path_of("set-aside-1", path), path_of("elsewhere", elsewhere)), 0);
+	start();
+	cr_assert_eq(rename(elsewhere, path), 0);
+	cr_assert_eq(symlink("elsewhere", path_of("set-aside-2", path)), 0);
+	drop(2, true);
+	cr_assert_eq(items_in(1), 5);
+	cr_assert_eq(items_in(3), 2);
+}
