@@ -536,6 +536,8 @@ report(const struct load *l, uint64_t began_at)
 	struct journal *j = l->journal;
 	struct store_stats live;
 
+	if (j->skipped_note.failed)
+		return -ENOMEM;
 	if (j->note_len > 0) {
 		if ((j->loaded_note = malloc(j->note_len)) == NULL)
 			return -ENOMEM;

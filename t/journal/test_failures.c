@@ -271,6 +271,7 @@ Test(failures, of_a_durable_start_lose_nothing_and_load_no_open_group)
 		cr_assert(id_of(SMALL) == 1 && id_of(DEFERRED) == 1 && id_of(TREE) == tree,
 		    "allocation %u", first);
 		cr_assert(slice_is(journal_loaded(rig.journal)->note, "synced"));
+		cr_assert(slice_is(journal_loaded(rig.journal)->skipped_note, "skipped"));
 		rig_fini(&rig);
 	}
 }
