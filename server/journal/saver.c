@@ -77,8 +77,12 @@ saver_defer(struct journal *j, struct slice records, uint64_t position)
 		if (r.warmth == DEFERRED_HAS_SOURCE && position >= j->writer.unfinished.moved)
 			continue;
 		has_work = true;
-		if (!enqueue(j, &r, position))
-			saver_skip(j, "keep up with large values", ENOBUFS);
+		if (enqueue(j, &r, position))
+			continue;
+		saver_skip(j, "keep up with large values", ENOBUFS);
+		/* The snapshot must not wait for a copy that never comes. */
+		if (j->writer.unfinished.moved == position + 1)
+			j->writer.unfinished.moved = 0;
 	}
 	if (has_work)
 		bell_ring(&j->saver_bell);

@@ -376,3 +376,25 @@ Test(failures, of_a_rename_leave_the_log_equal_to_the_store)
 		rig_fini(&rig);
 	}
 }
+
+Test(failures, of_a_rename_do_not_keep_a_snapshot_from_ending)
+{
+	bool has_failed = true;
+
+	for (unsigned first = 1; has_failed; first++) {
+		prepare(false);
+		rig_start(&rig);
+		set(SOURCE, 1, 40000);
+		rig_sync(&rig);
+		journal_snapshot(rig.journal);
+		cr_assert(saver_step(rig.journal) && rig_stats(&rig).snapshot_running);
+		rename_source();
+		arm(first);
+		sync_without_saver();
+		has_failed = disarm();
+		expect_recovery();
+		rig_restart(&rig, RIG_POWER_LOSS);
+		cr_assert(id_of(SOURCE) == 0 && id_of(MOVED) == 1);
+		rig_fini(&rig);
+	}
+}
