@@ -60,8 +60,11 @@ saver_skip(struct journal *j, const char *action, int error)
 {
 	(void)add_relaxed(&j->skipped_values, 1);
 	store_relaxed(&j->has_holes, true);
-	if (journal_is_strict(j))
-		journal_fail(j, action, error);
+	if (!journal_is_strict(j))
+		return;
+	/* A writer that is amid a step must not find the record that calls the value saved. */
+	buffer_overflow(&j->buffer);
+	journal_fail(j, action, error);
 }
 
 void

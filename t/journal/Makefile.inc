@@ -19,7 +19,7 @@ t_journal_test_crashes_SOURCES = t/journal/test_crashes.c $(JOURNAL_RIG)
 t_journal_test_durable_SOURCES = t/journal/test_durable.c $(JOURNAL_RIG)
 t_journal_test_failures_SOURCES = t/journal/test_failures.c $(JOURNAL_RIG)
 t_journal_test_failures_LDFLAGS = $(FAILURES_LDFLAGS) \
-	-Wl,--wrap=replay_block,--wrap=reallocarray,--wrap=aligned_alloc
+	-Wl,--wrap=replay_block,--wrap=reallocarray,--wrap=aligned_alloc,--wrap=buffer_peek
 t_journal_test_full_SOURCES = t/journal/test_full.c $(JOURNAL_RIG)
 t_journal_test_groups_SOURCES = t/journal/test_groups.c $(JOURNAL_RIG)
 t_journal_test_groups_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_append

@@ -398,3 +398,34 @@ Test(failures, of_a_rename_do_not_keep_a_snapshot_from_ending)
 		rig_fini(&rig);
 	}
 }
+
+static bool saver_interrupts; /* the writer, after that has found the run intact */
+
+__typeof__(buffer_peek) real_peek __asm__("__real_buffer_peek");
+__typeof__(buffer_peek) wrap_peek __asm__("__wrap_buffer_peek");
+
+struct slice
+wrap_peek(const struct journal_buffer *b, size_t most, unsigned *kinds)
+{
+	while (saver_interrupts)
+		saver_interrupts = saver_step(rig.journal);
+	return real_peek(b, most, kinds);
+}
+
+Test(failures, of_a_copy_amid_a_step_of_the_writer_keep_the_previous_value)
+{
+	prepare(false);
+	rig.options.sync = JOURNAL_SYNC_ALWAYS;
+	rig_start(&rig);
+	set(TREE, 1, 10);
+	rig_sync(&rig);
+	rig_link_list(&rig, TREE, true, &(struct random_state){7});
+	sync_without_saver();
+	arm(1);
+	saver_interrupts = true;
+	(void)writer_step(rig.journal);
+	cr_assert(disarm() && journal_state(rig.journal) == JOURNAL_FAILED);
+	rig_restart(&rig, RIG_KILL);
+	cr_assert_eq(id_of(TREE), 1);
+	rig_fini(&rig);
+}
