@@ -36,6 +36,7 @@ struct sim_side {
 	const struct replicate_placement *placement; /* of its node */
 	unsigned node, worker;
 	size_t unsent;
+	bool has_failed; /* its node has given up the link, which the test must take down */
 	STAILQ_HEAD(, sim_message) sent;
 };
 
@@ -124,6 +125,12 @@ sim_unsent(const void *link)
 	return ((const struct sim_side *)link)->unsent + sim_unsent_extra;
 }
 
+static inline void
+sim_fail(void *link)
+{
+	((struct sim_side *)link)->has_failed = true;
+}
+
 /* Microseconds that a slow machine adds between two readings of the clock. */
 static uint64_t sim_slowness;
 
@@ -142,6 +149,7 @@ sim_requests(void)
 static const struct replicate_transport sim_transport = {.frame = sim_frame,
     .frame_end = sim_frame_end,
     .unsent = sim_unsent,
+    .fail = sim_fail,
     .clock = sim_clock,
     .requests = sim_requests};
 
@@ -281,6 +289,7 @@ sim_side_up(struct sim *sim, struct sim_link *link, unsigned which)
 	side->placement = &sim->nodes[side->node].placement;
 	STAILQ_INIT(&side->sent);
 	side->unsent = 0;
+	side->has_failed = false;
 	side->session = replica_session_up(w, side, other->node, sim_ids[other->node],
 	    sim->nodes[other->node].incarnation, which == 0);
 	assert_non_null(side->session);

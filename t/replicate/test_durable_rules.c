@@ -12,6 +12,7 @@
 #include "server/replicate/attach.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/edits/log.h"
+#include "server/replicate/edits/takeover.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/prospect.h"
 #include "server/replicate/reserve.h"
@@ -550,4 +551,22 @@ Test(rules, discarded_parked_writes_leave_a_gap)
 	move_by(2);
 	exchange(1000);
 	cr_assert(lacks_has_gap(peer_at(0, 1)));
+}
+
+/* A new version for the key would publish a part of the transaction. */
+Test(rules, a_leftover_of_a_key_in_a_transaction_waits_for_another_resync)
+{
+	const struct store_key key = key_at(0, tagged);
+	struct change_group group = {0};
+	uint64_t seqno;
+
+	(void)change_group_enter(&group);
+	edit(&sim, 0, tagged, 1, 0);
+	change_group_leave(NULL);
+	seqno = seqno_at(&sim, 0, tagged);
+	cr_assert_neq(peer_at(0, 1)->compared, 0);
+	cr_assert(takeover_overrules(enter(0)->outgoing[1], &key, seqno + 100));
+	cr_assert_eq(seqno_at(&sim, 0, tagged), seqno);
+	cr_assert_eq(peer_at(0, 1)->compared, 0);
+	change_group_end(&group);
 }

@@ -194,3 +194,37 @@ Test(moves, become_a_copy_for_an_older_release)
 		sim.nodes[primary].workers[i]->outgoing[replica]->is_before_0_5 = true;
 	cr_assert_eq(rename_and_push(), 1);
 }
+
+/* Without --durable, the next primary takes a late rename. Only it can tell the third node. */
+Test(moves, are_passed_on_by_the_next_primary)
+{
+	unsigned third;
+
+	sim_stop(&sim);
+	sim = (struct sim){.count = 3, .copies = 2, .memory = 16u << 20, .backlog = 1u << 20};
+	sim_begin(&sim);
+	primary = sim_primary(&sim, QUEUE);
+	replica = (primary + 1) % 3;
+	third = (primary + 2) % 3;
+	(void)enter();
+	link_whole(&sim, primary, QUEUE, 100);
+	settle();
+	for (struct sim_link *l = sim.links; l->used; l++)
+		if (l->side[0].node == primary && l->side[1].node == third)
+			sim_link_down(&sim, l);
+	(void)enter();
+	move_item(&sim, primary, QUEUE, BATCH);
+	sim_epoch++;
+	sim.shift++;
+	sim_take_topology(&sim, replica);
+	sim_take_topology(&sim, third);
+	/* Without ticks, no resync begins. */
+	for (unsigned turn = 0; turn < 300; turn++) {
+		sim_time += 2000;
+		sim_turn(&sim, turn / SIM_WORKERS % 3, turn % SIM_WORKERS);
+		for (unsigned i = 0; i < 2 * SIM_LINKS; i++)
+			(void)sim_deliver(&sim, &sim.links[i / 2], i % 2);
+	}
+	assert_same(&sim, primary, third, BATCH);
+	cr_assert_eq(seqno_at(&sim, third, QUEUE), 0);
+}

@@ -205,6 +205,56 @@ Test(notes, a_touch_does_not_hide_the_write_before_it)
 	cr_assert(told[1][0].count == 2 && told[1][0].is_touch);
 }
 
+Test(notes, a_change_after_the_clock_is_set_back_is_told)
+{
+	uint64_t time;
+
+	begin(1, false);
+	(void)delete_by(0, 0);
+	settle();
+	told[1][0] = (struct told){0};
+	clock_now -= 1000000000;
+	notes_forget(sim.nodes[0].replicate);
+	tick(0);
+	tick(1);
+	time = delete_by(0, 0);
+	settle();
+	cr_assert(told[1][0].time >= time && told[1][0].time < time + 70000);
+}
+
+Test(notes, an_edit_waits_for_a_new_link_if_its_note_has_no_memory)
+{
+	begin(1, false);
+	replicate_worker_enter(sim.nodes[0].workers[0]);
+	edit(&sim, 0, names[0], 1, 0);
+	(void)log_change(0, false);
+	sim.links[0].side[0].session->notes.named.failed = true;
+	send_first();
+	cr_assert(sim.links[0].side[0].has_failed);
+	cr_assert_eq(seqno_at(&sim, 1, names[0]), 0);
+	sim_link_down(&sim, &sim.links[0]);
+	settle();
+	assert_same(&sim, 0, 1, names[0]);
+	cr_assert_gt(told[1][0].count, 0);
+}
+
+Test(notes, a_removal_by_a_background_resync_is_told_without_a_time)
+{
+	struct store_key key;
+
+	begin(1, false);
+	put(&sim, 0, names[0], 0);
+	settle();
+	key = key_of(0);
+	cr_assert(apply_delete(sim.nodes[0].replicate, &key, seqno_at(&sim, 0, names[0])));
+	sim.nodes[0].replicate->options.resync_interval = 100000000;
+	sim_time += 100000000;
+	settle();
+	cr_assert_eq(seqno_at(&sim, 1, names[0]), 0);
+	cr_assert(told[1][0].count == 1 && told[1][0].time == 0);
+	cr_assert_eq(stats_of(&sim, 1, 0).differences, 1);
+}
+
 /* Whichever replica has a state of a key has been told of every logged change before that state. */
 static void
 check_random_steps(void)

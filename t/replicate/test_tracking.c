@@ -1,5 +1,7 @@
 /* t/replicate/test_tracking.c: which replicas count for `wait`. */
+#include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/prospect.h"
 #include "t/replicate/steps.h"
 #include "t/replicate/structures.h"
 
@@ -264,6 +266,74 @@ with_a_busy_stream(void **state)
 	sim_stop(&sim);
 }
 
+static unsigned
+replicas_in_pool_of(struct replicate_worker *w, struct slice key)
+{
+	struct replicate_wait wait;
+
+	replicate_worker_enter(w);
+	replicate_wait_begin_in(w, &wait, 7, 1, 0, pool_set_of(w->replicate->store, key));
+	assert_true(replicate_wait_done(w, &wait));
+	return replicate_wait_end(w, &wait);
+}
+
+/* Two clients behind one link are one writer. The wait of one must not hide the other's loss. */
+static void
+with_a_refused_write_to_another_pool(void **state)
+{
+	struct sim sim = {.count = 2, .copies = 1, .memory = 16u << 20, .backlog = 1 << 16};
+	char room[NAME_ROOM], error[QUOTA_ERROR_SIZE];
+	struct replicate_worker *w;
+	struct quota_table table;
+	struct slice name;
+
+	(void)state;
+	sim_begin(&sim);
+	assert_true(quota_table_parse(&table, SLICE_LITERAL("keys,prefix=key-"), error));
+	assert_true(quota_install(sim.nodes[0].store, &table));
+	w = sim.nodes[0].workers[0];
+	name = name_of_primary(&sim, 0, room);
+	replicate_worker_enter(w);
+	replicate_track_writer(w, 7);
+	put(&sim, 0, name, 1);
+	stream_mark_refused(
+	    w->outgoing[1], replicate_position(w), pool_set_of(sim.nodes[0].store, name), false);
+	copy_to(&sim, 0, 1);
+	assert_int_equal(replicas_in_pool_of(w, SLICE_LITERAL("other")), 1);
+	assert_int_equal(replicas_in_pool_of(w, name), 0);
+	sim_stop(&sim);
+}
+
+static void
+with_a_pop(void **state)
+{
+	struct sim sim = {.count = 3, .copies = 2, .memory = 16u << 20, .backlog = 1 << 16};
+	struct replicate_worker *w;
+	char room[NAME_ROOM];
+	struct store_key key;
+	struct slice name;
+
+	(void)state;
+	sim_begin(&sim);
+	w = sim.nodes[0].workers[0];
+	name = name_of_primary(&sim, 0, room);
+	key = store_key(sim.nodes[0].store, name.ptr, name.len);
+	put(&sim, 0, name, 1);
+	assert_true(prospect_is_good(w, &key, 2));
+	copy_to(&sim, 0, 1);
+	assert_false(prospect_is_level(w, replicate_position(w), 1));
+	copy_to(&sim, 0, 2);
+	assert_true(prospect_is_level(w, replicate_position(w), 2));
+	assert_false(prospect_is_level(w, replicate_position(w), 3));
+
+	replicate_worker_enter(w);
+	lacks_gap(w->outgoing[2]->peer, "a test");
+	assert_false(prospect_is_level(w, replicate_position(w), 1));
+	assert_false(prospect_is_good(w, &key, 2));
+	assert_true(prospect_is_good(w, &key, 1));
+	sim_stop(&sim);
+}
+
 int
 main(void)
 {
@@ -276,6 +346,8 @@ main(void)
 	    cmocka_unit_test(with_a_lost_write_of_a_displaced_writer),
 	    cmocka_unit_test(with_a_confirmed_write_before_a_failover),
 	    cmocka_unit_test(with_a_replica_in_doubt),
+	    cmocka_unit_test(with_a_refused_write_to_another_pool),
+	    cmocka_unit_test(with_a_pop),
 	};
 
 	return cmocka_run_group_tests(tests, sim_join, sim_leave);
