@@ -316,6 +316,13 @@ a_replica_deletes_no_source_without_its_copy(void **state)
 }
 
 static void
+a_primary_sends_no_deletion_without_its_copy(void **state)
+{
+	(void)state;
+	fail_transfers(0, BULK_COPY);
+}
+
+static void
 a_replica_keeps_the_source_of_a_failed_move(void **state)
 {
 	(void)state;
@@ -331,6 +338,7 @@ main(void)
 	    cmocka_unit_test(a_resync_begins_when_memory_returns),
 	    cmocka_unit_test(a_primary_sends_a_move_again),
 	    cmocka_unit_test(a_replica_deletes_no_source_without_its_copy),
+	    cmocka_unit_test(a_primary_sends_no_deletion_without_its_copy),
 	    cmocka_unit_test(a_replica_keeps_the_source_of_a_failed_move),
 	};
 

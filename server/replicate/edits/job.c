@@ -170,6 +170,15 @@ add_buckets(struct jobs *jobs)
 	jobs->bucket_count = n;
 }
 
+/* The messages that follow would make the peer apply a group without one of its copies. A new link
+ * begins with the news of the gap instead. */
+static void
+fail(struct jobs *jobs, const char *why)
+{
+	lacks_gap(jobs->peer, why);
+	store_relaxed(&jobs->has_failed, true);
+}
+
 static void
 insert(struct jobs *jobs, const struct store_key *key, enum job_state state, struct job_terms terms)
 {
@@ -179,7 +188,7 @@ insert(struct jobs *jobs, const struct store_key *key, enum job_state state, str
 	if (jobs->count >= 4 * jobs->bucket_count)
 		add_buckets(jobs);
 	if (jobs->buckets == NULL || (job = malloc(sizeof(*job) + key->len)) == NULL) {
-		lacks_gap(jobs->peer, "gap: no memory for a copy");
+		fail(jobs, "gap: no memory for a copy");
 		return;
 	}
 	*job = (struct job){
@@ -315,7 +324,7 @@ jobs_begin_hold(struct jobs *jobs, uint32_t point)
 	if (hold != NULL)
 		return hold;
 	if ((hold = malloc(sizeof(*hold))) == NULL) {
-		lacks_gap(jobs->peer, "gap: no memory to delay writes for a copy");
+		fail(jobs, "gap: no memory to delay writes for a copy");
 		return NULL;
 	}
 	*hold = (struct hold){.point = point, .began = jobs->peer->transport->clock()};

@@ -75,6 +75,7 @@ struct jobs {
 	size_t count, bucket_count;
 	uint32_t unsent[JOB_CLASSES]; /* atomic */
 	uint32_t unsent_mends;        /* atomic */
+	bool has_failed; /* atomic: a job or hold got no memory, so the link must close */
 	LIST_HEAD(, hold) holds, hold_buckets[HOLD_BUCKETS];
 };
 

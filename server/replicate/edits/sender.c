@@ -487,6 +487,7 @@ edit_sender_stop(struct replica_session *session)
 {
 	lock_take(&log_of(session)->lock);
 	take_back_jobs(session);
+	store_relaxed(&follower_of(session)->jobs.has_failed, false);
 	store_release(&follower_of(session)->fit, false);
 	lock_release(&log_of(session)->lock);
 	buffer_fini(&session->sender.out);
@@ -551,7 +552,8 @@ make_messages(struct replica_session *session, uint64_t now)
 static bool
 send_messages(struct replica_session *session, uint64_t now)
 {
-	if (unlikely(session->sender.out.failed)) {
+	if (unlikely(session->sender.out.failed ||
+		load_relaxed(&follower_of(session)->jobs.has_failed))) {
 		session->worker->replicate->transport->fail(session->link);
 		return false;
 	}
