@@ -329,6 +329,18 @@ a_replica_keeps_the_source_of_a_failed_move(void **state)
 	fail_transfers(1, MOVE);
 }
 
+static void
+a_group_without_memory_arrives_whole(void **state)
+{
+	(void)state;
+	start_with_source();
+	failures = (__typeof__(failures)){.is_armed = true, .first = 1};
+	transfer(BULK_COPY);
+	failures.is_armed = false;
+	expect_whole_transfer(SIM_NODES);
+	sim_stop(&sim);
+}
+
 int
 main(void)
 {
@@ -340,6 +352,7 @@ main(void)
 	    cmocka_unit_test(a_replica_deletes_no_source_without_its_copy),
 	    cmocka_unit_test(a_primary_sends_no_deletion_without_its_copy),
 	    cmocka_unit_test(a_replica_keeps_the_source_of_a_failed_move),
+	    cmocka_unit_test(a_group_without_memory_arrives_whole),
 	};
 
 	return cmocka_run_group_tests(tests, sim_join, sim_leave);

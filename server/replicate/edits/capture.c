@@ -14,6 +14,7 @@
 #include "server/core/durable.h"
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/log.h"
+#include "server/replicate/lacks.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/prefetch.h"
@@ -159,6 +160,15 @@ capture_prefetch(const struct replicate_worker *w, uint64_t hash)
 	__builtin_prefetch(&w->replicate->grouped[hash % GROUPED_KEYS], 1);
 }
 
+/* A change leaves its group. A durable replica must not apply it alone, so a mend holds it back. */
+static __attribute__((noinline)) void
+note_torn(const struct replicate_worker *w)
+{
+	for (unsigned i = 0; DURABLE(MEND, w) && i < w->placement.count; i++)
+		if (w->outgoing[i] != NULL)
+			lacks_gap(w->outgoing[i]->peer, "gap: no memory for a transaction");
+}
+
 /* Returns where C goes, or NULL if memory is out. In a full group only an excess has data, so any
  * other change can replace the key's previous one. A script's loop would otherwise overflow memory
  * and the log. */
@@ -176,8 +186,10 @@ place_change(struct replicate *r, struct replication_part *g, const struct group
 		if (previous.nkey == c->nkey && previous.size == c->size && !c->is_excess)
 			return g->changes.data + at;
 	}
-	if ((to = buffer_extend(&g->changes, sizeof(*c) + c->nkey + c->size)) == NULL)
+	if ((to = buffer_extend(&g->changes, sizeof(*c) + c->nkey + c->size)) == NULL) {
+		note_torn(g->worker);
 		return NULL;
+	}
 	if (g->latest != NULL)
 		tombstone_put(g->latest, c->hash, (uint64_t)(to - g->changes.data));
 	(void)add_relaxed(&r->grouped[c->hash % GROUPED_KEYS], 1);
