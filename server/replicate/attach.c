@@ -262,7 +262,9 @@ replicate_on_topology(struct worker *w)
 		some_last |= last[i];
 	}
 	placement.last = some_last ? last : NULL;
-	if (DURABLE_OPTION(FOLLOWERS, w->server->settings) || DURABLE_TOPOLOGY(FOLLOWERS, t))
+	/* With a Redis profile, a refused pop waits for the followers (prospect.h). */
+	if (DURABLE_OPTION(FOLLOWERS, w->server->settings) || DURABLE_TOPOLOGY(FOLLOWERS, t) ||
+	    settings_replace_redis(w->server->settings))
 		find_followers(&placement, t);
 	replicate_set_placement(cw->replicate, &placement);
 }

@@ -111,7 +111,7 @@ struct replicate_placement {
 	const void *stale;
 	bool (*is_stale)(const void *stale, uint32_t point, uint64_t seqno);
 
-	/* Only with --durable. A follower is an eligible replica of some keys of this node. */
+	/* With --durable or a Redis profile. A follower is an eligible replica of this node. */
 	bool is_follower[RING_NODES_MAX];
 	bool is_regular[RING_NODES_MAX];     /* for some of those keys it is no stand-in */
 	uint8_t lowest_rank[RING_NODES_MAX]; /* see cluster/agreement/complete.h */

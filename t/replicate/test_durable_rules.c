@@ -395,6 +395,45 @@ Test(rules, a_pop_that_is_acknowledged_without_a_lease_stays_confirmed)
 	cr_assert_eq(delivered, 1);
 }
 
+/* A Redis profile guards pops without --durable too. */
+Test(rules, a_refused_pop_is_delivered_when_the_replicas_have_caught_up)
+{
+	struct write_waiter pop = {.done = on_done, .pops = true};
+	struct topology_options options;
+
+	sim_stop(&sim);
+	sim.durable = false;
+	sim_begin(&sim);
+	attach_worker();
+	options = *topology_options(topology);
+	options.cluster = SLICE_LITERAL("test");
+	options.durable = false;
+	topology_free(&topology);
+	cr_assert_eq(
+	    topology_parse(&topology, &options, SLICE_LITERAL("a:1,b:1,c:1")), TOPOLOGY_OK);
+	cluster_worker.topology = topology;
+	settings = (struct settings){.profile = PROFILE_REDIS, .sync_replicas = 1};
+	worker.gates_writes = true;
+
+	/* The simulator takes over the followers that a server would find. */
+	replicate_on_topology(&worker);
+	for (unsigned node = 0; node < sim.count; node++)
+		sim.nodes[0].placement.is_follower[node] = enter(0)->placement.is_follower[node];
+	replicate_set_placement(enter(0), &sim.nodes[0].placement);
+	put(&sim, 0, name, 0);
+	settle();
+
+	put(&sim, 0, name, 1);
+	sync_wait(&worker, since, &pop);
+	stream_mark_refused(
+	    enter(0)->outgoing[1], replicate_position(enter(0)), POOL_SET_ALL, false);
+	sync_check(&worker);
+	cr_assert_eq(delivered, 0);
+	settle();
+	sync_check(&worker);
+	cr_assert_eq(delivered, 1);
+}
+
 Test(rules, a_pop_on_one_disk_does_not_outlast_the_lease)
 {
 	struct write_waiter pop = {.done = on_done, .pops = true};
