@@ -392,6 +392,9 @@ run_command(struct conn *c, const struct command_call *call)
 	if (unlikely(!resp_call_init_hashed(&resp, c, cmd, call->key))) {
 		buffer_fini(&c->session->staged);
 		c->session->refused = true;
+		/* The next commands rely on a MULTI, WATCH or EXEC. */
+		if (resp.row->flags & RESP_UNQUEUED)
+			conn_close(c, CONN_ERROR);
 		return false;
 	}
 	(void)worker_clock_ms(c->worker);

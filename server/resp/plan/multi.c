@@ -23,7 +23,7 @@ is_in_multi(const struct resp_call *call)
 	return call->session->divert != NULL;
 }
 
-/* NULL after an error reply. */
+/* NULL after an error reply. C is then closed, or its next commands would run unprotected. */
 static struct resp_multi *
 multi_of(struct conn *c)
 {
@@ -31,10 +31,12 @@ multi_of(struct conn *c)
 
 	if (s->multi != NULL)
 		return s->multi;
-	if ((s->multi = malloc(sizeof(*s->multi))) != NULL)
-		*s->multi = (struct resp_multi){0};
-	else
+	if ((s->multi = malloc(sizeof(*s->multi))) == NULL) {
 		resp_memory_error(c);
+		conn_close(c, CONN_ERROR);
+		return NULL;
+	}
+	*s->multi = (struct resp_multi){0};
 	return s->multi;
 }
 
