@@ -425,6 +425,14 @@ are_replies(struct slice replies, size_t count)
 	return replies.len == 0;
 }
 
+/* False if the coordinator may have found VERDICT itself, so the primary may still hold the locks. */
+static bool
+is_from_primary(enum verdict verdict)
+{
+	return verdict < VERDICT_UNSENT && verdict != VERDICT_NO_MEMORY &&
+	    verdict != VERDICT_REPLY_LOST;
+}
+
 void
 part_conclude(struct part *p, enum verdict verdict)
 {
@@ -446,7 +454,7 @@ part_conclude(struct part *p, enum verdict verdict)
 	if (unlikely(verdict != VERDICT_OK))
 		part_log_verdict(p);
 	p->holds = verdict == VERDICT_OK && !(p->flags & ASK_END);
-	if (!p->holds && !p->is_here && verdict < VERDICT_UNSENT)
+	if (!p->holds && !p->is_here && is_from_primary(verdict))
 		p->has_branch = false;
 	if (!p->holds)
 		part_release(p);
