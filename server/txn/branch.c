@@ -204,8 +204,8 @@ reply_refusal(struct branch *b)
 {
 	const size_t size = outq_bytes(&b->conn->out);
 
-	if (b->conn->out.broken)
-		return OUTCOME_NO_MEMORY;
+	if (b->conn->out.broken) /* OOM would tell the client that nothing was changed */
+		return OUTCOME_REPLY_TOO_LARGE;
 	if (size <= SHORT_REPLY_MAX)
 		return OUTCOME_OK;
 	if (b->conn->out.is_kept)

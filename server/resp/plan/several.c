@@ -35,7 +35,10 @@ stored_call_init(struct stored_call *s, struct conn *c, struct slice bytes)
 	if (bytes.len > 0 && protocol_of(c)->parse(c, bytes, &s->cmd, &error) == PARSE_COMMAND &&
 	    s->cmd.op >= RESP_OP_FIRST)
 		return resp_call_init(&s->call, c, &s->cmd, &s->key);
-	resp_error(c, "ERR the command of this transaction cannot be parsed here");
+	if (bytes.len > 0 && c->session == NULL) /* other steps of the command may still run */
+		resp_reply_interrupted(c, &(struct outcome){.kind = OUTCOME_NO_MEMORY});
+	else
+		resp_error(c, "ERR the command of this transaction cannot be parsed here");
 	return false;
 }
 
