@@ -32,7 +32,8 @@ def run(library, *command):
     """Runs a test in another language. It exits with status 77 if its library is missing."""
     if not shutil.which(command[0]):
         testlib.skip("there is no " + command[0])
-    status = subprocess.run([str(word) for word in command], cwd=client.HERE, timeout=testlib.PATIENCE, check=False).returncode
+    is_download = "install" in command or "create" in command
+    status = subprocess.run([str(word) for word in command], cwd=client.HERE, timeout=600 if is_download else testlib.PATIENCE, check=False).returncode
     if status == testlib.SKIPPED:
         testlib.skip("there is no " + library)
     assert status == 0, "%s ended with %d" % (command[1], status)
