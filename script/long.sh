@@ -3,7 +3,7 @@
 
 # A part that takes more than 20 minutes on two slow cores is divided into this many shards: PART.1,
 # PART.2 and so on. Each shard runs every Nth test, and has its own turn in the rotation.
-declare -A shards=([full_address]=2 [full_plain]=3 [sanitized]=5 [seeds]=2)
+declare -A shards=([full_address]=2 [full_plain]=3 [sanitized]=5 [seeds]=2 [simulations]=3)
 
 # shards_of PART...: prints the shards of each divided part, and the names of the other parts.
 shards_of() {

@@ -9,6 +9,7 @@ EXTRA_DIST += \
 	t/long/hung_disk.c \
 	t/long/larger_runs.txt \
 	t/long/region_faults.py \
+	t/long/simulations.py \
 	t/long/last_runs.txt
 
 t_long_test_rules_SOURCES = t/long/test_rules.c $(SEARCH_SOURCES)

@@ -1,7 +1,5 @@
 #!/usr/bin/python3
-"""Runs the simulators with many more seeds than `make check` does.
-
-With arguments, it runs a range of seeds of the whole-node simulator, for example:
+"""Runs a range of seeds of the whole-node simulator, for example:
 
     RC_BUILDDIR=build/release t/long/simulations.py --first 1 --seeds 100000 --jobs 2
 
@@ -16,7 +14,6 @@ import subprocess
 import sys
 import time
 
-AGREEMENT_ROUNDS = 400
 PIECE = 1000  # seeds per process
 
 
@@ -58,13 +55,6 @@ def main():
     parser.add_argument("--jobs", type=int, default=1, help="processes at a time (default: 1)")
     parser.add_argument("names", nargs="*", help="families of faults, variants or a scenario")
     arguments = parser.parse_args()
-    if len(sys.argv) == 1:
-        status = subprocess.run([program("t/agreement/test_agreement"), str(AGREEMENT_ROUNDS)], check=False).returncode
-        if status != 0:
-            sys.exit(status)
-        for names in ["structures"], ["structures", "single"], ["structures", "slots"], ["journal", "slow-resync"]:
-            if run_whole(argparse.Namespace(**{**vars(arguments), "seeds": arguments.seeds // 5, "names": names})) > 0:
-                sys.exit(1)
     sys.exit(1 if run_whole(arguments) > 0 else 0)
 
 

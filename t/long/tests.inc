@@ -10,7 +10,6 @@ LONG_SCRIPT_TESTS = \
 	t/long/busy_worker.py \
 	t/long/database_groups.py \
 	t/long/durable_rules.py \
-	t/long/durable_simulations.py \
 	t/long/growing_values.py \
 	t/long/hot_keys.py \
 	t/long/hung_disk.py \
@@ -20,7 +19,6 @@ LONG_SCRIPT_TESTS = \
 	t/long/large_cluster.py \
 	t/long/regions.py \
 	t/long/restarts.py \
-	t/long/simulations.py \
 	t/long/steady.py \
 	t/long/advice.py \
 	t/long/everything.py \
