@@ -193,7 +193,8 @@ def addresses_are_announced():
         port, ports = cluster.redis_ports[0].cluster, cluster.redis_ports[2]
 
         def wait_last(address, flags):
-            testlib.wait_for(lambda: not isinstance(slot_ports(port), Error) and lines_of(port)[4][1:3] == ["%s@%d" % (address, cluster.ports[2][1]), flags],
+            wanted = ["%s@%d" % (address, cluster.ports[2][1]), flags]
+            testlib.wait_for(lambda: not isinstance(slot_ports(port), Error) and wanted in [line[1:3] for line in lines_of(port)[4:5]],
                              lambda: "%s %s in %s" % (address, flags, ask(port, "CLUSTER", "NODES")))
 
         voting.stop(last)
