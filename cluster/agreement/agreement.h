@@ -40,6 +40,10 @@ struct agreement_caller {
 	/* The server is to go by MAP, which is valid during the call. Its lease is there, if it needs one. */
 	void (*follow)(void *context, const struct map *map);
 
+	/* A later map has replaced MAP before the server could go by it. The server must still know
+	 * which keys it held in that epoch. */
+	void (*skip)(void *context, const struct map *map);
+
 	/* Asks the authority outside of the cluster, if the node has been given one. agreement_answered follows, and before it there is no other
 	 * request. */
 	void (*ask)(void *context, const struct registry_request *request);

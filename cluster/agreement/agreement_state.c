@@ -144,6 +144,8 @@ take_map(struct agreement *a, const struct map *before, uint64_t now)
 		/* A list that it did not go by gives no lease for a while, either. */
 		if (a->possible && !a->serves)
 			a->before.voted = 0;
+	} else if (a->lease.map != NULL && a->followed < map_epoch(a->lease.map)) {
+		a->options.caller->skip(a->options.context, a->lease.map);
 	}
 	lease_begin(&a->lease, map, a->options.lease);
 	authority_turn(&a->authority, before, map);

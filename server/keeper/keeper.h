@@ -45,6 +45,7 @@ enum keeper_message_type {
 	KEEPER_DIAL, /* there is no connection to the keeper of NODE; there have been COUNT ones */
 	KEEPER_RELEASE, /* give up the keys that the topology TEXT, whose map has DIGEST, takes */
 	KEEPER_FOLLOW, /* go by the topology TEXT, behind which the goal of JOB stands; FLAG: this node has lost its keys, or has none yet, and may get them */
+	KEEPER_SKIP, /* the topology TEXT was decided, but the server will go straight to a later one */
 };
 
 /* Why a node is not a primary, as far as this keeper has heard. For the log only. */

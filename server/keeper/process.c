@@ -156,16 +156,28 @@ message_with(uint32_t type, const struct map *map)
 	return m;
 }
 
-/* It is asked again where it is lost. */
 static void
-on_release(void *keeper, const struct map *next)
+try_to_send(const struct keeper_process *k, uint32_t type, const struct map *map)
 {
-	const struct keeper_process *k = keeper;
-	struct keeper_message *m = message_with(KEEPER_RELEASE, next);
+	struct keeper_message *m = message_with(type, map);
 
 	if (m != NULL)
 		(void)keeper_send(k->server, m, -1);
 	free(m);
+}
+
+/* It is asked again where it is lost. */
+static void
+on_release(void *keeper, const struct map *next)
+{
+	try_to_send(keeper, KEEPER_RELEASE, next);
+}
+
+/* If the message is lost, the server gets the topology from its peers. */
+static void
+on_skip(void *keeper, const struct map *map)
+{
+	try_to_send(keeper, KEEPER_SKIP, map);
 }
 
 /* Tells the server by which map it goes, now or as soon as it listens. */
@@ -283,7 +295,7 @@ learner_rank(void *keeper)
 }
 
 const struct agreement_caller keeper_caller = {
-    on_send, on_save, on_release, on_follow, on_ask, covered_until, learner_rank};
+    on_send, on_save, on_release, on_follow, on_skip, on_ask, covered_until, learner_rank};
 
 /* ---------------------------------------------------------------- what the server says */
 

@@ -177,6 +177,9 @@ void thread_renew_epoch(struct membership_thread *t);
 void thread_publish(struct membership_thread *t, struct topology *top);
 void thread_publish_own(struct membership_thread *t, struct topology *top);
 
+/* Whether EPOCH follows topologies that this node has missed and not learned. */
+bool thread_lacks_topologies(const struct membership_thread *t, uint64_t epoch);
+
 /* ---------------------------------------------------------------- requests.c */
 
 void requests_init(struct membership_thread *t);

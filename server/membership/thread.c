@@ -70,14 +70,12 @@ thread_publish(struct membership_thread *t, struct topology *top)
 	thread_note_met(t);
 }
 
-/* Whether TOP follows topologies that this node has missed and not learned. */
-static bool
-lacks_some_before(const struct membership_thread *t, const struct topology *top)
+bool
+thread_lacks_topologies(const struct membership_thread *t, uint64_t epoch)
 {
 	uint64_t present = topology_epoch(t->cluster->topology);
 
-	return topology_epoch(top) > present + 1 &&
-	    !history_has(&t->cluster->history, present + 1, topology_epoch(top));
+	return epoch > present + 1 && !history_has(&t->cluster->history, present + 1, epoch);
 }
 
 /* Keeps the later one of TOP, which is the function's, and the topology that waits already. */
@@ -98,7 +96,7 @@ postpone(struct membership_thread *t, struct topology *top)
 static bool
 must_wait(const struct membership_thread *t, const struct topology *top)
 {
-	return lacks_some_before(t, top) || release_is_awaited(t, top);
+	return thread_lacks_topologies(t, topology_epoch(top)) || release_is_awaited(t, top);
 }
 
 /* Publishes the topology that waits when it need not any more, or has waited for long enough. */
@@ -255,6 +253,7 @@ member_tick(struct membership_thread *t)
 	joining_tick(t);
 	addresses_tick(t);
 	publish_postponed(t);
+	votes_follow_postponed(t);
 	identity_tick(t);
 	recovery_tick(t);
 	growth_tick(t);

@@ -25,7 +25,7 @@ enum state {
 	STARTED,    /* the process started without it */
 	DISCARDED,  /* the node discarded it */
 	LEARNING,   /* the range is new here, or stale, and a former holder can supply it */
-	ORPHANED,   /* the node became the primary when no former holder could */
+	ORPHANED,   /* the node is the primary, and no former holder can */
 	SACRIFICED, /* the primary discarded it, although no replica could supply it */
 };
 
@@ -316,7 +316,8 @@ struct change {
 static void
 change_sector(struct custody *c, struct sector *s, const struct change *change)
 {
-	const bool is_promoted = change->holders.is_primary && !s->is_primary;
+	const bool needs_supplier =
+	    change->holders.is_primary && (!s->is_primary || s->state == HELD);
 	const bool is_new = s->state == NOT_HELD || change->drops;
 	enum state state = s->state;
 
@@ -332,7 +333,7 @@ change_sector(struct custody *c, struct sector *s, const struct change *change)
 		return;
 	if (is_new && c->is_current)
 		s->since = (uint32_t)change->epoch;
-	if (c->is_current && is_promoted && change->is_orphaned)
+	if (c->is_current && needs_supplier && change->is_orphaned)
 		state = ORPHANED;
 	else if (state <= HELD || state == ORPHANED)
 		state = c->is_current ? LEARNING : STARTED;
@@ -358,10 +359,11 @@ custody_pass(struct replicate *r, const struct topology *from, const struct topo
 		if (s == end)
 			continue;
 		change.holders = holders_of(c, to, &arc);
-		if (change.holders.has_self && dropped != NULL) {
+		if (change.holders.has_self) {
 			const struct holders before = holders_of(c, from, &arc);
 
-			change.drops = before.count > 0 && map_set_has(dropped, before.nodes[0]);
+			if (dropped != NULL && before.count > 0)
+				change.drops = map_set_has(dropped, before.nodes[0]);
 			change.is_orphaned =
 			    before.count > 0 && !has_supplier(from, &before, to, &change.holders);
 			drops_last_copy |=

@@ -93,6 +93,14 @@ on_follow(void *context, const struct map *map)
 }
 
 static void
+on_skip(void *context, const struct map *map)
+{
+	const struct assembly_node *n = context;
+
+	ASSERT(map_epoch(map) < map_epoch(n->agreement.voter.vote.map));
+}
+
+static void
 on_ask(void *context, const struct registry_request *request)
 {
 	struct assembly_node *n = context;
@@ -126,7 +134,7 @@ learner_rank(void *node)
 }
 
 static const struct agreement_caller caller = {
-    on_send, on_save, on_release, on_follow, on_ask, covered_until, learner_rank};
+    on_send, on_save, on_release, on_follow, on_skip, on_ask, covered_until, learner_rank};
 
 /* ---------------------------------------------------------------- a node */
 

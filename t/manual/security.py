@@ -49,15 +49,6 @@ def wait_for_voters(page):
     testlib.wait_for(lambda: metrics.run("Dashboard, metrics and probes", 1).split()[1] == "3", "three voters")
 
 
-def explain_miss(page):
-    """Shows whether the item is lost, and which node has answered for it."""
-    return page.shell("""set +e
-        ringctl status
-        ringctl stats | grep -E 'get_|_items|evictions|fallback|forwarded|stale'
-        for host in 10.0.0.1 10.0.0.3 10.0.0.4; do ringctl -s $host get user:42; done
-        true""")
-
-
 def replace_a_node(page):
     page.machines.stop(2)
     pool_client = page.text("Stay logged in after a reconnect", 1)
@@ -66,7 +57,7 @@ def replace_a_node(page):
     runner.Page(page.machines, "doc/recovery.md").run("Replace a failed node", 0, 1)
     names = [node.split("=")[0] for node in page.shell("ringctl nodes list").split(",")]
     assert sorted(names) == ["a", "c", "d"], names
-    assert page.shell("ringctl -s 10.0.0.4 get user:42 || echo failed").strip() == "Ada", explain_miss(page)
+    assert page.shell("ringctl -s 10.0.0.4 get user:42").strip() == "Ada"
 
 
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")

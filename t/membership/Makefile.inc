@@ -64,6 +64,7 @@ t_membership_test_whole_SOURCES = \
 	t/membership/judge_queues.c t/membership/judge_queues.h \
 	t/membership/scenarios.c \
 	t/membership/scenario_clients.c \
+	t/membership/scenario_epochs.c \
 	t/membership/test_whole.c \
 	$(WHOLE_FILES)
 WHOLE_FILES = \

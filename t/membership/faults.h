@@ -97,4 +97,10 @@ void drained_node_stalls(struct round *r);
 void promoted_node_frees_receipt(struct round *r);
 void retry_is_logged(struct round *r);
 
+/* ---------------------------------------------------------------- scenario_epochs.c */
+
+void keeper_skips_epoch(struct round *r);
+void keeper_misses_epoch(struct round *r);
+void missed_epoch_costs_last_copies(struct round *r);
+
 #endif

@@ -698,5 +698,8 @@ const struct scenario scenarios[] = {
     {"lease-end-pipeline", client_stays_connected, {THREE}},
     {"promoted-receipt", promoted_node_frees_receipt, {THREE, RECEIPTS}},
     {"logged-retry", retry_is_logged, {THREE, RECEIPTS}},
+    {"skipped-epoch", keeper_skips_epoch, {THREE}},
+    {"missed-epoch", keeper_misses_epoch, {THREE}},
+    {"unknown-epoch", missed_epoch_costs_last_copies, {.count = 5, .replicas = 1}},
     {.name = NULL},
 };

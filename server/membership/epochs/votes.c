@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <openssl/ssl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/atomics.h"
@@ -39,6 +40,9 @@
 
 /* The keeper asks for keys each 20 ms as long as it needs them. */
 #define GIVEN_UP_MS 500u
+
+/* How long a primary waits for its peers to send the topologies that it has missed. */
+#define MISSED_WAIT_MS 1000u
 
 /* ---------------------------------------------------------------- the owner of the process */
 
@@ -513,13 +517,19 @@ note_job(struct membership_thread *t, const struct keeper_message *m)
 		events_on_job(t, m->job, m->job_state, goal);
 }
 
+static struct slice
+topology_in(const struct keeper_message *m)
+{
+	return slice_of(m->text, m->length - m->goal);
+}
+
 static void
-on_follow(struct membership_thread *t, const struct keeper_message *m)
+follow(struct membership_thread *t, const struct keeper_message *m)
 {
 	uint64_t epoch = topology_epoch(t->cluster->topology);
 	struct topology *top;
 
-	if (topology_decode(&top, slice_of(m->text, m->length - m->goal)) != TOPOLOGY_OK) {
+	if (topology_decode(&top, topology_in(m)) != TOPOLOGY_OK) {
 		top = NULL;
 	} else if (m->epoch < epoch) {
 		urge_voters(t, top);
@@ -547,6 +557,62 @@ on_follow(struct membership_thread *t, const struct keeper_message *m)
 	inherit_tell_keeper(t->cluster);
 }
 
+/* Whether following M now would leave this node a primary without its items. A cache drops all
+ * items if it does not know a topology that it has missed (publish.c). */
+static bool
+would_lose_items(const struct membership_thread *t, const struct keeper_message *m)
+{
+	struct topology *top;
+	unsigned self;
+	bool loses;
+
+	if (!t->votes.followed || m->flag || !thread_lacks_topologies(t, m->epoch) ||
+	    topology_decode(&top, topology_in(m)) != TOPOLOGY_OK)
+		return false;
+	loses = !topology_is_durable(top) && topology_find_id(top, t->cluster->node_id, &self) &&
+	    topology_node(top, self)->eligible;
+	topology_free(&top);
+	return loses;
+}
+
+/* M replaces a postponed message, and inherits its deadline. */
+static void
+on_follow(struct membership_thread *t, const struct keeper_message *m)
+{
+	struct votes *v = &t->votes;
+
+	if (v->postponed != NULL)
+		history_learn(&t->cluster->history, topology_in(v->postponed));
+	else
+		v->postponed_at = monotonic_ms();
+	free(v->postponed);
+	v->postponed = would_lose_items(t, m) ? malloc(sizeof(*m)) : NULL;
+	if (v->postponed == NULL) {
+		follow(t, m);
+		return;
+	}
+	*v->postponed = *m;
+	log_debug("topology epoch %llu waits for earlier ones", (unsigned long long)m->epoch);
+}
+
+void
+votes_follow_postponed(struct membership_thread *t)
+{
+	struct keeper_message *m = t->votes.postponed;
+
+	if (m == NULL)
+		return;
+	if (thread_lacks_topologies(t, m->epoch)) {
+		if (monotonic_ms() - t->votes.postponed_at < MISSED_WAIT_MS)
+			return;
+		log_warn("no peer has sent the topologies that this node missed before epoch %llu",
+		    (unsigned long long)m->epoch);
+	}
+	t->votes.postponed = NULL;
+	follow(t, m);
+	free(m);
+}
+
 static void
 on_message(evutil_socket_t fd, short what, void *thread)
 {
@@ -563,6 +629,8 @@ on_message(evutil_socket_t fd, short what, void *thread)
 			on_release(t, &m);
 		else if (m.type == KEEPER_FOLLOW)
 			on_follow(t, &m);
+		else if (m.type == KEEPER_SKIP)
+			history_learn(&t->cluster->history, topology_in(&m));
 	}
 	if (!ended)
 		return;
@@ -613,5 +681,6 @@ votes_fini(struct membership_thread *t)
 	if (t->votes.hear != NULL)
 		event_free(t->votes.hear);
 	topology_free(&t->votes.released);
+	free(t->votes.postponed);
 	supervise_fini(t);
 }

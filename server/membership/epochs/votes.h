@@ -14,6 +14,7 @@
 #include "cluster/agreement/map.h"
 
 struct cluster;
+struct keeper_message;
 struct map_set;
 struct membership_thread;
 struct session;
@@ -43,6 +44,9 @@ struct votes {
 	uint64_t operators;   /* the epoch of the last topology that an operator gave this node */
 	bool followed;        /* the keeper has told which list holds */
 	bool explained;       /* the log has told why no vote is possible */
+
+	struct keeper_message *postponed; /* a KEEPER_FOLLOW that waits for earlier topologies */
+	uint64_t postponed_at;            /* as monotonic_ms */
 };
 
 /* The length of a lease with these settings, in nanoseconds. */
@@ -76,6 +80,9 @@ void votes_fini(struct membership_thread *t);
 
 /* Tells the keeper what has changed, every 20 ms. */
 void votes_tick(struct membership_thread *t);
+
+/* Publishes a decided topology that has waited for the ones before it, if the wait is over. */
+void votes_follow_postponed(struct membership_thread *t);
 
 /* Asks for TOP as the next list. */
 void votes_wish(struct membership_thread *t, const struct topology *top);

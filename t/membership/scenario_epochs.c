@@ -1,0 +1,139 @@
+/* t/membership/scenario_epochs.c: the scenarios (scenarios.c) in which the node C stays a primary
+ * while it misses an epoch. Its workers hear nothing meanwhile, so no resync hides a drop. */
+#include "base/losses.h"
+#include "t/membership/faults.h"
+
+enum { A, B, C, D, E };
+
+#define NODE(i) (1u << (i))
+
+static const struct topology *
+topology_at(const struct round *r, unsigned node)
+{
+	return r->all.nodes[node].cluster->topology;
+}
+
+static void
+stall_links(struct round *r, bool stalled)
+{
+	struct whole_end *e;
+
+	LIST_FOREACH(e, &r->all.nodes[C].ends, entry)
+		e->stalled = stalled;
+	r->all.nodes[C].worker_due = 0;
+}
+
+static void
+run_stalled(struct round *r, unsigned milliseconds)
+{
+	while (milliseconds-- > 0) {
+		stall_links(r, true);
+		judge_run(&r->judge, 1);
+	}
+}
+
+/* Has the voters decide a topology with the first COUNT nodes. */
+static void
+decide(struct round *r, size_t count)
+{
+	const struct topology *present = topology_at(r, A);
+	struct topology_options options = *topology_options(present);
+	struct topology_node nodes[WHOLE_NODES];
+	struct topology *next;
+
+	options.epoch++;
+	for (unsigned i = 0; i < count; i++)
+		nodes[i] = *topology_node(present, i);
+	ASSERT(topology_of_nodes(&next, &options, nodes, count) == TOPOLOGY_OK);
+	membership_thread_offer(r->all.nodes[A].cluster->thread, 0, topology_encode(next));
+	topology_free(&next);
+	for (unsigned ms = 0; topology_epoch(topology_at(r, A)) < options.epoch; ms++) {
+		ASSERT(ms < 200);
+		run_stalled(r, 1);
+	}
+}
+
+static void
+block(struct round *r, bool both_ways, bool blocked)
+{
+	for (unsigned i = 0; i < r->all.options.count; i++) {
+		if (i == C)
+			continue;
+		whole_block(&r->all, C, i, blocked);
+		if (both_ways)
+			whole_block(&r->all, i, C, blocked);
+	}
+}
+
+/* C's keeper gets no lease for two epochs. If it IS_DEAF, it does not even hear of them. */
+static void
+miss_two_epochs(struct round *r, size_t count, bool is_deaf)
+{
+	r->judge.rests = true;
+	judge_run(&r->judge, 200);
+	block(r, is_deaf, true);
+	decide(r, count);
+	decide(r, count);
+	block(r, is_deaf, false);
+}
+
+static void
+expect_items(struct round *r)
+{
+	char value[16];
+
+	for (unsigned key = 0; key < JUDGE_KEYS; key++)
+		if (((r->judge.nodes[C].keys & JUDGE_COLD) >> key & 1) &&
+		    judge_peek(&r->judge, C, key, value) == 0)
+			judge_fail(&r->judge, key, "lost: its primary has dropped it");
+}
+
+static void
+expect_last_epoch(struct round *r)
+{
+	if (topology_epoch(topology_at(r, C)) != topology_epoch(topology_at(r, A)))
+		judge_fail(&r->judge, JUDGE_KEYS, "unsettled: c lacks the last topology");
+}
+
+/* The keeper knows the missed topology, so the server needs no peer. */
+void
+keeper_skips_epoch(struct round *r)
+{
+	miss_two_epochs(r, r->all.options.count, false);
+	run_stalled(r, 400);
+	expect_last_epoch(r);
+	expect_items(r);
+	stall_links(r, false);
+}
+
+/* The server waits until a peer has sent the missed topology. */
+void
+keeper_misses_epoch(struct round *r)
+{
+	miss_two_epochs(r, r->all.options.count, true);
+	run_stalled(r, 400);
+	stall_links(r, false);
+	for (unsigned ms = 0; ms < 300; ms++) {
+		expect_items(r);
+		judge_run(&r->judge, 1);
+	}
+	expect_last_epoch(r);
+}
+
+/* A dead replica is removed in the missed epoch, and no peer sends that topology in time. */
+void
+missed_epoch_costs_last_copies(struct round *r)
+{
+	judge_fill(&r->judge, A, 500, 10);
+	judge_run(&r->judge, 300);
+	act_kill(r, NODE(E), false);
+	judge_note_failure(&r->judge, NODE(C), JUDGE_UNNOTICED);
+	miss_two_epochs(r, E, true);
+	losses_reset();
+	run_stalled(r, 1300);
+	stall_links(r, false);
+	await_failover(r);
+	if (losses_total().items == 0)
+		judge_fail(&r->judge, JUDGE_KEYS, "lost: c has dropped last copies in silence");
+	r->all.options.count = E;
+}
