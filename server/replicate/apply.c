@@ -172,7 +172,7 @@ apply_note_put(const struct apply_context *ctx, bool is_stored)
 	if (unlikely(record->warmth > STORE_COLD) && is_stored)
 		store_warm(st, &ctx->key, record->warmth);
 	if (unlikely(ctx->anti_entropy))
-		custody_note_fetch(ctx->session, record->seqno);
+		custody_note_fetch(ctx->session, record->key, record->seqno);
 	if (is_stored && ctx->anti_entropy &&
 	    (ctx->found ||
 		!headroom_may_have_evicted(ctx->session->worker->replicate, record->seqno)))

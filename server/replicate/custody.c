@@ -25,8 +25,9 @@ enum state {
 	STARTED,    /* the process started without it */
 	DISCARDED,  /* the node discarded it */
 	LEARNING,   /* the range is new here, or stale, and a former holder can supply it */
-	ORPHANED,   /* the node is the primary, and no former holder can */
+	ORPHANED,   /* the node became the primary when no former holder could */
 	SACRIFICED, /* the primary discarded it, although no replica could supply it */
+	FORGOTTEN,  /* the primary dropped it after unknown topologies, so any replica may be new */
 };
 
 struct sector {
@@ -36,7 +37,8 @@ struct sector {
 	uint32_t since;  /* a resync must be of this epoch, or a later one */
 	uint8_t state;
 	bool is_primary;
-	bool was_held; /* before it went missing, so DROPPED has all of its items */
+	bool was_held;    /* before it went missing, so DROPPED has all of its items */
+	bool has_fetched; /* atomic: a resync has brought an item since it was FORGOTTEN */
 };
 
 struct custody {
@@ -46,6 +48,7 @@ struct custody {
 	bool
 	    is_current; /* it has reached the peers' topology; earlier changes were another process's */
 	bool has_missing;
+	bool has_forgotten; /* atomic: a sector may be FORGOTTEN */
 	uint64_t review_at;
 	unsigned shift; /* a sector has 2^SHIFT points */
 	uint32_t count;
@@ -137,14 +140,21 @@ view_peers(struct replicate *r, struct review *v)
 	}
 }
 
+/* Holders that have sent none of the dropped items never had them. */
+static enum outcome
+judge_forgotten(const struct sector *s)
+{
+	return load_relaxed(&s->dropped) > 0 && !load_relaxed(&s->has_fetched) ? LOST : REFILLED;
+}
+
 /* A replica has what its primary has. The primary answers for the rest, except for the items that
  * this node has discarded as an earlier primary. */
 static enum outcome
 judge(const struct custody *c, const struct review *v, const struct sector *s,
     const struct holders *h)
 {
-	const bool answers =
-	    h->is_primary || (s->state == DISCARDED && load_relaxed(&s->dropped_own) > 0);
+	const bool answers = h->is_primary || s->state == FORGOTTEN ||
+	    (s->state == DISCARDED && load_relaxed(&s->dropped_own) > 0);
 	const bool needs_memory = answers && s->state != LEARNING;
 	bool awaits = !answers || !v->may_judge;
 
@@ -158,9 +168,11 @@ judge(const struct custody *c, const struct review *v, const struct sector *s,
 			continue;
 		if (peer->resynced < s->since)
 			awaits |= !peer->is_absent;
-		else if (peer->remembers || !needs_memory)
+		else if (s->state != FORGOTTEN && (peer->remembers || !needs_memory))
 			return REFILLED;
 	}
+	if (s->state == FORGOTTEN && !awaits)
+		return judge_forgotten(s);
 	return awaits ? AWAITED : LOST;
 }
 
@@ -231,6 +243,8 @@ review(struct replicate *r, const struct topology *t, bool may_judge)
 			s->state = h.has_self ? HELD : NOT_HELD;
 		}
 	}
+	if (!c->has_missing)
+		store_relaxed(&c->has_forgotten, false);
 	report(r, &v, held);
 }
 
@@ -311,13 +325,13 @@ struct change {
 	struct holders holders;
 	uint64_t epoch;
 	bool drops, is_orphaned;
+	bool is_unknown; /* the node has missed topologies */
 };
 
 static void
 change_sector(struct custody *c, struct sector *s, const struct change *change)
 {
-	const bool needs_supplier =
-	    change->holders.is_primary && (!s->is_primary || s->state == HELD);
+	const bool is_promoted = change->holders.is_primary && !s->is_primary;
 	const bool is_new = s->state == NOT_HELD || change->drops;
 	enum state state = s->state;
 
@@ -333,7 +347,13 @@ change_sector(struct custody *c, struct sector *s, const struct change *change)
 		return;
 	if (is_new && c->is_current)
 		s->since = (uint32_t)change->epoch;
-	if (c->is_current && needs_supplier && change->is_orphaned)
+	if (change->is_unknown) {
+		store_relaxed(&s->has_fetched, false);
+		store_relaxed(&c->has_forgotten, true);
+	}
+	if (c->is_current && change->is_unknown && s->is_primary && state == HELD)
+		state = FORGOTTEN;
+	else if (c->is_current && is_promoted && change->is_orphaned)
 		state = ORPHANED;
 	else if (state <= HELD || state == ORPHANED)
 		state = c->is_current ? LEARNING : STARTED;
@@ -354,16 +374,17 @@ custody_pass(struct replicate *r, const struct topology *from, const struct topo
 		review(r, from, false);
 	while (arcs_next(&arc)) {
 		struct sector *s = sector_from(c, arc.begin), *end = sector_from(c, arc.end);
-		struct change change = {.epoch = topology_epoch(to), .drops = dropped == NULL};
+		struct change change = {.epoch = topology_epoch(to),
+		    .drops = dropped == NULL,
+		    .is_unknown = dropped == NULL};
 
 		if (s == end)
 			continue;
 		change.holders = holders_of(c, to, &arc);
-		if (change.holders.has_self) {
+		if (change.holders.has_self && dropped != NULL) {
 			const struct holders before = holders_of(c, from, &arc);
 
-			if (dropped != NULL && before.count > 0)
-				change.drops = map_set_has(dropped, before.nodes[0]);
+			change.drops = before.count > 0 && map_set_has(dropped, before.nodes[0]);
 			change.is_orphaned =
 			    before.count > 0 && !has_supplier(from, &before, to, &change.holders);
 			drops_last_copy |=
@@ -435,10 +456,16 @@ custody_note_drop(struct replicate_worker *w, struct slice key, const struct sto
 }
 
 void
-custody_note_fetch(struct replica_session *session, uint64_t seqno)
+custody_note_fetch(struct replica_session *session, struct slice key, uint64_t seqno)
 {
+	struct custody *c = session->worker->replicate->custody;
 	struct replicate_peer *peer = session->peer;
 
+	if (c != NULL && load_relaxed(&c->has_forgotten)) {
+		const uint32_t point = placement_point(session->worker, key);
+
+		store_relaxed(&c->sectors[point >> c->shift].has_fetched, true);
+	}
 	if (seqno <= load_relaxed(&peer->loaded_version) && !load_relaxed(&peer->sent_loaded))
 		store_relaxed(&peer->sent_loaded, true);
 }

@@ -56,8 +56,8 @@ void custody_tick(struct replicate *r, const struct topology *t, bool serves);
 /* The item of KEY is dropped, because it may be stale. Its stripe is locked. */
 void custody_note_drop(struct replicate_worker *w, struct slice key, const struct store_view *view);
 
-/* A resync has brought an item with SEQNO. */
-void custody_note_fetch(struct replica_session *session, uint64_t seqno);
+/* A resync has brought the item of KEY, with SEQNO. */
+void custody_note_fetch(struct replica_session *session, struct slice key, uint64_t seqno);
 
 /* Whether this node lacks the peer's item because it started the range of KEY empty. */
 bool custody_has_lost(const struct replica_session *session, struct slice key, uint64_t seqno);

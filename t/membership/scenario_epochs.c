@@ -120,20 +120,30 @@ keeper_misses_epoch(struct round *r)
 	expect_last_epoch(r);
 }
 
-/* A dead replica is removed in the missed epoch, and no peer sends that topology in time. */
+/* No peer sends the missed topology in time, so C drops its items. Returns the reported loss. */
+static uint64_t
+drop_after_unknown_epoch(struct round *r, size_t count)
+{
+	judge_note_failure(&r->judge, NODE(C), JUDGE_UNNOTICED);
+	miss_two_epochs(r, count, true);
+	losses_reset();
+	run_stalled(r, 1300);
+	stall_links(r, false);
+	await_failover(r);
+	return losses_total().items;
+}
+
+/* The first time, the replicas have the items. Then a dead one is removed in the missed epoch. */
 void
 missed_epoch_costs_last_copies(struct round *r)
 {
 	judge_fill(&r->judge, A, 500, 10);
 	judge_run(&r->judge, 300);
+	if (drop_after_unknown_epoch(r, WHOLE_NODES) > 0)
+		judge_fail(&r->judge, JUDGE_KEYS, "lost: items that a replica has");
+	judge_settle(&r->judge);
 	act_kill(r, NODE(E), false);
-	judge_note_failure(&r->judge, NODE(C), JUDGE_UNNOTICED);
-	miss_two_epochs(r, E, true);
-	losses_reset();
-	run_stalled(r, 1300);
-	stall_links(r, false);
-	await_failover(r);
-	if (losses_total().items == 0)
+	if (drop_after_unknown_epoch(r, E) == 0)
 		judge_fail(&r->judge, JUDGE_KEYS, "lost: c has dropped last copies in silence");
 	r->all.options.count = E;
 }
