@@ -102,6 +102,11 @@ part_races() {
 	build_threads && tests long-threads build/threads check-threads-faults
 }
 
+part_everything() {
+	build_address && tests long-everything-address build/address check-everything
+	build_threads && tests long-everything-threads build/threads check-everything
+}
+
 part_fuzz() {
 	run build-fuzz "$step_limit" build_tree build/fuzz "${strict[@]}" --enable-fuzzers --enable-sanitize=address,undefined \
 		CC=clang "${sanitized[0]}" &&

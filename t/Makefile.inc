@@ -115,7 +115,7 @@ run-tests: test-programs
 	@srcdir='$(abs_srcdir)'; export srcdir; $(RC_TEST_ENVIRONMENT) \
 	$(PYTHON3) $(srcdir)/script/run_tests.py $(TESTS)
 
-# Scripts whose result depends on when their random faults strike: script/test long replication.
+# Scripts whose result depends on when their random faults strike: script/test long replication timing.
 RANDOM_FAULT_TESTS = t/forward/stall.py t/replicate/absences.py t/replicate/converge.py
 # script/test runs these before it builds anything.
 LINT_TESTS = t/house/format.py t/house/lint.py
@@ -210,10 +210,12 @@ check-sanitized-rest:
 # The other parts of script/test long, which sets TEST_FORM=full.
 OLD_RELEASE_TESTS = t/upgrade/% $(call tests_with,^import release)
 PLAIN_FULL = $(filter-out $(OLD_RELEASE_TESTS),$(filter $(SHORTENED),$(PLAIN_REST) $(THREAD_SCRIPT_TESTS) $(FULL_ONLY_TESTS)))
+# The tests that another part runs whole, with the same settings and larger counts.
+RUN_LARGER = t/agreement/test_rules $(shell sed -E '/--(only|defaults)/d; s/^[0-9]+x //' $(srcdir)/t/long/larger_runs.txt | grep -o '^t/[^ ]*')
 check-plain-full:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(PLAIN_FULL))
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter-out $(RUN_LARGER),$(PLAIN_FULL)))
 check-seeds:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter-out $(HOUSE_TESTS) $(PLAIN_FULL) $(OLD_RELEASE_TESTS),$(PLAIN_TESTS)))
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter-out $(HOUSE_TESTS) $(PLAIN_FULL) $(OLD_RELEASE_TESTS) $(RUN_LARGER),$(PLAIN_TESTS)))
 check-sanitized-full:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call sanitized,$(filter $(SHORTENED) $(PLAIN_INSTEAD) $(THREAD_SCRIPT_TESTS),$(SANITIZED_TESTS)))
 check-old-releases:
@@ -230,6 +232,8 @@ check-mode:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(MODE_TESTS))
 check-timing:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(shell grep -o '^t/[^ ]*' $(srcdir)/t/timing_dependent.txt)'
+check-everything:
+	TEST_LIMIT=$${TEST_LIMIT:-5400} $(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS=t/long/everything.py check_PROGRAMS=
 check-unstable:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK:check=run-tests) TESTS=--unstable
 # PART=name selects a section of t/long/larger_runs.txt.
@@ -248,4 +252,4 @@ check-long:
 
 .PHONY: test-programs run-tests check-plain check-plain-rest check-quick check-threads check-threads-rest check-threads-faults check-sanitized \
 	check-sanitized-rest check-plain-full check-sanitized-full check-old-releases \
-	check-coverage check-sanitized-faults check-seeds check-tls check-larger check-mode check-timing check-unstable check-long
+	check-coverage check-sanitized-faults check-seeds check-tls check-larger check-mode check-timing check-everything check-unstable check-long
