@@ -204,7 +204,8 @@ def setting(story):
 
 
 if __name__ == "__main__":
-    arguments = testlib.arguments_of(__doc__, keys=sized(10000, 1000000))
+    # A sanitizer makes the script ten times slower, and --script-timeout stays at its default.
+    arguments = testlib.arguments_of(__doc__, keys=sized(10000, 50000 if testlib.is_sanitized() else 1000000))
     testlib.tell([invalidate, invalidate_on_three, more_keys_than_a_transaction, full_story(waiting_is_not_running), replica_restarts,
                   full_story(primary_restarts), primary_is_drained, primary_is_removed, change_gives_up, durable_script_has_no_timeout,
                   stop_waits_for_script, second_limit, survives_rolling_restart], arguments, setting, arguments.keys)
