@@ -83,9 +83,10 @@ class FaultCluster:
     def entry(self, node):
         return self.servers.entry(node)
 
-    def start(self, node, wrong_secret=False, piped_log=False):
+    def start(self, node, wrong_secret=False, piped_log=False, options=()):
         os.makedirs(self._state_dir(node), exist_ok=True)
-        options = ["--state-dir=" + self._state_dir(node)] if self.setup.state_dir else []
+        options = list(options)
+        options += ["--state-dir=" + self._state_dir(node)] if self.setup.state_dir else []
         options += ["--secret=" + self.wrong_secret.name] if wrong_secret else []
         self.processes[node] = self.servers.launch(node, *options, piped_log=piped_log).process
 
