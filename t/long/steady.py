@@ -16,8 +16,10 @@ import threading
 import time
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", name) for name in ("lib", "membership")]
-import growing  # noqa: E402
 import testlib  # noqa: E402
+
+testlib.PATIENCE = 600.0  # run_ringctl() reads its default timeout when growing imports it
+import growing  # noqa: E402
 
 LOAD = ["--connections=16", "--value-size=100", "--ratio=10:1"]
 SECONDS = 10  # of each load
@@ -126,7 +128,6 @@ def story(cluster, arguments):
 
 def main():
     arguments = testlib.arguments_of(__doc__, items=100000, increments=100000, share=3, strict=0)
-    testlib.PATIENCE = 600.0
     with testlib.Cluster(3, growing.OPTIONS, arguments.seed) as cluster:
         story(cluster, arguments)
 
