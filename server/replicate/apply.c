@@ -173,6 +173,8 @@ apply_note_put(const struct apply_context *ctx, bool is_stored)
 		store_warm(st, &ctx->key, record->warmth);
 	if (unlikely(ctx->anti_entropy))
 		custody_note_fetch(ctx->session, record->key, record->seqno);
+	if (unlikely(ctx->self_is_primary) && is_stored && !ctx->found)
+		custody_note_return(ctx->session->worker, record->key);
 	if (is_stored && ctx->anti_entropy &&
 	    (ctx->found ||
 		!headroom_may_have_evicted(ctx->session->worker->replicate, record->seqno)))

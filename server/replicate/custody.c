@@ -28,13 +28,15 @@ enum state {
 	ORPHANED,   /* the node became the primary when no former holder could */
 	SACRIFICED, /* the primary discarded it, although no replica could supply it */
 	FORGOTTEN,  /* the primary dropped it after unknown topologies, so any replica may be new */
+	BEHIND, /* the node dropped it when it became the primary, and a replica can supply it */
 };
 
 struct sector {
 	uint64_t lost_until; /* atomic: the primary never got the versions up to this; 0 = it did */
 	uint32_t dropped,
-	    dropped_own; /* atomic: items since it was last held; those as the primary */
-	uint32_t since;  /* a resync must be of this epoch, or a later one */
+	    dropped_own;   /* atomic: items since it was last held; those as the primary */
+	uint32_t returned; /* atomic: items that replicas have given back to the primary since */
+	uint32_t since;    /* a resync must be of this epoch, or a later one */
 	uint8_t state;
 	bool is_primary;
 	bool was_held;    /* before it went missing, so DROPPED has all of its items */
@@ -89,6 +91,7 @@ set_missing(struct custody *c, struct sector *s, enum state state, uint64_t vers
 		s->was_held = s->state == HELD;
 		store_relaxed(&s->dropped, 0);
 		store_relaxed(&s->dropped_own, 0);
+		store_relaxed(&s->returned, 0);
 	}
 	s->state = (uint8_t)state;
 	store_relaxed(&s->lost_until, s->is_primary ? version : 0);
@@ -147,6 +150,38 @@ judge_forgotten(const struct sector *s)
 	return load_relaxed(&s->dropped) > 0 && !load_relaxed(&s->has_fetched) ? LOST : REFILLED;
 }
 
+static uint32_t
+unreturned(const struct sector *s)
+{
+	const uint32_t dropped = load_relaxed(&s->dropped), returned = load_relaxed(&s->returned);
+
+	return dropped > returned ? dropped - returned : 0;
+}
+
+/* The primary serves before the refill, so a client may miss an item and create its key again. That
+ * replaces the replicas' copies. Any replica may be the one that has an item. */
+static enum outcome
+judge_behind(const struct custody *c, const struct review *v, const struct sector *s,
+    const struct holders *h)
+{
+	bool has_resynced = false;
+
+	for (unsigned i = 0; i < h->count; i++) {
+		const struct topology_node *node = topology_node(v->t, h->nodes[i]);
+		const struct peer_view *peer = &v->peers[h->nodes[i]];
+
+		if (node->id == c->self || !node->eligible)
+			continue;
+		if (peer->resynced >= s->since)
+			has_resynced = true;
+		else if (!peer->is_absent)
+			return AWAITED;
+	}
+	if (!has_resynced)
+		return v->may_judge ? LOST : AWAITED;
+	return unreturned(s) > 0 ? LOST : REFILLED;
+}
+
 /* A replica has what its primary has. The primary answers for the rest, except for the items that
  * this node has discarded as an earlier primary. */
 static enum outcome
@@ -160,6 +195,8 @@ judge(const struct custody *c, const struct review *v, const struct sector *s,
 
 	if (s->state == SACRIFICED)
 		return LOST;
+	if (s->state == BEHIND)
+		return judge_behind(c, v, s, h);
 	for (unsigned i = 0; i < h->count && (answers || i == 0) && s->state != ORPHANED; i++) {
 		const struct topology_node *node = topology_node(v->t, h->nodes[i]);
 		const struct peer_view *peer = &v->peers[h->nodes[i]];
@@ -184,6 +221,8 @@ add_lost(const struct custody *c, struct review *v, const struct sector *s)
 
 	if (s->state == DISCARDED || s->state == SACRIFICED)
 		v->discarded += dropped;
+	else if (s->state == BEHIND)
+		v->dropped += unreturned(s);
 	else if (s->was_held)
 		v->dropped += dropped;
 	else if (s->state != STARTED || v->has_restarted || c->start == CUSTODY_UNREADABLE)
@@ -355,7 +394,9 @@ change_sector(struct custody *c, struct sector *s, const struct change *change)
 		state = FORGOTTEN;
 	else if (c->is_current && is_promoted && change->is_orphaned)
 		state = ORPHANED;
-	else if (state <= HELD || state == ORPHANED)
+	else if (c->is_current && is_promoted && state == HELD)
+		state = BEHIND;
+	else if (state <= HELD || state == ORPHANED || state == BEHIND)
 		state = c->is_current ? LEARNING : STARTED;
 	set_missing(c, s, state, state == STARTED ? 1 : change->epoch << TOPOLOGY_EPOCH_SHIFT);
 }
@@ -468,6 +509,15 @@ custody_note_fetch(struct replica_session *session, struct slice key, uint64_t s
 	}
 	if (seqno <= load_relaxed(&peer->loaded_version) && !load_relaxed(&peer->sent_loaded))
 		store_relaxed(&peer->sent_loaded, true);
+}
+
+void
+custody_note_return(struct replicate_worker *w, struct slice key)
+{
+	struct custody *c = w->replicate->custody;
+
+	if (c != NULL)
+		(void)add_relaxed(&c->sectors[placement_point(w, key) >> c->shift].returned, 1);
 }
 
 /* The key's arc may begin inside its sector, so the next sector counts too. A process that started

@@ -59,6 +59,9 @@ void custody_note_drop(struct replicate_worker *w, struct slice key, const struc
 /* A resync has brought the item of KEY, with SEQNO. */
 void custody_note_fetch(struct replica_session *session, struct slice key, uint64_t seqno);
 
+/* This node, the primary of KEY, lacked the item and has stored a replica's copy. */
+void custody_note_return(struct replicate_worker *w, struct slice key);
+
 /* Whether this node lacks the peer's item because it started the range of KEY empty. */
 bool custody_has_lost(const struct replica_session *session, struct slice key, uint64_t seqno);
 

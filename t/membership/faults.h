@@ -102,5 +102,7 @@ void retry_is_logged(struct round *r);
 void keeper_skips_epoch(struct round *r);
 void keeper_misses_epoch(struct round *r);
 void missed_epoch_costs_last_copies(struct round *r);
+void dropped_items_return(struct round *r);
+void writes_precede_refill(struct round *r);
 
 #endif

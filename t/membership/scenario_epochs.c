@@ -1,6 +1,8 @@
 /* t/membership/scenario_epochs.c: the scenarios (scenarios.c) in which the node C stays a primary
- * while it misses an epoch. Its workers hear nothing meanwhile, so no resync hides a drop. */
+ * while it misses an epoch, or becomes one while it is behind. Its workers hear nothing meanwhile, so
+ * no resync hides a drop. */
 #include "base/losses.h"
+#include "server/replicate/replicate.h"
 #include "t/membership/faults.h"
 
 enum { A, B, C, D, E };
@@ -146,4 +148,61 @@ missed_epoch_costs_last_copies(struct round *r)
 	if (drop_after_unknown_epoch(r, E) == 0)
 		judge_fail(&r->judge, JUDGE_KEYS, "lost: c has dropped last copies in silence");
 	r->all.options.count = E;
+}
+
+/* C takes over from A, and drops items that B still has. Returns their keys. */
+static uint32_t
+promote_while_behind(struct round *r)
+{
+	const uint32_t own = r->judge.nodes[C].keys;
+	const uint64_t epoch = r->judge.nodes[C].epoch;
+
+	/* A primary takes back no item that is older than a deletion that it has forgotten. */
+	r->judge.rests = true;
+	judge_run(&r->judge, 200);
+	judge_insist(&r->judge, A, JUDGE_ALL, JUDGE_SET, JUDGE_WRITABLE_MS);
+	judge_fill(&r->judge, A, 500, 10);
+	judge_run(&r->judge, 300);
+	losses_reset();
+	judge_note_failure(&r->judge, NODE(C), JUDGE_UNNOTICED);
+	replicate_doubt(
+	    r->all.nodes[C].cluster->replicate, r->all.nodes[A].cluster->node_id, SOURCE_BEHIND);
+	act_kill(r, NODE(A), false);
+	for (unsigned ms = 0; r->judge.nodes[C].epoch == epoch; ms++) {
+		ASSERT(ms < 5000);
+		run_stalled(r, 1);
+	}
+	return r->judge.nodes[C].keys & ~own & JUDGE_COLD;
+}
+
+static void
+expect_loss_after_refill(struct round *r, unsigned items)
+{
+	stall_links(r, false);
+	await_failover(r);
+	expect_items(r);
+	if (losses_total().items != items)
+		judge_fail(&r->judge, JUDGE_KEYS, "lost: %u items, but %u are counted", items,
+		    (unsigned)losses_total().items);
+	act_start(r, NODE(A), KEEP_FILES);
+}
+
+void
+dropped_items_return(struct round *r)
+{
+	(void)promote_while_behind(r);
+	expect_loss_after_refill(r, 0);
+}
+
+/* Clients miss the dropped keys and create them again, which replaces B's copies. */
+void
+writes_precede_refill(struct round *r)
+{
+	const uint32_t keys = promote_while_behind(r);
+
+	judge_send(&r->judge, C, keys, JUDGE_GET);
+	run_stalled(r, 30);
+	judge_send(&r->judge, C, keys, JUDGE_SET_PLAIN);
+	run_stalled(r, 30);
+	expect_loss_after_refill(r, (unsigned)__builtin_popcount(keys));
 }

@@ -701,5 +701,8 @@ const struct scenario scenarios[] = {
     {"skipped-epoch", keeper_skips_epoch, {THREE}},
     {"missed-epoch", keeper_misses_epoch, {THREE}},
     {"unknown-epoch", missed_epoch_costs_last_copies, {.count = 5, .replicas = 1}},
+    {"refilled-drop", dropped_items_return, {.count = 3, .replicas = 2}},
+    {"refilled-hashes", dropped_items_return, {.count = 5, .replicas = 2, .structures = true}},
+    {"overwritten-drop", writes_precede_refill, {.count = 3, .replicas = 2}},
     {.name = NULL},
 };
