@@ -1,6 +1,9 @@
 /* server/txn/message.c: reads the messages of a branch; see branch.h. */
+#include "base/progress.h"
 #include "server/core/protocol.h"
 #include "server/txn/impl.h"
+
+#define KEY_WORK 128u /* as progress: hashing a key, and what the caller does with it */
 
 bool
 branch_take_name(struct slice *keys, struct branch_key *k)
@@ -21,6 +24,7 @@ branch_take_key(const struct branch *b, struct slice *keys, struct branch_key *k
 	if (!branch_take_name(keys, k))
 		return false;
 	k->key = store_key(b->worker->store, k->key.data, k->key.len);
+	progress_add(KEY_WORK);
 	return true;
 }
 

@@ -8,11 +8,14 @@
 
 #include "base/assert.h"
 #include "base/monotonic.h"
+#include "base/progress.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
 #include "server/link/write_tracking.h"
 #include "server/replicate/written_pools.h"
 #include "server/txn/impl.h"
+
+#define ROUTE_WORK 128u /* for each key, as progress */
 
 /* A long message waits while its link has more than this to send. */
 #define UNSENT_MAX ((size_t)8 << 20)
@@ -135,6 +138,7 @@ route_keys(struct txn *t, size_t from, bool used[TOPOLOGY_NODES_MAX], bool *retr
 		const bool exists = node < topology_count(topology);
 		enum outcome_kind refusal = OUTCOME_OK;
 
+		progress_add(ROUTE_WORK);
 		if (found != ROUTE_LOCAL && (!exists || !used[node]))
 			refusal = node_refusal(t, node, retry);
 		if (refusal != OUTCOME_OK) {

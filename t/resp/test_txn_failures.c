@@ -622,3 +622,21 @@ Test(txn_failures, a_malformed_ticket_ends_the_link)
 	cr_assert(accepts(FRAME_WAKE, WAKE_JOIN, SLICE_LITERAL(NUMBER "\0\1k")));
 	stop();
 }
+
+/* Several passes over all keys run in one turn. Without progress, the worker loses its lease. */
+Test(txn_failures, a_pass_over_many_keys_shows_progress)
+{
+	struct branch_key k;
+	uint64_t before;
+
+	start(3);
+	before = progress_count;
+	for (unsigned i = 0; i < 10000; i++) {
+		const struct branch b = {.worker = worker_of(0)};
+		struct slice key = SLICE_LITERAL("\0\1k");
+
+		cr_assert(branch_take_key(&b, &key, &k));
+	}
+	cr_assert_geq(progress_count - before, PROGRESS_STEP);
+	stop();
+}
