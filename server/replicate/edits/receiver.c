@@ -109,21 +109,24 @@ bool
 edit_receiver_report(struct replica_session *session)
 {
 	struct buffer *reports = &session->receiver.reports;
+	struct slice unsent = buffer_bytes(reports);
 
-	while (reports->len > 0 && !reports->failed) {
-		struct slice rest = buffer_bytes(reports), key;
+	while (unsent.len > 0 && !reports->failed) {
+		struct slice rest = unsent, key;
 
-		while (rest.len > 0 && reports->len - rest.len < REPORTS_BODY) {
+		while (rest.len > 0 && unsent.len - rest.len < REPORTS_BODY) {
 			slice_advance(&rest, REPORT_HEAD);
 			(void)slice_take_counted(&rest, &key);
 		}
 		if (!replica_session_send_want(
-			session, slice_of(reports->data, reports->len - rest.len), WANT_REPORTS))
-			return false;
-		memmove(reports->data, rest.ptr, rest.len);
-		reports->len = rest.len;
+			session, slice_of(unsent.ptr, unsent.len - rest.len), WANT_REPORTS))
+			break;
+		unsent = rest;
 	}
-	return !reports->failed;
+	if (unsent.len < reports->len)
+		memmove(reports->data, unsent.ptr, unsent.len);
+	reports->len = unsent.len;
+	return unsent.len == 0 && !reports->failed;
 }
 
 /* ---------------------------------------------------------------- drafts */
