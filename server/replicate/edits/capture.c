@@ -26,6 +26,8 @@
 
 #define LATEST_KEYS 65536u /* entries in a group's LATEST */
 
+#define CHANGE_WORK 128u /* as progress, for each change in a pass over its group */
+
 #define LARGE_GROUP   ((size_t)1 << 20)
 #define PREFAULT_STEP ((size_t)64 << 10)
 
@@ -296,6 +298,7 @@ log_group(struct replicate_worker *w, struct slice changes, unsigned i)
 		else
 			memcpy(edit_log_append(w, &key, c.point, c.seqno, c.size, --*left > 0),
 			    key.data + key.len, c.size);
+		progress_add(CHANGE_WORK);
 	}
 	lock_release(&r->logs[i].lock);
 }
@@ -311,6 +314,7 @@ make_room(struct replicate_worker *w, struct slice changes)
 	struct grouped c;
 
 	while (take_grouped(&changes, &c, &key)) {
+		progress_add(CHANGE_WORK);
 		markers += sizeof(struct backlog_entry) + key.len + sizeof(struct edit_place);
 		if (c.size != 0)
 			w->logged[edit_log_of(r, c.point)].needed +=
