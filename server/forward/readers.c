@@ -136,12 +136,12 @@ reader_has_copy(struct worker *w, const struct store_key *key)
 }
 
 /* No other node can answer for KEY, so this one does. If its item may be stale, the read must miss.
- * The item itself stays, since a failover may need it. A durable node gets here only if it was
- * complete a moment ago. */
+ * The item itself stays, since a failover may need it. With voters, reads_as_replica has just
+ * accepted this read, and a second look at the clock could only turn the hit into a miss. */
 static void
 hide_if_stale(struct worker *w, struct store_key *key)
 {
-	if (unavailable_is_error(w) || is_recent(w, key))
+	if (is_voted(w) || is_recent(w, key))
 		return;
 	counter_add(w, stale_replica_misses, 1);
 	store_key_hide(key);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/binary.h"
+#include "server/core/lease.h"
 #include "server/forward/impl.h"
 #include "server/forward/readers.h"
 #include "server/forward/route.h"
@@ -394,6 +395,44 @@ test_a_short_silence_is_no_loss_of_quorum(void **state)
 	scene_free(s);
 }
 
+/* With automatic failover, a replica answers a read or leaves it to the primary. It never misses,
+ * even if its freshness ends in the middle of that choice. */
+static void
+test_no_miss_as_a_replica_goes_stale(void **state)
+{
+	struct scene *s = scene_new(3, 1, 0, false);
+	struct worker *w = node_worker(&s->ns, 0);
+	struct freshness *f = &w->cluster->replicate->outgoing[LOST]->peer->freshness;
+	struct client client = client_of(&s->ns, 0);
+	const uint64_t lease = 1000000;
+	struct store_key key;
+	char text[16];
+
+	(void)state;
+	for (unsigned i = 0;; i++) {
+		assert_true(i < KEYS);
+		key = store_key(w->store, text, (size_t)snprintf(text, sizeof(text), "k%u", i));
+		if (owner_of(s, i) == LOST && replicate_has_copy(w->cluster->replicate, &key))
+			break;
+	}
+	s->ns.nodes[LOST].stands = true;
+	read_all(s, 0, false, 150);
+	w->cluster->votes = true;
+	assert_int_equal(reader_of(client.c, &key, LOST), ROUTE_LOCAL);
+	s->ns.nodes[0].cluster.lease = lease;
+	for (unsigned left_ns = 0; left_ns < 20000; left_ns += 20) {
+		struct store_key asked = key;
+
+		f->complete_at = answer_clock() + left_ns - 2 * lease;
+		(void)reader_of(client.c, &asked, LOST);
+	}
+	assert_int_equal(w->counters.stale_replica_misses, 0);
+	f->complete_at = answer_clock() - 2 * lease;
+	assert_int_equal(reader_of(client.c, &key, LOST), LOST);
+	client_free(&client);
+	scene_free(s);
+}
+
 /* A node that has just started owns keys by the list, and refuses until it has their items. */
 static void
 test_copies_answer_for_a_node_that_has_just_started(void **state)
@@ -686,6 +725,7 @@ main(void)
 	    cmocka_unit_test(test_copies_answer_before_a_short_timeout),
 	    cmocka_unit_test(test_a_node_that_is_heard_is_not_silent),
 	    cmocka_unit_test(test_a_short_silence_is_no_loss_of_quorum),
+	    cmocka_unit_test(test_no_miss_as_a_replica_goes_stale),
 	    cmocka_unit_test(test_copies_answer_for_a_node_that_has_just_started),
 	    cmocka_unit_test(test_without_copies_keys_are_missed),
 	    cmocka_unit_test(test_who_has_not_compared_is_not_believed),
