@@ -121,3 +121,28 @@ stale_ownership_affects(
 	}
 	return false;
 }
+
+/* Without an eligible node, every node keeps what it has. */
+static bool
+keeps_item(const struct topology *t, uint32_t point, uint64_t node_id)
+{
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+	const unsigned n = topology_holders(t, point, holders, TOPOLOGY_HOLDERS_MAX);
+
+	for (unsigned i = 0; i < n; i++)
+		if (topology_node(t, holders[i])->id == node_id)
+			return true;
+	return n == 0;
+}
+
+bool
+stale_ownership_keeps_all(const struct topology *from, const struct topology *to, uint64_t node_id)
+{
+	struct arcs arcs = arcs_of(from, to);
+
+	while (arcs_next(&arcs))
+		if (keeps_item(from, (uint32_t)arcs.begin, node_id) &&
+		    !keeps_item(to, (uint32_t)arcs.begin, node_id))
+			return false;
+	return topology_regrouped(from, to) == 0;
+}

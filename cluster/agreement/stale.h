@@ -52,4 +52,8 @@ bool stale_ownership_covers(const struct stale_ownership *stale, uint32_t point,
 bool stale_ownership_affects(
     const struct stale_ownership *stale, const struct topology *t, uint64_t node_id);
 
+/* Whether NODE_ID holds by TO every key that it held by FROM. Walks over both rings. */
+bool stale_ownership_keeps_all(
+    const struct topology *from, const struct topology *to, uint64_t node_id);
+
 #endif

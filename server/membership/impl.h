@@ -131,6 +131,9 @@ struct membership_thread {
 	struct topology *postponed;      /* see thread_take_offer; NULL = none */
 	uint64_t postponed_at;           /* as monotonic_ms */
 	unsigned waited; /* milliseconds for which the start has waited for others */
+	/* Since its last complete walk over the store, this node has neither given up nor dropped a
+	 * range. So it has no old items in the ranges that it has gained. */
+	bool has_kept_all;
 
 	/* Any thread touches these. */
 	bool stopping;    /* atomic */

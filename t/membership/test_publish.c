@@ -1,4 +1,5 @@
 /* t/membership/test_publish.c: topologies that a node is offered, those that it has missed, and an epoch that is used up. */
+#include "server/replicate/state.h"
 #include "slab/flush.h"
 #include "t/membership/scene.h"
 
@@ -65,6 +66,36 @@ missed_topologies_are_taken_into_account(void **state)
 	assert_int_equal(count_held(&s, &stale), held);
 	assert_int_equal(stale, held);
 	scene_end(&s);
+}
+
+/* A of four nodes gets two topologies, with no time for a walk between them. */
+static bool
+may_hold_stale_after(bool has_walked, const char *second, const char *third)
+{
+	struct scene s;
+	bool may;
+
+	scene_begin(&s, 4, 0);
+	s.cluster->replicate->marked_epoch = has_walked ? 1 : 0;
+	hear(&s, second, 2, true);
+	hear(&s, third, 3, false);
+	assert_int_equal(scene_epoch(&s), 3);
+	assert_non_null(s.cluster->stale);
+	may = publish_may_hold_stale(s.cluster);
+	scene_end(&s);
+	return may;
+}
+
+/* If a node may hold stale items when it crashes, it discards its whole journal. */
+static void
+a_node_that_only_gains_keys_holds_nothing_stale(void **state)
+{
+	static const char three[] = "a=x:1,b=x:2,c=x:3", two[] = "a=x:1,b=x:2";
+
+	(void)state;
+	assert_true(may_hold_stale_after(true, "b=x:2,c=x:3", two));
+	assert_true(may_hold_stale_after(false, three, two));
+	assert_false(may_hold_stale_after(true, three, two));
 }
 
 /* C, which lives, has to take a topology first that gives its keys to A. */
@@ -170,6 +201,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(missed_topologies_are_taken_into_account),
+	    cmocka_unit_test(a_node_that_only_gains_keys_holds_nothing_stale),
 	    cmocka_unit_test(what_lacks_a_topology_before_it_waits),
 	    cmocka_unit_test(keys_are_taken_when_they_are_released),
 	    cmocka_unit_test(an_epoch_that_is_used_up_is_renewed),

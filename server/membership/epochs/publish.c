@@ -90,6 +90,7 @@ struct passage {
 	struct stale_ownership *stale; /* NULL = nothing in the store is stale so far */
 	bool clean; /* a walk has removed what was not held by the topology that ends next */
 	struct regrouping *regrouping;
+	bool has_kept_all; /* see membership_thread */
 };
 
 /* FROM, which is the function's from then on, ends as TO begins: the store may have items that this node did not hold by
@@ -108,6 +109,8 @@ pass(struct passage *p, struct topology *from, const struct topology *to)
 	regroup_note(p->regrouping, from, to);
 	unchanged_follow(&p->unchanged, from, to, p->cl->node_id);
 	same = p->unchanged.own < until;
+	if (p->has_kept_all)
+		p->has_kept_all = !drops && stale_ownership_keeps_all(from, to, p->cl->node_id);
 	if ((p->clean || same) && !drops) {
 		p->clean &= same;
 		topology_free(&from);
@@ -219,7 +222,8 @@ retire(struct cluster *cl, const struct topology *t, struct regrouping *regroupi
 	uint64_t since = cl->unchanged.epoch == epoch ? cl->unchanged.own : epoch;
 	bool clean = replicate_marked_epoch(cl->replicate) >= since,
 	     goes_on = (known || durable) && !clean;
-	struct passage p = {cl, cl->unchanged, goes_on ? cl->stale : NULL, clean, regrouping};
+	struct passage p = {cl, cl->unchanged, goes_on ? cl->stale : NULL, clean, regrouping,
+	    known && resumed == NULL && (clean || cl->thread->has_kept_all)};
 	struct stale_ownership *retired = NULL;
 	bool passed;
 
@@ -235,6 +239,7 @@ retire(struct cluster *cl, const struct topology *t, struct regrouping *regroupi
 	if (passed)
 		retired = stale_ownership_new(
 		    goes_on ? NULL : cl->stale, old, cl->node_id, topology_epoch(t));
+	cl->thread->has_kept_all = retired != NULL && p.has_kept_all;
 	if (retired == NULL) {
 		/* What was added to cl->stale is true all the same. */
 		if (goes_on)
@@ -247,6 +252,13 @@ retire(struct cluster *cl, const struct topology *t, struct regrouping *regroupi
 	cl->stale = p.stale;
 	cl->unchanged = p.unchanged;
 	return true;
+}
+
+bool
+publish_may_hold_stale(const struct cluster *cl)
+{
+	return cl->stale != NULL && !cl->thread->has_kept_all &&
+	    stale_ownership_affects(cl->stale, cl->topology, cl->node_id);
 }
 
 /* A CAS token must name one item in the whole cluster, and no two changes of a key may have one version: so all nodes

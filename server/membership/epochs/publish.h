@@ -31,6 +31,9 @@ bool publish_topology(struct cluster *cl, struct topology *t);
 /* Frees what no worker uses any more of earlier topologies. False while a worker has not taken the present one. */
 bool publish_reap(struct cluster *cl);
 
+/* Whether the store may have stale items of keys that this node holds now. Walks over all rings. */
+bool publish_may_hold_stale(const struct cluster *cl);
+
 /* Whether all workers have taken the present topology, so that they read no older one. */
 bool publish_is_taken(const struct cluster *cl);
 

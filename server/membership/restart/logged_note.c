@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/buffer.h"
-#include "cluster/agreement/stale.h"
+#include "server/membership/epochs/publish.h"
 #include "server/membership/restart/logged_impl.h"
 #include "server/membership/restart/recovery.h"
 #include "server/replicate/position_table.h"
@@ -58,7 +58,7 @@ has_stale_items(struct logged *l)
 	if (cl->stale == NULL)
 		return false;
 	if (l->stale_epoch != topology_epoch(cl->topology))
-		l->has_stale = stale_ownership_affects(cl->stale, cl->topology, cl->node_id);
+		l->has_stale = publish_may_hold_stale(cl);
 	l->stale_epoch = topology_epoch(cl->topology);
 	return l->has_stale;
 }
