@@ -1,2 +1,2 @@
 CRITERION_UNIT += t/auth/test_users
-t_auth_test_users_LDFLAGS = $(FAILURES_LDFLAGS)
+t_auth_test_users_LDFLAGS = $(WRAP_ALLOCATORS)

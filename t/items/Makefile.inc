@@ -1,7 +1,7 @@
 t/items/%: LDADD = $(LIBS_ITEMS) $(TEST_LIBS)
 
 CRITERION_UNIT += t/items/test_scan
-t_items_test_scan_LDFLAGS = $(FAILURES_LDFLAGS)
+t_items_test_scan_LDFLAGS = $(WRAP_ALLOCATORS)
 
 # Sample items on every path between processes.
 SCRIPT_TESTS += t/items/other_ring.py t/items/samples.py

@@ -14,11 +14,11 @@ UNIT += t/journal/test_threads
 THREAD_TESTS += t/journal/test_threads
 
 JOURNAL_RIG = t/journal/rig.c t/journal/rig.h t/journal/sim_disk.c t/journal/sim_disk.h
-t_journal_test_aside_LDFLAGS = $(FAILURES_LDFLAGS) -Wl,--wrap=fstatvfs,--wrap=linkat
+t_journal_test_aside_LDFLAGS = $(WRAP_ALLOCATORS) -Wl,--wrap=fstatvfs,--wrap=linkat
 t_journal_test_crashes_SOURCES = t/journal/test_crashes.c $(JOURNAL_RIG)
 t_journal_test_durable_SOURCES = t/journal/test_durable.c $(JOURNAL_RIG)
 t_journal_test_failures_SOURCES = t/journal/test_failures.c $(JOURNAL_RIG)
-t_journal_test_failures_LDFLAGS = $(FAILURES_LDFLAGS) \
+t_journal_test_failures_LDFLAGS = $(WRAP_ALLOCATORS) \
 	-Wl,--wrap=replay_block,--wrap=reallocarray,--wrap=aligned_alloc,--wrap=buffer_peek
 t_journal_test_full_SOURCES = t/journal/test_full.c $(JOURNAL_RIG)
 t_journal_test_groups_SOURCES = t/journal/test_groups.c $(JOURNAL_RIG)

@@ -79,5 +79,5 @@ COVERAGE_LIBS = $(UNCOUNTED) -DPROGRAM='"$(abs_builddir)/$@"' $(srcdir)/t/lib/co
 endif
 
 EXTRA_DIST += t/lib/failures.h
-FAILURES_LDFLAGS = $(AM_LDFLAGS) \
+WRAP_ALLOCATORS = $(AM_LDFLAGS) \
 	-Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=chunk_alloc,--wrap=chunk_alloc_node

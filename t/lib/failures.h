@@ -1,5 +1,5 @@
 /* t/lib/failures.h: makes one allocation of the heap or of the store fail, or all from that one on.
- * Link the test with $(FAILURES_LDFLAGS). One file of a program includes this header. */
+ * Link the test with $(WRAP_ALLOCATORS). One file of a program includes this header. */
 #ifndef T_LIB_FAILURES_H
 #define T_LIB_FAILURES_H
 

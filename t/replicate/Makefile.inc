@@ -16,7 +16,7 @@ UNIT += \
 	t/replicate/test_record \
 	t/replicate/test_replicate \
 	t/replicate/test_tracking
-t_replicate_test_failures_LDFLAGS = $(FAILURES_LDFLAGS)
+t_replicate_test_failures_LDFLAGS = $(WRAP_ALLOCATORS)
 endif
 
 # These scripts run real clusters.
