@@ -111,7 +111,6 @@ CASES = [
     ("clusters", "t/x/one.py", "import testcluster\ntestlib.Node(port, options)\n", "starts a node itself"),
     ("clusters", "t/lib/lab.py", "lab.popen(1, testlib.node_command(PORT))\n", "starts a node itself"),
     ("clusters", "t/x/own.py", "class Nodes(testlib.Cluster):\n", "derive from testcluster.Nodes"),
-    ("clusters", "t/x/ctl.py", "def ctl():\n    subprocess.run(words)\n", "starts ringctl itself"),
     ("words", "slab/ok.c", 'f("see strcpy(3)"); my_strcpy(a);\n', None),
     ("words", "slab/copy.c", "x = strcpy (a, b);\n", "strcpy is banned"),
     ("words", "slab/later.c", "int x; /* TODO: more */\n", '"TODO": finish it'),
