@@ -25,20 +25,22 @@ WRITE_DELAY_MAX = 0.12  # of the first write after a holder has failed
 UNDELAYED = 0.02
 OVERTIME = 3  # times --reads: a run that has too few local hits by then fails
 DEPTH = 20
+TURN = DEPTH / 2000  # seconds
 
 
 def heat(cluster, holder, keys):
-    """Reads each key at most 2,000 times a second, until all reads are local hits. Returns how long that took."""
+    """Reads each key 2,000 times a second, until all reads are local hits. Returns how long that took."""
     begin = time.monotonic()
     with cluster.connect(holder, testlib.PATIENCE) as c:
-        def is_cached():
-            time.sleep(0.005)
+        # testlib.wait_for backs off, which would take the rate below --hot-keys-rate.
+        for turn in range(int(testlib.PATIENCE / TURN)):
+            time.sleep(max(0, begin + turn * TURN - time.monotonic()))
             before = cluster.local_hits(holder)
             c.send(b"".join(b"get %s\r\n" % key for key in keys) * DEPTH)
             assert {c.read_value() for _ in keys * DEPTH} == {b"old"}
-            return cluster.local_hits(holder) - before == len(keys) * DEPTH
-        testlib.wait_for(is_cached, "cached copies at n%d" % holder)
-    return time.monotonic() - begin
+            if cluster.local_hits(holder) - before == len(keys) * DEPTH:
+                return time.monotonic() - begin
+    raise AssertionError("no cached copies at n%d" % holder)
 
 
 def timed_set(c, key, value):
