@@ -3,7 +3,7 @@
 
 # A part that takes more than 20 minutes on two slow cores is divided into this many shards: PART.1,
 # PART.2 and so on. Each shard runs every Nth test, and has its own turn in the rotation.
-declare -A shards=([full_address]=2 [full_plain]=3 [sanitized]=5 [seeds]=2 [simulations]=3)
+declare -A shards=([durable_simulations]=3 [full_address]=2 [full_plain]=2 [sanitized]=5 [simulations]=3)
 
 # shards_of PART...: prints the shards of each divided part, and the names of the other parts.
 shards_of() {
@@ -68,10 +68,6 @@ part_timing() {
 	build_plain && TIME_BOUNDS=on tests long-timing build/plain check-timing
 }
 
-part_seeds() {
-	build_plain && TEST_FORM=short tests long-seeds build/plain check-seeds
-}
-
 # in_mode MODE: the short forms, which have all of their stories in a mode (t/lib/forms.py).
 in_mode() {
 	build_plain && RINGCACHED_MODE=$1 TEST_FORM=short tests "long-mode-$1" build/plain check-mode
@@ -110,7 +106,7 @@ part_everything() {
 part_fuzz() {
 	run build-fuzz "$step_limit" build_tree build/fuzz "${strict[@]}" --enable-fuzzers --enable-sanitize=address,undefined \
 		CC=clang "${sanitized[0]}" &&
-		run fuzz "$step_limit" make -C build/fuzz -j"$(nproc)" fuzz FUZZ_SECONDS="${FUZZ_SECONDS:-30}"
+		run fuzz "$step_limit" make -C build/fuzz -j"$(nproc)" -k --output-sync fuzz FUZZ_SECONDS="${FUZZ_SECONDS:-30}"
 }
 
 part_distcheck() {

@@ -173,11 +173,12 @@ NOT_SANITIZED = t/house/% t/http/page% t/upgrade/c% t/upgrade/rolling.py t/upgra
 	t/bench/readers.py t/cli/test_manual.sh t/cli/test_script.py t/membership/deaths.py t/cluster/nutcracker.py t/manual/% t/contrib/% t/lib/% \
 	t/memory/counters.py t/memory/idle.py
 SANITIZED_TESTS = $(filter-out $(NOT_SANITIZED) $(FAULT_TESTS),$(TESTS))
+SANITIZED_FAULTS = $(filter-out $(NOT_SANITIZED),$(FAULT_TESTS))
 sanitized = $(call only,$(1)) TEST_CFLAGS=-Og
 check-sanitized:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call sanitized,$(SANITIZED_TESTS))
 check-sanitized-faults:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call sanitized,$(filter-out $(NOT_SANITIZED),$(FAULT_TESTS)))
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call sanitized,$(SANITIZED_FAULTS))
 
 # A whole run of script/test divides the tests among its builds. A script runs in the first of threads,
 # address and plain that has it, except for PLAIN_INSTEAD. These scripts check memory use, or require
@@ -209,15 +210,16 @@ check-sanitized-rest:
 
 # The other parts of script/test long, which sets TEST_FORM=full.
 OLD_RELEASE_TESTS = t/upgrade/% $(call tests_with,^import release)
-PLAIN_FULL = $(filter-out $(OLD_RELEASE_TESTS),$(filter $(SHORTENED),$(PLAIN_REST) $(THREAD_SCRIPT_TESTS) $(FULL_ONLY_TESTS)))
 # The tests that another part runs whole, with the same settings and larger counts.
 RUN_LARGER = t/agreement/test_rules $(shell sed -E '/--(only|defaults)/d; s/^[0-9]+x //' $(srcdir)/t/long/larger_runs.txt | grep -o '^t/[^ ]*')
+SANITIZED_FULL = $(filter $(SHORTENED) $(PLAIN_INSTEAD) $(THREAD_SCRIPT_TESTS),$(SANITIZED_TESTS))
+# A full form that runs under a sanitizer runs in plain too only if the build changes what it checks.
+RUN_SANITIZED = $(filter-out $(BUILD_DEPENDENT) $(call tests_with,is_sanitized),$(SANITIZED_FULL) $(SANITIZED_FAULTS))
+PLAIN_FULL = $(filter-out $(HOUSE_TESTS) $(OLD_RELEASE_TESTS) $(RUN_LARGER) $(RUN_SANITIZED),$(PLAIN_TESTS) $(FULL_ONLY_TESTS))
 check-plain-full:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter-out $(RUN_LARGER),$(PLAIN_FULL)))
-check-seeds:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter-out $(HOUSE_TESTS) $(PLAIN_FULL) $(OLD_RELEASE_TESTS) $(RUN_LARGER),$(PLAIN_TESTS)))
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(PLAIN_FULL))
 check-sanitized-full:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call sanitized,$(filter $(SHORTENED) $(PLAIN_INSTEAD) $(THREAD_SCRIPT_TESTS),$(SANITIZED_TESTS)))
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call sanitized,$(SANITIZED_FULL))
 check-old-releases:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter $(OLD_RELEASE_TESTS),$(TESTS)))
 # Left out: scripts that start no server, run it under gdb, or choose for themselves who speaks TLS.
@@ -252,4 +254,4 @@ check-long:
 
 .PHONY: test-programs run-tests check-plain check-plain-rest check-quick check-threads check-threads-rest check-threads-faults check-sanitized \
 	check-sanitized-rest check-plain-full check-sanitized-full check-old-releases \
-	check-coverage check-sanitized-faults check-seeds check-tls check-larger check-mode check-timing check-everything check-unstable check-long
+	check-coverage check-sanitized-faults check-tls check-larger check-mode check-timing check-everything check-unstable check-long

@@ -144,13 +144,11 @@ t_fuzz_fuzz_pools_LDADD = $(FUZZ_MAIN) $(LIBS_POOLS)
 t_fuzz_fuzz_warm_reply_LDADD = $(FUZZ_MAIN) $(LIBS_WARM)
 
 # What is found lands beside the targets; what is new is not added to the corpus by itself.
-fuzz: $(FUZZ_TARGETS)
-	@status=0; for target in $(FUZZ_TARGETS); do \
-		new=$$(mktemp -d) && echo "$$target" && \
-		./$$target -max_total_time=$(FUZZ_SECONDS) -max_len=4096 -verbosity=0 -seed=$${SEED:-0} \
-			-artifact_prefix=$$target- $$new $(srcdir)/t/corpus/$${target#t/fuzz/fuzz_} || \
-			{ echo "FAILED: $$target"; status=1; }; \
-		rm -rf "$$new"; \
-	done; exit $$status
+FUZZ_RUNS = $(FUZZ_TARGETS:=.run)
+fuzz: $(FUZZ_RUNS)
+$(FUZZ_RUNS): %.run: %
+	@new=$$(mktemp -d) && trap 'rm -rf "$$new"' EXIT && echo $< && \
+	./$< -max_total_time=$(FUZZ_SECONDS) -max_len=4096 -verbosity=0 -seed=$${SEED:-0} \
+		-artifact_prefix=$<- $$new $(srcdir)/t/corpus/$(<:t/fuzz/fuzz_%=%) || { echo "FAILED: $<"; exit 1; }
 
-.PHONY: fuzz
+.PHONY: fuzz $(FUZZ_RUNS)

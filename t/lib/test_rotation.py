@@ -19,7 +19,7 @@ FILES = {
     "t/long/tests.inc": "".join(f"\tt/long/{name}.py\n" for name in ("a", "b", "c", "broken")),
     "build/plain/Makefile": "check-long:\n\t@test $$TEST_FORM = full && echo $(if $(findstring broken,$(LONG_ONLY)),0 1,1 0) 0 0 >test-totals\n"
                             "check-larger:\n\t@echo part=$(PART) && echo 1 0 0 0 >test-totals\n"
-                            "check-seeds:\n\t@echo shard=$$TEST_SHARD && echo 1 0 0 0 >test-totals\n",
+                            "check-plain-full:\n\t@echo shard=$$TEST_SHARD && echo 1 0 0 0 >test-totals\n",
 }
 HOURS = 9000
 
@@ -86,12 +86,13 @@ class Rotation(unittest.TestCase):
         self.assertEqual(self.rotate("1")[0], "b")
 
     def test_a_divided_part_runs_whole_or_by_shard(self):
-        for arguments, shards in (["seeds"], ["1/2", "2/2"]), (["seeds.2"], ["2/2"]), (["seeds", "t/x.py"], [""]):
+        for arguments, shards in ((["full_plain"], ["1/2", "2/2"]), (["full_plain.2"], ["2/2"]),
+                                  (["full_plain", "t/x.py"], [""])):
             self.assertEqual(re.findall("shard=(.*)", self.long(*arguments).stdout), shards)
-        self.assertEqual(re.findall(r"^seeds\S*", self.file.read_text(), re.M), ["seeds.1", "seeds.2"])
-        self.assertEqual(self.long("seeds.3").returncode, 2)
-        self.given(**{"seeds": None, "seeds.2": (2001, HOURS)})
-        self.assertEqual(self.rotate("1"), ["seeds.2"])
+        self.assertEqual(re.findall(r"^full_plain\S*", self.file.read_text(), re.M), ["full_plain.1", "full_plain.2"])
+        self.assertEqual(self.long("full_plain.3").returncode, 2)
+        self.given(**{"full_plain": None, "full_plain.2": (2001, HOURS)})
+        self.assertEqual(self.rotate("1"), ["full_plain.2"])
 
     def test_a_section_of_the_larger_runs_is_a_part(self):
         self.assertIn("part=more", self.long("more").stdout)
