@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/monotonic.h"
+#include "base/progress.h"
 #include "proto/reply.h"
 #include "server/command/flush.h"
 #include "server/command/outcome.h"
@@ -124,9 +125,12 @@ void
 exec_debugspin(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
 #ifdef DEBUG_COMMANDS
-	for (const uint64_t end = monotonic_ms() + 1000 * (uint64_t)cmd->admin.numbers[0];
-	     monotonic_ms() < end;)
-		continue;
+	const int64_t seconds = cmd->admin.numbers[0];
+	const uint64_t end = monotonic_ms() + 1000 * (uint64_t)(seconds < 0 ? -seconds : seconds);
+
+	while (monotonic_ms() < end)
+		if (seconds < 0)
+			progress_add(64);
 	exec_reply_unless_quiet(c, cmd, REPLY_OK);
 #else
 	exec_reply_unless_quiet(c, cmd, REPLY_ERROR);

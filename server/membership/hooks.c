@@ -3,6 +3,7 @@
  */
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "base/monotonic.h"
 #include "cluster/compat_state.h"
 #include "server/command/await.h"
 #include "server/core/server.h"
@@ -42,6 +43,8 @@
 #include "server/txn/wake/wake.h"
 #include "server/warm/warm.h"
 #include "slab/flush.h"
+
+#define LONG_TURN_MS 200u
 
 /* ---------------------------------------------------------------- links */
 
@@ -364,12 +367,24 @@ vouch(struct worker *w)
 		keeper_beat(w->cluster->cluster->keeper.page, w->id);
 }
 
+/* In a long turn of W, other workers may wait for one of its locks, or for a tick from the cluster
+ * thread, which waits for W. A worker that is really hung is noticed after that turn. */
+static void
+show_progress(struct worker *w)
+{
+	membership_show_life(w);
+	if (!load_relaxed(&w->cluster->tick) || monotonic_ms() - w->busy.since < LONG_TURN_MS)
+		return;
+	for (uint32_t i = 0; i < w->server->worker_count; i++)
+		vouch(w->server->workers[i]);
+}
+
 static const struct cluster_hooks cluster_hooks = {
     .worker_init = membership_worker_init,
     .worker_fini = membership_worker_fini,
     .turn_begin = membership_turn_begin,
     .turn_end = membership_turn_end,
-    .progress = membership_show_life,
+    .progress = show_progress,
     .vouch = vouch,
     .busy = busy,
     .synced = synced,

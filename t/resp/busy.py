@@ -19,12 +19,25 @@ def key_of(cluster, node):
     return next(key for key in (b"k%d" % n for n in range(99)) if cluster.holders(key)[0] == node)
 
 
+def spin(c, seconds):
+    if c.ask(b"debugtime 0\r\n") == b"ERROR\r\n":
+        testlib.skip("it requires --enable-debug-commands")
+    c.send(b"debugspin %d\r\n" % seconds)
+
+
+def others_may_wait_for_a_busy_worker(cluster, _):
+    """The cluster thread waits for it to hand over its keys, so that the idle worker gets no ticks."""
+    cluster.wait_recovered()
+    with cluster.nodes[0].connect() as c:
+        spin(c, -4)
+        cluster.nodes[0].stop()
+    assert "was paused" not in cluster.nodes[0].output()
+
+
 def spinning_worker_fails_over(cluster, _):
     key = key_of(cluster, "n0")
     with Resp(cluster.nodes[1].port) as c, cluster.nodes[0].connect() as victim:
-        if victim.ask(b"debugtime 0\r\n") == b"ERROR\r\n":
-            testlib.skip("it requires --enable-debug-commands")
-        victim.send(b"debugspin 4\r\n")
+        spin(victim, 4)
         testlib.wait_for(lambda: "n0 has failed over" in cluster.nodes[1].output(), "the failover")
         assert c.call("SET", key, 1) == "OK"
 
@@ -56,5 +69,5 @@ def script_of_the_primary(cluster, _):
 
 
 if __name__ == "__main__":
-    testlib.tell([spinning_worker_fails_over, script_of_another_node, script_of_the_primary], testlib.arguments_of(__doc__),
-                 lambda _: testlib.Cluster(3, ["-t", "1", "--scripts"]))
+    testlib.tell([others_may_wait_for_a_busy_worker, spinning_worker_fails_over, script_of_another_node, script_of_the_primary],
+                 testlib.arguments_of(__doc__), lambda _: testlib.Cluster(3, ["-t", "2", "--scripts"]))
