@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "base/progress.h"
 
 #define FITTED_MAX ((size_t)1 << 30)
 
@@ -64,6 +65,7 @@ backlog_resize(struct backlog *b, size_t size)
 		return false;
 	move_entries(b, ring, size);
 	free(previous);
+	progress_add(size);
 	return true;
 }
 

@@ -8,6 +8,7 @@
  * only if all peers have them.
  */
 #include "base/assert.h"
+#include "base/progress.h"
 #include "cluster/agreement/complete.h"
 #include "cluster/agreement/map.h"
 #include "cluster/agreement/serve.h"
@@ -495,6 +496,7 @@ replicate_fail_writes(struct replicate_worker *w)
 		    !was_confirmed(w, e, position))
 			add_loser(w, e->writer, POOL_SET_ALL);
 		e->refused = true;
+		progress_add(e->size);
 	}
 	refusals_add(&w->refusals, REFUSALS_ANY_WRITER, POOL_SET_ALL, w->backlog.head);
 	w->failed = w->backlog.head;

@@ -1,6 +1,7 @@
 /* server/replicate/edits/hold.c: see hold.h. */
 #include "server/replicate/edits/hold.h"
 
+#include "base/progress.h"
 #include "server/core/durable.h"
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/capture.h"
@@ -17,6 +18,8 @@
 
 /* Even with a larger backlog, the holds of a link take no more than this. */
 #define PARKED_MAX ((size_t)1 << 30)
+
+#define READ_WORK 128u /* as progress: reading an entry of a group, and placing its key */
 
 static struct jobs *
 jobs_of(const struct replica_session *session)
@@ -92,9 +95,10 @@ holds_begin(struct replica_session *session, uint64_t position)
 
 		e = backlog_next(&w->replicate->logs[w->id].entries, &position);
 		kind = record_kind_at(e->key);
-		if (likely(
-			kind != RECORD_NOTICE && kind != RECORD_MOVE && !session->is_before_0_4) ||
-		    !edit_sender_read(session, e, &record, &point))
+		if (likely(kind != RECORD_NOTICE && kind != RECORD_MOVE && !session->is_before_0_4))
+			continue;
+		progress_add(READ_WORK);
+		if (!edit_sender_read(session, e, &record, &point))
 			continue;
 		if (record.kind == RECORD_NOTICE ||
 		    (record.kind == RECORD_MOVE && move_needs_copy(session, &record)))

@@ -10,6 +10,7 @@
  */
 #include <stdlib.h>
 
+#include "base/progress.h"
 #include "server/core/report.h"
 #include "server/core/worker.h"
 #include "server/resp/admin/monitor.h"
@@ -262,8 +263,10 @@ execution_more(struct conn *c, struct conn_report *report)
 		begin_stretch(c, e);
 	if (!e->is_planned && !plan_some(c, e))
 		return REPORT_CLOSE;
-	if (!e->is_planned)
+	if (!e->is_planned) {
+		progress_add(BYTES_AT_ONCE);
 		return REPORT_MORE;
+	}
 	if (e->plan != NULL && !resp_plan_run(e->plan))
 		return REPORT_PAUSE;
 	return begin_reply(c, e) ? reply_some(c, e) : REPORT_DONE;

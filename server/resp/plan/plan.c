@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/monotonic.h"
+#include "base/progress.h"
 #include "proto/resp/write.h"
 #include "server/command/command.h"
 #include "server/command/delivery.h"
@@ -24,6 +25,8 @@
 #include "server/resp/script/script.h"
 #include "server/resp/types/pops.h"
 #include "server/resp/types/sort/sort.h"
+
+#define STEP_WORK 64u /* as progress: planning a command */
 
 /* A convoy begins no further program after this time. */
 #define CONVOY_US 5000u
@@ -123,6 +126,7 @@ add_steps(struct resp_plan *p, struct planned *command)
 {
 	char *to;
 
+	progress_add(STEP_WORK);
 	command->is_whole = txn_is_guest(p->txn) || (!p->is_move && runs_whole(p, command));
 	if (command->is_whole) {
 		to = step_add_command(
