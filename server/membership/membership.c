@@ -124,6 +124,8 @@ membership_start(struct cluster *cl)
 	if (cl->keeper.page != NULL)
 		store_release(&cl->keeper.page->threads, cl->server->worker_count);
 	store_relaxed(&cl->thread->epoch, topology_epoch(cl->topology));
+	if (!cl->server->settings->sidecar)
+		settle_begin(cl->thread);
 	return membership_thread_start(cl->thread);
 }
 

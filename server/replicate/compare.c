@@ -15,6 +15,7 @@
 #include "server/replicate/edits/takeover.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/refill.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
 #include "slab/flush.h"
@@ -129,6 +130,7 @@ compare_will_list(const struct replica_session *session)
 	const struct replicate_worker *w = session->worker;
 
 	return session_is_up(session) && session->node != NODE_NONE &&
+	    !refill_is_deferred(session) &&
 	    (w->placement.last == NULL || !w->placement.last[session->node]) &&
 	    load_relaxed(&session->peer->listed) < placement_since(w, session->node);
 }

@@ -88,9 +88,43 @@ may_defer(const struct replicate_peer *peer)
 	    !(rank == RANK_SUCCESSOR && (load_relaxed(&peer->freshness.flags) & FRAME_CATCHING_UP));
 }
 
+/* Release 0.2.0 reports nothing and drops nothing. The acquire pairs with the release in
+ * receive_ack, which has set UNFIT before. */
+static enum refill_fitness
+reported_fitness(const struct replicate_peer *peer)
+{
+	if (!load_acquire(&peer->has_reported))
+		return load_relaxed(&peer->takes_union) ? REFILL_FIT : REFILL_UNREPORTED;
+	return load_relaxed(&peer->unfit) ? REFILL_UNFIT : REFILL_FIT;
+}
+
+enum refill_fitness
+refill_fitness_of(struct replicate *r, uint64_t node_id)
+{
+	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	if (peer == NULL)
+		return REFILL_UNFIT;
+	return load_relaxed(&peer->freshness.exited) ? REFILL_EXITED : reported_fitness(peer);
+}
+
+void
+refill_defer_unfit(struct replicate *r, bool defers)
+{
+	if (load_relaxed(&r->defers_unfit) != defers)
+		store_relaxed(&r->defers_unfit, defers);
+}
+
+bool
+refill_is_deferred(const struct replica_session *session)
+{
+	return load_relaxed(&session->worker->replicate->defers_unfit) &&
+	    reported_fitness(session->peer) != REFILL_FIT;
+}
+
 bool
 refill_holds_round(const struct replica_session *session)
 {
-	return load_relaxed(&session->peer->replays) > 0 ||
+	return load_relaxed(&session->peer->replays) > 0 || refill_is_deferred(session) ||
 	    (load_relaxed(&session->worker->replicate->defers_copies) && may_defer(session->peer));
 }

@@ -5,7 +5,7 @@
  * pass for caught up. New writes are not limited, and a client that waits for replicas ends the
  * limit on its worker's replay, because its write is queued behind that replay.
  *
- * Times are microseconds of the transport's clock. Only the worker's thread calls these.
+ * Times are microseconds of the transport's clock. Only the worker's thread calls the first part.
  */
 #ifndef SERVER_REPLICATE_REFILL_H
 #define SERVER_REPLICATE_REFILL_H
@@ -31,5 +31,23 @@ void refill_replay(struct replica_session *session, uint64_t now);
 
 /* Whether the resync on SESSION must wait for the replay of any worker, or is deferred. */
 bool refill_holds_round(const struct replica_session *session);
+
+/* Whether the resync on SESSION waits because of refill_defer_unfit. */
+bool refill_is_deferred(const struct replica_session *session);
+
+/* ---------------------------------------------------------------- the cluster's thread */
+
+enum refill_fitness {
+	REFILL_UNREPORTED,
+	REFILL_FIT,    /* the peer would keep this node's items in a failover */
+	REFILL_UNFIT,  /* it would drop them */
+	REFILL_EXITED, /* its host refuses connections */
+};
+
+enum refill_fitness refill_fitness_of(struct replicate *r, uint64_t node_id);
+
+/* While DEFERS, this node resyncs only with fit peers. A resync with an empty primary would delete
+ * the items of an unfit replica, which would then pass for current. */
+void refill_defer_unfit(struct replicate *r, bool defers);
 
 #endif

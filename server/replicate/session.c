@@ -286,6 +286,8 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 		session->worker->acked = true;
 		store_relaxed(&session->peer->unfit, session->unfit);
 	}
+	if (unlikely(!load_relaxed(&session->peer->has_reported)))
+		store_release(&session->peer->has_reported, true);
 	if (!edit_sender_take_ack(session, messages, !is_unfit))
 		return false;
 	if (frame->id <= s->acked)

@@ -144,6 +144,7 @@ struct replicate_peer {
 	/* Atomic; from the first contact with the peer, and from its last greeting. */
 	uint64_t first_incarnation; /* 0 = there was no contact */
 	bool unfit;                 /* its last ACK, on any link, had ACK_UNFIT */
+	bool has_reported;          /* it has sent an ACK, so UNFIT is known */
 	uint64_t last_incarnation;  /* of the last link in either direction */
 	uint64_t restarted_in;      /* the epoch in which this node met a new process of the peer */
 	bool wrote_alone; /* this node accepted writes before, and no round has ended since */
@@ -484,6 +485,7 @@ struct replicate {
 	bool has_refused;        /* see replicate_has_refused */
 	bool is_ending;          /* see prospect_set_ending */
 	bool defers_copies;      /* see replicate_defer_copies */
+	bool defers_unfit;       /* see refill_defer_unfit */
 	bool suspended;          /* see replicate_suspend */
 	bool wrote_alone;        /* see replicate_note_alone */
 	bool peer_wrote_alone;   /* see replicate_peer_wrote_alone */

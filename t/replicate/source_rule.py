@@ -106,7 +106,51 @@ def a_primary_restarts_empty_after_a_partition():
         expect(cluster.nodes, keys, {None})
 
 
+def crash_beside_paused_replica(resumes_first, deletes):
+    """Without voters, the primary must not drain itself: the paused replica would drop its items, and after many
+    DELETES could not take those of the third node. --refill-rate makes the resync outlast the primary's start."""
+    with restartable.Nodes(3, ["--replicas=2", "--failover=off", "--refill-rate=1", "-m", "64"]) as cluster:
+        primary, paused, current = cluster.nodes
+        keys, value = cluster.keys_of(primary, among=KEYS[:45]), b"o" * 10000
+        kept, changed, deleted = keys[::3], keys[1::3], keys[2::3]
+
+        def check(nodes):
+            for some, wanted in (kept, value), (changed, b"new"), (deleted, None):
+                expect(nodes, some, {wanted})
+
+        write(primary, KEYS, value, replicas=2)
+        with paused.connect() as c:
+            c.send(b"".join(b"set d%d 0 0 1 noreply\r\nx\r\ndelete d%d noreply\r\n" % (n, n) for n in range(deletes)))
+            assert c.ask(b"wait 2 30000\r\n") == b"WAIT 2\r\n"
+        with paused.standing_still():
+            testlib.wait_for(lambda: peer_stat(primary, paused, "links") == 0, "the links to time out")
+            write(primary, changed, b"new", replicas=0)
+            delete(primary, deleted, replicas=0)
+            with current.connect() as c:
+                testlib.wait_for(lambda: not set(deleted) & set(c.metadump()), "the deletes to be replicated")
+            testlib.wait_for(lambda: peer_stat(primary, current, "lag_operations") == 0, "the writes to be replicated")
+            primary.kill()
+            if not resumes_first:
+                voting.start(primary)
+                check([primary, current])
+        if resumes_first:
+            voting.start(primary)
+            check(cluster.nodes)
+        cluster.settle(deleted, {None})
+        check(cluster.nodes)
+
+
+def a_primary_restarts_after_its_successor_was_paused():
+    crash_beside_paused_replica(resumes_first=True, deletes=1)
+
+
+@full_story
+def a_primary_restarts_while_its_successor_is_paused():
+    crash_beside_paused_replica(resumes_first=False, deletes=100000)
+
+
 if __name__ == "__main__":
     voting.run([an_overwrite_has_expired, an_overwrite_had_a_negative_exptime, an_overwrite_was_evicted,
                 deletes_are_forgotten_in_a_rolling_restart, a_replica_is_promoted_during_its_resync,
-                a_primary_restarts_empty_after_a_partition], __doc__)
+                a_primary_restarts_empty_after_a_partition, a_primary_restarts_after_its_successor_was_paused,
+                a_primary_restarts_while_its_successor_is_paused], __doc__)

@@ -9,6 +9,7 @@
 #include "server/forward/unavailable.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
+#include "server/membership/repair/settle.h"
 #include "server/settings/settings.h"
 
 static enum cluster_standing
@@ -82,6 +83,7 @@ standing_look(struct worker *w)
 	w->lease = NULL;
 	w->lease_over = false;
 	if (load_acquire(&cl->withheld) || cw->halt >= HALT_PAUSED ||
+	    (cl->thread != NULL && settle_withholds(cl->thread)) ||
 	    (cw->votes && load_relaxed(&cl->disputed) == epoch))
 		standing = CLUSTER_WAITS;
 	else if (needs_lease && !answer_may_leave(lease, epoch))

@@ -6,12 +6,14 @@
 
 #include "base/atomics.h"
 #include "base/log.h"
+#include "cluster/arcs.h"
 #include "cluster/changes.h"
 #include "server/membership/changes/joining.h"
 #include "server/membership/epochs/publish.h"
 #include "server/membership/impl.h"
 #include "server/membership/restart/recovery.h"
 #include "server/region/region.h"
+#include "server/replicate/refill.h"
 #include "server/replicate/replicate.h"
 
 /* A node that had no link for so many milliseconds is away, as at the start (main.c). */
@@ -106,6 +108,81 @@ lacks(const struct membership_thread *t, uint64_t since, bool compared,
 	return replicate_lacks_any(t->cluster->replicate, t->cluster->topology, &need);
 }
 
+/* ---------------------------------------------------------------- unfit replicas */
+
+/* Whether this node is yet to serve, and one replica can refill it if another cannot. */
+static bool
+chooses_source(const struct membership_thread *t)
+{
+	const struct cluster *cl = t->cluster;
+
+	return t->settle.state == SETTLE_LEARNS && topology_options(cl->topology)->replicas > 1 &&
+	    !votes_may_rule(cl) && !recovery_is_pending(cl);
+}
+
+/* A source has known an earlier process of this node, so no two nodes wait for each other. */
+static bool
+is_no_source(const void *thread, const struct topology_node *node)
+{
+	const struct membership_thread *t = thread;
+	struct replicate *r = t->cluster->replicate;
+	uint64_t version;
+	const enum replicate_past past = replicate_past(r, node->id, &version);
+
+	return !node->eligible || is_away(t, node->id) ||
+	    refill_fitness_of(r, node->id) == REFILL_UNFIT ||
+	    (past != REPLICATE_NOT_MET && past != REPLICATE_STAYED_UP);
+}
+
+void
+settle_begin(struct membership_thread *t)
+{
+	refill_defer_unfit(t->cluster->replicate, chooses_source(t));
+}
+
+/* A successor that has exited starts empty, and passes the keys on. One that is paused does not. */
+static bool
+is_safe_heir(const struct membership_thread *t, uint64_t node_id)
+{
+	const enum refill_fitness fitness = refill_fitness_of(t->cluster->replicate, node_id);
+
+	return fitness == REFILL_EXITED || (fitness == REFILL_FIT && !is_away(t, node_id));
+}
+
+/* Whether a successor of this node, SELF, would drop items that a later replica has. It could not
+ * take them back if it has forgotten a delete, whereas this node has forgotten none. */
+static bool
+drain_loses_items(const struct membership_thread *t, unsigned self)
+{
+	const struct topology *top = t->cluster->topology;
+	bool safe[TOPOLOGY_NODES_MAX], source[TOPOLOGY_NODES_MAX];
+	struct arcs arcs = arcs_of(top, top);
+
+	for (unsigned i = 0; i < topology_count(top); i++) {
+		safe[i] = i != self && is_safe_heir(t, topology_node(top, i)->id);
+		source[i] = i != self && !is_no_source(t, topology_node(top, i));
+	}
+	while (arcs_next(&arcs)) {
+		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+		const unsigned n =
+		    topology_holders(top, (uint32_t)arcs.begin, holders, TOPOLOGY_HOLDERS_MAX);
+		unsigned heir = 1;
+
+		while (heir < n && !topology_node(top, holders[heir])->eligible)
+			heir++;
+		for (unsigned i = heir + 1; i < n && holders[0] == self; i++)
+			if (!safe[holders[heir]] && source[holders[i]])
+				return true;
+	}
+	return false;
+}
+
+bool
+settle_withholds(const struct membership_thread *t)
+{
+	return load_relaxed(&t->settle.keeps) && !load_acquire(&t->cluster->settled);
+}
+
 /* ---------------------------------------------------------------- without voters */
 
 /* What this node lacks of the items of the others that live, for comparisons since EPOCH. */
@@ -164,7 +241,13 @@ hand_over(struct membership_thread *t, unsigned self)
 
 	for (unsigned i = 0; i < topology_count(top); i++)
 		away[i] = i != self && is_away(t, topology_node(top, i)->id);
-	if (changes_need(t->cluster->topology, self, away)) {
+	if (chooses_source(t) && !room_is_short(t->cluster) && drain_loses_items(t, self)) {
+		if (!t->settle.keeps)
+			log_notice(
+			    "a replica that would take over this node's keys may have missed writes; "
+			    "writes to these keys wait or fail until this node has resynced");
+		store_relaxed(&t->settle.keeps, true);
+	} else if (changes_need(t->cluster->topology, self, away)) {
 		log_warn(
 		    "no other node can serve some of this node's keys; reads of them miss until the resync restores them");
 		open_to_all(t, SETTLE_DONE);
@@ -416,6 +499,8 @@ settle_tick(struct membership_thread *t)
 	if (s->begun == 0)
 		s->begun = now;
 	open_if_due(t);
+	refill_defer_unfit(t->cluster->replicate,
+	    chooses_source(t) && lacks(t, 1, false, is_no_source) != REPLICATE_LACKS_NONE);
 	if (votes_may_rule(t->cluster)) {
 		settle_by_vote(t);
 		return;

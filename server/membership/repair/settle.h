@@ -12,6 +12,9 @@
  * `ringctl failover`, which nodes of 0.1.0 know. A node that an operator has marked leaves that mark alone. So does one that has
  * marked itself, once an operator has given it the same list again (ringctl failover).
  *
+ * Without voters, a node with several replicas resyncs with the fit ones first. It stays in LEARNS for as long as its mark would
+ * promote an unfit replica in place of a fit one. Replicas serve the reads meanwhile, and writes wait or fail.
+ *
  * All functions but the last are for the cluster's thread.
  */
 #ifndef SERVER_MEMBERSHIP_REPAIR_SETTLE_H
@@ -30,6 +33,7 @@ struct settle {
 	uint64_t marked;   /* the epoch of the list with this node's own mark */
 	uint64_t unmarked; /* when it last took the mark away, as monotonic_ms; 0 = not yet */
 	bool joins;        /* see settle_join */
+	bool keeps;        /* atomic: it has put off its mark because of an unfit successor */
 	bool lost;         /* see settle_on_vote */
 	uint64_t owners;   /* while that is so: which nodes own keys */
 	void (*whole)(struct server *server,
@@ -38,6 +42,12 @@ struct settle {
 	bool was_whole;  /* it was called with true */
 	int fd;          /* an eventfd: readable once clients can be taken */
 };
+
+/* Before the thread starts. */
+void settle_begin(struct membership_thread *t);
+
+/* Whether this node must serve none of its keys, although it may accept clients. Any thread. */
+bool settle_withholds(const struct membership_thread *t);
 
 /* Goes on, every 20 ms. */
 void settle_tick(struct membership_thread *t);
