@@ -110,12 +110,13 @@ stream_start(struct replica_session *session, uint64_t incarnation)
 	} else {
 		session->stream.acked = w->backlog.tail;
 		session->unfit = w->replicate->options.disk != NULL; /* until its first ACK */
-		store_relaxed(&session->peer->unfit, session->unfit);
-		if (w->backlog.tail > 0 &&
-		    load_relaxed(&session->peer->incarnation) == incarnation &&
-		    load_relaxed(&session->peer->listed) != 0)
+		if (load_relaxed(&session->peer->incarnation) != incarnation) {
+			store_relaxed(&session->peer->has_reported, false);
+			store_relaxed(&session->peer->unfit, session->unfit);
+		} else if (w->backlog.tail > 0 && load_relaxed(&session->peer->listed) != 0) {
 			lacks_gap(
 			    session->peer, "gap: the backlog does not reach back to its start");
+		}
 	}
 	stream_rewind(session, &session->stream);
 	session->incarnation = incarnation;
