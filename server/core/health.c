@@ -126,7 +126,7 @@ is_worst(struct health *h, struct health_pulse *p) REQUIRES(health_lock)
 {
 	uint32_t beats = load_relaxed(&p->beats);
 
-	p->missed = beats == p->seen ? p->missed + 1 : 0;
+	store_relaxed(&p->missed, beats == p->seen ? p->missed + 1 : 0);
 	p->seen = beats;
 	if (p->missed < HUNG_CHECKS || p->missed <= h->hung_seconds)
 		return false;

@@ -368,15 +368,19 @@ vouch(struct worker *w)
 }
 
 /* In a long turn of W, other workers may wait for one of its locks, or for a tick from the cluster
- * thread, which waits for W. A worker that is really hung is noticed after that turn. */
+ * thread, which waits for W. No such wait lasts longer than the longest turn. */
 static void
 show_progress(struct worker *w)
 {
 	membership_show_life(w);
 	if (!load_relaxed(&w->cluster->tick) || monotonic_ms() - w->busy.since < LONG_TURN_MS)
 		return;
-	for (uint32_t i = 0; i < w->server->worker_count; i++)
-		vouch(w->server->workers[i]);
+	for (uint32_t i = 0; i < w->server->worker_count; i++) {
+		struct worker *other = w->server->workers[i];
+
+		if (load_relaxed(&other->pulse.missed) < BUSY_TURN_MS / 1000)
+			vouch(other);
+	}
 }
 
 static const struct cluster_hooks cluster_hooks = {
