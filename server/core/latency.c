@@ -30,6 +30,7 @@ struct latency_history {
 	uint64_t passed GUARDED_BY(lock);       /* seconds since the start */
 	double tick GUARDED_BY(lock);           /* nanoseconds; 0 = not known yet */
 	uint32_t limit GUARDED_BY(lock);        /* see latency_set_limit */
+	uint64_t summed GUARDED_BY(lock);       /* a bit for each row that may have counts */
 	uint64_t first_ticks, first_ns;         /* both clocks at the start */
 	uint64_t generations[LATENCY_POOLS] GUARDED_BY(lock);         /* see latency_assign_pool */
 	uint64_t all[LATENCY_ROWS][LATENCY_BUCKETS] GUARDED_BY(lock); /* since the start */
@@ -142,6 +143,7 @@ static void
 sum_class(struct latency_history *h, unsigned class, uint32_t sums[LATENCY_BUCKETS])
     REQUIRES(h->lock)
 {
+	h->summed |= UINT64_C(1) << class;
 	for (uint32_t b = 0; b < LATENCY_BUCKETS; b++) {
 		uint64_t sum = 0;
 
@@ -272,7 +274,7 @@ latency_figures_of(
 	ASSERT(rows >> LATENCY_ROWS == 0);
 	*f = (struct latency_figures){0};
 	lock_take(&h->lock);
-	for (; rows != 0; rows &= rows - 1)
+	for (rows &= h->summed; rows != 0; rows &= rows - 1)
 		count_window(h, (unsigned)__builtin_ctzll(rows), window, counts);
 	tick = h->tick;
 	lock_release(&h->lock);
