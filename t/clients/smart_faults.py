@@ -228,5 +228,6 @@ def other_rings():
         story(options)
 
 
+os.environ["SSL_CERT_FILE"] = testlib.certificate()  # or redis-py parses the system's CAs for each connection
 logging.disable()  # redis-py 4 logs each redirection with a traceback
 voting.run([minority, removal_and_join, hang, dead_machine, other_rings], __doc__)

@@ -146,7 +146,7 @@ def slow_requests_count_once():
     spin = "local function now() local t = redis.call('TIME') return t[1] * 1e6 + t[2] end local last = now() + 10000 while now() < last do end"
     with restartable.Nodes(2, [SLOTS, "--scripts", "--failover=off", "--peer-timeout=60000"]) as cluster:
         primary, other = cluster.nodes
-        key = cluster.keys_of(primary, among=restartable.KEYS[:16])[0]
+        key = cluster.key_of(primary)
         with Resp(primary.port) as direct, Resp(other.port) as indirect:
             scripts = 0 if "LuaJIT" in str(direct.call("EVAL", "", 0)) else 3
             reset_counts(cluster)
@@ -162,7 +162,7 @@ def slow_requests_count_once():
 def status_shows_recent_forwards():
     with restartable.Nodes(2, [SLOTS]) as cluster:
         busy, idle = cluster.nodes
-        own, foreign = cluster.keys_of(busy, among=restartable.KEYS[:16])[0], cluster.keys_of(idle, among=restartable.KEYS[:16])[0]
+        own, foreign = cluster.key_of(busy), cluster.key_of(idle)
 
         def has_share():
             with Resp(busy.port) as c:

@@ -57,7 +57,7 @@ def without_quorum():
         a, b, c = cluster.nodes
         cluster.change()
         placements = [[a]] if modes.SINGLE else [[a], [b, a], [b, c]]
-        keys = [cluster.keys_of(*holders, among=KEYS[:20])[0] for holders in placements]
+        keys = [cluster.key_of(*holders) for holders in placements]
         cluster.ringctl("wait")
         expect_ringctl(cluster, 0, "durability: in effect", "status", "--check")
         for text, *words in (("three nodes", "nodes", "remove", "n2"), ("requires a replica", "replicas", "0"), ("--no-durable", "downgrade"),

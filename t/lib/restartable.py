@@ -179,6 +179,10 @@ class Nodes(testcluster.Nodes):
         names = [node.name for node in holders]
         return [key for key in among if self.holders(key)[:len(names)] == names]
 
+    def key_of(self, *holders):
+        """The first of these keys. Each key that is tried costs a run of ringctl."""
+        return next(key for key in KEYS if self.keys_of(*holders, among=[key]))
+
 
 def stop(*nodes):
     """Stops NODES at the same time. They need not have keepers."""

@@ -25,7 +25,7 @@ def a_peer_fails_and_returns():
     # Without a failover, the writes go on failing.
     with restartable.Nodes(2, ["--failover=off", "--failover-wait=500"]) as cluster, Resp(cluster.nodes[0].port) as c:
         node, peer = cluster.nodes
-        key = cluster.keys_of(peer)[0]
+        key = cluster.key_of(peer)
         assert decisions(node) == []
         assert c.call("CONFIG", "SET", "loglevel", "debug") == "OK"
         begun = time.monotonic()

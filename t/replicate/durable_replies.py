@@ -25,7 +25,7 @@ def a_write_outwaits_the_failover_of_its_only_replica():
     # A cache would fail the write after three quarters of this timeout, well before the failover.
     with durable_nodes.Nodes(3, [*PATIENT, "--peer-timeout=600"], own_options={2: ["--witness"]}) as cluster:
         primary, replica, _ = cluster.nodes
-        key = cluster.keys_of(primary, replica)[0]
+        key = cluster.key_of(primary, replica)
         with Resp(primary.port) as c, voting.paused(replica.pid, *voting.children_of(replica)):
             for moment in "during the failover", "after it":
                 assert (reply := c.call("SET", key, moment)) == "OK", reply
@@ -47,7 +47,7 @@ def a_pop_waits_for_the_copy_of_its_queue():
 @full_story
 def a_key_without_a_node_is_no_miss():
     with durable_nodes.Nodes(3) as cluster:
-        key = cluster.keys_of(*cluster.nodes[1:])[0]
+        key = cluster.key_of(*cluster.nodes[1:])
         voting.power_off(*cluster.nodes[1:])
         with cluster.nodes[0].connect() as c:
             assert (reply := c.ask(b"get %s\r\n" % key)).startswith(b"SERVER_ERROR"), reply
