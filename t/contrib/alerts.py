@@ -12,6 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import regions
 import testlib
 from certificates import Certificates
+from forms import FULL
 from web import ask, http_port
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
@@ -26,9 +27,23 @@ def scrape(server):
     return {re.match(r"\w+", line).group(): float(line.rsplit(" ", 1)[1]) for line in lines if not line.startswith("#")}
 
 
+def run_short_cases():
+    """Leaves out the cases that last a day, which take most of promtool's time."""
+    head, *cases = re.split(r"(?m)^(?=  - name: )", CASES.read_text())
+    short = [case for case in cases if not re.search(r"eval_time: (\d\dh|\d{4}m)", case)]
+    assert short
+    with tempfile.NamedTemporaryFile("w", prefix="ringcache-alerts-") as f:
+        f.write(head.replace("../..", str(TOP)) + "".join(short))
+        f.flush()
+        subprocess.run(["promtool", "test", "rules", f.name], check=True)
+
+
 def rules_are_tested_and_explained():
     subprocess.run(["promtool", "check", "rules", RULES], check=True)
-    subprocess.run(["promtool", "test", "rules", CASES], check=True)
+    if FULL:
+        subprocess.run(["promtool", "test", "rules", CASES], check=True)
+    else:
+        run_short_cases()
     alerts = set(re.findall(r"alert: (\w+)", RULES.read_text()))
     assert alerts == set(re.findall(r'alertname="(\w+)"', CASES.read_text()))
     assert alerts == set(re.findall(r"(?m)^\| `(Ringcache\w+)`", (TOP / "doc/monitoring.md").read_text(encoding="utf-8")))

@@ -1,5 +1,6 @@
 /* t/forward/test_forward.c: several nodes in one thread. Each answers any command byte for byte as a node without a
  * cluster does. Links break, nodes that stand still and keys that move lead to errors, never to wrong answers. */
+#include "t/lib/rounds.h"
 #include "t/lib/unit.h"
 
 #include <stdlib.h>
@@ -266,7 +267,7 @@ test_any_node_answers_as_one_alone(void **state)
 
 	(void)state;
 	random_init(&r);
-	for (unsigned round = 0; round < 10; round++) {
+	for (unsigned round = 0; round < SIZED(4, 10); round++) {
 		unsigned count = (unsigned)random_below(&r, 4) + 2;
 		struct nodes *ns = calloc(1, sizeof(*ns));
 		struct machine one;
@@ -430,7 +431,7 @@ test_reads_outlive_links(void **state)
 	assert_non_null(ns);
 	nodes_init(ns, 3, r);
 	fill(ns);
-	for (unsigned round = 0; round < 50; round++)
+	for (unsigned round = 0; round < SIZED(21, 50); round++)
 		ask(ns, round % 3, 100, links_break, outcomes);
 	print_message("%u values, %u misses, %u errors\n", outcomes[ANSWER_VALUE],
 	    outcomes[ANSWER_MISS], outcomes[ANSWER_ERROR]);
@@ -458,7 +459,7 @@ test_unread_answers_outlive_links(void **state)
 	assert_non_null(ns);
 	nodes_init(ns, 3, r);
 	fill(ns);
-	for (unsigned round = 0; round < 30; round++) {
+	for (unsigned round = 0; round < SIZED(12, 30); round++) {
 		ask_slowly(
 		    ns, round % 3, 100, random_below(&ns->r, 50000) + 5000, links_break, outcomes);
 		links_mend(ns);
@@ -638,7 +639,7 @@ test_clients_vanish(void **state)
 	random_init(&r);
 	assert_non_null(ns);
 	nodes_init(ns, 3, r);
-	for (unsigned round = 0; round < 200; round++) {
+	for (unsigned round = 0; round < SIZED(60, 200); round++) {
 		struct client client = client_of(ns, round % 3);
 		struct answer asked = {0};
 

@@ -11,6 +11,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
+from forms import sized  # noqa: E402
 from testlib import PATIENCE, Connection, Server, arguments_of, wait_for  # noqa: E402
 
 VALUE = b"v" * 20000
@@ -144,7 +145,7 @@ def drive(io, options):
 
 
 def main():
-    options = arguments_of(__doc__, connections=1000, rounds=150)
+    options = arguments_of(__doc__, connections=1000, rounds=sized(50, 150))
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     options.connections = min(options.connections, hard - 200)

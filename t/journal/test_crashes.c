@@ -683,7 +683,7 @@ static uint64_t
 run_count(void)
 {
 	return getenv("RUNS") != NULL ? strtoull(getenv("RUNS"), NULL, 10)
-				      : UNLESS_SANITIZED(SIZED(400, 1000), SIZED(40, 200));
+				      : UNLESS_SANITIZED(SIZED(200, 1000), SIZED(20, 200));
 }
 
 static uint64_t

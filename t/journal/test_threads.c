@@ -5,10 +5,11 @@
 #include <unistd.h>
 
 #include "t/journal/rig.h"
+#include "t/lib/rounds.h"
 
 #define CLIENTS 3u
 #define KEYS    2000u
-#define CHANGES 8000u /* by each client */
+#define CHANGES UNLESS_SANITIZED(8000u, SIZED(4000u, 8000u)) /* by each client */
 
 static struct rig rig;
 static char directory[] = "/tmp/ringcache-journal-XXXXXX";

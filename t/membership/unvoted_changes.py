@@ -15,9 +15,10 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import growing  # noqa: E402
 import release  # noqa: E402
 import testlib  # noqa: E402
-from forms import full_story  # noqa: E402
+from forms import full_story, sized  # noqa: E402
 
 growing.ITEMS = 3000
+growing.PAUSE = sized(0.01, growing.PAUSE)
 SMALL = ["-m", "64", "-t", "2"]
 NO_REPLICAS = [*SMALL, "--replicas=0"]
 MANUAL = [*SMALL, "--failover=off"]  # the third way to have no voters

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "proto/classic.h"
 #include "t/lib/random.h"
+#include "t/lib/rounds.h"
 #include "t/lib/unit.h"
 #include "t/proto/rows.h"
 
@@ -581,7 +582,7 @@ random_streams_cut_anywhere(void **state)
 
 	(void)state;
 	random_init(&r);
-	for (unsigned round = 0; round < 20000; round++) {
+	for (unsigned round = 0; round < SIZED(5000, 20000); round++) {
 		size_t n = random_stream(&r, stream, sizeof(stream)), cuts[2];
 
 		if (n < 2)
@@ -607,7 +608,7 @@ both_ways_agree(void **state)
 
 	(void)state;
 	random_init(&r);
-	for (unsigned round = 0; round < 50000; round++) {
+	for (unsigned round = 0; round < SIZED(12000, 50000); round++) {
 		const char *name = names[random_below(&r, 3)];
 		size_t n = strlen(name), len = n;
 
@@ -638,7 +639,7 @@ random_pipelines(void **state)
 
 	(void)state;
 	random_init(&r);
-	for (unsigned round = 0; round < 20000; round++) {
+	for (unsigned round = 0; round < SIZED(5000, 20000); round++) {
 		size_t n = random_stream(&r, stream, 700), m;
 		size_t len;
 

@@ -4,6 +4,7 @@
  * A durable replica also keeps its tags whole after an overflow.
  * REPLICATION_ROUNDS multiplies the rounds.
  */
+#include "t/lib/rounds.h"
 #include "t/replicate/structures.h"
 
 #define STEPS    4000u
@@ -305,7 +306,8 @@ converges(void **state)
 	faults = *(unsigned *)*state;
 	waits_done = 0;
 	random_init(&seed);
-	for (unsigned long i = 4 * (rounds != NULL ? strtoul(rounds, NULL, 10) : 1); i > 0; i--) {
+	for (unsigned long i = SIZED(2u, 4u) * (rounds != NULL ? strtoul(rounds, NULL, 10) : 1);
+	     i > 0; i--) {
 		sim = (struct sim){.memory = 64u << 20, .chance.state = random_next(&seed)};
 		sim.durable = faults & DURABLE;
 		sim.count = 2 + below(2);

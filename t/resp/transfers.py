@@ -79,7 +79,7 @@ def mget_is_a_snapshot(server, chance, count):
     def write():
         with Resp(server.port) as c:
             while not over.is_set():
-                c.pipeline([("MSET", names[0], n, names[-1], n) if n % 7 else ("DEL", names[0], names[-1]) for n in range(1000)])
+                c.pipeline([("MSET", names[0], n, names[-1], n) if n % 7 else ("DEL", names[0], names[-1]) for n in range(sized(200, 1000))])
 
     def read():
         try:

@@ -8,11 +8,13 @@
 #include <unistd.h>
 
 #include "slab/compress/compressor.h"
+#include "t/lib/rounds.h"
 #include "t/slab/compressed.h"
 
 #define THREADS 3u
 #define KEYS    (4 * THREADS)
 #define MANY    (2000 * THREADS)
+#define STEPS   UNLESS_SANITIZED(2500u, SIZED(1000u, 2500u))
 
 static struct store *st;
 static uint32_t completed[MANY]; /* atomic: the number of the last write or delete */
@@ -102,7 +104,7 @@ play(void *context)
 
 	store_thread_join();
 	p->item = codec_item_new();
-	for (uint32_t left = model_scaled(2500); left > 0; left--) {
+	for (uint32_t left = model_scaled(STEPS); left > 0; left--) {
 		step(p);
 		store_thread_quiescent();
 	}

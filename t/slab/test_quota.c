@@ -653,7 +653,8 @@ main(void)
 	};
 	const char *count = getenv("STEPS");
 
-	steps = count != NULL ? (uint32_t)strtoul(count, NULL, 10) : SIZED(6000, 12000);
+	steps = count != NULL ? (uint32_t)strtoul(count, NULL, 10)
+			      : SIZED(UNLESS_SANITIZED(6000, 3000), 12000);
 #if defined(TSAN_BUILD)
 	cmocka_set_test_filter("*threads");
 #endif

@@ -9,6 +9,7 @@
 
 #include "slab/thread.h"
 #include "slab/tree/state.h"
+#include "t/lib/rounds.h"
 #include "t/slab/structures.h"
 
 /* Appends the next number, after checking one entry. Keeps at most MOST. Returns the count. */
@@ -202,7 +203,7 @@ push_and_move(void *seed)
 
 	chance = *(const uint64_t *)seed;
 	store_thread_join();
-	for (unsigned i = 0; i < 4000; i++) {
+	for (unsigned i = 0; i < UNLESS_SANITIZED(4000, SIZED(1500, 4000)); i++) {
 		(void)push(below(8), 400, &result);
 		add_strings(1, below(2) ? 30 : 2000);
 		if (*(const uint64_t *)seed % 3 == 0 && i % 8 == 0)
