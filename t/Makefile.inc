@@ -18,8 +18,8 @@ SCRIPT_TESTS = \
 	t/keeper/etcd_faults.py
 # Slow tests that have no short form, so that script/test leaves them to long.
 FULL_ONLY_TESTS = t/slab/test_quota_hits t/slab/test_stops
-# So it does with the tests of its rotation, and of a benchmark script.
-FULL_ONLY_TESTS += t/lib/test_rotation.py t/bench/slot_availability.py
+# So it does with the tests of its rotation, its runner and the source checks, and of benchmark scripts.
+FULL_ONLY_TESTS += t/lib/test_rotation.py t/lib/test_run_tests.py t/house/test_rules.py t/bench/slot_availability.py t/bench/slot_cost.py
 # Programs that make check does not build.
 EXTRA_PROGRAMS = $(LONG_UNIT)
 
@@ -119,7 +119,7 @@ run-tests: test-programs
 RANDOM_FAULT_TESTS = t/forward/stall.py t/replicate/absences.py t/replicate/converge.py
 # script/test runs these before it builds anything.
 LINT_TESTS = t/house/format.py t/house/lint.py
-HOUSE_TESTS = $(filter-out $(LINT_TESTS),$(filter t/house/%,$(SCRIPT_TESTS)))
+HOUSE_TESTS = $(filter-out $(LINT_TESTS) $(FULL_ONLY_TESTS),$(filter t/house/%,$(SCRIPT_TESTS)))
 
 PLAIN_TESTS = $(HOUSE_TESTS) $(filter-out t/house/% $(RANDOM_FAULT_TESTS) $(FULL_ONLY_TESTS),$(TESTS))
 check-plain:
@@ -197,6 +197,9 @@ PLAIN_INSTEAD += t/bench/large.py t/cli/test_flags.py t/cli/test_redis_conf.py t
 	t/clients/moving_queues.py t/clients/smart_faults.py t/journal/durable.py t/journal/structures.py t/resp/profile_defaults.py \
 	t/resp/sentinel_faults.py t/ringctl/import_faults.py t/ringctl/import_room.py t/ringctl/test_ringctl_output.py \
 	t/types/full_queues.py t/slab/test_compressor t/slab/test_restart_by_page t/slab/test_storm_by_page
+# These scripts kill or pause nodes. Under a sanitizer they cost two to four times as much:
+PLAIN_INSTEAD += t/cluster/slots.py t/cluster/slots_restart.py t/resp/receipts.py t/resp/redirects.py t/ringctl/promote.py \
+	t/ringctl/verify.py
 THREAD_SCRIPT_TESTS = $(filter %.py,$(THREADS_REST))
 # These programs run in both plain and address: programs that ask which build they are in, threads that
 # race at full speed, and base, which has code of its own for sanitizers.
