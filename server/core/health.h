@@ -30,7 +30,7 @@ struct health_report {
 /* Lets health_second see whether a thread runs. */
 struct health_pulse {
 	uint32_t beats;        /* atomic: the thread raises it when it wakes up */
-	uint32_t seen, missed; /* for health_second alone */
+	uint32_t seen, missed; /* health_second writes them; MISSED is atomic, in seconds */
 };
 
 /* Is told when the state changes. FIRST_READY is true once, when the node first becomes ready. */
