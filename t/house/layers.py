@@ -31,7 +31,7 @@ FACES = {
                           "compress/compressor", "headroom/memory_ceiling", "headroom/overdraft", "headroom/write_reserve",
                           "locks/holds", "locks/keylock", "locks/loan", "sampling/census", "strings/string_edit", "strings/string_move")},
     "replicate": {f"server/replicate/{name}.h"
-                  for name in ("admission", "attach", "custody", "handover", "notes", "position_table", "prefetch", "replicate", "shortfall",
+                  for name in ("admission", "attach", "custody", "handover", "notes", "position_table", "prefetch", "refill", "replicate", "shortfall",
                                "prospect", "reserve", "restate", "wait", "wait_disk", "wait_failback", "waiver", "wins", "written_pools")},
 }
 FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
