@@ -286,6 +286,11 @@ write_queued(const char *lines, size_t len)
  * the reply. A disk that takes longer than this is not waited for. */
 #define FILE_MS 20u
 
+/* Many short waits would add up to a failover. So a thread waits for at most FILE_BUDGET_US in each
+ * period of FILE_PERIOD_US. */
+#define FILE_BUDGET_US 100000u
+#define FILE_PERIOD_US 500000u
+
 static bool is_file;
 
 bool
@@ -310,13 +315,39 @@ log_dropped(void)
 	return load_relaxed(dropped);
 }
 
+/* Not monotonic_us, which asserts. */
+static uint64_t
+now_us(void)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &now);
+	return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
+static void
+wait_for_file(void)
+{
+	static _Thread_local uint64_t period_end, waited;
+	const uint64_t begun = now_us();
+
+	if (begun >= period_end) {
+		period_end = begun + FILE_PERIOD_US;
+		waited = 0;
+	}
+	if (waited >= FILE_BUDGET_US)
+		return;
+	log_queue_follow(FILE_MS);
+	waited += now_us() - begun;
+}
+
 static void
 submit(const char *record, size_t len, bool last)
 {
 	if (!(log_queue_runs() ? log_queue_add(record, len, last) : write_records(record, len)))
 		count_dropped(1);
 	else if (load_relaxed(&is_file) && !log_to_syslog && log_queue_runs())
-		log_queue_follow(FILE_MS);
+		wait_for_file();
 }
 
 void

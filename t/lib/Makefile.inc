@@ -56,6 +56,7 @@ EXTRA_DIST += \
 	t/lib/shifted_clock.c \
 	t/lib/skips.py \
 	t/lib/slow_links.py \
+	t/lib/slow_stderr.c \
 	t/lib/source_address.c \
 	t/lib/story_runner.py \
 	t/lib/strict_epoll.c \

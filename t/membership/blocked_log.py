@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A log that nobody reads blocks neither requests nor failover. Dropped lines are counted."""
+"""A log that is slow, or that nobody reads, blocks neither requests nor failover. Dropped lines are counted."""
 
 import fcntl
 import os
@@ -9,7 +9,9 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import preload  # noqa: E402
 import testlib  # noqa: E402
+from resp import Resp  # noqa: E402
 
 
 def log_to(server, fd):
@@ -68,6 +70,18 @@ def failover_goes_on():
     os.close(reader)
 
 
+def a_slow_file_causes_no_failover():
+    with preload.library("slow_stderr"), testlib.Cluster(3, ["-t", "1", "--audit-keys=*"]) as cluster:
+        cluster.ringctl("wait")
+        with Resp(cluster.nodes[0].port) as c:
+            assert c.call("MGET", *("key:%d" % n for n in range(1000))) == [None] * 1000
+            assert c.call("SET", "last-key", 1) == "OK"
+        testlib.wait_for(lambda: "last-key" in cluster.output(), "the last audit line")
+        assert "failed over" not in cluster.output()
+        assert int(cluster.nodes[0].stats()["log_lines_dropped"]) == 0
+
+
 for pair in (os.pipe, socket_pair, pty.openpty):
     lines_are_dropped_and_reported(pair)
 failover_goes_on()
+a_slow_file_causes_no_failover()
