@@ -16,8 +16,7 @@
 
 /* ---------------------------------------------------------------- the latest list */
 
-/* Takes the list of NODE in place of *LATEST where it is later. */
-static bool
+bool
 learn_from(const struct options *o, const struct topology_node *node, struct topology **latest)
 {
 	const struct address a = address_of(node);

@@ -370,10 +370,31 @@ replace_node(const struct options *o, const struct arguments *a, enum status *st
 	return change_nodes(o, &(struct arguments){2, second}, status);
 }
 
-/* Publishes *NEXT as the topology that follows NOW. */
+/* Whether NOW is still the latest topology. A node clears its own marks after a resync, which is
+ * also what ringctl waits for. Once it has got NOW from an operator, it keeps the `+` for a while. */
+static bool
+hold_topology(const struct options *o, const struct topology *now)
+{
+	struct topology *latest;
+	bool is_latest;
+
+	json_decref(client_cluster(o, &latest));
+	for (unsigned i = 0; i < topology_count(now); i++) {
+		const struct topology_node *node = topology_node(now, i);
+
+		if (node->replaced && node->eligible && operator_offer(o, node, now) == NULL)
+			(void)learn_from(o, node, &latest);
+	}
+	is_latest = topology_epoch(latest) <= topology_epoch(now);
+	topology_free(&latest);
+	return is_latest;
+}
+
+/* Publishes *NEXT as the topology that follows NOW. Without VOTES, returns NULL if another topology
+ * has followed meanwhile. */
 static json_t *
 give_at_once(const struct options *o, const struct topology *now, struct topology **next,
-    enum status *status)
+    bool votes, enum status *status)
 {
 	struct plan plan;
 
@@ -383,10 +404,13 @@ give_at_once(const struct options *o, const struct topology *now, struct topolog
 		keep_marks(o, now, next);
 	room_check_heirs(o, now, *next);
 	plan = check_plan(o, now, *next);
-	if (!o->dry_run)
-		return give_list(o, now, *next, &plan, status);
-	*status = plan.lost > 0 ? STATUS_REFUSED : STATUS_OK;
-	return dry_run_result(*next, &plan);
+	if (o->dry_run) {
+		*status = plan.lost > 0 ? STATUS_REFUSED : STATUS_OK;
+		return dry_run_result(*next, &plan);
+	}
+	if (!votes && !o->force && !hold_topology(o, now))
+		return NULL;
+	return give_list(o, now, *next, &plan, status);
 }
 
 /* Gives the nodes the list that A asks for, without a vote on the steps. */
@@ -415,11 +439,11 @@ give_changed(const struct options *o, const struct arguments *a, enum status *st
 	else if (topology_digest(next) == topology_digest(now) && strcmp(a->words[0], "set") != 0)
 		result = list_is_so_already(now);
 	else
-		result = give_at_once(o, now, &next, status);
+		result = give_at_once(o, now, &next, votes, status);
 	steps_free(&steps);
 	topology_free(&now);
 	topology_free(&next);
-	return result;
+	return result != NULL ? result : change_nodes(o, a, status);
 }
 
 /* What `nodes set` changes beside the nodes: a list may also say which of them own nothing (~). */

@@ -43,6 +43,10 @@ bool is_old_node(json_t *stats, struct slice name);
 
 /* ---------------------------------------------------------------- catch_up.c */
 
+/* Replaces *LATEST by the topology of NODE, and returns true, if that is later. */
+bool learn_from(
+    const struct options *o, const struct topology_node *node, struct topology **latest);
+
 /* *T becomes the latest list that its nodes, or those of OTHERS (may be NULL), know of the same cluster; tells where
  * it was not. STATS are `stats cluster` of the node that *T came from. */
 void latest_topology(
