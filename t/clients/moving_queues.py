@@ -107,8 +107,10 @@ class Application:
         assert condition(), "a process of the application has ended"
 
     def run_jobs(self):
-        goal = len(self.done()) + JOBS_PER_PHASE
-        self.wait(lambda: len(self.done()) >= goal)
+        """The time limit applies to each step, so it finds a queue that hangs, whatever the speed of the build."""
+        begin = len(self.done())
+        for count in *range(100, JOBS_PER_PHASE, 100), JOBS_PER_PHASE:
+            self.wait(lambda: len(self.done()) >= begin + count)
 
     def stop(self):
         """Some jobs are left in the queue."""

@@ -135,7 +135,7 @@ class Neighbour(multiprocessing.Process):
         """The longest pause since the last call, in milliseconds, and the replies that were wrong."""
         rounds, errors = self.rounds.value, set()
         while self.rounds.value == rounds:
-            assert self.is_alive()
+            assert self.is_alive(), "the other client has lost its connection"
             time.sleep(0.001)
         while not self.errors.empty():
             errors.add(self.errors.get())
@@ -172,6 +172,7 @@ def main():
         inputs = Inputs(Resp(cluster.nodes[0].port), arguments.divisor)
         neighbour.start()
         for words in (words for words in INPUTS if words[0] in arguments.command.split() or not arguments.command):
+            print(*words, flush=True)
             data = b"".join(encode(*command) for command in inputs.expand(words))
             before, begun = neighbour.take_report()[1], time.monotonic()
             ports = [ports.cluster for ports in cluster.redis_ports] if words[0] in ("cluster", "asking") else [node.port for node in cluster.nodes]

@@ -42,6 +42,14 @@ def consume(node, take, taken, over):
             taken += map(int, jobs)
 
 
+def refill(c, pushed):
+    """Brings the queue back to about JOBS jobs. Returns how many have been pushed in all."""
+    for _ in range((JOBS - c.call("LLEN", "jobs")) // 1000):
+        assert c.call("LPUSH", "jobs", *range(pushed, pushed + 1000)) >= 1000
+        pushed += 1000
+    return pushed
+
+
 def tools_skip_receipts(cluster, keys):
     primary = cluster.nodes[0]
     status, table = testlib.run("-t", "60000", "-s", "127.0.0.1:%d" % primary.port, "status", program=testlib.ringctl_path())
@@ -60,8 +68,8 @@ def pops_survive_kills():
     with restartable.Nodes(3, OPTIONS) as cluster, Resp(cluster.nodes[2].port) as c, Resp(cluster.nodes[2].port) as events:
         primary, *others = cluster.nodes
         assert c.call("SET", "x", 1) == "OK"
-        for at in range(0, JOBS, 1000):
-            assert c.call("LPUSH", "jobs", *range(at, at + 1000)) == at + 1000
+        pushed = refill(c, 0)
+        assert c.call("LLEN", "jobs") == JOBS
         assert c.call("CONFIG", "SET", "notify-keyspace-events", "E$") == "OK"
         events.call("SUBSCRIBE", "__keyevent@0__:set")
         taken, over, kills = [], threading.Event(), 0
@@ -83,11 +91,12 @@ def pops_survive_kills():
                     replays = int(others[0].stats()["txn_replays"])
                     voting.start(primary)
                     cluster.settle()
+                    pushed = refill(c, pushed)
             finally:
                 over.set()
         for client in clients:
             client.result()
-        counts, popped = collections.Counter(taken), collections.Counter(range(JOBS - c.call("LLEN", "jobs")))
+        counts, popped = collections.Counter(taken), collections.Counter(range(pushed - c.call("LLEN", "jobs")))
         assert counts == popped, "lost: %s; repeated or still queued: %s" % (list(popped - counts), list(counts - popped))
 
         assert int(primary.stats()["curr_items"]) > 2, "there are no receipts"
