@@ -15,9 +15,10 @@ def read_all(client):
     return [client.line() for _ in range(2 * len(VALUES) + 1)]
 
 
-with runner.page("doc/pools.md#Compress values") as page:
+with runner.page("doc/pools.md#Compress values", "doc/pools.md#Keep pools across restarts") as page:
     page.start("Compress values", 0)
     page.machines.wait_for_port(DESK, "127.0.0.1")
+    page.run("Keep pools across restarts")  # This server has no state directory.
     page.run("Compress values", 1)
     with page.machines.connect(DESK, "127.0.0.1") as connection:
         connection.send(b"".join(b"set %s 0 0 %d noreply\r\n%s\r\n" % (key.encode(), len(value), value) for key, value in VALUES.items()))

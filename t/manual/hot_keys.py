@@ -24,6 +24,7 @@ def cached_twice(page):
 
 
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
+runner.require("redis-cli --version", "redis-cli")
 with runner.page("doc/hot-keys.md") as opened:
     runner.start_cluster(opened)
     opened.run("Cache hot keys on every node")
@@ -35,3 +36,4 @@ with runner.page("doc/hot-keys.md") as opened:
     assert [opened.shell(f"ringctl -s 10.0.0.{n} get config").strip() for n in (1, 2, 3)] == ["new"] * 3
     assert testlib.wait_for(lambda: cached_twice(opened), "new cached copies")["write_waits"] == 1
     opened.run("See what is cached")
+    opened.run("Cache in a Redis client")

@@ -35,7 +35,6 @@ def check_messages():
 
 check_messages()
 with runner.page("doc/regions.md") as opened:
-    opened.cannot_run("Try it", "it builds the programs")
     opened.run(SETUP, 0, 2)
     settle(opened)
     opened.run(SETUP, 2, 3)
@@ -50,13 +49,19 @@ with runner.page("doc/regions.md") as opened:
     opened.run("Keep a warm standby", 0, 1)
     settle(opened)
     opened.run("Keep a warm standby", 1)
+    opened.shell("west set sess:stale x")
+    opened.run("Repair a standby")
+    assert opened.shell("west get sess:stale 2>/dev/null || west get sess:42").strip() == "ada"
 
     # The region east is cut off from its clients, and keeps a session that ends in west.
-    opened.run("Lose a region", 0, 1)
+    opened.run("Lose a region")
     opened.shell("west del sess:42; west set sess:43 bob")
-    opened.run("Lose a region", 1, 2)
+    opened.run("Bring the region back", 0, 1)
     assert opened.shell("! east get sess:42 2>/dev/null; east get sess:43").strip() == "bob"
-    opened.run("Lose a region", 2)
+    opened.run("Bring the region back", 1)
     settle(opened)
     assert opened.shell("west get sess:43").strip() == "bob"
     opened.run("Monitor regions")
+    opened.run("Restart a region")
+    opened.shell("ssh 10.0.0.1 systemctl stop ringcached")
+    compare_eventually(opened, "Messages", 0)
