@@ -49,6 +49,7 @@ def warm(page):
     with page.machines.connect(2) as client:
         runner.testlib.wait_for(lambda: client.stats("warm")["servers_warming"] == "2", "both old servers")
         page.run(title, 1)
+        page.run("Move the clients")
         page.run("Resume warming")
 
 
@@ -63,8 +64,8 @@ with runner.page("doc/migration.md", "doc/import.md") as page:
     remember(page, "10.0.0.1")
     start_old_caches(page)
     load_redis_files(page)
-    for section in ("Import a memcached pool", "Log in to the source", "Load a JSON Lines file", "Do a dry run", "Check the result",
-                    "Compare Ringcache with the source", "Write JSON Lines", "Copy to a memcached pool"):
+    for section in ("Import a memcached pool", "Limit stale copies", "Log in to the source", "Load a JSON Lines file", "Do a dry run",
+                    "Check the result", "Compare Ringcache with the source", "Write JSON Lines", "Copy to a memcached pool"):
         page.run(section)
     for key in "11211:0", "11212:999":
         assert page.shell(f"ringctl -s 10.0.0.1 get {key}").strip() == "old"

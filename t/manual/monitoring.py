@@ -76,8 +76,9 @@ with runner.page("doc/monitoring.md", "doc/troubleshooting.md", "doc/rest.md", "
     opened.take("Dashboard, metrics and probes", 1)  # security.py runs the command for HTTPS.
     for title in "Store, read and delete an item", "Write only if nothing has changed", "Statistics", "Look up a statistic of a feature":
         opened.run(title)
+    opened.run("stats losses")
     with opened.machines.connect(1) as client:
-        for title in "Classic commands", "Meta commands", "Waiting for replicas":
+        for title in "Classic commands", "Meta commands", "Administration", "Waiting for replicas", "Reading from the primary":
             opened.converse(title, client)
     find_hot_key(opened)
     opened.run("Explain a low hit ratio")

@@ -65,9 +65,9 @@ def move_in(page):
     page.run("Check")
     (command, shown), = runner.PROMPT.findall(page.text("Copy"))
     assert runner.matches(shown, page.shell(FOLLOW.format(command.strip())))
-    page.run("Verify and switch", 0, 1)
+    page.run("Verify and switch")
     page.shell(WRITERS + "redis-cli -h 10.0.0.1 FLUSHALL")
-    assert page.run("Verify and switch", 1, 2).split() == ["251", "252"]
+    assert page.run("Switch with a script").split() == ["251", "252"]
     page.run("Start again")
     page.run("Import without replication")
 
