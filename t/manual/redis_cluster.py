@@ -17,6 +17,7 @@ def new_cluster(page):
     steps = runner.Page(page.machines, "doc/redis-profile.md").text("Start three nodes")
     page.shell(steps.replace("profile redis\n", "profile redis-cluster\n"))
     page.run("Start a new cluster")
+    page.run("Place keys by slot")
 
 
 def behind_nat(page):
@@ -27,6 +28,7 @@ def behind_nat(page):
         file.write(page.text("Run behind NAT"))
     page.shell("ssh 10.0.0.1 systemctl restart ringcached; ringctl -s 10.0.0.1:6379 wait")
     testlib.wait_for(other_node_lists_both_ports, "the announced addresses")
+    page.run("Run behind NAT", 1)
 
 
 runner.require("/usr/bin/python3 -c 'import redis.cluster'", "python3-redis")

@@ -57,8 +57,7 @@ def notify(page, title):
 
 
 def monitor(page, title):
-    page.run(title, 0, 1)
-    page.start(title, 1)
+    page.start(title)
     wait_for_port(page, DESK, 9121)
     page.shell("curl -sS http://127.0.0.1:9121/metrics | grep -x 'redis_up 1'")
 
@@ -70,9 +69,7 @@ def log_in(page, title):
                "ringctl --users=users users add app read,write <<<PASSWORD")
     page.background("ringcached -u root -t 1 --users=users -Z -o ssl_chain_cert=certs/a.pem,ssl_key=certs/a.key", on=3)
     wait_for_port(page, 3, 11211)
-    (command, shown), = runner.PROMPT.findall(page.text(title, 1))
-    assert runner.matches(shown, page.shell(command.strip() + " <<<PASSWORD"))
-    page.run(title, 2)
+    page.run(title, 1)
 
 
 # Sections that need more than running their blocks in order.
