@@ -12,7 +12,8 @@
  * with option_text(o, OPTION_symbol). Unless the macro is defined, such a row is an OPTION.
  */
 #ifndef LONG_OPTION
-#define LONG_OPTION(symbol, name, argument, commands, text) OPTION(OPTION_##symbol, name, argument, SOME, commands, text)
+#define LONG_OPTION(symbol, name, argument, commands, text)                                        \
+	OPTION(OPTION_##symbol, name, argument, SOME, commands, text)
 #endif
 OPTION('s', "server", "HOST:PORT", REMEMBERED, "",
     "any node, or a comma-separated list of nodes to try in order (default: 127.0.0.1:11211)")
@@ -31,7 +32,7 @@ OPTION('L', "no-tls", NULL, REMEMBERED, "",
 OPTION('K', "key", "FILE", REMEMBERED, "",
     "private key for --cert (default: read from the certificate file)")
 OPTION('t', "timeout", "MILLISECONDS", REMEMBERED, "",
-    "timeout per node (default: 3000); for wait, the total timeout in seconds (default: 600)")
+    "timeout per node (default: 3000, or 10000 while items are transferred); for wait, the total timeout in seconds (default: 600)")
 OPTION('F', "config", "FILE", REMOTE, "",
     "read the options above from FILE (default: ~/.config/ringcache/ringctl.conf)")
 OPTION('U', "users", "FILE", SOME, "users", "ACL file for the users commands")
@@ -44,11 +45,14 @@ OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
     "return as soon as a membership change has started; follow it with ringctl jobs")
 OPTION('c', "check", NULL, SOME, "status",
     "status: exit with a non-zero status if the cluster is unhealthy")
-OPTION('n', "dry-run", NULL, SOME, "config nodes replicas rebalance failover promote restore import export",
+OPTION('n', "dry-run", NULL, SOME,
+    "config nodes replicas rebalance failover promote restore import export",
     "show what the command would do, and change nothing")
-OPTION('f', "force", NULL, SOME, "nodes replicas failover shutdown upgrade kill-scripts flush-prefix backup restore import export",
+OPTION('f', "force", NULL, SOME,
+    "nodes replicas failover shutdown upgrade kill-scripts flush-prefix backup restore import export",
     "skip the safety checks, even if data would be lost")
-OPTION('y', "yes", NULL, SOME, "promote flush-all", "promote, flush-all: accept the loss of data without asking")
+OPTION('y', "yes", NULL, SOME, "promote flush-all",
+    "promote, flush-all: accept the loss of data without asking")
 OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
 OPTION('D', "redis-db", "N", SOME, "ring get flush-all import export verify",
     "the Redis database of the keys; for import, the one to store them in")
@@ -113,7 +117,7 @@ OPTION('E', "eviction", "POLICY", SOME, "pools",
 OPTION('l', "ttl", "SECONDS", SOME, "pools",
     "pools set: TTL of items that are written without one, such as 1h")
 OPTION('J', "jitter", "PERCENT", SOME, "pools",
-    "pools set: shorten each TTL by a random amount of up to PERCENT")
+    "pools set: shorten each TTL by up to PERCENT, depending on the key")
 OPTION('o', "compress", "yes|no", SOME, "pools",
     "pools set: compress the pool's items (default: as the node's --compress)")
 OPTION('O', "journal", "yes|no", SOME, "pools",
