@@ -69,6 +69,17 @@ flush_plan_done(struct flush_plan *plan, uint64_t seqno)
 	return done;
 }
 
+uint64_t
+flush_plan_raise_floor(struct flush_plan *plan, uint64_t seqno)
+{
+	lock_take(&plan->lock);
+	if (seqno > plan->floor)
+		plan->floor = seqno;
+	seqno = plan->floor;
+	lock_release(&plan->lock);
+	return seqno;
+}
+
 void
 flush_plan_note_receipt(
     struct flush_plan *plan, unsigned node, uint64_t incarnation, uint64_t serial)

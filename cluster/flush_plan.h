@@ -25,6 +25,8 @@ struct flush_plan {
 	struct flush_receipt {
 		uint64_t incarnation, serial;
 	} receipts[TOPOLOGY_NODES_MAX];
+
+	uint64_t floor; /* the next flush must end above this sequence number */
 };
 
 void flush_plan_init(struct flush_plan *plan);
@@ -44,6 +46,9 @@ bool flush_plan_due(struct flush_plan *plan, uint64_t now, uint64_t *seqno);
 
 /* Notes that the flush SEQNO is done. False where it was done before, or a newer one has replaced it. */
 bool flush_plan_done(struct flush_plan *plan, uint64_t seqno);
+
+/* Raises the floor to SEQNO, which may be 0, and returns the floor. */
+uint64_t flush_plan_raise_floor(struct flush_plan *plan, uint64_t seqno);
 
 /* Notes a receipt of the process INCARNATION. It replaces the last receipt of the node with the index NODE. */
 void flush_plan_note_receipt(

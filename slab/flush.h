@@ -25,8 +25,9 @@ struct store_flush_mark {
 };
 
 /* store_flush_seqno for all items so far, and for what writes in flight make of them. Returns the
- * sequence number. It locks each stripe in turn. */
-uint64_t store_flush_now(struct store *st, enum store_origin origin);
+ * sequence number. It locks each stripe in turn. Once the store's sequence number is above LIMIT,
+ * the flush goes no further; the result is 0 if it had not begun. */
+uint64_t store_flush_now(struct store *st, enum store_origin origin, uint64_t limit);
 
 /* Sets MARK, or raises the mark with the same database and prefix. All later sequence numbers are
  * higher. Returns false if MARK is no news. If memory is out, or the store has four times
@@ -35,9 +36,9 @@ bool store_flush_prefix(
     struct store *st, const struct store_flush_mark *mark, enum store_origin origin);
 
 /* The same for all items of DATABASE and PREFIX so far, and for what writes in flight make of them.
- * Returns the mark's sequence number. It locks each stripe in turn. */
-uint64_t store_flush_prefix_now(
-    struct store *st, unsigned database, struct slice prefix, enum store_origin origin);
+ * The result and LIMIT are as for store_flush_now. It locks each stripe in turn. */
+uint64_t store_flush_prefix_now(struct store *st, unsigned database, struct slice prefix,
+    enum store_origin origin, uint64_t limit);
 
 /* Whether store_flush_prefix would change anything. */
 bool store_flush_mark_is_news(struct store *st, const struct store_flush_mark *mark);

@@ -323,14 +323,16 @@ store_flush_prefix(struct store *st, const struct store_flush_mark *mark, enum s
  * those writers had ended, the flush is repeated, far enough ahead to cover the next round's. */
 static uint64_t
 flush_with_writers(struct store *st, struct store_flush_mark *mark, enum store_origin origin,
-    enum outcome *outcome) REQUIRES(st->marks->lock)
+    uint64_t limit, enum outcome *outcome) REQUIRES(st->marks->lock)
 {
-	uint64_t margin = 0, seqno;
+	uint64_t margin = 0, seqno = 0;
 	unsigned rounds = 0;
 
 	do {
 		const uint64_t before = store_seqno(st);
 
+		if (before > limit)
+			break;
 		seqno = before + margin < STORE_SEQNO_MAX ? before + margin : before;
 		if (mark != NULL) {
 			mark->seqno = seqno;
@@ -347,14 +349,14 @@ flush_with_writers(struct store *st, struct store_flush_mark *mark, enum store_o
 }
 
 uint64_t
-store_flush_prefix_now(
-    struct store *st, unsigned database, struct slice prefix, enum store_origin origin)
+store_flush_prefix_now(struct store *st, unsigned database, struct slice prefix,
+    enum store_origin origin, uint64_t limit)
 {
 	struct store_flush_mark mark = {.database = database, .prefix = prefix};
-	enum outcome outcome;
+	enum outcome outcome = MARK_KNOWN;
 
 	flush_marks_lock(st);
-	(void)flush_with_writers(st, &mark, origin, &outcome);
+	(void)flush_with_writers(st, &mark, origin, limit, &outcome);
 	lock_release(&st->marks->lock);
 	if (outcome == MARK_NO_ROOM)
 		store_flush_seqno(st, mark.seqno, origin);
@@ -362,9 +364,9 @@ store_flush_prefix_now(
 }
 
 uint64_t
-flush_marks_overtake_writers(struct store *st)
+flush_marks_overtake_writers(struct store *st, uint64_t limit)
 {
-	return flush_with_writers(st, NULL, STORE_FROM_SELF, NULL);
+	return flush_with_writers(st, NULL, STORE_FROM_SELF, limit, NULL);
 }
 
 bool

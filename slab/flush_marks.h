@@ -70,8 +70,8 @@ void flush_marks_fini(struct store *st);
 bool flush_marks_overtake(struct store *st, uint64_t seqno) REQUIRES(st->marks->lock);
 
 /* Raises FLUSH_SEQNO above all items so far, and above what writes in flight make of them. Returns
- * the new value. It locks each stripe in turn. */
-uint64_t flush_marks_overtake_writers(struct store *st) REQUIRES(st->marks->lock);
+ * the new value. It locks each stripe in turn. LIMIT is as for store_flush_now. */
+uint64_t flush_marks_overtake_writers(struct store *st, uint64_t limit) REQUIRES(st->marks->lock);
 
 /* Notes which marks the sweep has finished. */
 void flush_marks_retire(struct store *st) REQUIRES(st->marks->lock);

@@ -391,13 +391,13 @@ store_flush_seqno(struct store *st, uint64_t seqno, enum store_origin origin)
 }
 
 uint64_t
-store_flush_now(struct store *st, enum store_origin origin)
+store_flush_now(struct store *st, enum store_origin origin, uint64_t limit)
 {
 	uint64_t before, highest;
 
 	flush_marks_lock(st);
 	before = store_flushed(st);
-	highest = flush_marks_overtake_writers(st);
+	highest = flush_marks_overtake_writers(st, limit);
 	lock_release(&st->marks->lock);
 	if (highest > before)
 		tell_flush(st, STORE_EVENT_FLUSH, highest, origin);
@@ -439,7 +439,7 @@ flush_when_due(struct store *st, uint32_t at)
 	flush_begin(st);
 	if (__atomic_compare_exchange_n(
 		&st->flush_at, &at, 0u, false, __ATOMIC_RELEASE, __ATOMIC_RELAXED))
-		(void)store_flush_now(st, STORE_FROM_SELF);
+		(void)store_flush_now(st, STORE_FROM_SELF, STORE_SEQNO_MAX);
 	flush_end(st);
 }
 
@@ -472,7 +472,7 @@ store_flush(struct store *st, uint32_t at)
 	if (__atomic_exchange_n(&st->flush_at, due, __ATOMIC_RELEASE) != due)
 		tell_flush(st, STORE_EVENT_FLUSH_AT, due, STORE_FROM_CLIENT);
 	if (due == 0) {
-		(void)store_flush_now(st, STORE_FROM_CLIENT);
+		(void)store_flush_now(st, STORE_FROM_CLIENT, STORE_SEQNO_MAX);
 		flush_end(st);
 	}
 }

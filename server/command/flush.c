@@ -126,7 +126,8 @@ mark_here(struct worker *w, const struct flush_request *request)
 
 	command_will_mark(w, mark.database);
 	server_tell_regions(w->server, &mark, FLUSH_STEP_BEGINS);
-	(void)store_flush_prefix_now(w->store, mark.database, mark.prefix, STORE_FROM_CLIENT);
+	(void)store_flush_prefix_now(
+	    w->store, mark.database, mark.prefix, STORE_FROM_CLIENT, STORE_SEQNO_MAX);
 	server_tell_regions(w->server, &mark, FLUSH_STEP_DONE);
 	counter_add(w, cmd_flush_prefix, 1);
 }

@@ -307,6 +307,8 @@ tell_all(struct flush *flush, bool complete)
 static void
 note_answers(struct flush *flush)
 {
+	if (flush->round == FLUSH_FLAG_ASK)
+		flush_note_unanswered(&flush->calls, flush->asked);
 	for (unsigned i = 0; i < flush->calls.count; i++) {
 		const struct node_answer *a = &flush->calls.answers[i];
 
@@ -431,7 +433,7 @@ flush_begin(struct forward *f)
 		ask_all(flush, FLUSH_FLAG_TELL, &news);
 	} else if (flush_gate_enter(w, &flush->gate, on_invalidated)) {
 		news.version = flush->asked = flush->version = flush->request.by_mark
-		    ? marks_so_far(w, mark_of(flush, 0), STORE_FROM_CLIENT)
+		    ? marks_so_far(w, mark_of(flush, 0), STORE_FROM_CLIENT, STORE_SEQNO_MAX)
 		    : flush_so_far(w);
 		ask_all(flush, FLUSH_FLAG_ASK, &news);
 	}
@@ -451,6 +453,8 @@ flush_free(struct forward *f)
 {
 	struct flush *flush = of(f);
 
+	if (flush->round == FLUSH_FLAG_ASK)
+		flush_note_unanswered(&flush->calls, flush->asked);
 	flush_gate_leave(&flush->gate);
 	call_round_fini(&flush->calls);
 }

@@ -126,6 +126,24 @@ flush_find_unreachable(struct worker *w, unsigned *node)
 	return false;
 }
 
+void
+flush_note_unanswered(const struct call_round *calls, uint64_t asked)
+{
+	if (asked >= STORE_SEQNO_MAX - FLUSH_UNASKED_VERSIONS)
+		return;
+	for (unsigned i = 0; i < calls->count; i++)
+		if (calls->answers[i].was_asked && calls->answers[i].error != OUTCOME_OK)
+			(void)flush_plan_raise_floor(&calls->worker->cluster->cluster->flush,
+			    asked + FLUSH_UNASKED_VERSIONS);
+}
+
+uint64_t
+flush_highest(struct worker *w)
+{
+	store_seqno_raise(w->store, flush_plan_raise_floor(&w->cluster->cluster->flush, 0));
+	return store_seqno(w->store);
+}
+
 uint64_t
 flush_version(struct worker *w, uint64_t highest, bool complete)
 {
@@ -133,6 +151,7 @@ flush_version(struct worker *w, uint64_t highest, bool complete)
 	highest = store_seqno(w->store);
 	if (!complete && highest < STORE_SEQNO_MAX - FLUSH_UNASKED_VERSIONS)
 		store_seqno_raise(w->store, highest + FLUSH_UNASKED_VERSIONS);
+	(void)flush_highest(w);
 	return store_seqno_take(w->store);
 }
 
@@ -141,13 +160,13 @@ flush_so_far(struct worker *w)
 {
 	server_will_flush(w->server);
 	server_tell_regions(w->server, NULL, FLUSH_STEP_BEGINS);
-	return store_flush_now(w->store, STORE_FROM_CLIENT);
+	return store_flush_now(w->store, STORE_FROM_CLIENT, STORE_SEQNO_MAX);
 }
 
 bool
 flush_is_outdated(uint64_t asked, uint64_t highest)
 {
-	return highest > asked + FLUSH_UNASKED_VERSIONS / 2;
+	return highest > flush_reach(asked);
 }
 
 bool
@@ -162,13 +181,13 @@ flush_is_ahead(const struct worker *w, uint64_t version)
 static uint64_t
 answer_first_round(struct worker *w, uint64_t asked)
 {
-	uint64_t highest;
+	uint64_t flushed, highest;
 
 	server_will_flush(w->server);
 	server_tell_regions(w->server, NULL, FLUSH_STEP_BEGINS);
-	highest = store_seqno(w->store);
-	return flush_is_outdated(asked, highest) ? highest
-						 : store_flush_now(w->store, STORE_FROM_PEER);
+	flushed = store_flush_now(w->store, STORE_FROM_PEER, flush_reach(asked));
+	highest = flush_highest(w);
+	return flush_is_outdated(asked, highest) ? highest : flushed;
 }
 
 /* What this node knows of the last flush. */
@@ -296,6 +315,7 @@ due_done(struct flush_due *due)
 	unsigned node;
 	bool complete = !flush_find_unreachable(w, &node);
 
+	flush_note_unanswered(&due->calls, news.version);
 	for (unsigned i = 0; i < due->calls.count; i++) {
 		const struct node_answer *a = &due->calls.answers[i];
 

@@ -7,6 +7,7 @@
 
 #include "base/slice.h"
 
+struct call_round;
 struct link;
 struct worker;
 
@@ -53,6 +54,21 @@ bool flush_find_unreachable(struct worker *w, unsigned *node);
 /* The first round of a flush: removes the items up to this node's highest version, and returns that
  * version. Otherwise an incr between the rounds would carry a flushed value into a new version. */
 uint64_t flush_so_far(struct worker *w);
+
+/* The highest version at which a node still executes a first round that began at ASKED. */
+static inline uint64_t
+flush_reach(uint64_t asked)
+{
+	return asked + FLUSH_UNASKED_VERSIONS / 2;
+}
+
+/* CALLS is a first round that began at ASKED, and that has ended or is given up. A node that has
+ * not answered may execute it at any later time, and all nodes then follow. So the next flush that
+ * ends, whether a retry or the client's repetition, must put the versions out of its reach. */
+void flush_note_unanswered(const struct call_round *calls, uint64_t asked);
+
+/* Returns this node's highest version, after raising it as flush_note_unanswered requires. */
+uint64_t flush_highest(struct worker *w);
 
 /* Whether a node whose highest version is HIGHEST is too far ahead of a first round that began at
  * the version ASKED. Such a node answers the round, but removes nothing. */

@@ -49,11 +49,12 @@ marks_send_sweep(struct link *l, uint64_t id, uint64_t ticket, uint32_t database
 }
 
 uint64_t
-marks_so_far(struct worker *w, struct store_flush_mark mark, enum store_origin origin)
+marks_so_far(
+    struct worker *w, struct store_flush_mark mark, enum store_origin origin, uint64_t limit)
 {
 	command_will_mark(w, mark.database);
 	server_tell_regions(w->server, &mark, FLUSH_STEP_BEGINS);
-	mark.seqno = store_flush_prefix_now(w->store, mark.database, mark.prefix, origin);
+	mark.seqno = store_flush_prefix_now(w->store, mark.database, mark.prefix, origin, limit);
 	server_tell_regions(w->server, &mark, FLUSH_STEP_DONE);
 	return mark.seqno;
 }
@@ -95,8 +96,8 @@ take_round(struct link *l, const struct frame *frame)
 	(void)compat_permits(w, COMPAT_WRITES, why);
 	if (frame->flags == FLUSH_FLAG_TELL)
 		flags = marks_set(w, &mark, STORE_FROM_PEER) ? 0 : FORWARD_REFUSES;
-	else if (!flush_is_outdated(mark.seqno, store_seqno(w->store)))
-		(void)marks_so_far(w, mark, STORE_FROM_PEER);
+	else if (!flush_is_outdated(mark.seqno, flush_highest(w)))
+		(void)marks_so_far(w, mark, STORE_FROM_PEER, flush_reach(mark.seqno));
 	reply(l, frame, flags, store_seqno(w->store));
 }
 

@@ -31,8 +31,9 @@ bool marks_send_sweep(struct link *l, uint64_t id, uint64_t ticket, uint32_t dat
 /* Whether L is up and its node knows these frames. */
 bool marks_can_send(const struct link *l);
 
-/* flush_so_far for the keys of MARK. */
-uint64_t marks_so_far(struct worker *w, struct store_flush_mark mark, enum store_origin origin);
+/* flush_so_far for the keys of MARK. LIMIT is as for store_flush_now. */
+uint64_t marks_so_far(
+    struct worker *w, struct store_flush_mark mark, enum store_origin origin, uint64_t limit);
 
 /* The second round: sets MARK. Returns false if its version is of a topology that this node has yet
  * to adopt, because until then the node's writes get lower versions (store_version_late). */

@@ -230,7 +230,8 @@ Test(disk, is_freed_by_a_flush)
 Test(disk, is_freed_by_a_flush_of_most_keys)
 {
 	fill_disk(0);
-	(void)store_flush_prefix_now(rig.store, 0, SLICE_LITERAL("1"), STORE_FROM_CLIENT);
+	(void)store_flush_prefix_now(
+	    rig.store, 0, SLICE_LITERAL("1"), STORE_FROM_CLIENT, STORE_SEQNO_MAX);
 	expect_recovery(true);
 }
 

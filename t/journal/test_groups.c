@@ -455,7 +455,7 @@ Test(trees, survive_a_flush_of_their_previous_name)
 	rename_in_group();
 	change_group_end(&group);
 	(void)store_flush_prefix_now(
-	    rig.store, 0, slice_of(source->data, source->len), STORE_FROM_CLIENT);
+	    rig.store, 0, slice_of(source->data, source->len), STORE_FROM_CLIENT, STORE_SEQNO_MAX);
 	cr_assert_eq(id_of(1), id);
 	sync_without_saver();
 	rig_restart(&rig, RIG_POWER_LOSS);

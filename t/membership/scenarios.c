@@ -178,6 +178,35 @@ flush_meets_silence(struct round *r)
 	act_heal(r, NODE(A), NODE(B) | NODE(C), true);
 }
 
+/* A paused node finds the first round of a flush in its socket, behind writes that followed it. */
+static void
+flush_arrives_late(struct round *r)
+{
+	struct whole_end *e;
+
+	r->judge.rests = true;
+	judge_run(&r->judge, 100);
+	act_pause(r, B, true, WHOLE_WAITS);
+	while (topology_node(r->all.nodes[C].cluster->topology, B)->eligible &&
+	    r->all.now < 20 * SECOND)
+		judge_run(&r->judge, 1);
+	judge_run(&r->judge, 20);
+	judge_send_flush(&r->judge, C);
+	judge_run(&r->judge, 300);
+	insist(r, A, JUDGE_SET);
+
+	/* A new link from C would replace the one with the frame. */
+	act_pause(r, C, true, WHOLE_WAITS);
+	LIST_FOREACH(e, &r->all.nodes[B].ends, entry)
+		e->stalled = true;
+	whole_resume(&r->all, B);
+	judge_run(&r->judge, 150);
+	LIST_FOREACH(e, &r->all.nodes[B].ends, entry)
+		e->stalled = false;
+	judge_run(&r->judge, 50);
+	whole_resume(&r->all, C);
+}
+
 /* A primary owes a client's node nothing but the answer to a wait, because its replica is cut off. */
 static void
 primary_awaits_replica(struct round *r)
@@ -659,6 +688,7 @@ const struct scenario scenarios[] = {
     {"unreachable-replica", replica_is_unreachable, {THREE, .refuses = true}},
     {"minority-flush", minority_flushes, {THREE}},
     {"silent-flush", flush_meets_silence, {.count = 3}},
+    {"late-flush", flush_arrives_late, {.count = 3, .replicas = 2, .durable = true}},
     {"slow-replica", primary_awaits_replica, {THREE}},
     {"counted-again", majority_counts_again, {THREE, .refuses = true}},
     {"old-flush-mark", flush_outlives_epochs, {THREE, .memory_file = true}},

@@ -350,7 +350,7 @@ static void
 flush_as_news(void **state UNUSED)
 {
 	cut_off_holder();
-	(void)store_flush_now(store_of(replica), STORE_FROM_PEER);
+	(void)store_flush_now(store_of(replica), STORE_FROM_PEER, STORE_SEQNO_MAX);
 	await_flush();
 }
 
@@ -358,7 +358,8 @@ static void
 mark_as_news(void **state UNUSED)
 {
 	cut_off_holder();
-	(void)store_flush_prefix_now(store_of(replica), 0, SLICE_LITERAL("k"), STORE_FROM_PEER);
+	(void)store_flush_prefix_now(
+	    store_of(replica), 0, SLICE_LITERAL("k"), STORE_FROM_PEER, STORE_SEQNO_MAX);
 	await_flush();
 }
 
@@ -367,7 +368,7 @@ flush_in_a_handshake(void **state UNUSED)
 {
 	cut_off_holder();
 	whole_break(&all, primary, replica);
-	(void)store_flush_now(store_of(replica), STORE_FROM_PEER);
+	(void)store_flush_now(store_of(replica), STORE_FROM_PEER, STORE_SEQNO_MAX);
 	await_flush();
 }
 

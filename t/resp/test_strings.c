@@ -218,7 +218,8 @@ expire_and_set_b(struct store *st)
 static void
 flush_and_set_b(struct store *st)
 {
-	(void)store_flush_prefix_now(st, 0, SLICE_LITERAL("lasting"), STORE_FROM_SELF);
+	(void)store_flush_prefix_now(
+	    st, 0, SLICE_LITERAL("lasting"), STORE_FROM_SELF, STORE_SEQNO_MAX);
 	set_b(st);
 }
 

@@ -393,7 +393,8 @@ do_background(const struct store_key *key, struct expected *e)
 		close_store();
 		assert_true(open_store());
 	} else if (kind < 2) {
-		(void)store_flush_prefix_now(st, 0, SLICE_LITERAL("a"), STORE_FROM_CLIENT);
+		(void)store_flush_prefix_now(
+		    st, 0, SLICE_LITERAL("a"), STORE_FROM_CLIENT, STORE_SEQNO_MAX);
 		for (unsigned n = 0; n < KEYS; n += 3)
 			model[n].present = false;
 	} else if (kind < 4) {

@@ -203,6 +203,17 @@ Test(marks, sweep_an_almost_empty_database_in_one_slice)
 	cr_assert(!store_sweep(st, store_sweep_begin(st, 1u << 0)) && keys_in(0) == 20000);
 }
 
+Test(marks, flush_nothing_above_the_limit)
+{
+	const uint64_t limit = store_seqno(st);
+
+	cr_assert_eq(set(0, "k", 1), STORE_OK);
+	cr_assert_eq(store_flush_prefix_now(st, 0, SLICE_LITERAL("k"), STORE_FROM_PEER, limit), 0);
+	cr_assert_eq(store_flush_now(st, STORE_FROM_PEER, limit), 0);
+	cr_assert_eq(store_flushed_ever(st), 0);
+	cr_assert_gt(store_flush_now(st, STORE_FROM_PEER, store_seqno(st)), limit);
+}
+
 Test(full, store_has_room_right_after_a_flush)
 {
 	static const char value[4000];

@@ -45,7 +45,8 @@ set(struct store *st, const struct store_key *key)
 static uint64_t
 flush(struct store *st, unsigned database)
 {
-	return store_flush_prefix_now(st, database, SLICE_LITERAL("k"), STORE_FROM_CLIENT);
+	return store_flush_prefix_now(
+	    st, database, SLICE_LITERAL("k"), STORE_FROM_CLIENT, STORE_SEQNO_MAX);
 }
 
 /* In database 1, which the sweep skips in stripes that have not noted it. */

@@ -122,7 +122,8 @@ small_beside_large(unsigned small, unsigned large)
 	(void)scan(small, large, 0);
 	cr_assert_lt(scan(small, large, 0), 20 * FEW);
 
-	(void)store_flush_prefix_now(st, small, SLICE_LITERAL(""), STORE_FROM_CLIENT);
+	(void)store_flush_prefix_now(
+	    st, small, SLICE_LITERAL(""), STORE_FROM_CLIENT, STORE_SEQNO_MAX);
 	cr_assert(store_sweep(st, store_sweep_begin(st, 1u << small)), "one slice is enough");
 	cr_assert(keys_in(small) == 0 && keys_in(large) > MANY);
 }

@@ -103,7 +103,7 @@ take_section(struct cluster *cl, struct slice section)
 
 		/* The items of a memory file may be kept, and must not outlive a delayed flush. */
 		if (r->saved.flush.order != 0 && r->logged == NULL)
-			(void)store_flush_now(cl->server->store, STORE_FROM_DISK);
+			(void)store_flush_now(cl->server->store, STORE_FROM_DISK, STORE_SEQNO_MAX);
 		recovery_forget_saved(r);
 		r->forgot_flushes = forget_foreign_flushes(cl);
 		r->saved.forgetful = was_forgetful || r->forgot_flushes;

@@ -49,8 +49,8 @@ mark_keys(
 		if (!(databases >> db & 1))
 			continue;
 		has_room = has_room && store_has_room_for_mark(w->store, db, prefix);
-		(void)store_flush_prefix_now(
-		    w->store, db, has_room ? prefix : prefix_of(pool), STORE_FROM_SELF);
+		(void)store_flush_prefix_now(w->store, db, has_room ? prefix : prefix_of(pool),
+		    STORE_FROM_SELF, STORE_SEQNO_MAX);
 	}
 	region_is_applying = false;
 	return has_room;
