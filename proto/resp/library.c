@@ -145,7 +145,8 @@ library_restore_begin(struct slice *payload)
 	if (payload->len < DUMP_TAIL_SIZE || dump_checksum(0, *payload) != 0)
 		return false;
 	payload->len -= DUMP_TAIL_SIZE;
-	return true;
+	/* The checksum misses the loss of a last byte that was 0. The version is then above 255. */
+	return payload->ptr[payload->len + 1] == 0;
 }
 
 const char *

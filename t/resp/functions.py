@@ -200,6 +200,10 @@ def redis_reads_the_payload_and_back(server, chance, folder):
         assert [call(one, "FUNCTION", "RESTORE", dump) for one, dump in zip((server, reference), dumps)] == ["OK"] * 2
         expect([server, reference], "theirs", 1)
         expect([server, reference], "ours", 2)
+        # The checksum ended with a zero byte, so it still fits without that byte.
+        cut = (b"\xf5\x80\0\0\0kredis.register_function{function_name='f0_0', flags={},  callback=function(keys, args)\nerror('plain')\nend}\n"
+               b"\t\0^\xfa\x015\xe4\xbc~")
+        assert call(server, "FUNCTION", "RESTORE", cut) == call(reference, "FUNCTION", "RESTORE", cut)
 
 
 def an_import_copies_them(server, chance, folder):
