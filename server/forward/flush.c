@@ -134,9 +134,12 @@ ask_one(struct flush *flush, unsigned i, const struct flush_news *news)
 {
 	struct node_answer *a = &flush->calls.answers[i];
 	struct link *l = link_of(flush, a);
+	const uint64_t id = flush->nodes[i].silent ? 0 : call_round_expect(a, l);
 
-	if (l == NULL ||
-	    send_round(flush, l, flush->nodes[i].silent ? 0 : call_round_expect(a, l), news))
+	/* flush_note_unanswered would overlook a first round without a call. */
+	if (l == NULL || (id == 0 && flush->round == FLUSH_FLAG_ASK))
+		return;
+	if (send_round(flush, l, id, news))
 		return;
 	call_round_withdraw(a);
 	if (flush->round != FLUSH_FLAG_ASK)

@@ -96,9 +96,9 @@ take_round(struct link *l, const struct frame *frame)
 	(void)compat_permits(w, COMPAT_WRITES, why);
 	if (frame->flags == FLUSH_FLAG_TELL)
 		flags = marks_set(w, &mark, STORE_FROM_PEER) ? 0 : FORWARD_REFUSES;
-	else if (!flush_is_outdated(mark.seqno, flush_highest(w)))
+	else if (!flush_is_outdated(mark.seqno, store_seqno(w->store)))
 		(void)marks_so_far(w, mark, STORE_FROM_PEER, flush_reach(mark.seqno));
-	reply(l, frame, flags, store_seqno(w->store));
+	reply(l, frame, flags, flush_highest(w));
 }
 
 /* A flush is confirmed without a node that has no keys. One without a lease may have lost its keys. */
