@@ -150,14 +150,15 @@ def move(source, primaries, target):
     drained = time.monotonic()
     ringctl(new, "verify", source.url)
     verified = time.monotonic()
-    application.start([target.nodes[1].port])
-    pause = time.monotonic() - verified + drained - began
+    with testlib.without_tls(target.nodes[1].port) as ports:
+        application.start(ports)
+        pause = time.monotonic() - verified + drained - began
+        application.run_jobs()
+        application.stop()
     print(f"writers paused for {pause:.2f} s, of which ringctl took {drained - stopped:.2f} s; verify took another {verified - drained:.2f} s")
     timing.check(pause < PAUSE_MAX, f"the writers were paused for {pause:.2f} s")
     assert summary["commands"] > JOBS_PER_PHASE and summary["snapshots"] == len(primaries), summary
 
-    application.run_jobs()
-    application.stop()
     for server in primaries:
         server.pipeline([("FLUSHALL",)])
     ringctl(new, "export", source.url)

@@ -143,7 +143,7 @@ def tls_and_a_password(directory):
         assert connect(server.port, username="app", password="second", **tls).get("key") == b"value"
         assert refuses(connect(server.port, **tls), redis.AuthenticationError)
         assert refuses(connect(server.port, password="second", **tls), (redis.AuthenticationError, redis.ResponseError))
-        assert refuses(connect(server.port, password="first secret"), (redis.ConnectionError, redis.InvalidResponse))
+        assert refuses(connect(server.port, password="first secret", ssl=False), (redis.ConnectionError, redis.InvalidResponse))
 
 
 def survive_a_restart(*options):
@@ -178,7 +178,7 @@ def main():
     with testlib.Cluster(3, CLUSTER) as cluster:
         cluster.wait_linked()
         ports = [node.port for node in cluster.nodes[:2]]
-        testlib.tell([*libraries, memcached_clients_see_the_same_items], arguments, lambda _: contextlib.nullcontext(ports))
+        testlib.tell([*libraries, memcached_clients_see_the_same_items], arguments, lambda _: testlib.without_tls(*ports))
     for story in (tls_and_a_password, memory_file, journal):
         if testlib.is_selected(story, arguments):
             with tempfile.TemporaryDirectory(prefix="ringcache-") as directory:

@@ -25,6 +25,8 @@ redis = need("redis", "python3-redis")
 
 
 def connect(port, **options):
+    if testlib.tls_context(port):
+        options = {"ssl": True, "ssl_ca_certs": testlib.certificate(), **options}
     return redis.Redis("127.0.0.1", port, socket_timeout=testlib.PATIENCE, **options)
 
 
@@ -72,4 +74,4 @@ def run_applications(stories, description, grouped=()):
         cluster.wait_linked()
         for db in grouped:
             cluster.ringctl("databases", "group", str(db))
-        testlib.tell(stories, arguments, lambda _: contextlib.nullcontext([node.port for node in cluster.nodes]))
+        testlib.tell(stories, arguments, lambda _: testlib.without_tls(*(node.port for node in cluster.nodes)))

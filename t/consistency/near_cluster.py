@@ -58,7 +58,7 @@ class NearCluster(FaultCluster):
 
     def connect(self, node, timeout, http=False):
         address, port = ("127.0.0.1", HTTP_PORT) if http else (self.address(node), PORT)
-        return testlib.Connection(self.lab.connect(node, address, port, timeout), timeout)
+        return testlib.Connection(testlib.secured(self.lab.connect(node, address, port, timeout), PORT), timeout)
 
     def administer(self, *arguments):
         """Runs ringctl, which must succeed, and returns its output."""

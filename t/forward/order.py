@@ -172,7 +172,7 @@ class Client(threading.Thread):
                 self.converse()
             except Refused as error:
                 self.errors.append(str(error))
-            except (EOFError, ConnectionError):
+            except (EOFError, ConnectionError, *testlib.HUNG_UP):
                 time.sleep(0.05)
             except Exception as error:
                 self.wrong.append(repr(error))

@@ -116,6 +116,7 @@ def only_the_winner_waits(primary, replica, other):
             assert ask(primary, prepare) == b"HD\r\n"
             before = stat(primary, "win_waits")
             with node.connect() as winner:
+                winner.ask(b"mn\r\n")  # reads the TLS session tickets, which select would see
                 with replica.standing_still():
                     winner.send(request)
                     testlib.wait_for(lambda: stat(primary, "win_waits") == before + 1, "the win")

@@ -2,6 +2,8 @@
 
 Simple strings are returned as str, bulk strings as bytes, and errors as Error. Nothing is raised for an error reply."""
 
+import importlib
+import os
 import socket
 import ssl
 from typing import Any
@@ -27,6 +29,9 @@ class Resp:
     def __init__(self, port: int, host: str = "127.0.0.1", version: int = 2, timeout: float = 60, tls: ssl.SSLContext | None = None):
         self.socket = socket.create_connection((host, port), timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls is None and os.environ.get("RINGCACHED_TLS"):
+            # Benchmarks use this client without testlib.
+            tls = importlib.import_module("testlib").tls_context(port)
         if tls is not None:
             self.socket = tls.wrap_socket(self.socket, server_hostname=host)
         self.file = self.socket.makefile("rb")

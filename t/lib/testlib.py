@@ -134,6 +134,8 @@ def certificate():
                    check=True, capture_output=True)
     with open(path, "ab") as whole, open(path + ".part", "rb") as part:
         whole.write(part.read())
+    for name in (folder, path) if SPEAKS_TLS and IS_ROOT else ():
+        shutil.chown(name, "nobody")  # servers look for a renewal after they have dropped root
     return path
 
 
@@ -249,9 +251,9 @@ class Server:
         self.options = ["-" + "v" * verbose] if verbose else []
         if program is None:
             self.options += MORE_ARGS
-        self.secure = SPEAKS_TLS and program is None and listen
+        self.secure = SPEAKS_TLS and listen and os.path.basename(self.program) == "ringcached" and "release-0.1.0" not in self.program
         if self.secure:
-            self.options += tls_options(self.is_node)
+            self.options += tls_options(self.is_node or "--sidecar" in args)
         if listen:
             self.options += self.listen_options()
         if IS_ROOT and user:

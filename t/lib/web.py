@@ -8,6 +8,8 @@ import testlib
 def ask(port, path, method="GET", body=b"", **headers):
     """Status, headers and body of the answer. HEADERS have underscores for dashes."""
     headers = {"Host": "localhost", "Connection": "close", "Content-Length": len(body)} | headers
+    if testlib.SPEAKS_TLS:
+        testlib.tls_ports.add(port)
     with testlib.Connection(port) as c:
         lines = ["%s %s HTTP/1.1" % (method, path)]
         lines += ["%s: %s" % (name.replace("_", "-"), value) for name, value in headers.items()]
@@ -30,4 +32,4 @@ def ready_http_port(server):
 def http_port(server):
     """The port that --http=127.0.0.1:0 has become."""
     server.wait_output("metrics and health at ")
-    return int(re.search(r"health at http://127\.0\.0\.1:(\d+)", server.output()).group(1))
+    return int(re.search(r"health at https?://127\.0\.0\.1:(\d+)", server.output()).group(1))

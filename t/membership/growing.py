@@ -30,7 +30,7 @@ ITEMS = 20000  # that are read
 COUNTERS = 50  # of each client
 BATCH = 50  # reads at a time
 PAUSE = 0.002  # seconds between the requests of a client
-ENDED = (EOFError, ConnectionResetError, BrokenPipeError, ConnectionRefusedError)
+ENDED = (EOFError, *testlib.HUNG_UP, ConnectionRefusedError)
 
 
 class Client(threading.Thread):

@@ -361,6 +361,8 @@ def refusals(_):
 if __name__ == "__main__":
     ARGUMENTS = testlib.arguments_of(__doc__, crowd=3)
     for story in (clients, hangs, waits, follows_the_cluster, users, credentials, refusals):
+        if story is credentials and testlib.SPEAKS_TLS:
+            continue  # it always uses TLS, with its own CA
         if testlib.is_selected(story, ARGUMENTS):
             story(ARGUMENTS)
             print(story.__name__, flush=True)

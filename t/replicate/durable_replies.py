@@ -36,6 +36,7 @@ def a_pop_waits_for_the_copy_of_its_queue():
         primary, replica, _ = cluster.nodes
         with Resp(primary.port) as producer, Resp(primary.port) as consumer:
             assert producer.call("RPUSH", "batch", *[b"j" * 1000] * 300) == 300
+            assert consumer.call("PING") == "PONG"  # reads the TLS session tickets, which select would see
             with Disk(cluster.data_dir(replica)).hanging():
                 producer.send("COPY", "batch", "jobs")
                 testlib.wait_for(lambda: restartable.peer_stat(primary, replica, "copies_pending") > 0, "the copy")
