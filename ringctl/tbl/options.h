@@ -32,7 +32,7 @@ OPTION('L', "no-tls", NULL, REMEMBERED, "",
 OPTION('K', "key", "FILE", REMEMBERED, "",
     "private key for --cert (default: read from the certificate file)")
 OPTION('t', "timeout", "MILLISECONDS", REMEMBERED, "",
-    "timeout per node (default: 3000, or 10000 while items are transferred); for wait, the total timeout in seconds (default: 600)")
+    "timeout per node (default: 3000; import: 10000); for wait, total seconds (default: 600)")
 OPTION('F', "config", "FILE", REMOTE, "",
     "read the options above from FILE (default: ~/.config/ringcache/ringctl.conf)")
 OPTION('U', "users", "FILE", SOME, "users", "ACL file for the users commands")
