@@ -6,7 +6,8 @@
 #include "server/link/impl.h"
 #include "server/settings/settings.h"
 
-/* A flag of TOPOLOGY frames: the topology is one that the other node has missed, and a later one follows. */
+/* A flag of TOPOLOGY frames: the topology is one that the other node has missed, and a later one follows.
+ * server/membership/repair/own_mark.c has the other flags. */
 enum { TOPOLOGY_MISSED = 1 };
 
 /* ---------------------------------------------------------------- frames about links */

@@ -38,6 +38,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/peers/tunnel.c server/membership/peers/tunnel.h \
 	server/membership/repair/inherit.c server/membership/repair/inherit.h \
 	server/membership/repair/learner.c server/membership/repair/learner.h \
+	server/membership/repair/own_mark.c server/membership/repair/own_mark.h \
 	server/membership/repair/replace.c server/membership/repair/replace.h \
 	server/membership/repair/room.c server/membership/repair/room.h \
 	server/membership/repair/settle.c server/membership/repair/settle.h \

@@ -18,6 +18,7 @@
 #include "server/membership/changes/halt.h"
 #include "server/membership/epochs/votes.h"
 #include "server/membership/membership.h"
+#include "server/membership/repair/own_mark.h"
 #include "server/membership/sidecar/attached.h"
 #include "server/membership/sidecar/follow.h"
 #include "server/membership/status/activity.h"
@@ -54,6 +55,7 @@ static void
 greet_peer(struct link *l)
 {
 	compat_link_up(l);
+	own_mark_link_up(l);
 	pools_link_up(l);
 	announce_link_up(l);
 	forward_send_marks(l);
@@ -132,7 +134,7 @@ on_topology(struct link *l, const struct frame *frame)
 {
 	if (link_role(l) == HANDSHAKE_OPERATOR && frame->body.len > 0)
 		note_request(l, frame->body);
-	return link_on_topology(l, frame);
+	return own_mark_on_frame(l, frame) || link_on_topology(l, frame);
 }
 
 /* An operator asks for a job. */

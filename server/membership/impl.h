@@ -36,6 +36,7 @@
 #include "server/membership/peers/session.h"
 #include "server/membership/peers/tunnel.h"
 #include "server/membership/repair/learner.h"
+#include "server/membership/repair/own_mark.h"
 #include "server/membership/repair/replace.h"
 #include "server/membership/repair/room.h"
 #include "server/membership/repair/settle.h"
@@ -111,6 +112,7 @@ struct membership_thread {
 	struct follow follow;
 	struct join join;
 	struct settle settle;
+	struct own_marks own_marks;
 	struct promotion promotion;
 	struct learner learner;
 	struct leave leave;
@@ -139,7 +141,7 @@ struct membership_thread {
 	bool stopping;    /* atomic */
 	int wake_fd;      /* an eventfd: there are requests, or the thread is to stop */
 	int met_fd;       /* an eventfd: readable once this node has met all others */
-	struct lock lock; /* guards the requests */
+	struct lock lock; /* guards the requests, and own_marks.peers */
 	STAILQ_HEAD(, request) requests;
 
 	/* Atomic: the epoch of CLUSTER->topology, for the main thread. That thread must not read the

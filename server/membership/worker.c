@@ -19,6 +19,7 @@
 #include "server/membership/epochs/votes.h"
 #include "server/membership/idle.h"
 #include "server/membership/membership.h"
+#include "server/membership/repair/own_mark.h"
 #include "server/membership/sidecar/attached.h"
 #include "server/membership/sidecar/follow.h"
 #include "server/membership/upgrade/compat.h"
@@ -101,6 +102,7 @@ take_topology(struct worker *w)
 		links_tell_topology(w);
 	else if (released)
 		links_tell_epoch(w);
+	own_mark_on_topology(w);
 	if (w->server->warm != NULL)
 		warm_on_topology(w);
 	if (w->region != NULL)

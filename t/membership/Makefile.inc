@@ -37,6 +37,7 @@ SCRIPT_TESTS += \
 	t/membership/topology.py \
 	t/membership/unvoted_changes.py \
 	t/membership/unvoted_joins.py \
+	t/membership/own_mark.py \
 	t/membership/watch_secret.py
 
 EXTRA_DIST += t/membership/scene.h

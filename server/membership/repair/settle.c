@@ -56,6 +56,7 @@ static void
 open_to_all(struct membership_thread *t, enum settle_state state)
 {
 	t->settle.state = state;
+	store_relaxed(&t->own_marks.is_own, state == SETTLE_MARKED);
 	open_if_due(t);
 }
 
@@ -228,6 +229,7 @@ publish_mark(struct membership_thread *t, unsigned self, bool eligible)
 
 	if (topology_with_mark(&next, t->cluster->topology, self, eligible) != TOPOLOGY_OK)
 		return false;
+	store_relaxed(&t->own_marks.is_own, true);
 	thread_publish_own(t, next);
 	return true;
 }
@@ -506,7 +508,14 @@ settle_tick(struct membership_thread *t)
 		return;
 	}
 	store_relaxed(&t->cluster->returning, false);
-	if (s->state == SETTLE_DONE || recovery_is_pending(t->cluster))
+	if (recovery_is_pending(t->cluster))
+		return;
+	if (s->marked == 0 && own_mark_take_reminder(t)) {
+		log_info(
+		    "this node was catching up when it stopped; it will fail back automatically");
+		settle_join(t);
+	}
+	if (s->state == SETTLE_DONE)
 		return;
 	if (!topology_find_id(top, t->cluster->node_id, &self) ||
 	    (!s->joins &&

@@ -10,7 +10,8 @@
  *
  * Where no other node lives, has items or has a copy of this node's keys, it is settled at once. The mark is that of
  * `ringctl failover`, which nodes of 0.1.0 know. A node that an operator has marked leaves that mark alone. So does one that has
- * marked itself, once an operator has given it the same list again (ringctl failover).
+ * marked itself, once an operator has given it the same list again (ringctl failover). A node that restarts while it is
+ * MARKED returns to that state (own_mark.h).
  *
  * Without voters, a node with several replicas resyncs with the fit ones first. It stays in LEARNS for as long as its mark would
  * promote an unfit replica in place of a fit one. Replicas serve the reads meanwhile, and writes wait or fail.

@@ -1,0 +1,40 @@
+/* server/membership/repair/own_mark.h: remembers across a restart that a node has drained itself.
+ *
+ * Without voters, a node that catches up has the same mark in the topology as one that an operator
+ * has drained (settle.h). If the node restarts, only its peers can tell the difference. So the node
+ * reports that the mark is its own, and the peers remind its next process.
+ *
+ * Both messages are TOPOLOGY frames with a flag and without a body. The id is the epoch for which
+ * the message holds. In doubt, a mark is an operator's.
+ */
+#ifndef SERVER_MEMBERSHIP_REPAIR_OWN_MARK_H
+#define SERVER_MEMBERSHIP_REPAIR_OWN_MARK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "cluster/topology.h"
+
+struct frame;
+struct link;
+struct membership_thread;
+struct worker;
+
+/* Zeroed at first. */
+struct own_marks {
+	bool is_own;       /* atomic: if this node has a mark, it will remove the mark */
+	uint64_t reminded; /* atomic: the epoch of the latest reminder; 0 = none */
+	struct own_mark {
+		uint64_t node_id, epoch;
+	} peers[TOPOLOGY_NODES_MAX]; /* the latest reports, guarded by the thread's lock */
+};
+
+/* For workers. own_mark_on_frame returns whether FRAME was one of the two messages. */
+void own_mark_link_up(struct link *l);
+void own_mark_on_topology(struct worker *w);
+bool own_mark_on_frame(struct link *l, const struct frame *frame);
+
+/* Whether an earlier process of this node has set the present mark. Uses up the reminder. */
+bool own_mark_take_reminder(struct membership_thread *t);
+
+#endif
