@@ -2,7 +2,10 @@
  *
  * Of each call: the processor time of the thread, and the time for which it slept since somebody else held something.
  * What the machine takes away from it (pre-emption) counts for neither; but what the host of a virtual machine takes does, as the
- * first lines show, which only count. So some calls may take longer than 1 ms: one in SPARED and a few.
+ * first lines show, which only count. So some calls may exceed the limit: one in SPARED and a few.
+ *
+ * The store limits a call's work, not its time: to 2,048 evictions (slab/README.md). So the limit is
+ * 1 ms, or on a slow machine the time of LIMIT_WRITES ordinary writes that evict one item each.
  */
 #include <pthread.h>
 #include <semaphore.h>
@@ -23,8 +26,8 @@
 #define PART         65536u /* bytes of a long value that come at a time */
 #define REST_PART    (4 * PART)
 #define KEY          20u
-#define OVER         1000000u /* nanoseconds: what no call may take */
-#define OVER_HALF    500000u
+#define LIMIT_WRITES 4096u
+#define EXACT_EVERY  50000u /* nanoseconds */
 #define SPARED       400000u
 #define SPARED_LEAST 3u
 
@@ -33,6 +36,7 @@ enum call { CALL_SET, CALL_ALLOC, CALL_WRITE, CALL_PUT, CALL_GET, CALL_DELETE, C
 static const char *const call_names[] = {"set", "alloc", "write 64 KB", "put", "get", "delete"};
 
 static unsigned slow_kinds;
+static uint64_t limit = 1000000; /* nanoseconds */
 
 struct times {
 	uint64_t n, longest, over, over_half, waited, waits;
@@ -64,14 +68,22 @@ clock_read(clockid_t clock)
 	return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;
 }
 
+/* System calls take much longer than most calls of the store. So for EXACT_EVERY after an exact
+ * stamp, the thread is assumed to have been running. */
 static struct stamp
 stamp(void)
 {
+	static struct stamp exact;
+	const uint64_t passed = clock_read(CLOCK_MONOTONIC) - exact.wall;
 	struct rusage use;
 
+	if (passed < EXACT_EVERY)
+		return (struct stamp){exact.cpu + passed, exact.wall + passed, exact.slept};
 	ASSERT(getrusage(RUSAGE_THREAD, &use) == 0);
-	return (struct stamp){
-	    clock_read(CLOCK_THREAD_CPUTIME_ID), clock_read(CLOCK_MONOTONIC), use.ru_nvcsw};
+	exact.slept = use.ru_nvcsw;
+	exact.cpu = clock_read(CLOCK_THREAD_CPUTIME_ID);
+	exact.wall = clock_read(CLOCK_MONOTONIC);
+	return exact;
 }
 
 static void
@@ -79,12 +91,12 @@ note(struct world *w, enum call call, const struct stamp *from)
 {
 	struct stamp to = stamp();
 	struct times *t = &w->times[call];
-	uint64_t time = to.cpu - from->cpu, slept = to.wall - from->wall;
+	uint64_t time = to.cpu > from->cpu ? to.cpu - from->cpu : 0, slept = to.wall - from->wall;
 
 	t->n++;
 	t->longest = time > t->longest ? time : t->longest;
-	t->over += time > OVER;
-	t->over_half += time > OVER_HALF;
+	t->over += time > limit;
+	t->over_half += time > limit / 2;
 	t->buckets[time / STEP < BUCKETS ? time / STEP : BUCKETS - 1]++;
 	slept = slept > time ? slept - time : 0;
 	if (to.slept != from->slept) {
@@ -116,7 +128,7 @@ report(struct world *w, const char *what)
 			continue;
 		slow_kinds += t->over > SPARED_LEAST + t->n / SPARED;
 		printf("%-34s %-11s %9lu calls  p99 %5.0f  p99.9 %5.0f  p99.99 %5.0f  max %7.0f us"
-		       "  > 0.5 ms %4lu  > 1 ms %4lu  slept %5lu, longest %7.0f us\n",
+		       "  > half %4lu  > limit %4lu  slept %5lu, longest %7.0f us\n",
 		    what, call_names[i], t->n, quantile(t, 990000), quantile(t, 999000),
 		    quantile(t, 999900), (double)t->longest / 1000, t->over_half, t->over, t->waits,
 		    (double)t->waited / 1000);
@@ -440,10 +452,37 @@ noise(void)
 	report(&w, "the clock: 10 us of counting");
 }
 
+static void
+calibrate(void)
+{
+	const uint32_t items = 2000000;
+	struct world w;
+	uint64_t begin, time;
+
+	world_init(&w, 256, 0);
+	for (uint32_t n = 0; n < items; n++)
+		set(&w, n, 100, 0);
+	begin = clock_read(CLOCK_THREAD_CPUTIME_ID);
+	for (uint32_t n = items; n < 2 * items; n++) {
+		const struct store_head head = {.size = 100};
+		char name[STORE_KEY_MAX];
+		const struct store_key key = key_of(w.st, name, n);
+
+		ASSERT(store_set(w.st, &key, &head, w.value) == STORE_OK);
+		store_thread_quiescent();
+	}
+	time = (clock_read(CLOCK_THREAD_CPUTIME_ID) - begin) / items;
+	if (time * LIMIT_WRITES > limit)
+		limit = time * LIMIT_WRITES;
+	printf("a write that evicts takes %lu ns, so the limit is %lu us\n", time, limit / 1000);
+	world_fini(&w);
+}
+
 int
 main(void)
 {
 	store_thread_join();
+	calibrate();
 	noise();
 	growth(2000, 12000000, 20, 0);
 	growth(2000, 1500000, 1000, 128 << 10);
@@ -452,6 +491,6 @@ main(void)
 	expiries(1024, 3000000);
 	store_thread_leave();
 	if (slow_kinds > 0)
-		printf("%u kinds of calls took more than 1 ms too often\n", slow_kinds);
+		printf("%u kinds of calls exceeded the limit too often\n", slow_kinds);
 	return slow_kinds > 0;
 }
