@@ -206,6 +206,9 @@ thread_take_offer(struct membership_thread *t, uint64_t from, struct slice bytes
 		replace_heed(t, top);
 	} else {
 		known_told(&t->known, from, topology_epoch(top));
+		/* An operator may have made TOP while this node was down. */
+		if (t->settle.resumes && t->settle.unmarked == 0)
+			settle_heed(t, top);
 	}
 	if (topology_settle_tie(&top, t->cluster->topology))
 		log_warn("two different topologies have epoch %llu; one of them becomes epoch %llu",

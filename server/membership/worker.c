@@ -102,7 +102,7 @@ take_topology(struct worker *w)
 		links_tell_topology(w);
 	else if (released)
 		links_tell_epoch(w);
-	own_mark_on_topology(w);
+	own_mark_report(w);
 	if (w->server->warm != NULL)
 		warm_on_topology(w);
 	if (w->region != NULL)
@@ -155,6 +155,7 @@ membership_turn_begin(struct worker *w)
 		release_take(w);
 		idle_update(w);
 		links_tick(w);
+		own_mark_report(w);
 		replicate_on_tick(w);
 		near_tick(w);
 		forward_tick(w);

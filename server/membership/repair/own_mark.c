@@ -95,10 +95,14 @@ own_mark_link_up(struct link *l)
 }
 
 void
-own_mark_on_topology(struct worker *w)
+own_mark_report(struct worker *w)
 {
-	if (!has_own_mark(w))
+	struct membership_thread *t = w->cluster->cluster->thread;
+	const uint64_t epoch = topology_epoch(w->cluster->topology);
+
+	if (!has_own_mark(w) || load_relaxed(&t->own_marks.reported) >= epoch)
 		return;
+	raise_relaxed(&t->own_marks.reported, epoch);
 	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
 		struct link *l = link_to(w, i);
 

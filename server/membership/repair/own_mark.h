@@ -23,15 +23,17 @@ struct worker;
 /* Zeroed at first. */
 struct own_marks {
 	bool is_own;       /* atomic: if this node has a mark, it will remove the mark */
+	uint64_t reported; /* atomic: the epoch of this node's latest report */
 	uint64_t reminded; /* atomic: the epoch of the latest reminder; 0 = none */
 	struct own_mark {
 		uint64_t node_id, epoch;
 	} peers[TOPOLOGY_NODES_MAX]; /* the latest reports, guarded by the thread's lock */
 };
 
-/* For workers. own_mark_on_frame returns whether FRAME was one of the two messages. */
+/* For workers, which call own_mark_report at each tick and for each topology.
+ * own_mark_on_frame returns whether FRAME was one of the two messages. */
 void own_mark_link_up(struct link *l);
-void own_mark_on_topology(struct worker *w);
+void own_mark_report(struct worker *w);
 bool own_mark_on_frame(struct link *l, const struct frame *frame);
 
 /* Whether an earlier process of this node has set the present mark. Uses up the reminder. */

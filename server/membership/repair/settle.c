@@ -208,7 +208,7 @@ lack_of_new_node(const struct membership_thread *t)
 
 	if (t->known.epoch > epoch || replicate_marked_epoch(cl->replicate) != epoch)
 		return REPLICATE_UNKNOWN;
-	return lacks(t, epoch, true, is_down);
+	return lacks(t, epoch, true, t->settle.resumes ? is_ineligible_and_down : is_down);
 }
 
 void
@@ -513,6 +513,7 @@ settle_tick(struct membership_thread *t)
 	if (s->marked == 0 && own_mark_take_reminder(t)) {
 		log_info(
 		    "this node was catching up when it stopped; it will fail back automatically");
+		s->resumes = true;
 		settle_join(t);
 	}
 	if (s->state == SETTLE_DONE)

@@ -34,6 +34,7 @@ struct settle {
 	uint64_t marked;   /* the epoch of the list with this node's own mark */
 	uint64_t unmarked; /* when it last took the mark away, as monotonic_ms; 0 = not yet */
 	bool joins;        /* see settle_join */
+	bool resumes;      /* the mark is that of an earlier process (own_mark.h) */
 	bool keeps;        /* atomic: it has put off its mark because of an unfit successor */
 	bool lost;         /* see settle_on_vote */
 	uint64_t owners;   /* while that is so: which nodes own keys */
