@@ -77,6 +77,7 @@ blob_read(struct tree *t, const struct excerpt *excerpt, uint32_t offset, uint32
 		memcpy(to + done, piece.ptr, n);
 		done += n;
 	}
+	t->written = MAX(t->written, len);
 	return slice_of(to, len);
 }
 
@@ -254,7 +255,7 @@ write_excerpt(char *to, const struct excerpt *excerpt, uint32_t blob)
 static bool
 admit(struct tree *t, struct entry e)
 {
-	if (!scratch_reserve(&t->key, entry_len(e)) || !scratch_reserve(&t->value, entry_len(e))) {
+	if (!scratch_reserve_entry(t, entry_len(e))) {
 		t->owner->failure = STRUCTURE_NO_MEMORY;
 		return false;
 	}

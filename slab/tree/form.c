@@ -130,7 +130,7 @@ form_copy_to_dense(struct structure *s)
 	ASSERT(structure_has_nodes(s));
 	if (s->count > sections * dense_direct_max(s->type) || !prepare_edit(s))
 		return false;
-	if (!scratch_reserve(&t->key, SHORT_MAX) || !scratch_reserve(&t->value, SHORT_MAX))
+	if (!scratch_reserve_entry(t, SHORT_MAX))
 		return false;
 	dense_begin(d, s->type, true);
 	for (uint32_t rank = 0; rank < s->count; rank++)

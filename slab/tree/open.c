@@ -15,12 +15,18 @@ static _Thread_local struct structure_state thread_state;
 void
 state_trim(struct structure_state *state, size_t kept)
 {
-	struct buffer *const all[] = {
-	    &state->edits, &state->tree.undo, &state->tree.key, &state->tree.value};
+	struct tree *t = &state->tree;
 
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
-		if (unlikely(all[i]->capacity > kept))
-			buffer_fini(all[i]);
+	if (unlikely(state->edits.capacity > kept))
+		buffer_fini(&state->edits);
+	if (unlikely(t->undo.capacity > kept))
+		buffer_fini(&t->undo);
+	/* Every command reserves room for the tree's longest entry, and few of them use it. */
+	if (unlikely(t->written >= kept)) {
+		buffer_fini(&t->key);
+		buffer_fini(&t->value);
+		t->written = 0;
+	}
 	if (kept < DENSE_WINDOW)
 		dense_fini(&state->dense);
 }
@@ -178,8 +184,7 @@ open_locked(struct structure *s)
 	if (!item_is_large(view->item))
 		return open_item(s, view);
 	state_begin_tree(s, item_tree(view->item));
-	if (!scratch_reserve(&t->key, t->head.longest) ||
-	    !scratch_reserve(&t->value, t->head.longest))
+	if (!scratch_reserve_entry(t, t->head.longest))
 		return STRUCTURE_NO_MEMORY;
 	return STRUCTURE_OK;
 }

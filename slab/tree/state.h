@@ -69,7 +69,7 @@ state_begin_tree(struct structure *s, const struct tree_head *head)
 	s->count = head->count;
 }
 
-/* Frees the buffers of STATE that are larger than KEPT. */
+/* Frees the buffers of STATE that use more memory than KEPT. */
 void state_trim(struct structure_state *state, size_t kept);
 
 /* Frees the calling thread's buffers. */

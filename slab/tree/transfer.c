@@ -221,8 +221,7 @@ structure_view_edits(struct store *st, const struct store_view *view, struct buf
 	else
 		form_load_dense(&s, view->type, item_stored(view->item));
 	add_edit_head(to, EDIT_TREE, 0);
-	if (!scratch_reserve(&t->key, t->head.longest) ||
-	    !scratch_reserve(&t->value, t->head.longest))
+	if (!scratch_reserve_entry(t, t->head.longest))
 		to->failed = true;
 	for (uint32_t rank = 0; rank < s.count && !to->failed; rank++) {
 		add_edit_head(to, EDIT_INSERT, rank);

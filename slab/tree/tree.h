@@ -32,6 +32,7 @@ struct tree {
 
 	/* Large keys and values are put together here. Both have room for head.longest. */
 	struct buffer key, value;
+	size_t written; /* the most bytes that either has held */
 	char digits[DIGITS_MAX], message[SHORT_MAX + DIGITS_MAX]; /* and coded ones here */
 
 	/* The only blob of the member that was written last, or NULL; and its bytes. */
@@ -61,6 +62,17 @@ scratch_reserve(struct buffer *b, size_t n)
 	}
 	b->len -= n;
 	return true;
+}
+
+/* Makes room to put a key and a value of N bytes together. False if memory is out. */
+static inline bool
+scratch_reserve_entry(struct tree *t, size_t n)
+{
+	if (likely(t->key.capacity >= n && t->value.capacity >= n))
+		return true;
+	/* realloc may copy the old buffers. */
+	t->written = t->key.capacity;
+	return scratch_reserve(&t->key, n) && scratch_reserve(&t->value, n);
 }
 
 /* ---------------------------------------------------------------- find.c */

@@ -7,6 +7,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "base/progress.h"
 #include "slab/tree/state.h"
 #include "t/slab/structures.h"
 
@@ -435,4 +436,43 @@ Test(tree_memory, idle_trees_give_way)
 Test(tree_memory, idle_trees_are_sampled)
 {
 	fill_with_trees_then_strings(STORE_EVICT_LRU);
+}
+
+static void
+push_huge(struct structure *s, uint32_t count, uint32_t size)
+{
+	char *bytes = calloc(count, size);
+
+	structure_insert(s, s->count, NOTHING, NOTHING, slice_of(bytes, size));
+	free(bytes);
+}
+
+static void
+read_first(struct structure *s, uint32_t count, uint32_t size)
+{
+	(void)count;
+	cr_assert_eq(structure_value(s, 0).len, size);
+}
+
+/* The bytes that a buffer grows by count as work. */
+static uint64_t
+work_of_pushes(unsigned count)
+{
+	const uint64_t before = progress_count;
+
+	while (count-- > 0)
+		(void)change(0, STORE_LIST, push_back, 1, 100);
+	return progress_count - before;
+}
+
+Test(tree_memory, a_huge_entry_does_not_slow_down_other_commands)
+{
+	const uint32_t size = 3u << 20;
+
+	st = make_store(
+	    (struct store_options){.memory_limit = 32u << 20, .item_size_max = 2 * size});
+	(void)change(0, STORE_LIST, push_huge, 1, size);
+	cr_assert_lt(work_of_pushes(20), size);
+	(void)change(0, STORE_LIST, read_first, 1, size);
+	cr_assert_gt(work_of_pushes(1), size, "buffers that were filled are freed");
 }
