@@ -13,6 +13,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import testlib  # noqa: E402
 
 SETTLE_LIMIT = 20  # seconds
+IDLE_AFTER = 1  # seconds without work, as in server/membership/idle.c
 IDLE_LIMIT = 0.5  # cores: a quarter of a machine with two
 
 
@@ -63,8 +64,10 @@ def main():
     epoch = nodes[0].stats("node")["epoch"]
     print(f"{a.nodes} nodes with {a.workers} workers: settled in epoch {epoch} after "
           f"{settled - begun:.1f} s and {before:.1f} s of CPU time", flush=True)
+    time.sleep(IDLE_AFTER)
+    idle, before = time.monotonic(), cpu_seconds(nodes)
     time.sleep(a.idle)
-    cores = (cpu_seconds(nodes) - before) / (time.monotonic() - settled)
+    cores = (cpu_seconds(nodes) - before) / (time.monotonic() - idle)
     print(f"idle: {cores:.3f} cores; per node {nodes[0].rss() / 2**20:.0f} MiB resident and "
           f"{len(os.listdir(f'/proc/{nodes[0].pid}/fd'))} descriptors", flush=True)
     blamed = [line for node in nodes for line in node.output().splitlines() if "secret" in line]
