@@ -4,6 +4,11 @@
 #include "cluster/key_encode.h"
 #include "server/core/worker.h"
 
+/* Loops over arguments report no progress, so a command with MANY_ARGUMENTS states the CPU time
+ * that they can need (server/core/busy.h). */
+#define MANY_ARGUMENTS   65536u
+#define ARGUMENTS_PER_MS 200u
+
 /* Returns room for the arguments of CALL, and in *TEXT for their bytes if the command is inline. */
 static struct slice *
 make_room(struct resp_call *call, char **text)
@@ -30,7 +35,11 @@ read_arguments(struct resp_call *call)
 	struct slice *argv = make_room(call, &text);
 	struct resp_reader reader = resp_reader_of(call->cmd->resp.bytes, text);
 
-	for (uint32_t i = 0; argv != NULL && i < call->argc; i++)
+	if (argv == NULL)
+		return NULL;
+	if (unlikely(call->argc >= MANY_ARGUMENTS))
+		busy_expect(call->conn->worker, call->argc / ARGUMENTS_PER_MS);
+	for (uint32_t i = 0; i < call->argc; i++)
 		argv[i] = resp_read(&reader);
 	return argv;
 }
@@ -66,12 +75,20 @@ resp_call_init(struct resp_call *call, struct conn *c, struct command *cmd, stru
 	return resp_call_init_hashed(call, c, cmd, key);
 }
 
+static __attribute__((noinline)) void
+release_arguments(struct resp_call *call)
+{
+	if (call->argc >= MANY_ARGUMENTS)
+		busy_expect(call->conn->worker, 0);
+	pool_release(&call->conn->worker->pool, call->memory, call->capacity);
+}
+
 void
 resp_call_fini(struct resp_call *call)
 {
 	call->cmd->resp.call = NULL;
 	if (unlikely(call->memory != NULL))
-		pool_release(&call->conn->worker->pool, call->memory, call->capacity);
+		release_arguments(call);
 }
 
 void
