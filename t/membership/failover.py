@@ -242,7 +242,7 @@ def catch_self_marked(cluster):
 
 @full_story
 def marked_by_itself(cluster, chance):
-    """An operator decides about the mark that a node has given itself: it stays, or goes at once. A node that ends with it keeps it."""
+    """An operator decides about the mark that a node has given itself: it stays, or goes at once. Otherwise it goes, also after a restart."""
     def goes_on():
         cluster.nodes[2].process.send_signal(signal.SIGCONT)
         testlib.wait_for(has_compared, "n1 that has compared with the others")
@@ -266,9 +266,7 @@ def marked_by_itself(cluster, chance):
     catch_self_marked(cluster)
     cluster.nodes[1].kill()
     cluster.nodes[1].start()
-    assert not goes_on()["nodes"][1]["eligible"]
-    assert re.search(advice, done(cluster, "status"))
-    done(cluster, "failover", "--back", "n1")
+    testlib.wait_for(lambda: goes_on()["nodes"][1]["eligible"], "n1 to fail back")
 
 
 @full_story
