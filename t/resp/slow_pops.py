@@ -129,6 +129,9 @@ def a_hung_primary_delivers_what_its_replica_has_confirmed():
         with contextlib.ExitStack() as stack:
             with hanging(cluster, [replica]):
                 begin(pops)
+                # A pop that the pause interrupts is not confirmed. These round trips end each worker's turn.
+                for pop in pops:
+                    pop.left()
                 stack.enter_context(voting.paused(primary.process.pid))
             restartable.wait_failover([replica, third], primary)
         expect_no_loss(pops, cluster.settle)
