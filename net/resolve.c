@@ -103,72 +103,73 @@ on_answer(evutil_socket_t fd, short what, void *arg)
 /* Starts a thread that looks up HOST, sends the addresses on FD and closes it. False where memory or threads are out:
  * FD is the caller's. */
 static bool
-start_lookup(const char *host, uint16_t port, int fd)
+start_lookup(const char *host, uint16_t port, int fd, pthread_t *thread)
 {
 	size_t n = strlen(host) + 1;
 	struct lookup *q = malloc(sizeof(*q) + n);
-	pthread_attr_t attributes;
-	pthread_t thread;
-	bool begun;
 
 	if (q == NULL)
 		return false;
 	q->fd = fd;
 	q->port = port;
 	memcpy(q->host, host, n);
-	if (pthread_attr_init(&attributes) != 0) {
-		free(q);
-		return false;
-	}
-	begun = pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED) == 0 &&
-	    pthread_create(&thread, &attributes, thread_main, q) == 0;
-	(void)pthread_attr_destroy(&attributes);
-	if (!begun)
-		free(q);
-	return begun;
+	if (pthread_create(thread, NULL, thread_main, q) == 0)
+		return true;
+	free(q);
+	return false;
 }
+
+struct asked {
+	int fd; /* from which the addresses come; -1 = there is no thread */
+	pthread_t thread;
+};
 
 /* Begins to look up what Q asks. Returns the socket from which the addresses come, or -1. */
 static int
-ask(struct resolve_query *q)
+ask(struct resolve_query *q, pthread_t *thread)
 {
 	int ends[2];
 
 	resolve_numeric(q->host, q->port, &q->found);
 	if (q->found.count > 0 || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
 		return -1;
-	if (start_lookup(q->host, q->port, ends[1]))
+	if (start_lookup(q->host, q->port, ends[1], thread))
 		return ends[0];
 	(void)close(ends[0]);
 	(void)close(ends[1]);
 	return -1;
 }
 
-/* Takes the answer to Q from FD, for which it waits until END at most. */
+/* Takes the answer to Q, for which it waits until END at most. A thread that has answered is
+ * joined, because the caller may fork next, and an exiting thread takes a lock of the resolver. */
 static void
-await(struct resolve_query *q, int fd, uint64_t end)
+await(struct resolve_query *q, const struct asked *asked, uint64_t end)
 {
 	uint64_t now = monotonic_ms();
-	struct pollfd answer = {.fd = fd, .events = POLLIN};
+	struct pollfd answer = {.fd = asked->fd, .events = POLLIN};
 
-	if (poll(&answer, 1, now < end ? (int)(end - now) : 0) <= 0 ||
-	    recv(fd, &q->found, sizeof(q->found), 0) != (ssize_t)sizeof(q->found))
+	if (poll(&answer, 1, now < end ? (int)(end - now) : 0) > 0 &&
+	    recv(asked->fd, &q->found, sizeof(q->found), 0) == (ssize_t)sizeof(q->found)) {
+		(void)pthread_join(asked->thread, NULL);
+	} else {
 		q->found.count = 0;
-	(void)close(fd);
+		(void)pthread_detach(asked->thread);
+	}
+	(void)close(asked->fd);
 }
 
 void
 resolve_wait(struct resolve_query *queries, unsigned count, unsigned milliseconds)
 {
 	uint64_t end = monotonic_ms() + milliseconds;
-	int *fds = calloc(count, sizeof(*fds));
+	struct asked *asked = calloc(count, sizeof(*asked));
 
-	for (unsigned i = 0; fds != NULL && i < count; i++)
-		fds[i] = ask(&queries[i]);
-	for (unsigned i = 0; fds != NULL && i < count; i++)
-		if (fds[i] >= 0)
-			await(&queries[i], fds[i], end);
-	free(fds);
+	for (unsigned i = 0; asked != NULL && i < count; i++)
+		asked[i].fd = ask(&queries[i], &asked[i].thread);
+	for (unsigned i = 0; asked != NULL && i < count; i++)
+		if (asked[i].fd >= 0)
+			await(&queries[i], &asked[i], end);
+	free(asked);
 }
 
 struct resolve *
@@ -176,6 +177,7 @@ resolve_start(
     struct event_base *base, const char *host, uint16_t port, resolve_done *done, void *context)
 {
 	struct resolve *r = calloc(1, sizeof(*r));
+	pthread_t thread;
 	int ends[2];
 
 	if (r == NULL)
@@ -189,10 +191,12 @@ resolve_start(
 	r->context = context;
 	r->answer = event_new(base, r->fd, EV_READ, on_answer, r);
 	if (r->answer == NULL || event_add(r->answer, NULL) != 0 ||
-	    !start_lookup(host, port, ends[1])) {
+	    !start_lookup(host, port, ends[1], &thread)) {
 		(void)close(ends[1]);
 		resolve_cancel(&r);
+		return NULL;
 	}
+	(void)pthread_detach(thread);
 	return r;
 }
 

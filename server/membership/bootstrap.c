@@ -17,7 +17,6 @@
 #include "server/journal/peek.h"
 #include "server/link/cluster.h"
 #include "server/membership/restart/vet.h"
-#include "server/membership/ring_names.h"
 #include "server/settings/settings.h"
 #include "server/settings/settings_error.h"
 
@@ -268,7 +267,6 @@ bootstrap_topology(
 	cl->topology = t;
 	if (!choose_self(cl, settings, listen, error))
 		return false;
-	ring_names_check(cl->topology);
 	ASSERT(topology_find_id(t, cl->node_id, &self));
 	return check_redis_ports(t, self, settings, error);
 }

@@ -19,6 +19,7 @@
 #include "server/membership/peers/peer_identity.h"
 #include "server/membership/peers/secret.h"
 #include "server/membership/restart/recovery.h"
+#include "server/membership/ring_names.h"
 #include "server/membership/status/discovery.h"
 #include "server/membership/thread.h"
 #include "server/near/near.h"
@@ -90,7 +91,14 @@ bool
 membership_keep(
     struct cluster *cl, const struct settings *settings, bool has_log, bool to_syslog, char *error)
 {
-	return settings->sidecar || votes_start(cl, settings, has_log, to_syslog, error);
+	if (settings->sidecar)
+		return true;
+	if (!votes_start(cl, settings, has_log, to_syslog, error))
+		return false;
+	/* After the fork, because a slow lookup leaves a thread behind. */
+	if (settings->peers != NULL)
+		ring_names_check(cl->topology);
+	return true;
 }
 
 bool
