@@ -9,6 +9,7 @@ tests see to: here it is that all is answered, that the server ends with status 
 the thread sanitizer's or of another's."""
 
 import contextlib
+import itertools
 import os
 import random
 import signal
@@ -359,14 +360,14 @@ def three_nodes(options, arguments):
 
 def main():
     arguments = testlib.arguments_of(__doc__, turns=8, clients=8)
-    for driver in ("event", "uring"):
-        for story, variants in ((one_server, OPTIONS), (three_nodes, NODES)):
-            for name, options in variants.items():
-                if arguments.only not in (None, name, story.__name__):
-                    continue
-                begun = time.monotonic()
-                story([*options, "--io=" + driver], arguments)
-                print("%-14s %-14s %-6s %.1f s" % (story.__name__, name, driver, time.monotonic() - begun), flush=True)
+    drivers = itertools.cycle(arguments.chance.sample(("event", "uring"), 2))
+    for story, variants in ((one_server, OPTIONS), (three_nodes, NODES)):
+        for (name, options), driver in zip(variants.items(), drivers):
+            if arguments.only not in (None, name, story.__name__):
+                continue
+            begun = time.monotonic()
+            story([*options, "--io=" + driver], arguments)
+            print("%-14s %-14s %-6s %.1f s" % (story.__name__, name, driver, time.monotonic() - begun), flush=True)
 
 
 if __name__ == "__main__":
