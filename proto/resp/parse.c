@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/number.h"
+#include "base/progress.h"
 #include "proto/resp/keys.h"
 #include "proto/resp/plain.h"
 
@@ -17,6 +18,9 @@
 #define BULK_MIN 6u
 
 #define PLAIN_ARGUMENTS_MAX 64
+
+/* One turn can parse a command several times. With this many arguments, each pass shows life. */
+#define MANY_ARGUMENTS 65536u
 
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
@@ -140,6 +144,8 @@ check_bulks(struct slice window, const struct resp_limits *limits, struct resp_p
 	enum parse_result result = PARSE_COMMAND;
 	struct slice word;
 
+	if (unlikely(p->left >= MANY_ARGUMENTS))
+		progress_report();
 	while (p->left > 0 && result == PARSE_COMMAND)
 		result = check_bulk(window, limits, p, &word, need, error);
 	return result;

@@ -78,9 +78,9 @@ resp_call_init(struct resp_call *call, struct conn *c, struct command *cmd, stru
 static __attribute__((noinline)) void
 release_arguments(struct resp_call *call)
 {
+	pool_release(&call->conn->worker->pool, call->memory, call->capacity);
 	if (call->argc >= MANY_ARGUMENTS)
 		busy_expect(call->conn->worker, 0);
-	pool_release(&call->conn->worker->pool, call->memory, call->capacity);
 }
 
 void

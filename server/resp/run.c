@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "base/key_name.h"
 #include "proto/resp/rdb.h"
@@ -290,19 +291,23 @@ is_long(const struct resp_call *call)
 	    !call->conn->inner && !resp_needs_locks(call);
 }
 
-/* The plan needs a copy of CALL, which stays in the input until its last slice is copied. */
+/* Copying this many bytes takes about as long as parsing one argument. */
+#define BYTES_PER_ARGUMENT ((size_t)32)
+
+/* The plan needs a copy of CALL, which stays in the input until its last slice is copied. Each turn
+ * parses CALL again, so slices of a fixed size would take quadratic time. */
 static bool
 run_long(const struct resp_call *call)
 {
+	const size_t most = MAX(TXN_COPIED_AT_ONCE, call->argc * BYTES_PER_ARGUMENT);
 	struct buffer *staged = &call->session->staged;
 	struct slice rest = call->cmd->resp.bytes;
 
 	if (staged->len == 0 && buffer_extend(staged, rest.len) != NULL)
 		staged->len = 0;
 	slice_advance(&rest, staged->len);
-	buffer_append(staged,
-	    slice_of(rest.ptr, rest.len < TXN_COPIED_AT_ONCE ? rest.len : TXN_COPIED_AT_ONCE));
-	if (rest.len > TXN_COPIED_AT_ONCE && !staged->failed) {
+	buffer_append(staged, slice_of(rest.ptr, MIN(rest.len, most)));
+	if (rest.len > most && !staged->failed) {
 		await_turn(call->conn);
 		return false;
 	}
