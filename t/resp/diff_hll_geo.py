@@ -52,7 +52,11 @@ class HllAndGeo:
         return (self.one([0, -1, "x", "inf"]) if self.maybe(0.05) else sizes[0], *sizes[1:], "yd" if self.maybe(0.02) else unit)
 
     def search_options(self, details):
-        limit = ("COUNT", self.one([0, b"x"]) if self.maybe(0.05) else self.one([1, 2, 10, 2**62]), *self.optional("ANY"))
+        count = self.one([0, b"x"]) if self.maybe(0.05) else self.one([1, 2, 10, 2**62])
+        # In the smallest region, members share positions. Which of them a limit keeps is not specified.
+        if self.degrees < 0.001 and count in (1, 2, 10):
+            count = 2**62
+        limit = ("COUNT", count, *self.optional("ANY"))
         words = self.some([("ASC",), ("DESC",), limit, limit] * 3 + [("ANY",)])
         return words + (self.some([("WITHDIST",), ("WITHHASH",), ("WITHCOORD",)]) if details or self.maybe(0.05) else [])
 
