@@ -91,7 +91,7 @@ part_tls() {
 }
 
 part_sanitized() {
-	build_address && tests long-address build/address check-sanitized-faults
+	build_address && TEST_LIMIT=${TEST_LIMIT:-1800} tests long-address build/address check-sanitized-faults
 }
 
 part_races() {
