@@ -19,7 +19,7 @@
 
 #define PLAIN_ARGUMENTS_MAX 64
 
-/* One turn can parse a command several times. With this many arguments, each pass shows life. */
+/* The parser reports progress after this many arguments. */
 #define MANY_ARGUMENTS 65536u
 
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
@@ -144,11 +144,15 @@ check_bulks(struct slice window, const struct resp_limits *limits, struct resp_p
 	enum parse_result result = PARSE_COMMAND;
 	struct slice word;
 
-	if (unlikely(p->left >= MANY_ARGUMENTS))
+	for (;;) {
+		const uint32_t end = p->left > MANY_ARGUMENTS ? p->left - MANY_ARGUMENTS : 0;
+
+		while (p->left > end && result == PARSE_COMMAND)
+			result = check_bulk(window, limits, p, &word, need, error);
+		if (likely(end == 0) || result != PARSE_COMMAND)
+			return result;
 		progress_report();
-	while (p->left > 0 && result == PARSE_COMMAND)
-		result = check_bulk(window, limits, p, &word, need, error);
-	return result;
+	}
 }
 
 /* The short way for the COUNT arguments from AT on. Returns their end, or NULL unless all are plain. */

@@ -37,6 +37,9 @@ busy_start(struct worker *w)
 void
 busy_expect(struct worker *w, uint32_t limit_ms)
 {
+	if (limit_ms > 0 && w->pulse.beats == w->busy.pulse &&
+	    monotonic_ms() - w->busy.since >= BUSY_TURN_MS)
+		limit_ms = 0;
 	store_relaxed(&w->busy.call, limit_ms > 0 ? (uint64_t)++w->busy.calls << 32 | limit_ms : 0);
 }
 
