@@ -109,6 +109,23 @@ may_be_dismissed(struct replica_session *session, uint32_t point)
 	return ahead > w->placement.copies;
 }
 
+/* Whether the peer is another replica of PRIMARY, and this node's items are still those of its
+ * journal. The peer's journal may have a later delete, and may yet refill the primary. */
+static bool
+may_trail_replica(const struct replica_session *session, unsigned primary)
+{
+	const struct replicate_worker *w = session->worker;
+	const struct replicate_peer *peer;
+
+	if (primary == session->node || primary == w->placement.self)
+		return false;
+	if (w->outgoing[primary] != NULL)
+		peer = w->outgoing[primary]->peer;
+	else
+		peer = replicate_peer_get(w->replicate, w->placement.ids[primary]);
+	return peer == NULL || (load_relaxed(&peer->logged) && !lacks_has_ever_resynced(peer));
+}
+
 void
 compare_add_trust(struct replica_session *session, uint32_t point, struct digest_item *item)
 {
@@ -120,6 +137,8 @@ compare_add_trust(struct replica_session *session, uint32_t point, struct digest
 		return;
 	trust = lacks_trust_of(w, primary);
 	if (trust == SOURCE_CURRENT && may_be_dismissed(session, point))
+		trust = SOURCE_BEHIND;
+	if (trust == SOURCE_CURRENT && may_trail_replica(session, primary))
 		trust = SOURCE_BEHIND;
 	item->marks |= (uint8_t)(trust << TRUST_SHIFT);
 }

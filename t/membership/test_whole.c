@@ -448,6 +448,8 @@ run_found_seeds(const struct plan *durable, const struct plan *second)
 	run_rounds(&refills, 2895134419, 1);
 	/* A replica without room for its copies is asked while the primary restarts. */
 	run_rounds(&refills, 4211608637, 1);
+	/* All nodes crash, and the second replica's journal lacks a delete. */
+	run_rounds(&refills, 635933144, 1);
 	/* A node stops again before it has resumed from its memory file. */
 	run_rounds(&single, 1871031234, 1);
 	/* A node dies during its removal, and a full node cannot copy its items. */
