@@ -85,6 +85,7 @@ def two_rings(cluster, chance, seconds):
         b.wait_serving()
     for node in (a, b):
         node.wait_output("a different ring")
+    b.wait_output("client-side sharding will pick the wrong nodes")
     time.sleep(1.5)  # in which each asks the other
     end(a, b)
 
