@@ -200,6 +200,22 @@ has_leased_node(const struct judge *j)
 	return false;
 }
 
+/* How long the cluster waits for NODE, which is down: see "Complete holders" in doc/guarantees.md.
+ * A failed machine is only unreachable, so a learner replaces it after --failover-grace. */
+static uint64_t
+wait_for_files(const struct judge *j, unsigned node)
+{
+	const struct whole_node *down = &j->all->nodes[node];
+
+	for (unsigned i = 0; down->machine_is_down && i < j->all->options.count; i++) {
+		const struct whole_node *peer = &j->all->nodes[i];
+
+		if (peer->phase != WHOLE_DOWN && topology_replaced(peer->cluster->topology) > 0)
+			return down->keeper_options.grace;
+	}
+	return ORDERLY_GRACE;
+}
+
 /* Without replicas nobody votes, and a node has no quorum if it reaches less than most nodes. */
 static bool
 reads_without_quorum(const struct judge *j, struct worker *w)
@@ -277,7 +293,7 @@ watch(struct judge *j, unsigned node)
 	if (!up)
 		n->lost_link = 0; /* a link of an earlier process excuses nothing */
 	if (!up && !j->disorderly && !j->all->options.durable && (j->undrained >> node & 1) &&
-	    j->all->now > n->last_up + ORDERLY_GRACE && has_leased_node(j))
+	    j->all->now > n->last_up + wait_for_files(j, node) && has_leased_node(j))
 		judge_note_failure(j, 1u << node, JUDGE_NOTICED);
 	if (!up)
 		return;
