@@ -450,6 +450,10 @@ run_found_seeds(const struct plan *durable, const struct plan *second)
 	run_rounds(&refills, 4211608637, 1);
 	/* All nodes crash, and the second replica's journal lacks a delete. */
 	run_rounds(&refills, 635933144, 1);
+	/* A restarted primary is refilled by a replica that has just restarted too. */
+	run_rounds(&refills, 635931496, 1);
+	/* A machine fails for longer than --failover-grace while its keys are re-replicated. */
+	run_rounds(&refills, 635932887, 1);
 	/* A node stops again before it has resumed from its memory file. */
 	run_rounds(&single, 1871031234, 1);
 	/* A node dies during its removal, and a full node cannot copy its items. */
