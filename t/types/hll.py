@@ -69,7 +69,10 @@ def counts_without_writing(server, chance):
             assert writer.pipeline([("SETRANGE", "%d:%d" % (size, n), size, "x") for n in range(2000)])[-1].startswith("OOM ")
         assert reader.pipeline([("PFCOUNT", "a"), ("PFCOUNT", "b"), ("PFCOUNT", "a", "b")]) == [FROM_REDIS[n][0] for n in (1000, 30000, 30000)]
         assert reader.call("PFADD", "a", "x").startswith("NOPERM") and reader.call("PFMERGE", "a", "b").startswith("NOPERM")
-        assert writer.call("PFMERGE", "new", "b").startswith("OOM ") and writer.call("EXISTS", "new") == 0
+        # A few chunks of that size may still be free.
+        replies = writer.pipeline([("PFMERGE", "new:%d" % n, "b") for n in range(200)])
+        assert {reply.split()[0] for reply in replies} - {"OK"} == {"OOM"}, replies
+        assert writer.pipeline([("EXISTS", "new:%d" % n) for n in range(200)]) == [int(reply == "OK") for reply in replies]
 
 
 def grow(c, key):
