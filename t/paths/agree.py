@@ -84,17 +84,17 @@ def observe(condition, batches):
 
 
 def compare(name, results):
-    """Prints how each path differs from the first one, and returns the number of differences."""
+    """Prints how each path differs from a single command, and returns the number of differences."""
     faults = collections.defaultdict(list)
     for sample, paths in results.items():
-        expected = paths["primary/alone"]
         for path, seen in paths.items():
+            expected = paths["standalone/alone" if path == "standalone/pipelined" else "primary/alone"]
             for aspect in sorted({*expected, *seen}):
                 first, second = expected.get(aspect, []), seen.get(aspect, [])
-                if first != second and not differences.is_documented(name, path, sample.name, aspect, seen):
+                if first != second and not differences.is_documented(name, path, sample.name, aspect, expected, seen):
                     faults[str(sample), aspect, str(first), str(second)].append(path)
     for (sample, aspect, first, second), paths in faults.items():
-        print("FAIL %s: %s: the %s differ\n    primary/alone: %.400s\n    %s: %.400s" % (name, sample, aspect, first, " ".join(paths), second))
+        print("FAIL %s: %s: the %s differ\n    alone: %.400s\n    %s: %.400s" % (name, sample, aspect, first, " ".join(paths), second))
     return len(faults)
 
 

@@ -16,6 +16,7 @@ class Difference(NamedTuple):
     conditions: str = ".*"
     aspects: str = ".*"
     reply: str = ""
+    repeats: bool = False  # the path may only repeat what the single command shows
 
 
 DIFFERENCES = [
@@ -27,16 +28,24 @@ DIFFERENCES = [
     Difference("redis-differences.md#keys-and-strings", "Refused in `MULTI`", ".*_multi", r"hello|client\|reply",
                reply="not allowed inside a transaction"),
     Difference("redis-differences.md#data-types", "only outside transactions and scripts", ".*", "pfcount", conditions="invalidations", aspects="events"),
-    Difference("users.md#audit-log", "A script that starts again", ".*/pipelined_scripts", "move", conditions="audit", aspects="events"),
-    Difference("memory.md#transactions-on-a-full-node", "a single command is refused only if it needs more memory", "standalone/(alone|pipelined)",
-               ".*", conditions="full_memory"),
+    Difference("users.md#audit-log", "A script that starts again", ".*/pipelined_scripts", "move", conditions="audit", aspects="events",
+               repeats=True),
+    Difference("memory.md#transactions-on-a-full-node", "a single command is refused only if it needs more memory", "standalone/alone",
+               ".*", conditions="full_memory", reply="OOM|out of memory"),
+    # That depends on the free chunks of the moment. The fast path of SET gets no such excuse.
+    Difference("memory.md#transactions-on-a-full-node", "a single command is refused only if it needs more memory", "standalone/pipelined",
+               "(?!set$).*", conditions="full_memory", reply="OOM|out of memory"),
 ]
 
 
-def is_documented(condition, path, command, aspect, seen):
+def is_documented(condition, path, command, aspect, usual, seen):
     for row in DIFFERENCES:
         pairs = ((row.conditions, condition), (row.paths, path), (row.commands, command), (row.aspects, aspect))
-        if all(re.fullmatch(*pair) for pair in pairs) and re.search(row.reply, " ".join(seen["replies"])):
+        if not all(re.fullmatch(*pair) for pair in pairs):
+            continue
+        if row.repeats and set(usual.get(aspect, [])) != set(seen.get(aspect, [])):
+            continue
+        if re.search(row.reply, " ".join(usual["replies"] + seen["replies"])):
             return True
     return False
 
