@@ -9,6 +9,7 @@
 #include "base/number.h"
 #include "cluster/ring.h"
 #include "server/forward/flush_news.h"
+#include "server/replicate/replicate.h"
 #include "server/replicate/shortfall.h"
 
 /* The cluster waits --recover-wait for nodes that have stopped cleanly with the only copy of a range.
@@ -209,8 +210,12 @@ wait_for_files(const struct judge *j, unsigned node)
 
 	for (unsigned i = 0; down->machine_is_down && i < j->all->options.count; i++) {
 		const struct whole_node *peer = &j->all->nodes[i];
+		const struct topology *t =
+		    peer->phase != WHOLE_DOWN ? peer->cluster->topology : NULL;
 
-		if (peer->phase != WHOLE_DOWN && topology_replaced(peer->cluster->topology) > 0)
+		if (t != NULL && topology_replaced(t) > 0 &&
+		    replicate_learner_rank(peer->cluster->replicate, down->keeper_options.node) ==
+			RANK_SUCCESSOR)
 			return down->keeper_options.grace;
 	}
 	return ORDERLY_GRACE;
