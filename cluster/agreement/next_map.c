@@ -200,6 +200,22 @@ quorum_stays(struct agreement *a, uint64_t now)
 	return 2 * voters > map->voter_count;
 }
 
+/* Whether the node INDEX is back from a crash and has not resumed. It may have dropped ranges to
+ * reload them from a replica, and a replica that has failed over refills nothing. */
+static bool
+may_refill(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
+{
+	const struct topology_node *node = &d->nodes[index];
+	const uint64_t process = node->id == a->options.node
+	    ? a->options.incarnation
+	    : agreement_peer(a, node->id)->incarnation;
+
+	if (!a->options.logs || d->durable || !node->eligible || node->witness)
+		return false;
+	return !lease_is_for(a->voter.vote.map, index, process) && !is_leaving(a, index) &&
+	    stays(a, index, now);
+}
+
 /* Whether the node INDEX has keys that no complete holder can take: the others are learners, behind,
  * ineligible in D, silent, or stopping too. Without files, one of several that stop may as well go
  * first. If the quorum ends anyway, a failover helps no client and only voids the node's files.
@@ -217,12 +233,14 @@ is_needed(struct agreement *a, const struct draft *d, unsigned index, uint64_t n
 		return true;
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const bool silent = is_silent(a, i, now);
+		const bool fails_over = silent && d->together;
 
+		if (i != index && !fails_over && may_refill(a, d, i, now))
+			return true;
 		away[i] = !d->nodes[i].eligible || silent ||
 		    (a->options.save_wait > 0 && is_leaving(a, i));
-		reports[i] = has_grace || (silent && d->together)
-		    ? &complete
-		    : grace_report_of(a, i, away[i], now);
+		reports[i] =
+		    has_grace || fails_over ? &complete : grace_report_of(a, i, away[i], now);
 	}
 	return complete_needs(t, index, away, reports);
 }

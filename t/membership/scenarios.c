@@ -612,6 +612,22 @@ crashes_interrupt_writes(struct round *r)
 	act_start(r, all_nodes(r), KEEP_FILES);
 }
 
+/* The replica's failover is due while the primary, whose lease has yet to end, reloads from it. */
+static void
+source_crashes_in_refill(struct round *r)
+{
+	judge_run(&r->judge, 400);
+	r->all.nodes[A].disk_busy = r->all.now + 50 * MILLISECOND;
+	judge_send(&r->judge, A, r->judge.nodes[A].keys, JUDGE_SET);
+	judge_run(&r->judge, 40);
+	act_kill(r, NODE(A), true);
+	act_start(r, NODE(A), KEEP_FILES);
+	judge_run(&r->judge, 40);
+	act_kill(r, NODE(B), false);
+	judge_run(&r->judge, 300);
+	act_start(r, NODE(B), KEEP_FILES);
+}
+
 /* A rolling restart that waits for no node. */
 static void
 restarts_do_not_wait(struct round *r)
@@ -719,6 +735,8 @@ const struct scenario scenarios[] = {
     {"last-node-late", last_node_is_late, {THREE, JOURNALS}},
     {"source-fails-over", crashes_interrupt_writes, {.count = 4, .replicas = 1, .journal = true}},
     {"replicas-differ", replicas_differ_after_crash, {.count = 3, .replicas = 2, .journal = true}},
+    {"source-crashes", source_crashes_in_refill, {THREE, JOURNALS}},
+    {"single-source-crashes", source_crashes_in_refill, {THREE, JOURNALS, .single = true}},
     {"hasty-restart", restarts_do_not_wait, {THREE, JOURNALS}},
     {"late-wait", wait_comes_after_failover, {THREE}},
     {"hung-voter", hung_node_has_dead_link, {THREE}},

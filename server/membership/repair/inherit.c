@@ -7,7 +7,6 @@
 #include "cluster/changes.h"
 #include "server/link/cluster.h"
 #include "server/membership/impl.h"
-#include "server/membership/restart/recovery.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
@@ -129,11 +128,8 @@ covered_until(const struct cluster *cl, uint64_t id, bool learns)
 {
 	const bool keeps = keeps_items(cl, id, replicate_trust(cl->replicate, id));
 
-	if (!topology_is_durable(cl->topology)) {
-		if (!keeps || learns || recovery_depends_on(cl, id))
-			return 0;
-		return replicate_covered_until(cl, id);
-	}
+	if (!topology_is_durable(cl->topology))
+		return keeps && !learns ? replicate_covered_until(cl, id) : 0;
 	return replicate_learner_rank(cl->replicate, id) == 0 &&
 		(keeps || is_eligible(cl->topology, cl->node_id))
 	    ? UINT64_MAX

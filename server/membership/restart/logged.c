@@ -408,16 +408,6 @@ source_of(const struct logged *l, unsigned i)
 	return map_set_has(&l->survivors, i) ? REPLICATE_UNJOURNALED_ITEMS : REPLICATE_NO_ITEMS;
 }
 
-bool
-logged_depends_on(const struct logged *l, uint64_t id)
-{
-	unsigned index;
-
-	if (!logged_is_busy(l) || !topology_find_id(l->topology, id, &index))
-		return false;
-	return l->state == LOGGED_HEARS || map_set_has(&l->sources, index);
-}
-
 static bool
 may_stand_in(const struct logged *l, uint64_t primary, const struct positions *known)
 {

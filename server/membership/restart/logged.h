@@ -69,9 +69,6 @@ bool logged_is_busy(const struct logged *l);
 /* Whether the state is HEARS, and no peer has been heard that has loaded a log or has stayed up. */
 bool logged_is_unconfirmed(const struct logged *l, const struct membership_thread *t);
 
-/* Whether this node reloads ranges from the node ID, or has yet to decide that. */
-bool logged_depends_on(const struct logged *l, uint64_t id);
-
 /* Whether INCARNATION is the PROCESS of the loaded note. */
 bool logged_names(const struct logged *l, uint64_t incarnation);
 

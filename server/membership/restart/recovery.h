@@ -92,9 +92,6 @@ bool recovery_is_source(const struct cluster *cl);
 /* Whether the node has loaded a log, and waits for the positions of its peers. */
 bool recovery_awaits_logs(const struct cluster *cl);
 
-/* See logged_depends_on. A replica that fails over refills nothing, so the voters must wait for it. */
-bool recovery_depends_on(const struct cluster *cl, uint64_t id);
-
 /* The node has the items of its keys. Returns whether they are safe enough to ask for the keys. */
 bool recovery_may_ask_for_keys(struct cluster *cl);
 

@@ -27,12 +27,6 @@ recovery_awaits_logs(const struct cluster *cl)
 }
 
 bool
-recovery_depends_on(const struct cluster *cl, uint64_t id)
-{
-	return cl->recovery != NULL && logged_depends_on(cl->recovery->logged, id);
-}
-
-bool
 recovery_may_ask_for_keys(struct cluster *cl)
 {
 	struct logged *logged = cl->recovery != NULL ? cl->recovery->logged : NULL;
