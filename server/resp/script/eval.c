@@ -20,8 +20,9 @@
 #include "server/settings/settings.h"
 #include "slab/quota.h"
 
-/* Without an explicit --script-timeout, each key that a script has locked adds this much time. */
-#define KEY_US 10u
+/* Without an explicit --script-timeout, each key that a script has locked adds this much time. A
+ * key can take more than 10 microseconds on a busy node. */
+#define KEY_US 50u
 
 struct run {
 	struct program *program;
