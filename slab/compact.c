@@ -229,7 +229,8 @@ compact_maintenance(struct store *st)
 {
 	struct compaction *w = &st->compaction;
 
-	if (st->overdraft.is_open)
+	/* A page that strays have left is needed for the next strays, or to repay the reserve. */
+	if (st->overdraft.is_open || store_has_unsorted_strays(st))
 		return false;
 	if (!w->is_walking && (!balance_reuses_pages(st) || !has_rested(st, w)))
 		return false;

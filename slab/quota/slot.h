@@ -99,6 +99,15 @@ strays_are_unsorted(const struct quota_slot *slot)
 	return load_relaxed(&slot->sorted) != load_relaxed(&slot->changes);
 }
 
+static inline bool
+store_has_unsorted_strays(const struct store *st)
+{
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		if (strays_are_unsorted(&st->slots[slot]))
+			return true;
+	return false;
+}
+
 /* With store_options.keeps_strays: whether the pool of its key would not evict IT. No other pool may
  * do so then, even if a write fails. */
 bool stray_is_kept(const struct store *st, const struct item *it);
