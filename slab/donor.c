@@ -59,14 +59,24 @@ class_tail_age(const struct store *st, struct slab_class *c)
 	return birth != 0 && birth < now ? now - birth : 0;
 }
 
-uint32_t
-donor_with_spare(struct store *st, const struct slab_class *to)
+static uint32_t
+next_with_spare(struct store *st, const struct slab_class *to, uint32_t after)
+    REQUIRES(st->mover.lock)
 {
-	for (uint32_t id = 1; id <= classes_made(st); id++)
+	for (uint32_t id = after + 1; id <= classes_made(st); id++)
 		if (id != to->id && class_can_spare(st, &st->classes[id]) &&
 		    quota_may_move(st, &st->classes[id], to))
 			return id;
 	return 0;
+}
+
+/* A spare page can be busy, as with the head of the very item that needs a page. */
+uint32_t
+donor_with_spare(struct store *st, const struct slab_class *to)
+{
+	const uint32_t untried = mover_gave_up(st) ? next_with_spare(st, to, st->mover.from) : 0;
+
+	return untried != 0 ? untried : next_with_spare(st, to, 0);
 }
 
 /* Whether C has just needed a top-up, has given enough in this window, or is being written and has
@@ -260,7 +270,7 @@ donor_choose(struct store *st, struct slab_class *to, bool any)
 	    load_relaxed(&to->ghost_rate) == 0)
 		spare = 0;
 	/* A spare page that the mover could not empty just now would be chosen again and again. */
-	if (spare != 0 && !mover_gave_up(st))
+	if (spare != 0 && (!mover_gave_up(st) || spare > st->mover.from))
 		return spare;
 	if (!store_may_evict(st))
 		return any ? spare : 0;
@@ -303,9 +313,8 @@ donor_for_limit(struct store *st)
 	uint32_t from;
 
 	/* Strays are about to leave as many pages as they have taken from the reserve. */
-	for (unsigned slot = 0; slot < slots_made(st); slot++)
-		if (strays_are_unsorted(&st->slots[slot]) && !is_above)
-			return spare;
+	if (store_has_unsorted_strays(st) && !is_above)
+		return spare;
 	/* A class that has just got a page because it needed one keeps it long enough to use it.
 	 * Above the limit it does not: evicting large values frees pages in the classes of their heads
 	 * and last pieces, and those pages must go before more values do. */

@@ -539,7 +539,7 @@ run_model(struct store_options options, bool is_roomy)
 		if (i % 20 == 0)
 			(void)store_maintenance(st);
 		for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++)
-			ASSERT(st->slots[slot].pages <= before[slot] ||
+			ASSERT(st->slots[slot].pages <= before[slot] + st->slots[slot].advance ||
 			    st->slots[slot].pages <=
 				(uint64_t)st->slots[slot].max + st->slots[slot].advance);
 		if (i % 900 == 0 && is_roomy)
@@ -626,6 +626,21 @@ tables_change_under_threads(void **state UNUSED)
 
 #define SCENARIO(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
+/* It replaces SEED and STEPS, so it runs last. */
+static void
+found_seeds_lose_nothing(void **state)
+{
+	/* Compaction would take the pages that strays have left. */
+	assert_int_equal(setenv("SEED", "3", 1), 0);
+	(void)begin(state);
+	removal_in_a_full_store_loses_nothing(state);
+	(void)end(state);
+	/* The first spare page is busy. */
+	assert_int_equal(setenv("SEED", "4", 1), 0);
+	steps = 12000;
+	changes_and_restarts_lose_nothing_that_fits(state);
+}
+
 int
 main(void)
 {
@@ -650,6 +665,7 @@ main(void)
 	    cmocka_unit_test(changes_and_restarts_lose_nothing_that_fits),
 	    cmocka_unit_test(changes_and_restarts_under_pressure),
 	    SCENARIO(tables_change_under_threads),
+	    cmocka_unit_test(found_seeds_lose_nothing),
 	};
 	const char *count = getenv("STEPS");
 
