@@ -230,7 +230,7 @@ tell_store(struct conn *c, const char *command, const struct store_key *key,
 	    [STORE_NO_MEMORY] = "no_memory",
 	};
 	struct watchers *all = c->worker->server->watchers;
-	uint32_t now = c->worker->now, exptime = item->exptime;
+	uint32_t now = clock_now(all->clock), exptime = item->exptime;
 	struct line line;
 
 	line_begin(all, &line, "item_store");

@@ -30,7 +30,8 @@ class Watcher:
     def check(self, *expected):
         for line in expected:
             got = self.line()
-            assert got == line, "%r instead of %r" % (got, line)
+            after_a_tick = re.sub(r"(?<= ttl=)[1-9]\d*", lambda ttl: str(int(ttl[0]) - 1), line)
+            assert got in (line, after_a_tick), "%r instead of %r" % (got, line)
 
 
 def ageless(answer):
