@@ -1,5 +1,6 @@
 noinst_LIBRARIES += cluster/agreement/libagreement.a
 cluster_agreement_libagreement_a_SOURCES = \
+	cluster/agreement/absence.c cluster/agreement/absence.h \
 	cluster/agreement/agreement.c cluster/agreement/agreement.h \
 	cluster/agreement/agreement_state.c \
 	cluster/agreement/authority.c cluster/agreement/authority.h \

@@ -4,19 +4,11 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "cluster/agreement/absence.h"
 #include "cluster/agreement/ballots.h"
 #include "cluster/agreement/job.h"
 #include "cluster/agreement/next_voters.h"
 #include "cluster/changes.h"
-
-/* What becomes a map. */
-struct draft {
-	struct topology_node nodes[TOPOLOGY_NODES_MAX];
-	struct map form;
-	bool durable;
-	bool delayed;  /* a failover waits (grace.h), and the silent node can release no keys */
-	bool together; /* all silent nodes fail over, so none of them inherits keys */
-};
 
 /* False, with D unchanged, if a durable cluster would lose writes. */
 static bool
@@ -26,26 +18,6 @@ set_eligible(struct agreement *a, struct draft *d, unsigned index, bool eligible
 	if (!durable_allows_nodes(a, d->nodes, now))
 		d->nodes[index].eligible = !eligible;
 	return d->nodes[index].eligible == eligible;
-}
-
-/* ---------------------------------------------------------------- nodes that are gone */
-
-/* Whether the node INDEX is to lose its keys. A ballot knows what the voters say that have promised; before there is one, this
- * node's own must do. */
-static bool
-is_silent(struct agreement *a, unsigned index, uint64_t now)
-{
-	const struct map *map = a->voter.vote.map;
-	const struct topology_node *node = topology_node(map->topology, index);
-
-	if (!node->eligible || node->witness || node->id == a->options.node ||
-	    (agreement_peer(a, node->id)->expected > now && !map_set_has(&a->voter.gone, index)))
-		return false;
-	if (a->phase != AGREEMENT_RESTS)
-		return proposer_can_take(&a->proposer, index);
-	return voter_can_take(&a->voter, index, now) &&
-	    (map_authority(map) == 0 || a->unanimous || map_set_has(&a->voter.gone, index) ||
-		authority_can_take(&a->authority, index, now));
 }
 
 /* ---------------------------------------------------------------- nodes that are back */
@@ -140,165 +112,6 @@ return_keys(struct agreement *a, struct draft *d, uint64_t now)
 	return any;
 }
 
-/* ---------------------------------------------------------------- nodes that may be back soon */
-
-/* While the cluster recovers, a node that has restarted is awaited unless it is silent for so many
- * leases. It may be loading its file. In a durable cluster it may be incomplete and never
- * resume, so they count from the last map, in which the others have resumed. */
-#define GRACE_LEASES 3u
-
-/* Whether the process that has the keys of the node INDEX stops cleanly, or has done so. Its files
- * also count if a later process stops before it has got the keys. */
-static bool
-is_leaving(struct agreement *a, unsigned index)
-{
-	const struct map *map = a->voter.vote.map;
-	const struct agreement_peer *peer =
-	    agreement_peer(a, topology_node(map->topology, index)->id);
-	const uint64_t process = map->incarnations[index];
-
-	return process != 0 && (peer->leaving == process || peer->left == process);
-}
-
-/* A keeper is still heard for a moment after its server has ended. */
-static bool
-stays(struct agreement *a, unsigned index, uint64_t now)
-{
-	const struct map *map = a->voter.vote.map;
-	const struct agreement_peer *peer =
-	    agreement_peer(a, topology_node(map->topology, index)->id);
-	const uint64_t process =
-	    peer->node == a->options.node ? a->options.incarnation : peer->incarnation;
-
-	return agreement_hears(a, peer->node, now) && process != peer->leaving &&
-	    (process != map->incarnations[index] || !map_set_has(&a->voter.gone, index) ||
-		peer->grace.fenced);
-}
-
-static bool
-any_stays(struct agreement *a, uint64_t now)
-{
-	for (unsigned i = 0; i < topology_count(a->voter.vote.map->topology); i++)
-		if (stays(a, i, now))
-			return true;
-	return false;
-}
-
-/* Whether the cluster can still decide when the nodes that are stopping have exited. */
-static bool
-quorum_stays(struct agreement *a, uint64_t now)
-{
-	const struct map *map = a->voter.vote.map;
-	unsigned voters = 0, index;
-
-	if (map_authority(map) != 0)
-		return any_stays(a, now);
-	for (unsigned i = 0; i < map->voter_count; i++)
-		voters += topology_find_id(map->topology, map->voters[i].node, &index)
-		    ? stays(a, index, now)
-		    : agreement_hears(a, map->voters[i].node, now);
-	return 2 * voters > map->voter_count;
-}
-
-/* Whether the node INDEX is back from a crash and has not resumed. It may have dropped ranges to
- * reload them from a replica, and a replica that has failed over refills nothing. */
-static bool
-may_refill(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
-{
-	const struct topology_node *node = &d->nodes[index];
-	const uint64_t process = node->id == a->options.node
-	    ? a->options.incarnation
-	    : agreement_peer(a, node->id)->incarnation;
-
-	if (!a->options.logs || d->durable || !node->eligible || node->witness)
-		return false;
-	return !lease_is_for(a->voter.vote.map, index, process) && !is_leaving(a, index) &&
-	    stays(a, index, now);
-}
-
-/* Whether the node INDEX has keys that no complete holder can take: the others are learners, behind,
- * ineligible in D, silent, or stopping too. Without files, one of several that stop may as well go
- * first. If the quorum ends anyway, a failover helps no client and only voids the node's files.
- * If the node's process may still run, grace.h decides how long to wait for a complete holder. */
-static bool
-is_needed(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
-{
-	const struct topology *t = a->voter.vote.map->topology;
-	static const struct holder_report complete;
-	const bool has_grace = grace_may_return(a, index);
-	const struct holder_report *reports[TOPOLOGY_NODES_MAX];
-	bool away[TOPOLOGY_NODES_MAX];
-
-	if (a->options.save_wait > 0 && !quorum_stays(a, now))
-		return true;
-	for (unsigned i = 0; i < topology_count(t); i++) {
-		const bool silent = is_silent(a, i, now);
-		const bool fails_over = silent && d->together;
-
-		if (i != index && !fails_over && may_refill(a, d, i, now))
-			return true;
-		away[i] = !d->nodes[i].eligible || silent ||
-		    (a->options.save_wait > 0 && is_leaving(a, i));
-		reports[i] =
-		    has_grace || fails_over ? &complete : grace_report_of(a, i, away[i], now);
-	}
-	return complete_needs(t, index, away, reports);
-}
-
-/* Nanoseconds for a node that is back to hear the logs of its peers, and to reload from its replicas
- * what its own log lacks. That time grows with the cache. */
-#define REFILL_WAIT (UINT64_C(600) * 1000000000)
-
-/* Whether the silent node INDEX may return with a log that no live node can replace. */
-static bool
-is_log_awaited(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
-{
-	const struct agreement_peer *peer = agreement_peer(a, d->nodes[index].id);
-	const bool is_back = peer->incarnation != a->voter.vote.map->incarnations[index] &&
-	    !peer->grace.fenced && agreement_hears(a, peer->node, now);
-	const uint64_t wait =
-	    a->options.save_wait + (is_back && a->options.save_wait > 0 ? REFILL_WAIT : 0);
-	uint64_t since = a->voter.vote.map->incarnations[index] == peer->incarnation
-	    ? peer->heard
-	    : peer->started;
-
-	since = since > a->regained ? since : a->regained;
-	return a->options.logs && now < since + wait && is_silent(a, index, now) &&
-	    is_needed(a, d, index, now);
-}
-
-/* Links return one by one after a loss of quorum. The replicas of the last node to reconnect cannot
- * vouch for their copies, so a failover at once would drop its items. */
-static bool
-may_reconnect(const struct agreement *a, unsigned index, uint64_t now)
-{
-	return !map_set_has(&a->voter.gone, index) &&
-	    (a->alone > 0 || (a->regained > a->quorate && now < a->regained + a->options.lease));
-}
-
-/* Whether the silent node INDEX may return with items that no live node can replace. */
-static bool
-is_awaited(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
-{
-	const struct agreement_peer *peer = agreement_peer(a, d->nodes[index].id);
-	const uint64_t wait = a->options.save_wait;
-	const uint64_t back = peer->started > peer->steady ? peer->started : peer->steady;
-	const uint64_t last_sign = peer->incarnation == peer->leaving ? peer->heard : back;
-
-	if (may_reconnect(a, index, now) || durable_spares(a, index, now) ||
-	    (d->durable ? !quorum_stays(a, now) : is_log_awaited(a, d, index, now)))
-		return true;
-	if (wait > 0 && !d->durable && is_leaving(a, index) &&
-	    (now < last_sign + wait || now < a->regained + wait) && is_needed(a, d, index, now))
-		return true;
-	if (a->options.recover_wait == 0 ||
-	    (a->quorate != 0 && now >= a->quorate + a->options.recover_wait))
-		return false;
-	return peer->heard == 0 ||
-	    (!peer->resumed && peer->incarnation != a->voter.vote.map->incarnations[index] &&
-		now < (d->durable ? a->since : peer->heard) + GRACE_LEASES * a->options.lease);
-}
-
 /* ---------------------------------------------------------------- failover */
 
 /* Gives the node INDEX its keys back if it is up, without asking whether it has caught up. */
@@ -366,7 +179,7 @@ rescue_orphans(struct agreement *a, struct draft *d, const struct map_set *silen
 static bool
 may_drop(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
 {
-	return !is_ready(a, index, now) && !is_awaited(a, d, index, now);
+	return !is_ready(a, index, now) && !absence_is_awaited(a, d, index, now);
 }
 
 /* Takes the keys of all silent nodes from them, unless no other node is up. One that is back already gets them at once. */
@@ -379,9 +192,9 @@ drop_silent(struct agreement *a, struct draft *d, uint64_t now)
 
 	d->together = true;
 	for (unsigned i = 0; i < count && d->together; i++)
-		d->together = !is_silent(a, i, now) || may_drop(a, d, i, now);
+		d->together = !absence_is_silent(a, i, now) || may_drop(a, d, i, now);
 	for (unsigned i = 0; i < count; i++) {
-		if (is_silent(a, i, now) && (d->together || may_drop(a, d, i, now))) {
+		if (absence_is_silent(a, i, now) && (d->together || may_drop(a, d, i, now))) {
 			map_set_add(&silent, i);
 			any = true;
 		} else {
@@ -409,9 +222,10 @@ let_go(struct agreement *a, struct draft *d, uint64_t now)
 	bool any = false;
 
 	for (unsigned i = 0; i < topology_count(t); i++) {
-		if (!topology_node(t, i)->eligible || d->nodes[i].witness || !is_leaving(a, i) ||
+		if (!topology_node(t, i)->eligible || d->nodes[i].witness ||
+		    !absence_is_leaving(a, i) ||
 		    d->form.incarnations[i] != a->voter.vote.map->incarnations[i] ||
-		    durable_spares(a, i, now) || is_needed(a, d, i, now))
+		    durable_spares(a, i, now) || absence_is_needed(a, d, i, now))
 			continue;
 		any |= set_eligible(a, d, i, false, now);
 	}
@@ -553,9 +367,9 @@ wish_endangers_file(struct agreement *a, const struct draft *d, uint64_t now)
 
 		if (!d->nodes[i].eligible || d->nodes[i].witness)
 			continue;
-		restarts = d->nodes[i].id == a->options.node && !is_leaving(a, i)
+		restarts = d->nodes[i].id == a->options.node && !absence_is_leaving(a, i)
 		    ? !lease_is_for(map, i, a->options.incarnation)
-		    : is_awaited(a, d, i, now);
+		    : absence_is_awaited(a, d, i, now);
 		if (restarts && wish_adds_holder(a))
 			return true;
 	}
@@ -791,9 +605,10 @@ next_map_awaits_handover(struct agreement *a, uint64_t now)
 		unsigned index;
 
 		if (a->peers[i].leaving != 0 && topology_find_id(t, a->peers[i].node, &index) &&
-		    topology_node(t, index)->eligible && is_leaving(a, index) &&
+		    topology_node(t, index)->eligible && absence_is_leaving(a, index) &&
 		    !durable_has_bad_disk(a, index, now))
-			return a->options.save_wait > 0 ? quorum_stays(a, now) : any_stays(a, now);
+			return a->options.save_wait > 0 ? absence_quorum_stays(a, now)
+							: absence_any_stays(a, now);
 	}
 	return false;
 }
