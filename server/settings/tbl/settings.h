@@ -517,7 +517,7 @@ SETTING(scripts, BOOL, OWN, LIVE, 0, "scripts", false, 0, 0, "", "scripts", NULL
     "let Redis clients run Lua scripts and functions (EVAL, FCALL). With --users, a user also needs the permission script")
 SETTING(script_timeout, U32, OWN, LIVE, 0, "script-timeout", 5000, 1, 3600000, "milliseconds",
     "script_timeout", NULL,
-    "stop a Lua script that runs for longer than this. The default limit does not count waits for other nodes, and adds 10 microseconds per key")
+    "stop a Lua script that runs for longer than this. The default limit does not count waits for other nodes, and adds 50 microseconds per key")
 SETTING(script_max_time, U32, OWN, LIVE, 0, "max-script-time", 600000, 1, 86400000, "milliseconds",
     "max_script_time", NULL, "without --script-timeout, stop a Lua script after this total time, including waits")
 SETTING(finish_scripts, BOOL, OWN, LIVE, 0, "finish-scripts", false, 0, 0, "", NULL, NULL,
