@@ -100,6 +100,12 @@ def endless_scripts_are_stopped():
             assert_scripts_run(c)
 
 
+def a_place_is_at_distance_zero():
+    with scripting() as (_, c):
+        assert c.call("GEOADD", "places", "-60.02487074839317", "12.632917531690964", "here") == 1
+        assert c.call("GEOSEARCH", "places", "FROMMEMBER", "here", "BYRADIUS", 0, "m") == [b"here"]
+
+
 def run_tests(*tests, **environment):
     """Unlike testlib.run_again, this accepts no skip: the guest has everything that the tests need."""
     for name, *options in tests:
@@ -126,7 +132,7 @@ def scripts_in_a_cluster():
 
 
 STORIES = [addresses_have_48_bits, scripts_run, many_interpreters_run_at_once, greedy_scripts_are_stopped, endless_scripts_are_stopped,
-           memcached_protocol, libevent_driver, redis_protocol, scripts_in_a_cluster]
+           a_place_is_at_distance_zero, memcached_protocol, libevent_driver, redis_protocol, scripts_in_a_cluster]
 
 
 def in_guest(arguments):
