@@ -112,32 +112,22 @@ geo_hash_of(struct geo_point p, char hash[GEO_HASH_LEN])
 
 /* ---------------------------------------------------------------- distances */
 
-/* B - A in radians. On arm64 the compiler would fuse one product with the subtraction, and then
- * equal angles would differ by the rounding of the other product. */
-static double
-angle_between(double a, double b)
-{
-	const volatile double from = a * DEGREE, to = b * DEGREE;
-
-	return to - from;
-}
-
 static double
 distance_north(struct geo_point a, struct geo_point b)
 {
-	return EARTH_RADIUS * fabs(angle_between(a.latitude, b.latitude));
+	return EARTH_RADIUS * fabs(b.latitude * DEGREE - a.latitude * DEGREE);
 }
 
 /* The haversine formula. */
 double
 geo_distance(struct geo_point a, struct geo_point b)
 {
-	const double across = sin(angle_between(a.longitude, b.longitude) / 2);
+	const double across = sin((b.longitude * DEGREE - a.longitude * DEGREE) / 2);
 	double along, h;
 
 	if (fpclassify(across) == FP_ZERO)
 		return distance_north(a, b);
-	along = sin(angle_between(a.latitude, b.latitude) / 2);
+	along = sin((b.latitude * DEGREE - a.latitude * DEGREE) / 2);
 	h = along * along + cos(a.latitude * DEGREE) * cos(b.latitude * DEGREE) * across * across;
 	return 2 * EARTH_RADIUS * asin(sqrt(h < 1 ? h : 1));
 }
