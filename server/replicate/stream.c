@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "base/probes.h"
+#include "base/progress.h"
 #include "server/core/durable.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/authority.h"
@@ -42,7 +43,8 @@
 static_assert(RECORD_HEAD + STORE_KEY_MAX + STORE_COMPRESSED_MAX <= DATA_BODY_MAX,
     "a compressed item cannot be pinned");
 
-#define BATCH_MAX 16u
+#define BATCH_MAX  16u
+#define BATCH_WORK (UINT64_C(16) << 10) /* as in base/progress.h */
 
 struct batch_entry {
 	const struct backlog_entry *entry;
@@ -579,8 +581,10 @@ stream_send(struct replica_session *session, struct stream *s, const struct back
 	ASSERT(s->framed <= s->sent && s->acked <= s->sent && s->sent <= b->head);
 	while (s->sent < b->head) {
 		batch_collect(&f, b, &batch);
-		if (!batch_send(&f, b, &batch))
+		if (!batch_send(&f, b, &batch) || s->sent >= b->head)
 			break;
+		/* The link does not limit a replay of entries that an edit log sends. */
+		progress_add(BATCH_WORK);
 	}
 	frame_close(&f);
 	if (s->acked >= s->framed || anti_entropy)

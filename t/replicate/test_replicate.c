@@ -2,6 +2,7 @@
  * follow each other, rounds of anti-entropy that are cut off, records that overtake each other.
  * test_converge.c has the same nodes under random load.
  */
+#include "base/progress.h"
 #include "cluster/ring.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/placement.h"
@@ -84,6 +85,24 @@ with_keys_that_come_back(void **state)
 		nothing_is_old(&sim);
 		sim_stop(&sim);
 	}
+}
+
+/* A worker that reports no progress for a lease is failed over. */
+static void
+with_a_long_backlog(void **state)
+{
+	struct sim sim = {.count = 2, .copies = 2, .memory = 16u << 20, .backlog = 1 << 20};
+	uint64_t before;
+	char name[NAME_ROOM];
+
+	(void)state;
+	sim_begin(&sim);
+	for (unsigned n = 0; n < 8000; n++)
+		put(&sim, sim_primary(&sim, name_of(n, name)), name_of(n, name), 1);
+	before = progress_count;
+	assert_true(sim_settle(&sim));
+	assert_true(progress_count - before >= 4 * PROGRESS_STEP);
+	sim_stop(&sim);
 }
 
 /* The primary has acknowledged a change and sent it. Before it arrives, all nodes take a topology
@@ -645,6 +664,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(no_holder_is_skipped),
 	    cmocka_unit_test(with_keys_that_come_back),
+	    cmocka_unit_test(with_a_long_backlog),
 	    cmocka_unit_test(with_changes_on_their_way),
 	    cmocka_unit_test(with_a_stream_that_waits),
 	    cmocka_unit_test(changes_wait_for_others_or_for_room),
