@@ -88,10 +88,29 @@ may_refill(struct agreement *a, const struct draft *d, unsigned index, uint64_t 
 	    ? a->options.incarnation
 	    : agreement_peer(a, node->id)->incarnation;
 
-	if (!a->options.logs || d->durable || !node->eligible || node->witness)
+	if (!a->options.logs || a->options.save_wait == 0 || d->durable)
+		return false;
+	if (!node->eligible || node->witness)
 		return false;
 	return !lease_is_for(a->voter.vote.map, index, process) && !absence_is_leaving(a, index) &&
 	    stays(a, index, now);
+}
+
+/* Walks over the ring. */
+static bool
+share_a_range(const struct topology *t, unsigned one, unsigned other)
+{
+	for (size_t range = 0; range < topology_range_count(t); range++) {
+		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+		const unsigned n = topology_copies(t, topology_range_last(t, range), holders);
+		unsigned found = 0;
+
+		for (unsigned i = 0; i < n; i++)
+			found += holders[i] == one || holders[i] == other;
+		if (found == 2)
+			return true;
+	}
+	return false;
 }
 
 bool
@@ -109,7 +128,7 @@ absence_is_needed(struct agreement *a, const struct draft *d, unsigned index, ui
 		const bool silent = absence_is_silent(a, i, now);
 		const bool fails_over = silent && d->together;
 
-		if (i != index && !fails_over && may_refill(a, d, i, now))
+		if (!fails_over && may_refill(a, d, i, now) && share_a_range(t, i, index))
 			return true;
 		away[i] = !d->nodes[i].eligible || silent ||
 		    (a->options.save_wait > 0 && absence_is_leaving(a, i));

@@ -25,6 +25,7 @@ bool absence_is_leaving(struct agreement *a, unsigned index);
 /* Whether the node INDEX has keys that no complete holder can take: the others are learners, behind,
  * ineligible in D, silent, or stopping too. Without files, one of several that stop may as well go
  * first. If the quorum ends anyway, a failover helps no client and only voids the node's files.
+ * The node is also needed while another holder of its ranges may be reloading them from it.
  * If the node's process may still run, grace.h decides how long to wait for a complete holder. */
 bool absence_is_needed(struct agreement *a, const struct draft *d, unsigned index, uint64_t now);
 

@@ -664,8 +664,11 @@ assembly_has_copy(const struct assembly *a, unsigned point)
 void
 assembly_begin(struct assembly *a, unsigned count, struct random_state r)
 {
-	const struct topology_options options = {
-	    .cluster = SLICE_LITERAL("test"), .epoch = 1, .points = 20, .replicas = 2};
+	const struct topology_options options = {.cluster = SLICE_LITERAL("test"),
+	    .epoch = 1,
+	    .kind = a->kind,
+	    .points = a->kind == RING_NATIVE ? 20 : 0,
+	    .replicas = 2};
 	static char list[ASSEMBLY_NODES * 16];
 	size_t length = 0;
 

@@ -82,6 +82,7 @@ struct assembly {
 
 	/* Nodes that start from then on have logs, and wait so long for each other's; 0 = no logs. */
 	uint64_t log_wait;
+	enum ring_kind kind;
 	uint64_t grace; /* their --failover-grace */
 
 	unsigned

@@ -41,16 +41,23 @@ is_voter(unsigned node)
 #define LOG_WAIT_MS 6000u
 
 static void
-begin_with_logs(unsigned count)
+begin_with_ring(unsigned count, enum ring_kind kind)
 {
 	struct random_state r;
 
 	random_init(&r);
 	memset(&all, 0, sizeof(all));
 	all.log_wait = LOG_WAIT_MS * MILLISECOND;
+	all.kind = kind;
 	assembly_begin(&all, count, r);
 	assembly_run(&all, 2000);
 	(void)assembly_settle(&all, 1000);
+}
+
+static void
+begin_with_logs(unsigned count)
+{
+	begin_with_ring(count, RING_NATIVE);
 }
 
 /* Whether each key has a holder with keys by the newest map, and so a log that counts. */
@@ -231,6 +238,32 @@ a_long_refill_voids_no_log(void **state)
 	assembly_end(&all);
 }
 
+static void
+a_refill_delays_no_failover_of_a_bystander(void **state)
+{
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+	unsigned n, bystander = 0;
+
+	(void)state;
+	begin_with_ring(7, RING_SINGLE | RING_HASH_TAGS);
+	n = topology_copies(all.list, 0, holders);
+	for (unsigned i = 0; i < n; i++)
+		assembly_kill(&all, holders[i]);
+	while (!all.nodes[bystander].server)
+		bystander++;
+	for (unsigned i = 0; i < n; i++)
+		assembly_start(&all, holders[i], true);
+	assembly_kill(&all, bystander);
+	for (unsigned ms = 0; ms < LOG_WAIT_MS / 2; ms++) {
+		for (unsigned i = 0; i < n; i++)
+			all.nodes[holders[i]].ready_due = all.now + 10 * MILLISECOND;
+		assembly_run(&all, 1);
+	}
+	assert_true(no_log_is_void());
+	assert_false(owns_keys(bystander));
+	assembly_end(&all);
+}
+
 /* The first RANK nodes fail while the others are learners at that rank. */
 static void
 learners_delay_a_failover(unsigned rank)
@@ -283,6 +316,7 @@ main(int argc, char **argv)
 	    cmocka_unit_test(the_wait_for_logs_ends),
 	    cmocka_unit_test(a_second_stop_voids_no_memory_file),
 	    cmocka_unit_test(a_long_refill_voids_no_log),
+	    cmocka_unit_test(a_refill_delays_no_failover_of_a_bystander),
 	    cmocka_unit_test(a_node_with_an_old_file_follows_the_newest_map),
 	};
 
