@@ -25,6 +25,7 @@
 #define FIT_HITS       100u /* a class fits with this many hits per ghost hit */
 #define CAUTION        4    /* a gain can be overstated by this factor: URGENCY in balance.c */
 #define SAMPLE_ITEMS   16u
+#define BUSY_SPARES    4u /* well below CLAIM_TRIES in balance.c, which must leave tries that evict */
 
 static double
 class_worth(struct slab_class *c)
@@ -269,8 +270,10 @@ donor_choose(struct store *st, struct slab_class *to, bool any)
 	if (!any && spare != 0 && load_relaxed(&st->classes[spare].ghost_rate) > 0 &&
 	    load_relaxed(&to->ghost_rate) == 0)
 		spare = 0;
+	if (spare != 0 && !mover_gave_up(st))
+		return spare;
 	/* A spare page that the mover could not empty just now would be chosen again and again. */
-	if (spare != 0 && (!mover_gave_up(st) || spare > st->mover.from))
+	if (spare > st->mover.from && st->mover.busy_pages < BUSY_SPARES)
 		return spare;
 	if (!store_may_evict(st))
 		return any ? spare : 0;

@@ -435,6 +435,7 @@ move_give_up(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 		class_room_add(st, c, st->mover.page);
 	lock_release(&c->lock);
 	store_relaxed(&st->mover.page, NONE);
+	st->mover.busy_pages = mover_gave_up(st) ? st->mover.busy_pages + 1 : 1;
 	st->mover.gave_up = load_relaxed(&st->now) + 1;
 }
 

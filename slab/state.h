@@ -51,6 +51,7 @@ struct mover {
 	bool is_forced;      /* the move may evict shielded items */
 	bool is_optional;    /* it only saves fresh memory, and is not worth an eviction */
 	uint32_t gave_up;    /* see mover_gave_up */
+	uint32_t busy_pages; /* given up in a row, if mover_gave_up */
 	uint32_t takes_seen; /* the store's PAGE_TAKES when vacant.c last found no more */
 
 	/* The balancer's window; see balance.c. */
@@ -268,6 +269,7 @@ struct store {
 	void *wake_context;
 	bool prefault_requested; /* atomic; see prefault_request */
 	uint32_t lazyfree; /* atomic: large items that maintenance frees, a list; see release.c */
+	uint32_t freeing;  /* atomic: threads that have taken that list and are not done */
 	struct mover mover;
 	uint64_t pages_moved, pages_moved_at_reset, retries_at_reset;
 	struct move_counters moves, moves_at_reset;

@@ -323,6 +323,50 @@ items_in_the_making_stay(void **state)
 	world_fini(&w);
 }
 
+/* Leaves the class of SIZE with two pages, and on each only an item that is being written. */
+static void
+occupy_two_pages(struct world *w, size_t size, struct store_pending kept[2])
+{
+	static struct store_pending others[4096];
+	const struct store_head head = {.size = size};
+	char name[STORE_KEY_MAX];
+	const struct store_key key = model_key(w->st, name, 0);
+	unsigned n = 0;
+
+	assert_int_equal(store_alloc(w->st, &kept[0], &key, &head), STORE_OK);
+	for (;;) {
+		assert_int_equal(store_alloc(w->st, &kept[1], &key, &head), STORE_OK);
+		if (ref_page(w->st, kept[1].ref) != ref_page(w->st, kept[0].ref))
+			break;
+		assert_true(n < 4096);
+		others[n++] = kept[1];
+	}
+	while (n > 0)
+		store_abort(w->st, &others[--n]);
+}
+
+/* A write evicts rather than trying every spare page that is busy. */
+static void
+busy_spare_pages_refuse_no_write(void **state)
+{
+	enum { BUSY = 18, FIRST = 8 };
+	struct store_pending kept[BUSY][2];
+	struct world w;
+
+	(void)state;
+	world_init(&w, 8u << 20, STORE_EVICT_S3FIFO);
+	for (unsigned i = 0; i < BUSY; i++)
+		occupy_two_pages(
+		    &w, w.st->classes[FIRST + i].chunk_size - ITEM_HEADER - 4, kept[i]);
+	for (uint32_t n = 1; n < 3000; n++)
+		assert_int_equal(put(&w, n, 4000), STORE_OK);
+	for (uint32_t n = 1; n < 4; n++)
+		assert_int_equal(put(&w, n, 900000), STORE_OK);
+	for (unsigned i = 0; i < 2 * BUSY; i++)
+		store_abort(w.st, &kept[i / 2][i % 2]);
+	world_fini(&w);
+}
+
 static uint64_t
 memory_used(struct store *st)
 {
@@ -420,6 +464,7 @@ main(void)
 	    cmocka_unit_test(values_with_moved_heads_keep_their_turn),
 	    cmocka_unit_test(large_values_are_evicted_oldest_first),
 	    cmocka_unit_test(pinned_values_stay),
+	    cmocka_unit_test(busy_spare_pages_refuse_no_write),
 	    cmocka_unit_test(items_in_the_making_stay),
 	    cmocka_unit_test(the_limit_goes_down_and_up),
 	    cmocka_unit_test(what_cannot_be_given_back_is_left),
