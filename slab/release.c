@@ -7,6 +7,7 @@
  * treated like pieces.
  */
 #include <limits.h>
+#include <unistd.h>
 
 #include "slab/class.h"
 #include "slab/large.h"
@@ -15,7 +16,9 @@
 #include "slab/release.h"
 #include "slab/tree/node.h"
 
-#define FREED_MOST 512u /* pieces that a request frees of one value */
+#define FREED_MOST  512u /* pieces that a request frees of one value */
+#define PAUSE_US    100u
+#define PAUSES_MOST 500u /* while another thread frees a slice */
 
 _Thread_local uint32_t thread_deferred;
 
@@ -76,23 +79,34 @@ item_free(struct store *st, uint32_t ref)
 bool
 lazyfree_some(struct store *st, unsigned most)
 {
-	uint32_t ref = 0, next;
+	uint32_t first, next;
 
+	if (load_acquire(&st->lazyfree) == 0)
+		return false;
+	(void)add_relaxed(&st->freeing, 1);
 	/* Acquire: the threads that put these items here are done with them. This takes the whole
 	 * list: an item taken alone could be freed and come back meanwhile, with another
-	 * successor. */
-	if (load_relaxed(&st->lazyfree) != 0)
-		ref = __atomic_exchange_n(&st->lazyfree, 0u, __ATOMIC_ACQUIRE);
-	if (ref == 0)
-		return false;
-	for (; ref != 0; ref = next) {
+	 * successor. Release: lazyfree_catch_up sees FREEING if it sees the empty list. */
+	first = __atomic_exchange_n(&st->lazyfree, 0u, __ATOMIC_ACQ_REL);
+	for (uint32_t ref = first; ref != 0; ref = next) {
 		next = load_relaxed(&item_at(st, ref)->next);
 		if (most > 0)
 			most -= item_free_some(st, ref, most);
 		else
 			lazyfree_push(st, ref);
 	}
-	return true;
+	(void)__atomic_fetch_sub(&st->freeing, 1, __ATOMIC_RELEASE);
+	return first != 0;
+}
+
+void
+lazyfree_catch_up(struct store *st, unsigned most)
+{
+	for (unsigned pauses = 0; pauses < PAUSES_MOST && !lazyfree_some(st, most); pauses++) {
+		if (load_acquire(&st->freeing) == 0 && load_relaxed(&st->lazyfree) == 0)
+			break;
+		(void)usleep(PAUSE_US);
+	}
 }
 
 void

@@ -32,4 +32,8 @@ deferred_free(struct store *st)
  * holds no stripe. */
 bool lazyfree_some(struct store *st, unsigned most);
 
+/* The same before a write is refused. If another thread is freeing those values, this first waits
+ * for its slice, about 50 ms at most. */
+void lazyfree_catch_up(struct store *st, unsigned most);
+
 #endif

@@ -102,7 +102,7 @@ write_reserve_room(struct store *st, unsigned slot)
 {
 	if (likely(room_now(st, slot) == POOL_ROOM_FREE))
 		return POOL_ROOM_FREE;
-	(void)lazyfree_some(st, FREED_MOST);
+	lazyfree_catch_up(st, FREED_MOST);
 	return room_now(st, slot);
 }
 
@@ -272,8 +272,10 @@ counts_as_full(const struct store *st, unsigned slot)
 static uint32_t
 alloc_without_reserve(struct store *st, struct slab_class *c)
 {
-	uint32_t ref = 0;
+	uint32_t ref;
 
+	lazyfree_catch_up(st, FREED_MOST);
+	ref = chunk_take(st, c);
 	for (int tries = 0; ref == 0 && tries < TRIES; tries++) {
 		if (!may_get_page_soon(st, c->slot)) {
 			note_shortage(st, c->slot, 0);

@@ -61,8 +61,8 @@ def the_log_exceeds_a_lowered_limit():
             assert c.call("DEL", *keys[:22000]) == 22000
         with with_journal(data, "-m12") as server, Resp(server.port) as c:
             assert (c.call("DBSIZE"), c.call("STRLEN", "large")) == (2002, 7 * MIB)
-            assert c.call("LMOVE", "queue", "active", "LEFT", "RIGHT") == large and c.call("DEL", "active") == 1
-            assert c.call("SET", "new", JOB) == "OK"
+            assert c.call("LMOVE", "queue", "active", "LEFT", "RIGHT") == large
+            assert c.pipeline([("DEL", "active"), ("SET", "new", JOB)]) == [1, "OK"]
 
 
 def a_limit_falls_at_run_time():
