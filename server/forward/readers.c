@@ -218,6 +218,24 @@ is_stalled(struct worker *w, int node)
 	return l != NULL && link_up(l) && !link_answers(l);
 }
 
+/* Whether a read waits for OWNER although a replica could answer. A Redis application expects to
+ * read its writes on all its connections, and a replica may lack the last ones. If no failover will
+ * end the wait, it lasts until OWNER has exited or has been silent for --peer-timeout. */
+static bool
+needs_primary(struct worker *w, int owner, bool late)
+{
+	const struct settings *s = w->server->settings;
+	const struct link *l = link_to(w, (unsigned)owner);
+
+	if (!settings_replace_redis(s) || s->read_replicas)
+		return false;
+	if (is_voted(w))
+		return true;
+	if (late || l == NULL || link_answers(l) || replicate_has_exited(w, (unsigned)owner))
+		return false;
+	return link_now(w) - link_heard(l) < s->peer_timeout;
+}
+
 /* The next holder of KEY in place of OWNER, which is away or refuses. REFUSALS of them have refused already. OWNER where there
  * is none. */
 static int
@@ -227,7 +245,7 @@ next_holder(struct worker *w, const struct store_key *key, int owner, unsigned r
 	unsigned n = replicate_holders(w->cluster->replicate, key, holders);
 	int last_resort = owner;
 
-	if (is_just_retired(w, owner))
+	if (is_just_retired(w, owner) || needs_primary(w, owner, late))
 		return owner;
 	if (is_voted(w))
 		return successor(w, key, owner);
