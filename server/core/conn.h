@@ -228,6 +228,14 @@ conn_note_executed(struct conn *c, bool executed)
 	c->executed = executed;
 }
 
+/* C writes, at any node. Its waits no longer fail for a loss that one of them has reported. */
+static inline void
+conn_forget_reported_loss(struct conn *c)
+{
+	if (unlikely(c->reported))
+		c->unconfirmed = c->reported = false;
+}
+
 /* Whether the inner connection C has left its last command unexecuted. */
 static inline bool
 conn_has_declined(const struct conn *c)

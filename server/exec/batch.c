@@ -115,7 +115,7 @@ batch_is_paused(struct conn *c, struct batch *batch)
 
 /* Runs command I of the batch, which begins BEGIN bytes into INPUT. Returns how far into INPUT it is
  * done. */
-static size_t
+static ALWAYS_INLINE size_t
 execute(struct conn *c, unsigned i, struct slice input, size_t begin)
 {
 	struct worker *w = c->worker;
@@ -150,6 +150,18 @@ execute_logged(struct conn *c, unsigned i, struct slice input, size_t begin)
 	return done;
 }
 
+/* The same with -vv or after a reported loss. A client that repeats its write may change nothing,
+ * so the command counts, and not its effect. */
+static __attribute__((noinline)) size_t
+execute_observed(struct conn *c, unsigned i, struct slice input, size_t begin)
+{
+	if (command_infos[c->worker->commands[i].op].flags & CMD_WRITE)
+		conn_forget_reported_loss(c);
+	if (worker_verbose(c->worker))
+		return execute_logged(c, i, input, begin);
+	return execute(c, i, input, begin);
+}
+
 /* Command I of N waits. The cached copies of the writes behind it are invalidated meanwhile, or each
  * would take a round trip of its own. */
 static __attribute__((noinline)) void
@@ -170,12 +182,12 @@ recall_ahead(const struct conn *c, unsigned i, unsigned n)
 static size_t
 batch_execute(struct conn *c, unsigned n, struct slice input, bool *all)
 {
-	bool logged = worker_verbose(c->worker);
+	const bool is_observed = worker_verbose(c->worker) || c->reported;
 	size_t done = 0;
 
 	for (unsigned i = 0; i < n; i++) {
-		done = unlikely(logged) ? execute_logged(c, i, input, done)
-					: execute(c, i, input, done);
+		done = unlikely(is_observed) ? execute_observed(c, i, input, done)
+					     : execute(c, i, input, done);
 		if (c->state != CONN_COMMANDS || unlikely(conn_full(c))) {
 			if (await_take_stay(c) || command_waits(c)) {
 				recall_ahead(c, i, n);
@@ -241,6 +253,7 @@ begin_stream(struct conn *c, const struct command *cmd, struct slice *input)
 	    .cmd = cmd, .key = &key, .bytes = {input->ptr, cmd->used}};
 
 	slice_advance(input, cmd->used);
+	conn_forget_reported_loss(c);
 	if (command_begin_value(c, &call))
 		stream_begin(c, call.bytes);
 }

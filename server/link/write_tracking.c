@@ -13,12 +13,8 @@ free_bits(struct worker *w, uint32_t bits)
 {
 	struct conn *c;
 
-	TAILQ_FOREACH(c, &w->conns, all) {
-		if (!(c->links_written & bits))
-			continue;
-		c->links_written &= ~bits | SHARED;
-		write_tracking_lose(c);
-	}
+	TAILQ_FOREACH(c, &w->conns, all)
+		write_tracking_abandon(c, bits);
 }
 
 uint32_t
@@ -63,8 +59,7 @@ write_tracking_note(struct conn *c, uint32_t bit)
 {
 	ASSERT(worker_is_own(c->worker));
 	c->links_written |= bit;
-	if (unlikely(c->reported))
-		c->unconfirmed = c->reported = false;
+	conn_forget_reported_loss(c);
 }
 
 void
@@ -75,9 +70,19 @@ write_tracking_lose(struct conn *c)
 }
 
 void
+write_tracking_abandon(struct conn *c, uint32_t bits)
+{
+	if (!(c->links_written & bits))
+		return;
+	c->links_written &= ~bits | SHARED;
+	write_tracking_lose(c);
+}
+
+void
 write_tracking_settle(struct conn *c, bool confirmed)
 {
-	uint32_t broken = c->worker->cluster->links->tracking.broken;
+	const struct write_tracking *tracking = &c->worker->cluster->links->tracking;
+	const uint32_t broken = tracking->broken | (tracking->sharing == 0 ? SHARED : 0);
 
 	if (confirmed) {
 		c->links_written = 0;

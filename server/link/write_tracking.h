@@ -43,12 +43,15 @@ void write_tracking_note(struct conn *c, uint32_t bit);
 /* The same for a link that has no bit any more. */
 void write_tracking_lose(struct conn *c);
 
+/* What C has written through the links with BITS is unconfirmed, and no wait asks for it again. */
+void write_tracking_abandon(struct conn *c, uint32_t bits);
+
 /* Whether each write over the outgoing link L has been noted: none still waits for its reply. */
 bool write_tracking_knows_all(const struct link *l);
 
 /* A `wait` of C is over. With CONFIRMED all that C has written is on all replicas, and C begins anew. Otherwise the
  * client has been told that it is not; changes that are unconfirmed by then count again in each `wait` until C writes
- * through a link once more. */
+ * once more. */
 void write_tracking_settle(struct conn *c, bool confirmed);
 
 /* The connection that notes the writes of the transactions that this node hosts for the sidecar at L. */

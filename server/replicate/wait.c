@@ -29,8 +29,7 @@
 #include "server/settings/settings.h"
 
 #define WAITERS_MAX 16384u /* of the other end of one link */
-#define REPLY_MS                                                                                   \
-	60u /* milliseconds that another node answers before the deadline, so that its answer comes in time */
+#define REPLY_MS    60u    /* another node answers so long before the deadline, to be in time */
 
 /* How often a waiting Redis client is checked for having left, in milliseconds. */
 #define LOOK_MS 1000u
@@ -296,6 +295,8 @@ waiter_finish(struct waiter *waiter)
 	    (DURABLE_TOPOLOGY(WAIT_SYNCS, waiter->worker->cluster->topology)
 		    ? replicate_wait_is_met(&waiter->wait)
 		    : waiter->disk.state == WAIT_DISK_SYNCED && !waiter->wait.refused);
+	if (waiter->conn != NULL && !waiter->holds && waiter->acked == 0 && !waiter->is_synced)
+		wait_failback_gather(waiter->conn, waiter->writer);
 	if (waiter->acked < waiter->need && waiter->need <= replicate_copies(r))
 		replicate_want_replica(waiter->worker);
 }

@@ -97,3 +97,20 @@ wait_failback_answer(struct link *l, uint64_t id, uint32_t writer)
 
 	return link_write(l, FRAME_REPLY, FRAME_LAST, id, slice_of(&is_lost, 1));
 }
+
+void
+wait_failback_gather(struct conn *c, uint32_t writer)
+{
+	const struct cluster_worker *cw = c->worker->cluster;
+
+	if (c->inner)
+		return;
+	if (replicate_take_loss(cw->replicate, writer))
+		write_tracking_lose(c);
+	for (unsigned i = 0; i < topology_count(cw->topology); i++) {
+		const struct link *l = link_to(c->worker, i);
+
+		if (l != NULL && !serves_keys(topology_node(cw->topology, i)))
+			write_tracking_abandon(c, link_write_bit(l));
+	}
+}

@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct conn;
 struct link;
 struct topology;
 struct worker;
@@ -23,5 +24,9 @@ void wait_failback_ask(struct worker *w, const struct topology *from);
 
 /* Answers the request ID from L, which is WRITER. False if the link takes no frame. */
 bool wait_failback_answer(struct link *l, uint64_t id, uint32_t writer);
+
+/* A wait of the client C, which is WRITER, has confirmed nothing. Moves into C what a failover may
+ * have lost of its writes, here or at another node, so that this one wait reports all of it. */
+void wait_failback_gather(struct conn *c, uint32_t writer);
 
 #endif

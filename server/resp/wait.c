@@ -203,14 +203,21 @@ begin_step(const struct waitaof *a)
 	    c, WAIT_SYNCED | WAIT_BARRIER | WAIT_EVERYWHERE, MIN(a->need, a->in_memory), left);
 }
 
-/* Whether no node has restarted since resp_note_untracked. A restart is reported once. */
+/* Whether the primaries have synced, and no node has restarted since resp_note_untracked. A restart
+ * is reported once, also by a wait that fails for another reason. */
 static bool
-settle_untracked(struct conn *c)
+settle_untracked(struct conn *c, bool is_synced)
 {
 	const uint64_t before = c->session->untracked;
+	const bool has_restarted = before != 0 && before != processes_of(c->worker);
 
-	c->session->untracked = 0;
-	return before == 0 || before == processes_of(c->worker);
+	if (is_synced) {
+		c->session->untracked = 0;
+	} else if (has_restarted) {
+		c->session->untracked = processes_of(c->worker);
+		write_tracking_lose(c);
+	}
+	return is_synced && !has_restarted;
 }
 
 /* Takes the result of a step. Returns whether another step follows. */
@@ -220,7 +227,7 @@ end_step(struct waitaof *a, unsigned replicas, bool is_synced)
 	const struct worker *w = a->conn->worker;
 
 	if (a->step == STEP_PRIMARIES)
-		a->local = is_synced && settle_untracked(a->conn);
+		a->local = settle_untracked(a->conn, is_synced);
 	if (!a->local)
 		return false;
 	if (a->step == STEP_BARRIER) {

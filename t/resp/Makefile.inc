@@ -49,7 +49,7 @@ SCRIPT_TESTS += t/resp/fan_out.py
 CRITERION_UNIT += t/resp/test_flush
 SCRIPT_TESTS += t/resp/flush.py
 
-SCRIPT_TESTS += t/resp/sentinel_faults.py t/resp/sentinel_replies.py
+SCRIPT_TESTS += t/resp/own_writes.py t/resp/sentinel_faults.py t/resp/sentinel_replies.py
 
 SCRIPT_TESTS += t/resp/sort.py t/resp/finding_keys.py t/resp/valkey_options.py
 EXTRA_DIST += t/resp/diff_sort.py

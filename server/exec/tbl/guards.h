@@ -26,14 +26,17 @@ WATCH_GUARD(1u << WATCH_FETCHERS | 1u << WATCH_MUTATIONS, FAST_CONVOY)
 /* A convoy audits each script. */
 WATCH_GUARD(WATCHED_BY_AUDIT, FAST_CONVOY)
 
-WATCH_GUARD(WATCHED_BY_MONITOR, FAST_NONE)
-WATCH_GUARD(WATCHED_BY_PAUSE, FAST_NONE)
+WATCH_GUARD(WATCHED_BY_MONITOR | WATCHED_BY_PAUSE, FAST_NONE)
 
 /* Only Redis reads notify a miss, and transactions and scripts use their executors. */
 GUARD(notify_flags(w->server) & NOTIFY_CLASS_MISS, FAST_MEMCACHED | FAST_RESP_SETS | FAST_EXECUTED)
 
 /* A write may be refused, or its reply held. The open paths that write ask the gate themselves. */
 GUARD(!gate_is_open(w), FAST_READS | FAST_SETS | FAST_RESP_GETS | FAST_RESP_MGET | FAST_EXECUTED)
+
+/* A wait has reported a lost write, and batch.c must see the client's next write. A standalone
+ * server never sets the flag. */
+GUARD(c->reported, FAST_READS | FAST_SETS | FAST_RESP_GETS | FAST_RESP_MGET)
 
 /* With an item source, fetch_ahead.c fetches for single keys, and a plan for its scripts. */
 GUARD(w->server->source != NULL, FAST_MEMCACHED | FAST_RESP_GETS | FAST_RESP_SETS | FAST_CONVOY)
