@@ -116,6 +116,23 @@ def check_redis_cli(cluster):
     assert run("call", "PING").count("PONG") == 6
 
 
+def members_of(port):
+    return sorted(line[:2] for line in lines_of(port))
+
+
+def check_failed(port, failed, members):
+    """The node with the ports FAILED stays listed, without slots."""
+    testlib.wait_for_value(lambda: [[line[2], *line[7:]] for line in lines_of(port)[-2:]],
+                           [["master,fail", "disconnected"], ["slave,fail", "disconnected"]], "a failed node")
+    assert members_of(port) == members and fields_of(ask(port, "CLUSTER", "INFO"))["cluster_known_nodes"] == "6"
+    assert [line.decode().split()[0] for line in ask(port, "CLUSTER", "REPLICAS", lines_of(port)[-2][0])] == [lines_of(port)[-1][0]]
+    for version in 2, 3:
+        shard = as_map(ask(port, "CLUSTER", "SHARDS", version=version)[-1])
+        assert shard[b"slots"] == []
+        assert [(node[b"port"], node[b"health"]) for node in map(as_map, shard[b"nodes"])] == [(number, b"fail") for number in failed[:2]]
+    assert not {node[1] for entry in ask(port, "CLUSTER", "SLOTS") for node in entry[2:]} & set(failed)
+
+
 def all_nodes_have_one_map():
     with RedisNodes(3, ["--ring=slots", "-t", "2"]) as cluster:
         wait_primaries(cluster, range(3), range(3))
@@ -146,10 +163,10 @@ def the_map_follows_a_failover_and_needs_quorum():
     with RedisNodes(3) as cluster:
         wait_primaries(cluster, range(3), range(3))
         port = cluster.redis_ports[0].cluster
-        before = ask(port, "CLUSTER", "SLOTS")
+        before, members = ask(port, "CLUSTER", "SLOTS"), members_of(port)
         voting.stop(cluster.nodes[2])
         wait_primaries(cluster, [0, 1], [0, 1])
-        assert len(lines_of(port)) == 4
+        check_failed(port, cluster.redis_ports[2], members)
         voting.start(cluster.nodes[2])
         wait_primaries(cluster, range(3), range(3))
         assert ask(port, "CLUSTER", "SLOTS") == before, "ids survive a restart"
@@ -170,11 +187,11 @@ def standbys_are_replicas_of_a_single_primary():
             testlib.wait_for(lambda: {node[1] for node in ask(own.cluster, "CLUSTER", "SLOTS")[0][3:]} == replicas, "all replica ports")
         assert len({repr(ask(own.cluster, "CLUSTER", "SHARDS")) for own in cluster.redis_ports}) == 1
         assert {as_map(node)[b"port"] for node in as_map(ask(port, "CLUSTER", "SHARDS")[0])[b"nodes"]} == {port, *replicas}
-        assert [line[2:4] + line[8:] for line in lines_of(port)] == [["myself,master", "-", "0-16383"]] + [["slave", name]] * 3
-        assert [line.decode().split() for line in ask(port, "CLUSTER", "REPLICAS", name)] == lines_of(port)[1:]
-        assert sorted(line[2] for line in lines_of(other.replica)) == ["master", "master", "myself,slave", "slave", "slave"]
+        assert [line[2:4] + line[8:] for line in lines_of(port)] == [["myself,master", "-", "0-16383"]] + [["slave", name]] * 3 + [["master", "-"]] * 2
+        assert [line.decode().split() for line in ask(port, "CLUSTER", "REPLICAS", name)] == lines_of(port)[1:4]
+        assert sorted(line[2] for line in lines_of(other.replica)) == ["master", "master", "master", "myself,slave", "slave", "slave"]
         assert ask(other.cluster, "CLUSTER", "REPLICAS", ask(other.cluster, "CLUSTER", "MYID")) == []
-        assert fields_of(ask(other.replica, "CLUSTER", "INFO")).items() >= {"cluster_known_nodes": "5", "cluster_size": "1"}.items()
+        assert fields_of(ask(other.replica, "CLUSTER", "INFO")).items() >= {"cluster_known_nodes": "6", "cluster_size": "1"}.items()
         assert ask(other.replica, "ROLE")[2] == int(fields_of(ask(other.replica, "INFO"))["master_port"]) == port
 
         assert ask(port, "SET", "foo", "v") == "OK"
@@ -182,8 +199,9 @@ def standbys_are_replicas_of_a_single_primary():
         assert [ask(other.replica, *words) for words in (["GET", "foo"], ["KEYS", "f*"], ["DBSIZE"])] == [b"v", [b"foo"], ask(port, "DBSIZE")]
         assert ask(other.cluster, "DBSIZE") == 0
 
+        members = members_of(port)
         voting.stop(cluster.nodes[primary - 1])
-        testlib.wait_for(lambda: len(lines_of(port)) == 3, "a map without the stopped node")
+        check_failed(port, other, members)
 
 
 def addresses_are_announced():

@@ -22,7 +22,7 @@ RESP(CLUSTER_MYID, "cluster|myid", CLUSTER, 2, 0, 0, 0, 0, NOTHING, OTHER, clust
 RESP(CLUSTER_MYSHARDID, "cluster|myshardid", CLUSTER, 2, 0, 0, 0, 0, NOTHING, OTHER, cluster_myid,
     "", "Returns an ID that both ports of this node share.")
 RESP(CLUSTER_NODES, "cluster|nodes", CLUSTER, 2, 0, 0, 0, 0, NOTHING, OTHER, cluster_nodes,
-    "", "Returns a line for each port of this node and of the nodes with slots.")
+    "", "Returns a line for each port of the nodes, also of those without slots.")
 RESP(CLUSTER_REPLICAS, "cluster|replicas", CLUSTER, 3, 0, 0, 0, 0, NOTHING, OTHER, cluster_replicas,
     "node-id", "Returns the line of a node's replica port.")
 RESP(CLUSTER_SHARDS, "cluster|shards", CLUSTER, 2, 0, 0, 0, 0, NOTHING, OTHER, cluster_map,

@@ -38,6 +38,15 @@ is_connected(struct worker *w, const struct slot_shard *shard)
 	return l != NULL && link_up(l);
 }
 
+/* A node that is drained, or has returned and awaits its failback, is healthy. */
+static bool
+has_failed(struct worker *w, const struct slot_shard *shard)
+{
+	if (!shard->is_ineligible || shard->node == announced_self(w))
+		return shard->is_awaited;
+	return !link_node_answers(w, shard->node);
+}
+
 static void
 refuse(struct conn *c, const struct slot_map *map)
 {
@@ -71,13 +80,11 @@ take_map(struct conn *c)
 	return map;
 }
 
-/* Whether MAP lacks this node's port of ROLE. */
+/* Whether MAP lacks this node, which is then a witness or no member. */
 static bool
-lacks_self(const struct conn *c, const struct slot_map *map, enum port_role role)
+lacks_self(const struct conn *c, const struct slot_map *map)
 {
-	const unsigned listed = map->count + (role == PORT_REPLICA ? map->standbys : 0);
-
-	for (unsigned i = 0; i < listed; i++)
+	for (unsigned i = 0; i < map->members; i++)
 		if (map->shards[i].node == announced_self(c->worker))
 			return false;
 	return true;
@@ -87,8 +94,7 @@ lacks_self(const struct conn *c, const struct slot_map *map, enum port_role role
 static unsigned
 known_nodes(const struct conn *c, const struct slot_map *map)
 {
-	return 2 * map->count + map->standbys + lacks_self(c, map, PORT_CLUSTER) +
-	    lacks_self(c, map, PORT_REPLICA);
+	return 2 * (map->members + lacks_self(c, map));
 }
 
 /* The state is ok although slots have failed, as in Redis without cluster-require-full-coverage. */
@@ -129,6 +135,7 @@ struct map_report {
 	struct conn_report report; /* the first member */
 	struct slot_map *map;
 	struct slice rest; /* of a reply in MAP */
+	struct buffer end; /* follows REST */
 };
 
 static enum report_result
@@ -139,7 +146,11 @@ map_report_more(struct conn *c, struct conn_report *report)
 
 	resp_raw(c, slice_of(r->rest.ptr, n));
 	slice_advance(&r->rest, n);
-	return r->rest.len > 0 ? REPORT_MORE : REPORT_DONE;
+	if (r->rest.len > 0)
+		return REPORT_MORE;
+	if (r->end.len > 0)
+		resp_raw(c, buffer_bytes(&r->end));
+	return REPORT_DONE;
 }
 
 static void
@@ -148,6 +159,7 @@ map_report_free(struct conn_report *report)
 	struct map_report *r = (struct map_report *)report;
 
 	slot_map_release(&r->map);
+	buffer_fini(&r->end);
 	free(r);
 }
 
@@ -156,6 +168,7 @@ resp_exec_cluster_map(const struct resp_call *call)
 {
 	struct conn *c = call->conn;
 	struct slot_map *map = take_map(c);
+	const bool is_shards = call->cmd->op == OP_RESP_CLUSTER_SHARDS;
 	const struct buffer *replies;
 	struct map_report *r;
 
@@ -166,9 +179,18 @@ resp_exec_cluster_map(const struct resp_call *call)
 		resp_memory_error(c);
 		return;
 	}
-	replies = call->cmd->op == OP_RESP_CLUSTER_SLOTS ? map->slots_reply : map->shards_reply;
-	*r = (struct map_report){
-	    {map_report_more, map_report_free}, map, buffer_bytes(&replies[resp_is_3(c)])};
+	replies = is_shards ? map->shards_reply : map->slots_reply;
+	*r = (struct map_report){.report = {map_report_more, map_report_free},
+	    .map = map,
+	    .rest = buffer_bytes(&replies[resp_is_3(c)])};
+	for (unsigned i = map->count; is_shards && i < map->members; i++)
+		slot_map_write_empty(
+		    &r->end, c, &map->shards[i], has_failed(c->worker, &map->shards[i]));
+	if (r->end.failed) {
+		map_report_free(&r->report);
+		resp_memory_error(c);
+		return;
+	}
 	report_begin(c, &r->report);
 }
 
@@ -188,7 +210,7 @@ write_line(struct buffer *text, struct conn *c, const struct slot_shard *shard,
 	buffer_printf(text, "%s %s:%u@%u %s%s%s %s 0 0 %" PRIu64 " %s",
 	    is_primary ? shard->primary_id : shard->replica_id, shard->address.host,
 	    shard->address.ports[role], shard->peer_port, is_myself ? "myself," : "",
-	    is_primary ? "master" : "slave", shard->is_awaited ? ",fail" : failure,
+	    is_primary ? "master" : "slave", has_failed(c->worker, shard) ? ",fail" : failure,
 	    is_primary ? "-" : primary->primary_id, cluster_epoch_of(c->worker),
 	    is_up ? "connected" : "disconnected");
 	if (is_primary)
@@ -196,11 +218,15 @@ write_line(struct buffer *text, struct conn *c, const struct slot_shard *shard,
 }
 
 static void
-add_line(struct buffer *text, struct conn *c, const struct slot_shard *shard,
-    const struct slot_shard *primary)
+add_lines(
+    struct buffer *text, struct conn *c, const struct slot_map *map, const struct slot_shard *shard)
 {
-	write_line(text, c, shard, primary);
+	write_line(text, c, shard, NULL);
 	buffer_append(text, SLICE_LITERAL("\n"));
+	for (unsigned i = 0; i < slot_map_replicas(map, shard); i++) {
+		write_line(text, c, shard + i, shard);
+		buffer_append(text, SLICE_LITERAL("\n"));
+	}
 }
 
 void
@@ -213,16 +239,12 @@ resp_exec_cluster_nodes(const struct resp_call *call)
 
 	if (map == NULL)
 		return;
-	for (const struct slot_shard *s = map->shards; s < map->shards + map->count; s++) {
-		add_line(&text, c, s, NULL);
-		for (unsigned i = 0; i <= map->standbys; i++)
-			add_line(&text, c, s + i, s);
+	for (unsigned i = 0; i < map->members; i++)
+		add_lines(&text, c, map, &map->shards[i]);
+	if (lacks_self(c, map)) {
+		slot_shard_init(&self, c, announced_self(c->worker));
+		add_lines(&text, c, map, &self);
 	}
-	slot_shard_init(&self, c, announced_self(c->worker));
-	if (lacks_self(c, map, PORT_CLUSTER))
-		add_line(&text, c, &self, NULL);
-	if (lacks_self(c, map, PORT_REPLICA))
-		add_line(&text, c, &self, &self);
 	slot_map_release(&map);
 	resp_reply_text(c, &text);
 }
@@ -240,7 +262,7 @@ find_shard(const struct resp_call *call, const struct slot_map *map, struct slot
 {
 	const struct slice id = call->argv[2];
 
-	for (unsigned i = 0; i < map->count + map->standbys; i++)
+	for (unsigned i = 0; i < map->members; i++)
 		if (has_id(&map->shards[i], id))
 			return &map->shards[i];
 	slot_shard_init(self, call->conn, announced_self(call->conn->worker));
@@ -277,8 +299,8 @@ resp_exec_cluster_replicas(const struct resp_call *call)
 
 	if (shard != NULL && !slice_equal(call->argv[2], slice_of_string(shard->primary_id)))
 		resp_error(c, "ERR The specified node is not a master");
-	else if (shard != NULL) /* a standby's cluster port has no replica */
-		reply_replicas(c, shard, shard->slots > 0 ? 1 + map->standbys : shard == &self);
+	else if (shard != NULL)
+		reply_replicas(c, shard, slot_map_replicas(map, shard));
 	slot_map_release(&map);
 }
 

@@ -115,8 +115,8 @@ put_slots_node(struct buffer *b, bool resp3, const struct slot_shard *shard, enu
 
 /* Some clients read only "port", also with TLS, and go-redis rejects a field that it does not know. */
 static void
-put_shards_node(
-    struct buffer *b, bool resp3, const struct slot_shard *shard, enum port_role role, bool has_tls)
+put_shards_node(struct buffer *b, bool resp3, const struct slot_shard *shard, enum port_role role,
+    bool has_tls, bool has_failed)
 {
 	put_map(b, resp3, 7u + has_tls);
 	put_string_field(b, "id", role == PORT_CLUSTER ? shard->primary_id : shard->replica_id);
@@ -127,7 +127,7 @@ put_shards_node(
 	put_string_field(b, "endpoint", shard->address.host);
 	put_string_field(b, "role", role == PORT_CLUSTER ? "master" : "replica");
 	put_integer_field(b, "replication-offset", SLOT_MAP_OFFSET);
-	put_string_field(b, "health", shard->is_awaited ? "fail" : "online");
+	put_string_field(b, "health", has_failed ? "fail" : "online");
 }
 
 /* BOUNDS has the first and the last slot of each of the shard's ranges. */
@@ -142,9 +142,26 @@ put_shard(struct buffer *b, bool resp3, const struct slot_shard *shard, unsigned
 	b->failed |= bounds->failed;
 	put_string(b, "nodes");
 	put_head(b, '*', 2 + standbys);
-	put_shards_node(b, resp3, shard, PORT_CLUSTER, d->has_tls);
+	put_shards_node(b, resp3, shard, PORT_CLUSTER, d->has_tls, shard->is_awaited);
 	for (unsigned i = 0; i <= standbys; i++)
-		put_shards_node(b, resp3, shard + i, PORT_REPLICA, d->has_tls);
+		put_shards_node(b, resp3, shard + i, PORT_REPLICA, d->has_tls, shard[i].is_awaited);
+}
+
+void
+slot_map_write_empty(
+    struct buffer *b, const struct conn *c, const struct slot_shard *shard, bool has_failed)
+{
+	const bool resp3 = resp_is_3(c), has_tls = c->worker->server->tls != NULL;
+
+	ASSERT(shard->slots == 0);
+	put_map(b, resp3, 2);
+	put_string(b, "slots");
+	put_head(b, '*', 0);
+	put_string(b, "nodes");
+	put_head(b, '*', shard->is_standby ? 1 : 2);
+	put_shards_node(b, resp3, shard, PORT_CLUSTER, has_tls, has_failed);
+	if (!shard->is_standby)
+		put_shards_node(b, resp3, shard, PORT_REPLICA, has_tls, has_failed);
 }
 
 static void
@@ -178,7 +195,7 @@ write_replies(struct slot_map *map, const struct draft *d)
 		shards[map->shards[i].node] = &map->shards[i];
 	for (unsigned resp3 = 0; resp3 < 2; resp3++) {
 		put_head(&map->slots_reply[resp3], '*', d->range_count);
-		put_head(&map->shards_reply[resp3], '*', map->count);
+		put_head(&map->shards_reply[resp3], '*', map->members);
 	}
 	for (unsigned i = 0, first = 0; i < d->range_count; i++) {
 		const unsigned node = d->nodes[first], last = last_of_range(d, first);
@@ -212,8 +229,15 @@ slot_shard_init(struct slot_shard *shard, const struct conn *c, unsigned node)
 		const struct topology_node *listed = topology_node(cw->topology, node);
 
 		shard->peer_port = listed->peer_port;
+		shard->is_ineligible = !listed->eligible;
 		shard->is_awaited = listed->awaited && listed->eligible && listed->replaced;
 	}
+}
+
+static bool
+has_ports(const struct slot_shard *shard)
+{
+	return shard->address.ports[PORT_CLUSTER] != 0 && shard->address.ports[PORT_REPLICA] != 0;
 }
 
 static void
@@ -223,26 +247,39 @@ add_shard(struct slot_map *map, const struct conn *c, unsigned node, unsigned sl
 
 	slot_shard_init(shard, c, node);
 	shard->slots = slots;
-	if (map->unannounced == NULL &&
-	    (shard->address.ports[PORT_CLUSTER] == 0 || shard->address.ports[PORT_REPLICA] == 0))
+	if (map->unannounced == NULL && !has_ports(shard))
 		map->unannounced = shard;
 }
 
-/* Most clients forget the addresses that the map lacks. If it had only one node, they could not ask
- * for a new map after that node's crash. */
+/* Adds the nodes without slots that are STANDBYS, or the others. Most clients forget the addresses
+ * that the map lacks, and some refuse a redirect to such an address. */
 static void
-add_standbys(struct slot_map *map, const struct conn *c, const struct topology *t)
+add_without_slots(struct slot_map *map, const struct conn *c, const struct draft *d, bool standbys)
 {
-	ASSERT(map->count == 1);
+	const struct topology *t = c->worker->cluster->topology;
+
 	for (unsigned node = 0; node < topology_count(t); node++) {
 		const struct topology_node *listed = topology_node(t, node);
-		struct slot_shard *standby = &map->shards[1 + map->standbys];
+		const bool is_standby = topology_is_single(t) && map->count > 0 && listed->eligible;
+		struct slot_shard *shard = &map->shards[map->members];
 
-		if (node == map->shards[0].node || !listed->eligible || listed->witness)
+		if (d->slots[node] > 0 || listed->witness || is_standby != standbys)
 			continue;
-		slot_shard_init(standby, c, node);
-		map->standbys += standby->address.ports[PORT_REPLICA] != 0;
+		slot_shard_init(shard, c, node);
+		if (!has_ports(shard))
+			continue;
+		shard->is_standby = is_standby;
+		map->standbys += is_standby;
+		map->members++;
 	}
+}
+
+unsigned
+slot_map_replicas(const struct slot_map *map, const struct slot_shard *shard)
+{
+	if (shard->slots > 0)
+		return 1 + map->standbys;
+	return shard->is_standby ? 0 : 1;
 }
 
 unsigned
@@ -288,8 +325,11 @@ build_map(const struct conn *c, const struct topology *t)
 	for (unsigned node = 0; node < nodes; node++)
 		if (d.slots[node] > 0)
 			add_shard(map, c, node, d.slots[node]);
-	if (t != NULL && topology_is_single(t) && map->count > 0)
-		add_standbys(map, c, t);
+	map->members = map->count;
+	if (t != NULL) {
+		add_without_slots(map, c, &d, true);
+		add_without_slots(map, c, &d, false);
+	}
 	write_replies(map, &d);
 	if (!is_whole(map))
 		slot_map_release(&map);

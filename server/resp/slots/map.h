@@ -26,6 +26,8 @@ struct slot_shard {
 	unsigned node;        /* its index in the topology, or CLUSTER_NOT_LISTED */
 	uint16_t peer_port;   /* 0 without a topology that lists the node */
 	bool is_awaited;      /* see cluster/topology.h */
+	bool is_ineligible;   /* it has failed over, or is drained */
+	bool is_standby;      /* see slot_map.standbys */
 	unsigned slots;       /* how many it is the primary of */
 	struct buffer ranges; /* as in CLUSTER NODES: " 0-41 77" */
 };
@@ -37,12 +39,14 @@ struct slot_map {
 	unsigned unserved;                    /* slots without a primary */
 	const struct slot_shard *unannounced; /* one without a cluster port, or NULL */
 
-	/* The replies to CLUSTER SLOTS and SHARDS, by resp_is_3. */
+	/* The replies to CLUSTER SLOTS and SHARDS, by resp_is_3. The latter lacks its end: a
+	 * slot_map_write_empty for each node without slots. */
 	struct buffer slots_reply[2], shards_reply[2];
 
 	/* COUNT nodes with slots, in the order of the topology. With --placement=single that is one,
-	 * and STANDBYS other nodes follow, whose replica ports are listed as its replicas. */
-	unsigned count, standbys;
+	 * and STANDBYS other nodes follow, whose replica ports are listed as its replicas. The rest,
+	 * up to MEMBERS, have no slots: most have failed over or are drained. */
+	unsigned count, standbys, members;
 	struct slot_shard shards[];
 };
 
@@ -54,6 +58,15 @@ void slot_maps_free(struct slot_maps **maps);
  * After a change this takes a few milliseconds. */
 struct slot_map *slot_map_take(const struct conn *c);
 void slot_map_release(struct slot_map **map);
+
+/* How many replicas the cluster port of SHARD has: its own replica port, and those that follow it in
+ * MAP. SHARD need not be in MAP. */
+unsigned slot_map_replicas(const struct slot_map *map, const struct slot_shard *shard);
+
+/* Appends SHARD, which has no slots, to B for C's CLUSTER SHARDS. Only the asked node's links show
+ * whether it HAS_FAILED. */
+void slot_map_write_empty(
+    struct buffer *b, const struct conn *c, const struct slot_shard *shard, bool has_failed);
 
 /* Returns the index of the node whose replica W's replica port appears as. */
 unsigned slot_map_own_primary(const struct worker *w);
