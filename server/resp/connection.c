@@ -2,6 +2,7 @@
 #include "base/key_name.h"
 #include "server/core/logins.h"
 #include "server/resp/impl.h"
+#include "server/resp/sentinel/sentinel.h"
 
 #define DEFAULT_USER SLICE_LITERAL(USER_DEFAULT)
 
@@ -218,7 +219,7 @@ resp_exec_hello(const struct resp_call *call)
 		return;
 	if (login != NULL)
 		log_in(c, login, reply_to_hello, &hello, sizeof(hello));
-	else if (conn_is_stranger(c))
+	else if (conn_is_stranger(c) && !sentinel_is_anonymous(c))
 		resp_error(c,
 		    "NOAUTH HELLO must be called with the client already authenticated, otherwise "
 		    "the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the "

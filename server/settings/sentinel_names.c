@@ -69,5 +69,7 @@ sentinel_names_check(const struct settings *s, char *error)
 
 	if (s->sentinel_names != NULL && s->sentinel_port == 0)
 		return fail(error, "--sentinel-names requires --sentinel-port");
+	if (s->sentinel_anonymous && s->sentinel_port == 0)
+		return fail(error, "--sentinel-anonymous requires --sentinel-port");
 	return parse(s, &names, error);
 }

@@ -514,6 +514,11 @@ def redis_ports(helm, chance):
         assert list(service["metadata"]["annotations"].values()) == [value_of(arguments, "--announce")]
     assert_exposed(helm.render(redisCluster={"enabled": True, "port": 6379}), 11211, [6379, 6380])
     helm.refuse("another port", profile="redis", redisCluster={"enabled": True, "port": 6378})
+    assert "sentinel-anonymous" not in config
+    anonymous = {"enabled": True, "anonymous": True}
+    assert "sentinel-anonymous" in parsed(helm.render(sentinel=anonymous), "ConfigMap")["data"]["ringcached.conf"].splitlines()
+    helm.refuse("0.5.0", sentinel=anonymous, image={"tag": "0.4.0"})
+    helm.refuse("no effect", sentinel={"anonymous": True})
     helm.refuse("0.4.0", sentinel={"enabled": True}, image={"tag": "0.3.0"})
     helm.refuse("no effect", announce={"domain": "example.com"})
 

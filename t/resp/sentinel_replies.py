@@ -20,8 +20,14 @@ MONITOR|SSUBSCRIBE c|PUBSUB CHANNELS|GET|nonsense a|PUBLISH +switch-master x|PUB
 SENTINEL|SENTINEL nonsense|SENTINEL MASTER|SENTINEL MASTERS x|SENTINEL FAILOVER|SENTINEL get-master-addr-by-name mymaster
 SENTINEL GET-MASTER-ADDR-BY-NAME MYMASTER|SENTINEL MASTER other|SENTINEL REPLICAS other|SENTINEL SENTINELS other|SENTINEL CKQUORUM other
 SENTINEL REPLICAS mymaster|SENTINEL SLAVES mymaster|SENTINEL SENTINELS mymaster|SENTINEL CKQUORUM mymaster|COMMAND INFO get|INFO keyspace
+CLIENT TRACKINGINFO|CLIENT CACHING YES|CLIENT TRACKING ON OPTIN|CLIENT CACHING YES|CLIENT TRACKINGINFO|CLIENT CACHING NO|CLIENT GETREDIR
+CLIENT TRACKING ON BCAST|CLIENT TRACKING OFF|CLIENT GETREDIR|CLIENT TRACKING ON REDIRECT 99999|CLIENT TRACKING maybe|CLIENT TRACKING
+CLIENT TRACKING ON BCAST PREFIX a NOLOOP|CLIENT TRACKINGINFO|CLIENT REPLY ON|CLIENT UNPAUSE|CLIENT UNBLOCK 99999|CLIENT KILL ID 99999|ACL USERS
 UNSUBSCRIBE|PUNSUBSCRIBE x|SUBSCRIBE +sdown|SUBSCRIBE +sdown|PSUBSCRIBE *|SUBSCRIBE b|PING|ROLE|SENTINEL REPLICAS mymaster|GET k|UNSUBSCRIBE none
 UNSUBSCRIBE +sdown|PUNSUBSCRIBE|PUNSUBSCRIBE|UNSUBSCRIBE|PING""".replace("\n", "|").split("|")
+# They would stop the node's other clients, or manage a process that does not exist here.
+LEFT_OUT = {b"shutdown", b"client|pause", *(b"sentinel|" + name for name in b"""config debug flushconfig info-cache is-master-down-by-addr
+            is-primary-down-by-addr pending-scripts simulate-failure""".split())}
 
 
 def as_map(entry):
@@ -54,7 +60,10 @@ class Sentinel(unittest.TestCase):
                 process.kill()
 
     def test_replies_are_those_of_a_real_sentinel(self):
-        with self.real_sentinel(self.serve()) as port:
+        server = self.serve()
+        with self.real_sentinel(server) as port:
+            offered, real, known = (set(self.connect(number).call("COMMAND", "LIST")) for number in (self.port, port, server.port))
+            self.assertEqual({name for name in real - offered - LEFT_OUT if name in known or not name.startswith(b"acl|")}, set())
             for version in 2, 3:
                 ours, theirs = self.connect(version=version), self.connect(port, version=version)
                 for command in SAME_REPLIES:
@@ -121,6 +130,38 @@ class Sentinel(unittest.TestCase):
         self.assertEqual(app.call("CLIENT", "PAUSE", 600000), "OK")
         self.assertEqual(c.call("PING"), [b"pong", b""])
 
+    def test_a_sentinel_does_not_reach_applications(self):
+        app, c, other = self.connect(self.serve().port), self.connect(version=3), self.connect()
+        app_id, other_id = app.call("CLIENT", "ID"), other.call("CLIENT", "ID")
+        self.assertRegex(c.call("CLIENT", "TRACKING", "ON", "REDIRECT", app_id), "does not exist")
+        self.assertEqual(c.pipeline([["CLIENT", "TRACKING", "ON", "REDIRECT", other_id], ["CLIENT", "GETREDIR"]]), ["OK", other_id])
+        self.assertEqual(len(c.call("CLIENT", "LIST").splitlines()), 2)
+        self.assertEqual(c.call("CLIENT", "KILL", "TYPE", "normal"), 1)
+        self.assertRaises(EOFError, other.read)
+        c.send("CLIENT", "REPLY", "SKIP")
+        c.send("ROLE")
+        self.assertEqual([c.call("PING"), app.call("PING")], ["PONG"] * 2)
+
+    def test_anonymous_clients_only_discover(self):
+        config = self.directory / "redis.conf"
+        config.write_text('save ""\nrequirepass secret\n')
+        server = self.serve(f"--redis-conf={config}", "--sentinel-anonymous")
+        app, c = self.connect(server.port), self.connect(version=3)
+        for command in ["HELLO", 3], ["PING"], ["GET", "k"], ["SUBSCRIBE", "+sdown"], ["CLIENT", "TRACKING", "ON"]:
+            self.assertRegex(app.call(*command), "^NOAUTH")
+        for command in ("ROLE|SENTINEL MASTERS|SENTINEL REPLICAS mymaster|SENTINEL SENTINELS mymaster|CLIENT SETNAME a|CLIENT SETINFO LIB-NAME a|"
+                        "CLIENT TRACKING ON BCAST|SUBSCRIBE +switch-master|PSUBSCRIBE *").split("|"):
+            self.assertNotIsInstance(c.call(*command.split()), Error, command)
+        self.assertEqual(app.pipeline([["AUTH", "secret"], ["SET", "k", "v"], ["FLUSHALL"], ["PUBLISH", "news", "x"]]), ["OK"] * 3 + [0])
+        self.assertIn(b"tracking_clients:0", app.call("INFO", "clients"))
+        self.assertEqual(c.call(*ADDRESS), [b"127.0.0.1", b"%d" % server.port])
+        for command in "INFO|CLIENT LIST|CLIENT KILL TYPE normal|ACL LIST|ACL WHOAMI|COMMAND|PUBLISH a b|SENTINEL FAILOVER mymaster".split("|"):
+            self.assertRegex(c.call(*command.split()), "^NOAUTH", command)
+        self.assertRegex(c.call("HELLO", 3, "AUTH", "default", "wrong"), "^WRONGPASS")
+        self.assertEqual(c.pipeline([["AUTH", "secret"], ["ACL", "WHOAMI"], ["RESET"], ["CLIENT", "GETREDIR"]]), ["OK", b"default", "RESET", -1])
+        self.assertRegex(c.call("INFO"), "^NOAUTH")
+        self.assertIn("requires --sentinel-port", run("--check-config", "--sentinel-anonymous")[1])
+
     def test_limits_of_subscriptions(self):
         self.serve()
         c = self.connect()
@@ -143,6 +184,9 @@ class Sentinel(unittest.TestCase):
                 self.assertEqual(c.pipeline([["CLIENT", "SETNAME", "a"], ["PSUBSCRIBE", "*"], ["RESET"]]), ["OK", [b"psubscribe", b"*", 1], "RESET"])
                 self.assertRegex(c.call(*ADDRESS), "^NOAUTH")
                 self.assertEqual(c.call("HELLO", 3, "AUTH", "app", "secret")[b"mode"], b"sentinel")
+                self.assertEqual(c.call("CLIENT", "TRACKING", "ON", "OPTIN"), "OK")
+                for command in ["ACL", "LIST"], ["CLIENT", "KILL", "TYPE", "normal"]:
+                    self.assertRegex(c.call(*command), "^NOPERM")
                 if "redis-conf" in option:
                     self.assertRegex(c.call("INFO"), "^NOPERM")
 

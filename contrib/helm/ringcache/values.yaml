@@ -133,6 +133,8 @@ sentinel:
   enabled: false
   # The master names that clients ask for. If empty, mymaster.
   names: []
+  # Tell the pods' addresses to clients that send no sentinel password. Keys still require a login.
+  anonymous: false
 
 # Cluster and Sentinel clients are told an address for each pod, by default its name in Kubernetes' DNS.
 announce:

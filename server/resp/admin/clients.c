@@ -23,7 +23,6 @@
 #include "server/resp/admin/tools.h"
 #include "server/resp/blocking.h"
 #include "server/resp/impl.h"
-#include "server/resp/slots/local.h"
 #include "server/resp/tracking.h"
 #include "server/settings/settings.h"
 
@@ -290,6 +289,8 @@ act_on(const struct worker *w, const struct question *q, struct conn *c, struct 
 static bool
 is_seen_from(enum port_role port, const struct conn *c)
 {
+	if (port == PORT_SENTINEL)
+		return c->session->port == PORT_SENTINEL;
 	return port == PORT_CLIENT || (port == PORT_REPLICA) == (c->session->port == PORT_REPLICA);
 }
 
@@ -432,7 +433,8 @@ ask(const struct resp_call *call, enum action action, const struct client_filter
     enum reply_form form)
 {
 	struct conn *c = call->conn;
-	const struct question q = {action, call->session->id, visible_user(c), *f, local_port(c)};
+	const struct question q = {
+	    action, call->session->id, visible_user(c), *f, (enum port_role)call->session->port};
 	struct result r = {0};
 
 	if (q.port == PORT_CLIENT && covers_all_nodes(c->worker)) {

@@ -8,35 +8,44 @@
 #include "server/resp/impl.h"
 #include "server/resp/sentinel/impl.h"
 #include "server/resp/tally.h"
+#include "server/settings/settings.h"
 
 enum access {
 	UNKNOWN,
-	ANY_USER,  /* clients need it to find the master, so no ACL rule applies */
+	DISCOVERY, /* clients need it to find the master: for any user, and --sentinel-anonymous */
+	ANY_USER,  /* no ACL rule applies */
 	PERMITTED, /* as on the client port */
 };
 
 static resp_executor refuse_publish;
 
-/* The commands beside SENTINEL. Those without an executor here have their usual one. */
+/* offer_of adds the other subcommands of SENTINEL and ACL. A command without an executor here has
+ * its usual one. */
 static const struct offer {
 	uint16_t op;
 	enum access access;
 	resp_executor *execute;
 } offers[] = {
     {OP_RESP_ACL, PERMITTED, NULL},
-    {OP_RESP_ACL_HELP, PERMITTED, NULL},
-    {OP_RESP_ACL_WHOAMI, PERMITTED, NULL},
-    {OP_RESP_AUTH, ANY_USER, NULL},
+    {OP_RESP_AUTH, DISCOVERY, NULL},
     {OP_RESP_CLIENT, PERMITTED, NULL},
-    {OP_RESP_CLIENT_CAPA, ANY_USER, NULL},
-    {OP_RESP_CLIENT_GETNAME, ANY_USER, NULL},
+    {OP_RESP_CLIENT_CACHING, DISCOVERY, NULL},
+    {OP_RESP_CLIENT_CAPA, DISCOVERY, NULL},
+    {OP_RESP_CLIENT_GETNAME, DISCOVERY, NULL},
+    {OP_RESP_CLIENT_GETREDIR, DISCOVERY, NULL},
     {OP_RESP_CLIENT_HELP, PERMITTED, NULL},
-    {OP_RESP_CLIENT_ID, ANY_USER, NULL},
+    {OP_RESP_CLIENT_ID, DISCOVERY, NULL},
     {OP_RESP_CLIENT_INFO, PERMITTED, NULL},
+    {OP_RESP_CLIENT_KILL, PERMITTED, NULL},
     {OP_RESP_CLIENT_LIST, PERMITTED, NULL},
     {OP_RESP_CLIENT_NO_EVICT, PERMITTED, NULL},
-    {OP_RESP_CLIENT_SETINFO, ANY_USER, NULL},
-    {OP_RESP_CLIENT_SETNAME, ANY_USER, NULL},
+    {OP_RESP_CLIENT_REPLY, PERMITTED, NULL},
+    {OP_RESP_CLIENT_SETINFO, DISCOVERY, NULL},
+    {OP_RESP_CLIENT_SETNAME, DISCOVERY, NULL},
+    {OP_RESP_CLIENT_TRACKING, DISCOVERY, NULL},
+    {OP_RESP_CLIENT_TRACKINGINFO, DISCOVERY, NULL},
+    {OP_RESP_CLIENT_UNBLOCK, PERMITTED, NULL},
+    {OP_RESP_CLIENT_UNPAUSE, PERMITTED, resp_exec_no_effect},
     {OP_RESP_COMMAND, PERMITTED, NULL},
     {OP_RESP_COMMAND_COUNT, PERMITTED, NULL},
     {OP_RESP_COMMAND_DOCS, PERMITTED, NULL},
@@ -45,27 +54,34 @@ static const struct offer {
     {OP_RESP_COMMAND_HELP, PERMITTED, NULL},
     {OP_RESP_COMMAND_INFO, PERMITTED, NULL},
     {OP_RESP_COMMAND_LIST, PERMITTED, NULL},
-    {OP_RESP_HELLO, ANY_USER, NULL},
+    {OP_RESP_HELLO, DISCOVERY, NULL},
     {OP_RESP_INFO, PERMITTED, NULL},
-    {OP_RESP_PING, ANY_USER, NULL},
-    {OP_RESP_PSUBSCRIBE, ANY_USER, sentinel_exec_subscribe},
+    {OP_RESP_PING, DISCOVERY, NULL},
+    {OP_RESP_PSUBSCRIBE, DISCOVERY, sentinel_exec_subscribe},
     {OP_RESP_PUBLISH, ANY_USER, refuse_publish},
-    {OP_RESP_PUNSUBSCRIBE, ANY_USER, sentinel_exec_unsubscribe},
-    {OP_RESP_QUIT, ANY_USER, NULL},
-    {OP_RESP_RESET, ANY_USER, NULL},
-    {OP_RESP_ROLE, ANY_USER, sentinel_exec_role},
-    {OP_RESP_SUBSCRIBE, ANY_USER, sentinel_exec_subscribe},
-    {OP_RESP_UNSUBSCRIBE, ANY_USER, sentinel_exec_unsubscribe},
+    {OP_RESP_PUNSUBSCRIBE, DISCOVERY, sentinel_exec_unsubscribe},
+    {OP_RESP_QUIT, DISCOVERY, NULL},
+    {OP_RESP_RESET, DISCOVERY, NULL},
+    {OP_RESP_ROLE, DISCOVERY, sentinel_exec_role},
+    {OP_RESP_SENTINEL_FAILOVER, ANY_USER, NULL},
+    {OP_RESP_SENTINEL_MONITOR, ANY_USER, NULL},
+    {OP_RESP_SENTINEL_REMOVE, ANY_USER, NULL},
+    {OP_RESP_SENTINEL_RESET, ANY_USER, NULL},
+    {OP_RESP_SENTINEL_SET, ANY_USER, NULL},
+    {OP_RESP_SUBSCRIBE, DISCOVERY, sentinel_exec_subscribe},
+    {OP_RESP_UNSUBSCRIBE, DISCOVERY, sentinel_exec_unsubscribe},
 };
 
 static struct offer
 offer_of(unsigned op)
 {
-	if (op >= RESP_OP_FIRST && resp_row(op)->group == RESP_GROUP_SENTINEL)
-		return (struct offer){.access = ANY_USER};
 	for (size_t i = 0; i < sizeof(offers) / sizeof(offers[0]); i++)
 		if (offers[i].op == op)
 			return offers[i];
+	if (op >= RESP_OP_FIRST && resp_row(op)->group == RESP_GROUP_SENTINEL)
+		return (struct offer){.access = DISCOVERY};
+	if (op >= RESP_OP_FIRST && slice_has_prefix(slice_of_string(resp_row(op)->name), "acl|"))
+		return (struct offer){.access = PERMITTED};
 	return (struct offer){.access = UNKNOWN};
 }
 
@@ -73,6 +89,12 @@ bool
 sentinel_offers(unsigned op)
 {
 	return offer_of(op).access != UNKNOWN;
+}
+
+bool
+sentinel_is_anonymous(const struct conn *c)
+{
+	return c->session->port == PORT_SENTINEL && c->worker->server->settings->sentinel_anonymous;
 }
 
 static void
@@ -107,10 +129,13 @@ refuse_invalid(const struct resp_call *call)
 static bool
 admit(const struct resp_call *call, enum access access)
 {
+	const bool is_open = (call->row->flags & CMD_UNAUTHENTICATED) ||
+	    (access == DISCOVERY && sentinel_is_anonymous(call->conn));
+
 	if (access == UNKNOWN)
 		return refuse_invalid(call);
 	store_relaxed(&call->session->last_op, call->cmd->op);
-	if (conn_is_stranger(call->conn) && !(call->row->flags & CMD_UNAUTHENTICATED))
+	if (conn_is_stranger(call->conn) && !is_open)
 		return resp_refuse(call,
 		    "NOAUTH Authentication required. The sentinel port has the same users as the "
 		    "client port: set the sentinel password in your client.");

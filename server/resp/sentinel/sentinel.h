@@ -23,6 +23,9 @@ void sentinel_free(struct sentinel **sentinel);
 /* Whether the sentinel port has the command OP. Any thread. */
 bool sentinel_offers(unsigned op);
 
+/* Whether C is at a sentinel port that tells the master without a login. */
+bool sentinel_is_anonymous(const struct conn *c);
+
 /* Executes or refuses CALL, which has arrived on the sentinel port. */
 void sentinel_run(const struct resp_call *call);
 

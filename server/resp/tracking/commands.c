@@ -13,6 +13,8 @@
 
 #define OPT_MODES (TRACKING_OPTIN | TRACKING_OPTOUT)
 
+#define NO_RECIPIENT "ERR The client ID you want redirect to does not exist"
+
 #define BEFORE_DISABLING                                                                           \
 	" before disabling tracking for this client, and then re-enabling it with a different mode."
 
@@ -44,6 +46,13 @@ prefixes_of(const struct conn *c)
 {
 	return c->session->tracker != NULL ? buffer_bytes(&c->session->tracker->prefixes)
 					   : SLICE_LITERAL("");
+}
+
+/* A sentinel accepts the options, but tracks nothing. So it needs no permission and no other node. */
+static bool
+is_sentinel(const struct conn *c)
+{
+	return c->session->port == PORT_SENTINEL;
 }
 
 static bool
@@ -135,7 +144,7 @@ check_prefix(struct conn *c, struct slice prefix)
 {
 	const struct user *user = conn_user(c);
 
-	if (user != NULL && !user_has_key(user, prefix)) {
+	if (!is_sentinel(c) && user != NULL && !user_has_key(user, prefix)) {
 		authorize_note_refusal(c, resp_row(OP_RESP_CLIENT_TRACKING)->name, prefix);
 		return refuse(c, "NOPERM No permissions to access a key");
 	}
@@ -154,6 +163,8 @@ check_bcast(struct conn *c)
 	static bool has_warned;
 	const struct settings *s = c->worker->server->settings;
 
+	if (is_sentinel(c))
+		return true;
 	if (!load_relaxed(&s->tracking_bcast))
 		return refuse(c, "ERR BCAST is disabled by --no-bcast");
 	if (!broadcast_is_permitted(c)) {
@@ -215,7 +226,8 @@ apply(struct conn *c, struct request *r)
 	    ((r->flags & TRACKING_BCAST) && (!check_bcast(c) || !check_prefixes(c, r))))
 		return false;
 	if (!r->prefixes.failed &&
-	    tracker_turn_on(c, r->flags, r->recipient, buffer_bytes(&r->prefixes)))
+	    (is_sentinel(c) ? tracker_keep_options : tracker_turn_on)(
+		c, r->flags, r->recipient, buffer_bytes(&r->prefixes)))
 		return true;
 	resp_memory_error(c);
 	return false;
@@ -230,8 +242,7 @@ take_recipient(struct conn *c, struct request *r)
 
 	call_round_fini(&r->roll);
 	r->stage = REQUEST_IS_READY;
-	return here + elsewhere == 1 ||
-	    refuse(c, "ERR The client ID you want redirect to does not exist");
+	return here + elsewhere == 1 || refuse(c, NO_RECIPIENT);
 }
 
 static enum report_result
@@ -268,6 +279,15 @@ request_free(struct conn_report *report)
 	free(r);
 }
 
+static void
+answer_as_sentinel(struct conn *c, struct request *r)
+{
+	if (r->redirects && !recipient_is_at_sentinel(c->worker->server, r->recipient.id))
+		resp_error(c, NO_RECIPIENT);
+	else if (apply(c, r))
+		resp_ok(c);
+}
+
 void
 resp_exec_client_tracking(const struct resp_call *call)
 {
@@ -281,6 +301,9 @@ resp_exec_client_tracking(const struct resp_call *call)
 	*r = (struct request){
 	    .report = {.more = request_more, .free = request_free}, .flags = TRACKING_ON};
 	if (!resp_has_few_arguments(call) || !parse_options(call, r)) {
+		request_free(&r->report);
+	} else if (is_sentinel(c)) {
+		answer_as_sentinel(c, r);
 		request_free(&r->report);
 	} else if (r->redirects && !roll_call_begin(&r->roll, c, r->recipient.id)) {
 		request_free(&r->report);

@@ -236,6 +236,22 @@ client_of(const struct worker *w, uint64_t id)
 }
 
 bool
+recipient_is_at_sentinel(const struct server *server, uint64_t id)
+{
+	bool is_found = false;
+
+	for (uint32_t i = 0; !is_found && i < server->worker_count; i++) {
+		const struct conn *c;
+
+		lock_take(&server->workers[i]->conns_lock);
+		c = client_of(server->workers[i], id);
+		is_found = c != NULL && c->session->port == PORT_SENTINEL;
+		lock_release(&server->workers[i]->conns_lock);
+	}
+	return is_found;
+}
+
+bool
 recipient_find(const struct server *server, struct recipient *to)
 {
 	struct conn *c = NULL;

@@ -160,10 +160,17 @@ struct tracker *tracker_of(struct conn *c);
 /* Turns tracking on, or changes it; PREFIXES are added. False, and it is off, if memory is out. */
 bool tracker_turn_on(struct conn *c, uint8_t flags, struct recipient to, struct slice prefixes);
 
+/* The same for the sentinel port, which has no keys: C gets no token, and so no invalidation. */
+bool tracker_keep_options(
+    struct conn *c, uint8_t flags, struct recipient to, struct slice prefixes);
+
 /* deliver.c. These write a message, or hold it back until the end of the present reply. */
 void tracker_invalidate(struct tracker *t, struct slice keys);
 void tracker_report_broken(struct tracker *t);
 void tracker_flush(struct tracker *t);
+
+/* Whether a client of this node's sentinel port has ID. */
+bool recipient_is_at_sentinel(const struct server *server, uint64_t id);
 
 /* Sets to->worker. False if this node has no client with to->id. */
 bool recipient_find(const struct server *server, struct recipient *to);

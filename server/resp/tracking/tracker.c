@@ -48,8 +48,8 @@ set_mode(struct tracker *t, uint8_t flags, struct recipient to)
 {
 	t->recipient = to;
 	t->caching = false;
-	t->tracks = flags != 0 && !(flags & TRACKING_OPTIN);
-	t->conn->tracked = flags != 0;
+	t->tracks = t->token != 0 && !(flags & TRACKING_OPTIN);
+	t->conn->tracked = t->token != 0;
 	store_relaxed(&t->conn->session->tracking, flags);
 	store_relaxed(&t->conn->session->redirect, to.id);
 }
@@ -77,6 +77,23 @@ tracker_turn_on(struct conn *c, uint8_t flags, struct recipient to, struct slice
 	return true;
 }
 
+bool
+tracker_keep_options(struct conn *c, uint8_t flags, struct recipient to, struct slice prefixes)
+{
+	struct tracker *t = tracker_of(c);
+
+	if (t == NULL)
+		return false;
+	ASSERT(t->token == 0);
+	buffer_append(&t->prefixes, prefixes);
+	if (t->prefixes.failed) {
+		tracking_turn_off(c);
+		return false;
+	}
+	set_mode(t, flags, to);
+	return true;
+}
+
 void
 tracking_turn_off(struct conn *c)
 {
@@ -84,13 +101,13 @@ tracking_turn_off(struct conn *c)
 	struct tracker *t = c->session->tracker;
 	struct follower *f = tracking_find(&tw->followers_by_token, t->token);
 
-	if (t->token == 0)
-		return;
-	if (f != NULL)
-		follower_end(f);
-	tracking_peers_end(t);
-	(void)tdelete(t, &tw->trackers_by_token, number_compare_u64);
-	TRACKING_COUNT(tw, clients, -1);
+	if (t->token != 0) {
+		if (f != NULL)
+			follower_end(f);
+		tracking_peers_end(t);
+		(void)tdelete(t, &tw->trackers_by_token, number_compare_u64);
+		TRACKING_COUNT(tw, clients, -1);
+	}
 	t->token = 0;
 	buffer_fini(&t->prefixes);
 	set_mode(t, 0, (struct recipient){0});
@@ -143,7 +160,7 @@ tracking_run(struct conn *c, const struct command_call *call,
 	    !is_client_command(call->cmd->op))
 		t->caching = false;
 	tracking_catch_up(c);
-	if (t->token == 0 && !t->is_recipient)
+	if (s->tracking == 0 && !t->is_recipient)
 		tracking_release(c);
 	return accepted;
 }

@@ -509,6 +509,8 @@ SETTING(sentinel_port, U32, OWN, ACTS, 0, "sentinel-port", 0, 0, 65535, "port", 
     "TCP port for Redis Sentinel clients, on which this node appears as a sentinel; 0 disables it")
 SETTING(sentinel_names, LIST, OWN, ACTS, 0, "sentinel-names", NULL, 0, 0, "names", "sentinel_names", NULL,
     "comma-separated master names that the sentinel port knows (default: mymaster)")
+SETTING(sentinel_anonymous, BOOL, OWN, ACTS, 0, "sentinel-anonymous", false, 0, 0, "", NULL, NULL,
+    "let clients without a password ask the sentinel port for the nodes' addresses, and subscribe to its events")
 SETTING(announce, STRING, OWN, ACTS, 0, "announce", NULL, 0, 0, "host[:offset]", "announce", NULL,
     "the host that Redis Cluster and Sentinel clients are told for this node, and a number to add to each of its ports, for NAT (default: the host in the topology)")
 SETTING(redis_version, STRING, OWN, ACTS, 0, "redis-version", NULL, 0, 0, "version", NULL, NULL,

@@ -25,6 +25,9 @@ sentinel-port {{ . }}
 {{- with (.Values.sentinel).names }}
 sentinel-names {{ join "," . }}
 {{- end }}
+{{- if (.Values.sentinel).anonymous }}
+sentinel-anonymous
+{{- end }}
 {{- if .Values.scripts }}
 scripts
 {{- end }}

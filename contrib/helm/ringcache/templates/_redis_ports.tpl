@@ -56,6 +56,10 @@ sentinel: {{ . | quote }}
 {{- fail (printf "redisCluster.port=%s or the port after it has another use in the pod; choose another port" (include "ringcache.clusterPort" .)) -}}
 {{- else if and (.Values.sentinel).names (not (.Values.sentinel).enabled) -}}
 {{- fail "sentinel.names has no effect without sentinel.enabled=true; set it, or remove the names" -}}
+{{- else if and (.Values.sentinel).anonymous (not (.Values.sentinel).enabled) -}}
+{{- fail "sentinel.anonymous has no effect without sentinel.enabled=true" -}}
+{{- else if and (.Values.sentinel).anonymous (regexMatch "^v?0\\.4($|[^0-9])" (include "ringcache.tag" .)) -}}
+{{- fail (printf "sentinel.anonymous requires image.tag 0.5.0 or later, not %s" (include "ringcache.tag" .)) -}}
 {{- else if and (or $announce.podIP (and $announce.domain (not (.Values.region).name))) (not $ports) -}}
 {{- fail "announce has no effect without profile=redis-cluster, redisCluster.enabled or sentinel.enabled; announce.domain also serves region.name" -}}
 {{- else if and $announce.podIP $announce.domain -}}
