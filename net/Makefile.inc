@@ -2,6 +2,7 @@ noinst_LIBRARIES += net/libnet.a
 net_libnet_a_SOURCES = \
 	net/channel.c net/channel.h \
 	net/local.c net/local.h \
+	net/pass_fd.c net/pass_fd.h \
 	net/peer_client.c net/peer_client.h \
 	net/pem.c net/pem.h \
 	net/resolve.c net/resolve.h \

@@ -326,6 +326,18 @@ apply_remembered(struct options *o, const bool given[OPTION_LETTERS])
 	o->has_timeout = options['t'].value != NULL;
 }
 
+/* A server that starts has no address yet, and its disk may be slow. */
+static void
+aim_at_parent(struct options *o)
+{
+	const char *kind = option_text(o, OPTION_AT_START);
+
+	if (strcmp(kind, "rdb") != 0 && strcmp(kind, "aof") != 0)
+		die(STATUS_USAGE, "invalid --at-start %s: expected rdb or aof", kind);
+	o->server = "/dev/stdin";
+	o->timeout_text = "10m";
+}
+
 /* A command that is missing here, and in the row of --dry-run, refuses that option. */
 static bool
 only_reads(const struct command *command, const struct arguments *a)
@@ -432,7 +444,9 @@ main(int argc, char **argv)
 	if (arguments.count < command->least || arguments.count > command->most)
 		command_refuse_arguments(command);
 	refuse_unused_options(given, command, &arguments);
-	if (command_is_remote(command))
+	if (option_text(&options, OPTION_AT_START) != NULL)
+		aim_at_parent(&options);
+	else if (command_is_remote(command))
 		apply_remembered(&options, given);
 	fit_options(&options, command);
 	result = allocated(command->run(&options, &arguments, &status));

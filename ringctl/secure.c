@@ -13,8 +13,10 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <unistd.h>
 
 #include "base/host_port.h"
+#include "net/pass_fd.h"
 #include "net/tls_client.h"
 #include "ringctl/ringctl.h"
 
@@ -176,6 +178,22 @@ connect_host(
 	return connected;
 }
 
+/* See server/main/redis_data/importer.h. If the server has exited, nothing is left to do. */
+static bool
+connect_parent(struct channel *s)
+{
+	int ends[2];
+
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0 ||
+	    !pass_fd_send(STDIN_FILENO, ends[1]))
+		die(STATUS_NO_SERVER,
+		    "--at-start: cannot reach the server that has started ringctl: %s",
+		    strerror(errno));
+	(void)close(ends[1]);
+	*s = (struct channel){.fd = ends[0]};
+	return true;
+}
+
 /* Connects to PORT at the host of A, with TLS or without. */
 static bool
 open_at(struct channel *s, const struct options *o, const struct address *a, uint16_t port,
@@ -183,6 +201,8 @@ open_at(struct channel *s, const struct options *o, const struct address *a, uin
 {
 	char host[TOPOLOGY_NAME_MAX + 1];
 
+	if (option_text(o, OPTION_AT_START) != NULL)
+		return connect_parent(s);
 	if (a->host.ptr[0] == '/')
 		return connect_path(s, o, a->host, why);
 	*why = "the host name is too long";

@@ -26,6 +26,7 @@ static const struct reason {
 
 struct skips {
 	bool is_strict;
+	bool is_at_start; /* a key that is missing fails the run, and a key that differs does not */
 	pthread_mutex_t lock; /* guards the rest */
 	struct key_list list;
 	uint64_t counts[SKIP_COUNT];
@@ -69,7 +70,8 @@ skips_new(const struct options *o)
 	struct skips *s = allocated(calloc(1, sizeof(*s)));
 
 	key_list_init(&s->list, option_text(o, OPTION_SKIPPED), "--skipped");
-	s->is_strict = option_text(o, OPTION_STRICT) != NULL;
+	s->is_at_start = option_text(o, OPTION_AT_START) != NULL;
+	s->is_strict = !s->is_at_start && option_text(o, OPTION_STRICT) != NULL;
 	for (size_t i = 0; i < SKIP_COUNT; i++)
 		s->names[i] = allocated(json_array());
 	(void)pthread_mutex_init(&s->lock, NULL);
@@ -203,7 +205,7 @@ skips_report(struct skips *s, json_t *result, enum status *status)
 {
 	json_t *skipped = allocated(json_object()), *names = allocated(json_object());
 	char note[NOTE_MAX], count[HUMAN_MAX];
-	uint64_t lost = 0;
+	uint64_t lost = 0, missing = 0;
 
 	for (size_t i = 0; i < SKIP_COUNT; i++) {
 		if (is_skipped(&reasons[i]) || s->counts[i] > 0)
@@ -211,7 +213,9 @@ skips_report(struct skips *s, json_t *result, enum status *status)
 			    reasons[i].name, json_integer((json_int_t)s->counts[i]));
 		if (json_array_size(s->names[i]) > 0)
 			(void)json_object_set(names, reasons[i].name, s->names[i]);
-		lost += reasons[i].loses ? s->counts[i] : 0;
+		lost += reasons[i].loses && i != SKIP_SHORTENED ? s->counts[i] : 0;
+		if (reasons[i].loses && (is_skipped(&reasons[i]) || i == SKIP_EVICTED))
+			missing += s->counts[i];
 	}
 	(void)json_object_set_new(result, "skipped", skipped);
 	(void)json_object_set_new(result, "skipped_keys", names);
@@ -220,6 +224,10 @@ skips_report(struct skips *s, json_t *result, enum status *status)
 		    strerror(s->list.error));
 		fail(result, status, note);
 	}
+	if (s->is_at_start && missing > 0)
+		fail(result, status, "keys were skipped or evicted");
+	if (s->is_strict && s->counts[SKIP_SHORTENED] > 0)
+		fail(result, status, SHORTENED_STRICT);
 	if (s->is_strict && lost > 0) {
 		(void)snprintf(note, sizeof(note),
 		    "--strict: the target lacks the data of %s key%s", human_count(count, lost),

@@ -11,6 +11,10 @@
 #include "ringctl/parsers/item.h"
 #include "ringctl/ringctl.h"
 
+#define SHORTENED_TEXT                                                                             \
+	"TTL above the target's limit of about 17 years; the key expires at that limit"
+#define SHORTENED_STRICT "--strict: the target has shortened TTLs"
+
 struct skips;
 
 /* Creates the file of --skipped, and dies if that fails. O must outlive the result. */

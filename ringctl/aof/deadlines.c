@@ -62,9 +62,11 @@ see_deadline(struct release *r, const struct slice *hash, struct slice name, int
 	const bool is_held = at > (int64_t)HOLD_MS && (hash != NULL || aof_is_held(r->a, name));
 	const uint64_t real = is_held ? (uint64_t)at - HOLD_MS : at > 0 ? (uint64_t)at : UINT64_MAX;
 
+	if (hash == NULL && is_held && (uint64_t)at >= sink_distant_ms(r->a->sink))
+		skips_add(sink_skips(r->a->sink), SKIP_SHORTENED, r->source_db, name);
 	if (hash == NULL && r->latest != 0 && real > r->latest)
 		plan(r, name, NULL, r->latest);
-	else if (is_held)
+	else if (is_held && at < INT64_MAX)
 		plan(r, hash != NULL ? *hash : name, hash != NULL ? &name : NULL, real);
 }
 

@@ -112,6 +112,9 @@ hold_large(struct loader *l, struct import_item *item)
 	replay_note(r, item->database, item->key, item->expires_ms, RDB_TYPE_STRING);
 	if (item->expires_ms != 0)
 		item->expires_ms = replay_deadline(r, item->expires_ms);
+	/* aof_release reports it, unless a command changes it. */
+	if (item->expires_ms > sink_distant_ms(l->a->sink))
+		item->expires_ms = sink_distant_ms(l->a->sink);
 }
 
 static bool

@@ -66,18 +66,22 @@ import_items(const struct options *o, struct file_input *in)
 static json_t *
 import_file(const struct options *o, const char *path, enum status *status)
 {
+	const char *kind = option_text(o, OPTION_AT_START);
 	struct file_input in;
 	json_t *result;
+	bool is_aof;
 
 	if (o->import.has_parallel || o->import.hash != NULL || o->import.user != NULL ||
 	    o->import.tls || o->import.key != NULL)
 		die(STATUS_USAGE,
 		    "--parallel and the --source options apply only to memcached:// and redis://");
-	if (aof_is_directory(path))
+	if (kind == NULL && aof_is_directory(path))
 		return aof_import(o, path, NULL, status);
 	file_input_init(&in, path);
-	result = aof_is_file(path, &in) ? aof_import(o, path, &in, status)
-					: result_of(import_items(o, &in), status);
+	is_aof = kind != NULL ? strcmp(kind, "aof") == 0 : aof_is_file(path, &in);
+	in.is_rdb |= kind != NULL && !is_aof;
+	result =
+	    is_aof ? aof_import(o, path, &in, status) : result_of(import_items(o, &in), status);
 	file_input_fini(&in);
 	return result;
 }

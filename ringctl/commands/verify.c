@@ -58,6 +58,21 @@ print_kind(json_t *result, const char *name, const char *text)
 		    human_count(number, count - shown));
 }
 
+static void
+print_deliveries(json_t *result)
+{
+	const uint64_t count = (uint64_t)number_in(result, "delivery_counts");
+	json_t *keys = json_object_get(result, "delivery_count_keys");
+	char number[HUMAN_MAX];
+
+	if (count > 0)
+		(void)printf(
+		    "note: %s stream%s with other delivery counts, which Redis does not always replicate\n",
+		    human_count(number, count), count == 1 ? "" : "s");
+	for (size_t i = 0; i < json_array_size(keys); i++)
+		(void)printf("  %s\n", json_string_value(json_array_get(keys, i)));
+}
+
 void
 print_verify(json_t *result)
 {
@@ -68,6 +83,7 @@ print_verify(json_t *result)
 #define DIFFERENCE(symbol, name, text) print_kind(result, name, text);
 #include "ringctl/tbl/differences.h"
 #undef DIFFERENCE
+	print_deliveries(result);
 	if (!is_complete && differences == 0 && number_in(result, "source_keys") == 0)
 		return;
 	(void)printf(

@@ -25,6 +25,9 @@ struct applier {
 	uint64_t offset;     /* behind the last command that REPLAY has got */
 	uint32_t database;   /* that the stream has selected */
 
+	uint64_t distant_ms; /* see sink_distant_ms */
+	bool has_left_out;   /* a write since the snapshot, such as one to a migrating slot */
+
 	bool is_writing;     /* see struct crew */
 	bool is_dirty;       /* there is something to confirm */
 	uint64_t flushed_ms; /* when that was last done */

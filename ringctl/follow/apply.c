@@ -1,10 +1,14 @@
 /* ringctl/follow/apply.c: the thread that applies a shard's backlog to the target. */
+#include <sys/eventfd.h>
+
 #include "base/number.h"
 #include "proto/resp/keys.h"
 #include "ringctl/follow/applier.h"
+#include "ringctl/progress.h"
 #include "ringctl/skips.h"
 
 #define FLUSH_MS    50u /* while the backlog does not run empty */
+#define NAMED_MAX   10u /* keys with a shortened TTL */
 #define RESTED_MS   100u
 #define INPUT_BYTES ((size_t)1 << 20) /* that are kept for the next commands */
 
@@ -112,12 +116,15 @@ confirm(struct applier *a)
 	    .as_of_ms = a->chunk.received_ms,
 	    .doubtful = state.doubtful,
 	    .refused = repairs_refused(a->repairs),
-	    .lacks_functions = state.refused_functions > 0};
+	    .lacks_functions = state.refused_functions > 0,
+	    .is_whole = state.doubtful == 0 && state.refused_functions == 0 && !a->has_left_out};
 	c->written_ms = a->written_ms > c->written_ms ? a->written_ms : c->written_ms;
 	if (!state.in_multi)
 		end_writing(a);
 	(void)pthread_cond_broadcast(&c->changed);
 	crew_unlock(c);
+	if (c->acknowledges)
+		(void)eventfd_write(a->shard->confirmed_fd, 1);
 	a->is_dirty = false;
 	a->flushed_ms = monotonic_ms();
 }
@@ -195,6 +202,33 @@ advance(struct applier *a)
 }
 
 static void
+see_getack(struct applier *a)
+{
+	crew_lock(a->shard->crew);
+	if (a->shard->getack_ms == 0)
+		a->shard->getack_ms = a->chunk.received_ms;
+	crew_unlock(a->shard->crew);
+}
+
+static void
+see_deadline(void *applier, uint32_t db, struct slice key, uint64_t before, uint64_t at)
+{
+	const struct applier *a = applier;
+	struct crew *c = a->shard->crew;
+
+	if (at <= a->distant_ms || before > a->distant_ms)
+		return;
+	crew_lock(c);
+	if (++c->totals.shortened <= NAMED_MAX) {
+		json_t *name = skips_key_text(db, key);
+
+		progress_note("shortened %s: " SHORTENED_TEXT, json_string_value(name));
+		json_decref(name);
+	}
+	crew_unlock(c);
+}
+
+static void
 apply_command(struct applier *a, struct slice bytes, const struct command *command)
 {
 	const uint32_t argc = command->resp.argc;
@@ -208,10 +242,14 @@ apply_command(struct applier *a, struct slice bytes, const struct command *comma
 	if (argc == 2 && resp_word_is(argv[0], "select"))
 		(void)number_parse_u32(argv[1], &a->database);
 	a->offset += bytes.len;
-	if (argc > 0 && may_apply(a, command->op, argv, argc))
+	if (argc > 1 && resp_word_is(argv[0], "replconf") && resp_word_is(argv[1], "getack"))
+		see_getack(a);
+	if (argc > 0 && may_apply(a, command->op, argv, argc)) {
 		replay_command(a->replay, argv, argc, a->offset);
-	else
+	} else {
+		a->has_left_out |= argc > 0;
 		advance(a);
+	}
 	a->is_dirty = true;
 	repairs_apply(a);
 }
@@ -255,7 +293,7 @@ restart(struct applier *a)
 {
 	const struct chunk start = a->chunk;
 
-	a->must_restart = false;
+	a->must_restart = a->has_left_out = false;
 	a->generation = 0;
 	a->offset = start.offset;
 	a->database = a->shard->crew->source->url.database;
@@ -326,8 +364,10 @@ applier_run(void *shard)
 {
 	struct applier a = {.shard = shard, .repairs = repairs_new()};
 	const struct crew *c = a.shard->crew;
-	const struct replay_settings settings = {
-	    .has_database = c->source->url.has_database, .database = c->source->url.database};
+	const struct replay_settings settings = {.has_database = c->source->url.has_database,
+	    .database = c->source->url.database,
+	    .see_deadline = see_deadline,
+	    .context = &a};
 
 	a.replay = replay_new(c->o, &settings);
 	replay_set_slots(a.replay, c->is_cluster ? a.shard->slots.bits : NULL);

@@ -13,6 +13,7 @@
 #include "ringctl/follow/start.h"
 #include "ringctl/follow/survey.h"
 #include "ringctl/progress.h"
+#include "ringctl/skips.h"
 
 #define ROUND_MS       100u
 #define DRAIN_ROUND_MS 10u
@@ -39,6 +40,7 @@ struct follower {
 	uint64_t layout;      /* a hash of those slots */
 	uint64_t answered_ms; /* when the source and the target last both answered */
 	bool is_target_down;
+	bool has_warned_of_wait;
 
 	/* For finding other writers in the target. */
 	bool guards;
@@ -64,6 +66,23 @@ primary_of(const struct follower *f, const struct shard *s)
 	return NULL;
 }
 
+/* Needs the crew's lock. A primary also asks for acknowledgements when it shuts down, which only a
+ * later survey shows. */
+static void
+warn_of_wait(struct follower *f, struct shard *s)
+{
+	if (s->getack_ms == 0 || s->getack_ms >= f->survey->asked_ms)
+		return;
+	s->getack_ms = 0;
+	if (f->crew.acknowledges || f->has_warned_of_wait || s->primary.is_shutting_down)
+		return;
+	f->has_warned_of_wait = true;
+	progress_note(
+	    "warning: clients send WAIT to %s. If they wait for all replicas, as Redisson does, "
+	    "each WAIT lasts until its timeout. To avoid that, start again with --flush --acknowledge",
+	    s->primary.server.name);
+}
+
 /* Tells each shard about its primary. Returns how many have one. */
 static unsigned
 inform_shards(struct follower *f)
@@ -81,6 +100,7 @@ inform_shards(struct follower *f)
 			progress_note("%s has replaced %s as a primary", p->state.server.name,
 			    s->primary.server.name);
 		s->primary = p->state;
+		warn_of_wait(f, s);
 		informed++;
 	}
 	crew_unlock(&f->crew);
@@ -409,6 +429,8 @@ supervise(struct follower *f)
 	if (option_text(f->crew.o, OPTION_STRICT) != NULL && f->crew.totals.stripped > 0)
 		crew_fail(
 		    &f->crew, STATUS_REFUSED, "--strict: keys have lost a part of their state");
+	if (option_text(f->crew.o, OPTION_STRICT) != NULL && f->crew.totals.shortened > 0)
+		crew_fail(&f->crew, STATUS_REFUSED, SHORTENED_STRICT);
 }
 
 json_t *

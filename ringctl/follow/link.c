@@ -1,14 +1,15 @@
 /* ringctl/follow/link.c: the thread that is a replica of a shard's primary.
  *
  * It never waits for the target, except to slow down a snapshot that is larger than the backlog. It
- * announces no port and acknowledges offset 0. That keeps the connection alive, but never satisfies
- * a WAIT, and neither Sentinel nor FAILOVER can choose such a replica.
+ * announces no port, and never acknowledges the whole stream of a running primary, so neither Sentinel
+ * nor FAILOVER can choose it.
  */
 #include <errno.h>
 #include <inttypes.h>
 #include <openssl/ssl.h>
 #include <poll.h>
 #include <stdio.h>
+#include <sys/eventfd.h>
 
 #include "ringctl/follow/shard.h"
 #include "ringctl/progress.h"
@@ -29,22 +30,38 @@ struct link {
 	struct replid replid; /* empty until a snapshot has arrived completely */
 	uint64_t offset;      /* of the last byte in the backlog */
 	uint64_t generation;
+	uint64_t acked; /* the last offset that was acknowledged */
 	uint64_t heard_ms, acked_ms;
 	uint64_t attached_ms; /* when the link last worked */
 	unsigned unanswered;
 	bool is_streaming, has_overflowed, has_complained;
 };
 
-/* A primary that shuts down waits until every replica has acknowledged its offset. */
+/* Needs the crew's lock. A primary that shuts down waits until every replica has its offset. For WAIT,
+ * one byte less is enough, because the primary's request for an acknowledgement follows the write. */
+static uint64_t
+offset_to_acknowledge(const struct link *l)
+{
+	const struct shard *s = l->shard;
+	const struct applied *a = &s->applied;
+
+	if (s->primary.is_shutting_down)
+		return l->offset;
+	if (!s->crew->acknowledges || s->crew->status != STATUS_OK)
+		return 0;
+	return a->generation == l->generation && a->is_whole && a->offset > 0 ? a->offset - 1 : 0;
+}
+
 static bool
-acknowledge(struct link *l, bool is_shutting_down)
+acknowledge(struct link *l, uint64_t number)
 {
 	char offset[24];
 	struct session *session = &l->upstream.session;
 	struct slice request;
 
+	l->acked = number;
 	l->acked_ms = monotonic_ms();
-	(void)snprintf(offset, sizeof(offset), "%" PRIu64, is_shutting_down ? l->offset : 0);
+	(void)snprintf(offset, sizeof(offset), "%" PRIu64, number);
 	REDIS_QUEUE(
 	    &l->upstream, SLICE_LITERAL("REPLCONF"), SLICE_LITERAL("ACK"), slice_of_string(offset));
 	request = buffer_bytes(&session->output);
@@ -59,12 +76,13 @@ tend(struct link *l)
 	struct shard *s = l->shard;
 	const uint64_t now = monotonic_ms();
 	const int timeout = s->crew->source->timeout;
-	bool is_obsolete, is_shutting_down;
+	bool is_obsolete;
+	uint64_t offset;
 
 	crew_lock(s->crew);
 	is_obsolete = s->is_stopping || strcmp(s->primary.server.name, l->server.name) != 0 ||
 	    (s->wants_snapshot && s->is_attached);
-	is_shutting_down = s->primary.is_shutting_down;
+	offset = offset_to_acknowledge(l);
 	if (l->is_streaming && s->primary.offset <= l->offset &&
 	    replid_equal(&s->primary.replid, &l->replid))
 		l->heard_ms = now;
@@ -73,22 +91,28 @@ tend(struct link *l)
 		return false;
 	if (now - l->heard_ms > (uint64_t)timeout)
 		return upstream_fail(&l->upstream, STATUS_NO_SERVER, "no data for %d ms", timeout);
-	return !l->is_streaming || now - l->acked_ms < ACK_MS || acknowledge(l, is_shutting_down);
+	if (!l->is_streaming || (offset <= l->acked && now - l->acked_ms < ACK_MS))
+		return true;
+	return acknowledge(l, offset);
 }
 
 static bool
 await_input(struct link *l)
 {
 	const struct session *session = &l->upstream.session;
-	struct pollfd readable = {.fd = session->channel.fd, .events = POLLIN};
+	struct pollfd fds[] = {{.fd = session->channel.fd, .events = POLLIN},
+	    {.fd = l->shard->confirmed_fd, .events = POLLIN}};
+	eventfd_t count;
 
 	while (tend(l)) {
 		if (session->at < session->input.len ||
 		    (session->channel.ssl != NULL && SSL_has_pending(session->channel.ssl)) ||
-		    poll(&readable, 1, POLL_MS) > 0) {
+		    (poll(fds, 2, POLL_MS) > 0 && fds[0].revents != 0)) {
 			l->heard_ms = monotonic_ms();
 			return true;
 		}
+		if (fds[1].revents != 0)
+			(void)eventfd_read(fds[1].fd, &count);
 	}
 	return false;
 }

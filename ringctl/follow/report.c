@@ -7,6 +7,7 @@
 
 #include "ringctl/follow/follow.h"
 #include "ringctl/progress.h"
+#include "ringctl/skips.h"
 
 #define PERIOD_MS    1000u
 #define PRINTED_KEYS 10u
@@ -86,13 +87,13 @@ report_summary(const struct crew *c, const struct lag *last, uint64_t millisecon
 {
 	const struct totals *t = &c->totals;
 
-	return json_pack("{s:s, s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:O, s:I, s:O}",
+	return json_pack("{s:s, s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:O, s:I, s:O}",
 	    "state", "stopped", "complete", c->status == STATUS_OK, "other_writers", c->is_switched,
 	    "imported", (json_int_t)t->keys, "commands", (json_int_t)t->commands, "repaired",
 	    (json_int_t)t->repairs, "snapshots", (json_int_t)t->snapshots, "resumed",
-	    (json_int_t)t->resumes, "stripped", (json_int_t)t->stripped, "doubtful",
-	    (json_int_t)last->doubtful, "doubtful_keys", c->doubtful_keys, "milliseconds",
-	    (json_int_t)milliseconds, "errors", c->errors);
+	    (json_int_t)t->resumes, "stripped", (json_int_t)t->stripped, "ttls_shortened",
+	    (json_int_t)t->shortened, "doubtful", (json_int_t)last->doubtful, "doubtful_keys",
+	    c->doubtful_keys, "milliseconds", (json_int_t)milliseconds, "errors", c->errors);
 }
 
 static void
@@ -128,15 +129,18 @@ print_doubtful(json_t *keys)
 void
 follow_print(json_t *result)
 {
-	char imported[HUMAN_MAX], commands[HUMAN_MAX], duration[HUMAN_MAX];
+	char keys[HUMAN_MAX], commands[HUMAN_MAX], duration[HUMAN_MAX];
 
 	(void)printf("the copy is %s: %s keys from snapshots and %s commands in %s\n",
 	    json_is_true(json_object_get(result, "complete")) ? "complete" : "NOT complete",
-	    human_count(imported, (uint64_t)number_in(result, "imported")),
+	    human_count(keys, (uint64_t)number_in(result, "imported")),
 	    human_count(commands, (uint64_t)number_in(result, "commands")),
 	    human_duration(duration, (uint64_t)(number_in(result, "milliseconds") + 999) / 1000));
 	print_count(result, "resumed", "the stream continued after a broken link or a failover");
 	print_count(result, "stripped", "keys imported without state that Ringcache does not have");
+	if (number_in(result, "ttls_shortened") > 0)
+		(void)printf("shortened %s: " SHORTENED_TEXT "\n",
+		    human_count(keys, (uint64_t)number_in(result, "ttls_shortened")));
 	print_count(result, "doubtful", "keys that may be missing or wrong in the target");
 	print_doubtful(json_object_get(result, "doubtful_keys"));
 }

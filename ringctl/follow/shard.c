@@ -1,8 +1,11 @@
 /* ringctl/follow/shard.c: see shard.h. */
 #include "ringctl/follow/shard.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 #include "ringctl/progress.h"
 
@@ -11,6 +14,7 @@ crew_init(struct crew *c, const struct options *o, const struct upstream_setting
 {
 	*c = (struct crew){.o = o,
 	    .source = source,
+	    .acknowledges = option_text(o, OPTION_ACKNOWLEDGE) != NULL,
 	    .errors = allocated(json_array()),
 	    .doubtful_keys = allocated(json_array())};
 	(void)pthread_mutex_init(&c->lock, NULL);
@@ -78,6 +82,8 @@ shard_new(struct crew *c, const struct primary_state *primary, const struct slot
 	    .primary = *primary,
 	    .current_ms = monotonic_ms(),
 	    .wants_snapshot = true};
+	if ((s->confirmed_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0)
+		die(STATUS_REFUSED, "cannot create an eventfd: %s", strerror(errno));
 	if ((error = pthread_create(&s->link, NULL, link_run, s)) != 0 ||
 	    (error = pthread_create(&s->applier, NULL, applier_run, s)) != 0)
 		die(STATUS_REFUSED, "cannot start a thread: %s", strerror(error));
@@ -99,6 +105,7 @@ shard_free(struct shard **s)
 	shard_stop(*s);
 	(void)pthread_join((*s)->link, NULL);
 	(void)pthread_join((*s)->applier, NULL);
+	(void)close((*s)->confirmed_fd);
 	backlog_free(&(*s)->backlog);
 	free(*s);
 	*s = NULL;

@@ -28,6 +28,7 @@ struct totals {
 	uint64_t snapshots, resumes;
 	uint64_t keys, stripped; /* of snapshots */
 	uint64_t commands, repairs;
+	uint64_t shortened; /* TTLs */
 };
 
 /* What all shards share. */
@@ -35,6 +36,7 @@ struct crew {
 	const struct options *o;
 	const struct upstream_settings *source;
 	bool is_cluster;
+	bool acknowledges; /* --acknowledge */
 	bool has_old_keys; /* the first snapshot of a new shard must delete keys */
 
 	pthread_mutex_t lock;   /* guards the rest, and the marked fields of all shards */
@@ -69,6 +71,7 @@ struct applied {
 	uint64_t doubtful;   /* keys */
 	uint64_t refused;    /* those of them whose repair has failed */
 	bool lacks_functions;
+	bool is_whole; /* the target has every write before OFFSET */
 };
 
 struct shard {
@@ -77,6 +80,7 @@ struct shard {
 	bool has_keys;      /* in the target, possibly; for the applier */
 	struct backlog *backlog;
 	pthread_t link, applier;
+	int confirmed_fd; /* an eventfd, with which the applier wakes the link for --acknowledge */
 
 	/* Under the crew's lock. The main thread writes these. */
 	struct primary_state primary;
@@ -84,6 +88,8 @@ struct shard {
 	uint64_t current_ms; /* when the shard last had the primary's offset */
 
 	/* Any thread writes these. */
+	uint64_t
+	    getack_ms; /* when the primary asked for an acknowledgement; 0 once that is handled */
 	bool wants_snapshot;
 	unsigned attempts; /* snapshots since the shard last had the primary's offset */
 

@@ -165,6 +165,7 @@ snapshot_load(struct applier *a)
 
 	lenient.texts[OPTION_STRICT] = NULL;
 	sink = sink_new(&lenient);
+	a->distant_ms = sink_distant_ms(sink);
 	l->applier = a;
 	l->notes = allocated(json_object());
 	sink_lane_init(&l->lane, sink);

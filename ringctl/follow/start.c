@@ -32,6 +32,8 @@ follow_check_options(const struct options *o, const char *source)
 	if (option_text(o, OPTION_FOLLOW) == NULL) {
 		if (option_text(o, OPTION_FLUSH) != NULL || option_text(o, OPTION_SPOOL) != NULL)
 			die(STATUS_USAGE, "--flush and --spool require --follow");
+		if (option_text(o, OPTION_ACKNOWLEDGE) != NULL)
+			die(STATUS_USAGE, "--acknowledge requires --follow");
 		return;
 	}
 	if (!url_has_scheme(text) || (url_parse(text, &url) == NULL && url.protocol != URL_REDIS))

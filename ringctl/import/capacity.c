@@ -4,6 +4,11 @@
 #define DEFAULT_ITEM_MAX (1u << 20)
 #define ITEM_OVERHEAD    56u /* what -I counts for a header, as in memcached */
 
+/* A node before 0.5.0 does not report its latest expiry. Its clock ends after 17 years, of which its
+ * journal may have used a part. */
+#define ASSUMED_SECONDS (UINT64_C(16) * 365 * 86400)
+#define SKEW_SECONDS    5u
+
 struct inquiry {
 	const struct fleet *fleet;
 	struct answer {
@@ -48,6 +53,15 @@ key_max_of(const struct answer *a)
 	return a->cluster != NULL && ceiling / 2 < limit ? ceiling / 2 : limit;
 }
 
+static uint64_t
+distant_ms_of(json_t *stats)
+{
+	const uint64_t assumed =
+	    realtime_ms() / 1000 - figure(stats, "uptime", 0) + ASSUMED_SECONDS;
+
+	return (figure(stats, "latest_expiry", assumed) - SKEW_SECONDS) * 1000;
+}
+
 static void
 add_node(struct capacity *c, struct slice name, const struct answer *a)
 {
@@ -60,6 +74,8 @@ add_node(struct capacity *c, struct slice name, const struct answer *a)
 	    : items;
 	c->item_max = c->is_known && c->item_max < item_max ? c->item_max : item_max;
 	c->key_max = c->key_max < key_max ? c->key_max : key_max;
+	if (!c->is_known || distant_ms_of(a->stats) < c->distant_ms)
+		c->distant_ms = distant_ms_of(a->stats);
 	c->has_scripts |= strcmp(string_in(a->settings, "scripts"), "yes") == 0;
 	c->lacks_scripts |= strcmp(string_in(a->settings, "scripts"), "no") == 0;
 	c->is_known = true;
@@ -75,6 +91,7 @@ capacity_init(struct capacity *c, const struct fleet *fleet)
 
 	*c = (struct capacity){.item_max = DEFAULT_ITEM_MAX,
 	    .key_max = UINT64_MAX,
+	    .distant_ms = distant_ms_of(NULL),
 	    .copies = 1,
 	    .evictions = allocated(json_object())};
 	if (fleet == NULL)

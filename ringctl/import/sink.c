@@ -70,6 +70,9 @@ sink_new(const struct options *o)
 	}
 	s->has_target = fleet_try(&s->fleet, o, &why);
 	capacity_init(&s->before, s->has_target ? &s->fleet : NULL);
+	if (o->import.max_ttl > 0 &&
+	    realtime_ms() + o->import.max_ttl * UINT64_C(1000) < s->before.distant_ms)
+		s->before.distant_ms = UINT64_MAX;
 	s->fit = s->has_target ? fit_new(&s->fleet, false) : NULL;
 	if (o->dry_run)
 		s->pools = shared_pools_new(s->has_target ? &s->fleet : NULL);
@@ -251,6 +254,8 @@ sink_put(struct sink_lane *lane, const struct import_item *item, struct writer_r
 	}
 	if ((s->o->dry_run || lane->rivals != NULL) && !examine(lane, item, &stored))
 		return false;
+	if (item->expires_ms > sink_distant_ms(s))
+		skips_add(s->skips, SKIP_SHORTENED, item->database, item->key);
 	if (lane->writer != NULL)
 		put_with_tail(lane->writer, stored,
 		    item->is_redis ? key_tail(database_of(s, item), item->key) : SLICE_LITERAL(""));
@@ -367,6 +372,12 @@ bool
 sink_has_target(const struct sink *s)
 {
 	return s->has_target;
+}
+
+uint64_t
+sink_distant_ms(const struct sink *s)
+{
+	return s->before.distant_ms;
 }
 
 struct skips *

@@ -76,6 +76,10 @@ void sink_skip_key(struct sink *s, enum skip why, unsigned database, struct slic
 /* Whether the target has answered. Only a dry run goes on without it. */
 bool sink_has_target(const struct sink *s);
 
+/* Returns the Unix time in milliseconds after which an expiry counts as shortened: never, if --max-ttl
+ * ends earlier. */
+uint64_t sink_distant_ms(const struct sink *s);
+
 /* Returns the skips that become part of the result. */
 struct skips *sink_skips(struct sink *s);
 

@@ -69,6 +69,9 @@ void replay_see_script(struct replay *r, struct slice text);
 
 /* ---------------------------------------------------------------- replay.c */
 
+/* Calls settings.see_deadline, before KEY of the source's DB gets the deadline AT. */
+void replay_show_deadline(const struct replay *r, uint32_t db, struct slice key, uint64_t at);
+
 void replay_lose(struct replay *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

@@ -192,12 +192,21 @@ replay_command(struct replay *r, const struct slice *argv, uint32_t argc, uint64
 /* ---------------------------------------------------------------- deadlines */
 
 void
+replay_show_deadline(const struct replay *r, uint32_t db, struct slice key, uint64_t at)
+{
+	if (at != DEADLINE_NONE && r->settings.see_deadline != NULL)
+		r->settings.see_deadline(r->settings.context, db, key,
+		    expiries_get(&r->expiries, key_hash(replay_target_db(r, db), key)).at, at);
+}
+
+void
 replay_note(struct replay *r, uint32_t db, struct slice key, uint64_t expires_ms, unsigned rdb_type)
 {
 	const struct deadline deadline = {
 	    expires_ms != 0 ? replay_deadline(r, expires_ms) : DEADLINE_NONE,
 	    translate_type_has_fields(rdb_type)};
 
+	replay_show_deadline(r, db, key, deadline.at);
 	expiries_set(&r->expiries, key_hash(replay_target_db(r, db), key), deadline);
 }
 

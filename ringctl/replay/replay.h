@@ -40,6 +40,12 @@ struct replay_settings {
 	/* NULL, or the target's database for each of the source's at the start. SWAPDB then changes this
 	 * order, which must end as 0, 1, 2 and so on. Otherwise SWAPDB makes the replay `lost`. */
 	const uint8_t *order;
+
+	/* NULL, or is told of each deadline AT of a key, from a command or from replay_note. BEFORE is the
+	 * key's previous deadline, or in the past if it had none or that is unknown. */
+	void (*see_deadline)(
+	    void *context, uint32_t db, struct slice key, uint64_t before, uint64_t at);
+	void *context;
 };
 
 /* Connects to the target, and writes nothing. O must outlive the replayer. Freeing one drops what

@@ -239,6 +239,8 @@ replay_step(void *replay, const struct step *step)
 	struct replay *r = replay;
 	const unsigned db = step->kind != STEP_GLOBAL ? replay_enter(r, r->db) : NO_DATABASE;
 
+	if (db != NO_DATABASE && step->deadline != DEADLINE_NONE)
+		replay_show_deadline(r, r->db, step->argv[1], step->deadline);
 	if (step->kind == STEP_GLOBAL)
 		replay_global(r, step);
 	else if (step->kind == STEP_TRANSFER)

@@ -5,9 +5,8 @@
 #include "proto/resp/keys.h"
 #include "proto/resp/rdb.h"
 
-#define EXTRA_WORDS  4u                 /* that a step can have more than its command */
-#define DEADLINE_MAX (INT64_C(1) << 45) /* the year 3084; fields accept no more than 2^46 */
-#define WORD(text)   SLICE_LITERAL(text)
+#define EXTRA_WORDS 4u /* that a step can have more than its command */
+#define WORD(text)  SLICE_LITERAL(text)
 
 /* A command, and the step that is being built from it. */
 struct job {
@@ -37,9 +36,10 @@ translate_type_has_fields(unsigned rdb_type)
 uint64_t
 translate_deadline(const struct translator *t, int64_t at)
 {
-	const uint64_t sane = (uint64_t)(at < 1 ? 1 : at > DEADLINE_MAX ? DEADLINE_MAX : at);
+	const uint64_t sane = (uint64_t)(at < 1 ? 1 : at);
+	const uint64_t held = (sane > t->floor_ms ? sane : t->floor_ms) + t->hold_ms;
 
-	return (sane > t->floor_ms ? sane : t->floor_ms) + t->hold_ms;
+	return held < INT64_MAX ? held : INT64_MAX;
 }
 
 /* ---------------------------------------------------------------- building steps */
@@ -92,13 +92,14 @@ is(const struct job *j, uint32_t i, const char *lower)
 static bool
 read_time(const struct job *j, uint32_t i, unsigned form, uint64_t *at)
 {
-	int64_t n;
+	int64_t n, ms;
 
 	if (i >= j->argc || !number_parse_i64(j->argv[i], &n))
 		return false;
-	n = n > DEADLINE_MAX ? DEADLINE_MAX : n < -DEADLINE_MAX ? -DEADLINE_MAX : n;
-	n *= form & TIME_SECONDS ? 1000 : 1;
-	*at = translate_deadline(j->t, n + (form & TIME_RELATIVE ? (int64_t)j->t->now_ms : 0));
+	if (__builtin_mul_overflow(n, form & TIME_SECONDS ? 1000 : 1, &ms) ||
+	    __builtin_add_overflow(ms, form & TIME_RELATIVE ? (int64_t)j->t->now_ms : 0, &ms))
+		ms = n < 0 ? 0 : INT64_MAX;
+	*at = translate_deadline(j->t, ms);
 	return true;
 }
 

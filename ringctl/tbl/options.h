@@ -66,6 +66,10 @@ LONG_OPTION(FLUSH, "flush", NULL, "import",
     "import --follow: first delete all keys in the target's databases, to start again")
 LONG_OPTION(SPOOL, "spool", "SIZE", "import",
     "import --follow: the most data that may wait for the target in $TMPDIR (default: 8g)")
+LONG_OPTION(ACKNOWLEDGE, "acknowledge", NULL, "import",
+    "import --follow: count for the source's WAIT once the target has confirmed a write")
+LONG_OPTION(AT_START, "at-start", "rdb|aof", "import",
+    "import: only for ringcached, which loads Redis' files this way at its first start")
 LONG_OPTION(DIFFERENCES, "differences", "FILE", "verify",
     "verify: write every key that differs to FILE, as JSON Lines")
 LONG_OPTION(TTL_TOLERANCE, "ttl-tolerance", "SECONDS", "verify",

@@ -23,6 +23,7 @@ SKIP(NO_MEMORY,  "no_memory",   "skipped", true,  "the target or its pool is ful
 SKIP(INVALID,    "invalid",     "skipped", true,  "invalid line")
 SKIP(NOT_REPLAYED, "not_replayed", "skipped", true, "a command of the AOF could not be applied to it")
 SKIP(STRIPPED,   "stripped",    "stripped", true, "imported without state that Ringcache does not have")
+SKIP(SHORTENED,  "ttls_shortened", "shortened", true, SHORTENED_TEXT)
 SKIP(FLAGS,      "flags_lost",  "stripped", true, "exported without its memcached flags, which only JSON Lines and memcached keep")
 SKIP(FIELD_TTLS, "field_ttls_lost", "stripped", true, "exported without the TTLs of its fields; they need --release=redis-7.4 or --release=valkey-9")
 SKIP(PENDING,    "pending_lost", "stripped", true, "exported without the pending entries of deleted messages, which only RESTORE or a file can carry")

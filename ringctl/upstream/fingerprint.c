@@ -92,8 +92,10 @@ add_to_stream(struct fingerprint *f, const struct rdb_event *e, struct owners *o
 		owners->group = mix(RDB_GROUP, e->name);
 		f->details += mix_numbers(owners->group, id.ms, id.seq);
 	} else if (e->kind == RDB_PENDING) {
-		f->details +=
-		    mix_numbers(mix_numbers(owners->group + 1, id.ms, id.seq), e->n.count, 0);
+		const uint64_t entry = mix_numbers(owners->group + 1, id.ms, id.seq);
+
+		f->details += entry;
+		f->deliveries += mix_numbers(entry, e->n.count, 0);
 	} else if (e->kind == RDB_CONSUMER) {
 		/* It counts only through its entries: Redis does not replicate one that only polls. */
 		owners->consumer = mix(owners->group + 2, e->name);
@@ -175,16 +177,14 @@ fingerprint_compare_content(
 								    : DIFFERENCE_NONE;
 }
 
-/* Whether one side has an expiry that the other cannot hold. Ringcache shortens it to 17 years of
- * uptime, and the protocol of memcached to January 2038. */
+/* Whether one side has an expiry beyond January 2038, which the protocol of memcached cannot hold. */
 static bool
-is_shortened(uint64_t ours, uint64_t theirs, const struct tolerance *t, uint64_t now_ms)
+is_beyond_memcached(uint64_t ours, uint64_t theirs, const struct tolerance *t)
 {
-	const uint64_t decade_ms = UINT64_C(3650) * 86400000, last_ms = INT32_MAX * UINT64_C(1000);
+	const uint64_t last_ms = INT32_MAX * UINT64_C(1000);
 	const uint64_t earlier = ours < theirs ? ours : theirs;
 
-	return (earlier == ours && ours > now_ms + decade_ms) ||
-	    (earlier + t->expiry_ms >= last_ms && earlier <= last_ms + t->expiry_ms);
+	return earlier + t->expiry_ms >= last_ms && earlier <= last_ms + t->expiry_ms;
 }
 
 static bool
@@ -195,7 +195,7 @@ expire_alike(const struct fingerprint *source, const struct fingerprint *cluster
 
 	if (ours == 0)
 		return theirs == 0;
-	if (theirs != 0 && is_shortened(ours, theirs, t, now_ms))
+	if (theirs != 0 && is_beyond_memcached(ours, theirs, t))
 		return true;
 	if (theirs != 0 && ours > theirs + t->expiry_ms)
 		return false;

@@ -34,8 +34,9 @@ struct fingerprint {
 
 	/* 0 for a string. */
 	uint64_t members;
-	uint64_t details; /* a digest of the deadlines of a hash, or of the groups of a stream */
-	uint64_t lasting; /* a digest of the fields that do not expire within an hour */
+	uint64_t details;    /* a digest of the deadlines of a hash, or of the groups of a stream */
+	uint64_t lasting;    /* a digest of the fields that do not expire within an hour */
+	uint64_t deliveries; /* a digest of the delivery counts, which are no difference */
 	uint64_t first_deadline_ms, last_deadline_ms;
 };
 

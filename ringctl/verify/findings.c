@@ -12,7 +12,8 @@ static const char *const names[] = {
 void
 findings_init(struct findings *f, const struct options *o)
 {
-	*f = (struct findings){.keys = allocated(json_array())};
+	*f = (struct findings){
+	    .keys = allocated(json_array()), .redelivered_keys = allocated(json_array())};
 	key_list_init(&f->list, option_text(o, OPTION_DIFFERENCES), "--differences");
 }
 
@@ -43,6 +44,20 @@ findings_add(struct findings *f, enum difference kind, const struct pair *pair, 
 	json_decref(line);
 }
 
+/* Redis does not replicate it if a consumer reads its pending entries again. */
+void
+findings_add_equal(struct findings *f, const struct pair *pair)
+{
+	const struct fingerprint *source = &pair->sides[SIDE_SOURCE],
+				 *cluster = &pair->sides[SIDE_CLUSTER];
+
+	if (source->type != cluster->type || source->deliveries == cluster->deliveries)
+		return;
+	if (++f->redelivered <= SHOWN_MAX)
+		(void)json_array_append_new(
+		    f->redelivered_keys, skips_key_text(pair->database, pair->key));
+}
+
 int
 findings_report(struct findings *f, json_t *result)
 {
@@ -56,5 +71,8 @@ findings_report(struct findings *f, json_t *result)
 	(void)json_object_set_new(result, "differences", json_integer((json_int_t)total));
 	(void)json_object_set_new(result, "counts", counts);
 	(void)json_object_set_new(result, "keys", f->keys);
+	(void)json_object_set_new(
+	    result, "delivery_counts", json_integer((json_int_t)f->redelivered));
+	(void)json_object_set_new(result, "delivery_count_keys", f->redelivered_keys);
 	return key_list_fini(&f->list);
 }

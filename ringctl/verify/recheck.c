@@ -144,8 +144,8 @@ judge(struct recheck *r, unsigned database, size_t i)
 	    &s->sides[SIDE_SOURCE], &s->sides[SIDE_CLUSTER], &r->v->tolerance, now);
 
 	if (kind == DIFFERENCE_NONE)
-		return;
-	if (has_changed && r->pass < PASSES)
+		findings_add_equal(&r->v->findings, &pair);
+	else if (has_changed && r->pass < PASSES)
 		enqueue(r, database, pair.key, s);
 	else if (has_changed && s->has_changed[SIDE_SOURCE] && s->has_changed[SIDE_CLUSTER])
 		findings_add(&r->v->findings, DIFFERENCE_CHANGING, &pair, now);

@@ -79,6 +79,8 @@ visit(void *join, const struct pair *pair)
 
 	for (enum side side = SIDE_SOURCE; side < SIDES && !is_library; side++)
 		v->keys[side] += pair->sides[side].type != FINGERPRINT_ABSENT;
+	if (kind == DIFFERENCE_NONE)
+		findings_add_equal(&v->findings, pair);
 	if (kind == DIFFERENCE_NONE ||
 	    (kind == DIFFERENCE_EXTRA &&
 		(v->status != STATUS_OK || (is_library && !v->has_libraries))))

@@ -29,6 +29,10 @@ struct findings {
 	struct key_list list;
 	uint64_t counts[DIFFERENCE_COUNT];
 	json_t *keys; /* the first of each kind */
+
+	/* Streams that differ only in their delivery counts, and the names of the first. */
+	uint64_t redelivered;
+	json_t *redelivered_keys;
 };
 
 struct verification {
@@ -64,10 +68,12 @@ struct recheck *recheck_new(struct verification *v);
 void recheck_add(struct recheck *r, const struct pair *pair);
 void recheck_finish(struct recheck **r);
 
-/* findings.c. findings_report adds them to RESULT, frees them, and returns 0 or the file's errno. */
+/* findings.c. findings_report adds them to RESULT, frees them, and returns 0 or the file's errno.
+ * findings_add_equal takes the keys without a difference. */
 void findings_init(struct findings *f, const struct options *o);
 void findings_add(
     struct findings *f, enum difference kind, const struct pair *pair, uint64_t now_ms);
+void findings_add_equal(struct findings *f, const struct pair *pair);
 int findings_report(struct findings *f, json_t *result);
 
 #endif

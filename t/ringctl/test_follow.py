@@ -100,10 +100,38 @@ def snapshot_stream_and_broken_links(target, chance):
                 source.pipeline([*every_type("later:"), ("SELECT", 6), ("FLUSHDB",), ("SET", "moved", 1), ("MOVE", "moved", 5),
                                  ("EVAL", "redis.call('INCR', KEYS[1])", 1, "scripted")])
             assert source.pipeline([("SET", "waited", 1), ("WAIT", 1, 400)])[1] == 0
-            summary = follower.finish()
+            summary = follower.finish(says="warning: clients send WAIT")
         assert (summary["snapshots"], summary["resumed"], summary["doubtful"]) == (1, sized(2, 30), 0), summary
         assert_copy(target, source, databases=(0, 5, 6))
         testlib.wait_for_value(lambda: source.info("connected_slaves"), "0", "replicas")
+
+
+def wait_counts_what_the_target_has_confirmed(target, _):
+    with Redis() as source, Follower(target.port, source.url, "--acknowledge") as follower, Resp(source.port) as client:
+        def waited(milliseconds, *words):
+            return client.pipeline([words, ("WAIT", 1, milliseconds)])[1]
+        follower.wait_state("synced")
+        for n in range(1, 20):
+            assert waited(0, "INCR", "n") == 1 and ask(target, "GET", "n") == b"%d" % n
+        with target.standing_still():
+            assert waited(100, "INCR", "n") == 0
+        assert waited(100, "SET", "refused", bytes(2 << 20)) == 0
+        assert waited(0, "DEL", "refused") == 1
+        assert client.call("FAILOVER", "TIMEOUT", 100) == "OK"
+        source.wait_output("Replica never caught up")
+        follower.finish()
+        assert "WAIT" not in follower.output()
+
+
+def distant_expiries_are_named(target, _):
+    century = 100 * 365 * 86400
+    with Redis() as source:
+        source.pipeline([("SETEX", "early", century, 1), ("SETEX", "near", century // 10, 1)])
+        with Follower(target.port, source.url, "--strict") as follower:
+            follower.wait_output("shortened early: TTL")
+            source.pipeline([("SET", "late", 1), ("EXPIRE", "late", century), ("EXPIRE", "early", century)])
+            follower.wait_output("shortened late: TTL")
+            assert follower.finish(1, "--strict: the target has shortened TTLs")["ttls_shortened"] == 2
 
 
 def new_snapshot_drops_deleted_keys(target, _):
@@ -360,6 +388,7 @@ def a_source_that_shuts_down_does_not_wait(target, _):
         assert source.stop() == 0
         follower.wait_state("disconnected")
         follower.finish(3, "gave up")
+        assert "WAIT" not in follower.output()
 
 
 # ---------------------------------------------------------------- faults of the target
@@ -502,6 +531,7 @@ def short_ttls_and_faults_under_load(target, chance):
 
 
 STORIES = [snapshot_stream_and_broken_links, new_snapshot_drops_deleted_keys, failover_of_the_source,
+           wait_counts_what_the_target_has_confirmed, distant_expiries_are_named,
            ttls_that_are_refreshed_while_the_stream_lags, refused_values_are_named, evictions_end_the_run,
            a_target_that_forbids_flushes, a_full_target_that_does_not_evict, expiry_and_readers_are_no_writers,
            repointing_first_keeps_refreshed_sessions, a_stray_write_is_no_switch, the_source_may_go_after_the_switch,

@@ -98,6 +98,15 @@ class Model(Case):
 
 
 class Files(Case):
+    def test_distant_expiries(self):
+        """Only what is too distant at the end of the log counts. Fields have no limit."""
+        century, times = 100 * 365 * 86400, [5000000000000, 2**48 - 1, 2**63 - 1]
+        log = log_of(*[f"SETEX {key} {century} v" for key in ("old", "deleted", "persisted")], "RENAME old new", "DEL deleted", "PERSIST persisted",
+                     f"SET last v PXAT {2**63 - 1}", f"SETEX near {century // 10} v", *[f"HSETEX h PXAT {at} FIELDS 1 {at} v" for at in times])
+        self.assertEqual(sorted(self.import_log(log, "--strict", status=1)["skipped_keys"]["ttls_shortened"]), ["last", "new"])
+        self.assertEqual(self.client.call("HPEXPIRETIME", "h", "FIELDS", 3, *times), times)
+        self.assertGreater(self.client.call("TTL", "last"), century // 10)
+
     def test_every_way_to_name_the_log(self):
         with logging_redis("--appendfilename", "my log.aof", "--appenddirname", "logs") as redis:
             redis.pipeline([*every_type(large=20), ("FUNCTION", "LOAD", LIBRARY % ("a", "a"))])

@@ -55,7 +55,7 @@ CHANGES = [
     ("stream", None, [("XGROUP", "DELCONSUMER", K, "g", "bob")]),
     ("stream", "groups", [("XACK", K, "g", "1-1")]),
     ("stream", "groups", [("XCLAIM", K, "g", "bob", 0, "1-1", "JUSTID")]),
-    ("stream", "groups", [("XCLAIM", K, "g", "ada", 0, "1-1", "RETRYCOUNT", 7)]),
+    ("stream", None, [("XCLAIM", K, "g", "ada", 0, "1-1", "RETRYCOUNT", 7)]),
     ("hll", None, [("PFCOUNT", K)]),
     ("set", None, [("DEL", K), ("SADD", K, "b", "a")]),
     ("stream", None, [("XCLAIM", K, "g", "ada", 0, "1-1", "TIME", 5, "JUSTID")]),
@@ -177,15 +177,24 @@ class Verify(Case):
     def test_distant_expiries(self):
         times = {"20 years": LATER + 20 * 365 * 86400000, "300 years": LATER + 9999999999000, "the last": 2**63 - 1}
         source = self.source([("SET", key, "v", "PXAT", at) for key, at in times.items()])
+        source.pipeline([("SET", "just fits", "v", "EXAT", int(self.server.stats()["latest_expiry"]) - 60)])
         for argument in source.url, self.saved(source):
             self.cluster.call("FLUSHALL")
-            self.run_import("--strict", argument)
-            self.verify(argument)
+            self.assertIn("would have shortened 3: TTL", self.ringctl("import", "--dry-run", argument, status=0).stdout)
+            self.ringctl("import", "--dry-run", "--strict", "--max-ttl=1h", argument, status=0)
+            result = json.loads(self.ringctl("-j", "import", "--strict", argument, status=1).stdout)
+            self.assertEqual((result["imported"], set(result["skipped_keys"]["ttls_shortened"])), (4, set(times)))
+            self.verify(argument, finds=dict.fromkeys(times, "expiry"))
         old = url("memcached", self.memcached())
         self.ringctl("export", old, status=0)
         self.verify(old)
-        self.cluster.pipeline([("PERSIST", "20 years"), ("EXPIRE", "the last", 365 * 86400)])
-        self.verify(argument, finds={"20 years": "expiry", "the last": "expiry"})
+
+    def test_delivery_counts_are_a_note(self):
+        source = self.source(with_key("jobs", ORIGINALS["stream"]))
+        self.run_import(source.url)
+        self.assertEqual(self.verify(source.url)["delivery_counts"], 0)
+        source.pipeline([("XREADGROUP", "GROUP", "g", "ada", "STREAMS", "jobs", 0)])
+        self.assertRegex(self.ringctl("verify", source.url, status=0).stdout, "^note: 1 stream with other delivery counts.*\n  jobs\nno differences")
 
     def test_what_redis_would_not_load_is_no_difference(self):
         empty_set, expired_module = b"\2\1s\0", b"\xfc" + (1000).to_bytes(8, "little") + b"\7\1m\1\0"

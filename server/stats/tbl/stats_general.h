@@ -76,6 +76,8 @@ STAT(memory_ceiling_bytes, GAUGE, "bytes", store.memory_ceiling,
     "item memory that replication and the load of a journal may use (--memory-ceiling), or 0")
 STAT(memory_above_limit_bytes, GAUGE, "bytes", store.memory_above_limit,
     "item memory in use above the memory limit")
+STAT(latest_expiry, GAUGE, "seconds", (uint64_t)(clock_epoch_ms(server->clock) / 1000) + STORE_EXPTIME_MAX,
+    "Unix time to which a later expiry of a key is shortened")
 STAT(reserve_bytes, GAUGE, "bytes", store.reserve_bytes,
     "memory with which admitted transactions can finish in a full pool")
 STAT(reserve_used_bytes, GAUGE, "bytes", store.reserve_used, "the part of that reserve in use")
