@@ -23,7 +23,7 @@ awaits_disk(struct worker *w, enum journal_state state)
 	}
 	if (*since == 0)
 		*since = worker_clock_ms(w);
-	return worker_clock_ms(w) - *since < w->server->settings->failover_wait;
+	return worker_clock_ms(w) - *since < load_relaxed(&w->server->settings->failover_wait);
 }
 
 /* A pop begins to wait earlier than other writes. */

@@ -3,6 +3,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -67,6 +68,12 @@ journal_look_for(const char *directory)
 		found = slice_has_prefix(slice_of_string(entry->d_name), "journal-");
 	(void)closedir(list);
 	return found ? JOURNAL_FOUND : JOURNAL_ABSENT;
+}
+
+bool
+journal_owns_file(const char *name)
+{
+	return fnmatch("journal-[0-9]*[0-9].log", name, 0) == 0 || strcmp(name, MARKER_NAME) == 0;
 }
 
 bool

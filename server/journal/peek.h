@@ -25,4 +25,7 @@ enum journal_presence journal_look_for(const char *directory);
 /* Whether DIRECTORY was last used with --durable. False if that cannot be seen. */
 bool journal_is_marked_durable(const char *directory);
 
+/* Whether a file called NAME is a part of a journal. */
+bool journal_owns_file(const char *name);
+
 #endif

@@ -18,9 +18,12 @@ server_main_libmain_a_SOURCES = \
 	server/main/redis_conf/syntax.c server/main/redis_conf/syntax.h \
 	server/main/redis_conf/tbl/directives.h \
 	server/main/redis_conf/translate.c \
+	server/main/redis_data/choose.c server/main/redis_data/choose.h \
+	server/main/redis_data/importer.c server/main/redis_data/importer.h \
+	server/main/redis_data/state.c server/main/redis_data/state.h \
 	server/main/sources.c server/main/sources.h \
 	server/main/value.c server/main/value.h
-EXTRA_DIST += server/main/README.md server/main/redis_conf/README.md
+EXTRA_DIST += server/main/README.md server/main/redis_conf/README.md server/main/redis_data/README.md
 
 bin_PROGRAMS += ringcached
 ringcached_SOURCES = \
@@ -32,6 +35,7 @@ ringcached_SOURCES = \
 	server/main/process_log.c \
 	server/main/process_overrides.c \
 	server/main/process_pools.c \
+	server/main/process_redis_data.c \
 	server/main/process_reload.c \
 	server/main/process_store.c \
 	server/main/process_region.c \

@@ -22,10 +22,10 @@ struct configuration {
 	char *notes;     /* lines for the log, from the last load */
 
 	/* From the last load of --redis-conf. */
-	struct users users;           /* if they are in force, until the logins take them over */
-	char *redis_data;             /* an RDB or AOF file, or NULL */
-	char *origin[SETTING_COUNT];  /* where the last load found each option, or NULL */
-	struct buffer remote_origins; /* as in struct sources */
+	struct users users;             /* if they are in force, until the logins take them over */
+	struct redis_files *redis_data; /* where Redis keeps its data, or NULL */
+	char *origin[SETTING_COUNT];    /* where the last load found each option, or NULL */
+	struct buffer remote_origins;   /* as in struct sources */
 };
 
 /* Fills S, which has its defaults, and checks it. Returns false if the process should exit with

@@ -73,4 +73,10 @@ daemon_has_log_file(const struct settings *s)
 	return s->log_file != NULL && s->log_file[0] != '\0';
 }
 
+static inline bool
+daemon_logs_to_syslog(const struct settings *s)
+{
+	return s->daemonize && s->verbosity == 0 && !daemon_has_log_file(s);
+}
+
 #endif

@@ -169,13 +169,6 @@ drop_privileges(struct process *p)
 	return daemon_drop_privileges(&p->settings);
 }
 
-static bool
-logs_to_syslog(const struct process *p)
-{
-	return p->settings.daemonize && p->settings.verbosity == 0 &&
-	    !daemon_has_log_file(&p->settings);
-}
-
 static int
 vet_cluster(struct process *p)
 {
@@ -196,7 +189,8 @@ start_keeper(struct process *p)
 	int status;
 
 	if (p->cluster == NULL ||
-	    membership_keep(p->cluster, &p->settings, has_log, logs_to_syslog(p), error))
+	    membership_keep(
+		p->cluster, &p->settings, has_log, daemon_logs_to_syslog(&p->settings), error))
 		return 0;
 	status = errno == EINVAL ? EX_CONFIG : EX_OSERR;
 	log_error("%s", error);
@@ -298,7 +292,8 @@ attach_cluster(struct process *p)
 static int
 start_log(struct process *p)
 {
-	log_init("ringcached", settings_log_level(p->settings.verbosity), logs_to_syslog(p));
+	log_init("ringcached", settings_log_level(p->settings.verbosity),
+	    daemon_logs_to_syslog(&p->settings));
 	if (!log_start()) {
 		(void)fprintf(stderr, "cannot start the log thread\n");
 		return EX_OSERR;
@@ -594,7 +589,7 @@ static const struct step {
     {raise_limits, NULL},
     {check_user, NULL},
     {check_warm, NULL},
-    {check_redis_data, NULL},
+    {check_redis_data, end_redis_load},
     {detach, NULL},
     {catch_signals, release_signals},
     {listen_http, listen_http_end},
@@ -605,7 +600,9 @@ static const struct step {
     {open_cluster, close_cluster},
     {drop_privileges, NULL},
     {check_saved_pools, NULL},
+    {undo_redis_load, NULL},
     {open_journal, close_journal},
+    {begin_redis_load, NULL},
     {vet_cluster, NULL},
     {start_log_file, NULL},
     {start_keeper, NULL},
@@ -628,6 +625,7 @@ static const struct step {
     {start_region, stop_region},
     {start_logins, stop_logins},
     {start_cluster, stop_cluster},
+    {load_redis_data, NULL},
     {start_http, stop_http},
     {write_pid_file, remove_pid_file},
     {meet_peers, NULL},

@@ -54,6 +54,7 @@ struct process {
 	struct cluster *cluster; /* NULL = a node by itself */
 	struct server server;
 	struct maintain *maintain;
+	struct redis_load *redis_load; /* NULL unless Redis' data has yet to be loaded */
 	struct http *http;
 	int signal_fd;
 	int ready_fd;          /* -1 in the foreground */
@@ -134,8 +135,18 @@ void close_journal(struct process *p);
  * what a step returns. */
 int load_journal(struct process *p);
 
-/* The step that refuses to start empty beside an RDB or AOF file of --redis-conf or --data-dir. */
+/* ---------------------------------------------------------------- process_redis_data.c */
+
+/* The steps that load Redis' RDB file or AOF, in their order. The first decides, and sets REDIS_LOAD.
+ * The next two surround open_journal: they delete an unfinished load, and record the new one. The
+ * last needs the workers. */
 int check_redis_data(struct process *p);
+int undo_redis_load(struct process *p);
+int begin_redis_load(struct process *p);
+int load_redis_data(struct process *p);
+
+/* Frees REDIS_LOAD. An unfinished load is deleted, for which no journal may be open. */
+void end_redis_load(struct process *p);
 
 /* ---------------------------------------------------------------- process_log.c */
 

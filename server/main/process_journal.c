@@ -1,6 +1,5 @@
 /* server/main/process_journal.c: opens, loads and starts the journal (--data-dir). See process.h. */
 #include <errno.h>
-#include <limits.h>
 #include <linux/magic.h>
 #include <signal.h>
 #include <stdio.h>
@@ -14,7 +13,6 @@
 #include "base/monotonic.h"
 #include "server/http/http.h"
 #include "server/journal/journal.h"
-#include "server/journal/peek.h"
 #include "server/link/cluster.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
@@ -57,52 +55,6 @@ warn_of_tmpfs(const char *directory)
 		    "--data-dir %s is on a tmpfs, so the journal takes memory and a reboot loses "
 		    "it; choose a directory on a disk",
 		    directory);
-}
-
-/* A container often gets the volume that Redis had. The result is PATH or NULL. */
-static const char *
-find_redis_data(const struct settings *s, char path[PATH_MAX])
-{
-	static const char *const names[] = {"appendonlydir", "appendonly.aof", "dump.rdb"};
-
-	if (!settings_replace_redis(s) || s->data_dir == NULL)
-		return NULL;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (snprintf(path, PATH_MAX, "%s/%s", s->data_dir, names[i]) < PATH_MAX &&
-		    access(path, F_OK) == 0)
-			return path;
-	return NULL;
-}
-
-int
-check_redis_data(struct process *p)
-{
-	char path[PATH_MAX];
-	const char *file = p->configuration.redis_data != NULL
-	    ? p->configuration.redis_data
-	    : find_redis_data(&p->settings, path);
-
-	if (file == NULL)
-		return 0;
-	if (p->settings.ignore_redis_data ||
-	    (p->settings.data_dir != NULL &&
-		journal_look_for(p->settings.data_dir) == JOURNAL_FOUND)) {
-		log_warn(
-		    "not loading Redis' data in %s; move the file away once its keys are imported",
-		    file);
-		return 0;
-	}
-	if (access(file, F_OK) != 0)
-		log_error(
-		    "cannot look for Redis' data in %s: %s. Start as Redis' user, or add --ignore-redis-data",
-		    file, strerror(errno));
-	else
-		log_error(
-		    "refusing to start empty beside Redis' data in %s. To keep the keys, start with "
-		    "--ignore-redis-data, and load them with \"ringctl import %s\" (see from-redis.md in the "
-		    "manual). To go on without them, add --ignore-redis-data or move the file away",
-		    file, file);
-	return EX_CONFIG;
 }
 
 int

@@ -44,6 +44,10 @@ take_up_clock(struct process *p)
 		clock_init(&p->clock,
 		    restarted || p->journal != NULL ? store_clock(p->store) : CLOCK_BEGIN);
 	store_epoch_set(p->store, clock_epoch_ms(&p->clock));
+	if (restarted && p->redis_load != NULL) {
+		log_warn("not loading Redis' data, because this is a warm restart");
+		end_redis_load(p);
+	}
 	if (restarted) {
 		store_stats(p->store, &stats);
 		log_info("restarted with %llu items from %s", (unsigned long long)stats.items,
@@ -107,7 +111,7 @@ open_store(struct process *p)
 }
 
 /* Completes the memory file, if there is one, for the next start. Every stop does that, also that of a start which has failed:
- * the file was taken over and would be worth nothing otherwise. */
+ * the file was taken over and would be worth nothing otherwise. A part of Redis' data is not saved. */
 static void
 save_store(struct process *p)
 {
@@ -116,7 +120,7 @@ save_store(struct process *p)
 	    {.type = STORE_SECTION_CLUSTER}, {.type = SECTION_STOP_ID}};
 	int result;
 
-	if (p->settings.memory_file == NULL)
+	if (p->settings.memory_file == NULL || p->redis_load != NULL)
 		return;
 	if (p->cluster != NULL)
 		sections[0].bytes = membership_save(p->cluster, p->store);

@@ -189,28 +189,6 @@ class RedisConf(unittest.TestCase):
         self.assertRegex(self.check("appendonly yes\nappendfsync always\n")[1], "sync +always ")
         self.assertRegex(self.check("appendfsync always\n")[1], f"data-dir +{self.directory}/ringcache .*\nsync +second ")
 
-    def test_data_of_redis_is_not_ignored(self):
-        (self.directory / "appendonlydir").mkdir()
-        for text, name in (("", "dump.rdb"), ("dbfilename x.rdb\n", "x.rdb"), ("appendonly yes\n", "appendonlydir/appendonly.aof.manifest")):
-            self.write("REDIS", name)
-            self.write(self.base + text)
-            for _ in range(2):
-                status, said = run(self.option, "-u", "nobody")
-                self.assertEqual(status, 78, said)
-                self.assertRegex(said, f"{name}.*ringctl import.*--ignore-redis-data")
-        for options in (["--ignore-redis-data"], []):
-            with self.start(*options) as server:
-                self.assertIn("not loading Redis' data", server.output())
-
-    def test_data_of_redis_in_the_data_directory(self):
-        for number, name in enumerate(("dump.rdb", "appendonly.aof", "appendonlydir")):
-            (data := self.directory / str(number)).mkdir()
-            self.write("REDIS", f"{number}/{name}")
-            self.write(self.base)
-            for option, status in ((self.option, 78), ("--profile=redis", 78), ("--profile=cache", 0)):
-                result = run(option, f"--data-dir={data}", "--check-config")
-                self.assertEqual((result[0], f"{data}/{name}" in result[1]), (status, status != 0), result)
-
     def test_reload(self):
         with self.serve("requirepass old\n") as server, Resp(self.port) as c:
             self.assertEqual([c.call("PING"), c.call("AUTH", "old")], [NO_AUTH, "OK"])

@@ -19,7 +19,7 @@ struct redis_conf {
 	/* There are none if every client may do everything. Otherwise settings.users is the file. */
 	struct users users;
 
-	char *data_file; /* an RDB or AOF file that Redis would load, or NULL */
+	struct redis_files *data_file; /* where Redis keeps its data; from malloc */
 };
 
 /* Reads the file PATH. Relative paths in it start at DIRECTORY, which ends with a slash, until a

@@ -10,12 +10,10 @@
 #include "base/key_name.h"
 #include "cluster/topology.h"
 #include "server/main/redis_conf/impl.h"
+#include "server/main/redis_data/choose.h"
 #include "server/resp/acl/acl.h"
 #include "server/settings/redis_ports.h"
 #include "server/settings/settings_error.h"
-
-/* The journal gets a directory of its own within "dir". */
-#define DATA_DIRECTORY "ringcache"
 
 struct translation {
 	struct reading *reading;
@@ -520,32 +518,32 @@ translate_limits(struct translation *t)
 		buffer_printf(&t->reading->ignored, ", databases");
 }
 
-/* A directory that cannot be searched may hold the file too. */
 static void
-look_for_data(struct translation *t, const char *name)
+copy_name(struct translation *t, char to[PATH_MAX], enum directive d)
 {
-	char *path = t->conf->data_file == NULL ? resolve(t, name) : NULL;
+	const char *name = d == DIRECTIVE_DIR ? t->reading->directory : text_of(t, d);
 
-	if (path != NULL && (access(path, F_OK) == 0 || errno == EACCES))
-		t->conf->data_file = path;
-	else
-		free(path);
+	if (name != NULL && snprintf(to, PATH_MAX, "%s", name) >= PATH_MAX)
+		refuse(t, d, "the name is too long");
 }
 
 static void
-find_data_file(struct translation *t)
+translate_files(struct translation *t)
 {
-	const char *rdb = text_of(t, DIRECTIVE_DBFILENAME),
-		   *aof = text_of(t, DIRECTIVE_APPENDFILENAME);
-	const char *directory = text_of(t, DIRECTIVE_APPENDDIRNAME);
-	char manifest[PATH_MAX];
+	const struct value *appendonly = &t->values[DIRECTIVE_APPENDONLY];
+	struct redis_files *f = t->conf->data_file = calloc(1, sizeof(*f));
 
-	aof = aof != NULL ? aof : "appendonly.aof";
-	(void)snprintf(manifest, sizeof(manifest), "%s/%s.manifest",
-	    directory != NULL ? directory : "appendonlydir", aof);
-	look_for_data(t, manifest);
-	look_for_data(t, aof);
-	look_for_data(t, rdb != NULL ? rdb : "dump.rdb");
+	if (f == NULL) {
+		refuse(t, DIRECTIVE_DIR, "out of memory");
+		return;
+	}
+	copy_name(t, f->directory, DIRECTIVE_DIR);
+	copy_name(t, f->rdb, DIRECTIVE_DBFILENAME);
+	copy_name(t, f->aof, DIRECTIVE_APPENDFILENAME);
+	copy_name(t, f->aof_directory, DIRECTIVE_APPENDDIRNAME);
+	if (appendonly->text != NULL)
+		f->appendonly = appendonly->number != 0 ? APPENDONLY_YES : APPENDONLY_NO;
+	f->refuses_truncated = t->values[DIRECTIVE_LOAD_TRUNCATED].number == 0;
 }
 
 /* Without a "save" line, Redis saves snapshots. A sync in every second is at least as safe as
@@ -557,12 +555,12 @@ translate_persistence(struct translation *t)
 	const char *fsync = text_of(t, DIRECTIVE_APPENDFSYNC);
 
 	if (has_aof || t->values[DIRECTIVE_SAVE].number != 0)
-		set_path(t, SETTING_data_dir, DIRECTIVE_DIR, DATA_DIRECTORY);
+		set_path(t, SETTING_data_dir, DIRECTIVE_DIR, REDIS_DATA_DIRECTORY);
 	if (has_aof && fsync != NULL && strcmp(fsync, "always") == 0)
 		copy_text(t, SETTING_sync, DIRECTIVE_APPENDFSYNC);
 	if (t->values[DIRECTIVE_MIN_REPLICAS].number > 0)
 		copy_text(t, SETTING_min_replicas, DIRECTIVE_MIN_REPLICAS);
-	find_data_file(t);
+	translate_files(t);
 }
 
 /* -vv would log every command with its values, which no level of Redis does. */

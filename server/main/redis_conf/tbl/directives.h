@@ -69,6 +69,7 @@ DIRECTIVE(APPENDONLY,        "appendonly",                 choice,   0,    "no y
 DIRECTIVE(APPENDFSYNC,       "appendfsync",                choice,   0,    "everysec always no")
 DIRECTIVE(APPENDFILENAME,    "appendfilename",             text,     0,    NULL)
 DIRECTIVE(APPENDDIRNAME,     "appenddirname",              text,     0,    NULL)
+DIRECTIVE(LOAD_TRUNCATED,    "aof-load-truncated",         choice,   1,    "no yes")
 DIRECTIVE(MIN_REPLICAS,      "min-replicas-to-write",      count,    0,    NULL)
 
 DIRECTIVE(DAEMONIZE,         "daemonize",                  choice,   0,    "no yes")

@@ -1,0 +1,381 @@
+/* server/main/process_redis_data.c: loads Redis' RDB file or AOF at the first start. See process.h and
+ * redis_data/README.md. */
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <sys/wait.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "server/core/tune.h"
+#include "server/http/http.h"
+#include "server/journal/journal.h"
+#include "server/journal/kept.h"
+#include "server/journal/peek.h"
+#include "server/main/daemon.h"
+#include "server/main/process.h"
+#include "server/main/redis_data/choose.h"
+#include "server/main/redis_data/importer.h"
+#include "server/main/redis_data/state.h"
+#include "server/stats/stats.h"
+
+#define LOOK_MS 100 /* between two looks for a signal */
+#define SYNC_MS 5   /* between two looks at the journal's end */
+
+#define OR_IGNORE "To start without the keys, add --ignore-redis-data"
+
+struct redis_load {
+	struct redis_choice file;
+	char directory[PATH_MAX]; /* of the state */
+	struct importer importer;
+	bool has_begun, reload_wanted;
+};
+
+/* ---------------------------------------------------------------- deciding */
+
+/* False if the server has no directory, and so has found no file either. */
+static bool
+own_directory(const struct process *p, char path[PATH_MAX])
+{
+	const struct redis_files *files = p->configuration.redis_data;
+
+	if (p->settings.data_dir != NULL)
+		return snprintf(path, PATH_MAX, "%s", p->settings.data_dir) < PATH_MAX;
+	return files != NULL &&
+	    snprintf(path, PATH_MAX, "%s" REDIS_DATA_DIRECTORY, files->directory) < PATH_MAX;
+}
+
+static bool
+is_first_start(const char *directory)
+{
+	const enum load_state state = load_state_read(directory);
+
+	if (state != LOAD_NEVER)
+		return state == LOAD_BEGUN;
+	return journal_look_for(directory) != JOURNAL_FOUND &&
+	    !journal_is_marked_durable(directory);
+}
+
+static void
+warn_of_unused(const struct process *p, const struct redis_load *l)
+{
+	if (p->settings.data_dir == NULL && load_state_read(l->directory) == LOAD_DONE)
+		log_warn(
+		    "not loading Redis' data in %s again, because deleted keys would return. To load it anyway, delete %s/" LOAD_STATE_NAME,
+		    l->file.path, l->directory);
+	else
+		log_warn(
+		    "not loading Redis' data in %s; move the file away once its keys are imported",
+		    l->file.path);
+}
+
+/* With "appendonly yes", an RDB file beside the AOF is usual, and has nothing more. */
+static void
+warn_of_other(const struct process *p, const struct redis_choice *c)
+{
+	const struct redis_files *files = p->configuration.redis_data;
+
+	if (c->other[0] == '\0' ||
+	    (c->path[0] != '\0' && files != NULL && files->appendonly == APPENDONLY_YES))
+		return;
+	log_warn(
+	    "not loading Redis' data in %s, as Redis would not with \"appendonly %s\". If you need its keys, run \"ringctl import %s\"",
+	    c->other, c->is_aof ? "yes" : "no", c->other);
+}
+
+/* Returns 0 if this server can load PATH, or the exit status. */
+static int
+check_loadable(const struct settings *s, const char *path)
+{
+	if (access(path, F_OK) != 0)
+		log_error(
+		    "cannot look for Redis' data in %s: %s. Start as Redis' user, or add --ignore-redis-data",
+		    path, strerror(errno));
+	else if (s->peers != NULL || s->join != NULL)
+		log_error(
+		    "refusing to start empty beside Redis' data in %s, which only a standalone server loads. Start all nodes with "
+		    "--ignore-redis-data, and then run \"ringctl import %s --strict --server=HOST:%d\"",
+		    path, path, (int)s->port);
+	else
+		return 0;
+	return EX_CONFIG;
+}
+
+int
+check_redis_data(struct process *p)
+{
+	const struct settings *s = &p->settings;
+	struct redis_load l = {0};
+	bool is_due;
+	int status;
+
+	if (!own_directory(p, l.directory))
+		return 0;
+	redis_choose(
+	    &l.file, p->configuration.redis_data, settings_replace_redis(s) ? s->data_dir : NULL);
+	is_due = !s->ignore_redis_data && is_first_start(l.directory);
+	if (l.file.path[0] != '\0' && !is_due) {
+		warn_of_unused(p, &l);
+		return 0;
+	}
+	if (l.file.path[0] != '\0' && (status = check_loadable(s, l.file.path)) != 0)
+		return status;
+	warn_of_other(p, &l.file);
+	if (l.file.path[0] == '\0')
+		return 0;
+	if (s->check_config) {
+		log_notice("the first start will load Redis' data from %s", l.file.path);
+		return 0;
+	}
+	if ((p->redis_load = malloc(sizeof(l))) == NULL) {
+		log_error("out of memory");
+		return EX_OSERR;
+	}
+	*p->redis_load = l;
+	importer_init(&p->redis_load->importer);
+	return 0;
+}
+
+/* ---------------------------------------------------------------- the state */
+
+static int
+undo(const char *directory)
+{
+	const int error = load_state_undo(directory);
+
+	if (error == EEXIST)
+		log_error(
+		    "the journal in %s was written after an unfinished load of Redis' data. To keep it, delete "
+		    "the file " LOAD_STATE_NAME " there; to delete it, touch that file",
+		    directory);
+	else if (error != 0)
+		log_error("cannot delete the unfinished load of Redis' data in %s: %s", directory,
+		    error == EWOULDBLOCK ? "another process is using the directory"
+					 : strerror(error));
+	return error == 0 ? 0 : EX_CONFIG;
+}
+
+int
+undo_redis_load(struct process *p)
+{
+	char directory[PATH_MAX];
+
+	if (!own_directory(p, directory) || load_state_read(directory) != LOAD_BEGUN)
+		return 0;
+	log_warn("the last load of Redis' data into %s has not finished; %s", directory,
+	    p->redis_load != NULL ? "starting over" : "starting without its keys");
+	return undo(directory);
+}
+
+int
+begin_redis_load(struct process *p)
+{
+	struct redis_load *l = p->redis_load;
+	int error;
+
+	if (l == NULL)
+		return 0;
+	/* The first look had no lock on the directory. */
+	if (!is_first_start(l->directory)) {
+		end_redis_load(p);
+		return 0;
+	}
+	if ((error = load_state_write(l->directory, LOAD_BEGUN)) != 0) {
+		log_error("cannot record the load of Redis' data in %s: %s. " OR_IGNORE,
+		    l->directory, strerror(error));
+		return EX_CONFIG;
+	}
+	l->has_begun = true;
+	return 0;
+}
+
+void
+end_redis_load(struct process *p)
+{
+	struct redis_load *l = p->redis_load;
+
+	if (l == NULL)
+		return;
+	if (l->has_begun) {
+		load_state_touch(l->directory);
+		(void)undo(l->directory);
+	}
+	importer_fini(&l->importer);
+	free(l);
+	p->redis_load = NULL;
+}
+
+/* ---------------------------------------------------------------- loading */
+
+/* Whoever has started a daemon still waits for it, and does not see the system's log. */
+static void
+tell(const struct process *p, enum log_level level, const char *text)
+{
+	log_write(level, "%s", text);
+	if (daemon_logs_to_syslog(&p->settings))
+		(void)fprintf(stderr, "%s\n", text);
+}
+
+__attribute__((format(printf, 2, 3))) static int
+refuse(const struct process *p, const char *format, ...)
+{
+	char cause[LOG_LINE_MAX / 4], text[LOG_LINE_MAX];
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(cause, sizeof(cause), format, arguments);
+	va_end(arguments);
+	(void)snprintf(text, sizeof(text),
+	    "refusing to start without all of Redis' data in %.400s: %s. The next start loads the file from its beginning. " OR_IGNORE,
+	    p->redis_load->file.path, cause);
+	tell(p, LOG_LEVEL_ERROR, text);
+	return EX_CONFIG;
+}
+
+static void
+show_line(void *process, const char *line)
+{
+	tell(process, LOG_LEVEL_NOTICE, line);
+	daemon_notify_status(TAKE_OVER_TIME);
+}
+
+/* Returns 0 if the load goes on, or what the step returns. */
+static int
+look_around(struct process *p)
+{
+	const enum daemon_event event = daemon_next_event(p->signal_fd);
+	const enum journal_state state =
+	    p->journal != NULL ? journal_state(p->journal) : JOURNAL_OK;
+	struct journal_stats stats;
+
+	load_state_touch(p->redis_load->directory);
+	p->redis_load->reload_wanted |= event == DAEMON_RELOAD;
+	if (event != DAEMON_NOTHING && event != DAEMON_RELOAD)
+		return STEP_STOPPED;
+	if (state == JOURNAL_OK || state == JOURNAL_BEHIND)
+		return 0;
+	/* A journal that was only outrun recovers with a snapshot. */
+	journal_stats(p->journal, &stats);
+	if (state == JOURNAL_FAILED && stats.last_error == ENOBUFS)
+		return 0;
+	return refuse(p, "the journal cannot be written: %s",
+	    strerror(state == JOURNAL_FULL ? ENOSPC : stats.last_error));
+}
+
+static int
+import(struct process *p)
+{
+	const struct redis_files *files = p->configuration.redis_data;
+	struct redis_load *l = p->redis_load;
+	const struct import_request request = {.path = l->file.path,
+	    .is_aof = l->file.is_aof,
+	    .refuses_truncated = files != NULL && files->refuses_truncated,
+	    .scratch = l->directory};
+	int status = importer_start(&l->importer, &request), ending;
+
+	if (status != 0)
+		return refuse(
+		    p, "cannot run ringctl: %s; install it beside ringcached", strerror(status));
+	while (status == 0 && importer_serve(&l->importer, &p->server, LOOK_MS, show_line, p))
+		status = look_around(p);
+	ending = importer_finish(&l->importer, status != 0);
+	if (status != 0 || ending == 0)
+		return status;
+	if (WIFSIGNALED(ending))
+		return refuse(p, "ringctl import was ended by signal %d", WTERMSIG(ending));
+	return refuse(p, "ringctl import has failed, as shown above");
+}
+
+/* These limits are meant for clients, and there are none yet. The importer lists keys, leaves
+ * connections idle, and cannot repeat a command that a slow disk has failed. */
+static int
+import_without_limits(struct process *p)
+{
+	struct settings *s = &p->settings;
+	const bool dump_enabled = load_relaxed(&s->dump_enabled);
+	const uint32_t idle_timeout = load_relaxed(&s->idle_timeout), disk_wait = s->failover_wait;
+	int status;
+
+	store_relaxed(&s->dump_enabled, true);
+	store_relaxed(&s->idle_timeout, 0);
+	store_relaxed(&s->failover_wait, (uint32_t)settings_row(SETTING_failover_wait)->max);
+	status = import(p);
+	store_relaxed(&s->failover_wait, disk_wait);
+	if (idle_timeout > 0)
+		(void)tune(&p->server, TUNE_IDLE_TIMEOUT, idle_timeout);
+	store_relaxed(&s->dump_enabled, dump_enabled);
+	return status;
+}
+
+/* With --journal=keys, only a snapshot has values. */
+static bool
+is_on_disk(struct journal *j, uint64_t position)
+{
+	struct journal_stats stats;
+
+	journal_hurry(j);
+	if (journal_keeps_values(j))
+		return journal_has_kept(j, position);
+	journal_stats(j, &stats);
+	return !stats.snapshot_wanted && !stats.snapshot_running;
+}
+
+static int
+await_journal(struct process *p)
+{
+	const uint64_t position = journal_position(p->journal);
+	int status;
+
+	if (!journal_keeps_values(p->journal))
+		journal_snapshot(p->journal);
+	while ((status = look_around(p)) == 0 && !is_on_disk(p->journal, position))
+		(void)poll(NULL, 0, SYNC_MS);
+	return status;
+}
+
+/* The statistics and the slow log are about clients. */
+static int
+finish(struct process *p)
+{
+	const struct redis_load *l = p->redis_load;
+	const int error = load_state_write(l->directory, LOAD_DONE);
+
+	if (error != 0)
+		return refuse(p, "cannot write the file " LOAD_STATE_NAME ": %s", strerror(error));
+	store_thread_join();
+	stats_reset(&p->server);
+	store_thread_leave();
+	log_notice("loaded Redis' data from %s; later starts do not read the file", l->file.path);
+	if (p->journal == NULL && p->settings.memory_file == NULL)
+		log_warn("persistence is off, so the next start is empty");
+	daemon_notify_status("STATUS=Up");
+	if (l->reload_wanted)
+		(void)kill(getpid(), SIGHUP);
+	end_redis_load(p);
+	return 0;
+}
+
+int
+load_redis_data(struct process *p)
+{
+	struct http *probes = NULL;
+	int status;
+
+	if (p->redis_load == NULL)
+		return 0;
+	ASSERT(p->cluster == NULL && p->redis_load->has_begun);
+	log_notice("loading Redis' data from %s", p->redis_load->file.path);
+	daemon_notify(TAKE_OVER_TIME "\nSTATUS=Not ready: loading Redis' data");
+	if (p->http_listen != NULL &&
+	    (status = http_start_probes(&probes, &p->server, p->http_listen)) != 0)
+		log_warn("cannot answer health probes while loading: %s", strerror(-status));
+	status = import_without_limits(p);
+	if (status == 0 && p->journal != NULL)
+		status = await_journal(p);
+	if (probes != NULL)
+		http_stop(&probes);
+	return status == 0 ? finish(p) : status;
+}

@@ -1,0 +1,201 @@
+/* server/main/redis_data/importer.c: see importer.h. */
+#include "server/main/redis_data/importer.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "net/pass_fd.h"
+#include "server/core/listen.h"
+#include "server/core/worker.h"
+
+static const struct listener origin = {.fd = -1,
+    .protocol = BINDING_AUTO,
+    .speaks = PROTOCOL_UNKNOWN,
+    .local = true,
+    .trusted = true,
+    .name = "import"};
+
+static void
+close_if_open(int *fd)
+{
+	if (*fd >= 0)
+		(void)close(*fd);
+	*fd = -1;
+}
+
+static bool
+open_program(struct importer *i, const char *directory, const char *name)
+{
+	struct stat info;
+
+	if (snprintf(i->program, PATH_MAX, "%s/%s", directory, name) < PATH_MAX &&
+	    stat(i->program, &info) == 0 && S_ISREG(info.st_mode))
+		i->program_fd = open(i->program, O_PATH | O_CLOEXEC);
+	return i->program_fd >= 0;
+}
+
+/* A build directory has ringctl in a subdirectory. */
+void
+importer_init(struct importer *i)
+{
+	char self[PATH_MAX] = "";
+
+	*i = (struct importer){.program_fd = -1, .connections = -1, .output = -1};
+	if (readlink("/proc/self/exe", self, sizeof(self) - 1) > 0) {
+		const char *directory = dirname(self);
+
+		if (open_program(i, directory, "ringctl") ||
+		    open_program(i, directory, "ringctl/ringctl"))
+			return;
+	}
+	(void)snprintf(i->program, PATH_MAX, "ringctl");
+}
+
+void
+importer_fini(struct importer *i)
+{
+	ASSERT(i->pid == 0);
+	close_if_open(&i->program_fd);
+	close_if_open(&i->connections);
+	close_if_open(&i->output);
+}
+
+/* ---------------------------------------------------------------- starting */
+
+/* Returns the environment with TMPDIR in place of that variable, from malloc; or NULL. */
+static char **
+environment_with(char *tmpdir)
+{
+	size_t count = 0, n = 0;
+	char **all;
+
+	while (environ[count] != NULL)
+		count++;
+	if ((all = calloc(count + 2, sizeof(*all))) == NULL)
+		return NULL;
+	all[n++] = tmpdir;
+	for (size_t i = 0; i < count; i++)
+		if (!slice_has_prefix(slice_of_string(environ[i]), "TMPDIR="))
+			all[n++] = environ[i];
+	return all;
+}
+
+/* ringctl inherits the blocked signals, so a Ctrl-C reaches only the server. */
+static int
+spawn(struct importer *i, const struct import_request *r, const posix_spawn_file_actions_t *actions)
+{
+	char name[] = "ringctl", command[] = "import", end[] = "--", strict[] = "--strict";
+	char aof[] = "--at-start=aof", rdb[] = "--at-start=rdb", path[PATH_MAX],
+	     tmpdir[PATH_MAX + 8];
+	char *argv[7] = {name, command, r->is_aof ? aof : rdb}, **environment;
+	size_t argc = 3;
+	int error;
+
+	if (r->is_aof && r->refuses_truncated)
+		argv[argc++] = strict;
+	argv[argc++] = end;
+	argv[argc] = path;
+	(void)snprintf(path, sizeof(path), "%s", r->path);
+	(void)snprintf(tmpdir, sizeof(tmpdir), "TMPDIR=%s", r->scratch);
+	if ((environment = environment_with(tmpdir)) == NULL)
+		return ENOMEM;
+	if (i->program_fd >= 0 && access(i->program, X_OK) != 0)
+		(void)snprintf(i->program, PATH_MAX, "/proc/self/fd/%d", i->program_fd);
+	/* If SIGCHLD were ignored, the exit status would be lost. */
+	(void)signal(SIGCHLD, SIG_DFL);
+	if ((error = posix_spawnp(&i->pid, i->program, actions, NULL, argv, environment)) != 0)
+		i->pid = 0;
+	free(environment);
+	return error;
+}
+
+int
+importer_start(struct importer *i, const struct import_request *request)
+{
+	int connections[2] = {-1, -1}, output[2] = {-1, -1}, error;
+	posix_spawn_file_actions_t actions;
+
+	ASSERT(i->pid == 0);
+	if ((error = posix_spawn_file_actions_init(&actions)) != 0)
+		return error;
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, connections) != 0 ||
+	    pipe2(output, O_CLOEXEC) != 0)
+		error = errno;
+	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO && error == 0; fd++)
+		error = posix_spawn_file_actions_adddup2(
+		    &actions, fd == STDIN_FILENO ? connections[1] : output[1], fd);
+	if (error == 0)
+		error = spawn(i, request, &actions);
+	(void)posix_spawn_file_actions_destroy(&actions);
+	close_if_open(&connections[1]);
+	close_if_open(&output[1]);
+	i->connections = connections[0];
+	i->output = output[0];
+	return error;
+}
+
+/* ---------------------------------------------------------------- running */
+
+/* ringctl notices and reports a connection that fails here. */
+static void
+take_connection(struct importer *i, struct server *server)
+{
+	const int fd = pass_fd_receive(i->connections);
+
+	if (fd < 0)
+		close_if_open(&i->connections);
+	else if (fcntl(fd, F_SETFL, O_NONBLOCK) != 0 || !workers_hand_over(server, fd, &origin))
+		(void)close(fd);
+}
+
+bool
+importer_serve(struct importer *i, struct server *server, int milliseconds,
+    void (*show)(void *context, const char *line), void *context)
+{
+	struct pollfd fds[] = {
+	    {.fd = i->connections, .events = POLLIN}, {.fd = i->output, .events = POLLIN}};
+	char bytes[4096];
+	ssize_t n;
+
+	ASSERT(i->pid > 0);
+	if (poll(fds, 2, milliseconds) <= 0)
+		return true;
+	if (fds[0].revents != 0)
+		take_connection(i, server);
+	if (fds[1].revents == 0)
+		return true;
+	n = read(i->output, bytes, sizeof(bytes));
+	for (ssize_t at = 0; at < n; at++) {
+		if (bytes[at] != '\n')
+			i->line[i->line_len++] = bytes[at];
+		if (bytes[at] == '\n' || i->line_len == sizeof(i->line) - 1) {
+			i->line[i->line_len] = '\0';
+			i->line_len = 0;
+			show(context, i->line);
+		}
+	}
+	return n > 0;
+}
+
+int
+importer_finish(struct importer *i, bool kills)
+{
+	int status = W_EXITCODE(EXIT_FAILURE, 0);
+
+	ASSERT(i->pid > 0);
+	if (kills)
+		(void)kill(i->pid, SIGKILL);
+	while (waitpid(i->pid, &status, 0) < 0 && errno == EINTR)
+		continue;
+	i->pid = 0;
+	return status;
+}
