@@ -198,12 +198,14 @@ aof_import(
     const struct options *o, const char *path, const struct file_input *in, enum status *status)
 {
 	struct aof *a = allocated(calloc(1, sizeof(*a)));
+	const char *renamed = getenv("RINGCTL_SOURCE_RENAMED");
 	struct options for_sink = *o;
 	bool is_replayed = false;
 	uint64_t keys = 0, commands = 0;
 	json_t *result;
 
 	a->o = o;
+	a->renamed = slice_of_string(renamed != NULL ? renamed : "");
 	aof_open(a, path, in);
 	a->sink = sink_new(&for_sink);
 	if (aof_survey(a) && check_databases(a)) {

@@ -30,6 +30,7 @@ struct aof_cursor {
 struct aof {
 	const struct options *o;
 	struct sink *sink;
+	struct slice renamed; /* as in struct aof_reader */
 	struct aof_file files[MANIFEST_FILES_MAX];
 	unsigned count;
 	uint64_t bytes; /* of all files */

@@ -214,7 +214,8 @@ load_commands(struct loader *l, const struct aof_file *f)
 {
 	struct aof *a = l->a;
 	struct aof_cursor cursor = {f->fd, f->commands_at, f->end};
-	struct aof_reader reader = {.read = aof_read, .context = &cursor, .offset = f->commands_at};
+	struct aof_reader reader = {
+	    .read = aof_read, .context = &cursor, .offset = f->commands_at, .renamed = a->renamed};
 	uint64_t shown = reader.offset, count = 0;
 	enum aof_result result;
 	uint32_t db = 0;

@@ -3,6 +3,7 @@
 #include "ringctl/aof/reader.h"
 
 #include <errno.h>
+#include <strings.h>
 
 #include "base/number.h"
 
@@ -83,6 +84,20 @@ take_word(struct aof_reader *r, struct slice *rest)
 	return take_line_end(rest);
 }
 
+static void
+restore_name(struct slice renamed, struct slice *word)
+{
+	while (renamed.len > 0 && word->len > 0) {
+		struct slice name = slice_take_until(&renamed, '\n');
+		const struct slice original = slice_take_until(&name, ' ');
+
+		if (name.len == word->len && strncasecmp(name.ptr, word->ptr, name.len) == 0) {
+			*word = original;
+			return;
+		}
+	}
+}
+
 static enum scan
 take_command(struct aof_reader *r, struct slice *rest)
 {
@@ -94,6 +109,8 @@ take_command(struct aof_reader *r, struct slice *rest)
 		return SCAN_BAD;
 	for (uint32_t i = 0; scan == SCAN_OK && i < r->argc; i++)
 		scan = take_word(r, rest);
+	if (scan == SCAN_OK && !r->words.failed)
+		restore_name(r->renamed, (void *)r->words.data);
 	r->argv = (const void *)r->words.data;
 	return scan;
 }

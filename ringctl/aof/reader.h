@@ -20,11 +20,15 @@ enum aof_result {
 	AOF_ERROR,     /* at OFFSET, for the reason WHY */
 };
 
-/* It begins zeroed, except for READ, CONTEXT and OFFSET. */
+/* It begins zeroed, except for READ, CONTEXT, OFFSET and RENAMED. */
 struct aof_reader {
 	ssize_t (*read)(void *context, char *to, size_t most); /* like read(2) */
 	void *context;
 	uint64_t offset; /* in the file, behind the last command */
+
+	/* Lines of the form "COMMAND NAME". Redis logs a command under the name from rename-command, and
+	 * the reader restores the original one. */
+	struct slice renamed;
 
 	/* The last command, which is valid until the next call. */
 	const struct slice *argv;

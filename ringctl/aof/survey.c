@@ -181,7 +181,10 @@ static bool
 survey_commands(struct survey *s, struct aof_file *f)
 {
 	struct aof_cursor cursor = {f->fd, f->commands_at, f->end};
-	struct aof_reader reader = {.read = aof_read, .context = &cursor, .offset = f->commands_at};
+	struct aof_reader reader = {.read = aof_read,
+	    .context = &cursor,
+	    .offset = f->commands_at,
+	    .renamed = s->a->renamed};
 	uint64_t complete = reader.offset, begin = reader.offset;
 	enum aof_result result;
 	const char *why = NULL;

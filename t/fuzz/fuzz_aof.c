@@ -40,7 +40,9 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct slice rest = slice_of(size > 0 ? (const char *)data : "", size);
-	struct aof_reader reader = {.read = read_some, .context = &rest};
+	struct aof_reader reader = {.read = read_some,
+	    .context = &rest,
+	    .renamed = slice_of(rest.ptr, size < 64 ? size : 64)};
 	struct buffer copy = {0};
 	struct translator translator = {.emit = check_step, .context = &copy, .now_ms = 1};
 	enum aof_result result;

@@ -123,7 +123,7 @@ class Import(unittest.TestCase):
     def test_names_what_only_redis_8_has(self):
         result = self.run_import((STORED / "redis-8.8").read_bytes(), "--strict", status=1, says="not imported: the module type vectorset")
         self.assertEqual({reason: sorted(keys) for reason, keys in result["skipped_keys"].items()},
-                         {"unsupported": ["array", "vectors"], "stripped": ["idempotent", "released"]})
+                         {"unsupported": ["array", "vectors"], "stripped": ["idempotent", "released"], "ttls_shortened": ["text"]})
         self.assertEqual(self.target.call("XLEN", "idempotent"), 1)
         self.assertEqual(self.target.call("XAUTOCLAIM", "released", "g", "d", LATER // 3, 0, "JUSTID")[1], [b"1-1"])
 

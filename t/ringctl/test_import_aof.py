@@ -98,6 +98,12 @@ class Model(Case):
 
 
 class Files(Case):
+    def test_renamed_commands(self):
+        with logging_redis("--rename-command", "FLUSHALL", "wipe", "--rename-command", "INCR", "up") as redis:
+            redis.pipeline([("SET", "flushed", 1), ("WIPE",), ("up", "n")])
+            self.run_import(redis.directory.name, env={**os.environ, "RINGCTL_SOURCE_RENAMED": "flushall wipe\nINCR UP"})
+        self.assertEqual(self.client.call("MGET", "flushed", "n"), [None, b"1"])
+
     def test_distant_expiries(self):
         """Only what is too distant at the end of the log counts. Fields have no limit."""
         century, times = 100 * 365 * 86400, [5000000000000, 2**48 - 1, 2**63 - 1]

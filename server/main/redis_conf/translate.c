@@ -528,7 +528,7 @@ copy_name(struct translation *t, char to[PATH_MAX], enum directive d)
 }
 
 static void
-translate_files(struct translation *t)
+find_data_file(struct translation *t)
 {
 	const struct value *appendonly = &t->values[DIRECTIVE_APPENDONLY];
 	struct redis_files *f = t->conf->data_file = calloc(1, sizeof(*f));
@@ -560,7 +560,7 @@ translate_persistence(struct translation *t)
 		copy_text(t, SETTING_sync, DIRECTIVE_APPENDFSYNC);
 	if (t->values[DIRECTIVE_MIN_REPLICAS].number > 0)
 		copy_text(t, SETTING_min_replicas, DIRECTIVE_MIN_REPLICAS);
-	translate_files(t);
+	find_data_file(t);
 }
 
 /* -vv would log every command with its values, which no level of Redis does. */

@@ -71,20 +71,22 @@ importer_fini(struct importer *i)
 
 /* ---------------------------------------------------------------- starting */
 
-/* Returns the environment with TMPDIR in place of that variable, from malloc; or NULL. */
+/* Returns the environment with the two variables in place of the user's own, from malloc; or NULL. */
 static char **
-environment_with(char *tmpdir)
+environment_with(char *tmpdir, char *renamed)
 {
 	size_t count = 0, n = 0;
 	char **all;
 
 	while (environ[count] != NULL)
 		count++;
-	if ((all = calloc(count + 2, sizeof(*all))) == NULL)
+	if ((all = calloc(count + 3, sizeof(*all))) == NULL)
 		return NULL;
 	all[n++] = tmpdir;
+	all[n++] = renamed;
 	for (size_t i = 0; i < count; i++)
-		if (!slice_has_prefix(slice_of_string(environ[i]), "TMPDIR="))
+		if (!slice_has_prefix(slice_of_string(environ[i]), "TMPDIR=") &&
+		    !slice_has_prefix(slice_of_string(environ[i]), "RINGCTL_"))
 			all[n++] = environ[i];
 	return all;
 }
@@ -96,7 +98,7 @@ spawn(struct importer *i, const struct import_request *r, const posix_spawn_file
 	char name[] = "ringctl", command[] = "import", end[] = "--", strict[] = "--strict";
 	char aof[] = "--at-start=aof", rdb[] = "--at-start=rdb", path[PATH_MAX],
 	     tmpdir[PATH_MAX + 8];
-	char *argv[7] = {name, command, r->is_aof ? aof : rdb}, **environment;
+	char *argv[7] = {name, command, r->is_aof ? aof : rdb}, **environment, *renamed;
 	size_t argc = 3;
 	int error;
 
@@ -106,8 +108,14 @@ spawn(struct importer *i, const struct import_request *r, const posix_spawn_file
 	argv[argc] = path;
 	(void)snprintf(path, sizeof(path), "%s", r->path);
 	(void)snprintf(tmpdir, sizeof(tmpdir), "TMPDIR=%s", r->scratch);
-	if ((environment = environment_with(tmpdir)) == NULL)
+	/* The new names are secrets, and other users can read arguments. */
+	if (asprintf(&renamed, "RINGCTL_SOURCE_RENAMED=%.*s", (int)r->renamed.len,
+		r->renamed.len > 0 ? r->renamed.ptr : "") < 0)
 		return ENOMEM;
+	if ((environment = environment_with(tmpdir, renamed)) == NULL) {
+		free(renamed);
+		return ENOMEM;
+	}
 	if (i->program_fd >= 0 && access(i->program, X_OK) != 0)
 		(void)snprintf(i->program, PATH_MAX, "/proc/self/fd/%d", i->program_fd);
 	/* If SIGCHLD were ignored, the exit status would be lost. */
@@ -115,6 +123,7 @@ spawn(struct importer *i, const struct import_request *r, const posix_spawn_file
 	if ((error = posix_spawnp(&i->pid, i->program, actions, NULL, argv, environment)) != 0)
 		i->pid = 0;
 	free(environment);
+	free(renamed);
 	return error;
 }
 

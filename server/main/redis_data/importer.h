@@ -11,6 +11,7 @@
 #include <sys/types.h>
 
 #include "base/log.h"
+#include "base/slice.h"
 
 struct server;
 
@@ -27,7 +28,8 @@ struct importer {
 struct import_request {
 	const char *path;
 	bool is_aof, refuses_truncated;
-	const char *scratch; /* a directory for unlinked files */
+	struct slice renamed; /* a line "COMMAND NAME" for each command with a new name */
+	const char *scratch;  /* a directory for unlinked files */
 };
 
 /* Finds ringctl. Call it before the switch to the -u user, who may not reach its directory. */
