@@ -1,6 +1,7 @@
 noinst_LIBRARIES += auth/libauth.a
 auth_libauth_a_SOURCES = \
 	auth/acl.c auth/acl.h \
+	auth/acl_selector.c auth/acl_selector.h \
 	auth/audit.c auth/audit.h \
 	auth/audited_keys.c auth/audited_keys.h \
 	auth/auth_sasl.c auth/auth_sasl.h \
@@ -8,6 +9,7 @@ auth_libauth_a_SOURCES = \
 	auth/login_file.c auth/login_file.h \
 	auth/password.c auth/password.h \
 	auth/password_file.c auth/password_file.h \
+	auth/selector.c auth/selector.h \
 	auth/users.c auth/users.h \
 	auth/tbl/groups.h
 EXTRA_DIST += auth/README.md

@@ -1,24 +1,33 @@
 /* auth/acl.h: makes users of Redis' ACL rules, as in "user app on >secret ~app:* +@all -@admin".
  *
- * Key patterns become prefixes, and passwords become hashes (password.h). The rules about channels
- * and commands are kept as text in user.rules, because this directory knows no commands: the caller
- * checks their names, and fills in user.groups and user.shared. Rules that cannot be enforced
- * exactly are refused. Each struct acl belongs to one thread. */
+ * Passwords become hashes (password.h), and the other rules become user.rules (selector.h). This
+ * directory knows no commands: the caller checks their names, and fills in user.groups, user.shared
+ * and user.getters. Each struct acl belongs to one thread. */
 #ifndef AUTH_ACL_H
 #define AUTH_ACL_H
 
 #include "auth/users.h"
 #include "base/buffer.h"
 
-#define ACL_PROBLEM_MAX 256u
+#define ACL_PROBLEM_MAX  256u
+#define ACL_NEW_NAME_MAX 255u
 
-/* The users so far. Zero it, and set IS_KNOWN. */
+/* The result of rename-command, in lower case. */
+struct acl_rename {
+	char original[32];
+	char name[ACL_NEW_NAME_MAX + 1]; /* empty: the command is disabled */
+};
+
+/* Returns entry I of RENAMES, or NULL after the last. */
+struct acl_rename *acl_rename_at(const struct buffer *renames, size_t i);
+
+/* The users so far. Zero it, and set CHECK_RULE. */
 struct acl {
-	/* Whether NAME, such as "get", "client|id" or "@read", may follow + or -. */
-	bool (*is_known)(struct slice name);
+	/* Returns what is wrong with RULE, such as "+get", "-client|id" or "+@read", or NULL. */
+	const char *(*check_rule)(struct slice rule);
 
-	bool has_all_channels;  /* unless a user has resetchannels: acl-pubsub-default */
-	struct buffer disabled; /* " -name" for each command that no user may run */
+	bool has_all_channels; /* unless a user has resetchannels: acl-pubsub-default */
+	struct buffer renames; /* struct acl_rename */
 
 	/* for acl.c alone */
 	struct buffer records;
@@ -36,5 +45,8 @@ bool acl_add(struct acl *acl, char *const *words, size_t count, char problem[ACL
 bool acl_finish(struct acl *acl, const char *password, struct users *users);
 
 void acl_fini(struct acl *acl);
+
+/* Writes PROBLEM, of ACL_PROBLEM_MAX bytes, and returns false. */
+bool acl_refuse(char *problem, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

@@ -9,7 +9,6 @@
 
 #include "auth/password.h"
 #include "base/assert.h"
-#include "base/glob.h"
 
 #define FILE_MAX ((size_t)1 << 20)
 
@@ -356,6 +355,8 @@ users_fini(struct users *users)
 	free(users->prefixes);
 	text_file_fini(&users->file);
 	buffer_fini(&users->text);
+	buffer_fini(&users->renames);
+	buffer_fini(&users->hidden);
 	*users = (struct users){0};
 }
 
@@ -403,6 +404,7 @@ user_copy(const struct user *user)
 	*copy = (struct user){.name = {p, user->name.len},
 	    .groups = user->groups,
 	    .prefix_count = user->prefix_count,
+	    .getters = user->getters,
 	    .prefixes = prefixes,
 	    .rules = {p + user->name.len, user->rules.len},
 	    .shared = user->shared};
@@ -427,20 +429,4 @@ user_has_key(const struct user *user, struct slice key)
 			return true;
 	}
 	return user->prefix_count == 0 && !slice_has_prefix(user->rules, USER_NO_KEYS);
-}
-
-/* As in Redis, a client's pattern must be the very pattern of a rule. */
-bool
-user_has_channel(const struct user *user, struct slice name, bool is_pattern)
-{
-	ASSERT(user->rules.len > 0);
-	for (struct slice rules = user->rules; rules.len > 0;) {
-		struct slice rule = slice_take_until(&rules, ' ');
-
-		if (slice_take_prefix(&rule, "&") &&
-		    (slice_is(rule, "*") ||
-			(is_pattern ? slice_equal(rule, name) : glob_match(rule, name))))
-			return true;
-	}
-	return false;
 }

@@ -54,8 +54,12 @@ enum user_group {
 /* The first word of user.rules if the user may use no key at all. */
 #define USER_NO_KEYS "resetkeys"
 
-#define USER_ACL_MAX    4096u /* users with Redis' rules */
-#define USERS_ERROR_MAX 512u
+/* In user.rules, the rules after this word do not apply to a command under its new name. */
+#define USER_RENAMED "renamed"
+
+#define USER_ACL_MAX     4096u /* users with Redis' rules */
+#define USER_GETTERS_MAX 32u   /* bits of user.getters */
+#define USERS_ERROR_MAX  512u
 
 struct user {
 	struct slice name;
@@ -63,11 +67,12 @@ struct user {
 	unsigned groups;   /* bits of enum user_group */
 	unsigned line;     /* of the file */
 	unsigned prefix_count;
+	uint32_t getters; /* with RULES: a bit for each selector that permits GET or MGET */
 	const struct slice *prefixes; /* NULL: all keys */
 
-	/* Of a user with Redis' ACL rules (acl.h), unless it may do everything. RULES has the
-	 * channels and then the commands, as in "resetchannels &news:* +@all -keys". GROUPS then has
-	 * what any of those commands needs, and only SHARED applies in the other protocols. */
+	/* Of a user with Redis' ACL rules (acl.h), unless it may do everything. selector.h describes
+	 * RULES. GROUPS then has what any of its commands needs, and only SHARED applies in the other
+	 * protocols. */
 	struct slice rules;
 	unsigned shared;
 	bool is_disabled; /* it cannot log in, and has no GROUPS */
@@ -78,6 +83,8 @@ struct users {
 	unsigned count;
 	unsigned odd_line; /* the first line with a prefix that looks like a pattern; 0 = none */
 	bool is_acl; /* made by acl.h: hashes are quick to check, and certificates name no user */
+	struct buffer renames; /* struct acl_rename */
+	struct buffer hidden;  /* the same as rules that all users have: " -keys renamed -config" */
 	/* for users.c and acl.c alone */
 	struct text_file file; /* which the slices point into */
 	struct buffer text;    /* the same, with IS_ACL */
@@ -126,11 +133,8 @@ struct slice key_prefix_of(struct slice word);
 /* Returns a copy of USER, without the hash, in one block from malloc. NULL if memory is out. */
 struct user *user_copy(const struct user *user);
 
-/* Whether USER may touch KEY at all. */
+/* Whether KEY is within the prefixes of USER. For other patterns, see selector.h. */
 bool user_has_key(const struct user *user, struct slice key);
-
-/* Whether the rules of USER, which has some, permit the channel or, with IS_PATTERN, the pattern NAME. */
-bool user_has_channel(const struct user *user, struct slice name, bool is_pattern);
 
 /* Whether USER has key prefixes, and may list the keys within them without `dump`. CLIENT TRACKING
  * with BCAST shows a reader the same names. Redis' rules have to name the commands instead. */
@@ -145,7 +149,8 @@ user_lists_own_keys(const struct user *user)
 static inline bool
 user_is_free(const struct user *user)
 {
-	return user_shares(user, USER_READ | USER_WRITE) && user->prefix_count == 0;
+	return user_shares(user, USER_READ | USER_WRITE) && user->prefix_count == 0 &&
+	    !slice_has_prefix(user->rules, USER_NO_KEYS);
 }
 
 #endif

@@ -127,6 +127,21 @@ glob_match_within(struct slice pattern, struct slice text, size_t *budget)
 	return match(pattern, text, false, budget);
 }
 
+bool
+glob_covers(struct slice pattern, struct slice prefix)
+{
+	struct slice rest = pattern;
+	bool is_open = take_stars(&rest);
+
+	if (rest.len == 0)
+		return is_open;
+	while (rest.len > 0) {
+		(void)take_one(&rest, 0, false);
+		is_open = take_stars(&rest);
+	}
+	return is_open && glob_match(pattern, prefix);
+}
+
 static bool
 is_special(char c)
 {

@@ -27,6 +27,10 @@ bool glob_match_nocase(struct slice pattern, struct slice text);
  * result means nothing. */
 bool glob_match_within(struct slice pattern, struct slice text, size_t *budget);
 
+/* Whether PATTERN matches PREFIX and ends with a star, so that it matches whatever follows PREFIX.
+ * A pattern of only stars covers the empty prefix. */
+bool glob_covers(struct slice pattern, struct slice prefix);
+
 /* Returns how many bytes at the front of PATTERN have no special meaning. Every text that matches
  * begins with these bytes. */
 size_t glob_prefix(struct slice pattern);

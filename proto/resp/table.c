@@ -14,8 +14,7 @@ const struct resp_row resp_rows[RESP_OP_END - OP_RESP_INVALID] = {
 #include "proto/resp/tbl/commands.h"
 };
 
-#define SLOTS    2048u
-#define WORD_MAX 32u
+#define SLOTS 2048u
 
 static_assert(RESP_OP_END < SLOTS / 2, "the index is at most half full");
 
@@ -76,7 +75,7 @@ slot_of(unsigned parent, struct slice word)
 unsigned
 resp_find(unsigned parent, struct slice word)
 {
-	const struct slot *s = word.len <= WORD_MAX ? slot_of(parent, word) : NULL;
+	const struct slot *s = word.len <= RESP_WORD_MAX ? slot_of(parent, word) : NULL;
 
 	return s != NULL && s->word != NULL ? s->op : RESP_OP_NONE;
 }
@@ -86,7 +85,7 @@ index_row(unsigned op, unsigned parent, const char *word)
 {
 	struct slot *s = slot_of(parent, slice_of_string(word));
 
-	ASSERT(s->word == NULL && strlen(word) <= WORD_MAX);
+	ASSERT(s->word == NULL && strlen(word) <= RESP_WORD_MAX);
 	*s = (struct slot){word, tail_of(slice_of_string(word)), (uint16_t)parent, (uint16_t)op,
 	    (uint16_t)strlen(word)};
 }
@@ -106,6 +105,12 @@ index_rows(void)
 		if (parent != op)
 			index_row(op, parent, word.ptr);
 	}
+}
+
+void
+resp_add_name(unsigned op, const char *name)
+{
+	index_row(op, RESP_OP_NONE, name);
 }
 
 bool

@@ -99,6 +99,12 @@ resp_is_push(unsigned op)
  * RESP_OP_NONE. Case is ignored. RESP_OP_NONE if there is none. */
 unsigned resp_find(unsigned parent, struct slice word);
 
+#define RESP_WORD_MAX 255u
+
+/* Has resp_find return the command OP for NAME too. NAME is unused so far, in lower case, of at most
+ * RESP_WORD_MAX bytes, and stays valid. At most once for each OP, and before other threads parse. */
+void resp_add_name(unsigned op, const char *name);
+
 /* Whether OP writes, and can leave more data than there was. Moves, acknowledgements and changes
  * of an expiry do not count, and neither do scripts. */
 bool resp_adds_data(unsigned op);

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "auth/selector.h"
 #include "base/printable.h"
 #include "server/command/command.h"
 #include "server/command/outcome.h"
@@ -71,7 +72,7 @@ authorize_user(const struct user *user, struct demand demand)
 	if (!user_has(user, demand.permissions))
 		return (struct auth_verdict){AUTH_NO_PERMISSION, first};
 	for (size_t i = 0; i < demand.key_count; i++)
-		if (!user_has_key(user, demand.keys[i * demand.stride]))
+		if (!user_shares_key(user, demand.permissions, demand.keys[i * demand.stride]))
 			return (struct auth_verdict){
 			    AUTH_FOREIGN_KEY, demand.keys[i * demand.stride]};
 	return (struct auth_verdict){AUTH_PERMITTED, first};
@@ -177,7 +178,9 @@ authorize_any(struct conn *c, const struct command *cmd, struct reply_to to)
 bool
 authorize_key(struct conn *c, enum opcode op, struct slice key)
 {
-	if (authorize_user(conn_user(c), demand_of_key(0, &key)).kind == AUTH_PERMITTED)
+	const struct demand demand = demand_of_key(command_rows[op].permission, &key);
+
+	if (authorize_user(conn_user(c), demand).kind == AUTH_PERMITTED)
 		return true;
 	refuse(c, (struct reply_to){.op = (uint16_t)op}, key);
 	return false;

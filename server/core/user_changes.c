@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "auth/selector.h"
 #include "base/log.h"
 
 /* A longer description of a user's rights is cut. */
@@ -23,6 +24,23 @@ append(char text[RIGHTS_MAX], const char *separator, struct slice word)
 	    (int)word.len, word.ptr);
 }
 
+static void
+append_rules(char text[RIGHTS_MAX], const struct user *user)
+{
+	struct selector s = selector_root(user);
+
+	do {
+		const char *separator = s.number > 0 ? " (" : "";
+
+		for (; s.rules.len > 0; separator = " ")
+			append(text, separator, slice_take_until(&s.rules, s.separator));
+		if (s.number > 0)
+			append(text, "", SLICE_LITERAL(")"));
+	} while (selector_next(&s));
+	if (s.common.len > 0)
+		append(text, "", s.common);
+}
+
 /* Writes the permissions and key prefixes of USER, as in "read,write on user: session:". */
 static const char *
 describe_rights(const struct user *user, char text[RIGHTS_MAX])
@@ -30,8 +48,7 @@ describe_rights(const struct user *user, char text[RIGHTS_MAX])
 	text[0] = '\0';
 	if (user->is_disabled)
 		return "none (off)";
-	if (user->rules.len > 0)
-		append(text, "", user->rules);
+	append_rules(text, user);
 	for (unsigned bit = 1; bit <= USER_NO_BCAST && user->rules.len == 0; bit <<= 1)
 		if (user_has(user, bit))
 			append(text, ",", slice_of_string(user_group_name(bit)));

@@ -11,6 +11,7 @@
  */
 #include <assert.h>
 
+#include "auth/selector.h"
 #include "base/assert.h"
 #include "server/command/authorize.h"
 #include "server/command/fetch.h"
@@ -110,12 +111,23 @@ fetch_ahead_closed(struct conn *c)
 /* ---------------------------------------------------------------- looking ahead */
 
 /* A client must not reach a key in the source that it may not reach here. */
+static bool
+may_reach(const struct conn *c, struct slice key, unsigned groups)
+{
+	const struct user *user = conn_user(c);
+	const unsigned access = groups & USER_WRITE ? KEY_ACCESS_WRITE : KEY_ACCESS_ANY;
+
+	if (user != NULL && c->protocol == PROTOCOL_RESP)
+		return user_has(user, groups) && user_reaches_key(user, key, false, access);
+	return authorize_client(c, demand_of_key(groups, &key)).kind == AUTH_PERMITTED;
+}
+
 static void
 ask(struct fetch_client *cl, struct slice key, unsigned needs, unsigned groups)
 {
 	const struct conn *c = cl->conn;
 
-	if (authorize_client(c, demand_of_key(groups, &key)).kind == AUTH_PERMITTED)
+	if (may_reach(c, key, groups))
 		fetch_ask(c->worker, &cl->wait, key, needs);
 }
 

@@ -32,7 +32,8 @@ multiget_begin(struct conn *c, enum opcode op, int32_t exptime, struct slice key
 	conn_set_state(c, CONN_KEYS);
 	worker_begin_reads(c->worker, LATENCY_TEXT);
 	if (unlikely(!c->authenticated))
-		conn_front(c)->keys_allowed = conn_user(c)->prefix_count > 0 ? 0 : UINT32_MAX;
+		conn_front(c)->keys_allowed =
+		    user_has_key(conn_user(c), SLICE_LITERAL("")) ? UINT32_MAX : 0;
 }
 
 size_t

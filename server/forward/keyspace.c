@@ -13,6 +13,7 @@
 
 #include <assert.h>
 
+#include "auth/selector.h"
 #include "base/assert.h"
 #include "base/glob.h"
 #include "cluster/agreement/stale.h"
@@ -311,8 +312,9 @@ keyspace_scan_suits(enum survey_id topic, struct slice question, const struct us
 
 	if (!user_has(user, USER_DUMP) && !user_lists_own_keys(user))
 		return false;
+	/* The asker applies other patterns than prefixes. Redis shows such a user all names. */
 	if (topic == SURVEY_KEY_SCAN)
-		return user_has_key(user, SLICE_LITERAL(""));
+		return user_has_selectors(user) || user_has_key(user, SLICE_LITERAL(""));
 	if (!take_prefixes(&question, &prefixes))
 		return false;
 	while (slice_take_counted(&prefixes, &prefix))

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 
 #include "auth/password.h"
+#include "auth/selector.h"
 #include "base/buffer.h"
-#include "base/key_name.h"
 #include "base/log.h"
 #include "server/core/logins.h"
 #include "server/link/impl.h"
@@ -147,8 +147,7 @@ link_permits(const struct link *l, struct slice name, unsigned permissions, stru
 {
 	const struct user *user = link_user(l, name);
 
-	return user == NULL ||
-	    (user_has(user, permissions) && user_has_key(user, key_name_parse(key).head));
+	return user == NULL || user_has_item(user, permissions, key);
 }
 
 static bool

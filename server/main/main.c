@@ -29,6 +29,7 @@
 #include "server/membership/membership.h"
 #include "server/membership/restart/vet.h"
 #include "server/region/remote.h"
+#include "server/resp/acl/renames.h"
 #include "server/resp/function/function.h"
 #include "server/resp/resp.h"
 #include "server/tls/tls.h"
@@ -105,6 +106,7 @@ open_auth(struct process *p)
 	const char *pwdb = getenv("MEMCACHED_SASL_PWDB");
 	bool good = true;
 
+	resp_renames_install(&p->configuration.users);
 	if (p->configuration.users.count > 0)
 		good = logins_new_with(&p->logins, &p->configuration.users, p->settings.users);
 	else if (p->settings.users != NULL &&

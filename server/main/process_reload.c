@@ -19,6 +19,7 @@
 #include "server/membership/membership.h"
 #include "server/push/shared.h"
 #include "server/region/remote.h"
+#include "server/resp/acl/renames.h"
 #include "server/settings/notify_flags.h"
 #include "server/settings/profile.h"
 #include "server/settings/settings_error.h"
@@ -425,7 +426,8 @@ reload_settings(struct process *p)
 		return true;
 	settings_init(&fresh);
 	if ((good = configuration_reload(&p->configuration, &fresh, error) &&
-		    pools_accept(p, error) && prepare_remotes(p, &fresh, error))) {
+		    resp_renames_accept(&p->configuration.users, error) && pools_accept(p, error) &&
+		    prepare_remotes(p, &fresh, error))) {
 		lock_take(&p->live.lock);
 		good = apply_file(p, error);
 		lock_release(&p->live.lock);

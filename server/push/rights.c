@@ -1,7 +1,7 @@
 /* server/push/rights.c: see rights.h. */
 #include "server/push/rights.h"
 
-#include "auth/users.h"
+#include "auth/selector.h"
 #include "base/glob.h"
 #include "server/core/logins.h"
 #include "server/core/worker.h"

@@ -71,6 +71,9 @@ bool resp_authorize(const struct resp_call *call);
 /* The same question without a reply and without audit lines. */
 bool resp_is_permitted(const struct resp_call *call);
 
+/* Whether rename-command has taken away the name that CALL uses. */
+bool resp_has_hidden_name(const struct resp_call *call);
+
 /* Whether CALL is refused for a key, a channel or a flushed prefix, which is then *KEY. */
 bool resp_has_foreign_key(const struct resp_call *call, struct slice *key);
 

@@ -4,6 +4,7 @@
 
 #include "base/buffer.h"
 #include "base/glob.h"
+#include "server/core/logins.h"
 #include "server/core/report.h"
 #include "server/push/push.h"
 #include "server/push/rights.h"
@@ -155,12 +156,23 @@ list_channels(const struct resp_call *call, enum push_kind kind)
 		l->has_pattern = call->argc > 2;
 }
 
+/* In Redis' ACL rules, channel patterns do not restrict counting. */
+static bool
+may_count(const struct resp_call *call, enum push_kind kind)
+{
+	const struct user *user = conn_user(call->conn);
+
+	if (user != NULL && user->rules.len > 0)
+		return true;
+	return pubsub_may_use(call, kind, 2, call->argc);
+}
+
 static void
 count_subscribers(const struct resp_call *call, enum push_kind kind)
 {
 	struct listing *l;
 
-	if (delegate_call(call) || !pubsub_may_use(call, kind, 2, call->argc) ||
+	if (delegate_call(call) || !may_count(call, kind) ||
 	    (l = listing_begin(call->conn, kind, SLICE_LITERAL(""))) == NULL)
 		return;
 	l->stripe = REGISTRY_STRIPES;

@@ -172,7 +172,8 @@ refuse_invalid(const struct resp_call *call)
 {
 	const unsigned named = call->cmd->resp.named;
 
-	if (named == RESP_OP_NONE || (resp_row(named)->flags & RESP_INTERNAL))
+	if (named == RESP_OP_NONE || (resp_row(named)->flags & RESP_INTERNAL) ||
+	    resp_has_hidden_name(call))
 		return resp_refuse_unknown(call);
 	if ((resp_row(named)->flags & RESP_CONTAINER) && call->argc > 1)
 		return resp_refuse_subcommand(call, resp_row(named)->name);

@@ -1,5 +1,6 @@
 /* server/txn/rights.c: which keys a sidecar's transaction may lock or watch. The protocol authorizes
  * each step. */
+#include "auth/selector.h"
 #include "base/key_name.h"
 #include "server/link/sidecar.h"
 #include "server/txn/impl.h"
@@ -12,7 +13,7 @@ may_lock(const struct user *user, const struct branch_key *k)
 	if (k->use & USE_GUARD)
 		return user_has(user, USER_SCRIPT) && slice_has_prefix(key, TXN_GUARD_NAME);
 	return (user->groups & (USER_READ | USER_WRITE | USER_SCRIPT)) != 0 &&
-	    user_has_key(user, key);
+	    user_has_item(user, 0, slice_of(k->key.data, k->key.len));
 }
 
 bool

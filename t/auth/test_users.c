@@ -282,10 +282,10 @@ Test(login_cache, keeps_right_ones_among_many_wrong_ones)
 
 /* ---------------------------------------------------------------- Redis' rules */
 
-static bool
-is_known(struct slice name)
+static const char *
+check_rule(struct slice rule)
 {
-	return name.len > 0;
+	return rule.len > 1 ? NULL : "names no command";
 }
 
 /* Commas separate the words of LINE. */
@@ -309,7 +309,7 @@ logs_in(const struct users *users, const char *name, const char *password)
 
 Test(acl, resetpass_ends_all_passwords_and_nopass)
 {
-	struct acl acl = {.is_known = is_known};
+	struct acl acl = {.check_rule = check_rule};
 	struct users users;
 
 	cr_assert(add_rules(&acl, "app,on,>a,>b,resetpass,>c"));
@@ -325,10 +325,10 @@ Test(acl, resetpass_ends_all_passwords_and_nopass)
 
 Test(acl, refuses_users_beyond_its_limits)
 {
-	struct acl acl = {.is_known = is_known};
+	struct acl acl = {.check_rule = check_rule};
 
 	cr_assert_not(add_rules(&acl, "app,&news +@all"));
-	cr_assert_str_eq(error, "a channel pattern must not contain spaces");
+	cr_assert_str_eq(error, "the rule that starts with \"&news\" must not contain spaces");
 	cr_assert_not(add_rules(&acl, "app,>a,>b,>c,>d,>e"));
 	cr_assert_str_eq(error, "a user can have at most 4 passwords");
 	acl.count = USER_ACL_MAX - 1;
@@ -358,14 +358,16 @@ fail_each(bool (*attempt)(void))
 static bool
 make_acl(void)
 {
-	struct acl acl = {.is_known = is_known};
-	struct users users;
+	struct acl acl = {.check_rule = check_rule};
+	const struct acl_rename keys = {.original = "keys"};
+	struct users users = {0};
 	bool good;
 
-	buffer_printf(&acl.disabled, " -keys");
-	cr_assert(add_rules(&acl, "app,on,>a,~app:*,&news,+@all,-del"));
-	good = acl_finish(&acl, "secret", &users);
-	cr_assert_eq(users.count, good ? 2 : 0);
+	buffer_append(&acl.renames, slice_of((const char *)&keys, sizeof(keys)));
+	good = add_rules(&acl, "app,on,>a,~app:*,&news,+@all,-del") &&
+	    add_rules(&acl, "worker,on,~celery,(%R~*,&news,+get)") &&
+	    acl_finish(&acl, "secret", &users);
+	cr_assert_eq(users.count, good ? 3 : 0);
 	users_fini(&users);
 	acl_fini(&acl);
 	return good;

@@ -82,6 +82,17 @@ Test(glob, many_stars_are_cheap)
 	cr_expect(matches(pattern, text));
 }
 
+Test(glob, only_a_last_star_covers_a_prefix)
+{
+	cr_expect(glob_covers(SLICE_LITERAL("a?:*"), SLICE_LITERAL("ab:")));
+	cr_expect(glob_covers(SLICE_LITERAL("*"), SLICE_LITERAL("")));
+	cr_expect_not(glob_covers(SLICE_LITERAL(""), SLICE_LITERAL("")));
+	cr_expect_not(glob_covers(SLICE_LITERAL("ab*"), SLICE_LITERAL("a")));
+	cr_expect_not(glob_covers(SLICE_LITERAL("*a"), SLICE_LITERAL("a")));
+	cr_expect_not(glob_covers(SLICE_LITERAL("a\\*"), SLICE_LITERAL("a*")));
+	cr_expect_not(glob_covers(SLICE_LITERAL("a[*"), SLICE_LITERAL("a*")));
+}
+
 Test(glob, the_prefix_ends_at_the_first_special_byte)
 {
 	cr_expect_eq(glob_prefix(SLICE_LITERAL("user:*:name")), 5);

@@ -40,6 +40,7 @@ CONDITIONS = [
     ("acl_composite", WITH_RULES, "NOPERM", conditions.Rules, "composite"),
     ("acl_pattern", WITH_RULES, "STORED", conditions.Plain, "tenant"),
     ("acl_pattern_not_last", WITH_RULES, "access a key", conditions.Plain, "tenant", -1),
+    ("acl_selectors", WITH_RULES, "access a key", conditions.Plain, "selectors", -1),
     ("full_memory", WITH_RULES, "OOM", conditions.Full),
     ("audit", WITH_AUDIT, "events", conditions.Audited),
 ]

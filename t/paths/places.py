@@ -33,6 +33,7 @@ def users_file():
 
 def redis_conf():
     rules = {"admin": "~* &* +@all", "tenant": "~in:* &in:* +@all", "no_strings": "~* &* +@all -" + " -".join(sorted(STRINGS))}
+    rules["selectors"] = "%R~out:* ~i[n]:* &in:* +@all -@hash (~in:{?}:* +@hash) (%W~out:* +@list) (~* +eval +eval_ro)"
     for name in ("strings", "composite"):
         rules[name] = "~* &* +" + " +".join(sorted(PERMITTED[name]))
     return 'save ""\nuser default on nopass ~* &* +@all\n' + "".join("user %s on >%s %s\n" % (name, PASSWORD, rules[name]) for name in rules)

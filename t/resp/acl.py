@@ -21,6 +21,8 @@ USERS = {
     "app": "~app:* ~job:* &app:* +@all -@dangerous",
     "ops": "~* &* +@all -@admin -FLUSHALL +config|get",
     "sorter": "~app:* +sort",
+    "lookup": "~app:* +@pubsub &news (%R~* +sort +subscribe &app:c) (%W~x %R~app:m +sort)",
+    "apart": "%R~* +get (~app:? +sort)",
     "reader": "~* +@read +ping",
     "writer": "~* +@write -@list +lmove",
     "list": "~app:* +get +mset +publish +multi +exec &news &a?p:*",
@@ -33,15 +35,15 @@ COMMANDS = [line.split() for line in """PING, GET app:s, GET x, SET app:s 1, SET
     DEL app:1 job:2 app:3, LPUSH app:l 1, LMOVE app:l app:m LEFT LEFT, RENAME app:none x, HGETALL app:h, ZADD app:z INCR 1 a, TTL x, DBSIZE, INFO, SCAN 0,
     KEYS app:*, FLUSHDB, FLUSHALL, CONFIG GET timeout, CONFIG SET timeout 0, CLIENT LIST, CLIENT ID, CLIENT SETNAME a, SLOWLOG GET, ACL LIST,
     ACL WHOAMI, SELECT 0, PUBLISH app:c m, PUBLISH news m, PUBLISH x m, PUBSUB CHANNELS, WATCH app:s, UNWATCH, ROLE, TIME,
-    SORT app:m, SORT app:m BY x* GET x*, SORT app:m BY app:*, SORT app:m GET app:*, SORT app:m BY nosort,
-    SORT app:m STORE x, GEORADIUS app:g 0 0 1 m STORE x, FUNCTION LIST, FUNCTION FLUSH""".split(",")]
+    SORT app:m, SORT app:m BY x* GET x*, SORT app:m BY app:*, SORT app:m GET app:*, SORT app:m BY nosort, SORT app:m GET #,
+    SORT app:m GET x* STORE x, SORT app:m STORE x, GEORADIUS app:g 0 0 1 m STORE x, FUNCTION LIST, FUNCTION FLUSH""".split(",")]
 COMMANDS += [["EVAL", "return redis.call(unpack(ARGV))", 1, "app:s", *words.split()]
              for words in ("GET app:s", "SET app:s 1", "PUBLISH x m", "PUBLISH app:c m")]
 SUBSCRIPTIONS = [line.split() for line in "SUBSCRIBE news,SUBSCRIBE app:c,PSUBSCRIBE app:*,PSUBSCRIBE app:c*,SUBSCRIBE __keyevent@0__:del".split(",")]
 
 
 def is_refusal(reply):
-    return isinstance(reply, Error) and any(words in reply for words in ("NOPERM", "ACL failure", "executing the script can", "denied due"))
+    return isinstance(reply, Error) and any(words in reply for words in ("NOPERM", "ACL failure", "executing the script can", "denied due", "unknown command"))
 
 
 def logged_in(port, name, password="pw"):
@@ -65,7 +67,7 @@ def refusals(port):
     return found
 
 
-class Acl(unittest.TestCase):
+class WithFiles(unittest.TestCase):
     maxDiff = None
 
     def setUp(self):
@@ -84,9 +86,9 @@ class Acl(unittest.TestCase):
         return Server("--redis-conf=" + self.conf(text), "-t", "2", *options)
 
     @contextlib.contextmanager
-    def redis(self, text):
+    def redis(self, text, program="redis-server"):
         port = free_ports(1)[0]
-        with subprocess.Popen(["redis-server", self.conf(text), "--port", str(port), "--bind", "127.0.0.1"], stdout=subprocess.DEVNULL,
+        with subprocess.Popen([program, self.conf(text), "--port", str(port), "--bind", "127.0.0.1"], stdout=subprocess.DEVNULL,
                               preexec_fn=die_with_parent) as process:
             try:
                 wait_for(lambda: listens(port), "redis-server")
@@ -94,6 +96,8 @@ class Acl(unittest.TestCase):
             finally:
                 process.kill()
 
+
+class Acl(WithFiles):
     def test_categories_are_those_of_redis(self):
         with self.redis("") as port, self.serve("") as server, Resp(port) as theirs, Resp(server.port) as ours:
             common = set(theirs.call("COMMAND", "LIST")) & set(ours.call("COMMAND", "LIST"))
@@ -185,7 +189,7 @@ class Acl(unittest.TestCase):
             self.assertEqual([c.call("PING")[:6], c.call("AUTH", "pw")[:9]], ["NOAUTH", "WRONGPASS"])
 
     def test_disabled_commands_and_the_fast_path(self):
-        with self.serve('rename-command FLUSHDB ""\nrename-command mget ""\n') as server, Resp(server.port) as c:
+        with self.serve('rename-command FLUSHDB ""\nrename-command mget many\n') as server, Resp(server.port) as c:
             replies = c.pipeline([["SET", "k", "v"], ["GET", "k"], ["MGET", "k"], ["FLUSHDB"], ["FLUSH_PREFIX", "k"], ["GET", "k"]] * 2)
             self.assertEqual([is_refusal(reply) or reply for reply in replies], ["OK", b"v", True, True, True, b"v"] * 2)
 

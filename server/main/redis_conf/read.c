@@ -10,7 +10,7 @@
 #include "base/number.h"
 #include "server/main/redis_conf/impl.h"
 #include "server/main/redis_conf/syntax.h"
-#include "server/resp/acl/acl.h"
+#include "server/resp/acl/renames.h"
 #include "server/settings/settings_error.h"
 
 static_assert(ACL_PROBLEM_MAX <= CONFIG_PROBLEM_MAX && SETTINGS_ERROR_MAX <= CONFIG_PROBLEM_MAX,
@@ -237,22 +237,12 @@ parse_user(struct line *l)
 static bool
 parse_rename(struct line *l)
 {
-	struct acl *acl = &l->reading->acl;
-
 	if (l->count != 2)
-		return fail(l->problem, "rename-command requires a command and \"\"");
-	make_lower(l->words[0]);
-	if (strpbrk(l->words[0], "@| ") != NULL || !acl->is_known(slice_of_string(l->words[0])))
 		return fail(
-		    l->problem, "rename-command: there is no command \"%.40s\"", l->words[0]);
-	if (l->words[1][0] != '\0')
-		return fail(l->problem,
-		    "a command cannot get a new name; disable it with rename-command %s \"\", or take it from some users with the rule -%s",
-		    l->words[0], l->words[0]);
-	if (resp_acl_is_exempt(slice_of_string(l->words[0])))
-		return fail(l->problem, "%s cannot be disabled; remove the line", l->words[0]);
-	buffer_printf(&acl->disabled, " -%s", l->words[0]);
-	return true;
+		    l->problem, "rename-command requires a command and a new name, or \"\"");
+	make_lower(l->words[0]);
+	make_lower(l->words[1]);
+	return resp_renames_add(&l->reading->acl, l->words[0], l->words[1], l->problem);
 }
 
 static const struct {

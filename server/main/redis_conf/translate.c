@@ -480,8 +480,7 @@ translate_users(struct translation *t)
 	acl->has_all_channels = t->values[DIRECTIVE_ACL_PUBSUB].number != 0;
 	if (!acl_finish(acl, text_of(t, DIRECTIVE_REQUIREPASS), users))
 		refuse(t, DIRECTIVE_USER, "out of memory");
-	for (unsigned n = 0; n < users->count; n++)
-		resp_acl_grant(&users->list[n]);
+	resp_acl_grant(users);
 	note_unused_password(t);
 	while (i + 1 < sizeof(causes) / sizeof(causes[0]) && text_of(t, causes[i]) == NULL)
 		i++;
@@ -589,7 +588,7 @@ redis_conf_init(struct redis_conf *conf, const char *path, const char *directory
     const struct settings *above, FILE *notes, char *error)
 {
 	struct reading r = {
-	    .path = path, .directory = strdup(directory), .acl.is_known = resp_acl_is_known};
+	    .path = path, .directory = strdup(directory), .acl.check_rule = resp_acl_check_rule};
 	struct translation t = {
 	    .reading = &r, .values = r.values, .above = above, .conf = conf, .error = error};
 

@@ -4,7 +4,7 @@
  * handlers, with link_user. The others are authorized here, for the link's actor.
  */
 #include "auth/audit.h"
-#include "base/key_name.h"
+#include "auth/selector.h"
 #include "server/command/authorize.h"
 #include "server/command/command.h"
 #include "server/forward/answer.h"
@@ -71,8 +71,9 @@ screen_keys(struct link *l, const struct frame *frame)
 	if (!keys_body_read(link_worker(l), frame->body, &keys))
 		return false;
 	for (unsigned i = 0; i < keys.count; i++)
-		if (!user_has(user, keys.unlink ? USER_WRITE : command_rows[keys.op].permission) ||
-		    !user_has_key(user, key_name_parse(keys_body_next(&keys)).head))
+		if (!user_has_item(user,
+			keys.unlink ? USER_WRITE : command_rows[keys.op].permission,
+			keys_body_next(&keys)))
 			return forbid(l, frame, command_infos[keys.op].name);
 	return screen_command(l, frame);
 }

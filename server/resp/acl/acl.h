@@ -1,12 +1,13 @@
 /* server/resp/acl/acl.h: Redis' categories of commands, and what the ACL rules of a user (user.rules in
- * auth/users.h) permit. Any thread. */
+ * auth/selector.h) permit. Any thread. */
 #ifndef SERVER_RESP_ACL_ACL_H
 #define SERVER_RESP_ACL_ACL_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "auth/users.h"
+#include "auth/selector.h"
+#include "server/command/authorize.h"
 
 #define RESP_CATEGORIES 21u
 
@@ -19,17 +20,41 @@ unsigned resp_category_find(struct slice name);
 /* Whether the command OP belongs to CATEGORY. */
 bool resp_category_has(unsigned category, unsigned op);
 
-/* Whether a rule may name NAME, which is in lower case: a category with its @, or a command or
- * subcommand that this server or Redis has. */
-bool resp_acl_is_known(struct slice name);
+/* Whether NAME, in lower case, is the original name of a command that this server or Redis has. */
+bool resp_acl_is_command(struct slice name);
 
-/* Whether NAME is a command, such as AUTH, that no rule can take away. */
-bool resp_acl_is_exempt(struct slice name);
+/* acl.check_rule (auth/acl.h). */
+const char *resp_acl_check_rule(struct slice rule);
 
-/* Whether RULES permit the command OP. The last rule that applies to OP decides. */
+/* A command to check. It needs no connection. */
+struct acl_request {
+	unsigned op;
+	uint32_t argc;
+	const struct slice *argv; /* as the client wrote them */
+	bool reads_any_key;       /* besides its own keys, as SORT BY does */
+
+	/* Without ARGV, OP counts under its original name and without arguments. These ask whether OP
+	 * is permitted under some name, or with some first argument. */
+	bool has_any_name, has_any_argument;
+};
+
+/* Whether the command rules of S permit REQUEST. The last rule that applies decides. */
+bool resp_acl_selects(const struct selector *s, const struct acl_request *request);
+
+/* The same for any selector of USER. */
+bool resp_acl_may_run(const struct user *user, const struct acl_request *request);
+
+/* The same for OP with any arguments, and RULES of the short form. */
 bool resp_acl_permits(struct slice rules, unsigned op);
 
-/* Derives user.groups and user.shared from the rules of USER. */
-void resp_acl_grant(struct user *user);
+/* Whether a selector of USER, which has rules, permits REQUEST with all of its keys or channels. The
+ * row of the command must accept the words. */
+struct auth_verdict resp_acl_check(const struct user *user, const struct acl_request *request);
+
+/* Returns the root of USER, one of USERS, without the rules that rename-command has added. */
+struct selector resp_acl_own_root(const struct users *users, const struct user *user);
+
+/* Derives user.groups, user.shared and user.getters from the rules of each of USERS. */
+void resp_acl_grant(struct users *users);
 
 #endif

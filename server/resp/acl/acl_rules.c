@@ -1,6 +1,7 @@
 /* server/resp/acl/acl_rules.c: see acl.h. Most categories follow from the columns of a row. The lists
  * below have the commands for which Redis has decided otherwise. */
 #include <assert.h>
+#include <strings.h>
 
 #include "proto/resp/table.h"
 #include "server/command/authorize.h"
@@ -93,13 +94,16 @@ is_listed(const char *list, struct slice command)
 	return false;
 }
 
+/* Rules do not know the new names of commands. */
 static unsigned
 find_command(struct slice name)
 {
-	const bool has_two_words = name.len > 0 && memchr(name.ptr, '|', name.len) != NULL;
-	const unsigned op = resp_find(RESP_OP_NONE, slice_take_until(&name, '|'));
+	struct slice rest = name;
+	unsigned op = resp_find(RESP_OP_NONE, slice_take_until(&rest, '|'));
 
-	return op != RESP_OP_NONE && has_two_words ? resp_find(op, name) : op;
+	if (op != RESP_OP_NONE && rest.len > 0)
+		op = resp_find(op, rest);
+	return op != RESP_OP_NONE && slice_is(name, resp_row(op)->name) ? op : RESP_OP_NONE;
 }
 
 /* ---------------------------------------------------------------- categories */
@@ -171,8 +175,14 @@ resp_category_has(unsigned category, unsigned op)
 
 /* ---------------------------------------------------------------- rules */
 
-bool
-resp_acl_is_known(struct slice name)
+static bool
+has_bar(struct slice name)
+{
+	return name.len > 0 && memchr(name.ptr, '|', name.len) != NULL;
+}
+
+static bool
+is_known(struct slice name)
 {
 	if (slice_take_prefix(&name, "@"))
 		return slice_is(name, "all") || resp_category_find(name) < RESP_CATEGORIES;
@@ -180,39 +190,126 @@ resp_acl_is_known(struct slice name)
 }
 
 bool
-resp_acl_is_exempt(struct slice name)
+resp_acl_is_command(struct slice name)
 {
-	const unsigned op = find_command(name);
-
-	return op != RESP_OP_NONE && (resp_row(op)->flags & CMD_UNAUTHENTICATED);
+	return !slice_has_prefix(name, "@") && !has_bar(name) && is_known(name);
 }
 
-/* FLUSH_PREFIX, which Redis lacks, can do all that FLUSHDB does. */
-static bool
-applies(struct slice name, unsigned op)
+const char *
+resp_acl_check_rule(struct slice rule)
 {
+	struct slice rest = slice_of(rule.ptr + 1, rule.len - 1);
+	unsigned op;
+
+	if (is_known(rest))
+		return NULL;
+	op = find_command(slice_take_until(&rest, '|'));
+	if (op == RESP_OP_NONE || (resp_row(op)->flags & RESP_CONTAINER) || rest.len == 0 ||
+	    has_bar(rest))
+		return "names no command, subcommand or category; correct or remove the rule";
+	if (rule.ptr[0] == '-')
+		return "cannot forbid a first argument; forbid the command, and allow the other arguments with +";
+	return NULL;
+}
+
+static bool
+has_first_argument(const struct acl_request *r, struct slice lower)
+{
+	if (r->argc < 2)
+		return r->has_any_argument;
+	return r->argv[1].len == lower.len &&
+	    strncasecmp(r->argv[1].ptr, lower.ptr, lower.len) == 0;
+}
+
+/* Whether RULE, which has a sign, is about R. FLUSH_PREFIX, which Redis lacks, can do all that FLUSHDB does. */
+static bool
+applies(struct slice rule, const struct acl_request *r)
+{
+	const struct resp_row *row = resp_row(r->op);
+	struct slice name = slice_of(rule.ptr + 1, rule.len - 1);
+
 	if (slice_take_prefix(&name, "@"))
-		return slice_is(name, "all") || resp_category_has(resp_category_find(name), op);
-	return covers(name, slice_of_string(resp_row(op)->name)) ||
-	    (op == OP_RESP_FLUSH_PREFIX && slice_is(name, "flushdb"));
+		return slice_is(name, "all") || resp_category_has(resp_category_find(name), r->op);
+	if (covers(name, slice_of_string(row->name)))
+		return true;
+	if (r->op == OP_RESP_FLUSH_PREFIX && slice_is(name, "flushdb"))
+		return true;
+	return rule.ptr[0] == '+' && !(row->flags & RESP_CONTAINER) &&
+	    slice_take_prefix(&name, row->name) && slice_take_prefix(&name, "|") &&
+	    has_first_argument(r, name);
+}
+
+static bool
+has_new_name(const struct acl_request *r)
+{
+	const char *original = resp_row(r->op)->name;
+	const size_t len = strcspn(original, "|");
+
+	if (r->has_any_name || r->argc == 0)
+		return r->has_any_name;
+	return r->argv[0].len != len || strncasecmp(r->argv[0].ptr, original, len) != 0;
+}
+
+/* PERMITS is the result of the rules before RULES. */
+static bool
+apply_rules(struct slice rules, char separator, const struct acl_request *r, bool permits)
+{
+	while (rules.len > 0) {
+		const struct slice rule = slice_take_until(&rules, separator);
+
+		if (slice_has_prefix(rule, permits ? "-" : "+") && applies(rule, r))
+			permits = !permits;
+		else if (slice_is(rule, USER_RENAMED) && has_new_name(r))
+			break;
+	}
+	return permits;
+}
+
+static bool
+is_exempt(unsigned op)
+{
+	return op < RESP_OP_FIRST || (resp_row(op)->flags & (RESP_INTERNAL | CMD_UNAUTHENTICATED));
+}
+
+bool
+resp_acl_selects(const struct selector *s, const struct acl_request *request)
+{
+	if (s->user->rules.len == 0 || is_exempt(request->op))
+		return true;
+	return apply_rules(s->rules, s->separator, request, false) &&
+	    apply_rules(s->common, ' ', request, true);
+}
+
+bool
+resp_acl_may_run(const struct user *user, const struct acl_request *request)
+{
+	struct selector s = selector_root(user);
+
+	while (!resp_acl_selects(&s, request))
+		if (!selector_next(&s))
+			return false;
+	return true;
 }
 
 bool
 resp_acl_permits(struct slice rules, unsigned op)
 {
-	bool permits = false;
-
-	if (rules.len == 0 || op < RESP_OP_FIRST ||
-	    (resp_row(op)->flags & (RESP_INTERNAL | CMD_UNAUTHENTICATED)))
-		return true;
-	while (rules.len > 0) {
-		struct slice rule = slice_take_until(&rules, ' ');
-
-		if (slice_take_prefix(&rule, permits ? "-" : "+") && applies(rule, op))
-			permits = !permits;
-	}
-	return permits;
+	return rules.len == 0 || is_exempt(op) ||
+	    apply_rules(rules, ' ', &(struct acl_request){.op = op}, false);
 }
+
+struct selector
+resp_acl_own_root(const struct users *users, const struct user *user)
+{
+	struct selector root = selector_root(user);
+	struct slice *last = user_has_selectors(user) ? &root.common : &root.rules;
+
+	ASSERT(last->len >= users->hidden.len);
+	last->len -= users->hidden.len;
+	return root;
+}
+
+/* ---------------------------------------------------------------- permissions */
 
 /* The permissions that OP can require, whatever its arguments. */
 static unsigned
@@ -233,30 +330,80 @@ permissions_of(unsigned op)
 }
 
 static bool
-permits_all(struct slice rules, const char *commands)
+permits_all(const struct selector *s, const char *commands)
 {
-	for (struct slice rest = slice_of_string(commands); rest.len > 0;)
-		if (!resp_acl_permits(rules, find_command(slice_take_until(&rest, ' '))))
+	for (struct slice rest = slice_of_string(commands); rest.len > 0;) {
+		const struct acl_request request = {
+		    .op = find_command(slice_take_until(&rest, ' '))};
+
+		if (!resp_acl_selects(s, &request))
 			return false;
+	}
 	return true;
 }
 
-void
-resp_acl_grant(struct user *user)
+static unsigned
+equivalents_of(const struct selector *s)
 {
-	user->groups = user->shared = 0;
-	if (user->is_disabled)
-		return;
-	for (unsigned op = RESP_OP_FIRST; op < RESP_OP_END; op++)
-		if ((permissions_of(op) & ~user->groups) && resp_acl_permits(user->rules, op))
-			user->groups |= permissions_of(op);
+	unsigned permissions = 0;
+
 	for (size_t i = 0; i < sizeof(equivalents) / sizeof(equivalents[0]); i++)
-		if (permits_all(user->rules, equivalents[i].commands))
-			user->shared |= equivalents[i].permission;
-	user->groups |= user->shared & USER_FOLLOW; /* no Redis command requires it */
-	if (user_has_key(user, SLICE_LITERAL("")))
-		return;
-	user->shared &= ~(unsigned)(USER_DUMP | USER_WATCH);
-	if (user->prefix_count == 0) /* no keys at all, which user_is_free would take for all */
-		user->shared &= ~(unsigned)(USER_READ | USER_WRITE | USER_FLUSH | USER_FOLLOW);
+		if (permits_all(s, equivalents[i].commands))
+			permissions |= equivalents[i].permission;
+	return permissions;
+}
+
+static unsigned
+shared_of(const struct users *users, const struct user *user)
+{
+	const struct selector root = selector_root(user), own = resp_acl_own_root(users, user);
+	unsigned shared = equivalents_of(&root);
+
+	/* Operators disable KEYS because it is slow, and still need backups and other regions. */
+	if (permits_all(&root, "scan") || permits_all(&root, "keys"))
+		shared |= equivalents_of(&own) & (USER_DUMP | USER_FOLLOW);
+	if (selector_has_key(&root, SLICE_LITERAL(""), true, KEY_ACCESS_READ))
+		return shared;
+	shared &= ~(unsigned)(USER_DUMP | USER_WATCH);
+	if (user->prefix_count == 0 && !user_has_selectors(user)) /* no keys at all */
+		shared &= ~(unsigned)(USER_READ | USER_WRITE | USER_FLUSH | USER_FOLLOW);
+	return shared;
+}
+
+static uint32_t
+getters_of(const struct user *user)
+{
+	const struct acl_request get = {.op = OP_RESP_GET, .has_any_name = true};
+	const struct acl_request mget = {.op = OP_RESP_MGET, .has_any_name = true};
+	struct selector s = selector_root(user);
+	uint32_t getters = 0;
+
+	do {
+		if (resp_acl_selects(&s, &get) || resp_acl_selects(&s, &mget))
+			getters |= UINT32_C(1) << s.number;
+	} while (selector_next(&s) && s.number < USER_GETTERS_MAX);
+	return getters;
+}
+
+static void
+grant(const struct users *users, struct user *user)
+{
+	user->shared = shared_of(users, user);
+	user->getters = getters_of(user);
+	user->groups = user->shared & USER_ALL;
+	for (unsigned op = RESP_OP_FIRST; op < RESP_OP_END; op++) {
+		const struct acl_request request = {
+		    .op = op, .has_any_name = true, .has_any_argument = true};
+
+		if ((permissions_of(op) & ~user->groups) && resp_acl_may_run(user, &request))
+			user->groups |= permissions_of(op);
+	}
+}
+
+void
+resp_acl_grant(struct users *users)
+{
+	for (unsigned i = 0; i < users->count; i++)
+		if (!users->list[i].is_disabled)
+			grant(users, &users->list[i]);
 }

@@ -11,10 +11,12 @@
 
 /* The users of this node, under their names for Redis clients. */
 struct roll {
+	const struct users *source;           /* NULL without a file of users */
 	struct buffer users;                  /* struct user */
 	struct buffer names;                  /* of -Y or -S */
 	struct buffer commands[USER_ALL + 1]; /* the rules for each set of permissions, on demand */
-	struct buffer keys, channels, line;   /* of the user that is being described */
+	struct buffer keys, channels, rules;  /* of the selector that is being described */
+	struct buffer line;
 };
 
 static void
@@ -51,6 +53,7 @@ roll_fini(struct roll *r)
 	buffer_fini(&r->names);
 	buffer_fini(&r->keys);
 	buffer_fini(&r->channels);
+	buffer_fini(&r->rules);
 	buffer_fini(&r->line);
 }
 
@@ -63,7 +66,8 @@ roll_init(struct roll *r, struct conn *c)
 
 	*r = (struct roll){0};
 	if (w->users != NULL) {
-		add_list(r, &w->users->users);
+		r->source = &w->users->users;
+		add_list(r, r->source);
 	} else if (w->server->logins != NULL) {
 		logins_names(w->server->logins, &r->names);
 		for (struct slice rest = buffer_bytes(&r->names);
@@ -125,12 +129,7 @@ static struct slice
 commands_of(struct roll *r, const struct user *user)
 {
 	struct buffer *text = &r->commands[user->groups & USER_ALL];
-	struct slice rules = user->rules;
 
-	while (rules.len > 0 && rules.ptr[0] != '+' && rules.ptr[0] != '-')
-		(void)slice_take_until(&rules, ' ');
-	if (rules.len > 0)
-		return rules;
 	if (text->len == 0)
 		write_commands(text, user);
 	return buffer_bytes(text);
@@ -163,48 +162,86 @@ append_word(struct buffer *text, struct slice word)
 	buffer_append(text, word);
 }
 
-/* Fills r->keys and r->channels. */
-static void
-describe_patterns(struct roll *r, const struct user *user)
+static struct selector
+root_of(const struct roll *r, const struct user *user)
 {
-	r->keys.len = r->channels.len = 0;
-	write_prefixes(&r->keys, user, '~');
-	if (user->rules.len == 0)
-		write_prefixes(&r->channels, user, '&');
-	for (struct slice rules = user->rules; rules.len > 0;) {
-		const struct slice rule = slice_take_until(&rules, ' ');
+	return r->source != NULL ? resp_acl_own_root(r->source, user) : selector_root(user);
+}
 
-		if (slice_has_prefix(rule, "&"))
-			append_word(&r->channels, rule);
+/* Fills r->keys, r->channels and r->rules. */
+static void
+describe(struct roll *r, const struct selector *s)
+{
+	r->keys.len = r->channels.len = r->rules.len = 0;
+	write_prefixes(&r->keys, s->user, '~');
+	if (s->rules.len == 0) {
+		write_prefixes(&r->channels, s->user, '&');
+		buffer_append(&r->rules, commands_of(r, s->user));
 	}
+	for (struct slice rules = s->rules; rules.len > 0;) {
+		const struct slice rule = slice_take_until(&rules, s->separator);
+
+		ASSERT(rule.len > 0);
+		if (rule.ptr[0] == '~' || rule.ptr[0] == '%')
+			append_word(&r->keys, rule);
+		else if (rule.ptr[0] == '&')
+			append_word(&r->channels, rule);
+		else if (rule.ptr[0] == '+' || rule.ptr[0] == '-')
+			append_word(&r->rules, rule);
+	}
+}
+
+static void
+append_selector(struct roll *r, const struct selector *s)
+{
+	describe(r, s);
+	if (!slice_is(buffer_bytes(&r->channels), "&*"))
+		append_word(&r->keys, SLICE_LITERAL("resetchannels"));
+	append_word(&r->keys, buffer_bytes(&r->channels));
+	buffer_printf(&r->line, s->number > 0 ? " (" : " ");
+	buffer_append(&r->line, buffer_bytes(&r->keys));
+	append_word(&r->line, buffer_bytes(&r->rules));
+	if (s->number > 0)
+		buffer_printf(&r->line, ")");
 }
 
 static struct slice
 line_of(struct roll *r, const struct user *user)
 {
+	struct selector s = root_of(r, user);
 	struct buffer *line = &r->line;
 
-	describe_patterns(r, user);
 	line->len = 0;
 	buffer_printf(line, "user %.*s %s%s sanitize-payload", (int)user->name.len, user->name.ptr,
 	    user->is_disabled ? "off" : "on", slice_is(user->hash, PASSWORD_ANY) ? " nopass" : "");
 	for (unsigned i = 0; i < password_list_count(user->hash); i++)
 		buffer_printf(
 		    line, " #%.*s", (int)PASSWORD_SHA256_LEN, password_list_at(user->hash, i).ptr);
-	append_word(line, buffer_bytes(&r->keys));
-	if (!slice_is(buffer_bytes(&r->channels), "&*"))
-		append_word(line, SLICE_LITERAL("resetchannels"));
-	append_word(line, buffer_bytes(&r->channels));
-	append_word(line, commands_of(r, user));
+	do
+		append_selector(r, &s);
+	while (selector_next(&s));
 	return buffer_bytes(line);
+}
+
+/* Writes three fields of a map. */
+static void
+reply_selector(struct conn *c, struct roll *r, const struct selector *s)
+{
+	describe(r, s);
+	resp_bulk_string(c, "commands");
+	resp_bulk(c, buffer_bytes(&r->rules));
+	resp_bulk_string(c, "keys");
+	resp_bulk(c, buffer_bytes(&r->keys));
+	resp_bulk_string(c, "channels");
+	resp_bulk(c, buffer_bytes(&r->channels));
 }
 
 static void
 reply_user(struct conn *c, struct roll *r, const struct user *user)
 {
 	const bool needs_no_password = slice_is(user->hash, PASSWORD_ANY);
+	struct selector s = root_of(r, user), last = s;
 
-	describe_patterns(r, user);
 	resp_map(c, 6);
 	resp_bulk_string(c, "flags");
 	resp_set(c, needs_no_password ? 3 : 2);
@@ -216,14 +253,15 @@ reply_user(struct conn *c, struct roll *r, const struct user *user)
 	resp_array(c, password_list_count(user->hash));
 	for (unsigned i = 0; i < password_list_count(user->hash); i++)
 		resp_bulk(c, password_list_at(user->hash, i));
-	resp_bulk_string(c, "commands");
-	resp_bulk(c, commands_of(r, user));
-	resp_bulk_string(c, "keys");
-	resp_bulk(c, buffer_bytes(&r->keys));
-	resp_bulk_string(c, "channels");
-	resp_bulk(c, buffer_bytes(&r->channels));
+	reply_selector(c, r, &s);
+	while (selector_next(&last))
+		continue;
 	resp_bulk_string(c, "selectors");
-	resp_array(c, 0);
+	resp_array(c, last.number);
+	while (selector_next(&s)) {
+		resp_map(c, 3);
+		reply_selector(c, r, &s);
+	}
 }
 
 /* ---------------------------------------------------------------- the commands */

@@ -5,6 +5,7 @@
 #include "server/command/await.h"
 #include "server/core/logins.h"
 #include "server/resp/acl/acl.h"
+#include "server/resp/acl/renames.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 
@@ -47,25 +48,29 @@ flushed_prefix(const struct resp_call *call)
 	return call->cmd->op == OP_RESP_FLUSH_PREFIX ? &call->argv[1] : &everything;
 }
 
-/* In Redis' rules, key patterns restrict neither channels nor FLUSHDB and FLUSHALL. */
+/* A blocked command asks with EXISTS whether it can go on. */
+static bool
+is_own_probe(const struct resp_call *call, const struct user *user)
+{
+	return call->cmd->op == OP_RESP_EXISTS && (call->conn->dialect & RESP_DIALECT_QUIET) &&
+	    call->argc == 2 && user_reaches_key(user, call->argv[1], false, KEY_ACCESS_READ);
+}
+
+/* A node also checks the parts into which a sidecar has split its client's command. */
 static struct auth_verdict
 verdict_of_rules(const struct resp_call *call, const struct user *user, unsigned permissions)
 {
-	const unsigned op = call->cmd->op;
+	struct acl_request request = {.op = call->cmd->op, .argc = call->argc, .argv = call->argv};
 
-	if (!user_has(user, permissions) || !resp_acl_permits(user->rules, op))
+	if (!user_has(user, permissions))
 		return (struct auth_verdict){AUTH_NO_PERMISSION, SLICE_LITERAL("")};
-	if (op == OP_RESP_FLUSH_PREFIX)
-		return authorize_user(user, demand_of_key(0, flushed_prefix(call)));
-	for (uint32_t i = 0, n = resp_key_count(call); i < n; i++) {
-		const struct slice name = call->argv[resp_key_index(call, i)];
-
-		if (call->row->flags & RESP_CHANNELS
-			? !user_has_channel(user, name, op == OP_RESP_PSUBSCRIBE)
-			: !user_has_key(user, name))
-			return (struct auth_verdict){AUTH_FOREIGN_KEY, name};
+	if (is_own_probe(call, user))
+		return (struct auth_verdict){AUTH_PERMITTED, SLICE_LITERAL("")};
+	if (request.op == OP_RESP_GET && (call->conn->dialect & RESP_DIALECT_ELEMENT)) {
+		request.op = OP_RESP_MGET;
+		request.has_any_name = true;
 	}
-	return (struct auth_verdict){AUTH_PERMITTED, SLICE_LITERAL("")};
+	return resp_acl_check(user, &request);
 }
 
 /* The keys are checked as the client wrote them, without their database. */
@@ -98,6 +103,14 @@ resp_has_permission(const struct conn *c, unsigned permissions)
 }
 
 bool
+resp_has_hidden_name(const struct resp_call *call)
+{
+	const struct user_list *list = call->conn->worker->users;
+
+	return list != NULL && resp_renames_hide(&list->users, call->argv[0]);
+}
+
+bool
 resp_requires(const struct resp_call *call, unsigned permissions)
 {
 	const struct auth_verdict verdict = verdict_on(call, permissions);
@@ -105,9 +118,12 @@ resp_requires(const struct resp_call *call, unsigned permissions)
 
 	if (verdict.kind == AUTH_PERMITTED)
 		return true;
+	if (verdict.kind != AUTH_NO_LOGIN)
+		authorize_note_refusal(call->conn, call->row->name, verdict.key);
+	if (resp_has_hidden_name(call))
+		return resp_refuse_unknown(call);
 	if (verdict.kind == AUTH_NO_LOGIN)
 		return resp_refuse(call, "NOAUTH Authentication required.");
-	authorize_note_refusal(call->conn, call->row->name, verdict.key);
 	if (verdict.kind == AUTH_FOREIGN_KEY)
 		return resp_refuse(call, "NOPERM No permissions to access a %s",
 		    call->row->flags & RESP_CHANNELS ? "channel" : "key");
@@ -141,7 +157,7 @@ resp_authorize(const struct resp_call *call)
 	const struct user *user = conn_user(c);
 
 	if (call->row->flags & CMD_UNAUTHENTICATED)
-		return true;
+		return !resp_has_hidden_name(call) || resp_refuse_unknown(call);
 	if (user != NULL || !c->authenticated) {
 		if (!resp_requires(call, groups_of(call)))
 			return false;

@@ -9,6 +9,7 @@
 #include "server/command/authorize.h"
 #include "server/command/command.h"
 #include "server/resp/acl/acl.h"
+#include "server/resp/acl/key_specs.h"
 #include "server/resp/admin/tools.h"
 #include "server/resp/call.h"
 #include "server/resp/sentinel/sentinel.h"
@@ -112,12 +113,6 @@ needs(unsigned op, unsigned permissions)
 	return command_rows[op].permission & permissions;
 }
 
-static enum latency_kind
-kind_of(unsigned op)
-{
-	return command_rows[op].latency % LATENCY_KINDS;
-}
-
 static struct words
 flags_of(unsigned op)
 {
@@ -147,78 +142,20 @@ categories_of(unsigned op)
 	return words;
 }
 
-/* Redis' flags for each key of a row, where they do not follow from its columns. */
-static const struct {
-	struct words first, others; /* OTHERS: like FIRST if there are none */
-	const char *names;
-} key_flags[] = {
-    {{{"RO"}, 1}, {{0}, 0},
-	" exists touch type strlen hexists hlen hstrlen llen scard sismember zcard xlen watch "
-	"memory|usage object|encoding object|freq object|idletime object|refcount "},
-    {{{"RW", "access", "update"}, 3}, {{0}, 0},
-	" decr decrby incr incrby incrbyfloat hincrby hincrbyfloat eval evalsha fcall "},
-    {{{"RW", "access", "delete"}, 3}, {{0}, 0},
-	" getdel hgetdel lpop rpop lmpop blpop brpop blmpop spop zpopmax zpopmin zmpop bzmpop bzpopmax "
-	"bzpopmin "},
-    {{{"RW", "insert"}, 2}, {{0}, 0},
-	" append pfadd hsetnx linsert lpush lpushx rpush rpushx sadd xgroup|create xgroup|createconsumer "},
-    {{{"RW", "update"}, 2}, {{0}, 0},
-	" setrange hset hmset hsetex hexpire hexpireat hpexpire hpexpireat hpersist "
-	"lset zadd geoadd xadd xack xclaim xsetid xgroup|setid "},
-    {{{"RW", "delete"}, 2}, {{0}, 0},
-	" hdel lrem ltrim srem zrem zremrangebylex zremrangebyrank zremrangebyscore xautoclaim xdel "
-	"xtrim xgroup|delconsumer xgroup|destroy "},
-    {{{"OW", "insert"}, 2}, {{0}, 0}, " setnx msetnx "},
-    {{{"RO", "access"}, 2}, {{0}, 0}, " xreadgroup "},
-    {{{"RW", "access"}, 2}, {{0}, 0}, " pfcount "},
-    {{{"RW", "access", "insert"}, 3}, {{"RO", "access"}, 2}, " pfmerge "},
-    {{{"RW", "access", "delete"}, 3}, {{"RW", "insert"}, 2},
-	" lmove blmove rpoplpush brpoplpush smove "},
-    {{{"RW", "access", "delete"}, 3}, {{"OW", "update"}, 2}, " rename "},
-    {{{"RW", "access", "delete"}, 3}, {{"OW", "insert"}, 2}, " renamenx "},
-    {{{"RO", "access"}, 2}, {{"OW", "update"}, 2}, " copy "},
-};
-
-/* The index in that table, or -1. */
-static int
-find_key_flags(unsigned op)
-{
-	char name[64];
-
-	(void)snprintf(name, sizeof(name), " %s ", resp_row(op)->name);
-	for (size_t i = 0; i < sizeof(key_flags) / sizeof(key_flags[0]); i++)
-		if (strstr(key_flags[i].names, name) != NULL)
-			return (int)i;
-	return -1;
-}
-
 static bool
 has_two_key_specs(unsigned op)
 {
-	const int i = find_key_flags(op);
-
-	return (resp_row(op)->flags & RESP_STORES) || (i >= 0 && key_flags[i].others.count > 0);
+	return resp_key_flags(op, 0) != resp_key_flags(op, 1);
 }
 
 static struct words
 key_flags_of(unsigned op, uint32_t key)
 {
-	const int i = find_key_flags(op);
+	struct words words = {0};
 
-	if (i >= 0)
-		return key > 0 && key_flags[i].others.count > 0 ? key_flags[i].others
-								: key_flags[i].first;
-	if (resp_row(op)->flags & RESP_CHANNELS)
-		return (struct words){{"not_key"}, 1};
-	if (!resp_row_writes_key(resp_row(op), key))
-		return (struct words){{"RO", "access"}, 2};
-	if ((resp_row(op)->flags & RESP_STORES) || resp_row(op)->last == RESP_STORE_OPTION)
-		return (struct words){{"OW", "update"}, 2};
-	if (needs(op, USER_READ))
-		return (struct words){{"RW", "access", "update"}, 3};
-	if (kind_of(op) == LATENCY_DELETE)
-		return (struct words){{"RM", "delete"}, 2};
-	return (struct words){{kind_of(op) == LATENCY_SET ? "OW" : "RW", "update"}, 2};
+	for (unsigned i = 0; i < RESP_KEY_FLAGS; i++)
+		add_if(&words, resp_key_flags(op, key) >> i & 1, resp_key_flag_name(i));
+	return words;
 }
 
 /* ---------------------------------------------------------------- COMMAND INFO */

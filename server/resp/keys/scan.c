@@ -3,6 +3,7 @@
  * On the cluster port they see only that node's keys (slots/local.h).
  * A user with key prefixes sees only the keys within them, but DBSIZE counts all.
  */
+#include "auth/selector.h"
 #include "base/number.h"
 #include "server/core/compat.h"
 #include "server/core/logins.h"
@@ -36,6 +37,7 @@ struct listing {
 	struct keyspace_scan scan;
 	uint64_t work_max;
 	struct local_view view;
+	struct user *user; /* a copy, if its key patterns are more than scan.prefixes can express */
 	bool is_replying;
 	struct slice unsent; /* of scan.keys */
 };
@@ -49,13 +51,21 @@ listing_of(struct survey *s)
 static bool
 merge_slice(struct survey *s, struct slice answer)
 {
-	return keyspace_merge_slice(&listing_of(s)->scan, answer);
+	struct listing *l = listing_of(s);
+	const size_t before = l->scan.keys.len;
+
+	if (!keyspace_merge_slice(&l->scan, answer))
+		return false;
+	if (l->user != NULL)
+		l->scan.count -= user_filter_keys(l->user, &l->scan.keys, before);
+	return true;
 }
 
 static void
 listing_fini(struct survey *s)
 {
 	keyspace_scan_fini(&listing_of(s)->scan);
+	free(listing_of(s)->user);
 }
 
 static size_t
@@ -104,7 +114,9 @@ listing_begin(const struct resp_call *call, const struct survey_ops *ops, struct
 	buffer_append(&l->scan.pattern, pattern);
 	for (unsigned i = 0; user != NULL && i < user->prefix_count; i++)
 		buffer_append_counted(&l->scan.prefixes, user->prefixes[i]);
-	if (user != NULL && user->prefix_count == 0 && !user_has_key(user, SLICE_LITERAL("")))
+	if (user != NULL && user_has_selectors(user))
+		l->scan.keys.failed = (l->user = user_copy(user)) == NULL;
+	else if (user != NULL && user->prefix_count == 0 && !user_has_key(user, SLICE_LITERAL("")))
 		l->scan.skipped = ALL_TYPES; /* Redis' rules can leave a user no key at all */
 	l->view = local_view_of(c, pattern);
 	l->scan.reporter = l->view.reporter;

@@ -165,8 +165,10 @@ resp_exec_exec(const struct resp_call *call)
 		resp_error(
 		    call->conn, "EXECABORT Transaction discarded because of previous errors.");
 	} else {
-		memcpy(
-		    call->session->exec_word, call->argv[0].ptr, sizeof(call->session->exec_word));
+		const bool is_renamed = call->argv[0].len != sizeof(call->session->exec_word);
+
+		memcpy(call->session->exec_word, is_renamed ? "EXEC" : call->argv[0].ptr,
+		    sizeof(call->session->exec_word));
 		call->session->multi = NULL;
 		resp_multi_execute(call->conn, m);
 	}

@@ -1,4 +1,5 @@
 /* server/resp/program/program.c: see ../program.h. */
+#include "auth/selector.h"
 #include "proto/resp/number.h"
 #include "server/command/authorize.h"
 #include "server/core/logins.h"
@@ -57,7 +58,7 @@ program_may_read(struct program *p, struct slice key)
 	const char *name = p->call->row->name;
 
 	if (user != NULL &&
-	    authorize_user(user, demand_of_key(USER_READ, &key)).kind != AUTH_PERMITTED) {
+	    (!user_has(user, USER_READ) || !user_reaches_key(user, key, false, KEY_ACCESS_READ))) {
 		authorize_note_refusal(f->aside, name, key);
 		program_clear_reply(p);
 		resp_error(p->conn, "NOPERM No permissions to access a key");

@@ -147,6 +147,8 @@ is_permitted(const struct resp_call *call)
 
 	if (user == NULL || resp_is_permitted(call))
 		return true;
+	if (resp_has_hidden_name(call))
+		return resp_refuse(call, "ERR Unknown Redis command called from script");
 	if (resp_has_foreign_key(call, &key)) {
 		authorize_note_refusal(call->conn, call->row->name, key);
 		return resp_refuse(call, "ERR ACL failure in script: No permissions to access a %s",
@@ -206,7 +208,7 @@ set_busy(struct run *r, bool is_busy)
 static void
 answer_acl_check(const struct resp_call *call)
 {
-	if (call->cmd->op == OP_RESP_INVALID)
+	if (call->cmd->op == OP_RESP_INVALID || resp_has_hidden_name(call))
 		resp_error(call->conn, "ERR Invalid command passed to redis.acl_check_cmd()");
 	else
 		resp_raw(

@@ -273,14 +273,38 @@ make_feed(struct link *l, uint64_t number)
 	return NULL;
 }
 
+/* Flushes and subscriptions arrive without the name that the client has used. */
+static bool
+knows_new_names(const struct agent *a)
+{
+	return link_version(a->link) >= FRAME_VERSION_0_5;
+}
+
+/* Whether Redis' ACL rules, if the user has any, permit OP with one ARGUMENT. */
+static bool
+rules_permit(const struct agent *a, unsigned op, struct slice argument)
+{
+	const struct slice words[] = {slice_of_string(resp_row(op)->name), argument};
+	const struct acl_request request = {
+	    .op = op, .argc = 2, .argv = words, .has_any_name = knows_new_names(a)};
+
+	return a->user == NULL || a->user->rules.len == 0 ||
+	    resp_acl_check(a->user, &request).kind == AUTH_PERMITTED;
+}
+
 static bool
 subscribe(struct agent *feed, enum push_kind kind, const struct slice *names, size_t n)
 {
+	static const unsigned ops[PUSH_KINDS] = {[PUSH_CHANNEL] = OP_RESP_SUBSCRIBE,
+	    [PUSH_PATTERN] = OP_RESP_PSUBSCRIBE,
+	    [PUSH_SHARD] = OP_RESP_SSUBSCRIBE};
+
 	if (!fanout_receives(feed->conn->worker) ||
 	    subscriber_check(feed->subscriber, kind, names, n) != SUBSCRIBER_FITS)
 		return false;
 	for (size_t i = 0; i < n; i++) {
 		if (!resp_has_permission(feed->conn, USER_READ) ||
+		    !rules_permit(feed, ops[kind], names[i]) ||
 		    !push_may_use(feed->conn, kind, names[i])) {
 			authorize_note_refusal(feed->conn, "subscribe", names[i]);
 			return false;
@@ -329,25 +353,26 @@ run_subscribe(struct agent *a, struct slice body)
 	return true;
 }
 
-/* In Redis' rules, key patterns restrict neither FLUSHDB nor FLUSHALL. */
 static bool
-may_flush(const struct conn *c, const struct flush_request *request)
+may_flush(const struct agent *a, const struct flush_request *request)
 {
-	const struct user *user = conn_user(c);
+	const struct user *user = conn_user(a->conn);
 	const struct slice *prefix = &request->prefix;
+	const struct acl_request whole = {
+	    .op = request->by_mark ? OP_RESP_FLUSHDB : OP_RESP_FLUSHALL,
+	    .has_any_name = knows_new_names(a),
+	    .has_any_argument = true};
+	const bool has_keys =
+	    authorize_client(a->conn, demand_of_key(USER_FLUSH, prefix)).kind == AUTH_PERMITTED;
 
-	if (user != NULL && user->rules.len > 0) {
-		unsigned op = OP_RESP_FLUSH_PREFIX;
-
-		if (prefix->len == 0) {
-			op = request->by_mark ? OP_RESP_FLUSHDB : OP_RESP_FLUSHALL;
-			prefix = NULL;
-		}
-		/* The sidecar's client may also speak a memcached protocol. */
-		if (!resp_acl_permits(user->rules, op) && !(user->shared & USER_FLUSH))
-			return false;
-	}
-	return authorize_client(c, demand_of_key(USER_FLUSH, prefix)).kind == AUTH_PERMITTED;
+	if (user == NULL || user->rules.len == 0)
+		return has_keys;
+	/* The sidecar's client may also speak a memcached protocol. */
+	if (has_keys && user_shares(user, USER_FLUSH))
+		return true;
+	if (prefix->len > 0)
+		return rules_permit(a, OP_RESP_FLUSH_PREFIX, *prefix);
+	return resp_acl_may_run(user, &whole);
 }
 
 static bool
@@ -368,7 +393,7 @@ run_flush(struct agent *a, struct slice body)
 	    .prefix = body,
 	    .delay = delay < UINT32_MAX ? (int64_t)delay : UINT32_MAX,
 	    .slices = (unsigned)slices};
-	if (!may_flush(a->conn, &request)) {
+	if (!may_flush(a, &request)) {
 		authorize_note_refusal(a->conn, "flush", body);
 		outcome_reply(a->conn, to, (struct outcome){.kind = OUTCOME_NOT_PERMITTED});
 		return true;

@@ -222,7 +222,7 @@ broadcast_serve(struct tracking_worker *tw)
 		tw->prefix_bytes -= changes.len;
 		lock_release(&tw->lock);
 		LIST_FOREACH(l, &p->listeners, of_prefix)
-			if (changes.failed || !follower_may_read(l->follower, p->text) ||
+			if (changes.failed || !follower_may_read(l->follower, p->text, true) ||
 			    (sent += changes.len) > SENT_MAX)
 				follower_reset(l->follower);
 			else

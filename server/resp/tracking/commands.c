@@ -1,6 +1,7 @@
 /* server/resp/tracking/commands.c: CLIENT TRACKING, CACHING, GETREDIR and TRACKINGINFO. */
 #include <stdlib.h>
 
+#include "auth/selector.h"
 #include "base/key_name.h"
 #include "base/log.h"
 #include "server/command/authorize.h"
@@ -144,7 +145,8 @@ check_prefix(struct conn *c, struct slice prefix)
 {
 	const struct user *user = conn_user(c);
 
-	if (!is_sentinel(c) && user != NULL && !user_has_key(user, prefix)) {
+	if (!is_sentinel(c) && user != NULL &&
+	    !user_reaches_key(user, prefix, true, KEY_ACCESS_READ)) {
 		authorize_note_refusal(c, resp_row(OP_RESP_CLIENT_TRACKING)->name, prefix);
 		return refuse(c, "NOPERM No permissions to access a key");
 	}

@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "auth/selector.h"
 #include "base/key_name.h"
 #include "base/number.h"
 #include "server/core/logins.h"
@@ -142,7 +143,7 @@ may_see(const struct tracker *t, struct slice keys)
 	if (user == NULL)
 		return t->conn->authenticated;
 	while (slice_take_counted(&keys, &key))
-		if (!user_has_key(user, key))
+		if (!user_reaches_key(user, key, false, KEY_ACCESS_READ))
 			return false;
 	return user_has(user, USER_READ);
 }

@@ -1,6 +1,7 @@
 /* server/resp/tracking/follower.c: the tracking clients of all nodes, as a primary knows them. */
 #include <stdlib.h>
 
+#include "auth/selector.h"
 #include "base/number.h"
 #include "cluster/key_encode.h"
 #include "server/command/routes.h"
@@ -128,12 +129,13 @@ follower_reset(struct follower *f)
 }
 
 bool
-follower_may_read(const struct follower *f, struct slice prefix)
+follower_may_read(const struct follower *f, struct slice key, bool is_prefix)
 {
 	const struct user *user =
 	    f->link != NULL ? link_user(f->link, buffer_bytes(&f->user)) : NULL;
 
-	return user == NULL || (user_has(user, USER_READ) && user_has_key(user, prefix));
+	return user == NULL ||
+	    (user_has(user, USER_READ) && user_reaches_key(user, key, is_prefix, KEY_ACCESS_ANY));
 }
 
 /* A node that has just started leaves its peers' reads to a replica. */
@@ -155,7 +157,7 @@ follower_read(struct follower *f, unsigned db, struct slice key)
 	const struct slice name = key_encode(buffer, db, key);
 	const struct store_key k = store_key(w->store, name.ptr, name.len);
 
-	if (!answers_for(f, &k) || !follower_may_read(f, key) || !interest_add(f, &k, key))
+	if (!answers_for(f, &k) || !follower_may_read(f, key, false) || !interest_add(f, &k, key))
 		follower_invalidate_key(f, key);
 }
 

@@ -203,8 +203,9 @@ struct follower *follower_begin(
     struct tracking_worker *tw, struct link *l, uint64_t token, struct slice prefixes);
 void follower_end(struct follower *f);
 
-/* Whether F may hear of the keys that begin with PREFIX. Only a sidecar's clients are checked here. */
-bool follower_may_read(const struct follower *f, struct slice prefix);
+/* Whether F may hear of KEY or, with IS_PREFIX, of all keys that begin with it.
+ * Only a sidecar's clients are checked here. */
+bool follower_may_read(const struct follower *f, struct slice key, bool is_prefix);
 
 /* F's client is about to read KEY. If this node is not the primary, KEY is invalidated at once. */
 void follower_read(struct follower *f, unsigned db, struct slice key);

@@ -3,6 +3,7 @@
 #include <search.h>
 #include <stdlib.h>
 
+#include "auth/selector.h"
 #include "base/buffer.h"
 #include "server/link/sidecar.h"
 #include "server/txn/wake/impl.h"
@@ -73,6 +74,17 @@ take_target(struct slice body, struct wake_target *target, uint64_t *waited_ms)
 	return target->condition.len <= WAKE_CONDITION_MAX;
 }
 
+static bool
+may_wait(const struct link *l, const struct wake_target *target)
+{
+	const struct user *user = link_user(l, link_actor(l));
+
+	if (user == NULL)
+		return true;
+	return user_has(user, target->use == WAKE_READS ? USER_READ : USER_WRITE) &&
+	    user_has_item(user, 0, target->name);
+}
+
 /* If memory is out, the link ends, and its sleepers join again. */
 static bool
 join(struct link *l, const struct frame *frame)
@@ -82,9 +94,7 @@ join(struct link *l, const struct frame *frame)
 	struct peer_ticket *pt;
 	uint64_t waited_ms;
 
-	if (!take_target(frame->body, &target, &waited_ms) ||
-	    !link_permits(
-		l, link_actor(l), target.use == WAKE_READS ? USER_READ : USER_WRITE, target.name) ||
+	if (!take_target(frame->body, &target, &waited_ms) || !may_wait(l, &target) ||
 	    (pt = malloc(sizeof(*pt))) == NULL)
 		return false;
 	*pt = (struct peer_ticket){

@@ -77,7 +77,8 @@ sort_options_parse(struct sort_options *o, const struct resp_call *call)
 	*o = (struct sort_options){.by.kind = SORT_ELEMENT, .count = -1};
 	for (uint32_t i = 2; i < call->argc && error == NULL; i++)
 		error = take_option(o, call, &i);
-	if (o->outputs.len == 0)
+	o->has_get = o->outputs.len > 0;
+	if (!o->has_get)
 		add_get(o, SLICE_LITERAL("#"));
 	ASSERT(error != NULL || o->stores == (resp_key_count(call) == 2));
 	return error;

@@ -20,7 +20,7 @@ struct sort_options {
 	struct sort_pattern by; /* SORT_NOTHING: keep the order */
 	struct buffer outputs;  /* struct sort_pattern: those of GET, or "#" */
 	int64_t offset, count;  /* of LIMIT, as the client has written them */
-	bool is_descending, is_alpha;
+	bool is_descending, is_alpha, has_get;
 	bool stores; /* the destination is the command's second key */
 };
 

@@ -16,6 +16,7 @@
 #include "base/key_name.h"
 #include "proto/resp/double.h"
 #include "server/core/logins.h"
+#include "server/resp/acl/acl.h"
 #include "server/resp/program.h"
 #include "server/resp/types/algebra/heap.h"
 #include "server/resp/types/algebra/source.h"
@@ -477,17 +478,20 @@ plan(struct sort *s)
 	return go(s, read_elements);
 }
 
-/* In Redis' ACL rules, only a user with all keys may look up others. Returns an error or NULL. */
+/* In Redis' ACL rules, only a selector that reads all keys may look up others. Returns an error or NULL. */
 static const char *
-check_patterns(const struct sort_options *o, const struct user *user)
+check_patterns(const struct sort_options *o, const struct resp_call *call, const struct user *user)
 {
-	if (user == NULL || user->rules.len == 0 || user_has_key(user, SLICE_LITERAL("")))
+	const struct acl_request request = {
+	    .op = call->cmd->op, .argc = call->argc, .argv = call->argv, .reads_any_key = true};
+
+	if (user == NULL || user->rules.len == 0 ||
+	    resp_acl_check(user, &request).kind == AUTH_PERMITTED)
 		return NULL;
 	if (o->by.kind == SORT_KEY)
 		return "ERR BY option of SORT denied due to insufficient ACL permissions.";
-	for (size_t i = 0; i < sort_get_count(o); i++)
-		if (sort_get_at(o, i)->kind == SORT_KEY)
-			return "ERR GET option of SORT denied due to insufficient ACL permissions.";
+	if (o->has_get)
+		return "ERR GET option of SORT denied due to insufficient ACL permissions.";
 	return NULL;
 }
 
@@ -497,7 +501,7 @@ start(struct sort *s)
 	const char *error = sort_options_parse(&s->options, s->program->call);
 
 	if (error == NULL)
-		error = check_patterns(&s->options, conn_user(s->program->conn));
+		error = check_patterns(&s->options, s->program->call, conn_user(s->program->conn));
 	s->heap = (struct heap){.precedes = precedes, .context = s};
 	return error != NULL ? fail(s, slice_of_string(error)) : issue_read(s, 0, plan);
 }

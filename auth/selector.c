@@ -1,0 +1,183 @@
+/* auth/selector.c: see selector.h. */
+#include "auth/selector.h"
+
+#include "base/glob.h"
+#include "base/key_name.h"
+
+struct selector
+selector_root(const struct user *user)
+{
+	struct selector s = {.user = user, .rules = user->rules, .separator = ' '};
+
+	if (!user_has_selectors(user))
+		return s;
+	s.separator = '\t';
+	s.later = user->rules;
+	s.common = slice_take_until(&s.later, '\n');
+	s.rules = slice_take_until(&s.later, '\n');
+	slice_advance(&s.common, strlen(SELECTORS_MARK));
+	return s;
+}
+
+bool
+selector_next(struct selector *s)
+{
+	if (s->later.len == 0)
+		return false;
+	s->number++;
+	s->rules = slice_take_until(&s->later, '\n');
+	return true;
+}
+
+unsigned
+selector_take_access(struct slice *rule)
+{
+	unsigned access = 0;
+
+	if (slice_take_prefix(rule, "~"))
+		return KEY_ACCESS_BOTH;
+	if (!slice_take_prefix(rule, "%"))
+		return 0;
+	while (!slice_take_prefix(rule, "~")) {
+		if (slice_take_prefix(rule, "R") || slice_take_prefix(rule, "r"))
+			access |= KEY_ACCESS_READ;
+		else if (slice_take_prefix(rule, "W") || slice_take_prefix(rule, "w"))
+			access |= KEY_ACCESS_WRITE;
+		else
+			return 0;
+	}
+	return access;
+}
+
+/* As in Redis, ~* includes the empty key, and %R~* does not. */
+bool
+selector_has_key(const struct selector *s, struct slice key, bool is_prefix, unsigned access)
+{
+	if (!user_has_selectors(s->user))
+		return user_has_key(s->user, key);
+	for (struct slice rules = s->rules; rules.len > 0;) {
+		struct slice pattern = slice_take_until(&rules, s->separator);
+		const unsigned granted = selector_take_access(&pattern);
+
+		if (granted == 0)
+			break;
+		if (granted == KEY_ACCESS_BOTH && slice_is(pattern, "*"))
+			return true;
+		if ((granted & access) == access &&
+		    (is_prefix ? glob_covers(pattern, key) : glob_match(pattern, key)))
+			return true;
+	}
+	return false;
+}
+
+/* As in Redis, a client's pattern must be the very pattern of a rule. */
+bool
+selector_has_channel(const struct selector *s, struct slice name, bool is_pattern)
+{
+	ASSERT(s->user->rules.len > 0);
+	for (struct slice rules = s->rules; rules.len > 0;) {
+		struct slice rule = slice_take_until(&rules, s->separator);
+
+		if (slice_take_prefix(&rule, "&") &&
+		    (slice_is(rule, "*") ||
+			(is_pattern ? slice_equal(rule, name) : glob_match(rule, name))))
+			return true;
+	}
+	return false;
+}
+
+/* ---------------------------------------------------------------- all selectors of a user */
+
+bool
+user_reaches_key(const struct user *user, struct slice key, bool is_prefix, unsigned access)
+{
+	struct selector s = selector_root(user);
+
+	while (!selector_has_key(&s, key, is_prefix, access))
+		if (!selector_next(&s))
+			return false;
+	return true;
+}
+
+bool
+user_has_channel(const struct user *user, struct slice name, bool is_pattern)
+{
+	struct selector s = selector_root(user);
+
+	while (!selector_has_channel(&s, name, is_pattern))
+		if (!selector_next(&s))
+			return false;
+	return true;
+}
+
+/* `write` includes incr, which shows the value. */
+static unsigned
+access_for(unsigned permissions)
+{
+	if (permissions & USER_WRITE)
+		return KEY_ACCESS_BOTH;
+	return permissions & USER_FLUSH ? KEY_ACCESS_WRITE : KEY_ACCESS_READ;
+}
+
+bool
+user_shares_key(const struct user *user, unsigned permissions, struct slice key)
+{
+	const bool is_prefix = permissions & (USER_FLUSH | USER_FOLLOW);
+	struct selector root;
+
+	if (!user_has_selectors(user))
+		return user_has_key(user, key);
+	root = selector_root(user);
+	/* A pattern could match the encoded name of a key that it does not match. */
+	if (key.len > 0 && key.ptr[0] == KEY_MAGIC[0])
+		return selector_has_key(&root, SLICE_LITERAL(""), true, access_for(permissions));
+	return selector_has_key(&root, key, is_prefix, access_for(permissions));
+}
+
+static bool
+may_get(const struct selector *s)
+{
+	return s->number < USER_GETTERS_MAX && (s->user->getters >> s->number & 1);
+}
+
+bool
+user_has_item(const struct user *user, unsigned permissions, struct slice name)
+{
+	const struct key_parts key = key_name_parse(name);
+	const bool is_prefix = key.tail_len > 0;
+	struct selector s = selector_root(user);
+
+	if (user->rules.len == 0 || permissions == 0)
+		return user_has(user, permissions) &&
+		    user_reaches_key(user, key.head, is_prefix, KEY_ACCESS_ANY);
+	if (permissions != USER_READ)
+		return user_shares(user, permissions) &&
+		    selector_has_key(&s, key.head, is_prefix, KEY_ACCESS_BOTH);
+	while (!may_get(&s) || !selector_has_key(&s, key.head, is_prefix, KEY_ACCESS_READ))
+		if (!selector_next(&s))
+			return false;
+	return true;
+}
+
+size_t
+user_filter_keys(const struct user *user, struct buffer *keys, size_t from)
+{
+	struct slice rest = buffer_bytes(keys), key;
+	size_t removed = 0;
+
+	if (from >= rest.len)
+		return 0;
+	slice_advance(&rest, from);
+	keys->len = from;
+	for (const char *begin = rest.ptr; slice_take_counted(&rest, &key); begin = rest.ptr) {
+		const size_t size = (size_t)(rest.ptr - begin);
+
+		if (user_reaches_key(user, key, false, KEY_ACCESS_ANY)) {
+			memmove(keys->data + keys->len, begin, size);
+			keys->len += size;
+		} else {
+			removed++;
+		}
+	}
+	return removed;
+}
