@@ -42,6 +42,9 @@ enum user_group {
 /* Only in user.shared: statistics, which need no permission otherwise. */
 #define USER_INFO (USER_NO_BCAST << 1)
 
+/* Only in user.shared: the rules permit SHUTDOWN, which `administer` does not imply. */
+#define USER_SHUTDOWN (USER_INFO << 1)
+
 /* A longer name or password, in bytes, is none. */
 #define USER_TEXT_MAX 255u
 

@@ -233,25 +233,43 @@ step(struct reader *r)
 	return true;
 }
 
+static bool
+read_stack(struct reader *r, char *error)
+{
+	bool good = true;
+
+	while (good && r->depth > 0)
+		good = step(r);
+	if (!good) {
+		const struct config_place place = place_of(&r->stack[r->depth - 1]);
+
+		(void)snprintf(
+		    error, CONFIG_ERROR_MAX, "%.400s:%u: %s", place.path, place.line, r->problem);
+	}
+	while (r->depth > 0)
+		pop(r);
+	return good;
+}
+
 bool
 config_file_read_text(const char *path, config_text_visitor *visit, void *context, char *error)
 {
 	struct reader r = {.visit = visit, .context = context};
-	bool good = push(&r, path);
 
-	while (good && r.depth > 0)
-		good = step(&r);
-	if (r.depth > 0) {
-		const struct config_place place = place_of(&r.stack[r.depth - 1]);
+	if (push(&r, path))
+		return read_stack(&r, error);
+	(void)snprintf(error, CONFIG_ERROR_MAX, "%s", r.problem);
+	return false;
+}
 
-		(void)snprintf(
-		    error, CONFIG_ERROR_MAX, "%.400s:%u: %s", place.path, place.line, r.problem);
-	} else if (!good) {
-		(void)snprintf(error, CONFIG_ERROR_MAX, "%s", r.problem);
-	}
-	while (r.depth > 0)
-		pop(&r);
-	return good;
+bool
+config_file_read_memory(
+    const char *name, struct slice text, config_text_visitor *visit, void *context, char *error)
+{
+	struct reader r = {.stack[0].path = name, .depth = 1, .visit = visit, .context = context};
+
+	text_file_init_text(&r.stack[0].file, text);
+	return read_stack(&r, error);
 }
 
 /* ---------------------------------------------------------------- the syntax of config_line.h */

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 
 #include "base/config_line.h"
+#include "base/slice.h"
 
 /* Limits of a file together with its includes. */
 #define CONFIG_BYTES_MAX   (1u << 20)
@@ -41,6 +42,10 @@ typedef bool config_text_visitor(
     void *context, char *text, struct config_place place, char **include, char *problem);
 bool config_file_read_text(
     const char *path, config_text_visitor *visit, void *context, char *error);
+
+/* The same for TEXT, which has NAME in places and errors. */
+bool config_file_read_memory(
+    const char *name, struct slice text, config_text_visitor *visit, void *context, char *error);
 
 /* Returns PATH, which the configuration file FILE mentions, with FILE's directory in front if PATH
  * is relative. The caller frees the result. NULL if memory is out. */

@@ -138,6 +138,36 @@ read_all(struct text_file *f, int fd, size_t limit)
 	return EFBIG;
 }
 
+static void
+begin_lines(struct text_file *f)
+{
+	(void)slice_take_prefix(&f->text, MARK);
+	f->rest = f->text;
+	f->line_end =
+	    f->text.len > 0 && memchr(f->text.ptr, '\n', f->text.len) == NULL ? '\r' : '\n';
+}
+
+void
+text_file_init_text(struct text_file *f, struct slice text)
+{
+	*f = (struct text_file){.text = text};
+	begin_lines(f);
+}
+
+int
+text_file_init_fd(struct text_file *f, int fd, size_t limit)
+{
+	int error;
+
+	memset(f, 0, sizeof(*f));
+	error = read_all(f, fd, limit);
+	if (error == 0)
+		error = convert(f);
+	if (error == 0)
+		begin_lines(f);
+	return error;
+}
+
 int
 text_file_init(struct text_file *f, const char *path, size_t limit)
 {
@@ -147,17 +177,9 @@ text_file_init(struct text_file *f, const char *path, size_t limit)
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return errno;
-	error = read_all(f, fd, limit);
+	error = text_file_init_fd(f, fd, limit);
 	(void)close(fd);
-	if (error == 0)
-		error = convert(f);
-	if (error != 0)
-		return error;
-	(void)slice_take_prefix(&f->text, MARK);
-	f->rest = f->text;
-	f->line_end =
-	    f->text.len > 0 && memchr(f->text.ptr, '\n', f->text.len) == NULL ? '\r' : '\n';
-	return 0;
+	return error;
 }
 
 void

@@ -31,6 +31,10 @@ struct text_file {
  * text_file_fini in either case. */
 int text_file_init(struct text_file *f, const char *path, size_t limit);
 
+/* The same for what is left to read from FD, and for TEXT in UTF-8, which must outlive F. */
+int text_file_init_fd(struct text_file *f, int fd, size_t limit);
+void text_file_init_text(struct text_file *f, struct slice text);
+
 /* Clears the memory, since the text may be a secret. */
 void text_file_fini(struct text_file *f);
 

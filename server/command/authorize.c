@@ -107,9 +107,9 @@ refuse(struct conn *c, struct reply_to to, struct slice key)
 
 /* The log always shows who has stopped the server. */
 static enum log_level
-admin_level(const struct server *server, const struct command *cmd)
+admin_level(const struct server *server, const char *name)
 {
-	return cmd->op == OP_SHUTDOWN ? LOG_LEVEL_NOTICE : audit_level(server);
+	return strcmp(name, "shutdown") == 0 ? LOG_LEVEL_NOTICE : audit_level(server);
 }
 
 /* What the user's key prefixes must cover: the first key, or the prefix of a flush. */
@@ -135,7 +135,7 @@ authorize_note_admin(
 	if (command_is_flush(cmd) && load_relaxed(&server->settings->flush_enabled))
 		conn_audit_flush(c, line, prefix.len > 0);
 	else
-		conn_audit(c, admin_level(server, cmd), "%s", line);
+		conn_audit(c, admin_level(server, name), "%s", line);
 }
 
 bool

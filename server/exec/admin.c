@@ -14,6 +14,7 @@
 #include "server/command/flush.h"
 #include "server/command/outcome.h"
 #include "server/core/clock.h"
+#include "server/core/logins.h"
 #include "server/core/region_hooks.h"
 #include "server/core/tune.h"
 #include "server/core/worker.h"
@@ -71,8 +72,11 @@ void
 exec_shutdown(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
 	const struct server *server = c->worker->server;
+	const struct user *user = conn_user(c);
+	const bool is_denied =
+	    user != NULL && user->rules.len > 0 && !(user->shared & USER_SHUTDOWN);
 
-	if (!load_relaxed(&server->settings->shutdown_command)) {
+	if (!load_relaxed(&server->settings->shutdown_command) || is_denied) {
 		exec_reply(c, REPLY_SHUTDOWN_OFF);
 		return;
 	}

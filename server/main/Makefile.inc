@@ -12,6 +12,8 @@ server_main_libmain_a_SOURCES = \
 	server/main/named_option.c server/main/named_option.h \
 	server/main/options.c server/main/options.h \
 	server/main/override_rules.c server/main/override_rules.h server/main/tbl/overrides.h \
+	server/main/redis_conf/arguments.c server/main/redis_conf/arguments.h \
+	server/main/redis_conf/defaults.c \
 	server/main/redis_conf/impl.h \
 	server/main/redis_conf/read.c \
 	server/main/redis_conf/redis_conf.h \

@@ -1,6 +1,7 @@
 /* server/main/configuration.c: see configuration.h. */
 #include "server/main/configuration.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -97,14 +98,30 @@ anchor_data_dir(const struct configuration *c, struct settings *s, char *error)
 	return true;
 }
 
+/* Returns the default of "dir". The image starts in /, where the paths of its other users start. */
+static const char *
+redis_directory(const struct configuration *c, char buffer[PATH_MAX])
+{
+	const char *data = getenv(REDIS_IMAGE_VARIABLE);
+
+	if (c->directory == NULL)
+		return "./";
+	if (data == NULL || !c->arguments.is_redis_server || strcmp(c->directory, "//") != 0)
+		return c->directory;
+	(void)snprintf(buffer, PATH_MAX, "%s/", data);
+	return buffer;
+}
+
 static bool
 add_redis_conf(struct configuration *c, struct sources *sources, const char *path, char *error)
 {
+	char directory[PATH_MAX];
 	struct redis_conf conf;
-	const bool good =
-	    redis_conf_init(&conf, path, c->directory, &sources->merged, sources->notes, error) &&
+	const bool good = redis_conf_init(&conf, path, &c->arguments, redis_directory(c, directory),
+			      &sources->merged, sources->notes, error) &&
 	    sources_add_redis_conf(sources, &conf, error);
 
+	c->tuning = conf.tuning;
 	if (good && sources->source[SETTING_users] == SOURCE_REDIS_CONF) {
 		c->users = conf.users;
 		conf.users = (struct users){0};
@@ -147,17 +164,69 @@ read_redis_conf(struct configuration *c, struct sources *sources, char *error)
 	forget_redis_conf(c);
 	if (*path != NULL && **path == '\0')
 		return fail(error, "--redis-conf requires a file");
-	return *path == NULL ||
+	return (*path == NULL && !redis_arguments_exist(&c->arguments)) ||
 	    (anchor(c, path, error) && add_redis_conf(c, sources, *path, error));
+}
+
+/* BELOW has the options of the file and the environment. */
+static bool
+has_redis_profile(const struct configuration *c, const struct settings *below)
+{
+	const struct settings *given = &c->command_line;
+
+	return c->arguments.is_redis_server || given->redis_conf != NULL ||
+	    below->redis_conf != NULL ||
+	    settings_replace_redis(given->given[SETTING_profile] ? given : below);
+}
+
+/* Without a Redis profile, all arguments are options after all. Returns zero or the exit status. */
+static int
+settle_arguments(struct configuration *c, const struct settings *below, char *error)
+{
+	struct redis_arguments *a = &c->arguments;
+	int status;
+
+	if (has_redis_profile(c, below)) {
+		redis_arguments_hide_secrets(a);
+		if (a->file == NULL)
+			return 0;
+		if (c->command_line.redis_conf == NULL)
+			return options_set_value(
+			    &c->command_line, SETTING_redis_conf, a->file, error);
+		(void)fail(error,
+		    "cannot use the argument \"%.300s\" beside --redis-conf; include one file in the other",
+		    a->file);
+		return EX_USAGE;
+	}
+	if (a->directive[0] != '\0') {
+		(void)fail(error,
+		    "--%s is a directive of Redis; add --profile=redis, or call this program as redis-server",
+		    a->directive);
+		return EXIT_FAILURE;
+	}
+	redis_arguments_fini(a);
+	settings_fini(&c->command_line);
+	settings_init(&c->command_line);
+	if (!options_parse(&c->command_line, c->argc, c->argv, &status))
+		(void)fail(error, "for the values of Redis, add --profile=redis");
+	return status;
 }
 
 /* Returns zero or the exit status. */
 static int
 read_sources(struct configuration *c, struct sources *sources, char *error)
 {
+	int status = 0;
+
 	if ((c->path != NULL && !sources_add_file(sources, c->path, error)) ||
-	    !sources_add_environment(sources, environ, error) ||
-	    !sources_add_command_line(sources, &c->command_line, error) ||
+	    !sources_add_environment(sources, environ, error))
+		return EX_CONFIG;
+	if (c->argv != NULL && redis_arguments_exist(&c->arguments))
+		status = settle_arguments(c, &sources->merged, error);
+	c->argv = NULL;
+	if (status != 0)
+		return status;
+	if (!sources_add_command_line(sources, &c->command_line, error) ||
 	    !read_redis_conf(c, sources, error) || !anchor(c, &sources->merged.log_file, error) ||
 	    !sources_resolve_remotes(&sources->merged, c->directory, error) ||
 	    !anchor_data_dir(c, &sources->merged, error) || !sources_check_files(sources, error))
@@ -257,11 +326,14 @@ configuration_init(struct configuration *c, struct settings *s, int argc, char *
 {
 	char error[CONFIG_ERROR_MAX] = "out of memory";
 
-	*c = (struct configuration){.directory = working_directory()};
+	*c = (struct configuration){.directory = working_directory(), .argc = argc, .argv = argv};
 	settings_init(&c->command_line);
 	settings_init(&c->applied);
 	settings_init(&c->own);
-	if (!options_parse(&c->command_line, argc, argv, status))
+	*status = EX_OSERR;
+	if (!redis_arguments_init(&c->arguments, argc, argv) ||
+	    !redis_arguments_prepare(&c->arguments, argv, status) ||
+	    !options_parse(&c->command_line, c->arguments.own_count, c->arguments.own, status))
 		return false;
 	*status = choose_file(c) ? load(c, &c->applied, error) : EX_OSERR;
 	if (*status == 0 && !settings_copy_all(s, &c->applied))
@@ -269,6 +341,8 @@ configuration_init(struct configuration *c, struct settings *s, int argc, char *
 	if (*status != 0) {
 		make_printable(error);
 		(void)fprintf(stderr, "%s\n", error);
+		if (c->arguments.is_redis_server)
+			*status = EXIT_FAILURE;
 		return false;
 	}
 	ignore_udp(s);
@@ -280,6 +354,7 @@ void
 configuration_fini(struct configuration *c)
 {
 	settings_fini(&c->command_line);
+	redis_arguments_fini(&c->arguments);
 	settings_fini(&c->applied);
 	settings_fini(&c->own);
 	for (unsigned id = 0; id < SETTING_COUNT; id++)

@@ -5,10 +5,16 @@
 
 #include "auth/users.h"
 #include "base/config_file.h"
+#include "server/main/redis_conf/arguments.h"
+#include "server/settings/redis_tuning.h"
 #include "server/settings/settings.h"
 
 struct configuration {
 	struct settings command_line;
+	struct redis_arguments arguments;
+	struct redis_tuning tuning; /* from the last load */
+	char **argv;                /* until the first load has found the profile */
+	int argc;
 
 	/* What the sources gave, for those settings that the server has applied. Commands such as
 	 * cache_memlimit change the server's settings, but not these. */

@@ -632,6 +632,7 @@ static const struct step {
     {write_pid_file, remove_pid_file},
     {meet_peers, NULL},
     {become_ready, NULL},
+    {log_ready, NULL},
     {serve, NULL},
 };
 

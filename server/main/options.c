@@ -119,6 +119,47 @@ getopt_tables(void)
 	return &tables;
 }
 
+/* Finds NAME as getopt_long() does. */
+static const struct option *
+find_long(const char *name, size_t len)
+{
+	const struct option *found = NULL;
+	bool is_ambiguous = false;
+
+	for (const struct option *row = getopt_tables()->longs.rows; row->name != NULL; row++) {
+		if (strncmp(row->name, name, len) != 0)
+			continue;
+		if (row->name[len] == '\0')
+			return row;
+		is_ambiguous |= found != NULL && found->val != row->val;
+		found = row;
+	}
+	return is_ambiguous ? NULL : found;
+}
+
+int
+options_word_count(const char *word)
+{
+	if (word[0] != '-' || word[1] == '\0')
+		return 0;
+	if (word[1] == '-') {
+		const size_t len = strcspn(word, BLANKS "=");
+		const struct option *row = find_long(word + 2, len - 2);
+		const bool has_value = word[len + strspn(word + len, BLANKS)] != '\0';
+
+		return row == NULL ? 0 : 1 + (row->has_arg == required_argument && !has_value);
+	}
+	for (word++; *word != '\0'; word++) {
+		const char *letter = strchr(getopt_tables()->letters, *word);
+
+		if (letter == NULL)
+			return 0;
+		if (letter[1] == ':')
+			return word[1] == '\0' ? 2 : 1;
+	}
+	return 1;
+}
+
 static enum setting_id
 find_letter(int letter)
 {

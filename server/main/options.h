@@ -16,6 +16,10 @@ bool options_parse(struct settings *s, int argc, char **argv, int *status);
  * reason in ERROR, which has SETTINGS_ERROR_MAX bytes. */
 bool options_parse_words(struct settings *s, int argc, char **argv, char *error);
 
+/* Returns how many arguments the option in WORD takes up, including its value: 1 or 2. Returns 0 if
+ * WORD is neither an option nor an abbreviation of exactly one. */
+int options_word_count(const char *word);
+
 /* Set one option to TEXT (NULL: no value), and the extended options in LIST, as the command line
  * does. They return zero, or the exit status with the reason in ERROR. */
 int options_set_value(struct settings *s, enum setting_id id, const char *text, char *error);

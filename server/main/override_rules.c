@@ -142,8 +142,8 @@ find_redis_name(const char *name)
 
 /* ---------------------------------------------------------------- names */
 
-static enum setting_id
-find(const char *name)
+enum setting_id
+override_find(const char *name)
 {
 	const enum setting_id id = named_option_find(name);
 
@@ -188,7 +188,7 @@ static bool
 select_one(const char *word, bool selected[SETTING_COUNT])
 {
 	const struct slice pattern = slice_of_string(word);
-	const enum setting_id named = find(word);
+	const enum setting_id named = override_find(word);
 	bool has_match = false;
 
 	for (unsigned id = 0; id < SETTING_COUNT; id++) {
@@ -269,7 +269,7 @@ parse_word(char *word, const struct overrides *table, struct override *entry, ch
 		entry->value[0] = '\0';
 		return true;
 	}
-	if ((id = find(word)) == SETTING_COUNT)
+	if ((id = override_find(word)) == SETTING_COUNT)
 		return refuse_name(word, why);
 	if (override_refusal(id) != NULL)
 		return fail(why, "%s %s", settings_row(id)->name, override_refusal(id));

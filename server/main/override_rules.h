@@ -14,6 +14,9 @@ const char *override_refusal(enum setting_id id);
  * Its field is false if it does. */
 bool override_is_guard(enum setting_id id);
 
+/* Returns the setting with this name of ours or of Redis, or SETTING_COUNT. */
+enum setting_id override_find(const char *name);
+
 /* Marks the settings that WORDS specify by name, by Redis' name or with a pattern; all of them if
  * there are no words. */
 bool override_select(struct slice words, bool selected[SETTING_COUNT], char *why);

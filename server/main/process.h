@@ -29,6 +29,7 @@ struct live_settings {
 	struct lock lock;                /* guards the rest, and configuration.applied */
 	struct settings own;             /* configuration.own of the last successful load */
 	char *own_origin[SETTING_COUNT]; /* and its origins */
+	struct redis_tuning own_tuning;  /* and its tuning directives */
 	struct pools_settings agreed;    /* the cluster-wide values */
 	struct effective wanted;         /* follows from OWN and AGREED */
 	uint64_t stamp[SETTING_COUNT];   /* of each cluster-wide value in WANTED, or 0 */
@@ -155,6 +156,9 @@ void end_redis_load(struct process *p);
 int start_log_file(struct process *p);
 int open_log_file(const struct process *p);
 
+/* The step that logs the line for which those who start redis-server wait. */
+int log_ready(struct process *p);
+
 /* ---------------------------------------------------------------- process_reload.c */
 
 /* Rereads the configuration file, applies the LIVE settings that changed in it, and logs the changes
@@ -185,6 +189,12 @@ void log_ignored(const struct effective *before, const struct effective *after);
 /* The step that lays the saved cluster-wide values over the settings, before any of them is used. */
 int load_overrides(struct process *p);
 void free_overrides(struct process *p);
+
+/* With live.lock. Passes Redis' tuning directives on to CONFIG GET. */
+void load_tuning(struct process *p);
+
+/* Whether a cluster-wide value with this NAME is such a directive, from CONFIG REWRITE. */
+bool is_tuning_name(const char *name);
 
 struct overrides_hooks overrides_hooks_of(struct process *p);
 

@@ -114,13 +114,15 @@ static void
 report_profile(const struct process *p)
 {
 	const struct settings *s = &p->settings;
+	const bool has_directives =
+	    s->redis_conf != NULL || redis_arguments_exist(&p->configuration.arguments);
 	char buffer[SETTINGS_ERROR_MAX];
 
 	for (unsigned id = 0; id < SETTING_COUNT; id++) {
 		const char *value = settings_spell(s, id, buffer);
 
 		if (!(profile_covers(s, id) ||
-			(s->redis_conf != NULL && s->given[id] && !settings_is_action(id))) ||
+			(has_directives && s->given[id] && !settings_is_action(id))) ||
 		    (id == SETTING_sync && s->data_dir == NULL) ||
 		    (id == SETTING_port && redis_lacks_client_port(s)))
 			continue;

@@ -34,5 +34,16 @@ start_log_file(struct process *p)
 
 	if (status == 0 && daemon_has_log_file(&p->settings))
 		log_show_time();
+	else if (p->configuration.arguments.is_redis_server && !p->settings.daemonize)
+		(void)dup2(STDOUT_FILENO, STDERR_FILENO); /* where Redis logs */
 	return status;
+}
+
+int
+log_ready(struct process *p)
+{
+	if (p->configuration.arguments.is_redis_server)
+		log_notice(
+		    "Ready to accept connections %s", p->settings.port != 0 ? "tcp" : "unix");
+	return 0;
 }

@@ -11,6 +11,7 @@
 #include "server/main/named_option.h"
 #include "server/main/process.h"
 #include "server/push/notify.h"
+#include "server/resp/admin/config_tuning.h"
 #include "server/settings/peak_memory.h"
 #include "server/settings/settings_error.h"
 #include "server/settings/sharing.h"
@@ -78,6 +79,35 @@ free_overrides(struct process *p)
 	settings_fini(&live->own);
 	settings_fini(&live->expected);
 	lock_fini(&live->lock);
+}
+
+/* ---------------------------------------------------------------- Redis' tuning directives */
+
+bool
+is_tuning_name(const char *name)
+{
+	return redis_tuning_find(slice_of_string(name)) != TUNING_COUNT;
+}
+
+/* CONFIG GET prefers an option that acts, such as threads, to its namesake without effect. */
+void
+load_tuning(struct process *p)
+{
+	struct redis_tuning tuning = p->live.own_tuning;
+	struct override entry;
+
+	for (unsigned id = 0; id < TUNING_COUNT; id++) {
+		const char *name = redis_tuning_row(id)->name;
+		enum setting_id option;
+
+		if (!p->settings.local_settings &&
+		    overrides_find(&p->live.agreed.table, name, &entry))
+			(void)redis_tuning_from_word(id, entry.value, &tuning.values[id]);
+		option = tuning.values[id].is_set ? override_find(name) : SETTING_COUNT;
+		if (option != SETTING_COUNT && p->live.wanted.settings.given[option])
+			tuning.values[id] = (struct redis_tuning_value){0};
+	}
+	config_tuning_load(&p->server, &tuning);
 }
 
 /* ---------------------------------------------------------------- changes */
@@ -160,7 +190,7 @@ accepts(const struct process *p, const struct pools_proposal *proposal,
 	     overrides_next_change(&rest, &entry);) {
 		const enum setting_id id = named_option_find(entry.name);
 
-		if (entry.value[0] == '\0')
+		if (entry.value[0] == '\0' || is_tuning_name(entry.name))
 			continue;
 		if (id == SETTING_COUNT)
 			return fail(
@@ -267,7 +297,8 @@ add_setting(struct process *p, enum setting_id id, struct buffer *reply)
 	lock_release(&live->lock);
 }
 
-/* Settings of a later release are listed if no name is given, or their own. */
+/* Tuning directives and settings of a later release are listed if no name is given, or their
+ * own. */
 static bool
 add_unknown(struct live_settings *live, struct slice words, struct buffer *reply)
 {
@@ -282,7 +313,12 @@ add_unknown(struct live_settings *live, struct slice words, struct buffer *reply
 			continue;
 		is_named = words.len > 0;
 		add_field(reply, entry.name, "cluster", entry.value);
-		add_field(reply, entry.name, "ignored", "this release has no such setting");
+		if (is_tuning_name(entry.name)) {
+			add_field(reply, entry.name, "value", entry.value);
+			add_field(reply, entry.name, "origin", "CONFIG REWRITE");
+		} else {
+			add_field(reply, entry.name, "ignored", "this release has no such setting");
+		}
 	}
 	lock_release(&live->lock);
 	return is_named;
@@ -306,8 +342,32 @@ list(void *process, struct slice words, struct buffer *reply, char *why)
 	return true;
 }
 
+/* ---------------------------------------------------------------- CONFIG REWRITE */
+
+static void
+append_unsaved(void *process, struct buffer *change)
+{
+	struct process *p = process;
+	char buffer[QUOTA_TABLE_TEXT_SIZE];
+
+	for (unsigned id = 0; id < SETTING_COUNT; id++) {
+		const char *value;
+
+		if (override_refusal(id) != NULL)
+			continue;
+		value = stats_spell_option(&p->server, id, buffer);
+		if (id == SETTING_notify_keyspace_events && notify_flags(&p->server) == 0)
+			value = "\"\"";
+		lock_take(&p->live.lock);
+		if (was_changed_by_command(p, id, value))
+			buffer_printf(change, "%s%s=%s", change->len > 0 ? " " : "",
+			    settings_row(id)->name, value);
+		lock_release(&p->live.lock);
+	}
+}
+
 struct overrides_hooks
 overrides_hooks_of(struct process *p)
 {
-	return (struct overrides_hooks){parse, check, apply_overrides, list, p};
+	return (struct overrides_hooks){parse, check, apply_overrides, list, append_unsaved, p};
 }

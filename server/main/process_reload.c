@@ -182,7 +182,7 @@ replace_text(char **text, const char *by)
 	*text = by != NULL ? strdup(by) : NULL;
 }
 
-/* Updates the origins and the statistics. */
+/* Updates the origins, the tuning directives and the statistics. */
 static void
 take_stock(struct process *p)
 {
@@ -204,8 +204,10 @@ take_stock(struct process *p)
 	     overrides_next(&rest, &entry);) {
 		const enum setting_id id = named_option_find(entry.name);
 
-		ignored += id == SETTING_COUNT || live->wanted.problem[id] != NULL;
+		ignored += id == SETTING_COUNT ? !is_tuning_name(entry.name)
+					       : live->wanted.problem[id] != NULL;
 	}
+	load_tuning(p);
 	store_relaxed(&p->settings.config_restart_needed, waiting);
 	store_relaxed(&p->settings.config_ignored, ignored);
 }
@@ -288,6 +290,7 @@ take_own_options(struct process *p)
 {
 	for (unsigned id = 0; id < SETTING_COUNT; id++)
 		replace_text(&p->live.own_origin[id], p->configuration.origin[id]);
+	p->live.own_tuning = p->configuration.tuning;
 	return settings_copy_all(&p->live.own, &p->configuration.own);
 }
 
@@ -387,6 +390,7 @@ static bool
 apply_file(struct process *p, char *error)
 {
 	const struct configuration *c = &p->configuration;
+	const char *path = c->path != NULL ? c->path : c->applied.redis_conf;
 	struct effective next;
 	uint32_t changed;
 
@@ -400,8 +404,7 @@ apply_file(struct process *p, char *error)
 	changed = apply_all(p, &next);
 	log_overridden(&p->live);
 	log_notice("reloaded %s: %u changed, %u waiting for a restart",
-	    c->path != NULL ? c->path : c->applied.redis_conf, changed,
-	    p->settings.config_restart_needed);
+	    path != NULL ? path : "the configuration", changed, p->settings.config_restart_needed);
 	return true;
 }
 
@@ -422,7 +425,8 @@ reload_settings(struct process *p)
 	struct settings fresh;
 	bool good;
 
-	if (p->configuration.path == NULL && p->settings.redis_conf == NULL)
+	if (p->configuration.path == NULL && p->settings.redis_conf == NULL &&
+	    !redis_arguments_exist(&p->configuration.arguments))
 		return true;
 	settings_init(&fresh);
 	if ((good = configuration_reload(&p->configuration, &fresh, error) &&

@@ -395,7 +395,8 @@ sources_add_redis_conf(struct sources *s, const struct redis_conf *conf, char *e
 	for (unsigned id = 0; id < SETTING_COUNT; id++) {
 		if (!layer->given[id] || (id == SETTING_eviction && !s->merged.evictions))
 			continue;
-		if (s->source[id] != SOURCE_DEFAULT)
+		if (conf->is_argument[id] ? s->source[id] == SOURCE_COMMAND_LINE
+					  : s->source[id] != SOURCE_DEFAULT)
 			note_override(
 			    s->notes, id, &s->merged, s->origin[id], layer, conf->origin[id]);
 		else if (!check_alone(layer, id, problem) ||
@@ -479,9 +480,13 @@ sources_check_files(const struct sources *s, char *error)
 {
 	char problem[CONFIG_PROBLEM_MAX];
 
-	for (unsigned id = 0; id < SETTING_COUNT; id++)
+	for (unsigned id = 0; id < SETTING_COUNT; id++) {
+		/* Users from directives have been read, and may have no file. */
+		if (id == SETTING_users && s->source[id] == SOURCE_REDIS_CONF)
+			continue;
 		if (has_place(s, id) && !check_named(&s->merged, id, problem))
 			return fail_at(error, s->origin[id], problem);
+	}
 	return true;
 }
 

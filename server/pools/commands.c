@@ -14,6 +14,7 @@
 #include "slab/quota.h"
 
 #define NO_MEMORY "SERVER_ERROR out of memory\r\n"
+#define NOT_SAVED "this node cannot save its settings; see its log"
 
 static void
 add_line(struct buffer *reply, const char *head, const char *text)
@@ -85,15 +86,22 @@ request_more(struct conn *c, struct conn_report *report)
 {
 	const struct pools_request *r = (const void *)report;
 	struct pools *p = c->worker->server->pools;
-	bool is_pending;
+	bool is_pending, has_disk_failed;
 
 	lock_take(&p->lock);
 	is_pending = r->change.is_pending;
+	has_disk_failed = p->file.has_failed;
 	lock_release(&p->lock);
 	if (is_pending)
 		return REPORT_PAUSE;
-	exec_reply(c, slice_of_string(r->change.reply));
-	exec_reply(c, SLICE_LITERAL("\r\n"));
+	if (r->reply == NULL) {
+		exec_reply(c, slice_of_string(r->change.reply));
+		exec_reply(c, SLICE_LITERAL("\r\n"));
+	} else if (r->change.result != POOLS_DONE) {
+		r->reply(c, r->change.reply + strcspn(r->change.reply, " ") + 1);
+	} else {
+		r->reply(c, has_disk_failed ? NOT_SAVED : NULL);
+	}
 	return REPORT_DONE;
 }
 
@@ -212,6 +220,15 @@ arguments_of(const struct command *cmd)
 	return text;
 }
 
+static void
+await_request(struct conn *c, struct pools_request *r)
+{
+	r->report = (struct conn_report){request_more, request_free};
+	r->conn = c;
+	report_begin(c, &r->report);
+	request_submit(c->worker->server->pools, r);
+}
+
 void
 pools_command(struct conn *c, const struct command *cmd)
 {
@@ -223,10 +240,48 @@ pools_command(struct conn *c, const struct command *cmd)
 		buffer_fini(&reply);
 		return;
 	}
-	r->report = (struct conn_report){request_more, request_free};
-	r->conn = c;
-	report_begin(c, &r->report);
-	request_submit(c->worker->server->pools, r);
+	await_request(c, r);
+}
+
+bool
+pools_have_file(const struct pools *p)
+{
+	return p != NULL && p->file.path != NULL;
+}
+
+/* Nothing has changed, but an earlier change may still be missing on the disk. */
+static void
+confirm_saved(struct pools *p, struct conn *c, pools_replier *reply)
+{
+	bool has_failed;
+
+	lock_take(&p->lock);
+	has_failed = p->file.has_failed;
+	if (has_failed)
+		pools_file_save(p);
+	lock_release(&p->lock);
+	reply(c, has_failed ? NOT_SAVED : NULL);
+}
+
+void
+pools_save_settings(struct conn *c, struct buffer *change, pools_replier *reply)
+{
+	struct pools *p = c->worker->server->pools;
+	struct pools_request *r;
+
+	p->hooks.append_unsaved(p->hooks.context, change);
+	if (change->len == 0 && !change->failed) {
+		confirm_saved(p, c, reply);
+	} else if (change->len >= OVERRIDE_CHANGE_SIZE) {
+		reply(c,
+		    "too many settings have changed at once; put them into the configuration file");
+	} else if (change->failed ||
+	    (r = request_new(c->worker, POOLS_OVERRIDE, buffer_bytes(change))) == NULL) {
+		reply(c, "out of memory");
+	} else {
+		r->reply = reply;
+		await_request(c, r);
+	}
 }
 
 /* ---------------------------------------------------------------- operators */

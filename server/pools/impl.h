@@ -27,6 +27,7 @@ struct pools_change {
 	struct slice text; /* for quota_table_set, quota_table_remove or overrides_change */
 	uint64_t since;    /* monotonic_ms */
 	unsigned attempts;
+	enum pools_result result; /* once it is not pending */
 	bool is_pending, is_from_operator;
 	bool was_written; /* an attempt has reached step 2, and so may have taken effect */
 	char reply[POOLS_REPLY_SIZE]; /* once it is not pending: a line without its end */
@@ -42,6 +43,7 @@ pools_changes_settings(const struct pools_change *c)
 struct pools_request {
 	struct conn_report report;
 	struct conn *conn;
+	pools_replier *reply; /* NULL: CONN gets a line of the text protocol */
 	struct link *link;
 	uint64_t id; /* of the operator's frame */
 	struct worker *worker;

@@ -27,6 +27,9 @@ struct overrides_hooks {
 	/* Appends the lines of `settings list` for the settings that WORDS specify. */
 	bool (*list)(void *context, struct slice words, struct buffer *reply, char *why);
 
+	/* Adds the settings that commands have changed on this node to CHANGE. */
+	void (*append_unsaved)(void *context, struct buffer *change);
+
 	void *context;
 };
 
@@ -63,6 +66,9 @@ void pools_reload(struct pools *p, const struct settings *fresh);
  * options. P may be NULL. */
 void pools_agreed(struct pools *p, struct quota_table *table);
 
+/* Whether this node has a place to save the pools and the settings. P may be NULL. */
+bool pools_have_file(const struct pools *p);
+
 /* Whether the agreed table has a pool or a setting. P may be NULL. */
 bool pools_exist(struct pools *p);
 
@@ -78,6 +84,13 @@ bool pools_have_refused(const struct pools *p);
 uint64_t pools_changed_at(const struct pools *p);
 
 /* ---------------------------------------------------------------- workers */
+
+/* Replies to the client C. WHY is NULL after a success. */
+typedef void pools_replier(struct conn *c, const char *why);
+
+/* Adds the settings that commands have changed on this node to CHANGE (overrides.h), and makes all
+ * of them cluster-wide values. Pauses C, whose command this is, until it calls REPLY. */
+void pools_save_settings(struct conn *c, struct buffer *change, pools_replier *reply);
 
 void pools_link_up(struct link *l);
 void pools_link_down(struct link *l);

@@ -138,6 +138,7 @@ pools_finish(struct pools *p, struct pools_change *c, enum pools_result result, 
 	const struct pools_request *r;
 
 	c->is_pending = false;
+	c->result = result;
 	if (p->round.change == c)
 		p->round.change = NULL;
 	if (c == &p->declaration)

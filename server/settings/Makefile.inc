@@ -5,6 +5,7 @@ server_settings_libsettings_a_SOURCES = \
 	server/settings/peak_memory.c server/settings/peak_memory.h \
 	server/settings/profile.c server/settings/profile.h \
 	server/settings/redis_ports.c server/settings/redis_ports.h \
+	server/settings/redis_tuning.c server/settings/redis_tuning.h server/settings/tbl/redis_tuning.h \
 	server/settings/remote_option.c server/settings/remote_option.h \
 	server/settings/sentinel_names.c server/settings/sentinel_names.h \
 	server/settings/settings_check.c \

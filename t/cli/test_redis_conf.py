@@ -103,9 +103,8 @@ class RedisConf(unittest.TestCase):
         for line in ("tcp-backlog 511", "daemonize yes", "save 60 1", "tls-port 1"):
             self.write(line)
             self.assertRegex(run(f"--config={self.path}", "--check-config")[1], "redis.conf:1: .*--redis-conf")
-        for options, status in (([], 0), (["--profile=redis"], 64)):
-            result = run(str(self.path), "--check-config", *options)
-            self.assertEqual((result[0], self.option in result[1]), (status, True), result)
+        status, said = run(str(self.path), "--check-config")
+        self.assertEqual((status, self.option in said), (0, True), said)
 
     def test_includes(self):
         self.write("maxclients 40\ntimeout 5\n", "a.part")

@@ -1,4 +1,5 @@
-/* t/fuzz/fuzz_redis_conf.c: any redis.conf. An error starts with the file's name, and the users of an
+/* t/fuzz/fuzz_redis_conf.c: any redis.conf, and its words as arguments.
+ * An error starts with the file's name, and the users of an
  * accepted file are consistent. Files that name other files are left out. */
 #include <stdint.h>
 #include <strings.h>
@@ -33,7 +34,52 @@ look(const struct redis_conf *conf)
 
 	for (unsigned id = 0; id < SETTING_COUNT; id++)
 		ASSERT(conf->settings.given[id] == (conf->origin[id] != NULL));
+	for (unsigned id = 0; id < TUNING_COUNT; id++) {
+		struct redis_tuning_value loaded = {0};
+		char word[TUNING_VALUE_SIZE];
+
+		if (!conf->tuning.values[id].is_set)
+			continue;
+		redis_tuning_to_word(&conf->tuning.values[id], word);
+		ASSERT(strchr(word, ' ') == NULL && redis_tuning_from_word(id, word, &loaded));
+	}
 	ASSERT(conf->settings.users != NULL || (anybody != NULL && user_is_free(anybody)));
+}
+
+/* The first word of each line gets two dashes. */
+static void
+try_arguments(struct slice text, const char *program, const struct settings *above, FILE *notes)
+{
+	char *argv[64] = {strdup(program)}, error[CONFIG_ERROR_MAX];
+	struct redis_arguments arguments;
+	struct redis_conf conf;
+	bool names_a_file = false;
+	int argc = 1;
+
+	while (text.len > 0) {
+		struct slice line = slice_take_until(&text, '\n');
+
+		for (const char *dashes = "--"; line.len > 0 && argc < 63; dashes = "", argc++) {
+			const struct slice word = slice_take_until(&line, ' ');
+
+			ASSERT(asprintf(&argv[argc], "%s%.*s", word.len > 0 ? dashes : "",
+				   (int)word.len, word.ptr) >= 0);
+		}
+	}
+	ASSERT(redis_arguments_init(&arguments, argc, argv));
+	redis_arguments_hide_secrets(&arguments);
+	(void)config_file_read_memory(
+	    "", buffer_bytes(&arguments.lines), find_other_file, &names_a_file, error);
+	if (!names_a_file) {
+		if (redis_conf_init(&conf, NULL, &arguments, "/nonexistent/", above, notes, error))
+			look(&conf);
+		else
+			ASSERT(strstr(error, "command line") != NULL);
+		redis_conf_fini(&conf);
+	}
+	redis_arguments_fini(&arguments);
+	while (argc-- > 0)
+		free(argv[argc]);
 }
 
 int
@@ -55,12 +101,15 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	(void)config_file_read_text(path, find_other_file, &names_a_file, error);
 	if (!names_a_file) {
-		if (redis_conf_init(&conf, path, "/nonexistent/", &above, notes, error))
+		if (redis_conf_init(&conf, path, &(struct redis_arguments){0}, "/nonexistent/",
+			&above, notes, error))
 			look(&conf);
 		else
 			ASSERT(strstr(error, path) != NULL);
 		redis_conf_fini(&conf);
 	}
+	try_arguments(slice_of((const char *)data, size), "redis-server", &above, notes);
+	try_arguments(slice_of((const char *)data, size), "ringcached", &above, notes);
 	(void)fclose(notes);
 	(void)close(fd);
 	return 0;

@@ -94,14 +94,37 @@ Test(tools, config_sets_all_or_nothing)
 	SAY(s, "CONFIG GET maxmemory", "*2\r\n$9\r\nmaxmemory\r\n$8\r\n33554432\r\n");
 	SAY(s, "CONFIG SET slowlog-log-slower-than -1", "+OK\r\n");
 	cr_assert_eq(talk_machine(talk, 0)->settings.slow_threshold, 0);
-	SAY(s, "CONFIG GET *slower*", "*2\r\n$23\r\nslowlog-log-slower-than\r\n$2\r\n-1\r\n");
+	SAY(s, "CONFIG GET s*slower*", "*2\r\n$23\r\nslowlog-log-slower-than\r\n$2\r\n-1\r\n");
 }
 
-Test(tools, config_set_ignores_the_encodings_of_redis)
+Test(tools, config_reads_back_the_tuning_of_redis)
 {
 	SAY(s, "CONFIG SET list-max-listpack-size 7 HASH-max-ziplist-entries 0", "+OK\r\n");
 	SAY(s, "CONFIG GET list-max-listpack-size",
-	    "*2\r\n$22\r\nlist-max-listpack-size\r\n$2\r\n-1\r\n");
+	    "*2\r\n$22\r\nlist-max-listpack-size\r\n$1\r\n7\r\n");
+	SAY(s, "CONFIG GET hash-max-listpack-entries",
+	    "*2\r\n$25\r\nhash-max-listpack-entries\r\n$1\r\n0\r\n");
+	SAY(s, "CONFIG SET hz 20 lookahead x",
+	    CONFIG_FAILED("lookahead", "argument couldn't be parsed into an integer"));
+	SAY(s, "CONFIG SET hz 20 HZ 30", CONFIG_FAILED("hz", "duplicate parameter"));
+	SAY(s, "CONFIG GET hz", "*2\r\n$2\r\nhz\r\n$2\r\n10\r\n");
+	SAY(s, "CONFIG SET enable-debug-command yes",
+	    CONFIG_FAILED("enable-debug-command", "can't set immutable config"));
+	SAY(s, "CONFIG SET save \"60 1\"",
+	    CONFIG_FAILED(
+		"save", "this server saves no keys: restart it with --save or --data-dir"));
+	SAY(s, "CONFIG SET masterauth secret client-output-buffer-limit \"pubsub 1mb 0 0\"",
+	    "+OK\r\n");
+	SAY(s, "CONFIG GET masterauth", "*2\r\n$10\r\nmasterauth\r\n$0\r\n\r\n");
+	cr_assert_eq(talk_machine(talk, 0)->settings.subscriber_buffer, 1 << 20);
+}
+
+Test(tools, shutdown_checks_its_options)
+{
+	SAY(s, "SHUTDOWN save nosave", "-ERR syntax error\r\n");
+	SAY(s, "SHUTDOWN now abort", "-ERR syntax error\r\n");
+	SAY(s, "SHUTDOWN soon", "-ERR syntax error\r\n");
+	SAY(s, "SHUTDOWN ABORT", "-ERR No shutdown in progress.\r\n");
 }
 
 Test(tools, there_are_no_functions_to_list_or_flush)

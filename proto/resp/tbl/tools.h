@@ -35,6 +35,8 @@ RESP(ROLE, "role", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, role,
     "", "Returns the role master, because every node accepts writes; on --redis-replica-port, slave.")
 RESP(SAVE, "save", SERVER, 1, 0, 0, 0, CMD_ADMIN | RESP_NO_MULTI, ADMINISTER, OTHER, save,
     "", "Saves a snapshot on all nodes, and waits until they are on disk. Requires --data-dir.")
+RESP(SHUTDOWN, "shutdown", SERVER, -1, 0, 0, 0, CMD_ADMIN | RESP_NO_MULTI, ADMINISTER, OTHER, shutdown,
+    "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT] [SAFE] [FAILOVER]", "Stops this node. Requires -A, or the program name redis-server or valkey-server.")
 RESP(TIME, "time", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, time,
     "", "Returns this node's Unix time, in seconds and microseconds.")
 
@@ -132,6 +134,8 @@ RESP(CONFIG_HELP, "config|help", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
     "", "Lists the subcommands.")
 RESP(CONFIG_RESETSTAT, "config|resetstat", SERVER, 2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, config_resetstat,
     "", "Resets the statistics of this node.")
+RESP(CONFIG_REWRITE, "config|rewrite", SERVER, 2, 0, 0, 0, CMD_ADMIN | RESP_NO_MULTI, ADMINISTER, OTHER, config_rewrite,
+    "", "Saves this node's changed settings for all nodes, as ringctl config set does. It changes no configuration file.")
 RESP(CONFIG_SET, "config|set", SERVER, -4, 0, 0, 0, 0, NOTHING, OTHER, config_set,
     "parameter value [parameter value ...]",
     "Changes settings. notify-keyspace-events requires the permission watch, and all others administer.")

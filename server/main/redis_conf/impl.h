@@ -6,6 +6,14 @@
 #include "base/config_file.h"
 #include "server/main/redis_conf/redis_conf.h"
 
+#define REDIS_ARGUMENTS_PLACE "command line"
+
+/* The journal gets a directory of its own within "dir". */
+#define DATA_DIRECTORY "ringcache"
+
+/* As the number of protected-mode: the profile decides. */
+#define VALUE_OF_PROFILE (-1)
+
 enum directive {
 #define DIRECTIVE(symbol, ...) DIRECTIVE_##symbol,
 #include "server/main/redis_conf/tbl/directives.h"
@@ -17,23 +25,45 @@ struct value {
 	char *text;     /* NULL: the file has no such line */
 	char *origin;   /* "FILE:LINE" */
 	int64_t number; /* of a number or size; the index of a choice. Otherwise Redis' default */
+	bool is_argument;
 };
 
 struct reading {
-	const char *path;
+	const char *path; /* of the file, or REDIS_ARGUMENTS_PLACE */
+	const struct redis_arguments *arguments;
+	struct redis_tuning *tuning;
+	bool has_file;
 	char *directory; /* where relative paths start, with a final slash */
 	struct value values[DIRECTIVE_COUNT];
 	struct acl acl;
 	struct buffer ignored; /* ", name" for each directive or family without effect */
 };
 
-/* Reads r->path. These return false with "FILE:LINE: reason" in ERROR. */
+/* Reads the file, standard input and the arguments.
+ * These return false with "FILE:LINE: reason" in ERROR. */
 bool reading_collect(struct reading *r, char *error);
 bool reading_collect_acl_file(struct reading *r, const char *path, char *error);
 
 void reading_fini(struct reading *r);
 
+/* Whether Redis' defaults apply. Directives among the options of ringcached change only what they
+ * specify. */
+static inline bool
+reading_replaces_redis(const struct reading *r)
+{
+	return r->has_file || r->arguments->is_redis_server;
+}
+
+/* defaults.c: call these before and after the translation. False if memory is out. */
+void reading_choose_defaults(struct reading *r, FILE *notes);
+bool reading_imply_options(
+    const struct reading *r, const struct settings *above, struct redis_conf *conf);
+
 /* Returns the name of D in the file. */
 const char *directive_name(enum directive d);
+
+/* Whether NAME, in lower case, is a directive of Redis; and whether its value can have a password. */
+bool directive_is_known(const char *name);
+bool directive_is_secret(const char *name);
 
 #endif

@@ -71,6 +71,7 @@ struct line {
 	size_t count;
 	int64_t number; /* the result */
 	char *problem;
+	bool is_argument;
 };
 
 /* ---------------------------------------------------------------- values */
@@ -123,7 +124,7 @@ take_size(struct line *l, const char *word)
 {
 	uint64_t bytes;
 
-	if (!redis_size_parse(word, &bytes) || bytes > INT64_MAX)
+	if (!redis_size_parse(slice_of_string(word), &bytes) || bytes > INT64_MAX)
 		return fail(l->problem, "%s requires a size such as 100mb or 2gb, not \"%.40s\"",
 		    l->name, word);
 	l->number = (int64_t)bytes;
@@ -170,8 +171,7 @@ parse_save(struct line *l)
 			if (!number_parse_u64(slice_take_until(&rest, ' '), &number))
 				return fail(l->problem, "save requires pairs of numbers, or \"\"");
 	l->number = numbers > 0;
-	return (l->count > 0 && numbers % 2 == 0) ||
-	    fail(l->problem, "save requires pairs of numbers, or \"\"");
+	return numbers % 2 == 0 || fail(l->problem, "save requires pairs of numbers, or \"\"");
 }
 
 static void
@@ -272,6 +272,36 @@ value_fini(struct value *v)
 	v->text = v->origin = NULL;
 }
 
+/* Keeps the value of a tuning directive for CONFIG GET. Lines with save points add up. A file may
+ * have an invalid value, but an invalid argument may be an option that was taken for a value. */
+static bool
+take_tuning(struct line *l)
+{
+	const unsigned id = redis_tuning_find(slice_of_string(l->name));
+	char why[SETTINGS_ERROR_MAX] = "out of memory";
+	const struct redis_tuning_row *row;
+	struct redis_tuning_value value;
+	struct buffer text = {0};
+	bool good;
+
+	if (id == TUNING_COUNT)
+		return true;
+	row = redis_tuning_row(id);
+	if (l->is_argument && row->kind < TUNING_CHOICES && !parse_text(l))
+		return false;
+	value = l->reading->tuning->values[id];
+	if (row->kind == TUNING_SAVE && l->number != 0)
+		buffer_append(&text, slice_of_string(value.text));
+	for (size_t i = 0; i < l->count; i++)
+		buffer_printf(&text, "%s%s", text.len > 0 ? " " : "", l->words[i]);
+	good = !text.failed && redis_tuning_parse(id, buffer_bytes(&text), &value, why);
+	buffer_fini(&text);
+	if (!row->acts)
+		l->reading->tuning->values[id] = value;
+	return good || !l->is_argument || row->kind == TUNING_TEXT ||
+	    fail(l->problem, "%s: %.400s", l->name, why);
+}
+
 /* Only the addresses of bind are needed as a list. */
 static bool
 take_directive(struct line *l, enum directive d, struct config_place place)
@@ -281,13 +311,14 @@ take_directive(struct line *l, enum directive d, struct config_place place)
 
 	l->choices = directives[d].choices;
 	l->number = v->number;
-	if (!directives[d].parse(l))
+	if (!directives[d].parse(l) || !take_tuning(l))
 		return false;
 	value_fini(v);
-	for (size_t i = 0; i < (d == DIRECTIVE_BIND ? l->count : 1); i++)
+	for (size_t i = 0; i < l->count && (i == 0 || d == DIRECTIVE_BIND); i++)
 		buffer_printf(&text, "%s%s", i > 0 ? " " : "", l->words[i]);
 	buffer_append(&text, slice_of("", 1));
 	v->number = l->number;
+	v->is_argument = l->is_argument;
 	if (text.failed || asprintf(&v->origin, "%.400s:%u", place.path, place.line) < 0) {
 		v->origin = NULL;
 		buffer_fini(&text);
@@ -303,12 +334,20 @@ refuse_unknown(const struct line *l)
 {
 	struct closest c;
 
+	if (l->is_argument && strchr(l->name, '=') != NULL)
+		return fail(
+		    l->problem, "write a space between a directive and its value, not \"=\"");
 	closest_init(&c, l->name);
 	for (unsigned d = 0; d < DIRECTIVE_COUNT; d++)
 		closest_offer(&c, directives[d].name);
+	for (unsigned id = 0; id < TUNING_COUNT; id++)
+		closest_offer(&c, redis_tuning_row(id)->name);
 	if (closest_is_near(&c))
 		return fail(l->problem, "unknown directive \"%.40s\"; did you mean \"%s\"?",
 		    l->name, c.name);
+	if (l->is_argument)
+		return fail(l->problem,
+		    "this argument is not a directive of Redis; for an option of Ringcache, set a variable such as RINGCACHE_OPT_THREADS=2");
 	if (l->count == 0 || l->name[strspn(l->name, "abcdefghijklmnopqrstuvwxyz-_.")] != '\0')
 		return fail(l->problem, "the line does not start with a directive");
 	return fail(l->problem,
@@ -320,6 +359,7 @@ static bool
 take_other(struct line *l)
 {
 	const struct slice name = slice_of_string(l->name);
+	const bool is_tuning = redis_tuning_find(name) != TUNING_COUNT;
 
 	for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
 		if (strcmp(l->name, refusals[i].name) != 0)
@@ -328,31 +368,85 @@ take_other(struct line *l)
 			   strcasecmp(l->words[0], refusals[i].harmless) == 0) ||
 		    fail(l->problem, "%s is not supported; %s", l->name, refusals[i].advice);
 	}
+	if (l->is_argument && !is_tuning)
+		return refuse_unknown(l);
 	for (struct slice rest = SLICE_LITERAL(ignorable); rest.len > 0;) {
 		const struct slice pattern = slice_take_until(&rest, ' ');
 
 		if (glob_match(pattern, name)) {
 			note_ignored(l->reading, pattern);
-			return parse_words(l);
+			return parse_words(l) && take_tuning(l);
 		}
 	}
-	return refuse_unknown(l);
+	if (!is_tuning)
+		return refuse_unknown(l);
+	note_ignored(l->reading, name);
+	return parse_words(l) && take_tuning(l);
+}
+
+static enum directive
+find_directive(const char *name)
+{
+	unsigned d = 0;
+
+	for (size_t i = 0; i < sizeof(old_names) / sizeof(old_names[0]); i++)
+		if (strcmp(name, old_names[i].name) == 0)
+			return old_names[i].directive;
+	while (d < DIRECTIVE_COUNT && strcmp(name, directives[d].name) != 0)
+		d++;
+	return d;
+}
+
+bool
+directive_is_known(const char *name)
+{
+	for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
+		if (strcmp(name, refusals[i].name) == 0)
+			return true;
+	return strcmp(name, "include") == 0 || find_directive(name) != DIRECTIVE_COUNT ||
+	    redis_tuning_find(slice_of_string(name)) != TUNING_COUNT;
+}
+
+bool
+directive_is_secret(const char *name)
+{
+	const enum directive d = find_directive(name);
+	const unsigned id = redis_tuning_find(slice_of_string(name));
+
+	return d == DIRECTIVE_REQUIREPASS || d == DIRECTIVE_USER || d == DIRECTIVE_RENAME_COMMAND ||
+	    (id != TUNING_COUNT && redis_tuning_row(id)->kind == TUNING_SECRET);
+}
+
+/* As in Redis, one pair of quotes may hold all words of a list. */
+static bool
+take_quoted_list(const struct line *l, enum directive d, struct config_place place)
+{
+	struct redis_words words;
+	const char *wrong = redis_words_split(&words, l->words[0], true);
+	struct line inner = *l;
+	bool good;
+
+	inner.words = words.list;
+	inner.count = words.count;
+	good = wrong == NULL ? take_directive(&inner, d, place) : fail(l->problem, "%s", wrong);
+	free(words.list);
+	return good;
 }
 
 static bool
 take_line(struct line *l, struct config_place place, char **include)
 {
+	const enum directive d = find_directive(l->name);
+	const bool is_list =
+	    d == DIRECTIVE_BIND || d == DIRECTIVE_SAVE || d == DIRECTIVE_OUTPUT_LIMIT;
+
 	if (strcmp(l->name, "include") == 0)
 		return parse_text(l) &&
 		    ((*include = config_file_resolve(l->reading->directory, l->words[0])) != NULL ||
 			fail(l->problem, "out of memory"));
-	for (size_t i = 0; i < sizeof(old_names) / sizeof(old_names[0]); i++)
-		if (strcmp(l->name, old_names[i].name) == 0)
-			return take_directive(l, old_names[i].directive, place);
-	for (unsigned d = 0; d < DIRECTIVE_COUNT; d++)
-		if (strcmp(l->name, directives[d].name) == 0)
-			return take_directive(l, d, place);
-	return take_other(l);
+	if (is_list && l->count == 1 && l->words[0][0] != '\0')
+		return take_quoted_list(l, d, place);
+	return d != DIRECTIVE_COUNT ? take_directive(l, d, place) : take_other(l);
 }
 
 static bool
@@ -367,7 +461,8 @@ visit_line(void *reading, char *text, struct config_place place, char **include,
 		    .name = words.list[0],
 		    .words = words.list + 1,
 		    .count = words.count - 1,
-		    .problem = problem};
+		    .problem = problem,
+		    .is_argument = strcmp(place.path, REDIS_ARGUMENTS_PLACE) == 0};
 
 		make_lower(words.list[0]);
 		good = take_line(&l, place, include);
@@ -398,7 +493,11 @@ reading_collect(struct reading *r, char *error)
 {
 	for (unsigned d = 0; d < DIRECTIVE_COUNT; d++)
 		r->values[d].number = directives[d].default_number;
-	return config_file_read_text(r->path, visit_line, r, error);
+	return (!r->has_file || config_file_read_text(r->path, visit_line, r, error)) &&
+	    config_file_read_memory(
+		"standard input", buffer_bytes(&r->arguments->input), visit_line, r, error) &&
+	    config_file_read_memory(
+		REDIS_ARGUMENTS_PLACE, buffer_bytes(&r->arguments->lines), visit_line, r, error);
 }
 
 bool

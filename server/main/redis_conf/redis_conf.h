@@ -9,12 +9,16 @@
 #include <stdio.h>
 
 #include "auth/users.h"
+#include "server/main/redis_conf/arguments.h"
+#include "server/settings/redis_tuning.h"
 #include "server/settings/settings.h"
 
 struct redis_conf {
 	struct settings settings; /* those that the file decides are marked as given */
 	char
 	    *origin[SETTING_COUNT]; /* "FILE:LINE" of each of these, or "FILE" for Redis' default */
+	bool is_argument[SETTING_COUNT]; /* the directive was on the command line */
+	struct redis_tuning tuning;
 
 	/* There are none if every client may do everything. Otherwise settings.users is the file. */
 	struct users users;
@@ -22,13 +26,15 @@ struct redis_conf {
 	struct redis_files *data_file; /* where Redis keeps its data; from malloc */
 };
 
-/* Reads the file PATH. Relative paths in it start at DIRECTORY, which ends with a slash, until a
+/* Reads the file PATH, unless that is NULL, and then ARGUMENTS.
+ * Relative paths start at DIRECTORY, which ends with a slash, until a
  * "dir" line changes that. ABOVE has the options that override the file, such as the profile, which
  * decides what "port" means. Writes a line to NOTES that lists the directives without effect. Returns
  * false with "FILE:LINE: reason" in ERROR (CONFIG_ERROR_MAX bytes). CONF needs redis_conf_fini() in
  * either case. */
-bool redis_conf_init(struct redis_conf *conf, const char *path, const char *directory,
-    const struct settings *above, FILE *notes, char *error);
+bool redis_conf_init(struct redis_conf *conf, const char *path,
+    const struct redis_arguments *arguments, const char *directory, const struct settings *above,
+    FILE *notes, char *error);
 void redis_conf_fini(struct redis_conf *conf);
 
 #endif

@@ -1,8 +1,6 @@
 /* server/main/redis_conf/syntax.c: see syntax.h. */
 #include "server/main/redis_conf/syntax.h"
 
-#include <strings.h>
-
 #include "base/number.h"
 
 #define SPACES " \t\n\v\f\r"
@@ -67,22 +65,4 @@ redis_words_split(struct redis_words *words, char *line, bool has_quotes)
 		problem = take_word(&line, has_quotes);
 	}
 	return problem;
-}
-
-bool
-redis_size_parse(const char *text, uint64_t *bytes)
-{
-	static const struct {
-		const char *name;
-		uint64_t bytes;
-	} units[] = {{"", 1}, {"b", 1}, {"k", 1000}, {"kb", 1u << 10}, {"m", 1000000},
-	    {"mb", 1u << 20}, {"g", 1000000000}, {"gb", 1u << 30}};
-	const size_t digits = strspn(text, "0123456789");
-	uint64_t number;
-
-	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
-		if (strcasecmp(text + digits, units[i].name) == 0)
-			return number_parse_u64(slice_of(text, digits), &number) &&
-			    !__builtin_mul_overflow(number, units[i].bytes, bytes);
-	return false;
 }

@@ -1,10 +1,9 @@
-/* server/main/redis_conf/syntax.h: the words and sizes of redis.conf. No I/O; any thread. */
+/* server/main/redis_conf/syntax.h: the words of redis.conf. No I/O; any thread. */
 #ifndef SERVER_MAIN_REDIS_CONF_SYNTAX_H
 #define SERVER_MAIN_REDIS_CONF_SYNTAX_H
 
 #include <stdbool.h>
 #include <stddef.h>
-#include <stdint.h>
 
 struct redis_words {
 	char **list; /* from malloc; the words are parts of the line */
@@ -15,8 +14,5 @@ struct redis_words {
  * "..." with the escapes of C, or in '...' with \' alone; an ACL file has no quotes. Returns NULL, or
  * what is wrong. The caller frees words->list in either case. */
 const char *redis_words_split(struct redis_words *words, char *line, bool has_quotes);
-
-/* Reads a number of bytes, with b, k, kb, m, mb, g or gb in any case: 1k is 1000, and 1kb 1024. */
-bool redis_size_parse(const char *text, uint64_t *bytes);
 
 #endif

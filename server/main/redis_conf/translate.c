@@ -56,6 +56,7 @@ mark_given(struct translation *t, enum setting_id id, enum directive d)
 {
 	ASSERT(t->conf->origin[id] == NULL);
 	t->conf->settings.given[id] = true;
+	t->conf->is_argument[id] = t->values[d].is_argument;
 	if ((t->conf->origin[id] = strdup(origin_of(t, d))) == NULL)
 		refuse(t, d, "out of memory");
 }
@@ -227,8 +228,9 @@ translate_sockets(struct translation *t)
 	const char *mode = text_of(t, DIRECTIVE_UNIXSOCKETPERM);
 
 	translate_addresses(t);
-	set_flag(t, SETTING_protected_mode, DIRECTIVE_PROTECTED_MODE,
-	    t->values[DIRECTIVE_PROTECTED_MODE].number != 0);
+	if (t->values[DIRECTIVE_PROTECTED_MODE].number != VALUE_OF_PROFILE)
+		set_flag(t, SETTING_protected_mode, DIRECTIVE_PROTECTED_MODE,
+		    t->values[DIRECTIVE_PROTECTED_MODE].number != 0);
 	copy_number(t, SETTING_backlog, DIRECTIVE_TCP_BACKLOG);
 	copy_number(t, SETTING_conn_limit, DIRECTIVE_MAXCLIENTS);
 	copy_number(t, SETTING_idle_timeout, DIRECTIVE_TIMEOUT);
@@ -559,7 +561,8 @@ translate_persistence(struct translation *t)
 		copy_text(t, SETTING_sync, DIRECTIVE_APPENDFSYNC);
 	if (t->values[DIRECTIVE_MIN_REPLICAS].number > 0)
 		copy_text(t, SETTING_min_replicas, DIRECTIVE_MIN_REPLICAS);
-	find_data_file(t);
+	if (reading_replaces_redis(t->reading) || t->conf->settings.data_dir != NULL)
+		find_data_file(t);
 }
 
 /* -vv would log every command with its values, which no level of Redis does. */
@@ -584,11 +587,15 @@ translate_process(struct translation *t)
 /* ---------------------------------------------------------------- the file */
 
 bool
-redis_conf_init(struct redis_conf *conf, const char *path, const char *directory,
-    const struct settings *above, FILE *notes, char *error)
+redis_conf_init(struct redis_conf *conf, const char *path, const struct redis_arguments *arguments,
+    const char *directory, const struct settings *above, FILE *notes, char *error)
 {
-	struct reading r = {
-	    .path = path, .directory = strdup(directory), .acl.check_rule = resp_acl_check_rule};
+	struct reading r = {.path = path != NULL ? path : REDIS_ARGUMENTS_PLACE,
+	    .has_file = path != NULL,
+	    .arguments = arguments,
+	    .tuning = &conf->tuning,
+	    .directory = strdup(directory),
+	    .acl.check_rule = resp_acl_check_rule};
 	struct translation t = {
 	    .reading = &r, .values = r.values, .above = above, .conf = conf, .error = error};
 
@@ -597,6 +604,7 @@ redis_conf_init(struct redis_conf *conf, const char *path, const char *directory
 	(void)fail(error, "out of memory");
 	t.has_failed = r.directory == NULL || !reading_collect(&r, error);
 	if (!t.has_failed) {
+		reading_choose_defaults(&r, notes);
 		translate_profile(&t);
 		translate_sockets(&t);
 		translate_cluster(&t);
@@ -605,9 +613,10 @@ redis_conf_init(struct redis_conf *conf, const char *path, const char *directory
 		translate_limits(&t);
 		translate_persistence(&t);
 		translate_process(&t);
+		t.has_failed = t.has_failed || !reading_imply_options(&r, above, conf);
 	}
 	if (!t.has_failed && r.ignored.len > 0)
-		(void)fprintf(notes, "%s: these directives have no effect: %.*s\n", path,
+		(void)fprintf(notes, "%s: these directives have no effect: %.*s\n", r.path,
 		    (int)r.ignored.len - 2, r.ignored.data + 2);
 	reading_fini(&r);
 	return !t.has_failed;

@@ -72,6 +72,7 @@ static const struct {
     {USER_ADMINISTER, "bgsave client|kill config|resetstat config|set"},
     {USER_FOLLOW, "dump keys monitor"},
     {USER_INFO, "info"},
+    {USER_SHUTDOWN, "shutdown"},
 };
 
 /* Does not change after the start of the process. */

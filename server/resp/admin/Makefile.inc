@@ -4,6 +4,7 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/admin/client_filter.c server/resp/admin/client_filter.h \
 	server/resp/admin/clients.c \
 	server/resp/admin/config.c \
+	server/resp/admin/config_tuning.c server/resp/admin/config_tuning.h \
 	server/resp/admin/info.c \
 	server/resp/admin/monitor.c server/resp/admin/monitor.h \
 	server/resp/admin/monitor_lines.c \
@@ -11,6 +12,7 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/admin/pause.c \
 	server/resp/admin/replication.c server/resp/admin/replication.h \
 	server/resp/admin/save.c \
+	server/resp/admin/shutdown.c \
 	server/resp/admin/sidecars.c \
 	server/resp/admin/slowlog.c \
 	server/resp/admin/tools.c server/resp/admin/tools.h

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "server/core/compat.h"
+#include "server/resp/admin/config_tuning.h"
 #include "server/resp/admin/monitor_log.h"
 
 struct resp_admin *
@@ -11,7 +12,11 @@ admin_new(void)
 {
 	struct resp_admin *admin = calloc(1, sizeof(*admin));
 
-	if (admin != NULL && (admin->log = monitor_log_new()) == NULL)
+	if (admin == NULL)
+		return NULL;
+	admin->log = monitor_log_new();
+	admin->tuning = config_tuning_new();
+	if (admin->log == NULL || admin->tuning == NULL)
 		admin_free(&admin);
 	return admin;
 }
@@ -19,8 +24,10 @@ admin_new(void)
 void
 admin_free(struct resp_admin **admin)
 {
-	if (*admin != NULL)
+	if (*admin != NULL) {
 		monitor_log_free(&(*admin)->log);
+		config_tuning_free(&(*admin)->tuning);
+	}
 	free(*admin);
 	*admin = NULL;
 }

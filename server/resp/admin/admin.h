@@ -18,6 +18,7 @@ extern const struct survey_topic monitor_topic, monitor_lines_topic, pause_topic
 
 /* server->resp->admin. */
 struct resp_admin {
+	struct config_tuning *tuning;
 	struct monitor_log *log;
 	uint32_t monitors; /* atomic: this node's clients in MONITOR */
 	uint64_t relayed;  /* on a sidecar, for worker 0: its position in LOG */

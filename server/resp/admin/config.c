@@ -2,6 +2,7 @@
  *
  * CONFIG SET changes the tunables of server/core/tune.h on this node, or with --share-config on all
  * nodes. A parameter that it cannot change accepts only its present value.
+ * config_tuning.h keeps the values of those that have no effect.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@
 #include "server/link/cluster.h"
 #include "server/push/notify.h"
 #include "server/push/shared.h"
+#include "server/resp/admin/config_tuning.h"
 #include "server/resp/admin/tools.h"
 #include "server/resp/impl.h"
 #include "server/resp/pubsub.h"
@@ -28,8 +30,8 @@
 #include "server/stats/stats.h"
 #include "slab/structure.h"
 
-#define VALUE_MAX 64u
-#define WHY_MAX   128u
+#define VALUE_MAX TUNING_VALUE_SIZE
+#define WHY_MAX   SETTINGS_ERROR_MAX
 
 /* PARAMETER(symbol, name) */
 #define PARAMETERS(PARAMETER)                                                                      \
@@ -38,7 +40,6 @@
 	PARAMETER(APPENDONLY, "appendonly")                                                        \
 	PARAMETER(BIND, "bind")                                                                    \
 	PARAMETER(BUSY_THRESHOLD, "busy-reply-threshold")                                          \
-	PARAMETER(OUTPUT_LIMITS, "client-output-buffer-limit")                                     \
 	PARAMETER(CLUSTER_READS, "cluster-allow-reads-when-down")                                  \
 	PARAMETER(CLUSTER_ENABLED, "cluster-enabled")                                              \
 	PARAMETER(CLUSTER_TIMEOUT, "cluster-node-timeout")                                         \
@@ -203,10 +204,6 @@ value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
 		return yes_or_no(server->journal != NULL);
 	case PARAMETER_BIND:
 		return text_or(s->listen, "* -::*");
-	case PARAMETER_OUTPUT_LIMITS:
-		(void)snprintf(text, VALUE_MAX, "normal 0 0 0 slave 0 0 0 pubsub %" PRIu64 " 0 0",
-		    load_relaxed(&s->subscriber_buffer));
-		return slice_of_string(text);
 	case PARAMETER_ACTIVE_DEFRAG:
 	case PARAMETER_CLUSTER_COVERAGE:
 		return yes_or_no(false);
@@ -242,34 +239,88 @@ value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
 	}
 }
 
+static unsigned
+find_parameter(struct slice name)
+{
+	unsigned p = 0;
+
+	while (p < PARAMETER_COUNT && !resp_word_is(name, names[p]))
+		p++;
+	return p;
+}
+
+/* The result may lie in TEXT, and ends with a NUL. */
+static struct slice
+tuning_of(const struct conn *c, unsigned id, char text[VALUE_MAX])
+{
+	const struct redis_tuning_row *row = redis_tuning_row(id);
+	const struct redis_tuning_value value = config_tuning_get(c->worker->server, id);
+	const bool lacks_journal = row->kind == TUNING_SAVE && c->worker->server->journal == NULL;
+	struct redis_limits limits = {0};
+
+	if (row->kind == TUNING_LIMITS) {
+		(void)redis_limits_parse(&limits, slice_of_string(value.text));
+		limits.classes[LIMITS_PUBSUB].hard =
+		    load_relaxed(&c->worker->server->settings->subscriber_buffer);
+		(void)redis_limits_print(&limits, text);
+		return slice_of_string(text);
+	}
+	if (value.is_set && !row->acts && !lacks_journal)
+		return slice_of_string(memcpy(text, value.text, VALUE_MAX));
+	if (row->initial != NULL)
+		return slice_of_string(row->initial);
+	return value_of(c, find_parameter(slice_of_string(row->name)), text);
+}
+
 /* The client port is no part of a Redis Cluster. */
 static bool
-is_known(const struct conn *c, unsigned parameter)
+is_known(const struct conn *c, const char *name)
 {
-	return resp_is_cluster_client(c) || parameter == PARAMETER_CLUSTER_ENABLED ||
-	    !slice_has_prefix(slice_of_string(names[parameter]), "cluster-");
+	return resp_is_cluster_client(c) || name == names[PARAMETER_CLUSTER_ENABLED] ||
+	    !slice_has_prefix(slice_of_string(name), "cluster-");
+}
+
+/* A tuning directive that is not known on this port needs its exact name. */
+static bool
+is_wanted(const struct resp_call *call, const char *name)
+{
+	for (uint32_t i = 2; i < call->argc && name != NULL; i++)
+		if (is_known(call->conn, name)
+			? glob_match_nocase(call->argv[i], slice_of_string(name))
+			: resp_word_is(call->argv[i], name))
+			return true;
+	return false;
 }
 
 void
 resp_exec_config_get(const struct resp_call *call)
 {
-	bool wanted[PARAMETER_COUNT] = {false};
+	struct match {
+		const char *name;
+		unsigned id;
+	} wanted[PARAMETER_COUNT + 2 * TUNING_COUNT];
+	struct conn *c = call->conn;
 	char text[VALUE_MAX];
-	size_t count = 0;
+	size_t count = 0, own;
 
 	if (!resp_has_few_arguments(call))
 		return;
-	for (unsigned p = 0; p < PARAMETER_COUNT; p++) {
-		for (uint32_t i = 2; i < call->argc && is_known(call->conn, p); i++)
-			wanted[p] |= glob_match_nocase(call->argv[i], slice_of_string(names[p]));
-		count += wanted[p];
+	for (unsigned p = 0; p < PARAMETER_COUNT; p++)
+		if (is_known(c, names[p]) && is_wanted(call, names[p]) &&
+		    redis_tuning_find(slice_of_string(names[p])) == TUNING_COUNT)
+			wanted[count++] = (struct match){names[p], p};
+	own = count;
+	for (unsigned id = 0; id < TUNING_COUNT; id++) {
+		if (is_wanted(call, redis_tuning_row(id)->name))
+			wanted[count++] = (struct match){redis_tuning_row(id)->name, id};
+		if (is_wanted(call, redis_tuning_row(id)->alias))
+			wanted[count++] = (struct match){redis_tuning_row(id)->alias, id};
 	}
-	resp_map(call->conn, count);
-	for (unsigned p = 0; p < PARAMETER_COUNT; p++) {
-		if (!wanted[p])
-			continue;
-		resp_bulk_string(call->conn, names[p]);
-		resp_bulk(call->conn, value_of(call->conn, p, text));
+	resp_map(c, count);
+	for (size_t i = 0; i < count; i++) {
+		resp_bulk_string(c, wanted[i].name);
+		resp_bulk(c,
+		    i < own ? value_of(c, wanted[i].id, text) : tuning_of(c, wanted[i].id, text));
 	}
 }
 
@@ -279,31 +330,11 @@ resp_exec_config_get(const struct resp_call *call)
 struct config_changes {
 	bool named[PARAMETER_COUNT];
 	uint64_t tunables[TUNABLES];
+	struct redis_tuning tuning;
+	struct redis_limits limits;
 	uint32_t verbosity, notify, busy_ms, spike_ms, stream_block, tracking_keys;
 	char why[WHY_MAX];
 };
-
-/* In Redis, 1k is 1000 bytes and 1kb is 1024. */
-static const char *
-parse_memory(struct slice value, uint64_t *bytes)
-{
-	static const struct {
-		const char *name;
-		uint64_t bytes;
-	} units[] = {{"", 1}, {"b", 1}, {"k", 1000}, {"kb", 1u << 10}, {"m", 1000000},
-	    {"mb", 1u << 20}, {"g", 1000000000}, {"gb", 1u << 30}};
-	struct slice digits = {value.ptr, 0};
-
-	while (
-	    digits.len < value.len && value.ptr[digits.len] >= '0' && value.ptr[digits.len] <= '9')
-		digits.len++;
-	slice_advance(&value, digits.len);
-	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
-		if (resp_word_is(value, units[i].name) && number_parse_u64(digits, bytes) &&
-		    !__builtin_mul_overflow(*bytes, units[i].bytes, bytes))
-			return NULL;
-	return "argument must be a memory value";
-}
 
 static const char *
 parse_between(struct slice value, int64_t least, int64_t most, uint64_t *n, char why[WHY_MAX])
@@ -362,7 +393,8 @@ parse_level(struct slice value, uint32_t *verbosity)
 	for (*verbosity = 2; *verbosity > 0; --*verbosity)
 		if (resp_word_is(value, log_levels[*verbosity]))
 			return NULL;
-	if (resp_word_is(value, "notice") || resp_word_is(value, "warning"))
+	if (resp_word_is(value, "notice") || resp_word_is(value, "warning") ||
+	    resp_word_is(value, "nothing"))
 		return NULL;
 	return "argument(s) must be one of the following: debug, verbose, notice, warning";
 }
@@ -429,7 +461,9 @@ parse_value(
 	case PARAMETER_LATENCY_THRESHOLD:
 		return parse_milliseconds(value, &changes->spike_ms);
 	case PARAMETER_MAXMEMORY:
-		return parse_memory(value, &tunables[TUNE_MEMORY]);
+		return redis_size_parse(value, &tunables[TUNE_MEMORY])
+		    ? NULL
+		    : "argument must be a memory value";
 	case PARAMETER_MAXCLIENTS:
 		return parse_clients(
 		    c->worker->server, value, &tunables[TUNE_CLIENTS], changes->why);
@@ -459,23 +493,32 @@ parse_value(
 }
 
 static bool
-refuse_value(struct conn *c, enum parameter parameter, const char *why)
+refuse_value(struct conn *c, const char *name, const char *why)
 {
-	resp_error(c, "ERR CONFIG SET failed (possibly related to argument '%s') - %s",
-	    names[parameter], why);
+	resp_error(c, "ERR CONFIG SET failed (possibly related to argument '%s') - %s", name, why);
 	return false;
 }
 
-/* Such a parameter only chooses how Redis lays out a collection in memory. */
-static bool
-tunes_encoding(struct slice name)
+/* Returns why TEXT is refused for the tuning directive ID, or NULL. */
+static const char *
+parse_tuning(const struct conn *c, unsigned id, struct slice text, struct config_changes *changes)
 {
-	return name.len < VALUE_MAX &&
-	    (resp_word_is(name, "set-max-intset-entries") ||
-		resp_word_is(name, "list-compress-depth") ||
-		resp_word_is(name, "stream-node-max-bytes") ||
-		glob_match_nocase(SLICE_LITERAL("*-max-listpack-*"), name) ||
-		glob_match_nocase(SLICE_LITERAL("*-max-ziplist-*"), name));
+	const struct redis_tuning_row *row = redis_tuning_row(id);
+	struct redis_tuning_value *value = &changes->tuning.values[id];
+	char present[VALUE_MAX];
+
+	if (value->is_set)
+		return "duplicate parameter";
+	if (row->is_fixed)
+		return resp_word_is(text, tuning_of(c, id, present).ptr)
+		    ? NULL
+		    : "can't set immutable config";
+	*value = config_tuning_get(c->worker->server, id);
+	if (!redis_tuning_parse(id, text, value, changes->why))
+		return changes->why;
+	if (row->kind == TUNING_SAVE && text.len > 0 && c->worker->server->journal == NULL)
+		return "this server saves no keys: restart it with --save or --data-dir";
+	return row->kind == TUNING_LIMITS ? redis_limits_parse(&changes->limits, text) : NULL;
 }
 
 static bool
@@ -498,17 +541,22 @@ static bool
 parse_change(const struct resp_call *call, uint32_t i, struct config_changes *changes)
 {
 	const struct slice name = call->argv[i];
+	const unsigned p = find_parameter(name), id = redis_tuning_find(name);
 	const char *why;
-	unsigned p = 0;
 
-	while (p < PARAMETER_COUNT && !resp_word_is(name, names[p]))
-		p++;
 	if (p == PARAMETER_NOTIFY ? !resp_may_set_notify_flags(call)
 				  : !resp_requires(call, USER_ADMINISTER))
 		return false;
-	if (tunes_encoding(name))
-		return true;
-	if (p == PARAMETER_COUNT || !is_known(call->conn, p)) {
+	if (id != TUNING_COUNT) {
+		const struct redis_tuning_row *row = redis_tuning_row(id);
+
+		if ((why = parse_tuning(call->conn, id, call->argv[i + 1], changes)) != NULL)
+			return refuse_value(call->conn,
+			    resp_word_is(name, row->name) ? row->name : row->alias, why);
+		if (!row->acts)
+			return true;
+	}
+	if (p == PARAMETER_COUNT || !is_known(call->conn, names[p])) {
 		resp_error(call->conn,
 		    "ERR Unknown option or number of arguments for CONFIG SET - '%.*s'",
 		    resp_shown(name), name.ptr);
@@ -518,7 +566,7 @@ parse_change(const struct resp_call *call, uint32_t i, struct config_changes *ch
 	if (why == NULL && call->conn->worker->server->settings->sidecar &&
 	    changes_cluster(call->conn, changes))
 		why = "a sidecar cannot change the cluster's settings: set this on a node";
-	return why == NULL || refuse_value(call->conn, p, why);
+	return why == NULL || refuse_value(call->conn, names[p], why);
 }
 
 static bool
@@ -550,12 +598,34 @@ apply_tunables(struct conn *c, const struct config_changes *changes, bool *is_sh
 			   : tune(server, what, value))
 			continue;
 		if (what == TUNE_MEMORY)
-			return refuse_value(c, PARAMETER_MAXMEMORY,
+			return refuse_value(c, names[PARAMETER_MAXMEMORY],
 			    "the limit must be at least 1mb, and within what the node has reserved");
 		if (what == TUNE_SLOW_LENGTH)
-			return refuse_value(c, PARAMETER_SLOW_LENGTH, "out of memory");
+			return refuse_value(c, names[PARAMETER_SLOW_LENGTH], "out of memory");
 	}
 	return true;
+}
+
+static void
+apply_tuning(const struct resp_call *call, const struct config_changes *changes)
+{
+	const struct server *server = call->conn->worker->server;
+	const struct setting_row *buffer = settings_row(SETTING_subscriber_buffer);
+	uint64_t bytes = changes->limits.classes[LIMITS_PUBSUB].hard;
+
+	for (unsigned id = 0; id < TUNING_COUNT; id++) {
+		if (!changes->tuning.values[id].is_set)
+			continue;
+		config_tuning_set(server, id, &changes->tuning.values[id]);
+		if (!redis_tuning_row(id)->acts)
+			authorize_note_admin(call->conn, call->cmd, call->row->name,
+			    slice_of_string(redis_tuning_row(id)->name));
+	}
+	if (bytes == 0 || bytes > (uint64_t)buffer->max)
+		bytes = (uint64_t)buffer->max;
+	if (changes->limits.classes[LIMITS_PUBSUB].is_set)
+		store_relaxed(
+		    &server->settings->subscriber_buffer, MAX(bytes, (uint64_t)buffer->min));
 }
 
 static void
@@ -567,6 +637,7 @@ apply(const struct resp_call *call, const struct config_changes *changes)
 
 	if (!apply_tunables(c, changes, &is_shared))
 		return;
+	apply_tuning(call, changes);
 	/* The permission depends on the parameter, so resp_authorize() cannot audit this command. */
 	for (unsigned p = 0; p < PARAMETER_COUNT; p++)
 		if (changes->named[p])

@@ -1,0 +1,86 @@
+/* server/resp/admin/shutdown.c: SHUTDOWN, which stops this node as a signal does. Like Redis' AOF, a
+ * journal keeps its writes even with NOSAVE. */
+#include <fcntl.h>
+
+#include "base/log.h"
+#include "server/core/worker.h"
+#include "server/journal/journal.h"
+#include "server/resp/call.h"
+#include "server/settings/settings.h"
+
+enum { NOSAVE = 1, SAVE = 2, NOW = 4, FORCE = 8, ABORT = 16, SAFE = 32, FAILOVER = 64 };
+
+static bool
+parse_options(const struct resp_call *call, unsigned *options)
+{
+	static const char *const by_bit[] = {
+	    "nosave", "save", "now", "force", "abort", "safe", "failover", NULL};
+
+	*options = 0;
+	for (uint32_t i = 1; i < call->argc; i++) {
+		unsigned bit = 0;
+
+		while (by_bit[bit] != NULL && !resp_word_is(call->argv[i], by_bit[bit]))
+			bit++;
+		if (by_bit[bit] == NULL)
+			return false;
+		*options |= 1u << bit;
+	}
+	if (*options & ABORT)
+		return *options == ABORT;
+	return (*options & (SAVE | NOSAVE)) != (SAVE | NOSAVE);
+}
+
+/* Returns why a stop would lose keys that the client expects to be saved, or NULL. */
+static const char *
+obstacle_to_saving(const struct server *server, unsigned options)
+{
+	if (options & (NOSAVE | FORCE))
+		return NULL;
+	if (server->journal != NULL) {
+		const enum journal_state state = journal_state(server->journal);
+
+		return state == JOURNAL_FULL || state == JOURNAL_FAILED
+		    ? "the journal cannot be written"
+		    : NULL;
+	}
+	return (options & SAVE) && server->settings->memory_file == NULL
+	    ? "SAVE requires --data-dir"
+	    : NULL;
+}
+
+/* A script starts the next server as soon as its connection ends. A second descriptor, which only
+ * the exit closes, delays that until the ports and the journal are free. */
+static void
+close_at_exit(struct conn *c)
+{
+	(void)fcntl(c->fd, F_DUPFD_CLOEXEC, 0);
+	conn_close(c, CONN_SHUTDOWN);
+}
+
+void
+resp_exec_shutdown(const struct resp_call *call)
+{
+	struct conn *c = call->conn;
+	const struct server *server = c->worker->server;
+	const char *obstacle;
+	unsigned options;
+
+	if (!parse_options(call, &options)) {
+		resp_syntax_error(c);
+	} else if (options == ABORT) {
+		resp_error(c, "ERR No shutdown in progress.");
+	} else if (!load_relaxed(&server->settings->shutdown_command) ||
+	    server->hooks.shutdown == NULL) {
+		resp_error(c,
+		    "ERR SHUTDOWN is not enabled: start the server with -A, or stop it with SIGTERM");
+	} else if ((options & FAILOVER) && server->cluster == NULL) {
+		resp_error(c, "ERR SHUTDOWN FAILOVER is only supported in cluster mode.");
+	} else if ((obstacle = obstacle_to_saving(server, options)) != NULL) {
+		log_warn("refused SHUTDOWN, because %s; add FORCE to stop anyway", obstacle);
+		resp_error(c, "ERR Errors trying to SHUTDOWN. Check logs.");
+	} else {
+		close_at_exit(c);
+		server->hooks.shutdown(server->hooks.context, !(options & NOW));
+	}
+}
