@@ -32,6 +32,7 @@ contrib/ringcached.service: contrib/ringcached.service.in Makefile
 	$(AM_V_GEN)$(SED) 's,@bindir[@],$(bindir),; s,@sysconfdir[@],$(sysconfdir),' $(srcdir)/contrib/ringcached.service.in >$@
 CLEANFILES += contrib/ringcached.conf contrib/ringcached.service
 EXTRA_DIST += \
+	contrib/container/docker-entrypoint.sh \
 	contrib/completions/ringctl \
 	contrib/grafana/README.md \
 	contrib/helm \

@@ -37,12 +37,12 @@ def image_gets_sources_only():
 
 def image_has_no_default_options():
     """Options in CMD would override RINGCACHE_OPT_* variables and the file."""
-    assert re.findall(r"(?m)^(?:ENTRYPOINT|CMD) .*", (TOP / "Containerfile").read_text()) == ['ENTRYPOINT ["ringcached"]']
+    assert re.findall(r"(?m)^(?:ENTRYPOINT|CMD) .*", (TOP / "Containerfile").read_text()) == ['ENTRYPOINT ["docker-entrypoint.sh"]']
 
 
 def image_has_a_trust_store():
     """It is the default for etcd, other regions and ringctl, and Debian's slim image has none."""
-    assert "ca-certificates" in (TOP / "Containerfile").read_text().rpartition("\nFROM ")[2].split()
+    assert "ca-certificates" in (TOP / "Containerfile").read_text().rpartition("\nFROM debian")[2].split()
 
 
 def configure_explains_musl(directory):

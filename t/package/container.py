@@ -3,6 +3,7 @@ over `docker stop` (SIGTERM) and a new start.
 
 No container engine is needed: FROM is a root of mmdebstrap, RUN a command in it, COPY a copy."""
 
+import copy as copying
 import json
 import os
 import re
@@ -32,6 +33,7 @@ class Stage:
         self.user = "0:0"
         self.signal = "SIGTERM"
         self.entry, self.arguments = [], []
+        self.variables = ["PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"]
 
     def run(self, command):
         script = "cd %s && %s" % (shlex.quote(self.directory), command)
@@ -54,7 +56,7 @@ def copy(stages, source, stage, rest):
 
 
 def build(at, source):
-    """Carries out the Containerfile; returns its last stage."""
+    """Carries out the Containerfile; returns its last stage, and the stage "redis"."""
     stages, stage = {}, None
     text = open(source + "/Containerfile").read()
     for line in text.replace("\\\n", " ").splitlines():
@@ -66,10 +68,15 @@ def build(at, source):
         print(line[:100], flush=True)
         if step == "FROM":
             image = re.match(r"(\S+)(?:\s+AS\s+(\S+))?", rest)
-            assert image.group(1) == "debian:12-slim", "only plain Debian is known here"
-            stage = Stage("%s/stage%d" % (at, len(stages)))
+            if image.group(1) in stages:  # Such stages change no files, so they share a root.
+                stage = copying.deepcopy(stages[image.group(1)])
+            else:
+                assert image.group(1) == "debian:12-slim", "only plain Debian is known here"
+                stage = Stage("%s/stage%d" % (at, len(stages)))
+                debian.make_root(stage.root, ["ca-certificates"])
             stages[image.group(2) or str(len(stages))] = stage
-            debian.make_root(stage.root, ["ca-certificates"])
+        elif step == "ENV":
+            stage.variables.append(rest)
         elif step == "RUN":
             stage.run(rest)
         elif step == "COPY":
@@ -85,8 +92,8 @@ def build(at, source):
         elif step == "CMD":
             stage.arguments = json.loads(rest)
         else:
-            assert step == "EXPOSE", "a step that this test does not know: %s" % step
-    return stage
+            assert step in ("EXPOSE", "VOLUME"), "a step that this test does not know: %s" % step
+    return stage, stages["redis"]
 
 
 def ask(line):
@@ -101,10 +108,13 @@ def ask(line):
 def serve(stage, arguments, line):
     """Starts the image's program, asks LINE, stops it as an engine does, and returns the answer."""
     user, group = stage.user.split(":")
-    system = debian.System(stage.root, ["setpriv", "--reuid=" + user, "--regid=" + group, "--clear-groups", *stage.entry, *arguments])
+    system = debian.System(stage.root, ["setpriv", "--reuid=" + user, "--regid=" + group, "--clear-groups",
+                                        "env", "-C", stage.directory, *stage.variables, *stage.entry, *arguments])
     try:
         debian.wait_for(lambda: ask(b"version\r\n").startswith(b"VERSION"), "the server")
         answer = ask(line)
+        assert os.stat("/proc/%d/task" % system.first_pid()).st_uid != 0, "the server runs as root"
+        stage.run("/usr/local/bin/valkey-cli -p %d ping | grep PONG" % PORT)
         os.kill(system.first_pid(), getattr(signal, stage.signal))
         assert system.outer.wait(timeout=debian.PATIENCE) in (0, 128 + 15), "status %d" % system.outer.returncode
     except BaseException:
@@ -115,11 +125,24 @@ def serve(stage, arguments, line):
     return answer
 
 
+def replace_redis(stage, redis):
+    """Each form of a command finds the keys in /data. The image "redis" takes over a volume of another user."""
+    more = ["--bind", "127.0.0.1", "--port", str(PORT)]
+    stage.run("echo appendonly yes > /etc/my.conf")
+    commands = [(stage, ["redis-server", *more]), (stage, more), (stage, ["/etc/my.conf", *more]),
+                (stage, ["sh", "-c", "exec valkey-server " + " ".join(more)]), (redis, more), (redis, [])]
+    for count, (image, command) in enumerate(commands, 1):
+        if not command:
+            image.variables.append("VALKEY_EXTRA_FLAGS=" + " ".join(more))
+        assert serve(image, command, b"INCR starts\r\n") == b":%d\r\n" % count, command
+
+
 def main():
     with debian.folder() as at:
         source = at + "/source"
         debian.copy_source(os.path.abspath(os.environ.get("srcdir", ".")), source)
-        stage = build(at, source)
+        stage, redis = build(at, source)
+        replace_redis(stage, redis)
         more = ["-p", str(PORT), "-l", "127.0.0.1"]
         assert serve(stage, stage.arguments + more, b"set fruit 7 0 5\r\napple\r\n") == b"STORED\r\n"
         for option in ("--scripts", "--profile=redis"):

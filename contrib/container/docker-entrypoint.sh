@@ -1,0 +1,39 @@
+#!/bin/sh
+# The entry point of the container images. It accepts the options of ringcached, and the commands
+# that the images of Redis and Valkey accept.
+set -eu
+
+data=${RINGCACHE_IMAGE_DATA:-/data}
+program=${RINGCACHE_IMAGE_PROGRAM:-ringcached}
+
+# Without any option, ringcached has no use for a volume.
+if [ $# = 0 ] && mountpoint -q "$data" && ! env | grep -q '^RINGCACHE_OPT_'; then
+	program=redis-server
+fi
+
+case ${1:--} in
+-*) set -- "$program" "$@" ;;
+*.conf) set -- redis-server "$@" ;;
+memcached) shift && set -- ringcached "$@" ;;
+esac
+
+if [ "${1##*/}" != ringcached ] && [ "$PWD" = / ]; then
+	cd "$data"
+fi
+
+case ${1##*/} in
+redis-server | valkey-server)
+	set -f
+	# shellcheck disable=SC2086 # The variable has several words.
+	set -- "$@" ${VALKEY_EXTRA_FLAGS:-}
+	if [ "$(id -u)" = 0 ] && [ -z "${SKIP_DROP_PRIVS:-}" ]; then
+		# A read-only file keeps its owner. The server reports what it cannot write.
+		find "$data" ! -user redis -exec chown -h redis {} + 2>/dev/null || true
+		# A container without capabilities cannot change its user.
+		if setpriv --reuid=redis --regid=redis --clear-groups true 2>/dev/null; then
+			set -- setpriv --reuid=redis --regid=redis --clear-groups "$@"
+		fi
+	fi
+	;;
+esac
+exec "$@"
