@@ -8,8 +8,10 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "auth/acl.h"
 #include "base/assert.h"
 #include "base/log.h"
+#include "server/core/logins.h"
 #include "server/core/tune.h"
 #include "server/http/http.h"
 #include "server/journal/journal.h"
@@ -265,16 +267,45 @@ look_around(struct process *p)
 	    strerror(state == JOURNAL_FULL ? ENOSPC : stats.last_error));
 }
 
+static void
+list_renamed(struct logins *logins, struct buffer *lines)
+{
+	const struct user_list *list = logins != NULL ? logins_take(logins) : NULL;
+	const struct acl_rename *r;
+
+	if (list == NULL)
+		return;
+	for (size_t i = 0; (r = acl_rename_at(&list->users.renames, i)) != NULL; i++)
+		if (r->name[0] != '\0')
+			buffer_printf(lines, "%s %s\n", r->original, r->name);
+	logins_release(logins, &list);
+}
+
+/* Returns 0 or an errno. */
 static int
-import(struct process *p)
+start_importer(struct process *p)
 {
 	const struct redis_files *files = p->configuration.redis_data;
 	struct redis_load *l = p->redis_load;
-	const struct import_request request = {.path = l->file.path,
+	struct import_request request = {.path = l->file.path,
 	    .is_aof = l->file.is_aof,
 	    .refuses_truncated = files != NULL && files->refuses_truncated,
 	    .scratch = l->directory};
-	int status = importer_start(&l->importer, &request), ending;
+	struct buffer renamed = {0};
+	int error;
+
+	list_renamed(p->logins, &renamed);
+	request.renamed = buffer_bytes(&renamed);
+	error = renamed.failed ? ENOMEM : importer_start(&l->importer, &request);
+	buffer_fini(&renamed);
+	return error;
+}
+
+static int
+import(struct process *p)
+{
+	struct redis_load *l = p->redis_load;
+	int status = start_importer(p), ending;
 
 	if (status != 0)
 		return refuse(

@@ -159,6 +159,15 @@ class RedisData(unittest.TestCase):
             client.sendall(b"".join(encode(*line.split()) for line in ("GET k", "AUTH app pw", "GET n", "TTL k", "SCAN 0", "CONFIG GET timeout", "QUIT")))
             self.assertRegex(b"".join(iter(lambda: client.recv(4096), b"")), rb"^-NOAUTH.*\n\+OK\r\n\$-1\r\n:(1000|9\d\d)\r\n-(?s:.*)\n500\r")
 
+    def test_as_redis_server_with_renamed_commands(self):
+        self.write("appendonly.aof", COUNT + encode("WIPE") + encode("put", "k", "v", "EX", 1000))
+        (link := self.directory / "redis-server").symlink_to(testlib.ringcached_path())
+        words = (f"--bind 127.0.0.1 --port {self.port} --maxmemory 64mb --appendonly yes --requirepass pw "
+                 "--rename-command FLUSHALL wipe --rename-command SET put --rename-command HELLO hi --rename-command SCAN list").split()
+        with testlib.Server(*words, program=str(link), listen=False, user=None, verbose=0, cwd=self.directory).wait_output("started release"), \
+                Resp(self.port) as client:
+            self.assertEqual(client.pipeline([("AUTH", "pw"), ("MGET", "n", "k")]), ["OK", [None, b"v"]])
+
     def test_an_interrupted_load_starts_over(self):
         self.write("appendonly.aof", COUNT + encode("FUNCTION", "LOAD", LIBRARY))
         text, hanging = "appendonly yes;appendfsync always", {"program": self.install(), "user": "root", "until": "imported 1 item"}

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "server/main/redis_conf/impl.h"
+#include "server/main/redis_data/choose.h"
 
 static bool
 is_given(const struct reading *r, enum directive d)
@@ -16,7 +17,7 @@ can_have_journal(const struct reading *r)
 {
 	char path[PATH_MAX];
 
-	(void)snprintf(path, sizeof(path), "%s" DATA_DIRECTORY, r->directory);
+	(void)snprintf(path, sizeof(path), "%s" REDIS_DATA_DIRECTORY, r->directory);
 	return access(r->directory, W_OK) == 0 || access(path, F_OK) == 0;
 }
 

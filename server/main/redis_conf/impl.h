@@ -8,9 +8,6 @@
 
 #define REDIS_ARGUMENTS_PLACE "command line"
 
-/* The journal gets a directory of its own within "dir". */
-#define DATA_DIRECTORY "ringcache"
-
 /* As the number of protected-mode: the profile decides. */
 #define VALUE_OF_PROFILE (-1)
 
