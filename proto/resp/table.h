@@ -13,6 +13,7 @@
 
 /* These share a column with enum command_flag. */
 enum resp_flag {
+	RESP_REPEATABLE = 1u << 16, /* a second execution has the same effect and reply */
 	RESP_BLOCKING = 1u << 18,   /* it may wait for a key to change */
 	RESP_STORES = 1u << 19,     /* it replaces its first key, and only reads the others */
 	RESP_CONTAINER = 1u << 20,  /* its first argument names a subcommand */
@@ -68,7 +69,7 @@ enum resp_opcode {
 
 /* The command_info.flags of a row. */
 #define RESP_COMMAND_FLAGS(first, flags)                                                           \
-	(((flags) & (RESP_BLOCKING - 1)) |                                                         \
+	(((flags) & (RESP_REPEATABLE - 1)) |                                                       \
 	    ((first) > 0 && !((flags)&RESP_CHANNELS) ? CMD_KEY : 0) |                              \
 	    ((flags)&RESP_PROGRAM ? CMD_UNBATCHED : 0))
 

@@ -592,7 +592,7 @@ conn_end_of_input(struct conn *c)
 {
 	if (c->session != NULL)
 		c->input_ended = true;
-	if (c->session == NULL || (c->waiting && !conn_full(c)))
+	if (c->session == NULL || (c->waiting && !conn_full(c) && !c->gathers))
 		conn_eof(c);
 }
 
@@ -611,9 +611,9 @@ conn_reads_ahead(const struct conn *c)
 {
 	if (c->session == NULL || c->input_ended)
 		return false;
-	return c->state == CONN_CLOSING
-	    ? c->lingers > 0
-	    : (conn_full(c) || conn_is_blocked(c)) && input_budget_reads_ahead(c);
+	return c->state == CONN_CLOSING ? c->lingers > 0
+					: (conn_full(c) || conn_is_blocked(c) || conn_gathers(c)) &&
+		input_budget_reads_ahead(c);
 }
 
 unsigned

@@ -144,6 +144,7 @@ struct conn {
 			bool input_ended : 1;   /* core: the client has stopped sending */
 			bool input_counted : 1; /* core: see input_budget.h */
 			bool blocked : 1;       /* see conn_is_blocked */
+			bool gathers : 1;       /* see conn_gathers */
 			bool tracked : 1;       /* see conn_is_tracked */
 			uint8_t lingers;        /* core: seconds for which it may yet drop input */
 		};
@@ -323,6 +324,15 @@ conn_is_tracked(const struct conn *c)
 
 /* Whether C wants input although its output is full, or it lingers: see input_budget.h. */
 bool conn_reads_ahead(const struct conn *c);
+
+#define CONN_GATHERED_MAX ((size_t)1 << 20)
+
+/* Whether C, which has a session and is paused, collects commands that will share a sync. */
+static inline bool
+conn_gathers(const struct conn *c)
+{
+	return c->gathers && c->in.len - c->in.at < 2 * CONN_GATHERED_MAX;
+}
 
 /* Returns what C wants of its driver: bits of enum conn_want. */
 unsigned conn_want(const struct conn *c);

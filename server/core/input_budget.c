@@ -65,7 +65,7 @@ input_budget_reads_ahead(const struct conn *c)
 {
 	struct worker *w = c->worker;
 
-	if (c->inner || !(outq_sendable(&c->out) || conn_is_blocked(c)) ||
+	if (c->inner || !(outq_sendable(&c->out) || conn_is_blocked(c) || conn_gathers(c)) ||
 	    input_budget_is_at_limit(c))
 		return false;
 	if (c->in.capacity - c->in.len >= WORKER_RECEIVE || input_budget_has_room(w->server))

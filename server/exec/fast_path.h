@@ -22,13 +22,15 @@ enum fast_path {
 	FAST_RESP_MGET = 1 << 4,
 	FAST_RESP_SETS = 1 << 5,
 	FAST_SHORT_MULTI = 1 << 6,
-	FAST_CONVOY = 1 << 7, /* pipelined scripts */
+	FAST_CONVOY = 1 << 7,       /* pipelined scripts */
+	FAST_WRITE_CONVOY = 1 << 8, /* pipelined writes that share a receipt */
 
 	FAST_MEMCACHED = FAST_READS | FAST_SETS | FAST_ROUTED_SETS,
 	FAST_RESP_PLAIN = FAST_RESP_GETS | FAST_RESP_MGET | FAST_RESP_SETS,
+	FAST_CONVOYS = FAST_CONVOY | FAST_WRITE_CONVOY,
 
 	/* The paths whose commands still reach their executors. */
-	FAST_EXECUTED = FAST_SHORT_MULTI | FAST_CONVOY,
+	FAST_EXECUTED = FAST_SHORT_MULTI | FAST_CONVOYS,
 
 	/* The paths that begin in exec_step_commands. */
 	FAST_INPUT = FAST_MEMCACHED | FAST_RESP_PLAIN | FAST_SHORT_MULTI,

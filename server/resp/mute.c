@@ -6,6 +6,7 @@
 #include "server/command/outcome.h"
 #include "server/core/report.h"
 #include "server/resp/call.h"
+#include "server/resp/plan/write_convoy.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/script/script.h"
 
@@ -71,6 +72,8 @@ resp_report_step(struct conn *c, struct slice *input)
 	bool more;
 
 	script_take_followers(c, input);
+	if (unlikely(c->worker->holds_writes))
+		write_convoy_lend_input(c, input);
 	if (c->protocol != PROTOCOL_RESP || c->session == NULL ||
 	    !(c->session->mutes & RESP_MUTES_THIS))
 		return report_step(c, input);

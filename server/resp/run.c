@@ -20,8 +20,8 @@
 #include "server/resp/impl.h"
 #include "server/resp/mute.h"
 #include "server/resp/plan/multi.h"
-#include "server/resp/plan/receipt.h"
 #include "server/resp/plan/several.h"
+#include "server/resp/plan/write_convoy.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/script/script.h"
 #include "server/resp/sentinel/sentinel.h"
@@ -30,7 +30,6 @@
 #include "server/resp/tracking.h"
 #include "server/resp/types/collection.h"
 #include "server/resp/types/expiring/reaper.h"
-#include "server/resp/types/pops.h"
 #include "server/txn/txn.h"
 
 /* ---------------------------------------------------------------- executors */
@@ -318,13 +317,6 @@ run_long(const struct resp_call *call)
 	return true;
 }
 
-/* A client can repeat any other single command whose reply is lost, or check its effect. */
-static bool
-needs_receipt(const struct resp_call *call)
-{
-	return call->key != NULL && pop_kind_of(call) != POPS_NOTHING && receipt_is_due(call->conn);
-}
-
 static __attribute__((noinline)) bool
 is_taken_by_tracking(const struct resp_call *call)
 {
@@ -346,8 +338,8 @@ route(const struct resp_call *call, const struct command_call *steps)
 		resp_run_several(call);
 	else if (is_long(call))
 		return run_long(call);
-	else if (unlikely(call->conn->worker->holds_writes) && needs_receipt(call))
-		run_as_plan(call);
+	else if (unlikely(call->conn->worker->holds_writes) && write_convoy_run(call))
+		return true;
 	else if (likely(call->key != NULL) || !resp_row_is_movable(call->row))
 		return command_dispatch(call->conn, steps);
 	else if (call->conn->inner)

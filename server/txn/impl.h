@@ -212,6 +212,8 @@ struct txn_failure {
 	enum verdict verdict; /* of the last part that has failed */
 	bool has_lost_node;   /* see txn_run_once */
 	bool was_declined;    /* by a host, in any attempt */
+	uint8_t lost_answers; /* of a transaction that may be repeated */
+	uint8_t unconfirmed;  /* enum verdict, if an attempt is known to have run */
 };
 
 struct txn {

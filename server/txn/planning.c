@@ -146,10 +146,16 @@ txn_run_once(struct txn *t)
 }
 
 bool
+txn_runs_once(const struct txn *t)
+{
+	return t->options.runs_once;
+}
+
+bool
 txn_may_repeat(const struct txn *t)
 {
-	return !t->options.runs_once && !t->options.tries_once && !t->options.stays &&
-	    t->watch == NULL;
+	return t->watch == NULL &&
+	    (txn_key_count(t) > 0 || t->scope.reach != TXN_CLOSED || t->options.stays);
 }
 
 void
@@ -157,6 +163,7 @@ txn_allow_repetition(struct txn *t)
 {
 	ASSERT(t->phase == PHASE_NEW && txn_may_repeat(t));
 	t->repetition = REPETITION_ALLOWED;
+	t->options.tries_once = false;
 }
 
 bool

@@ -52,6 +52,18 @@ txn_set_writing(struct txn *t, bool is_writing)
 	t->is_writing = is_writing;
 }
 
+/* An earlier attempt of T may have run. If that is certain, the commands of a convoy get the error of
+ * any unconfirmed write, which no library retries. */
+static void
+explain_repeated(struct txn *t)
+{
+	t->result = TXN_INTERRUPTED;
+	if (t->failure.unconfirmed == VERDICT_OK || !t->options.is_convoy)
+		return;
+	t->result = TXN_UNCONFIRMED;
+	t->failure.why.kind = verdict_outcome((enum verdict)t->failure.unconfirmed);
+}
+
 static void
 finish(struct txn *t, enum txn_result result)
 {
@@ -67,7 +79,7 @@ finish(struct txn *t, enum txn_result result)
 	key_wait_end(&t->turn);
 	t->result = result;
 	if (result == TXN_REFUSED && t->repetition == REPETITION_BEGUN)
-		t->result = TXN_INTERRUPTED;
+		explain_repeated(t);
 	if (unlikely(result != TXN_DONE))
 		txn_log_result(t);
 	txn_enter(t, PHASE_OVER);
@@ -116,14 +128,22 @@ has_lost_node(const struct txn *t)
 		!cluster_has_keys(w->cluster));
 }
 
-/* A repeated pop may have run, so it outwaits any outage for its receipt. */
+/* T may have run, so it outwaits an outage for its receipt: a client would retry after an error. */
+static bool
+awaits_receipt(const struct txn *t)
+{
+	return t->options.keeps_replies ||
+	    (t->failure.unconfirmed == VERDICT_OK &&
+		link_now(t->worker) < t->times.deadline + TXN_REPEAT_MS);
+}
+
 static bool
 may_wait(const struct txn *t, bool retry)
 {
 	if (retry && link_now(t->worker) < t->times.deadline &&
 	    !unavailable_lasts(t->worker, t->failure.why))
 		return true;
-	return t->repetition == REPETITION_BEGUN && t->options.keeps_replies &&
+	return t->repetition == REPETITION_BEGUN && awaits_receipt(t) &&
 	    t->failure.why.kind != OUTCOME_NO_MEMORY && t->failure.why.kind != OUTCOME_PEER_WRONG &&
 	    !conn_has_left(t->conn);
 }
@@ -354,6 +374,10 @@ repeat(struct txn *t, const struct part *p)
 	txn_log(t, "may have run, but its receipt allows a retry");
 	t->repetition = REPETITION_BEGUN;
 	t->changed = false;
+	if (is_unconfirmed(p->verdict))
+		t->failure.unconfirmed = (uint8_t)p->verdict;
+	else if (t->options.runs_once && ++t->failure.lost_answers > 1)
+		t->failure.verdict = VERDICT_LOST; /* see has_lost_node */
 	t->failure.why.peer = txn_node_name(t->worker, p->node_id);
 	retry_or_fail(t, verdict_outcome(p->verdict), true);
 }

@@ -40,8 +40,9 @@ struct worker;
 /* Bytes of a long step or reply that are copied in one turn. */
 #define TXN_COPIED_AT_ONCE ((size_t)256 << 10)
 
-#define TXN_DRAIN_MS 100u
-#define TXN_NAME_MAX 128u
+#define TXN_REPEAT_MS 20000u
+#define TXN_DRAIN_MS  100u
+#define TXN_NAME_MAX  128u
 
 struct txn_ops {
 	/* Adds the steps of ROUND, and returns whether it is the last. It must be for a guest or a
@@ -83,7 +84,7 @@ void txn_loosen(struct txn *t);
  * room (server/command/room.h). Steps get RESERVE_ACCESS_PART unless they raise that. */
 void txn_require_room(struct txn *t);
 
-/* Undoes that for a repeated pop, which must reach its receipt even on a full node. */
+/* Undoes that, for a repeated pop or for commands that are admitted one by one. */
 void txn_forgo_room(struct txn *t);
 
 /* T, which has its keys, is the command of a called sleeper (wake/wake.h), and passes reservations. */
@@ -95,13 +96,17 @@ void txn_keep_replies(struct txn *t);
 /* T is refused where it would otherwise start again at a later tick. */
 void txn_try_once(struct txn *t);
 
-/* T has a script, which may be what makes its node fail. So it does not start again on another node. */
+/* T has a script, which may be what makes its node fail. So it does not start again on another node,
+ * or only once after txn_allow_repetition. */
 void txn_run_once(struct txn *t);
+bool txn_runs_once(const struct txn *t);
 
 /* T, which has a single part, recognizes that it has been executed. So it starts again even after it
- * has lost that answer, or was not confirmed in time. If it then fails, it counts as interrupted.
- * A pop keeps starting again for as long as an outage lasts and its client waits.
- * txn_may_repeat is false if T has a script or a watch. */
+ * has lost that answer, or was not confirmed in time. If it then fails, it counts as interrupted
+ * or unconfirmed.
+ * A pop keeps starting again for as long as an outage lasts and its client waits. After a lost
+ * answer, any other does so for TXN_REPEAT_MS beyond its deadline.
+ * txn_may_repeat is false if T has a watch, or will use no key. txn_allow_repetition undoes txn_try_once. */
 bool txn_may_repeat(const struct txn *t);
 void txn_allow_repetition(struct txn *t);
 bool txn_is_repeated(const struct txn *t);

@@ -83,7 +83,9 @@ def sidekiq_jobs(kills, _):
 
 def celery_tasks(kills, _):
     need("celery", "python3-celery")
-    survive_both([sys.executable, "failover_celery.py"], [sys.executable, "-m", "celery", "-A", "failover_celery", "worker", "-c", "2"], kills)
+    programs = [sys.executable, "failover_celery.py"], [sys.executable, "-m", "celery", "-A", "failover_celery", "worker", "-c", "2"]
+    survive_both(*programs, kills)
+    survive(*programs, [DATA_DIR, "--sync=second"], kills)
 
 
 arguments = testlib.arguments_of(__doc__, kills=10)

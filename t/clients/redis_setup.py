@@ -12,6 +12,7 @@ import testlib
 CLUSTER = ["-m", "64", "-t", "2", "--replicas=0", "--peer-timeout=60000"]
 
 BULLMQ = "bullmq@5.81.6"
+REDIS_PY = "7.4.0"
 
 
 def need(module, package):

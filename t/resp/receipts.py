@@ -1,21 +1,27 @@
 #!/usr/bin/python3
-"""With --profile=redis and --sync=always, clients of the surviving nodes get each pop and transaction executed once, without an error."""
+"""With --profile=redis and --sync=always, clients of the surviving nodes get each write, script and transaction executed once, without an error."""
 
 import collections
 import concurrent.futures
+import contextlib
 import os
+import resource
+import socket
 import sys
 import tempfile
 import threading
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
+import preload  # noqa: E402
 import restartable  # noqa: E402
 import testlib  # noqa: E402
 import voting  # noqa: E402
-from forms import sized  # noqa: E402
+from disks import Disk  # noqa: E402
+from forms import full_story, sized  # noqa: E402
 from journaled import DATA_DIR  # noqa: E402
-from resp import Error, Resp  # noqa: E402
+from resp import Error, Resp, encode  # noqa: E402
 
 # A busy test machine can take longer for a failover than writes wait by default.
 OPTIONS = ["--profile=redis", "-m", "64", DATA_DIR, "--sync=always", "--failover-wait=20000"]
@@ -106,6 +112,147 @@ def pops_survive_kills():
         tools_skip_receipts(cluster, keys=2)
 
 
+COUNT = "return redis.call('INCR', KEYS[1])"
+LIBRARY = "#!lua name=counting\nredis.register_function('count', function(keys) return redis.call('INCR', keys[1]) end)"
+
+# A pipeline and its replies; then a read, and its reply if the pipeline has run once.
+WRITES = [
+    ([("INCR", "a")], [1], ("GET", "a"), b"1"),
+    ([("SET", "b", 1, "EX", 999, "nx")], ["OK"], ("GET", "b"), b"1"),
+    ([("SET", "c", 1, "GET")], [None], ("GET", "c"), b"1"),
+    ([("SADD", "d", 1)], [1], ("SCARD", "d"), 1),
+    ([("XADD", "e", "1-*", "f", 1)], [b"1-0"], ("XLEN", "e"), 1),
+    ([("APPEND", "f", "x" * 200000)], [200000], ("STRLEN", "f"), 200000),
+    ([("RPUSH", "g", *range(17000))], [17000], ("LLEN", "g"), 17000),
+    ([("SET", "h", 5), ("INCR", "h"), ("GET", "h"), ("DEL", "h"), ("INCR", "h")], ["OK", 6, b"6", 1, 1], ("GET", "h"), b"1"),
+    ([("EVAL", COUNT, 1, "i")], [1], ("GET", "i"), b"1"),
+    ([("EVAL", COUNT, 1, "j")] * 3, [1, 2, 3], ("GET", "j"), b"3"),
+    ([("EVAL", "redis.call('INCR', 'k')", 0)], [None], ("GET", "k"), b"1"),
+    ([("FCALL", "count", 1, "l")], [1], ("GET", "l"), b"1"),
+    ([("MULTI",), ("EVAL", COUNT, 1, "m"), ("EXEC",)], ["OK", "QUEUED", [1]], ("GET", "m"), b"1"),
+]
+
+
+def send(c, commands):
+    c.socket.sendall(b"".join(encode(*words) for words in commands))
+
+
+def disk_of(cluster, node):
+    return Disk(os.path.join(cluster.folder.name, node.name, "data"))
+
+
+def pipelines_share_syncs(cluster, c):
+    disk = disk_of(cluster, cluster.nodes[0])
+    before = disk.syncs()
+    replies = c.pipeline([("INCR", "n"), ("GET", "n"), ("SET", "other", 1), ("RPUSH", "list", 1)] * 300)
+    assert replies == [reply for n in range(1, 301) for reply in (n, b"%d" % n, "OK", n)]
+    assert 0 < disk.syncs() - before < 200
+
+
+def followers_stay_independent(port, c):
+    large = b"x" * 600000
+    assert c.call("SET", "large", large) == "OK"
+    assert c.pipeline([("INCR", "p"), ("GET", "large")] * 3) == [1, large, 2, large, 3, large]
+    for wrong in ("LPUSH", "p", 1), ("INCR",), ("INCR", "k" * 70000), ("RECEIPT_PUT", "p", 1, 1), ("MSET", "p", 1, 2):
+        up, error, down = c.pipeline([("INCR", "p"), wrong, ("DECR", "p")])
+        assert (up, down) == (4, 3) and isinstance(error, Error), error
+    with Resp(port) as consumer:
+        consumer.send("BLPOP", "queue", 0)
+        testlib.wait_for(lambda: b"blocked_clients:1" in c.call("INFO", "clients"), "a blocked client")
+        assert c.call("INCR", "round trip") == 1
+        assert c.pipeline([("RPUSH", "queue", "job"), ("DEL", "queue")]) == [1, 0] and consumer.read() == [b"queue", b"job"]
+
+
+def half_closed_clients_get_replies(port):
+    with Resp(port) as c:
+        c.socket.sendall(b"INCR p\r\n" * 600 + b"SELECT 1\r\nINCR p\r\n")
+        c.socket.shutdown(socket.SHUT_WR)
+        assert [c.read() for _ in range(602)] == [*range(4, 604), "OK", 1]
+        assert c.file.read() == b""
+    with Resp(port) as last:
+        last.send("INCR", "p")
+        last.socket.shutdown(socket.SHUT_WR)
+        assert last.file.read() == b":604\r\n"
+
+
+def followers_obey_guards(port, c):
+    with Resp(port) as monitor, Resp(port, version=3) as tracker:
+        assert monitor.call("MONITOR") == "OK"
+        assert c.pipeline([("INCR", "q"), ("INCR", "r"), ("INCR", "s")]) == [1, 1, 1]
+        assert [monitor.read()[-2] for _ in range(3)] == ["q", "r", "s"]
+        assert tracker.call("CLIENT", "TRACKING", "ON") == "OK"
+        assert tracker.pipeline([("INCR", "q"), ("GET", "r"), ("INCR", "q"), ("INCR", "q")]) == [2, b"1", 3, 4]
+        assert c.call("INCR", "r") == 2 and list(tracker.read()) == [b"invalidate", [b"r"]]
+
+
+def writes_run_once():
+    with restartable.Nodes(3, OPTIONS) as cluster, contextlib.ExitStack() as stack:
+        primary, replica, third = cluster.nodes
+        c, *clients = [stack.enter_context(Resp(third.port)) for _ in range(1 + len(WRITES))]
+        assert c.call("FUNCTION", "LOAD", LIBRARY) == b"counting"
+        pipelines_share_syncs(cluster, c)
+        followers_stay_independent(third.port, c)
+        followers_obey_guards(third.port, c)
+        if not testlib.tls_context(third.port):
+            half_closed_clients_get_replies(third.port)
+        with disk_of(cluster, primary).hanging():
+            # Scripts go first, because they do not begin once the hang has been noticed.
+            for client, (commands, *_) in reversed(list(zip(clients, WRITES))):
+                send(client, commands)
+            testlib.wait_for(lambda: c.call("EXISTS", *"abcdefgh") == 8, "the writes")
+            primary.kill()
+        for client, (commands, replies, read, value) in zip(clients, WRITES):
+            assert (got := [client.read() for _ in commands]) == replies, (read, got)
+            assert (got := client.call(*read)) == value, (read, got)
+        assert int(replica.stats()["txn_replays"]) > 0
+
+
+@full_story
+def a_full_node_admits_each_write():
+    with restartable.Nodes(3, OPTIONS) as cluster, Resp(cluster.nodes[2].port) as c:
+        assert c.pipeline([("INCR", "a"), ("INCR", "b"), ("HSET", "job", "state", 1)]) == [1, 1, 1]
+        replies = c.pipeline([("SETNX", i, os.urandom(20000)) for i in range(4000)])
+        assert {reply if reply == 1 else reply.split()[0] for reply in replies} == {1, "OOM"}
+        assert c.call("DBSIZE") == 3 + replies.count(1)
+        adding = "APPEND", "new", "x" * 20000
+        testlib.wait_for(lambda: all(isinstance(c.call(*adding), Error) for _ in range(20)), "a full node")
+        replies = c.pipeline([adding, ("DEL", "a"), adding, ("HSET", "job", "state", 2), ("GET", "b"), ("DEL", "b")])
+        assert [reply.split()[0] if isinstance(reply, Error) else reply for reply in replies] == ["OOM", 1, "OOM", 0, b"1", 1], replies
+
+
+@full_story
+def writes_wait_for_slots():
+    slots, waiting = 4096, 200
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    # The writes must not time out while the disk hangs.
+    with restartable.Nodes(3, [*OPTIONS, "-t", "1", "-c", "5000", "--peer-timeout=20000"]) as cluster, contextlib.ExitStack() as stack:
+        primary, _, third = cluster.nodes
+        c, *clients = [stack.enter_context(Resp(third.port)) for _ in range(1 + slots + waiting)]
+        assert all(client.call("PING") == "PONG" for client in clients) and c.call("SET", "n", 0) == "OK"
+        with disk_of(cluster, primary).hanging():
+            for client in clients:
+                client.send("INCR", "n")
+            testlib.wait_for(lambda: int(c.call("GET", "n")) >= slots, "the writes")
+            assert int(c.call("GET", "n")) == slots
+            primary.kill()
+        assert {client.read() for client in clients} == set(range(1, 1 + len(clients)))
+        assert int(c.call("GET", "n")) == len(clients)
+
+
+@full_story
+def a_write_outwaits_an_outage():
+    with restartable.Nodes(3, OPTIONS[:-1]) as cluster, Resp(cluster.nodes[2].port) as c, Resp(cluster.nodes[2].port) as reader:
+        primary, replica, _ = cluster.nodes
+        assert c.call("INCR", "n") == 1
+        with disk_of(cluster, replica).hanging():
+            c.send("INCR", "n")
+            testlib.wait_for(lambda: reader.call("GET", "n") == b"2", "the write")
+            voting.power_off(primary, replica)
+        time.sleep(5)  # longer than a new write waits
+        voting.start(primary, replica)
+        assert c.read() == 2 and c.call("GET", "n") == b"2"
+
+
 def errors_of_a_failover():
     for options, code in (["--profile=redis"], "LOADING"), (["--profile=redis", "--no-retryable-errors"], "ERR"):
         # Without a failover, the errors last.
@@ -117,4 +264,6 @@ def errors_of_a_failover():
                 assert isinstance(reply, Error) and reply.split()[0] == code, reply
 
 
-voting.run([pops_survive_kills, errors_of_a_failover], __doc__)
+with preload.library("failing_disk"):
+    voting.run([pops_survive_kills, writes_run_once, a_full_node_admits_each_write, writes_wait_for_slots,
+                a_write_outwaits_an_outage, errors_of_a_failover], __doc__)

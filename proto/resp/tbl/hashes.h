@@ -17,7 +17,7 @@ RESP(HLEN, "hlen", HASH, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, hlen,
     "key", "Returns the number of fields in a hash.")
 RESP(HMGET, "hmget", HASH, -3, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, hmget,
     "key field [field ...]", "Returns the values of several fields.")
-RESP(HMSET, "hmset", HASH, -4, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hset,
+RESP(HMSET, "hmset", HASH, -4, 1, 1, 1, CMD_WRITE | RESP_FAST | RESP_REPEATABLE, WRITE, SET, hset,
     "key field value [field value ...]", "Like HSET, but returns OK.")
 RESP(HRANDFIELD, "hrandfield", HASH, -2, 1, 1, 1, CMD_READ, READ, GET_HIT, hrandfield,
     "key [count [WITHVALUES]]", "Returns random fields. A negative count allows repeats.")

@@ -1,7 +1,7 @@
 /* proto/resp/tbl/strings.h: commands on strings. commands.h explains the columns. */
 RESP(GET, "get", STRING, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, get,
     "key", "Returns the value of a key.")
-RESP(SET, "set", STRING, -3, 1, 1, 1, CMD_WRITE | RESP_GET_OPTION, WRITE, SET, set,
+RESP(SET, "set", STRING, -3, 1, 1, 1, CMD_WRITE | RESP_GET_OPTION | RESP_REPEATABLE, WRITE, SET, set,
     "key value [NX | XX | IFEQ comparison-value] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]",
     "Sets the value of a key.")
 RESP(APPEND, "append", STRING, 3, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, append,
@@ -31,9 +31,9 @@ RESP(MGET, "mget", STRING, -2, 1, -1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, mg
     "key [key ...]", "Returns the values of several keys.")
 RESP(MSET, "mset", STRING, -3, 1, -1, 2, CMD_WRITE, WRITE, SET, mset,
     "key value [key value ...]", "Sets several keys.")
-RESP(PSETEX, "psetex", STRING, 4, 1, 1, 1, CMD_WRITE, WRITE, SET, psetex,
+RESP(PSETEX, "psetex", STRING, 4, 1, 1, 1, CMD_WRITE | RESP_REPEATABLE, WRITE, SET, psetex,
     "key milliseconds value", "Sets a value that expires after some milliseconds.")
-RESP(SETEX, "setex", STRING, 4, 1, 1, 1, CMD_WRITE, WRITE, SET, setex,
+RESP(SETEX, "setex", STRING, 4, 1, 1, 1, CMD_WRITE | RESP_REPEATABLE, WRITE, SET, setex,
     "key seconds value", "Sets a value that expires after some seconds.")
 RESP(SETNX, "setnx", STRING, 3, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, setnx,
     "key value", "Sets a key if it does not exist.")

@@ -10,23 +10,25 @@
  * The includer defines the three macros, and this file undefines them.
  */
 
-/* The user may not read and write all keys. A convoy authorizes each script. */
-GUARD(!c->authenticated, FAST_CONVOY)
+/* The user may not read and write all keys. A convoy authorizes each command. */
+GUARD(!c->authenticated, FAST_CONVOYS)
 
 /* A peer's request must queue behind an earlier one. Peers send no convoys. */
-GUARD(w->awaits.bars_all, FAST_CONVOY)
+GUARD(w->awaits.bars_all, FAST_CONVOYS)
 
 /* -vv logs each request. */
 GUARD(load_relaxed(&settings->verbosity) > 1, FAST_NONE)
 
 /* `stats detail` and `watch` are fed by the executors, which the commands of a script reach. */
-GUARD(load_relaxed(&settings->detail_enabled), FAST_CONVOY)
-WATCH_GUARD(1u << WATCH_FETCHERS | 1u << WATCH_MUTATIONS, FAST_CONVOY)
+GUARD(load_relaxed(&settings->detail_enabled), FAST_CONVOYS)
+WATCH_GUARD(1u << WATCH_FETCHERS | 1u << WATCH_MUTATIONS, FAST_CONVOYS)
 
-/* A convoy audits each script. */
-WATCH_GUARD(WATCHED_BY_AUDIT, FAST_CONVOY)
+/* A convoy audits each command. */
+WATCH_GUARD(WATCHED_BY_AUDIT, FAST_CONVOYS)
 
-WATCH_GUARD(WATCHED_BY_MONITOR | WATCHED_BY_PAUSE, FAST_NONE)
+/* A write convoy logs each command. */
+WATCH_GUARD(WATCHED_BY_MONITOR, FAST_WRITE_CONVOY)
+WATCH_GUARD(WATCHED_BY_PAUSE, FAST_NONE)
 
 /* Only Redis reads notify a miss, and transactions and scripts use their executors. */
 GUARD(notify_flags(w->server) & NOTIFY_CLASS_MISS, FAST_MEMCACHED | FAST_RESP_SETS | FAST_EXECUTED)
@@ -39,14 +41,14 @@ GUARD(!gate_is_open(w), FAST_READS | FAST_SETS | FAST_RESP_GETS | FAST_RESP_MGET
 GUARD(c->reported, FAST_READS | FAST_SETS | FAST_RESP_GETS | FAST_RESP_MGET)
 
 /* With an item source, fetch_ahead.c fetches for single keys, and a plan for its scripts. */
-GUARD(w->server->source != NULL, FAST_MEMCACHED | FAST_RESP_GETS | FAST_RESP_SETS | FAST_CONVOY)
+GUARD(w->server->source != NULL, FAST_MEMCACHED | FAST_RESP_GETS | FAST_RESP_SETS | FAST_CONVOYS)
 
 /* MULTI or WATCH. A short transaction can continue a bare MULTI; a queued script joins no convoy. */
 REDIS_GUARD(s->multi != NULL, FAST_EXECUTED)
 
-/* CLIENT REPLY, and CLIENT TRACKING. */
+/* CLIENT REPLY, and CLIENT TRACKING. A tracked read joins no write convoy. */
 REDIS_GUARD(s->mutes != 0, FAST_NONE)
-REDIS_GUARD(s->tracker != NULL, FAST_NONE)
+REDIS_GUARD(s->tracker != NULL, FAST_WRITE_CONVOY)
 
 /* The executors respect CLIENT NO-TOUCH. */
 REDIS_GUARD(resp_is_no_touch(c), FAST_EXECUTED)
@@ -55,16 +57,16 @@ REDIS_GUARD(resp_is_no_touch(c), FAST_EXECUTED)
 REDIS_GUARD(unlikely(s->special != 0) && !is_plain_cluster_client(c), FAST_NONE)
 
 /* A member may be too old for Redis commands. GETs need only the first row, and the second one
- * covers transactions. The first script of a convoy has asked for all. */
+ * covers transactions. The first command of a convoy has asked for all. */
 REDIS_GUARD(unlikely(!compat_is_settled(c->worker->server)) && !resp_unmarked_may_read(c->worker),
     FAST_EXECUTED)
-REDIS_GUARD(!compat_is_settled(c->worker->server), FAST_RESP_GETS | FAST_CONVOY)
+REDIS_GUARD(!compat_is_settled(c->worker->server), FAST_RESP_GETS | FAST_CONVOYS)
 
 /* A peer sends its transactions in frames of their own. */
-REDIS_GUARD(c->inner, FAST_RESP_PLAIN | FAST_CONVOY)
+REDIS_GUARD(c->inner, FAST_RESP_PLAIN | FAST_CONVOYS)
 
 /* CLIENT KILL has shut the socket down, so the open paths only finish what was sent before. */
-REDIS_GUARD(load_relaxed(&s->killed), FAST_RESP_PLAIN | FAST_CONVOY)
+REDIS_GUARD(load_relaxed(&s->killed), FAST_RESP_PLAIN | FAST_CONVOYS)
 
 #undef GUARD
 #undef WATCH_GUARD

@@ -13,5 +13,6 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/plan/receipt.c server/resp/plan/receipt.h \
 	server/resp/plan/several.c server/resp/plan/several.h \
 	server/resp/plan/step.c \
-	server/resp/plan/update.c
+	server/resp/plan/update.c \
+	server/resp/plan/write_convoy.c server/resp/plan/write_convoy.h
 EXTRA_DIST += server/resp/plan/README.md

@@ -22,14 +22,12 @@
 #include "server/resp/admin/monitor.h"
 #include "server/resp/plan/plan_impl.h"
 #include "server/resp/plan/several.h"
+#include "server/resp/plan/write_convoy.h"
 #include "server/resp/script/script.h"
 #include "server/resp/types/pops.h"
 #include "server/resp/types/sort/sort.h"
 
 #define STEP_WORK 64u /* as progress: planning a command */
-
-/* A convoy begins no further program after this time. */
-#define CONVOY_US 5000u
 
 static size_t
 command_count(const struct resp_plan *p)
@@ -248,7 +246,7 @@ is_time_to_stop(struct resp_plan *p)
 	const uint64_t now = monotonic_us();
 
 	if (p->planned == 0)
-		p->convoy_ends = now + CONVOY_US;
+		p->convoy_ends = now + PLAN_CONVOY_US;
 	else if (p->replies.len > TXN_SHARE_FREE || txn_has_reserved(p->txn))
 		p->convoy_ends = 0;
 	return now >= p->convoy_ends;
@@ -292,6 +290,25 @@ run_program(struct resp_plan *p, const struct planned *command)
 		p->replies.failed |= !txn_share_grow_reply(
 		    &p->share, p->worker->server, p->replies.len - p->share.bytes);
 	p->joined = ++p->planned;
+	return true;
+}
+
+/* False if the next command needs another round. */
+static bool
+plan_next(struct resp_plan *p)
+{
+	struct planned *command = plan_command_at(p, p->planned);
+
+	if (command->is_program && !txn_is_guest(p->txn))
+		return run_program(p, command);
+	if (p->programs.is_convoy && !txn_is_guest(p->txn)) {
+		if (p->joined < p->planned)
+			return false;
+		if (!write_convoy_admit(p))
+			return true;
+	}
+	p->planned++;
+	add_steps(p, command);
 	return true;
 }
 
@@ -340,9 +357,7 @@ on_plan(void *context, unsigned round)
 	if (txn_is_guest(p->txn))
 		program_context_add_step(&p->programs);
 	while (g->stage == STAGE_NONE && p->planned < command_count(p) - has_receipt)
-		if (!plan_command_at(p, p->planned)->is_program || txn_is_guest(p->txn))
-			add_steps(p, plan_command_at(p, p->planned++));
-		else if (!run_program(p, plan_command_at(p, p->planned)))
+		if (!plan_next(p))
 			return false;
 	if (has_receipt && !receipt_write(p))
 		return false;
@@ -358,20 +373,6 @@ note_scripted(const struct resp_plan *p, struct slice lines)
 {
 	if (unlikely(lines.len > 0))
 		monitor_end_scripted(p->worker, p->client, lines);
-}
-
-static void
-count_plan(const struct resp_plan *p)
-{
-	if (!txn_has_remote_part(p->txn)) {
-		counter_add(p->worker, planned_here, plan_client_commands(p));
-		return;
-	}
-	counter_add(p->worker, planned_away, plan_client_commands(p));
-	latency_note_late(p->worker->latencies,
-	    LATENCY_CLASS(
-		LATENCY_RESP, p->writes ? LATENCY_FORWARDED_CHANGE : LATENCY_FORWARDED_READ),
-	    p->begun, 1);
 }
 
 static void
@@ -392,7 +393,7 @@ on_done(void *context)
 	if (txn_is_guest(p->txn) && !resp_plan_has_failed(p))
 		note_scripted(p, txn_next_reply(p->txn, 0));
 	if (likely(!p->is_counted))
-		count_plan(p);
+		plan_count(p, plan_client_commands(p));
 	p->unsent = buffer_bytes(&p->replies);
 	p->over = true;
 	if (p->client->session != NULL)
@@ -591,8 +592,8 @@ bool
 resp_plan_run(struct resp_plan *p)
 {
 	if (!p->started && txn_may_start(p->client)) {
-		if (unlikely(p->worker->holds_writes))
-			receipt_add(p);
+		if (unlikely(p->worker->holds_writes) && !receipt_add(p))
+			return false;
 		if (unlikely(p->may_update))
 			plan_prepare_update(p);
 		p->started = true;
@@ -644,6 +645,8 @@ resp_plan_host(struct conn *c, struct slice steps)
 		resp_plan_free(&p);
 		return NULL;
 	}
+	if (p->has_plain_write && p->programs.is_convoy && !p->programs.for_sidecar)
+		plan_forgo_room(p);
 	p->client = NULL;
 	return p->txn;
 }

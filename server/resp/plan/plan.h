@@ -72,7 +72,7 @@ struct slice resp_plan_short_reply(struct resp_plan *p);
 enum report_result resp_plan_report(struct resp_plan *p);
 
 /* Before the start: the commands of P are programs that need not be atomic together. P is tried
- * once, and skips the rest of them if it should release its keys. */
+ * once unless it gets a receipt, and skips the rest of them if it should release its keys. */
 void resp_plan_make_convoy(struct resp_plan *p);
 
 /* Whether the next command of such a P, which is over, has had no effect and has no reply. Call

@@ -2,9 +2,13 @@
 #ifndef SERVER_RESP_PLAN_PLAN_IMPL_H
 #define SERVER_RESP_PLAN_PLAN_IMPL_H
 
+#include "server/core/worker.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/several.h"
 #include "server/resp/program/frame.h"
+
+/* A convoy begins no further command after this time. */
+#define PLAN_CONVOY_US 5000u
 
 struct planned {
 	size_t at, len; /* in resp_plan.bytes */
@@ -95,6 +99,29 @@ static inline bool
 is_error(struct slice reply)
 {
 	return reply.len > 0 && reply.ptr[0] == '-';
+}
+
+/* Counts N commands of P, which is over, as requests. */
+static inline void
+plan_count(const struct resp_plan *p, size_t n)
+{
+	if (!txn_has_remote_part(p->txn)) {
+		counter_add(p->worker, planned_here, n);
+		return;
+	}
+	counter_add(p->worker, planned_away, n);
+	latency_note_late(p->worker->latencies,
+	    LATENCY_CLASS(
+		LATENCY_RESP, p->writes ? LATENCY_FORWARDED_CHANGE : LATENCY_FORWARDED_READ),
+	    p->begun, 1);
+}
+
+/* P starts whatever room its first write finds. */
+static inline void
+plan_forgo_room(struct resp_plan *p)
+{
+	p->updates_first = p->may_update = false;
+	txn_forgo_room(p->txn);
 }
 
 /* plan_memory.c: a zeroed plan; the same with a new transaction of C. NULL if memory is out. */

@@ -84,25 +84,71 @@ add_command(struct resp_plan *p, unsigned slot, uint64_t serial)
 	p->client->dialect = dialect;
 }
 
-void
+/* Release 0.4.0 has no lasting receipts, and stores none for a script that returns nil. */
+static bool
+meets_older_node(struct worker *w)
+{
+	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
+		const struct link *l = link_to(w, i);
+
+		if (l != NULL && link_up(l) && link_version(l) < FRAME_VERSION_0_5)
+			return true;
+	}
+	return false;
+}
+
+static bool
+is_eligible(const struct resp_plan *p)
+{
+	if (!p->writes || !receipt_is_due(p->client) || !txn_may_repeat(p->txn))
+		return false;
+	if (txn_runs_once(p->txn) && meets_older_node(p->worker))
+		return false;
+	return !p->is_staged || p->bytes.len <= RECEIPT_COMMAND_MAX;
+}
+
+static void
+begin_wait(struct receipt_slots *slots, struct resp_plan *p)
+{
+	txn_log(p->txn, "waiting for a receipt: all slots are in use");
+	if (TAILQ_EMPTY(&slots->waiting))
+		TAILQ_INIT(&slots->waiting);
+	TAILQ_INSERT_TAIL(&slots->waiting, p, receipt.entry);
+	p->receipt.waits = true;
+}
+
+static void
+end_wait(struct resp_plan *p)
+{
+	TAILQ_REMOVE(&p->worker->programs->receipts.waiting, p, receipt.entry);
+	p->receipt.waits = false;
+}
+
+bool
 receipt_add(struct resp_plan *p)
 {
-	struct worker *w = p->worker;
+	struct receipt_slots *slots = &p->worker->programs->receipts;
 	unsigned slot;
 
-	if (!p->writes || p->is_staged || !receipt_is_due(p->client) || !txn_may_repeat(p->txn) ||
-	    !program_worker_init(w))
-		return;
-	if (!take_slot(&w->programs->receipts, &slot)) {
-		txn_log(p->txn, "gets no receipt: all slots are in use");
-		return;
+	if (p->receipt.stage != RECEIPT_NONE) /* see clear_slot */
+		return true;
+	if (p->receipt.slot == 0 && !p->receipt.waits) {
+		if (!is_eligible(p))
+			return true;
+		if (take_slot(slots, &slot))
+			p->receipt.slot = slot + 1;
+		else
+			begin_wait(slots, p);
 	}
-	p->receipt.slot = slot + 1;
+	if (p->receipt.waits)
+		return false;
+	p->is_staged = false;
 	p->receipt.begun = monotonic_ms();
 	p->receipt.lasts = p->pops;
-	add_command(p, slot, ++w->programs->receipts.serial);
+	add_command(p, p->receipt.slot - 1, ++slots->serial);
 	if (p->receipt.stage != RECEIPT_NONE)
 		txn_allow_repetition(p->txn);
+	return true;
 }
 
 /* Starts an empty transaction in SLOT, which goes on without its client C. */
@@ -138,6 +184,20 @@ sweep(struct alarm *alarm)
 	conn_free(&c);
 }
 
+static void
+pass_slot(struct receipt_slots *slots, unsigned slot)
+{
+	struct resp_plan *next = TAILQ_FIRST(&slots->waiting);
+
+	if (next == NULL) {
+		slots->used[slot / 64] &= ~(UINT64_C(1) << slot % 64);
+		return;
+	}
+	end_wait(next);
+	next->receipt.slot = slot + 1;
+	conn_wake(next->client);
+}
+
 void
 receipt_release(struct resp_plan *p)
 {
@@ -145,13 +205,15 @@ receipt_release(struct resp_plan *p)
 	const uint64_t bit = UINT64_C(1) << slot % 64;
 	struct receipt_slots *slots;
 
+	if (unlikely(p->receipt.waits))
+		end_wait(p);
 	if (p->receipt.slot == 0)
 		return;
 	slots = &p->worker->programs->receipts;
-	slots->used[slot / 64] &= ~bit;
+	pass_slot(slots, slot);
 	if (p->pops)
 		slots->lasting[slot / 64] |= bit;
-	else if (!resp_plan_has_failed(p))
+	else if (p->started && !resp_plan_has_failed(p))
 		slots->lasting[slot / 64] &= ~bit;
 	if ((slots->lasting[slot / 64] & bit) && slots->worker == NULL) {
 		slots->worker = p->worker;
@@ -160,27 +222,13 @@ receipt_release(struct resp_plan *p)
 	}
 }
 
-/* Release 0.4.0 has no lasting receipts. */
-static bool
-meets_older_node(struct worker *w)
-{
-	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
-		const struct link *l = link_to(w, i);
-
-		if (l != NULL && link_up(l) && link_version(l) < FRAME_VERSION_0_5)
-			return true;
-	}
-	return false;
-}
-
 /* P is repeated. If it has not run after all, it draws on the reserve. */
 static void
 admit_repetition(struct resp_plan *p)
 {
-	if (!p->pops)
-		return;
-	p->updates_first = false;
-	txn_forgo_room(p->txn);
+	p->receipt.is_repeated = true;
+	if (p->pops)
+		plan_forgo_room(p);
 }
 
 void
@@ -199,6 +247,10 @@ receipt_begin(struct resp_plan *p)
 		p->receipt.lasts = false;
 	if (!txn_is_repeated(p->txn))
 		return true;
+	if (txn_runs_once(p->txn) && p->pops && !p->receipt.lasts) {
+		txn_log(p->txn, "no retry: an older node may have run its script");
+		return false;
+	}
 	admit_repetition(p);
 	ASSERT(slice_has_prefix(slice_of(p->bytes.data + p->bytes.len - 7, 4), "$1\r\n"));
 	p->bytes.data[p->bytes.len - 3] = '1'; /* IS_REPEATED is the last word of the plan */
@@ -261,13 +313,16 @@ receipt_read(struct resp_plan *p)
 	return true;
 }
 
-/* An idle consumer would otherwise cause a write with each attempt. */
+/* An idle consumer would otherwise cause a write with each attempt. The reply of a script does not
+ * show whether it has written. */
 static bool
-has_popped_nothing(const struct resp_plan *p)
+has_changed_nothing(const struct resp_plan *p)
 {
 	struct slice replies = buffer_bytes(&p->replies), reply;
 	struct resp_element head;
 
+	if (txn_runs_once(p->txn))
+		return !txn_has_written(p->txn) && !p->receipt.is_repeated;
 	return plan_client_commands(p) == 1 && p->pops && plan_command_at(p, 0)->is_program &&
 	    slice_take_counted(&replies, &reply) && resp_take(&reply, &head) && head.type == '_';
 }
@@ -290,7 +345,7 @@ receipt_write(struct resp_plan *p)
 		return false;
 	p->receipt.stage = RECEIPT_WRITTEN;
 	p->planned++;
-	if (has_popped_nothing(p)) {
+	if (has_changed_nothing(p)) {
 		buffer_append_counted(&p->replies, RESP_OK);
 		p->joined++;
 	} else {

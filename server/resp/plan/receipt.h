@@ -19,6 +19,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/queue.h>
 
 #include "server/core/alarm.h"
 #include "server/core/conn.h"
@@ -26,7 +27,10 @@
 struct resp_call;
 struct resp_plan;
 
-#define RECEIPT_SLOTS 4096u /* of a worker; further transactions get no receipt */
+#define RECEIPT_SLOTS 4096u /* of a worker; further transactions wait */
+
+/* A longer command gets no receipt, because its plan would copy and parse it in one turn. */
+#define RECEIPT_COMMAND_MAX ((size_t)8 << 20)
 
 /* Part of a worker. */
 struct receipt_slots {
@@ -35,6 +39,7 @@ struct receipt_slots {
 	uint64_t serial;
 	uint64_t used[RECEIPT_SLOTS / 64];
 	uint64_t lasting[RECEIPT_SLOTS / 64]; /* the slot may have such a receipt */
+	TAILQ_HEAD(, resp_plan) waiting;      /* for a slot; zeroed at first */
 };
 
 /* Part of a plan, whose last command is the receipt's unless the stage is RECEIPT_NONE. */
@@ -43,19 +48,23 @@ struct receipt {
 	unsigned slot;  /* plus 1; 0 except on the client's node */
 	uint64_t begun; /* as monotonic_ms */
 	bool lasts;     /* on the client's node: every primary so far has made it lasting */
+	bool is_repeated;
+	bool waits;
+	TAILQ_ENTRY(resp_plan) entry; /* if it WAITS */
 };
 
 /* Whether the transactions of the client C get receipts now: another node is the single primary of a
  * durable cluster, and confirms every write. */
 bool receipt_is_due(const struct conn *c);
 
-/* Before P starts, with all of its commands: adds a receipt if one is due, and P may be repeated. */
-void receipt_add(struct resp_plan *p);
+/* Before P starts, with all of its commands: adds a receipt if one is due, and P may be repeated.
+ * False if P must wait for a slot: call it again when its client is woken. */
+bool receipt_add(struct resp_plan *p);
 
 /* CALL, the last command of P, is that of a receipt. On any node. */
 void receipt_declare(struct resp_plan *p, const struct resp_call *call);
 
-/* Frees the slot of P, if it has one. */
+/* Passes the slot of P to the plan that has waited longest, or frees it. */
 void receipt_release(struct resp_plan *p);
 
 /* In round 0 of P, which has a receipt. False if it is too late for a repetition. */

@@ -1,0 +1,342 @@
+/* server/resp/plan/write_convoy.c: see write_convoy.h. */
+#include "server/resp/plan/write_convoy.h"
+
+#include <stdlib.h>
+
+#include "base/key_name.h"
+#include "base/monotonic.h"
+#include "server/resp/admin/monitor.h"
+#include "server/resp/guards.h"
+#include "server/resp/impl.h"
+#include "server/resp/item.h"
+#include "server/resp/plan/plan_impl.h"
+#include "server/resp/slots/redirect.h"
+#include "server/resp/types/pops.h"
+#include "slab/locks/keylock.h"
+#include "slab/quota.h"
+
+#define FOLLOWERS_MAX 511u
+
+struct write_convoy {
+	struct conn_report report; /* the first member */
+	struct resp_plan *plan;
+	struct slice *input; /* valid during a step */
+	bool has_left;       /* it takes no more followers */
+	size_t answered;
+};
+
+/* ---------------------------------------------------------------- which commands */
+
+/* With one key, GEORADIUS has no STORE. GETEX counts as a read. */
+static bool
+is_write(const struct resp_row *row)
+{
+	return (row->flags & (CMD_READ | CMD_WRITE)) == CMD_WRITE && row->last != RESP_STORE_OPTION;
+}
+
+/* Whether a second execution of CALL has the same effect and the same reply. */
+static bool
+is_repeatable(const struct resp_call *call)
+{
+	for (uint32_t i = 3; (call->row->flags & RESP_GET_OPTION) && i < call->argc; i++)
+		if (resp_word_is(call->argv[i], "nx") || resp_word_is(call->argv[i], "get") ||
+		    resp_word_is(call->argv[i], "ifeq"))
+			return false;
+	return call->row->flags & RESP_REPEATABLE;
+}
+
+static bool
+batch_has_unsafe_write(const struct worker *w)
+{
+	for (unsigned i = 0; i < w->batched; i++) {
+		const unsigned op = w->commands[i].op;
+
+		if (op >= RESP_OP_FIRST && is_write(resp_row(op)) &&
+		    !(resp_row(op)->flags & RESP_REPEATABLE))
+			return true;
+	}
+	return false;
+}
+
+/* After one error, a library repeats its whole pipeline. So once a client has pipelined an unsafe
+ * write, its repeatable writes must not fail either. A muted client sees no error. */
+static bool
+needs_receipt(const struct resp_call *call)
+{
+	const struct worker *w = call->conn->worker;
+	struct resp_session *s = call->session;
+
+	if (s->mutes != 0 || call->cmd->used > RECEIPT_COMMAND_MAX)
+		return false;
+	if (!s->has_unsafe_batch && w->batched > 1)
+		s->has_unsafe_batch = !is_repeatable(call) || batch_has_unsafe_write(w);
+	return s->has_unsafe_batch || !is_repeatable(call);
+}
+
+/* Whether run.c would do nothing with CALL but forward it. */
+static bool
+may_follow(const struct resp_call *call)
+{
+	if (call->key == NULL || (call->row->flags & (RESP_INTERNAL | RESP_BLOCKING)) ||
+	    resp_needs_locks(call) || !has_whole_pairs(call) || pop_kind_of(call) != POPS_NOTHING)
+		return false;
+	if (call->session->tracker != NULL && !is_write(call->row))
+		return false;
+	if (resp_is_cluster_client(call->conn) && !redirect_would_admit(call))
+		return false;
+	return call->argv[resp_key_index(call, 0)].len <= KEY_BYTES_MAX && resp_is_permitted(call);
+}
+
+/* ---------------------------------------------------------------- taking followers */
+
+/* Takes a whole and valid command off BYTES. If the result is true, resp_call_fini must follow. */
+static bool
+take_call(struct conn *c, struct slice *bytes, struct stored_call *s)
+{
+	struct parse_error error;
+
+	if (bytes->len == 0 || protocol_of(c)->parse(c, *bytes, &s->cmd, &error) != PARSE_COMMAND ||
+	    s->cmd.op < RESP_OP_FIRST)
+		return false;
+	ASSERT(s->cmd.used == s->cmd.resp.bytes.len);
+	slice_advance(bytes, s->cmd.used);
+	if (resp_call_init(&s->call, c, &s->cmd, &s->key))
+		return true;
+	c->out.broken = true; /* its error has passed the earlier replies */
+	return false;
+}
+
+/* The followers end with a write, because the replies of reads only enlarge the receipt. */
+static struct slice
+find_followers(struct conn *c, struct slice input)
+{
+	struct slice rest = input, found = slice_of(input.ptr, 0);
+	struct stored_call s;
+	bool follows = true;
+
+	for (unsigned n = 0; follows && n < FOLLOWERS_MAX && take_call(c, &rest, &s); n++) {
+		follows = input.len - rest.len <= CONN_GATHERED_MAX && may_follow(&s.call);
+		if (follows && is_write(s.call.row))
+			found.len = input.len - rest.len;
+		resp_call_fini(&s.call);
+	}
+	return found;
+}
+
+static void
+take_followers(struct conn *c, struct write_convoy *v)
+{
+	struct stored_call s;
+
+	if (v->input->len == 0 || !resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE))
+		return;
+	c->gathers = true;
+	for (struct slice rest = find_followers(c, *v->input); take_call(c, &rest, &s);) {
+		resp_audit(&s.call);
+		resp_plan_add(v->plan, &s.call, c->dialect);
+		resp_call_fini(&s.call);
+	}
+}
+
+/* ---------------------------------------------------------------- replies */
+
+/* Whether the next follower gets its reply from the plan. After a refusal, a read may succeed, and
+ * so may any command if memory was the reason. */
+static bool
+has_reply(const struct write_convoy *v)
+{
+	struct resp_plan *p = v->plan;
+	struct outcome why;
+
+	if (p->commands.failed || v->answered == plan_client_commands(p))
+		return false;
+	if (!resp_plan_has_failed(p))
+		return !resp_plan_has_skipped(p);
+	if (txn_result(p->txn, &why) != TXN_REFUSED)
+		return true;
+	return why.kind != OUTCOME_NO_MEMORY &&
+	    is_write(resp_row(plan_command_at(p, v->answered)->op));
+}
+
+static void
+consume_follower(struct conn *c, const struct write_convoy *v)
+{
+	const struct planned *command = plan_command_at(v->plan, v->answered);
+	struct slice bytes = slice_of(v->input->ptr, command->len);
+	struct stored_call s;
+
+	ASSERT(command->len <= v->input->len);
+	slice_advance(v->input, command->len);
+	store_relaxed(&c->session->last_op, command->op);
+	if (monitor_is_on(c->worker) && take_call(c, &bytes, &s)) {
+		monitor_note(&s.call);
+		resp_call_fini(&s.call);
+	}
+}
+
+/* An unconfirmed plan has no replies that show which followers have run. */
+static enum report_result
+reply(struct conn *c, struct write_convoy *v)
+{
+	struct resp_plan *p = v->plan;
+	struct outcome why;
+
+	while (!conn_full(c)) {
+		if (resp_plan_has_failed(p))
+			resp_plan_reply_failure(
+			    p, v->answered > 0 && txn_result(p->txn, &why) == TXN_UNCONFIRMED);
+		else if (!resp_plan_reply_next(p))
+			break;
+		plan_count(p, 1);
+		v->answered++;
+		if (!has_reply(v))
+			return REPORT_DONE;
+		consume_follower(c, v);
+	}
+	return REPORT_MORE;
+}
+
+/* ---------------------------------------------------------------- the report */
+
+static enum report_result
+convoy_more(struct conn *c, struct conn_report *report)
+{
+	struct write_convoy *v = (struct write_convoy *)report;
+
+	if (!v->has_left) {
+		if (!txn_may_start(c))
+			return REPORT_PAUSE;
+		take_followers(c, v);
+		plan_forgo_room(v->plan);
+		v->has_left = true;
+	}
+	if (c->out.broken)
+		return REPORT_CLOSE;
+	if (!resp_plan_run(v->plan))
+		return REPORT_PAUSE;
+	c->gathers = false;
+	return reply(c, v);
+}
+
+static void
+convoy_free(struct conn_report *report)
+{
+	struct write_convoy *v = (struct write_convoy *)report;
+
+	resp_plan_free(&v->plan);
+	free(v);
+}
+
+static void
+begin(const struct resp_call *call)
+{
+	struct conn *c = call->conn;
+	struct write_convoy *v = malloc(sizeof(*v));
+	struct resp_plan *p = v != NULL ? resp_plan_of(call) : NULL;
+
+	if (p == NULL || !program_context_init(&p->programs, c, p->txn)) {
+		resp_plan_free(&p);
+		free(v);
+		resp_memory_error(c);
+		return;
+	}
+	p->programs.is_convoy = true;
+	resp_plan_mark_counted(p);
+	*v = (struct write_convoy){.report = {.more = convoy_more, .free = convoy_free}, .plan = p};
+	report_begin(c, &v->report);
+}
+
+/* A pop runs alone, because it waits and fails by other rules (server/command/delivery.h). */
+bool
+write_convoy_run(const struct resp_call *call)
+{
+	if (call->key == NULL || !is_write(call->row) || !has_whole_pairs(call) ||
+	    !receipt_is_due(call->conn))
+		return false;
+	if (pop_kind_of(call) != POPS_NOTHING)
+		run_as_plan(call);
+	else if (needs_receipt(call))
+		begin(call);
+	else
+		return false;
+	return true;
+}
+
+void
+write_convoy_lend_input(struct conn *c, struct slice *input)
+{
+	if (c->report->more == convoy_more)
+		((struct write_convoy *)c->report)->input = input;
+}
+
+/* ---------------------------------------------------------------- at the primary */
+
+/* A read with a long reply counts as skipped too, so that the replies fit into the receipt. */
+static void
+skip_rest(struct resp_plan *p)
+{
+	const struct planned *last = plan_command_at(p, p->planned - 1);
+	const bool has_read = last->is_whole && !(resp_row(last->op)->flags & CMD_WRITE);
+
+	if (has_read && p->replies.len > TXN_SHARE_FREE && !p->replies.failed) {
+		p->replies.len = p->joining;
+		buffer_end_counted(&p->replies, p->joining);
+		txn_share_clear(&p->share);
+	}
+	for (; p->planned < plan_client_commands(p); p->joined = ++p->planned)
+		buffer_append_counted(&p->replies, SLICE_LITERAL(""));
+}
+
+/* Blocked clients pop before later commands on their key. Further pushes are exempt, or idle
+ * consumers would cause a sync for each job. */
+static bool
+should_stop(struct resp_plan *p, const struct resp_call *call)
+{
+	if (p->planned == 0) {
+		p->convoy_ends = monotonic_us() + PLAN_CONVOY_US;
+		return false;
+	}
+	if (!resp_is_push(call->cmd->op) && store_is_reserved(p->worker->store, call->key))
+		return true;
+	return p->replies.len > TXN_SHARE_FREE || monotonic_us() >= p->convoy_ends;
+}
+
+static bool
+has_room(struct resp_plan *p, const struct resp_call *call)
+{
+	enum write_effect effect;
+
+	if (!is_write(call->row))
+		return true;
+	effect = write_effect_of(p->worker, call->cmd, call->key);
+	p->programs.access = effect == WRITE_REMOVES ? RESERVE_ACCESS_ALL : RESERVE_ACCESS_PART;
+	return room_admits(room_for_key(p->worker, call->key, false), effect);
+}
+
+static void
+refuse(struct resp_plan *p, const struct resp_call *call)
+{
+	counter_add(p->worker, store_no_memory, 1);
+	quota_count_refusal(p->worker->store, call->key);
+	buffer_append_counted(&p->replies, SLICE_LITERAL("-" ITEM_NO_MEMORY "\r\n"));
+	p->joined = ++p->planned;
+}
+
+bool
+write_convoy_admit(struct resp_plan *p)
+{
+	bool is_admitted = false;
+	struct stored_call s;
+
+	ASSERT(p->joined == p->planned && p->planned < plan_client_commands(p));
+	if (!plan_parse(p, plan_command_at(p, p->planned), &s))
+		return true; /* the transaction fails before this step */
+	if (should_stop(p, &s.call))
+		skip_rest(p);
+	else if (has_room(p, &s.call))
+		is_admitted = true;
+	else
+		refuse(p, &s.call);
+	resp_call_fini(&s.call);
+	return is_admitted;
+}
