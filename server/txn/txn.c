@@ -134,7 +134,8 @@ awaits_receipt(const struct txn *t)
 {
 	return t->options.keeps_replies ||
 	    (t->failure.unconfirmed == VERDICT_OK &&
-		link_now(t->worker) < t->times.deadline + TXN_REPEAT_MS);
+		link_now(t->worker) + forward_patience(t->worker) <
+		    t->times.deadline + TXN_REPEAT_MS);
 }
 
 static bool

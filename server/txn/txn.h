@@ -105,7 +105,7 @@ bool txn_runs_once(const struct txn *t);
  * has lost that answer, or was not confirmed in time. If it then fails, it counts as interrupted
  * or unconfirmed.
  * A pop keeps starting again for as long as an outage lasts and its client waits. After a lost
- * answer, any other does so for TXN_REPEAT_MS beyond its deadline.
+ * answer, any other does so for at least TXN_REPEAT_MS plus --peer-timeout.
  * txn_may_repeat is false if T has a watch, or will use no key. txn_allow_repetition undoes txn_try_once. */
 bool txn_may_repeat(const struct txn *t);
 void txn_allow_repetition(struct txn *t);
