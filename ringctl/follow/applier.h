@@ -25,8 +25,8 @@ struct applier {
 	uint64_t offset;     /* behind the last command that REPLAY has got */
 	uint32_t database;   /* that the stream has selected */
 
-	uint64_t distant_ms; /* see sink_distant_ms */
-	bool has_left_out;   /* a write since the snapshot, such as one to a migrating slot */
+	uint64_t distant_ms;  /* see sink_distant_ms */
+	uint64_t left_out_ms; /* when it last left out a write, as to a migrating slot; or 0 */
 
 	bool is_writing;     /* see struct crew */
 	bool is_dirty;       /* there is something to confirm */

@@ -117,7 +117,8 @@ confirm(struct applier *a)
 	    .doubtful = state.doubtful,
 	    .refused = repairs_refused(a->repairs),
 	    .lacks_functions = state.refused_functions > 0,
-	    .is_whole = state.doubtful == 0 && state.refused_functions == 0 && !a->has_left_out};
+	    .is_whole = state.doubtful == 0 && state.refused_functions == 0,
+	    .left_out_ms = a->left_out_ms};
 	c->written_ms = a->written_ms > c->written_ms ? a->written_ms : c->written_ms;
 	if (!state.in_multi)
 		end_writing(a);
@@ -247,7 +248,8 @@ apply_command(struct applier *a, struct slice bytes, const struct command *comma
 	if (argc > 0 && may_apply(a, command->op, argv, argc)) {
 		replay_command(a->replay, argv, argc, a->offset);
 	} else {
-		a->has_left_out |= argc > 0;
+		if (argc > 0)
+			a->left_out_ms = monotonic_ms();
 		advance(a);
 	}
 	a->is_dirty = true;
@@ -293,7 +295,8 @@ restart(struct applier *a)
 {
 	const struct chunk start = a->chunk;
 
-	a->must_restart = a->has_left_out = false;
+	a->must_restart = false;
+	a->left_out_ms = 0;
 	a->generation = 0;
 	a->offset = start.offset;
 	a->database = a->shard->crew->source->url.database;

@@ -147,6 +147,20 @@ layout_of(const struct survey *s)
 	return sum;
 }
 
+/* A migration that is taken back replaces no shard. Its keys return in their old primary's stream. */
+static void
+note_settled(struct follower *f)
+{
+	bool is_current = true;
+
+	crew_lock(&f->crew);
+	for (unsigned i = 0; i < f->count; i++)
+		is_current &= f->shards[i]->current_ms > f->moved_ms;
+	if (is_current && !f->crew.is_switched)
+		f->crew.settled_ms = f->survey->asked_ms - 1;
+	crew_unlock(&f->crew);
+}
+
 /* Returns STATE_SYNCED if each shard knows its primary's current offset. */
 static enum state
 ask_source(struct follower *f)
@@ -160,8 +174,10 @@ ask_source(struct follower *f)
 	if (result == SURVEY_RESHARDING || (layout != f->layout && f->count > 0))
 		f->moved_ms = now;
 	f->layout = layout;
-	if (result == SURVEY_SETTLED && informed == f->count && informed == f->survey->count)
+	if (result == SURVEY_SETTLED && informed == f->count && informed == f->survey->count) {
+		note_settled(f);
 		return STATE_SYNCED;
+	}
 	if (now - f->moved_ms < SETTLE_MS)
 		return STATE_RESHARDING;
 	replace_shards(f);

@@ -45,11 +45,12 @@ offset_to_acknowledge(const struct link *l)
 	const struct shard *s = l->shard;
 	const struct applied *a = &s->applied;
 
-	if (s->primary.is_shutting_down)
-		return l->offset;
-	if (!s->crew->acknowledges || s->crew->status != STATUS_OK)
+	if (!s->crew->acknowledges)
+		return s->primary.is_shutting_down ? l->offset : 0;
+	if (s->crew->status != STATUS_OK || a->generation != l->generation || !a->is_whole ||
+	    a->left_out_ms > s->crew->settled_ms || a->offset == 0)
 		return 0;
-	return a->generation == l->generation && a->is_whole && a->offset > 0 ? a->offset - 1 : 0;
+	return s->primary.is_shutting_down ? a->offset : a->offset - 1;
 }
 
 static bool

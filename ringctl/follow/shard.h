@@ -52,6 +52,7 @@ struct crew {
 	uint64_t rested_ms;  /* when it last fell */
 	uint64_t written_ms; /* when the newest write arrived that an applier has seen */
 	uint64_t checked_ms; /* when the last check of the target began */
+	uint64_t settled_ms; /* writes that were left out until then are no longer missing */
 	bool is_switched;    /* another client writes to the target, so nothing is applied */
 };
 
@@ -71,7 +72,8 @@ struct applied {
 	uint64_t doubtful;   /* keys */
 	uint64_t refused;    /* those of them whose repair has failed */
 	bool lacks_functions;
-	bool is_whole; /* the target has every write before OFFSET */
+	bool is_whole;        /* the target has every write before OFFSET that was not left out */
+	uint64_t left_out_ms; /* as in struct applier */
 };
 
 struct shard {

@@ -6,6 +6,7 @@ import itertools
 import os
 import random
 import subprocess
+import signal
 import sys
 import threading
 import time
@@ -121,6 +122,33 @@ def wait_counts_what_the_target_has_confirmed(target, _):
         source.wait_output("Replica never caught up")
         follower.finish()
         assert "WAIT" not in follower.output()
+
+
+@full_story
+def a_shutdown_acknowledges_nothing_unconfirmed(target, _):
+    with Redis("--shutdown-timeout", 600) as source, Follower(target.port, source.url, "--acknowledge") as follower, Resp(source.port) as client:
+        follower.wait_state("synced")
+        assert client.call("SET", "refused", bytes(2 << 20)) == "OK"
+        os.kill(int(source.info("process_id")), signal.SIGTERM)
+        assert client.call("WAIT", 1, 1500) == 0
+        source.pipeline([("SHUTDOWN", "ABORT"), ("DEL", "refused")])
+        assert source.stop() == 0
+
+
+@full_story
+def wait_after_a_migration_that_was_taken_back(target, _):
+    with RedisCluster(2) as cluster, Follower(target.port, cluster.url, "--acknowledge") as follower:
+        giver, taker = cluster.primaries
+        follower.wait_state("synced")
+        assert giver.pipeline([("SET", "b", 1), ("WAIT", 1, 0)])[1] == 1 and ask(target, "GET", "b") == b"1"
+        slot = giver.ask("CLUSTER", "KEYSLOT", "b")
+        cluster.move_slot(slot, giver, taker, finish=False)
+        assert taker.pipeline([("ASKING",), ("INCR", "b"), ("WAIT", 1, 500)])[2] == 0
+        giver.pipeline([("CLUSTER", "SETSLOT", slot, "STABLE")])
+        taker.pipeline([("MIGRATE", "127.0.0.1", giver.port, "b", 0, 60000), ("CLUSTER", "SETSLOT", slot, "STABLE")])
+        testlib.wait_for_value(lambda: taker.pipeline([("SET", "a", 1), ("WAIT", 1, 500)])[1], 1, "an acknowledgement")
+        assert ask(target, "MGET", "a", "b") == [b"1", b"2"]
+        follower.finish()
 
 
 def distant_expiries_are_named(target, _):
@@ -532,6 +560,7 @@ def short_ttls_and_faults_under_load(target, chance):
 
 STORIES = [snapshot_stream_and_broken_links, new_snapshot_drops_deleted_keys, failover_of_the_source,
            wait_counts_what_the_target_has_confirmed, distant_expiries_are_named,
+           a_shutdown_acknowledges_nothing_unconfirmed, wait_after_a_migration_that_was_taken_back,
            ttls_that_are_refreshed_while_the_stream_lags, refused_values_are_named, evictions_end_the_run,
            a_target_that_forbids_flushes, a_full_target_that_does_not_evict, expiry_and_readers_are_no_writers,
            repointing_first_keeps_refreshed_sessions, a_stray_write_is_no_switch, the_source_may_go_after_the_switch,
