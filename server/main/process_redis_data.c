@@ -33,7 +33,8 @@ struct redis_load {
 	struct redis_choice file;
 	char directory[PATH_MAX]; /* of the state */
 	struct importer importer;
-	bool has_begun, reload_wanted;
+	bool has_begun; /* and the state says so */
+	bool reload_wanted;
 };
 
 /* ---------------------------------------------------------------- deciding */
@@ -51,12 +52,14 @@ own_directory(const struct process *p, char path[PATH_MAX])
 }
 
 static bool
-is_first_start(const char *directory)
+is_first_start(const struct settings *s, const char *directory)
 {
 	const enum load_state state = load_state_read(directory);
 
-	if (state != LOAD_NEVER)
-		return state == LOAD_BEGUN;
+	if (state == LOAD_BEGUN)
+		return true;
+	if (state == LOAD_DONE || (state == LOAD_UNSAVED && s->data_dir == NULL))
+		return false;
 	return journal_look_for(directory) != JOURNAL_FOUND &&
 	    !journal_is_marked_durable(directory);
 }
@@ -64,7 +67,8 @@ is_first_start(const char *directory)
 static void
 warn_of_unused(const struct process *p, const struct redis_load *l)
 {
-	if (p->settings.data_dir == NULL && load_state_read(l->directory) == LOAD_DONE)
+	if (!p->settings.ignore_redis_data && load_state_read(l->directory) != LOAD_NEVER &&
+	    journal_look_for(l->directory) == JOURNAL_ABSENT)
 		log_warn(
 		    "not loading Redis' data in %s again, because deleted keys would return. To load it anyway, delete %s/" LOAD_STATE_NAME,
 		    l->file.path, l->directory);
@@ -118,7 +122,7 @@ check_redis_data(struct process *p)
 		return 0;
 	redis_choose(
 	    &l.file, p->configuration.redis_data, settings_replace_redis(s) ? s->data_dir : NULL);
-	is_due = !s->ignore_redis_data && is_first_start(l.directory);
+	is_due = !s->ignore_redis_data && is_first_start(s, l.directory);
 	if (l.file.path[0] != '\0' && !is_due) {
 		warn_of_unused(p, &l);
 		return 0;
@@ -181,11 +185,19 @@ begin_redis_load(struct process *p)
 	if (l == NULL)
 		return 0;
 	/* The first look had no lock on the directory. */
-	if (!is_first_start(l->directory)) {
+	if (!is_first_start(&p->settings, l->directory)) {
 		end_redis_load(p);
 		return 0;
 	}
-	if ((error = load_state_write(l->directory, LOAD_BEGUN)) != 0) {
+	error = load_state_write(l->directory, LOAD_BEGUN);
+	if ((error == EROFS || error == EACCES) && p->journal == NULL &&
+	    journal_look_for(l->directory) == JOURNAL_ABSENT) {
+		log_warn(
+		    "cannot record the load in %s: %s. As with Redis, each start loads the file, and deleted keys return",
+		    l->directory, strerror(error));
+		return 0;
+	}
+	if (error != 0) {
 		log_error("cannot record the load of Redis' data in %s: %s. " OR_IGNORE,
 		    l->directory, strerror(error));
 		return EX_CONFIG;
@@ -372,16 +384,19 @@ static int
 finish(struct process *p)
 {
 	const struct redis_load *l = p->redis_load;
-	const int error = load_state_write(l->directory, LOAD_DONE);
+	const bool is_saved = p->journal != NULL || p->settings.memory_file != NULL;
+	const int error =
+	    l->has_begun ? load_state_write(l->directory, is_saved ? LOAD_DONE : LOAD_UNSAVED) : 0;
 
 	if (error != 0)
 		return refuse(p, "cannot write the file " LOAD_STATE_NAME ": %s", strerror(error));
 	store_thread_join();
 	stats_reset(&p->server);
 	store_thread_leave();
-	log_notice("loaded Redis' data from %s; later starts do not read the file", l->file.path);
-	if (p->journal == NULL && p->settings.memory_file == NULL)
-		log_warn("persistence is off, so the next start is empty");
+	log_notice("loaded Redis' data from %s%s", l->file.path,
+	    l->has_begun && is_saved ? "; later starts do not read the file" : "");
+	if (l->has_begun && !is_saved)
+		log_warn("persistence is off, so the next start is empty unless you turn it on");
 	daemon_notify_status("STATUS=Up");
 	if (l->reload_wanted)
 		(void)kill(getpid(), SIGHUP);
@@ -397,7 +412,7 @@ load_redis_data(struct process *p)
 
 	if (p->redis_load == NULL)
 		return 0;
-	ASSERT(p->cluster == NULL && p->redis_load->has_begun);
+	ASSERT(p->cluster == NULL && (p->redis_load->has_begun || p->journal == NULL));
 	log_notice("loading Redis' data from %s", p->redis_load->file.path);
 	daemon_notify(TAKE_OVER_TIME "\nSTATUS=Not ready: loading Redis' data");
 	if (p->http_listen != NULL &&

@@ -106,6 +106,20 @@ class RedisData(unittest.TestCase):
                 self.assertEqual(self.call("DBSIZE"), 0)
                 self.assertIn("not loading Redis' data", server.output())
 
+    def test_a_load_without_persistence_does_not_count_for_the_first_journal(self):
+        self.write("dump.rdb", rdb(string(b"k")))
+        for text, deleted in ('save ""', 1), ("", 1), ('save ""', 0):
+            with self.serve(text):
+                self.assertEqual(self.call("DEL", "k"), deleted)
+
+    def test_a_read_only_directory(self):
+        seed = self.write("seed/dump.rdb", rdb(string(b"k"))).parent
+        seed.chmod(0o555)
+        for _ in range(2):
+            with self.serve(f'dir {seed};save ""', user="nobody") as server:
+                self.assertEqual(self.call("DEL", "k"), 1)
+                self.assertIn("each start loads the file", server.output())
+
     def test_the_choice(self):
         for name in "dump.rdb x old appendonly.aof appendonlydir/appendonly.aof.manifest logs/my.manifest data/dump.rdb data/appendonly.aof".split():
             self.write(name, b"")

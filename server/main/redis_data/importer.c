@@ -91,6 +91,16 @@ environment_with(char *tmpdir, char *renamed)
 	return all;
 }
 
+static const char *
+scratch_of(const struct import_request *r)
+{
+	const char *own = getenv("TMPDIR");
+
+	if (access(r->scratch, W_OK) == 0)
+		return r->scratch;
+	return own != NULL ? own : P_tmpdir;
+}
+
 /* ringctl inherits the blocked signals, so a Ctrl-C reaches only the server. */
 static int
 spawn(struct importer *i, const struct import_request *r, const posix_spawn_file_actions_t *actions)
@@ -107,7 +117,7 @@ spawn(struct importer *i, const struct import_request *r, const posix_spawn_file
 	argv[argc++] = end;
 	argv[argc] = path;
 	(void)snprintf(path, sizeof(path), "%s", r->path);
-	(void)snprintf(tmpdir, sizeof(tmpdir), "TMPDIR=%s", r->scratch);
+	(void)snprintf(tmpdir, sizeof(tmpdir), "TMPDIR=%s", scratch_of(r));
 	/* The new names are secrets, and other users can read arguments. */
 	if (asprintf(&renamed, "RINGCTL_SOURCE_RENAMED=%.*s", (int)r->renamed.len,
 		r->renamed.len > 0 ? r->renamed.ptr : "") < 0)

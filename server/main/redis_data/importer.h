@@ -29,7 +29,7 @@ struct import_request {
 	const char *path;
 	bool is_aof, refuses_truncated;
 	struct slice renamed; /* a line "COMMAND NAME" for each command with a new name */
-	const char *scratch;  /* a directory for unlinked files */
+	const char *scratch;  /* a directory for unlinked files, if it is writable */
 };
 
 /* Finds ringctl. Call it before the switch to the -u user, who may not reach its directory. */

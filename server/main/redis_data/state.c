@@ -13,10 +13,10 @@
 #include "base/replace_file.h"
 #include "server/journal/peek.h"
 
-#define BEGUN "begun\n"
-#define DONE  "done\n"
-
 #define NEWER_SECONDS 60
+
+static const char lines[][16] = {
+    [LOAD_BEGUN] = "begun\n", [LOAD_UNSAVED] = "unsaved\n", [LOAD_DONE] = "done\n"};
 
 static bool
 path_in(char path[PATH_MAX], const char *directory)
@@ -28,7 +28,7 @@ path_in(char path[PATH_MAX], const char *directory)
 enum load_state
 load_state_read(const char *directory)
 {
-	char path[PATH_MAX], text[sizeof(BEGUN)];
+	char path[PATH_MAX], text[sizeof(lines[0])];
 	ssize_t n;
 	int fd;
 
@@ -38,7 +38,10 @@ load_state_read(const char *directory)
 		return LOAD_DONE;
 	n = read(fd, text, sizeof(text));
 	(void)close(fd);
-	return n > 0 && slice_is(slice_of(text, (size_t)n), BEGUN) ? LOAD_BEGUN : LOAD_DONE;
+	for (enum load_state state = LOAD_BEGUN; n > 0 && state < LOAD_DONE; state++)
+		if (slice_equal(slice_of(text, (size_t)n), slice_of_string(lines[state])))
+			return state;
+	return LOAD_DONE;
 }
 
 int
@@ -51,7 +54,7 @@ load_state_write(const char *directory, enum load_state state)
 		return ENAMETOOLONG;
 	if (mkdir(directory, 0700) != 0 && errno != EEXIST)
 		return errno;
-	return replace_file(path, slice_of_string(state == LOAD_BEGUN ? BEGUN : DONE));
+	return replace_file(path, slice_of_string(lines[state]));
 }
 
 void

@@ -2,6 +2,7 @@
  *
  * It has the line "begun" from before the journal's first byte, and "done" from before the first
  * client. So a journal beside "begun" holds no client's write, and can be deleted.
+ * A server without persistence writes "unsaved" in place of "done".
  * Functions that return an int return 0 or an errno.
  */
 #ifndef SERVER_MAIN_REDIS_DATA_STATE_H
@@ -9,7 +10,7 @@
 
 #define LOAD_STATE_NAME "redis-load"
 
-enum load_state { LOAD_NEVER, LOAD_BEGUN, LOAD_DONE };
+enum load_state { LOAD_NEVER, LOAD_BEGUN, LOAD_UNSAVED, LOAD_DONE };
 
 /* A file that is damaged or unreadable counts as LOAD_DONE, which neither loads nor deletes. */
 enum load_state load_state_read(const char *directory);
