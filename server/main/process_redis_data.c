@@ -92,10 +92,31 @@ warn_of_other(const struct process *p, const struct redis_choice *c)
 	    c->other, c->is_aof ? "yes" : "no", c->other);
 }
 
+/* An earlier start may have had --data-dir in place of "dir", or the reverse. */
+static bool
+find_journal(char found[PATH_MAX], const char *directory)
+{
+	for (int inner = 0; directory != NULL && inner < 2; inner++) {
+		const size_t len = strlen(directory);
+		const char *slash = len > 0 && directory[len - 1] != '/' ? "/" : "";
+
+		if (snprintf(found, PATH_MAX, "%s%s%s", directory, slash,
+			inner ? REDIS_DATA_DIRECTORY : "") < PATH_MAX &&
+		    journal_look_for(found) == JOURNAL_FOUND &&
+		    load_state_read(found) != LOAD_BEGUN)
+			return true;
+	}
+	return false;
+}
+
 /* Returns 0 if this server can load PATH, or the exit status. */
 static int
-check_loadable(const struct settings *s, const char *path)
+check_loadable(const struct process *p, const char *path)
 {
+	const struct redis_files *files = p->configuration.redis_data;
+	const struct settings *s = &p->settings;
+	char journal[PATH_MAX];
+
 	if (access(path, F_OK) != 0)
 		log_error(
 		    "cannot look for Redis' data in %s: %s. Start as Redis' user, or add --ignore-redis-data",
@@ -105,6 +126,11 @@ check_loadable(const struct settings *s, const char *path)
 		    "refusing to start empty beside Redis' data in %s, which only a standalone server loads. Start all nodes with "
 		    "--ignore-redis-data, and then run \"ringctl import %s --strict --server=HOST:%d\"",
 		    path, path, (int)s->port);
+	else if (find_journal(journal, s->data_dir) ||
+	    (files != NULL && find_journal(journal, files->directory)))
+		log_error(
+		    "refusing to load Redis' data in %s, because the journal in %s may be newer. Use that journal with --data-dir, or move it away",
+		    path, journal);
 	else
 		return 0;
 	return EX_CONFIG;
@@ -127,7 +153,7 @@ check_redis_data(struct process *p)
 		warn_of_unused(p, &l);
 		return 0;
 	}
-	if (l.file.path[0] != '\0' && (status = check_loadable(s, l.file.path)) != 0)
+	if (l.file.path[0] != '\0' && (status = check_loadable(p, l.file.path)) != 0)
 		return status;
 	warn_of_other(p, &l.file);
 	if (l.file.path[0] == '\0')

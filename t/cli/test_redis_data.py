@@ -112,6 +112,15 @@ class RedisData(unittest.TestCase):
             with self.serve(text):
                 self.assertEqual(self.call("DEL", "k"), deleted)
 
+    def test_a_journal_from_other_options_is_newer_than_the_file(self):
+        self.write("dump.rdb", rdb(string(b"k")))
+        beside = [f"--data-dir={self.directory}"]
+        for first, second in ([], beside), (beside, []):
+            with self.serve("", "--ignore-redis-data", *first):
+                self.assertEqual(self.call("SET", "k", "new"), "OK")
+            self.refused("may be newer.*--data-dir", "", *second)
+            shutil.rmtree(self.own, ignore_errors=True)
+
     def test_a_read_only_directory(self):
         seed = self.write("seed/dump.rdb", rdb(string(b"k"))).parent
         seed.chmod(0o555)
