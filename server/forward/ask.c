@@ -373,6 +373,7 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 
 	/* A heartbeat (locked.h). If the node fails later, F still has time for the failover. */
 	if (unlikely(flags == 0 && body.len == 0)) {
+		f->had_heartbeat = true;
 		f->deadline = link_now(f->conn->worker) + forward_patience(f->conn->worker);
 		return;
 	}
@@ -465,12 +466,16 @@ precedes_write(const struct forward *f)
 }
 
 /* A read need not wait for the node: it is sent again with this tick. One that must see an earlier
- * write of its pipeline does wait. */
+ * write of its pipeline does wait. So does a long read the second time: it may itself cause the
+ * silence, and its heartbeats would let it start over for ever. */
 static void
 on_silence(struct pending_call *call)
 {
 	struct forward *f = of_call(call);
 
+	if (f->had_heartbeat && f->met_silence)
+		return;
+	f->met_silence = true;
 	if (f->reads && !f->partial && !f->follows_write && has_copies(f->conn->worker) &&
 	    !precedes_write(f))
 		forward_retry_later(f, OUTCOME_PEER_SILENT);

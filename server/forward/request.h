@@ -177,14 +177,15 @@ struct forward {
 	bool is_shed;       /* see FORWARD_SHED */
 	bool declined;      /* it reads, and the owner of the key has just refused it */
 	bool late;          /* it reads, and its deadline has passed once: it has a last try */
-	bool idempotent;    /* it may be executed twice */
-	bool only_wins;     /* see command_only_wins */
-	bool resendable;    /* all bytes to send are here */
-	bool silent;        /* no client waits for it, so it has no error */
-	bool outdated;      /* its node or its route may be of an earlier topology */
-	bool failing;       /* see forward_fail_later */
-	bool held;          /* it waits for an owner: see hold.c */
-	bool partial; /* the client may have a part of the answer: no error can take its place */
+	bool had_heartbeat : 1, met_silence : 1; /* see on_silence */
+	bool idempotent;                         /* it may be executed twice */
+	bool only_wins;                          /* see command_only_wins */
+	bool resendable;                         /* all bytes to send are here */
+	bool silent;                             /* no client waits for it, so it has no error */
+	bool outdated; /* its node or its route may be of an earlier topology */
+	bool failing;  /* see forward_fail_later */
+	bool held;     /* it waits for an owner: see hold.c */
+	bool partial;  /* the client may have a part of the answer: no error can take its place */
 };
 
 /* ---------------------------------------------------------------- request.c: the life of a request */
