@@ -3,15 +3,10 @@
  *	counts   nothing                                 -->  [is estimate], for each database: [keys][expiring]
  *	scan     the fields of struct request, pattern   -->  counted keys, [position][seal][work]
  *	own scan the counted prefixes, and a scan        -->  the same
- *
- *	cursor   [check 15][node 8][is local 1][position 29]     check = epoch + seal
- *
- * The check detects each of the next 32,767 epochs for certain. It misses one in 32,768 restarts of
- * the node that is being scanned, and only those that come without a new epoch.
  */
 #include "server/forward/keyspace.h"
 
-#include <assert.h>
+#include <sys/param.h>
 
 #include "auth/selector.h"
 #include "base/assert.h"
@@ -21,17 +16,9 @@
 #include "server/core/worker.h"
 #include "server/forward/route.h"
 #include "server/link/cluster.h"
+#include "server/link/link.h"
 #include "slab/database_scan.h"
 #include "slab/structure.h"
-
-#define POSITION_BITS 30u
-#define NODE_BITS     8u
-#define CHECK_BITS    15u
-#define CURSOR_LOCAL  (UINT32_C(1) << (POSITION_BITS - 1))
-#define MASK(bits)    ((UINT32_C(1) << (bits)) - 1)
-
-static_assert(POSITION_BITS + NODE_BITS + CHECK_BITS == 53, "a double holds a cursor");
-static_assert(TOPOLOGY_NODES_MAX <= 1u << NODE_BITS, "a cursor holds a node");
 
 /* The work of a slice. A connection does several slices of its own node in one turn. */
 #define SLICE_WORK       16384u
@@ -115,7 +102,7 @@ struct walk {
 static uint32_t
 seal_of(const struct store *st)
 {
-	return (uint32_t)(store_key(st, "seal", 4).hash >> 32) & MASK(CHECK_BITS);
+	return (uint32_t)(store_key(st, "seal", 4).hash >> 32) % (1u << SCAN_SEAL_BITS);
 }
 
 static bool
@@ -237,17 +224,27 @@ walk_slice(struct walk *walk, uint32_t steps, uint32_t next, struct buffer *answ
 	return next < steps ? steps + next : 0;
 }
 
+/* Atomic: the highest position that this process has returned. A large table leaves a sealed position
+ * few bits for its check. But its scan is long, so after a restart none has come as far. */
+static uint64_t furthest;
+
 static uint64_t
 walk_from_position(struct walk *walk, struct buffer *answer)
 {
 	const struct store *st = walk->worker->store;
-	const uint32_t position = (uint32_t)walk->asked.position, most = CURSOR_LOCAL / 2;
-	uint32_t steps = store_scan_steps(st);
+	const unsigned width = (unsigned)(walk->asked.seal >> SCAN_SEAL_BITS);
+	uint32_t position = (uint32_t)walk->asked.position, steps = store_scan_steps(st);
 
 	if (position == 0)
-		return walk_slice(walk, steps < most ? steps : most, 0, answer);
+		return walk_slice(walk, MIN(steps, SCAN_STEPS_MAX), 0, answer);
+	if (width > 0)
+		position = scan_cursor_seal(position, seal_of(st), width);
+	else if (walk->asked.seal != seal_of(st))
+		return POSITION_LOST;
+	if (position == 0 || position > load_relaxed(&furthest))
+		return POSITION_LOST;
 	steps = 1u << (31 - __builtin_clz(position));
-	if (walk->asked.seal != seal_of(st) || !store_scan_is_valid(st, steps))
+	if (!store_scan_is_valid(st, steps))
 		return POSITION_LOST;
 	return walk_slice(walk, steps, position - steps, answer);
 }
@@ -258,8 +255,9 @@ request_read(struct slice *from, struct request *r)
 	return slice_take_u64(from, &r->db) && slice_take_u64(from, &r->skipped) &&
 	    slice_take_u64(from, &r->position) && slice_take_u64(from, &r->seal) &&
 	    slice_take_u64(from, &r->rotation) && slice_take_u64(from, &r->wanted) &&
-	    slice_take_u64(from, &r->work) && r->position <= MASK(POSITION_BITS) &&
-	    r->work <= SLICE_WORK && from->len <= KEYSPACE_PATTERN_MAX;
+	    slice_take_u64(from, &r->work) && r->position <= INT32_MAX &&
+	    r->seal >> SCAN_SEAL_BITS < 32 && r->work <= SLICE_WORK &&
+	    from->len <= KEYSPACE_PATTERN_MAX;
 }
 
 static bool
@@ -268,12 +266,16 @@ answer_within(struct worker *w, struct slice prefixes, struct slice question, st
 	struct walk walk = {.worker = w,
 	    .prefixes = prefixes,
 	    .is_marked = w->cluster != NULL && route_is_marked(w)};
+	uint64_t position;
 
 	if (!request_read(&question, &walk.asked))
 		return false;
 	walk.pattern = question;
 	walk.prefix = prefixes.len == 0 ? glob_prefix(question) : 0;
-	buffer_append_u64(answer, walk_from_position(&walk, answer));
+	position = walk_from_position(&walk, answer);
+	if (position < POSITION_TOO_SLOW)
+		raise_relaxed(&furthest, position);
+	buffer_append_u64(answer, position);
 	buffer_append_u64(answer, seal_of(w->store));
 	buffer_append_u64(answer, walk.work);
 	buffer_fini(&walk.found);
@@ -334,36 +336,59 @@ index_of(const struct keyspace_scan *scan, const struct worker *w)
 static void
 start_over(struct keyspace_scan *scan, uint64_t epoch)
 {
-	scan->place = (struct keyspace_place){.epoch = epoch};
+	scan->place = (struct scan_place){.epoch = epoch};
 	if (scan->is_exact)
 		scan->keys.len = scan->count = 0;
 	if (scan->has_cursor)
 		scan->reporter = SURVEY_ALL_KEYS;
 }
 
+/* A client may alternate between nodes, so all use a form that the oldest can continue. */
+static struct scan_form
+form_of(struct worker *w)
+{
+	const unsigned nodes = survey_node_count(w);
+	const struct topology *t;
+
+	if (w->cluster == NULL)
+		return (struct scan_form){SCAN_FORM_STANDALONE, nodes, 0};
+	if (links_have_older(w, FRAME_VERSION_0_5, false))
+		return (struct scan_form){SCAN_FORM_OLD, nodes, 0};
+	t = w->cluster->topology;
+	if (topology_is_single(t) || topology_members(t) == 1) {
+		const unsigned primary = topology_slot_primary(t, 0);
+
+		if (primary < nodes)
+			return (struct scan_form){SCAN_FORM_SINGLE, nodes, primary};
+	}
+	return (struct scan_form){SCAN_FORM_SHARDED, nodes, 0};
+}
+
 static bool
 covers(const struct keyspace_scan *scan, const struct worker *w, unsigned node)
 {
+	if (scan->has_cursor && scan->form.kind == SCAN_FORM_SINGLE && node != scan->form.primary)
+		return false;
 	return survey_needs(w, node) && survey_covers(w, scan->reporter, node);
 }
 
 void
-keyspace_scan_begin(struct keyspace_scan *scan, const struct worker *w, uint64_t cursor)
+keyspace_scan_begin(struct keyspace_scan *scan, struct worker *w, uint64_t cursor)
 {
-	struct keyspace_place *place = &scan->place;
+	struct scan_place *place = &scan->place;
+	bool is_valid, is_local;
 
 	place->epoch = cluster_epoch_of(w);
+	scan->form = form_of(w);
 	if (cursor == 0)
 		return;
-	if (!(cursor & CURSOR_LOCAL))
+	is_valid = scan_cursor_read(scan->form, cursor, place, &is_local);
+	if (!is_local)
 		scan->reporter = SURVEY_ALL_KEYS;
-	place->position = (uint32_t)cursor & (CURSOR_LOCAL - 1);
-	place->node = (uint32_t)(cursor >> POSITION_BITS) & MASK(NODE_BITS);
-	place->seal =
-	    (uint32_t)((cursor >> (POSITION_BITS + NODE_BITS)) - place->epoch) & MASK(CHECK_BITS);
+	else if (scan->reporter == SURVEY_ALL_KEYS)
+		is_valid = false;
 	/* A node that has failed over is not asked, so it cannot notice that the epoch has changed. */
-	if (keyspace_scan_cursor(scan) != cursor || place->node >= survey_node_count(w) ||
-	    !covers(scan, w, place->node))
+	if (!is_valid || !covers(scan, w, place->node))
 		start_over(scan, place->epoch);
 }
 
@@ -378,23 +403,18 @@ keyspace_scan_fini(struct keyspace_scan *scan)
 uint64_t
 keyspace_scan_cursor(const struct keyspace_scan *scan)
 {
-	const struct keyspace_place *place = &scan->place;
-	const uint64_t check =
-	    (place->epoch + (place->position != 0 ? place->seal : 0)) & MASK(CHECK_BITS);
-
-	if (place->node == 0 && place->position == 0)
-		return 0;
-	return (check << NODE_BITS | place->node) << POSITION_BITS |
-	    (scan->reporter != SURVEY_ALL_KEYS ? CURSOR_LOCAL : 0) | place->position;
+	return scan_cursor_write(scan->form, &scan->place, scan->reporter != SURVEY_ALL_KEYS);
 }
 
 bool
-keyspace_scan_next(struct keyspace_scan *scan, const struct worker *w)
+keyspace_scan_next(struct keyspace_scan *scan, struct worker *w)
 {
-	struct keyspace_place *place = &scan->place;
+	struct scan_place *place = &scan->place;
 
-	if (place->epoch != cluster_epoch_of(w))
+	if (place->epoch != cluster_epoch_of(w)) {
 		start_over(scan, cluster_epoch_of(w));
+		scan->form = form_of(w);
+	}
 	while (place->node < survey_node_count(w) && !covers(scan, w, index_of(scan, w))) {
 		place->node++;
 		place->position = 0;
@@ -456,5 +476,5 @@ keyspace_merge_slice(struct keyspace_scan *scan, struct slice answer)
 	scan->place.node += position == 0;
 	scan->place.position = (uint32_t)position;
 	scan->place.seal = (uint32_t)seal;
-	return keys.len == 0 && position <= MASK(POSITION_BITS);
+	return keys.len == 0 && position <= INT32_MAX;
 }

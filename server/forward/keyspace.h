@@ -1,7 +1,7 @@
 /* server/forward/keyspace.h: the surveys (survey.h) that count and list the keys of all nodes.
  *
  * Each node reports only the keys whose primary it is. A scan goes node by node, in slices, and no
- * node keeps any state for it: a struct keyspace_place says where it is. A place is valid for one
+ * node keeps any state for it: a struct scan_place says where it is. A place is valid for one
  * epoch and one order of the node's hash table. If either has changed, keys may have moved to
  * places that the scan has passed, so the scan starts over. It therefore finds every key that exists
  * from its beginning to its end; and each only once, unless it has started over.
@@ -20,6 +20,7 @@
 #include "base/buffer.h"
 #include "base/key_name.h"
 #include "base/slice.h"
+#include "server/forward/scan_cursor.h"
 #include "server/forward/survey.h"
 #include "slab/store.h"
 
@@ -53,13 +54,6 @@ bool keyspace_merge_counts(struct keyspace_counts *sum, struct slice answer);
 /* A bucket of the hash table is one unit of work, and an item is this many. */
 #define KEYSPACE_ITEM_WORK 4u
 
-struct keyspace_place {
-	uint64_t epoch;
-	unsigned node;     /* how many nodes are behind the scan */
-	uint32_t position; /* on that node: STEPS + NEXT of a store_scan; 0 = at its beginning */
-	uint32_t seal;     /* of the order of that node's hash table, unless POSITION is 0 */
-};
-
 /* Zero it, fill in the first part, and call keyspace_scan_begin. */
 struct keyspace_scan {
 	unsigned db;
@@ -76,19 +70,19 @@ struct keyspace_scan {
 	uint64_t count;     /* of KEYS */
 	uint64_t work;      /* done so far */
 	bool is_too_slow;   /* a node has given up matching a key: the scan cannot go on */
-	struct keyspace_place place;
+	struct scan_place place;
+	struct scan_form form; /* of its cursor */
 };
 
 /* CURSOR is 0, or a result of keyspace_scan_cursor on any node. Any other number starts
  * the scan over. A local scan follows only its own cursors, and otherwise covers all nodes. */
-void keyspace_scan_begin(struct keyspace_scan *scan, const struct worker *w, uint64_t cursor);
+void keyspace_scan_begin(struct keyspace_scan *scan, struct worker *w, uint64_t cursor);
 void keyspace_scan_fini(struct keyspace_scan *scan);
 
 /* Call it before the next two functions. Returns false if the scan is complete. */
-bool keyspace_scan_next(struct keyspace_scan *scan, const struct worker *w);
+bool keyspace_scan_next(struct keyspace_scan *scan, struct worker *w);
 
-/* Returns the place of SCAN as a number below 2^53, which JavaScript does not round. It is 0 only at
- * the very beginning. */
+/* See scan_cursor_write. After a result of 0, the scan has to go on. */
 uint64_t keyspace_scan_cursor(const struct keyspace_scan *scan);
 
 /* Begins the round for the next slice, and takes its answer. */

@@ -131,6 +131,21 @@ link_version(const struct link *l)
 	return l->version;
 }
 
+bool
+links_have_older(struct worker *w, uint32_t version, bool even_if_down)
+{
+	const size_t count = w->cluster != NULL ? topology_count(w->cluster->topology) : 0;
+
+	for (unsigned node = 0; node < count; node++) {
+		const struct link *l = link_to(w, node);
+
+		if (l != NULL && l->version != 0 && l->version < version &&
+		    (even_if_down || link_up(l)))
+			return true;
+	}
+	return false;
+}
+
 uint32_t
 link_generation(const struct link *l)
 {

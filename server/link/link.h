@@ -120,6 +120,9 @@ bool link_confirms_epoch(struct link *l);
  * 0 before the first connection; while the link is down, that of the last one. */
 uint32_t link_version(const struct link *l);
 
+/* Whether a member that is up has a lower VERSION; or EVEN_IF_DOWN. False on a standalone server. */
+bool links_have_older(struct worker *w, uint32_t version, bool even_if_down);
+
 /* The number of the link's connection, from 1 on; 0 while it is down. Where the number has changed, frames that were
  * written before may be lost. */
 uint32_t link_generation(const struct link *l);

@@ -1,4 +1,5 @@
 /* t/resp/test_scan.c: SCAN, KEYS, RANDOMKEY and DBSIZE see the cluster as one keyspace. */
+#include "server/forward/scan_cursor.h"
 #include "t/resp/replies.h"
 
 #define KEYS 300u
@@ -40,7 +41,7 @@ scan_once(struct speaker *s, uint64_t cursor, const char *options, struct seen *
 	next = hear_bulk(s);
 	cursor = strtoull(next, NULL, 10);
 	free(next);
-	cr_assert_lt(cursor, UINT64_C(1) << 53);
+	cr_assert_lt(cursor, UINT64_C(1) << 31);
 	cr_assert_lt(++seen->calls, 1000);
 	note_keys(s, seen);
 	return cursor;
@@ -190,7 +191,7 @@ Test(scan, a_failover_of_the_node_being_scanned_loses_no_key)
 	struct seen seen = {0};
 	uint64_t cursor = scan_once(s, 0, "COUNT 270", &seen);
 
-	cr_assert_eq(cursor >> 30 & 255, 2);
+	cr_assert_eq((cursor >> 16) % 3, 2);
 	lose_last_node(t);
 	fail_over(t);
 	scan_rest(s, cursor, "COUNT 50", &seen);
@@ -278,8 +279,9 @@ Test(scan, a_foreign_cursor_starts_over)
 
 	fill(s, "k", KEYS);
 	cursor = scan_once(s, 0, "COUNT 150", &first);
-	const uint64_t cursors[] = {cursor ^ UINT64_C(1) << 40, cursor >> 30 << 30 | 1,
-	    cursor | ((1u << 30) - 1), cursor | UINT64_C(200) << 30, UINT64_MAX};
+	const uint64_t cursors[] = {cursor ^ UINT64_C(1) << 40, cursor ^ 1u << 30,
+	    cursor >> 30 << 30 | 1, cursor | ((1u << 30) - 1), cursor | UINT64_C(200) << 30,
+	    UINT64_MAX};
 
 	for (size_t i = 0; i < sizeof(cursors) / sizeof(cursors[0]); i++) {
 		struct seen seen = {0};
@@ -288,6 +290,26 @@ Test(scan, a_foreign_cursor_starts_over)
 		expect_all(&seen, 1);
 	}
 	talk_free(t);
+}
+
+Test(scan, one_primary_has_short_cursors_for_any_table)
+{
+	const struct scan_form form = {SCAN_FORM_SINGLE, 3, 2};
+
+	for (uint32_t steps = 64; steps <= SCAN_STEPS_MAX; steps *= 2) {
+		const struct scan_place place = {77, 2, 2 * steps - 1, 0x7abc};
+		const uint64_t cursor = scan_cursor_write(form, &place, false);
+		struct scan_place read = {.epoch = place.epoch};
+		bool is_local;
+
+		cr_assert(cursor > 0 && cursor <= INT32_MAX);
+		cr_assert(scan_cursor_read(form, cursor, &read, &is_local) && read.node == 2);
+		cr_assert_eq(
+		    scan_cursor_seal(read.position, place.seal, read.seal >> SCAN_SEAL_BITS),
+		    place.position);
+		while (++read.epoch < place.epoch + 8)
+			cr_assert_not(scan_cursor_read(form, cursor, &read, &is_local));
+	}
 }
 
 Test(scan, keys_are_any_bytes)

@@ -170,6 +170,7 @@ Test(members, a_scan_returns_each_lasting_member_once)
 		talk_ask(s, "SSCAN s %u", cursor);
 		HEAR(s, "*2\r\n");
 		cursor = hear_member();
+		cr_assert_leq(cursor, INT32_MAX);
 		found += hear_distinct(seen);
 		for_numbers("SREM", next, next + 5);
 		for_numbers("SADD", next + 50, next + 55);
@@ -177,6 +178,22 @@ Test(members, a_scan_returns_each_lasting_member_once)
 	} while (cursor != 0);
 	cr_assert(found == MANY && next >= MANY + 5 * MANY / 10);
 	SAY(s, "SSCAN s 4294967296", "*2\r\n$1\r\n0\r\n*0\r\n");
+}
+
+Test(members, a_scan_continues_at_a_cursor_of_release_0_4)
+{
+	for_numbers("SADD", 0, 2 * MANY);
+	for (unsigned i = 0; i < 2 * MANY; i++) {
+		char member[16];
+
+		(void)snprintf(member, sizeof(member), "%u", i);
+		talk_ask(
+		    s, "SSCAN s %u COUNT 1 MATCH %u", members_hash(slice_of_string(member)), i);
+		HEAR(s, "*2\r\n");
+		(void)hear_member();
+		HEAR(s, "*1\r\n");
+		cr_assert_eq(hear_member(), i);
+	}
 }
 
 Test(members, a_scan_returns_colliding_members_together)

@@ -5,6 +5,7 @@
 #include "base/glob.h"
 #include "base/number.h"
 #include "server/core/conn.h"
+#include "server/link/link.h"
 #include "server/resp/types/collection.h"
 #include "server/resp/types/members.h"
 
@@ -61,7 +62,18 @@ members_exec_remove(const struct resp_call *call, enum store_type type, enum not
 
 /* ---------------------------------------------------------------- scans
  *
- * The cursor is the hash of the next member. Members with one hash are returned together. */
+ * Members are in the order of their hashes. A *range* is the first 24 bits of a hash, and its
+ * members are returned together. The cursor is below 2^31:
+ *
+ *	[the next range 24][CURSOR_TAG 7]
+ *
+ * Before release 0.5.0 it was the hash of the next member, as it still is while the cluster has such
+ * a node. Taken for a hash, a short cursor lies before its range, and only repeats members. The
+ * opposite mistake would skip some, so a short cursor has the tag, and is no member's hash. */
+
+#define RANGE_SHIFT 8u
+#define TAG_BITS    7u
+#define CURSOR_TAG  0x55u
 
 struct scan {
 	members_value_writer *write;
@@ -83,6 +95,48 @@ rank_of_hash(struct structure *s, uint64_t hash)
 		(void)structure_find(
 		    s, slice_of(&section, 1), slice_of((const char *)&bytes, sizeof(bytes)), &rank);
 	return rank < count ? rank : count;
+}
+
+static uint64_t
+cursor_of_range(uint64_t range)
+{
+	return range << TAG_BITS | CURSOR_TAG;
+}
+
+static bool
+is_short_cursor(struct structure *s, uint64_t cursor)
+{
+	uint32_t rank;
+
+	if (cursor > INT32_MAX || cursor != cursor_of_range(cursor >> TAG_BITS))
+		return false;
+	rank = rank_of_hash(s, cursor);
+	return rank == members_count(s) || members_hash(members_at(s, rank)) != cursor;
+}
+
+/* Chooses about COUNT ranks of a tree. Returns the next cursor. */
+static uint64_t
+choose_ranks(struct collection *k, struct scan *scan, int64_t count)
+{
+	const bool uses_hashes = links_have_older(k->conn->worker, FRAME_VERSION_0_5, true);
+	struct structure *s = &k->s;
+	uint64_t hash = scan->cursor, range;
+
+	if (!uses_hashes && is_short_cursor(s, scan->cursor))
+		hash = scan->cursor >> TAG_BITS << RANGE_SHIFT;
+	scan->rank = rank_of_hash(s, hash);
+	if (count >= scan->end - scan->rank)
+		return 0;
+	hash = members_hash(members_at(s, scan->rank + (uint32_t)count - 1));
+	if (uses_hashes) {
+		scan->end = rank_of_hash(s, hash + 1);
+		return scan->end < members_count(s) ? members_hash(members_at(s, scan->end)) : 0;
+	}
+	range = (hash >> RANGE_SHIFT) + 1;
+	while (cursor_of_range(range) <= INT32_MAX && !is_short_cursor(s, cursor_of_range(range)))
+		range++;
+	scan->end = rank_of_hash(s, range << RANGE_SHIFT);
+	return scan->end < members_count(s) ? cursor_of_range(range) : 0;
 }
 
 const char *
@@ -128,14 +182,9 @@ scan_begin(struct collection *k, struct scan *scan)
 		resp_error(k->conn, "%s", error);
 		return false;
 	}
-	scan->rank = s->is_tree ? rank_of_hash(s, scan->cursor) : 0;
+	scan->rank = 0;
 	scan->end = members_count(s);
-	if (s->is_tree && count < scan->end - scan->rank) {
-		const uint64_t last = members_hash(members_at(s, scan->rank + (uint32_t)count - 1));
-
-		scan->end = rank_of_hash(s, last + 1);
-	}
-	scan->cursor = scan->end < members_count(s) ? members_hash(members_at(s, scan->end)) : 0;
+	scan->cursor = s->is_tree ? choose_ranks(k, scan, count) : 0;
 	return true;
 }
 
