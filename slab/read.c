@@ -114,7 +114,7 @@ store_view_frequency(const struct store *st, const struct store_view *view, unsi
 
 	*hits = store_view_hits(st, view);
 	if (!item_is_lfu(st, view->item))
-		return *hits < HITS_MAX;
+		return false;
 	*hits -= *hits < faded ? *hits : faded;
 	return true;
 }

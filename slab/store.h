@@ -423,7 +423,7 @@ uint64_t store_view_seqno(const struct store_view *view);
 /* The standing in eviction of the item in VIEW: 0 if nobody has read it, else its recent hits. For
  * the same views. Like store_view_seqno, observers and visitors may call it. */
 unsigned store_view_hits(const struct store *st, const struct store_view *view);
-/* The same, with an LFU counter's fading. False if another policy's counter is full. */
+/* The same, with an LFU counter's fading. False for other policies, which count up to 3. */
 bool store_view_frequency(const struct store *st, const struct store_view *view, unsigned *hits);
 
 /* ---------------------------------------------------------------- reading and writing under the lock */

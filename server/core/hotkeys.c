@@ -291,6 +291,18 @@ hotkeys_reads(struct hotkeys *h, hotkeys_visitor *visit, void *context)
 	h->visited = end;
 }
 
+void
+hotkeys_uses(
+    struct hotkeys *h, void (*visit)(void *context, uint64_t hash, uint32_t uses), void *context)
+{
+	const uint64_t end = load_acquire(&h->end);
+	struct sample s;
+
+	for (uint64_t at = end; at > h->summed && sample_read(h, at, &s); at = s.begin)
+		visit(context, s.hash, s.distance);
+	h->summed = end;
+}
+
 /* ---------------------------------------------------------------- the ranking */
 
 /* Different keys of one worker that are counted. Its newest samples come first. */

@@ -52,6 +52,7 @@ struct hotkeys {
 	uint64_t end;   /* atomic: words that are written */
 
 	uint64_t visited; /* END at the last hotkeys_reads, whose caller owns this */
+	uint64_t summed;  /* the same for hotkeys_uses */
 };
 
 /* False where memory is out. SEED makes the distances. */
@@ -106,6 +107,10 @@ hotkeys_turn(struct hotkeys *h, uint32_t now)
  * READS of keys like this one. Samples are there for HOTKEYS_MS. One thread at a time calls it. */
 typedef void hotkeys_visitor(void *context, struct slice key, uint32_t reads, bool hit);
 void hotkeys_reads(struct hotkeys *h, hotkeys_visitor *visit, void *context);
+
+/* The same for the samples of all kinds, by the hashes of their keys. */
+void hotkeys_uses(
+    struct hotkeys *h, void (*visit)(void *context, uint64_t hash, uint32_t uses), void *context);
 
 struct hotkeys_key {
 	uint64_t reads, writes; /* a second */

@@ -162,7 +162,7 @@ void latency_set_limit(struct latency_history *h, uint32_t microseconds);
 uint64_t latency_microseconds(const struct latency_history *h, uint64_t ticks);
 
 /* Calls CALL with the worker NUMBER of those, which does not end meanwhile. False where there is none of that number. For the
- * maintenance thread, which begins before the workers and ends after them. */
+ * maintenance thread, which begins before the workers and ends after them. Calls never overlap. */
 bool latency_with_worker(struct latency_history *h, uint32_t number,
     void (*call)(void *context, struct worker *w), void *context);
 

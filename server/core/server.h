@@ -236,7 +236,8 @@ struct server {
 	uint32_t watched; /* atomic: the streams that they watch, see server/exec/watch.h */
 	struct prefixes *prefixes; /* the counts of `stats detail` */
 	struct recent *recent;     /* the prefixes that were read lately */
-	struct uploads *uploads;   /* long values that wait for memory */
+	struct frequencies *frequencies;
+	struct uploads *uploads; /* long values that wait for memory */
 	struct slow_log *slow;
 	const struct item_source *source; /* by exec_use_source; NULL: the store has all items */
 	struct push *push;                /* pub/sub */

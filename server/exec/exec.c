@@ -27,6 +27,7 @@
 #include "server/exec/watch.h"
 #include "server/push/push.h"
 #include "server/settings/settings.h"
+#include "server/stats/frequency.h"
 #include "server/stats/memory.h"
 #include "server/stats/pools.h"
 #include "server/stats/prefix.h"
@@ -109,6 +110,7 @@ exec_init(struct server *server)
 	    (struct conn_handler){"conn_nread", exec_step_stream, stream_free};
 	server->prefixes = prefixes_new(server->settings->prefix_delimiter);
 	server->recent = recent_new(server->settings->prefix_delimiter);
+	server->frequencies = frequencies_new();
 	server->sampler = sampler_new();
 	server->watchers = watchers_new(server->store, server->clock, &server->watched);
 	server->uploads = uploads_new();
@@ -118,7 +120,7 @@ exec_init(struct server *server)
 	server->pause = pause_new();
 	if (good && server->push != NULL && server->prefixes != NULL && server->recent != NULL &&
 	    server->watchers != NULL && server->uploads != NULL && server->slow != NULL &&
-	    server->pause != NULL && server->sampler != NULL) {
+	    server->pause != NULL && server->sampler != NULL && server->frequencies != NULL) {
 		latency_set_limit(server->latency, server->settings->slow_threshold);
 		return true;
 	}
@@ -135,6 +137,7 @@ exec_fini(struct server *server)
 	uploads_free(&server->uploads);
 	watchers_free(&server->watchers);
 	sampler_free(&server->sampler);
+	frequencies_free(&server->frequencies);
 	recent_free(&server->recent);
 	prefixes_free(&server->prefixes);
 	server_fini(server);
@@ -161,6 +164,7 @@ exec_second(void *server)
 		tls_follow_files(s->tls);
 	if (s->logins != NULL)
 		logins_second(s->logins);
+	frequencies_update(s);
 	recent_second(s->recent, s->latency, store_clock(s->store));
 }
 

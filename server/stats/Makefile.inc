@@ -12,6 +12,7 @@ server_stats_libstats_a_SOURCES = \
 	server/stats/stats_conns.c \
 	server/stats/stats_general.c \
 	server/stats/stats_hotkeys.c \
+	server/stats/frequency.c server/stats/frequency.h \
 	server/stats/stats_journal.c \
 	server/stats/stats_losses.c \
 	server/stats/stats_pubsub.c \

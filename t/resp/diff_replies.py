@@ -72,7 +72,7 @@ def same_pubsub(command, theirs, ours, context):
 def same_object(command, theirs, ours, context):
     subcommand = command[1].upper() if command[1:] else b""
     if subcommand == b"FREQ" and theirs[0] == b"-" and b"policy is not selected" in theirs[1]:
-        return ours[0] == b":" or b"policy is not selected" in ours[1]
+        return ours[0] == b":"
     if subcommand == b"ENCODING" and theirs[1] == b"int":
         return False
     return same_type(command, theirs, ours, context)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A user with key prefixes lists its own keys and no others, and `redis-cli --hotkeys` names the hottest key or fails."""
+"""A user with key prefixes lists its own keys and no others, and `redis-cli --hotkeys` names the hottest key."""
 
 import contextlib
 import os
@@ -12,12 +12,14 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
 import passwords
+import restartable
 import testlib
 from resp import Resp
 
 USERS = "app {0} read,script app: [a]*b\nwriter {0} write app:\nnameless {0} read,no-bcast app:\nplain {0} read\n* all"
 OWN = sorted([b"app:%d" % n for n in range(30)] + [b"app:", b"app:" + b"x" * 1000, b"[a]*b1"])
 FOREIGN = [b"other:%d" % n for n in range(300)] + [b"", b"app", b"ab", b"xapp:1"]
+BUSY = {**{"warm%d" % n: 10 for n in range(30)}, "hot": 5000}
 LISTINGS = [("KEYS", "*"), ("SCAN", 0), ("RANDOMKEY",)]
 
 
@@ -77,26 +79,48 @@ def rules_of_redis_limit_listings(_, __):
 
 
 def hottest(server, reads):
-    """The first key of the summary, or None if redis-cli fails."""
+    """The first key of the summary."""
     with Resp(server.port) as c:
         c.pipeline([("FLUSHALL",)] + [command for key, n in reads.items() for command in [("SET", key, 1)] + [("GET", key)] * n])
     result = subprocess.run(["redis-cli", "-p", str(server.port), "--hotkeys"], capture_output=True, text=True, timeout=60, check=False)
-    assert result.returncode == 0 or "LFU maxmemory policy is not selected" in result.stderr, result
-    return re.search(r"keyname: \W*(\w+)", result.stdout).group(1) if result.returncode == 0 else None
+    assert result.returncode == 0, result
+    return re.search(r"keyname: \W*(\w+)", result.stdout).group(1)
 
 
-def hotkeys_is_right_or_fails(_, __):
-    busy = {**{"warm%d" % n: 10 for n in range(30)}, "hot": 5000}
+def hotkeys_names_the_hottest(_, __):
     for policy in "s3fifo", "noeviction", "lfu":
         with testlib.ringcached(["--eviction=" + policy]) as server:
-            assert hottest(server, busy) == ("hot" if policy == "lfu" else None), policy
-            assert policy == "lfu" or hottest(server, {"cold": 0, "warm": 1, "hot": 2}) == "hot", policy
+            assert policy == "lfu" or hottest(server, {"cold": 0, "once": 1, "twice": 2}) == "twice", policy
+            assert hottest(server, BUSY) == "hot", policy
+
+
+def one_primary_through_any_node(_, __):
+    with restartable.Nodes(3, ["--profile=redis"]) as cluster, contextlib.ExitStack() as stack:
+        clients = {node: stack.enter_context(Resp(node.port)) for node in cluster.nodes}
+        for node in cluster.nodes:
+            assert hottest(node, {node.name + key: n for key, n in BUSY.items()}) == node.name + "hot"
+        c = clients[cluster.nodes[0]]
+        assert c.pipeline([("FLUSHALL",), *(("SET", key, 1) for key in FOREIGN), ("WAIT", 1, 0)])[-1] == 1
+        primary = max(cluster.nodes, key=lambda node: int(node.stats()["forwarded_in"]))
+        for fails in False, True:
+            cursor, keys = 0, []
+            for call in range(200):
+                if fails and call == 15:
+                    del clients[primary]
+                    primary.kill()
+                    restartable.wait_failover(list(clients), primary)
+                cursor, more = list(clients.values())[call % len(clients)].call("SCAN", cursor)
+                keys += more
+                assert int(cursor) < 2 ** 31
+                if cursor == b"0":
+                    break
+            assert cursor == b"0" and set(keys) == set(FOREIGN) and (len(keys) > len(FOREIGN)) == fails
 
 
 def main():
     if shutil.which("redis-cli") is None:
         testlib.skip("redis-cli is not installed")
-    testlib.tell([users_list_their_own_keys, rules_of_redis_limit_listings, hotkeys_is_right_or_fails],
+    testlib.tell([users_list_their_own_keys, rules_of_redis_limit_listings, hotkeys_names_the_hottest, one_primary_through_any_node],
                  testlib.arguments_of(__doc__), lambda story: contextlib.nullcontext())
 
 

@@ -16,7 +16,7 @@ RESP(OBJECT, "object", GENERIC, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, con
 RESP(OBJECT_ENCODING, "object|encoding", GENERIC, 3, 2, 2, 1, CMD_READ, READ, OTHER, object_encoding,
     "key", "Returns the name that Redis has for the value's form.")
 RESP(OBJECT_FREQ, "object|freq", GENERIC, 3, 2, 2, 1, CMD_READ, READ, OTHER, object_freq,
-    "key", "Returns a key's access counter. Beyond two reads, it requires an lfu policy.")
+    "key", "Returns a key's logarithmic access counter, with any eviction policy.")
 RESP(OBJECT_HELP, "object|help", GENERIC, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
     "", "Lists the subcommands.")
 RESP(OBJECT_IDLETIME, "object|idletime", GENERIC, 3, 2, 2, 1, CMD_READ, READ, OTHER, object_idletime,

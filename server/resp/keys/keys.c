@@ -1,12 +1,17 @@
 /* server/resp/keys/keys.c: the commands that remove keys or describe them. */
 #include "server/core/conn.h"
+#include "server/core/worker.h"
 #include "server/resp/item.h"
 #include "server/resp/reply.h"
 #include "server/resp/types/pops.h"
+#include "server/stats/frequency.h"
 #include "slab/structure.h"
 
 /* Redis reports a string of up to this length as "embstr". */
 #define EMBEDDED_MAX 44u
+
+/* With fewer uses, OBJECT FREQ reports the item's own counter, which is exact but ends at 3. */
+#define BUSY_USES 8u
 
 void
 resp_exec_del(const struct resp_call *call)
@@ -180,28 +185,39 @@ resp_exec_object_idletime(const struct resp_call *call)
 		resp_integer(call->conn, object.idle_seconds);
 }
 
-/* A full counter gets Redis' error. With its value, `redis-cli --hotkeys` would name any key that was
- * read three times. */
+/* Like Redis' counter, the result is logarithmic and below 256: it rises by 8 when the uses double. */
+static unsigned
+sampled_frequency(const struct target *t, unsigned hits)
+{
+	struct server *server = t->conn->worker->server;
+	unsigned doublings = 0;
+	uint32_t uses;
+
+	frequencies_update(server);
+	uses = frequencies_count(server->frequencies, t->key.hash);
+	if (uses < BUSY_USES)
+		return hits;
+	for (; uses >= 2 * BUSY_USES; uses /= 2)
+		doublings++;
+	return doublings * BUSY_USES + uses;
+}
+
 void
 resp_exec_object_freq(const struct resp_call *call)
 {
 	struct store_entry entry;
 	unsigned hits = 0;
 	struct target t;
-	bool is_known;
+	bool is_lfu;
 
 	target_of(&t, call, 0);
 	store_enter(t.store, &t.key, &entry);
-	is_known = entry.found && store_view_frequency(t.store, &entry.view, &hits);
+	is_lfu = entry.found && store_view_frequency(t.store, &entry.view, &hits);
 	store_leave(&entry);
 	if (!entry.found)
 		resp_null(t.conn);
-	else if (is_known)
-		resp_integer(t.conn, hits);
 	else
-		resp_error(t.conn,
-		    "ERR An LFU maxmemory policy is not selected, access frequency not tracked. "
-		    "Use `ringctl hotkeys`, or start the server with --eviction=lfu.");
+		resp_integer(t.conn, is_lfu ? hits : sampled_frequency(&t, hits));
 }
 
 /* The size is exact, so SAMPLES is only checked. False after an error reply. */
