@@ -14,11 +14,15 @@ static uint64_t counts[COUNTS];
 bool
 log_limit_admits(uintptr_t kind)
 {
+	return log_get_level() >= LOG_LEVEL_DEBUG && log_limit_admits_any(kind);
+}
+
+bool
+log_limit_admits_any(uintptr_t kind)
+{
 	uint64_t *count = &counts[kind % COUNTS];
 	uint32_t earlier;
 
-	if (log_get_level() < LOG_LEVEL_DEBUG)
-		return false;
 	raise_relaxed(count, (monotonic_ms() / 1000) << SECOND_SHIFT);
 	earlier = (uint32_t)add_relaxed(count, 1);
 	if (earlier == LOG_LIMIT_LINES)

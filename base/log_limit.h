@@ -12,4 +12,7 @@
  * KIND is any number, such as the address of a literal. Two kinds may share a limit. Any thread. */
 bool log_limit_admits(uintptr_t kind);
 
+/* The same for a line of any level. */
+bool log_limit_admits_any(uintptr_t kind);
+
 #endif

@@ -245,6 +245,7 @@ hang_up(size_t used, struct command *command, struct parse_error *error)
 {
 	text_refuse(command, error, slice_of("", 0), used);
 	error->close = true;
+	error->oversized = true;
 	return PARSE_ERROR;
 }
 

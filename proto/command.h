@@ -125,6 +125,7 @@ struct parse_error {
 	bool close;     /* hang up after the answer */
 	bool drop_key;  /* delete command.key: a set that is too large does that */
 	bool too_large; /* the value is too large; command.op and key are set */
+	bool oversized; /* the request itself exceeds a limit, and more of it may be arriving */
 };
 
 /* The bit of meta flag C ('A' to 'z') in meta_request.flags. */

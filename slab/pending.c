@@ -3,6 +3,7 @@
 #include "slab/pending.h"
 #include "slab/compress/hooks.h"
 #include "slab/evict.h"
+#include "slab/item_limit.h"
 #include "slab/large.h"
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
@@ -141,4 +142,10 @@ store_abort(struct store *st, struct store_pending *pending)
 	if (pending->ref != 0)
 		item_release(st, pending->ref);
 	pending->ref = 0;
+}
+
+void
+store_restrict_item_size(struct store *st, bool is_on)
+{
+	store_relaxed(&st->restricts_items, is_on);
 }

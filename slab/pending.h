@@ -23,15 +23,28 @@ item_was_accepted(void)
 	return memory_ceiling_applies || write_reserve_access == RESERVE_ACCESS_ALL;
 }
 
+/* Whether an item or an entry may have BYTES, which exceed item_size_common. It is inline, because a
+ * call would make every write save registers. */
 static inline bool
-item_is_too_large(
-    const struct store *st, const struct store_key *key, const struct store_head *head)
+item_admit_uncommon(struct store *st, size_t bytes)
+{
+	if (item_was_accepted()) {
+		if (bytes > st->options.item_size_ceiling)
+			return false;
+	} else if (bytes > st->options.item_size_max || load_relaxed(&st->restricts_items)) {
+		return false;
+	}
+	store_relaxed(&st->had_uncommon_item, true);
+	return true;
+}
+
+static inline bool
+item_is_too_large(struct store *st, const struct store_key *key, const struct store_head *head)
 {
 	const size_t bytes =
 	    key->len + head->size + st->options.item_overhead + (head->flags != 0 ? 4 : 0);
 
-	return unlikely(bytes > st->options.item_size_max) &&
-	    (!item_was_accepted() || bytes > st->options.item_size_ceiling);
+	return unlikely(bytes > st->options.item_size_common) && !item_admit_uncommon(st, bytes);
 }
 
 /* Makes the fresh chunk of PENDING an item with the bits EXT, the length field VLEN and no expiry. */

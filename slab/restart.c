@@ -243,7 +243,8 @@ meta_fill(const struct store *st, struct meta *m, uint32_t classes, uint64_t wal
 		.wall = wall,
 		.seqno = st->seqno,
 		.flush_seqno = st->flush_seqno,
-		.item_size_max = st->options.item_size_max};
+		.item_size_max = st->had_uncommon_item ? st->options.item_size_max
+						       : st->options.item_size_common};
 	memcpy(m->head->magic, META_MAGIC, sizeof(m->head->magic));
 	for (uint32_t id = 1; id <= m->head->classes; id++) {
 		const struct slab_class *c = &st->classes[id];
@@ -536,6 +537,7 @@ clock_load(struct store *st, const struct meta_head *h, uint64_t wall)
 		st->now = away < LIFE_EXPIRY - h->now ? h->now + (uint32_t)away : LIFE_EXPIRY;
 	st->flush_at = h->flush_at;
 	st->seqno = h->seqno;
+	st->had_uncommon_item = h->item_size_max > st->options.item_size_common;
 	st->flush_horizon = st->flush_seqno = h->flush_seqno;
 }
 

@@ -289,7 +289,8 @@ struct store {
 	size_t sections_size;
 	const char *restart_error;
 
-	bool halves_keys; /* atomic; see memory_ceiling_halve_keys */
+	bool halves_keys;                        /* atomic; see memory_ceiling_halve_keys */
+	bool restricts_items, had_uncommon_item; /* atomic; see item_limit.h */
 	struct largest_item largest;
 	struct overdraft overdraft;
 	struct ages ages;

@@ -80,6 +80,8 @@ options_default(struct store_options *o)
 		o->item_size_max = 1u << 20;
 	o->memory_ceiling = MIN(o->memory_ceiling, o->memory_max);
 	o->item_size_ceiling = MAX(o->item_size_ceiling, o->item_size_max);
+	if (o->item_size_common == 0 || o->item_size_common > o->item_size_max)
+		o->item_size_common = o->item_size_max;
 	if (o->index_power == 0)
 		o->index_power = 16;
 	if (o->threads == 0)
@@ -362,7 +364,8 @@ store_can_save(const struct store *st)
 size_t
 store_item_max(const struct store *st)
 {
-	return st->options.item_size_max;
+	return load_relaxed(&st->restricts_items) ? st->options.item_size_common
+						  : st->options.item_size_max;
 }
 
 /* ---------------------------------------------------------------- clock and flush */

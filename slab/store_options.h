@@ -37,6 +37,7 @@ struct store_options {
 	size_t memory_ceiling; /* bytes; see slab/headroom/memory_ceiling.h. 0 = none */
 	/* bytes; the largest item that was accepted before, if that can exceed item_size_max */
 	size_t item_size_ceiling;
+	size_t item_size_common; /* bytes; see item_limit.h; 0 = item_size_max */
 	/* what the limit counts beside key and value; 4 more for flags above 0 */
 	unsigned item_overhead;
 	unsigned index_power; /* the index starts with room for about 2^index_power items; 0 = 16 */

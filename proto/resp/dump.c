@@ -104,13 +104,10 @@ dump_write_tail(char *p, enum dump_version version, uint64_t crc)
 /* ---------------------------------------------------------------- reading */
 
 enum dump_result
-dump_parse(struct slice payload, struct dump_string *string)
+dump_find_string(struct slice object, struct dump_string *string)
 {
-	struct rdb_input in = {.bytes = payload};
+	struct rdb_input in = {.bytes = object};
 
-	if (payload.len < DUMP_TAIL_SIZE || dump_checksum(0, payload) != 0)
-		return DUMP_BAD_CHECKSUM;
-	in.bytes.len -= DUMP_TAIL_SIZE;
 	if (rdb_take_big(&in, 1) != RDB_TYPE_STRING)
 		return DUMP_NOT_A_STRING;
 	*string = rdb_take_string(&in, SIZE_MAX);
@@ -136,4 +133,41 @@ dump_decode(const struct dump_string *string, char *out)
 		(void)resp_format_integer(text, string->integer);
 	memcpy(out, string->encoding == DUMP_INTEGER ? text : string->bytes.ptr, string->size);
 	return true;
+}
+
+/* liblzf cannot pause. Its codes are
+ *
+ *	000LLLLL                       L + 1 bytes follow
+ *	LLLddddd [more of L] dddddddd  L + 2 bytes from the distance d + 1; L = 7 has more
+ */
+bool
+dump_decompress_some(struct dump_string *string, char *out, size_t *done, size_t n)
+{
+	const unsigned char *p = (const unsigned char *)string->bytes.ptr,
+			    *end = p + string->bytes.len;
+	size_t at = *done, len;
+
+	ASSERT(string->encoding == DUMP_COMPRESSED && at <= string->size);
+	for (; p < end && at - *done < n; at += len) {
+		const unsigned code = *p++;
+		size_t distance;
+
+		len = code < 32 ? code + 1 : (code >> 5) + 2;
+		if (code >> 5 == 7 && p < end)
+			len += *p++;
+		if (len > string->size - at || (size_t)(end - p) < (code < 32 ? len : 1))
+			return false;
+		if (code < 32) {
+			memcpy(out + at, p, len);
+			p += len;
+			continue;
+		}
+		if ((distance = ((code & 31) << 8 | *p++) + 1) > at)
+			return false;
+		for (size_t i = at; i < at + len; i++) /* the two ranges may overlap */
+			out[i] = out[i - distance];
+	}
+	*done = at;
+	string->bytes = slice_of((const char *)p, (size_t)(end - p));
+	return p < end || (at == string->size && at > 0);
 }

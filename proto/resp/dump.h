@@ -36,7 +36,6 @@ char *dump_write_little(char *p, uint64_t v, unsigned n);
 
 enum dump_result {
 	DUMP_OK,
-	DUMP_BAD_CHECKSUM,
 	DUMP_BAD_FORMAT,
 	DUMP_NOT_A_STRING,
 };
@@ -49,11 +48,15 @@ struct dump_string {
 	int32_t integer;
 };
 
-/* Checks PAYLOAD and finds its string. The RDB version does not matter: all versions of Redis and
- * Valkey encode strings alike. */
-enum dump_result dump_parse(struct slice payload, struct dump_string *string);
+/* Finds the string in OBJECT, a payload without its tail. The RDB version does not matter: all
+ * versions of Redis and Valkey encode strings alike. */
+enum dump_result dump_find_string(struct slice object, struct dump_string *string);
 
 /* Writes string->size bytes to OUT. False if the compressed data is corrupt. */
 bool dump_decode(const struct dump_string *string, char *out);
+
+/* The same in steps, for a compressed string. OUT has *DONE bytes, and gets about N more. Their code
+ * is taken off string->bytes, which is empty at the end. */
+bool dump_decompress_some(struct dump_string *string, char *out, size_t *done, size_t n);
 
 #endif

@@ -45,6 +45,13 @@ fail(struct parse_error *error, struct slice reply)
 	return PARSE_ERROR;
 }
 
+static enum parse_result
+fail_oversized(struct parse_error *error, struct slice reply)
+{
+	*error = (struct parse_error){.reply = reply, .close = true, .oversized = true};
+	return PARSE_ERROR;
+}
+
 /* ---------------------------------------------------------------- arrays */
 
 /* Takes a line such as "$12\r\n" off the front of REST, which is not empty. */
@@ -120,13 +127,15 @@ check_bulk(struct slice window, const struct resp_limits *limits, struct resp_pr
 		return fail(error, expected_dollar((unsigned char)rest.ptr[0]));
 	if ((result = take_length(&rest, &length)) == PARSE_MORE)
 		return result;
-	if (result == PARSE_ERROR || length < 0 || (uint64_t)length > limits->command_max)
+	if (result == PARSE_ERROR || length < 0)
 		return fail(error, PROTOCOL_ERROR("invalid bulk length"));
+	if ((uint64_t)length > limits->command_max)
+		return fail_oversized(error, PROTOCOL_ERROR("invalid bulk length"));
 	if (limits->stranger && length > RESP_STRANGER_BULK_MAX)
-		return fail(error, PROTOCOL_ERROR("unauthenticated bulk length"));
+		return fail_oversized(error, PROTOCOL_ERROR("unauthenticated bulk length"));
 	*need = end = window.len - rest.len + (size_t)length + 2;
 	if (end + (size_t)(p->left - 1) * BULK_MIN > limits->command_max)
-		return fail(error, PROTOCOL_ERROR("too big request"));
+		return fail_oversized(error, PROTOCOL_ERROR("too big request"));
 	if (end > window.len)
 		return PARSE_MORE;
 	if (memcmp(window.ptr + end - 2, "\r\n", 2) != 0)
@@ -184,10 +193,12 @@ check_array(struct slice window, const struct resp_limits *limits, struct resp_p
 	*p = (struct resp_progress){0};
 	if (result == PARSE_MORE)
 		return parse_need_more(cmd, window.len + 1);
-	if (result == PARSE_ERROR || count > RESP_ARGUMENTS_MAX)
+	if (result == PARSE_ERROR)
 		return fail(error, PROTOCOL_ERROR("invalid multibulk length"));
+	if (count > RESP_ARGUMENTS_MAX)
+		return fail_oversized(error, PROTOCOL_ERROR("invalid multibulk length"));
 	if (limits->stranger && count > RESP_STRANGER_ARGUMENTS_MAX)
-		return fail(error, PROTOCOL_ERROR("unauthenticated multibulk length"));
+		return fail_oversized(error, PROTOCOL_ERROR("unauthenticated multibulk length"));
 	p->at = (uint32_t)(window.len - rest.len);
 	p->left = cmd->resp.argc = count > 0 ? (uint32_t)count : 0;
 	if (likely(count <= PLAIN_ARGUMENTS_MAX && !limits->stranger) &&
@@ -343,7 +354,7 @@ parse_inline(struct slice window, struct command *cmd, struct parse_error *error
 	if (end == NULL && most < RESP_INLINE_MAX)
 		return parse_need_more(cmd, window.len + 1);
 	if (end == NULL)
-		return fail(error, PROTOCOL_ERROR("too big inline request"));
+		return fail_oversized(error, PROTOCOL_ERROR("too big inline request"));
 	reader = resp_reader_of(line, text);
 	for (; has_word(&reader); n++)
 		if (!take_word(&reader, &words[n < 3 ? n : 3]))

@@ -27,13 +27,6 @@
 /* Up to so many kept bytes are copied to the worker's receive buffer, and the next ones received behind them. */
 #define KEPT_COPIED ((size_t)20 << 10)
 
-/* The most bytes that a connection keeps. Only the line of a multi-get, which memcached does not limit, can need as
- * many. */
-#define INPUT_MAX ((size_t)64 << 20)
-
-/* Room for what surrounds a value in its command, and for what arrives with the command's end. */
-#define INPUT_SLACK ((size_t)1 << 20)
-
 static_assert(2 * (STORE_VALUE_MAX + 2 * INPUT_SLACK) <= UINT32_MAX,
     "a struct conn_buffer counts in 32 bits");
 static_assert(KEPT_COPIED < WORKER_RECEIVE / 2, "most of the receive buffer is free");
@@ -243,7 +236,7 @@ work(struct conn *c, struct slice *input)
 	return true;
 }
 
-/* Closes C without an answer: memory for its input or output is out, or a command is longer than INPUT_MAX. */
+/* Closes C without an answer: memory for its input or output is out. */
 static void
 memory_failed(struct conn *c)
 {
@@ -305,7 +298,7 @@ conn_command_max(const struct conn *c)
 {
 	const size_t largest = c->worker->server->limits.item_size_max + INPUT_SLACK;
 
-	return largest > INPUT_MAX ? largest : INPUT_MAX;
+	return largest > CONN_PAYLOAD_MAX ? largest : CONN_PAYLOAD_MAX;
 }
 
 static size_t
@@ -349,6 +342,25 @@ input_reserve(struct conn *c, size_t n)
 	return true;
 }
 
+/* input_reserve has failed. A client in the middle of a long request is told why. */
+static __attribute__((noinline)) void
+input_failed(struct conn *c)
+{
+	const bool is_long = c->state == CONN_COMMANDS && c->waiting && !c->inner &&
+	    c->in.len - c->in.at > POOL_LARGEST;
+	const struct slice reply = c->session != NULL
+	    ? SLICE_LITERAL("-OOM out of memory reading request\r\n")
+	    : SLICE_LITERAL("SERVER_ERROR out of memory reading request\r\n");
+
+	memory_failed(c);
+	if (!is_long)
+		return;
+	if (c->protocol == PROTOCOL_TEXT || c->protocol == PROTOCOL_RESP)
+		outq_append_slice(&c->out, &c->worker->source, reply);
+	input_release(c);
+	input_budget_note_refusal(c, reply);
+}
+
 /* Appends N bytes to the own buffer of C. */
 static void
 input_keep(struct conn *c, const char *bytes, size_t n)
@@ -356,7 +368,7 @@ input_keep(struct conn *c, const char *bytes, size_t n)
 	if (n == 0 || c->state == CONN_CLOSING)
 		return;
 	if (!input_reserve(c, n)) {
-		memory_failed(c);
+		input_failed(c);
 		return;
 	}
 	memcpy(c->in.data + c->in.len, bytes, n);
@@ -472,7 +484,7 @@ conn_receive_buffer(struct conn *c, size_t *size)
 		return receive + held;
 	}
 	if (!input_reserve(c, RECEIVE_MIN)) {
-		memory_failed(c);
+		input_failed(c);
 		return NULL;
 	}
 	*receive = '\0'; /* what it has is not of C: worker_note_served */

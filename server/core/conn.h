@@ -343,6 +343,16 @@ unsigned conn_want(const struct conn *c);
  * conn_reads_ahead. */
 #define CONN_OUTPUT_LIMIT ((size_t)256 << 10)
 
+/* The most bytes that a memcached connection keeps. Only the line of a multi-get, which memcached
+ * does not limit, can need as many. */
+#define INPUT_MAX ((size_t)64 << 20)
+
+/* Room for what surrounds a value in its command, and for what arrives with the command's end. */
+#define INPUT_SLACK ((size_t)1 << 20)
+
+/* A command or a reply with the largest argument that Redis accepts. */
+#define CONN_PAYLOAD_MAX (((size_t)512 << 20) + INPUT_SLACK)
+
 /* The most bytes of a command that has to be whole before it is executed. */
 size_t conn_command_max(const struct conn *c);
 

@@ -8,9 +8,14 @@
 
 #include <assert.h>
 
+#include "base/log.h"
+#include "base/log_limit.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/core/worker.h"
+
+/* The time to send the rest of a request that is too large. */
+#define OVERSIZED_SECONDS 30u
 
 static_assert(INPUT_AHEAD_STRANGER_MAX - WORKER_RECEIVE >= POOL_LARGEST,
     "a connection at its limit has a large buffer");
@@ -80,6 +85,27 @@ input_budget_linger(struct conn *c)
 	ASSERT(c->state == CONN_CLOSING && c->session != NULL);
 	c->lingers = INPUT_STALL_SECONDS;
 	store_relaxed(&c->worker->input_lingers, true);
+}
+
+void
+input_budget_note_refusal(struct conn *c, struct slice reply)
+{
+	const bool closes = c->state == CONN_CLOSING;
+	char name[ENDPOINT_TEXT_MAX];
+
+	if (closes && c->session != NULL && !c->inner) {
+		input_budget_linger(c);
+		if (!conn_is_stranger(c))
+			c->lingers = OVERSIZED_SECONDS;
+	}
+	if (!log_limit_admits_any((uintptr_t)input_budget_note_refusal))
+		return;
+	(void)slice_take_prefix(&reply, "-");
+	reply =
+	    reply.len > 0 ? slice_take_until(&reply, '\r') : SLICE_LITERAL("the line is too long");
+	endpoint_text(&c->endpoint, name);
+	log_notice("refused an oversized request from %s%s: %.*s", name,
+	    closes ? ", and closed the connection" : "", (int)reply.len, reply.ptr);
 }
 
 /* A client that never stops writing must learn that its commands are dropped, so its connection is

@@ -19,6 +19,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/slice.h"
 #include "server/settings/peak_memory.h" /* has the budget of all connections together */
 
 struct conn;
@@ -45,6 +46,10 @@ bool input_budget_reads_ahead(const struct conn *c);
 
 /* C, which is closing, begins to linger. */
 void input_budget_linger(struct conn *c);
+
+/* A request of C, in any protocol, was too large, and got REPLY. Logs that, within a rate limit. If
+ * C is closing and has a session, it lingers. */
+void input_budget_note_refusal(struct conn *c, struct slice reply);
 
 /* W was woken: connections that could not read ahead get a turn if there is room now. */
 void input_budget_wake(struct worker *w);

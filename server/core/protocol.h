@@ -39,7 +39,7 @@ typedef void calls_visitor(
 
 struct protocol_ops {
 	/* Whether WINDOW, the first bytes of a connection, is this protocol. Only RESP is asked. */
-	enum recognition (*recognise)(struct slice window);
+	enum recognition (*recognise)(const struct conn *c, struct slice window);
 
 	/* Parses the first command of WINDOW (proto/command.h), and replies to a parse error. */
 	enum parse_result (*parse)(

@@ -12,6 +12,7 @@
 #include "server/command/authorize.h"
 #include "server/command/await.h"
 #include "server/command/routes.h"
+#include "server/core/input_budget.h"
 #include "server/core/logins.h"
 #include "server/exec/fast_path.h"
 #include "server/exec/impl.h"
@@ -233,6 +234,8 @@ refuse(
 		conn_close(c, CONN_ERROR);
 	else
 		conn_swallow(c, error->swallow);
+	if (error->oversized)
+		input_budget_note_refusal(c, error->reply);
 }
 
 /* Has the connection wait until its input has NEED bytes; 0 = until a line end comes. */

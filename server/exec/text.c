@@ -261,7 +261,7 @@ recognise_resp(const struct conn *c, struct slice window)
 
 	if (resp == NULL || (c->from != NULL && c->from->protocol == BINDING_MEMCACHED))
 		return RECOGNITION_NO;
-	return resp->recognise(window);
+	return resp->recognise(c, window);
 }
 
 /* The first bytes of a connection decide its protocol. A TLS client hello is refused, in text. */

@@ -13,6 +13,7 @@
 #include "server/push/notify.h"
 #include "server/resp/admin/config_tuning.h"
 #include "server/settings/peak_memory.h"
+#include "server/settings/profile.h"
 #include "server/settings/settings_error.h"
 #include "server/settings/sharing.h"
 #include "server/stats/stats.h"
@@ -131,7 +132,8 @@ may_set(const struct process *p, const struct settings *next, enum setting_id id
 {
 	uint32_t clients;
 
-	if (id == SETTING_item_size_max && next->item_size_max < p->settings.item_size_max)
+	if (id == SETTING_item_size_max && next->item_size_max < p->settings.item_size_max &&
+	    profile_item_ceiling(next) < p->settings.item_size_max)
 		return fail(why,
 		    "a lower max-item-size would lose larger items at the restart; delete them, and change it in each node's options");
 	if (id == SETTING_conn_limit && next->conn_limit > load_relaxed(&p->settings.conn_limit) &&

@@ -11,6 +11,7 @@ server_resp_libresp_a_SOURCES = \
 	server/resp/mute.c server/resp/mute.h \
 	server/resp/pace.c \
 	server/resp/pubsub.c server/resp/pubsub.h server/resp/pubsub_info.c \
+	server/resp/oversized.c \
 	server/resp/recognise.c \
 	server/resp/reply.c server/resp/reply.h \
 	server/resp/resp.c server/resp/resp.h \

@@ -30,6 +30,22 @@ void resp_plan_keys(const struct conn *c, struct key_plan *plan);
 /* protocol_ops.run_key. KEY is not a long key. */
 void resp_run_key(struct conn *c, struct store_key *key);
 
+/* ---------------------------------------------------------------- oversized.c */
+
+/* The most bytes of a client's command with OP. */
+size_t resp_command_max(const struct conn *c, unsigned op);
+
+/* Amends the parser's PARSE_MORE for WINDOW. After an error, cmd->resp.argc arguments are to be dropped. */
+enum parse_result resp_check_size(
+    struct conn *c, struct slice window, struct command *cmd, struct parse_error *error);
+
+/* The same for the length of such an argument, which the parser has taken for an inline command. */
+enum parse_result resp_drop_argument(
+    const struct conn *c, struct command *cmd, struct parse_error *error);
+
+/* protocol_ops.reject. */
+void resp_reject(struct conn *c, const struct command *cmd, const struct parse_error *error);
+
 /* ---------------------------------------------------------------- pace.c */
 
 /* The command that C has just run took EFFORT, which is at least one step. */
@@ -88,6 +104,6 @@ void resp_check_stall(struct conn *c);
 /* ---------------------------------------------------------------- recognise.c */
 
 /* protocol_ops.recognise. */
-enum recognition resp_recognise(struct slice window);
+enum recognition resp_recognise(const struct conn *c, struct slice window);
 
 #endif

@@ -123,8 +123,10 @@ parse(struct conn *c, struct slice window, struct command *cmd, struct parse_err
 	cmd->resp.prefetched = cmd->resp.keyless = false;
 	row = resp_row(cmd->op);
 	if (result != PARSE_COMMAND)
-		return result;
+		return result == PARSE_MORE ? resp_check_size(c, window, cmd, error) : result;
 	if (!(row->flags & CMD_KEY)) {
+		if (unlikely(c->session->dropped > 0) && resp_is_inline(window))
+			return resp_drop_argument(c, cmd, error);
 		identify_for_port(c, cmd);
 		return result;
 	}
@@ -154,25 +156,22 @@ parse_head(const struct conn *c, struct slice head, struct command *cmd)
 	return true;
 }
 
-static void
-reject(struct conn *c, const struct command *cmd UNUSED, const struct parse_error *error)
-{
-	resp_raw(c, error->reply);
-}
-
 /* ---------------------------------------------------------------- long commands */
 
-/* The command cannot be skipped without parsing all of it, so the connection ends. */
+/* The client may never send the rest, so the connection ends. */
 static void
 give_up(struct conn *c)
 {
-	resp_error(
-	    c, "OOM the request has arrived too slowly, and other clients are waiting for memory");
+	const char *error =
+	    "OOM the request has arrived too slowly, and other clients are waiting for memory";
+
+	resp_error(c, "%s", error);
+	input_budget_note_refusal(c, slice_of_string(error));
 	conn_give_up(c);
 }
 
 /* The budget is asked whenever the command has grown by a quarter. The length of a command is not
- * known before its end, so its grant is for the longest. */
+ * known before its end, so its grant is for at least INPUT_MAX. */
 static size_t
 incomplete(struct conn *c, size_t held, size_t need)
 {
@@ -184,7 +183,7 @@ incomplete(struct conn *c, size_t held, size_t need)
 	if (held > POOL_LARGEST) {
 		u->conn = c;
 		u->give_up = give_up;
-		(void)uploads_take_turn(c, u, conn_command_max(c), need - held,
+		(void)uploads_take_turn(c, u, need > INPUT_MAX ? need : INPUT_MAX, need - held,
 		    input_budget_has_room(c->worker->server));
 	}
 	return need < next ? need : next;
@@ -376,7 +375,7 @@ static const struct protocol_ops resp_protocol = {
     .recognise = resp_recognise,
     .parse = parse,
     .parse_head = parse_head,
-    .reject = reject,
+    .reject = resp_reject,
     .fast_path = resp_fast_path,
     .plan_keys = resp_plan_keys,
     .get_result = get_result,

@@ -9,7 +9,6 @@
 #include <sys/param.h>
 
 #include "base/key_name.h"
-#include "proto/resp/rdb.h"
 #include "server/command/await.h"
 #include "server/command/routes.h"
 #include "server/core/compat.h"
@@ -285,8 +284,7 @@ static bool
 is_long(const struct resp_call *call)
 {
 	if (unlikely(call->cmd->op == OP_RESP_RESTORE))
-		return !call->conn->inner && call->argv[3].len > (size_t)64 << 10 &&
-		    call->argv[3].ptr[0] != RDB_TYPE_STRING;
+		return !call->conn->inner && call->argv[3].len > (size_t)64 << 10;
 	return unlikely(call->argc > COLLECTION_MANY_ARGUMENTS) && call->key != NULL &&
 	    !call->conn->inner && !resp_needs_locks(call);
 }

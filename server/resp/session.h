@@ -83,6 +83,7 @@ struct resp_session {
 	struct resp_progress progress; /* of the command at the front of conn.in */
 	struct upload upload;          /* of that command; its conn is NULL while it is short */
 	struct buffer staged;          /* a copy of its first bytes, for resp_plan_of */
+	uint32_t dropped;              /* arguments of a refused command that are yet to come */
 	struct resp_stall stall;
 	size_t
 	    unread_replies; /* what its plan holds of the budget for transactions while it replies */

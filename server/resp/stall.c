@@ -60,6 +60,7 @@ refuse(struct conn *c, const char *error)
 {
 	if (c->state == CONN_COMMANDS || conn_is_blocked(c))
 		resp_error(c, "%s; " NOT_EXECUTED, error);
+	input_budget_note_refusal(c, slice_of_string(error));
 	conn_give_up(c);
 }
 

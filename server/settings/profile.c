@@ -10,7 +10,8 @@
 #define MIB (UINT64_C(1) << 20)
 
 /* -I also counts the key, of up to 64 KiB, and the item's header. */
-#define ITEM_MAX (64 * MIB + (65 << 10))
+#define ITEM_MAX     (512 * MIB + (65 << 10))
+#define ITEM_MAX_0_4 (64 * MIB + (65 << 10))
 
 /* A sidecar shares its machine with an application. */
 #define SIDECAR_MEMORY (256 * MIB)
@@ -90,7 +91,15 @@ profile_apply(struct settings *s, uint64_t memory)
 uint64_t
 profile_item_ceiling(const struct settings *s)
 {
-	return settings_replace_redis(s) && !s->given[SETTING_item_size_max] ? ITEM_MAX : 0;
+	const bool is_low = s->given[SETTING_item_size_max] && s->item_size_max < ITEM_MAX_0_4;
+
+	return settings_replace_redis(s) && !is_low ? ITEM_MAX : 0;
+}
+
+uint64_t
+profile_common_item_size(const struct settings *s)
+{
+	return settings_replace_redis(s) && !s->given[SETTING_item_size_max] ? ITEM_MAX_0_4 : 0;
 }
 
 bool

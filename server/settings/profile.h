@@ -11,8 +11,11 @@
 /* Fills in the defaults for a process that may use MEMORY bytes. It allocates nothing. */
 void profile_apply(struct settings *s, uint64_t memory);
 
-/* If -I of S follows -m, returns its highest default, which an item of a peer or of the journal can
- * have reached. Otherwise 0. */
+/* If -I of S follows -m, returns its highest default in release 0.4.0. Otherwise 0. */
+uint64_t profile_common_item_size(const struct settings *s);
+
+/* Returns the highest default of -I, which an item of a peer or of the journal can have reached.
+ * It is 0 without a Redis profile, or if -I is given and below that of release 0.4.0. */
 uint64_t profile_item_ceiling(const struct settings *s);
 
 /* Whether the default of ID can depend on the profile of S. */

@@ -30,6 +30,7 @@ settings_store_options(const struct settings *s, struct store_options *options)
 	    .memory_limit = s->memory_limit,
 	    .memory_ceiling = peak_memory_ceiling(s, machine_memory_at_start()),
 	    .item_size_ceiling = profile_item_ceiling(s),
+	    .item_size_common = profile_common_item_size(s),
 	    .process_overhead = process_overhead(s),
 	    .item_size_max = s->item_size_max,
 	    /* The key's NUL and the value's line end count there as well. */

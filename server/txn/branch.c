@@ -203,6 +203,7 @@ static enum outcome_kind
 reply_refusal(struct branch *b)
 {
 	const size_t size = outq_bytes(&b->conn->out);
+	const size_t most = b->replied == 0 ? CONN_PAYLOAD_MAX : TXN_REPLIES_MAX;
 
 	if (b->conn->out.broken) /* OOM would tell the client that nothing was changed */
 		return OUTCOME_REPLY_TOO_LARGE;
@@ -210,7 +211,7 @@ reply_refusal(struct branch *b)
 		return OUTCOME_OK;
 	if (b->conn->out.is_kept)
 		txn_share_overdraw(b->share, b->worker->server, size);
-	else if (b->replied + size > TXN_REPLIES_MAX + store_item_max(b->worker->store) ||
+	else if (b->replied + size > most + store_item_max(b->worker->store) ||
 	    !txn_share_grow_reply(b->share, b->worker->server, size))
 		return OUTCOME_REPLY_TOO_LARGE;
 	return OUTCOME_OK;

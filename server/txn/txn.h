@@ -34,7 +34,7 @@ struct worker;
 
 /* Bytes of replies from one primary, beyond the size of the largest item. A step whose reply would
  * exceed them, or the budget (budget.h), is executed, and gets OUTCOME_REPLY_TOO_LARGE. That
- * spares a reply with outq.is_kept. */
+ * spares a reply with outq.is_kept. The first reply, which may be a DUMP, can have CONN_PAYLOAD_MAX. */
 #define TXN_REPLIES_MAX ((size_t)128 << 20)
 
 /* Bytes of a long step or reply that are copied in one turn. */

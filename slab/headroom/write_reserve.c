@@ -229,6 +229,8 @@ pages_accessible(const struct store *st)
 		return all - all / 4;
 	if (!memory_ceiling_has_room(st))
 		return all;
+	if (!load_relaxed(&st->had_uncommon_item))
+		return all + (uint32_t)(st->options.item_size_common >> st->page_shift);
 	return all + (uint32_t)(st->options.item_size_ceiling >> st->page_shift);
 }
 

@@ -256,8 +256,8 @@ accepts(struct structure *s, size_t bytes)
 {
 	if (structure_has_failed(s))
 		return false;
-	if (unlikely(bytes > s->store->options.item_size_max + ENTRY_ALLOWANCE) &&
-	    (!item_was_accepted() || bytes > s->store->options.item_size_ceiling + ENTRY_ALLOWANCE))
+	if (unlikely(bytes > s->store->options.item_size_common + ENTRY_ALLOWANCE) &&
+	    !item_admit_uncommon(s->store, bytes - ENTRY_ALLOWANCE))
 		s->failure = STRUCTURE_ENTRY_TOO_LARGE;
 	return !structure_has_failed(s);
 }

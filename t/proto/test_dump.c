@@ -20,7 +20,7 @@ decodes(struct slice body, struct slice *string)
 {
 	struct dump_string found;
 
-	if (dump_parse(sealed(body), &found) != DUMP_OK)
+	if (dump_find_string(body, &found) != DUMP_OK)
 		return false;
 	cr_assert_leq(found.size, sizeof(decoded));
 	*string = slice_of(decoded, found.size);
@@ -91,8 +91,8 @@ Test(dump, tells_other_types_from_damage)
 	const struct slice set = sealed(SLICE_LITERAL("\x02\x01\x01x"));
 	struct dump_string string;
 
-	cr_assert_eq(dump_parse(set, &string), DUMP_NOT_A_STRING);
+	cr_assert_eq(dump_find_string(slice_of(set.ptr, 4), &string), DUMP_NOT_A_STRING);
+	cr_assert_eq(dump_checksum(0, set), 0);
 	payload[3] ^= 1;
-	cr_assert_eq(dump_parse(set, &string), DUMP_BAD_CHECKSUM);
-	cr_assert_eq(dump_parse(slice_of(payload, 9), &string), DUMP_BAD_CHECKSUM);
+	cr_assert_neq(dump_checksum(0, set), 0);
 }

@@ -48,6 +48,7 @@ SCRIPT_TESTS += t/resp/fan_out.py
 
 CRITERION_UNIT += t/resp/test_flush
 SCRIPT_TESTS += t/resp/flush.py
+SCRIPT_TESTS += t/resp/large_payloads.py
 
 SCRIPT_TESTS += t/resp/own_writes.py t/resp/sentinel_faults.py t/resp/sentinel_replies.py
 

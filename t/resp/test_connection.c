@@ -11,6 +11,8 @@
 
 #define TEXT(s) slice_of_string(s)
 
+static bool has_profile;
+
 /* A new connection gets REQUEST byte by byte, and another gets it at once. */
 static void
 expect_first(const char *request, const char *reply, bool closes)
@@ -18,6 +20,7 @@ expect_first(const char *request, const char *reply, bool closes)
 	struct talk *t = talk_new(0);
 	struct speaker *slow = talk_client(t, 0), *fast = talk_client(t, 0);
 
+	talk_machine(t, 0)->settings.profile = has_profile ? PROFILE_REDIS : PROFILE_CACHE;
 	for (size_t i = 0; request[i] != '\0'; i++)
 		talk_send(slow, slice_of(request + i, 1));
 	HEAR(slow, reply);
@@ -51,6 +54,42 @@ Test(connection, recognition)
 	expect_first("PINGS\r\n", "ERROR\r\n", false);
 }
 
+Test(connection, recognition_under_the_profile)
+{
+	static const char *const dialogues[][2] = {
+	    {"set a 1\nget a\n", "+OK\r\n$1\r\n1\r\n"},
+	    {"set a 1 ex 10\r\n", "+OK\r\n"},
+	    {"set \"a 1 2 3\" v\r\n", "+OK\r\n"},
+	    {"\xef\xbb\xbf\r\n\n  Set\ta 1\r\n", "+OK\r\n"},
+	    {"\"set\" \"a\" \"1\"\r\n", "+OK\r\n"},
+	    {"\r\n*1\r\n$4\r\nPING\r\n", "+PONG\r\n"},
+	    {"hset h f v\r\ndel h\r\n", ":1\r\n:1\r\n"},
+	    {"incr c\r\ndel c\r\n", ":1\r\n:1\r\n"},
+	    {"append k 12\r\ndel k\r\n", ":2\r\n:1\r\n"},
+	    {"touch a b\r\n", ":0\r\n"},
+	    {"sort_ro a\r\n", "*0\r\n"},
+	    {"watch a\r\n", "+OK\r\n"},
+	    {"config get nothing\r\n", "*0\r\n"},
+	    {"GET k\r\n", "$-1\r\n"},
+	    {"get k\r\nPING\r\n", "END\r\nERROR\r\n"},
+	    {"set k 0 -1 4\r\nping\r\n", "STORED\r\n"},
+	    {"set k 0 0 2000000000\r\nping\r\n", "SERVER_ERROR object too large for cache\r\n"},
+	    {"append k 0 0 1 noreply\r\nx\r\nmn\r\n", "MN\r\n"},
+	    {"incr c 18446744073709551615\r\n", "NOT_FOUND\r\n"},
+	    {"touch a 10\r\n", "NOT_FOUND\r\n"},
+	    {"config get cluster\r\nmn\r\n", "ERROR\r\nMN\r\n"},
+	    {"delete a\r\n", "NOT_FOUND\r\n"},
+	    {"nonsense\r\n", "ERROR\r\n"},
+	};
+
+	has_profile = true;
+	for (size_t i = 0; i < sizeof(dialogues) / sizeof(dialogues[0]); i++)
+		expect_first(dialogues[i][0], dialogues[i][1], false);
+	expect_first("quit\r\n", "", true);
+	expect_first("GET / HTTP/1.1\r\n\r\nPING\r\n", "", true);
+	has_profile = false;
+}
+
 Test(connection, http_executes_nothing)
 {
 	expect_first("POST / HTTP/1.1\r\nHost: x\r\n\r\nPING\r\n", "", true);
@@ -80,8 +119,10 @@ Test(connection, errors)
 	HEAR(s, "-ERR key is longer than 65536 bytes\r\n");
 	talk_send_words(s, (struct slice[]){TEXT("GET"), {key, sizeof(key) - 1}}, 2);
 	HEAR(s, "$-1\r\n");
-	talk_send(s, TEXT("*1\r\n$67108865\r\n"));
+	talk_send(s, TEXT("*1\r\n$600000000\r\n"));
 	HEAR(s, "-ERR Protocol error: invalid bulk length\r\n");
+	cr_assert_not(talk_is_closed(s), "the client can finish its write");
+	conn_end_of_input(s->c);
 	cr_assert(talk_is_closed(s));
 	talk_free(t);
 }

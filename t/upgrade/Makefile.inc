@@ -30,7 +30,7 @@ SCRIPT_TESTS += \
 	t/upgrade/stored_cluster.py \
 	t/upgrade/stored_samples.py \
 	t/upgrade/dense.py \
-	t/upgrade/renames.py \
+	t/upgrade/renames.py t/upgrade/cursors_and_sizes.py \
 	t/upgrade/string_edits.py \
 	t/upgrade/trees.py \
 	t/upgrade/zones.py

@@ -8,6 +8,7 @@
 #include "server/membership/impl.h"
 #include "server/membership/restart/recovery.h"
 #include "server/membership/upgrade/downgrade.h"
+#include "slab/item_limit.h"
 
 /* ---------------------------------------------------------------- the state */
 
@@ -168,6 +169,9 @@ compat_ask_0_4(struct worker *w, bool writes, char *why)
 void
 compat_link_up(struct link *l)
 {
+	struct worker *w = link_worker(l);
+
+	store_restrict_item_size(w->store, links_have_older(w, FRAME_VERSION_0_5, true));
 	(void)send_state(l, compat_state(link_worker(l)->cluster->cluster));
 }
 

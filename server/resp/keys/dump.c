@@ -1,10 +1,14 @@
 /* server/resp/keys/dump.c: DUMP and RESTORE. proto/resp/dump.h describes the payload. */
 #include "proto/resp/dump.h"
 
+#include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
+#include "server/core/busy.h"
 #include "server/core/compat.h"
 #include "server/core/conn.h"
+#include "server/exec/count.h"
 #include "server/push/notify.h"
 #include "server/resp/item.h"
 #include "server/resp/keys/expiry.h"
@@ -19,40 +23,76 @@
 
 #define CHECKED_AT_ONCE ((size_t)64 << 10) /* bytes of a payload */
 
-struct payload {
-	struct conn *conn;
+#define STRING_AT_ONCE ((size_t)1 << 20) /* bytes of a string in the store */
+
+/* The CPU time to decompress or copy the longest element of a structure. */
+#define ELEMENT_MS 10000u
+
+struct string_dump {
+	struct slices_task task; /* the first member */
+	struct target target;
+	struct snapshot value;
+	size_t checked; /* bytes of VALUE */
 	uint64_t crc;
 };
 
 static bool
-write_part(void *context, struct slice part)
+check_part(void *context, struct slice part)
 {
-	struct payload *payload = context;
+	uint64_t *crc = context;
 
-	payload->crc = dump_checksum(payload->crc, part);
-	resp_raw(payload->conn, part);
+	*crc = dump_checksum(*crc, part);
 	return true;
 }
 
-static void
-reply_payload(const struct snapshot *s, const struct target *t)
+static bool
+dump_string_step(struct slices_task *task)
 {
-	struct payload payload = {.conn = t->conn};
+	struct string_dump *d = (struct string_dump *)task;
+	struct store_view *view = &d->value.view;
+	struct conn *c = d->target.conn;
 	char head[DUMP_HEAD_MAX], tail[DUMP_TAIL_SIZE];
-	const size_t head_len = (size_t)(dump_write_head(head, s->view.size) - head);
+	const size_t head_len = (size_t)(dump_write_head(head, view->size) - head);
+	const size_t left = view->size - d->checked;
+	const size_t n = view->pin != NULL ? MIN(left, STRING_AT_ONCE) : left;
 
-	resp_bulk_head(t->conn, head_len + s->view.size + sizeof(tail));
-	(void)write_part(&payload, slice_of(head, head_len));
-	(void)snapshot_visit(s, t, 0, s->view.size, write_part, &payload);
-	(void)dump_write_tail(tail, DUMP_FOR_REDIS_5, payload.crc);
-	resp_raw(t->conn, slice_of(tail, sizeof(tail)));
-	resp_raw(t->conn, SLICE_LITERAL("\r\n"));
+	if (d->checked == 0)
+		d->crc = dump_checksum(0, slice_of(head, head_len));
+	(void)snapshot_visit(&d->value, &d->target, d->checked, n, check_part, &d->crc);
+	d->checked += n;
+	if (n < left)
+		return true;
+	item_count_read(&d->target, true);
+	resp_bulk_head(c, head_len + view->size + sizeof(tail));
+	resp_raw(c, slice_of(head, head_len));
+	if (view->pin != NULL)
+		outq_pin(&c->out, &c->worker->source, view->pin, view->size);
+	else
+		resp_raw(c, slice_of(view->value, view->size));
+	view->pin = NULL;
+	(void)dump_write_tail(tail, DUMP_FOR_REDIS_5, d->crc);
+	resp_raw(c, slice_of(tail, sizeof(tail)));
+	resp_raw(c, SLICE_LITERAL("\r\n"));
+	return false;
+}
+
+static void
+dump_string_free(struct slices_task *task)
+{
+	struct string_dump *d = (struct string_dump *)task;
+
+	snapshot_release(&d->value, &d->target);
+	free(d);
 }
 
 struct dump {
 	struct object_cursor cursor;
 	uint64_t crc, len;
+	uint32_t sent; /* bytes of k->notes, which can hold a large element */
+	bool is_done;
 };
+
+static_assert(sizeof(struct dump) <= COLLECTION_STATE_MAX, "it is the state of a body");
 
 /* The oldest version that has the encoding. */
 static enum dump_version
@@ -64,24 +104,41 @@ version_of(const struct structure *s)
 }
 
 static void
+dump_some(struct collection *k, struct dump *d)
+{
+	struct slice part;
+
+	if (d->sent == k->notes->len) {
+		k->notes->len = d->sent = 0;
+		busy_expect(k->conn->worker, ELEMENT_MS);
+		d->is_done = object_write(&d->cursor, &k->s, k->budget, k->notes);
+		busy_expect(k->conn->worker, 0);
+	} else {
+		structure_spend(&k->s, STRING_AT_ONCE);
+	}
+	if (k->notes->len == 0)
+		return;
+	part = slice_of(k->notes->data + d->sent, MIN(k->notes->len - d->sent, STRING_AT_ONCE));
+	d->crc = dump_checksum(d->crc, part);
+	d->len += part.len;
+	d->sent += (uint32_t)part.len;
+	resp_raw(k->conn, part);
+}
+
+static void
 dump_structure(struct collection *k, void *state)
 {
 	struct dump *d = state;
 	char tail[DUMP_TAIL_SIZE];
-	bool is_done = false;
 
 	if (!k->s.found) {
 		resp_null(k->conn);
 		return;
 	}
-	while (!is_done) {
-		if (collection_pause(k))
+	while (!d->is_done || d->sent < k->notes->len) {
+		if (collection_pause(k) || k->notes->failed)
 			return;
-		is_done = object_write(&d->cursor, &k->s, k->budget, k->notes);
-		d->crc = dump_checksum(d->crc, buffer_bytes(k->notes));
-		d->len += k->notes->len;
-		resp_raw(k->conn, buffer_bytes(k->notes));
-		k->notes->len = 0;
+		dump_some(k, d);
 	}
 	(void)dump_write_tail(tail, version_of(&k->s), d->crc);
 	resp_raw(k->conn, slice_of(tail, sizeof(tail)));
@@ -93,24 +150,28 @@ dump_structure(struct collection *k, void *state)
 void
 resp_exec_dump(const struct resp_call *call)
 {
-	struct snapshot s;
-	struct target t;
+	static const struct dump start = {.cursor.is_for_dump = true};
+	struct string_dump *d = malloc(sizeof(*d));
 
-	target_of(&t, call, 0);
-	snapshot_read(&s, &t, target_access(&t));
-	if (s.view.type != STORE_STRING) {
-		const struct dump d = {.cursor.is_for_dump = true};
-
-		snapshot_release(&s, &t);
-		collection_read(call, STORE_STRING, dump_structure, &d, sizeof(d));
+	if (d == NULL) {
+		resp_memory_error(call->conn);
 		return;
 	}
-	item_count_read(&t, s.found);
-	if (s.found)
-		reply_payload(&s, &t);
-	else
-		resp_null(t.conn);
-	snapshot_release(&s, &t);
+	d->task = (struct slices_task){dump_string_step, dump_string_free};
+	d->checked = 0;
+	target_of(&d->target, call, 0);
+	snapshot_read(&d->value, &d->target, target_access(&d->target));
+	if (d->value.found && d->value.view.type == STORE_STRING) {
+		slices_run_task(call, &d->task);
+		return;
+	}
+	if (d->value.found) {
+		collection_read(call, STORE_STRING, dump_structure, &start, sizeof(start));
+	} else {
+		item_count_read(&d->target, false);
+		resp_null(call->conn);
+	}
+	dump_string_free(&d->task);
 }
 
 /* ---------------------------------------------------------------- RESTORE
@@ -214,46 +275,127 @@ reply_result(struct conn *c, enum store_result result)
 		resp_ok(c);
 }
 
-static void
-store_decoded(const struct restore *r)
-{
-	const struct target *t = &r->target;
-	const bool fits = r->string.size <= store_item_max(t->store);
-	char *value = fits ? malloc(r->string.size + 1) : NULL;
-
-	if (value == NULL) {
-		item_count_set(t, r->mode, fits ? STORE_NO_MEMORY : STORE_TOO_LARGE);
-		reply_result(t->conn, fits ? STORE_NO_MEMORY : STORE_TOO_LARGE);
-	} else if (dump_decode(&r->string, value)) {
-		reply_result(t->conn, store(r, value));
-	} else {
-		resp_error(t->conn, BAD_FORMAT);
-	}
-	free(value);
-}
-
-static void
-restore_string(struct restore *r, struct slice payload)
-{
-	const enum dump_result result = dump_parse(payload, &r->string);
-
-	if (result != DUMP_OK)
-		resp_error(r->target.conn, result == DUMP_BAD_CHECKSUM ? BAD_CHECKSUM : BAD_FORMAT);
-	else if (r->string.encoding == DUMP_PLAIN)
-		reply_result(r->target.conn, store(r, r->string.bytes.ptr));
-	else
-		store_decoded(r);
-}
-
-/* ---------------------------------------------------------------- RESTORE of a structure */
-
+/* A RESTORE runs in slices: it checks the payload, and then builds a string or a structure. */
 struct rebuild {
 	struct slices_task task; /* the first member */
 	struct restore restore;
 	struct slice unchecked, object;
 	uint64_t crc;
+	bool is_string;
 	struct object_builder builder;
+
+	/* For a string. */
+	char *decoded;
+	size_t decoded_len;
+	struct slice unwritten; /* to PENDING, which exists while this is not empty */
+	struct store_pending pending;
 };
+
+/* ---------------------------------------------------------------- RESTORE of a string
+ *
+ * These functions return false after the reply. */
+
+static bool
+end_string(const struct restore *r, enum store_result result)
+{
+	item_count_set(&r->target, r->mode, result);
+	reply_result(r->target.conn, result);
+	return false;
+}
+
+static bool
+find_string(struct rebuild *b)
+{
+	struct restore *r = &b->restore;
+
+	if (dump_find_string(b->object, &r->string) != DUMP_OK) {
+		resp_error(r->target.conn, BAD_FORMAT);
+		return false;
+	}
+	if (r->string.encoding == DUMP_PLAIN)
+		return true;
+	if (r->string.size > store_item_max(r->target.store))
+		return end_string(r, STORE_TOO_LARGE);
+	b->decoded = malloc(r->string.size + 1);
+	return b->decoded != NULL || end_string(r, STORE_NO_MEMORY);
+}
+
+/* After the last slice, restore.string is plain. */
+static bool
+decode_string(struct rebuild *b)
+{
+	struct dump_string *s = &b->restore.string;
+	const bool is_short = s->size <= STRING_AT_ONCE;
+
+	if (is_short ? !dump_decode(s, b->decoded)
+		     : !dump_decompress_some(s, b->decoded, &b->decoded_len, STRING_AT_ONCE)) {
+		resp_error(b->restore.target.conn, BAD_FORMAT);
+		return false;
+	}
+	progress_add(MIN(s->size, STRING_AT_ONCE));
+	if (is_short || s->bytes.len == 0) {
+		s->encoding = DUMP_PLAIN;
+		s->bytes = slice_of(b->decoded, s->size);
+	}
+	return true;
+}
+
+static bool
+begin_string(struct rebuild *b)
+{
+	const struct restore *r = &b->restore;
+	const struct target *t = &r->target;
+	struct store_head head = {.size = r->string.size};
+	enum store_result result;
+
+	if (head.size <= STRING_AT_ONCE || r->deadline == DEADLINE_PAST) {
+		reply_result(t->conn, store(r, r->string.bytes.ptr));
+		return false;
+	}
+	store_head_expire(&head, r->deadline);
+	result = store_alloc_value(t->store, &b->pending, &t->key, &head, t->tail);
+	if (result != STORE_OK)
+		return end_string(r, result);
+	b->unwritten = r->string.bytes;
+	return true;
+}
+
+static bool
+continue_string(struct rebuild *b)
+{
+	const struct target *t = &b->restore.target;
+	const size_t n = MIN(b->unwritten.len, STRING_AT_ONCE);
+	enum store_result result = store_pending_write(t->store, &b->pending, b->unwritten.ptr, n);
+	uint64_t version;
+
+	slice_advance(&b->unwritten, result == STORE_OK ? n : b->unwritten.len);
+	if (b->unwritten.len > 0)
+		return true;
+	if (result == STORE_OK) {
+		note_lookup(t->conn, &t->key);
+		notify_begin(NOTIFY_RESTORE);
+		result = store_put(t->store, &t->key, &b->pending,
+		    &(struct store_put){.mode = b->restore.mode, .any_type = true}, &version);
+		notify_end();
+	}
+	return end_string(&b->restore, result);
+}
+
+static bool
+build_string(struct rebuild *b)
+{
+	const struct dump_string *s = &b->restore.string;
+
+	if (b->unwritten.len > 0)
+		return continue_string(b);
+	if (b->decoded == NULL && !find_string(b))
+		return false;
+	if (s->encoding != DUMP_PLAIN && !decode_string(b))
+		return false;
+	return s->encoding != DUMP_PLAIN || begin_string(b);
+}
+
+/* ---------------------------------------------------------------- RESTORE of a structure */
 
 static enum structure_result
 link_structure(struct rebuild *b)
@@ -292,9 +434,7 @@ finish_rebuild(struct rebuild *b)
 		reapers_start(c->worker);
 	}
 	result = link_structure(b);
-	if (b->crc != 0)
-		resp_error(c, BAD_CHECKSUM);
-	else if (b->builder.is_unsupported)
+	if (b->builder.is_unsupported)
 		resp_error(c, BAD_FORMAT ": the type or its encoding is not supported");
 	else if (result == STRUCTURE_INVALID)
 		resp_error(c, BAD_FORMAT);
@@ -304,18 +444,30 @@ finish_rebuild(struct rebuild *b)
 		resp_ok(c);
 }
 
+/* ---------------------------------------------------------------- the slices of RESTORE */
+
 static bool
 rebuild_step(struct slices_task *task)
 {
 	struct rebuild *b = (struct rebuild *)task;
 	const size_t n = b->unchecked.len < CHECKED_AT_ONCE ? b->unchecked.len : CHECKED_AT_ONCE;
+	struct conn *c = b->restore.target.conn;
 	bool goes_on;
 
 	b->crc = dump_checksum(b->crc, slice_of(b->unchecked.ptr, n));
 	slice_advance(&b->unchecked, n);
 	progress_add(8 * n); /* for the checksum */
-	goes_on = b->unchecked.len > 0 ||
-	    (b->crc == 0 && object_build(&b->builder, &b->object, SLICE_EFFORT));
+	if (b->unchecked.len > 0)
+		return true;
+	if (b->crc != 0) {
+		resp_error(c, BAD_CHECKSUM);
+		return false;
+	}
+	if (b->is_string)
+		return build_string(b);
+	busy_expect(c->worker, ELEMENT_MS);
+	goes_on = object_build(&b->builder, &b->object, SLICE_EFFORT);
+	busy_expect(c->worker, 0);
 	if (!goes_on)
 		finish_rebuild(b);
 	return goes_on;
@@ -324,12 +476,17 @@ rebuild_step(struct slices_task *task)
 static void
 rebuild_free(struct slices_task *task)
 {
-	object_builder_fini(&((struct rebuild *)task)->builder);
-	free(task);
+	struct rebuild *b = (struct rebuild *)task;
+
+	if (b->unwritten.len > 0)
+		store_abort(b->restore.target.store, &b->pending);
+	object_builder_fini(&b->builder);
+	free(b->decoded);
+	free(b);
 }
 
 static void
-restore_structure(const struct resp_call *call, const struct restore *r, struct slice payload)
+begin_rebuild(const struct resp_call *call, const struct restore *r, struct slice payload)
 {
 	struct rebuild *b = malloc(sizeof(*b));
 	struct target *t;
@@ -341,6 +498,7 @@ restore_structure(const struct resp_call *call, const struct restore *r, struct 
 	*b = (struct rebuild){.task = {rebuild_step, rebuild_free},
 	    .restore = {.mode = r->mode, .deadline = r->deadline},
 	    .unchecked = payload,
+	    .is_string = payload.len == DUMP_TAIL_SIZE || payload.ptr[0] == RDB_TYPE_STRING,
 	    .object = slice_of(payload.ptr, payload.len - DUMP_TAIL_SIZE)};
 	t = &b->restore.target;
 	target_of(t, call, 0);
@@ -358,8 +516,8 @@ resp_exec_restore(const struct resp_call *call)
 	target_of(&r.target, call, 0);
 	if ((error = parse(call, &r)) != NULL)
 		resp_error(call->conn, "%s", error);
-	else if (payload.len > DUMP_TAIL_SIZE && payload.ptr[0] != RDB_TYPE_STRING)
-		restore_structure(call, &r, payload);
+	else if (payload.len < DUMP_TAIL_SIZE)
+		resp_error(call->conn, BAD_CHECKSUM);
 	else
-		restore_string(&r, payload);
+		begin_rebuild(call, &r, payload);
 }

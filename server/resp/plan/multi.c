@@ -80,8 +80,8 @@ static bool
 fits(const struct resp_call *call)
 {
 	const struct resp_multi *m = call->session->multi;
-	const size_t largest = conn_command_max(call->conn);
-	const size_t most = largest > MULTI_BYTES_MAX ? largest : MULTI_BYTES_MAX;
+	const size_t bytes = m->queue.len + call->cmd->resp.bytes.len;
+	size_t most;
 
 	if (m->commands == MULTI_COMMANDS_MAX)
 		return resp_refuse(
@@ -89,8 +89,9 @@ fits(const struct resp_call *call)
 	if (m->keys + resp_key_count(call) > PLAN_KEYS_MAX)
 		return resp_refuse(
 		    call, "ERR a transaction can have at most %u keys", PLAN_KEYS_MAX);
-	if (m->queue.len + call->cmd->resp.bytes.len > most)
-		return resp_refuse(call, "ERR a transaction can have at most %zu bytes", most);
+	if (bytes > MULTI_BYTES_MAX && bytes > (most = resp_command_max(call->conn, call->cmd->op)))
+		return resp_refuse(call, "ERR a transaction can have at most %zu bytes",
+		    most > MULTI_BYTES_MAX ? most : MULTI_BYTES_MAX);
 	return true;
 }
 

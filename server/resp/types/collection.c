@@ -69,6 +69,13 @@ outgrows_sharing(struct collection *k)
 	    structure_is_not_shared(&k->s);
 }
 
+/* A client cannot ask for a part of a DUMP. */
+static bool
+is_restorable_dump(const struct collection *k)
+{
+	return k->call->cmd->op == OP_RESP_DUMP && outq_bytes(&k->conn->out) <= CONN_PAYLOAD_MAX;
+}
+
 void
 collection_overrun(struct collection *k)
 {
@@ -77,7 +84,7 @@ collection_overrun(struct collection *k)
 
 	a->is_too_long = out->broken ||
 	    (outq_bytes(out) > TXN_REPLIES_MAX + store_item_max(a->target.store) &&
-		!(out->is_kept && a->is_sliced));
+		!(out->is_kept && a->is_sliced) && !is_restorable_dump(k));
 	if (a->is_too_long)
 		k->s.failure = STRUCTURE_NO_MEMORY;
 	else if (a->writes && outgrows_sharing(k))

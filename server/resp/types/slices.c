@@ -194,7 +194,8 @@ slices_begin(const struct attempt *a)
 void
 slices_run_task(const struct resp_call *call, struct slices_task *task)
 {
-	const struct attempt a = {.k = {.call = call, .conn = call->conn}, .writes = true};
+	const struct attempt a = {
+	    .k = {.call = call, .conn = call->conn}, .writes = (call->row->flags & CMD_WRITE) != 0};
 	bool goes_on;
 
 	if (call->conn->state == CONN_REPORT && slices_adopt(&a, "")) {

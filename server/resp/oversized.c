@@ -1,0 +1,106 @@
+/* server/resp/oversized.c: refuses a command that is too large while it is still arriving.
+ *
+ * The parser's own limit is that of Redis, and closes the connection. Below it, a command that
+ * cannot succeed here gets an error, and its arguments are dropped as they come. Each of them is a
+ * parse error without a reply, whose data is swallowed.
+ */
+#include <sys/param.h>
+
+#include "base/machine.h"
+#include "base/number.h"
+#include "server/core/worker.h"
+#include "server/link/link.h"
+#include "server/resp/impl.h"
+#include "server/stats/process.h"
+#include "slab/item_limit.h"
+
+/* A payload lies in the input, in its plan and in the plan's step while the item is built. */
+#define RESTORE_COPIES 4u
+
+/* These bytes of a command contain its name and its key. */
+#define HEAD_BYTES ((size_t)128 << 10)
+
+size_t
+resp_command_max(const struct conn *c, unsigned op)
+{
+	const size_t most = MAX(INPUT_MAX, c->worker->server->limits.item_size_max + INPUT_SLACK);
+	const size_t memory = store_limit(c->worker->store);
+
+	return op == OP_RESP_RESTORE ? MAX(most, MIN(memory, CONN_PAYLOAD_MAX)) : most;
+}
+
+/* Returns the error for a command of at least SIZE bytes, of which WINDOW has arrived, or NULL. */
+static const char *
+refusal_of(const struct conn *c, struct slice window, size_t size)
+{
+	unsigned op = OP_RESP_INVALID;
+	struct slice key;
+	bool restores;
+
+	(void)resp_parse_head(slice_of(window.ptr, MIN(window.len, HEAD_BYTES)), &op, &key);
+	restores = op == OP_RESP_RESTORE;
+	if (size > resp_command_max(c, op))
+		return restores
+		    ? "-OOM the payload is larger than 'maxmemory' (--memory-limit)\r\n"
+		    : "-ERR the command is larger than 64 MiB and than --max-item-size\r\n";
+	if (process_resident() + (restores ? RESTORE_COPIES : 1) * size - window.len >
+	    machine_memory_at_start())
+		return "-OOM the machine has too little memory left for a command of this size\r\n";
+	return NULL;
+}
+
+/* A client that expects no reply could only take the error for that of another command. */
+enum parse_result
+resp_check_size(struct conn *c, struct slice window, struct command *cmd, struct parse_error *error)
+{
+	struct worker *w = c->worker;
+	struct slice count;
+	const char *refusal;
+	uint64_t argc;
+
+	if (cmd->need <= INPUT_MAX || c->inner)
+		return PARSE_MORE;
+	/* No link comes up when the last older node is removed. */
+	store_restrict_item_size(w->store, links_have_older(w, FRAME_VERSION_0_5, true));
+	if ((refusal = refusal_of(c, window, cmd->need)) == NULL)
+		return PARSE_MORE;
+	slice_advance(&window, 1);
+	count = slice_take_until(&window, '\r');
+	if (!number_parse_u64(count, &argc))
+		panic("an array parses in two ways");
+	cmd->used = count.len + sizeof("*\r\n") - 1;
+	cmd->resp.argc = (uint32_t)argc;
+	*error = (struct parse_error){
+	    .reply = slice_of_string(refusal), .oversized = true, .close = c->session->mutes != 0};
+	return PARSE_ERROR;
+}
+
+enum parse_result
+resp_drop_argument(const struct conn *c, struct command *cmd, struct parse_error *error)
+{
+	struct slice line = cmd->resp.bytes;
+	uint64_t len;
+
+	ASSERT(c->session->dropped > 0);
+	cmd->resp.argc = c->session->dropped - 1;
+	if (slice_take_prefix(&line, "$") &&
+	    number_parse_u64(slice_take_until(&line, '\r'), &len) && len <= INT32_MAX)
+		*error = (struct parse_error){.reply = SLICE_LITERAL(""), .swallow = len + 2};
+	else
+		*error = (struct parse_error){
+		    .reply = SLICE_LITERAL("-ERR Protocol error: invalid bulk length\r\n"),
+		    .close = true};
+	return PARSE_ERROR;
+}
+
+void
+resp_reject(struct conn *c, const struct command *cmd, const struct parse_error *error)
+{
+	resp_raw(c, error->reply);
+	if (error->close)
+		return;
+	c->session->dropped = cmd->resp.argc;
+	c->session->refused = true;
+	c->session->progress = (struct resp_progress){0};
+	resp_upload_end(c);
+}
