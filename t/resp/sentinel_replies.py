@@ -153,6 +153,7 @@ class Sentinel(unittest.TestCase):
                         "CLIENT TRACKING ON BCAST|SUBSCRIBE +switch-master|PSUBSCRIBE *").split("|"):
             self.assertNotIsInstance(c.call(*command.split()), Error, command)
         self.assertEqual(app.pipeline([["AUTH", "secret"], ["SET", "k", "v"], ["FLUSHALL"], ["PUBLISH", "news", "x"]]), ["OK"] * 3 + [0])
+        self.assertRegex(app.call("CLIENT", "TRACKING", "ON", "BCAST", "REDIRECT", c.call("CLIENT", "ID")), "does not exist")
         self.assertIn(b"tracking_clients:0", app.call("INFO", "clients"))
         self.assertEqual(c.call(*ADDRESS), [b"127.0.0.1", b"%d" % server.port])
         for command in "INFO|CLIENT LIST|CLIENT KILL TYPE normal|ACL LIST|ACL WHOAMI|COMMAND|PUBLISH a b|SENTINEL FAILOVER mymaster".split("|"):
@@ -161,6 +162,13 @@ class Sentinel(unittest.TestCase):
         self.assertEqual(c.pipeline([["AUTH", "secret"], ["ACL", "WHOAMI"], ["RESET"], ["CLIENT", "GETREDIR"]]), ["OK", b"default", "RESET", -1])
         self.assertRegex(c.call("INFO"), "^NOAUTH")
         self.assertIn("requires --sentinel-port", run("--check-config", "--sentinel-anonymous")[1])
+
+    def test_a_sentinel_does_not_show_which_prefixes_are_tracked(self):
+        port, bcast = self.serve().port, ["CLIENT", "TRACKING", "ON", "BCAST", "PREFIX"]
+        for client in range(16):
+            self.assertEqual(self.connect(port).pipeline([[*bcast, f"{client}:{i}:"] for i in range(256)]), ["OK"] * 256)
+        self.assertRegex(self.connect(port).call(*bcast, "other"), "too many different prefixes")
+        self.assertEqual(self.connect().pipeline([[*bcast, "0:0:"], [*bcast, "other"]]), ["OK"] * 2)
 
     def test_limits_of_subscriptions(self):
         self.serve()

@@ -154,7 +154,8 @@ check_prefix(struct conn *c, struct slice prefix)
 		resp_error(c, "ERR prefix is longer than %u bytes", KEY_HEAD_MAX);
 		return false;
 	}
-	return load_relaxed(&c->worker->server->client_tracking.prefixes) < PREFIXES_OF_NODE_MAX ||
+	return is_sentinel(c) ||
+	    load_relaxed(&c->worker->server->client_tracking.prefixes) < PREFIXES_OF_NODE_MAX ||
 	    broadcast_has(tracking_worker_of(c->worker), prefix) ||
 	    refuse(c, "ERR too many different prefixes are tracked");
 }

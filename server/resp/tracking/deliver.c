@@ -224,16 +224,17 @@ tracker_report_broken(struct tracker *t)
 
 /* ---------------------------------------------------------------- recipients */
 
-/* Another thread than W's must hold w->conns_lock. */
+/* A sentinel and its node do not find each other's clients: those of the sentinel may be anonymous,
+ * and must learn no key. Another thread than W's must hold w->conns_lock. */
 static struct conn *
-client_of(const struct worker *w, uint64_t id)
+client_of(const struct worker *w, uint64_t id, bool at_sentinel)
 {
 	struct conn *c;
 
 	TAILQ_FOREACH(c, &w->conns, all)
 		if (c->session != NULL && c->session->id == id)
-			break;
-	return c;
+			return (c->session->port == PORT_SENTINEL) == at_sentinel ? c : NULL;
+	return NULL;
 }
 
 bool
@@ -242,11 +243,8 @@ recipient_is_at_sentinel(const struct server *server, uint64_t id)
 	bool is_found = false;
 
 	for (uint32_t i = 0; !is_found && i < server->worker_count; i++) {
-		const struct conn *c;
-
 		lock_take(&server->workers[i]->conns_lock);
-		c = client_of(server->workers[i], id);
-		is_found = c != NULL && c->session->port == PORT_SENTINEL;
+		is_found = client_of(server->workers[i], id, true) != NULL;
 		lock_release(&server->workers[i]->conns_lock);
 	}
 	return is_found;
@@ -259,7 +257,7 @@ recipient_find(const struct server *server, struct recipient *to)
 
 	for (uint32_t i = 0; to->id != 0 && c == NULL && i < server->worker_count; i++) {
 		lock_take(&server->workers[i]->conns_lock);
-		if ((c = client_of(server->workers[i], to->id)) != NULL)
+		if ((c = client_of(server->workers[i], to->id, false)) != NULL)
 			store_relaxed(&c->session->is_recipient, true);
 		lock_release(&server->workers[i]->conns_lock);
 		to->worker = i;
@@ -277,7 +275,7 @@ recipient_of(struct tracking_worker *tw, uint64_t id)
 
 	if (s != NULL)
 		return s->tracker;
-	if (id == tw->departed || (c = client_of(tw->worker, id)) == NULL) {
+	if (id == tw->departed || (c = client_of(tw->worker, id, false)) == NULL) {
 		tw->departed = id;
 		return NULL;
 	}
