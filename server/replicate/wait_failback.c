@@ -102,6 +102,7 @@ void
 wait_failback_gather(struct conn *c, uint32_t writer)
 {
 	const struct cluster_worker *cw = c->worker->cluster;
+	uint32_t serving = 0;
 
 	if (c->inner)
 		return;
@@ -110,7 +111,9 @@ wait_failback_gather(struct conn *c, uint32_t writer)
 	for (unsigned i = 0; i < topology_count(cw->topology); i++) {
 		const struct link *l = link_to(c->worker, i);
 
-		if (l != NULL && !serves_keys(topology_node(cw->topology, i)))
-			write_tracking_abandon(c, link_write_bit(l));
+		if (l != NULL && serves_keys(topology_node(cw->topology, i)))
+			serving |= link_write_bit(l);
 	}
+	/* The rest includes a link that has broken in this turn, and is not closed yet. */
+	write_tracking_abandon(c, ~serving);
 }

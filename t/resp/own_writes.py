@@ -110,6 +110,22 @@ def a_hang():
 
 
 @full_story
+def waits_that_end_as_the_link_breaks():
+    with voting.Nodes(3, [*DURABLE, "--peer-timeout=1500"], state=False) as cluster:
+        primary, *others = roles(cluster)
+        wait_confirming(others)
+        clients = [(connect(node), timeout) for node in others for timeout in range(1400, 1700, 5)]
+        assert {c.call("SET", "k", "unconfirmed") for c, _ in clients} == {"OK"}
+        with voting.paused(primary.pid, voting.keeper_of(primary)):
+            for c, timeout in clients:
+                c.send("WAIT", 1, timeout)
+            assert {c.read() for c, _ in clients} == {0}
+            wait_confirming(others)
+            failed = [timeout for c, timeout in clients if c.pipeline([["SET", "k", "v"], ["WAIT", 1, 20000]]) != ["OK", 1]]
+            assert not failed, failed
+
+
+@full_story
 def without_failover_reads_outlast_the_primary():
     with voting.Nodes(2, PROFILE, votes=False) as cluster:
         primary, replica = roles(cluster)
@@ -119,4 +135,5 @@ def without_failover_reads_outlast_the_primary():
             assert c.call("GET", "k") == b"v"
 
 
-voting.run([a_stall_and_a_crash, a_stop_and_a_failback, a_hang, without_failover_reads_outlast_the_primary], __doc__)
+voting.run([a_stall_and_a_crash, a_stop_and_a_failback, a_hang, waits_that_end_as_the_link_breaks,
+            without_failover_reads_outlast_the_primary], __doc__)
