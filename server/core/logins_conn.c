@@ -56,6 +56,16 @@ conn_set_user(struct conn *c, struct slice name)
 	return user != NULL;
 }
 
+/* Under Redis' rules, SUBSCRIBE has USER_WATCH too, but gives no right to memcached's `watch`. */
+static bool
+may_watch(const struct conn *c, const struct user *user)
+{
+	if (user == NULL)
+		return false;
+	return c->protocol == PROTOCOL_RESP ? user_has(user, USER_WATCH)
+					    : user_shares(user, USER_WATCH);
+}
+
 /* C follows the list USERS. A client that is not in it any more is hung up on, and so is one that watches others and may not. */
 static void
 follow(struct conn *c, const struct users *users)
@@ -68,7 +78,7 @@ follow(struct conn *c, const struct users *users)
 	}
 	user = users_find(users, old->name);
 	if ((user == NULL && !slice_is(old->name, USER_ANYBODY)) ||
-	    (user_has(old, USER_WATCH) && (user == NULL || !user_has(user, USER_WATCH)))) {
+	    (may_watch(c, old) && !may_watch(c, user))) {
 		conn_close(c, CONN_NORMAL);
 		worker_queue_turn(c->worker, c);
 	}
