@@ -143,6 +143,9 @@ resp_key_access(unsigned op, const struct slice *argv, uint32_t argc, uint32_t k
 		return access_of_set(argv, argc);
 	if (op == OP_RESP_BITFIELD)
 		return access_of_bitfield(argv, argc);
+	/* Valkey lets a reader use the options too, although they can delete fields. */
+	if (op == OP_RESP_HGETEX && argc > 2 && resp_word_is(argv[2], "fields"))
+		return KEY_ACCESS_READ;
 	if (all & ACCESS)
 		access |= KEY_ACCESS_READ;
 	if (all & (UPDATE | INSERT | DELETE))
