@@ -2,14 +2,19 @@
  *
  * A proof is the HMAC of the link's frame key under the user's password hash, so it is of no use on
  * another link. The node keeps the proofs, and checks one again when that user's hash has changed.
+ *
+ * From FRAME_VERSION_0_5 on, a command with a new name is proved like a user. Its name is
+ * COMMAND_MARK and the original name, and its secret is the new name.
  */
 #include "server/link/sidecar.h"
 
 #include <endian.h>
 #include <openssl/crypto.h>
 #include <openssl/hmac.h>
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "auth/acl.h"
 #include "auth/password.h"
 #include "auth/selector.h"
 #include "base/buffer.h"
@@ -17,6 +22,9 @@
 #include "server/core/logins.h"
 #include "server/link/impl.h"
 #include "server/settings/settings.h"
+
+#define COMMAND_MARK " " /* which no user's name has */
+#define RENAMES_MAX  512u
 
 struct user_name {
 	uint8_t len;
@@ -54,12 +62,12 @@ set_name(struct user_name *name, struct slice bytes)
 
 /* A user without a password has no proof. */
 static bool
-make_proof(const struct user *user, uint64_t link_key, unsigned char mac[HANDSHAKE_MAC])
+make_proof(struct slice secret, uint64_t link_key, unsigned char mac[HANDSHAKE_MAC])
 {
 	const uint64_t key = htole64(link_key);
 
-	return user->hash.len > 0 &&
-	    HMAC(EVP_sha256(), user->hash.ptr, (int)user->hash.len, (const unsigned char *)&key,
+	return secret.len > 0 &&
+	    HMAC(EVP_sha256(), secret.ptr, (int)secret.len, (const unsigned char *)&key,
 		sizeof(key), mac, NULL) != NULL;
 }
 
@@ -100,7 +108,7 @@ proof_holds(const struct link *l, struct user_proof *proof, const struct user *u
 
 	if (slice_is(user->hash, proof->hash))
 		return proof->holds;
-	if (user->hash.len >= sizeof(proof->hash) || !make_proof(user, l->in.key, mac))
+	if (user->hash.len >= sizeof(proof->hash) || !make_proof(user->hash, l->in.key, mac))
 		return false;
 	*(char *)mempcpy(proof->hash, user->hash.ptr, user->hash.len) = '\0';
 	proof->holds = CRYPTO_memcmp(mac, proof->mac, sizeof(mac)) == 0;
@@ -150,6 +158,44 @@ link_permits(const struct link *l, struct slice name, unsigned permissions, stru
 	return user == NULL || user_has_item(user, permissions, key);
 }
 
+/* New names do not change while the process runs, so a proof that holds is not checked again. */
+static bool
+has_proved_name(const struct link *l, const struct acl_rename *r)
+{
+	unsigned char mac[HANDSHAKE_MAC];
+
+	for (unsigned i = 0; l->users != NULL && i < l->users->count; i++) {
+		struct user_proof *proof = &l->users->proofs[i];
+		struct slice name = name_of(&proof->name);
+
+		if (!slice_take_prefix(&name, COMMAND_MARK) || !slice_is(name, r->original))
+			continue;
+		if (!proof->holds && make_proof(slice_of_string(r->name), l->in.key, mac))
+			proof->holds = CRYPTO_memcmp(mac, proof->mac, sizeof(mac)) == 0;
+		return proof->holds;
+	}
+	return false;
+}
+
+bool
+link_lacks_name(const struct link *l, const char *commands)
+{
+	const struct user_list *list = l->worker->users;
+	const struct acl_rename *r;
+
+	if (l->role != HANDSHAKE_SIDECAR || list == NULL)
+		return false;
+	for (size_t i = 0; (r = acl_rename_at(&list->users.renames, i)) != NULL; i++) {
+		if (r->name[0] == '\0')
+			continue;
+		for (struct slice rest = slice_of_string(commands); rest.len > 0;)
+			if (slice_is(slice_take_until(&rest, ' '), r->original) &&
+			    !has_proved_name(l, r))
+				return true;
+	}
+	return false;
+}
+
 static bool
 take_proof(struct slice *body, struct user_proof *proof)
 {
@@ -171,7 +217,7 @@ link_on_users(struct link *l, const struct frame *frame)
 	unsigned count = 0;
 
 	for (struct slice rest = body; rest.len > 0; count++)
-		if (count == SIDECAR_USERS_MAX || !take_proof(&rest, &proof))
+		if (count == SIDECAR_USERS_MAX + RENAMES_MAX || !take_proof(&rest, &proof))
 			return false;
 	if ((users = calloc(1, sizeof(*users) + count * sizeof(proof))) == NULL)
 		return false;
@@ -208,22 +254,42 @@ link_is_first(const struct link *l)
 
 /* ---------------------------------------------------------------- at a sidecar */
 
+static void
+append_proof(struct buffer *body, const struct link *l, struct slice name, struct slice secret)
+{
+	unsigned char mac[HANDSHAKE_MAC];
+
+	if (!make_proof(secret, l->out.key, mac))
+		return;
+	buffer_append_counted(body, name);
+	buffer_append_counted(body, slice_of((const char *)mac, sizeof(mac)));
+}
+
+static void
+append_renames(struct buffer *body, const struct link *l, const struct buffer *renames)
+{
+	const struct acl_rename *r;
+	char name[sizeof(COMMAND_MARK) + sizeof(r->original)];
+
+	for (size_t i = 0; i < RENAMES_MAX && (r = acl_rename_at(renames, i)) != NULL; i++) {
+		(void)snprintf(name, sizeof(name), COMMAND_MARK "%s", r->original);
+		append_proof(body, l, slice_of_string(name), slice_of_string(r->name));
+	}
+}
+
 void
 link_prove_users(struct link *l)
 {
 	const struct user_list *list = l->worker->users;
-	unsigned char mac[HANDSHAKE_MAC];
 	struct buffer body = {0};
 
 	ASSERT(l->outgoing && link_up(l));
 	if (list == NULL)
 		return;
-	for (unsigned i = 0; i < list->users.count && i < SIDECAR_USERS_MAX; i++) {
-		if (!make_proof(&list->users.list[i], l->out.key, mac))
-			continue;
-		buffer_append_counted(&body, list->users.list[i].name);
-		buffer_append_counted(&body, slice_of((const char *)mac, sizeof(mac)));
-	}
+	for (unsigned i = 0; i < list->users.count && i < SIDECAR_USERS_MAX; i++)
+		append_proof(&body, l, list->users.list[i].name, list->users.list[i].hash);
+	if (link_version(l) >= FRAME_VERSION_0_5)
+		append_renames(&body, l, &list->users.renames);
 	if (body.failed || !link_write(l, FRAME_SIDECAR, SIDECAR_USERS, 0, buffer_bytes(&body)))
 		link_break(l, "no buffer space to send the users");
 	buffer_fini(&body);

@@ -85,6 +85,10 @@ bool link_copy_user(const struct link *l, struct slice name, struct user **user)
  * begin with KEY. */
 bool link_permits(const struct link *l, struct slice name, unsigned permissions, struct slice key);
 
+/* Whether one of COMMANDS, as in "keys scan", has a new name here that the sidecar of L has not
+ * proved to know. Its clients can then use the original name, and many frames do not show the name. */
+bool link_lacks_name(const struct link *l, const char *commands);
+
 /* The name in the last SIDECAR_AS of L. */
 struct slice link_actor(const struct link *l);
 
@@ -99,7 +103,7 @@ bool link_is_first(const struct link *l);
 
 /* ---------------------------------------------------------------- at a sidecar */
 
-/* Sends the proofs for the worker's users. */
+/* Sends the proofs for the worker's users, and for its new names of commands. */
 void link_prove_users(struct link *l);
 
 /* The next frames on L are for the client of C. Does nothing unless this is a sidecar with users. */

@@ -33,7 +33,8 @@ USERS = {
 WRAPPERS = "+multi +exec +eval"
 ACL = "".join(f"user {name} on >pw {rules} {WRAPPERS}\n" for name, rules in USERS.items())
 FURTHER = """SET $string get; SET $string v gEt; BITFIELD $string; BITFIELD $string GET u4 0 OVERFLOW SAT; BITFIELD $string GET u4 0 SET u4 0 1
-    ZADD $zset INCR 1 a; GEORADIUS $geo 1 1 5 km STOREDIST $none; SELECT 1; SELECT 00; SELECT 0; GET EMPTY; SET EMPTY v; PING"""
+    ZADD $zset INCR 1 a; GEORADIUS $geo 1 1 5 km STOREDIST $none; SELECT 1; SELECT 00; SELECT 0; GET EMPTY; SET EMPTY v; PING
+    HGETEX $hash FIELDS 1 a"""
 CALL = "return redis.pcall(unpack(ARGV))"
 
 
@@ -41,8 +42,7 @@ def commands(known):
     chosen = [sample for sample in samples.read() if sample.protocol == "redis" and sample.keys and not sample.flushes]
     chosen += [samples.Sample(0, "redis", text.strip()) for text in FURTHER.replace("\n", ";").split(";")]
     found = []
-    # Valkey lets a user with %R~ delete fields with HGETEX.
-    for sample in (sample for sample in chosen if sample.name.encode() in known and sample.name != "hgetex"):
+    for sample in (sample for sample in chosen if sample.name.encode() in known):
         for first, other in itertools.product("rwbx", repeat=2):
             names = {key: f"{other if i else first}:{key[1:]}" for i, key in enumerate(sample.keys)}
             names["READER"] = names["WRITER"] = "return 1"  # DRYRUN does not look into a script
@@ -50,6 +50,11 @@ def commands(known):
                 sample.words[1 if "mpop" in sample.name else -1] = "0.001"
             found.append(tuple(names.get(word, samples.CONSTANTS.get(word, word)).encode("latin-1") for word in sample.words))
     return list(dict.fromkeys(found))
+
+
+def model(words):
+    """The command whose verdict WORDS must get. Valkey lets a user with only %R~ delete fields with the options of HGETEX."""
+    return (b"HINCRBY", words[1], b"a", b"1") if words[0] == b"HGETEX" and words[2] != b"FIELDS" else words
 
 
 def verdict(text):
@@ -87,7 +92,7 @@ class Matrix(WithFiles):
     def test_matrix(self):
         with self.redis(ACL, REFERENCE) as port, Resp(port) as c:
             lines = commands(set(c.call("COMMAND", "LIST")))
-            expected = {name: dict(zip(lines, (verdict(str(reply)) for reply in c.pipeline([("ACL", "DRYRUN", name, *words) for words in lines]))))
+            expected = {name: dict(zip(lines, (verdict(str(reply)) for reply in c.pipeline([("ACL", "DRYRUN", name, *model(words)) for words in lines]))))
                         for name in USERS}
         self.assertGreater(len(lines), 1000)
         self.assertEqual(set(expected["selectors"].values()), {"OK", "key", "channel"})
@@ -131,11 +136,30 @@ class Matrix(WithFiles):
                 self.assertIn(b"not permitted", m.ask(line + b"\r\n"))
             self.assertTrue(is_refusal(c.call("GET", "a" * 60000)))
 
+    def test_a_reader_changes_no_expiry(self):
+        with self.serve("user a on >pw %R~h +@all") as server, Resp(server.port) as c, logged_in(server.port, "a") as a:
+            c.call("HSET", "h", "f", "v")
+            for words in "EXAT 1 FIELDS 1 f", "PERSIST FIELDS 1 f", "FIELDS 1 f EXAT 1":
+                self.assertIsInstance(a.call("HGETEX", "h", *words.split()), Error)
+            self.assertEqual(a.call("HGETEX", "h", "FIELDS", 1, "f"), [b"v"])
+
+    def test_a_reload_ends_a_watch_of_all_keys(self):
+        with self.serve("user a on >pw %R~* +@all", "-t", "1") as server, logged_in(server.port, "a") as a, server.connect() as m:
+            m.set(b"auth", b"a pw")
+            self.assertEqual(m.ask(b"watch mutations\r\n"), b"OK\r\n")
+            self.conf("user a on >pw %R~mine +@all")
+            os.kill(server.pid, signal.SIGHUP)
+            wait_for(lambda: is_refusal(a.call("GET", "secret")), "the reload")
+            with Resp(server.port) as c:
+                c.call("SET", "secret", 1)
+            self.assertRaises(EOFError, m.line)
+
     def test_sidecars_and_new_names(self):
         secret = "b840fc02d524045429941cc15f59e41cb7be6c52"
         text = "user a on >pw ~celery ~queue ~q? %R~r:* &a +@all -exists (~* &b +strlen +publish)\n" + "".join(f"rename-command {pair}\n" for pair in (
-            "CONFIG " + secret, "incr first", "FIRST Plus", "exec x", "mset many", "flushall wipe", "lmove shift", "llen size", "debug d", 'hello ""'))
-        with self.places(text, text, "user a on >pw ~* &* +@all\n") as (node, sidecar, wider):
+            "CONFIG " + secret, "incr first", "FIRST Plus", "exec x", "mset many", "flushall wipe", "lmove shift", "llen size", "debug d", 'hello ""',
+            "keys names", "script s"))
+        with self.places(text, text, "user a on >pw ~* &* +@all\nrename-command script guess\n") as (node, sidecar, wider):
             for port in node, sidecar:
                 with Resp(port) as c, logged_in(port, "a") as a:
                     self.check_new_names(c, secret)
@@ -146,8 +170,12 @@ class Matrix(WithFiles):
                     a.send("BRPOP", "queue", *(f"q{n}" for n in range(8)), 0)
                     wait_for(lambda: b"blocked_clients:1" in c.call("INFO", "clients"), "the consumer")
                     self.assertEqual([c.call("LPUSH", "queue", "job"), a.read()], [1, [b"queue", b"job"]])
+            with Resp(node) as c, Resp(wider) as other:
+                sha = c.call("s", "LOAD", "return 1")
+                other.call("GUESS", "FLUSH")
+                self.assertEqual(c.call("EVALSHA", sha, 0), 1)
             for line in ("GET other", "MGET celery other", "SET r:1 x", "DEL celery r:1", "RENAME r:1 celery", "INCR celery", "SUBSCRIBE b",
-                         "FLUSH_PREFIX celery", "EVAL return(redis.call('GET','other')) 1 celery"):
+                         "FLUSHALL", "KEYS *", "FLUSH_PREFIX celery", "EVAL return(redis.call('GET','other')) 1 celery"):
                 with logged_in(wider, "a") as a, self.subTest(line):
                     self.assertEqual(a.call("GET", "celery"), b"2")
                     with contextlib.suppress(EOFError):  # after a refused subscription
@@ -170,6 +198,7 @@ class Matrix(WithFiles):
 
     def check_new_names(self, c, secret):
         self.assertEqual([c.call("wipe"), c.call(secret.upper(), "GET", "timeout")], ["OK", [b"timeout", b"0"]])
+        self.assertEqual([c.call("names", "*"), c.call("s", "FLUSH")], [[], "OK"])
         for line in "CONFIG GET timeout", "config", "config none", "INCR k", "INCR", "FIRST k", "FLUSHALL", "HELLO 3", "D":
             self.assertIn("ERR unknown command", c.call(*line.split()), line)
         for key in "abcdef":

@@ -70,6 +70,8 @@ screen_keys(struct link *l, const struct frame *frame)
 		return screen_command(l, frame);
 	if (!keys_body_read(link_worker(l), frame->body, &keys))
 		return false;
+	if (!keys.unlink && link_lacks_name(l, "get"))
+		return forbid(l, frame, "get");
 	for (unsigned i = 0; i < keys.count; i++)
 		if (!user_has_item(user,
 			keys.unlink ? USER_WRITE : command_rows[keys.op].permission,
@@ -86,6 +88,29 @@ actor_may_scan(const struct link *l, enum survey_id topic, struct slice question
 	return user == NULL || keyspace_scan_suits(topic, question, user);
 }
 
+/* The commands that can have asked QUESTION. */
+static const char *
+commands_of(uint64_t topic, struct slice question)
+{
+	switch (topic) {
+	case SURVEY_KEY_SCAN:
+	case SURVEY_OWN_KEY_SCAN:
+		return "keys randomkey scan";
+	case SURVEY_MONITOR:
+		return "monitor";
+	case SURVEY_PAUSE:
+		return "client";
+	case SURVEY_SAVE:
+		return "bgrewriteaof bgsave save";
+	case SURVEY_SCRIPTS:
+		return script_question_destroys(question) ? "script" : "";
+	case SURVEY_FUNCTIONS:
+		return "function";
+	default:
+		return "";
+	}
+}
+
 static bool
 screen_survey(struct link *l, const struct frame *frame)
 {
@@ -95,6 +120,8 @@ screen_survey(struct link *l, const struct frame *frame)
 
 	if (!slice_take_u64(&question, &topic) || !slice_take_u64(&question, &digest))
 		return false;
+	if (link_lacks_name(l, commands_of(topic, question)))
+		return forbid(l, frame, "a renamed command");
 	switch (topic) {
 	case SURVEY_KEY_COUNTS:
 		return actor_has(l, 0) ? pass(l, frame) : forbid(l, frame, "dbsize");

@@ -93,6 +93,12 @@ script_question_needs(struct slice question)
 	return question.len > 0 && question.ptr[0] == KILL ? USER_ADMINISTER : USER_SCRIPT;
 }
 
+bool
+script_question_destroys(struct slice question)
+{
+	return question.len > 0 && (question.ptr[0] == FLUSH || question.ptr[0] == KILL);
+}
+
 const struct survey_topic script_topic = {SURVEY_SCRIPTS, answer_question};
 
 void

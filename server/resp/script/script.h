@@ -42,4 +42,7 @@ void script_link_up(struct link *l);
 /* The permissions that a sidecar's user needs for a QUESTION of script_topic. */
 unsigned script_question_needs(struct slice question);
 
+/* Whether QUESTION is that of SCRIPT FLUSH or SCRIPT KILL. */
+bool script_question_destroys(struct slice question);
+
 #endif

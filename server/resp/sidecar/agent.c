@@ -275,9 +275,10 @@ make_feed(struct link *l, uint64_t number)
 
 /* Flushes and subscriptions arrive without the name that the client has used. */
 static bool
-knows_new_names(const struct agent *a)
+knows_name(const struct agent *a, unsigned op)
 {
-	return link_version(a->link) >= FRAME_VERSION_0_5;
+	return !link_lacks_name(
+	    a->link, op == OP_RESP_FLUSH_PREFIX ? "flush_prefix flushdb" : resp_row(op)->name);
 }
 
 /* Whether Redis' ACL rules, if the user has any, permit OP with one ARGUMENT. */
@@ -286,7 +287,7 @@ rules_permit(const struct agent *a, unsigned op, struct slice argument)
 {
 	const struct slice words[] = {slice_of_string(resp_row(op)->name), argument};
 	const struct acl_request request = {
-	    .op = op, .argc = 2, .argv = words, .has_any_name = knows_new_names(a)};
+	    .op = op, .argc = 2, .argv = words, .has_any_name = knows_name(a, op)};
 
 	return a->user == NULL || a->user->rules.len == 0 ||
 	    resp_acl_check(a->user, &request).kind == AUTH_PERMITTED;
@@ -358,10 +359,9 @@ may_flush(const struct agent *a, const struct flush_request *request)
 {
 	const struct user *user = conn_user(a->conn);
 	const struct slice *prefix = &request->prefix;
+	const unsigned op = request->by_mark ? OP_RESP_FLUSHDB : OP_RESP_FLUSHALL;
 	const struct acl_request whole = {
-	    .op = request->by_mark ? OP_RESP_FLUSHDB : OP_RESP_FLUSHALL,
-	    .has_any_name = knows_new_names(a),
-	    .has_any_argument = true};
+	    .op = op, .has_any_name = knows_name(a, op), .has_any_argument = true};
 	const bool has_keys =
 	    authorize_client(a->conn, demand_of_key(USER_FLUSH, prefix)).kind == AUTH_PERMITTED;
 
