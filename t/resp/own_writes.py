@@ -111,7 +111,7 @@ def a_hang():
 
 @full_story
 def waits_that_end_as_the_link_breaks():
-    with voting.Nodes(3, [*DURABLE, "--peer-timeout=1500"], state=False) as cluster:
+    with voting.Nodes(3, DURABLE, state=False) as cluster:
         primary, *others = roles(cluster)
         wait_confirming(others)
         clients = [(connect(node), timeout) for node in others for timeout in range(1400, 1700, 5)]
