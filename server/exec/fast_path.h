@@ -37,8 +37,11 @@ enum fast_path {
 };
 
 /* Whether a guard that leaves OPEN open closes all of PATHS, and has not been tested for PASSED. */
-#define GUARD_APPLIES(open, paths, passed)                                                         \
-	(((open) & (paths)) == 0 && ((passed) == FAST_NONE || ((open) & (passed)) != 0))
+static ALWAYS_INLINE bool
+guard_applies(unsigned open, unsigned paths, unsigned passed)
+{
+	return (open & paths) == 0 && (passed == FAST_NONE || (open & passed) != 0);
+}
 
 /* False if a guard closes all of PATHS for C. A caller may first ask for several paths, but must ask
  * for the single path before it takes that. PASSED is the set of the earlier call, whose guards are
@@ -52,10 +55,10 @@ fast_path_is_open(const struct conn *c, unsigned paths, unsigned passed)
 	bool is_open = true;
 
 #define GUARD(condition, open)                                                                     \
-	if (GUARD_APPLIES(open, paths, passed))                                                    \
+	if (guard_applies(open, paths, passed))                                                    \
 		is_open = is_open && !(condition);
 #define WATCH_GUARD(bits, open)                                                                    \
-	if (GUARD_APPLIES(open, paths, passed))                                                    \
+	if (guard_applies(open, paths, passed))                                                    \
 		watched |= (bits);
 #define REDIS_GUARD(condition, open)
 #include "server/exec/tbl/guards.h"

@@ -26,7 +26,7 @@ resp_path_is_open(const struct conn *c, unsigned paths, unsigned passed)
 #define GUARD(condition, open)
 #define WATCH_GUARD(bits, open)
 #define REDIS_GUARD(condition, open)                                                               \
-	if (GUARD_APPLIES((open) | FAST_MEMCACHED, paths, passed) && unlikely(condition))          \
+	if (guard_applies((open) | FAST_MEMCACHED, paths, passed) && unlikely(condition))          \
 		return false;
 #include "server/exec/tbl/guards.h"
 	return fast_path_is_open(c, paths, passed);
