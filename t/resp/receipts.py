@@ -125,6 +125,7 @@ WRITES = [
     ([("APPEND", "f", "x" * 200000)], [200000], ("STRLEN", "f"), 200000),
     ([("RPUSH", "g", *range(17000))], [17000], ("LLEN", "g"), 17000),
     ([("SET", "h", 5), ("INCR", "h"), ("GET", "h"), ("DEL", "h"), ("INCR", "h")], ["OK", 6, b"6", 1, 1], ("GET", "h"), b"1"),
+    ([("INCR", "u"), ("PING",), ("SELECT", 2), ("INCR", "u")], [1, "PONG", "OK", 1], ("GET", "u"), b"1"),
     ([("EVAL", COUNT, 1, "i")], [1], ("GET", "i"), b"1"),
     ([("EVAL", COUNT, 1, "j")] * 3, [1, 2, 3], ("GET", "j"), b"3"),
     ([("EVAL", "redis.call('INCR', 'k')", 0)], [None], ("GET", "k"), b"1"),
@@ -147,13 +148,19 @@ def pipelines_share_syncs(cluster, c):
     replies = c.pipeline([("INCR", "n"), ("GET", "n"), ("SET", "other", 1), ("RPUSH", "list", 1)] * 300)
     assert replies == [reply for n in range(1, 301) for reply in (n, b"%d" % n, "OK", n)]
     assert 0 < disk.syncs() - before < 200
+    before = disk.syncs()
+    replies = c.pipeline([("SELECT", 2), ("INCR", "n"), ("PING",), ("SELECT", 0), ("SELECT", -1), ("INCR", "n"), ("ECHO", "e")] * 200)
+    assert replies == [reply for n in range(1, 201) for reply in ("OK", n, "PONG", "OK", "ERR DB index is out of range", 300 + n, b"e")]
+    assert disk.syncs() - before < 200
 
 
 def followers_stay_independent(port, c):
     large = b"x" * 600000
     assert c.call("SET", "large", large) == "OK"
     assert c.pipeline([("INCR", "p"), ("GET", "large")] * 3) == [1, large, 2, large, 3, large]
-    for wrong in ("LPUSH", "p", 1), ("INCR",), ("INCR", "k" * 70000), ("RECEIPT_PUT", "p", 1, 1), ("MSET", "p", 1, 2):
+    skipping = [("INCR", "t"), ("GET", "large"), ("INCR", "t"), ("SELECT", 2), ("INCR", "t"), ("SELECT", 0)]
+    assert c.pipeline(skipping) == [1, large, 2, "OK", 1, "OK"]
+    for wrong in ("PING", 1, 2), ("LPUSH", "p", 1), ("INCR",), ("INCR", "k" * 70000), ("RECEIPT_PUT", "p", 1, 1), ("MSET", "p", 1, 2):
         up, error, down = c.pipeline([("INCR", "p"), wrong, ("DECR", "p")])
         assert (up, down) == (4, 3) and isinstance(error, Error), error
     with Resp(port) as consumer:
@@ -205,6 +212,27 @@ def writes_run_once():
             assert (got := [client.read() for _ in commands]) == replies, (read, got)
             assert (got := client.call(*read)) == value, (read, got)
         assert int(replica.stats()["txn_replays"]) > 0
+
+
+@full_story
+def followers_obey_rules():
+    with tempfile.NamedTemporaryFile("w") as conf:
+        conf.write('rename-command DECR down\nrename-command ECHO ""\n'
+                   "user app on >pw ~n %R~read %W~write +@all -append -select +select|0 (~other +incr)\n")
+        conf.flush()
+        os.chmod(conf.name, 0o644)
+        with restartable.Nodes(3, [*OPTIONS, "--redis-conf=" + conf.name]) as cluster, Resp(cluster.nodes[2].port) as c:
+            def expect(code, *commands):
+                for command in commands:
+                    up, reply, down = c.pipeline([("INCR", "n"), command.split(), ("down", "n")])
+                    assert (up, down) == (1, 0) and str(reply).startswith(code), (command, up, reply, down)
+
+            expect("ERR unknown command", "DECR n", "ECHO e")
+            assert c.call("AUTH", "app", "pw") == "OK"
+            expect("ERR unknown command", "DECR n", "ECHO e")
+            expect("NOPERM", "INCR foreign", "INCR read", "GET write", "SET write 1 GET", "APPEND n 1", "GET other", "SELECT 1")
+            expect("OK", "SET write 1", "SELECT 0")
+            expect("1", "INCR other")
 
 
 @full_story
@@ -265,5 +293,5 @@ def errors_of_a_failover():
 
 
 with preload.library("failing_disk"):
-    voting.run([pops_survive_kills, writes_run_once, a_full_node_admits_each_write, writes_wait_for_slots,
+    voting.run([pops_survive_kills, writes_run_once, followers_obey_rules, a_full_node_admits_each_write, writes_wait_for_slots,
                 a_write_outwaits_an_outage, errors_of_a_failover], __doc__)

@@ -58,8 +58,7 @@ ends_stretch(const struct resp_call *call)
 	    call->cmd->op != OP_RESP_TIME;
 }
 
-/* The dialect after CALL, which has no keys. */
-static uint8_t
+uint8_t
 dialect_after(const struct resp_call *call, uint8_t dialect)
 {
 	int64_t db;

@@ -58,6 +58,11 @@ struct slice stored_key_name(
 size_t words_size(const struct slice *words, unsigned n);
 void write_words(char *p, const struct slice *words, unsigned n);
 
+/* ---------------------------------------------------------------- exec.c */
+
+/* The dialect after CALL, which has no keys. */
+uint8_t dialect_after(const struct resp_call *call, uint8_t dialect);
+
 /* ---------------------------------------------------------------- mget.c */
 
 /* Answers CALL, an MGET, as one GET after the other. */

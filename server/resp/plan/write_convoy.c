@@ -73,12 +73,22 @@ needs_receipt(const struct resp_call *call)
 	return s->has_unsafe_batch || !is_repeatable(call);
 }
 
-/* Whether run.c would do nothing with CALL but forward it. */
+/* Whether no client can tell if CALL, which has no key, runs after later writes. */
+static bool
+may_run_late(const struct resp_call *call)
+{
+	return ((call->row->flags & CMD_FENCE) || call->cmd->op == OP_RESP_SELECT) &&
+	    call->session->tracker == NULL && !resp_is_cluster_client(call->conn);
+}
+
+/* Whether CALL may run late, or run.c would do nothing with it but forward it. */
 static bool
 may_follow(const struct resp_call *call)
 {
-	if (call->key == NULL || (call->row->flags & (RESP_INTERNAL | RESP_BLOCKING)) ||
-	    resp_needs_locks(call) || !has_whole_pairs(call) || pop_kind_of(call) != POPS_NOTHING)
+	if (call->key == NULL)
+		return may_run_late(call) && resp_is_permitted(call);
+	if ((call->row->flags & (RESP_INTERNAL | RESP_BLOCKING)) || resp_needs_locks(call) ||
+	    !has_whole_pairs(call) || pop_kind_of(call) != POPS_NOTHING)
 		return false;
 	if (call->session->tracker != NULL && !is_write(call->row))
 		return false;
@@ -126,6 +136,7 @@ find_followers(struct conn *c, struct slice input)
 static void
 take_followers(struct conn *c, struct write_convoy *v)
 {
+	uint8_t dialect = c->dialect;
 	struct stored_call s;
 
 	if (v->input->len == 0 || !resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE))
@@ -133,7 +144,10 @@ take_followers(struct conn *c, struct write_convoy *v)
 	c->gathers = true;
 	for (struct slice rest = find_followers(c, *v->input); take_call(c, &rest, &s);) {
 		resp_audit(&s.call);
-		resp_plan_add(v->plan, &s.call, c->dialect);
+		if (s.call.key != NULL)
+			resp_plan_add(v->plan, &s.call, dialect);
+		else
+			dialect = dialect_after(&s.call, dialect);
 		resp_call_fini(&s.call);
 	}
 }
@@ -159,19 +173,35 @@ has_reply(const struct write_convoy *v)
 }
 
 static void
-consume_follower(struct conn *c, const struct write_convoy *v)
+run_late(struct write_convoy *v, const struct resp_call *call)
 {
-	const struct planned *command = plan_command_at(v->plan, v->answered);
-	struct slice bytes = slice_of(v->input->ptr, command->len);
+	report_suspend(call->conn);
+	resp_execute(call);
+	ASSERT(call->conn->state == CONN_COMMANDS);
+	report_resume(call->conn, &v->report);
+}
+
+/* Takes the plan's next command off the input, and runs those without a key before it. False if
+ * memory is out. */
+static bool
+consume_follower(struct conn *c, struct write_convoy *v)
+{
+	bool is_planned = false;
 	struct stored_call s;
 
-	ASSERT(command->len <= v->input->len);
-	slice_advance(v->input, command->len);
-	store_relaxed(&c->session->last_op, command->op);
-	if (monitor_is_on(c->worker) && take_call(c, &bytes, &s)) {
-		monitor_note(&s.call);
+	while (!is_planned) {
+		if (!take_call(c, v->input, &s))
+			return false;
+		store_relaxed(&c->session->last_op, s.cmd.op);
+		is_planned = s.call.key != NULL;
+		if (!is_planned)
+			run_late(v, &s.call);
+		if (monitor_is_on(c->worker))
+			monitor_note(&s.call);
 		resp_call_fini(&s.call);
 	}
+	ASSERT(s.cmd.used == plan_command_at(v->plan, v->answered)->len);
+	return true;
 }
 
 /* An unconfirmed plan has no replies that show which followers have run. */
@@ -191,7 +221,8 @@ reply(struct conn *c, struct write_convoy *v)
 		v->answered++;
 		if (!has_reply(v))
 			return REPORT_DONE;
-		consume_follower(c, v);
+		if (!consume_follower(c, v))
+			return REPORT_CLOSE;
 	}
 	return REPORT_MORE;
 }

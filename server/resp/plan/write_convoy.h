@@ -4,6 +4,7 @@
  * shares a sync, the commands behind the write join its plan as *followers*. They are independent,
  * like the scripts of a convoy: the primary admits each on its own, and may skip the last ones.
  * A follower stays in the input until it has its reply, so a skipped one simply runs next.
+ * PING, ECHO and SELECT stay out of the plan, and run when their replies are due.
  *
  * The worker that owns the connection calls all functions.
  */
