@@ -283,6 +283,7 @@ worker_sweep(struct worker *w)
 
 /* For transactions that have begun to write. A round may also run a script for a millisecond. */
 #define DRAIN_TXN_ROUNDS 4000u
+#define HURRY_TXN_ROUNDS 50u
 
 /* Whether W, which is to end, still waits for the disk, other nodes or the old pool. A round takes
  * a millisecond. */
@@ -295,7 +296,8 @@ is_busy(struct worker *w, unsigned round)
 	if (w->cluster != NULL && round < 2 * w->server->settings->peer_timeout &&
 	    w->server->cluster_hooks->busy(w, round))
 		return true;
-	if (w->unfinished > 0 && round < DRAIN_TXN_ROUNDS)
+	if (w->unfinished > 0 &&
+	    round < (load_relaxed(&w->hurrying) ? HURRY_TXN_ROUNDS : DRAIN_TXN_ROUNDS))
 		return true;
 	return warms || (commit_is_pending(&w->commit) && round < DRAIN_SYNC_ROUNDS);
 }

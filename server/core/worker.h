@@ -157,6 +157,7 @@ struct worker {
 	bool stopping;                     /* atomic: it shall end */
 	bool draining;    /* atomic: before that it shall answer what has arrived */
 	bool watch_ready; /* atomic, exec: a thread has lines for the watchers of this worker */
+	bool hurrying;    /* atomic: it shall wait only briefly for transactions */
 	int wake_fd;      /* an eventfd */
 	struct lock handoff_lock;
 	uint32_t handoff_head GUARDED_BY(handoff_lock), handoff_count GUARDED_BY(handoff_lock);

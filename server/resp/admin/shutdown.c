@@ -58,6 +58,18 @@ close_at_exit(struct conn *c)
 	conn_close(c, CONN_SHUTDOWN);
 }
 
+/* NOSAVE is Redis' way out of an endless script that has written. A journal, a memory file or
+ * another node would keep half of a script, so with those it gets the usual time to finish. */
+static void
+abandon_scripts(const struct server *server)
+{
+	if (server->cluster != NULL || server->journal != NULL ||
+	    server->settings->memory_file != NULL)
+		return;
+	for (uint32_t i = 0; i < server->worker_count; i++)
+		store_relaxed(&server->workers[i]->hurrying, true);
+}
+
 void
 resp_exec_shutdown(const struct resp_call *call)
 {
@@ -80,7 +92,10 @@ resp_exec_shutdown(const struct resp_call *call)
 		log_warn("refused SHUTDOWN, because %s; add FORCE to stop anyway", obstacle);
 		resp_error(c, "ERR Errors trying to SHUTDOWN. Check logs.");
 	} else {
+		if (options & NOSAVE)
+			abandon_scripts(server);
 		close_at_exit(c);
-		server->hooks.shutdown(server->hooks.context, !(options & NOW));
+		server->hooks.shutdown(
+		    server->hooks.context, !(options & NOW) || server->cluster == NULL);
 	}
 }
