@@ -73,6 +73,16 @@ place_of(const struct open_file *f)
 	return (struct config_place){f->path, f->file.line + f->extra_lines};
 }
 
+/* People turn a file off with a link to /dev/null, or by mounting that over it. */
+static bool
+is_null_device(const char *path)
+{
+	struct stat info, null;
+
+	return stat(path, &info) == 0 && S_ISCHR(info.st_mode) && stat("/dev/null", &null) == 0 &&
+	    info.st_rdev == null.st_rdev;
+}
+
 static bool
 may_include(struct reader *r, const char *path)
 {
@@ -225,7 +235,7 @@ step(struct reader *r)
 	if (f->included < f->includes.gl_pathc) {
 		const char *path = f->includes.gl_pathv[f->included++];
 
-		return may_include(r, path) && push(r, path);
+		return is_null_device(path) || (may_include(r, path) && push(r, path));
 	}
 	if (next_line(f, &line))
 		return take_line(r, f, line);

@@ -39,6 +39,7 @@ ringcached_SOURCES = \
 	server/main/process_pools.c \
 	server/main/process_redis_data.c \
 	server/main/process_reload.c \
+	server/main/process_socket.c \
 	server/main/process_store.c \
 	server/main/process_region.c \
 	server/main/process_warm.c

@@ -122,6 +122,8 @@ add_redis_conf(struct configuration *c, struct sources *sources, const char *pat
 	    sources_add_redis_conf(sources, &conf, error);
 
 	c->tuning = conf.tuning;
+	c->socket_group = conf.socket_group;
+	c->has_socket_group = conf.has_socket_group;
 	if (good && sources->source[SETTING_users] == SOURCE_REDIS_CONF) {
 		c->users = conf.users;
 		conf.users = (struct users){0};

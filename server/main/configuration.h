@@ -3,6 +3,8 @@
 #ifndef SERVER_MAIN_CONFIGURATION_H
 #define SERVER_MAIN_CONFIGURATION_H
 
+#include <sys/types.h>
+
 #include "auth/users.h"
 #include "base/config_file.h"
 #include "server/main/redis_conf/arguments.h"
@@ -32,6 +34,8 @@ struct configuration {
 	struct redis_files *redis_data; /* where Redis keeps its data, or NULL */
 	char *origin[SETTING_COUNT];    /* where the last load found each option, or NULL */
 	struct buffer remote_origins;   /* as in struct sources */
+	gid_t socket_group;             /* of "unixsocketgroup" */
+	bool has_socket_group;
 };
 
 /* Fills S, which has its defaults, and checks it. Returns false if the process should exit with

@@ -199,16 +199,6 @@ start_keeper(struct process *p)
 	return status;
 }
 
-/* A Unix socket is opened as the user whose it shall be. */
-static int
-listen_unprivileged(struct process *p)
-{
-	if (p->settings.unix_socket == NULL)
-		return 0;
-	return p->listen != NULL ? listen_add_unix(p->listen)
-				 : listen_new(&p->listen, &p->settings);
-}
-
 static void
 listen_end(struct process *p)
 {
@@ -609,6 +599,7 @@ static const struct step {
     {start_log_file, NULL},
     {start_keeper, NULL},
     {listen_unprivileged, listen_end},
+    {set_socket_group, NULL},
     {open_store, close_store},
     {make_acceptor, end_acceptor},
     {make_server, end_server},

@@ -159,6 +159,12 @@ int open_log_file(const struct process *p);
 /* The step that logs the line for which those who start redis-server wait. */
 int log_ready(struct process *p);
 
+/* ---------------------------------------------------------------- process_socket.c */
+
+/* A Unix socket is opened as the user whose it shall be. */
+int listen_unprivileged(struct process *p);
+int set_socket_group(struct process *p);
+
 /* ---------------------------------------------------------------- process_reload.c */
 
 /* Rereads the configuration file, applies the LIVE settings that changed in it, and logs the changes

@@ -1,5 +1,6 @@
 """t/cli/test_redis_arguments.py: directives as arguments, the name redis-server, the image's entry point, CONFIG REWRITE and SHUTDOWN."""
 
+import grp
 import os
 import shlex
 import signal
@@ -132,6 +133,27 @@ class Arguments(unittest.TestCase):
             self.assertIn("NOPERM", c.call("SHUTDOWN"))
             text.ask(b"version\r\n")
             self.assertIn(b"not enabled", text.ask(b"shutdown\r\n"))
+
+    def test_a_socket_group_an_empty_include_and_a_quoted_user(self):
+        group = grp.getgrgid(1 if os.geteuid() == 0 else os.getegid())
+        line = f"ringcached --profile=redis -u root --unixsocket s --unixsocketgroup {group.gr_name} --include /dev/null '--user a on >pw +@all'"
+        with self.serve(line + " --lua-enable-insecure-api no"), Resp(self.port) as c:
+            self.assertEqual((self.directory / "s").stat().st_gid, group.gr_gid)
+            self.assertEqual(c.pipeline([["AUTH", "a", "pw"], ["CONFIG", "SET", "min-io-threads-avoid-copy-reply", 2]]), ["OK", "OK"])
+
+    def test_arguments_specify_the_file_to_load(self):
+        for name in ("dump.rdb", "my.rdb"):
+            (self.directory / name).touch()
+        for line, name in (("--dir . --save ''", "dump.rdb"), ("--data-dir=. --dbfilename my.rdb", "my.rdb")):
+            self.assertRegex(self.run_line("ringcached --profile=redis --check-config -u nobody " + line)[1], "will load .*/" + name)
+
+    @full_test
+    def test_nosave_ends_an_endless_script(self):
+        with self.serve("redis-server --save ''") as server, Resp(self.port) as c, Resp(self.port) as other:
+            self.assertEqual(c.call("CONFIG", "SET", "lua-time-limit", 300), "OK")
+            c.socket.sendall(b"""EVAL "redis.call('mset', 'a', 1, 'b', 1) while true do end" 0\r\n""")
+            wait_for(lambda: "UNKILLABLE" in other.call("SCRIPT", "KILL"), "a busy script")
+            self.shut_down(server, "NOSAVE")
 
     def test_the_entry_point(self):
         os.environ.update(RINGCACHE_IMAGE_DATA=str(self.directory), SKIP_DROP_PRIVS="1")

@@ -241,6 +241,16 @@ has_values_of_redis(const char *name, char **next, int count)
 	return strcmp(name, "tracking-table-max-keys") == 0 && strcmp(next[0], "0") == 0;
 }
 
+/* Compose files have "--user app on >secret" as one argument. No account's name has a blank. */
+static bool
+is_whole_user_line(const struct dashed *d)
+{
+	const char *name = d->rest + strspn(d->rest, BLANKS);
+	const char *end = name + strcspn(name, BLANKS);
+
+	return strcmp(d->name, "user") == 0 && name[0] != '=' && end[strspn(end, BLANKS)] != '\0';
+}
+
 /* Beside these directives, "port" is not the client port that -p sets. */
 static bool
 redefines_port(int argc, char **argv)
@@ -272,7 +282,8 @@ sort_for_ringcached(struct redis_arguments *a, int argc, char **argv)
 
 		if (is_directive && a->directive[0] == '\0')
 			memcpy(a->directive, d.name, sizeof(a->directive));
-		if (is_directive || (has_redis_port && strcmp(d.name, "port") == 0) ||
+		if (is_directive || is_whole_user_line(&d) ||
+		    (has_redis_port && strcmp(d.name, "port") == 0) ||
 		    (!d.has_value && has_values_of_redis(d.name, argv + at + 1, argc - at - 1))) {
 			at = take_directive(a, argc, argv, at);
 		} else if (a->file == NULL && is_file_name(argv[at])) {

@@ -25,8 +25,6 @@ static const struct {
     {"sentinel", NULL,
 	"give the redis.conf of a server instead, and make every node a sentinel with --sentinel-port=26379 and --sentinel-names=MASTER"},
     {"loadmodule", NULL, "remove the line if no application uses the module"},
-    {"unixsocketgroup", "",
-	"remove the line, and give the socket's directory that group and the setgid bit"},
     {"socket-mark-id", "0", "remove the line, and let the firewall match the user or the ports"},
     {"tls-ca-cert-dir", "",
 	"put the certificates into one file, and specify it with tls-ca-cert-file"},

@@ -7,6 +7,7 @@
 #define SERVER_MAIN_REDIS_CONF_REDIS_CONF_H
 
 #include <stdio.h>
+#include <sys/types.h>
 
 #include "auth/users.h"
 #include "server/main/redis_conf/arguments.h"
@@ -19,6 +20,8 @@ struct redis_conf {
 	    *origin[SETTING_COUNT]; /* "FILE:LINE" of each of these, or "FILE" for Redis' default */
 	bool is_argument[SETTING_COUNT]; /* the directive was on the command line */
 	struct redis_tuning tuning;
+	gid_t socket_group; /* of "unixsocketgroup" */
+	bool has_socket_group;
 
 	/* There are none if every client may do everything. Otherwise settings.users is the file. */
 	struct users users;

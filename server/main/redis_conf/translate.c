@@ -1,6 +1,7 @@
 /* server/main/redis_conf/translate.c: turns the directives of a whole file into options and users.
  * See redis_conf.h. After the first error, the functions here change nothing. */
 #include <errno.h>
+#include <grp.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <strings.h>
@@ -223,11 +224,29 @@ translate_addresses(struct translation *t)
 }
 
 static void
+translate_socket_group(struct translation *t)
+{
+	const char *name = text_of(t, DIRECTIVE_UNIXSOCKETGROUP);
+	const struct group *group;
+
+	if (name == NULL ||
+	    (text_of(t, DIRECTIVE_UNIXSOCKET) == NULL && t->above->unix_socket == NULL))
+		return;
+	if ((group = getgrnam(name)) == NULL) {
+		refuse(t, DIRECTIVE_UNIXSOCKETGROUP, "there is no such group");
+		return;
+	}
+	t->conf->socket_group = group->gr_gid;
+	t->conf->has_socket_group = true;
+}
+
+static void
 translate_sockets(struct translation *t)
 {
 	const char *mode = text_of(t, DIRECTIVE_UNIXSOCKETPERM);
 
 	translate_addresses(t);
+	translate_socket_group(t);
 	if (t->values[DIRECTIVE_PROTECTED_MODE].number != VALUE_OF_PROFILE)
 		set_flag(t, SETTING_protected_mode, DIRECTIVE_PROTECTED_MODE,
 		    t->values[DIRECTIVE_PROTECTED_MODE].number != 0);
@@ -528,6 +547,15 @@ copy_name(struct translation *t, char to[PATH_MAX], enum directive d)
 		refuse(t, d, "the name is too long");
 }
 
+static bool
+mentions_data_files(const struct translation *t)
+{
+	for (enum directive d = DIRECTIVE_DIR; d <= DIRECTIVE_LOAD_TRUNCATED; d++)
+		if (text_of(t, d) != NULL)
+			return true;
+	return false;
+}
+
 static void
 find_data_file(struct translation *t)
 {
@@ -561,7 +589,7 @@ translate_persistence(struct translation *t)
 		copy_text(t, SETTING_sync, DIRECTIVE_APPENDFSYNC);
 	if (t->values[DIRECTIVE_MIN_REPLICAS].number > 0)
 		copy_text(t, SETTING_min_replicas, DIRECTIVE_MIN_REPLICAS);
-	if (reading_replaces_redis(t->reading) || t->conf->settings.data_dir != NULL)
+	if (reading_replaces_redis(t->reading) || mentions_data_files(t))
 		find_data_file(t);
 }
 

@@ -14,6 +14,7 @@ DIRECTIVE(PROTECTED_MODE,    "protected-mode",             choice,   1,    "no y
 DIRECTIVE(TCP_BACKLOG,       "tcp-backlog",                count,    0,    NULL)
 DIRECTIVE(UNIXSOCKET,        "unixsocket",                 text,     0,    NULL)
 DIRECTIVE(UNIXSOCKETPERM,    "unixsocketperm",             text,     0,    NULL)
+DIRECTIVE(UNIXSOCKETGROUP,   "unixsocketgroup",            text,     0,    NULL)
 DIRECTIVE(MAXCLIENTS,        "maxclients",                 count,    0,    NULL)
 DIRECTIVE(TIMEOUT,           "timeout",                    count,    0,    NULL)
 
@@ -62,6 +63,7 @@ DIRECTIVE(NOTIFY,            "notify-keyspace-events",     text,     0,    NULL)
 DIRECTIVE(TRACKING_KEYS,     "tracking-table-max-keys",    count,    0,    NULL)
 DIRECTIVE(OUTPUT_LIMIT,      "client-output-buffer-limit", limits,   0,    NULL)
 
+/* The rows from DIR to LOAD_TRUNCATED are about Redis' data files. */
 DIRECTIVE(DIR,               "dir",                        dir,      0,    NULL)
 DIRECTIVE(SAVE,              "save",                       save,     1,    NULL)
 DIRECTIVE(DBFILENAME,        "dbfilename",                 text,     0,    NULL)

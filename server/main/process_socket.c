@@ -1,0 +1,32 @@
+/* server/main/process_socket.c: opens the Unix socket. See process.h. */
+#include <errno.h>
+#include <string.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "server/core/listen.h"
+#include "server/main/process.h"
+
+int
+listen_unprivileged(struct process *p)
+{
+	if (p->settings.unix_socket == NULL)
+		return 0;
+	return p->listen != NULL ? listen_add_unix(p->listen)
+				 : listen_new(&p->listen, &p->settings);
+}
+
+int
+set_socket_group(struct process *p)
+{
+	const struct configuration *c = &p->configuration;
+	const char *path = p->settings.unix_socket;
+
+	if (path == NULL || !c->has_socket_group || lchown(path, (uid_t)-1, c->socket_group) == 0)
+		return 0;
+	log_error(
+	    "unixsocketgroup: cannot change the group of %s: %s. Start as a member of the group, without -u; or give the directory that group and the setgid bit",
+	    path, strerror(errno));
+	return EX_NOPERM;
+}
