@@ -7,7 +7,7 @@
  * treated like pieces.
  */
 #include <limits.h>
-#include <unistd.h>
+#include <sched.h>
 
 #include "slab/class.h"
 #include "slab/large.h"
@@ -16,9 +16,8 @@
 #include "slab/release.h"
 #include "slab/tree/node.h"
 
-#define FREED_MOST  512u /* pieces that a request frees of one value */
-#define PAUSE_US    100u
-#define PAUSES_MOST 500u /* while another thread frees a slice */
+#define FREED_MOST  512u    /* pieces that a request frees of one value */
+#define YIELDS_MOST 100000u /* while another thread frees a slice */
 
 _Thread_local uint32_t thread_deferred;
 
@@ -102,10 +101,10 @@ lazyfree_some(struct store *st, unsigned most)
 void
 lazyfree_catch_up(struct store *st, unsigned most)
 {
-	for (unsigned pauses = 0; pauses < PAUSES_MOST && !lazyfree_some(st, most); pauses++) {
+	for (unsigned yields = 0; yields < YIELDS_MOST && !lazyfree_some(st, most); yields++) {
 		if (load_acquire(&st->freeing) == 0 && load_relaxed(&st->lazyfree) == 0)
 			break;
-		(void)usleep(PAUSE_US);
+		(void)sched_yield();
 	}
 }
 

@@ -33,7 +33,7 @@ deferred_free(struct store *st)
 bool lazyfree_some(struct store *st, unsigned most);
 
 /* The same before a write is refused. If another thread is freeing those values, this first waits
- * for its slice, about 50 ms at most. */
+ * for its slice. */
 void lazyfree_catch_up(struct store *st, unsigned most);
 
 #endif
