@@ -130,6 +130,6 @@ printable_key(char *out, struct slice encoded)
 	if (key.tail_len > 0)
 		p = mempcpy(p, "...", 3);
 	if (key.db != 0)
-		p += snprintf(p, sizeof(" (db 15)"), " (db %u)", key.db % KEY_DATABASES);
+		p += snprintf(p, sizeof(" (db 1023)"), " (db %u)", key.db % KEY_DATABASES);
 	return slice_of(out, (size_t)(p - out));
 }

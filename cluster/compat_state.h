@@ -29,6 +29,9 @@ enum compat_phase {
 /* Added to the state once all members were found to run release 0.4.0. Release 0.3.0 just passes it on. */
 #define COMPAT_ALL_0_4 (UINT32_C(1) << 20)
 
+/* Added for good at the first use of a database above 15. It keeps releases before 0.5.0 out. */
+#define COMPAT_HIGH_DATABASES (UINT32_C(1) << 21)
+
 static inline enum compat_phase
 compat_phase(uint32_t state)
 {

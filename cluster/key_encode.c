@@ -15,13 +15,15 @@ static_assert(KEY_AT_POINTS + RING_HASHES * sizeof(uint32_t) == KEY_AT_DIGEST, "
 static_assert(KEY_BYTES_MAX - KEY_HEAD_MAX <= UINT16_MAX, "the length of a tail has two bytes");
 
 static void
-write_digest(char *name, struct slice key)
+write_digest(char *name, struct slice key, size_t len)
 {
+	unsigned char digest[SHA256_DIGEST_LENGTH];
 	SHA256_CTX state;
 
 	(void)SHA256_Init(&state);
 	(void)SHA256_Update(&state, key.ptr, key.len);
-	(void)SHA256_Final((unsigned char *)name + KEY_AT_DIGEST, &state);
+	(void)SHA256_Final(digest, &state);
+	memcpy(name + KEY_AT_DIGEST, digest, len);
 }
 
 /* A name must not depend on the cluster, so it has the tag's point for every hash function. */
@@ -35,29 +37,38 @@ write_points(char *name, struct slice tag)
 	}
 }
 
-static struct slice
+/* The KEY_AT_ offsets count from NAME. */
+static void
 encode_long(char *name, unsigned db, struct slice key)
 {
 	const uint16_t tail_len = htole16((uint16_t)(key.len - KEY_HEAD_MAX));
 	const struct slice tag = ring_hash_tag(key);
 
-	name[KEY_AT_FORM] = (char)((tag.len > 0 ? KEY_FORM_LONG_TAGGED : KEY_FORM_LONG) | db);
+	name[KEY_AT_FORM] =
+	    (char)((tag.len > 0 ? KEY_FORM_LONG_TAGGED : KEY_FORM_LONG) | (db & KEY_FORM_DATABASE));
 	memcpy(name + KEY_AT_HEAD, key.ptr, KEY_HEAD_MAX);
 	memcpy(name + KEY_AT_TAIL_LEN, &tail_len, sizeof(tail_len));
 	write_points(name, tag);
-	write_digest(name, key);
-	return slice_of(name, KEY_NAME_MAX);
+	write_digest(name, key, SHA256_DIGEST_LENGTH - key_db_shift(db));
 }
 
 struct slice
 key_encode_any(char buffer[KEY_NAME_MAX], unsigned db, struct slice key)
 {
+	char *fields = buffer + key_db_shift(db);
+
 	ASSERT(db < KEY_DATABASES && key.len <= KEY_BYTES_MAX);
 	memcpy(buffer, KEY_MAGIC, KEY_AT_FORM);
-	if (unlikely(key.len > KEY_NAME_MAX - KEY_AT_HEAD))
-		return encode_long(buffer, db, key);
-	buffer[KEY_AT_FORM] = (char)(KEY_FORM_SHORT | db);
+	if (key_db_is_high(db)) {
+		buffer[KEY_AT_FORM] = (char)KEY_FORM_SHORT;
+		buffer[KEY_AT_BANK] = (char)(KEY_BANK_0 + db / KEY_LOW_DATABASES);
+	}
+	if (unlikely(key.len > key_short_max(db))) {
+		encode_long(fields, db, key);
+		return slice_of(buffer, KEY_NAME_MAX);
+	}
+	fields[KEY_AT_FORM] = (char)(KEY_FORM_SHORT | (db & KEY_FORM_DATABASE));
 	if (key.len > 0)
-		memcpy(buffer + KEY_AT_HEAD, key.ptr, key.len);
-	return slice_of(buffer, KEY_AT_HEAD + key.len);
+		memcpy(fields + KEY_AT_HEAD, key.ptr, key.len);
+	return slice_of(buffer, key_db_shift(db) + KEY_AT_HEAD + key.len);
 }

@@ -26,9 +26,11 @@ static_assert(sizeof(struct wire_head) == LOGFILE_HEAD, "layout");
 void
 logfile_head_encode(char to[LOGFILE_HEAD], const struct logfile_head *head)
 {
+	const uint16_t version =
+	    head->allows_high_databases ? LOGFILE_VERSION : LOGFILE_VERSION_LOW;
 	struct wire_head w = {
-	    .version = htole16(LOGFILE_VERSION),
-	    .not_version = htole16(UINT16_MAX ^ LOGFILE_VERSION),
+	    .version = htole16(version),
+	    .not_version = htole16((uint16_t)~version),
 	    .purpose = head->purpose,
 	    .flags = head->flags,
 	    .id = htole64(head->id),
@@ -71,6 +73,7 @@ logfile_head_decode(struct logfile_head *head, struct slice bytes)
 		memcpy(&w, bytes.ptr, bytes.len < sizeof(w) ? bytes.len : sizeof(w));
 	*head = (struct logfile_head){
 	    .version = le16toh(w.version),
+	    .allows_high_databases = le16toh(w.version) > LOGFILE_VERSION_LOW,
 	    .purpose = w.purpose,
 	    .flags = w.flags,
 	    .id = le64toh(w.id),

@@ -13,7 +13,8 @@
 
 #include "base/slice.h"
 
-#define LOGFILE_VERSION 3u
+#define LOGFILE_VERSION     4u
+#define LOGFILE_VERSION_LOW 3u /* of a file without high databases, which release 0.4.0 reads */
 
 enum logfile_result {
 	LOGFILE_OK,
@@ -39,7 +40,8 @@ enum logfile_purpose { LOGFILE_JOURNAL = 1, LOGFILE_BACKUP };
 enum { LOGFILE_AFTER_GAP = 1 }; /* changes are missing between PREVIOUS and this segment */
 
 struct logfile_head {
-	uint16_t version; /* set by the decoder, also with LOGFILE_NEWER */
+	uint16_t version;           /* set by the decoder, also with LOGFILE_NEWER */
+	bool allows_high_databases; /* decides the version */
 	uint8_t purpose, flags;
 	uint64_t id;           /* random; seeds the checksums of the blocks */
 	uint64_t items, bytes; /* an estimate of the data */

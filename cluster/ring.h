@@ -21,6 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/key_name.h"
 #include "base/slice.h"
 
 #define RING_NODES_MAX       1024u
@@ -75,7 +76,7 @@ ring_kind_is_single(enum ring_kind kind)
 static inline bool
 ring_kind_groups(enum ring_kind kind, unsigned db)
 {
-	return (kind & (unsigned)RING_GROUPED << db) != 0;
+	return !key_db_is_high(db) && (kind & (unsigned)RING_GROUPED << db) != 0;
 }
 
 /* Returns the point of the grouped database DB. Multiples of the golden ratio spread evenly. */
@@ -169,7 +170,7 @@ unsigned ring_next(const struct ring *ring, size_t *place);
 struct slice ring_hash_tag(struct slice key);
 
 /* Returns the point of KEY, a name as in base/key_name.h, on every ring of KIND. Keys with the same
- * hash tag have one point in databases 1 to 15, and with RING_HASH_TAGS in all. The kinds that hash
+ * hash tag have one point outside database 0, and with RING_HASH_TAGS in all. The kinds that hash
  * keys by MD5 take about 130 ns, nearly all of it in OpenSSL.
  *
  * On RING_SLOTS the point is in the key's slot, with two exceptions: a grouped database, and a long

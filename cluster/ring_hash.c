@@ -120,8 +120,8 @@ tagged_point(enum ring_kind kind, struct slice name)
 	if (form != 0 && ring_kind_groups(kind, key_name_db(name)))
 		return ring_group_point(key_name_db(name));
 	if (form == KEY_FORM_LONG_TAGGED)
-		return little_endian(
-		    (const unsigned char *)name.ptr + KEY_AT_POINTS + hash * sizeof(uint32_t));
+		return little_endian((const unsigned char *)name.ptr +
+		    key_db_shift(key_name_db(name)) + KEY_AT_POINTS + hash * sizeof(uint32_t));
 	tag = form == KEY_FORM_LONG ? SLICE_LITERAL("") : ring_hash_tag(name);
 	return ring_hash(hash, tag.len > 0 ? tag : name);
 }
@@ -133,7 +133,7 @@ slotted_point(enum ring_kind kind, struct slice name)
 {
 	struct key_parts key;
 
-	if (likely(key_name_form(name) == 0))
+	if (likely(!key_name_is_encoded(name)))
 		return slot_point_of_key(name);
 	key = key_name_parse(name);
 	if (ring_kind_groups(kind, key.db) ||
@@ -192,12 +192,15 @@ ring_key_is_tagged(enum ring_kind kind, struct slice key)
 	    (form != KEY_FORM_LONG && ring_hash_tag(key).len > 0);
 }
 
+/* Whether KEY is tagged exactly if its name has a hash tag. */
 static bool
 shows_its_tag(enum ring_kind kind, struct slice key)
 {
-	const unsigned form = key_name_form(key);
+	const unsigned db = key_name_db(key);
 
-	return form == 0 || (form == KEY_FORM_SHORT && !ring_kind_groups(kind, key_name_db(key)));
+	if (db == 0 ? !(kind & RING_HASH_TAGS) : ring_kind_groups(kind, db))
+		return false;
+	return key.len < KEY_NAME_MAX || key_name_form(key) <= KEY_FORM_SHORT;
 }
 
 bool
@@ -205,9 +208,11 @@ ring_keys_are_grouped(enum ring_kind kind, struct slice a, struct slice b)
 {
 	if (ring_kind_is_single(kind) || slice_equal(a, b))
 		return true;
-	if (!ring_key_is_tagged(kind, a) || !ring_key_is_tagged(kind, b))
-		return false;
-	if (shows_its_tag(kind, a) && shows_its_tag(kind, b))
-		return slice_equal(ring_hash_tag(a), ring_hash_tag(b));
-	return ring_hash_key(kind, a) == ring_hash_key(kind, b);
+	if (shows_its_tag(kind, a) && shows_its_tag(kind, b)) {
+		const struct slice tag = ring_hash_tag(a);
+
+		return tag.len > 0 && slice_equal(tag, ring_hash_tag(b));
+	}
+	return ring_key_is_tagged(kind, a) && ring_key_is_tagged(kind, b) &&
+	    ring_hash_key(kind, a) == ring_hash_key(kind, b);
 }

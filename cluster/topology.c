@@ -21,7 +21,7 @@
 
 #define MAGIC     "ringcache-topology 1 "
 #define DURABLE   "durable/"
-#define GROUPABLE ((1u << KEY_DATABASES) - 2) /* all databases but 0 */
+#define GROUPABLE ((1u << KEY_LOW_DATABASES) - 2) /* all databases but 0 */
 
 const char *
 topology_status_text(enum topology_status status)

@@ -1,6 +1,7 @@
 /* ringctl/fleet.c: see fleet.h. */
 #include "ringctl/fleet.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -175,4 +176,51 @@ fleet_forbids_flush(const struct fleet *f)
 
 	json_decref(settings);
 	return forbids;
+}
+
+/* A release before 0.5.0 reports no count, and would store a high database's key in database 0. */
+static unsigned
+ask_databases(const struct options *o)
+{
+	unsigned least = 0;
+	const char *why;
+	struct fleet f;
+
+	if (!o->dry_run)
+		fleet_init(&f, o);
+	else if (!fleet_try(&f, o, &why))
+		return KEY_DATABASES;
+	for (unsigned node = 0; node < fleet_count(&f); node++) {
+		const struct address address = fleet_address(&f, node);
+		json_t *settings = fleet_has_keys(&f, node)
+		    ? client_group_at(o, &address, "settings", NULL, &why)
+		    : NULL;
+		const long long wanted = figure_number(text_in(settings, "databases"));
+		const unsigned count = key_db_count(wanted > 0 ? (uint64_t)wanted : 0);
+
+		if (settings != NULL && (least == 0 || count < least))
+			least = count;
+		json_decref(settings);
+	}
+	fleet_fini(&f);
+	return key_db_count(least);
+}
+
+unsigned
+fleet_databases(const struct options *o)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+	static unsigned count;
+
+	(void)pthread_mutex_lock(&lock);
+	if (count == 0)
+		count = ask_databases(o);
+	(void)pthread_mutex_unlock(&lock);
+	return count;
+}
+
+bool
+fleet_has_database(const struct options *o, uint32_t db)
+{
+	return !key_db_is_high(db) || db < fleet_databases(o);
 }

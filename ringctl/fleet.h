@@ -43,6 +43,15 @@ bool fleet_forbids_flush(const struct fleet *f);
 #define FLUSH_FORBIDDEN                                                                            \
 	"the server forbids flushes; allow them with ringctl config set disable-flush-all no"
 
+/* Returns how many databases all nodes of --server have. It asks them once; any thread may call it.
+ * A dry run without a server gets the most that there can be. */
+unsigned fleet_databases(const struct options *o);
+
+/* Whether DB is one of them. For the first 16 it does not ask. */
+bool fleet_has_database(const struct options *o, uint32_t db);
+
+#define MORE_DATABASES "start all nodes with a higher --databases (up to 1024)"
+
 /* Returns the point of KEY on the ring, which no change of the topology moves. */
 uint32_t fleet_point(const struct fleet *f, struct slice key);
 

@@ -15,6 +15,7 @@
 #include "ringctl/usage.h"
 
 #include "config.h"
+#include "ringctl/fleet.h"
 
 #define WAIT_MAX     86400u /* seconds */
 #define MAX_TTL_MAX  (3650u * 86400)
@@ -449,6 +450,10 @@ main(int argc, char **argv)
 	else if (command_is_remote(command))
 		apply_remembered(&options, given);
 	fit_options(&options, command);
+	if (!fleet_has_database(&options, options.redis_db))
+		die(STATUS_USAGE,
+		    "invalid --redis-db %u: expected a number from 0 to %u, or " MORE_DATABASES,
+		    options.redis_db, fleet_databases(&options) - 1);
 	result = allocated(command->run(&options, &arguments, &status));
 	if (options.json) {
 		const size_t indent = option_text(&options, OPTION_FOLLOW) != NULL ? 0 : 2;

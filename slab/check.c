@@ -144,7 +144,7 @@ static void
 check_census(const struct store *st, const struct census *census)
 {
 	ASSERT(census->copies == thread_copies(st) && census->copy_bytes == thread_copy_bytes(st));
-	for (unsigned db = 0; db < KEY_DATABASES; db++) {
+	for (unsigned db = 0; db < store_databases_end(st); db++) {
 		const struct store_keyspace counted = thread_keyspace(st, db);
 
 		ASSERT(counted.keys == census->keyspace[db].keys);

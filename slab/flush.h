@@ -16,11 +16,12 @@
 
 #define STORE_PREFIX_MAX      KEY_HEAD_MAX
 #define STORE_FLUSH_MARKS_MAX 65536u /* from here on, clients' flushes should be refused */
-#define STORE_ALL_DATABASES   ((1u << KEY_DATABASES) - 1)
+#define STORE_ALL_DATABASES   ((1u << KEY_LOW_DATABASES) - 1) /* as a bit mask of classes */
+#define STORE_HIGH_DATABASES  KEY_DATABASES /* as the database of a mark: all the high ones */
 
 struct store_flush_mark {
 	uint64_t seqno;      /* at most STORE_SEQNO_MAX */
-	unsigned database;   /* below KEY_DATABASES */
+	unsigned database;   /* at most STORE_HIGH_DATABASES */
 	struct slice prefix; /* of the client's key; empty = the whole database */
 };
 
@@ -69,7 +70,14 @@ store_mutation_mark(const struct store_mutation *m)
 
 /* ---------------------------------------------------------------- the sweep */
 
-/* Asks for a sweep of the databases in the bit mask DATABASES, and returns its ticket. */
+/* The index tells 16 classes of databases apart. Database 0 has one to itself. */
+static inline unsigned
+store_database_class(unsigned db)
+{
+	return key_db_is_high(db) ? 1 + db % (KEY_LOW_DATABASES - 1) : db;
+}
+
+/* Asks for a sweep of the classes in the bit mask DATABASES, and returns its ticket. */
 uint64_t store_sweep_begin(struct store *st, uint32_t databases);
 
 /* Does a slice of the sweep, below 1 ms, unless TICKET is done. Returns whether it is done: no item
@@ -110,9 +118,11 @@ struct store_flush_stats store_flush_stats(const struct store *st);
  *	 +-------+----------+--------+--------+
  *	 | seqno | database | length | prefix |     little endian
  *	 +-------+----------+--------+--------+
+ *
+ * A high database is written as 255, and its number follows the prefix in two bytes.
  */
 #define STORE_FLUSH_MARK_HEAD 10u
-#define STORE_FLUSH_MARK_MAX  (STORE_FLUSH_MARK_HEAD + STORE_PREFIX_MAX)
+#define STORE_FLUSH_MARK_MAX  (STORE_FLUSH_MARK_HEAD + STORE_PREFIX_MAX + 2)
 
 /* Writes MARK at TO, and returns the end. */
 char *store_flush_mark_encode(char *to, const struct store_flush_mark *mark);

@@ -29,7 +29,10 @@
 #define ROUNDS_MAX  8u
 #define DROPS_SLICE 256u /* each becomes a record of the journal */
 
-static_assert(STORE_PREFIX_MAX <= UINT8_MAX && KEY_DATABASES <= 32, "fields of marks and sweeps");
+#define ENCODED_HIGH 255u
+
+static_assert(
+    STORE_PREFIX_MAX <= UINT8_MAX && STORE_HIGH_DATABASES <= UINT16_MAX, "fields of marks");
 
 /* ---------------------------------------------------------------- looking up */
 
@@ -74,11 +77,10 @@ find(const struct store *st, unsigned database, struct slice prefix)
 	return find_in(slot_of(st->marks, hash_of(st, database, prefix)), database, prefix);
 }
 
-/* Returns the highest sequence number of the marks that match NAME and have one of LENGTHS. */
 static uint64_t
-highest_of(const struct store *st, const struct prefix_lengths *lengths, struct slice name)
+highest_in_database(
+    const struct store *st, const struct prefix_lengths *lengths, struct key_parts key)
 {
-	const struct key_parts key = key_name_parse(name);
 	const uint32_t end = load_acquire(&lengths->end);
 	uint64_t hash = hash_add(st->options.hash_seed, (char)key.db), highest = 0;
 
@@ -93,6 +95,21 @@ highest_of(const struct store *st, const struct prefix_lengths *lengths, struct 
 			break;
 	}
 	return highest;
+}
+
+/* Returns the highest sequence number of the marks that match NAME and have one of LENGTHS. */
+static uint64_t
+highest_of(const struct store *st, const struct prefix_lengths *lengths, struct slice name)
+{
+	struct key_parts key = key_name_parse(name);
+	const uint64_t own = highest_in_database(st, lengths, key);
+	uint64_t common;
+
+	if (!key_db_is_high(key.db))
+		return own;
+	key.db = STORE_HIGH_DATABASES;
+	common = highest_in_database(st, lengths, key);
+	return own > common ? own : common;
 }
 
 bool
@@ -198,7 +215,7 @@ enter(struct store *st, const struct store_flush_mark *mark) REQUIRES(st->marks-
 		return NULL;
 	slot = slot_of(all, hash_of(st, mark->database, mark->prefix));
 	*m = (struct flush_mark){
-	    .chain = *slot, .database = (uint8_t)mark->database, .len = (uint8_t)mark->prefix.len};
+	    .chain = *slot, .database = (uint16_t)mark->database, .len = (uint8_t)mark->prefix.len};
 	bytes_copy(m->prefix, mark->prefix.ptr, m->len);
 	TAILQ_INSERT_HEAD(&all->all, m, link);
 	store_release(slot, m);
@@ -240,6 +257,7 @@ is_small(const struct store *st, unsigned database)
 static void
 activate(struct store *st, struct flush_mark *m, uint64_t seqno) REQUIRES(st->marks->lock)
 {
+	const bool has_many = m->database == STORE_HIGH_DATABASES;
 	struct flush_marks *all = st->marks;
 
 	if (m->database == 0)
@@ -251,11 +269,12 @@ activate(struct store *st, struct flush_mark *m, uint64_t seqno) REQUIRES(st->ma
 		store_release(&st->flush_horizon, seqno);
 	m->active = true;
 	m->released = false;
-	m->ticket = sweep_begin(st, 1u << m->database);
+	m->ticket = sweep_begin(
+	    st, has_many ? STORE_ALL_DATABASES & ~1u : 1u << store_database_class(m->database));
 	if (all->first_active == NULL)
 		(void)maintenance_wake(st);
 	move_to_end(all, m);
-	if (!is_small(st, m->database))
+	if (has_many || !is_small(st, m->database))
 		make_pages_due(st);
 }
 
@@ -290,13 +309,15 @@ set(struct store *st, const struct store_flush_mark *mark, enum store_origin ori
 {
 	struct flush_mark *m;
 
-	ASSERT(mark->seqno <= STORE_SEQNO_MAX && mark->database < KEY_DATABASES &&
+	ASSERT(mark->seqno <= STORE_SEQNO_MAX && mark->database <= STORE_HIGH_DATABASES &&
 	    mark->prefix.len <= STORE_PREFIX_MAX);
 	m = find(st, mark->database, mark->prefix);
 	if (is_known(st, m, mark))
 		return MARK_KNOWN;
 	if (m == NULL && (m = enter(st, mark)) == NULL)
 		return MARK_NO_ROOM;
+	if (key_db_is_high(mark->database))
+		store_use_high_databases(st);
 	tell(st, STORE_EVENT_FLUSH_MARK, mark, origin);
 	activate(st, m, mark->seqno);
 	return MARK_SET;
@@ -547,17 +568,34 @@ char *
 store_flush_mark_encode(char *to, const struct store_flush_mark *mark)
 {
 	const uint64_t seqno = htole64(mark->seqno);
+	const uint16_t database = htole16((uint16_t)mark->database);
+	const bool is_high = key_db_is_high(mark->database);
 
 	memcpy(to, &seqno, sizeof(seqno));
-	to[8] = (char)mark->database;
+	to[8] = (char)(is_high ? ENCODED_HIGH : mark->database);
 	to[9] = (char)mark->prefix.len;
 	bytes_copy(to + STORE_FLUSH_MARK_HEAD, mark->prefix.ptr, mark->prefix.len);
-	return to + STORE_FLUSH_MARK_HEAD + mark->prefix.len;
+	to += STORE_FLUSH_MARK_HEAD + mark->prefix.len;
+	return is_high ? mempcpy(to, &database, sizeof(database)) : to;
+}
+
+static bool
+take_high_database(struct store_flush_mark *mark, struct slice *bytes)
+{
+	uint16_t database;
+
+	if (mark->database != ENCODED_HIGH || bytes->len < sizeof(database))
+		return false;
+	memcpy(&database, bytes->ptr, sizeof(database));
+	slice_advance(bytes, sizeof(database));
+	mark->database = le16toh(database);
+	return key_db_is_high(mark->database) && mark->database <= STORE_HIGH_DATABASES;
 }
 
 bool
 store_flush_mark_decode(struct store_flush_mark *mark, struct slice *bytes)
 {
+	struct slice rest = *bytes;
 	uint64_t seqno;
 
 	if (bytes->len < STORE_FLUSH_MARK_HEAD)
@@ -565,11 +603,13 @@ store_flush_mark_decode(struct store_flush_mark *mark, struct slice *bytes)
 	memcpy(&seqno, bytes->ptr, sizeof(seqno));
 	*mark = (struct store_flush_mark){le64toh(seqno), (unsigned char)bytes->ptr[8],
 	    slice_of(bytes->ptr + STORE_FLUSH_MARK_HEAD, (unsigned char)bytes->ptr[9])};
-	if (mark->seqno > STORE_SEQNO_MAX || mark->database >= KEY_DATABASES ||
-	    mark->prefix.len > STORE_PREFIX_MAX ||
+	if (mark->seqno > STORE_SEQNO_MAX || mark->prefix.len > STORE_PREFIX_MAX ||
 	    mark->prefix.len > bytes->len - STORE_FLUSH_MARK_HEAD)
 		return false;
-	slice_advance(bytes, STORE_FLUSH_MARK_HEAD + mark->prefix.len);
+	slice_advance(&rest, STORE_FLUSH_MARK_HEAD + mark->prefix.len);
+	if (key_db_is_high(mark->database) && !take_high_database(mark, &rest))
+		return false;
+	*bytes = rest;
 	return true;
 }
 

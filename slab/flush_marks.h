@@ -15,7 +15,8 @@ struct flush_mark {
 	uint64_t serial;
 	uint64_t ticket; /* of the sweep that frees its items */
 	bool active, released;
-	uint8_t database, len;
+	uint16_t database;
+	uint8_t len;
 	char prefix[];
 };
 
@@ -28,11 +29,11 @@ struct prefix_lengths {
 
 /* The sweep goes round and round the stripes. A ticket is a value of VISITS. */
 struct sweep {
-	uint64_t visits;               /* stripes that it has finished */
-	uint32_t bucket;               /* the next bucket, if DATABASES is not 0 */
-	uint32_t databases;            /* what the present stripe is swept for; 0 = not begun */
-	uint64_t until[KEY_DATABASES]; /* the last ticket of each database */
-	uint64_t end;                  /* the highest of them */
+	uint64_t visits;                   /* stripes that it has finished */
+	uint32_t bucket;                   /* the next bucket, if DATABASES is not 0 */
+	uint32_t databases;                /* what the present stripe is swept for; 0 = not begun */
+	uint64_t until[KEY_LOW_DATABASES]; /* the last ticket of each class of databases */
+	uint64_t end;                      /* the highest of them */
 };
 
 /* LOCK guards all fields. Readers without the lock use the atomic ones. */

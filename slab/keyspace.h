@@ -1,7 +1,8 @@
 /* slab/keyspace.h: counts the keys of each database, and those with an expiry (store_keyspace).
  *
  * Each thread counts the changes that it makes. A write that replaces an item by one of the same
- * tally counts nothing, and a replica never counts, not even for a moment.
+ * tally counts nothing, and a replica never counts, not even for a moment. The many high databases
+ * have one counter each for all threads.
  */
 #ifndef SLAB_KEYSPACE_H
 #define SLAB_KEYSPACE_H
@@ -29,14 +30,23 @@ item_tally(const struct item *it)
 static inline void
 keyspace_count(const struct store *st, const struct item *it, enum tally before, enum tally after)
 {
-	struct store_keyspace *mine;
+	const uint64_t keys = (uint64_t)((after != TALLY_NONE) - (before != TALLY_NONE));
+	const uint64_t expiring =
+	    (uint64_t)((after == TALLY_EXPIRING) - (before == TALLY_EXPIRING));
+	unsigned db;
 
 	if (likely(before == after) || key_name_is_hidden(slice_of(it->data, it->nkey)))
 		return;
-	mine = &thread_counters(st)->keyspace[key_name_db(slice_of(it->data, it->nkey))];
-	bump_relaxed(&mine->keys, (uint64_t)((after != TALLY_NONE) - (before != TALLY_NONE)));
-	bump_relaxed(
-	    &mine->expiring, (uint64_t)((after == TALLY_EXPIRING) - (before == TALLY_EXPIRING)));
+	db = key_name_db(slice_of(it->data, it->nkey));
+	if (key_db_is_high(db)) {
+		(void)add_relaxed(&st->high_keyspace[db].keys, keys);
+		(void)add_relaxed(&st->high_keyspace[db].expiring, expiring);
+	} else {
+		struct store_keyspace *mine = &thread_counters(st)->keyspace[db];
+
+		bump_relaxed(&mine->keys, keys);
+		bump_relaxed(&mine->expiring, expiring);
+	}
 }
 
 #endif

@@ -2,6 +2,7 @@
 #include "slab/presence.h"
 
 #include "slab/database_scan.h"
+#include "slab/flush.h"
 #include "slab/ref.h"
 
 #define LACKS_0 1u /* the mark of database 0 */
@@ -9,7 +10,7 @@
 static uint64_t *
 words_of(const struct store *st, uint64_t number)
 {
-	return (uint64_t *)(void *)st->presence.base + number / PRESENCE_GROUP * KEY_DATABASES;
+	return (uint64_t *)(void *)st->presence.base + number / PRESENCE_GROUP * KEY_LOW_DATABASES;
 }
 
 static bool
@@ -45,7 +46,7 @@ flip(struct store *st, uint32_t number, unsigned marks)
 static unsigned
 database_of(const struct item *it)
 {
-	return key_name_db(slice_of(it->data, it->nkey));
+	return store_database_class(key_name_db(slice_of(it->data, it->nkey)));
 }
 
 /* ---------------------------------------------------------------- marking */
@@ -53,13 +54,16 @@ database_of(const struct item *it)
 void
 presence_mark(struct store *st, struct stripe *s, const struct store_key *key)
 {
-	const unsigned db = key_name_db(slice_of(key->data, key->len)), bit = 1u << db;
+	const unsigned named = key_name_db(slice_of(key->data, key->len));
+	const unsigned db = store_database_class(named), bit = 1u << db;
 	const uint32_t number = bucket_number(key->hash, load_acquire(&st->nbuckets));
 
 	if (db == 0) {
 		flip(st, number, has_mark(st, number, 0) ? LACKS_0 : 0);
 		return;
 	}
+	if (key_db_is_high(named))
+		raise_relaxed(&st->databases_end, named + 1);
 	s->databases |= (uint16_t)bit;
 	if (has_mark(st, number, db))
 		return;
@@ -114,11 +118,11 @@ store_scan_skip(const struct store *st, struct store_scan scan, unsigned db)
 	uint64_t steps = 0, end;
 
 	ASSERT(scan.steps % PRESENCE_GROUP == 0 && scan.next < scan.steps);
-	if (db >= KEY_DATABASES)
+	if (db >= store_databases_end(st))
 		return PRESENCE_GROUP - shift;
 	for (uint64_t n = scan.next - shift; n < (end = load_acquire(&st->nbuckets));
 	     n += scan.steps)
-		steps |= candidates(st, n, db) &
+		steps |= candidates(st, n, store_database_class(db)) &
 		    (end - n < PRESENCE_GROUP ? (UINT64_C(1) << (end - n)) - 1 : UINT64_MAX);
 	steps >>= shift;
 	return steps == 0 ? PRESENCE_GROUP - shift : (uint32_t)__builtin_ctzll(steps);

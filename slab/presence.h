@@ -3,7 +3,7 @@
  * Each bucket has one *mark* for each database. For databases 1 to 15 it says that the bucket may have
  * such a key. For database 0 it says the opposite: that the bucket has none. Only buckets with keys of
  * other databases get marks. So a store that has only database 0 never writes the table, which then
- * takes no memory.
+ * takes no memory. A high database shares the mark of its store_database_class.
  *
  * A new key sets its mark right at once. Removals leave the marks alone, until a split, a sweep or a
  * scan that has found nothing reviews the bucket.
@@ -24,7 +24,8 @@
 static inline size_t
 presence_bytes(uint64_t buckets)
 {
-	return (buckets + PRESENCE_GROUP - 1) / PRESENCE_GROUP * KEY_DATABASES * sizeof(uint64_t);
+	return (buckets + PRESENCE_GROUP - 1) / PRESENCE_GROUP * KEY_LOW_DATABASES *
+	    sizeof(uint64_t);
 }
 
 void presence_mark(struct store *st, struct stripe *s, const struct store_key *key);

@@ -40,6 +40,7 @@
 #define SECTION_EXPIRING     (STORE_SECTION_REQUIRED | 5u) /* some item is an expiring hash */
 #define SECTION_NODES        (STORE_SECTION_REQUIRED | 6u) /* trees have nodes of any size */
 #define SECTION_DENSE        (STORE_SECTION_REQUIRED | 7u) /* some item is a dense structure */
+#define SECTION_DATABASES    (STORE_SECTION_REQUIRED | 8u) /* see store_uses_high_databases */
 
 /* FILE.meta: a head, CLASSES classes (from 1), PAGES pages (from 0), in native byte order. With
  * another byte order FORMAT is wrong. In format 5, sections follow up to the end of the file: each
@@ -173,7 +174,7 @@ sections_load(struct store *st, const struct meta *m)
 		    section.type != STORE_SECTION_EPOCH && section.type != STORE_SECTION_TYPES &&
 		    section.type != SECTION_DICTIONARIES && section.type != SECTION_POOLS &&
 		    section.type != SECTION_EXPIRING && section.type != SECTION_NODES &&
-		    section.type != SECTION_DENSE)
+		    section.type != SECTION_DENSE && section.type != SECTION_DATABASES)
 			return "the memory file uses a feature of a later release";
 	if (rest.len > 0)
 		return "the .meta file is corrupt";
@@ -317,6 +318,7 @@ save_with(struct store *st, uint64_t wall, const struct store_section *sections,
 	    {SECTION_EXPIRING, slice_of("\1", due_has_any(st))},
 	    {SECTION_NODES, slice_of("\1", nodes_exist(st))},
 	    {SECTION_DENSE, slice_of("\1", forms_have_dense(st))},
+	    {SECTION_DATABASES, slice_of("\1", store_uses_high_databases(st))},
 	    {SECTION_POOLS, slice_of((const char *)pools, slots > 1 ? slots * sizeof(*pools) : 0)},
 	    {STORE_SECTION_FLUSH_MARKS, marks},
 	    {SECTION_DICTIONARIES, dictionaries},

@@ -219,12 +219,15 @@ struct store {
 	unsigned nobservers;
 	struct reserve arena, table, overflow, counters, class_sets;
 	struct reserve presence; /* see presence.h */
-	uint32_t databases_used; /* atomic: a bit for each database from 1 on that has had a key */
-	unsigned hint_shift;     /* from a hash to its place in PIECE_HINTS */
-	struct reserve piece_hints; /* see seek.h */
-	int memory_fd;              /* of the memory file, -1 without one */
-	bool memory_is_new;         /* the memory file was empty */
-	bool saves;                 /* there is room for what store_save writes beside it */
+	uint32_t
+	    databases_used; /* atomic: a bit for each store_database_class from 1 on that has had a key */
+	unsigned hint_shift;                  /* from a hash to its place in PIECE_HINTS */
+	uint64_t databases_end;               /* atomic: see store_databases_end */
+	struct store_keyspace *high_keyspace; /* atomic fields, by database; see keyspace.h */
+	struct reserve piece_hints;           /* see seek.h */
+	int memory_fd;                        /* of the memory file, -1 without one */
+	bool memory_is_new;                   /* the memory file was empty */
+	bool saves; /* there is room for what store_save writes beside it */
 
 	/* PAGES guards these. */
 	struct lock pages_lock __attribute__((aligned(CACHE_LINE)));

@@ -329,15 +329,34 @@ store_stats_reset(struct store *st)
 }
 
 /* The threads' counters are read one after the other, so a sum may be below zero for a moment. */
-void
-store_keyspace(const struct store *st, struct store_keyspace out[KEY_DATABASES])
+struct store_keyspace
+store_keyspace(const struct store *st, unsigned db)
 {
-	for (unsigned db = 0; db < KEY_DATABASES; db++) {
-		const struct store_keyspace sum = thread_keyspace(st, db);
+	struct store_keyspace sum;
 
-		out[db].keys = (int64_t)sum.keys < 0 ? 0 : sum.keys;
-		out[db].expiring = (int64_t)sum.expiring < 0 ? 0 : sum.expiring;
-		if (out[db].expiring > out[db].keys)
-			out[db].expiring = out[db].keys;
-	}
+	ASSERT(db < KEY_DATABASES);
+	sum = thread_keyspace(st, db);
+	sum.keys = (int64_t)sum.keys < 0 ? 0 : sum.keys;
+	sum.expiring = (int64_t)sum.expiring < 0 ? 0 : sum.expiring;
+	if (sum.expiring > sum.keys)
+		sum.expiring = sum.keys;
+	return sum;
+}
+
+unsigned
+store_databases_end(const struct store *st)
+{
+	return (unsigned)load_relaxed(&st->databases_end);
+}
+
+bool
+store_uses_high_databases(const struct store *st)
+{
+	return store_databases_end(st) > KEY_LOW_DATABASES;
+}
+
+void
+store_use_high_databases(struct store *st)
+{
+	raise_relaxed(&st->databases_end, KEY_LOW_DATABASES + 1);
 }

@@ -206,13 +206,15 @@ pages_init(struct store *st)
 			return -ENOMEM;
 	}
 	/* This touches no memory for threads that never join. */
-	error = reserve_init(&st->counters, sizeof(*st->threads) * THREADS_MAX, -1, true);
-	if (error == 0 && !reserve_grow(&st->counters, sizeof(*st->threads) * THREADS_MAX))
+	error = reserve_init(&st->counters, COUNTERS_SIZE, -1, true);
+	if (error == 0 && !reserve_grow(&st->counters, COUNTERS_SIZE))
 		error = -ENOMEM;
 	if (error != 0)
 		return error;
 	reserve_sparse(&st->counters);
 	st->threads = (struct thread_counters *)(void *)st->counters.base;
+	st->high_keyspace = (struct store_keyspace *)(void *)(st->threads + THREADS_MAX);
+	st->databases_end = KEY_LOW_DATABASES;
 	lock_init(&st->pages_lock, LOCK_PAGES);
 	lock_init(&st->mover.lock, LOCK_MOVE);
 	st->free_page = NONE;

@@ -39,11 +39,19 @@ struct store_stats {
 };
 void store_stats(struct store *st, struct store_stats *stats);
 
-/* The keys of each database, without STORE_COPY. A dead item counts until it is unlinked. */
+/* The keys of one database, without STORE_COPY. A dead item counts until it is unlinked. */
 struct store_keyspace {
 	uint64_t keys, expiring;
 };
-void store_keyspace(const struct store *st, struct store_keyspace out[KEY_DATABASES]);
+struct store_keyspace store_keyspace(const struct store *st, unsigned db);
+
+/* No database from this one on has had a key. It is at least KEY_LOW_DATABASES. */
+unsigned store_databases_end(const struct store *st);
+
+/* Whether a high database has had a key or a flush mark, or the second function was called. Files
+ * then need a format that release 0.4.0 refuses. It is true before observers hear of the change. */
+bool store_uses_high_databases(const struct store *st);
+void store_use_high_databases(struct store *st);
 
 struct store_class_stats {
 	uint32_t chunk_size, chunks_per_page;

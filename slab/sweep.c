@@ -89,8 +89,8 @@ find_dead(
 			if (item_flushed(st, it))
 				dead[n++] = ref;
 			else
-				s->databases |=
-				    (uint16_t)(1u << key_name_db(slice_of(it->data, it->nkey)));
+				s->databases |= (uint16_t)(1u << store_database_class(key_name_db(
+							       slice_of(it->data, it->nkey))));
 		}
 	}
 	return n;
@@ -123,7 +123,7 @@ sweep_bucket(struct store *st, struct stripe *s, uint32_t number)
 static void
 begin_stripe(struct sweep *sweep, struct stripe *s, uint32_t number)
 {
-	for (unsigned db = 0; db < KEY_DATABASES; db++)
+	for (unsigned db = 0; db < KEY_LOW_DATABASES; db++)
 		sweep->databases |= (uint32_t)(sweep->until[db] > sweep->visits) << db;
 	sweep->databases &= s->databases | 1u;
 	sweep->bucket = number;
@@ -195,7 +195,7 @@ sweep_begin(struct store *st, uint32_t databases)
 	struct sweep *sweep = &st->marks->sweep;
 
 	sweep->end = sweep->visits + (sweep->databases != 0) + stripe_count(st);
-	for (unsigned db = 0; db < KEY_DATABASES; db++)
+	for (unsigned db = 0; db < KEY_LOW_DATABASES; db++)
 		if (databases & 1u << db)
 			sweep->until[db] = sweep->end;
 	return sweep->end;

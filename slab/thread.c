@@ -230,6 +230,9 @@ thread_keyspace(const struct store *st, unsigned db)
 	const size_t at =
 	    offsetof(struct thread_counters, keyspace) + db * sizeof(struct store_keyspace);
 
+	if (key_db_is_high(db))
+		return (struct store_keyspace){load_relaxed(&st->high_keyspace[db].keys),
+		    load_relaxed(&st->high_keyspace[db].expiring)};
 	return (struct store_keyspace){sum_of(st, at + offsetof(struct store_keyspace, keys)),
 	    sum_of(st, at + offsetof(struct store_keyspace, expiring))};
 }

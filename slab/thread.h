@@ -24,11 +24,12 @@ struct thread_counters {
 	uint64_t set_bytes;
 	uint64_t set_bytes_seen; /* by compressor_keep_reserve */
 	uint64_t read_retries;
-	uint64_t found_expired, found_flushed;         /* look-ups that met a dead item */
-	uint64_t admitted;                             /* its command on one key: see keylock.c */
-	struct store_keyspace keyspace[KEY_DATABASES]; /* modulo 2^64; only the sums make sense */
-	uint64_t copies, copy_bytes;                   /* the same: items with STORE_COPY */
-	uint32_t failed;                               /* torn reads in a row */
+	uint64_t found_expired, found_flushed; /* look-ups that met a dead item */
+	uint64_t admitted;                     /* its command on one key: see keylock.c */
+	struct store_keyspace
+	    keyspace[KEY_LOW_DATABASES]; /* modulo 2^64; only the sums make sense */
+	uint64_t copies, copy_bytes;     /* the same: items with STORE_COPY */
+	uint32_t failed;                 /* torn reads in a row */
 
 	/* The last HEATED_MAX items whose hit counter this thread raised, and how many there were
 	 * in all. */
@@ -40,6 +41,11 @@ struct thread_counters {
 	uint64_t accesses[CLASS_IDS]; /* all other hits, including those of writes such as INCR */
 	struct thread_class classes[CLASS_IDS];
 } __attribute__((aligned(CACHE_LINE)));
+
+/* The bytes of st->counters: those of the threads, then st->high_keyspace. */
+#define COUNTERS_SIZE                                                                              \
+	(THREADS_MAX * sizeof(struct thread_counters) +                                            \
+	    KEY_DATABASES * sizeof(struct store_keyspace))
 
 /* The store is never part of a shared library, so one instruction can reach a thread's variable. */
 #define HOT_THREAD_LOCAL _Thread_local __attribute__((tls_model("local-exec")))

@@ -14,6 +14,7 @@
 /* These share a column with enum command_flag. */
 enum resp_flag {
 	RESP_REPEATABLE = 1u << 16, /* a second execution has the same effect and reply */
+	RESP_NAMES_DB = 1u << 17,   /* an argument may be the number of a database */
 	RESP_BLOCKING = 1u << 18,   /* it may wait for a key to change */
 	RESP_STORES = 1u << 19,     /* it replaces its first key, and only reads the others */
 	RESP_CONTAINER = 1u << 20,  /* its first argument names a subcommand */

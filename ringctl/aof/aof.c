@@ -86,11 +86,12 @@ check_databases(struct aof *a)
 	if (a->commands > 0 && a->o->has_redis_db && a->has_several)
 		sink_fail(a->sink, STATUS_USAGE,
 		    "the log uses several databases, which --redis-db cannot merge. Nothing was imported");
-	else if (a->commands > 0 && !a->o->has_redis_db && a->highest_db >= REPLAY_DATABASES)
+	else if (a->commands > 0 && !a->o->has_redis_db && !fleet_has_database(a->o, a->highest_db))
 		sink_fail(a->sink, STATUS_REFUSED,
-		    "the log uses database %u, but Ringcache has only the databases 0 to %u. "
-		    "Nothing was imported; import an RDB file, or use --redis-db",
-		    a->highest_db, REPLAY_DATABASES - 1);
+		    "the log uses database %u, but the target has only the databases 0 to %u. "
+		    "Nothing was imported; " MORE_DATABASES
+		    ", import an RDB file, or use --redis-db",
+		    a->highest_db, fleet_databases(a->o) - 1);
 	else
 		return true;
 	return false;
@@ -114,7 +115,7 @@ claim_databases(struct aof *a)
 	if (a->o->has_redis_db)
 		return !a->has_db || claim(a, a->first_db);
 	for (uint32_t db = 0; db < REPLAY_DATABASES; db++)
-		if ((a->databases >> db & 1) && !claim(a, db))
+		if (a->databases[db] && !claim(a, db))
 			return false;
 	return true;
 }

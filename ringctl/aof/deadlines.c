@@ -187,7 +187,7 @@ enter(struct release *r, unsigned db)
 	if (a->o->has_redis_db)
 		return a->has_db && db == a->o->redis_db;
 	for (unsigned origin = 0; origin < REPLAY_DATABASES; origin++)
-		if ((a->databases >> origin & 1) && a->order[origin] == db)
+		if (a->databases[origin] && a->order[origin] == db)
 			return true;
 	return false;
 }

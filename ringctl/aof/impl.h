@@ -37,12 +37,12 @@ struct aof {
 
 	/* What the survey has found. */
 	uint64_t commands, truncated;
-	struct key_filter named; /* the keys of the commands, in any database */
-	bool names_all;          /* a command may use keys that it does not name */
-	unsigned databases;      /* a bit for each that is written, by its number at the start */
+	struct key_filter named;          /* the keys of the commands, in any database */
+	bool names_all;                   /* a command may use keys that it does not name */
+	bool databases[REPLAY_DATABASES]; /* which are written, each by its number at the start */
 	uint32_t first_db, highest_db;
 	bool has_db, has_several;
-	uint8_t order[REPLAY_DATABASES]; /* as in struct replay_settings */
+	uint16_t order[REPLAY_DATABASES]; /* as in struct replay_settings */
 
 	struct replay *replay; /* NULL in a dry run, or if there are no commands */
 };

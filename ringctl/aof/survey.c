@@ -5,6 +5,7 @@
 #include "base/number.h"
 #include "proto/resp/keys.h"
 #include "ringctl/aof/impl.h"
+#include "ringctl/fleet.h"
 #include "ringctl/parsers/rdb_file.h"
 #include "ringctl/progress.h"
 #include "ringctl/replay/translate.h"
@@ -22,7 +23,7 @@ struct survey {
 	/* What an unfinished MULTI must not leave behind. */
 	struct tally {
 		uint64_t commands;
-		uint8_t
+		uint16_t
 		    origin[REPLAY_DATABASES]; /* the number that each database had at the start */
 	} now, before_multi;
 	bool in_multi;
@@ -44,7 +45,7 @@ use_database(struct survey *s, uint32_t db)
 	a->has_db = true;
 	a->highest_db = db > a->highest_db ? db : a->highest_db;
 	if (db < REPLAY_DATABASES)
-		a->databases |= 1u << s->now.origin[db];
+		a->databases[s->now.origin[db]] = true;
 }
 
 static void
@@ -57,12 +58,12 @@ static void
 see_swap(struct survey *s, const struct step *step)
 {
 	uint32_t x, y;
-	uint8_t first;
+	uint16_t first;
 
 	if (!number_parse_u32(step->argv[1], &x) || !number_parse_u32(step->argv[2], &y) || x == y)
 		return;
 	s->a->has_several = true;
-	if (x >= REPLAY_DATABASES || y >= REPLAY_DATABASES) {
+	if (!fleet_has_database(s->a->o, x > y ? x : y)) {
 		use_database(s, x > y ? x : y);
 		return;
 	}
@@ -218,7 +219,7 @@ aof_survey(struct aof *a)
 	while (filter_bytes < FILTER_BYTES_MAX && filter_bytes < a->bytes / 16)
 		filter_bytes *= 2;
 	(void)allocated(key_filter_init(&a->named, filter_bytes) ? a : NULL);
-	for (uint8_t db = 0; db < REPLAY_DATABASES; db++)
+	for (uint16_t db = 0; db < REPLAY_DATABASES; db++)
 		s.now.origin[db] = db;
 	progress_begin("check");
 	progress_expect(PROGRESS_BYTES, a->bytes);
@@ -229,7 +230,7 @@ aof_survey(struct aof *a)
 	}
 	progress_end();
 	a->commands = s.now.commands;
-	for (uint8_t db = 0; db < REPLAY_DATABASES; db++)
+	for (uint16_t db = 0; db < REPLAY_DATABASES; db++)
 		a->order[s.now.origin[db]] = db;
 	translator_fini(&s.translator);
 	return ok;

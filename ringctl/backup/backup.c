@@ -31,6 +31,9 @@ visit(void *backup, unsigned lane, const struct walk_item *item)
 
 	if (item->kind == WALK_HIDDEN)
 		return; /* only the node that wrote it has a use for it */
+	if (key_db_is_high(item->database) && !b->out.allows_high_databases)
+		die(STATUS_REFUSED,
+		    "the backup failed: the first use of a database above 15 has changed its format. Repeat the command");
 	if (item->kind == WALK_FUNCTIONS) {
 		b->has_functions = true;
 		b->libraries = libraries_count(item->value);
@@ -65,6 +68,7 @@ run_backup(const struct options *o, const struct arguments *a, enum status *stat
 	struct backup *b = allocated(calloc(1, sizeof(*b)));
 	const uint64_t began = monotonic_ms();
 	struct walk walk = {.begin = begin,
+	    .uses_high_databases = &b->out.allows_high_databases,
 	    .visit = visit,
 	    .end_lane = end_lane,
 	    .context = b,

@@ -85,8 +85,11 @@ output_begin(struct output *out, uint64_t items)
 	char bytes[LOGFILE_HEAD];
 
 	logfile_head_encode(bytes,
-	    &(struct logfile_head){
-		.purpose = LOGFILE_BACKUP, .id = out->id, .items = items, .wall = out->created});
+	    &(struct logfile_head){.allows_high_databases = out->allows_high_databases,
+		.purpose = LOGFILE_BACKUP,
+		.id = out->id,
+		.items = items,
+		.wall = out->created});
 	outfile_write(&out->file, slice_of(bytes, sizeof(bytes)));
 }
 

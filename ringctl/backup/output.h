@@ -10,7 +10,8 @@
 
 struct output {
 	uint64_t id;
-	uint32_t created; /* Unix time */
+	uint32_t created;           /* Unix time */
+	bool allows_high_databases; /* the caller may set it before output_begin */
 
 	pthread_mutex_t lock;
 	struct outfile file;

@@ -224,6 +224,19 @@ keep_libraries(struct restore *r, const struct logfile_record *item)
 		buffer_put(&r->functions, item->value.ptr, item->value.len);
 }
 
+/* Dies unless the target has the database of ITEM. HAS_BEGUN: items may have been sent. */
+static void
+check_database(const struct restore *r, const struct logfile_record *item, bool has_begun)
+{
+	const unsigned db = key_name_db(item->key);
+
+	if (!fleet_has_database(r->o, db))
+		die(STATUS_REFUSED,
+		    "%s has keys in database %u, but the target has only the databases 0 to %u. %s; " MORE_DATABASES,
+		    r->name, db, fleet_databases(r->o) - 1,
+		    has_begun ? "The restore is incomplete" : "Nothing was restored");
+}
+
 static void
 predict(struct restore *r, const struct logfile_record *item, uint64_t now)
 {
@@ -246,8 +259,12 @@ check_all(struct restore *r)
 
 	begin_pass(r, "check");
 	while (read_chunk(r, chunk))
-		while (r->o->dry_run && backup_chunk_next(chunk, &item))
-			predict(r, &item, now);
+		while ((r->o->dry_run || r->reader.head.allows_high_databases) &&
+		    backup_chunk_next(chunk, &item)) {
+			check_database(r, &item, false);
+			if (r->o->dry_run)
+				predict(r, &item, now);
+		}
 	progress_end();
 	free(chunk);
 	expect(r, BACKUP_END);
@@ -271,6 +288,7 @@ take_from_journal(void *restore, const struct logfile_record *item)
 {
 	struct restore *r = restore;
 
+	check_database(r, item, r->lane != NULL);
 	r->totals.items++;
 	r->totals.bytes += item->key.len + item->value.len;
 	progress_add(1, item->key.len + item->value.len);
@@ -299,13 +317,15 @@ send_chunk(struct restore *r, struct writer_lane *lane, struct backup_chunk *chu
 	struct logfile_record item;
 	uint64_t unsupported = 0;
 
-	while (backup_chunk_next(chunk, &item))
+	while (backup_chunk_next(chunk, &item)) {
+		check_database(r, &item, true);
 		if (is_supported(&item))
 			send_item(lane, &item);
 		else if (item.type != LOGFILE_FUNCTIONS)
 			unsupported++;
 		else
 			keep_libraries(r, &item);
+	}
 	return unsupported;
 }
 

@@ -72,6 +72,7 @@ stream_begin(struct stream *s)
 		s->why = "the node has a different topology";
 	else
 		s->estimate = numbers[2];
+	s->uses_high_databases = slice_is(slice_take_until(&rest, ' '), "h");
 	if (s->why != NULL)
 		session_close(&s->session);
 }
@@ -82,6 +83,8 @@ parse_extra(struct slice word, struct logfile_record *item)
 {
 	uint64_t at;
 
+	if (slice_is(word, "h"))
+		return true;
 	if (slice_is(word, "b")) {
 		item->marks = LOGFILE_TAGGED;
 		return true;

@@ -19,6 +19,7 @@ struct stream {
 	struct session session;
 	const char *why;   /* NULL unless the stream has failed; static storage */
 	uint64_t estimate; /* of the node's items */
+	bool uses_high_databases;
 	struct key_hashes
 	    hashes; /* in a cluster, of the keys that were saved: see coverage_remember */
 };

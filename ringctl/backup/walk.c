@@ -59,6 +59,9 @@ round_begin(struct walker *w)
 			    (struct stream){.fleet = w->fleet, .walk = w->walk, .node = node};
 	in_parallel(w->count, begin_one, w);
 	for (unsigned i = 0; i < w->count; i++) {
+		if (w->streams[i].uses_high_databases && !w->has_begun &&
+		    w->walk->uses_high_databases != NULL)
+			*w->walk->uses_high_databases = true;
 		estimate += w->streams[i].estimate;
 		has_answer |= w->streams[i].why == NULL;
 	}

@@ -39,6 +39,9 @@ struct walk {
 	/* Called once, before any item, when the nodes have answered. May be NULL. */
 	void (*begin)(void *context, uint64_t estimated_items);
 
+	/* Set to true before that call if a node may have keys in high databases. May be NULL. */
+	bool *uses_high_databases;
+
 	void (*visit)(void *context, unsigned lane, const struct walk_item *item);
 
 	/* Called on the lane's thread when its node has ended or failed. The lane may be used again

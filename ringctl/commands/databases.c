@@ -271,13 +271,13 @@ parse_database(const struct arguments *a)
 	if (a->count != 2 ||
 	    (strcmp(a->words[0], "group") != 0 && strcmp(a->words[0], "ungroup") != 0))
 		die(STATUS_USAGE, "expected databases, databases group DB or databases ungroup DB");
-	if (!number_parse_u32(slice_of_string(a->words[1]), &db) || db >= KEY_DATABASES)
+	if (!number_parse_u32(slice_of_string(a->words[1]), &db) || db >= KEY_LOW_DATABASES)
 		die(STATUS_USAGE, "invalid database %s: expected 1 to %u", a->words[1],
-		    KEY_DATABASES - 1);
+		    KEY_LOW_DATABASES - 1);
 	if (db == 0)
 		die(STATUS_USAGE,
 		    "database 0 cannot be grouped, because memcached clients share it; use 1 to %u",
-		    KEY_DATABASES - 1);
+		    KEY_LOW_DATABASES - 1);
 	return db;
 }
 
@@ -329,7 +329,7 @@ run_databases(const struct options *o, const struct arguments *a, enum status *s
 		if (a->count > 0 && goal == GROUPING_OFF)
 			die(STATUS_REFUSED,
 			    "nothing was changed: with --placement=single, all keys have one primary");
-		databases = a->count > 0 ? databases : (1u << KEY_DATABASES) - 1;
+		databases = a->count > 0 ? databases : (1u << KEY_LOW_DATABASES) - 1;
 	} else if (a->count > 0) {
 		need_operator(o, "databases");
 		check_cluster(stats, goal);
@@ -339,7 +339,7 @@ run_databases(const struct options *o, const struct arguments *a, enum status *s
 		databases = topology_special_databases(t);
 	}
 	list = json_array();
-	for (unsigned db = 0; db < KEY_DATABASES; db++)
+	for (unsigned db = 0; db < KEY_LOW_DATABASES; db++)
 		if (databases >> db & 1)
 			(void)json_array_append_new(list, describe(t, db));
 	result = json_pack("{s:I, s:o}", "epoch", (json_int_t)topology_epoch(t), "databases", list);

@@ -164,6 +164,9 @@ run_downgrade(const struct options *o, const struct arguments *a, enum status *s
 
 	(void)a;
 	(void)status;
+	if (state & COMPAT_HIGH_DATABASES)
+		die(STATUS_REFUSED,
+		    "the cluster has used a database above 15, so it cannot be rolled back; nothing was deleted. Restore a backup into a new cluster instead");
 	if (topology_is_durable(s.t))
 		die(STATUS_REFUSED,
 		    "release 0.2.0 cannot be a member of a durable cluster; nothing was deleted. First restart each node with --no-durable");

@@ -7,6 +7,7 @@
 #include <sys/random.h>
 
 #include "ringctl/export/export.h"
+#include "ringctl/fleet.h"
 #include "ringctl/progress.h"
 
 /* ---------------------------------------------------------------- options */
@@ -34,7 +35,7 @@ choose_database(struct exporter *x)
 	x->has_database = x->o->has_redis_db || url->has_database;
 	x->database = x->o->has_redis_db ? x->o->redis_db : url->database;
 	x->target_database = url->database;
-	if (x->database >= KEY_DATABASES)
+	if (!fleet_has_database(x->o, x->database))
 		die(STATUS_USAGE,
 		    "the cluster has no database %u; use --redis-db to choose the one to export",
 		    x->database);

@@ -6,6 +6,7 @@
 
 #include "base/host_port.h"
 #include "base/number.h"
+#include "ringctl/fleet.h"
 #include "ringctl/progress.h"
 
 #define PAUSE_MS 50u
@@ -219,7 +220,7 @@ redis_links_init(struct redis_links *l, struct exporter *x)
 	uint64_t keys = 0;
 
 	l->x = x;
-	l->databases = KEY_DATABASES;
+	l->databases = fleet_databases(x->o);
 	connect_primaries(l);
 	if (x->release.number == 0) {
 		x->release.number = RELEASE(5, 0);

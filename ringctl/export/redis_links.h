@@ -23,7 +23,7 @@ struct redis_links {
 	struct exporter *x;
 	struct redis_link *first; /* all primaries */
 	bool is_cluster;
-	unsigned databases; /* how many of the cluster's 16 the target has */
+	unsigned databases; /* how many of the cluster's the target has */
 	struct redis_link *owner[SLOT_COUNT];
 };
 

@@ -30,7 +30,7 @@ struct follower {
 	struct shard **shards;
 	unsigned count;
 	uint64_t spool_limit;
-	unsigned databases; /* of the target, as bits */
+	unsigned databases; /* see start_databases */
 	sigset_t signals;
 
 	struct lag lag;
@@ -186,12 +186,26 @@ ask_source(struct follower *f)
 
 /* ---------------------------------------------------------------- the target */
 
+static bool
+is_target_shared(struct follower *f)
+{
+	bool has_keys[KEY_DATABASES];
+
+	if (f->databases == START_ALL_DATABASES)
+		return false;
+	watch_databases(f->watch, has_keys);
+	for (unsigned db = 0; db < KEY_DATABASES; db++)
+		if (has_keys[db] && db != f->databases)
+			return true;
+	return false;
+}
+
 /* The statistics of writes cover all databases, so they tell nothing in a shared target. */
 static void
 notice_writers(struct follower *f)
 {
 	f->guards = false;
-	if ((watch_databases(f->watch) & ~f->databases) != 0) {
+	if (is_target_shared(f)) {
 		progress_note("other databases of the target are in use, so ringctl cannot notice "
 			      "when clients are repointed; stop ringctl before you repoint them");
 		return;
@@ -465,7 +479,7 @@ follow_run(const struct options *o, const struct upstream_settings *source, enum
 	f.crew.has_old_keys = option_text(o, OPTION_FLUSH) != NULL;
 	f.watch = watch_new(o);
 	start_prepare_target(o, &source->url, f.watch, f.survey->bytes);
-	if ((watch_databases(f.watch) & ~f.databases) != 0)
+	if (is_target_shared(&f))
 		notice_writers(&f);
 	/* A later snapshot must not depend on the node in --server. */
 	watch_list_servers(f.watch, &servers);

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "base/number.h"
+#include "ringctl/fleet.h"
 #include "ringctl/follow/applier.h"
 #include "ringctl/import/sink.h"
 #include "ringctl/parsers/rdb_file.h"
@@ -116,12 +117,20 @@ load_key(struct loading *l, enum rdb_record_kind kind, const struct rdb_record *
 
 	if (!applier_follows(a, item->database) || !applier_owns(a, item->key))
 		return true;
-	if (item->database >= KEY_DATABASES && !a->shard->crew->o->has_redis_db) {
+	if (!a->shard->crew->o->has_redis_db &&
+	    !fleet_has_database(a->shard->crew->o, item->database)) {
 		crew_fail(a->shard->crew, STATUS_REFUSED,
 		    "the source's database %" PRIu32
-		    " is above %u, the highest that Ringcache has; "
+		    " is above %u, the highest that the target has; " MORE_DATABASES ", or "
 		    "follow each database on its own, and use --redis-db for this one",
-		    item->database, KEY_DATABASES - 1);
+		    item->database, fleet_databases(a->shard->crew->o) - 1);
+		return false;
+	}
+	if (!replay_claim(a->replay, item->database)) {
+		crew_fail(a->shard->crew, STATUS_REFUSED,
+		    "database %" PRIu32
+		    " of the target has keys of its own. The import is incomplete",
+		    item->database);
 		return false;
 	}
 	if (kind == RDB_RECORD_KEY || record->skip == SKIP_DATABASE)

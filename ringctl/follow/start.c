@@ -69,13 +69,15 @@ start_databases(const struct options *o, const struct url *url)
 	const uint32_t db = o->has_redis_db ? o->redis_db : url->database;
 
 	if (!url->has_database)
-		return (1u << REPLAY_DATABASES) - 1;
-	if (db >= REPLAY_DATABASES)
+		return START_ALL_DATABASES;
+	if (!fleet_has_database(o, db))
 		die(STATUS_USAGE,
-		    "database %" PRIu32 " is above %u, the highest that Ringcache has; choose one "
+		    "database %" PRIu32
+		    " is above %u, the highest that the target has; " MORE_DATABASES
+		    ", or choose one "
 		    "with --redis-db",
-		    db, REPLAY_DATABASES - 1);
-	return 1u << db;
+		    db, fleet_databases(o) - 1);
+	return db;
 }
 
 static void
@@ -141,14 +143,18 @@ start_prepare_target(const struct options *o, const struct url *url, struct watc
 	const struct replay_settings settings = {
 	    .has_database = url->has_database, .database = url->database};
 	struct replay *r = replay_new(o, &settings);
+	bool has_keys[KEY_DATABASES];
 
 	shared_pools_check_replay(o);
 	if (option_text(o, OPTION_FLUSH) != NULL)
 		check_flush(o);
 	if (url->has_database)
 		claim(o, r, url->database);
+	/* An empty high database is reserved on its first use, which rules out a rollback. */
+	watch_databases(w, has_keys);
 	for (uint32_t db = 0; db < REPLAY_DATABASES && !url->has_database; db++)
-		claim(o, r, db);
+		if (!key_db_is_high(db) || (has_keys[db] && fleet_has_database(o, db)))
+			claim(o, r, db);
 	replay_free(&r);
 	if (option_text(o, OPTION_FLUSH) != NULL)
 		replay_adopt_functions();

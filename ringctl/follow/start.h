@@ -8,7 +8,9 @@
 /* Returns how many bytes the backlogs of all shards may have. */
 uint64_t start_spool_limit(const struct options *o);
 
-/* Returns the target's databases that the source is copied to, as bits. */
+#define START_ALL_DATABASES KEY_DATABASES
+
+/* Returns the target's database that the source is copied to, or START_ALL_DATABASES. */
 unsigned start_databases(const struct options *o, const struct url *url);
 
 /* Reserves those databases, which must be empty unless --flush is given. Warns if SOURCE_BYTES, by

@@ -297,13 +297,13 @@ watch_list_servers(const struct watch *w, struct buffer *list)
 	(void)allocated(list->failed ? NULL : list);
 }
 
-unsigned
-watch_databases(struct watch *w)
+void
+watch_databases(struct watch *w, bool has_keys[KEY_DATABASES])
 {
 	const struct slice request[] = {SLICE_LITERAL("INFO"), SLICE_LITERAL("keyspace")};
 	struct slice info = SLICE_LITERAL("");
-	unsigned databases = 0;
 
+	memset(has_keys, 0, KEY_DATABASES * sizeof(*has_keys));
 	for (unsigned i = 0; i < fleet_count(&w->fleet) && info.len == 0; i++)
 		if (fleet_has_keys(&w->fleet, i))
 			(void)ask_info(w, i, request, 2, &info);
@@ -313,9 +313,8 @@ watch_databases(struct watch *w)
 
 		if (slice_take_prefix(&line, "db") &&
 		    number_parse_u32(slice_take_until(&line, ':'), &db) && db < KEY_DATABASES)
-			databases |= 1u << db;
+			has_keys[db] = true;
 	}
-	return databases;
 }
 
 /* A line is "POOL NAME,SETTING=VALUE,...". */

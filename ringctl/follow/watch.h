@@ -28,8 +28,8 @@ struct findings watch_poll(struct watch *w, bool is_thorough);
 /* Appends to LIST a string for --server: the user's servers, and a few other nodes. */
 void watch_list_servers(const struct watch *w, struct buffer *list);
 
-/* Returns the databases that have keys, as bits. */
-unsigned watch_databases(struct watch *w);
+/* Finds the databases that have keys. */
+void watch_databases(struct watch *w, bool has_keys[KEY_DATABASES]);
 
 /* Returns the name of a pool that changes TTLs, as a new JSON string, or NULL. */
 json_t *watch_pool_with_ttl(struct watch *w);

@@ -244,6 +244,10 @@ sink_put(struct sink_lane *lane, const struct import_item *item, struct writer_r
 		return true;
 	}
 	stored.base64 = key_name_form(stored.key) == 0 && key_needs_base64(stored.key);
+	if (!fleet_has_database(s->o, database_of(s, item))) {
+		sink_skip_key(s, SKIP_DATABASE, item->database, item->key);
+		return false;
+	}
 	if (!item->is_redis && !key_fits_meta(item->key)) {
 		sink_skip_key(s, SKIP_KEY_LENGTH, item->database, item->key);
 		return false;

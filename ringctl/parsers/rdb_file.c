@@ -429,7 +429,7 @@ read_key(struct rdb_file *f, unsigned type, struct rdb_record *record)
 		return skipped(record, SKIP_KEY_LENGTH, "a key of more than 64 KiB");
 	record->dropped = describe_dropped(f);
 	if (item->database >= KEY_DATABASES)
-		return skipped(record, SKIP_DATABASE, "a database above 15");
+		return skipped(record, SKIP_DATABASE, "a database above 1023");
 	return RDB_RECORD_KEY;
 }
 

@@ -10,7 +10,7 @@
 /* The databases of the target that any replayer has reserved. The lock is held from the check that
  * a database is empty to its entry here, so that no other replayer writes in between. */
 static pthread_mutex_t claims_lock = PTHREAD_MUTEX_INITIALIZER;
-static unsigned claims;
+static bool claims[REPLAY_DATABASES];
 
 /* Whether the target's libraries are the import's own. */
 static atomic_bool has_claimed_functions;
@@ -46,20 +46,25 @@ static bool
 claim(struct replay *r, uint32_t source_db, bool may_have_keys)
 {
 	const uint32_t db = replay_target_db(r, source_db);
+	char text[NUMBER_U64_MAX_LEN];
 
-	if (db == NO_DATABASE || (db < REPLAY_DATABASES && (r->claimed >> db & 1)))
+	if (db == NO_DATABASE || (db < REPLAY_DATABASES && r->claimed[db]))
 		return true;
-	if (db >= REPLAY_DATABASES)
+	if (!fleet_has_database(r->o, db))
 		die(STATUS_REFUSED,
-		    "the source uses database %u, but Ringcache has only the databases 0 to %u", db,
-		    REPLAY_DATABASES - 1);
+		    "the source uses database %u, but the target has only the databases 0 to %u; " MORE_DATABASES,
+		    db, fleet_databases(r->o) - 1);
 	pipeline_flush(&r->pipeline);
+	/* The target may refuse it, and the command behind a pipelined SELECT would still run. */
+	if (key_db_is_high(db))
+		(void)target_call(&r->pipeline.target, 0,
+		    (struct slice[]){SLICE_LITERAL("SELECT"), number_slice(text, db)}, 2);
 	(void)pthread_mutex_lock(&claims_lock);
-	if (may_have_keys || (claims >> db & 1) || is_empty(&r->pipeline.target, db))
-		claims |= 1u << db;
-	r->claimed = claims;
+	if (may_have_keys || claims[db] || is_empty(&r->pipeline.target, db))
+		claims[db] = true;
+	r->claimed[db] = claims[db];
 	(void)pthread_mutex_unlock(&claims_lock);
-	return r->claimed >> db & 1;
+	return r->claimed[db];
 }
 
 bool
@@ -139,14 +144,14 @@ delete_within_slots(struct replay *r, unsigned db)
 
 /* The deadlines of the keys stay known, which costs at most a needless doubt. */
 void
-replay_wipe(struct replay *r, unsigned databases)
+replay_wipe(struct replay *r, unsigned first, unsigned end)
 {
 	pipeline_flush(&r->pipeline);
 	(void)pthread_mutex_lock(&claims_lock);
-	r->claimed = claims;
+	memcpy(r->claimed, claims, sizeof(claims));
 	(void)pthread_mutex_unlock(&claims_lock);
-	for (unsigned db = 0; db < REPLAY_DATABASES; db++) {
-		if (((databases & r->claimed) >> db & 1) == 0)
+	for (unsigned db = first; db < end; db++) {
+		if (!r->claimed[db])
 			continue;
 		doubts_remove_if(&r->pipeline.doubts, is_flushed, &(struct flush){r, db});
 		if (r->has_slots || fleet_forbids_flush(&r->pipeline.target.fleet))
@@ -160,7 +165,7 @@ static void
 swap(struct replay *r, const struct step *step)
 {
 	uint32_t a, b;
-	uint8_t first;
+	uint16_t first;
 
 	if (!number_parse_u32(step->argv[1], &a) || !number_parse_u32(step->argv[2], &b) ||
 	    a == b ||
@@ -251,9 +256,9 @@ replay_global(struct replay *r, const struct step *step)
 	struct session_reply reply;
 
 	if (step->op == OP_RESP_FLUSHALL) {
-		replay_wipe(r, ~0u);
+		replay_wipe(r, 0, REPLAY_DATABASES);
 	} else if (step->op == OP_RESP_FLUSHDB) {
-		replay_wipe(r, db < REPLAY_DATABASES ? 1u << db : 0);
+		replay_wipe(r, db, db < REPLAY_DATABASES ? db + 1 : db);
 	} else if (step->op == OP_RESP_SWAPDB) {
 		swap(r, step);
 	} else if (step->op == OP_RESP_SCRIPT_LOAD) {

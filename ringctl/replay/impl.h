@@ -17,9 +17,9 @@ struct replay {
 	struct translator translator;
 	struct expiries expiries;
 
-	uint32_t db;                     /* the source's selected database */
-	uint8_t order[REPLAY_DATABASES]; /* the target's database for each of the source's */
-	unsigned claimed; /* a bit for each database of the target that is reserved */
+	uint32_t db;                      /* the source's selected database */
+	uint16_t order[REPLAY_DATABASES]; /* the target's database for each of the source's */
+	bool claimed[REPLAY_DATABASES];   /* whether the target's database is reserved */
 	bool has_slots;
 	uint8_t slots[REPLAY_SLOT_BYTES];
 
@@ -45,8 +45,8 @@ uint32_t replay_target_db(const struct replay *r, uint32_t db);
 /* The same for a write: reserves the database, or dies. */
 uint32_t replay_enter(struct replay *r, uint32_t db);
 
-/* Deletes the keys of those reserved databases that have a bit in DATABASES. */
-void replay_wipe(struct replay *r, unsigned databases);
+/* Deletes the keys of the reserved databases from FIRST to before END. */
+void replay_wipe(struct replay *r, unsigned first, unsigned end);
 
 /* Whether the target has no libraries of functions. */
 bool replay_lacks_functions(struct replay *r);

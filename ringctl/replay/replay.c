@@ -20,7 +20,7 @@ replay_new(const struct options *o, const struct replay_settings *settings)
 	    .context = r,
 	    .floor_ms = r->is_log ? realtime_ms() - PAST_MS : 0,
 	    .hold_ms = settings->hold_ms};
-	for (uint8_t db = 0; db < REPLAY_DATABASES; db++)
+	for (uint16_t db = 0; db < REPLAY_DATABASES; db++)
 		r->order[db] = settings->order != NULL ? settings->order[db] : db;
 	(void)allocated(expiries_init(&r->expiries, DEADLINE_KEYS) ? r : NULL);
 	replay_target_init(&r->pipeline.target, o);
@@ -96,7 +96,7 @@ replay_restart(struct replay *r, uint64_t offset, uint32_t db)
 	end_multi(r);
 	pipeline_flush(p);
 	doubts_fini(&p->doubts);
-	replay_wipe(r, ~0u);
+	replay_wipe(r, 0, REPLAY_DATABASES);
 	expiries_fini(&r->expiries);
 	(void)allocated(expiries_init(&r->expiries, DEADLINE_KEYS) ? r : NULL);
 	p->target.may_have_lost = false;
@@ -241,7 +241,7 @@ void
 replay_end_hold(struct replay *r)
 {
 	r->translator.hold_ms = r->translator.floor_ms = 0;
-	for (uint8_t db = 0; db < REPLAY_DATABASES; db++)
+	for (uint16_t db = 0; db < REPLAY_DATABASES; db++)
 		r->order[db] = db;
 	r->lost[0] = r->pipeline.script_error[0] = '\0';
 	r->pipeline.target.may_have_lost = r->pipeline.doubts.has_overflowed = false;

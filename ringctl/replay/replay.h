@@ -19,9 +19,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/key_name.h"
 #include "base/slice.h"
 
-#define REPLAY_DATABASES  16u /* of the target */
+#define REPLAY_DATABASES  KEY_DATABASES /* the most that a target has */
 #define REPLAY_SLOT_BYTES (16384u / 8)
 
 struct options;
@@ -39,7 +40,7 @@ struct replay_settings {
 
 	/* NULL, or the target's database for each of the source's at the start. SWAPDB then changes this
 	 * order, which must end as 0, 1, 2 and so on. Otherwise SWAPDB makes the replay `lost`. */
-	const uint8_t *order;
+	const uint16_t *order;
 
 	/* NULL, or is told of each deadline AT of a key, from a command or from replay_note. BEFORE is the
 	 * key's previous deadline, or in the past if it had none or that is unknown. */

@@ -14,7 +14,7 @@ SKIP(MISPLACED,  "misplaced",   "skipped", false, "on a server where --source-ha
 SKIP(TOO_LARGE,  "too_large",   "skipped", true,  "larger than the target's -I; raise it on all nodes")
 SKIP(KEY_LENGTH, "key_length",  "skipped", true,  "key is above 250 bytes (186 with white space; 64 KiB from Redis)")
 SKIP(TYPE,       "unsupported", "skipped", true,  "Redis type or encoding that the target does not support")
-SKIP(DATABASE,   "database",    "skipped", true,  "in a database above 15; --redis-db stores all keys in one database")
+SKIP(DATABASE,   "database",    "skipped", true,  "in a database that the target lacks; raise its --databases, or store all keys in one with --redis-db")
 SKIP(NO_DATABASE, "no_database", "skipped", true, "in a database that the target lacks; --redis-db=N exports database N to the target's 0")
 SKIP(REFUSED,    "refused",     "skipped", true,  "the target refused to store it")
 SKIP(MOVED,      "moved",       "skipped", true,  "moved to another Redis Cluster node; import again")

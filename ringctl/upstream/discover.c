@@ -1,5 +1,6 @@
 /* ringctl/upstream/discover.c: finds the parts of a source; see crawl.h. */
 #include "cluster/sharding.h"
+#include "ringctl/fleet.h"
 #include "ringctl/upstream/crawl.h"
 #include "ringctl/upstream/redis_client.h"
 #include "ringctl/upstream/slots.h"
@@ -54,11 +55,12 @@ add_part(void *context, uint32_t database)
 			return;
 	if (c->count == PARTS_MAX)
 		die(STATUS_USAGE, "the source has more than %u servers", PARTS_MAX);
-	if (database >= KEY_DATABASES && !c->o->has_redis_db)
+	if (!c->o->has_redis_db && !fleet_has_database(c->o, database))
 		die(STATUS_REFUSED,
-		    "%s: database %u is above %u, the highest that Ringcache has. %s; specify each "
+		    "%s: database %u is above %u, the highest that the target has. %s; " MORE_DATABASES
+		    ", or specify each "
 		    "database on its own, and use --redis-db for this one",
-		    seed->server.name, database, KEY_DATABASES - 1, c->outcome);
+		    seed->server.name, database, fleet_databases(c->o) - 1, c->outcome);
 	if (seed->cluster.count > 0) {
 		part.server = seed->cluster.nodes[0];
 		part.slots = slots_new(&seed->cluster, database);

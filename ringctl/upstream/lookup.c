@@ -7,7 +7,8 @@
 
 #define VALUE_BYTES     (2u << 20)
 #define DEFAULT_TIMEOUT 10000
-#define AS_MEMCACHED    KEY_DATABASES
+#define CONNECTIONS     32u /* for Redis; further databases take turns */
+#define AS_MEMCACHED    CONNECTIONS
 
 /* ---------------------------------------------------------------- any server */
 
@@ -71,7 +72,8 @@ struct target_lookup {
 	const char *failure;                  /* in one of FETCHERS */
 	struct upstream_settings settings[2]; /* by enum url_protocol */
 	struct origin origins[2];
-	struct fetcher *fetchers[KEY_DATABASES + 1];
+	struct fetcher *fetchers[CONNECTIONS + 1];
+	unsigned databases[CONNECTIONS + 1]; /* that they have selected */
 };
 
 struct target_lookup *
@@ -129,12 +131,19 @@ open_fetcher(struct target_lookup *t, enum url_protocol protocol, unsigned datab
 const char *
 target_lookup_read(struct target_lookup *t, bool as_redis, unsigned database, struct lookup *l)
 {
-	struct fetcher **f = &t->fetchers[as_redis ? database : AS_MEMCACHED];
+	const unsigned i = as_redis ? database % CONNECTIONS : AS_MEMCACHED;
+	struct fetcher **f = &t->fetchers[i];
 
 	ASSERT(database < KEY_DATABASES);
 	forget(l);
 	if (t->failure != NULL || l->count == 0)
 		return t->failure;
+	if (*f != NULL && as_redis && t->databases[i] != database) {
+		fetcher_fini(*f);
+		free(*f);
+		*f = NULL;
+	}
+	t->databases[i] = database;
 	if (*f == NULL)
 		*f = open_fetcher(t, as_redis ? URL_REDIS : URL_MEMCACHED, database);
 	if (!lookup_read(l, *f))

@@ -16,7 +16,7 @@ struct ledger {
 
 struct head {
 	uint32_t key_len;
-	uint8_t side, database;
+	uint16_t side : 1, database : 15;
 	uint16_t fingerprint_len;
 };
 
@@ -55,7 +55,7 @@ ledger_add(struct ledger *l, enum side side, unsigned database, struct slice key
     const struct fingerprint *f)
 {
 	const struct head head = {
-	    (uint32_t)key.len, (uint8_t)side, (uint8_t)database, (uint16_t)fingerprint_bytes(f)};
+	    (uint32_t)key.len, side & 1, database & INT16_MAX, (uint16_t)fingerprint_bytes(f)};
 	const struct slice parts[] = {
 	    {(const char *)&head, sizeof(head)}, {(const char *)f, head.fingerprint_len}, key};
 

@@ -180,6 +180,20 @@ check_some(struct recheck *r, unsigned database, struct slice *records)
 	progress_add(l->count, 0);
 }
 
+/* A connection for each of a thousand databases would exceed the limit of open files. */
+static void
+disconnect(struct recheck *r, unsigned database)
+{
+	const struct crawl *c = r->v->crawl;
+
+	for (unsigned i = 0; i < c->count; i++) {
+		if (c->parts[i].server.database != database)
+			continue;
+		fetcher_fini(&r->fetchers[i]);
+		crawl_fetcher_init(&r->fetchers[i], r->v->crawl, &c->parts[i]);
+	}
+}
+
 static void
 run_pass(struct recheck *r)
 {
@@ -191,10 +205,13 @@ run_pass(struct recheck *r)
 	r->queued = 0;
 	r->pass++;
 	rest(PAUSE_MS);
-	for (unsigned database = 0; database < KEY_DATABASES; database++)
+	for (unsigned database = 0; database < KEY_DATABASES; database++) {
 		for (; piles_take(queue, database, &block); block.len = 0)
 			for (struct slice records = buffer_bytes(&block); records.len > 0;)
 				check_some(r, database, &records);
+		if (key_db_is_high(database))
+			disconnect(r, database);
+	}
 	buffer_fini(&block);
 	piles_free(&queue);
 }

@@ -30,11 +30,12 @@ struct flush_request {
 	unsigned slices;
 };
 
-/* The databases that REQUEST concerns, as a bit mask. */
+/* The classes of databases that REQUEST concerns, as a bit mask. */
 static inline uint32_t
 flush_databases(const struct flush_request *request)
 {
-	return request->by_mark ? 1u << request->database : STORE_ALL_DATABASES;
+	return request->by_mark ? 1u << store_database_class(request->database)
+				: STORE_ALL_DATABASES;
 }
 
 enum flush_result {

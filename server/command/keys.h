@@ -35,8 +35,8 @@ struct key_runs {
 struct key_plan {
 	uint16_t op; /* enum opcode */
 	int32_t exptime;
-	bool ends;       /* each key is a whole command, so its reply is ended */
-	uint8_t dialect; /* conn.dialect, for Redis' GET */
+	bool ends;        /* each key is a whole command, so its reply is ended */
+	uint16_t dialect; /* conn.dialect, for Redis' GET */
 
 	/* Set by protocol_ops.plan_keys. */
 	const struct key_runs *runs; /* NULL: every key needs the executor */

@@ -5,6 +5,7 @@
 #define SERVER_CORE_COMPAT_H
 
 #include <stdbool.h>
+#include <string.h>
 
 #include "base/atomics.h"
 #include "cluster/compat_state.h"
@@ -52,6 +53,24 @@ compat_permits_frames_0_4(struct worker *w, char *why)
 {
 	return w->server->cluster_hooks == NULL ||
 	    w->server->cluster_hooks->permits_0_4(w, false, why);
+}
+
+#define COMPAT_OLD_DEPENDENT                                                                       \
+	"a sidecar or a following region runs a release before 0.5.0, which has no database above 15: upgrade it"
+
+/* Returns whether all members, sidecars and following regions know the database DB. For a high one, a
+ * result of true also keeps older nodes out from now on. WHY is as above. */
+static inline bool
+compat_permits_database(struct worker *w, unsigned db, char *why)
+{
+	if (!key_db_is_high(db))
+		return true;
+	if (w->server->cluster_hooks != NULL)
+		return w->server->cluster_hooks->permits_high_databases(w, why);
+	if (store_uses_high_databases(w->store) || load_relaxed(&w->server->old_dependents) == 0)
+		return true;
+	memcpy(why, COMPAT_OLD_DEPENDENT, sizeof(COMPAT_OLD_DEPENDENT));
+	return false;
 }
 
 #endif

@@ -112,6 +112,9 @@ struct conn_keys {
 	bool failed : 1;  /* it was answered with an error: the keys that are left are dropped */
 };
 
+/* Above each conn.dialect. Only peers with FRAME_VERSION_0_5 know its upper byte, the bank. */
+#define CONN_DIALECTS (1u << 14)
+
 /* A connection of a client or of another node, or an inner one, which has no socket and executes for this node what
  * others ask of it.
  *
@@ -138,9 +141,9 @@ struct conn {
 	/* The front end of the protocol. */
 	struct resp_session *session; /* NULL: the protocol has none, or no command has arrived */
 	union {
-		int32_t keys_exptime;    /* CONN_KEYS: exec; the exptime of gat and gats */
-		struct {                 /* with a session */
-			uint8_t dialect; /* atomic: what a peer must know to execute a command */
+		int32_t keys_exptime;     /* CONN_KEYS: exec; the exptime of gat and gats */
+		struct {                  /* with a session */
+			uint16_t dialect; /* atomic: what a peer must know to execute a command */
 			bool input_ended : 1;   /* core: the client has stopped sending */
 			bool input_counted : 1; /* core: see input_budget.h */
 			bool blocked : 1;       /* see conn_is_blocked */

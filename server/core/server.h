@@ -153,6 +153,7 @@ struct cluster_hooks {
 	/* See compat_permits in compat.h. */
 	bool (*permits)(struct worker *w, bool writes, char *why);
 	bool (*permits_0_4)(struct worker *w, bool writes, char *why);
+	bool (*permits_high_databases)(struct worker *w, char *why);
 
 	/* Groups of statistics (server/stats/stats.h), up to one whose name is NULL. */
 	const struct stats_group *stats_groups;
@@ -214,6 +215,9 @@ struct server {
 	const struct cluster_hooks *cluster_hooks;
 	uint32_t
 	    compat; /* atomic: see server/membership/upgrade/compat.h; 0 on a standalone server */
+
+	/* Atomic: the connections of sidecars and following regions that know no high database. */
+	uint32_t old_dependents;
 
 	/* How connections take their input, by enum conn_state. Each room sets the handlers of its states. */
 	struct conn_handler handlers[CONN_STATES];

@@ -54,6 +54,9 @@ put_head(char *p, const struct backup *b, const struct item_record *item)
 	p = put_number(p, item->value.len);
 	if (item->marks & STORE_TAGGED)
 		p = reply_slice(p, SLICE_LITERAL(" b"));
+	/* An earlier ringctl would misread the name, and fails at a word that it does not know. */
+	if (key_db_is_high(key_name_db(slice_of(item->key->data, item->key->len))))
+		p = reply_slice(p, SLICE_LITERAL(" h"));
 	if (item->type != STORE_STRING)
 		p = number_format_u64(reply_slice(p, SLICE_LITERAL(" t")), item->type);
 	if (item->ms != 0)
@@ -247,6 +250,8 @@ reply_first_line(struct conn *c, uint64_t digest, uint64_t node_id)
 	store_stats(c->worker->store, &stats);
 	p = put_number(put_number(p, digest), node_id);
 	p = put_number(p, stats.items > stats.copies ? stats.items - stats.copies : 0);
+	if (store_uses_high_databases(c->worker->store))
+		p = reply_slice(p, SLICE_LITERAL(" h"));
 	exec_reply(c, slice_of(line, (size_t)(reply_line_end(p) - line)));
 }
 

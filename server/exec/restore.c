@@ -29,13 +29,14 @@ restore_item(const struct worker *w, const struct command *cmd, const struct sto
 	return head;
 }
 
-/* Items of Redis clients must not reach a node of release 0.2.0. Replies if it returns false. */
+/* Items of Redis clients must not reach a node that cannot hold them. Replies if it returns false. */
 static bool
-may_restore_extended(struct conn *c)
+may_restore_extended(struct conn *c, struct slice name)
 {
 	char why[COMPAT_WHY_MAX];
 
-	if (compat_permits(c->worker, COMPAT_WRITES, why))
+	if (compat_permits(c->worker, COMPAT_WRITES, why) &&
+	    compat_permits_database(c->worker, key_name_db(name), why))
 		return true;
 	exec_reply(c, SLICE_LITERAL("SERVER_ERROR "));
 	exec_reply(c, slice_of_string(why));
@@ -82,7 +83,7 @@ restore_put(struct conn *c, const struct command *cmd, const struct store_key *k
     struct store_pending *pending)
 {
 	if (pool_allows(c, key) &&
-	    ((!has(cmd, 'p') && key_name_form(cmd->key) == 0) || may_restore_extended(c)))
+	    ((!has(cmd, 'p') && key_name_form(cmd->key) == 0) || may_restore_extended(c, cmd->key)))
 		return has(cmd, 'c') ? add_with_receipt(c, key, pending)
 				     : meta_storage.put(c, cmd, key, pending);
 	store_abort(c->worker->store, pending);
@@ -97,7 +98,7 @@ restore_piece(struct conn *c, const struct command *cmd, const struct store_key 
 
 	if (objects == NULL || c->inner || has(cmd, 'd'))
 		exec_reply(c, REPLY_BAD_FORMAT);
-	else if (pool_allows(c, key) && may_restore_extended(c))
+	else if (pool_allows(c, key) && may_restore_extended(c, cmd->key))
 		objects->restore(c, cmd, key, &head);
 }
 

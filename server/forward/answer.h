@@ -76,8 +76,8 @@ void remainders_free(struct link *l);
 
 /* The body of a KEYS frame. */
 struct keys_body {
-	uint16_t op;     /* enum opcode, with CMD_KEYS, or a protocol_ops.key_op */
-	uint8_t dialect; /* for a key_op */
+	uint16_t op;      /* enum opcode, with CMD_KEYS, or a protocol_ops.key_op */
+	uint16_t dialect; /* for a key_op */
 	bool ends;
 	bool unlink;        /* the keys are removed, and nothing is answered */
 	bool reads_primary; /* from the flags of the frame */

@@ -9,7 +9,8 @@
  * empty then.
  *
  * Since FRAME_VERSION_REDIS, the highest three bits of FLAGS may be an enum protocol. Each key then
- * stands for that protocol's key_op, such as Redis' GET, and OP is the client's dialect.
+ * stands for that protocol's key_op, such as Redis' GET, and OP is the client's dialect. EXPTIME
+ * is the dialect's bank.
  */
 #include <endian.h>
 #include <string.h>
@@ -38,6 +39,7 @@ keys_body_write(char *p, const struct keys_body *keys)
 	p[0] = (char)keys->op;
 	if (!(command_infos[keys->op].flags & CMD_KEYS)) {
 		p[0] = (char)keys->dialect;
+		exptime = htole32((uint32_t)keys->dialect >> 8);
 		flags |= (unsigned)command_rows[keys->op].protocol << KEYS_PROTOCOL_SHIFT;
 	}
 	p[1] = (char)flags;
@@ -79,9 +81,10 @@ resolve_op(const struct worker *w, unsigned protocol, struct keys_body *keys)
 	if (protocol == 0)
 		return keys->op < OP_COUNT && (command_infos[keys->op].flags & CMD_KEYS);
 	ops = protocol < PROTOCOLS ? w->server->protocols[protocol] : NULL;
-	if (ops == NULL || ops->run_key == NULL)
+	if (ops == NULL || ops->run_key == NULL || (uint32_t)keys->exptime >= CONN_DIALECTS >> 8)
 		return false;
-	keys->dialect = (uint8_t)keys->op;
+	keys->dialect = (uint16_t)(keys->exptime << 8 | keys->op);
+	keys->exptime = 0;
 	keys->op = ops->key_op;
 	return true;
 }

@@ -1,11 +1,13 @@
 /* server/forward/keyspace.c: see keyspace.h. All numbers in questions and answers have 8 bytes.
  *
- *	counts   nothing                                 -->  [is estimate], for each database: [keys][expiring]
+ *	counts   nothing                                 -->  [is estimate], for each low database: [keys][expiring],
+ *	                                                      [unsaved], for high ones with keys: [database][keys][expiring]
  *	scan     the fields of struct request, pattern   -->  counted keys, [position][seal][work]
  *	own scan the counted prefixes, and a scan        -->  the same
  */
 #include "server/forward/keyspace.h"
 
+#include <stdlib.h>
 #include <sys/param.h>
 
 #include "auth/selector.h"
@@ -41,16 +43,27 @@
 static bool
 answer_counts(struct worker *w, struct slice question UNUSED, struct buffer *answer)
 {
-	struct store_keyspace counts[KEY_DATABASES] = {{0}};
+	const bool has_keys = w->cluster == NULL || cluster_has_keys(w->cluster);
 
 	buffer_append_u64(answer, w->cluster != NULL && !route_is_marked(w));
-	if (w->cluster == NULL || cluster_has_keys(w->cluster))
-		store_keyspace(w->store, counts);
-	for (unsigned db = 0; db < KEY_DATABASES; db++) {
-		buffer_append_u64(answer, counts[db].keys);
-		buffer_append_u64(answer, counts[db].expiring);
+	for (unsigned db = 0; db < KEY_LOW_DATABASES; db++) {
+		const struct store_keyspace count =
+		    has_keys ? store_keyspace(w->store, db) : (struct store_keyspace){0};
+
+		buffer_append_u64(answer, count.keys);
+		buffer_append_u64(answer, count.expiring);
 	}
 	buffer_append_u64(answer, counters_unsaved(w->server));
+	for (unsigned db = KEY_LOW_DATABASES; has_keys && db < store_databases_end(w->store);
+	     db++) {
+		const struct store_keyspace count = store_keyspace(w->store, db);
+
+		if (count.keys == 0)
+			continue;
+		buffer_append_u64(answer, db);
+		buffer_append_u64(answer, count.keys);
+		buffer_append_u64(answer, count.expiring);
+	}
 	return true;
 }
 
@@ -62,23 +75,46 @@ keyspace_ask_counts(struct survey *s, enum survey_mode mode)
 	survey_ask(s, &keyspace_counts_topic, SLICE_LITERAL(""), SURVEY_EVERY_NODE, mode);
 }
 
+static bool
+merge_count(struct store_keyspace *sum, struct slice *answer)
+{
+	uint64_t keys, expiring;
+
+	if (!slice_take_u64(answer, &keys) || !slice_take_u64(answer, &expiring))
+		return false;
+	sum->keys += keys;
+	sum->expiring += expiring;
+	return true;
+}
+
 bool
 keyspace_merge_counts(struct keyspace_counts *sum, struct slice answer)
 {
-	uint64_t is_estimate, keys, expiring, unsaved;
+	uint64_t is_estimate, unsaved, db;
 
 	if (!slice_take_u64(&answer, &is_estimate))
 		return false;
 	sum->is_estimate |= is_estimate != 0;
-	for (unsigned db = 0; db < KEY_DATABASES; db++) {
-		if (!slice_take_u64(&answer, &keys) || !slice_take_u64(&answer, &expiring))
+	for (db = 0; db < KEY_LOW_DATABASES; db++)
+		if (!merge_count(&sum->low[db], &answer))
 			return false;
-		sum->databases[db].keys += keys;
-		sum->databases[db].expiring += expiring;
-	}
 	if (slice_take_u64(&answer, &unsaved))
 		sum->unsaved += unsaved;
+	while (slice_take_u64(&answer, &db)) {
+		if (sum->high == NULL)
+			sum->high = calloc(KEY_DATABASES, sizeof(*sum->high));
+		if (sum->high == NULL || db >= KEY_DATABASES ||
+		    !merge_count(&sum->high[db], &answer))
+			return false;
+	}
 	return true;
+}
+
+void
+keyspace_counts_fini(struct keyspace_counts *sum)
+{
+	free(sum->high);
+	sum->high = NULL;
 }
 
 /* ---------------------------------------------------------------- a slice, on the node that is asked */

@@ -30,8 +30,9 @@ extern const struct survey_topic keyspace_counts_topic, keyspace_scan_topic,
 /* ---------------------------------------------------------------- counts */
 
 struct keyspace_counts {
-	struct store_keyspace databases[KEY_DATABASES];
-	uint64_t unsaved; /* see counters_unsaved */
+	struct store_keyspace low[KEY_LOW_DATABASES];
+	struct store_keyspace *high; /* by database; NULL if no high one has keys */
+	uint64_t unsaved;            /* see counters_unsaved */
 
 	/* The topology has changed, and a node has yet to mark which of its items are replicas. */
 	bool is_estimate;
@@ -42,6 +43,22 @@ void keyspace_ask_counts(struct survey *s, enum survey_mode mode);
 
 /* For survey_ops.merge: adds ANSWER to SUM. */
 bool keyspace_merge_counts(struct keyspace_counts *sum, struct slice answer);
+void keyspace_counts_fini(struct keyspace_counts *sum);
+
+/* No database from this one on has keys. */
+static inline unsigned
+keyspace_counts_end(const struct keyspace_counts *sum)
+{
+	return sum->high != NULL ? KEY_DATABASES : KEY_LOW_DATABASES;
+}
+
+static inline struct store_keyspace
+keyspace_counts_at(const struct keyspace_counts *sum, unsigned db)
+{
+	if (!key_db_is_high(db))
+		return sum->low[db];
+	return sum->high != NULL ? sum->high[db] : (struct store_keyspace){0};
+}
 
 /* ---------------------------------------------------------------- scans */
 

@@ -10,6 +10,7 @@
 
 #define HAS_DIALECT 128u
 #define HAS_TOKEN   64u
+#define HAS_BANK    32u
 #define TOKEN_SIZE  4u
 
 size_t
@@ -27,6 +28,12 @@ origin_write(const struct conn *c, char bytes[ORIGIN_MAX])
 	bytes_copy(bytes + ORIGIN_HEAD, name.ptr, name.len);
 	if (c->session == NULL || c->dialect == 0)
 		return ORIGIN_HEAD + name.len;
+	if (unlikely(c->dialect > UINT8_MAX)) {
+		bytes[0] = (char)(origin_protocol(c) | HAS_DIALECT | HAS_BANK);
+		bytes[ORIGIN_HEAD + name.len] = (char)(c->dialect >> 8);
+		bytes[ORIGIN_HEAD + name.len + 1] = (char)c->dialect;
+		return ORIGIN_HEAD + name.len + 2;
+	}
 	bytes[0] = (char)(origin_protocol(c) | HAS_DIALECT);
 	bytes[ORIGIN_HEAD + name.len] = (char)c->dialect;
 	return ORIGIN_HEAD + name.len + 1;
@@ -41,7 +48,7 @@ origin_add_token(const struct conn *c, char bytes[ORIGIN_MAX], size_t len)
 		memcpy(bytes, nobody, sizeof(nobody));
 		len = sizeof(nobody);
 	}
-	bytes[len + TOKEN_SIZE - 1] = bytes[len - 1]; /* the dialect, if there is one */
+	memcpy(bytes + len + TOKEN_SIZE - 2, bytes + len - 2, 2); /* the dialect, if there is one */
 	bytes[0] = (char)((uint8_t)bytes[0] | HAS_TOKEN);
 	return len + TOKEN_SIZE;
 }
@@ -54,10 +61,14 @@ origin_set_token(char *bytes, uint32_t token)
 	memcpy(bytes + ORIGIN_HEAD + (uint8_t)bytes[2], &token, TOKEN_SIZE);
 }
 
-uint8_t
+uint16_t
 origin_dialect(const char *bytes, size_t len)
 {
-	return len > 0 && ((uint8_t)bytes[0] & HAS_DIALECT) ? (uint8_t)bytes[len - 1] : 0;
+	const unsigned char *p = (const unsigned char *)bytes;
+
+	if (len == 0 || !(p[0] & HAS_DIALECT))
+		return 0;
+	return unlikely(p[0] & HAS_BANK) ? (uint16_t)(p[len - 2] << 8 | p[len - 1]) : p[len - 1];
 }
 
 bool
@@ -88,6 +99,10 @@ origin_read_whole(struct slice *body, struct origin *origin)
 		return false;
 	len = ORIGIN_HEAD + p[2] + (p[0] & HAS_DIALECT ? 1u : 0u);
 	protocol = p[0] & ~HAS_DIALECT;
+	if (unlikely(protocol & HAS_BANK) && (p[0] & HAS_DIALECT)) {
+		protocol &= ~HAS_BANK;
+		len++;
+	}
 	if (unlikely(protocol & HAS_TOKEN) && body->len >= len + TOKEN_SIZE) {
 		memcpy(&origin->token, p + ORIGIN_HEAD + p[2], TOKEN_SIZE);
 		origin->token = le32toh(origin->token);
@@ -101,5 +116,5 @@ origin_read_whole(struct slice *body, struct origin *origin)
 	origin->user =
 	    (struct user){.name = {body->ptr + ORIGIN_HEAD, p[2]}, .groups = p[1] & USER_ALL};
 	slice_advance(body, len);
-	return true;
+	return origin->dialect < CONN_DIALECTS;
 }

@@ -2,11 +2,12 @@
  *
  * With FORWARD_FLAG_ORIGIN, they precede the command in a COMMAND or STREAM_BEGIN frame:
  *
- *	[protocol 1][permissions 1][length 1][user name][token 4][dialect 1]
+ *	[protocol 1][permissions 1][length 1][user name][token 4][bank 1][dialect 1]
  *
  * The dialect (conn.dialect) is there only if it is not 0. The protocol then has its highest bit set.
  * The token sets the next bit. It is that of a repeated mg (server/replicate/wins.h), or in a Redis
- * command an order_token (order.h), which release 0.3.0 ignores.
+ * command an order_token (order.h), which release 0.3.0 ignores. The dialect's bank is there only if it
+ * is not 0, and sets the third bit.
  *
  * Protocols are numbered from 0 here. A client without a user usually needs no such bytes, because
  * the numbers 0 and 1 fit into the frame's lowest flag. Peers before FRAME_VERSION_ORIGIN know only
@@ -32,11 +33,11 @@ struct link;
 enum { FORWARD_FLAG_PROTOCOL = 1, FORWARD_FLAG_ORIGIN = 128 };
 
 #define ORIGIN_HEAD 3u
-#define ORIGIN_MAX  (8u + USER_TEXT_MAX)
+#define ORIGIN_MAX  (9u + USER_TEXT_MAX)
 
 struct origin {
 	enum protocol protocol;
-	uint8_t dialect;
+	uint16_t dialect;
 	uint32_t token;   /* 0 if there is none */
 	struct user user; /* its name is empty if the client has no user, and lies in the frame */
 };
@@ -63,7 +64,7 @@ void origin_set_token(char *bytes, uint32_t token);
 uint8_t origin_flags(const struct conn *c, const struct link *l, size_t len, struct slice *body);
 
 /* The dialect in LEN BYTES of origin_write. The client may have changed its own since. */
-uint8_t origin_dialect(const char *bytes, size_t len);
+uint16_t origin_dialect(const char *bytes, size_t len);
 
 /* Whether the peer at L can execute the commands of C. */
 bool origin_is_known(const struct conn *c, const struct link *l);

@@ -121,7 +121,8 @@ route_is_paused(const struct worker *w, const struct store_key *key)
 {
 	const unsigned db = key_name_db(slice_of(key->data, key->len));
 
-	return db != 0 && (topology_options(w->cluster->topology)->paused >> db & 1);
+	return db != 0 && !key_db_is_high(db) &&
+	    (topology_options(w->cluster->topology)->paused >> db & 1);
 }
 
 /* Returns the lower 16 bits of the slot of KEY. */

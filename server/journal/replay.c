@@ -222,7 +222,7 @@ apply_flush_mark(struct replay *r, const struct logfile_record *record)
 {
 	const struct store_flush_mark mark = {record->seqno, record->flags, record->value};
 
-	if (mark.database >= KEY_DATABASES || mark.prefix.len > STORE_PREFIX_MAX)
+	if (mark.database > STORE_HIGH_DATABASES || mark.prefix.len > STORE_PREFIX_MAX)
 		return false;
 	(void)store_flush_prefix(r->store, &mark, STORE_FROM_DISK);
 	if (record->kind == LOGFILE_FLUSH_MARK_DROP)

@@ -29,7 +29,7 @@
 struct orders {
 	enum phase phase;
 	uint64_t synced_place;
-	bool has_spare, is_partial;
+	bool has_spare, lacks_space, is_partial;
 	bool is_incomplete; /* the load has lost writes, and no note says so yet */
 	bool saves_space;   /* see space.c */
 	bool has_gap;       /* changes were lost, and no snapshot is written yet */
@@ -48,6 +48,7 @@ read_orders(struct journal *j)
 	    .phase = j->phase,
 	    .synced_place = j->synced.place,
 	    .has_spare = j->spare_fd >= 0,
+	    .lacks_space = j->no_space,
 	    .saves_space = j->no_space && journal_is_strict(j),
 	    .ends_snapshot = j->stage == SNAPSHOT_WALKED && j->buffer.tail >= j->snapshot_end,
 	    .snapshot_base = j->snapshot_base,
@@ -116,6 +117,7 @@ write_head(struct journal *j)
 	struct store_stats live;
 
 	store_stats(j->store, &live);
+	head->allows_high_databases = store_uses_high_databases(j->store);
 	head->items = live.items;
 	head->bytes = live.bytes;
 	head->ceiling = next_ceiling(j);
@@ -401,11 +403,30 @@ watch_moves(struct journal *j)
 }
 
 static bool
+needs_newer_format(const struct journal *j)
+{
+	return !j->writer.head.allows_high_databases && store_uses_high_databases(j->store);
+}
+
+/* Records that may be of a high database wait for the next segment, whose head keeps release 0.4.0
+ * out. On a full disk they cannot wait, because their deletes may be what frees the space. */
+static struct slice
+next_records(struct journal *j, const struct orders *o, unsigned *kinds)
+{
+	const struct slice records = buffer_peek(&j->buffer, payload_max(j), kinds);
+
+	if (!needs_newer_format(j) || (o->lacks_space && !o->has_spare))
+		return records;
+	*kinds = 0;
+	return slice_of(records.ptr, 0);
+}
+
+static bool
 write_records(struct journal *j, struct orders *o)
 {
 	struct unfinished *u = &j->writer.unfinished;
 	unsigned kinds;
-	const struct slice records = buffer_peek(&j->buffer, payload_max(j), &kinds);
+	const struct slice records = next_records(j, o, &kinds);
 	struct logfile_block block;
 
 	if ((kinds & 1u << LOGFILE_DEFERRED) || j->copies_moves)
@@ -438,6 +459,7 @@ static bool
 step_in_run(struct journal *j, struct orders *o)
 {
 	const uint32_t offset = place_offset(j->writer.place), size = j->options.segment_size;
+	const bool is_full = offset + payload_max(j) + 2 * (size_t)LOGFILE_BLOCK_HEAD > size;
 
 	if (buffer_has_overflowed(&j->buffer)) {
 		journal_fail(j, "keep up with the writes", ENOBUFS);
@@ -445,7 +467,7 @@ step_in_run(struct journal *j, struct orders *o)
 	}
 	if (offset == 0)
 		return write_head(j);
-	if (o->has_spare && offset + payload_max(j) + 2 * (size_t)LOGFILE_BLOCK_HEAD > size)
+	if (o->has_spare && (is_full || needs_newer_format(j)))
 		return rotate(j, o);
 	return !exceeds(j, EXCESS_MAX) && write_records(j, o);
 }

@@ -15,6 +15,7 @@
 #include "cluster/agreement/job_board.h"
 #include "cluster/agreement/serve.h"
 #include "cluster/changes.h"
+#include "cluster/compat_state.h"
 #include "cluster/flush_plan.h"
 #include "cluster/frame.h"
 #include "cluster/history.h"
@@ -50,10 +51,18 @@ struct waiter;
 /* In server->compat: this node may have data that release 0.2.0 cannot hold, and keeps it out. */
 #define COMPAT_HOLDS (UINT32_C(1) << 31)
 
+static inline bool
+cluster_uses_high_databases(const struct server *server)
+{
+	return load_relaxed(&server->compat) & COMPAT_HIGH_DATABASES;
+}
+
 /* The version of frames that a peer needs, to hold what this node may have. Any thread. */
 static inline uint32_t
 cluster_oldest_version(const struct server *server)
 {
+	if (cluster_uses_high_databases(server))
+		return FRAME_VERSION_0_5;
 	if (structure_due_is_possible(server->store))
 		return FRAME_VERSION_0_4;
 	return load_relaxed(&server->compat) & COMPAT_HOLDS ? FRAME_VERSION_REDIS : FRAME_VERSION;
@@ -87,10 +96,11 @@ struct sidecar_state {
 	uint64_t violations;   /* links that were closed for a frame that sidecars must not send */
 
 	/* On a sidecar. */
-	bool has_topology;  /* until then, cluster.topology only lists the nodes of --join */
-	bool is_manual;     /* the cluster has no automatic failover */
-	uint32_t reachable; /* nodes that answer worker 0 */
-	uint32_t agreeing;  /* those of them that have this topology or a later one */
+	bool has_topology;       /* until then, cluster.topology only lists the nodes of --join */
+	bool is_manual;          /* the cluster has no automatic failover */
+	uint32_t high_databases; /* what the nodes report: enum sidecar_databases */
+	uint32_t reachable;      /* nodes that answer worker 0 */
+	uint32_t agreeing;       /* those of them that have this topology or a later one */
 };
 
 #define GRANT_PENALTIES 256u
@@ -172,6 +182,8 @@ struct cluster {
 	/* Atomic; the cluster thread writes them: the id of a member that runs a release before 0.3.0,
 	 * and of one whose release is unknown; 0 = none. See server/membership/upgrade/compat.h. */
 	uint64_t old_member, unknown_member;
+	/* Atomic, as link_now: see server/membership/upgrade/high_databases.h. */
+	uint64_t objection_ends, next_objection;
 	struct cluster_downgrade downgrade;
 	struct sidecar_state sidecars;
 

@@ -362,7 +362,7 @@ watch(struct link *l, uint64_t now)
 		link_break(l, "the peer's certificate is revoked");
 		return;
 	}
-	if (unlikely(l->version < FRAME_VERSION_0_4) && l->role == HANDSHAKE_PEER &&
+	if (unlikely(l->version < FRAME_VERSION_0_5) && l->role == HANDSHAKE_PEER &&
 	    l->version < cluster_oldest_version(l->worker->server)) {
 		link_break(l, "the peer's release cannot hold this node's data");
 		return;

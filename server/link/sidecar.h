@@ -32,10 +32,16 @@ enum sidecar_message {
 			 * counted pattern and channel, and its payload */
 	SIDECAR_STATUS, /* digest, has_quorum, is_manual, the shared settings, the pools as text */
 	SIDECAR_UNCONFIRMED, /* a link that has carried writes of hosted transactions has broken */
+
+	/* From a sidecar, since FRAME_VERSION_0_5. */
+	SIDECAR_HIGH_DATABASE, /* a client has named one */
 };
 
 /* If has_quorum is 1 in a SIDECAR_STATUS, these bits are added. Release 0.3.0 ignores them. */
 enum sidecar_order { SIDECAR_PAUSES_WRITES = 2, SIDECAR_PAUSES_ALL = 4, SIDECAR_MONITORS = 8 };
+
+/* So are these, by a node with high databases, and then the upper half is its number of databases. */
+enum sidecar_databases { SIDECAR_PERMITS_HIGH = 1 << 16, SIDECAR_USES_HIGH = 1 << 17 };
 
 #define SIDECAR_USERS_MAX   256u
 #define SIDECAR_LINKS_MAX   4096u /* of one node */

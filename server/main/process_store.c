@@ -58,6 +58,23 @@ take_up_clock(struct process *p)
 	}
 }
 
+static void
+warn_of_missing_databases(const struct process *p)
+{
+	const unsigned count = settings_databases(&p->settings);
+	unsigned end = store_databases_end(p->store);
+
+	if (p->settings.databases > count)
+		log_warn("databases is %u, but the limit is %u: SELECT %u and above will fail",
+		    p->settings.databases, count, count);
+	while (end > count && store_keyspace(p->store, end - 1).keys == 0)
+		end--;
+	if (end > count)
+		log_warn(
+		    "database %u has keys, which clients cannot reach until you restart with --databases=%u or more",
+		    end - 1, end);
+}
+
 /* Returns what a step returns. */
 static int
 prepare_store(struct process *p)
@@ -78,6 +95,7 @@ prepare_store(struct process *p)
 		store_free(&p->store);
 		return status;
 	}
+	warn_of_missing_databases(p);
 	take_up_clock(p);
 	store_clock_set(p->store, clock_now(&p->clock));
 	store_clock_source_set(p->store, read_clock, &p->clock);

@@ -66,5 +66,6 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/status/stats.c server/membership/status/stats.h \
 	server/membership/tbl/node_stats.h \
 	server/membership/upgrade/compat.c server/membership/upgrade/compat.h \
+	server/membership/upgrade/high_databases.c server/membership/upgrade/high_databases.h \
 	server/membership/upgrade/downgrade.c server/membership/upgrade/downgrade.h
 EXTRA_DIST += server/membership/README.md

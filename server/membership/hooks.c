@@ -27,6 +27,7 @@
 #include "server/membership/status/stats.h"
 #include "server/membership/thread.h"
 #include "server/membership/upgrade/compat.h"
+#include "server/membership/upgrade/high_databases.h"
 #include "server/near/near.h"
 #include "server/pools/pools.h"
 #include "server/region/region.h"
@@ -406,6 +407,7 @@ static const struct cluster_hooks cluster_hooks = {
     .delete_missing = delete_missing,
     .permits = compat_ask,
     .permits_0_4 = compat_ask_0_4,
+    .permits_high_databases = high_databases_ask,
     .stats_groups = stats_groups,
     .gather = membership_gather,
     .routes = &forward_routes,

@@ -24,6 +24,7 @@
 #include "server/membership/sidecar/follow.h"
 #include "server/membership/upgrade/compat.h"
 #include "server/membership/upgrade/downgrade.h"
+#include "server/membership/upgrade/high_databases.h"
 #include "server/near/near.h"
 #include "server/region/region.h"
 #include "server/replicate/attach.h"
@@ -162,6 +163,7 @@ membership_turn_begin(struct worker *w)
 		txn_tick(w);
 		wake_tick(w);
 		downgrade_tick(w);
+		high_databases_tick(w);
 		fanout_tick(w);
 		functions_tick(w);
 		(w->server->settings->sidecar ? uplinks_tick : attached_tick)(w);

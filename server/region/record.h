@@ -12,12 +12,13 @@
 
 #include "base/buffer.h"
 #include "server/region/rules.h"
+#include "slab/flush.h"
 
 #define REGION_BODY_MAX ((size_t)128 << 10) /* larger items travel in parts */
 
 enum region_kind {
 	REGION_DELETE = 1,
-	REGION_FLUSH, /* KEY is a prefix of clients' keys, and may be empty; BODY is the bit mask of the databases, in 8 bytes */
+	REGION_FLUSH, /* KEY is a prefix of clients' keys, and may be empty; BODY is its region_databases, in 8 bytes */
 
 	/* Only with share=values. values/ defines their bodies. */
 	REGION_WRITE,
@@ -39,5 +40,18 @@ void region_record_write(struct buffer *to, const struct region_record *record);
 
 /* Takes the first record off FROM, into which it points. False if there is none that a source would write. */
 bool region_record_read(struct slice *from, struct region_record *record);
+
+/* The databases of a flush are a bit for each low one. The bits above those hold a number: 0, one high
+ * database, or STORE_HIGH_DATABASES. All low databases together imply all the high ones. */
+#define REGION_EVERY_DATABASE UINT16_MAX
+
+/* DATABASE is that of a flush mark, or REGION_EVERY_DATABASE. */
+static inline uint32_t
+region_databases(unsigned database)
+{
+	if (database == REGION_EVERY_DATABASE)
+		return STORE_ALL_DATABASES;
+	return key_db_is_high(database) ? database << KEY_LOW_DATABASES : 1u << database;
+}
 
 #endif

@@ -2,6 +2,7 @@
 #include "base/key_name.h"
 #include "server/core/logins.h"
 #include "server/resp/impl.h"
+#include "server/resp/keys/databases.h"
 #include "server/resp/sentinel/sentinel.h"
 
 #define DEFAULT_USER SLICE_LITERAL(USER_DEFAULT)
@@ -35,17 +36,13 @@ void
 resp_exec_select(const struct resp_call *call)
 {
 	struct conn *c = call->conn;
-	int64_t db;
+	unsigned db = 0;
+	const char *error = resp_parse_database(call, 1, &db);
 
-	if (!resp_integer_arg(call, 1, &db))
-		return;
-	if (db < INT32_MIN || db > INT32_MAX) {
-		resp_error(c, "ERR value is out of range, value must between %d and %d", INT32_MIN,
-		    INT32_MAX);
-	} else if (db < 0 || db >= KEY_DATABASES) {
-		resp_error(c, "ERR DB index is out of range");
+	if (error != NULL) {
+		resp_error(c, "%s", error);
 	} else {
-		resp_set_dialect(c, (unsigned)db, resp_is_3(c));
+		resp_set_dialect(c, db, resp_is_3(c));
 		resp_ok(c);
 	}
 }

@@ -34,7 +34,7 @@ struct program {
 	const struct resp_call *call; /* valid, with its arguments, until the program is over */
 	struct conn *conn;            /* has the client's database and version of RESP */
 	struct slice result;          /* of the last command, until the next one runs */
-	uint8_t dialect;              /* for commands: at first the client's database, and RESP2 */
+	uint16_t dialect;             /* for commands: at first the client's database, and RESP2 */
 };
 
 struct program_ops {

@@ -17,6 +17,7 @@
 #include "server/resp/admin/monitor.h"
 #include "server/resp/blocking.h"
 #include "server/resp/impl.h"
+#include "server/resp/keys/databases.h"
 #include "server/resp/mute.h"
 #include "server/resp/plan/multi.h"
 #include "server/resp/plan/several.h"
@@ -227,6 +228,12 @@ suits_hosts(const struct resp_call *call)
 	    compat_permits_frames_0_4(call->conn->worker, why) || resp_refuse(call, "ERR %s", why);
 }
 
+static bool
+suits_releases(const struct resp_call *call)
+{
+	return call->row->flags & RESP_PROGRAM ? suits_hosts(call) : resp_admit_database(call);
+}
+
 /* Whether CALL may be executed or queued. If not, replies. The order of the checks is Redis'. */
 static ALWAYS_INLINE bool
 admit(const struct resp_call *call, bool is_special)
@@ -239,7 +246,8 @@ admit(const struct resp_call *call, bool is_special)
 	if (unlikely(call->row->group == RESP_GROUP_SCRIPTING) ? !script_authorize(call)
 							       : !resp_authorize(call))
 		return false;
-	if (!has_valid_keys(call) || (unlikely(flags & RESP_PROGRAM) && !suits_hosts(call)))
+	if (!has_valid_keys(call) ||
+	    (unlikely(flags & (RESP_PROGRAM | RESP_NAMES_DB)) && !suits_releases(call)))
 		return false;
 	if (unlikely(call->session->divert != NULL) && (flags & RESP_NO_MULTI))
 		return resp_refuse(call, "ERR Command not allowed inside a transaction");

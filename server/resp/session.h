@@ -12,6 +12,7 @@
 
 #include "base/atomics.h"
 #include "base/buffer.h"
+#include "base/key_name.h"
 #include "base/slice.h"
 #include "proto/resp/parse.h"
 #include "server/core/conn.h"
@@ -169,7 +170,7 @@ bool resp_session_set(struct conn *c, char **field, struct slice text);
 /* ---------------------------------------------------------------- conn.dialect */
 
 enum {
-	RESP_DIALECT_DB = 15,
+	RESP_DIALECT_DB_BITS = 0x3f0f, /* the upper byte is the bank: see base/key_name.h */
 	RESP_DIALECT_3 = 16,
 	RESP_DIALECT_NO_TOUCH = 32,
 	RESP_DIALECT_QUIET = 64,    /* a program has issued the command: see program.h */
@@ -179,9 +180,21 @@ enum {
 };
 
 static inline unsigned
+resp_dialect_db(unsigned dialect)
+{
+	return (dialect >> 8) * KEY_LOW_DATABASES + dialect % KEY_LOW_DATABASES;
+}
+
+static inline uint16_t
+resp_dialect_of_db(unsigned db)
+{
+	return (uint16_t)(db / KEY_LOW_DATABASES << 8 | db % KEY_LOW_DATABASES);
+}
+
+static inline unsigned
 resp_db(const struct conn *c)
 {
-	return load_relaxed(&c->dialect) & RESP_DIALECT_DB;
+	return resp_dialect_db(load_relaxed(&c->dialect));
 }
 
 static inline bool
@@ -193,9 +206,10 @@ resp_is_3(const struct conn *c)
 static inline void
 resp_set_dialect(struct conn *c, unsigned db, bool resp3)
 {
-	ASSERT(db <= RESP_DIALECT_DB);
+	ASSERT(db < KEY_DATABASES);
 	store_relaxed(&c->dialect,
-	    (uint8_t)(db | (resp3 ? RESP_DIALECT_3 : 0) | (c->dialect & RESP_DIALECT_NO_TOUCH)));
+	    (uint16_t)(resp_dialect_of_db(db) | (resp3 ? RESP_DIALECT_3 : 0) |
+		(c->dialect & RESP_DIALECT_NO_TOUCH)));
 }
 
 /* CLIENT NO-TOUCH: whether C's reads do not count as accesses. */
@@ -209,7 +223,7 @@ static inline void
 resp_set_no_touch(struct conn *c, bool on)
 {
 	store_relaxed(&c->dialect,
-	    (uint8_t)((c->dialect & ~RESP_DIALECT_NO_TOUCH) | (on ? RESP_DIALECT_NO_TOUCH : 0)));
+	    (uint16_t)((c->dialect & ~RESP_DIALECT_NO_TOUCH) | (on ? RESP_DIALECT_NO_TOUCH : 0)));
 }
 
 /* ---------------------------------------------------------------- modes */

@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "base/atomics.h"
+#include "base/key_name.h"
 #include "base/log.h"
 #include "cluster/ring.h"
 #include "server/journal/journal.h"
@@ -277,5 +278,12 @@ bool settings_copy(struct settings *to, const struct settings *from, enum settin
 
 /* Copies all values, and GIVEN. False if memory is out. */
 bool settings_copy_all(struct settings *to, const struct settings *from);
+
+/* How many databases clients may use. Any thread. */
+static inline unsigned
+settings_databases(const struct settings *s)
+{
+	return key_db_count(load_relaxed(&s->databases));
+}
 
 #endif

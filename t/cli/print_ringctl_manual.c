@@ -234,7 +234,7 @@ static const char importing[] =
     ".I dump.rdb\n"
     "An RDB file of Redis up to 8.8 or Valkey up to 9.1, recognized by its content. A regular file is checked before\n"
     "anything is stored. Damage is reported with its byte offset, and the exit status is 1. Keys of modules, arrays\n"
-    "and databases above 15 are skipped and named. \\-\\-redis\\-db stores all keys in one database.\n"
+    "and databases that the target lacks are skipped and named. \\-\\-redis\\-db stores all keys in one database.\n"
     ".TP\n"
     ".I FILE\n"
     "One JSON object per line, with key or key_base64, value or value_base64, and optionally flags, and\n"

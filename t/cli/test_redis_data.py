@@ -76,6 +76,12 @@ class RedisData(unittest.TestCase):
         (self.directory / "link").symlink_to(shutil.copy(testlib.ringcached_path(), self.directory / "bin"))
         return str(self.directory / "link")
 
+    def test_a_high_database(self):
+        self.write("dump.rdb", rdb(b"\xfe\x41\xf4", string(b"k")))
+        self.refused("--databases")
+        with self.serve("databases 501"):
+            self.assertIn(b"db500:keys=1,", self.call("INFO", "keyspace"))
+
     def test_the_files_of_a_real_server(self):
         with redis_servers.Redis("--appendonly", "yes", "--appendfsync", "no") as redis:
             redis.pipeline([*redis_servers.every_type(), ("FUNCTION", "LOAD", LIBRARY), ("SELECT", 2), ("SET", "two", 2), ("SAVE",)])

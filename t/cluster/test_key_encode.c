@@ -17,7 +17,7 @@ point_of(enum ring_kind kind, unsigned db, struct slice text)
 
 Test(key_encode, names_lead_back_to_their_keys)
 {
-	static const size_t lengths[] = {0, 1, 246, 247, 250, 251, 456, KEY_BYTES_MAX};
+	static const size_t lengths[] = {0, 1, 244, 245, 246, 247, 250, 251, 456, KEY_BYTES_MAX};
 
 	for (size_t i = 0; i < sizeof(key); i++)
 		key[i] = (char)(i % 253);
@@ -69,6 +69,33 @@ Test(key_encode, the_format_is_fixed)
 	cr_assert(memcmp(name + 204, "\x20\x03\0\0\0\0\0\0\0\0\0\0\0\0\x41\xed\xec\xe4", 18) == 0);
 }
 
+Test(key_encode, the_format_of_high_databases_is_fixed)
+{
+	char name[KEY_NAME_MAX], low[KEY_NAME_MAX];
+
+	cr_assert(slice_is(key_encode(name, 500, SLICE_LITERAL("k")), KEY_MAGIC "\x80\x9f\x84k"));
+	(void)key_encode(name, 1023, slice_of(key, 1000));
+	(void)key_encode(low, 15, slice_of(key, 1000));
+	cr_assert(
+	    memcmp(name, KEY_MAGIC "\x80\xbf", 5) == 0 && memcmp(name + 5, low + 3, 245) == 0);
+}
+
+Test(key_encode, no_key_of_database_0_gets_the_name_of_a_high_one)
+{
+	char name[KEY_NAME_MAX], text[] = KEY_MAGIC "..\x84k";
+	unsigned wrong = 0;
+
+	for (unsigned i = 0; i <= UINT16_MAX; i++) {
+		struct slice stored;
+
+		text[3] = (char)(i >> 8);
+		text[4] = (char)i;
+		stored = key_encode(name, 0, slice_of(text, 7));
+		wrong += key_name_db(stored) != 0 || (stored.ptr == text) != (i >> 12 != 8);
+	}
+	cr_assert_eq(wrong, 0);
+}
+
 /* The examples are those of the Redis Cluster specification. */
 Test(key_encode, hash_tags_choose_the_point)
 {
@@ -98,7 +125,10 @@ Test(key_encode, a_tag_may_lie_in_the_tail)
 	for (enum ring_kind kind = 0; kind < RING_KINDS; kind++) {
 		const uint32_t point = ring_hash_key(kind, SLICE_LITERAL("tag"));
 
-		cr_assert_eq(point_of(kind, 1, text), point);
+		for (unsigned db = 1; db < KEY_DATABASES; db += 7) {
+			cr_assert_eq(point_of(kind, db, text), point);
+			cr_assert_eq(point_of(kind, db, SLICE_LITERAL("{tag}")), point);
+		}
 		cr_assert_eq(point_of(kind | RING_HASH_TAGS, 0, text), point);
 		cr_assert_neq(point_of(kind, 0, text), point);
 	}

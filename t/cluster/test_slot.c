@@ -97,7 +97,7 @@ Test(slot, a_key_has_one_point_in_all_databases)
 		const uint32_t point = point_of(SLOTS, 0, keys[i]);
 
 		cr_assert_eq(point >> SLOT_SHIFT, slot_of_key(keys[i]));
-		for (unsigned db = 1; db < KEY_DATABASES; db++)
+		for (unsigned db = 1; db < KEY_DATABASES && keys[i].len <= key_short_max(db); db++)
 			cr_assert_eq(point_of(SLOTS, db, keys[i]), point);
 	}
 }

@@ -14,7 +14,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	char again[STORE_FLUSH_MARK_MAX];
 
 	for (; store_flush_mark_decode(&mark, &rest); begin = rest.ptr) {
-		ASSERT(mark.seqno <= STORE_SEQNO_MAX && mark.database < KEY_DATABASES);
+		ASSERT(mark.seqno <= STORE_SEQNO_MAX && mark.database <= STORE_HIGH_DATABASES);
 		ASSERT(store_flush_mark_encode(again, &mark) - again == rest.ptr - begin);
 		ASSERT(memcmp(again, begin, (size_t)(rest.ptr - begin)) == 0);
 	}

@@ -224,9 +224,9 @@ def foreign_logs_are_left_alone(data, _chance):
     with serve(data) as server:
         assert server.connect().get(b"key") == b"1" and (data / "journal-1.log").exists()
     with open(min(data.glob("journal-0*")), "r+b") as f:
-        os.pwrite(f.fileno(), b"\x04\x00\xfb\xff", 8)
+        os.pwrite(f.fileno(), b"\x05\x00\xfa\xff", 8)
     before = files(data)
-    expect_refusal("has format 4", "--data-dir=%s" % data)
+    expect_refusal("has format 5", "--data-dir=%s" % data)
     assert files(data) == before
 
 

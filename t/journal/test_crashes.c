@@ -494,6 +494,8 @@ act(void)
 
 	if (run.has_pools && below(30) == 0)
 		change_pools();
+	if (kind == 0)
+		store_use_high_databases(run.rig.store); /* the log changes its format */
 	if (kind < 150)
 		change_key();
 	else if (kind < 330)

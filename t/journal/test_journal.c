@@ -559,12 +559,12 @@ Test(faults, a_newer_format_is_refused_untouched)
 	size_t offset, used;
 
 	f = write_with_a_delete_in_the_middle(&offset);
-	memcpy(f->medium + 8, "\x04\x00\xfb\xff", 4);
+	memcpy(f->medium + 8, "\x05\x00\xfa\xff", 4);
 	f->cache_differs = true;
 	used = sim_disk_used(&rig.disk);
 	cr_assert_null(journal_open(&rig.options, error));
 	cr_assert(
-	    strstr(error, "has format 4") != NULL && sim_disk_used(&rig.disk) == used, "%s", error);
+	    strstr(error, "has format 5") != NULL && sim_disk_used(&rig.disk) == used, "%s", error);
 }
 
 static bool

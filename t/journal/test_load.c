@@ -58,7 +58,7 @@ Test(records, that_are_malformed_count_as_damage)
 	    {.kind = LOGFILE_REMOVE}, /* without a key */
 	    {.kind = LOGFILE_END},
 	    {.kind = LOGFILE_NOTE, .value = {zeros, JOURNAL_NOTE_MAX + 1}},
-	    {.kind = LOGFILE_FLUSH_MARK, .flags = KEY_DATABASES},
+	    {.kind = LOGFILE_FLUSH_MARK, .flags = STORE_HIGH_DATABASES + 1},
 	    {.kind = LOGFILE_FLUSH_MARK, .value = {zeros, STORE_PREFIX_MAX + 1}},
 	};
 

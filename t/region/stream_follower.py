@@ -64,7 +64,7 @@ class Source:
         """Skips the connections that the follower has given up."""
         def is_waiting():
             self.c = testlib.Connection(self.listener.accept()[0])
-            assert self.c.line() == b"changes %s\r\n" % self.name
+            assert self.c.line() == b"changes %s databases\r\n" % self.name
             return not select.select([self.c.socket], [], [], 0)[0]
         testlib.wait_for(is_waiting, "a follower that waits")
         self.c.send(reply)

@@ -61,7 +61,7 @@ EXTRA_DIST += t/resp/redis_commands.txt t/resp/replies.h
 SCRIPT_TESTS += t/resp/admin.py
 CRITERION_UNIT += t/resp/test_slot_map
 SCRIPT_TESTS += t/resp/slot_map.py
-SCRIPT_TESTS += t/resp/items.py
+SCRIPT_TESTS += t/resp/high_databases.py t/resp/items.py
 
 SCRIPT_TESTS += t/resp/busy.py t/resp/largest.py t/resp/long_scripts.py t/resp/neighbours.py
 EXTRA_DIST += t/resp/largest_inputs.py

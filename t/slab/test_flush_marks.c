@@ -42,12 +42,16 @@ struct name {
 static const struct store_key *
 key_of(struct name *n, unsigned db, const char *prefix, unsigned number)
 {
-	const int head = db == 0 ? 0 : KEY_AT_HEAD;
+	const int head = db == 0 ? 0 : KEY_AT_HEAD + (int)key_db_shift(db);
 	const int len = snprintf(n->bytes + head, 64, "%s%u", prefix, number);
 
 	if (db != 0) {
 		memcpy(n->bytes, KEY_MAGIC, KEY_AT_FORM);
-		n->bytes[KEY_AT_FORM] = (char)(KEY_FORM_SHORT | db);
+		n->bytes[head - 1] = (char)(KEY_FORM_SHORT | db % KEY_LOW_DATABASES);
+	}
+	if (key_db_is_high(db)) {
+		n->bytes[KEY_AT_FORM] = (char)KEY_FORM_SHORT;
+		n->bytes[KEY_AT_BANK] = (char)(KEY_BANK_0 + db / KEY_LOW_DATABASES);
 	}
 	n->key = store_key(st, n->bytes, (size_t)head + (size_t)len);
 	return &n->key;
@@ -85,10 +89,7 @@ flush(unsigned db, const char *prefix)
 static uint64_t
 keys_in(unsigned db)
 {
-	struct store_keyspace all[KEY_DATABASES];
-
-	store_keyspace(st, all);
-	return all[db].keys;
+	return store_keyspace(st, db).keys;
 }
 
 static void
@@ -98,6 +99,40 @@ sweep(unsigned db)
 
 	while (!store_sweep(st, ticket))
 		;
+}
+
+/* 6, 20 and 500 are of one class, and 500 and 756 have the same low byte. */
+Test(marks, tell_high_databases_apart)
+{
+	static const unsigned all[] = {0, 6, 20, 500, 756, 1023};
+
+	cr_assert_not(store_uses_high_databases(st));
+	for (unsigned i = 0; i < 600; i++)
+		cr_assert_eq(set(all[i % 6], i < 300 ? "a" : "b", i), STORE_OK);
+	cr_assert(store_uses_high_databases(st));
+	flush(500, "");
+	cr_assert(has(6, "a", 1) && has(20, "a", 2) && !has(500, "a", 3) && has(756, "a", 4));
+	store_sweep_all(st);
+	cr_assert(keys_in(500) == 0 && keys_in(20) == 100);
+	flush(STORE_HIGH_DATABASES, "a");
+	cr_assert(has(0, "a", 0) && has(6, "a", 1) && !has(20, "a", 2) && has(20, "b", 302));
+	store_sweep_all(st);
+	cr_assert(
+	    keys_in(0) == 100 && keys_in(6) == 100 && keys_in(20) == 50 && keys_in(1023) == 50);
+}
+
+Test(marks, of_every_database_are_encoded)
+{
+	for (unsigned db = 0; db <= STORE_HIGH_DATABASES + 1; db++) {
+		char bytes[STORE_FLUSH_MARK_MAX];
+		struct store_flush_mark mark = {7, db, SLICE_LITERAL("p")};
+		struct slice all = {bytes, (size_t)(store_flush_mark_encode(bytes, &mark) - bytes)};
+
+		cr_assert_not(store_flush_mark_decode(&mark, &(struct slice){bytes, all.len - 1}));
+		cr_assert_eq(store_flush_mark_decode(&mark, &all), db <= STORE_HIGH_DATABASES);
+		cr_assert(db > STORE_HIGH_DATABASES ||
+		    (all.len == 0 && mark.database == db && slice_is(mark.prefix, "p")));
+	}
 }
 
 #define MODEL_KEYS 4000u

@@ -99,10 +99,7 @@ scan(unsigned db, unsigned other, uint32_t growth)
 static uint64_t
 keys_in(unsigned db)
 {
-	struct store_keyspace counts[KEY_DATABASES];
-
-	store_keyspace(st, counts);
-	return counts[db].keys;
+	return store_keyspace(st, db).keys;
 }
 
 static void

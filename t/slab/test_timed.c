@@ -135,11 +135,8 @@ expire(const char *name, uint64_t at)
 static void
 assert_keyspace(unsigned db, uint64_t keys, uint64_t expiring)
 {
-	struct store_keyspace all[KEY_DATABASES];
-
-	store_keyspace(st, all);
-	cr_assert_eq(all[db].keys, keys);
-	cr_assert_eq(all[db].expiring, expiring);
+	cr_assert_eq(store_keyspace(st, db).keys, keys);
+	cr_assert_eq(store_keyspace(st, db).expiring, expiring);
 }
 
 /* ---------------------------------------------------------------- milliseconds */

@@ -7,6 +7,7 @@ SCRIPT_TESTS += \
 	t/upgrade/cluster_port.py \
 	t/upgrade/cluster_settings.py \
 	t/upgrade/command_lines.py \
+	t/upgrade/databases.py \
 	t/upgrade/drain.py \
 	t/upgrade/field_expiry.py \
 	t/upgrade/identity.py \

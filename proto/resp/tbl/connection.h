@@ -16,5 +16,5 @@ RESP(QUIT, "quit", CONNECTION, -1, 0, 0, 0,
 RESP(RESET, "reset", CONNECTION, 1, 0, 0, 0,
     CMD_UNAUTHENTICATED | RESP_FAST | RESP_SUBSCRIBED | RESP_UNQUEUED, NOTHING, OTHER, reset,
     "", "Returns the connection to its initial state, and logs out.")
-RESP(SELECT, "select", CONNECTION, 2, 0, 0, 0, RESP_FAST, NOTHING, OTHER, select,
-    "index", "Selects one of the databases 0 to 15.")
+RESP(SELECT, "select", CONNECTION, 2, 0, 0, 0, RESP_FAST | RESP_NAMES_DB, NOTHING, OTHER, select,
+    "index", "Selects a database: by default, one of 0 to 15.")

@@ -46,9 +46,9 @@ RESP(UNLINK, "unlink", GENERIC, -2, 1, -1, 1, CMD_WRITE | RESP_FAST, WRITE, DELE
     "key [key ...]", "The same as DEL.")
 
 /* See server/resp/plan/gathered.h. */
-RESP(COPY, "copy", GENERIC, -3, 1, 2, 1, CMD_WRITE, READ_WRITE, SET, gathered,
+RESP(COPY, "copy", GENERIC, -3, 1, 2, 1, CMD_WRITE | RESP_NAMES_DB, READ_WRITE, SET, gathered,
     "source destination [DB database] [REPLACE]", "Copies a value and its expiry to another key.")
-RESP(MOVE, "move", GENERIC, 3, 1, 1, 1, CMD_WRITE | RESP_FAST, READ_WRITE, SET, gathered,
+RESP(MOVE, "move", GENERIC, 3, 1, 1, 1, CMD_WRITE | RESP_NAMES_DB | RESP_FAST, READ_WRITE, SET, gathered,
     "key database", "Moves a key to another database.")
 RESP(RENAME, "rename", GENERIC, 3, 1, 2, 1, CMD_WRITE, READ_WRITE, SET, gathered,
     "key newkey", "Renames a key, and replaces the destination.")

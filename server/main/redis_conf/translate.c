@@ -531,10 +531,9 @@ translate_limits(struct translation *t)
 	if (t->values[DIRECTIVE_SLOWLOG_THRESHOLD].text != NULL)
 		set_number(
 		    t, SETTING_slow_threshold, DIRECTIVE_SLOWLOG_THRESHOLD, slow == 0 ? 1 : slow);
-	if (t->values[DIRECTIVE_DATABASES].number > KEY_DATABASES)
-		refuse(t, DIRECTIVE_DATABASES,
-		    "there are 16 databases; write \"databases 16\" if no application uses more");
-	if (t->values[DIRECTIVE_DATABASES].number < KEY_DATABASES)
+	if (t->values[DIRECTIVE_DATABASES].number > KEY_LOW_DATABASES)
+		copy_number(t, SETTING_databases, DIRECTIVE_DATABASES);
+	if (t->values[DIRECTIVE_DATABASES].number < KEY_LOW_DATABASES)
 		buffer_printf(&t->reading->ignored, ", databases");
 }
 

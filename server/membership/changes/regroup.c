@@ -11,14 +11,14 @@
 #include "server/stats/stats.h"
 #include "slab/flush.h"
 
-#define LIST_MAX (KEY_DATABASES * sizeof("15,"))
+#define LIST_MAX (KEY_LOW_DATABASES * sizeof("15,"))
 
 void
 regroup_note(struct regrouping *r, const struct topology *from, const struct topology *to)
 {
 	const uint32_t changed = topology_regrouped(from, to);
 
-	for (unsigned db = 0; db < KEY_DATABASES; db++)
+	for (unsigned db = 0; db < KEY_LOW_DATABASES; db++)
 		if (changed >> db & 1)
 			r->epochs[db] = topology_epoch(from);
 }
@@ -27,7 +27,7 @@ void
 regroup_flush(const struct regrouping *r, struct cluster *cl)
 {
 	ASSERT(r->epochs[0] == 0);
-	for (unsigned db = 1; db < KEY_DATABASES; db++) {
+	for (unsigned db = 1; db < KEY_LOW_DATABASES; db++) {
 		const struct store_flush_mark mark = {
 		    ((r->epochs[db] + 1) << TOPOLOGY_EPOCH_SHIFT) - 1, db, SLICE_LITERAL("")};
 		struct grant_barrier barrier;
@@ -46,7 +46,7 @@ list_databases(char text[LIST_MAX], uint32_t databases)
 {
 	size_t len = 0;
 
-	for (unsigned db = 0; db < KEY_DATABASES; db++)
+	for (unsigned db = 0; db < KEY_LOW_DATABASES; db++)
 		if (databases >> db & 1)
 			len += (size_t)snprintf(text + len, LIST_MAX - len, "%u,", db);
 	return len > 0 ? slice_of(text, len - 1) : SLICE_LITERAL("none");
@@ -78,14 +78,11 @@ regroup_tell_progress(const struct worker *w, struct stats_sink *sink)
 	const struct cluster_worker *cw = w->cluster;
 	const bool is_applied = all_workers_have(w->server, cw->topology);
 	const bool is_exact = !cluster_has_keys(cw) || route_is_marked(w);
-	struct store_keyspace counts[KEY_DATABASES] = {{0}};
 	const struct stats_label *label = NULL;
 	uint32_t occupied = 0;
 
-	if (cluster_has_keys(cw))
-		store_keyspace(w->store, counts);
-	for (unsigned db = 0; db < KEY_DATABASES; db++)
-		occupied |= (uint32_t)(counts[db].keys != 0) << db;
+	for (unsigned db = 0; cluster_has_keys(cw) && db < KEY_LOW_DATABASES; db++)
+		occupied |= (uint32_t)(store_keyspace(w->store, db).keys != 0) << db;
 	STAT(regroup_epoch, GAUGE, "number", is_applied ? topology_epoch(cw->topology) : 0,
 	    "the epoch of all workers, or 0 if they differ");
 	STAT(regroup_occupied, GAUGE, "number", occupied,

@@ -21,7 +21,7 @@ struct worker;
 
 /* For each database, the last epoch before its grouping changed; 0 if it has not. */
 struct regrouping {
-	uint64_t epochs[KEY_DATABASES];
+	uint64_t epochs[KEY_LOW_DATABASES];
 };
 
 /* Adds to R the databases whose grouping differs between FROM and the later topology TO. */

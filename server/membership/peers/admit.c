@@ -60,7 +60,8 @@ accepted_version(const struct handshake *h, const struct hello *theirs)
 {
 	if (h->asks)
 		return theirs->worker > h->version ? theirs->worker : h->version;
-	if (!compat_is_signed(theirs->incarnation))
+	/* A sidecar that searches for the cluster sends no incarnation. */
+	if (!compat_is_signed(theirs->incarnation) && theirs->role != HANDSHAKE_SIDECAR)
 		return h->version;
 	return h->asker_accepts != 0 ? h->asker_accepts : FRAME_VERSION_REDIS;
 }
@@ -87,6 +88,9 @@ session_judge(void *context, const struct hello *theirs)
 	ASSERT(membership_thread_is_own(s->thread));
 	if (theirs->role == HANDSHAKE_OPERATOR)
 		return s->dial == NULL ? REFUSAL_NONE : REFUSAL_BYTES;
+	if (cluster_uses_high_databases(cl->server) &&
+	    accepted_version(&s->handshake, theirs) < FRAME_VERSION_0_5)
+		return REFUSAL_PROTOCOL;
 	if (theirs->role == HANDSHAKE_SIDECAR && s->dial == NULL)
 		return attached_judge(cl, s->fd);
 	if (theirs->role != HANDSHAKE_PEER)

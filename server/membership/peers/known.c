@@ -125,8 +125,12 @@ known_is_undecided(const struct known *k, uint64_t node_id)
 static const char *
 reason_of_refusal(const struct session *s, enum refusal refusal)
 {
-	if (refusal == REFUSAL_PROTOCOL && !s->handshake.by_them &&
-	    s->handshake.theirs.node_id != 0)
+	const bool is_too_old = refusal == REFUSAL_PROTOCOL && !s->handshake.by_them &&
+	    s->handshake.theirs.node_id != 0;
+
+	if (is_too_old && cluster_uses_high_databases(s->thread->cluster->server))
+		return "runs a release before 0.5.0, and the cluster uses databases above 15 (upgrade it)";
+	if (is_too_old)
 		return compat_is_signed(s->handshake.theirs.incarnation)
 		    ? "runs release 0.3.0, and the cluster may hold hash fields with a TTL, or shares pools with other regions (upgrade the node; to roll back, see upgrading.md)"
 		    : "runs a release before 0.3.0, and the cluster may hold Redis data or pools (upgrade the "

@@ -132,6 +132,7 @@ recovery_load(struct cluster *cl)
 	r->standalone = is_from_standalone(cl, section);
 	take_section(cl, section);
 	compat_load(cl, r->saved.compat, r->saved.topology != NULL && r->logged == NULL);
+	compat_cover_store(cl);
 	if (r->logged != NULL) {
 		logged_skip_lost_versions(r->logged);
 		r->loaded_version = store_seqno(st) > 0 ? store_seqno(st) : 1;

@@ -10,6 +10,7 @@
 #include "server/link/cluster.h"
 #include "server/link/write_tracking.h"
 #include "server/membership/epochs/votes.h"
+#include "server/membership/upgrade/high_databases.h"
 #include "server/push/shared.h"
 #include "server/resp/admin/admin.h"
 #include "server/resp/sidecar/sidecar.h"
@@ -67,7 +68,8 @@ report_status(struct link *l)
 	const struct quota_rules *rules = quota_rules(w->store);
 	const struct sidecar_status now = {.epoch = topology_epoch(w->cluster->topology),
 	    .digest = topology_digest(w->cluster->topology),
-	    .has_quorum = attached_has_quorum(w) ? 1 | admin_status(w) : 0,
+	    .has_quorum =
+		attached_has_quorum(w) ? 1 | admin_status(w) | high_databases_status(w) : 0,
 	    .is_manual = !votes_may_rule(w->cluster->cluster) && !unavailable_is_error(w),
 	    .setting_changes = shared_setting_changes(w->server),
 	    .pools_serial = rules != NULL ? rules->serial : 0,
@@ -100,6 +102,8 @@ attached_link_up(struct link *l)
 {
 	(void)add_relaxed(&state_of(l)->links, 1);
 	(void)add_relaxed(&state_of(l)->old_links, link_version(l) < FRAME_VERSION_0_4);
+	(void)add_relaxed(
+	    &link_worker(l)->server->old_dependents, link_version(l) < FRAME_VERSION_0_5);
 	(void)add_relaxed(&state_of(l)->count, link_is_first(l));
 	link_attachment(l)->secret_drops = load_relaxed(&state_of(l)->secret_drops);
 	report_status(l);
@@ -110,6 +114,8 @@ attached_link_closed(struct link *l)
 {
 	(void)sub_relaxed(&state_of(l)->links, 1);
 	(void)sub_relaxed(&state_of(l)->old_links, link_version(l) < FRAME_VERSION_0_4);
+	(void)sub_relaxed(
+	    &link_worker(l)->server->old_dependents, link_version(l) < FRAME_VERSION_0_5);
 	(void)sub_relaxed(&state_of(l)->count, link_is_first(l));
 	agents_link_closed(l);
 }
@@ -137,7 +143,10 @@ tick_link(struct link *l)
 		write_tracking_lose(write_tracking_guest(l));
 	agents_tick(l);
 	report_status(l);
-	if (link_attachment(l)->secret_drops != load_relaxed(&state_of(l)->secret_drops))
+	if (link_version(l) < FRAME_VERSION_0_5 &&
+	    cluster_uses_high_databases(link_worker(l)->server))
+		link_break(l, "the sidecar's release has no database above 15");
+	else if (link_attachment(l)->secret_drops != load_relaxed(&state_of(l)->secret_drops))
 		dismiss(l);
 }
 

@@ -14,6 +14,7 @@
 #include "server/grant/grant.h"
 #include "server/link/cluster.h"
 #include "server/membership/sidecar/attached.h"
+#include "server/membership/upgrade/high_databases.h"
 #include "server/resp/function/function.h"
 #include "server/resp/script/script.h"
 #include "server/resp/sidecar/sidecar.h"
@@ -185,6 +186,8 @@ screen_message(struct link *l, const struct frame *frame)
 		grant_revoke(l); /* the copies were granted to the previous passwords */
 		return link_on_users(l, frame);
 	}
+	if (frame->flags == SIDECAR_HIGH_DATABASE)
+		return high_databases_on_use(l, frame);
 	if (frame->flags == SIDECAR_AS)
 		return link_on_actor(l, frame);
 	return frame->flags <= SIDECAR_FEED_END && agent_on_frame(l, frame);

@@ -75,11 +75,23 @@ uplinks_down(struct link *l)
 	feeds_link_down(l);
 }
 
+/* The count never falls, because a planned transaction relies on its SELECT. */
+static void
+follow_databases(struct server *server, uint64_t orders, uint32_t count)
+{
+	if (orders == 0)
+		return;
+	store_relaxed(&server->cluster->sidecars.high_databases,
+	    (uint32_t)orders & (SIDECAR_PERMITS_HIGH | SIDECAR_USES_HIGH));
+	if (count > load_relaxed(&server->settings->databases))
+		store_relaxed(&server->settings->databases, count);
+}
+
 static void
 follow_nodes(struct worker *w)
 {
 	const struct topology *t = w->cluster->topology;
-	uint32_t reachable = 0, agreeing = 0;
+	uint32_t reachable = 0, agreeing = 0, databases = 0;
 	bool has_asked = false;
 	uint64_t orders = 0;
 
@@ -93,10 +105,13 @@ follow_nodes(struct worker *w)
 		has_asked = has_asked || catch_up(l);
 		reachable++;
 		orders |= status->has_quorum;
+		if (status->has_quorum >> 32 > databases)
+			databases = (uint32_t)(status->has_quorum >> 32);
 		agreeing += status->has_quorum &&
 		    (status->epoch == topology_epoch(t) ? status->digest == topology_digest(t)
 							: status->epoch > topology_epoch(t));
 	}
+	follow_databases(w->server, orders, databases);
 	store_relaxed(&w->cluster->cluster->sidecars.reachable, reachable);
 	store_relaxed(&w->cluster->cluster->sidecars.agreeing, agreeing);
 	admin_follow(w, orders);

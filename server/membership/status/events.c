@@ -85,7 +85,7 @@ describe_change(char text[EVENT_CHANGE_MAX], const struct topology *from, const 
 		add_clause(text, "change replicas from %u to %u", was->replicas, is->replicas);
 	if (was->points != is->points)
 		add_clause(text, "change ring points from %u to %u", was->points, is->points);
-	for (unsigned db = 0; db < KEY_DATABASES; db++) {
+	for (unsigned db = 0; db < KEY_LOW_DATABASES; db++) {
 		if ((was->grouped ^ is->grouped) >> db & 1)
 			add_clause(text, "%s database %u",
 			    is->grouped >> db & 1 ? "group" : "ungroup", db);

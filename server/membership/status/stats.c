@@ -126,12 +126,10 @@ write_weak_pools(const struct server *server, char *text, size_t size)
 static uint64_t
 count_keys(const struct store *st)
 {
-	struct store_keyspace counts[KEY_DATABASES];
 	uint64_t keys = 0;
 
-	store_keyspace(st, counts);
-	for (unsigned db = 0; db < KEY_DATABASES; db++)
-		keys += counts[db].keys;
+	for (unsigned db = 0; db < store_databases_end(st); db++)
+		keys += store_keyspace(st, db).keys;
 	return keys;
 }
 

@@ -8,6 +8,7 @@
 #include "server/membership/impl.h"
 #include "server/membership/restart/recovery.h"
 #include "server/membership/upgrade/downgrade.h"
+#include "server/membership/upgrade/high_databases.h"
 #include "slab/item_limit.h"
 
 /* ---------------------------------------------------------------- the state */
@@ -25,6 +26,8 @@ compat_raise(struct cluster *cl, uint32_t state)
 	uint32_t word = load_relaxed(&cl->server->compat), holds;
 
 	ASSERT(compat_state_is_valid(state));
+	if (state & COMPAT_HIGH_DATABASES)
+		store_use_high_databases(cl->server->store);
 	do {
 		if (state <= (word & ~COMPAT_HOLDS))
 			return;
@@ -40,6 +43,17 @@ compat_let_go(struct cluster *cl, uint32_t word)
 	    __ATOMIC_RELAXED, __ATOMIC_RELAXED);
 }
 
+/* Without --databases, such a name is a memcached client's key, which must not split the cluster. */
+void
+compat_cover_store(struct cluster *cl)
+{
+	if (store_uses_high_databases(cl->server->store) &&
+	    settings_databases(cl->server->settings) > KEY_LOW_DATABASES)
+		compat_raise(cl,
+		    compat_state_next(compat_state(cl), COMPAT_MARKED) | COMPAT_ALL_0_4 |
+			COMPAT_HIGH_DATABASES);
+}
+
 void
 compat_load(struct cluster *cl, uint32_t word, bool is_exact)
 {
@@ -47,6 +61,8 @@ compat_load(struct cluster *cl, uint32_t word, bool is_exact)
 
 	if (compat_state_is_valid(state))
 		store_relaxed(&cl->server->compat, word);
+	if (cluster_uses_high_databases(cl->server))
+		store_use_high_databases(cl->server->store);
 	if (is_exact || (word & COMPAT_HOLDS) || !downgrade_is_needed(cl->server->store))
 		return;
 	if (compat_state_is_valid(state))
@@ -137,6 +153,28 @@ compat_ask(struct worker *w, bool writes, char *why)
 }
 
 bool
+compat_members_have(
+    struct worker *w, uint32_t version, const char *release, bool needs_all, char *why)
+{
+	const struct topology *top = w->cluster->topology;
+
+	for (unsigned node = 0; node < topology_count(top); node++) {
+		const struct link *l = link_to(w, node);
+		const struct slice name = topology_node_name(top, node);
+
+		if (l == NULL || link_version(l) >= version || (link_version(l) == 0 && !needs_all))
+			continue;
+		(void)snprintf(why, COMPAT_WHY_MAX,
+		    link_version(l) != 0
+			? "node %.*s runs a release before %s, which cannot do this: upgrade or remove the node"
+			: "node %.*s has not been reached, and may run a release before %s: start or remove the node",
+		    (int)name.len, name.ptr, release);
+		return false;
+	}
+	return true;
+}
+
+bool
 compat_ask_0_4(struct worker *w, bool writes, char *why)
 {
 	const struct topology *top = w->cluster->topology;
@@ -146,19 +184,8 @@ compat_ask_0_4(struct worker *w, bool writes, char *why)
 	const bool needs_all = writes && !(state & COMPAT_ALL_0_4) && !topology_is_single(top) &&
 	    !topology_is_durable(top) && !w->server->settings->sidecar;
 
-	for (unsigned node = 0; node < topology_count(top); node++) {
-		const struct link *l = link_to(w, node);
-		const struct slice name = topology_node_name(top, node);
-
-		if (l == NULL || link_version(l) >= FRAME_VERSION_0_4 ||
-		    (link_version(l) == 0 && !needs_all))
-			continue;
-		(void)snprintf(why, COMPAT_WHY_MAX, "node %.*s %s", (int)name.len, name.ptr,
-		    link_version(l) != 0
-			? "runs a release before 0.4.0, which cannot do this: upgrade or remove the node"
-			: "has not been reached, and may run a release before 0.4.0: start or remove the node");
+	if (!compat_members_have(w, FRAME_VERSION_0_4, "0.4.0", needs_all, why))
 		return false;
-	}
 	if (needs_all && compat_phase(state) == COMPAT_MARKED)
 		compat_raise(cl, state | COMPAT_ALL_0_4);
 	return true;
@@ -187,6 +214,8 @@ compat_tell(struct worker *w)
 bool
 compat_on_frame(struct link *l, const struct frame *frame)
 {
+	if (frame->flags == HIGH_DATABASES_OBJECTION)
+		return high_databases_on_objection(l, frame);
 	if (!compat_state_is_valid(frame->id))
 		return false;
 	compat_raise(link_worker(l)->cluster->cluster, (uint32_t)frame->id);
@@ -254,7 +283,10 @@ log_state(uint32_t state)
 			      "refused until you run `ringctl upgrade`",
 	};
 
-	if (compat_phase(state) == COMPAT_MARKED)
+	if (state & COMPAT_HIGH_DATABASES)
+		log_notice(
+		    "the cluster uses databases above 15; nodes, sidecars and following regions of releases before 0.5.0 are rejected");
+	else if (compat_phase(state) == COMPAT_MARKED)
 		log_info("%s", texts[COMPAT_MARKED]);
 	else
 		log_notice("%s", texts[compat_phase(state)]);

@@ -43,6 +43,14 @@ void compat_let_go(struct cluster *cl, uint32_t word);
  * IS_EXACT, the items may be newer than WORD, and are searched. */
 void compat_load(struct cluster *cl, uint32_t word, bool is_exact);
 
+/* Sets COMPAT_HIGH_DATABASES if such keys have reached the store without it, as after a crash. */
+void compat_cover_store(struct cluster *cl);
+
+/* Workers: whether the members accept the frame VERSION of RELEASE. With NEEDS_ALL, one that was never
+ * reached counts as older. WHY is as for compat_permits. */
+bool compat_members_have(
+    struct worker *w, uint32_t version, const char *release, bool needs_all, char *why);
+
 /* Workers: the hook behind compat_permits. */
 bool compat_ask(struct worker *w, bool writes, char *why);
 bool compat_ask_0_4(struct worker *w, bool writes, char *why);

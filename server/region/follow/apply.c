@@ -9,6 +9,7 @@
 #include "server/command/command.h"
 #include "server/command/gate.h"
 #include "server/command/routes.h"
+#include "server/core/compat.h"
 #include "server/region/follow/inflow.h"
 #include "server/region/values/values.h"
 #include "server/replicate/replicate.h"
@@ -134,11 +135,15 @@ apply_key(struct inflow *in, const struct region_record *record)
 	struct worker *w = in->worker;
 	const struct store_key key = store_key(w->store, record->key.ptr, record->key.len);
 	enum values_result result;
+	char why[COMPAT_WHY_MAX];
 
 	if (!is_within(in, &key))
 		return reject_key(in);
 	if (key_name_is_hidden(record->key))
 		return STEP_DONE;
+	if (!compat_permits_database(w, key_name_db(record->key), why))
+		return fail(in,
+		    "it uses a database above 15, for which all nodes, sidecars and followers of this region must be up and run release 0.5.0");
 	if (in->share != QUOTA_SHARE_VALUES && record->kind != REGION_DELETE)
 		return fail(in, "it has sent a value, but the pool has share=deletes");
 	if (in->share == QUOTA_SHARE_VALUES && in->receiver == NULL &&

@@ -34,6 +34,30 @@ raise_horizon(struct region_follow *f, const struct followed_pool *pool, uint64_
 		values_raise_horizon(f->region, slot_of(f, pool), time);
 }
 
+/* Sets of databases are as in record.h, but imply nothing. */
+#define ALL_DATABASES (STORE_ALL_DATABASES | STORE_HIGH_DATABASES << KEY_LOW_DATABASES)
+
+static unsigned
+high_part(uint32_t databases)
+{
+	return databases >> KEY_LOW_DATABASES;
+}
+
+static uint32_t
+without(uint32_t databases, uint32_t done)
+{
+	if (high_part(done) == STORE_HIGH_DATABASES || high_part(done) == high_part(databases))
+		databases &= STORE_ALL_DATABASES;
+	return databases & ~(done & STORE_ALL_DATABASES);
+}
+
+/* The databases that followed_pool.flushed[I] stands for. */
+static uint32_t
+databases_of_time(unsigned i)
+{
+	return region_databases(key_db_is_high(i) ? STORE_HIGH_DATABASES : i);
+}
+
 /* If the table of marks is full, the whole pool goes, and it returns false. That takes at most one mark
  * for each database. */
 static bool
@@ -45,8 +69,12 @@ mark_keys(
 
 	(void)compat_permits(w, COMPAT_WRITES, why);
 	region_is_applying = true;
-	for (unsigned db = 0; db < KEY_DATABASES; db++) {
-		if (!(databases >> db & 1))
+	if (!store_uses_high_databases(w->store))
+		databases &= STORE_ALL_DATABASES;
+	for (unsigned i = 0; i <= KEY_LOW_DATABASES; i++) {
+		const unsigned db = key_db_is_high(i) ? high_part(databases) : i;
+
+		if (key_db_is_high(i) ? db == 0 : !(databases >> i & 1))
 			continue;
 		has_room = has_room && store_has_room_for_mark(w->store, db, prefix);
 		(void)store_flush_prefix_now(w->store, db, has_room ? prefix : prefix_of(pool),
@@ -215,7 +243,7 @@ begin_afresh(struct region_follow *f, struct followed_pool *pool, uint64_t now)
 	const uint64_t checkpoint = region_flushed_checkpoint(now);
 
 	pool->afresh = now;
-	for (unsigned db = 0; db < KEY_DATABASES; db++)
+	for (unsigned db = 0; db < FLUSHED_TIMES; db++)
 		pool->flushed[db] = now;
 	FOR_EACH_SOURCE(source, pool) {
 		if (source->lowest < checkpoint - FAR_BEHIND)
@@ -235,7 +263,7 @@ flush_pool(struct worker *w, struct followed_pool *pool, uint64_t now)
 	struct region_follow *f = follow_of(w);
 
 	raise_horizon(f, pool, now);
-	(void)mark_keys(w, pool, STORE_ALL_DATABASES, prefix_of(pool));
+	(void)mark_keys(w, pool, ALL_DATABASES, prefix_of(pool));
 	raise_horizon(f, pool, now);
 	FOR_EACH_SOURCE(source, pool) {
 		const enum flush_cause cause = cause_of(pool, source, now);
@@ -378,26 +406,39 @@ flushes_tick(struct worker *w)
 
 /* ---------------------------------------------------------------- a source's flushes */
 
+/* An unknown number stands for all high databases: a needless flush leaves nothing stale. */
+static uint32_t
+databases_of_record(const struct region_record *record)
+{
+	struct slice body = record->body;
+	uint64_t databases = 0, high;
+
+	(void)slice_take_u64(&body, &databases);
+	high = databases >> KEY_LOW_DATABASES;
+	databases &= STORE_ALL_DATABASES;
+	if (databases == STORE_ALL_DATABASES || high > STORE_HIGH_DATABASES)
+		high = STORE_HIGH_DATABASES;
+	return (uint32_t)(databases | high << KEY_LOW_DATABASES);
+}
+
 /* The databases of RECORD that no earlier flush covers. */
 static uint32_t
 databases_due(const struct region_follow *f, const struct followed_pool *pool,
     const struct region_record *record)
 {
-	struct slice body = record->body;
-	uint64_t databases = 0;
+	uint32_t databases = databases_of_record(record);
 
-	(void)slice_take_u64(&body, &databases);
-	for (unsigned db = 0; db < KEY_DATABASES; db++)
+	for (unsigned db = 0; db < FLUSHED_TIMES; db++)
 		if (region_flush_covers(pool->flushed[db], record->stamp.time))
-			databases &= ~(UINT64_C(1) << db);
+			databases = without(databases, databases_of_time(db));
 	for (unsigned i = 0; i < MIN(f->recent_count, RECENT_FLUSHES); i++) {
 		const struct recent_flush *recent = &f->recent[i];
 
 		if (region_flush_covers(recent->time, record->stamp.time) &&
 		    slice_begins_with(record->key, slice_of(recent->prefix, recent->len)))
-			databases &= ~(uint64_t)recent->databases;
+			databases = without(databases, recent->databases);
 	}
-	return (uint32_t)databases & STORE_ALL_DATABASES;
+	return databases;
 }
 
 bool
@@ -433,9 +474,11 @@ static void
 note_whole_flush(
     struct region_follow *f, struct followed_pool *pool, uint32_t databases, uint64_t now)
 {
-	for (unsigned db = 0; db < KEY_DATABASES; db++)
-		if (databases >> db & 1)
+	for (unsigned db = 0; db < FLUSHED_TIMES; db++)
+		if (without(databases_of_time(db), databases) == 0)
 			pool->flushed[db] = now;
+	if (high_part(databases) != 0 && high_part(databases) != STORE_HIGH_DATABASES)
+		flushes_remember(f, databases, prefix_of(pool), now);
 	FOR_EACH_SOURCE(source, pool) {
 		copies_want(f, pool, source, &f->owned);
 	}
@@ -479,7 +522,7 @@ flushes_note_item(struct worker *w, unsigned slot, uint64_t base)
 	if (likely(base >= load_relaxed(&pool->reported_flush)))
 		return;
 	lock_take(&f->lock);
-	for (unsigned db = 0; db < KEY_DATABASES; db++)
+	for (unsigned db = 0; db < FLUSHED_TIMES; db++)
 		pool->flushed[db] = region_flush_limit(pool->flushed[db], base);
 	for (unsigned i = 0; i < MIN(f->recent_count, RECENT_FLUSHES); i++)
 		f->recent[i].time = region_flush_limit(f->recent[i].time, base);

@@ -130,7 +130,7 @@ follow_save_pool(struct saving *s)
 	if (f->epoch != s->epoch || pool->settings.follows == 0)
 		return;
 	saving_add(s, pool->reported_flush);
-	for (unsigned db = 0; db < KEY_DATABASES; db++)
+	for (unsigned db = 0; db < FLUSHED_TIMES; db++)
 		saving_add(s, pool->flushed[db]);
 	saving_end_record(s, SAVED_POOL_FLUSHES);
 	FOR_EACH_SOURCE(source, pool) {
@@ -144,7 +144,7 @@ follow_load_pool_flushes(struct region *r, unsigned slot, struct slice body)
 	struct followed_pool *pool = &r->follow->pools[slot];
 	bool is_whole = slice_take_u64(&body, &pool->reported_flush);
 
-	for (unsigned db = 0; db < KEY_DATABASES && is_whole; db++)
+	for (unsigned db = 0; db < FLUSHED_TIMES && is_whole; db++)
 		is_whole = slice_take_u64(&body, &pool->flushed[db]);
 	return is_whole;
 }

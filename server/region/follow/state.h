@@ -49,10 +49,12 @@ struct followed_source {
 	uint64_t logged_at;
 };
 
+#define FLUSHED_TIMES (KEY_LOW_DATABASES + 1) /* the last one is for all high databases together */
+
 struct followed_pool {
 	struct quota_pool settings;
 	struct followed_source sources[QUOTA_FOLLOW_MAX];
-	uint64_t flushed[KEY_DATABASES]; /* when all its keys were last flushed */
+	uint64_t flushed[FLUSHED_TIMES]; /* when all its keys were last flushed */
 	uint64_t afresh;                 /* when a flush last set its checkpoints */
 	uint64_t reported_flush; /* atomic: no flush for a source's client covers a later time */
 	uint64_t checkpoint;     /* atomic: see follow_checkpoint */

@@ -132,7 +132,7 @@ visit_batch(
 		    .time = e->time,
 		    .logged = MAX(e->logged, c->since),
 		    .key = slice_of(e->key, e->nkey),
-		    .databases = e->databases};
+		    .database = e->database};
 
 		if (e->logged + (e->is_merged ? REGION_LOG_MERGE : 0) >= c->since)
 			visit(context, &entry);

@@ -16,12 +16,12 @@
 
 /*	 0        8        16          18     19     20
  *	 +--------+--------+-----------+------+------+-----+
- *	 | logged |  time  | databases | kind | nkey | key |     padded to a multiple of 8
+ *	 | logged |  time  | database  | kind | nkey | key |     padded to a multiple of 8
  *	 +--------+--------+-----------+------+------+-----+
  */
 struct log_entry {
 	uint64_t logged, time;
-	uint16_t databases;
+	uint16_t database;
 	uint8_t kind : 7;
 	bool is_merged : 1; /* it also covers changes up to REGION_LOG_MERGE after LOGGED */
 	uint8_t nkey;

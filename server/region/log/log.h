@@ -50,8 +50,8 @@ void region_log_flush(struct region *r, const struct store_flush_mark *mark, enu
 struct region_entry {
 	enum region_kind kind;
 	uint64_t time, logged;
-	struct slice key;   /* REGION_FLUSH: a prefix that begins with the pool's */
-	uint32_t databases; /* REGION_FLUSH: a bit mask */
+	struct slice key;  /* REGION_FLUSH: a prefix that begins with the pool's */
+	uint32_t database; /* REGION_FLUSH: as for region_databases */
 };
 
 struct region_cursor;

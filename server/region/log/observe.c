@@ -173,7 +173,7 @@ region_log_flush(struct region *r, const struct store_flush_mark *mark, enum flu
 	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
 		struct region_entry e = {.kind = REGION_FLUSH,
 		    .key = mark != NULL ? mark->prefix : SLICE_LITERAL(""),
-		    .databases = mark != NULL ? 1u << mark->database : STORE_ALL_DATABASES};
+		    .database = mark != NULL ? mark->database : REGION_EVERY_DATABASE};
 
 		if (pools[slot].share != QUOTA_SHARE_NONE && cut_to_pool(pools, slot, &e.key))
 			flush_pool(r, slot, &pools[slot], &e, step);

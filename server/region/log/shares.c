@@ -7,7 +7,8 @@
 
 static_assert(offsetof(struct log_entry, key) == 20, "layout");
 static_assert(sizeof(struct log_chunk) == LOG_CHUNK_BYTES, "layout");
-static_assert(KEY_DATABASES <= 16, "an entry has a bit for each database");
+static_assert(
+    STORE_HIGH_DATABASES < REGION_EVERY_DATABASE, "an entry has two bytes for its database");
 
 /* ---------------------------------------------------------------- dropping */
 
@@ -177,7 +178,7 @@ write_entry(struct log_chunk *chunk, const struct region_entry *e)
 
 	to->logged = e->logged;
 	to->time = e->time;
-	to->databases = (uint16_t)e->databases;
+	to->database = (uint16_t)e->database;
 	to->kind = e->kind & 0x7f;
 	to->is_merged = false;
 	to->nkey = (uint8_t)e->key.len;

@@ -224,11 +224,11 @@ diagnosis_check_greeting(struct diagnosis *t, const struct region_greeting *g, c
 
 /* Lists the grouped databases of KIND. */
 static const char *
-databases_of(uint32_t kind, char text[4 * KEY_DATABASES])
+databases_of(uint32_t kind, char text[4 * KEY_LOW_DATABASES])
 {
 	int len = 0;
 
-	for (unsigned db = 0; db < KEY_DATABASES; db++)
+	for (unsigned db = 0; db < KEY_LOW_DATABASES; db++)
 		if (ring_kind_groups(kind, db))
 			len += snprintf(text + len, 4, "%s%u", len > 0 ? "," : "", db);
 	return len > 0 ? text : "none";
@@ -238,7 +238,7 @@ bool
 diagnosis_check_kind(struct diagnosis *t, uint32_t own, uint32_t theirs)
 {
 	const uint32_t ring = RING_GROUPED - 1;
-	char here[4 * KEY_DATABASES], there[4 * KEY_DATABASES];
+	char here[4 * KEY_LOW_DATABASES], there[4 * KEY_LOW_DATABASES];
 
 	if ((own & ring) != (theirs & ring))
 		return REFUSE(t,

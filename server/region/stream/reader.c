@@ -146,10 +146,17 @@ is_outdated(const struct region_reader *reader)
 	    reader->starts_version != region_log_starts_version(r);
 }
 
+static bool
+is_too_old(const struct region_reader *reader, const struct store *st)
+{
+	return reader->is_old && store_uses_high_databases(st);
+}
+
 bool
 region_reader_is_current(const struct region_reader *reader)
 {
-	return region_pools_are_current(region_of(reader)) && !is_outdated(reader);
+	return region_pools_are_current(region_of(reader)) && !is_outdated(reader) &&
+	    !is_too_old(reader, region_of(reader)->store);
 }
 
 bool
@@ -341,6 +348,7 @@ release(struct conn *c)
 		sw->left_ticks = RETURN_TICKS;
 	}
 	count_follower(reader, false);
+	(void)sub_relaxed(&c->worker->server->old_dependents, reader->is_old);
 	if (sw->next == reader)
 		sw->next = LIST_NEXT(reader, entry);
 	LIST_REMOVE(reader, entry);
@@ -371,7 +379,7 @@ may_stay(const struct region_reader *reader)
 {
 	const struct conn *c = reader->conn;
 
-	return reader->silence <= SILENCE_TICKS &&
+	return reader->silence <= SILENCE_TICKS && !is_too_old(reader, c->worker->store) &&
 	    load_relaxed(&c->worker->server->settings->dump_enabled) &&
 	    may_follow(c, &reader->pool);
 }
@@ -495,10 +503,11 @@ stream_send_last(struct worker *w)
 
 /* ---------------------------------------------------------------- the command */
 
-/* Returns the reply that refuses the pool NAME, or an empty slice after filling in READER. */
+/* Returns the reply that refuses CMD, or an empty slice after filling in READER. */
 static struct slice
-admit(struct conn *c, struct slice name, struct region_reader *reader)
+admit(struct conn *c, const struct command *cmd, struct region_reader *reader)
 {
+	const struct slice name = cmd->admin.words[0];
 	const struct server *server = c->worker->server;
 
 	if (c->inner || !load_relaxed(&server->settings->dump_enabled))
@@ -517,6 +526,10 @@ admit(struct conn *c, struct slice name, struct region_reader *reader)
 		return SLICE_LITERAL(CHANGES_NESTED "\r\n");
 	if (server->cluster != NULL && !has_leases(server->cluster))
 		return SLICE_LITERAL(CHANGES_NO_LEASES "\r\n");
+	reader->is_old =
+	    cmd->admin.count < 2 || !slice_is(cmd->admin.words[1], CHANGES_HIGH_DATABASES);
+	if (is_too_old(reader, server->store))
+		return SLICE_LITERAL(CHANGES_TOO_OLD "\r\n");
 	return SLICE_LITERAL("");
 }
 
@@ -524,8 +537,7 @@ void
 stream_command(struct conn *c, const struct command *cmd)
 {
 	struct region_reader *reader = calloc(1, sizeof(*reader));
-	const struct slice refusal =
-	    reader != NULL ? admit(c, cmd->admin.words[0], reader) : REPLY_NO_MEMORY_OTHER;
+	const struct slice refusal = reader != NULL ? admit(c, cmd, reader) : REPLY_NO_MEMORY_OTHER;
 
 	if (reader == NULL || refusal.len > 0) {
 		append(c, refusal);
@@ -534,6 +546,7 @@ stream_command(struct conn *c, const struct command *cmd)
 	}
 	append(c, SLICE_LITERAL(CHANGES_ACCEPTED "\r\n"));
 	reader->conn = c;
+	(void)add_relaxed(&c->worker->server->old_dependents, reader->is_old);
 	LIST_INSERT_HEAD(&stream_worker_of(c->worker)->readers, reader, entry);
 	c->reader = reader;
 	conn_set_state(c, CONN_CHANGES);

@@ -124,7 +124,7 @@ since_of(const struct sender *s, struct slice key)
 static void
 add_entry(struct sender *s, const struct region_entry *entry, uint64_t delay)
 {
-	const uint64_t databases = htole64(entry->databases);
+	const uint64_t databases = htole64(region_databases(entry->database));
 	struct region_record record = {.kind = REGION_DELETE,
 	    .stamp = region_stamp_write(entry->time + delay, 0),
 	    .key = entry->key};

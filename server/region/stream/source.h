@@ -15,6 +15,7 @@ struct region_reader {
 	unsigned slot;
 	unsigned silence; /* ticks since its last message */
 	bool is_counted;  /* among the pool's followers */
+	bool is_old;      /* it knows no high database */
 	uint64_t need;    /* see stream_followers_need */
 
 	/* What the last greeting was made of. */

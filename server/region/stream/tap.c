@@ -186,7 +186,8 @@ ask(struct tap *tap)
 		buffer_printf(&tap->socket.out, "set auth 0 -1 %zu\r\n%s %s\r\n",
 		    strlen(access->user) + 1 + strlen(access->password), access->user,
 		    access->password);
-	buffer_printf(&tap->socket.out, "changes %s\r\n", feed->pool.name);
+	buffer_printf(
+	    &tap->socket.out, "changes %s " CHANGES_HIGH_DATABASES "\r\n", feed->pool.name);
 	tap->asked_ns = monotonic_ns();
 	tap_socket_flush(&tap->socket);
 }

@@ -162,7 +162,7 @@ take_up_to(struct slice *from, uint32_t max, uint32_t *number)
 static bool
 take_kind(struct slice *from, uint32_t *kind)
 {
-	return take_up_to(from, ((uint32_t)RING_GROUPED << KEY_DATABASES) - 1, kind) &&
+	return take_up_to(from, ((uint32_t)RING_GROUPED << KEY_LOW_DATABASES) - 1, kind) &&
 	    (*kind & (RING_SINGLE - 1)) < RING_KINDS;
 }
 

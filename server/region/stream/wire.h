@@ -23,6 +23,10 @@
 #define CHANGES_NOT_SHARED "SERVER_ERROR no such pool is shared"
 #define CHANGES_NESTED     "SERVER_ERROR another pool has a part of that pool's prefix"
 #define CHANGES_NO_LEASES  "SERVER_ERROR this cluster has no automatic failover"
+#define CHANGES_TOO_OLD    "SERVER_ERROR databases above 15 need a follower of 0.5.0"
+
+/* Follows the pool in the command, if the follower knows the high databases. */
+#define CHANGES_HIGH_DATABASES "databases"
 
 #define MESSAGE_HEAD        21u
 #define MESSAGE_VALUE_MAX   ((uint64_t)INT64_MAX)

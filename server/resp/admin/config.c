@@ -121,7 +121,7 @@ number_of(const struct conn *c, enum parameter parameter)
 	case PARAMETER_CLUSTER_TIMEOUT:
 		return s->peer_timeout;
 	case PARAMETER_DATABASES:
-		return KEY_DATABASES;
+		return settings_databases(s);
 	case PARAMETER_HASH_ENTRIES:
 	case PARAMETER_INTSET_ENTRIES:
 		return STRUCTURE_PACKED_ENTRIES;

@@ -31,7 +31,7 @@ struct info {
 	struct store_stats store;
 	struct push_stats push;
 	struct resp_tally tally;
-	const struct store_keyspace *keyspace;
+	const struct keyspace_counts *keyspace;
 	uint64_t unsaved;
 	unsigned missing; /* nodes whose keys KEYSPACE lacks */
 };
@@ -290,11 +290,14 @@ section_ringcache(struct info *info)
 static void
 section_keyspace(struct info *info)
 {
-	for (unsigned db = 0; db < KEY_DATABASES; db++)
-		if (info->keyspace[db].keys > 0)
+	for (unsigned db = 0; db < keyspace_counts_end(info->keyspace); db++) {
+		const struct store_keyspace count = keyspace_counts_at(info->keyspace, db);
+
+		if (count.keys > 0)
 			buffer_printf(&info->text,
 			    "db%u:keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=0\r\n", db,
-			    info->keyspace[db].keys, info->keyspace[db].expiring);
+			    count.keys, count.expiring);
+	}
 }
 
 static void
@@ -344,7 +347,7 @@ reply_info(const struct info_survey *s)
 	struct conn *c = s->survey.conn;
 	struct info info = {.conn = c,
 	    .server = c->worker->server,
-	    .keyspace = s->counts.databases,
+	    .keyspace = &s->counts,
 	    .unsaved = s->counts.unsaved,
 	    .missing = s->survey.missing};
 
@@ -384,6 +387,12 @@ info_merge(struct survey *survey, struct slice answer)
 }
 
 static void
+info_fini(struct survey *survey)
+{
+	keyspace_counts_fini(&((struct info_survey *)(void *)survey)->counts);
+}
+
+static void
 want(struct info_survey *s, struct slice word)
 {
 	const bool all = resp_word_is(word, "all") || resp_word_is(word, "everything");
@@ -402,7 +411,7 @@ want(struct info_survey *s, struct slice word)
 void
 resp_exec_info(const struct resp_call *call)
 {
-	static const struct survey_ops ops = {.step = info_step, .merge = info_merge};
+	static const struct survey_ops ops = {info_step, info_merge, info_fini};
 	struct info_survey *s;
 
 	if (!resp_has_few_arguments(call) ||

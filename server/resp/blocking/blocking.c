@@ -188,7 +188,7 @@ begin_attempt(struct blocked *b, const struct resp_call *call)
 	if (!resp_is_permitted(call) && !resp_authorize(call))
 		return REPORT_DONE;
 	if ((plan = resp_plan_new(b->conn)) != NULL)
-		resp_plan_add(plan, call, (uint8_t)(b->conn->dialect | RESP_DIALECT_QUIET));
+		resp_plan_add(plan, call, (uint16_t)(b->conn->dialect | RESP_DIALECT_QUIET));
 	if (plan != NULL && b->sleeper != NULL)
 		txn_answer_call(resp_plan_txn(plan));
 	b->begun = latency_ticks();

@@ -282,7 +282,7 @@ change_resume(struct program *p, void *state)
 	switch (ch->stage) {
 	case LOCKS:
 		ch->stage = FETCHES;
-		p->dialect &= (uint8_t)~RESP_DIALECT_DB;
+		p->dialect &= (uint16_t)~RESP_DIALECT_DB_BITS;
 		PROGRAM_CALL(p, SLICE_LITERAL("EXISTS"), SLICE_LITERAL(LOCK_KEY));
 		break;
 	case FETCHES:

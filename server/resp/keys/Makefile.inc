@@ -1,4 +1,5 @@
 server_resp_libresp_a_SOURCES += \
+	server/resp/keys/databases.c server/resp/keys/databases.h \
 	server/resp/keys/dump.c \
 	server/resp/keys/expiry.c server/resp/keys/expiry.h \
 	server/resp/keys/flush.c \

@@ -373,7 +373,7 @@ dbsize_step(struct survey *s)
 		return false;
 	counting->is_scanning = counting->counts.is_estimate;
 	if (!counting->is_scanning)
-		scan->count = counting->counts.databases[scan->db].keys;
+		scan->count = keyspace_counts_at(&counting->counts, scan->db).keys;
 	else if (keyspace_scan_next(scan, s->conn->worker))
 		return ask_more(&counting->listing);
 	resp_integer(s->conn, (int64_t)scan->count);
@@ -389,10 +389,17 @@ dbsize_merge(struct survey *s, struct slice answer)
 				     : keyspace_merge_counts(&counting->counts, answer);
 }
 
+static void
+dbsize_fini(struct survey *s)
+{
+	keyspace_counts_fini(&((struct counting *)(void *)s)->counts);
+	listing_fini(s);
+}
+
 void
 resp_exec_dbsize(const struct resp_call *call)
 {
-	static const struct survey_ops ops = {dbsize_step, dbsize_merge, listing_fini};
+	static const struct survey_ops ops = {dbsize_step, dbsize_merge, dbsize_fini};
 	struct counting *counting =
 	    survey_begin(call->conn, command_reply_to(call->cmd), &ops, sizeof(*counting));
 

@@ -16,6 +16,7 @@
 #include "server/resp/admin/monitor.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
+#include "server/resp/keys/databases.h"
 #include "server/resp/plan/multi.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/several.h"
@@ -37,7 +38,7 @@ struct execution {
 	struct slice rest; /* of STRETCH: the commands that have no reply yet */
 	struct slice unplanned;     /* the commands behind it, in the queue */
 	size_t discarded;           /* bytes of the queue whose memory is released */
-	uint8_t dialect;            /* of the first of them */
+	uint16_t dialect;           /* of the first of them */
 	bool is_planned;            /* the stretch has all of its commands */
 	struct resp_plan *plan;     /* of that stretch; NULL if it has no keys */
 	struct conn_report *nested; /* of a command without keys */
@@ -58,15 +59,14 @@ ends_stretch(const struct resp_call *call)
 	    call->cmd->op != OP_RESP_TIME;
 }
 
-uint8_t
-dialect_after(const struct resp_call *call, uint8_t dialect)
+uint16_t
+dialect_after(const struct resp_call *call, uint16_t dialect)
 {
-	int64_t db;
+	unsigned db;
 
-	if (call->cmd->op != OP_RESP_SELECT || !resp_parse_integer(call->argv[1], &db) || db < 0 ||
-	    db > RESP_DIALECT_DB)
+	if (call->cmd->op != OP_RESP_SELECT || resp_parse_database(call, 1, &db) != NULL)
 		return dialect;
-	return (uint8_t)((dialect & ~RESP_DIALECT_DB) | db);
+	return (uint16_t)((dialect & ~RESP_DIALECT_DB_BITS) | resp_dialect_of_db(db));
 }
 
 /* The user's permissions may have changed since the command was queued. */
@@ -122,7 +122,7 @@ plan_one(struct conn *c, struct execution *e, struct slice entry)
 	buffer_append_counted(
 	    &e->stretch, slice_of(entry.ptr, kind == QUEUED_PLANNED ? 1 : entry.len));
 	if (unlikely(c->session->tracker != NULL) && kind != QUEUED_DENIED)
-		tracking_note(&s.call, e->dialect & RESP_DIALECT_DB);
+		tracking_note(&s.call, resp_dialect_db(e->dialect));
 	if (kind == QUEUED_PLANNED && (good = make_plan(c, e)))
 		resp_plan_add(e->plan, &s.call, e->dialect);
 	if (kind == QUEUED_KEYLESS) {
@@ -130,7 +130,7 @@ plan_one(struct conn *c, struct execution *e, struct slice entry)
 		e->is_planned = ends_stretch(&s.call);
 	}
 	if (monitor_is_on(c->worker) && kind != QUEUED_DENIED)
-		monitor_note_queued(&s.call, e->dialect & RESP_DIALECT_DB);
+		monitor_note_queued(&s.call, resp_dialect_db(e->dialect));
 	resp_call_fini(&s.call);
 	return good && !e->stretch.failed;
 }

@@ -9,6 +9,7 @@
 #include "server/core/conn.h"
 #include "server/push/notify.h"
 #include "server/resp/item.h"
+#include "server/resp/keys/databases.h"
 #include "server/resp/keys/expiry.h"
 #include "server/resp/reply.h"
 #include "server/resp/types/collection.h"
@@ -174,21 +175,6 @@ resp_item_apply(struct conn *c, const struct resp_item *item)
  * Functions that return a string return an error, or NULL. */
 
 static const char *
-parse_database(struct slice word, unsigned *db)
-{
-	int64_t number;
-
-	if (!resp_parse_integer(word, &number))
-		return RESP_NOT_AN_INTEGER;
-	if (number < INT32_MIN || number > INT32_MAX)
-		return "ERR value is out of range, value must between -2147483648 and 2147483647";
-	if (number < 0 || number >= KEY_DATABASES)
-		return "ERR DB index is out of range";
-	*db = (unsigned)number;
-	return NULL;
-}
-
-static const char *
 parse_copy(const struct resp_call *call, unsigned *db, bool *replaces)
 {
 	const char *error = NULL;
@@ -197,7 +183,7 @@ parse_copy(const struct resp_call *call, unsigned *db, bool *replaces)
 		if (resp_word_is(call->argv[i], "replace"))
 			*replaces = true;
 		else if (resp_word_is(call->argv[i], "db") && i + 1 < call->argc)
-			error = parse_database(call->argv[++i], db);
+			error = resp_parse_database(call, ++i, db);
 		else
 			error = RESP_SYNTAX_ERROR;
 	return error;
@@ -209,7 +195,7 @@ resp_gathered_target_db(const struct resp_call *call, unsigned db)
 	bool replaces;
 
 	if (call->cmd->op == OP_RESP_MOVE)
-		(void)parse_database(call->argv[2], &db);
+		(void)resp_parse_database(call, 2, &db);
 	else if (call->cmd->op == OP_RESP_COPY)
 		(void)parse_copy(call, &db, &replaces);
 	return db;
@@ -290,7 +276,7 @@ void
 resp_gathered_move(const struct resp_call *call, struct resp_item *items, size_t n)
 {
 	unsigned db;
-	const char *error = parse_database(call->argv[2], &db);
+	const char *error = resp_parse_database(call, 2, &db);
 
 	ASSERT(n == 2);
 	if (error != NULL || is_same_key(items))

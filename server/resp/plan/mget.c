@@ -49,11 +49,11 @@ mget_more(struct conn *c, struct conn_report *report)
 {
 	struct mget *m = (struct mget *)report;
 	const uint16_t last_op = c->session->last_op;
-	const uint8_t dialect = c->dialect;
+	const uint16_t dialect = c->dialect;
 	const size_t left = m->rest.len > BYTES_AT_ONCE ? m->rest.len - BYTES_AT_ONCE : 0;
 
 	report_suspend(c);
-	store_relaxed(&c->dialect, (uint8_t)(dialect | RESP_DIALECT_ELEMENT));
+	store_relaxed(&c->dialect, (uint16_t)(dialect | RESP_DIALECT_ELEMENT));
 	while (m->rest.len > left && !conn_full(c) && !c->out.broken) {
 		if (fast_path_is_open(c, FAST_INPUT, FAST_NONE) && resp_fast_path(c, &m->rest))
 			continue;

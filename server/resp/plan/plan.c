@@ -474,7 +474,7 @@ resp_plan_txn(struct resp_plan *p)
 }
 
 static void
-add_command(struct resp_plan *p, const struct resp_call *call, uint8_t dialect)
+add_command(struct resp_plan *p, const struct resp_call *call, uint16_t dialect)
 {
 	const struct planned command = {.at = p->bytes.len,
 	    .len = call->cmd->resp.bytes.len,
@@ -542,7 +542,7 @@ note_later_write(struct resp_plan *p, unsigned op)
 }
 
 void
-resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect)
+resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint16_t dialect)
 {
 	const bool is_receipt = call->cmd->op == OP_RESP_RECEIPT_PUT;
 	char name[STORE_KEY_MAX];
@@ -555,22 +555,22 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect
 		    tokens.reader; /* CLIENT CACHING NO may follow a script */
 		p->programs.tokens.writer = tokens.writer;
 	}
-	p->is_move = command_count(p) == 1 && moves_between_groups(call, dialect & RESP_DIALECT_DB);
+	p->is_move = command_count(p) == 1 && moves_between_groups(call, resp_dialect_db(dialect));
 	txn_note_untearable(p->txn, p->is_move || (command_count(p) == 1 && writes_one_key(call)));
 	if ((resp_is_program(call) || p->is_move || is_receipt) && p->programs.worker == NULL)
 		p->commands.failed |= !program_context_init(&p->programs, p->client, p->txn);
 	if (call->cmd->op == OP_RESP_SORT || call->cmd->op == OP_RESP_SORT_RO)
-		sort_declare(call, p->txn, dialect & RESP_DIALECT_DB);
+		sort_declare(call, p->txn, resp_dialect_db(dialect));
 	if (unlikely(is_receipt))
 		receipt_declare(p, call);
 	else if (call->row->group == RESP_GROUP_SCRIPTING)
-		script_declare(call, p->txn, dialect & RESP_DIALECT_DB);
+		script_declare(call, p->txn, resp_dialect_db(dialect));
 	else if ((call->row->flags & CMD_WRITE) && !p->has_plain_write && call->key != NULL)
-		note_first_write(p, call, dialect & RESP_DIALECT_DB);
+		note_first_write(p, call, resp_dialect_db(dialect));
 	else if ((call->row->flags & CMD_WRITE) && p->only_tidies)
 		note_later_write(p, call->cmd->op);
 	for (uint32_t i = 0; i < stored_key_count(call); i++)
-		txn_add_key(p->txn, stored_key_name(call, dialect & RESP_DIALECT_DB, i, name),
+		txn_add_key(p->txn, stored_key_name(call, resp_dialect_db(dialect), i, name),
 		    resp_row_writes_key(call->row, i));
 	p->writes |= (call->row->flags & CMD_WRITE) != 0;
 }

@@ -47,7 +47,7 @@ void resp_plan_free(struct resp_plan **plan);
 struct txn *resp_plan_txn(struct resp_plan *p);
 
 /* Copies CALL, which has keys or is a program. It will run with DIALECT. */
-void resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect);
+void resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint16_t dialect);
 
 /* Starts P as soon as its connection may, and returns whether it is over. Call it from the
  * connection's report, which is woken when there is news. */

@@ -15,7 +15,7 @@ struct planned {
 	size_t first_key;
 	uint32_t keys, argc;
 	uint16_t op;
-	uint8_t dialect;
+	uint16_t dialect;
 	bool is_whole, is_program;
 	uint8_t pops; /* enum pop_kind */
 };

@@ -71,7 +71,7 @@ add_command(struct resp_plan *p, unsigned slot, uint64_t serial)
 	const struct slice words[] = {SLICE_LITERAL("RECEIPT_PUT"), slice_of(name, (size_t)len),
 	    slice_of((const char *)&bytes, SERIAL_SIZE), SLICE_LITERAL("0")};
 	const size_t size = words_size(words, REPLIES);
-	const uint8_t dialect = p->client->dialect;
+	const uint16_t dialect = p->client->dialect;
 	struct stored_call s;
 
 	ASSERT((size_t)len < sizeof(name) && size <= sizeof(command));

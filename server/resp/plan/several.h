@@ -61,7 +61,7 @@ void write_words(char *p, const struct slice *words, unsigned n);
 /* ---------------------------------------------------------------- exec.c */
 
 /* The dialect after CALL, which has no keys. */
-uint8_t dialect_after(const struct resp_call *call, uint8_t dialect);
+uint16_t dialect_after(const struct resp_call *call, uint16_t dialect);
 
 /* ---------------------------------------------------------------- mget.c */
 
@@ -90,13 +90,13 @@ bool resp_updates_first(struct conn *c, struct slice steps);
 void step_execute(const struct resp_call *call);
 
 /* Appends a counted step to STEPS that executes COMMAND. */
-void step_append_command(struct buffer *steps, uint8_t dialect, struct slice command);
+void step_append_command(struct buffer *steps, uint16_t dialect, struct slice command);
 
 struct txn;
 
 /* Adds a step to PART that executes a command of SIZE bytes. Returns where the caller writes it, or
  * NULL if memory is out. */
-char *step_add_command(struct txn *t, unsigned part, uint8_t dialect, size_t size, unsigned op);
+char *step_add_command(struct txn *t, unsigned part, uint16_t dialect, size_t size, unsigned op);
 
 /* Adds such a step for CALL, with the dialect of its connection. */
 void step_add_call(struct txn *t, unsigned part, const struct resp_call *call);

@@ -10,10 +10,14 @@
  *	item          [flags 8][remaining milliseconds 8][flushed 8][sequence number 8]
  *	              [type, plus 256 for a tree 8][rank 4][next rank 4][value]
  *
+ * The upper six bits of the first byte are the bank of the database (base/key_name.h). The upper
+ * two bits of CHANGE continue the source database.
+ *
  * The client's node has authorized each command. The primary checks the permissions that came with
  * the transaction again, and that the transaction has locked every key. A sidecar may send only
  * commands, and no internal one that writes, so it cannot store a malformed structure.
  */
+#include <assert.h>
 #include <endian.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,8 +38,34 @@
 enum step_kind { STEP_COMMAND, STEP_READ, STEP_CHANGE, STEP_WRITER };
 
 #define STEP_HEAD   2u
+#define KIND_BITS   2u
+#define CHANGE_BITS 6u
 #define CHANGE_HEAD 3u
 #define ITEM_HEAD   (6 * sizeof(uint64_t))
+
+static_assert(CONN_DIALECTS == 1u << (16 - KIND_BITS) && KEY_DATABASES == 1u << (16 - CHANGE_BITS),
+    "a step can name each database, and no other");
+
+static char *
+write_step_head(char *p, enum step_kind kind, unsigned dialect)
+{
+	p[0] = (char)(kind | dialect >> 8 << KIND_BITS);
+	p[1] = (char)dialect;
+	return p + STEP_HEAD;
+}
+
+static enum step_kind
+kind_of(struct slice step)
+{
+	return (unsigned char)step.ptr[0] % (1u << KIND_BITS);
+}
+
+static uint16_t
+dialect_of(struct slice step)
+{
+	return (
+	    uint16_t)((unsigned char)step.ptr[0] >> KIND_BITS << 8 | (unsigned char)step.ptr[1]);
+}
 
 /* ---------------------------------------------------------------- items */
 
@@ -84,30 +114,26 @@ add_step(
 		p[0] = STEP_WRITER;
 		p = mempcpy(p + 1, &writer, sizeof(writer));
 	}
-	p[0] = (char)kind;
 	if (!reads && !txn_is_guest(t) && plan->programs.access == RESERVE_ACCESS_ALL)
 		dialect |= RESP_DIALECT_REMOVES;
-	p[1] = (char)dialect;
-	return p + STEP_HEAD;
+	return write_step_head(p, kind, dialect);
 }
 
 char *
-step_add_command(struct txn *t, unsigned part, uint8_t dialect, size_t size, unsigned op)
+step_add_command(struct txn *t, unsigned part, uint16_t dialect, size_t size, unsigned op)
 {
 	return add_step(t, part, STEP_COMMAND, dialect, size,
 	    !(resp_row(op)->flags & CMD_WRITE) && !txn_is_guest(t));
 }
 
 void
-step_append_command(struct buffer *steps, uint8_t dialect, struct slice command)
+step_append_command(struct buffer *steps, uint16_t dialect, struct slice command)
 {
 	char *p = buffer_extend_counted(steps, STEP_HEAD + command.len);
 
 	if (p == NULL)
 		return;
-	p[0] = STEP_COMMAND;
-	p[1] = (char)dialect;
-	memcpy(p + STEP_HEAD, command.ptr, command.len);
+	memcpy(write_step_head(p, STEP_COMMAND, dialect), command.ptr, command.len);
 }
 
 void
@@ -125,7 +151,8 @@ void
 step_add_read(struct txn *t, unsigned part, const struct resp_item *item, bool with_value)
 {
 	const uint64_t rank = htole64(item->piece.rank);
-	char *p = add_step(t, part, STEP_READ, item->db, 1 + sizeof(rank) + item->name.len, true);
+	char *p = add_step(t, part, STEP_READ, resp_dialect_of_db(item->db),
+	    1 + sizeof(rank) + item->name.len, true);
 
 	if (p == NULL)
 		return;
@@ -173,12 +200,12 @@ step_add_change(struct txn *t, unsigned part, const struct resp_item *item)
 {
 	const struct slice value = item->change == ITEM_PUT ? item->value : SLICE_LITERAL("");
 	const size_t keys = 2 * sizeof(uint32_t) + item->name.len + item->source.len;
-	char *p = add_step(
-	    t, part, STEP_CHANGE, item->db, CHANGE_HEAD + keys + ITEM_HEAD + value.len, false);
+	char *p = add_step(t, part, STEP_CHANGE, resp_dialect_of_db(item->db),
+	    CHANGE_HEAD + keys + ITEM_HEAD + value.len, false);
 
 	if (p == NULL)
 		return;
-	p[0] = (char)item->change;
+	p[0] = (char)(item->change | item->source_db >> 8 << CHANGE_BITS);
 	p[1] = (char)item->event;
 	p[2] = (char)item->source_db;
 	p = write_key(write_key(p + CHANGE_HEAD, item->name), item->source);
@@ -215,9 +242,9 @@ can_be_planned(const struct resp_call *call)
 bool
 step_take_call(struct slice step, struct conn *c, struct stored_call *s)
 {
-	if (step.len < STEP_HEAD || step.ptr[0] != STEP_COMMAND)
+	if (step.len < STEP_HEAD || kind_of(step) != STEP_COMMAND)
 		return false;
-	c->dialect = (uint8_t)step.ptr[1];
+	c->dialect = dialect_of(step);
 	if (!stored_call_init(s, c, slice_of(step.ptr + STEP_HEAD, step.len - STEP_HEAD)))
 		return false;
 	if (can_be_planned(&s->call))
@@ -373,15 +400,15 @@ run_read(struct conn *c, struct slice bytes)
 static bool
 run_change(struct conn *c, struct slice bytes)
 {
+	const unsigned char *head = (const unsigned char *)bytes.ptr;
 	struct resp_item item = {.db = resp_db(c)};
 
-	if (bytes.len < CHANGE_HEAD || (unsigned char)bytes.ptr[0] > ITEM_DELETE ||
-	    (unsigned char)bytes.ptr[1] >= NOTIFY_CHANGES ||
-	    (unsigned char)bytes.ptr[2] >= KEY_DATABASES)
+	if (bytes.len < CHANGE_HEAD || head[0] % (1u << CHANGE_BITS) > ITEM_DELETE ||
+	    head[1] >= NOTIFY_CHANGES)
 		return false;
-	item.change = (enum item_change)bytes.ptr[0];
-	item.event = (uint8_t)bytes.ptr[1];
-	item.source_db = (unsigned char)bytes.ptr[2];
+	item.change = (enum item_change)(head[0] % (1u << CHANGE_BITS));
+	item.event = head[1];
+	item.source_db = (unsigned)head[0] >> CHANGE_BITS << 8 | head[2];
 	slice_advance(&bytes, CHANGE_HEAD);
 	if (!slice_take_counted(&bytes, &item.name) || !slice_take_counted(&bytes, &item.source) ||
 	    item.source.len > KEY_BYTES_MAX || !take_item(bytes, &item) ||
@@ -401,11 +428,11 @@ run_step(struct conn *c, struct slice step)
 
 	ASSERT(c->inner);
 	if (step.len >= STEP_HEAD &&
-	    head[0] <= (conn_front(c)->for_sidecar ? STEP_COMMAND : STEP_CHANGE)) {
-		c->dialect = head[1] & (uint8_t)~RESP_DIALECT_REMOVES;
+	    kind_of(step) <= (conn_front(c)->for_sidecar ? STEP_COMMAND : STEP_CHANGE)) {
+		c->dialect = dialect_of(step) & (uint16_t)~RESP_DIALECT_REMOVES;
 		write_reserve_access =
 		    head[1] & RESP_DIALECT_REMOVES ? RESERVE_ACCESS_ALL : RESERVE_ACCESS_PART;
-		if (kinds[head[0]](c, slice_of(step.ptr + STEP_HEAD, step.len - STEP_HEAD)))
+		if (kinds[kind_of(step)](c, slice_of(step.ptr + STEP_HEAD, step.len - STEP_HEAD)))
 			return;
 	}
 	resp_error(c, "NOPERM the key's primary does not permit this step of the transaction");

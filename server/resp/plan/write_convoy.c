@@ -5,6 +5,7 @@
 
 #include "base/key_name.h"
 #include "base/monotonic.h"
+#include "server/core/compat.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/guards.h"
 #include "server/resp/impl.h"
@@ -81,12 +82,22 @@ may_run_late(const struct resp_call *call)
 	    call->session->tracker == NULL && !resp_is_cluster_client(call->conn);
 }
 
+/* If not, run.c has to refuse CALL, a SELECT. */
+static bool
+all_know_database(const struct resp_call *call)
+{
+	char why[COMPAT_WHY_MAX];
+
+	return compat_permits_database(
+	    call->conn->worker, resp_dialect_db(dialect_after(call, 0)), why);
+}
+
 /* Whether CALL may run late, or run.c would do nothing with it but forward it. */
 static bool
 may_follow(const struct resp_call *call)
 {
 	if (call->key == NULL)
-		return may_run_late(call) && resp_is_permitted(call);
+		return may_run_late(call) && resp_is_permitted(call) && all_know_database(call);
 	if ((call->row->flags & (RESP_INTERNAL | RESP_BLOCKING)) || resp_needs_locks(call) ||
 	    !has_whole_pairs(call) || pop_kind_of(call) != POPS_NOTHING)
 		return false;
@@ -136,7 +147,7 @@ find_followers(struct conn *c, struct slice input)
 static void
 take_followers(struct conn *c, struct write_convoy *v)
 {
-	uint8_t dialect = c->dialect;
+	uint16_t dialect = c->dialect;
 	struct stored_call s;
 
 	if (v->input->len == 0 || !resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE))

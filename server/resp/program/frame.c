@@ -6,6 +6,7 @@
 
 #include "server/resp/admin/monitor.h"
 #include "server/resp/impl.h"
+#include "server/resp/keys/databases.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/tally.h"
 
@@ -94,7 +95,7 @@ init_own(struct program_frame *f, struct slice bytes, uint16_t op, uint32_t argc
 
 struct program_frame *
 frame_begin(
-    struct program_context *x, struct slice command, uint16_t op, uint32_t argc, uint8_t dialect)
+    struct program_context *x, struct slice command, uint16_t op, uint32_t argc, uint16_t dialect)
 {
 	struct program_frame *f = take_frame(x->worker);
 	struct conn *c;
@@ -113,7 +114,7 @@ frame_begin(
 	f->program = (struct program){.call = &f->own.call,
 	    .conn = c,
 	    .result = SLICE_LITERAL(""),
-	    .dialect = dialect & (RESP_DIALECT_DB | RESP_DIALECT_NO_TOUCH)};
+	    .dialect = dialect & (RESP_DIALECT_DB_BITS | RESP_DIALECT_NO_TOUCH)};
 	f->context = x;
 	f->ops = NULL;
 	f->admit = NULL;
@@ -345,7 +346,7 @@ admit(struct program_frame *f)
 	else if (call->key != NULL && !has_whole_pairs(call))
 		resp_arity_error(call);
 	else
-		return true;
+		return likely(!(call->row->flags & RESP_NAMES_DB)) || resp_admit_database(call);
 	return false;
 }
 
@@ -361,7 +362,7 @@ issue(struct program_frame *f)
 
 	memcpy(f->command.data + RESP_HEAD_MAX - n, head, n);
 	slice_advance(&bytes, RESP_HEAD_MAX - n);
-	c->dialect = (uint8_t)(f->program.dialect | (f->admit == NULL ? RESP_DIALECT_QUIET : 0));
+	c->dialect = (uint16_t)(f->program.dialect | (f->admit == NULL ? RESP_DIALECT_QUIET : 0));
 	f->result.len = 0;
 	f->stage = FRAME_IS_ASIDE;
 	if (protocol_of(c)->parse(c, bytes, &s->cmd, &error) != PARSE_COMMAND) {
@@ -423,7 +424,7 @@ begin_aside(struct program_frame *f)
 		resp_execute(&s->call);
 	else
 		resp_execute_quietly(&s->call);
-	f->program.dialect = c->dialect & (uint8_t)~RESP_DIALECT_QUIET; /* after SELECT */
+	f->program.dialect = c->dialect & (uint16_t)~RESP_DIALECT_QUIET; /* after SELECT */
 	return true;
 }
 

@@ -136,7 +136,7 @@ void program_worker_fini(struct worker *w);
 /* Runs the executor of COMMAND, which must outlive the frame. The parser has found its OP and ARGC.
  * NULL if memory is out. */
 struct program_frame *frame_begin(
-    struct program_context *x, struct slice command, uint16_t op, uint32_t argc, uint8_t dialect);
+    struct program_context *x, struct slice command, uint16_t op, uint32_t argc, uint16_t dialect);
 
 /* For RESUME, after the last word of a command. True if the command has run, so that RESUME may go on
  * with its result. Otherwise RESUME must return, and gets the result as usual. */

@@ -66,7 +66,7 @@ hand_over(
 
 		txn_forwarded_add_key(&forwarded, short_key_name(t, i), short_writes_key(t, i));
 		step_append_command(&forwarded.steps,
-		    (uint8_t)(v->dialect | (removes ? RESP_DIALECT_REMOVES : 0)),
+		    (uint16_t)(v->dialect | (removes ? RESP_DIALECT_REMOVES : 0)),
 		    t->commands[i].resp.bytes);
 	}
 	forwarded.head = slice_of(head, (size_t)(resp_write_head(head, '*', t->count) - head));

@@ -412,9 +412,9 @@ run_command(struct agent *a, struct slice body)
 	uint64_t dialect;
 	bool is_valid;
 
-	if (!slice_take_u64(&body, &dialect))
+	if (!slice_take_u64(&body, &dialect) || dialect >= CONN_DIALECTS)
 		return false;
-	a->conn->dialect = (uint8_t)dialect;
+	a->conn->dialect = (uint16_t)dialect;
 	if (!stored_call_init(&s, a->conn, body))
 		return true;
 	is_valid = s.call.row->group == RESP_GROUP_PUBSUB && !(s.call.row->flags & RESP_SUBSCRIBED);

@@ -484,6 +484,8 @@ SETTING(slow_arguments, BOOL, OWN, ACTS, 0, "slow-arguments", false, 0, 0, "", N
     "show the arguments of a command, including values, and the client's name in SLOWLOG GET")
 SETTING(latency_threshold, U32, OWN, LIVE, 0, "latency-threshold", 1, 0, UINT32_MAX, "milliseconds", NULL, NULL,
     "LATENCY reports the entries of the slow log that took at least this long; 0 reports none")
+SETTING(databases, U32, OWN, ACTS, 0, "databases", 16, 1, INT32_MAX, "number", "databases", NULL,
+    "number of Redis databases, the same on all nodes; there are at least 16 and at most 1024. After a database above 15 was used, release 0.4.0 can neither join nor read the files")
 SETTING(notify_keyspace_events, STRING, OWN, ACTS, 0, "notify-keyspace-events", NULL, 0, 0,
     "letters", NULL, NULL,
     "publish keyspace notifications to Redis clients, with the letters of Redis: for example, Ex for expired keys or KEA for all events. "

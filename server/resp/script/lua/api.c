@@ -129,7 +129,7 @@ redis_setresp(lua_State *lua)
 	if (lua_tonumber(lua, 1) == 3)
 		p->dialect |= RESP_DIALECT_3;
 	else if (lua_tonumber(lua, 1) == 2)
-		p->dialect &= (uint8_t)~RESP_DIALECT_3;
+		p->dialect &= (uint16_t)~RESP_DIALECT_3;
 	else
 		return raise_error(lua, "RESP version must be 2 or 3.");
 	return 0;
