@@ -26,7 +26,7 @@ RESP(CLUSTER_NODES, "cluster|nodes", CLUSTER, 2, 0, 0, 0, 0, NOTHING, OTHER, clu
 RESP(CLUSTER_REPLICAS, "cluster|replicas", CLUSTER, 3, 0, 0, 0, 0, NOTHING, OTHER, cluster_replicas,
     "node-id", "Returns the line of a node's replica port.")
 RESP(CLUSTER_SHARDS, "cluster|shards", CLUSTER, 2, 0, 0, 0, 0, NOTHING, OTHER, cluster_map,
-    "", "Returns the slots and the ports of each node that has slots.")
+    "", "Returns the slots and the ports of each node.")
 RESP(CLUSTER_SLAVES, "cluster|slaves", CLUSTER, 3, 0, 0, 0, 0, NOTHING, OTHER, cluster_replicas,
     "node-id", "The same as CLUSTER REPLICAS.")
 RESP(CLUSTER_SLOTS, "cluster|slots", CLUSTER, 2, 0, 0, 0, 0, NOTHING, OTHER, cluster_map,
