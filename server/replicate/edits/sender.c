@@ -32,6 +32,10 @@
  * keys would seem to be in flight. */
 #define UNHURRIED_BYTES ((size_t)64 << 10)
 
+/* Copying a longer string in one turn could take as long as --peer-timeout. A shorter one is not
+ * pinned, because a writer would have to copy it meanwhile. */
+#define COPIED_AT_ONCE ((size_t)64 << 20)
+
 /* A link that has taken nothing for so long is tried only at ticks. */
 #define STUCK_US 1200000u
 
@@ -106,6 +110,52 @@ begin_message(struct replica_session *session, uint64_t flags, uint64_t epoch, s
 	return mempcpy(to + 1, &low, sizeof(low));
 }
 
+/* Writes D without its value. False if D needs description_write instead. */
+static bool
+late_value_begin(struct edit_sender *s, struct description *d, char *to)
+{
+	struct late_value *v = &s->late;
+
+	if (d->record.kind != RECORD_SET || d->item.value.len <= COPIED_AT_ONCE || v->pin != NULL ||
+	    (v->pin = store_view_pin(d->item.view)) == NULL)
+		return false;
+	d->record.value.len = d->item.value.len;
+	v->cursor = 0;
+	v->at = (size_t)(record_write(to, &d->record) - s->out.data);
+	v->end = v->at + d->item.value.len;
+	ASSERT(v->end == s->out.len);
+	return true;
+}
+
+static void
+late_value_release(struct replica_session *session)
+{
+	if (session->sender.late.pin != NULL)
+		store_unpin(session->worker->replicate->store, session->sender.late.pin);
+	session->sender.late.pin = NULL;
+}
+
+/* Completes at least the first BYTES of the messages. */
+static __attribute__((noinline)) void
+late_value_copy(struct replica_session *session, size_t bytes)
+{
+	struct store *st = session->worker->replicate->store;
+	struct late_value *v = &session->sender.late;
+
+	while (v->at < MIN(bytes, v->end)) {
+		struct slice piece;
+		const bool has_piece =
+		    store_pin_next(st, v->pin, &v->cursor, &piece.ptr, &piece.len);
+
+		ASSERT(has_piece);
+		piece.len = MIN(piece.len, v->end - v->at);
+		memcpy(session->sender.out.data + v->at, piece.ptr, piece.len);
+		v->at += piece.len;
+	}
+	if (v->at == v->end)
+		late_value_release(session);
+}
+
 void
 edit_sender_put(
     struct replica_session *session, uint64_t flags, uint64_t epoch, struct description *d)
@@ -114,7 +164,8 @@ edit_sender_put(
 
 	if (to == NULL || d == NULL)
 		return;
-	description_write(d, to);
+	if (!late_value_begin(&session->sender, d, to))
+		description_write(d, to);
 	if (notes_are_on(session->worker->replicate))
 		notes_name(session, d->record.key, flags & MESSAGE_RESYNC);
 }
@@ -150,6 +201,8 @@ flush(struct replica_session *session, uint64_t now)
 		const bool is_unhurried = session->worker->gather.is_unhurried &&
 		    !is_far_ahead(session) && !edit_sender_has_jobs(session);
 
+		if (unlikely(s->late.pin != NULL))
+			late_value_copy(session, s->framed + n);
 		if (!stream_has_room(session) ||
 		    !replica_session_send(session, FRAME_REPLICATE,
 			DATA_EDITS | (is_unhurried ? DATA_UNHURRIED : 0), now,
@@ -490,6 +543,7 @@ edit_sender_stop(struct replica_session *session)
 	store_relaxed(&follower_of(session)->jobs.has_failed, false);
 	store_release(&follower_of(session)->fit, false);
 	lock_release(&log_of(session)->lock);
+	late_value_release(session);
 	buffer_fini(&session->sender.out);
 	session->sender = (struct edit_sender){0};
 }

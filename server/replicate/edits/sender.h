@@ -21,10 +21,18 @@ struct tree_copy {
 	struct tree_cursor cursor; /* zero until the first slice */
 };
 
+/* A long string has its room in edit_sender.out at once, but is copied there only as it is sent. */
+struct late_value {
+	struct store_pin *pin; /* NULL = none */
+	uint32_t cursor;       /* of store_pin_next */
+	size_t at, end;        /* the room that is still empty */
+};
+
 struct edit_sender {
 	uint64_t taken;    /* the position in the log up to which entries have become messages */
 	struct buffer out; /* messages, of which FRAMED bytes are sent */
 	size_t framed;
+	struct late_value late;
 	uint64_t messages, acked; /* on this link */
 	bool more;                /* the last message had MESSAGE_MORE */
 	bool in_group;            /* TAKEN is within a group */
