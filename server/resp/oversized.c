@@ -43,6 +43,9 @@ refusal_of(const struct conn *c, struct slice window, size_t size)
 		return restores
 		    ? "-OOM the payload is larger than 'maxmemory' (--memory-limit)\r\n"
 		    : "-ERR the command is larger than 64 MiB and than --max-item-size\r\n";
+	if (size > store_item_max(c->worker->store) + INPUT_SLACK &&
+	    links_have_older(c->worker, FRAME_VERSION_0_5, true))
+		return "-ERR a command of this size needs release 0.5.0 on every node\r\n";
 	if (process_resident() + (restores ? RESTORE_COPIES : 1) * size - window.len >
 	    machine_memory_at_start())
 		return "-OOM the machine has too little memory left for a command of this size\r\n";

@@ -50,6 +50,8 @@ def beside_an_old_node(_, __, old):
                 assert cursor == b"0" and sorted(set(names)) == NAMES
             reply = c.call("SETRANGE", "large", 70000000, "x")
             assert "exceeds maximum allowed size" in str(reply) if program == old else reply == 70000001, reply
+            reply = c.call("EVAL", "return 1", 1, "large", bytes(70000000))
+            assert "needs release 0.5.0" in str(reply) if program == old else reply == 1, reply
 
 
 @forms.full_story
