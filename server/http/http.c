@@ -39,6 +39,7 @@
 #include "server/http/origin.h"
 #include "server/http/reply.h"
 #include "server/http/session.h"
+#include "server/settings/profile.h"
 #include "server/settings/settings.h"
 #include "server/tls/tls.h"
 
@@ -169,6 +170,16 @@ end_round(struct http *h)
 	(void)event_add(h->next, &wait);
 }
 
+/* A body is buffered before its sender is authenticated, so only an explicit -I allows hundreds of MB. */
+static uint64_t
+value_max(const struct http *h)
+{
+	const struct settings *s = h->site.server->settings;
+	const uint64_t common = profile_common_item_size(s);
+
+	return common != 0 && common < s->item_size_max ? common : s->item_size_max;
+}
+
 /* Bytes have come on a connection, or were taken. */
 static void
 on_bytes(struct evbuffer *input, const struct evbuffer_cb_info *info, void *arrival)
@@ -182,7 +193,7 @@ on_bytes(struct evbuffer *input, const struct evbuffer_cb_info *info, void *arri
 	session_received(&a->session, info->n_added);
 	a->bytes += info->n_added;
 	h->arriving += info->n_added;
-	if (h->arriving > ARRIVING_MAX(h->site.server->settings->item_size_max))
+	if (h->arriving > ARRIVING_MAX(value_max(h)))
 		end_round(h);
 }
 
@@ -222,8 +233,7 @@ on_connection(struct event_base *base, void *entrance)
 	*arrival = (struct arrival){.http = h};
 	if (io != NULL) {
 		session_init(&arrival->session, io);
-		bufferevent_setwatermark(
-		    io, EV_READ, 0, HEAD_MAX + BODY_MAX(h->site.server->settings->item_size_max));
+		bufferevent_setwatermark(io, EV_READ, 0, HEAD_MAX + BODY_MAX(value_max(h)));
 		/* libevent writes 16 KB per turn by default, and a flood frees a round within a
 		 * few turns. The kernel still sends what it has taken. */
 		(void)bufferevent_set_max_single_write(io, INT_MAX);
@@ -261,7 +271,7 @@ free_round(struct http *h, struct round *round)
 static struct evhttp *
 server_new(struct http *h, struct entrance *e)
 {
-	const ev_ssize_t body_max = (ev_ssize_t)BODY_MAX(h->site.server->settings->item_size_max);
+	const ev_ssize_t body_max = (ev_ssize_t)BODY_MAX(value_max(h));
 	struct evconnlistener *listener =
 	    evconnlistener_new(h->base, NULL, NULL, LEV_OPT_CLOSE_ON_EXEC, 0, e->socket->fd);
 	struct evhttp *server = evhttp_new(h->base);
@@ -318,7 +328,7 @@ on_next(evutil_socket_t fd, short what, void *http)
 		return;
 	}
 	h->ending = false;
-	if (h->arriving > ARRIVING_MAX(h->site.server->settings->item_size_max))
+	if (h->arriving > ARRIVING_MAX(value_max(h)))
 		end_round(h);
 }
 

@@ -14,6 +14,7 @@ import forms
 import restartable
 import testlib
 import voting
+import web
 from resp import Resp
 
 MEGABYTES = int(os.environ.get("PAYLOAD_MB", forms.sized(70, 80)))
@@ -89,6 +90,29 @@ def one_large_element_through_every_node(_, __):
                 assert len(c.call("DUMP", "k")) > 70000000
 
 
+@forms.full_story
+def a_string_that_changes_during_its_copy(_, __):
+    value, key = os.urandom(MEGABYTES * 10 ** 6), "k" * 3000
+    with restartable.Nodes(3, ["--profile=redis", *MEMORY]) as cluster:
+        primary, *others = cluster.nodes
+        with Resp(primary.port) as c:
+            assert c.call("SET", key, value) == "OK"
+            assert c.call("APPEND", key, "end") == c.call("SETRANGE", key, len(value) - 1, "x") == len(value) + 3
+            assert c.call("WAIT", 1, 50000) == 1
+        primary.kill()
+        restartable.wait_failover(others, primary)
+        with Resp(others[0].port) as c:
+            assert c.call("GET", key) == value[:-1] + b"xend"
+
+
+def http_buffers_no_huge_body(_, __):
+    for options, status in (([], b"413"), (["-I", "512m"], b"100")):
+        with testlib.Server("--profile=redis", "-m", "1024", "--http=127.0.0.1:0", *options) as server:
+            with testlib.Connection(web.http_port(server)) as c:
+                c.send(b"PUT /v1/cache/k HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 200000000\r\n\r\n")
+                assert c.line().split()[1] == status
+
+
 def refusals_are_readable(_, __):
     value = b"*1\r\n$8\r\nFLUSHALL\r\n" * 3800000
     with testlib.ringcached() as server:
@@ -106,5 +130,5 @@ def refusals_are_readable(_, __):
 
 if __name__ == "__main__":
     testlib.tell([a_string_under_the_profile, a_structure_above_the_item_size, every_type_through_every_node_with_a_journal,
-                  one_large_element_through_every_node, refusals_are_readable],
+                  one_large_element_through_every_node, a_string_that_changes_during_its_copy, http_buffers_no_huge_body, refusals_are_readable],
                  testlib.arguments_of(__doc__), lambda story: contextlib.nullcontext())
