@@ -278,10 +278,11 @@ struct journal {
 	bool sync_now;
 	int spare_fd; /* the next segment, which exists on the disk; -1 = none */
 	uint32_t spare_number;
-	bool no_space;   /* the last segment could not be allocated, or only by dropping one */
-	bool write_full; /* the writer waits for space */
-	bool lagging;    /* the writer waits for a spare segment, or soon will */
-	bool broken;     /* changes were lost, and no snapshot has replaced the log since */
+	bool no_space;     /* the last segment could not be allocated, or only by dropping one */
+	bool spare_failed; /* the last attempt to create a spare, for any reason */
+	bool write_full;   /* the writer waits for space */
+	bool lagging;      /* the writer waits for a spare segment, or soon will */
+	bool broken;       /* changes were lost, and no snapshot has replaced the log since */
 
 	enum snapshot_stage stage;
 	bool snapshot_wanted;

@@ -185,6 +185,7 @@ offer_spare(struct journal *j, int fd, bool full)
 {
 	lock_take(&j->lock);
 	j->no_space = full;
+	j->spare_failed = fd < 0 && j->spare_fd < 0;
 	if (fd >= 0) {
 		j->spare_fd = fd;
 		j->spare_number = j->syncer.next_number++;

@@ -29,7 +29,7 @@
 struct orders {
 	enum phase phase;
 	uint64_t synced_place;
-	bool has_spare, lacks_space, is_partial;
+	bool has_spare, spare_failed, is_partial;
 	bool is_incomplete; /* the load has lost writes, and no note says so yet */
 	bool saves_space;   /* see space.c */
 	bool has_gap;       /* changes were lost, and no snapshot is written yet */
@@ -48,7 +48,7 @@ read_orders(struct journal *j)
 	    .phase = j->phase,
 	    .synced_place = j->synced.place,
 	    .has_spare = j->spare_fd >= 0,
-	    .lacks_space = j->no_space,
+	    .spare_failed = j->no_space || j->spare_failed,
 	    .saves_space = j->no_space && journal_is_strict(j),
 	    .ends_snapshot = j->stage == SNAPSHOT_WALKED && j->buffer.tail >= j->snapshot_end,
 	    .snapshot_base = j->snapshot_base,
@@ -409,13 +409,13 @@ needs_newer_format(const struct journal *j)
 }
 
 /* Records that may be of a high database wait for the next segment, whose head keeps release 0.4.0
- * out. On a full disk they cannot wait, because their deletes may be what frees the space. */
+ * out. If that segment cannot be created they do not wait: their deletes may free the space. */
 static struct slice
 next_records(struct journal *j, const struct orders *o, unsigned *kinds)
 {
 	const struct slice records = buffer_peek(&j->buffer, payload_max(j), kinds);
 
-	if (!needs_newer_format(j) || (o->lacks_space && !o->has_spare))
+	if (!needs_newer_format(j) || (o->spare_failed && !o->has_spare))
 		return records;
 	*kinds = 0;
 	return slice_of(records.ptr, 0);
