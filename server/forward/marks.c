@@ -187,6 +187,7 @@ forward_on_flush_marks(struct link *l, const struct frame *frame)
 struct news {
 	char *at;
 	const char *end;
+	bool is_for_old_peer;
 };
 
 static bool
@@ -194,6 +195,8 @@ add_to_news(void *context, const struct store_flush_mark *mark)
 {
 	struct news *news = context;
 
+	if (news->is_for_old_peer && key_db_is_high(mark->database))
+		return true;
 	if (news->end - news->at < STORE_FLUSH_MARK_MAX)
 		return false;
 	news->at = store_flush_mark_encode(news->at, mark);
@@ -209,7 +212,7 @@ send_news(struct link *l, uint64_t id, uint64_t *serial)
 
 	if (body == NULL)
 		return false;
-	news = (struct news){body, body + NEWS_MAX};
+	news = (struct news){body, body + NEWS_MAX, link_version(l) < FRAME_VERSION_0_5};
 	*serial = store_visit_flush_marks(link_worker(l)->store, *serial, add_to_news, &news);
 	link_frame_end(l, FRAME_FLUSH_MARKS, MARKS_FLAG_NEWS, id, news.at);
 	return true;

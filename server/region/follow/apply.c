@@ -13,6 +13,7 @@
 #include "server/region/follow/inflow.h"
 #include "server/region/values/values.h"
 #include "server/replicate/replicate.h"
+#include "server/settings/settings.h"
 #include "slab/locks/holds.h"
 
 #define SLICE_US     500u
@@ -129,6 +130,17 @@ reject_key(struct inflow *in)
 	return fail(in, "it has sent a key outside the pool or the requested ranges");
 }
 
+/* Such a delete must not count as the first use of a high database, which rules out a rollback. */
+static bool
+deletes_in_missing_database(const struct inflow *in, const struct region_record *record)
+{
+	const struct worker *w = in->worker;
+
+	if (in->share == QUOTA_SHARE_VALUES || store_uses_high_databases(w->store))
+		return false;
+	return key_name_db(record->key) >= settings_databases(w->server->settings);
+}
+
 static enum step
 apply_key(struct inflow *in, const struct region_record *record)
 {
@@ -139,7 +151,7 @@ apply_key(struct inflow *in, const struct region_record *record)
 
 	if (!is_within(in, &key))
 		return reject_key(in);
-	if (key_name_is_hidden(record->key))
+	if (key_name_is_hidden(record->key) || deletes_in_missing_database(in, record))
 		return STEP_DONE;
 	if (!compat_permits_database(w, key_name_db(record->key), why))
 		return fail(in,
