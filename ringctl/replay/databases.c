@@ -56,9 +56,11 @@ claim(struct replay *r, uint32_t source_db, bool may_have_keys)
 		    db, fleet_databases(r->o) - 1);
 	pipeline_flush(&r->pipeline);
 	/* The target may refuse it, and the command behind a pipelined SELECT would still run. */
-	if (key_db_is_high(db))
+	if (key_db_is_high(db) && db > r->pipeline.target.highest_db) {
 		(void)target_call(&r->pipeline.target, 0,
 		    (struct slice[]){SLICE_LITERAL("SELECT"), number_slice(text, db)}, 2);
+		r->pipeline.target.highest_db = db;
+	}
 	(void)pthread_mutex_lock(&claims_lock);
 	if (may_have_keys || claims[db] || is_empty(&r->pipeline.target, db))
 		claims[db] = true;

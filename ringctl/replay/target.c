@@ -102,6 +102,24 @@ note_process(struct target *t, struct slice info)
 	memcpy(t->run_id, run_id, sizeof(run_id));
 }
 
+/* The commands behind a refused SELECT would run in database 0. */
+static bool
+check_databases(struct target *t)
+{
+	char number[NUMBER_U64_MAX_LEN], text[SESSION_QUOTE_MAX];
+	const struct slice select[] = {
+	    SLICE_LITERAL("SELECT"), number_slice(number, t->highest_db)};
+	struct session_reply reply;
+
+	if (!greet_with(t, select, 2, &reply))
+		return false;
+	if (reply.type == '-')
+		die(STATUS_REFUSED,
+		    "%s refused database %u after a reconnect: %s; the import is incomplete",
+		    t->fleet.o->server, t->highest_db, session_quote(text, reply.text));
+	return true;
+}
+
 static bool
 connect_to(struct target *t, const struct address *address)
 {
@@ -122,6 +140,8 @@ connect_to(struct target *t, const struct address *address)
 	    !greet_with(t, info, 2, &reply))
 		return false;
 	note_process(t, reply.text);
+	if (t->highest_db > 0 && !check_databases(t))
+		return false;
 	o.wait = o.wait < INT32_MAX / 1000 ? o.wait : INT32_MAX / 1000;
 	(void)channel_set_timeout(
 	    &t->session.channel, o.wait * 1000 > o.timeout ? o.wait * 1000 : o.timeout);

@@ -210,6 +210,19 @@ def following_redis(*_):
             testlib.wait_for_value(lambda: keyspace(server), {500: 1, 1023: 1}, "the commands")
 
 
+def target_returns_with_fewer_databases(*_):
+    port = testlib.free_ports(1)[0]
+    with Redis("--databases", 1024) as source, testlib.Node(port, [MANY]).wait_serving() as server:
+        ask(source, 500, ("SET", "a", 1))
+        with Follower(port, source.url) as follower:
+            follower.wait_synced()
+            server.stop()
+            with testlib.Node(port, []).wait_serving() as smaller:
+                ask(source, 500, ("SET", "b", 1))
+                assert follower.wait() == 1 and keyspace(smaller) == {}, keyspace(smaller)
+                assert "refused database 500" in follower.output()
+
+
 def all_databases_in_use(*_):
     with Redis("--databases", 1024) as source, testlib.Server(MANY, "-c", "400") as server:
         ask(source, 0, *(words for db in range(1024) for words in (("SELECT", db), ("SET", "k", db))))
@@ -229,5 +242,6 @@ def open_directory(_):
 
 if __name__ == "__main__":
     testlib.tell([counts, standalone, key_prefixes, cluster_and_sidecar, following_region, moving_in_and_out,
-                  *sized([], [following_redis, failovers, restarts_and_a_new_member, following_cluster, all_databases_in_use])],
+                  *sized([], [following_redis, failovers, restarts_and_a_new_member, following_cluster, all_databases_in_use,
+                              target_returns_with_fewer_databases])],
                  testlib.arguments_of(__doc__), open_directory)
