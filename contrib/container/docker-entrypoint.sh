@@ -6,15 +6,12 @@ set -eu
 data=${RINGCACHE_IMAGE_DATA:-/data}
 program=${RINGCACHE_IMAGE_PROGRAM:-ringcached}
 
-# Without any option, ringcached has no use for a volume.
-if [ $# = 0 ] && mountpoint -q "$data" && ! env | grep -q '^RINGCACHE_OPT_'; then
-	program=redis-server
-fi
-
 case ${1:--} in
 -*) set -- "$program" "$@" ;;
+memcached | */memcached) shift && set -- ringcached "$@" ;;
+*memcached.conf) set -- ringcached "$@" ;;
 *.conf) set -- redis-server "$@" ;;
-memcached) shift && set -- ringcached "$@" ;;
+*) command -v "$1" >/dev/null || set -- "$program" "$@" ;;
 esac
 
 if [ "${1##*/}" != ringcached ] && [ "$PWD" = / ]; then
