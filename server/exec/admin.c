@@ -77,7 +77,7 @@ exec_shutdown(struct conn *c, const struct command *cmd, const struct store_key 
 	    user != NULL && user->rules.len > 0 && !(user->shared & USER_SHUTDOWN);
 
 	if (!load_relaxed(&server->settings->shutdown_command) || is_denied) {
-		exec_reply(c, REPLY_SHUTDOWN_OFF);
+		exec_reply(c, is_denied ? REPLY_NOT_PERMITTED : REPLY_SHUTDOWN_OFF);
 		return;
 	}
 	if (cmd->admin.numbers[0] == SHUTDOWN_UNKNOWN) {

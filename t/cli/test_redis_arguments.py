@@ -132,7 +132,7 @@ class Arguments(unittest.TestCase):
         with self.serve("redis-server --save '' --user default on nopass ~* +@all -shutdown"), Resp(self.port) as c, Connection(self.port) as text:
             self.assertIn("NOPERM", c.call("SHUTDOWN"))
             text.ask(b"version\r\n")
-            self.assertIn(b"not enabled", text.ask(b"shutdown\r\n"))
+            self.assertIn(b"not permitted", text.ask(b"shutdown\r\n"))
 
     def test_a_socket_group_an_empty_include_and_a_quoted_user(self):
         group = grp.getgrgid(1 if os.geteuid() == 0 else os.getegid())
@@ -162,6 +162,8 @@ class Arguments(unittest.TestCase):
                 self.assert_config(c, {"protected-mode": "no"})
         self.assertRegex(self.run_line(f"sh {ENTRY_POINT} --profile=redis --hz 5 --check-config")[1], r"protected-mode +yes")
         self.assertRegex(self.run_line(f"sh {ENTRY_POINT} --port 1 --version")[1], "^ringcached ")
+        for word in "/usr/bin/memcached", "/etc/memcached.conf", "11211":
+            self.assertIn("ringcached ", self.run_line(f"sh {ENTRY_POINT} {word} -V")[1])
 
 
 if __name__ == "__main__":

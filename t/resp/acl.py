@@ -43,7 +43,11 @@ SUBSCRIPTIONS = [line.split() for line in "SUBSCRIBE news,SUBSCRIBE app:c,PSUBSC
 
 
 def is_refusal(reply):
-    return isinstance(reply, Error) and any(words in reply for words in ("NOPERM", "ACL failure", "executing the script can", "denied due", "unknown command"))
+    return isinstance(reply, Error) and any(words in reply for words in ("NOPERM", "ACL failure", "executing the script can", "denied due"))
+
+
+def is_unknown(reply):
+    return isinstance(reply, Error) and "unknown command" in reply
 
 
 def logged_in(port, name, password="pw"):
@@ -136,6 +140,9 @@ class Acl(WithFiles):
         text = 'rename-command LPOP ""\n' + "".join(f"user {name} on >pw ~* +@all {rules}\n" for name, rules in (
             ("app", "-@stream -hset"), ("nomulti", "-multi"), ("noexec", "-exec"), ("strings", "-@all +@string +@keyspace +@transaction")))
 
+        def is_stopped(words, reply):
+            return is_unknown(reply) if words[0] == "lpop" else is_refusal(reply)
+
         def check(port):
             with Resp(port) as c:
                 wait_for(lambda: c.call("HSET", "first", "f", 1) in (0, 1), "the first Redis data")
@@ -143,12 +150,12 @@ class Acl(WithFiles):
                          if first == 1 and "pubsub" not in flags and "blocking" not in flags and name != b"watch"]
             for name, least in (("app", 10), ("strings", 60), ("default", 1)):
                 with Resp(port) if name == "default" else logged_in(port, name) as c:
-                    forbidden = [words for words in table if is_refusal(c.call(*words))]
+                    forbidden = [words for words in table if is_stopped(words, c.call(*words))]
                     self.assertGreaterEqual(len(forbidden), least)
                     for words in forbidden:
                         c.call("DEL", "k")
                         replies = c.pipeline([["MULTI"], ["SET", "k", 1], words, ["EXEC"], ["EXISTS", "k"]])
-                        self.assertTrue(is_refusal(replies[2]) and "EXECABORT" in replies[3] and replies[4] == 0, (name, words, replies))
+                        self.assertTrue(is_stopped(words, replies[2]) and "EXECABORT" in replies[3] and replies[4] == 0, (name, words, replies))
                         c.call("MULTI")
                         self.assertIn("EXECABORT", c.pipeline([words, ["EXEC"]])[1], (name, words))
                     self.assertEqual(c.pipeline([["MULTI"], ["INCR", "k"], ["EXEC"]])[2], [1])
@@ -189,9 +196,10 @@ class Acl(WithFiles):
             self.assertEqual([c.call("PING")[:6], c.call("AUTH", "pw")[:9]], ["NOAUTH", "WRONGPASS"])
 
     def test_disabled_commands_and_the_fast_path(self):
-        with self.serve('rename-command FLUSHDB ""\nrename-command mget many\n') as server, Resp(server.port) as c:
-            replies = c.pipeline([["SET", "k", "v"], ["GET", "k"], ["MGET", "k"], ["FLUSHDB"], ["FLUSH_PREFIX", "k"], ["GET", "k"]] * 2)
-            self.assertEqual([is_refusal(reply) or reply for reply in replies], ["OK", b"v", True, True, True, b"v"] * 2)
+        for name in '""', "many":
+            with self.serve(f'rename-command FLUSHDB ""\nrename-command mget {name}\n') as server, Resp(server.port) as c:
+                replies = c.pipeline([["SET", "k", "v"], ["GET", "k"], ["MGET", "k"], ["FLUSHDB"], ["FLUSH_PREFIX", "k"], ["GET", "k"]] * 2)
+                self.assertEqual([is_unknown(reply) or is_refusal(reply) or reply for reply in replies], ["OK", b"v", True, True, True, b"v"] * 2)
 
     def test_other_protocols_get_no_more(self):
         with self.serve(ACL + "user default off\n", "--http=127.0.0.1:0") as server:
