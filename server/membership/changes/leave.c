@@ -169,7 +169,7 @@ awaits_clients(struct membership_thread *t)
 {
 	struct leave *l = &t->leave;
 
-	if (!l->had_clients || has_keys(t->cluster))
+	if (!l->had_clients)
 		return false;
 	if (l->clients_until == 0)
 		l->clients_until = monotonic_ms() + CLIENTS_MOVE_MS;
@@ -182,6 +182,7 @@ leave_tick(struct membership_thread *t)
 	struct leave *l = &t->leave;
 	uint64_t begun = load_acquire(&l->begun);
 	const bool awaits_regions = begun != 0 && region_handover_waits(t->cluster->server->region);
+	bool owns_keys;
 
 	ASSERT(membership_thread_is_own(t));
 	store_relaxed(&t->cluster->catching_up,
@@ -191,7 +192,8 @@ leave_tick(struct membership_thread *t)
 	    awaits_followers(t, begun))
 		return;
 	l->had_clients |= is_named_to_clients(t->cluster);
-	if (awaits_clients(t))
+	owns_keys = has_keys(t->cluster); /* once, because the workers change the answer */
+	if (!owns_keys && awaits_clients(t))
 		return;
 	l->delayed |= awaits_regions;
 	if (l->until == 0 || awaits_copy(t, begun) || blocker_delays(t) || awaits_regions)
@@ -201,14 +203,14 @@ leave_tick(struct membership_thread *t)
 		l->delayed = true;
 	}
 	/* Without heirs the voters must know too, so that they wait for the memory file. */
-	if (has_keys(t->cluster) && votes_rule(t->cluster)) {
+	if (owns_keys && votes_rule(t->cluster)) {
 		votes_leave(t);
 		prospect_set_ending(
 		    t->cluster->replicate, !load_relaxed(&t->cluster->keeper.page->handover));
 	}
-	if (has_keys(t->cluster) && has_heirs(t->cluster) && monotonic_ms() < l->until)
+	if (owns_keys && has_heirs(t->cluster) && monotonic_ms() < l->until)
 		return;
-	if (has_keys(t->cluster))
+	if (owns_keys)
 		log_info(
 		    "shutting down without a handover: no other node took over this node's keys");
 	else
