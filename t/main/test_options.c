@@ -426,7 +426,7 @@ test_what_only_prints(void **state)
 static void
 test_help_and_manual_are_complete(void **state)
 {
-	char help[32768] = "", manual[65536] = "";
+	char help[65536] = "", manual[131072] = "";
 	FILE *f = fmemopen(help, sizeof(help) - 1, "w");
 	char text[128];
 
