@@ -68,7 +68,9 @@ origin_dialect(const char *bytes, size_t len)
 
 	if (len == 0 || !(p[0] & HAS_DIALECT))
 		return 0;
-	return unlikely(p[0] & HAS_BANK) ? (uint16_t)(p[len - 2] << 8 | p[len - 1]) : p[len - 1];
+	if (unlikely(p[0] & HAS_BANK))
+		return (uint16_t)(p[len - 2] << 8 | p[len - 1]);
+	return p[len - 1];
 }
 
 bool
