@@ -15,6 +15,8 @@
 #include "ringctl/ringctl.h"
 
 #define WRITEBACK_BYTES (UINT64_C(8) << 20)
+#define ENCODED_BYTES   ((size_t)128 << 10) /* in one write */
+#define ZSTD_LEVEL      1                   /* the nodes wait for the compression */
 
 /* ---------------------------------------------------------------- the temporary file */
 
@@ -47,7 +49,7 @@ open_temporary(struct outfile *out)
 	static const int signals[] = {SIGHUP, SIGINT, SIGTERM};
 
 	errno = ENAMETOOLONG;
-	if (snprintf(temporary, sizeof(temporary), "%s.partial-XXXXXX", out->path) >=
+	if (snprintf(temporary, sizeof(temporary), "%s" OUTFILE_PARTIAL, out->path) >=
 		(int)sizeof(temporary) ||
 	    (out->fd = mkostemp(temporary, O_CLOEXEC)) < 0)
 		fail(out, "create");
@@ -177,25 +179,71 @@ write_all(struct outfile *out, struct slice bytes)
 static void
 start_writeback(struct outfile *out)
 {
-	if (out->path == NULL || out->position - out->flushed < WRITEBACK_BYTES)
+	if (out->path == NULL || out->size - out->flushed < WRITEBACK_BYTES)
 		return;
-	(void)sync_file_range(out->fd, (off_t)out->flushed, (off_t)(out->position - out->flushed),
-	    SYNC_FILE_RANGE_WRITE);
-	out->flushed = out->position;
+	(void)sync_file_range(
+	    out->fd, (off_t)out->flushed, (off_t)(out->size - out->flushed), SYNC_FILE_RANGE_WRITE);
+	out->flushed = out->size;
+}
+
+static void
+append(struct outfile *out, struct slice bytes)
+{
+	write_all(out, bytes);
+	out->size += bytes.len;
+	start_writeback(out);
+}
+
+/* Returns RESULT, which a function of zstd has returned, unless it is an error. */
+static size_t
+check_zstd(const struct outfile *out, size_t result)
+{
+	if (ZSTD_isError(result))
+		die(STATUS_REFUSED, "cannot compress %s: %s", out->name, ZSTD_getErrorName(result));
+	return result;
+}
+
+static void
+append_compressed(struct outfile *out, struct slice bytes, ZSTD_EndDirective directive)
+{
+	static char encoded[ENCODED_BYTES];
+	ZSTD_inBuffer from = {.src = bytes.ptr, .size = bytes.len};
+	size_t pending;
+
+	do {
+		ZSTD_outBuffer to = {.dst = encoded, .size = sizeof(encoded)};
+
+		pending =
+		    check_zstd(out, ZSTD_compressStream2(out->encoder, &to, &from, directive));
+		append(out, slice_of(encoded, to.pos));
+	} while (from.pos < from.size || (directive == ZSTD_e_end && pending > 0));
+}
+
+void
+outfile_compress(struct outfile *out)
+{
+	ZSTD_CCtx *encoder = allocated(ZSTD_createCCtx());
+
+	ASSERT(out->position == 0 && out->encoder == NULL);
+	(void)check_zstd(out, ZSTD_CCtx_setParameter(encoder, ZSTD_c_compressionLevel, ZSTD_LEVEL));
+	(void)check_zstd(out, ZSTD_CCtx_setParameter(encoder, ZSTD_c_checksumFlag, 1));
+	out->encoder = encoder;
 }
 
 void
 outfile_write(struct outfile *out, struct slice bytes)
 {
-	write_all(out, bytes);
+	if (out->encoder != NULL)
+		append_compressed(out, bytes, ZSTD_e_continue);
+	else
+		append(out, bytes);
 	out->position += bytes.len;
-	start_writeback(out);
 }
 
 void
 outfile_rewrite_head(struct outfile *out, struct slice bytes)
 {
-	ASSERT(out->path != NULL && bytes.len <= out->position);
+	ASSERT(out->path != NULL && out->encoder == NULL && bytes.len <= out->position);
 	if (lseek(out->fd, 0, SEEK_SET) < 0)
 		fail(out, "write to");
 	write_all(out, bytes);
@@ -203,12 +251,42 @@ outfile_rewrite_head(struct outfile *out, struct slice bytes)
 		fail(out, "write to");
 }
 
-void
-outfile_finish(struct outfile *out)
+bool
+outfile_restart(struct outfile *out)
 {
+	if (out->size > 0) {
+		if (out->path == NULL)
+			return false;
+		if (ftruncate(out->fd, 0) != 0 || lseek(out->fd, 0, SEEK_SET) < 0)
+			fail(out, "write to");
+	}
+	if (out->encoder != NULL)
+		(void)check_zstd(out, ZSTD_CCtx_reset(out->encoder, ZSTD_reset_session_only));
+	out->position = out->size = out->flushed = 0;
+	return true;
+}
+
+const char *
+outfile_close(struct outfile *out)
+{
+	ASSERT(out->fd >= 0);
+	if (out->encoder != NULL) {
+		append_compressed(out, SLICE_LITERAL(""), ZSTD_e_end);
+		(void)ZSTD_freeCCtx(out->encoder);
+		out->encoder = NULL;
+	}
 	/* Pipes and sockets cannot be synced. Standard output may be a file all the same. */
 	if ((fsync(out->fd) != 0 && errno != EINVAL && errno != EROFS) || close(out->fd) != 0)
 		fail(out, "write to");
+	out->fd = -1;
+	return out->path != NULL ? temporary : NULL;
+}
+
+void
+outfile_finish(struct outfile *out)
+{
+	if (out->fd >= 0)
+		(void)outfile_close(out);
 	if (out->path != NULL) {
 		if (rename(temporary, out->path) != 0)
 			fail(out, "replace");

@@ -9,10 +9,12 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <zstd.h>
 
 #include "base/slice.h"
 
-#define OUTFILE_HEAD ((size_t)512 << 10) /* holds the longest key in JSON */
+#define OUTFILE_HEAD    ((size_t)512 << 10) /* holds the longest key in JSON */
+#define OUTFILE_PARTIAL ".partial-XXXXXX"   /* ends the temporary name */
 
 struct outfile_kind {
 	const char *noun;        /* "backup" */
@@ -25,10 +27,12 @@ struct outfile_kind {
 
 struct outfile {
 	const struct outfile_kind *kind;
-	const char *name; /* for messages */
-	char *path;       /* the file to replace; NULL for a pipe or a device */
-	int fd;
-	uint64_t position, flushed; /* bytes written, and those on their way to the disk */
+	const char *name;       /* for messages */
+	char *path;             /* the file to replace; NULL for a pipe or a device */
+	int fd;                 /* -1 after outfile_close */
+	uint64_t position;      /* bytes that the caller has written */
+	uint64_t size, flushed; /* bytes after compression, and those on their way to the disk */
+	ZSTD_CCtx *encoder;     /* NULL without compression */
 };
 
 /* Opens PATH. For "-" it takes over standard output, and what the program prints afterwards goes to
@@ -36,12 +40,21 @@ struct outfile {
 void outfile_init(
     struct outfile *out, const struct outfile_kind *kind, const char *path, bool force);
 
+/* Makes the output a zstd stream. Call it before the first write. */
+void outfile_compress(struct outfile *out);
+
 void outfile_write(struct outfile *out, struct slice bytes);
 
-/* Overwrites the first bytes of the file, which must have a PATH. */
+/* Overwrites the first bytes of the file, which must have a PATH and no compression. */
 void outfile_rewrite_head(struct outfile *out, struct slice bytes);
 
-/* Puts the file in place, and frees what OUT holds. */
+/* Discards all that was written. Returns false if it has already gone to a pipe or a device. */
+bool outfile_restart(struct outfile *out);
+
+/* Completes and syncs the output. Returns the temporary name, or NULL without a PATH. */
+const char *outfile_close(struct outfile *out);
+
+/* Closes the file if it is still open, puts it in place, and frees what OUT holds. */
 void outfile_finish(struct outfile *out);
 
 #endif
