@@ -49,13 +49,25 @@ add_journals(json_t *list, struct slice node, json_t *stats)
 	}
 }
 
+static void
+add_stale_rdb(json_t *list, struct slice node, json_t *stats)
+{
+	const char *path = json_string_value(json_object_get(stats, "stale_rdb_path"));
+	const char *written = json_string_value(json_object_get(stats, "stale_rdb_timestamp"));
+
+	if (path != NULL)
+		(void)json_array_append_new(list,
+		    json_pack("{s:o, s:o, s:I}", "node", json_of(node), "path",
+			json_of(slice_of_string(path)), "at", (json_int_t)figure_number(written)));
+}
+
 void
 status_add_losses(
     json_t *status, const struct options *o, const struct topology *t, json_t *cluster_stats)
 {
 	struct survey s = {
 	    .group = "losses", .figure = "aside_journals", .t = t, .cluster_stats = cluster_stats};
-	json_t *losses = json_array(), *journals = json_array();
+	json_t *losses = json_array(), *journals = json_array(), *files = json_array();
 
 	survey_ask(&s, o);
 	for (unsigned i = 0; i < s.count; i++) {
@@ -63,10 +75,12 @@ status_add_losses(
 
 		add_reasons(losses, node, s.answers[i]);
 		add_journals(journals, node, s.answers[i]);
+		add_stale_rdb(files, node, s.answers[i]);
 		json_decref(s.answers[i]);
 	}
 	(void)json_object_set_new(status, "losses", losses);
 	(void)json_object_set_new(status, "set_aside", journals);
+	(void)json_object_set_new(status, "stale_rdb", files);
 }
 
 static const char *
@@ -75,6 +89,25 @@ age_of(json_t *one, char text[HUMAN_MAX])
 	const long long now = time(NULL), at = number_in(one, "at");
 
 	return human_duration(text, at > 0 && now > at ? (uint64_t)(now - at) : 0);
+}
+
+static void
+print_stale_rdb(json_t *files)
+{
+	char age[HUMAN_MAX];
+	json_t *one;
+	size_t i;
+
+	json_array_foreach(files, i, one)
+	{
+		(void)printf("%swarning: %s has a stale RDB file, written %s ago: %s\n",
+		    i == 0 ? "\n" : "", string_in(one, "node"), age_of(one, age),
+		    string_in(one, "path"));
+	}
+	if (json_array_size(files) > 0)
+		(void)printf(
+		    "BGSAVE does not update that file, so a backup job that copies it gets stale data.\n"
+		    "Use `ringctl backup` or `ringctl export`, and move the file away once its keys are imported.\n");
 }
 
 void
@@ -104,4 +137,5 @@ status_print_losses(json_t *status)
 	if (json_array_size(journals) > 0)
 		(void)printf(
 		    "If items are missing, run `ringctl restore DIRECTORY` on that host. Then delete the directory.\n");
+	print_stale_rdb(json_object_get(status, "stale_rdb"));
 }

@@ -102,6 +102,14 @@ struct front_hooks {
 	void (*watch_stats)(struct watchers *watchers, struct watch_stats *stats);
 };
 
+/* What a worker knows of writes that a pause has not held back. */
+enum pending_writes {
+	WRITES_NONE,
+	WRITES_EXPECTED,    /* some may be on their way */
+	WRITES_BEGUN,       /* a transaction may have made a part of its writes */
+	WRITES_UNSTOPPABLE, /* a sidecar is too old to pause */
+};
+
 /* What a cluster adds to a server. The worker that is named, or owns C, calls these. Where w->cluster is NULL it calls
  * worker_init alone. */
 struct cluster_hooks {
@@ -117,6 +125,9 @@ struct cluster_hooks {
 	/* Tells whether W, which shall end gracefully, must still wait: for answers of other nodes, or until they have
 	 * the changes that were made here. ROUND counts the calls, a millisecond apart. */
 	bool (*busy)(struct worker *w, unsigned round);
+
+	/* For server/exec/backup_pause.h. It takes no lock. */
+	enum pending_writes (*pending_writes)(struct worker *w);
 
 	/* The log may have been synced further, see commit_check. */
 	void (*synced)(struct worker *w);
@@ -287,6 +298,10 @@ struct server {
 	struct health health; /* has its own lock */
 
 	struct sampler *sampler; /* exec: see server/stats/memory.h */
+
+	struct backup_pauses *backup_pauses; /* exec: see server/exec/backup_pause.h */
+
+	const char *stale_rdb; /* the owner sets it: see stale_rdb.h */
 };
 
 /* A client's flush is about to take effect. */

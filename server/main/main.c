@@ -242,6 +242,7 @@ make_server(struct process *p)
 	p->server.logins = p->logins;
 	p->server.listen = p->listen;
 	p->server.acceptor = p->acceptor;
+	p->server.stale_rdb = p->stale_rdb[0] != '\0' ? p->stale_rdb : NULL;
 	p->server.hooks = (struct server_hooks){stop_by_command, provide_clients, p};
 	if (exec_init(&p->server)) {
 		if (resp_init(&p->server))

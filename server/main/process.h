@@ -56,6 +56,7 @@ struct process {
 	struct server server;
 	struct maintain *maintain;
 	struct redis_load *redis_load; /* NULL unless Redis' data has yet to be loaded */
+	char stale_rdb[PATH_MAX];      /* where Redis would save its RDB file, or empty */
 	struct http *http;
 	int signal_fd;
 	int ready_fd;          /* -1 in the foreground */

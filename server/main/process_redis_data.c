@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "server/core/logins.h"
+#include "server/core/stale_rdb.h"
 #include "server/core/tune.h"
 #include "server/http/http.h"
 #include "server/journal/journal.h"
@@ -136,6 +137,17 @@ check_loadable(const struct process *p, const char *path)
 	return EX_CONFIG;
 }
 
+/* The path is made absolute, because -d changes the working directory. */
+static void
+locate_rdb(struct process *p)
+{
+	char path[PATH_MAX];
+
+	redis_locate_rdb(path, p->configuration.redis_data, p->settings.data_dir);
+	if (path[0] == '/' || realpath(path, p->stale_rdb) == NULL)
+		memcpy(p->stale_rdb, path, strlen(path) + 1);
+}
+
 int
 check_redis_data(struct process *p)
 {
@@ -146,6 +158,8 @@ check_redis_data(struct process *p)
 
 	if (!own_directory(p, l.directory))
 		return 0;
+	locate_rdb(p);
+	stale_rdb_warn(p->stale_rdb, "unlike in Redis, BGSAVE");
 	redis_choose(
 	    &l.file, p->configuration.redis_data, settings_replace_redis(s) ? s->data_dir : NULL);
 	is_due = !s->ignore_redis_data && is_first_start(s, l.directory);

@@ -1,8 +1,10 @@
-/* server/stats/stats_losses.c: `stats losses`: lost items by reason, and journals that are set aside. */
+/* server/stats/stats_losses.c: `stats losses`: lost items by reason, journals that are set aside,
+ * and a stale RDB file. */
 #include <limits.h>
 #include <stdio.h>
 
 #include "base/losses.h"
+#include "server/core/stale_rdb.h"
 #include "server/core/worker.h"
 #include "server/journal/aside.h"
 #include "server/stats/impl.h"
@@ -40,6 +42,20 @@ tell_aside(
 	STAT(aside_bytes, GAUGE, "bytes", log->bytes, "size of the journal that is set aside");
 }
 
+static void
+tell_stale_rdb(struct stats_sink *sink, const char *path)
+{
+	const struct stats_label *label = NULL;
+	uint64_t written;
+
+	if (!stale_rdb_exists(path, &written))
+		return;
+	STAT_TEXT(stale_rdb_path, TEXT, "", slice_of_string(path),
+	    "RDB file of Redis that this server never updates");
+	STAT(stale_rdb_timestamp, GAUGE, "seconds", written,
+	    "Unix time at which the stale RDB file was last written");
+}
+
 void
 stats_losses(struct conn *c, struct stats_sink *sink)
 {
@@ -53,4 +69,5 @@ stats_losses(struct conn *c, struct stats_sink *sink)
 	STAT(aside_journals, GAUGE, "journals", count, "journals that are set aside in --data-dir");
 	for (unsigned i = 0; i < count; i++)
 		tell_aside(sink, journal_aside_parent(journal), i, &logs[i]);
+	tell_stale_rdb(sink, c->worker->server->stale_rdb);
 }

@@ -12,16 +12,22 @@ name_or(const char *name, const char *otherwise)
 	return name[0] != '\0' ? name : otherwise;
 }
 
-/* A directory that cannot be searched may hold the file too. */
 static bool
-look_for(char path[PATH_MAX], const char *directory, const char *name)
+join(char path[PATH_MAX], const char *directory, const char *name)
 {
 	const size_t len = strlen(directory);
 	const char *slash = len == 0 || directory[len - 1] == '/' ? "" : "/";
 
 	if (name[0] == '/')
 		directory = slash = "";
-	if (snprintf(path, PATH_MAX, "%s%s%s", directory, slash, name) < PATH_MAX &&
+	return snprintf(path, PATH_MAX, "%s%s%s", directory, slash, name) < PATH_MAX;
+}
+
+/* A directory that cannot be searched may hold the file too. */
+static bool
+look_for(char path[PATH_MAX], const char *directory, const char *name)
+{
+	if (join(path, directory, name) &&
 	    (access(path, F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR)))
 		return true;
 	path[0] = '\0';
@@ -62,4 +68,16 @@ redis_choose(struct redis_choice *c, const struct redis_files *files, const char
 		files = &defaults;
 	if (c->path[0] == '\0' && data_dir != NULL && access(data_dir, X_OK) == 0)
 		choose_in(c, files, data_dir, files->appendonly == APPENDONLY_UNSET);
+}
+
+void
+redis_locate_rdb(char path[PATH_MAX], const struct redis_files *files, const char *data_dir)
+{
+	const char *name = name_or(files != NULL ? files->rdb : "", "dump.rdb");
+	const char *directory = files != NULL ? files->directory : data_dir;
+
+	if (look_for(path, directory, name) || (data_dir != NULL && look_for(path, data_dir, name)))
+		return;
+	if (!join(path, directory, name))
+		path[0] = '\0';
 }

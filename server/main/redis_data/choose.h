@@ -27,4 +27,8 @@ struct redis_choice {
  * that Redis had. Either may be NULL. In DATA_DIR, an AOF counts unless appendonly is "no". */
 void redis_choose(struct redis_choice *c, const struct redis_files *files, const char *data_dir);
 
+/* Writes the path of the RDB file in those directories, even if Redis would load the AOF. Without
+ * such a file, it is the path at which Redis would save one. One of the two may be NULL. */
+void redis_locate_rdb(char path[PATH_MAX], const struct redis_files *files, const char *data_dir);
+
 #endif

@@ -7,6 +7,7 @@
  *
  * A node that does not find its ticket begins a snapshot, so the nodes keep no state.
  */
+#include "server/core/stale_rdb.h"
 #include "server/core/worker.h"
 #include "server/journal/journal.h"
 #include "server/resp/admin/admin.h"
@@ -62,6 +63,8 @@ answer_question(struct worker *w, struct slice tickets, struct buffer *answer)
 
 	if (w->server->resp == NULL)
 		return false;
+	if (tickets.len == 0)
+		stale_rdb_warn(w->server->stale_rdb, "SAVE");
 	if (journal == NULL) {
 		buffer_append_u64(answer, NO_JOURNAL);
 		return true;

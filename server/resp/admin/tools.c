@@ -7,6 +7,7 @@
 #include "base/monotonic.h"
 #include "server/command/outcome.h"
 #include "server/core/clock.h"
+#include "server/core/stale_rdb.h"
 #include "server/link/cluster.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
@@ -154,6 +155,8 @@ resp_exec_bgsave(const struct resp_call *call)
 	struct conn *c = call->conn;
 	struct journal *journal = c->worker->server->journal;
 
+	if (call->cmd->op == OP_RESP_BGSAVE)
+		stale_rdb_warn(c->worker->server->stale_rdb, "BGSAVE");
 	if (call->argc > 2 || (call->argc == 2 && !resp_word_is(call->argv[1], "schedule"))) {
 		resp_syntax_error(c);
 	} else if (journal == NULL) {
