@@ -45,6 +45,9 @@ enum user_group {
 /* Only in user.shared: the rules permit SHUTDOWN, which `administer` does not imply. */
 #define USER_SHUTDOWN (USER_INFO << 1)
 
+/* The same for CLIENT PAUSE. */
+#define USER_PAUSE (USER_SHUTDOWN << 1)
+
 /* A longer name or password, in bytes, is none. */
 #define USER_TEXT_MAX 255u
 

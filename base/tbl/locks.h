@@ -11,7 +11,7 @@ LOCK(HOLDERS, 19, "the sessions of holders of cached copies, their read leases, 
 LOCK(CONNS, 20, "the list of a worker's connections, which stats conns reads")
 LOCK(REGION_POOLS, 21, "one change of the pools that regions share at a time")
 LOCK(WAKE_TABLE, 22, "the table of the queues in which blocked clients wait")
-LOCK(PAUSE, 23, "the mode and the end of CLIENT PAUSE")
+LOCK(PAUSE, 23, "the mode and the end of CLIENT PAUSE; the pauses of backups")
 LOCK(SLOT_MAPS, 24, "the replies to CLUSTER SLOTS, SHARDS and NODES that the workers share")
 LOCK(JOIN, 25, "append and prepend for a share of the keys")
 LOCK(ANNOUNCED, 26, "the addresses that peers have announced for Redis clients")

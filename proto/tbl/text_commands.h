@@ -126,6 +126,10 @@ COMMAND(WAIT, ADMIN, "wait", "<replicas> <milliseconds>", replicas_milliseconds,
     0, NOTHING, OTHER, "answer when what this connection wrote has been copied so often")
 COMMAND(READ_FROM, ADMIN, "read_from", "<primary|any>", reader, read_from,
     0, NOTHING, OTHER, "choose whether replicas may answer this connection's reads")
+COMMAND(BACKUP_PAUSE, ADMIN, "backup pause", "", bare, backup_pause,
+    CMD_ADMIN, ADMINISTER, OTHER, "hold back the writes of this node's clients for three seconds")
+COMMAND(BACKUP_RENEW, ADMIN, "backup renew", "", bare, backup_pause,
+    0, ADMINISTER, OTHER, "extend this connection's pause, and report whether writes have drained")
 COMMAND(BACKUP, ADMIN, "backup", "[done]", done, backup,
     CMD_ADMIN, DUMP_READ, OTHER, "send all items whose primary is this node")
 COMMAND(CHANGES, ADMIN, "changes", "<pool>", some_words, region,

@@ -2,6 +2,7 @@ noinst_LIBRARIES += server/exec/libexec.a
 server_exec_libexec_a_SOURCES = \
 	server/exec/admin.c \
 	server/exec/arithmetic.c \
+	server/exec/backup_pause.c server/exec/backup_pause.h \
 	server/exec/backup.c \
 	server/exec/batch.c \
 	server/exec/binary.c \

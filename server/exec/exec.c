@@ -20,6 +20,7 @@
 #include "server/core/region_hooks.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
+#include "server/exec/backup_pause.h"
 #include "server/exec/impl.h"
 #include "server/exec/pause.h"
 #include "server/exec/step.h"
@@ -46,6 +47,7 @@ woken(struct worker *w)
 	input_budget_wake(w);
 	errand_take(w);
 	await_wake(w);
+	backup_pauses_wake(w);
 	alarms_ring(w);
 	if (w->server->pools != NULL)
 		w->server->pools_hooks->woken(w);
@@ -64,6 +66,7 @@ closed(struct conn *c)
 	watch_closed(c);
 	slow_closed(c);
 	pause_closed(c);
+	backup_pause_closed(c);
 	await_conn_closed(c);
 	if (!LIST_EMPTY(&c->worker->object_uploads))
 		c->worker->server->objects->abandon(c);
@@ -118,9 +121,11 @@ exec_init(struct server *server)
 	    slow_log_new(server->settings->slow_length, server->settings->sample_slow_log);
 	server->push = push_new(server);
 	server->pause = pause_new();
+	server->backup_pauses = backup_pauses_new();
 	if (good && server->push != NULL && server->prefixes != NULL && server->recent != NULL &&
 	    server->watchers != NULL && server->uploads != NULL && server->slow != NULL &&
-	    server->pause != NULL && server->sampler != NULL && server->frequencies != NULL) {
+	    server->pause != NULL && server->backup_pauses != NULL && server->sampler != NULL &&
+	    server->frequencies != NULL) {
 		latency_set_limit(server->latency, server->settings->slow_threshold);
 		return true;
 	}
@@ -131,6 +136,7 @@ exec_init(struct server *server)
 void
 exec_fini(struct server *server)
 {
+	backup_pauses_free(&server->backup_pauses);
 	pause_free(&server->pause);
 	push_free(&server->push);
 	slow_log_free(&server->slow);

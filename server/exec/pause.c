@@ -7,6 +7,7 @@
 #include "base/monotonic.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
+#include "server/exec/backup_pause.h"
 
 /* So often a worker looks after its held connections. It is below the shortest idle timeout. */
 #define CHECK_MS 500u
@@ -44,9 +45,11 @@ set_mode(struct server *server, struct client_pause *p, enum pause_mode mode) RE
 {
 	p->mode = mode;
 	if (mode != PAUSE_NONE)
-		(void)__atomic_fetch_or(&server->watched, WATCHED_BY_PAUSE, __ATOMIC_RELAXED);
+		(void)__atomic_fetch_or(
+		    &server->watched, WATCHED_BY_CLIENT_PAUSE, __ATOMIC_RELAXED);
 	else
-		(void)__atomic_fetch_and(&server->watched, ~WATCHED_BY_PAUSE, __ATOMIC_RELAXED);
+		(void)__atomic_fetch_and(
+		    &server->watched, ~WATCHED_BY_CLIENT_PAUSE, __ATOMIC_RELAXED);
 }
 
 struct pause_state
@@ -62,6 +65,18 @@ pause_state(struct server *server)
 	state = (struct pause_state){p->mode, p->mode != PAUSE_NONE ? p->ends - now : 0, p->stamp};
 	lock_release(&p->lock);
 	return state;
+}
+
+/* With a stamp of its own, so that held reads go on when a pause of all commands ends. */
+struct pause_state
+pause_in_effect(struct server *server)
+{
+	const struct pause_state state = pause_state(server);
+	const uint64_t left = backup_pauses_left(server);
+
+	if (state.mode != PAUSE_NONE || left == 0)
+		return state;
+	return (struct pause_state){PAUSE_WRITE, left, UINT64_MAX};
 }
 
 /* The present millisecond has begun already, so a pause ends one later. */
@@ -91,6 +106,8 @@ apply(struct server *server, struct pause_state state, bool is_command)
 void
 pause_change(struct server *server, struct pause_state change)
 {
+	if (change.mode == PAUSE_NONE)
+		backup_pauses_lapse(server, "ringctl unpause or CLIENT UNPAUSE has ended it");
 	apply(server, change, true);
 }
 
@@ -106,7 +123,8 @@ pause_learn(struct server *server, struct pause_state state)
 bool
 pause_stops(struct conn *c, struct command *cmd)
 {
-	const enum pause_mode mode = c->inner ? PAUSE_NONE : pause_state(c->worker->server).mode;
+	const enum pause_mode mode =
+	    c->inner ? PAUSE_NONE : pause_in_effect(c->worker->server).mode;
 	const unsigned flags = command_infos[cmd->op].flags;
 
 	if (mode == PAUSE_NONE || conn_is_stranger(c))
@@ -155,7 +173,7 @@ static void
 check_all(struct alarm *alarm)
 {
 	struct worker *w = (void *)((char *)alarm - offsetof(struct worker, pause.alarm));
-	const struct pause_state state = pause_state(w->server);
+	const struct pause_state state = pause_in_effect(w->server);
 	const bool resumes = state.mode == PAUSE_NONE || state.stamp != w->pause.stamp;
 	struct conn *c;
 
@@ -179,7 +197,7 @@ pause_hold(struct conn *c)
 	conn_pause(c, true);
 	if (w->pause.holds)
 		return;
-	state = pause_state(w->server);
+	state = pause_in_effect(w->server);
 	w->pause.holds = true;
 	w->pause.stamp = state.stamp;
 	w->pause.alarm.ring = check_all;
@@ -189,7 +207,7 @@ pause_hold(struct conn *c)
 void
 pause_wake(struct worker *w)
 {
-	if (unlikely(w->pause.holds) && pause_state(w->server).mode == PAUSE_NONE)
+	if (unlikely(w->pause.holds) && pause_in_effect(w->server).mode == PAUSE_NONE)
 		check_all(&w->pause.alarm);
 }
 

@@ -28,9 +28,14 @@ struct pause_state {
 struct client_pause *pause_new(void);
 void pause_free(struct client_pause **pause);
 
+/* The state of CLIENT PAUSE, which the nodes share. */
 struct pause_state pause_state(struct server *server);
 
-/* PAUSE_NONE ends the pause. Otherwise the later end and the stricter mode take effect. */
+/* What this node's clients wait for: CLIENT PAUSE, or else a backup (backup_pause.h). */
+struct pause_state pause_in_effect(struct server *server);
+
+/* PAUSE_NONE ends the pause, and those of backups. Otherwise the later end and the stricter mode
+ * take effect. */
 void pause_change(struct server *server, struct pause_state change);
 
 /* Takes another node's STATE if it is newer. */

@@ -25,10 +25,12 @@
 /* Stays set in server.watched under --audit-keys, so that the fast path needs no test of its own. */
 #define WATCHED_BY_AUDIT (1u << WATCH_COUNT)
 
-/* The same while a Redis client is in MONITOR, and during CLIENT PAUSE. */
-#define WATCHED_BY_MONITOR (2u << WATCH_COUNT)
-#define WATCHED_BY_PAUSE   (4u << WATCH_COUNT)
-#define WATCHED_BY_OTHERS  (WATCHED_BY_AUDIT | WATCHED_BY_MONITOR | WATCHED_BY_PAUSE)
+/* The same while a Redis client is in MONITOR, during CLIENT PAUSE, and during `backup pause`. */
+#define WATCHED_BY_MONITOR      (2u << WATCH_COUNT)
+#define WATCHED_BY_CLIENT_PAUSE (4u << WATCH_COUNT)
+#define WATCHED_BY_BACKUP       (8u << WATCH_COUNT)
+#define WATCHED_BY_PAUSE        (WATCHED_BY_CLIENT_PAUSE | WATCHED_BY_BACKUP)
+#define WATCHED_BY_OTHERS       (WATCHED_BY_AUDIT | WATCHED_BY_MONITOR | WATCHED_BY_PAUSE)
 
 struct clock;
 struct watchers;

@@ -394,6 +394,7 @@ static const struct cluster_hooks cluster_hooks = {
     .progress = show_progress,
     .vouch = vouch,
     .busy = busy,
+    .pending_writes = pause_pending_writes,
     .synced = synced,
     .adopt = link_adopt,
     .conn_opened = forward_conn_opened,

@@ -11,6 +11,17 @@ holds_keys(const struct branch *b)
 	return b->state == BRANCH_HOLDING || b->state == BRANCH_RUNNING || b->growths != NULL;
 }
 
+bool
+txn_has_writing_branch(const struct worker *w)
+{
+	const struct branch *b;
+
+	TAILQ_FOREACH(b, &w->cluster->txn->branches, entry)
+		if (holds_keys(b) && b->ops->has_written(b))
+			return true;
+	return false;
+}
+
 enum txn_drain
 txn_drain(struct worker *w, uint64_t patience_ms, char name[TXN_NAME_MAX])
 {

@@ -326,6 +326,9 @@ void txn_tick(struct worker *w);
 /* Whether W coordinates a transaction, or takes part in one. */
 bool txn_is_busy(const struct worker *w);
 
+/* Whether W holds keys for a transaction that may have written, here or at another node. */
+bool txn_has_writing_branch(const struct worker *w);
+
 enum txn_drain { TXN_DRAIN_WAITS, TXN_DRAIN_DONE, TXN_DRAIN_BLOCKED };
 
 /* Keys are about to move to other nodes. Waits while transactions hold locks through W: for at most

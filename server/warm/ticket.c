@@ -10,6 +10,7 @@
 #include "base/monotonic.h"
 #include "proto/base64.h"
 #include "server/core/worker.h"
+#include "server/exec/backup_pause.h"
 #include "server/link/cluster.h"
 #include "server/warm/impl.h"
 
@@ -169,7 +170,9 @@ put_if_trusted(struct warm *warm, const struct warm_op *op, struct store_entry *
 		trust_stop(&warm->trust, op->source, TRUST_FLUSH);
 		warm_commit(warm);
 	} else {
+		backup_pause_ignores_change = true;
 		(void)store_entry_put(entry, pending, 0, 0);
+		backup_pause_ignores_change = false;
 		lock_release(&warm->lock);
 	}
 }

@@ -45,7 +45,7 @@ look(const struct users *users, struct user *u)
 	struct user *copy;
 
 	ASSERT(users_find(users, u->name) == u &&
-	    (u->shared & ~(USER_INFO | USER_SHUTDOWN) & ~u->groups) == 0);
+	    (u->shared & ~(USER_INFO | USER_SHUTDOWN | USER_PAUSE) & ~u->groups) == 0);
 	ASSERT(password_list_count(u->hash) <= PASSWORD_LIST_MAX);
 	ASSERT(!u->is_disabled || u->groups == 0);
 	ASSERT(!user_is_free(u) ||

@@ -10,6 +10,7 @@
 #include "server/command/gate.h"
 #include "server/command/routes.h"
 #include "server/core/compat.h"
+#include "server/exec/backup_pause.h"
 #include "server/region/follow/inflow.h"
 #include "server/region/values/values.h"
 #include "server/replicate/replicate.h"
@@ -28,6 +29,9 @@
 
 /* The latest start that a source with a correct clock can report, after this node's time. */
 #define START_AHEAD (4 * REGION_SKEW)
+
+/* The pause of a backup ends so long before a pool's deadline, in nanoseconds. */
+#define CATCH_UP_NS UINT64_C(2500000000)
 
 /* For replicate_track_writer, so that no client's `wait` covers these writes. */
 #define WRITER UINT32_MAX
@@ -211,6 +215,18 @@ apply_flush(struct inflow *in, struct region_record *record)
 	return STEP_LONG;
 }
 
+/* A backup fails rather than have a pool flushed for being too stale. */
+static bool
+waits_for_backup(struct worker *w)
+{
+	if (likely(backup_pauses_left(w->server) == 0))
+		return false;
+	if (w->fresh_until == 0 || answer_clock() + CATCH_UP_NS < w->fresh_until)
+		return true;
+	backup_pauses_lapse(w->server, "a pool that follows a region was close to its max-stale");
+	return false;
+}
+
 static enum step
 apply_record(struct inflow *in)
 {
@@ -218,6 +234,8 @@ apply_record(struct inflow *in)
 	struct region_record record;
 	enum step step;
 
+	if (waits_for_backup(in->worker))
+		return STEP_LATER;
 	if (!region_record_read(&rest, &record))
 		return fail(in, "it has sent a malformed change");
 	step = record.kind == REGION_FLUSH ? apply_flush(in, &record) : apply_key(in, &record);

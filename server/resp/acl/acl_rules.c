@@ -73,6 +73,7 @@ static const struct {
     {USER_FOLLOW, "dump keys monitor"},
     {USER_INFO, "info"},
     {USER_SHUTDOWN, "shutdown"},
+    {USER_PAUSE, "client|pause"},
 };
 
 /* Does not change after the start of the process. */

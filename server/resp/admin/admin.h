@@ -52,6 +52,9 @@ bool resp_is_paused(struct conn *c, struct command *cmd, bool pauses_all);
 /* W was woken. */
 void pause_drain(struct worker *w);
 
+/* cluster_hooks.pending_writes. */
+enum pending_writes pause_pending_writes(struct worker *w);
+
 /* L, a link to or from a peer, has come up. */
 void pause_link_up(struct link *l);
 

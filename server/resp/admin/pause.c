@@ -21,6 +21,7 @@
 #include "server/resp/plan/several.h"
 #include "server/resp/script/script.h"
 #include "server/resp/slots/redirect.h"
+#include "server/txn/txn.h"
 
 /* CLIENT PAUSE waits at most so long for earlier writes, and asks so often. */
 #define DRAIN_MS 5000u
@@ -129,6 +130,24 @@ is_writing(const struct conn *c)
 			if (!f->reads)
 				return true;
 	return false;
+}
+
+/* A blocked client is amid its reply from the call that wakes it. */
+enum pending_writes
+pause_pending_writes(struct worker *w)
+{
+	const struct conn *c;
+
+	if (load_relaxed(&w->cluster->cluster->sidecars.old_links) > 0)
+		return WRITES_UNSTOPPABLE;
+	if (txn_has_writing_branch(w))
+		return WRITES_BEGUN;
+	if (admin_sidecar_delay(w) > 0)
+		return WRITES_EXPECTED;
+	TAILQ_FOREACH(c, &w->conns, all)
+		if (is_writing(c) || (conn_is_blocked(c) && c->session->is_amid_reply))
+			return WRITES_EXPECTED;
+	return WRITES_NONE;
 }
 
 /* The load of PAUSES pairs with its addition: this worker sees the pause from now on. */

@@ -27,7 +27,8 @@
 uint64_t
 admin_status(struct worker *w)
 {
-	const enum pause_mode mode = pause_is_likely(w) ? pause_state(w->server).mode : PAUSE_NONE;
+	const enum pause_mode mode =
+	    pause_is_likely(w) ? pause_in_effect(w->server).mode : PAUSE_NONE;
 
 	return (mode == PAUSE_WRITE ? SIDECAR_PAUSES_WRITES : 0u) |
 	    (mode == PAUSE_ALL ? SIDECAR_PAUSES_ALL : 0u) |

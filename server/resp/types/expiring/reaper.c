@@ -154,7 +154,7 @@ reaper_precede(const struct resp_call *call)
 static bool
 is_paused(struct worker *w)
 {
-	return pause_is_likely(w) && pause_state(w->server).mode != PAUSE_NONE;
+	return pause_is_likely(w) && pause_in_effect(w->server).mode != PAUSE_NONE;
 }
 
 /* Reaps a slice of the walk's key, or leaves that key to a later walk. */
