@@ -189,6 +189,8 @@ read_chunk(struct backup_reader *r, struct backup_chunk *chunk)
 
 	if (status != BACKUP_OK)
 		return status;
+	if (first.kind == LOGFILE_END && first.flags < BACKUP_KINDS)
+		r->kind = (enum backup_kind)first.flags;
 	if (first.kind == LOGFILE_END)
 		return rest.len == 0 ? check_end(r, chunk, first.value) : BACKUP_DAMAGED;
 	return first.in_parts || first.kind == LOGFILE_LEAD ? read_large(r, chunk, &first, rest)

@@ -21,6 +21,14 @@ enum backup_status {
 	BACKUP_NO_MEMORY,
 };
 
+/* The flags of the END record. */
+enum backup_kind {
+	BACKUP_NO_MOMENT,       /* each item was current at some time during the backup */
+	BACKUP_PRIMARY_MOMENTS, /* the items of each primary are of one moment */
+	BACKUP_ONE_MOMENT,      /* all items are */
+	BACKUP_KINDS
+};
+
 /* The value of the END record. BYTES counts keys and values. */
 struct backup_totals {
 	uint64_t items, bytes;
@@ -36,6 +44,7 @@ struct backup_reader {
 	struct logfile_head head;
 	uint64_t position;           /* of the block that is read next, or that was refused */
 	struct backup_totals totals; /* of the chunks so far */
+	enum backup_kind kind;       /* after BACKUP_END; an unknown kind promises nothing */
 
 	/* The reader's own. */
 	backup_source *source;

@@ -1,6 +1,9 @@
 /* ringctl/backup/backup.c: ringctl backup. */
+#include "ringctl/backup/backup.h"
+
 #include <stdio.h>
 
+#include "ringctl/backup/kind.h"
 #include "ringctl/backup/libraries.h"
 #include "ringctl/backup/output.h"
 #include "ringctl/backup/walk.h"
@@ -49,21 +52,32 @@ end_lane(void *backup, unsigned lane)
 	output_flush(&b->out, &b->batches[lane]);
 }
 
-/* Sets last_backup_timestamp. A node that is down misses it, so alerts take the maximum. */
 static void
-tell_done(void *backup, unsigned node)
+tell_done(void *context, unsigned node)
 {
-	const struct backup *b = backup;
-	const struct address address = fleet_address(&b->fleet, node);
+	const struct fleet *fleet = context;
+	const struct address address = fleet_address(fleet, node);
 	struct session s = {0};
 	struct slice line;
 
-	(void)session_ask(&s, b->fleet.o, &address, SLICE_LITERAL("backup done\r\n"), &line);
+	(void)session_ask(&s, fleet->o, &address, SLICE_LITERAL("backup done\r\n"), &line);
 	session_close(&s);
 }
 
+void
+backup_tell_done(const struct options *o)
+{
+	struct fleet fleet;
+	const char *why;
+
+	if (!fleet_try(&fleet, o, &why))
+		return;
+	in_parallel(fleet_count(&fleet), tell_done, &fleet);
+	fleet_fini(&fleet);
+}
+
 json_t *
-run_backup(const struct options *o, const struct arguments *a, enum status *status)
+backup_take(const struct options *o, const char *path)
 {
 	struct backup *b = allocated(calloc(1, sizeof(*b)));
 	const uint64_t began = monotonic_ms();
@@ -76,8 +90,7 @@ run_backup(const struct options *o, const struct arguments *a, enum status *stat
 	unsigned interruptions;
 	json_t *result;
 
-	(void)status;
-	output_init(&b->out, a->words[0], o->force);
+	output_init(&b->out, path, o->force);
 	fleet_init(&b->fleet, o);
 	walk.outcome = b->out.file.path != NULL ? "the backup failed, and no file was changed"
 						: "the backup is incomplete and cannot be restored";
@@ -86,15 +99,24 @@ run_backup(const struct options *o, const struct arguments *a, enum status *stat
 	output_finish(&b->out);
 	progress_end();
 	result = json_pack("{s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:i, s:f}", "file",
-	    json_of(slice_of_string(a->words[0])), "created", (json_int_t)b->out.created, "items",
+	    json_of(slice_of_string(path)), "created", (json_int_t)b->out.created, "items",
 	    (json_int_t)b->out.totals.items, "keys",
 	    (json_int_t)(b->out.totals.items - b->has_functions), "libraries",
 	    (json_int_t)b->libraries, "bytes", (json_int_t)b->out.totals.bytes, "file_bytes",
 	    (json_int_t)b->out.file.position, "interruptions", (int)interruptions, "seconds",
 	    (double)(monotonic_ms() - began) / 1000);
-	in_parallel(fleet_count(&b->fleet), tell_done, b);
+	backup_kind_report(result, b->out.kind);
 	fleet_fini(&b->fleet);
 	free(b);
+	return result;
+}
+
+json_t *
+run_backup(const struct options *o, const struct arguments *a, enum status *status UNUSED)
+{
+	json_t *result = backup_take(o, a->words[0]);
+
+	backup_tell_done(o);
 	return result;
 }
 
@@ -111,4 +133,5 @@ print_backup(json_t *result)
 	    strcmp(file, "-") == 0 ? "standard output" : file,
 	    human_bytes(bytes, (uint64_t)number_in(result, "file_bytes")),
 	    json_real_value(json_object_get(result, "seconds")));
+	backup_kind_print(result);
 }

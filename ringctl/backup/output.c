@@ -138,6 +138,7 @@ output_finish(struct output *out)
 	backup_totals_encode(totals, out->totals);
 	append_record(&records,
 	    &(struct logfile_record){.kind = LOGFILE_END,
+		.flags = out->kind,
 		.key = SLICE_LITERAL(""),
 		.value = slice_of(totals, sizeof(totals))});
 	write_block(out, &records);

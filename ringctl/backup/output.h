@@ -12,6 +12,7 @@ struct output {
 	uint64_t id;
 	uint32_t created;           /* Unix time */
 	bool allows_high_databases; /* the caller may set it before output_begin */
+	enum backup_kind kind;      /* and this before output_finish */
 
 	pthread_mutex_t lock;
 	struct outfile file;

@@ -56,6 +56,8 @@ OPTION('y', "yes", NULL, SOME, "promote flush-all",
 OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
 OPTION('D', "redis-db", "N", SOME, "ring get flush-all import export verify",
     "the Redis database of the keys; for import, the one to store them in")
+LONG_OPTION(CONSISTENT, "consistent", NULL, "backup export",
+    "backup, export: get all items as of one moment, and pause writes if that requires it")
 LONG_OPTION(STRICT, "strict", NULL, "import export",
     "import, export: exit with status 1 if a skipped key or an eviction has lost data")
 LONG_OPTION(SKIPPED, "skipped", "FILE", "import export",
