@@ -33,6 +33,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/promote.c \
 	ringctl/commands/regions.c ringctl/commands/regions.h ringctl/commands/regions_merge.c \
 	ringctl/commands/survey.c ringctl/commands/survey.h \
+	ringctl/commands/retention.c ringctl/commands/retention.h \
 	ringctl/commands/room.c ringctl/commands/room.h \
 	ringctl/commands/show.c \
 	ringctl/commands/shutdown.c \

@@ -10,6 +10,7 @@
 #include "ringctl/commands/durability.h"
 #include "ringctl/commands/losses.h"
 #include "ringctl/commands/regions.h"
+#include "ringctl/commands/retention.h"
 #include "ringctl/commands/standalone.h"
 #include "ringctl/commands/warming.h"
 
@@ -297,6 +298,8 @@ look(const struct options *o, bool is_full, enum status *status)
 		}
 		if (release != NULL)
 			(void)json_object_set_new(one, "release", release);
+		if (!node->witness)
+			status_add_retention(one, stats, topology_node_name(t, i));
 		(void)json_array_append_new(nodes, one);
 	}
 	(void)json_object_set_new(result, "nodes", nodes);
@@ -481,6 +484,7 @@ print_status(json_t *result)
 	if (json_is_true(json_object_get(result, "standalone"))) {
 		standalone_print_status(result);
 		status_print_durability(result);
+		status_print_retention(result);
 		status_print_pending(result);
 		status_print_losses(result);
 		status_print_regions(result);
@@ -502,6 +506,7 @@ print_status(json_t *result)
 		    100 * json_real_value(share));
 	print_votes(json_object_get(result, "votes"));
 	status_print_durability(result);
+	status_print_retention(result);
 	if (json_object_get(result, "job") != NULL)
 		(void)printf(
 		    "\nmembership change in progress (job %lld); run `ringctl jobs` for details\n",

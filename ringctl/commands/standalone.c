@@ -1,6 +1,7 @@
 /* ringctl/commands/standalone.c: see standalone.h. */
 #include "ringctl/commands/standalone.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/retention.h"
 
 #include <stdio.h>
 
@@ -44,6 +45,7 @@ judge_journal(const struct options *o, json_t *node, json_t *troubles)
 	if (text_in(node, "journal_state") == NULL)
 		return;
 	answers_ask_one(&all);
+	status_add_retention(node, all.stats[0], SLICE_LITERAL(""));
 	if (health_of_journal(text_in(all.stats[0], "state"),
 		figure_number(text_in(all.stats[0], "behind_seconds")), text))
 		(void)json_array_append_new(troubles,

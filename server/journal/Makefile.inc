@@ -23,6 +23,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/refusal.c \
 	server/journal/replay.c server/journal/replay.h \
 	server/journal/replay_structure.c \
+	server/journal/retain.c server/journal/retain.h \
 	server/journal/salvage.c \
 	server/journal/save_tree.c \
 	server/journal/saver.c \

@@ -362,7 +362,7 @@ aside_step(struct journal *j, bool needs_space)
 		refresh(j, lost);
 	}
 	while ((checks || needs_space) && a->kept.count > 0 && is_short_of_space(j) &&
-	    aside_give_way(j))
+	    (retain_give_way(j) || aside_give_way(j)))
 		;
 }
 

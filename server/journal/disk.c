@@ -22,10 +22,11 @@
 
 struct real_disk {
 	struct journal_disk calls;
-	int directory; /* holds the lock */
-	int access;    /* O_RDWR or O_RDONLY */
-	uint64_t end;  /* see journal_disk_new_read_only */
-	int marker;    /* -1 = not open */
+	int directory;  /* holds the lock */
+	int access;     /* O_RDWR or O_RDONLY */
+	uint64_t end;   /* see journal_disk_new_read_only */
+	int marker;     /* -1 = not open */
+	bool has_moved; /* a segment was retained after the last sync of the directory */
 };
 
 static int
@@ -44,6 +45,13 @@ static const char *
 name_of(uint32_t number, char name[NAME_SIZE])
 {
 	(void)snprintf(name, NAME_SIZE, SEGMENT_NAME, number);
+	return name;
+}
+
+static const char *
+retained_name_of(uint32_t number, char name[NAME_SIZE])
+{
+	(void)snprintf(name, NAME_SIZE, RETAINED_NAME "/" SEGMENT_NAME, number);
 	return name;
 }
 
@@ -78,9 +86,9 @@ visit_entries(DIR *dir, segment_visitor *visit, void *context)
 }
 
 static int
-list_segments(struct journal_disk *d, segment_visitor *visit, void *context)
+list_directory(struct journal_disk *d, const char *name, segment_visitor *visit, void *context)
 {
-	const int fd = openat(directory_of(d), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	const int fd = openat(directory_of(d), name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
 	const int result = dir != NULL ? visit_entries(dir, visit, context) : -errno;
 
@@ -92,15 +100,23 @@ list_segments(struct journal_disk *d, segment_visitor *visit, void *context)
 }
 
 static int
+list_segments(struct journal_disk *d, segment_visitor *visit, void *context)
+{
+	return list_directory(d, ".", visit, context);
+}
+
+static int
 open_segment(struct journal_disk *d, uint32_t number, uint64_t *size)
 {
 	const struct real_disk *real = (const struct real_disk *)d;
 	char name[NAME_SIZE];
-	const int fd =
-	    openat(directory_of(d), name_of(number, name), real->access | O_NOFOLLOW | O_CLOEXEC);
+	const int flags = real->access | O_NOFOLLOW | O_CLOEXEC;
+	int fd = openat(directory_of(d), name_of(number, name), flags);
 	struct stat info;
 	int error;
 
+	if (fd < 0 && errno == ENOENT)
+		fd = openat(directory_of(d), retained_name_of(number, name), flags);
 	if (fd < 0)
 		return -errno;
 	error = fstat(fd, &info) != 0 ? errno : S_ISREG(info.st_mode) ? 0 : EINVAL;
@@ -125,30 +141,107 @@ create_segment(struct journal_disk *d, uint32_t number)
 }
 
 static int
+remove_file(struct journal_disk *d, const char *name)
+{
+	return unlinkat(directory_of(d), name, 0) == 0 || errno == ENOENT ? 0 : -errno;
+}
+
+static int
 remove_segment(struct journal_disk *d, uint32_t number)
 {
 	char name[NAME_SIZE];
 
-	return unlinkat(directory_of(d), name_of(number, name), 0) == 0 || errno == ENOENT ? 0
-											   : -errno;
+	return remove_file(d, name_of(number, name));
+}
+
+static int
+list_retained(struct journal_disk *d, segment_visitor *visit, void *context)
+{
+	const int result = list_directory(d, RETAINED_NAME, visit, context);
+
+	return result == -ENOENT ? 0 : result;
+}
+
+static int
+stat_retained(struct journal_disk *d, uint32_t number, uint64_t *size, uint32_t *left_at)
+{
+	char name[NAME_SIZE];
+	struct stat info;
+
+	if (fstatat(directory_of(d), retained_name_of(number, name), &info, AT_SYMLINK_NOFOLLOW) !=
+	    0)
+		return -errno;
+	*size = (uint64_t)info.st_size;
+	*left_at = (uint32_t)info.st_mtime;
+	return S_ISREG(info.st_mode) ? 0 : -EINVAL;
+}
+
+static int
+remove_retained(struct journal_disk *d, uint32_t number)
+{
+	char name[NAME_SIZE];
+
+	return remove_file(d, retained_name_of(number, name));
+}
+
+/* If both names are links to one file, a rename does nothing. */
+static int
+retain_segment(struct journal_disk *d, uint32_t number)
+{
+	const int at = directory_of(d);
+	char from[NAME_SIZE], to[NAME_SIZE];
+
+	if (mkdirat(at, RETAINED_NAME, 0700) != 0 && errno != EEXIST)
+		return -errno;
+	if (utimensat(at, name_of(number, from), NULL, AT_SYMLINK_NOFOLLOW) != 0 ||
+	    renameat(at, from, at, retained_name_of(number, to)) != 0)
+		return -errno;
+	((struct real_disk *)d)->has_moved = true;
+	return remove_file(d, from);
+}
+
+static void
+try_sync_directory(int at, const char *name)
+{
+	const int fd = openat(at, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (fd >= 0) {
+		(void)fsync(fd);
+		(void)close(fd);
+	}
 }
 
 /* Some network file systems cannot sync a directory. */
 static int
 sync_directory(struct journal_disk *d)
 {
-	return fsync(directory_of(d)) == 0 || errno == EINVAL ? 0 : -errno;
+	struct real_disk *real = (struct real_disk *)d;
+
+	if (real->has_moved)
+		try_sync_directory(real->directory, RETAINED_NAME);
+	real->has_moved = false;
+	return fsync(real->directory) == 0 || errno == EINVAL ? 0 : -errno;
+}
+
+static bool
+read_space(struct journal_disk *d, uint64_t *available, uint64_t *total)
+{
+	struct statvfs space;
+
+	if (fstatvfs(directory_of(d), &space) != 0 || space.f_blocks == 0)
+		return false;
+	*available = (uint64_t)space.f_bavail * space.f_frsize;
+	*total = (uint64_t)space.f_blocks * space.f_frsize;
+	return true;
 }
 
 /* Without fallocate, a full disk shows in the free space or in a later write. */
 static int
 allocate_segment(struct journal_disk *d, int fd, uint64_t size)
 {
-	struct statvfs space;
+	uint64_t available, total;
 
-	(void)d;
-	if (fstatvfs(fd, &space) == 0 && space.f_blocks > 0 &&
-	    (uint64_t)space.f_bavail * space.f_frsize < size + HEADROOM)
+	if (read_space(d, &available, &total) && available < size + HEADROOM)
 		return -ENOSPC;
 	if (fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)size) == 0)
 		return 0;
@@ -310,20 +403,14 @@ static const struct journal_disk real_calls = {
     .read_marker = read_marker,
     .set_marker = set_marker,
     .write_marker = write_marker,
+    .list_retained = list_retained,
+    .stat_retained = stat_retained,
+    .retain = retain_segment,
+    .remove_retained = remove_retained,
+    .space = read_space,
 };
 
 /* A new directory survives a power loss only if its parent is synced. */
-static void
-sync_parent(int directory)
-{
-	const int parent = openat(directory, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-	if (parent >= 0) {
-		(void)fsync(parent);
-		(void)close(parent);
-	}
-}
-
 static int
 open_directory(const char *path)
 {
@@ -335,7 +422,7 @@ open_directory(const char *path)
 	if (fd < 0)
 		return errno == ENOENT && !created ? -why_not : -errno;
 	if (created)
-		sync_parent(fd);
+		try_sync_directory(fd, "..");
 	if (access(path, R_OK | W_OK | X_OK) == 0 && flock(fd, LOCK_EX | LOCK_NB) == 0)
 		return fd;
 	error = errno;
@@ -354,7 +441,7 @@ disk_new(struct journal_disk **out, int fd, int mode, uint64_t end)
 		(void)close(fd);
 		return -ENOMEM;
 	}
-	*d = (struct real_disk){real_calls, fd, mode, end, -1};
+	*d = (struct real_disk){real_calls, fd, mode, end, -1, false};
 	*out = &d->calls;
 	return 0;
 }

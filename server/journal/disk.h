@@ -12,8 +12,9 @@
 
 #include "base/slice.h"
 
-#define SEGMENT_NAME "journal-%010u.log"
-#define MARKER_NAME  "durable"
+#define SEGMENT_NAME  "journal-%010u.log"
+#define MARKER_NAME   "durable"
+#define RETAINED_NAME "retained"
 
 /* Returns 0 to continue, or the result for `list`. */
 typedef int segment_visitor(void *context, uint32_t number);
@@ -57,6 +58,18 @@ struct journal_disk {
 	ssize_t (*read_marker)(struct journal_disk *d, char *to, size_t n);
 	int (*set_marker)(struct journal_disk *d, bool exists);
 	int (*write_marker)(struct journal_disk *d, struct slice bytes, bool syncs);
+
+	/* The subdirectory RETAINED_NAME, which may be missing. `open` finds its segments too, and
+	 * `sync_directory` covers `retain`. That call moves a live segment there, and dates it: LEFT_AT
+	 * is its Unix time. A disk that is only read may lack these and `space`. */
+	int (*list_retained)(struct journal_disk *d, segment_visitor *visit, void *context);
+	int (*stat_retained)(
+	    struct journal_disk *d, uint32_t number, uint64_t *size, uint32_t *left_at);
+	int (*retain)(struct journal_disk *d, uint32_t number);
+	int (*remove_retained)(struct journal_disk *d, uint32_t number);
+
+	/* The bytes of the file system. False if they are unknown. */
+	bool (*space)(struct journal_disk *d, uint64_t *available, uint64_t *total);
 };
 
 /* Creates PATH if it is missing and locks it. Returns 0, -EWOULDBLOCK if another process holds the

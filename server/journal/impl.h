@@ -21,6 +21,7 @@
 #include "server/journal/disk.h"
 #include "server/journal/journal.h"
 #include "server/journal/missing.h"
+#include "server/journal/retain.h"
 #include "server/journal/unfinished.h"
 #include "slab/flush.h"
 #include "slab/quota.h"
@@ -252,6 +253,7 @@ struct journal {
 	_Alignas(64) struct writer writer;
 	_Alignas(64) struct syncer syncer;
 	struct marker marker;
+	struct retention retention;
 	_Alignas(64) struct saver saver;
 	pthread_t threads[3];
 	unsigned thread_count;
@@ -604,7 +606,8 @@ void segments_check_space(struct journal *j, int fd);
 /* Deletes the oldest segment to gain space. False if there is none, or with --sync=always. */
 bool segments_drop_oldest(struct journal *j);
 
-/* Deletes the segments before BASE and the unused ones. Returns 0 or a negative errno. */
+/* Deletes the segments before BASE and the unused ones. Returns 0 or a negative errno. Here and in
+ * segments_remove, a segment may move to the history instead (retain.h). */
 int segments_trim(struct journal *j, uint32_t base);
 
 /* Gives back the space that the previous process had reserved. */

@@ -41,6 +41,7 @@ journal_free(struct journal *j)
 	if (j->disk != NULL)
 		segments_close_before(j, UINT32_MAX);
 	aside_fini(j);
+	retain_fini(j);
 	journal_disk_free(&j->own_disk);
 	journal_buffer_fini(&j->buffer);
 	lock_fini(&j->lock);

@@ -59,7 +59,8 @@ struct journal_options {
 	bool durable;
 	bool ends_durable; /* --durable=no */
 
-	uint64_t memory_limit; /* of the store; a small store gets small segments */
+	uint64_t memory_limit;   /* of the store; a small store gets small segments */
+	uint32_t retain_seconds; /* --journal-retain */
 
 	/* A power of two; 0 selects the default. The load of a durable log must know the size with which
 	 * the log was written, so --durable always has the default. */
@@ -168,6 +169,9 @@ void journal_advance_version(struct journal *j);
 /* Starts a snapshot at full speed, after the current one if there is one. */
 void journal_snapshot(struct journal *j);
 
+/* Changes --journal-retain, after journal_load. Older history is deleted. J may be NULL. */
+void journal_retain(struct journal *j, uint32_t seconds);
+
 /* ---------------------------------------------------------------- state; any thread */
 
 enum journal_state {
@@ -198,6 +202,8 @@ struct journal_stats {
 	uint64_t behind_seconds, buffer_used, buffer_size;
 	uint64_t bytes, segments, written_bytes, syncs, sync_microseconds;
 	uint64_t errors, resets, dropped_segments, skipped_values;
+	uint64_t retain_seconds, retained_seconds, retained_bytes, retained_segments;
+	uint64_t early_deletions;
 	bool snapshot_running;
 	bool snapshot_wanted; /* journal_snapshot has asked for one that has not begun */
 	uint64_t snapshot_percent, snapshots, snapshot_milliseconds, snapshot_time;

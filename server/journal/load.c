@@ -588,6 +588,7 @@ accept_load(struct journal *j)
 		return -EPERM;
 	}
 	segments_shrink_loaded(j);
+	retain_init(j);
 	return 0;
 }
 

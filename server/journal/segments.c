@@ -68,7 +68,8 @@ static int
 remove_at(struct journal *j, size_t i)
 {
 	struct syncer *s = &j->syncer;
-	const int result = j->disk->remove(j->disk, s->segments[i].number);
+	const bool is_retained = i == 0 && retain_oldest(j);
+	const int result = is_retained ? 0 : j->disk->remove(j->disk, s->segments[i].number);
 
 	ASSERT(s->segments[i].fd < 0);
 	if (result != 0)
@@ -123,11 +124,12 @@ segments_drop_oldest(struct journal *j)
 	const struct syncer *s = &j->syncer;
 	const size_t before = s->count;
 
-	if (aside_give_way(j))
+	if (retain_give_way(j) || aside_give_way(j))
 		return true;
 	if (journal_is_strict(j) || before == 0 || s->segments[0].fd >= 0)
 		return false;
 	(void)segments_remove(j, 0, s->segments[0].number + 1);
+	(void)retain_give_way(j); /* the segment may only have moved */
 	(void)add_relaxed(&j->dropped_segments, before - s->count);
 	return s->count < before;
 }
@@ -138,6 +140,29 @@ static bool
 is_full(int result)
 {
 	return result == -ENOSPC || result == -EDQUOT;
+}
+
+/* For these two, the disk is not full while the history takes any of it. */
+static int
+create_file(struct journal *j)
+{
+	int result;
+
+	do
+		result = j->disk->create(j->disk, j->syncer.next_number);
+	while (is_full(result) && retain_give_way(j));
+	return result;
+}
+
+static int
+allocate_file(struct journal *j, int fd)
+{
+	int result;
+
+	do
+		result = j->disk->allocate(j->disk, fd, j->options.segment_size);
+	while (is_full(result) && retain_give_way(j));
+	return result;
 }
 
 /* Returns the descriptor of the next segment, which an earlier attempt may have created. */
@@ -153,7 +178,7 @@ create_spare(struct journal *j, bool *full)
 		return s->segments[s->count - 1].fd;
 	if (s->count > 0 && s->segments[s->count - 1].number >= s->next_number)
 		s->next_number++;
-	while (is_full(fd = j->disk->create(j->disk, s->next_number)) && segments_drop_oldest(j))
+	while (is_full(fd = create_file(j)) && segments_drop_oldest(j))
 		*full = true;
 	if (fd < 0)
 		return fd;
@@ -172,7 +197,7 @@ allocate_spare(struct journal *j, int fd, bool fresh, bool *full)
 {
 	int result;
 
-	while (is_full(result = j->disk->allocate(j->disk, fd, j->options.segment_size))) {
+	while (is_full(result = allocate_file(j, fd))) {
 		*full = true;
 		if (!segments_drop_oldest(j))
 			return fresh || !journal_is_strict(j) ? 0 : result;
@@ -224,6 +249,6 @@ segments_check_space(struct journal *j, int fd)
 	if (now < j->syncer.space_check_at)
 		return;
 	j->syncer.space_check_at = now + SECOND_US;
-	if (j->disk->allocate(j->disk, fd, j->options.segment_size) == 0)
+	if (allocate_file(j, fd) == 0)
 		offer_spare(j, -1, false);
 }

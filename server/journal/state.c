@@ -297,6 +297,7 @@ journal_stats(struct journal *j, struct journal_stats *stats)
 	stats->dropped_segments = load_relaxed(&j->dropped_segments);
 	stats->skipped_values = load_relaxed(&j->skipped_values);
 	stats->snapshot_percent = stats->snapshot_running ? load_relaxed(&j->snapshot_percent) : 0;
+	retain_stats(j, stats);
 }
 
 /* ---------------------------------------------------------------- a disk that hangs */

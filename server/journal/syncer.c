@@ -257,7 +257,7 @@ needs_spare(const struct journal *j) REQUIRES(j->lock)
 bool
 syncer_step(struct journal *j)
 {
-	const bool synced = sync_if_due(j);
+	bool worked = sync_if_due(j);
 	bool wants_spare, wants_room;
 	enum phase phase;
 	int full_spare;
@@ -269,6 +269,7 @@ syncer_step(struct journal *j)
 	wants_room = j->write_full && phase == PHASE_RUNNING;
 	full_spare = j->no_space ? j->spare_fd : -1;
 	lock_release(&j->lock);
+	worked |= retain_step(j, wants_spare);
 	aside_step(j, wants_spare || wants_room);
 	if (full_spare >= 0)
 		segments_check_space(j, full_spare);
@@ -277,7 +278,7 @@ syncer_step(struct journal *j)
 		return true;
 	}
 	return (wants_room && make_room(j)) ||
-	    (wants_spare && segments_make_spare(j, phase == PHASE_FRESH)) || synced;
+	    (wants_spare && segments_make_spare(j, phase == PHASE_FRESH)) || worked;
 }
 
 uint64_t

@@ -79,18 +79,32 @@ set_write_full(struct journal *j, bool full)
 	bell_ring(&j->syncer_bell);
 }
 
-/* After a full disk, the same place is written again. */
+/* After a full disk, the same place is written again. If the history can give way, no write is
+ * refused meanwhile. */
+static bool
+write_at(struct journal *j, struct slice head, struct slice body, uint32_t offset)
+{
+	const bool has_history = load_relaxed(&j->retention.count) > 0;
+	const int result = j->disk->write(j->disk, j->writer.fd, head, body, offset);
+	const bool is_full = result == -ENOSPC || result == -EDQUOT;
+
+	if (is_full && has_history) {
+		store_relaxed(&j->retention.writer_waits, true);
+		bell_ring(&j->syncer_bell);
+	} else if (is_full) {
+		set_write_full(j, true);
+	} else if (result != 0) {
+		journal_fail(j, "write", -result);
+	}
+	return result == 0;
+}
+
 static bool
 write_bytes(struct journal *j, struct slice head, struct slice body)
 {
 	struct writer *w = &j->writer;
-	const int result = j->disk->write(j->disk, w->fd, head, body, place_offset(w->place));
 
-	if (result == -ENOSPC || result == -EDQUOT)
-		set_write_full(j, true);
-	else if (result != 0)
-		journal_fail(j, "write", -result);
-	if (result != 0)
+	if (!write_at(j, head, body, place_offset(w->place)))
 		return false;
 	w->place += head.len + body.len;
 	w->bytes += head.len + body.len;

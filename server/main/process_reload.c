@@ -13,6 +13,7 @@
 #include "server/core/accept.h"
 #include "server/core/latency.h"
 #include "server/core/logins.h"
+#include "server/journal/journal.h"
 #include "server/main/daemon.h"
 #include "server/main/named_option.h"
 #include "server/main/process.h"
@@ -85,6 +86,9 @@ propagate(struct process *p, const struct settings *fresh, enum setting_id id)
 		break;
 	case SETTING_slab_automove:
 		store_automove_set(p->store, fresh->slab_automove);
+		break;
+	case SETTING_journal_retain:
+		journal_retain(p->journal, fresh->journal_retain);
 		break;
 	case SETTING_slow_threshold:
 		latency_set_limit(p->server.latency, fresh->slow_threshold);

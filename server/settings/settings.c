@@ -206,8 +206,11 @@ refuse_generic(const struct setting_row *row, const char *text, char *error)
 		    wanted, sizeof(wanted), "a number above %g, up to %g", row->min, row->max);
 		break;
 	default:
-		(void)snprintf(
-		    wanted, sizeof(wanted), "an integer from %.0f to %.0f", row->min, row->max);
+		(void)snprintf(wanted, sizeof(wanted), "an integer from %.0f to %.0f%s", row->min,
+		    row->max,
+		    row == &rows[SETTING_journal_retain]
+			? " seconds, or a duration such as 90m, 24h or 7d"
+			: "");
 		break;
 	}
 	if (choices_of[row->kind] != NULL)

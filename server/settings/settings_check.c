@@ -32,6 +32,11 @@ check_journal(const struct settings *s, char *error)
 	if (s->data_dir == NULL && (s->given[SETTING_sync] || s->given[SETTING_journal]))
 		return fail(
 		    error, "--%s requires --data-dir", s->given[SETTING_sync] ? "sync" : "journal");
+	if (s->journal_retain > 0 && s->data_dir == NULL)
+		return fail(error, "--journal-retain requires --data-dir");
+	if (s->journal_retain > 0 && s->journal == JOURNAL_KEYS)
+		return fail(error,
+		    "--journal-retain and --journal=keys cannot be used together: the history would lack the values");
 	if (s->data_dir != NULL && s->data_dir[0] == '\0')
 		return fail(error, "--data-dir is empty; omit it to run without a journal");
 	if (s->data_dir != NULL && s->memory_file != NULL)

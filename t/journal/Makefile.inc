@@ -9,7 +9,8 @@ CRITERION_UNIT += \
 	t/journal/test_groups \
 	t/journal/test_journal \
 	t/journal/test_large \
-	t/journal/test_load
+	t/journal/test_load \
+	t/journal/test_retain
 UNIT += t/journal/test_threads
 THREAD_TESTS += t/journal/test_threads
 
@@ -27,10 +28,11 @@ t_journal_test_large_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_position
 t_journal_test_journal_SOURCES = t/journal/test_journal.c $(JOURNAL_RIG)
 t_journal_test_large_SOURCES = t/journal/test_large.c $(JOURNAL_RIG)
 t_journal_test_load_SOURCES = t/journal/test_load.c $(JOURNAL_RIG)
+t_journal_test_retain_SOURCES = t/journal/test_retain.c $(JOURNAL_RIG)
 t_journal_test_threads_SOURCES = t/journal/test_threads.c $(JOURNAL_RIG)
 t_journal_test_threads_LDADD = $(LIBS_JOURNAL)
 t_fuzz_fuzz_journal_SOURCES = t/fuzz/fuzz_journal.c $(JOURNAL_RIG)
 
 SCRIPT_TESTS += t/journal/restart.py t/journal/structures.py
-SCRIPT_TESTS += t/journal/durable.py t/journal/losses.py
+SCRIPT_TESTS += t/journal/durable.py t/journal/losses.py t/journal/retain.py
 EXTRA_DIST += t/journal/format1 t/journal/format2 t/journal/slow_read.c

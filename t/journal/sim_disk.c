@@ -69,7 +69,8 @@ make_room(struct sim_file *f, size_t size)
 static void
 free_if_gone(struct sim_file *f)
 {
-	if (f->listed || f->listed_on_medium || f->opened > 0)
+	if (f->listed || f->listed_on_medium || f->retained || f->retained_on_medium ||
+	    f->opened > 0)
 		return;
 	free(f->bytes);
 	free(f->medium);
@@ -104,6 +105,15 @@ sim_disk_find(struct sim_disk *d, uint32_t number)
 }
 
 struct sim_file *
+sim_disk_find_retained(struct sim_disk *d, uint32_t number)
+{
+	for (unsigned i = 0; i < d->file_count; i++)
+		if (d->files[i].retained && d->files[i].number == number)
+			return &d->files[i];
+	return NULL;
+}
+
+struct sim_file *
 sim_disk_nth(struct sim_disk *d, int n)
 {
 	for (unsigned i = 0; i < d->file_count; i++) {
@@ -122,7 +132,9 @@ sim_disk_nth(struct sim_disk *d, int n)
 static size_t
 space_of(const struct sim_file *f)
 {
-	return !f->listed ? 0 : f->size > f->allocated ? f->size : f->allocated;
+	if (!f->listed && !f->retained)
+		return 0;
+	return f->size > f->allocated ? f->size : f->allocated;
 }
 
 size_t
@@ -161,7 +173,7 @@ sim_file_resize(struct sim_file *f, size_t size)
 void
 sim_file_delete(struct sim_file *f)
 {
-	f->listed = f->listed_on_medium = false;
+	f->listed = f->listed_on_medium = f->retained = f->retained_on_medium = false;
 	free_if_gone(f);
 }
 
@@ -187,6 +199,8 @@ open_file(struct journal_disk *disk, uint32_t number, uint64_t *size)
 
 	if (fate_of(d, 0) != WORKS)
 		return -EIO;
+	if (f == NULL)
+		f = sim_disk_find_retained(d, number);
 	ASSERT(f != NULL);
 	f->opened++;
 	*size = f->size;
@@ -201,7 +215,7 @@ create(struct journal_disk *disk, uint32_t number)
 
 	if (fate_of(d, SIM_CREATE) != WORKS)
 		return -EIO;
-	ASSERT(sim_disk_find(d, number) == NULL);
+	ASSERT(sim_disk_find(d, number) == NULL && sim_disk_find_retained(d, number) == NULL);
 	for (unsigned k = 0; k < d->file_count; k++)
 		if (d->files[k].number == number)
 			sim_file_delete(&d->files[k]);
@@ -218,6 +232,7 @@ commit_directory(struct sim_disk *d)
 {
 	for (unsigned i = 0; i < d->file_count; i++) {
 		d->files[i].listed_on_medium = d->files[i].listed;
+		d->files[i].retained_on_medium = d->files[i].retained;
 		free_if_gone(&d->files[i]);
 	}
 }
@@ -383,6 +398,73 @@ wall(struct journal_disk *disk)
 	return (uint32_t)(FIRST_WALL + d->wall_step + (int64_t)(d->now_us / 1000000));
 }
 
+/* ---------------------------------------------------------------- the history */
+
+static int
+list_retained(struct journal_disk *disk, segment_visitor *visit, void *context)
+{
+	const struct sim_disk *d = sim_of(disk);
+	int result = 0;
+
+	for (unsigned i = d->file_count; i-- > 0 && result == 0;)
+		if (d->files[i].retained)
+			result = visit(context, d->files[i].number);
+	return result;
+}
+
+static int
+stat_retained(struct journal_disk *disk, uint32_t number, uint64_t *size, uint32_t *left_at)
+{
+	const struct sim_file *f = sim_disk_find_retained(sim_of(disk), number);
+
+	if (f == NULL)
+		return -ENOENT;
+	*size = f->size;
+	*left_at = f->left_at;
+	return 0;
+}
+
+static int
+retain(struct journal_disk *disk, uint32_t number)
+{
+	struct sim_disk *d = sim_of(disk);
+	struct sim_file *f = sim_disk_find(d, number);
+
+	if (fate_of(d, SIM_CREATE | SIM_REMOVE) != WORKS)
+		return -EIO;
+	if (d->failing & SIM_SYNC_DIRECTORY)
+		commit_directory(d);
+	ASSERT(f != NULL && f->opened == 0);
+	f->listed = false;
+	f->retained = true;
+	f->left_at = wall(disk);
+	return 0;
+}
+
+static int
+remove_retained(struct journal_disk *disk, uint32_t number)
+{
+	struct sim_file *f = sim_disk_find_retained(sim_of(disk), number);
+
+	if (fate_of(sim_of(disk), SIM_REMOVE) != WORKS)
+		return -EIO;
+	ASSERT(f != NULL);
+	f->retained = false;
+	free_if_gone(f);
+	return 0;
+}
+
+static bool
+space(struct journal_disk *disk, uint64_t *available, uint64_t *total)
+{
+	const struct sim_disk *d = sim_of(disk);
+	const size_t used = sim_disk_used(d);
+
+	*total = d->capacity;
+	*available = d->capacity > used ? d->capacity - used : 0;
+	return d->capacity > 0 && !d->hides_space;
+}
+
 /* ---------------------------------------------------------------- the marker */
 
 static ssize_t
@@ -436,7 +518,7 @@ sim_disk_init(struct sim_disk *d, uint64_t seed)
 	memset(d, 0, sizeof(*d));
 	d->calls = (struct journal_disk){list, open_file, create, remove_file, sync_directory,
 	    allocate, shrink, read_file, write_file, sync_file, forget, close_file, now_us, wall,
-	    NULL, NULL, NULL, NULL};
+	    NULL, NULL, NULL, NULL, list_retained, stat_retained, retain, remove_retained, space};
 	d->chance.state = seed;
 	d->now_us = UINT64_C(1000) * 1000000;
 }
@@ -476,7 +558,12 @@ lose_power(struct sim_disk *d, struct sim_file *f)
 	memcpy(f->bytes, f->medium, f->room);
 	sim_file_resize(
 	    f, toss(d) ? f->size : f->medium_size + random_below(&d->chance, unsynced + 1));
-	f->listed = f->listed_on_medium = toss(d) ? f->listed : f->listed_on_medium;
+	if (!toss(d)) {
+		f->listed = f->listed_on_medium;
+		f->retained = f->retained_on_medium;
+	}
+	f->listed_on_medium = f->listed;
+	f->retained_on_medium = f->retained;
 	free_if_gone(f);
 }
 

@@ -1,7 +1,7 @@
 /* t/journal/sim_disk.h: a disk in memory that is as unkind as POSIX allows.
  *
  * A file has two versions: the one that reads see, and the one on the medium. At a power loss each
- * unsynced sector, size, creation and deletion reaches the medium or not, independently of the
+ * unsynced sector, size, creation, move and deletion reaches the medium or not, independently of the
  * others. A failed sync drops sectors and calls them clean, as Linux does. Time stands still unless
  * the test moves it. */
 #ifndef T_JOURNAL_SIM_DISK_H
@@ -25,6 +25,8 @@ enum {
 struct sim_file {
 	uint32_t number; /* 0 = a free entry */
 	bool listed, listed_on_medium;
+	bool retained, retained_on_medium; /* the same for the subdirectory */
+	uint32_t left_at;
 	bool cache_differs; /* from MEDIUM, in sectors that are not dirty */
 	char *bytes, *medium;
 	bool *dirty; /* by sector */
@@ -44,6 +46,7 @@ struct sim_disk {
 	uint64_t now_us;
 	int64_t wall_step; /* seconds by which the wall clock was set */
 	size_t capacity;   /* bytes; 0 = no limit */
+	bool hides_space;  /* CAPACITY is a quota, which shows only in errors */
 
 	unsigned failing;     /* the calls that fail with EIO ... */
 	unsigned fail_one_in; /* ... once in so many; 0 = always */
@@ -71,6 +74,7 @@ void sim_disk_restart(struct sim_disk *d, bool power_loss);
 
 /* Returns the file of that segment, or NULL. */
 struct sim_file *sim_disk_find(struct sim_disk *d, uint32_t number);
+struct sim_file *sim_disk_find_retained(struct sim_disk *d, uint32_t number);
 
 /* Returns the Nth oldest file; -1 is the newest. NULL if there are too few. */
 struct sim_file *sim_disk_nth(struct sim_disk *d, int n);

@@ -638,6 +638,7 @@ begin_run(uint64_t seed)
 
 	run.seed = run.chance.state = seed;
 	rig_init(&run.rig, random_next(&run.chance));
+	o->retain_seconds = seed % 3 == 0 ? 5 : 0;
 	run.rig.disk.meanwhile = meanwhile;
 	o->sync = below(2) == 0                ? JOURNAL_SYNC_ALWAYS
 	    : below(4) == 0 && !run.is_durable ? JOURNAL_SYNC_NEVER

@@ -452,7 +452,7 @@ test_stats(void **state)
 	    "num_napi_ids 0\nmemory_file (null)\nprofile cache\nprotected_mode no\n"
 	    "eviction s3fifo\neviction_samples 5\ncompress no\nbalance hits\npromote_hits 1\npin yes\nio auto\nhttp NULL\nhttp_token NULL\nhttp_hosts NULL\n"
 	    "warm_from NULL\nwarm_hash NULL\nwarm_timeout 400\nwarm_max_ttl 0\nusers NULL\n"
-	    "data_dir NULL\nsync second\njournal all\ndurable no\n"
+	    "data_dir NULL\nsync second\njournal all\njournal_retain 0\ndurable no\n"
 	    "peers NULL\njoin NULL\nsidecar no\nnode NULL\nzone NULL\nsecret NULL\nwatch_secret no\npeer_tls off\npeer_ca NULL\npeer_names NULL\n"
 	    "cluster_id NULL\nring native\nring_points 0\nplacement sharded\nhash_tags no\nreplicas 1\nread_replicas no\n"
 	    "hot_keys no\nhot_keys_rate 1000\nhot_keys_memory 16777216\n"

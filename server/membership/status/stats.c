@@ -42,7 +42,7 @@
 #include "slab/quota.h"
 
 /* Room for the lines of one node. */
-#define FIGURES_MAX 2848u
+#define FIGURES_MAX 3040u
 
 /* ---------------------------------------------------------------- this node's figures */
 
@@ -92,14 +92,22 @@ static size_t
 write_journal_figures(struct journal *journal, char *text, size_t size)
 {
 	struct journal_stats s;
+	size_t len;
 
 	if (journal == NULL)
 		return 0;
 	journal_stats(journal, &s);
-	return (size_t)snprintf(text, size,
+	len = (size_t)snprintf(text, size,
 	    "journal_state %s\njournal_behind_seconds %llu\njournal_bytes %llu\n",
 	    journal_state_name(s.state), (unsigned long long)s.behind_seconds,
 	    (unsigned long long)s.bytes);
+	if (s.retain_seconds > 0)
+		len += (size_t)snprintf(text + len, size - len,
+		    "journal_retain_seconds %llu\njournal_retained_seconds %llu\n"
+		    "journal_retained_bytes %llu\njournal_early_deletions %llu\n",
+		    (unsigned long long)s.retain_seconds, (unsigned long long)s.retained_seconds,
+		    (unsigned long long)s.retained_bytes, (unsigned long long)s.early_deletions);
+	return len;
 }
 
 /* The same for the pools whose confirmed writes can be lost despite --durable, if there are any. */
@@ -276,6 +284,12 @@ static const struct stats_figure node_figures[] = {
     {"journal_behind_seconds", STATS_GAUGE, "seconds",
 	"age of the oldest write that the journal has not synced", false},
     {"journal_bytes", STATS_GAUGE, "bytes", "size of the log in --data-dir", false},
+    {"journal_retain_seconds", STATS_GAUGE, "seconds", "value of --journal-retain", false},
+    {"journal_retained_seconds", STATS_GAUGE, "seconds",
+	"how far back the journal's history reaches", false},
+    {"journal_retained_bytes", STATS_GAUGE, "bytes", "size of the journal's history", false},
+    {"journal_early_deletions", STATS_COUNTER, "files",
+	"files of the journal's history that were deleted early", false},
     {"evicting_pools", STATS_GAUGE, "number", "pools that evict despite --durable", false},
     {"unjournaled_pools", STATS_GAUGE, "number", "pools with journal=no despite --durable", false},
     {"cannot_store", STATS_TEXT, "", "why the node lacks room for some of its items", false},

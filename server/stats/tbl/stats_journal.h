@@ -25,3 +25,8 @@ STAT(last_snapshot_ms,        GAUGE,   "milliseconds", s.snapshot_milliseconds, 
 STAT(last_snapshot_timestamp, GAUGE,   "seconds",      s.snapshot_time, "Unix time at which the last snapshot ended; 0 if there was none")
 STAT(loaded_items,            GAUGE,   "items",        loaded->items, "items loaded at startup")
 STAT(load_ms,                 GAUGE,   "milliseconds", loaded->milliseconds, "duration of the load at startup")
+STAT(retain_seconds,          GAUGE,   "seconds",      s.retain_seconds, "value of --journal-retain")
+STAT(retained_seconds,        GAUGE,   "seconds",      s.retained_seconds, "how far back the journal's history reaches, up to --journal-retain")
+STAT(retained_bytes,          GAUGE,   "bytes",        s.retained_bytes, "size of the history, in addition to disk_bytes")
+STAT(retained_segments,       GAUGE,   "files",        s.retained_segments, "files of the history")
+STAT(early_deletions,         COUNTER, "files",        s.early_deletions, "files of the history that were deleted early, because the disk was nearly full or failing")
