@@ -29,6 +29,7 @@ static const struct unit {
     {{"minutes", "minute", "mins", "min", "m"}, TIME, 60 * 1000000ull},
     {{"hours", "hour", "h"}, TIME, 3600 * 1000000ull},
     {{"days", "day", "d"}, TIME, 86400 * 1000000ull},
+    {{"weeks", "week", "w"}, TIME, 604800 * 1000000ull},
     {{"percent", "%"}, SHARE, 1},
 };
 

@@ -257,6 +257,18 @@ set_pool_option(const char **value, int letter, const char *text)
 	*value = text;
 }
 
+/* If a second --keep replaced the first, backups would be deleted that the user wants. */
+static void
+add_keep_rule(struct options *o, const char *text)
+{
+	static char rules[256];
+	const size_t len = strlen(rules), space = sizeof(rules) - len;
+
+	if ((size_t)snprintf(rules + len, space, "%s%s", len > 0 ? "," : "", text) >= space)
+		die(STATUS_USAGE, "invalid --keep: the value is too long");
+	o->texts[OPTION_KEEP] = rules;
+}
+
 /* --follow is a flag of import, but takes a value with pools. */
 static int
 unwanted_follow(int argc, char **argv)
@@ -294,7 +306,9 @@ parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **ar
 
 		if (letter == 'h')
 			exit_with_help(argc, argv, shorts, longs.rows);
-		if (letter > OPTION_LAST_LETTER)
+		if (letter == OPTION_KEEP)
+			add_keep_rule(o, optarg);
+		else if (letter > OPTION_LAST_LETTER)
 			o->texts[letter] = optarg != NULL ? optarg : "";
 		else if (of_pool != NULL)
 			set_pool_option(&o->pool[of_pool - POOL_LETTERS], letter, optarg);
@@ -379,6 +393,8 @@ refuse_option(const struct option_row *row)
 		die(STATUS_USAGE,
 		    "--%s applies only to ringctl import and verify; export takes --target-%s",
 		    row->name, row->name + strlen("source-"));
+	if (row->letter == 'o')
+		die(STATUS_USAGE, "--compress applies only to ringctl pools; backup takes --zstd");
 	if (last == NULL)
 		die(STATUS_USAGE, "--%s applies only to ringctl %s", row->name, row->commands);
 	die(STATUS_USAGE, "--%s applies only to ringctl %.*s and%s", row->name,

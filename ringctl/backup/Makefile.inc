@@ -1,12 +1,16 @@
 EXTRA_DIST += ringctl/backup/README.md
 ringctl_ringctl_SOURCES += \
-	ringctl/backup/backup.c ringctl/backup/backup.h \
+	ringctl/backup/backup.c \
+	ringctl/backup/catalog.c ringctl/backup/catalog.h \
 	ringctl/backup/coverage.c ringctl/backup/coverage.h \
+	ringctl/backup/destination.c ringctl/backup/destination.h \
 	ringctl/backup/infile.c ringctl/backup/infile.h \
 	ringctl/backup/journal_source.c ringctl/backup/journal_source.h \
 	ringctl/backup/kind.c ringctl/backup/kind.h \
 	ringctl/backup/libraries.c ringctl/backup/libraries.h \
 	ringctl/backup/output.c ringctl/backup/output.h \
 	ringctl/backup/restore.c \
+	ringctl/backup/retention.c ringctl/backup/retention.h \
+	ringctl/backup/rotation.c ringctl/backup/rotation.h \
 	ringctl/backup/stream.c ringctl/backup/stream.h \
 	ringctl/backup/walk.c ringctl/backup/walk.h

@@ -1,8 +1,7 @@
 /* ringctl/backup/backup.c: ringctl backup. */
-#include "ringctl/backup/backup.h"
-
 #include <stdio.h>
 
+#include "ringctl/backup/destination.h"
 #include "ringctl/backup/kind.h"
 #include "ringctl/backup/libraries.h"
 #include "ringctl/backup/output.h"
@@ -12,6 +11,7 @@
 
 struct backup {
 	struct fleet fleet;
+	struct destination destination;
 	struct output out;
 	struct output_batch batches[WALK_LANES];
 	bool has_functions; /* they take one record, which only one lane gets */
@@ -52,6 +52,7 @@ end_lane(void *backup, unsigned lane)
 	output_flush(&b->out, &b->batches[lane]);
 }
 
+/* Sets last_backup_timestamp. A node that is down misses it, so alerts take the maximum. */
 static void
 tell_done(void *context, unsigned node)
 {
@@ -64,20 +65,8 @@ tell_done(void *context, unsigned node)
 	session_close(&s);
 }
 
-void
-backup_tell_done(const struct options *o)
-{
-	struct fleet fleet;
-	const char *why;
-
-	if (!fleet_try(&fleet, o, &why))
-		return;
-	in_parallel(fleet_count(&fleet), tell_done, &fleet);
-	fleet_fini(&fleet);
-}
-
 json_t *
-backup_take(const struct options *o, const char *path)
+run_backup(const struct options *o, const struct arguments *a, enum status *status)
 {
 	struct backup *b = allocated(calloc(1, sizeof(*b)));
 	const uint64_t began = monotonic_ms();
@@ -90,7 +79,7 @@ backup_take(const struct options *o, const char *path)
 	unsigned interruptions;
 	json_t *result;
 
-	output_init(&b->out, path, o->force);
+	destination_init(&b->destination, &b->out, o, a->words[0]);
 	fleet_init(&b->fleet, o);
 	walk.outcome = b->out.file.path != NULL ? "the backup failed, and no file was changed"
 						: "the backup is incomplete and cannot be restored";
@@ -98,25 +87,20 @@ backup_take(const struct options *o, const char *path)
 	interruptions = walk_cluster(&b->fleet, &walk);
 	output_finish(&b->out);
 	progress_end();
-	result = json_pack("{s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:i, s:f}", "file",
-	    json_of(slice_of_string(path)), "created", (json_int_t)b->out.created, "items",
-	    (json_int_t)b->out.totals.items, "keys",
+	result = json_pack("{s:o, s:I, s:I, s:I, s:I, s:I, s:i}", "file",
+	    json_of(slice_of_string(b->destination.path)), "created", (json_int_t)b->out.created,
+	    "items", (json_int_t)b->out.totals.items, "keys",
 	    (json_int_t)(b->out.totals.items - b->has_functions), "libraries",
-	    (json_int_t)b->libraries, "bytes", (json_int_t)b->out.totals.bytes, "file_bytes",
-	    (json_int_t)b->out.file.position, "interruptions", (int)interruptions, "seconds",
-	    (double)(monotonic_ms() - began) / 1000);
+	    (json_int_t)b->libraries, "bytes", (json_int_t)b->out.totals.bytes, "interruptions",
+	    (int)interruptions);
 	backup_kind_report(result, b->out.kind);
+	*status = destination_commit(&b->destination, &b->out, result);
+	destination_fini(&b->destination);
+	(void)json_object_set_new(
+	    result, "seconds", json_real((double)(monotonic_ms() - began) / 1000));
+	in_parallel(fleet_count(&b->fleet), tell_done, &b->fleet);
 	fleet_fini(&b->fleet);
 	free(b);
-	return result;
-}
-
-json_t *
-run_backup(const struct options *o, const struct arguments *a, enum status *status UNUSED)
-{
-	json_t *result = backup_take(o, a->words[0]);
-
-	backup_tell_done(o);
 	return result;
 }
 
@@ -134,4 +118,5 @@ print_backup(json_t *result)
 	    human_bytes(bytes, (uint64_t)number_in(result, "file_bytes")),
 	    json_real_value(json_object_get(result, "seconds")));
 	backup_kind_print(result);
+	destination_print(result);
 }

@@ -1,6 +1,7 @@
 /* ringctl/backup/infile.c: see infile.h. */
 #include "ringctl/backup/infile.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -13,6 +14,8 @@
 #include "base/assert.h"
 #include "ringctl/progress.h"
 #include "ringctl/ringctl.h"
+
+#define TAIL_BYTES 1024u /* more than the block with the END record takes */
 
 static size_t
 read_file(void *infile, char *to, size_t size)
@@ -130,6 +133,45 @@ infile_check(struct infile *in)
 	progress_end();
 	free(chunk);
 	return in->status == BACKUP_END;
+}
+
+/* Reads the totals if BYTES, the last ones of the file, begin with the block of the END record. */
+static bool
+decode_end(const struct infile *in, struct slice bytes, struct backup_totals *totals)
+{
+	const uint64_t position = in->size - bytes.len;
+	struct logfile_record end;
+	struct logfile_block block;
+	uint64_t numbers[2];
+	size_t used;
+
+	if (logfile_block_decode(&block, bytes, in->reader.head.id, position, &used) !=
+		LOGFILE_OK ||
+	    logfile_record_decode(&end, &block.payload) != LOGFILE_OK)
+		return false;
+	if (end.kind != LOGFILE_END || end.value.len < sizeof(numbers))
+		return false;
+	memcpy(numbers, end.value.ptr, sizeof(numbers));
+	*totals =
+	    (struct backup_totals){.items = le64toh(numbers[0]), .bytes = le64toh(numbers[1])};
+	return true;
+}
+
+struct backup_totals
+infile_totals(struct infile *in)
+{
+	const size_t len = in->size < TAIL_BYTES ? (size_t)in->size : TAIL_BYTES;
+	const bool is_plain = in->status == BACKUP_OK && !in->stream.is_compressed;
+	struct backup_totals totals;
+	char tail[TAIL_BYTES];
+
+	if (is_plain &&
+	    pread(in->fd, tail, len, in->start + (off_t)(in->size - len)) == (ssize_t)len)
+		for (size_t i = 0; i < len; i++)
+			if (decode_end(in, slice_of(tail + i, len - i), &totals))
+				return totals;
+	(void)infile_check(in);
+	return in->reader.totals;
 }
 
 void

@@ -43,6 +43,10 @@ bool infile_read(struct infile *in, struct backup_chunk *chunk);
 /* Reads the rest, with a progress display. Returns whether the backup is intact. */
 bool infile_check(struct infile *in);
 
+/* Instead of any read: returns the totals of the backup, or of its part before a fault. Of a plain
+ * file with an intact end, it reads only that end. */
+struct backup_totals infile_totals(struct infile *in);
+
 /* Goes back to the start, and reads the head again. Requires CAN_REWIND. */
 void infile_rewind(struct infile *in);
 

@@ -5,6 +5,7 @@
 #include <sys/random.h>
 #include <time.h>
 
+#include "ringctl/parsers/unzstd.h"
 #include "ringctl/progress.h"
 
 #define BATCH_BYTES ((size_t)256 << 10) /* stays in the CPU's cache until it is written */
@@ -60,9 +61,11 @@ write_parts(struct output *out, struct buffer *records, const struct logfile_rec
 static bool
 is_backup(struct slice bytes)
 {
+	char plain[LOGFILE_HEAD];
+	const struct slice start = unzstd_peek(bytes, plain, sizeof(plain));
 	struct logfile_head head;
 
-	return logfile_head_decode(&head, bytes) == LOGFILE_OK && head.purpose == LOGFILE_BACKUP;
+	return logfile_head_decode(&head, start) == LOGFILE_OK && head.purpose == LOGFILE_BACKUP;
 }
 
 void
@@ -143,6 +146,5 @@ output_finish(struct output *out)
 		.value = slice_of(totals, sizeof(totals))});
 	write_block(out, &records);
 	buffer_fini(&records);
-	outfile_finish(&out->file);
 	(void)pthread_mutex_destroy(&out->lock);
 }

@@ -35,7 +35,7 @@ void output_begin(struct output *out, uint64_t items);
 void output_add(struct output *out, struct output_batch *batch, const struct logfile_record *item);
 void output_flush(struct output *out, struct output_batch *batch);
 
-/* Writes the end of the backup, puts the file in place, and frees what OUT holds. */
+/* Writes the end of the backup. The caller then finishes FILE. */
 void output_finish(struct output *out);
 
 #endif

@@ -5,6 +5,7 @@ ringctl_parsers_libparsers_a_SOURCES = \
 	ringctl/parsers/item.h \
 	ringctl/parsers/json_item.c ringctl/parsers/json_item.h \
 	ringctl/parsers/json_value.c ringctl/parsers/json_value.h \
+	ringctl/parsers/keep.c ringctl/parsers/keep.h \
 	ringctl/parsers/lines.c ringctl/parsers/lines.h \
 	ringctl/parsers/memcached_reply.c ringctl/parsers/memcached_reply.h \
 	ringctl/parsers/rdb_file.c ringctl/parsers/rdb_file.h \

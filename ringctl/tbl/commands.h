@@ -82,6 +82,7 @@ COMMAND(export,    "export", "FILE",                    1, 1, "write all keys to
 COMMAND(export,    "export", "URL",                     1, 1, "copy all keys to redis://HOST:PORT[/DB] or memcached://HOST:PORT[,...]")
 COMMAND(verify,    "verify", "SOURCE",                  1, 1, "compare the keys, values and TTLs of a URL or file with the cluster's; fail if any differ")
 COMMAND(backup,    "backup", "FILE",                    1, 1, "save all items to FILE while the cluster serves; a FILE of - is standard output")
+COMMAND(backup,    "backup", "DIR",                     1, 1, "save them to a dated file in DIR, verify it, and then prune by --keep")
 COMMAND(restore,   "restore", "FILE",                   1, 1, "load a backup without replacing any item; a FILE of - is standard input")
 COMMAND(restore,   "restore", "DIR",                    1, 1, "load a journal that a server has set aside, without replacing any item")
 COMMAND(snapshot,  "snapshot", "",                      0, 0, "compact the journal of each node, and wait until its snapshot is on the disk")

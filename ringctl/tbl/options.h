@@ -94,6 +94,10 @@ OPTION('e', "source-cert", "FILE", SOME, "import verify",
     "client certificate for the source; implies --source-tls")
 OPTION('k', "source-key", "FILE", SOME, "import verify",
     "private key for --source-cert (default: read from the certificate file)")
+LONG_OPTION(KEEP, "keep", "COUNT|AGE", "backup",
+    "backup DIR: the backups to keep, such as 7, 30d, or 7,30d for both (default: all)")
+LONG_OPTION(ZSTD, "zstd", NULL, "backup",
+    "backup: compress with zstd (default: only if FILE ends in .zst)")
 LONG_OPTION(FORMAT, "format", "rdb|jsonl", "export",
     "export: the format of FILE (default: by its extension; jsonl for -)")
 LONG_OPTION(RELEASE, "release", "RELEASE", "export",

@@ -37,6 +37,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_import_rdb \
 	t/fuzz/fuzz_import_url \
 	t/fuzz/fuzz_journal \
+	t/fuzz/fuzz_keep \
 	t/fuzz/fuzz_look_ahead \
 	t/fuzz/fuzz_short_multi \
 	t/fuzz/fuzz_meta \
@@ -58,6 +59,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_sort \
 	t/fuzz/fuzz_stream \
 	t/fuzz/fuzz_topology \
+	t/fuzz/fuzz_unzstd \
 	t/fuzz/fuzz_usage \
 	t/fuzz/fuzz_users \
 	t/fuzz/fuzz_vote \
@@ -120,6 +122,7 @@ t_fuzz_fuzz_import_memcached_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_import_rdb_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_import_url_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_journal_LDADD = $(FUZZ_MAIN) $(LIBS_JOURNAL)
+t_fuzz_fuzz_keep_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_look_ahead_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_meta_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_object_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
@@ -133,6 +136,7 @@ t_fuzz_fuzz_settings_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_sort_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_stream_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_topology_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
+t_fuzz_fuzz_unzstd_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT) $(ZSTD_LIBS)
 t_fuzz_fuzz_usage_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER) $(LIBS_PROTO) $(JANSSON_LIBS) -lm
 t_fuzz_fuzz_users_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_vote_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)

@@ -10,6 +10,7 @@ SCRIPT_TESTS += \
 	t/ringctl/verify.py \
 	t/ringctl/shutdown.py \
 	t/ringctl/test_backup.py \
+	t/ringctl/test_backup_directory.py \
 	t/ringctl/test_completion.py \
 	t/ringctl/test_export.py \
 	t/ringctl/test_follow.py \
