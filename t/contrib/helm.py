@@ -71,6 +71,10 @@ def container_of(objects):
     return pod_of(objects)["spec"]["containers"][0]
 
 
+def backup_pod_of(objects):
+    return parsed(objects, "CronJob")["spec"]["jobTemplate"]["spec"]["template"]
+
+
 def arguments_of(objects, number=0, zone=""):
     """The command line of pod NUMBER, as Kubernetes makes it."""
     known = {"POD_NAME": "%s-%d" % (parsed(objects, "StatefulSet")["metadata"]["name"], number),
@@ -523,6 +527,29 @@ def redis_ports(helm, chance):
     helm.refuse("no effect", announce={"domain": "example.com"})
 
 
+def backups(helm, chance):
+    """rendered_pods.py runs the job."""
+    objects = helm.render(release="r" * 42, profile="redis", backup={"enabled": True}, tls={"enabled": True, "existingSecret": "mine"})
+    pod, claim = backup_pod_of(objects), parsed(objects, "PersistentVolumeClaim")["metadata"]
+    labels = pod["metadata"]["labels"]
+    selectors = [parsed(objects, kind)["spec"]["selector"]["matchLabels"] for kind in ("PodDisruptionBudget", "StatefulSet")]
+    for selector in selectors + [service["spec"]["selector"] for service in services_of(objects)]:
+        assert not selector.items() <= labels.items(), selector
+    assert {"ports": [{"port": 6379}], "from": [{"podSelector": {"matchLabels": labels}}]} in parsed(objects, "NetworkPolicy")["spec"]["ingress"]
+    assert len(parsed(objects, "CronJob")["metadata"]["name"]) <= 52 and "tls.key" not in objects["CronJob"]
+    assert pod["spec"]["volumes"][0]["persistentVolumeClaim"]["claimName"] == claim["name"]
+    assert claim["annotations"]["helm.sh/resource-policy"] == "keep"
+    assert pod["spec"]["containers"][0]["args"][2:] == ["--keep=7", "--zstd"]
+
+    objects = helm.render(backup={"enabled": True, "keep": "3,30d", "zstd": False, "consistent": True, "existingClaim": "mine"})
+    assert backup_pod_of(objects)["spec"]["containers"][0]["args"][2:] == ["--keep=3,30d", "--consistent"]
+    assert "PersistentVolumeClaim" not in objects and 'claimName: "mine"' in objects["CronJob"]
+    helm.refuse("backup.loginSecret", backup={"enabled": True}, users={"existingSecret": "people"})
+    helm.refuse("0.5.0", backup={"enabled": True}, image={"tag": "0.4.0"})
+    helm.refuse("podLabels", backup={"enabled": True, "podLabels": {"app.kubernetes.io/name": "ringcache"}})
+    helm.refuse("keep", "schedule", backup={"keep": "6m", "schedule": "daily"})
+
+
 def main():
     arguments = testlib.arguments_of(__doc__)
     if shutil.which("helm") is None:
@@ -532,7 +559,7 @@ def main():
         stories = [as_it_comes, all_that_can_be_said, metrics, pods_stay_as_they_are, wrong_values, no_complaints, secrets_are_kept,
                    as_a_dependency, digits_stay_text, pods_avoid_each_other, only_configuration_restarts_pods, cert_manager, zone_lookup,
                    values_of_release_0_2, items_on_a_volume, durable, sidecars, pools, regions, limit_is_the_peak,
-                   scripts_keep_the_default_timeout, redis_profile, redis_cluster_profile, redis_ports]
+                   scripts_keep_the_default_timeout, redis_profile, redis_cluster_profile, redis_ports, backups]
         testlib.tell(stories, arguments, lambda story: contextlib.nullcontext(helm))
 
 

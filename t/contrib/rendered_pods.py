@@ -2,7 +2,7 @@
 """Pods as Helm renders them with TLS, client certificates, users, zones and a configuration file.
 
 Each pod has its own address and the rendered volumes, variables and hooks. The test changes the
-cluster secret and then replaces a pod, and no item is lost.
+cluster secret and then replaces a pod, and no item is lost. The backup job then saves them.
 """
 
 import os
@@ -15,12 +15,13 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import helm
 import netlab
+import passwords
 import testlib
 from certificates import KEY, Certificates
 
 ZONES = ["east", "west", "north"]
 VALUES = {"memory": 64, "threads": 1, "config": "conn-limit 777\n", "metrics": {"enabled": True}, "zones": {"enabled": True},
-          "users": {"existingSecret": "people"},
+          "users": {"existingSecret": "people"}, "backup": {"enabled": True, "loginSecret": "saver"},
           "tls": {"enabled": True, "requireClientCertificate": True, "certManager": {"issuerRef": {"name": "ca"}}}}
 
 
@@ -44,6 +45,8 @@ class Pods:
         assert testlib.run("--users=" + users, "--no-password", "users", "add", "app", "all", program=testlib.ringctl_path())[0] == 0
         self.sources = {"cache-ringcache": {"secret": "the first secret of the cluster"}, "people": {"users": pathlib.Path(users).read_text()},
                         "cache-ringcache-nodes": helm.parsed(objects, "ConfigMap")["data"], certificate["secretName"]: issue(directory, certificate)}
+        self.sources["people"]["users"] += "saver %s dump,read\n" % passwords.hashed("pw")
+        self.sources["saver"] = {"login": "saver:pw"}
         # The names that DNS resolves, and those that kubelet writes to /etc/hosts.
         line = "{0} {1}.cache-ringcache-nodes.shop.svc {1}.cache-ringcache-nodes.shop.svc.cluster.local {1}"
         hosts = [line.format(lab.address(pod + 1), "cache-ringcache-%d" % pod) for pod in range(3)]
@@ -56,8 +59,8 @@ class Pods:
         text = text.replace("$(POD_NAME)", "cache-ringcache-%d" % pod)
         return text.replace("/etc/ringcache/", "%s/%d/" % (self.directory, pod)).replace("/var/lib/ringcached", "%s/%d" % (self.directory, pod))
 
-    def project(self, pod):
-        for source in self.spec["volumes"][0]["projected"]["sources"]:
+    def project(self, pod, volume=None):
+        for source in (volume or self.spec["volumes"][0])["projected"]["sources"]:
             reference, = source.values()
             for item in reference["items"]:
                 fresh = self.directory / "fresh"
@@ -76,6 +79,16 @@ class Pods:
         process = self.popen(pod, command, stdout=subprocess.PIPE, text=True)
         said = process.communicate(timeout=3 * testlib.PATIENCE)[0]
         return process.returncode, said
+
+    def run_backup_job(self):
+        """It gets only its own files and variables, in the network of the first pod."""
+        spec, job = helm.backup_pod_of(self.objects)["spec"], 3
+        container, = spec["containers"]
+        (self.directory / str(job)).mkdir()
+        self.project(job, spec["volumes"][-1])
+        variables = ["%s=%s" % (one["name"], self.local(job, one["value"])) for one in container["env"]]
+        arguments = [word.replace("/backups", str(self.directory)) for word in container["args"]]
+        return self.run(0, "env", "-i", "PATH=" + os.path.dirname(testlib.ringctl_path()), *variables, *container["command"], *arguments)
 
     def start(self, pod):
         with open(self.directory / ("log%d" % pod), "ab") as log:
@@ -116,6 +129,8 @@ def check(pods):
     assert pods.run(2, "ringctl", "wait")[0] == 0
     for n in range(10):
         assert pods.run(2, *as_app, "get", "key%d" % n)[1].strip() == "kept"
+    status, said = pods.run_backup_job()
+    assert status == 0 and "saved 10 items" in said and "verified" in said, said
 
 
 def main():

@@ -113,6 +113,42 @@ persistence:
   # Volume size. The state needs only a few kilobytes. With items, allow four times memory.
   size: 16Mi
 
+# A CronJob that runs `ringctl backup` (doc/backup.md). It uses the nodes' image, nodeSelector and tolerations.
+backup:
+  enabled: false
+  # When to take a backup, in cron's format.
+  schedule: "0 3 * * *"
+  # Time zone of the schedule, such as Etc/UTC. Requires Kubernetes 1.25.
+  timeZone: ""
+  # A count, an age such as 30d, or both as "7,30d". The last backup before a sharp drop stays too.
+  keep: 7
+  # Compress the backups.
+  zstd: true
+  # Pause writes, so that a backup is one moment of the whole cluster (--consistent).
+  consistent: false
+  # More options for ringctl, such as ["--wait=5m"].
+  extraArgs: []
+  # A job that takes longer fails.
+  timeoutSeconds: 43200
+  # With users or passwords: a Secret with a line user:password under the key "login".
+  # The user needs the permissions dump and read, and with consistent also administer.
+  loginSecret: ""
+  # A Secret with tls.crt and tls.key. If empty and a client certificate is required, that of the nodes is used.
+  clientCertSecret: ""
+  # An existing PersistentVolumeClaim. If empty, the chart creates NAME-backup, which stays after an
+  # uninstall. Many storage classes bind it only for the first job, and `helm --wait` waits for that.
+  existingClaim: ""
+  # If empty, the default storage class is used.
+  storageClass: ""
+  # Volume size. Allow for two more backups than you keep.
+  size: 16Gi
+  # If empty, the job has small requests and no limit, because it holds the largest keys in memory.
+  resources: {}
+  # Additional labels of the job's pods.
+  podLabels: {}
+  # Annotations of the job's pods.
+  podAnnotations: {}
+
 metrics:
   # Serve Prometheus metrics and HTTP probes on port 9150.
   enabled: false

@@ -43,6 +43,14 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
     {{- end }}
+    {{- if (.Values.backup).enabled }}
+    - ports:
+        - port: {{ include "ringcache.port" $ }}
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "ringcache.backupSelector" . | nindent 14 }}
+    {{- end }}
     {{- if .Values.metrics.enabled }}
     - ports:
         - port: 9150

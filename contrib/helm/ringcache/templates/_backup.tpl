@@ -1,0 +1,49 @@
+{{/* The name of the CronJob, which may have 52 characters, and of its volume. */}}
+{{- define "ringcache.backupName" -}}
+{{- $name := include "ringcache.name" . -}}
+{{- if gt (len $name) 45 -}}
+{{- $name = print (trunc 39 $name) (sha256sum $name | trunc 6) -}}
+{{- end -}}
+{{- $name }}-backup
+{{- end }}
+
+{{/* The labels of the backup pods. They must not match "ringcache.selector". */}}
+{{- define "ringcache.backupSelector" -}}
+app.kubernetes.io/name: ringcache-backup
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{/* The first pods, of which one must answer. Every certificate covers their names. */}}
+{{- define "ringcache.backupServers" -}}
+{{- $servers := list -}}
+{{- range include "ringcache.peers" . | splitList "," -}}
+{{- if lt (len $servers) 5 }}{{ $servers = append $servers (splitList "=" . | last) }}{{ end -}}
+{{- end -}}
+{{- join "," $servers -}}
+{{- end }}
+
+{{/* The Secret with the backup's client certificate, if it has one. */}}
+{{- define "ringcache.backupCertSecret" -}}
+{{- if .Values.backup.clientCertSecret -}}
+{{- .Values.backup.clientCertSecret -}}
+{{- else if (.Values.tls).requireClientCertificate -}}
+{{- include "ringcache.tlsSecret" . -}}
+{{- end -}}
+{{- end }}
+
+{{- define "ringcache.checkBackup" -}}
+{{- $backup := .Values.backup -}}
+{{- $needsLogin := or .Values.passwords.existingSecret (and (.Values.users).existingSecret (not $backup.clientCertSecret)) -}}
+{{- if regexMatch "^v?0\\.[1234]($|[^0-9])" (include "ringcache.tag" .) -}}
+{{- fail (printf "backup.enabled requires image.tag 0.5.0 or later, not %s" (include "ringcache.tag" .)) -}}
+{{- else if and $needsLogin (not $backup.loginSecret) -}}
+{{- fail "the nodes require a login; set backup.loginSecret to a Secret with a line user:password under the key login" -}}
+{{- else if and $backup.clientCertSecret (not (.Values.tls).enabled) -}}
+{{- fail "backup.clientCertSecret has no effect without tls.enabled=true; set it, or remove the value" -}}
+{{- end -}}
+{{- range $key, $_ := include "ringcache.backupSelector" . | fromYaml -}}
+{{- if hasKey ($backup.podLabels | default dict) $key -}}
+{{- fail (printf "backup.podLabels must not set %s, which tells the backup pods from the nodes" $key) -}}
+{{- end -}}
+{{- end -}}
+{{- end }}

@@ -1,0 +1,170 @@
+{{- if (.Values.backup).enabled }}
+{{- include "ringcache.checkBackup" . }}
+{{- /* The defaults are repeated here for `helm upgrade --reuse-values` from an earlier chart. */}}
+{{- $backup := .Values.backup }}
+{{- $name := include "ringcache.backupName" . }}
+{{- $tls := (.Values.tls).enabled }}
+{{- $certSecret := include "ringcache.backupCertSecret" . }}
+{{- $hasSecrets := or $tls $backup.loginSecret }}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ $name | quote }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "ringcache.labels" . | nindent 4 }}
+spec:
+  schedule: {{ $backup.schedule | default "0 3 * * *" | quote }}
+  {{- with $backup.timeZone }}
+  timeZone: {{ . | quote }}
+  {{- end }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 2
+      activeDeadlineSeconds: {{ int ($backup.timeoutSeconds | default 43200) }}
+      template:
+        metadata:
+          labels:
+            {{- include "ringcache.backupSelector" . | nindent 12 }}
+            {{- with $backup.podLabels }}
+            {{- include "ringcache.strings" . | nindent 12 }}
+            {{- end }}
+          {{- with $backup.podAnnotations }}
+          annotations:
+            {{- include "ringcache.strings" . | nindent 12 }}
+          {{- end }}
+        spec:
+          restartPolicy: Never
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 11211
+            runAsGroup: 11211
+            fsGroup: 11211
+            fsGroupChangePolicy: OnRootMismatch
+            seccompProfile:
+              type: RuntimeDefault
+          {{- with .Values.imagePullSecrets }}
+          imagePullSecrets:
+            {{- range . }}
+            - name: {{ . | quote }}
+            {{- end }}
+          {{- end }}
+          {{- with .Values.nodeSelector }}
+          nodeSelector:
+            {{- include "ringcache.strings" . | nindent 12 }}
+          {{- end }}
+          {{- with .Values.tolerations }}
+          tolerations:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
+          containers:
+            - name: backup
+              image: {{ printf "%s:%s" .Values.image.repository (include "ringcache.tag" .) | quote }}
+              imagePullPolicy: {{ .Values.image.pullPolicy }}
+              command: ["ringctl"]
+              args:
+                - "backup"
+                # Releases that share a volume must not prune each other's backups.
+                - "/backups/{{ include "ringcache.name" . }}"
+                - "--keep={{ include "ringcache.string" ($backup.keep | default 7) }}"
+                {{- if ne (toString $backup.zstd) "false" }}
+                - "--zstd"
+                {{- end }}
+                {{- if $backup.consistent }}
+                - "--consistent"
+                {{- end }}
+                {{- range $backup.extraArgs }}
+                - {{ . | toJson }}
+                {{- end }}
+              env:
+                - name: RINGCTL_SERVER
+                  value: {{ include "ringcache.backupServers" . | quote }}
+                {{- if $backup.loginSecret }}
+                - name: RINGCTL_USER
+                  value: /etc/ringcache/login
+                {{- end }}
+                {{- if $tls }}
+                - name: RINGCTL_CA
+                  value: /etc/ringcache/ca.crt
+                {{- end }}
+                {{- if $certSecret }}
+                - name: RINGCTL_CERT
+                  value: /etc/ringcache/tls.crt
+                - name: RINGCTL_KEY
+                  value: /etc/ringcache/tls.key
+                {{- end }}
+              terminationMessagePolicy: FallbackToLogsOnError
+              resources:
+                {{- $backup.resources | default (dict "requests" (dict "cpu" "250m" "memory" "128Mi")) | toYaml | nindent 16 }}
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities:
+                  drop: [ALL]
+              volumeMounts:
+                - name: backups
+                  mountPath: /backups
+                - name: tmp
+                  mountPath: /tmp
+                {{- if $hasSecrets }}
+                - name: secrets
+                  mountPath: /etc/ringcache
+                  readOnly: true
+                {{- end }}
+          volumes:
+            - name: backups
+              persistentVolumeClaim:
+                claimName: {{ $backup.existingClaim | default $name | quote }}
+            - name: tmp
+              emptyDir: {}
+            {{- if $hasSecrets }}
+            - name: secrets
+              projected:
+                defaultMode: 0440
+                sources:
+                  {{- with $backup.loginSecret }}
+                  - secret:
+                      name: {{ . | quote }}
+                      items:
+                        - {key: login, path: login}
+                  {{- end }}
+                  {{- if $tls }}
+                  - secret:
+                      name: {{ include "ringcache.tlsSecret" . | quote }}
+                      items:
+                        - {key: ca.crt, path: ca.crt}
+                  {{- end }}
+                  {{- with $certSecret }}
+                  - secret:
+                      name: {{ . | quote }}
+                      items:
+                        - {key: tls.crt, path: tls.crt}
+                        - {key: tls.key, path: tls.key}
+                  {{- end }}
+            {{- end }}
+{{- if not $backup.existingClaim }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ $name | quote }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "ringcache.labels" . | nindent 4 }}
+  # The backups outlive the release.
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+spec:
+  accessModes: [ReadWriteOnce]
+  {{- with $backup.storageClass }}
+  storageClassName: {{ . | quote }}
+  {{- end }}
+  resources:
+    requests:
+      storage: {{ $backup.size | default "16Gi" | quote }}
+{{- end }}
+{{- end }}
