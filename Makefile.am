@@ -148,6 +148,7 @@ EXTRA_DIST += \
 	debian/ringcached.default \
 	debian/ringcached.postinst \
 	debian/ringcached.postrm \
+	debian/ringcached.ringcached-backup.default \
 	debian/rules \
 	debian/source/format \
 	script/bootstrap \

@@ -5,8 +5,9 @@ dist_prometheus_DATA = contrib/prometheus/ringcache.rules.yml
 grafanadir = $(pkgdatadir)/grafana
 dist_grafana_DATA = contrib/grafana/ringcache.json
 
+GENERATED_UNITS = contrib/ringcached.service contrib/ringcached-backup.service
 if SYSTEMD
-systemdsystemunit_DATA = contrib/ringcached.service
+systemdsystemunit_DATA = $(GENERATED_UNITS) contrib/ringcached-backup.timer
 sysusers_DATA = contrib/ringcached.conf
 pkgdata_SCRIPTS = contrib/install-config
 pkgdata_DATA = contrib/ringcached.conf.sample
@@ -27,10 +28,10 @@ endif
 contrib/ringcached.conf: contrib/ringcached.sysusers
 	@$(MKDIR_P) contrib
 	$(AM_V_GEN)cp $(srcdir)/contrib/ringcached.sysusers $@
-contrib/ringcached.service: contrib/ringcached.service.in Makefile
+$(GENERATED_UNITS): %: %.in Makefile
 	@$(MKDIR_P) contrib
-	$(AM_V_GEN)$(SED) 's,@bindir[@],$(bindir),; s,@sysconfdir[@],$(sysconfdir),' $(srcdir)/contrib/ringcached.service.in >$@
-CLEANFILES += contrib/ringcached.conf contrib/ringcached.service
+	$(AM_V_GEN)$(SED) 's,@bindir[@],$(bindir),; s,@sysconfdir[@],$(sysconfdir),' $(srcdir)/$@.in >$@
+CLEANFILES += contrib/ringcached.conf $(GENERATED_UNITS)
 EXTRA_DIST += \
 	contrib/container/docker-entrypoint.sh \
 	contrib/completions/ringctl \
@@ -38,6 +39,8 @@ EXTRA_DIST += \
 	contrib/helm \
 	contrib/install-config \
 	contrib/prometheus/README.md \
+	contrib/ringcached-backup.service.in \
+	contrib/ringcached-backup.timer \
 	contrib/ringcached.conf.sample \
 	contrib/ringcached.service.in \
 	contrib/ringcached.sysusers

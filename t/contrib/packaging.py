@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""What an image build ignores, what configure says to musl, and the installed monitoring files."""
+"""What an image build ignores, what configure says to musl, and the installed monitoring files and units."""
 
 import filecmp
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
 
@@ -56,19 +57,37 @@ def configure_explains_musl(directory):
     assert done.returncode == 1 and all(word in done.stderr for word in ("sys/queue.h", "close_range", "musl", "glibc")), done.stderr
 
 
-def monitoring_files_are_installed(directory):
+def make(*arguments):
     environment = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MFLAGS")}
-    subprocess.run(["make", "-s", "-C", os.environ["RC_BUILDDIR"], "install-dist_prometheusDATA", "install-dist_grafanaDATA",
-                    "datadir=" + directory], env=environment, check=True)
+    subprocess.run(["make", "-s", "-C", os.environ["RC_BUILDDIR"], *arguments], env=environment, check=True)
+
+
+def monitoring_files_are_installed(directory):
+    make("install-dist_prometheusDATA", "install-dist_grafanaDATA", "datadir=" + directory)
     for path in ("prometheus/ringcache.rules.yml", "grafana/ringcache.json"):
         assert filecmp.cmp(TOP / "contrib" / path, pathlib.Path(directory, "ringcache", path), shallow=False)
+
+
+def backup_units_are_valid(directory):
+    """t/package/debian_package.py runs them."""
+    make("contrib/ringcached-backup.service")
+    build, service = pathlib.Path(os.environ["RC_BUILDDIR"]).resolve(), pathlib.Path(directory, "ringcached-backup.service")
+    text, count = re.subn(r"(?m)^ExecStart=/\S*/ringctl ", "ExecStart=%s/ringctl/ringctl " % build, (build / "contrib" / service.name).read_text())
+    assert count == 1, text
+    service.write_text(text)
+    timer = shutil.copy(TOP / "contrib" / "ringcached-backup.timer", directory)
+    if shutil.which("systemd-analyze") is None:
+        print("the units are not verified: there is no systemd-analyze")
+        return
+    done = subprocess.run(["systemd-analyze", "verify", "--man=no", service, timer], capture_output=True, text=True, check=False)
+    assert done.returncode == 0 and "ringcached" not in done.stderr, done.stderr
 
 
 def main():
     image_gets_sources_only()
     image_has_no_default_options()
     image_has_a_trust_store()
-    for check in (configure_explains_musl, monitoring_files_are_installed):
+    for check in (configure_explains_musl, monitoring_files_are_installed, backup_units_are_valid):
         with tempfile.TemporaryDirectory(prefix="ringcache-packaging-") as directory:
             check(directory)
 

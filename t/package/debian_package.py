@@ -93,10 +93,19 @@ def story(system):
     system.run("sh", "-c", "echo scripts >>/etc/ringcached.conf && systemctl reload ringcached")
     debian.wait_for(lambda: ask(debian.EVAL) == debian.EVAL_REPLY, "the reply of a script")
 
+    # Backups are off by default, and work in the sandbox of their unit.
+    for question, answer in ("is-enabled", "disabled"), ("is-active", "inactive"):
+        assert system.run("systemctl", question, "ringcached-backup.timer", check=False).strip() == answer
+    system.run("sh", "-c", "echo RINGCTL_SERVER=127.0.0.1:%d >>/etc/default/ringcached-backup" % PORT)
+    system.run("systemctl", "start", "ringcached-backup.service")
+    assert system.run("ls", "/var/lib/ringcached-backup").strip().endswith(".rcb.zst")
+    system.run("systemctl", "enable", "--now", "ringcached-backup.timer")
+
     # An upgrade runs the same scripts as the package of today installed over itself.
     system.run("dpkg", "--force-confold", "-i", "/new.deb")
     debian.wait_for(lambda: ask(b"version\r\n").startswith(b"VERSION"), "the server after the upgrade")
     assert ask(b"get fruit\r\n") == b"VALUE fruit 7 5\r\n", "gone with an upgrade"
+    system.run("systemctl", "is-active", "ringcached-backup.timer")
 
     # The manual pages, and a server that stays down once it is stopped.
     listing = system.run("dpkg", "-L", "ringcached")
