@@ -1,5 +1,5 @@
 /* t/fuzz/fuzz_unzstd.c: any bytes as an input, and as the content of a whole or a truncated frame. */
-#include <stdlib.h>
+#include <stdint.h>
 #include <string.h>
 
 #include "base/assert.h"
