@@ -1,8 +1,10 @@
 /* ringctl/backup/walk.h: reads every item of the cluster, for backup, export and verify.
  *
  * Each key comes once, from its primary, in no particular order, also if a node fails or the
- * topology changes meanwhile. The walk is no snapshot: a key that is written during the walk may come
- * with either value, or not at all. It needs the dump and read permissions.
+ * topology changes meanwhile. It needs the dump and read permissions.
+ *
+ * A walk can ask each primary for its items as of one *moment*, with whole transactions. Otherwise
+ * a key that is written during the walk may come with either value, or not at all.
  *
  * Nodes are read in parallel. Each has a *lane*, a number below WALK_LANES that one thread at a time
  * uses. A slow visitor slows down its node's reply and nothing else. The walk holds only the items
@@ -35,8 +37,26 @@ struct walk_item {
 	const struct logfile_record *record; /* the same item as a backup has it */
 };
 
+struct walk_moments {
+	unsigned primaries; /* that are read */
+	unsigned fixed;     /* of them, those whose items are of one moment */
+};
+
 struct walk {
-	/* Called once, before any item, when the nodes have answered. May be NULL. */
+	/* Asks for moments, unless it is NULL. Valid from FIXED on, and final after the walk. */
+	struct walk_moments *moments;
+
+	/* With MOMENTS: called before the primaries are asked, and when all have answered or failed.
+	 * Later writes do not reach the items of those that have fixed a moment. If one has failed,
+	 * both are called again. Either may be NULL. */
+	void (*prepare)(void *context);
+	void (*fixed)(void *context);
+
+	/* A primary has failed midway, and its moment is lost. Discards all items so far; the walk
+	 * then starts again with PREPARE and BEGIN. If this is NULL or returns false, the walk dies. */
+	bool (*restart)(void *context);
+
+	/* Called before the first item, when the nodes have answered. May be NULL. */
 	void (*begin)(void *context, uint64_t estimated_items);
 
 	/* Set to true before that call if a node may have keys in high databases. May be NULL. */
@@ -56,5 +76,8 @@ struct walk {
 /* Walks the cluster of FLEET, which it refreshes if necessary. Dies if some keys cannot be read
  * within --wait. Returns how often it had to continue at other nodes. The caller shows the progress. */
 unsigned walk_cluster(struct fleet *fleet, const struct walk *walk);
+
+/* What a walk with MOMENTS would report now. A primary that does not answer counts as fixed. */
+struct walk_moments walk_probe(struct fleet *fleet);
 
 #endif
