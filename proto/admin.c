@@ -327,10 +327,18 @@ parse_reader(const struct words *words, struct command *command)
 }
 
 static struct slice
-parse_done(const struct words *words, struct command *command)
+parse_backup(const struct words *words, struct command *command)
 {
-	command->admin.numbers[0] = word_is(words, 1, "done");
-	return words->count == 1 + command->admin.numbers[0] ? good : REPLY_BAD_FORMAT;
+	enum backup_form form = BACKUP_FORM_PLAIN;
+
+	if (word_is(words, 1, "done"))
+		form = BACKUP_FORM_DONE;
+	else if (word_is(words, 1, "moment"))
+		form = BACKUP_FORM_MOMENT;
+	else if (word_is(words, 1, "probe"))
+		form = BACKUP_FORM_PROBE;
+	command->admin.numbers[0] = form;
+	return words->count == (form == BACKUP_FORM_PLAIN ? 1 : 2) ? good : REPLY_BAD_FORMAT;
 }
 
 static struct slice

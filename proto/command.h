@@ -183,7 +183,7 @@ enum shutdown_mode { SHUTDOWN_NOW, SHUTDOWN_GRACEFUL, SHUTDOWN_UNKNOWN };
  *	DEBUGTIME         words[0] is "p" or "r", or numbers[0] are seconds to add
  *	WAIT              numbers[0]: replicas; numbers[1]: milliseconds
  *	READ_FROM         numbers[0]: 1 with "primary", 0 with "any"
- *	BACKUP            numbers[0]: 1 with "done", else 0
+ *	BACKUP            numbers[0]: enum backup_form
  *	CRAWLER_CRAWL, CRAWLER_METADUMP, CRAWLER_MGDUMP    words[0], as it came
  */
 struct admin_request {
@@ -218,6 +218,8 @@ struct resp_request {
 /* A command. Its exptime is as it came: relative, absolute or negative. It is set for storage commands, touch, gat,
  * gats, flush_all (0 without a delay), binary incr and decr (-1 = do not create), and for all of META: the time of T,
  * or that of N where an ms may create by appending, or 0. */
+enum backup_form { BACKUP_FORM_PLAIN, BACKUP_FORM_DONE, BACKUP_FORM_MOMENT, BACKUP_FORM_PROBE };
+
 struct command {
 	uint16_t op;  /* enum opcode; always */
 	bool noreply; /* noreply, q or a quiet opcode; always, but for PARSE_ERROR and PARSE_MORE */

@@ -54,5 +54,6 @@ include slab/tree/Makefile.inc
 include slab/compress/Makefile.inc
 include slab/strings/Makefile.inc
 include slab/locks/Makefile.inc
+include slab/moment/Makefile.inc
 include slab/sampling/Makefile.inc
 include slab/headroom/Makefile.inc

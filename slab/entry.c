@@ -11,6 +11,7 @@
 #include "slab/hot.h"
 #include "slab/keyspace.h"
 #include "slab/large.h"
+#include "slab/moment/hooks.h"
 #include "slab/observe.h"
 #include "slab/presence.h"
 #include "slab/queue.h"
@@ -65,6 +66,8 @@ entry_open(
 	entry->key = key;
 	entry->origin = STORE_FROM_CLIENT;
 	stripe_lock(s);
+	if (store_has_moments(st))
+		moments_before_change(st, key);
 	it = index_find_item(st, key, &slot);
 	entry->found = it != NULL;
 	entry->slot = slot.bucket;
@@ -356,6 +359,8 @@ entry_delete(struct store_entry *entry, uint64_t version)
 	struct store *st = entry->store;
 
 	ASSERT(entry->found);
+	if (store_has_moments(st))
+		moments_before_removal(st, entry->key);
 	stripe_change(entry->view.stripe);
 	if (version == 0 && observed(st))
 		version = seqno_next(st);
@@ -489,6 +494,8 @@ entry_link(struct store_entry *entry, struct store_pending *pending, uint64_t se
 
 	ASSERT(ref != 0 && pending->written == pending->size);
 	ASSERT(version == 0 || (item_ext_kind(it) & EXT_SEQNO));
+	if (store_has_moments(st))
+		moments_before_removal(st, entry->key);
 	stripe_change(entry->view.stripe);
 	pieces_unhold(st, pending);
 	pending->ref = 0;

@@ -257,6 +257,9 @@ void index_split_some(struct store *st);
  * costs a useless fetch. */
 void index_prefetch_items(const struct store *st, uint32_t number);
 
+/* The same for the buckets that a walk reaches soon after NUMBER (walk.c). */
+void index_prefetch_after(const struct store *st, uint32_t number, uint32_t nbuckets);
+
 /* Prefaults what the table will take next; for the maintenance thread. */
 void index_prefault(struct store *st);
 

@@ -18,6 +18,7 @@
 #define NONE             UINT32_MAX /* the number of no page; an expiry later than any */
 #define HASH_SECRET_SIZE 192u
 #define MISSED_KEYS      16384u
+#define MOMENTS_MAX      8u
 #define JOIN_LOCKS       64u
 #define LEAVING_MAX      8u   /* no move begins while so many pages wait for readers */
 #define LEAVING_ROOM     128u /* so many may wait, with those that were vacant */
@@ -183,12 +184,13 @@ struct store {
 	bool by_page;            /* a reference is a page and the number of a chunk; see ref.h */
 	uint32_t now;
 	uint32_t nbuckets;
-	uint32_t heat_full;   /* atomic: a hit does not raise an item's hit counter from here on */
-	bool lfu;             /* atomic: some pool has the hit counters of LFU */
-	bool has_pools;       /* atomic; see store_has_pools */
-	bool replicated;      /* atomic; see store_replicated */
-	uint64_t flush_seqno; /* items up to this sequence number are gone */
-	uint64_t flushes;     /* how often FLUSH_SEQNO or a flush mark has risen */
+	uint32_t heat_full;    /* atomic: a hit does not raise an item's hit counter from here on */
+	bool lfu;              /* atomic: some pool has the hit counters of LFU */
+	bool has_pools;        /* atomic; see store_has_pools */
+	bool replicated;       /* atomic; see store_replicated */
+	uint64_t flush_seqno;  /* items up to this sequence number are gone */
+	uint64_t flushes;      /* how often FLUSH_SEQNO or a flush mark has risen */
+	uint32_t moment_count; /* atomic: of MOMENTS */
 	char hash_secret[HASH_SECRET_SIZE] __attribute__((aligned(CACHE_LINE)));
 
 	/* Each writer writes these. */
@@ -301,6 +303,8 @@ struct store {
 	/* The page from which the maintenance thread goes on to look for expired items. */
 	uint32_t walk_page;
 	uint32_t stashes_emptied; /* the clock when it last did that */
+
+	struct store_moment *moments[MOMENTS_MAX]; /* atomic; see moment/moment.h */
 
 	struct stray_walk strays;
 	struct compaction compaction;

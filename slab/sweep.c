@@ -10,8 +10,10 @@
  * of flushes. Stripes and buckets know which databases they may have (presence.h), so flushing a
  * small database beside a large one skips most of the index.
  */
+#include "base/progress.h"
 #include "slab/expire.h"
 #include "slab/flush_marks.h"
+#include "slab/moment/hooks.h"
 #include "slab/presence.h"
 #include "slab/ref.h"
 #include "slab/release.h"
@@ -23,7 +25,8 @@
 #define UNLINK_WORK 16u
 #define HOLD_WORK   256u /* with a stripe locked */
 
-#define SKIPS_A_WORK 16u /* buckets that are passed over by their marks */
+#define BYTES_A_WORK 128u /* that an unlink copies for a moment */
+#define SKIPS_A_WORK 16u  /* buckets that are passed over by their marks */
 
 #define DEAD_MAX 64u /* found in one pass over a chain */
 
@@ -100,6 +103,7 @@ find_dead(
 static unsigned
 sweep_bucket(struct store *st, struct stripe *s, uint32_t number)
 {
+	const uint64_t progress = progress_count;
 	uint32_t dead[DEAD_MAX];
 	unsigned work = 1, n;
 
@@ -116,6 +120,8 @@ sweep_bucket(struct store *st, struct stripe *s, uint32_t number)
 		work += n * UNLINK_WORK;
 	} while (n == DEAD_MAX);
 	presence_review(st, number, number);
+	if (store_has_moments(st))
+		work += (unsigned)((progress_count - progress) / BYTES_A_WORK);
 	return work;
 }
 

@@ -11,6 +11,7 @@
 #include "slab/expire.h"
 #include "slab/ghost.h"
 #include "slab/keyspace.h"
+#include "slab/moment/hooks.h"
 #include "slab/observe.h"
 #include "slab/queue.h"
 #include "slab/read.h"
@@ -155,6 +156,8 @@ item_leave_index(struct store *st, const struct store_key *key, uint32_t ref, st
 	struct store_view view;
 
 	ASSERT(item_version(it) != 0);
+	if (store_has_moments(st))
+		moments_before_removal(st, key);
 	stripe_change(stripe_of(st, key->hash));
 	interests_tell(stripe_of(st, key->hash), key->hash, event);
 	if (observed(st)) {

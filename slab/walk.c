@@ -24,8 +24,8 @@ prefetch_items(const struct store *st, const struct bucket *b)
 
 /* In a large store, every item and every overflow bucket is a cache miss. This prefetches those that
  * follow bucket NUMBER. It needs no lock: a stale reference costs a useless fetch. */
-static void
-prefetch_after(const struct store *st, uint32_t number, uint32_t nbuckets)
+void
+index_prefetch_after(const struct store *st, uint32_t number, uint32_t nbuckets)
 {
 	const struct bucket *b = &st->buckets[number], *overflow;
 
@@ -76,7 +76,7 @@ store_walk(struct store *st, uint64_t *cursor, store_visitor *visit, void *conte
 
 		if (*cursor >= nbuckets)
 			return false;
-		prefetch_after(st, (uint32_t)*cursor, nbuckets);
+		index_prefetch_after(st, (uint32_t)*cursor, nbuckets);
 		visit_bucket(st, (uint32_t)(*cursor)++, visit, context);
 	}
 	return *cursor < load_relaxed(&st->nbuckets);

@@ -150,8 +150,8 @@ put_in_place(struct store *st, const struct store_key *key, const struct store_h
 	return done;
 }
 
-/* Sets the value in place without a condition; false = there is no item that it fits, or the stripe
- * has key locks, holds or interests. */
+/* Sets the value in place without a condition; false = there is no item that it fits, the stripe
+ * has key locks, holds or interests, or the store has a moment. */
 static bool
 set_in_place(
     struct store *st, const struct store_key *key, const struct store_head *head, const char *value)
@@ -163,7 +163,8 @@ set_in_place(
 
 	stripe_lock(s);
 	it = index_find_item(st, key, &slot);
-	fits = it != NULL && fits_in_place(it, head, false) && !item_dead(st, it) && s->noted == 0;
+	fits = it != NULL && fits_in_place(it, head, false) && !item_dead(st, it) &&
+	    (s->noted | load_relaxed(&st->moment_count)) == 0;
 	if (likely(fits)) {
 		overwrite(st, s, it, head, value, seqno_next(st), 0, false);
 		if (unlikely(observed(st)))

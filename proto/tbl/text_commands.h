@@ -130,7 +130,7 @@ COMMAND(BACKUP_PAUSE, ADMIN, "backup pause", "", bare, backup_pause,
     CMD_ADMIN, ADMINISTER, OTHER, "hold back the writes of this node's clients for three seconds")
 COMMAND(BACKUP_RENEW, ADMIN, "backup renew", "", bare, backup_pause,
     0, ADMINISTER, OTHER, "extend this connection's pause, and report whether writes have drained")
-COMMAND(BACKUP, ADMIN, "backup", "[done]", done, backup,
+COMMAND(BACKUP, ADMIN, "backup", "[moment|probe|done]", backup, backup,
     CMD_ADMIN, DUMP_READ, OTHER, "send all items whose primary is this node")
 COMMAND(CHANGES, ADMIN, "changes", "<pool>", some_words, region,
     CMD_ADMIN | CMD_UNPADDED | CMD_ENDLESS, FOLLOW, OTHER, "turn this connection into a stream of a shared pool's changes")

@@ -3,6 +3,14 @@
 
 #include "base/key_name.h"
 #include "base/number.h"
+#include "ringctl/backup/parts.h"
+
+/* What has arrived of the structures that do not come in one ITEM. */
+struct pieces {
+	struct buffer leads;
+	struct parts parts;
+	struct buffer joined; /* the last item that was made of parts */
+};
 
 _Noreturn static void
 reject(const struct stream *s, struct slice line)
@@ -19,7 +27,13 @@ reject(const struct stream *s, struct slice line)
 static void
 fail(struct stream *s, struct slice line)
 {
-	if (slice_has_prefix(line, "SERVER_ERROR the cluster is changing"))
+	s->is_busy = slice_has_prefix(line, "SERVER_ERROR a long transaction");
+	if (s->is_busy)
+		s->why = "a long transaction or script, or eight other backups, are running";
+	else if (slice_has_prefix(line, "SERVER_ERROR no room"))
+		s->why = "the disk of the node's --data-dir is too full or too slow for the items "
+			 "that have changed during the backup";
+	else if (slice_has_prefix(line, "SERVER_ERROR the cluster is changing"))
 		s->why = "the node has lost its lease or some of its keys";
 	else if (slice_has_prefix(line, "SERVER_ERROR out of memory"))
 		s->why = "the node is out of memory";
@@ -51,15 +65,45 @@ is_expected(const struct stream *s, uint64_t digest, uint64_t node_id)
 	return digest == topology_digest(t) && node_id == topology_node(t, s->node)->id;
 }
 
+bool
+stream_probe(const struct fleet *fleet, unsigned node)
+{
+	const struct address address = fleet_address(fleet, node);
+	struct session session = {0};
+	bool has_moment = true;
+	struct slice line;
+
+	if (session_open(&session, fleet->o, &address, SLICE_LITERAL("backup probe\r\n"), &line))
+		has_moment = slice_is(line, "OK m");
+	session_close(&session);
+	return has_moment;
+}
+
+/* Releases before 0.5.0 reject the word "moment". */
+static bool
+ask(struct stream *s, struct slice *line)
+{
+	const struct address address = fleet_address(s->fleet, s->node);
+	const struct options *o = s->fleet->o;
+
+	if (s->wants_moment) {
+		if (!session_open(
+			&s->session, o, &address, SLICE_LITERAL("backup moment\r\n"), line))
+			return false;
+		if (!slice_has_prefix(*line, "CLIENT_ERROR bad command line"))
+			return true;
+	}
+	return session_open(&s->session, o, &address, SLICE_LITERAL("backup\r\n"), line);
+}
+
 void
 stream_begin(struct stream *s)
 {
-	const struct address address = fleet_address(s->fleet, s->node);
 	const struct slice name = fleet_name(s->fleet, s->node);
 	struct slice line, rest;
 	uint64_t numbers[3];
 
-	if (!session_open(&s->session, s->fleet->o, &address, SLICE_LITERAL("backup\r\n"), &line)) {
+	if (!ask(s, &line)) {
 		s->why = s->session.why;
 		if (session_was_refused(&s->session))
 			die(STATUS_REFUSED, "%.*s: %s", (int)name.len, name.ptr, s->why);
@@ -72,7 +116,12 @@ stream_begin(struct stream *s)
 		s->why = "the node has a different topology";
 	else
 		s->estimate = numbers[2];
-	s->uses_high_databases = slice_is(slice_take_until(&rest, ' '), "h");
+	while (s->why == NULL && rest.len > 0) {
+		const struct slice word = slice_take_until(&rest, ' ');
+
+		s->uses_high_databases |= slice_is(word, "h");
+		s->has_moment |= slice_is(word, "m");
+	}
 	if (s->why != NULL)
 		session_close(&s->session);
 }
@@ -144,7 +193,7 @@ read_between(struct stream *s, struct slice line, struct buffer *leads)
 	uint64_t len;
 
 	if (slice_is(line, "VOID"))
-		leads->len = 0;
+		buffer_reset(leads, LOGFILE_PAYLOAD_MAX);
 	if (slice_is(line, "VOID") || slice_is(line, "MORE"))
 		return true;
 	if (!take_numbers(&line, SLICE_LITERAL("LEAD"), &len, 1) || len > LOGFILE_VALUE_MAX)
@@ -155,20 +204,81 @@ read_between(struct stream *s, struct slice line, struct buffer *leads)
 	return true;
 }
 
+/* Makes ITEM of the parts of TREE. The first is an ITEM whose value is only the tail of its key. */
+static bool
+join_parts(struct pieces *p, uint64_t tree, struct logfile_record *item)
+{
+	struct slice rest;
+	size_t key_at;
+
+	parts_take_first(&p->parts, tree, &p->joined);
+	rest = buffer_bytes(&p->joined);
+	if (!parse_item(slice_take_until(&rest, '\r'), item) || !slice_take_prefix(&rest, "\n") ||
+	    rest.len != item->key.len + item->value.len + 2)
+		return false;
+	key_at = p->joined.len - rest.len;
+	p->joined.len -= 2;
+	if (!parts_take_object(&p->parts, tree, item->type, &p->joined))
+		return false;
+	item->key.ptr = p->joined.data + key_at;
+	item->value = buffer_bytes(&p->joined);
+	slice_advance(&item->value, key_at + item->key.len);
+	return true;
+}
+
+/* Reads what follows the PART in LINE. Returns whether that completes an ITEM. */
+static bool
+read_part(struct stream *s, struct slice line, struct pieces *p, struct logfile_record *item)
+{
+	enum parts_result result = PARTS_MALFORMED;
+	uint64_t n[4];
+
+	if (take_numbers(&line, SLICE_LITERAL("PART"), n, 4) && n[3] <= SIZE_MAX / 4) {
+		struct logfile_record part = {.value.len = (size_t)n[3]};
+
+		if (!read_bytes(s, &part))
+			return false;
+		result = parts_add(&p->parts, (struct part_place){n[0], n[1], n[2]}, part.value);
+	}
+	if (result == PARTS_MORE)
+		return false;
+	if (result == PARTS_COMPLETE && join_parts(p, n[0], item))
+		return true;
+	return session_fail(&s->session, "a part of a structure is malformed");
+}
+
+static bool
+read_item(struct stream *s, struct buffer *leads, struct logfile_record *item)
+{
+	if (!read_bytes(s, item))
+		return false;
+	if (leads->len > 0 && item->type != LOGFILE_STRING) {
+		buffer_put(leads, item->value.ptr, item->value.len);
+		item->value = buffer_bytes(leads);
+	}
+	return true;
+}
+
 /* Returns false at the end of the stream, whether that is complete or not. */
 static bool
-next_item(struct stream *s, struct logfile_record *item, struct buffer *leads)
+next_item(struct stream *s, struct logfile_record *item, struct pieces *p)
 {
 	struct slice line;
 
-	buffer_reset(leads, LOGFILE_PAYLOAD_MAX);
+	buffer_reset(&p->leads, LOGFILE_PAYLOAD_MAX);
+	buffer_reset(&p->joined, LOGFILE_PAYLOAD_MAX);
 	while (session_line(&s->session, &line)) {
 		if (parse_item(line, item)) {
-			if (read_bytes(s, item))
+			if (read_item(s, &p->leads, item))
 				return true;
-		} else if (!read_between(s, line, leads)) {
+		} else if (slice_has_prefix(line, "PART ")) {
+			if (read_part(s, line, p, item))
+				return true;
+		} else if (!read_between(s, line, &p->leads)) {
 			if (!slice_is(line, "END"))
 				fail(s, line);
+			else if (p->parts.incomplete > 0)
+				s->why = "a part of a structure is missing";
 			return false;
 		}
 	}
@@ -199,8 +309,8 @@ join_key(struct walk_item *item, size_t tail_len, struct buffer *key)
 	item->key = buffer_bytes(key);
 }
 
-static void
-visit(const struct stream *s, const struct logfile_record *record)
+void
+walk_visit_record(const struct walk *walk, unsigned lane, const struct logfile_record *record)
 {
 	const struct key_parts parts = key_name_parse(record->key);
 	struct walk_item item = {.kind = kind_of(record),
@@ -214,34 +324,40 @@ visit(const struct stream *s, const struct logfile_record *record)
 
 	if (parts.tail_len > 0)
 		join_key(&item, parts.tail_len, &key);
-	s->walk->visit(s->walk->context, s->node, &item);
+	walk->visit(walk->context, lane, &item);
 	buffer_fini(&key);
+}
+
+static bool
+is_abandoned(const struct stream *s)
+{
+	return s->is_abandoned != NULL && __atomic_load_n(s->is_abandoned, __ATOMIC_RELAXED);
 }
 
 void
 stream_copy(struct stream *s, const struct coverage *coverage, bool *has_functions)
 {
 	struct logfile_record item;
-	struct buffer leads = {0};
+	struct pieces pieces = {0};
 
-	while (next_item(s, &item, &leads)) {
-		if (leads.len > 0 && item.type != LOGFILE_STRING) {
-			buffer_put(&leads, item.value.ptr, item.value.len);
-			item.value = buffer_bytes(&leads);
-		}
+	while (!is_abandoned(s) && next_item(s, &item, &pieces)) {
 		if (item.type == LOGFILE_FUNCTIONS) {
 			if (!__atomic_exchange_n(has_functions, true, __ATOMIC_RELAXED))
-				visit(s, &item);
+				walk_visit_record(s->walk, s->node, &item);
 			continue;
 		}
 		if (!coverage_lacks(coverage, s->fleet, item.key))
 			continue;
-		if (s->fleet->topology != NULL)
+		if (s->fleet->topology != NULL && s->is_abandoned == NULL)
 			key_hashes_add(&s->hashes, item.key);
-		visit(s, &item);
+		walk_visit_record(s->walk, s->node, &item);
 	}
 	session_close(&s->session);
-	buffer_fini(&leads);
+	if (s->why != NULL && s->is_abandoned != NULL)
+		__atomic_store_n(s->is_abandoned, true, __ATOMIC_RELAXED);
+	buffer_fini(&pieces.leads);
+	buffer_fini(&pieces.joined);
+	parts_fini(&pieces.parts);
 	if (s->walk->end_lane != NULL)
 		s->walk->end_lane(s->walk->context, s->node);
 }

@@ -1,4 +1,4 @@
-/* ringctl/backup/stream.h: one node's reply to the backup command (doc/protocol.md).
+/* ringctl/backup/stream.h: one node's reply to the backup command (doc/dev/tools.md).
  *
  * A failure that another attempt may cure is left in WHY. Any other failure ends the program.
  * Streams of different nodes may run in parallel.
@@ -15,17 +15,25 @@ struct stream {
 	const struct fleet *fleet;
 	const struct walk *walk;
 	unsigned node; /* and lane */
+	bool wants_moment;
+
+	/* Atomic, and shared by streams that are of no use if one fails. NULL if they are. */
+	bool *is_abandoned;
 
 	struct session session;
 	const char *why;   /* NULL unless the stream has failed; static storage */
 	uint64_t estimate; /* of the node's items */
-	bool uses_high_databases;
+	bool uses_high_databases, has_moment;
+	bool is_busy; /* it has failed, but even a standalone server is worth another attempt */
 	struct key_hashes
 	    hashes; /* in a cluster, of the keys that were saved: see coverage_remember */
 };
 
 /* Sends the command, and checks that the node uses the fleet's topology. */
 void stream_begin(struct stream *s);
+
+/* Whether the node would fix a moment, or does not answer. */
+bool stream_probe(const struct fleet *fleet, unsigned node);
 
 /* Visits the items that COVERAGE lacks, and closes the connection. Only the stream that sets
  * *HAS_FUNCTIONS, which all share, visits the libraries of functions. */

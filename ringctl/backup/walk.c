@@ -2,6 +2,9 @@
  *
  * A round reads, in parallel, every node that is the primary of an open range in one topology. The
  * first round usually covers the whole ring. If a node fails or loses keys, further rounds follow.
+ *
+ * A round is *exact* if it covers the whole ring, and every node has fixed a moment. No other round
+ * can continue it, so after a failure the walk starts again.
  */
 #include "ringctl/backup/walk.h"
 
@@ -12,6 +15,7 @@
 
 /* Rounds that read something and yet leave ranges open. --wait limits the rounds that do not. */
 #define INTERRUPTIONS_MAX 100u
+#define RESTARTS_MAX      5u
 #define TROUBLE_MAX       512u
 
 struct walker {
@@ -20,8 +24,10 @@ struct walker {
 	struct coverage coverage;
 	struct stream streams[TOPOLOGY_NODES_MAX]; /* of the present round */
 	unsigned count;
-	unsigned interruptions;
+	unsigned interruptions, restarts;
 	bool has_begun;
+	bool is_exact, is_busy;    /* the present round; see also struct stream */
+	bool is_abandoned;         /* atomic: that round is exact, and a node has failed */
 	bool has_functions;        /* atomic: a node has sent them */
 	char trouble[TROUBLE_MAX]; /* why the last round left ranges open */
 };
@@ -41,23 +47,70 @@ copy_one(void *walker, unsigned i)
 {
 	struct walker *w = walker;
 
+	w->streams[i].is_abandoned = w->is_exact ? &w->is_abandoned : NULL;
 	if (w->streams[i].why == NULL)
 		stream_copy(&w->streams[i], &w->coverage, &w->has_functions);
 }
 
 static void
-round_begin(struct walker *w)
+list_streams(struct walker *w, bool wants_moment)
 {
-	bool needed[TOPOLOGY_NODES_MAX] = {false}, has_answer = false;
-	uint64_t estimate = 0;
+	bool needed[TOPOLOGY_NODES_MAX] = {false};
 
 	coverage_needs(&w->coverage, w->fleet, needed);
 	w->count = 0;
 	for (unsigned node = 0; node < fleet_count(w->fleet); node++)
 		if (needed[node])
-			w->streams[w->count++] =
-			    (struct stream){.fleet = w->fleet, .walk = w->walk, .node = node};
+			w->streams[w->count++] = (struct stream){.fleet = w->fleet,
+			    .walk = w->walk,
+			    .node = node,
+			    .wants_moment = wants_moment};
+}
+
+static struct walk_moments
+count_moments(const struct walker *w)
+{
+	struct walk_moments moments = {.primaries = w->count};
+
+	for (unsigned i = 0; i < w->count; i++)
+		moments.fixed += w->streams[i].has_moment;
+	return moments;
+}
+
+/* Asks the nodes for their items. Returns whether their replies are to be read. */
+static bool
+round_ask(struct walker *w)
+{
+	const struct walk *walk = w->walk;
+	const bool wants_moments = walk->moments != NULL && !w->has_begun;
+	bool is_good = true;
+
+	list_streams(w, wants_moments);
+	if (wants_moments && walk->prepare != NULL)
+		walk->prepare(walk->context);
 	in_parallel(w->count, begin_one, w);
+	if (walk->moments != NULL)
+		walk->moments->fixed = 0;
+	if (!wants_moments)
+		return true;
+	*walk->moments = count_moments(w);
+	if (walk->fixed != NULL && !walk->fixed(walk->context)) {
+		(void)snprintf(w->trouble, sizeof(w->trouble), "the writes have not paused");
+		is_good = false;
+		w->is_busy = true;
+	}
+	for (unsigned i = 0; i < w->count; i++)
+		is_good &= w->streams[i].why == NULL;
+	w->is_exact = is_good && w->count > 0 && walk->moments->fixed == w->count;
+	return is_good;
+}
+
+static void
+round_begin(struct walker *w)
+{
+	bool has_answer = false;
+	uint64_t estimate = 0;
+
 	for (unsigned i = 0; i < w->count; i++) {
 		if (w->streams[i].uses_high_databases && !w->has_begun &&
 		    w->walk->uses_high_databases != NULL)
@@ -72,24 +125,41 @@ round_begin(struct walker *w)
 
 /* Returns whether the round has read an item or closed a range. */
 static bool
-round_end(struct walker *w)
+round_read(struct walker *w)
 {
 	bool finished[TOPOLOGY_NODES_MAX] = {false}, gained = false;
 
-	(void)snprintf(w->trouble, sizeof(w->trouble), "some keys have no primary");
-	for (unsigned i = 0; i < w->count; i++) {
-		struct stream *s = &w->streams[i];
-		const struct slice name = fleet_name(w->fleet, s->node);
-
+	round_begin(w);
+	in_parallel(w->count, copy_one, w);
+	if (w->is_abandoned)
+		return true;
+	for (const struct stream *s = w->streams; s < w->streams + w->count; s++) {
 		finished[s->node] = s->why == NULL;
 		gained |= s->why == NULL || coverage_remember(&w->coverage, &s->hashes) > 0;
+	}
+	coverage_close(&w->coverage, w->fleet, finished);
+	return gained;
+}
+
+/* The result is that of round_read. */
+static bool
+round_run(struct walker *w)
+{
+	bool gained;
+
+	w->is_exact = w->is_busy = w->is_abandoned = false;
+	(void)snprintf(w->trouble, sizeof(w->trouble), "some keys have no primary");
+	gained = round_ask(w) && round_read(w);
+	for (struct stream *s = w->streams; s < w->streams + w->count; s++) {
+		const struct slice name = fleet_name(w->fleet, s->node);
+
 		if (s->why != NULL) {
 			(void)snprintf(w->trouble, sizeof(w->trouble), "%.*s: %s", (int)name.len,
 			    name.ptr, s->why);
+			w->is_busy = s->is_busy;
 		}
 		stream_fini(s);
 	}
-	coverage_close(&w->coverage, w->fleet, finished);
 	return gained;
 }
 
@@ -102,24 +172,36 @@ give_up(const struct walker *w, const char *advice)
 }
 
 static void
+start_again(struct walker *w)
+{
+	if (++w->restarts > RESTARTS_MAX)
+		give_up(w, ". Check the cluster with ringctl status");
+	if (w->walk->restart == NULL || !w->walk->restart(w->walk->context))
+		give_up(w, ". The rest would be from another point in time, so repeat the command");
+	coverage_fini(&w->coverage);
+	coverage_init(&w->coverage);
+	w->has_begun = w->has_functions = false;
+}
+
+static void
 cover_ring(struct walker *w)
 {
 	const uint64_t patience = 1000 * (uint64_t)w->fleet->o->wait;
 	uint64_t deadline = 0;
 
 	for (;;) {
-		bool gained;
+		const bool gained = round_run(w);
 
-		round_begin(w);
-		in_parallel(w->count, copy_one, w);
-		gained = round_end(w);
 		if (coverage_is_complete(&w->coverage))
 			return;
 		/* A standalone server that comes back may be empty. */
-		if (w->fleet->topology == NULL)
+		if (w->fleet->topology == NULL && !w->is_busy)
 			give_up(w, "");
+		if (w->is_exact)
+			start_again(w);
 		if (gained || deadline == 0) {
-			progress_note("%s; continuing with the missing keys", w->trouble);
+			progress_note("%s; %s", w->trouble,
+			    w->has_begun ? "continuing with the missing keys" : "starting again");
 			deadline = monotonic_ms() + patience;
 			w->interruptions++;
 		}
@@ -143,4 +225,28 @@ walk_cluster(struct fleet *fleet, const struct walk *walk)
 	coverage_fini(&w->coverage);
 	free(w);
 	return interruptions;
+}
+
+static void
+probe_one(void *walker, unsigned i)
+{
+	struct walker *w = walker;
+
+	w->streams[i].has_moment = stream_probe(w->fleet, w->streams[i].node);
+}
+
+struct walk_moments
+walk_probe(struct fleet *fleet)
+{
+	struct walker *w = allocated(calloc(1, sizeof(*w)));
+	struct walk_moments moments;
+
+	w->fleet = fleet;
+	coverage_init(&w->coverage);
+	list_streams(w, true);
+	in_parallel(w->count, probe_one, w);
+	moments = count_moments(w);
+	coverage_fini(&w->coverage);
+	free(w);
+	return moments;
 }

@@ -47,10 +47,10 @@ struct walk {
 	struct walk_moments *moments;
 
 	/* With MOMENTS: called before the primaries are asked, and when all have answered or failed.
-	 * Later writes do not reach the items of those that have fixed a moment. If one has failed,
-	 * both are called again. Either may be NULL. */
+	 * Later writes do not reach the items of those that have fixed a moment. If one has failed, or
+	 * FIXED returns false, both are called again. Either may be NULL. */
 	void (*prepare)(void *context);
-	void (*fixed)(void *context);
+	bool (*fixed)(void *context);
 
 	/* A primary has failed midway, and its moment is lost. Discards all items so far; the walk
 	 * then starts again with PREPARE and BEGIN. If this is NULL or returns false, the walk dies. */
@@ -76,6 +76,9 @@ struct walk {
 /* Walks the cluster of FLEET, which it refreshes if necessary. Dies if some keys cannot be read
  * within --wait. Returns how often it had to continue at other nodes. The caller shows the progress. */
 unsigned walk_cluster(struct fleet *fleet, const struct walk *walk);
+
+/* Passes RECORD to the visitor of WALK, as if a node had sent it. */
+void walk_visit_record(const struct walk *walk, unsigned lane, const struct logfile_record *record);
 
 /* What a walk with MOMENTS would report now. A primary that does not answer counts as fixed. */
 struct walk_moments walk_probe(struct fleet *fleet);

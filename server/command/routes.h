@@ -40,6 +40,11 @@ struct share_ops {
 	/* Whether KEY is in SHARE, which is intact, and its item may be read. For store visitors. */
 	bool (*has)(const struct worker *w, const struct key_share *share,
 	    const struct store_key *key, const struct store_view *view);
+
+	/* Whether the node may have items that must not be read. If not, OWNS can replace HAS for all
+	 * present items, on any thread. */
+	bool (*has_stale)(const struct worker *w);
+	bool (*owns)(const struct key_share *share, const struct store_key *key);
 };
 
 /* All that decides which keys this node executes commands for. */

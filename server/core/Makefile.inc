@@ -3,6 +3,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/accept.c server/core/accept.h \
 	server/core/address.c server/core/address.h \
 	server/core/alarm.c server/core/alarm.h \
+	server/core/barrier.c server/core/barrier.h \
 	server/core/clock.c server/core/clock.h \
 	server/core/commit.c server/core/commit.h \
 	server/core/compat.h \

@@ -284,6 +284,11 @@ struct server {
 
 	struct client_pause *pause; /* exec: see server/exec/pause.h */
 
+	struct { /* atomic: see barrier.c */
+		uint64_t state;
+		uint32_t drains;
+	} barrier;
+
 	struct commit_stats commits;
 	struct client_tracking_stats client_tracking;
 

@@ -144,6 +144,10 @@ struct worker {
 	struct latencies *latencies;
 	struct health_pulse pulse;
 	struct busy busy;
+	struct {                    /* see barrier.h */
+		uint32_t half_done; /* atomic */
+		bool has_delayed;
+	} barrier;
 	uint32_t unfinished; /* atomic: transactions that have begun to write */
 	bool input_starved;  /* atomic: a connection waits for the budget of input_budget.h */
 	bool input_due;      /* atomic: it is to look for stalled connections, see there */

@@ -3,7 +3,7 @@ server_exec_libexec_a_SOURCES = \
 	server/exec/admin.c \
 	server/exec/arithmetic.c \
 	server/exec/backup_pause.c server/exec/backup_pause.h \
-	server/exec/backup.c \
+	server/exec/backup.c server/exec/backup.h \
 	server/exec/batch.c \
 	server/exec/binary.c \
 	server/exec/classic.c \
@@ -16,6 +16,9 @@ server_exec_libexec_a_SOURCES = \
 	server/exec/impl.h \
 	server/exec/login.c \
 	server/exec/meta.c \
+	server/exec/moment/copier.c server/exec/moment/copier.h \
+	server/exec/moment/reply.c \
+	server/exec/moment/spill.c server/exec/moment/spill.h \
 	server/exec/multiget.c \
 	server/exec/pause.c server/exec/pause.h \
 	server/exec/read_loop.h \
@@ -31,4 +34,4 @@ server_exec_libexec_a_SOURCES = \
 	server/exec/uploads.c server/exec/uploads.h \
 	server/exec/value.h \
 	server/exec/watch.c server/exec/watch.h
-EXTRA_DIST += server/exec/README.md
+EXTRA_DIST += server/exec/README.md server/exec/moment/README.md

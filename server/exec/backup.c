@@ -1,12 +1,14 @@
-/* server/exec/backup.c: the backup command. doc/protocol.md describes the reply.
+/* server/exec/backup.c: the backup command. doc/dev/tools.md describes the reply.
+ * moment/ has the form with a moment, and this file the one without.
  *
  * The reply is a report: the store is scanned a few buckets at a time, as fast as the client reads.
  * The scan counts no hit and changes no item. Large values are sent from the store without a copy.
  * A visitor cannot open a structure, so it defers the key, which is exported before the next step.
  */
+#include "server/exec/backup.h"
+
 #include <stdlib.h>
 
-#include "base/number.h"
 #include "cluster/logfile.h"
 #include "items/scan.h"
 #include "server/command/outcome.h"
@@ -18,8 +20,7 @@
 
 #define PIECE_STEPS     64u /* steps of the scan in one piece of the report */
 #define HEARTBEAT_STEPS 16384u
-#define HEAD_MAX        (16 + 6 * (1 + NUMBER_U64_MAX_LEN)) /* a line with six numbers */
-#define PIECE_EFFORT    30000u                              /* for structures */
+#define PIECE_EFFORT    30000u /* for structures */
 #define LEAD_BYTES      ((size_t)64 << 10)
 
 struct backup {
@@ -28,8 +29,7 @@ struct backup {
 	struct item_scan scan;
 	const struct share_ops *ops; /* NULL on a standalone server */
 	struct key_share *share;
-	int64_t wall_zero; /* Unix time at which the store's clock was 0 */
-	int64_t epoch_ms;  /* the same in milliseconds */
+	struct backup_clock clock;
 
 	struct object_export object;
 	bool is_exporting, has_leads;
@@ -44,13 +44,19 @@ put_number(char *p, uint64_t number)
 	return number_format_u64(p, number);
 }
 
-/* Writes the line of an item, and its key. */
-static char *
-put_head(char *p, const struct backup *b, const struct item_record *item)
+struct backup_clock
+backup_clock_of(const struct worker *w)
+{
+	return (struct backup_clock){
+	    load_relaxed(&w->server->clock->wall_zero), clock_epoch_ms(w->server->clock)};
+}
+
+char *
+backup_put_head(char *p, const struct backup_clock *clock, const struct item_record *item)
 {
 	p = put_number(reply_slice(p, SLICE_LITERAL("ITEM")), item->key->len);
 	p = put_number(p, item->flags);
-	p = put_number(p, item->exptime == 0 ? 0 : (uint64_t)(b->wall_zero + item->exptime));
+	p = put_number(p, item->exptime == 0 ? 0 : (uint64_t)(clock->wall_zero + item->exptime));
 	p = put_number(p, item->value.len);
 	if (item->marks & STORE_TAGGED)
 		p = reply_slice(p, SLICE_LITERAL(" b"));
@@ -61,23 +67,23 @@ put_head(char *p, const struct backup *b, const struct item_record *item)
 		p = number_format_u64(reply_slice(p, SLICE_LITERAL(" t")), item->type);
 	if (item->ms != 0)
 		p = number_format_u64(reply_slice(p, SLICE_LITERAL(" p")),
-		    (uint64_t)b->epoch_ms + item_record_expiry(item));
+		    (uint64_t)clock->epoch_ms + item_record_expiry(item));
 	return reply_slice(reply_line_end(p), slice_of(item->key->data, item->key->len));
 }
 
-static void
-send_item(const struct backup *b, const struct item_record *item)
+void
+backup_send_item(struct conn *c, const struct backup_clock *clock, const struct item_record *item)
 {
-	struct conn *c = b->conn;
 	struct worker *w = c->worker;
 	const char *value = item_record_value(item);
 	const bool is_large = value == NULL && item->value.len > 0;
 	const size_t copied = is_large ? 0 : item->value.len;
 	char *p;
 
-	if ((p = outq_reserve(&c->out, &w->source, HEAD_MAX + item->key->len + copied + 2)) == NULL)
+	if ((p = outq_reserve(
+		 &c->out, &w->source, BACKUP_LINE_MAX + item->key->len + copied + 2)) == NULL)
 		return;
-	p = put_head(p, b, item);
+	p = backup_put_head(p, clock, item);
 	if (is_large) {
 		outq_commit(&c->out, p);
 		outq_pin(&c->out, &w->source, store_view_pin(item->view), item->size);
@@ -97,21 +103,21 @@ visit(void *context, const struct store_key *key, const struct store_view *view)
 	    (b->ops != NULL && !b->ops->has(b->conn->worker, b->share, key, view)))
 		return false;
 	if (item.kind == ITEM_STRING)
-		send_item(b, &item);
+		backup_send_item(b->conn, &b->clock, &item);
 	return item.kind != ITEM_STRING;
 }
 
 /* ---------------------------------------------------------------- structures */
 
-static void
-send_lead(struct backup *b, struct slice bytes)
+void
+backup_send_lead(struct conn *c, struct slice bytes)
 {
-	char line[HEAD_MAX], *p = put_number(reply_slice(line, SLICE_LITERAL("LEAD")), bytes.len);
+	char line[BACKUP_LINE_MAX],
+	    *p = put_number(reply_slice(line, SLICE_LITERAL("LEAD")), bytes.len);
 
-	exec_reply(b->conn, slice_of(line, (size_t)(reply_line_end(p) - line)));
-	exec_reply(b->conn, bytes);
-	exec_reply(b->conn, SLICE_LITERAL("\r\n"));
-	b->has_leads = true;
+	exec_reply(c, slice_of(line, (size_t)(reply_line_end(p) - line)));
+	exec_reply(c, bytes);
+	exec_reply(c, SLICE_LITERAL("\r\n"));
 }
 
 static void
@@ -133,10 +139,11 @@ send_exported(struct backup *b)
 	ASSERT(b->is_exporting && b->sent <= e->bytes.len);
 	if (e->state == EXPORT_COMPLETE && left <= STRUCTURE_PACKED_BYTES) {
 		e->item.value = slice_of(bytes, len);
-		send_item(b, &e->item);
+		backup_send_item(b->conn, &b->clock, &e->item);
 		b->is_exporting = b->has_leads = false;
 	} else {
-		send_lead(b, slice_of(bytes, len));
+		backup_send_lead(b->conn, slice_of(bytes, len));
+		b->has_leads = true;
 	}
 	b->sent += len;
 	if (len == left)
@@ -242,9 +249,9 @@ backup_free(struct conn_report *report)
 }
 
 static void
-reply_first_line(struct conn *c, uint64_t digest, uint64_t node_id)
+reply_first_line(struct conn *c, uint64_t digest, uint64_t node_id, bool has_moment)
 {
-	char line[HEAD_MAX], *p = reply_slice(line, SLICE_LITERAL("OK"));
+	char line[BACKUP_LINE_MAX], *p = reply_slice(line, SLICE_LITERAL("OK"));
 	struct store_stats stats;
 
 	store_stats(c->worker->store, &stats);
@@ -252,6 +259,8 @@ reply_first_line(struct conn *c, uint64_t digest, uint64_t node_id)
 	p = put_number(p, stats.items > stats.copies ? stats.items - stats.copies : 0);
 	if (store_uses_high_databases(c->worker->store))
 		p = reply_slice(p, SLICE_LITERAL(" h"));
+	if (has_moment)
+		p = reply_slice(p, SLICE_LITERAL(" m"));
 	exec_reply(c, slice_of(line, (size_t)(reply_line_end(p) - line)));
 }
 
@@ -261,7 +270,7 @@ send_functions(struct conn *c)
 {
 	const struct object_ops *objects = c->worker->server->objects;
 	struct buffer payload = {0};
-	char line[HEAD_MAX], *p = reply_slice(line, SLICE_LITERAL("ITEM 9 0 0"));
+	char line[BACKUP_LINE_MAX], *p = reply_slice(line, SLICE_LITERAL("ITEM 9 0 0"));
 
 	if (objects != NULL)
 		objects->dump_functions(c->worker, &payload);
@@ -275,6 +284,13 @@ send_functions(struct conn *c)
 		exec_reply(c, SLICE_LITERAL("\r\n"));
 	}
 	buffer_fini(&payload);
+}
+
+void
+backup_send_start(struct conn *c, uint64_t digest, uint64_t node_id, bool has_moment)
+{
+	reply_first_line(c, digest, node_id, has_moment);
+	send_functions(c);
 }
 
 /* Returns false if memory is out. */
@@ -291,16 +307,14 @@ backup_begin(struct conn *c)
 	    .report = {.more = backup_more, .free = backup_free},
 	    .conn = c,
 	    .ops = w->cluster != NULL ? command_routes(w)->share : NULL,
-	    .wall_zero = load_relaxed(&w->server->clock->wall_zero),
-	    .epoch_ms = clock_epoch_ms(w->server->clock),
+	    .clock = backup_clock_of(w),
 	};
 	if (b->ops != NULL && (b->share = b->ops->take(w, &digest, &node_id)) == NULL) {
 		free(b);
 		return false;
 	}
 	item_scan_begin(&b->scan, w->store, &backup_ops, b);
-	reply_first_line(c, digest, node_id);
-	send_functions(c);
+	backup_send_start(c, digest, node_id, false);
 	report_begin(c, &b->report);
 	return true;
 }
@@ -309,13 +323,17 @@ void
 exec_backup(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
 	struct server *server = c->worker->server;
+	const int64_t form = cmd->admin.numbers[0];
+	const bool has_moment = form != BACKUP_FORM_PLAIN && server->journal != NULL;
 
 	if (!load_relaxed(&server->settings->dump_enabled)) {
 		exec_reply(c, REPLY_BACKUP_OFF);
-	} else if (cmd->admin.numbers[0] != 0) {
+	} else if (form == BACKUP_FORM_DONE) {
 		store_relaxed(&server->last_backup, (uint64_t)clock_wall(server->clock));
 		exec_reply(c, REPLY_OK);
-	} else if (!backup_begin(c)) {
+	} else if (form == BACKUP_FORM_PROBE) {
+		exec_reply(c, has_moment ? SLICE_LITERAL("OK m\r\n") : REPLY_OK);
+	} else if (has_moment ? !backup_begin_moment(c) : !backup_begin(c)) {
 		exec_reply(c, REPLY_NO_MEMORY_OTHER);
 	}
 }

@@ -13,6 +13,7 @@
 #include "server/command/delivery.h"
 #include "server/command/fetch.h"
 #include "server/command/hold.h"
+#include "server/core/barrier.h"
 #include "server/core/errand.h"
 #include "server/core/input_budget.h"
 #include "server/core/logins.h"
@@ -40,6 +41,9 @@
 static void
 woken(struct worker *w)
 {
+	barrier_follow(w);
+	if (barrier_take_resume(w))
+		await_end_delays(w);
 	watch_wake(w);
 	uploads_wake(w);
 	pause_wake(w);

@@ -6,6 +6,7 @@
 
 #include "items/group.h"
 #include "server/command/await.h"
+#include "server/core/barrier.h"
 #include "server/core/durable.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
@@ -34,6 +35,7 @@ struct locked {
 	struct frame frame;
 	size_t size;
 	struct conn *conn; /* see locked_take_over */
+	bool is_half_done; /* it counts for server/core/barrier.h */
 	uint64_t position; /* of the replication backlog before the request ran */
 	unsigned unserved; /* a held reply also waits for so many LOCKS behind the first, in turn */
 	bool has_written;
@@ -120,6 +122,8 @@ locked_free(struct locked *r)
 	TAILQ_REMOVE(&link_worker(r->link)->cluster->forward->locked, r, by_heartbeat);
 	LIST_REMOVE(r, entry);
 	answerer_of(r->link)->locked_bytes -= r->size;
+	if (r->is_half_done)
+		barrier_count_half_done(link_worker(r->link), false);
 	if (r->conn != NULL)
 		conn_free(&r->conn);
 	key_wait_end(&r->wait);
@@ -138,7 +142,12 @@ take_conn(struct locked *r, struct conn *v)
 void
 locked_take_over(struct link *l, struct conn *v)
 {
-	take_conn(answerer_of(l)->granted, v);
+	struct locked *r = answerer_of(l)->granted;
+
+	take_conn(r, v);
+	r->is_half_done = !r->wait.claim.only_reads;
+	if (r->is_half_done)
+		barrier_count_half_done(link_worker(l), true);
 }
 
 static bool

@@ -13,6 +13,7 @@
 #include "server/link/cluster.h"
 
 struct key_share {
+	const struct cluster *cluster;
 	struct topology *topology; /* a copy of the topology that defines the share */
 	uint64_t present, next;    /* digests of topologies that take none of its keys */
 };
@@ -29,6 +30,7 @@ share_take(struct worker *w, uint64_t *digest, uint64_t *node_id)
 		return NULL;
 	}
 	*digest = share->present = share->next = topology_digest(now);
+	share->cluster = w->cluster->cluster;
 	*node_id = w->cluster->cluster->node_id;
 	return share;
 }
@@ -82,9 +84,26 @@ share_has(const struct worker *w, const struct key_share *share, const struct st
 	    !stale_ownership_covers(cw->stale, point, store_view_seqno(view));
 }
 
+static bool
+share_has_stale(const struct worker *w)
+{
+	const struct cluster_worker *cw = w->cluster;
+
+	return stale_ownership_affects(cw->stale, cw->topology, cw->cluster->node_id);
+}
+
+static bool
+share_owns(const struct key_share *share, const struct store_key *key)
+{
+	return cluster_owns(share->cluster, share->topology,
+	    topology_point(share->topology, slice_of(key->data, key->len)));
+}
+
 const struct share_ops forward_share_ops = {
     .take = share_take,
     .free = share_free,
     .is_intact = share_is_intact,
     .has = share_has,
+    .has_stale = share_has_stale,
+    .owns = share_owns,
 };

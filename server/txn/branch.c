@@ -68,6 +68,7 @@ branch_unlock(struct branch *b)
 	fetch_cancel(b->worker, &b->fetch);
 	write_waiter_cancel(&b->secured);
 	change_group_end(&b->group);
+	branch_set_half_done(b, false);
 	key_wait_end(&b->further);
 	while (b->growths != NULL) {
 		struct growth *g = b->growths;
@@ -299,6 +300,7 @@ run_slice(struct branch *b)
 	size_t bytes = 0;
 
 	b->has_run = true;
+	branch_set_half_done(b, b->writes);
 	write_reserve_access = RESERVE_ACCESS_PART;
 	store_clock_hold(b->now_ms);
 	(void)worker_clock_ms(w);
@@ -337,6 +339,7 @@ branch_step(struct branch *b, txn_step_function *execute, const void *context, s
 	b->ops->running(b);
 	outer = store_claim_enter(w->store, &b->wait.claim);
 	group = change_group_enter(&b->group);
+	branch_set_half_done(b, b->writes);
 	store_clock_hold(w->now_ms = b->now_ms);
 	b->conn->slicing = SLICING_LOCKED;
 	execute(b->conn, context);

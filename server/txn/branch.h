@@ -64,6 +64,7 @@ enum {
 
 enum verdict {
 #define VERDICT(symbol, ...) VERDICT_##symbol,
+#include "server/core/barrier.h"
 #include "server/txn/tbl/verdicts.h"
 #undef VERDICT
 	VERDICTS
@@ -149,6 +150,7 @@ struct branch {
 	size_t served, lock_count; /* while it lingers: its place in its former locks */
 	unsigned asked;
 	bool is_open;      /* it counts in server.open_branches */
+	bool is_half_done; /* it counts for server/core/barrier.h */
 	bool is_gated;     /* earlier keys than WANTED have passed the gate */
 	bool has_run;      /* it has executed a step of the present message */
 	bool has_begun;    /* branch_step has left a step for the next message to finish */
@@ -158,6 +160,15 @@ struct branch {
 	bool has_lapsed;   /* see must_finish */
 	bool lost_reply;   /* memory was out */
 };
+
+static inline void
+branch_set_half_done(struct branch *b, bool is_half_done)
+{
+	if (is_half_done == b->is_half_done)
+		return;
+	b->is_half_done = is_half_done;
+	barrier_count_half_done(b->worker, is_half_done);
+}
 
 /* Long replies are added to SHARE. */
 void branch_init(

@@ -10,6 +10,7 @@
 #include <sys/param.h>
 
 #include "server/command/gate.h"
+#include "server/core/barrier.h"
 #include "server/core/compat.h"
 #include "server/forward/route.h"
 #include "server/forward/sync.h"
@@ -234,7 +235,7 @@ txn_lock_at_once(struct txn *t)
 	unsigned uses = 0;
 	struct part *p;
 
-	if (!is_plain(t))
+	if (!is_plain(t) || barrier_delays(w))
 		return false;
 	for (size_t i = 0; i < txn_key_count(t); i++)
 		uses |= txn_key_at(t, i)->use;

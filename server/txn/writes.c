@@ -1,5 +1,6 @@
 /* server/txn/writes.c: what a branch does for the keys that it may write, before and after its steps. */
 #include "server/command/gate.h"
+#include "server/core/barrier.h"
 #include "server/core/compat.h"
 #include "server/core/protocol.h"
 #include "server/link/cluster.h"
@@ -18,7 +19,13 @@ branch_is_delayed(const struct branch *b, struct key_wait *wait)
 {
 	struct branch_key k;
 
-	if (!b->writes || b->is_gated || b->state != BRANCH_WAITING || !b->worker->gates_writes)
+	if (!b->writes || b->is_gated || b->state != BRANCH_WAITING)
+		return false;
+	if (barrier_delays(b->worker)) {
+		key_wait_delay(wait);
+		return true;
+	}
+	if (!b->worker->gates_writes)
 		return false;
 	for (struct slice keys = b->wanted; branch_take_key(b, &keys, &k);)
 		if ((k.use & USE_WRITES) && gate_delays(b->worker, change_of(b), &k.key)) {

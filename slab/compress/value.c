@@ -1,5 +1,8 @@
 /* slab/compress/value.c: see value.h. */
 #include "slab/compress/value.h"
+
+#include <stdlib.h>
+
 #include "slab/compress/dictionary.h"
 #include "slab/compress/frame.h"
 #include "slab/compress/hooks.h"
@@ -82,6 +85,21 @@ compressed_plain(const struct store *st, struct item *it, size_t n)
 		d->serial = dictionary->serial;
 	}
 	return d->plain;
+}
+
+struct decoder *
+compressed_decode_apart(const struct store *st, struct item *it)
+{
+	const struct slice stored = slice_of(item_value(it), it->vlen);
+	struct decoder *d = malloc(sizeof(*d));
+
+	if (d == NULL)
+		return NULL;
+	memcpy(d->contexts, decoder_mine()->contexts, sizeof(d->contexts));
+	decoder_fill(d, stored, key_name_tail_len(slice_of(it->data, it->nkey)));
+	frame_decompress(
+	    d, dictionary_at(st, compressed_dictionary(stored.ptr)), compressed_size(stored.ptr));
+	return d;
 }
 
 const char *

@@ -50,6 +50,10 @@ bool compressed_read(
 /* Returns at least the first N bytes of the plain value of IT. The caller holds the stripe. */
 const char *compressed_plain(const struct store *st, struct item *it, size_t n);
 
+/* Returns a decoder from malloc with the plain value of IT, and leaves the thread's own as it is.
+ * NULL if memory is out. The caller holds the stripe. */
+struct decoder *compressed_decode_apart(const struct store *st, struct item *it);
+
 /* Counts that IT enters the index, or leaves it. The caller holds the stripe. To enter, the
  * dictionary must have another hold, unless the store is being loaded. */
 void compressed_link(const struct store *st, struct item *it);

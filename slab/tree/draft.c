@@ -8,6 +8,7 @@
 #include "slab/compact.h"
 #include "slab/flush.h"
 #include "slab/index.h"
+#include "slab/moment/hooks.h"
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/tree/state.h"
@@ -150,6 +151,8 @@ structure_draft_take(struct structure *draft, const struct store_key *key, uint6
 	taken = entry.found && entry.view.version == seqno &&
 	    (is_copied || item_is_tree(entry.view.item));
 	if (taken && !is_copied) {
+		if (store_has_moments(draft->store))
+			moments_before_removal(draft->store, key);
 		state_begin_tree(draft, item_tree(entry.view.item));
 		tree_give(draft, draft->spare_item);
 		store_relaxed(&item_tree(entry.view.item)->root, 0u);

@@ -3,6 +3,7 @@
  * An edit is encoded first, and then made from those bytes. So its arguments may point into the
  * structure, and observers get exactly what was done.
  */
+#include "slab/moment/hooks.h"
 #include "slab/pending.h"
 #include "slab/tree/state.h"
 
@@ -251,6 +252,13 @@ structure_unpack(struct structure *s)
 
 /* ---------------------------------------------------------------- editing */
 
+static inline void
+announce_edit(const struct structure *s, uint32_t rank, uint32_t removed, uint32_t added)
+{
+	if (store_has_moments(s->store))
+		moments_before_edit(s, rank, removed, added);
+}
+
 static bool
 accepts(struct structure *s, size_t bytes)
 {
@@ -279,10 +287,12 @@ structure_insert(
 		return;
 	end = entry_put_head(entry, (uint32_t)key_len, (uint32_t)value.len);
 	end = put_bytes(put_bytes(put_bytes(end, prefix), key), value);
-	if (s->form == FORM_PLAIN)
+	if (s->form == FORM_PLAIN) {
 		packed_splice(&s->state->packed, rank, 0, slice_of(entry, (size_t)(end - entry)));
-	else if (structure_has_nodes(s) || !form_insert(s, rank, entry))
+	} else if (structure_has_nodes(s) || !form_insert(s, rank, entry)) {
+		announce_edit(s, rank, 0, 1);
 		tree_insert(&s->state->tree, rank, entry);
+	}
 	edit_end(s, end);
 }
 
@@ -344,6 +354,7 @@ set_value(struct structure *s, uint32_t rank, struct slice value)
 	if ((value = begin_value(s, rank, value, len)).ptr == NULL)
 		return;
 	end = edits->data + (value.ptr + value.len - edits->data);
+	announce_edit(s, rank, 0, 0);
 	if ((s->form != FORM_DENSE || !form_set_value(s, rank, value)) &&
 	    !(s->is_tree ? tree_overwrite(&s->state->tree, rank, value)
 			 : packed_overwrite(&s->state->packed, rank, value)))
@@ -368,9 +379,11 @@ structure_remove(struct structure *s, uint32_t rank, uint32_t n)
 	ASSERT(n <= s->count - rank);
 	structure_spend(s, (uint64_t)n * EFFORT_ENTRY);
 	s->state->removed = n;
-	if (s->form == FORM_PLAIN)
+	if (s->form == FORM_PLAIN) {
 		packed_splice(&s->state->packed, rank, n, SLICE_LITERAL(""));
-	else if (structure_has_nodes(s) || !form_remove(s, rank, n))
+	} else if (structure_has_nodes(s) || !form_remove(s, rank, n)) {
+		announce_edit(s, rank, n, 0);
 		tree_remove(&s->state->tree, rank, n);
+	}
 	edit_end(s, varint_put(to, n));
 }

@@ -147,7 +147,7 @@ open_unlocked(struct structure *s)
 	return false;
 }
 
-static inline enum structure_result
+static ALWAYS_INLINE enum structure_result
 open_item(struct structure *s, const struct store_view *view)
 {
 	const size_t tail_len = key_name_tail_len(slice_of(s->key->data, s->key->len));
@@ -305,6 +305,32 @@ structure_close(struct structure *s)
 }
 
 /* ---------------------------------------------------------------- views */
+
+struct structure *
+view_reader_init(struct view_reader *r, struct store *st, const struct store_key *key,
+    const struct store_view *view, const struct tree_head *head)
+{
+	struct structure *s = &r->structure;
+	struct tree *t = &r->state.tree;
+
+	ASSERT(view->locked && view->type != STORE_STRING);
+	*s = (struct structure){.store = st, .key = key};
+	*t = (struct tree){0};
+	r->state.edits = (struct buffer){0};
+	r->state.dense.window = NULL;
+	state_begin(s, &r->state);
+	take_view(s, view);
+	if (!item_is_large(view->item))
+		return open_item(s, view) == STRUCTURE_OK ? s : NULL;
+	state_begin_tree(s, head != NULL ? head : item_tree(view->item));
+	return scratch_reserve_entry(t, t->head.longest) ? s : NULL;
+}
+
+void
+view_reader_fini(struct view_reader *r)
+{
+	state_trim(&r->state, 0);
+}
 
 bool
 structure_view_is_tree(const struct store_view *view)

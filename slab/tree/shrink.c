@@ -4,6 +4,7 @@
 #include "slab/compact.h"
 #include "slab/expire.h"
 #include "slab/index.h"
+#include "slab/moment/hooks.h"
 #include "slab/queue.h"
 #include "slab/read.h"
 #include "slab/release.h"
@@ -86,6 +87,8 @@ store_dense(struct shrinking *g, struct slot slot)
 		compact_expect(st, g->view->ref);
 		return 0;
 	}
+	if (store_has_moments(st))
+		moments_before_removal(st, s->key);
 	if (s->tail.len > 0)
 		store_view_read(st, g->view, 0, value, s->tail.len);
 	dense_store(&g->state.dense, value + s->tail.len);

@@ -75,6 +75,18 @@ void state_trim(struct structure_state *state, size_t kept);
 /* Frees the calling thread's buffers. */
 void state_leave_thread(void);
 
+/* Reads the structure in a view under its stripe's lock, while the thread may have another one open. */
+struct view_reader {
+	struct structure structure;
+	struct structure_state state;
+};
+
+/* HEAD is NULL, or the present state of a tree that is being edited. NULL if memory is out; call
+ * view_reader_fini in any case. */
+struct structure *view_reader_init(struct view_reader *r, struct store *st,
+    const struct store_key *key, const struct store_view *view, const struct tree_head *head);
+void view_reader_fini(struct view_reader *r);
+
 /* Makes S a tree with the same entries, unless it is one (edit.c). */
 void structure_grow(struct structure *s);
 

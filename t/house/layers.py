@@ -29,7 +29,8 @@ FACES = {
     "slab": {f"slab/{name}.h"
              for name in ("store", "flush", "look", "database_scan", "item_limit", "sharing", "structure", "structure_skip", "quota", "quota/quota_table",
                           "compress/compressor", "headroom/memory_ceiling", "headroom/overdraft", "headroom/write_reserve",
-                          "locks/holds", "locks/keylock", "locks/loan", "sampling/census", "strings/string_edit", "strings/string_move")},
+                          "locks/holds", "locks/keylock", "locks/loan", "moment/moment",
+                          "sampling/census", "strings/string_edit", "strings/string_move")},
     "replicate": {f"server/replicate/{name}.h"
                   for name in ("admission", "attach", "custody", "handover", "notes", "position_table", "prefetch", "refill", "replicate", "shortfall",
                                "prospect", "reserve", "restate", "wait", "wait_disk", "wait_failback", "waiver", "wins", "written_pools")},
@@ -37,6 +38,7 @@ FACES = {
 FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
 # Only the server's own code can replay a journal, encode its structures, and read a HyperLogLog.
 BORROWED = {"ringctl/backup/journal_source.c": {"items/record.h", "items/scan.h", "server/journal/aside.h", "server/resp/types/object/object.h"},
+            "ringctl/backup/parts.c": {"server/resp/types/object/object.h"},
             "ringctl/upstream/fingerprint.c": {"server/resp/hll/hll.h"}}
 SOCKETS = r"(sys/socket|sys/epoll|netinet/.*|arpa/.*|netdb|event2/.*|event|liburing)\.h"
 NOT_FOR = {

@@ -56,7 +56,7 @@ CRITERION_UNIT += t/slab/test_flush_marks t/slab/test_structure
 CRITERION_UNIT += t/slab/test_tree_memory t/slab/test_growth
 CRITERION_UNIT += t/slab/test_dense t/slab/test_compact t/slab/test_rename
 
-CRITERION_UNIT += t/slab/test_in_place t/slab/test_presence
+CRITERION_UNIT += t/slab/test_in_place t/slab/test_moment t/slab/test_presence
 SCRIPT_TESTS += t/slab/lower_limit.py t/slab/edited_restart.py
 
 EXTRA_DIST += t/slab/compressed.h t/slab/model.h t/slab/pools.h t/slab/structures.h

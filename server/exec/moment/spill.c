@@ -1,0 +1,351 @@
+/* server/exec/moment/spill.c: see spill.h.
+ *
+ * Records are collected in blocks. The file is a stack of blocks, each followed by its length, so it
+ * shrinks as the client reads. The thread frees the spill, because a worker cannot wait for a thread
+ * that may hang in the disk.
+ */
+#include "server/exec/moment/spill.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <sys/statvfs.h>
+
+#include "base/lock.h"
+#include "server/journal/bell.h"
+
+#define BLOCK_BYTES  ((size_t)64 << 10)
+#define FRESH_BYTES  ((size_t)4 << 20) /* more go to the file */
+#define LOADED_BYTES ((size_t)2 << 20) /* are read ahead */
+#define CHECK_US     100000u           /* between two looks at the free space */
+
+/* The journal keeps a tenth of the disk, up to this size. */
+#define DISK_RESERVE_MAX (UINT64_C(2) << 30)
+
+struct block {
+	struct block *next;
+	struct buffer records;
+};
+
+struct blocks {
+	struct block *top;
+	size_t bytes;
+};
+
+struct spill {
+	struct lock lock;
+	struct blocks fresh GUARDED_BY(lock), loaded GUARDED_BY(lock);
+	size_t unread GUARDED_BY(lock); /* bytes, wherever they are */
+	size_t largest GUARDED_BY(lock);
+	bool has_failed GUARDED_BY(lock), is_over GUARDED_BY(lock);
+
+	struct bell bell;
+	size_t memory_max;
+
+	/* The thread's. */
+	int fd; /* -1 = none */
+	off_t file_size;
+	char directory[PATH_MAX];
+};
+
+/* ---------------------------------------------------------------- blocks */
+
+/* Takes RECORDS over, unless memory is out. */
+static bool
+push(struct blocks *all, struct buffer *records)
+{
+	struct block *b = records->failed ? NULL : malloc(sizeof(*b));
+
+	if (b == NULL)
+		return false;
+	*b = (struct block){all->top, *records};
+	all->top = b;
+	all->bytes += records->len;
+	*records = (struct buffer){0};
+	return true;
+}
+
+static bool
+pop(struct blocks *all, struct buffer *records)
+{
+	struct block *b = all->top;
+
+	if (b == NULL)
+		return false;
+	ASSERT(records->data == NULL && all->bytes >= b->records.len);
+	*records = b->records;
+	all->top = b->next;
+	all->bytes -= records->len;
+	free(b);
+	return true;
+}
+
+/* ---------------------------------------------------------------- the thread */
+
+static bool
+disk_has_room(const struct spill *s, size_t bytes)
+{
+	struct statvfs disk;
+	uint64_t reserve;
+
+	if (fstatvfs(s->fd, &disk) != 0)
+		return false;
+	reserve = MIN((uint64_t)disk.f_blocks * disk.f_frsize / 10, DISK_RESERVE_MAX);
+	return (uint64_t)disk.f_bavail * disk.f_frsize >= reserve + bytes;
+}
+
+/* Some file systems lack O_TMPFILE. */
+static bool
+open_file(struct spill *s)
+{
+	char path[PATH_MAX + sizeof("/backup-XXXXXX")];
+
+	if (s->fd < 0)
+		s->fd = open(s->directory, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+	if (s->fd >= 0)
+		return true;
+	(void)snprintf(path, sizeof(path), "%s/backup-XXXXXX", s->directory);
+	if ((s->fd = mkostemp(path, O_CLOEXEC)) >= 0)
+		(void)unlink(path);
+	return s->fd >= 0;
+}
+
+static bool
+write_last(struct spill *s, const char *bytes, size_t len)
+{
+	for (size_t done = 0; done < len;) {
+		const ssize_t n = pwrite(s->fd, bytes + done, len - done, s->file_size);
+
+		if (n <= 0)
+			return false;
+		done += (size_t)n;
+		s->file_size += n;
+	}
+	return true;
+}
+
+static bool
+read_last(struct spill *s, char *bytes, size_t len)
+{
+	s->file_size -= (off_t)len;
+	for (size_t done = 0; done < len;) {
+		const ssize_t n =
+		    pread(s->fd, bytes + done, len - done, s->file_size + (off_t)done);
+
+		if (n <= 0)
+			return false;
+		done += (size_t)n;
+	}
+	return true;
+}
+
+static bool
+write_block(struct spill *s)
+{
+	struct buffer records = {0};
+	bool is_written = true;
+
+	lock_take(&s->lock);
+	(void)pop(&s->fresh, &records);
+	lock_release(&s->lock);
+	if (records.len > 0)
+		is_written = write_last(s, records.data, records.len) &&
+		    write_last(s, (const char *)&records.len, sizeof(records.len));
+	buffer_fini(&records);
+	return is_written;
+}
+
+static bool
+read_block(struct spill *s)
+{
+	struct buffer records = {0};
+	size_t len = 0;
+	bool is_read = read_last(s, (char *)&len, sizeof(len)) && len <= (size_t)s->file_size &&
+	    buffer_extend(&records, len) != NULL && read_last(s, records.data, len) &&
+	    ftruncate(s->fd, s->file_size) == 0;
+
+	lock_take(&s->lock);
+	is_read = is_read && push(&s->loaded, &records);
+	lock_release(&s->lock);
+	buffer_fini(&records);
+	return is_read;
+}
+
+/* Moves a block, or waits. False if S has failed or is over. */
+static bool
+step(struct spill *s)
+{
+	size_t fresh, loaded;
+	bool ends;
+
+	lock_take(&s->lock);
+	fresh = s->fresh.bytes;
+	loaded = s->loaded.bytes;
+	ends = s->has_failed || s->is_over;
+	lock_release(&s->lock);
+	if (ends)
+		return false;
+	if (s->file_size > 0 && loaded < LOADED_BYTES)
+		return read_block(s);
+	if (fresh > FRESH_BYTES && open_file(s) && disk_has_room(s, fresh))
+		return write_block(s);
+	if (s->file_size > 0 && !disk_has_room(s, 0))
+		return false;
+	bell_wait(&s->bell, CHECK_US);
+	return true;
+}
+
+/* From here on, no other thread touches the blocks. Returns whether the owner has left. */
+static bool
+give_up(struct spill *s)
+{
+	bool is_over;
+
+	lock_take(&s->lock);
+	s->has_failed = true;
+	is_over = s->is_over;
+	lock_release(&s->lock);
+	return is_over;
+}
+
+static void *
+spill_main(void *spill)
+{
+	struct buffer records = {0};
+	struct spill *s = spill;
+
+	(void)pthread_setname_np(pthread_self(), "backup spill");
+	while (step(s))
+		continue;
+	(void)give_up(s);
+	while (pop(&s->fresh, &records) || pop(&s->loaded, &records))
+		buffer_fini(&records);
+	if (s->fd >= 0)
+		(void)close(s->fd);
+	while (!give_up(s))
+		bell_wait(&s->bell, CHECK_US);
+	lock_fini(&s->lock);
+	free(s);
+	return NULL;
+}
+
+/* ---------------------------------------------------------------- the interface */
+
+struct spill *
+spill_new(const char *directory, size_t memory_max)
+{
+	struct spill *s = calloc(1, sizeof(*s));
+	pthread_t thread;
+
+	if (s == NULL)
+		return NULL;
+	lock_init(&s->lock, LOCK_SPILL);
+	s->memory_max = memory_max;
+	s->fd = -1;
+	(void)snprintf(s->directory, sizeof(s->directory), "%s", directory);
+	if (pthread_create(&thread, NULL, spill_main, s) != 0) {
+		free(s);
+		return NULL;
+	}
+	(void)pthread_detach(thread);
+	return s;
+}
+
+void
+spill_free(struct spill **spill)
+{
+	struct spill *s = *spill;
+
+	if (s == NULL)
+		return;
+	lock_take(&s->lock);
+	s->is_over = true;
+	bell_ring(&s->bell);
+	lock_release(&s->lock);
+	*spill = NULL;
+}
+
+/* Appends RECORD to the last block, if that has room. */
+static bool
+append(struct spill *s, struct slice record)
+{
+	struct block *b;
+	bool fits;
+
+	lock_take(&s->lock);
+	b = s->has_failed ? NULL : s->fresh.top;
+	fits = b != NULL && record.len <= b->records.capacity - b->records.len;
+	if (fits) {
+		buffer_append(&b->records, record);
+		s->fresh.bytes += record.len;
+		s->unread += record.len;
+	}
+	lock_release(&s->lock);
+	return fits;
+}
+
+/* Frees RECORDS in any case. */
+static bool
+add_block(struct spill *s, struct buffer *records)
+{
+	const size_t len = records->len;
+	bool is_added;
+
+	lock_take(&s->lock);
+	s->unread += len;
+	s->largest = MAX(s->largest, len);
+	is_added = !s->has_failed && s->fresh.bytes + len <= s->memory_max + s->largest &&
+	    push(&s->fresh, records);
+	s->has_failed = !is_added;
+	if (!is_added || s->fresh.bytes > FRESH_BYTES)
+		bell_ring(&s->bell);
+	lock_release(&s->lock);
+	buffer_fini(records);
+	return is_added;
+}
+
+bool
+spill_add(struct spill *s, struct slice record)
+{
+	struct buffer block = {0};
+
+	if (append(s, record))
+		return true;
+	(void)buffer_extend(&block, BLOCK_BYTES);
+	block.len = 0;
+	buffer_append(&block, record);
+	return add_block(s, &block);
+}
+
+bool
+spill_move(struct spill *s, struct buffer *record)
+{
+	bool is_added;
+
+	if (record->failed || record->len > BLOCK_BYTES / 2)
+		return add_block(s, record);
+	is_added = spill_add(s, buffer_bytes(record));
+	buffer_fini(record);
+	return is_added;
+}
+
+enum spill_result
+spill_take(struct spill *s, struct buffer *records)
+{
+	enum spill_result result = SPILL_TAKEN;
+
+	ASSERT(records->len == 0);
+	lock_take(&s->lock);
+	if (s->has_failed)
+		result = SPILL_FAILED;
+	else if (pop(&s->loaded, records))
+		bell_ring(&s->bell);
+	else if (!pop(&s->fresh, records))
+		result = s->unread > 0 ? SPILL_ON_DISK : SPILL_EMPTY;
+	s->unread -= records->len;
+	lock_release(&s->lock);
+	return result;
+}
