@@ -215,11 +215,11 @@ struct resp_request {
 	char key_bytes[PROTO_KEY_MAX]; /* command.key, if it differs from the client's key */
 };
 
+enum backup_form { BACKUP_FORM_PLAIN, BACKUP_FORM_DONE, BACKUP_FORM_MOMENT, BACKUP_FORM_PROBE };
+
 /* A command. Its exptime is as it came: relative, absolute or negative. It is set for storage commands, touch, gat,
  * gats, flush_all (0 without a delay), binary incr and decr (-1 = do not create), and for all of META: the time of T,
  * or that of N where an ms may create by appending, or 0. */
-enum backup_form { BACKUP_FORM_PLAIN, BACKUP_FORM_DONE, BACKUP_FORM_MOMENT, BACKUP_FORM_PROBE };
-
 struct command {
 	uint16_t op;  /* enum opcode; always */
 	bool noreply; /* noreply, q or a quiet opcode; always, but for PARSE_ERROR and PARSE_MORE */

@@ -27,6 +27,7 @@
 #include "server/command/fetch.h"
 #include "server/command/hold.h"
 #include "server/command/outcome.h"
+#include "server/core/barrier.h"
 #include "server/forward/origin.h"
 #include "server/txn/budget.h"
 #include "server/txn/txn.h"
@@ -64,7 +65,6 @@ enum {
 
 enum verdict {
 #define VERDICT(symbol, ...) VERDICT_##symbol,
-#include "server/core/barrier.h"
 #include "server/txn/tbl/verdicts.h"
 #undef VERDICT
 	VERDICTS
