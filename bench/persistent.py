@@ -205,19 +205,30 @@ class Ringcache(Node):
         program = self.setup.bench.build / "ringctl" / "ringctl"
         run_ringctl(*arguments, at=self.server.port, program=program, timeout=None)
 
-    def import_file(self, file: Path) -> tuple[float, int]:
-        """The seconds of `ringctl import`, and its peak resident size. That of wait4() would include Python's."""
+    def measure_ringctl(self, command: str, file: Path) -> tuple[float, int, int]:
+        """The seconds of COMMAND, and the peak resident sizes of ringctl and the server. That of wait4() would include Python's."""
         program = self.setup.bench.build / "ringctl" / "ringctl"
-        begun, peak = time.monotonic(), 0
-        with subprocess.Popen([program, "-s", f"127.0.0.1:{self.server.port}", "import", file], stdout=subprocess.DEVNULL) as process:
+        begun, peak, server_peak = time.monotonic(), 0, 0
+        with subprocess.Popen([program, "-s", f"127.0.0.1:{self.server.port}", command, file], stdout=subprocess.DEVNULL) as process:
             while process.poll() is None:
                 peak = max(peak, peak_resident(process.pid))
+                server_peak = max(server_peak, self.server.resident())
                 time.sleep(0.01)
         seconds = time.monotonic() - begun
         if process.returncode != 0:
-            sys.exit(f"ringctl import exited with status {process.returncode}")
+            sys.exit(f"ringctl {command} exited with status {process.returncode}")
+        return seconds, peak, server_peak
+
+    def import_file(self, file: Path) -> tuple[float, int]:
+        """The seconds of `ringctl import`, and its peak resident size."""
+        seconds, peak, _ = self.measure_ringctl("import", file)
         self.check_items()
         return seconds, peak
+
+    def backup_to(self, file: Path) -> tuple[float, int]:
+        """The seconds of `ringctl backup`, and the sum of both peak resident sizes."""
+        seconds, peak, server_peak = self.measure_ringctl("backup", file)
+        return seconds, peak + server_peak
 
 
 class Peer(Node):

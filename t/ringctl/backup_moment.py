@@ -1,1 +1,298 @@
 #!/usr/bin/python3
+"""With a data directory, a backup has each primary's items as of one moment, whatever clients do meanwhile."""
+
+import contextlib
+import json
+import os
+import random
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import restartable  # noqa: E402
+import testlib  # noqa: E402
+import voting  # noqa: E402
+from backups import END, command, records_of, ringctl  # noqa: E402
+from forms import full_story, sized  # noqa: E402
+from resp import Error, Resp  # noqa: E402
+
+LONG_KEY = "long" * 100
+ACCOUNTS, LISTS, JOBS, TAGS = 20, 4, 400, "abc"
+# The loop lets other clients run between the two writes.
+TRANSFER = "redis.call('DECRBY', KEYS[1], ARGV[1]) for i = 1, ARGV[2] do end return redis.call('INCRBY', KEYS[2], ARGV[1])"
+
+
+@contextlib.contextmanager
+def standalone(*options):
+    with tempfile.TemporaryDirectory() as directory:
+        with testlib.ringcached(["-m", "64", "-t", "2", "--scripts", "--data-dir=" + directory, "--sync=never", *options]) as server:
+            yield server
+
+
+def run(port, commands):
+    with Resp(port) as c:
+        errors = [reply for reply in c.pipeline(commands) if isinstance(reply, Error)]
+    assert not errors, errors[:3]
+
+
+def ballast(count, byte=b"b", prefix="ballast"):
+    """800 of these are more than the buffers of a socket hold, so a backup that is not read stays unfinished."""
+    return [("SET", "%s:%d" % (prefix, n), byte * 20000) for n in range(count)]
+
+
+def contents(backup):
+    return sorted(record for record in records_of(backup) if record[0] != END)
+
+
+@contextlib.contextmanager
+def unread_backup(port):
+    """Yields a function that reads the backup, and returns its exit status, its bytes and its messages."""
+    with subprocess.Popen(command(port, "backup", "-"), stdout=subprocess.PIPE, stderr=subprocess.PIPE) as backup:
+        first = backup.stdout.read(100)
+
+        def finish():
+            rest, report = backup.stdout.read(), backup.stderr.read()
+            return backup.wait(), first + rest, report.decode()
+        yield finish
+
+
+@contextlib.contextmanager
+def unseen_by_a_backup(port):
+    """The changes in this block do not reach a backup that has begun before."""
+    expected = contents(ringctl(port, "backup", "-")[0])
+    with unread_backup(port) as finish:
+        yield
+        status, backup, report = finish()
+    assert status == 0, report
+    assert contents(backup) == expected, [item.key[:20] for _, item in set(contents(backup)) ^ set(expected)][:10]
+
+
+def spilled_bytes(server):
+    total = 0
+    for path in Path("/proc/%d/fd" % server.pid).iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            if os.path.basename(os.readlink(path)).startswith(("#", "backup-")):
+                total += path.stat().st_size
+    return total
+
+
+# ---------------------------------------------------------------- a slow reader
+
+
+def member(n):
+    return b"%0400d" % n
+
+
+def structures(size):
+    members = [member(n) for n in range(size)]
+    for name in "list", "idle", "renamed", "deleted", LONG_KEY:
+        yield "RPUSH", f"{name}{size}", *members
+    for name in "hash", "expiring":
+        yield "HSET", f"{name}{size}", *(word for pair in enumerate(members) for word in pair)
+    yield "HEXPIRE", f"expiring{size}", 9000, "FIELDS", 1, 1
+    yield "SADD", f"set{size}", *members
+    yield "ZADD", f"zset{size}", *(word for pair in enumerate(members) for word in pair)
+    yield from (("XADD", f"stream{size}", n + 1, "field", value) for n, value in enumerate(members))
+    yield "XGROUP", "CREATE", f"stream{size}", "group", 0
+    yield "XREADGROUP", "GROUP", "group", "worker", "COUNT", 2, "STREAMS", f"stream{size}", ">"
+    yield "PEXPIRE", f"list{size}", 9000123
+
+
+def edits(size):
+    for n in range(0, size, 97):
+        yield "LMOVE", f"list{size}", f"{LONG_KEY}{size}", "LEFT", "RIGHT"
+        yield "HSET", f"hash{size}", n, "changed"
+        yield "SREM", f"set{size}", member(n)
+        yield "ZINCRBY", f"zset{size}", 300, member(n)
+        yield "XDEL", f"stream{size}", n + 1
+    yield "HEXPIRE", f"hash{size}", 9000, "FIELDS", 1, 1
+    yield "HPERSIST", f"expiring{size}", "FIELDS", 1, 1
+    yield "XACK", f"stream{size}", "group", 2
+    yield "PERSIST", f"list{size}"
+    yield "RENAME", f"renamed{size}", f"new{size}"
+    yield "DEL", f"deleted{size}"
+
+
+def writes_of_all_types(_):
+    sizes = sized([3, 800], [3, 100, 800, 6000])
+    with standalone("-m", "128") as server:
+        run(server.port, [*ballast(800), *(words for size in sizes for words in structures(size))])
+        with unseen_by_a_backup(server.port):
+            run(server.port, [words for size in sizes for words in edits(size)])
+            for n in range(0, 200, 4):
+                run(server.port, [("APPEND", f"ballast:{n}", "x"), ("PEXPIRE", f"ballast:{n + 1}", 1),
+                                  ("RENAME", f"ballast:{n + 2}", n), ("MOVE", f"ballast:{n + 3}", 1)])
+        with unseen_by_a_backup(server.port):
+            run(server.port, [("BGSAVE",), ("FLUSHALL", "SYNC"), *ballast(10, b"new")])
+            testlib.wait_for(lambda: spilled_bytes(server) > 0, "items on the disk")
+        testlib.wait_for(lambda: spilled_bytes(server) == 0, "the removal of those items")
+        assert len(contents(ringctl(server.port, "backup", "-")[0])) == 10
+
+
+@full_story
+def evictions_cost_no_more_disk_than_the_items(_):
+    with standalone() as server:
+        run(server.port, ballast(2000))
+        with unseen_by_a_backup(server.port):
+            run(server.port, ballast(10000, b"n", "new"))
+            assert int(server.stats()["evictions"]) > 2000
+            assert 0 < spilled_bytes(server) < 2000 * 20000
+
+
+@full_story
+def a_ninth_backup_waits(_):
+    with standalone() as server, contextlib.ExitStack() as stack:
+        run(server.port, ballast(800))
+        finishers = [stack.enter_context(unread_backup(server.port)) for _ in range(8)]
+        assert "eight other backups" in ringctl(server.port, "--wait=1", "backup", "-", status=3)[1]
+        assert [finish()[0] for finish in finishers] == [0] * 8
+
+
+# ---------------------------------------------------------------- transfers and moves
+
+
+def accounts(tag):
+    return ["{%s}account:%d" % (tag, n) for n in range(ACCOUNTS)]
+
+
+def lists(tag):
+    return ["{%s}list:%d" % (tag, n) for n in range(LISTS)]
+
+
+def jobs(tag):
+    """Those of the first tag make a large tree."""
+    return [b"%0*d" % (1000 if tag == TAGS[0] else 8, n) for n in range(JOBS)]
+
+
+def work(port, chance, done):
+    """Returns the number of moves. A node may be down."""
+    moves = 0
+    while not done.wait(0.01):
+        with contextlib.suppress(OSError, EOFError), Resp(port, timeout=5) as c:
+            while not done.is_set():
+                tag, amount = chance.choice(TAGS), chance.randrange(1, 100)
+                a, b = chance.sample(accounts(tag), 2)
+                replies = c.pipeline([("MULTI",), ("DECRBY", a, amount), ("INCRBY", b, amount), ("EXEC",),
+                                      ("EVAL", TRANSFER, 2, *chance.sample(accounts(tag), 2), amount, chance.choice([0, 0, 0, 300000])),
+                                      ("LMOVE", *chance.sample(lists(tag), 2), "LEFT", "RIGHT")])
+                moves += isinstance(replies[-1], bytes)
+    return moves
+
+
+@contextlib.contextmanager
+def workload(ports, chance):
+    for tag in TAGS:
+        run(ports[0], [("RPUSH", lists(tag)[0], *jobs(tag)), *(("SET", key, 1000) for key in accounts(tag))])
+    done = threading.Event()
+    with ThreadPoolExecutor() as pool:
+        workers = [pool.submit(work, port, random.Random(chance.random()), done) for port in ports]
+        try:
+            yield
+        finally:
+            done.set()
+    assert sum(worker.result() for worker in workers) > 0
+
+
+def check_restored(target, backup, other_keys=0):
+    run(target.port, [("FLUSHALL", "SYNC")])
+    assert json.loads(ringctl(target.port, "--json", "restore", "-", input=backup)[0])["existing"] == 0
+    with Resp(target.port) as c:
+        assert len(c.call("KEYS", "ballast:*")) == other_keys
+        for tag in TAGS:
+            assert sum(map(int, c.call("MGET", *accounts(tag)))) == 1000 * ACCOUNTS
+            assert sorted(job for key in lists(tag) for job in c.call("LRANGE", key, 0, -1)) == jobs(tag)
+
+
+def on_one_node(chance):
+    with standalone() as server, testlib.ringcached() as target, workload([server.port] * 3, chance):
+        for _ in range(sized(5, 100)):
+            check_restored(target, ringctl(server.port, "backup", "-")[0])
+
+
+def backup_with_a_kill(port, victim, directory):
+    """Returns the backup, and how often it was interrupted. VICTIM dies once the file has its first bytes."""
+    path = Path(directory, "backup.rcb")
+
+    def has_begun():
+        with contextlib.suppress(FileNotFoundError):
+            return any(partial.stat().st_size > 0 for partial in Path(directory).glob("*.partial-*"))
+        return True
+
+    def advance():
+        backup.send_signal(signal.SIGCONT)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            backup.wait(0.002)
+        backup.send_signal(signal.SIGSTOP)
+        return backup.returncode is not None or has_begun()
+
+    with subprocess.Popen(command(port, "--json", "backup", str(path)), stdout=subprocess.PIPE) as backup:
+        try:
+            testlib.wait_for(advance, "the first bytes of the backup")
+            victim.kill()
+        finally:
+            backup.send_signal(signal.SIGCONT)
+        report = backup.stdout.read()
+    assert backup.returncode == 0
+    return path.read_bytes(), json.loads(report)["interruptions"]
+
+
+@contextlib.contextmanager
+def three_nodes(option, other_keys):
+    with restartable.Nodes(3, ["-m", "128", "--scripts", "--data-dir={directory}/data", "--durable", option]) as cluster:
+        run(cluster.nodes[0].port, ballast(other_keys))
+        yield cluster
+
+
+def backups_of_a_cluster(option, chance, rounds, other_keys):
+    """Every 17th backup loses a node."""
+    interruptions = 0
+    with three_nodes(option, other_keys) as cluster, testlib.ringcached() as target, tempfile.TemporaryDirectory() as directory:
+        with workload([node.port for node in cluster.nodes], chance):
+            for left in reversed(range(rounds)):
+                if left % 17 > 0:
+                    check_restored(target, ringctl(chance.choice(cluster.nodes).port, "backup", "-")[0], other_keys)
+                    continue
+                victim, survivor = cluster.nodes[left % 3], cluster.nodes[left % 3 - 1]
+                backup, count = backup_with_a_kill(survivor.port, victim, directory)
+                check_restored(target, backup, other_keys)
+                interruptions += count
+                if left > 0:
+                    voting.start(victim)
+                    cluster.settle()
+    print("%d backups, %d interruptions" % (rounds, interruptions))
+    return interruptions
+
+
+def on_three_primaries(chance):
+    assert backups_of_a_cluster("--hash-tags", chance, sized(2, 100), sized(300, 900)) >= sized(0, 1)
+
+
+@full_story
+def on_one_primary_of_three(chance):
+    assert backups_of_a_cluster("--profile=redis", chance, 100, 600) > 0
+
+
+@full_story
+def a_pipe_outlasts_a_drain_but_not_a_kill(_):
+    with three_nodes("--hash-tags", 2400) as cluster:
+        a, b, _ = cluster.nodes
+        with unseen_by_a_backup(a.port):
+            cluster.ringctl("failover", b.name)
+            run(a.port, ballast(100, b"new"))
+        with unread_backup(b.port) as finish:
+            a.kill()
+            status, backup, report = finish()
+        assert status == 3 and "another point in time" in report, report
+        assert "truncated" in ringctl(b.port, "restore", "--dry-run", "-", input=backup, status=1)[1]
+
+
+if __name__ == "__main__":
+    arguments = testlib.arguments_of(__doc__)
+    testlib.run_each([writes_of_all_types, evictions_cost_no_more_disk_than_the_items, a_ninth_backup_waits, on_one_node,
+                      on_three_primaries, on_one_primary_of_three, a_pipe_outlasts_a_drain_but_not_a_kill],
+                     arguments, lambda story: story(arguments.chance))
