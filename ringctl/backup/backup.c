@@ -52,6 +52,48 @@ end_lane(void *backup, unsigned lane)
 	output_flush(&b->out, &b->batches[lane]);
 }
 
+static bool
+restart(void *backup)
+{
+	struct backup *b = backup;
+
+	b->has_functions = false;
+	b->libraries = 0;
+	progress_end();
+	progress_begin("backup");
+	return output_restart(&b->out);
+}
+
+static enum backup_kind
+kind_of(struct walk_moments moments)
+{
+	if (moments.fixed < moments.primaries)
+		return BACKUP_NO_MOMENT;
+	return moments.primaries > 1 ? BACKUP_PRIMARY_MOMENTS : BACKUP_ONE_MOMENT;
+}
+
+/* Returns the walk's interruptions. */
+static unsigned
+copy_cluster(struct backup *b)
+{
+	struct walk_moments moments = {0};
+	struct walk walk = {.moments = &moments,
+	    .restart = restart,
+	    .begin = begin,
+	    .uses_high_databases = &b->out.allows_high_databases,
+	    .visit = visit,
+	    .end_lane = end_lane,
+	    .context = b,
+	    .command = "backup"};
+	unsigned interruptions;
+
+	walk.outcome = b->out.file.path != NULL ? "the backup failed, and no file was changed"
+						: "the backup is incomplete and cannot be restored";
+	interruptions = walk_cluster(&b->fleet, &walk);
+	b->out.kind = kind_of(moments);
+	return interruptions;
+}
+
 /* Sets last_backup_timestamp. A node that is down misses it, so alerts take the maximum. */
 static void
 tell_done(void *context, unsigned node)
@@ -70,21 +112,13 @@ run_backup(const struct options *o, const struct arguments *a, enum status *stat
 {
 	struct backup *b = allocated(calloc(1, sizeof(*b)));
 	const uint64_t began = monotonic_ms();
-	struct walk walk = {.begin = begin,
-	    .uses_high_databases = &b->out.allows_high_databases,
-	    .visit = visit,
-	    .end_lane = end_lane,
-	    .context = b,
-	    .command = "backup"};
 	unsigned interruptions;
 	json_t *result;
 
 	destination_init(&b->destination, &b->out, o, a->words[0]);
 	fleet_init(&b->fleet, o);
-	walk.outcome = b->out.file.path != NULL ? "the backup failed, and no file was changed"
-						: "the backup is incomplete and cannot be restored";
 	progress_begin("backup");
-	interruptions = walk_cluster(&b->fleet, &walk);
+	interruptions = copy_cluster(b);
 	output_finish(&b->out);
 	progress_end();
 	result = json_pack("{s:o, s:I, s:I, s:I, s:I, s:I, s:i}", "file",

@@ -132,6 +132,13 @@ output_flush(struct output *out, struct output_batch *batch)
 	buffer_fini(&batch->records);
 }
 
+bool
+output_restart(struct output *out)
+{
+	out->totals = (struct backup_totals){0};
+	return outfile_restart(&out->file);
+}
+
 void
 output_finish(struct output *out)
 {

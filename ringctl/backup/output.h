@@ -35,6 +35,9 @@ void output_begin(struct output *out, uint64_t items);
 void output_add(struct output *out, struct output_batch *batch, const struct logfile_record *item);
 void output_flush(struct output *out, struct output_batch *batch);
 
+/* Goes back to before output_begin. All batches are flushed. False if a pipe has got bytes. */
+bool output_restart(struct output *out);
+
 /* Writes the end of the backup. The caller then finishes FILE. */
 void output_finish(struct output *out);
 
