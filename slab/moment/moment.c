@@ -112,7 +112,7 @@ store_moment_step(struct store_moment *m)
 	const uint32_t step = load_relaxed(&m->next);
 	bool has_more = true;
 
-	ASSERT(m->place != NULL);
+	ASSERT(load_relaxed(m->place) == m && step <= m->steps);
 	if (step < m->steps)
 		scan_step(m, step);
 	else

@@ -317,6 +317,7 @@ view_reader_init(struct view_reader *r, struct store *st, const struct store_key
 	*s = (struct structure){.store = st, .key = key};
 	*t = (struct tree){0};
 	r->state.edits = (struct buffer){0};
+	r->state.packed.offsets[0] = 0;
 	r->state.dense.window = NULL;
 	state_begin(s, &r->state);
 	take_view(s, view);

@@ -89,7 +89,7 @@ TEXT = {
     "CONFIG_GET": [("config get cluster", "")],
     "READ_FROM": [("read_from any", "")],
     "WAIT": [("wait 0 1", "")],
-    "BACKUP": [("backup", "dump read"), ("backup done", "dump read")],
+    "BACKUP": [("backup", "dump read"), ("backup moment", "dump read"), ("backup probe", "dump read"), ("backup done", "dump read")],
     "CHANGES": [("changes default", "follow")],
     "REGIONS_COPY": [("regions copy default", "administer")],
     "DEBUGCOMPRESS": [("debugcompress", "administer")],
