@@ -192,12 +192,7 @@ undo(const char *directory)
 {
 	const int error = load_state_undo(directory);
 
-	if (error == EEXIST)
-		log_error(
-		    "the journal in %s was written after an unfinished load of Redis' data. To keep it, delete "
-		    "the file " LOAD_STATE_NAME " there; to delete it, touch that file",
-		    directory);
-	else if (error != 0)
+	if (error != 0)
 		log_error("cannot delete the unfinished load of Redis' data in %s: %s", directory,
 		    error == EWOULDBLOCK ? "another process is using the directory"
 					 : strerror(error));
@@ -253,10 +248,8 @@ end_redis_load(struct process *p)
 
 	if (l == NULL)
 		return;
-	if (l->has_begun) {
-		load_state_touch(l->directory);
+	if (l->has_begun)
 		(void)undo(l->directory);
-	}
 	importer_fini(&l->importer);
 	free(l);
 	p->redis_load = NULL;
@@ -305,7 +298,6 @@ look_around(struct process *p)
 	    p->journal != NULL ? journal_state(p->journal) : JOURNAL_OK;
 	struct journal_stats stats;
 
-	load_state_touch(p->redis_load->directory);
 	p->redis_load->reload_wanted |= event == DAEMON_RELOAD;
 	if (event != DAEMON_NOTHING && event != DAEMON_RELOAD)
 		return STEP_STOPPED;

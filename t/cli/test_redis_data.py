@@ -207,9 +207,6 @@ class RedisData(unittest.TestCase):
             with self.serve(text, **hanging) as server:
                 self.refused("another process is using", f"{text};port {self.other_port}", "-u", "root")
                 server.kill()
-            os.utime(self.own / "redis-load", (0, 0))
-            self.refused("was written after an unfinished load", text, "-u", "root")
-            os.utime(self.own / "redis-load")
             with self.serve(text, *options, user="root"):
                 self.assertEqual((self.call("GET", "n"), isinstance(self.call("FCALL", "seven", 0), Error)), (value, value is None))
             shutil.rmtree(self.own)

@@ -31,7 +31,7 @@ SCRIPT_TESTS += \
 	t/upgrade/stored_cluster.py \
 	t/upgrade/stored_samples.py \
 	t/upgrade/dense.py \
-	t/upgrade/renames.py t/upgrade/cursors_and_sizes.py \
+	t/upgrade/renames.py t/upgrade/cursors_and_sizes.py t/upgrade/redis_load.py \
 	t/upgrade/string_edits.py \
 	t/upgrade/trees.py \
 	t/upgrade/zones.py

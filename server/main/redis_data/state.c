@@ -13,90 +13,110 @@
 #include "base/replace_file.h"
 #include "server/journal/peek.h"
 
-#define NEWER_SECONDS 60
+#define FENCE_NAME "journal-0999999999.log"
 
-static const char lines[][16] = {
-    [LOAD_BEGUN] = "begun\n", [LOAD_UNSAVED] = "unsaved\n", [LOAD_DONE] = "done\n"};
+/* The head of a file in format 65535. */
+#define FENCE                                                                                      \
+	"RINGLOG\n\xff\xff\0\0\nThe load of Redis' data has not finished. Start release 0.5.0 or later to repeat it.\n"
+
+static const char lines[][16] = {[LOAD_UNSAVED] = "unsaved\n", [LOAD_DONE] = "done\n"};
 
 static bool
-path_in(char path[PATH_MAX], const char *directory)
+path_in(char path[PATH_MAX], const char *directory, const char *name)
 {
-	return snprintf(path, PATH_MAX, "%s/" LOAD_STATE_NAME, directory) < PATH_MAX;
+	return snprintf(path, PATH_MAX, "%s/%s", directory, name) < PATH_MAX;
 }
 
 /* Root may read it in a directory of the -u user, and must not wait for a pipe. */
+static bool
+has_content(const char *path, struct slice content)
+{
+	const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	char text[sizeof(FENCE)];
+	ssize_t n;
+
+	ASSERT(content.len < sizeof(text));
+	if (fd < 0)
+		return false;
+	n = read(fd, text, sizeof(text));
+	(void)close(fd);
+	return n > 0 && slice_equal(slice_of(text, (size_t)n), content);
+}
+
 enum load_state
 load_state_read(const char *directory)
 {
-	char path[PATH_MAX], text[sizeof(lines[0])];
-	ssize_t n;
-	int fd;
+	char path[PATH_MAX];
 
-	if (!path_in(path, directory) || access(path, F_OK) != 0)
+	if (path_in(path, directory, FENCE_NAME) && has_content(path, SLICE_LITERAL(FENCE)))
+		return LOAD_BEGUN;
+	if (!path_in(path, directory, LOAD_STATE_NAME) || access(path, F_OK) != 0)
 		return LOAD_NEVER;
-	if ((fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)) < 0)
-		return LOAD_DONE;
-	n = read(fd, text, sizeof(text));
-	(void)close(fd);
-	for (enum load_state state = LOAD_BEGUN; n > 0 && state < LOAD_DONE; state++)
-		if (slice_equal(slice_of(text, (size_t)n), slice_of_string(lines[state])))
-			return state;
-	return LOAD_DONE;
+	return has_content(path, slice_of_string(lines[LOAD_UNSAVED])) ? LOAD_UNSAVED : LOAD_DONE;
+}
+
+/* The fence is written under another name, because a part of it would count as a journal. */
+static int
+put_fence(int fd, const char *directory)
+{
+	static const char draft[] = LOAD_STATE_NAME ".fence";
+	char path[PATH_MAX];
+	int error;
+
+	if (!path_in(path, directory, draft))
+		return ENAMETOOLONG;
+	if ((error = replace_file(path, SLICE_LITERAL(FENCE))) != 0)
+		return error;
+	return renameat(fd, draft, fd, FENCE_NAME) == 0 && fsync(fd) == 0 ? 0 : errno;
+}
+
+static int
+remove_fence(int fd)
+{
+	if (unlinkat(fd, FENCE_NAME, 0) != 0 && errno != ENOENT)
+		return errno;
+	return fsync(fd) == 0 ? 0 : errno;
 }
 
 int
 load_state_write(const char *directory, enum load_state state)
 {
 	char path[PATH_MAX];
+	int error, fd;
 
 	ASSERT(state != LOAD_NEVER);
-	if (!path_in(path, directory))
+	if (!path_in(path, directory, LOAD_STATE_NAME))
 		return ENAMETOOLONG;
 	if (mkdir(directory, 0700) != 0 && errno != EEXIST)
 		return errno;
-	return replace_file(path, slice_of_string(lines[state]));
-}
-
-void
-load_state_touch(const char *directory)
-{
-	char path[PATH_MAX];
-
-	if (path_in(path, directory))
-		(void)utimensat(AT_FDCWD, path, NULL, 0);
+	if ((fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
+		return errno;
+	if (state == LOAD_BEGUN)
+		error = put_fence(fd, directory);
+	else if ((error = replace_file(path, slice_of_string(lines[state]))) == 0)
+		error = remove_fence(fd);
+	(void)close(fd);
+	return error;
 }
 
 /* The directory can have Redis' files too. */
-static const char *
-next_leftover(DIR *list)
+static bool
+is_leftover(const char *name)
 {
-	const struct dirent *entry;
-
-	while ((entry = readdir(list)) != NULL)
-		if (journal_owns_file(entry->d_name) || strcmp(entry->d_name, "functions") == 0)
-			return entry->d_name;
-	return NULL;
+	if (journal_owns_file(name))
+		return strcmp(name, FENCE_NAME) != 0;
+	return strcmp(name, "functions") == 0 || strcmp(name, LOAD_STATE_NAME) == 0;
 }
 
 static int
 delete_leftovers(DIR *list, int fd)
 {
-	struct stat state, file;
-	const char *name;
+	const struct dirent *entry;
 
-	if (fstatat(fd, LOAD_STATE_NAME, &state, 0) != 0)
-		return errno;
-	while ((name = next_leftover(list)) != NULL)
-		if (fstatat(fd, name, &file, 0) == 0 &&
-		    file.st_mtime > state.st_mtime + NEWER_SECONDS)
-			return EEXIST;
-	rewinddir(list);
-	while ((name = next_leftover(list)) != NULL)
-		if (unlinkat(fd, name, 0) != 0)
+	while ((entry = readdir(list)) != NULL)
+		if (is_leftover(entry->d_name) && unlinkat(fd, entry->d_name, 0) != 0)
 			return errno;
-	if (fsync(fd) != 0 || unlinkat(fd, LOAD_STATE_NAME, 0) != 0 || fsync(fd) != 0)
-		return errno;
-	return 0;
+	return fsync(fd) == 0 ? remove_fence(fd) : errno;
 }
 
 int
