@@ -31,6 +31,13 @@ def scan(nodes, command, cursor=0, calls=200):
     return cursor, sorted(names)
 
 
+def check_no_cursor_looks_short(c):
+    """After the upgrade, such a cursor would skip members if its own member were deleted."""
+    assert c.call("SADD", "many", *(b"m%d" % n for n in range(2000))) == 2000
+    cursors = {int(cursor) for cursor, _ in c.pipeline([("SSCAN", "many", n << 20, "COUNT", 1) for n in range(2048)])}
+    assert len(cursors) > 500 and not [cursor for cursor in cursors if cursor < 1 << 31 and cursor & 127 == 0x55]
+
+
 def beside_an_old_node(_, __, old):
     """Each node has every key, and answers reads from its own copy."""
     with testlib.Cluster(3, [*OPTIONS, "--replicas=2", "--read-replicas"]) as cluster, Resp(cluster.nodes[0].port) as c:
@@ -48,6 +55,8 @@ def beside_an_old_node(_, __, old):
                 assert sorted(set(names + scan([node], command, cursor)[1])) == NAMES
                 cursor, names = scan(cluster.nodes, command)
                 assert cursor == b"0" and sorted(set(names)) == NAMES
+            if program == old:
+                check_no_cursor_looks_short(c)
             reply = c.call("SETRANGE", "large", 70000000, "x")
             assert "exceeds maximum allowed size" in str(reply) if program == old else reply == 70000001, reply
             reply = c.call("EVAL", "return 1", 1, "large", bytes(70000000))

@@ -69,7 +69,8 @@ members_exec_remove(const struct resp_call *call, enum store_type type, enum not
  *
  * Before release 0.5.0 it was the hash of the next member, as it still is while the cluster has such
  * a node. Taken for a hash, a short cursor lies before its range, and only repeats members. The
- * opposite mistake would skip some, so a short cursor has the tag, and is no member's hash. */
+ * opposite mistake would skip some, so a short cursor has the tag, and is no member's hash.
+ * That member may be deleted meanwhile, so this release returns no hash that has the tag. */
 
 #define RANGE_SHIFT 8u
 #define TAG_BITS    7u
@@ -104,11 +105,17 @@ cursor_of_range(uint64_t range)
 }
 
 static bool
+has_tag(uint64_t cursor)
+{
+	return cursor <= INT32_MAX && cursor == cursor_of_range(cursor >> TAG_BITS);
+}
+
+static bool
 is_short_cursor(struct structure *s, uint64_t cursor)
 {
 	uint32_t rank;
 
-	if (cursor > INT32_MAX || cursor != cursor_of_range(cursor >> TAG_BITS))
+	if (!has_tag(cursor))
 		return false;
 	rank = rank_of_hash(s, cursor);
 	return rank == members_count(s) || members_hash(members_at(s, rank)) != cursor;
@@ -129,8 +136,9 @@ choose_ranks(struct collection *k, struct scan *scan, int64_t count)
 		return 0;
 	hash = members_hash(members_at(s, scan->rank + (uint32_t)count - 1));
 	if (uses_hashes) {
-		scan->end = rank_of_hash(s, hash + 1);
-		return scan->end < members_count(s) ? members_hash(members_at(s, scan->end)) : 0;
+		hash += has_tag(hash + 1) ? 2 : 1;
+		scan->end = rank_of_hash(s, hash);
+		return scan->end < members_count(s) ? hash : 0;
 	}
 	range = (hash >> RANGE_SHIFT) + 1;
 	while (cursor_of_range(range) <= INT32_MAX && !is_short_cursor(s, cursor_of_range(range)))
