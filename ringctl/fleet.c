@@ -179,31 +179,38 @@ fleet_forbids_flush(const struct fleet *f)
 }
 
 /* A release before 0.5.0 reports no count, and would store a high database's key in database 0. */
+static void
+lower_to_databases_at(
+    const struct options *o, struct address address, unsigned *least, const char **why)
+{
+	json_t *settings = client_group_at(o, &address, "settings", NULL, why);
+	const long long wanted = figure_number(text_in(settings, "databases"));
+	const unsigned count = key_db_count(wanted > 0 ? (uint64_t)wanted : 0);
+
+	if (settings != NULL && (*least == 0 || count < *least))
+		*least = count;
+	json_decref(settings);
+}
+
 static unsigned
 ask_databases(const struct options *o)
 {
+	const char *why = "no node has keys";
 	unsigned least = 0;
-	const char *why;
 	struct fleet f;
 
 	if (!o->dry_run)
 		fleet_init(&f, o);
 	else if (!fleet_try(&f, o, &why))
 		return KEY_DATABASES;
-	for (unsigned node = 0; node < fleet_count(&f); node++) {
-		const struct address address = fleet_address(&f, node);
-		json_t *settings = fleet_has_keys(&f, node)
-		    ? client_group_at(o, &address, "settings", NULL, &why)
-		    : NULL;
-		const long long wanted = figure_number(text_in(settings, "databases"));
-		const unsigned count = key_db_count(wanted > 0 ? (uint64_t)wanted : 0);
-
-		if (settings != NULL && (least == 0 || count < least))
-			least = count;
-		json_decref(settings);
-	}
+	for (unsigned node = 0; node < fleet_count(&f); node++)
+		if (fleet_has_keys(&f, node))
+			lower_to_databases_at(o, fleet_address(&f, node), &least, &why);
+	if (least == 0)
+		die(STATUS_NO_SERVER, "%s: no node reports its number of databases: %s", o->server,
+		    why);
 	fleet_fini(&f);
-	return key_db_count(least);
+	return least;
 }
 
 unsigned

@@ -468,8 +468,8 @@ main(int argc, char **argv)
 	fit_options(&options, command);
 	if (!fleet_has_database(&options, options.redis_db))
 		die(STATUS_USAGE,
-		    "invalid --redis-db %u: expected a number from 0 to %u, or " MORE_DATABASES,
-		    options.redis_db, fleet_databases(&options) - 1);
+		    "invalid --redis-db %u: expected a number from 0 to %u, the last database of %s; or " MORE_DATABASES,
+		    options.redis_db, fleet_databases(&options) - 1, options.server);
 	result = allocated(command->run(&options, &arguments, &status));
 	if (options.json) {
 		const size_t indent = option_text(&options, OPTION_FOLLOW) != NULL ? 0 : 2;

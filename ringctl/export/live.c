@@ -37,8 +37,8 @@ choose_database(struct exporter *x)
 	x->target_database = url->database;
 	if (!fleet_has_database(x->o, x->database))
 		die(STATUS_USAGE,
-		    "the cluster has no database %u; use --redis-db to choose the one to export",
-		    x->database);
+		    "the cluster has no database %u at %s; use --redis-db to choose the one to export",
+		    x->database, x->o->server);
 }
 
 void

@@ -210,8 +210,77 @@ count_keys(struct redis_links *l, struct redis_link *link)
 			refuse_reply(
 			    link, "DBSIZE, which only --existing makes unnecessary,", reply);
 	}
-	l->databases = i;
+	if (i < l->databases)
+		l->ceiling = l->databases = i;
 	return keys;
+}
+
+/* One SELECT of a high database rules out the rollback of a Ringcache cluster. */
+static bool
+spares_high_databases(struct redis_link *link)
+{
+	const redisReply *info;
+	uint32_t db;
+
+	if (!link->is_ringcache)
+		return false;
+	info = ASK(link, "INFO", "keyspace");
+	for (struct slice lines = redis_text(info); lines.len > 0;) {
+		struct slice line = slice_take_until(&lines, '\n');
+
+		if (slice_take_prefix(&line, "db") &&
+		    number_parse_u32(slice_take_until(&line, ':'), &db) && key_db_is_high(db))
+			return false;
+	}
+	return info->type == REDIS_REPLY_STRING;
+}
+
+/* It asks on a connection of its own, because the links may have commands under way. */
+static bool
+probe_database(struct redis_links *l, unsigned database)
+{
+	struct redis_link probe = {.server = l->first->server};
+	uint32_t count;
+	bool exists;
+
+	if (!redis_open(&probe.upstream, &l->x->settings, &probe.server))
+		live_give_up(&probe.upstream);
+	if (l->x->o->dry_run) {
+		const redisReply *reply = ASK(&probe, "CONFIG", "GET", "databases");
+
+		exists = !number_parse_u32(redis_text(redis_lookup(reply, "databases")), &count) ||
+		    database < count;
+	} else {
+		const redisReply *reply;
+		char text[16];
+
+		(void)snprintf(text, sizeof(text), "%u", database);
+		if ((reply = REDIS_ASK(&probe.upstream, "SELECT", text)) == NULL)
+			live_give_up(&probe.upstream);
+		exists = reply->type == REDIS_REPLY_STATUS;
+	}
+	redis_close(&probe.upstream);
+	return exists;
+}
+
+bool
+redis_links_admit(struct redis_links *l, unsigned database)
+{
+	if (database < l->databases)
+		return true;
+	if (!l->has_noted_hidden && !fleet_has_database(l->x->o, database)) {
+		l->has_noted_hidden = true;
+		progress_note(
+		    "%s has keys in database %u, beyond its own --databases. They are skipped even if the target has that database; to export them, " MORE_DATABASES,
+		    l->x->o->server, database);
+	}
+	if (database >= l->ceiling)
+		return false;
+	if (probe_database(l, database))
+		l->databases = database + 1;
+	else
+		l->ceiling = database;
+	return database < l->databases;
 }
 
 void
@@ -220,7 +289,7 @@ redis_links_init(struct redis_links *l, struct exporter *x)
 	uint64_t keys = 0;
 
 	l->x = x;
-	l->databases = fleet_databases(x->o);
+	l->ceiling = l->databases = fleet_databases(x->o);
 	connect_primaries(l);
 	if (x->release.number == 0) {
 		x->release.number = RELEASE(5, 0);
@@ -234,6 +303,8 @@ redis_links_init(struct redis_links *l, struct exporter *x)
 	for (struct redis_link *link = l->first; link != NULL; link = link->next)
 		check_primary(link);
 	check_other(l);
+	if (l->databases > KEY_LOW_DATABASES && spares_high_databases(l->first))
+		l->databases = KEY_LOW_DATABASES;
 	for (struct redis_link *link = l->first; link != NULL; link = link->next)
 		keys += count_keys(l, link);
 	live_check_existing(x, keys);

@@ -23,7 +23,9 @@ struct redis_links {
 	struct exporter *x;
 	struct redis_link *first; /* all primaries */
 	bool is_cluster;
-	unsigned databases; /* how many of the cluster's the target has */
+	unsigned databases; /* how many of the cluster's the target is known to have */
+	unsigned ceiling;   /* the export writes to no database from this one on */
+	bool has_noted_hidden;
 	struct redis_link *owner[SLOT_COUNT];
 };
 
@@ -32,6 +34,9 @@ void redis_links_init(struct redis_links *l, struct exporter *x);
 
 /* Counts the evictions since then, and closes the connections. */
 void redis_links_fini(struct redis_links *l);
+
+/* Whether the export can write to the DATABASE of one of its keys. */
+bool redis_links_admit(struct redis_links *l, unsigned database);
 
 /* Returns the primary of KEY, as far as L knows. */
 struct redis_link *redis_links_owner(const struct redis_links *l, struct slice key);

@@ -354,7 +354,7 @@ put(void *target, const struct walk_item *original)
 	struct walk_item item = *original;
 	enum rdb_version version;
 
-	if (!r->x->has_database && item.database >= r->links.databases)
+	if (!r->x->has_database && !redis_links_admit(&r->links, item.database))
 		export_skip(r->x, SKIP_NO_DATABASE, &item);
 	else if (item.kind == WALK_STRING && item.value.len > BULK_MAX)
 		export_skip(r->x, SKIP_TOO_LARGE, &item);

@@ -5,6 +5,7 @@
 """
 
 import contextlib
+import itertools
 import os
 import re
 import sys
@@ -174,6 +175,41 @@ def following_region(*_, count=1):
         assert ask(west, 500, ("GET", "own")) == [b"1"]
 
 
+def following_deletes(*_):
+    east = regions.Region("east", 1, [regions.pool("p", "deletes")], [MANY])
+    west = regions.Region("west", 1, [regions.pool("p", "deletes", follow="east", max_stale="60s")], [MANY])
+    small = regions.Region("small", 1, [regions.pool("p", "deletes", follow="east", max_stale="60s")], [])
+    keys = "p:a", "p:b", "p:c", "own"
+    with regions.World(east, west, small):
+        for region, databases in (west, (4, 20, 500, 756)), (small, (4,)):
+            region.wait_state("streaming")
+            for db in databases:
+                ask(region, db, *(("SET", key, 1) for key in keys))
+        for db, words, left in ((20, ("DEL", "p:a"), [4, 3, 4, 4]), (500, ("FLUSH_PREFIX", "p:b"), [4, 3, 3, 4]),
+                                (756, ("FLUSH_PREFIX", "p:b"), [4, 3, 3, 3]), (500, ("FLUSHDB",), [4, 3, 1, 3]), (4, ("DEL", "p:c"), [3, 3, 1, 3])):
+            ask(east, db, words)
+            testlib.wait_for_value(lambda: [ask(west, each, ("EXISTS", *keys))[0] for each in (4, 20, 500, 756)], left, str(words))
+        testlib.wait_for_value(lambda: ask(small, 4, ("MGET", *keys))[0], [b"1", b"1", None, b"1"], "the follower with 16 databases")
+
+
+def export_selects_only_what_it_needs(*_):
+    with testlib.Server(MANY) as source, testlib.Server("--databases=600") as target, Resp(target.port) as monitor:
+        def export(*options):
+            return run_ringctl("export", "redis://127.0.0.1:%d" % target.port, *options, at=source.port).output
+
+        ask(source, 3, ("SET", "k", 1))
+        monitor.call("MONITOR")
+        export("--existing=flush")
+        ask(source, 500, ("SET", "k", 1), ("SELECT", 700), ("SET", "k", 1))
+        assert "k (db 700)" in export("--existing=flush", "--dry-run")
+        ask(target, 0, ("ECHO", "end"))
+        seen = "".join(itertools.takewhile(lambda line: '"end"' not in line, iter(monitor.read, None)))
+        assert max(map(int, re.findall(r'"SELECT" "(\d+)"', seen))) == 15
+        for _ in range(2):
+            assert "k (db 700)" in export("--existing=flush") and keyspace(target) == {3: 1, 500: 1}
+            ask(target, 550, ("SET", "left", 1))
+
+
 def following_cluster(*_):
     following_region(count=3)
 
@@ -241,7 +277,7 @@ def open_directory(_):
 
 
 if __name__ == "__main__":
-    testlib.tell([counts, standalone, key_prefixes, cluster_and_sidecar, following_region, moving_in_and_out,
+    testlib.tell([counts, standalone, key_prefixes, cluster_and_sidecar, following_region, moving_in_and_out, export_selects_only_what_it_needs,
                   *sized([], [following_redis, failovers, restarts_and_a_new_member, following_cluster, all_databases_in_use,
-                              target_returns_with_fewer_databases])],
+                              target_returns_with_fewer_databases, following_deletes])],
                  testlib.arguments_of(__doc__), open_directory)
