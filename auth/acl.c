@@ -111,7 +111,7 @@ continue_selector(
 			return false;
 		if (result == ACL_OTHER_RULE)
 			return acl_refuse(problem,
-			    "rule %zu of the user is inside a selector, which accepts only rules for keys, channels and commands",
+			    "rule %zu of the user is inside a selector, which accepts only rules for keys, channels, databases and commands",
 			    number);
 	}
 	if (closes) {

@@ -1,6 +1,6 @@
 /* auth/acl_selector.c: see acl_selector.h. A saved selector is
  *
- *	[flags 8] and, counted (base/buffer.h): keys, channels, commands
+ *	[flags 8] and, counted (base/buffer.h): keys and databases, channels, commands
  *
  * In these lists, each rule follows a space. */
 #include "auth/acl_selector.h"
@@ -12,6 +12,7 @@
 
 #include "auth/selector.h"
 #include "base/glob.h"
+#include "base/number.h"
 
 #define SHOWN_MAX ((size_t)60)
 
@@ -106,6 +107,21 @@ add(struct acl_selector *s, const struct acl *acl, struct slice rule, char *prob
 	return true;
 }
 
+/* As in Valkey, LIST replaces an earlier one, and may have databases that do not exist. */
+static bool
+set_databases(struct acl_selector *s, struct slice list, char *problem)
+{
+	bool good = list.len > 0 && list.ptr[list.len - 1] != ',';
+	uint32_t db;
+
+	s->chose_databases = true;
+	s->databases = list;
+	while (good && list.len > 0)
+		good = number_parse_u32(slice_take_until(&list, ','), &db);
+	return good ||
+	    acl_refuse(problem, "db= requires numbers with commas between them, as in db=0,3");
+}
+
 static struct slice
 without_alias(struct slice rule)
 {
@@ -121,12 +137,23 @@ without_alias(struct slice rule)
 enum acl_result
 acl_selector_apply(struct acl_selector *s, const struct acl *acl, struct slice rule, char *problem)
 {
+	const size_t mark = strlen(SELECTOR_DATABASES);
+
 	rule = without_alias(rule);
-	if (rule.len == 0 || acl_rule_is(rule, "alldbs")) /* which is always so */
+	if (rule.len == 0)
 		return ACL_APPLIED;
 	if (strchr("~%&+-", rule.ptr[0]) != NULL)
 		return add(s, acl, rule, problem) ? ACL_APPLIED : ACL_REFUSED;
-	if (acl_rule_is(rule, "resetkeys")) {
+	if (rule.len >= mark && acl_rule_is(slice_of(rule.ptr, mark), SELECTOR_DATABASES)) {
+		slice_advance(&rule, mark);
+		return set_databases(s, rule, problem) ? ACL_APPLIED : ACL_REFUSED;
+	}
+	if (acl_rule_is(rule, "alldbs")) {
+		s->chose_databases = false;
+	} else if (acl_rule_is(rule, SELECTOR_NO_DATABASES)) {
+		s->chose_databases = true;
+		s->databases = SLICE_LITERAL("");
+	} else if (acl_rule_is(rule, "resetkeys")) {
 		s->has_all_keys = false;
 		s->patterns.len = 0;
 	} else if (acl_rule_is(rule, "resetchannels")) {
@@ -211,6 +238,12 @@ acl_selector_save(struct acl_selector *s, struct buffer *records)
 	struct buffer keys = {0};
 	uint64_t flags = write_keys(&keys, s) ? HAS_ONLY_PREFIXES : 0;
 
+	if (s->chose_databases) {
+		flags = 0;
+		buffer_printf(&keys, " %s",
+		    s->databases.len > 0 ? SELECTOR_DATABASES : SELECTOR_NO_DATABASES);
+		buffer_append(&keys, s->databases);
+	}
 	if (s->has_all_channels)
 		flags |= HAS_ALL_CHANNELS;
 	if (s->chose_channels)

@@ -8,7 +8,9 @@
 /* Zero it. It points into the rules that it has been given. */
 struct acl_selector {
 	bool has_all_keys, has_all_channels;
-	bool chose_channels;              /* acl-pubsub-default does not apply */
+	bool chose_channels; /* acl-pubsub-default does not apply */
+	bool chose_databases;
+	struct slice databases;           /* then: their numbers, with commas */
 	struct buffer patterns;           /* of keys */
 	struct buffer channels, commands; /* each rule follows a space */
 };

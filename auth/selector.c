@@ -3,6 +3,7 @@
 
 #include "base/glob.h"
 #include "base/key_name.h"
+#include "base/number.h"
 
 struct selector
 selector_root(const struct user *user)
@@ -86,7 +87,58 @@ selector_has_channel(const struct selector *s, struct slice name, bool is_patter
 	return false;
 }
 
+struct slice
+selector_databases(const struct selector *s)
+{
+	struct slice rules = s->rules, rule = SLICE_LITERAL("");
+
+	if (!user_has_selectors(s->user))
+		return rule;
+	do
+		rule = slice_take_until(&rules, s->separator);
+	while (slice_has_prefix(rule, "~") || slice_has_prefix(rule, "%"));
+	if (slice_is(rule, SELECTOR_NO_DATABASES) || slice_has_prefix(rule, SELECTOR_DATABASES))
+		return rule;
+	return SLICE_LITERAL("");
+}
+
+bool
+selector_has_database(const struct selector *s, unsigned db)
+{
+	struct slice list = selector_databases(s);
+	uint32_t number;
+
+	if (!slice_take_prefix(&list, SELECTOR_DATABASES))
+		return list.len == 0;
+	while (list.len > 0)
+		if (number_parse_u32(slice_take_until(&list, ','), &number) && number == db)
+			return true;
+	return false;
+}
+
+bool
+selector_has_item(const struct selector *s, struct slice name, unsigned access)
+{
+	const struct key_parts key = key_name_parse(name);
+
+	return selector_has_database(s, key.db) &&
+	    selector_has_key(s, key.head, key.tail_len > 0, access);
+}
+
 /* ---------------------------------------------------------------- all selectors of a user */
+
+bool
+user_has_database_rules(const struct user *user)
+{
+	struct selector s;
+
+	if (user == NULL)
+		return false;
+	for (s = selector_root(user); selector_databases(&s).len == 0;)
+		if (!selector_next(&s))
+			return false;
+	return true;
+}
 
 bool
 user_reaches_key(const struct user *user, struct slice key, bool is_prefix, unsigned access)
@@ -128,6 +180,8 @@ user_shares_key(const struct user *user, unsigned permissions, struct slice key)
 	if (!user_has_selectors(user))
 		return user_has_key(user, key);
 	root = selector_root(user);
+	if (selector_databases(&root).len > 0)
+		return false;
 	/* A pattern could match the encoded name of a key that it does not match. */
 	if (key.len > 0 && key.ptr[0] == KEY_MAGIC[0])
 		return selector_has_key(&root, SLICE_LITERAL(""), true, access_for(permissions));
@@ -152,8 +206,8 @@ user_has_item(const struct user *user, unsigned permissions, struct slice name)
 		    user_reaches_key(user, key.head, is_prefix, KEY_ACCESS_ANY);
 	if (permissions != USER_READ)
 		return user_shares(user, permissions) &&
-		    selector_has_key(&s, key.head, is_prefix, KEY_ACCESS_BOTH);
-	while (!may_get(&s) || !selector_has_key(&s, key.head, is_prefix, KEY_ACCESS_READ))
+		    selector_has_item(&s, name, KEY_ACCESS_BOTH);
+	while (!may_get(&s) || !selector_has_item(&s, name, KEY_ACCESS_READ))
 		if (!selector_next(&s))
 			return false;
 	return true;

@@ -8,6 +8,8 @@
  *	short   [resetkeys] CHANNELS COMMANDS HIDDEN
  *	long    resetkeys selectors HIDDEN, and for each selector \n KEYS \t CHANNELS \t COMMANDS
  *
+ * In the long form, the word "resetdbs" or "db=1,2" can follow KEYS.
+ *
  * The short form is for a user with only a root, whose key patterns are user.prefixes. The selectors
  * of the long form have tabs between their words. Release 0.4.0 splits at spaces, so it finds a user
  * without keys, channels and commands there. So does user_has_key. HIDDEN is users.hidden. */
@@ -17,6 +19,9 @@
 #include "auth/users.h"
 
 #define SELECTORS_MARK USER_NO_KEYS " selectors"
+
+#define SELECTOR_NO_DATABASES "resetdbs"
+#define SELECTOR_DATABASES    "db="
 
 /* Bits. One pattern must grant all that a command needs of a key. */
 enum {
@@ -57,7 +62,17 @@ bool selector_has_key(const struct selector *s, struct slice key, bool is_prefix
 /* Whether S, which has rules, permits the channel or, with IS_PATTERN, the pattern NAME. */
 bool selector_has_channel(const struct selector *s, struct slice name, bool is_pattern);
 
-/* The same two questions about any selector of USER, whatever its commands. */
+/* Returns the rule that restricts the databases of S; empty if S has all. */
+struct slice selector_databases(const struct selector *s);
+bool selector_has_database(const struct selector *s, unsigned db);
+
+/* Whether any selector of USER, which may be NULL, has such a rule. */
+bool user_has_database_rules(const struct user *user);
+
+/* Whether S grants ACCESS to the item with the stored NAME (base/key_name.h). */
+bool selector_has_item(const struct selector *s, struct slice name, unsigned access);
+
+/* The questions about a key and a channel for any selector of USER, whatever its commands. */
 bool user_reaches_key(const struct user *user, struct slice key, bool is_prefix, unsigned access);
 bool user_has_channel(const struct user *user, struct slice name, bool is_pattern);
 

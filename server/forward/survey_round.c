@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "proto/resp/table.h"
 #include "server/forward/answer.h"
 #include "server/forward/call_round.h"
 #include "server/forward/impl.h"
@@ -247,6 +248,9 @@ inquire(struct survey_round *r, unsigned node)
 		a->error = OUTCOME_PEER_SILENT;
 	} else {
 		link_act_for(l, r->head.conn);
+		if (r->survey->reply_to.op >= RESP_OP_FIRST)
+			link_name_command(
+			    l, resp_row(r->survey->reply_to.op)->name, r->head.conn->dialect);
 		if (!call_round_ask(
 			a, l, FRAME_SURVEY, as_primary ? FLAG_PRIMARY : 0, buffer_bytes(&r->body)))
 			a->error = OUTCOME_PEER_BUSY;

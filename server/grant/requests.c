@@ -23,8 +23,7 @@ fetch_refusal(
 {
 	struct worker *w = s->owner->worker;
 
-	if (!link_permits(s->link, fetch->user, USER_READ, fetch->key) ||
-	    link_lacks_name(s->link, "get"))
+	if (!link_permits_copy(s->link, fetch->user, fetch->key))
 		return NEAR_REFUSED_DENIED;
 	if (!read_limit_allows(w) || grant_session_is_refused(s))
 		return NEAR_REFUSED_NO_LEASES;

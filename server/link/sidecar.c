@@ -5,6 +5,7 @@
  *
  * From FRAME_VERSION_0_5 on, a command with a new name is proved like a user. Its name is
  * COMMAND_MARK and the original name, and its secret is the new name.
+ * A user with rules has a second proof, whose secret is the rules.
  */
 #include "server/link/sidecar.h"
 
@@ -150,12 +151,36 @@ link_copy_user(const struct link *l, struct slice name, struct user **user)
 	return own == NULL || *user != NULL;
 }
 
+static bool
+has_same_rules(const struct link *l, const struct user *user)
+{
+	unsigned char mac[HANDSHAKE_MAC];
+
+	if (l->users == NULL || !make_proof(user->rules, l->in.key, mac))
+		return false;
+	for (unsigned i = 0; i < l->users->count; i++) {
+		const struct user_proof *proof = &l->users->proofs[i];
+
+		if (slice_equal(name_of(&proof->name), user->name) &&
+		    CRYPTO_memcmp(mac, proof->mac, sizeof(mac)) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* A copy answers both GET and MGET. If the user may lack one, the sidecar has to refuse it. */
 bool
-link_permits(const struct link *l, struct slice name, unsigned permissions, struct slice key)
+link_permits_copy(const struct link *l, struct slice name, struct slice key)
 {
 	const struct user *user = link_user(l, name);
 
-	return user == NULL || user_has_item(user, permissions, key);
+	if (user == NULL)
+		return true;
+	if (!user_has_item(user, USER_READ, key) || link_lacks_name(l, "get mget"))
+		return false;
+	if (user_shares(user, USER_READ) && !user_has_selectors(user))
+		return true;
+	return link_version(l) < FRAME_VERSION_0_5 || has_same_rules(l, user);
 }
 
 /* New names do not change while the process runs, so a proof that holds is not checked again. */
@@ -188,10 +213,13 @@ link_lacks_name(const struct link *l, const char *commands)
 	for (size_t i = 0; (r = acl_rename_at(&list->users.renames, i)) != NULL; i++) {
 		if (r->name[0] == '\0')
 			continue;
-		for (struct slice rest = slice_of_string(commands); rest.len > 0;)
-			if (slice_is(slice_take_until(&rest, ' '), r->original) &&
+		for (struct slice rest = slice_of_string(commands); rest.len > 0;) {
+			struct slice command = slice_take_until(&rest, ' ');
+
+			if (slice_is(slice_take_until(&command, '|'), r->original) &&
 			    !has_proved_name(l, r))
 				return true;
+		}
 	}
 	return false;
 }
@@ -217,7 +245,7 @@ link_on_users(struct link *l, const struct frame *frame)
 	unsigned count = 0;
 
 	for (struct slice rest = body; rest.len > 0; count++)
-		if (count == SIDECAR_USERS_MAX + RENAMES_MAX || !take_proof(&rest, &proof))
+		if (count == 2 * SIDECAR_USERS_MAX + RENAMES_MAX || !take_proof(&rest, &proof))
 			return false;
 	if ((users = calloc(1, sizeof(*users) + count * sizeof(proof))) == NULL)
 		return false;
@@ -286,12 +314,32 @@ link_prove_users(struct link *l)
 	ASSERT(l->outgoing && link_up(l));
 	if (list == NULL)
 		return;
-	for (unsigned i = 0; i < list->users.count && i < SIDECAR_USERS_MAX; i++)
-		append_proof(&body, l, list->users.list[i].name, list->users.list[i].hash);
+	for (unsigned i = 0; i < list->users.count && i < SIDECAR_USERS_MAX; i++) {
+		const struct user *user = &list->users.list[i];
+
+		append_proof(&body, l, user->name, user->hash);
+		if (link_version(l) >= FRAME_VERSION_0_5)
+			append_proof(&body, l, user->name, user->rules);
+	}
 	if (link_version(l) >= FRAME_VERSION_0_5)
 		append_renames(&body, l, &list->users.renames);
 	if (body.failed || !link_write(l, FRAME_SIDECAR, SIDECAR_USERS, 0, buffer_bytes(&body)))
 		link_break(l, "no buffer space to send the users");
+	buffer_fini(&body);
+}
+
+void
+link_name_command(struct link *l, const char *command, unsigned dialect)
+{
+	struct buffer body = {0};
+
+	if (!l->worker->server->settings->sidecar || !link_up(l) ||
+	    link_version(l) < FRAME_VERSION_0_5)
+		return;
+	buffer_append_u64(&body, dialect);
+	buffer_append(&body, slice_of_string(command));
+	if (body.failed || !link_write(l, FRAME_SIDECAR, SIDECAR_COMMAND, 0, buffer_bytes(&body)))
+		link_break(l, "no buffer space to send a command's name");
 	buffer_fini(&body);
 }
 

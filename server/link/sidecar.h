@@ -35,6 +35,7 @@ enum sidecar_message {
 
 	/* From a sidecar, since FRAME_VERSION_0_5. */
 	SIDECAR_HIGH_DATABASE, /* a client has named one */
+	SIDECAR_COMMAND,       /* of the next survey: dialect, then the original name */
 };
 
 /* If has_quorum is 1 in a SIDECAR_STATUS, these bits are added. Release 0.3.0 ignores them. */
@@ -61,6 +62,7 @@ struct attachment {
 	struct sidecar_status status; /* the last one sent or received */
 	uint32_t secret_drops;        /* of the node when the link began */
 	uint64_t dismissed_at;        /* as link_now */
+	uint16_t op, db;              /* from SIDECAR_COMMAND, until its survey */
 
 	/* server/resp/sidecar */
 	void *feeds; /* tsearch(3) */
@@ -87,9 +89,8 @@ const struct user *link_user(const struct link *l, struct slice name);
 /* The same, but *USER is a copy from malloc, or NULL. False if memory is out. */
 bool link_copy_user(const struct link *l, struct slice name, struct user **user);
 
-/* Whether that user has the PERMISSIONS for the key with the stored name KEY, or for all keys that
- * begin with KEY. */
-bool link_permits(const struct link *l, struct slice name, unsigned permissions, struct slice key);
+/* Whether that user may have a cached copy of the item with the stored name KEY. */
+bool link_permits_copy(const struct link *l, struct slice name, struct slice key);
 
 /* Whether one of COMMANDS, as in "keys scan", has a new name here that the sidecar of L has not
  * proved to know. Its clients can then use the original name, and many frames do not show the name. */
@@ -114,5 +115,8 @@ void link_prove_users(struct link *l);
 
 /* The next frames on L are for the client of C. Does nothing unless this is a sidecar with users. */
 void link_act_for(struct link *l, const struct conn *c);
+
+/* The next survey on L is for the Redis COMMAND of a client with DIALECT. Only a sidecar sends that. */
+void link_name_command(struct link *l, const char *command, unsigned dialect);
 
 #endif

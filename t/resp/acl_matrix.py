@@ -182,6 +182,48 @@ class Matrix(WithFiles):
                         reply = a.call(*line.split())
                         self.assertIsInstance(reply[-1] if line.startswith("MGET") and isinstance(reply, list) else reply, Error)
 
+    def test_a_sidecar_with_wider_rules(self):
+        text = 'rename-command keys ""\nrename-command dbsize size\nuser one on >pw ~* +get +scan\nuser many on >pw ~* +mget +randomkey\n'
+        wide = "user one on >pw ~* +@all\nuser many on >pw ~* +@all\n"
+        with self.places(text, text, wide) as (node, same, wider), Resp(node) as c:
+            c.call("MSET", *"aabbccdd")
+            for port, (name, allowed) in itertools.product((same, wider), (("one", ("GET", "SCAN")), ("many", ("MGET", "RANDOMKEY")))):
+                with logged_in(port, name) as user:
+                    for line in ["GET a", "MGET a", "MGET a b c d"] * 20 + ["SCAN 0", "RANDOMKEY", "KEYS *", "DBSIZE"]:
+                        reply = user.call(*line.split())
+                        self.assertEqual(isinstance(reply[0] if isinstance(reply, list) else reply, Error), not line.startswith(allowed), (name, line, reply))
+            with Resp(wider) as other:
+                self.assertEqual([isinstance(reply, Error) for reply in other.pipeline([["KEYS", "*"], ["DBSIZE"], ["SCAN", 0]])], [True, True, False])
+                self.assertIn(b"db0:keys=4", other.call("INFO", "keyspace"))
+
+    def test_databases(self):
+        text = "user a on >pw ~* &* +@all db=0 DB=1,2 (db=3 ~* +select +get) (resetdbs ~* +@all)\n"
+        steps = """-GET k; -MGET k l m; -SET k 1; -DBSIZE; -SCAN 0; -FLUSHDB; -FLUSH_PREFIX k; -MOVE k 1; -COPY k l DB 1; +PING; +PUBLISH c m; -SELECT 0;
+            +SELECT 1; +SET k 1; +COPY k l DB 2; -COPY k l DB 0; -MOVE k 3; +MOVE k 2; +SORT s BY w*; +KEYS *; +FLUSHDB; -FLUSHALL; +SELECT 3; +GET k; -DEL k"""
+        steps = [(step.strip()[0] == "-", step.strip()[1:].split()) for step in steps.split(";")]
+        with self.serve(text) as server, self.places(text, text, "user a on >pw ~* &* +@all\n") as (*ports, wider), server.connect() as m:
+            for port in server.port, *ports:
+                for way in "alone", "multi":
+                    with logged_in(port, "a") as a:
+                        seen = verdicts(a, way, [words for _, words in steps])
+                        self.assertEqual([(each != "OK", words) for each, (_, words) in zip(seen, steps)], steps)
+                with logged_in(port, "a") as a:
+                    self.assertEqual(a.call("GET", "k"), "NOPERM No permissions to access database")
+                    self.assertEqual(a.pipeline([["MULTI"], ["SELECT", 1], ["INCR", "n"], ["EXEC"]])[-1], ["OK", 1])
+                    self.assertIn("EXECABORT", a.pipeline([["MULTI"], ["SELECT", 3], ["INCR", "n"], ["EXEC"]])[-1])
+                    for key, db in itertools.product("abcd", range(4)):
+                        reply = a.call("EVAL", "redis.call('select', ARGV[1]) return redis.call('del', KEYS[1])", 1, key, db)
+                        self.assertEqual(is_refusal(reply), db in (0, 3), reply)
+                    self.assertIn(b"~* &* db=1,2 +@all (~* resetchannels db=3 -@all", a.call("ACL", "LIST")[0])
+                    self.assertIn(b"db=1,2", a.call("ACL", "GETUSER", "a"))
+            with logged_in(wider, "a") as a:
+                for _, words in steps[:9]:
+                    reply = a.call(*words)
+                    self.assertIsInstance(reply[0] if isinstance(reply, list) else reply, Error, words)
+            m.set(b"auth", b"a pw")
+            for line in b"get k", b"delete k", b"flush_all", b"backup":
+                self.assertIn(b"not permitted", m.ask(line + b"\r\n"))
+
     def test_every_command_works_under_a_new_name(self):
         chosen = [sample for sample in samples.read() if sample.protocol == "redis" and sample.keys and not sample.flushes and "eval" not in sample.name]
         cases = [samples.Case(sample, [""] * 9, "abc") for sample in (chosen if FULL else chosen[::5])]

@@ -5,6 +5,7 @@
  */
 #include "auth/audit.h"
 #include "auth/selector.h"
+#include "proto/resp/table.h"
 #include "server/command/authorize.h"
 #include "server/command/command.h"
 #include "server/forward/answer.h"
@@ -15,8 +16,10 @@
 #include "server/link/cluster.h"
 #include "server/membership/sidecar/attached.h"
 #include "server/membership/upgrade/high_databases.h"
+#include "server/resp/acl/acl.h"
 #include "server/resp/function/function.h"
 #include "server/resp/script/script.h"
+#include "server/resp/session.h"
 #include "server/resp/sidecar/sidecar.h"
 #include "server/settings/settings.h"
 
@@ -61,6 +64,25 @@ screen_command(struct link *l, const struct frame *frame)
 	return true;
 }
 
+/* Returns the Redis command that the client has sent, or the one for a read in another protocol. */
+static unsigned
+read_command_of(const struct keys_body *keys)
+{
+	if (keys->op < RESP_OP_FIRST)
+		return OP_RESP_GET;
+	return keys->dialect & RESP_DIALECT_ELEMENT ? OP_RESP_MGET : keys->op;
+}
+
+static bool
+may_use_key(const struct user *user, const struct keys_body *keys, struct slice name)
+{
+	const unsigned permissions = keys->unlink ? USER_WRITE : command_rows[keys->op].permission;
+
+	if (permissions == USER_READ && user->rules.len > 0)
+		return resp_acl_may_read(user, read_command_of(keys), name);
+	return user_has_item(user, permissions, name);
+}
+
 static bool
 screen_keys(struct link *l, const struct frame *frame)
 {
@@ -71,12 +93,10 @@ screen_keys(struct link *l, const struct frame *frame)
 		return screen_command(l, frame);
 	if (!keys_body_read(link_worker(l), frame->body, &keys))
 		return false;
-	if (!keys.unlink && link_lacks_name(l, "get"))
+	if (!keys.unlink && link_lacks_name(l, resp_row(read_command_of(&keys))->name))
 		return forbid(l, frame, "get");
 	for (unsigned i = 0; i < keys.count; i++)
-		if (!user_has_item(user,
-			keys.unlink ? USER_WRITE : command_rows[keys.op].permission,
-			keys_body_next(&keys)))
+		if (!may_use_key(user, &keys, keys_body_next(&keys)))
 			return forbid(l, frame, command_infos[keys.op].name);
 	return screen_command(l, frame);
 }
@@ -94,6 +114,8 @@ static const char *
 commands_of(uint64_t topic, struct slice question)
 {
 	switch (topic) {
+	case SURVEY_KEY_COUNTS:
+		return "dbsize";
 	case SURVEY_KEY_SCAN:
 	case SURVEY_OWN_KEY_SCAN:
 		return "keys randomkey scan";
@@ -113,6 +135,39 @@ commands_of(uint64_t topic, struct slice question)
 }
 
 static bool
+on_command(struct link *l, struct slice body)
+{
+	struct attachment *at = link_attachment(l);
+	uint64_t dialect;
+
+	if (!slice_take_u64(&body, &dialect) || dialect >= CONN_DIALECTS)
+		return false;
+	at->db = (uint16_t)resp_dialect_db((unsigned)dialect);
+	at->op = (uint16_t)resp_acl_find(body);
+	return true;
+}
+
+/* Whether this node's rules and names permit the command behind a survey. A sidecar before release
+ * 0.5.0 names neither the command nor its database. */
+static bool
+permits_command(struct link *l, uint64_t topic, struct slice question)
+{
+	const struct user *user = link_user(l, link_actor(l));
+	struct attachment *at = link_attachment(l);
+	const struct acl_request request = {
+	    .op = at->op, .db = at->db, .has_any_name = true, .has_any_argument = true};
+	const bool is_scan = topic == SURVEY_KEY_SCAN || topic == SURVEY_OWN_KEY_SCAN;
+
+	at->op = RESP_OP_NONE;
+	if (request.op >= RESP_OP_FIRST)
+		return !link_lacks_name(l, resp_row(request.op)->name) &&
+		    (user == NULL || resp_acl_may_run_there(user, &request));
+	if (is_scan && user_has_database_rules(user))
+		return false;
+	return !link_lacks_name(l, commands_of(topic, question));
+}
+
+static bool
 screen_survey(struct link *l, const struct frame *frame)
 {
 	const struct settings *s = link_worker(l)->server->settings;
@@ -121,8 +176,8 @@ screen_survey(struct link *l, const struct frame *frame)
 
 	if (!slice_take_u64(&question, &topic) || !slice_take_u64(&question, &digest))
 		return false;
-	if (link_lacks_name(l, commands_of(topic, question)))
-		return forbid(l, frame, "a renamed command");
+	if (!permits_command(l, topic, question))
+		return forbid(l, frame, "a forbidden or renamed command");
 	switch (topic) {
 	case SURVEY_KEY_COUNTS:
 		return actor_has(l, 0) ? pass(l, frame) : forbid(l, frame, "dbsize");
@@ -188,6 +243,8 @@ screen_message(struct link *l, const struct frame *frame)
 	}
 	if (frame->flags == SIDECAR_HIGH_DATABASE)
 		return high_databases_on_use(l, frame);
+	if (frame->flags == SIDECAR_COMMAND)
+		return on_command(l, frame->body);
 	if (frame->flags == SIDECAR_AS)
 		return link_on_actor(l, frame);
 	return frame->flags <= SIDECAR_FEED_END && agent_on_frame(l, frame);

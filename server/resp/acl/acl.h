@@ -20,8 +20,14 @@ unsigned resp_category_find(struct slice name);
 /* Whether the command OP belongs to CATEGORY. */
 bool resp_category_has(unsigned category, unsigned op);
 
+/* Whether OP works on the selected database, even without a key. */
+bool resp_uses_database(unsigned op);
+
 /* Whether NAME, in lower case, is the original name of a command that this server or Redis has. */
 bool resp_acl_is_command(struct slice name);
+
+/* Returns the command with the original NAME, such as "client|id", or RESP_OP_NONE. */
+unsigned resp_acl_find(struct slice name);
 
 /* acl.check_rule (auth/acl.h). */
 const char *resp_acl_check_rule(struct slice rule);
@@ -32,6 +38,7 @@ struct acl_request {
 	uint32_t argc;
 	const struct slice *argv; /* as the client wrote them */
 	bool reads_any_key;       /* besides its own keys, as SORT BY does */
+	unsigned db;              /* the selected one */
 
 	/* Without ARGV, OP counts under its original name and without arguments. These ask whether OP
 	 * is permitted under some name, or with some first argument. */
@@ -50,6 +57,19 @@ bool resp_acl_permits(struct slice rules, unsigned op);
 /* Whether a selector of USER, which has rules, permits REQUEST with all of its keys or channels. The
  * row of the command must accept the words. */
 struct auth_verdict resp_acl_check(const struct user *user, const struct acl_request *request);
+
+/* Whether no selector of USER has the databases that REQUEST uses. */
+bool resp_acl_lacks_database(const struct user *user, const struct acl_request *request);
+
+/* The same for the user of CALL. Only the worker of its connection may ask. */
+struct resp_call;
+bool resp_lacks_database(const struct resp_call *call);
+
+/* Whether one selector of USER has both the command and the databases of REQUEST. */
+bool resp_acl_may_run_there(const struct user *user, const struct acl_request *request);
+
+/* Whether USER may read the item with the stored NAME by OP, under some name. */
+bool resp_acl_may_read(const struct user *user, unsigned op, struct slice name);
 
 /* Returns the root of USER, one of USERS, without the rules that rename-command has added. */
 struct selector resp_acl_own_root(const struct users *users, const struct user *user);

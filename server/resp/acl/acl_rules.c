@@ -97,8 +97,8 @@ is_listed(const char *list, struct slice command)
 }
 
 /* Rules do not know the new names of commands. */
-static unsigned
-find_command(struct slice name)
+unsigned
+resp_acl_find(struct slice name)
 {
 	struct slice rest = name;
 	unsigned op = resp_find(RESP_OP_NONE, slice_take_until(&rest, '|'));
@@ -175,6 +175,13 @@ resp_category_has(unsigned category, unsigned op)
 	return categories[op] >> category & 1;
 }
 
+bool
+resp_uses_database(unsigned op)
+{
+	ASSERT(op < RESP_OP_END);
+	return (categories[op] & (IN_KEYSPACE | IN_READ | IN_WRITE)) || op == OP_RESP_WATCH;
+}
+
 /* ---------------------------------------------------------------- rules */
 
 static bool
@@ -188,7 +195,7 @@ is_known(struct slice name)
 {
 	if (slice_take_prefix(&name, "@"))
 		return slice_is(name, "all") || resp_category_find(name) < RESP_CATEGORIES;
-	return find_command(name) != RESP_OP_NONE || is_listed(OTHER_COMMANDS, name);
+	return resp_acl_find(name) != RESP_OP_NONE || is_listed(OTHER_COMMANDS, name);
 }
 
 bool
@@ -205,7 +212,7 @@ resp_acl_check_rule(struct slice rule)
 
 	if (is_known(rest))
 		return NULL;
-	op = find_command(slice_take_until(&rest, '|'));
+	op = resp_acl_find(slice_take_until(&rest, '|'));
 	if (op == RESP_OP_NONE || (resp_row(op)->flags & RESP_CONTAINER) || rest.len == 0 ||
 	    has_bar(rest))
 		return "names no command, subcommand or category; correct or remove the rule";
@@ -336,7 +343,7 @@ permits_all(const struct selector *s, const char *commands)
 {
 	for (struct slice rest = slice_of_string(commands); rest.len > 0;) {
 		const struct acl_request request = {
-		    .op = find_command(slice_take_until(&rest, ' '))};
+		    .op = resp_acl_find(slice_take_until(&rest, ' '))};
 
 		if (!resp_acl_selects(s, &request))
 			return false;
@@ -361,6 +368,9 @@ shared_of(const struct users *users, const struct user *user)
 	const struct selector root = selector_root(user), own = resp_acl_own_root(users, user);
 	unsigned shared = equivalents_of(&root);
 
+	/* In the other protocols, a flush, a dump or an encoded name reaches every database. */
+	if (selector_databases(&root).len > 0)
+		return shared & (USER_ADMINISTER | USER_INFO | USER_SHUTDOWN);
 	/* Operators disable KEYS because it is slow, and still need backups and other regions. */
 	if (permits_all(&root, "scan") || permits_all(&root, "keys"))
 		shared |= equivalents_of(&own) & (USER_DUMP | USER_FOLLOW);

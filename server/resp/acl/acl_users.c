@@ -198,6 +198,7 @@ append_selector(struct roll *r, const struct selector *s)
 	if (!slice_is(buffer_bytes(&r->channels), "&*"))
 		append_word(&r->keys, SLICE_LITERAL("resetchannels"));
 	append_word(&r->keys, buffer_bytes(&r->channels));
+	append_word(&r->keys, selector_databases(s));
 	buffer_printf(&r->line, s->number > 0 ? " (" : " ");
 	buffer_append(&r->line, buffer_bytes(&r->keys));
 	append_word(&r->line, buffer_bytes(&r->rules));
@@ -223,10 +224,12 @@ line_of(struct roll *r, const struct user *user)
 	return buffer_bytes(line);
 }
 
-/* Writes three fields of a map. */
+/* Writes three fields of a map, and a fourth for a user with database rules. */
 static void
-reply_selector(struct conn *c, struct roll *r, const struct selector *s)
+reply_selector(struct conn *c, struct roll *r, const struct selector *s, bool has_databases)
 {
+	const struct slice databases = selector_databases(s);
+
 	describe(r, s);
 	resp_bulk_string(c, "commands");
 	resp_bulk(c, buffer_bytes(&r->rules));
@@ -234,15 +237,20 @@ reply_selector(struct conn *c, struct roll *r, const struct selector *s)
 	resp_bulk(c, buffer_bytes(&r->keys));
 	resp_bulk_string(c, "channels");
 	resp_bulk(c, buffer_bytes(&r->channels));
+	if (!has_databases)
+		return;
+	resp_bulk_string(c, "databases");
+	resp_bulk(c, databases.len > 0 ? databases : SLICE_LITERAL("alldbs"));
 }
 
 static void
 reply_user(struct conn *c, struct roll *r, const struct user *user)
 {
 	const bool needs_no_password = slice_is(user->hash, PASSWORD_ANY);
+	const bool has_databases = user_has_database_rules(user);
 	struct selector s = root_of(r, user), last = s;
 
-	resp_map(c, 6);
+	resp_map(c, has_databases ? 7 : 6);
 	resp_bulk_string(c, "flags");
 	resp_set(c, needs_no_password ? 3 : 2);
 	resp_bulk_string(c, user->is_disabled ? "off" : "on");
@@ -253,14 +261,14 @@ reply_user(struct conn *c, struct roll *r, const struct user *user)
 	resp_array(c, password_list_count(user->hash));
 	for (unsigned i = 0; i < password_list_count(user->hash); i++)
 		resp_bulk(c, password_list_at(user->hash, i));
-	reply_selector(c, r, &s);
+	reply_selector(c, r, &s, has_databases);
 	while (selector_next(&last))
 		continue;
 	resp_bulk_string(c, "selectors");
 	resp_array(c, last.number);
 	while (selector_next(&s)) {
-		resp_map(c, 3);
-		reply_selector(c, r, &s);
+		resp_map(c, has_databases ? 4 : 3);
+		reply_selector(c, r, &s, has_databases);
 	}
 }
 

@@ -1,4 +1,5 @@
 /* server/resp/acl/check.c: checks a whole command against the selectors of a user. See acl.h. */
+#include "base/number.h"
 #include "proto/resp/keys.h"
 #include "server/resp/acl/acl.h"
 #include "server/resp/acl/key_specs.h"
@@ -35,6 +36,70 @@ check_keys(const struct selector *s, const struct acl_request *r)
 	return (struct auth_verdict){AUTH_PERMITTED, none};
 }
 
+/* The command itself refuses a word that is no number. */
+static bool
+has_named_database(const struct selector *s, const struct acl_request *r, uint32_t i)
+{
+	uint32_t db;
+
+	return i >= r->argc || !number_parse_u32(r->argv[i], &db) || selector_has_database(s, db);
+}
+
+/* Unlike in Valkey 9.1, MOVE and COPY need the selected database too. */
+static bool
+has_databases(const struct selector *s, const struct acl_request *r)
+{
+	const struct resp_row *row = resp_row(r->op);
+
+	if (likely(selector_databases(s).len == 0))
+		return true;
+	if (r->op == OP_RESP_FLUSHALL)
+		return false;
+	if (r->op == OP_RESP_SELECT)
+		return has_named_database(s, r, 1);
+	if (r->op == OP_RESP_MOVE && !has_named_database(s, r, 2))
+		return false;
+	for (uint32_t i = 3; r->op == OP_RESP_COPY && i < r->argc; i++)
+		if (resp_word_is(r->argv[i], "db") && !has_named_database(s, r, i + 1))
+			return false;
+	if (selector_has_database(s, r->db) || (row->flags & RESP_CHANNELS))
+		return true;
+	return !resp_uses_database(r->op) &&
+	    (r->argc == 0 || resp_row_keys(row, r->argv, r->argc).count == 0);
+}
+
+bool
+resp_acl_lacks_database(const struct user *user, const struct acl_request *request)
+{
+	for (struct selector s = selector_root(user); !has_databases(&s, request);)
+		if (!selector_next(&s))
+			return true;
+	return false;
+}
+
+bool
+resp_acl_may_run_there(const struct user *user, const struct acl_request *request)
+{
+	struct selector s = selector_root(user);
+
+	while (!resp_acl_selects(&s, request) || !has_databases(&s, request))
+		if (!selector_next(&s))
+			return false;
+	return true;
+}
+
+bool
+resp_acl_may_read(const struct user *user, unsigned op, struct slice name)
+{
+	const struct acl_request request = {.op = op, .has_any_name = true};
+	struct selector s = selector_root(user);
+
+	while (!resp_acl_selects(&s, &request) || !selector_has_item(&s, name, KEY_ACCESS_READ))
+		if (!selector_next(&s))
+			return false;
+	return user_has(user, USER_READ);
+}
+
 struct auth_verdict
 resp_acl_check(const struct user *user, const struct acl_request *request)
 {
@@ -43,7 +108,7 @@ resp_acl_check(const struct user *user, const struct acl_request *request)
 
 	ASSERT(user->rules.len > 0);
 	do {
-		if (resp_acl_selects(&s, request))
+		if (resp_acl_selects(&s, request) && has_databases(&s, request))
 			verdict = check_keys(&s, request);
 	} while (verdict.kind != AUTH_PERMITTED && selector_next(&s));
 	return verdict;

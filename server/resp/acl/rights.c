@@ -8,6 +8,7 @@
 #include "server/resp/acl/renames.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
+#include "server/resp/plan/multi.h"
 
 static bool
 lists_own_keys(const struct resp_call *call)
@@ -56,15 +57,36 @@ is_own_probe(const struct resp_call *call, const struct user *user)
 	    call->argc == 2 && user_reaches_key(user, call->argv[1], false, KEY_ACCESS_READ);
 }
 
+/* A queued command follows the SELECTs before it in the queue. */
+static struct acl_request
+request_of(const struct resp_call *call)
+{
+	const struct resp_session *s = call->conn->session;
+	const bool is_queued = s != NULL && s->divert != NULL && s->multi != NULL;
+
+	return (struct acl_request){.op = call->cmd->op,
+	    .argc = call->argc,
+	    .argv = call->argv,
+	    .db = is_queued ? resp_dialect_db(s->multi->dialect) : resp_db(call->conn)};
+}
+
+bool
+resp_lacks_database(const struct resp_call *call)
+{
+	const struct acl_request request = request_of(call);
+
+	return resp_acl_lacks_database(conn_user(call->conn), &request);
+}
+
 /* A node also checks the parts into which a sidecar has split its client's command. */
 static struct auth_verdict
 verdict_of_rules(const struct resp_call *call, const struct user *user, unsigned permissions)
 {
-	struct acl_request request = {.op = call->cmd->op, .argc = call->argc, .argv = call->argv};
+	struct acl_request request = request_of(call);
 
 	if (!user_has(user, permissions))
 		return (struct auth_verdict){AUTH_NO_PERMISSION, SLICE_LITERAL("")};
-	if (is_own_probe(call, user))
+	if (is_own_probe(call, user) && !resp_lacks_database(call))
 		return (struct auth_verdict){AUTH_PERMITTED, SLICE_LITERAL("")};
 	if (request.op == OP_RESP_GET && (call->conn->dialect & RESP_DIALECT_ELEMENT)) {
 		request.op = OP_RESP_MGET;
@@ -127,6 +149,8 @@ resp_requires(const struct resp_call *call, unsigned permissions)
 	if (verdict.kind == AUTH_FOREIGN_KEY)
 		return resp_refuse(call, "NOPERM No permissions to access a %s",
 		    call->row->flags & RESP_CHANNELS ? "channel" : "key");
+	if (resp_lacks_database(call))
+		return resp_refuse(call, "NOPERM No permissions to access database");
 	name = resp_user_name(call->conn);
 	return resp_refuse(call, "NOPERM User %.*s has no permissions to run the '%s' command%s",
 	    (int)name.len, name.ptr, call->row->name,

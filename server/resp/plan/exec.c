@@ -69,11 +69,24 @@ dialect_after(const struct resp_call *call, uint16_t dialect)
 	return (uint16_t)((dialect & ~RESP_DIALECT_DB_BITS) | resp_dialect_of_db(db));
 }
 
+static bool
+is_permitted_in(const struct resp_call *call, uint16_t dialect)
+{
+	struct conn *c = call->conn;
+	const uint16_t own = c->dialect;
+	bool is_permitted;
+
+	store_relaxed(&c->dialect, dialect);
+	is_permitted = resp_is_permitted(call);
+	store_relaxed(&c->dialect, own);
+	return is_permitted;
+}
+
 /* The user's permissions may have changed since the command was queued. */
 static enum queued
-kind_of(const struct resp_call *call)
+kind_of(const struct resp_call *call, uint16_t dialect)
 {
-	if (!resp_is_permitted(call))
+	if (!is_permitted_in(call, dialect))
 		return QUEUED_DENIED;
 	if (call->key == NULL && (!resp_is_program(call) || function_is_inert(call)))
 		return QUEUED_KEYLESS;
@@ -117,7 +130,7 @@ plan_one(struct conn *c, struct execution *e, struct slice entry)
 
 	if (!stored_call_init(&s, c, slice_of(entry.ptr + 1, entry.len - 1)))
 		return false;
-	kind = kind_of(&s.call);
+	kind = kind_of(&s.call, e->dialect);
 	e->multi->queue.data[entry.ptr - e->multi->queue.data] = (char)kind;
 	buffer_append_counted(
 	    &e->stretch, slice_of(entry.ptr, kind == QUEUED_PLANNED ? 1 : entry.len));

@@ -116,6 +116,8 @@ append(const struct resp_call *call)
 static bool
 queue(const struct resp_call *call)
 {
+	if (unlikely(call->cmd->op == OP_RESP_SELECT))
+		call->session->multi->dialect = dialect_after(call, call->session->multi->dialect);
 	if (call->session->refused || (fits(call) && append(call)))
 		resp_raw(call->conn, SLICE_LITERAL("+QUEUED\r\n"));
 	if (call->session->refused)
@@ -129,6 +131,7 @@ resp_multi_begin(struct conn *c)
 	if (multi_of(c) == NULL)
 		return;
 	c->session->divert = queue;
+	c->session->multi->dialect = c->dialect;
 	c->session->refused = false;
 	resp_ok(c);
 }

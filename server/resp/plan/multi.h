@@ -20,6 +20,7 @@
 struct resp_multi {
 	struct buffer queue; /* counted: one byte for exec.c, and the command */
 	size_t commands, keys;
+	uint16_t dialect;        /* of the next command in the queue */
 	struct txn_watch *watch; /* NULL: no key is watched */
 	struct txn_share share;  /* for both */
 	bool is_declined;        /* the fast path has looked at it: see short_multi/short.h */

@@ -3,9 +3,11 @@
 
 #include <stdlib.h>
 
+#include "auth/selector.h"
 #include "base/key_name.h"
 #include "base/monotonic.h"
 #include "server/core/compat.h"
+#include "server/core/logins.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/guards.h"
 #include "server/resp/impl.h"
@@ -96,6 +98,9 @@ all_know_database(const struct resp_call *call)
 static bool
 may_follow(const struct resp_call *call)
 {
+	/* All followers are authorized for the present database. */
+	if (call->cmd->op == OP_RESP_SELECT && user_has_database_rules(conn_user(call->conn)))
+		return false;
 	if (call->key == NULL)
 		return may_run_late(call) && resp_is_permitted(call) && all_know_database(call);
 	if ((call->row->flags & (RESP_INTERNAL | RESP_BLOCKING)) || resp_needs_locks(call) ||

@@ -9,6 +9,7 @@
 #include "server/command/authorize.h"
 #include "server/core/logins.h"
 #include "server/link/cluster.h"
+#include "server/resp/acl/acl.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
@@ -156,6 +157,9 @@ is_permitted(const struct resp_call *call)
 	}
 	authorize_note_refusal(call->conn, call->row->name,
 	    call->key != NULL ? call->argv[resp_key_index(call, 0)] : SLICE_LITERAL(""));
+	if (resp_lacks_database(call))
+		return resp_refuse(
+		    call, "ERR ACL failure in script: No permissions to access database");
 	return resp_refuse(call,
 	    "ERR ACL failure in script: User %.*s has no permissions to run the '%s' command",
 	    (int)resp_user_name(call->conn).len, resp_user_name(call->conn).ptr, call->row->name);

@@ -286,8 +286,11 @@ static bool
 rules_permit(const struct agent *a, unsigned op, struct slice argument)
 {
 	const struct slice words[] = {slice_of_string(resp_row(op)->name), argument};
-	const struct acl_request request = {
-	    .op = op, .argc = 2, .argv = words, .has_any_name = knows_name(a, op)};
+	const struct acl_request request = {.op = op,
+	    .argc = 2,
+	    .argv = words,
+	    .db = resp_db(a->conn),
+	    .has_any_name = knows_name(a, op)};
 
 	return a->user == NULL || a->user->rules.len == 0 ||
 	    resp_acl_check(a->user, &request).kind == AUTH_PERMITTED;
@@ -360,8 +363,10 @@ may_flush(const struct agent *a, const struct flush_request *request)
 	const struct user *user = conn_user(a->conn);
 	const struct slice *prefix = &request->prefix;
 	const unsigned op = request->by_mark ? OP_RESP_FLUSHDB : OP_RESP_FLUSHALL;
-	const struct acl_request whole = {
-	    .op = op, .has_any_name = knows_name(a, op), .has_any_argument = true};
+	const struct acl_request whole = {.op = op,
+	    .db = request->database,
+	    .has_any_name = knows_name(a, op),
+	    .has_any_argument = true};
 	const bool has_keys =
 	    authorize_client(a->conn, demand_of_key(USER_FLUSH, prefix)).kind == AUTH_PERMITTED;
 
@@ -372,7 +377,7 @@ may_flush(const struct agent *a, const struct flush_request *request)
 		return true;
 	if (prefix->len > 0)
 		return rules_permit(a, OP_RESP_FLUSH_PREFIX, *prefix);
-	return resp_acl_may_run(user, &whole);
+	return resp_acl_may_run_there(user, &whole);
 }
 
 static bool
@@ -393,6 +398,7 @@ run_flush(struct agent *a, struct slice body)
 	    .prefix = body,
 	    .delay = delay < UINT32_MAX ? (int64_t)delay : UINT32_MAX,
 	    .slices = (unsigned)slices};
+	a->conn->dialect = resp_dialect_of_db(request.database);
 	if (!may_flush(a, &request)) {
 		authorize_note_refusal(a->conn, "flush", body);
 		outcome_reply(a->conn, to, (struct outcome){.kind = OUTCOME_NOT_PERMITTED});

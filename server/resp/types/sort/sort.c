@@ -482,8 +482,11 @@ plan(struct sort *s)
 static const char *
 check_patterns(const struct sort_options *o, const struct resp_call *call, const struct user *user)
 {
-	const struct acl_request request = {
-	    .op = call->cmd->op, .argc = call->argc, .argv = call->argv, .reads_any_key = true};
+	const struct acl_request request = {.op = call->cmd->op,
+	    .argc = call->argc,
+	    .argv = call->argv,
+	    .reads_any_key = true,
+	    .db = resp_db(call->conn)};
 
 	if (user == NULL || user->rules.len == 0 ||
 	    resp_acl_check(user, &request).kind == AUTH_PERMITTED)
