@@ -155,6 +155,10 @@ command_flush(struct conn *c, struct reply_to to, const struct flush_request *re
 
 	if (!load_relaxed(&w->server->settings->flush_enabled))
 		return FLUSH_REFUSED;
+	if (w->cluster == NULL && load_relaxed(&w->server->settings->min_replicas) > 0) {
+		outcome_reply(c, to, (struct outcome){.kind = OUTCOME_TOO_FEW_REPLICAS});
+		return FLUSH_ANSWERED;
+	}
 	if (request->by_mark && !may_mark(c, to, request))
 		return FLUSH_ANSWERED;
 	if (!request->by_mark)

@@ -85,6 +85,8 @@ gate_refusal(struct worker *w, enum gate_change change, const struct store_key *
 	ASSERT(worker_is_own(w));
 	if ((change != GATE_WRITE && change != GATE_POP) || likely(gate_is_open(w)))
 		return OUTCOME_OK;
+	if (w->cluster == NULL && load_relaxed(&w->server->settings->min_replicas) > 0)
+		return OUTCOME_TOO_FEW_REPLICAS;
 	if (w->cluster != NULL && command_routes(w)->lacks_replicas(w, key))
 		return OUTCOME_TOO_FEW_REPLICAS;
 	if (w->cluster != NULL && change == GATE_POP && command_routes(w)->refuses_pop(w, key))

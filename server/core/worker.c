@@ -66,6 +66,8 @@ worker_new(struct server *server, uint32_t id)
 	w->holds_writes = (commit_is_on(server) && server->settings->sync == JOURNAL_SYNC_ALWAYS) ||
 	    (server->cluster_hooks != NULL && server->settings->sync_replicas > 0);
 	w->gates_writes = w->holds_writes || commit_is_on(server);
+	if (server->cluster_hooks == NULL && server->settings->min_replicas > 0)
+		w->gates_writes = true;
 	/* A delayed write must lock its key at once, or a later read would overtake it. */
 	w->awaits.on = server->settings->durable;
 	(void)add_relaxed(&server->awaiting_workers, w->awaits.on);

@@ -372,12 +372,15 @@ import_without_limits(struct process *p)
 	struct settings *s = &p->settings;
 	const bool dump_enabled = load_relaxed(&s->dump_enabled);
 	const uint32_t idle_timeout = load_relaxed(&s->idle_timeout), disk_wait = s->failover_wait;
+	const uint32_t min_replicas = s->min_replicas;
 	int status;
 
 	store_relaxed(&s->dump_enabled, true);
 	store_relaxed(&s->idle_timeout, 0);
 	store_relaxed(&s->failover_wait, (uint32_t)settings_row(SETTING_failover_wait)->max);
+	store_relaxed(&s->min_replicas, 0);
 	status = import(p);
+	store_relaxed(&s->min_replicas, min_replicas);
 	store_relaxed(&s->failover_wait, disk_wait);
 	if (idle_timeout > 0)
 		(void)tune(&p->server, TUNE_IDLE_TIMEOUT, idle_timeout);

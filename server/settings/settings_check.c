@@ -135,6 +135,15 @@ check_zone(const struct settings *s, char *error)
 	return true;
 }
 
+/* With --min-replicas, a standalone server refuses writes, like Redis without replicas. */
+static bool
+applies_without_cluster(const struct settings *s, enum setting_id id)
+{
+	if (id == SETTING_min_replicas)
+		return settings_replace_redis(s);
+	return id == SETTING_refill_rate && s->region != NULL;
+}
+
 /* Whether what is said of a cluster goes together. */
 static bool
 check_cluster(const struct settings *s, char *error)
@@ -152,7 +161,7 @@ check_cluster(const struct settings *s, char *error)
 
 	for (size_t i = 0; s->peers == NULL && s->join == NULL && i < sizeof(ids) / sizeof(ids[0]);
 	     i++)
-		if (s->given[ids[i]] && (ids[i] != SETTING_refill_rate || s->region == NULL))
+		if (s->given[ids[i]] && !applies_without_cluster(s, ids[i]))
 			return fail(error,
 			    "--%s applies only to a cluster and requires --peers or --join",
 			    settings_row(ids[i])->name);

@@ -66,6 +66,28 @@ class Arguments(unittest.TestCase):
             self.assertNotIn("hunter2", str(shown))
         self.assertRegex(self.run_line("redis-server -v")[1], r"^Redis server v=7\.")
 
+    def test_config_set_promises_only_what_is_in_effect(self):
+        line = "redis-server --requirepass pw --maxmemory-policy volatile-lrm --commandlog-execution-slower-than 77"
+        with self.serve(line), Resp(self.port) as c:
+            c.call("AUTH", "pw")
+            self.assert_config(c, {"maxmemory-policy": "volatile-lru", "slowlog-log-slower-than": "77"})
+            for name, accepted, refused in (("appendonly", ["yes", "NO"], ["x"]), ("appendfsync", ["everysec", "no"], ["always", "x"]),
+                                            ("requirepass", ["pw"], ["", "PW"]), ("proto-max-bulk-len", ["32mb", "512mb"], ["1mb", "x"]),
+                                            ("maxmemory-policy", ["allkeys-lrm"], ["lrm"]), ("commandlog-slow-execution-max-len", ["9"], ["x"])):
+                self.assertEqual([value for value in accepted + refused if c.call("CONFIG", "SET", name, value) == "OK"], accepted)
+            self.assert_config(c, {"appendonly": "yes", "appendfsync": "everysec", "maxmemory-policy": "allkeys-lru", "slowlog-max-len": "9"})
+            self.assertEqual(c.call("CONFIG", "GET", "requirepass"), [])
+
+    def test_a_standalone_server_lacks_replicas(self):
+        (self.directory / "dump.rdb").write_bytes(b"REDIS0009\0\1k\1v\xff" + bytes(8))
+        for save in "''", "60 1":
+            with self.serve("redis-server --min-replicas-to-write 1 --save " + save) as server, Resp(self.port) as c, Connection(self.port) as m:
+                self.assertIn("refuses all writes", server.output())
+                for line in "SET k 1", "DEL k", "MSET k 1 l 2", "RENAME k l", "FLUSHALL", "EVAL return(redis.call('del','k')) 1 k":
+                    self.assertIn("NOREPLICAS", c.call(*line.split()), line)
+                self.assertIn(b"too few replicas", m.ask(b"set k 0 0 1\r\nx\r\n"))
+                self.assertEqual(c.call("GET", "k"), b"v")
+
     def test_errors_have_their_place(self):
         for line, why in (("redis-server --save '' --maxmemory lots", "command line:3: maxmemory requires a size"),
                           ("redis-server --hz --requirepass hunter2", "command line:1: hz requires one value"),

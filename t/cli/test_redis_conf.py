@@ -127,7 +127,7 @@ class RedisConf(unittest.TestCase):
                               ("user a +@all &*\u00a0-keys", "no-break"), ("user a \"(~'k')\"", "quotes inside"),
                               ("user a #abc", "64"), ("user a <hunter2", "does not have"), ("user *", "user name"), ("aclfile none", "cannot read"),
                               ("tls-port 1", "tls-cert-file"), ("tls-ca-cert-dir /", "one file"), ("unixsocketgroup no-such\nunixsocket s", "no such group"),
-                              ("min-replicas-to-write 1", "cluster"), ("databases many", "databases"), ("bind [x", "address"),
+                              ("user a db=1,", "db=0,3"), ("user a db=x", "db=0,3"), ("databases many", "databases"), ("bind [x", "address"),
                               ("notify-keyspace-events Q", "letters"), ("dir /none/such", "does not exist"), ("include none", "cannot read")):
             with self.subTest(line=line):
                 status, said = self.check(f"# first\n\n{line}\nhz 10\n")

@@ -56,7 +56,9 @@ static const char ignorable[] =
 static const struct {
 	const char *name;
 	enum directive directive;
-} old_names[] = {
+} aliases[] = {
+    {"commandlog-execution-slower-than", DIRECTIVE_SLOWLOG_THRESHOLD},
+    {"commandlog-slow-execution-max-len", DIRECTIVE_SLOWLOG_LENGTH},
     {"min-slaves-to-write", DIRECTIVE_MIN_REPLICAS},
     {"slave-announce-ip", DIRECTIVE_REPLICA_IP},
     {"slave-announce-port", DIRECTIVE_REPLICA_PORT},
@@ -387,9 +389,9 @@ find_directive(const char *name)
 {
 	unsigned d = 0;
 
-	for (size_t i = 0; i < sizeof(old_names) / sizeof(old_names[0]); i++)
-		if (strcmp(name, old_names[i].name) == 0)
-			return old_names[i].directive;
+	for (size_t i = 0; i < sizeof(aliases) / sizeof(aliases[0]); i++)
+		if (strcmp(name, aliases[i].name) == 0)
+			return aliases[i].directive;
 	while (d < DIRECTIVE_COUNT && strcmp(name, directives[d].name) != 0)
 		d++;
 	return d;

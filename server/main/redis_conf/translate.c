@@ -518,6 +518,10 @@ translate_limits(struct translation *t)
 	const int64_t slow = t->values[DIRECTIVE_SLOWLOG_THRESHOLD].number;
 
 	copy_limit(t, SETTING_memory_limit, DIRECTIVE_MAXMEMORY);
+	if (policy != NULL && strstr(policy, "-lrm") != NULL) {
+		buffer_printf(&t->reading->ignored, ", the lrm of maxmemory-policy (lru is used)");
+		policy = strcmp(policy, "allkeys-lrm") == 0 ? "lru" : "volatile-lru";
+	}
 	if (policy != NULL && strncmp(policy, "allkeys-", 8) == 0)
 		policy += 8;
 	set_text(t, SETTING_eviction, DIRECTIVE_POLICY, policy);
@@ -645,6 +649,10 @@ redis_conf_init(struct redis_conf *conf, const char *path, const struct redis_ar
 	if (!t.has_failed && r.ignored.len > 0)
 		(void)fprintf(notes, "%s: these directives have no effect: %.*s\n", r.path,
 		    (int)r.ignored.len - 2, r.ignored.data + 2);
+	if (conf->settings.min_replicas > 0 && above->peers == NULL && above->join == NULL)
+		(void)fprintf(notes,
+		    "%s: with min-replicas-to-write, a standalone server refuses all writes; remove the line, or add --peers\n",
+		    origin_of(&t, DIRECTIVE_MIN_REPLICAS));
 	reading_fini(&r);
 	return !t.has_failed;
 }

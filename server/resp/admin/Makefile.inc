@@ -4,6 +4,8 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/admin/client_filter.c server/resp/admin/client_filter.h \
 	server/resp/admin/clients.c \
 	server/resp/admin/config.c \
+	server/resp/admin/config_fixed.c server/resp/admin/config_fixed.h \
+	server/resp/admin/tbl/parameters.h \
 	server/resp/admin/config_tuning.c server/resp/admin/config_tuning.h \
 	server/resp/admin/info.c \
 	server/resp/admin/monitor.c server/resp/admin/monitor.h \

@@ -1,7 +1,7 @@
 /* server/resp/admin/config.c: CONFIG: the settings that have a counterpart in Redis, under Redis' names.
  *
  * CONFIG SET changes the tunables of server/core/tune.h on this node, or with --share-config on all
- * nodes. A parameter that it cannot change accepts only its present value.
+ * nodes. A parameter that it cannot change accepts its present value; see also config_fixed.h.
  * config_tuning.h keeps the values of those that have no effect.
  */
 #include <inttypes.h>
@@ -17,6 +17,7 @@
 #include "server/link/cluster.h"
 #include "server/push/notify.h"
 #include "server/push/shared.h"
+#include "server/resp/admin/config_fixed.h"
 #include "server/resp/admin/config_tuning.h"
 #include "server/resp/admin/tools.h"
 #include "server/resp/impl.h"
@@ -33,63 +34,21 @@
 #define VALUE_MAX TUNING_VALUE_SIZE
 #define WHY_MAX   SETTINGS_ERROR_MAX
 
-/* PARAMETER(symbol, name) */
-#define PARAMETERS(PARAMETER)                                                                      \
-	PARAMETER(ACTIVE_DEFRAG, "activedefrag")                                                   \
-	PARAMETER(APPENDFSYNC, "appendfsync")                                                      \
-	PARAMETER(APPENDONLY, "appendonly")                                                        \
-	PARAMETER(BIND, "bind")                                                                    \
-	PARAMETER(BUSY_THRESHOLD, "busy-reply-threshold")                                          \
-	PARAMETER(CLUSTER_READS, "cluster-allow-reads-when-down")                                  \
-	PARAMETER(CLUSTER_ENABLED, "cluster-enabled")                                              \
-	PARAMETER(CLUSTER_TIMEOUT, "cluster-node-timeout")                                         \
-	PARAMETER(CLUSTER_COVERAGE, "cluster-require-full-coverage")                               \
-	PARAMETER(DAEMONIZE, "daemonize")                                                          \
-	PARAMETER(DATABASES, "databases")                                                          \
-	PARAMETER(DIR, "dir")                                                                      \
-	PARAMETER(HASH_ENTRIES, "hash-max-listpack-entries")                                       \
-	PARAMETER(IO_THREADS, "io-threads")                                                        \
-	PARAMETER(LATENCY_THRESHOLD, "latency-monitor-threshold")                                  \
-	PARAMETER(LIST_DEPTH, "list-compress-depth")                                               \
-	PARAMETER(LIST_SIZE, "list-max-listpack-size")                                             \
-	PARAMETER(LOGFILE, "logfile")                                                              \
-	PARAMETER(LOGLEVEL, "loglevel")                                                            \
-	PARAMETER(LUA_TIME, "lua-time-limit")                                                      \
-	PARAMETER(MAXCLIENTS, "maxclients")                                                        \
-	PARAMETER(MAXMEMORY, "maxmemory")                                                          \
-	PARAMETER(POLICY, "maxmemory-policy")                                                      \
-	PARAMETER(SAMPLES, "maxmemory-samples")                                                    \
-	PARAMETER(MIN_REPLICAS, "min-replicas-to-write")                                           \
-	PARAMETER(NOTIFY, "notify-keyspace-events")                                                \
-	PARAMETER(PIDFILE, "pidfile")                                                              \
-	PARAMETER(PORT, "port")                                                                    \
-	PARAMETER(PROTECTED, "protected-mode")                                                     \
-	PARAMETER(BULK_MAX, "proto-max-bulk-len")                                                  \
-	PARAMETER(REPL_BACKLOG, "repl-backlog-size")                                               \
-	PARAMETER(REPLICAOF, "replicaof")                                                          \
-	PARAMETER(SAVE, "save")                                                                    \
-	PARAMETER(INTSET_ENTRIES, "set-max-intset-entries")                                        \
-	PARAMETER(SLAVEOF, "slaveof")                                                              \
-	PARAMETER(SLOW_THRESHOLD, "slowlog-log-slower-than")                                       \
-	PARAMETER(SLOW_LENGTH, "slowlog-max-len")                                                  \
-	PARAMETER(STREAM_BLOCK, "stream-node-max-entries")                                         \
-	PARAMETER(BACKLOG, "tcp-backlog")                                                          \
-	PARAMETER(TIMEOUT, "timeout")                                                              \
-	PARAMETER(TRACKING_KEYS, "tracking-table-max-keys")                                        \
-	PARAMETER(UNIX_SOCKET, "unixsocket")                                                       \
-	PARAMETER(ZSET_ENTRIES, "zset-max-listpack-entries")
-
 enum parameter {
 #define PARAMETER(symbol, name) PARAMETER_##symbol,
-	PARAMETERS(PARAMETER)
-#undef PARAMETER
-	    PARAMETER_COUNT
+#include "server/resp/admin/tbl/parameters.h"
+	PARAMETER_COUNT
 };
 
 static const char *const names[] = {
 #define PARAMETER(symbol, name) name,
-    PARAMETERS(PARAMETER)
-#undef PARAMETER
+#include "server/resp/admin/tbl/parameters.h"
+};
+
+static const char *const aliases[PARAMETER_COUNT] = {
+    [PARAMETER_MIN_REPLICAS] = "min-slaves-to-write",
+    [PARAMETER_SLOW_THRESHOLD] = "commandlog-execution-slower-than",
+    [PARAMETER_SLOW_LENGTH] = "commandlog-slow-execution-max-len",
 };
 
 static const enum parameter tuned[TUNABLES] = {
@@ -229,6 +188,7 @@ value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
 		return text_or(s->unix_socket, "");
 	case PARAMETER_LOGFILE:
 		return text_or(s->log_file, "");
+	case PARAMETER_PASSWORD:
 	case PARAMETER_REPLICAOF:
 	case PARAMETER_SAVE:
 	case PARAMETER_SLAVEOF:
@@ -242,11 +202,11 @@ value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
 static unsigned
 find_parameter(struct slice name)
 {
-	unsigned p = 0;
-
-	while (p < PARAMETER_COUNT && !resp_word_is(name, names[p]))
-		p++;
-	return p;
+	for (unsigned p = 0; p < PARAMETER_COUNT; p++)
+		if (resp_word_is(name, names[p]) ||
+		    (aliases[p] != NULL && resp_word_is(name, aliases[p])))
+			return p;
+	return PARAMETER_COUNT;
 }
 
 /* The result may lie in TEXT, and ends with a NUL. */
@@ -298,17 +258,22 @@ resp_exec_config_get(const struct resp_call *call)
 	struct match {
 		const char *name;
 		unsigned id;
-	} wanted[PARAMETER_COUNT + 2 * TUNING_COUNT];
+	} wanted[2 * PARAMETER_COUNT + 2 * TUNING_COUNT];
 	struct conn *c = call->conn;
 	char text[VALUE_MAX];
 	size_t count = 0, own;
 
 	if (!resp_has_few_arguments(call))
 		return;
-	for (unsigned p = 0; p < PARAMETER_COUNT; p++)
+	for (unsigned p = 0; p < PARAMETER_COUNT; p++) {
+		if (p == PARAMETER_PASSWORD && c->worker->server->auth_required)
+			continue; /* only its hash is kept */
+		if (is_wanted(call, aliases[p]))
+			wanted[count++] = (struct match){aliases[p], p};
 		if (is_known(c, names[p]) && is_wanted(call, names[p]) &&
 		    redis_tuning_find(slice_of_string(names[p])) == TUNING_COUNT)
 			wanted[count++] = (struct match){names[p], p};
+	}
 	own = count;
 	for (unsigned id = 0; id < TUNING_COUNT; id++) {
 		if (is_wanted(call, redis_tuning_row(id)->name))
@@ -380,6 +345,10 @@ parse_clients(const struct server *server, struct slice value, uint64_t *clients
 static const char *
 parse_policy(struct slice value, uint64_t *eviction)
 {
+	if (resp_word_is(value, "allkeys-lrm"))
+		value = SLICE_LITERAL("allkeys-lru");
+	else if (resp_word_is(value, "volatile-lrm"))
+		value = SLICE_LITERAL("volatile-lru");
 	for (*eviction = 0; *eviction <= STORE_EVICT_NONE; ++*eviction)
 		if (resp_word_is(value, resp_eviction_name((enum store_eviction) * eviction)))
 			return NULL;
@@ -435,13 +404,25 @@ parse_tracking_keys(struct slice value, uint32_t *keys)
 	return NULL;
 }
 
-static bool
-is_present_value(const struct conn *c, enum parameter parameter, struct slice value)
+static const char *
+check_fixed(const struct conn *c, enum parameter p, struct slice value)
 {
 	char text[VALUE_MAX];
 
-	/* All values but the notifications' flags end with a NUL. */
-	return resp_word_is(value, value_of(c, parameter, text).ptr);
+	switch (p) {
+	case PARAMETER_APPENDONLY:
+		return config_check_appendonly(c, value);
+	case PARAMETER_APPENDFSYNC:
+		return config_check_appendfsync(c, value);
+	case PARAMETER_BULK_MAX:
+		return config_check_bulk_length(c, value);
+	case PARAMETER_PASSWORD:
+		return config_check_password(c, value);
+	default:
+		/* All values but the notifications' flags end with a NUL. */
+		return resp_word_is(value, value_of(c, p, text).ptr) ? NULL
+								     : "can't set immutable config";
+	}
 }
 
 /* Returns why VALUE is refused, or NULL. */
@@ -488,7 +469,7 @@ parse_value(
 		    ? NULL
 		    : "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
 	default:
-		return is_present_value(c, p, value) ? NULL : "can't set immutable config";
+		return check_fixed(c, p, value);
 	}
 }
 

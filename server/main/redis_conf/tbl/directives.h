@@ -53,7 +53,7 @@ DIRECTIVE(RENAME_COMMAND,    "rename-command",             rename,   0,    NULL)
 
 DIRECTIVE(MAXMEMORY,         "maxmemory",                  size,     0,    NULL)
 DIRECTIVE(POLICY,            "maxmemory-policy",           choice,   0,
-    "noeviction allkeys-lru allkeys-lfu allkeys-random volatile-lru volatile-lfu volatile-random volatile-ttl")
+    "noeviction allkeys-lru allkeys-lfu allkeys-random volatile-lru volatile-lfu volatile-random volatile-ttl allkeys-lrm volatile-lrm")
 DIRECTIVE(MAX_BULK_LEN,      "proto-max-bulk-len",         size,     0,    NULL)
 DIRECTIVE(DATABASES,         "databases",                  count,    16,   NULL)
 DIRECTIVE(SLOWLOG_THRESHOLD, "slowlog-log-slower-than",    integer,  0,    NULL)
