@@ -12,11 +12,12 @@ import sys
 import unittest
 
 sys.path[:0] = [os.path.join(os.path.dirname(__file__), "..", name) for name in ("lib", "paths")]
+import restartable  # noqa: E402
 import samples  # noqa: E402
 import web  # noqa: E402
 from acl import WithFiles, is_refusal, logged_in  # noqa: E402
 from conditions import comparable  # noqa: E402
-from forms import FULL  # noqa: E402
+from forms import FULL, full_test  # noqa: E402
 from resp import Error, Resp  # noqa: E402
 from ringctl_runner import run_ringctl  # noqa: E402
 from testlib import Cluster, Node, free_ports, wait_for  # noqa: E402
@@ -223,6 +224,15 @@ class Matrix(WithFiles):
             m.set(b"auth", b"a pw")
             for line in b"get k", b"delete k", b"flush_all", b"backup":
                 self.assertIn(b"not permitted", m.ask(line + b"\r\n"))
+
+    @full_test
+    def test_databases_of_writes_that_share_a_receipt(self):
+        conf = self.conf("user a on >pw ~* +@all db=0 (db=3 ~* +select +get)\n")
+        with restartable.Nodes(3, ["--redis-conf=" + conf, "--data-dir={directory}", "--sync=always", "-m", "64"]) as cluster:
+            for count, node in enumerate(cluster.nodes, 1):
+                with logged_in(node.port, "a") as a:
+                    replies = a.pipeline([["INCR", "n"], ["SELECT", 3], ["INCR", "n"], ["GET", "n"]])
+                    self.assertEqual([is_refusal(reply) or reply for reply in replies], [count, "OK", True, None])
 
     def test_every_command_works_under_a_new_name(self):
         chosen = [sample for sample in samples.read() if sample.protocol == "redis" and sample.keys and not sample.flushes and "eval" not in sample.name]
