@@ -212,32 +212,3 @@ stream_meet_consumer(struct collection *k, uint64_t group, struct slice name, in
 	stream_put_consumer(&k->s, group, name, &consumer);
 	return consumer;
 }
-
-/* Whether XDEL has removed a message that came after the present first one. */
-static bool
-has_gap(const struct stream_meta *meta)
-{
-	return meta->length > 0 && !stream_id_less(meta->max_deleted_id, meta->first_id);
-}
-
-int64_t
-stream_position(const struct stream_meta *meta, struct stream_id id)
-{
-	if (meta->entries_added == 0)
-		return 0;
-	if (stream_id_less(meta->last_id, id))
-		return STREAM_UNKNOWN;
-	if (meta->length == 0 || stream_id_equal(id, meta->last_id))
-		return (int64_t)meta->entries_added;
-	if (has_gap(meta) || stream_id_less(meta->first_id, id))
-		return STREAM_UNKNOWN;
-	return (int64_t)(meta->entries_added - meta->length + stream_id_equal(id, meta->first_id));
-}
-
-bool
-stream_count_holds(
-    const struct stream_meta *meta, const struct stream_group *group, struct stream_id id)
-{
-	return group->entries_read != STREAM_UNKNOWN &&
-	    (!has_gap(meta) || stream_id_less(meta->max_deleted_id, id));
-}

@@ -76,11 +76,4 @@ stream_span_take(struct stream_span *span)
 struct stream_consumer stream_meet_consumer(
     struct collection *k, uint64_t group, struct slice name, int64_t now);
 
-/* How many messages were ever added up to ID, or STREAM_UNKNOWN. */
-int64_t stream_position(const struct stream_meta *meta, struct stream_id id);
-
-/* Whether GROUP has a count of read entries, which no deletion from ID on has spoiled. */
-bool stream_count_holds(
-    const struct stream_meta *meta, const struct stream_group *group, struct stream_id id);
-
 #endif

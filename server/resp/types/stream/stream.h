@@ -143,4 +143,11 @@ void stream_put_pending(struct structure *s, uint64_t group, const struct stream
 /* False if ID was not pending. */
 bool stream_remove_pending(struct structure *s, uint64_t group, struct stream_id id);
 
+/* How many messages were ever added up to ID, or STREAM_UNKNOWN. */
+int64_t stream_position(const struct stream_meta *meta, struct stream_id id);
+
+/* Whether GROUP has a count of read entries, which no deletion from ID on has spoiled. */
+bool stream_count_holds(
+    const struct stream_meta *meta, const struct stream_group *group, struct stream_id id);
+
 #endif
