@@ -295,7 +295,7 @@ parse_key_base64(const struct text_line *line, struct command *command, struct p
 	return PARSE_COMMAND;
 }
 
-#define RESTORE_WORDS_MAX 8u
+#define RESTORE_WORDS_MAX 9u
 
 /* Reads one of the words that may follow the size of a restore. */
 static bool
@@ -304,7 +304,7 @@ take_restore_flag(struct slice word, struct command *command)
 	struct meta_request *meta = &command->meta;
 	const char letter = word.ptr[0];
 
-	if (letter == '\0' || strchr("Cbcdmop", letter) == NULL ||
+	if (letter == '\0' || strchr("Cbcdmopr", letter) == NULL ||
 	    (meta->flags & META_FLAG(letter)))
 		return false;
 	meta->flags |= META_FLAG(letter);

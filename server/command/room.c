@@ -36,6 +36,8 @@ adds_data(const struct command *cmd)
 {
 	if (cmd->op >= RESP_OP_FIRST)
 		return resp_adds_data(cmd->op);
+	if (cmd->op == OP_RESTORE)
+		return !(cmd->meta.flags & META_FLAG('d'));
 	return command_infos[cmd->op].flags & CMD_VALUE;
 }
 

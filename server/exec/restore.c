@@ -79,15 +79,39 @@ add_with_receipt(struct conn *c, const struct store_key *key, struct store_pendi
 }
 
 static enum store_result
+replace(struct conn *c, const struct store_key *key, struct store_pending *pending)
+{
+	struct store *st = c->worker->store;
+	enum store_result result;
+	struct store_entry entry;
+	uint64_t seqno;
+	bool had_item;
+
+	store_enter(st, key, &entry);
+	had_item = entry.found;
+	store_leave(&entry);
+	result = store_put(st, key, pending, &(struct store_put){.mode = STORE_SET}, &seqno);
+	counter_add(c->worker, cmd_meta, 1);
+	if (result == STORE_OK)
+		exec_reply(c, slice_of_string(had_item ? "HD r\r\n" : "HD\r\n"));
+	else if (result != STORE_NO_MEMORY)
+		exec_reply(c, SLICE_LITERAL("NS\r\n"));
+	return result;
+}
+
+static enum store_result
 restore_put(struct conn *c, const struct command *cmd, const struct store_key *key,
     struct store_pending *pending)
 {
-	if (pool_allows(c, key) &&
-	    ((!has(cmd, 'p') && key_name_form(cmd->key) == 0) || may_restore_extended(c, cmd->key)))
-		return has(cmd, 'c') ? add_with_receipt(c, key, pending)
-				     : meta_storage.put(c, cmd, key, pending);
-	store_abort(c->worker->store, pending);
-	return STORE_NOT_STORED;
+	const bool is_extended = has(cmd, 'p') || key_name_form(cmd->key) != 0;
+
+	if (!pool_allows(c, key) || (is_extended && !may_restore_extended(c, cmd->key))) {
+		store_abort(c->worker->store, pending);
+		return STORE_NOT_STORED;
+	}
+	if (has(cmd, 'c'))
+		return add_with_receipt(c, key, pending);
+	return has(cmd, 'r') ? replace(c, key, pending) : meta_storage.put(c, cmd, key, pending);
 }
 
 static void

@@ -24,6 +24,7 @@ struct object_upload {
 	LIST_ENTRY(object_upload) entry;
 	struct conn *conn;
 	uint64_t offset; /* of the next piece */
+	bool replaces;   /* the key's item, if it has one */
 	struct buffer tail;
 	struct buffer rest; /* the beginning of an element */
 	struct object_builder builder;
@@ -63,14 +64,25 @@ on_timeout(struct alarm *alarm)
 	abandon(((struct object_upload *)alarm)->conn);
 }
 
-/* If the key has an item, no draft is built, since that could evict others. */
+static bool
+has_item(struct store *st, const struct store_key *key)
+{
+	struct store_entry entry;
+	bool found;
+
+	store_enter(st, key, &entry);
+	found = entry.found;
+	store_leave(&entry);
+	return found;
+}
+
+/* If the key has an item that stays, no draft is built, since that could evict others. */
 static void
-begin(struct conn *c, const struct store_key *key)
+begin(struct conn *c, const struct store_key *key, bool replaces)
 {
 	struct object_upload *u = calloc(1, sizeof(*u));
 	struct store *st = c->worker->store;
 	const size_t tail_len = key_name_tail_len(slice_of(key->data, key->len));
-	struct store_entry entry;
 
 	abandon(c);
 	if (u == NULL)
@@ -81,10 +93,9 @@ begin(struct conn *c, const struct store_key *key)
 	if (tail_len > 0)
 		(void)buffer_extend(&u->tail, tail_len);
 	object_builder_init(&u->builder, st, &u->key, buffer_bytes(&u->tail));
-	store_enter(st, key, &entry);
-	if (entry.found)
+	u->replaces = replaces;
+	if (!replaces && has_item(st, key))
 		u->builder.failure = STRUCTURE_REFUSED;
-	store_leave(&entry);
 	LIST_INSERT_HEAD(&c->worker->object_uploads, u, entry);
 }
 
@@ -115,6 +126,7 @@ static struct slice
 finish(struct object_upload *u, const struct store_head *head, char *receipt)
 {
 	struct worker *w = u->conn->worker;
+	const bool overwrites = u->replaces && has_item(w->store, &u->key);
 	enum structure_result result;
 	char why[COMPAT_WHY_MAX];
 
@@ -124,10 +136,12 @@ finish(struct object_upload *u, const struct store_head *head, char *receipt)
 	note_lookup(u->conn, &u->key);
 	counter_add(w, cmd_set, 1);
 	notify_begin(NOTIFY_RESTORE);
-	result = object_link(&u->builder, head, STORE_ADD);
+	result = object_link(&u->builder, head, u->replaces ? STORE_SET : STORE_ADD);
 	notify_end();
 	switch (result) {
 	case STRUCTURE_OK:
+		if (overwrites)
+			return SLICE_LITERAL("HD r\r\n");
 		return receipt != NULL ? object_receipt(receipt, u->builder.draft->seqno)
 				       : SLICE_LITERAL("HD\r\n");
 	case STRUCTURE_REFUSED:
@@ -150,11 +164,12 @@ restore(struct conn *c, const struct command *cmd, const struct store_key *key,
     const struct store_head *head)
 {
 	const bool has_more = cmd->meta.flags & META_FLAG('m');
+	const bool has_receipt = cmd->meta.flags & META_FLAG('c');
 	struct object_upload *u;
 	uint64_t effort;
 
 	if (cmd->meta.delta == 0)
-		begin(c, key);
+		begin(c, key, !has_receipt && (cmd->meta.flags & META_FLAG('r')));
 	if ((u = upload_of(c)) == NULL || u->offset != cmd->meta.delta ||
 	    !slice_equal(cmd->key, slice_of(u->name, u->key.len))) {
 		abandon(c);
@@ -170,7 +185,7 @@ restore(struct conn *c, const struct command *cmd, const struct store_key *key,
 	} else {
 		char receipt[OBJECT_RECEIPT_MAX];
 
-		resp_raw(c, finish(u, head, cmd->meta.flags & META_FLAG('c') ? receipt : NULL));
+		resp_raw(c, finish(u, head, has_receipt ? receipt : NULL));
 		abandon(c);
 	}
 	/* A command that begins a report does not wait for the disk or the replicas. */
