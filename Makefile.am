@@ -108,6 +108,7 @@ include ringctl/backup/Makefile.inc
 include ringctl/replay/Makefile.inc
 include ringctl/aof/Makefile.inc
 include ringctl/import/Makefile.inc
+include ringctl/restore/Makefile.inc
 include ringctl/follow/Makefile.inc
 include ringctl/export/Makefile.inc
 include ringctl/verify/Makefile.inc

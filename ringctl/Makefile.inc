@@ -6,6 +6,7 @@ ringctl_ringctl_SOURCES = \
 	ringctl/buffer.h \
 	ringctl/fleet.c ringctl/fleet.h \
 	ringctl/key_text.c ringctl/key_text.h \
+	ringctl/load_batch.c ringctl/load_batch.h \
 	ringctl/main.c \
 	ringctl/operator.c \
 	ringctl/option_ids.h \

@@ -269,6 +269,14 @@ add_keep_rule(struct options *o, const char *text)
 	o->texts[OPTION_KEEP] = rules;
 }
 
+static void
+add_prefix(struct options *o, const char *prefix)
+{
+	if (o->prefix_count == PREFIXES_MAX)
+		die(STATUS_USAGE, "--prefix can be given at most %u times", PREFIXES_MAX);
+	o->prefixes[o->prefix_count++] = slice_of_string(prefix);
+}
+
 /* --follow is a flag of import, but takes a value with pools. */
 static int
 unwanted_follow(int argc, char **argv)
@@ -310,6 +318,8 @@ parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **ar
 			add_keep_rule(o, optarg);
 		else if (letter > OPTION_LAST_LETTER)
 			o->texts[letter] = optarg != NULL ? optarg : "";
+		else if (letter == 'x')
+			add_prefix(o, optarg);
 		else if (of_pool != NULL)
 			set_pool_option(&o->pool[of_pool - POOL_LETTERS], letter, optarg);
 		else if (!apply_to_import(&o->import, letter, optarg))
@@ -423,6 +433,8 @@ fit_options(struct options *o, const struct command *command)
 {
 	bool waits = command->run == run_wait;
 
+	for (unsigned i = 0; i < o->prefix_count && command->run == run_pools; i++)
+		set_pool_option(&o->pool[strcspn(POOL_OPTIONS, "x")], 'x', o->prefixes[i].ptr);
 	if (o->check && command->run != run_status)
 		die(STATUS_USAGE, "--check applies only to ringctl status");
 	if (o->back && command->run != run_failover)

@@ -41,6 +41,8 @@ struct import_options {
 /* The letters of the options of `pools set`. Their long names are those of the settings. */
 #define POOL_OPTIONS "xmMElJoO"
 
+#define PREFIXES_MAX 64u
+
 struct options {
 	const char *server, *config;
 	const char *secret, *user, *users; /* paths, or NULL */
@@ -55,6 +57,8 @@ struct options {
 	bool tls, clear;  /* at the port of clients; CLEAR counts */
 	bool has_redis_db;
 	uint32_t redis_db;
+	unsigned prefix_count;
+	struct slice prefixes[PREFIXES_MAX]; /* each --prefix */
 	struct import_options import;
 	const char *pool[sizeof(POOL_OPTIONS) - 1]; /* in that order; NULL = not given */
 	const char *texts[OPTION_LETTERS];          /* for option_text */

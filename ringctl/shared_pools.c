@@ -13,8 +13,6 @@
 	"To fill the pool from another region, run ringctl regions copy. To load it anyway, set "  \
 	"--share=no until the load is done"
 
-enum share { SHARE_NONE, SHARE_DELETES, SHARE_VALUES };
-
 struct pool {
 	json_t *name;
 	enum share share;
@@ -79,6 +77,15 @@ shared_pools_free(struct shared_pools **p)
 	*p = NULL;
 }
 
+json_t *
+shared_pools_first(const struct shared_pools *p, enum share least)
+{
+	for (size_t i = 0; i < p->count; i++)
+		if (p->pools[i].share >= least)
+			return p->pools[i].name;
+	return NULL;
+}
+
 bool
 shared_pools_refuse(struct shared_pools *p, struct slice name)
 {
@@ -116,12 +123,10 @@ find_pool(const struct options *o, enum share least)
 {
 	const struct record_target t = record_find_target(o);
 	struct shared_pools *p = shared_pools_new(NULL);
-	json_t *found = NULL;
+	json_t *found;
 
 	read_pools(p, &t);
-	for (size_t i = 0; i < p->count && found == NULL; i++)
-		if (p->pools[i].share >= least)
-			found = json_incref(p->pools[i].name);
+	found = json_incref(shared_pools_first(p, least));
 	shared_pools_free(&p);
 	return found;
 }

@@ -11,6 +11,11 @@ struct shared_pools;
 struct shared_pools *shared_pools_new(const struct fleet *fleet);
 void shared_pools_free(struct shared_pools **p);
 
+enum share { SHARE_NONE, SHARE_DELETES, SHARE_VALUES };
+
+/* Returns the name of a pool that shares at least LEAST, or NULL. P owns it. */
+json_t *shared_pools_first(const struct shared_pools *p, enum share least);
+
 /* Returns whether the item that is stored under NAME belongs to a pool with share=values, and notes
  * that pool. Any thread. */
 bool shared_pools_refuse(struct shared_pools *p, struct slice name);

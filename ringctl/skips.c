@@ -127,6 +127,14 @@ skips_key_text(unsigned db, struct slice key)
 	return text_of_head(db, is_cut ? slice_of(key.ptr, KEY_HEAD_MAX) : key, is_cut);
 }
 
+json_t *
+skips_name_text(struct slice name)
+{
+	const struct key_parts parts = key_name_parse(name);
+
+	return text_of_head(parts.db, parts.head, parts.tail_len > 0);
+}
+
 static void
 write_line(struct skips *s, enum skip why, unsigned db, struct slice key, bool is_cut)
 {
@@ -236,16 +244,35 @@ skips_report(struct skips *s, json_t *result, enum status *status)
 	}
 }
 
+static uint64_t
+count_in(json_t *result, const struct reason *r)
+{
+	return (uint64_t)number_in(
+	    is_skipped(r) ? json_object_get(result, "skipped") : result, r->name);
+}
+
+void
+skips_print_names(json_t *result, enum skip why)
+{
+	json_t *names = json_object_get(json_object_get(result, "skipped_keys"), reasons[why].name);
+	const uint64_t count = count_in(result, &reasons[why]);
+	const size_t shown = json_array_size(names);
+	char text[HUMAN_MAX];
+
+	for (size_t i = 0; i < shown; i++)
+		(void)printf("  %s\n", json_string_value(json_array_get(names, i)));
+	if (shown > 0 && count > shown)
+		(void)printf(
+		    "  and %s more; --skipped=FILE lists all\n", human_count(text, count - shown));
+}
+
 void
 skips_print(json_t *result)
 {
 	const bool is_dry_run = json_is_true(json_object_get(result, "dry_run"));
 
 	for (const struct reason *r = reasons; r < reasons + SKIP_COUNT; r++) {
-		json_t *names = json_object_get(json_object_get(result, "skipped_keys"), r->name);
-		const uint64_t count = (uint64_t)number_in(
-		    is_skipped(r) ? json_object_get(result, "skipped") : result, r->name);
-		const size_t shown = r->loses ? json_array_size(names) : 0;
+		const uint64_t count = count_in(result, r);
 		char text[HUMAN_MAX];
 
 		if (count > 0 && is_dry_run && r == &reasons[SKIP_TAKEN_BACK])
@@ -257,10 +284,7 @@ skips_print(json_t *result)
 			(void)printf("%s%s %s: %s\n",
 			    is_dry_run && !is_skipped(r) ? "would have " : "", r->verb,
 			    human_count(text, count), r->text);
-		for (size_t i = 0; i < shown; i++)
-			(void)printf("  %s\n", json_string_value(json_array_get(names, i)));
-		if (shown > 0 && count > shown)
-			(void)printf("  and %s more; --skipped=FILE lists all\n",
-			    human_count(text, count - shown));
+		if (r->loses)
+			skips_print_names(result, (enum skip)(r - reasons));
 	}
 }

@@ -40,6 +40,9 @@ void skips_report(struct skips *s, json_t *result, enum status *status);
 /* Prints what skips_report has added to RESULT. */
 void skips_print(json_t *result);
 
+/* Prints only the first names for WHY. */
+void skips_print_names(json_t *result, enum skip why);
+
 /* The file of --skipped or --differences. Without that option, FILE is NULL and nothing is written. */
 struct key_list {
 	FILE *file;
@@ -58,5 +61,8 @@ void skips_describe_key(json_t *object, unsigned db, struct slice key);
 
 /* Returns KEY for people, such as "user:1 (db 3)", as a new JSON string. A long key is cut. */
 json_t *skips_key_text(unsigned db, struct slice key);
+
+/* The same for a key as the store names it. */
+json_t *skips_name_text(struct slice name);
 
 #endif

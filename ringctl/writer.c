@@ -3,8 +3,6 @@
  * A lane has a pipe to each node. A pipe fills one batch while the node executes the batch before.
  * A batch stays in memory until each of its commands is answered. Commands that may succeed later
  * move to the lane's batch AGAIN, and are placed anew once the topology has been read again.
- *
- * A structure is one entry of a batch, with a command for each piece. Only the last reply counts.
  */
 #include "ringctl/writer.h"
 
@@ -17,6 +15,7 @@
 #include "proto/values_pool.h"
 #include "ringctl/buffer.h"
 #include "ringctl/fleet.h"
+#include "ringctl/load_batch.h"
 #include "ringctl/parsers/decode.h"
 #include "ringctl/progress.h"
 #include "ringctl/session.h"
@@ -26,52 +25,32 @@
 /* Even as errors, the replies to a batch fit the server's output limit. The server therefore reads
  * the whole batch while the lane is still sending. */
 #define BATCH_ITEMS     2048u
-#define BATCH_BYTES_MAX ((size_t)256 << 10)
 #define BATCH_BYTES_MIN ((size_t)16 << 10)
 #define LANE_BYTES      ((size_t)2 << 20) /* for the filling batches of all pipes */
 
-#define KEY_MAX          250u
-#define VALUE_MAX        ((size_t)1 << 30) /* the highest -I */
-#define COMMAND_LINE_MAX (24 + 3 * KEY_MAX + 5 * (2 + NUMBER_U64_MAX_LEN))
-
-#define PIECE_BYTES   ((size_t)8 << 10)
-#define WINDOW_PIECES 128u /* are sent before their replies are read */
+#define VALUE_MAX     ((size_t)1 << 30) /* the highest -I */
+#define WINDOW_PIECES 128u              /* are sent before their replies are read */
 
 #define WAIT_MS       2000   /* for the replicas of a batch */
 #define WAIT_PAUSE_MS 10000u /* after a wait has failed, so that a lost replica costs little time */
+#define FREEING_MS    5000u  /* within which a node makes some memory of deleted items usable */
 #define TROUBLE_MAX   1024u
 #define UNCHANGED     "nothing was changed" /* ends the errors of commands that have not run */
 
 struct writer {
 	struct fleet fleet;
 	struct skips *skips; /* may be NULL */
+	bool replaces;
 	pthread_mutex_t lock;
 	struct writer_counts counts; /* under LOCK */
 	uint64_t noted;              /* under LOCK: when a lane last reported a retry */
 };
 
-struct entry {
-	size_t len;        /* bytes of its commands with their values */
-	uint32_t leads;    /* commands before the last */
-	uint32_t lead_len; /* bytes of each */
-	uint32_t point;    /* of its key on the ring */
-	bool is_removal;
-	/* The flag c or C, which release 0.3.0 rejects: its length, and the bytes that follow it. */
-	uint8_t flag_len;
-	size_t after_flag;
-	struct writer_receipt *receipt; /* may be NULL */
-};
-
-struct batch {
-	struct buffer commands;
-	struct buffer entries; /* one struct entry for each command */
-};
-
 struct pipe {
 	struct session session;
-	struct batch filling, sent;
+	struct load_batch filling, sent;
 	uint32_t answered;   /* leads of the first entry of SENT */
-	bool lacks_receipts; /* the server rejects the flags c and C */
+	bool lacks_flags;    /* the server rejects the flags c and C, or with REPLACES, r */
 	bool has_sent;       /* SENT may have reached the server */
 	bool waits;          /* a `wait` follows SENT */
 	uint64_t wait_after; /* monotonic_ms before which no `wait` is sent */
@@ -84,158 +63,13 @@ struct writer_lane {
 	unsigned pipe_count;
 	unsigned replicas; /* to wait for */
 	size_t batch_bytes;
-	struct batch again;
+	struct load_batch again;
+	uint64_t full_since; /* monotonic_ms of the first refusal for memory after a success */
+	bool stays_full;     /* waiting for memory has not helped */
 	char trouble[TROUBLE_MAX];   /* why the last command went to AGAIN */
 	struct writer_counts counts; /* not yet added to the writer's */
 	struct buffer skipped; /* the same: for each key, its enum skip and its counted name */
 };
-
-/* ---------------------------------------------------------------- batches */
-
-static size_t
-batch_count(const struct batch *b)
-{
-	return b->entries.len / sizeof(struct entry);
-}
-
-static struct entry
-batch_entry(const struct batch *b, size_t i)
-{
-	struct entry entry;
-
-	memcpy(&entry, b->entries.data + i * sizeof(entry), sizeof(entry));
-	return entry;
-}
-
-static void
-batch_add(struct batch *b, const char *command, struct entry entry)
-{
-	buffer_put(&b->commands, command, entry.len);
-	buffer_put(&b->entries, &entry, sizeof(entry));
-}
-
-static void
-batch_clear(struct batch *b)
-{
-	buffer_reset(&b->commands, 4 * BATCH_BYTES_MAX);
-	b->entries.len = 0;
-}
-
-static void
-batch_fini(struct batch *b)
-{
-	buffer_fini(&b->commands);
-	buffer_fini(&b->entries);
-}
-
-/* ---------------------------------------------------------------- commands */
-
-static char *
-put_key(char *p, struct slice key)
-{
-	static const char hex[] = "0123456789ABCDEF";
-
-	for (size_t i = 0; i < key.len; i++) {
-		const unsigned char byte = (unsigned char)key.ptr[i];
-
-		if (byte > ' ' && byte != '%') {
-			*p++ = (char)byte;
-		} else {
-			*p++ = '%';
-			*p++ = hex[byte >> 4];
-			*p++ = hex[byte & 15];
-		}
-	}
-	return p;
-}
-
-static char *
-put_number(char *p, uint64_t number)
-{
-	*p++ = ' ';
-	return number_format_u64(p, number);
-}
-
-static char *
-put_slice(char *p, struct slice bytes)
-{
-	return bytes.len > 0 ? mempcpy(p, bytes.ptr, bytes.len) : p;
-}
-
-/* Appends the command for LEN bytes of the value from OFFSET on, and returns its length. */
-static size_t
-add_command(struct batch *b, const struct writer_item *item, size_t offset, size_t len)
-{
-	char *begin = buffer_reserve(&b->commands, COMMAND_LINE_MAX + len + 2);
-	char *p = put_key(put_slice(begin, SLICE_LITERAL("restore ")), item->key);
-
-	p = put_number(p, item->flags);
-	p = put_number(p, item->expires < INT32_MAX ? item->expires : INT32_MAX);
-	p = put_number(p, len);
-	if (item->base64)
-		p = put_slice(p, SLICE_LITERAL(" b"));
-	if (item->ms != 0)
-		p = number_format_u64(
-		    put_slice(p, SLICE_LITERAL(" p")), item->expires * 1000 + item->ms - 1);
-	if (item->is_structure && offset + len < item->value.len) /* all leads have one length */
-		p += snprintf(p, NUMBER_U64_MAX_LEN + 5, " o%013zu m", offset);
-	else if (item->is_structure)
-		p = number_format_u64(put_slice(p, SLICE_LITERAL(" o")), offset);
-	if (item->receipt != NULL && offset + len == item->value.len)
-		p = put_slice(p, SLICE_LITERAL(" c"));
-	p = put_slice(p, SLICE_LITERAL("\r\n"));
-	if (len > 0)
-		p = mempcpy(p, item->value.ptr + offset, len);
-	p = put_slice(p, SLICE_LITERAL("\r\n"));
-	b->commands.len += (size_t)(p - begin);
-	return (size_t)(p - begin);
-}
-
-static void
-batch_add_item(struct batch *b, const struct writer_item *item, uint32_t point)
-{
-	struct entry entry = {.point = point, .receipt = item->receipt};
-	size_t offset = 0;
-
-	for (; item->is_structure && item->value.len - offset > PIECE_BYTES;
-	     offset += PIECE_BYTES) {
-		entry.lead_len = (uint32_t)add_command(b, item, offset, PIECE_BYTES);
-		entry.len += entry.lead_len;
-		entry.leads++;
-	}
-	entry.len += add_command(b, item, offset, item->value.len - offset);
-	entry.flag_len = item->receipt != NULL;
-	entry.after_flag = item->value.len - offset + 4;
-	buffer_put(&b->entries, &entry, sizeof(entry));
-}
-
-/* `md` would take a binary key only up to 186 bytes. */
-static void
-batch_add_removal(struct batch *b, struct slice key, uint32_t point, uint64_t number)
-{
-	char command[COMMAND_LINE_MAX];
-	char *p = put_key(put_slice(command, SLICE_LITERAL("restore ")), key);
-	char *flag = put_slice(p, SLICE_LITERAL(" 0 0 0 d"));
-	struct entry entry = {.point = point, .is_removal = true, .after_flag = 4};
-
-	p = number != 0 ? number_format_u64(put_slice(flag, SLICE_LITERAL(" C")), number) : flag;
-	entry.flag_len = (uint8_t)(p - flag);
-	entry.len = (size_t)(put_slice(p, SLICE_LITERAL("\r\n\r\n")) - command);
-	batch_add(b, command, entry);
-}
-
-static void
-batch_blank_receipts(struct batch *b)
-{
-	char *end = b->commands.data;
-
-	for (size_t i = 0; i < batch_count(b); i++) {
-		const struct entry entry = batch_entry(b, i);
-
-		end += entry.len;
-		memset(end - entry.after_flag - entry.flag_len, ' ', entry.flag_len);
-	}
-}
 
 /* ---------------------------------------------------------------- pipes */
 
@@ -256,9 +90,18 @@ reject(const struct writer_lane *lane, unsigned node, struct slice line)
 	    "the write permission for each key", line);
 }
 
+/* KEY is escaped. */
+static struct slice
+make_probe(char text[COMMAND_LINE_MAX], struct slice key, const char *flags)
+{
+	(void)snprintf(
+	    text, COMMAND_LINE_MAX, "restore %.*s 0 -1 0%s\r\n\r\n", (int)key.len, key.ptr, flags);
+	return slice_of_string(text);
+}
+
 /* Connects with a probe: the first key of the batch, with an empty item that has already expired.
  * A server that does not know `restore` would execute the lines of a real value as commands.
- * A second probe asks for a receipt. */
+ * A second probe has the newer flags; beside c, r replaces nothing. */
 static void
 pipe_open(struct writer_lane *lane, unsigned node)
 {
@@ -266,13 +109,13 @@ pipe_open(struct writer_lane *lane, unsigned node)
 	const struct address address = fleet_address(&lane->fleet, node);
 	const struct slice name = fleet_name(&lane->fleet, node);
 	struct slice first = buffer_bytes(&p->sent.commands), line;
-	char probe[COMMAND_LINE_MAX], *end = put_slice(probe, SLICE_LITERAL("restore "));
+	char probe[COMMAND_LINE_MAX];
+	struct slice key;
 
-	slice_advance(&first, (size_t)(end - probe));
-	end = put_slice(end, slice_take_until(&first, ' '));
-	end = put_slice(end, SLICE_LITERAL(" 0 -1 0\r\n\r\n"));
-	if (!session_open(&p->session, lane->fleet.o, &address,
-		slice_of(probe, (size_t)(end - probe)), &line)) {
+	(void)slice_take_until(&first, ' ');
+	key = slice_take_until(&first, ' ');
+	if (!session_open(
+		&p->session, lane->fleet.o, &address, make_probe(probe, key, ""), &line)) {
 		if (session_was_refused(&p->session))
 			die(STATUS_REFUSED, "%.*s: %s", (int)name.len, name.ptr, p->session.why);
 	} else if (slice_has_prefix(line, "ERROR ")) {
@@ -281,8 +124,8 @@ pipe_open(struct writer_lane *lane, unsigned node)
 	    !slice_has_prefix(line, "SERVER_ERROR ")) {
 		reject(lane, node, line);
 	}
-	end = put_slice(end - strlen("\r\n\r\n"), SLICE_LITERAL(" c\r\n\r\n"));
-	p->lacks_receipts = session_send(&p->session, slice_of(probe, (size_t)(end - probe))) &&
+	p->lacks_flags = session_send(&p->session,
+			     make_probe(probe, key, lane->writer->replaces ? " c r" : " c")) &&
 	    session_line(&p->session, &line) && slice_has_prefix(line, "CLIENT_ERROR ");
 }
 
@@ -298,19 +141,34 @@ count_skip(struct writer_lane *lane, uint64_t *count, enum skip why, struct slic
 	buffer_append_counted(&lane->skipped, slice_take_until(&command, ' '));
 }
 
+/* Whether an item that was refused for memory is sent again. */
+static bool
+awaits_memory(struct writer_lane *lane)
+{
+	const uint64_t now = monotonic_ms();
+
+	if (lane->full_since == 0)
+		lane->full_since = now;
+	lane->stays_full |= now > lane->full_since + FREEING_MS;
+	return lane->writer->replaces && !lane->stays_full;
+}
+
 /* Counts the reply LINE of NODE. Returns false if the command must be sent again. */
 static bool
 count_reply(struct writer_lane *lane, unsigned node, struct slice command, struct slice line)
 {
 	struct writer_counts *counts = &lane->counts;
 
-	if (slice_has_prefix(line, "HD")) {
+	if (slice_is(line, "HD r")) {
+		count_skip(lane, &counts->stored, SKIP_OVERWRITTEN, command);
+	} else if (slice_has_prefix(line, "HD")) {
 		counts->stored++;
+		lane->full_since = 0;
 	} else if (slice_is(line, "NS")) {
 		count_skip(lane, &counts->existing, SKIP_EXISTS, command);
 	} else if (slice_has_prefix(line, "SERVER_ERROR object too large")) {
 		count_skip(lane, &counts->too_large, SKIP_TOO_LARGE, command);
-	} else if (slice_has_prefix(line, "SERVER_ERROR out of memory")) {
+	} else if (slice_has_prefix(line, "SERVER_ERROR out of memory") && !awaits_memory(lane)) {
 		count_skip(lane, &counts->no_memory, SKIP_NO_MEMORY, command);
 	} else if (slice_is(line, "CLIENT_ERROR bad structure")) {
 		count_skip(lane, &counts->invalid, SKIP_TYPE, command);
@@ -360,7 +218,7 @@ fill_receipt(struct writer_receipt *receipt, enum writer_fate before, struct sli
 
 /* Reads the replies of NODE to ENTRY. Returns false if the entry must be sent again. */
 static bool
-read_replies(struct writer_lane *lane, unsigned node, struct entry entry, struct slice command)
+read_replies(struct writer_lane *lane, unsigned node, struct load_entry entry, struct slice command)
 {
 	struct session *session = &lane->pipes[node].session;
 	const enum writer_fate before =
@@ -435,6 +293,7 @@ publish_counts(struct writer_lane *lane)
 	all->no_memory += own->no_memory;
 	all->invalid += own->invalid;
 	all->unconfirmed += own->unconfirmed;
+	all->unconfirmed_deletes += own->unconfirmed_deletes;
 	all->taken_back += own->taken_back;
 	all->rewritten += own->rewritten;
 	(void)pthread_mutex_unlock(&lane->writer->lock);
@@ -445,7 +304,8 @@ publish_counts(struct writer_lane *lane)
 /* The node may have died with items that it had stored but not replicated, so all of BATCH is sent
  * again. BEFORE has the lengths that AGAIN had without any command of BATCH. */
 static void
-repeat_all(struct writer_lane *lane, const struct batch *batch, const struct batch *before)
+repeat_all(
+    struct writer_lane *lane, const struct load_batch *batch, const struct load_batch *before)
 {
 	const char *command = batch->commands.data;
 
@@ -453,9 +313,9 @@ repeat_all(struct writer_lane *lane, const struct batch *batch, const struct bat
 	lane->skipped.len = 0;
 	lane->again.commands.len = before->commands.len;
 	lane->again.entries.len = before->entries.len;
-	for (size_t i = 0; i < batch_count(batch); i++) {
-		batch_add(&lane->again, command, batch_entry(batch, i));
-		command += batch_entry(batch, i).len;
+	for (size_t i = 0; i < load_batch_count(batch); i++) {
+		load_batch_add(&lane->again, command, load_batch_entry(batch, i));
+		command += load_batch_entry(batch, i).len;
 	}
 }
 
@@ -463,26 +323,28 @@ repeat_all(struct writer_lane *lane, const struct batch *batch, const struct bat
 static void
 pipe_collect(struct writer_lane *lane, unsigned node)
 {
-	const struct batch before = lane->again;
+	const struct load_batch before = lane->again;
 	struct pipe *p = &lane->pipes[node];
 	const char *command = p->sent.commands.data;
 
-	if (batch_count(&p->sent) == 0)
+	if (load_batch_count(&p->sent) == 0)
 		return;
-	for (size_t i = 0; i < batch_count(&p->sent); i++) {
-		const struct entry entry = batch_entry(&p->sent, i);
+	for (size_t i = 0; i < load_batch_count(&p->sent); i++) {
+		const struct load_entry entry = load_batch_entry(&p->sent, i);
 
 		if (!read_replies(lane, node, entry, slice_of(command, entry.len)))
-			batch_add(&lane->again, command, entry);
+			load_batch_add(&lane->again, command, entry);
 		command += entry.len;
 	}
-	if (!is_confirmed(lane, p))
+	if (!is_confirmed(lane, p)) {
 		lane->counts.unconfirmed = lane->counts.stored;
+		lane->counts.unconfirmed_deletes = lane->counts.taken_back;
+	}
 	if (!p->session.is_open)
 		note_trouble(lane, node, slice_of_string(p->session.why));
 	if (!p->session.is_open && lane->replicas > 0)
 		repeat_all(lane, &p->sent, &before);
-	batch_clear(&p->sent);
+	load_batch_clear(&p->sent);
 	publish_counts(lane);
 }
 
@@ -490,7 +352,7 @@ pipe_collect(struct writer_lane *lane, unsigned node)
 static void
 send_in_windows(struct pipe *p)
 {
-	const struct entry first = batch_entry(&p->sent, 0);
+	const struct load_entry first = load_batch_entry(&p->sent, 0);
 	const size_t window = (size_t)WINDOW_PIECES * first.lead_len;
 	struct slice rest = buffer_bytes(&p->sent.commands);
 
@@ -509,19 +371,19 @@ pipe_send(struct writer_lane *lane, unsigned node)
 {
 	struct pipe *p = &lane->pipes[node];
 	const struct options *o = lane->fleet.o;
-	const struct batch full = p->filling;
+	const struct load_batch full = p->filling;
 	const int limit = o->has_timeout && o->timeout / 2 < WAIT_MS ? o->timeout / 2 : WAIT_MS;
 	char wait[64];
 
-	if (batch_count(&full) == 0)
+	if (load_batch_count(&full) == 0)
 		return;
 	pipe_collect(lane, node);
 	p->filling = p->sent;
 	p->sent = full;
 	if (!p->session.is_open)
 		pipe_open(lane, node);
-	if (p->lacks_receipts)
-		batch_blank_receipts(&p->sent);
+	if (p->lacks_flags)
+		load_batch_blank_flags(&p->sent);
 	p->has_sent = p->session.is_open;
 	p->waits = lane->replicas > 0 && monotonic_ms() >= p->wait_after;
 	if (p->waits)
@@ -548,8 +410,8 @@ pipes_fini(struct writer_lane *lane)
 {
 	for (unsigned i = 0; i < lane->pipe_count; i++) {
 		session_close(&lane->pipes[i].session);
-		batch_fini(&lane->pipes[i].filling);
-		batch_fini(&lane->pipes[i].sent);
+		load_batch_fini(&lane->pipes[i].filling);
+		load_batch_fini(&lane->pipes[i].sent);
 	}
 	free(lane->pipes);
 }
@@ -557,10 +419,10 @@ pipes_fini(struct writer_lane *lane)
 /* ---------------------------------------------------------------- placing */
 
 /* Returns the batch that takes a command for POINT. Sends it first if it is full. */
-static struct batch *
+static struct load_batch *
 batch_for(struct writer_lane *lane, uint32_t point)
 {
-	struct batch *b;
+	struct load_batch *b;
 	unsigned node;
 
 	if (!fleet_primary(&lane->fleet, point, &node)) {
@@ -568,7 +430,7 @@ batch_for(struct writer_lane *lane, uint32_t point)
 		return &lane->again;
 	}
 	b = &lane->pipes[node].filling;
-	if (b->commands.len >= lane->batch_bytes || batch_count(b) == BATCH_ITEMS)
+	if (b->commands.len >= lane->batch_bytes || load_batch_count(b) == BATCH_ITEMS)
 		pipe_send(lane, node);
 	return b;
 }
@@ -586,17 +448,17 @@ drain(struct writer_lane *lane)
 static void
 send_again(struct writer_lane *lane)
 {
-	struct batch batch = lane->again;
+	struct load_batch batch = lane->again;
 	const char *command = batch.commands.data;
 
-	lane->again = (struct batch){0};
-	for (size_t i = 0; i < batch_count(&batch); i++) {
-		const struct entry entry = batch_entry(&batch, i);
+	lane->again = (struct load_batch){0};
+	for (size_t i = 0; i < load_batch_count(&batch); i++) {
+		const struct load_entry entry = load_batch_entry(&batch, i);
 
-		batch_add(batch_for(lane, entry.point), command, entry);
+		load_batch_add(batch_for(lane, entry.point), command, entry);
 		command += entry.len;
 	}
-	batch_fini(&batch);
+	load_batch_fini(&batch);
 	drain(lane);
 }
 
@@ -624,7 +486,7 @@ writer_flush(struct writer_lane *lane)
 
 	drain(lane);
 	deadline = monotonic_ms() + 1000 * (uint64_t)patience;
-	while (batch_count(&lane->again) > 0) {
+	while (load_batch_count(&lane->again) > 0) {
 		if (monotonic_ms() > deadline)
 			die(STATUS_NO_SERVER,
 			    "%s; gave up after %d s (--wait). Some items were not loaded: check the "
@@ -646,6 +508,7 @@ writer_put(struct writer_lane *lane, const struct writer_item *item)
 	uint32_t point;
 
 	ASSERT(item->key.len > 0 && item->key.len <= KEY_MAX);
+	ASSERT(item->receipt == NULL || !lane->writer->replaces);
 	if (item->receipt != NULL)
 		*item->receipt = (struct writer_receipt){.fate = WRITER_NOT_STORED};
 	if (item->expires != 0 && item->expires * 1000 + item->ms <= realtime_ms()) {
@@ -663,9 +526,9 @@ writer_put(struct writer_lane *lane, const struct writer_item *item)
 	if (item->is_structure && item->value.len > WINDOW_PIECES * PIECE_BYTES)
 		writer_flush(lane);
 	point = fleet_point(&lane->fleet, item->key);
-	batch_add_item(batch_for(lane, point), item, point);
+	load_batch_add_item(batch_for(lane, point), item, point, lane->writer->replaces);
 	/* Flushing after a large value keeps one of them in memory, and not two for each node. */
-	if (batch_count(&lane->again) > 0 || item->value.len > 4 * BATCH_BYTES_MAX)
+	if (load_batch_count(&lane->again) > 0 || item->value.len > 4 * BATCH_BYTES_MAX)
 		writer_flush(lane);
 }
 
@@ -675,7 +538,15 @@ writer_take_back(struct writer_lane *lane, struct slice key, const struct writer
 	const uint32_t point = fleet_point(&lane->fleet, key);
 
 	ASSERT(receipt->fate == WRITER_STORED);
-	batch_add_removal(batch_for(lane, point), key, point, receipt->number);
+	load_batch_add_removal(batch_for(lane, point), key, point, receipt->number);
+}
+
+void
+writer_delete(struct writer_lane *lane, struct slice key)
+{
+	writer_take_back(lane, key, &(struct writer_receipt){.fate = WRITER_STORED});
+	if (load_batch_count(&lane->again) > 0)
+		writer_flush(lane);
 }
 
 /* ---------------------------------------------------------------- life */
@@ -696,7 +567,7 @@ writer_lane_free(struct writer_lane **lane)
 {
 	writer_flush(*lane);
 	pipes_fini(*lane);
-	batch_fini(&(*lane)->again);
+	load_batch_fini(&(*lane)->again);
 	buffer_fini(&(*lane)->skipped);
 	fleet_fini(&(*lane)->fleet);
 	free(*lane);
@@ -735,6 +606,12 @@ void
 writer_report_to(struct writer *w, struct skips *skips)
 {
 	w->skips = skips;
+}
+
+void
+writer_replace_items(struct writer *w)
+{
+	w->replaces = true;
 }
 
 void

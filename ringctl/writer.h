@@ -1,7 +1,7 @@
 /* ringctl/writer.h: loads items into a cluster or a standalone server, for restore and import.
  *
- * The writer sends each item to its primary in batches, with the `restore` command, which never
- * replaces an item. After each batch it waits for the replicas. If a node fails or the topology
+ * The writer sends each item to its primary in batches, with the `restore` command, which by default
+ * replaces no item. After each batch it waits for the replicas. If a node fails or the topology
  * changes, it sends the unanswered items again, for up to --wait seconds. Any other error, such as
  * a refused login or a server that is too old, ends the program.
  *
@@ -55,6 +55,8 @@ struct writer_counts {
 	uint64_t unconfirmed; /* of the stored items, those that replicas did not confirm in time */
 	uint64_t taken_back;  /* of the stored items, those that writer_take_back has removed */
 	uint64_t rewritten;   /* and those that it has left, because a client has written to them */
+
+	uint64_t unconfirmed_deletes; /* like UNCONFIRMED, of TAKEN_BACK */
 };
 
 /* Reads the topology from --server, and dies if a node runs with --warm-from. O must outlive the
@@ -62,8 +64,13 @@ struct writer_counts {
 struct writer *writer_new(const struct options *o);
 
 /* Has the lanes add to SKIPS the keys that they count as anything but stored, unconfirmed or
- * rewritten. Call it before the first lane is made. */
+ * rewritten. Call it while there is no lane. */
 void writer_report_to(struct writer *w, struct skips *skips);
+
+/* For a target whose keys were just deleted. An item then overwrites one that a client has written
+ * meanwhile, except on a node before release 0.5.0, and waits a few seconds for memory. Items must
+ * have no receipt. Call it while there is no lane. */
+void writer_replace_items(struct writer *w);
 
 /* Frees a writer whose lanes have been freed. */
 void writer_free(struct writer **w);
@@ -82,6 +89,9 @@ void writer_put(struct writer_lane *lane, const struct writer_item *item);
  * the key since, the key stays, except on a server of release 0.3.0. */
 void writer_take_back(
     struct writer_lane *lane, struct slice key, const struct writer_receipt *receipt);
+
+/* Queues the deletion of whatever KEY has. It counts as taken back. */
+void writer_delete(struct writer_lane *lane, struct slice key);
 
 /* Sends all queued items and waits for their replies. */
 void writer_flush(struct writer_lane *lane);

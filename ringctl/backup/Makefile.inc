@@ -10,7 +10,6 @@ ringctl_ringctl_SOURCES += \
 	ringctl/backup/libraries.c ringctl/backup/libraries.h \
 	ringctl/backup/output.c ringctl/backup/output.h \
 	ringctl/backup/parts.c ringctl/backup/parts.h \
-	ringctl/backup/restore.c \
 	ringctl/backup/retention.c ringctl/backup/retention.h \
 	ringctl/backup/rotation.c ringctl/backup/rotation.h \
 	ringctl/backup/stream.c ringctl/backup/stream.h \

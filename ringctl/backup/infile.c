@@ -21,8 +21,10 @@ static size_t
 read_file(void *infile, char *to, size_t size)
 {
 	struct infile *in = infile;
-	size_t have = 0;
+	size_t have = in->head.len < size ? in->head.len : size;
 
+	memcpy(to, in->head.ptr, have);
+	slice_advance(&in->head, have);
 	while (have < size && in->error == 0) {
 		const ssize_t n = read(in->fd, to + have, size - have);
 
@@ -66,13 +68,13 @@ read_head(struct infile *in)
 }
 
 void
-infile_init_fd(struct infile *in, int fd, const char *name)
+infile_init_after(struct infile *in, int fd, const char *name, struct slice head)
 {
 	struct stat status;
 
-	*in = (struct infile){.name = name, .fd = fd};
+	*in = (struct infile){.name = name, .fd = fd, .head = head};
 	if (fstat(fd, &status) == 0 && S_ISREG(status.st_mode)) {
-		in->start = lseek(fd, 0, SEEK_CUR);
+		in->start = lseek(fd, 0, SEEK_CUR) - (off_t)head.len;
 		in->can_rewind = in->start >= 0;
 		if (in->can_rewind && status.st_size > in->start)
 			in->size = (uint64_t)(status.st_size - in->start);
@@ -81,17 +83,23 @@ infile_init_fd(struct infile *in, int fd, const char *name)
 }
 
 void
-infile_init(struct infile *in, const char *path)
+infile_init_fd(struct infile *in, int fd, const char *name)
+{
+	infile_init_after(in, fd, name, SLICE_LITERAL(""));
+}
+
+int
+infile_open(const char *path, const char **name)
 {
 	const bool is_stdin = strcmp(path, "-") == 0;
-	const char *name = is_stdin ? "standard input" : path;
 	const int fd = is_stdin ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
 
+	*name = is_stdin ? "standard input" : path;
 	if (fd < 0)
-		die(STATUS_REFUSED, "cannot open %s: %s", name, strerror(errno));
+		die(STATUS_REFUSED, "cannot open %s: %s", *name, strerror(errno));
 	if (isatty(fd))
-		die(STATUS_USAGE, "%s is a terminal; pipe a backup into it, or name a file", name);
-	infile_init_fd(in, fd, name);
+		die(STATUS_USAGE, "%s is a terminal; pipe a backup into it, or name a file", *name);
+	return fd;
 }
 
 void

@@ -23,15 +23,19 @@ struct infile {
 	int fd, error;         /* ERROR is the errno of a failed read */
 	off_t start;           /* of the backup in a regular file */
 	uint64_t size, offset; /* bytes of a regular file; bytes read so far */
+	struct slice head;     /* what the caller has read of FD, until it is passed on */
 	struct unzstd stream;
 };
 
-/* Opens PATH, or standard input for "-", and reads the head. Dies if PATH cannot be opened or is a
- * terminal. PATH must outlive IN. */
-void infile_init(struct infile *in, const char *path);
+/* Opens PATH, or standard input for "-", and sets its *NAME. Dies if PATH cannot be opened or is a
+ * terminal. */
+int infile_open(const char *path, const char **name);
 
-/* The same for FD, from its current offset. IN closes FD. */
+/* Reads the head from FD, at its current offset. IN closes FD. NAME must outlive IN. */
 void infile_init_fd(struct infile *in, int fd, const char *name);
+
+/* The same if the caller has read the first few bytes, HEAD. */
+void infile_init_after(struct infile *in, int fd, const char *name, struct slice head);
 void infile_fini(struct infile *in);
 
 /* Starts a progress display for one pass over IN. The caller calls progress_end. */

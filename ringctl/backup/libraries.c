@@ -9,7 +9,9 @@
 #include "ringctl/resp_session.h"
 
 #define REPLY_MAX       4096u
-#define DEFAULT_TIMEOUT 30000 /* milliseconds: more than a node waits for the others */
+#define DEFAULT_TIMEOUT 30000  /* milliseconds: more than a node waits for the others */
+#define RETRY_MS        10000u /* enough for a failover */
+#define RETRY_PAUSE_MS  100u
 
 static const char *
 explain(struct session *s, int error UNUSED)
@@ -75,6 +77,66 @@ restore_libraries(const struct options *o, const struct fleet *fleet, struct sli
 	session_close(&s);
 	buffer_fini(&code);
 	return failed;
+}
+
+/* Returns NULL, or why NODE has failed. That may be in TEXT. */
+static const char *
+replace_at(
+    const struct fleet *fleet, unsigned node, struct slice payload, char text[SESSION_QUOTE_MAX])
+{
+	const struct slice words[] = {
+	    SLICE_LITERAL("FUNCTION"), SLICE_LITERAL("RESTORE"), payload, SLICE_LITERAL("FLUSH")};
+	struct session_reply reply;
+	struct session s = {0};
+	const char *why = NULL;
+
+	if (!connect_to(&s, fleet->o, fleet, node))
+		return s.why;
+	buffer_put_command(&s.output, words, 4);
+	if (!resp_session_read(&s, 0, &reply))
+		why = s.why;
+	else if (reply.type != '+')
+		why = session_quote(text, reply.text);
+	session_close(&s);
+	return why;
+}
+
+bool
+libraries_replace(const struct fleet *fleet, struct slice payload)
+{
+	const uint64_t deadline = monotonic_ms() + RETRY_MS;
+	char text[SESSION_QUOTE_MAX];
+	struct buffer none = {0};
+	unsigned node = 0;
+	const char *why;
+
+	library_dump_end(&none);
+	if (payload.len == 0)
+		payload = buffer_bytes(&none);
+	while (
+	    (why = replace_at(fleet, node, payload, text)) != NULL && monotonic_ms() < deadline) {
+		node = (node + 1) % fleet_count(fleet);
+		rest(RETRY_PAUSE_MS);
+	}
+	if (why != NULL)
+		progress_note("the libraries of functions were not replaced: %s", why);
+	buffer_fini(&none);
+	return why == NULL;
+}
+
+bool
+libraries_are_intact(struct slice payload)
+{
+	bool is_intact = library_restore_begin(&payload);
+	char error[LIBRARY_ERROR_MAX];
+	struct buffer code = {0};
+	struct library_head head;
+
+	while (is_intact && payload.len > 0)
+		is_intact = library_restore(&payload, &code) == NULL &&
+		    library_parse_head(buffer_bytes(&code), &head, error);
+	buffer_fini(&code);
+	return is_intact;
 }
 
 uint64_t

@@ -9,6 +9,11 @@
 uint64_t restore_libraries(
     const struct options *o, const struct fleet *fleet, struct slice payload);
 
+/* Makes those of PAYLOAD, which may be empty, the target's only libraries. Prints why if it fails. */
+bool libraries_replace(const struct fleet *fleet, struct slice payload);
+
+bool libraries_are_intact(struct slice payload);
+
 /* Returns how many intact libraries PAYLOAD has. */
 uint64_t libraries_count(struct slice payload);
 

@@ -77,7 +77,7 @@ import_file(const struct options *o, const char *path, enum status *status)
 		    "--parallel and the --source options apply only to memcached:// and redis://");
 	if (kind == NULL && aof_is_directory(path))
 		return aof_import(o, path, NULL, status);
-	file_input_init(&in, path);
+	file_input_init(&in, path, false);
 	is_aof = kind != NULL ? strcmp(kind, "aof") == 0 : aof_is_file(path, &in);
 	in.is_rdb |= kind != NULL && !is_aof;
 	result =

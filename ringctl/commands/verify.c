@@ -1,33 +1,82 @@
 /* ringctl/commands/verify.c: `verify`. The work is done in ringctl/verify. */
 #include "ringctl/verify/verify.h"
 
+#include <dirent.h>
+#include <errno.h>
 #include <openssl/ssl.h>
+#include <unistd.h>
 
 #include "ringctl/aof/aof.h"
 #include "ringctl/progress.h"
+#include "ringctl/restore/filter.h"
+
+static bool
+has_journal(const char *directory)
+{
+	DIR *entries = opendir(directory);
+	const struct dirent *entry;
+	bool found = false;
+
+	if (entries == NULL)
+		die(STATUS_USAGE, "cannot open %s: %s", directory, strerror(errno));
+	while (!found && (entry = readdir(entries)) != NULL)
+		found = slice_has_prefix(slice_of_string(entry->d_name), "journal-");
+	(void)closedir(entries);
+	return found;
+}
+
+static json_t *
+verify_directories(const struct options *o, const struct arguments *a, enum status *status)
+{
+	struct input in;
+
+	if (a->count == 1 && !has_journal(a->words[0]))
+		die(STATUS_USAGE,
+		    "the source is a directory without a journal. For a backup, name its file. " VERIFY_NO_AOF);
+	input_init(&in, o, a);
+	return verify_backup(o, &in, status);
+}
+
+static json_t *
+verify_path(const struct options *o, const char *path, enum status *status)
+{
+	struct file_input in;
+	struct input backup;
+	json_t *result;
+
+	file_input_init(&in, path, true);
+	if (in.is_backup) {
+		input_init_fd(&backup, o, dup(in.fd), json_string_value(in.name), file_head(&in));
+		result = verify_backup(o, &backup, status);
+	} else if (!in.is_rdb && aof_is_file(path, &in)) {
+		die(STATUS_USAGE, "the source is an AOF. " VERIFY_NO_AOF);
+	} else if (o->has_redis_db && !in.is_rdb) {
+		die(STATUS_USAGE,
+		    "--redis-db applies only to redis:// and RDB files, and to backups");
+	} else {
+		result = verify_file(o, &in, status);
+	}
+	file_input_fini(&in);
+	return result;
+}
 
 json_t *
 run_verify(const struct options *o, const struct arguments *a, enum status *status)
 {
 	struct upstream_settings settings;
-	struct file_input in;
 	json_t *result;
 
-	if (url_has_scheme(slice_of_string(a->words[0]))) {
-		upstream_settings_init(&settings, UPSTREAM_SOURCE, o, &o->import, a->words[0]);
-		result = verify_servers(o, &settings, status);
-		SSL_CTX_free(settings.tls);
-	} else {
-		if (aof_is_directory(a->words[0]))
-			die(STATUS_USAGE, "the source is a directory. " VERIFY_NO_AOF);
-		file_input_init(&in, a->words[0]);
-		if (!in.is_rdb && aof_is_file(a->words[0], &in))
-			die(STATUS_USAGE, "the source is an AOF. " VERIFY_NO_AOF);
-		if (o->has_redis_db && !in.is_rdb)
-			die(STATUS_USAGE, "--redis-db applies only to redis:// and RDB files");
-		result = verify_file(o, &in, status);
-		file_input_fini(&in);
-	}
+	filter_check(o);
+	if (aof_is_directory(a->words[0]))
+		return verify_directories(o, a, status);
+	if (a->count > 1)
+		die(STATUS_USAGE,
+		    "usage: ringctl verify SOURCE; only data directories can be several");
+	if (!url_has_scheme(slice_of_string(a->words[0])))
+		return verify_path(o, a->words[0], status);
+	upstream_settings_init(&settings, UPSTREAM_SOURCE, o, &o->import, a->words[0]);
+	result = verify_servers(o, &settings, status);
+	SSL_CTX_free(settings.tls);
 	return result;
 }
 

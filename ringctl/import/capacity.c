@@ -2,7 +2,9 @@
 #include "ringctl/import/capacity.h"
 
 #define DEFAULT_ITEM_MAX (1u << 20)
-#define ITEM_OVERHEAD    56u /* what -I counts for a header, as in memcached */
+#define DEFAULT_LIMIT    (64u << 20)
+#define FLAGS_BYTES      4u
+#define ITEM_OVERHEAD    59u /* what -I counts beside key and value, as in memcached */
 
 /* A node before 0.5.0 does not report its latest expiry. Its clock ends after 17 years, of which its
  * journal may have used a part. */
@@ -67,12 +69,15 @@ add_node(struct capacity *c, struct slice name, const struct answer *a)
 {
 	const uint64_t key_max = key_max_of(a),
 		       item_max = figure(a->settings, "item_size_max", DEFAULT_ITEM_MAX),
-		       items = figure(a->stats, "curr_items", 0);
+		       items = figure(a->stats, "curr_items", 0),
+		       limit = figure(a->stats, "limit_maxbytes", DEFAULT_LIMIT);
 
 	c->items += a->cluster != NULL
 	    ? figure_unsigned(node_figure(a->cluster, name, "own_items"), items)
 	    : items;
 	c->item_max = c->is_known && c->item_max < item_max ? c->item_max : item_max;
+	if (!c->is_known || limit < c->memory_limit)
+		c->memory_limit = limit;
 	c->key_max = c->key_max < key_max ? c->key_max : key_max;
 	if (!c->is_known || distant_ms_of(a->stats) < c->distant_ms)
 		c->distant_ms = distant_ms_of(a->stats);
@@ -89,7 +94,8 @@ capacity_init(struct capacity *c, const struct fleet *fleet)
 	struct inquiry inquiry = {.fleet = fleet};
 	unsigned replicas;
 
-	*c = (struct capacity){.item_max = DEFAULT_ITEM_MAX,
+	*c = (struct capacity){.memory_limit = DEFAULT_LIMIT,
+	    .item_max = DEFAULT_ITEM_MAX,
 	    .key_max = UINT64_MAX,
 	    .distant_ms = distant_ms_of(NULL),
 	    .copies = 1,
@@ -120,7 +126,9 @@ capacity_fini(struct capacity *c)
 enum skip
 capacity_refusal(const struct capacity *c, const struct import_item *item, size_t largest)
 {
-	if ((item->is_structure ? largest : item->key.len + item->value.len + ITEM_OVERHEAD) >
+	const size_t overhead = ITEM_OVERHEAD + (item->flags != 0 ? FLAGS_BYTES : 0);
+
+	if ((item->is_structure ? largest : item->key.len + item->value.len + overhead) >
 	    c->item_max)
 		return SKIP_TOO_LARGE;
 	return item->is_structure && item->value.len > c->key_max ? SKIP_NO_MEMORY : SKIP_NONE;

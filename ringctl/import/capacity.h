@@ -10,11 +10,12 @@ struct capacity {
 	bool is_known;                   /* a node has answered */
 	bool has_scripts, lacks_scripts; /* some node reports --scripts as on; as off */
 	uint64_t items;
-	uint64_t item_max;   /* the lowest -I; its default if nothing is known */
-	uint64_t key_max;    /* the bytes of the largest structure that every node accepts */
-	uint64_t distant_ms; /* the Unix time from which a node may shorten the expiry of a key */
-	unsigned copies;     /* of each item, with the primary's */
-	json_t *evictions;   /* of each node, with those of replicas */
+	uint64_t memory_limit; /* the lowest -m in bytes; its default if nothing is known */
+	uint64_t item_max;     /* the lowest -I; its default if nothing is known */
+	uint64_t key_max;      /* the bytes of the largest structure that every node accepts */
+	uint64_t distant_ms;   /* the Unix time from which a node may shorten the expiry of a key */
+	unsigned copies;       /* of each item, with the primary's */
+	json_t *evictions;     /* of each node, with those of replicas */
 };
 
 /* Asks the nodes of FLEET, which is NULL if the target does not answer. */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -20,6 +21,7 @@
 
 #define REPORTED_MAX 10u   /* invalid lines that get a message */
 #define STEP_MAX     8192u /* items between two flushes */
+#define ZSTD_MAGIC   "\x28\xb5\x2f\xfd"
 
 struct loader {
 	int fd;
@@ -70,7 +72,7 @@ refuse_if_compressed(const struct file_input *in)
 {
 	static const struct {
 		const char *magic, *format, *command;
-	} formats[] = {{"\x1f\x8b", "gzip", "gzip -dc"}, {"\x28\xb5\x2f\xfd", "zstd", "zstd -dc"},
+	} formats[] = {{"\x1f\x8b", "gzip", "gzip -dc"}, {ZSTD_MAGIC, "zstd", "zstd -dc"},
 	    {"\xfd\x37zXZ", "xz", "xz -dc"}, {"BZh", "bzip2", "bzip2 -dc"},
 	    {"\x04\x22\x4d\x18", "lz4", "lz4 -dc"}, {"PK\x03\x04", "zip", "unzip -p"}};
 
@@ -92,8 +94,17 @@ is_rdb(const char *path, struct slice head)
 		!slice_has_prefix(head, LOGFILE_MAGIC) && memchr(head.ptr, '{', head.len) == NULL);
 }
 
+/* The same for a backup, which is the only format that may be compressed. */
+static bool
+is_backup(const char *path, struct slice head)
+{
+	return slice_has_prefix(head, LOGFILE_MAGIC) || slice_has_prefix(head, ZSTD_MAGIC) ||
+	    fnmatch("*.rcb", path, FNM_CASEFOLD) == 0 ||
+	    fnmatch("*.rcb.zst", path, FNM_CASEFOLD) == 0;
+}
+
 void
-file_input_init(struct file_input *in, const char *path)
+file_input_init(struct file_input *in, const char *path, bool takes_backups)
 {
 	const bool is_stdin = strcmp(path, "-") == 0;
 	struct stat st;
@@ -110,6 +121,9 @@ file_input_init(struct file_input *in, const char *path)
 	while (in->head_len < sizeof(in->head) &&
 	    (n = file_read(in->fd, in->head + in->head_len, sizeof(in->head) - in->head_len)) > 0)
 		in->head_len += (size_t)n;
+	in->is_backup = takes_backups && is_backup(path, file_head(in));
+	if (in->is_backup)
+		return;
 	refuse_if_compressed(in);
 	in->is_rdb = is_rdb(path, file_head(in));
 }

@@ -6,16 +6,18 @@
 
 /* A file or pipe, and its first bytes, which tell its format. */
 struct file_input {
-	int fd;        /* positioned after the head */
-	json_t *name;  /* printable */
-	uint64_t size; /* 0 unless it is a regular file */
-	bool is_rdb;   /* by its head; or by its name, if the head is of no other format */
+	int fd;         /* positioned after the head */
+	json_t *name;   /* printable */
+	uint64_t size;  /* 0 unless it is a regular file */
+	bool is_rdb;    /* by its head; or by its name, if the head is of no other format */
+	bool is_backup; /* only with TAKES_BACKUPS */
 	size_t head_len;
 	char head[9];
 };
 
-/* Opens PATH, or standard input for "-". Dies if that fails, or if the file is compressed. */
-void file_input_init(struct file_input *in, const char *path);
+/* Opens PATH, or standard input for "-". Dies if that fails, or if the file is compressed and
+ * no backup. */
+void file_input_init(struct file_input *in, const char *path, bool takes_backups);
 void file_input_fini(struct file_input *in);
 
 static inline struct slice

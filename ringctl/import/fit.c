@@ -15,12 +15,17 @@
 #define PADDING_PART 16u /* size classes and pages waste up to this part of an item's size */
 #define POOLS_MAX    17u /* with the default pool; keys of further pools would count for that one */
 
+#define INDEX_BYTES 12u /* for an item */
+#define INDEX_PART  12u /* the index may take this part of the limit on top of it */
+
 struct pool_table {
 	unsigned count;
 	struct named_pool {
 		char name[64], prefix[KEY_HEAD_MAX];
 		size_t prefix_len;
-	} pools[POOLS_MAX]; /* the first is the default pool, which has no prefix */
+		bool is_plain;    /* a node does not compress it */
+		uint64_t key_max; /* bytes; 0: unknown */
+	} pools[POOLS_MAX];       /* the first is the default pool, which has no prefix */
 };
 
 /* In bytes. The rooms are what was free at the start. */
@@ -30,6 +35,10 @@ struct node {
 	uint64_t room, expected;
 	uint64_t pool_room[POOLS_MAX];
 	atomic_uint_least64_t charged[POOLS_MAX]; /* relaxed: it publishes nothing */
+
+	bool is_overfull;                    /* it holds more than it would accept again */
+	uint64_t used, pool_used[POOLS_MAX]; /* at the start, with padding */
+	uint64_t credited[POOLS_MAX];
 };
 
 struct fit {
@@ -145,6 +154,42 @@ measure(const struct fit *f, struct node *n)
 		n->pool_room[i] = room_of_pool(f, n, i, limit);
 }
 
+uint64_t
+fit_with_index(uint64_t bytes, uint64_t items)
+{
+	return bytes + minus(items * INDEX_BYTES, bytes / INDEX_PART);
+}
+
+static uint64_t
+own_figure(const struct node *n, const char *name)
+{
+	return figure_unsigned(text_in(n->stats, name), 0);
+}
+
+static void
+note_contents(struct fit *f, struct node *n)
+{
+	const uint64_t bytes = own_figure(n, "bytes");
+	const bool has_ceiling = own_figure(n, "memory_ceiling_bytes") > 0;
+
+	n->used = fit_with_index(bytes + bytes / PADDING_PART, own_figure(n, "curr_items"));
+	n->is_overfull = bytes > n->room || own_figure(n, "memory_above_limit_bytes") > 0 ||
+	    own_figure(n, "reserve_used_bytes") > 0;
+	for (unsigned i = 0; i < f->table.count; i++) {
+		struct named_pool *pool = &f->table.pools[i];
+		const uint64_t used = pool_figure(n, pool, "bytes");
+		uint64_t key_max = pool_figure(n, pool, "max_bytes");
+
+		n->pool_used[i] = used + used / PADDING_PART;
+		n->is_overfull |= used > n->pool_room[i];
+		pool->is_plain |= pool_figure(n, pool, "compress") == 0;
+		if (!has_ceiling || pool_figure(n, pool, "evicts") != 0)
+			key_max /= 2;
+		if (key_max > 0 && (pool->key_max == 0 || key_max < pool->key_max))
+			pool->key_max = key_max;
+	}
+}
+
 struct fit *
 fit_new(const struct fleet *fleet, bool will_flush)
 {
@@ -157,8 +202,10 @@ fit_new(const struct fleet *fleet, bool will_flush)
 	for (unsigned i = 0; i < fleet_count(fleet) && f->table.count == 1; i++)
 		read_pools(&f->table, f->nodes[i].pools);
 	for (struct node *n = f->nodes; n < f->nodes + fleet_count(fleet); n++) {
-		if (n->stats != NULL)
+		if (n->stats != NULL) {
 			measure(f, n);
+			note_contents(f, n);
+		}
 		json_decref(n->stats);
 		json_decref(n->pools);
 		n->stats = n->pools = NULL;
@@ -213,8 +260,9 @@ fit_expect(struct fit *f, const uint64_t bytes[KEY_DATABASES])
 
 /* The pool with the longest matching prefix. */
 static unsigned
-pool_of(const struct pool_table *t, struct slice key)
+pool_of(const struct pool_table *t, struct slice name)
 {
+	const struct slice key = key_name_parse(name).head;
 	unsigned best = 0;
 
 	for (unsigned i = 1; i < t->count; i++) {
@@ -228,15 +276,45 @@ pool_of(const struct pool_table *t, struct slice key)
 }
 
 void
-fit_add(struct fit *f, struct slice name, uint64_t bytes)
+fit_charge(struct fit *f, struct slice name, uint64_t bytes)
 {
-	const unsigned pool = pool_of(&f->table, key_name_parse(name).head);
+	const unsigned pool = pool_of(&f->table, name);
 	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 
-	bytes += ITEM_HEAD;
 	for (unsigned i = holders_of(f, fleet_point(f->fleet, name), holders); i-- > 0;)
-		(void)atomic_fetch_add_explicit(&f->nodes[holders[i]].charged[pool],
-		    bytes + bytes / PADDING_PART, memory_order_relaxed);
+		(void)atomic_fetch_add_explicit(
+		    &f->nodes[holders[i]].charged[pool], bytes, memory_order_relaxed);
+}
+
+void
+fit_add(struct fit *f, struct slice name, uint64_t bytes)
+{
+	bytes += ITEM_HEAD;
+	fit_charge(f, name, bytes + bytes / PADDING_PART);
+}
+
+void
+fit_credit(struct fit *f, struct slice name, uint64_t bytes)
+{
+	const unsigned pool = pool_of(&f->table, name);
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+
+	for (unsigned i = holders_of(f, fleet_point(f->fleet, name), holders); i-- > 0;)
+		f->nodes[holders[i]].credited[pool] += bytes;
+}
+
+bool
+fit_compresses(const struct fit *f, struct slice name)
+{
+	return !f->table.pools[pool_of(&f->table, name)].is_plain;
+}
+
+uint64_t
+fit_key_max(const struct fit *f, struct slice name)
+{
+	const uint64_t most = f->table.pools[pool_of(&f->table, name)].key_max;
+
+	return most > 0 ? most : UINT64_MAX;
 }
 
 /* ---------------------------------------------------------------- the warning */
@@ -275,28 +353,95 @@ check_node(const struct fit *f, unsigned index, struct account *worst)
 	}
 }
 
+/* Returns a new string with the figures of A, and CONSEQUENCE before the remedy. */
+static json_t *
+describe(const struct fit *f, const struct account *a, const char *consequence)
+{
+	const bool is_cluster = f->fleet->topology != NULL;
+	const struct slice node =
+	    is_cluster ? fleet_name(f->fleet, a->node) : SLICE_LITERAL("the target");
+	char needed[HUMAN_MAX], room[HUMAN_MAX];
+
+	return allocated(json_sprintf("%s%s%s on %s%.*s, which has room for %s%s; raise %s",
+	    human_bytes(needed, a->needed), a->pool != NULL ? " in pool " : "",
+	    a->pool != NULL ? a->pool : "", is_cluster ? "node " : "", (int)node.len, node.ptr,
+	    human_bytes(room, a->room), consequence,
+	    a->pool != NULL ? "the pool's max, or lower the min of other pools"
+			    : "its memory-limit (-m)"));
+}
+
 void
 fit_warn(const struct fit *f, bool is_partial)
 {
 	static atomic_bool has_warned;
-	const bool is_cluster = f->fleet->topology != NULL;
-	char needed[HUMAN_MAX], room[HUMAN_MAX];
 	struct account worst = {0};
-	struct slice node;
+	json_t *figures;
 
 	for (unsigned i = 0; i < fleet_count(f->fleet); i++)
 		if (f->nodes[i].is_known)
 			check_node(f, i, &worst);
 	if (worst.needed == 0 || atomic_exchange(&has_warned, true))
 		return;
-	node = is_cluster ? fleet_name(f->fleet, worst.node) : SLICE_LITERAL("the target");
-	progress_note(
-	    "warning: the source may not fit: it needs %s %s%s%s on %s%.*s, which has room "
-	    "for %s. A full target evicts items or refuses them; raise %s",
-	    is_partial && worst.is_counted ? "at least" : "about",
-	    human_bytes(needed, worst.needed), worst.pool != NULL ? " in pool " : "",
-	    worst.pool != NULL ? worst.pool : "", is_cluster ? "node " : "", (int)node.len,
-	    node.ptr, human_bytes(room, worst.room),
-	    worst.pool != NULL ? "the pool's max, or lower the min of other pools"
-			       : "its memory-limit (-m)");
+	figures = describe(f, &worst, ". A full target evicts items or refuses them");
+	progress_note("warning: the source may not fit: it needs %s %s",
+	    is_partial && worst.is_counted ? "at least" : "about", json_string_value(figures));
+	json_decref(figures);
+}
+
+/* ---------------------------------------------------------------- replacing items */
+
+/* The estimates are cautious. But what needs no more than the deleted items fits as they did. */
+static bool
+fits_in_place(const struct node *n, uint64_t charged, uint64_t credited)
+{
+	return charged == 0 || (charged <= credited && !n->is_overfull);
+}
+
+static void
+check_replacement(
+    const struct fit *f, unsigned index, bool deletes_all, uint64_t slack, struct account *worst)
+{
+	const struct node *n = &f->nodes[index];
+	uint64_t all_charged = 0, all_credited = 0, kept;
+
+	for (unsigned i = 0; i < f->table.count; i++) {
+		const uint64_t charged = atomic_load_explicit(&n->charged[i], memory_order_relaxed);
+
+		kept = deletes_all ? 0 : minus(n->pool_used[i], n->credited[i]);
+		if (n->pool_room[i] < n->room && !fits_in_place(n, charged, n->credited[i]))
+			keep_worse(worst,
+			    (struct account){index, f->table.pools[i].name, charged,
+				minus(n->pool_room[i], kept), true});
+		all_charged += charged;
+		all_credited += n->credited[i];
+	}
+	kept = deletes_all ? 0 : minus(n->used, all_credited);
+	if (!fits_in_place(n, all_charged, all_credited))
+		keep_worse(worst,
+		    (struct account){index, NULL, all_charged + slack, minus(n->room, kept), true});
+}
+
+json_t *
+fit_shortage(const struct fit *f, bool deletes_all, uint64_t slack)
+{
+	struct account worst = {0};
+	json_t *figures, *text;
+
+	ASSERT(f->will_flush);
+	for (unsigned i = 0; i < fleet_count(f->fleet); i++) {
+		const struct slice name = fleet_name(f->fleet, i);
+
+		if (f->nodes[i].is_known)
+			check_replacement(f, i, deletes_all, slack, &worst);
+		else if (fleet_has_keys(f->fleet, i))
+			return allocated(json_sprintf(
+			    "may not fit: %.*s does not report its memory; check ringctl status",
+			    (int)name.len, name.ptr));
+	}
+	if (worst.needed == 0)
+		return NULL;
+	figures = describe(f, &worst, "");
+	text = json_sprintf("does not fit: it needs about %s", json_string_value(figures));
+	json_decref(figures);
+	return allocated(text);
 }

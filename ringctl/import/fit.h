@@ -26,4 +26,23 @@ void fit_add(struct fit *f, struct slice name, uint64_t bytes);
  * more items may follow. Any thread. */
 void fit_warn(const struct fit *f, bool is_partial);
 
+/* ---------------------------------------------------------------- for restore --replace
+ *
+ * These need WILL_FLUSH, and one thread at a time. They take the BYTES of memory that an item needs. */
+
+/* Add an item that will be stored, and one that will be deleted before. */
+void fit_charge(struct fit *f, struct slice name, uint64_t bytes);
+void fit_credit(struct fit *f, struct slice name, uint64_t bytes);
+
+/* Whether all nodes compress the pool of NAME; the largest structure that this pool accepts. */
+bool fit_compresses(const struct fit *f, struct slice name);
+uint64_t fit_key_max(const struct fit *f, struct slice name);
+
+/* Adds to the BYTES of ITEMS what their index takes of the memory limit (slab/budget.h). */
+uint64_t fit_with_index(uint64_t bytes, uint64_t items);
+
+/* Returns NULL if the charged items fit, and otherwise a new string such as "does not fit: ...".
+ * DELETES_ALL: no present item stays. Each node needs SLACK more bytes. */
+json_t *fit_shortage(const struct fit *f, bool deletes_all, uint64_t slack);
+
 #endif

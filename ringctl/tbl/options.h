@@ -51,16 +51,18 @@ OPTION('n', "dry-run", NULL, SOME,
 OPTION('f', "force", NULL, SOME,
     "nodes replicas failover shutdown upgrade kill-scripts flush-prefix backup restore import export",
     "skip the safety checks, even if data would be lost")
-OPTION('y', "yes", NULL, SOME, "promote flush-all",
-    "promote, flush-all: accept the loss of data without asking")
+OPTION('y', "yes", NULL, SOME, "promote flush-all restore",
+    "promote, flush-all, restore --replace: accept the loss of data without asking")
 OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
-OPTION('D', "redis-db", "N", SOME, "ring get flush-all import export verify",
+OPTION('D', "redis-db", "N", SOME, "ring get flush-all restore import export verify",
     "the Redis database of the keys; for import, the one to store them in")
 LONG_OPTION(CONSISTENT, "consistent", NULL, "backup export",
     "backup, export: get all items as of one moment, and pause writes if that requires it")
+LONG_OPTION(REPLACE, "replace", NULL, "restore",
+    "restore: first delete all keys in the target, or those of --prefix and --redis-db")
 LONG_OPTION(STRICT, "strict", NULL, "import export",
     "import, export: exit with status 1 if a skipped key or an eviction has lost data")
-LONG_OPTION(SKIPPED, "skipped", "FILE", "import export",
+LONG_OPTION(SKIPPED, "skipped", "FILE", "restore import export",
     "write the name of every skipped key to FILE, as JSON Lines")
 LONG_OPTION(FOLLOW, "follow", NULL, "import",
     "import: attach to Redis as a replica and apply its writes; Ctrl-C catches up and stops")
@@ -116,8 +118,8 @@ LONG_OPTION(TARGET_CERT, "target-cert", "FILE", "export",
     "export: client certificate for the target; implies --target-tls")
 LONG_OPTION(TARGET_KEY, "target-key", "FILE", "export",
     "export: private key for --target-cert (default: read from the certificate file)")
-OPTION('x', "prefix", "PREFIX", SOME, "pools",
-    "pools set: the pool holds the keys that begin with PREFIX; the longest prefix wins")
+OPTION('x', "prefix", "PREFIX", SOME, "pools restore verify",
+    "the keys that begin with PREFIX: a pool's, or the only ones to restore or verify")
 OPTION('m', "min", "SIZE", SOME, "pools",
     "pools set: memory that the pool can always get on each node, such as 20% or 512m")
 OPTION('M', "max", "SIZE", SOME, "pools",

@@ -29,6 +29,7 @@ SKIP(FIELD_TTLS, "field_ttls_lost", "stripped", true, "exported without the TTLs
 SKIP(PENDING,    "pending_lost", "stripped", true, "exported without the pending entries of deleted messages, which only RESTORE or a file can carry")
 SKIP(LIBRARY,    "libraries_lost", "left out", true, "library of functions, which needs Redis 7.0 or later")
 SKIP(CONFLICT,   "conflicts",   "kept",    true,  "of the keys that the target already had, those whose value differs from the source's")
+SKIP(OVERWRITTEN, "overwritten", "overwrote", false, "written again while restore --replace ran")
 SKIP(EVICTED,    "evicted",     "evicted", true,  "the target was full; raise its -m and import again")
 SKIP(TAKEN_BACK, "taken_back",  "deleted", true,  "the target's copies of keys that changed in the source meanwhile, or could not be checked. "
     "To copy them, stop the source's writers and import again, or use --follow with Redis")

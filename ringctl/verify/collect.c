@@ -1,10 +1,13 @@
 /* ringctl/verify/collect.c: reads the source and the cluster into the ledger; see verify.h. */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "proto/resp/library.h"
 #include "ringctl/backup/walk.h"
+#include "ringctl/buffer.h"
 #include "ringctl/import/rdb_load.h"
 #include "ringctl/progress.h"
+#include "ringctl/restore/filter.h"
 #include "ringctl/upstream/lookup.h"
 #include "ringctl/verify/verify.h"
 
@@ -56,7 +59,7 @@ add(struct tally *t, unsigned database, struct slice key, const struct fingerpri
 	const struct options *o = t->v->o;
 
 	database = t->side == SIDE_SOURCE && o->has_redis_db ? o->redis_db : database;
-	if (f->type != FINGERPRINT_ABSENT)
+	if (f->type != FINGERPRINT_ABSENT && filter_selects_key(o, key))
 		ledger_add(t->v->ledger, t->side, database, key, f);
 	t->keys++;
 	t->bytes += key.len + f->size;
@@ -78,6 +81,8 @@ add_library(struct verification *v, enum side side, struct slice code)
 	struct library_head head;
 	struct fingerprint f;
 
+	if (v->o->prefix_count > 0)
+		return;
 	(void)fingerprint_init(&f, &(struct import_item){.value = code}, 0);
 	f.type = FINGERPRINT_LIBRARY;
 	if (library_parse_head(code, &head, error))
@@ -351,6 +356,57 @@ collect_file(struct verification *v, struct file_input *in)
 		collect_rdb(&t, in);
 	else
 		collect_lines(&t, in);
+	progress_begin("verify the cluster");
+	collect_cluster(v);
+	progress_end();
+}
+
+/* ---------------------------------------------------------------- backups and journals */
+
+static void
+add_saved(void *tally, unsigned lane UNUSED, const struct logfile_record *record)
+{
+	const struct key_parts parts = key_name_parse(record->key);
+	const size_t tail_len = MIN(parts.tail_len, record->value.len);
+	struct import_item item = {.key = parts.head,
+	    .value = record->value,
+	    .flags = record->flags,
+	    .expires_ms = record->expiry * UINT64_C(1000) + record->ms - (record->ms != 0),
+	    .database = parts.db,
+	    .is_structure = record->type != LOGFILE_STRING};
+	struct buffer key = {0};
+
+	if (key_name_is_hidden(record->key))
+		return;
+	if (tail_len > 0) {
+		buffer_put(&key, parts.head.ptr, parts.head.len);
+		buffer_put(&key, item.value.ptr, tail_len);
+		slice_advance(&item.value, tail_len);
+		item.key = buffer_bytes(&key);
+	}
+	if (input_item_is_supported(record))
+		add_item(tally, &item);
+	else
+		add(tally, parts.db, item.key,
+		    &(struct fingerprint){.type = FINGERPRINT_UNREADABLE});
+	buffer_fini(&key);
+}
+
+void
+collect_backup(struct verification *v, struct input *in)
+{
+	struct tally t = {.v = v, .side = SIDE_SOURCE};
+	char text[TEXT_MAX], fault[INFILE_FAULT_MAX];
+
+	if (!input_pass(in, "verify", 1, add_saved, &t) || in->journal.damaged) {
+		(void)snprintf(text, sizeof(text), "%s %s", in->name,
+		    in->is_journal ? "has a damaged journal" : infile_fault(&in->file, fault));
+		verify_fail(v, STATUS_REFUSED, text);
+	}
+	v->records += t.keys;
+	v->has_libraries = input_covers_libraries(in);
+	if (v->has_libraries && in->has_functions)
+		add_libraries(v, SIDE_SOURCE, buffer_bytes(&in->functions));
 	progress_begin("verify the cluster");
 	collect_cluster(v);
 	progress_end();

@@ -170,3 +170,14 @@ verify_file(const struct options *o, struct file_input *in, enum status *status)
 	collect_file(&v, in);
 	return finish(&v, status);
 }
+
+json_t *
+verify_backup(const struct options *o, struct input *in, enum status *status)
+{
+	struct verification v;
+
+	begin(&v, o);
+	collect_backup(&v, in);
+	input_fini(in);
+	return finish(&v, status);
+}

@@ -10,6 +10,7 @@
 
 #include "ringctl/fleet.h"
 #include "ringctl/import/file.h"
+#include "ringctl/restore/input.h"
 #include "ringctl/skips.h"
 #include "ringctl/upstream/crawl.h"
 #include "ringctl/verify/ledger.h"
@@ -22,6 +23,9 @@
 json_t *verify_servers(
     const struct options *o, const struct upstream_settings *settings, enum status *status);
 json_t *verify_file(const struct options *o, struct file_input *in, enum status *status);
+
+/* The same for a backup or journals, for which --redis-db is a filter. It closes IN. */
+json_t *verify_backup(const struct options *o, struct input *in, enum status *status);
 
 /* ---------------------------------------------------------------- between the files */
 
@@ -61,6 +65,7 @@ struct verification {
 void verify_fail(struct verification *v, enum status status, const char *text);
 void collect_servers(struct verification *v);
 void collect_file(struct verification *v, struct file_input *in);
+void collect_backup(struct verification *v, struct input *in);
 
 /* recheck.c. recheck_finish reports the keys that still differ, and frees the queue. */
 struct recheck;

@@ -214,11 +214,15 @@ static const char backups[] =
     ".PP\n"
     ".B ringctl restore\n"
     "loads a backup into a cluster of any size, or a standalone server. It needs the write permission.\n"
-    "Items keep their flags and expiry times, and an item that the target already has is never replaced.\n"
+    "Items keep their flags and expiry times, and an item that the target already has stays as it is.\n"
     "Keys that were deleted since the backup come back, so a target that has items requires\n"
     ".BR \\-\\-force .\n"
     ".B \\-\\-dry\\-run\n"
     "checks the backup, and works without a server too.\n"
+    ".PP\n"
+    "With \\fB\\-\\-replace\\fR, it checks the whole input, the memory and the permissions, shows what it will delete, and asks for consent.\n"
+    "It then deletes all keys, or those of \\fB\\-\\-prefix\\fR and \\fB\\-\\-redis\\-db\\fR, and loads the backup. With a filter, or if a flush is not permitted,\n"
+    "it deletes key by key, which also needs the dump and read permissions. \\fB\\-\\-force\\fR skips the check of the memory, but is no consent.\n"
     ".PP\n"
     "A pool with share=values refuses the items of a restore or an import. A dry run reports that, and exits with status 1.\n";
 

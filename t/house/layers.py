@@ -39,7 +39,8 @@ FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
 # Only the server's own code can replay a journal, encode its structures, and read a HyperLogLog.
 BORROWED = {"ringctl/backup/journal_source.c": {"items/record.h", "items/scan.h", "server/journal/aside.h", "server/resp/types/object/object.h"},
             "ringctl/backup/parts.c": {"server/resp/types/object/object.h"},
-            "ringctl/upstream/fingerprint.c": {"server/resp/hll/hll.h"}}
+            "ringctl/upstream/fingerprint.c": {"server/resp/hll/hll.h"},
+            "ringctl/restore/footprint.c": {"server/resp/types/object/object.h"}}
 SOCKETS = r"(sys/socket|sys/epoll|netinet/.*|arpa/.*|netdb|event2/.*|event|liburing)\.h"
 NOT_FOR = {
     "slab": SOCKETS,
@@ -63,7 +64,7 @@ BYPASSES = [
     (("server/journal/", "server/replicate/"),
      r"store_alloc|store_offer|store_put|store_restore|string_edit_restore|structure_import|structure_apply\w*|structure_draft_(new|link)",
      "items/loader.h"),
-    (("ringctl/backup/", "ringctl/commands/", "ringctl/export/", "ringctl/import/", "ringctl/upstream/"),
+    (("ringctl/backup/", "ringctl/commands/", "ringctl/export/", "ringctl/import/", "ringctl/restore/", "ringctl/upstream/"),
      "channel_send|channel_receive", "ringctl/session.h"),
     (("server/",), "capture_group|journal_current_group", "items/group.h"),
 ]

@@ -8,6 +8,7 @@ SCRIPT_TESTS += \
 	t/ringctl/import_rdb.py \
 	t/ringctl/import_room.py \
 	t/ringctl/promote.py \
+	t/ringctl/restore_replace.py \
 	t/ringctl/verify.py \
 	t/ringctl/shutdown.py \
 	t/ringctl/test_backup.py \
