@@ -36,7 +36,8 @@ struct journal_disk {
 	/* Returns fewer than N bytes only at the end of the file. */
 	ssize_t (*read)(struct journal_disk *d, int fd, char *to, size_t n, uint64_t offset);
 
-	/* Writes HEAD and then BODY. After an error, any part of them may be in the file. */
+	/* Writes HEAD and then BODY. After an error, any part of them may be in the file. Only the
+	 * head of a segment is overwritten whole or not at all. */
 	int (*write)(
 	    struct journal_disk *d, int fd, struct slice head, struct slice body, uint64_t offset);
 

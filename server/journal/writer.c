@@ -422,14 +422,29 @@ needs_newer_format(const struct journal *j)
 	return !j->writer.head.allows_high_databases && store_uses_high_databases(j->store);
 }
 
-/* Records that may be of a high database wait for the next segment, whose head keeps release 0.4.0
- * out. If that segment cannot be created they do not wait: their deletes may free the space. */
+/* For a log that gets no next segment. Its records cannot wait, because their deletes may free the
+ * space. The head lies in one sector, so a crash leaves either version. */
+static bool
+upgrade_head(struct journal *j)
+{
+	struct logfile_head head = j->writer.head;
+	char bytes[LOGFILE_HEAD];
+
+	head.allows_high_databases = true;
+	logfile_head_encode(bytes, &head);
+	if (!write_at(j, slice_of(bytes, sizeof(bytes)), slice_of(NULL, 0), 0))
+		return false;
+	j->writer.head = head;
+	return true;
+}
+
+/* Records that may be of a high database wait for a head that keeps release 0.4.0 out. */
 static struct slice
-next_records(struct journal *j, const struct orders *o, unsigned *kinds)
+next_records(struct journal *j, unsigned *kinds)
 {
 	const struct slice records = buffer_peek(&j->buffer, payload_max(j), kinds);
 
-	if (!needs_newer_format(j) || (o->spare_failed && !o->has_spare))
+	if (!needs_newer_format(j))
 		return records;
 	*kinds = 0;
 	return slice_of(records.ptr, 0);
@@ -440,7 +455,7 @@ write_records(struct journal *j, struct orders *o)
 {
 	struct unfinished *u = &j->writer.unfinished;
 	unsigned kinds;
-	const struct slice records = next_records(j, o, &kinds);
+	const struct slice records = next_records(j, &kinds);
 	struct logfile_block block;
 
 	if ((kinds & 1u << LOGFILE_DEFERRED) || j->copies_moves)
@@ -483,6 +498,8 @@ step_in_run(struct journal *j, struct orders *o)
 		return write_head(j);
 	if (o->has_spare && (is_full || needs_newer_format(j)))
 		return rotate(j, o);
+	if (o->spare_failed && needs_newer_format(j))
+		return upgrade_head(j);
 	return !exceeds(j, EXCESS_MAX) && write_records(j, o);
 }
 

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "cluster/logfile.h"
+
 #define SECTOR     128u /* small, so that small blocks tear too */
 #define FIRST_WALL 1800000000
 
@@ -336,6 +338,8 @@ write_file(struct journal_disk *disk, int fd, struct slice head, struct slice bo
 		return -EIO;
 	if (fate == FAILS) {
 		end = toss(d) ? end : offset + random_below(&d->chance, end - offset);
+		if (end < LOGFILE_HEAD && f->size >= LOGFILE_HEAD)
+			end = offset;
 		result = -EIO;
 	}
 	if (!has_space(d, f, end)) {

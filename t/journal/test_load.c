@@ -209,6 +209,29 @@ Test(disks, without_inodes_cost_the_oldest_items)
 	cr_assert(!has(0) && has(99));
 }
 
+/* The disk is not full, as when the process has no free descriptor. */
+Test(disks, without_a_spare_still_log_high_databases)
+{
+	const struct sim_file *last;
+	struct logfile_head head;
+
+	rig_start(&rig);
+	rig.disk.failing = SIM_CREATE;
+	for (unsigned key = 0; key < 20; key++)
+		set(key, 1000);
+	cr_assert(rig.journal->spare_fd < 0 && journal_state(rig.journal) == JOURNAL_OK);
+	store_use_high_databases(rig.store);
+	set(20, 10);
+	cr_assert_eq(journal_synced(rig.journal), journal_position(rig.journal));
+	rig_end(&rig, RIG_POWER_LOSS);
+	last = sim_disk_nth(&rig.disk, -1);
+	cr_assert_eq(logfile_head_decode(&head, slice_of(last->bytes, last->size)), LOGFILE_OK);
+	cr_assert_eq(head.version, LOGFILE_VERSION);
+	rig.disk.failing = 0;
+	rig_start(&rig);
+	cr_assert(has(0) && has(19) && has(20));
+}
+
 static void
 take_a_second(void *context UNUSED)
 {
