@@ -309,6 +309,15 @@ groups:
           summary: "The journal of {{ $labels.instance }} is behind"
           description: "The disk is slow, full or failing, so a crash would undo more writes than --sync allows. See ringctl stats journal and the node's log."
 
+      - alert: RingcacheJournalHistoryShort
+        expr: ringcache_journal_retained_seconds < ringcache_journal_retain_seconds and increase(ringcache_journal_early_deletions_total[1d]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The journal's history on {{ $labels.instance }} covers only {{ $value | humanizeDuration }}"
+          description: "The disk is too small for --journal-retain, so ringctl restore --until cannot go back that far. Free some space, enlarge the disk, or lower the option."
+
       - alert: RingcacheWritesNotSynced
         expr: rate(ringcache_journal_refused_writes_total[5m]) + rate(ringcache_journal_sync_timeouts_total[5m]) > 0
         for: 5m

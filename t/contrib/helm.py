@@ -209,6 +209,21 @@ def durable(helm, chance):
     helm.refuse("requires persistence.items", persistence={"durable": "always"})
 
 
+def journal_history(helm, chance):
+    def retained(persistence, **values):
+        objects = helm.render(persistence={**volume, **persistence}, **values)
+        words = parsed(objects, "StatefulSet")["spec"]["template"]["spec"]["containers"][0]["args"]
+        return [word.partition("=")[2] for word in words if word.startswith("--journal-retain")]
+
+    volume, always = {"enabled": True, "items": True, "size": "5Gi"}, {"durable": "always"}
+    assert retained(always) == retained({}, profile="redis") == ["24h"]
+    assert retained({"journalRetain": 2592000}) == ["2592000"]
+    assert retained({}) == retained({**always, "journalRetain": 0}) == []
+    assert retained(always, image={"tag": "0.4.0"}) == retained(always, config="journal-retain 1h") == []
+    helm.refuse("0.5.0 or later", persistence={**volume, "journalRetain": "7d"}, image={"tag": "0.4.0"})
+    helm.refuse("requires persistence.items", persistence={"journalRetain": "7d"})
+
+
 def items_on_a_volume(helm, chance):
     """A node that is loading its journal accepts connections, but does not answer yet."""
     assert "data-dir" not in helm.render(persistence={"enabled": True})["ConfigMap"]
@@ -558,7 +573,7 @@ def main():
         helm = Helm(directory)
         stories = [as_it_comes, all_that_can_be_said, metrics, pods_stay_as_they_are, wrong_values, no_complaints, secrets_are_kept,
                    as_a_dependency, digits_stay_text, pods_avoid_each_other, only_configuration_restarts_pods, cert_manager, zone_lookup,
-                   values_of_release_0_2, items_on_a_volume, durable, sidecars, pools, regions, limit_is_the_peak,
+                   values_of_release_0_2, items_on_a_volume, durable, journal_history, sidecars, pools, regions, limit_is_the_peak,
                    scripts_keep_the_default_timeout, redis_profile, redis_cluster_profile, redis_ports, backups]
         testlib.tell(stories, arguments, lambda story: contextlib.nullcontext(helm))
 

@@ -379,6 +379,34 @@ tests:
           - labels: '{alertname="RingcacheWritesNotSynced", instance="b:9150"}'
             value: 1
 
+  - name: one history was cut short, one is young, and one has grown back
+    interval: 1m
+    input_series:
+      - series: 'ringcache_journal_retain_seconds{job="ringcache", instance="a:9150"}'
+        values: 3600x30
+      - series: 'ringcache_journal_retained_seconds{job="ringcache", instance="a:9150"}'
+        values: 600x30
+      - series: 'ringcache_journal_early_deletions_total{job="ringcache", instance="a:9150"}'
+        values: 0+1x30
+      - series: 'ringcache_journal_retain_seconds{job="ringcache", instance="b:9150"}'
+        values: 3600x30
+      - series: 'ringcache_journal_retained_seconds{job="ringcache", instance="b:9150"}'
+        values: 0+60x30
+      - series: 'ringcache_journal_early_deletions_total{job="ringcache", instance="b:9150"}'
+        values: 0x30
+      - series: 'ringcache_journal_retain_seconds{job="ringcache", instance="c:9150"}'
+        values: 3600x30
+      - series: 'ringcache_journal_retained_seconds{job="ringcache", instance="c:9150"}'
+        values: 3600x30
+      - series: 'ringcache_journal_early_deletions_total{job="ringcache", instance="c:9150"}'
+        values: 0 5x29
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheJournalHistoryShort", instance="a:9150"}'
+            value: 1
+
   - name: one write finds the reserve used up; the alert ends after an hour
     interval: 1m
     input_series:

@@ -173,6 +173,21 @@ def journal_3(directory, _, old):
         check_with_pools(options, counts)
 
 
+def journal_with_history(directory, _, old):
+    """A rollback: the release ignores the subdirectory of --journal-retain."""
+    options = [*OPTIONS, "--data-dir=" + directory, "--durable"]
+    with testlib.ringcached(options, program=old + "/ringcached") as server:
+        assert server.connect().ask(b"set key 0 0 3\r\nold\r\n") == b"STORED\r\n"
+    with testlib.ringcached([*options, "--journal-retain=1h"]) as server:
+        assert server.connect().ask(b"set key 0 0 3\r\nnew\r\n") == b"STORED\r\n"
+        assert server.connect().ask(b"snapshot\r\n") == b"OK\r\n"
+        testlib.wait_for(lambda: server.stats("journal")["retained_segments"] == "1", "a retained segment")
+    with testlib.ringcached(options, program=old + "/ringcached") as server:
+        assert server.connect().get(b"key") == b"new"
+    with testlib.ringcached([*options, "--journal-retain=1h"]) as server:
+        assert server.stats("journal")["retained_segments"] == "1"
+
+
 def backup_3(directory, _, old):
     path = directory + "/cache.rcb"
     with testlib.ringcached(OPTIONS, program=old + "/ringcached") as server:
@@ -211,7 +226,8 @@ def main():
     newer = [memory_file_5, journal_3, backup_3, configuration_file]
     stories = {"0.2.0": sized([memory_file_of_one_server, memory_file_with_pools, users_file], common),
                "0.3.0": sized([configuration_file], common + newer),
-               "0.4.0": sized([memory_file_of_a_node, state_directory, etcd_keys, users_file, memory_file_5], common + newer)}
+               "0.4.0": sized([memory_file_of_a_node, state_directory, etcd_keys, users_file, memory_file_5],
+                              [*common, *newer, journal_with_history])}
     for version in stories:
         print("release", version)
         testlib.tell(stories[version], arguments, temporary_directory, release.programs(version))

@@ -106,6 +106,10 @@ persistence:
   # With items: keep every confirmed write (--durable). "always" confirms each write on two disks, and
   # "second" only on request; either replaces sync. "disabled" turns the mode off after it was on.
   durable: ""
+  # With items: how long the journal's history is kept for `ringctl restore --until`
+  # (--journal-retain), such as 90m or 7d. Deleted values stay on the volume meanwhile. If empty,
+  # 24h in a durable release, and otherwise 0, which keeps none.
+  journalRetain: ""
   # With items: how long a pod may take to load its journal before it is restarted.
   loadTimeoutSeconds: 900
   # If empty, the default storage class is used.

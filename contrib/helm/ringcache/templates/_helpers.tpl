@@ -116,6 +116,32 @@ HTTP
 {{- if has .Values.persistence.durable (list "always" "second") }}{{ .Values.persistence.durable }}{{ end -}}
 {{- end }}
 
+{{/* Not empty if the release is durable, also through its profile. */}}
+{{- define "ringcache.isDurable" -}}
+{{- $isImplied := and (include "ringcache.isRedis" .) .Values.persistence.items (not .Values.persistence.durable) -}}
+{{- if or (include "ringcache.durable" .) $isImplied }}true{{ end -}}
+{{- end }}
+
+{{/* The value of --journal-retain, or empty. */}}
+{{- define "ringcache.journalRetain" -}}
+{{- $value := .Values.persistence.journalRetain -}}
+{{- if kindIs "float64" $value }}{{ $value = int64 $value }}{{ else if kindIs "invalid" $value }}{{ $value = "" }}{{ end -}}
+{{- $value = toString $value -}}
+{{- $isOld := regexMatch "^v?0\\.[1-4]($|[^0-9])" (include "ringcache.tag" .) -}}
+{{- $more := print (join "\n" (.Values.extraArgs | default list)) "\n" (.Values.config | default "") -}}
+{{- $isChosen := regexMatch "(?m)^\\s*(--)?journal([-_]retain|[=\\s]+keys)" $more -}}
+{{- if not $value -}}
+{{- if and (include "ringcache.isDurable" .) (not $isOld) (not $isChosen) }}24h{{ end -}}
+{{- else if eq $value "0" -}}
+{{- else if not .Values.persistence.items -}}
+{{- fail "persistence.journalRetain requires persistence.items=true" -}}
+{{- else if $isOld -}}
+{{- fail (printf "persistence.journalRetain requires image.tag 0.5.0 or later, not %s" (include "ringcache.tag" .)) -}}
+{{- else -}}
+{{- $value -}}
+{{- end -}}
+{{- end }}
+
 {{/* Not empty for two nodes without etcd. */}}
 {{- define "ringcache.cannotVote" -}}
 {{- $more := print (join "\n" (.Values.extraArgs | default list)) "\n" (.Values.config | default "") -}}

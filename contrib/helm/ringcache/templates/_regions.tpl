@@ -49,7 +49,7 @@ remote {{ $name }} servers=
 {{- $pool := last . -}}
 {{- $options := include "ringcache.options" $root -}}
 {{- $follows := without (splitList "+" (join "+" ($pool.follow | default list))) "" "none" -}}
-{{- $isDurable := or (include "ringcache.durable" $root) (and (include "ringcache.isRedis" $root) $root.Values.persistence.items (not $root.Values.persistence.durable)) -}}
+{{- $isDurable := include "ringcache.isDurable" $root -}}
 {{- if not (regexMatch "(?m)^\\s*(--)?region([=\\s]|$)" $options) -}}
 {{- fail (printf "pools.%s.share requires region.name" $name) -}}
 {{- else if or (eq (int $root.Values.nodes) 1) (eq (int $root.Values.replicas) 0) (include "ringcache.cannotVote" $root) -}}

@@ -183,6 +183,10 @@ spec:
             {{- if and $ceiling (not .Values.resources) }}
             - "--memory-ceiling={{ $ceiling }}"
             {{- end }}
+            {{- /* Not in the file, which a pod of release 0.4.0 reads if it restarts during an upgrade. */}}
+            {{- with include "ringcache.journalRetain" . }}
+            - "--journal-retain={{ . }}"
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ . | toJson }}
             {{- end }}
