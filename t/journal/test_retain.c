@@ -182,10 +182,11 @@ Test(durable, files_from_the_future_keep_no_others)
 
 /* ---------------------------------------------------------------- space */
 
+/* The caller holds a lock, so a failure must not end the test here. */
 static void
 expect_no_refusal(void *journal)
 {
-	cr_assert_eq(journal_state(journal), JOURNAL_OK);
+	cr_expect_eq(journal_state(journal), JOURNAL_OK);
 }
 
 static void
@@ -307,6 +308,7 @@ Test(durable, survives_a_crash_at_every_call)
 		for (unsigned key = 0; key < KEYS; key++)
 			cr_assert_eq(rig_get(&rig, key).id, last_id);
 		cr_assert_eq(check_history(), 2, "round %u", round);
+		journal_snapshot(rig.journal); /* or an automatic one could retain files later */
 		idle_for(8);
 		cr_assert(check_history() == 2 && rig_stats(&rig).retained_segments == 0);
 	}
