@@ -21,6 +21,7 @@ base_libbase_a_SOURCES = \
 	base/log.c base/log.h \
 	base/log_limit.c base/log_limit.h \
 	base/log_queue.c base/log_queue.h \
+	base/long_copy.c base/long_copy.h \
 	base/long_options.c base/long_options.h \
 	base/losses.c base/losses.h base/tbl/losses.h \
 	base/machine.c base/machine.h \

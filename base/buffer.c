@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/long_copy.h"
 #include "base/progress.h"
 
 #define CAPACITY_MIN 256u
@@ -61,10 +62,14 @@ buffer_extend(struct buffer *b, size_t n)
 void
 buffer_append(struct buffer *b, struct slice bytes)
 {
-	char *p = bytes.len > 0 ? buffer_extend(b, bytes.len) : NULL;
+	char *p;
 
-	if (p != NULL)
-		memcpy(p, bytes.ptr, bytes.len);
+	if (copy_is_short(bytes.len)) {
+		if ((p = buffer_extend(b, bytes.len)) != NULL)
+			memcpy(p, bytes.ptr, bytes.len);
+	} else if (bytes.len > 0 && (p = buffer_extend(b, bytes.len)) != NULL) {
+		(void)copy_in_steps(p, bytes);
+	}
 }
 
 void

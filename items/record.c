@@ -1,6 +1,8 @@
 /* items/record.c: see record.h. */
 #include "items/record.h"
 
+#include "base/long_copy.h"
+
 void
 item_record_read(const struct item_record *r, size_t offset, char *to, size_t n)
 {
@@ -8,7 +10,7 @@ item_record_read(const struct item_record *r, size_t offset, char *to, size_t n)
 	if (r->kind == ITEM_STRING && n > 0)
 		store_view_read(r->store, r->view, offset, to, n);
 	else if (n > 0)
-		memcpy(to, r->value.ptr + offset, n);
+		(void)long_copy(to, slice_of(r->value.ptr + offset, n));
 }
 
 void

@@ -8,6 +8,7 @@
  * Edits and copies do not say so. The second key shows where to look for the first, and the bytes
  * are compared, so entries with any other layout are merely not shared.
  */
+#include "base/progress.h"
 #include "slab/tree/tree.h"
 
 #include <sys/param.h>
@@ -76,6 +77,8 @@ blob_read(struct tree *t, const struct excerpt *excerpt, uint32_t offset, uint32
 			return slice_of(piece.ptr, len);
 		memcpy(to + done, piece.ptr, n);
 		done += n;
+		if (done % PROGRESS_STEP < n)
+			progress_report();
 	}
 	t->written = MAX(t->written, len);
 	return slice_of(to, len);

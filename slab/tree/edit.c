@@ -3,6 +3,7 @@
  * An edit is encoded first, and then made from those bytes. So its arguments may point into the
  * structure, and observers get exactly what was done.
  */
+#include "base/long_copy.h"
 #include "slab/moment/hooks.h"
 #include "slab/pending.h"
 #include "slab/tree/state.h"
@@ -155,8 +156,10 @@ structure_search(struct structure *s, struct slice key, uint32_t *rank)
 static char *
 put_bytes(char *to, struct slice bytes)
 {
-	if (bytes.len > 0)
+	if (copy_is_short(bytes.len))
 		bytes_copy(to, bytes.ptr, bytes.len);
+	else if (unlikely(bytes.len > 0))
+		return copy_in_steps(to, bytes);
 	return to + bytes.len;
 }
 

@@ -1,4 +1,5 @@
 /* slab/tree/transfer.c: entries and edits for peers and files. The decoders accept any bytes. */
+#include "base/long_copy.h"
 #include "slab/tree/state.h"
 
 static bool
@@ -71,7 +72,7 @@ structure_export(struct structure *s, uint32_t rank, size_t bytes, struct buffer
 		if (at == NULL)
 			break;
 		at = entry_put_head(at, (uint32_t)key.len, (uint32_t)value.len);
-		at = mempcpy(mempcpy(at, key.ptr, key.len), value.ptr, value.len);
+		at = long_copy(long_copy(at, key), value);
 		to->len = (size_t)(at - to->data);
 	}
 	return n;

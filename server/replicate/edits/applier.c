@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/long_copy.h"
 #include "server/core/durable.h"
 #include "server/replicate/edits/move.h"
 #include "server/replicate/edits/takeover.h"
@@ -76,17 +77,6 @@ end_group_if_applied(struct applier *a)
 		change_group_end(&a->group);
 }
 
-/* A huge string takes so long that the worker would seem to hang. */
-static __attribute__((noinline)) const char *
-copy_in_steps(char *to, struct slice from)
-{
-	for (size_t at = 0; at < from.len; at += PROGRESS_STEP) {
-		memcpy(to + at, from.ptr + at, MIN(from.len - at, PROGRESS_STEP));
-		progress_add(PROGRESS_STEP);
-	}
-	return to;
-}
-
 struct queued *
 queued_new(const struct released *m)
 {
@@ -98,10 +88,8 @@ queued_new(const struct released *m)
 	q->message = *m;
 	q->message.key = NULL;
 	q->message.record.key.ptr = memcpy(q->bytes, key.ptr, key.len);
-	if (unlikely(value.len > PROGRESS_STEP))
-		q->message.record.value.ptr = copy_in_steps(q->bytes + key.len, value);
-	else
-		q->message.record.value.ptr = memcpy(q->bytes + key.len, value.ptr, value.len);
+	q->message.record.value.ptr = q->bytes + key.len;
+	(void)long_copy(q->bytes + key.len, value);
 	return q;
 }
 

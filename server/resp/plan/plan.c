@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/long_copy.h"
 #include "base/monotonic.h"
 #include "base/progress.h"
 #include "proto/resp/write.h"
@@ -132,7 +133,7 @@ add_steps(struct resp_plan *p, struct planned *command)
 		if (to != NULL && p->is_staged)
 			txn_fill_step(p->txn, to, buffer_bytes(&p->bytes));
 		else if (to != NULL)
-			memcpy(to, p->bytes.data + command->at, command->len);
+			(void)long_copy(to, slice_of(p->bytes.data + command->at, command->len));
 	} else if (is_gathered(command->op)) {
 		gathering_begin(p, command);
 	} else {
