@@ -35,6 +35,17 @@ stall_last_used_lease(struct agreement *a, uint64_t node)
 	return unused ? peer->worked : peer->leased;
 }
 
+/* A keeper reports a pause after a quarter of a lease. */
+uint64_t
+stall_last_running(const struct agreement *a, const struct agreement_peer *peer)
+{
+	const uint64_t delay = a->options.lease / 4;
+
+	if (peer->heard <= peer->stalled + delay || peer->heard <= peer->ended + delay)
+		return 0;
+	return peer->heard - delay;
+}
+
 bool
 stall_is_general(struct agreement *a, uint64_t now)
 {

@@ -26,6 +26,10 @@ void stall_note(struct agreement_peer *peer, uint64_t still, uint64_t now);
 /* When NODE last got a lease that it could use for writes; 0 = not known. */
 uint64_t stall_last_used_lease(struct agreement *a, uint64_t node);
 
+/* A time at which all workers of PEER still made progress, as its keeper has since been heard
+ * without such a report; 0 = not known. */
+uint64_t stall_last_running(const struct agreement *a, const struct agreement_peer *peer);
+
 /* Whether every other node that could take keys reports that its server is paused. */
 bool stall_is_general(struct agreement *a, uint64_t now);
 

@@ -29,6 +29,11 @@ enum keeper_rule {
 	KEEPER_VOTES,
 };
 
+/* A time about one node, by answer_clock. */
+struct keeper_time {
+	uint64_t node, at;
+};
+
 struct keeper_page {
 	/* The keeper writes these, atomically. */
 	struct answer_lease leases[KEEPER_LEASES];
@@ -54,9 +59,10 @@ struct keeper_page {
 	uint64_t failovers_delayed;
 
 	/* For each node of the map that was followed last: when a voter last granted it a lease, by answer_clock. */
-	struct {
-		uint64_t node, at;
-	} leased[TOPOLOGY_NODES_MAX];
+	struct keeper_time leased[TOPOLOGY_NODES_MAX];
+
+	/* For each node that the keeper knows: see stall_last_running. */
+	struct keeper_time running[TOPOLOGY_NODES_MAX];
 
 	/* The cluster thread writes these, atomically, and the epoch last. See covered_until in
 	 * cluster/agreement/agreement.h. */
@@ -80,13 +86,13 @@ keeper_lease(const struct keeper_page *p, uint64_t epoch)
 	return &p->leases[epoch % KEEPER_LEASES];
 }
 
-/* When NODE was last granted a lease, as far as the keeper knows; 0 = never. */
+/* The time of NODE; 0 = there is none. */
 static inline uint64_t
-keeper_leased_at(const struct keeper_page *p, uint64_t node)
+keeper_time_of(const struct keeper_time times[TOPOLOGY_NODES_MAX], uint64_t node)
 {
 	for (unsigned i = 0; i < TOPOLOGY_NODES_MAX; i++)
-		if (load_relaxed(&p->leased[i].node) == node)
-			return load_relaxed(&p->leased[i].at);
+		if (load_relaxed(&times[i].node) == node)
+			return load_relaxed(&times[i].at);
 	return 0;
 }
 

@@ -88,6 +88,17 @@ write_figures(struct keeper_process *k, uint64_t now)
 	store_release(&p->failovers, f->count);
 }
 
+static void
+write_running(struct keeper_process *k)
+{
+	const struct agreement *a = &k->agreement;
+
+	for (unsigned i = 0; i < TOPOLOGY_NODES_MAX && a->peers[i].node != 0; i++) {
+		store_relaxed(&k->page->running[i].at, stall_last_running(a, &a->peers[i]));
+		store_relaxed(&k->page->running[i].node, a->peers[i].node);
+	}
+}
+
 /* Until when the server may answer by the list of EPOCH. An answer may not leave after a vote, also where the lease that it was made
  * under has no end. */
 static uint64_t
@@ -523,6 +534,7 @@ keeper_tick(struct keeper_process *k, uint64_t now)
 	tell_follow(k);
 	keeper_write_page(k);
 	write_figures(k, now);
+	write_running(k);
 	store_release(
 	    &k->page->halted, k->agreement.halts && k->agreement.phase == AGREEMENT_RESTS);
 	bump_relaxed(&k->page->ticks, 1);

@@ -292,6 +292,17 @@ link_calls_wait(const struct link *l, uint64_t now)
 }
 
 void
+link_calls_renew(struct link *l, uint64_t since)
+{
+	const uint64_t deadline = since + l->worker->server->settings->peer_timeout;
+	struct pending_call *call;
+
+	TAILQ_FOREACH(call, &l->by_timeout, entry)
+		if (call->deadline < deadline)
+			call->deadline = deadline;
+}
+
+void
 link_calls_silent(struct link *l)
 {
 	struct pending_call *call, *next;

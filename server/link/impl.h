@@ -123,6 +123,9 @@ void link_calls_fail(struct link *l, uint64_t taken);
 /* Fails those pending calls of L whose deadline is before or at NOW. */
 void link_calls_expire(struct link *l, uint64_t now);
 
+/* The calls of L with a peer timeout end no earlier than that time after SINCE. */
+void link_calls_renew(struct link *l, uint64_t since);
+
 /* For how many milliseconds the other node of L has owed the reply to the oldest call with a peer timeout; 0 where there is
  * none. */
 uint64_t link_calls_wait(const struct link *l, uint64_t now);

@@ -1,7 +1,10 @@
 /* server/link/links.c: all links of a worker: fits them to each new topology, watches over them every 20 ms, and
  * keeps the worker's time. */
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <xxhash.h>
 
 #include "base/monotonic.h"
@@ -407,6 +410,37 @@ listen_to(struct link *l, uint64_t now)
 		give_up(l);
 }
 
+/* Whether the peer's kernel acknowledges what L sends, or has no room for it. */
+static bool
+reaches_kernel(const struct link *l)
+{
+	struct tcp_info info;
+	socklen_t size = sizeof(info);
+
+	return !l->relayed && getsockopt(l->conn->fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+	    info.tcpi_retransmits == 0 && info.tcpi_probes <= 1;
+}
+
+/* A worker answers no ping while it copies a huge value, but its keeper sees its progress
+ * (server/core/busy.h). So the timeouts of L count from the last such sign. */
+static void
+excuse_busy_peer(struct link *l, uint64_t now)
+{
+	const struct keeper_page *page = l->worker->cluster->cluster->keeper.page;
+	const uint64_t quiet = now - l->heard, timeout = l->worker->server->settings->peer_timeout;
+	uint64_t running, ago;
+
+	if (page == NULL || quiet > SILENCE_MAX * timeout)
+		return;
+	running = keeper_time_of(page->running, l->node_id);
+	ago = (answer_clock() - running) / 1000000;
+	if (running == 0 || ago >= quiet || !reaches_kernel(l))
+		return;
+	link_calls_renew(l, now - ago);
+	if (l->pinged > l->heard && l->pinged < now - ago)
+		l->pinged = now - ago;
+}
+
 /* L is down. The cluster's thread is connecting already, unless the request for that was lost. */
 static void
 dial_again(struct link *l, uint64_t now)
@@ -435,6 +469,8 @@ tick_outgoing(struct link *l, uint64_t now)
 	} else if (l->conn == NULL) {
 		dial_again(l, now);
 	} else {
+		if (unlikely(l->silent || l->pinged > l->heard))
+			excuse_busy_peer(l, now);
 		link_calls_expire(l, now);
 		if (takes_wrong_path(l))
 			link_retire(l);

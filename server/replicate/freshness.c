@@ -443,7 +443,7 @@ bool
 replicate_was_cut_off(const struct cluster *cl, uint64_t node_id)
 {
 	return cl->keeper.page != NULL &&
-	    keeper_leased_at(cl->keeper.page, node_id) > replicate_covered_until(cl, node_id);
+	    keeper_time_of(cl->keeper.page->leased, node_id) > replicate_covered_until(cl, node_id);
 }
 
 bool

@@ -81,13 +81,16 @@ def every_type_through_every_node_with_a_journal(_, __):
 
 @forms.full_story
 def one_large_element_through_every_node(_, __):
-    """Its copy stalls the primary, which must not restart the forwarded DUMP again and again."""
+    """Its copy stalls the primary, which must neither restart the forwarded DUMP again and again, nor time the RESTORE out."""
     with restartable.Nodes(3, ["--profile=redis", *MEMORY]) as cluster:
         with Resp(cluster.nodes[0].port) as c:
             assert c.pipeline([("RPUSH", "k", b"x" * 70000000), ("WAIT", 1, 50000)]) == [1, 1]
         for node in cluster.nodes:
             with Resp(node.port) as c:
-                assert len(c.call("DUMP", "k")) > 70000000
+                assert len(payload := c.call("DUMP", "k")) > 70000000
+        with Resp(cluster.nodes[2].port) as c:
+            replies = c.pipeline([("DEL", "k"), ("RESTORE", "k", 0, payload), ("WAIT", 1, 50000)])
+            assert replies == [1, "OK", 1], replies
 
 
 @forms.full_story
