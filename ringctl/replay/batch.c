@@ -6,8 +6,9 @@
 #define WAIT_MS       "8000"
 
 /* The target closes the connection beyond these. */
-#define COMMAND_BYTES_MAX ((size_t)64 << 20)
-#define COMMAND_WORDS_MAX (1u << 20)
+#define COMMAND_BYTES_MAX     ((size_t)513 << 20)
+#define OLD_COMMAND_BYTES_MAX ((size_t)64 << 20) /* before release 0.5.0 */
+#define COMMAND_WORDS_MAX     (1u << 20)
 
 /* An error that is not known to be final counts as a refusal only this often. */
 #define REFUSAL_PAUSE_MS 10000u
@@ -90,16 +91,18 @@ pipeline_add_failure(struct pipeline *p, const char *why)
 }
 
 static bool
-is_too_large(const struct slice *argv, uint32_t argc)
+is_too_large(const struct target *t, const struct slice *argv, uint32_t argc)
 {
 	size_t bytes = 0;
 
 	for (uint32_t i = 0; i < argc; i++)
 		bytes += argv[i].len + 16;
-	return argc > COMMAND_WORDS_MAX || bytes > COMMAND_BYTES_MAX;
+	return argc > COMMAND_WORDS_MAX ||
+	    bytes > (t->is_before_0_5 ? OLD_COMMAND_BYTES_MAX : COMMAND_BYTES_MAX);
 }
 
-static const char too_large[] = "a command or value is too large for the target (above 64 MiB)";
+static const char too_large[] =
+    "a command or value is too large for the target (512 MiB; 64 MiB before 0.5.0)";
 
 void
 pipeline_add(struct pipeline *p, unsigned db, const struct slice *argv, uint32_t argc,
@@ -107,7 +110,7 @@ pipeline_add(struct pipeline *p, unsigned db, const struct slice *argv, uint32_t
 {
 	struct batch *b = &p->filling;
 
-	if (is_too_large(argv, argc)) {
+	if (is_too_large(&p->target, argv, argc)) {
 		pipeline_add_failure(p, too_large);
 		return;
 	}

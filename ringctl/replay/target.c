@@ -96,6 +96,9 @@ note_process(struct target *t, struct slice info)
 
 		if (slice_take_prefix(&line, "run_id:") && line.len < sizeof(run_id))
 			memcpy(run_id, line.ptr, line.len);
+		else if (slice_take_prefix(&line, "ringcache_version:"))
+			t->is_before_0_5 =
+			    slice_has_prefix(line, "0.3.") || slice_has_prefix(line, "0.4.");
 	}
 	if (t->replicas == 0 && t->run_id[0] != '\0' && strcmp(run_id, t->run_id) != 0)
 		t->may_have_lost = true;

@@ -19,6 +19,7 @@ struct target {
 	unsigned replicas;     /* that can confirm a write */
 	unsigned highest_db;   /* the highest above 15 that the target has accepted, or 0 */
 	bool may_have_lost;    /* it has no replicas, and another process answers than before */
+	bool is_before_0_5;    /* the release of the node that answers */
 	uint64_t last_used_ms; /* monotonic */
 	char run_id[TARGET_RUN_ID_MAX];
 };

@@ -40,9 +40,8 @@ refusal_of(const struct conn *c, struct slice window, size_t size)
 	(void)resp_parse_head(slice_of(window.ptr, MIN(window.len, HEAD_BYTES)), &op, &key);
 	restores = op == OP_RESP_RESTORE;
 	if (size > resp_command_max(c, op))
-		return restores
-		    ? "-OOM the payload is larger than 'maxmemory' (--memory-limit)\r\n"
-		    : "-ERR the command is larger than 64 MiB and than --max-item-size\r\n";
+		return restores ? "-OOM the payload is larger than 'maxmemory' (--memory-limit)\r\n"
+				: "-ERR the command exceeds 64 MiB and --max-item-size\r\n";
 	if (size > store_item_max(c->worker->store) + INPUT_SLACK &&
 	    links_have_older(c->worker, FRAME_VERSION_0_5, true))
 		return "-ERR a command of this size needs release 0.5.0 on every node\r\n";

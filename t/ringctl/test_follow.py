@@ -241,6 +241,17 @@ def refused_values_are_named(target, _):
         assert [key["key"] for key in summary["doubtful_keys"]] == ["large\x1b2"] and "\x1b" not in follower.output()
 
 
+@full_story
+def a_value_above_64_mib(*_):
+    size = 70 << 20
+    with testlib.ringcached(["--profile=redis", "-m", "512"]) as target, Redis() as source:
+        with Follower(target.port, source.url) as follower:
+            follower.wait_synced()
+            source.pipeline([("SET", "huge", bytes(size))])
+            follower.finish()
+        assert ask(target, "STRLEN", "huge") == size
+
+
 def a_target_that_forbids_flushes(*_):
     with testlib.ringcached(["-F", "-t", "1"]) as target, Redis() as source:
         Follower(target.port, source.url, "--flush").ended(1, "config set disable-flush-all no")
@@ -567,7 +578,7 @@ STORIES = [snapshot_stream_and_broken_links, new_snapshot_drops_deleted_keys, fa
            a_flush_of_the_target_fails_the_copy, a_refused_library_can_be_removed, a_snapshot_from_a_demoted_primary,
            writers_that_go_on_fail_the_switch, refusals, tls_and_a_login,
            a_full_spool_spares_the_source, a_source_that_shuts_down_does_not_wait, restart_of_an_idle_target, kill_in_the_target,
-           an_unconfirmed_snapshot_is_not_synced,
+           an_unconfirmed_snapshot_is_not_synced, a_value_above_64_mib,
            cluster_with_failover_and_migration, cluster_that_grows_and_shrinks, atomic_slot_migration, short_ttls_and_faults_under_load]
 
 if __name__ == "__main__":
