@@ -314,6 +314,9 @@ txn_is_on_sidecar(const struct txn *t)
 /* txn_add_key with bits of enum key_use. */
 void txn_add_key_for(struct txn *t, struct slice name, unsigned use);
 
+/* T may have run, and starts again: see txn_allow_repetition. */
+void txn_begin_repetition(struct txn *t);
+
 void txn_set_writing(struct txn *t, bool is_writing);
 
 /* Closes t->delay. Returns whether replies were waiting. */

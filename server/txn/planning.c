@@ -154,8 +154,7 @@ txn_runs_once(const struct txn *t)
 bool
 txn_may_repeat(const struct txn *t)
 {
-	return t->watch == NULL &&
-	    (txn_key_count(t) > 0 || t->scope.reach != TXN_CLOSED || t->options.stays);
+	return txn_key_count(t) > 0 || t->scope.reach != TXN_CLOSED || t->options.stays;
 }
 
 void
@@ -164,6 +163,23 @@ txn_allow_repetition(struct txn *t)
 	ASSERT(t->phase == PHASE_NEW && txn_may_repeat(t));
 	t->repetition = REPETITION_ALLOWED;
 	t->options.tries_once = false;
+}
+
+void
+txn_begin_repetition(struct txn *t)
+{
+	ASSERT(t->repetition != REPETITION_FORBIDDEN);
+	t->repetition = REPETITION_BEGUN;
+	t->changed = false;
+	for (size_t i = 0; t->watch != NULL && i < txn_key_count(t); i++)
+		txn_key_at(t, i)->use &= (uint8_t)~USE_CHECK;
+	t->watch = NULL;
+}
+
+bool
+txn_has_watch(const struct txn *t)
+{
+	return t->watch != NULL;
 }
 
 bool

@@ -373,8 +373,7 @@ repeat(struct txn *t, const struct part *p)
 	if (t->options.keeps_replies)
 		txn_forgo_room(t);
 	txn_log(t, "may have run, but its receipt allows a retry");
-	t->repetition = REPETITION_BEGUN;
-	t->changed = false;
+	txn_begin_repetition(t);
 	if (is_unconfirmed(p->verdict))
 		t->failure.unconfirmed = (uint8_t)p->verdict;
 	else if (t->options.runs_once && ++t->failure.lost_answers > 1)

@@ -106,10 +106,12 @@ bool txn_runs_once(const struct txn *t);
  * or unconfirmed.
  * A pop keeps starting again for as long as an outage lasts and its client waits. After a lost
  * answer, any other does so for at least TXN_REPEAT_MS plus --peer-timeout.
- * txn_may_repeat is false if T has a watch, or will use no key. txn_allow_repetition undoes txn_try_once. */
+ * A repetition drops the watch of T, which its own writes may have broken, so it must execute nothing.
+ * txn_may_repeat is false if T will use no key. txn_allow_repetition undoes txn_try_once. */
 bool txn_may_repeat(const struct txn *t);
 void txn_allow_repetition(struct txn *t);
 bool txn_is_repeated(const struct txn *t);
+bool txn_has_watch(const struct txn *t);
 
 /* A failure can leave a part of a transaction that writes keys without a common hash tag. These are
  * counted, and refused unless txn_may_tear. One that IS_UNTEARABLE is exempt: it writes only one of
@@ -195,8 +197,12 @@ bool txn_is_idle(const struct txn *t);
  * both cases, possibly from here. */
 void txn_abandon(struct txn *t);
 
-/* Ends T, which has started, at once: its worker is about to be freed. */
+/* Ends T, which has started, at once. */
 void txn_cancel(struct txn *t);
+
+/* The same when all workers have ended. If T has keys only on this node, the journal undoes its
+ * writes at the next start, as after a crash. */
+void txn_cut_off(struct txn *t);
 
 /* Logs a rare decision about T at debug level. The text must not contain a client's bytes. */
 void txn_log(const struct txn *t, const char *format, ...)

@@ -126,6 +126,7 @@ WRITES = [
     ([("RPUSH", "g", *range(17000))], [17000], ("LLEN", "g"), 17000),
     ([("SET", "h", 5), ("INCR", "h"), ("GET", "h"), ("DEL", "h"), ("INCR", "h")], ["OK", 6, b"6", 1, 1], ("GET", "h"), b"1"),
     ([("INCR", "u"), ("PING",), ("SELECT", 2), ("INCR", "u")], [1, "PONG", "OK", 1], ("GET", "u"), b"1"),
+    ([("WATCH", "w"), ("MULTI",), ("INCR", "w"), ("EXEC",)], ["OK", "OK", "QUEUED", [1]], ("GET", "w"), b"1"),
     ([("EVAL", COUNT, 1, "i")], [1], ("GET", "i"), b"1"),
     ([("EVAL", COUNT, 1, "j")] * 3, [1, 2, 3], ("GET", "j"), b"3"),
     ([("EVAL", "redis.call('INCR', 'k')", 0)], [None], ("GET", "k"), b"1"),
@@ -206,12 +207,41 @@ def writes_run_once():
             # Scripts go first, because they do not begin once the hang has been noticed.
             for client, (commands, *_) in reversed(list(zip(clients, WRITES))):
                 send(client, commands)
-            testlib.wait_for(lambda: c.call("EXISTS", *"abcdefgh") == 8, "the writes")
+            testlib.wait_for(lambda: c.call("EXISTS", *"abcdefghw") == 9, "the writes")
             primary.kill()
         for client, (commands, replies, read, value) in zip(clients, WRITES):
             assert (got := [client.read() for _ in commands]) == replies, (read, got)
             assert (got := client.call(*read)) == value, (read, got)
         assert int(replica.stats()["txn_replays"]) > 0
+
+
+@full_story
+def watches_hold():
+    count = [("MULTI",), ("INCR", "n"), ("EXEC",)]
+    with restartable.Nodes(3, OPTIONS) as cluster, Resp(cluster.nodes[1].port) as a, Resp(cluster.nodes[2].port) as b:
+        primary = cluster.nodes[0]
+        assert a.call("WATCH", "other", "n") == b.call("WATCH", "n") == "OK"
+        assert a.pipeline(count)[-1] == [1] and b.pipeline(count)[-1] is None
+        assert a.call("WATCH", "n") == b.call("WATCH", "n") == "OK"
+        with Resp(primary.port) as c:
+            assert c.call("INCR", "n") == 2
+        with voting.paused(primary.pid):
+            send(a, count)
+            send(b, count)
+            for c in a, b:
+                assert (got := [c.read() for _ in count]) == ["OK", "QUEUED", None], got
+                assert c.call("GET", "n") == b"2"
+
+
+@full_story
+def a_large_write_runs_once():
+    value = b"x" * (10 << 20)
+    with restartable.Nodes(3, [*OPTIONS, "-m", "256"]) as cluster, Resp(cluster.nodes[2].port) as c, Resp(cluster.nodes[2].port) as reader:
+        with disk_of(cluster, cluster.nodes[0]).hanging():
+            c.send("APPEND", "k", value)
+            testlib.wait_for(lambda: reader.call("EXISTS", "k") == 1, "the write")
+            cluster.nodes[0].kill()
+        assert (reply := c.read()) == c.call("STRLEN", "k") == len(value), reply
 
 
 @full_story
@@ -294,4 +324,4 @@ def errors_of_a_failover():
 
 with preload.library("failing_disk"):
     voting.run([pops_survive_kills, writes_run_once, followers_obey_rules, a_full_node_admits_each_write, writes_wait_for_slots,
-                a_write_outwaits_an_outage, errors_of_a_failover], __doc__)
+                watches_hold, a_large_write_runs_once, a_write_outwaits_an_outage, errors_of_a_failover], __doc__)

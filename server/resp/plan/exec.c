@@ -19,6 +19,7 @@
 #include "server/resp/keys/databases.h"
 #include "server/resp/plan/multi.h"
 #include "server/resp/plan/plan.h"
+#include "server/resp/plan/receipt.h"
 #include "server/resp/plan/several.h"
 #include "server/resp/tracking.h"
 
@@ -225,7 +226,11 @@ reply_to(struct conn *c, struct execution *e, struct slice entry)
 static bool
 begin_reply(struct conn *c, struct execution *e)
 {
+	bool is_aborted = false;
+
 	e->has_failed = e->plan != NULL && resp_plan_has_failed(e->plan);
+	if (e->multi->watch != NULL && !e->has_failed)
+		e->has_failed = is_aborted = receipt_shows_abort(e->plan);
 	e->has_replied = true;
 	if (unlikely(c->session->unlogged.len > 0))
 		monitor_end_queued(c, !e->has_failed);
@@ -233,7 +238,9 @@ begin_reply(struct conn *c, struct execution *e)
 		return true;
 	txn_watch_free(&e->multi->watch);
 	e->has_begun = true;
-	if (e->has_failed)
+	if (is_aborted)
+		resp_null_array(c);
+	else if (e->has_failed)
 		resp_plan_reply_failure(e->plan, false);
 	else
 		resp_array(c, e->multi->commands);

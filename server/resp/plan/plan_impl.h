@@ -86,6 +86,14 @@ plan_client_commands(const struct resp_plan *p)
 	return p->commands.len / sizeof(struct planned) - (p->receipt.stage != RECEIPT_NONE);
 }
 
+/* Gives the commands that have not run an empty reply. */
+static inline void
+plan_skip_rest(struct resp_plan *p)
+{
+	for (; p->planned < plan_client_commands(p); p->joined = ++p->planned)
+		buffer_append_counted(&p->replies, SLICE_LITERAL(""));
+}
+
 /* A guest has one part, its host, which also gets the programs that have no keys. */
 static inline unsigned
 part_of(const struct resp_plan *p, const struct planned *command, uint32_t key)

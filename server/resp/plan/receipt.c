@@ -3,6 +3,8 @@
  *	RECEIPT_PUT name serial is_repeated              a plan's last command, which becomes two steps:
  *	RECEIPT_GET name serial is_repeated              the replies, null to go on, or an error
  *	RECEIPT_PUT name serial life replies             LIFE is LASTING, or any other word
+ *
+ * IS_REPEATED is 0, 1, or 2 for a transaction that had a watch.
  */
 #include "server/resp/plan/receipt.h"
 
@@ -84,7 +86,7 @@ add_command(struct resp_plan *p, unsigned slot, uint64_t serial)
 	p->client->dialect = dialect;
 }
 
-/* Release 0.4.0 has no lasting receipts, and stores none for a script that returns nil. */
+/* Release 0.4.0 has no lasting receipts, stores none for a script that returns nil, and aborts nothing. */
 static bool
 meets_older_node(struct worker *w)
 {
@@ -102,7 +104,7 @@ is_eligible(const struct resp_plan *p)
 {
 	if (!p->writes || !receipt_is_due(p->client) || !txn_may_repeat(p->txn))
 		return false;
-	if (txn_runs_once(p->txn) && meets_older_node(p->worker))
+	if ((txn_runs_once(p->txn) || txn_has_watch(p->txn)) && meets_older_node(p->worker))
 		return false;
 	return !p->is_staged || p->bytes.len <= RECEIPT_COMMAND_MAX;
 }
@@ -146,6 +148,7 @@ receipt_add(struct resp_plan *p)
 	p->receipt.begun = monotonic_ms();
 	p->receipt.lasts = p->pops;
 	add_command(p, p->receipt.slot - 1, ++slots->serial);
+	p->receipt.had_watch = txn_has_watch(p->txn);
 	if (p->receipt.stage != RECEIPT_NONE)
 		txn_allow_repetition(p->txn);
 	return true;
@@ -235,7 +238,8 @@ void
 receipt_declare(struct resp_plan *p, const struct resp_call *call)
 {
 	p->receipt.stage = RECEIPT_UNREAD;
-	if (slice_is(call->argv[IS_REPEATED], "1"))
+	p->receipt.had_watch = slice_is(call->argv[IS_REPEATED], "2");
+	if (!slice_is(call->argv[IS_REPEATED], "0"))
 		admit_repetition(p);
 }
 
@@ -251,13 +255,24 @@ receipt_begin(struct resp_plan *p)
 		txn_log(p->txn, "no retry: an older node may have run its script");
 		return false;
 	}
+	if (p->receipt.had_watch && meets_older_node(p->worker)) {
+		txn_log(p->txn, "no retry: an older node would run it without its watch");
+		return false;
+	}
 	admit_repetition(p);
+	/* IS_REPEATED is the last word of the plan. */
 	ASSERT(slice_has_prefix(slice_of(p->bytes.data + p->bytes.len - 7, 4), "$1\r\n"));
-	p->bytes.data[p->bytes.len - 3] = '1'; /* IS_REPEATED is the last word of the plan */
+	p->bytes.data[p->bytes.len - 3] = p->receipt.had_watch ? '2' : '1';
 	if (monotonic_ms() - p->receipt.begun < (p->receipt.lasts ? LASTING_LIFE_MS : LIFE_MS) / 2)
 		return true;
 	txn_log(p->txn, "too late for a retry: its receipt may have expired");
 	return false;
+}
+
+bool
+receipt_shows_abort(struct resp_plan *p)
+{
+	return unlikely(p->receipt.is_repeated) && p->receipt.had_watch && resp_plan_has_skipped(p);
 }
 
 /* ---------------------------------------------------------------- the plan at the primary */
@@ -304,8 +319,11 @@ receipt_read(struct resp_plan *p)
 		txn_lacks_memory(p->txn);
 		return false;
 	}
-	if (found.type == '_')
+	if (found.type == '_') {
+		if (p->receipt.is_repeated && p->receipt.had_watch)
+			plan_skip_rest(p);
 		return true;
+	}
 	txn_log(p->txn, "has run before: answering from its receipt");
 	counter_add(p->worker, txn_replays, 1);
 	buffer_append(&p->replies, found.text);

@@ -11,6 +11,9 @@
  * A pop may have to outwait a long outage, so its receipt is *lasting*. The client's node frees that
  * memory with an empty transaction when the slot is idle.
  *
+ * A watch does not survive a failover. So a repetition that had one and finds no receipt is *aborted*:
+ * it skips all commands, and stores their empty replies.
+ *
  * One transaction at a time uses a slot, and the serial rises. A late repetition therefore finds a higher
  * serial, and is refused. The worker that owns the plan calls all functions.
  */
@@ -29,8 +32,8 @@ struct resp_plan;
 
 #define RECEIPT_SLOTS 4096u /* of a worker; further transactions wait */
 
-/* A longer command gets no receipt, because its plan would copy and parse it in one turn. */
-#define RECEIPT_COMMAND_MAX ((size_t)8 << 20)
+/* As for a MULTI. A longer command gets no receipt, because the primary would hold three copies. */
+#define RECEIPT_COMMAND_MAX ((size_t)128 << 20)
 
 /* Part of a worker. */
 struct receipt_slots {
@@ -48,7 +51,7 @@ struct receipt {
 	unsigned slot;  /* plus 1; 0 except on the client's node */
 	uint64_t begun; /* as monotonic_ms */
 	bool lasts;     /* on the client's node: every primary so far has made it lasting */
-	bool is_repeated;
+	bool is_repeated, had_watch;
 	bool waits;
 	TAILQ_ENTRY(resp_plan) entry; /* if it WAITS */
 };
@@ -73,5 +76,8 @@ bool receipt_begin(struct resp_plan *p);
 /* On the primary, before and after the client's commands. False if P needs another round first. */
 bool receipt_read(struct resp_plan *p);
 bool receipt_write(struct resp_plan *p);
+
+/* Whether P, which is done, was aborted. Ask before its first reply is taken. */
+bool receipt_shows_abort(struct resp_plan *p);
 
 #endif

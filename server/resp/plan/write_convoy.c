@@ -330,8 +330,7 @@ skip_rest(struct resp_plan *p)
 		buffer_end_counted(&p->replies, p->joining);
 		txn_share_clear(&p->share);
 	}
-	for (; p->planned < plan_client_commands(p); p->joined = ++p->planned)
-		buffer_append_counted(&p->replies, SLICE_LITERAL(""));
+	plan_skip_rest(p);
 }
 
 /* Blocked clients pop before later commands on their key. Further pushes are exempt, or idle
