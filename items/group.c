@@ -31,3 +31,12 @@ change_group_end(struct change_group *group)
 		group->replication.end(&group->replication);
 	*group = (struct change_group){0};
 }
+
+bool
+change_group_abort(struct change_group *group)
+{
+	if (group->journal.journal == NULL)
+		return false;
+	group->journal = (struct journal_part){0};
+	return true;
+}

@@ -86,4 +86,8 @@ void change_group_end_move(void);
  * and before waiting for the disk or for replicas. */
 void change_group_end(struct change_group *group);
 
+/* Before change_group_end: the journal will load none of the changes of GROUP. They stay in the store,
+ * so no client may be served afterwards. False if the journal has none. */
+bool change_group_abort(struct change_group *group);
+
 #endif

@@ -626,8 +626,10 @@ turn(struct worker *w, bool block)
 static void
 uring_drain(struct worker *w, bool links)
 {
-	(void)links;
-	for (unsigned i = 0; i < DRAIN_ROUNDS; i++) {
+	/* A script wakes its worker in each turn, which would multiply the time of the stop. */
+	const unsigned rounds = links && w->unfinished > 0 ? 1 : DRAIN_ROUNDS;
+
+	for (unsigned i = 0; i < rounds; i++) {
 		if (turn(w, false) == 0 && TAILQ_EMPTY(&w->turns))
 			return;
 	}

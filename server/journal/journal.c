@@ -335,8 +335,11 @@ static void
 finish(struct journal *j)
 {
 	save_the_rest(j);
-	large_string_save_edited(j);
-	writer_finish(j);
+	/* The store has the changes of an aborted group, so the log ends as in a crash. */
+	if (load_acquire(&j->open_groups) == 0) {
+		large_string_save_edited(j);
+		writer_finish(j);
+	}
 	journal_settle(j);
 	if (j->synced.position != journal_position(j) && !journal_is_strict(j))
 		discard_log(j);

@@ -1,4 +1,5 @@
 /* server/txn/abandon.c: a transaction whose client leaves ends at once, or runs to its end. */
+#include "base/log.h"
 #include "server/txn/impl.h"
 
 bool
@@ -45,4 +46,23 @@ txn_abandon(struct txn *t)
 		here->sync.done(&here->sync, OUTCOME_OK);
 	else if (here != NULL && t->worker->cluster == NULL && t->kind != KIND_INTERACTIVE)
 		branch_hurry(&here->branch);
+}
+
+/* Other primaries keep their writes, which may have removed what this node has added. */
+void
+txn_cut_off(struct txn *t)
+{
+	char name[TXN_NAME_MAX];
+
+	if (t->part_count == 1 && t->parts[0].is_here && t->parts[0].has_branch) {
+		struct branch *b = &t->parts[0].branch;
+
+		if (change_group_abort(&b->group)) {
+			b->ops->describe(b, name);
+			log_warn(
+			    "the shutdown has interrupted %s; the next start undoes its writes",
+			    name);
+		}
+	}
+	txn_cancel(t);
 }

@@ -28,7 +28,7 @@ txn_worker_fini(struct worker *w)
 	if (tw == NULL)
 		return;
 	while (!TAILQ_EMPTY(&tw->txns))
-		txn_cancel(TAILQ_FIRST(&tw->txns));
+		txn_cut_off(TAILQ_FIRST(&tw->txns));
 	peer_branches_free(w);
 	free(tw);
 	w->cluster->txn = NULL;

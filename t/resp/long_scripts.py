@@ -14,7 +14,9 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
+import restartable
 import testlib
+import voting
 from forms import full_story, sized
 from resp import Error, Resp
 
@@ -174,6 +176,52 @@ def stop_waits_for_script(server, *_):
         assert c.call("MGET", "a", "b") == [b"1", b"1"]
 
 
+ENDLESS = """redis.call('INCR', 'a') redis.call('DEL', 'b') redis.call('APPEND', 'text', '!') redis.call('LMOVE', 'list', 'new', 'LEFT', 'LEFT')
+while true do redis.call('GET', 'a') end"""
+
+
+@contextlib.contextmanager
+def endless_script(node):
+    with Resp(node.port) as c, Resp(node.port) as other:
+        assert c.pipeline([("MSET", "a", 1, "b", 1, "text", "x" * 9000), ("RPUSH", "list", *range(3000))]) == ["OK", 3000]
+        c.send("EVAL", ENDLESS, 0)
+        testlib.wait_for(lambda: "UNKILLABLE" in str(other.call("SCRIPT", "KILL")), "the script")
+        assert other.call("SET", "later", 1) == "OK"
+        yield other
+
+
+def expect_no_script(node):
+    with Resp(node.port) as c:
+        replies = c.pipeline([("MGET", "a", "b", "later"), ("STRLEN", "text"), ("LLEN", "list"), ("LLEN", "new")])
+        assert replies == [[b"1"] * 3, 9000, 3000, 0], replies
+
+
+def stop_undoes_endless_script(server, *_):
+    with endless_script(server) as c:
+        assert not isinstance(c.call("BGSAVE"), Error)
+        c.send("SHUTDOWN", "NOSAVE")
+        server.wait_output("the next start undoes its writes")
+    for _ in range(2):
+        assert server.stop() == 0
+        server.start()
+        expect_no_script(server)
+
+
+@full_story
+def primary_undoes_endless_script(*_):
+    with restartable.Nodes(3, ["--profile=redis", "--data-dir={directory}"]) as cluster:
+        primary, *others = cluster.nodes
+        with endless_script(others[1]):
+            voting.power_off(*others)
+            voting.stop(primary)
+        voting.start(*cluster.nodes)
+        cluster.settle()
+        expect_no_script(primary)
+        primary.kill()
+        restartable.wait_failover(others, primary)
+        expect_no_script(others[0])
+
+
 def second_limit(server, *_):
     with Resp(server.port) as c:
         assert "--max-script-time" in c.call("EVAL", "while true do end", 0)
@@ -196,7 +244,8 @@ def setting(story):
         os.chmod(directory, 0o777)
         durable = ["--data-dir", directory + "/data", "--durable"]
         alone = {invalidate: [], more_keys_than_a_transaction: ["--script-timeout=600000"], second_limit: ["--max-script-time=100"],
-                 durable_script_has_no_timeout: [*durable, "--script-timeout=200"], stop_waits_for_script: durable}
+                 durable_script_has_no_timeout: [*durable, "--script-timeout=200"], stop_waits_for_script: durable,
+                 stop_undoes_endless_script: [*durable, "-A"], primary_undoes_endless_script: []}
         more = {waiting_is_not_running: ["--failover=off", "--peer-timeout=60000"], change_gives_up: ["--script-timeout=600000"]}
         count = 4 if story is primary_is_removed else 3
         with testlib.ringcached(OPTIONS + alone[story]) if story in alone else testlib.Cluster(count, OPTIONS + more.get(story, [])) as made:
@@ -208,4 +257,5 @@ if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__, keys=sized(10000, 50000 if testlib.is_sanitized() else 1000000))
     testlib.tell([invalidate, invalidate_on_three, more_keys_than_a_transaction, full_story(waiting_is_not_running), replica_restarts,
                   full_story(primary_restarts), primary_is_drained, primary_is_removed, change_gives_up, durable_script_has_no_timeout,
-                  stop_waits_for_script, second_limit, survives_rolling_restart], arguments, setting, arguments.keys)
+                  stop_waits_for_script, stop_undoes_endless_script, primary_undoes_endless_script, second_limit, survives_rolling_restart],
+                 arguments, setting, arguments.keys)

@@ -58,13 +58,12 @@ close_at_exit(struct conn *c)
 	conn_close(c, CONN_SHUTDOWN);
 }
 
-/* NOSAVE is Redis' way out of an endless script that has written. A journal, a memory file or
- * another node would keep half of a script, so with those it gets the usual time to finish. */
+/* NOSAVE is Redis' way out of an endless script that has written. A memory file or
+ * another node could keep half of a script, so with those it gets the usual time to finish. */
 static void
 abandon_scripts(const struct server *server)
 {
-	if (server->cluster != NULL || server->journal != NULL ||
-	    server->settings->memory_file != NULL)
+	if (server->cluster != NULL || server->settings->memory_file != NULL)
 		return;
 	for (uint32_t i = 0; i < server->worker_count; i++)
 		store_relaxed(&server->workers[i]->hurrying, true);

@@ -201,7 +201,7 @@ program_worker_fini(struct worker *w)
 	if (pw == NULL)
 		return;
 	while (!LIST_EMPTY(&pw->contexts))
-		txn_cancel(LIST_FIRST(&pw->contexts)->txn);
+		txn_cut_off(LIST_FIRST(&pw->contexts)->txn);
 	while ((f = pw->spare) != NULL) {
 		pw->spare = f->child;
 		frame_free(&f);
