@@ -10,6 +10,8 @@ UNIT += \
 	t/membership/test_whole
 endif
 
+t_membership_test_publish_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=publish_is_taken,--wrap=votes_leave
+
 CRITERION_UNIT += t/membership/test_compat
 
 # These scripts run real clusters.

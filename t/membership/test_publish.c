@@ -2,6 +2,7 @@
 #include "server/replicate/state.h"
 #include "slab/flush.h"
 #include "t/membership/scene.h"
+#include "t/membership/whole_wrap.h"
 
 #define POINTS 1000u
 
@@ -196,6 +197,53 @@ a_missed_grouping_flushes_its_database(void **state)
 	scene_end(&s);
 }
 
+static unsigned early_looks; /* that find a worker without the topology */
+
+WRAP(bool, publish_is_taken, (const struct cluster *cl))
+{
+	if (early_looks == 0)
+		return __real_publish_is_taken(cl);
+	early_looks--;
+	return false;
+}
+
+WRAP(void, votes_leave, (struct membership_thread * t))
+{
+	(void)t;
+}
+
+/* The last worker takes the topology without this node's keys at each point of a tick. */
+static void
+a_leaving_node_waits_for_its_clients(void **state)
+{
+	static struct keeper_page page = {.rule = KEEPER_VOTES, .voters = 3, .voters_heard = 3};
+	struct scene s;
+
+	(void)state;
+	scene_begin(&s, 3, 0);
+	s.cluster->node_id++; /* which the topology does not list */
+	s.cluster->keeper.page = &page;
+	for (unsigned looks = 0; looks < 5; looks++) {
+		s.thread.leave = (struct leave){.begun = 1,
+		    .until = UINT64_MAX,
+		    .delayed = true,
+		    .had_clients = true,
+		    .clients_until = UINT64_MAX,
+		    .fd = -1};
+		node_worker(&s.nodes, 0)->connections++;
+		early_looks = looks;
+		leave_tick(&s.thread);
+		early_looks = 0;
+		assert_false(s.thread.leave.done);
+		node_worker(&s.nodes, 0)->connections--;
+		leave_tick(&s.thread);
+		assert_true(s.thread.leave.done);
+	}
+	s.cluster->keeper.page = NULL;
+	s.cluster->node_id--;
+	scene_end(&s);
+}
+
 int
 main(void)
 {
@@ -206,6 +254,7 @@ main(void)
 	    cmocka_unit_test(keys_are_taken_when_they_are_released),
 	    cmocka_unit_test(an_epoch_that_is_used_up_is_renewed),
 	    cmocka_unit_test(a_missed_grouping_flushes_its_database),
+	    cmocka_unit_test(a_leaving_node_waits_for_its_clients),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
