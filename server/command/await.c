@@ -10,6 +10,11 @@
 /* So many grants are served in a row before the worker turns to its sockets. */
 #define GRANTS_AT_ONCE 256u
 
+/* A claim of a few keys tries so often before it queues. After a failure, none does for a while. */
+#define SPIN_KEYS_MAX 4u
+#define SPIN_TRIES    512u
+#define SPIN_REST_US  1000u
+
 /* A client's command that waits for its key. */
 struct conn_wait {
 	struct key_wait wait; /* the first member */
@@ -75,9 +80,31 @@ on_granted(struct store_claim *claim)
 		worker_wake(wait->worker);
 }
 
+/* Another worker holds the key of a short write for microseconds. Once a claim queues, all later ones
+ * must too. Each pass between workers then takes a turn, and each turn asks for a sync. */
+static __attribute__((noinline)) bool
+spin_for_keys(struct key_wait *wait)
+{
+	static _Thread_local uint64_t rests_until;
+	const struct worker *w = wait->worker;
+
+	if (wait->claim.count > SPIN_KEYS_MAX || w->server->worker_count == 1)
+		return false;
+	for (unsigned i = 0; i < SPIN_TRIES; i++) {
+		if (store_claim_try(w->store, &wait->claim))
+			return true;
+		if (i == 0 && monotonic_us() < rests_until)
+			return false;
+	}
+	rests_until = monotonic_us() + SPIN_REST_US;
+	return false;
+}
+
 static bool
 queue(struct key_wait *wait)
 {
+	if (unlikely(wait->worker->holds_writes) && spin_for_keys(wait))
+		return true;
 	if (store_claim_begin(wait->worker->store, &wait->claim))
 		return true;
 	if (unlikely(wait->claim.meets_holds))
