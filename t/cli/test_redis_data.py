@@ -1,5 +1,6 @@
 """t/cli/test_redis_data.py: the first start of a standalone server loads Redis' RDB file or AOF, once and completely."""
 
+import json
 import os
 import resource
 import shutil
@@ -15,11 +16,14 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "lib"))
 import redis_servers  # noqa: E402
+import restartable  # noqa: E402
 import testlib  # noqa: E402
+import voting  # noqa: E402
 from certificates import Certificates  # noqa: E402
 from forms import full_test  # noqa: E402
 from redis_model import contents, differences  # noqa: E402
 from resp import Error, Resp, encode  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 LIBRARY = "#!lua name=lib\nredis.register_function('seven', function() return 7 end)"
 MODULE_KEY = b"\7\6module\1\0"
@@ -111,6 +115,40 @@ class RedisData(unittest.TestCase):
             with self.serve("", *options) as server:
                 self.assertEqual(self.call("DBSIZE"), 0)
                 self.assertIn("not loading Redis' data", server.output())
+
+    def assert_warned_of(self, path, server, port, status_port):
+        """Deletes PATH."""
+        def warnings(after):
+            with Resp(port) as client:
+                client.pipeline([("BGSAVE",), ("BGSAVE", "SCHEDULE"), ("SAVE",)])
+            testlib.wait_for_value(lambda: server.output().count(f"SAVE does not update {path},"), after, "the warnings")
+            return [file["path"] for file in json.loads(run_ringctl("--json", "status", at=status_port).stdout)["stale_rdb"]]
+
+        self.assertEqual(warnings(4), [str(path)])
+        self.assertRegex(run_ringctl("status", at=status_port).stdout, f"stale RDB file.*{path}")
+        path.unlink()
+        self.assertEqual(warnings(4), [])
+
+    def test_a_stale_file_is_reported_while_it_exists(self):
+        for text, name in ("", "dump.rdb"), ('dbfilename "my file"', "my file"), ("appendonly yes", "dump.rdb"), ('save ""', "dump.rdb"):
+            path = self.write(name, rdb(string(b"k")))
+            with self.serve(text) as server:
+                self.assert_warned_of(path, server, self.port, self.port)
+
+    @full_test
+    def test_a_stale_file_with_arguments_and_in_a_cluster(self):
+        path = self.write("dump.rdb", rdb(string(b"k")))
+        with testlib.Server("--profile=redis", "--bind", "127.0.0.1", "--port", str(self.port), "--dir", ".", "--maxmemory", "64mb", "--save", "60", "1",
+                            listen=False, cwd=self.directory).wait_output("started release") as server:
+            self.assert_warned_of(path, server, self.port, self.port)
+        with restartable.Nodes(3, ["--profile=redis", "-m", "64", "--data-dir={directory}"]) as cluster:
+            node = cluster.nodes[1]
+            path = Path(node.stats("config")["data-dir"], "dump.rdb")
+            voting.stop(node)
+            path.write_bytes(rdb())
+            voting.start(node)
+            cluster.wait_recovered()
+            self.assert_warned_of(path, node, node.port, cluster.nodes[0].port)
 
     def test_a_load_without_persistence_does_not_count_for_the_first_journal(self):
         self.write("dump.rdb", rdb(string(b"k")))
