@@ -2,6 +2,7 @@ EXTRA_DIST += ringctl/backup/README.md
 ringctl_ringctl_SOURCES += \
 	ringctl/backup/backup.c \
 	ringctl/backup/catalog.c ringctl/backup/catalog.h \
+	ringctl/backup/consistent.c ringctl/backup/consistent.h \
 	ringctl/backup/coverage.c ringctl/backup/coverage.h \
 	ringctl/backup/destination.c ringctl/backup/destination.h \
 	ringctl/backup/infile.c ringctl/backup/infile.h \
@@ -12,5 +13,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/backup/parts.c ringctl/backup/parts.h \
 	ringctl/backup/retention.c ringctl/backup/retention.h \
 	ringctl/backup/rotation.c ringctl/backup/rotation.h \
+	ringctl/backup/pause.c ringctl/backup/pause.h \
+	ringctl/backup/staging.c ringctl/backup/staging.h \
 	ringctl/backup/stream.c ringctl/backup/stream.h \
 	ringctl/backup/walk.c ringctl/backup/walk.h

@@ -1,6 +1,7 @@
 /* ringctl/backup/backup.c: ringctl backup. */
 #include <stdio.h>
 
+#include "ringctl/backup/consistent.h"
 #include "ringctl/backup/destination.h"
 #include "ringctl/backup/kind.h"
 #include "ringctl/backup/libraries.h"
@@ -16,6 +17,7 @@ struct backup {
 	struct output_batch batches[WALK_LANES];
 	bool has_functions; /* they take one record, which only one lane gets */
 	uint64_t libraries;
+	uint64_t paused_ms;
 };
 
 static void
@@ -89,6 +91,10 @@ copy_cluster(struct backup *b)
 
 	walk.outcome = b->out.file.path != NULL ? "the backup failed, and no file was changed"
 						: "the backup is incomplete and cannot be restored";
+	if (option_text(b->fleet.o, OPTION_CONSISTENT) != NULL) {
+		b->out.kind = BACKUP_ONE_MOMENT;
+		return walk_consistently(&b->fleet, &walk, b->out.file.path, &b->paused_ms);
+	}
 	interruptions = walk_cluster(&b->fleet, &walk);
 	b->out.kind = kind_of(moments);
 	return interruptions;
@@ -128,6 +134,7 @@ run_backup(const struct options *o, const struct arguments *a, enum status *stat
 	    (json_int_t)b->libraries, "bytes", (json_int_t)b->out.totals.bytes, "interruptions",
 	    (int)interruptions);
 	backup_kind_report(result, b->out.kind);
+	put_count(result, "paused_ms", b->paused_ms);
 	*status = destination_commit(&b->destination, &b->out, result);
 	destination_fini(&b->destination);
 	(void)json_object_set_new(

@@ -197,6 +197,8 @@ cover_ring(struct walker *w)
 		/* A standalone server that comes back may be empty. */
 		if (w->fleet->topology == NULL && !w->is_busy)
 			give_up(w, "");
+		if (w->walk->interrupted != NULL)
+			w->walk->interrupted(w->walk->context, w->trouble);
 		if (w->is_exact)
 			start_again(w);
 		if (gained || deadline == 0) {

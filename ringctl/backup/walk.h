@@ -52,6 +52,9 @@ struct walk {
 	void (*prepare)(void *context);
 	bool (*fixed)(void *context);
 
+	/* Some keys could not be read because of TROUBLE, and the walk will try again. May be NULL. */
+	void (*interrupted)(void *context, const char *trouble);
+
 	/* A primary has failed midway, and its moment is lost. Discards all items so far; the walk
 	 * then starts again with PREPARE and BEGIN. If this is NULL or returns false, the walk dies. */
 	bool (*restart)(void *context);

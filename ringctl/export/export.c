@@ -8,6 +8,8 @@
 #include <strings.h>
 
 #include "proto/resp/library.h"
+#include "ringctl/backup/consistent.h"
+#include "ringctl/backup/kind.h"
 #include "ringctl/backup/libraries.h"
 #include "ringctl/key_text.h"
 #include "ringctl/progress.h"
@@ -125,6 +127,21 @@ visit(void *run, unsigned lane UNUSED, const struct walk_item *item)
 	(void)pthread_mutex_unlock(&r->lock);
 }
 
+/* A dry run makes no writer wait. */
+static unsigned
+run_walk(struct exporter *x, struct fleet *fleet, const struct walk *walk)
+{
+	unsigned interruptions;
+	uint64_t paused_ms;
+
+	if (option_text(x->o, OPTION_CONSISTENT) == NULL || x->o->dry_run)
+		return walk_cluster(fleet, walk);
+	interruptions = walk_consistently(fleet, walk, x->regular_path, &paused_ms);
+	backup_kind_report(x->result, BACKUP_ONE_MOMENT);
+	put_count(x->result, "paused_ms", paused_ms);
+	return interruptions;
+}
+
 static unsigned
 copy_cluster(struct run *r)
 {
@@ -141,7 +158,7 @@ copy_cluster(struct run *r)
 	fleet_init(&fleet, r->x.o);
 	r->target = r->type->open(&r->x);
 	progress_begin("export");
-	interruptions = walk_cluster(&fleet, &walk);
+	interruptions = run_walk(&r->x, &fleet, &walk);
 	r->bytes += r->step_bytes;
 	r->type->flush(r->target);
 	r->type->close(r->target);
@@ -260,6 +277,7 @@ print_export(json_t *result)
 	if (version > 0)
 		(void)printf("RDB version %lld, for %s\n", version,
 		    release_loaders((enum rdb_version)version));
+	backup_kind_print(result);
 	skips_print(result);
 	if (number_in(result, "evicted") > 0)
 		(void)printf(

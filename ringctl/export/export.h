@@ -16,7 +16,8 @@ enum existing { EXISTING_REFUSE, EXISTING_FLUSH, EXISTING_REPLACE, EXISTING_KEEP
 
 struct exporter {
 	const struct options *o;
-	const char *path;                  /* of a file */
+	const char *path;         /* of a file */
+	const char *regular_path; /* the target sets it, unless that file is a pipe or a device */
 	struct upstream_settings settings; /* of a live target */
 	enum existing existing;
 	struct release release; /* the target's; 0 if unknown */

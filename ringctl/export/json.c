@@ -451,6 +451,7 @@ open_json(struct exporter *x)
 	j->x = x;
 	if (!x->o->dry_run)
 		outfile_init(&j->file, &kind, x->path, x->o->force);
+	x->regular_path = j->file.path;
 	return j;
 }
 

@@ -126,6 +126,7 @@ open_rdb(struct exporter *x)
 	r->database = KEY_DATABASES;
 	if (!x->o->dry_run)
 		outfile_init(&r->file, &kind, x->path, x->o->force);
+	x->regular_path = r->file.path;
 	buffer_append(&r->batch, magic_of(text, r->announced));
 	put_aux(r, "ringcache-ver", PACKAGE_VERSION);
 	(void)snprintf(text, sizeof(text), "%lld", (long long)time(NULL));

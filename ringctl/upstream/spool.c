@@ -88,10 +88,16 @@ abort_locked(struct spool *s, int error)
 int
 spool_open_file(void)
 {
+	return spool_open_file_in(spool_directory());
+}
+
+int
+spool_open_file_in(const char *directory)
+{
 	char *path;
 	int fd;
 
-	if (asprintf(&path, "%s/ringctl-XXXXXX", spool_directory()) < 0)
+	if (asprintf(&path, "%s/ringctl-XXXXXX", directory) < 0)
 		return -1;
 	if ((fd = mkostemp(path, O_CLOEXEC)) >= 0)
 		(void)unlink(path);

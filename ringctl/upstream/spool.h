@@ -50,7 +50,8 @@ int spool_error(struct spool *s);
 /* Returns the directory of the file. */
 const char *spool_directory(void);
 
-/* Returns a new unlinked file there, or -1 with errno. */
+/* Returns a new unlinked file there or in DIRECTORY, or -1 with errno. */
 int spool_open_file(void);
+int spool_open_file_in(const char *directory);
 
 #endif

@@ -1,5 +1,6 @@
 SCRIPT_TESTS += \
 	t/ringctl/backup_cluster.py \
+	t/ringctl/consistent.py \
 	t/ringctl/backup_moment.py \
 	t/ringctl/databases.py \
 	t/ringctl/by_hand.py \
