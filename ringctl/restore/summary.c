@@ -104,8 +104,7 @@ print_exceptions(json_t *result)
 		enum skip keys;
 		const char *text;
 	} rows[] = {
-	    {"existing", SKIP_EXISTS,
-		"skipped, because the target already has the key; to overwrite it, use --replace"},
+	    {"existing", SKIP_EXISTS, "skipped, because the target already has the key"},
 	    {"overwritten", SKIP_OVERWRITTEN,
 		"overwritten, because a client wrote the key meanwhile, or it was sent again after a failure"},
 	    {"expired", SKIP_EXPIRED, "expired since the backup"},

@@ -268,7 +268,7 @@ class Verify(Case):
             self.assertFalse(self.verify(url("redis", relay), status=1, says="SCAN failed")["complete"])
         with open(self.saved(source), "rb") as whole:
             self.assertIn("INCOMPLETE", self.ringctl("verify", self.file("cut.rdb", whole.read()[:-12]), status=1).stdout)
-        self.assertIn("no differences", self.ringctl("verify", self.backup()).stdout)
+        self.assertIn("no differences", self.ringctl("verify", self.backup(), status=0).stdout)
         source.kill()
         self.assertIn("Nothing was compared", self.ringctl("verify", source.url, status=3).stderr)
 
