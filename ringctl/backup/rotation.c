@@ -374,14 +374,13 @@ rotation_print(json_t *result)
 }
 
 void
-rotation_refuse_as_input(const char *path)
+rotation_hint_at_files(const char *path)
 {
 	struct catalog c;
 
 	catalog_init(&c, path);
 	if (c.count > 0)
-		die(STATUS_REFUSED,
-		    "%s is a directory of backups; name one of its files. The newest is %s", path,
-		    catalog_path(path, c.entries[c.count - 1].name));
+		progress_note("to use a backup in %s, name its file. The newest is %s", path,
+		    c.entries[c.count - 1].name);
 	catalog_fini(&c);
 }

@@ -32,7 +32,7 @@ bool rotation_commit(struct rotation *r, struct output *out, json_t *result);
 /* Prints what rotation_commit has added to RESULT, if anything. */
 void rotation_print(json_t *result);
 
-/* Dies with the name of the newest backup if PATH is a directory of backups. */
-void rotation_refuse_as_input(const char *path);
+/* PATH will be read as a journal. If it has dated backups, prints how to use those instead. */
+void rotation_hint_at_files(const char *path);
 
 #endif

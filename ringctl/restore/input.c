@@ -13,6 +13,7 @@
 
 #include "ringctl/backup/kind.h"
 #include "ringctl/backup/libraries.h"
+#include "ringctl/backup/rotation.h"
 #include "ringctl/buffer.h"
 #include "ringctl/import/file.h"
 #include "ringctl/progress.h"
@@ -100,6 +101,7 @@ input_init(struct input *in, const struct options *o, const struct arguments *a)
 		return;
 	}
 	*in = (struct input){.o = o, .name = path, .is_journal = true};
+	rotation_hint_at_files(path);
 	journal_source_init(&in->journal, path);
 	in->created = in->journal.created;
 }
