@@ -19,6 +19,7 @@ cluster_agreement_libagreement_a_SOURCES = \
 	cluster/agreement/next_map.c cluster/agreement/next_map.h \
 	cluster/agreement/next_voters.c cluster/agreement/next_voters.h \
 	cluster/agreement/outage.c cluster/agreement/outage.h \
+	cluster/agreement/note.c cluster/agreement/note.h \
 	cluster/agreement/positions.c cluster/agreement/positions.h \
 	cluster/agreement/proposer.c cluster/agreement/proposer.h \
 	cluster/agreement/read_lease.c cluster/agreement/read_lease.h \

@@ -109,7 +109,4 @@ void logged_has_keys(struct logged *l);
  * what logged_was_complete would return. */
 bool logged_decode_saved(struct saved *saved, bool *complete, struct slice note);
 
-/* Returns the identity in NOTE, or 0. It is binding if the note's topology is durable. */
-uint64_t logged_decode_identity(struct slice note);
-
 #endif

@@ -2,7 +2,7 @@
 #ifndef SERVER_MEMBERSHIP_RESTART_LOGGED_IMPL_H
 #define SERVER_MEMBERSHIP_RESTART_LOGGED_IMPL_H
 
-#include "cluster/agreement/positions.h"
+#include "cluster/agreement/note.h"
 #include "server/core/server.h"
 #include "server/journal/journal.h"
 #include "server/membership/impl.h"
@@ -12,16 +12,7 @@
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
 
-#define NOTE_FORMAT 1u
-#define NOTE_HEAD   16u
-#define NOTE_MAX    (NOTE_HEAD + POSITIONS_MAX + SAVED_MAX)
-
-/* Flags of a note. */
-#define NOTE_HAS_STALE    1u  /* the log still has items that the node had found to be stale */
-#define NOTE_HAS_OLD_PEER 2u  /* see has_old_peer */
-#define NOTE_HAS_WINDOW   4u  /* writes were acknowledged before they were synced */
-#define NOTE_INCOMPLETE   8u  /* LOGGED_INCOMPLETE, with --durable */
-#define NOTE_HAS_REFUSED  16u /* replicate_has_refused, in a durable cluster */
+#define NOTE_MAX (NOTE_HEAD + POSITIONS_MAX + SAVED_MAX)
 
 /* What makes a note due at once when it changes. */
 struct note_state {

@@ -18,30 +18,14 @@
 
 #define SYNC_WAIT_MS 1000u /* see logged_may_ask_for_keys */
 
-/* In place of the positions' WAITED, which only peers use, and above their FLAGS. */
-#define IDENTITY_HIGH_AT (NOTE_HEAD + 40u)
-#define IDENTITY_LOW_AT  (NOTE_HEAD + 52u)
-
 static void
 encode_identity(char *note, uint64_t identity)
 {
 	const uint32_t high = htole32((uint32_t)(identity >> 32)),
 		       low = htole32((uint32_t)identity);
 
-	memcpy(note + IDENTITY_HIGH_AT, &high, sizeof(high));
-	memcpy(note + IDENTITY_LOW_AT, &low, sizeof(low));
-}
-
-uint64_t
-logged_decode_identity(struct slice note)
-{
-	uint32_t high, low;
-
-	if (note.len < NOTE_HEAD + POSITIONS_HEAD)
-		return 0;
-	memcpy(&high, note.ptr + IDENTITY_HIGH_AT, sizeof(high));
-	memcpy(&low, note.ptr + IDENTITY_LOW_AT, sizeof(low));
-	return low != 0 ? (uint64_t)le32toh(high) << 32 | le32toh(low) : 0;
+	memcpy(note + NOTE_IDENTITY_HIGH_AT, &high, sizeof(high));
+	memcpy(note + NOTE_IDENTITY_LOW_AT, &low, sizeof(low));
 }
 
 static bool

@@ -97,7 +97,7 @@ take_section(struct cluster *cl, struct slice section)
 		saved_resume_flush(cl, &r->saved, is_eligible(cl, r->saved.topology));
 		if (r->logged != NULL && topology_is_durable(r->saved.topology))
 			cl->identity =
-			    logged_decode_identity(journal_loaded(cl->server->journal)->note);
+			    node_note_identity(journal_loaded(cl->server->journal)->note);
 	} else {
 		const bool was_forgetful = r->saved.forgetful;
 

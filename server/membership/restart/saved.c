@@ -22,8 +22,6 @@
 #include "server/settings/settings.h"
 #include "slab/store.h"
 
-enum { SAVED_UNVERIFIED = 1, SAVED_FORGETFUL = 2, SAVED_HALTED = 4 };
-
 /* ---------------------------------------------------------------- the section */
 
 size_t

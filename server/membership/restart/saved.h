@@ -14,13 +14,13 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "cluster/agreement/note.h"
 #include "cluster/topology.h"
 
 struct cluster;
 struct settings;
 
-#define SAVED_HEAD 48u
-#define SAVED_MAX  (SAVED_HEAD + TOPOLOGY_TEXT_MAX)
+#define SAVED_MAX (SAVED_HEAD + TOPOLOGY_TEXT_MAX)
 
 /* A delayed flush_all that has not been carried out. */
 struct saved_flush {

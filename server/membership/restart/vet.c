@@ -318,7 +318,7 @@ check_journal(struct start *s, struct journal *journal)
 	if (s->saved != NULL && topology_count(s->saved) > 1)
 		journal_expect_peers(journal);
 	if (has_durable_note(s))
-		s->identity = logged_decode_identity(buffer_bytes(&note));
+		s->identity = node_note_identity(buffer_bytes(&note));
 	buffer_fini(&note);
 	return good;
 }
