@@ -227,6 +227,14 @@ logfile_record_has_group(const char *p)
 	return (uint8_t)p[4] & LOGFILE_KIND_GROUP;
 }
 
+/* Turns the encoded record at P into a FLUSH of the same length, which a load ignores. */
+static inline void
+logfile_record_void(char *p)
+{
+	p[4] = LOGFILE_FLUSH;
+	p[5] = p[6] = p[7] = 0;
+}
+
 /* Takes the record at the front off *BYTES; its key and value point into them. Any result but
  * LOGFILE_OK leaves *BYTES unchanged. A record of an unknown type is valid. */
 enum logfile_result logfile_record_decode(struct logfile_record *r, struct slice *bytes);

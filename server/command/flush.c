@@ -11,6 +11,7 @@
 #include "server/core/compat.h"
 #include "server/core/region_hooks.h"
 #include "server/core/report.h"
+#include "server/journal/announce.h"
 #include "server/settings/settings.h"
 
 static_assert(PROTO_PREFIX_MAX == STORE_PREFIX_MAX, "the store takes what the parsers accept");
@@ -115,6 +116,8 @@ flush_here(struct worker *w, const struct flush_request *request)
 	    request->delay > 0 ? clock_exptime(w->server->clock, request->delay) : 0;
 
 	server_tell_regions(w->server, NULL, FLUSH_STEP_BEGINS);
+	if (at <= w->now)
+		journal_announce_flush(w->server->journal);
 	store_flush(w->store, at);
 	command_flushed(w, at);
 }
@@ -126,6 +129,7 @@ mark_here(struct worker *w, const struct flush_request *request)
 
 	command_will_mark(w, mark.database);
 	server_tell_regions(w->server, &mark, FLUSH_STEP_BEGINS);
+	journal_announce_mark(w->server->journal, mark.database, mark.prefix);
 	(void)store_flush_prefix_now(
 	    w->store, mark.database, mark.prefix, STORE_FROM_CLIENT, STORE_SEQNO_MAX);
 	server_tell_regions(w->server, &mark, FLUSH_STEP_DONE);

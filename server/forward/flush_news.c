@@ -25,6 +25,7 @@
 #include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
 #include "server/forward/sync.h"
+#include "server/journal/announce.h"
 #include "server/journal/journal.h"
 #include "server/link/link.h"
 #include "server/replicate/attach.h"
@@ -160,6 +161,7 @@ flush_so_far(struct worker *w)
 {
 	server_will_flush(w->server);
 	server_tell_regions(w->server, NULL, FLUSH_STEP_BEGINS);
+	journal_announce_flush(w->server->journal);
 	return store_flush_now(w->store, STORE_FROM_CLIENT, STORE_SEQNO_MAX);
 }
 
@@ -185,6 +187,7 @@ answer_first_round(struct worker *w, uint64_t asked)
 
 	server_will_flush(w->server);
 	server_tell_regions(w->server, NULL, FLUSH_STEP_BEGINS);
+	journal_announce_flush(w->server->journal);
 	flushed = store_flush_now(w->store, STORE_FROM_PEER, flush_reach(asked));
 	highest = flush_highest(w);
 	return flush_is_outdated(asked, highest) ? highest : flushed;

@@ -12,6 +12,7 @@
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
+#include "server/journal/announce.h"
 #include "server/settings/settings.h"
 
 #define NEWS_MAX   ((size_t)32 << 10) /* bytes of one frame */
@@ -54,6 +55,7 @@ marks_so_far(
 {
 	command_will_mark(w, mark.database);
 	server_tell_regions(w->server, &mark, FLUSH_STEP_BEGINS);
+	journal_announce_mark(w->server->journal, mark.database, mark.prefix);
 	mark.seqno = store_flush_prefix_now(w->store, mark.database, mark.prefix, origin, limit);
 	server_tell_regions(w->server, &mark, FLUSH_STEP_DONE);
 	return mark.seqno;

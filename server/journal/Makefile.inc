@@ -1,5 +1,6 @@
 noinst_LIBRARIES += server/journal/libjournal.a
 server_journal_libjournal_a_SOURCES = \
+	server/journal/announce.c server/journal/announce.h \
 	server/journal/aside.c server/journal/aside.h \
 	server/journal/bell.h \
 	server/journal/buffer.c server/journal/buffer.h \
@@ -31,6 +32,13 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/space.c \
 	server/journal/state.c \
 	server/journal/syncer.c \
+	server/journal/timeline/debts.c \
+	server/journal/timeline/files.c \
+	server/journal/timeline/flushes.c \
+	server/journal/timeline/impl.h \
+	server/journal/timeline/rewind.c \
+	server/journal/timeline/scan.c \
+	server/journal/timeline/timeline.h \
 	server/journal/unfinished.c server/journal/unfinished.h \
 	server/journal/writer.c
 EXTRA_DIST += server/journal/README.md

@@ -39,6 +39,8 @@ struct journal_salvage {
 	struct store *store; /* the caller frees it */
 	uint32_t wall;       /* Unix time of the log's end */
 	bool damaged;
+	bool is_in_use;   /* by a server, so the load has failed */
+	uint64_t refused; /* items for which the store had no room */
 };
 
 /* Loads the log in DIRECTORY into a new store, and changes no file. Items from before a damaged part
@@ -46,5 +48,10 @@ struct journal_salvage {
  * False, with a message in ERROR, if there is no log, a server uses it, or memory is out. */
 bool journal_salvage(
     struct journal_salvage *out, const char *directory, char error[JOURNAL_ERROR_MAX]);
+
+/* The same from DISK, which only reads. PROGRESS may be NULL. */
+bool journal_salvage_from(struct journal_salvage *out, struct journal_disk *disk,
+    const char *directory, journal_progress *progress, void *context,
+    char error[JOURNAL_ERROR_MAX]);
 
 #endif

@@ -55,9 +55,8 @@ retained_name_of(uint32_t number, char name[NAME_SIZE])
 	return name;
 }
 
-/* Returns 0 for any name that name_of does not make. */
-static uint32_t
-number_of(const char *name)
+uint32_t
+journal_disk_number_of(const char *name)
 {
 	struct slice rest = slice_of_string(name);
 	char expected[NAME_SIZE];
@@ -78,8 +77,8 @@ visit_entries(DIR *dir, segment_visitor *visit, void *context)
 		errno = 0;
 		if ((entry = readdir(dir)) == NULL)
 			return -errno;
-		if (number_of(entry->d_name) != 0)
-			result = visit(context, number_of(entry->d_name));
+		if (journal_disk_number_of(entry->d_name) != 0)
+			result = visit(context, journal_disk_number_of(entry->d_name));
 		if (result != 0)
 			return result;
 	}
@@ -261,8 +260,8 @@ shrink_segment(struct journal_disk *d, int fd)
 	return (uint64_t)info.st_size;
 }
 
-static ssize_t
-read_segment(struct journal_disk *d, int fd, char *to, size_t n, uint64_t offset)
+ssize_t
+journal_disk_read(struct journal_disk *d, int fd, char *to, size_t n, uint64_t offset)
 {
 	size_t done = 0;
 
@@ -349,7 +348,7 @@ read_marker(struct journal_disk *d, char *to, size_t n)
 {
 	const int fd = open_marker(d, 0);
 
-	return fd < 0 ? fd : read_segment(d, fd, to, n, 0);
+	return fd < 0 ? fd : journal_disk_read(d, fd, to, n, 0);
 }
 
 static int
@@ -392,7 +391,7 @@ static const struct journal_disk real_calls = {
     .sync_directory = sync_directory,
     .allocate = allocate_segment,
     .shrink = shrink_segment,
-    .read = read_segment,
+    .read = journal_disk_read,
     .write = write_segment,
     .sync = sync_segment,
     .forget = forget_segment,

@@ -16,6 +16,8 @@
 #define MARKER_NAME   "durable"
 #define RETAINED_NAME "retained"
 
+struct logfile_block;
+
 /* Returns 0 to continue, or the result for `list`. */
 typedef int segment_visitor(void *context, uint32_t number);
 
@@ -71,6 +73,10 @@ struct journal_disk {
 
 	/* The bytes of the file system. False if they are unknown. */
 	bool (*space)(struct journal_disk *d, uint64_t *available, uint64_t *total);
+
+	/* May change each valid BLOCK that a reader finds, but not its length. Returns whether it has
+	 * changed the records, which are at PAYLOAD. NULL unless the disk shows the past. */
+	bool (*amend)(struct journal_disk *d, struct logfile_block *block, char *payload);
 };
 
 /* Creates PATH if it is missing and locks it. Returns 0, -EWOULDBLOCK if another process holds the
@@ -81,5 +87,11 @@ void journal_disk_free(struct journal_disk **disk);
 /* The same for a log that is only read. The segment in the upper half of END seems to end at the
  * offset in its lower half. */
 int journal_disk_new_read_only(struct journal_disk **out, const char *path, uint64_t end);
+
+/* Returns the number of the segment with the file name NAME, or 0 for any other name. */
+uint32_t journal_disk_number_of(const char *name);
+
+/* `read` for any real file. D may be NULL. */
+ssize_t journal_disk_read(struct journal_disk *d, int fd, char *to, size_t n, uint64_t offset);
 
 #endif

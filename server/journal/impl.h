@@ -642,6 +642,9 @@ uint64_t aside_end_of(const char *directory);
 /* False if the marker is unreadable, or if the options ignore that the directory is durable. */
 bool marker_read(struct journal *j, char error[JOURNAL_ERROR_MAX]);
 
+/* Leaves MARKER as it is unless BYTES are those of a valid file. */
+void marker_decode(struct marker *marker, struct slice bytes);
+
 /* Whether a log that ends at the place END lacks blocks that were synced. */
 bool marker_is_ahead(const struct journal *j, uint64_t end);
 
@@ -667,5 +670,8 @@ bool refusal_of_limits(struct journal *j); /* after the replay */
 
 /* Lists the segments, reads their heads and marks those that are no part of the log. */
 bool plan_make(struct journal *j, char error[JOURNAL_ERROR_MAX]);
+
+/* Decodes the head of S from BYTES. False if a later release wrote it. */
+bool plan_take_head(struct segment *s, struct slice bytes);
 
 #endif

@@ -571,6 +571,7 @@ report_losses(const struct load *l)
 		return;
 	j->salvage->wall = l->last.wall;
 	j->salvage->damaged = l->damaged;
+	j->salvage->refused = missing_refused(j);
 }
 
 /* The last check of a start, and its first change to the directory. */

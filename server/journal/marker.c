@@ -24,6 +24,21 @@ check_of(const struct marker_bytes *m)
 	return htole64(XXH3_64bits(m, offsetof(struct marker_bytes, check)));
 }
 
+void
+marker_decode(struct marker *marker, struct slice bytes)
+{
+	struct marker_bytes m;
+
+	if (bytes.len < sizeof(m))
+		return;
+	memcpy(&m, bytes.ptr, sizeof(m));
+	if (m.check == check_of(&m)) {
+		marker->id = le64toh(m.id);
+		marker->place = le64toh(m.place);
+		marker->empty_before = le64toh(m.empty_before);
+	}
+}
+
 bool
 marker_read(struct journal *j, char error[JOURNAL_ERROR_MAX])
 {
@@ -44,11 +59,7 @@ marker_read(struct journal *j, char error[JOURNAL_ERROR_MAX])
 		return false;
 	}
 	j->marker.exists = true;
-	if (m.check == check_of(&m)) {
-		j->marker.id = le64toh(m.id);
-		j->marker.place = le64toh(m.place);
-		j->marker.empty_before = le64toh(m.empty_before);
-	}
+	marker_decode(&j->marker, slice_of((const char *)&m, sizeof(m)));
 	return true;
 }
 

@@ -34,6 +34,15 @@ is_head_of(const struct logfile_head *head, uint32_t number)
 	    (head->previous == 0 || place_offset(head->previous) >= LOGFILE_HEAD);
 }
 
+bool
+plan_take_head(struct segment *s, struct slice bytes)
+{
+	const enum logfile_result result = logfile_head_decode(&s->head, bytes);
+
+	s->has_head = result == LOGFILE_OK && is_head_of(&s->head, s->number);
+	return result != LOGFILE_NEWER;
+}
+
 /* After kill -9 the last blocks may be only in the kernel's memory, but the next run builds on them.
  * After a failed sync, that memory may even hold bytes that the disk will never have. */
 static ssize_t
@@ -52,16 +61,13 @@ read_head(struct journal *j, struct segment *s)
 	const int fd = j->disk->open(j->disk, s->number, &s->size);
 	char bytes[LOGFILE_HEAD];
 	const ssize_t n = fd < 0 ? fd : read_from_disk(j->disk, s, fd, bytes);
-	enum logfile_result result;
 
 	if (fd >= 0)
 		j->disk->close(j->disk, fd);
 	s->unreadable = n < 0;
 	if (n < 0)
 		return fd >= 0 || fd == -EIO ? 0 : fd;
-	result = logfile_head_decode(&s->head, slice_of(bytes, (size_t)n));
-	s->has_head = result == LOGFILE_OK && is_head_of(&s->head, s->number);
-	return result == LOGFILE_NEWER ? -EPROTO : 0;
+	return plan_take_head(s, slice_of(bytes, (size_t)n)) ? 0 : -EPROTO;
 }
 
 static bool

@@ -86,9 +86,13 @@ reader_next(struct reader *r, uint32_t *offset, struct logfile_block *block)
 
 	if (result == LOGFILE_MORE)
 		result = logfile_block_decode(block, fetch(r, *offset, size), r->id, place, &size);
-	if (result == LOGFILE_OK)
-		*offset += (uint32_t)size;
-	return result == LOGFILE_OK;
+	if (result != LOGFILE_OK)
+		return false;
+	if (r->disk->amend != NULL &&
+	    r->disk->amend(r->disk, block, r->bytes + (block->payload.ptr - r->bytes)))
+		r->have = 0; /* BYTES no longer match their checksum */
+	*offset += (uint32_t)size;
+	return true;
 }
 
 bool

@@ -298,7 +298,7 @@ follow_clock(struct replay *r, uint32_t block_time, size_t bytes)
 {
 	uint32_t time = block_time;
 
-	if (r->journal->options.durable) {
+	if (r->journal->options.durable || r->journal->salvage != NULL) {
 		if ((r->bytes_since += bytes) < r->journal->buffer.size)
 			return;
 		time = r->next_time;

@@ -6,13 +6,14 @@
 #include "server/journal/aside.h"
 #include "server/journal/impl.h"
 
-/* The store takes only the memory that its items need. */
+/* The store takes only the memory that its items need. One short edit can grow a bitmap to 512 MB. */
 #define MEMORY_FACTOR 8u
-#define MEMORY_LEAST  ((size_t)256 << 20)
+#define MEMORY_LEAST  ((size_t)2 << 30)
 
 /* Returns NULL, or what went wrong. */
 static const char *
-load_into_new_store(struct journal *j, struct journal_salvage *out)
+load_into_new_store(
+    struct journal *j, struct journal_salvage *out, journal_progress *progress, void *context)
 {
 	const struct store_options options = {
 	    .memory_limit = MEMORY_LEAST + MEMORY_FACTOR * j->disk_bytes,
@@ -26,31 +27,47 @@ load_into_new_store(struct journal *j, struct journal_salvage *out)
 	if (store_new(&out->store, &options, &why) != 0)
 		return "out of memory";
 	j->salvage = out;
-	if (journal_load(j, out->store, NULL, NULL) == 0)
+	if (journal_load(j, out->store, progress, context) == 0)
 		return NULL;
 	store_free(&out->store);
 	return "out of memory";
 }
 
+static void
+describe(char error[JOURNAL_ERROR_MAX], const char *directory, const char *why)
+{
+	(void)snprintf(
+	    error, JOURNAL_ERROR_MAX, "cannot load the directory %.300s: %s", directory, why);
+}
+
+bool
+journal_salvage_from(struct journal_salvage *out, struct journal_disk *disk, const char *directory,
+    journal_progress *progress, void *context, char error[JOURNAL_ERROR_MAX])
+{
+	const struct journal_options options = {
+	    .directory = directory, .clustered = true, .ends_durable = true, .disk = disk};
+	struct journal *j = journal_open(&options, error);
+	const char *why;
+
+	*out = (struct journal_salvage){0};
+	if (j != NULL && (why = load_into_new_store(j, out, progress, context)) != NULL)
+		describe(error, directory, why);
+	journal_close(&j);
+	return out->store != NULL;
+}
+
 bool
 journal_salvage(struct journal_salvage *out, const char *directory, char error[JOURNAL_ERROR_MAX])
 {
-	struct journal_options options = {
-	    .directory = directory, .clustered = true, .ends_durable = true};
-	const int result =
-	    journal_disk_new_read_only(&options.disk, directory, aside_end_of(directory));
-	struct journal *j = result == 0 ? journal_open(&options, error) : NULL;
-	const char *why = NULL;
+	struct journal_disk *disk = NULL;
+	const int result = journal_disk_new_read_only(&disk, directory, aside_end_of(directory));
 
-	*out = (struct journal_salvage){0};
+	*out = (struct journal_salvage){.is_in_use = result == -EWOULDBLOCK};
 	if (result != 0)
-		why = result == -EWOULDBLOCK ? "a server is using it" : strerror(-result);
-	else if (j != NULL)
-		why = load_into_new_store(j, out);
-	if (why != NULL)
-		(void)snprintf(error, JOURNAL_ERROR_MAX, "cannot load the directory %.300s: %s",
-		    directory, why);
-	journal_close(&j);
-	journal_disk_free(&options.disk);
+		describe(
+		    error, directory, out->is_in_use ? "a server is using it" : strerror(-result));
+	else
+		(void)journal_salvage_from(out, disk, directory, NULL, NULL, error);
+	journal_disk_free(&disk);
 	return out->store != NULL;
 }

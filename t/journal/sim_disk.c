@@ -522,7 +522,8 @@ sim_disk_init(struct sim_disk *d, uint64_t seed)
 	memset(d, 0, sizeof(*d));
 	d->calls = (struct journal_disk){list, open_file, create, remove_file, sync_directory,
 	    allocate, shrink, read_file, write_file, sync_file, forget, close_file, now_us, wall,
-	    NULL, NULL, NULL, NULL, list_retained, stat_retained, retain, remove_retained, space};
+	    NULL, NULL, NULL, NULL, list_retained, stat_retained, retain, remove_retained, space,
+	    NULL};
 	d->chance.state = seed;
 	d->now_us = UINT64_C(1000) * 1000000;
 }

@@ -1,0 +1,35 @@
+/* server/journal/announce.c: see announce.h. */
+#include "server/journal/announce.h"
+
+#include <xxhash.h>
+
+#include "server/journal/impl.h"
+
+void
+journal_announce_flush(struct journal *j)
+{
+	struct logfile_record r = {.kind = LOGFILE_FLUSH, .flags = ANNOUNCES_FLUSH};
+
+	if (j == NULL)
+		return;
+	r.version = store_flushed(j->store);
+	r.seqno = store_seqno(j->store);
+	journal_append(j, &r);
+}
+
+void
+journal_announce_mark(struct journal *j, unsigned database, struct slice prefix)
+{
+	struct logfile_record r = {.kind = LOGFILE_FLUSH, .flags = ANNOUNCES_MARK};
+
+	if (j == NULL)
+		return;
+	r.version = announce_hash_of(database, prefix);
+	journal_append(j, &r);
+}
+
+uint64_t
+announce_hash_of(unsigned database, struct slice prefix)
+{
+	return XXH3_64bits_withSeed(prefix.ptr, prefix.len, database);
+}
