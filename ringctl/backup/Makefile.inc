@@ -1,4 +1,4 @@
-EXTRA_DIST += ringctl/backup/README.md
+EXTRA_DIST += ringctl/backup/README.md ringctl/backup/past/README.md
 ringctl_ringctl_SOURCES += \
 	ringctl/backup/backup.c \
 	ringctl/backup/catalog.c ringctl/backup/catalog.h \
@@ -15,5 +15,11 @@ ringctl_ringctl_SOURCES += \
 	ringctl/backup/rotation.c ringctl/backup/rotation.h \
 	ringctl/backup/pause.c ringctl/backup/pause.h \
 	ringctl/backup/staging.c ringctl/backup/staging.h \
+	ringctl/backup/past/choose.c \
+	ringctl/backup/past/node_log.c ringctl/backup/past/node_log.h \
+	ringctl/backup/past/past.c ringctl/backup/past/past.h \
+	ringctl/backup/past/report.c \
+	ringctl/backup/past/side_files.c \
+	ringctl/backup/past/state.c \
 	ringctl/backup/stream.c ringctl/backup/stream.h \
 	ringctl/backup/walk.c ringctl/backup/walk.h

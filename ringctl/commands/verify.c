@@ -69,6 +69,8 @@ run_verify(const struct options *o, const struct arguments *a, enum status *stat
 	filter_check(o);
 	if (aof_is_directory(a->words[0]))
 		return verify_directories(o, a, status);
+	if (option_text(o, OPTION_UNTIL) != NULL)
+		die(STATUS_USAGE, "--until needs the data directories of servers as the source");
 	if (a->count > 1)
 		die(STATUS_USAGE,
 		    "usage: ringctl verify SOURCE; only data directories can be several");

@@ -9,6 +9,7 @@ ringctl_parsers_libparsers_a_SOURCES = \
 	ringctl/parsers/lines.c ringctl/parsers/lines.h \
 	ringctl/parsers/memcached_reply.c ringctl/parsers/memcached_reply.h \
 	ringctl/parsers/rdb_file.c ringctl/parsers/rdb_file.h \
+	ringctl/parsers/until.c ringctl/parsers/until.h \
 	ringctl/parsers/unzstd.c ringctl/parsers/unzstd.h \
 	ringctl/parsers/url.c ringctl/parsers/url.h
 EXTRA_DIST += ringctl/parsers/README.md

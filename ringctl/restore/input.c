@@ -96,13 +96,13 @@ input_init(struct input *in, const struct options *o, const struct arguments *a)
 	const bool is_directory =
 	    strcmp(path, "-") != 0 && stat(path, &status) == 0 && S_ISDIR(status.st_mode);
 
-	if (!is_directory) {
+	if (!is_directory && !journal_source_is_wanted(o, a)) {
 		open_file(in, o, path);
 		return;
 	}
 	*in = (struct input){.o = o, .name = path, .is_journal = true};
 	rotation_hint_at_files(path);
-	journal_source_init(&in->journal, path);
+	journal_source_init(&in->journal, o, a);
 	in->created = in->journal.created;
 }
 
@@ -306,4 +306,5 @@ input_report(const struct input *in, json_t *result)
 	}
 	(void)json_object_set_new(
 	    result, "journal", json_string(in->journal.damaged ? "damaged" : "intact"));
+	journal_source_report(&in->journal, result);
 }

@@ -180,6 +180,7 @@ print_restore(json_t *result)
 	char count[HUMAN_MAX], total[HUMAN_MAX], libraries[LIBRARIES_TEXT_MAX];
 
 	if (json_is_true(json_object_get(result, "dry_run"))) {
+		journal_source_print(result);
 		print_dry_run(result);
 		return;
 	}

@@ -83,9 +83,10 @@ COMMAND(export,    "export", "URL",                     1, 1, "copy all keys to 
 COMMAND(verify,    "verify", "SOURCE",                  1, 999, "compare a URL, file, backup or journals with the cluster; fail if any key differs")
 COMMAND(backup,    "backup", "FILE",                    1, 1, "save all items to FILE while the cluster serves; a FILE of - is standard output")
 COMMAND(backup,    "backup", "DIR",                     1, 1, "save them to a dated file in DIR, verify it, and then prune by --keep")
-COMMAND(restore,   "restore", "FILE",                   1, 1, "load a backup without replacing any item; a FILE of - is standard input")
-COMMAND(restore,   "restore", "--replace FILE",         1, 1, "go back to a backup: check it, ask for consent, delete the present keys, and load it")
-COMMAND(restore,   "restore", "DIR",                    1, 1, "load a journal that a server has set aside, without replacing any item")
+COMMAND(restore,   "restore", "FILE",                   1, 999, "load a backup without replacing any item; a FILE of - is standard input")
+COMMAND(restore,   "restore", "--replace FILE",         1, 999, "go back to a backup: check it, ask for consent, delete the present keys, and load it")
+COMMAND(restore,   "restore", "DIR",                    1, 999, "load a journal that a server has set aside, without replacing any item")
+COMMAND(restore,   "restore", "--until TIME DIR...",    1, 999, "load an earlier state from the data directories of all nodes; -n lists times and flushes")
 COMMAND(snapshot,  "snapshot", "",                      0, 0, "compact the journal of each node, and wait until its snapshot is on the disk")
 COMMAND(warm,      "warm",   "resume [HOST:PORT]",      1, 2, "resume fetching misses from one or all servers of --warm-from")
 

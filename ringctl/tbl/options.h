@@ -64,6 +64,8 @@ LONG_OPTION(STRICT, "strict", NULL, "import export",
     "import, export: exit with status 1 if a skipped key or an eviction has lost data")
 LONG_OPTION(SKIPPED, "skipped", "FILE", "restore import export",
     "write the name of every skipped key to FILE, as JSON Lines")
+LONG_OPTION(UNTIL, "until", "TIME", "restore verify",
+    "the state at '2026-03-01 14:05:09' (local), '10m ago' or latest, or before flush[:N]")
 LONG_OPTION(FOLLOW, "follow", NULL, "import",
     "import: attach to Redis as a replica and apply its writes; Ctrl-C catches up and stops")
 LONG_OPTION(FLUSH, "flush", NULL, "import",

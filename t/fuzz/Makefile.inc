@@ -60,6 +60,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_stream \
 	t/fuzz/fuzz_topology \
 	t/fuzz/fuzz_unzstd \
+	t/fuzz/fuzz_until \
 	t/fuzz/fuzz_usage \
 	t/fuzz/fuzz_users \
 	t/fuzz/fuzz_vote \
@@ -121,7 +122,7 @@ t_fuzz_fuzz_import_json_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_import_memcached_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_import_rdb_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_import_url_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
-t_fuzz_fuzz_journal_LDADD = $(FUZZ_MAIN) $(LIBS_JOURNAL)
+t_fuzz_fuzz_journal_LDADD = $(FUZZ_MAIN) cluster/agreement/libagreement.a $(LIBS_JOURNAL)
 t_fuzz_fuzz_keep_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_look_ahead_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_meta_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
@@ -137,6 +138,7 @@ t_fuzz_fuzz_sort_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_stream_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_topology_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_unzstd_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT) $(ZSTD_LIBS)
+t_fuzz_fuzz_until_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_usage_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER) $(LIBS_PROTO) $(JANSSON_LIBS) -lm
 t_fuzz_fuzz_users_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_vote_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)

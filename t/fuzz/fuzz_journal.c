@@ -1,8 +1,15 @@
 /* t/fuzz/fuzz_journal.c: any bytes as a journal, which must load, and then load the same again.
+ * Its timeline must be readable too.
  *
  * Random bytes never pass a checksum, so the input is a script. Each step is an order byte, a length
  * byte and that many bytes. The order says whether these become a segment's head, a block's head, a
  * block's records, or go into the file as they are. */
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "cluster/agreement/note.h"
+#include "server/journal/timeline/timeline.h"
 #include "t/journal/rig.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -128,6 +135,70 @@ digest(struct store *st)
 	return sum;
 }
 
+struct real_copy {
+	struct journal_disk *disk;
+	char directory[32];
+	bool removes;
+};
+
+static int
+export_segment(void *context, uint32_t number)
+{
+	const struct real_copy *e = context;
+	char path[64], bytes[4096];
+	uint64_t size;
+	int from, to;
+	ssize_t n;
+
+	(void)snprintf(path, sizeof(path), "%s/" SEGMENT_NAME, e->directory, number);
+	if (e->removes)
+		return unlink(path);
+	from = e->disk->open(e->disk, number, &size);
+	to = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	for (uint64_t at = 0; (n = e->disk->read(e->disk, from, bytes, sizeof(bytes), at)) > 0;
+	     at += (uint64_t)n)
+		ASSERT(write(to, bytes, (size_t)n) == n);
+	e->disk->close(e->disk, from);
+	return close(to);
+}
+
+static void
+decode_note(void *context, const struct timeline_note *note)
+{
+	(void)node_note_decode(context, note->bytes);
+}
+
+static bool
+ignore_progress(void *context UNUSED, uint64_t done, uint64_t total)
+{
+	ASSERT(done <= total);
+	return true;
+}
+
+/* A timeline needs real files. */
+static void
+rewind_to_first_flush(struct journal_disk *disk)
+{
+	static struct node_note note;
+	const struct timeline_observer observer = {decode_note, ignore_progress, &note};
+	struct real_copy e = {.disk = disk, .directory = "/tmp/ringcache-fuzz-XXXXXX"};
+	struct journal_salvage salvage;
+	char error[JOURNAL_ERROR_MAX];
+	struct timeline t;
+	struct slice key;
+
+	ASSERT(mkdtemp(e.directory) != NULL && disk->list(disk, export_segment, &e) == 0);
+	ASSERT(timeline_init(&t, e.directory, error));
+	e.removes = true;
+	ASSERT(disk->list(disk, export_segment, &e) == 0 && rmdir(e.directory) == 0);
+	ASSERT(timeline_scan(&t, &observer));
+	if (t.flush_count > 0 &&
+	    timeline_load(
+		&t, timeline_whole_cut(&t, t.flushes[0].cut, &key), &observer, &salvage, error))
+		store_free(&salvage.store);
+	timeline_fini(&t);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -139,6 +210,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	(void)logfile_head_decode(&head, input);
 	rig_init(&rig, 1);
 	write_log(&rig.disk.calls, input);
+	rewind_to_first_flush(&rig.disk.calls);
 	rig_start(&rig);
 	first = digest(rig.store);
 	rig_restart(&rig, RIG_STOP);

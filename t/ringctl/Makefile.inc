@@ -12,6 +12,8 @@ SCRIPT_TESTS += \
 	t/ringctl/restore_replace.py \
 	t/ringctl/verify.py \
 	t/ringctl/shutdown.py \
+	t/ringctl/until.py \
+	t/ringctl/until_history.py \
 	t/ringctl/test_backup.py \
 	t/ringctl/test_backup_directory.py \
 	t/ringctl/test_completion.py \
@@ -29,6 +31,8 @@ EXTRA_DIST += t/ringctl/backups.py t/ringctl/version-1.rcb
 
 CRITERION_UNIT += t/ringctl/test_replay_parts
 t_ringctl_test_replay_parts_LDADD = $(LIBS_AOF) $(CRITERION_LIBS)
+CRITERION_UNIT += t/ringctl/test_until_parser
+t_ringctl_test_until_parser_LDADD = $(LIBS_IMPORT) $(CRITERION_LIBS)
 CRITERION_UNIT += t/ringctl/test_rdb_file
 t_ringctl_test_rdb_file_LDADD = $(LIBS_IMPORT) $(CRITERION_LIBS)
 
