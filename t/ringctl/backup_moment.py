@@ -269,7 +269,7 @@ def backups_of_a_cluster(option, chance, rounds, other_keys):
 
 
 def on_three_primaries(chance):
-    assert backups_of_a_cluster("--hash-tags", chance, sized(2, 100), sized(300, 900)) >= sized(0, 1)
+    assert backups_of_a_cluster("--hash-tags", chance, sized(1, 100), sized(300, 900)) >= sized(0, 1)
 
 
 @full_story

@@ -15,8 +15,12 @@
 
 /* Of one piece of the report. */
 #define PIECE_STEPS 64u
-#define PIECE_WORK  (UINT64_C(256) << 10)
+#define PIECE_WORK  (UINT64_C(384) << 10)
 #define PIECE_BYTES ((size_t)64 << 10)
+
+/* On a busy worker, the bytes of a turn decide how long the backup takes. */
+#define TURN_BYTES       (2 * CONN_OUTPUT_LIMIT)
+#define LAST_PIECE_STEPS 256u
 
 #define FIX_MS 3000u /* then the client has to ask again */
 
@@ -144,18 +148,28 @@ send_records(struct conn *c, struct moment_reply *r)
 	return true;
 }
 
+/* The piece that fills the output is the last of its turn, and goes on up to TURN_BYTES. */
+static bool
+piece_is_over(const struct conn *c, unsigned steps, uint64_t work)
+{
+	if (work >= PIECE_WORK)
+		return true;
+	if (!conn_full(c))
+		return steps >= PIECE_STEPS;
+	return steps >= LAST_PIECE_STEPS || outq_bytes(&c->out) >= TURN_BYTES;
+}
+
 static enum report_result
 scan(struct conn *c, struct moment_reply *r)
 {
-	const uint64_t enough = progress_count + PIECE_WORK;
-	enum moment_step step = MOMENT_MORE;
+	const uint64_t progress = progress_count;
+	enum moment_step step;
+	unsigned steps = 0;
 
 	ASSERT(r->stage == SCANNING && r->records.len == 0);
-	for (unsigned i = 0; i < PIECE_STEPS && step == MOMENT_MORE; i++) {
-		if (progress_count >= enough || conn_full(c))
-			break;
+	do
 		step = copier_step(&r->copier, r->moment);
-	}
+	while (step == MOMENT_MORE && !piece_is_over(c, ++steps, progress_count - progress));
 	if (step == MOMENT_LOST)
 		return end_with(c, REPLY_BACKUP_LOST);
 	if (step == MOMENT_DONE) {
