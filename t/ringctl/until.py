@@ -19,7 +19,7 @@ import preload
 import release
 import restartable
 import testlib
-from forms import full_story
+from forms import full_story, sized
 from resp import Resp
 from ringctl_runner import run_ringctl
 
@@ -176,7 +176,7 @@ def retained_and_damaged(s):
     assert files == {path: path.stat().st_mtime_ns for path in s.data.rglob("*")}
     victim = s.data / "retained" / "journal-0000000002.log"
     intact = victim.read_bytes()
-    for wrong in (intact[:-100], b"", b"?" + intact[1:], intact[:5000] + b"?" + intact[5001:]):
+    for wrong in (intact[:-100], b"", b"?" + intact[1:], intact[:5000] + b"?" + intact[5001:])[sized(3, 0):]:
         victim.write_bytes(wrong)
         s.refuses(victim, "flush")
     assert {"k0", "k6"} <= set(s.keys("flush", "--force", s.data).split())
@@ -185,6 +185,7 @@ def retained_and_damaged(s):
     assert s.keys("latest") == "pad"
 
 
+@full_story
 def only_keys(s):
     s.start("--journal=keys").pipeline([("SET", "a", 1), ("FLUSHALL",)])
     s.server.stop()
