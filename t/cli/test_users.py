@@ -90,6 +90,8 @@ TEXT = {
     "READ_FROM": [("read_from any", "")],
     "WAIT": [("wait 0 1", "")],
     "BACKUP": [("backup", "dump read"), ("backup moment", "dump read"), ("backup probe", "dump read"), ("backup done", "dump read")],
+    "BACKUP_PAUSE": [("backup pause", "administer")],
+    "BACKUP_RENEW": [("backup renew", "administer")],
     "CHANGES": [("changes default", "follow")],
     "REGIONS_COPY": [("regions copy default", "administer")],
     "DEBUGCOMPRESS": [("debugcompress", "administer")],
@@ -228,6 +230,8 @@ class Commands(unittest.TestCase):
                     if symbol in ("QUIT", "SHUTDOWN", "WATCH", "CRAWLER_METADUMP", "CRAWLER_MGDUMP"):
                         continue  # what follows them is not answered, or not at once
                     self.assertNotIn(REFUSED, answer_to(client_of(need.split() or ["read"]), request))
+                    if symbol == "BACKUP_PAUSE":
+                        clients.pop(need).close()  # which ends the pause
 
     def check_binary(self, server):
         for symbol, row in BINARY.items():
