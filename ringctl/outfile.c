@@ -5,10 +5,13 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -17,6 +20,8 @@
 #define WRITEBACK_BYTES (UINT64_C(8) << 20)
 #define ENCODED_BYTES   ((size_t)128 << 10) /* in one write */
 #define ZSTD_LEVEL      1                   /* the nodes wait for the compression */
+
+#define HELD_IN_RAM_MAX (UINT64_C(64) << 20) /* on a tmpfs, whose memory a server may need */
 
 /* ---------------------------------------------------------------- the temporary file */
 
@@ -142,7 +147,8 @@ outfile_init(struct outfile *out, const struct outfile_kind *kind, const char *p
 {
 	const bool is_stdout = strcmp(path, "-") == 0 || strcmp(path, "/dev/stdout") == 0;
 
-	*out = (struct outfile){.kind = kind, .name = is_stdout ? "standard output" : path};
+	*out = (struct outfile){
+	    .kind = kind, .name = is_stdout ? "standard output" : path, .held.fd = -1};
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)signal(SIGXFSZ, SIG_IGN);
 	occupy_stderr();
@@ -186,10 +192,62 @@ start_writeback(struct outfile *out)
 	out->flushed = out->size;
 }
 
+void
+outfile_hold(struct outfile *out, int fd)
+{
+	struct statfs disk;
+
+	ASSERT(out->path == NULL && out->size == 0 && out->held.fd < 0);
+	out->held.fd = fd;
+	out->held.room = out->held.sent = 0;
+	if (fstatfs(fd, &disk) != 0)
+		return;
+	out->held.room = disk.f_bavail * (uint64_t)disk.f_frsize / 2;
+	if (disk.f_type == TMPFS_MAGIC)
+		out->held.room = MIN(out->held.room, HELD_IN_RAM_MAX);
+}
+
+static void
+end_hold(struct outfile *out)
+{
+	(void)close(out->held.fd);
+	out->held.fd = -1;
+}
+
+size_t
+outfile_release(struct outfile *out)
+{
+	static char bytes[ENCODED_BYTES];
+	const size_t len = MIN(sizeof(bytes), out->size - out->held.sent);
+
+	if (out->held.fd < 0)
+		return 0;
+	errno = EIO;
+	if (pread(out->held.fd, bytes, len, (off_t)out->held.sent) != (ssize_t)len)
+		fail(out, "read the temporary file for");
+	write_all(out, slice_of(bytes, len));
+	out->held.sent += len;
+	if (out->held.sent == out->size)
+		end_hold(out);
+	return len;
+}
+
+static bool
+hold_back(const struct outfile *out, struct slice bytes)
+{
+	if (out->held.fd < 0 || out->size + bytes.len > out->held.room)
+		return false;
+	return pwrite(out->held.fd, bytes.ptr, bytes.len, (off_t)out->size) == (ssize_t)bytes.len;
+}
+
 static void
 append(struct outfile *out, struct slice bytes)
 {
-	write_all(out, bytes);
+	if (!hold_back(out, bytes)) {
+		while (outfile_release(out) > 0)
+			continue;
+		write_all(out, bytes);
+	}
 	out->size += bytes.len;
 	start_writeback(out);
 }
@@ -254,7 +312,9 @@ outfile_rewrite_head(struct outfile *out, struct slice bytes)
 bool
 outfile_restart(struct outfile *out)
 {
-	if (out->size > 0) {
+	if (out->held.fd >= 0) {
+		end_hold(out);
+	} else if (out->size > 0) {
 		if (out->path == NULL)
 			return false;
 		if (ftruncate(out->fd, 0) != 0 || lseek(out->fd, 0, SEEK_SET) < 0)
@@ -269,7 +329,7 @@ outfile_restart(struct outfile *out)
 const char *
 outfile_close(struct outfile *out)
 {
-	ASSERT(out->fd >= 0);
+	ASSERT(out->fd >= 0 && out->held.fd < 0);
 	if (out->encoder != NULL) {
 		append_compressed(out, SLICE_LITERAL(""), ZSTD_e_end);
 		(void)ZSTD_freeCCtx(out->encoder);

@@ -33,6 +33,12 @@ struct outfile {
 	uint64_t position;      /* bytes that the caller has written */
 	uint64_t size, flushed; /* bytes after compression, and those on their way to the disk */
 	ZSTD_CCtx *encoder;     /* NULL without compression */
+
+	struct {               /* see outfile_hold */
+		int fd;        /* -1 = nothing is held back */
+		uint64_t room; /* bytes */
+		uint64_t sent; /* of SIZE */
+	} held;
 };
 
 /* Opens PATH. For "-" it takes over standard output, and what the program prints afterwards goes to
@@ -47,6 +53,13 @@ void outfile_write(struct outfile *out, struct slice bytes);
 
 /* Overwrites the first bytes of the file, which must have a PATH and no compression. */
 void outfile_rewrite_head(struct outfile *out, struct slice bytes);
+
+/* Holds the output for a pipe back in the empty file FD, which it takes over, so that it can restart.
+ * If FD runs out of room, all goes to the pipe after all. Call it before the first write. */
+void outfile_hold(struct outfile *out, int fd);
+
+/* Sends the next piece of what is held back, and returns its size. Repeat until that is 0. */
+size_t outfile_release(struct outfile *out);
 
 /* Discards all that was written. Returns false if it has already gone to a pipe or a device. */
 bool outfile_restart(struct outfile *out);

@@ -9,22 +9,35 @@
 #include "ringctl/backup/walk.h"
 #include "ringctl/progress.h"
 #include "ringctl/session.h"
+#include "ringctl/upstream/spool.h"
 
 struct backup {
 	struct fleet fleet;
 	struct destination destination;
 	struct output out;
+	struct walk_moments moments;
 	struct output_batch batches[WALK_LANES];
 	bool has_functions; /* they take one record, which only one lane gets */
 	uint64_t libraries;
 	uint64_t paused_ms;
 };
 
+/* Whether the loss of a primary would make the walk start again. */
+static bool
+may_restart(const struct backup *b)
+{
+	return b->fleet.topology != NULL && b->moments.fixed > 0 &&
+	    b->moments.fixed == b->moments.primaries;
+}
+
 static void
 begin(void *backup, uint64_t estimate)
 {
 	struct backup *b = backup;
+	int fd;
 
+	if (b->out.file.path == NULL && may_restart(b) && (fd = spool_open_file()) >= 0)
+		outfile_hold(&b->out.file, fd);
 	output_begin(&b->out, estimate);
 	progress_expect(PROGRESS_ITEMS, estimate);
 }
@@ -63,7 +76,31 @@ restart(void *backup)
 	b->libraries = 0;
 	progress_end();
 	progress_begin("backup");
-	return output_restart(&b->out);
+	if (output_restart(&b->out))
+		return true;
+	progress_note(
+	    "a backup to a pipe can start again only if it fits into %s; set TMPDIR to a directory on a disk with room for twice its size",
+	    spool_directory());
+	return false;
+}
+
+/* The progress assumes items of equal size. */
+static void
+send_held_output(struct output *out)
+{
+	const double items_per_byte = (double)out->totals.items / (double)(out->file.size + 1);
+	uint64_t shown = 0;
+	size_t len;
+
+	progress_begin("writing the backup");
+	progress_expect(PROGRESS_BYTES, out->file.size);
+	while ((len = outfile_release(&out->file)) > 0) {
+		const uint64_t items = (uint64_t)(items_per_byte * (double)out->file.held.sent);
+
+		progress_add(items - shown, len);
+		shown = items;
+	}
+	progress_end();
 }
 
 static enum backup_kind
@@ -78,8 +115,7 @@ kind_of(struct walk_moments moments)
 static unsigned
 copy_cluster(struct backup *b)
 {
-	struct walk_moments moments = {0};
-	struct walk walk = {.moments = &moments,
+	struct walk walk = {.moments = &b->moments,
 	    .restart = restart,
 	    .begin = begin,
 	    .uses_high_databases = &b->out.allows_high_databases,
@@ -96,7 +132,7 @@ copy_cluster(struct backup *b)
 		return walk_consistently(&b->fleet, &walk, b->out.file.path, &b->paused_ms);
 	}
 	interruptions = walk_cluster(&b->fleet, &walk);
-	b->out.kind = kind_of(moments);
+	b->out.kind = kind_of(b->moments);
 	return interruptions;
 }
 
@@ -127,6 +163,8 @@ run_backup(const struct options *o, const struct arguments *a, enum status *stat
 	interruptions = copy_cluster(b);
 	output_finish(&b->out);
 	progress_end();
+	if (b->out.file.held.fd >= 0)
+		send_held_output(&b->out);
 	result = json_pack("{s:o, s:I, s:I, s:I, s:I, s:I, s:i}", "file",
 	    json_of(slice_of_string(b->destination.path)), "created", (json_int_t)b->out.created,
 	    "items", (json_int_t)b->out.totals.items, "keys",

@@ -58,6 +58,8 @@ begin(void *consistent, uint64_t estimate)
 	struct consistent *c = consistent;
 
 	ASSERT(c->staging == NULL);
+	if (c->pause == NULL && c->consumer->moments != NULL)
+		*c->consumer->moments = c->moments;
 	if (c->pause != NULL) {
 		c->staging = staging_new(c->consumer, c->beside);
 		show_progress("reading while writes wait");
