@@ -174,6 +174,16 @@ parts_take_object(struct parts *p, uint64_t tree, unsigned type, struct buffer *
 }
 
 void
+parts_take_string(struct parts *p, uint64_t tree, struct buffer *to)
+{
+	struct parted_tree **t = place_of(p, tree);
+
+	for (uint64_t i = 1; i < (*t)->count; i++)
+		take(p, &(*t)->parts[i], to);
+	forget(p, t);
+}
+
+void
 parts_fini(struct parts *p)
 {
 	for (uint64_t tree = 0; p->incomplete > 0; tree++)

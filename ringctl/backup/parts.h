@@ -1,4 +1,4 @@
-/* ringctl/backup/parts.h: joins the large structures that a node sends in parts.
+/* ringctl/backup/parts.h: joins the large structures and strings that a node sends in parts.
  *
  * Parts come in any order, and those of many structures are mixed. So all but a few MiB wait in a file
  * in $TMPDIR, or in memory if that cannot be written. One thread uses them. Zeroed, there are none.
@@ -31,6 +31,9 @@ enum parts_result parts_add(struct parts *p, struct part_place place, struct sli
  * object of TYPE that the others make, and forgets TREE; it is false if they are malformed. */
 void parts_take_first(struct parts *p, uint64_t tree, struct buffer *to);
 bool parts_take_object(struct parts *p, uint64_t tree, unsigned type, struct buffer *to);
+
+/* Replaces the second call if the parts are those of a string. */
+void parts_take_string(struct parts *p, uint64_t tree, struct buffer *to);
 
 void parts_fini(struct parts *p);
 

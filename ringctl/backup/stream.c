@@ -218,7 +218,9 @@ join_parts(struct pieces *p, uint64_t tree, struct logfile_record *item)
 		return false;
 	key_at = p->joined.len - rest.len;
 	p->joined.len -= 2;
-	if (!parts_take_object(&p->parts, tree, item->type, &p->joined))
+	if (item->type == LOGFILE_STRING)
+		parts_take_string(&p->parts, tree, &p->joined);
+	else if (!parts_take_object(&p->parts, tree, item->type, &p->joined))
 		return false;
 	item->key.ptr = p->joined.data + key_at;
 	item->value = buffer_bytes(&p->joined);

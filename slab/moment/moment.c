@@ -58,7 +58,7 @@ copy_item(struct store_moment *m, uint32_t ref, bool is_scanned)
 	struct item *it = item_at(m->store, ref);
 	const struct store_key key = item_key(m->store, it);
 	struct store_view view;
-	const struct moment_item item = {.key = &key, .view = &view, .is_scanned = is_scanned};
+	struct moment_item item = {.key = &key, .view = &view, .is_scanned = is_scanned};
 	bool is_copied = true;
 
 	if (deaths_include(&m->deaths, m->store, it))
@@ -66,6 +66,8 @@ copy_item(struct store_moment *m, uint32_t ref, bool is_scanned)
 	item_view(m->store, ref, &view);
 	if (!m->ops->wants(m->context, &key, &view))
 		return;
+	if (!is_scanned && view.type == STORE_STRING && view.size > MOMENT_STRING_BYTES)
+		item.tree = add_relaxed(&m->last_tree, 1) + 1;
 	if (!is_scanned && item_is_compressed(it))
 		is_copied = copy_compressed(m, item);
 	else if (view.type == STORE_STRING)

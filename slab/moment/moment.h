@@ -13,6 +13,9 @@
 /* A tree with more memory is *large*, and is not copied in one piece. */
 #define MOMENT_TREE_BYTES ((uint64_t)256 << 10)
 
+/* A longer string is *large*, and gets a number if a writer copies it. */
+#define MOMENT_STRING_BYTES ((uint32_t)1 << 20)
+
 struct store_moment;
 
 /* Valid during one call. Key, type, expiry, flags and marks are those of the moment. */
@@ -20,7 +23,7 @@ struct moment_item {
 	const struct store_key *key;
 	const struct store_view *view;
 	struct structure *structure; /* open for reading; NULL for a string */
-	uint32_t tree;               /* the number of a large tree, from 1; otherwise 0 */
+	uint32_t tree;               /* the number of a large tree or string, from 1; otherwise 0 */
 	bool is_scanned;             /* the call comes from store_moment_step */
 };
 

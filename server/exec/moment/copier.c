@@ -1,10 +1,15 @@
 /* server/exec/moment/copier.c: see copier.h. */
 #include "server/exec/moment/copier.h"
 
+#include <sys/param.h>
+
 #include "server/exec/impl.h"
 
 #define TREE_EFFORT 30000u /* of one LEAD */
 #define SHORT_VALUE 1024u  /* its record is made on the stack */
+
+#define STRING_PART_BYTES (UINT32_C(64) << 10)
+#define LENGTH_DIGITS     12 /* in a PART line */
 
 #define RECORD_MAX(value_len) (BACKUP_LINE_MAX + STORE_KEY_MAX + (value_len) + 2)
 
@@ -74,6 +79,118 @@ append_tail(struct buffer *to, const struct moment_item *item)
 		store_view_read(item->structure->store, item->view, 0, p, len);
 }
 
+/* ---------------------------------------------------------------- parts */
+
+static void
+vouch_for_workers(void *copier)
+{
+	const struct server *server = ((const struct copier *)copier)->server;
+
+	for (uint32_t i = 0; i < server->worker_count; i++)
+		server->cluster_hooks->vouch(server->workers[i]);
+}
+
+/* A background thread copies a huge key that has expired or was flushed. Workers that wait for its
+ * stripe meanwhile are not hung. A worker reports its own progress: see server/core/busy.h. */
+static void
+share_progress(struct copier *c, bool begins)
+{
+	if (c->ops != NULL && worker_running == NULL)
+		progress_listen(begins ? vouch_for_workers : NULL, c);
+}
+
+/* One entry can be huge, so the line has room for a length that is filled in later. */
+struct part_record {
+	struct buffer bytes;
+	size_t line_len;
+};
+
+static struct part_record
+begin_part(const struct moment_item *item, uint32_t index, uint32_t count)
+{
+	struct part_record r = {0};
+
+	buffer_printf(
+	    &r.bytes, "PART %u %u %u %0*d\r\n", item->tree, index, count, LENGTH_DIGITS, 0);
+	r.line_len = r.bytes.len;
+	return r;
+}
+
+/* Frees R. */
+static bool
+spill_part(const struct copier *c, struct part_record *r)
+{
+	char digits[NUMBER_U64_MAX_LEN];
+	const size_t n = (size_t)(number_format_u64(digits, r->bytes.len - r->line_len) - digits);
+
+	ASSERT(n <= LENGTH_DIGITS);
+	buffer_append(&r->bytes, SLICE_LITERAL("\r\n"));
+	if (!r->bytes.failed)
+		memcpy(r->bytes.data + r->line_len - 2 - n, digits, n);
+	return spill_move(c->spill, &r->bytes);
+}
+
+/* The reply has one more part than the store, in front: the item without its entries. */
+static bool
+spill_first_part(const struct copier *c, const struct moment_item *item, uint32_t count)
+{
+	struct part_record r = begin_part(item, 0, count);
+	struct buffer tail = {0};
+	struct item_record record;
+
+	append_tail(&tail, item);
+	record = record_with(item, &tail);
+	append_record(&r.bytes, c, &record);
+	r.bytes.failed |= tail.failed;
+	buffer_fini(&tail);
+	return spill_part(c, &r);
+}
+
+static bool
+copy_part(void *copier, const struct moment_item *item, struct moment_part part)
+{
+	struct part_record r;
+
+	if (part.index == 0 && !spill_first_part(copier, item, part.count + 1))
+		return false;
+	share_progress(copier, true);
+	r = begin_part(item, part.index + 1, part.count + 1);
+	for (uint32_t i = 0; i < part.entries; i++)
+		(void)structure_export(item->structure, part.rank + i, 1, &r.bytes);
+	share_progress(copier, false);
+	return spill_part(copier, &r);
+}
+
+/* In parts, the string can go to the disk while it is copied. */
+static bool
+spill_large_string(
+    struct copier *c, const struct moment_item *item, const struct item_record *whole)
+{
+	const uint32_t count = 2 + (whole->size - 1) / STRING_PART_BYTES;
+	struct part_record r = begin_part(item, 0, count);
+	struct item_record head = *whole;
+	bool is_copied;
+
+	head.value.len = 0;
+	append_record(&r.bytes, c, &head);
+	is_copied = spill_part(c, &r);
+	share_progress(c, true);
+	for (uint32_t i = 1; i < count && is_copied; i++) {
+		const uint32_t offset = (i - 1) * STRING_PART_BYTES;
+		const uint32_t len = MIN(whole->size - offset, STRING_PART_BYTES);
+		char *p;
+
+		r = begin_part(item, i, count);
+		if ((p = buffer_extend(&r.bytes, len + 2)) != NULL) {
+			item_record_read(whole, offset, p, len);
+			r.bytes.len -= 2; /* for the line end */
+		}
+		is_copied = spill_part(c, &r);
+	}
+	share_progress(c, false);
+	return is_copied;
+}
+
 /* ---------------------------------------------------------------- whole items */
 
 static bool
@@ -115,51 +232,12 @@ copy(void *copier, const struct moment_item *item)
 	if (item->structure != NULL)
 		return copy_structure(c, item);
 	record = item_record_of(c->server->store, item->key, item->view);
+	if (item->tree != 0)
+		return spill_large_string(c, item, &record);
 	return deliver(c, &record, item->is_scanned);
 }
 
 /* ---------------------------------------------------------------- large trees */
-
-/* Frees BYTES. */
-static bool
-spill_part(
-    const struct copier *c, uint32_t tree, uint32_t index, uint32_t count, struct buffer *bytes)
-{
-	struct buffer record = {.failed = bytes->failed};
-
-	buffer_printf(&record, "PART %u %u %u %zu\r\n", tree, index, count, bytes->len);
-	buffer_append(&record, buffer_bytes(bytes));
-	buffer_append(&record, SLICE_LITERAL("\r\n"));
-	buffer_fini(bytes);
-	return spill_move(c->spill, &record);
-}
-
-/* The reply has one more part than the store, in front: the item without its entries. */
-static bool
-spill_first_part(const struct copier *c, const struct moment_item *item, uint32_t count)
-{
-	struct buffer tail = {0}, bytes = {0};
-	struct item_record record;
-
-	append_tail(&tail, item);
-	record = record_with(item, &tail);
-	append_record(&bytes, c, &record);
-	bytes.failed |= tail.failed;
-	buffer_fini(&tail);
-	return spill_part(c, item->tree, 0, count, &bytes);
-}
-
-static bool
-copy_part(void *copier, const struct moment_item *item, struct moment_part part)
-{
-	struct buffer entries = {0};
-
-	if (part.index == 0 && !spill_first_part(copier, item, part.count + 1))
-		return false;
-	for (uint32_t i = 0; i < part.entries; i++)
-		(void)structure_export(item->structure, part.rank + i, 1, &entries);
-	return spill_part(copier, item->tree, part.index + 1, part.count + 1, &entries);
-}
 
 static void
 void_leads(struct copier *c)

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 #include <sys/statvfs.h>
+#include <time.h>
 
 #include "base/lock.h"
 #include "server/journal/bell.h"
@@ -21,6 +22,10 @@
 #define FRESH_BYTES  ((size_t)4 << 20) /* more go to the file */
 #define LOADED_BYTES ((size_t)2 << 20) /* are read ahead */
 #define CHECK_US     100000u           /* between two looks at the free space */
+
+/* Above half of the memory, a writer rests so long for each byte, and at most for REST_BYTES. */
+#define REST_NS    8u
+#define REST_BYTES ((size_t)1 << 20)
 
 /* The journal keeps a tenth of the disk, up to this size. */
 #define DISK_RESERVE_MAX (UINT64_C(2) << 30)
@@ -287,12 +292,22 @@ append(struct spill *s, struct slice record)
 	return fits;
 }
 
+/* A flush or a huge key is copied faster than any disk writes. The rest does not depend on the disk,
+ * which may hang. */
+static void
+let_disk_catch_up(size_t added)
+{
+	const size_t bytes = MIN(MAX(added, BLOCK_BYTES), REST_BYTES);
+
+	(void)nanosleep(&(struct timespec){.tv_nsec = (long)(bytes * REST_NS)}, NULL);
+}
+
 /* Frees RECORDS in any case. */
 static bool
 add_block(struct spill *s, struct buffer *records)
 {
 	const size_t len = records->len;
-	bool is_added;
+	bool is_added, is_ahead;
 
 	lock_take(&s->lock);
 	s->unread += len;
@@ -302,8 +317,11 @@ add_block(struct spill *s, struct buffer *records)
 	s->has_failed = !is_added;
 	if (!is_added || s->fresh.bytes > FRESH_BYTES)
 		bell_ring(&s->bell);
+	is_ahead = is_added && s->fresh.bytes > s->memory_max / 2;
 	lock_release(&s->lock);
 	buffer_fini(records);
+	if (is_ahead)
+		let_disk_catch_up(len);
 	return is_added;
 }
 

@@ -1,8 +1,8 @@
 /* server/exec/moment/spill.h: the items that writers have copied for a backup, until its client reads.
  *
  * They are *records* of bytes, in no order. A few MiB stay in memory, and a thread moves the rest to a
- * file without a name. No caller waits for the disk. If neither has room, the spill *fails*, and
- * frees both.
+ * file without a name. A caller that outruns the disk is slowed down, but never waits for it. If
+ * neither has room, the spill *fails*, and frees both.
  */
 #ifndef SERVER_EXEC_MOMENT_SPILL_H
 #define SERVER_EXEC_MOMENT_SPILL_H
