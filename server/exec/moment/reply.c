@@ -12,6 +12,7 @@
 #include "server/core/report.h"
 #include "server/exec/impl.h"
 #include "server/exec/moment/copier.h"
+#include "slab/quota.h"
 
 /* Of one piece of the report. */
 #define PIECE_STEPS 64u
@@ -251,6 +252,17 @@ reply_free(struct conn_report *report)
 	free(r);
 }
 
+static bool
+has_unjournaled_pool(const struct store *st)
+{
+	const struct quota_rules *rules = quota_rules(st);
+
+	for (unsigned i = 0; rules != NULL && i < QUOTA_SLOTS; i++)
+		if (rules->pools[i] != NULL && rules->pools[i]->journal == QUOTA_OFF)
+			return true;
+	return false;
+}
+
 /* False if memory is out. */
 static bool
 equip(struct moment_reply *r)
@@ -264,7 +276,8 @@ equip(struct moment_reply *r)
 		if ((c->share = c->ops->take(w, &r->digest, &r->node_id)) == NULL)
 			return false;
 	}
-	c->spill = spill_new(w->server->settings->data_dir, spill_max);
+	c->spill =
+	    spill_new(w->server->settings->data_dir, spill_max, has_unjournaled_pool(w->store));
 	r->moment = store_moment_new(w->store, &copier_ops, c);
 	return c->spill != NULL && r->moment != NULL;
 }

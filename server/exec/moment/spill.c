@@ -1,6 +1,6 @@
 /* server/exec/moment/spill.c: see spill.h.
  *
- * Records are collected in blocks. The file is a stack of blocks, each followed by its length, so it
+ * Records are collected in blocks. The file is a stack of blocks, each followed by a trailer, so it
  * shrinks as the client reads. The thread frees the spill, because a worker cannot wait for a thread
  * that may hang in the disk.
  */
@@ -8,10 +8,12 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <openssl/evp.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
+#include <sys/random.h>
 #include <sys/statvfs.h>
 #include <time.h>
 
@@ -35,6 +37,11 @@ struct block {
 	struct buffer records;
 };
 
+struct trailer {
+	size_t len;
+	uint64_t nonce;
+};
+
 struct blocks {
 	struct block *top;
 	size_t bytes;
@@ -47,12 +54,17 @@ struct spill {
 	size_t largest GUARDED_BY(lock);
 	bool has_failed GUARDED_BY(lock), is_over GUARDED_BY(lock);
 
+	/* NULL = none. The owner frees it, because OpenSSL may shut down before the thread ends. */
+	EVP_CIPHER_CTX *cipher GUARDED_BY(lock);
+
 	struct bell bell;
+	bool encrypts;
 	size_t memory_max;
 
 	/* The thread's. */
 	int fd; /* -1 = none */
 	off_t file_size;
+	uint64_t last_nonce;
 	char directory[PATH_MAX];
 };
 
@@ -147,18 +159,43 @@ read_last(struct spill *s, char *bytes, size_t len)
 	return true;
 }
 
+/* Encrypts or decrypts RECORDS, which is the same in counter mode. */
+static bool
+apply_cipher(struct spill *s, struct buffer *records, uint64_t nonce)
+{
+	const uint64_t iv[2] = {nonce, 0};
+	bool is_good = true;
+
+	for (size_t at = 0; s->encrypts && is_good && at < records->len; at += BLOCK_BYTES) {
+		unsigned char *bytes = (unsigned char *)records->data + at;
+		int len = (int)MIN(records->len - at, BLOCK_BYTES);
+
+		lock_take(&s->lock);
+		is_good = s->cipher != NULL;
+		if (is_good && at == 0)
+			is_good = EVP_EncryptInit_ex(
+				      s->cipher, NULL, NULL, NULL, (const unsigned char *)iv) == 1;
+		is_good = is_good && EVP_EncryptUpdate(s->cipher, bytes, &len, bytes, len) == 1;
+		lock_release(&s->lock);
+	}
+	return is_good;
+}
+
 static bool
 write_block(struct spill *s)
 {
+	struct trailer trailer = {.nonce = ++s->last_nonce};
 	struct buffer records = {0};
 	bool is_written = true;
 
 	lock_take(&s->lock);
 	(void)pop(&s->fresh, &records);
 	lock_release(&s->lock);
+	trailer.len = records.len;
 	if (records.len > 0)
-		is_written = write_last(s, records.data, records.len) &&
-		    write_last(s, (const char *)&records.len, sizeof(records.len));
+		is_written = apply_cipher(s, &records, trailer.nonce) &&
+		    write_last(s, records.data, records.len) &&
+		    write_last(s, (const char *)&trailer, sizeof(trailer));
 	buffer_fini(&records);
 	return is_written;
 }
@@ -167,11 +204,14 @@ static bool
 read_block(struct spill *s)
 {
 	struct buffer records = {0};
-	size_t len = 0;
-	bool is_read = read_last(s, (char *)&len, sizeof(len)) && len <= (size_t)s->file_size &&
-	    buffer_extend(&records, len) != NULL && read_last(s, records.data, len) &&
-	    ftruncate(s->fd, s->file_size) == 0;
+	struct trailer trailer = {0};
+	bool is_read;
 
+	if (!read_last(s, (char *)&trailer, sizeof(trailer)) || trailer.len > (size_t)s->file_size)
+		return false;
+	is_read = buffer_extend(&records, trailer.len) != NULL &&
+	    read_last(s, records.data, records.len) && ftruncate(s->fd, s->file_size) == 0 &&
+	    apply_cipher(s, &records, trailer.nonce);
 	lock_take(&s->lock);
 	is_read = is_read && push(&s->loaded, &records);
 	lock_release(&s->lock);
@@ -239,8 +279,22 @@ spill_main(void *spill)
 
 /* ---------------------------------------------------------------- the interface */
 
+/* Its key is random, and stays in memory. NULL on failure. */
+static EVP_CIPHER_CTX *
+cipher_new(void)
+{
+	EVP_CIPHER_CTX *cipher = EVP_CIPHER_CTX_new();
+	unsigned char key[32];
+
+	if (cipher != NULL && getrandom(key, sizeof(key), 0) == (ssize_t)sizeof(key) &&
+	    EVP_EncryptInit_ex(cipher, EVP_aes_256_ctr(), NULL, key, NULL) == 1)
+		return cipher;
+	EVP_CIPHER_CTX_free(cipher);
+	return NULL;
+}
+
 struct spill *
-spill_new(const char *directory, size_t memory_max)
+spill_new(const char *directory, size_t memory_max, bool encrypts) NO_LOCK_ANALYSIS
 {
 	struct spill *s = calloc(1, sizeof(*s));
 	pthread_t thread;
@@ -251,7 +305,10 @@ spill_new(const char *directory, size_t memory_max)
 	s->memory_max = memory_max;
 	s->fd = -1;
 	(void)snprintf(s->directory, sizeof(s->directory), "%s", directory);
-	if (pthread_create(&thread, NULL, spill_main, s) != 0) {
+	s->encrypts = encrypts;
+	s->cipher = encrypts ? cipher_new() : NULL;
+	if ((encrypts && s->cipher == NULL) || pthread_create(&thread, NULL, spill_main, s) != 0) {
+		EVP_CIPHER_CTX_free(s->cipher);
 		free(s);
 		return NULL;
 	}
@@ -268,6 +325,8 @@ spill_free(struct spill **spill)
 		return;
 	lock_take(&s->lock);
 	s->is_over = true;
+	EVP_CIPHER_CTX_free(s->cipher);
+	s->cipher = NULL;
 	bell_ring(&s->bell);
 	lock_release(&s->lock);
 	*spill = NULL;

@@ -12,8 +12,9 @@
 struct spill;
 
 /* While the disk is slow or full, the records may take MEMORY_MAX bytes, besides the largest. NULL if
- * memory is out. spill_free takes NULL too; no other call may be running. */
-struct spill *spill_new(const char *directory, size_t memory_max);
+ * memory is out. spill_free takes NULL too; no other call may be running. With ENCRYPTS, the file
+ * is unreadable without the memory of this process. */
+struct spill *spill_new(const char *directory, size_t memory_max, bool encrypts);
 void spill_free(struct spill **spill);
 
 /* Add a record; the second also frees it. False if S has failed. Any thread, with a stripe locked. */
