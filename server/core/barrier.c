@@ -40,6 +40,16 @@ wake_all(const struct server *server)
 		worker_wake(server->workers[i]);
 }
 
+uint32_t
+barrier_half_done(const struct server *server)
+{
+	uint32_t sum = 0;
+
+	for (uint32_t i = 0; i < server->worker_count; i++)
+		sum += load_relaxed(&server->workers[i]->barrier.half_done);
+	return sum;
+}
+
 bool
 barrier_try(struct worker *w)
 {
@@ -48,9 +58,8 @@ barrier_try(struct worker *w)
 	uint64_t state = load_acquire(&server->barrier.state);
 
 	ASSERT(worker_is_own(w));
-	for (uint32_t i = 0; i < server->worker_count; i++)
-		if (load_relaxed(&server->workers[i]->barrier.half_done) > 0)
-			return false;
+	if (barrier_half_done(server) > 0)
+		return false;
 	if ((state & ATTEMPT) || !exchange(server, state, state + ATTEMPT + 1))
 		return false;
 	wake_all(server);

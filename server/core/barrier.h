@@ -11,6 +11,9 @@
 
 #include "server/core/worker.h"
 
+/* Roughly how many writes are half-done. */
+uint32_t barrier_half_done(const struct server *server);
+
 /* True if all other workers wait for barrier_end. An attempt takes at most 20 ms. */
 bool barrier_try(struct worker *w);
 void barrier_end(struct worker *w);

@@ -207,6 +207,11 @@ on_granted(struct key_wait *wait)
 
 	if (awaits_next_key(r))
 		return;
+	/* It may run in slices, and would then be half-done. */
+	if (r->conn == NULL && !wait->claim.only_reads && barrier_delays(link_worker(r->link))) {
+		key_wait_delay(wait);
+		return;
+	}
 	r->is_delayed = false;
 	if (!DURABLE_OPTION(WRITES_WAIT, link_worker(r->link)->server->settings))
 		leave_line(r);

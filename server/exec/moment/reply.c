@@ -28,7 +28,12 @@
 /* Transactions are drained in periods that double, with equally long ones in between: a delayed
  * transaction may have a key that a half-done script needs. */
 #define DRAIN_MS_MIN 4u
-#define DRAIN_MS_MAX 512u
+#define DRAIN_MS_MAX 64u
+
+/* If a transaction ends so late in a drain, long ones overlap, and the drain goes on for the others.
+ * One long script alone does not prolong it, because the writers would wait for nothing. */
+#define LATE_MS      16u
+#define PROLONGED_MS 1000u
 
 /* What the spill may take if the disk does not keep up: this part of -m, or so many bytes. */
 #define SPILL_PART      8u
@@ -52,7 +57,8 @@ struct moment_reply {
 	uint64_t digest, node_id;
 
 	/* While FIXING, as worker_clock_ms. */
-	uint64_t deadline, period_ends, period;
+	uint64_t deadline, period_began, period_ends, period, tries_at;
+	uint32_t half_done; /* the fewest in this period */
 	bool drains;
 
 	struct buffer records; /* from the spill */
@@ -70,12 +76,31 @@ set_drains(struct moment_reply *r, bool drains)
 	r->drains = drains;
 }
 
+/* In a cluster, a transaction that waits for much longer than the peer timeout fails. */
+static void
+prolong_drain(struct moment_reply *r, uint64_t now)
+{
+	const struct worker *w = r->worker;
+
+	r->period_ends = now + PROLONGED_MS;
+	if (w->cluster != NULL)
+		r->period_ends =
+		    MIN(r->period_ends, r->period_began + w->server->settings->peer_timeout);
+}
+
 static void
 advance_period(struct moment_reply *r, uint64_t now)
 {
+	const uint32_t half_done = barrier_half_done(r->worker->server);
+
+	if (r->drains && half_done < r->half_done && now >= r->period_began + LATE_MS)
+		prolong_drain(r, now);
+	r->half_done = MIN(r->half_done, half_done);
 	if (now < r->period_ends)
 		return;
 	set_drains(r, !r->drains);
+	r->half_done = half_done;
+	r->period_began = now;
 	r->period_ends = now + r->period;
 	if (!r->drains)
 		r->period = MIN(2 * r->period, DRAIN_MS_MAX);
@@ -86,12 +111,20 @@ try_to_fix(struct moment_reply *r)
 {
 	const struct copier *c = &r->copier;
 	struct worker *w = r->worker;
+	const uint64_t began = worker_clock_ms(w);
 	enum stage stage = SCANNING;
 
+	if (began < r->tries_at)
+		return FIXING;
 	if (c->ops != NULL && (!c->ops->is_intact(w, c->share) || c->ops->has_stale(w)))
 		return MOVED;
-	if (!barrier_try(w))
-		return worker_clock_ms(w) < r->deadline ? FIXING : BUSY;
+	if (!barrier_try(w)) {
+		const uint64_t now = worker_clock_ms(w);
+
+		/* While one worker has a long turn, the others must not spend their time waiting. */
+		r->tries_at = now + 2 * (now - began);
+		return now < r->deadline ? FIXING : BUSY;
+	}
 	(void)worker_clock_ms(w);
 	if (!store_moment_fix(r->moment))
 		stage = BUSY;
