@@ -10,8 +10,9 @@
 
 #include "ringctl/backup/walk.h"
 
-/* As walk_cluster, without the MOMENTS, PREPARE, FIXED and INTERRUPTED of WALK. BESIDE is for
- * staging_new. Sets *PAUSED_MS to the time for which writes have waited.
+/* As walk_cluster, without the PREPARE, FIXED and INTERRUPTED of WALK. Its MOMENTS are set only if
+ * all primaries have fixed one. BESIDE is for staging_new.
+ * Sets *PAUSED_MS to the time for which writes have waited.
  * The progress display must be running. */
 unsigned walk_consistently(
     struct fleet *fleet, const struct walk *walk, const char *beside, uint64_t *paused_ms);

@@ -6,10 +6,12 @@ import json
 import os
 import random
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -50,9 +52,11 @@ def contents(backup):
 
 
 @contextlib.contextmanager
-def unread_backup(port):
+def unread_backup(port, is_cluster=False):
     """Yields a function that reads the backup, and returns its exit status, its bytes and its messages."""
-    with subprocess.Popen(command(port, "backup", "-"), stdout=subprocess.PIPE, stderr=subprocess.PIPE) as backup:
+    no_room = dict(os.environ, TMPDIR="/dev/null")  # else a cluster's backup would wait there
+    with subprocess.Popen(command(port, "backup", "-"), stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                          env=no_room if is_cluster else None) as backup:
         first = backup.stdout.read(100)
 
         def finish():
@@ -62,23 +66,31 @@ def unread_backup(port):
 
 
 @contextlib.contextmanager
-def unseen_by_a_backup(port):
+def unseen_by_a_backup(port, is_cluster=False):
     """The changes in this block do not reach a backup that has begun before."""
     expected = contents(ringctl(port, "backup", "-")[0])
-    with unread_backup(port) as finish:
+    with unread_backup(port, is_cluster) as finish:
         yield
         status, backup, report = finish()
     assert status == 0, report
     assert contents(backup) == expected, [item.key[:20] for _, item in set(contents(backup)) ^ set(expected)][:10]
 
 
-def spilled_bytes(server):
-    total = 0
-    for path in Path("/proc/%d/fd" % server.pid).iterdir():
+def open_files(pid):
+    """Maps the paths of a process's files to their names in /proc, and their sizes."""
+    files = {}
+    for path in Path("/proc/%d/fd" % pid).iterdir():
         with contextlib.suppress(FileNotFoundError):
-            if os.path.basename(os.readlink(path)).startswith(("#", "backup-")):
-                total += path.stat().st_size
-    return total
+            files[os.readlink(path)] = path, path.stat().st_size
+    return files
+
+
+def spills(server):
+    return [file for name, file in open_files(server.pid).items() if os.path.basename(name).startswith(("#", "backup-"))]
+
+
+def spilled_bytes(server):
+    return sum(size for _, size in spills(server))
 
 
 # ---------------------------------------------------------------- a slow reader
@@ -153,6 +165,29 @@ def a_ninth_backup_waits(_):
         assert [finish()[0] for finish in finishers] == [0] * 8
 
 
+@full_story
+def an_unjournaled_pool_is_unreadable_on_the_disk(_):
+    with standalone("--pool=secret,prefix=ballast:,journal=no") as server:
+        run(server.port, ballast(1600))
+        with unseen_by_a_backup(server.port):
+            run(server.port, [("FLUSHALL", "SYNC")])
+            testlib.wait_for(lambda: spilled_bytes(server) > 100000, "items on the disk")
+            assert not any(b"b" * 32 in path.read_bytes() for path, _ in spills(server))
+
+
+@full_story
+def large_strings_come_in_parts(chance):
+    keys = [f"{name}{n}" for name in ("short", LONG_KEY) for n in range(6)]
+    with standalone("-m", "512", "-I", "32m") as server:
+        run(server.port, [("SET", key, chance.randbytes((12 << 20) + n % 3 - 1), "PX", 9000123) for n, key in enumerate(keys)])
+        with unseen_by_a_backup(server.port), socket.create_connection(("127.0.0.1", server.port), testlib.PATIENCE) as c:
+            c.sendall(b"backup moment\r\n")
+            reply = c.makefile("rb")
+            assert reply.readline().startswith(b"OK")
+            run(server.port, [*(("SETRANGE", key, 5, "new") for key in keys[::2]), ("FLUSHALL", "SYNC")])
+            assert any(line.startswith(b"PART ") for line in iter(reply.readline, b"END\r\n"))
+
+
 # ---------------------------------------------------------------- transfers and moves
 
 
@@ -214,13 +249,37 @@ def on_one_node(chance):
             check_restored(target, ringctl(server.port, "backup", "-")[0])
 
 
-def backup_with_a_kill(port, victim, directory):
-    """Returns the backup, and how often it was interrupted. VICTIM dies once the file has its first bytes."""
+@full_story
+def overlapping_scripts_do_not_starve_it(_):
+    def transfer(n):
+        time.sleep(n * 0.3)
+        with Resp(server.port) as c:
+            while not done.is_set():
+                assert c.call("EVAL", TRANSFER, 2, f"from{n}", f"to{n}", 1, loops) > 0
+
+    done = threading.Event()
+    with standalone("-t", "1") as server, ThreadPoolExecutor(4) as pool, Resp(server.port) as own:
+        began = time.monotonic()
+        own.call("EVAL", TRANSFER, 2, "from", "to", 1, 10 ** 7)
+        loops = int(0.35 * 10 ** 7 / (time.monotonic() - began))
+        clients = [pool.submit(transfer, n) for n in range(4)]
+        try:
+            testlib.wait_for(lambda: own.call("DBSIZE") == 10, "a transfer of each client")
+            for _ in range(2):
+                assert sum(int(item.value) for _, item in contents(ringctl(server.port, "--wait=20", "backup", "-")[0])) == 0
+        finally:
+            done.set()
+        assert [client.result() for client in clients] == [None] * 4
+
+
+def backup_with_a_kill(port, victim, directory, options=None):
+    """Returns the backup, and how often it was interrupted. VICTIM dies once the file has its first bytes.
+    With OPTIONS, the backup goes to standard output."""
     path = Path(directory, "backup.rcb")
 
     def has_begun():
-        with contextlib.suppress(FileNotFoundError):
-            return any(partial.stat().st_size > 0 for partial in Path(directory).glob("*.partial-*"))
+        with contextlib.suppress(OSError):
+            return any(size > 0 for name, (_, size) in open_files(backup.pid).items() if name.startswith(os.path.realpath(directory)))
         return True
 
     def advance():
@@ -230,15 +289,17 @@ def backup_with_a_kill(port, victim, directory):
         backup.send_signal(signal.SIGSTOP)
         return backup.returncode is not None or has_begun()
 
-    with subprocess.Popen(command(port, "--json", "backup", str(path)), stdout=subprocess.PIPE) as backup:
+    words = command(port, "--json", "backup", *([str(path)] if options is None else [*options, "-"]))
+    with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=dict(os.environ, TMPDIR=directory)) as backup:
         try:
             testlib.wait_for(advance, "the first bytes of the backup")
             victim.kill()
         finally:
             backup.send_signal(signal.SIGCONT)
-        report = backup.stdout.read()
-    assert backup.returncode == 0
-    return path.read_bytes(), json.loads(report)["interruptions"]
+        output, messages = backup.communicate()
+    assert backup.returncode == 0, messages
+    data, report = (path.read_bytes(), output) if options is None else (output, messages[messages.index(b"{"):])
+    return data, json.loads(report)["interruptions"]
 
 
 @contextlib.contextmanager
@@ -278,21 +339,60 @@ def on_one_primary_of_three(chance):
 
 
 @full_story
-def a_pipe_outlasts_a_drain_but_not_a_kill(_):
+def a_pipe_without_tmpdir_outlasts_only_a_drain(_):
     with three_nodes("--hash-tags", 2400) as cluster:
         a, b, _ = cluster.nodes
-        with unseen_by_a_backup(a.port):
+        with unseen_by_a_backup(a.port, is_cluster=True):
             cluster.ringctl("failover", b.name)
             run(a.port, ballast(100, b"new"))
-        with unread_backup(b.port) as finish:
+        with unread_backup(b.port, is_cluster=True) as finish:
             a.kill()
             status, backup, report = finish()
-        assert status == 3 and "another point in time" in report, report
+        assert status == 3 and "another point in time" in report and "set TMPDIR" in report, report
         assert "truncated" in ringctl(b.port, "restore", "--dry-run", "-", input=backup, status=1)[1]
+
+
+@full_story
+def a_pipe_outlasts_a_kill(chance):
+    with three_nodes("--hash-tags", 2400) as cluster, testlib.ringcached(["-m", "128"]) as target, tempfile.TemporaryDirectory() as directory:
+        a, b, _ = cluster.nodes
+        small_files = subprocess.run(["prlimit", "--fsize=1000000", *command(a.port, "backup", "-")], capture_output=True, check=True)
+        assert contents(small_files.stdout) == contents(ringctl(a.port, "backup", "-")[0])
+        interruptions = 0
+        with workload([a.port], chance):
+            for options in [], ["--consistent", "--zstd"]:
+                backup, count = backup_with_a_kill(a.port, b, directory, options)
+                check_restored(target, backup, 2400)
+                interruptions += count
+                voting.start(b)
+                cluster.settle()
+        assert interruptions > 0
+
+
+@full_story
+def a_huge_key_expires_without_a_failover(_):
+    """The maintenance thread copies the key, while a flush waits for its stripe."""
+    with restartable.Nodes(3, ["-m", "256", "--data-dir={directory}/data", "--profile=redis"]) as cluster:
+        port = cluster.nodes[0].port
+        run(port, ballast(800))
+        for _ in range(150):
+            run(port, [("RPUSH", "huge", *[b"x"] * 20000)])
+        cluster.settle()
+        before = voting.topology(cluster.nodes[0])
+        with unread_backup(port, is_cluster=True) as finish:
+            run(port, [("PEXPIRE", "huge", 1)])
+            for _ in range(80):
+                run(port, [("SELECT", 1), ("FLUSHDB", "ASYNC")])
+                time.sleep(0.05)
+            status, backup, report = finish()
+        assert status == 0 and any(item.key == b"huge" for _, item in records_of(backup)), report
+        assert voting.topology(cluster.nodes[0]) == before
 
 
 if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__)
     testlib.run_each([writes_of_all_types, evictions_cost_no_more_disk_than_the_items, a_ninth_backup_waits, on_one_node,
-                      on_three_primaries, on_one_primary_of_three, a_pipe_outlasts_a_drain_but_not_a_kill],
+                      on_three_primaries, on_one_primary_of_three, a_pipe_without_tmpdir_outlasts_only_a_drain, a_pipe_outlasts_a_kill,
+                      an_unjournaled_pool_is_unreadable_on_the_disk, large_strings_come_in_parts, overlapping_scripts_do_not_starve_it,
+                      a_huge_key_expires_without_a_failover],
                      arguments, lambda story: story(arguments.chance))
