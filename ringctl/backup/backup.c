@@ -103,14 +103,6 @@ send_held_output(struct output *out)
 	progress_end();
 }
 
-static enum backup_kind
-kind_of(struct walk_moments moments)
-{
-	if (moments.fixed < moments.primaries)
-		return BACKUP_NO_MOMENT;
-	return moments.primaries > 1 ? BACKUP_PRIMARY_MOMENTS : BACKUP_ONE_MOMENT;
-}
-
 /* Returns the walk's interruptions. */
 static unsigned
 copy_cluster(struct backup *b)
@@ -132,7 +124,7 @@ copy_cluster(struct backup *b)
 		return walk_consistently(&b->fleet, &walk, b->out.file.path, &b->paused_ms);
 	}
 	interruptions = walk_cluster(&b->fleet, &walk);
-	b->out.kind = kind_of(b->moments);
+	b->out.kind = backup_kind_of(b->moments);
 	return interruptions;
 }
 

@@ -15,6 +15,14 @@ static const struct {
     [BACKUP_ONE_MOMENT] = {"point-in-time", "a point in time: all items are of one moment"},
 };
 
+enum backup_kind
+backup_kind_of(struct walk_moments moments)
+{
+	if (moments.fixed < moments.primaries)
+		return BACKUP_NO_MOMENT;
+	return moments.primaries > 1 ? BACKUP_PRIMARY_MOMENTS : BACKUP_ONE_MOMENT;
+}
+
 void
 backup_kind_report(json_t *result, enum backup_kind kind)
 {

@@ -3,7 +3,10 @@
 #define RINGCTL_BACKUP_KIND_H
 
 #include "cluster/backup_reader.h"
-#include "ringctl/ringctl.h"
+#include "ringctl/backup/walk.h"
+
+/* The kind of a walk that has paused no writes. */
+enum backup_kind backup_kind_of(struct walk_moments moments);
 
 /* Adds "consistency" to RESULT. */
 void backup_kind_report(json_t *result, enum backup_kind kind);

@@ -23,6 +23,12 @@ reject(const struct stream *s, struct slice line)
 	session_reject(s->fleet->o, name, s->walk->command, "the dump and read permissions", line);
 }
 
+static bool
+may_outlast_moment(const struct stream *s)
+{
+	return s->has_moment && s->walk->are_moments_optional;
+}
+
 /* Handles a LINE that ends the stream early. */
 static void
 fail(struct stream *s, struct slice line)
@@ -41,6 +47,7 @@ fail(struct stream *s, struct slice line)
 		s->why = "too many open connections";
 	else
 		reject(s, line);
+	s->is_busy |= may_outlast_moment(s);
 }
 
 /* Takes "WORD N1 N2 ...", with COUNT numbers, off the front of LINE. */
@@ -79,7 +86,17 @@ stream_probe(const struct fleet *fleet, unsigned node)
 	return has_moment;
 }
 
-/* Releases before 0.5.0 reject the word "moment". */
+/* Releases before 0.5.0 reject the word "moment". LINE is NULL without a reply. */
+static bool
+does_without_moment(const struct stream *s, const struct slice *line)
+{
+	if (line == NULL)
+		return s->walk->are_moments_optional && !session_was_refused(&s->session);
+	if (slice_has_prefix(*line, "SERVER_ERROR"))
+		return s->walk->are_moments_optional;
+	return slice_has_prefix(*line, "CLIENT_ERROR bad command line");
+}
+
 static bool
 ask(struct stream *s, struct slice *line)
 {
@@ -87,11 +104,11 @@ ask(struct stream *s, struct slice *line)
 	const struct options *o = s->fleet->o;
 
 	if (s->wants_moment) {
-		if (!session_open(
-			&s->session, o, &address, SLICE_LITERAL("backup moment\r\n"), line))
-			return false;
-		if (!slice_has_prefix(*line, "CLIENT_ERROR bad command line"))
-			return true;
+		const bool has_reply = session_open(
+		    &s->session, o, &address, SLICE_LITERAL("backup moment\r\n"), line);
+
+		if (!does_without_moment(s, has_reply ? line : NULL))
+			return has_reply;
 	}
 	return session_open(&s->session, o, &address, SLICE_LITERAL("backup\r\n"), line);
 }
@@ -336,6 +353,12 @@ is_abandoned(const struct stream *s)
 	return s->is_abandoned != NULL && __atomic_load_n(s->is_abandoned, __ATOMIC_RELAXED);
 }
 
+static bool
+may_be_continued(const struct stream *s)
+{
+	return s->fleet->topology != NULL ? s->is_abandoned == NULL : may_outlast_moment(s);
+}
+
 void
 stream_copy(struct stream *s, const struct coverage *coverage, bool *has_functions)
 {
@@ -350,7 +373,7 @@ stream_copy(struct stream *s, const struct coverage *coverage, bool *has_functio
 		}
 		if (!coverage_lacks(coverage, s->fleet, item.key))
 			continue;
-		if (s->fleet->topology != NULL && s->is_abandoned == NULL)
+		if (may_be_continued(s))
 			key_hashes_add(&s->hashes, item.key);
 		walk_visit_record(s->walk, s->node, &item);
 	}

@@ -25,8 +25,7 @@ struct stream {
 	uint64_t estimate; /* of the node's items */
 	bool uses_high_databases, has_moment;
 	bool is_busy; /* it has failed, but even a standalone server is worth another attempt */
-	struct key_hashes
-	    hashes; /* in a cluster, of the keys that were saved: see coverage_remember */
+	struct key_hashes hashes; /* of the saved keys, if another round may continue */
 };
 
 /* Sends the command, and checks that the node uses the fleet's topology. */

@@ -4,7 +4,7 @@
  * first round usually covers the whole ring. If a node fails or loses keys, further rounds follow.
  *
  * A round is *exact* if it covers the whole ring, and every node has fixed a moment. No other round
- * can continue it, so after a failure the walk starts again.
+ * can continue it, so after a failure the walk starts again. With optional moments, none is exact.
  */
 #include "ringctl/backup/walk.h"
 
@@ -94,6 +94,8 @@ round_ask(struct walker *w)
 	if (!wants_moments)
 		return true;
 	*walk->moments = count_moments(w);
+	if (walk->are_moments_optional)
+		return true;
 	if (walk->fixed != NULL && !walk->fixed(walk->context)) {
 		(void)snprintf(w->trouble, sizeof(w->trouble), "the writes have not paused");
 		is_good = false;

@@ -46,6 +46,9 @@ struct walk {
 	/* Asks for moments, unless it is NULL. Valid from FIXED on, and final after the walk. */
 	struct walk_moments *moments;
 
+	/* If a primary cannot fix its moment, or loses it, the walk goes on as one without MOMENTS. */
+	bool are_moments_optional;
+
 	/* With MOMENTS: called before the primaries are asked, and when all have answered or failed.
 	 * Later writes do not reach the items of those that have fixed a moment. If one has failed, or
 	 * FIXED returns false, both are called again. Either may be NULL. */

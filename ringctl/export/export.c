@@ -127,17 +127,26 @@ visit(void *run, unsigned lane UNUSED, const struct walk_item *item)
 	(void)pthread_mutex_unlock(&r->lock);
 }
 
-/* A dry run makes no writer wait. */
+/* A dry run makes no writer wait. A target cannot start again, so only --consistent insists on a
+ * moment. */
 static unsigned
-run_walk(struct exporter *x, struct fleet *fleet, const struct walk *walk)
+run_walk(struct exporter *x, struct fleet *fleet, struct walk walk)
 {
+	struct walk_moments moments = {0};
 	unsigned interruptions;
-	uint64_t paused_ms;
+	uint64_t paused_ms = 0;
 
-	if (option_text(x->o, OPTION_CONSISTENT) == NULL || x->o->dry_run)
-		return walk_cluster(fleet, walk);
-	interruptions = walk_consistently(fleet, walk, x->regular_path, &paused_ms);
-	backup_kind_report(x->result, BACKUP_ONE_MOMENT);
+	if (x->o->dry_run)
+		return walk_cluster(fleet, &walk);
+	if (option_text(x->o, OPTION_CONSISTENT) != NULL) {
+		interruptions = walk_consistently(fleet, &walk, x->regular_path, &paused_ms);
+		backup_kind_report(x->result, BACKUP_ONE_MOMENT);
+	} else {
+		walk.moments = &moments;
+		walk.are_moments_optional = true;
+		interruptions = walk_cluster(fleet, &walk);
+		backup_kind_report(x->result, backup_kind_of(moments));
+	}
 	put_count(x->result, "paused_ms", paused_ms);
 	return interruptions;
 }
@@ -158,7 +167,7 @@ copy_cluster(struct run *r)
 	fleet_init(&fleet, r->x.o);
 	r->target = r->type->open(&r->x);
 	progress_begin("export");
-	interruptions = run_walk(&r->x, &fleet, &walk);
+	interruptions = run_walk(&r->x, &fleet, walk);
 	r->bytes += r->step_bytes;
 	r->type->flush(r->target);
 	r->type->close(r->target);

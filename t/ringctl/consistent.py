@@ -19,6 +19,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import restartable  # noqa: E402
 import testlib  # noqa: E402
+import web  # noqa: E402
 from backups import Item, assert_same, command, fill, items_of, numbered, ringctl  # noqa: E402
 from forms import FULL, full_story, sized  # noqa: E402
 from regions import Region, World, pool  # noqa: E402
@@ -142,7 +143,78 @@ def the_file_has_its_kind(stack):
         assert json.loads(ringctl(server.port, "--json", "restore", "--dry-run", "-", input=data)[0])["consistency"] == name
 
 
+# ---------------------------------------------------------------- an export without the option
+
+def export_across(stack, port, items, event):
+    """Calls EVENT after the first byte. Returns the exported values by key, and the summary."""
+    process = stack.enter_context(subprocess.Popen(command(port, "export", "-"), stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+    stack.callback(process.kill)
+    first = process.stdout.read(1)
+    event()
+    values = sorted((line["key"].encode(), line["value"].encode()) for line in map(json.loads, (first + process.stdout.read()).splitlines()))
+    said = process.stderr.read().decode()
+    assert process.wait() == 0 and [key for key, _ in values] == [item.key for item in items], said
+    return dict(values), said
+
+
+@full_story
+def an_export_takes_a_moment_if_it_can(stack):
+    server = stack.enter_context(testlib.ringcached([*OPTIONS, f"--data-dir={directory_in(stack)}"]))
+    items = numbered(1200, 16000)
+    fill(server.connect(), items)
+    with contextlib.ExitStack() as backups:
+        for _ in range(8):
+            assert backups.enter_context(server.connect()).ask(b"backup moment\r\n").startswith(b"OK ")
+        assert "\nnot a point in time" in export_across(stack, server.port, items, lambda: None)[1]
+    wait_for(lambda: b"\na point in time" in ringctl(server.port, "export", "--format=rdb", "/dev/null")[0], "a free moment")
+    values, said = export_across(stack, server.port, items, lambda: fill(server.connect(), numbered(1200, 10)))
+    assert values == {item.key: item.value for item in items} and "\na point in time" in said
+
+
+@full_story
+def an_export_outlasts_a_primary(stack):
+    cluster = stack.enter_context(restartable.Nodes(3, [*OPTIONS, "--data-dir={directory}", "--durable", "--profile=redis"], kill_at_end=True))
+    primary, replica = cluster.by_role(b"x")[:2]
+    items = numbered(1200, 16000)
+    fill(primary.connect(), items)
+    assert "\nnot a point in time" in export_across(stack, replica.port, items, primary.kill)[1]
+
+
+def an_export_outlasts_its_moment(stack):
+    a, b = b"ITEM 1 0 0 1\r\na1\r\n", b"ITEM 1 0 0 1\r\nb2\r\n"
+    replies = {b"backup moment\r\n": b"OK 0 0 2 m\r\n" + a + b"SERVER_ERROR no room\r\n", b"backup\r\n": b"OK 0 0 2\r\n" + b + a + b"END\r\n"}
+    relay = stack.enter_context(Relay(stack.enter_context(testlib.ringcached(OPTIONS)), replies))
+    data, said = ringctl(relay.server_address[1], "export", "-")
+    assert [json.loads(line)["key"] for line in data.splitlines()] == ["a", "b"] and "\nnot a point in time" in said, said
+
+
 # ---------------------------------------------------------------- other pauses
+
+@full_story
+def http_restore_and_import_wait(stack):
+    directory = directory_in(stack)
+    cluster = stack.enter_context(restartable.Nodes(3, [*OPTIONS, "--failover=off", "--http=127.0.0.1:0"]))
+    port, http = cluster.nodes[0].port, web.http_port(cluster.nodes[0])
+    c = stack.enter_context(Resp(port))
+    for verb, name in ("backup", "a.rcb"), ("export", "b.rdb"):
+        c.pipeline([("SET", name, "x" * 500_000), *(("RPUSH", name + queue, *JOBS) for queue in QUEUES)])
+        ringctl(port, verb, directory / name)
+        c.call("FLUSHALL", "SYNC")
+    c.call("MSET", "deleted", 1, "flushed", 1)
+    threads = stack.enter_context(concurrent.futures.ThreadPoolExecutor(8))
+    owners = [pause(node) for node in cluster.nodes]
+    tools = [threads.submit(ringctl, port, verb, "--force", directory / name) for verb, name in (("restore", "a.rcb"), ("import", "b.rdb"))]
+    requests = [threads.submit(web.ask, http, *request) for request in (
+        ("/v1/cache/put", "PUT", b"v"), ("/v1/cache/large", "PUT", b"v" * 500_000), ("/v1/cache/deleted", "DELETE"), ("/v1/prefixes/flushed", "DELETE"))]
+    for _ in range(4):
+        assert not [writer.result() for writer in concurrent.futures.wait(tools + requests, 0.4).done]
+        assert [owner.ask(RENEW).split()[2] for owner in owners] == [b"0"] * 3
+    assert [item.key for item in items_of(ringctl(port, "backup", "--consistent", "-")[0])] == [b"deleted", b"flushed"]
+    for owner in owners:
+        hang_up(owner)
+    assert all(tool.result() for tool in tools) and all(request.result()[0] < 300 for request in requests)
+    assert len(c.call("KEYS", "*")) == 2 * (1 + len(QUEUES)) + 2
+
 
 def pauses_do_not_end_each_other(stack):
     server = stack.enter_context(testlib.ringcached(OPTIONS))
@@ -179,16 +251,21 @@ def only_who_may_pause_clients_can(stack):
 # ---------------------------------------------------------------- lapses
 
 class Relay(socketserver.ThreadingTCPServer):
-    """Passes connections on to SERVER. From the first items, which set READING, it withholds them until GO."""
+    """Passes connections on to SERVER. From the first items, which set READING, it withholds them until GO.
+    It answers the requests in REPLIES itself."""
 
-    def __init__(self, server):
+    def __init__(self, server, replies=()):
         super().__init__(("127.0.0.1", 0), None)
+        self.replies = replies
         self.target, self.reading, self.go = server.port, threading.Event(), threading.Event()
         threading.Thread(target=self.serve_forever, args=[0.01]).start()
 
     def finish_request(self, request, _):
         with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.target)) as server:
             while data := (source := select.select([request, server], [], [])[0][0]).recv(1 << 16):
+                if data in self.replies:
+                    request.sendall(self.replies[data])
+                    continue
                 if b"ITEM " in data:
                     self.reading.set()
                     self.go.wait()
@@ -301,5 +378,6 @@ if __name__ == "__main__":
     testlib.run_each([pauses_do_not_end_each_other, a_slow_reader_does_not_prolong_the_pause, only_who_may_pause_clients_can,
                       an_unpause_fails_the_backup, the_pause_dies_with_ringctl, a_crash_fails_the_backup, a_stopped_ringctl_loses_its_pause,
                       a_late_change_repeats_the_read, a_node_that_dies_fails_only_the_backup_under_way, a_followed_region_waits_but_is_never_flushed,
+                      an_export_takes_a_moment_if_it_can, an_export_outlasts_a_primary, an_export_outlasts_its_moment, http_restore_and_import_wait,
                       primaries_without_journals, the_file_has_its_kind, one_primary_with_a_journal_needs_no_pause, primaries_with_journals],
                      testlib.arguments_of(__doc__), run_story)
