@@ -164,10 +164,37 @@ load_past(struct journal_source *source, const struct options *o, const struct a
 	free(s);
 }
 
+static void
+waive(struct journal_states *states, const char *directory, const char *what)
+{
+	struct buffer fault = {0};
+
+	if (states->report == NULL)
+		states->report = allocated(json_object());
+	buffer_printf(&fault, "the journal in %s %s", directory, what);
+	past_waive(states->report, buffer_bytes(&fault), PAST_INEXACT);
+	buffer_fini(&fault);
+}
+
+/* --replace deletes the keys of all nodes, and one node's journal may have only some of them. */
+static void
+require_all_keys(struct journal_states *states, const struct options *o, const struct node_log *log)
+{
+	if (log->topology == NULL || topology_members(log->topology) == 1)
+		return;
+	if (!o->force)
+		die(STATUS_REFUSED,
+		    "the journal in %s is from only one node of a cluster, and --replace deletes the keys of all. "
+		    "Nothing was restored; name the directories of all nodes, or add --until latest",
+		    log->timeline.directory);
+	waive(states, log->timeline.directory, "is from only one node of a cluster");
+}
+
 /* All that one journal has, replicas too. Only a dry run may read that of a running server. */
 static void
 load_whole(struct journal_source *source, const struct options *o, const struct arguments *a)
 {
+	const bool replaces = option_text(o, OPTION_REPLACE) != NULL;
 	struct journal_salvage salvage;
 	char error[JOURNAL_ERROR_MAX];
 	struct past past = {0};
@@ -181,10 +208,12 @@ load_whole(struct journal_source *source, const struct options *o, const struct 
 	} else {
 		rest(WRITE_LOGGED_MS);
 	}
-	if (o->dry_run && past_init(&past, a, error)) {
+	if ((o->dry_run || replaces) && past_init(&past, a, error)) {
 		const struct timeline *t = &past.logs[0].timeline;
 
 		source->states->report = past_report(&past);
+		if (replaces)
+			require_all_keys(source->states, o, &past.logs[0]);
 		if (salvage.is_in_use) {
 			replay(source, 0, &past.logs[0], t->points[t->point_count - 1].end);
 			source->created = t->points[t->point_count - 1].wall;
@@ -192,6 +221,8 @@ load_whole(struct journal_source *source, const struct options *o, const struct 
 	} else if (salvage.is_in_use) {
 		die(STATUS_REFUSED, "%s", error);
 	}
+	if (salvage.damaged && o->force)
+		waive(source->states, a->words[0], "is damaged");
 	past_fini(&past);
 }
 

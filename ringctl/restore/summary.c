@@ -122,6 +122,7 @@ print_exceptions(json_t *result)
 	    {"evicted", SKIP_NONE,
 		"evicted by the target meanwhile, because it is full; raise its -m or the pool's max"},
 	};
+	json_t *forced = json_object_get(result, "forced");
 	char count[HUMAN_MAX];
 
 	for (const struct row *r = rows; r < rows + sizeof(rows) / sizeof(rows[0]); r++) {
@@ -131,6 +132,8 @@ print_exceptions(json_t *result)
 		if (r->keys != SKIP_NONE)
 			skips_print_names(result, r->keys);
 	}
+	for (size_t i = 0; i < json_array_size(forced); i++)
+		(void)printf("warning: %s\n", json_string_value(json_array_get(forced, i)));
 }
 
 static const char *
@@ -140,6 +143,10 @@ describe_target(json_t *result)
 
 	if (json_is_null(has_items))
 		return "could not be checked";
+	/* A flush would change what `--until flush` means, and its snapshot can delete the history. */
+	if (json_is_true(has_items) && text_in(result, "journal") != NULL)
+		return "has items. Go back to the saved values with --replace, or add only the "
+		       "missing keys with --force";
 	if (json_is_true(has_items))
 		return "has items. Go back to the saved values with --replace. Or empty it with "
 		       "ringctl flush-all, or add only the missing keys with --force";

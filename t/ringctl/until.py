@@ -19,6 +19,7 @@ import preload
 import release
 import restartable
 import testlib
+import voting
 from forms import full_story, sized
 from resp import Resp
 from ringctl_runner import run_ringctl
@@ -180,9 +181,31 @@ def retained_and_damaged(s):
         victim.write_bytes(wrong)
         s.refuses(victim, "flush")
     assert {"k0", "k6"} <= set(s.keys("flush", "--force", s.data).split())
+    s.refuses("keys can be missing", "flush")
+    s.refuses("does not need that part", "latest")
+    output = s.restore("latest", "--force", s.data)
+    assert "warning: %s is damaged" % victim in output and "can be missing" not in output, output
+    assert "flush-all" not in run_ringctl("restore", "--dry-run", s.data, at=s.port).output
     victim.unlink()
     s.refuses("%s is missing" % victim, "flush")
     assert s.keys("latest") == "pad"
+
+
+@full_story
+def damage_after_the_wanted_time(s):
+    s.start()
+    s.run(("SET", "early", 1))
+    second = end_second()
+    for key in "between", "spoiled", "late", "last":
+        s.run(("SET", key, 1))
+    s.server.stop()
+    victim = next(path for path in s.data.glob("journal-*.log") if b"spoiled" in path.read_bytes())
+    victim.write_bytes(victim.read_bytes().replace(b"spoiled", b"SPOILED"))
+    s.refuses("%s is damaged, but" % victim, second)
+    s.refuses("%s is damaged" % victim, "flush")
+    assert s.keys(second, "--force", s.data) == "early"
+    for words in [], ["--until=latest"]:
+        assert "so keys can be missing" in run_ringctl("restore", "--force", *words, s.data, at=s.port).stdout
 
 
 @full_story
@@ -245,6 +268,7 @@ def wrong_directories(s):
         s.refuses("older copy", until, a, b, old)
         assert len(s.keys(until, "--force", a, b).split()) == len(restartable.KEYS)
     s.refuses("the same journal", second, a, b, c, old)
+    assert "only one node" in run_ringctl("restore", "--replace", "--yes", old, at=s.port, status=1).stderr
     s.refuses("different clusters", second, a, b, foreign[2])
     s.refuses("standalone", second, a, b, c, s.data)
 
@@ -258,6 +282,41 @@ def only_the_primarys_directory(s):
     s.restore("flush", directories.pop(primary.number))
     assert s.target.call("LINDEX", "queue", 0) == b"5"
     s.refuses("missing for node " + primary.name, "flush", *directories)
+
+
+def undo_in_place(s, *options):
+    """The primary fails before the flush, and returns before the restore."""
+    cluster, directories = start_cluster(s, "--durable", "--journal-retain=1h", "-m", "64", *options)
+    keys = [b"key:%d" % n for n in range(50_000)]
+    victim = cluster.by_role(keys[0])[0]
+    others = [node for node in cluster.nodes if node is not victim]
+    restartable.write(others[0], keys, b"old")
+    victim.kill()
+    restartable.wait_failover(others, victim)
+    testlib.wait_for(lambda: set(restartable.read(others[0], keys[:100])) == {b"old"}, "the new primaries")
+    restartable.delete(others[0], keys[:100])
+    for is_down in True, False:
+        with Resp(others[0].port) as c:
+            assert c.pipeline([("FLUSHALL",), ("BGSAVE",)])[0] == "OK"
+        if is_down:
+            voting.start(victim)
+            cluster.settle()
+        cluster.ringctl("snapshot")
+        restartable.write(others[0], keys[:200], b"new")
+        run_ringctl("restore", "--until", "flush", "--replace", "--yes", *directories, at=victim.port, timeout=4 * testlib.PATIENCE)
+        with Resp(victim.port) as c:
+            values = [value for at in range(0, len(keys), 1000) for value in c.call("MGET", *keys[at:at + 1000])]
+        assert values == [None] * 100 + [b"old"] * (len(keys) - 100)
+
+
+@full_story
+def undo_with_one_primary(s):
+    undo_in_place(s, "--profile=redis")
+
+
+@full_story
+def undo_with_shards(s):
+    undo_in_place(s)
 
 
 @full_story
@@ -280,7 +339,8 @@ def main():
         with Scene(target) as scene:
             story(scene)
     stories = [each_flush_of_one_pipeline, values_that_are_logged_later, busy_queue, retained_and_damaged, only_keys, into_the_same_server,
-               a_script_that_spans_two_seconds, a_huge_string, delayed_flush_and_expiry, clock_steps,
+               a_script_that_spans_two_seconds, a_huge_string, delayed_flush_and_expiry, clock_steps, damage_after_the_wanted_time,
+               undo_with_one_primary, undo_with_shards,
                wrong_directories, only_the_primarys_directory, release_0_4]
     with testlib.ringcached(["--scripts", "-t", "1"]) as target:
         testlib.run_each(stories, testlib.arguments_of(__doc__), run_one)

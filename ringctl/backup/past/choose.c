@@ -49,14 +49,20 @@ refuse(struct choice *c, const char *remedy)
 }
 
 static void
+waive(struct choice *c, const char *consequence)
+{
+	past_waive(c->report, buffer_bytes(&c->text), consequence);
+	c->text.len = 0;
+	c->is_exact = false;
+}
+
+static void
 refuse_unless_forced(struct choice *c)
 {
 	if (!c->o->force)
 		refuse(
 		    c, "; --force restores what is there, although keys can be missing or stale");
-	buffer_printf(&c->text, "; continuing because of --force, so keys can be missing or stale");
-	note(c);
-	c->is_exact = false;
+	waive(c, PAST_INEXACT);
 }
 
 static void
@@ -92,11 +98,15 @@ find_flush(struct choice *c)
 	if (found != NULL && (number == c->until->number || c->until->number == UNTIL_LAST))
 		return found;
 	for (const struct node_log *log = c->past->logs; log < c->past->logs + c->past->log_count;
-	     log++)
-		if (log->timeline.hole.what != NULL) {
-			describe_file(c, &log->timeline, &log->timeline.hole);
+	     log++) {
+		const struct timeline *t = &log->timeline;
+		const struct timeline_fault *fault = t->damage.what != NULL ? &t->damage : &t->hole;
+
+		if (fault->what != NULL) {
+			describe_file(c, t, fault);
 			buffer_printf(&c->text, ", and ");
 		}
+	}
 	if (c->past->flush_count > 0)
 		buffer_printf(&c->text, "there is no such flush; --dry-run lists the flushes");
 	else
@@ -135,6 +145,37 @@ find_latest(struct choice *c)
 
 /* ---------------------------------------------------------------- checking it */
 
+/* Another log's notes may be all that shows a failover, so PART must be whole even if it is not needed. */
+static bool
+avoids_damage(const struct past_state *s, const struct past_part *part)
+{
+	return s->fault == PAST_EXACT && part->fault == PAST_EXACT &&
+	    (s->flush == NULL || part->flush != NULL);
+}
+
+/* Wrong bytes always need --force, but the user learns whether they cost any keys. */
+static void
+check_damage(struct choice *c, const struct past_part *part)
+{
+	const struct timeline *t = &part->log->timeline;
+	char time[PAST_TIME_MAX];
+
+	if (t->damage.what == NULL)
+		return;
+	describe_file(c, t, &t->damage);
+	if (!avoids_damage(c->state, part)) {
+		refuse_unless_forced(c);
+		return;
+	}
+	buffer_printf(&c->text, "%s, but the state %s %s does not need that part",
+	    c->state->flush != NULL ? " and may hide a flush" : "",
+	    c->state->flush != NULL ? "before the flush at" : "of",
+	    past_time(time, c->state->wall));
+	if (!c->o->force)
+		refuse(c, "; --force ignores that part");
+	waive(c, "");
+}
+
 /* A server leaves holes between retained segments, and a copy of a running one can lack its end. So a
  * hole is an error only if it may have the wanted state. */
 static void
@@ -169,6 +210,7 @@ check_state(struct choice *c)
 	bool has_any = false;
 
 	for (size_t i = 0; i < c->past->log_count; i++) {
+		check_damage(c, &s->parts[i]);
 		check_hole(c, &s->parts[i]);
 		has_any |= s->parts[i].fault != PAST_TOO_EARLY;
 	}
@@ -269,11 +311,6 @@ past_choose(const struct past *p, const struct options *o, const struct until *u
 	struct choice c = {
 	    .past = p, .o = o, .until = until, .report = report, .state = s, .is_exact = true};
 
-	for (const struct node_log *log = p->logs; log < p->logs + p->log_count; log++)
-		if (log->timeline.damage.what != NULL) {
-			describe_file(&c, &log->timeline, &log->timeline.damage);
-			refuse_unless_forced(&c);
-		}
 	if (until->kind == UNTIL_LATEST)
 		find_latest(&c);
 	else if (until->kind == UNTIL_TIME)

@@ -101,6 +101,10 @@ void past_describe_fault(const struct past *p, const struct past_state *s, struc
 json_t *past_report(const struct past *p);
 void past_print(json_t *report);
 
+/* Says that --force has overridden FAULT: on standard error, and in the list "forced" of REPORT. */
+#define PAST_INEXACT ", so keys can be missing or stale"
+void past_waive(json_t *report, struct slice fault, const char *consequence);
+
 /* Appends FLUSH, which is in a report. */
 void past_describe_flush(json_t *flush, struct buffer *to);
 

@@ -7,6 +7,7 @@
 #include "cluster/logfile.h"
 #include "ringctl/backup/past/past.h"
 #include "ringctl/key_text.h"
+#include "ringctl/progress.h"
 
 #define LINES_MAX 20u /* of each list, from its end */
 
@@ -104,6 +105,21 @@ past_describe_fault(const struct past *p, const struct past_state *s, struct buf
 		describe_beginning(s->culprit, to);
 	else
 		describe_part(s->culprit, s->fault, to);
+}
+
+void
+past_waive(json_t *report, struct slice fault, const char *consequence)
+{
+	struct buffer text = {0};
+
+	progress_note(
+	    "%.*s; continuing because of --force%s", (int)fault.len, fault.ptr, consequence);
+	buffer_printf(&text, "%.*s%s", (int)fault.len, fault.ptr, consequence);
+	if (json_object_get(report, "forced") == NULL)
+		(void)json_object_set_new(report, "forced", json_array());
+	(void)json_array_append_new(
+	    json_object_get(report, "forced"), json_of(buffer_bytes(&text)));
+	buffer_fini(&text);
 }
 
 /* ---------------------------------------------------------------- JSON */
