@@ -20,14 +20,14 @@ void
 status_add_retention(json_t *node, json_t *stats, struct slice name)
 {
 	const json_int_t wanted = read_figure(stats, name, "journal_retain_seconds");
+	const json_int_t bytes = read_figure(stats, name, "journal_retained_bytes");
 
-	if (wanted <= 0)
+	if (wanted <= 0 && bytes <= 0)
 		return;
 	(void)json_object_set_new(node, "history",
 	    json_pack("{s:I, s:I, s:I, s:I}", "retain_seconds", wanted, "covered_seconds",
-		read_figure(stats, name, "journal_retained_seconds"), "bytes",
-		read_figure(stats, name, "journal_retained_bytes"), "early_deletions",
-		read_figure(stats, name, "journal_early_deletions")));
+		read_figure(stats, name, "journal_retained_seconds"), "bytes", bytes,
+		"early_deletions", read_figure(stats, name, "journal_early_deletions")));
 }
 
 static void
@@ -38,6 +38,13 @@ print_node(const char *name, json_t *history)
 	const long long early = number_in(history, "early_deletions");
 	char covered_text[HUMAN_MAX], wanted_text[HUMAN_MAX], bytes[HUMAN_MAX];
 
+	if (wanted == 0) {
+		(void)printf(
+		    "  %s: %s of earlier history, which does not expire; set journal-retain to a "
+		    "duration to continue it, or to 0 to delete it\n",
+		    name, human_bytes(bytes, (uint64_t)number_in(history, "bytes")));
+		return;
+	}
 	(void)printf("  %s: covers %s of %s, with %s retained", name,
 	    human_duration(covered_text, covered), human_duration(wanted_text, wanted),
 	    human_bytes(bytes, (uint64_t)number_in(history, "bytes")));

@@ -4,7 +4,7 @@
 
 #include "ringctl/ringctl.h"
 
-/* Adds "history" to NODE, an entry of the result of `status`, if it has --journal-retain. STATS are
+/* Adds "history" to NODE, an entry of the result of `status`, if it keeps a history. STATS are
  * those of `stats cluster`, or with an empty NAME those of `stats journal`. */
 void status_add_retention(json_t *node, json_t *stats, struct slice name);
 

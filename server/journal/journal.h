@@ -61,6 +61,7 @@ struct journal_options {
 
 	uint64_t memory_limit;   /* of the store; a small store gets small segments */
 	uint32_t retain_seconds; /* --journal-retain */
+	bool retain_is_given;
 
 	/* A power of two; 0 selects the default. The load of a durable log must know the size with which
 	 * the log was written, so --durable always has the default. */
@@ -169,8 +170,9 @@ void journal_advance_version(struct journal *j);
 /* Starts a snapshot at full speed, after the current one if there is one. */
 void journal_snapshot(struct journal *j);
 
-/* Changes --journal-retain, after journal_load. Older history is deleted. J may be NULL. */
-void journal_retain(struct journal *j, uint32_t seconds);
+/* Changes --journal-retain, after journal_load. If the option IS_GIVEN, older history is deleted.
+ * J may be NULL. */
+void journal_retain(struct journal *j, uint32_t seconds, bool is_given);
 
 /* ---------------------------------------------------------------- state; any thread */
 

@@ -129,6 +129,16 @@ has_history(struct journal *j, const struct segment *s)
 	return s->size > 0 && s->number <= synced;
 }
 
+/* Without the option, a history still gets the segments that were written under it. They have its
+ * newest seconds. */
+static bool
+is_wanted(const struct retention *r, const struct segment *s)
+{
+	if (load_relaxed(&r->seconds) > 0)
+		return true;
+	return r->count > 0 && s->number < r->wanted_below;
+}
+
 bool
 retain_oldest(struct journal *j)
 {
@@ -139,7 +149,7 @@ retain_oldest(struct journal *j)
 
 	if (!has_history(j, s))
 		return false;
-	if (load_relaxed(&r->seconds) == 0) {
+	if (!is_wanted(r, s)) {
 		uncover(r, now);
 		return false;
 	}
@@ -162,8 +172,9 @@ oldest_has_expired(const struct journal *j)
 {
 	const uint64_t seconds = load_relaxed(&j->retention.seconds);
 
-	return seconds == 0 ||
-	    entry_at(&j->retention, 0)->left_at + seconds + 1 < j->disk->wall(j->disk);
+	if (seconds == 0)
+		return load_relaxed(&j->retention.deletes_all);
+	return entry_at(&j->retention, 0)->left_at + seconds + 1 < j->disk->wall(j->disk);
 }
 
 /* A file that cannot be deleted must not keep the others. A power loss may bring any of them back,
@@ -238,6 +249,8 @@ retain_step(struct journal *j, bool needs_space)
 {
 	struct retention *r = &j->retention;
 
+	if (load_relaxed(&r->seconds) > 0)
+		r->wanted_below = j->syncer.next_number;
 	if (load_relaxed(&r->writer_waits)) {
 		(void)retain_give_way(j);
 		store_relaxed(&r->writer_waits, false);
@@ -269,17 +282,25 @@ warn_if_off(const struct journal *j)
 {
 	const uint64_t bytes = load_relaxed(&j->retention.bytes);
 
-	if (bytes > 0 && load_relaxed(&j->retention.seconds) == 0)
-		log_warn("journal: --journal-retain is off, so the history in %s/" RETAINED_NAME
+	if (bytes == 0 || load_relaxed(&j->retention.seconds) > 0)
+		return;
+	if (load_relaxed(&j->retention.deletes_all))
+		log_warn("journal: --journal-retain is 0, so the history in %s/" RETAINED_NAME
 			 " (%.1f MB) is deleted",
+		    j->options.directory, (double)bytes / (1 << 20));
+	else
+		log_warn("journal: --journal-retain is not set, so the history in %s/" RETAINED_NAME
+			 " (%.1f MB) ends here, and stays until the disk is nearly full. "
+			 "Set a duration to continue the history, or 0 to delete it",
 		    j->options.directory, (double)bytes / (1 << 20));
 }
 
 void
-journal_retain(struct journal *j, uint32_t seconds)
+journal_retain(struct journal *j, uint32_t seconds, bool is_given)
 {
 	if (j == NULL)
 		return;
+	store_relaxed(&j->retention.deletes_all, is_given && seconds == 0);
 	store_relaxed(&j->retention.seconds, seconds);
 	warn_if_off(j);
 	bell_ring(&j->syncer_bell);
@@ -308,6 +329,17 @@ number_at(const struct journal *j, size_t i)
 	return i < r->count ? entry_at(r, i)->number : j->syncer.segments[i - r->count].number;
 }
 
+static bool
+open_at_head(struct reader *reader, uint32_t number, struct logfile_head *head)
+{
+	char bytes[LOGFILE_HEAD];
+
+	reader_open(reader, number, 0);
+	return !reader->failed &&
+	    reader->disk->read(reader->disk, reader->fd, bytes, LOGFILE_HEAD, 0) == LOGFILE_HEAD &&
+	    logfile_head_decode(head, slice_of(bytes, LOGFILE_HEAD)) == LOGFILE_OK;
+}
+
 /* Reads at most so many BLOCKS of the segment NUMBER, until one needs no segment before OLDEST.
  * Returns the last block that it has read, without a valid payload; all zeros if there is none. */
 static struct logfile_block
@@ -315,13 +347,9 @@ read_until_base(struct reader *reader, uint32_t number, uint32_t oldest, uint32_
 {
 	struct logfile_block last = {0}, block;
 	uint32_t offset = LOGFILE_HEAD;
-	char bytes[LOGFILE_HEAD];
 	struct logfile_head head;
 
-	reader_open(reader, number, 0);
-	if (reader->failed ||
-	    reader->disk->read(reader->disk, reader->fd, bytes, LOGFILE_HEAD, 0) != LOGFILE_HEAD ||
-	    logfile_head_decode(&head, slice_of(bytes, LOGFILE_HEAD)) != LOGFILE_OK)
+	if (!open_at_head(reader, number, &head))
 		return last;
 	reader->id = head.id;
 	for (; blocks > 0 && last.base < oldest && reader_next(reader, &offset, &block); blocks--)
@@ -360,6 +388,21 @@ find_since(struct journal *j)
 	reader_fini(&reader);
 }
 
+/* Whether segments were deleted between the history and the live log. */
+static bool
+has_gap(struct journal *j)
+{
+	struct logfile_head head;
+	struct reader reader;
+	bool has_head;
+
+	if (j->syncer.count == 0 || !reader_init(&reader, j->disk, j->id))
+		return false;
+	has_head = open_at_head(&reader, j->syncer.segments[0].number, &head);
+	reader_fini(&reader);
+	return has_head && place_segment(head.previous) > j->retention.highest;
+}
+
 static int
 add_file(void *context, uint32_t number)
 {
@@ -389,8 +432,11 @@ retain_init(struct journal *j)
 	/* Even a new log takes no name that the history has. */
 	j->syncer.next_number = MAX(j->syncer.next_number, r->highest + 1);
 	r->seconds = j->options.retain_seconds;
+	r->deletes_all = j->options.retain_is_given && r->seconds == 0;
+	if (r->count > 0 && !has_gap(j))
+		r->wanted_below = j->syncer.next_number;
 	r->since = j->disk->wall(j->disk);
-	if (r->seconds > 0)
+	if (r->seconds > 0 || r->wanted_below > 0)
 		find_since(j);
 	warn_if_off(j);
 }

@@ -3,7 +3,7 @@
  * A segment that leaves the live log moves to a subdirectory instead of being deleted. A load at any
  * moment needs only the segments that were live then. So every second of the last DURATION can be
  * rebuilt if each segment stays for DURATION after it has left. The file's modification time records
- * when that was.
+ * when that was. Without the option nothing expires: only an explicit 0 deletes the history.
  *
  * The history is expendable: no load uses it, it is deleted whenever the live log needs its space,
  * and none of its errors fails the journal. Only the syncer calls these, except where noted. */
@@ -22,8 +22,9 @@ struct retention {
 	/* The syncer's. COUNT entries from FIRST on are in use, in the order of LEFT_AT. */
 	struct retained_segment *list;
 	size_t first, room;
-	uint32_t highest; /* no entry has a higher number */
-	uint64_t excess;  /* bytes to delete, to restore the disk's free space */
+	uint32_t highest;      /* no entry has a higher number */
+	uint32_t wanted_below; /* later segments were created without the option */
+	uint64_t excess;       /* bytes to delete, to restore the disk's free space */
 	uint64_t check_at, warn_at;
 
 	/* Atomic. */
@@ -31,6 +32,7 @@ struct retention {
 	uint64_t bytes, early_deletions;
 	uint32_t seconds;  /* --journal-retain */
 	uint32_t since;    /* the first Unix time that the files cover */
+	bool deletes_all;  /* the option is an explicit 0 */
 	bool writer_waits; /* for space, which the history has */
 };
 

@@ -71,6 +71,7 @@ open_journal(struct process *p)
 	    .ends_durable = !s->durable && s->given[SETTING_durable],
 	    .memory_limit = s->memory_limit,
 	    .retain_seconds = s->journal_retain,
+	    .retain_is_given = s->given[SETTING_journal_retain],
 	    .buffer_size = peak_memory_journal(s),
 	};
 	char error[JOURNAL_ERROR_MAX];

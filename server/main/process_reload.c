@@ -88,7 +88,7 @@ propagate(struct process *p, const struct settings *fresh, enum setting_id id)
 		store_automove_set(p->store, fresh->slab_automove);
 		break;
 	case SETTING_journal_retain:
-		journal_retain(p->journal, fresh->journal_retain);
+		journal_retain(p->journal, fresh->journal_retain, fresh->given[id]);
 		break;
 	case SETTING_slow_threshold:
 		latency_set_limit(p->server.latency, fresh->slow_threshold);
@@ -228,6 +228,15 @@ wanted_stamp(const struct live_settings *live, enum setting_id id)
 	    : 0;
 }
 
+/* An explicit --journal-retain=0 deletes the history, and the default of 0 does not. */
+static bool
+has_changed(const struct settings *applied, const struct settings *fresh, enum setting_id id)
+{
+	if (id == SETTING_journal_retain && applied->given[id] != fresh->given[id])
+		return true;
+	return !settings_equal(applied, fresh, id);
+}
+
 /* Takes NEXT over. Returns how many settings have changed. */
 static uint32_t
 apply_all(struct process *p, struct effective *next)
@@ -246,8 +255,7 @@ apply_all(struct process *p, struct effective *next)
 		if (stamp != live->stamp[id])
 			changed += apply(
 			    p, fresh, id, stamp != 0 ? stamp : live->agreed.ballot.number + 1);
-		else if (settings_row(id)->effect == EFFECT_LIVE &&
-		    !settings_equal(applied, fresh, id))
+		else if (settings_row(id)->effect == EFFECT_LIVE && has_changed(applied, fresh, id))
 			changed += apply(p, fresh, id, 0);
 		else if (settings_row(id)->effect == EFFECT_LIVE)
 			applied->given[id] = fresh->given[id];

@@ -218,7 +218,8 @@ def journal_history(helm, chance):
     volume, always = {"enabled": True, "items": True, "size": "5Gi"}, {"durable": "always"}
     assert retained(always) == retained({}, profile="redis") == ["24h"]
     assert retained({"journalRetain": 2592000}) == ["2592000"]
-    assert retained({}) == retained({**always, "journalRetain": 0}) == []
+    assert retained({**always, "journalRetain": 0}) == ["0"]
+    assert retained({}) == retained({"journalRetain": 0}, image={"tag": "0.4.0"}) == []
     assert retained(always, image={"tag": "0.4.0"}) == retained(always, config="journal-retain 1h") == []
     helm.refuse("0.5.0 or later", persistence={**volume, "journalRetain": "7d"}, image={"tag": "0.4.0"})
     helm.refuse("requires persistence.items", persistence={"journalRetain": "7d"})

@@ -7,6 +7,7 @@
 import json
 import os
 import pathlib
+import signal
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
@@ -56,7 +57,35 @@ def the_history_outlives_a_flush_and_a_restart(data, _chance):
         notes.touch()
         run_ringctl("config", "set", "journal-retain", "0", at=server.port)
         testlib.wait_for(lambda: history(data) == [notes], "an empty history")
-        server.wait_output("--journal-retain is off")
+        server.wait_output("--journal-retain is 0")
+
+
+def a_flush_is_undone_after_a_start_without_the_option(data, _chance):
+    flush_into_history(data)
+    conf = data / "ringcached.conf"
+    conf.touch()
+    with serve(data, "--config=%s" % conf) as server:
+        server.wait_output("--journal-retain is not set")
+        snapshot(server)
+        assert "does not expire" in run_ringctl("status", "--check", at=server.port).stdout
+        run_ringctl("restore", "--until=flush", "--replace", "--yes", str(data), at=server.port)
+        assert server.connect().get(b"key") == b"precious"
+        conf.write_text("journal-retain 0\n")
+        os.kill(int(server.stats()["pid"]), signal.SIGHUP)
+        testlib.wait_for(lambda: not history(data), "an empty history")
+
+
+@full_story
+def only_an_explicit_zero_deletes_the_history(data, _chance):
+    flush_into_history(data)
+    with serve(data) as server:
+        for words, seconds in (["set", "journal-retain", "1w"], 604800), (["unset", "journal-retain"], 0):
+            run_ringctl("config", *words, at=server.port)
+            testlib.wait_for(lambda: figure(server, "retain_seconds") == seconds, "the setting")
+        snapshot(server)
+    assert has(history(data), b"precious")
+    with serve(data, "--journal-retain=0"):
+        testlib.wait_for(lambda: not history(data), "an empty history")
 
 
 def a_file_in_the_way_costs_only_history(data, _chance):
@@ -103,6 +132,7 @@ def a_node_that_rejoins_keeps_its_history(_data, _chance):
 
 
 STORIES = [the_history_outlives_a_flush_and_a_restart, a_file_in_the_way_costs_only_history, bad_options_are_refused,
+           a_flush_is_undone_after_a_start_without_the_option, only_an_explicit_zero_deletes_the_history,
            an_idle_server_deletes_expired_history, a_node_that_rejoins_keeps_its_history]
 
 if __name__ == "__main__":

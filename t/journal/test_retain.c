@@ -150,20 +150,55 @@ Test(durable, follows_the_option)
 	uint64_t covered;
 
 	write_for(2 * RETAIN);
-	journal_retain(rig.journal, 2);
+	journal_retain(rig.journal, 2, true);
 	rig_run(&rig);
 	cr_assert(check_history() == 2 && !is_covered(RETAIN));
-	journal_retain(rig.journal, rig.options.retain_seconds = 100);
+	journal_retain(rig.journal, rig.options.retain_seconds = 100, true);
 	covered = check_history();
 	cr_assert_not(is_covered(second() - (uint32_t)covered - 1));
 	write_for(RETAIN);
 	rig_restart(&rig, RIG_STOP);
 	cr_assert_eq(check_history(), covered + RETAIN);
 	rig.options.retain_seconds = 0;
+	rig.options.retain_is_given = true;
 	rig_restart(&rig, RIG_STOP);
 	write_for(RETAIN);
 	cr_assert(check_history() == 0 && rig_stats(&rig).retained_segments == 0);
 	cr_assert_eq(rig_stats(&rig).early_deletions, 0);
+}
+
+/* The history has the first RETAIN seconds, and restarts add nothing to it. */
+static void
+expect_history_kept(void)
+{
+	uint64_t files;
+
+	write_for(2 * RETAIN);
+	files = rig_stats(&rig).retained_segments;
+	rig_restart(&rig, RIG_STOP);
+	write_for(RETAIN);
+	for (uint32_t s = 0; s < RETAIN; s++)
+		cr_assert(is_covered(s), "second %u", s);
+	cr_assert(rig_stats(&rig).retained_segments == files && !is_covered(2 * RETAIN));
+}
+
+Test(durable, outlives_a_start_without_the_option_but_not_a_full_disk)
+{
+	write_for(RETAIN);
+	rig.options.retain_seconds = 0;
+	rig_restart(&rig, RIG_POWER_LOSS);
+	expect_history_kept();
+	rig.disk.capacity = sim_disk_used(&rig.disk);
+	write_for(2);
+	cr_assert(!is_covered(0) && rig_stats(&rig).early_deletions > 0);
+	cr_assert_eq(journal_state(rig.journal), JOURNAL_OK);
+}
+
+Test(durable, outlives_a_reload_without_the_option)
+{
+	write_for(RETAIN);
+	journal_retain(rig.journal, rig.options.retain_seconds = 0, false);
+	expect_history_kept();
 }
 
 Test(durable, files_from_the_future_keep_no_others)
@@ -207,7 +242,7 @@ fill(size_t capacity, bool hides_space)
 {
 	rig.disk.capacity = capacity;
 	rig.disk.hides_space = hides_space;
-	journal_retain(rig.journal, SECONDS);
+	journal_retain(rig.journal, SECONDS, true);
 	journal_listen(rig.journal, expect_no_refusal, rig.journal);
 	write_for(50);
 }
@@ -297,7 +332,7 @@ Test(durable, survives_a_crash_at_every_call)
 	for (unsigned round = 0; has_crashed; round++) {
 		end();
 		begin();
-		journal_retain(rig.journal, rig.options.retain_seconds = 2);
+		journal_retain(rig.journal, rig.options.retain_seconds = 2, true);
 		write_for(7);
 		rig.disk.crash_at = rig.disk.call_count + 1 + round / SIZED(1, 20);
 		journal_snapshot(rig.journal);

@@ -108,7 +108,7 @@ persistence:
   durable: ""
   # With items: how long the journal's history is kept for `ringctl restore --until`
   # (--journal-retain), such as 90m or 7d. Deleted values stay on the volume meanwhile. If empty,
-  # 24h in a durable release, and otherwise 0, which keeps none.
+  # 24h in a durable release, and otherwise off. Only 0 deletes an existing history.
   journalRetain: ""
   # With items: how long a pod may take to load its journal before it is restarted.
   loadTimeoutSeconds: 900

@@ -101,7 +101,7 @@ write_journal_figures(struct journal *journal, char *text, size_t size)
 	    "journal_state %s\njournal_behind_seconds %llu\njournal_bytes %llu\n",
 	    journal_state_name(s.state), (unsigned long long)s.behind_seconds,
 	    (unsigned long long)s.bytes);
-	if (s.retain_seconds > 0)
+	if (s.retain_seconds > 0 || s.retained_bytes > 0)
 		len += (size_t)snprintf(text + len, size - len,
 		    "journal_retain_seconds %llu\njournal_retained_seconds %llu\n"
 		    "journal_retained_bytes %llu\njournal_early_deletions %llu\n",

@@ -132,7 +132,7 @@ HTTP
 {{- $isChosen := regexMatch "(?m)^\\s*(--)?journal([-_]retain|[=\\s]+keys)" $more -}}
 {{- if not $value -}}
 {{- if and (include "ringcache.isDurable" .) (not $isOld) (not $isChosen) }}24h{{ end -}}
-{{- else if eq $value "0" -}}
+{{- else if and (eq $value "0") (or $isOld (not .Values.persistence.items)) -}}
 {{- else if not .Values.persistence.items -}}
 {{- fail "persistence.journalRetain requires persistence.items=true" -}}
 {{- else if $isOld -}}
