@@ -1,6 +1,7 @@
 /* base/quantity.c: see quantity.h. */
 #include "base/quantity.h"
 
+#include <ctype.h>
 #include <stddef.h>
 #include <string.h>
 #include <strings.h>
@@ -102,27 +103,60 @@ read_unit(struct slice text, const struct unit *own)
 	return find_unit(text, own);
 }
 
-bool
-quantity_parse(struct slice text, const char *unit, const char *result, uint64_t *out)
+/* Adds TEXT, which is one number with or without a unit, to *SUM. */
+static bool
+add_term(struct slice text, const struct unit *own, uint64_t *sum)
 {
-	const struct unit *own = find_unit(slice_of_string(unit), NULL), *given;
-	const struct unit *wanted = find_unit(slice_of_string(result), own);
-	struct slice digits, behind;
-	uint64_t whole, part;
+	const struct slice digits = take_digits(&text);
+	struct slice behind = text;
+	const struct unit *given;
+	uint64_t whole;
 
-	if (own == NULL || wanted == NULL)
-		return number_parse_u64(text, out);
-	digits = take_digits(&text);
-	behind = text;
 	(void)take_fraction(&behind, 0);
 	given = read_unit(behind, own);
 	if (given == NULL || !number_parse_u64(digits, &whole))
 		return false;
-	part = take_fraction(&text, given->amount);
-	if (__builtin_mul_overflow(whole, given->amount, &whole) ||
-	    __builtin_add_overflow(whole, part, &whole) || whole % wanted->amount != 0)
+	return !__builtin_mul_overflow(whole, given->amount, &whole) &&
+	    !__builtin_add_overflow(whole, take_fraction(&text, given->amount), &whole) &&
+	    !__builtin_add_overflow(*sum, whole, sum);
+}
+
+/* Takes "1h" off the front of "1h30m" or "1h, 30m". */
+static struct slice
+take_term(struct slice *text)
+{
+	struct slice term = slice_of(text->ptr, 0);
+
+	while (term.len < text->len && !isalpha((unsigned char)text->ptr[term.len]))
+		term.len++;
+	while (term.len < text->len && isalpha((unsigned char)text->ptr[term.len]))
+		term.len++;
+	slice_advance(text, term.len);
+	while (text->len > 0 && (*text->ptr == ' ' || *text->ptr == ','))
+		slice_advance(text, 1);
+	return term;
+}
+
+bool
+quantity_parse(struct slice text, const char *unit, const char *result, uint64_t *out)
+{
+	const struct unit *own = find_unit(slice_of_string(unit), NULL);
+	const struct unit *wanted = find_unit(slice_of_string(result), own);
+	const bool ends_with_unit = text.len > 0 && isalpha((unsigned char)text.ptr[text.len - 1]);
+	uint64_t sum = 0;
+
+	if (own == NULL || wanted == NULL)
+		return number_parse_u64(text, out);
+	if (own->dimension == TIME && ends_with_unit) {
+		while (text.len > 0)
+			if (!add_term(take_term(&text), own, &sum))
+				return false;
+	} else if (!add_term(text, own, &sum)) {
 		return false;
-	*out = whole / wanted->amount;
+	}
+	if (sum % wanted->amount != 0)
+		return false;
+	*out = sum / wanted->amount;
 	return true;
 }
 

@@ -1,4 +1,4 @@
-/* base/quantity.h: numbers with a unit, as people write them: 64, 64m, 64MB, 1.5 GiB, 30s, 20%. */
+/* base/quantity.h: numbers with a unit, as people write them: 64, 64m, 64MB, 1.5 GiB, 30s, 1h30m, 20%. */
 #ifndef BASE_QUANTITY_H
 #define BASE_QUANTITY_H
 

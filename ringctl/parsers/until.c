@@ -77,22 +77,18 @@ parse_unix(struct slice text, int64_t *time)
 static bool
 parse_ago(struct slice text, uint32_t now, int64_t *time)
 {
-	uint64_t sum = 0, ms;
+	const size_t suffix = strlen("ago");
+	uint64_t ms;
 
 	(void)slice_take_prefix(&text, "now");
 	(void)take_span(&text, BLANKS "-");
-	do {
-		const char *begin = text.ptr;
-
-		(void)take_span(&text, DIGITS "." BLANKS);
-		if (take_span(&text, LETTERS).len == 0 ||
-		    !quantity_parse(slice_of(begin, (size_t)(text.ptr - begin)), "seconds",
-			"milliseconds", &ms))
-			return false;
-		sum += ms;
-		(void)take_span(&text, BLANKS ",");
-	} while (text.len > 0 && !slice_is(text, "ago"));
-	*time = (int64_t)now - (int64_t)(sum / 1000);
+	if (text.len > suffix && slice_is(slice_of(text.ptr + text.len - suffix, suffix), "ago"))
+		text = text_trimmed(slice_of(text.ptr, text.len - suffix));
+	/* A plain number is a Unix time. */
+	if (text.len == 0 || !isalpha((unsigned char)text.ptr[text.len - 1]) ||
+	    !quantity_parse(text, "seconds", "milliseconds", &ms))
+		return false;
+	*time = (int64_t)now - (int64_t)(ms / 1000);
 	return true;
 }
 

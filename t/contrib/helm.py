@@ -218,6 +218,7 @@ def journal_history(helm, chance):
     volume, always = {"enabled": True, "items": True, "size": "5Gi"}, {"durable": "always"}
     assert retained(always) == retained({}, profile="redis") == ["24h"]
     assert retained({"journalRetain": 2592000}) == ["2592000"]
+    assert retained({"journalRetain": "1w1h30m"}, backup={"keep": "7,1w1h30m"}) == ["1w1h30m"]
     assert retained({**always, "journalRetain": 0}) == ["0"]
     assert retained({}) == retained({"journalRetain": 0}, image={"tag": "0.4.0"}) == []
     assert retained(always, image={"tag": "0.4.0"}) == retained(always, config="journal-retain 1h") == []

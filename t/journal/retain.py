@@ -42,7 +42,7 @@ def flush_into_history(data):
 def the_history_outlives_a_flush_and_a_restart(data, _chance):
     flush_into_history(data)
     assert (data / "retained").stat().st_mode & 0o777 == 0o700
-    with serve(data, "--journal-retain=1.5 Hours", "--jou=all") as server:
+    with serve(data, "--journal-retain=1h30m", "--jou=all") as server:
         snapshot(server)
         assert server.connect().get(b"key") is None and has(history(data), b"precious")
         shown = json.loads(run_ringctl("--json", "status", "--check", at=server.port).stdout)["nodes"][0]["history"]

@@ -91,7 +91,7 @@ class Backups(unittest.TestCase):
     def test_either_rule_keeps_a_backup(self):
         files = [self.backup() for _ in range(3)]
         self.backdate(40, 15, 13)
-        files.append(self.backup("--keep=3", "--keep=1h"))
+        files.append(self.backup("--keep=3", "--keep=1h30m", "--keep=90m"))
         self.assert_files(*files[1:])
         self.assert_files(*files[2:], self.backup("--keep", " 1, 2 Weeks"))
 
