@@ -239,7 +239,8 @@ journal_source_init(
 	*source = (struct journal_source){.states = allocated(calloc(1, sizeof(*source->states)))};
 	log_init("ringctl", LOG_LEVEL_WARN, false);
 	store_thread_join();
-	if (journal_source_is_wanted(o, a))
+	/* --replace deletes the keys of all nodes, so it needs the journals of all primaries. */
+	if (journal_source_is_wanted(o, a) || option_text(o, OPTION_REPLACE) != NULL)
 		load_past(source, o, a);
 	else
 		load_whole(source, o, a);

@@ -237,6 +237,23 @@ class Replace(unittest.TestCase):
         self.replace(server, source=directory)
         self.assertEqual(state(server), saved)
 
+    def test_a_journal_without_values_deletes_nothing(self):
+        self.file = self.folder / "data"
+        with testlib.Server("-t", "1", "--journal=keys", "--data-dir=%s" % self.file, user="root") as source:
+            call(source, *SAVED)
+        self.assert_refused(self.server(), "is not covered")
+
+    @full_test
+    def test_one_journal_of_three_deletes_nothing(self):
+        with restartable.Nodes(3, ["--durable", "--data-dir={directory}"]) as cluster:
+            node, server = cluster.nodes[0], self.server()
+            call(node, *[("SET", n, "saved") for n in range(100)])
+            self.file, *others = [each.stats("settings")["data_dir"] for each in cluster.nodes]
+            for each in cluster.nodes:
+                each.kill()
+            self.assert_refused(server, "is not covered")
+            self.assertEqual(self.replace(server, *others)["stored_keys"], 100)
+
     @full_test
     def test_the_rules_of_redis_conf(self):
         self.back_up(("SET", "pre", "saved"))
