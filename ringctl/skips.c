@@ -7,8 +7,12 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include "cluster/logfile.h"
 #include "ringctl/key_text.h"
+#include "ringctl/parsers/unzstd.h"
 #include "ringctl/progress.h"
 
 #define NAMES_MAX 10u /* for each reason in the result */
@@ -33,6 +37,24 @@ struct skips {
 	json_t *names[SKIP_COUNT];
 };
 
+/* In `verify --differences *.rcb`, the first backup is the option's argument. */
+static bool
+may_be_backup(const char *path)
+{
+	char head[sizeof(LOGFILE_MAGIC)] = "";
+	const struct slice bytes = slice_of(head, sizeof(head));
+	struct stat status;
+	int fd;
+
+	if (stat(path, &status) != 0 || !S_ISREG(status.st_mode))
+		return false;
+	if ((fd = open(path, O_RDONLY | O_CLOEXEC)) < 0)
+		return false;
+	(void)!read(fd, head, sizeof(head));
+	(void)close(fd);
+	return slice_has_prefix(bytes, LOGFILE_MAGIC) || slice_has_prefix(bytes, ZSTD_MAGIC);
+}
+
 void
 key_list_init(struct key_list *l, const char *path, const char *option)
 {
@@ -41,6 +63,10 @@ key_list_init(struct key_list *l, const char *path, const char *option)
 	*l = (struct key_list){0};
 	if (path == NULL)
 		return;
+	if (may_be_backup(path))
+		die(STATUS_USAGE,
+		    "%s would overwrite %s, which looks like a backup or a journal; name another file",
+		    option, path);
 	if ((fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)) < 0)
 		die(STATUS_USAGE, "%s: cannot write %s: %s", option, path, strerror(errno));
 	l->file = allocated(fdopen(fd, "w"));

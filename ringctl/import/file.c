@@ -17,11 +17,11 @@
 #include "ringctl/parsers/json_value.h"
 #include "ringctl/parsers/lines.h"
 #include "ringctl/parsers/rdb_file.h"
+#include "ringctl/parsers/unzstd.h"
 #include "ringctl/progress.h"
 
 #define REPORTED_MAX 10u   /* invalid lines that get a message */
 #define STEP_MAX     8192u /* items between two flushes */
-#define ZSTD_MAGIC   "\x28\xb5\x2f\xfd"
 
 struct loader {
 	int fd;

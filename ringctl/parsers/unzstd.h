@@ -11,6 +11,8 @@
 
 #include "base/slice.h"
 
+#define ZSTD_MAGIC "\x28\xb5\x2f\xfd"
+
 /* Reads SIZE bytes to TO. Returns how many it read: fewer only at the end of the input. */
 typedef size_t unzstd_source(void *context, char *to, size_t size);
 

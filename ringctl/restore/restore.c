@@ -5,7 +5,6 @@
  */
 #include <fcntl.h>
 #include <stdatomic.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -284,20 +283,6 @@ replace(struct restore *r)
 
 /* ---------------------------------------------------------------- the command */
 
-static void
-protect_input(const struct restore *r)
-{
-	const char *list = option_text(r->o, OPTION_SKIPPED);
-	struct stat of_list, of_input;
-
-	if (list == NULL || r->input.is_journal || stat(list, &of_list) != 0)
-		return;
-	if (fstat(r->input.file.fd, &of_input) == 0 && of_input.st_dev == of_list.st_dev &&
-	    of_input.st_ino == of_list.st_ino)
-		die(STATUS_USAGE, "--skipped would overwrite the backup %s; name another file",
-		    list);
-}
-
 json_t *
 run_restore(const struct options *o, const struct arguments *a, enum status *status)
 {
@@ -306,7 +291,6 @@ run_restore(const struct options *o, const struct arguments *a, enum status *sta
 
 	filter_check(o);
 	input_init(&r.input, o, a);
-	protect_input(&r);
 	r.skips = skips_new(o);
 	r.result = allocated(json_pack(
 	    "{s:o, s:b}", "file", json_of(slice_of_string(a->words[0])), "dry_run", o->dry_run));

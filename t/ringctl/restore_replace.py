@@ -170,7 +170,14 @@ class Replace(unittest.TestCase):
         self.assertRegex(out, rb"15 skipped, .*\n(  [ -~]+\n){10}  and 5 more")
         lines = [json.loads(line) for line in names.read_text().splitlines()]
         self.assertEqual((len(lines), {"reason": "exists", "db": 17, "key": "job:queue"} in lines), (15, True))
-        self.assertIn("would overwrite the backup", ringctl(server.port, "restore", "--skipped", self.file, self.file, status=2)[1])
+
+    def test_a_list_of_keys_overwrites_no_backup(self):
+        server, older = self.back_up(*SAVED), self.folder / "older"
+        for data in self.file.read_bytes(), as_zstd(self.file.read_bytes()):
+            older.write_bytes(data)
+            for words in ("restore", "--skipped"), ("verify", "--differences"):
+                self.assertIn("would overwrite", ringctl(server.port, *words, older, self.file, status=2)[1])
+                self.assertEqual(older.read_bytes(), data)
 
     def test_a_bad_input_deletes_nothing(self):
         server = self.back_up(("SADD", "set", "first", "other"))
