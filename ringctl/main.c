@@ -74,6 +74,17 @@ database_of(const char *text)
 	return number;
 }
 
+static void
+set_database(struct options *o, unsigned db)
+{
+	if (o->has_redis_db && o->redis_db != db)
+		(void)fprintf(stderr,
+		    "ringctl: warning: --redis-db %u is ignored, because a later value replaces it; run the command once for each database\n",
+		    o->redis_db);
+	o->has_redis_db = true;
+	o->redis_db = db;
+}
+
 /* Returns false if LETTER is not an option of import. */
 static bool
 apply_to_import(struct import_options *o, int letter, const char *value)
@@ -168,8 +179,7 @@ apply(struct options *o, int letter, const char *value)
 		o->json = true;
 		return;
 	case 'D':
-		o->has_redis_db = true;
-		o->redis_db = database_of(value);
+		set_database(o, database_of(value));
 		return;
 	case 't':
 		o->timeout_text = value;

@@ -30,7 +30,7 @@ struct planner {
 	struct footprint *footprint;
 	struct shared_pools *pools;
 	struct write_check writes;
-	uint64_t restored;            /* keys of the input that have not expired */
+	uint64_t restored, expired;   /* keys of the input */
 	uint64_t keys[KEY_DATABASES]; /* to delete */
 	json_t *names;                /* of the first of them */
 	struct buffer functions;      /* of the target */
@@ -104,6 +104,7 @@ visit_input(void *planner, unsigned lane UNUSED, const struct logfile_record *it
 
 	input_check_database(p->in, item, false);
 	if (input_item_has_expired(item, p->now)) {
+		p->expired++;
 		if (p->o->dry_run)
 			skips_add_name(p->skips, SKIP_EXPIRED, item->key);
 		return;
@@ -260,6 +261,7 @@ report(const struct planner *p)
 		shared_pools_first(p->pools, SHARE_DELETES))));
 	put_count(plan->report, "delete_keys", plan->keys);
 	put_count(plan->report, "restore_keys", p->restored);
+	put_count(plan->report, "expired_keys", p->expired);
 	put_count(plan->report, "delete_libraries",
 	    plan->changes_libraries ? libraries_count(buffer_bytes(&p->functions)) : 0);
 }

@@ -91,6 +91,11 @@ summary_print_plan(FILE *to, json_t *result)
 	    count_in(count, plan, "restore_keys"), plural(plan, "restore_keys"),
 	    restored_libraries(libraries, result), kind_of(result),
 	    input_describe_age(age, (uint64_t)number_in(result, "created")));
+	if (number_in(plan, "expired_keys") > 0)
+		(void)fprintf(to, "  and leave out %s expired key%s\n",
+		    count_in(count, plan, "expired_keys"), plural(plan, "expired_keys"));
+	if (number_in(plan, "restore_keys") == 0 && number_in(plan, "delete_keys") > 0)
+		(void)fprintf(to, "warning: this deletes keys and restores none\n");
 	if (text_in(plan, "warning") != NULL)
 		(void)fprintf(
 		    to, "warning: the %s %s\n", kind_of(result), text_in(plan, "warning"));

@@ -163,6 +163,14 @@ class Replace(unittest.TestCase):
         self.assertIn("already has items", ringctl(server.port, "restore", "--redis-db=2", self.file, status=1)[1])
         self.assertIn(b"restored 1 of 1 items with the prefix log in database 2", ringctl(server.port, "restore", "-D2", "--prefix=log", self.file)[0])
 
+    @full_test
+    def test_it_says_beforehand_what_will_not_come_back(self):
+        server = self.back_up(("SET", "session", "saved", "EX", 3))
+        testlib.wait_for(lambda: call(server, ("GET", "session")) is None, "the expiry")
+        call(server, ("SET", "session", "later"))
+        self.assertRegex(ringctl(server.port, "restore", "--replace", "-D2", "-D0", self.file, status=1)[1],
+                         r"(?s)--redis-db 2 is ignored.*leave out 1 expired key\nwarning: .* restores none")
+
     def test_skipped_keys_are_named(self):
         server, names = self.server(), self.folder / "skipped"
         self.diverge(server)
