@@ -15,6 +15,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import unittest
 from pathlib import Path
 
@@ -166,7 +167,8 @@ class Replace(unittest.TestCase):
     @full_test
     def test_it_says_beforehand_what_will_not_come_back(self):
         server = self.back_up(("SET", "session", "saved", "EX", 3))
-        testlib.wait_for(lambda: call(server, ("GET", "session")) is None, "the expiry")
+        end = time.time() + 4  # the plan counts whole seconds
+        testlib.wait_for(lambda: time.time() > end, "the expiry")
         call(server, ("SET", "session", "later"))
         self.assertRegex(ringctl(server.port, "restore", "--replace", "-D2", "-D0", self.file, status=1)[1],
                          r"(?s)--redis-db 2 is ignored.*leave out 1 expired key\nwarning: .* restores none")
@@ -254,8 +256,9 @@ class Replace(unittest.TestCase):
 
     def test_a_journal_without_values_deletes_nothing(self):
         self.file = self.folder / "data"
-        with testlib.Server("-t", "1", "--journal=keys", "--data-dir=%s" % self.file, user="root") as source:
-            call(source, *SAVED)
+        source = self.server("--journal=keys", "--data-dir=%s" % self.file)
+        call(source, *SAVED)
+        testlib.wait_for(lambda: source.stats("journal")["buffer_used_bytes"] == "0", "the journal")
         self.assert_refused(self.server(), "is not covered")
 
     @full_test
