@@ -357,7 +357,7 @@ SETTING(journal, SCOPE, OWN, ACTS, 0, "journal", JOURNAL_ALL, 0, 0, "mode", "jou
     "what the journal in --data-dir records")
 SETTING(journal_retain, U32, OWN, LIVE, 0, "journal-retain", 0, 0, 3650 * 86400, "seconds", "journal_retain", NULL,
     "keep the journal's history for this long, such as 24h, so that \"ringctl restore --until\" can rebuild any second of it. "
-    "Deleted values stay on the disk meanwhile. The oldest history is deleted early if the disk is nearly full; 0 deletes all of it")
+    "Deleted values stay on the disk meanwhile. The oldest history is deleted early if the disk is nearly full. An explicit 0 deletes all of it; without the option, an existing history stays")
 SETTING(durable, BOOL, OWN, ACTS, 0, "durable", false, 0, 0, "", "durable", NULL,
     "keep every confirmed write: wait or refuse rather than lose data. Requires --data-dir, and changes the defaults to "
     "--eviction=noeviction and --sync=always. With --profile=redis, --data-dir implies it, with --sync=second. Set it on every node. --durable=no turns a durable directory into a cache")
