@@ -42,7 +42,7 @@ def values_in(output):
 
 
 runner.require("/usr/bin/python3 -c 'import jsonschema'", "jsonschema")
-with runner.page("doc/kubernetes.md") as page:
+with runner.page("doc/kubernetes.md", "doc/backup.md#Schedule backups on Kubernetes") as page:
     import jsonschema
 
     schema = json.loads((runner.TOP / CHART / "values.schema.json").read_text(encoding="utf-8"))
@@ -55,3 +55,7 @@ with runner.page("doc/kubernetes.md") as page:
     assert values["persistence"]["items"]
     jsonschema.validate(values, schema)
     jsonschema.validate(values_in(page.run("Declare pools and compression")), schema)
+    values = values_in(page.run("Schedule backups on Kubernetes", 0, 1))
+    assert values["backup"]["enabled"]
+    jsonschema.validate(values, schema)
+    page.cannot_run("Schedule backups on Kubernetes", "it needs Kubernetes", 1)

@@ -41,7 +41,9 @@ exec ip netns exec {1}$MACHINE sh -ec '[ -e {0}/shm/1 ] || mount --bind {2} {0}/
 exec {0}/on ${{host##*.}} sh -c "$*"
 """,
     # scp [-p] FILE... HOST:PATH, where PATH is in /etc, or empty for the shared home directory.
-    "scp": """[ "$1" != -p ] || shift
+    # scp -rp HOST:DIRECTORY TARGET copies into that home directory.
+    "scp": """[ "$1" != -rp ] || exec ssh "${{2%%:*}}" cp -rp "${{2#*:}}" "$3"
+[ "$1" != -p ] || shift
 for target; do :; done
 host=${{target%%:*}} path=${{target#*:}}
 while [ $# -gt 1 ]; do

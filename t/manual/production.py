@@ -7,12 +7,14 @@ The procedures of other pages must work on these clusters too. The full form run
 import concurrent.futures
 import re
 import signal
+import time
 
 import runner
 from forms import FULL
 from runner import testlib
 
 SETUP = "Set up a secure cluster"
+COLLECT = "Collect the journals of a cluster"
 NODES = (1, 2, 3)
 
 
@@ -101,9 +103,19 @@ def write_behind(page):
 
 def return_to_a_backup(page):
     page.shell("ringctl backup cache.rcb && ringctl set doing wrong")
-    follow(page, "backup", "Return to a backup")
+    backup = runner.Page(page.machines, "doc/backup.md")
+    backup.substitute("--replace", "--replace --yes")
+    backup.run("Return to a backup")
     assert redis(page, 2, "ops", "FLUSHALL") != "OK"
     assert redis(page, 3, "app", "LRANGE doing 0 -1") == "mail"
+
+
+def go_back_to_a_time(page):
+    second = int(time.time())
+    testlib.wait_for(lambda: time.time() > second + 1.1, "the next second")
+    page.shell("ringctl set doing wrong")
+    page.run(COLLECT)
+    page.shell(f"ringctl restore --until {second} --replace --yes journals/* && ringctl verify cache.rcb")
 
 
 def operate(page):
@@ -164,7 +176,7 @@ if FULL:
     runner.require("command -v memcached", "memcached")
 # A node dies with the thread that started it, so these threads outlive the page.
 with concurrent.futures.ThreadPoolExecutor(len(NODES)) as STARTERS, \
-        runner.page("doc/production.md", "doc/client-failover.md") as opened:
+        runner.page("doc/production.md", "doc/client-failover.md", "doc/backup.md#Collect the journals of a cluster") as opened:
     setup = runner.Page(opened.machines, "doc/security.md")
     opened.cannot_run("Run a container", "it changes the system; t/package builds the image")
     prepare(opened, setup)
@@ -177,4 +189,7 @@ with concurrent.futures.ThreadPoolExecutor(len(NODES)) as STARTERS, \
     setup.run(SETUP, 4, 5)  # Changes need a node's certificate.
     return_to_a_backup(opened)
     if FULL:
+        go_back_to_a_time(opened)
         operate(opened)
+    else:
+        opened.cannot_run(COLLECT, "only in the full form")

@@ -88,6 +88,11 @@ class Page:
         self.unused = [block for block in self.unused if block not in blocks]
         return blocks
 
+    def substitute(self, shown, real):
+        """Changes all blocks, for what a reader supplies: a time, or consent on a terminal."""
+        for block in self.blocks:
+            block.text = block.text.replace(shown, real)
+
     def text(self, title, index=0):
         return self.take(title, index, index + 1)[0].text
 
