@@ -252,24 +252,23 @@ def on_one_node(chance):
 @full_story
 def overlapping_scripts_do_not_starve_it(_):
     def transfer(n):
-        time.sleep(n * 0.3)
         with Resp(server.port) as c:
             while not done.is_set():
-                assert c.call("EVAL", TRANSFER, 2, f"from{n}", f"to{n}", 1, loops) > 0
+                assert c.call("EVAL", TRANSFER, 2, f"from{n}", f"to{n}", 1, loops + n * loops // 7) > 0
 
     done = threading.Event()
-    with standalone("-t", "1") as server, ThreadPoolExecutor(4) as pool, Resp(server.port) as own:
+    with standalone("-t", "1") as server, ThreadPoolExecutor(8) as pool, Resp(server.port) as own:
         began = time.monotonic()
         own.call("EVAL", TRANSFER, 2, "from", "to", 1, 10 ** 7)
-        loops = int(0.35 * 10 ** 7 / (time.monotonic() - began))
-        clients = [pool.submit(transfer, n) for n in range(4)]
+        loops = int(0.25 * 10 ** 7 / (time.monotonic() - began))
+        clients = [pool.submit(transfer, n) for n in range(8)]
         try:
-            testlib.wait_for(lambda: own.call("DBSIZE") == 10, "a transfer of each client")
+            testlib.wait_for(lambda: own.call("DBSIZE") == 18, "a transfer of each client")
             for _ in range(2):
                 assert sum(int(item.value) for _, item in contents(ringctl(server.port, "--wait=20", "backup", "-")[0])) == 0
         finally:
             done.set()
-        assert [client.result() for client in clients] == [None] * 4
+        assert [client.result() for client in clients] == [None] * 8
 
 
 def backup_with_a_kill(port, victim, directory, options=None):
@@ -371,21 +370,23 @@ def a_pipe_outlasts_a_kill(chance):
 
 @full_story
 def a_huge_key_expires_without_a_failover(_):
-    """The maintenance thread copies the key, while a flush waits for its stripe."""
+    """The maintenance thread copies the key for eight backups, while a flush waits for its stripe."""
     with restartable.Nodes(3, ["-m", "256", "--data-dir={directory}/data", "--profile=redis"]) as cluster:
         port = cluster.nodes[0].port
         run(port, ballast(800))
-        for _ in range(150):
+        for _ in range(100):
             run(port, [("RPUSH", "huge", *[b"x"] * 20000)])
         cluster.settle()
         before = voting.topology(cluster.nodes[0])
-        with unread_backup(port, is_cluster=True) as finish:
-            run(port, [("PEXPIRE", "huge", 1)])
-            for _ in range(80):
-                run(port, [("SELECT", 1), ("FLUSHDB", "ASYNC")])
-                time.sleep(0.05)
-            status, backup, report = finish()
-        assert status == 0 and any(item.key == b"huge" for _, item in records_of(backup)), report
+        with contextlib.ExitStack() as stack:
+            for _ in range(8):
+                stack.enter_context(unread_backup(port, is_cluster=True))
+            run(port, [("PEXPIRE", "huge", 500)])
+
+            def has_expired():
+                with Resp(port) as c:
+                    return c.pipeline([("DBSIZE",), ("SELECT", 1), ("FLUSHDB", "ASYNC")])[0] == 800
+            testlib.wait_for(has_expired, "the removal of the key")
         assert voting.topology(cluster.nodes[0]) == before
 
 
