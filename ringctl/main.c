@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buffer.h"
 #include "base/key_name.h"
 #include "base/long_options.h"
 #include "base/number.h"
@@ -401,6 +402,7 @@ _Noreturn static void
 refuse_option(const struct option_row *row)
 {
 	const char *last = strrchr(row->commands, ' ');
+	struct buffer others = {0};
 
 	if (row->scope != SCOPE_SOME)
 		die(STATUS_USAGE, "--%s applies only to commands that connect to a server",
@@ -417,8 +419,10 @@ refuse_option(const struct option_row *row)
 		die(STATUS_USAGE, "--compress applies only to ringctl pools; backup takes --zstd");
 	if (last == NULL)
 		die(STATUS_USAGE, "--%s applies only to ringctl %s", row->name, row->commands);
-	die(STATUS_USAGE, "--%s applies only to ringctl %.*s and%s", row->name,
-	    (int)(last - row->commands), row->commands, last);
+	for (const char *c = row->commands; c < last; c++)
+		buffer_printf(&others, "%s%c", *c == ' ' ? "," : "", *c);
+	die(STATUS_USAGE, "--%s applies only to ringctl %.*s and%s", row->name, (int)others.len,
+	    buffer_bytes(&others).ptr, last);
 }
 
 /* If it ignored the option, `flush-prefix --redis-db 2` would delete the wrong keys. */

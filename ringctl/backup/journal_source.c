@@ -151,6 +151,9 @@ load_past(struct journal_source *source, const struct options *o, const struct a
 	source->states->report = report = past_report(&past);
 	source->damaged = !past_choose(&past, o, &until, report, s);
 	source->created = s->wall;
+	if (option_text(o, OPTION_UNTIL) != NULL)
+		(void)json_object_set_new(
+		    report, "until", json_of(slice_of_string(option_text(o, OPTION_UNTIL))));
 	if (s->flush != NULL)
 		put_count(report, "before_flush", (uint64_t)(s->flush - past.flushes) + 1);
 	past_libraries(&past, o, s->wall, &source->states->libraries);
@@ -165,36 +168,21 @@ load_past(struct journal_source *source, const struct options *o, const struct a
 }
 
 static void
-waive(struct journal_states *states, const char *directory, const char *what)
+waive_damage(struct journal_states *states, const char *directory)
 {
 	struct buffer fault = {0};
 
 	if (states->report == NULL)
 		states->report = allocated(json_object());
-	buffer_printf(&fault, "the journal in %s %s", directory, what);
+	buffer_printf(&fault, "the journal in %s is damaged", directory);
 	past_waive(states->report, buffer_bytes(&fault), PAST_INEXACT);
 	buffer_fini(&fault);
-}
-
-/* --replace deletes the keys of all nodes, and one node's journal may have only some of them. */
-static void
-require_all_keys(struct journal_states *states, const struct options *o, const struct node_log *log)
-{
-	if (log->topology == NULL || topology_members(log->topology) == 1)
-		return;
-	if (!o->force)
-		die(STATUS_REFUSED,
-		    "the journal in %s is from only one node of a cluster, and --replace deletes the keys of all. "
-		    "Nothing was restored; name the directories of all nodes, or add --until latest",
-		    log->timeline.directory);
-	waive(states, log->timeline.directory, "is from only one node of a cluster");
 }
 
 /* All that one journal has, replicas too. Only a dry run may read that of a running server. */
 static void
 load_whole(struct journal_source *source, const struct options *o, const struct arguments *a)
 {
-	const bool replaces = option_text(o, OPTION_REPLACE) != NULL;
 	struct journal_salvage salvage;
 	char error[JOURNAL_ERROR_MAX];
 	struct past past = {0};
@@ -208,12 +196,10 @@ load_whole(struct journal_source *source, const struct options *o, const struct 
 	} else {
 		rest(WRITE_LOGGED_MS);
 	}
-	if ((o->dry_run || replaces) && past_init(&past, a, error)) {
+	if (o->dry_run && past_init(&past, a, error)) {
 		const struct timeline *t = &past.logs[0].timeline;
 
 		source->states->report = past_report(&past);
-		if (replaces)
-			require_all_keys(source->states, o, &past.logs[0]);
 		if (salvage.is_in_use) {
 			replay(source, 0, &past.logs[0], t->points[t->point_count - 1].end);
 			source->created = t->points[t->point_count - 1].wall;
@@ -222,7 +208,7 @@ load_whole(struct journal_source *source, const struct options *o, const struct 
 		die(STATUS_REFUSED, "%s", error);
 	}
 	if (salvage.damaged && o->force)
-		waive(source->states, a->words[0], "is damaged");
+		waive_damage(source->states, a->words[0]);
 	past_fini(&past);
 }
 

@@ -86,12 +86,15 @@ filter_describe(const struct options *o)
 }
 
 void
-filter_warn_of_no_match(const struct options *o, const char *name)
+filter_report_no_match(const struct options *o, const char *name)
 {
 	json_t *filter = filter_describe(o);
 	const char *text = json_string_value(filter);
 
-	progress_note("warning: %s has no keys %s%s", name, text,
-	    strchr(text, '*') != NULL ? ". A prefix is not a pattern: leave out the *" : "");
+	if (strchr(text, '*') != NULL)
+		die(STATUS_REFUSED,
+		    "%s has no keys %s. A prefix is not a pattern: leave out the *. Nothing was changed",
+		    name, text);
+	progress_note("warning: %s has no keys %s", name, text);
 	json_decref(filter);
 }

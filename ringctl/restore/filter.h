@@ -23,7 +23,8 @@ bool filter_selects_key(const struct options *o, struct slice key);
 /* Returns a new string such as "with the prefix job: in database 2". */
 json_t *filter_describe(const struct options *o);
 
-/* Warns that the filter has selected no key of the input NAME. */
-void filter_warn_of_no_match(const struct options *o, const char *name);
+/* Warns that the filter has selected no key of the input NAME. Dies if a prefix looks like a
+ * pattern. */
+void filter_report_no_match(const struct options *o, const char *name);
 
 #endif

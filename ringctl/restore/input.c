@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -88,6 +89,29 @@ open_file(struct input *in, const struct options *o, const char *path)
 		input_fail(in, 0);
 }
 
+static bool
+has_match(const char *directory, const char *pattern)
+{
+	struct buffer path = {0};
+	glob_t found = {0};
+	bool has_any;
+
+	buffer_printf(&path, "%s/%s", directory, pattern);
+	buffer_put(&path, "", 1);
+	has_any = !path.failed && glob(buffer_bytes(&path).ptr, GLOB_NOSORT, NULL, &found) == 0;
+	globfree(&found);
+	buffer_fini(&path);
+	return has_any;
+}
+
+static void
+hint_at_subdirectories(const char *directory)
+{
+	if (!has_match(directory, "journal-*.log") && has_match(directory, "*/journal-*.log"))
+		progress_note("to use the journals below %s, name their directories: %s/*",
+		    directory, directory);
+}
+
 void
 input_init(struct input *in, const struct options *o, const struct arguments *a)
 {
@@ -101,7 +125,10 @@ input_init(struct input *in, const struct options *o, const struct arguments *a)
 		return;
 	}
 	*in = (struct input){.o = o, .name = path, .is_journal = true};
-	rotation_hint_at_files(path);
+	if (is_directory) {
+		rotation_hint_at_files(path);
+		hint_at_subdirectories(path);
+	}
 	journal_source_init(&in->journal, o, a);
 	in->created = in->journal.created;
 }
@@ -230,7 +257,7 @@ input_pass(struct input *in, const char *label, unsigned lanes, input_visitor *v
 	if (!in->is_journal && in->file.status != BACKUP_END)
 		return false;
 	if (!in->was_read && in->selected == 0 && filter_is_set(in->o))
-		filter_warn_of_no_match(in->o, in->name);
+		filter_report_no_match(in->o, in->name);
 	in->was_read = true;
 	return true;
 }

@@ -182,14 +182,16 @@ choose_method(struct planner *p)
 {
 	const char *reason = NULL;
 
+	p->plan->can_list = access_can_list(p->fleet);
+	if (p->in->is_journal && p->plan->can_list)
+		return;
 	if (filter_is_set(p->o))
 		reason = "with a filter";
 	else if (shared_pools_first(p->pools, SHARE_VALUES) != NULL)
 		reason = "beside a pool with share=values";
 	else if (!access_can_flush(p->fleet))
 		reason = "if a flush is not permitted";
-	p->plan->can_list = access_can_list(p->fleet);
-	p->plan->flushes = reason == NULL && !(p->in->is_journal && p->plan->can_list);
+	p->plan->flushes = reason == NULL;
 	if (reason != NULL && !p->plan->can_list)
 		refuse(p,
 		    "%s, --replace deletes key by key. To list the keys, the user needs the dump and "

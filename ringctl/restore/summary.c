@@ -148,6 +148,10 @@ describe_target(json_t *result)
 
 	if (json_is_null(has_items))
 		return "could not be checked";
+	if (json_is_true(has_items) && text_in(result, "until") == NULL &&
+	    json_array_size(json_object_get(result, "flushes")) > 0)
+		return "has items. To undo a flush, add its --until. Then go back with --replace, "
+		       "or add only the missing keys with --force";
 	/* A flush would change what `--until flush` means, and its snapshot can delete the history. */
 	if (json_is_true(has_items) && text_in(result, "journal") != NULL)
 		return "has items. Go back to the saved values with --replace, or add only the "
@@ -165,10 +169,10 @@ print_dry_run(json_t *result)
 	const bool replaces = json_object_get(result, "replace") != NULL;
 	const char *journal = text_in(result, "journal");
 
-	(void)printf("the %s %s is %s: %s items%s, %s\n", kind_of(result),
+	(void)printf("the %s %s is %s: %s item%s%s, %s\n", kind_of(result),
 	    input_describe_age(age, (uint64_t)number_in(result, "created")),
 	    journal != NULL ? journal : "intact", count_in(count, result, "keys"),
-	    libraries_describe(libraries, number_in(result, "libraries")),
+	    plural(result, "keys"), libraries_describe(libraries, number_in(result, "libraries")),
 	    human_bytes(bytes, (uint64_t)number_in(result, "bytes")));
 	backup_kind_print(result);
 	if (text_in(result, "filter") != NULL)
@@ -199,9 +203,10 @@ print_restore(json_t *result)
 	if (json_object_get(result, "deleted") != NULL)
 		(void)printf("deleted %s key%s%s%s\n", count_in(count, result, "deleted"),
 		    plural(result, "deleted"), filter_gap(result), filter_of(result));
-	(void)printf("restored %s of %s items%s%s%s in %.1f s\n",
+	(void)printf("restored %s of %s item%s%s%s%s in %.1f s\n",
 	    count_in(count, result, "stored_keys"), count_in(total, result, "selected"),
-	    filter_gap(result), filter_of(result), restored_libraries(libraries, result),
+	    plural(result, "selected"), filter_gap(result), filter_of(result),
+	    restored_libraries(libraries, result),
 	    json_real_value(json_object_get(result, "seconds")));
 	print_exceptions(result);
 }

@@ -184,7 +184,7 @@ def a_backup_has_them(cluster, chance, folder):
         load(target, "f", 2)
         checked = json.loads(ringctl(target, "restore", "--dry-run", "--json", folder + "/backup")[1])
         assert (checked["items"], checked["keys"], checked["libraries"]) == (2, 1, 2), checked
-        assert (result := ringctl(target, "restore", folder + "/backup"))[0] == 0 and "1 of 1 items and 2 libraries" in result[1], result
+        assert (result := ringctl(target, "restore", folder + "/backup"))[0] == 0 and "1 of 1 item and 2 libraries" in result[1], result
         assert [call(target, *words) for words in (("FCALL", "f", 0), ("FCALL", "g", 0), ("GET", "functions"))] == [2, 1, b"a key"]
     with testlib.ringcached() as target:
         assert (result := ringctl(target, "restore", folder + "/backup"))[0] == 1 and "2 libraries of functions refused" in result[1], result

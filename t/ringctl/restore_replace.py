@@ -160,9 +160,9 @@ class Replace(unittest.TestCase):
             ringctl(server.port, "verify", *words, self.file)
         self.assertEqual(call(server, ("FCALL", "f", 0)), 1)
         self.assertIn("--prefix is empty", self.replace(server, "--prefix=", status=2)["error"])
-        self.assertIn("not a pattern", ringctl(server.port, "restore", "--prefix=job:*", self.file)[1])
+        self.assertIn("not a pattern", ringctl(server.port, "restore", "--prefix=job:*", self.file, status=1)[1])
         self.assertIn("already has items", ringctl(server.port, "restore", "--redis-db=2", self.file, status=1)[1])
-        self.assertIn(b"restored 1 of 1 items with the prefix log in database 2", ringctl(server.port, "restore", "-D2", "--prefix=log", self.file)[0])
+        self.assertIn(b"restored 1 of 1 item with the prefix log in database 2", ringctl(server.port, "restore", "-D2", "--prefix=log", self.file)[0])
 
     @full_test
     def test_it_says_beforehand_what_will_not_come_back(self):
@@ -172,6 +172,13 @@ class Replace(unittest.TestCase):
         call(server, ("SET", "session", "later"))
         self.assertRegex(ringctl(server.port, "restore", "--replace", "-D2", "-D0", self.file, status=1)[1],
                          r"(?s)--redis-db 2 is ignored.*leave out 1 expired key\nwarning: .* restores none")
+
+    def test_the_log_shows_no_flush_that_did_not_run(self):
+        server = self.back_up(("SET", "key", "saved"))
+        self.replace(server, "--dry-run")
+        call(server, ("FLUSHALL", "Async"), ("FLUSHDB",))
+        server.wait_output("flushdb")
+        self.assertEqual(server.output().count("flushall"), 1)
 
     def test_skipped_keys_are_named(self):
         server, names = self.server(), self.folder / "skipped"

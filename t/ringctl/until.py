@@ -92,7 +92,10 @@ def each_flush_of_one_pipeline(s):
     s.refuses("the journal ends", int(time.time()) + 3600)
     s.refuses("no such date", "2026-02-30 10:00", status=2)
     s.refuses("the same journal", "flush", s.data, s.data)
-    s.refuses("has no journal", "flush", s.folder)
+    output = s.restore("flush", s.folder, status=1)
+    assert "has no journal" in output and "%s/*" % s.folder in output, output
+    assert "catalog" not in s.restore("flush", __file__, status=2)
+    assert "add its --until" in run_ringctl("restore", "--dry-run", s.data, at=s.server.port).stdout
 
 
 @full_story
@@ -268,8 +271,10 @@ def wrong_directories(s):
         s.refuses("missing for node n2", until, a, b)
         s.refuses("older copy", until, a, b, old)
         assert len(s.keys(until, "--force", a, b).split()) == len(restartable.KEYS)
+    report = s.report(a, b, c)
+    assert all(gap["from"] > report["covered"][0]["from"] for gap in report["not_covered"]), report
     s.refuses("the same journal", second, a, b, c, old)
-    assert "only one node" in run_ringctl("restore", "--replace", "--yes", old, at=s.port, status=1).stderr
+    assert "missing for node" in run_ringctl("restore", "--replace", "--yes", c, at=s.port, status=1).stderr
     s.refuses("different clusters", second, a, b, foreign[2])
     s.refuses("standalone", second, a, b, c, s.data)
 

@@ -299,7 +299,8 @@ explain_flushes(struct choice *c)
 		return;
 	buffer_printf(&c->text, "this state is after ");
 	describe_flush(c, included);
-	buffer_printf(&c->text, "; to undo that flush, use --until flush:%zu",
+	buffer_printf(&c->text,
+	    ". Only if you still miss those keys, use --until flush:%zu, which leaves out all later writes",
 	    (size_t)(included - c->past->flushes) + 1);
 	note(c);
 }

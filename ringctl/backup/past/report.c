@@ -182,6 +182,8 @@ report_times(const struct past *p, json_t *report)
 		past_state_at(p, (uint32_t)seconds[i], 1, s);
 		if (s->fault == fault)
 			continue;
+		if (s->fault == PAST_FAILOVER && fault == PAST_TOO_EARLY)
+			continue; /* a new cluster begins with a resync */
 		if (range != NULL)
 			put_count(range, "to", seconds[i] - 1);
 		range = begin_range(p, s, report);

@@ -159,13 +159,23 @@ resp_requires(const struct resp_call *call, unsigned permissions)
 		: "");
 }
 
+/* It only gets a syntax error. ringctl sends one to check the permission, and the log must not show
+ * that as a flush. */
+static bool
+is_malformed_flushall(const struct resp_call *call)
+{
+	if (call->cmd->op != OP_RESP_FLUSHALL || call->argc == 1)
+		return false;
+	return !resp_word_is(call->argv[1], "sync") && !resp_word_is(call->argv[1], "async");
+}
+
 void
 resp_audit(const struct resp_call *call)
 {
 	const struct conn *c = call->conn;
 	const struct server *server = c->worker->server;
 
-	if (call->row->flags & CMD_ADMIN)
+	if ((call->row->flags & CMD_ADMIN) && !is_malformed_flushall(call))
 		authorize_note_admin(c, call->cmd, call->row->name, *flushed_prefix(call));
 	if (likely(server->audited == NULL) || call->key == NULL || command_has_waited(c))
 		return;
