@@ -69,8 +69,11 @@ flush_of_round(
 		    flush->is_announced || rounds->records < 2 || s->notes <= rounds->notes + 1;
 	else if (flush->database == TIMELINE_ALL_DATABASES)
 		belongs = rounds->records == 0;
-	else
-		belongs = flush->is_announced || is_repeated(&s->flushes, seqno);
+	else if (flush->is_announced)
+		belongs = true;
+	else /* no other flush runs between the rounds */
+		belongs =
+		    rounds->number == s->timeline->flush_count && is_repeated(&s->flushes, seqno);
 	return belongs ? flush : NULL;
 }
 
