@@ -29,6 +29,7 @@ static const char client_locked[] =
 static const char client_silent[] =
     "the server closed the connection without a reply. If it uses TLS, add --tls. If it accepts only the binary protocol (-S), use "
     "--secret=FILE with the cluster secret";
+static const char client_timed_out[] = "timed out";
 static const char client_only_redis[] =
     "this port speaks only the Redis protocol. ringctl needs a Ringcache port that accepts memcached's "
     "text protocol; check --server, and the server's -B and -l";
@@ -63,6 +64,12 @@ session_was_refused(const struct session *s)
 	return client_is_refusal(s->why) || secure_is_refusal(s->why);
 }
 
+bool
+session_has_timed_out(const struct session *s)
+{
+	return s->why == client_timed_out;
+}
+
 static const char *
 explain_long_work(struct session *s, int error)
 {
@@ -71,7 +78,7 @@ explain_long_work(struct session *s, int error)
 	if (error == EMSGSIZE)
 		return "the reply is not in the memcached text protocol";
 	return secure_failure(
-	    &s->channel, timed_out ? "timed out" : "the server closed the connection");
+	    &s->channel, timed_out ? client_timed_out : "the server closed the connection");
 }
 
 static const char *

@@ -59,6 +59,10 @@ bool session_fail(struct session *s, const char *why);
 /* Whether S failed for a reason that another attempt cannot change, such as a wrong password. */
 bool session_was_refused(const struct session *s);
 
+/* After session_open: whether S gave up on an open connection, so that the server may still
+ * execute the request. */
+bool session_has_timed_out(const struct session *s);
+
 /* Sends BYTES at once. OUTPUT must be empty. */
 bool session_send(struct session *s, struct slice bytes);
 

@@ -45,7 +45,7 @@ guard_against_early_end(void)
 /* ---------------------------------------------------------------- with a flush */
 
 /* Returns false if the server forbids it. After any other error, some nodes may have flushed, so it
- * repeats the flush at one node after another. */
+ * repeats the flush at one node after another. A hung node could flush the restored keys later. */
 static bool
 flush(struct fleet *fleet)
 {
@@ -65,6 +65,10 @@ flush(struct fleet *fleet)
 		session_close(&s);
 		if (is_done || is_forbidden)
 			return is_done;
+		if (session_has_timed_out(&s))
+			die(STATUS_NO_SERVER,
+			    "a node has not answered the flush, and may still execute it. Before you "
+			    "restore, check that ringctl status shows every node up, or stop the hung node");
 		if (monotonic_ms() > deadline)
 			die(STATUS_NO_SERVER,
 			    "cannot flush the target: %s; gave up after %d s (--wait)", why,

@@ -320,6 +320,17 @@ class Replace(unittest.TestCase):
             self.assertEqual(state(node), saved)
 
     @full_test
+    def test_no_restore_while_a_flush_may_still_arrive(self):
+        server = self.server()
+        _, later = self.diverge(server)
+        first, ended = threading.Lock(), threading.Event()
+        port = self.relay(server, b"flush_all\r\n", lambda: first.acquire(blocking=False) and ended.wait(testlib.PATIENCE))
+        self.addCleanup(ended.set)
+        error = ringctl(port, "--timeout=2000", "restore", "--replace", "--yes", self.file, status=3)[1]
+        self.assertIn("may still execute it", error)
+        self.assertEqual(state(server), later)
+
+    @full_test
     def test_a_node_dies_while_keys_are_deleted(self):
         with restartable.Nodes(3, ["--durable", "--data-dir={directory}", "-F", "--databases=32"]) as cluster:
             node = cluster.nodes[0]
