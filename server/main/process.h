@@ -3,6 +3,8 @@
 #ifndef SERVER_MAIN_PROCESS_H
 #define SERVER_MAIN_PROCESS_H
 
+#include <limits.h>
+
 #include "server/core/clock.h"
 #include "server/core/server.h"
 #include "server/main/configuration.h"
