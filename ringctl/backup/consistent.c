@@ -15,10 +15,11 @@ struct consistent {
 	uint64_t paused_ms;
 };
 
+/* A primary does not know of the split writes of other nodes (server/exec/moment/split.h). */
 static bool
-needs_pause(struct walk_moments moments)
+needs_pause(const struct fleet *fleet, struct walk_moments moments)
 {
-	return moments.primaries != 1 || moments.fixed != 1;
+	return fleet->topology != NULL || moments.fixed != 1;
 }
 
 static void
@@ -33,7 +34,7 @@ prepare(void *consistent)
 {
 	struct consistent *c = consistent;
 
-	if (c->pause == NULL && needs_pause(walk_probe(c->fleet)))
+	if (c->pause == NULL && needs_pause(c->fleet, walk_probe(c->fleet)))
 		c->pause = write_pause_begin(c->fleet, c->consumer->outcome);
 }
 
@@ -43,7 +44,7 @@ fixed(void *consistent)
 	struct consistent *c = consistent;
 
 	if (c->pause == NULL)
-		return !needs_pause(c->moments);
+		return !needs_pause(c->fleet, c->moments);
 	if (c->moments.fixed < c->moments.primaries)
 		return true;
 	if (!write_pause_has_held(c->pause))

@@ -19,6 +19,7 @@ server_exec_libexec_a_SOURCES = \
 	server/exec/moment/copier.c server/exec/moment/copier.h \
 	server/exec/moment/reply.c \
 	server/exec/moment/spill.c server/exec/moment/spill.h \
+	server/exec/moment/split.c server/exec/moment/split.h \
 	server/exec/multiget.c \
 	server/exec/pause.c server/exec/pause.h \
 	server/exec/read_loop.h \

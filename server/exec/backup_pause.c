@@ -14,8 +14,10 @@
 #include "server/command/authorize.h"
 #include "server/command/outcome.h"
 #include "server/command/routes.h"
+#include "server/core/barrier.h"
 #include "server/core/logins.h"
 #include "server/exec/impl.h"
+#include "server/exec/moment/split.h"
 #include "server/exec/pause.h"
 
 #define LEASE_MS 3000u
@@ -40,6 +42,7 @@ struct backup_pauses {
 	LIST_HEAD(, backup_pause) all GUARDED_BY(lock);
 	uint32_t count;   /* atomic: the length of ALL */
 	uint64_t changes; /* atomic. A worker's additions precede its next use of the lock */
+	struct split_counts splits;
 };
 
 _Thread_local bool backup_pause_ignores_change;
@@ -61,6 +64,12 @@ backup_pauses_free(struct backup_pauses **pauses)
 		lock_fini(&(*pauses)->lock);
 	free(*pauses);
 	*pauses = NULL;
+}
+
+struct split_counts *
+backup_split_counts(struct server *server)
+{
+	return &server->backup_pauses->splits;
 }
 
 /* ---------------------------------------------------------------- counting changes */
@@ -203,7 +212,7 @@ pending_writes(struct worker *w)
 {
 	const struct conn *c;
 
-	if (load_relaxed(&w->unfinished) > 0)
+	if (load_relaxed(&w->unfinished) > 0 || barrier_half_done(w->server) > 0)
 		return WRITES_BEGUN;
 	if (w->cluster != NULL)
 		return w->server->cluster_hooks->pending_writes(w);

@@ -28,6 +28,9 @@ extern _Thread_local bool backup_pause_ignores_change;
 struct backup_pauses *backup_pauses_new(void);
 void backup_pauses_free(struct backup_pauses **pauses);
 
+/* For moment/split.h, which pauses only some writes. */
+struct split_counts *backup_split_counts(struct server *server);
+
 /* The milliseconds until the last of these pauses lapses; 0 if there is none. */
 uint64_t backup_pauses_left(struct server *server);
 

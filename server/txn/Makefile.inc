@@ -3,6 +3,7 @@ server_txn_libtxn_a_SOURCES = \
 	server/txn/abandon.c \
 	server/txn/branch.c server/txn/branch.h \
 	server/txn/budget.c server/txn/budget.h \
+	server/txn/flush.h \
 	server/txn/host.c \
 	server/txn/impl.h \
 	server/txn/deputy.c \

@@ -238,9 +238,10 @@ struct txn {
 	struct txn_times times;
 
 	/* What has happened so far. */
-	bool is_writing; /* a write was sent; it counts in worker.unfinished */
-	bool changed;    /* a write may have been applied, so it cannot start again */
-	bool lapsed;     /* the primaries may have given up the locks of this attempt */
+	bool is_writing;  /* a write was sent; it counts in worker.unfinished */
+	bool changed;     /* a write may have been applied, so it cannot start again */
+	bool has_flushed; /* see flush.h */
+	bool lapsed;      /* the primaries may have given up the locks of this attempt */
 	enum txn_repetition repetition;
 	enum txn_result result; /* in PHASE_OVER */
 	struct txn_failure failure;
@@ -318,6 +319,17 @@ void txn_add_key_for(struct txn *t, struct slice name, unsigned use);
 void txn_begin_repetition(struct txn *t);
 
 void txn_set_writing(struct txn *t, bool is_writing);
+
+/* Whether B is the local branch of a transaction that has flushed. */
+bool branch_follows_flush(const struct branch *b);
+
+static inline void
+txn_end_writing(struct txn *t)
+{
+	txn_set_writing(t, false);
+	if (unlikely(t->has_flushed))
+		barrier_count_half_done(t->worker, false);
+}
 
 /* Closes t->delay. Returns whether replies were waiting. */
 bool txn_end_delay(struct txn *t);

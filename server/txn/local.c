@@ -17,6 +17,7 @@
 #include "server/replicate/prefetch.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
+#include "server/txn/flush.h"
 #include "server/txn/impl.h"
 
 /* The keys of a transaction that locks without a message. */
@@ -120,6 +121,31 @@ part_ask_here(struct part *p)
 		p->flags |= ASK_POPS;
 	if (!branch_take(&p->branch, p->flags & ASK_ANY, &p->message))
 		panic("a transaction has written a malformed message");
+}
+
+/* ---------------------------------------------------------------- flushes */
+
+bool
+txn_admit_flush(struct txn *t)
+{
+	bool is_half_done = t->is_writing;
+
+	ASSERT(t->phase != PHASE_OVER);
+	if (t->has_flushed)
+		return true;
+	for (const struct part *p = t->parts; p < t->parts + t->part_count; p++)
+		is_half_done |= p->is_here && p->has_branch && p->branch.is_half_done;
+	if (!is_half_done && barrier_delays(t->worker))
+		return false;
+	t->has_flushed = true;
+	barrier_count_half_done(t->worker, true);
+	return true;
+}
+
+bool
+branch_follows_flush(const struct branch *b)
+{
+	return b->ops == &local_ops && ((const struct part *)b)->txn->has_flushed;
 }
 
 /* ---------------------------------------------------------------- without messages */

@@ -75,7 +75,7 @@ finish(struct txn *t, enum txn_result result)
 	if (w->cluster != NULL)
 		TAILQ_REMOVE(&w->cluster->txn->txns, t, entry);
 	(void)txn_end_delay(t);
-	txn_set_writing(t, false);
+	txn_end_writing(t);
 	key_wait_end(&t->turn);
 	t->result = result;
 	if (result == TXN_REFUSED && t->repetition == REPETITION_BEGUN)

@@ -21,7 +21,7 @@ branch_is_delayed(const struct branch *b, struct key_wait *wait)
 
 	if (!b->writes || b->is_gated || b->state != BRANCH_WAITING)
 		return false;
-	if (barrier_delays(b->worker)) {
+	if (barrier_delays(b->worker) && !branch_follows_flush(b)) {
 		key_wait_delay(wait);
 		return true;
 	}

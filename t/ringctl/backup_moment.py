@@ -12,6 +12,7 @@ import sys
 import tempfile
 import threading
 import time
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -390,10 +391,97 @@ def a_huge_key_expires_without_a_failover(_):
         assert voting.topology(cluster.nodes[0]) == before
 
 
+# ---------------------------------------------------------------- writes in several parts
+
+ROWS = 30
+RELOAD = "redis.call('FLUSHDB') for i = 1, 300000 do end for i = 1, ARGV[1] do redis.call('SET', 'row' .. i, ARGV[2]) end"
+
+
+def rows(version):
+    return [("SET", f"row{n}", version) for n in range(ROWS)]
+
+
+def flush_in_multi(version):
+    """The PINGs take several turns."""
+    return [("MULTI",), ("FLUSHDB",), *[("PING",)] * 1100, *rows(version), ("EXEC",)]
+
+
+def reads_in_multi(version):
+    return [("MULTI",), *(words for row in rows(version) for words in (row, ("KEYS", "none*"))), ("EXEC",)]
+
+
+def flush_in_script(version):
+    return [("EVAL", RELOAD, 0, ROWS, version)]
+
+
+def check_reloads(port, reload, *options, clients=3, backups=15):
+    """Each client keeps replacing all keys of its own database."""
+    def repeat(database):
+        version = 0
+        while not done.is_set():
+            version += 1
+            run(port, [("SELECT", database), *reload(f"{database}:{version}")])
+
+    done = threading.Event()
+    run(port, [("FLUSHALL", "SYNC"), *(words for n in range(clients) for words in [("SELECT", n), *reload(n)])])
+    with ThreadPoolExecutor(clients) as pool:
+        writers = [pool.submit(repeat, n) for n in range(clients)]
+        try:
+            for _ in range(backups):
+                versions = Counter(item.value for _, item in contents(ringctl(port, "--wait=20", "backup", *options, "-")[0]))
+                assert list(versions.values()) == [ROWS] * clients, (reload.__name__, options, versions)
+        finally:
+            done.set()
+    assert [writer.result() for writer in writers] == [None] * clients
+
+
+@full_story
+def split_transactions_are_whole(_):
+    with standalone() as server:
+        for reload in flush_in_multi, reads_in_multi, flush_in_script:
+            check_reloads(server.port, reload)
+
+
+@full_story
+def a_huge_mset_is_whole(_):
+    size = 3 * 65536
+    with standalone() as server, ThreadPoolExecutor() as pool, Resp(server.port) as c:
+        writer = pool.submit(run, server.port, [("MSET", *(word for n in range(size) for word in (n, "v")))])
+        testlib.wait_for(lambda: c.call("DBSIZE") > 0, "the first keys")
+        assert len(contents(ringctl(server.port, "backup", "-")[0])) == size
+        writer.result()
+
+
+@full_story
+def split_transactions_are_whole_in_a_cluster(_):
+    with three_nodes("--profile=redis", 1) as cluster:
+        primary, other, _ = cluster.nodes
+        for reload in flush_in_multi, flush_in_script:
+            check_reloads(primary.port, reload, backups=8)
+            check_reloads(other.port, reload, "--consistent", backups=8)
+
+
+@full_story
+def an_unread_reply_delays_a_backup_only_between_writes(_):
+    def stall(c, commands):
+        c.sendall(b"MULTI\r\n" + commands % (b"GET ballast:0\r\n" * 1000) + b"EXEC\r\n")
+        assert any(line.startswith(b"*") for line in c.makefile("rb"))
+
+    with standalone("-m", "256") as server:
+        run(server.port, ballast(1))
+        with socket.create_connection(("127.0.0.1", server.port), testlib.PATIENCE) as c:
+            stall(c, b"SET a 1\r\n%sDBSIZE\r\nSET b 1\r\n")
+            ringctl(server.port, "--wait=1", "backup", "-", status=3)
+        with socket.create_connection(("127.0.0.1", server.port), testlib.PATIENCE) as c:
+            stall(c, b"SET a 2\r\nDBSIZE\r\nSET b 2\r\n%sDBSIZE\r\n")
+            assert [item.value for _, item in contents(ringctl(server.port, "backup", "-")[0])].count(b"2") == 2
+
+
 if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__)
     testlib.run_each([writes_of_all_types, evictions_cost_no_more_disk_than_the_items, a_ninth_backup_waits, on_one_node,
                       on_three_primaries, on_one_primary_of_three, a_pipe_without_tmpdir_outlasts_only_a_drain, a_pipe_outlasts_a_kill,
                       an_unjournaled_pool_is_unreadable_on_the_disk, large_strings_come_in_parts, overlapping_scripts_do_not_starve_it,
-                      a_huge_key_expires_without_a_failover],
+                      a_huge_key_expires_without_a_failover, split_transactions_are_whole, a_huge_mset_is_whole,
+                      split_transactions_are_whole_in_a_cluster, an_unread_reply_delays_a_backup_only_between_writes],
                      arguments, lambda story: story(arguments.chance))

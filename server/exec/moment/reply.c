@@ -12,6 +12,7 @@
 #include "server/core/report.h"
 #include "server/exec/impl.h"
 #include "server/exec/moment/copier.h"
+#include "server/exec/moment/split.h"
 #include "slab/quota.h"
 
 /* Of one piece of the report. */
@@ -60,6 +61,7 @@ struct moment_reply {
 	uint64_t deadline, period_began, period_ends, period, tries_at;
 	uint32_t half_done; /* the fewest in this period */
 	bool drains;
+	bool delays_all; /* not only split writes */
 
 	struct buffer records; /* from the spill */
 	size_t sent;           /* of them */
@@ -71,8 +73,14 @@ struct moment_reply {
 static void
 set_drains(struct moment_reply *r, bool drains)
 {
+	struct server *server = r->worker->server;
+	const bool delays_all = drains && !split_writes_are_under_way(server);
+
 	if (drains != r->drains)
-		barrier_drain(r->worker, drains);
+		split_writes_hold(server, drains);
+	if (delays_all != r->delays_all)
+		barrier_drain(r->worker, delays_all);
+	r->delays_all = delays_all;
 	r->drains = drains;
 }
 
@@ -96,8 +104,10 @@ advance_period(struct moment_reply *r, uint64_t now)
 	if (r->drains && half_done < r->half_done && now >= r->period_began + LATE_MS)
 		prolong_drain(r, now);
 	r->half_done = MIN(r->half_done, half_done);
-	if (now < r->period_ends)
+	if (now < r->period_ends) {
+		set_drains(r, r->drains);
 		return;
+	}
 	set_drains(r, !r->drains);
 	r->half_done = half_done;
 	r->period_began = now;

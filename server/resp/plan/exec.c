@@ -6,19 +6,22 @@
  *
  * A command that sees or changes all keys, such as DBSIZE or FLUSHDB, must run after the commands
  * before it and before those behind it. It ends a *stretch* of the queue, and each stretch has a
- * plan of its own.
+ * plan of its own. If the writes are not all in one plan, backups see a split write.
  */
 #include <stdlib.h>
 
 #include "base/progress.h"
+#include "server/core/protocol.h"
 #include "server/core/report.h"
 #include "server/core/worker.h"
+#include "server/exec/moment/split.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 #include "server/resp/keys/databases.h"
 #include "server/resp/plan/multi.h"
 #include "server/resp/plan/plan.h"
+#include "server/resp/plan/plan_impl.h"
 #include "server/resp/plan/receipt.h"
 #include "server/resp/plan/several.h"
 #include "server/resp/tracking.h"
@@ -46,6 +49,9 @@ struct execution {
 	bool has_replied;           /* its replies have begun */
 	bool has_begun;             /* the head of the reply is written */
 	bool has_failed;            /* PLAN has: no more commands run */
+	bool writes_on;             /* with SPLIT: a write may follow PLAN */
+	struct split_write *split;  /* NULL unless the writes are split */
+	const char *next_write;     /* in the queue: see may_write_later */
 };
 
 /* ---------------------------------------------------------------- planning a stretch */
@@ -118,7 +124,51 @@ begin_stretch(const struct conn *c, struct execution *e)
 	resp_plan_free(&e->plan);
 	e->stretch.len = 0;
 	e->dialect = c->dialect;
-	e->is_planned = e->has_replied = false;
+	e->is_planned = e->has_replied = e->writes_on = false;
+}
+
+/* Returns where the first of COMMANDS begins that may write, or their end. The search is bounded. */
+static const char *
+find_write(struct conn *c, struct slice commands)
+{
+	struct slice rest = commands, entry;
+
+	for (unsigned i = 0; i < COMMANDS_AT_ONCE && slice_take_counted(&rest, &entry); i++) {
+		struct parse_error error;
+		struct command cmd;
+
+		slice_advance(&entry, 1);
+		if (entry.len > BYTES_AT_ONCE ||
+		    protocol_of(c)->parse(c, entry, &cmd, &error) != PARSE_COMMAND ||
+		    (resp_row(cmd.op)->flags & CMD_WRITE))
+			break;
+		commands = rest;
+	}
+	return commands.ptr;
+}
+
+static bool
+may_write_later(struct conn *c, struct execution *e)
+{
+	if (e->next_write == NULL || e->next_write < e->unplanned.ptr)
+		e->next_write = find_write(c, e->unplanned);
+	return e->next_write < e->unplanned.ptr + e->unplanned.len;
+}
+
+/* LAST has ended the stretch. False if memory is out. */
+static __attribute__((noinline)) bool
+note_split(struct execution *e, const struct resp_call *last)
+{
+	const bool plan_writes = e->plan != NULL && e->plan->writes;
+	const bool last_writes = last->row->flags & CMD_WRITE;
+
+	if (e->split == NULL && !plan_writes && !last_writes)
+		return true;
+	e->writes_on = last_writes || may_write_later(e->conn, e);
+	if (e->split != NULL || !e->writes_on)
+		return true;
+	e->split = split_write_new(e->conn);
+	return e->split != NULL;
 }
 
 /* Adds ENTRY of the queue to the stretch. False if memory is out. */
@@ -142,6 +192,8 @@ plan_one(struct conn *c, struct execution *e, struct slice entry)
 	if (kind == QUEUED_KEYLESS) {
 		e->dialect = dialect_after(&s.call, e->dialect);
 		e->is_planned = ends_stretch(&s.call);
+		if (e->is_planned)
+			good = note_split(e, &s.call);
 	}
 	if (monitor_is_on(c->worker) && kind != QUEUED_DENIED)
 		monitor_note_queued(&s.call, resp_dialect_db(e->dialect));
@@ -266,6 +318,19 @@ reply_some(struct conn *c, struct execution *e)
 									    : REPORT_DONE;
 }
 
+/* Returns whether the plan is over. A slow reader of the last replies delays no backup. */
+static bool
+run_plan(struct execution *e)
+{
+	if (likely(e->split == NULL))
+		return e->plan == NULL || resp_plan_run(e->plan);
+	if (!split_write_proceed(e->split) || (e->plan != NULL && !resp_plan_run(e->plan)))
+		return false;
+	if (!e->writes_on || (e->plan != NULL && resp_plan_has_failed(e->plan)))
+		split_write_free(&e->split);
+	return true;
+}
+
 static enum report_result
 execution_more(struct conn *c, struct conn_report *report)
 {
@@ -286,7 +351,7 @@ execution_more(struct conn *c, struct conn_report *report)
 		progress_add(BYTES_AT_ONCE);
 		return REPORT_MORE;
 	}
-	if (e->plan != NULL && !resp_plan_run(e->plan))
+	if (!run_plan(e))
 		return REPORT_PAUSE;
 	return begin_reply(c, e) ? reply_some(c, e) : REPORT_DONE;
 }
@@ -302,6 +367,8 @@ execution_free(struct conn_report *report)
 	if (monitor_is_on(e->conn->worker) || unlikely(e->conn->session->unlogged.len > 0))
 		monitor_note_exec(e->conn);
 	resp_plan_free(&e->plan);
+	if (unlikely(e->split != NULL))
+		split_write_free(&e->split);
 	resp_multi_free(&e->multi);
 	buffer_fini(&e->stretch);
 	free(e);

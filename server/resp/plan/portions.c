@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/exec/moment/split.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/several.h"
 
@@ -14,8 +15,8 @@ struct portions {
 	struct conn_report report; /* the first member */
 	struct buffer commands;    /* counted */
 	struct slice rest;
-	struct resp_plan *plan; /* of the portion that is under way */
-	bool writes;
+	struct resp_plan *plan;    /* of the portion that is under way */
+	struct split_write *split; /* NULL: it only reads */
 	int64_t sum;
 	struct buffer reply; /* unless it is the sum: the first error, or OK */
 };
@@ -54,12 +55,14 @@ portions_more(struct conn *c, struct conn_report *report)
 {
 	struct portions *r = (struct portions *)report;
 
+	if (r->split != NULL && !split_write_proceed(r->split))
+		return REPORT_PAUSE;
 	if (r->plan == NULL && !begin_portion(c, r))
 		return REPORT_CLOSE;
 	if (!resp_plan_run(r->plan))
 		return REPORT_PAUSE;
 	if (resp_plan_has_failed(r->plan)) {
-		resp_plan_reply_failure(r->plan, r->writes);
+		resp_plan_reply_failure(r->plan, r->split != NULL);
 		return REPORT_DONE;
 	}
 	add_reply(r, resp_plan_short_reply(r->plan));
@@ -81,6 +84,7 @@ portions_free(struct conn_report *report)
 	struct portions *r = (struct portions *)report;
 
 	resp_plan_free(&r->plan);
+	split_write_free(&r->split);
 	buffer_fini(&r->commands);
 	buffer_fini(&r->reply);
 	free(r);
@@ -120,7 +124,11 @@ run_in_portions(const struct resp_call *call)
 	}
 	*r = (struct portions){.report = {.more = portions_more, .free = portions_free},
 	    .commands = commands,
-	    .rest = buffer_bytes(&commands),
-	    .writes = call->row->flags & CMD_WRITE};
+	    .rest = buffer_bytes(&commands)};
+	if ((call->row->flags & CMD_WRITE) && (r->split = split_write_new(call->conn)) == NULL) {
+		portions_free(&r->report);
+		resp_memory_error(call->conn);
+		return;
+	}
 	report_begin(call->conn, &r->report);
 }

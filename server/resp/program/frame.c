@@ -9,6 +9,7 @@
 #include "server/resp/keys/databases.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/tally.h"
+#include "server/txn/flush.h"
 
 #define SPARE_FRAMES 8u
 
@@ -186,17 +187,21 @@ on_turn(struct key_wait *wait)
 	txn_resume(x->txn);
 }
 
-void
-frame_wake(struct conn *c)
+static void
+ask_for_turn(struct program_frame *f, void (*wait)(struct key_wait *))
 {
-	struct program_frame *f = c->session->frame;
-
 	if (f->is_due)
 		return;
 	f->is_due = true;
 	f->turn.granted = on_turn;
-	if (f->turn.worker != NULL || key_wait_begin(c->worker, &f->turn))
-		key_wait_yield(&f->turn);
+	if (f->turn.worker != NULL || key_wait_begin(f->aside->worker, &f->turn))
+		wait(&f->turn);
+}
+
+void
+frame_wake(struct conn *c)
+{
+	ask_for_turn(c->session->frame, key_wait_yield);
 }
 
 static bool
@@ -418,6 +423,11 @@ begin_aside(struct program_frame *f)
 	const struct stored_call *s = &f->issued;
 	struct conn *c = f->aside;
 
+	if (unlikely(s->call.row->flags & CMD_WRITE) && s->call.row->group == RESP_GROUP_SERVER &&
+	    !txn_admit_flush(f->context->txn)) {
+		ask_for_turn(f, key_wait_delay);
+		return suspend(f);
+	}
 	f->stage = FRAME_IS_ASIDE;
 	(void)worker_clock_ms(c->worker);
 	if (f->admit != NULL)
