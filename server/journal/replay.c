@@ -34,6 +34,7 @@ replay_fini(struct replay *r)
 {
 	replay_end_run(r);
 	key_list_fini(&r->drops);
+	survivors_fini(&r->survivors);
 }
 
 /* ---------------------------------------------------------------- items */
@@ -81,7 +82,7 @@ replay_move(struct replay *r, const struct item_record *item)
 }
 
 /* The server may have overwritten the value in place, without memory for both. */
-static void
+static ALWAYS_INLINE void
 put(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
 	const struct item_record item = replay_item_of(r, key, record);
@@ -186,7 +187,7 @@ add_part(struct replay *r, const struct item_record *item, const struct logfile_
 
 /* ---------------------------------------------------------------- blocks */
 
-static void
+static ALWAYS_INLINE void
 apply(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
 	struct item_record item;
@@ -217,6 +218,51 @@ apply(struct replay *r, const struct store_key *key, const struct logfile_record
 		(void)store_delete(r->store, key);
 }
 
+/* The flush covers the base's own sequence number, so the base gets that of EDIT. */
+static bool
+rebuild_base(struct replay *r, const struct store_key *key, const struct logfile_record *edit)
+{
+	struct buffer chain = {0};
+	const bool is_found = survivors_find_base(&r->survivors, key->hash, edit, &chain);
+
+	while (is_found && chain.len > 0) {
+		struct logfile_record record;
+
+		chain.len -= sizeof(record);
+		memcpy(&record, chain.data + chain.len, sizeof(record));
+		if (survivors_is_edit(&record))
+			record.version = edit->seqno;
+		record.seqno = edit->seqno;
+		record.expiry = 0;
+		record.ms = 0;
+		apply(r, key, &record);
+	}
+	buffer_fini(&chain);
+	return is_found;
+}
+
+/* Prepares the store, and RECORD, if it carries an item past a flush. See survivors.h. */
+static __attribute__((noinline)) void
+look_for_survivor(struct replay *r, const struct store_key *key, struct logfile_record *record)
+{
+	const uint64_t flushed = store_flushed_key(r->store, key);
+
+	survivors_add(&r->survivors, key->hash, record);
+	if (!survivors_is_edit(record) || record->version > flushed || record->seqno <= flushed)
+		return;
+	if (record->offset == 0)
+		r->rebuilt = rebuild_base(r, key, record) ? record->seqno : 0;
+	if (r->rebuilt == record->seqno)
+		record->version = record->seqno;
+}
+
+static void
+expect_survivors(struct replay *r)
+{
+	if (r->journal->options.clustered)
+		survivors_watch(&r->survivors, r->journal->buffer.size);
+}
+
 static bool
 apply_flush_mark(struct replay *r, const struct logfile_record *record)
 {
@@ -225,6 +271,7 @@ apply_flush_mark(struct replay *r, const struct logfile_record *record)
 	if (mark.database > STORE_HIGH_DATABASES || mark.prefix.len > STORE_PREFIX_MAX)
 		return false;
 	(void)store_flush_prefix(r->store, &mark, STORE_FROM_DISK);
+	expect_survivors(r);
 	if (record->kind == LOGFILE_FLUSH_MARK_DROP)
 		store_release_flush_mark(r->store, &mark);
 	return true;
@@ -284,6 +331,8 @@ replay_batch(struct replay *r, struct slice *bytes)
 	for (unsigned i = 0; i < n; i++) {
 		if (unlikely(r->ahead->at_end) && is_withheld(r, &keys[i], &records[i]))
 			continue;
+		if (unlikely(r->survivors.to_watch > 0))
+			look_for_survivor(r, &keys[i], &records[i]);
 		apply(r, &keys[i], &records[i]);
 		if (unlikely(r->journal->missing.keys != NULL))
 			missing_follow(r->journal, &keys[i], &records[i]);
@@ -321,8 +370,10 @@ replay_block(struct replay *r, const struct logfile_block *block)
 	/* The node has joined another cluster; see journal_forget_flushes. */
 	if (block->flushed < store_flushed(r->store))
 		(void)store_forget_flushes(r->store);
-	if (block->flushed > store_flushed(r->store))
+	if (block->flushed > store_flushed(r->store)) {
 		store_flush_seqno(r->store, block->flushed, STORE_FROM_DISK);
+		expect_survivors(r);
+	}
 	if (store_flush_stats(r->store).marks > 2 * STORE_FLUSH_MARKS_MAX)
 		store_sweep_all(r->store);
 	while (bytes.len > 0)

@@ -5,6 +5,7 @@
 
 #include "items/loader.h"
 #include "server/journal/lookahead.h"
+#include "server/journal/survivors.h"
 
 /* Edits or entries whose parts are arriving. */
 struct joined {
@@ -33,6 +34,9 @@ struct replay {
 
 	struct joined edits;
 	struct buffer tail;
+
+	struct survivors survivors;
+	uint64_t rebuilt; /* the sequence number of the last edit whose base was rebuilt */
 
 	/* The tree whose slices are arriving, if IS_COPYING. */
 	bool is_copying, is_amid_slice;

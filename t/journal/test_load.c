@@ -97,6 +97,81 @@ Test(records, with_an_oversized_edit_leave_a_miss)
 }
 
 static void
+push(unsigned key, uint32_t count)
+{
+	struct structure s;
+	struct rig_key k;
+
+	structure_init(&s, rig.store, rig_key(&rig, &k, key), SLICE_LITERAL(""), STORE_LIST);
+	do {
+		cr_assert_eq(structure_open(&s, STRUCTURE_WRITE), STRUCTURE_OK);
+		for (uint32_t i = 0; i < count; i++)
+			structure_insert(
+			    &s, s.count, SLICE_LITERAL(""), slice_of(zeros, 20), SLICE_LITERAL(""));
+	} while (structure_close(&s) == STRUCTURE_AGAIN);
+	structure_fini(&s);
+}
+
+/* Keys 0 to 3 are created between the rounds of a cluster's flush. All but the last survive it. */
+static void
+edit_during_flush(bool by_mark, bool syncs_between)
+{
+	struct rig_item live[4];
+	struct store_flush_mark mark = {.prefix = SLICE_LITERAL("")};
+
+	rig_start(&rig);
+	set(4, 10);
+	store_flush(rig.store, 0);
+	rig_set(&rig, 0, (struct rig_item){.id = 1, .size = 2000});
+	for (unsigned i = 0; i < 3; i++) {
+		rig_append(&rig, 0, 10);
+		push(1, 2);
+		push(2, 100);
+		push(3, 2);
+	}
+	if (syncs_between)
+		rig_sync(&rig);
+	mark.seqno = store_seqno(rig.store);
+	if (by_mark) {
+		/* Writes in flight are logged after the mark. */
+		const struct logfile_record early =
+		    journal_record_of_mark(&mark, LOGFILE_FLUSH_MARK, LOGFILE_BY_PEER);
+
+		journal_append(rig.journal, &early);
+	}
+	rig_append(&rig, 0, 10);
+	push(1, 1);
+	push(2, 1);
+	if (by_mark)
+		cr_assert(store_flush_prefix(rig.store, &mark, STORE_FROM_PEER));
+	else
+		store_flush_seqno(rig.store, mark.seqno, STORE_FROM_PEER);
+	push(2, 1);
+	for (unsigned key = 0; key < 4; key++) {
+		live[key] = rig_get(&rig, key);
+		cr_assert_eq(live[key].id != 0, key < 3);
+	}
+	rig_sync(&rig);
+	rig_restart(&rig, RIG_KILL);
+	for (unsigned key = 0; key < 4; key++) {
+		const struct rig_item loaded = rig_get(&rig, key);
+
+		cr_assert(
+		    loaded.id == live[key].id && loaded.size == live[key].size, "key %u", key);
+	}
+	cr_assert_not(has(4));
+	rig_end(&rig, RIG_STOP);
+}
+
+Test(records, that_carry_an_item_past_a_flush_keep_it)
+{
+	rig.options.clustered = true;
+	rig.options.segment_size = 1 << 20;
+	for (unsigned i = 0; i < 4; i++)
+		edit_during_flush(i & 1, i & 2);
+}
+
+static void
 edit_unknown_state(bool is_amid_copy)
 {
 	rig.options.segment_size = 256 << 10;
