@@ -31,9 +31,7 @@ lock_init(struct lock *l, enum lock_rank rank)
 {
 	ASSERT(rank_name(rank) != NULL);
 	l->word = LOCK_FREE;
-#ifdef LOCK_CHECKS
 	l->rank = rank;
-#endif
 }
 
 void

@@ -42,24 +42,15 @@ enum lock_rank {
 enum lock_word { LOCK_FREE, LOCK_HELD, LOCK_WAITED_FOR };
 
 struct CAPABILITY("mutex") lock {
-	uint32_t word; /* atomic: enum lock_word */
-#ifdef LOCK_CHECKS
-	enum lock_rank rank;
-#endif
+	uint32_t word;       /* atomic: enum lock_word */
+	enum lock_rank rank; /* in every build, so that script/test can share objects between two */
 };
 
 /* Initialises a lock in static memory, in place of lock_init. */
-#ifdef LOCK_CHECKS
 #define LOCK_INITIALIZER(name)                                                                     \
 	{                                                                                          \
 		LOCK_FREE, LOCK_##name                                                             \
 	}
-#else
-#define LOCK_INITIALIZER(name)                                                                     \
-	{                                                                                          \
-		LOCK_FREE                                                                          \
-	}
-#endif
 
 /* Makes a free lock of *L, which the caller owns and must not move before lock_fini. */
 void lock_init(struct lock *l, enum lock_rank rank);
