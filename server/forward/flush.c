@@ -37,6 +37,7 @@
 #include "server/forward/marks.h"
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
+#include "server/journal/announce.h"
 #include "server/replicate/attach.h"
 #include "server/settings/settings.h"
 
@@ -287,6 +288,7 @@ apply_here(struct flush *flush, const struct flush_news *news)
 	if (flush->request.by_mark)
 		return marks_set(w, &mark, STORE_FROM_CLIENT);
 	flush_hear(w, news);
+	journal_announce_end(w->server->journal, NULL, news->version);
 	return true;
 }
 

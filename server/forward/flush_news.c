@@ -259,6 +259,8 @@ take_flush(struct link *l, const struct frame *frame)
 
 	if (frame->flags != FLUSH_FLAG_ASK)
 		flush_hear(w, &news);
+	if (frame->flags == FLUSH_FLAG_TELL && news.milliseconds == 0)
+		journal_announce_end(w->server->journal, NULL, news.version);
 	if (ends_delayed)
 		journal_flush_done(w->server->journal, news.order);
 	version = htole64(frame->flags == FLUSH_FLAG_ASK ? answer_first_round(w, news.version)

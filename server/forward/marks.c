@@ -66,6 +66,7 @@ marks_set(struct worker *w, const struct store_flush_mark *mark, enum store_orig
 {
 	server_tell_regions(w->server, mark, FLUSH_STEP_BEGINS);
 	(void)store_flush_prefix(w->store, mark, origin);
+	journal_announce_end(w->server->journal, mark, mark->seqno);
 	server_tell_regions(w->server, mark, FLUSH_STEP_DONE);
 	counter_add(w, cmd_flush_prefix, 1);
 	return !flush_is_ahead(w, mark->seqno);

@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include "server/journal/impl.h"
+#include "slab/flush.h"
 
 void
 journal_announce_flush(struct journal *j)
@@ -25,6 +26,18 @@ journal_announce_mark(struct journal *j, unsigned database, struct slice prefix)
 	if (j == NULL)
 		return;
 	r.version = announce_hash_of(database, prefix);
+	journal_append(j, &r);
+}
+
+void
+journal_announce_end(struct journal *j, const struct store_flush_mark *mark, uint64_t seqno)
+{
+	struct logfile_record r = {.kind = LOGFILE_FLUSH, .flags = ANNOUNCES_END, .seqno = seqno};
+
+	if (j == NULL)
+		return;
+	if (mark != NULL)
+		r.version = announce_hash_of(mark->database, mark->prefix);
 	journal_append(j, &r);
 }
 

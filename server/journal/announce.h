@@ -8,13 +8,18 @@
 #include "base/slice.h"
 
 struct journal;
+struct store_flush_mark;
 
 /* The FLAGS of a FLUSH record. doc/dev/formats.md has its other fields. */
-enum { ANNOUNCES_FLUSH = 1, ANNOUNCES_MARK };
+enum { ANNOUNCES_FLUSH = 1, ANNOUNCES_MARK, ANNOUNCES_END };
 
 /* Call them before the first round of a flush of all items, or of DATABASE and PREFIX. */
 void journal_announce_flush(struct journal *j);
 void journal_announce_mark(struct journal *j, unsigned database, struct slice prefix);
+
+/* Call it after the last round of a cluster's flush up to SEQNO. MARK is NULL for all items. Another
+ * node's news of the next flush can overtake its announcement, and must not count as a further round. */
+void journal_announce_end(struct journal *j, const struct store_flush_mark *mark, uint64_t seqno);
 
 /* Identifies the mark in its announcement. */
 uint64_t announce_hash_of(unsigned database, struct slice prefix);

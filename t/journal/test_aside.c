@@ -10,8 +10,12 @@
 
 #include "base/log.h"
 #include "base/losses.h"
+#include "cluster/topology.h"
+#include "server/journal/announce.h"
 #include "server/journal/aside.h"
 #include "server/journal/impl.h"
+#include "server/journal/timeline/timeline.h"
+#include "slab/flush.h"
 #include "t/lib/failures.h"
 
 static char directory[] = "/dev/shm/ringcache-XXXXXX";
@@ -301,4 +305,43 @@ Test(aside, a_name_that_an_operator_has_taken_is_skipped)
 	drop(2, true);
 	cr_assert_eq(items_in(1), 5);
 	cr_assert_eq(items_in(3), 2);
+}
+
+static void
+ignore_note(void *context UNUSED, const struct timeline_note *note UNUSED)
+{
+}
+
+static bool
+ignore_progress(void *context UNUSED, uint64_t done UNUSED, uint64_t total UNUSED)
+{
+	return true;
+}
+
+static void
+flush_round(struct store_flush_mark *mark)
+{
+	mark->seqno++;
+	cr_assert(store_flush_prefix(store, mark, STORE_FROM_PEER));
+}
+
+Test(aside, a_flush_begins_with_the_news_that_overtakes_its_announcement)
+{
+	const struct timeline_observer observer = {ignore_note, ignore_progress, NULL};
+	const uint64_t epoch = (uint64_t)2 << TOPOLOGY_EPOCH_SHIFT;
+	struct store_flush_mark mark = {epoch, 0, SLICE_LITERAL("job:")};
+	char error[JOURNAL_ERROR_MAX];
+	struct timeline t;
+
+	for (unsigned i = 0; i < 2; i++) {
+		flush_round(&mark);
+		journal_announce_mark(journal, mark.database, mark.prefix);
+		flush_round(&mark);
+		journal_announce_end(journal, &mark, mark.seqno);
+	}
+	journal_settle(journal);
+	cr_assert(timeline_init(&t, directory, error) && timeline_scan(&t, &observer));
+	cr_assert_eq(t.flush_count, 2);
+	cr_assert(t.flushes[0].seqno == epoch + 2 && t.flushes[1].seqno == epoch + 4);
+	timeline_fini(&t);
 }

@@ -256,6 +256,20 @@ take_mark(struct scan *s, const struct logfile_record *r)
 
 /* ---------------------------------------------------------------- records */
 
+/* The end may be that of an earlier flush, if two have overlapped. */
+static void
+take_end(struct scan *s, const struct logfile_record *r)
+{
+	struct scope *scope = r->version != 0 ? scope_of(s, r->version) : NULL;
+	struct flush_rounds *rounds = scope != NULL ? &scope->rounds : &s->flushes.of_all;
+	struct timeline_flush *flush = recent_flush(s, rounds);
+
+	if (flush == NULL || flush->seqno > r->seqno)
+		return;
+	flush->seqno = r->seqno;
+	rounds->number = 0;
+}
+
 static void
 take_flush_record(struct scan *s, const struct logfile_record *r)
 {
@@ -266,6 +280,8 @@ take_flush_record(struct scan *s, const struct logfile_record *r)
 	} else if (r->flags == ANNOUNCES_MARK) {
 		if ((scope = scope_of(s, r->version)) != NULL)
 			scope->is_announced = true;
+	} else if (r->flags == ANNOUNCES_END) {
+		take_end(s, r);
 	} else if (r->seqno == 0) {
 		settle_pending(s);
 		s->flushes.of_all.records++;
