@@ -258,7 +258,7 @@ def overlapping_scripts_do_not_starve_it(_):
                 assert c.call("EVAL", TRANSFER, 2, f"from{n}", f"to{n}", 1, loops + n * loops // 7) > 0
 
     done = threading.Event()
-    with standalone("-t", "1") as server, ThreadPoolExecutor(8) as pool, Resp(server.port) as own:
+    with standalone("-t", "1", "--finish-scripts") as server, ThreadPoolExecutor(8) as pool, Resp(server.port) as own:
         began = time.monotonic()
         own.call("EVAL", TRANSFER, 2, "from", "to", 1, 10 ** 7)
         loops = int(0.25 * 10 ** 7 / (time.monotonic() - began))
