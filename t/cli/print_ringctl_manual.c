@@ -229,6 +229,10 @@ static const char backups[] =
     "It then deletes all keys, or those of \\fB\\-\\-prefix\\fR and \\fB\\-\\-redis\\-db\\fR, and loads the backup. With a filter, or if a flush is not permitted,\n"
     "it deletes key by key, which also needs the dump and read permissions. \\fB\\-\\-force\\fR skips the check of the memory, but is no consent.\n"
     ".PP\n"
+    "With \\fB\\-\\-until\\fR, it reads the \\-\\-data\\-dir of a server, or those of all nodes, and changes none. It restores the state at the end of that second,\n"
+    "or just before a flush. \\fB\\-\\-dry\\-run\\fR lists the covered times and the flushes. Unless the server has \\-\\-journal\\-retain,\n"
+    "copy the directory at once after a mistake, because the next snapshot deletes the history.\n"
+    ".PP\n"
     "A pool with share=values refuses the items of a restore or an import. A dry run reports that, and exits with status 1.\n";
 
 static const char importing[] =
@@ -272,7 +276,7 @@ static const char importing[] =
 static const char verifying[] =
     ".SH VERIFYING\n"
     ".B ringctl verify\n"
-    "compares a URL, an RDB file or JSON Lines with the cluster, and writes to neither. It needs the dump and read permissions.\n"
+    "compares a URL, an RDB file, JSON Lines, a backup or data directories with the cluster, and writes to neither. It needs the dump and read permissions.\n"
     "It finds keys that only one side has, and other types, values, flags, TTLs, stream groups and libraries of functions.\n"
     "Encodings do not matter, and a key that expires meanwhile is no difference. Keys that differ from a server's are read again.\n"
     "Give it the \\-\\-redis\\-db, \\-\\-max\\-ttl and \\-\\-source options of the import.\n"
@@ -326,8 +330,9 @@ static const char examples[] =
     "ringctl \\-s 10.0.0.1:11211 \\-S /etc/ringcached.secret nodes remove b\n"
     "ringctl \\-s 10.0.0.1:11211 \\-S /etc/ringcached.secret nodes set \\e\n"
     "    a=10.0.0.1:11211,b=10.0.0.2:11211,c=10.0.0.3:11211\n"
-    "ringctl backup \\- | zstd >cache.rcb.zst\n"
-    "zstd \\-dc cache.rcb.zst | ringctl restore \\-\n"
+    "ringctl backup /var/backups/cache \\-\\-keep 7,30d \\-\\-zstd\n"
+    "ringctl restore \\-\\-replace \\-\\-prefix user: cache.rcb\n"
+    "ringctl restore \\-\\-until flush \\-\\-replace /var/lib/ringcached\n"
     "ringctl import \\-\\-strict dump.rdb && ringctl verify dump.rdb\n"
     "ringctl import \\-\\-follow redis://10.0.0.5:6379\n"
     "ringctl status \\-\\-json | jq '.nodes[] | select(.state == \"unreachable\") | .name'\n"
