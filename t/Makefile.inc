@@ -199,7 +199,8 @@ PLAIN_INSTEAD += t/bench/large.py t/cli/test_flags.py t/cli/test_redis_conf.py t
 	t/types/full_queues.py t/slab/test_compressor t/slab/test_restart_by_page t/slab/test_storm_by_page
 # These scripts kill or pause nodes. Under a sanitizer they cost two to four times as much:
 PLAIN_INSTEAD += t/cluster/slots.py t/cluster/slots_restart.py t/resp/receipts.py t/resp/redirects.py t/ringctl/promote.py \
-	t/resp/own_writes.py t/ringctl/verify.py
+	t/resp/own_writes.py t/ringctl/verify.py t/ringctl/backup_moment.py t/ringctl/consistent.py t/ringctl/test_export.py \
+	t/ringctl/test_follow.py t/cli/test_redis_data.py
 THREAD_SCRIPT_TESTS = $(filter %.py,$(THREADS_REST))
 # These programs run in both plain and address: programs that ask which build they are in, threads that
 # race at full speed, and base, which has code of its own for sanitizers.

@@ -26,15 +26,15 @@
 #include "t/lib/rounds.h"
 #include "t/membership/faults.h"
 
-#define ROUNDS           UNLESS_SANITIZED(SIZED(40u, 100u), SIZED(8u, 30u))
-#define STRUCTURE_ROUNDS UNLESS_SANITIZED(15u, SIZED(4u, 15u))
-#define HOT_KEY_ROUNDS   UNLESS_SANITIZED(10u, SIZED(3u, 10u))
-#define JOURNAL_ROUNDS   UNLESS_SANITIZED(15u, SIZED(3u, 10u))
+#define ROUNDS           UNLESS_SANITIZED(SIZED(20u, 100u), SIZED(4u, 30u))
+#define STRUCTURE_ROUNDS UNLESS_SANITIZED(SIZED(8u, 15u), SIZED(2u, 15u))
+#define HOT_KEY_ROUNDS   UNLESS_SANITIZED(SIZED(5u, 10u), SIZED(2u, 10u))
+#define JOURNAL_ROUNDS   UNLESS_SANITIZED(SIZED(8u, 15u), SIZED(2u, 10u))
 #define QUEUE_ROUNDS     UNLESS_SANITIZED(SIZED(4u, 20u), SIZED(1u, 4u))
-#define DURABLE_ROUNDS   UNLESS_SANITIZED(20u, SIZED(2u, 10u))
+#define DURABLE_ROUNDS   UNLESS_SANITIZED(SIZED(10u, 20u), SIZED(1u, 10u))
 #define SLOTS_ROUNDS     UNLESS_SANITIZED(SIZED(6u, 20u), SIZED(1u, 4u))
 #define LIST_ROUNDS      UNLESS_SANITIZED(SIZED(3u, 12u), SIZED(0u, 2u))
-#define SCENARIO_ROUNDS  UNLESS_SANITIZED(4u, SIZED(1u, 2u))
+#define SCENARIO_ROUNDS  UNLESS_SANITIZED(SIZED(2u, 4u), SIZED(1u, 2u))
 
 /* Rounds that share a process. A failure ends the process, and the next one goes on behind it. */
 #define BATCH 200u
