@@ -41,6 +41,17 @@ journal_announce_end(struct journal *j, const struct store_flush_mark *mark, uin
 	journal_append(j, &r);
 }
 
+void
+journal_announce_split(struct journal *j, uint64_t id, bool begins)
+{
+	const struct logfile_record r = {.kind = LOGFILE_FLUSH,
+	    .flags = begins ? ANNOUNCES_SPLIT : ANNOUNCES_SPLIT_END,
+	    .version = id};
+
+	if (j != NULL)
+		journal_append(j, &r);
+}
+
 uint64_t
 announce_hash_of(unsigned database, struct slice prefix)
 {

@@ -1,5 +1,6 @@
-/* server/journal/announce.h: logs that a flush command begins, so that `ringctl restore --until` can
- * stop exactly before it. A load ignores these records. Any thread; J may be NULL. */
+/* server/journal/announce.h: logs where flushes and writes in several parts begin and end, so that
+ * `ringctl restore --until` stops outside them. A load ignores these records. Any thread; J may be
+ * NULL. */
 #ifndef SERVER_JOURNAL_ANNOUNCE_H
 #define SERVER_JOURNAL_ANNOUNCE_H
 
@@ -11,7 +12,14 @@ struct journal;
 struct store_flush_mark;
 
 /* The FLAGS of a FLUSH record. doc/dev/formats.md has its other fields. */
-enum { ANNOUNCES_FLUSH = 1, ANNOUNCES_MARK, ANNOUNCES_END };
+enum {
+	ANNOUNCES_FLUSH = 1,
+	ANNOUNCES_MARK,
+	ANNOUNCES_END,
+	ANNOUNCES_SPLIT,
+	ANNOUNCES_SPLIT_END,
+	ANNOUNCES_BRANCH,
+};
 
 /* Call them before the first round of a flush of all items, or of DATABASE and PREFIX. */
 void journal_announce_flush(struct journal *j);
@@ -20,6 +28,10 @@ void journal_announce_mark(struct journal *j, unsigned database, struct slice pr
 /* Call it after the last round of a cluster's flush up to SEQNO. MARK is NULL for all items. Another
  * node's news of the next flush can overtake its announcement, and must not count as a further round. */
 void journal_announce_end(struct journal *j, const struct store_flush_mark *mark, uint64_t seqno);
+
+/* Call it before the first part of a split write (server/exec/moment/split.h), and after the last.
+ * ID is not 0, and is the same on all nodes. The beginning may be repeated. */
+void journal_announce_split(struct journal *j, uint64_t id, bool begins);
 
 /* Identifies the mark in its announcement. */
 uint64_t announce_hash_of(unsigned database, struct slice prefix);

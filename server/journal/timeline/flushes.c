@@ -282,7 +282,7 @@ take_flush_record(struct scan *s, const struct logfile_record *r)
 			scope->is_announced = true;
 	} else if (r->flags == ANNOUNCES_END) {
 		take_end(s, r);
-	} else if (r->seqno == 0) {
+	} else if (r->flags == 0 && r->seqno == 0) {
 		settle_pending(s);
 		s->flushes.of_all.records++;
 	}
