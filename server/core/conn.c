@@ -73,7 +73,7 @@ conn_new(struct worker *w, int fd, const struct listener *from, size_t io_size)
 	c->waiting = true;
 	c->authenticated = !w->server->auth_required || (from != NULL && from->trusted);
 	if (front > 0 && !c->authenticated)
-		(void)conn_set_user(c, slice_of("", 0));
+		(void)conn_set_user(c, conn_user_name(c));
 	if (w->cluster != NULL)
 		w->server->cluster_hooks->conn_opened(c);
 	endpoint_of(fd, &c->endpoint);

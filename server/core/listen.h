@@ -21,7 +21,9 @@ struct listener {
 	enum tls_mode tls;
 	bool
 	    trusted; /* its clients need not log in: they are parts of this process, which have asked who they act for */
-	const char *user; /* with TRUSTED, on a sidecar: for whom they act; NULL = nobody */
+	bool browses;     /* they serve the key browser: they are audited, and touch no item */
+	bool has_token;   /* with BROWSES: they act for the holder of a bearer token */
+	const char *user; /* with BROWSES, or TRUSTED on a sidecar: for whom they act, or NULL */
 	uint8_t speaks;   /* enum protocol; with BINDING_AUTO, it can be set for such clients */
 	uint64_t tag;     /* up to 8 bytes of the tag[] prefix, the first one lowest; 0 = none */
 	char name[128];   /* in `stats conns`: tcp:127.0.0.1:11211, tcp6:[::]:11211, unix:/path */

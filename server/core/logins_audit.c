@@ -15,7 +15,7 @@ static const struct listener operators = {.fd = -1};
 static bool
 is_http(const struct conn *c)
 {
-	return c->from != NULL && c->from != &operators && c->from->fd < 0;
+	return c->from != NULL && c->from != &operators && c->from->fd < 0 && !c->from->browses;
 }
 
 void
@@ -55,6 +55,8 @@ user_name(const struct conn *c)
 
 	if (c->from == &operators)
 		return SLICE_LITERAL("(operator)");
+	if (c->from != NULL && c->from->has_token)
+		return SLICE_LITERAL("(token)");
 	return user != NULL ? user->name : SLICE_LITERAL("");
 }
 

@@ -410,6 +410,11 @@ adopt_client(struct worker *w, const struct handoff *handoff)
 	struct conn *c = conn_new(
 	    w, handoff->fd, handoff->from, secure ? tls_conn_size(w) : w->driver->conn_size);
 
+	if (c != NULL && handoff->client.transport != ENDPOINT_UNKNOWN) {
+		lock_take(&w->conns_lock); /* other workers list the connection already */
+		c->endpoint = handoff->client;
+		lock_release(&w->conns_lock);
+	}
 	if (c != NULL && (!secure || tls_begin(c)) && w->driver->attach(c)) {
 		counter_add(w, total_connections, 1);
 		w->server->front->opened(c);
@@ -462,8 +467,15 @@ least_loaded(const struct server *server)
 bool
 workers_hand_over(struct server *server, int fd, const struct listener *from)
 {
+	return workers_hand_over_for(server, fd, from, (struct endpoint){0});
+}
+
+bool
+workers_hand_over_for(
+    struct server *server, int fd, const struct listener *from, struct endpoint client)
+{
 	struct worker *w = least_loaded(server);
-	struct handoff handoff = {.fd = fd, .from = from};
+	struct handoff handoff = {.fd = fd, .client = client, .from = from};
 
 	ASSERT(worker_running == NULL);
 	(void)add_relaxed(&w->connections, 1);

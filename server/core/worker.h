@@ -44,6 +44,7 @@
 /* A connection on its way to a worker: that of a client, or a link to another node. */
 struct handoff {
 	int fd;
+	struct endpoint client;      /* see workers_hand_over_for; else ENDPOINT_UNKNOWN */
 	const struct listener *from; /* client: the socket that has accepted it */
 	struct link_start *link;     /* link: what the handshake has found; else NULL */
 };
@@ -183,6 +184,10 @@ int workers_start(
 /* Gives FD, a connection that FROM has accepted, to the worker with the fewest. That worker owns it from then on; FROM
  * outlives it. False where the worker's queue is full: the caller still owns FD. Any thread but workers. */
 bool workers_hand_over(struct server *server, int fd, const struct listener *from);
+
+/* The same for a connection within this process that acts for CLIENT, whose address logs then show. */
+bool workers_hand_over_for(
+    struct server *server, int fd, const struct listener *from, struct endpoint client);
 
 /* Gives FD, a link to another node, and START, which malloc has made, to W, which owns both from then on. False where
  * the queue of W is full: the caller still owns both. The cluster's thread alone. */

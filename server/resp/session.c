@@ -53,6 +53,8 @@ resp_session_of(struct conn *c)
 	lock_release(&w->conns_lock);
 	if (c->inner)
 		return s;
+	if (c->from != NULL && c->from->browses)
+		resp_set_no_touch(c, true);
 	resp_session_note_user(c);
 	abandoned_admit(c);
 	return s;

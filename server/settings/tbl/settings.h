@@ -328,6 +328,9 @@ SETTING(http_token, STRING, OWN, ACTS, 0, "http-token", NULL, 0, 0, "file", "htt
 SETTING(http_hosts, LIST, OWN, ACTS, 0, "http-hosts", NULL, 0, 0, "names", "http_hosts", NULL,
     "additional comma-separated host names under which clients without credentials may use the /v1 API on a loopback address. IP "
     "addresses, localhost and the machine's host name are always accepted")
+SETTING(http_browser, BOOL, OWN, LIVE, 0, "http-browser", false, 0, 0, "", NULL, NULL,
+    "enable the dashboard's read-only key browser, with /v1/keys and /v1/key. It shows keys and values of all types and databases, as far "
+    "as the user's permissions allow")
 
 SETTING(warm_from, LIST, OWN, ACTS, 0, "warm-from", NULL, 0, 0, "servers", "warm_from", NULL,
     "migrate from these comma-separated memcached servers, given as [name=]host[:port] in the clients' order: fetch misses from them, "
