@@ -15,11 +15,10 @@ struct consistent {
 	uint64_t paused_ms;
 };
 
-/* A primary does not know of the split writes of other nodes (server/exec/moment/split.h). */
 static bool
-needs_pause(const struct fleet *fleet, struct walk_moments moments)
+needs_pause(struct walk_moments moments)
 {
-	return fleet->topology != NULL || moments.fixed != 1;
+	return moments.primaries != 1 || moments.fixed != 1 || moments.has_old_peer;
 }
 
 static void
@@ -34,7 +33,7 @@ prepare(void *consistent)
 {
 	struct consistent *c = consistent;
 
-	if (c->pause == NULL && needs_pause(c->fleet, walk_probe(c->fleet)))
+	if (c->pause == NULL && needs_pause(walk_probe(c->fleet)))
 		c->pause = write_pause_begin(c->fleet, c->consumer->outcome);
 }
 
@@ -44,7 +43,7 @@ fixed(void *consistent)
 	struct consistent *c = consistent;
 
 	if (c->pause == NULL)
-		return !needs_pause(c->fleet, c->moments);
+		return !needs_pause(c->moments);
 	if (c->moments.fixed < c->moments.primaries)
 		return true;
 	if (!write_pause_has_held(c->pause))

@@ -1,8 +1,8 @@
 /* ringctl/backup/consistent.h: --consistent: a walk whose items are all of one moment.
  *
  *	the primaries                 writes wait
- *	standalone, fixes a moment    not at all
- *	of a cluster, which all do    until they have
+ *	one, which fixes a moment     not at all, unless it has an old peer
+ *	several, which all do         until they have
  *	some that cannot              until all items are in a temporary file
  */
 #ifndef RINGCTL_BACKUP_CONSISTENT_H

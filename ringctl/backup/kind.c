@@ -20,6 +20,10 @@ backup_kind_of(struct walk_moments moments)
 {
 	if (moments.fixed < moments.primaries)
 		return BACKUP_NO_MOMENT;
+	if (moments.has_old_peer)
+		progress_note(
+		    "warning: a node, sidecar or following region runs a release before 0.5.0. "
+		    "A transaction with a command such as FLUSHDB can be partial if it was sent there");
 	return moments.primaries > 1 ? BACKUP_PRIMARY_MOMENTS : BACKUP_ONE_MOMENT;
 }
 

@@ -5,7 +5,7 @@
 #include "cluster/backup_reader.h"
 #include "ringctl/backup/walk.h"
 
-/* The kind of a walk that has paused no writes. */
+/* The kind of a walk that has paused no writes. Warns if an old peer weakens it. */
 enum backup_kind backup_kind_of(struct walk_moments moments);
 
 /* Adds "consistency" to RESULT. */

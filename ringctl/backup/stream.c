@@ -72,18 +72,30 @@ is_expected(const struct stream *s, uint64_t digest, uint64_t node_id)
 	return digest == topology_digest(t) && node_id == topology_node(t, s->node)->id;
 }
 
-bool
-stream_probe(const struct fleet *fleet, unsigned node)
+static void
+read_flags(struct stream *s, struct slice words)
 {
-	const struct address address = fleet_address(fleet, node);
-	struct session session = {0};
-	bool has_moment = true;
+	while (words.len > 0) {
+		const struct slice word = slice_take_until(&words, ' ');
+
+		s->uses_high_databases |= slice_is(word, "h");
+		s->has_moment |= slice_is(word, "m");
+		s->has_old_peer |= slice_is(word, "o");
+	}
+}
+
+void
+stream_probe(struct stream *s)
+{
+	const struct address address = fleet_address(s->fleet, s->node);
+	const struct slice request = SLICE_LITERAL("backup probe\r\n");
 	struct slice line;
 
-	if (session_open(&session, fleet->o, &address, SLICE_LITERAL("backup probe\r\n"), &line))
-		has_moment = slice_is(line, "OK m");
-	session_close(&session);
-	return has_moment;
+	if (!session_open(&s->session, s->fleet->o, &address, request, &line))
+		s->has_moment = true;
+	else if (slice_take_prefix(&line, "OK "))
+		read_flags(s, line);
+	session_close(&s->session);
 }
 
 /* Releases before 0.5.0 reject the word "moment". LINE is NULL without a reply. */
@@ -133,13 +145,9 @@ stream_begin(struct stream *s)
 		s->why = "the node has a different topology";
 	else
 		s->estimate = numbers[2];
-	while (s->why == NULL && rest.len > 0) {
-		const struct slice word = slice_take_until(&rest, ' ');
-
-		s->uses_high_databases |= slice_is(word, "h");
-		s->has_moment |= slice_is(word, "m");
-	}
-	if (s->why != NULL)
+	if (s->why == NULL)
+		read_flags(s, rest);
+	else
 		session_close(&s->session);
 }
 

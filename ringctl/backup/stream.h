@@ -23,7 +23,7 @@ struct stream {
 	struct session session;
 	const char *why;   /* NULL unless the stream has failed; static storage */
 	uint64_t estimate; /* of the node's items */
-	bool uses_high_databases, has_moment;
+	bool uses_high_databases, has_moment, has_old_peer;
 	bool is_busy; /* it has failed, but even a standalone server is worth another attempt */
 	struct key_hashes hashes; /* of the saved keys, if another round may continue */
 };
@@ -31,8 +31,8 @@ struct stream {
 /* Sends the command, and checks that the node uses the fleet's topology. */
 void stream_begin(struct stream *s);
 
-/* Whether the node would fix a moment, or does not answer. */
-bool stream_probe(const struct fleet *fleet, unsigned node);
+/* Only sets HAS_MOMENT and HAS_OLD_PEER. A node that does not answer counts as having a moment. */
+void stream_probe(struct stream *s);
 
 /* Visits the items that COVERAGE lacks, and closes the connection. Only the stream that sets
  * *HAS_FUNCTIONS, which all share, visits the libraries of functions. */

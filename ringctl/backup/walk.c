@@ -72,8 +72,10 @@ count_moments(const struct walker *w)
 {
 	struct walk_moments moments = {.primaries = w->count};
 
-	for (unsigned i = 0; i < w->count; i++)
+	for (unsigned i = 0; i < w->count; i++) {
 		moments.fixed += w->streams[i].has_moment;
+		moments.has_old_peer |= w->streams[i].has_old_peer;
+	}
 	return moments;
 }
 
@@ -236,7 +238,7 @@ probe_one(void *walker, unsigned i)
 {
 	struct walker *w = walker;
 
-	w->streams[i].has_moment = stream_probe(w->fleet, w->streams[i].node);
+	stream_probe(&w->streams[i]);
 }
 
 struct walk_moments

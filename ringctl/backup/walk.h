@@ -40,6 +40,7 @@ struct walk_item {
 struct walk_moments {
 	unsigned primaries; /* that are read */
 	unsigned fixed;     /* of them, those whose items are of one moment */
+	bool has_old_peer;  /* a moment can have a part of that peer's split writes */
 };
 
 struct walk {

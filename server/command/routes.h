@@ -45,6 +45,9 @@ struct share_ops {
 	 * present items, on any thread. */
 	bool (*has_stale)(const struct worker *w);
 	bool (*owns)(const struct key_share *share, const struct store_key *key);
+
+	/* Whether a connected peer may be too old to announce its split writes. */
+	bool (*has_old_peer)(struct worker *w);
 };
 
 /* All that decides which keys this node executes commands for. */

@@ -248,6 +248,19 @@ backup_free(struct conn_report *report)
 	free(b);
 }
 
+/* Ends the LINE of an OK, which is written up to P. */
+static void
+reply_ok(struct conn *c, const char *line, char *p, bool has_moment)
+{
+	struct worker *w = c->worker;
+
+	if (has_moment)
+		p = reply_slice(p, SLICE_LITERAL(" m"));
+	if (has_moment && w->cluster != NULL && command_routes(w)->share->has_old_peer(w))
+		p = reply_slice(p, SLICE_LITERAL(" o"));
+	exec_reply(c, slice_of(line, (size_t)(reply_line_end(p) - line)));
+}
+
 static void
 reply_first_line(struct conn *c, uint64_t digest, uint64_t node_id, bool has_moment)
 {
@@ -259,9 +272,7 @@ reply_first_line(struct conn *c, uint64_t digest, uint64_t node_id, bool has_mom
 	p = put_number(p, stats.items > stats.copies ? stats.items - stats.copies : 0);
 	if (store_uses_high_databases(c->worker->store))
 		p = reply_slice(p, SLICE_LITERAL(" h"));
-	if (has_moment)
-		p = reply_slice(p, SLICE_LITERAL(" m"));
-	exec_reply(c, slice_of(line, (size_t)(reply_line_end(p) - line)));
+	reply_ok(c, line, p, has_moment);
 }
 
 /* Every node has all libraries, and sends them as one item. */
@@ -332,7 +343,9 @@ exec_backup(struct conn *c, const struct command *cmd, const struct store_key *k
 		store_relaxed(&server->last_backup, (uint64_t)clock_wall(server->clock));
 		exec_reply(c, REPLY_OK);
 	} else if (form == BACKUP_FORM_PROBE) {
-		exec_reply(c, has_moment ? SLICE_LITERAL("OK m\r\n") : REPLY_OK);
+		char line[BACKUP_LINE_MAX];
+
+		reply_ok(c, line, reply_slice(line, SLICE_LITERAL("OK")), has_moment);
 	} else if (has_moment ? !backup_begin_moment(c) : !backup_begin(c)) {
 		exec_reply(c, REPLY_NO_MEMORY_OTHER);
 	}

@@ -42,7 +42,7 @@ struct backup_pauses {
 	LIST_HEAD(, backup_pause) all GUARDED_BY(lock);
 	uint32_t count;   /* atomic: the length of ALL */
 	uint64_t changes; /* atomic. A worker's additions precede its next use of the lock */
-	struct split_counts splits;
+	struct split_writes *splits;
 };
 
 _Thread_local bool backup_pause_ignores_change;
@@ -52,24 +52,29 @@ backup_pauses_new(void)
 {
 	struct backup_pauses *pauses = calloc(1, sizeof(*pauses));
 
-	if (pauses != NULL)
-		lock_init(&pauses->lock, LOCK_PAUSE);
+	if (pauses == NULL)
+		return NULL;
+	lock_init(&pauses->lock, LOCK_PAUSE);
+	if ((pauses->splits = split_writes_new()) == NULL)
+		backup_pauses_free(&pauses);
 	return pauses;
 }
 
 void
 backup_pauses_free(struct backup_pauses **pauses)
 {
-	if (*pauses != NULL)
-		lock_fini(&(*pauses)->lock);
+	if (*pauses == NULL)
+		return;
+	split_writes_free(&(*pauses)->splits);
+	lock_fini(&(*pauses)->lock);
 	free(*pauses);
 	*pauses = NULL;
 }
 
-struct split_counts *
-backup_split_counts(struct server *server)
+struct split_writes *
+backup_split_writes(struct server *server)
 {
-	return &server->backup_pauses->splits;
+	return server->backup_pauses->splits;
 }
 
 /* ---------------------------------------------------------------- counting changes */
@@ -321,6 +326,7 @@ exec_backup_pause(struct conn *c, const struct command *cmd, const struct store_
 	struct worker *w = c->worker;
 	struct backup_pauses *pauses = w->server->backup_pauses;
 	const uint64_t epoch = w->cluster != NULL ? command_routes(w)->view(w).epoch : 0;
+	const bool has_tickets = split_writes_remote(w->server) > 0;
 	struct backup_pause *p;
 	char line[256];
 
@@ -337,7 +343,7 @@ exec_backup_pause(struct conn *c, const struct command *cmd, const struct store_
 	} else {
 		renew(pauses, p);
 		(void)snprintf(line, sizeof(line), "%s %" PRIu64 " %" PRIu64 "\r\n",
-		    check(w->server, p) ? "QUIET" : "BUSY", epoch, p->changes);
+		    !has_tickets && check(w->server, p) ? "QUIET" : "BUSY", epoch, p->changes);
 	}
 	lock_release(&pauses->lock);
 	if (p == NULL && cmd->op == OP_BACKUP_PAUSE)

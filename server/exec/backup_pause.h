@@ -29,7 +29,7 @@ struct backup_pauses *backup_pauses_new(void);
 void backup_pauses_free(struct backup_pauses **pauses);
 
 /* For moment/split.h, which pauses only some writes. */
-struct split_counts *backup_split_counts(struct server *server);
+struct split_writes *backup_split_writes(struct server *server);
 
 /* The milliseconds until the last of these pauses lapses; 0 if there is none. */
 uint64_t backup_pauses_left(struct server *server);

@@ -11,6 +11,7 @@
 #include "cluster/agreement/stale.h"
 #include "cluster/arcs.h"
 #include "server/link/cluster.h"
+#include "server/link/link.h"
 
 struct key_share {
 	const struct cluster *cluster;
@@ -99,6 +100,13 @@ share_owns(const struct key_share *share, const struct store_key *key)
 	    topology_point(share->topology, slice_of(key->data, key->len)));
 }
 
+static bool
+share_has_old_peer(struct worker *w)
+{
+	return links_have_older(w, FRAME_VERSION_0_5, false) ||
+	    load_relaxed(&w->server->old_dependents) > 0;
+}
+
 const struct share_ops forward_share_ops = {
     .take = share_take,
     .free = share_free,
@@ -106,4 +114,5 @@ const struct share_ops forward_share_ops = {
     .has = share_has,
     .has_stale = share_has_stale,
     .owns = share_owns,
+    .has_old_peer = share_has_old_peer,
 };

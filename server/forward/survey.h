@@ -55,6 +55,7 @@ enum survey_id {
 	SURVEY_CLIENTS,
 	SURVEY_FUNCTIONS,
 	SURVEY_OWN_KEY_SCAN,
+	SURVEY_SPLIT_WRITE,
 };
 
 struct survey_topic {

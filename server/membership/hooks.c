@@ -37,6 +37,7 @@
 #include "server/resp/admin/admin.h"
 #include "server/resp/announce.h"
 #include "server/resp/function/function.h"
+#include "server/resp/plan/split_write.h"
 #include "server/resp/script/script.h"
 #include "server/resp/sidecar/sidecar.h"
 #include "server/resp/tracking.h"
@@ -167,6 +168,7 @@ on_survey(struct link *l, const struct frame *frame)
 	    &save_topic,
 	    &clients_topic,
 	    &keyspace_own_scan_topic,
+	    &split_write_topic,
 	    &script_topic,
 	    &function_topic,
 	    NULL,

@@ -1,4 +1,5 @@
-/* t/fuzz/fuzz_admin.c: a peer or a sidecar asks any questions of server/resp/admin.
+/* t/fuzz/fuzz_admin.c: a peer or a sidecar asks any questions of server/resp/admin, or about
+ * split writes.
  *
  *	question:  [topic 1][length 1][body]
  *
@@ -8,6 +9,7 @@
 
 #include "base/log.h"
 #include "server/resp/admin/admin.h"
+#include "server/resp/plan/split_write.h"
 #include "server/resp/resp.h"
 #include "t/lib/nodes.h"
 
@@ -15,8 +17,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 #define HEAD 2u
 
-static const struct survey_topic *const topics[] = {
-    &monitor_topic, &monitor_lines_topic, &pause_topic, &save_topic, &clients_topic};
+static const struct survey_topic *const topics[] = {&monitor_topic, &monitor_lines_topic,
+    &pause_topic, &save_topic, &clients_topic, &split_write_topic};
 
 /* Takes a question off INPUT. False if there is none. */
 static bool

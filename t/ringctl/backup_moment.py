@@ -414,7 +414,12 @@ def flush_in_script(version):
     return [("EVAL", RELOAD, 0, ROWS, version)]
 
 
-def check_reloads(port, reload, *options, clients=3, backups=15):
+def flush_at_the_end(version):
+    """The last flush removes a key that no backup may have."""
+    return [("MULTI",), *rows(version), ("SELECT", 9), ("SET", "scratch", "scratch"), ("FLUSHDB",), ("EXEC",)]
+
+
+def check_reloads(port, reload, *options, source=None, clients=3, backups=15):
     """Each client keeps replacing all keys of its own database."""
     def repeat(database):
         version = 0
@@ -428,7 +433,7 @@ def check_reloads(port, reload, *options, clients=3, backups=15):
         writers = [pool.submit(repeat, n) for n in range(clients)]
         try:
             for _ in range(backups):
-                versions = Counter(item.value for _, item in contents(ringctl(port, "--wait=20", "backup", *options, "-")[0]))
+                versions = Counter(item.value for _, item in contents(ringctl(source or port, "--wait=20", "backup", *options, "-")[0]))
                 assert list(versions.values()) == [ROWS] * clients, (reload.__name__, options, versions)
         finally:
             done.set()
@@ -452,21 +457,54 @@ def a_huge_mset_is_whole(_):
         writer.result()
 
 
-@full_story
+@contextlib.contextmanager
+def sidecar_of(cluster):
+    with testlib.Server("--sidecar", "--scripts", "--join=" + cluster.addresses["n0"], "--secret=" + cluster.secret.name) as sidecar:
+        testlib.wait_for(lambda: sidecar.stats("sidecar")["reachable_nodes"] == "3", "the links of the sidecar")
+        yield sidecar
+
+
 def split_transactions_are_whole_in_a_cluster(_):
-    with three_nodes("--profile=redis", 1) as cluster:
-        primary, other, _ = cluster.nodes
+    with three_nodes("--profile=redis", 1) as cluster, sidecar_of(cluster) as sidecar:
+        primary, other = cluster.by_role(b"x")[:2]
+        for entry in sized([other, sidecar], [other, sidecar, primary]):
+            for reload in sized([flush_in_multi], [flush_in_multi, reads_in_multi, flush_in_script, flush_at_the_end]):
+                check_reloads(entry.port, reload, source=primary.port, clients=sized(2, 3), backups=sized(2, 8))
+        result = json.loads(ringctl(other.port, "--json", "backup", "--consistent", "/dev/null")[0])
+        assert (result["consistency"], result["paused_ms"]) == ("point-in-time", 0)
+
+
+@full_story
+def split_transactions_are_whole_across_primaries(_):
+    with restartable.Nodes(3, ["--scripts", "--data-dir={directory}/data"]) as cluster, sidecar_of(cluster) as sidecar:
         for reload in flush_in_multi, flush_in_script:
-            check_reloads(primary.port, reload, backups=8)
-            check_reloads(other.port, reload, "--consistent", backups=8)
+            check_reloads(sidecar.port, reload, "--consistent", source=cluster.nodes[0].port, backups=5)
+
+
+def stall(c, commands):
+    """Sends a transaction, and does not read the long replies that take the place of %s."""
+    c.sendall(b"MULTI\r\n" + commands % (b"GET ballast:0\r\n" * 1000) + b"EXEC\r\n")
+    assert any(line.startswith(b"*") for line in c.makefile("rb"))
+
+
+@full_story
+def a_split_write_outlasts_the_primary_but_not_its_sender(_):
+    with contextlib.ExitStack() as clients, three_nodes("--profile=redis", 1) as cluster, sidecar_of(cluster) as sidecar:
+        def stall_at(server):
+            stall(clients.enter_context(socket.create_connection(("127.0.0.1", server.port), testlib.PATIENCE)),
+                  b"SET a 1\r\nDBSIZE\r\n%sDBSIZE\r\nSET b 1\r\n")
+
+        primary, other = cluster.by_role(b"x")[:2]
+        stall_at(sidecar)
+        cluster.ringctl("failover", primary.name)
+        assert "a long transaction" in ringctl(other.port, "--wait=1", "backup", "-", status=3)[1]
+        with voting.paused(sidecar.pid):
+            ringctl(other.port, "backup", "-")
+        stall_at(other)  # both must stop cleanly all the same
 
 
 @full_story
 def an_unread_reply_delays_a_backup_only_between_writes(_):
-    def stall(c, commands):
-        c.sendall(b"MULTI\r\n" + commands % (b"GET ballast:0\r\n" * 1000) + b"EXEC\r\n")
-        assert any(line.startswith(b"*") for line in c.makefile("rb"))
-
     with standalone("-m", "256") as server:
         run(server.port, ballast(1))
         with socket.create_connection(("127.0.0.1", server.port), testlib.PATIENCE) as c:
@@ -483,5 +521,6 @@ if __name__ == "__main__":
                       on_three_primaries, on_one_primary_of_three, a_pipe_without_tmpdir_outlasts_only_a_drain, a_pipe_outlasts_a_kill,
                       an_unjournaled_pool_is_unreadable_on_the_disk, large_strings_come_in_parts, overlapping_scripts_do_not_starve_it,
                       a_huge_key_expires_without_a_failover, split_transactions_are_whole, a_huge_mset_is_whole,
+                      split_transactions_are_whole_across_primaries, a_split_write_outlasts_the_primary_but_not_its_sender,
                       split_transactions_are_whole_in_a_cluster, an_unread_reply_delays_a_backup_only_between_writes],
                      arguments, lambda story: story(arguments.chance))

@@ -99,7 +99,8 @@ prolong_drain(struct moment_reply *r, uint64_t now)
 static void
 advance_period(struct moment_reply *r, uint64_t now)
 {
-	const uint32_t half_done = barrier_half_done(r->worker->server);
+	struct server *server = r->worker->server;
+	const uint32_t half_done = barrier_half_done(server) + split_writes_remote(server);
 
 	if (r->drains && half_done < r->half_done && now >= r->period_began + LATE_MS)
 		prolong_drain(r, now);
@@ -116,6 +117,18 @@ advance_period(struct moment_reply *r, uint64_t now)
 		r->period = MIN(2 * r->period, DRAIN_MS_MAX);
 }
 
+/* barrier_try, between the split writes of other nodes. A ticket can arrive while the workers meet. */
+static bool
+meet_between_writes(struct worker *w)
+{
+	if (split_writes_remote(w->server) > 0 || !barrier_try(w))
+		return false;
+	if (split_writes_remote(w->server) == 0)
+		return true;
+	barrier_end(w);
+	return false;
+}
+
 static enum stage
 try_to_fix(struct moment_reply *r)
 {
@@ -128,7 +141,7 @@ try_to_fix(struct moment_reply *r)
 		return FIXING;
 	if (c->ops != NULL && (!c->ops->is_intact(w, c->share) || c->ops->has_stale(w)))
 		return MOVED;
-	if (!barrier_try(w)) {
+	if (!meet_between_writes(w)) {
 		const uint64_t now = worker_clock_ms(w);
 
 		/* While one worker has a long turn, the others must not spend their time waiting. */

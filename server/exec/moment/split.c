@@ -3,77 +3,117 @@
 
 #include <stdlib.h>
 
+#include "base/monotonic.h"
 #include "server/core/barrier.h"
-#include "server/core/conn.h"
 #include "server/exec/backup_pause.h"
 
-#define RETRY_MS 2u /* below the shortest time between two holds */
+#define TICKETS_MAX 1024u
 
-struct split_write {
-	struct alarm alarm; /* the first member */
-	struct conn *conn;
-	bool has_begun;
+struct ticket {
+	uint64_t number;
+	uint64_t lapses; /* as monotonic_ms */
 };
 
-static void
-on_alarm(struct alarm *alarm)
+struct split_writes {
+	uint32_t own, holds; /* atomic and relaxed: a stale value only delays a backup */
+
+	struct lock lock;
+	uint64_t excess_lapses GUARDED_BY(lock); /* the last ticket for which there was no room */
+	uint32_t count GUARDED_BY(lock);
+	struct ticket tickets[TICKETS_MAX] GUARDED_BY(lock);
+};
+
+struct split_writes *
+split_writes_new(void)
 {
-	conn_wake(((struct split_write *)alarm)->conn);
+	struct split_writes *all = calloc(1, sizeof(*all));
+
+	if (all != NULL)
+		lock_init(&all->lock, LOCK_PAUSE);
+	return all;
 }
 
-struct split_write *
-split_write_new(struct conn *c)
+void
+split_writes_free(struct split_writes **all)
 {
-	struct split_write *s = malloc(sizeof(*s));
-
-	if (s != NULL)
-		*s = (struct split_write){.alarm.ring = on_alarm, .conn = c};
-	return s;
+	if (*all != NULL)
+		lock_fini(&(*all)->lock);
+	free(*all);
+	*all = NULL;
 }
 
-static void
-set_begun(struct split_write *s, bool has_begun)
+void
+split_count_own(struct worker *w, bool begins)
 {
-	struct worker *w = s->conn->worker;
-
-	alarm_cancel(w, &s->alarm);
-	if (has_begun == s->has_begun)
-		return;
-	s->has_begun = has_begun;
-	barrier_count_half_done(w, has_begun);
-	(void)add_relaxed(&backup_split_counts(w->server)->begun, has_begun ? 1 : UINT32_MAX);
-}
-
-bool
-split_write_proceed(struct split_write *s)
-{
-	struct worker *w = s->conn->worker;
-
 	ASSERT(worker_is_own(w));
-	if (s->has_begun || load_relaxed(&backup_split_counts(w->server)->holds) == 0)
-		set_begun(s, true);
+	barrier_count_half_done(w, begins);
+	(void)add_relaxed(&backup_split_writes(w->server)->own, begins ? 1 : UINT32_MAX);
+}
+
+/* Removes the ticket with this NUMBER, and those that have lapsed. */
+static void
+remove_ticket(struct split_writes *all, uint64_t number, uint64_t now) REQUIRES(all->lock)
+{
+	for (uint32_t i = all->count; i-- > 0;)
+		if (all->tickets[i].number == number || all->tickets[i].lapses <= now)
+			all->tickets[i] = all->tickets[--all->count];
+}
+
+void
+split_note_remote(struct worker *w, uint64_t ticket)
+{
+	struct split_writes *all = backup_split_writes(w->server);
+	const uint64_t now = monotonic_ms();
+
+	lock_take(&all->lock);
+	remove_ticket(all, ticket, now);
+	if (all->count < TICKETS_MAX)
+		all->tickets[all->count++] = (struct ticket){ticket, now + SPLIT_TICKET_MS};
 	else
-		alarm_set(w, &s->alarm, worker_clock_ms(w) + RETRY_MS);
-	return s->has_begun;
+		all->excess_lapses = now + SPLIT_TICKET_MS;
+	lock_release(&all->lock);
 }
 
 void
-split_write_free(struct split_write **split)
+split_end_remote(struct worker *w, uint64_t ticket)
 {
-	if (*split != NULL)
-		set_begun(*split, false);
-	free(*split);
-	*split = NULL;
+	struct split_writes *all = backup_split_writes(w->server);
+
+	lock_take(&all->lock);
+	remove_ticket(all, ticket, monotonic_ms());
+	lock_release(&all->lock);
 }
 
-void
-split_writes_hold(struct server *server, bool begins)
+uint32_t
+split_writes_remote(struct server *server)
 {
-	(void)add_relaxed(&backup_split_counts(server)->holds, begins ? 1 : UINT32_MAX);
+	struct split_writes *all = backup_split_writes(server);
+	const uint64_t now = monotonic_ms();
+	uint32_t count;
+
+	lock_take(&all->lock);
+	count = all->excess_lapses > now;
+	for (uint32_t i = 0; i < all->count; i++)
+		count += all->tickets[i].lapses > now;
+	lock_release(&all->lock);
+	return count;
 }
 
 bool
 split_writes_are_under_way(struct server *server)
 {
-	return load_relaxed(&backup_split_counts(server)->begun) > 0;
+	return load_relaxed(&backup_split_writes(server)->own) > 0 ||
+	    split_writes_remote(server) > 0;
+}
+
+void
+split_writes_hold(struct server *server, bool begins)
+{
+	(void)add_relaxed(&backup_split_writes(server)->holds, begins ? 1 : UINT32_MAX);
+}
+
+bool
+split_writes_are_held(struct server *server)
+{
+	return load_relaxed(&backup_split_writes(server)->holds) > 0;
 }

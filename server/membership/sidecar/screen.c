@@ -191,6 +191,7 @@ screen_survey(struct link *l, const struct frame *frame)
 		return actor_has(l, NEEDS_ADMINISTER_READ_WATCH) ? pass(l, frame)
 								 : forbid(l, frame, "monitor");
 	case SURVEY_MONITOR_LINES:
+	case SURVEY_SPLIT_WRITE:
 		return pass(l, frame);
 	case SURVEY_PAUSE:
 	case SURVEY_SAVE:

@@ -12,6 +12,7 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/plan/portions.c \
 	server/resp/plan/receipt.c server/resp/plan/receipt.h \
 	server/resp/plan/several.c server/resp/plan/several.h \
+	server/resp/plan/split_write.c server/resp/plan/split_write.h \
 	server/resp/plan/step.c \
 	server/resp/plan/update.c \
 	server/resp/plan/write_convoy.c server/resp/plan/write_convoy.h

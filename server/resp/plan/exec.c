@@ -14,7 +14,6 @@
 #include "server/core/protocol.h"
 #include "server/core/report.h"
 #include "server/core/worker.h"
-#include "server/exec/moment/split.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
@@ -24,6 +23,7 @@
 #include "server/resp/plan/plan_impl.h"
 #include "server/resp/plan/receipt.h"
 #include "server/resp/plan/several.h"
+#include "server/resp/plan/split_write.h"
 #include "server/resp/tracking.h"
 
 /* One call of the report plans or answers at most so many commands, and plans so many bytes. */
@@ -314,8 +314,10 @@ reply_some(struct conn *c, struct execution *e)
 			return result;
 		*commands = rest;
 	}
-	return e->rest.len > 0 || e->unplanned.len > 0 || e->nested != NULL ? REPORT_MORE
-									    : REPORT_DONE;
+	if (e->rest.len > 0 || e->unplanned.len > 0 || e->nested != NULL)
+		return REPORT_MORE;
+	/* A final flush is still on its way. An empty stretch ends the split write after it. */
+	return e->split != NULL ? REPORT_MORE : REPORT_DONE;
 }
 
 /* Returns whether the plan is over. A slow reader of the last replies delays no backup. */

@@ -382,6 +382,8 @@ on_done(void *context)
 	struct resp_plan *p = context;
 
 	frame_end(&p->frame);
+	if (unlikely(p->programs.split != NULL))
+		split_write_free(&p->programs.split);
 	note_scripted(p, buffer_bytes(&p->programs.monitored));
 	if (txn_is_hosted(p->txn))
 		txn_host_answer(p->txn, p->replies.failed);

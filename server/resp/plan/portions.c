@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/exec/moment/split.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/several.h"
+#include "server/resp/plan/split_write.h"
 
 struct portions {
 	struct conn_report report; /* the first member */

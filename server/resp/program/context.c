@@ -88,6 +88,8 @@ program_context_fini(struct program_context *x)
 	if (x->worker == NULL)
 		return;
 	LIST_REMOVE(x, entry);
+	if (unlikely(x->split != NULL))
+		split_write_free(&x->split);
 	buffer_fini(&x->monitored);
 	buffer_fini(&x->names);
 	buffer_fini(&x->prefixes);

@@ -156,6 +156,8 @@ frame_end(struct program_frame **frame)
 	txn_share_clear(&f->share);
 	if (f->stage != FRAME_IS_OVER || pw->spare_count == SPARE_FRAMES ||
 	    f->program.conn->out.broken || f->aside->out.broken) {
+		if (f->stage == FRAME_HAS_NO_KEYS)
+			split_write_free(&f->context->split); /* it would wake F */
 		frame_free(frame);
 		return;
 	}
@@ -417,6 +419,24 @@ issue_again(struct program_frame *f)
 	return true;
 }
 
+/* Keeps the moments of backups out of the rest of the transaction, at all nodes. */
+static __attribute__((noinline)) bool
+admit_flush(struct program_frame *f)
+{
+	struct program_context *x = f->context;
+
+	if (x->split == NULL)
+		x->split = split_write_of_script(f->aside, frame_wake, txn_has_written(x->txn));
+	if (x->split == NULL)
+		return fail(f);
+	if (!split_write_proceed(x->split))
+		return suspend(f);
+	if (txn_admit_flush(x->txn))
+		return true;
+	ask_for_turn(f, key_wait_delay);
+	return suspend(f);
+}
+
 static bool
 begin_aside(struct program_frame *f)
 {
@@ -424,10 +444,8 @@ begin_aside(struct program_frame *f)
 	struct conn *c = f->aside;
 
 	if (unlikely(s->call.row->flags & CMD_WRITE) && s->call.row->group == RESP_GROUP_SERVER &&
-	    !txn_admit_flush(f->context->txn)) {
-		ask_for_turn(f, key_wait_delay);
-		return suspend(f);
-	}
+	    !admit_flush(f))
+		return false;
 	f->stage = FRAME_IS_ASIDE;
 	(void)worker_clock_ms(c->worker);
 	if (f->admit != NULL)

@@ -12,6 +12,7 @@
 #include "server/command/await.h"
 #include "server/resp/plan/receipt.h"
 #include "server/resp/plan/several.h"
+#include "server/resp/plan/split_write.h"
 #include "server/resp/program.h"
 #include "server/resp/tracking.h"
 #include "server/txn/budget.h"
@@ -33,7 +34,8 @@ struct program_context {
 	struct endpoint client;        /* for the audit log */
 	uint64_t reporter;             /* the client's: see local_reporter */
 
-	struct buffer monitored; /* the commands of its scripts: see monitor_note_scripted */
+	struct buffer monitored;   /* the commands of its scripts: see monitor_note_scripted */
+	struct split_write *split; /* from the first flush of a script on; otherwise NULL */
 
 	uint64_t effort; /* progress_count when the present turn began */
 	size_t work;     /* since then, in the same unit */
