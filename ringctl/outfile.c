@@ -310,13 +310,19 @@ outfile_rewrite_head(struct outfile *out, struct slice bytes)
 }
 
 bool
+outfile_can_restart(const struct outfile *out)
+{
+	return out->path != NULL || out->held.fd >= 0 || out->size == 0;
+}
+
+bool
 outfile_restart(struct outfile *out)
 {
+	if (!outfile_can_restart(out))
+		return false;
 	if (out->held.fd >= 0) {
 		end_hold(out);
 	} else if (out->size > 0) {
-		if (out->path == NULL)
-			return false;
 		if (ftruncate(out->fd, 0) != 0 || lseek(out->fd, 0, SEEK_SET) < 0)
 			fail(out, "write to");
 	}

@@ -63,6 +63,7 @@ size_t outfile_release(struct outfile *out);
 
 /* Discards all that was written. Returns false if it has already gone to a pipe or a device. */
 bool outfile_restart(struct outfile *out);
+bool outfile_can_restart(const struct outfile *out);
 
 /* Completes and syncs the output. Returns the temporary name, or NULL without a PATH. */
 const char *outfile_close(struct outfile *out);

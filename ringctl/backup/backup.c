@@ -17,6 +17,7 @@ struct backup {
 	struct output out;
 	struct walk_moments moments;
 	struct output_batch batches[WALK_LANES];
+	bool began_with_moments;
 	bool has_functions; /* they take one record, which only one lane gets */
 	uint64_t libraries;
 	uint64_t paused_ms;
@@ -26,8 +27,7 @@ struct backup {
 static bool
 may_restart(const struct backup *b)
 {
-	return b->fleet.topology != NULL && b->moments.fixed > 0 &&
-	    b->moments.fixed == b->moments.primaries;
+	return b->fleet.topology != NULL && b->began_with_moments;
 }
 
 static void
@@ -36,6 +36,7 @@ begin(void *backup, uint64_t estimate)
 	struct backup *b = backup;
 	int fd;
 
+	b->began_with_moments = b->moments.fixed > 0 && b->moments.fixed == b->moments.primaries;
 	if (b->out.file.path == NULL && may_restart(b) && (fd = spool_open_file()) >= 0)
 		outfile_hold(&b->out.file, fd);
 	output_begin(&b->out, estimate);
@@ -67,6 +68,24 @@ end_lane(void *backup, unsigned lane)
 	output_flush(&b->out, &b->batches[lane]);
 }
 
+static void
+explain_pipe(const struct backup *b)
+{
+	if (b->fleet.topology != NULL)
+		progress_note(
+		    "a backup to a pipe can start again only if it fits into %s; set TMPDIR to a "
+		    "directory on a disk with room for twice its size",
+		    spool_directory());
+}
+
+static bool
+can_restart(void *backup)
+{
+	struct backup *b = backup;
+
+	return output_can_restart(&b->out);
+}
+
 static bool
 restart(void *backup)
 {
@@ -78,9 +97,7 @@ restart(void *backup)
 	progress_begin("backup");
 	if (output_restart(&b->out))
 		return true;
-	progress_note(
-	    "a backup to a pipe can start again only if it fits into %s; set TMPDIR to a directory on a disk with room for twice its size",
-	    spool_directory());
+	explain_pipe(b);
 	return false;
 }
 
@@ -123,8 +140,16 @@ copy_cluster(struct backup *b)
 		b->out.kind = BACKUP_ONE_MOMENT;
 		return walk_consistently(&b->fleet, &walk, b->out.file.path, &b->paused_ms);
 	}
+	if (b->out.file.path == NULL)
+		walk.can_restart = can_restart;
 	interruptions = walk_cluster(&b->fleet, &walk);
 	b->out.kind = backup_kind_of(b->moments);
+	if (b->began_with_moments && b->out.kind == BACKUP_NO_MOMENT) {
+		progress_note(
+		    "warning: the backup is complete, but not a point in time, because it could "
+		    "not start again; --consistent fails instead");
+		explain_pipe(b);
+	}
 	return interruptions;
 }
 

@@ -139,6 +139,17 @@ output_restart(struct output *out)
 	return outfile_restart(&out->file);
 }
 
+bool
+output_can_restart(struct output *out)
+{
+	bool can_restart;
+
+	(void)pthread_mutex_lock(&out->lock);
+	can_restart = outfile_can_restart(&out->file);
+	(void)pthread_mutex_unlock(&out->lock);
+	return can_restart;
+}
+
 void
 output_finish(struct output *out)
 {

@@ -38,6 +38,9 @@ void output_flush(struct output *out, struct output_batch *batch);
 /* Goes back to before output_begin. All batches are flushed. False if a pipe has got bytes. */
 bool output_restart(struct output *out);
 
+/* Whether that would succeed now. Any thread may ask. */
+bool output_can_restart(struct output *out);
+
 /* Writes the end of the backup. The caller then finishes FILE. */
 void output_finish(struct output *out);
 

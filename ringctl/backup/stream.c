@@ -26,7 +26,7 @@ reject(const struct stream *s, struct slice line)
 static bool
 may_outlast_moment(const struct stream *s)
 {
-	return s->has_moment && s->walk->are_moments_optional;
+	return s->has_moment && (s->walk->are_moments_optional || s->walk->can_restart != NULL);
 }
 
 /* Handles a LINE that ends the stream early. */
@@ -306,6 +306,7 @@ next_item(struct stream *s, struct logfile_record *item, struct pieces *p)
 				fail(s, line);
 			else if (p->parts.incomplete > 0)
 				s->why = "a part of a structure is missing";
+			s->is_complete = s->why == NULL;
 			return false;
 		}
 	}
@@ -364,7 +365,7 @@ is_abandoned(const struct stream *s)
 static bool
 may_be_continued(const struct stream *s)
 {
-	return s->fleet->topology != NULL ? s->is_abandoned == NULL : may_outlast_moment(s);
+	return may_outlast_moment(s) || (s->fleet->topology != NULL && s->is_abandoned == NULL);
 }
 
 void
@@ -386,7 +387,7 @@ stream_copy(struct stream *s, const struct coverage *coverage, bool *has_functio
 		walk_visit_record(s->walk, s->node, &item);
 	}
 	session_close(&s->session);
-	if (s->why != NULL && s->is_abandoned != NULL)
+	if (s->why != NULL && s->is_abandoned != NULL && walk_would_restart(s->walk))
 		__atomic_store_n(s->is_abandoned, true, __ATOMIC_RELAXED);
 	buffer_fini(&pieces.leads);
 	buffer_fini(&pieces.joined);

@@ -24,6 +24,7 @@ struct stream {
 	const char *why;   /* NULL unless the stream has failed; static storage */
 	uint64_t estimate; /* of the node's items */
 	bool uses_high_databases, has_moment, has_old_peer;
+	bool is_complete;
 	bool is_busy; /* it has failed, but even a standalone server is worth another attempt */
 	struct key_hashes hashes; /* of the saved keys, if another round may continue */
 };
@@ -39,5 +40,11 @@ void stream_probe(struct stream *s);
 void stream_copy(struct stream *s, const struct coverage *coverage, bool *has_functions);
 
 void stream_fini(struct stream *s);
+
+static inline bool
+walk_would_restart(const struct walk *walk)
+{
+	return walk->can_restart == NULL || walk->can_restart(walk->context);
+}
 
 #endif

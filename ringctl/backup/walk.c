@@ -4,7 +4,8 @@
  * first round usually covers the whole ring. If a node fails or loses keys, further rounds follow.
  *
  * A round is *exact* if it covers the whole ring, and every node has fixed a moment. No other round
- * can continue it, so after a failure the walk starts again. With optional moments, none is exact.
+ * can continue it, so after a failure the walk starts again, or gives up its moments. With optional
+ * moments, no round is exact.
  */
 #include "ringctl/backup/walk.h"
 
@@ -27,7 +28,7 @@ struct walker {
 	unsigned interruptions, restarts;
 	bool has_begun;
 	bool is_exact, is_busy;    /* the present round; see also struct stream */
-	bool is_abandoned;         /* atomic: that round is exact, and a node has failed */
+	bool is_abandoned;         /* atomic: that round is exact, and is to start again */
 	bool has_functions;        /* atomic: a node has sent them */
 	char trouble[TROUBLE_MAX]; /* why the last round left ranges open */
 };
@@ -135,11 +136,13 @@ round_read(struct walker *w)
 
 	round_begin(w);
 	in_parallel(w->count, copy_one, w);
+	/* The other streams may have used up the chance before they stopped. */
+	w->is_abandoned = w->is_abandoned && walk_would_restart(w->walk);
 	if (w->is_abandoned)
 		return true;
 	for (const struct stream *s = w->streams; s < w->streams + w->count; s++) {
-		finished[s->node] = s->why == NULL;
-		gained |= s->why == NULL || coverage_remember(&w->coverage, &s->hashes) > 0;
+		finished[s->node] = s->is_complete;
+		gained |= s->is_complete || coverage_remember(&w->coverage, &s->hashes) > 0;
 	}
 	coverage_close(&w->coverage, w->fleet, finished);
 	return gained;
@@ -203,7 +206,7 @@ cover_ring(struct walker *w)
 			give_up(w, "");
 		if (w->walk->interrupted != NULL)
 			w->walk->interrupted(w->walk->context, w->trouble);
-		if (w->is_exact)
+		if (w->is_abandoned)
 			start_again(w);
 		if (gained || deadline == 0) {
 			progress_note("%s; %s", w->trouble,

@@ -63,6 +63,10 @@ struct walk {
 	 * then starts again with PREPARE and BEGIN. If this is NULL or returns false, the walk dies. */
 	bool (*restart)(void *context);
 
+	/* Asked before RESTART, on any thread. If false, the walk keeps its items, and goes on as one
+	 * without MOMENTS. NULL means true. */
+	bool (*can_restart)(void *context);
+
 	/* Called before the first item, when the nodes have answered. May be NULL. */
 	void (*begin)(void *context, uint64_t estimated_items);
 

@@ -53,10 +53,10 @@ def contents(backup):
 
 
 @contextlib.contextmanager
-def unread_backup(port, is_cluster=False):
+def unread_backup(port, *options, is_cluster=False):
     """Yields a function that reads the backup, and returns its exit status, its bytes and its messages."""
     no_room = dict(os.environ, TMPDIR="/dev/null")  # else a cluster's backup would wait there
-    with subprocess.Popen(command(port, "backup", "-"), stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+    with subprocess.Popen(command(port, "backup", *options, "-"), stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                           env=no_room if is_cluster else None) as backup:
         first = backup.stdout.read(100)
 
@@ -70,7 +70,7 @@ def unread_backup(port, is_cluster=False):
 def unseen_by_a_backup(port, is_cluster=False):
     """The changes in this block do not reach a backup that has begun before."""
     expected = contents(ringctl(port, "backup", "-")[0])
-    with unread_backup(port, is_cluster) as finish:
+    with unread_backup(port, is_cluster=is_cluster) as finish:
         yield
         status, backup, report = finish()
     assert status == 0, report
@@ -339,15 +339,22 @@ def on_one_primary_of_three(chance):
 
 
 @full_story
-def a_pipe_without_tmpdir_outlasts_only_a_drain(_):
+def a_pipe_without_tmpdir_gives_up_its_moment(_):
     with three_nodes("--hash-tags", 2400) as cluster:
         a, b, _ = cluster.nodes
         with unseen_by_a_backup(a.port, is_cluster=True):
             cluster.ringctl("failover", b.name)
             run(a.port, ballast(100, b"new"))
-        with unread_backup(b.port, is_cluster=True) as finish:
+        cluster.ringctl("failover", "--back", b.name)
+        cluster.settle()
+        expected = contents(ringctl(a.port, "backup", "-")[0])
+        with unread_backup(b.port, is_cluster=True) as finish, unread_backup(b.port, "--consistent", is_cluster=True) as finish_consistent:
             a.kill()
             status, backup, report = finish()
+            assert status == 0 and "\nnot a point in time" in report and "set TMPDIR" in report, report
+            assert contents(backup) == expected
+            assert b"\nnot a point in time" in ringctl(b.port, "restore", "--dry-run", "-", input=backup)[0]
+            status, backup, report = finish_consistent()
         assert status == 3 and "another point in time" in report and "set TMPDIR" in report, report
         assert "truncated" in ringctl(b.port, "restore", "--dry-run", "-", input=backup, status=1)[1]
 
@@ -518,7 +525,7 @@ def an_unread_reply_delays_a_backup_only_between_writes(_):
 if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__)
     testlib.run_each([writes_of_all_types, evictions_cost_no_more_disk_than_the_items, a_ninth_backup_waits, on_one_node,
-                      on_three_primaries, on_one_primary_of_three, a_pipe_without_tmpdir_outlasts_only_a_drain, a_pipe_outlasts_a_kill,
+                      on_three_primaries, on_one_primary_of_three, a_pipe_without_tmpdir_gives_up_its_moment, a_pipe_outlasts_a_kill,
                       an_unjournaled_pool_is_unreadable_on_the_disk, large_strings_come_in_parts, overlapping_scripts_do_not_starve_it,
                       a_huge_key_expires_without_a_failover, split_transactions_are_whole, a_huge_mset_is_whole,
                       split_transactions_are_whole_across_primaries, a_split_write_outlasts_the_primary_but_not_its_sender,

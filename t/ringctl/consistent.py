@@ -180,12 +180,15 @@ def an_export_outlasts_a_primary(stack):
     assert "\nnot a point in time" in export_across(stack, replica.port, items, primary.kill)[1]
 
 
-def an_export_outlasts_its_moment(stack):
+def a_pipe_outlasts_its_moment(stack):
     a, b = b"ITEM 1 0 0 1\r\na1\r\n", b"ITEM 1 0 0 1\r\nb2\r\n"
     replies = {b"backup moment\r\n": b"OK 0 0 2 m\r\n" + a + b"SERVER_ERROR no room\r\n", b"backup\r\n": b"OK 0 0 2\r\n" + b + a + b"END\r\n"}
     relay = stack.enter_context(Relay(stack.enter_context(testlib.ringcached(OPTIONS)), replies))
     data, said = ringctl(relay.server_address[1], "export", "-")
     assert [json.loads(line)["key"] for line in data.splitlines()] == ["a", "b"] and "\nnot a point in time" in said, said
+    data, said = ringctl(relay.server_address[1], "backup", "-")
+    assert [item.key for item in items_of(data)] == [b"a", b"b"] and "\nnot a point in time" in said, said
+    assert b"\nnot a point in time" in ringctl(relay.target, "restore", "--dry-run", "-", input=data)[0]
 
 
 # ---------------------------------------------------------------- other pauses
@@ -378,6 +381,6 @@ if __name__ == "__main__":
     testlib.run_each([pauses_do_not_end_each_other, a_slow_reader_does_not_prolong_the_pause, only_who_may_pause_clients_can,
                       an_unpause_fails_the_backup, the_pause_dies_with_ringctl, a_crash_fails_the_backup, a_stopped_ringctl_loses_its_pause,
                       a_late_change_repeats_the_read, a_node_that_dies_fails_only_the_backup_under_way, a_followed_region_waits_but_is_never_flushed,
-                      an_export_takes_a_moment_if_it_can, an_export_outlasts_a_primary, an_export_outlasts_its_moment, http_restore_and_import_wait,
+                      an_export_takes_a_moment_if_it_can, an_export_outlasts_a_primary, a_pipe_outlasts_its_moment, http_restore_and_import_wait,
                       primaries_without_journals, the_file_has_its_kind, one_primary_with_a_journal_needs_no_pause, primaries_with_journals],
                      testlib.arguments_of(__doc__), run_story)
