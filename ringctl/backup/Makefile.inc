@@ -1,6 +1,7 @@
 EXTRA_DIST += ringctl/backup/README.md ringctl/backup/past/README.md
 ringctl_ringctl_SOURCES += \
 	ringctl/backup/backup.c \
+	ringctl/backup/before_drop.c ringctl/backup/before_drop.h \
 	ringctl/backup/catalog.c ringctl/backup/catalog.h \
 	ringctl/backup/consistent.c ringctl/backup/consistent.h \
 	ringctl/backup/coverage.c ringctl/backup/coverage.h \

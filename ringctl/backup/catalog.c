@@ -18,7 +18,7 @@
 #define FORMAT       1
 #define ENTRY_LAYOUT "{s:I, s:I, s:I, s:I, s:I, s:I, s:b}"
 #define NAME_PREFIX  "ringcache-"
-#define NAME_PATTERN NAME_PREFIX "####-##-##T##-##-##.###Z.rcb"
+#define TIME_PATTERN "####-##-##T##-##-##.###Z"
 
 /* ---------------------------------------------------------------- names */
 
@@ -63,12 +63,28 @@ catalog_new_path(const char *directory, bool is_compressed)
 	return path;
 }
 
+/* A # in PATTERN stands for a digit. */
+static const char *
+skip_pattern(const char *text, const char *pattern)
+{
+	for (const char *p = pattern; *p != '\0'; p++, text++)
+		if (*p == '#' ? !isdigit((unsigned char)*text) : *text != *p)
+			return NULL;
+	return text;
+}
+
+const char *
+catalog_skip_time(const char *text)
+{
+	return skip_pattern(text, TIME_PATTERN);
+}
+
 const char *
 catalog_skip_name(const char *name)
 {
-	for (const char *p = NAME_PATTERN; *p != '\0'; p++, name++)
-		if (*p == '#' ? !isdigit((unsigned char)*name) : *name != *p)
-			return NULL;
+	name = skip_pattern(name, NAME_PREFIX TIME_PATTERN ".rcb");
+	if (name == NULL)
+		return NULL;
 	return slice_has_prefix(slice_of_string(name), ".zst") ? name + strlen(".zst") : name;
 }
 

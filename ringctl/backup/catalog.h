@@ -46,6 +46,9 @@ char *catalog_dated_path(const char *prefix, const char *suffix);
 /* The same for a new backup in DIRECTORY. */
 char *catalog_new_path(const char *directory, bool is_compressed);
 
+/* Returns what follows such a time at the start of TEXT, or NULL if there is none. */
+const char *catalog_skip_time(const char *text);
+
 /* Returns what follows the name of such a backup at the start of NAME, or NULL if there is none. */
 const char *catalog_skip_name(const char *name);
 

@@ -1,15 +1,12 @@
 /* ringctl/backup/destination.c: see destination.h. */
 #include "ringctl/backup/destination.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <strings.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
-#include "ringctl/backup/infile.h"
-#include "ringctl/backup/retention.h"
+#include "ringctl/backup/before_drop.h"
+#include "ringctl/backup/catalog.h"
 #include "ringctl/backup/rotation.h"
 
 /* ---------------------------------------------------------------- opening */
@@ -78,49 +75,6 @@ destination_fini(struct destination *d)
 	free(d->path);
 }
 
-/* ---------------------------------------------------------------- replacing a file */
-
-/* Returns zeros if there is no backup at PATH. */
-static struct backup_totals
-totals_at(const char *path)
-{
-	const int fd = open(path, O_RDONLY | O_CLOEXEC);
-	struct backup_totals totals = {0};
-	struct infile in;
-
-	if (fd >= 0) {
-		infile_init_fd(&in, fd, path);
-		totals = infile_totals(&in);
-		infile_fini(&in);
-	}
-	return totals;
-}
-
-/* Gives the file that OUT will replace a second name, if OUT is a sharp drop from it. */
-static void
-keep_before_drop(const struct output *out, json_t *result)
-{
-	const char *path = out->file.path;
-	const struct backup_totals before = totals_at(path);
-	char *prefix, *kept;
-
-	if (!retention_is_sharp_drop(before, out->totals))
-		return;
-	prefix = allocated(asprintf(&prefix, "%s.before-", path) < 0 ? NULL : prefix);
-	kept = catalog_dated_path(prefix, ends_with(path, ".zst") ? ".zst" : "");
-	/* Some file systems have no hard links. */
-	if (link(path, kept) != 0 && (errno == EEXIST || rename(path, kept) != 0))
-		die(STATUS_REFUSED,
-		    "the new backup is much smaller than %s, which cannot be kept as %s: %s. No file "
-		    "was changed; move the old backup away, and repeat the command",
-		    path, kept, strerror(errno));
-	retention_report_drop(before, out->totals, kept, result);
-	(void)json_object_set_new(
-	    result, "kept_before_drop", json_pack("[o]", json_of(slice_of_string(kept))));
-	free(kept);
-	free(prefix);
-}
-
 /* ---------------------------------------------------------------- the outcome */
 
 enum status
@@ -130,7 +84,7 @@ destination_commit(struct destination *d, struct output *out, json_t *result)
 
 	if (d->rotation == NULL) {
 		if (outfile_close(&out->file) != NULL)
-			keep_before_drop(out, result);
+			before_drop_keep(out, ends_with(d->path, ".zst") ? ".zst" : "", result);
 		outfile_finish(&out->file);
 	} else if (!rotation_commit(d->rotation, out, result)) {
 		status = STATUS_REFUSED;
@@ -146,6 +100,8 @@ destination_print(json_t *result)
 	size_t i;
 
 	rotation_print(result);
+	json_array_foreach(json_object_get(result, "pruned"), i, path)(void)
+	    printf("deleted %s\n", json_string_value(path));
 	json_array_foreach(json_object_get(result, "kept_before_drop"), i, path)(void) printf(
 	    "kept %s, the last backup before a sharp drop; to release it, delete or move the file\n",
 	    json_string_value(path));

@@ -31,6 +31,27 @@ retention_report_drop(
 		(json_int_t)before.bytes));
 }
 
+static bool
+supersedes(const struct catalog_entry *later, const struct catalog_entry *e)
+{
+	return later->precedes_drop && !later->is_damaged &&
+	    !retention_is_sharp_drop(e->totals, later->totals);
+}
+
+void
+retention_limit_drops(struct catalog *c)
+{
+	for (size_t i = 0; i < c->count; i++) {
+		struct catalog_entry *e = &c->entries[i];
+		unsigned successors = 0;
+
+		for (size_t later = i + 1; later < c->count && e->precedes_drop; later++) {
+			successors += supersedes(&c->entries[later], e);
+			e->precedes_drop = successors < RETENTION_DROPS;
+		}
+	}
+}
+
 /* Returns the index of the first entry that is at most SECONDS old. All later entries are younger,
  * whatever the clock said when they were written. */
 static size_t

@@ -343,6 +343,7 @@ rotation_commit(struct rotation *r, struct output *out, json_t *result)
 	before = protect_before_drop(r, newest.totals);
 	if (before != NULL)
 		retention_report_drop(before->totals, newest.totals, before->name, result);
+	retention_limit_drops(&r->catalog);
 	catalog_add(&r->catalog, &newest);
 	error = catalog_save(&r->catalog, r->directory);
 	if (error != 0)
@@ -359,14 +360,11 @@ void
 rotation_print(json_t *result)
 {
 	const long long kept = number_in(result, "kept"), unlisted = number_in(result, "unlisted");
-	json_t *pruned = json_object_get(result, "pruned"), *path;
-	size_t i;
 
-	if (pruned == NULL)
+	if (json_object_get(result, "kept") == NULL)
 		return;
 	(void)printf(
 	    "verified the new file; the directory has %lld backup%s\n", kept, kept == 1 ? "" : "s");
-	json_array_foreach(pruned, i, path)(void) printf("deleted %s\n", json_string_value(path));
 	if (unlisted > 0)
 		(void)printf(
 		    "left %lld other dated file%s alone, which ringctl has no record of writing\n",

@@ -29,7 +29,7 @@ void rotation_free(struct rotation **r);
  * outcome to RESULT. Dies before step 5, and returns false if that step has failed. */
 bool rotation_commit(struct rotation *r, struct output *out, json_t *result);
 
-/* Prints what rotation_commit has added to RESULT, if anything. */
+/* Prints the counts that rotation_commit has added to RESULT, if any. */
 void rotation_print(json_t *result);
 
 /* PATH will be read as a journal. If it has dated backups, prints how to use those instead. */

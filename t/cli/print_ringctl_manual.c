@@ -215,7 +215,7 @@ static const char backups[] =
     "but only those that ringctl wrote there. Give each cluster its own directory. \\fBringcached\\-backup.timer\\fR runs such a backup daily.\n"
     ".PP\n"
     "A backup with at most half the items or a tenth of the bytes of the previous one is a sharp drop.\n"
-    "The previous backup then stays until you delete or move it; a FILE stays as FILE.before\\-TIME.\n"
+    "The previous backup then stays until three later drops have begun at a similar or larger size; a FILE stays as FILE.before\\-TIME.\n"
     ".PP\n"
     ".B ringctl restore\n"
     "loads a backup into a cluster of any size, or a standalone server. It needs the write permission.\n"

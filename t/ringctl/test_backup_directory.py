@@ -144,6 +144,22 @@ class Backups(unittest.TestCase):
             self.assertEqual(kept.read_bytes(), good)
             self.assertNotEqual(file.read_bytes(), good)
 
+    def test_a_queue_that_drains_daily_does_not_fill_the_disk(self):
+        file, in_directory, beside_file = self.top / "a[1].rcb", [], []
+        for count in 100, 10, 12, 9, 11:
+            self.store(ITEMS[:count])
+            in_directory.append(self.backup("--keep=1"))
+            self.ringctl("backup", file)
+            self.store([])
+            newest = self.backup("--keep=1")
+            result = json.loads(self.ringctl("--json", "backup", file)[0])
+            beside_file += result["kept_before_drop"]
+            if count == 10:
+                renamed = shutil.copy(beside_file[-1], beside_file[-1] + ".mine")
+        self.assertEqual((self.result["pruned"], result["pruned"]), ([str(in_directory.pop(1))], [beside_file.pop(1)]))
+        self.assert_files(*in_directory, newest)
+        self.assertCountEqual(map(str, self.top.glob("*.before-*")), [*beside_file, renamed])
+
     def test_damaged_files_do_not_count(self):
         good, damaged = self.backup(), self.backup()
         flip(damaged)
