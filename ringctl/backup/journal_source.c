@@ -207,7 +207,7 @@ load_whole(struct journal_source *source, const struct options *o, const struct 
 	} else if (salvage.is_in_use) {
 		die(STATUS_REFUSED, "%s", error);
 	}
-	if (salvage.damaged && o->force)
+	if (salvage.damaged && accepts_damage(o))
 		waive_damage(source->states, a->words[0]);
 	past_fini(&past);
 }

@@ -20,7 +20,7 @@ struct journal_source {
 bool journal_source_is_wanted(const struct options *o, const struct arguments *a);
 
 /* Loads the directories in A, as they were at --until. It dies if they do not have that state
- * exactly, except with --force. One directory without --until or --replace yields all that its
+ * exactly, except with --salvage. One directory without --until or --replace yields all that its
  * journal has. */
 void journal_source_init(
     struct journal_source *source, const struct options *o, const struct arguments *a);

@@ -24,6 +24,7 @@ struct planner {
 	struct skips *skips;
 	struct capacity capacity;
 	uint64_t now;
+	bool may_overfill;
 
 	pthread_mutex_t lock; /* guards the rest while the target is read */
 	struct fit *fit;
@@ -113,7 +114,7 @@ visit_input(void *planner, unsigned lane UNUSED, const struct logfile_record *it
 	if (why == SKIP_NONE && item->type != LOGFILE_STRING &&
 	    bytes > fit_key_max(p->fit, item->key))
 		why = SKIP_NO_MEMORY;
-	if (why == SKIP_NO_MEMORY && p->o->force)
+	if (why == SKIP_NO_MEMORY && p->may_overfill)
 		why = SKIP_NONE;
 	if (why != SKIP_NONE) {
 		skips_add_name(p->skips, why, item->key);
@@ -235,8 +236,8 @@ check_totals(struct planner *p, uint64_t slack)
 		    "needs the write permission, which the user lacks");
 	if (shared != NULL)
 		refuse(p, "%s", json_string_value(shared));
-	if (shortage != NULL && !p->o->force)
-		refuse(p, "the %s %s, or skip this check with --force", input_kind(p->in),
+	if (shortage != NULL && !p->may_overfill)
+		refuse(p, "the %s %s, or skip this check with --overfill", input_kind(p->in),
 		    json_string_value(shortage));
 	else if (shortage != NULL)
 		(void)json_object_set(p->plan->report, "warning", shortage);
@@ -295,6 +296,7 @@ plan_init(struct plan *plan, struct input *in, const struct fleet *fleet, struct
 	    .in = in,
 	    .skips = skips,
 	    .now = (uint64_t)time(NULL),
+	    .may_overfill = option_text(in->o, OPTION_OVERFILL) != NULL,
 	    .lock = PTHREAD_MUTEX_INITIALIZER,
 	    .names = allocated(json_array())};
 

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "ringctl/backup/libraries.h"
+#include "ringctl/backup/past/past.h"
 #include "ringctl/progress.h"
 #include "ringctl/restore/access.h"
 #include "ringctl/restore/erase.h"
@@ -144,10 +145,10 @@ open_target(struct restore *r)
 {
 	r->writer = writer_new(r->o);
 	fleet_init(&r->census.fleet, r->o);
-	if (r->input.journal.damaged && !r->o->force)
+	if (r->input.journal.damaged && !accepts_damage(r->o))
 		die(STATUS_REFUSED,
 		    "the journal in %s is damaged, so a restore can bring back values that were deleted or "
-		    "overwritten in the damaged part. Use --force to restore anyway",
+		    "overwritten in the damaged part. Use --salvage or --force to restore anyway",
 		    r->input.name);
 }
 
@@ -168,7 +169,8 @@ require_empty_target(struct restore *r)
 	if (target == TARGET_HAS_ITEMS)
 		die(STATUS_REFUSED,
 		    "the target already has items. A restore keeps them, but brings back every key that "
-		    "was deleted since the %s %s. Use --force to restore anyway. To go back to the saved "
+		    "was deleted since the %s %s. Use --force to restore anyway, or --add-missing, which "
+		    "waives no other check. To go back to the saved "
 		    "values instead, use --replace",
 		    input_kind(&r->input), input_describe_age(age, r->input.created));
 }
@@ -198,7 +200,7 @@ add_missing(struct restore *r)
 	uint64_t refused = 0;
 
 	open_target(r);
-	if (r->o->force)
+	if (r->o->force || option_text(r->o, OPTION_ADD_MISSING) != NULL)
 		(void)census_take(&r->census);
 	else
 		require_empty_target(r);
@@ -283,13 +285,30 @@ replace(struct restore *r)
 
 /* ---------------------------------------------------------------- the command */
 
+static void
+check_options(const struct options *o)
+{
+	const bool replaces = option_text(o, OPTION_REPLACE) != NULL;
+
+	if (replaces && option_text(o, OPTION_ADD_MISSING) != NULL)
+		die(STATUS_USAGE,
+		    "--add-missing keeps the target's keys, and --replace deletes them; choose one");
+	if (!replaces && option_text(o, OPTION_OVERFILL) != NULL)
+		die(STATUS_USAGE,
+		    "--overfill requires --replace; other restores do not check the memory");
+	if (replaces && o->force)
+		progress_note(
+		    "--force has no effect with --replace: see --yes, --salvage and --overfill");
+	filter_check(o);
+}
+
 json_t *
 run_restore(const struct options *o, const struct arguments *a, enum status *status)
 {
 	struct restore r = {.o = o, .now = (uint64_t)time(NULL)};
 	const uint64_t began = monotonic_ms();
 
-	filter_check(o);
+	check_options(o);
 	input_init(&r.input, o, a);
 	r.skips = skips_new(o);
 	r.result = allocated(json_pack(

@@ -151,11 +151,11 @@ describe_target(json_t *result)
 	if (json_is_true(has_items) && text_in(result, "until") == NULL &&
 	    json_array_size(json_object_get(result, "flushes")) > 0)
 		return "has items. To undo a flush, add its --until. Then go back with --replace, "
-		       "or add only the missing keys with --force";
+		       "or add only the missing keys with --add-missing";
 	/* A flush would change what `--until flush` means, and its snapshot can delete the history. */
 	if (json_is_true(has_items) && text_in(result, "journal") != NULL)
 		return "has items. Go back to the saved values with --replace, or add only the "
-		       "missing keys with --force";
+		       "missing keys with --add-missing";
 	if (json_is_true(has_items))
 		return "has items. Go back to the saved values with --replace. Or empty it with "
 		       "ringctl flush-all, or add only the missing keys with --force";

@@ -60,6 +60,12 @@ LONG_OPTION(CONSISTENT, "consistent", NULL, "backup export",
     "backup, export: get all items as of one moment, and pause writes if that requires it")
 LONG_OPTION(REPLACE, "replace", NULL, "restore",
     "restore: first delete all keys in the target, or those of --prefix and --redis-db")
+LONG_OPTION(ADD_MISSING, "add-missing", NULL, "restore",
+    "restore: accept a target that has items, and add only the keys that it lacks")
+LONG_OPTION(SALVAGE, "salvage", NULL, "restore verify",
+    "accept a damaged or incomplete journal, although keys can be missing or stale")
+LONG_OPTION(OVERFILL, "overfill", NULL, "restore",
+    "restore --replace: skip the check that the input fits into the target's memory")
 LONG_OPTION(STRICT, "strict", NULL, "import export",
     "import, export: exit with status 1 if a skipped key or an eviction has lost data")
 LONG_OPTION(SKIPPED, "skipped", "FILE", "restore import export",

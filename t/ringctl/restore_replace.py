@@ -183,7 +183,7 @@ class Replace(unittest.TestCase):
     def test_skipped_keys_are_named(self):
         server, names = self.server(), self.folder / "skipped"
         self.diverge(server)
-        out = ringctl(server.port, "restore", "--force", "--skipped", names, self.file)[0]
+        out = ringctl(server.port, "restore", "--add-missing", "--skipped", names, self.file)[0]
         self.assertRegex(out, rb"15 skipped, .*\n(  [ -~]+\n){10}  and 5 more")
         lines = [json.loads(line) for line in names.read_text().splitlines()]
         self.assertEqual((len(lines), {"reason": "exists", "db": 17, "key": "job:queue"} in lines), (15, True))
@@ -200,7 +200,7 @@ class Replace(unittest.TestCase):
         server = self.back_up(("SADD", "set", "first", "other"))
         good = self.file.read_bytes()
         self.file.write_bytes(edited(good, b"other", b"first"))
-        self.assert_refused(server, "cache.rcb: key set is a malformed structure", "--force")
+        self.assert_refused(server, "cache.rcb: key set is a malformed structure", "--force", "--salvage", "--overfill")
         self.assertIn("standard input is truncated", self.replace(server, source="-", input=good[:-1], status=1)["error"])
         self.assertEqual(call(server, ("GET", "precious")), b"kept")
         self.file.write_bytes(b"")
@@ -210,8 +210,8 @@ class Replace(unittest.TestCase):
         self.back_up(*[("SET", "page:%d" % n, "v" * 60000) for n in range(100)], ("SELECT", 17), ("SET", "high", 1),
                      ("FUNCTION", "LOAD", LIBRARY % ("one", "f", 1)), options=["--scripts"])
         small = self.server("-m", "4", "--scripts")
-        self.assert_refused(small, r"does not fit: it needs about .* \(-m\)")
-        self.assertGreater(self.replace(small, "--force")["evicted"], 0)
+        self.assert_refused(small, r"does not fit: it needs about .* \(-m\)", "--force", "--salvage")
+        self.assertGreater(self.replace(small, "--overfill")["evicted"], 0)
         self.assert_refused(self.server("--scripts", "--pool=pages,prefix=page:,max=4m"), "does not fit: .* in pool pages")
         plain = self.server("--databases=16", "-I", "32k")
         self.assert_refused(plain, "has keys in database 17")

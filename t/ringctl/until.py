@@ -184,7 +184,10 @@ def retained_and_damaged(s):
         victim.write_bytes(wrong)
         s.refuses(victim, "flush")
     assert {"k0", "k6"} <= set(s.keys("flush", "--force", s.data).split())
+    s.refuses(victim, "flush", "--replace", "--yes", "--force", "--overfill", s.data)
     if FULL:
+        s.refuses(victim, "flush", "--add-missing", s.data)
+        assert "k6" in s.keys("flush", "--replace", "--yes", "--salvage", s.data)
         s.refuses("keys can be missing", "flush")
         s.refuses("does not need that part", "latest")
         output = s.restore("latest", "--force", s.data)

@@ -59,9 +59,9 @@ waive(struct choice *c, const char *consequence)
 static void
 refuse_unless_forced(struct choice *c)
 {
-	if (!c->o->force)
+	if (!accepts_damage(c->o))
 		refuse(
-		    c, "; --force restores what is there, although keys can be missing or stale");
+		    c, "; --salvage restores what is there, although keys can be missing or stale");
 	waive(c, PAST_INEXACT);
 }
 
@@ -153,7 +153,7 @@ avoids_damage(const struct past_state *s, const struct past_part *part)
 	    (s->flush == NULL || part->flush != NULL);
 }
 
-/* Wrong bytes always need --force, but the user learns whether they cost any keys. */
+/* Wrong bytes always need --salvage, but the user learns whether they cost any keys. */
 static void
 check_damage(struct choice *c, const struct past_part *part)
 {
@@ -171,8 +171,8 @@ check_damage(struct choice *c, const struct past_part *part)
 	    c->state->flush != NULL ? " and may hide a flush" : "",
 	    c->state->flush != NULL ? "before the flush at" : "of",
 	    past_time(time, c->state->wall));
-	if (!c->o->force)
-		refuse(c, "; --force ignores that part");
+	if (!accepts_damage(c->o))
+		refuse(c, "; --salvage ignores that part");
 	waive(c, "");
 }
 

@@ -10,6 +10,16 @@
 #include "ringctl/backup/past/node_log.h"
 #include "ringctl/parsers/until.h"
 
+/* Whether a damaged or incomplete journal may be used. With --replace, people add --force to give
+ * their consent, and must not lose their keys to a journal that they have not been told about. */
+static inline bool
+accepts_damage(const struct options *o)
+{
+	if (option_text(o, OPTION_SALVAGE) != NULL)
+		return true;
+	return o->force && option_text(o, OPTION_REPLACE) == NULL;
+}
+
 /* One flush command, as the node that logged it first has it. */
 struct past_flush {
 	const struct timeline_flush *logged;
@@ -84,7 +94,7 @@ size_t past_log_of(const struct past *p, uint64_t id);
 /* ---------------------------------------------------------------- choose.c */
 
 /* Finds the state for UNTIL, and prints what the user must know about it. It dies if there is none,
- * or if it is not exact and --force is not set. Returns whether it is exact. REPORT is past_report's. */
+ * or if it is not exact and accepts_damage is false. Returns whether it is exact. REPORT is past_report's. */
 bool past_choose(const struct past *p, const struct options *o, const struct until *until,
     json_t *report, struct past_state *s);
 
@@ -101,7 +111,7 @@ void past_describe_fault(const struct past *p, const struct past_state *s, struc
 json_t *past_report(const struct past *p);
 void past_print(json_t *report);
 
-/* Says that --force has overridden FAULT: on standard error, and in the list "forced" of REPORT. */
+/* Says that the user has overridden FAULT: on standard error, and in the list "forced" of REPORT. */
 #define PAST_INEXACT ", so keys can be missing or stale"
 void past_waive(json_t *report, struct slice fault, const char *consequence);
 

@@ -112,8 +112,7 @@ past_waive(json_t *report, struct slice fault, const char *consequence)
 {
 	struct buffer text = {0};
 
-	progress_note(
-	    "%.*s; continuing because of --force%s", (int)fault.len, fault.ptr, consequence);
+	progress_note("%.*s; continuing as requested%s", (int)fault.len, fault.ptr, consequence);
 	buffer_printf(&text, "%.*s%s", (int)fault.len, fault.ptr, consequence);
 	if (json_object_get(report, "forced") == NULL)
 		(void)json_object_set_new(report, "forced", json_array());

@@ -76,9 +76,9 @@ past_libraries(const struct past *p, const struct options *o, uint32_t wall, str
 		if (error == ENOENT)
 			continue;
 		if (!take_version(&bytes, &version)) {
-			if (!o->force)
+			if (!accepts_damage(o))
 				die(STATUS_REFUSED,
-				    "cannot read %s/functions: %s. Nothing was restored; --force ignores the file",
+				    "cannot read %s/functions: %s. Nothing was restored; --salvage ignores the file",
 				    directory, why);
 			progress_note("ignoring %s/functions: %s", directory, why);
 		} else if (version > newest) {
