@@ -7,6 +7,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/backup/coverage.c ringctl/backup/coverage.h \
 	ringctl/backup/destination.c ringctl/backup/destination.h \
 	ringctl/backup/infile.c ringctl/backup/infile.h \
+	ringctl/backup/item_reader.c ringctl/backup/item_reader.h \
 	ringctl/backup/journal_source.c ringctl/backup/journal_source.h \
 	ringctl/backup/kind.c ringctl/backup/kind.h \
 	ringctl/backup/libraries.c ringctl/backup/libraries.h \

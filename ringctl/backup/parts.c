@@ -2,39 +2,65 @@
 #include "ringctl/backup/parts.h"
 
 #include <errno.h>
+#include <search.h>
 #include <unistd.h>
 
 #include "ringctl/upstream/spool.h"
 #include "server/resp/types/object/object.h"
 
 #define MEMORY_MAX ((size_t)4 << 20)
-#define NUMBER_MAX (UINT64_C(1) << 24) /* of trees, and of the parts of one */
 
 /* The store takes only the memory that the entries need. */
 #define STORE_FACTOR 16u
 #define STORE_LEAST  ((size_t)256 << 20)
 
 struct kept_part {
-	char *bytes; /* NULL if they are in the file */
+	uint64_t index;
+	char *bytes; /* NULL if they are in the file, or taken */
 	uint64_t offset;
-	size_t len; /* 0 = it has not arrived */
+	size_t len;
 };
 
+/* Its memory grows with the parts that arrive, not with the numbers that they claim. */
 struct parted_tree {
-	uint64_t count, arrived, bytes;
-	struct kept_part parts[];
+	uint64_t number; /* the first member */
+	uint64_t count, bytes;
+	size_t arrived, capacity;
+	struct kept_part *parts;
 };
 
-static struct parted_tree **
-place_of(struct parts *p, uint64_t tree)
+/* For trees and for parts, which both begin with a number. */
+static int
+compare_numbers(const void *a, const void *b)
 {
-	const size_t end = (tree + 1) * sizeof(struct parted_tree *);
+	const uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
 
-	if (end > p->trees.len) {
-		memset(buffer_reserve(&p->trees, end - p->trees.len), 0, end - p->trees.len);
-		p->trees.len = end;
-	}
-	return (struct parted_tree **)(void *)p->trees.data + tree;
+	return (x > y) - (x < y);
+}
+
+static struct parted_tree *
+tree_of(struct parts *p, struct part_place place)
+{
+	struct parted_tree **found = tfind(&place.tree, &p->trees, compare_numbers), *t;
+
+	if (found != NULL)
+		return *found;
+	t = allocated(malloc(sizeof(*t)));
+	*t = (struct parted_tree){.number = place.tree, .count = place.count};
+	(void)allocated(tsearch(t, &p->trees, compare_numbers));
+	p->incomplete++;
+	return t;
+}
+
+static void
+free_tree(void *tree)
+{
+	struct parted_tree *t = tree;
+
+	for (size_t i = 0; i < t->arrived; i++)
+		free(t->parts[i].bytes);
+	free(t->parts);
+	free(t);
 }
 
 static bool
@@ -50,9 +76,9 @@ write_to_file(struct parts *p, struct slice bytes)
 }
 
 static struct kept_part
-keep(struct parts *p, struct slice bytes)
+keep(struct parts *p, uint64_t index, struct slice bytes)
 {
-	struct kept_part part = {.offset = p->filed, .len = bytes.len};
+	struct kept_part part = {.index = index, .offset = p->filed, .len = bytes.len};
 
 	if (p->in_memory + bytes.len <= MEMORY_MAX || !write_to_file(p, bytes)) {
 		part.bytes = memcpy(allocated(malloc(bytes.len)), bytes.ptr, bytes.len);
@@ -61,35 +87,34 @@ keep(struct parts *p, struct slice bytes)
 	return part;
 }
 
+static enum parts_result
+complete(struct parts *p, struct parted_tree *t)
+{
+	qsort(t->parts, t->arrived, sizeof(*t->parts), compare_numbers);
+	for (size_t i = 0; i < t->arrived; i++)
+		if (t->parts[i].index != i)
+			return PARTS_MALFORMED;
+	(void)tdelete(t, &p->trees, compare_numbers);
+	p->incomplete--;
+	p->complete = t;
+	return PARTS_COMPLETE;
+}
+
 enum parts_result
 parts_add(struct parts *p, struct part_place place, struct slice bytes)
 {
-	struct parted_tree *t;
+	struct parted_tree *t = tree_of(p, place);
 
-	if (place.tree > NUMBER_MAX || place.count > NUMBER_MAX)
+	ASSERT(p->complete == NULL);
+	if (place.count != t->count || place.index >= place.count || bytes.len == 0)
 		return PARTS_MALFORMED;
-	if (place.index >= place.count || bytes.len == 0)
-		return PARTS_MALFORMED;
-	if ((t = *place_of(p, place.tree)) == NULL) {
-		t = allocated(calloc(1, sizeof(*t) + place.count * sizeof(t->parts[0])));
-		t->count = place.count;
-		*place_of(p, place.tree) = t;
-		p->incomplete++;
+	if (t->arrived == t->capacity) {
+		t->capacity = 2 * t->capacity + 2;
+		t->parts = allocated(reallocarray(t->parts, t->capacity, sizeof(*t->parts)));
 	}
-	if (place.count != t->count || t->parts[place.index].len > 0)
-		return PARTS_MALFORMED;
-	t->parts[place.index] = keep(p, bytes);
+	t->parts[t->arrived++] = keep(p, place.index, bytes);
 	t->bytes += bytes.len;
-	return ++t->arrived == t->count ? PARTS_COMPLETE : PARTS_MORE;
-}
-
-static void
-drop(struct parts *p, struct kept_part *part)
-{
-	if (part->bytes != NULL)
-		p->in_memory -= part->len;
-	free(part->bytes);
-	*part = (struct kept_part){0};
+	return t->arrived < t->count ? PARTS_MORE : complete(p, t);
 }
 
 static void
@@ -103,26 +128,26 @@ take(struct parts *p, struct kept_part *part, struct buffer *to)
 	else if (pread(p->fd, room, part->len, (off_t)part->offset) != (ssize_t)part->len)
 		die(STATUS_REFUSED, "cannot read a temporary file in %s: %s", spool_directory(),
 		    strerror(errno));
-	drop(p, part);
+	if (part->bytes != NULL)
+		p->in_memory -= part->len;
+	free(part->bytes);
+	*part = (struct kept_part){0};
 }
 
+/* All parts of the complete tree are taken. */
 static void
-forget(struct parts *p, struct parted_tree **t)
+forget(struct parts *p)
 {
-	if (*t == NULL)
-		return;
-	for (uint64_t i = 0; i < (*t)->count; i++)
-		drop(p, &(*t)->parts[i]);
-	free(*t);
-	*t = NULL;
-	if (--p->incomplete == 0)
+	free_tree(p->complete);
+	p->complete = NULL;
+	if (p->incomplete == 0)
 		p->filed = 0;
 }
 
 void
-parts_take_first(struct parts *p, uint64_t tree, struct buffer *to)
+parts_take_first(struct parts *p, struct buffer *to)
 {
-	take(p, &(*place_of(p, tree))->parts[0], to);
+	take(p, &p->complete->parts[0], to);
 }
 
 static bool
@@ -151,45 +176,44 @@ encode(struct parts *p, struct parted_tree *t, struct store *st, unsigned type, 
 }
 
 bool
-parts_take_object(struct parts *p, uint64_t tree, unsigned type, struct buffer *to)
+parts_take_object(struct parts *p, unsigned type, struct buffer *to)
 {
-	struct parted_tree **t = place_of(p, tree);
-	const struct store_options options = {
-	    .memory_limit = STORE_LEAST + STORE_FACTOR * (*t)->bytes,
+	struct parted_tree *t = p->complete;
+	const struct store_options options = {.memory_limit = STORE_LEAST + STORE_FACTOR * t->bytes,
 	    .item_size_max = STORE_VALUE_MAX,
 	    .eviction = STORE_EVICT_NONE};
 	const char *why = "";
 	struct store *st;
 	bool is_valid;
 
-	ASSERT((*t)->arrived == (*t)->count);
+	ASSERT(t->arrived == t->count);
 	store_thread_join();
 	if (store_new(&st, &options, &why) != 0)
 		die(STATUS_REFUSED, "cannot join the parts of a large key: %s", why);
-	is_valid = encode(p, *t, st, type, to);
+	is_valid = encode(p, t, st, type, to);
 	store_free(&st);
 	store_thread_leave();
-	forget(p, t);
+	forget(p);
 	return is_valid;
 }
 
 void
-parts_take_string(struct parts *p, uint64_t tree, struct buffer *to)
+parts_take_string(struct parts *p, struct buffer *to)
 {
-	struct parted_tree **t = place_of(p, tree);
+	struct parted_tree *t = p->complete;
 
-	for (uint64_t i = 1; i < (*t)->count; i++)
-		take(p, &(*t)->parts[i], to);
-	forget(p, t);
+	for (uint64_t i = 1; i < t->count; i++)
+		take(p, &t->parts[i], to);
+	forget(p);
 }
 
 void
 parts_fini(struct parts *p)
 {
-	for (uint64_t tree = 0; p->incomplete > 0; tree++)
-		forget(p, place_of(p, tree));
+	tdestroy(p->trees, free_tree);
+	if (p->complete != NULL)
+		free_tree(p->complete);
 	if (p->has_tried_file && p->fd >= 0)
 		(void)close(p->fd);
-	buffer_fini(&p->trees);
 	*p = (struct parts){0};
 }

@@ -11,9 +11,10 @@
 struct parts {
 	uint64_t incomplete; /* structures; the caller may read it */
 
-	struct buffer trees; /* a pointer for each number */
-	size_t in_memory;    /* bytes */
-	uint64_t filed;      /* bytes */
+	void *trees;                  /* the incomplete ones, for tsearch(3) */
+	struct parted_tree *complete; /* until it is taken */
+	size_t in_memory;             /* bytes */
+	uint64_t filed;               /* bytes */
 	bool has_tried_file;
 	int fd; /* with HAS_TRIED_FILE; -1 = none */
 };
@@ -27,13 +28,13 @@ enum parts_result { PARTS_MORE, PARTS_COMPLETE, PARTS_MALFORMED };
 
 enum parts_result parts_add(struct parts *p, struct part_place place, struct slice bytes);
 
-/* For a TREE that is complete. The first call appends its first part to TO. The second appends the
- * object of TYPE that the others make, and forgets TREE; it is false if they are malformed. */
-void parts_take_first(struct parts *p, uint64_t tree, struct buffer *to);
-bool parts_take_object(struct parts *p, uint64_t tree, unsigned type, struct buffer *to);
+/* After PARTS_COMPLETE. The first call appends the first part to TO. The second appends the
+ * object of TYPE that the others make, and forgets them; it is false if they are malformed. */
+void parts_take_first(struct parts *p, struct buffer *to);
+bool parts_take_object(struct parts *p, unsigned type, struct buffer *to);
 
 /* Replaces the second call if the parts are those of a string. */
-void parts_take_string(struct parts *p, uint64_t tree, struct buffer *to);
+void parts_take_string(struct parts *p, struct buffer *to);
 
 void parts_fini(struct parts *p);
 

@@ -2,15 +2,7 @@
 #include "ringctl/backup/stream.h"
 
 #include "base/key_name.h"
-#include "base/number.h"
-#include "ringctl/backup/parts.h"
-
-/* What has arrived of the structures that do not come in one ITEM. */
-struct pieces {
-	struct buffer leads;
-	struct parts parts;
-	struct buffer joined; /* the last item that was made of parts */
-};
+#include "ringctl/backup/item_reader.h"
 
 _Noreturn static void
 reject(const struct stream *s, struct slice line)
@@ -48,18 +40,6 @@ fail(struct stream *s, struct slice line)
 	else
 		reject(s, line);
 	s->is_busy |= may_outlast_moment(s);
-}
-
-/* Takes "WORD N1 N2 ...", with COUNT numbers, off the front of LINE. */
-static bool
-take_numbers(struct slice *line, struct slice word, uint64_t *numbers, unsigned count)
-{
-	if (!slice_equal(slice_take_until(line, ' '), word))
-		return false;
-	for (unsigned i = 0; i < count; i++)
-		if (!number_parse_u64(slice_take_until(line, ' '), &numbers[i]))
-			return false;
-	return true;
 }
 
 static bool
@@ -139,7 +119,7 @@ stream_begin(struct stream *s)
 		return;
 	}
 	rest = line;
-	if (!take_numbers(&rest, SLICE_LITERAL("OK"), numbers, 3))
+	if (!backup_line_take(&rest, SLICE_LITERAL("OK"), numbers, 3))
 		fail(s, line);
 	else if (!is_expected(s, numbers[0], numbers[1]))
 		s->why = "the node has a different topology";
@@ -151,166 +131,25 @@ stream_begin(struct stream *s)
 		session_close(&s->session);
 }
 
-/* Reads a word that follows the numbers of an ITEM line. */
-static bool
-parse_extra(struct slice word, struct logfile_record *item)
-{
-	uint64_t at;
-
-	if (slice_is(word, "h"))
-		return true;
-	if (slice_is(word, "b")) {
-		item->marks = LOGFILE_TAGGED;
-		return true;
-	}
-	if (slice_take_prefix(&word, "t")) {
-		item->type = number_parse_u64(word, &at) && at <= UINT8_MAX ? (uint8_t)at : 0;
-		return item->type != LOGFILE_STRING;
-	}
-	if (!slice_take_prefix(&word, "p") || !number_parse_u64(word, &at) || at < 1000)
-		return false;
-	item->expiry = at / 1000 < UINT32_MAX ? (uint32_t)(at / 1000) : UINT32_MAX;
-	item->ms = (uint16_t)(at % 1000 + 1);
-	return true;
-}
-
-/* Reads an ITEM line into ITEM, with the lengths of key and value but not their bytes. */
-static bool
-parse_item(struct slice line, struct logfile_record *item)
-{
-	uint64_t n[4];
-
-	if (!take_numbers(&line, SLICE_LITERAL("ITEM"), n, 4) || n[0] - 1 >= LOGFILE_KEY_MAX ||
-	    n[1] > UINT32_MAX || n[3] > LOGFILE_VALUE_MAX)
-		return false;
-	*item = (struct logfile_record){
-	    .kind = LOGFILE_PUT,
-	    .cause = LOGFILE_BY_SNAPSHOT,
-	    .key.len = (size_t)n[0],
-	    .flags = (uint32_t)n[1],
-	    .expiry = n[2] < UINT32_MAX ? (uint32_t)n[2] : UINT32_MAX,
-	    .value.len = (size_t)n[3],
-	};
-	while (line.len > 0)
-		if (!parse_extra(slice_take_until(&line, ' '), item))
-			return false;
-	return true;
-}
-
-static bool
-read_bytes(struct stream *s, struct logfile_record *item)
-{
-	struct slice bytes;
-
-	if (!session_bytes(&s->session, item->key.len + item->value.len + 2, &bytes))
-		return false;
-	item->key.ptr = bytes.ptr;
-	item->value.ptr = bytes.ptr + item->key.len;
-	return memcmp(bytes.ptr + bytes.len - 2, "\r\n", 2) == 0 ||
-	    session_fail(&s->session, "a value does not have the announced length");
-}
-
-/* Handles a LINE between two items, or returns false. LEADS collects the beginning of a structure. */
-static bool
-read_between(struct stream *s, struct slice line, struct buffer *leads)
-{
-	struct logfile_record lead = {0};
-	uint64_t len;
-
-	if (slice_is(line, "VOID"))
-		buffer_reset(leads, LOGFILE_PAYLOAD_MAX);
-	if (slice_is(line, "VOID") || slice_is(line, "MORE"))
-		return true;
-	if (!take_numbers(&line, SLICE_LITERAL("LEAD"), &len, 1) || len > LOGFILE_VALUE_MAX)
-		return false;
-	lead.value.len = (size_t)len;
-	if (read_bytes(s, &lead))
-		buffer_put(leads, lead.value.ptr, lead.value.len);
-	return true;
-}
-
-/* Makes ITEM of the parts of TREE. The first is an ITEM whose value is only the tail of its key. */
-static bool
-join_parts(struct pieces *p, uint64_t tree, struct logfile_record *item)
-{
-	struct slice rest;
-	size_t key_at;
-
-	parts_take_first(&p->parts, tree, &p->joined);
-	rest = buffer_bytes(&p->joined);
-	if (!parse_item(slice_take_until(&rest, '\r'), item) || !slice_take_prefix(&rest, "\n") ||
-	    rest.len != item->key.len + item->value.len + 2)
-		return false;
-	key_at = p->joined.len - rest.len;
-	p->joined.len -= 2;
-	if (item->type == LOGFILE_STRING)
-		parts_take_string(&p->parts, tree, &p->joined);
-	else if (!parts_take_object(&p->parts, tree, item->type, &p->joined))
-		return false;
-	item->key.ptr = p->joined.data + key_at;
-	item->value = buffer_bytes(&p->joined);
-	slice_advance(&item->value, key_at + item->key.len);
-	return true;
-}
-
-/* Reads what follows the PART in LINE. Returns whether that completes an ITEM. */
-static bool
-read_part(struct stream *s, struct slice line, struct pieces *p, struct logfile_record *item)
-{
-	enum parts_result result = PARTS_MALFORMED;
-	uint64_t n[4];
-
-	if (take_numbers(&line, SLICE_LITERAL("PART"), n, 4) && n[3] <= SIZE_MAX / 4) {
-		struct logfile_record part = {.value.len = (size_t)n[3]};
-
-		if (!read_bytes(s, &part))
-			return false;
-		result = parts_add(&p->parts, (struct part_place){n[0], n[1], n[2]}, part.value);
-	}
-	if (result == PARTS_MORE)
-		return false;
-	if (result == PARTS_COMPLETE && join_parts(p, n[0], item))
-		return true;
-	return session_fail(&s->session, "a part of a structure is malformed");
-}
-
-static bool
-read_item(struct stream *s, struct buffer *leads, struct logfile_record *item)
-{
-	if (!read_bytes(s, item))
-		return false;
-	if (leads->len > 0 && item->type != LOGFILE_STRING) {
-		buffer_put(leads, item->value.ptr, item->value.len);
-		item->value = buffer_bytes(leads);
-	}
-	return true;
-}
-
 /* Returns false at the end of the stream, whether that is complete or not. */
 static bool
-next_item(struct stream *s, struct logfile_record *item, struct pieces *p)
+next_item(struct stream *s, struct item_reader *reader, struct logfile_record *item)
 {
 	struct slice line;
 
-	buffer_reset(&p->leads, LOGFILE_PAYLOAD_MAX);
-	buffer_reset(&p->joined, LOGFILE_PAYLOAD_MAX);
-	while (session_line(&s->session, &line)) {
-		if (parse_item(line, item)) {
-			if (read_item(s, &p->leads, item))
-				return true;
-		} else if (slice_has_prefix(line, "PART ")) {
-			if (read_part(s, line, p, item))
-				return true;
-		} else if (!read_between(s, line, &p->leads)) {
-			if (!slice_is(line, "END"))
-				fail(s, line);
-			else if (p->parts.incomplete > 0)
-				s->why = "a part of a structure is missing";
-			s->is_complete = s->why == NULL;
-			return false;
-		}
+	switch (item_reader_next(reader, item, &line)) {
+	case ITEM_READER_ITEM:
+		return true;
+	case ITEM_READER_END:
+		s->is_complete = true;
+		break;
+	case ITEM_READER_LINE:
+		fail(s, line);
+		break;
+	case ITEM_READER_FAILED:
+		s->why = s->session.why;
+		break;
 	}
-	s->why = s->session.why;
 	return false;
 }
 
@@ -372,9 +211,9 @@ void
 stream_copy(struct stream *s, const struct coverage *coverage, bool *has_functions)
 {
 	struct logfile_record item;
-	struct pieces pieces = {0};
+	struct item_reader reader = {.session = &s->session};
 
-	while (!is_abandoned(s) && next_item(s, &item, &pieces)) {
+	while (!is_abandoned(s) && next_item(s, &reader, &item)) {
 		if (item.type == LOGFILE_FUNCTIONS) {
 			if (!__atomic_exchange_n(has_functions, true, __ATOMIC_RELAXED))
 				walk_visit_record(s->walk, s->node, &item);
@@ -389,9 +228,7 @@ stream_copy(struct stream *s, const struct coverage *coverage, bool *has_functio
 	session_close(&s->session);
 	if (s->why != NULL && s->is_abandoned != NULL && walk_would_restart(s->walk))
 		__atomic_store_n(s->is_abandoned, true, __ATOMIC_RELAXED);
-	buffer_fini(&pieces.leads);
-	buffer_fini(&pieces.joined);
-	parts_fini(&pieces.parts);
+	item_reader_fini(&reader);
 	if (s->walk->end_lane != NULL)
 		s->walk->end_lane(s->walk->context, s->node);
 }

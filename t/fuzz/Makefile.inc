@@ -7,6 +7,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_aof_manifest \
 	t/fuzz/fuzz_auth \
 	t/fuzz/fuzz_backup \
+	t/fuzz/fuzz_backup_reply \
 	t/fuzz/fuzz_bench \
 	t/fuzz/fuzz_binary \
 	t/fuzz/fuzz_brief \
@@ -88,6 +89,8 @@ t_fuzz_fuzz_aof_LDADD = $(FUZZ_MAIN) $(LIBS_AOF)
 t_fuzz_fuzz_aof_manifest_LDADD = $(FUZZ_MAIN) $(LIBS_AOF)
 t_fuzz_fuzz_auth_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_backup_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
+t_fuzz_fuzz_backup_reply_SOURCES = t/fuzz/fuzz_backup_reply.c ringctl/backup/item_reader.c ringctl/backup/parts.c
+t_fuzz_fuzz_backup_reply_LDADD = $(FUZZ_MAIN) server/resp/libresp.a $(LIBS_JOURNAL) $(LIBS_PROTO)
 t_fuzz_fuzz_bench_CPPFLAGS = $(AM_CPPFLAGS) $(HIREDIS_CFLAGS)
 t_fuzz_fuzz_bench_LDADD = $(FUZZ_MAIN) $(LIBS_BENCH)
 t_fuzz_fuzz_resp_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
