@@ -14,6 +14,7 @@
 #include "server/exec/moment/split.h"
 #include "server/forward/call_round.h"
 #include "server/forward/survey.h"
+#include "server/journal/announce.h"
 #include "server/link/cluster.h"
 
 #define RETRY_MS 2u   /* below the shortest time between two holds */
@@ -35,7 +36,7 @@ struct split_write {
 	void (*wake)(struct conn *c);
 	bool is_script, has_written;
 	enum stage stage;
-	uint64_t ticket;
+	uint64_t ticket;         /* of the present attempt; not 0 */
 	struct call_round calls; /* while ASKING */
 };
 
@@ -48,8 +49,11 @@ answer_question(struct worker *w, struct slice question, struct buffer *answer U
 
 	if (!slice_take_u64(&question, &kind) || !slice_take_u64(&question, &ticket))
 		return false;
-	if (kind > HAS_ENDED || (kind == MAY_BEGIN && split_writes_are_held(w->server)))
+	if (kind > HAS_ENDED || ticket == 0)
 		return false;
+	if (kind == MAY_BEGIN && split_writes_are_held(w->server))
+		return false;
+	journal_announce_split(w->server->journal, ticket, kind != HAS_ENDED);
 	if (kind == HAS_ENDED)
 		split_end_remote(w, ticket);
 	else
@@ -154,6 +158,7 @@ begin(struct split_write *s)
 {
 	s->stage = BEGUN;
 	s->conn = NULL;
+	journal_announce_split(s->worker->server->journal, s->ticket, true);
 	if (!s->is_script)
 		split_count_own(s->worker, true);
 }
@@ -164,10 +169,11 @@ ask(struct split_write *s)
 	struct worker *w = s->worker;
 	const bool is_held = !s->is_script && split_writes_are_held(w->server);
 
+	ASSERT(getrandom(&s->ticket, sizeof(s->ticket), 0) == (ssize_t)sizeof(s->ticket));
+	s->ticket |= 1;
 	if (!is_held && w->cluster == NULL) {
 		begin(s);
 	} else if (!is_held && call_round_init(&s->calls, w)) {
-		ASSERT(getrandom(&s->ticket, sizeof(s->ticket), 0) == (ssize_t)sizeof(s->ticket));
 		s->stage = ASKING;
 		send_all(s, s->has_written ? IS_UNDER_WAY : MAY_BEGIN, &s->calls);
 		ring_in(s, RENEW_MS);
@@ -239,6 +245,8 @@ split_write_free(struct split_write **split)
 	call_round_fini(&s->calls);
 	if (s->stage >= ASKING)
 		send_all(s, HAS_ENDED, NULL);
+	if (s->stage == BEGUN)
+		journal_announce_split(s->worker->server->journal, s->ticket, false);
 	if (s->stage == BEGUN && !s->is_script)
 		split_count_own(s->worker, false);
 	free(s);
