@@ -15,6 +15,7 @@
 #include "server/main/daemon.h"
 #include "server/main/process.h"
 #include "server/membership/membership.h"
+#include "server/pools/pools.h"
 #include "server/settings/peak_memory.h"
 #include "server/settings/profile.h"
 #include "server/settings/redis_ports.h"
@@ -109,7 +110,13 @@ origin_of(const struct process *p, enum setting_id id)
 	return id == SETTING_memory_limit ? "the profile, by the available memory" : "the profile";
 }
 
-/* Prints lines that a configuration file could have. */
+/* Prints a line that a configuration file could have. */
+static void
+print_option(enum setting_id id, const char *value, const char *origin)
+{
+	(void)printf("%-16s %-12s # from %s\n", settings_row(id)->name, value, origin);
+}
+
 static void
 report_profile(const struct process *p)
 {
@@ -121,6 +128,8 @@ report_profile(const struct process *p)
 	for (unsigned id = 0; id < SETTING_COUNT; id++) {
 		const char *value = settings_spell(s, id, buffer);
 
+		if (id == SETTING_pool || id == SETTING_region || id == SETTING_remote)
+			continue;
 		if (!(profile_covers(s, id) ||
 			(has_directives && s->given[id] && !settings_is_action(id))) ||
 		    (id == SETTING_sync && s->data_dir == NULL) ||
@@ -128,8 +137,52 @@ report_profile(const struct process *p)
 			continue;
 		if (id == SETTING_redis_version && s->redis_version == NULL)
 			value = PROFILE_REDIS_VERSION;
+		print_option(id, value, origin_of(p, id));
+	}
+}
+
+/* The pools that the node would start with: the saved ones, changed by the options. */
+static void
+report_pools(const struct process *p)
+{
+	const struct settings *s = &p->settings;
+	char text[QUOTA_POOL_TEXT_SIZE], own[QUOTA_POOL_TEXT_SIZE], error[QUOTA_ERROR_SIZE];
+	struct quota_table table, options;
+
+	if (s->sidecar)
+		return;
+	quota_table_init(&options);
+	if (s->pool != NULL)
+		(void)quota_table_parse(&options, slice_of_string(s->pool), error);
+	pools_peek_table(s, is_clustered(s) ? POOLS_LAST_NODE : 0, &table);
+	for (unsigned i = 0; i < table.count; i++) {
+		const struct quota_pool *given =
+		    quota_table_find(&options, slice_of_string(table.pools[i].name));
+
+		own[0] = '\0';
+		if (given != NULL)
+			(void)quota_pool_print(given, own);
+		(void)quota_pool_print(&table.pools[i], text);
+		if (strcmp(text, own) != 0)
+			print_option(SETTING_pool, text, "the saved pools");
+		else if (strcmp(text, QUOTA_DEFAULT_NAME) != 0)
+			print_option(SETTING_pool, text, "the options");
+	}
+}
+
+static void
+report_regions(const struct process *p)
+{
+	const struct settings *s = &p->settings;
+	struct slice remotes = slice_of_string(s->remote != NULL ? s->remote : "");
+
+	if (s->region != NULL)
+		print_option(SETTING_region, s->region, origin_of(p, SETTING_region));
+	while (remotes.len > 0) {
+		const struct slice remote = slice_take_until(&remotes, ';');
+
 		(void)printf(
-		    "%-16s %-12s # from %s\n", settings_row(id)->name, value, origin_of(p, id));
+		    "%-16s %.*s # from the options\n", "remote", (int)remote.len, remote.ptr);
 	}
 }
 
@@ -145,6 +198,8 @@ report_valid(struct process *p)
 	(void)printf("the configuration is valid\n");
 	if (settings_replace_redis(&p->settings))
 		report_profile(p);
+	report_pools(p);
+	report_regions(p);
 	(void)fflush(stdout);
 	(void)fprintf(stderr, "memory: %llu MiB when full, and at most %llu MiB at the peak\n",
 	    (unsigned long long)memory.steady >> 20, (unsigned long long)memory.peak >> 20);
