@@ -5,6 +5,7 @@
 #include "server/core/logins_impl.h"
 #include "server/core/protocol.h"
 #include "server/core/worker.h"
+#include "server/settings/settings.h"
 
 /* Whether C has a place for its user: connections within the process and links have none, or need none. */
 static bool
@@ -207,6 +208,19 @@ log_in_at_once(struct logins *l, struct conn *c, struct slice name, struct slice
 	return match == PASSWORD_RIGHT;
 }
 
+/* Applies --default-user to NAME. */
+static struct slice
+meant_user(const struct worker *w, struct slice name)
+{
+	const char *other = w->server->settings->default_user;
+
+	if (other == NULL || !slice_is(name, USER_DEFAULT))
+		return name;
+	if (w->users != NULL && users_find(&w->users->users, name) != NULL)
+		return name;
+	return slice_of_string(other);
+}
+
 void
 conn_log_in(struct conn *c, struct slice name, struct slice password, login_reply *reply,
     const void *request, size_t size)
@@ -219,6 +233,7 @@ conn_log_in(struct conn *c, struct slice name, struct slice password, login_repl
 
 	ASSERT(worker_is_own(w) && l != NULL);
 	counter_add(w, auth_cmds, 1);
+	name = meant_user(w, name);
 	if (!protocol_of(c)->keeps_login)
 		conn_log_out(c);
 	if (l->source != LOGINS_USERS) {

@@ -347,6 +347,9 @@ SETTING(warm_max_ttl, U32, OWN, ACTS, 0, "warm-max-ttl", 0, 0, 2592000, "seconds
 SETTING(users, STRING, OWN, ACTS, 0, "users", NULL, 0, 0, "file", "users", NULL,
     "require authentication on all protocols, using this ACL file of users, password hashes and permissions. Manage the file with "
     "\"ringctl users\". Without --users, -Y or -S, every client has full access")
+SETTING(default_user, STRING, OWN, ACTS, 0, "default-user", NULL, 0, 0, "name", NULL, NULL,
+    "log in clients that send only a password, or the name default, as this user, unless a user named default exists. "
+    "Set it on sidecars too")
 SETTING(audit_keys, LIST, OWN, ACTS, 0, "audit-keys", NULL, 0, 0, "prefixes", NULL, NULL,
     "log every read and write of keys with these comma-separated prefixes, with the user and the client address but never the value. "
     "* selects all keys")
