@@ -20,6 +20,7 @@ ringctl_ringctl_SOURCES = \
 	ringctl/ringctl.h \
 	ringctl/secrets.c \
 	ringctl/secure.c \
+	ringctl/server_url.c ringctl/server_url.h \
 	ringctl/session.c ringctl/session.h \
 	ringctl/shared_pools.c ringctl/shared_pools.h \
 	ringctl/skips.c ringctl/skips.h \

@@ -11,6 +11,7 @@
 #include "base/quantity.h"
 #include "base/text_file.h"
 #include "ringctl/commands/config.h"
+#include "ringctl/parsers/url.h"
 #include "ringctl/remembered.h"
 #include "ringctl/ringctl.h"
 #include "ringctl/usage.h"
@@ -136,18 +137,18 @@ exit_with_usage_error(void)
 }
 
 static void
-apply(struct options *o, int letter, const char *value)
+apply(struct options *o, int letter, char *value)
 {
 	switch (letter) {
 	case 's':
-		address_check(value);
-		o->server = value;
-		o->has_server = true;
+		server_url_take(o, value);
 		return;
 	case 'S':
 		o->secret = value;
 		return;
 	case 'u':
+		if (url_has_scheme(slice_of_string(value)))
+			die(STATUS_USAGE, "--user takes a file; pass a URL with -s or --server");
 		o->user = value;
 		return;
 	case 'L':
@@ -344,10 +345,13 @@ static void
 apply_remembered(struct options *o, const bool given[OPTION_LETTERS])
 {
 	const struct remembered_option *options = remembered_read(o->config, given);
+	enum option_origin origins[OPTION_LETTERS] = {ORIGIN_NONE};
 
 	for (const struct option_row *row = option_rows; row->name != NULL; row++) {
-		const char *value = options[row->letter].value;
+		char *value = options[row->letter].value;
 
+		origins[row->letter] =
+		    given[row->letter] ? ORIGIN_COMMAND_LINE : options[row->letter].origin;
 		if (value == NULL)
 			continue;
 		error_style.place = options[row->letter].place;
@@ -360,6 +364,26 @@ apply_remembered(struct options *o, const bool given[OPTION_LETTERS])
 	}
 	error_style.place = NULL;
 	o->has_timeout = options['t'].value != NULL;
+	server_url_apply(o, origins);
+}
+
+/* Most URLs end with /0 out of habit, which must not drop the other databases from a restore or an
+ * export. But no command deletes more than the URL says. */
+static void
+apply_url_database(struct options *o, const struct command *command, const struct arguments *a)
+{
+	const bool deletes = command->run == run_flush_all ||
+	    option_text(o, OPTION_REPLACE) != NULL || option_text(o, OPTION_FLUSH) != NULL;
+	const bool has_keys = command->run == run_ring
+	    ? a->count > 0
+	    : has_word(
+		  "get set del flush-prefix flush-all restore import export verify", command->name);
+	uint32_t database;
+
+	if (o->has_redis_db || !has_keys || !server_url_database(&database))
+		return;
+	if (database != 0 || deletes)
+		set_database(o, database);
 }
 
 /* A server that starts has no address yet, and its disk may be slow. */
@@ -491,6 +515,7 @@ main(int argc, char **argv)
 		aim_at_parent(&options);
 	else if (command_is_remote(command))
 		apply_remembered(&options, given);
+	apply_url_database(&options, command, &arguments);
 	fit_options(&options, command);
 	if (!fleet_has_database(&options, options.redis_db))
 		die(STATUS_USAGE,

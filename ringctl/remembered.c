@@ -10,10 +10,12 @@
 #include "base/closest.h"
 #include "base/config_file.h"
 #include "base/text_file.h"
+#include "ringctl/parsers/client_url.h"
 
 #define PREFIX "RINGCTL_"
 
 static struct remembered_option options[OPTION_LETTERS];
+static enum option_origin reading;
 
 static char *
 joined(const char *a, const char *b)
@@ -47,6 +49,7 @@ keep(int letter, char *value, const char *place)
 	forget(letter);
 	options[letter].value = allocated(value);
 	options[letter].place = allocated(strdup(place));
+	options[letter].origin = reading;
 }
 
 static bool
@@ -83,6 +86,9 @@ keep_option(const struct option_row *row, const char *value, const char *place, 
 		keep_flag(row, value, place);
 	else if (value == NULL || value[0] == '\0')
 		die(STATUS_USAGE, "%s: %s requires a value", place, row->name);
+	else if (is_path(row) && url_has_scheme(slice_of_string(value)))
+		die(STATUS_USAGE, "%s: %s takes a file; a URL belongs into server", place,
+		    row->name);
 	else if (is_path(row) && home != NULL && strncmp(value, "~/", 2) == 0)
 		keep(row->letter, joined(home, value + 1), place);
 	else if (is_path(row) && file != NULL)
@@ -113,6 +119,8 @@ require_option(const char *name, const char *place)
 	struct closest closest;
 	const struct option_row *row = find_option(name, &closest);
 
+	if (row == NULL && client_url_is_meant(slice_of_string(name)))
+		die(STATUS_USAGE, "%s: expected the word server before a URL", place);
 	if (row == NULL)
 		die(STATUS_USAGE, "%s: unknown option %s; the closest valid name is %s", place,
 		    name, closest.name);
@@ -137,7 +145,8 @@ keep_words(char **words, const char *place, const char *file)
 		const struct option_row *row;
 
 		if (word[0] != '-' || word[1] == '\0')
-			die(STATUS_USAGE, "%s: expected an option instead of %s", place, word);
+			die(STATUS_USAGE, "%s: expected an option instead of %s", place,
+			    client_url_is_meant(slice_of_string(word)) ? "a URL" : word);
 		if (word[1] == '-') {
 			if ((value = strchr(word, '=')) != NULL)
 				*value++ = '\0';
@@ -179,19 +188,16 @@ read_file(const char *path)
 }
 
 /* The XDG Base Directory Specification says to ignore a relative XDG_CONFIG_HOME. */
-static void
-read_default_file(void)
+char *
+remembered_path(const char *config)
 {
 	const char *directory = variable("XDG_CONFIG_HOME"), *home = variable("HOME");
-	char *path = NULL;
 
+	if (config != NULL || (config = variable(PREFIX "CONFIG")) != NULL)
+		return allocated(strdup(config));
 	if (directory != NULL && directory[0] == '/')
-		path = joined(directory, "/ringcache/ringctl.conf");
-	else if (home != NULL)
-		path = joined(home, "/.config/ringcache/ringctl.conf");
-	if (path != NULL && access(path, F_OK) == 0)
-		read_file(path);
-	free(path);
+		return joined(directory, "/ringcache/ringctl.conf");
+	return home != NULL ? joined(home, "/.config/ringcache/ringctl.conf") : NULL;
 }
 
 /* ---------------------------------------------------------------- the environment */
@@ -237,11 +243,14 @@ const struct remembered_option *
 remembered_read(const char *path, const bool given[OPTION_LETTERS])
 {
 	char problem[CONFIG_PROBLEM_MAX];
+	const bool is_required = path != NULL || variable(PREFIX "CONFIG") != NULL;
+	char *file = remembered_path(path);
 
-	if (path != NULL || (path = variable(PREFIX "CONFIG")) != NULL)
-		read_file(path);
-	else
-		read_default_file();
+	reading = ORIGIN_FILE;
+	if (file != NULL && (is_required || access(file, F_OK) == 0))
+		read_file(file);
+	free(file);
+	reading = ORIGIN_VARIABLE;
 	read_environment();
 	if (given['C'])
 		forget('K');

@@ -2,16 +2,22 @@
 #ifndef RINGCTL_REMEMBERED_H
 #define RINGCTL_REMEMBERED_H
 
+#include "ringctl/server_url.h"
 #include "ringctl/usage.h"
 
 struct remembered_option {
 	char *value; /* NULL if unset; "yes" or "no" for a flag */
 	char *place; /* "FILE:LINE", or the name of the variable */
+	enum option_origin origin;
 };
 
 /* Returns the options, indexed by letter, that the environment or the file sets and that the command
  * line does not override. GIVEN has the letters on the command line, and PATH is its --config or
  * NULL. --no-tls is reported as a --tls of "no". The result is never freed. Dies on bad input. */
 const struct remembered_option *remembered_read(const char *path, const bool given[OPTION_LETTERS]);
+
+/* Returns the path of the configuration file, which need not exist, from malloc. CONFIG is --config
+ * or NULL. Returns NULL if nothing specifies a path or a home directory. */
+char *remembered_path(const char *config);
 
 #endif

@@ -55,7 +55,8 @@ exchange(struct resp_client *c, const char *const *words)
 	void *reply = NULL;
 	json_t *result;
 
-	buffer_put_strings(&c->session.output, words);
+	if (words != NULL)
+		buffer_put_strings(&c->session.output, words);
 	while (reply == NULL) {
 		if (!session_some(&c->session, &bytes))
 			return NULL;

@@ -23,7 +23,7 @@ void resp_client_init(struct resp_client *c, const struct options *o);
 void resp_client_fini(struct resp_client *c);
 
 /* Sends WORDS, which end with NULL, and returns the reply. Both die if the connection fails, and
- * the second also if the reply is an error. */
+ * the second also if the reply is an error. If WORDS is NULL, the session's output has the command. */
 json_t *resp_client_ask(struct resp_client *c, const char *const *words);
 json_t *resp_client_require(struct resp_client *c, const char *const *words);
 

@@ -145,6 +145,12 @@ void need_operator(const struct options *o, const char *command);
 
 const char *user_of(const struct options *o);
 
+/* In place of a path in options.user. */
+extern const char user_in_url[];
+
+/* Replaces the result of user_of, while no other thread runs. Both texts must fit USER_MAX together. */
+void user_set(const char *name, const char *password);
+
 /* ---------------------------------------------------------------- secure.c */
 
 /* Loads the TLS files, each of which may be NULL. Dies with "cannot load WHOSE ..." if that fails. */

@@ -1,12 +1,16 @@
 /* ringctl/secrets.c: what ringctl proves who asks with: the secret of the cluster, or a user's name and password.
  * Each file is read when it is first needed, by whichever thread that is. */
 #include <pthread.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "cluster/secrets.h"
 #include "ringctl/ringctl.h"
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static char user[USER_MAX];
+
+const char user_in_url[] = "the --server URL";
 
 const struct secrets *
 secret_of(const struct options *o)
@@ -23,7 +27,6 @@ secret_of(const struct options *o)
 	return file.secrets;
 }
 
-/* Puts the first line of the file that --user names into USER. */
 void
 need_operator(const struct options *o, const char *command)
 {
@@ -34,28 +37,31 @@ need_operator(const struct options *o, const char *command)
 		    command);
 }
 
+void
+user_set(const char *name, const char *password)
+{
+	const int len = snprintf(user, sizeof(user), "%s %s", name, password);
+
+	ASSERT(len > 0 && (size_t)len < sizeof(user));
+}
+
 static void
-read_user(const char *path, char user[USER_MAX])
+read_user(const char *path)
 {
 	struct login_file login;
 	char error[LOGIN_ERROR_MAX];
-	char *p;
 
 	if (!login_file_read(&login, "--user", path, error))
 		die(STATUS_USAGE, "%s", error);
-	p = mempcpy(user, login.name, strlen(login.name));
-	*p++ = ' ';
-	memcpy(p, login.password, strlen(login.password) + 1);
+	user_set(login.name, login.password);
 }
 
 const char *
 user_of(const struct options *o)
 {
-	static char user[USER_MAX];
-
 	(void)pthread_mutex_lock(&lock);
 	if (user[0] == '\0')
-		read_user(o->user, user);
+		read_user(o->user);
 	(void)pthread_mutex_unlock(&lock);
 	return user;
 }

@@ -16,8 +16,8 @@
 const char client_no_member[] =
     "the server is not part of a cluster (it was started without --peers or --join)";
 const char client_refused[] =
-    "authentication failed; check the user and password in the --user file";
-const char client_denied[] = "permission denied for the user in the --user file";
+    "authentication failed; check the user and password in the --user file or the URL";
+const char client_denied[] = "permission denied for the user in the --user file or the URL";
 const char client_needs_user[] =
     "authentication required; use --user=FILE with a NAME:PASSWORD line";
 const char client_disabled[] = "the server was started with -X, which hides key names";
@@ -27,7 +27,7 @@ const char client_unsupported[] =
 static const char client_locked[] =
     "authentication required; use --user=FILE with a NAME:PASSWORD line, or --secret=FILE with the cluster secret";
 static const char client_silent[] =
-    "the server closed the connection without a reply. If it uses TLS, add --tls. If it accepts only the binary protocol (-S), use "
+    "the server closed the connection without a reply. If it uses TLS, add --tls or use rediss://. If it accepts only the binary protocol (-S), use "
     "--secret=FILE with the cluster secret";
 static const char client_timed_out[] = "timed out";
 static const char client_only_redis[] =

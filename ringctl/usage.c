@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "ringctl/parsers/client_url.h"
+
 static const struct command commands[] = {
 #define COMMAND(symbol, name, arguments, least, most, text)                                        \
 	{name, arguments, text, least, most, run_##symbol, print_##symbol},
@@ -44,6 +46,8 @@ command_require(const char *name)
 {
 	const struct command *command = command_find(name);
 
+	if (command == NULL && client_url_is_meant(slice_of_string(name)))
+		die(STATUS_USAGE, "expected a command; pass a URL with -s or --server");
 	if (command == NULL)
 		die(STATUS_USAGE, "unknown command %s; run ringctl --help for usage", name);
 	return command;

@@ -7,10 +7,13 @@
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/contents.h"
 #include "ringctl/fleet.h"
+#include "ringctl/resp_session.h"
 
 #define KEY_MAX    250u
 #define PREFIX_MAX 200u
 #define VALUE_MAX  ((size_t)1 << 30)
+
+#define RELATIVE_EXPTIME_MAX (30 * 86400) /* a greater exptime is a Unix time */
 
 static void
 check_key(const char *key)
@@ -255,6 +258,40 @@ result_of(const struct options *o, struct slice request, const char *key, const 
 	return result;
 }
 
+/* The same for a Redis command about the key WORDS[1]: the text protocol has only database 0. */
+static json_t *
+result_in_database(const struct options *o, const struct slice *words, size_t count,
+    const char *good, enum status *status)
+{
+	struct resp_client c;
+	json_t *reply;
+	bool is_missing;
+
+	resp_client_init(&c, o);
+	buffer_put_command(&c.session.output, words, count);
+	reply = resp_client_require(&c, NULL);
+	is_missing = json_is_integer(reply) && json_integer_value(reply) == 0;
+	json_decref(reply);
+	resp_client_fini(&c);
+	if (is_missing)
+		*status = STATUS_REFUSED;
+	return json_pack(
+	    "{s:o, s:s}", "key", json_of(words[1]), "answer", is_missing ? "NOT_FOUND" : good);
+}
+
+static json_t *
+set_in_database(const struct options *o, const char *key, struct slice value, int32_t exptime,
+    enum status *status)
+{
+	const bool is_relative = exptime > 0 && exptime <= RELATIVE_EXPTIME_MAX;
+	char number[16];
+	const int len = snprintf(number, sizeof(number), "%d", exptime > 0 ? exptime : 1);
+	const struct slice words[] = {SLICE_LITERAL("SET"), slice_of_string(key), value,
+	    slice_of_string(is_relative ? "EX" : "EXAT"), slice_of(number, (size_t)len)};
+
+	return result_in_database(o, words, exptime != 0 ? 5 : 3, "STORED", status);
+}
+
 json_t *
 run_set(const struct options *o, const struct arguments *a, enum status *status)
 {
@@ -273,7 +310,10 @@ run_set(const struct options *o, const struct arguments *a, enum status *status)
 	buffer_append(&request, SLICE_LITERAL("\r\n"));
 	if (value.failed || request.failed)
 		die(STATUS_USAGE, "out of memory for the value");
-	result = result_of(o, buffer_bytes(&request), a->words[0], "STORED", status);
+	if (o->has_redis_db)
+		result = set_in_database(o, a->words[0], buffer_bytes(&value), seconds, status);
+	else
+		result = result_of(o, buffer_bytes(&request), a->words[0], "STORED", status);
 	buffer_fini(&request);
 	buffer_fini(&value);
 	return result;
@@ -291,6 +331,10 @@ run_del(const struct options *o, const struct arguments *a, enum status *status)
 	char request[KEY_MAX + 16];
 
 	check_key(a->words[0]);
+	if (o->has_redis_db)
+		return result_in_database(o,
+		    (struct slice[]){SLICE_LITERAL("DEL"), slice_of_string(a->words[0])}, 2,
+		    "DELETED", status);
 	(void)snprintf(request, sizeof(request), "delete %s\r\n", a->words[0]);
 	return result_of(o, slice_of_string(request), a->words[0], "DELETED", status);
 }
@@ -334,6 +378,16 @@ require_ok(const struct options *o, const char *request, const char *unknown)
 	session_close(&r.session);
 }
 
+static void
+require_in_database(const struct options *o, const char *const *words)
+{
+	struct resp_client c;
+
+	resp_client_init(&c, o);
+	json_decref(resp_client_require(&c, words));
+	resp_client_fini(&c);
+}
+
 json_t *
 run_flush_prefix(const struct options *o, const struct arguments *a, enum status *status UNUSED)
 {
@@ -341,7 +395,11 @@ run_flush_prefix(const struct options *o, const struct arguments *a, enum status
 
 	check_prefix(o, a->words[0]);
 	(void)snprintf(request, sizeof(request), "flush_prefix %s\r\n", a->words[0]);
-	require_ok(o, request, "the server does not know flush_prefix, which needs release 0.3.0");
+	if (o->has_redis_db)
+		require_in_database(o, RESP_WORDS("FLUSH_PREFIX", a->words[0]));
+	else
+		require_ok(
+		    o, request, "the server does not know flush_prefix, which needs release 0.3.0");
 	return json_pack("{s:o, s:s}", "prefix", key_of(a), "answer", "OK");
 }
 
@@ -356,20 +414,15 @@ print_flush_prefix(json_t *result)
 json_t *
 run_flush_all(const struct options *o, const struct arguments *a UNUSED, enum status *status UNUSED)
 {
-	struct resp_client c;
-
 	if (!o->yes) {
 		(void)fprintf(stderr, "This deletes all keys of %s, on all nodes of %s.\n",
 		    o->has_redis_db ? "that database" : "all databases", o->server);
 		require_consent();
 	}
-	if (o->has_redis_db) {
-		resp_client_init(&c, o);
-		json_decref(resp_client_require(&c, RESP_WORDS("FLUSHDB")));
-		resp_client_fini(&c);
-	} else {
+	if (o->has_redis_db)
+		require_in_database(o, RESP_WORDS("FLUSHDB"));
+	else
 		require_ok(o, "flush_all\r\n", "the server does not know flush_all");
-	}
 	return json_pack("{s:s}", "answer", "OK");
 }
 

@@ -1,6 +1,7 @@
 # A library, so that tests and fuzzers can link it.
 noinst_LIBRARIES += ringctl/parsers/libparsers.a
 ringctl_parsers_libparsers_a_SOURCES = \
+	ringctl/parsers/client_url.c ringctl/parsers/client_url.h \
 	ringctl/parsers/decode.c ringctl/parsers/decode.h \
 	ringctl/parsers/item.h \
 	ringctl/parsers/json_item.c ringctl/parsers/json_item.h \

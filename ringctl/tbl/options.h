@@ -16,7 +16,7 @@
 	OPTION(OPTION_##symbol, name, argument, SOME, commands, text)
 #endif
 OPTION('s', "server", "HOST:PORT", REMEMBERED, "",
-    "any node, or a comma-separated list of nodes to try in order (default: 127.0.0.1:11211)")
+    "a node, a comma-separated list of nodes, or a redis[s]:// URL (default: 127.0.0.1:11211)")
 OPTION('S', "secret", "FILE", REMEMBERED, "",
     "cluster secret; required to change the topology, and replaces --user for most queries")
 OPTION('u', "user", "FILE", REMEMBERED, "",

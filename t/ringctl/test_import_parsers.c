@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "ringctl/parsers/client_url.h"
 #include "ringctl/parsers/decode.h"
 #include "ringctl/parsers/json_item.h"
 #include "ringctl/parsers/memcached_reply.h"
@@ -38,6 +39,25 @@ Test(url, accepts_the_usual_spellings)
 	for (size_t i = 0; i < COUNT_OF(cases); i++) {
 		cr_assert_null(url_parse(slice_of_string(cases[i][0]), &url), "%s", cases[i][0]);
 		describe_url(&url, text, sizeof(text));
+		cr_expect_str_eq(text, cases[i][1]);
+	}
+}
+
+Test(url, of_a_client)
+{
+	static const char *const cases[][2] = {
+	    {"rediss://[::1]", "||0|1|[::1]:6379"},
+	    {"redis://:a?b=c@[fe80::1]:7/2?x=1", "default|a?b=c|2|0|[fe80::1]:7"},
+	    {"redis://me@a,b:1/1?password=p%26&db=4", "me|p&|4|0|a:6379|b:1"},
+	    {"redis://me:@a?", "||0|0|a:6379"},
+	};
+	struct client_url c;
+	char text[2048];
+
+	for (size_t i = 0; i < COUNT_OF(cases); i++) {
+		cr_assert_null(
+		    client_url_parse(slice_of_string(cases[i][0]), &c), "%s", cases[i][0]);
+		describe_url(&c.url, text, sizeof(text));
 		cr_expect_str_eq(text, cases[i][1]);
 	}
 }
