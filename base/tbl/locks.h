@@ -3,6 +3,7 @@
  *
  * LOCK(name, rank, what it guards)
  */
+LOCK(SEEN_SETTINGS, 11, "the values of the options at their last comparison")
 LOCK(CLUSTER, 15, "requests to the thread of the cluster; the times of flushes of the cluster")
 LOCK(POOLS, 16, "the agreed table of pools, and the changes that wait for it")
 LOCK(AUTH_RELOAD, 17, "one reload of the users or the password file at a time")
@@ -67,3 +68,4 @@ LOCK(WAKE, 94, "the order and the states of the tickets of blocked clients")
 LOCK(SCRIPTS, 95, "the cache of Lua scripts")
 LOCK(REGION_MAIL, 96, "what a followed region has sent, on its way to a worker")
 LOCK(REGION, 97, "the settings of the shared pools, and the states of their sources")
+LOCK(ACTIONS, 99, "the recent actions, for the events of the dashboard")

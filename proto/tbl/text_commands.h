@@ -132,6 +132,8 @@ COMMAND(BACKUP_RENEW, ADMIN, "backup renew", "", bare, backup_pause,
     0, ADMINISTER, OTHER, "extend this connection's pause, and report whether writes have drained")
 COMMAND(BACKUP, ADMIN, "backup", "[moment|probe|done]", backup, backup,
     CMD_ADMIN, DUMP_READ, OTHER, "send all items whose primary is this node")
+COMMAND(RESTORING, ADMIN, "restoring", "<add|replace|complete|incomplete>", one_word, restoring,
+    CMD_ADMIN, WRITE, OTHER, "record the start or the end of a restore, for the dashboard")
 COMMAND(CHANGES, ADMIN, "changes", "<pool>", some_words, region,
     CMD_ADMIN | CMD_UNPADDED | CMD_ENDLESS, FOLLOW, OTHER, "turn this connection into a stream of a shared pool's changes")
 COMMAND(REGIONS_COPY, ADMIN, "regions copy", "<pool>", one_word, region,

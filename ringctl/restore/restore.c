@@ -15,6 +15,7 @@
 #include "ringctl/restore/erase.h"
 #include "ringctl/restore/filter.h"
 #include "ringctl/restore/summary.h"
+#include "ringctl/session.h"
 #include "ringctl/shared_pools.h"
 
 struct restore {
@@ -152,6 +153,27 @@ open_target(struct restore *r)
 		    r->input.name);
 }
 
+/* Tells one node of STEP, for the dashboards. A restore does not depend on that. */
+static void
+announce(const struct restore *r, const char *step)
+{
+	const struct fleet *fleet = &r->census.fleet;
+	bool is_told = false;
+	char request[32];
+
+	(void)snprintf(request, sizeof(request), "restoring %s\r\n", step);
+	for (unsigned i = 0; i < fleet_count(fleet) && !is_told; i++) {
+		const struct address address = fleet_address(fleet, i);
+		struct session s = {0};
+		struct slice line;
+
+		is_told = fleet_has_keys(fleet, i) &&
+		    session_ask(&s, r->o, &address, slice_of_string(request), &line) &&
+		    slice_is(line, "OK");
+		session_close(&s);
+	}
+}
+
 /* ---------------------------------------------------------------- without --replace */
 
 static void
@@ -206,6 +228,7 @@ add_missing(struct restore *r)
 		require_empty_target(r);
 	if (r->input.file.can_rewind)
 		check_all(r);
+	announce(r, "add");
 	send_all(r);
 	if (restores_libraries(r))
 		refused =
@@ -246,6 +269,7 @@ carry_out(struct restore *r, const struct plan *plan)
 		ask_for_consent(r);
 	if (plan->redis_name.len > 0)
 		access_require_redis_item(&r->census.fleet, buffer_bytes(&plan->redis_name));
+	announce(r, "replace");
 	writer_replace_items(r->writer);
 	put_count(r->result, "deleted", erase_target(plan, &r->census, r->writer));
 	if (plan->changes_libraries)
@@ -322,6 +346,8 @@ run_restore(const struct options *o, const struct arguments *a, enum status *sta
 	(void)json_object_set_new(
 	    r.result, "seconds", json_real((double)(monotonic_ms() - began) / 1000));
 	skips_report(r.skips, r.result, status);
+	if (!o->dry_run)
+		announce(&r, *status == STATUS_OK ? "complete" : "incomplete");
 	if (r.writer != NULL)
 		writer_free(&r.writer);
 	fleet_fini(&r.census.fleet);

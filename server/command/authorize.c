@@ -24,6 +24,7 @@ groups_of_stats(struct slice line)
 	    {"hotkeys", NULL, USER_DUMP},
 	    {"nearkeys", NULL, USER_DUMP},
 	    {"slow", NULL, USER_DUMP},
+	    {"actions", NULL, USER_DUMP},
 	    {"activity", NULL, USER_DUMP},
 	    {"detail", "dump", USER_DUMP},
 	    {"detail", NULL, USER_ADMINISTER},

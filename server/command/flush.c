@@ -3,12 +3,15 @@
 
 #include <assert.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "server/command/hold.h"
 #include "server/command/outcome.h"
+#include "server/core/actions.h"
 #include "server/core/clock.h"
 #include "server/core/compat.h"
+#include "server/core/logins.h"
 #include "server/core/region_hooks.h"
 #include "server/core/report.h"
 #include "server/journal/announce.h"
@@ -22,6 +25,27 @@ command_flushed(struct worker *w, uint32_t at)
 	ASSERT(worker_is_own(w));
 	counter_add(w, cmd_flush, 1);
 	store_relaxed(&w->server->settings->oldest_live, (at != 0 ? at : w->now) - 1);
+}
+
+void
+command_note_flush(const struct conn *c, const struct flush_request *request)
+{
+	const struct worker *w = c->worker;
+	struct action action = {.kind = ACTION_FLUSH, .user = conn_actor(c)};
+	char detail[32];
+
+	if (request->by_mark) {
+		(void)snprintf(detail, sizeof(detail), "%sdatabase %u",
+		    request->prefix.len > 0 ? "prefix in " : "", request->database);
+		action.kind = request->prefix.len > 0 ? ACTION_FLUSH_PREFIX : ACTION_FLUSH_DATABASE;
+		action.detail = slice_of_string(detail);
+		action.prefix = request->prefix;
+	} else if (request->delay > 0) {
+		const uint32_t at = clock_exptime(w->server->clock, request->delay);
+
+		action.amount = at > w->now ? at - w->now : 0;
+	}
+	actions_note(&action);
 }
 
 /* ---------------------------------------------------------------- a reply that waits */
@@ -171,6 +195,7 @@ command_flush(struct conn *c, struct reply_to to, const struct flush_request *re
 		w->server->cluster_hooks->flush(c, to, request);
 		return FLUSH_ANSWERED;
 	}
+	command_note_flush(c, request);
 	(request->by_mark ? mark_here : flush_here)(w, request);
 	return request->waits ? await_flush(c, to, request) : FLUSH_DONE;
 }

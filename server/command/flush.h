@@ -48,6 +48,9 @@ enum flush_result {
 enum flush_result command_flush(
     struct conn *c, struct reply_to to, const struct flush_request *request);
 
+/* Records for the dashboards that REQUEST of the client C takes effect, or has been planned. */
+void command_note_flush(const struct conn *c, const struct flush_request *request);
+
 /* Counts a flush of all items of this node that takes effect AT on the store's clock (0 = now). */
 void command_flushed(struct worker *w, uint32_t at);
 

@@ -1,6 +1,7 @@
 noinst_LIBRARIES += server/core/libcore.a
 server_core_libcore_a_SOURCES = \
 	server/core/accept.c server/core/accept.h \
+	server/core/actions.c server/core/actions.h server/core/tbl/actions.h \
 	server/core/address.c server/core/address.h \
 	server/core/alarm.c server/core/alarm.h \
 	server/core/barrier.c server/core/barrier.h \

@@ -120,6 +120,9 @@ const struct user *conn_user(const struct conn *c);
 /* The name under which a sidecar forwards the commands of C; empty if there is none. */
 struct slice conn_user_name(const struct conn *c);
 
+/* The name of C's user for actions.h; empty without a login. */
+struct slice conn_actor(const struct conn *c);
+
 /* Whether C's client has yet to authenticate. */
 bool conn_is_stranger(const struct conn *c);
 

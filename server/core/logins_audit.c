@@ -60,6 +60,14 @@ user_name(const struct conn *c)
 	return user != NULL ? user->name : SLICE_LITERAL("");
 }
 
+struct slice
+conn_actor(const struct conn *c)
+{
+	const struct slice name = is_http(c) ? conn_user_name(c) : user_name(c);
+
+	return slice_is(name, USER_ANYBODY) ? SLICE_LITERAL("") : name;
+}
+
 void
 conn_audit(const struct conn *c, enum log_level level, const char *format, ...)
 {

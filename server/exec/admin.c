@@ -13,6 +13,7 @@
 #include "proto/reply.h"
 #include "server/command/flush.h"
 #include "server/command/outcome.h"
+#include "server/core/actions.h"
 #include "server/core/clock.h"
 #include "server/core/logins.h"
 #include "server/core/region_hooks.h"
@@ -175,6 +176,23 @@ exec_snapshot(struct conn *c, const struct command *cmd, const struct store_key 
 	if (journal != NULL)
 		journal_snapshot(journal);
 	exec_reply_unless_quiet(c, cmd, journal != NULL ? REPLY_OK : REPLY_ERROR);
+}
+
+void
+exec_restoring(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+	const struct slice step = cmd->admin.words[0];
+	struct action action = {.kind = ACTION_RESTORE, .user = conn_actor(c)};
+
+	if (slice_is(step, "add") || slice_is(step, "replace")) {
+		action.kind = ACTION_RESTORE_BEGIN;
+	} else if (!slice_is(step, "complete") && !slice_is(step, "incomplete")) {
+		exec_reply(c, REPLY_BAD_FORMAT);
+		return;
+	}
+	action.detail = step;
+	actions_note(&action);
+	exec_reply(c, REPLY_OK);
 }
 
 void

@@ -13,6 +13,8 @@
 #include "items/scan.h"
 #include "server/command/outcome.h"
 #include "server/command/routes.h"
+#include "server/core/actions.h"
+#include "server/core/logins.h"
 #include "server/core/objects.h"
 #include "server/core/report.h"
 #include "server/exec/export.h"
@@ -341,6 +343,7 @@ exec_backup(struct conn *c, const struct command *cmd, const struct store_key *k
 		exec_reply(c, REPLY_BACKUP_OFF);
 	} else if (form == BACKUP_FORM_DONE) {
 		store_relaxed(&server->last_backup, (uint64_t)clock_wall(server->clock));
+		actions_note(&(struct action){.kind = ACTION_BACKUP, .user = conn_actor(c)});
 		exec_reply(c, REPLY_OK);
 	} else if (form == BACKUP_FORM_PROBE) {
 		char line[BACKUP_LINE_MAX];

@@ -14,6 +14,7 @@
 #include "server/command/authorize.h"
 #include "server/command/outcome.h"
 #include "server/command/routes.h"
+#include "server/core/actions.h"
 #include "server/core/barrier.h"
 #include "server/core/logins.h"
 #include "server/exec/impl.h"
@@ -333,8 +334,12 @@ exec_backup_pause(struct conn *c, const struct command *cmd, const struct store_
 	if (!may_pause(c, cmd))
 		return;
 	lock_take(&pauses->lock);
-	if ((p = find(pauses, c)) == NULL && cmd->op == OP_BACKUP_PAUSE)
+	if ((p = find(pauses, c)) == NULL && cmd->op == OP_BACKUP_PAUSE) {
 		p = begin(pauses, c);
+		actions_note(&(struct action){.kind = ACTION_PAUSE,
+		    .user = conn_actor(c),
+		    .detail = SLICE_LITERAL("writes, for a backup")});
+	}
 	(void)update(w->server, pauses);
 	if (p == NULL) {
 		(void)snprintf(line, sizeof(line), "NONE %" PRIu64 " 0\r\n", epoch);

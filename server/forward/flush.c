@@ -54,6 +54,7 @@ struct flush {
 	char prefix[STORE_PREFIX_MAX];
 	uint64_t ticket; /* of this node's sweep */
 	bool swept;
+	bool is_noted; /* for the dashboards, which show one flush however often it starts again */
 	struct flush_gate
 	    gate; /* entered from before the first round until this node has flushed */
 
@@ -153,6 +154,10 @@ ask_all(struct flush *flush, uint8_t flag, const struct flush_news *news)
 {
 	ASSERT(flush->round < flag);
 	flush->round = flag;
+	if (flag == FLUSH_FLAG_TELL && !flush->is_noted) {
+		flush->is_noted = true;
+		command_note_flush(flush->head.conn, &flush->request);
+	}
 	call_round_clear(&flush->calls);
 	for (unsigned i = 0; i < flush->calls.count; i++)
 		ask_one(flush, i, news);

@@ -8,6 +8,7 @@ server_http_libhttp_a_SOURCES = \
 	server/http/figures.c server/http/figures.h \
 	server/http/files.c server/http/files.h \
 	server/http/framing.c server/http/framing.h \
+	server/http/history/event_list.c server/http/history/event_list.h \
 	server/http/history/history.c server/http/history/history.h \
 	server/http/history/impl.h \
 	server/http/history/node_events.c \

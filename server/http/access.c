@@ -195,9 +195,11 @@ note_item(const struct http_site *site, struct evhttp_request *request, struct s
 
 /* Audits a REQUEST that is allowed. Returns true. */
 static bool
-admit(const struct http_site *site, struct evhttp_request *request, struct slice user,
-    enum access access, const char *rest)
+admit(struct http_site *site, struct evhttp_request *request, struct slice user, enum access access,
+    const char *rest)
 {
+	if (access == ACCESS_PREFIX && !site->server->settings->sidecar)
+		site->user = inside_user_of(user);
 	if (access == ACCESS_PREFIX && load_relaxed(&site->server->settings->flush_enabled))
 		note_flush(request, user);
 	else if (access == ACCESS_ADMIN || access == ACCESS_PREFIX)

@@ -26,7 +26,7 @@ struct http_site {
 
 	struct recorder *recorder; /* of the last hour; NULL with PROBES_ONLY */
 
-	/* access.c, on a sidecar: the user of the request at hand, or NULL */
+	/* access.c, on a sidecar or for a flush: the user of the request at hand, or NULL */
 	const struct inside_user *user;
 
 	/* metrics.c and view.c: of workers, for the answer at hand */

@@ -447,9 +447,14 @@ view_activity(struct http_site *site, struct evhttp_request *request, const char
 void
 view_history(struct http_site *site, struct evhttp_request *request, const char *rest)
 {
-	struct shared_text *text = shared_text_new(recorder_write, site->recorder);
+	const enum key_listing listing = access_key_listing(site, request);
+	struct shared_text *text;
 
 	(void)rest;
+	if (listing == KEYS_UNDECIDED)
+		return;
+	text = shared_text_new(
+	    listing == KEYS_SHOWN ? recorder_write_with_prefixes : recorder_write, site->recorder);
 	reply_shared(request, HTTP_OK, REPLY_JSON, text);
 	shared_text_release(&text);
 }

@@ -57,6 +57,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/restart/recovery_query.c \
 	server/membership/restart/saved.c server/membership/restart/saved.h \
 	server/membership/restart/vet.c server/membership/restart/vet.h \
+	server/membership/status/actions.c server/membership/status/actions.h \
 	server/membership/status/activity.c server/membership/status/activity.h \
 	server/membership/status/gather.c server/membership/status/gather.h \
 	server/membership/status/coverage.c server/membership/status/coverage.h \

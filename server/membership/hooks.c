@@ -21,6 +21,7 @@
 #include "server/membership/repair/own_mark.h"
 #include "server/membership/sidecar/attached.h"
 #include "server/membership/sidecar/follow.h"
+#include "server/membership/status/actions.h"
 #include "server/membership/status/activity.h"
 #include "server/membership/status/discovery.h"
 #include "server/membership/status/gather.h"
@@ -354,6 +355,7 @@ flush(struct conn *c, struct reply_to to, const struct flush_request *request)
 
 static const struct stats_group stats_groups[] = {
     {.name = "cluster", .begin = membership_stats},
+    {.name = "actions", .begin = membership_actions},
     {.name = "activity", .begin = membership_activity},
     {.name = "node", .tell = membership_tell_node},
     {.name = "replication", .tell = replicate_tell_stats},

@@ -6,6 +6,7 @@ server_stats_libstats_a_SOURCES = \
 	server/stats/pools.c server/stats/pools.h \
 	server/stats/prefix.c server/stats/prefix.h \
 	server/stats/process.c server/stats/process.h \
+	server/stats/setting_changes.c server/stats/setting_changes.h \
 	server/stats/slow.c server/stats/slow.h \
 	server/stats/stats.c server/stats/stats.h \
 	server/stats/stats_commands.c \

@@ -92,6 +92,7 @@ TEXT = {
     "BACKUP": [("backup", "dump read"), ("backup moment", "dump read"), ("backup probe", "dump read"), ("backup done", "dump read")],
     "BACKUP_PAUSE": [("backup pause", "administer")],
     "BACKUP_RENEW": [("backup renew", "administer")],
+    "RESTORING": [("restoring add", "write")],
     "CHANGES": [("changes default", "follow")],
     "REGIONS_COPY": [("regions copy default", "administer")],
     "DEBUGCOMPRESS": [("debugcompress", "administer")],

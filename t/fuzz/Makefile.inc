@@ -2,6 +2,7 @@
 # Without, the same targets run over the corpus in make check.
 FUZZ_TARGETS = \
 	t/fuzz/fuzz_acl \
+	t/fuzz/fuzz_actions \
 	t/fuzz/fuzz_announce \
 	t/fuzz/fuzz_aof \
 	t/fuzz/fuzz_aof_manifest \
@@ -13,6 +14,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_brief \
 	t/fuzz/fuzz_changes \
 	t/fuzz/fuzz_classic \
+	t/fuzz/fuzz_client_url \
 	t/fuzz/fuzz_config \
 	t/fuzz/fuzz_conn \
 	t/fuzz/fuzz_double \
@@ -124,6 +126,8 @@ t_fuzz_fuzz_http_framing_LDADD = $(FUZZ_MAIN) $(LIBS_HTTP)
 t_fuzz_fuzz_import_json_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_import_memcached_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_import_rdb_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
+t_fuzz_fuzz_actions_LDADD = $(FUZZ_MAIN) $(LIBS_HTTP)
+t_fuzz_fuzz_client_url_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_import_url_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_journal_LDADD = $(FUZZ_MAIN) cluster/agreement/libagreement.a $(LIBS_JOURNAL)
 t_fuzz_fuzz_keep_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)

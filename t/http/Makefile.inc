@@ -8,6 +8,7 @@ CRITERION_UNIT += t/http/test_history
 
 SCRIPT_TESTS += \
 	t/http/access.py \
+	t/http/actions.py \
 	t/http/activity.py \
 	t/http/api.py \
 	t/http/last_hour.py \

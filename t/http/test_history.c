@@ -69,7 +69,7 @@ written(void)
 
 	free(text);
 	j.out = open_memstream(&text, &len);
-	history_write(history, survey.wall_ms, &j);
+	history_write(history, survey.wall_ms, true, &j);
 	cr_assert_eq(fclose(j.out), 0);
 	return text;
 }
@@ -274,6 +274,58 @@ Test(history, too_many_events)
 	history_note(history, HISTORY_SETTING, "a", "", 0);
 	cr_assert_not_null(strstr(written(), "\"events_dropped\":true"));
 	cr_assert_eq(words(events()), HISTORY_EVENTS);
+}
+
+Test(history, a_flood_displaces_only_its_own_kind)
+{
+	history_note(history, HISTORY_FAILOVER, "b", "", 0);
+	for (unsigned i = 0; i < HISTORY_EVENTS + 10; i++)
+		history_note(history, HISTORY_SETTING, "a", "", 0);
+	cr_assert_not_null(strstr(events(), "start:a failover:b setting:a"));
+}
+
+static void
+report(struct history_node *node, enum action_kind kind, uint64_t serial, uint64_t age_ms)
+{
+	const struct action_record action = {
+	    .kind = kind, .serial = serial, .id = serial, .age_ms = age_ms, .count = 1};
+
+	node->stats[HISTORY_last_action] = serial;
+	history_report(history, node->id, &action, survey.steady_ms);
+}
+
+Test(history, an_action_of_several_nodes_appears_once_each_time)
+{
+	for (unsigned round = 0; round < 2; round++) {
+		pass(5);
+		for (struct history_node *node = a; node <= b; node++) {
+			report(node, ACTION_PAUSE, 1, 300);
+			report(node, ACTION_UNPAUSE, 2, 200);
+			report(node, ACTION_PAUSE, 3, 100);
+		}
+		cr_assert_str_eq(events(), "start:a pause: unpause: pause:");
+		cr_assert_not(history_lacks_actions(history, &survey));
+	}
+}
+
+Test(history, a_late_report_replaces_the_derived_flush)
+{
+	a->stats[HISTORY_cmd_flush]++;
+	pass(5);
+	cr_assert_str_eq(events(), "start:a flush:");
+	pass(60);
+	report(b, ACTION_FLUSH, 1, 61000);
+	cr_assert_str_eq(events(), "start:a flush:b");
+}
+
+Test(history, serials_can_fall_with_a_restart)
+{
+	report(b, ACTION_RESTORE, 900, 0);
+	b->stats[HISTORY_last_action] = 7;
+	cr_assert(history_lacks_actions(history, &survey));
+	pass(5);
+	report(b, ACTION_BACKUP, 7, 0);
+	cr_assert_str_eq(events(), "start:a restore:b backup:b");
 }
 
 Test(history, older_releases_lack_statistics)

@@ -4,6 +4,16 @@ const LATEST_EVENTS = 5;  // in other views
 
 const who = event => event.node ? shorten(event.node, 40) : "The server";
 const change = detail => detail.replace(/_bytes: (\d+) -> (\d+)$/, (_, from, to) => ": " + bytes(+from) + " -> " + bytes(+to)).replace(" -> ", " \u2192 ");
+const ACTORS = new Map([["(operator)", "an operator with the cluster secret"], ["(token)", "a client with a bearer token"]]);
+const byUser = event => event.user ? " by " + (ACTORS.get(event.user) || shorten(event.user, 40)) : "";
+const sentTo = event => (event.count > 1 ? number(event.count) + " times. " : "") + (event.node && "Sent to " + who(event) + ".");
+
+/* A node of an older release reports no detail, and a reader who may not list keys gets no prefix. */
+function flushedPart(event) {
+	if (!event.detail) return "A prefix or a database";
+	if (!event.detail.startsWith("prefix")) return event.detail.replace("database", "Database");
+	return (event.prefix ? "The prefix " + shorten(event.prefix, 60) : "A prefix") + event.detail.slice("prefix".length).replace(/ in database 0$/, "");
+}
 
 /* By kind: its topic, its tone, its sentence, and optionally a remark. */
 const EVENTS = {
@@ -21,11 +31,19 @@ const EVENTS = {
 	quorum_lost: ["nodes", "bad", e => who(e) + " lost quorum", () => "It could not reach a majority of the voters."],
 	quorum_regained: ["nodes", "good", e => who(e) + " has quorum"],
 	clock_step: ["nodes", "", e => "The clock was set " + e.detail + (e.amount ? " by " + age(e.amount) : "")],
-	flush: ["data", "late", () => "All keys were flushed"],
-	flush_prefix: ["data", "late", () => "A prefix or a database was flushed"],
+	flush: ["data", "late", e => (e.amount ? "A flush of all keys was scheduled" : "All keys were flushed") + byUser(e),
+		e => (e.amount ? "The delay is " + age(e.amount) + ". " : "") + sentTo(e)],
+	flush_prefix: ["data", "late", e => flushedPart(e) + " was flushed" + byUser(e), sentTo],
+	pause: ["data", "late", e => (e.detail.startsWith("writes") ? "Writes" : "All commands") + " were paused" + byUser(e),
+		e => e.detail.endsWith("backup") ? "For a consistent backup or export." : "For " + (e.amount < 1000 ? e.amount + GAP + "ms" : age(Math.round(e.amount / 1000))) + "."],
+	unpause: ["data", "good", e => "Clients were unpaused" + byUser(e)],
+	backup: ["data", "good", e => "A backup was completed" + byUser(e)],
+	restore_begin: ["data", "late", e => "A restore was started" + byUser(e), e => e.detail === "replace" ? "It replaces existing keys." : "It adds missing keys."],
+	restore: ["data", "", e => "A restore" + byUser(e) + (e.detail === "complete" ? " was completed" : " ended with errors")],
+	user: ["settings", "", e => "User " + e.detail, e => e.user ? "Changed" + byUser(e) + "." : e.node && "On " + who(e) + "."],
 	loss: ["data", "bad", e => who(e) + " lost " + (e.amount ? plural(e.amount, "item") : "an unknown number of items"), () => "See stats losses and the log."],
 	reset: ["data", "", e => "Statistics were reset" + (e.node && " on " + who(e))],
-	setting: ["settings", "", e => "A setting changed" + (e.node && " on " + who(e)), e => change(e.detail)],
+	setting: ["settings", "", e => "A setting changed" + (e.node && " on " + who(e)), e => change(e.detail) + (e.user ? "," + byUser(e) : "")],
 	pool: ["settings", "", () => "A pool changed", e => change(e.detail)],
 };
 
@@ -75,7 +93,7 @@ function showEvents(now) {
 	const about = parameter("about");
 	markCurrent($("topics"), "#events" + (about && "?about=" + about));
 	put($("events-span"), "the last hour" + (now.cluster?.self ? ", as seen from " + shorten(now.cluster.self, 40) : ""));
-	put($("events-note"), past.body?.events_dropped ? "There were too many events in the last hour. Only the latest are kept." : blindSpots(now));
+	put($("events-note"), past.body?.events_dropped ? "There were too many events in the last hour. Of the most frequent kinds, only the latest are kept." : blindSpots(now));
 	showLatest("seen", about);
 }
 

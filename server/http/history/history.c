@@ -1,4 +1,4 @@
-/* server/http/history/history.c: see history.h. Two rings, of points and of events, and the interval
+/* server/http/history/history.c: see history.h. A ring of points, the events, and the interval
  * that will be the next point.
  *
  * Rates are measured on the steady clock. Entries bear Unix times, which never decrease: if the wall
@@ -13,6 +13,7 @@
 
 #include "base/assert.h"
 #include "base/number.h"
+#include "server/http/history/event_list.h"
 #include "server/http/history/impl.h"
 
 /* A point may come this much early, since timers are not exact. */
@@ -46,6 +47,7 @@ static const char *const stat_names[HISTORY_STATS] = {
     [HISTORY_uptime] = "uptime",
     [HISTORY_cmd_flush] = "cmd_flush",
     [HISTORY_cmd_flush_prefix] = "cmd_flush_prefix",
+    [HISTORY_last_action] = "last_action",
     [HISTORY_lost_items] = "lost_items",
     [HISTORY_losses_uncounted] = "losses_uncounted",
     [HISTORY_voters] = "voters",
@@ -55,26 +57,10 @@ static const char *const stat_names[HISTORY_STATS] = {
     [HISTORY_failover_node] = "failover_node",
 };
 
-static const struct {
-	const char *name;
-	bool merges;
-} event_kinds[] = {
-#define EVENT(symbol, name, merges) {name, merges},
-#include "server/http/history/tbl/events.h"
-#undef EVENT
-};
-
 struct point {
 	int64_t wall_ms;               /* the end of the interval */
 	unsigned nodes, nodes_down;    /* the most that were down at once */
 	double values[HISTORY_SERIES]; /* NAN: unknown */
-};
-
-struct history_event {
-	int64_t wall_ms;
-	enum history_event_kind kind;
-	uint64_t amount;
-	char node[TOPOLOGY_NAME_MAX + 1], detail[HISTORY_TEXT_MAX];
 };
 
 struct history {
@@ -87,9 +73,9 @@ struct history {
 	struct point open;
 	bool has_broken_rates;
 
-	uint64_t points_added, events_added;
+	uint64_t points_added;
 	struct point points[POINTS];
-	struct history_event events[HISTORY_EVENTS];
+	struct event_list events;
 };
 
 void
@@ -142,34 +128,65 @@ oldest(uint64_t added, unsigned size)
 
 /* ---------------------------------------------------------------- events */
 
-static struct history_event *
-find_recent(struct history *h, enum history_event_kind kind, const char *node)
-{
-	for (uint64_t i = h->events_added; i > oldest(h->events_added, HISTORY_EVENTS); i--) {
-		struct history_event *e = &h->events[(i - 1) % HISTORY_EVENTS];
-
-		if (h->wall_ms - e->wall_ms >= HISTORY_MERGE_MS)
-			break;
-		if (e->kind == kind && strcmp(e->node, node) == 0)
-			return e;
-	}
-	return NULL;
-}
-
 void
 history_note(struct history *h, enum history_event_kind kind, const char *node, const char *detail,
     uint64_t amount)
 {
-	struct history_event *e = event_kinds[kind].merges ? find_recent(h, kind, node) : NULL;
+	event_list_note(&h->events, h->wall_ms, kind, node, detail, amount);
+}
 
-	ASSERT(strlen(node) <= TOPOLOGY_NAME_MAX);
-	if (e == NULL) {
-		e = &h->events[h->events_added++ % HISTORY_EVENTS];
-		*e = (struct history_event){.wall_ms = h->wall_ms, .kind = kind};
-		memcpy(e->node, node, strlen(node));
-		memcpy(e->detail, detail, MIN(strlen(detail), sizeof(e->detail) - 1));
+/* The latest action of NODE that has its event. A restart with an earlier clock lowers the serials. */
+static uint64_t
+known_serial(const struct member *old, const struct history_node *node)
+{
+	if (node->is_up && node->stats[HISTORY_last_action] < old->reported_serial)
+		return 0;
+	return old->reported_serial;
+}
+
+bool
+history_lacks_actions(const struct history *h, const struct history_survey *survey)
+{
+	for (unsigned i = 0; i < survey->count; i++) {
+		const struct history_node *node = &survey->nodes[i];
+		const struct member *m =
+		    h->members != NULL ? roster_find(h->members, node->id) : NULL;
+
+		if (node->stats[HISTORY_last_action] > (m != NULL ? known_serial(m, node) : 0))
+			return true;
 	}
-	e->amount += amount;
+	return false;
+}
+
+void
+history_report(
+    struct history *h, uint64_t node_id, const struct action_record *action, int64_t steady_ms)
+{
+	const struct member *found = roster_find(h->members, node_id);
+	const int64_t now = h->wall_ms + MAX(steady_ms - h->steady_ms, 0);
+	struct member *m;
+	unsigned index;
+
+	if (found == NULL || action->serial <= found->known_serial)
+		return;
+	index = (unsigned)(found - h->members->list);
+	m = &h->members->list[index];
+	if (action->displaced > m->known_serial)
+		event_list_note_gap(&h->events, now - (int64_t)action->age_ms);
+	m->reported_serial = MAX(m->reported_serial, action->serial);
+	event_list_report(&h->events, now, m->node.name, index, action);
+}
+
+void
+history_reported(struct history *h, uint64_t node_id)
+{
+	for (unsigned i = 0; i < h->members->count; i++) {
+		struct member *m = &h->members->list[i];
+
+		if (m->node.id == node_id && m->node.is_up)
+			m->reported_serial =
+			    MAX(m->reported_serial, m->node.stats[HISTORY_last_action]);
+	}
 }
 
 /* ---------------------------------------------------------------- points */
@@ -263,8 +280,12 @@ remember(struct history *h, const struct history_survey *survey)
 		    h->members != NULL ? roster_find(h->members, node->id) : NULL;
 		struct member *m = &next->list[i];
 
-		*m = (struct member){*node, survey->steady_ms,
-		    !node->is_eligible && (old != NULL ? old->is_joining : h->members != NULL)};
+		*m = (struct member){.node = *node,
+		    .answered_ms = survey->steady_ms,
+		    .is_joining =
+			!node->is_eligible && (old != NULL ? old->is_joining : h->members != NULL)};
+		if (old != NULL)
+			m->known_serial = m->reported_serial = known_serial(old, node);
 		if (old == NULL || node->is_up)
 			continue;
 		m->answered_ms = old->answered_ms;
@@ -280,8 +301,7 @@ move_back(struct history *h, int64_t ms)
 	ASSERT(ms > 0);
 	for (uint64_t i = 0; i < MIN(h->points_added, POINTS); i++)
 		h->points[i].wall_ms -= ms;
-	for (uint64_t i = 0; i < MIN(h->events_added, HISTORY_EVENTS); i++)
-		h->events[i].wall_ms -= ms;
+	event_list_move_back(&h->events, ms);
 	h->wall_ms -= ms;
 }
 
@@ -385,35 +405,11 @@ put_points(struct json *j, const struct history *h, int64_t since_ms)
 	json_close(j, '}');
 }
 
-static void
-put_events(struct json *j, const struct history *h, int64_t since_ms)
-{
-	const uint64_t first = oldest(h->events_added, HISTORY_EVENTS);
-
-	json_put_flag(j, "events_dropped",
-	    first > 0 && h->events[first % HISTORY_EVENTS].wall_ms >= since_ms);
-	json_open(j, "events", '[');
-	for (uint64_t i = first; i < h->events_added; i++) {
-		const struct history_event *e = &h->events[i % HISTORY_EVENTS];
-
-		if (e->wall_ms < since_ms)
-			continue;
-		json_open(j, NULL, '{');
-		put_time(j, "time", e->wall_ms);
-		json_put_string(j, "kind", slice_of_string(event_kinds[e->kind].name));
-		json_put_string(j, "node", slice_of_string(e->node));
-		json_put_string(j, "detail", slice_of_string(e->detail));
-		json_put_number(j, "amount", e->amount);
-		json_close(j, '}');
-	}
-	json_close(j, ']');
-}
-
 void
-history_write(const struct history *h, int64_t wall_ms, struct json *j)
+history_write(const struct history *h, int64_t wall_ms, bool shows_prefixes, struct json *j)
 {
 	put_time(j, "time", wall_ms);
 	json_put_number(j, "step", (uint64_t)step_of(h) / 1000);
 	put_points(j, h, wall_ms - HISTORY_SPAN_MS);
-	put_events(j, h, wall_ms - HISTORY_SPAN_MS);
+	event_list_write(&h->events, wall_ms - HISTORY_SPAN_MS, shows_prefixes, j);
 }

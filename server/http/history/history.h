@@ -14,6 +14,7 @@
 
 #include "base/json.h"
 #include "cluster/topology.h"
+#include "server/core/actions.h"
 
 #define HISTORY_SPAN_MS  (3600 * INT64_C(1000))
 #define HISTORY_STEP_MS  INT64_C(5000) /* between points, in a small cluster */
@@ -30,6 +31,7 @@ enum history_stat {
 	HISTORY_uptime = HISTORY_SERIES,
 	HISTORY_cmd_flush,
 	HISTORY_cmd_flush_prefix,
+	HISTORY_last_action,
 	HISTORY_lost_items,
 	HISTORY_losses_uncounted,
 	HISTORY_voters,
@@ -87,7 +89,18 @@ void history_observe(struct history *h, const struct history_survey *survey);
 void history_note(struct history *h, enum history_event_kind kind, const char *node,
     const char *detail, uint64_t amount);
 
+/* Whether SURVEY, the next one, shows that a node has actions that were not reported yet. */
+bool history_lacks_actions(const struct history *h, const struct history_survey *survey);
+
+/* Takes an action that a node has reported at STEADY_MS, after the last survey. An action that was
+ * reported before that survey is skipped. */
+void history_report(
+    struct history *h, uint64_t node_id, const struct action_record *action, int64_t steady_ms);
+
+/* Records that the node has answered with all of its actions, which may be none. */
+void history_reported(struct history *h, uint64_t node_id);
+
 /* Writes the hour before WALL_MS, as members of an open object. */
-void history_write(const struct history *h, int64_t wall_ms, struct json *j);
+void history_write(const struct history *h, int64_t wall_ms, bool shows_prefixes, struct json *j);
 
 #endif

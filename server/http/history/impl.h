@@ -9,6 +9,9 @@ struct member {
 	struct history_node node; /* of the last survey, with the statistics of its last answer */
 	int64_t answered_ms;      /* the steady time of that answer */
 	bool is_joining;          /* it has joined, and has not been eligible yet */
+
+	/* Of the latest action that was reported before the last survey, and of the latest one at all. */
+	uint64_t known_serial, reported_serial;
 };
 
 struct roster {

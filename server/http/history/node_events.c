@@ -81,8 +81,8 @@ note_process(
 		history_note(h, HISTORY_RESET, node->name, "", 0);
 	if (lost > 0 || growth(base, node, HISTORY_losses_uncounted) > 0)
 		history_note(h, HISTORY_LOSS, node->name, "", lost);
-	/* This node's own settings are compared one by one. */
-	if (!node->is_self)
+	/* From release 0.5.0 on, a node reports its changed settings as actions. */
+	if (!node_reports(node, HISTORY_last_action))
 		note_change(h, HISTORY_SETTING, node, "memory-limit",
 		    old->node.stats[HISTORY_limit_maxbytes] >> 20,
 		    node->stats[HISTORY_limit_maxbytes] >> 20);

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/losses.h"
+#include "base/number.h"
 #include "server/core/clock.h"
 #include "server/core/latency.h"
 #include "server/core/server.h"
@@ -20,6 +21,7 @@
 #include "server/http/stat_lines.h"
 #include "server/link/cluster.h"
 #include "server/settings/settings.h"
+#include "server/stats/setting_changes.h"
 
 /* A change may bring a survey forward, but no more than this many fit into a step. */
 #define SURVEYS_PER_STEP 6
@@ -39,6 +41,7 @@ struct recorder {
 	struct inside *question; /* NULL: none is under way */
 	struct signs signs;      /* when the last survey began */
 	struct history_survey survey;
+	int64_t asked_ms; /* when the last question was sent */
 
 	/* This node's statistics. The two take turns; BEFORE is NULL until one has been filled. */
 	struct figures readings[2], *before;
@@ -65,7 +68,7 @@ next_reading(struct recorder *r)
 	return f;
 }
 
-/* Passes the finished survey on, and compares the settings. */
+/* Passes the finished survey on, and compares the pools. */
 static void
 conclude(struct recorder *r)
 {
@@ -93,6 +96,27 @@ report(struct history_node *node, enum history_stat stat, uint64_t value)
 }
 
 static void
+report_own_actions(struct recorder *r)
+{
+	struct buffer lines = {0};
+	struct action_record action;
+	struct slice text;
+	int64_t now;
+
+	actions_write(&lines, true);
+	now = steady_now(r->server);
+	text = lines.failed ? SLICE_LITERAL("") : buffer_bytes(&lines);
+	while (text.len > 0) {
+		struct slice line = slice_take_until(&text, '\n');
+		const struct slice kind = slice_take_until(&line, ' ');
+
+		if (action_parse(kind, line, &action))
+			history_report(r->history, r->survey.nodes[0].id, &action, now);
+	}
+	buffer_fini(&lines);
+}
+
+static void
 survey_self(struct recorder *r)
 {
 	static const char *const general[] = {""};
@@ -115,7 +139,10 @@ survey_self(struct recorder *r)
 	report(self, HISTORY_latency_p99_10s, latency_recent_p99(r->server->latency));
 	report(self, HISTORY_lost_items, lost.items);
 	report(self, HISTORY_losses_uncounted, lost.uncounted);
+	setting_changes_note(r->server, SLICE_LITERAL(""));
+	report(self, HISTORY_last_action, actions_serial());
 	conclude(r);
+	report_own_actions(r);
 }
 
 /* ---------------------------------------------------------------- all nodes */
@@ -162,27 +189,53 @@ read_nodes(struct history_survey *survey, struct slice text)
 	return is_whole;
 }
 
+/* Sends `stats GROUP`. False if DONE will not be called. */
+static bool
+ask(struct recorder *r, const char *group, inside_done *done)
+{
+	struct evbuffer *question = evbuffer_new();
+
+	ASSERT(r->question == NULL);
+	if (question == NULL)
+		return false;
+	r->asked_ms = steady_now(r->server);
+	if (evbuffer_add_printf(question, "stats %s\r\n", group) > 0)
+		r->question =
+		    inside_ask(r->base, r->server, NULL, PROTOCOL_TEXT, question, done, r);
+	evbuffer_free(question);
+	return r->question != NULL;
+}
+
+/* The survey has waited for this answer, so that no reader sees a flush without its user. */
+static void
+on_actions(void *recorder, struct evbuffer *answer)
+{
+	struct recorder *r = recorder;
+	struct slice text = stat_lines_text(answer);
+	struct action_record action;
+	struct stat_line line;
+	uint64_t node_id = 0;
+
+	r->question = NULL;
+	conclude(r);
+	while (stat_lines_next(&text, &line)) {
+		if (slice_is(line.name, "node") && number_parse_u64(line.value, &node_id))
+			history_reported(r->history, node_id);
+		else if (action_parse(line.name, line.value, &action))
+			history_report(r->history, node_id, &action, r->asked_ms);
+	}
+}
+
 static void
 on_answer(void *recorder, struct evbuffer *answer)
 {
 	struct recorder *r = recorder;
 
 	r->question = NULL;
-	if (read_nodes(&r->survey, stat_lines_text(answer)))
-		conclude(r);
-}
-
-static void
-survey_cluster(struct recorder *r)
-{
-	struct evbuffer *question = evbuffer_new();
-
-	if (question == NULL)
+	if (!read_nodes(&r->survey, stat_lines_text(answer)))
 		return;
-	if (evbuffer_add_printf(question, "stats cluster\r\n") > 0)
-		r->question =
-		    inside_ask(r->base, r->server, NULL, PROTOCOL_TEXT, question, on_answer, r);
-	evbuffer_free(question);
+	if (!history_lacks_actions(r->history, &r->survey) || !ask(r, "actions", on_actions))
+		conclude(r);
 }
 
 /* ---------------------------------------------------------------- when to survey */
@@ -213,7 +266,7 @@ survey_if_due(struct recorder *r)
 	r->survey.steady_ms = now;
 	r->survey.wall_ms = now + clock_epoch_ms(r->server->clock);
 	if (surveys_cluster(r->server))
-		survey_cluster(r);
+		(void)ask(r, "cluster", on_answer);
 	else
 		survey_self(r);
 }
@@ -265,17 +318,31 @@ recorder_free(struct recorder **recorder)
 	*recorder = NULL;
 }
 
-void
-recorder_write(void *recorder, FILE *out)
+static void
+write_history(struct recorder *r, bool shows_prefixes, FILE *out)
 {
-	struct recorder *r = recorder;
 	struct json j = {out, false};
 
 	survey_if_due(r);
 	json_open(&j, NULL, '{');
 	json_put_string(
 	    &j, "scope", slice_of_string(surveys_cluster(r->server) ? "cluster" : "server"));
-	history_write(r->history, steady_now(r->server) + clock_epoch_ms(r->server->clock), &j);
+	history_write(r->history, steady_now(r->server) + clock_epoch_ms(r->server->clock),
+	    shows_prefixes, &j);
 	json_close(&j, '}');
 	(void)fputc('\n', out);
+}
+
+void
+recorder_write(void *recorder, FILE *out)
+{
+	write_history(recorder, false, out);
+}
+
+void
+recorder_write_with_prefixes(void *recorder, FILE *out)
+{
+	const struct recorder *r = recorder;
+
+	write_history(recorder, load_relaxed(&r->server->settings->dump_enabled), out);
 }

@@ -22,4 +22,7 @@ void recorder_free(struct recorder **recorder);
 /* Writes the body of /v1/history; a function for shared_text_new. Begins a survey if one is due. */
 void recorder_write(void *recorder, FILE *out);
 
+/* The same for a reader who may list keys. */
+void recorder_write_with_prefixes(void *recorder, FILE *out);
+
 #endif

@@ -1,13 +1,11 @@
 /* server/http/history/setting_events.c: see setting_events.h. */
 #include "server/http/history/setting_events.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"
-
-#define SHOWN_MAX 32u /* bytes of a value that an event shows */
+#include "server/stats/setting_changes.h"
 
 /* The settings among the statistics of a pool. */
 static const char *const pool_settings[] = {
@@ -16,7 +14,7 @@ static const char *const pool_settings[] = {
 bool
 setting_events_gather(struct figures *f, struct server *server)
 {
-	static const char *const groups[] = {"config", "pools"};
+	static const char *const groups[] = {"pools"};
 
 	return figures_gather(f, server, groups, sizeof(groups) / sizeof(groups[0]));
 }
@@ -44,31 +42,18 @@ find_sample(const struct figures *f, const struct family *family, struct slice l
 	return s;
 }
 
-/* Whether VALUE is a number or a single word. */
-static bool
-is_plain(struct slice value)
-{
-	for (size_t i = 0; i < value.len; i++)
-		if (!isalnum((unsigned char)value.ptr[i]) && value.ptr[i] != '-')
-			return false;
-	return value.len > 0 && value.len <= SHOWN_MAX;
-}
-
-/* POOL is empty for an option. */
 static void
 note_value(struct history *h, const char *node, struct slice pool, const char *name,
     struct slice from, struct slice to)
 {
-	char detail[HISTORY_TEXT_MAX], values[2 * SHOWN_MAX + sizeof(":  -> ")] = "";
+	char detail[HISTORY_TEXT_MAX], values[SETTING_CHANGE_MAX] = "";
 
 	if (slice_equal(from, to))
 		return;
-	if (is_plain(from) && is_plain(to) && strcmp(name, "prefix") != 0)
-		(void)snprintf(values, sizeof(values), ": %.*s -> %.*s", (int)from.len, from.ptr,
-		    (int)to.len, to.ptr);
-	(void)snprintf(detail, sizeof(detail), "%.*s%s%s%s", (int)pool.len, pool.ptr,
-	    pool.len > 0 ? " " : "", name, values);
-	history_note(h, pool.len > 0 ? HISTORY_POOL : HISTORY_SETTING, node, detail, 0);
+	if (strcmp(name, "prefix") != 0)
+		setting_change_describe(values, from, to);
+	(void)snprintf(detail, sizeof(detail), "%.*s %s%s", (int)pool.len, pool.ptr, name, values);
+	history_note(h, HISTORY_POOL, node, detail, 0);
 }
 
 static void
@@ -109,12 +94,9 @@ note_extra_pools(struct history *h, const char *node, const struct figures *a,
 static bool
 is_setting(const struct family *family)
 {
-	/* The option "pool" repeats what the group "pools" has. */
-	if (strcmp(family->group, "config") == 0)
-		return strcmp(family->figure.name, "pool") != 0;
 	for (size_t i = 0; i < sizeof(pool_settings) / sizeof(pool_settings[0]); i++)
 		if (strcmp(family->figure.name, pool_settings[i]) == 0)
-			return strcmp(family->group, "pools") == 0;
+			return true;
 	return false;
 }
 

@@ -1,12 +1,11 @@
-/* server/http/history/setting_events.h: derives events from two readings of this node's options and
- * pools. */
+/* server/http/history/setting_events.h: derives events from two readings of this node's pools. */
 #ifndef SERVER_HTTP_HISTORY_SETTING_EVENTS_H
 #define SERVER_HTTP_HISTORY_SETTING_EVENTS_H
 
 #include "server/http/figures.h"
 #include "server/http/history/history.h"
 
-/* Adds the groups of statistics that hold options and pools to F. False as for figures_gather. */
+/* Adds the statistics of the pools to F. False as for figures_gather. */
 bool setting_events_gather(struct figures *f, struct server *server);
 
 /* Notes what differs between two such readings of NODE. An event never has a key prefix, a path or

@@ -17,6 +17,7 @@
 #include "server/membership/sidecar/attached.h"
 #include "server/membership/upgrade/high_databases.h"
 #include "server/resp/acl/acl.h"
+#include "server/resp/admin/admin.h"
 #include "server/resp/function/function.h"
 #include "server/resp/script/script.h"
 #include "server/resp/session.h"
@@ -168,6 +169,17 @@ permits_command(struct link *l, uint64_t topic, struct slice question)
 }
 
 static bool
+screen_pause(struct link *l, const struct frame *frame, struct slice question)
+{
+	const struct user *user = link_user(l, link_actor(l));
+
+	if (!actor_has(l, USER_ADMINISTER))
+		return forbid(l, frame, "client pause");
+	pause_note_question(question, user != NULL ? user->name : SLICE_LITERAL(""));
+	return pass(l, frame);
+}
+
+static bool
 screen_survey(struct link *l, const struct frame *frame)
 {
 	const struct settings *s = link_worker(l)->server->settings;
@@ -194,10 +206,9 @@ screen_survey(struct link *l, const struct frame *frame)
 	case SURVEY_SPLIT_WRITE:
 		return pass(l, frame);
 	case SURVEY_PAUSE:
+		return screen_pause(l, frame, question);
 	case SURVEY_SAVE:
-		return actor_has(l, USER_ADMINISTER)
-		    ? pass(l, frame)
-		    : forbid(l, frame, topic == SURVEY_SAVE ? "save" : "client pause");
+		return actor_has(l, USER_ADMINISTER) ? pass(l, frame) : forbid(l, frame, "save");
 	case SURVEY_SCRIPTS:
 		return actor_has(l, script_question_needs(question)) && load_relaxed(&s->scripts)
 		    ? pass(l, frame)

@@ -13,6 +13,7 @@
 #include "base/losses.h"
 #include "cluster/compat_state.h"
 #include "cluster/topology.h"
+#include "server/core/actions.h"
 #include "server/core/client_share.h"
 #include "server/core/clock.h"
 #include "server/core/counters.h"
@@ -30,6 +31,7 @@
 #include "server/membership/epochs/votes.h"
 #include "server/membership/membership.h"
 #include "server/membership/repair/room.h"
+#include "server/membership/status/actions.h"
 #include "server/membership/status/coverage.h"
 #include "server/membership/status/gather.h"
 #include "server/membership/upgrade/compat.h"
@@ -37,6 +39,7 @@
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
+#include "server/stats/setting_changes.h"
 #include "server/stats/stats.h"
 #include "server/tls/tls.h"
 #include "slab/quota.h"
@@ -129,6 +132,13 @@ write_weak_pools(const struct server *server, char *text, size_t size)
 		return 0;
 	return (size_t)snprintf(
 	    text, size, "evicting_pools %u\nunjournaled_pools %u\n", evicting, unjournaled);
+}
+
+static uint64_t
+last_action(const struct server *server)
+{
+	setting_changes_note(server, SLICE_LITERAL(""));
+	return actions_serial();
 }
 
 static uint64_t
@@ -249,6 +259,8 @@ membership_on_stats(struct link *l, const struct frame *frame)
 		replicate_tell_figures(link_worker(l), &r.sink);
 	} else if (slice_is(frame->body, "compat")) {
 		downgrade_tell(link_worker(l)->cluster->cluster, &r.sink);
+	} else if (slice_take_prefix(&arguments, "actions")) {
+		membership_tell_actions(link_worker(l), slice_is(arguments, " prefixes"), &r.sink);
 	} else if (slice_is(frame->body, "halt")) {
 		halt_tell(link_worker(l), &r.sink);
 	} else if (slice_is(frame->body, "promote")) {

@@ -28,6 +28,8 @@ NODE_STAT(get_misses, COUNTER, "keys", sum.get_misses, "keys not found by read c
 NODE_STAT(cmd_flush, COUNTER, "commands", sum.cmd_flush, "flushes of all keys")
 NODE_STAT(cmd_flush_prefix, COUNTER, "commands", sum.cmd_flush_prefix,
     "flushes of a prefix or a database")
+NODE_STAT(last_action, GAUGE, "number", last_action(server),
+    "serial number of the latest entry of stats actions; 0 if there is none")
 NODE_STAT(lost_items, COUNTER, "items", losses_total().items,
     "items dropped other than by eviction, expiry or a client's command")
 NODE_STAT(losses_uncounted, COUNTER, "events", losses_total().uncounted,

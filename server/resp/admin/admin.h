@@ -72,4 +72,7 @@ bool admin_suits_sidecars(const struct resp_call *call);
 /* The milliseconds that sidecars need to follow such a change; 0 if there are none. */
 unsigned admin_sidecar_delay(const struct worker *w);
 
+/* Records a sidecar's QUESTION of pause_topic for the dashboards, if it changes the pause. */
+void pause_note_question(struct slice question, struct slice user);
+
 #endif

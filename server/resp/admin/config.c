@@ -13,6 +13,7 @@
 #include "base/key_name.h"
 #include "base/number.h"
 #include "server/command/authorize.h"
+#include "server/core/logins.h"
 #include "server/core/tune.h"
 #include "server/link/cluster.h"
 #include "server/push/notify.h"
@@ -28,6 +29,7 @@
 #include "server/resp/types/stream/common.h"
 #include "server/resp/types/zset/zset.h"
 #include "server/settings/settings.h"
+#include "server/stats/setting_changes.h"
 #include "server/stats/stats.h"
 #include "slab/structure.h"
 
@@ -654,7 +656,9 @@ resp_exec_config_set(const struct resp_call *call)
 	for (uint32_t i = 2; i < call->argc; i += 2)
 		if (!parse_change(call, i, &changes))
 			return;
+	setting_changes_note(call->conn->worker->server, SLICE_LITERAL(""));
 	apply(call, &changes);
+	setting_changes_note(call->conn->worker->server, conn_actor(call->conn));
 }
 
 void

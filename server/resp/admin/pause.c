@@ -12,6 +12,8 @@
 
 #include "base/monotonic.h"
 #include "proto/resp/number.h"
+#include "server/core/actions.h"
+#include "server/core/logins.h"
 #include "server/forward/request.h"
 #include "server/link/cluster.h"
 #include "server/resp/admin/admin.h"
@@ -186,6 +188,31 @@ has_drained(struct worker *w)
 	return has_all;
 }
 
+static void
+note_change(struct slice user, uint64_t mode, uint64_t milliseconds)
+{
+	static const char *const details[] = {
+	    [PAUSE_NONE] = "", [PAUSE_WRITE] = "writes", [PAUSE_ALL] = "all commands"};
+
+	ASSERT(mode <= PAUSE_ALL);
+	actions_note(&(struct action){.kind = mode == PAUSE_NONE ? ACTION_UNPAUSE : ACTION_PAUSE,
+	    .user = user,
+	    .detail = slice_of_string(details[mode]),
+	    .amount = milliseconds});
+}
+
+void
+pause_note_question(struct slice question, struct slice user)
+{
+	uint64_t kind, mode, milliseconds;
+
+	if (!slice_take_u64(&question, &kind) || !slice_take_u64(&question, &mode) ||
+	    !slice_take_u64(&question, &milliseconds))
+		return;
+	if (kind == CHANGE && mode <= PAUSE_ALL)
+		note_change(user, mode, milliseconds);
+}
+
 static bool
 answer_question(struct worker *w, struct slice question, struct buffer *answer)
 {
@@ -242,12 +269,15 @@ pause_link_up(struct link *l)
 static bool
 merge(struct survey *survey, struct slice answer)
 {
+	struct pause_survey *s = (struct pause_survey *)survey;
 	uint64_t is_busy;
 
 	if (!slice_take_u64(&answer, &is_busy))
 		return false;
-	((struct pause_survey *)survey)->has_answer = true;
-	((struct pause_survey *)survey)->is_busy |= is_busy != 0;
+	if (!s->has_answer)
+		note_change(conn_actor(survey->conn), s->change.mode, s->change.milliseconds);
+	s->has_answer = true;
+	s->is_busy |= is_busy != 0;
 	return true;
 }
 

@@ -1,7 +1,7 @@
 /* server/http/history/tbl/events.h: the kinds of events.
  *
  * EVENT(symbol, name, merges). With MERGES, a repetition within HISTORY_MERGE_MS adds to the earlier
- * event, so that a client that flushes in a loop cannot push out a failover.
+ * event. Kinds that have the same name still compete separately for room.
  */
 EVENT(START,           "start",           false)
 EVENT(DOWN,            "down",            false)
@@ -18,6 +18,13 @@ EVENT(QUORUM_LOST,     "quorum_lost",     false)
 EVENT(QUORUM_REGAINED, "quorum_regained", false)
 EVENT(FLUSH,           "flush",           true)
 EVENT(FLUSH_PREFIX,    "flush_prefix",    true)
+EVENT(FLUSH_DATABASE,  "flush_prefix",    true)
+EVENT(PAUSE,           "pause",           false)
+EVENT(UNPAUSE,         "unpause",         false)
+EVENT(BACKUP,          "backup",          false)
+EVENT(RESTORE_BEGIN,   "restore_begin",   false)
+EVENT(RESTORE,         "restore",         false)
+EVENT(USER,            "user",            false)
 EVENT(LOSS,            "loss",            true)
 EVENT(RESET,           "reset",           true)
 EVENT(SETTING,         "setting",         false)
