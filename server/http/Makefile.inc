@@ -3,6 +3,13 @@ server_http_libhttp_a_SOURCES = \
 	server/http/access.c \
 	server/http/answer.c \
 	server/http/basic.c server/http/basic.h \
+	server/http/browser/browser.h \
+	server/http/browser/dialogue.c server/http/browser/dialogue.h \
+	server/http/browser/excerpt.c server/http/browser/excerpt.h \
+	server/http/browser/query.c server/http/browser/query.h \
+	server/http/browser/render.c server/http/browser/render.h \
+	server/http/browser/search.c \
+	server/http/browser/value.c \
 	server/http/exchange.c server/http/exchange.h \
 	server/http/exposition.c server/http/exposition.h \
 	server/http/figures.c server/http/figures.h \
@@ -34,7 +41,7 @@ server_http_libhttp_a_SOURCES = \
 	server/http/usage.c \
 	server/http/view.c \
 	server/http/tbl/memcached.h
-EXTRA_DIST += server/http/README.md server/http/history/README.md
+EXTRA_DIST += server/http/README.md server/http/browser/README.md server/http/history/README.md
 
 nodist_server_http_libhttp_a_SOURCES = server/http/openapi.c server/http/page.c
 # Files that the server sends, as arrays of bytes.
@@ -46,7 +53,8 @@ server/http/openapi.c: server/http/openapi.json
 # The dashboard is one page: its styles and scripts are inserted in this order.
 dashboard_styles = \
 	server/http/dashboard/frame.css \
-	server/http/dashboard/views.css
+	server/http/dashboard/views.css \
+	server/http/dashboard/browser.css
 dashboard_scripts = \
 	server/http/dashboard/elements.js \
 	server/http/dashboard/format.js \
@@ -62,6 +70,9 @@ dashboard_scripts = \
 	server/http/dashboard/pools.js \
 	server/http/dashboard/memory.js \
 	server/http/dashboard/keys.js \
+	server/http/dashboard/bytes.js \
+	server/http/dashboard/browser_value.js \
+	server/http/dashboard/browser.js \
 	server/http/dashboard/commands.js \
 	server/http/dashboard/login.js \
 	server/http/dashboard/main.js

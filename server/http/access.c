@@ -295,7 +295,7 @@ user_may(struct http_site *site, struct evhttp_request *request, const struct us
 		return false;
 	}
 	needs = groups_of(request, access, rest);
-	if (!user_shares(user, needs != 0 ? needs : USER_INFO) ||
+	if ((access != ACCESS_COMMANDS && !user_shares(user, needs != 0 ? needs : USER_INFO)) ||
 	    !is_permitted(
 		user, needs, access == ACCESS_ITEM || access == ACCESS_PREFIX ? rest : NULL)) {
 		if (access != ACCESS_ITEM || !note_item(site, request, user->name, rest, true))
@@ -312,6 +312,8 @@ user_may(struct http_site *site, struct evhttp_request *request, const struct us
 	}
 	if (site->server->settings->sidecar)
 		site->user = inside_user_of(user->name);
+	if (access == ACCESS_COMMANDS)
+		site->client = inside_browser_of(user->name);
 	return admit(site, request, user->name, access, rest);
 }
 
@@ -387,14 +389,17 @@ access_allows(
 
 	ASSERT(access <= ACCESS_ADMIN);
 	site->user = NULL;
+	site->client = NULL;
 	if (access == ACCESS_ALL)
 		return true;
 	if (is_revoked(site, request))
 		return refuse(request, "the client certificate is revoked");
 	if (origin_is_other_site(request))
 		return refuse(request, "cross-origin requests are not allowed");
-	if (site->tokens != NULL && has_token(site, request))
+	if (site->tokens != NULL && has_token(site, request)) {
+		site->client = &inside_browser_with_token;
 		return admit(site, request, SLICE_LITERAL("(token)"), access, rest);
+	}
 	if (site->server->settings->users != NULL)
 		return users_allow(site, request, access, rest);
 	if (site->tokens != NULL)
@@ -405,6 +410,7 @@ access_allows(
 	refusal = anonymous_refusal(site, request, access);
 	if (refusal != NULL)
 		return refuse(request, refusal);
+	site->client = &inside_browser_without_login;
 	return admit(site, request, SLICE_LITERAL(""), access, rest);
 }
 

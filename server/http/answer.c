@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "server/core/server.h"
+#include "server/http/browser/browser.h"
 #include "server/http/files.h"
 #include "server/http/impl.h"
 #include "server/http/reply.h"
@@ -44,6 +45,8 @@ static const struct path {
     {"/v1/openapi.json", "GET, HEAD", ACCESS_ALL, files_openapi},
     {ITEMS_PATH, "GET, HEAD, PUT, DELETE", ACCESS_ITEM, items_answer},
     {"/v1/prefixes/", "DELETE", ACCESS_PREFIX, prefixes_answer},
+    {"/v1/keys", "GET, HEAD, POST", ACCESS_COMMANDS, browser_search},
+    {"/v1/key", "GET, HEAD, POST", ACCESS_COMMANDS, browser_show},
     {"/v1/cluster", "GET, HEAD", ACCESS_CLIENT, view_cluster},
     {"/v1/history", "GET, HEAD", ACCESS_CLIENT, view_history},
     {"/v1/overview", "GET, HEAD", ACCESS_KEYS, view_overview},

@@ -31,6 +31,22 @@ struct exchange {
 	exchange_checked *checked;
 };
 
+void
+exchange_suspend(struct evhttp_request *request, exchange_gone *gone, void *context)
+{
+	struct evhttp_connection *connection = evhttp_request_get_connection(request);
+
+	(void)bufferevent_disable(evhttp_connection_get_bufferevent(connection), EV_READ);
+	evhttp_connection_set_closecb(connection, gone, context);
+}
+
+struct evhttp_request *
+exchange_resume(struct evhttp_request *request)
+{
+	evhttp_connection_set_closecb(evhttp_request_get_connection(request), NULL, NULL);
+	return request;
+}
+
 static void
 release(struct exchange *x)
 {
@@ -57,7 +73,6 @@ on_close(struct evhttp_connection *connection, void *exchange)
 static struct exchange *
 begin(struct http_site *site, struct evhttp_request *request)
 {
-	struct evhttp_connection *connection = evhttp_request_get_connection(request);
 	struct exchange *x = calloc(1, sizeof(*x));
 
 	if (x == NULL)
@@ -65,8 +80,7 @@ begin(struct http_site *site, struct evhttp_request *request)
 	x->site = site;
 	x->request = request;
 	x->login_fd = -1;
-	(void)bufferevent_disable(evhttp_connection_get_bufferevent(connection), EV_READ);
-	evhttp_connection_set_closecb(connection, on_close, x);
+	exchange_suspend(request, on_close, x);
 	return x;
 }
 
@@ -74,9 +88,8 @@ begin(struct http_site *site, struct evhttp_request *request)
 static struct evhttp_request *
 end(struct exchange *x)
 {
-	struct evhttp_request *request = x->request;
+	struct evhttp_request *request = exchange_resume(x->request);
 
-	evhttp_connection_set_closecb(evhttp_request_get_connection(request), NULL, NULL);
 	release(x);
 	return request;
 }

@@ -37,4 +37,10 @@ typedef void exchange_again(struct http_site *site, struct evhttp_request *reque
 void exchange_wait(struct http_site *site, struct evhttp_request *request, int milliseconds,
     exchange_again *again, uint64_t note);
 
+/* For a route that waits in its own way. If the client goes away before exchange_resume, which
+ * returns REQUEST for its answer, GONE is called with CONTEXT. */
+typedef void exchange_gone(struct evhttp_connection *connection, void *context);
+void exchange_suspend(struct evhttp_request *request, exchange_gone *gone, void *context);
+struct evhttp_request *exchange_resume(struct evhttp_request *request);
+
 #endif

@@ -29,6 +29,9 @@ struct http_site {
 	/* access.c, on a sidecar or for a flush: the user of the request at hand, or NULL */
 	const struct inside_user *user;
 
+	/* access.c, with ACCESS_COMMANDS: for inside_connect; NULL if memory is out */
+	const struct listener *client;
+
 	/* metrics.c and view.c: of workers, for the answer at hand */
 	struct figures figures;
 
@@ -64,7 +67,8 @@ enum access {
 	ACCESS_CLIENT, /* any client of the cache */
 	ACCESS_STATS, /* the same, but for groups of statistics with keys, by the end of the path */
 	ACCESS_KEYS,  /* who may list keys */
-	ACCESS_ADMIN, /* who may change the cluster */
+	ACCESS_COMMANDS, /* any user: a worker checks each command, for site.client */
+	ACCESS_ADMIN,    /* who may change the cluster */
 };
 
 /* Whether who has sent REQUEST has this ACCESS. REST is the end of its path. Where not, REQUEST is answered, or will be: a password may have to be

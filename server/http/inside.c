@@ -33,12 +33,18 @@ struct inside {
 		.fd = -1, .speaks = (protocol), .local = true, .trusted = true, .name = "http"     \
 	}
 
+#define BROWSER .fd = -1, .speaks = PROTOCOL_RESP, .local = true, .browses = true, .name = "http"
+
+const struct listener inside_browser_with_token = {BROWSER, .trusted = true, .has_token = true};
+const struct listener inside_browser_without_login = {BROWSER, .trusted = true};
+
 struct inside_user {
-	struct listener text, rest;
+	struct listener text, rest, browser;
 	struct inside_user *next;
 };
 
-static const struct inside_user nobody = {HERE(PROTOCOL_TEXT), HERE(PROTOCOL_REST), NULL};
+static const struct inside_user nobody = {
+    HERE(PROTOCOL_TEXT), HERE(PROTOCOL_REST), {BROWSER}, NULL};
 
 const struct inside_user *
 inside_user_of(struct slice name)
@@ -52,8 +58,17 @@ inside_user_of(struct slice name)
 		return user;
 	*user = nobody;
 	user->text.user = user->rest.user = memcpy(user + 1, name.ptr, name.len);
+	user->browser.user = user->rest.user;
 	user->next = all;
 	return all = user;
+}
+
+const struct listener *
+inside_browser_of(struct slice name)
+{
+	const struct inside_user *user = inside_user_of(name);
+
+	return user != NULL ? &user->browser : NULL;
 }
 
 /* ---------------------------------------------------------------- where an answer ends */
@@ -144,9 +159,9 @@ on_event(struct bufferevent *io, short what, void *inside)
 
 /* ---------------------------------------------------------------- asking */
 
-/* Returns a connection with a worker; NULL where there are no descriptors, or the worker has too many on their way. */
-static struct bufferevent *
-connect_inside(struct event_base *base, struct server *server, const struct listener *from)
+struct bufferevent *
+inside_connect(struct event_base *base, struct server *server, const struct listener *from,
+    struct endpoint client)
 {
 	const struct timeval patience = {PATIENCE, 0};
 	struct bufferevent *io;
@@ -157,7 +172,7 @@ connect_inside(struct event_base *base, struct server *server, const struct list
 	io = bufferevent_socket_new(base, fds[0], BEV_OPT_CLOSE_ON_FREE);
 	if (io == NULL)
 		(void)close(fds[0]);
-	if (io == NULL || !workers_hand_over(server, fds[1], from)) {
+	if (io == NULL || !workers_hand_over_for(server, fds[1], from, client)) {
 		(void)close(fds[1]);
 		if (io != NULL)
 			bufferevent_free(io);
@@ -172,10 +187,10 @@ inside_ask(struct event_base *base, struct server *server, const struct inside_u
     enum protocol protocol, struct evbuffer *question, inside_done *done, void *context)
 {
 	const struct inside_user *as = user != NULL ? user : &nobody;
+	const struct listener *from = protocol == PROTOCOL_REST ? &as->rest : &as->text;
 	struct inside *inside = malloc(sizeof(*inside));
-	struct bufferevent *io = inside != NULL
-	    ? connect_inside(base, server, protocol == PROTOCOL_REST ? &as->rest : &as->text)
-	    : NULL;
+	struct bufferevent *io =
+	    inside != NULL ? inside_connect(base, server, from, (struct endpoint){0}) : NULL;
 
 	if (io == NULL) {
 		free(inside);

@@ -15,6 +15,8 @@
 #include <stdbool.h>
 
 #include "proto/command.h"
+#include "server/core/endpoint.h"
+#include "server/core/listen.h"
 
 struct inside;
 struct inside_user;
@@ -34,5 +36,15 @@ void inside_cancel(struct inside **inside);
 /* Returns the USER for inside_ask under which a sidecar forwards requests as NAME. It lasts as long as
  * the process. NULL, which stands for nobody, if memory is out. */
 const struct inside_user *inside_user_of(struct slice name);
+
+/* Returns a connection with a worker, which takes it for one that FROM has accepted from CLIENT. It
+ * has timeouts, and no callbacks yet. NULL if descriptors are out, or the worker is too busy. */
+struct bufferevent *inside_connect(struct event_base *base, struct server *server,
+    const struct listener *from, struct endpoint client);
+
+/* FROM for the Redis commands of the key browser. The first two may read everything. The third has
+ * the permissions of the user NAME; it is NULL if memory is out. */
+extern const struct listener inside_browser_with_token, inside_browser_without_login;
+const struct listener *inside_browser_of(struct slice name);
 
 #endif

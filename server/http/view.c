@@ -25,6 +25,7 @@
 struct shares {
 	uint64_t digest;
 	double of[TOPOLOGY_NODES_MAX];
+	double held[TOPOLOGY_NODES_MAX]; /* as primary or as replica */
 };
 
 /* ---------------------------------------------------------------- nodes */
@@ -41,8 +42,10 @@ shares_of(struct http_site *site, const struct topology *t)
 	if (site->shares->digest == digest)
 		return site->shares;
 	site->shares->digest = digest;
-	for (unsigned i = 0; i < topology_count(t); i++)
+	for (unsigned i = 0; i < topology_count(t); i++) {
 		site->shares->of[i] = (double)moves_irreplaceable(t, i, none) / (double)RING_SPACE;
+		site->shares->held[i] = (double)moves_held(t, i) / (double)RING_SPACE;
+	}
 	return site->shares;
 }
 
@@ -83,6 +86,22 @@ tell_figures(struct json *j, struct slice node, struct slice *text)
 }
 
 static void
+put_role(struct json *j, const struct topology *t, const struct shares *shares, unsigned index)
+{
+	const double owned = shares->of[index], held = shares->held[index];
+	const char *role = "spare";
+
+	if (topology_node(t, index)->witness)
+		role = "witness";
+	else if (owned > 0)
+		role = "primary";
+	else if (held > 0)
+		role = "replica";
+	json_put_string(j, "role", slice_of_string(role));
+	json_put_real(j, "replica_share", held > owned ? held - owned : 0);
+}
+
+static void
 tell_nodes(struct json *j, const struct topology *t, const struct shares *shares, struct slice text)
 {
 	ASSERT(topology_count(t) > 0);
@@ -101,6 +120,8 @@ tell_nodes(struct json *j, const struct topology *t, const struct shares *shares
 		json_put_flag(j, "owns", node->eligible && !node->witness);
 		json_put_flag(j, "awaited", node->awaited);
 		json_put_real(j, "share", shares != NULL ? shares->of[i] : 0);
+		if (shares != NULL)
+			put_role(j, t, shares, i);
 		tell_figures(j, topology_node_name(t, i), &text);
 		json_close(j, '}');
 	}

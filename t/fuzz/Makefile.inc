@@ -34,6 +34,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_hll \
 	t/fuzz/fuzz_host_port \
 	t/fuzz/fuzz_http_basic \
+	t/fuzz/fuzz_http_browser \
 	t/fuzz/fuzz_http_framing \
 	t/fuzz/fuzz_import_json \
 	t/fuzz/fuzz_import_memcached \
@@ -122,6 +123,7 @@ t_fuzz_fuzz_hll_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_handshake_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_host_port_LDADD = $(FUZZ_MAIN) $(LIBS_BASE)
 t_fuzz_fuzz_http_basic_LDADD = $(FUZZ_MAIN) $(LIBS_HTTP)
+t_fuzz_fuzz_http_browser_LDADD = $(FUZZ_MAIN) $(LIBS_HTTP)
 t_fuzz_fuzz_http_framing_LDADD = $(FUZZ_MAIN) $(LIBS_HTTP)
 t_fuzz_fuzz_import_json_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_import_memcached_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)

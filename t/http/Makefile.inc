@@ -11,14 +11,16 @@ SCRIPT_TESTS += \
 	t/http/actions.py \
 	t/http/activity.py \
 	t/http/api.py \
+	t/http/key_browser.py \
 	t/http/last_hour.py \
 	t/http/metrics.py \
 	t/http/page.py \
+	t/http/page_browser.py \
 	t/http/page_regions.py \
 	t/http/page_views.py \
 	t/http/protocol.py
 THREAD_TESTS += t/http/metrics.py
-FULL_ONLY_TESTS += t/http/page_regions.py
+FULL_ONLY_TESTS += t/http/page_browser.py t/http/page_regions.py
 
 EXTRA_DIST += \
 	t/http/alerts.yml \

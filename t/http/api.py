@@ -262,6 +262,20 @@ def check_tokens():
                 assert call(port, "GET", "/v1/stats", **bearer(good))[0] == 200 and call(port, "GET", "/v1/stats", **bearer(bad))[0] == 401
 
 
+def check_browser():
+    """t/http/key_browser.py has the details."""
+    with file_of(b"token") as tokens, testlib.Server("--http=127.0.0.1:0", "--http-browser", "--http-token=" + tokens.name) as server:
+        port = web.ready_http_port(server)
+        assert call(port, "PUT", "/v1/cache/a", b"\xff", **bearer("token"))[0] == 204
+        for method in ("GET", "POST"):
+            for path in ("/v1/keys?match=a", "/v1/key?key=a"):
+                assert call(port, method, path, **bearer("token"))[0] == 200
+                assert call(port, method, path + "&db=x", **bearer("token"))[0] == 400
+                assert call(port, method, path)[0] == 401
+                assert call(port, method, path, Origin="http://other.example", **bearer("token"))[0] == 403
+            assert call(port, method, "/v1/key?key=b", **bearer("token"))[0] == 404
+
+
 def check_passwords():
     """Where clients of the cache have to log in, a token is the only way in; and it takes no password."""
     with file_of(b"user:password\n") as users, file_of(b"token") as tokens:
@@ -342,6 +356,7 @@ def main():
         done(check_unfinished, server, port)
     done(check_other_machines)
     done(check_tokens)
+    done(check_browser)
     done(check_passwords)
     done(check_cluster)
     done(check_description)

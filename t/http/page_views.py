@@ -75,7 +75,7 @@ def check_past(page):
     assert routes(page) == {"overview", "history"}
     requests, items = (page.run("return document.querySelectorAll('#figures .line')[arguments[0]].getAttribute('d')", i) for i in (0, 4))
     assert requests.count("M") == 2 and items.count("M") == 1, (requests, items)
-    assert page.run("return [...document.querySelectorAll('figure svg')].filter(chart => /^0.*[0-9]:[0-9][0-9]/.test(chart.textContent)).length") == 8
+    assert page.run("return [...document.querySelectorAll('figure svg')].filter(chart => /^0.*[0-9]:[0-9][0-9]/.test(chart.textContent)).length") == 10
 
     page.hover(*page.run("const box = document.querySelector('figure svg').getBoundingClientRect(); return [box.right - 8, box.top + 30]"))
     hovered = page.wait_for("return document.querySelector('#readout').textContent.match(/^[0-9:]{8}/)")[0]

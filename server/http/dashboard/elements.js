@@ -20,6 +20,12 @@ function set(element, attributes) {
 const html = (tag, attributes = {}) => set(document.createElement(tag), attributes);
 const svg = (tag, attributes = {}) => set(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes);
 
+function worded(tag, text, attributes) {
+	const element = html(tag, attributes);
+	put(element, text);
+	return element;
+}
+
 /* Gives PARENT one child for each of LIST: create() makes it, update(child, one, index) fills it. */
 function fill(parent, list, create, update) {
 	while (parent.children.length > list.length) parent.lastElementChild.remove();

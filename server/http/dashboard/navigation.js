@@ -36,7 +36,7 @@ function showView() {
 
 /* The focus moves to the heading, where a screen reader announces the view, unless it is on a control that is still there. */
 window.addEventListener("hashchange", () => {
-	const view = $("view-" + viewName()), stays = !view.hidden && document.activeElement.closest(".choice");
+	const view = $("view-" + viewName()), stays = !view.hidden && document.activeElement.closest(".choice, .keeps-focus");
 	showView();
 	if (!stays) view.querySelector("h2").focus({preventScroll: true});
 });

@@ -3,7 +3,7 @@
 const ROWS = 16;  // nodes that the table has at first; those in trouble are always there
 
 const COLUMNS = [
-	["Node"], ["State"],
+	["Node and role"], ["State"],
 	["Key share", node => percent(node.share)],
 	["Req/s", node => number(requests(node.rates))],
 	["Hit ratio", node => percent(hitRatio(node.rates))],
@@ -17,10 +17,18 @@ const COLUMNS = [
 ];
 let showsAll = false;
 
+const roleOf = node => node.role === "primary" && node.replica_share > 0 ? "primary and replica" : node.role || "standalone";
+
+function dutyOf(node) {
+	if (node.role === "witness") return "Votes, and stores no keys";
+	if (node.role === "spare") return "Stores no keys until it takes the place of a failed node";
+	return node.role ? "Primary of " + percent(node.share) + " of the keys, and replica of " + percent(node.replica_share) : null;
+}
+
 function makeRow() {
 	const row = html("tr", {role: "row"});
 	for (const [title] of COLUMNS) row.append(html("td", {role: "cell", "data-title": title}));
-	row.children[0].append(html("b"), html("small"));
+	row.children[0].append(html("b"), html("span"), html("small"));
 	row.children[1].append(html("span"), html("small"));
 	row.children[7].append(html("span"), html("div", {class: "bar"}));
 	row.children[7].lastChild.append(html("i"), html("i"));
@@ -28,12 +36,13 @@ function makeRow() {
 }
 
 function showNode(row, node, i) {
-	const s = node.stats, [name, place] = row.children[0].children, [word, up] = row.children[1].children, [memory, bar] = row.children[7].children;
+	const s = node.stats, [name, role, place] = row.children[0].children, [word, up] = row.children[1].children, [memory, bar] = row.children[7].children;
 	row.className = node.condition;
 	row.hidden = !showsAll && !node.condition && !node.crowded && !(node.expiry < EXPIRY_S) && i >= ROWS;
 	row.children[10].className = node.crowded ? "late" : "";
 	row.children[11].className = node.expiry <= 0 ? "bad" : node.expiry < EXPIRY_S ? "late" : "";
 	put(name, node.name || "This server");
+	put(set(role, {class: "role " + (node.role || ""), title: dutyOf(node)}), roleOf(node));
 	put(place, [node.host && address(node), node.zone, node.weight > 1 && "weight " + node.weight, s?.release !== answers.at(-1).release && s?.release].filter(Boolean).join(", "));
 	put(word, node.word);
 	put(up, s ? "for " + age(s.uptime) : "");

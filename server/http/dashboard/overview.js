@@ -13,13 +13,16 @@ function pointOf(now, last) {
 
 const remark = (value, text) => Number.isFinite(value) ? text : "";
 
-/* A figure has a title, its value OF a point and how to WRITE that. Optional: a remark BESIDE it, a SECOND curve, a fixed END of the axis, and where ONLY. */
+/* A figure has a title, its value OF a point and how to WRITE that. Optional: a remark BESIDE it, a SECOND curve, a fixed END of the axis, and where ONLY.
+ * With IS_FAILURE, a curve that leaves zero is red. */
 const FIGURES = [
 	{title: "Requests per second", of: requests, second: p => p.writes, write: number, beside: p => remark(p.writes, number(p.writes) + " writes")},
 	{title: "Hit ratio", of: hitRatio, write: percent, end: 1, beside: p => remark(p.misses, number(p.misses) + " misses per second")},
 	{title: "p99 latency", of: p => p.p99_ns, write: duration, beside: (p, now) => now.cluster ? remark(p.p99_ns, "on the slowest node") : ""},
 	{title: "Memory used by items", of: p => p.bytes, write: bytes, beside: p => remark(p.limit_bytes, "of " + bytes(p.limit_bytes))},
 	{title: "Items", of: p => p.items, write: number, beside: p => remark(p.replicas, "and " + number(p.replicas) + " replicas")},
+	{title: "Errors per second", of: p => p.errors, write: perSecond, isFailure: true, beside: p => remark(p.errors, "failed requests, with refused writes")},
+	{title: "Refused writes per second", of: p => p.refused_writes, write: perSecond, isFailure: true},
 	{title: "Evictions per second", of: p => p.evictions, write: perSecond},
 	{title: "Connections", of: p => p.connections, write: number, beside: p => remark(p.max_connections, "of " + number(p.max_connections))},
 	{title: "Replication lag", of: p => p.lag_us, write: lag, only: "cluster"},
@@ -82,6 +85,7 @@ function showFigure(box, figure, point, chosen, now) {
 	const [title, value, chart] = box.children, values = period.points.map(figure.of).filter(Number.isFinite);
 	const range = values.length ? "from " + figure.write(Math.min(...values)) + " to " + figure.write(Math.max(...values)) : "no data";
 	put(title, figure.title);
+	if (figure.isFailure) box.className = values.some(one => one > 0) ? "failures occurred" : "failures";
 	put(value.firstChild, figure.write(figure.of(point)));
 	put(value.lastChild, chosen && !Number.isFinite(figure.of(point)) ? "no data" : figure.beside?.(point, now) || "");
 	value.lastChild.className = figure.second && Number.isFinite(figure.second(point)) ? "legend" : "";

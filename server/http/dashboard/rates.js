@@ -13,7 +13,9 @@ function addRates(now) {
 		const by = name => (node.stats[name] - old.stats[name]) / (now.time - then.time);
 		if (!node.stats || !old || !old.stats) continue;
 		const rates = {writes: by("cmd_set"), hits: by("get_hits"), misses: by("get_misses"), evictions: by("evictions")};
-		if (Object.values(rates).every(rate => rate >= 0)) node.rates = rates;
+		/* Releases before 0.5.0 lack these two. */
+		const failed = {errors: by("failed_requests"), refused_writes: by("refused_writes")};
+		if (Object.values(rates).every(rate => rate >= 0) && !Object.values(failed).some(rate => rate < 0)) node.rates = {...rates, ...failed};
 	}
 	answers.push(now);
 }

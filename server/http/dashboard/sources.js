@@ -7,9 +7,13 @@ const NODES_PER_PAUSE = 16;  // in a larger cluster, sources are read less often
 /* A proxy may serve the page at /cache as well as at /cache/. */
 const ROOT = location.origin + location.pathname.replace(/\/?$/, "/");
 
-function get(path) {
+/* With a FORM, the request is a POST. */
+function get(path, form) {
 	const login = sessionStorage.getItem("login");
-	return fetch(ROOT + path, {cache: "no-store", signal: AbortSignal.timeout(GIVE_UP_MS), headers: {"X-Requested-With": "page", ...login && {Authorization: login}}});
+	const headers = {"X-Requested-With": "page", ...login && {Authorization: login}, ...form && {"Content-Type": "application/x-www-form-urlencoded"}};
+	/* Under the page's own referrer policy, a browser may send a POST with "Origin: null", which the server refuses. */
+	const post = form && {method: "POST", body: form, referrerPolicy: "same-origin"};
+	return fetch(ROOT + path, {cache: "no-store", signal: AbortSignal.timeout(GIVE_UP_MS), headers, ...post});
 }
 
 /*
@@ -23,10 +27,10 @@ function forget(from) {
 	from.loaded();
 }
 
-async function read(path) {
+async function read(path, form) {
 	try {
-		const answer = await get(path), body = await answer.json();
-		return answer.ok ? {body} : {error: {refused: answer.status === 401 || answer.status === 403, text: body.error}};
+		const answer = await get(path, form), body = await answer.json(), status = answer.status;
+		return answer.ok ? {body} : {error: {status, refused: status === 401 || status === 403, text: body.error, option: answer.headers.get("Ringcache-Option")}};
 	} catch (error) {
 		return {error: {text: error.message}};
 	}

@@ -32,8 +32,8 @@ member_has_restarted(const struct member *old, const struct history_node *node, 
 bool
 member_was_reset(const struct member *old, const struct history_node *node)
 {
-	static const enum history_stat counters[] = {
-	    HISTORY_get_hits, HISTORY_get_misses, HISTORY_cmd_set, HISTORY_evictions};
+	static const enum history_stat counters[] = {HISTORY_get_hits, HISTORY_get_misses,
+	    HISTORY_cmd_set, HISTORY_evictions, HISTORY_failed_requests, HISTORY_refused_writes};
 
 	for (size_t i = 0; i < sizeof(counters) / sizeof(counters[0]); i++)
 		if (node->stats[counters[i]] < old->node.stats[counters[i]])
