@@ -5,11 +5,16 @@ auth_libauth_a_SOURCES = \
 	auth/audit.c auth/audit.h \
 	auth/audited_keys.c auth/audited_keys.h \
 	auth/auth_sasl.c auth/auth_sasl.h \
+	auth/denials.c auth/denials.h \
 	auth/login_cache.c auth/login_cache.h \
 	auth/login_file.c auth/login_file.h \
 	auth/password.c auth/password.h \
 	auth/password_file.c auth/password_file.h \
 	auth/selector.c auth/selector.h \
+	auth/setuser.c auth/setuser.h \
+	auth/user_rules.c auth/user_rules.h \
 	auth/users.c auth/users.h \
+	auth/users_edit.c auth/users_edit.h \
+	auth/users_text.c \
 	auth/tbl/groups.h
 EXTRA_DIST += auth/README.md

@@ -51,9 +51,7 @@ change_passwords(struct draft *d, const char *rule, char *problem)
 	const bool is_hashed = rule[0] == '#' || rule[0] == '!';
 	char digest[PASSWORD_SHA256_LEN + 1];
 
-	if (is_hashed &&
-	    (strlen(rule + 1) != PASSWORD_SHA256_LEN ||
-		strspn(rule + 1, "0123456789abcdef") != PASSWORD_SHA256_LEN))
+	if (is_hashed && !password_is_sha256(slice_of_string(rule + 1)))
 		return acl_refuse(
 		    problem, "a password hash must have 64 lowercase hexadecimal digits");
 	if (is_hashed)
@@ -61,9 +59,9 @@ change_passwords(struct draft *d, const char *rule, char *problem)
 	else
 		password_sha256(slice_of_string(rule + 1), digest);
 	if (rule[0] == '<' || rule[0] == '!')
-		return password_list_remove(d->hash, digest) ||
+		return password_list_remove(d->hash, slice_of_string(digest)) ||
 		    acl_refuse(problem, "a rule removes a password that the user does not have");
-	return password_list_add(d->hash, digest) ||
+	return password_list_add(d->hash, slice_of_string(digest)) ||
 	    acl_refuse(problem, "a user can have at most %u passwords", PASSWORD_LIST_MAX);
 }
 
@@ -235,7 +233,7 @@ add_default(struct acl *acl, const char *password)
 
 	if (password != NULL) {
 		password_sha256(slice_of_string(password), digest);
-		(void)password_list_add(d.hash, digest);
+		(void)password_list_add(d.hash, slice_of_string(digest));
 	}
 	buffer_printf(&d.root.commands, " +@all");
 	end_draft(acl, USER_DEFAULT, &d, true);
@@ -249,8 +247,8 @@ acl_rename_at(const struct buffer *renames, size_t i)
 	return i < renames->len / sizeof(list[0]) ? &list[i] : NULL;
 }
 
-static void
-write_hidden(struct buffer *hidden, const struct buffer *renames)
+void
+acl_write_hidden(struct buffer *hidden, const struct buffer *renames)
 {
 	const char *mark = " " USER_RENAMED;
 	const struct acl_rename *r;
@@ -285,18 +283,14 @@ take_user(struct users *users, struct slice *text, struct slice **prefixes)
 {
 	struct user *u = &users->list[users->count++];
 	struct record r = {0};
-	struct slice list = {0};
-	const bool is_whole = take_record(text, &r) && slice_take_counted(text, &list) &&
-	    slice_take_counted(text, &u->rules);
+	const bool is_whole = take_record(text, &r);
 
 	ASSERT(is_whole);
 	u->name = r.name;
 	u->hash = r.hash;
 	u->is_disabled = !r.is_on;
-	while (list.len > 0)
-		(*prefixes)[u->prefix_count++] = slice_take_until(&list, ' ');
-	u->prefixes = u->prefix_count > 0 ? *prefixes : NULL;
-	*prefixes += u->prefix_count;
+	u->is_implied = slice_is(r.name, USER_ANYBODY);
+	acl_selectors_take(text, u, prefixes);
 }
 
 bool
@@ -308,7 +302,7 @@ acl_finish(struct acl *acl, const char *password, struct users *users)
 	acl->renames = (struct buffer){0};
 	if (!acl->has_default)
 		add_default(acl, password);
-	write_hidden(&users->hidden, &users->renames);
+	acl_write_hidden(&users->hidden, &users->renames);
 	if (acl->records.failed || users->renames.failed || users->hidden.failed)
 		return false;
 	write_text(acl, buffer_bytes(&users->hidden), &users->text);

@@ -21,6 +21,9 @@ struct acl_rename {
 /* Returns entry I of RENAMES, or NULL after the last. */
 struct acl_rename *acl_rename_at(const struct buffer *renames, size_t i);
 
+/* Writes users.hidden for RENAMES. */
+void acl_write_hidden(struct buffer *hidden, const struct buffer *renames);
+
 /* The users so far. Zero it, and set CHECK_RULE. */
 struct acl {
 	/* Returns what is wrong with RULE, such as "+get", "-client|id" or "+@read", or NULL. */

@@ -362,3 +362,33 @@ acl_selectors_write(struct buffer *text, const struct acl *acl, struct slice sel
 		write_short(text, &root, hidden);
 	buffer_end_counted(text, begin);
 }
+
+void
+acl_selectors_take(struct slice *text, struct user *user, struct slice **prefixes)
+{
+	struct slice list = {0};
+	const bool is_whole =
+	    slice_take_counted(text, &list) && slice_take_counted(text, &user->rules);
+
+	ASSERT(is_whole);
+	while (list.len > 0)
+		(*prefixes)[user->prefix_count++] = slice_take_until(&list, ' ');
+	user->prefixes = user->prefix_count > 0 ? *prefixes : NULL;
+	*prefixes += user->prefix_count;
+}
+
+void
+acl_selectors_print(struct buffer *text, struct slice selectors)
+{
+	const struct acl acl = {0};
+	struct saved s;
+
+	for (bool is_root = true; take_saved(&acl, &selectors, &s); is_root = false) {
+		buffer_printf(text, is_root ? " " : " (");
+		if (slice_take_prefix(&s.keys, " "))
+			buffer_printf(text, "%.*s ", (int)s.keys.len, s.keys.ptr);
+		write_channels_and_commands(text, &s);
+		if (!is_root)
+			buffer_printf(text, ")");
+	}
+}

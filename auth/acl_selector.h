@@ -1,5 +1,5 @@
-/* auth/acl_selector.h: for acl.c. Reads the key, channel and command rules of one selector, and
- * writes them in the forms of selector.h. */
+/* auth/acl_selector.h: for acl.c and user_rules.c. Reads the key, channel and command rules of one
+ * selector, and writes them in the forms of selector.h. */
 #ifndef AUTH_ACL_SELECTOR_H
 #define AUTH_ACL_SELECTOR_H
 
@@ -31,6 +31,12 @@ void acl_selector_fini(struct acl_selector *s);
  * by a space, and its user.rules. HIDDEN is users.hidden. */
 void acl_selectors_write(struct buffer *text, const struct acl *acl, struct slice selectors,
     struct slice hidden, bool is_on);
+
+/* Takes those two strings off TEXT for USER. Its prefixes go to *PREFIXES, which advances. */
+void acl_selectors_take(struct slice *text, struct user *user, struct slice **prefixes);
+
+/* Appends the saved SELECTORS as Redis' rules, each after a space. */
+void acl_selectors_print(struct buffer *text, struct slice selectors);
 
 /* Whether RULE is WORD, if case is ignored. */
 bool acl_rule_is(struct slice rule, const char *word);

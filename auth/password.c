@@ -12,6 +12,9 @@
 #include "base/assert.h"
 #include "base/number.h"
 
+#define SCRYPT_MARK "scrypt:"
+#define SHA256_MARK "sha256:"
+
 #define SALT   16u
 #define DIGEST 32u
 
@@ -96,21 +99,31 @@ parse(struct slice text, struct hash *h)
 
 /* ---------------------------------------------------------------- hashing */
 
+/* H has the costs and the salt. */
+static bool
+write_hash(struct slice password, struct hash *h, char hash[PASSWORD_HASH_MAX])
+{
+	char *p;
+
+	if (!derive(password, h, h->digest))
+		return false;
+	p = hash +
+	    snprintf(
+		hash, PASSWORD_HASH_MAX, SCRYPT_MARK "%u:%u:%u:", h->log_n, h->block, h->parallel);
+	p = write_hex(p, h->salt, SALT);
+	*p++ = ':';
+	p = write_hex(p, h->digest, DIGEST);
+	*p = '\0';
+	ASSERT(p < hash + PASSWORD_HASH_MAX);
+	return true;
+}
+
 bool
 password_hash(struct slice password, char hash[PASSWORD_HASH_MAX])
 {
 	struct hash h = {.log_n = LOG_N, .block = BLOCK, .parallel = PARALLEL};
-	char *p;
 
-	if (RAND_bytes(h.salt, SALT) != 1 || !derive(password, &h, h.digest))
-		return false;
-	p = hash + snprintf(hash, PASSWORD_HASH_MAX, "scrypt:%u:%u:%u:", LOG_N, BLOCK, PARALLEL);
-	p = write_hex(p, h.salt, SALT);
-	*p++ = ':';
-	p = write_hex(p, h.digest, DIGEST);
-	*p = '\0';
-	ASSERT(p < hash + PASSWORD_HASH_MAX);
-	return true;
+	return RAND_bytes(h.salt, SALT) == 1 && write_hash(password, &h, hash);
 }
 
 bool
@@ -122,14 +135,40 @@ password_is_hash(struct slice hash)
 }
 
 bool
-password_fits(struct slice password, struct slice hash)
+password_fits(struct slice password, struct slice list)
 {
+	bool fits = password_list_fits(password, list);
 	unsigned char digest[DIGEST];
+	struct slice hash;
 	struct hash h;
 
-	ASSERT(password_is_hash(hash));
-	return parse(hash, &h) && derive(password, &h, digest) &&
-	    CRYPTO_memcmp(digest, h.digest, DIGEST) == 0;
+	while (!fits && password_list_take(&list, &hash))
+		fits = parse(hash, &h) && derive(password, &h, digest) &&
+		    CRYPTO_memcmp(digest, h.digest, DIGEST) == 0;
+	return fits;
+}
+
+bool
+password_hash_like(struct slice password, struct slice list, char found[PASSWORD_HASH_MAX])
+{
+	char fresh[PASSWORD_HASH_MAX];
+	struct hash theirs, own;
+	struct slice hash;
+
+	found[0] = '\0';
+	password_sha256(password, fresh);
+	if (password_list_fits(password, list))
+		(void)password_list_add(found, slice_of_string(fresh));
+	while (password_list_take(&list, &hash)) {
+		if (!parse(hash, &theirs))
+			continue;
+		own = theirs;
+		if (!write_hash(password, &own, fresh))
+			return false;
+		if (CRYPTO_memcmp(own.digest, theirs.digest, DIGEST) == 0)
+			(void)password_list_add(found, hash);
+	}
+	return found[0] != '\0' || password_list_add(found, slice_of_string(fresh));
 }
 
 /* ---------------------------------------------------------------- Redis' passwords */
@@ -143,52 +182,139 @@ password_sha256(struct slice password, char digest[PASSWORD_SHA256_LEN + 1])
 	*write_hex(digest, bytes, sizeof(bytes)) = '\0';
 }
 
+bool
+password_is_sha256(struct slice digest)
+{
+	unsigned char bytes[SHA256_DIGEST_LENGTH];
+
+	return read_hex(digest, bytes, sizeof(bytes));
+}
+
+/* ---------------------------------------------------------------- lists */
+
+static bool
+is_scrypt(struct slice hash)
+{
+	return slice_has_prefix(hash, SCRYPT_MARK);
+}
+
+bool
+password_list_take(struct slice *list, struct slice *hash)
+{
+	(void)slice_take_prefix(list, ",");
+	if (is_scrypt(*list)) {
+		*hash = slice_take_until(list, ',');
+		return true;
+	}
+	(void)slice_take_prefix(list, SHA256_MARK);
+	if (list->len < PASSWORD_SHA256_LEN)
+		return false;
+	*hash = slice_of(list->ptr, PASSWORD_SHA256_LEN);
+	slice_advance(list, PASSWORD_SHA256_LEN);
+	return true;
+}
+
+unsigned
+password_count(struct slice list)
+{
+	unsigned count = 0;
+
+	for (struct slice hash; password_list_take(&list, &hash);)
+		count++;
+	return count;
+}
+
 unsigned
 password_list_count(struct slice list)
 {
-	return slice_has_prefix(list, "scrypt:") ? 0 : (unsigned)(list.len / PASSWORD_SHA256_LEN);
+	unsigned count = 0;
+
+	for (struct slice hash; password_list_take(&list, &hash);)
+		count += !is_scrypt(hash);
+	return count;
+}
+
+bool
+password_list_is_slow(struct slice list)
+{
+	return password_list_count(list) < password_count(list);
 }
 
 struct slice
 password_list_at(struct slice list, unsigned i)
 {
+	struct slice hash = {0};
+
 	ASSERT(i < password_list_count(list));
-	return slice_of(list.ptr + (size_t)i * PASSWORD_SHA256_LEN, PASSWORD_SHA256_LEN);
-}
-
-/* Returns the offset of DIGEST in LIST, or that behind the last digest. */
-static size_t
-offset_of(struct slice list, const char *digest)
-{
-	unsigned i = 0;
-
-	while (i < password_list_count(list) &&
-	    CRYPTO_memcmp(password_list_at(list, i).ptr, digest, PASSWORD_SHA256_LEN) != 0)
-		i++;
-	return (size_t)i * PASSWORD_SHA256_LEN;
+	for (unsigned digests = 0; digests <= i && password_list_take(&list, &hash);)
+		digests += !is_scrypt(hash);
+	return hash;
 }
 
 bool
-password_list_add(char list[PASSWORD_HASH_MAX], const char *digest)
+password_list_is_valid(struct slice list)
 {
-	const size_t at = offset_of(slice_of_string(list), digest);
+	bool good = list.len > 0 && list.len < PASSWORD_HASH_MAX && list.ptr[list.len - 1] != ',' &&
+	    password_count(list) <= PASSWORD_LIST_MAX;
 
-	if (at + PASSWORD_SHA256_LEN >= PASSWORD_HASH_MAX)
+	while (good && list.len > 0) {
+		struct slice hash = slice_take_until(&list, ',');
+
+		good = slice_take_prefix(&hash, SHA256_MARK) ? password_is_sha256(hash)
+							     : password_is_hash(hash);
+	}
+	return good;
+}
+
+void
+password_list_print(struct slice list, struct buffer *text)
+{
+	struct slice hash;
+
+	if (slice_is(list, PASSWORD_ANY))
+		buffer_append(text, list);
+	for (const char *comma = ""; password_list_take(&list, &hash); comma = ",")
+		buffer_printf(text, "%s%s%.*s", comma, is_scrypt(hash) ? "" : SHA256_MARK,
+		    (int)hash.len, hash.ptr);
+}
+
+static bool
+has_hash(struct slice list, struct slice wanted)
+{
+	for (struct slice hash; password_list_take(&list, &hash);)
+		if (hash.len == wanted.len && CRYPTO_memcmp(hash.ptr, wanted.ptr, hash.len) == 0)
+			return true;
+	return false;
+}
+
+/* A list of digests gets no commas: a sidecar of release 0.4.0 proves that it has the same bytes. */
+bool
+password_list_add(char list[PASSWORD_HASH_MAX], struct slice hash)
+{
+	const struct slice old = slice_of_string(strcmp(list, PASSWORD_ANY) == 0 ? "" : list);
+
+	if (has_hash(old, hash))
+		return true;
+	if (password_count(old) == PASSWORD_LIST_MAX || old.len + 1 + hash.len >= PASSWORD_HASH_MAX)
 		return false;
-	if (at + PASSWORD_SHA256_LEN > strlen(list))
-		memcpy(list + at, digest, PASSWORD_SHA256_LEN + 1);
+	(void)snprintf(list + old.len, PASSWORD_HASH_MAX - old.len, "%s%.*s",
+	    password_list_is_slow(old) ? "," : "", (int)hash.len, hash.ptr);
 	return true;
 }
 
 bool
-password_list_remove(char list[PASSWORD_HASH_MAX], const char *digest)
+password_list_remove(char list[PASSWORD_HASH_MAX], struct slice hash)
 {
-	const size_t len = strlen(list), at = offset_of(slice_of(list, len), digest);
-	const size_t end = at + PASSWORD_SHA256_LEN;
+	struct slice rest = slice_of_string(list), other;
+	char kept[PASSWORD_HASH_MAX] = "";
 
-	if (end <= len)
-		memmove(list + at, list + end, len - end + 1);
-	return end <= len;
+	if (!has_hash(rest, hash))
+		return false;
+	while (password_list_take(&rest, &other))
+		if (!slice_equal(other, hash))
+			(void)password_list_add(kept, other);
+	memcpy(list, kept, sizeof(kept));
+	return true;
 }
 
 bool
@@ -197,6 +323,5 @@ password_list_fits(struct slice password, struct slice list)
 	char digest[PASSWORD_SHA256_LEN + 1];
 
 	password_sha256(password, digest);
-	return offset_of(list, digest) + PASSWORD_SHA256_LEN <= list.len ||
-	    slice_is(list, PASSWORD_ANY);
+	return has_hash(list, slice_of_string(digest)) || slice_is(list, PASSWORD_ANY);
 }

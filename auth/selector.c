@@ -31,6 +31,31 @@ selector_next(struct selector *s)
 }
 
 unsigned
+selector_rule_permissions(struct slice rule)
+{
+	const bool is_prefixed = slice_take_prefix(&rule, SELECTOR_PREFIXED);
+	unsigned permissions;
+
+	if (!is_prefixed && !slice_take_prefix(&rule, SELECTOR_PERMISSIONS))
+		return 0;
+	if (!user_groups_parse(rule, &permissions))
+		return 0;
+	return is_prefixed ? permissions | SELECTOR_IS_PREFIXED : permissions;
+}
+
+unsigned
+selector_permissions(const struct selector *s)
+{
+	for (struct slice rules = s->rules; rules.len > 0;) {
+		const struct slice rule = slice_take_until(&rules, s->separator);
+
+		if (slice_has_prefix(rule, "+"))
+			return selector_rule_permissions(rule);
+	}
+	return 0;
+}
+
+unsigned
 selector_take_access(struct slice *rule)
 {
 	unsigned access = 0;
@@ -71,7 +96,17 @@ selector_has_key(const struct selector *s, struct slice key, bool is_prefix, uns
 	return false;
 }
 
-/* As in Redis, a client's pattern must be the very pattern of a rule. */
+/* As in Redis, a client's PATTERN must be the very pattern of a RULE. With permissions, it may be any
+ * pattern within a prefix. */
+static bool
+permits_pattern(const struct selector *s, struct slice rule, struct slice pattern)
+{
+	if (slice_equal(rule, pattern))
+		return true;
+	return glob_covers(rule, slice_of(pattern.ptr, glob_prefix(pattern))) &&
+	    selector_permissions(s) != 0;
+}
+
 bool
 selector_has_channel(const struct selector *s, struct slice name, bool is_pattern)
 {
@@ -81,7 +116,7 @@ selector_has_channel(const struct selector *s, struct slice name, bool is_patter
 
 		if (slice_take_prefix(&rule, "&") &&
 		    (slice_is(rule, "*") ||
-			(is_pattern ? slice_equal(rule, name) : glob_match(rule, name))))
+			(is_pattern ? permits_pattern(s, rule, name) : glob_match(rule, name))))
 			return true;
 	}
 	return false;
@@ -126,6 +161,14 @@ selector_has_item(const struct selector *s, struct slice name, unsigned access)
 }
 
 /* ---------------------------------------------------------------- all selectors of a user */
+
+bool
+user_has_only_rules(const struct user *user)
+{
+	const struct selector root = selector_root(user);
+
+	return user->rules.len > 0 && selector_permissions(&root) == 0;
+}
 
 bool
 user_has_database_rules(const struct user *user)

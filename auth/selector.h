@@ -23,6 +23,13 @@
 #define SELECTOR_NO_DATABASES "resetdbs"
 #define SELECTOR_DATABASES    "db="
 
+/* Redis' rules cannot express permissions exactly. So if ACL SETUSER gives rules to a user with
+ * permissions, those stay as the root's first command rule: "+permissions=read,write". The second
+ * form is for a user with key prefixes, who may list and flush only its own keys. */
+#define SELECTOR_PERMISSIONS "+permissions="
+#define SELECTOR_PREFIXED    "+prefixed="
+#define SELECTOR_IS_PREFIXED (USER_PAUSE << 1)
+
 /* Bits. One pattern must grant all that a command needs of a key. */
 enum {
 	KEY_ACCESS_ANY = 0, /* as for EXISTS: any pattern that matches will do */
@@ -53,6 +60,10 @@ struct selector selector_root(const struct user *user);
 /* Moves S to the next selector. False if there is none. */
 bool selector_next(struct selector *s);
 
+/* Return the permissions of RULE, or of such a rule in S, with SELECTOR_IS_PREFIXED; or 0. */
+unsigned selector_rule_permissions(struct slice rule);
+unsigned selector_permissions(const struct selector *s);
+
 /* Takes "~", "%R~" or the like off RULE, and returns what it grants. 0 if RULE is no key rule. */
 unsigned selector_take_access(struct slice *rule);
 
@@ -66,7 +77,10 @@ bool selector_has_channel(const struct selector *s, struct slice name, bool is_p
 struct slice selector_databases(const struct selector *s);
 bool selector_has_database(const struct selector *s, unsigned db);
 
-/* Whether any selector of USER, which may be NULL, has such a rule. */
+/* Whether USER has only Redis' rules, and no rule with permissions. */
+bool user_has_only_rules(const struct user *user);
+
+/* Whether any selector of USER, which may be NULL, has a database rule. */
 bool user_has_database_rules(const struct user *user);
 
 /* Whether S grants ACCESS to the item with the stored NAME (base/key_name.h). */

@@ -8,9 +8,12 @@
 #include <strings.h>
 
 #include "auth/password.h"
+#include "auth/user_rules.h"
 #include "base/assert.h"
 
-#define FILE_MAX ((size_t)1 << 20)
+const char users_no_memory[] = "out of memory";
+
+static struct users_commands known_commands;
 
 static const struct {
 	const char *name;
@@ -129,6 +132,19 @@ is_about_all_keys(unsigned bits)
 	return false;
 }
 
+bool
+user_name_is_valid(struct slice name)
+{
+	struct slice rest = name;
+
+	if (name.len == 0 || name.len > USER_TEXT_MAX || next_word(&rest).len != name.len)
+		return false;
+	for (size_t i = 0; i < name.len; i++)
+		if ((unsigned char)name.ptr[i] < ' ' || name.ptr[i] == '\x7f')
+			return false;
+	return name.ptr[0] != '#' && !is_quoted(name) && !slice_has_prefix(name, "\xEF\xBB\xBF");
+}
+
 /* Returns what is wrong with the name and the hash of U, or NULL. */
 static const char *
 check_name(const struct user *u)
@@ -137,12 +153,14 @@ check_name(const struct user *u)
 		return "the user name is longer than 255 bytes";
 	if (memchr(u->name.ptr, '\0', u->name.len) != NULL)
 		return "the file is not UTF-8 text";
-	if (memchr(u->name.ptr, ':', u->name.len) != NULL)
+	if (!u->has_rule_line && memchr(u->name.ptr, ':', u->name.len) != NULL)
 		return "a user name must not contain a colon. To convert a name:password line from -Y or -S, use ringctl users add";
-	if (u->hash.len > 0 && !password_is_hash(u->hash))
+	if (u->hash.len > 0 && !slice_is(u->hash, PASSWORD_ANY) && !password_list_is_valid(u->hash))
 		return "invalid password hash; generate a new one with ringctl users add";
 	if (u->hash.len > 0 && slice_is(u->name, USER_ANYBODY))
 		return "* applies to unauthenticated clients and cannot have a password";
+	if (u->is_disabled && slice_is(u->name, USER_ANYBODY))
+		return "* cannot be off; remove it instead";
 	return NULL;
 }
 
@@ -202,32 +220,82 @@ parse_prefixes(struct slice line, struct user *u, struct slice *prefixes)
 	if (all_keys)
 		u->prefix_count = 0;
 	u->prefixes = u->prefix_count > 0 ? prefixes : NULL;
-	if (u->prefix_count > 0 && is_about_all_keys(u->groups))
+	if (u->prefix_count > 0 && is_about_all_keys(u->permissions))
 		return "dump and watch apply to all keys and cannot be combined with key prefixes";
 	return NULL;
 }
 
-/* Reads LINE into U, with its prefixes at PREFIXES. Returns what is wrong with it, or NULL. */
+static struct slice
+first_word(struct slice text)
+{
+	return next_word(&text);
+}
+
+/* Reads the name, the hashes and "off". The rest of LINE becomes u->rights. */
+static void
+parse_head(struct slice line, struct user *u)
+{
+	struct slice word;
+
+	u->name = next_word(&line);
+	word = first_word(line);
+	if (slice_has_prefix(word, "scrypt:") || slice_has_prefix(word, "sha256:") ||
+	    slice_is(word, PASSWORD_ANY))
+		u->hash = next_word(&line);
+	u->is_disabled = acl_rule_is(first_word(line), USER_OFF);
+	if (u->is_disabled)
+		(void)next_word(&line);
+	slice_advance(&line, (size_t)(first_word(line).ptr - line.ptr));
+	u->rights = text_trimmed(line);
+	u->has_rule_line = acl_rule_is(user_rules_take_word(&line), USER_RULES);
+}
+
+/* Only rules can hide the commands of rename-command. */
+static bool
+needs_rules(const struct users *users, const struct user *u)
+{
+	return u->has_rule_line || users->hidden.len > 0;
+}
+
+/* Appends the rules of U, which replace its prefixes, to users->text. Returns what is wrong, or NULL. */
+static const char *
+compile_rules(struct users *users, struct user *u, struct users_commands commands)
+{
+	struct user_rules rules = {.check_rule = commands.check_rule};
+	struct buffer words = {0};
+	const char *wrong;
+
+	user_rules_of(u, &words);
+	u->prefix_count = 0;
+	wrong = words.failed ? users_no_memory : user_rules_read(&rules, buffer_bytes(&words));
+	user_rules_compile(&rules, buffer_bytes(&users->hidden), !u->is_disabled, &users->text);
+	user_rules_fini(&rules);
+	buffer_fini(&words);
+	return users->text.failed ? users_no_memory : wrong;
+}
+
+/* Reads LINE, except for rules, into U, with its prefixes at PREFIXES. Returns what is wrong with it, or NULL. */
 static const char *
 parse_line(struct slice line, struct user *u, struct slice *prefixes)
 {
-	struct slice list, ahead;
+	struct slice list;
 	const char *wrong;
 
-	u->name = next_word(&line);
-	ahead = line;
-	if (slice_has_prefix(next_word(&ahead), "scrypt:"))
-		u->hash = next_word(&line);
+	parse_head(line, u);
+	line = u->rights;
 	if ((wrong = check_name(u)) != NULL)
 		return wrong;
 	list = next_list(&line);
 	if (is_quoted(u->name) || is_quoted(list))
 		return "do not put quotes around names, hashes or permissions";
+	if (u->has_rule_line)
+		return NULL;
 	if (list.len == 0)
 		return "missing permissions: expected read, write, flush, dump, watch, administer, script, follow or all";
-	if (!user_groups_parse(list, &u->groups))
+	if (!user_groups_parse(list, &u->permissions))
 		return "expected comma-separated permissions after the name or password hash: read, write, flush, dump, watch, administer, script, follow or all. To hash "
 		       "a password, use ringctl users add";
+	u->groups = u->is_disabled ? 0 : u->permissions;
 	return parse_prefixes(line, u, prefixes);
 }
 
@@ -236,7 +304,7 @@ user_line_check(struct slice line)
 {
 	struct slice *prefixes = calloc(line.len / 2 + 1, sizeof(*prefixes));
 	struct user u = {0};
-	const char *wrong = prefixes != NULL ? parse_line(line, &u, prefixes) : "out of memory";
+	const char *wrong = prefixes != NULL ? parse_line(line, &u, prefixes) : users_no_memory;
 
 	free(prefixes);
 	return wrong;
@@ -261,9 +329,28 @@ compare_users(const void *a, const void *b)
 	return order != 0 ? order : (one->line > other->line) - (one->line < other->line);
 }
 
+/* users->text no longer moves, so the users can point into it. */
+static void
+attach_rules(struct users *users, struct users_commands commands, struct slice *prefixes)
+{
+	struct slice text = buffer_bytes(&users->text);
+
+	for (unsigned i = 0; i < users->count; i++) {
+		struct user *u = &users->list[i];
+
+		if (!needs_rules(users, u))
+			continue;
+		acl_selectors_take(&text, u, &prefixes);
+		if (u->rules.len == 0)
+			u->groups = u->permissions = USER_ALL;
+		if (!u->is_disabled && commands.grant != NULL)
+			commands.grant(users, u);
+	}
+}
+
 /* Reads all lines. Returns what is wrong with file.line, or NULL. */
 static const char *
-parse(struct users *users)
+parse(struct users *users, struct users_commands commands)
 {
 	struct slice line, ahead, word, *prefixes = users->prefixes;
 	const char *wrong = NULL;
@@ -277,11 +364,15 @@ parse(struct users *users)
 			continue;
 		*u = (struct user){.line = users->file.line};
 		wrong = parse_line(line, u, prefixes);
+		if (wrong == NULL && needs_rules(users, u))
+			wrong = compile_rules(users, u, commands);
 		if (wrong == NULL && users->odd_line == 0 && has_pattern(u))
 			users->odd_line = u->line;
 		prefixes += u->prefix_count;
 		users->count++;
 	}
+	if (wrong == NULL)
+		attach_rules(users, commands, prefixes);
 	return wrong;
 }
 
@@ -313,39 +404,115 @@ reserve(struct users *users)
 
 	for (size_t i = 0; i < users->file.text.len; i++)
 		lines += users->file.text.ptr[i] == '\n' || users->file.text.ptr[i] == '\r';
-	users->list = calloc(lines, sizeof(users->list[0]));
+	users->list = calloc(lines + 1, sizeof(users->list[0])); /* one may be implied */
 	users->prefixes = calloc(words, sizeof(users->prefixes[0]));
 	return users->list != NULL && users->prefixes != NULL;
+}
+
+/* As in Redis, clients need not log in while the default user has no password. */
+static void
+imply_anybody(struct users *users)
+{
+	const struct user *model = users_find(users, SLICE_LITERAL(USER_DEFAULT));
+	struct user *u = &users->list[users->count];
+
+	if (model == NULL || model->is_disabled || !slice_is(model->hash, PASSWORD_ANY) ||
+	    users_anybody(users) != NULL)
+		return;
+	*u = *model;
+	u->name = SLICE_LITERAL(USER_ANYBODY);
+	u->hash = SLICE_LITERAL("");
+	u->is_implied = true;
+	users->count++;
+	users_sort(users);
+}
+
+/* Reads users->file. Returns what is wrong with *LINE, or NULL. */
+static const char *
+load(struct users *users, struct users_commands commands, unsigned *line)
+{
+	const char *wrong;
+
+	*line = 0;
+	if (users->file.text.len > USERS_TEXT_MAX)
+		return "the users take more than 1 MB";
+	if (!reserve(users))
+		return users_no_memory;
+	wrong = parse(users, commands);
+	*line = users->file.line;
+	if (wrong == NULL)
+		wrong = sort(users, line);
+	if (wrong == NULL)
+		imply_anybody(users);
+	return wrong;
 }
 
 bool
 users_init(struct users *users, const char *path, char error[USERS_ERROR_MAX])
 {
+	const char *wrong = NULL;
+	unsigned line = 0;
 	int status;
-	const char *wrong;
+
+	*users = (struct users){0};
+	status = text_file_init(&users->file, path, USERS_TEXT_MAX);
+	if (status == 0 && (wrong = load(users, known_commands, &line)) == NULL)
+		return true;
+	if (wrong == users_no_memory)
+		status = ENOMEM;
+	if (status != 0)
+		(void)snprintf(error, USERS_ERROR_MAX, "cannot read the users file %s: %s", path,
+		    strerror(status));
+	else
+		(void)snprintf(
+		    error, USERS_ERROR_MAX, "line %u of the users file %s: %s", line, path, wrong);
+	users_fini(users);
+	return false;
+}
+
+bool
+users_init_text(struct users *users, struct slice text, char error[USERS_ERROR_MAX])
+{
+	return users_init_text_renamed(users, text, NULL, error);
+}
+
+bool
+users_init_text_renamed(struct users *users, struct slice text, const struct buffer *renames,
+    char error[USERS_ERROR_MAX])
+{
+	const struct users_commands commands = {.grant = known_commands.grant};
+	const char *wrong = users_no_memory;
+	unsigned line = 0;
+
+	*users = (struct users){0};
+	buffer_append(&users->copy, text);
+	text_file_init_text(&users->file, buffer_bytes(&users->copy));
+	if (renames != NULL)
+		buffer_append(&users->renames, buffer_bytes(renames));
+	acl_write_hidden(&users->hidden, &users->renames);
+	if (!users->copy.failed && !users->renames.failed && !users->hidden.failed)
+		wrong = load(users, commands, &line);
+	if (wrong == NULL)
+		return true;
+	(void)snprintf(error, USERS_ERROR_MAX, "line %u of the users: %s", line, wrong);
+	users_fini(users);
+	return false;
+}
+
+const char *
+users_parse(struct users *users, struct slice text)
+{
 	unsigned line;
 
 	*users = (struct users){0};
-	status = text_file_init(&users->file, path, FILE_MAX);
-	if (status == 0 && !reserve(users))
-		status = ENOMEM;
-	if (status != 0) {
-		(void)snprintf(error, USERS_ERROR_MAX, "cannot read the users file %s: %s", path,
-		    strerror(status));
-		users_fini(users);
-		return false;
-	}
-	wrong = parse(users);
-	line = users->file.line;
-	if (wrong == NULL)
-		wrong = sort(users, &line);
-	if (wrong != NULL)
-		(void)snprintf(
-		    error, USERS_ERROR_MAX, "line %u of the users file %s: %s", line, path, wrong);
-	else
-		return true;
-	users_fini(users);
-	return false;
+	text_file_init_text(&users->file, text.len > 0 ? text : SLICE_LITERAL(""));
+	return load(users, (struct users_commands){0}, &line);
+}
+
+void
+users_set_commands(struct users_commands commands)
+{
+	known_commands = commands;
 }
 
 void
@@ -355,6 +522,7 @@ users_fini(struct users *users)
 	free(users->prefixes);
 	text_file_fini(&users->file);
 	buffer_fini(&users->text);
+	buffer_fini(&users->copy);
 	buffer_fini(&users->renames);
 	buffer_fini(&users->hidden);
 	*users = (struct users){0};

@@ -5,6 +5,11 @@
  *	ops      scrypt:14:... all
  *	worker7                read,write      queue:
  *	*                      read            public:
+ *	report   sha256:2bb... rules %R~* +@read
+ *	old      scrypt:14:... off read
+ *
+ * The hash may be a list (password.h). A user that is `off` can do nothing. After `rules` come Redis'
+ * rules for keys, channels, databases and commands. "default nopass" implies a line for *.
  *
  * Blanks and tabs divide the words. A user without a hash logs in by a certificate. The line * is for clients that have not logged in. A file
  * is read as people and their editors save it (base/text_file.h), and as a whole: where one line is wrong, all of it is.
@@ -57,6 +62,10 @@ enum user_group {
 /* The user of Redis' AUTH without a name. */
 #define USER_DEFAULT "default"
 
+/* Words of a line. */
+#define USER_OFF   "off"
+#define USER_RULES "rules"
+
 /* The first word of user.rules if the user may use no key at all. */
 #define USER_NO_KEYS "resetkeys"
 
@@ -66,6 +75,7 @@ enum user_group {
 #define USER_ACL_MAX     4096u /* users with Redis' rules */
 #define USER_GETTERS_MAX 32u   /* bits of user.getters */
 #define USERS_ERROR_MAX  512u
+#define USERS_TEXT_MAX   ((size_t)1 << 20)
 
 struct user {
 	struct slice name;
@@ -82,6 +92,12 @@ struct user {
 	struct slice rules;
 	unsigned shared;
 	bool is_disabled; /* it cannot log in, and has no GROUPS */
+	bool is_implied;  /* USER_ANYBODY, as a copy of a default user without a password */
+
+	/* What the user's line says, even if the user is disabled. */
+	bool has_rule_line;
+	unsigned permissions; /* without rules */
+	struct slice rights;  /* from the permissions, or from USER_RULES, to the end */
 };
 
 struct users {
@@ -93,7 +109,8 @@ struct users {
 	struct buffer hidden;  /* the same as rules that all users have: " -keys renamed -config" */
 	/* for users.c and acl.c alone */
 	struct text_file file; /* which the slices point into */
-	struct buffer text;    /* the same, with IS_ACL */
+	struct buffer text;    /* the same, for rules and with IS_ACL */
+	struct buffer copy;    /* the memory of FILE, after users_init_text */
 	struct slice *prefixes;
 };
 
@@ -101,6 +118,37 @@ struct users {
  * nothing is left. */
 bool users_init(struct users *users, const char *path, char error[USERS_ERROR_MAX]);
 void users_fini(struct users *users);
+
+/* The same for a copy of TEXT. It accepts unknown commands, which a later release may have. */
+bool users_init_text(struct users *users, struct slice text, char error[USERS_ERROR_MAX]);
+
+/* The same with a copy of RENAMES (struct acl_rename), which may be NULL. */
+bool users_init_text_renamed(struct users *users, struct slice text, const struct buffer *renames,
+    char error[USERS_ERROR_MAX]);
+
+/* Appends the text of USERS, also of those from acl.h: sorted, without comments and renames. False
+ * if memory is out, or if no line can express one of the names or selectors. */
+bool users_write_text(const struct users *users, struct buffer *out);
+
+/* For edits: users_init_text without a copy, and without users_commands. Returns what is wrong, which may
+ * be users_no_memory, or NULL. USERS needs users_fini() in either case. */
+const char *users_parse(struct users *users, struct slice text);
+extern const char users_no_memory[];
+
+/* What a server knows about Redis commands. Without it, rules give a user no groups. */
+struct users_commands {
+	const char *(*check_rule)(struct slice rule); /* see struct acl */
+	void (*grant)(
+	    const struct users *users, struct user *user); /* sets groups, shared, getters */
+};
+
+/* Before any thread starts. */
+void users_set_commands(struct users_commands commands);
+
+/* Whether a new user can have NAME. */
+bool user_name_is_valid(struct slice name);
+#define USER_NAME_ADVICE                                                                           \
+	"a user name has 1 to 255 bytes, no spaces or control characters, and does not start with # or a quote"
 
 /* Puts the list in the order that users_find needs. */
 void users_sort(struct users *users);

@@ -218,19 +218,19 @@ hash_of_another(const struct logins *l, const struct user_list *list, struct sli
 	for (unsigned i = 0; i < count; i++) {
 		struct slice hash = list->users.list[(at + i) % count].hash;
 
-		if (hash.len > 0)
+		if (password_list_is_slow(hash))
 			return hash;
 	}
 	return SLICE_LITERAL(NO_HASH);
 }
 
-/* Returns the user NAME, if it has a password, and in *HASH by what to check one. */
+/* Returns the user NAME, if it has an scrypt hash, and in *HASH by what to check one. */
 static const struct user *
 find(const struct logins *l, const struct user_list *list, struct slice name, struct slice *hash)
 {
 	const struct user *user = users_find(&list->users, name);
 
-	if (user != NULL && user->hash.len > 0) {
+	if (user != NULL && password_list_is_slow(user->hash)) {
 		*hash = user->hash;
 		return user;
 	}
@@ -246,19 +246,20 @@ logins_recall(struct logins *l, const struct user_list *list, struct slice name,
 	enum login_answer answer;
 	struct slice hash;
 
-	if (list->users.is_acl) {
-		*user = users_find(&list->users, name);
-		hash = *user != NULL && !(*user)->is_disabled ? (*user)->hash : SLICE_LITERAL("");
-		return password_list_fits(password, hash) ? LOGIN_RIGHT : LOGIN_WRONG;
-	}
-	if (name.len > USER_TEXT_MAX || password.len > USER_TEXT_MAX)
+	*user = users_find(&list->users, name);
+	hash = *user != NULL && !(*user)->is_disabled ? (*user)->hash : SLICE_LITERAL("");
+	if (password_list_fits(password, hash))
+		return LOGIN_RIGHT;
+	if (list->users.is_acl || name.len > USER_TEXT_MAX || password.len > USER_TEXT_MAX)
 		return LOGIN_WRONG;
 	*user = find(l, list, name, &hash);
 	digest = login_cache_digest(&l->cache, name, hash, password);
 	lock_take(&l->lock);
 	answer = login_cache_get(&l->cache, &digest);
 	lock_release(&l->lock);
-	return answer == LOGIN_RIGHT && *user == NULL ? LOGIN_WRONG : answer;
+	if (answer == LOGIN_RIGHT && (*user == NULL || (*user)->is_disabled))
+		return LOGIN_WRONG;
+	return answer;
 }
 
 /* ---------------------------------------------------------------- the thread */
@@ -483,6 +484,17 @@ take_back(struct login *login)
 		login->state = LOGIN_ABANDONED;
 	lock_release(&l->lock);
 	return mine;
+}
+
+void
+login_repeat(struct login *login, struct slice hash)
+{
+	const bool is_mine = take_back(login);
+
+	ASSERT(is_mine && hash.len < sizeof(login->hash));
+	*(char *)mempcpy(login->hash, hash.ptr, hash.len) = '\0';
+	login->state = LOGIN_QUEUED;
+	logins_enqueue(login->logins, login);
 }
 
 enum login_answer

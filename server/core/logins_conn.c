@@ -53,6 +53,8 @@ conn_set_user(struct conn *c, struct slice name)
 	const struct user *user = name.len > 0 ? users_find(users, name) : NULL;
 
 	ASSERT(has_place(c));
+	if (user != NULL && user->is_disabled)
+		user = NULL;
 	set_user(c, user != NULL ? user : users_anybody(users));
 	return user != NULL;
 }
@@ -173,9 +175,12 @@ login_more(struct conn *c, struct conn_report *report)
 		return REPORT_PAUSE;
 	if (login->given_up)
 		return REPORT_CLOSE;
-	/* The list may have changed since the password was hashed. */
+	if (login->right && user != NULL && !slice_is(user->hash, login->hash)) {
+		login_repeat(login, user->hash); /* a rotation must not fail a login */
+		return REPORT_PAUSE;
+	}
 	login->reply(c, login->request,
-	    conclude(c, name, login->right && user != NULL && slice_is(user->hash, login->hash)));
+	    conclude(c, name, login->right && user != NULL && !user->is_disabled));
 	return REPORT_DONE;
 }
 

@@ -69,6 +69,9 @@ struct login *login_new(struct logins *l, const struct user_list *list, struct s
     struct slice password, size_t size);
 void logins_enqueue(struct logins *l, struct login *login);
 
+/* Queues LOGIN, which is over, again with its user's new HASH. */
+void login_repeat(struct login *login, struct slice hash);
+
 /* Reloads the file if it has changed. */
 void logins_follow_file(struct logins *l);
 

@@ -84,8 +84,9 @@ certificate_user(const struct users *users, struct evhttp_request *request)
 	char text[2 * USER_TEXT_MAX + 2];
 	const struct slice name =
 	    ssl != NULL ? tls_client_name(ssl, text, sizeof(text)) : slice_of("", 0);
+	const struct user *user = name.len > 0 && !users->is_acl ? users_find(users, name) : NULL;
 
-	return name.len > 0 && !users->is_acl ? users_find(users, name) : NULL;
+	return user != NULL && !user->is_disabled ? user : NULL;
 }
 
 /* Returns the groups that a user needs for REQUEST. */

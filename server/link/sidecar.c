@@ -5,7 +5,8 @@
  *
  * From FRAME_VERSION_0_5 on, a command with a new name is proved like a user. Its name is
  * COMMAND_MARK and the original name, and its secret is the new name.
- * A user with rules has a second proof, whose secret is the rules.
+ * A user with rules has a further proof, whose secret is the rules. A user with several passwords has
+ * one for each, and one is enough: in a rotation, the node and the sidecar change at different times.
  */
 #include "server/link/sidecar.h"
 
@@ -26,6 +27,7 @@
 
 #define COMMAND_MARK " " /* which no user's name has */
 #define RENAMES_MAX  512u
+#define PROOFS_MAX   ((PASSWORD_LIST_MAX + 2) * SIDECAR_USERS_MAX + RENAMES_MAX)
 
 struct user_name {
 	uint8_t len;
@@ -102,17 +104,37 @@ link_actor(const struct link *l)
 /* ---------------------------------------------------------------- at a node */
 
 static bool
-proof_holds(const struct link *l, struct user_proof *proof, const struct user *user)
+has_proof(const struct link *l, struct slice name, struct slice secret)
 {
 	unsigned char mac[HANDSHAKE_MAC];
+
+	if (l->users == NULL || !make_proof(secret, l->in.key, mac))
+		return false;
+	for (unsigned i = 0; i < l->users->count; i++) {
+		const struct user_proof *proof = &l->users->proofs[i];
+
+		if (slice_equal(name_of(&proof->name), name) &&
+		    CRYPTO_memcmp(mac, proof->mac, sizeof(mac)) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* PROOF, the first of USER, remembers the result for all of them. */
+static bool
+proof_holds(const struct link *l, struct user_proof *proof, const struct user *user)
+{
+	struct slice hashes = user->hash, hash;
 	char from[ENDPOINT_TEXT_MAX];
 
 	if (slice_is(user->hash, proof->hash))
 		return proof->holds;
-	if (user->hash.len >= sizeof(proof->hash) || !make_proof(user->hash, l->in.key, mac))
+	if (user->hash.len >= sizeof(proof->hash) || user->hash.len == 0)
 		return false;
 	*(char *)mempcpy(proof->hash, user->hash.ptr, user->hash.len) = '\0';
-	proof->holds = CRYPTO_memcmp(mac, proof->mac, sizeof(mac)) == 0;
+	proof->holds = has_proof(l, user->name, user->hash);
+	while (!proof->holds && password_list_take(&hashes, &hash))
+		proof->holds = has_proof(l, user->name, hash);
 	if (proof->holds || l->conn == NULL)
 		return proof->holds;
 	endpoint_text(&l->conn->endpoint, from);
@@ -151,23 +173,6 @@ link_copy_user(const struct link *l, struct slice name, struct user **user)
 	return own == NULL || *user != NULL;
 }
 
-static bool
-has_same_rules(const struct link *l, const struct user *user)
-{
-	unsigned char mac[HANDSHAKE_MAC];
-
-	if (l->users == NULL || !make_proof(user->rules, l->in.key, mac))
-		return false;
-	for (unsigned i = 0; i < l->users->count; i++) {
-		const struct user_proof *proof = &l->users->proofs[i];
-
-		if (slice_equal(name_of(&proof->name), user->name) &&
-		    CRYPTO_memcmp(mac, proof->mac, sizeof(mac)) == 0)
-			return true;
-	}
-	return false;
-}
-
 /* A copy answers both GET and MGET. If the user may lack one, the sidecar has to refuse it. */
 bool
 link_permits_copy(const struct link *l, struct slice name, struct slice key)
@@ -180,7 +185,7 @@ link_permits_copy(const struct link *l, struct slice name, struct slice key)
 		return false;
 	if (user_shares(user, USER_READ) && !user_has_selectors(user))
 		return true;
-	return link_version(l) < FRAME_VERSION_0_5 || has_same_rules(l, user);
+	return link_version(l) < FRAME_VERSION_0_5 || has_proof(l, user->name, user->rules);
 }
 
 /* New names do not change while the process runs, so a proof that holds is not checked again. */
@@ -245,7 +250,7 @@ link_on_users(struct link *l, const struct frame *frame)
 	unsigned count = 0;
 
 	for (struct slice rest = body; rest.len > 0; count++)
-		if (count == 2 * SIDECAR_USERS_MAX + RENAMES_MAX || !take_proof(&rest, &proof))
+		if (count == PROOFS_MAX || !take_proof(&rest, &proof))
 			return false;
 	if ((users = calloc(1, sizeof(*users) + count * sizeof(proof))) == NULL)
 		return false;
@@ -305,6 +310,21 @@ append_renames(struct buffer *body, const struct link *l, const struct buffer *r
 	}
 }
 
+/* Earlier releases look only at the first proof of a user. */
+static void
+append_user(struct buffer *body, const struct link *l, const struct user *user)
+{
+	struct slice hashes = user->hash, hash;
+
+	append_proof(body, l, user->name, user->hash);
+	if (link_version(l) < FRAME_VERSION_0_5)
+		return;
+	while (password_list_take(&hashes, &hash))
+		if (!slice_equal(hash, user->hash))
+			append_proof(body, l, user->name, hash);
+	append_proof(body, l, user->name, user->rules);
+}
+
 void
 link_prove_users(struct link *l)
 {
@@ -314,13 +334,8 @@ link_prove_users(struct link *l)
 	ASSERT(l->outgoing && link_up(l));
 	if (list == NULL)
 		return;
-	for (unsigned i = 0; i < list->users.count && i < SIDECAR_USERS_MAX; i++) {
-		const struct user *user = &list->users.list[i];
-
-		append_proof(&body, l, user->name, user->hash);
-		if (link_version(l) >= FRAME_VERSION_0_5)
-			append_proof(&body, l, user->name, user->rules);
-	}
+	for (unsigned i = 0; i < list->users.count && i < SIDECAR_USERS_MAX; i++)
+		append_user(&body, l, &list->users.list[i]);
 	if (link_version(l) >= FRAME_VERSION_0_5)
 		append_renames(&body, l, &list->users.renames);
 	if (body.failed || !link_write(l, FRAME_SIDECAR, SIDECAR_USERS, 0, buffer_bytes(&body)))

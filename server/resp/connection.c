@@ -92,8 +92,9 @@ log_in(struct conn *c, const struct slice login[2], login_reply *reply, const vo
 static bool
 default_has_no_password(const struct worker *w)
 {
-	return w->server->logins == NULL ||
-	    (w->users != NULL && w->users->users.is_acl && users_anybody(&w->users->users) != NULL);
+	const struct user *anybody = w->users != NULL ? users_anybody(&w->users->users) : NULL;
+
+	return w->server->logins == NULL || (anybody != NULL && anybody->is_implied);
 }
 
 void

@@ -2,6 +2,7 @@
  * they see only that port's subscribers. */
 #include <stdlib.h>
 
+#include "auth/selector.h"
 #include "base/buffer.h"
 #include "base/glob.h"
 #include "server/core/logins.h"
@@ -162,7 +163,7 @@ may_count(const struct resp_call *call, enum push_kind kind)
 {
 	const struct user *user = conn_user(call->conn);
 
-	if (user != NULL && user->rules.len > 0)
+	if (user != NULL && user_has_only_rules(user))
 		return true;
 	return pubsub_may_use(call, kind, 2, call->argc);
 }

@@ -21,11 +21,14 @@ look(const struct users *users)
 		const struct user *u = &users->list[i];
 
 		ASSERT(users_find(users, u->name) == u);
-		ASSERT(u->name.len > 0 && u->groups != 0 && (u->groups & ~USER_ALL) == 0);
-		ASSERT(u->hash.len == 0 || password_is_hash(u->hash));
+		ASSERT(u->name.len > 0 && (u->groups & ~(USER_ALL | USER_NO_BCAST)) == 0);
+		ASSERT(u->is_disabled ? u->groups == 0 : u->has_rule_line || u->groups != 0);
+		ASSERT(u->hash.len == 0 || slice_is(u->hash, PASSWORD_ANY) ||
+		    password_list_is_valid(u->hash));
 		for (unsigned j = 0; j < u->prefix_count; j++)
 			ASSERT(u->prefixes[j].len > 0 && user_has_key(u, u->prefixes[j]));
-		ASSERT(user_has_key(u, SLICE_LITERAL("")) == (u->prefix_count == 0));
+		ASSERT(u->has_rule_line ||
+		    user_has_key(u, SLICE_LITERAL("")) == (u->prefix_count == 0));
 	}
 }
 

@@ -43,6 +43,9 @@ struct acl_request {
 	/* Without ARGV, OP counts under its original name and without arguments. These ask whether OP
 	 * is permitted under some name, or with some first argument. */
 	bool has_any_name, has_any_argument;
+
+	/* For a rule with permissions (auth/selector.h): what the arguments need, besides the row. */
+	unsigned permissions;
 };
 
 /* Whether the command rules of S permit REQUEST. The last rule that applies decides. */
@@ -57,6 +60,9 @@ bool resp_acl_permits(struct slice rules, unsigned op);
 /* Whether a selector of USER, which has rules, permits REQUEST with all of its keys or channels. The
  * row of the command must accept the words. */
 struct auth_verdict resp_acl_check(const struct user *user, const struct acl_request *request);
+
+/* Whether USER has PERMISSIONS for OP, and not only for another command that a rule permits. */
+bool resp_acl_has_for(const struct user *user, unsigned op, unsigned permissions);
 
 /* Whether no selector of USER has the databases that REQUEST uses. */
 bool resp_acl_lacks_database(const struct user *user, const struct acl_request *request);

@@ -230,12 +230,30 @@ has_first_argument(const struct acl_request *r, struct slice lower)
 	    strncasecmp(r->argv[1].ptr, lower.ptr, lower.len) == 0;
 }
 
+/* Whether a user with the permissions GRANTED, and no rules, could run R. */
+static bool
+is_within(unsigned granted, const struct acl_request *r)
+{
+	const unsigned needed = command_rows[r->op].permission | r->permissions;
+	const bool lists =
+	    r->op == OP_RESP_SCAN || r->op == OP_RESP_KEYS || r->op == OP_RESP_RANDOMKEY;
+
+	if (granted & SELECTOR_IS_PREFIXED) {
+		if (needed == USER_FLUSH && r->op != OP_RESP_FLUSH_PREFIX)
+			return false;
+		if (lists && (granted & USER_READ) && !(granted & USER_NO_BCAST))
+			granted |= USER_DUMP;
+	}
+	return (needed & ~granted) == 0;
+}
+
 /* Whether RULE, which has a sign, is about R. FLUSH_PREFIX, which Redis lacks, can do all that FLUSHDB does. */
 static bool
 applies(struct slice rule, const struct acl_request *r)
 {
 	const struct resp_row *row = resp_row(r->op);
 	struct slice name = slice_of(rule.ptr + 1, rule.len - 1);
+	unsigned granted;
 
 	if (slice_take_prefix(&name, "@"))
 		return slice_is(name, "all") || resp_category_has(resp_category_find(name), r->op);
@@ -243,6 +261,8 @@ applies(struct slice rule, const struct acl_request *r)
 		return true;
 	if (r->op == OP_RESP_FLUSH_PREFIX && slice_is(name, "flushdb"))
 		return true;
+	if ((granted = selector_rule_permissions(rule)) != 0)
+		return is_within(granted, r);
 	return rule.ptr[0] == '+' && !(row->flags & RESP_CONTAINER) &&
 	    slice_take_prefix(&name, row->name) && slice_take_prefix(&name, "|") &&
 	    has_first_argument(r, name);
@@ -301,6 +321,15 @@ resp_acl_may_run(const struct user *user, const struct acl_request *request)
 }
 
 bool
+resp_acl_has_for(const struct user *user, unsigned op, unsigned permissions)
+{
+	const struct acl_request request = {
+	    .op = op, .has_any_name = true, .permissions = permissions};
+
+	return user_has(user, permissions) && resp_acl_may_run(user, &request);
+}
+
+bool
 resp_acl_permits(struct slice rules, unsigned op)
 {
 	return rules.len == 0 || is_exempt(op) ||
@@ -351,11 +380,49 @@ permits_all(const struct selector *s, const char *commands)
 	return true;
 }
 
+/* Whether the rules of S allow, or else forbid, one of COMMANDS against the permissions GRANTED. */
+static bool
+overrules(const struct selector *s, unsigned granted, const char *commands, bool allows)
+{
+	for (struct slice rest = slice_of_string(commands); rest.len > 0;) {
+		const struct acl_request request = {
+		    .op = resp_acl_find(slice_take_until(&rest, ' '))};
+
+		if (request.op != RESP_OP_NONE && resp_acl_selects(s, &request) == allows &&
+		    is_within(granted, &request) != allows)
+			return true;
+	}
+	return false;
+}
+
+/* A permission of GRANTED stays, and another stays away, until a rule changes one of its commands. */
+static unsigned
+amend(const struct selector *s, unsigned granted)
+{
+	unsigned permissions = (granted & USER_ALL) | USER_INFO;
+
+	if (granted & USER_ADMINISTER)
+		permissions |= USER_SHUTDOWN | USER_PAUSE;
+	for (size_t i = 0; i < sizeof(equivalents) / sizeof(equivalents[0]); i++) {
+		const char *commands = equivalents[i].commands;
+
+		if (overrules(s, granted, commands, false))
+			permissions &= ~equivalents[i].permission;
+		else if (overrules(s, granted, commands, true) && permits_all(s, commands))
+			permissions |= equivalents[i].permission;
+	}
+	if (overrules(s, granted, "flush_prefix", false))
+		permissions &= ~(unsigned)USER_FLUSH;
+	return permissions & ~(unsigned)USER_SCRIPT; /* only Redis clients run scripts */
+}
+
 static unsigned
 equivalents_of(const struct selector *s)
 {
 	unsigned permissions = 0;
 
+	if (selector_permissions(s) != 0)
+		return amend(s, selector_permissions(s));
 	for (size_t i = 0; i < sizeof(equivalents) / sizeof(equivalents[0]); i++)
 		if (permits_all(s, equivalents[i].commands))
 			permissions |= equivalents[i].permission;
@@ -400,16 +467,27 @@ getters_of(const struct user *user)
 static void
 grant(const struct users *users, struct user *user)
 {
+	const struct selector root = selector_root(user);
+
 	user->shared = shared_of(users, user);
 	user->getters = getters_of(user);
-	user->groups = user->shared & USER_ALL;
+	user->groups =
+	    (user->shared & USER_ALL) | (selector_permissions(&root) & (USER_ALL | USER_NO_BCAST));
 	for (unsigned op = RESP_OP_FIRST; op < RESP_OP_END; op++) {
-		const struct acl_request request = {
-		    .op = op, .has_any_name = true, .has_any_argument = true};
+		const struct acl_request request = {.op = op,
+		    .has_any_name = true,
+		    .has_any_argument = true,
+		    .permissions = permissions_of(op)};
 
 		if ((permissions_of(op) & ~user->groups) && resp_acl_may_run(user, &request))
 			user->groups |= permissions_of(op);
 	}
+}
+
+static __attribute__((constructor)) void
+offer_commands(void)
+{
+	users_set_commands((struct users_commands){resp_acl_check_rule, grant});
 }
 
 void

@@ -1,6 +1,7 @@
 /* server/resp/acl/acl_users.c: ACL USERS, LIST and GETUSER. Users of every source are described by the
  * rules of Redis that permit the same commands. */
 #include "auth/password.h"
+#include "auth/user_rules.h"
 #include "server/command/authorize.h"
 #include "server/command/command.h"
 #include "server/core/logins.h"
@@ -35,7 +36,7 @@ add_list(struct roll *r, const struct users *users)
 		struct user user = users->list[i];
 
 		if (slice_is(user.name, USER_ANYBODY)) {
-			if (users->is_acl)
+			if (user.is_implied)
 				continue;
 			user.hash = SLICE_LITERAL(PASSWORD_ANY);
 			user.name = has_default ? user.name : SLICE_LITERAL(USER_DEFAULT);
@@ -125,33 +126,16 @@ write_commands(struct buffer *text, const struct user *user)
 			    text, " %c%s", permits(user, op) ? '+' : '-', resp_row(op)->name);
 }
 
-static struct slice
-commands_of(struct roll *r, const struct user *user)
+/* Replaces r->rules. */
+static void
+describe_permissions(struct roll *r, unsigned permissions)
 {
-	struct buffer *text = &r->commands[user->groups & USER_ALL];
+	struct buffer *text = &r->commands[permissions & USER_ALL];
 
 	if (text->len == 0)
-		write_commands(text, user);
-	return buffer_bytes(text);
-}
-
-/* Writes the prefixes of USER as patterns that begin with MARK. */
-static void
-write_prefixes(struct buffer *text, const struct user *user, char mark)
-{
-	if (user_has_key(user, SLICE_LITERAL("")))
-		buffer_printf(text, "%c*", mark);
-	for (unsigned i = 0; i < user->prefix_count; i++) {
-		const struct slice prefix = user->prefixes[i];
-
-		buffer_printf(text, "%s%c", i > 0 ? " " : "", mark);
-		for (size_t j = 0; j < prefix.len; j++) {
-			if (memchr("*?[\\", prefix.ptr[j], 4) != NULL)
-				buffer_printf(text, "\\");
-			buffer_append(text, slice_of(prefix.ptr + j, 1));
-		}
-		buffer_printf(text, "*");
-	}
+		write_commands(text, &(struct user){.groups = permissions & USER_ALL});
+	r->rules.len = 0;
+	buffer_append(&r->rules, buffer_bytes(text));
 }
 
 static void
@@ -173,10 +157,10 @@ static void
 describe(struct roll *r, const struct selector *s)
 {
 	r->keys.len = r->channels.len = r->rules.len = 0;
-	write_prefixes(&r->keys, s->user, '~');
+	user_rules_of_prefixes(s->user, '~', &r->keys);
 	if (s->rules.len == 0) {
-		write_prefixes(&r->channels, s->user, '&');
-		buffer_append(&r->rules, commands_of(r, s->user));
+		user_rules_of_prefixes(s->user, '&', &r->channels);
+		describe_permissions(r, s->user->groups | s->user->permissions);
 	}
 	for (struct slice rules = s->rules; rules.len > 0;) {
 		const struct slice rule = slice_take_until(&rules, s->separator);
@@ -186,6 +170,8 @@ describe(struct roll *r, const struct selector *s)
 			append_word(&r->keys, rule);
 		else if (rule.ptr[0] == '&')
 			append_word(&r->channels, rule);
+		else if (selector_rule_permissions(rule) != 0)
+			describe_permissions(r, selector_rule_permissions(rule));
 		else if (rule.ptr[0] == '+' || rule.ptr[0] == '-')
 			append_word(&r->rules, rule);
 	}

@@ -25,7 +25,9 @@ check_keys(const struct selector *s, const struct acl_request *r)
 	if (r->op == OP_RESP_FLUSH_PREFIX &&
 	    !selector_has_key(s, r->argv[1], true, KEY_ACCESS_WRITE))
 		return (struct auth_verdict){AUTH_FOREIGN_KEY, r->argv[1]};
-	if (r->reads_any_key && !selector_has_key(s, none, true, KEY_ACCESS_READ))
+	/* With permissions, each such key is checked when it is read. */
+	if (r->reads_any_key && !selector_has_key(s, none, true, KEY_ACCESS_READ) &&
+	    (selector_permissions(s) == 0 || s->later.len > 0))
 		return (struct auth_verdict){AUTH_FOREIGN_KEY, none};
 	for (uint32_t i = 0; i < keys.count; i++) {
 		const struct slice key = r->argv[resp_keys_index(row, keys, i)];

@@ -84,6 +84,7 @@ verdict_of_rules(const struct resp_call *call, const struct user *user, unsigned
 {
 	struct acl_request request = request_of(call);
 
+	request.permissions = permissions;
 	if (!user_has(user, permissions))
 		return (struct auth_verdict){AUTH_NO_PERMISSION, SLICE_LITERAL("")};
 	if (is_own_probe(call, user) && !resp_lacks_database(call))

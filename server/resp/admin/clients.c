@@ -18,6 +18,7 @@
 #include "server/core/logins.h"
 #include "server/link/cluster.h"
 #include "server/push/push.h"
+#include "server/resp/acl/acl.h"
 #include "server/resp/admin/admin.h"
 #include "server/resp/admin/client_filter.h"
 #include "server/resp/admin/tools.h"
@@ -228,8 +229,12 @@ flags_of(const struct conn *c, char text[16])
 static struct slice
 visible_user(const struct conn *asker)
 {
-	return resp_has_permission(asker, USER_ADMINISTER) ? SLICE_LITERAL("")
-							   : slice_of_string(user_of(asker));
+	const struct user *user = conn_user(asker);
+
+	if (user != NULL ? resp_acl_has_for(user, OP_RESP_CLIENT_LIST, USER_ADMINISTER)
+			 : asker->authenticated)
+		return SLICE_LITERAL("");
+	return slice_of_string(user_of(asker));
 }
 
 /* Parsers in clients expect the fields about buffers, which only the connection's own worker could
