@@ -488,6 +488,18 @@ def split_transactions_are_whole_across_primaries(_):
             check_reloads(sidecar.port, reload, "--consistent", source=cluster.nodes[0].port, backups=5)
 
 
+@full_story
+def a_split_write_needs_neither_a_hung_replica_nor_more_input(_):
+    request = b"MULTI\r\nSET a 1\r\nLASTSAVE\r\nSET b 1\r\nEXEC\r\nGET b\r\n"
+    with three_nodes("--profile=redis", 1) as cluster:
+        primary, replica = cluster.by_role(b"x")[:2]
+        for fault in contextlib.nullcontext(), voting.paused(replica.pid, voting.keeper_of(replica)):
+            run(primary.port, [("DEL", "b")])
+            with fault, primary.connect() as c:
+                c.send(request)
+                assert c.finish().endswith(b"+OK\r\n$1\r\n1\r\n")
+
+
 def stall(c, commands):
     """Sends a transaction, and does not read the long replies that take the place of %s."""
     c.sendall(b"MULTI\r\n" + commands % (b"GET ballast:0\r\n" * 1000) + b"EXEC\r\n")
@@ -529,5 +541,6 @@ if __name__ == "__main__":
                       an_unjournaled_pool_is_unreadable_on_the_disk, large_strings_come_in_parts, overlapping_scripts_do_not_starve_it,
                       a_huge_key_expires_without_a_failover, split_transactions_are_whole, a_huge_mset_is_whole,
                       split_transactions_are_whole_across_primaries, a_split_write_outlasts_the_primary_but_not_its_sender,
+                      a_split_write_needs_neither_a_hung_replica_nor_more_input,
                       split_transactions_are_whole_in_a_cluster, an_unread_reply_delays_a_backup_only_between_writes],
                      arguments, lambda story: story(arguments.chance))

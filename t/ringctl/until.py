@@ -188,6 +188,7 @@ def retained_and_damaged(s):
     if FULL:
         s.refuses(victim, "flush", "--add-missing", s.data)
         assert "k6" in s.keys("flush", "--replace", "--yes", "--salvage", s.data)
+        assert "so far no differences" in run_ringctl("verify", "--until=flush", "--salvage", s.data, at=s.port, status=1).stdout
         s.refuses("keys can be missing", "flush")
         s.refuses("does not need that part", "latest")
         output = s.restore("latest", "--force", s.data)

@@ -128,7 +128,7 @@ backup:
   keep: 7
   # Compress the backups.
   zstd: true
-  # Pause writes, so that a backup is one moment of the whole cluster (--consistent).
+  # Make a backup one moment of the whole cluster, and pause writes if necessary (--consistent).
   consistent: false
   # More options for ringctl, such as ["--wait=5m"].
   extraArgs: []
