@@ -9,5 +9,7 @@ server_pools_libpools_a_SOURCES = \
 	server/pools/pools.c server/pools/pools.h \
 	server/pools/propose.c \
 	server/pools/record.c server/pools/record.h \
-	server/pools/regions.c
+	server/pools/regions.c \
+	server/pools/round.c server/pools/round.h \
+	server/pools/saver.c server/pools/saver.h
 EXTRA_DIST += server/pools/README.md

@@ -3,10 +3,7 @@
  * Helpers return 0 or an errno. */
 #include <errno.h>
 #include <fcntl.h>
-#include <glob.h>
-#include <inttypes.h>
 #include <limits.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -14,22 +11,9 @@
 #include "server/pools/impl.h"
 #include "server/settings/settings.h"
 
-#define RETRY_SECONDS 5
-#define PLACES        3u
-#define ID_DIGITS     16u
+static int save_if_due(void *pools, bool *is_last);
 
 /* ---------------------------------------------------------------- loading */
-
-/* Writes the path of NODE's file of "pools" or "settings" in the place I. False if S lacks that place. */
-static bool
-path_in(const struct settings *s, unsigned i, const char *kind, uint64_t node, char path[PATH_MAX])
-{
-	const char *const places[PLACES] = {s->data_dir, s->state_dir, s->memory_file};
-
-	return places[i] != NULL &&
-	    snprintf(path, PATH_MAX, "%s%c%s-%016" PRIx64, places[i], i == PLACES - 1 ? '.' : '/',
-		kind, node) < PATH_MAX;
-}
 
 /* The first read can be that of root, in a directory of the -u user: it must not wait for a pipe. */
 static bool
@@ -80,50 +64,17 @@ load_settings(struct pools_settings *latest, const char *path)
 		*latest = settings;
 }
 
-/* Replaces PATH by the file that was written last among those that differ from it only in the id. */
-static void
-choose_last_written(char path[PATH_MAX])
-{
-	const size_t stem = strlen(path) - ID_DIGITS;
-	char pattern[2 * PATH_MAX], *end = pattern;
-	uint64_t last = 0;
-	glob_t found = {0};
-	struct stat info;
-
-	for (size_t i = 0; i < stem; i++) {
-		if (strchr("*?[\\", path[i]) != NULL)
-			*end++ = '\\';
-		*end++ = path[i];
-	}
-	memset(end, '?', ID_DIGITS);
-	end[ID_DIGITS] = '\0';
-	(void)glob(pattern, 0, NULL, &found);
-	for (size_t i = 0; i < found.gl_pathc; i++) {
-		uint64_t written;
-
-		if (stat(found.gl_pathv[i], &info) != 0)
-			continue;
-		written =
-		    (uint64_t)info.st_mtim.tv_sec * 1000000000 + (uint64_t)info.st_mtim.tv_nsec;
-		if (written >= last) {
-			last = written;
-			(void)snprintf(path, PATH_MAX, "%s", found.gl_pathv[i]);
-		}
-	}
-	globfree(&found);
-}
-
 void
 pools_peek_settings(const struct settings *s, struct pools_settings *saved)
 {
 	char path[PATH_MAX];
 
 	*saved = (struct pools_settings){0};
-	for (unsigned i = 0; i < PLACES; i++) {
-		if (!path_in(s, i, "settings", 0, path))
+	for (unsigned i = 0; i < POOLS_PLACES; i++) {
+		if (!pools_path_in(s, i, "settings", 0, path))
 			continue;
 		if (s->peers != NULL || s->join != NULL)
-			choose_last_written(path);
+			pools_choose_last_written(path);
 		load_settings(saved, path);
 	}
 }
@@ -138,11 +89,11 @@ pools_peek_table(const struct settings *s, uint64_t node, struct quota_table *ta
 	quota_table_init(&record.table);
 	quota_table_init(&record.declared);
 	quota_table_init(&applied);
-	for (unsigned i = 0; i < PLACES; i++) {
-		if (!path_in(s, i, "pools", node, path))
+	for (unsigned i = 0; i < POOLS_PLACES; i++) {
+		if (!pools_path_in(s, i, "pools", node, path))
 			continue;
 		if (node == POOLS_LAST_NODE)
-			choose_last_written(path);
+			pools_choose_last_written(path);
 		load_pools(&record, &applied, path);
 	}
 	settings_pools(s, table);
@@ -157,10 +108,10 @@ pools_file_init(struct pools *p)
 {
 	char pools[PATH_MAX], settings[PATH_MAX];
 
-	(void)sem_init(&p->file.wake, 0, 0);
-	for (unsigned i = 0; i < PLACES; i++) {
-		if (!path_in(p->settings, i, "pools", p->node, pools) ||
-		    !path_in(p->settings, i, "settings", p->node, settings))
+	p->file.saver = (struct pools_saver){.name = "pools", .save = save_if_due, .context = p};
+	for (unsigned i = 0; i < POOLS_PLACES; i++) {
+		if (!pools_path_in(p->settings, i, "pools", p->node, pools) ||
+		    !pools_path_in(p->settings, i, "settings", p->node, settings))
 			continue;
 		load_pools(&p->state.record, &p->applied, pools);
 		load_settings(&p->state.settings, settings);
@@ -179,8 +130,8 @@ adopt(const struct settings *s, const char *kind, uint64_t node)
 {
 	char from[PATH_MAX], to[PATH_MAX];
 
-	for (unsigned i = 0; i < PLACES; i++) {
-		if (path_in(s, i, kind, 0, from) && path_in(s, i, kind, node, to) &&
+	for (unsigned i = 0; i < POOLS_PLACES; i++) {
+		if (pools_path_in(s, i, kind, 0, from) && pools_path_in(s, i, kind, node, to) &&
 		    access(from, F_OK) == 0 && access(to, F_OK) != 0 && link(from, to) != 0 &&
 		    rename(from, to) != 0)
 			log_warn("ignoring the saved %s in %s: %s", kind, from, strerror(errno));
@@ -197,7 +148,6 @@ pools_adopt_file(const struct settings *s, uint64_t node)
 void
 pools_file_fini(struct pools *p)
 {
-	(void)sem_destroy(&p->file.wake);
 	free(p->file.path);
 	free(p->file.settings_path);
 }
@@ -230,8 +180,9 @@ save(const char *path, struct buffer *bytes)
 }
 
 static int
-save_if_due(struct pools *p, bool *is_last)
+save_if_due(void *pools, bool *is_last)
 {
+	struct pools *p = pools;
 	struct buffer bytes = {0}, settings = {0};
 	struct pools_ballot ballot;
 	bool is_due;
@@ -258,21 +209,6 @@ save_if_due(struct pools *p, bool *is_last)
 	return error;
 }
 
-static void *
-thread_main(void *pools)
-{
-	struct pools *p = pools;
-	int error = 0;
-
-	(void)pthread_setname_np(pthread_self(), "pools");
-	for (bool is_last = false; !is_last; error = save_if_due(p, &is_last)) {
-		const struct timespec retry = {.tv_sec = time(NULL) + RETRY_SECONDS};
-
-		(void)(error != 0 ? sem_timedwait(&p->file.wake, &retry) : sem_wait(&p->file.wake));
-	}
-	return NULL;
-}
-
 void
 pools_file_save(struct pools *p)
 {
@@ -281,23 +217,9 @@ pools_file_save(struct pools *p)
 
 	if (p->is_stopping)
 		return;
-	if (f->path != NULL && !f->has_thread) {
-		error = pthread_create(&f->thread, NULL, thread_main, p);
-		f->has_thread = error == 0;
-	}
-	if (!f->has_thread) {
-		note_saved(p, p->state.record.ballot, error);
-		return;
-	}
 	f->is_due = true;
-	(void)sem_post(&f->wake);
-}
-
-void
-pools_file_stop(struct pools *p)
-{
-	if (!p->file.has_thread)
-		return;
-	(void)sem_post(&p->file.wake);
-	(void)pthread_join(p->file.thread, NULL);
+	if (f->path != NULL)
+		error = pools_saver_wake(&f->saver);
+	if (f->path == NULL || error != 0)
+		note_saved(p, p->state.record.ballot, error);
 }

@@ -2,15 +2,13 @@
 #ifndef SERVER_POOLS_IMPL_H
 #define SERVER_POOLS_IMPL_H
 
-#include <pthread.h>
-#include <semaphore.h>
-
 #include "server/core/report.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
 #include "server/pools/change.h"
 #include "server/pools/pools.h"
+#include "server/pools/saver.h"
 
 #define POOLS_REPLY_SIZE (OVERRIDE_CHANGE_SIZE + 64u)
 
@@ -71,9 +69,7 @@ struct pools_file {
 	char *path; /* constant; NULL if the node has no place for it */
 	char *settings_path;
 	bool has_settings; /* that file is needed, even for an empty table */
-	pthread_t thread;
-	sem_t wake;
-	bool has_thread;
+	struct pools_saver saver;
 	bool is_due; /* the file is out of date */
 	bool has_failed;
 };
@@ -115,9 +111,6 @@ link_handler pools_on_operator;
 /* Chooses the file, and loads it if it exists. False if memory is out. */
 bool pools_file_init(struct pools *p);
 void pools_file_fini(struct pools *p);
-
-/* Waits for the last save. */
-void pools_file_stop(struct pools *p);
 
 /* Returns the microseconds since 1970. */
 uint64_t pools_wall_clock(void);

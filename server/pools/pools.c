@@ -331,5 +331,5 @@ pools_stop(struct pools *p)
 	}
 	p->is_stopping = true;
 	lock_release(&p->lock);
-	pools_file_stop(p);
+	pools_saver_stop(&p->file.saver);
 }

@@ -7,14 +7,13 @@
 #include "base/monotonic.h"
 #include "server/core/compat.h"
 #include "server/pools/impl.h"
+#include "server/pools/round.h"
 #include "server/push/shared.h"
 #include "server/settings/settings.h"
 
 #define STRAGGLER_MS 1000u  /* a step waits so long for connected nodes beyond the majority */
 #define CONNECT_MS   1000u  /* a command waits so long for links to a majority */
 #define COMMAND_MS   10000u /* and so long in total */
-#define BACKOFF_MS   40u    /* doubled after each conflict, up to */
-#define DOUBLINGS    5u
 #define WHY_SIZE     POOLS_WHY_SIZE
 
 static_assert(WHY_SIZE >= QUOTA_ERROR_SIZE + 128u, "an error and the name of a node fit");
@@ -28,36 +27,27 @@ subject_of(const struct pools_change *c)
 	return pools_changes_settings(c) ? "settings" : "pools";
 }
 
-struct tally {
-	unsigned members, connected, agreeing;
-	bool has_straggler; /* a connected member does not agree yet */
-};
-
-static struct tally
-count_votes(const struct pools *p, struct worker *w, pools_vote_test *agrees)
+/* Whether NODE agrees with the present step of the round. */
+static bool
+agrees(const void *pools, uint64_t node)
 {
-	const struct cluster_worker *cw = w->cluster;
-	struct tally t = {.members = cw != NULL ? (unsigned)topology_count(cw->topology) : 1};
+	const struct pools *p = pools;
+	const struct pools_round *round = &p->round;
+	const struct pools_vote *vote = pools_vote_of(p, node);
 
-	for (unsigned i = 0; i < t.members; i++) {
-		const uint64_t id = cw != NULL ? topology_node(cw->topology, i)->id : p->node;
-		const struct pools_vote *vote = pools_vote_of(p, id);
-		const bool is_connected =
-		    id == p->node || (link_to(w, i) != NULL && link_up(link_to(w, i)));
-
-		t.connected += is_connected;
-		if (vote != NULL && agrees(vote, p->round.ballot))
-			t.agreeing++;
-		else
-			t.has_straggler |= is_connected;
-	}
-	return t;
+	if (vote == NULL || round->change == NULL)
+		return false;
+	if (!round->has_written)
+		return pools_vote_promises(vote, round->ballot);
+	if (pools_changes_settings(round->change))
+		return pools_vote_accepts_settings(vote, round->ballot);
+	return pools_vote_accepts(vote, round->ballot);
 }
 
 static bool
 has_quorum(const struct pools *p, struct worker *w, const struct pools_change *c, char *why)
 {
-	const struct tally t = count_votes(p, w, pools_vote_promises);
+	const struct pools_tally t = pools_count(w, agrees, p);
 
 	if (w->cluster != NULL && w->cluster->self == CLUSTER_NOT_LISTED) {
 		(void)snprintf(why, WHY_SIZE, "this node is not a member of the cluster");
@@ -255,14 +245,10 @@ write_settings(struct pools *p, struct worker *w, uint64_t now)
 	}
 }
 
-/* The nanoseconds of the clock are random enough to separate two proposers. */
 static void
 back_off(struct pools_round *round, uint64_t now)
 {
-	const unsigned attempts = round->change->attempts++;
-	const unsigned most = BACKOFF_MS << (attempts < DOUBLINGS ? attempts : DOUBLINGS);
-
-	round->not_before = now + monotonic_ns() % (most + 1);
+	round->not_before = now + pools_backoff(round->change->attempts++);
 	round->change = NULL;
 }
 
@@ -271,25 +257,23 @@ static bool
 advance(struct pools *p, struct worker *w, uint64_t now)
 {
 	struct pools_round *round = &p->round;
-	pools_vote_test *accepts = pools_changes_settings(round->change)
-	    ? pools_vote_accepts_settings
-	    : pools_vote_accepts;
-	const struct tally t =
-	    count_votes(p, w, round->has_written ? accepts : pools_vote_promises);
 	const bool is_overtaken = !pools_vote_promises(&p->state.vote, round->ballot);
-	const bool has_passed = 2 * t.agreeing > t.members &&
-	    (!t.has_straggler || is_overtaken || now - round->since >= STRAGGLER_MS);
+	struct pools_tally t = pools_count(w, agrees, p);
+	enum pools_step step;
 
-	if (has_passed && round->has_written)
-		pools_finish(p, round->change, POOLS_DONE, "");
-	else if (is_overtaken || 2 * t.connected <= t.members)
-		back_off(round, now);
-	else if (has_passed && pools_changes_settings(round->change))
-		write_settings(p, w, now);
-	else if (has_passed)
-		write_record(p, w, now);
-	else
+	if (now - round->since >= STRAGGLER_MS)
+		t.has_straggler = false;
+	step = pools_step_of(t, round->has_written, is_overtaken);
+	if (step == POOLS_STEP_WAITS)
 		return false;
+	if (step == POOLS_STEP_LOST)
+		back_off(round, now);
+	else if (round->has_written)
+		pools_finish(p, round->change, POOLS_DONE, "");
+	else if (pools_changes_settings(round->change))
+		write_settings(p, w, now);
+	else
+		write_record(p, w, now);
 	return true;
 }
 

@@ -100,15 +100,15 @@ pools_vote_accepts_settings(const struct pools_vote *v, struct pools_ballot ball
 
 /* ---------------------------------------------------------------- formats */
 
-static void
-append_ballot(struct buffer *out, struct pools_ballot b)
+void
+pools_append_ballot(struct buffer *out, struct pools_ballot b)
 {
 	buffer_append_u64(out, b.number);
 	buffer_append_u64(out, b.node);
 }
 
-static bool
-take_ballot(struct slice *from, struct pools_ballot *b)
+bool
+pools_take_ballot(struct slice *from, struct pools_ballot *b)
 {
 	return slice_take_u64(from, &b->number) && slice_take_u64(from, &b->node) &&
 	    b->number < NUMBER_MAX;
@@ -135,7 +135,7 @@ take_table(struct slice *from, struct quota_table *t)
 static void
 append_record(struct buffer *out, const struct pools_record *r)
 {
-	append_ballot(out, r->ballot);
+	pools_append_ballot(out, r->ballot);
 	append_table(out, &r->table);
 	append_table(out, &r->declared);
 }
@@ -143,14 +143,14 @@ append_record(struct buffer *out, const struct pools_record *r)
 static bool
 take_record(struct slice *from, struct pools_record *r)
 {
-	return take_ballot(from, &r->ballot) && take_table(from, &r->table) &&
+	return pools_take_ballot(from, &r->ballot) && take_table(from, &r->table) &&
 	    take_table(from, &r->declared);
 }
 
 static void
 append_settings(struct buffer *out, const struct pools_settings *s)
 {
-	append_ballot(out, s->ballot);
+	pools_append_ballot(out, s->ballot);
 	buffer_append_counted(out, overrides_text(&s->table));
 }
 
@@ -159,7 +159,7 @@ take_settings(struct slice *from, struct pools_settings *s)
 {
 	struct slice text;
 
-	return take_ballot(from, &s->ballot) && slice_take_counted(from, &text) &&
+	return pools_take_ballot(from, &s->ballot) && slice_take_counted(from, &text) &&
 	    overrides_parse(&s->table, text);
 }
 
@@ -183,7 +183,7 @@ take_settings_fields(struct slice *from, struct pools_state *s)
 {
 	uint64_t flags = 0;
 	const bool good = from->len == 0 ||
-	    (take_settings(from, &s->settings) && take_ballot(from, &s->vote.settings) &&
+	    (take_settings(from, &s->settings) && pools_take_ballot(from, &s->vote.settings) &&
 		slice_take_u64(from, &flags) &&
 		take_line(from, s->proposal.change, sizeof(s->proposal.change)) &&
 		take_line(from, s->vote.objection, sizeof(s->vote.objection)));
@@ -213,15 +213,14 @@ take_sharing(struct slice *from, struct sharing_node *node)
 	return good;
 }
 
-static void
-append_checksum(struct buffer *out)
+void
+pools_append_checksum(struct buffer *out)
 {
 	buffer_append_u64(out, XXH3_64bits(buffer_bytes(out).ptr, buffer_bytes(out).len));
 }
 
-/* Whether REST, the end of BYTES, is the checksum of all before it. */
-static bool
-is_checksum(struct slice rest, struct slice bytes)
+bool
+pools_is_checksum(struct slice rest, struct slice bytes)
 {
 	uint64_t checksum;
 
@@ -232,14 +231,14 @@ is_checksum(struct slice rest, struct slice bytes)
 void
 pools_state_encode(const struct pools_state *s, struct buffer *out)
 {
-	append_ballot(out, s->vote.promised);
-	append_ballot(out, s->vote.accepted);
-	append_ballot(out, s->vote.saved);
+	pools_append_ballot(out, s->vote.promised);
+	pools_append_ballot(out, s->vote.accepted);
+	pools_append_ballot(out, s->vote.saved);
 	buffer_append_u64(out, s->vote.memory);
 	buffer_append_u64(out, s->vote.smallest_max);
 	append_record(out, &s->record);
 	append_settings(out, &s->settings);
-	append_ballot(out, s->vote.settings);
+	pools_append_ballot(out, s->vote.settings);
 	buffer_append_u64(out, s->proposal.is_from_operator);
 	buffer_append_counted(out, slice_of_string(s->proposal.change));
 	buffer_append_counted(out, slice_of_string(s->vote.objection));
@@ -253,8 +252,8 @@ pools_state_decode(struct pools_state *s, struct slice bytes)
 	struct pools_vote *v = &s->vote;
 
 	pools_state_init(s);
-	return take_ballot(&bytes, &v->promised) && take_ballot(&bytes, &v->accepted) &&
-	    take_ballot(&bytes, &v->saved) && slice_take_u64(&bytes, &v->memory) &&
+	return pools_take_ballot(&bytes, &v->promised) && pools_take_ballot(&bytes, &v->accepted) &&
+	    pools_take_ballot(&bytes, &v->saved) && slice_take_u64(&bytes, &v->memory) &&
 	    slice_take_u64(&bytes, &v->smallest_max) && take_record(&bytes, &s->record) &&
 	    pools_ballot_compare(s->record.ballot, v->promised) <= 0 &&
 	    take_settings_fields(&bytes, s) && take_sharing(&bytes, &v->sharing);
@@ -267,7 +266,7 @@ pools_file_encode(
 	buffer_append(out, SLICE_LITERAL(FILE_MAGIC));
 	append_record(out, r);
 	append_table(out, applied);
-	append_checksum(out);
+	pools_append_checksum(out);
 }
 
 bool
@@ -276,7 +275,7 @@ pools_file_decode(struct pools_record *r, struct quota_table *applied, struct sl
 	struct slice rest = bytes;
 
 	return slice_take_prefix(&rest, FILE_MAGIC) && take_record(&rest, r) &&
-	    take_table(&rest, applied) && is_checksum(rest, bytes);
+	    take_table(&rest, applied) && pools_is_checksum(rest, bytes);
 }
 
 void
@@ -284,7 +283,7 @@ pools_settings_encode(const struct pools_settings *s, struct buffer *out)
 {
 	buffer_append(out, SLICE_LITERAL(SETTINGS_MAGIC));
 	append_settings(out, s);
-	append_checksum(out);
+	pools_append_checksum(out);
 }
 
 bool
@@ -293,5 +292,5 @@ pools_settings_decode(struct pools_settings *s, struct slice bytes)
 	struct slice rest = bytes;
 
 	return slice_take_prefix(&rest, SETTINGS_MAGIC) && take_settings(&rest, s) &&
-	    is_checksum(rest, bytes);
+	    pools_is_checksum(rest, bytes);
 }

@@ -95,6 +95,12 @@ bool pools_file_decode(struct pools_record *r, struct quota_table *applied, stru
 void pools_settings_encode(const struct pools_settings *s, struct buffer *out);
 bool pools_settings_decode(struct pools_settings *s, struct slice bytes);
 
+/* Parts of those formats. REST, the end of BYTES, must be the checksum of all before it. */
+void pools_append_ballot(struct buffer *out, struct pools_ballot b);
+bool pools_take_ballot(struct slice *from, struct pools_ballot *b);
+void pools_append_checksum(struct buffer *out);
+bool pools_is_checksum(struct slice rest, struct slice bytes);
+
 #define POOLS_FILE_MAX (3 * QUOTA_TABLE_TEXT_SIZE + OVERRIDES_SIZE + 64) /* of either file */
 
 #endif
