@@ -45,7 +45,8 @@ LIBS_COMMAND = server/command/libcommand.a $(LIBS_STATS)
 LIBS_EXEC = server/exec/libexec.a $(LIBS_COMMAND)
 LIBS_LINK = server/link/liblink.a $(LIBS_EXEC)
 LIBS_POOLS = server/pools/libpools.a $(LIBS_LINK)
-LIBS_WARM = server/warm/libwarm.a $(LIBS_POOLS)
+LIBS_USERS = server/users/libusers.a $(LIBS_POOLS)
+LIBS_WARM = server/warm/libwarm.a $(LIBS_USERS)
 LIBS_REPLICATE = server/replicate/libreplicate.a $(LIBS_WARM)
 LIBS_GRANT = server/grant/libgrant.a $(LIBS_REPLICATE)
 LIBS_NEAR = server/near/libnear.a $(LIBS_GRANT)
@@ -79,6 +80,7 @@ include server/command/Makefile.inc
 include server/exec/Makefile.inc
 include server/link/Makefile.inc
 include server/pools/Makefile.inc
+include server/users/Makefile.inc
 include server/warm/Makefile.inc
 include server/replicate/Makefile.inc
 include server/grant/Makefile.inc

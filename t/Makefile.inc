@@ -52,6 +52,7 @@ include t/types/Makefile.inc
 include t/paths/Makefile.inc
 include t/link/Makefile.inc
 include t/pools/Makefile.inc
+include t/users/Makefile.inc
 include t/region/Makefile.inc
 include t/warm/Makefile.inc
 include t/lib/Makefile.inc

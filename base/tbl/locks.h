@@ -4,6 +4,7 @@
  * LOCK(name, rank, what it guards)
  */
 LOCK(SEEN_SETTINGS, 11, "the values of the options at their last comparison")
+LOCK(USERS, 14, "the vote on the cluster's users, and the edits that wait for it")
 LOCK(CLUSTER, 15, "requests to the thread of the cluster; the times of flushes of the cluster")
 LOCK(POOLS, 16, "the agreed table of pools, and the changes that wait for it")
 LOCK(AUTH_RELOAD, 17, "one reload of the users or the password file at a time")

@@ -118,6 +118,10 @@ COMMAND(SETTINGS_UNSET, ADMIN, "settings unset", "<name> [name*]", some_words, p
     CMD_ADMIN | CMD_UNPADDED, ADMINISTER, OTHER, "remove cluster-wide values")
 COMMAND(SETTINGS_CHECK, ADMIN, "settings check", "<name[=value]> [name[=value]*]", some_words, pools,
     CMD_ADMIN | CMD_UNPADDED, ADMINISTER, OTHER, "ask all nodes whether they would accept a change")
+COMMAND(USERS_LIST, ADMIN, "users list", "[after]", any, users,
+    CMD_ADMIN | CMD_UNPADDED, ADMINISTER, OTHER, "the cluster's users, with their password hashes")
+COMMAND(USERS_EDIT, ADMIN, "users edit", "<action> <name> [word*]", some_words, users,
+    CMD_UNPADDED, ADMINISTER, OTHER, "change a user on all nodes and sidecars")
 COMMAND(EXTSTORE, ADMIN, "extstore", "<option> <number>", refused, unsupported,
     CMD_ADMIN, ADMINISTER, OTHER, "answered as by a server without extstore")
 COMMAND(CONFIG_GET, ADMIN, "config get", "cluster", any, config,

@@ -106,6 +106,17 @@ refuse(struct conn *c, struct reply_to to, struct slice key)
 	authorize_note_refusal(c, command_infos[to.op].name, key);
 }
 
+bool
+authorize_refuse_outdated(struct conn *c, struct reply_to to)
+{
+	if (!user_list_is_outdated(c->worker->users))
+		return false;
+	to.noreply = false;
+	outcome_reply(c, to,
+	    (struct outcome){.kind = OUTCOME_REFUSED, .why = SLICE_LITERAL(LOGINS_NOT_CURRENT)});
+	return true;
+}
+
 /* The log always shows who has stopped the server. */
 static enum log_level
 admin_level(const struct server *server, const char *name)
@@ -156,7 +167,8 @@ authorize_any(struct conn *c, const struct command *cmd, struct reply_to to)
 	verdict = authorize_client(c,
 	    demand_of_key(command_groups(cmd), has_key || command_is_flush(cmd) ? &scope : NULL));
 	if (verdict.kind == AUTH_NO_LOGIN) {
-		outcome_reply(c, to, (struct outcome){.kind = OUTCOME_NOT_PERMITTED});
+		if (!authorize_refuse_outdated(c, to))
+			outcome_reply(c, to, (struct outcome){.kind = OUTCOME_NOT_PERMITTED});
 		conn_close(c, CONN_ERROR);
 		return false;
 	}

@@ -75,6 +75,9 @@ authorize(struct conn *c, const struct command *cmd)
 /* Whether C's client may use KEY, a further key of the command OP. If not, replies. */
 bool authorize_key(struct conn *c, enum opcode op, struct slice key);
 
+/* If nobody can log in because the server's users are not current, replies so and returns true. */
+bool authorize_refuse_outdated(struct conn *c, struct reply_to to);
+
 /* Audits the administrative command NAME. PREFIX is what it flushes or sets, or empty. */
 void authorize_note_admin(
     const struct conn *c, const struct command *cmd, const char *name, struct slice prefix);

@@ -26,7 +26,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/listen.c server/core/listen.h \
 	server/core/logins.c server/core/logins.h \
 	server/core/logins_audit.c \
-	server/core/logins_conn.c \
+	server/core/logins_conn.c server/core/logins_list.c \
 	server/core/logins_impl.h \
 	server/core/objects.h \
 	server/core/outq.c server/core/outq.h \

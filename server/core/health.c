@@ -6,6 +6,7 @@
 #include "base/atomics.h"
 #include "base/lock.h"
 #include "base/log.h"
+#include "server/core/logins.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
 
@@ -39,7 +40,7 @@ health_is_ready(enum health_state state)
 
 /* A node that waits for its peers cannot get its items, and must not hold up their start. */
 static struct health_report
-judge(const struct health *h) REQUIRES(health_lock)
+judge_node(const struct health *h) REQUIRES(health_lock)
 {
 	if (h->stopping)
 		return (struct health_report){HEALTH_STOPPING, "the node is shutting down"};
@@ -51,6 +52,17 @@ judge(const struct health *h) REQUIRES(health_lock)
 		return (struct health_report){
 		    HEALTH_STARTING, "the node is starting and does not have its items yet"};
 	return h->cluster;
+}
+
+/* Outdated users are the first thing that a client meets, but another fault is usually their cause. */
+static struct health_report
+judge(const struct health *h) REQUIRES(health_lock)
+{
+	const struct health_report node = judge_node(h);
+
+	if (health_is_ready(node.state) && !logins_are_current(h->logins))
+		return (struct health_report){HEALTH_OLD_USERS, LOGINS_NOT_CURRENT};
+	return node;
 }
 
 static void
@@ -74,7 +86,8 @@ static void
 release_and_tell(struct health *h) RELEASES(health_lock)
 {
 	struct health_report now = judge(h);
-	bool first_ready = !h->was_ready && health_is_ready(now.state);
+	const bool lets_peers_start = judge_node(h).state == HEALTH_WAITING;
+	bool first_ready = !h->was_ready && (health_is_ready(now.state) || lets_peers_start);
 
 	if (h->listener != NULL && !h->stopping && (now.state != h->told || first_ready)) {
 		log_change(h, &now);
@@ -90,6 +103,7 @@ health_start(struct server *server, health_listener *listener)
 {
 	lock_take(&health_lock);
 	server->health.listener = listener;
+	server->health.logins = server->logins;
 	server->health.told = HEALTH_STARTING;
 	release_and_tell(&server->health);
 }

@@ -38,7 +38,8 @@ typedef void health_listener(const struct health_report *report, bool first_read
 
 /* A lock in health.c guards all fields but CLUSTER_PULSE. */
 struct health {
-	health_listener *listener; /* NULL until the node accepts clients */
+	health_listener *listener;   /* NULL until the node accepts clients */
+	const struct logins *logins; /* likewise */
 	bool has_items, stopping, was_ready;
 	bool warned; /* the last log line says that the node is not ready */
 	enum health_state told;

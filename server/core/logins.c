@@ -21,7 +21,6 @@
 #include "base/atomics.h"
 #include "base/log.h"
 #include "server/core/logins_impl.h"
-#include "server/core/user_changes.h"
 #include "server/core/worker.h"
 
 #define LOOKED_AT 256u /* descriptors at once */
@@ -31,56 +30,6 @@
 	"scrypt:14:8:1:00000000000000000000000000000000:0000000000000000000000000000000000000000000000000000000000000000"
 
 /* ---------------------------------------------------------------- the list of users */
-
-const struct user_list *
-logins_take(struct logins *l)
-{
-	struct user_list *list;
-
-	lock_take(&l->lock);
-	list = (struct user_list *)(uintptr_t)l->list;
-	if (list != NULL)
-		list->references++;
-	lock_release(&l->lock);
-	return list;
-}
-
-void
-logins_release(struct logins *l, const struct user_list **out)
-{
-	struct user_list *list = (struct user_list *)(uintptr_t)*out;
-	bool last;
-
-	*out = NULL;
-	if (list == NULL)
-		return;
-	lock_take(&l->lock);
-	ASSERT(list->references > 0);
-	last = --list->references == 0;
-	lock_release(&l->lock);
-	if (!last)
-		return;
-	users_fini(&list->users);
-	free(list);
-}
-
-/* Puts LIST in the place of the old one, and tells the workers. */
-static void
-publish(struct logins *l, struct user_list *list)
-{
-	const struct user_list *old;
-
-	list->references = 1;
-	lock_take(&l->lock);
-	old = l->list;
-	store_release(&l->list, list);
-	for (uint32_t i = 0; l->server != NULL && i < l->server->worker_count; i++)
-		worker_wake(l->server->workers[i]);
-	lock_release(&l->lock);
-	if (old != NULL)
-		user_changes_log(&old->users, &list->users, l->path);
-	logins_release(l, &old);
-}
 
 static bool
 load_users(struct logins *l, char error[USERS_ERROR_MAX])
@@ -106,7 +55,7 @@ load_users(struct logins *l, char error[USERS_ERROR_MAX])
 		log_warn("line %u of the users file %s: a key prefix looks like a pattern, but is "
 			 "compared literally; only a trailing * is a wildcard",
 		    list->users.odd_line, l->path);
-	publish(l, list);
+	logins_publish(l, list);
 	return true;
 }
 
@@ -121,15 +70,15 @@ take_over(struct logins *l, struct users *users)
 	}
 	list->users = *users;
 	*users = (struct users){0};
-	publish(l, list);
+	logins_publish(l, list);
 	return true;
 }
 
 void
 logins_replace(struct logins *l, struct users *users)
 {
-	if (l->is_given && users->count > 0 && take_over(l, users))
-		log_notice("reloaded the users from %s", l->path);
+	if (l->is_given && users->count > 0)
+		(void)take_over(l, users);
 }
 
 void
@@ -179,8 +128,6 @@ load(struct logins *l, bool starting)
 		    starting ? "" : "cannot reload the users, keeping the current ones: ", error);
 		return false;
 	}
-	if (!starting)
-		log_notice("reloaded the users from %s", l->path);
 	return true;
 }
 
@@ -536,6 +483,8 @@ make(struct logins **out, enum login_source source, const char *path, struct use
 	}
 	l->source = source;
 	l->path = path;
+	l->current_until = UINT64_MAX;
+	l->nobody = (struct user_list){.references = 1, .is_outdated = true};
 	l->is_given = given != NULL;
 	lock_init(&l->reload_lock, LOCK_AUTH_RELOAD);
 	lock_init(&l->lock, LOCK_AUTH);
@@ -560,7 +509,7 @@ logins_new(struct logins **out, enum login_source source, const char *path)
 bool
 logins_new_with(struct logins **out, struct users *users, const char *path)
 {
-	ASSERT(users->is_acl && users->count > 0);
+	ASSERT(users->is_acl || users->count == 0);
 	return make(out, LOGINS_USERS, path, users);
 }
 
@@ -574,6 +523,7 @@ logins_free(struct logins **logins)
 		return;
 	ASSERT(TAILQ_EMPTY(&l->queue) && TAILQ_EMPTY(&l->over));
 	logins_release(l, &l->list);
+	logins_release(l, &l->own);
 	password_file_fini(&l->passwords);
 	if (l->source == LOGINS_LIBSASL)
 		auth_sasl_fini();

@@ -13,6 +13,9 @@
  *
  * The file is read again when it has changed. Each worker has the list of users by which it serves, and moves its connections to the new one
  * at once: users lose at that moment what they may no longer do.
+ *
+ * With --cluster-users, server/users supplies the lists, and a lease for them. Without the lease, an
+ * empty list is in effect, so that no path has to check anything else.
  */
 #ifndef SERVER_CORE_LOGINS_H
 #define SERVER_CORE_LOGINS_H
@@ -36,7 +39,22 @@ struct worker;
 struct user_list {
 	struct users users;
 	uint32_t references; /* under the lock of the logins */
+	uint64_t version;    /* of the cluster's users; 0 for a file */
+	uint64_t digest;     /* of users_write_text; 0 if there are no users */
+	bool is_outdated;    /* this is the empty list of logins without a lease */
 };
+
+#define LOGINS_NOT_CURRENT                                                                         \
+	"this server's users are not current: it accepts clients again when it has reached a majority of the nodes"
+#define LOGINS_NOT_SHARED                                                                          \
+	"users are not cluster state here: edit the users file, or start all nodes with --cluster-users"
+
+/* LIST may be NULL. */
+static inline bool
+user_list_is_outdated(const struct user_list *list)
+{
+	return list != NULL && list->is_outdated;
+}
 
 enum login_source {
 	LOGINS_USERS,     /* --users */
@@ -76,6 +94,31 @@ void logins_second(struct logins *logins);
 /* The current list, or NULL without --users. It is valid until it is released, which leaves NULL. */
 const struct user_list *logins_take(struct logins *logins);
 void logins_release(struct logins *logins, const struct user_list **list);
+
+/* Like logins_take, but whatever the lease: the latest list, and that of this server's own file. */
+const struct user_list *logins_take_latest(struct logins *logins);
+const struct user_list *logins_take_own(struct logins *logins);
+
+/* Puts TEXT, the cluster's users, into effect. From then on the file supplies only rename-command. */
+bool logins_install(
+    struct logins *logins, struct slice text, uint64_t version, char error[USERS_ERROR_MAX]);
+
+/* The lease ends at a time of logins_clock: milliseconds that also pass while the machine sleeps.
+ * UINT64_MAX, the default, means never. These take no lock. logins_are_current accepts NULL. */
+uint64_t logins_clock(void);
+uint64_t logins_lease(const struct logins *logins);
+void logins_set_lease(struct logins *logins, uint64_t until);
+bool logins_are_current(const struct logins *logins);
+
+/* See server/stats/tbl/stats_users.h. */
+struct logins_status {
+	uint64_t version;
+	uint32_t digest, sidecars_behind;
+	bool is_current;
+};
+
+struct logins_status logins_status(struct logins *logins);
+void logins_note_sidecars(struct logins *logins, unsigned behind);
 
 /* Whether PASSWORD is that of the user NAME in LIST, as far as that is remembered. Sets *USER where it is right. */
 enum login_answer logins_recall(struct logins *logins, const struct user_list *list,

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "server/core/logins_impl.h"
 #include "server/core/protocol.h"
+#include "server/core/tls_conn.h"
 #include "server/core/worker.h"
 #include "server/settings/settings.h"
 
@@ -69,12 +70,25 @@ may_watch(const struct conn *c, const struct user *user)
 					    : user_shares(user, USER_WATCH);
 }
 
+/* Such a client is closed after its reply, if it has no user then. */
+static bool
+is_editing(const struct conn *c)
+{
+	const struct server *server = c->worker->server;
+
+	return server->users != NULL && server->users_hooks->is_editing(c);
+}
+
 /* C follows the list USERS. A client that is not in it any more is hung up on, and so is one that watches others and may not. */
 static void
 follow(struct conn *c, const struct users *users)
 {
 	const struct user *old = conn_front(c)->user, *user;
 
+	if (is_editing(c)) {
+		set_user(c, old != NULL ? users_find(users, old->name) : NULL);
+		return;
+	}
 	if (old == NULL) {
 		set_user(c, users_anybody(users));
 		return;
@@ -86,6 +100,18 @@ follow(struct conn *c, const struct users *users)
 		worker_queue_turn(c->worker, c);
 	}
 	set_user(c, user);
+}
+
+/* A handshake could not log its client in while the users were outdated. */
+static void
+log_in_by_certificates(struct worker *w)
+{
+	struct conn *c;
+
+	TAILQ_FOREACH(c, &w->conns, all) {
+		if (has_place(c) && conn_is_secure(c) && c->state == CONN_COMMANDS)
+			tls_log_in(c);
+	}
 }
 
 static void
@@ -100,6 +126,8 @@ follow_list(struct worker *w)
 			follow(c, &list->users);
 	}
 	w->users = list;
+	if (user_list_is_outdated(old))
+		log_in_by_certificates(w);
 	logins_release(w->server->logins, &old);
 }
 
@@ -129,7 +157,7 @@ logins_turn(struct worker *w)
 	ASSERT(worker_is_own(w));
 	if (l == NULL)
 		return;
-	if (load_acquire(&l->list) != w->users)
+	if ((logins_are_current(l) ? load_acquire(&l->list) : &l->nobody) != w->users)
 		follow_list(w);
 	if (load_relaxed(&l->over_count) > 0)
 		wake_conns(l, w);
@@ -155,7 +183,7 @@ conclude(struct conn *c, struct slice name, bool right)
 {
 	if (right)
 		(void)conn_set_user(c, name);
-	else
+	else if (!c->worker->users->is_outdated)
 		note_failure(c, name, users_find(&c->worker->users->users, name) != NULL);
 	return right;
 }
@@ -243,6 +271,10 @@ conn_log_in(struct conn *c, struct slice name, struct slice password, login_repl
 		conn_log_out(c);
 	if (l->source != LOGINS_USERS) {
 		reply(c, request, log_in_at_once(l, c, name, password));
+		return;
+	}
+	if (w->users->is_outdated) {
+		reply(c, request, false);
 		return;
 	}
 	answer = logins_recall(l, w->users, name, password, &user);

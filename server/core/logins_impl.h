@@ -49,6 +49,9 @@ struct logins {
 	sem_t wanted;                    /* counts what was queued, and the wish to end */
 	bool stopping;                   /* atomic */
 	uint64_t auth_cmds, auth_errors; /* atomic; see logins_add_counters */
+	uint64_t current_until;          /* atomic; see logins_lease */
+	uint32_t sidecars_behind;        /* atomic */
+	struct user_list nobody;         /* in effect without a lease */
 
 	struct lock reload_lock;
 	struct file_watch file GUARDED_BY(reload_lock);
@@ -57,6 +60,7 @@ struct logins {
 	struct server *server GUARDED_BY(
 	    lock); /* NULL: it has no workers, or they are about to end */
 	const struct user_list *list GUARDED_BY(lock); /* atomic: workers compare it with theirs */
+	const struct user_list *own GUARDED_BY(lock);  /* see logins_take_own */
 	struct password_file passwords GUARDED_BY(lock);
 	struct login_queue queue GUARDED_BY(lock), over GUARDED_BY(lock);
 	uint32_t over_count;                     /* atomic */
@@ -71,6 +75,9 @@ void logins_enqueue(struct logins *l, struct login *login);
 
 /* Queues LOGIN, which is over, again with its user's new HASH. */
 void login_repeat(struct login *login, struct slice hash);
+
+/* Takes over LIST, which has the users of the file, and tells the workers. */
+void logins_publish(struct logins *l, struct user_list *list);
 
 /* Reloads the file if it has changed. */
 void logins_follow_file(struct logins *l);

@@ -27,7 +27,7 @@ admits_anybody(const struct server *server)
 
 	if (server->logins == NULL)
 		return true;
-	if ((list = logins_take(server->logins)) == NULL)
+	if ((list = logins_take_latest(server->logins)) == NULL)
 		return false;
 	admits = users_anybody(&list->users) != NULL;
 	logins_release(server->logins, &list);

@@ -21,7 +21,7 @@ server_init(struct server *server)
 	    .item_overhead = settings_item_overhead(s),
 	    .inline_value_max = SERVER_INLINE_VALUE_MAX,
 	    .strict = s->strict,
-	    .sasl = s->sasl || s->users != NULL,
+	    .sasl = s->sasl || settings_have_users(s),
 	};
 	server->auth_required = server->logins != NULL;
 	server->workers = NULL;

@@ -203,6 +203,13 @@ struct pools_hooks {
 	size_t (*options)(struct pools *pools, char *text);
 };
 
+/* Users as cluster state (server/users/). Any worker calls these. */
+struct users_hooks {
+	void (*command)(struct conn *c, const struct command *cmd); /* executes `users ...` */
+	void (*woken)(struct worker *w);
+	bool (*is_editing)(const struct conn *c); /* C waits for the result of a change of users */
+};
+
 /* All atomic. server/resp/tracking writes them; see tbl/stats_pubsub.h in server/stats. */
 struct client_tracking_stats {
 	uint64_t clients, keys, prefixes, invalidations, resets, evictions, closed_slow;
@@ -295,6 +302,10 @@ struct server {
 	/* pools, by pools_attach; NULL on a sidecar. */
 	struct pools *pools;
 	const struct pools_hooks *pools_hooks;
+
+	/* users, by cluster_users_new; NULL without --cluster-users. */
+	struct cluster_users *users;
+	const struct users_hooks *users_hooks;
 
 	/* region, by region_new; NULL on a sidecar. */
 	struct region *region;

@@ -253,6 +253,15 @@ take_user(struct conn *c, const struct tls_session *t)
 		(void)conn_set_user(c, tls_client_name(t->ssl, text, sizeof(text)));
 }
 
+void
+tls_log_in(struct conn *c)
+{
+	const struct tls_session *t = session_of(c);
+
+	if (t->ssl != NULL && t->ready)
+		take_user(c, t);
+}
+
 /* Goes on with the handshake. Returns 0 when it is done, else what tls_serve does. */
 static unsigned
 shake_hands(struct conn *c, struct tls_session *t)

@@ -36,6 +36,9 @@ void tls_take(struct conn *c, SSL *ssl);
 /* Tells the client that C ends, if it takes that at once, and frees what C has of OpenSSL. For conn_free. */
 void tls_end(struct conn *c);
 
+/* Logs C's client in by its certificate again, if its handshake is complete. */
+void tls_log_in(struct conn *c);
+
 /* Does what can be done. Returns what to watch the socket for, as bits of enum conn_want: CONN_WANT_INPUT and CONN_WANT_OUTPUT; with
  * CONN_WANT_TURN C goes on in the next turn whatever comes; CONN_WANT_CLOSE: close it. */
 unsigned tls_serve(struct conn *c);

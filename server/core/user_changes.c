@@ -13,6 +13,7 @@
 struct origin {
 	const char *path;
 	unsigned owner;
+	uint64_t version;
 };
 
 static void
@@ -76,6 +77,12 @@ have_same_rights(const struct user *a, const struct user *b)
 static void
 log_change(const struct user *user, const char *change, const struct origin *origin)
 {
+	if (origin->version > 0) {
+		log_notice("user %.*s %s (version %llu of the cluster's users)",
+		    (int)user->name.len, user->name.ptr, change,
+		    (unsigned long long)origin->version);
+		return;
+	}
 	log_notice("user %.*s %s (users file %s, owned by uid %u)", (int)user->name.len,
 	    user->name.ptr, change, origin->path, origin->owner);
 }
@@ -103,9 +110,10 @@ log_user(const struct user *before, const struct user *user, const struct origin
 }
 
 void
-user_changes_log(const struct users *before, const struct users *after, const char *path)
+user_changes_log(
+    const struct users *before, const struct users *after, const char *path, uint64_t version)
 {
-	const struct origin origin = {path, (unsigned)after->file.stat.st_uid};
+	const struct origin origin = {path, (unsigned)after->file.stat.st_uid, version};
 
 	for (unsigned i = 0; i < before->count; i++)
 		if (users_find(after, before->list[i].name) == NULL)

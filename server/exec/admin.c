@@ -196,6 +196,17 @@ exec_restoring(struct conn *c, const struct command *cmd, const struct store_key
 }
 
 void
+exec_users(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+	const struct server *server = c->worker->server;
+
+	if (server->users != NULL)
+		server->users_hooks->command(c, cmd);
+	else
+		exec_reply(c, SLICE_LITERAL("SERVER_ERROR " LOGINS_NOT_SHARED "\r\n"));
+}
+
+void
 exec_pools(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
 	const struct server *server = c->worker->server;

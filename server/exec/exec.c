@@ -55,6 +55,8 @@ woken(struct worker *w)
 	alarms_ring(w);
 	if (w->server->pools != NULL)
 		w->server->pools_hooks->woken(w);
+	if (w->server->users != NULL)
+		w->server->users_hooks->woken(w);
 	if (w->server->protocols[PROTOCOL_RESP] != NULL)
 		w->server->protocols[PROTOCOL_RESP]->woken(w);
 	if (w->server->source != NULL)

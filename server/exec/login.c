@@ -3,6 +3,7 @@
 
 #include "proto/binary.h"
 #include "proto/reply.h"
+#include "server/command/authorize.h"
 #include "server/core/logins.h"
 #include "server/exec/impl.h"
 
@@ -12,6 +13,8 @@ answer_login(struct conn *c, const void *command, bool right)
 {
 	const struct command *cmd = command;
 
+	if (!right && authorize_refuse_outdated(c, command_reply_to(cmd)))
+		return;
 	if (c->protocol == PROTOCOL_TEXT)
 		exec_reply(c, right ? REPLY_STORED : REPLY_AUTH_FAILURE);
 	else if (right)

@@ -60,7 +60,10 @@ text_reject(struct conn *c, const struct command *cmd, const struct parse_error 
 	const bool forbidden = slice_equal(error->reply, REPLY_BAD_EXPTIME) &&
 	    cmd->op == OP_FLUSH_ALL && !load_relaxed(&c->worker->server->settings->flush_enabled);
 
-	exec_reply(c, forbidden ? REPLY_FLUSH_OFF : error->reply);
+	if (is_stranger(c) && user_list_is_outdated(c->worker->users))
+		exec_reply(c, SLICE_LITERAL("SERVER_ERROR " LOGINS_NOT_CURRENT "\r\n"));
+	else
+		exec_reply(c, forbidden ? REPLY_FLUSH_OFF : error->reply);
 }
 
 /* For a stranger, classic_parse_auth has split the login into key and value. Others log in with the

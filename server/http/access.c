@@ -397,11 +397,15 @@ access_allows(
 		return refuse(request, "the client certificate is revoked");
 	if (origin_is_other_site(request))
 		return refuse(request, "cross-origin requests are not allowed");
+	if (!logins_are_current(site->server->logins)) {
+		reply_error(request, HTTP_SERVUNAVAIL, LOGINS_NOT_CURRENT);
+		return false;
+	}
 	if (site->tokens != NULL && has_token(site, request)) {
 		site->client = &inside_browser_with_token;
 		return admit(site, request, SLICE_LITERAL("(token)"), access, rest);
 	}
-	if (site->server->settings->users != NULL)
+	if (settings_have_users(site->server->settings))
 		return users_allow(site, request, access, rest);
 	if (site->tokens != NULL)
 		return refuse_token(request);
@@ -423,9 +427,9 @@ trusts_local_clients(const struct http_site *site)
 	const struct user *anybody;
 	bool trusts;
 
-	if (site->server->settings->users == NULL)
+	if (!settings_have_users(site->server->settings))
 		return site->tokens == NULL && !site->server->auth_required;
-	list = logins_take(site->server->logins);
+	list = logins_take_latest(site->server->logins);
 	anybody = users_anybody(&list->users);
 	trusts = anybody != NULL && user_shares(anybody, USER_ADMINISTER);
 	logins_release(site->server->logins, &list);
@@ -477,7 +481,7 @@ access_key_listing(struct http_site *site, struct evhttp_request *request)
 
 	if (!site->server->auth_required || (site->tokens != NULL && has_token(site, request)))
 		return KEYS_SHOWN;
-	if (site->server->settings->users == NULL || is_revoked(site, request))
+	if (!settings_have_users(site->server->settings) || is_revoked(site, request))
 		return KEYS_HIDDEN;
 	list = logins_take(site->server->logins);
 	listing = listing_by(site, request, list);

@@ -129,8 +129,8 @@ link_dispatch(struct link *l, const struct frame *frame)
 	handler = l->role == HANDSHAKE_SIDECAR ? hooks_of(l)->from_sidecar
 					       : hooks_of(l)->frames[frame->type];
 	l->epoch_heard = frame->epoch;
-	l->worker->cluster->work_frames +=
-	    frame->type != FRAME_PING && frame->type != FRAME_PONG && frame->type != FRAME_STATS;
+	l->worker->cluster->work_frames += frame->type != FRAME_PING && frame->type != FRAME_PONG &&
+	    frame->type != FRAME_STATS && frame->type != FRAME_USERS;
 	if (unlikely(frame->epoch != topology_epoch(l->worker->cluster->topology)))
 		exchange_topologies(l, frame->epoch);
 	if (unlikely(l->outgoing) && is_request(frame->type))

@@ -19,6 +19,7 @@
 #include "auth/acl.h"
 #include "auth/password.h"
 #include "auth/selector.h"
+#include "auth/users_edit.h"
 #include "base/buffer.h"
 #include "base/log.h"
 #include "server/core/logins.h"
@@ -39,6 +40,7 @@ struct user_proof {
 	unsigned char mac[HANDSHAKE_MAC];
 	char hash[PASSWORD_HASH_MAX]; /* with which MAC was last compared */
 	bool holds;
+	bool has_held; /* on this link, also before the last SIDECAR_USERS; see link_shares_user */
 };
 
 struct link_users {
@@ -144,12 +146,64 @@ proof_holds(const struct link *l, struct user_proof *proof, const struct user *u
 	return false;
 }
 
+/* Returns the first proof for NAME in USERS, or NULL. */
+static struct user_proof *
+find_proof(struct link_users *users, struct slice name)
+{
+	for (unsigned i = 0; users != NULL && i < users->count; i++)
+		if (slice_equal(name_of(&users->proofs[i].name), name))
+			return &users->proofs[i];
+	return NULL;
+}
+
+/* A disabled user may become an administrator again. */
+static bool
+is_for_all_sidecars(const struct settings *s, const struct user *user)
+{
+	if (s->sidecar_users == NULL)
+		return !user->is_disabled && !user_is_administrator(user) &&
+		    !user_shares(user, USER_ADMINISTER);
+	for (struct slice rest = slice_of_string(s->sidecar_users); rest.len > 0;) {
+		struct slice names = slice_take_until(&rest, ',');
+
+		while (names.len > 0) {
+			const struct slice name = slice_take_until(&names, ' ');
+
+			if (slice_is(name, "*") || slice_equal(name, user->name))
+				return true;
+		}
+	}
+	return false;
+}
+
+bool
+link_shares_user(const struct link *l, const struct user *user)
+{
+	struct user_proof *proof;
+
+	if (is_for_all_sidecars(l->worker->server->settings, user))
+		return true;
+	if ((proof = find_proof(l->users, user->name)) == NULL)
+		return false;
+	if (!proof->has_held)
+		proof->has_held = proof_holds(l, proof, user);
+	return proof->has_held;
+}
+
+/* Whether the sidecar of L has its users from the nodes. */
+static bool
+follows_users(const struct link *l)
+{
+	return l->attachment.follows_users && l->worker->users->version > 0;
+}
+
 const struct user *
 link_user(const struct link *l, struct slice name)
 {
 	static const struct user nobody = {.name = {"(unproved)", 10}};
 	const struct user_list *list = l->worker->users;
 	const struct user *user;
+	struct user_proof *proof;
 
 	if (l->role != HANDSHAKE_SIDECAR || !l->worker->server->auth_required)
 		return NULL;
@@ -157,11 +211,12 @@ link_user(const struct link *l, struct slice name)
 		return &nobody;
 	if (name.len == 0 || slice_is(name, USER_ANYBODY))
 		return (user = users_anybody(&list->users)) != NULL ? user : &nobody;
-	user = users_find(&list->users, name);
-	for (unsigned i = 0; user != NULL && l->users != NULL && i < l->users->count; i++)
-		if (slice_equal(name_of(&l->users->proofs[i].name), name))
-			return proof_holds(l, &l->users->proofs[i], user) ? user : &nobody;
-	return &nobody;
+	if ((user = users_find(&list->users, name)) == NULL)
+		return &nobody;
+	if (follows_users(l))
+		return link_shares_user(l, user) ? user : &nobody;
+	proof = find_proof(l->users, name);
+	return proof != NULL && proof_holds(l, proof, user) ? user : &nobody;
 }
 
 bool
@@ -185,7 +240,8 @@ link_permits_copy(const struct link *l, struct slice name, struct slice key)
 		return false;
 	if (user_shares(user, USER_READ) && !user_has_selectors(user))
 		return true;
-	return link_version(l) < FRAME_VERSION_0_5 || has_proof(l, user->name, user->rules);
+	return link_version(l) < FRAME_VERSION_0_5 || follows_users(l) ||
+	    has_proof(l, user->name, user->rules);
 }
 
 /* New names do not change while the process runs, so a proof that holds is not checked again. */
@@ -241,11 +297,29 @@ take_proof(struct slice *body, struct user_proof *proof)
 	return set_name(&proof->name, name);
 }
 
+/* Checks the new proofs of L at once, because a password may change before its first use. */
+static void
+note_held_proofs(const struct link *l, struct link_users *old)
+{
+	for (unsigned i = 0; i < l->users->count; i++) {
+		struct user_proof *proof = &l->users->proofs[i];
+		const struct user *user =
+		    users_find(&l->worker->users->users, name_of(&proof->name));
+		const struct user_proof *before;
+
+		if (user == NULL || is_for_all_sidecars(l->worker->server->settings, user))
+			continue;
+		before = find_proof(old, user->name);
+		proof->has_held |= before != NULL && before->has_held;
+		(void)link_shares_user(l, user);
+	}
+}
+
 bool
 link_on_users(struct link *l, const struct frame *frame)
 {
 	struct slice body = frame->body;
-	struct link_users *users;
+	struct link_users *users, *old = l->users;
 	struct user_proof proof;
 	unsigned count = 0;
 
@@ -257,8 +331,10 @@ link_on_users(struct link *l, const struct frame *frame)
 	(void)set_name(&users->actor, link_actor(l));
 	while (users->count < count)
 		(void)take_proof(&body, &users->proofs[users->count++]);
-	free(l->users);
 	l->users = users;
+	if (l->worker->server->users != NULL)
+		note_held_proofs(l, old);
+	free(old);
 	return true;
 }
 
@@ -328,18 +404,22 @@ append_user(struct buffer *body, const struct link *l, const struct user *user)
 void
 link_prove_users(struct link *l)
 {
-	const struct user_list *list = l->worker->users;
+	const struct user_list *list, *latest = NULL;
 	struct buffer body = {0};
 
 	ASSERT(l->outgoing && link_up(l));
-	if (list == NULL)
+	if (l->worker->users == NULL)
 		return;
+	list = l->worker->users;
+	if (list->is_outdated)
+		list = latest = logins_take_latest(l->worker->server->logins);
 	for (unsigned i = 0; i < list->users.count && i < SIDECAR_USERS_MAX; i++)
 		append_user(&body, l, &list->users.list[i]);
 	if (link_version(l) >= FRAME_VERSION_0_5)
 		append_renames(&body, l, &list->users.renames);
 	if (body.failed || !link_write(l, FRAME_SIDECAR, SIDECAR_USERS, 0, buffer_bytes(&body)))
 		link_break(l, "no buffer space to send the users");
+	logins_release(l->worker->server->logins, &latest);
 	buffer_fini(&body);
 }
 

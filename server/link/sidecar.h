@@ -3,6 +3,7 @@
  *
  * A node trusts no permission that a sidecar claims. It looks each name up in its own users, and
  * accepts the name only if the sidecar has proved on this link that it has the same password hash.
+ * With --cluster-users, link_shares_user decides instead.
  * The worker that owns the link calls all functions.
  */
 #ifndef SERVER_LINK_SIDECAR_H
@@ -64,6 +65,10 @@ struct attachment {
 	uint64_t dismissed_at;        /* as link_now */
 	uint16_t op, db;              /* from SIDECAR_COMMAND, until its survey */
 
+	/* server/users */
+	bool follows_users; /* the sidecar has --cluster-users */
+	uint64_t told_edit, confirmed_edit;
+
 	/* server/resp/sidecar */
 	void *feeds; /* tsearch(3) */
 	uint64_t last_feed;
@@ -85,6 +90,10 @@ void link_end_feed(struct link *l, uint64_t feed);
  * or unproved name gives a user without permissions. NULL means that all is permitted: L is not from
  * a sidecar, or the node has no users. The result is valid until the handler returns. */
 const struct user *link_user(const struct link *l, struct slice name);
+
+/* Whether the sidecar of L gets USER, one of the cluster's users, and so needs no proof of the current
+ * hash: --sidecar-users says so, or it has proved an earlier hash on this link while that was valid. */
+bool link_shares_user(const struct link *l, const struct user *user);
 
 /* The same, but *USER is a copy from malloc, or NULL. False if memory is out. */
 bool link_copy_user(const struct link *l, struct slice name, struct user **user);

@@ -109,6 +109,8 @@ open_auth(struct process *p)
 	resp_renames_install(&p->configuration.users);
 	if (p->configuration.users.count > 0)
 		good = logins_new_with(&p->logins, &p->configuration.users, p->settings.users);
+	else if (p->settings.cluster_users && p->settings.users == NULL)
+		good = logins_new_with(&p->logins, &(struct users){0}, "the configuration");
 	else if (p->settings.users != NULL &&
 	    !logins_new(&p->logins, LOGINS_USERS, p->settings.users))
 		return EX_CONFIG;
@@ -607,6 +609,7 @@ static const struct step {
     {attach_cluster, NULL},
     {begin_live_settings, NULL},
     {attach_pools, NULL},
+    {open_users, close_users},
     {load_functions, NULL},
     {open_warm, close_warm},
     {open_region, close_region},
@@ -618,11 +621,13 @@ static const struct step {
     {start_warm, detach_warm},
     {start_region, stop_region},
     {start_logins, stop_logins},
+    {start_users, stop_users},
     {start_cluster, stop_cluster},
     {load_redis_data, NULL},
     {start_http, stop_http},
     {write_pid_file, remove_pid_file},
     {meet_peers, NULL},
+    {await_users, NULL},
     {become_ready, NULL},
     {log_ready, NULL},
     {serve, NULL},

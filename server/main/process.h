@@ -93,6 +93,11 @@ int load_pools(struct process *p);
 int attach_pools(struct process *p);
 int start_pools(struct process *p);
 void stop_pools(struct process *p);
+int open_users(struct process *p);
+void close_users(struct process *p);
+int start_users(struct process *p);
+void stop_users(struct process *p);
+int await_users(struct process *p);
 
 /* ---------------------------------------------------------------- process_region.c */
 

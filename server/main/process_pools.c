@@ -1,4 +1,4 @@
-/* server/main/process_pools.c: the steps for the table of pools. See process.h. */
+/* server/main/process_pools.c: the steps for the table of pools and the cluster's users. See process.h. */
 #include <sysexits.h>
 
 #include "base/log.h"
@@ -7,6 +7,7 @@
 #include "server/main/process.h"
 #include "server/membership/upgrade/compat.h"
 #include "server/pools/pools.h"
+#include "server/users/users.h"
 
 int
 load_pools(struct process *p)
@@ -50,4 +51,39 @@ stop_pools(struct process *p)
 {
 	if (p->pools != NULL)
 		pools_stop(p->pools);
+}
+
+int
+open_users(struct process *p)
+{
+	return !p->settings.cluster_users || cluster_users_new(&p->server) ? 0 : EX_CONFIG;
+}
+
+void
+close_users(struct process *p)
+{
+	cluster_users_free(&p->server.users);
+}
+
+int
+start_users(struct process *p)
+{
+	if (p->server.users != NULL)
+		cluster_users_start(p->server.users);
+	return 0;
+}
+
+void
+stop_users(struct process *p)
+{
+	if (p->server.users != NULL)
+		cluster_users_stop(p->server.users);
+}
+
+int
+await_users(struct process *p)
+{
+	if (p->server.users != NULL)
+		cluster_users_wait(p->server.users);
+	return 0;
 }

@@ -314,7 +314,7 @@ look_around(struct process *p)
 static void
 list_renamed(struct logins *logins, struct buffer *lines)
 {
-	const struct user_list *list = logins != NULL ? logins_take(logins) : NULL;
+	const struct user_list *list = logins != NULL ? logins_take_own(logins) : NULL;
 	const struct acl_rename *r;
 
 	if (list == NULL)

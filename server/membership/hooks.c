@@ -45,6 +45,7 @@
 #include "server/stats/stats.h"
 #include "server/txn/txn.h"
 #include "server/txn/wake/wake.h"
+#include "server/users/users.h"
 #include "server/warm/warm.h"
 #include "slab/flush.h"
 
@@ -78,6 +79,7 @@ on_link_up(struct link *l)
 		return;
 	}
 	(link_worker(l)->server->settings->sidecar ? link_prove_users : greet_peer)(l);
+	cluster_users_link_up(l);
 	wake_note_routes(link_worker(l));
 }
 
@@ -90,6 +92,7 @@ on_link_down(struct link *l)
 	replicate_on_link_down(l);
 	forward_link_down(l);
 	pools_link_down(l);
+	cluster_users_link_down(l);
 }
 
 static void
@@ -179,6 +182,14 @@ on_survey(struct link *l, const struct frame *frame)
 }
 
 static bool
+on_pools(struct link *l, const struct frame *frame)
+{
+	if (link_role(l) == HANDSHAKE_OPERATOR && slice_has_prefix(frame->body, "users "))
+		return cluster_users_on_operator(l, frame);
+	return pools_on_frame(l, frame);
+}
+
+static bool
 on_near(struct link *l, const struct frame *frame)
 {
 	return link_outgoing(l) ? near_on_frame(l, frame) : grant_on_frame(l, frame);
@@ -237,9 +248,10 @@ static const struct link_hooks link_hooks = {
 	    [FRAME_NOTIFY_SETTING] = fanout_on_setting,
 	    [FRAME_SIDECAR] = uplinks_on_frame,
 	    [FRAME_TRACKING] = tracking_on_frame,
-	    [FRAME_POOLS] = pools_on_frame,
+	    [FRAME_POOLS] = on_pools,
 	    [FRAME_ANNOUNCE] = announce_on_frame,
 	    [FRAME_REGION] = region_on_frame,
+	    [FRAME_USERS] = cluster_users_on_frame,
 	},
     .from_sidecar = screen_frame,
     .look_ahead = forward_look_ahead,
@@ -380,6 +392,8 @@ static void
 show_progress(struct worker *w)
 {
 	membership_show_life(w);
+	if (w->server->users != NULL)
+		cluster_users_note_busy(w->server->users);
 	if (!load_relaxed(&w->cluster->tick) || monotonic_ms() - w->busy.since < LONG_TURN_MS)
 		return;
 	for (uint32_t i = 0; i < w->server->worker_count; i++) {

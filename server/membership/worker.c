@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "server/core/logins.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
 #include "server/fanout/fanout.h"
@@ -147,6 +148,8 @@ membership_turn_begin(struct worker *w)
 		replicate_release_stale(cw->replicate);
 		publish_cleaned(cw);
 	}
+	if (unlikely(w->server->users != NULL))
+		logins_turn(w); /* before any request that has arrived during a pause */
 	replicate_on_turn_begin(w);
 	if (unlikely(load_relaxed(&cw->tick))) {
 		store_relaxed(&cw->tick, false);

@@ -74,6 +74,8 @@ reply_to_auth(struct conn *c, const void *request UNUSED, bool right)
 	resp_session_note_user(c);
 	if (right)
 		resp_ok(c);
+	else if (user_list_is_outdated(c->worker->users))
+		resp_error(c, "LOADING " LOGINS_NOT_CURRENT);
 	else
 		resp_error(c, "WRONGPASS invalid username-password pair or user is disabled.");
 }
@@ -217,6 +219,8 @@ resp_exec_hello(const struct resp_call *call)
 		return;
 	if (login != NULL)
 		log_in(c, login, reply_to_hello, &hello, sizeof(hello));
+	else if (conn_is_stranger(c) && user_list_is_outdated(c->worker->users))
+		reply_to_auth(c, NULL, false);
 	else if (conn_is_stranger(c) && !sentinel_is_anonymous(c))
 		resp_error(c,
 		    "NOAUTH HELLO must be called with the client already authenticated, otherwise "

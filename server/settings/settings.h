@@ -169,9 +169,15 @@ bool settings_allow_durable(const struct settings *s);
 uint64_t settings_backlog(const struct settings *s);
 
 static inline bool
+settings_have_users(const struct settings *s)
+{
+	return s->users != NULL || s->cluster_users;
+}
+
+static inline bool
 settings_asks_password(const struct settings *s)
 {
-	return s->users != NULL || s->auth_file != NULL || s->sasl;
+	return settings_have_users(s) || s->auth_file != NULL || s->sasl;
 }
 
 static inline bool

@@ -76,6 +76,21 @@ check_notifications(const struct settings *s, char *error)
 	    NOTIFY_LETTERS);
 }
 
+static bool
+check_cluster_users(const struct settings *s, char *error)
+{
+	if (!s->cluster_users)
+		return s->sidecar_users == NULL ||
+		    fail(error, "--sidecar-users requires --cluster-users");
+	if (s->sasl || s->auth_file != NULL)
+		return fail(error,
+		    "--cluster-users cannot be used with -Y or -S; give the first users with --users");
+	if (!s->sidecar && s->data_dir == NULL && s->state_dir == NULL)
+		return fail(error,
+		    "--cluster-users requires --data-dir or --state-dir, or a restart would bring back old passwords");
+	return true;
+}
+
 /* -S and -Y each belong to one memcached protocol, and exclude the other. Both cover RESP. */
 static bool
 check_authentication(struct settings *s, char *error)
@@ -197,7 +212,8 @@ check_sidecar(struct settings *s, char *error)
 	    SETTING_peer_names, SETTING_data_dir, SETTING_memory_file, SETTING_warm_from,
 	    SETTING_notify_keyspace_events, SETTING_large_pages, SETTING_hot_keys,
 	    SETTING_hot_keys_rate, SETTING_hot_keys_memory, SETTING_held_keys_max, SETTING_pool,
-	    SETTING_compress, SETTING_region, SETTING_remote, SETTING_region_backlog};
+	    SETTING_compress, SETTING_region, SETTING_remote, SETTING_region_backlog,
+	    SETTING_sidecar_users};
 
 	if (!s->sidecar)
 		return true;
@@ -368,7 +384,7 @@ settings_check(struct settings *s, char *error)
 		return false;
 	if (!check_warming(s, error) || !check_notifications(s, error) ||
 	    !check_redis_version(s, error) || !check_pools(s, error) || !check_regions(s, error) ||
-	    !redis_ports_check(s, error))
+	    !redis_ports_check(s, error) || !check_cluster_users(s, error))
 		return false;
 	if (s->hot_lru_pct + s->warm_lru_pct > 80)
 		return fail(error, "hot_lru_pct + warm_lru_pct cannot be more than 80%% combined");

@@ -17,6 +17,7 @@ void stats_commands(struct conn *c, struct stats_sink *sink);
 void stats_misses(struct conn *c, struct stats_sink *sink);
 void stats_evictions(struct conn *c, struct stats_sink *sink);
 void stats_journal(struct conn *c, struct stats_sink *sink);
+void stats_users(struct conn *c, struct stats_sink *sink);
 void stats_losses(struct conn *c, struct stats_sink *sink);
 void stats_pools(struct conn *c, struct stats_sink *sink);
 void stats_pubsub(struct conn *c, struct stats_sink *sink);

@@ -100,6 +100,7 @@ static const struct stats_group groups[] = {
     {.name = "detail dump", .begin = stats_prefixes},
     {.name = "journal", .tell = stats_journal}, /* only with --data-dir */
     {.name = "warm", .tell = stats_warm},       /* only with --warm-from */
+    {.name = "users", .tell = stats_users},     /* only with users */
     {.name = "pubsub", .tell = stats_pubsub},
     {.name = "losses", .tell = stats_losses},
     {.name = "misses", .tell = stats_misses},
@@ -120,6 +121,8 @@ stats_group_next(const struct worker *w, const struct stats_group *group)
 	if (next->tell == stats_journal && w->server->journal == NULL)
 		next++;
 	if (next->tell == stats_warm && w->server->warm == NULL)
+		next++;
+	if (next->tell == stats_users && w->users == NULL)
 		next++;
 	if (is_last && w->cluster != NULL)
 		next = w->server->cluster_hooks->stats_groups;

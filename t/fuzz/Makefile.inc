@@ -50,6 +50,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_pem \
 	t/fuzz/fuzz_overrides \
 	t/fuzz/fuzz_pools \
+	t/fuzz/fuzz_users_record \
 	t/fuzz/fuzz_positions \
 	t/fuzz/fuzz_redis_conf \
 	t/fuzz/fuzz_remote \
@@ -156,6 +157,7 @@ t_fuzz_fuzz_wake_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_overrides_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_remote_LDADD = $(FUZZ_MAIN) $(LIBS_SETTINGS)
 t_fuzz_fuzz_pools_LDADD = $(FUZZ_MAIN) $(LIBS_POOLS)
+t_fuzz_fuzz_users_record_LDADD = $(FUZZ_MAIN) $(LIBS_USERS)
 t_fuzz_fuzz_warm_reply_LDADD = $(FUZZ_MAIN) $(LIBS_WARM)
 
 # What is found lands beside the targets; what is new is not added to the corpus by itself.

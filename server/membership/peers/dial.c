@@ -19,6 +19,7 @@
 #include "net/resolve.h"
 #include "server/membership/impl.h"
 #include "server/replicate/attach.h"
+#include "server/users/users.h"
 
 /* The pause after a failure, in milliseconds: the first, and the longest. */
 #define BACKOFF_MIN 10u
@@ -550,6 +551,8 @@ dial_session_ended(struct session *s, enum session_end end)
 	d->session = NULL;
 	if (d->worker != DIAL_PROBE && !thread_is_sidecar(t))
 		replicate_note_dial(t->cluster, d->node_id, s->port_closed && d->via == 0);
+	if (s->port_closed && d->via == 0)
+		cluster_users_note_down(t->cluster->server->users, d->node_id);
 	/* A node may not speak TLS yet. */
 	d->clear = t->cluster->tls.mode == PEER_TLS_ALLOW && end != SESSION_DONE && !d->clear &&
 	    s->connected;

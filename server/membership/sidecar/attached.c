@@ -4,6 +4,7 @@
 #include <endian.h>
 #include <sys/resource.h>
 
+#include "server/core/logins.h"
 #include "server/core/worker.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/unavailable.h"
@@ -16,6 +17,7 @@
 #include "server/resp/sidecar/sidecar.h"
 #include "server/settings/settings.h"
 #include "server/stats/stats.h"
+#include "server/users/users.h"
 #include "slab/quota.h"
 
 /* Sidecars leave so many descriptors to peers. */
@@ -30,8 +32,10 @@ attached_judge(const struct cluster *cl, int fd)
 {
 	struct rlimit limit;
 
-	if (cl->server->auth_required && cl->server->settings->users == NULL)
+	if (cl->server->auth_required && !settings_have_users(cl->server->settings))
 		return REFUSAL_NO_USERS;
+	if (!logins_are_current(cl->server->logins))
+		return REFUSAL_BUSY;
 	if (load_relaxed(&cl->sidecars.links) >= SIDECAR_LINKS_MAX ||
 	    (getrlimit(RLIMIT_NOFILE, &limit) == 0 &&
 		(rlim_t)fd + SPARE_DESCRIPTORS > limit.rlim_cur))
@@ -142,6 +146,7 @@ tick_link(struct link *l)
 	    !link_write(l, FRAME_SIDECAR, SIDECAR_UNCONFIRMED, 0, SLICE_LITERAL("")))
 		write_tracking_lose(write_tracking_guest(l));
 	agents_tick(l);
+	cluster_users_tell_sidecar(l);
 	report_status(l);
 	if (link_version(l) < FRAME_VERSION_0_5 &&
 	    cluster_uses_high_databases(link_worker(l)->server))

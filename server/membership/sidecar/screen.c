@@ -8,6 +8,7 @@
 #include "proto/resp/table.h"
 #include "server/command/authorize.h"
 #include "server/command/command.h"
+#include "server/core/logins.h"
 #include "server/forward/answer.h"
 #include "server/forward/keyspace.h"
 #include "server/forward/request.h"
@@ -279,12 +280,17 @@ static link_handler *const screens[FRAME_TYPES] = {
     [FRAME_NEAR] = pass,
     [FRAME_TRACKING] = pass,
     [FRAME_SIDECAR] = screen_message,
+    [FRAME_USERS] = pass,
 };
 
 bool
 screen_frame(struct link *l, const struct frame *frame)
 {
 	ASSERT(link_role(l) == HANDSHAKE_SIDECAR && !link_outgoing(l));
+	if (unlikely(user_list_is_outdated(link_worker(l)->users))) {
+		link_break(l, "this node's users are not current");
+		return true;
+	}
 	if (screens[frame->type] != NULL && screens[frame->type](l, frame))
 		return true;
 	(void)add_relaxed(&link_worker(l)->cluster->cluster->sidecars.violations, 1);

@@ -18,6 +18,7 @@
 #include "server/core/clock.h"
 #include "server/core/counters.h"
 #include "server/core/latency.h"
+#include "server/core/logins.h"
 #include "server/core/report.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
@@ -45,7 +46,7 @@
 #include "slab/quota.h"
 
 /* Room for the lines of one node. */
-#define FIGURES_MAX 3040u
+#define FIGURES_MAX 3200u
 
 /* ---------------------------------------------------------------- this node's figures */
 
@@ -134,6 +135,22 @@ write_weak_pools(const struct server *server, char *text, size_t size)
 	    text, size, "evicting_pools %u\nunjournaled_pools %u\n", evicting, unjournaled);
 }
 
+/* The same for the users, if there are any. */
+static size_t
+write_users(const struct server *server, char *text, size_t size)
+{
+	struct logins_status s;
+
+	if (server->logins == NULL || !settings_have_users(server->settings))
+		return 0;
+	s = logins_status(server->logins);
+	return (size_t)snprintf(text, size,
+	    "users_mode %s\nusers_version %llu\nusers_digest %08x\nusers_current %d\n"
+	    "users_sidecars_behind %u\n",
+	    s.version > 0 ? "cluster" : "file", (unsigned long long)s.version, s.digest,
+	    s.is_current, s.sidecars_behind);
+}
+
 static uint64_t
 last_action(const struct server *server)
 {
@@ -177,6 +194,7 @@ write_figures(const struct worker *w, char text[FIGURES_MAX])
 	    server->cluster, w->cluster->topology, text + len, FIGURES_MAX - len);
 	len += blocker_write_figures(server->cluster, text + len, FIGURES_MAX - len);
 	len += write_journal_figures(server->journal, text + len, FIGURES_MAX - len);
+	len += write_users(server, text + len, FIGURES_MAX - len);
 	len += write_weak_pools(server, text + len, FIGURES_MAX - len);
 	len += (size_t)snprintf(text + len, FIGURES_MAX - len,
 	    "health %s\nhealth_reason %s\nrelease " PACKAGE_VERSION "\n", health_name(health.state),
@@ -292,6 +310,9 @@ static const struct stats_figure node_figures[] = {
 #define NODE_STAT(name, kind, unit, value, help) {#name, STATS_##kind, unit, help, false},
 #include "server/membership/tbl/node_stats.h"
 #undef NODE_STAT
+#define USERS_STAT(form, name, kind, unit, value, help) {#name, STATS_##kind, unit, help, false},
+#include "server/stats/tbl/stats_users.h"
+#undef USERS_STAT
     {"journal_state", STATS_TEXT, "", "state of the journal: ok, behind, full or failed", false},
     {"journal_behind_seconds", STATS_GAUGE, "seconds",
 	"age of the oldest write that the journal has not synced", false},

@@ -145,6 +145,8 @@ resp_requires(const struct resp_call *call, unsigned permissions)
 		authorize_note_refusal(call->conn, call->row->name, verdict.key);
 	if (resp_has_hidden_name(call))
 		return resp_refuse_unknown(call);
+	if (verdict.kind == AUTH_NO_LOGIN && user_list_is_outdated(call->conn->worker->users))
+		return resp_refuse(call, "LOADING " LOGINS_NOT_CURRENT);
 	if (verdict.kind == AUTH_NO_LOGIN)
 		return resp_refuse(call, "NOAUTH Authentication required.");
 	if (verdict.kind == AUTH_FOREIGN_KEY)

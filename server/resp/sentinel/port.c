@@ -135,6 +135,8 @@ admit(const struct resp_call *call, enum access access)
 	if (access == UNKNOWN)
 		return refuse_invalid(call);
 	store_relaxed(&call->session->last_op, call->cmd->op);
+	if (user_list_is_outdated(call->conn->worker->users) && !is_open)
+		return resp_refuse(call, "LOADING " LOGINS_NOT_CURRENT);
 	if (conn_is_stranger(call->conn) && !is_open)
 		return resp_refuse(call,
 		    "NOAUTH Authentication required. The sentinel port has the same users as the "

@@ -350,6 +350,12 @@ SETTING(users, STRING, OWN, ACTS, 0, "users", NULL, 0, 0, "file", "users", NULL,
 SETTING(default_user, STRING, OWN, ACTS, 0, "default-user", NULL, 0, 0, "name", NULL, NULL,
     "log in clients that send only a password, or the name default, as this user, unless a user named default exists. "
     "Set it on sidecars too")
+SETTING(cluster_users, BOOL, OWN, ACTS, 0, "cluster-users", false, 0, 0, "", NULL, NULL,
+    "make the users cluster state, so that \"ringctl users\" and ACL SETUSER change all nodes and sidecars. Set it on each of them. "
+    "--users or --redis-conf then only supplies the first users. A node needs --data-dir or --state-dir")
+SETTING(sidecar_users, LIST, OWN, ACTS, 0, "sidecar-users", NULL, 0, 0, "names", NULL, NULL,
+    "with --cluster-users, the users that every sidecar gets and may act for, or * for all (default: all except administrators). A "
+    "sidecar also gets the users whose current password hash is in its own --users")
 SETTING(audit_keys, LIST, OWN, ACTS, 0, "audit-keys", NULL, 0, 0, "prefixes", NULL, NULL,
     "log every read and write of keys with these comma-separated prefixes, with the user and the client address but never the value. "
     "* selects all keys")
