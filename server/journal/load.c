@@ -266,6 +266,7 @@ load_segment(struct load *l, struct segment *s, const struct segment *end)
 	if (l->first == 0)
 		l->first = s->number;
 	reader_open(&l->reader, s->number, s->limit);
+	l->replay.segment = s;
 	if (!l->ended)
 		sealed = load_blocks(l, s);
 	leave_segment(l, s);

@@ -55,12 +55,18 @@ read_groups(struct lookahead *a, const struct logfile_block *block)
 }
 
 static void
+pass_block(struct lookahead *a, const struct segment *s, const struct logfile_block *block)
+{
+	a->segment = s;
+	a->place = block->position + LOGFILE_BLOCK_HEAD + block->payload.len;
+	a->is_sealed = block->flags & LOGFILE_SEALED;
+}
+
+static void
 take_block(struct lookahead *a, const struct logfile_block *block)
 {
 	if (block->flags & LOGFILE_GROUPED)
 		read_groups(a, block);
-	a->place = block->position + LOGFILE_BLOCK_HEAD + block->payload.len;
-	a->is_sealed = block->flags & LOGFILE_SEALED;
 	if (block->flags & LOGFILE_PROVISIONAL)
 		return;
 	a->firm = a->place;
@@ -69,22 +75,31 @@ take_block(struct lookahead *a, const struct logfile_block *block)
 			open_groups_remove(&a->groups, &a->groups.all[i]);
 }
 
-/* False at the end of the run, which continues in another segment only after a seal. */
-static bool
-read_block(struct lookahead *a)
+/* A run continues in another segment only after a seal. */
+bool
+lookahead_read(struct lookahead *a, struct logfile_block *block)
 {
 	const struct segment *s = a->segment + a->is_sealed;
 	uint32_t offset = a->is_sealed ? LOGFILE_HEAD : place_offset(a->place);
-	struct logfile_block block;
 
 	if (a->is_sealed &&
 	    (s == a->end || s->unused || !s->has_head || s->number != a->segment->number + 1))
 		return false;
 	if (a->reader.fd < 0 || a->reader.number != s->number)
 		reader_open(&a->reader, s->number, s->limit);
-	if (!reader_next(&a->reader, &offset, &block))
+	if (!reader_next(&a->reader, &offset, block))
 		return false;
-	a->segment = s;
+	pass_block(a, s, block);
+	return true;
+}
+
+static bool
+read_block(struct lookahead *a)
+{
+	struct logfile_block block;
+
+	if (!lookahead_read(a, &block))
+		return false;
 	take_block(a, &block);
 	return true;
 }
@@ -95,7 +110,7 @@ lookahead_judge(struct lookahead *a, const struct segment *s, const struct logfi
 	if (block->position >= a->place) {
 		if (a->at_end)
 			forget_run(a);
-		a->segment = s;
+		pass_block(a, s, block);
 		take_block(a, block);
 	}
 	while (!a->at_end &&

@@ -24,6 +24,10 @@ struct lookahead {
 bool lookahead_init(struct lookahead *a, const struct journal *j);
 void lookahead_fini(struct lookahead *a);
 
+/* For one that judges nothing: reads the block at a->place of a->segment, and moves on. False at the
+ * end of the run. */
+bool lookahead_read(struct lookahead *a, struct logfile_block *block);
+
 enum lookahead_verdict {
 	LOOKAHEAD_LOAD, /* the records that lookahead_withholds lets pass */
 	LOOKAHEAD_SKIP, /* all records */

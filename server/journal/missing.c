@@ -261,12 +261,14 @@ missing_report(struct journal *j, bool damaged, bool partial)
 	no_room = counts[MISSING_REFUSED];
 	if (evicted_bytes > 0 && exceeds_memory(j->store, &head, evicted_bytes))
 		no_room += counts[MISSING_EVICTED];
-	lost = no_room + counts[MISSING_FOREIGN];
+	lost = no_room + counts[MISSING_FOREIGN] + counts[MISSING_BASE];
 	unexplained = head.items - MIN(head.items, loaded + lost);
 	if (no_room > 0)
 		losses_add(LOSS_LOAD_NO_ROOM, no_room);
 	if (counts[MISSING_FOREIGN] > 0)
 		losses_add(LOSS_JOURNAL_UNUSED, counts[MISSING_FOREIGN]);
+	if (counts[MISSING_BASE] > 0)
+		losses_add(LOSS_JOURNAL_INCOMPLETE, counts[MISSING_BASE]);
 	if (j->salvage != NULL)
 		return;
 	damaged |= !j->exists && j->disk_bytes > j->syncer.count * LOGFILE_HEAD;

@@ -18,6 +18,7 @@ enum missing_cause {
 	MISSING_EVICTED,
 	MISSING_DAMAGED,
 	MISSING_FOREIGN,
+	MISSING_BASE, /* the load has flushed the item that an edit builds on */
 	MISSING_CAUSES
 };
 

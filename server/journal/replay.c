@@ -1,6 +1,7 @@
 /* server/journal/replay.c: see replay.h. */
 #include "server/journal/replay.h"
 
+#include "server/journal/announce.h"
 #include "slab/headroom/overdraft.h"
 #include "slab/strings/string_edit.h"
 
@@ -27,6 +28,8 @@ replay_end_run(struct replay *r)
 	store_abort(r->store, &r->observed.pending);
 	store_abort(r->store, &r->saved.pending);
 	replay_structure_fini(r);
+	survivors_end_run(&r->survivors, r->store);
+	r->announced = 0;
 }
 
 void
@@ -34,7 +37,6 @@ replay_fini(struct replay *r)
 {
 	replay_end_run(r);
 	key_list_fini(&r->drops);
-	survivors_fini(&r->survivors);
 }
 
 /* ---------------------------------------------------------------- items */
@@ -218,60 +220,41 @@ apply(struct replay *r, const struct store_key *key, const struct logfile_record
 		(void)store_delete(r->store, key);
 }
 
-/* The flush covers the base's own sequence number, so the base gets that of EDIT. */
-static bool
-rebuild_base(struct replay *r, const struct store_key *key, const struct logfile_record *edit)
-{
-	struct buffer chain = {0};
-	const bool is_found = survivors_find_base(&r->survivors, key->hash, edit, &chain);
-
-	while (is_found && chain.len > 0) {
-		struct logfile_record record;
-
-		chain.len -= sizeof(record);
-		memcpy(&record, chain.data + chain.len, sizeof(record));
-		if (survivors_is_edit(&record))
-			record.version = edit->seqno;
-		record.seqno = edit->seqno;
-		record.expiry = 0;
-		record.ms = 0;
-		apply(r, key, &record);
-	}
-	buffer_fini(&chain);
-	return is_found;
-}
-
-/* Prepares the store, and RECORD, if it carries an item past a flush. See survivors.h. */
+/* The read-ahead of survivors.h has a limit, and can fail. */
 static __attribute__((noinline)) void
-look_for_survivor(struct replay *r, const struct store_key *key, struct logfile_record *record)
+count_lost_survivor(
+    struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
-	const uint64_t flushed = store_flushed_key(r->store, key);
+	const struct slice name = survivors_base_of(record);
+	const struct store_key base = {.data = name.ptr, .len = (uint16_t)name.len};
 
-	survivors_add(&r->survivors, key->hash, record);
-	if (!survivors_is_edit(record) || record->version > flushed || record->seqno <= flushed)
+	if (name.len == 0 || record->version > store_flushed_key(r->store, &base) ||
+	    record->seqno <= store_flushed_key(r->store, key))
 		return;
-	if (record->offset == 0)
-		r->rebuilt = rebuild_base(r, key, record) ? record->seqno : 0;
-	if (r->rebuilt == record->seqno)
-		record->version = record->seqno;
-}
-
-static void
-expect_survivors(struct replay *r)
-{
-	if (r->journal->options.clustered)
-		survivors_watch(&r->survivors, r->journal->buffer.size);
+	missing_add(&r->journal->missing, key, NULL, MISSING_BASE);
+	key_list_add(&r->drops, record->key);
 }
 
 static bool
-apply_flush_mark(struct replay *r, const struct logfile_record *record)
+postpones(struct replay *r, const struct logfile_block *block, const struct store_flush_mark *round)
+{
+	if (!r->journal->options.clustered)
+		return false;
+	r->has_flushed = true;
+	return survivors_postpone(&r->survivors, r->journal, r->segment, block, round);
+}
+
+static bool
+apply_flush_mark(
+    struct replay *r, const struct logfile_block *block, const struct logfile_record *record)
 {
 	const struct store_flush_mark mark = {record->seqno, record->flags, record->value};
 
 	if (mark.database > STORE_HIGH_DATABASES || mark.prefix.len > STORE_PREFIX_MAX)
 		return false;
+	if (store_flush_mark_is_news(r->store, &mark) && postpones(r, block, &mark))
+		return true;
 	(void)store_flush_prefix(r->store, &mark, STORE_FROM_DISK);
-	expect_survivors(r);
 	if (record->kind == LOGFILE_FLUSH_MARK_DROP)
 		store_release_flush_mark(r->store, &mark);
 	return true;
@@ -280,6 +263,8 @@ apply_flush_mark(struct replay *r, const struct logfile_record *record)
 static bool
 apply_keyless(struct replay *r, const struct logfile_record *record)
 {
+	if (record->kind == LOGFILE_FLUSH && record->flags == ANNOUNCES_FLUSH)
+		r->announced = record->seqno;
 	if (record->kind == LOGFILE_FLUSH && record->cause == LOGFILE_BY_PEER && record->seqno != 0)
 		r->flush_done = record->seqno;
 	if (record->kind != LOGFILE_NOTE)
@@ -306,7 +291,7 @@ is_withheld(struct replay *r, const struct store_key *key, const struct logfile_
 
 /* A flush mark ends the batch, because an earlier record may move a tree out of its reach. */
 static bool
-replay_batch(struct replay *r, struct slice *bytes)
+replay_batch(struct replay *r, const struct logfile_block *block, struct slice *bytes)
 {
 	struct logfile_record records[BATCH];
 	struct store_key keys[BATCH];
@@ -331,13 +316,13 @@ replay_batch(struct replay *r, struct slice *bytes)
 	for (unsigned i = 0; i < n; i++) {
 		if (unlikely(r->ahead->at_end) && is_withheld(r, &keys[i], &records[i]))
 			continue;
-		if (unlikely(r->survivors.to_watch > 0))
-			look_for_survivor(r, &keys[i], &records[i]);
+		if (unlikely(r->has_flushed) && records[i].version != 0)
+			count_lost_survivor(r, &keys[i], &records[i]);
 		apply(r, &keys[i], &records[i]);
 		if (unlikely(r->journal->missing.keys != NULL))
 			missing_follow(r->journal, &keys[i], &records[i]);
 	}
-	return mark == NULL || apply_flush_mark(r, mark);
+	return mark == NULL || apply_flush_mark(r, block, mark);
 }
 
 /* If the disk stalls, a touch waits longer than CLOCK_LAG. So with --durable, a block's time counts
@@ -360,6 +345,20 @@ follow_clock(struct replay *r, uint32_t block_time, size_t bytes)
 	}
 }
 
+/* Heads may show only the second round of a flush. If that has to wait, the announced first round
+ * must still make room. */
+static void
+apply_head(struct replay *r, const struct logfile_block *block)
+{
+	const struct store_flush_mark all = {
+	    block->flushed, SURVIVORS_ALL_DATABASES, SLICE_LITERAL("")};
+
+	if (!postpones(r, block, &all))
+		store_flush_seqno(r->store, all.seqno, STORE_FROM_DISK);
+	else if (r->announced < all.seqno)
+		store_flush_seqno(r->store, r->announced, STORE_FROM_DISK);
+}
+
 bool
 replay_block(struct replay *r, const struct logfile_block *block)
 {
@@ -370,15 +369,14 @@ replay_block(struct replay *r, const struct logfile_block *block)
 	/* The node has joined another cluster; see journal_forget_flushes. */
 	if (block->flushed < store_flushed(r->store))
 		(void)store_forget_flushes(r->store);
-	if (block->flushed > store_flushed(r->store)) {
-		store_flush_seqno(r->store, block->flushed, STORE_FROM_DISK);
-		expect_survivors(r);
-	}
+	if (block->flushed > store_flushed(r->store))
+		apply_head(r, block);
 	if (store_flush_stats(r->store).marks > 2 * STORE_FLUSH_MARKS_MAX)
 		store_sweep_all(r->store);
 	while (bytes.len > 0)
-		if (!replay_batch(r, &bytes))
+		if (!replay_batch(r, block, &bytes))
 			return false;
+	survivors_release(&r->survivors, r->store, block->position);
 	follow_clock(r, time, block->payload.len);
 	return true;
 }

@@ -36,7 +36,9 @@ struct replay {
 	struct buffer tail;
 
 	struct survivors survivors;
-	uint64_t rebuilt; /* the sequence number of the last edit whose base was rebuilt */
+	const struct segment *segment; /* of the next block; the caller sets it */
+	uint64_t announced; /* the sequence number at which the last flush of all items began */
+	bool has_flushed;   /* in a cluster */
 
 	/* The tree whose slices are arriving, if IS_COPYING. */
 	bool is_copying, is_amid_slice;

@@ -1,41 +1,41 @@
-/* server/journal/survivors.h: the records of items that may survive a cluster's flush.
+/* server/journal/survivors.h: postpones a flush at a load until its survivors have left its reach.
  *
- * The first round of such a flush removes all items, and the second those up to an agreed sequence
- * number (server/forward/flush.c). An item that is created between the rounds survives if an edit
- * takes it past that number first. A load can meet the second round before that edit, and then lacks
- * the edit's base. So after a flush it keeps the latest records in a ring, to rebuild that base.
+ * The first round of a cluster's flush removes all items, and the second those up to an agreed
+ * sequence number (server/forward/flush.c). An item that is created between the rounds survives if an
+ * edit or a rename takes it past that number first. The log can show the round before that change: a
+ * block's head is ahead of its records, and a write may be in flight. So the load reads ahead, and a
+ * round takes effect after the last block that has such a change.
  *
- * Only the loading thread uses this. A zeroed struct keeps nothing.
+ * Only the loading thread uses this. A zeroed struct postpones nothing.
  */
 #ifndef SERVER_JOURNAL_SURVIVORS_H
 #define SERVER_JOURNAL_SURVIVORS_H
 
-#include "base/buffer.h"
-#include "cluster/logfile.h"
+#include "server/journal/impl.h"
+#include "slab/flush.h"
+
+#define SURVIVORS_ALL_DATABASES UINT32_MAX /* as the database of a mark: the flush in a head */
 
 struct survivors {
-	uint64_t to_watch; /* bytes of further records that survivors_add wants */
-	struct survivors_ring *ring;
+	struct survivors_scout *scout; /* NULL until the first flush */
+	struct postponed_round *postponed;
 };
 
-/* The load has met a flush. BACKLOG is the most bytes of earlier records that can still follow. */
-void survivors_watch(struct survivors *s, uint64_t backlog);
-void survivors_fini(struct survivors *s);
+/* The replay has met ROUND in BLOCK of SEGMENT. True if survivors_release will apply it. */
+bool survivors_postpone(struct survivors *s, struct journal *j, const struct segment *segment,
+    const struct logfile_block *block, const struct store_flush_mark *round);
 
-/* Whether RECORD builds on the item whose sequence number is its VERSION. */
-static inline bool
-survivors_is_edit(const struct logfile_record *record)
-{
-	return record->version != 0 &&
-	    (record->kind == LOGFILE_EDITS || record->kind == LOGFILE_DEFERRED);
-}
+/* The block at POSITION is replayed: applies the rounds that have waited for it. */
+void survivors_release(struct survivors *s, struct store *st, uint64_t position);
 
-/* HASH is that of the record's key. */
-void survivors_add(struct survivors *s, uint64_t hash, const struct logfile_record *record);
+/* Applies all rounds that still wait, and leaves S zeroed. */
+void survivors_end_run(struct survivors *s, struct store *st);
 
-/* Appends to CHAIN, as structs and the latest first, the records that make the base of EDIT. They are
- * valid until the next survivors_add. False if the ring lacks some. */
-bool survivors_find_base(const struct survivors *s, uint64_t hash,
-    const struct logfile_record *edit, struct buffer *chain);
+/* Returns the key of the item that RECORD builds on, whose sequence number is its VERSION. Empty if
+ * RECORD is neither an edit nor a rename. */
+struct slice survivors_base_of(const struct logfile_record *record);
+
+/* Whether KEY has the DATABASE and PREFIX of a round. */
+bool survivors_is_covered(struct slice key, uint32_t database, struct slice prefix);
 
 #endif

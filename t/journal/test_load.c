@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/losses.h"
+#include "server/journal/announce.h"
 #include "slab/strings/string_edit.h"
 #include "t/journal/rig.h"
 
@@ -112,54 +113,89 @@ push(unsigned key, uint32_t count)
 	structure_fini(&s);
 }
 
-/* Keys 0 to 3 are created between the rounds of a cluster's flush. All but the last survive it. */
 static void
-edit_during_flush(bool by_mark, bool syncs_between)
+rename_key(unsigned from, unsigned to)
 {
-	struct rig_item live[4];
+	struct change_group group = {0};
+
+	(void)change_group_enter(&group);
+	cr_assert(rig_move(&rig, from, to));
+	change_group_leave(NULL);
+	change_group_end(&group);
+}
+
+/* Writes in flight are logged after the mark. */
+static void
+log_mark_early(const struct store_flush_mark *mark)
+{
+	const struct logfile_record r =
+	    journal_record_of_mark(mark, LOGFILE_FLUSH_MARK, LOGFILE_BY_PEER);
+
+	journal_append(rig.journal, &r);
+}
+
+enum { PATCHED, IN_PARTS, PACKED, TREE, STORED, NEW_TREE, NEW_STRING, SURVIVORS };
+enum { OLD_TREE = SURVIVORS, OLD_STRING, UNEDITED, EARLIER, KEYS };
+
+static void
+create_between_rounds(void)
+{
+	struct random_state chance = {7};
+
+	rig_set(&rig, PATCHED, (struct rig_item){.id = 1, .size = 2000});
+	rig_set(&rig, IN_PARTS, (struct rig_item){.id = 2, .size = 20000});
+	rig_set(&rig, OLD_STRING, (struct rig_item){.id = 3, .size = 20000});
+	rig_link_list(&rig, STORED, true, &chance);
+	for (unsigned i = 0; i < 3; i++) {
+		rig_append(&rig, PATCHED, 10);
+		push(PACKED, 2);
+		push(TREE, 100);
+		push(OLD_TREE, 100);
+		push(UNEDITED, 2);
+	}
+}
+
+/* PAUSE is the number of syncs between the rounds, each with 8 KB of other writes. */
+static void
+edit_during_flush(bool by_mark, unsigned pause)
+{
 	struct store_flush_mark mark = {.prefix = SLICE_LITERAL("")};
+	struct rig_item live[KEYS];
 
 	rig_start(&rig);
-	set(4, 10);
+	set(EARLIER, 10);
+	journal_announce_flush(rig.journal);
 	store_flush(rig.store, 0);
-	rig_set(&rig, 0, (struct rig_item){.id = 1, .size = 2000});
-	for (unsigned i = 0; i < 3; i++) {
-		rig_append(&rig, 0, 10);
-		push(1, 2);
-		push(2, 100);
-		push(3, 2);
-	}
-	if (syncs_between)
-		rig_sync(&rig);
+	create_between_rounds();
+	for (unsigned i = 0; i < pause; i++)
+		set(EARLIER, 8000);
 	mark.seqno = store_seqno(rig.store);
-	if (by_mark) {
-		/* Writes in flight are logged after the mark. */
-		const struct logfile_record early =
-		    journal_record_of_mark(&mark, LOGFILE_FLUSH_MARK, LOGFILE_BY_PEER);
-
-		journal_append(rig.journal, &early);
-	}
-	rig_append(&rig, 0, 10);
-	push(1, 1);
-	push(2, 1);
+	if (by_mark)
+		log_mark_early(&mark);
+	rig_append(&rig, PATCHED, 10);
+	rig_append(&rig, IN_PARTS, 10);
+	for (unsigned key = PACKED; key <= STORED; key++)
+		push(key, 1);
+	rename_key(OLD_TREE, NEW_TREE);
+	rename_key(OLD_STRING, NEW_STRING);
 	if (by_mark)
 		cr_assert(store_flush_prefix(rig.store, &mark, STORE_FROM_PEER));
 	else
 		store_flush_seqno(rig.store, mark.seqno, STORE_FROM_PEER);
-	push(2, 1);
-	for (unsigned key = 0; key < 4; key++) {
+	push(TREE, 1);
+	for (unsigned key = 0; key < KEYS; key++) {
 		live[key] = rig_get(&rig, key);
-		cr_assert_eq(live[key].id != 0, key < 3);
+		cr_assert_eq(live[key].id != 0, key < SURVIVORS);
 	}
 	rig_sync(&rig);
 	rig_restart(&rig, RIG_KILL);
-	for (unsigned key = 0; key < 4; key++) {
+	for (unsigned key = 0; key < KEYS; key++) {
 		const struct rig_item loaded = rig_get(&rig, key);
 
 		cr_assert(
 		    loaded.id == live[key].id && loaded.size == live[key].size, "key %u", key);
 	}
-	cr_assert_not(has(4));
+	cr_assert_eq(losses_read(LOSS_JOURNAL_INCOMPLETE).items, 0);
 	rig_end(&rig, RIG_STOP);
 }
 
@@ -167,8 +203,28 @@ Test(records, that_carry_an_item_past_a_flush_keep_it)
 {
 	rig.options.clustered = true;
 	rig.options.segment_size = 1 << 20;
+	rig.options.buffer_size = 1 << 20;
 	for (unsigned i = 0; i < 4; i++)
-		edit_during_flush(i & 1, i & 2);
+		edit_during_flush(i % 2 == 1, i / 2);
+	edit_during_flush(false, 2200);
+}
+
+Test(losses, count_a_write_that_too_many_flushes_have_overtaken)
+{
+	struct store_flush_mark mark = {.prefix = SLICE_LITERAL("")};
+
+	rig.options.clustered = true;
+	rig_start(&rig);
+	push(0, 2);
+	mark.seqno = store_seqno(rig.store);
+	log_mark_early(&mark);
+	mark.database = 1;
+	for (unsigned i = 0; i < 100; i++)
+		log_mark_early(&mark);
+	push(0, 1);
+	rig_sync(&rig);
+	rig_restart(&rig, RIG_KILL);
+	cr_assert(!has(0) && losses_read(LOSS_JOURNAL_INCOMPLETE).items == 1);
 }
 
 static void

@@ -5,9 +5,13 @@
  *	 FROM                                   CHANGED                             END
  *
  * A cut in the second part takes the copy's records along. A cut in the first part is not whole. */
+#include <assert.h>
 #include <search.h>
 
+#include "server/journal/survivors.h"
 #include "server/journal/timeline/impl.h"
+
+static_assert(TIMELINE_ALL_DATABASES == SURVIVORS_ALL_DATABASES, "for survivors_is_covered");
 
 struct debt {
 	struct slice key; /* first, for by_key */
@@ -203,25 +207,13 @@ debts_take_record(struct scan *s, const struct logfile_record *r)
 	}
 }
 
-static bool
-covers(const struct timeline_flush *flush, struct slice key)
-{
-	const struct key_parts name = key_name_parse(key);
-
-	if (flush->database == TIMELINE_ALL_DATABASES)
-		return true;
-	if (!slice_begins_with(name.head, flush->prefix))
-		return false;
-	return flush->database == STORE_HIGH_DATABASES ? key_db_is_high(name.db)
-						       : flush->database == name.db;
-}
-
 void
 debts_take_flush(struct scan *s, const struct timeline_flush *flush)
 {
 	for (struct debt *d = LIST_FIRST(&s->timeline->debts->open), *next; d != NULL; d = next) {
 		next = LIST_NEXT(d, in_open);
-		if (d->seqno <= flush->seqno && covers(flush, d->key))
+		if (d->seqno <= flush->seqno &&
+		    survivors_is_covered(d->key, flush->database, flush->prefix))
 			lose_debt(s, d);
 	}
 }

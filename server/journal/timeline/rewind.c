@@ -40,6 +40,14 @@ timeline_basis_of(const struct timeline *t, uint64_t cut)
 	return p->is_partial ? p : p - 1;
 }
 
+/* Its flags must not pass for those of an announcement. */
+static void
+void_record(char *encoded)
+{
+	logfile_record_void(encoded);
+	memset(encoded + LOGFILE_RECORD_HEAD - sizeof(uint32_t), 0, sizeof(uint32_t));
+}
+
 static void
 void_later_records(const struct rewind *r, const struct logfile_block *block, char *payload)
 {
@@ -50,7 +58,7 @@ void_later_records(const struct rewind *r, const struct logfile_block *block, ch
 	for (size_t at = 0; logfile_record_decode(&record, &rest) == LOGFILE_OK;
 	     at = block->payload.len - rest.len)
 		if (first + at >= r->cut && !debts_need(r->debts, &record, first + at))
-			logfile_record_void(payload + at);
+			void_record(payload + at);
 }
 
 /* A delayed flush counts only once the log has it. Provisional blocks count, because the debts tell
