@@ -227,6 +227,36 @@ check_state(struct choice *c)
 	refuse_unless_forced(c);
 }
 
+/* Whether the flush before FLUSH has ended for certain. Release 0.4.0 does not log that, so the logs
+ * of all members must agree on it. */
+static bool
+begins_for_certain(const struct choice *c, const struct past_flush *flush)
+{
+	const struct past_flush *previous = past_previous_flush(c->past, flush);
+
+	if (previous == NULL || c->state->topology == NULL ||
+	    !past_may_continue(previous->logged, flush->logged))
+		return true;
+	return previous->logs >= topology_members(c->state->topology);
+}
+
+static void
+check_rounds(struct choice *c)
+{
+	const struct past_flush *certain = c->state->flush;
+
+	while (certain != NULL && !begins_for_certain(c, certain))
+		certain = past_previous_flush(c->past, certain);
+	if (certain == c->state->flush)
+		return;
+	buffer_printf(&c->text, "the journals do not show whether ");
+	describe_flush(c, c->state->flush);
+	buffer_printf(&c->text,
+	    ", only continues the previous flush. The nearest certain state is --until flush:%zu",
+	    (size_t)(certain - c->past->flushes) + 1);
+	refuse_unless_forced(c);
+}
+
 /* ---------------------------------------------------------------- explaining it */
 
 static void
@@ -245,7 +275,7 @@ explain_part(const struct choice *c, const struct past_part *part)
 		progress_note("%s has the state of %s, because its server was %s afterwards",
 		    directory, past_time(time, part->point->wall),
 		    part->is_down ? "down" : "hung or could not write");
-	if (part->flush != NULL && part->flush->is_early)
+	if (part->is_early)
 		progress_note(
 		    "%s does not show which writes of the last milliseconds preceded the flush, so they are left out",
 		    directory);
@@ -319,6 +349,7 @@ past_choose(const struct past *p, const struct options *o, const struct until *u
 	else
 		past_state_before(p, find_flush(&c), s);
 	check_state(&c);
+	check_rounds(&c);
 	explain_flushes(&c);
 	explain_parts(&c);
 	buffer_fini(&c.text);

@@ -102,6 +102,25 @@ past_same_keys(const struct timeline_flush *a, const struct timeline_flush *b)
 	return compare_keys(a, b) == 0;
 }
 
+bool
+past_may_continue(const struct timeline_flush *earlier, const struct timeline_flush *later)
+{
+	if (earlier->is_announced || later->is_announced ||
+	    earlier->seqno >> TOPOLOGY_EPOCH_SHIFT == 0)
+		return false;
+	return past_same_keys(earlier, later) &&
+	    later->wall <= earlier->wall + TIMELINE_ROUNDS_SECONDS;
+}
+
+const struct past_flush *
+past_previous_flush(const struct past *p, const struct past_flush *flush)
+{
+	for (size_t i = (size_t)(flush - p->flushes); i-- > 0;)
+		if (past_same_keys(p->flushes[i].logged, flush->logged))
+			return &p->flushes[i];
+	return NULL;
+}
+
 static int
 by_order(const void *a, const void *b)
 {
@@ -140,23 +159,35 @@ is_closer_to_command(const struct timeline_flush *a, const struct timeline_flush
 	return a->is_announced != b->is_announced ? a->is_announced : a->wall < b->wall;
 }
 
+/* The last round of a flush is in all logs, and follows a first round in at least one. So what few
+ * logs have belongs to the next flush, and a lone round belongs to the previous one. */
 static void
 merge_flushes(struct past *p)
 {
+	bool has_rounds = false;
 	size_t kept = 0;
 
 	for (size_t i = 0, end; i < p->flush_count; i = end) {
-		struct past_flush best = p->flushes[i];
+		struct past_flush best = p->flushes[i],
+				  *last = kept > 0 ? &p->flushes[kept - 1] : NULL;
 
-		for (end = i + 1; end < p->flush_count && by_order(&best, &p->flushes[end]) == 0;
-		     end++)
+		for (end = i; end < p->flush_count && by_order(&best, &p->flushes[end]) == 0;
+		     end++) {
+			has_rounds |= p->flushes[end].logged->has_rounds;
 			if (is_closer_to_command(p->flushes[end].logged, best.logged))
 				best = p->flushes[end];
-		if (is_hearsay(p, best.logged, end - i))
+		}
+		if (is_hearsay(p, best.logged, end - i)) {
+			has_rounds = true;
 			continue;
-		if (kept > 0 && p->flushes[kept - 1].logged->wall == best.logged->wall)
-			best.occurrence = p->flushes[kept - 1].occurrence + 1;
-		p->flushes[kept++] = best;
+		}
+		if (last != NULL && last->logged->wall == best.logged->wall)
+			best.occurrence = last->occurrence + 1;
+		if (last == NULL || has_rounds || !past_may_continue(last->logged, best.logged))
+			p->flushes[kept++] = best;
+		p->flushes[kept - 1].last_round = best.logged->seqno;
+		p->flushes[kept - 1].logs = end - i;
+		has_rounds = false;
 	}
 	p->flush_count = kept;
 }
@@ -168,8 +199,9 @@ list_flushes(struct past *p)
 	for (size_t i = 0; i < p->log_count; i++)
 		for (size_t k = 0; k < p->logs[i].timeline.flush_count; k++) {
 			const struct timeline_flush *f = &p->logs[i].timeline.flushes[k];
-			const struct past_flush flush = {
-			    f, p->log_count > 1 ? f->seqno : f->cut, 1};
+			const struct past_flush flush = {.logged = f,
+			    .order = p->log_count > 1 ? f->seqno : f->cut,
+			    .occurrence = 1};
 
 			PAST_APPEND(p->flushes, p->flush_count, flush);
 		}

@@ -25,6 +25,8 @@ struct past_flush {
 	const struct timeline_flush *logged;
 	uint64_t order;
 	uint32_t occurrence; /* among the flushes of its second, from 1 */
+	uint64_t last_round; /* its sequence number */
+	size_t logs;         /* in which a flush ends with that round */
 };
 
 struct past {
@@ -55,6 +57,7 @@ struct past_part {
 	struct era *era;
 	uint64_t cut;
 	unsigned occurrences; /* of the second on its clock */
+	bool is_early;        /* see struct timeline_flush */
 	bool is_down;         /* the node served no key from the cut on */
 	bool is_needed;       /* the node was a primary, or a standalone server */
 	struct slice
@@ -81,6 +84,12 @@ void past_fini(struct past *p);
 
 /* Whether A and B flush the same keys. */
 bool past_same_keys(const struct timeline_flush *a, const struct timeline_flush *b);
+
+/* Whether LATER could be a further round of EARLIER, because a cluster has announced neither. */
+bool past_may_continue(const struct timeline_flush *earlier, const struct timeline_flush *later);
+
+/* Returns the last flush of the same keys before FLUSH, or NULL. */
+const struct past_flush *past_previous_flush(const struct past *p, const struct past_flush *flush);
 
 /* ---------------------------------------------------------------- state.c */
 

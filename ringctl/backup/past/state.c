@@ -94,14 +94,31 @@ cut_at_time(struct past_part *part, const struct node_log *log, uint32_t wall, u
 	part->fault = judge_log(part);
 }
 
-static void
-cut_at_flush(struct past_part *part, const struct node_log *log, const struct timeline_flush *flush)
+/* A log can list slow rounds as several flushes. Those of the previous flush go up to AFTER. */
+static const struct timeline_flush *
+first_round_of(const struct node_log *log, const struct timeline_flush *flush, uint64_t after)
 {
+	const struct timeline_flush *all = log->timeline.flushes, *first = flush;
+
+	for (size_t i = (size_t)(flush - all); i-- > 0;)
+		if (all[i].seqno > after && past_may_continue(&all[i], flush) &&
+		    node_log_era_at(log, all[i].cut) == node_log_era_at(log, flush->cut))
+			first = &all[i];
+	return first;
+}
+
+static void
+cut_at_flush(struct past_part *part, const struct node_log *log, const struct timeline_flush *flush,
+    uint64_t after)
+{
+	const struct timeline_flush *first = first_round_of(log, flush, after);
+
 	*part = (struct past_part){.log = log,
-	    .point = timeline_point_at(&log->timeline, flush->cut),
+	    .point = timeline_point_at(&log->timeline, first->cut),
 	    .flush = flush,
-	    .era = node_log_era_at(log, flush->cut),
-	    .cut = flush->cut};
+	    .era = node_log_era_at(log, first->cut),
+	    .cut = first->cut,
+	    .is_early = first->is_early};
 	skip_unverified(part);
 	part->fault = judge_log(part);
 }
@@ -350,6 +367,9 @@ find_flush(const struct node_log *log, const struct timeline_flush *wanted)
 void
 past_state_before(const struct past *p, const struct past_flush *flush, struct past_state *s)
 {
+	const struct past_flush *previous = past_previous_flush(p, flush);
+	const uint64_t after = previous != NULL ? previous->last_round : 0;
+
 	s->wall = flush->logged->wall;
 	s->flush = flush;
 	s->fault = PAST_EXACT;
@@ -357,7 +377,7 @@ past_state_before(const struct past *p, const struct past_flush *flush, struct p
 		const struct timeline_flush *own = find_flush(&p->logs[i], flush->logged);
 
 		if (own != NULL)
-			cut_at_flush(&s->parts[i], &p->logs[i], own);
+			cut_at_flush(&s->parts[i], &p->logs[i], own, after);
 		else
 			cut_at_time(&s->parts[i], &p->logs[i], s->wall - 1, 1);
 	}

@@ -5,17 +5,29 @@
  *
  * A flush of all databases has its own record only after it has taken effect. Writes in between have
  * found an empty store, and would replace a whole list by one element. The announcement precedes
- * them. Release 0.4.0 and a standalone server's delayed flush write none. If writers were active
- * then, the cut is before the first block whose head shows the flush. */
+ * them. Release 0.4.0 and a standalone server's delayed flush write none. Then any write may have
+ * found an empty store, from the first block whose head shows the flush. So the cut is before the
+ * first of those that replaces an earlier key.
+ *
+ * Nor does one log of 0.4.0 show whether a late round begins another flush. It is listed as one, and
+ * ringctl/backup/past compares the logs. */
 #include <search.h>
+#include <sys/param.h>
+#include <xxhash.h>
 
 #include "base/number.h"
 #include "cluster/topology.h"
 #include "server/journal/announce.h"
+#include "server/journal/survivors.h"
 #include "server/journal/timeline/impl.h"
 
-#define ROUNDS_SECONDS 10u /* the rounds of an announced flush end within this time */
-#define BACKLOG_BYTES  ((size_t)32 << 10) /* a smaller block has emptied the buffer */
+#define BACKLOG_BYTES ((size_t)32 << 10) /* a smaller block has emptied the buffer */
+
+/* The filter of keys has a word for so many bytes of the log. A false hit only makes a cut early. */
+#define BYTES_PER_WORD 128u
+#define WORDS_LEAST    ((uint64_t)1 << 16)
+#define WORDS_MOST     ((uint64_t)1 << 23)
+#define BITS_PER_KEY   6u
 
 struct scope {
 	uint64_t hash; /* first, for number_compare_u64 */
@@ -47,8 +59,9 @@ recent_flush(const struct scan *s, const struct flush_rounds *rounds)
 	flush = &s->timeline->flushes[rounds->number - 1];
 	if (flush->run != s->run)
 		return NULL;
-	return s->block.wall - flush->wall <= (flush->is_announced ? ROUNDS_SECONDS : 1) ? flush
-											 : NULL;
+	return s->block.wall - flush->wall <= (flush->is_announced ? TIMELINE_ROUNDS_SECONDS : 1)
+	    ? flush
+	    : NULL;
 }
 
 /* Returns the flush that a round up to SEQNO belongs to, or NULL if it begins one. */
@@ -65,8 +78,7 @@ flush_of_round(
 		belongs =
 		    is_of_cluster(seqno) && !flush->is_announced && s->notes <= rounds->notes + 1;
 	else if (is_of_cluster(seqno))
-		belongs =
-		    flush->is_announced || rounds->records < 2 || s->notes <= rounds->notes + 1;
+		belongs = flush->is_announced || s->notes <= rounds->notes + 1;
 	else if (flush->database == TIMELINE_ALL_DATABASES)
 		belongs = rounds->records == 0;
 	else if (flush->is_announced)
@@ -126,14 +138,6 @@ add_flush_of_all(struct scan *s, const struct timeline_flush *flush)
 }
 
 static void
-cut_early(struct flush_scan *f, struct timeline_flush *flush)
-{
-	flush->cut = f->safe_cut;
-	flush->is_early = true;
-	f->has_late_writes = false;
-}
-
-static void
 settle_pending(struct scan *s)
 {
 	struct flush_scan *f = &s->flushes;
@@ -141,8 +145,10 @@ settle_pending(struct scan *s)
 	if (!f->is_pending)
 		return;
 	f->is_pending = false;
-	if (f->has_late_writes && is_repeated(f, f->flushed))
-		cut_early(f, &f->pending);
+	if (f->safe_cut != 0) {
+		f->pending.cut = f->safe_cut;
+		f->pending.is_early = true;
+	}
 	f->pending.seqno = f->flushed;
 	add_flush_of_all(s, &f->pending);
 }
@@ -157,7 +163,7 @@ take_announcement(struct scan *s, const struct logfile_record *r)
 
 	if (r->version > f->pending.before)
 		settle_pending(s);
-	f->is_pending = f->has_late_writes = false;
+	f->is_pending = false;
 	flush.before = r->version;
 	flush.is_announced = true;
 	if ((begun = flush_of_round(s, &f->of_all, r->seqno, true)) != NULL)
@@ -182,28 +188,52 @@ flushes_take_block(struct scan *s)
 	    flush_of_round(s, &f->of_all, flushed, false) == NULL) {
 		f->pending = flush_here(s, TIMELINE_ALL_DATABASES, SLICE_LITERAL(""), flushed);
 		f->pending.before = f->flushed;
-		f->pending.cut = f->safe_cut = s->block.position;
+		f->pending.cut = s->block.position;
 		f->is_pending = true;
-		f->has_late_writes = false;
+		f->safe_cut = 0;
+		f->has_recreated = false;
 	}
 	f->flushed = flushed;
 }
 
+/* Returns whether the log may have had KEY before. */
+static bool
+add_key(struct flush_scan *f, struct slice key)
+{
+	uint64_t hash = XXH3_64bits(key.ptr, key.len), bits = 0, *word;
+	bool is_known;
+
+	for (unsigned i = 0; i < BITS_PER_KEY; i++, hash /= 64)
+		bits |= UINT64_C(1) << (hash % 64);
+	word = &f->keys[hash % f->key_words];
+	is_known = (*word & bits) == bits;
+	*word |= bits;
+	return is_known;
+}
+
+/* Whether R begins a value that does not build on the previous one. */
+static bool
+begins_value(const struct logfile_record *r)
+{
+	if (r->key.len == 0 || r->offset != 0 || r->kind == LOGFILE_REMOVE ||
+	    r->kind == LOGFILE_TOUCH)
+		return false;
+	return !slice_equal(survivors_base_of(r), r->key);
+}
+
 static void
-take_write(struct scan *s, const struct logfile_record *r)
+take_write(struct scan *s, const struct logfile_record *r, bool replaces)
 {
 	struct flush_scan *f = &s->flushes;
 	const bool has_number = r->kind != LOGFILE_REMOVE && r->kind != LOGFILE_TOUCH;
-	const bool is_by_client = has_number && r->cause == LOGFILE_BY_CLIENT;
-	struct timeline_flush *flush;
 
 	if (r->seqno > f->flushed)
 		settle_pending(s);
-	else if (f->is_pending)
-		f->has_late_writes |= is_by_client;
-	else if (f->has_late_writes && is_by_client &&
-	    (flush = recent_flush(s, &f->of_all)) != NULL)
-		cut_early(f, flush); /* a write between the rounds */
+	if (f->is_pending && replaces && r->cause == LOGFILE_BY_CLIENT) {
+		if (f->safe_cut == 0)
+			f->safe_cut = s->place;
+		f->has_recreated |= r->kind == LOGFILE_EDITS;
+	}
 	f->unnumbered += !has_number;
 	if (r->seqno > f->highest) {
 		f->highest = r->seqno;
@@ -246,12 +276,12 @@ take_mark(struct scan *s, const struct logfile_record *r)
 	flush.is_announced = scope->is_announced;
 	if ((begun = flush_of_round(s, &scope->rounds, r->seqno, flush.is_announced)) != NULL) {
 		begun->seqno = r->seqno;
+		begun->has_rounds = true;
 		begun->is_announced |= flush.is_announced;
 	} else {
 		add_flush(s, &scope->rounds, flush);
 	}
 	scope->is_announced = false;
-	scope->rounds.records++;
 }
 
 /* ---------------------------------------------------------------- records */
@@ -270,6 +300,20 @@ take_end(struct scan *s, const struct logfile_record *r)
 	rounds->number = 0;
 }
 
+/* A standalone server's flush that was not repeated has met no writer. In a cluster, the last round
+ * has a peer as its cause; a wait for the disk can log the same record as a client's round. */
+static void
+take_round(struct scan *s, const struct logfile_record *r)
+{
+	struct flush_scan *f = &s->flushes;
+
+	if (!is_of_cluster(f->flushed) && !is_repeated(f, f->flushed) && !f->has_recreated)
+		f->safe_cut = 0;
+	settle_pending(s);
+	if (++f->of_all.records > 1 && f->of_all.number != 0 && r->cause == LOGFILE_BY_PEER)
+		s->timeline->flushes[f->of_all.number - 1].has_rounds = true;
+}
+
 static void
 take_flush_record(struct scan *s, const struct logfile_record *r)
 {
@@ -283,8 +327,7 @@ take_flush_record(struct scan *s, const struct logfile_record *r)
 	} else if (r->flags == ANNOUNCES_END) {
 		take_end(s, r);
 	} else if (r->flags == 0 && r->seqno == 0) {
-		settle_pending(s);
-		s->flushes.of_all.records++;
+		take_round(s, r);
 	}
 }
 
@@ -292,6 +335,7 @@ void
 flushes_take_record(struct scan *s, const struct logfile_record *r)
 {
 	const bool is_change = r->cause == LOGFILE_BY_CLIENT || r->cause == LOGFILE_BY_PEER;
+	const bool replaces = begins_value(r) && add_key(&s->flushes, r->key);
 
 	if (r->kind == LOGFILE_FLUSH_MARK || r->kind == LOGFILE_FLUSH_MARK_DROP) {
 		if (r->flags <= STORE_HIGH_DATABASES && r->value.len <= STORE_PREFIX_MAX)
@@ -299,11 +343,21 @@ flushes_take_record(struct scan *s, const struct logfile_record *r)
 	} else if (is_change && r->kind == LOGFILE_FLUSH) {
 		take_flush_record(s, r);
 	} else if (is_change && r->key.len > 0) {
-		take_write(s, r);
+		take_write(s, r, replaces);
 	}
 	if (s->flushes.is_pending && is_change && r->kind != LOGFILE_NOTE &&
 	    r->kind != LOGFILE_FLUSH)
 		s->flushes.pending.cut = s->place + logfile_record_size(r);
+}
+
+bool
+flushes_begin_scan(struct scan *s)
+{
+	struct flush_scan *f = &s->flushes;
+
+	f->key_words = (size_t)MIN(WORDS_LEAST + s->timeline->bytes / BYTES_PER_WORD, WORDS_MOST);
+	f->keys = calloc(f->key_words, sizeof(*f->keys));
+	return f->keys != NULL;
 }
 
 void
@@ -327,5 +381,6 @@ flushes_end_scan(struct scan *s)
 			free((void *)(uintptr_t)t->flushes[i].prefix.ptr);
 	}
 	t->flush_count = kept;
+	free(s->flushes.keys);
 	tdestroy(s->flushes.scopes, free);
 }

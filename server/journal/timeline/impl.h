@@ -46,12 +46,15 @@ struct flush_scan {
 	struct flush_rounds of_all;
 	void *scopes; /* tsearch(3): the same for each database and prefix */
 
+	uint64_t *keys; /* a Bloom filter of all keys so far */
+	size_t key_words;
+
 	/* A head has shown a flush whose cut is not found yet. */
 	bool is_pending;
 	struct timeline_flush pending;
-	uint64_t safe_cut;    /* before that head */
-	bool has_late_writes; /* since SAFE_CUT */
-	bool had_backlog;     /* the writer, after the previous block */
+	uint64_t safe_cut;  /* before the first write since then that replaces an item, or 0 */
+	bool has_recreated; /* such a write has begun a structure anew */
+	bool had_backlog;   /* the writer, after the previous block */
 };
 
 struct scan {
@@ -66,6 +69,9 @@ struct scan {
 	bool begins_chain, is_after_gap, is_sealed, no_memory;
 	struct flush_scan flushes;
 };
+
+/* False if memory is out. Call flushes_end_scan in any case. */
+bool flushes_begin_scan(struct scan *s);
 
 /* Each takes s->block before its records, a record at s->place, or the end of a run. */
 void flushes_take_block(struct scan *s);

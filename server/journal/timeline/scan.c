@@ -230,7 +230,7 @@ timeline_scan(struct timeline *t, const struct timeline_observer *observer)
 	const struct segment *last = NULL;
 
 	ASSERT(t->point_count == 0);
-	s.no_memory = !reader_init(&s.reader, &disk.calls, t->id);
+	s.no_memory = !reader_init(&s.reader, &disk.calls, t->id) || !flushes_begin_scan(&s);
 	for (size_t i = 0; i < t->files->count && !s.no_memory; i++) {
 		const struct segment *segment = &t->files->all[i].segment;
 

@@ -12,8 +12,9 @@
 
 #include "server/journal/aside.h"
 
-#define TIMELINE_ALL_DATABASES UINT32_MAX
-#define TIMELINE_PATH_MAX      400u
+#define TIMELINE_ALL_DATABASES  UINT32_MAX
+#define TIMELINE_PATH_MAX       400u
+#define TIMELINE_ROUNDS_SECONDS 10u /* the rounds of a flush end within this time */
 
 /* Consecutive blocks of one second and one segment. */
 struct timeline_point {
@@ -37,7 +38,8 @@ struct timeline_flush {
 	uint32_t database;   /* or TIMELINE_ALL_DATABASES */
 	struct slice prefix; /* lives as long as the timeline */
 	bool is_announced;
-	bool is_early; /* the cut leaves out writes of the last milliseconds; see flushes.c */
+	bool has_rounds; /* the log shows more than one */
+	bool is_early;   /* the cut leaves out writes of the last milliseconds; see flushes.c */
 };
 
 struct timeline_fault {
