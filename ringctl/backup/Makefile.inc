@@ -23,5 +23,6 @@ ringctl_ringctl_SOURCES += \
 	ringctl/backup/past/report.c \
 	ringctl/backup/past/side_files.c \
 	ringctl/backup/past/state.c \
+	ringctl/backup/past/whole.c \
 	ringctl/backup/stream.c ringctl/backup/stream.h \
 	ringctl/backup/walk.c ringctl/backup/walk.h

@@ -39,6 +39,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/timeline/impl.h \
 	server/journal/timeline/rewind.c \
 	server/journal/timeline/scan.c \
+	server/journal/timeline/spans.c \
 	server/journal/timeline/timeline.h \
 	server/journal/unfinished.c server/journal/unfinished.h \
 	server/journal/writer.c

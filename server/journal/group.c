@@ -1,6 +1,9 @@
 /* server/journal/group.c: the journal's part of a change_group (items/group.h).
  *
  * A group's records enter the log at once, like all others, and carry its id. A COMMIT ends it. */
+#include <sys/param.h>
+
+#include "server/journal/announce.h"
 #include "server/journal/impl.h"
 
 static void
@@ -8,8 +11,9 @@ end_part(struct journal_part *g)
 {
 	ASSERT(g->end_move == NULL);
 	if (g->journal != NULL) {
-		journal_append(
-		    g->journal, &(struct logfile_record){.kind = LOGFILE_COMMIT, .group = g->id});
+		journal_append(g->journal,
+		    &(struct logfile_record){
+			.kind = LOGFILE_COMMIT, .flags = COMMIT_WOULD_ANNOUNCE, .group = g->id});
 		(void)__atomic_sub_fetch(&g->journal->open_groups, 1, __ATOMIC_RELEASE);
 	}
 	if (unlikely(g->omitted != NULL))
@@ -25,20 +29,44 @@ journal_current_part(void)
 	return &change_group_current->journal;
 }
 
-/* The victim of an eviction is not locked, so its removal must count without the group. */
-uint32_t
-journal_group_join(struct journal *j, const struct store_mutation *m)
+static inline uint32_t
+join(struct journal *j, struct journal_part *g)
 {
-	struct journal_part *g = journal_current_part();
-
-	if (m->event == STORE_EVENT_EVICT || m->event == STORE_EVENT_EXPIRE)
-		return 0;
+	g->end = end_part;
 	if (g->journal == NULL)
 		(void)add_relaxed(&j->open_groups, 1);
 	g->journal = j;
 	while (g->id == 0)
 		g->id = add_relaxed(&j->last_group, 1);
 	return g->id;
+}
+
+/* The victim of an eviction is not locked, so its removal must count without the group. */
+uint32_t
+journal_group_join(struct journal *j, const struct store_mutation *m)
+{
+	if (m->event == STORE_EVENT_EVICT || m->event == STORE_EVENT_EXPIRE)
+		return 0;
+	return join(j, &change_group_current->journal);
+}
+
+/* Another thread may append first. The distance is then too short, which only moves a cut further. */
+void
+journal_announce_branch(
+    struct journal *j, struct change_group *group, uint64_t id, uint64_t nodes, uint64_t locked_at)
+{
+	struct logfile_record r = {.kind = LOGFILE_FLUSH,
+	    .flags = ANNOUNCES_BRANCH,
+	    .seqno = nodes & LOGFILE_SEQNO_MAX,
+	    .version = id};
+	uint64_t distance;
+
+	if (j == NULL)
+		return;
+	r.group = join(j, &group->journal);
+	distance = journal_position(j) - locked_at;
+	r.expiry = (uint32_t)MIN(distance, UINT32_MAX);
+	journal_append(j, &r);
 }
 
 /* ---------------------------------------------------------------- moves */

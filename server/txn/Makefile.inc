@@ -1,6 +1,7 @@
 noinst_LIBRARIES += server/txn/libtxn.a
 server_txn_libtxn_a_SOURCES = \
 	server/txn/abandon.c \
+	server/txn/announce.c \
 	server/txn/branch.c server/txn/branch.h \
 	server/txn/budget.c server/txn/budget.h \
 	server/txn/flush.h \

@@ -176,17 +176,6 @@ watch_verdict(struct branch *b)
 	return !checks || watch_set_holds(b->worker, set) ? VERDICT_OK : VERDICT_CONFLICT;
 }
 
-void
-branch_start_clock(struct branch *b)
-{
-	struct worker *w = b->worker;
-
-	b->now_ms = worker_clock_ms(w);
-	store_claim_stop_expiry(&b->wait.claim, b->now_ms);
-	if (w->cluster != NULL)
-		b->position = replicate_position(w->cluster->replicate);
-}
-
 /* B has just been granted its keys, and has entered its claim. */
 static enum verdict
 admit(struct branch *b)
@@ -513,6 +502,7 @@ on_growth(struct key_wait *wait)
 	b->growths->count += wait->claim.count;
 	wait->claim.count = 0;
 	key_wait_end(wait);
+	branch_note_locks(b);
 	branch_answer(b, b->is_gated ? VERDICT_OK : branch_gate_verdict(b));
 }
 

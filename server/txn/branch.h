@@ -118,10 +118,11 @@ struct branch {
 	const struct branch_ops *ops;
 	struct worker *worker;
 	enum branch_state state;
-	bool writes;       /* some of its keys are to be written */
-	uint64_t position; /* of the replication backlog before its first step */
-	bool is_forwarded; /* see struct txn_forwarded */
-	bool has_popped;   /* one of its replies had outq.is_kept */
+	bool writes;        /* some of its keys are to be written */
+	uint64_t position;  /* of the replication backlog before its first step */
+	uint64_t locked_at; /* of the journal, when it got its last keys; only in a cluster */
+	bool is_forwarded;  /* see struct txn_forwarded */
+	bool has_popped;    /* one of its replies had outq.is_kept */
 	const struct link
 	    *sidecar; /* the coordinator's, if that is a sidecar; valid in branch_take */
 
@@ -206,6 +207,9 @@ bool branch_read_later(struct branch *b);
 bool branch_is_delayed(const struct branch *b, struct key_wait *wait);
 enum verdict branch_gate_verdict(const struct branch *b);
 
+/* writes.c: sets b->locked_at. */
+void branch_note_locks(struct branch *b);
+
 /* writes.c: see server/replicate/restate.h. */
 void branch_restate_keys(struct branch *b);
 
@@ -217,6 +221,9 @@ bool branch_is_primary(const struct branch *b, const struct topology *t);
 
 /* drain.c: B may not use its keys. Whether it should pause, because a vote changes only their replicas. */
 bool branch_awaits_vote(struct branch *b);
+
+/* announce.c: takes the BODY of TXN_ANNOUNCES. False if it is malformed. */
+bool branch_announce(struct branch *b, struct slice body);
 
 /* rights.c: whether the user of B, whose coordinator is a sidecar, may lock b->wanted. */
 bool branch_may_lock(struct branch *b);

@@ -26,6 +26,9 @@ enum {
 	TXN_MORE = 8,     /* the message goes on. Without bytes: the coordinator is still there */
 	TXN_RELEASE = 16, /* no message and no answer: unlock */
 	TXN_UNWATCH = 32, /* the same: end the watch. In a frame with an id, it is ASK_POPS */
+
+	/* No message and no answer: [id 8][nodes 8] for journal_announce_branch. Since FRAME_VERSION_0_5. */
+	TXN_ANNOUNCES = TXN_RELEASE | TXN_MORE,
 };
 
 #define TXN_CHAINS 1024u
@@ -384,6 +387,10 @@ void part_release(struct part *p);
 /* Whether the link on which P has got its locks is still up. */
 bool part_is_linked(const struct part *p);
 
+/* For P on another node: the version of that link, or 0; and a frame without a message on it. */
+unsigned part_link_version(const struct part *p);
+void part_tell(const struct part *p, unsigned flags, struct slice body);
+
 /* Tells the primary of P that its locks are still needed. */
 void part_keep(const struct part *p);
 
@@ -446,6 +453,9 @@ void peer_branches_tick(struct worker *w);
 
 /* Frees the branches that have outlived their links. */
 void peer_branches_free(struct worker *w);
+
+/* announce.c: call it before a round in which a branch of T may commit. */
+void txn_announce(struct txn *t);
 
 /* tearing.c: looks at the new keys of T. False if T must be refused. */
 bool txn_check_groups(struct txn *t);

@@ -87,6 +87,23 @@ part_is_linked(const struct part *p)
 	return p->is_here || link_of_branch(p) != NULL;
 }
 
+unsigned
+part_link_version(const struct part *p)
+{
+	const struct link *l = link_of_branch(p);
+
+	return l != NULL ? link_version(l) : 0;
+}
+
+void
+part_tell(const struct part *p, unsigned flags, struct slice body)
+{
+	struct link *l = link_of_branch(p);
+
+	if (l != NULL)
+		(void)write_frame(l, flags, 0, p->txn->number, body);
+}
+
 void
 part_keep(const struct part *p)
 {

@@ -319,6 +319,8 @@ txn_on_frame(struct link *l, const struct frame *frame)
 		return true;
 	}
 	pb = branch_find(l, number);
+	if (frame->flags == TXN_ANNOUNCES)
+		return pb == NULL || branch_announce(&pb->branch, bytes);
 	if (pb != NULL && (frame->flags & (TXN_RELEASE | TXN_BEGINS)))
 		branch_drop(pb);
 	if (frame->flags & TXN_RELEASE)

@@ -225,12 +225,6 @@ fail_for(struct txn *t, const struct part *p)
 
 /* ---------------------------------------------------------------- rounds */
 
-uint64_t
-txn_heartbeat_ms(const struct worker *w)
-{
-	return w->server->settings->peer_timeout / 4;
-}
-
 /* Tells the primaries of T that their locks are still needed, if that is due. */
 static void
 keep_locks(struct txn *t)
@@ -292,6 +286,7 @@ static void
 send_round(struct txn *t, bool is_last)
 {
 	const unsigned last = ASK_WAIT | ASK_END | (t->role == ROLE_GUEST ? ASK_HOST : 0);
+	const bool may_commit = is_last || t->options.secures;
 
 	ASSERT(is_last || t->part_count == 0 || t->parts[0].holds);
 	if (is_last) {
@@ -308,6 +303,8 @@ send_round(struct txn *t, bool is_last)
 	}
 	for (unsigned i = 0; i < t->part_count && !t->is_writing; i++)
 		txn_set_writing(t, t->parts[i].may_change);
+	if (t->part_count > 1 && may_commit && t->is_writing && t->worker->server->journal != NULL)
+		txn_announce(t);
 	for (int here = 0; here <= 1; here++)
 		for (struct part *p = t->parts; p < t->parts + t->part_count; p++)
 			if (p->is_here == here && (p->steps > 0 || is_last))

@@ -3,7 +3,14 @@
 
 #include "server/forward/request.h"
 #include "server/link/write_tracking.h"
+#include "server/settings/settings.h"
 #include "server/txn/impl.h"
+
+uint64_t
+txn_heartbeat_ms(const struct worker *w)
+{
+	return w->server->settings->peer_timeout / 4;
+}
 
 bool
 txn_worker_init(struct worker *w)

@@ -3,10 +3,32 @@
 #include "server/core/barrier.h"
 #include "server/core/compat.h"
 #include "server/core/protocol.h"
+#include "server/journal/journal.h"
 #include "server/link/cluster.h"
+#include "server/replicate/replicate.h"
 #include "server/replicate/restate.h"
 #include "server/txn/impl.h"
 #include "slab/quota.h"
+
+void
+branch_note_locks(struct branch *b)
+{
+	if (b->worker->server->journal != NULL)
+		b->locked_at = journal_position(b->worker->server->journal);
+}
+
+void
+branch_start_clock(struct branch *b)
+{
+	struct worker *w = b->worker;
+
+	b->now_ms = worker_clock_ms(w);
+	store_claim_stop_expiry(&b->wait.claim, b->now_ms);
+	if (w->cluster == NULL)
+		return;
+	b->position = replicate_position(w->cluster->replicate);
+	branch_note_locks(b);
+}
 
 static enum gate_change
 change_of(const struct branch *b)

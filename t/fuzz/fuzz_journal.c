@@ -184,6 +184,7 @@ rewind_to_first_flush(struct journal_disk *disk)
 	struct real_copy e = {.disk = disk, .directory = "/tmp/ringcache-fuzz-XXXXXX"};
 	struct journal_salvage salvage;
 	char error[JOURNAL_ERROR_MAX];
+	struct timeline_spans spans = {0};
 	struct timeline t;
 	struct slice key;
 
@@ -192,6 +193,8 @@ rewind_to_first_flush(struct journal_disk *disk)
 	e.removes = true;
 	ASSERT(disk->list(disk, export_segment, &e) == 0 && rmdir(e.directory) == 0);
 	ASSERT(timeline_scan(&t, &observer));
+	ASSERT(t.point_count == 0 || timeline_find_spans(&t, 0, &observer, &spans));
+	free(spans.all);
 	if (t.flush_count > 0 &&
 	    timeline_load(
 		&t, timeline_whole_cut(&t, t.flushes[0].cut, &key), &observer, &salvage, error))

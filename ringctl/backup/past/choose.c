@@ -279,6 +279,11 @@ explain_part(const struct choice *c, const struct past_part *part)
 		progress_note(
 		    "%s does not show which writes of the last milliseconds preceded the flush, so they are left out",
 		    directory);
+	if (part->has_moved_back)
+		progress_note(
+		    "a transaction or flush was unfinished, so %s is restored to just before it, at %s",
+		    directory,
+		    past_time(time, timeline_point_at(&part->log->timeline, part->cut)->wall));
 	if (part->large_key.len > 0) {
 		const struct slice key =
 		    printable_write(text, key_name_parse(part->large_key).head);
@@ -292,20 +297,15 @@ explain_part(const struct choice *c, const struct past_part *part)
 static void
 explain_parts(const struct choice *c)
 {
-	unsigned primaries = 0;
-
 	for (size_t i = 0; i < c->past->log_count; i++) {
 		const struct past_part *part = &c->state->parts[i];
 
-		primaries += part->is_needed;
 		if (part->is_needed && part->fault == PAST_EXACT)
 			explain_part(c, part);
 	}
-	if (primaries > 1)
+	if (c->state->may_be_split)
 		progress_note(
-		    "each of the %u primaries has its own moment, so a transaction across "
-		    "primaries that ran just then can be split",
-		    primaries);
+		    "a transaction that ran just then can be split, because the journals do not show a moment between transactions");
 }
 
 static void
@@ -336,8 +336,8 @@ explain_flushes(struct choice *c)
 }
 
 bool
-past_choose(const struct past *p, const struct options *o, const struct until *until,
-    json_t *report, struct past_state *s)
+past_choose(struct past *p, const struct options *o, const struct until *until, json_t *report,
+    struct past_state *s)
 {
 	struct choice c = {
 	    .past = p, .o = o, .until = until, .report = report, .state = s, .is_exact = true};
@@ -350,6 +350,7 @@ past_choose(const struct past *p, const struct options *o, const struct until *u
 		past_state_before(p, find_flush(&c), s);
 	check_state(&c);
 	check_rounds(&c);
+	past_make_whole(p, s);
 	explain_flushes(&c);
 	explain_parts(&c);
 	buffer_fini(&c.text);

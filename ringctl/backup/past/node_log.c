@@ -172,6 +172,20 @@ show_replay(void *context, uint64_t done, uint64_t total)
 	return true;
 }
 
+struct timeline_spans
+node_log_spans(const struct node_log *log, uint64_t cut)
+{
+	uint64_t shown = 0;
+	const struct timeline_observer observer = {.progress = show_replay, .context = &shown};
+	struct timeline_spans spans;
+
+	progress_begin("scan");
+	if (!timeline_find_spans(&log->timeline, cut, &observer, &spans))
+		die(STATUS_REFUSED, "out of memory");
+	progress_end();
+	return spans;
+}
+
 struct journal_salvage
 node_log_load(struct node_log *log, uint64_t cut)
 {

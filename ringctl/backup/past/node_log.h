@@ -55,7 +55,8 @@ struct node_log {
 void node_log_scan(struct node_log *log);
 void node_log_fini(struct node_log *log);
 
-/* timeline_load, with a progress display. */
+/* timeline_find_spans and timeline_load, with a progress display. */
+struct timeline_spans node_log_spans(const struct node_log *log, uint64_t cut);
 struct journal_salvage node_log_load(struct node_log *log, uint64_t cut);
 
 /* Returns the last point up to the second WALL, or NULL. If the clock has shown that second several

@@ -58,6 +58,7 @@ struct past_part {
 	uint64_t cut;
 	unsigned occurrences; /* of the second on its clock */
 	bool is_early;        /* see struct timeline_flush */
+	bool has_moved_back;  /* see past_make_whole */
 	bool is_down;         /* the node served no key from the cut on */
 	bool is_needed;       /* the node was a primary, or a standalone server */
 	struct slice
@@ -73,6 +74,7 @@ struct past_state {
 
 	enum past_fault fault;           /* the first */
 	const struct past_part *culprit; /* NULL with PAST_NO_DIRECTORY */
+	bool may_be_split;               /* see past_make_whole */
 };
 
 /* ---------------------------------------------------------------- past.c */
@@ -100,12 +102,22 @@ void past_state_before(const struct past *p, const struct past_flush *flush, str
 /* Returns the index of the log of the node ID, or p->log_count. */
 size_t past_log_of(const struct past *p, uint64_t id);
 
+/* Moves the cut of PART, which is exact, to CUT in the same run, or before a large value that is
+ * missing there. False, without a change, if PART would not stay exact. */
+bool past_move_cut(const struct past_state *s, struct past_part *part, uint64_t cut);
+
+/* ---------------------------------------------------------------- whole.c */
+
+/* Moves the cuts of S, and has the timelines take branches along, so that S has each transaction and
+ * flush whole or not at all. Sets s->may_be_split if that is not certain. Call it once. */
+void past_make_whole(struct past *p, struct past_state *s);
+
 /* ---------------------------------------------------------------- choose.c */
 
 /* Finds the state for UNTIL, and prints what the user must know about it. It dies if there is none,
  * or if it is not exact and accepts_damage is false. Returns whether it is exact. REPORT is past_report's. */
-bool past_choose(const struct past *p, const struct options *o, const struct until *until,
-    json_t *report, struct past_state *s);
+bool past_choose(struct past *p, const struct options *o, const struct until *until, json_t *report,
+    struct past_state *s);
 
 /* ---------------------------------------------------------------- report.c */
 

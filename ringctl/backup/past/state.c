@@ -184,14 +184,21 @@ has_begun_to_drop(const struct past_part *part, const struct topology *t)
 	return next->is_unsound || !node_log_had_ranges(part->log, next, t);
 }
 
+static bool
+has_its_keys(const struct past_part *part, const struct topology *t)
+{
+	if (part->era == NULL || part->era->is_unverified)
+		return false;
+	return node_log_had_ranges(part->log, part->era, t) && !has_begun_to_drop(part, t);
+}
+
 static enum past_fault
 judge_primary(const struct past *p, const struct past_state *s, const struct past_part *part)
 {
 	const bool is_silent = part->flush == NULL && part->point->wall < s->wall;
 	struct evidence seen;
 
-	if (part->era == NULL || !node_log_had_ranges(part->log, part->era, s->topology) ||
-	    has_begun_to_drop(part, s->topology))
+	if (!has_its_keys(part, s->topology))
 		return PAST_FAILOVER;
 	if (!part->is_down && !is_silent)
 		return PAST_EXACT;
@@ -203,6 +210,24 @@ judge_primary(const struct past *p, const struct past_state *s, const struct pas
 	if (seen.version > part->point->ceiling && fails_over_soon(p, s, part->log->node))
 		return PAST_FAILOVER; /* the next primary has writes that this log lacks */
 	return PAST_EXACT;
+}
+
+bool
+past_move_cut(const struct past_state *s, struct past_part *part, uint64_t cut)
+{
+	struct past_part moved = {.log = part->log,
+	    .point = timeline_point_at(&part->log->timeline, cut),
+	    .flush = part->flush,
+	    .era = node_log_era_at(part->log, cut),
+	    .cut = cut};
+
+	if (judge_log(&moved) != PAST_EXACT ||
+	    (s->topology != NULL && !has_its_keys(&moved, s->topology)))
+		return false;
+	part->cut = moved.cut;
+	if (moved.large_key.len > 0)
+		part->large_key = moved.large_key;
+	return true;
 }
 
 /* ---------------------------------------------------------------- all logs */

@@ -234,6 +234,7 @@ timeline_fini(struct timeline *t)
 	free(t->files);
 	free(t->flushes);
 	free(t->points);
+	free(t->taken_along);
 	*t = (struct timeline){0};
 }
 

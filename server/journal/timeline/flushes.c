@@ -297,6 +297,7 @@ take_end(struct scan *s, const struct logfile_record *r)
 	if (flush == NULL || flush->seqno > r->seqno)
 		return;
 	flush->seqno = r->seqno;
+	flush->end = s->place + 1;
 	rounds->number = 0;
 }
 

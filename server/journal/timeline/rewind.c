@@ -1,12 +1,13 @@
 /* server/journal/timeline/rewind.c: loads a log up to a cut. It is an ordinary load, from a disk on
  * which the later records have no effect. */
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "server/journal/timeline/impl.h"
 
 struct rewind {
 	struct timeline_disk disk;
-	const struct timeline_debts *debts;
+	const struct timeline *timeline;
 	const struct timeline_point *point;
 	uint64_t cut;
 	uint64_t flushed; /* the most that counts in the cut's run */
@@ -40,6 +41,24 @@ timeline_basis_of(const struct timeline *t, uint64_t cut)
 	return p->is_partial ? p : p - 1;
 }
 
+static int
+by_group(const void *a, const void *b)
+{
+	const struct timeline_span *x = a, *y = b;
+
+	return (x->group > y->group) - (x->group < y->group);
+}
+
+static bool
+is_taken_along(const struct timeline *t, const struct logfile_record *record, uint64_t place)
+{
+	const struct timeline_span wanted = {.group = record->group};
+
+	if (record->group == 0 || t->taken_count == 0)
+		return debts_need(t->debts, record, place);
+	return bsearch(&wanted, t->taken_along, t->taken_count, sizeof(wanted), by_group) != NULL;
+}
+
 /* Its flags must not pass for those of an announcement. */
 static void
 void_record(char *encoded)
@@ -57,7 +76,7 @@ void_later_records(const struct rewind *r, const struct logfile_block *block, ch
 
 	for (size_t at = 0; logfile_record_decode(&record, &rest) == LOGFILE_OK;
 	     at = block->payload.len - rest.len)
-		if (first + at >= r->cut && !debts_need(r->debts, &record, first + at))
+		if (first + at >= r->cut && !is_taken_along(r->timeline, &record, first + at))
 			void_record(payload + at);
 }
 
@@ -101,9 +120,9 @@ timeline_load(struct timeline *t, uint64_t cut, const struct timeline_observer *
     struct journal_salvage *out, char error[JOURNAL_ERROR_MAX])
 {
 	const struct timeline_point *point = timeline_point_at(t, cut);
-	const uint64_t end = debts_select(t->debts, cut);
+	uint64_t end = debts_select(t->debts, cut);
 	struct rewind r = {.disk = timeline_disk_of(t->files),
-	    .debts = t->debts,
+	    .timeline = t,
 	    .point = point,
 	    .cut = cut,
 	    .flushed = flushed_at(t, cut, point->run)};
@@ -112,6 +131,10 @@ timeline_load(struct timeline *t, uint64_t cut, const struct timeline_observer *
 		(void)snprintf(error, JOURNAL_ERROR_MAX, "out of memory");
 		return false;
 	}
+	if (t->taken_count > 0)
+		qsort(t->taken_along, t->taken_count, sizeof(*t->taken_along), by_group);
+	for (size_t i = 0; i < t->taken_count; i++)
+		end = MAX(end, t->taken_along[i].end);
 	r.disk.calls.amend = amend;
 	r.disk.first = timeline_basis_of(t, cut)->base;
 	r.disk.end = timeline_point_at(t, end)->end;

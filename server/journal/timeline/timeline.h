@@ -10,11 +10,14 @@
 
 #include <stdlib.h>
 
+#include "server/journal/announce.h"
 #include "server/journal/aside.h"
 
 #define TIMELINE_ALL_DATABASES  UINT32_MAX
 #define TIMELINE_PATH_MAX       400u
 #define TIMELINE_ROUNDS_SECONDS 10u /* the rounds of a flush end within this time */
+#define TIMELINE_SPAN_SECONDS   15u
+#define TIMELINE_NEVER          UINT64_MAX
 
 /* Consecutive blocks of one second and one segment. */
 struct timeline_point {
@@ -32,6 +35,7 @@ struct timeline_point {
 
 struct timeline_flush {
 	uint64_t cut;
+	uint64_t end;    /* the first cut after its announced end, or 0 */
 	uint64_t before; /* for all databases: store_flushed at the cut */
 	uint64_t seqno;  /* of its last round, which is the same on all nodes */
 	uint32_t wall, run;
@@ -40,6 +44,23 @@ struct timeline_flush {
 	bool is_announced;
 	bool has_rounds; /* the log shows more than one */
 	bool is_early;   /* the cut leaves out writes of the last milliseconds; see flushes.c */
+};
+
+/* This log's share of a write that one COMMIT does not make whole: a transaction across primaries, a
+ * split write, or a cluster's flush. Places that the search has not seen are 0 or TIMELINE_NEVER. */
+struct timeline_span {
+	uint64_t id;         /* the same in all logs */
+	uint64_t first, end; /* the last cut that has none of it, and the first that has all */
+	uint64_t ready;      /* END, or the first cut from which a load can take GROUP along */
+	uint64_t nodes;      /* see journal_announce_branch */
+	uint32_t group;      /* 0 unless it is a branch */
+};
+
+struct timeline_spans {
+	struct timeline_span *all; /* the caller frees it */
+	size_t count;
+	const struct timeline_point *last; /* that was searched */
+	bool may_lack_some;                /* as in a log of release 0.4.0 */
 };
 
 struct timeline_fault {
@@ -59,6 +80,10 @@ struct timeline {
 	struct timeline_fault damage; /* the first segment with wrong bytes */
 	struct timeline_fault hole;   /* the last one that is missing or cut short */
 	bool lacks_end;               /* the hole is at the end of the log */
+
+	/* The caller may add branches that a load takes from after its cut. timeline_fini frees them. */
+	struct timeline_span *taken_along;
+	size_t taken_count;
 
 	struct timeline_files *files;
 	struct timeline_debts *debts;
@@ -96,6 +121,10 @@ const struct timeline_point *timeline_basis_of(const struct timeline *t, uint64_
 /* The log never gets a large value that changes before the saver has copied it. Returns the last cut
  * up to CUT that needs no such value of a client. If that is not CUT, *KEY is one of their keys. */
 uint64_t timeline_whole_cut(const struct timeline *t, uint64_t cut, struct slice *key);
+
+/* Finds the spans of the run of CUT, within TIMELINE_SPAN_SECONDS of it. False if memory is out. */
+bool timeline_find_spans(const struct timeline *t, uint64_t cut,
+    const struct timeline_observer *observer, struct timeline_spans *found);
 
 /* journal_salvage up to CUT. The store's clock stays at the time of the cut. */
 bool timeline_load(struct timeline *t, uint64_t cut, const struct timeline_observer *observer,
