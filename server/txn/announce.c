@@ -12,7 +12,7 @@ static uint64_t
 id_of(const struct txn *t)
 {
 	const struct worker *w = t->worker;
-	const uint64_t origin[] = {w->cluster->cluster->node_id, w->index, t->times.begun};
+	const uint64_t origin[] = {w->cluster->cluster->node_id, w->id, t->times.begun};
 
 	return XXH3_64bits_withSeed(origin, sizeof(origin), t->number);
 }

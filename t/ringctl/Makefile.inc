@@ -14,6 +14,7 @@ SCRIPT_TESTS += \
 	t/ringctl/verify.py \
 	t/ringctl/shutdown.py \
 	t/ringctl/until.py \
+	t/ringctl/until_cuts.py \
 	t/ringctl/until_history.py \
 	t/ringctl/test_backup.py \
 	t/ringctl/test_backup_directory.py \

@@ -5,6 +5,7 @@ until_history.py compares random histories with a model."""
 import contextlib
 import json
 import os
+import random
 import shutil
 import struct
 import sys
@@ -79,7 +80,7 @@ def end_second():
 def each_flush_of_one_pipeline(s):
     s.start("--scripts", "--pool=temp,prefix=temp:,journal=no").call("FUNCTION", "LOAD", LIBRARY)
     s.run(("SET", "a", 1), ("FLUSHALL", "ASYNC"), ("SET", "b", 1), ("FLUSHALL",), ("MSET", "c", 1, "p\n1", 1), ("FLUSH_PREFIX", "p\n"),
-          ("SET", "d", 1, "EX", 1000), ("MULTI",), ("FLUSHDB",), ("SET", "e", 1), ("EXEC",))
+          ("SET", "d", 1, "EX", 1000), ("MULTI",), ("DEL", "c"), ("FLUSHDB",), ("SET", "e", 1), ("EXEC",))
     flushes = s.report()["flushes"]
     assert [(flush["database"], flush["prefix"]) for flush in flushes] == [(None, None), (None, None), (0, "$'p\\x0a'"), (0, None)], flushes
     found = [s.keys(until) for until in ("flush:1", flushes[1]["until"], "flush:3", "latest", "flush")]
@@ -139,7 +140,7 @@ def values_that_are_logged_later(s):
     assert s.target.pipeline([("SCARD", "set"), ("SCARD", "copy")]) == [len(MEMBERS) + 1, len(MEMBERS) + was_logged]
 
 
-def flush_under_writers(s, port, directories, rounds):
+def flush_under_writers(s, port, directories, rounds, is_old_cluster=False):
     """A writer that has found the store empty must not replace the queue."""
     def push():
         with Resp(port) as c:
@@ -158,6 +159,8 @@ def flush_under_writers(s, port, directories, rounds):
         for writer in writers:
             writer.join()
         assert reply == "OK" and c.pipeline([("RPUSH", "queue", "later"), ("WAITAOF", 1, 0, 0)])[1][0] == 1
+        if is_old_cluster and "nearest certain" in run_ringctl("restore", "-n", "--until=flush", *directories, at=s.port, status=None).output:
+            continue  # until_cuts.py has that refusal
         output = s.restore("flush", *directories)
         assert s.target.call("LINDEX", "queue", 0) == b"%d" % n, (n, output)
 
@@ -294,6 +297,36 @@ def only_the_primarys_directory(s):
     s.refuses("missing for node " + primary.name, "flush", *directories)
 
 
+@full_story
+def transfers_across_primaries(s):
+    """So many transactions overlap that no journal has a place between them."""
+    def transfer(port, chance):
+        with Resp(port) as c:
+            while not done.is_set():
+                a, b = chance.sample(accounts, 2)
+                c.pipeline([("MULTI",), ("DECRBY", a, 7), ("INCRBY", b, 7), ("EXEC",), ("LMOVE", a + b":jobs", b + b":jobs", "LEFT", "RIGHT"),
+                            ("EVAL", "redis.call('DECR', KEYS[1]) redis.call('INCR', KEYS[2])", 2, a, b)] * 5)
+    cluster, directories = start_cluster(s, "--scripts", "--journal-retain=1h")
+    accounts, done, c = [b"account:%d" % n for n in range(100)], threading.Event(), s.enter_context(Resp(cluster.nodes[0].port))
+    c.pipeline([*(("RPUSH", key + b":jobs", key) for key in accounts), ("WAITAOF", 1, 0, 0)])
+    writers = [threading.Thread(target=transfer, args=(node.port, random.Random(n))) for n, node in enumerate(cluster.nodes * 5)]
+    for writer in writers:
+        writer.start()
+    seconds = [end_second() for _ in range(6)]
+    copies = [s.copy(directory) for directory in directories]
+    c.call("FLUSHALL")
+    done.set()
+    for writer in writers:
+        writer.join()
+    end_second()
+    for until in *seconds, "flush", "latest":
+        output = s.restore(until, *(copies if until == "latest" else directories))
+        balances = [int(value or 0) for value in s.target.call("MGET", *accounts)]
+        jobs = sum(s.target.pipeline([("LRANGE", key + b":jobs", 0, -1) for key in accounts]), [])
+        assert sum(balances) == 0 and sorted(jobs) == sorted(accounts) and "can be split" not in output, (until, sum(balances), len(jobs), output)
+    assert any(balances)
+
+
 def undo_in_place(s, *options):
     """The primary fails before the flush, and returns before the restore."""
     cluster, directories = start_cluster(s, "--durable", "--journal-retain=1h", "-m", "64", *options)
@@ -341,7 +374,7 @@ def release_0_4(s):
     restartable.flush(cluster.nodes[1])
     end_second()
     assert len(s.keys("flush", *directories).split()) == len(restartable.KEYS)
-    flush_under_writers(s, cluster.nodes[0].port, directories, 9)
+    flush_under_writers(s, cluster.nodes[0].port, directories, 9, is_old_cluster=True)
 
 
 def main():
@@ -350,7 +383,7 @@ def main():
             story(scene)
     stories = [each_flush_of_one_pipeline, values_that_are_logged_later, busy_queue, retained_and_damaged, only_keys, into_the_same_server,
                a_script_that_spans_two_seconds, a_huge_string, delayed_flush_and_expiry, clock_steps, damage_after_the_wanted_time,
-               undo_with_one_primary, undo_with_shards,
+               undo_with_one_primary, undo_with_shards, transfers_across_primaries,
                wrong_directories, only_the_primarys_directory, release_0_4]
     with testlib.ringcached(["--scripts", "-t", "1"]) as target:
         testlib.run_each(stories, testlib.arguments_of(__doc__), run_one)

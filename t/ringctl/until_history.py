@@ -3,7 +3,7 @@
 random seconds and to before each flush, and compares with a model.
 
 The state of a second must have every write that the journal had confirmed by its end, and none that was sent later.
-Each primary has its own moment in that second, so a transaction keeps to one hash tag."""
+Each primary has its own moment in that second, but all of them must have a transaction or none."""
 
 import json
 import os
@@ -106,10 +106,21 @@ class State(NamedTuple):
     items: dict
 
 
+def whole_states(states, is_sharded):
+    """The first of STATES with any whole writes that lead to the others. Only shards may skip a write, if no later one changes its keys."""
+    if not is_sharded:
+        return [state.items for state in states]
+    found = [states[0].items]
+    for (_, old), (_, new) in zip(states, states[1:]):
+        changed = {at for at in {*old, *new} if old.get(at) != new.get(at)}
+        found += [{**items, **{at: new.get(at) for at in changed}} for items in found if all(items.get(at) == old.get(at) for at in changed)]
+    return found
+
+
 class History:
-    def __init__(self, cluster, chance, has_one_primary):
+    def __init__(self, cluster, chance, is_sharded):
         self.cluster, self.chance, self.model = cluster, chance, Model(chance)
-        self.prefixes = [b""] if has_one_primary else [b"{" + tag for tag in TAGS]  # of keys that have one moment
+        self.is_sharded = is_sharded
         self.states = [State(0, {})]
         self.confirmed = [(0, 0)]  # a time, and the index of a state that the journals had by then
         self.flushes = []  # the database or None, and the index of the state before
@@ -123,9 +134,13 @@ class History:
         assert not any(isinstance(reply, Error) for reply in replies), replies
         self.states.append(State(sent, dict(self.model.items)))
 
+    def commands(self, db, count, is_small):
+        tags = self.chance.choice([TAGS, [self.chance.choice(TAGS)]])
+        return [self.model.command(db, self.chance.choice(tags), is_small) for _ in range(count)]
+
     def write(self, is_small=False):
-        db, tag = self.chance.choice(DATABASES), self.chance.choice(TAGS)
-        commands = [self.model.command(db, tag, is_small) for _ in range(self.chance.choice([1, 6]))]
+        db = self.chance.choice(DATABASES)
+        commands = self.commands(db, self.chance.choice([1, 6]), is_small)
         self.send([("SELECT", db), *(commands if len(commands) == 1 else [("MULTI",), *commands, ("EXEC",)])])
 
     def confirm(self):
@@ -148,14 +163,17 @@ class History:
         db, prefix, command = [(None, b"", ("FLUSHALL",)), (db, b"", ("FLUSHDB",)), (db, prefix, ("FLUSH_PREFIX", prefix))][len(self.flushes) % 3]
         self.write(is_small=True)
         self.flushes.append((db, len(self.states) - 1))
+        is_in_multi = command == ("FLUSHDB",) or self.chance.random() < 0.3
+        before = self.commands(db or 0, 4 * is_in_multi, True)
         self.model.items = {at: item for at, item in self.model.items.items() if db not in (None, at[0]) or not at[1].startswith(prefix)}
-        self.send([("SELECT", db or 0), command])
+        commands = [("MULTI",), *before, command, *self.commands(db or 0, 4, True), ("EXEC",)] if is_in_multi else [command]
+        self.send([("SELECT", db or 0), *commands])
 
     def connect(self, node, since):
-        """Waits for a primary of each tag. The seconds until then may be refused in a cluster."""
+        """Waits for all primaries. The seconds until then may be refused in a cluster."""
         def is_writable():
             with Resp(node.port) as c:
-                return set(c.pipeline([("SET", b"probe{%s}" % tag, 1) for tag in TAGS])) == {"OK"}
+                return set(c.pipeline([("SET", b"probe%d" % n, 1) for n in range(30)])) == {"OK"}
         testlib.wait_for(is_writable, "primaries")
         self.client.close()
         self.client = Resp(node.port)
@@ -215,16 +233,15 @@ class History:
         return json.loads(run_ringctl("-j", "restore", *words, *directories, at=target.port).stdout)
 
     def expect(self, target, until, states):
-        def differences(items, prefix):
+        def differences(items):
             return [(at[0], at[1][:12], str(found.get(at))[-40:], str(items.get(at))[-40:])
-                    for at in {*found, *items} if at[1].startswith(prefix) and found.get(at) != items.get(at)]
+                    for at in {*found, *items} if found.get(at) != items.get(at)]
         with Resp(target.port) as c:
             c.call("FLUSHALL", "SYNC")
         self.restore(target, "--until", until)
         found = contents(target.port)
-        for prefix in self.prefixes:
-            wrong = min((differences(state.items, prefix) for state in states), key=len)
-            assert not wrong, "--until %s differs from the nearest of %d states in %s" % (until, len(states), wrong)
+        wrong = min(map(differences, whole_states(states, self.is_sharded)), key=len)
+        assert not wrong, "--until %s differs from the nearest of %d states in %s" % (until, len(states), wrong)
 
     def check(self, target, samples):
         report = self.restore(target, "--dry-run", "--until", "latest")
@@ -240,8 +257,8 @@ class History:
         print("%d writes, %d flushes, %d of %d seconds covered" % (len(self.states), len(self.flushes), len(covered), len(seconds)))
 
 
-def play(cluster, arguments, events, has_one_primary):
-    history = History(cluster, arguments.chance, has_one_primary)
+def play(cluster, arguments, events, is_sharded=False):
+    history = History(cluster, arguments.chance, is_sharded)
     events = [History.snapshot, History.flush, History.flush, *events] * arguments.rounds
     arguments.chance.shuffle(events)
     for event in events:
@@ -253,27 +270,27 @@ def play(cluster, arguments, events, has_one_primary):
 
 
 def sharded(arguments):
-    with restartable.Nodes(3, [*JOURNAL, "--hash-tags"], kill_at_end=True) as cluster:
-        play(cluster, arguments, sized([History.failover], [History.failover_and_back, History.join]), False)
+    with restartable.Nodes(3, JOURNAL, kill_at_end=True) as cluster:
+        play(cluster, arguments, sized([History.failover], [History.failover_and_back, History.join]), is_sharded=True)
 
 
 @full_story
 def standalone(arguments):
     with testcluster.Nodes(1, in_memory=True) as cluster:
         cluster.launch_with(0, JOURNAL).wait_serving()
-        play(cluster, arguments, [History.restart, History.snapshot], True)
+        play(cluster, arguments, [History.restart, History.snapshot])
 
 
 @full_story
 def durable(arguments):
     with restartable.Nodes(3, [*JOURNAL, "--hash-tags", "--durable"], kill_at_end=True) as cluster:
-        play(cluster, arguments, [History.failover_and_back, History.restart], False)
+        play(cluster, arguments, [History.failover_and_back, History.restart], is_sharded=True)
 
 
 @full_story
 def one_primary(arguments):
     with restartable.Nodes(3, [*JOURNAL, "--durable", "--profile=redis", "-m", "64"], kill_at_end=True) as cluster:
-        play(cluster, arguments, [History.failover_and_back], True)
+        play(cluster, arguments, [History.failover_and_back])
 
 
 if __name__ == "__main__":

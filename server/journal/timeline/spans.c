@@ -123,6 +123,7 @@ take_split(struct search *s, const struct logfile_record *r)
 
 	if (span == NULL || begins)
 		return;
+	span->nodes = UINT64_MAX;
 	span->ready = span->end = s->place + 1;
 	open_groups_remove(&s->splits, split);
 }
