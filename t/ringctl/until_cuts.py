@@ -132,6 +132,7 @@ def a_split_write_across_seconds(s, logs, now):
     for log in logs:
         log.append(now, log.put(0, b"old", 1), record(FLUSH, flags=ANNOUNCES_SPLIT, version=7), log.put(1, b"first", 2), log.marks(2, 10))
         log.append(now + 1, log.put(2, b"last", 11), record(FLUSH, flags=ANNOUNCES_SPLIT_END, version=7))
+        log.append(now + 2, record(FLUSH, flags=ANNOUNCES_SPLIT_END, version=9))  # a backup has held this one back
     assert values(s, logs, now) == ["old - -"] * 3, s.output
     assert values(s, logs, now + 1) == ["- - last"] * 3, s.output
 

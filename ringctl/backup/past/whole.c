@@ -189,7 +189,7 @@ exclude(const struct alignment *a, const struct piece *piece)
 
 	if (first >= p->part.cut)
 		return true;
-	if (first == 0 || point_at(p, first)->time + BACKWARD_SECONDS < p->chosen->point->time)
+	if (point_at(p, first)->time + BACKWARD_SECONDS < p->chosen->point->time)
 		return false;
 	return past_move_cut(a->state, &p->part, first);
 }

@@ -114,12 +114,13 @@ take_grouped(struct search *s, const struct logfile_record *r)
 	}
 }
 
+/* An end without a beginning is that of an attempt which a backup has held back. */
 static void
 take_split(struct search *s, const struct logfile_record *r)
 {
 	const bool begins = r->flags == ANNOUNCES_SPLIT;
 	struct open_group *split = open_groups_add(&s->splits, (uint32_t)r->version, 0);
-	struct timeline_span *span = span_of(s, split, r, begins ? s->place : 0);
+	struct timeline_span *span = span_of(s, split, r, s->place);
 
 	if (span == NULL || begins)
 		return;

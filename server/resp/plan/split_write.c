@@ -187,6 +187,7 @@ take_answers(struct split_write *s)
 {
 	if (was_refused(s)) {
 		send_all(s, HAS_ENDED, NULL);
+		journal_announce_split(s->worker->server->journal, s->ticket, false);
 		rest(s);
 	} else {
 		begin(s);
