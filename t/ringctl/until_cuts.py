@@ -147,7 +147,10 @@ def main():
                a_branch_in_the_next_second, a_branch_that_a_journal_lacks, a_branch_after_the_flush, a_split_write_across_seconds]
     with testlib.ringcached(["-t", "1"]) as target, Scene(target) as s:
         cluster, directories = start_cluster(s, "--failover=off")
-        keys = [[key for key in restartable.KEYS[:40] if cluster.by_role(key)[0] is node] for node in cluster.nodes]
+        keys, candidates = [[], [], []], iter(restartable.KEYS)
+        while min(map(len, keys)) < 3:
+            key = next(candidates)
+            keys[cluster.by_role(key)[0].number].append(key)
         restartable.stop(*cluster.nodes)
         testlib.run_each(stories, testlib.arguments_of(__doc__), run_one)
 

@@ -23,7 +23,7 @@ from ringctl_runner import run_ringctl
 JOURNAL = ["--data-dir={directory}", "--journal-retain=1h", "-m", "32"]
 DATABASES = (0, 3)
 TAGS = (b"a", b"b", b"c", b"d", b"e")
-FAR = (int(time.time()) + 86400) * 1000  # an expiry time in milliseconds
+FAR = round(int(time.time()) + 86400, -1) * 1000  # an expiry time in milliseconds
 READS = {"string": ("GET",), "list": ("LRANGE", 0, -1), "set": ("SMEMBERS",), "hash": ("HGETALL",),
          "zset": ("ZRANGE", 0, -1, "WITHSCORES"), "stream": ("XRANGE", "-", "+")}
 
@@ -39,8 +39,8 @@ def contents(port):
             for key, kind, value, expiry in zip(keys, kinds, values, c.pipeline([("PEXPIRETIME", key) for key in keys])):
                 if kind in ("hash", "zset"):
                     value = dict(zip(value[::2], value[1::2]))
-                # Two processes can disagree by a few milliseconds about their clocks.
-                found[db, key] = (set(value) if kind == "set" else value, round(expiry, -2))
+                # A RENAME or COPY to another node shifts the expiry by its duration.
+                found[db, key] = (set(value) if kind == "set" else value, round(expiry, -4))
     return found
 
 
@@ -87,7 +87,7 @@ class Model:
             count = 150 if dice < 0.05 and not is_small else 2
             return self.grow(at, kind, [b"%030d.%d" % (self.serial, n) for n in range(count)])
         if dice < 0.68:
-            self.items[at] = (self.items[at][0], FAR + 100 * self.serial)
+            self.items[at] = (self.items[at][0], FAR + 10_000 * self.serial)
             return ("PEXPIREAT", at[1], self.items[at][1])
         if dice < 0.76:
             self.items[other] = self.items[at]
