@@ -152,6 +152,9 @@ void rest_refuse(struct conn *c, const struct command *cmd, bool too_large);
 
 /* ---------------------------------------------------------------- login.c */
 
+/* text.c: whether CMD is a login, if C's client may log in but need not. */
+bool text_is_login(const struct conn *c, const struct command *cmd);
+
 /* Lets C's client in as NAME if PASSWORD is right, and answers CMD, now or later. Until then it is nobody. */
 void begin_login(
     struct conn *c, const struct command *cmd, struct slice name, struct slice password);

@@ -8,6 +8,7 @@
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/exec/backup_pause.h"
+#include "server/exec/impl.h"
 
 /* So often a worker looks after its held connections. It is below the shortest idle timeout. */
 #define CHECK_MS 500u
@@ -131,6 +132,8 @@ pause_stops(struct conn *c, struct command *cmd)
 		return false;
 	if (protocol_of(c)->is_paused != NULL)
 		return protocol_of(c)->is_paused(c, cmd, mode == PAUSE_ALL);
+	if (conn_may_log_in(c) && text_is_login(c, cmd))
+		return false;
 	if (!(flags & (CMD_KEY | CMD_KEYS)))
 		return flags & CMD_WRITE;
 	return mode == PAUSE_ALL || ((flags & CMD_WRITE) && !command_only_reads(cmd));

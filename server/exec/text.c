@@ -66,6 +66,13 @@ text_reject(struct conn *c, const struct command *cmd, const struct parse_error 
 		exec_reply(c, forbidden ? REPLY_FLUSH_OFF : error->reply);
 }
 
+bool
+text_is_login(const struct conn *c, const struct command *cmd)
+{
+	return cmd->op == OP_SET && slice_is(cmd->key, LOGIN_KEY) &&
+	    cmd->size <= c->worker->server->limits.inline_value_max;
+}
+
 /* For a stranger, classic_parse_auth has split the login into key and value. Others log in with the
  * key LOGIN_KEY. A streamed value is no login. */
 static bool
@@ -78,8 +85,7 @@ text_log_in(struct conn *c, const struct command *cmd)
 		begin_login(c, cmd, cmd->key, cmd->value);
 		return true;
 	}
-	if (cmd->op != OP_SET || !slice_is(cmd->key, LOGIN_KEY) ||
-	    cmd->size > c->worker->server->limits.inline_value_max)
+	if (!text_is_login(c, cmd))
 		return false;
 	if (password.len == 0 || (space = memchr(password.ptr, ' ', password.len)) == NULL) {
 		exec_reply(c, REPLY_AUTH_FORMAT);
