@@ -138,7 +138,9 @@ parse_level(const struct words *words, struct command *command)
 static struct slice
 parse_one_word(const struct words *words, struct command *command)
 {
-	return words->count == (command->noreply ? 4u : 3u) ? good : REPLY_ERROR;
+	const unsigned of_name = strchr(command_infos[command->op].name, ' ') != NULL ? 2 : 1;
+
+	return words->count == of_name + (command->noreply ? 2u : 1u) ? good : REPLY_ERROR;
 }
 
 static struct slice

@@ -3,8 +3,10 @@
 
 #include <stdio.h>
 
+#include "auth/password.h"
 #include "auth/selector.h"
 #include "base/log.h"
+#include "server/core/actions.h"
 
 /* A longer description of a user's rights is cut. */
 #define RIGHTS_MAX 300u
@@ -87,6 +89,30 @@ log_change(const struct user *user, const char *change, const struct origin *ori
 	    user->name.ptr, change, origin->path, origin->owner);
 }
 
+/* For the dashboards, so without rights, which have key prefixes. A change of the cluster's users is
+ * noted by the node that has proposed it. */
+static void
+note_action(const struct user *user, const char *change, const struct origin *origin)
+{
+	char detail[USER_TEXT_MAX + 64];
+
+	if (origin->version > 0)
+		return;
+	(void)snprintf(
+	    detail, sizeof(detail), "%.*s %s", (int)user->name.len, user->name.ptr, change);
+	actions_note(&(struct action){.kind = ACTION_USER, .detail = slice_of_string(detail)});
+}
+
+static const char *
+describe_passwords(const struct user *before, const struct user *user)
+{
+	if (user->hash.len == 0)
+		return "has no password";
+	if (password_count(user->hash) < password_count(before->hash))
+		return "has fewer passwords";
+	return "has a new password";
+}
+
 /* BEFORE is NULL if USER is new. */
 static void
 log_user(const struct user *before, const struct user *user, const struct origin *origin)
@@ -96,17 +122,20 @@ log_user(const struct user *before, const struct user *user, const struct origin
 	if (before == NULL) {
 		(void)snprintf(
 		    change, sizeof(change), "was added with %s", describe_rights(user, new));
+		note_action(user, "was added", origin);
 		log_change(user, change, origin);
 		return;
 	}
 	if (!have_same_rights(before, user)) {
 		(void)snprintf(change, sizeof(change), "has new permissions: %s, instead of %s",
 		    describe_rights(user, new), describe_rights(before, old));
+		note_action(user, "has new permissions", origin);
 		log_change(user, change, origin);
 	}
-	if (!slice_equal(before->hash, user->hash))
-		log_change(
-		    user, user->hash.len > 0 ? "has a new password" : "has no password", origin);
+	if (!slice_equal(before->hash, user->hash)) {
+		note_action(user, describe_passwords(before, user), origin);
+		log_change(user, describe_passwords(before, user), origin);
+	}
 }
 
 void
@@ -115,9 +144,12 @@ user_changes_log(
 {
 	const struct origin origin = {path, (unsigned)after->file.stat.st_uid, version};
 
-	for (unsigned i = 0; i < before->count; i++)
-		if (users_find(after, before->list[i].name) == NULL)
-			log_change(&before->list[i], "was removed", &origin);
+	for (unsigned i = 0; i < before->count; i++) {
+		if (users_find(after, before->list[i].name) != NULL)
+			continue;
+		note_action(&before->list[i], "was removed", &origin);
+		log_change(&before->list[i], "was removed", &origin);
+	}
 	for (unsigned i = 0; i < after->count; i++)
 		log_user(users_find(before, after->list[i].name), &after->list[i], &origin);
 }

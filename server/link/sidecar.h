@@ -11,6 +11,7 @@
 
 #include "auth/users.h"
 #include "base/buffer.h"
+#include "server/core/endpoint.h"
 #include "server/link/link.h"
 
 /* The flags of a SIDECAR frame. Numbers and counted bytes are those of base/buffer.h. */
@@ -66,7 +67,9 @@ struct attachment {
 	uint16_t op, db;              /* from SIDECAR_COMMAND, until its survey */
 
 	/* server/users */
-	bool follows_users; /* the sidecar has --cluster-users */
+	bool follows_users;              /* the sidecar has --cluster-users */
+	LIST_ENTRY(attachment) follower; /* on the first link, with FOLLOWS_USERS */
+	struct endpoint address;         /* the same */
 	uint64_t told_edit, confirmed_edit;
 
 	/* server/resp/sidecar */

@@ -2,11 +2,13 @@
  *
  * An operator sends the same line, without its end, in a POOLS frame. One REPLY has the answer. */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "auth/audit.h"
 #include "base/log.h"
 #include "proto/reply.h"
 #include "server/command/authorize.h"
+#include "server/core/actions.h"
 #include "server/exec/exec.h"
 #include "server/users/impl.h"
 
@@ -85,6 +87,34 @@ request_submit(struct cluster_users *u, struct users_request *r)
 	lock_release(&u->lock);
 }
 
+void
+users_note_action(const struct users_request *r)
+{
+	static const struct {
+		const char *verb, *change;
+	} rows[] = {
+	    {"add", "was added"},
+	    {"permissions", "has new permissions"},
+	    {"password", "has a new password"},
+	    {"add-password", "has a second password"},
+	    {"retire-passwords", "has only its newest password"},
+	    {"remove", "was removed"},
+	    {"deluser", "was removed"},
+	};
+	struct slice names = users_edit_summary(r->edit);
+	const struct slice verb = slice_take_until(&names, ' ');
+	const char *change = "was added or changed";
+	char detail[USER_TEXT_MAX + 64];
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+		if (slice_is(verb, rows[i].verb))
+			change = rows[i].change;
+	(void)snprintf(detail, sizeof(detail), "%.*s %s", (int)names.len, names.ptr, change);
+	actions_note(&(struct action){.kind = ACTION_USER_EDIT,
+	    .user = slice_of_string(r->actor),
+	    .detail = slice_of_string(detail)});
+}
+
 /* The round goes on without R. */
 static void
 request_end(struct cluster_users *u, struct users_request *r)
@@ -152,6 +182,8 @@ cluster_users_edit(
 	}
 	r->report = (struct conn_report){request_more, request_free};
 	r->conn = c;
+	(void)snprintf(
+	    r->actor, sizeof(r->actor), "%.*s", (int)conn_actor(c).len, conn_actor(c).ptr);
 	r->reply = reply;
 	report_begin(c, &r->report);
 	request_submit(server->users, r);
@@ -293,6 +325,7 @@ submit_for_operator(struct cluster_users *u, struct link *l, uint64_t id, struct
 		return false;
 	audit_operator(l, "users edit ", users_edit_summary(edit));
 	r->link = l;
+	(void)snprintf(r->actor, sizeof(r->actor), "(operator)");
 	r->frame_id = id;
 	request_submit(u, r);
 	return true;

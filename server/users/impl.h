@@ -44,6 +44,7 @@ struct users_request {
 
 	enum { USERS_QUEUED, USERS_DECIDED, USERS_FINISHED } state;
 	struct slice edit;
+	char actor[USER_TEXT_MAX + 1]; /* who has sent it */
 	uint64_t id;
 	uint64_t written; /* the lowest version that an attempt has written; 0 = none */
 	unsigned removed; /* users, by the last such attempt */
@@ -112,6 +113,7 @@ struct cluster_users {
 	bool is_trusted;     /* by `users trust`, until a read quorum answers */
 	bool must_send, must_save, has_disk_failed, has_install_failed;
 	unsigned sidecars, current_sidecars; /* that follow this node; that have LAST_EDIT */
+	LIST_HEAD(, attachment) followers;   /* those sidecars */
 	struct users_text texts[USERS_TEXTS];
 	TAILQ_HEAD(, users_request) requests;
 	struct users_round round;
@@ -201,6 +203,9 @@ void users_give_up(struct cluster_users *u, struct users_request *r, const char 
 
 /* Resumes the connections of W whose requests are finished, and answers such operators. */
 void users_resume_clients(struct cluster_users *u, struct worker *w);
+
+/* Records R, which has changed the users, for the dashboards. */
+void users_note_action(const struct users_request *r);
 
 /* Ends the requests of the operator at L. */
 void users_forget_operator(struct cluster_users *u, const struct link *l);

@@ -1,9 +1,12 @@
 /* server/users/sidecars.c: a sidecar does not vote. It fetches its share of the users from any current
  * node, and its lease ends no later than that node's. */
+#include <stdio.h>
 #include <sys/param.h>
 
 #include "server/link/sidecar.h"
 #include "server/users/impl.h"
+
+#define LATE_LIST_MAX 128u /* bytes; all statistics of a node share one small buffer */
 
 /* ---------------------------------------------------------------- at a node */
 
@@ -17,6 +20,7 @@ users_forget_sidecar(struct cluster_users *u, struct link *l)
 		return;
 	ASSERT(u->sidecars > 0);
 	u->sidecars--;
+	LIST_REMOVE(at, follower);
 	if (at->confirmed_edit != 0 && at->confirmed_edit == u->last_edit)
 		u->current_sidecars--;
 	at->follows_users = false;
@@ -29,14 +33,40 @@ users_note_sidecar(struct cluster_users *u, struct link *l, uint64_t last_edit)
 {
 	struct attachment *at = link_attachment(l);
 
-	if (!at->follows_users && link_is_first(l))
+	if (!at->follows_users && link_is_first(l)) {
 		u->sidecars++;
+		at->address = link_conn(l)->endpoint;
+		LIST_INSERT_HEAD(&u->followers, at, follower);
+	}
 	at->follows_users = true;
 	if (!link_is_first(l) || last_edit != u->last_edit || last_edit == at->confirmed_edit)
 		return;
 	at->confirmed_edit = last_edit;
 	u->current_sidecars++;
 	users_wake(u);
+}
+
+size_t
+cluster_users_write_late_sidecars(struct cluster_users *u, char *text, size_t size)
+{
+	char list[LATE_LIST_MAX] = "", address[ENDPOINT_TEXT_MAX];
+	const struct attachment *at;
+	size_t len = 0;
+
+	if (u == NULL)
+		return 0;
+	lock_take(&u->lock);
+	LIST_FOREACH(at, &u->followers, follower) {
+		if (at->confirmed_edit == u->last_edit)
+			continue;
+		endpoint_text(&at->address, address);
+		if (len + 1 + strlen(address) >= sizeof(list))
+			break;
+		len += (size_t)snprintf(
+		    list + len, sizeof(list) - len, "%s%s", len > 0 ? "," : "", address);
+	}
+	lock_release(&u->lock);
+	return len > 0 ? (size_t)snprintf(text, size, "users_sidecars_behind_at %s\n", list) : 0;
 }
 
 void

@@ -66,4 +66,8 @@ void cluster_users_tell_sidecar(struct link *l);
 /* The host of the member NODE has refused a connection, so its process is down. U may be NULL. */
 void cluster_users_note_down(struct cluster_users *u, uint64_t node);
 
+/* Writes a line for `stats cluster` with the first few sidecars that lack the users in effect, if there
+ * are any. Returns its length. U may be NULL. */
+size_t cluster_users_write_late_sidecars(struct cluster_users *u, char *text, size_t size);
+
 #endif

@@ -120,9 +120,10 @@ class Config(unittest.TestCase):
 
     def test_check_prints_pools_and_regions(self):
         status, said = self.check("region west\nremote east servers=127.0.0.1:1 tls=no\nremote south servers=127.0.0.1:2 tls=no\n"
-                                  "pool default ttl=1h\npool carts prefix=cart: share=deletes follow=east\n")
+                                  "pool default ttl=1h\npool carts prefix=cart: share=deletes follow=east max-stale=off\n")
         lines = [line.split("#")[0].split() for line in said.splitlines() if "# from" in line]
-        self.assertEqual((status, lines), (0, [["pool", "default,ttl=1h"], ["pool", "carts,prefix=cart:,share=deletes,follow=east"], ["region", "west"],
+        self.assertEqual((status, lines), (0, [["pool", "default,ttl=1h"], ["pool", "carts,prefix=cart:,share=deletes,follow=east,max-stale=off"],
+                                               ["region", "west"],
                                                ["remote", "east,servers=127.0.0.1:1,tls=no"], ["remote", "south,servers=127.0.0.1:2,tls=no"]]), said)
 
     def test_check_opens_no_port_and_creates_nothing(self):

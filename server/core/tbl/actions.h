@@ -15,5 +15,6 @@ ACTION(UNPAUSE,        "unpause",        SHARED)
 ACTION(BACKUP,         "backup",         SHARED)
 ACTION(RESTORE_BEGIN,  "restore_begin",  SINGLE)
 ACTION(RESTORE,        "restore",        SINGLE)
-ACTION(USER,           "user",           SHARED)
+ACTION(USER,           "user",           SHARED) /* in a file */
+ACTION(USER_EDIT,      "user_edit",      SINGLE) /* of the cluster's users */
 ACTION(SETTING,        "setting",        SHARED)

@@ -43,6 +43,7 @@
 #include "server/stats/setting_changes.h"
 #include "server/stats/stats.h"
 #include "server/tls/tls.h"
+#include "server/users/users.h"
 #include "slab/quota.h"
 
 /* Room for the lines of one node. */
@@ -195,6 +196,7 @@ write_figures(const struct worker *w, char text[FIGURES_MAX])
 	len += blocker_write_figures(server->cluster, text + len, FIGURES_MAX - len);
 	len += write_journal_figures(server->journal, text + len, FIGURES_MAX - len);
 	len += write_users(server, text + len, FIGURES_MAX - len);
+	len += cluster_users_write_late_sidecars(server->users, text + len, FIGURES_MAX - len);
 	len += write_weak_pools(server, text + len, FIGURES_MAX - len);
 	len += (size_t)snprintf(text + len, FIGURES_MAX - len,
 	    "health %s\nhealth_reason %s\nrelease " PACKAGE_VERSION "\n", health_name(health.state),
@@ -325,6 +327,8 @@ static const struct stats_figure node_figures[] = {
 	"files of the journal's history that were deleted early", false},
     {"evicting_pools", STATS_GAUGE, "number", "pools that evict despite --durable", false},
     {"unjournaled_pools", STATS_GAUGE, "number", "pools with journal=no despite --durable", false},
+    {"users_sidecars_behind_at", STATS_TEXT, "",
+	"addresses of the first few sidecars that lack the current users", false},
     {"cannot_store", STATS_TEXT, "", "why the node lacks room for some of its items", false},
     {"awaits_room", STATS_GAUGE, "number",
 	"1 if a join, failback or job waits for that room, otherwise 0", false},
