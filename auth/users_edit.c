@@ -143,14 +143,9 @@ copy_rest(struct edit *e)
 static void
 end_line(struct edit *e)
 {
-	const struct slice text = e->users.file.text;
-	const bool has_returns = memchr(text.ptr, '\r', text.len) != NULL;
+	const size_t len = e->out->len;
 
-	if (e->out->len == 0 || e->out->data[e->out->len - 1] == '\n')
-		return;
-	if (has_returns && e->out->data[e->out->len - 1] != '\r')
-		buffer_printf(e->out, "\r");
-	if (!has_returns || memchr(text.ptr, '\n', text.len) != NULL)
+	if (len > 0 && e->out->data[len - 1] != '\n' && e->out->data[len - 1] != '\r')
 		buffer_printf(e->out, "\n");
 }
 

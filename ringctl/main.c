@@ -365,6 +365,17 @@ apply_remembered(struct options *o, const bool given[OPTION_LETTERS])
 	error_style.place = NULL;
 	o->has_timeout = options['t'].value != NULL;
 	server_url_apply(o, origins);
+	o->is_server_remembered = options['s'].value != NULL;
+	o->is_user_remembered = o->user != NULL && o->user == options['u'].value;
+}
+
+/* A users file needs no connection, but a rotation in it may concern the remembered login. */
+static bool
+uses_remembered(const struct options *o, const struct command *command, const struct arguments *a)
+{
+	if (command->run == run_users && o->users != NULL)
+		return has_word("rotate retire", a->words[0]);
+	return command_is_remote(command);
 }
 
 /* Most URLs end with /0 out of habit, which must not drop the other databases from a restore or an
@@ -513,7 +524,7 @@ main(int argc, char **argv)
 	refuse_unused_options(given, command, &arguments);
 	if (option_text(&options, OPTION_AT_START) != NULL)
 		aim_at_parent(&options);
-	else if (command_is_remote(command))
+	else if (uses_remembered(&options, command, &arguments))
 		apply_remembered(&options, given);
 	apply_url_database(&options, command, &arguments);
 	fit_options(&options, command);

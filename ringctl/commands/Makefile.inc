@@ -42,5 +42,6 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/standalone.c ringctl/commands/standalone.h \
 	ringctl/commands/steps.c \
 	ringctl/commands/top.c \
-	ringctl/commands/users.c \
+	ringctl/commands/users.c ringctl/commands/users.h ringctl/commands/users_cluster.c \
+	ringctl/commands/users_file.c ringctl/commands/users_login.c \
 	ringctl/commands/warming.c ringctl/commands/warming.h

@@ -1,141 +1,69 @@
-/* ringctl/commands/users.c: the file of ringcached --users (auth/users.h): adds, changes and removes users, checks passwords. It asks no server; servers read the
- * file again by themselves. No password is printed, or taken from the command line, where others could see it.
- *
- * People write such files by hand, too, so all other lines stay as they are. The new file takes the place of the old one in one step. */
-#include <errno.h>
-#include <fcntl.h>
+/* ringctl/commands/users.c: `ringctl users`. Each change is one edit (auth/users_edit.h), for a file or
+ * for the cluster. No password is printed, sent in an edit, or taken from the command line, where
+ * others could see it. */
+#include "ringctl/commands/users.h"
+
+#include <ctype.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
 
 #include "auth/password.h"
-#include "auth/users.h"
+#include "auth/users_edit.h"
 #include "ringctl/buffer.h"
-#include "ringctl/ringctl.h"
 
 #define LINE_MAX_BYTES 65536u
 
 /* The character that Ctrl-C gives while the terminal makes no signal of it. */
 #define INTERRUPT '\003'
 
-/* ---------------------------------------------------------------- the file */
+/* ---------------------------------------------------------------- a file or the cluster */
 
-/* Reads the file that --users names. With MAY_BE_NEW it may not be there yet; then it is empty. */
 static void
-read_users(struct users *users, const struct options *o, bool may_be_new)
+read_users(struct user_book *book, bool may_be_new)
 {
-	char error[USERS_ERROR_MAX];
-
-	if (o->users == NULL)
-		die(STATUS_USAGE, "specify the users file with --users=FILE");
-	*users = (struct users){0};
-	if (may_be_new && access(o->users, F_OK) != 0 && errno == ENOENT)
-		return;
-	if (!users_init(users, o->users, error))
-		die(STATUS_USAGE, "%s", error);
+	if (book->o->users != NULL)
+		users_file_read(book, may_be_new);
+	else
+		users_cluster_read(book);
 }
 
+/* Reads the users, and returns the user NAME. */
 static const struct user *
-find_user(const struct users *users, const struct options *o, const char *name)
+read_user(struct user_book *book, const char *name)
 {
-	const struct user *user = users_find(users, slice_of_string(name));
+	const struct user *user;
 
-	if (user == NULL)
-		die(STATUS_REFUSED, "%s has no user %s", o->users, name);
+	read_users(book, false);
+	user = users_find(&book->users, slice_of_string(name));
+	if (user == NULL || user->is_implied)
+		die(STATUS_REFUSED, "%s has no user %s", book->name, name);
 	return user;
 }
 
-static bool
-write_all(int fd, struct slice bytes)
-{
-	while (bytes.len > 0) {
-		ssize_t n = write(fd, bytes.ptr, bytes.len);
-
-		if (n < 0 && errno != EINTR)
-			return false;
-		slice_advance(&bytes, n < 0 ? 0 : (size_t)n);
-	}
-	return true;
-}
-
-/* Gives FD the owner and the mode of the file that was READ. One that is new is for its owner alone. */
-static bool
-take_after(int fd, const struct stat *read)
-{
-	if (read->st_ino == 0)
-		return true;
-	if ((read->st_uid != geteuid() || read->st_gid != getegid()) &&
-	    fchown(fd, read->st_uid, read->st_gid) != 0)
-		return false;
-	return fchmod(fd, read->st_mode & 07777) == 0;
-}
-
-/* The text of a file differs in length from the file only if that has a byte-order mark. UTF-16
- * becomes UTF-8, which an editor on Windows also recognizes by its mark. */
-static struct slice
-mark_of(const struct text_file *file)
-{
-	return slice_of_string((size_t)file->stat.st_size != file->text.len ? "\xEF\xBB\xBF" : "");
-}
-
-/* Puts the PARTS, one behind the other, in the place of the file, unless they are no file of users. */
+/* Applies the edit VERB to the user in the first of the arguments A. PASSWORD may be NULL. */
 static void
-replace_file(const struct options *o, const struct text_file *read, const struct slice parts[3])
+edit(struct user_book *book, const char *verb, const struct arguments *a, const char *password)
 {
-	char *path = realpath(o->users, NULL), *fresh = NULL, error[USERS_ERROR_MAX];
-	struct users users;
-	bool good;
-	int fd;
+	struct buffer *line = &book->edit;
+	char hash[PASSWORD_HASH_MAX];
 
-	if (path == NULL)
-		path = strdup(o->users);
-	if (path == NULL || asprintf(&fresh, "%s.new", path) < 0)
-		die(STATUS_USAGE, "out of memory");
-	fd = open(fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
-	if (fd < 0 && errno == EEXIST)
-		die(STATUS_REFUSED,
-		    "%s is being edited by another process; if it is not, remove the leftover file %s",
-		    path, fresh);
-	if (fd < 0)
-		die(STATUS_USAGE, "cannot write %s: %s", fresh, strerror(errno));
-	good = write_all(fd, mark_of(read)) && write_all(fd, parts[0]) && write_all(fd, parts[1]) &&
-	    write_all(fd, parts[2]) && take_after(fd, &read->stat) && fsync(fd) == 0;
-	(void)snprintf(error, sizeof(error), "cannot write %s: %s", fresh, strerror(errno));
-	(void)close(fd);
-	if (good && (good = users_init(&users, fresh, error)))
-		users_fini(&users);
-	if (good && rename(fresh, path) != 0) {
-		good = false;
-		(void)snprintf(error, sizeof(error), "cannot write %s: %s", path, strerror(errno));
+	buffer_printf(line, "%s %s", verb, a->words[0]);
+	if (password != NULL) {
+		if (!password_hash(slice_of_string(password), hash))
+			die(STATUS_USAGE, "out of memory");
+		buffer_printf(line, " %s", hash);
 	}
-	if (!good) {
-		(void)unlink(fresh);
-		die(STATUS_USAGE, "%s", error);
-	}
-	free(path);
-	free(fresh);
-}
-
-/* Puts TEXT in the place of the bytes [FROM, TO) of the file that USERS was read from. */
-static void
-edit(const struct options *o, const struct users *users, const char *from, const char *to,
-    const char *text)
-{
-	const struct slice all = users->file.text;
-
-	if (all.len == 0) {
-		const struct slice parts[3] = {slice_of_string(text), {"", 0}, {"", 0}};
-
-		replace_file(o, &users->file, parts);
-	} else {
-		const struct slice parts[3] = {slice_of(all.ptr, (size_t)(from - all.ptr)),
-		    slice_of_string(text), slice_of(to, (size_t)(all.ptr + all.len - to))};
-
-		replace_file(o, &users->file, parts);
-	}
+	for (int i = 1; i < a->count; i++)
+		buffer_printf(line, " %s", a->words[i]);
+	(void)allocated(line->failed ? NULL : line);
+	if (book->o->users != NULL)
+		users_file_edit(book, buffer_bytes(line));
+	else
+		users_cluster_edit(book, buffer_bytes(line));
 }
 
 /* ---------------------------------------------------------------- passwords */
@@ -183,46 +111,48 @@ read_password(bool is_new)
 	return password;
 }
 
-/* Returns the hash of a new password, with a blank in front; nothing for users that have none. */
+/* Returns NULL for a user who gets no password. */
 static const char *
-new_hash(const struct options *o, const char *name)
+new_password(const struct options *o, const char *name)
 {
-	static char hash[PASSWORD_HASH_MAX + 1] = " ";
-
-	if (o->no_password || strcmp(name, USER_ANYBODY) == 0)
-		return "";
-	if (!password_hash(slice_of_string(read_password(true)), hash + 1))
-		die(STATUS_USAGE, "out of memory");
-	return hash;
+	return o->no_password || strcmp(name, USER_ANYBODY) == 0 ? NULL : read_password(true);
 }
 
 /* ---------------------------------------------------------------- what it does */
 
-/* What the file has of USER, but for the hash. */
+/* All of USER but the hashes. */
 static json_t *
 json_of_user(const struct user *user)
 {
-	json_t *groups = json_array(), *prefixes = json_array();
+	json_t *groups = json_array(), *prefixes = json_array(), *one;
 
 	for (unsigned i = 0; 1u << i <= USER_NO_BCAST; i++)
-		if (user->groups & 1u << i)
+		if (!user->has_rule_line && (user->permissions & 1u << i))
 			(void)json_array_append_new(groups, json_string(user_group_name(1u << i)));
-	for (unsigned i = 0; i < user->prefix_count; i++)
+	for (unsigned i = 0; i < user->prefix_count && !user->has_rule_line; i++)
 		(void)json_array_append_new(prefixes, json_of(user->prefixes[i]));
-	return json_pack("{s:o, s:b, s:o, s:o}", "name", json_of(user->name), "password",
+	one = json_pack("{s:o, s:b, s:o, s:o}", "name", json_of(user->name), "password",
 	    user->hash.len > 0, "groups", groups, "prefixes", prefixes);
+	if (slice_is(user->hash, PASSWORD_ANY))
+		(void)json_object_set_new(one, "any_password", json_true());
+	if (password_count(user->hash) > 1)
+		put_count(one, "passwords", password_count(user->hash));
+	if (user->is_disabled)
+		(void)json_object_set_new(one, "disabled", json_true());
+	if (user->has_rule_line)
+		(void)json_object_set_new(one, "rules", json_of(user->rights));
+	return one;
 }
 
 static json_t *
-list_users(const struct options *o)
+list_users(struct user_book *book, const struct arguments *a UNUSED)
 {
 	json_t *list = json_array();
-	struct users users;
 
-	read_users(&users, o, false);
-	for (unsigned i = 0; i < users.count; i++)
-		(void)json_array_append_new(list, json_of_user(&users.list[i]));
-	users_fini(&users);
+	read_users(book, false);
+	for (unsigned i = 0; i < book->users.count; i++)
+		if (!book->users.list[i].is_implied)
+			(void)json_array_append_new(list, json_of_user(&book->users.list[i]));
 	return json_pack("{s:o}", "users", list);
 }
 
@@ -237,7 +167,7 @@ check_word(const char *word, const char *what)
 static json_t *
 say(const char *what, const char *name)
 {
-	return json_pack("{s:s, s:s}", "done", what, "name", name);
+	return json_pack("{s:s, s:o}", "done", what, "name", json_of(slice_of_string(name)));
 }
 
 /* Ends the program if the COUNT WORDS, which have no hash among them, make no valid line. */
@@ -257,8 +187,8 @@ check_line(const char *command, char **words, int count)
 	free(line);
 }
 
-/* Checks the COUNT WORDS of COMMAND: a name, permissions and prefixes. Returns the permissions. */
-static unsigned
+/* Checks the COUNT WORDS of COMMAND: a name, permissions and prefixes. */
+static void
 check_grant(const char *command, char **words, int count)
 {
 	unsigned groups;
@@ -271,222 +201,276 @@ check_grant(const char *command, char **words, int count)
 	for (int i = 2; i < count; i++)
 		check_word(words[i], "prefix");
 	check_line(command, words, count);
-	return groups;
 }
 
-/* WORDS are the name, the groups, and prefixes. */
 static json_t *
-add_user(const struct options *o, char **words, int count)
+add_user(struct user_book *book, const struct arguments *a)
 {
-	const struct slice *text;
-	struct users users;
-	char *line = NULL;
-	size_t size;
-	FILE *out = allocated(open_memstream(&line, &size));
+	const bool replaces = book->o->force && book->o->users == NULL;
+	const char *name = a->words[0], *password;
+	json_t *result = say("added", name);
+	const struct user *old;
 
-	(void)check_grant("add", words, count);
-	read_users(&users, o, true);
-	if (users_find(&users, slice_of_string(words[0])) != NULL)
+	check_grant("add", a->words, a->count);
+	read_users(book, true);
+	old = users_find(&book->users, slice_of_string(name));
+	if (old != NULL && !replaces)
 		die(STATUS_REFUSED,
 		    "%s already has a user %s. Use ringctl users password to change the password, or ringctl users permissions to change the permissions",
-		    o->users, words[0]);
-	text = &users.file.text;
-	if (text->len > 0 && text->ptr[text->len - 1] != '\n' && text->ptr[text->len - 1] != '\r')
-		(void)fputc('\n', out);
-	(void)fprintf(out, "%s%s %s", words[0], new_hash(o, words[0]), words[1]);
-	for (int i = 2; i < count; i++)
-		(void)fprintf(out, " %s", words[i]);
-	(void)fputc('\n', out);
-	(void)fclose(out);
-	edit(o, &users, text->ptr + text->len, text->ptr + text->len, line);
-	free(line);
-	users_fini(&users);
-	return say("added", words[0]);
-}
-
-static json_t *
-change_password(const struct options *o, const char *name)
-{
-	const struct user *user;
-	struct users users;
-	const char *hash, *end;
-
-	read_users(&users, o, false);
-	user = find_user(&users, o, name);
-	hash = new_hash(o, name);
-	if (hash[0] == '\0')
-		die(STATUS_USAGE, "to remove a user's password, delete its hash from the file");
-	end = user->name.ptr + user->name.len;
-	edit(o, &users, end, user->hash.len > 0 ? user->hash.ptr + user->hash.len : end, hash);
-	users_fini(&users);
-	return say("changed", name);
-}
-
-static bool
-ends_line(char c)
-{
-	return c == '\n' || c == '\r';
-}
-
-static json_t *
-describe_change(const struct options *o, const char *name)
-{
-	json_t *result = say("changed", name);
-	struct users users;
-
-	read_users(&users, o, false);
-	(void)json_object_set_new(
-	    result, "users", json_pack("[o]", json_of_user(find_user(&users, o, name))));
-	users_fini(&users);
+		    book->name, name);
+	password = new_password(book->o, name);
+	edit(book, replaces ? "put" : "add", a, password);
+	if (old != NULL && password != NULL)
+		own_login_follow(book, old, password, result);
 	return result;
 }
 
-/* WORDS are as for add_user. Prefixes stay unless new ones are given: an omission must not open all
- * keys to the user. */
 static json_t *
-change_permissions(const struct options *o, char **words, int count)
+change_password(struct user_book *book, const struct arguments *a)
 {
-	const unsigned groups = check_grant("permissions", words, count);
-	const struct user *user;
-	const char *from, *to;
-	struct users users;
-	struct buffer text = {0};
-	struct slice old;
-	bool keeps_prefixes;
+	const struct user *user = read_user(book, a->words[0]);
+	const char *password = new_password(book->o, a->words[0]);
+	json_t *result = say("changed", a->words[0]);
 
-	check_word(words[1], "list of permissions");
+	if (password == NULL)
+		die(STATUS_USAGE, "to remove a user's password, %s",
+		    book->o->users != NULL ? "delete its hash from the file"
+					   : "use ringctl users add --force --no-password");
+	edit(book, "password", a, password);
+	if (book->o->users == NULL)
+		own_login_follow(book, user, password, result);
+	return result;
+}
+
+/* A repetition with the same password adds nothing, so a script can retry. */
+static json_t *
+rotate_password(struct user_book *book, const struct arguments *a)
+{
+	const char *name = a->words[0], *password;
+	const struct user *user = read_user(book, name);
+	json_t *result = say("rotated", name);
+
+	if (password_count(user->hash) == 0)
+		die(STATUS_REFUSED, "%s has no password to rotate; use ringctl users password",
+		    name);
+	password = read_password(true);
+	if (!user_has_newest_password(user, password)) {
+		if (password_count(user->hash) > 1)
+			die(STATUS_REFUSED,
+			    "%s is already in a rotation. Finish it with ringctl users retire, or set a single password with ringctl users password",
+			    name);
+		edit(book, "add-password", a, password);
+	} else if (password_count(user->hash) == 1) {
+		die(STATUS_REFUSED, "%s already has this password; enter a new one", name);
+	}
+	own_login_follow(book, user, password, result);
+	return result;
+}
+
+static json_t *
+retire_passwords(struct user_book *book, const struct arguments *a)
+{
+	const struct user *user = read_user(book, a->words[0]);
+	json_t *result = say("retired", a->words[0]);
+
+	if (password_count(user->hash) == 0)
+		die(STATUS_REFUSED, "%s has no password", a->words[0]);
+	own_login_prepare_retiring(book, user, result);
+	edit(book, "retire-passwords", a, NULL);
+	return result;
+}
+
+/* Repeats the edit here: an administrator may just have given up the permission to list users. */
+static void
+add_edited_user(const struct user_book *book, const char *name, json_t *result)
+{
+	struct users_edit_result outcome;
+	struct buffer text = {0};
+	struct users users;
+
+	if (users_edit_file(book->users.file.text, buffer_bytes(&book->edit), &text, &outcome) &&
+	    users_init_text(&users, buffer_bytes(&text), outcome.problem)) {
+		(void)json_object_set_new(result, "users",
+		    json_pack("[o]", json_of_user(users_find(&users, slice_of_string(name)))));
+		users_fini(&users);
+	}
+	buffer_fini(&text);
+}
+
+static json_t *
+change_permissions(struct user_book *book, const struct arguments *a)
+{
+	const char *list = a->words[1];
+	json_t *result = say("changed", a->words[0]);
+
+	check_grant("permissions", a->words, a->count);
+	check_word(list, "list of permissions");
 	/* The rest of a list such as "read, write" would count as new prefixes here, and as none in
 	 * the file. */
-	if (words[1][strlen(words[1]) - 1] == ',' || (count > 2 && words[2][0] == ','))
+	if (list[strlen(list) - 1] == ',' || (a->count > 2 && a->words[2][0] == ','))
 		die(STATUS_USAGE, "write the permissions without spaces, as in read,write");
-	read_users(&users, o, false);
-	user = find_user(&users, o, words[0]);
-	keeps_prefixes = count == 2 && user->prefix_count > 0;
-	if (keeps_prefixes && (groups & (USER_DUMP | USER_WATCH)) != 0)
-		die(STATUS_USAGE,
-		    "%s has key prefixes, but dump and watch apply to all keys. To remove the prefixes, add the argument '*'",
-		    words[0]);
-	from =
-	    user->hash.len > 0 ? user->hash.ptr + user->hash.len : user->name.ptr + user->name.len;
-	to = keeps_prefixes ? user->prefixes[0].ptr : from;
-	while (!keeps_prefixes && to < users.file.text.ptr + users.file.text.len && !ends_line(*to))
-		to++;
-	/* The spaces and tabs around the old words stay. Other white space, such as U+00A0, goes. */
-	old = text_trimmed(slice_of(from, (size_t)(to - from)));
-	for (int i = 1; i < count; i++)
-		buffer_printf(&text, "%s%s", i > 1 || old.ptr == from ? " " : "", words[i]);
-	if (keeps_prefixes && old.ptr + old.len == to)
-		buffer_put(&text, " ", 1);
-	buffer_put(&text, "", 1);
-	edit(o, &users, old.ptr, old.ptr + old.len, text.data);
-	buffer_fini(&text);
-	users_fini(&users);
-	return describe_change(o, words[0]);
+	(void)read_user(book, a->words[0]);
+	edit(book, "permissions", a, NULL);
+	add_edited_user(book, a->words[0], result);
+	return result;
 }
 
 static json_t *
-remove_user(const struct options *o, const char *name)
+remove_user(struct user_book *book, const struct arguments *a)
 {
-	const char *from, *to, *end;
-	struct users users;
-
-	read_users(&users, o, false);
-	from = to = find_user(&users, o, name)->name.ptr;
-	end = users.file.text.ptr + users.file.text.len;
-	while (from > users.file.text.ptr && !ends_line(from[-1]))
-		from--;
-	while (to < end && !ends_line(*to))
-		to++;
-	if (to < end)
-		to += *to == '\r' && to + 1 < end && to[1] == '\n' ? 2 : 1;
-	edit(o, &users, from, to, "");
-	users_fini(&users);
-	return say("removed", name);
+	(void)read_user(book, a->words[0]);
+	edit(book, "remove", a, NULL);
+	return say("removed", a->words[0]);
 }
 
-/* Tells what NAME may do, if the password is right. */
+/* Tells what the user may do, if the password is right. */
 static json_t *
-check_user(const struct options *o, const char *name, enum status *status)
+check_user(struct user_book *book, const struct arguments *a)
 {
 	const struct user *user;
-	struct users users;
 	const char *password;
 	json_t *result;
 
-	read_users(&users, o, false);
+	read_users(book, false);
 	password = read_password(false);
-	user = users_find(&users, slice_of_string(name));
+	user = users_find(&book->users, slice_of_string(a->words[0]));
 	if (user == NULL || user->hash.len == 0 ||
-	    !password_fits(slice_of_string(password), user->hash)) {
-		*status = STATUS_REFUSED;
-		result = say("refused", name);
-	} else {
-		result = json_pack("{s:[o]}", "users", json_of_user(user));
-	}
-	users_fini(&users);
+	    !password_fits(slice_of_string(password), user->hash))
+		return say("refused", a->words[0]);
+	result = json_pack("{s:[o]}", "users", json_of_user(user));
+	if (password_count(user->hash) > 1)
+		(void)json_object_set_new(result, "old_password",
+		    json_boolean(!user_has_newest_password(user, password)));
 	return result;
 }
+
+static const struct subcommand {
+	const char *name;
+	int least, most; /* arguments */
+	json_t *(*run)(struct user_book *book, const struct arguments *a);
+} subcommands[] = {
+    {"list", 0, 0, list_users},
+    {"add", 2, INT_MAX, add_user},
+    {"permissions", 2, INT_MAX, change_permissions},
+    {"password", 1, 1, change_password},
+    {"rotate", 1, 1, rotate_password},
+    {"retire", 1, 1, retire_passwords},
+    {"remove", 1, 1, remove_user},
+    {"check", 1, 1, check_user},
+    {0},
+};
 
 json_t *
 run_users(const struct options *o, const struct arguments *a, enum status *status)
 {
-	const char *what = a->words[0];
+	const struct arguments own = {a->count - 1, a->words + 1};
+	const struct subcommand *row = subcommands;
+	struct user_book book = {.o = o};
+	json_t *result;
 
-	if (strcmp(what, "list") == 0 && a->count == 1)
-		return list_users(o);
-	if (strcmp(what, "add") == 0 && a->count >= 3)
-		return add_user(o, a->words + 1, a->count - 1);
-	if (strcmp(what, "permissions") == 0 && a->count >= 3)
-		return change_permissions(o, a->words + 1, a->count - 1);
-	if (strcmp(what, "password") == 0 && a->count == 2)
-		return change_password(o, a->words[1]);
-	if (strcmp(what, "remove") == 0 && a->count == 2)
-		return remove_user(o, a->words[1]);
-	if (strcmp(what, "check") == 0 && a->count == 2)
-		return check_user(o, a->words[1], status);
-	die(STATUS_USAGE,
-	    "usage: ringctl users list | add NAME PERMS [PREFIX...] | permissions NAME PERMS [PREFIX...] | password NAME | check NAME | remove NAME");
+	if (strcmp(a->words[0], "trust") == 0 && own.count == 0 && o->users == NULL)
+		return users_cluster_trust(o);
+	while (row->name != NULL && strcmp(row->name, a->words[0]) != 0)
+		row++;
+	if (row->name == NULL || own.count < row->least || own.count > row->most)
+		die(STATUS_USAGE,
+		    "usage: ringctl users list | add NAME PERMS [PREFIX...] | permissions NAME PERMS [PREFIX...] | password NAME | "
+		    "check NAME | remove NAME | rotate NAME | retire NAME | trust");
+	result = allocated(row->run(&book, &own));
+	if (strcmp(string_in(result, "done"), "refused") == 0)
+		*status = STATUS_REFUSED;
+	if (o->users == NULL && row->run != check_user)
+		users_cluster_report(&book, result);
+	buffer_fini(&book.edit);
+	users_fini(&book.users);
+	return result;
 }
 
 /* ---------------------------------------------------------------- printing */
 
+/* ACL SETUSER accepts control characters in a pattern. */
+static void
+print_text(const char *text)
+{
+	for (; *text != '\0'; text++) {
+		if (iscntrl((unsigned char)*text))
+			(void)printf("\\x%02x", (unsigned char)*text);
+		else
+			(void)putchar(*text);
+	}
+}
+
 static void
 print_words(json_t *words, const char *between)
 {
-	json_t *word;
-	size_t i;
+	for (size_t i = 0; i < json_array_size(words); i++) {
+		(void)fputs(i > 0 ? between : "", stdout);
+		print_text(json_string_value(json_array_get(words, i)));
+	}
+}
 
-	json_array_foreach(words, i, word)(void)
-	    printf("%s%s", i > 0 ? between : "", json_string_value(word));
+static bool
+has_flag(json_t *object, const char *name)
+{
+	return json_is_true(json_object_get(object, name));
+}
+
+static void
+print_user(json_t *one)
+{
+	json_t *prefixes = json_object_get(one, "prefixes");
+	const char *login = has_flag(one, "password") ? "password" : "certificate";
+	char several[32];
+
+	(void)snprintf(several, sizeof(several), "%lld passwords", number_in(one, "passwords"));
+	if (has_flag(one, "disabled"))
+		login = "off";
+	else if (has_flag(one, "any_password") || strcmp(string_in(one, "name"), USER_ANYBODY) == 0)
+		login = "none";
+	else if (number_in(one, "passwords") > 1)
+		login = several;
+	(void)printf("%-20s %-12s ", string_in(one, "name"), login);
+	if (text_in(one, "rules") != NULL)
+		print_text(text_in(one, "rules"));
+	print_words(json_object_get(one, "groups"), ",");
+	(void)printf("%s", json_array_size(prefixes) > 0 ? "  " : "");
+	print_words(prefixes, " ");
+	(void)putchar('\n');
+}
+
+static void
+print_outcome(json_t *result)
+{
+	const char *done = string_in(result, "done"), *name = string_in(result, "name");
+	const bool is_file = json_object_get(result, "version") == NULL;
+
+	if (strcmp(done, "refused") == 0)
+		(void)printf("wrong password for %s\n", name);
+	else if (strcmp(done, "rotated") == 0)
+		(void)printf(
+		    "%s has two passwords. %sGive the new password to all clients, then run ringctl users retire %s\n",
+		    name, is_file ? "Copy the file to all nodes and sidecars. " : "", name);
+	else if (strcmp(done, "retired") == 0)
+		(void)printf("%s has only its newest password%s\n", name,
+		    is_file ? ". Copy the file to all nodes and sidecars" : "");
+	else if (strcmp(done, "trusted") == 0)
+		(void)printf("%s accepts the users that it has saved\n", name);
+	else
+		(void)printf("%s %s\n", done, name);
 }
 
 void
 print_users(json_t *result)
 {
-	json_t *users = json_object_get(result, "users"), *one;
-	size_t i;
+	json_t *users = json_object_get(result, "users");
 
-	if (users == NULL) {
-		const char *done = string_in(result, "done");
-
-		if (strcmp(done, "refused") == 0)
-			(void)printf("wrong password for %s\n", string_in(result, "name"));
-		else
-			(void)printf("%s %s\n", done, string_in(result, "name"));
-		return;
-	}
-	json_array_foreach(users, i, one)
-	{
-		json_t *prefixes = json_object_get(one, "prefixes");
-		const char *login =
-		    json_is_true(json_object_get(one, "password")) ? "password" : "certificate";
-
-		if (strcmp(string_in(one, "name"), USER_ANYBODY) == 0)
-			login = "none";
-		(void)printf("%-20s %-12s ", string_in(one, "name"), login);
-		print_words(json_object_get(one, "groups"), ",");
-		(void)printf("%s", json_array_size(prefixes) > 0 ? "  " : "");
-		print_words(prefixes, " ");
-		(void)putchar('\n');
-	}
+	if (users == NULL)
+		print_outcome(result);
+	for (size_t i = 0; i < json_array_size(users); i++)
+		print_user(json_array_get(users, i));
+	if (has_flag(result, "old_password"))
+		(void)puts("this is an old password, which ringctl users retire will remove");
+	if (text_in(result, "login_file") != NULL)
+		(void)printf("saved ringctl's new login in %s\n", text_in(result, "login_file"));
+	users_cluster_print(result);
 }

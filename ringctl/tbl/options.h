@@ -35,7 +35,7 @@ OPTION('t', "timeout", "MILLISECONDS", REMEMBERED, "",
     "timeout per node (default: 3000; import: 10000); for wait, total seconds (default: 600)")
 OPTION('F', "config", "FILE", REMOTE, "",
     "read the options above from FILE (default: ~/.config/ringcache/ringctl.conf)")
-OPTION('U', "users", "FILE", SOME, "users", "ACL file for the users commands")
+OPTION('U', "users", "FILE", SOME, "users", "users: work on this ACL file instead of the cluster's users")
 OPTION('P', "no-password", NULL, SOME, "users",
     "users add: create a user who authenticates only with a certificate")
 OPTION('w', "wait", "SECONDS", SOME,
@@ -49,10 +49,10 @@ OPTION('n', "dry-run", NULL, SOME,
     "config nodes replicas rebalance failover promote restore import export",
     "show what the command would do, and change nothing")
 OPTION('f', "force", NULL, SOME,
-    "nodes replicas failover shutdown upgrade kill-scripts flush-prefix backup restore import export",
+    "nodes replicas failover shutdown upgrade kill-scripts flush-prefix backup restore import export users",
     "skip the safety checks, even if data would be lost")
-OPTION('y', "yes", NULL, SOME, "promote flush-all restore",
-    "promote, flush-all, restore --replace: accept the loss of data without asking")
+OPTION('y', "yes", NULL, SOME, "promote flush-all restore users",
+    "promote, flush-all, restore --replace, users trust: accept the risk without asking")
 OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
 OPTION('D', "redis-db", "N", SOME, "ring get flush-all restore import export verify",
     "the Redis database of the keys; for import, the one to store them in")

@@ -136,6 +136,11 @@ static const char connecting[] =
     "\\-\\-server=10.0.0.1:11211/7000.\n";
 
 static const char changing[] =
+    ".SH CHANGING USERS\n"
+    "Without \\-\\-users, the users commands change all nodes and sidecars of a cluster with \\-\\-cluster\\-users, and list\n"
+    "those that lack the change. They need an administrator's login, or only the secret. There, users add \\-\\-force replaces a user.\n"
+    "If the password of the remembered login changes, ringctl updates that login's file. With \\-\\-users, users rotate\n"
+    "writes FILE.next, and users retire puts it in place.\n"
     ".SH CHANGING SETTINGS\n"
     ".B config set\n"
     "changes settings on all nodes, after each node that is up has checked them. The values are saved, and override\n"

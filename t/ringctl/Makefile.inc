@@ -3,6 +3,7 @@ SCRIPT_TESTS += \
 	t/ringctl/consistent.py \
 	t/ringctl/backup_moment.py \
 	t/ringctl/server_url.py \
+	t/ringctl/users.py \
 	t/ringctl/databases.py \
 	t/ringctl/by_hand.py \
 	t/ringctl/memory.py \

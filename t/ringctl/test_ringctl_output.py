@@ -162,7 +162,7 @@ class UnusedOptions(unittest.TestCase):
                 self.assertEqual(refusal("--redis-db=2", *words),
                                  "ringctl: --redis-db applies only to ringctl ring, get, flush-all, restore, import, export and verify\n")
             self.assertIn("--redis-db requires a KEY", refusal("--redis-db=2", "ring"))
-            self.assertIn("--config applies only to commands that connect", refusal("--config", os.devnull, "users", "list"))
+            self.assertIn("--config applies only to commands that connect", refusal("--config", os.devnull, "help"))
             for option in ("--parallel=4", "--source-tls", "--source-hash=ketama", "--source-user=x", "--source-key=x"):
                 self.assertIn("apply only to memcached://", refusal(option, "import", os.devnull))
             self.assertEqual(ask(server, "--force", "--no-wait", "--wait=1", "--users=x", "--no-password", "get", "k"), "v\n")

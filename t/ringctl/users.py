@@ -1,0 +1,125 @@
+#!/usr/bin/python3
+"""ringctl users: rotations in a file, and the users of a cluster."""
+
+import json
+import os
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import testlib  # noqa: E402
+import web  # noqa: E402
+from forms import full_test  # noqa: E402
+from passwords import hashed  # noqa: E402
+from resp import Resp  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
+
+USERS = f"# kept\nops {hashed('old')} all\napp {hashed('old')} read,write\n* read,dump\n"
+
+
+def accepted(server, *name):
+    with Resp(server.port) as c:
+        return [password for password in ("old", "new") if c.call("AUTH", *name, password) == "OK"]
+
+
+class Users(unittest.TestCase):
+    def setUp(self):
+        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.path, self.login = self.file("users", USERS), self.file("login", "ops:old\n")
+        self.config = self.file("conf", "user login\n")
+        self.options = ["-t", "1", f"--users={self.path}", "--default-user=app"]
+        self.shared = [*self.options, "--cluster-users", f"--state-dir={self.directory}"]
+
+    def file(self, name, text):
+        path = self.directory / name
+        path.touch(0o600)
+        path.write_text(text)
+        return path
+
+    def users(self, *words, password="", **more):
+        return run_ringctl("--config", self.config, "users", *words, input=password.encode() + b"\n", **more).output
+
+    def cluster(self, options):
+        cluster = self.enterContext(testlib.Cluster(3, options))
+        cluster.addresses = [entry.split("=")[1] for entry in cluster.list]
+        self.file("conf", f"user login\nserver {','.join(cluster.addresses)}\n")
+        testlib.wait_for(lambda: all(accepted(node) for node in cluster.nodes), "logins")
+        return cluster
+
+    def test_rotation_in_a_file(self):
+        option = f"--users={self.path}"
+        self.assertIn("already has this password", self.users(option, "rotate", "ops", password="old", status=1))
+        self.assertIn("Copy the file", self.users(option, "rotate", "ops", password="new"))
+        self.assertRegex(self.users(option, "list"), "ops +2 passwords")
+        self.assertEqual(self.login.read_text(), "ops:old\n")
+        self.users(option, "retire", "ops")
+        self.assertEqual((self.login.read_text(), self.login.stat().st_mode & 0o777), ("ops:new\n", 0o600))
+        self.users(option, "check", "ops", password="old", status=1)
+        self.assertEqual(sorted(os.listdir(self.directory)), ["conf", "login", "users"])
+
+    def test_a_server_with_a_file_says_so(self):
+        with testlib.Server(*self.options, user="root") as server:
+            self.assertIn("--users=FILE", self.users("remove", "app", at=server.port, status=2))
+
+    @full_test
+    def test_a_list_of_several_pages(self):
+        self.file("users", USERS + "".join(f"user{i:04} read {'p' * 100}\n" for i in range(1500)))
+        with testlib.Server(*self.shared, user="root") as server:
+            testlib.wait_for(lambda: accepted(server), "logins")
+            self.assertIn("have the change", self.users("remove", "user1499", at=server.port))
+            self.assertEqual(len(self.users("list", at=server.port).splitlines()), 1502)
+
+    @full_test
+    def test_rotation_in_a_cluster(self):
+        cluster = self.cluster([*self.shared, "-v", "--http=127.0.0.1:0"])
+        self.assertIn("all nodes and their sidecars have the change", self.users("rotate", "app", password="new"))
+        self.assertEqual([accepted(node) for node in cluster.nodes], [["old", "new"]] * 3)
+        self.users("rotate", "app", password="new")
+        self.assertIn("already in a rotation", self.users("rotate", "app", password="third", status=1))
+        self.assertIn("an old password", self.users("check", "app", password="old"))
+        self.users("retire", "app")
+        self.assertEqual([accepted(node) for node in cluster.nodes], [["new"]] * 3)
+        self.users("rotate", "ops", password="new")
+        self.assertEqual(self.login.read_text(), "ops:new\n")
+        self.assertIn("ringctl itself", self.users("retire", "ops", "--user", self.file("other", "ops:old"), status=1))
+        self.users("retire", "ops", "--user", self.file("other", "nobody:x"), secret=cluster.secret)
+        self.assertIn("last administrator", self.users("remove", "ops", status=1))
+
+        def changes():
+            events = json.loads(web.ask(web.http_port(cluster.nodes[2]), "/v1/history")[2])["events"]
+            return [(event["user"], event["detail"]) for event in events if event["kind"] == "user"]
+        testlib.wait_for(lambda: len(changes()) >= 4, changes)
+        self.assertEqual(changes(), [("ops", "app has a second password"), ("ops", "app has only its newest password"),
+                                     ("ops", "ops has a second password"), ("(operator)", "ops has only its newest password")])
+
+    @full_test
+    def test_the_secret_restores_access(self):
+        cluster = self.cluster(self.shared)
+        self.assertIn("administer", self.users("list", "--user", self.file("other", "app:old"), status=1))
+        self.file("login", "ops:forgotten\n")
+        self.assertIn("authentication failed", self.users("list", status=1))
+        self.users("add", "--force", "ops", "all", password="new", secret=cluster.secret)
+        self.assertRegex(self.users("permissions", "app", "read", "a:"), "app +password +read +a:")
+        run_ringctl("users", "remove", "app", at=cluster.addresses[1], secret=cluster.secret)
+        self.assertEqual(accepted(cluster.nodes[0], "app"), [])
+        self.assertIn("one node", self.users("trust", "-y", secret=cluster.secret, status=2))
+        self.assertIn("has saved", self.users("trust", "-y", at=cluster.addresses[0], secret=cluster.secret))
+
+    @full_test
+    def test_who_lacks_a_change(self):
+        cluster = self.cluster(self.shared)
+        secret = self.file("secret", run_ringctl("sidecar-secret", secret=cluster.secret).stdout)
+        sidecar = self.enterContext(testlib.Server("--sidecar", "--join=" + cluster.addresses[0], f"--secret={secret}", "--cluster-users", user="root"))
+        testlib.wait_for(lambda: accepted(sidecar, "app"), "logins at the sidecar")
+        with sidecar.standing_still():
+            self.assertRegex(self.users("password", "app", password="new"), r"not yet on 1 sidecar of node n\d: .*127.0.0.1")
+        cluster.nodes[0].stop()
+        self.assertIn("not yet on node n0: it is down", self.users("password", "ops", password="new"))
+        pending = json.loads(self.users("list", "--json"))["pending"]
+        self.assertEqual((pending[0]["node"], pending[0]["state"]), ("n0", "down"))
+
+
+if __name__ == "__main__":
+    unittest.main()
