@@ -17,6 +17,8 @@ const char client_no_member[] =
     "the server is not part of a cluster (it was started without --peers or --join)";
 const char client_refused[] =
     "authentication failed; check the user and password in the --user file or the URL";
+static const char client_outdated[] =
+    "the server's users are not current: until it reaches a majority of the nodes, it accepts only --secret";
 const char client_denied[] = "permission denied for the user in the --user file or the URL";
 const char client_needs_user[] =
     "authentication required; use --user=FILE with a NAME:PASSWORD line";
@@ -37,7 +39,7 @@ static const char client_only_redis[] =
 bool
 client_needs_secret(const char *why)
 {
-	return why == client_locked || why == client_silent;
+	return why == client_locked || why == client_silent || why == client_outdated;
 }
 
 bool
@@ -209,6 +211,12 @@ is_denied(struct slice line)
 	    slice_is(line, "CLIENT_ERROR not permitted");
 }
 
+static bool
+is_outdated(struct slice line)
+{
+	return slice_has_prefix(line, "SERVER_ERROR this server's users are not current");
+}
+
 bool
 session_connect(struct session *s, const struct session_kind *kind, const struct options *o,
     const struct address *a)
@@ -255,7 +263,9 @@ log_in(struct session *s, const struct options *o, const struct address *a)
 	ASSERT(s->is_open);
 	(void)snprintf(login, sizeof(login), "set auth 0 -1 %zu\r\n%s\r\n", strlen(user), user);
 	return session_connect(s, s->kind, o, a) && session_send(s, slice_of_string(login)) &&
-	    session_line(s, &line) && (slice_is(line, "STORED") || session_fail(s, client_refused));
+	    session_line(s, &line) &&
+	    (slice_is(line, "STORED") ||
+		session_fail(s, is_outdated(line) ? client_outdated : client_refused));
 }
 
 bool
@@ -282,6 +292,8 @@ session_ask(struct session *s, const struct options *o, const struct address *a,
 
 	if (!session_connect(s, &single_request, o, a) || !ask(s, first, line))
 		return false;
+	if (is_outdated(*line))
+		return session_fail(s, client_outdated);
 	if (!is_denied(*line))
 		return !is_set ||
 		    (session_connect(s, &single_request, o, a) && ask(s, request, line));

@@ -53,6 +53,22 @@ text_parse(struct conn *c, struct slice window, struct command *cmd, struct pars
 	return PARSE_MORE;
 }
 
+/* Whether C's client would need no login if the users were current. Other clients learn the cause
+ * when they log in. Until then they get the usual refusal, which sends ringctl to the peer port. */
+static bool
+is_locked_out(const struct conn *c)
+{
+	const struct user_list *list;
+	bool is_open;
+
+	if (!is_stranger(c) || !user_list_is_outdated(c->worker->users))
+		return false;
+	list = logins_take_latest(c->worker->server->logins);
+	is_open = users_anybody(&list->users) != NULL;
+	logins_release(c->worker->server->logins, &list);
+	return is_open;
+}
+
 /* memcached checks -F before the delay of a flush_all. */
 static void
 text_reject(struct conn *c, const struct command *cmd, const struct parse_error *error)
@@ -60,7 +76,7 @@ text_reject(struct conn *c, const struct command *cmd, const struct parse_error 
 	const bool forbidden = slice_equal(error->reply, REPLY_BAD_EXPTIME) &&
 	    cmd->op == OP_FLUSH_ALL && !load_relaxed(&c->worker->server->settings->flush_enabled);
 
-	if (is_stranger(c) && user_list_is_outdated(c->worker->users))
+	if (is_locked_out(c))
 		exec_reply(c, SLICE_LITERAL("SERVER_ERROR " LOGINS_NOT_CURRENT "\r\n"));
 	else
 		exec_reply(c, forbidden ? REPLY_FLUSH_OFF : error->reply);

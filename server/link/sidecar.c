@@ -401,25 +401,35 @@ append_user(struct buffer *body, const struct link *l, const struct user *user)
 	append_proof(body, l, user->name, user->rules);
 }
 
+/* Of the cluster's users, only those in the sidecar's own file can need a proof. */
+static void
+append_own_users(struct buffer *body, const struct link *l)
+{
+	struct logins *logins = l->worker->server->logins;
+	const struct user_list *own = logins_take_own(logins), *latest = logins_take_latest(logins);
+
+	for (unsigned i = 0; i < own->users.count && i < SIDECAR_USERS_MAX; i++) {
+		const struct user *user = users_find(&latest->users, own->users.list[i].name);
+
+		append_user(body, l, user != NULL ? user : &own->users.list[i]);
+	}
+	if (link_version(l) >= FRAME_VERSION_0_5)
+		append_renames(body, l, &own->users.renames);
+	logins_release(logins, &latest);
+	logins_release(logins, &own);
+}
+
 void
 link_prove_users(struct link *l)
 {
-	const struct user_list *list, *latest = NULL;
 	struct buffer body = {0};
 
 	ASSERT(l->outgoing && link_up(l));
 	if (l->worker->users == NULL)
 		return;
-	list = l->worker->users;
-	if (list->is_outdated)
-		list = latest = logins_take_latest(l->worker->server->logins);
-	for (unsigned i = 0; i < list->users.count && i < SIDECAR_USERS_MAX; i++)
-		append_user(&body, l, &list->users.list[i]);
-	if (link_version(l) >= FRAME_VERSION_0_5)
-		append_renames(&body, l, &list->users.renames);
+	append_own_users(&body, l);
 	if (body.failed || !link_write(l, FRAME_SIDECAR, SIDECAR_USERS, 0, buffer_bytes(&body)))
 		link_break(l, "no buffer space to send the users");
-	logins_release(l->worker->server->logins, &latest);
 	buffer_fini(&body);
 }
 

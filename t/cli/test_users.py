@@ -83,6 +83,8 @@ TEXT = {
     "SETTINGS_SET": [("settings set slow-length=256", "administer")],
     "SETTINGS_UNSET": [("settings unset slow-length", "administer")],
     "SETTINGS_CHECK": [("settings check threads=2", "administer")],
+    "USERS_LIST": [("users list", "administer")],
+    "USERS_EDIT": [("users edit remove nobody", "administer")],
     "WARM_RESUME": [("warm resume all", "administer")],
     "REFRESH_CERTS": [("refresh_certs", "administer")],
     "EXTSTORE": [("extstore item_size 1", "")],  # an error for everybody

@@ -6,6 +6,7 @@ SCRIPT_TESTS += \
 	t/upgrade/cluster.py \
 	t/upgrade/cluster_port.py \
 	t/upgrade/cluster_settings.py \
+	t/upgrade/cluster_users.py \
 	t/upgrade/command_lines.py \
 	t/upgrade/databases.py \
 	t/upgrade/drain.py \

@@ -16,12 +16,12 @@ from logging_in import Nodes, client, edit, stats, wait_agreed, wait_login  # no
 for version in sized(["0.4.0"], ["0.2.0", "0.3.0", "0.4.0"]):
     with Nodes(2, start=False, program=release.server(version)) as cluster:
         for node in cluster.launch_all():
-            node.wait_output("listening")
+            testlib.wait_for(lambda: testlib.listens(node.port), "the port")
         for node in cluster.nodes:
             node.kill()
             node.program = testlib.ringcached_path()
             wait_login(cluster.launch(node.number, "--cluster-users"))
-            if node.number == 0 and version == "0.3.0":
+            if node.number == 0 and version == "0.3.0":  # the refusal takes 1.5 s
                 edit(node, "remove gone", "node n1 runs a release before 0.5.0")
         wait_agreed(*cluster.nodes)
         cluster.program = release.server("0.4.0")

@@ -15,6 +15,7 @@ from forms import full_story, sized
 from passwords import hashed
 
 LEASE = 3  # seconds
+MANY = sized(10, 1000)
 
 
 def names(node):
@@ -30,7 +31,7 @@ def names(node):
 
 
 def changes_reach_nodes_and_sidecars():
-    many = "".join(f"a{n} {hashed('many')} read,write\n" for n in range(1000))
+    many = "".join(f"a{n} {hashed('many')} read,write\n" for n in range(MANY))
     with Nodes(3, users=many + FIRST) as cluster:
         nodes = list(cluster.nodes)
         bare, entitled = cluster.sidecar("--cluster-users"), cluster.file.with_name("sidecar")
@@ -46,7 +47,7 @@ def changes_reach_nodes_and_sidecars():
         with concurrent.futures.ThreadPoolExecutor(6) as pool:
             replies = list(pool.map(lambda n: edit(nodes[n % 3], f"add b{n} read"), range(count)))
         assert all(reply.endswith(" 3 3\r\n") for reply in replies), replies
-        assert len(names(nodes[2])) == 1002 + count and stats(nodes[0])["users_version"] == str(3 + count)
+        assert len(names(nodes[2])) == MANY + 2 + count and stats(nodes[0])["users_version"] == str(3 + count)
         figures = stats(nodes[0], "cluster")
         assert len({figures[node.name + ":users_digest"] for node in nodes}) == 1
 
@@ -63,9 +64,8 @@ def expect_refusals(node, http_port):
     for words in (["AUTH", "app", "app"], ["GET", "k"], ["HELLO", "3"], ["HELLO", "3", "AUTH", "ops", "ops"]):
         with node.connect() as c:
             assert redis(c, *words).startswith(b"-LOADING " + OUTDATED)
-    for request in (b"set auth 0 0 7\r\napp app\r\n", b"get k\r\n"):
-        with node.connect() as c:
-            assert c.ask(request).startswith(b"SERVER_ERROR " + OUTDATED)
+    with node.connect() as c:
+        assert c.ask(b"set auth 0 0 7\r\napp app\r\n").startswith(b"SERVER_ERROR " + OUTDATED)
     with node.connect() as c:
         reply = c.ask(struct.pack(">BBHIIIQ", 0x80, 0x21, 5, 0, 13, 0, 0) + b"PLAIN\0app\0app", OUTDATED)
         assert reply[6:8] == b"\0\x86"
@@ -89,6 +89,10 @@ def an_outdated_and_a_replaced_node_are_no_quorum():
         cluster.launch(c.number, f"--http=127.0.0.1:{port}")
         expect_refusals(c, port)
         assert auth(b, "app", "app") == "LOADING"
+        login = cluster.file.with_name("login")
+        login.write_text("ops:ops\n")
+        for more in ([], [f"--user={login}"]):
+            cluster.operate(c, *more, "pools", "list")
         a.launch()
         expect_revoked(c, b, a)
 
@@ -106,6 +110,39 @@ def a_survivor_serves_and_refuses_changes():
         wait_login(b)
         edit(b, "remove gone", "OK 2 2 3")
         assert names(a) == [b"app", b"ops"]
+
+
+@full_story
+def replies_stay_true_after_crashes():
+    replies = {}
+
+    def add_until_failure(node):
+        while len(replies) < 5000:
+            name = "u%d" % len(replies)
+            replies[name.encode()] = reply = edit(node, f"add {name} read", "").split()[0]
+            if reply != "OK":
+                return
+
+    with Nodes(3) as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        for turn in range(6):
+            proposer, before = cluster[turn % 3], len(replies)
+            adding = pool.submit(add_until_failure, proposer)
+            testlib.wait_for(lambda: len(replies) > before + 5, "some changes")
+            others = [node for node in cluster.nodes if node is not proposer]
+            for node in others:
+                node.signal(signal.SIGKILL)
+            adding.result()
+            cluster.kill()
+            for node in others:
+                node.launch()
+            wait_agreed(*others)
+            edit(others[0], f"add turn{turn} read")
+            decided = names(others[0])
+            proposer.launch()
+            wait_agreed(proposer)
+            assert names(proposer) == decided
+            assert all((name in decided) == (reply == "OK") for name, reply in replies.items() if reply != "UNKNOWN")
+    print("unknown:", list(replies.values()).count("UNKNOWN"))
 
 
 @full_story
@@ -162,7 +199,7 @@ def members_come_and_go():
         d = cluster.launch(cluster.add_address(), join=[b.number])
         expect_revoked(d)
         testlib.wait_for(lambda: stats(d, "node").get("n3:health") == "ok", "the join")
-        cluster.ringctl("nodes", "remove", a.name, node=b)
+        cluster.operate(b, "nodes", "remove", a.name)
         edit(d, "add late read", " 3 3")
         cluster.kill()
         for node in (b, c, d):
@@ -195,4 +232,5 @@ def the_switch_from_files():
 
 
 voting.run([changes_reach_nodes_and_sidecars, an_outdated_and_a_replaced_node_are_no_quorum, a_survivor_serves_and_refuses_changes,
-            failing_disks_do_not_count, a_paused_node, a_partition, a_partition_with_etcd, members_come_and_go, the_switch_from_files], __doc__)
+            replies_stay_true_after_crashes, failing_disks_do_not_count, a_paused_node, a_partition, a_partition_with_etcd,
+            members_come_and_go, the_switch_from_files], __doc__)

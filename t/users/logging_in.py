@@ -9,6 +9,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 import testcluster  # noqa: E402
 import testlib  # noqa: E402
 from passwords import hashed  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 FIRST = f"ops {hashed('ops')} all\napp {hashed('app')} read,write\ngone {hashed('gone')} read,write\n"
 OUTDATED = b"this server's users are not current"
@@ -90,6 +91,10 @@ class Nodes(testcluster.Nodes):
             self.common.append("--cluster-users")
             wait_agreed(*self.launch_all())
         return self
+
+    def operate(self, node, *words, **more):
+        """Runs ringctl with only the secret."""
+        return run_ringctl("-t", "60000", *words, at=self.address_of(node.number), secret=self.secret, **more)
 
     def saved(self, node):
         return next(pathlib.Path(self.directory_of(node.number)).glob("users-" + "?" * 16))
