@@ -251,7 +251,7 @@ rotate_password(struct user_book *book, const struct arguments *a)
 	json_t *result = say("rotated", name);
 
 	if (password_count(user->hash) == 0)
-		die(STATUS_REFUSED, "%s has no password to rotate; use ringctl users password",
+		die(STATUS_REFUSED, "%s lacks a password to rotate; use ringctl users password",
 		    name);
 	password = read_password(true);
 	if (!user_has_newest_password(user, password)) {
@@ -274,7 +274,7 @@ retire_passwords(struct user_book *book, const struct arguments *a)
 	json_t *result = say("retired", a->words[0]);
 
 	if (password_count(user->hash) == 0)
-		die(STATUS_REFUSED, "%s has no password", a->words[0]);
+		die(STATUS_REFUSED, "%s lacks a password to retire", a->words[0]);
 	own_login_prepare_retiring(book, user, result);
 	edit(book, "retire-passwords", a, NULL);
 	return result;

@@ -248,7 +248,7 @@ class Backups(unittest.TestCase):
         port = self.old_server()
         for arguments in ("backup", self.file), ("restore", "--force", VERSION_1):
             self.assertIn("does not know the %s command: it is too old" % arguments[0], ringctl(port, *arguments, status=1)[1])
-        questions = b"stats", b"backup", b"pools list"
+        questions = b"stats", b"backup", b"pools list", b"restoring add"
         self.assertEqual([line for line in OldServer.lines if not line.startswith(questions) and b" 0 -1 0" not in line and line != b"\r\n"], [])
 
     def test_tls_and_permissions(self):
