@@ -45,8 +45,14 @@ cluster_libcluster_a_SOURCES = \
 	cluster/tbl/shardings.h \
 	cluster/tbl/topology_statuses.h
 cluster_libcluster_a_SOURCES += \
+	cluster/health/capacity.c cluster/health/capacity.h \
+	cluster/health/causes.c cluster/health/causes.h \
+	cluster/health/facts.c cluster/health/facts.h \
+	cluster/health/problems.c cluster/health/problems.h \
+	cluster/health/remedy.c cluster/health/remedy.h \
+	cluster/health/tbl/causes.h cluster/health/tbl/facts.h \
 	cluster/usage/commands.c \
 	cluster/usage/groups.c cluster/usage/groups.h \
 	cluster/usage/memory.c \
 	cluster/usage/usage.h
-EXTRA_DIST += cluster/README.md cluster/usage/README.md
+EXTRA_DIST += cluster/README.md cluster/health/README.md cluster/usage/README.md

@@ -28,6 +28,12 @@ const char client_unsupported[] =
     "the node was started with -X, or its version does not support this command";
 static const char client_locked[] =
     "authentication required; use --user=FILE with a NAME:PASSWORD line, or --secret=FILE with the cluster secret";
+
+/* They differ in the exit status: memcached's reply counts as a refusal, and Redis' does not. */
+#define CROWDED                                                                                    \
+	"the server has reached its connection limit (connection_limit). Close leaked connections, or raise -c"
+static const char client_crowded[] = CROWDED, client_crowded_redis[] = CROWDED;
+
 static const char client_silent[] =
     "the server closed the connection without a reply. If it uses TLS, add --tls or use rediss://. If it accepts only the binary protocol (-S), use "
     "--secret=FILE with the cluster secret";
@@ -47,7 +53,7 @@ client_is_refusal(const char *why)
 {
 	return why == client_locked || why == client_refused || why == client_denied ||
 	    why == client_no_member || why == client_needs_user || why == client_disabled ||
-	    why == client_rejected || why == client_unsupported;
+	    why == client_rejected || why == client_unsupported || why == client_crowded;
 }
 
 void
@@ -288,12 +294,17 @@ session_ask(struct session *s, const struct options *o, const struct address *a,
     struct slice request, struct slice *line)
 {
 	const bool is_set = slice_has_prefix(request, "set ");
+	const bool is_stats = slice_has_prefix(request, "stats");
 	const struct slice first = is_set ? SLICE_LITERAL("version\r\n") : request;
 
 	if (!session_connect(s, &single_request, o, a) || !ask(s, first, line))
 		return false;
 	if (is_outdated(*line))
 		return session_fail(s, client_outdated);
+	if (is_stats && slice_is(*line, "ERROR Too many open connections"))
+		return session_fail(s, client_crowded);
+	if (is_stats && slice_is(*line, "-ERR max number of clients reached"))
+		return session_fail(s, client_crowded_redis);
 	if (!is_denied(*line))
 		return !is_set ||
 		    (session_connect(s, &single_request, o, a) && ask(s, request, line));

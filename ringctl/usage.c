@@ -140,7 +140,8 @@ print_overview(void)
 	    "\n"
 	    "Exit status: 0 success, 1 not found or rejected, 2 usage error, 3 server not responding.\n"
 	    "status --check and wait also use: 4 a node is down, 5 topologies differ, 6 a node is catching up,\n"
-	    "7 a node is up but does not respond to ringctl, 8 a node is up but not ready.\n"
+	    "7 a node is up but does not respond to ringctl, 8 a node is up but not ready,\n"
+	    "9 writes are refused or paused (only with --writes).\n"
 	    "\n"
 	    "See man ringctl for details.");
 }

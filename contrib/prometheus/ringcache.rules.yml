@@ -11,6 +11,24 @@ groups:
           summary: "{{ $labels.instance }} is down"
           description: "Prometheus has been unable to scrape this node for a minute. With automatic failover, replicas serve its keys. Run ringctl status and restart the node."
 
+      - alert: RingcacheRequestsFail
+        expr: max by (job, cause) (avg_over_time(ringcache_problem{severity="failing"}[2m])) > 0.5
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Requests to {{ $labels.job }} fail: {{ $labels.cause }}"
+          description: "Run ringctl status, or open the dashboard, to see the nodes and the remedy."
+
+      - alert: RingcacheDataAtRisk
+        expr: ringcache_problem{cause=~"durability_limited|replica_incomplete|replica_full"} == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} may not keep all writes: {{ $labels.cause }}"
+          description: "Run ringctl status, or open the dashboard, to see the remedy."
+
       - alert: RingcacheNotReady
         expr: ringcache_health{state!~"ok|starting|stopping"} == 1
         for: 1m

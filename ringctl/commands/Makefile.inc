@@ -30,6 +30,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/misses.c \
 	ringctl/commands/nodes.c \
 	ringctl/commands/pools.c \
+	ringctl/commands/problems.c ringctl/commands/problems.h \
 	ringctl/commands/promote.c \
 	ringctl/commands/regions.c ringctl/commands/regions.h ringctl/commands/regions_merge.c \
 	ringctl/commands/survey.c ringctl/commands/survey.h \

@@ -1,13 +1,16 @@
 /* ringctl/commands/advice.c: what an operator has to know, and may do, while a node is down or owns nothing. */
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cluster/agreement/agreement.h"
 #include "cluster/compat_state.h"
+#include "cluster/health/remedy.h"
 #include "cluster/moves.h"
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
+#include "ringctl/commands/problems.h"
 #include "ringctl/commands/room.h"
 #include "ringctl/shared_pools.h"
 
@@ -39,45 +42,23 @@ status_of(json_t *troubles, const struct topology *t, unsigned index, bool *answ
 }
 
 static void
-advise(json_t *advice, const struct topology *t, json_t *stats, unsigned i, enum status status,
-    bool answers)
+advise(json_t *advice, const struct facts *f, unsigned i, enum status status, bool answers)
 {
-	static const bool none[TOPOLOGY_NODES_MAX];
-	struct slice name = topology_node_name(t, i);
-	double owned = percent(moves_irreplaceable(t, i, none));
-	int len = (int)name.len;
+	const struct slice name = topology_node_name(f->topology, i);
+	struct buffer text = {0};
 
 	if (status == STATUS_DOWN && answers)
 		add(advice,
 		    "%.*s is running, but some nodes cannot reach it. Check that all nodes have the same secret and that its peer port is open; the "
 		    "logs have details",
-		    len, name.ptr);
-	else if (!topology_node(t, i)->eligible && status == STATUS_OK)
-		add(advice,
-		    "%.*s has caught up but is still drained. To fail back, run: ringctl failover --back %.*s",
-		    len, name.ptr, len, name.ptr);
-	else if (!topology_node(t, i)->eligible && status == STATUS_DOWN && topology_is_durable(t))
-		add(advice,
-		    "%.*s is down and has failed over. Restart it, with an empty data directory if its disk is lost",
-		    len, name.ptr);
-	else if (!topology_node(t, i)->eligible && status == STATUS_DOWN)
-		add(advice,
-		    "%.*s is down and has failed over. Restart it, or remove it permanently with: ringctl nodes remove %.*s",
-		    len, name.ptr, len, name.ptr);
-	else if (!topology_node(t, i)->eligible)
-		add(advice,
-		    "%.*s has failed over. If it does not fail back after catching up, run: ringctl failover --back %.*s",
-		    len, name.ptr, len, name.ptr);
-	else if (status == STATUS_DOWN && owned > 0 && cluster_can_fail_over(t, stats))
-		add(advice,
-		    "%.*s is down, and an automatic failover is in progress for %.1f%% of the keys. "
-		    "If it has not finished in a few seconds, run: ringctl failover %.*s",
-		    len, name.ptr, owned, len, name.ptr);
-	else if (status == STATUS_DOWN && owned > 0)
-		add(advice,
-		    "%.*s is down, so writes to %.1f%% of the keys fail. Promote its replicas with: ringctl failover %.*s; or remove it permanently "
-		    "with: ringctl nodes remove %.*s",
-		    len, name.ptr, owned, len, name.ptr, len, name.ptr);
+		    (int)name.len, name.ptr);
+	else if (status == STATUS_DOWN)
+		remedy_for_down(f, i, &text);
+	else if (!topology_node(f->topology, i)->eligible)
+		remedy_for_drained(f, i, status == STATUS_OK, &text);
+	if (text.len > 0)
+		(void)json_array_append_new(advice, json_of(buffer_bytes(&text)));
+	buffer_fini(&text);
 }
 
 /* It answers, and lacks a figure that later versions have. */
@@ -211,9 +192,11 @@ advice_of(json_t *troubles, const struct topology *t, json_t *stats)
 {
 	bool lives[TOPOLOGY_NODES_MAX], old = false, waits = false, late = false;
 	json_t *advice = json_array();
+	struct facts *facts;
 
 	if (durability_advise(advice, t, stats) || advise_quorum(advice, troubles, t, stats))
 		return advice;
+	facts = facts_from(t, stats);
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		bool answers;
 		enum status status = status_of(troubles, t, i, &answers);
@@ -223,8 +206,9 @@ advice_of(json_t *troubles, const struct topology *t, json_t *stats)
 		late |= status == STATUS_CATCHING_UP;
 		old |= is_old_node(stats, topology_node_name(t, i));
 		if (!advise_room(advice, stats, topology_node_name(t, i)))
-			advise(advice, t, stats, i, status, answers);
+			advise(advice, facts, i, status, answers);
 	}
+	free(facts);
 	if (late && !waits)
 		add(advice,
 		    "all keys will be fully replicated once every node has caught up; to wait for that, run: ringctl wait");

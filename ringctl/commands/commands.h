@@ -149,9 +149,6 @@ struct plan job_plan(const struct topology *now, const struct topology *goal);
 /* Whether the nodes of T vote about their list, by STATS of `stats cluster`. */
 bool cluster_votes(const struct topology *t, json_t *stats);
 
-/* Whether they can also decide now: they have a quorum, or reach etcd. */
-bool cluster_can_fail_over(const struct topology *t, json_t *stats);
-
 /* Returns T as a list of EPOCH in which all nodes own keys: marks are no part of a job's goal. */
 struct topology *without_marks(const struct topology *t, uint64_t epoch);
 

@@ -2,13 +2,16 @@
 #include "ringctl/commands/durability.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cluster/agreement/agreement.h"
 #include "cluster/arcs.h"
+#include "cluster/health/remedy.h"
 #include "cluster/holders.h"
 #include "cluster/node_names.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/problems.h"
 #include "ringctl/commands/survey.h"
 
 #define REFUSED  "nothing was changed: "
@@ -19,14 +22,13 @@ static const bool none[TOPOLOGY_NODES_MAX];
 /* The arrays are by index in the topology. */
 struct durability {
 	bool lacks_option[TOPOLOGY_NODES_MAX], incomplete[TOPOLOGY_NODES_MAX];
-	bool awaited[TOPOLOGY_NODES_MAX]; /* down or incomplete, and keys wait for it */
+	struct outage outage;
 	bool learns[TOPOLOGY_NODES_MAX], replies_early[TOPOLOGY_NODES_MAX];
 	bool lacks_writes[TOPOLOGY_NODES_MAX];
 	bool evicts[TOPOLOGY_NODES_MAX], skips_journal[TOPOLOGY_NODES_MAX];
-	bool is_limited;     /* some node evicts or skips the journal */
-	bool fails_over;     /* the voters are about to end the wait for all awaited nodes */
-	long long ungrouped; /* transactions */
-	double waiting, underreplicated; /* shares of the keys */
+	bool is_limited;        /* some node evicts or skips the journal */
+	long long ungrouped;    /* transactions */
+	double underreplicated; /* share of the keys */
 };
 
 static bool
@@ -39,18 +41,6 @@ static bool
 is_up(const struct topology *t, json_t *stats, unsigned i)
 {
 	return has_flag(t, stats, i, "epoch");
-}
-
-/* Whether no key is served before more nodes are up: there is no quorum, or no first vote. */
-static bool
-needs_votes(const struct topology *t, json_t *stats)
-{
-	const long long voters = highest_figure(t, stats, "voters");
-
-	if (voters == 0)
-		return topology_count(t) > 1 && highest_figure(t, stats, "withheld") > 0;
-	return highest_figure(t, stats, "authority") == 0 &&
-	    2 * highest_figure(t, stats, "voters_heard") <= voters;
 }
 
 /* A learner does not report which copies it has finished, so it counts nowhere as a stand-in. */
@@ -71,7 +61,7 @@ share_underreplicated(const struct durability *d, const struct topology *t)
 			const bool *lacks = i < regular ? d->lacks_writes : d->learns;
 
 			complete += topology_node(t, holders[i])->eligible &&
-			    !d->awaited[holders[i]] && (i == 0 || !lacks[holders[i]]);
+			    !d->outage.awaited[holders[i]] && (i == 0 || !lacks[holders[i]]);
 		}
 		if (complete <= topology_options(t)->replicas && complete < members)
 			share += arcs.end - arcs.begin;
@@ -79,35 +69,18 @@ share_underreplicated(const struct durability *d, const struct topology *t)
 	return (double)share / (double)RING_SPACE;
 }
 
-/* If a replica turns out to lack writes, the voters mark the node as awaited within seconds. */
-static bool
-fails_over(const struct durability *d, const struct topology *t, json_t *stats)
-{
-	bool can[TOPOLOGY_NODES_MAX];
-
-	if (!topology_is_durable(t) || topology_awaited(t) > 0 || !cluster_can_fail_over(t, stats))
-		return false;
-	for (unsigned i = 0; i < topology_count(t); i++)
-		can[i] = topology_node(t, i)->eligible && !d->awaited[i] && !d->lacks_writes[i];
-	for (unsigned i = 0; i < topology_count(t); i++)
-		if (d->awaited[i] && moves_irreplaceable(t, i, can) > 0)
-			return false;
-	return true;
-}
-
 static struct durability
 examine(const struct topology *t, json_t *stats)
 {
-	const bool all_wait = needs_votes(t, stats);
-	struct durability d = {.waiting = all_wait};
+	struct facts *facts = facts_from(t, stats);
+	struct durability d = {.outage = outage_of(facts)};
 
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct topology_node *node = topology_node(t, i);
-		const bool up = is_up(t, stats, i), holds = node->eligible && !node->witness;
+		const bool up = is_up(t, stats, i);
 
 		d.lacks_option[i] = up && !has_flag(t, stats, i, "durable");
 		d.incomplete[i] = has_flag(t, stats, i, "incomplete");
-		d.awaited[i] = (!up || d.incomplete[i]) && (holds || all_wait);
 		d.replies_early[i] = !node->witness && has_flag(t, stats, i, "durable") &&
 		    !has_flag(t, stats, i, "sync_always");
 		d.evicts[i] = has_flag(t, stats, i, "evicting_pools");
@@ -117,11 +90,9 @@ examine(const struct topology *t, json_t *stats)
 		    figure_number(node_figure(stats, topology_node_name(t, i), "txn_ungrouped"));
 		d.lacks_writes[i] = has_flag(t, stats, i, "lacks_writes");
 		d.learns[i] = has_flag(t, stats, i, "learning");
-		if (!all_wait && (d.awaited[i] || has_flag(t, stats, i, "withheld")))
-			d.waiting += (double)moves_irreplaceable(t, i, none) / (double)RING_SPACE;
 	}
 	d.underreplicated = share_underreplicated(&d, t);
-	d.fails_over = fails_over(&d, t, stats);
+	free(facts);
 	return d;
 }
 
@@ -202,11 +173,11 @@ status_add_durability(json_t *status, const struct topology *t, json_t *stats)
 		topology_is_durable(t) && d.is_limited, "evicting", chosen_nodes(t, d.evicts),
 		"unjournaled", chosen_nodes(t, d.skips_journal), "without_option",
 		chosen_nodes(t, d.lacks_option), "sync_second", chosen_nodes(t, d.replies_early),
-		"awaited", chosen_nodes(t, d.fails_over ? none : d.awaited), "failing_over",
-		chosen_nodes(t, d.fails_over ? d.awaited : none), "incomplete",
-		chosen_nodes(t, d.incomplete), "learners", chosen_nodes(t, d.learns), "waiting",
-		d.waiting, "underreplicated", d.underreplicated, "ungrouped_transactions",
-		(json_int_t)d.ungrouped));
+		"awaited", chosen_nodes(t, d.outage.fails_over ? none : d.outage.awaited),
+		"failing_over", chosen_nodes(t, d.outage.fails_over ? d.outage.awaited : none),
+		"incomplete", chosen_nodes(t, d.incomplete), "learners", chosen_nodes(t, d.learns),
+		"waiting", d.outage.waiting, "underreplicated", d.underreplicated,
+		"ungrouped_transactions", (json_int_t)d.ungrouped));
 }
 
 /* Returns `stats GROUP` of a standalone server, or NULL. */
@@ -321,34 +292,21 @@ status_print_durability(json_t *status)
 static json_t *
 remedy_of(const struct topology *t, json_t *stats)
 {
-	const struct durability d = examine(t, stats);
-	char names[NODE_NAMES_MAX];
+	struct facts *facts = facts_from(t, stats);
+	struct buffer text = {0};
+	json_t *remedy;
 
-	if (*node_names(names, t, d.awaited) == '\0')
-		return NULL;
-	if (d.fails_over)
-		return json_sprintf(
-		    "an automatic failover of %s is in progress, and keeps all confirmed writes. "
-		    "Check again in a few seconds, and start any node that is down with its data directory",
-		    names);
-	if (topology_is_durable(t))
-		return json_sprintf(
-		    "%s%.1f%% of the keys are unavailable and wait for %s. Start each awaited node with its data directory. "
-		    "If that data is gone for good, see what would be lost with: ringctl promote %s",
-		    needs_votes(t, stats) ? "the cluster has no quorum, so " : "", 100 * d.waiting,
-		    names, names);
-	if (highest_figure(t, stats, "voters") == 0 && needs_votes(t, stats))
-		return json_sprintf(
-		    "a new cluster with --durable serves no key until all nodes are up. Start %s",
-		    names);
-	return NULL;
+	remedy_for_outage(facts, &text);
+	remedy = text.len > 0 ? json_of(buffer_bytes(&text)) : NULL;
+	buffer_fini(&text);
+	free(facts);
+	return remedy;
 }
 
 bool
 durability_advise(json_t *advice, const struct topology *t, json_t *stats)
 {
-	return durability_is_wanted(t, stats) &&
-	    json_array_append_new(advice, remedy_of(t, stats)) == 0;
+	return json_array_append_new(advice, remedy_of(t, stats)) == 0;
 }
 
 /* ---------------------------------------------------------------- changes */

@@ -26,17 +26,6 @@ cluster_votes(const struct topology *t, json_t *stats)
 	return highest_figure(t, stats, "voters") > 0;
 }
 
-bool
-cluster_can_fail_over(const struct topology *t, json_t *stats)
-{
-	const long long heard = highest_figure(t, stats, "voters_heard");
-
-	return cluster_votes(t, stats) &&
-	    (highest_figure(t, stats, "authority") > 0
-		    ? heard > 0
-		    : 2 * heard > highest_figure(t, stats, "voters"));
-}
-
 static const char *
 state_of(json_t *stats)
 {

@@ -9,6 +9,7 @@
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
 #include "ringctl/commands/losses.h"
+#include "ringctl/commands/problems.h"
 #include "ringctl/commands/regions.h"
 #include "ringctl/commands/retention.h"
 #include "ringctl/commands/standalone.h"
@@ -227,6 +228,12 @@ add_forwarded_shares(json_t *result, json_t *nodes)
 	set_forwarded_share(result, all_forwards, all_requests);
 }
 
+static bool
+is_check(const struct options *o)
+{
+	return o->check || option_text(o, OPTION_WRITES) != NULL;
+}
+
 /* Returns RESULT with its last parts, if it IS_FULL, and sets the exit status. */
 static json_t *
 conclude(json_t *result, const struct options *o, bool is_full, const struct topology *t,
@@ -238,8 +245,11 @@ conclude(json_t *result, const struct options *o, bool is_full, const struct top
 	}
 	if (is_full && t == NULL)
 		status_add_standalone_durability(result, o);
-	if (o->check)
+	if (is_check(o))
 		*status = health_status(json_object_get(result, "troubles"));
+	if (*status == STATUS_OK && option_text(o, OPTION_WRITES) != NULL &&
+	    status_is_failing(result))
+		*status = STATUS_FAILING;
 	return result;
 }
 
@@ -253,7 +263,7 @@ identity_in(json_t *stats)
 }
 
 static json_t *
-look(const struct options *o, bool is_full, enum status *status)
+nodes_of(const struct topology *t, json_t *stats)
 {
 	static const char *const names[] = {"id", "state", "epoch", "uptime", "threads",
 	    "curr_connections", "curr_items", "bytes", "own_items", "own_keys", "own_bytes",
@@ -262,26 +272,8 @@ look(const struct options *o, bool is_full, enum status *status)
 	    "client_forwards_10s", "lag_operations", "lag_us", "voters", "voters_heard",
 	    "authority", "lease_us", "failovers", "keeper_down", "state_dir_failed", "ready",
 	    "health"};
-	struct topology *t;
-	json_t *stats = client_cluster_if_any(o, &t), *result, *nodes, *troubles;
-	unsigned long long job;
+	json_t *nodes = json_array();
 
-	result = stats != NULL ? json_object() : standalone_status(o);
-	if (is_full) {
-		status_add_losses(result, o, stats != NULL ? t : NULL, stats);
-		status_add_settings(result, o, stats != NULL ? t : NULL, stats);
-	}
-	if (stats == NULL)
-		return conclude(result, o, is_full, NULL, NULL, status);
-	nodes = json_array();
-	if (job_runs(stats, &job))
-		(void)json_object_set_new(result, "job", json_integer((json_int_t)job));
-	(void)json_object_set_new(result, "cluster_id", json_of(topology_options(t)->cluster));
-	(void)json_object_set_new(result, "cluster_identity", identity_in(stats));
-	(void)json_object_set_new(result, "epoch", json_integer((json_int_t)topology_epoch(t)));
-	(void)json_object_set_new(result, "ring", json_string(ring_kind_name(topology_kind(t))));
-	(void)json_object_set_new(result, "replicas", json_integer(topology_options(t)->replicas));
-	(void)json_object_set_new(result, "zones", json_integer(topology_zones(t)));
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct topology_node *node = topology_node(t, i);
 		json_t *one = json_object(), *release = release_of(stats, topology_node_name(t, i));
@@ -302,12 +294,39 @@ look(const struct options *o, bool is_full, enum status *status)
 			status_add_retention(one, stats, topology_node_name(t, i));
 		(void)json_array_append_new(nodes, one);
 	}
+	return nodes;
+}
+
+static json_t *
+look(const struct options *o, bool is_full, enum status *status)
+{
+	struct topology *t;
+	json_t *stats = client_cluster_if_any(o, &t), *result, *nodes, *troubles;
+	unsigned long long job;
+
+	result = stats != NULL ? json_object() : standalone_status(o);
+	if (is_full) {
+		status_add_losses(result, o, stats != NULL ? t : NULL, stats);
+		status_add_settings(result, o, stats != NULL ? t : NULL, stats);
+	}
+	if (stats == NULL)
+		return conclude(result, o, is_full, NULL, NULL, status);
+	nodes = nodes_of(t, stats);
+	if (job_runs(stats, &job))
+		(void)json_object_set_new(result, "job", json_integer((json_int_t)job));
+	(void)json_object_set_new(result, "cluster_id", json_of(topology_options(t)->cluster));
+	(void)json_object_set_new(result, "cluster_identity", identity_in(stats));
+	(void)json_object_set_new(result, "epoch", json_integer((json_int_t)topology_epoch(t)));
+	(void)json_object_set_new(result, "ring", json_string(ring_kind_name(topology_kind(t))));
+	(void)json_object_set_new(result, "replicas", json_integer(topology_options(t)->replicas));
+	(void)json_object_set_new(result, "zones", json_integer(topology_zones(t)));
 	(void)json_object_set_new(result, "nodes", nodes);
 	add_forwarded_shares(result, nodes);
 	(void)json_object_set_new(result, "small_nodes", small_nodes(t, nodes));
 	(void)json_object_set_new(result, "votes", votes_of(t, stats));
 	status_add_durability(result, t, stats);
-	troubles = health_troubles(o, t, stats, o->check);
+	status_add_problems(result, t, stats);
+	troubles = health_troubles(o, t, stats, is_check(o));
 	(void)json_object_set_new(result, "troubles", troubles);
 	(void)json_object_set_new(result, "advice", advice_of(troubles, t, stats));
 	(void)conclude(result, o, is_full, t, stats, status);
@@ -483,12 +502,14 @@ print_status(json_t *result)
 
 	if (json_is_true(json_object_get(result, "standalone"))) {
 		standalone_print_status(result);
+		status_print_capacity(result);
 		status_print_durability(result);
 		status_print_retention(result);
 		status_print_pending(result);
 		status_print_losses(result);
 		status_print_regions(result);
 		status_print_warming(result);
+		status_print_problems(result);
 		return;
 	}
 	(void)printf("cluster %s, epoch %lld, %zu nodes", string_in(result, "cluster_id"),
@@ -501,6 +522,7 @@ print_status(json_t *result)
 		(void)printf(", identity %s", string_in(result, "cluster_identity"));
 	(void)fputs("\n\n", stdout);
 	print_nodes_table(nodes);
+	status_print_capacity(result);
 	if (json_is_real(share))
 		(void)printf("\n%.2f%% of the requests in the last 10 s were forwarded\n",
 		    100 * json_real_value(share));
@@ -517,6 +539,7 @@ print_status(json_t *result)
 	status_print_losses(result);
 	status_print_regions(result);
 	status_print_warming(result);
+	status_print_problems(result);
 	print_troubles(json_object_get(result, "troubles"));
 	json_array_foreach(json_object_get(result, "advice"), i, one)(void)
 	    printf("%s%s\n", i == 0 ? "\n" : "", json_string_value(one));

@@ -1,13 +1,15 @@
 /* ringctl/commands/standalone.c: see standalone.h. */
 #include "ringctl/commands/standalone.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/problems.h"
 #include "ringctl/commands/retention.h"
 
 #include <stdio.h>
 
-/* Returns a node, as `status` has it for a cluster, from the server's `stats`. */
+/* Returns a node, as `status` has it for a cluster, from the server's `stats`. Adds the problems
+ * to STATUS, unless that is NULL. */
 static json_t *
-ask_server(const struct options *o)
+ask_server(const struct options *o, json_t *status)
 {
 	static const char *const numbers[] = {"uptime", "threads", "curr_connections", "curr_items",
 	    "bytes", "limit_maxbytes", "evictions", "cmd_set", "get_hits", "get_misses", "ready"};
@@ -25,6 +27,8 @@ ask_server(const struct options *o)
 		if (json_object_get(all.stats[0], texts[i]) != NULL)
 			(void)json_object_set_new(node, texts[i],
 			    json_of(slice_of_string(string_in(all.stats[0], texts[i]))));
+	if (status != NULL)
+		status_add_problems(status, NULL, all.stats[0]);
 	json_decref(answers_forget(&all));
 	return node;
 }
@@ -57,21 +61,23 @@ judge_journal(const struct options *o, json_t *node, json_t *troubles)
 json_t *
 standalone_status(const struct options *o)
 {
-	json_t *node = ask_server(o), *troubles = json_array();
+	json_t *status = json_object(), *node = ask_server(o, status), *troubles = json_array();
 
 	if (!is_ready(node))
 		(void)json_array_append_new(troubles,
 		    json_pack("{s:s, s:i, s:s+}", "node", string_in(node, "name"), "status",
 			STATUS_NOT_READY, "text", "is not ready: ", string_in(node, "health")));
 	judge_journal(o, node, troubles);
-	return json_pack("{s:b, s:[o], s:o, s:[]}", "standalone", true, "nodes", node, "troubles",
-	    troubles, "advice");
+	(void)json_object_update_new(status,
+	    json_pack("{s:b, s:[o], s:o, s:[]}", "standalone", true, "nodes", node, "troubles",
+		troubles, "advice"));
+	return status;
 }
 
 json_t *
 standalone_ready(const struct options *o, enum status *status)
 {
-	json_t *node = ask_server(o), *health = json_object_get(node, "health");
+	json_t *node = ask_server(o, NULL), *health = json_object_get(node, "health");
 	json_t *result = json_pack(
 	    "{s:b, s:O?, s:O?}", "ready", is_ready(node), "health", health, "reason", health);
 

@@ -201,6 +201,12 @@ write_state(FILE *out, json_t *view, size_t width)
 	if (json_array_size(troubles) == 0)
 		(void)fprintf(
 		    out, "all %zu nodes are up\n", json_array_size(json_object_get(view, "nodes")));
+	json_array_foreach(json_object_get(view, "problems"), i, one)
+	{
+		(void)snprintf(text, sizeof(text), "%s: %s", string_in(one, "cause"),
+		    string_in(one, "summary"));
+		paragraph_write(out, text, width);
+	}
 	json_array_foreach(troubles, i, one)
 	{
 		health_tell(one, text, sizeof(text));

@@ -45,6 +45,8 @@ OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
     "return as soon as a membership change has started; follow it with ringctl jobs")
 OPTION('c', "check", NULL, SOME, "status",
     "status: exit with a non-zero status if the cluster is unhealthy")
+LONG_OPTION(WRITES, "writes", NULL, "status",
+    "status: like --check, but also fail while writes are refused or paused")
 OPTION('n', "dry-run", NULL, SOME,
     "config nodes replicas rebalance failover promote restore import export",
     "show what the command would do, and change nothing")

@@ -131,6 +131,7 @@ replace_replies(const struct hold *h)
 	char reply[OUTCOME_REPLY_MAX];
 	const char *end = protocol_of(c)->write_outcome(reply, &h->to, &outcome);
 
+	outcome_count(c, outcome.kind);
 	(void)add_relaxed(&c->worker->server->commits.timeouts, h->count);
 	if (!outq_cut_group(&c->out, src, h->slot) && c->state == CONN_KEYS)
 		c->keys.failed = true;

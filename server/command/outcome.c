@@ -53,6 +53,17 @@ outcome_is_outage(enum outcome_kind kind)
 	    kind == OUTCOME_NO_HOME || kind == OUTCOME_KEY_LOCKED || kind == OUTCOME_LOCKS_EXPIRED;
 }
 
+void
+outcome_count(const struct conn *c, enum outcome_kind kind)
+{
+	if (kind == OUTCOME_TOO_FEW_REPLICAS || kind == OUTCOME_DISK_BEHIND ||
+	    kind == OUTCOME_DISK_FULL || kind == OUTCOME_DISK_FAILED)
+		counter_add(c->worker, gate_refusals, 1);
+	else if (outcome_is_outage(kind) || kind == OUTCOME_NOT_SYNCED ||
+	    kind == OUTCOME_NOT_INVALIDATED || kind == OUTCOME_TOO_MANY_MARKS)
+		counter_add(c->worker, outage_errors, 1);
+}
+
 static _Thread_local const struct conn *loser;
 
 bool
@@ -79,6 +90,7 @@ outcome_reply(struct conn *c, struct reply_to to, struct outcome outcome)
 	char reply[OUTCOME_REPLY_MAX];
 	const char *end;
 
+	outcome_count(c, outcome.kind);
 	outcome.client = c;
 	end = protocol_of(c)->write_outcome(reply, &to, &outcome);
 	if (end > reply)

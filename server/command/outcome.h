@@ -43,6 +43,9 @@ bool outcome_loses_write(enum outcome_kind kind);
  * write is known to be applied, because a retry would repeat it. */
 bool outcome_is_outage(enum outcome_kind kind);
 
+/* Counts a command of C that ends with KIND for failed_requests. outcome_reply calls it. */
+void outcome_count(const struct conn *c, enum outcome_kind kind);
+
 /* Appends the reply for OUTCOME to C's output. If a lost write has no reply, C's next `wait` fails. */
 void outcome_reply(struct conn *c, struct reply_to to, struct outcome outcome);
 

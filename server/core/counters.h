@@ -54,6 +54,20 @@ void counters_accept(const struct server *server, struct accept_stats *stats);
 /* `stats reset`: makes both functions above count from 0 again. Any thread. */
 void counters_reset(struct server *server);
 
+/* The writes that were refused for lack of memory, a working disk or replicas. */
+static inline uint64_t
+counters_refused_writes(const struct counters *n)
+{
+	return n->store_no_memory + n->gate_refusals;
+}
+
+/* Those, and the other requests that have failed through no fault of the client. */
+static inline uint64_t
+counters_failed_requests(const struct counters *n)
+{
+	return counters_refused_writes(n) + n->outage_errors + n->sync_failures;
+}
+
 /* Returns the requests for items among N: those of clients, and those that peers forwarded. */
 static inline uint64_t
 counters_requests(const struct counters *n)

@@ -27,6 +27,8 @@
 
 struct acceptor;
 struct audited_keys;
+struct buffer;
+struct checkup;
 struct client_pause;
 struct clock;
 struct cluster;
@@ -34,6 +36,7 @@ struct command;
 struct command_routes;
 struct counter_baseline;
 struct errand;
+struct facts;
 struct flush_request;
 struct journal;
 struct link_start;
@@ -100,6 +103,9 @@ struct front_hooks {
 
 	/* For server/stats: the counters of `watch`. */
 	void (*watch_stats)(struct watchers *watchers, struct watch_stats *stats);
+
+	/* For server/stats: appends what pauses the clients to TEXT, if anything does. */
+	void (*describe_pause)(struct server *server, struct buffer *text);
 };
 
 /* What a worker knows of writes that a pause has not held back. */
@@ -172,6 +178,10 @@ struct cluster_hooks {
 	/* Begins `stats nodes memory` for Q, or `stats nodes commands` if Q is NULL. NULL if memory is
 	 * out. */
 	struct stats_cursor *(*gather)(struct conn *c, const struct memory_question *q);
+
+	/* Returns what W knows of the cluster (cluster/health/facts.h), with this node at *SELF. The
+	 * caller frees it within the turn. NULL if memory is out. */
+	struct facts *(*facts)(struct worker *w, unsigned *self);
 
 	/* Executes commands for keys of other nodes, see server/command/routes.h. */
 	const struct command_routes *routes;
@@ -314,6 +324,7 @@ struct server {
 	struct health health; /* has its own lock */
 
 	struct sampler *sampler; /* exec: see server/stats/memory.h */
+	struct checkup *checkup; /* exec: see server/stats/checkup.h */
 
 	struct backup_pauses *backup_pauses; /* exec: see server/exec/backup_pause.h */
 

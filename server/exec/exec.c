@@ -29,6 +29,7 @@
 #include "server/exec/watch.h"
 #include "server/push/push.h"
 #include "server/settings/settings.h"
+#include "server/stats/checkup.h"
 #include "server/stats/frequency.h"
 #include "server/stats/memory.h"
 #include "server/stats/pools.h"
@@ -50,6 +51,7 @@ woken(struct worker *w)
 	push_woken(w);
 	input_budget_wake(w);
 	errand_take(w);
+	checkup_wake(w);
 	await_wake(w);
 	backup_pauses_wake(w);
 	alarms_ring(w);
@@ -99,6 +101,7 @@ static const struct front_hooks hooks = {
     .synced = holds_check,
     .slow = slow_served,
     .watch_stats = watch_stats,
+    .describe_pause = pause_describe,
 };
 
 bool
@@ -121,6 +124,7 @@ exec_init(struct server *server)
 	server->recent = recent_new(server->settings->prefix_delimiter);
 	server->frequencies = frequencies_new();
 	server->sampler = sampler_new();
+	server->checkup = checkup_new();
 	server->watchers = watchers_new(server->store, server->clock, &server->watched);
 	server->uploads = uploads_new();
 	server->slow =
@@ -131,7 +135,7 @@ exec_init(struct server *server)
 	if (good && server->push != NULL && server->prefixes != NULL && server->recent != NULL &&
 	    server->watchers != NULL && server->uploads != NULL && server->slow != NULL &&
 	    server->pause != NULL && server->backup_pauses != NULL && server->sampler != NULL &&
-	    server->frequencies != NULL) {
+	    server->frequencies != NULL && server->checkup != NULL) {
 		latency_set_limit(server->latency, server->settings->slow_threshold);
 		return true;
 	}
@@ -148,6 +152,7 @@ exec_fini(struct server *server)
 	slow_log_free(&server->slow);
 	uploads_free(&server->uploads);
 	watchers_free(&server->watchers);
+	checkup_free(&server->checkup);
 	sampler_free(&server->sampler);
 	frequencies_free(&server->frequencies);
 	recent_free(&server->recent);
@@ -160,6 +165,7 @@ exec_second(void *server)
 {
 	struct server *s = server;
 
+	checkup_second(s);
 	health_second(s);
 	losses_log(LOSSES_LOG_PAUSE);
 	delivery_log();

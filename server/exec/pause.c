@@ -80,6 +80,19 @@ pause_in_effect(struct server *server)
 	return (struct pause_state){PAUSE_WRITE, left, UINT64_MAX};
 }
 
+void
+pause_describe(struct server *server, struct buffer *text)
+{
+	const struct pause_state state = pause_state(server);
+
+	if (state.mode != PAUSE_NONE)
+		buffer_printf(text, "%sfor up to %llu s",
+		    state.mode == PAUSE_ALL ? "reads too, " : "",
+		    (unsigned long long)(state.milliseconds + 999) / 1000);
+	else if (backup_pauses_left(server) > 0)
+		buffer_printf(text, "for a consistent backup");
+}
+
 /* The present millisecond has begun already, so a pause ends one later. */
 static void
 apply(struct server *server, struct pause_state state, bool is_command)

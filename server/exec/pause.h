@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/buffer.h"
 #include "server/exec/watch.h"
 
 /* From the mildest to the strictest. Nodes exchange these numbers. */
@@ -33,6 +34,9 @@ struct pause_state pause_state(struct server *server);
 
 /* What this node's clients wait for: CLIENT PAUSE, or else a backup (backup_pause.h). */
 struct pause_state pause_in_effect(struct server *server);
+
+/* Appends that pause to TEXT in words; nothing if there is none. */
+void pause_describe(struct server *server, struct buffer *text);
 
 /* PAUSE_NONE ends the pause, and those of backups. Otherwise the later end and the stricter mode
  * take effect. */

@@ -73,6 +73,7 @@ forward_fail(struct forward *f, enum outcome_kind error)
 
 	ASSERT(worker_is_own(c->worker));
 	forward_trace(f, "fails", error);
+	outcome_count(c, error);
 	f->error = (uint8_t)error;
 	if (error != OUTCOME_PEER_TOO_OLD) /* the front end asks again in another protocol */
 		counter_add(c->worker, forward_errors, 1);

@@ -56,6 +56,7 @@ enum survey_id {
 	SURVEY_FUNCTIONS,
 	SURVEY_OWN_KEY_SCAN,
 	SURVEY_SPLIT_WRITE,
+	SURVEY_MEMORY,
 };
 
 struct survey_topic {

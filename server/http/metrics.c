@@ -1,5 +1,6 @@
 /* server/http/metrics.c: the answer to /metrics. The text of the last answer is kept: scrapers that come at the same time get the same one, so
  * however many ask, workers are asked a few times a second at most. */
+#include "cluster/health/causes.h"
 #include "server/core/clock.h"
 #include "server/core/health.h"
 #include "server/http/exposition.h"
@@ -45,6 +46,27 @@ write_health(struct server *server, FILE *out)
 }
 
 static void
+write_problems(const struct figures *f, FILE *out)
+{
+	const struct family *family = figures_find(f, "", "problems");
+	uint64_t set;
+
+	if (family == NULL)
+		return;
+	set = causes_read(figures_value(f, figures_sample(f, family->first)));
+	(void)fputs(
+	    "# HELP ringcache_problem 1 while the node has a problem with this cause, otherwise 0\n"
+	    "# TYPE ringcache_problem gauge\n",
+	    out);
+	for (enum cause cause = 0; cause < CAUSES; cause++)
+		if (cause != PROBLEM_USERS_DIFFER &&
+		    cause != PROBLEM_UNKNOWN) /* found by comparing nodes */
+			(void)fprintf(out, "ringcache_problem{cause=\"%s\",severity=\"%s\"} %d\n",
+			    cause_row(cause)->name, cause_severity_name(cause),
+			    (set & cause_bit(cause)) != 0);
+}
+
+static void
 write_release(FILE *out)
 {
 	(void)fputs("# HELP ringcache_build_info always 1; the label is the Ringcache release\n"
@@ -61,6 +83,7 @@ write_metrics(void *context, FILE *out)
 	exposition_write(&site->figures, out);
 	exposition_write_states(&site->figures, "regions", "state", region_states, out);
 	write_health(site->server, out);
+	write_problems(&site->figures, out);
 	write_release(out);
 	latencies_write(&site->latencies, site->server, out);
 }

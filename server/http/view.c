@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/json.h"
 #include "base/printable.h"
+#include "cluster/health/problems.h"
 #include "cluster/moves.h"
 #include "server/core/clock.h"
 #include "server/core/server.h"
@@ -128,12 +129,42 @@ tell_nodes(struct json *j, const struct topology *t, const struct shares *shares
 	json_close(j, ']');
 }
 
-/* Tells the members "cluster" and "nodes". TEXT is `stats cluster`; NULL of a server by itself. */
+static void
+take_own_figures(struct facts *facts, const struct figures *f)
+{
+	const struct family *families = f->families.data;
+
+	for (uint32_t i = 0; i < f->families.count; i++)
+		if (families[i].group[0] == '\0')
+			facts_take(facts, slice_of_string(families[i].figure.name),
+			    figures_value(f, figures_sample(f, families[i].first)));
+}
+
+/* Without a topology T, site->figures must have the general statistics. */
+static void
+tell_problems(
+    struct json *j, const struct http_site *site, const struct topology *t, struct slice text)
+{
+	struct facts *facts = facts_new(t, (uint64_t)time(NULL));
+	struct stat_line line;
+
+	if (facts == NULL)
+		return;
+	if (t == NULL)
+		take_own_figures(facts, &site->figures);
+	while (stat_lines_next(&text, &line))
+		facts_take(facts, line.name, line.value);
+	problems_write_json(j, facts);
+	free(facts);
+}
+
+/* Tells the members "problems", "capacity", "cluster" and "nodes". TEXT is `stats cluster`; NULL of a server by itself. */
 static void
 tell_cluster(struct json *j, struct http_site *site, struct slice text)
 {
 	struct topology *t = stat_lines_topology(text);
 
+	tell_problems(j, site, t, text);
 	if (t == NULL) {
 		json_put_null(j, "cluster");
 		json_open(j, "nodes", '[');
@@ -391,8 +422,10 @@ static void
 send_cluster(struct http_site *site, struct evhttp_request *request, struct evbuffer *answer)
 {
 	struct source source = {site, stat_lines_text(answer), NULL};
-	struct shared_text *text = shared_text_new(write_cluster, &source);
+	struct shared_text *text = NULL;
 
+	if (answer != NULL || gather(site, parts, 1))
+		text = shared_text_new(write_cluster, &source);
 	reply_shared(request, HTTP_OK, REPLY_JSON, text);
 	shared_text_release(&text);
 }

@@ -64,6 +64,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/status/diagnosis.c server/membership/status/diagnosis.h \
 	server/membership/status/discovery.c server/membership/status/discovery.h \
 	server/membership/status/events.c server/membership/status/events.h \
+	server/membership/status/own_facts.c server/membership/status/own_facts.h \
 	server/membership/status/stats.c server/membership/status/stats.h \
 	server/membership/tbl/node_stats.h \
 	server/membership/upgrade/compat.c server/membership/upgrade/compat.h \

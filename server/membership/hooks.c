@@ -25,6 +25,7 @@
 #include "server/membership/status/activity.h"
 #include "server/membership/status/discovery.h"
 #include "server/membership/status/gather.h"
+#include "server/membership/status/own_facts.h"
 #include "server/membership/status/stats.h"
 #include "server/membership/thread.h"
 #include "server/membership/upgrade/compat.h"
@@ -170,6 +171,7 @@ on_survey(struct link *l, const struct frame *frame)
 	    &monitor_lines_topic,
 	    &pause_topic,
 	    &save_topic,
+	    &memory_topic,
 	    &clients_topic,
 	    &keyspace_own_scan_topic,
 	    &split_write_topic,
@@ -411,6 +413,7 @@ static const struct cluster_hooks cluster_hooks = {
     .turn_end = membership_turn_end,
     .progress = show_progress,
     .vouch = vouch,
+    .facts = own_facts_new,
     .busy = busy,
     .pending_writes = pause_pending_writes,
     .synced = synced,

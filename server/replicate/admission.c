@@ -113,6 +113,23 @@ admission_is_closed(struct replicate_worker *w, const struct store_key *key, uin
 	return since != UINT64_MAX;
 }
 
+bool
+admission_is_stuck(const struct replicate_worker *w, uint32_t point, uint64_t milliseconds)
+{
+	const uint64_t now = w->replicate->transport->clock();
+	uint16_t nodes[HOLDERS_MAX];
+	const unsigned n = waiver_confirmers(w, point, nodes);
+
+	for (const uint16_t *node = nodes; node < nodes + n; node++) {
+		const struct replica_session *session = w->outgoing[*node];
+
+		if (awaits_resync(session) ||
+		    is_late(w, session->counts.lag_since, now - MIN(now, 1000 * milliseconds)))
+			return true;
+	}
+	return n == 0 && replicate_least_copies(w) > 0;
+}
+
 /* After a restart all replicas resync. The last one gets twice as long as the others have needed. */
 static uint64_t
 blamed_from(const struct admission *a, const struct replica_session *session, uint64_t since)

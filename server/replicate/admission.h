@@ -22,6 +22,10 @@ struct store_key;
 bool admission_is_closed(struct replicate_worker *w, const struct store_key *key, uint64_t *waited);
 void admission_tick(struct replicate_worker *w);
 
+/* Whether writes at POINT would wait for a replica that is missing, needs a resync, or lags by more
+ * than MILLISECONDS. It starts no timer. W's thread. */
+bool admission_is_stuck(const struct replicate_worker *w, uint32_t point, uint64_t milliseconds);
+
 /* Whether the peer of SESSION gets a change of KEY, which is at POINT, only with a copy. */
 bool admission_awaits_copy(
     const struct replica_session *session, const struct store_key *key, uint32_t point);

@@ -112,17 +112,22 @@ is_up_to_date(const struct replica_session *session)
 }
 
 bool
-replicate_refuses(struct replicate_worker *w, const struct store_key *key)
+replicate_refuses_at(struct replicate_worker *w, uint32_t point)
 {
 	uint16_t holders[HOLDERS_MAX];
 	unsigned n, found = 0, need = w->replicate->options.min_replicas;
 
-	if (need == 0)
-		return false;
-	n = placement_holders(w, placement_point_cached(w, key), holders);
+	n = placement_holders(w, point, holders);
 	for (unsigned i = 0; i < n; i++)
 		found += w->outgoing[holders[i]] != NULL && is_up_to_date(w->outgoing[holders[i]]);
 	return found < need;
+}
+
+bool
+replicate_refuses(struct replicate_worker *w, const struct store_key *key)
+{
+	return w->replicate->options.min_replicas > 0 &&
+	    replicate_refuses_at(w, placement_point_cached(w, key));
 }
 
 /* ---------------------------------------------------------------- deleting what is not here */

@@ -257,6 +257,7 @@ bool replicate_has_room(struct replicate *r, double factor);
 /* Whether a write to KEY is refused: fewer than --min-replicas of the key's replicas are
  * connected and up to date. */
 bool replicate_refuses(struct replicate_worker *w, const struct store_key *key);
+bool replicate_refuses_at(struct replicate_worker *w, uint32_t point);
 
 /* Deletes KEY, which was not found here, at the other nodes: a replica may still have an item that
  * has expired, was evicted or was lost here. STORE_NOT_FOUND, or STORE_EXISTS if an item has

@@ -1,5 +1,6 @@
 noinst_LIBRARIES += server/stats/libstats.a
 server_stats_libstats_a_SOURCES = \
+	server/stats/checkup.c server/stats/checkup.h \
 	server/stats/estimate.c server/stats/estimate.h \
 	server/stats/impl.h \
 	server/stats/memory.c server/stats/memory.h \

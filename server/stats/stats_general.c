@@ -20,6 +20,7 @@
 #include "server/push/notify.h"
 #include "server/settings/peak_memory.h"
 #include "server/settings/settings.h"
+#include "server/stats/checkup.h"
 #include "server/stats/impl.h"
 #include "server/stats/prefix.h"
 #include "server/tls/tls.h"
@@ -137,6 +138,7 @@ stats_general(struct conn *c, struct stats_sink *sink)
 	if (shown)                                                                                 \
 		stats_number(sink, &counted.name, label, sum.name);
 #include "server/stats/tbl/stats_general.h"
+	checkup_tell(c->worker, sink);
 	stats_journal_state(c->worker->server->journal, sink);
 #undef COUNTED_IF
 #undef COUNTED

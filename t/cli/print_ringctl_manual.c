@@ -336,7 +336,7 @@ static const char examples[] =
     ".nf\n"
     "ringctl \\-s 10.0.0.1:11211 status\n"
     "ringctl \\-s 10.0.0.1:11211 ring user:42\n"
-    "ringctl \\-s 10.0.0.1:11211 status \\-\\-check || echo \"status $?\"\n"
+    "ringctl \\-s 10.0.0.1:11211 status \\-\\-check \\-\\-writes || echo \"status $?\"\n"
     "ringctl \\-s 10.0.0.1:11211 \\-S /etc/ringcached.secret nodes add d=10.0.0.4:11211\n"
     "ringctl \\-s 10.0.0.1:11211 wait \\-\\-timeout=300\n"
     "ringctl \\-s 10.0.0.1:11211 \\-S /etc/ringcached.secret nodes remove b\n"

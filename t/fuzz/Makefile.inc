@@ -64,6 +64,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_sort \
 	t/fuzz/fuzz_stream \
 	t/fuzz/fuzz_topology \
+	t/fuzz/fuzz_problems \
 	t/fuzz/fuzz_unzstd \
 	t/fuzz/fuzz_until \
 	t/fuzz/fuzz_usage \
@@ -147,6 +148,7 @@ t_fuzz_fuzz_settings_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_sort_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_stream_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_topology_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
+t_fuzz_fuzz_problems_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER) $(JANSSON_LIBS) -lm
 t_fuzz_fuzz_unzstd_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT) $(ZSTD_LIBS)
 t_fuzz_fuzz_until_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_usage_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER) $(LIBS_PROTO) $(JANSSON_LIBS) -lm

@@ -55,6 +55,24 @@ tests:
           - labels: '{alertname="RingcacheTooFewVoters"}'
             value: 1
 
+  - name: full memory and limited durability last, and a pause is short
+    interval: 1m
+    input_series:
+      - series: 'ringcache_problem{job="ringcache", instance="a:9150", cause="memory_full", severity="failing"}'
+        values: 0x5 1x25
+      - series: 'ringcache_problem{job="ringcache", instance="a:9150", cause="paused", severity="failing"}'
+        values: 0x19 1 0x10
+      - series: 'ringcache_problem{job="ringcache", instance="a:9150", cause="durability_limited", severity="warning"}'
+        values: 1x30
+    promql_expr_test:
+      - expr: count by (alertname, cause) (ALERTS)
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheRequestsFail", cause="memory_full"}'
+            value: 1
+          - labels: '{alertname="RingcacheDataAtRisk", cause="durability_limited"}'
+            value: 1
+
   - name: an etcd decides, and does not answer one node
     interval: 1m
     input_series:

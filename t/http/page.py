@@ -155,26 +155,25 @@ def check_silence(page, node):
     page.wait_for("return document.querySelector('h1').textContent !== 'n0 is not responding'")
 
 
+def with_problem(cause, summary, *nodes):
+    """A change for DISGUISE. problems.py has real problems."""
+    return "now.problems = [%r];" % {"cause": cause, "severity": "warning", "nodes": list(nodes), "summary": summary, "detail": "", "advice": "the advice"}
+
+
 def check_warnings(page):
     """An expiring certificate and a nearly exhausted connection limit on another node reach the headline."""
     assert page.run("return document.querySelector('#persistence').hidden") != DURABLE
-    page.run(DISGUISE, "if (now.nodes[2].stats) window.alter?.(now.nodes[2].stats, now.time);")
-    for change, headline, column, text in (("s.ssl_cert_ends = time + 3.5 * 86400", "The certificate of n2 expires in 3\u00a0days", 11, "in 3 days"),
-                                           ("s.ssl_cert_ends = time - 1", "The certificate of n2 has expired", 11, "expired"),
-                                           ("s.curr_connections = 950", "Few connections are left on n2", 10, "950 of 1.0 k"),
-                                           ("s.journal_state = 'failed'", "The journal is behind on n2", 1, "up"),
-                                           ("s.ssl_cert_ends = time + 90.5 * 86400", "The cluster is healthy", 11, "in 90 days")):
-        page.run("window.alter = (s, time) => { %s };" % change)
-        page.wait_headline(headline)
-        assert page.rows("#rows")[2][column] == text, page.rows("#rows")
-
-
-def check_not_ready(page):
-    """A node that is up but reports a fault keeps the cluster from being shown as healthy."""
+    page.run(DISGUISE, "if (now.nodes[2].stats) window.alter?.(now, now.nodes[2].stats);")
+    for change, cause, column, text in (("s.ssl_cert_ends = now.time + 3.5 * 86400", "certificate_expiring", 11, "in 3 days"),
+                                        ("s.ssl_cert_ends = now.time - 1", "certificate_expired", 11, "expired"),
+                                        ("s.curr_connections = 950", "few_connections", 10, "950 of 1.0 k"),
+                                        ("s.journal_state = 'failed'", "journal_behind", 1, "up"),
+                                        ("s.ready = 0", "keeper_down", 1, "keeper down")):
+        page.run("window.alter = (now, s) => { %s; %s };" % (change, with_problem(cause, "n2 has " + cause, "n2")))
+        page.wait_headline("n2 has " + cause)
+        assert page.rows("#rows")[2][column] == text and "the advice" in page.text("#notes"), page.rows("#rows")
+    page.run("window.alter = undefined")
     page.wait_headline("The cluster is healthy")
-    page.run(DISGUISE, "if (now.nodes[2].stats?.ready === 1) now.nodes[2].stats.ready = 0;")
-    page.wait_headline("n2 is not ready")
-    assert page.rows("#rows")[2][:2] == ["n2", "not ready"]
 
 
 def check_persistence(page):
@@ -186,8 +185,8 @@ def check_persistence(page):
         assert page.text("#backup").startswith("No backup") and page.rows("#journals")[0][3].endswith("B")
         assert testlib.run("-s", "127.0.0.1:%d" % server.port, "backup", directory + "/backup", program=testlib.ringctl_path())[0] == 0
         page.wait_for("return document.querySelector('#backup').innerText.startsWith('Last backup')")
-        page.run(DISGUISE, "now.stats.journal_state = 'full';")
-        page.wait_headline("The journal is behind on the server")
+        page.run(DISGUISE, "now.stats.journal_state = 'full';" + with_problem("journal_behind", "The journal is behind"))
+        page.wait_headline("The journal is behind")
         page.keep("persistence")
 
 
@@ -240,7 +239,7 @@ def check_crowd(page):
         now.nodes = Array.from({length: 100}, (_, i) => ({...one, name: i % 9 ? "cache-eu-west-1" + "abc"[i % 3] + "-" + i : "<s>\\"'&lt;" + "n".repeat(119),
             host: "h".repeat(i % 9 ? 9 : 128), state: i ? "linked" : "self", share: 0.01}));
         for (const i of [17, 40]) Object.assign(now.nodes[i], {state: "unreachable", owns: false, share: 0, stats: undefined});
-    """)
+    """ + with_problem("node_down", "cache-eu-west-1c-17 and cache-eu-west-1b-40 are down", "cache-eu-west-1c-17", "cache-eu-west-1b-40"))
     page.wait_headline("cache-eu-west-1c-17 and cache-eu-west-1b-40 are down")
     for name, width in (("crowd", 1280), ("crowd-phone", 390)):
         page.resize(width, 844)
@@ -341,7 +340,6 @@ def main():
             assert not messages, messages[:5]
         timed(check_silence, page, cluster.nodes[0])
         timed(check_warnings, page)
-        timed(check_not_ready, page)
         if FULL:
             timed(check_crowd, page)
         asked = page.requests()

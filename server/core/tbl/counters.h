@@ -73,4 +73,6 @@ CLUSTER_COUNTER(grant_write_waits_over_10ms, "requests", "writes that waited mor
 CLUSTER_COUNTER(grant_write_waits_over_50ms, "requests", "writes that waited more than 50 ms for invalidations")
 CLUSTER_COUNTER(grant_lease_timeouts, "times", "times that a silent holder made writes wait for the end of its read lease")
 COUNTER(read_buf_oom,      "connections", "connections closed for lack of buffer memory")
+COUNTER(gate_refusals,     "commands",    "writes refused because of the disk or too few replicas")
+COUNTER(outage_errors,     "requests",    "requests that failed because a node, a lock or a sync was unavailable")
 #undef CLUSTER_COUNTER

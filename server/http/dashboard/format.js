@@ -38,8 +38,6 @@ function shorten(text, length) {
 }
 
 const address = node => (node.host.includes(":") ? "[" + node.host + "]" : node.host) + ":" + node.port;
-/* A name as a shell takes it. */
-const quoted = name => /^[\w.:@%+/-]+$/.test(name) ? name : "'" + name.replaceAll("'", "'\\''") + "'";
 
 /* Makes {"1:size": 96, "1:pages": 2} a map of "1" to {size: 96, pages: 2}. */
 function groups(figures, prefix = "") {

@@ -20,8 +20,8 @@ function showUsage(now) {
 	const used = total(now, "bytes"), limit = total(now, "limit_maxbytes"), replicas = total(now, "copy_bytes");
 	const pages = sample.body && !sample.body.not_asked.length ? Math.max(sample.body.memory_used, used) : undefined;
 	const parts = [[now.cluster ? "Primaries" : "Items", "primaries", used - replicas], ["Replicas", "replicas", now.cluster ? replicas : undefined],
-		["Allocated, unused", "spare", pages - used], ["Free", "free", Math.max(limit - pages, 0)]].filter(([, , size]) => Number.isFinite(size));
-	fill($("parts"), [["Memory used by items", "", used, "of " + bytes(limit)], ...parts], makePart, (part, [title, kind, size, beside]) => {
+		["Allocated, unused", "spare", pages - used], ["Not allocated", "free", Math.max(limit - pages, 0)]].filter(([, , size]) => Number.isFinite(size));
+	fill($("parts"), [["Memory used by items", "", used, stillWritable(now.capacity?.writable_bytes)], ...parts], makePart, (part, [title, kind, size, beside]) => {
 		part.className = kind;
 		put(part.firstChild, title);
 		put(part.lastChild.firstChild, bytes(size));

@@ -6,12 +6,13 @@ const peak = (now, name) => Math.max(...now.nodes.map(node => node.stats?.[name]
 
 /* Returns the state NOW in the form of a point. A standalone server has its p99 only in the history. */
 function pointOf(now, last) {
-	return {...now.rates, bytes: total(now, "bytes"), limit_bytes: total(now, "limit_maxbytes"), items: total(now, "own_items"),
+	return {...now.rates, bytes: total(now, "bytes"), writable_bytes: now.capacity?.writable_bytes, items: total(now, "own_items"),
 		replicas: now.cluster ? total(now, "copy_items") : undefined, connections: total(now, "curr_connections"), max_connections: total(now, "max_connections"),
 		p99_ns: now.cluster ? peak(now, "latency_p99_10s") || NaN : last?.p99_ns, lag_us: peak(now, "lag_us")};
 }
 
 const remark = (value, text) => Number.isFinite(value) ? text : "";
+const stillWritable = size => remark(size, bytes(size) + " still writable");
 
 /* A figure has a title, its value OF a point and how to WRITE that. Optional: a remark BESIDE it, a SECOND curve, a fixed END of the axis, and where ONLY.
  * With IS_FAILURE, a curve that leaves zero is red. */
@@ -19,7 +20,7 @@ const FIGURES = [
 	{title: "Requests per second", of: requests, second: p => p.writes, write: number, beside: p => remark(p.writes, number(p.writes) + " writes")},
 	{title: "Hit ratio", of: hitRatio, write: percent, end: 1, beside: p => remark(p.misses, number(p.misses) + " misses per second")},
 	{title: "p99 latency", of: p => p.p99_ns, write: duration, beside: (p, now) => now.cluster ? remark(p.p99_ns, "on the slowest node") : ""},
-	{title: "Memory used by items", of: p => p.bytes, write: bytes, beside: p => remark(p.limit_bytes, "of " + bytes(p.limit_bytes))},
+	{title: "Memory used by items", of: p => p.bytes, write: bytes, beside: p => stillWritable(p.writable_bytes)},
 	{title: "Items", of: p => p.items, write: number, beside: p => remark(p.replicas, "and " + number(p.replicas) + " replicas")},
 	{title: "Errors per second", of: p => p.errors, write: perSecond, isFailure: true, beside: p => remark(p.errors, "failed requests, with refused writes")},
 	{title: "Refused writes per second", of: p => p.refused_writes, write: perSecond, isFailure: true},

@@ -223,12 +223,18 @@ room_tick(struct membership_thread *t)
 		retry(r, cl, now);
 }
 
+const char *
+room_shortfall(const struct cluster *cl, const struct topology *t)
+{
+	if (cl->thread == NULL || cl->replicate == NULL)
+		return NULL;
+	return reasons[worst_shortfall(cl, t, false)];
+}
+
 size_t
 room_write_figures(const struct cluster *cl, const struct topology *t, char *text, size_t size)
 {
-	const char *reason = cl->thread != NULL && cl->replicate != NULL
-	    ? reasons[worst_shortfall(cl, t, false)]
-	    : NULL;
+	const char *reason = room_shortfall(cl, t);
 
 	if (reason == NULL)
 		return 0;

@@ -44,4 +44,7 @@ void room_tick(struct membership_thread *t);
 size_t room_write_figures(
     const struct cluster *cl, const struct topology *t, char *text, size_t size);
 
+/* Why this node cannot store all of its items, or NULL. Any thread. */
+const char *room_shortfall(const struct cluster *cl, const struct topology *t);
+
 #endif

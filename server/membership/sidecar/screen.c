@@ -118,6 +118,8 @@ commands_of(uint64_t topic, struct slice question)
 	switch (topic) {
 	case SURVEY_KEY_COUNTS:
 		return "dbsize";
+	case SURVEY_MEMORY:
+		return "info";
 	case SURVEY_KEY_SCAN:
 	case SURVEY_OWN_KEY_SCAN:
 		return "keys randomkey scan";
@@ -194,6 +196,8 @@ screen_survey(struct link *l, const struct frame *frame)
 	switch (topic) {
 	case SURVEY_KEY_COUNTS:
 		return actor_has(l, 0) ? pass(l, frame) : forbid(l, frame, "dbsize");
+	case SURVEY_MEMORY:
+		return actor_has(l, 0) ? pass(l, frame) : forbid(l, frame, "info");
 	case SURVEY_KEY_SCAN:
 	case SURVEY_OWN_KEY_SCAN:
 		return actor_may_scan(l, (enum survey_id)topic, question) &&

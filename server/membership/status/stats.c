@@ -35,45 +35,22 @@
 #include "server/membership/status/actions.h"
 #include "server/membership/status/coverage.h"
 #include "server/membership/status/gather.h"
+#include "server/membership/status/own_facts.h"
 #include "server/membership/upgrade/compat.h"
 #include "server/membership/upgrade/downgrade.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
+#include "server/stats/checkup.h"
 #include "server/stats/setting_changes.h"
 #include "server/stats/stats.h"
 #include "server/tls/tls.h"
 #include "server/users/users.h"
-#include "slab/quota.h"
 
 /* Room for the lines of one node. */
 #define FIGURES_MAX 3200u
 
 /* ---------------------------------------------------------------- this node's figures */
-
-/* Finds how far the node is behind that is furthest behind this one, and since when a comparison is due. */
-static struct replicate_stats
-worst_lag(const struct cluster_worker *cw)
-{
-	struct replicate_stats worst = {0}, one;
-
-	for (unsigned i = 0; cw->cluster->replicate != NULL && i < topology_count(cw->topology);
-	     i++) {
-		if (i == cw->self)
-			continue;
-		replicate_stats(cw->cluster->replicate, topology_node(cw->topology, i)->id, &one);
-		replicate_stats_hide_down(&one);
-		if (one.lag_operations > worst.lag_operations)
-			worst.lag_operations = one.lag_operations;
-		if (one.lag_us > worst.lag_us)
-			worst.lag_us = one.lag_us;
-		if (one.due_us > worst.due_us)
-			worst.due_us = one.due_us;
-	}
-	if (worst.due_us == 0 && load_relaxed(&cw->cluster->returning))
-		worst.due_us = 1;
-	return worst;
-}
 
 /* ALL - SOME. The two are counted one after the other, so SOME can be more for a moment. */
 static uint64_t
@@ -115,25 +92,24 @@ write_journal_figures(struct journal *journal, char *text, size_t size)
 	return len;
 }
 
-/* The same for the pools whose confirmed writes can be lost despite --durable, if there are any. */
-static size_t
-write_weak_pools(const struct server *server, char *text, size_t size)
-{
-	unsigned evicting = 0, unjournaled = 0;
-	struct quota_stats s;
+/* Appends figures as lines to a text of FIGURES_MAX bytes, as far as they fit. */
+struct line_sink {
+	struct stats_sink sink;
+	char *text;
+	size_t len;
+};
 
-	if (!server->settings->durable || server->settings->witness)
-		return 0;
-	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
-		if (!quota_stats(server->store, slot, &s))
-			continue;
-		evicting += s.eviction != STORE_EVICT_NONE;
-		unjournaled += s.pool.journal == QUOTA_OFF;
-	}
-	if (evicting + unjournaled == 0)
-		return 0;
-	return (size_t)snprintf(
-	    text, size, "evicting_pools %u\nunjournaled_pools %u\n", evicting, unjournaled);
+static void
+append_line(struct stats_sink *sink, const struct stats_figure *figure,
+    const struct stats_label *label UNUSED, struct slice value)
+{
+	struct line_sink *lines = (struct line_sink *)sink;
+	const size_t room = FIGURES_MAX - lines->len;
+	const size_t len = (size_t)snprintf(
+	    lines->text + lines->len, room, "%s %.*s\n", figure->name, (int)value.len, value.ptr);
+
+	if (len < room)
+		lines->len += len;
 }
 
 /* The same for the users, if there are any. */
@@ -171,14 +147,15 @@ count_keys(const struct store *st)
 
 /* Writes the lines of W's node; returns their length. */
 static size_t
-write_figures(const struct worker *w, char text[FIGURES_MAX])
+write_figures(struct worker *w, char text[FIGURES_MAX])
 {
 	const struct server *server = w->server;
-	struct replicate_stats lag = worst_lag(w->cluster);
+	struct replicate_stats lag = own_facts_worst_lag(w->cluster);
 	struct votes_figures votes = votes_figures(server->cluster);
 	const struct health_report health = health_read(w->server);
 	const struct client_count clients = client_share_total(counters_client_share(server));
 	const struct client_count recent = client_share_recent(counters_client_share(server));
+	struct line_sink lines = {{.number = stats_number_as_text, .text = append_line}, text, 0};
 	struct store_stats store;
 	struct counters sum;
 	size_t len = 0;
@@ -197,12 +174,13 @@ write_figures(const struct worker *w, char text[FIGURES_MAX])
 	len += write_journal_figures(server->journal, text + len, FIGURES_MAX - len);
 	len += write_users(server, text + len, FIGURES_MAX - len);
 	len += cluster_users_write_late_sidecars(server->users, text + len, FIGURES_MAX - len);
-	len += write_weak_pools(server, text + len, FIGURES_MAX - len);
 	len += (size_t)snprintf(text + len, FIGURES_MAX - len,
 	    "health %s\nhealth_reason %s\nrelease " PACKAGE_VERSION "\n", health_name(health.state),
 	    health.state == HEALTH_OK ? "none" : health.reason);
 	ASSERT(len < FIGURES_MAX);
-	return len;
+	lines.len = len;
+	checkup_tell(w, &lines.sink);
+	return lines.len;
 }
 
 /* ---------------------------------------------------------------- jobs */
@@ -329,6 +307,12 @@ static const struct stats_figure node_figures[] = {
     {"unjournaled_pools", STATS_GAUGE, "number", "pools with journal=no despite --durable", false},
     {"users_sidecars_behind_at", STATS_TEXT, "",
 	"addresses of the first few sidecars that lack the current users", false},
+    {"writable_bytes", STATS_GAUGE, "bytes",
+	"item memory that is left before the node evicts or refuses writes", false},
+    {"problems", STATS_TEXT, "", "causes of the node's problems, separated by commas, or none",
+	false},
+    {"full_pools", STATS_TEXT, "", "pools that refuse writes at their maximum", false},
+    {"pause", STATS_TEXT, "", "what pauses the clients", false},
     {"cannot_store", STATS_TEXT, "", "why the node lacks room for some of its items", false},
     {"awaits_room", STATS_GAUGE, "number",
 	"1 if a join, failback or job waits for that room, otherwise 0", false},
@@ -519,6 +503,19 @@ membership_tell_node(struct conn *c, struct stats_sink *sink)
 	tell_lines(sink, &node, slice_of(text, write_figures(c->worker, text)));
 }
 
+/* A sidecar is not among the nodes, so its own lines have no label. */
+static void
+tell_sidecar(struct worker *w, struct stats_sink *sink)
+{
+	const struct health_report health = health_read(w->server);
+
+	tell_line(sink, NULL, SLICE_LITERAL("health"), slice_of_string(health_name(health.state)));
+	if (health.state != HEALTH_OK)
+		tell_line(
+		    sink, NULL, SLICE_LITERAL("health_reason"), slice_of_string(health.reason));
+	checkup_tell(w, sink);
+}
+
 /* The figures of all nodes. */
 struct nodes_cursor {
 	struct stats_cursor base;
@@ -534,6 +531,8 @@ nodes_more(struct stats_cursor *base, struct stats_sink *sink)
 	if (calls->open > 0)
 		return REPORT_PAUSE;
 	tell_cluster(sink, cw);
+	if (calls->worker->server->settings->sidecar)
+		tell_sidecar(calls->worker, sink);
 	/* The list of nodes may have changed meanwhile. */
 	for (unsigned i = 0; i < topology_count(cw->topology); i++) {
 		const struct node_answer *a =

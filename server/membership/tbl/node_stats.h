@@ -99,3 +99,7 @@ NODE_STAT(lacks_writes, GAUGE, "number", coverage_lacks_writes(w->cluster),
     "1 if the node has refused or missed a replicated write and has not caught up, otherwise 0")
 NODE_STAT(txn_ungrouped, COUNTER, "transactions", sum.txn_ungrouped,
     "transactions that wrote keys without a common hash tag, so that a failure could have left a part")
+NODE_STAT(refused_writes, COUNTER, "commands", counters_refused_writes(&sum),
+    "writes refused because of full memory, the disk or too few replicas")
+NODE_STAT(failed_requests, COUNTER, "requests", counters_failed_requests(&sum),
+    "requests that failed through no fault of the client, including refused writes")

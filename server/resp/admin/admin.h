@@ -13,8 +13,8 @@
 
 #define ADMIN_WORKERS_MAX 256u
 
-extern const struct survey_topic monitor_topic, monitor_lines_topic, pause_topic, save_topic,
-    clients_topic;
+extern const struct survey_topic memory_topic, monitor_topic, monitor_lines_topic, pause_topic,
+    save_topic, clients_topic;
 
 /* server->resp->admin. */
 struct resp_admin {

@@ -1,7 +1,8 @@
 /* server/resp/admin/info.c: INFO and MEMORY: the statistics of this node under Redis' names.
  *
- * Only the counts of keys and changes cover the cluster. Clients send INFO when they connect, so it
- * never fails or waits because of another node: it leaves that node's keys out, and reports that.
+ * Only the counts of keys and changes cover the cluster, and with --placement=single the memory is
+ * that of the primary. Clients send INFO when they connect, so it never fails or waits because of
+ * another node: it leaves that node out, and reports that.
  */
 #include <inttypes.h>
 #include <sys/resource.h>
@@ -12,7 +13,9 @@
 #include "server/core/clock.h"
 #include "server/forward/keyspace.h"
 #include "server/link/cluster.h"
+#include "server/link/link.h"
 #include "server/push/push.h"
+#include "server/resp/admin/admin.h"
 #include "server/resp/admin/replication.h"
 #include "server/resp/admin/tools.h"
 #include "server/resp/script/cache.h"
@@ -33,7 +36,8 @@ struct info {
 	struct resp_tally tally;
 	const struct keyspace_counts *keyspace;
 	uint64_t unsaved;
-	unsigned missing; /* nodes whose keys KEYSPACE lacks */
+	struct slice primary_memory; /* that section as the primary has written it, or empty */
+	unsigned missing;            /* nodes whose keys KEYSPACE lacks */
 };
 
 static void
@@ -119,7 +123,7 @@ section_clients(struct info *info)
 }
 
 static void
-section_memory(struct info *info)
+write_own_memory(struct info *info, const struct cluster_worker *cw)
 {
 	const struct store_stats *store = &info->store;
 	const uint64_t resident = process_resident();
@@ -139,6 +143,36 @@ section_memory(struct info *info)
 	buffer_printf(
 	    &info->text, "mem_fragmentation_ratio:%.2f\r\n", ratio(resident, store->bytes));
 	text(info, "mem_allocator", "slab");
+	if (cw != NULL && cw->self != CLUSTER_NOT_LISTED && topology_is_single(cw->topology)) {
+		const struct slice name = topology_node_name(cw->topology, cw->self);
+
+		buffer_printf(
+		    &info->text, "ringcache_memory_node:%.*s\r\n", (int)name.len, name.ptr);
+	}
+}
+
+static bool
+answer_memory(struct worker *w, struct slice question UNUSED, struct buffer *answer)
+{
+	struct info info = {.text = *answer, .server = w->server};
+
+	if (w->server->resp == NULL)
+		return false;
+	store_stats(w->store, &info.store);
+	write_own_memory(&info, w->cluster);
+	*answer = info.text;
+	return true;
+}
+
+const struct survey_topic memory_topic = {SURVEY_MEMORY, answer_memory};
+
+static void
+section_memory(struct info *info)
+{
+	if (info->primary_memory.len > 0)
+		buffer_append(&info->text, info->primary_memory);
+	else
+		write_own_memory(info, info->conn->worker->cluster);
 }
 
 static void
@@ -337,7 +371,9 @@ static const struct section {
 struct info_survey {
 	struct survey survey;
 	bool wanted[SECTIONS];
-	bool must_ask;
+	bool must_ask, must_ask_primary;
+	bool asks_primary; /* in the present round */
+	struct buffer primary_memory;
 	struct keyspace_counts counts;
 };
 
@@ -349,6 +385,7 @@ reply_info(const struct info_survey *s)
 	    .server = c->worker->server,
 	    .keyspace = &s->counts,
 	    .unsaved = s->counts.unsaved,
+	    .primary_memory = buffer_bytes(&s->primary_memory),
 	    .missing = s->survey.missing};
 
 	store_stats(c->worker->store, &info.store);
@@ -365,11 +402,31 @@ reply_info(const struct info_survey *s)
 	resp_reply_text(c, &info.text);
 }
 
+/* Whether another node is the primary of all keys, and knows memory_topic. */
+static bool
+find_primary(struct worker *w, unsigned *primary)
+{
+	const struct link *l;
+
+	if (w->cluster == NULL || !topology_is_single(w->cluster->topology))
+		return false;
+	*primary = topology_slot_primary(w->cluster->topology, 0);
+	l = link_to(w, *primary);
+	return l != NULL && link_answers(l) && link_version(l) >= FRAME_VERSION_0_5;
+}
+
 static bool
 info_step(struct survey *survey)
 {
 	struct info_survey *s = (void *)survey;
+	unsigned primary = 0;
 
+	s->asks_primary = s->must_ask_primary && find_primary(survey->conn->worker, &primary);
+	s->must_ask_primary = false;
+	if (s->asks_primary) {
+		survey_ask(survey, &memory_topic, SLICE_LITERAL(""), primary, SURVEY_RESPONSIVE);
+		return true;
+	}
 	if (!s->must_ask) {
 		reply_info(s);
 		return false;
@@ -383,13 +440,21 @@ info_step(struct survey *survey)
 static bool
 info_merge(struct survey *survey, struct slice answer)
 {
-	return keyspace_merge_counts(&((struct info_survey *)(void *)survey)->counts, answer);
+	struct info_survey *s = (void *)survey;
+
+	if (!s->asks_primary)
+		return keyspace_merge_counts(&s->counts, answer);
+	buffer_append(&s->primary_memory, answer);
+	return true;
 }
 
 static void
 info_fini(struct survey *survey)
 {
-	keyspace_counts_fini(&((struct info_survey *)(void *)survey)->counts);
+	struct info_survey *s = (void *)survey;
+
+	buffer_fini(&s->primary_memory);
+	keyspace_counts_fini(&s->counts);
 }
 
 static void
@@ -405,6 +470,7 @@ want(struct info_survey *s, struct slice word)
 		s->wanted[i] |= all || (usual && !sections[i].only_in_all) ||
 		    resp_word_is(word, sections[i].name);
 		s->must_ask |= s->wanted[i] && sections[i].asks_nodes;
+		s->must_ask_primary |= s->wanted[i] && sections[i].write == section_memory;
 	}
 }
 

@@ -210,3 +210,7 @@ STAT(compression_trainings, COUNTER, "times", compressed.n.trainings,
 STAT(compression_dictionaries, GAUGE, "number", compressed.dictionaries, "dictionaries in use")
 STAT(compression_dictionary_bytes, GAUGE, "bytes", compressed.dictionary_bytes,
     "memory of the dictionaries, in addition to -m")
+STAT(refused_writes, COUNTER, "commands", counters_refused_writes(&sum),
+    "writes refused because of full memory, the disk or too few replicas")
+STAT(failed_requests, COUNTER, "requests", counters_failed_requests(&sum),
+    "requests that failed through no fault of the client, including refused writes")

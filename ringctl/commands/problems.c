@@ -1,0 +1,89 @@
+/* ringctl/commands/problems.c: see problems.h. */
+#include "ringctl/commands/problems.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "cluster/health/problems.h"
+
+#define MEGABYTE 1048576.0
+
+struct facts *
+facts_from(const struct topology *t, json_t *stats)
+{
+	struct facts *f = allocated(facts_new(t, (uint64_t)time(NULL)));
+	const char *name;
+	json_t *value;
+
+	json_object_foreach(stats, name, value)
+	{
+		facts_take(f, slice_of_string(name), slice_of_string(string_in(stats, name)));
+	}
+	return f;
+}
+
+void
+status_add_problems(json_t *status, const struct topology *t, json_t *stats)
+{
+	struct facts *f = facts_from(t, stats);
+	char *text = NULL;
+	size_t len = 0;
+	struct json j = {allocated(open_memstream(&text, &len)), false};
+
+	json_open(&j, NULL, '{');
+	problems_write_json(&j, f);
+	json_close(&j, '}');
+	(void)fclose(j.out);
+	(void)json_object_update_new(status, allocated(json_loadb(text, len, 0, NULL)));
+	free(text);
+	free(f);
+}
+
+bool
+status_is_failing(json_t *status)
+{
+	return find_by(json_object_get(status, "problems"), "severity", SLICE_LITERAL("failing")) !=
+	    NULL;
+}
+
+void
+status_print_capacity(json_t *status)
+{
+	json_t *capacity = json_object_get(status, "capacity");
+
+	if (!json_is_object(capacity))
+		return;
+	(void)printf("\ncapacity: %.1f MB stored, and %.1f MB can still be written",
+	    (double)number_in(capacity, "used_bytes") / MEGABYTE,
+	    (double)number_in(capacity, "writable_bytes") / MEGABYTE);
+	if (text_in(capacity, "limited_by") != NULL)
+		(void)printf(" (limited by %s)", text_in(capacity, "limited_by"));
+	(void)printf("\n");
+}
+
+/* `status` ends with the remedies for all nodes, which also use what ringctl has seen itself. */
+static bool
+has_fixed_advice(json_t *problem)
+{
+	const uint64_t set = causes_read(slice_of_string(string_in(problem, "cause")));
+
+	return cause_row((enum cause)__builtin_ctzll(set))->advice != NULL;
+}
+
+void
+status_print_problems(json_t *status)
+{
+	json_t *one;
+	size_t i;
+
+	json_array_foreach(json_object_get(status, "problems"), i, one)
+	{
+		(void)printf("%s%s (%s): %s. %s\n", i == 0 ? "\n" : "", string_in(one, "cause"),
+		    string_in(one, "severity"), string_in(one, "summary"),
+		    string_in(one, "detail"));
+		if (has_fixed_advice(one))
+			(void)printf("  %s\n", string_in(one, "advice"));
+	}
+}

@@ -1,0 +1,331 @@
+/* server/stats/checkup.c: see checkup.h. */
+#include "server/stats/checkup.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "base/monotonic.h"
+#include "cluster/health/problems.h"
+#include "server/core/accept.h"
+#include "server/core/clock.h"
+#include "server/core/worker.h"
+#include "server/journal/journal.h"
+#include "server/settings/settings.h"
+#include "server/stats/stats.h"
+#include "server/tls/tls.h"
+#include "slab/headroom/free_space.h"
+#include "slab/headroom/memory_ceiling.h"
+
+/* In seconds. The first two outlast a failover; the last keeps a flapping cause to one log line. */
+#define SHORT_OF_REPLICAS 2u
+#define FAILING           3u
+#define ENDED             3u
+
+#define REFUSAL_MS 2000u /* so long a failed allocation outweighs writes that succeed */
+
+/* A pool, as it was when it had last failed to allocate. */
+struct refusal_mark {
+	uint64_t failures, sets, free_bytes, max_bytes;
+	uint64_t at; /* as monotonic_ms; 0 = the pool has had room since */
+};
+
+struct checkup {
+	struct lock lock;
+	struct refusal_mark marks[QUOTA_SLOTS] GUARDED_BY(lock);
+
+	bool is_due;                             /* atomic */
+	uint32_t short_seconds, failing_seconds; /* atomic, in a row; worker 0 writes them */
+
+	/* Worker 0. */
+	uint64_t failed_requests;
+	uint64_t logged;          /* the causes that the log has as present */
+	uint8_t unlogged[CAUSES]; /* seconds for which a cause has differed from LOGGED */
+};
+
+/* One look at the server. FACTS refers to the texts. */
+struct exam {
+	struct facts *facts;
+	unsigned self;
+	struct node_facts *own;
+	bool lacks_replicas; /* at this moment */
+	struct buffer full_pools, pause;
+};
+
+struct checkup *
+checkup_new(void)
+{
+	struct checkup *c = calloc(1, sizeof(*c));
+
+	if (c != NULL)
+		lock_init(&c->lock, LOCK_HEALTH);
+	return c;
+}
+
+void
+checkup_free(struct checkup **checkup)
+{
+	if (*checkup != NULL)
+		lock_fini(&(*checkup)->lock);
+	free(*checkup);
+	*checkup = NULL;
+}
+
+/* ---------------------------------------------------------------- memory */
+
+/* Only a write finds out that a volatile policy has nothing left to evict, or that the free chunks
+ * have the wrong size. In a pool that is nearly full, that holds until a write succeeds or memory is
+ * freed. */
+static bool
+still_refuses(struct checkup *c, unsigned slot, const struct quota_stats *s, uint64_t free_bytes)
+{
+	const uint64_t now = monotonic_ms();
+	struct refusal_mark *mark;
+	bool refuses;
+
+	lock_take(&c->lock);
+	mark = &c->marks[slot];
+	if (s->refused_writes > mark->failures)
+		*mark = (struct refusal_mark){.sets = s->sets,
+		    .free_bytes = free_bytes,
+		    .max_bytes = s->max_bytes,
+		    .at = now};
+	mark->failures = s->refused_writes;
+	if (mark->at == 0 || s->max_bytes > mark->max_bytes ||
+	    free_bytes > mark->free_bytes + s->max_bytes / 256)
+		refuses = false;
+	else if (now < mark->at + REFUSAL_MS)
+		refuses = free_bytes < s->max_bytes / 2;
+	else
+		refuses = free_bytes < s->max_bytes / 8 && s->sets <= mark->sets;
+	if (!refuses)
+		mark->at = 0;
+	lock_release(&c->lock);
+	return refuses;
+}
+
+/* A replica takes writes above its limit while --memory-ceiling allows it. */
+static bool
+limits_writes(const struct exam *e, const struct store *st)
+{
+	return facts_is_primary(e->facts, e->self) ||
+	    (facts_is_serving(e->facts, e->self) && !memory_ceiling_has_room(st));
+}
+
+static void
+note_full(struct exam *e, const struct store *st, const char *pool, bool is_capped)
+{
+	if (!limits_writes(e, st)) {
+		e->own->observed |= cause_bit(PROBLEM_REPLICA_FULL);
+	} else if (is_capped) {
+		e->own->observed |= cause_bit(PROBLEM_POOL_FULL);
+		if (e->full_pools.len < 64) /* the statistics of a node have a limited size */
+			buffer_printf(
+			    &e->full_pools, "%s%s", e->full_pools.len > 0 ? "," : "", pool);
+	} else {
+		e->own->observed |= cause_bit(PROBLEM_MEMORY_FULL);
+	}
+}
+
+static void
+examine_pools(struct exam *e, const struct server *server)
+{
+	struct free_space space;
+	struct quota_stats s;
+	uint64_t writable = 0;
+
+	free_space_measure(server->store, &space);
+	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
+		const struct pool_space *pool = &space.pools[slot];
+
+		if (!quota_stats(server->store, slot, &s))
+			continue;
+		if (pool->may_refuse &&
+		    (still_refuses(server->checkup, slot, &s, pool->bytes) || pool->is_full))
+			note_full(e, server->store, s.pool.name, pool->is_capped);
+		else
+			writable += pool->bytes;
+		if (server->settings->durable) {
+			e->own->evicting_pools += s.eviction != STORE_EVICT_NONE;
+			e->own->unjournaled_pools += s.pool.journal == QUOTA_OFF;
+		}
+	}
+	e->own->writable_bytes = MIN(writable, space.bytes);
+	e->own->full_pools = buffer_bytes(&e->full_pools);
+}
+
+/* ---------------------------------------------------------------- the rest of the server */
+
+static void
+examine_journal(struct node_facts *own, const struct server *server)
+{
+	struct journal_stats s;
+
+	journal_stats(server->journal, &s);
+	own->journal_state = slice_of_string(journal_state_name(s.state));
+	own->sync_always = server->settings->sync == JOURNAL_SYNC_ALWAYS;
+}
+
+static void
+examine_listeners(struct node_facts *own, const struct server *server)
+{
+	struct tls_figures tls = {0};
+	struct accept_stats listen;
+
+	if (server->tls != NULL)
+		tls_figures(server->tls, &tls);
+	counters_accept(server, &listen);
+	own->ssl_cert_ends = tls.ends;
+	own->curr_connections = workers_connections(server);
+	own->max_connections = load_relaxed(&server->settings->conn_limit);
+	own->observed |=
+	    cause_if(PROBLEM_CONNECTION_LIMIT, server->acceptor != NULL && !listen.accepting);
+}
+
+/* False if memory is out. */
+static bool
+exam_init(struct exam *e, struct worker *w)
+{
+	struct server *server = w->server;
+	const struct settings *s = server->settings;
+	const struct checkup *c = server->checkup;
+
+	ASSERT(worker_is_own(w));
+	*e = (struct exam){0};
+	e->facts =
+	    w->cluster != NULL ? server->cluster_hooks->facts(w, &e->self) : facts_new(NULL, 0);
+	if (e->facts == NULL)
+		return false;
+	e->facts->now = (uint64_t)clock_wall(server->clock);
+	e->own = &e->facts->nodes[e->self];
+	e->own->state = SLICE_LITERAL("self");
+	e->own->health = slice_of_string(health_name(health_read(server).state));
+	e->own->durable = s->durable;
+	server->front->describe_pause(server, &e->pause);
+	e->own->pause = buffer_bytes(&e->pause);
+	examine_listeners(e->own, server);
+	if (!s->sidecar && !s->witness)
+		examine_pools(e, server);
+	if (server->journal != NULL)
+		examine_journal(e->own, server);
+
+	e->lacks_replicas = e->own->observed & cause_bit(PROBLEM_TOO_FEW_REPLICAS);
+	if (load_relaxed(&c->short_seconds) < SHORT_OF_REPLICAS)
+		e->own->observed &= ~cause_bit(PROBLEM_TOO_FEW_REPLICAS);
+	if (w->cluster == NULL && load_relaxed(&s->min_replicas) > 0)
+		e->own->observed |= cause_bit(PROBLEM_TOO_FEW_REPLICAS);
+	if (load_relaxed(&c->failing_seconds) >= FAILING)
+		e->own->observed |= cause_bit(PROBLEM_REQUESTS_FAILING);
+	return true;
+}
+
+static void
+exam_fini(struct exam *e)
+{
+	buffer_fini(&e->full_pools);
+	buffer_fini(&e->pause);
+	free(e->facts);
+}
+
+void
+checkup_tell(struct worker *w, struct stats_sink *sink)
+{
+	const struct stats_label *label = NULL;
+	char text[CAUSES_TEXT_MAX];
+	struct exam e;
+
+	if (!exam_init(&e, w))
+		return;
+	STAT(writable_bytes, GAUGE, "bytes", e.own->writable_bytes,
+	    "item memory that is left before the node evicts or refuses writes");
+	STAT_TEXT(problems, TEXT, "", causes_write(facts_causes(e.facts), text),
+	    "causes of the node's problems, separated by commas, or none");
+	if (e.full_pools.len > 0)
+		STAT_TEXT(full_pools, TEXT, "", e.own->full_pools,
+		    "pools that refuse writes at their maximum");
+	if (e.pause.len > 0)
+		STAT_TEXT(pause, TEXT, "", e.own->pause, "what pauses the clients");
+	if (e.own->evicting_pools + e.own->unjournaled_pools > 0) {
+		STAT(evicting_pools, GAUGE, "number", e.own->evicting_pools,
+		    "pools that evict despite --durable");
+		STAT(unjournaled_pools, GAUGE, "number", e.own->unjournaled_pools,
+		    "pools with journal=no despite --durable");
+	}
+	exam_fini(&e);
+}
+
+/* ---------------------------------------------------------------- once a second */
+
+static void
+log_problem(const struct facts *f, enum cause cause)
+{
+	struct problem p;
+
+	problem_init(&p, f, cause);
+	log_write(cause_row(cause)->log, "problem %s: %.*s. %.*s. %.*s", cause_row(cause)->name,
+	    (int)p.summary.len, buffer_bytes(&p.summary).ptr, (int)p.detail.len,
+	    buffer_bytes(&p.detail).ptr, (int)p.advice.len, buffer_bytes(&p.advice).ptr);
+	problem_fini(&p);
+}
+
+/* A cause that can be part of a planned change must last from one look to the next. */
+static void
+log_changes(struct checkup *c, const struct facts *f, uint64_t present)
+{
+	for (enum cause cause = 0; cause < CAUSES; cause++) {
+		const struct cause_row *row = cause_row(cause);
+		const bool holds = present & cause_bit(cause);
+		const unsigned begins_after = row->log == LOG_LEVEL_WARN ? 1 : 2;
+
+		if (!((present ^ c->logged) & cause_bit(cause))) {
+			c->unlogged[cause] = 0;
+			continue;
+		}
+		if (++c->unlogged[cause] < (holds ? begins_after : ENDED))
+			continue;
+		c->unlogged[cause] = 0;
+		c->logged ^= cause_bit(cause);
+		if (holds)
+			log_problem(f, cause);
+		else
+			log_write(row->log, "problem %s has ended", row->name);
+	}
+}
+
+/* Failures count only while no other cause explains them, so they do not outlast that cause. */
+static void
+count_failures(struct checkup *c, const struct server *server, uint64_t present)
+{
+	const uint64_t symptom = cause_bit(PROBLEM_REQUESTS_FAILING), before = c->failed_requests;
+	const bool is_unexplained = causes_without_symptom(present | symptom) & symptom;
+	struct counters sum;
+
+	counters_sum(server, &sum);
+	c->failed_requests = counters_failed_requests(&sum);
+	store_relaxed(&c->failing_seconds,
+	    is_unexplained && c->failed_requests > before ? c->failing_seconds + 1 : 0);
+}
+
+void
+checkup_second(struct server *server)
+{
+	store_relaxed(&server->checkup->is_due, true);
+}
+
+void
+checkup_wake(struct worker *w)
+{
+	struct checkup *c = w->server->checkup;
+	uint64_t present;
+	struct exam e;
+
+	if (w->id != 0 || !load_relaxed(&c->is_due))
+		return;
+	store_relaxed(&c->is_due, false);
+	if (!exam_init(&e, w))
+		return;
+	present = facts_causes(e.facts);
+	store_relaxed(&c->short_seconds, e.lacks_replicas ? c->short_seconds + 1 : 0);
+	count_failures(c, w->server, present);
+	log_changes(c, e.facts, present);
+	exam_fini(&e);
+}
