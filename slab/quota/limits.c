@@ -88,6 +88,10 @@ set_max(struct store *st, unsigned slot, uint32_t max) REQUIRES(st->pages_lock)
 		store_relaxed(&s->grace, smaller(s->ceiling, s->pages + QUOTA_PAGES_LEAST));
 		s->grace_scans = QUOTA_GRACE_SCANS;
 	}
+	/* A pool that was full at its maximum has room again, even if it must take others' pages. */
+	if (max > s->max && s->pages >= s->max && s->full_at != 0)
+		store_relaxed(
+		    &s->full_at, s->full_at + ((uint64_t)(max - s->max) << st->page_shift));
 	store_relaxed(&s->max, max);
 }
 
