@@ -220,11 +220,13 @@ def a_bad_disk(page):
         with tempfile.TemporaryDirectory(prefix="ringcache-problems-") as directory, preload.library("failing_disk"):
             disk = disks.Disk(directory + "/data")
             with standalone(page, disk.option, "--sync=always") as (server, observer):
+                assert call(server, "SET", "key", "x") == "OK"
                 with Resp(server.port) as first, disk.ordered(order):
                     first.send("SET", "key", "x")  # its reply waits for the disk
                     observer.sees(cause, checks=(NOT_READY, NOT_READY))
-                    assert call(server, "SET", "key", "x").startswith("MISCONF")
-                    assert count("failed_requests", server) >= count("refused_writes", server) > 0
+                    reply = call(server, "SET", "key", "x")
+                    assert isinstance(reply, Error) and "disk" in reply, (cause, reply)
+                    assert count("refused_writes" if reply.startswith("MISCONF") else "failed_requests", server) > 0
                 observer.sees_health()
                 assert call(server, "SET", "key", "x") == "OK"
 

@@ -37,7 +37,7 @@ CAUSE(DISK_FULL, "disk_full", FAILING, WARN, "has a full disk",
 CAUSE(DISK_FAILING, "disk_failing", FAILING, WARN, "has a failing disk",
     "Writes are refused", "Repair the disk of --data-dir; the log has the error")
 CAUSE(DISK_SLOW, "disk_slow", FAILING, WARN, "has a slow or hung disk",
-    "Writes wait or are refused", "Check the disk of --data-dir")
+    "Writes wait or fail", "Check the disk of --data-dir")
 CAUSE(MEMORY_FULL, "memory_full", FAILING, WARN, "is out of memory",
     "Writes that add data are refused",
     "Delete keys, or raise the limit with: ringctl config set memory-limit SIZE")
