@@ -174,7 +174,7 @@ dialogue_take_tried(struct dialogue *d)
 static void
 run_step(struct dialogue *d)
 {
-	ASSERT(d->next != NULL);
+	ASSERT(d->excerpt.replies >= d->expected);
 	d->replies = buffer_bytes(&d->excerpt.parts);
 	d->expected = d->excerpt.replies = 0;
 	d->commands.len = 0;
