@@ -203,16 +203,18 @@ Test(history, restart_with_higher_counters)
 	cr_assert_str_eq(events(), "start:a restart:b down:b restart:b");
 }
 
-Test(history, errors_and_their_reset)
+Test(history, errors_show_through_a_reset_and_a_failover)
 {
 	a->stats[HISTORY_failed_requests] = b->stats[HISTORY_failed_requests] = 50;
 	b->stats[HISTORY_refused_writes] = 15;
 	pass(5);
 	a->stats[HISTORY_failed_requests] = 0;
 	pass(5);
+	b->is_up = false;
+	a->stats[HISTORY_failed_requests] = 35;
 	pass(5);
-	cr_assert_str_eq(series("errors"), "20 - 0");
-	cr_assert_str_eq(series("refused_writes"), "3 - 0");
+	cr_assert_str_eq(series("errors"), "20 0 7");
+	cr_assert_str_eq(series("refused_writes"), "3 0 0");
 }
 
 Test(history, reset_is_a_gap)

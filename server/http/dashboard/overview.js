@@ -22,7 +22,7 @@ const FIGURES = [
 	{title: "p99 latency", of: p => p.p99_ns, write: duration, beside: (p, now) => now.cluster ? remark(p.p99_ns, "on the slowest node") : ""},
 	{title: "Memory used by items", of: p => p.bytes, write: bytes, beside: p => stillWritable(p.writable_bytes)},
 	{title: "Items", of: p => p.items, write: number, beside: p => remark(p.replicas, "and " + number(p.replicas) + " replicas")},
-	{title: "Errors per second", of: p => p.errors, write: perSecond, isFailure: true, beside: p => remark(p.errors, "failed requests, with refused writes")},
+	{title: "Errors per second", of: p => p.errors, write: perSecond, isFailure: true, beside: p => remark(p.errors, "including refused writes")},
 	{title: "Refused writes per second", of: p => p.refused_writes, write: perSecond, isFailure: true},
 	{title: "Evictions per second", of: p => p.evictions, write: perSecond},
 	{title: "Connections", of: p => p.connections, write: number, beside: p => remark(p.max_connections, "of " + number(p.max_connections))},

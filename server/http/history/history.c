@@ -29,7 +29,7 @@
 /* Each so many nodes add HISTORY_STEP_MS to the step. */
 #define NODES_PER_STEP 8u
 
-enum rule { RULE_RATE, RULE_SUM, RULE_PEAK };
+enum rule { RULE_RATE, RULE_FAULTS, RULE_SUM, RULE_PEAK };
 
 static const struct {
 	const char *name;
@@ -39,6 +39,12 @@ static const struct {
 #include "server/http/history/tbl/series.h"
 #undef SERIES
 };
+
+static bool
+is_per_second(unsigned s)
+{
+	return series[s].rule == RULE_RATE || series[s].rule == RULE_FAULTS;
+}
 
 static const char *const stat_names[HISTORY_STATS] = {
 #define SERIES(name, statistic, rule) #statistic,
@@ -212,7 +218,7 @@ end_interval(struct history *h, bool is_known)
 	for (unsigned s = 0; s < HISTORY_SERIES; s++) {
 		if (!is_known || (series[s].rule == RULE_RATE && h->has_broken_rates))
 			p->values[s] = NAN;
-		else if (series[s].rule == RULE_RATE)
+		else if (is_per_second(s))
 			p->values[s] /= (double)MAX(length, 1) / 1000;
 	}
 	begin_interval(h);
@@ -231,14 +237,18 @@ is_continuous(const struct member *old, const struct history_node *node, int64_t
 static void
 add_node(struct history *h, const struct member *old, const struct history_node *node)
 {
-	h->has_broken_rates |= !is_continuous(old, node, h->steady_ms);
+	const bool has_growth = is_continuous(old, node, h->steady_ms);
+
+	h->has_broken_rates |= !has_growth;
 	for (unsigned s = 0; s < HISTORY_SERIES && node->is_up; s++) {
 		const double so_far = isnan(h->open.values[s]) ? 0 : h->open.values[s];
 		uint64_t value = node->stats[s];
 
 		if (!node_reports(node, s) || (series[s].rule == RULE_RATE && h->has_broken_rates))
 			continue;
-		if (series[s].rule == RULE_RATE) {
+		if (series[s].rule == RULE_FAULTS && !has_growth)
+			continue;
+		if (is_per_second(s)) {
 			ASSERT(old != NULL && value >= old->node.stats[s]);
 			value -= old->node.stats[s];
 		}
@@ -372,7 +382,7 @@ put_series(struct json *j, const struct history *h, uint64_t first, unsigned s)
 
 		if (isnan(value))
 			json_put_null(j, NULL);
-		else if (series[s].rule == RULE_RATE || value >= 0x1p63)
+		else if (is_per_second(s) || value >= 0x1p63)
 			json_put_real(j, NULL, value);
 		else
 			json_put_number(j, NULL, (uint64_t)value);

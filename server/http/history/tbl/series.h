@@ -4,6 +4,7 @@
  * SERIES(name, statistic, rule). The rules combine the nodes that have answered:
  *
  *	RATE   the growth of a counter, per second
+ *	FAULTS the same, but without a gap if a node comes or goes: that is when requests fail
  *	SUM    the sum at the end of the interval
  *	PEAK   the highest value of any node in the interval
  */
@@ -17,5 +18,5 @@ SERIES(items,        own_items,        SUM)
 SERIES(connections,  curr_connections, SUM)
 SERIES(p99_ns,       latency_p99_10s,  PEAK)
 SERIES(lag_us,       lag_us,           PEAK)
-SERIES(errors,       failed_requests,  RATE)
-SERIES(refused_writes, refused_writes, RATE)
+SERIES(errors,       failed_requests,  FAULTS)
+SERIES(refused_writes, refused_writes, FAULTS)
