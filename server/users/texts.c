@@ -29,7 +29,8 @@ users_text(const struct cluster_users *u, uint64_t digest)
 {
 	const struct users_text *text = find(u, digest);
 
-	ASSERT(text != NULL);
+	if (text == NULL)
+		panic("a record of the users has lost its text");
 	return buffer_bytes(&text->bytes);
 }
 
@@ -60,7 +61,8 @@ users_add_text(struct cluster_users *u, struct buffer *bytes)
 		if (!is_needed(u, t) && (oldest == NULL || t->serial < oldest->serial))
 			oldest = t;
 	}
-	ASSERT(oldest != NULL);
+	if (oldest == NULL)
+		panic("two records of the users need %u texts", USERS_TEXTS);
 	buffer_fini(&oldest->bytes);
 	*oldest = (struct users_text){digest, serial + 1, *bytes};
 	*bytes = (struct buffer){0};

@@ -206,6 +206,19 @@ Test(users, nodes_use_only_what_lasts)
 	cr_assert(confirmations > runs && lost_files > runs, "%u, %u", confirmations, lost_files);
 }
 
+Test(users, a_higher_promise_prevents_an_acceptance)
+{
+	struct users_state proposer = {.is_voter = true};
+	struct users_report peer = {.state.is_voter = true};
+	const struct pools_ballot ballot = users_state_promise(&proposer, 1);
+
+	users_state_write(&proposer, 7, 7);
+	(void)users_state_promise(&peer.state, 2);
+	cr_assert(users_state_merge(&peer.state, &proposer));
+	peer.saved = users_vote_of(&peer.state);
+	cr_expect_not(users_accepts(&peer, ballot));
+}
+
 Test(users, the_fate_of_an_old_edit_is_unknown)
 {
 	struct users_state s = {0};
