@@ -104,6 +104,7 @@ include server/http/Makefile.inc
 include server/main/Makefile.inc
 include ringctl/Makefile.inc
 include ringctl/commands/Makefile.inc
+include ringctl/init/Makefile.inc
 include ringctl/parsers/Makefile.inc
 include ringctl/upstream/Makefile.inc
 include ringctl/backup/Makefile.inc

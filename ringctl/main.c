@@ -282,6 +282,16 @@ add_keep_rule(struct options *o, const char *text)
 }
 
 static void
+add_alias(struct options *o, const char *text)
+{
+	static struct buffer names;
+
+	buffer_printf(&names, "%s,%c", text, '\0');
+	o->texts[OPTION_ALIAS] = allocated(names.failed ? NULL : names.data);
+	names.len--;
+}
+
+static void
 add_prefix(struct options *o, const char *prefix)
 {
 	if (o->prefix_count == PREFIXES_MAX)
@@ -328,6 +338,8 @@ parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **ar
 			exit_with_help(argc, argv, shorts, longs.rows);
 		if (letter == OPTION_KEEP)
 			add_keep_rule(o, optarg);
+		else if (letter == OPTION_ALIAS)
+			add_alias(o, optarg);
 		else if (letter > OPTION_LAST_LETTER)
 			o->texts[letter] = optarg != NULL ? optarg : "";
 		else if (letter == 'x')

@@ -67,7 +67,7 @@ command_refuse_arguments(const struct command *command)
 bool
 command_is_remote(const struct command *command)
 {
-	return command->run != run_certs && command->run != run_help;
+	return command->run != run_certs && command->run != run_init && command->run != run_help;
 }
 
 bool

@@ -21,7 +21,9 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/hotkeys.c \
 	ringctl/commands/import.c \
 	ringctl/commands/verify.c \
+	ringctl/commands/init.c \
 	ringctl/commands/jobs.c \
+	ringctl/commands/joined.c \
 	ringctl/commands/keys.c \
 	ringctl/commands/latency.c \
 	ringctl/commands/lists.c \

@@ -6,111 +6,15 @@
  *
  * No file is written twice: whoever wants another certificate moves the old one away. */
 #include <errno.h>
-#include <fcntl.h>
-#include <openssl/err.h>
-#include <openssl/pem.h>
-#include <openssl/rand.h>
-#include <openssl/x509v3.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "base/host_port.h"
-#include "net/pem.h"
+#include "ringctl/init/certificate.h"
+#include "ringctl/init/files.h"
 #include "ringctl/ringctl.h"
 
-#define DAY            (24L * 60 * 60)
-#define AUTHORITY_DAYS 3650
-#define DAYS           825
-
-#define NAME_MAX_LEN 64u /* of a common name (RFC 5280, appendix A.1) */
-#define PATH_SIZE    4096u
-#define HOSTS_SIZE   2048u
-
 static const char client_word[] = "client:";
-
-/* Whom a certificate is for. */
-struct subject {
-	char name[NAME_MAX_LEN + 1];
-	char
-	    hosts[HOSTS_SIZE]; /* as OpenSSL wants them: DNS:name, IP:address; empty for a client */
-};
-
-/* A certificate with its key. */
-struct identity {
-	X509 *certificate;
-	EVP_PKEY *key;
-};
-
-_Noreturn static void
-give_up(const char *what)
-{
-	const char *reason = ERR_reason_error_string(ERR_peek_last_error());
-
-	die(STATUS_REFUSED, "cannot create %s: %s", what,
-	    reason != NULL ? reason : "out of memory");
-}
-
-/* ---------------------------------------------------------------- words */
-
-/* Whether TEXT is fit for a file and for a host. */
-static bool
-is_name(const char *text)
-{
-	static const char fit[] =
-	    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
-
-	return text[0] != '\0' && text[0] != '.' && text[0] != '-' &&
-	    text[strspn(text, fit)] == '\0';
-}
-
-/* Whether HOST is one of HOSTS. */
-static bool
-has_host(const char *hosts, const char *host)
-{
-	while (hosts[0] != '\0') {
-		const size_t len = strcspn(hosts, ","), kind = strcspn(hosts, ":") + 1;
-
-		if (strlen(host) == len - kind && memcmp(hosts + kind, host, len - kind) == 0)
-			return true;
-		hosts += len + (hosts[len] == ',');
-	}
-	return false;
-}
-
-/* Adds HOST, unless it is there. */
-static void
-add_host(struct subject *s, const char *host)
-{
-	const size_t len = strlen(s->hosts);
-	const bool any = strncmp(host, "*.", 2) == 0;
-	int n;
-
-	if (!host_is_address(slice_of_string(host)) && !is_name(any ? host + 2 : host))
-		die(STATUS_USAGE,
-		    "%s is not a valid host name or IP address (do not include a port)", host);
-	if (has_host(s->hosts, host))
-		return;
-	n = snprintf(s->hosts + len, sizeof(s->hosts) - len, "%s%s:%s", len > 0 ? "," : "",
-	    host_is_address(slice_of_string(host)) ? "IP" : "DNS", host);
-	if (n < 0 || (size_t)n >= sizeof(s->hosts) - len)
-		die(STATUS_USAGE, "%s has too many hosts", s->name);
-}
-
-/* The hosts of a node. Those that log in at the node itself call it by its local names. */
-static void
-take_hosts(struct subject *s, char *list)
-{
-	char *host;
-
-	add_host(s, s->name);
-	while ((host = strsep(&list, ",")) != NULL)
-		add_host(s, host);
-	add_host(s, "localhost");
-	add_host(s, "127.0.0.1");
-	add_host(s, "::1");
-}
 
 /* Reads WORD: NAME, NAME=HOST,... or client:NAME. */
 static struct subject
@@ -120,42 +24,26 @@ subject_of(const char *word)
 	const char *name = client ? word + sizeof(client_word) - 1 : word;
 	const size_t len = client ? strlen(name) : strcspn(name, "=");
 	struct subject s = {0};
-	char *list;
 
-	if (len > NAME_MAX_LEN)
-		die(STATUS_USAGE, "%s: the name is longer than %u bytes", word, NAME_MAX_LEN);
+	if (len > SUBJECT_NAME_MAX)
+		die(STATUS_USAGE, "%s: the name is longer than %u bytes", word, SUBJECT_NAME_MAX);
 	memcpy(s.name, name, len);
-	if (!is_name(s.name) && !host_is_address(slice_of_string(s.name)))
+	if (!subject_is_name(s.name) && !host_is_address(slice_of_string(s.name)))
 		die(STATUS_USAGE,
 		    "invalid argument %s: expected NAME, NAME=HOST or client:NAME, where NAME consists of letters and digits, with . _ - allowed inside",
 		    word);
 	if (client)
 		return s;
-	list = name[len] == '=' ? strdup(name + len + 1) : NULL;
-	take_hosts(&s, list);
-	free(list);
+	subject_set_hosts(&s, name[len] == '=' ? name + len + 1 : NULL);
 	return s;
 }
 
 /* ---------------------------------------------------------------- files */
 
-static void
-path_of(char path[PATH_SIZE], const char *directory, const char *name, const char *end)
-{
-	int n = snprintf(path, PATH_SIZE, "%s/%s%s", directory, name, end);
-
-	if (n < 0 || (size_t)n >= PATH_SIZE)
-		die(STATUS_USAGE, "%s: the path is too long", directory);
-}
-
 static bool
 exists(const char *directory, const char *name, const char *end)
 {
-	char path[PATH_SIZE];
-	struct stat st;
-
-	path_of(path, directory, name, end);
-	return lstat(path, &st) == 0;
+	return path_exists(path_of("%s/%s%s", directory, name, end).text);
 }
 
 static void
@@ -167,218 +55,15 @@ check_absent(const char *directory, const char *name)
 		    directory, name);
 }
 
-/* Opens a new file, for its owner alone where it is SECRET. */
-static FILE *
-create(const char *path, bool secret)
-{
-	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, secret ? 0600 : 0644);
-	FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
-
-	if (file == NULL)
-		die(STATUS_REFUSED, "cannot write %s: %s", path, strerror(errno));
-	return file;
-}
-
-static void
-finish(FILE *file, const char *path, bool written)
-{
-	if (fclose(file) == 0 && written)
-		return;
-	(void)unlink(path);
-	die(STATUS_REFUSED, "cannot write %s: %s", path, strerror(errno));
-}
-
-static void
-save(const struct identity *i, const char *directory, const char *name)
-{
-	char path[PATH_SIZE];
-	FILE *file;
-
-	path_of(path, directory, name, ".key");
-	file = create(path, true);
-	finish(file, path, PEM_write_PKCS8PrivateKey(file, i->key, NULL, NULL, 0, NULL, NULL) == 1);
-	path_of(path, directory, name, ".pem");
-	file = create(path, false);
-	finish(file, path, PEM_write_X509(file, i->certificate) == 1);
-}
-
-static struct identity
-load_authority(const char *directory)
-{
-	struct identity i;
-	struct pem file;
-	char path[PATH_SIZE], cause[PEM_ERROR_MAX];
-
-	path_of(path, directory, "ca", ".pem");
-	if (!pem_init(&file, path, cause))
-		die(STATUS_REFUSED, "cannot read the CA file %s: %s", path, cause);
-	i.certificate = sk_X509_shift(file.certificates);
-	pem_fini(&file);
-	path_of(path, directory, "ca", ".key");
-	if ((i.key = pem_read_key(path, PEM_KEY_PROMPT, cause)) == NULL)
-		die(STATUS_REFUSED, "cannot read the CA file %s: %s", path, cause);
-	if (X509_check_private_key(i.certificate, i.key) != 1)
-		die(STATUS_REFUSED, "%s/ca.pem and ca.key are not a CA certificate and its key",
-		    directory);
-	if (X509_cmp_current_time(X509_get0_notAfter(i.certificate)) < 0)
-		die(STATUS_REFUSED,
-		    "the CA certificate %s/ca.pem has expired; create a new CA in another directory",
-		    directory);
-	return i;
-}
-
-/* ---------------------------------------------------------------- certificates */
-
-/* Gives CERTIFICATE a number that no other has, and the time from which it is valid: clocks differ. */
-static bool
-set_basics(X509 *certificate, EVP_PKEY *key, const char *name, long days)
-{
-	unsigned char number[16];
-	X509_NAME *subject = X509_get_subject_name(certificate);
-	BIGNUM *serial;
-	bool done;
-
-	if (RAND_bytes(number, sizeof(number)) != 1)
-		return false;
-	number[0] = (number[0] & 0x7f) | 0x40;
-	serial = BN_bin2bn(number, sizeof(number), NULL);
-	done = serial != NULL &&
-	    BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(certificate)) != NULL;
-	BN_free(serial);
-	return done && X509_set_version(certificate, X509_VERSION_3) == 1 &&
-	    X509_set_pubkey(certificate, key) == 1 &&
-	    X509_gmtime_adj(X509_getm_notBefore(certificate), -DAY) != NULL &&
-	    X509_gmtime_adj(X509_getm_notAfter(certificate), days * DAY) != NULL &&
-	    X509_NAME_add_entry_by_txt(
-		subject, "O", MBSTRING_ASC, (const unsigned char *)"Ringcache", -1, -1, 0) == 1 &&
-	    X509_NAME_add_entry_by_txt(
-		subject, "CN", MBSTRING_ASC, (const unsigned char *)name, -1, -1, 0) == 1;
-}
-
-static bool
-extend(X509 *certificate, X509 *issuer, int nid, const char *value)
-{
-	X509_EXTENSION *extension;
-	X509V3_CTX context;
-	bool done;
-
-	X509V3_set_ctx(&context, issuer, certificate, NULL, NULL, 0);
-	extension = X509V3_EXT_conf_nid(NULL, &context, nid, value);
-	done = extension != NULL && X509_add_ext(certificate, extension, -1) == 1;
-	X509_EXTENSION_free(extension);
-	return done;
-}
-
-static bool
-extend_authority(X509 *c)
-{
-	return extend(c, c, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
-	    extend(c, c, NID_key_usage, "critical,keyCertSign,cRLSign") &&
-	    extend(c, c, NID_subject_key_identifier, "hash");
-}
-
-/* Nodes are clients of each other. */
-static bool
-extend_subject(X509 *c, X509 *issuer, const char *hosts)
-{
-	return extend(c, issuer, NID_basic_constraints, "critical,CA:FALSE") &&
-	    extend(c, issuer, NID_key_usage, "critical,digitalSignature") &&
-	    extend(c, issuer, NID_ext_key_usage,
-		hosts[0] != '\0' ? "serverAuth,clientAuth" : "clientAuth") &&
-	    extend(c, issuer, NID_subject_key_identifier, "hash") &&
-	    extend(c, issuer, NID_authority_key_identifier, "keyid:always") &&
-	    (hosts[0] == '\0' || extend(c, issuer, NID_subject_alt_name, hosts));
-}
-
-static struct identity
-identity_new(const char *name, long days)
-{
-	struct identity i = {X509_new(), EVP_EC_gen("P-256")};
-
-	if (i.certificate == NULL || i.key == NULL || !set_basics(i.certificate, i.key, name, days))
-		give_up("a certificate");
-	return i;
-}
-
-static void
-identity_free(struct identity *i)
-{
-	X509_free(i->certificate);
-	EVP_PKEY_free(i->key);
-}
-
-static struct identity
-make_authority(const char *directory)
-{
-	unsigned char number[4];
-	char name[NAME_MAX_LEN];
-	struct identity i;
-
-	/* Those who trust two authorities tell them apart by their names. */
-	if (RAND_bytes(number, sizeof(number)) != 1)
-		give_up("the CA");
-	(void)snprintf(name, sizeof(name), "authority %02x%02x%02x%02x", number[0], number[1],
-	    number[2], number[3]);
-	i = identity_new(name, AUTHORITY_DAYS);
-	if (X509_set_issuer_name(i.certificate, X509_get_subject_name(i.certificate)) != 1 ||
-	    !extend_authority(i.certificate) || X509_sign(i.certificate, i.key, EVP_sha256()) == 0)
-		give_up("the CA");
-	save(&i, directory, "ca");
-	return i;
-}
-
-/* No certificate outlives its authority. */
-static bool
-limit_end(X509 *certificate, const X509 *authority)
-{
-	const ASN1_TIME *end = X509_get0_notAfter(authority);
-
-	return ASN1_TIME_compare(X509_get0_notAfter(certificate), end) <= 0 ||
-	    X509_set1_notAfter(certificate, end) == 1;
-}
-
-/* Returns HOSTS as a list of plain names and addresses. */
-static json_t *
-host_list(const char *hosts)
-{
-	json_t *list = json_array();
-
-	while (hosts[0] != '\0') {
-		const size_t len = strcspn(hosts, ","), kind = strcspn(hosts, ":") + 1;
-
-		(void)json_array_append_new(list, json_stringn(hosts + kind, len - kind));
-		hosts += len + (hosts[len] == ',');
-	}
-	return list;
-}
-
-/* Returns what is told of a certificate. */
-static json_t *
-describe(const char *name, const char *hosts, const X509 *certificate)
-{
-	struct tm end = {0};
-	char day[16] = "";
-
-	if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1)
-		(void)strftime(day, sizeof(day), "%Y-%m-%d", &end);
-	return json_pack("{s:s, s:s, s:o}", "name", name, "ends", day, "hosts", host_list(hosts));
-}
-
 static json_t *
 make_certificate(const char *directory, const struct subject *s, const struct identity *authority)
 {
-	struct identity i = identity_new(s->name, DAYS);
+	struct identity i = identity_issue(s, authority);
 	json_t *made;
 
-	if (!limit_end(i.certificate, authority->certificate) ||
-	    X509_set_issuer_name(i.certificate, X509_get_subject_name(authority->certificate)) !=
-		1 ||
-	    !extend_subject(i.certificate, authority->certificate, s->hosts) ||
-	    X509_sign(i.certificate, authority->key, EVP_sha256()) == 0)
-		give_up("a certificate");
-	save(&i, directory, s->name);
-	made = describe(s->name, s->hosts, i.certificate);
-	identity_free(&i);
+	identity_save(&i, directory, s->name);
+	made = certificate_describe(s->name, s->hosts, i.certificate);
+	identity_fini(&i);
 	return made;
 }
 
@@ -423,9 +108,10 @@ run_certs(const struct options *o, const struct arguments *a, enum status *statu
 	if (mkdir(directory, 0755) != 0 && errno != EEXIST)
 		die(STATUS_REFUSED, "cannot create the directory %s: %s", directory,
 		    strerror(errno));
-	authority = fresh ? make_authority(directory) : load_authority(directory);
+	authority = fresh ? identity_create_ca(directory) : identity_load_ca(directory);
 	if (fresh) {
-		(void)json_array_append_new(made, describe("ca", "", authority.certificate));
+		(void)json_array_append_new(
+		    made, certificate_describe("ca", "", authority.certificate));
 		(void)json_array_append_new(made, make_certificate(directory, &client, &authority));
 	}
 	for (int i = 1; i < a->count; i++) {
@@ -433,7 +119,7 @@ run_certs(const struct options *o, const struct arguments *a, enum status *statu
 
 		(void)json_array_append_new(made, make_certificate(directory, &s, &authority));
 	}
-	identity_free(&authority);
+	identity_fini(&authority);
 	return json_pack("{s:s, s:o}", "directory", directory, "made", made);
 }
 

@@ -8,6 +8,14 @@
 #define GROUP(title)
 #endif
 
+GROUP("Set up a secure cluster")
+COMMAND(init,      "init",   "cache HOST...",           1, 999, "write each node's files for a cache with TLS and users, and print how to start it")
+COMMAND(init,      "init",   "sessions HOST...",        1, 999, "the same for a durable Redis replacement whose keys expire after a day by default")
+COMMAND(init,      "init",   "queue HOST...",           1, 999, "the same for a durable Redis replacement that keeps its keys")
+COMMAND(init,      "init",   "add HOST...",             1, 999, "write the files for more nodes; a HOST is [NAME=]HOST[:PORT][@ZONE]")
+COMMAND(init,      "init",   "remove NAME...",          1, 999, "drop nodes from the files, and print how to remove them from the cluster")
+COMMAND(init,      "init",   "renew [NAME...]",         1, 999, "issue new certificates for some or all nodes, and print how to install them")
+
 GROUP("Check the cluster")
 COMMAND(status,    "status", "",                        0, 0, "show the cluster's health and statistics for each node")
 COMMAND(wait,      "wait",   "",                        0, 0, "wait until all nodes are up and have caught up")
@@ -51,6 +59,7 @@ COMMAND(nodes,     "nodes",  "remove NAME...",          0, 999, "drain nodes and
 COMMAND(nodes,     "nodes",  "replace NAME NEW=HOST:PORT", 0, 999, "add a new node, then remove node NAME")
 COMMAND(nodes,     "nodes",  "weight NAME=WEIGHT...",  0, 999, "change the nodes' shares of the keys")
 COMMAND(nodes,     "nodes",  "set LIST",                0, 999, "change the membership to LIST, in --peers format")
+COMMAND(joined,    "joined", "NAME...",                 1, 999, "wait until these new nodes have their keys, even if other nodes are down")
 COMMAND(replicas,  "replicas", "N",                      1, 1, "set the number of replicas per item, in addition to the primary")
 COMMAND(rebalance, "rebalance", "",                     0, 0, "fail back all drained nodes")
 COMMAND(jobs,      "jobs",   "",                        0, 0, "show the progress of the current membership change, or the last result")

@@ -39,7 +39,7 @@ OPTION('U', "users", "FILE", SOME, "users", "users: work on this ACL file instea
 OPTION('P', "no-password", NULL, SOME, "users",
     "users add: create a user who authenticates only with a certificate")
 OPTION('w', "wait", "SECONDS", SOME,
-    "nodes replicas rebalance failover promote shutdown databases downgrade snapshot regions backup restore import export verify",
+    "nodes joined replicas rebalance failover promote shutdown databases downgrade snapshot regions backup restore import export verify",
     "time limit (default: 60; 600 for a membership change, shutdown, snapshot or regions copy)")
 OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
     "return as soon as a membership change has started; follow it with ringctl jobs")
@@ -58,6 +58,14 @@ OPTION('y', "yes", NULL, SOME, "promote flush-all restore users",
 OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
 OPTION('D', "redis-db", "N", SOME, "ring get flush-all restore import export verify",
     "the Redis database of the keys; for import, the one to store them in")
+LONG_OPTION(DIRECTORY, "dir", "DIR", "init",
+    "init: the directory for the cluster's files (default: ringcache-cluster)")
+LONG_OPTION(MEMORY, "memory", "SIZE", "init",
+    "init: each new node's memory for items, such as 4g")
+LONG_OPTION(ALIAS, "alias", "NAMES", "init",
+    "init: more names for all certificates, such as a load balancer's; the URL has the first")
+LONG_OPTION(HTTP_PORT, "http-port", "PORT", "init",
+    "init: the first port for dashboards and metrics on each machine (default: 9150)")
 LONG_OPTION(CONSISTENT, "consistent", NULL, "backup export",
     "backup, export: get all items as of one moment, and pause writes if that requires it")
 LONG_OPTION(REPLACE, "replace", NULL, "restore",

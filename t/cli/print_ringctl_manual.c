@@ -97,6 +97,19 @@ static const char head[] =
     ".B \\-\\-\n"
     "ends the options.\n";
 
+static const char setting_up[] =
+    ".SH SETTING UP A CLUSTER\n"
+    "\\fBinit\\fR writes a directory for each node, \\fIadmin\\fR with the CAs and the administrator's login, and \\fIapp\\fR with the application's URL and CA.\n"
+    "It contacts no machine, and prints the commands to run. It remembers the connection, unless another one is remembered.\n"
+    "\\fBinit add\\fR, \\fBremove\\fR and \\fBrenew\\fR keep the files that they replace in \\fIadmin/previous\\fR. To replace a node, add the new node first.\n"
+    ".PP\n"
+    "A HOST has the form of ringcached's \\-\\-peers: [NAME=]HOST[:PORT][/PEER\\-PORT][@ZONE][*WEIGHT], followed by ! for a witness.\n"
+    "Nodes on a loopback address take the next free ports, so \\fBinit cache localhost localhost localhost\\fR works on one machine.\n"
+    "Without \\-\\-memory, such nodes and nodes that share a host get 256 MB, those of a cache 1024 MB, and durable nodes what fits their machine.\n"
+    ".PP\n"
+    "Each node's directory has the script \\fBstart\\fR. Run by root on a machine with ringcached.service, it installs and enables that service,\n"
+    "unless the service has data or an edited configuration. Otherwise the node runs in its directory. See \\fBstart \\-\\-help\\fR.\n";
+
 static const char connecting[] =
     ".SH CHOOSING A SERVER\n"
     ".B \\-\\-server\n"
@@ -361,6 +374,7 @@ main(void)
 	(void)fputs(head, stdout);
 	put_options();
 	put_commands();
+	(void)fputs(setting_up, stdout);
 	(void)fputs(connecting, stdout);
 	(void)fputs(changing, stdout);
 	(void)fputs(backups, stdout);

@@ -15,7 +15,7 @@ ROOMS = ("journal", "settings", "tls", "core", "io", "keeper", "push", "stats", 
 # The directories that are built as libraries, from the bottom up.
 LIBRARIES = ("base", "slab", "items", "proto", "cluster", "cluster/agreement", "auth", "net", *(f"server/{room}" for room in ROOMS))
 # The layers of ringctl/, from the bottom up. "shared" stands for its files outside a directory.
-RINGCTL = (("parsers",), ("shared",), ("upstream",), ("backup",), ("import",), ("replay", "restore"),
+RINGCTL = (("parsers",), ("shared",), ("init", "upstream"), ("backup",), ("import",), ("replay", "restore"),
            ("aof", "follow", "export", "verify"), ("commands",))
 RINGCTL_RANKS = {part: rank for rank, parts in enumerate(RINGCTL) for part in parts}
 CODE = LAYERS + ("ringctl", "t", "bench")

@@ -10,6 +10,8 @@ SCRIPT_TESTS += \
 	t/ringctl/import_faults.py \
 	t/ringctl/import_rdb.py \
 	t/ringctl/import_room.py \
+	t/ringctl/init_hosts.py \
+	t/ringctl/test_init.py \
 	t/ringctl/promote.py \
 	t/ringctl/restore_replace.py \
 	t/ringctl/verify.py \
