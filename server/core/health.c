@@ -86,7 +86,9 @@ static void
 release_and_tell(struct health *h) RELEASES(health_lock)
 {
 	struct health_report now = judge(h);
-	const bool lets_peers_start = judge_node(h).state == HEALTH_WAITING;
+	/* The users may become current only after the next node has started. */
+	const bool lets_peers_start =
+	    judge_node(h).state == HEALTH_WAITING || now.state == HEALTH_OLD_USERS;
 	bool first_ready = !h->was_ready && (health_is_ready(now.state) || lets_peers_start);
 
 	if (h->listener != NULL && !h->stopping && (now.state != h->told || first_ready)) {
