@@ -103,6 +103,17 @@ group_by_value(json_t *nodes)
 	return groups;
 }
 
+/* With --cluster-users, only the first nodes need a users file. */
+static bool
+may_differ(json_t *groups, const char *name)
+{
+	json_t *modes = json_object_get(groups, "cluster-users");
+
+	if (strcmp(name, "users") == 0)
+		return json_object_size(modes) == 1 && json_object_get(modes, "yes") != NULL;
+	return config_is_per_node(name);
+}
+
 static void
 require_known(json_t *groups, const char *wanted, const char *source)
 {
@@ -131,7 +142,7 @@ add_sections(json_t *result, json_t *groups)
 		if (json_object_size(values) == 1)
 			(void)json_object_set_new(common, name,
 			    json_string(json_object_iter_key(json_object_iter(values))));
-		else if (config_is_per_node(name))
+		else if (may_differ(groups, name))
 			(void)json_object_set(per_node, name, values);
 		else
 			(void)json_object_set(differences, name, values);
@@ -259,7 +270,7 @@ different_settings(const struct status_nodes *all)
 	groups = group_by_value(nodes);
 	json_object_foreach(groups, name, values)
 	{
-		if (json_object_size(values) > 1 && !config_is_per_node(name) &&
+		if (json_object_size(values) > 1 && !may_differ(groups, name) &&
 		    !is_derived_everywhere(all, name))
 			(void)json_array_append_new(names, printable_text(slice_of_string(name)));
 	}

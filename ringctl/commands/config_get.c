@@ -304,9 +304,13 @@ json_t *
 run_config_diff(const struct options *o, const struct arguments *a, enum status *status)
 {
 	json_t *result = run_config_get(o, a, status), *differences = json_object(), *setting;
+	json_t *settings = json_object_get(result, "settings");
 	const char *name;
 
-	json_object_foreach(json_object_get(result, "settings"), name, setting)
+	/* With --cluster-users, only the first nodes need a users file. */
+	if (strcmp(string_in(json_object_get(settings, "cluster-users"), "value"), "yes") == 0)
+		(void)json_object_del(settings, "users");
+	json_object_foreach(settings, name, setting)
 	{
 		json_t *reasons = reasons_of(name, json_object_get(setting, "nodes"));
 
