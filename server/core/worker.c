@@ -8,11 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/monotonic.h"
 #include "server/core/idle.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
@@ -281,27 +283,29 @@ worker_sweep(struct worker *w)
 }
 
 /* With --sync=always: long enough for every held reply to be released or to fail. */
-#define DRAIN_SYNC_ROUNDS 10000u
+#define DRAIN_SYNC_MS 10000u
 
-/* For transactions that have begun to write. A round may also run a script for a millisecond. */
-#define DRAIN_TXN_ROUNDS 4000u
-#define HURRY_TXN_ROUNDS 50u
+/* For transactions that have begun to write. Docker kills a container after 10 s. */
+#define DRAIN_TXN_MS 8000u
+#define HURRY_TXN_MS 100u
 
 /* Whether W, which is to end, still waits for the disk, other nodes or the old pool. A round takes
- * a millisecond. */
+ * a millisecond plus its work. So a worker with much to send gets more time for other nodes, but a
+ * script, which always has work, needs a limit on the milliseconds that have ELAPSED. */
 static bool
-is_busy(struct worker *w, unsigned round)
+is_busy(struct worker *w, unsigned round, uint64_t elapsed)
 {
+	const unsigned for_peers = 2 * w->server->settings->peer_timeout;
 	const bool warms = w->server->warm != NULL && w->server->warm_hooks->drain(w, round);
 
 	commit_check(w);
-	if (w->cluster != NULL && round < 2 * w->server->settings->peer_timeout &&
+	if (w->cluster != NULL && round < for_peers && elapsed < MAX(for_peers, DRAIN_TXN_MS) &&
 	    w->server->cluster_hooks->busy(w, round))
 		return true;
 	if (w->unfinished > 0 &&
-	    round < (load_relaxed(&w->hurrying) ? HURRY_TXN_ROUNDS : DRAIN_TXN_ROUNDS))
+	    elapsed < (load_relaxed(&w->hurrying) ? HURRY_TXN_MS : DRAIN_TXN_MS))
 		return true;
-	return warms || (commit_is_pending(&w->commit) && round < DRAIN_SYNC_ROUNDS);
+	return warms || (commit_is_pending(&w->commit) && elapsed < DRAIN_SYNC_MS);
 }
 
 /* Answers what has arrived. It also waits for the sync of --sync=always and, up to twice the
@@ -310,9 +314,10 @@ static void
 drain(struct worker *w)
 {
 	const struct timespec moment = {0, 1000000};
+	const uint64_t began = monotonic_ms();
 
 	w->driver->drain(w, false);
-	for (unsigned i = 0; is_busy(w, i); i++) {
+	for (unsigned i = 0; is_busy(w, i, monotonic_ms() - began); i++) {
 		(void)worker_turn_end(w);
 		(void)nanosleep(&moment, NULL);
 		worker_turn_begin(w);

@@ -222,6 +222,19 @@ def primary_undoes_endless_script(*_):
         expect_no_script(others[0])
 
 
+@full_story
+def stop_ends_script_without_keys(cluster, *_):
+    """The script holds no key, so it delays no handover. Its flush is still announced when the worker ends."""
+    node = cluster.nodes[0]
+    with Resp(node.port) as c, Resp(node.port) as other:
+        assert c.call("RPUSH", "k", 1) == 1
+        c.send("EVAL", "redis.call('FLUSHDB') while true do end", 0)
+        testlib.wait_for(lambda: other.call("DBSIZE") == 0, "the flush")
+        begun = time.monotonic()
+        assert node.stop() == 0, node.output()
+        assert time.monotonic() - begun < 20
+
+
 def second_limit(server, *_):
     with Resp(server.port) as c:
         assert "--max-script-time" in c.call("EVAL", "while true do end", 0)
@@ -246,7 +259,8 @@ def setting(story):
         alone = {invalidate: [], more_keys_than_a_transaction: ["--script-timeout=600000"], second_limit: ["--max-script-time=100"],
                  durable_script_has_no_timeout: [*durable, "--script-timeout=200"], stop_waits_for_script: durable,
                  stop_undoes_endless_script: [*durable, "-A"], primary_undoes_endless_script: []}
-        more = {waiting_is_not_running: ["--failover=off", "--peer-timeout=60000"], change_gives_up: ["--script-timeout=600000"]}
+        more = {waiting_is_not_running: ["--failover=off", "--peer-timeout=60000"], change_gives_up: ["--script-timeout=600000"],
+                stop_ends_script_without_keys: ["--script-timeout=600000"]}
         count = 4 if story is primary_is_removed else 3
         with testlib.ringcached(OPTIONS + alone[story]) if story in alone else testlib.Cluster(count, OPTIONS + more.get(story, [])) as made:
             yield made
@@ -257,5 +271,6 @@ if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__, keys=sized(10000, 50000 if testlib.is_sanitized() else 1000000))
     testlib.tell([invalidate, invalidate_on_three, more_keys_than_a_transaction, full_story(waiting_is_not_running), replica_restarts,
                   full_story(primary_restarts), primary_is_drained, primary_is_removed, change_gives_up, durable_script_has_no_timeout,
-                  stop_waits_for_script, stop_undoes_endless_script, primary_undoes_endless_script, second_limit, survives_rolling_restart],
+                  stop_waits_for_script, stop_undoes_endless_script, primary_undoes_endless_script, stop_ends_script_without_keys,
+                  second_limit, survives_rolling_restart],
                  arguments, setting, arguments.keys)
