@@ -206,7 +206,7 @@ cover_ring(struct walker *w)
 			give_up(w, "");
 		if (w->walk->interrupted != NULL)
 			w->walk->interrupted(w->walk->context, w->trouble);
-		if (w->is_abandoned)
+		if (w->is_exact && walk_would_restart(w->walk))
 			start_again(w);
 		if (gained || deadline == 0) {
 			progress_note("%s; %s", w->trouble,
