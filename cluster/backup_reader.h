@@ -26,6 +26,7 @@ enum backup_kind {
 	BACKUP_NO_MOMENT,       /* each item was current at some time during the backup */
 	BACKUP_PRIMARY_MOMENTS, /* the items of each primary are of one moment */
 	BACKUP_ONE_MOMENT,      /* all items are */
+	BACKUP_MIXED_RELEASES,  /* PRIMARY_MOMENTS, which can have parts of split writes */
 	BACKUP_KINDS
 };
 

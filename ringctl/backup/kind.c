@@ -13,6 +13,9 @@ static const struct {
     [BACKUP_PRIMARY_MOMENTS] = {"per-primary",
 	"a point in time for each primary, but not across primaries; that needs --consistent"},
     [BACKUP_ONE_MOMENT] = {"point-in-time", "a point in time: all items are of one moment"},
+    [BACKUP_MIXED_RELEASES] = {"mixed-releases",
+	"possibly not a point in time: each primary's items are of one moment, but a transaction "
+	"through a release before 0.5.0 can be partial"},
 };
 
 enum backup_kind
@@ -20,10 +23,12 @@ backup_kind_of(struct walk_moments moments)
 {
 	if (moments.fixed < moments.primaries)
 		return BACKUP_NO_MOMENT;
-	if (moments.has_old_peer)
+	if (moments.has_old_peer) {
 		progress_note(
 		    "warning: a node, sidecar or following region runs a release before 0.5.0. "
 		    "A transaction with a command such as FLUSHDB can be partial if it was sent there");
+		return BACKUP_MIXED_RELEASES;
+	}
 	return moments.primaries > 1 ? BACKUP_PRIMARY_MOMENTS : BACKUP_ONE_MOMENT;
 }
 

@@ -17,6 +17,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "upgrade"))
+import release  # noqa: E402
 import restartable  # noqa: E402
 import testlib  # noqa: E402
 import voting  # noqa: E402
@@ -500,6 +502,19 @@ def a_split_write_needs_neither_a_hung_replica_nor_more_input(_):
                 assert c.finish().endswith(b"+OK\r\n$1\r\n1\r\n")
 
 
+@full_story
+def an_old_sidecar_is_noted_in_the_file(_):
+    old = release.server("0.4.0")
+    with three_nodes("--profile=redis", 1) as cluster:
+        port = cluster.nodes[0].port
+        with testlib.Server("--sidecar", "--join=" + cluster.addresses["n0"], "--secret=" + cluster.secret.name, program=old) as sidecar:
+            testlib.wait_for(lambda: sidecar.stats("sidecar")["reachable_nodes"] == "3", "the links of the sidecar")
+            testlib.wait_for(lambda: "possibly not a point in time" in ringctl(port, "backup", "-")[1], "the weaker kind")
+            data = ringctl(port, "backup", "-")[0]
+        assert json.loads(ringctl(port, "--json", "restore", "--dry-run", "-", input=data)[0])["consistency"] == "mixed-releases"
+        testlib.wait_for(lambda: "\na point in time" in ringctl(port, "backup", "-")[1], "the usual kind")
+
+
 def stall(c, commands):
     """Sends a transaction, and does not read the long replies that take the place of %s."""
     c.sendall(b"MULTI\r\n" + commands % (b"GET ballast:0\r\n" * 1000) + b"EXEC\r\n")
@@ -541,6 +556,6 @@ if __name__ == "__main__":
                       an_unjournaled_pool_is_unreadable_on_the_disk, large_strings_come_in_parts, overlapping_scripts_do_not_starve_it,
                       a_huge_key_expires_without_a_failover, split_transactions_are_whole, a_huge_mset_is_whole,
                       split_transactions_are_whole_across_primaries, a_split_write_outlasts_the_primary_but_not_its_sender,
-                      a_split_write_needs_neither_a_hung_replica_nor_more_input,
+                      a_split_write_needs_neither_a_hung_replica_nor_more_input, an_old_sidecar_is_noted_in_the_file,
                       split_transactions_are_whole_in_a_cluster, an_unread_reply_delays_a_backup_only_between_writes],
                      arguments, lambda story: story(arguments.chance))
