@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "items/group.h"
 #include "server/command/await.h"
@@ -24,6 +25,8 @@
 
 /* Bytes of the requests of one link. */
 #define LOCKED_MAX ((size_t)128 << 20)
+
+#define HEARTBEAT_MAX_MS 60u
 
 struct locked {
 	struct key_wait wait; /* the first member */
@@ -47,12 +50,18 @@ struct locked {
 	struct store_lock locks[]; /* its keys, find_awaited, the line; then FRAME's body */
 };
 
+uint64_t
+locked_heartbeat_ms(const struct worker *w)
+{
+	return MIN(w->server->settings->peer_timeout / 4, HEARTBEAT_MAX_MS);
+}
+
 static void
 schedule_heartbeat(struct locked *r)
 {
 	struct worker *w = link_worker(r->link);
 
-	r->heartbeat = link_now(w) + sync_heartbeat_ms(w);
+	r->heartbeat = link_now(w) + locked_heartbeat_ms(w);
 	TAILQ_INSERT_TAIL(&w->cluster->forward->locked, r, by_heartbeat);
 }
 

@@ -37,7 +37,10 @@ bool locked_hold_reply(struct link *l, const struct frame *frame, struct conn *v
 bool locked_hold_reply_for(
     struct link *l, const struct frame *frame, struct conn *v, const uint64_t *shadows, unsigned n);
 
-/* Sends heartbeats for the requests that wait or run in slices, every sync_heartbeat_ms. A
+/* How often a peer hears that its request still waits. Its --peer-timeout may be shorter than W's. */
+uint64_t locked_heartbeat_ms(const struct worker *w);
+
+/* Sends heartbeats for the requests that wait or run in slices, every locked_heartbeat_ms. A
  * heartbeat is an empty piece of the reply, and renews the request's deadline. */
 void locked_tick(struct worker *w);
 

@@ -13,7 +13,9 @@
 #include "server/core/durable.h"
 #include "server/forward/answer.h"
 #include "server/forward/impl.h"
+#include "server/forward/locked.h"
 #include "server/forward/request.h"
+#include "server/replicate/admission.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/prospect.h"
 #include "server/replicate/replicate.h"
@@ -22,7 +24,7 @@
 #include "server/replicate/wins.h"
 #include "server/settings/settings.h"
 
-#define HEARTBEAT_MAX_MS 60u
+#define COPY_WAIT_MS 60000u /* the longest wait for a large value */
 
 /* A reply that waits for replicas or the disk, in the worker's list SYNCING. */
 struct sync_hold {
@@ -562,12 +564,6 @@ is_on_disk(struct worker *w, struct sync_hold *h)
 	return !h->awaits_note && commit_is_synced(w, h->position);
 }
 
-uint64_t
-sync_heartbeat_ms(const struct worker *w)
-{
-	return MIN(w->server->settings->peer_timeout / 4, HEARTBEAT_MAX_MS);
-}
-
 /* See locked.h. */
 static void
 send_heartbeat(struct sync_hold *h, uint64_t waited, uint64_t interval)
@@ -578,7 +574,7 @@ send_heartbeat(struct sync_hold *h, uint64_t waited, uint64_t interval)
 	(void)link_write(h->link, FRAME_REPLY, 0, h->id, SLICE_LITERAL(""));
 }
 
-/* In a durable cluster, a reply outwaits the failover of a replica. */
+/* In a durable cluster, a reply outwaits the failover of a replica, and the copy of a large value. */
 static bool
 is_overdue(struct worker *w, struct sync_hold *h, uint64_t waited)
 {
@@ -591,7 +587,9 @@ is_overdue(struct worker *w, struct sync_hold *h, uint64_t waited)
 	    (h->link != NULL && link_role(h->link) == HANDSHAKE_OPERATOR))
 		return waited >= replicate_hold_limit(w);
 	send_heartbeat(h, waited, s->peer_timeout / 4);
-	return waited >= MAX(s->failover_wait, replicate_hold_limit(w));
+	if (waited < MAX(s->failover_wait, replicate_hold_limit(w)))
+		return false;
+	return waited >= COPY_WAIT_MS || !admission_allows_copy(w->cluster->replicate, h->wait.end);
 }
 
 /* Finishes H if its result is known. */
@@ -661,7 +659,7 @@ check_pop(struct worker *w, struct sync_hold *h)
 	/* The end of the lease would close a connection whose replies have not been checked. */
 	if (h->forward != NULL)
 		(void)worker_may_send(w, h->forward->conn);
-	send_heartbeat(h, waited, sync_heartbeat_ms(w));
+	send_heartbeat(h, waited, locked_heartbeat_ms(w));
 	if (w->cluster->standing != CLUSTER_ANSWERS) {
 		if (!h->is_replicated && DURABLE_TOPOLOGY(POP_AFTER_LEASE, w->cluster->topology))
 			h->is_replicated = is_acknowledged(w->cluster->replicate, &h->wait);

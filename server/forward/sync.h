@@ -64,9 +64,6 @@ void sync_mark_pop(struct worker *w);
 /* How many replicas a reply waits for. */
 unsigned sync_replicas_needed(const struct worker *w);
 
-/* How often a peer hears that its request still waits. Its --peer-timeout may be shorter than W's. */
-uint64_t sync_heartbeat_ms(const struct worker *w);
-
 /* Has WAITER (server/command/hold.h) wait for the tracked writer's writes since POSITION. */
 void sync_wait(struct worker *w, uint64_t position, struct write_waiter *waiter);
 

@@ -21,11 +21,20 @@
 #define BLOCKS_US        1000000u
 #define RESYNC_BLOCKS_US 10000000u
 
+/* The slowest rate at which a healthy replica stores and syncs a large value. */
+#define COPY_BYTES_A_US 5u
+
+/* It may be unfit, which the lag behind one large value is enough for. */
+static bool
+is_receiving(const struct replica_session *session)
+{
+	return session != NULL && session_is_up(session) && !lacks_has_gap(session->peer);
+}
+
 static bool
 awaits_resync(const struct replica_session *session)
 {
-	return session == NULL || !session_is_up(session) || session->unfit ||
-	    lacks_has_gap(session->peer);
+	return !is_receiving(session) || session->unfit;
 }
 
 static bool
@@ -130,6 +139,45 @@ admission_is_stuck(const struct replicate_worker *w, uint32_t point, uint64_t mi
 	return n == 0 && replicate_least_copies(w) > 0;
 }
 
+/* A replica stores a value only after its last byte, and sends no ACK before. So each time that the link
+ * has taken more, the replica gets the time to store all bytes so far. */
+static void
+watch_copy(struct replica_session *session, uint64_t now)
+{
+	const struct long_value *value = &session->stream.value;
+	struct replicate_peer *peer = session->peer;
+	uint64_t taken = value->pin != NULL ? value->record.offset : 0, due;
+
+	if (!is_receiving(session) || load_relaxed(&peer->owed_jobs) == 0 ||
+	    !edit_sender_has_jobs(session))
+		session->copy_from = session->counts.edit_bytes;
+	taken += session->counts.edit_bytes - session->copy_from;
+	due = now + taken / COPY_BYTES_A_US;
+	if (taken != session->copy_taken && due > load_relaxed(&peer->copy_due))
+		store_relaxed(&peer->copy_due, due);
+	session->copy_taken = taken;
+}
+
+bool
+admission_allows_copy(const struct replicate_worker *w, uint64_t position)
+{
+	const uint64_t now = w->replicate->transport->clock();
+	bool has_copy = false;
+
+	ASSERT(replicate_worker_is_own(w));
+	for (unsigned i = 0; i < w->placement.count; i++) {
+		const struct replica_session *session = w->outgoing[i];
+
+		if (!waiver_is_follower(w, i))
+			continue;
+		if (is_receiving(session) && now < load_relaxed(&session->peer->copy_due))
+			has_copy = true;
+		else if (!replicate_has_acked(w, i, position))
+			return false;
+	}
+	return has_copy;
+}
+
 /* After a restart all replicas resync. The last one gets twice as long as the others have needed. */
 static uint64_t
 blamed_from(const struct admission *a, const struct replica_session *session, uint64_t since)
@@ -159,6 +207,8 @@ admission_tick(struct replicate_worker *w)
 		const struct replica_session *session = w->outgoing[i];
 		const bool is_owed = session != NULL && load_relaxed(&session->peer->owed_jobs) > 0;
 
+		if (session != NULL)
+			watch_copy(w->outgoing[i], now);
 		if (!waiver_is_follower(w, i)) {
 			a->blocks_since[i] = a->owed_since[i] = 0;
 			continue;

@@ -30,6 +30,10 @@ bool admission_is_stuck(const struct replicate_worker *w, uint32_t point, uint64
 bool admission_awaits_copy(
     const struct replica_session *session, const struct store_key *key, uint32_t point);
 
+/* Whether a large value explains why the changes before POSITION are not confirmed: one was sent
+ * lately, and each replica that lacks them is up, and has not used up its time for that value. */
+bool admission_allows_copy(const struct replicate_worker *w, uint64_t position);
+
 /* Returns a replica that has blocked writes for too long since the last call, or 0. Any thread. */
 uint64_t admission_take_blocker(struct replicate *r);
 

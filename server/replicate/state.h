@@ -166,7 +166,8 @@ struct replicate_peer {
 
 	uint64_t
 	    late_at; /* atomic: when some worker last found it too far behind; see admission.c */
-	uint64_t shortfall;       /* atomic; see shortfall.c */
+	uint64_t copy_due;  /* atomic: when it should have stored the large values sent to it */
+	uint64_t shortfall; /* atomic; see shortfall.c */
 	uint64_t long_copy_until; /* the same */
 
 	struct peer_waivers waivers;
@@ -233,8 +234,9 @@ struct replica_session {
 	char *heat, *heat_end; /* keys for the next HEAT frame; see heat.c */
 	unsigned heat_ticks;   /* for how many ticks the first of them has waited */
 	size_t batch_bytes;    /* of the frames since the last batch; see gather.h */
-	uint64_t replay_end;   /* the backlog's head when the link came up */
-	bool replay_limited;   /* see refill.h */
+	uint64_t copy_from, copy_taken; /* see watch_copy in admission.c */
+	uint64_t replay_end;            /* the backlog's head when the link came up */
+	bool replay_limited;            /* see refill.h */
 	bool replays;       /* the stream is before REPLAY_END, and counted in the peer's REPLAYS */
 	bool may_owe_ack;   /* the last frame had DATA_UNHURRIED */
 	bool unfit;         /* the peer's last ACK had ACK_UNFIT */

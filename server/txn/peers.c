@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "server/command/delivery.h"
 #include "server/forward/answer.h"
+#include "server/forward/locked.h"
 #include "server/forward/sync.h"
 #include "server/link/write_tracking.h"
 #include "server/replicate/wait.h"
@@ -424,7 +425,7 @@ peer_branches_tick(struct worker *w)
 		if (!owes_answer(pb) && now - pb->heard >= w->server->settings->peer_timeout) {
 			branch_expire(pb, "dropped: its coordinator is silent");
 		} else if (owes_answer(pb) && pb->link != NULL &&
-		    now - pb->told >= sync_heartbeat_ms(w)) {
+		    now - pb->told >= locked_heartbeat_ms(w)) {
 			pb->told = now;
 			(void)link_write(pb->link, FRAME_REPLY, 0, pb->id, SLICE_LITERAL(""));
 		}
