@@ -32,24 +32,33 @@ def a_write_outwaits_the_failover_of_its_only_replica():
                 assert (reply := c.call("SET", key, moment)) == "OK", reply
 
 
-@full_story
-def a_large_write_outwaits_a_slow_replica():
+def check_large_write(placement, command, expected):
+    """A slow replica gets time for the value, and a hung one does not."""
     value = b"x" * 70000000
-    for placement, command, expected in (["--profile=redis"], "RPUSH", 1), (["-I", "100m"], "SET", "OK"):
-        with durable_nodes.Nodes(3, ["--durable", "--failover-wait=0", "--peer-timeout=2000", "-m", "512", *placement]) as cluster:
-            primary, replica, third = cluster.by_role(b"k")
-            with Resp(third.port) as c:
-                c.send(command, "k", value)
-                for _ in range(30):
-                    with voting.paused(replica.pid):
-                        time.sleep(0.1)
-                    time.sleep(0.001)
-                assert (reply := c.read()) == expected, (command, reply)
-                testlib.wait_for(lambda: c.call("DEL", "k") in (0, 1), "a replica that keeps up again")
-            with Resp(primary.port) as c, voting.paused(replica.pid, third.pid, *voting.children_of(replica), *voting.children_of(third)):
-                begun = time.monotonic()
-                assert "not copied in time" in (reply := str(c.call(command, "k", value[:9000000]))), reply
-                assert time.monotonic() - begun < 6
+    with durable_nodes.Nodes(3, ["--durable", "--failover-wait=0", "--peer-timeout=2000", "-m", "512", *placement]) as cluster:
+        primary, replica, third = cluster.by_role(b"k")
+        with Resp(third.port) as c:
+            c.send(command, "k", value)
+            for _ in range(30):
+                with voting.paused(replica.pid):
+                    time.sleep(0.1)
+                time.sleep(0.001)
+            assert (reply := c.read()) == expected, (command, reply)
+            testlib.wait_for(lambda: c.call("DEL", "k") in (0, 1), "a replica that keeps up again")
+        with Resp(primary.port) as c, voting.paused(replica.pid, third.pid, *voting.children_of(replica), *voting.children_of(third)):
+            begun = time.monotonic()
+            assert "not copied in time" in (reply := str(c.call(command, "k", value[:9000000]))), reply
+            assert time.monotonic() - begun < 6
+
+
+@full_story
+def a_large_element_outwaits_a_slow_replica():
+    check_large_write(["--profile=redis"], "RPUSH", 1)
+
+
+@full_story
+def a_large_string_outwaits_a_slow_replica():
+    check_large_write(["-I", "100m"], "SET", "OK")
 
 
 def a_pop_waits_for_the_copy_of_its_queue():
@@ -90,4 +99,5 @@ def a_library_that_is_not_saved_fails():
 if __name__ == "__main__":
     with preload.library("failing_disk"):
         voting.run([a_write_outwaits_the_failover_of_its_only_replica, a_pop_waits_for_the_copy_of_its_queue,
-                    a_large_write_outwaits_a_slow_replica, a_key_without_a_node_is_no_miss, a_library_that_is_not_saved_fails], __doc__)
+                    a_large_element_outwaits_a_slow_replica, a_large_string_outwaits_a_slow_replica,
+                    a_key_without_a_node_is_no_miss, a_library_that_is_not_saved_fails], __doc__)
