@@ -8,7 +8,7 @@
 #include "base/monotonic.h"
 
 /* Each is atomic: the second, and behind it 32 bits that count its lines. */
-static uint64_t general_lines, flush_lines, prefix_lines;
+static uint64_t general_lines, flush_lines, prefix_lines, acl_lines;
 
 /* Counts a line. False where it is one too many. Sets *LEFT_OUT to how many there were in the last second that had any. */
 static bool
@@ -75,6 +75,16 @@ audit(enum log_level level, struct slice user, const char *from, const char *for
 	va_start(arguments, format);
 	audit_va(level, user, from, format, arguments);
 	va_end(arguments);
+}
+
+void
+audit_acl_change(struct slice user, const char *from, struct slice edit)
+{
+	char what[LOG_LINE_MAX];
+
+	(void)snprintf(what, sizeof(what), "acl|%.*s", (int)edit.len, edit.ptr);
+	if (admit(&acl_lines, LOG_LEVEL_NOTICE))
+		write_line(LOG_LEVEL_NOTICE, user, from, what);
 }
 
 void

@@ -91,19 +91,38 @@ authorize_client(const struct conn *c, struct demand demand)
 }
 
 void
-authorize_note_refusal(const struct conn *c, const char *name, struct slice key)
+authorize_note_denial(
+    const struct conn *c, const char *name, struct slice key, struct denial denial)
 {
+	denial.user = conn_user_name(c);
+	conn_note_denial(c, denial);
 	if (key.len == 0 || !conn_audit_key(c, name, key, true))
 		conn_audit(c, LOG_LEVEL_WARN, "%s%s%.*s refused", name, key.len > 0 ? " " : "",
 		    (int)key.len, key.ptr);
 }
 
-/* Replies that the client may not run the command, and audits the attempt. KEY may be empty. */
 static void
-refuse(struct conn *c, struct reply_to to, struct slice key)
+note_refusal(const struct conn *c, const char *name, struct slice key, bool is_for_key)
+{
+	const struct denial of_key = {.reason = DENIED_KEY, .object = key};
+	const struct denial of_command = {
+	    .reason = DENIED_COMMAND, .object = slice_of_string(name)};
+
+	authorize_note_denial(c, name, key, is_for_key && key.len > 0 ? of_key : of_command);
+}
+
+void
+authorize_note_refusal(const struct conn *c, const char *name, struct slice key)
+{
+	note_refusal(c, name, key, true);
+}
+
+/* Replies that the client may not run the command, and audits the attempt. */
+static void
+refuse(struct conn *c, struct reply_to to, struct auth_verdict verdict)
 {
 	outcome_reply(c, to, (struct outcome){.kind = OUTCOME_NOT_PERMITTED});
-	authorize_note_refusal(c, command_infos[to.op].name, key);
+	note_refusal(c, command_infos[to.op].name, verdict.key, verdict.kind == AUTH_FOREIGN_KEY);
 }
 
 bool
@@ -176,7 +195,7 @@ authorize_any(struct conn *c, const struct command *cmd, struct reply_to to)
 	    (user != NULL &&
 		!user_shares(
 		    user, command_groups(cmd) | (info->flags & CMD_STATS ? USER_INFO : 0)))) {
-		refuse(c, to, verdict.key);
+		refuse(c, to, verdict);
 		return false;
 	}
 	/* From here on, a command is never taken for a login. */
@@ -195,7 +214,8 @@ authorize_key(struct conn *c, enum opcode op, struct slice key)
 
 	if (authorize_user(conn_user(c), demand).kind == AUTH_PERMITTED)
 		return true;
-	refuse(c, (struct reply_to){.op = (uint16_t)op}, key);
+	refuse(
+	    c, (struct reply_to){.op = (uint16_t)op}, (struct auth_verdict){AUTH_FOREIGN_KEY, key});
 	return false;
 }
 

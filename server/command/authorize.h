@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 
+#include "auth/denials.h"
 #include "auth/users.h"
 #include "base/log.h"
 #include "proto/command.h"
@@ -82,8 +83,13 @@ bool authorize_refuse_outdated(struct conn *c, struct reply_to to);
 void authorize_note_admin(
     const struct conn *c, const struct command *cmd, const char *name, struct slice prefix);
 
-/* Audits that C's client was refused the command NAME. KEY may be empty. */
+/* Audits that C's client was refused the command NAME, and adds that to ACL LOG. KEY is the reason,
+ * or empty. */
 void authorize_note_refusal(const struct conn *c, const char *name, struct slice key);
+
+/* The same with the reason, the context and the object of DENIAL. */
+void authorize_note_denial(
+    const struct conn *c, const char *name, struct slice key, struct denial denial);
 
 /* Logs CMD, which is about to be executed, if --audit-keys selects its first key. */
 void authorize_audit(const struct conn *c, const struct command *cmd);

@@ -203,6 +203,7 @@ struct conn_front {
 	bool scripted; /* inner: it may wait and ask other nodes like a client */
 	bool
 	    for_sidecar; /* inner: it runs the steps of a transaction that no node has authorized */
+	bool removes_itself; /* its command removes its own user, and closes it after the reply */
 };
 
 static inline struct conn_front *

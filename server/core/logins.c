@@ -266,7 +266,8 @@ finish(struct logins *l, struct login *login, const struct login_digest *digest,
 	bool abandoned;
 
 	lock_take(&l->lock);
-	login_cache_put(&l->cache, digest, right);
+	if (digest != NULL)
+		login_cache_put(&l->cache, digest, right);
 	abandoned = login->state == LOGIN_ABANDONED;
 	if (!abandoned) {
 		login->right = right;
@@ -275,7 +276,7 @@ finish(struct logins *l, struct login *login, const struct login_digest *digest,
 	lock_release(&l->lock);
 	if (!abandoned)
 		return;
-	explicit_bzero(login, sizeof(*login));
+	explicit_bzero(login, sizeof(*login) + login->request_size);
 	free(login);
 }
 
@@ -288,6 +289,11 @@ check(struct logins *l, struct login *login)
 	struct login_digest digest;
 	enum login_answer answer;
 
+	if (login->run != NULL) {
+		login->run(login->request);
+		finish(l, login, NULL, true);
+		return;
+	}
 	digest =
 	    login_cache_digest(&l->cache, slice_of(login->name, login->name_len), hash, password);
 	lock_take(&l->lock);
@@ -345,7 +351,7 @@ look_for_gone(struct logins *l)
 	lock_take(&l->lock);
 	for (login = TAILQ_FIRST(&l->queue); login != NULL; login = next) {
 		next = TAILQ_NEXT(login, entry);
-		if (login->waited && login->conn != NULL) {
+		if (login->waited && login->conn != NULL && login->run == NULL) {
 			ends[n] = (struct pollfd){.fd = login->conn->fd, .events = POLLRDHUP};
 			some[n++] = login;
 		}
@@ -380,6 +386,7 @@ login_new(struct logins *l, const struct user_list *list, struct slice name, str
 	if (login == NULL)
 		return NULL;
 	login->logins = l;
+	login->request_size = size;
 	login->exists = find(l, list, name, &hash) != NULL;
 	login->name_len = (unsigned)name.len;
 	login->password_len = (unsigned)password.len;
@@ -455,7 +462,7 @@ login_end(struct login **out)
 		return answer;
 	if (login->state >= LOGIN_OVER)
 		answer = login->right ? LOGIN_RIGHT : LOGIN_WRONG;
-	explicit_bzero(login, sizeof(*login));
+	explicit_bzero(login, sizeof(*login) + login->request_size);
 	free(login);
 	return answer;
 }

@@ -23,6 +23,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "auth/denials.h"
 #include "auth/login_cache.h"
 #include "auth/users.h"
 #include "base/log.h"
@@ -147,6 +148,14 @@ typedef void login_reply(struct conn *c, const void *request, bool right);
 void conn_log_in(struct conn *c, struct slice name, struct slice password, login_reply *reply,
     const void *request, size_t size);
 
+/* Other work with passwords waits in the queue of the logins. Make a task with a zeroed request of
+ * SIZE bytes (NULL if memory is out), fill the request, and start the task. The thread calls RUN, and
+ * C is woken when the task is over. login_end wipes and frees a started task at any time. */
+struct login *login_task_new(struct conn *c, size_t size);
+void *login_task_request(struct login *task);
+void login_task_start(struct login *task, void (*run)(void *request));
+bool login_is_over(struct login *login);
+
 /* Logs C's client out, if clients have to log in. */
 void conn_log_out(struct conn *c);
 
@@ -179,6 +188,12 @@ bool conn_may_refill(const struct conn *c);
 /* The level at which administrative commands are audited: without -v if clients must authenticate
  * or --audit-keys is set. */
 enum log_level audit_level(const struct server *server);
+
+/* Adds DENIAL to ACL LOG, with C as its client. A failed login needs no object. */
+void conn_note_denial(const struct conn *c, struct denial denial);
+
+/* The same for a failed login. Unless it EXISTS, NAME may be a password, and is not kept. */
+void conn_note_failed_login(const struct conn *c, struct slice name, bool exists);
 
 /* As audit_flush, for the client of C. */
 void conn_audit_flush(const struct conn *c, const char *command, bool by_prefix);

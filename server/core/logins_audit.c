@@ -4,8 +4,10 @@
 #include "auth/audited_keys.h"
 #include "base/assert.h"
 #include "base/key_name.h"
+#include "base/monotonic.h"
 #include "server/core/listen.h"
 #include "server/core/logins.h"
+#include "server/core/protocol.h"
 #include "server/core/worker.h"
 
 /* The origin of inner connections that execute the commands of ringctl. */
@@ -103,4 +105,47 @@ conn_audit_key(const struct conn *c, const char *command, struct slice key, bool
 	endpoint_text(&c->endpoint, from);
 	audited_keys_log(audited, &(struct key_access){user_name(c), from, command, key, refused});
 	return true;
+}
+
+/* For scripts and the memcached protocols. Clients' parsers require these fields. */
+static void
+describe_briefly(const struct conn *c, struct slice user, struct buffer *text)
+{
+	char from[ENDPOINT_TEXT_MAX];
+	struct slice address;
+
+	endpoint_text(&c->endpoint, from);
+	address = slice_of_string(from);
+	(void)slice_take_until(&address, ':');
+	buffer_printf(text,
+	    "id=0 addr=%s name= age=0 idle=0 flags=N db=0 sub=0 psub=0 multi=-1 qbuf=0 qbuf-free=0"
+	    " argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0 user=%.*s",
+	    address.ptr, (int)user.len, user.ptr);
+}
+
+void
+conn_note_denial(const struct conn *c, struct denial denial)
+{
+	const char *command = "auth";
+	struct buffer client = {0};
+
+	if (denial.user.len == 0 || slice_is(denial.user, USER_ANYBODY))
+		denial.user = SLICE_LITERAL(USER_DEFAULT);
+	if (!c->inner && protocol_of(c)->describe_client != NULL && c->session != NULL)
+		command = protocol_of(c)->describe_client(c, &client);
+	else
+		describe_briefly(c, denial.user, &client);
+	if (denial.reason == DENIED_LOGIN)
+		denial.object = slice_of_string(command);
+	denial.client = text_trimmed(buffer_bytes(&client));
+	denials_add(denial, realtime_ms());
+	buffer_fini(&client);
+}
+
+void
+conn_note_failed_login(const struct conn *c, struct slice name, bool exists)
+{
+	if (!exists && !slice_is(name, USER_DEFAULT))
+		name = SLICE_LITERAL("(unknown)");
+	conn_note_denial(c, (struct denial){.reason = DENIED_LOGIN, .user = name});
 }

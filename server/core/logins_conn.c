@@ -94,6 +94,10 @@ follow(struct conn *c, const struct users *users)
 		return;
 	}
 	user = users_find(users, old->name);
+	if (user == NULL && conn_front(c)->removes_itself) {
+		set_user(c, NULL);
+		return;
+	}
 	if ((user == NULL && !slice_is(old->name, USER_ANYBODY)) ||
 	    (may_watch(c, old) && !may_watch(c, user))) {
 		conn_close(c, CONN_NORMAL);
@@ -175,6 +179,7 @@ note_failure(struct conn *c, struct slice name, bool exists)
 	counter_add(c->worker, auth_errors, 1);
 	endpoint_text(&c->endpoint, from);
 	audit_failed_login(from, exists ? name : SLICE_LITERAL(""));
+	conn_note_failed_login(c, name, exists);
 }
 
 /* Applies the result of a login with --users. Returns RIGHT. */
@@ -188,18 +193,25 @@ conclude(struct conn *c, struct slice name, bool right)
 	return right;
 }
 
+bool
+login_is_over(struct login *login)
+{
+	bool over;
+
+	lock_take(&login->logins->lock);
+	over = login->state >= LOGIN_OVER;
+	lock_release(&login->logins->lock);
+	return over;
+}
+
 static enum report_result
 login_more(struct conn *c, struct conn_report *report)
 {
 	struct login *login = (struct login *)(void *)report;
 	const struct slice name = slice_of(login->name, login->name_len);
 	const struct user *user = users_find(&c->worker->users->users, name);
-	bool over;
 
-	lock_take(&login->logins->lock);
-	over = login->state >= LOGIN_OVER;
-	lock_release(&login->logins->lock);
-	if (!over)
+	if (!login_is_over(login))
 		return REPORT_PAUSE;
 	if (login->given_up)
 		return REPORT_CLOSE;
@@ -307,4 +319,33 @@ conn_refuse_login(struct conn *c)
 	conn_log_out(c);
 	counter_add(c->worker, auth_cmds, 1);
 	note_failure(c, SLICE_LITERAL(""), false);
+}
+
+/* ---------------------------------------------------------------- tasks */
+
+struct login *
+login_task_new(struct conn *c, size_t size)
+{
+	const struct slice none = SLICE_LITERAL("");
+	struct login *task =
+	    login_new(c->worker->server->logins, c->worker->users, none, none, size);
+
+	if (task != NULL) {
+		task->conn = c;
+		task->from = c->endpoint;
+	}
+	return task;
+}
+
+void *
+login_task_request(struct login *task)
+{
+	return task->request;
+}
+
+void
+login_task_start(struct login *task, void (*run)(void *request))
+{
+	task->run = run;
+	logins_enqueue(task->logins, task);
 }

@@ -36,6 +36,8 @@ struct login {
 	char name[USER_TEXT_MAX], password[USER_TEXT_MAX];
 	char hash[PASSWORD_HASH_MAX];
 	login_reply *reply;
+	void (*run)(void *request); /* NULL unless it is a task */
+	size_t request_size;
 	max_align_t request[];
 };
 

@@ -21,6 +21,7 @@ struct command_call;
 struct frame;
 struct key_plan;
 struct outcome;
+struct buffer;
 struct slow_entry;
 struct txn;
 
@@ -84,6 +85,10 @@ struct protocol_ops {
 	 * of C. Both may be NULL. */
 	void (*quote_command)(const struct command *cmd, struct slow_entry *e);
 	void (*quote_client)(const struct conn *c, struct slow_entry *e);
+
+	/* For ACL LOG: appends the line of CLIENT INFO, and returns the name of the last command. May be
+	 * NULL. */
+	const char *(*describe_client)(const struct conn *c, struct buffer *text);
 
 	/* If CMD is a login in the guise of another command, handles it and returns true. Called
 	 * while conn_may_log_in. NULL if the protocol has commands for logging in. */

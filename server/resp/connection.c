@@ -85,10 +85,14 @@ static void
 log_in(struct conn *c, const struct slice login[2], login_reply *reply, const void *request,
     size_t size)
 {
-	if (c->worker->server->logins == NULL)
-		reply(c, request, slice_equal(login[0], DEFAULT_USER));
-	else
+	if (c->worker->server->logins != NULL) {
 		conn_log_in(c, login[0], login[1], reply, request, size);
+	} else if (slice_equal(login[0], DEFAULT_USER)) {
+		reply(c, request, true);
+	} else {
+		conn_note_failed_login(c, login[0], false);
+		reply(c, request, false);
+	}
 }
 
 static bool

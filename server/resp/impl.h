@@ -74,6 +74,11 @@ struct slow_entry;
 void resp_quote_command(const struct command *cmd, struct slow_entry *e);
 void resp_quote_client(const struct conn *c, struct slow_entry *e);
 
+/* ---------------------------------------------------------------- clients.c */
+
+/* protocol_ops.describe_client. */
+const char *resp_describe_client(const struct conn *c, struct buffer *text);
+
 /* ---------------------------------------------------------------- rights.c */
 
 /* Whether C's client has PERMISSIONS (enum user_group). resp_requires also refuses CALL if not. */

@@ -43,7 +43,8 @@ pubsub_may_use(const struct resp_call *call, enum push_kind kind, uint32_t from,
 	for (uint32_t i = from; i < to; i++) {
 		if (push_may_use(call->conn, kind, call->argv[i]))
 			continue;
-		authorize_note_refusal(call->conn, call->row->name, call->argv[i]);
+		authorize_note_denial(call->conn, call->row->name, call->argv[i],
+		    (struct denial){.reason = DENIED_CHANNEL, .object = call->argv[i]});
 		resp_error(call->conn, "NOPERM No permissions to access a channel");
 		return false;
 	}

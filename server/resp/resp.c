@@ -390,6 +390,7 @@ static const struct protocol_ops resp_protocol = {
     .log_reply = log_reply,
     .quote_command = resp_quote_command,
     .quote_client = resp_quote_client,
+    .describe_client = resp_describe_client,
     .is_subscribed = resp_is_subscribed,
     .report_ended = resp_catch_up,
     .run_step = resp_run_step,

@@ -69,6 +69,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_until \
 	t/fuzz/fuzz_usage \
 	t/fuzz/fuzz_users \
+	t/fuzz/fuzz_users_edit \
 	t/fuzz/fuzz_vote \
 	t/fuzz/fuzz_wake \
 	t/fuzz/fuzz_warm_reply
@@ -153,6 +154,7 @@ t_fuzz_fuzz_unzstd_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT) $(ZSTD_LIBS)
 t_fuzz_fuzz_until_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_usage_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER) $(LIBS_PROTO) $(JANSSON_LIBS) -lm
 t_fuzz_fuzz_users_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_users_edit_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_vote_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)
 t_fuzz_fuzz_short_multi_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_wake_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)

@@ -8,7 +8,7 @@ VALUE the largest value. A word with * stands for as many arguments as a command
 # Commands whose work does not depend on any input.
 CONSTANT = """
 reset, select 0, swapdb 0 1, dbsize, randomkey, wait 1 1, waitaof 0 0 1, bgsave, lastsave, lolwut, readonly, readwrite, role, time, quit,
-acl list, acl users, acl getuser x, acl setuser x, acl deluser x, acl load, acl save,
+acl list, acl users, acl getuser x, acl setuser x, acl deluser x, acl load, acl log, acl dryrun default get x, acl save,
 acl whoami, acl cat, acl genpass 4096, client caching yes, client getname, client getredir, client id, client info,
 client no-evict off, client no-touch off, client reply on, client trackinginfo, client unblock 1,
 asking, cluster info, cluster links, cluster myid, cluster myshardid, cluster nodes, cluster shards, cluster slots,

@@ -41,11 +41,13 @@ RESP(TIME, "time", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, time,
     "", "Returns this node's Unix time, in seconds and microseconds.")
 
 RESP(ACL, "acl", SERVER, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
-    "", "Commands about users. The files of --users or --redis-conf define them.")
+    "", "Commands about users.")
 RESP(ACL_CAT, "acl|cat", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, acl_cat,
     "[category]", "Lists Redis' categories of commands, or the commands in one.")
 RESP(ACL_DELUSER, "acl|deluser", SERVER, -3, 0, 0, 0, 0, ADMINISTER, OTHER, acl_change,
-    "username [username ...]", "Is not supported: the error says where users are defined.")
+    "username [username ...]", "Removes users from all nodes, and disconnects them. Requires --cluster-users.")
+RESP(ACL_DRYRUN, "acl|dryrun", SERVER, -4, 0, 0, 0, RESP_SECRET, ADMINISTER, OTHER, acl_dryrun,
+    "username command [arg [arg ...]]", "Returns whether a user may run a command, without running it.")
 RESP(ACL_GENPASS, "acl|genpass", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, acl_genpass,
     "[bits]", "Returns a random password.")
 RESP(ACL_GETUSER, "acl|getuser", SERVER, 3, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, acl_getuser,
@@ -56,10 +58,12 @@ RESP(ACL_LIST, "acl|list", SERVER, 2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, acl
     "", "Returns this node's users with their rules.")
 RESP(ACL_LOAD, "acl|load", SERVER, 2, 0, 0, 0, 0, ADMINISTER, OTHER, acl_change,
     "", "Is not supported: the error says where users are defined.")
+RESP(ACL_LOG, "acl|log", SERVER, -2, 0, 0, 0, 0, ADMINISTER, OTHER, acl_log,
+    "[count | RESET]", "Returns or clears this node's latest refused commands and failed logins.")
 RESP(ACL_SAVE, "acl|save", SERVER, 2, 0, 0, 0, 0, ADMINISTER, OTHER, acl_change,
-    "", "Is not supported: the error says where users are defined.")
+    "", "Confirms that a majority of the nodes has saved the users. Requires --cluster-users.")
 RESP(ACL_SETUSER, "acl|setuser", SERVER, -3, 0, 0, 0, RESP_SECRET, ADMINISTER, OTHER, acl_change,
-    "username [rule [rule ...]]", "Is not supported: the error says where users are defined.")
+    "username [rule [rule ...]]", "Creates or changes a user on all nodes. Requires --cluster-users.")
 RESP(ACL_USERS, "acl|users", SERVER, 2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, acl_list,
     "", "Returns the names of this node's users.")
 RESP(ACL_WHOAMI, "acl|whoami", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, acl_whoami,

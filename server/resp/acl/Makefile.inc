@@ -1,5 +1,8 @@
 server_resp_libresp_a_SOURCES += \
 	server/resp/acl/acl.h \
+	server/resp/acl/acl_change.c \
+	server/resp/acl/acl_dryrun.c \
+	server/resp/acl/acl_log.c \
 	server/resp/acl/acl_rules.c \
 	server/resp/acl/acl_users.c \
 	server/resp/acl/check.c \

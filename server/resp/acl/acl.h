@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "auth/selector.h"
+#include "proto/resp/table.h"
 #include "server/command/authorize.h"
 
 #define RESP_CATEGORIES 21u
@@ -48,6 +49,26 @@ struct acl_request {
 	unsigned permissions;
 };
 
+/* The permissions that the options of a command need, besides those of its row. */
+static inline unsigned
+resp_acl_option_needs(unsigned op, uint32_t argc, const struct slice *argv)
+{
+	for (uint32_t i = 3; i < argc && (resp_row(op)->flags & RESP_GET_OPTION); i++)
+		if (resp_word_is(argv[i], "get") || resp_word_is(argv[i], "ifeq"))
+			return USER_READ;
+	/* ZADD INCR returns a score. Its options are all words before the last two. */
+	for (uint32_t i = 2; op == OP_RESP_ZADD && i + 2 < argc; i++) {
+		if (resp_word_is(argv[i], "incr"))
+			return USER_READ;
+		if (argv[i].len != 2 || argv[i].ptr[0] <= '9')
+			break;
+	}
+	return 0;
+}
+
+/* Whether the permissions GRANTED, perhaps with SELECTOR_IS_PREFIXED, permit the command of R. */
+bool resp_acl_is_within(unsigned granted, const struct acl_request *r);
+
 /* Whether the command rules of S permit REQUEST. The last rule that applies decides. */
 bool resp_acl_selects(const struct selector *s, const struct acl_request *request);
 
@@ -70,6 +91,17 @@ bool resp_acl_lacks_database(const struct user *user, const struct acl_request *
 /* The same for the user of CALL. Only the worker of its connection may ask. */
 struct resp_call;
 bool resp_lacks_database(const struct resp_call *call);
+
+/* Returns the reason, the object and the user of VERDICT, a refusal. The object may lie in NUMBER. */
+#define ACL_NUMBER_MAX 12u
+struct denial resp_acl_explain(const struct user *user, const struct acl_request *r,
+    struct auth_verdict verdict, char number[ACL_NUMBER_MAX]);
+
+/* Audits CALL, which resp_is_permitted has refused, and adds it to ACL LOG. */
+void resp_note_denial(const struct resp_call *call, enum denial_context context);
+
+/* Replies to CALL, an ACL DRYRUN for USER. */
+void resp_acl_dry_run(const struct resp_call *call, const struct user *user);
 
 /* Whether one selector of USER has both the command and the databases of REQUEST. */
 bool resp_acl_may_run_there(const struct user *user, const struct acl_request *request);

@@ -54,7 +54,7 @@ static const struct {
 
 /* Commands of Redis and Valkey that a rule may name even if this server lacks them. */
 #define OTHER_COMMANDS                                                                              \
-	"acl|dryrun acl|log client|capa client|import-source cluster "                              \
+	"client|capa client|import-source cluster "                                                 \
 	"clusterscan commandlog config|rewrite debug failover hgetdel hgetex hsetex latency|graph " \
 	"migrate module|load module|loadex module|unload msetex pfdebug pfselftest psync "          \
 	"replconf replicaof restore-asking script|debug sentinel shutdown slaveof sync"
@@ -230,9 +230,8 @@ has_first_argument(const struct acl_request *r, struct slice lower)
 	    strncasecmp(r->argv[1].ptr, lower.ptr, lower.len) == 0;
 }
 
-/* Whether a user with the permissions GRANTED, and no rules, could run R. */
-static bool
-is_within(unsigned granted, const struct acl_request *r)
+bool
+resp_acl_is_within(unsigned granted, const struct acl_request *r)
 {
 	const unsigned needed = command_rows[r->op].permission | r->permissions;
 	const bool lists =
@@ -262,7 +261,7 @@ applies(struct slice rule, const struct acl_request *r)
 	if (r->op == OP_RESP_FLUSH_PREFIX && slice_is(name, "flushdb"))
 		return true;
 	if ((granted = selector_rule_permissions(rule)) != 0)
-		return is_within(granted, r);
+		return resp_acl_is_within(granted, r);
 	return rule.ptr[0] == '+' && !(row->flags & RESP_CONTAINER) &&
 	    slice_take_prefix(&name, row->name) && slice_take_prefix(&name, "|") &&
 	    has_first_argument(r, name);
@@ -389,7 +388,7 @@ overrules(const struct selector *s, unsigned granted, const char *commands, bool
 		    .op = resp_acl_find(slice_take_until(&rest, ' '))};
 
 		if (request.op != RESP_OP_NONE && resp_acl_selects(s, &request) == allows &&
-		    is_within(granted, &request) != allows)
+		    resp_acl_is_within(granted, &request) != allows)
 			return true;
 	}
 	return false;

@@ -275,36 +275,42 @@ resp_exec_acl_list(const struct resp_call *call)
 	roll_fini(&r);
 }
 
+static const struct user *
+find_user(const struct roll *r, struct slice name)
+{
+	for (size_t i = 0; i < count_of(r); i++)
+		if (slice_equal(user_at(r, i)->name, name))
+			return user_at(r, i);
+	return NULL;
+}
+
 void
 resp_exec_acl_getuser(const struct resp_call *call)
 {
+	const struct user *user;
 	struct roll r;
-	size_t i = 0;
 
 	if (!roll_init(&r, call->conn))
 		return;
-	while (i < count_of(&r) && !slice_equal(user_at(&r, i)->name, call->argv[2]))
-		i++;
-	if (i < count_of(&r))
-		reply_user(call->conn, &r, user_at(&r, i));
+	if ((user = find_user(&r, call->argv[2])) != NULL)
+		reply_user(call->conn, &r, user);
 	else
 		resp_null(call->conn);
 	roll_fini(&r);
 }
 
 void
-resp_exec_acl_change(const struct resp_call *call)
+resp_exec_acl_dryrun(const struct resp_call *call)
 {
-	const struct worker *w = call->conn->worker;
-	const char *where = "define them with --users or --redis-conf, and restart";
+	const struct slice name = call->argv[2];
+	const struct user *user;
+	struct roll r;
 
-	if (w->users != NULL && !w->users->users.is_acl)
-		where = "change the file of --users on every node, with ringctl users";
-	else if (w->users != NULL)
-		where =
-		    "edit the file of --redis-conf or its aclfile on every node, and send SIGHUP";
-	else if (w->server->logins != NULL)
-		where = "edit the password file of -Y or -S on every node, and send SIGHUP";
-	resp_error(call->conn, "ERR '%s' is not supported, because users are defined in files: %s",
-	    call->row->name, where);
+	if (!roll_init(&r, call->conn))
+		return;
+	if ((user = find_user(&r, name)) != NULL)
+		resp_acl_dry_run(call, user);
+	else
+		resp_error(call->conn, "ERR User '%.*s' not found", resp_shown(name), name.ptr);
+	roll_fini(&r);
 }

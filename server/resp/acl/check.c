@@ -115,3 +115,27 @@ resp_acl_check(const struct user *user, const struct acl_request *request)
 	} while (verdict.kind != AUTH_PERMITTED && selector_next(&s));
 	return verdict;
 }
+
+struct denial
+resp_acl_explain(const struct user *user, const struct acl_request *r, struct auth_verdict verdict,
+    char number[ACL_NUMBER_MAX])
+{
+	const struct resp_row *row = resp_row(r->op);
+	const struct acl_request stay = {.op = OP_RESP_DBSIZE, .db = r->db};
+	struct denial d = {
+	    .reason = DENIED_COMMAND, .object = slice_of_string(row->name), .user = user->name};
+
+	if (verdict.kind == AUTH_FOREIGN_KEY && r->argc > 1) {
+		d.reason = row->flags & RESP_CHANNELS ? DENIED_CHANNEL : DENIED_KEY;
+		d.object = verdict.key;
+	} else if (resp_acl_lacks_database(user, r)) {
+		d.reason = DENIED_DATABASE;
+		if (r->op != OP_RESP_SELECT && resp_acl_lacks_database(user, &stay)) {
+			(void)snprintf(number, ACL_NUMBER_MAX, "%u", r->db);
+			d.object = slice_of_string(number);
+		} else if (r->op == OP_RESP_SELECT || r->op == OP_RESP_MOVE) {
+			d.object = r->argv[r->argc - 1];
+		}
+	}
+	return d;
+}

@@ -22,23 +22,13 @@ lists_own_keys(const struct resp_call *call)
 static unsigned
 groups_of(const struct resp_call *call)
 {
-	unsigned groups = command_groups(call->cmd);
+	const unsigned groups = command_groups(call->cmd);
 
 	if (unlikely(function_is_subcommand(call)) && function_is_inert(call))
 		return 0;
 	if (unlikely(groups == USER_DUMP) && lists_own_keys(call))
 		return USER_READ;
-	for (uint32_t i = 3; (call->row->flags & RESP_GET_OPTION) && i < call->argc; i++)
-		if (resp_word_is(call->argv[i], "get") || resp_word_is(call->argv[i], "ifeq"))
-			groups |= USER_READ;
-	/* ZADD INCR returns a score. Its options are all words before the last two. */
-	for (uint32_t i = 2; call->cmd->op == OP_RESP_ZADD && i + 2 < call->argc; i++) {
-		if (resp_word_is(call->argv[i], "incr"))
-			groups |= USER_READ;
-		else if (call->argv[i].len != 2 || call->argv[i].ptr[0] <= '9')
-			break;
-	}
-	return groups;
+	return groups | resp_acl_option_needs(call->cmd->op, call->argc, call->argv);
 }
 
 static const struct slice *
@@ -133,6 +123,30 @@ resp_has_hidden_name(const struct resp_call *call)
 	return list != NULL && resp_renames_hide(&list->users, call->argv[0]);
 }
 
+static __attribute__((noinline)) void
+note_denial(const struct resp_call *call, struct auth_verdict verdict, enum denial_context context)
+{
+	const struct acl_request request = request_of(call);
+	char number[ACL_NUMBER_MAX];
+	struct denial denial;
+
+	if (verdict.kind == AUTH_NO_LOGIN)
+		return;
+	denial = resp_acl_explain(conn_user(call->conn), &request, verdict, number);
+	denial.context = context;
+	authorize_note_denial(call->conn, call->row->name, verdict.key, denial);
+}
+
+void
+resp_note_denial(const struct resp_call *call, enum denial_context context)
+{
+	struct auth_verdict verdict = verdict_on(call, groups_of(call));
+
+	if (verdict.kind != AUTH_FOREIGN_KEY && call->key != NULL)
+		verdict.key = call->argv[resp_key_index(call, 0)];
+	note_denial(call, verdict, context);
+}
+
 bool
 resp_requires(const struct resp_call *call, unsigned permissions)
 {
@@ -141,8 +155,9 @@ resp_requires(const struct resp_call *call, unsigned permissions)
 
 	if (verdict.kind == AUTH_PERMITTED)
 		return true;
-	if (verdict.kind != AUTH_NO_LOGIN)
-		authorize_note_refusal(call->conn, call->row->name, verdict.key);
+	note_denial(call, verdict,
+	    call->session != NULL && call->session->divert != NULL ? DENIED_IN_MULTI
+								   : DENIED_AT_TOP);
 	if (resp_has_hidden_name(call))
 		return resp_refuse_unknown(call);
 	if (verdict.kind == AUTH_NO_LOGIN && user_list_is_outdated(call->conn->worker->users))

@@ -263,6 +263,13 @@ describe(const struct worker *w, const struct conn *c, struct slice visible, str
 	    resp_is_3(c) ? 3 : 2, or_empty(s->library), or_empty(s->library_version));
 }
 
+const char *
+resp_describe_client(const struct conn *c, struct buffer *text)
+{
+	describe(c->worker, c, SLICE_LITERAL(""), text);
+	return resp_row(c->session->last_op)->name;
+}
+
 void
 resp_exec_client_info(const struct resp_call *call)
 {

@@ -9,6 +9,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "auth/denials.h"
 #include "server/core/accept.h"
 #include "server/core/clock.h"
 #include "server/forward/keyspace.h"
@@ -227,6 +228,9 @@ section_stats(struct info *info)
 	    info, "tracking_total_prefixes", load_relaxed(&info->server->client_tracking.prefixes));
 	number(info, "total_error_replies", info->tally.all_errors);
 	number(info, "acl_access_denied_auth", sum.auth_errors);
+	number(info, "acl_access_denied_cmd", denials_total(DENIED_COMMAND));
+	number(info, "acl_access_denied_key", denials_total(DENIED_KEY));
+	number(info, "acl_access_denied_channel", denials_total(DENIED_CHANNEL));
 }
 
 static void

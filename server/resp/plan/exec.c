@@ -14,6 +14,7 @@
 #include "server/core/protocol.h"
 #include "server/core/report.h"
 #include "server/core/worker.h"
+#include "server/resp/acl/acl.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
@@ -85,6 +86,8 @@ is_permitted_in(const struct resp_call *call, uint16_t dialect)
 
 	store_relaxed(&c->dialect, dialect);
 	is_permitted = resp_is_permitted(call);
+	if (unlikely(!is_permitted))
+		resp_note_denial(call, DENIED_IN_MULTI);
 	store_relaxed(&c->dialect, own);
 	return is_permitted;
 }

@@ -150,13 +150,10 @@ is_permitted(const struct resp_call *call)
 		return true;
 	if (resp_has_hidden_name(call))
 		return resp_refuse(call, "ERR Unknown Redis command called from script");
-	if (resp_has_foreign_key(call, &key)) {
-		authorize_note_refusal(call->conn, call->row->name, key);
+	resp_note_denial(call, DENIED_IN_SCRIPT);
+	if (resp_has_foreign_key(call, &key))
 		return resp_refuse(call, "ERR ACL failure in script: No permissions to access a %s",
 		    call->row->flags & RESP_CHANNELS ? "channel" : "key");
-	}
-	authorize_note_refusal(call->conn, call->row->name,
-	    call->key != NULL ? call->argv[resp_key_index(call, 0)] : SLICE_LITERAL(""));
 	if (resp_lacks_database(call))
 		return resp_refuse(
 		    call, "ERR ACL failure in script: No permissions to access database");

@@ -411,6 +411,16 @@ run_flush(struct agent *a, struct slice body)
 }
 
 static bool
+is_for_home(const struct resp_call *call)
+{
+	const unsigned op = call->cmd->op;
+
+	if (call->row->group == RESP_GROUP_PUBSUB)
+		return !(call->row->flags & RESP_SUBSCRIBED);
+	return op == OP_RESP_ACL_SETUSER || op == OP_RESP_ACL_DELUSER || op == OP_RESP_ACL_SAVE;
+}
+
+static bool
 run_command(struct agent *a, struct slice body)
 {
 	char why[COMPAT_WHY_MAX];
@@ -423,7 +433,7 @@ run_command(struct agent *a, struct slice body)
 	a->conn->dialect = (uint16_t)dialect;
 	if (!stored_call_init(&s, a->conn, body))
 		return true;
-	is_valid = s.call.row->group == RESP_GROUP_PUBSUB && !(s.call.row->flags & RESP_SUBSCRIBED);
+	is_valid = is_for_home(&s.call);
 	if (!compat_permits(a->conn->worker, COMPAT_READS, why))
 		resp_error(a->conn, "ERR %s", why);
 	else if (is_valid && resp_requires(&s.call, command_groups(&s.cmd)))

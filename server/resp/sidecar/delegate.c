@@ -102,6 +102,15 @@ on_failure(struct pending_call *call, enum link_failure why UNUSED)
 
 /* ---------------------------------------------------------------- sending */
 
+/* A flush and a change of users take the home several steps, so other requests could pass them. */
+static bool
+runs_alone(const struct delegate *d)
+{
+	if (d->message == SIDECAR_RUN)
+		return resp_row(d->head.reply_to.op)->group != RESP_GROUP_PUBSUB;
+	return d->message == SIDECAR_FLUSH;
+}
+
 /* False if nothing was sent. */
 static bool
 send_on(struct delegate *d, struct link *l)
@@ -123,7 +132,7 @@ send_on(struct delegate *d, struct link *l)
 		    l, FRAME_SIDECAR, SIDECAR_PIECE, 0, slice_of(rest.ptr, FRAME_BODY_MAX));
 	if (!sent || !link_write(l, FRAME_SIDECAR, (uint8_t)d->message, id, rest))
 		link_break(l, "no buffer space to send a request");
-	if (d->message != SIDECAR_FLUSH)
+	if (!runs_alone(d))
 		outq_slot_weigh(&d->head.conn->out, d->head.slot, FORWARD_WEIGHT + d->body.len);
 	buffer_fini(&d->body);
 	return true;
@@ -170,8 +179,8 @@ delegate_new(struct conn *c, struct reply_to to, enum sidecar_message message, s
 	}
 	d->message = message;
 	d->body = *body;
-	d->head.reads = message != SIDECAR_FLUSH;
 	d->head.reply_to = to;
+	d->head.reads = !runs_alone(d);
 	d->head.node = CLUSTER_NOT_LISTED;
 	return d;
 }
@@ -182,7 +191,7 @@ could_overtake(const struct delegate *d)
 {
 	const struct forward *f = LIST_NEXT(&d->head, entry);
 
-	if (f != NULL && (d->head.follows_write || d->message == SIDECAR_FLUSH))
+	if (f != NULL && (d->head.follows_write || runs_alone(d)))
 		return true;
 	while (f != NULL && f->ops != &delegate_ops)
 		f = LIST_NEXT(f, entry);
