@@ -209,10 +209,21 @@ has_odd_users(const struct facts *f, unsigned node)
 	return other >= same;
 }
 
+static bool
+reaches_all_primaries(const struct facts *f)
+{
+	for (unsigned i = 0; i < f->count; i++)
+		if (facts_is_down(f, i) && facts_is_primary(f, i))
+			return false;
+	return true;
+}
+
+/* A node also reports causes of its peers. The reader finds those at the peers themselves. */
 uint64_t
 facts_causes_at(const struct facts *f, unsigned node)
 {
-	const uint64_t of_peers = cause_bit(PROBLEM_PRIMARY_DOWN) | cause_bit(PROBLEM_NODE_DOWN);
+	const uint64_t of_peers = cause_bit(PROBLEM_PRIMARY_DOWN) | cause_bit(PROBLEM_NODE_DOWN) |
+	    cause_bit(PROBLEM_USERS_DIFFER);
 	const struct node_facts *n = &f->nodes[node];
 	uint64_t set = 0;
 
@@ -224,6 +235,8 @@ facts_causes_at(const struct facts *f, unsigned node)
 		set = causes_read(n->problems);
 	else if (n->state.ptr != NULL || node == f->count)
 		set = apply_rules(f, node);
+	if ((set & cause_bit(PROBLEM_PRIMARY_DOWN)) && reaches_all_primaries(f))
+		set |= cause_bit(PROBLEM_LINK_DOWN);
 	return (set & ~of_peers) | cause_if(PROBLEM_USERS_DIFFER, has_odd_users(f, node));
 }
 

@@ -167,14 +167,26 @@ remedy_for_primary(const struct facts *f, unsigned node, struct buffer *text)
 	}
 }
 
+bool
+outage_lacks_quorum(const struct facts *f)
+{
+	const struct node_facts most = highest(f);
+
+	if (most.authority)
+		return false;
+	if (most.voters > 0)
+		return !can_fail_over(f);
+	/* Before the first vote there are no voters to count. */
+	return facts_causes(f) & (cause_bit(PROBLEM_NO_QUORUM) | cause_bit(PROBLEM_WAITING));
+}
+
 /* Failovers and membership changes need the voters. */
 static bool
 accepts_changes(const struct facts *f)
 {
 	if (highest(f).voters > 0)
 		return can_fail_over(f);
-	return knows_votes(f) &&
-	    !(facts_causes(f) & (cause_bit(PROBLEM_NO_QUORUM) | cause_bit(PROBLEM_WAITING)));
+	return knows_votes(f) && !outage_lacks_quorum(f);
 }
 
 void

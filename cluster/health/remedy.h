@@ -16,6 +16,9 @@ struct outage {
 
 struct outage outage_of(const struct facts *f);
 
+/* Whether too few nodes are up for a vote. False with etcd. */
+bool outage_lacks_quorum(const struct facts *f);
+
 /* The functions below append to TEXT. This one appends nothing unless keys wait for a node because
  * of --durable. Its remedy then replaces all others. */
 void remedy_for_outage(const struct facts *f, struct buffer *text);

@@ -85,26 +85,6 @@ advise_copies(json_t *advice, const struct topology *t, const bool *lives, const
 		    replicas, next);
 }
 
-static bool
-lacks_quorum(const struct topology *t, json_t *stats)
-{
-	const long long voters = highest_figure(t, stats, "voters");
-	bool waits = false;
-
-	if (highest_figure(t, stats, "authority") > 0)
-		return false;
-	if (voters > 0)
-		return 2 * highest_figure(t, stats, "voters_heard") <= voters;
-	/* Before the first vote there are no voters to count. */
-	for (unsigned i = 0; i < topology_count(t); i++) {
-		const char *health = node_figure(stats, topology_node_name(t, i), "health");
-
-		waits |= health != NULL &&
-		    (strcmp(health, "no_quorum") == 0 || strcmp(health, "waiting_for_peers") == 0);
-	}
-	return waits;
-}
-
 /* Any node may be a voter if STATS name none: before the first vote, and in release 0.2.0. */
 static bool
 may_vote(json_t *stats, struct slice node)
@@ -128,10 +108,13 @@ may_vote(json_t *stats, struct slice node)
 static bool
 advise_quorum(json_t *advice, json_t *troubles, const struct topology *t, json_t *stats)
 {
+	struct facts *facts = facts_from(t, stats);
+	const bool lacks_quorum = outage_lacks_quorum(facts);
 	char down[768];
 	size_t len = 0;
 
-	if (!lacks_quorum(t, stats))
+	free(facts);
+	if (!lacks_quorum)
 		return false;
 	for (unsigned i = 0; i < topology_count(t) && len < sizeof(down); i++) {
 		struct slice name = topology_node_name(t, i);

@@ -9,6 +9,7 @@
 #include "server/core/protocol.h"
 #include "server/exec/backup_pause.h"
 #include "server/exec/impl.h"
+#include "server/stats/checkup.h"
 
 /* So often a worker looks after its held connections. It is below the shortest idle timeout. */
 #define CHECK_MS 500u
@@ -90,7 +91,7 @@ pause_describe(struct server *server, struct buffer *text)
 		    state.mode == PAUSE_ALL ? "reads too, " : "",
 		    (unsigned long long)(state.milliseconds + 999) / 1000);
 	else if (backup_pauses_left(server) > 0)
-		buffer_printf(text, "for a consistent backup");
+		buffer_printf(text, CHECKUP_BACKUP_PAUSE);
 }
 
 /* The present millisecond has begun already, so a pause ends one later. */

@@ -46,21 +46,14 @@ write_health(struct server *server, FILE *out)
 }
 
 static void
-write_problems(const struct figures *f, FILE *out)
+write_problems(uint64_t set, FILE *out)
 {
-	const struct family *family = figures_find(f, "", "problems");
-	uint64_t set;
-
-	if (family == NULL)
-		return;
-	set = causes_read(figures_value(f, figures_sample(f, family->first)));
 	(void)fputs(
 	    "# HELP ringcache_problem 1 while the node has a problem with this cause, otherwise 0\n"
 	    "# TYPE ringcache_problem gauge\n",
 	    out);
 	for (enum cause cause = 0; cause < CAUSES; cause++)
-		if (cause != PROBLEM_USERS_DIFFER &&
-		    cause != PROBLEM_UNKNOWN) /* found by comparing nodes */
+		if (cause != PROBLEM_UNKNOWN)
 			(void)fprintf(out, "ringcache_problem{cause=\"%s\",severity=\"%s\"} %d\n",
 			    cause_row(cause)->name, cause_severity_name(cause),
 			    (set & cause_bit(cause)) != 0);
@@ -79,13 +72,26 @@ static void
 write_metrics(void *context, FILE *out)
 {
 	struct http_site *site = context;
+	const struct figures *f = &site->figures;
+	const struct family *problems = figures_find(f, "", "problems");
 
 	exposition_write(&site->figures, out);
 	exposition_write_states(&site->figures, "regions", "state", region_states, out);
 	write_health(site->server, out);
-	write_problems(&site->figures, out);
+	if (problems != NULL)
+		write_problems(
+		    causes_read(figures_value(f, figures_sample(f, problems->first))), out);
 	write_release(out);
 	latencies_write(&site->latencies, site->server, out);
+}
+
+/* All other metrics come from a worker. */
+static void
+write_hung(void *server, FILE *out)
+{
+	write_health(server, out);
+	write_problems(cause_bit(PROBLEM_THREAD_HUNG), out);
+	write_release(out);
 }
 
 /* Returns the answer, which may have to be made; NULL if that fails. */
@@ -93,15 +99,18 @@ static struct shared_text *
 fresh_metrics(struct http_site *site, bool with_prefixes)
 {
 	struct last_metrics *last = &site->metrics[with_prefixes];
-	struct shared_text *fresh;
+	struct shared_text *fresh = NULL;
 
 	if (last->text != NULL && monotonic_ms() - last->at < FRESH_MS)
 		return last->text;
-	if (!gather(site))
-		return NULL;
-	if (!with_prefixes)
-		exposition_omit(&site->figures, "prefixes");
-	if ((fresh = shared_text_new(write_metrics, site)) == NULL)
+	if (gather(site)) {
+		if (!with_prefixes)
+			exposition_omit(&site->figures, "prefixes");
+		fresh = shared_text_new(write_metrics, site);
+	} else if (health_read(site->server).state == HEALTH_HUNG) {
+		fresh = shared_text_new(write_hung, site->server);
+	}
+	if (fresh == NULL)
 		return NULL;
 	shared_text_release(&last->text);
 	*last = (struct last_metrics){fresh, monotonic_ms()};

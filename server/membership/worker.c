@@ -23,6 +23,7 @@
 #include "server/membership/repair/own_mark.h"
 #include "server/membership/sidecar/attached.h"
 #include "server/membership/sidecar/follow.h"
+#include "server/membership/status/own_facts.h"
 #include "server/membership/upgrade/compat.h"
 #include "server/membership/upgrade/downgrade.h"
 #include "server/membership/upgrade/high_databases.h"
@@ -160,6 +161,7 @@ membership_turn_begin(struct worker *w)
 		idle_update(w);
 		links_tick(w);
 		own_mark_report(w);
+		own_facts_tick(w);
 		replicate_on_tick(w);
 		near_tick(w);
 		forward_tick(w);

@@ -1,6 +1,7 @@
 /* server/stats/checkup.c: see checkup.h. */
 #include "server/stats/checkup.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -8,6 +9,7 @@
 #include "cluster/health/problems.h"
 #include "server/core/accept.h"
 #include "server/core/clock.h"
+#include "server/core/logins.h"
 #include "server/core/worker.h"
 #include "server/journal/journal.h"
 #include "server/settings/settings.h"
@@ -16,28 +18,42 @@
 #include "slab/headroom/free_space.h"
 #include "slab/headroom/memory_ceiling.h"
 
-/* In seconds. The first two outlast a failover; the last keeps a flapping cause to one log line. */
-#define SHORT_OF_REPLICAS 2u
-#define FAILING           3u
-#define ENDED             3u
+/* In seconds. The first outlasts a failover; the second keeps a flapping cause to one log line. */
+#define FAILING 3u
+#define ENDED   3u
 
-#define REFUSAL_MS 2000u /* so long a failed allocation outweighs writes that succeed */
+#define REFUSAL_MS  2000u  /* so long a failed allocation outweighs writes that succeed */
+#define FULL_KEY_MS 10000u /* two refusals in this time mean that a key is full */
 
 /* A pool, as it was when it had last failed to allocate. */
 struct refusal_mark {
-	uint64_t failures, sets, free_bytes, max_bytes;
-	uint64_t at; /* as monotonic_ms; 0 = the pool has had room since */
+	uint64_t failures, commands, sets, free_bytes, max_bytes;
+	uint64_t at;      /* as monotonic_ms */
+	bool is_repeated; /* more than one command has failed */
+	bool holds;       /* false once the pool has had room */
+};
+
+struct peer_users {
+	uint64_t node, at;
+	uint32_t digest;
 };
 
 struct checkup {
 	struct lock lock;
 	struct refusal_mark marks[QUOTA_SLOTS] GUARDED_BY(lock);
+	struct peer_users users[TOPOLOGY_NODES_MAX] GUARDED_BY(lock);
+	uint64_t full_key_at GUARDED_BY(lock); /* the last refusal, as monotonic_ms; 0 = none */
 
-	bool is_due;                             /* atomic */
-	uint32_t short_seconds, failing_seconds; /* atomic, in a row; worker 0 writes them */
+	bool is_due;              /* atomic */
+	uint64_t full_key_until;  /* atomic */
+	uint32_t failing_seconds; /* atomic, in a row; worker 0 writes it */
+	uint64_t lasting; /* likewise: the causes of exam.routine in both of the last two looks */
+
+	bool is_hung; /* as checkup_second has logged it */
 
 	/* Worker 0. */
 	uint64_t failed_requests;
+	uint64_t routine;         /* of the last look */
 	uint64_t logged;          /* the causes that the log has as present */
 	uint8_t unlogged[CAUSES]; /* seconds for which a cause has differed from LOGGED */
 };
@@ -47,7 +63,9 @@ struct exam {
 	struct facts *facts;
 	unsigned self;
 	struct node_facts *own;
-	bool lacks_replicas; /* at this moment */
+	uint64_t routine; /* present causes that a failover or a backup brings for a moment */
+	uint64_t causes;  /* the result, which has routine causes only if they last */
+	char digests[TOPOLOGY_NODES_MAX][sizeof("01234567")];
 	struct buffer full_pools, pause;
 };
 
@@ -74,7 +92,7 @@ checkup_free(struct checkup **checkup)
 
 /* Only a write finds out that a volatile policy has nothing left to evict, or that the free chunks
  * have the wrong size. In a pool that is nearly full, that holds until a write succeeds or memory is
- * freed. */
+ * freed. One large value that does not fit says little about the others. */
 static bool
 still_refuses(struct checkup *c, unsigned slot, const struct quota_stats *s, uint64_t free_bytes)
 {
@@ -88,17 +106,20 @@ still_refuses(struct checkup *c, unsigned slot, const struct quota_stats *s, uin
 		*mark = (struct refusal_mark){.sets = s->sets,
 		    .free_bytes = free_bytes,
 		    .max_bytes = s->max_bytes,
-		    .at = now};
+		    .at = now,
+		    .is_repeated =
+			s->refused_commands > mark->commands + 1 || now < mark->at + REFUSAL_MS,
+		    .holds = true};
+	mark->commands = s->refused_commands;
 	mark->failures = s->refused_writes;
-	if (mark->at == 0 || s->max_bytes > mark->max_bytes ||
+	if (!mark->holds || s->max_bytes > mark->max_bytes ||
 	    free_bytes > mark->free_bytes + s->max_bytes / 256)
 		refuses = false;
-	else if (now < mark->at + REFUSAL_MS)
+	else if (mark->is_repeated && now < mark->at + REFUSAL_MS)
 		refuses = free_bytes < s->max_bytes / 2;
 	else
-		refuses = free_bytes < s->max_bytes / 8 && s->sets <= mark->sets;
-	if (!refuses)
-		mark->at = 0;
+		refuses = free_bytes < s->max_bytes / 8 && s->sets == mark->sets;
+	mark->holds = refuses;
 	lock_release(&c->lock);
 	return refuses;
 }
@@ -153,6 +174,74 @@ examine_pools(struct exam *e, const struct server *server)
 	e->own->full_pools = buffer_bytes(&e->full_pools);
 }
 
+void
+checkup_note_full_key(struct worker *w)
+{
+	struct checkup *c = w->server->checkup;
+
+	counter_add(w, store_no_memory, 1);
+	lock_take(&c->lock);
+	if (c->full_key_at != 0)
+		store_relaxed(&c->full_key_until, c->full_key_at + FULL_KEY_MS);
+	c->full_key_at = monotonic_ms();
+	lock_release(&c->lock);
+}
+
+/* ---------------------------------------------------------------- users */
+
+/* The entry of NODE, or else the oldest one. */
+static struct peer_users *
+users_of(struct checkup *c, uint64_t node) REQUIRES(c->lock)
+{
+	struct peer_users *oldest = c->users;
+
+	for (struct peer_users *p = c->users; p < c->users + TOPOLOGY_NODES_MAX; p++) {
+		if (p->node == node)
+			return p;
+		if (p->at < oldest->at)
+			oldest = p;
+	}
+	return oldest;
+}
+
+void
+checkup_note_users(struct checkup *c, uint64_t node, uint32_t digest)
+{
+	lock_take(&c->lock);
+	*users_of(c, node) = (struct peer_users){node, monotonic_ms(), digest};
+	lock_release(&c->lock);
+}
+
+static void
+set_digest(struct exam *e, unsigned node, uint32_t digest)
+{
+	(void)snprintf(e->digests[node], sizeof(e->digests[node]), "%08x", digest);
+	e->facts->nodes[node].users_digest = slice_of_string(e->digests[node]);
+}
+
+/* Readiness names only its first fault, which can hide users that are not current. */
+static void
+examine_users(struct exam *e, const struct server *server)
+{
+	const struct logins_status own = logins_status(server->logins);
+	const uint64_t now = monotonic_ms();
+	struct checkup *c = server->checkup;
+
+	e->own->observed |= cause_if(PROBLEM_USERS_NOT_CURRENT, !own.is_current);
+	if (own.version > 0 || e->self == e->facts->count)
+		return;
+	set_digest(e, e->self, own.digest);
+	lock_take(&c->lock);
+	for (unsigned i = 0; i < e->facts->count; i++) {
+		const uint64_t id = topology_node(e->facts->topology, i)->id;
+		const struct peer_users *peer = users_of(c, id);
+
+		if (peer->node == id && now < peer->at + 3 * CHECKUP_USERS_MS)
+			set_digest(e, i, peer->digest);
+	}
+	lock_release(&c->lock);
+}
+
 /* ---------------------------------------------------------------- the rest of the server */
 
 static void
@@ -181,6 +270,22 @@ examine_listeners(struct node_facts *own, const struct server *server)
 	    cause_if(PROBLEM_CONNECTION_LIMIT, server->acceptor != NULL && !listen.accepting);
 }
 
+static void
+conclude(struct exam *e, const struct checkup *c)
+{
+	const uint64_t found = facts_causes(e->facts);
+
+	e->routine = cause_bit(PROBLEM_PRIMARY_DOWN);
+	e->routine |= cause_if(PROBLEM_TOO_FEW_REPLICAS, e->facts->topology != NULL);
+	e->routine |= cause_if(PROBLEM_PAUSED, slice_is(e->own->pause, CHECKUP_BACKUP_PAUSE));
+	e->routine &= found;
+	e->causes = (found & ~e->routine) | (e->routine & load_relaxed(&c->lasting));
+	if (load_relaxed(&c->failing_seconds) >= FAILING) {
+		e->own->observed |= cause_bit(PROBLEM_REQUESTS_FAILING);
+		e->causes = causes_without_symptom(e->causes | cause_bit(PROBLEM_REQUESTS_FAILING));
+	}
+}
+
 /* False if memory is out. */
 static bool
 exam_init(struct exam *e, struct worker *w)
@@ -207,14 +312,13 @@ exam_init(struct exam *e, struct worker *w)
 		examine_pools(e, server);
 	if (server->journal != NULL)
 		examine_journal(e->own, server);
-
-	e->lacks_replicas = e->own->observed & cause_bit(PROBLEM_TOO_FEW_REPLICAS);
-	if (load_relaxed(&c->short_seconds) < SHORT_OF_REPLICAS)
-		e->own->observed &= ~cause_bit(PROBLEM_TOO_FEW_REPLICAS);
 	if (w->cluster == NULL && load_relaxed(&s->min_replicas) > 0)
 		e->own->observed |= cause_bit(PROBLEM_TOO_FEW_REPLICAS);
-	if (load_relaxed(&c->failing_seconds) >= FAILING)
-		e->own->observed |= cause_bit(PROBLEM_REQUESTS_FAILING);
+	if (server->logins != NULL && settings_have_users(s))
+		examine_users(e, server);
+	if (monotonic_ms() < load_relaxed(&c->full_key_until))
+		e->own->observed |= cause_bit(PROBLEM_KEY_FULL);
+	conclude(e, c);
 	return true;
 }
 
@@ -237,7 +341,7 @@ checkup_tell(struct worker *w, struct stats_sink *sink)
 		return;
 	STAT(writable_bytes, GAUGE, "bytes", e.own->writable_bytes,
 	    "item memory that is left before the node evicts or refuses writes");
-	STAT_TEXT(problems, TEXT, "", causes_write(facts_causes(e.facts), text),
+	STAT_TEXT(problems, TEXT, "", causes_write(e.causes, text),
 	    "causes of the node's problems, separated by commas, or none");
 	if (e.full_pools.len > 0)
 		STAT_TEXT(full_pools, TEXT, "", e.own->full_pools,
@@ -305,9 +409,27 @@ count_failures(struct checkup *c, const struct server *server, uint64_t present)
 	    is_unexplained && c->failed_requests > before ? c->failing_seconds + 1 : 0);
 }
 
+/* Worker 0 cannot log this cause, because it may be the thread that hangs. */
+static void
+log_hung_thread(struct checkup *c, const struct health_report *health)
+{
+	const struct cause_row *row = cause_row(PROBLEM_THREAD_HUNG);
+	const bool is_hung = health->state == HEALTH_HUNG;
+
+	if (is_hung && !c->is_hung)
+		log_write(row->log, "problem %s: %s. %s. %s", row->name, health->reason,
+		    row->effect, row->advice);
+	else if (!is_hung && c->is_hung)
+		log_write(row->log, "problem %s has ended", row->name);
+	c->is_hung = is_hung;
+}
+
 void
 checkup_second(struct server *server)
 {
+	const struct health_report health = health_read(server);
+
+	log_hung_thread(server->checkup, &health);
 	store_relaxed(&server->checkup->is_due, true);
 }
 
@@ -315,7 +437,6 @@ void
 checkup_wake(struct worker *w)
 {
 	struct checkup *c = w->server->checkup;
-	uint64_t present;
 	struct exam e;
 
 	if (w->id != 0 || !load_relaxed(&c->is_due))
@@ -323,9 +444,9 @@ checkup_wake(struct worker *w)
 	store_relaxed(&c->is_due, false);
 	if (!exam_init(&e, w))
 		return;
-	present = facts_causes(e.facts);
-	store_relaxed(&c->short_seconds, e.lacks_replicas ? c->short_seconds + 1 : 0);
-	count_failures(c, w->server, present);
-	log_changes(c, e.facts, present);
+	store_relaxed(&c->lasting, c->routine & e.routine);
+	c->routine = e.routine;
+	count_failures(c, w->server, e.causes);
+	log_changes(c, e.facts, e.causes & ~cause_bit(PROBLEM_THREAD_HUNG));
 	exam_fini(&e);
 }

@@ -4,6 +4,7 @@ while no client writes. The advice works, and the cause ends with the state.
 
 The short form reads the dashboard's data. The full form opens it in Chromium, and keeps page-problem-*.png."""
 
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -11,11 +12,16 @@ import pathlib
 import re
 import shlex
 import shutil
+import ssl
+import subprocess
 import sys
 import tempfile
+import threading
+import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import browser  # noqa: E402
+import certificates  # noqa: E402
 import disks  # noqa: E402
 import preload  # noqa: E402
 import restartable  # noqa: E402
@@ -27,12 +33,12 @@ from dashboard import Page  # noqa: E402
 from forms import FULL, full_story  # noqa: E402
 from passwords import hashed  # noqa: E402
 from resp import Error, Resp  # noqa: E402
-from ringctl_runner import run_ringctl  # noqa: E402
+from ringctl_runner import ringctl_command, run_ringctl  # noqa: E402
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 OPTIONS = ["--http=127.0.0.1:0", "-v", "-t", "1", "-m", "16"]
 QUEUE = ["--profile=redis", "--data-dir={directory}"]
-DOWN, NOT_READY, FAILING = 4, 8, 9  # exit statuses
+NO_SERVER, DOWN, NOT_READY, FAILING = 3, 4, 8, 9  # exit statuses
 MB = 1 << 20
 
 
@@ -46,19 +52,19 @@ class Observer:
         return run_ringctl(*words, at=self.server.port, secret=self.secret, status=status)
 
     def cluster(self):
-        return json.loads(web.ask(web.http_port(self.server), "/v1/cluster")[2])
+        return json.loads(fetch(self.server, "/v1/cluster"))
 
     def problems(self):
         return {problem["cause"]: problem for problem in self.cluster()["problems"]}
 
-    def sees_over_http(self, cause, at=None):
+    def sees_over_http(self, cause, at=None, has_api=True):
         """AT is the node whose metrics and log have the cause."""
         at = at or self.server
         at.wait_output("problem %s: " % cause)
         testlib.wait_for(lambda: cause in metrics_of(at), lambda: "%s in %s" % (cause, metrics_of(at)))
-        testlib.wait_for(lambda: cause in self.problems(), lambda: "%s in %s" % (cause, self.problems()))
+        testlib.wait_for(lambda: not has_api or cause in self.problems(), lambda: "%s in %s" % (cause, self.problems()))
         if self.page:
-            self.page.open("http://127.0.0.1:%d/" % web.http_port(self.server))
+            self.page.open(url_of(self.server))
             self.page.wait_text("#state", cause)
             self.page.keep("problem-" + cause)
             self.page.open("about:blank")
@@ -88,8 +94,20 @@ class Observer:
         testlib.wait_for(lambda: self.ringctl("status", "--check", "--writes", status=None).returncode == 0, "a successful check")
 
 
+def url_of(server):
+    return "%s://127.0.0.1:%d" % ("https" if "health at https" in server.output() else "http", web.http_port(server))
+
+
+def fetch(server, path):
+    if not isinstance(server, certificates.SecureServer):
+        return web.ask(web.http_port(server), path)[2].decode()
+    lenient = urllib.request.HTTPSHandler(context=ssl._create_unverified_context())  # the certificate may have expired
+    with urllib.request.build_opener(urllib.request.ProxyHandler({}), lenient).open(url_of(server) + path) as reply:
+        return reply.read().decode()
+
+
 def metrics_of(server):
-    return re.findall(r'(?m)^ringcache_problem\{cause="(\w+)".* 1$', web.ask(web.http_port(server), "/metrics")[2].decode())
+    return re.findall(r'(?m)^ringcache_problem\{cause="(\w+)".* 1$', fetch(server, "/metrics"))
 
 
 def call(server, *words):
@@ -109,6 +127,22 @@ def fill(server, command=("SET",), prefix="key", size=20000):
             if len(errors) == len(replies):
                 return refused
     raise AssertionError("the memory does not fill up")
+
+
+@contextlib.contextmanager
+def repeated(action):
+    """Yields a set, which gets the results of ACTION."""
+    def repeat():
+        while not done.wait(0.2):
+            results.add(action())
+    done, results = threading.Event(), set()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        work = pool.submit(repeat)
+        try:
+            yield results
+        finally:
+            done.set()
+        work.result()
 
 
 def count(name, *servers):
@@ -193,6 +227,48 @@ def memory_stays_full_without_writes(page):
 
 
 @full_story
+def one_queue_reaches_the_maximum_size(page):
+    """Only the profile lets one key take all memory."""
+    for options, cause in ((["--placement=single", "--eviction=noeviction"], "key_full"), (QUEUE, "memory_full")):
+        with cluster_of(3, *options) as cluster:
+            def is_refused():
+                return isinstance(call(third, "RPUSH", "queue", *[b"x" * 20000] * 10), Error)
+            primary, _, third = roles(cluster)
+            observer = Observer(page, third, cluster)
+            observer.sees_health()
+            assert any(is_refused() for _ in range(100))
+            assert count("refused_writes", *cluster.nodes) == 1 and "key_full" not in observer.problems()
+            with repeated(is_refused):
+                problem = observer.sees(cause, primary)
+            observer.follows(problem, SIZE="32m")
+            assert not is_refused()
+            observer.sees_health()
+
+
+@full_story
+def evictions_and_one_large_value_are_no_problem(page):
+    with standalone(page, "--eviction=volatile-lru") as (server, observer):
+        for batch in range(10):
+            restartable.write(server, [b"%d:%d" % (batch, n) for n in range(200)], b"x" * 20000, exptime=1000, replicas=0)
+            assert not observer.problems()
+        assert count("evictions", server) > 0
+    with standalone(page, "--eviction=noeviction", "-I", "8m") as (server, observer):
+        restartable.write(server, restartable.KEYS, b"x" * 35000, replicas=0)
+        assert call(server, "SET", "large", b"x" * 7 * MB).startswith("OOM")
+        assert not observer.problems() and call(server, "SET", "small", "x") == "OK"
+
+
+@full_story
+def errors_without_a_rule(page):
+    with standalone(page, "--pool=keys,prefix=key:,eviction=noeviction", "-I", "8m") as (server, observer):
+        restartable.write(server, restartable.KEYS, b"x" * 35000, replicas=0)
+        with repeated(lambda: call(server, "SET", "large", b"x" * 7 * MB)[:3]) as replies:
+            observer.sees("requests_failing")
+        assert replies == {"OOM"}
+        observer.sees_health()
+
+
+@full_story
 def a_restart_with_less_memory(page):
     with tempfile.TemporaryDirectory(prefix="ringcache-problems-") as directory:
         with standalone(page, "--profile=redis", "--data-dir=" + directory, "-m", "20") as (server, _):
@@ -229,6 +305,40 @@ def a_bad_disk(page):
                     assert count("refused_writes" if reply.startswith("MISCONF") else "failed_requests", server) > 0
                 observer.sees_health()
                 assert call(server, "SET", "key", "x") == "OK"
+
+
+@full_story
+def a_backup_is_a_problem_only_if_its_pause_lasts(page):
+    with standalone(page) as (server, observer), server.connect() as backup:
+        observer.sees_health()
+        assert b"STAT problems none" in backup.ask(b"backup pause\r\nstats\r\n", b"END\r\n")
+        with repeated(lambda: backup.ask(b"backup renew\r\n")):
+            assert "backup" in observer.sees("paused")["detail"]
+
+
+@full_story
+def a_hung_thread(page):
+    with standalone(page) as (server, observer):
+        web.ready_http_port(server)  # with no request, so that the worker stops while it holds no lock
+        with voting.hung(server.pid, "worker 0"):
+            observer.sees_over_http("thread_hung", has_api=False)
+            observer.ringctl("-t", "300", "status", "--writes", status=NO_SERVER)
+        observer.sees_health()
+        server.wait_output("problem thread_hung has ended")
+
+
+@full_story
+def a_certificate_expires(page):
+    with tempfile.TemporaryDirectory(prefix="ringcache-problems-") as directory:
+        tls = certificates.Certificates(directory)
+        tls.issue("n1", certificates.LOOPBACK)
+        with certificates.SecureServer(["notls:127.0.0.1"], *OPTIONS, *tls.options(), user="root") as server:
+            observer = Observer(page, server)
+            observer.sees("certificate_expiring", checks=(0, 0))
+            tls.issue("n1", certificates.LOOPBACK, end=6)
+            observer.sees("certificate_expired")
+            tls.issue("n1", certificates.LOOPBACK, end=100 * certificates.DAY)
+            observer.sees_health()
 
 
 @full_story
@@ -316,14 +426,82 @@ def users_files_that_differ(page):
     with tempfile.TemporaryDirectory(prefix="ringcache-problems-") as directory:
         files = [pathlib.Path(directory, name) for name in ("new", "old")]
         for file in files:
-            file.write_text("app %s read\n" % hashed(file.name))
+            file.write_text("* all\napp %s read\n" % hashed(file.name))
         with testcluster.Nodes(3, OPTIONS, {n: ["--users=%s" % files[n == 2]] for n in range(3)}, kill_at_end=True) as cluster:
-            def status():
-                return Observer(page, cluster[0], cluster).ringctl("status", status=None).stdout
-            cluster.launch_all()
-            testlib.wait_for(lambda: "users_differ (warning): n2 has" in status(), status)
+            cluster.start_all()
+            observer = Observer(page, cluster[0], cluster)
+            assert observer.sees("users_differ", checks=(0, 0))["nodes"] == ["n2"]
             shutil.copy(*files)
-            testlib.wait_for(lambda: "users_differ" not in status(), status)
+            observer.sees_health()
+
+
+@full_story
+def users_that_are_not_current(page):
+    with tempfile.NamedTemporaryFile("w", prefix="ringcache-problems-") as file:
+        print("* all\nops %s all" % hashed("ops"), file=file, flush=True)
+        with testcluster.Nodes(3, [*OPTIONS, *QUEUE, "--cluster-users", "--users=" + file.name], in_memory=True, kill_at_end=True) as cluster:
+            for node in cluster.launch_all():
+                web.ready_http_port(node)
+            observer = Observer(page, cluster[0], cluster)
+            observer.sees_health()
+            with voting.paused(*(pid for node in cluster.nodes[1:] for pid in (node.pid, voting.keeper_of(node)))):
+                observer.sees_over_http("users_not_current", has_api=False)
+                assert "no_quorum" in metrics_of(cluster[0]) and call(cluster[0], "AUTH", "ops", "ops").startswith("LOADING")
+                done = run_ringctl("status", "--writes", at=cluster.address_of(0), secret=cluster.secret, status=None)
+                assert done.returncode != 0 and "users_not_current" in done.output, done
+            web.ready_http_port(cluster[0])
+            observer.sees_health()
+
+
+@full_story
+def a_primary_without_a_lease(page):
+    with cluster_of(3) as cluster:
+        voting.power_off(cluster[1], cluster[2])
+        voting.start(cluster[1])  # without its votes
+        Observer(page, cluster[0], cluster).sees("no_lease", checks=(DOWN, DOWN))
+
+
+@full_story
+def a_recovery_waits_for_a_journal(page):
+    with cluster_of(3, "--data-dir={directory}") as cluster:
+        observer = Observer(page, cluster[0], cluster)
+        restartable.write(cluster[0], restartable.KEYS, b"x")
+        voting.power_off(*cluster.nodes)
+        voting.start(cluster[0])
+        observer.sees("recovering", checks=(DOWN, DOWN))
+        voting.start(cluster[1], cluster[2])
+        observer.sees_health()
+
+
+@full_story
+def a_rolling_restart_raises_no_alarm(page):
+    with cluster_of(3, *QUEUE) as cluster:
+        primary, replica, third = roles(cluster)
+        observer = Observer(page, third, cluster)
+        observer.sees_health()
+        with repeated(lambda: tuple(re.findall(r'(?m)cause="(\w+)",severity="failing". 1$', fetch(third, "/metrics")))) as alarms:
+            for node in (primary, replica):
+                cluster.restart_in_turn([node])
+                observer.ringctl("wait")
+        assert alarms == {()}, alarms
+
+
+@full_story
+def a_paused_database(page):
+    with cluster_of(3) as cluster:
+        def is_left_paused():
+            observer.ringctl("databases", "ungroup", 1, status=None)
+            with subprocess.Popen(ringctl_command("databases", "group", 1, at=cluster[0].port, secret=cluster.secret)) as process:
+                while process.poll() is None and "database_paused" not in cluster[0].stats()["problems"]:
+                    pass
+                process.kill()
+            cluster.settle()
+            return "paused" in observer.ringctl("databases").stdout
+        observer = Observer(page, cluster[0], cluster)
+        testlib.wait_for(is_left_paused, "an interrupted change")
+        observer.sees("database_paused")
+        observer.ringctl("databases", "group", 1)
+        observer.sees_health()
 
 
 @full_story
@@ -353,13 +531,17 @@ def a_sidecar_without_its_cluster(page):
 STORIES = [every_readiness_state_has_a_cause, a_full_cluster_is_ready_but_not_healthy, a_full_pool_and_a_pause_in_a_cache_that_evicts,
            memory_stays_full_without_writes, a_restart_with_less_memory, a_replica_that_lacks_items, a_bad_disk, limited_durability,
            the_connection_limit, a_primary_that_is_down, too_few_replicas, a_durable_cluster_loses_nodes, a_cluster_that_cannot_form,
-           a_prepared_rollback, a_sidecar_without_its_cluster, users_files_that_differ]
+           a_prepared_rollback, a_sidecar_without_its_cluster, users_files_that_differ, users_that_are_not_current,
+           one_queue_reaches_the_maximum_size, evictions_and_one_large_value_are_no_problem, errors_without_a_rule,
+           a_backup_is_a_problem_only_if_its_pause_lasts, a_hung_thread, a_certificate_expires, a_primary_without_a_lease,
+           a_recovery_waits_for_a_journal, a_rolling_restart_raises_no_alarm, a_paused_database]
 
 
 def main():
     arguments = testlib.arguments_of(__doc__)
     if FULL and browser.why_none():
         testlib.skip(browser.why_none())
+    browser.OPTIONS.append("--ignore-certificate-errors")
     with Page() if FULL else contextlib.nullcontext() as page:
         if page:
             page.resize(1280, 700)

@@ -1,6 +1,7 @@
 """Helpers for tests of voters, keepers and state directories."""
 
 import contextlib
+import ctypes
 import os
 import signal
 
@@ -10,6 +11,7 @@ from testcluster import children_of, has_exited, stop  # noqa: F401
 
 OPTIONS = ["-m", "16", "-t", "1", "-v"]
 KEYS = [b"key:%d" % n for n in range(60)]
+PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
 
 
 def keeper_of(node):
@@ -30,6 +32,21 @@ def paused(*pids):
             with contextlib.suppress(ProcessLookupError):
                 signal.pidfd_send_signal(handle, signal.SIGCONT)
             os.close(handle)
+
+
+@contextlib.contextmanager
+def hung(pid, name):
+    """Stops the one thread with this name."""
+    libc, tasks = ctypes.CDLL(None, use_errno=True), "/proc/%d/task" % pid
+    (tid,) = testlib.wait_for(lambda: [int(t) for t in os.listdir(tasks) if open("%s/%s/comm" % (tasks, t)).read().strip() == name],
+                              "a thread named " + name)
+    assert libc.ptrace(PTRACE_SEIZE, tid, None, None) == 0, os.strerror(ctypes.get_errno())
+    libc.ptrace(PTRACE_INTERRUPT, tid, None, None)
+    os.waitpid(tid, 0x40000000)  # __WALL
+    try:
+        yield
+    finally:
+        libc.ptrace(PTRACE_DETACH, tid, None, None)
 
 
 def power_off(*nodes):

@@ -1,8 +1,6 @@
 #!/usr/bin/python3
 """/readyz, systemd's READY, statistics, metrics and ringctl fail if a node cannot do its job."""
 
-import contextlib
-import ctypes
 import os
 import resource
 import shutil
@@ -20,7 +18,6 @@ import web  # noqa: E402
 from forms import full_story  # noqa: E402
 
 NOT_READY = 8  # exit status of ringctl
-PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
 
 
 class Site(testcluster.Nodes):
@@ -163,27 +160,12 @@ def a_dead_link_to_a_live_node_is_reported():
         site.notified(2, b"READY=1")
 
 
-@contextlib.contextmanager
-def hung(pid, name):
-    """Stops the one thread with this name."""
-    libc, tasks = ctypes.CDLL(None, use_errno=True), "/proc/%d/task" % pid
-    (tid,) = testlib.wait_for(lambda: [int(t) for t in os.listdir(tasks) if open("%s/%s/comm" % (tasks, t)).read().strip() == name],
-                              "a thread named " + name)
-    assert libc.ptrace(PTRACE_SEIZE, tid, None, None) == 0, os.strerror(ctypes.get_errno())
-    libc.ptrace(PTRACE_INTERRUPT, tid, None, None)
-    os.waitpid(tid, 0x40000000)  # __WALL
-    try:
-        yield
-    finally:
-        libc.ptrace(PTRACE_DETACH, tid, None, None)
-
-
 @full_story
 def a_hung_worker_fails_readiness_and_then_liveness():
     with testlib.Server("-t", "2", "--http=127.0.0.1:0", user="root") as server:
         port = web.http_port(server)
         testlib.wait_for(lambda: web.ask(port, "/readyz")[0] == 200, "a node that is ready")
-        with hung(server.pid, "worker 1"):
+        with voting.hung(server.pid, "worker 1"):
             testlib.wait_for(lambda: b"worker 1 is hung" in web.ask(port, "/readyz")[2], "an unready node")
             testlib.wait_for(lambda: web.ask(port, "/healthz")[0] == 503, "a node that is not alive")
         testlib.wait_for(lambda: web.ask(port, "/readyz")[0] == web.ask(port, "/healthz")[0] == 200, "recovery")

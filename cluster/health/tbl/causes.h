@@ -44,6 +44,9 @@ CAUSE(MEMORY_FULL, "memory_full", FAILING, WARN, "is out of memory",
 CAUSE(POOL_FULL, "pool_full", FAILING, WARN, "has a full pool",
     "Writes that add data to the pool are refused",
     "Delete keys, or raise the quota with: ringctl pools set POOL --max=SIZE")
+CAUSE(KEY_FULL, "key_full", FAILING, WARN, "has a key of the maximum size",
+    "Writes that add data to that key are refused",
+    "Shrink the key, or raise the limit that the error names, as in: ringctl config set memory-limit SIZE")
 CAUSE(TOO_FEW_REPLICAS, "too_few_replicas", FAILING, WARN, "has too few replicas that are up to date",
     "Writes fail because of --min-replicas, --sync-replicas or --durable",
     "Start the nodes that are down, and let them catch up")

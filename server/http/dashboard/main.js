@@ -25,13 +25,24 @@ function show(now) {
 	showView();
 }
 
+let fault = null;  // why the node has failed the last request, if it is known
+
+/* These two routes need neither a login nor a worker, so they work while the others fail. */
+async function readFault() {
+	const ready = await get("readyz");
+	if (ready.status !== 503) return null;
+	const {error} = await ready.json(), metrics = await (await get("metrics")).text();
+	const causes = [...metrics.matchAll(/^ringcache_problem.cause="(\w+)",severity="failing". 1$/gm)].map(match => match[1]);
+	return "Reason: " + error + "." + (causes.length ? " Cause: " + causes.join(", ") + "." : "");
+}
+
 /* The node says nothing, or something else than it should: WHY. */
 function showSilence(why) {
 	const last = answers.at(-1), others = last ? last.nodes.filter(node => node.state === "linked").slice(0, 3) : [];
 	const notes = [(last ? "Last response at " + clock(last.time * 1000) : "No response yet") + " (" + why + "). Retrying."];
 	if (others.length) notes.push("Check the other nodes: ringctl -s " + others.map(address).join(",") + " status");
 	document.body.classList.add("silent");
-	showState("bad", (last && last.cluster ? shorten(last.cluster.self, 40) : "The server") + " is not responding", notes);
+	showState("bad", (last && last.cluster ? shorten(last.cluster.self, 40) : "The server") + (fault ? " is not ready" : " is not responding"), fault ? [fault, ...notes] : notes);
 }
 
 let lacksDump = false;  // v1/overview has hot keys, and has refused this user
@@ -77,8 +88,10 @@ async function ask() {
 		if (now.cluster && now.nodes.some(node => node.name === now.cluster.self && node.state !== "self")) return AGAIN_MS;
 		show(now);
 		failures = 0;
+		fault = null;
 		return document.hidden ? HIDDEN_MS : EACH_MS;
 	} catch (error) {
+		readFault().catch(() => null).then(found => { fault = failures > 0 ? found : null; });
 		if (++failures > 1) showSilence(error.message);
 		return failures > 1 ? EACH_MS : AGAIN_MS;
 	} finally {

@@ -1,9 +1,12 @@
 /* server/membership/status/own_facts.c: see own_facts.h. */
 #include "server/membership/status/own_facts.h"
 
+#include <stdio.h>
 #include <sys/param.h>
 
+#include "base/number.h"
 #include "cluster/health/facts.h"
+#include "server/core/logins.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
 #include "server/membership/epochs/votes.h"
@@ -12,6 +15,7 @@
 #include "server/membership/upgrade/compat.h"
 #include "server/replicate/admission.h"
 #include "server/settings/settings.h"
+#include "server/stats/checkup.h"
 
 /* So many evenly spaced points of the ring are tested for replicas, for each node. */
 #define POINTS_PER_NODE 16u
@@ -131,4 +135,38 @@ own_facts_new(struct worker *w, unsigned *self)
 	if (cw->self != CLUSTER_NOT_LISTED)
 		describe_member(w, f);
 	return f;
+}
+
+void
+own_facts_tick(struct worker *w)
+{
+	static _Thread_local uint64_t due;
+	struct logins_status users;
+	char text[sizeof(OWN_FACTS_USERS "4294967295")];
+
+	if (w->id != 0 || w->server->logins == NULL || link_now(w) < due)
+		return;
+	due = link_now(w) + CHECKUP_USERS_MS;
+	users = logins_status(w->server->logins);
+	if (!settings_have_users(w->server->settings) || users.version > 0 ||
+	    w->cluster->self == CLUSTER_NOT_LISTED)
+		return;
+	(void)snprintf(text, sizeof(text), OWN_FACTS_USERS "%u", users.digest);
+	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
+		struct link *l = link_to(w, i);
+
+		if (l != NULL && link_answers(l) && link_version(l) >= FRAME_VERSION_0_5)
+			(void)link_write(l, FRAME_STATS, 0, 0, slice_of_string(text));
+	}
+}
+
+bool
+own_facts_on_users(struct link *l, struct slice digest)
+{
+	uint64_t number;
+
+	if (link_role(l) != HANDSHAKE_PEER || !number_parse_u64(digest, &number))
+		return false;
+	checkup_note_users(link_worker(l)->server->checkup, link_node_id(l), (uint32_t)number);
+	return true;
 }

@@ -251,6 +251,8 @@ membership_on_stats(struct link *l, const struct frame *frame)
 	    .id = frame->id};
 	struct slice arguments = frame->body;
 
+	if (slice_take_prefix(&arguments, OWN_FACTS_USERS))
+		return own_facts_on_users(l, arguments);
 	if (slice_take_prefix(&arguments, "memory ")) {
 		gather_answer_memory(link_worker(l), arguments, &r.sink);
 	} else if (slice_is(frame->body, "replication")) {

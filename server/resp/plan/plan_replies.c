@@ -60,6 +60,7 @@ resp_reply_interrupted(struct conn *c, const struct outcome *why)
 	const struct slice reason = outcome_text(why, text);
 	const char *end = memmem(reason.ptr, reason.len, claim, sizeof(claim) - 1);
 
+	outcome_count(c, why->kind);
 	resp_error(c, "%s interrupted, and any of the writes may have been applied: %.*s",
 	    c->worker->server->settings->retryable_errors && outcome_is_outage(why->kind)
 		? "LOADING"

@@ -8,6 +8,7 @@
 #include "server/resp/types/attempt.h"
 #include "server/resp/types/members.h"
 #include "server/resp/types/prefetch.h"
+#include "server/stats/checkup.h"
 #include "server/txn/txn.h"
 #include "slab/headroom/memory_ceiling.h"
 #include "slab/sharing.h"
@@ -15,6 +16,8 @@
 bool
 collection_reply_refusal(struct conn *c, enum structure_result result)
 {
+	if (result == STRUCTURE_TOO_LARGE)
+		checkup_note_full_key(c->worker);
 	if (result == STRUCTURE_WRONG_TYPE)
 		resp_error(c, RESP_WRONG_TYPE);
 	else if (result == STRUCTURE_NO_MEMORY)
