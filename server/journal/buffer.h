@@ -16,6 +16,7 @@
 #include "cluster/logfile.h"
 
 #define BUFFER_SIZE_DEFAULT ((size_t)32 << 20)
+#define BUFFER_SIZE_MAX     ((size_t)128 << 20) /* of any release; a load relies on that */
 #define BUFFER_RECORD_MAX   ((size_t)128 << 10)
 #define BUFFER_PART_MAX     ((size_t)16 << 10)
 #define BUFFER_OVERFLOWED   1u

@@ -29,6 +29,7 @@ choose_sizes(struct journal_options *o)
 
 	if (o->buffer_size == 0)
 		o->buffer_size = BUFFER_SIZE_DEFAULT;
+	ASSERT(o->buffer_size <= BUFFER_SIZE_MAX);
 	if (o->segment_size == 0)
 		o->segment_size = share < SEGMENT_SIZE_MIN ? SEGMENT_SIZE_MIN
 		    : share > SEGMENT_SIZE_MAX             ? SEGMENT_SIZE_MAX

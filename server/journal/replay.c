@@ -260,11 +260,23 @@ apply_flush_mark(
 	return true;
 }
 
-static bool
-apply_keyless(struct replay *r, const struct logfile_record *record)
+/* Heads may show only the second round of a flush. If that has to wait, the announced first round
+ * must still make room. */
+static void
+apply_first_round(struct replay *r, const struct logfile_block *block)
 {
-	if (record->kind == LOGFILE_FLUSH && record->flags == ANNOUNCES_FLUSH)
+	if (r->announced < block->flushed)
+		store_flush_seqno(r->store, r->announced, STORE_FROM_DISK);
+}
+
+static bool
+apply_keyless(
+    struct replay *r, const struct logfile_block *block, const struct logfile_record *record)
+{
+	if (record->kind == LOGFILE_FLUSH && record->flags == ANNOUNCES_FLUSH) {
 		r->announced = record->seqno;
+		apply_first_round(r, block);
+	}
 	if (record->kind == LOGFILE_FLUSH && record->cause == LOGFILE_BY_PEER && record->seqno != 0)
 		r->flush_done = record->seqno;
 	if (record->kind != LOGFILE_NOTE)
@@ -308,7 +320,7 @@ replay_batch(struct replay *r, const struct logfile_block *block, struct slice *
 		else if (records[n].kind == LOGFILE_FLUSH_MARK ||
 		    records[n].kind == LOGFILE_FLUSH_MARK_DROP)
 			mark = &records[n];
-		else if (!apply_keyless(r, &records[n]))
+		else if (!apply_keyless(r, block, &records[n]))
 			return false;
 	}
 	if (n > 0)
@@ -345,18 +357,16 @@ follow_clock(struct replay *r, uint32_t block_time, size_t bytes)
 	}
 }
 
-/* Heads may show only the second round of a flush. If that has to wait, the announced first round
- * must still make room. */
 static void
 apply_head(struct replay *r, const struct logfile_block *block)
 {
 	const struct store_flush_mark all = {
 	    block->flushed, SURVIVORS_ALL_DATABASES, SLICE_LITERAL("")};
 
-	if (!postpones(r, block, &all))
+	if (postpones(r, block, &all))
+		apply_first_round(r, block);
+	else
 		store_flush_seqno(r->store, all.seqno, STORE_FROM_DISK);
-	else if (r->announced < all.seqno)
-		store_flush_seqno(r->store, r->announced, STORE_FROM_DISK);
 }
 
 bool

@@ -29,14 +29,17 @@ struct recent_rounds {
 	struct round ring[IN_FLIGHT_ROUNDS];
 };
 
+/* A rising number: NOTED is its value BYTES of records ago, and PASSED a whole distance before. */
+struct trail {
+	uint64_t noted, passed, bytes;
+};
+
 struct survivors_scout {
 	struct lookahead ahead;
 	struct recent_rounds of_heads, of_marks;
 	uint64_t flushed; /* in the last head */
-
-	/* The highest sequence number of a change: so far, BYTES ago, and IN_FLIGHT_BYTES before that. */
-	uint64_t highest, noted, passed;
-	uint64_t bytes;
+	uint64_t highest; /* sequence number of a change */
+	struct trail of_highest, of_position;
 };
 
 /* ---------------------------------------------------------------- records */
@@ -139,6 +142,13 @@ postpone_for(struct survivors *s, const struct recent_rounds *recent,
 /* ---------------------------------------------------------------- reading ahead */
 
 static void
+follow(struct trail *t, uint64_t value, size_t bytes, uint64_t distance)
+{
+	if ((t->bytes += bytes) >= distance)
+		*t = (struct trail){.noted = value, .passed = t->noted};
+}
+
+static void
 scout_block(struct survivors *s, const struct logfile_block *block)
 {
 	const struct store_flush_mark all = {
@@ -163,11 +173,9 @@ scout_block(struct survivors *s, const struct logfile_block *block)
 			postpone_for(s, &scout->of_marks, &r, block->position);
 		}
 	}
-	if ((scout->bytes += block->payload.len) >= IN_FLIGHT_BYTES) {
-		scout->passed = scout->noted;
-		scout->noted = scout->highest;
-		scout->bytes = 0;
-	}
+	follow(&scout->of_highest, scout->highest, block->payload.len, IN_FLIGHT_BYTES);
+	follow(&scout->of_position, block->position, block->payload.len,
+	    BUFFER_SIZE_MAX + IN_FLIGHT_BYTES);
 }
 
 static void
@@ -190,12 +198,20 @@ scout_new(struct journal *j, const struct segment *segment, uint64_t position)
 		return NULL;
 	}
 	scout->ahead.segment = segment;
-	scout->ahead.place = position;
+	scout->ahead.place = scout->of_position.noted = position;
 	scout->flushed = store_flushed(j->store);
 	return scout;
 }
 
-/* A change above the ceiling of BLOCK follows all that were in the buffer then, whatever its size. */
+/* A change above the ceiling of BLOCK follows all that were in the buffer then. The snapshot of
+ * an idle node has no such change. */
+static bool
+is_far_enough(const struct survivors_scout *scout, const struct logfile_block *block)
+{
+	return scout->of_highest.passed > block->ceiling ||
+	    scout->of_position.passed >= block->position;
+}
+
 bool
 survivors_postpone(struct survivors *s, struct journal *j, const struct segment *segment,
     const struct logfile_block *block, const struct store_flush_mark *round)
@@ -206,7 +222,7 @@ survivors_postpone(struct survivors *s, struct journal *j, const struct segment 
 		scout_free(&s->scout);
 	if (s->scout == NULL && (s->scout = scout_new(j, segment, block->position)) == NULL)
 		return false;
-	while (s->scout->passed <= block->ceiling && lookahead_read(&s->scout->ahead, &later))
+	while (!is_far_enough(s->scout, block) && lookahead_read(&s->scout->ahead, &later))
 		scout_block(s, &later);
 	return find_postponed(s, round) != NULL;
 }
