@@ -140,8 +140,8 @@ def values_that_are_logged_later(s):
     assert s.target.pipeline([("SCARD", "set"), ("SCARD", "copy")]) == [len(MEMBERS) + 1, len(MEMBERS) + was_logged]
 
 
-def flush_under_writers(s, port, directories, rounds, is_old_cluster=False):
-    """A writer that has found the store empty must not replace the queue."""
+def flush_under_writers(s, port, directories, rounds, may_refuse=0):
+    """A writer that has found the store empty must not replace the queue. So many rounds MAY_REFUSE, as in until_cuts.py."""
     def push():
         with Resp(port) as c:
             while not done.is_set():
@@ -159,8 +159,9 @@ def flush_under_writers(s, port, directories, rounds, is_old_cluster=False):
         for writer in writers:
             writer.join()
         assert reply == "OK" and c.pipeline([("RPUSH", "queue", "later"), ("WAITAOF", 1, 0, 0)])[1][0] == 1
-        if is_old_cluster and "nearest certain" in run_ringctl("restore", "-n", "--until=flush", *directories, at=s.port, status=None).output:
-            continue  # until_cuts.py has that refusal
+        if may_refuse > 0 and "nearest certain" in run_ringctl("restore", "-n", "--until=flush", *directories, at=s.port, status=None).output:
+            may_refuse -= 1
+            continue
         output = s.restore("flush", *directories)
         assert s.target.call("LINDEX", "queue", 0) == b"%d" % n, (n, output)
 
@@ -374,7 +375,7 @@ def release_0_4(s):
     restartable.flush(cluster.nodes[1])
     end_second()
     assert len(s.keys("flush", *directories).split()) == len(restartable.KEYS)
-    flush_under_writers(s, cluster.nodes[0].port, directories, 9, is_old_cluster=True)
+    flush_under_writers(s, cluster.nodes[0].port, directories, 9, may_refuse=2)
 
 
 def main():
