@@ -284,7 +284,7 @@ find_pending(const struct user_book *book)
 
 	if (book->uses_secret)
 		o.user = NULL;
-	if ((stats = client_cluster_at(&o, &book->node, &t, &why)) == NULL)
+	if ((stats = client_cluster_try(&o, &t, &why)) == NULL)
 		return why == client_no_member ? json_array() : json_null();
 	pending = allocated(json_array());
 	for (unsigned i = 0; i < topology_count(t); i++) {

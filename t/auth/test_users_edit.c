@@ -27,8 +27,8 @@ Test(edits, change_only_what_they_name)
 {
 	static const char *const rows[][3] = {
 	    {"", "add a read a:", "a read a:\n"},
-	    {"# x\r\na read", "add b write", "# x\r\na read\r\nb write\r\n"},
-	    {"a read\r", "add b write", "a read\rb write\r"},
+	    {"# x\r\na read", "add b write", "# x\r\na read\nb write\n"},
+	    {"a read\r", "add b write", "a read\rb write\n"},
 	    {"a read\nb read\n", "put a " HASH " all", "a " HASH " all\nb read\n"},
 	    {"a read\r\n b read\r\nc read", "deluser c x b c", "a read\r\n"},
 	    {"a   read\ta:\n", "permissions a write", "a   write\ta:\n"},

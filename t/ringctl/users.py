@@ -104,6 +104,8 @@ class Users(unittest.TestCase):
         self.assertRegex(self.users("permissions", "app", "read", "a:"), "app +password +read +a:")
         run_ringctl("users", "remove", "app", at=cluster.addresses[1], secret=cluster.secret)
         self.assertEqual(accepted(cluster.nodes[0], "app"), [])
+        self.users("remove", "*")
+        self.assertNotIn("not yet", self.users("list", "--user", self.file("other", "nobody:x"), secret=cluster.secret))
         self.assertIn("one node", self.users("trust", "-y", secret=cluster.secret, status=2))
         self.assertIn("has saved", self.users("trust", "-y", at=cluster.addresses[0], secret=cluster.secret))
 
