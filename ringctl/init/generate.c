@@ -158,7 +158,9 @@ write_configuration(
 	    "\n"
 	    "# \"ringctl users\" changes the users on all nodes.\n"
 	    "cluster-users\n"
-	    "default-user app\n",
+	    "default-user app\n"
+	    "# The sidecar secret has the rights of these users; * is all except administrators.\n"
+	    "sidecar-users *\n",
 	    s->kind->options);
 	if (!joins)
 		buffer_printf(

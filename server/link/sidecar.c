@@ -158,18 +158,24 @@ find_proof(struct link_users *users, struct slice name)
 
 /* A disabled user may become an administrator again. */
 static bool
+is_ordinary(const struct user *user)
+{
+	return !user->is_disabled && !user_is_administrator(user) &&
+	    !user_shares(user, USER_ADMINISTER);
+}
+
+static bool
 is_for_all_sidecars(const struct settings *s, const struct user *user)
 {
 	if (s->sidecar_users == NULL)
-		return !user->is_disabled && !user_is_administrator(user) &&
-		    !user_shares(user, USER_ADMINISTER);
+		return false;
 	for (struct slice rest = slice_of_string(s->sidecar_users); rest.len > 0;) {
 		struct slice names = slice_take_until(&rest, ',');
 
 		while (names.len > 0) {
 			const struct slice name = slice_take_until(&names, ' ');
 
-			if (slice_is(name, "*") || slice_equal(name, user->name))
+			if (slice_is(name, "*") ? is_ordinary(user) : slice_equal(name, user->name))
 				return true;
 		}
 	}

@@ -161,7 +161,7 @@ class Commands(WithFiles):
 
     @full_test
     def test_every_node_and_sidecar_changes_users(self):
-        with Cluster(3, [*self.options(), "--sidecar-users=*"]) as cluster, self.sidecar(cluster, "--cluster-users", "--scripts") as sidecar:
+        with Cluster(3, [*self.options(), "--sidecar-users=*,ops"]) as cluster, self.sidecar(cluster, "--cluster-users", "--scripts") as sidecar:
             ports = [server.port for server in (*cluster.nodes, sidecar)]
             wait_for(lambda: all(accepts(port, "ops", "pw") for port in ports), "current users")
             old = "pw"

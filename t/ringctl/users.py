@@ -111,7 +111,7 @@ class Users(unittest.TestCase):
 
     @full_test
     def test_who_lacks_a_change(self):
-        cluster = self.cluster(self.shared)
+        cluster = self.cluster([*self.shared, "--sidecar-users=app"])
         secret = self.file("secret", run_ringctl("sidecar-secret", secret=cluster.secret).stdout)
         sidecar = self.enterContext(testlib.Server("--sidecar", "--join=" + cluster.addresses[0], f"--secret={secret}", "--cluster-users", user="root"))
         testlib.wait_for(lambda: accepted(sidecar, "app"), "logins at the sidecar")

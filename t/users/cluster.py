@@ -32,7 +32,7 @@ def names(node):
 
 def changes_reach_nodes_and_sidecars():
     many = "".join(f"a{n} {hashed('many')} read,write\n" for n in range(MANY))
-    with Nodes(3, users=many + FIRST) as cluster:
+    with Nodes(3, "--sidecar-users=*", users=many + FIRST) as cluster:
         nodes = list(cluster.nodes)
         bare, entitled = cluster.sidecar("--cluster-users"), cluster.file.with_name("sidecar")
         wait_login(bare, "app")

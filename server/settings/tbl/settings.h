@@ -354,7 +354,7 @@ SETTING(cluster_users, BOOL, OWN, ACTS, 0, "cluster-users", false, 0, 0, "", NUL
     "make the users cluster state, so that \"ringctl users\" and ACL SETUSER change all nodes and sidecars. Set it on each of them. "
     "--users or --redis-conf then only supplies the first users. A node needs --data-dir or --state-dir")
 SETTING(sidecar_users, LIST, OWN, ACTS, 0, "sidecar-users", NULL, 0, 0, "names", NULL, NULL,
-    "with --cluster-users, the users that every sidecar gets and may act for, or * for all (default: all except administrators). A "
+    "with --cluster-users, the users that every sidecar gets and may act for, or * for all except administrators (default: none). A "
     "sidecar also gets the users whose current password hash is in its own --users")
 SETTING(audit_keys, LIST, OWN, ACTS, 0, "audit-keys", NULL, 0, 0, "prefixes", NULL, NULL,
     "log every read and write of keys with these comma-separated prefixes, with the user and the client address but never the value. "
