@@ -451,6 +451,17 @@ login_repeat(struct login *login, struct slice hash)
 	logins_enqueue(login->logins, login);
 }
 
+void
+login_resume(struct login *login, const struct user_list *list)
+{
+	const struct slice name = slice_of(login->name, login->name_len);
+	struct slice hash;
+
+	login->is_held = false;
+	login->exists = find(login->logins, list, name, &hash) != NULL;
+	login_repeat(login, hash);
+}
+
 enum login_answer
 login_end(struct login **out)
 {

@@ -111,6 +111,12 @@ uint64_t logins_lease(const struct logins *logins);
 void logins_set_lease(struct logins *logins, uint64_t until);
 bool logins_are_current(const struct logins *logins);
 
+/* Extends the lease without evidence. After the end of the proven lease, which is that of
+ * logins_set_lease, clients stay logged in, but conn_log_in waits. */
+void logins_stretch_lease(struct logins *logins, uint64_t until);
+uint64_t logins_proven_lease(const struct logins *logins);
+bool logins_are_in_doubt(const struct logins *logins);
+
 /* See server/stats/tbl/stats_users.h. */
 struct logins_status {
 	uint64_t version;

@@ -135,15 +135,22 @@ follow_list(struct worker *w)
 	logins_release(w->server->logins, &old);
 }
 
+static bool
+has_latest_list(struct logins *l, const struct worker *w)
+{
+	return w->users == (logins_are_current(l) ? load_acquire(&l->list) : &l->nobody);
+}
+
 static void
 wake_conns(struct logins *l, const struct worker *w)
 {
+	const bool holds = logins_are_in_doubt(l) || !has_latest_list(l, w);
 	struct login *login, *next;
 
 	lock_take(&l->lock);
 	for (login = TAILQ_FIRST(&l->over); login != NULL; login = next) {
 		next = TAILQ_NEXT(login, entry);
-		if (login->conn->worker != w)
+		if (login->conn->worker != w || (holds && login->is_held))
 			continue;
 		TAILQ_REMOVE(&l->over, login, entry);
 		login->state = LOGIN_TOLD;
@@ -161,7 +168,7 @@ logins_turn(struct worker *w)
 	ASSERT(worker_is_own(w));
 	if (l == NULL)
 		return;
-	if ((logins_are_current(l) ? load_acquire(&l->list) : &l->nobody) != w->users)
+	if (!has_latest_list(l, w))
 		follow_list(w);
 	if (load_relaxed(&l->over_count) > 0)
 		wake_conns(l, w);
@@ -204,6 +211,49 @@ login_is_over(struct login *login)
 	return over;
 }
 
+/* Whether a login must wait, because W's users may lack a change that has been confirmed. */
+static bool
+must_hold(const struct worker *w, struct slice name, struct slice password)
+{
+	struct logins *l = w->server->logins;
+
+	if (w->server->users == NULL || name.len > USER_TEXT_MAX || password.len > USER_TEXT_MAX)
+		return false;
+	return logins_are_in_doubt(l) || !has_latest_list(l, w);
+}
+
+static void
+hold(struct logins *l, struct login *login)
+{
+	login->is_held = true;
+	login->state = LOGIN_OVER;
+	lock_take(&l->lock);
+	TAILQ_INSERT_TAIL(&l->over, login, entry);
+	(void)add_relaxed(&l->over_count, 1u);
+	lock_release(&l->lock);
+}
+
+/* Only its worker changes the state of a held login. */
+static enum report_result
+check_held(struct conn *c, struct login *login, struct slice name)
+{
+	const struct slice password = slice_of(login->password, login->password_len);
+	const struct user_list *list = c->worker->users;
+	enum login_answer answer = LOGIN_WRONG;
+	const struct user *user;
+
+	if (login->state != LOGIN_TOLD)
+		return REPORT_PAUSE;
+	if (!list->is_outdated)
+		answer = logins_recall(login->logins, list, name, password, &user);
+	if (answer == LOGIN_NEW) {
+		login_resume(login, list);
+		return REPORT_PAUSE;
+	}
+	login->reply(c, login->request, conclude(c, name, answer == LOGIN_RIGHT));
+	return REPORT_DONE;
+}
+
 static enum report_result
 login_more(struct conn *c, struct conn_report *report)
 {
@@ -211,6 +261,8 @@ login_more(struct conn *c, struct conn_report *report)
 	const struct slice name = slice_of(login->name, login->name_len);
 	const struct user *user = users_find(&c->worker->users->users, name);
 
+	if (login->is_held)
+		return check_held(c, login, name);
 	if (!login_is_over(login))
 		return REPORT_PAUSE;
 	if (login->given_up)
@@ -275,6 +327,7 @@ conn_log_in(struct conn *c, struct slice name, struct slice password, login_repl
 	const struct user *user;
 	enum login_answer answer;
 	struct login *login;
+	bool is_held;
 
 	ASSERT(worker_is_own(w) && l != NULL);
 	counter_add(w, auth_cmds, 1);
@@ -289,7 +342,8 @@ conn_log_in(struct conn *c, struct slice name, struct slice password, login_repl
 		reply(c, request, false);
 		return;
 	}
-	answer = logins_recall(l, w->users, name, password, &user);
+	is_held = must_hold(w, name, password);
+	answer = is_held ? LOGIN_NEW : logins_recall(l, w->users, name, password, &user);
 	if (answer != LOGIN_NEW || (login = login_new(l, w->users, name, password, size)) == NULL) {
 		reply(c, request, conclude(c, name, answer == LOGIN_RIGHT));
 		return;
@@ -300,7 +354,10 @@ conn_log_in(struct conn *c, struct slice name, struct slice password, login_repl
 	login->reply = reply;
 	memcpy(login->request, request, size);
 	report_begin(c, &login->report);
-	logins_enqueue(l, login);
+	if (is_held)
+		hold(l, login);
+	else
+		logins_enqueue(l, login);
 }
 
 void

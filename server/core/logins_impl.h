@@ -31,6 +31,7 @@ struct login {
 	enum login_state state; /* under the lock */
 	bool exists;            /* there is such a user, and the hash is its own */
 	bool right, given_up;   /* OVER, TOLD */
+	bool is_held;           /* OVER, TOLD: not checked yet, because of logins_are_in_doubt */
 	bool waited;            /* QUEUED: a second ago, too; under the lock */
 	unsigned name_len, password_len;
 	char name[USER_TEXT_MAX], password[USER_TEXT_MAX];
@@ -52,6 +53,7 @@ struct logins {
 	bool stopping;                   /* atomic */
 	uint64_t auth_cmds, auth_errors; /* atomic; see logins_add_counters */
 	uint64_t current_until;          /* atomic; see logins_lease */
+	uint64_t stretched_until;        /* atomic; see logins_stretch_lease */
 	uint32_t sidecars_behind;        /* atomic */
 	struct user_list nobody;         /* in effect without a lease */
 
@@ -77,6 +79,9 @@ void logins_enqueue(struct logins *l, struct login *login);
 
 /* Queues LOGIN, which is over, again with its user's new HASH. */
 void login_repeat(struct login *login, struct slice hash);
+
+/* Queues LOGIN, which was held, with its user's hash in LIST. */
+void login_resume(struct login *login, const struct user_list *list);
 
 /* Takes over LIST, which has the users of the file, and tells the workers. */
 void logins_publish(struct logins *l, struct user_list *list);

@@ -17,9 +17,32 @@ logins_clock(void)
 
 /* The acquire pairs with logins_set_lease: who sees a new lease also sees the list that it is for. */
 uint64_t
-logins_lease(const struct logins *l)
+logins_proven_lease(const struct logins *l)
 {
 	return load_acquire(&l->current_until);
+}
+
+uint64_t
+logins_lease(const struct logins *l)
+{
+	const uint64_t proven = logins_proven_lease(l);
+	const uint64_t stretched = load_relaxed(&l->stretched_until);
+
+	return proven > stretched ? proven : stretched;
+}
+
+void
+logins_stretch_lease(struct logins *l, uint64_t until)
+{
+	store_relaxed(&l->stretched_until, until);
+}
+
+bool
+logins_are_in_doubt(const struct logins *l)
+{
+	const uint64_t proven = logins_proven_lease(l);
+
+	return proven < logins_lease(l) && proven <= logins_clock() && logins_are_current(l);
 }
 
 void

@@ -386,6 +386,8 @@ vouch(struct worker *w)
 {
 	if (w->cluster->cluster->keeper.page != NULL)
 		keeper_beat(w->cluster->cluster->keeper.page, w->id);
+	if (w->server->users != NULL)
+		cluster_users_note_busy(w->server->users);
 }
 
 /* In a long turn of W, other workers may wait for one of its locks, or for a tick from the cluster

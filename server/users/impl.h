@@ -108,9 +108,10 @@ struct cluster_users {
 
 	/* Only on a node. */
 	struct users_report own;
-	uint64_t changed_at; /* of own.state */
-	unsigned members;    /* see struct users_file */
-	bool is_trusted;     /* by `users trust`, until a read quorum answers */
+	uint64_t changed_at;    /* of own.state */
+	uint64_t first_renewal; /* when users_renew first ran */
+	unsigned members;       /* see struct users_file */
+	bool is_trusted;        /* by `users trust`, until a read quorum answers */
 	bool must_send, must_save, has_disk_failed, has_install_failed;
 	unsigned sidecars, current_sidecars; /* that follow this node; that have LAST_EDIT */
 	LIST_HEAD(, attachment) followers;   /* those sidecars */

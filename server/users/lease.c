@@ -10,6 +10,8 @@
 
 #include "server/users/impl.h"
 
+#define PAIR_WAIT_MS 2000u
+
 /* For each member, the latest time at which it was known to... */
 struct evidence {
 	unsigned count;
@@ -19,7 +21,7 @@ struct evidence {
 	bool has_current_peer;
 };
 
-/* No lock may be taken here. If users_renew overwrites the result, probes are being sent again. */
+/* No lock may be taken here. */
 void
 cluster_users_note_busy(struct cluster_users *u)
 {
@@ -27,7 +29,7 @@ cluster_users_note_busy(struct cluster_users *u)
 	const bool is_probe_overdue = now > load_relaxed(&u->next_probe) + USERS_PROBE_MS;
 
 	if (is_probe_overdue && now < until && !cluster_lacks_quorum(u->server->cluster))
-		logins_set_lease(u->server->logins, MAX(until, now + USERS_LEASE_MS / 2));
+		logins_stretch_lease(u->server->logins, now + USERS_LEASE_MS / 2);
 }
 
 /* Until the first vote, a node without --cluster-users shows that there has been none. */
@@ -42,6 +44,14 @@ weigh_answer(const struct cluster_users *u, struct users_peer *peer)
 	peer->heard_at = peer->asked_at;
 	if (a->takes_part ? a->vote.is_voter : u->version == 0)
 		peer->vouched_at = peer->asked_at;
+}
+
+/* A firewall can refuse connections too. A node that serves nothing has no reason to take that risk. */
+static bool
+trusts_closed_ports(const struct server *server)
+{
+	return server->settings->minority != MINORITY_REFUSE ||
+	    !cluster_lacks_quorum(server->cluster);
 }
 
 static void
@@ -61,7 +71,9 @@ gather(struct cluster_users *u, const struct cluster_worker *cw, uint64_t now, s
 		weigh_answer(u, peer);
 		e->vouched[i] = peer->vouched_at;
 		e->heard[i] = peer->heard_at;
-		e->harmless[i] = MAX(peer->heard_at, peer->down_at);
+		e->harmless[i] = peer->heard_at;
+		if (trusts_closed_ports(u->server))
+			e->harmless[i] = MAX(peer->heard_at, peer->down_at);
 		if (peer->answer.lease_ms > 0 && now < peer->vouched_at + USERS_LEASE_MS)
 			e->has_current_peer = true;
 	}
@@ -118,7 +130,17 @@ prolonged_lease(
 
 	if (serves_in_minority(w) || users_lease(u) == UINT64_MAX)
 		return MAX(until, now + USERS_LEASE_MS);
-	return MAX(until, users_lease(u));
+	return MAX(until, logins_proven_lease(u->server->logins));
+}
+
+/* One of two nodes is a read quorum. But while it was stopped, the other may have been a cluster of its
+ * own, or the file may have been restored from a copy. So it asks first. */
+static bool
+awaits_partner(const struct cluster_users *u, const struct evidence *e, uint64_t now)
+{
+	if (e->count != 2 || users_lease(u) != 0 || u->is_trusted || u->version == 0)
+		return false;
+	return MIN(e->harmless[0], e->harmless[1]) == 0 && now < u->first_renewal + PAIR_WAIT_MS;
 }
 
 static void
@@ -144,6 +166,10 @@ users_renew(struct cluster_users *u, struct worker *w)
 		return;
 	now = logins_clock();
 	gather(u, w->cluster, now, &e);
+	if (u->first_renewal == 0)
+		u->first_renewal = now;
+	if (awaits_partner(u, &e, now))
+		return;
 	until = lease_by_quorum(u, &e, now < users_lease(u));
 	if (now < until)
 		u->is_trusted = false;

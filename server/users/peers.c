@@ -200,7 +200,7 @@ on_probe(struct cluster_users *u, struct link *l, const struct frame *frame)
 	const struct users_answer answer = {.vote = users_vote_of(&u->own.state),
 	    .version = u->version,
 	    .last_edit = u->last_edit,
-	    .lease_ms = MAX(users_lease(u), now) - now,
+	    .lease_ms = MAX(logins_proven_lease(u->server->logins), now) - now,
 	    .takes_part = true};
 	struct slice body = frame->body;
 	uint64_t last_edit;
@@ -238,6 +238,8 @@ on_answer(struct cluster_users *u, struct link *l, const struct frame *frame)
 	peer->asked_at = frame->id;
 	if (u->server->settings->sidecar)
 		users_follow(u, l, peer);
+	else if (logins_are_in_doubt(u->server->logins))
+		users_renew(u, link_worker(l)); /* worker 0 may still be busy */
 	users_wake(u);
 	return true;
 }

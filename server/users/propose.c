@@ -408,6 +408,8 @@ begin_round(struct cluster_users *u, struct worker *w, bool may_change, uint64_t
 static void
 log_obstacle(struct cluster_users *u, const char *why, uint64_t now)
 {
+	if (u->version == 0 && u->own.seed == 0)
+		return; /* an added node, which cannot know yet whether there has been a vote */
 	if (now < u->started_at + USERS_LEASE_MS || strcmp(why, u->logged_obstacle) == 0)
 		return;
 	(void)snprintf(u->logged_obstacle, sizeof(u->logged_obstacle), "%s", why);

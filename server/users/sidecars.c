@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "base/log.h"
 #include "server/link/sidecar.h"
 #include "server/users/impl.h"
 
@@ -129,7 +130,8 @@ users_follow(struct cluster_users *u, struct link *l, const struct users_peer *n
 	if (a->version == 0 || until <= now)
 		return;
 	if (a->last_edit == u->last_edit) {
-		logins_set_lease(u->server->logins, MAX(until, users_lease(u)));
+		logins_set_lease(
+		    u->server->logins, MAX(until, logins_proven_lease(u->server->logins)));
 		return;
 	}
 	if (a->version <= u->version && now < users_lease(u))
@@ -142,6 +144,9 @@ users_follow(struct cluster_users *u, struct link *l, const struct users_peer *n
 void
 users_take_fetched(struct cluster_users *u)
 {
+	if (u->fetch.bytes.len == 0)
+		log_warn("the nodes give this sidecar no users, so no client can log in: "
+			 "list its users in --sidecar-users on the nodes");
 	if (users_install(u, buffer_bytes(&u->fetch.bytes), u->fetch.version, u->fetch.id))
 		store_relaxed(&u->next_probe, (uint64_t)0);
 	buffer_fini(&u->fetch.bytes);
