@@ -328,6 +328,25 @@ def transfers_across_primaries(s):
     assert any(balances)
 
 
+@full_story
+def a_split_write_while_a_node_is_down(s):
+    """Its journal lacks the write and ends soon afterwards. Yet the write is complete, so later ones count."""
+    cluster, directories = start_cluster(s, "--durable", "--journal-retain=1h")
+    a, b, victim = cluster.nodes
+    c = s.enter_context(Resp(a.port))
+    assert c.call("SET", "old", 1) == "OK"
+    restartable.stop(victim)
+    restartable.wait_failover([a, b], victim)
+    end_second()
+    assert c.pipeline([("MULTI",), ("FLUSHDB",), ("SET", "new", 1), ("EXEC",)])[-1] == ["OK", "OK"]
+    voting.start(victim)
+    cluster.settle()
+    assert c.call("SET", "later", 1) == "OK"
+    voting.power_off(*cluster.nodes)
+    output = s.restore("latest", *directories)
+    assert sorted(s.target.call("KEYS", "*")) == [b"later", b"new"] and "can be split" not in output, output
+
+
 def undo_in_place(s, *options):
     """The primary fails before the flush, and returns before the restore."""
     cluster, directories = start_cluster(s, "--durable", "--journal-retain=1h", "-m", "64", *options)
@@ -378,14 +397,48 @@ def release_0_4(s):
     flush_under_writers(s, cluster.nodes[0].port, directories, 9, may_refuse=2)
 
 
+def upgrade_and_roll_back(s, version, *options):
+    """The release serves beside nodes that announce transactions, and then loads their journals."""
+    def restart(programs):
+        restartable.stop(*cluster.nodes)
+        for node, program in zip(cluster.nodes, programs):
+            node.program = program
+        voting.start(*cluster.nodes)
+        cluster.settle()
+
+    def count(*totals):
+        for node, total in zip(cluster.nodes, totals):
+            time.sleep(0.3)  # release 0.4.0 does not show where the rounds of a flush end
+            with Resp(node.port) as c:
+                assert c.pipeline([("MULTI",), *(("INCR", key) for key in keys), ("EXEC",)])[-1] == [total] * len(keys)
+                replies = c.pipeline([("SELECT", 1), ("KEYS", "*"), ("MULTI",), ("SET", "x", 1), ("FLUSHDB",), ("SET", total, 1), ("EXEC",)])
+                assert replies[1] == [b"%d" % (total - 1)] * (total > 1) and replies[-1] == ["OK"] * 3, replies
+    old, new, keys = release.server(version), testlib.ringcached_path(), [b"counter:%d" % n for n in range(40)]
+    cluster, directories = start_cluster(s, *options, program=old)
+    count(1, 2, 3)
+    restart([new, new, old])
+    count(4, 5, 6)
+    restart([old, old, old])
+    if version == "0.4.0":
+        output = s.restore("flush", *directories)
+        assert set(s.target.call("MGET", *keys)) == {b"6"} and "can be split" in output, output
+    count(7, 8, 9)
+
+
+@full_story
+def beside_older_releases(s):
+    upgrade_and_roll_back(s, "0.4.0", "--durable")
+    upgrade_and_roll_back(s, "0.3.0")
+
+
 def main():
     def run_one(story):
         with Scene(target) as scene:
             story(scene)
     stories = [each_flush_of_one_pipeline, values_that_are_logged_later, busy_queue, retained_and_damaged, only_keys, into_the_same_server,
                a_script_that_spans_two_seconds, a_huge_string, delayed_flush_and_expiry, clock_steps, damage_after_the_wanted_time,
-               undo_with_one_primary, undo_with_shards, transfers_across_primaries,
-               wrong_directories, only_the_primarys_directory, release_0_4]
+               undo_with_one_primary, undo_with_shards, transfers_across_primaries, a_split_write_while_a_node_is_down,
+               wrong_directories, only_the_primarys_directory, release_0_4, beside_older_releases]
     with testlib.ringcached(["--scripts", "-t", "1"]) as target:
         testlib.run_each(stories, testlib.arguments_of(__doc__), run_one)
 

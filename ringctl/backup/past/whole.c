@@ -47,6 +47,21 @@ point_at(const struct primary *p, uint64_t place)
 
 /* ---------------------------------------------------------------- the writes */
 
+/* A split write does not name its nodes. P had no part in it while it was failed over, and release
+ * 0.4.0 logs none. */
+static bool
+would_log_split(const struct primary *p, const struct piece *piece)
+{
+	const struct era *era = node_log_era_at(piece->primary->part.log, piece->span->first);
+	unsigned index;
+
+	if (p->spans.may_lack_some)
+		return false;
+	if (era == NULL || era->topology == NULL)
+		return true;
+	return topology_find_id(era->topology, p->part.log->node, &index) && era->is_primary[index];
+}
+
 /* Whether a log ends, as at a crash, before its piece of the write in the span of PIECE. */
 static bool
 is_unfinished(const struct alignment *a, const struct piece *piece)
@@ -61,6 +76,8 @@ is_unfinished(const struct alignment *a, const struct piece *piece)
 	for (size_t i = 0; absent != 0 && i < a->primary_count; i++) {
 		const struct primary *p = &a->primaries[i];
 
+		if (piece->span->group == 0 && !would_log_split(p, piece))
+			continue;
 		if ((absent & announce_node_bit(p->part.log->node)) && p->spans.last->ends_run &&
 		    p->spans.last->wall <=
 			point_at(piece->primary, piece->span->first)->wall + UNFINISHED_SECONDS)
