@@ -22,8 +22,10 @@ from ringctl_runner import run_ringctl
 
 JOURNAL = ["--data-dir={directory}", "--journal-retain=1h", "-m", "32"]
 DATABASES = (0, 3)
+WRITE_COMMANDS = 6
+TRANSIT_MS = 2000  # a replica's item expires later by its time in transit, and never earlier
 TAGS = (b"a", b"b", b"c", b"d", b"e")
-FAR = round(int(time.time()) + 86400, -1) * 1000  # an expiry time in milliseconds
+FAR = (int(time.time()) + 86400) * 1000  # an expiry time in milliseconds
 READS = {"string": ("GET",), "list": ("LRANGE", 0, -1), "set": ("SMEMBERS",), "hash": ("HGETALL",),
          "zset": ("ZRANGE", 0, -1, "WITHSCORES"), "stream": ("XRANGE", "-", "+")}
 
@@ -39,8 +41,7 @@ def contents(port):
             for key, kind, value, expiry in zip(keys, kinds, values, c.pipeline([("PEXPIRETIME", key) for key in keys])):
                 if kind in ("hash", "zset"):
                     value = dict(zip(value[::2], value[1::2]))
-                # A RENAME or COPY to another node shifts the expiry by its duration.
-                found[db, key] = (set(value) if kind == "set" else value, round(expiry, -4))
+                found[db, key] = (set(value) if kind == "set" else value, max(expiry, 0))
     return found
 
 
@@ -49,6 +50,7 @@ class Model:
 
     def __init__(self, chance):
         self.chance, self.items, self.serial = chance, {}, 0
+        self.moved = set()  # the keys that have their expiry from a RENAME or COPY in the last write
 
     def grow(self, at, kind, words):
         key = at[1]
@@ -87,13 +89,16 @@ class Model:
             count = 150 if dice < 0.05 and not is_small else 2
             return self.grow(at, kind, [b"%030d.%d" % (self.serial, n) for n in range(count)])
         if dice < 0.68:
-            self.items[at] = (self.items[at][0], FAR + 10_000 * self.serial)
+            self.items[at] = (self.items[at][0], FAR + 10_001 * self.serial)
+            self.moved.discard(at)
             return ("PEXPIREAT", at[1], self.items[at][1])
         if dice < 0.76:
             self.items[other] = self.items[at]
+            self.moved.add(other)
             return ("COPY", at[1], other[1], "REPLACE")
         if dice < 0.84:
             self.items[other] = self.items.pop(at)
+            self.moved.add(other)
             return ("RENAME", at[1], other[1])
         if kind == "list":
             return self.move_job(at, other)
@@ -125,13 +130,35 @@ class History:
         self.confirmed = [(0, 0)]  # a time, and the index of a state that the journals had by then
         self.flushes = []  # the database or None, and the index of the state before
         self.failovers = set()  # seconds
+        self.inherited = set()  # the expiries that existed when primaries changed
         self.client = Resp(cluster.nodes[0].port)
         self.first = int(time.time())
+
+    def delay_of(self, expiry):
+        return TRANSIT_MS if expiry in self.inherited else 0
+
+    def is_same(self, found, wanted):
+        if found is None or wanted is None:
+            return found is wanted
+        return found[0] == wanted[0] and 0 <= found[1] - wanted[1] <= self.delay_of(wanted[1])
+
+    def follow_moved_expiries(self, sent):
+        """A RENAME or COPY to another node shifts the expiry by up to its duration. A restore must have exactly the result."""
+        for at in self.model.moved & self.model.items.keys():
+            value, expiry = self.model.items[at]
+            if expiry != 0:
+                shifted = self.client.call("PEXPIRETIME", at[1])
+                most = WRITE_COMMANDS * (1000 * (time.time() - sent) + 2)
+                assert -most <= shifted - expiry <= most + self.delay_of(expiry), (at, shifted, expiry)
+                self.model.items[at] = (value, shifted)
 
     def send(self, commands):
         sent = time.time()
         replies = self.client.pipeline(commands)
         assert not any(isinstance(reply, Error) for reply in replies), replies
+        if self.is_sharded and "--hash-tags" not in self.cluster.common:
+            self.follow_moved_expiries(sent)
+        self.model.moved.clear()
         self.states.append(State(sent, dict(self.model.items)))
 
     def commands(self, db, count, is_small):
@@ -140,7 +167,7 @@ class History:
 
     def write(self, is_small=False):
         db = self.chance.choice(DATABASES)
-        commands = self.commands(db, self.chance.choice([1, 6]), is_small)
+        commands = self.commands(db, self.chance.choice([1, WRITE_COMMANDS]), is_small)
         self.send([("SELECT", db), *(commands if len(commands) == 1 else [("MULTI",), *commands, ("EXEC",)])])
 
     def confirm(self):
@@ -179,6 +206,7 @@ class History:
         self.client = Resp(node.port)
         if len(self.cluster.nodes) > 1:
             self.failovers.update(range(int(since), int(time.time()) + 1))
+            self.inherited.update(expiry for _, expiry in self.model.items.values() if expiry != 0)
 
     def replicate(self):
         if len(self.cluster.nodes) > 1:
@@ -235,7 +263,7 @@ class History:
     def expect(self, target, until, states):
         def differences(items):
             return [(at[0], at[1][:12], str(found.get(at))[-40:], str(items.get(at))[-40:])
-                    for at in {*found, *items} if found.get(at) != items.get(at)]
+                    for at in {*found, *items} if not self.is_same(found.get(at), items.get(at))]
         with Resp(target.port) as c:
             c.call("FLUSHALL", "SYNC")
         self.restore(target, "--until", until)
