@@ -7,6 +7,7 @@
 #include "server/journal/announce.h"
 #include "slab/strings/string_edit.h"
 #include "t/journal/rig.h"
+#include "t/lib/rounds.h"
 
 static struct rig rig;
 static const char zeros[JOURNAL_NOTE_MAX + 1];
@@ -207,6 +208,84 @@ Test(records, that_carry_an_item_past_a_flush_keep_it)
 	for (unsigned i = 0; i < 4; i++)
 		edit_during_flush(i % 2 == 1, i / 2);
 	edit_during_flush(false, 2200);
+}
+
+/* One block has both rounds of a flush, a survivor, and items that need the flushed memory. */
+Test(records, that_follow_a_postponed_flush_get_its_memory)
+{
+	const struct rig_item item = {.id = 1, .size = 4000};
+	const unsigned later = 220;
+	uint64_t agreed;
+	unsigned key = later;
+
+	rig_make_durable(&rig);
+	rig.options.clustered = true;
+	rig.options.segment_size = 8 << 20;
+	rig.options.buffer_size = 8 << 20;
+	rig_start(&rig);
+	push(1, 2); /* reserves pages for the survivor */
+	push(2, 3);
+	do {
+		rig_set(&rig, ++key, item);
+		rig_run(&rig);
+	} while (has(key));
+	journal_announce_flush(rig.journal);
+	store_flush(rig.store, 0);
+	for (unsigned i = 0; i < 1000; i++)
+		(void)store_maintenance(rig.store);
+	push(0, 2);
+	agreed = store_seqno(rig.store);
+	push(0, 1);
+	store_flush_seqno(rig.store, agreed, STORE_FROM_PEER);
+	for (key = 1; key <= later; key++)
+		rig_set(&rig, key, item);
+	cr_assert(has(0) && has(1) && has(later));
+	rig_sync(&rig);
+	rig_restart(&rig, RIG_KILL);
+	for (key = 0; key < 2 * later; key++)
+		cr_assert_eq(has(key), key <= later, "key %u", key);
+}
+
+static struct journal_disk plain_disk;
+static uint64_t bytes_read;
+
+static ssize_t
+read_and_count(struct journal_disk *d, int fd, char *to, size_t n, uint64_t offset)
+{
+	const ssize_t result = plain_disk.read(d, fd, to, n, offset);
+
+	bytes_read += result > 0 ? (uint64_t)result : 0;
+	return result;
+}
+
+Test(records, of_an_idle_node_are_not_all_read_twice_after_a_flush)
+{
+	static const char value[4000];
+	const uint64_t size = 200 << 20, ahead = 160 << 20;
+	const struct logfile_record copy = {.kind = LOGFILE_PUT,
+	    .cause = LOGFILE_BY_SNAPSHOT,
+	    .seqno = 1,
+	    .key = {"0", 1},
+	    .value = {value, sizeof(value)}};
+
+	if (!is_full_form())
+		return;
+	rig.options.clustered = true;
+	rig.options.segment_size = 210 << 20;
+	rig_start(&rig);
+	store_flush_seqno(rig.store, store_seqno(rig.store) + 1, STORE_FROM_PEER);
+	set(1, 10);
+	while (journal_position(rig.journal) < size) {
+		for (unsigned i = 0; i < 10; i++)
+			journal_append(rig.journal, &copy);
+		while (buffer_used(&rig.journal->buffer) > 0)
+			cr_assert(writer_step(rig.journal));
+	}
+	plain_disk = rig.disk.calls;
+	rig.disk.calls.read = read_and_count;
+	rig_restart(&rig, RIG_KILL);
+	cr_assert(has(1) && bytes_read > size && bytes_read < size + ahead, "%u MiB",
+	    (unsigned)(bytes_read >> 20));
 }
 
 Test(losses, count_a_write_that_too_many_flushes_have_overtaken)
