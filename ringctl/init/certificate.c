@@ -239,6 +239,14 @@ identity_create_ca(const char *directory)
 	return i;
 }
 
+bool
+identity_expires_soon(const struct identity *authority)
+{
+	time_t end = time(NULL) + DAYS * DAY;
+
+	return X509_cmp_time(X509_get0_notAfter(authority->certificate), &end) < 0;
+}
+
 /* No certificate outlives its authority. */
 static bool
 limit_end(X509 *certificate, const X509 *authority)

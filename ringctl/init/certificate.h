@@ -33,6 +33,9 @@ void subject_set_hosts(struct subject *s, const char *hosts);
 struct identity identity_create_ca(const char *directory);
 struct identity identity_load_ca(const char *directory);
 
+/* Whether AUTHORITY expires so soon that it shortens the life of new certificates. */
+bool identity_expires_soon(const struct identity *authority);
+
 /* Returns a new key with a certificate that AUTHORITY has signed. */
 struct identity identity_issue(const struct subject *s, const struct identity *authority);
 

@@ -59,12 +59,28 @@ issue(const char *directory, const char *name, const struct subject *subject,
 	identity_fini(&identity);
 }
 
+static struct identity
+load_ca(const char *directory)
+{
+	const struct identity ca = identity_load_ca(directory);
+
+	if (identity_expires_soon(&ca)) {
+		json_t *facts = certificate_describe("ca", "", ca.certificate);
+
+		(void)fprintf(stderr,
+		    "ringctl: warning: the CA %s/ca.pem expires on %s, and so do the new certificates. Before then, all nodes and clients must trust a new CA\n",
+		    directory, string_in(facts, "ends"));
+		json_decref(facts);
+	}
+	return ca;
+}
+
 json_t *
 generate_certificates(
     const struct cluster_setup *s, const char *stage, const char *source, bool all)
 {
-	struct identity nodes_ca = identity_load_ca(path_of("%s/admin/certs", source).text);
-	struct identity clients_ca = identity_load_ca(path_of("%s/admin/clients", source).text);
+	struct identity nodes_ca = load_ca(path_of("%s/admin/certs", source).text);
+	struct identity clients_ca = load_ca(path_of("%s/admin/clients", source).text);
 	const struct subject backup = {.name = "backup"}, app = {.name = "app"};
 	const struct subject ringctl = {.name = "ringctl", .hosts = "DNS:ringctl.invalid"};
 	json_t *facts = json_object(), *ends;

@@ -262,6 +262,9 @@ instruct_add(const struct instructions *in)
 	free(names);
 	if (in->setup->nodes[1].is_selected)
 		add_peers_of_first(in);
+	(void)add_to(in, "hints",
+	    "New nodes get the cluster's users, but not your edits of ringcached.conf. Repeat those before the start;\n"
+	    "ringctl config diff compares the running nodes.");
 	(void)add_to(in, "hints", "Add each new node to your load balancer and to Prometheus.");
 	(void)add_to(in, "hints", "To replace a node, continue with ringctl init remove NAME.");
 }
@@ -305,7 +308,7 @@ instruct_renew(const struct instructions *in, bool all)
 			    start_words(in, node).text);
 	}
 	(void)add_to(in, "hints",
-	    "The CAs have not changed, so the previous certificates stay valid until they expire.");
+	    "Nothing is revoked, so the previous certificates stay valid until they expire.");
 	if (all && !s->kind->is_durable)
 		(void)add_to(in, "hints",
 		    path_of("Give the new %s to the clients that log in with it.",

@@ -67,6 +67,28 @@ has_package_defaults() {
 	! grep -Eqsvx '[[:space:]]*(#.*)?|memory-limit 64|listen 127.0.0.1|memory-file /dev/shm/ringcached.items|state-dir /var/lib/ringcached' "$config"
 }
 
+# Whether the service has options outside $config, which would override the node's.
+has_other_options() {
+	grep -Eqs '^[[:space:]]*(OPTIONS[[:space:]]*=.*[-\\]|RINGCACHE_OPT_)' /etc/default/ringcached ||
+		systemctl show --property=Environment,ExecStart ringcached |
+		sed 's/ --config=[^ ]*//; s/ ; start_time=.*//' | grep -Eq 'RINGCACHE_OPT_|OPTIONS=-| -'
+}
+
+# Prints ringcached.conf with the service's paths. The user may have edited it.
+service_configuration() {
+	before="([[:space:]=\"'])" after="([[:space:]/\"']|\$)"
+	sed -E "s,$before\./data$after,\1$service_data\2,g; s,$before\./,\1$installed/,g" ringcached.conf
+}
+
+connect_backups() {
+	backup=/etc/default/ringcached-backup line=RINGCTL_CONFIG=$installed/ringctl.conf
+	if ! grep -qs '^RINGCTL_' $backup; then
+		[ ! -d /etc/default ] || printf '\n%s\n' "$line" >>$backup
+	elif ! grep -Fqx "$line" $backup; then
+		say "warning: $backup has another connection. To back up this cluster, replace it with $line" >&2
+	fi
+}
+
 install_file() {
 	install -m 600 -o ringcached -g ringcached "$1" "$installed/$1.new"
 	mv "$installed/$1.new" "$installed/$1"
@@ -77,6 +99,8 @@ install_service() {
 	beside="; or run this node beside it with: $PWD/start --here"
 	has_package_defaults ||
 		fail "$config configures another server, so nothing was changed. Stop that server, and move the file away$beside"
+	! has_other_options ||
+		fail "/etc/default/ringcached or the unit has the options of another server, so nothing was changed. Stop that server, and remove them$beside"
 	require_unused "$installed" "$beside"
 	is_installed || require_unused $service_data "$beside"
 	chmod 700 .
@@ -86,25 +110,25 @@ install_service() {
 		[ ! -e "$file" ] || install_file "$file"
 	done
 	install -d -m 700 -o ringcached -g ringcached $service_data
-	backup=/etc/default/ringcached-backup
-	if [ -d /etc/default ] && ! grep -qs '^RINGCTL_' $backup; then
-		printf '\nRINGCTL_CONFIG=%s\n' "$installed/ringctl.conf" >>$backup
-	fi
-	sed "s| \./data\$| $service_data|; s| \./| $installed/|" ringcached.conf >"$config.new"
-	chmod 644 "$config.new"
-	if [ -n "$server" ] && ! problem=$("$server" --config="$config.new" -u ringcached --check-config 2>&1); then
+	new=$config.ringctl-init
+	service_configuration >"$new"
+	chmod 644 "$new"
+	if [ -n "$server" ] && ! problem=$("$server" --config="$new" -u ringcached --check-config 2>&1); then
 		fail "$config is unchanged, because $("$server" -V) refuses the new file: $problem"
 	fi
+	connect_backups
+	! systemctl is-active --quiet ringcached 2>/dev/null || say "stopping the package's default cache"
 	systemctl stop ringcached
-	mv --backup=numbered "$config.new" "$config"
+	mv --backup=numbered "$new" "$config"
 	sync "$config" "$installed"/*
 	say "installed $config and $installed; make later changes there"
 }
 
 start_service() {
-	is_configured || install_service
-	if grep -qs '^OPTIONS=.*-' /etc/default/ringcached; then
-		say "warning: OPTIONS in /etc/default/ringcached overrides $config" >&2
+	if ! is_configured; then
+		install_service
+	elif ! service_configuration | cmp -s - "$config"; then
+		say "the service uses $config, which differs from $PWD/ringcached.conf"
 	fi
 	systemctl enable --quiet ringcached
 	if ! systemctl start ringcached; then
@@ -237,8 +261,13 @@ choose_place() {
 
 set_peers() {
 	peers=$(printf %s "$1" | sed 's/[\\&|]/\\&/g')
-	sed -i "s|^peers .*|peers $peers|" ringcached.conf
-	[ $place = here ] || sed -i "s|^peers .*|peers $peers|" "$config"
+	line='^[[:space:]]*peers[[:space:]=].*'
+	set -- "$PWD/ringcached.conf"
+	[ $place = here ] || set -- "$@" "$config"
+	for file; do
+		grep -qi "$line" "$file" || fail "$file has no peers line, so nothing was changed"
+	done
+	sed -i --follow-symlinks "s|$line|peers $peers|I" "$@"
 }
 
 server=$(command -v "${RINGCACHED:-ringcached}") && server=$(realpath -s "$server") || server=''

@@ -3,6 +3,7 @@
 import os
 import re
 import socket
+import ssl
 import subprocess
 import sys
 import time
@@ -65,8 +66,9 @@ def main():
                 file.write(options)
             print(system.run("dpkg", "--force-confold", "-i", "/new.deb"))
             story(system)
+            init_story(system)
         except BaseException:
-            print(system.run("journalctl", "-u", "ringcached", "-n", "40", "--no-pager", check=False))
+            print(system.run("journalctl", "-u", "ringcached*", "-n", "40", "--no-pager", check=False))
             raise
         finally:
             system.end()
@@ -124,6 +126,68 @@ def story(system):
     system.run("systemctl", "kill", "--signal=KILL", "ringcached")
     debian.wait_for(lambda: system.run("systemctl", "show", "--value", "-p", "NRestarts", "ringcached").strip() == "1", "a restart")
     debian.wait_for(lambda: ask(b"get berry\r\n") == b"VALUE berry 0 3\r\n", "the item after a crash")
+
+
+def shell(system, command):
+    """Runs COMMAND as root would after a login."""
+    output = system.run("env", "-i", "HOME=/root", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "sh", "-ec", "cd; " + command, timeout=debian.PATIENCE)
+    print(f"$ {command}\n{output}", end="")
+    return output
+
+
+def clear_the_way(system):
+    """Each remnant of story() must keep `start` from changing anything. Leaves the package's default cache running."""
+    def assert_refused(cause):
+        state = "cat /etc/ringcached.conf /etc/default/ringcached* | cksum; ls -d /etc/ringcache*; systemctl show -p MainPID ringcached"
+        before = shell(system, state)
+        assert cause in shell(system, "! queue1/start")
+        assert shell(system, state) == before
+
+    assert_refused("/etc/ringcached.conf configures another server")
+    shell(system, """systemctl stop ringcached; mv /var/lib/ringcached earlier
+        cp /usr/share/ringcache/ringcached.conf.sample /etc/ringcached.conf; systemctl start ringcached""")
+    assert_refused("the options of another server")
+    shell(system, """echo 'OPTIONS="-m 128"' >/etc/default/ringcached""")
+    assert_refused("the options of another server")
+    shell(system, r"""echo 'OPTIONS=""' >/etc/default/ringcached; cd /etc/systemd/system; mkdir ringcached.service.d
+        printf '[Service]\nEnvironment=RINGCACHE_OPT_THREADS=1\n' >ringcached.service.d/own.conf; systemctl daemon-reload""")
+    assert_refused("the options of another server")
+    shell(system, "rm -r /etc/systemd/system/ringcached.service.d; systemctl daemon-reload; mv earlier /var/lib/ringcached")
+    assert_refused("/var/lib/ringcached has the files of another server")
+    shell(system, "rm -r /var/lib/ringcached/earlier /var/lib/ringcached-backup; sed -i /^RINGCTL_/d /etc/default/ringcached-backup")
+
+
+def init_story(system):
+    """The first node of `ringctl init` becomes the service, as on a machine of its own. Its peers run in their directories."""
+    http, *ports = testlib.free_ports(7)
+    hosts = " ".join(f"127.0.0.1:{port}/{peer}" for port, peer in zip(ports[:3], ports[3:]))
+    shell(system, f"ringctl init queue --memory=64 --http-port={http} {hosts}; cp -rp ringcache-cluster/queue? .")
+    # The configuration is as an editor on Windows saves it.
+    shell(system, r"sed -i /^shares_machine/s/yes/no/ queue1/node.env; sed -i 's/$/\r/' queue1/ringcached.conf")
+    clear_the_way(system)
+    output = shell(system, "queue1/start")
+    assert "stopping the package's default cache" in output and "running as ringcached.service" in output
+    shell(system, "cmp /etc/ringcached.conf.~1~ /usr/share/ringcache/ringcached.conf.sample; systemctl is-enabled ringcached")
+    shell(system, "queue2/start; queue3/start; ringctl wait; ringctl set job mail")
+    assert "durability: in effect" in shell(system, "ringctl status --check --writes")
+    public = shell(system, r"setpriv --reuid=nobody --regid=nogroup --clear-groups env -C / find /etc/ringcache /var/lib/ringcached"
+                           r" ! -readable -prune -o -type f -printf '%f\n'")
+    assert public == "node.id\n"
+
+    # Neither a second start nor new certificates restart the node.
+    def served():
+        return ssl.get_server_certificate(("127.0.0.1", ports[0]))
+
+    process, certificate = shell(system, "systemctl show -p MainPID ringcached"), served()
+    shell(system, "queue1/start; ringctl init renew queue1; cp -p ringcache-cluster/queue1/*.pem queue1; queue1/start --renew")
+    debian.wait_for(lambda: served() != certificate, "the new certificate")
+    assert shell(system, "systemctl reload ringcached; systemctl show -p MainPID ringcached") == process
+    assert ".rcb.zst" in shell(system, "systemctl start ringcached-backup.service; ls /var/lib/ringcached-backup")
+
+    assert "disabled" in shell(system, "queue1/start --stop; ! systemctl is-enabled ringcached")
+    shell(system, "queue2/start --stop; queue3/start --stop; queue1/start; queue2/start; queue3/start; ringctl wait")
+    assert shell(system, "ringctl get job") == "mail\n"
+    shell(system, "! journalctl | grep -F -f ringcache-cluster/admin/secret -f ringcache-cluster/app/password")
 
 
 main()

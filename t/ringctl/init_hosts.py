@@ -46,6 +46,7 @@ done
     "systemctl": """[ ! -e /etc/no-systemd ] || exit 1
 case $1 in
 show) echo 'ExecStart={{ path=/usr/bin/ringcached ; argv[]=/usr/bin/ringcached --config=/etc/ringcached.conf $OPTIONS ; pid=0 }}' ;;
+is-active) exit 3 ;;
 enable) touch /etc/enabled ;;
 *) exec {0}/manager "$@" ;;
 esac
@@ -143,7 +144,20 @@ class Application:
         self.hosts, self.url, self.numbers = hosts, url, numbers
         self.count = 0
         self.stops = threading.Event()
-        self.work = concurrent.futures.ThreadPoolExecutor(1).submit(self._run)
+        threads = concurrent.futures.ThreadPoolExecutor(1 + len(numbers))
+        self.work = threads.submit(self._run)
+        self.loads = [threads.submit(self._load, number) for number in numbers]
+
+    def _load(self, number):
+        """Keeps requests in flight on one connection, so that no short outage is missed. Returns their number."""
+        connection = self.hosts.client(self.url, number).connection_pool.get_connection("INCR")
+        key, count = f"load{number}", 0
+        while not self.stops.is_set():
+            connection.send_packed_command(connection.pack_commands(4 * [("INCR", key), ("GET", key)]))
+            for _ in range(4):
+                count += 1
+                assert (connection.read_response(), int(connection.read_response())) == (count, count)
+        return 2 * count
 
     def _run(self):
         old = [self.hosts.client(self.url, number) for number in self.numbers]
@@ -160,7 +174,7 @@ class Application:
     def close(self):
         self.stops.set()
         self.work.result()
-        print(self.count, "requests succeeded")
+        print(self.count + sum(load.result() for load in self.loads), "requests succeeded")
 
 
 def rotate_password(hosts, application):
@@ -282,12 +296,16 @@ def other_servers_stay(hosts):
 
 @full_story
 def one_node_grows(hosts):
-    url = url_in(hosts.init("sessions 10.0.0.1"))
+    first = url_in(hosts.init("sessions 10.0.0.1"))
+    hosts.shell("echo second-password | ringctl users password app; ssh host1 sed -i s/^peers./peers=/ /etc/ringcached.conf")
+    url = "rediss://app:second-password@10.0.0.1:6379"
     assert hosts.client(url).set("session", "Ada")
     hosts.init("add 10.0.0.2 '10.0.0.3!'")
     assert "durability: in effect" in hosts.shell("ringctl wait; ssh host1 systemctl restart ringcached; ringctl wait; ringctl status")
     assert "sessions3=10.0.0.3:6379!" in (hosts.etc(1) / "ringcached.conf").read_text()
     assert 80000 < hosts.client(url, 2).ttl("session") <= 86400
+    for number in 1, 2:
+        assert_refused(hosts.client(first, number))
 
 
 @full_story
@@ -351,8 +369,10 @@ def script_server_starts_it(hosts):
         with log.open("w") as out:
             script = hosts.popen(machines.DESK, ["tree/script/server", *words], stdout=out, stderr=out)
         testlib.wait_for(lambda: "Ctrl-C" in log.read_text() or script.poll() is not None, "the greeting")
-        assert hosts.client(url_in(log.read_text())).incr("starts") == count
-        hosts.shell("ringctl status --check && ringctl config diff")
+        assert ("no longer works" in log.read_text()) == (count == 2)
+        url = url_in(log.read_text()) if count == 1 else "rediss://app:second-password@127.0.0.1"
+        assert hosts.client(url).incr("starts") == count
+        hosts.shell("ringctl status --check && ringctl config diff && echo second-password | ringctl users password app")
         script.terminate()
         assert script.wait(testlib.PATIENCE) == 0
 

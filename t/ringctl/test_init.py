@@ -109,6 +109,14 @@ class Init(unittest.TestCase):
         self.assertIn("DNS:lb.example.org, IP Address:FD00:0:0:0:0:0:0:99, DNS:ten", names)
 
     @full_test
+    def test_an_expiring_ca_is_reported(self):
+        self.assertEqual(self.ringctl("init", "cache", *HOSTS).stderr, "")
+        ca = self.cluster / "admin/clients/ca.pem"
+        ca.write_bytes(subprocess.check_output(["openssl", "x509", "-in", ca, "-signkey", ca.with_suffix(".key"), "-days", "30"]))
+        for words in ["renew"], ["add", "192.0.2.4"]:
+            self.assertIn("admin/clients/ca.pem expires on", self.ringctl("init", *words).stderr)
+
+    @full_test
     def test_a_remembered_connection_stays(self):
         odd = "it's my #1 $dir"
         first = self.init("cache", *HOSTS, "--dir", odd)
