@@ -104,11 +104,17 @@ users_note_action(const struct users_request *r)
 	struct slice names = users_edit_summary(r->edit);
 	const struct slice verb = slice_take_until(&names, ' ');
 	const char *change = "was added or changed";
-	char detail[USER_TEXT_MAX + 64];
+	char detail[USER_TEXT_MAX + 64], several[64];
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
 		if (slice_is(verb, rows[i].verb))
 			change = rows[i].change;
+	if (r->ballot.number == 0) {
+		change = "may have changed: the command ended before the nodes had decided";
+	} else if (r->removed > 0 && memchr(names.ptr, ' ', names.len) != NULL) {
+		(void)snprintf(several, sizeof(several), "(%u of these removed)", r->removed);
+		change = several;
+	}
 	(void)snprintf(detail, sizeof(detail), "%.*s %s", (int)names.len, names.ptr, change);
 	actions_note(&(struct action){.kind = ACTION_USER_EDIT,
 	    .user = slice_of_string(r->actor),
@@ -124,6 +130,8 @@ request_end(struct cluster_users *u, struct users_request *r)
 	store_relaxed(&u->waiting, u->waiting - 1);
 	if (u->round.request == r)
 		u->round.request = NULL;
+	if (r->written != 0 && r->ballot.number == 0)
+		users_note_action(r);
 	free(r);
 }
 

@@ -333,11 +333,11 @@ agree(struct cluster_users *u)
 	u->round = (struct users_round){0};
 	if (r == NULL)
 		return;
-	if (r->outcome.verdict == USERS_CHANGED && r->written != 0)
-		users_note_action(r);
 	r->state = USERS_DECIDED;
 	r->ballot = s->agreed.ballot;
 	r->outcome.version = s->agreed.version;
+	if (r->outcome.verdict == USERS_CHANGED && r->written != 0)
+		users_note_action(r);
 	if (r->outcome.verdict == USERS_REFUSED)
 		finish(u, r);
 }

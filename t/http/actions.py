@@ -5,15 +5,18 @@ import base64
 import json
 import os
 import struct
+import subprocess
 import sys
 import tempfile
 import unittest
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "users"))
 import testlib  # noqa: E402
 import web  # noqa: E402
 from forms import full_test  # noqa: E402
+from logging_in import Nodes, edit  # noqa: E402
 from passwords import hashed  # noqa: E402
 from resp import Resp  # noqa: E402
 from ringctl_runner import run_ringctl  # noqa: E402
@@ -121,6 +124,26 @@ class Actions(unittest.TestCase):
         for node in cluster.nodes:
             self.expect(node, expected + [("flush", "text", "", "", 1)])
             self.assertIn(events(node)[-1]["amount"], (599, 600, 601))
+
+    @full_test
+    def test_cluster_users(self):
+        users = USERS.replace("ops ", f"ops {hashed('ops')},")
+        cluster = self.enterContext(Nodes(3, "-v", "--http=127.0.0.1:0", users=users))
+        for node in cluster.nodes:
+            web.ready_http_port(node)
+        expected = self.act(cluster.nodes[1])
+        edit(cluster.nodes[2], "setuser new ~secret:*")
+        edit(cluster.nodes[2], "deluser new nobody")
+        expected += [("user", "ops", "new was added or changed", "", 1), ("user", "ops", "new nobody (1 of these removed)", "", 1)]
+        for node in cluster.nodes:
+            self.expect(node, expected)
+
+        # The other nodes can save their promise, but not the longer text.
+        for node in cluster.nodes[1:]:
+            limit, owner = cluster.saved(node).stat().st_size + 300, cluster.saved(node).stat()
+            subprocess.run(["prlimit", f"--pid={node.pid}", f"--fsize={limit}"], user=owner.st_uid, group=owner.st_gid, check=True)
+        edit(cluster.nodes[0], "setuser open " + " ".join(f"~prefix{i}:*" for i in range(80)), "UNKNOWN")
+        self.expect(cluster.nodes[0], expected + [("user", "ops", "open may have changed: the command ended before the nodes had decided", "", 1)])
 
 
 if __name__ == "__main__":
