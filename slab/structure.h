@@ -261,6 +261,9 @@ bool structure_view_is_tree(const struct store_view *view);
 uint32_t structure_view_count(const struct store_view *view);
 uint64_t structure_view_bytes(const struct store_view *view); /* of memory */
 
+/* The bytes of the longest entry that it has ever had; 0 if all entries fit into a node. */
+uint32_t structure_view_longest(const struct store_view *view);
+
 /* The encoded entries of a packed structure, until the thread calls this for another item. */
 struct slice structure_view_entries(const struct store_view *view);
 

@@ -54,7 +54,7 @@ resp_session_of(struct conn *c)
 	if (c->inner)
 		return s;
 	if (c->from != NULL && c->from->browses)
-		resp_set_no_touch(c, true);
+		store_relaxed(&c->dialect, RESP_DIALECT_NO_TOUCH | RESP_DIALECT_BROWSES);
 	resp_session_note_user(c);
 	abandoned_admit(c);
 	return s;

@@ -175,6 +175,7 @@ enum {
 	RESP_DIALECT_NO_TOUCH = 32,
 	RESP_DIALECT_QUIET = 64,    /* a program has issued the command: see program.h */
 	RESP_DIALECT_ELEMENT = 128, /* this GET stands for one key of an MGET */
+	RESP_DIALECT_BROWSES = 128, /* this TYPE is the key browser's: see resp_exec_type */
 	RESP_DIALECT_REMOVES =
 	    128, /* in a step that writes: its transaction began with a removal */
 };
@@ -209,7 +210,7 @@ resp_set_dialect(struct conn *c, unsigned db, bool resp3)
 	ASSERT(db < KEY_DATABASES);
 	store_relaxed(&c->dialect,
 	    (uint16_t)(resp_dialect_of_db(db) | (resp3 ? RESP_DIALECT_3 : 0) |
-		(c->dialect & RESP_DIALECT_NO_TOUCH)));
+		(c->dialect & (RESP_DIALECT_NO_TOUCH | RESP_DIALECT_BROWSES))));
 }
 
 /* CLIENT NO-TOUCH: whether C's reads do not count as accesses. */

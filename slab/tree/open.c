@@ -384,3 +384,9 @@ structure_view_bytes(const struct store_view *view)
 {
 	return item_asks(view->item);
 }
+
+uint32_t
+structure_view_longest(const struct store_view *view)
+{
+	return item_is_tree(view->item) ? item_tree(view->item)->longest : 0;
+}

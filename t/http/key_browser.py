@@ -2,6 +2,7 @@
 """/v1/keys and /v1/key: every type in pages, the limits of one request, and permissions."""
 
 import base64
+import concurrent.futures
 import hashlib
 import json
 import os
@@ -12,11 +13,14 @@ import unittest
 import urllib.parse
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "users"))
 import testlib  # noqa: E402
 import web  # noqa: E402
 from forms import full_test  # noqa: E402
+from logging_in import Nodes, auth, edit  # noqa: E402
 from passwords import hashed  # noqa: E402
 from resp import Resp  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 OPTIONS = ["--http=127.0.0.1:0", "-m", "256", "-t", "1", "-v"]
 PIECE = 64 << 10
@@ -185,6 +189,54 @@ class KeyBrowser(unittest.TestCase):
         self.assertEqual(self.value("hash", large=1), large[:PIECE])
         wide, narrow = self.elements("stream")
         self.assertEqual((wide["length"], 100 < len(wide["fields"]) < 3000, len(narrow["fields"])), (3000, True, 1))
+
+    def check_huge_among_small(self, name, *command):
+        small = [[str(i) if word is None else word for word in command] for i in range(50)]
+        self.redis.pipeline([("SELECT", 3), *small, *[[bytes([i]) * (9 << 20) if word is None else word for word in command] for i in (1, 2)]])
+        self.assertEqual((self.ask("key", db=3, key=name)["withheld"], self.elements(name, db=3)), (True, []))
+        pages = self.pages("key", db=3, key=name, large=1)
+        self.assertEqual((sum(len(page["elements"]) for page in pages), max(json.dumps(page).count('"cut"') for page in pages)), (52, 1))
+        self.assertEqual(self.redis.pipeline([("MULTI",), ("DEL", "other"), ("TYPE", name), ("EXEC",)])[-1], [0, name])
+
+    @full_test
+    def test_huge_elements_among_small_ones(self):
+        rules = "user default on nopass ~* +@all -memory -llen\nsave ''\n"
+        cluster = self.enterContext(testlib.Cluster(2, [*OPTIONS, "--http-browser", "-I", "16m", "--redis-conf=" + self.file(rules)]))
+        self.use(cluster.nodes[0])
+        commands = [("RPUSH", "list", None), ("HSET", "hash", None, "v"), ("SADD", "set", None), ("ZADD", "zset", 1, None), ("XADD", "stream", "*", "f", None)]
+        for command in commands:
+            self.check_huge_among_small(command[1], *command)
+        self.use(cluster.nodes[1])
+        self.assertEqual([self.ask("key", db=3, key=command[1])["withheld"] for command in commands], [True] * 5)
+
+    @full_test
+    def test_user_removed_during_a_request(self):
+        users = self.users()
+        self.serve(users)
+        self.check_users()
+        self.assertEqual(self.redis.call("CLIENT", "PAUSE", 60000), "OK")
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            answer = pool.submit(self.ask, "key", 503, key="card:1")
+            self.assertRaises(TimeoutError, answer.result, 1)
+            run_ringctl(users, "users", "remove", "reader")
+            self.assertIn("may have been removed", answer.result())
+        self.ask("key", 401, key="card:1")
+
+    @full_test
+    def test_cluster_users(self):
+        cluster = self.enterContext(Nodes(3, "--http=127.0.0.1:0", "-v", "--http-browser", "--http-token=" + self.file("token")))
+        self.use(cluster.nodes[0])
+        self.redis.call("AUTH", "ops", "ops")
+        testlib.wait_for(lambda: self.redis.call("SET", "a", "1") == "OK", "a write")
+        edit(cluster.nodes[1], f"add new {hashed('pw')} read")
+        self.log_in("new")
+        for rules, status in (("resetkeys ~a -@all +@read", 200), ("-getrange", 403), ("+getrange resetkeys ~b", 403), ("~a", 200), ("off", 401), ("on", 200)):
+            edit(cluster.nodes[1], "setuser new " + rules)
+            self.ask("key", status, key="a")
+        with cluster.nodes[1].standing_still(), cluster.nodes[2].standing_still():
+            testlib.wait_for(lambda: auth(self.server, "ops", "ops") == "LOADING", "the end of the lease")
+            for self.headers in (self.headers, {"Authorization": "Bearer token"}):
+                self.assertIn("not current", self.ask("key", 503, key="a"))
 
     @full_test
     def test_many_keys_and_members(self):

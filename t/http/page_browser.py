@@ -94,6 +94,17 @@ def check_absences(page, node):
     page.keep("browser-error")
 
 
+def check_large(page, node):
+    with Resp(node.port) as redis:
+        assert redis.call("RPUSH", "large", "first", "x" * (9 << 20), "last") == 3
+    page.visit("browser?key=large")
+    page.wait_text("#key-note", "above 8 MB")
+    page.run("document.querySelector('#key-large').click()")
+    page.wait_text("#key-value", "first")
+    page.press("n")
+    page.wait_text("#key-value", "last")
+
+
 def check_roles(page, cluster):
     page.visit("nodes")
     roles = page.run("return [...document.querySelectorAll('#rows .role')].map(role => role.textContent)")
@@ -120,7 +131,7 @@ def check_full_server_without_browser(page):
 
 def main():
     starting = Page()
-    with testlib.Cluster(3, [*OPTIONS, "--http-browser", "--placement=single"]) as cluster, starting as page:
+    with testlib.Cluster(3, [*OPTIONS, "--http-browser", "--placement=single", "-I", "16m"]) as cluster, starting as page:
         cluster.wait_recovered()
         fill(cluster.nodes[0])
         page.resize(1280, 800)
@@ -131,6 +142,7 @@ def main():
         messages = page.messages()
         assert not messages, messages[:5]
         check_absences(page, cluster.nodes[0])
+        check_large(page, cluster.nodes[0])
         check_roles(page, cluster)
         check_full_server_without_browser(page)
 

@@ -96,7 +96,7 @@ static bool
 is_hidden(const struct dialogue *d, struct slice name)
 {
 	struct logins *logins = d->site->server->logins;
-	const struct user_list *list = logins != NULL ? logins_take(logins) : NULL;
+	const struct user_list *list = logins != NULL ? logins_take_latest(logins) : NULL;
 	bool hidden;
 
 	if (list == NULL)
@@ -220,10 +220,17 @@ on_read(struct bufferevent *io, void *dialogue)
 }
 
 static void
-on_event(struct bufferevent *io UNUSED, short what UNUSED, void *dialogue)
+on_event(struct bufferevent *io UNUSED, short what, void *dialogue)
 {
-	dialogue_refuse(dialogue, HTTP_SERVUNAVAIL,
-	    "a command got no reply; clients may be paused, or a node may be down");
+	struct dialogue *d = dialogue;
+	const char *why =
+	    "the request was interrupted; its user may have been removed or disconnected";
+
+	if (!logins_are_current(d->site->server->logins))
+		why = LOGINS_NOT_CURRENT;
+	else if (what & BEV_EVENT_TIMEOUT)
+		why = "a command got no reply; clients may be paused, or a node may be down";
+	dialogue_refuse(d, HTTP_SERVUNAVAIL, why);
 }
 
 /* ---------------------------------------------------------------- the beginning */

@@ -17,7 +17,7 @@
 static void
 describe(struct dialogue *d, struct slice key)
 {
-	const struct excerpt_part type = dialogue_take_tried(d);
+	struct excerpt_part type = dialogue_take_tried(d);
 	const struct excerpt_part ttl = dialogue_take_tried(d);
 	const struct excerpt_part memory = dialogue_take_tried(d);
 
@@ -27,7 +27,7 @@ describe(struct dialogue *d, struct slice key)
 	json_open(&d->json, NULL, '{');
 	render_key(&d->json, key);
 	if (type.type == '+')
-		json_put_string(&d->json, "type", type.text);
+		json_put_string(&d->json, "type", slice_take_until(&type.text, ' '));
 	else
 		json_put_null(&d->json, "type");
 	render_integer(&d->json, "ttl_ms", ttl);

@@ -3,7 +3,8 @@
  *	TYPE, PTTL, MEMORY USAGE  -->  the length  -->  batches of elements, until the page is full
  *
  * Commands limit a reply by elements, not by bytes. So unless the whole key is small, the first batch
- * has one element, and batches grow only as long as the page has room. */
+ * has one element, and batches grow only as long as the page has room. The reply to TYPE also has the
+ * size of the longest element (resp_exec_type), which limits a batch to BATCH_BYTES. */
 #include <inttypes.h>
 #include <sys/param.h>
 
@@ -15,8 +16,8 @@
 
 #define BATCH_MAX 8u /* elements of a large key */
 
-/* A worker copies an element in one piece. If the mean is larger, it does so only on request. */
-#define LARGE_ELEMENT_BYTES (INT64_C(8) << 20)
+/* A worker copies an element in one piece. If one may be larger, the key is read only on request. */
+#define BATCH_BYTES (INT64_C(8) << 20)
 
 /* What a cursor is. */
 enum paging { BY_OFFSET, BY_RANK, BY_SCAN, BY_ID };
@@ -39,6 +40,7 @@ struct reading {
 	struct dialogue dialogue; /* the first member */
 	const struct layout *layout;
 	int64_t memory, length; /* -1: the user may not know it */
+	int64_t longest;        /* bytes of an element; 0 if all are small, -1 if unknown */
 	uint64_t position;      /* the cursor; with BY_ID, the first half of an ID */
 	uint64_t sequence;      /* with BY_ID, its second half */
 	unsigned batch;         /* elements that the last command has asked for */
@@ -224,6 +226,8 @@ ask_batch(struct reading *r, unsigned batch)
 
 	ASSERT(batch > 0 && d->rows < DIALOGUE_PAGE_ROWS);
 	r->batch = MIN(batch, DIALOGUE_PAGE_ROWS - d->rows);
+	if (r->longest > BATCH_BYTES / r->batch)
+		r->batch = (unsigned)MAX(BATCH_BYTES / r->longest, 1);
 	if (r->layout->paging == BY_OFFSET) {
 		arguments[n++] = format_number(number, r->position + EXCERPT_BYTES);
 	} else if (r->layout->paging == BY_RANK) {
@@ -267,7 +271,7 @@ withholds_elements(const struct reading *r)
 {
 	if (r->layout->paging == BY_OFFSET || slice_is(r->dialogue.query.values[QUERY_LARGE], "1"))
 		return false;
-	return r->length > 0 && r->memory / r->length > LARGE_ELEMENT_BYTES;
+	return r->longest > BATCH_BYTES;
 }
 
 static void
@@ -278,6 +282,9 @@ on_length(struct dialogue *d)
 	const bool is_small = r->memory >= 0 && r->memory <= (int64_t)DIALOGUE_PAGE_BYTES;
 
 	r->length = length.type == ':' ? length.number : -1;
+	/* With a primary before release 0.5.0, only the mean is known. */
+	if (r->longest < 0 && r->length > 0)
+		r->longest = r->memory / r->length;
 	r->is_at_end = withholds_elements(r);
 	render_integer(&d->json, "length", length);
 	json_put_flag(&d->json, "withheld", r->is_at_end);
@@ -304,8 +311,11 @@ on_type(struct dialogue *d)
 	const struct excerpt_part ttl = dialogue_take_tried(d);
 	const struct excerpt_part memory = dialogue_take_tried(d);
 	struct reading *r = reading_of(d);
+	struct slice words = type.text;
 
-	r->layout = layout_of(type.text);
+	r->layout = layout_of(slice_take_until(&words, ' '));
+	if (!number_parse_i64(words, &r->longest))
+		r->longest = -1;
 	if (type.type == '-') {
 		dialogue_pass_error(d, type.text);
 	} else if (r->layout == NULL || slice_is(ttl.text, "-2")) {
@@ -317,7 +327,7 @@ on_type(struct dialogue *d)
 		r->is_first_page = r->position == 0 && r->sequence == 0;
 		r->memory = memory.type == ':' ? memory.number : -1;
 		render_key(&d->json, d->query.values[QUERY_KEY]);
-		json_put_string(&d->json, "type", type.text);
+		json_put_string(&d->json, "type", slice_of_string(r->layout->type));
 		render_integer(&d->json, "ttl_ms", ttl);
 		render_integer(&d->json, "bytes", memory);
 		dialogue_try(d, r->layout->length_op, d->query.values[QUERY_KEY]);

@@ -92,7 +92,7 @@ function whyNoValue({body, error}) {
 	if (openKey() === undefined) return "Select a key to see its value.";
 	if (error?.status === 404) return "This key does not exist in database " + (parameter("db") || 0) + ". It may have expired, or been deleted or evicted.";
 	if (!body) return error ? refusalOf(error) : "Loading\u2026";
-	if (body.withheld) return "The elements have " + bytes(body.bytes / body.length) + " on average. Reading them can delay other clients.";
+	if (body.withheld) return "This key may have elements above 8 MB. Reading them can delay other clients.";
 	if (hasContent(body)) return "";
 	if (body.cursor) return "This page is empty, but more follow.";
 	return parameter("cursor") ? "The value ends before this page." : "The " + body.type + " is empty.";
@@ -133,9 +133,13 @@ function showTimeLeft({body, at}) {
 	put($("key-ttl"), !expires ? timeLeft(body.ttl_ms) : left > 0 ? timeLeft(left) : "Elapsed");
 }
 
-async function readValue(allowsLarge) {
+/* "Read anyway" holds for all pages of that key. */
+const keyAddress = () => parameter("db") + " " + openKey();
+
+async function readValue() {
+	const allowsLarge = opened.largeKey === keyAddress();
 	const query = queryOf({db: parameter("db"), key: openKey(), cursor: parameter("cursor"), large: allowsLarge ? "1" : ""});
-	const mine = opened = {asked: opened.asked};
+	const mine = opened = {asked: opened.asked, largeKey: allowsLarge && keyAddress()};
 	drawValue();
 	if (openKey() === undefined) return;
 	Object.assign(mine, await browse("v1/key", query), {at: Date.now(), drawnAs: undefined});
@@ -145,8 +149,8 @@ async function readValue(allowsLarge) {
 function showValue() {
 	const asked = JSON.stringify([parameter("db"), openKey(), parameter("cursor")]);
 	if (opened.asked !== asked) {
-		opened = {asked};
-		readValue(false);
+		opened.asked = asked;
+		readValue();
 	}
 	if (opened.drawnAs !== valueFormat()) drawValue();
 	if (opened.body) showTimeLeft(opened);
@@ -157,8 +161,11 @@ function showValue() {
 	markCurrent($("key-formats"), browserLink({as: valueFormat()}));
 }
 
-$("key-refresh").addEventListener("click", () => readValue(false));
-$("key-large").addEventListener("click", () => readValue(true));
+$("key-refresh").addEventListener("click", readValue);
+$("key-large").addEventListener("click", () => {
+	opened.largeKey = keyAddress();
+	readValue();
+});
 $("key-copy").addEventListener("click", () => navigator.clipboard.writeText(opened.body.elements[0].value.text)
 	.then(() => put($("key-copy"), "Copied"), () => put($("key-copy"), "Could not copy")));
 

@@ -1,10 +1,15 @@
 /* server/resp/keys/keys.c: the commands that remove keys or describe them. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/param.h>
+
 #include "server/core/conn.h"
 #include "server/core/worker.h"
 #include "server/resp/item.h"
 #include "server/resp/reply.h"
 #include "server/resp/types/pops.h"
 #include "server/stats/frequency.h"
+#include "slab/locks/loan.h"
 #include "slab/structure.h"
 
 /* Redis reports a string of up to this length as "embstr". */
@@ -81,6 +86,24 @@ resp_exec_touch(const struct resp_call *call)
 	reply_present(call, STORE_READ_COUNT);
 }
 
+/* Replies like "hash 70000": no element of the key has more bytes, or with 0, more than a few KiB. */
+static __attribute__((noinline)) void
+reply_type_and_longest(const struct target *t, const char *type)
+{
+	struct store_entry entry;
+	uint64_t longest = 0;
+	char text[64];
+
+	store_enter(t->store, &t->key, &entry);
+	if (entry.found && structure_view_is_tree(&entry.view))
+		longest =
+		    MIN(structure_view_longest(&entry.view), structure_view_bytes(&entry.view));
+	store_leave(&entry);
+	(void)snprintf(text, sizeof(text), "%s %" PRIu64, type, longest);
+	resp_simple(t->conn, text);
+}
+
+/* The key browser must know what an element can cost, whichever other commands its user may run. */
 void
 resp_exec_type(const struct resp_call *call)
 {
@@ -88,7 +111,12 @@ resp_exec_type(const struct resp_call *call)
 	struct target t;
 
 	target_of(&t, call, 0);
-	resp_simple(t.conn, item_inspect(&t, 0, &view) ? item_type_name(view.type) : "none");
+	if (!item_inspect(&t, 0, &view))
+		resp_simple(t.conn, "none");
+	else if (unlikely(t.conn->dialect & RESP_DIALECT_BROWSES) && !store_is_lent(&t.key))
+		reply_type_and_longest(&t, item_type_name(view.type));
+	else
+		resp_simple(t.conn, item_type_name(view.type));
 }
 
 /* ---------------------------------------------------------------- OBJECT and MEMORY USAGE */
