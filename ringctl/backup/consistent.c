@@ -45,7 +45,7 @@ fixed(void *consistent)
 	if (c->pause == NULL)
 		return !needs_pause(c->moments);
 	if (c->moments.fixed < c->moments.primaries)
-		return true;
+		return write_pause_begin_reading(c->pause);
 	if (!write_pause_has_held(c->pause))
 		return false;
 	c->paused_ms += write_pause_end(&c->pause);

@@ -37,6 +37,8 @@ struct write_pause {
 	pthread_cond_t ended;
 	pthread_mutex_t lock; /* guards the rest, once RENEWER runs */
 	bool has_ended;
+	bool is_outdated; /* the topology has changed */
+	bool is_reading;
 	struct paused_node nodes[TOPOLOGY_NODES_MAX];
 };
 
@@ -173,7 +175,8 @@ read_reply(struct write_pause *p, unsigned node)
 		reject(p, node, line);
 	if (!n->is_checking && n->checks > 0)
 		n->checks--;
-	if (epoch != n->epoch)
+	p->is_outdated |= epoch != n->epoch;
+	if (p->is_outdated && p->is_reading)
 		lapse(p, node, STATUS_NO_SERVER, "the topology has changed, as in a failover");
 }
 
@@ -292,8 +295,21 @@ write_pause_has_held(struct write_pause *p)
 		    p->outcome);
 	if (!has_held)
 		await_rest(p);
+	has_held &= !p->is_outdated;
 	(void)pthread_mutex_unlock(&p->lock);
 	return has_held;
+}
+
+bool
+write_pause_begin_reading(struct write_pause *p)
+{
+	bool is_current;
+
+	(void)pthread_mutex_lock(&p->lock);
+	is_current = !p->is_outdated;
+	p->is_reading = is_current;
+	(void)pthread_mutex_unlock(&p->lock);
+	return is_current;
 }
 
 uint64_t

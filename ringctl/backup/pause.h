@@ -6,8 +6,8 @@
  * change, so the second round would have waited for it. If a later round has that sum too, all
  * that was read in between is of this state.
  *
- * The program dies if the pause lapses at any node, or the topology changes. The nodes end the
- * pause when its connections close. One thread calls the functions.
+ * The program dies if the pause lapses at any node. The nodes end the pause when its connections
+ * close. One thread calls the functions.
  */
 #ifndef RINGCTL_BACKUP_PAUSE_H
 #define RINGCTL_BACKUP_PAUSE_H
@@ -19,8 +19,13 @@
 struct write_pause *write_pause_begin(const struct fleet *fleet, const char *outcome);
 
 /* Whether nothing has changed since the beginning or the last call. If something has, it returns
- * when the cluster rests again, or dies if that has happened too often. */
+ * when the cluster rests again, or dies if that has happened too often. After a change of the
+ * topology, only a new pause can hold. */
 bool write_pause_has_held(struct write_pause *p);
+
+/* Announces that the items will be read while writes wait. False if the topology has changed. After
+ * true, such a change is a lapse, because a second read would double the wait. */
+bool write_pause_begin_reading(struct write_pause *p);
 
 /* Frees *PAUSE. Returns for how many milliseconds writes have waited, at least 1. */
 uint64_t write_pause_end(struct write_pause **pause);

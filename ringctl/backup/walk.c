@@ -100,7 +100,8 @@ round_ask(struct walker *w)
 	if (walk->are_moments_optional)
 		return true;
 	if (walk->fixed != NULL && !walk->fixed(walk->context)) {
-		(void)snprintf(w->trouble, sizeof(w->trouble), "the writes have not paused");
+		(void)snprintf(
+		    w->trouble, sizeof(w->trouble), "the cluster changed during the pause");
 		is_good = false;
 		w->is_busy = true;
 	}

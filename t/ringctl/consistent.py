@@ -299,6 +299,20 @@ class Midway:
         assert list(self.file.parent.iterdir()) == ([] if status else [self.file])
 
 
+def a_new_topology_before_the_read_repeats_the_pause(stack):
+    class Once(dict):
+        __getitem__ = dict.pop
+
+    server = stack.enter_context(testlib.ringcached(OPTIONS))
+    fill(server.connect(), numbered(10, 10))
+    relay = stack.enter_context(Relay(server, Once({b"backup renew\r\n": b"NONE 7 0\r\n"})))
+    relay.go.set()
+    backup = start(stack, relay.server_address[1], "backup", "-")
+    data, said = backup.communicate()
+    assert backup.returncode == 0 and b"starting again" in said, said
+    assert len(items_of(data)) == 10
+
+
 def an_unpause_fails_the_backup(stack):
     backup = Midway(stack)
     writer = held_write(backup.server)
@@ -382,5 +396,6 @@ if __name__ == "__main__":
                       an_unpause_fails_the_backup, the_pause_dies_with_ringctl, a_crash_fails_the_backup, a_stopped_ringctl_loses_its_pause,
                       a_late_change_repeats_the_read, a_node_that_dies_fails_only_the_backup_under_way, a_followed_region_waits_but_is_never_flushed,
                       an_export_takes_a_moment_if_it_can, an_export_outlasts_a_primary, a_pipe_outlasts_its_moment, http_restore_and_import_wait,
+                      a_new_topology_before_the_read_repeats_the_pause,
                       primaries_without_journals, the_file_has_its_kind, one_primary_with_a_journal_needs_no_pause, primaries_with_journals],
                      testlib.arguments_of(__doc__), run_story)
