@@ -140,13 +140,18 @@ copy_rest(struct edit *e)
 	cut(e, slice_of(end_of(e->uncopied), 0));
 }
 
+/* One LF would join all lines of a text whose lines end with CR. */
 static void
 end_line(struct edit *e)
 {
+	const struct text_file *file = &e->users.file;
 	const size_t len = e->out->len;
+	char end = '\n';
 
-	if (len > 0 && e->out->data[len - 1] != '\n' && e->out->data[len - 1] != '\r')
-		buffer_printf(e->out, "\n");
+	if (file->line_end == '\r' && memchr(file->text.ptr, '\r', file->text.len) != NULL)
+		end = '\r';
+	if (len > 0 && e->out->data[len - 1] != end)
+		buffer_append(e->out, slice_of(&end, 1));
 }
 
 static const struct user *
@@ -345,9 +350,9 @@ keep_keys(struct edit *e, unsigned permissions)
 	return true;
 }
 
-/* For a name with a colon, which only a line with rules can have. */
+/* Only a line with rules can have DATABASES, or a name with a colon. */
 static bool
-grant_as_rules(struct edit *e)
+grant_as_rules(struct edit *e, struct slice databases)
 {
 	struct buffer line = {0}, text = {0};
 	struct users model = {0};
@@ -357,6 +362,7 @@ grant_as_rules(struct edit *e)
 	good = check(e, line.failed ? users_no_memory : users_parse(&model, buffer_bytes(&line)));
 	if (good) {
 		user_rules_of(&model.list[0], &text);
+		buffer_printf(&text, " %.*s", (int)databases.len, databases.ptr);
 		good = replace_rules(e, &text);
 	}
 	users_fini(&model);
@@ -367,6 +373,8 @@ grant_as_rules(struct edit *e)
 static bool
 set_permissions(struct edit *e)
 {
+	const struct selector root = selector_root(e->user);
+	const struct slice databases = selector_databases(&root);
 	struct slice prefixes = e->arguments;
 	const struct slice list = user_rules_take_word(&prefixes);
 	unsigned permissions;
@@ -375,10 +383,12 @@ set_permissions(struct edit *e)
 	if (!user_groups_parse(list, &permissions) || list.ptr[list.len - 1] == ',' ||
 	    slice_has_prefix(text_trimmed(prefixes), ","))
 		return check(e, "expected permissions without spaces, as in read,write");
+	if (slice_has_prefix(text_trimmed(prefixes), "\xC2\xA0"))
+		return check(e, "a key prefix must not start with a no-break space");
 	if (prefixes.len == 0)
 		return keep_keys(e, permissions);
-	if (memchr(e->name.ptr, ':', e->name.len) != NULL)
-		return grant_as_rules(e);
+	if (databases.len > 0 || memchr(e->name.ptr, ':', e->name.len) != NULL)
+		return grant_as_rules(e, databases);
 	cut(e, e->user->rights);
 	buffer_append(e->out, e->arguments);
 	return true;

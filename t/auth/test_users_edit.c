@@ -28,7 +28,10 @@ Test(edits, change_only_what_they_name)
 	static const char *const rows[][3] = {
 	    {"", "add a read a:", "a read a:\n"},
 	    {"# x\r\na read", "add b write", "# x\r\na read\nb write\n"},
-	    {"a read\r", "add b write", "a read\rb write\n"},
+	    {"a read\r", "add b write", "a read\rb write\r"},
+	    {"# x\ra read", "add b write", "# x\ra read\rb write\r"},
+	    {"a read\n# x\r", "add b write", "a read\n# x\r\nb write\n"},
+	    {"a rules db=1", "permissions a read *", "a rules ~* db=1 &* -@all +permissions=read"},
 	    {"a read\nb read\n", "put a " HASH " all", "a " HASH " all\nb read\n"},
 	    {"a read\r\n b read\r\nc read", "deluser c x b c", "a read\r\n"},
 	    {"a   read\ta:\n", "permissions a write", "a   write\ta:\n"},
@@ -55,7 +58,7 @@ Test(edits, refuse_bad_input)
 	static const char *const edits[] = {"", "add", "add a read", "add #b read",
 	    "add b read\nc all", "add b secret", "remove b", "remove a b", "password a secret",
 	    "permissions a read, write", "permissions a dump", "setuser a >secret", "setuser a (~x",
-	    "setuser a (~x))", "setuser * on"};
+	    "setuser a (~x))", "setuser * on", "permissions a read \xC2\xA0"};
 
 	for (size_t i = 0; i < sizeof(edits) / sizeof(edits[0]); i++) {
 		cr_expect_str_eq(edited("a read a:\n", edits[i]), "refused", "%s", edits[i]);
