@@ -148,6 +148,20 @@ class Commands(WithFiles):
             with Resp(server.port) as c:
                 self.assertEqual(c.call("ACL", "WHOAMI"), b"default")
 
+    @full_test
+    def test_setuser_does_not_hide_the_default_user(self):
+        with self.single("--default-user=app") as server, logged_in(server.port, "ops") as ops:
+            self.assertIn("stands for the user 'app'", ops.call("ACL", "SETUSER", "default", ">new"))
+            self.assertTrue(accepts(server.port, "default", "pw"))
+
+    @full_test
+    def test_the_log_hides_keys_like_other_listings(self):
+        users = self.write("users", USERS + f"admin {scrypt('pw')} administer\n")
+        for options, name, shown in (([], "ops", b"k"), ([], "admin", b"(redacted)"), (["-X"], "ops", b"(redacted)")):
+            with Server("--users=" + users, *options) as server, logged_in(server.port, "app") as app, logged_in(server.port, name) as c:
+                self.assertTrue(is_refusal(app.call("GET", "k")))
+                self.assertEqual(c.call("ACL", "LOG")[0][6:8], [b"object", shown])
+
     def test_without_cluster_users(self):
         users = self.write("users", f"default {scrypt('old')},{scrypt('pw')} all\n")
         for options in ([], ["--users=" + users], ["-Y", self.write("passwords", "default:pw\n")]):

@@ -186,15 +186,25 @@ begin_setuser(struct conn *c, const struct user *user, const struct buffer *argu
 	login_task_start(s->task, prepare);
 }
 
+/* A new user "default" would lock out the clients of --default-user, and DELUSER cannot undo that. */
 static void
 set_user(const struct resp_call *call)
 {
+	const struct worker *w = call->conn->worker;
+	const struct user *user = users_find(&w->users->users, call->argv[2]);
+	const char *other = w->server->settings->default_user;
 	struct buffer arguments = {0};
 
+	if (user == NULL && slice_is(call->argv[2], USER_DEFAULT) && other != NULL &&
+	    users_find(&w->users->users, slice_of_string(other)) != NULL) {
+		resp_error(call->conn,
+		    "ERR 'default' stands for the user '%s' (--default-user). Change that user, or create a separate one with ringctl users add default",
+		    other);
+		return;
+	}
 	for (uint32_t i = 2; i < call->argc; i++)
 		buffer_append_counted(&arguments, call->argv[i]);
-	begin_setuser(
-	    call->conn, users_find(&call->conn->worker->users->users, call->argv[2]), &arguments);
+	begin_setuser(call->conn, user, &arguments);
 	if (arguments.len > 0)
 		explicit_bzero(arguments.data, arguments.len);
 	buffer_fini(&arguments);

@@ -2,12 +2,16 @@
 #include <sys/param.h>
 
 #include "auth/denials.h"
+#include "auth/selector.h"
+#include "base/atomics.h"
 #include "base/monotonic.h"
 #include "base/number.h"
 #include "server/command/authorize.h"
+#include "server/core/logins.h"
 #include "server/core/worker.h"
 #include "server/resp/admin/config_tuning.h"
 #include "server/resp/admin/tools.h"
+#include "server/settings/settings.h"
 
 #define DEFAULT_COUNT 10
 
@@ -20,6 +24,17 @@ longest_log(const struct server *server)
 	uint64_t length;
 
 	return number_parse_u64(slice_of_string(text), &length) ? length : 0;
+}
+
+/* Under Redis' rules, the right to run ACL LOG is enough. */
+static bool
+may_see_keys(const struct conn *c)
+{
+	const struct user *user = conn_user(c);
+
+	if (!load_relaxed(&c->worker->server->settings->dump_enabled))
+		return false;
+	return user == NULL || user_has_only_rules(user) || user_has(user, USER_DUMP);
 }
 
 static void
@@ -39,12 +54,13 @@ reply_entry(struct conn *c, const struct denial *d, uint64_t now_ms)
 	    [DENIED_DATABASE] = "database"};
 	static const char *const contexts[] = {
 	    [DENIED_AT_TOP] = "toplevel", [DENIED_IN_MULTI] = "multi", [DENIED_IN_SCRIPT] = "lua"};
+	const bool is_hidden = d->reason == DENIED_KEY && !may_see_keys(c);
 
 	resp_map(c, 10);
 	resp_integer_field(c, "count", (int64_t)d->count);
 	reply_field(c, "reason", slice_of_string(reasons[d->reason]));
 	reply_field(c, "context", slice_of_string(contexts[d->context]));
-	reply_field(c, "object", d->object);
+	reply_field(c, "object", is_hidden ? SLICE_LITERAL("(redacted)") : d->object);
 	reply_field(c, "username", d->user);
 	resp_bulk_string(c, "age-seconds");
 	resp_double(c, (double)(now_ms - MIN(now_ms, d->updated_ms)) / 1000);

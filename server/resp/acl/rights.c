@@ -173,7 +173,7 @@ resp_requires(const struct resp_call *call, unsigned permissions)
 	return resp_refuse(call, "NOPERM User %.*s has no permissions to run the '%s' command%s",
 	    (int)name.len, name.ptr, call->row->name,
 	    permissions == USER_SCRIPT && conn_user(call->conn)->rules.len == 0
-		? ": add the permission script in the file of --users"
+		? ": add the permission script with ringctl users permissions"
 		: "");
 }
 
