@@ -170,7 +170,8 @@ say(const char *what, const char *name)
 	return json_pack("{s:s, s:o}", "done", what, "name", json_of(slice_of_string(name)));
 }
 
-/* Ends the program if the COUNT WORDS, which have no hash among them, make no valid line. */
+/* Ends the program if the COUNT WORDS, which have no hash among them, make no valid line. An
+ * existing user may have a name that only ACL SETUSER accepts. */
 static void
 check_line(const char *command, char **words, int count)
 {
@@ -179,8 +180,9 @@ check_line(const char *command, char **words, int count)
 	FILE *out = allocated(open_memstream(&line, &size));
 	const char *wrong;
 
-	for (int i = 0; i < count; i++)
-		(void)fprintf(out, "%s ", words[i]);
+	(void)fputs(strcmp(command, "add") == 0 ? words[0] : "name", out);
+	for (int i = 1; i < count; i++)
+		(void)fprintf(out, " %s", words[i]);
 	(void)fclose(out);
 	if ((wrong = user_line_check(slice_of(allocated(line), size))) != NULL)
 		die(STATUS_USAGE, "invalid arguments for users %s: %s", command, wrong);
