@@ -206,8 +206,10 @@ shown(struct slice bytes)
 }
 
 static void
-text_log_request(const struct conn *c, const struct command *cmd UNUSED, struct slice bytes)
+text_log_request(const struct conn *c, const struct command *cmd, struct slice bytes)
 {
+	if (cmd->op == OP_USERS_EDIT) /* it may have password hashes */
+		bytes = SLICE_LITERAL("users edit");
 	log_debug("<%d %.*s", c->fd, shown(bytes), bytes.ptr);
 }
 
@@ -216,6 +218,8 @@ text_log_reply(const struct conn *c, struct slice bytes)
 {
 	if (bytes.ptr[0] >= '0' && bytes.ptr[0] <= '9') /* the value after incr or decr */
 		log_debug(">%d (number)", c->fd);
+	else if (slice_has_prefix(bytes, "USER "))
+		log_debug(">%d (users)", c->fd);
 	else
 		log_debug(">%d %.*s", c->fd, shown(bytes), bytes.ptr);
 }

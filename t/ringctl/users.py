@@ -110,6 +110,19 @@ class Users(unittest.TestCase):
         self.assertIn("has saved", self.users("trust", "-y", at=cluster.addresses[0], secret=cluster.secret))
 
     @full_test
+    def test_the_debug_log_has_no_hashes(self):
+        with testlib.Server(*self.shared, "-vvv", user="root") as server:
+            testlib.wait_for(lambda: accepted(server), "logins")
+            self.users("remove", "*", at=server.port)  # the log has only the first line of a reply
+            self.users("password", "app", password="new", at=server.port)
+            server.wait_output("users edit password app")
+            self.assertNotIn("scrypt:", server.output())
+
+    def test_permissions_of_a_name_from_setuser(self):
+        self.file("users", "web:1 rules ~a +get\n")
+        self.assertIn("~b:*", self.users(f"--users={self.path}", "permissions", "web:1", "read", "b:"))
+
+    @full_test
     def test_who_lacks_a_change(self):
         cluster = self.cluster([*self.shared, "--sidecar-users=app"])
         secret = self.file("secret", run_ringctl("sidecar-secret", secret=cluster.secret).stdout)
