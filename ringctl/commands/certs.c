@@ -177,7 +177,7 @@ print_certs(json_t *result)
 		(void)fputs(
 		    "\n"
 		    "Each node needs its own .pem and .key, and ca.pem. Clients need ca.pem.\n"
-		    "For the settings, see \"Set up a secure cluster\" in doc/security.md.\n" KEEP_CA_KEY,
+		    "For the settings, see \"Set up TLS and users without init\" in doc/security.md.\n" KEEP_CA_KEY,
 		    stdout);
 	else
 		(void)printf(

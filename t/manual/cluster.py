@@ -56,8 +56,7 @@ def restart_all(page):
 
 
 def grow_and_shrink(page):
-    page.take("Add a node", 0, 1)  # security.py runs the step for TLS.
-    page.run("Add a node", 1)
+    page.run("Add a node without init")
     check(page, **THREE, d=4)
     page.run("Remove a node")
     assert "done" in page.run("Follow or cancel a change")
@@ -75,8 +74,9 @@ def rotate_secret(page):
     """Links that are made after the rotation work, and the old secret is refused."""
     page.shell("cp -p ~/ringcached.secret ~/old.secret")
     page.run("Rotate the secret", 0, 1)
-    assert page.run("Rotate the secret", 1, 2).count(" new") >= 3
-    page.run("Rotate the secret", 2)
+    page.cannot_run("Rotate the secret", "production.py runs the step for init", 1, 2)
+    assert page.run("Rotate the secret", 2, 3).count(" new") >= 3
+    page.run("Rotate the secret", 3)
     page.shell("! ringctl -s 10.0.0.1 -S ~/old.secret nodes remove b")
     page.shell("ssh 10.0.0.2 systemctl restart ringcached")
     check(page, **THREE)
@@ -103,7 +103,7 @@ def replace(page):
     """Node b fails and is replaced by d. Later its machine comes back."""
     page.machines.stop(2)
     page.shell("ssh 10.0.0.4 'rm -f /var/lib/ringcached/*'")  # A new machine has no state.
-    page.run("Add a node", 1, 3)
+    page.run("Add a node without init")
     page.run("Replace a failed node", 0, 1)
     check(page, a=1, c=3, d=4)
     page.machines.start(2)

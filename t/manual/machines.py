@@ -40,24 +40,28 @@ exec ip netns exec {1}$MACHINE sh -ec '[ -e {0}/shm/1 ] || mount --bind {2} {0}/
     "ssh": """host=$1; shift
 exec {0}/on ${{host##*.}} sh -c "$*"
 """,
-    # scp [-p] FILE... HOST:PATH, where PATH is in /etc, or empty for the shared home directory.
+    # scp [-p|-rp] FILE... HOST:PATH, where PATH is in /etc or in the shared home directory.
     # scp -rp HOST:DIRECTORY TARGET copies into that home directory.
-    "scp": """[ "$1" != -rp ] || exec ssh "${{2%%:*}}" cp -rp "${{2#*:}}" "$3"
-[ "$1" != -p ] || shift
+    "scp": """case $1 in -p | -rp) shift;; esac
+case $1 in *:*) exec ssh "${{1%%:*}}" cp -rp "${{1#*:}}" "$2";; esac
 for target; do :; done
 host=${{target%%:*}} path=${{target#*:}}
 while [ $# -gt 1 ]; do
     case $path in
     /etc/*) cp --preserve=mode,timestamps "$1" "{0}/etc${{host##*.}}/${{path#/etc/}}" || exit;;
-    "") [ -e "$1" ] || exit;;
-    *) exit 1;;
+    /*) exit 1;;
+    *) [ "$1" -ef "./$path/${{1##*/}}" ] || cp -rp "$1" "./$path" || exit;;
     esac
     shift
 done
 """,
     "journalctl": """exec cat {0}/log$MACHINE
 """,
-    "systemctl": """echo "$MACHINE $*" >{0}/asked
+    "systemctl": """case $1 in
+show) exec echo 'ExecStart={{ argv[]=/usr/bin/ringcached --config=/etc/ringcached.conf $OPTIONS }}';;
+enable) [ "$2" != --quiet ] || exit 0;;
+esac
+echo "$MACHINE $*" >{0}/asked
 read answer <{0}/answered
 [ "$answer" = done ] || {{ echo "systemctl $*: $answer" >&2; exit 1; }}
 """,

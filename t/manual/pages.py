@@ -40,6 +40,12 @@ for name in re.findall(r"(?m)^\| \[.*?\]\(([\w-]+\.md)\)", index.split("## Refer
 start = re.findall(r"(?m)^\| \[.*?\]\((.*?)\)", re.search(r"(?ms)^## Start\n(.*?)^## ", index)[1])
 assert start and max((runner.TOP / "doc" / name).stat().st_size for name in start) <= START_MAX, "a page of Start is too long"
 
+causes = re.findall(r'(?m)^CAUSE\(\w+, "(\w+)", (\w+)', (runner.TOP / "cluster/health/tbl/causes.h").read_text(encoding="utf-8"))
+tables = re.findall(r"(?ms)^\| Cause \|.*?^$", (runner.TOP / "doc/monitoring.md").read_text(encoding="utf-8"))
+listed = [(name, severity) for severity, table in zip(("FAILING", "WARNING"), tables)
+          for row in table.splitlines() for name in re.findall(r"`(\w+)`", row.split("|")[1])]
+assert causes and sorted(listed) == sorted(causes), f"doc/monitoring.md differs in the causes {set(listed) ^ set(causes)}"
+
 assert runner.matches("node  lag\na  0.1 ms\n...\n", "node lag\na 12 s\nb 3 s\n")
 assert not runner.matches("node lag\n", "node delay\n")
 assert not runner.matches("a up 1\n", "a down 1\n")

@@ -193,5 +193,20 @@ def start_cluster(opened):
     opened.shell("ringctl -s 10.0.0.1 wait")
 
 
+def follow(opened, name, title, first=0, last=None):
+    """Runs a section of doc/NAME.md, which another script checks too."""
+    path = f"doc/{name}.md"
+    part = f"{path}#{title}"
+    return Page(opened.machines, part if part in tested() else path).run(title, first, last)
+
+
+def init_cluster(security, kind):
+    """Sets up the cluster of the page doc/security.md. To save time, the nodes are small."""
+    for number in range(1, DESK):
+        (security.machines.etc(number) / "default" / "ringcached").write_text('OPTIONS="-t 1 -m 64"\n')
+    security.substitute("ringctl init queue", "ringctl init " + kind)
+    security.run("Set up a secure cluster")
+
+
 def remember_connection(opened):
     Page(opened.machines, "doc/cluster.md").run("Remember the connection")

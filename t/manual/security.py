@@ -2,59 +2,81 @@
 """doc/security.md and users.md: the secure cluster starts, admits its users and refuses everyone else."""
 
 import runner
-from runner import testlib
+from forms import FULL
+from runner import follow, testlib
 
-SETUP = "Set up a secure cluster"
+ADMIN = "ringcache-cluster/admin"
+APP = "ringcache-cluster/app"
+STRANGER = "ringctl -F /dev/null -s 10.0.0.1"
 
 
 def refusals(page):
-    page.shell("! ringctl -s 10.0.0.1 --ca=certs/ca.pem get user:42")
-    page.shell("! ringctl -s 10.0.0.1 --user=ops.login get user:42")
-    page.shell("! ringctl -s 10.0.0.1 -S ringcached.secret status")
-    assert "rejected the --cert" in page.shell(
-        "! ringctl -s 10.0.0.1 -S ringcached.secret --ca=certs/ca.pem --cert=clients/app.pem --key=clients/app.key failover b")
-    page.shell('echo "app:$(cat app.password)" >app.login')
-    assert "permission denied" in page.shell(
-        "! ringctl -s 10.0.0.1 --ca=certs/ca.pem --user=app.login set other:1 x")
-    page.shell("! curl -fsS --cacert certs/ca.pem https://10.0.0.1:9150/v1/cache/user:42")
+    page.shell(f"! {STRANGER} --ca={APP}/ca.pem get user:42")
+    page.shell(f"! {STRANGER} --user={ADMIN}/ops.login get user:42")
+    page.shell(f"! {STRANGER} -S {ADMIN}/secret status")
+    assert "rejected the --cert" in page.shell(f"! {STRANGER} -S {ADMIN}/secret --ca={APP}/ca.pem --cert={APP}/app.pem failover b")
+    page.shell(f"! curl -fsS --cacert {APP}/ca.pem https://10.0.0.1:9150/v1/cache/user:42")
 
 
 def through_stunnel(page):
     (page.machines.home / "stunnel.conf").write_text("foreground = quiet\n" + page.text("Log in", 2))
     page.background("stunnel stunnel.conf")
     page.machines.wait_for_port(runner.DESK, "127.0.0.1")
-    assert page.shell("ringctl --user=ops.login get user:42").strip() == "Ada"
+    assert page.shell(f"ringctl -F /dev/null --user={ADMIN}/ops.login get user:42").strip() == "Ada"
 
 
-def manage_users(page):
-    """The user that the page adds can log in with its certificate, without a reload."""
-    page.run("Users and ACLs")
-    store = ("ringctl -s 10.0.0.3 --ca=certs/ca.pem --cert=clients/worker.pem --key=clients/worker.key"
-             " set queue:1 x || true")
-    testlib.wait_for(lambda: "STORED" in page.shell(store), "the new user")
-    assert "audit: app at " in page.machines.log(1)
+def change_passwords(page):
+    page.run("Rotate a password")
+    page.shell(f'ringctl -F /dev/null -s "$(cat {APP}/url)?ssl_ca_certs={APP}/ca.pem" set user:1 x')
+    page.shell(f"echo ops:forgotten > {ADMIN}/ops.login")
+    page.run("Restore access")
+
+
+def change_certificates(page):
+    """The nodes load the renewal and the revocation together, which saves a wait."""
+    page.run("Add or change a user")
+    worker = f"{STRANGER} --ca={APP}/ca.pem --cert={ADMIN}/clients/worker.pem --key={ADMIN}/clients/worker.key"
+    page.shell(f"{worker} set queue:1 x")
+    assert "permission denied" in page.shell(f"! {worker} set other:1 x")
+    assert "audit: worker at " in page.machines.log(1)
+    page.run("Renew the certificates")
     page.run("Revoke a certificate")
-    testlib.wait_for(lambda: "rejected the --cert" in page.shell(store), "the revocation")
-
-
-def renew(page):
-    page.run("Renew a certificate")
-    served = "openssl s_client -connect 10.0.0.3:11211 2>/dev/null | openssl x509"
-    wanted = page.shell("openssl x509 -in certs/c.pem")
+    served = "sleep 0.3; openssl s_client -connect 10.0.0.3:11211 2>/dev/null | sed -n '/BEGIN CERT/,/END CERT/p'"
+    wanted = page.shell("openssl x509 -in ringcache-cluster/c/node.pem")
+    testlib.wait_for(lambda: "rejected the --cert" in page.shell(f"{worker} set queue:1 x && sleep 0.3 || true"), "the revocation")
     testlib.wait_for(lambda: page.shell(served) == wanted, "the renewed certificate")
 
 
-def wait_for_voters(page):
-    metrics = runner.Page(page.machines, "doc/monitoring.md")
-    testlib.wait_for(lambda: metrics.run("Dashboard, metrics and probes", 1).split()[1] == "3", "three voters")
+def without_init(page):
+    title = "Set up TLS and users without init"
+    page.run("Use a users file")
+    page.run(title, 0, 1)
+    (page.machines.home / "own.conf").write_text(f"peers a=10.0.0.1\nsecret {ADMIN}/secret\n" + page.text(title, 1))
+    page.shell("ringcached -u root --config=own.conf --check-config", on=1)
+
+
+def warm(page):
+    runner.require("command -v memcached", "memcached")
+    title = "Switch with --warm-from"
+    for port in 11211, 11212:
+        page.background(f"memcached -u root -t 1 -p {port}", on=5)
+        testlib.wait_for(lambda: "STORED" in page.shell(f"ringctl -F /dev/null -s 10.0.0.5:{port} set user:42 Grace || true"), "memcached")
+    lines = runner.Page(page.machines, "doc/migration.md").text(title)
+    for number in 1, 2, 3:
+        config = page.machines.etc(number) / "ringcached.conf"
+        config.write_text(config.read_text() + lines + "warm-timeout 60000\n")
+    follow(page, "cluster", "Rolling restart")
+    follow(page, "migration", title, 1)
+    for memcached in page.machines.others:  # stunnel needs the port.
+        memcached.kill()
 
 
 def replace_a_node(page):
     page.machines.stop(2)
-    pool_client = page.text("Stay logged in after a reconnect", 1)
+    pool_client = page.text("Stay logged in after a reconnect")
     page.python(pool_client + "for n in range(20): cache.get(f'user:{n}')\nassert len(pool.hasher.nodes) == 2")
-    runner.Page(page.machines, "doc/membership.md").run("Add a node", 0, 3)
-    runner.Page(page.machines, "doc/recovery.md").run("Replace a failed node", 0, 1)
+    page.run("Add a node")
+    page.run("Replace a node")
     names = [node.split("=")[0] for node in page.shell("ringctl nodes list").split(",")]
     assert sorted(names) == ["a", "c", "d"], names
     assert page.shell("ringctl -s 10.0.0.4 get user:42").strip() == "Ada"
@@ -62,20 +84,18 @@ def replace_a_node(page):
 
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
 runner.require("command -v stunnel && redis-cli --version", "stunnel or redis-cli")
-with runner.page("doc/security.md", "doc/users.md") as opened:
-    for number in 1, 2, 3, 4:  # Small nodes save time.
-        (opened.machines.etc(number) / "default" / "ringcached").write_text('OPTIONS="-t 2 -m 64"\n')
-    opened.run(SETUP, 0, 2)
-    opened.take(SETUP, 2, 3)  # production.py runs the step for Redis.
-    opened.run(SETUP, 3)
-    wait_for_voters(opened)
-    opened.shell("ringctl hotkeys; ringctl bigkeys; ringctl backup secure.rcb")
-    opened.shell("mv ~/.config ~/remembered")  # The next checks give their own credentials.
+with runner.page("doc/security.md", "doc/users.md", "doc/membership.md#Add a node", "doc/membership.md#Replace a node") as opened:
+    runner.init_cluster(opened, "cache")
+    assert follow(opened, "monitoring", "Dashboard, metrics and probes", 1).split()[1] == "3"
+    opened.shell("ringctl hotkeys; ringctl bigkeys; ssh 10.0.0.1 ringctl -F /etc/ringcache/ringctl.conf backup secure.rcb")
+    if FULL:
+        warm(opened)
+    change_passwords(opened)
     opened.run("Log in", 0, 2)
     opened.run("Stay logged in after a reconnect")
     refusals(opened)
     through_stunnel(opened)
-    renew(opened)
-    manage_users(opened)
-    opened.shell("mv ~/remembered ~/.config")
+    change_certificates(opened)
+    opened.run("Use the ACL commands")
+    without_init(opened)
     replace_a_node(opened)

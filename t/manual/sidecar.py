@@ -11,6 +11,5 @@ with runner.page("doc/hot-keys.md#Start a sidecar") as page:
     page.shell("for _ in $(seq 600); do ringctl ready && break; sleep 0.1; done; ringctl ready")
     page.run("Start a sidecar", 2)
     page.run("Monitor sidecars")
-    page.shell("for user in app ops; do echo a long password | ringctl --users=users users add $user all; done")
+    page.shell("ringctl init cache 10.0.0.1")
     page.run("Give a sidecar users and TLS")
-    assert "ops" not in page.shell("ringctl --users=sidecar.users users list")
