@@ -202,10 +202,11 @@ def follow(opened, name, title, first=0, last=None):
 
 def init_cluster(security, kind):
     """Sets up the cluster of the page doc/security.md. To save time, the nodes are small."""
-    for number in range(1, DESK):
-        (security.machines.etc(number) / "default" / "ringcached").write_text('OPTIONS="-t 1 -m 64"\n')
     security.substitute("ringctl init queue", "ringctl init " + kind)
-    security.run("Set up a secure cluster")
+    security.run("Set up a secure cluster", 0, 1)
+    for config in security.machines.home.glob("ringcache-cluster/*/ringcached.conf"):
+        config.write_text(config.read_text() + "threads 1\nmemory-limit 64\n")
+    security.run("Set up a secure cluster", 1)
 
 
 def remember_connection(opened):

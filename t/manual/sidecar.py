@@ -11,5 +11,5 @@ with runner.page("doc/hot-keys.md#Start a sidecar") as page:
     page.shell("for _ in $(seq 600); do ringctl ready && break; sleep 0.1; done; ringctl ready")
     page.run("Start a sidecar", 2)
     page.run("Monitor sidecars")
-    page.shell("ringctl init cache 10.0.0.1")
+    page.shell("ringctl init cache 10.0.0.1; ringctl sidecar-secret")
     page.run("Give a sidecar users and TLS")
