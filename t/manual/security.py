@@ -37,7 +37,7 @@ def change_certificates(page):
     page.run("Add or change a user")
     worker = f"{STRANGER} --ca={APP}/ca.pem --cert={ADMIN}/clients/worker.pem --key={ADMIN}/clients/worker.key"
     page.shell(f"{worker} set queue:1 x")
-    assert "permission denied" in page.shell(f"! {worker} set other:1 x")
+    assert "not permitted" in page.shell(f"! {worker} set other:1 x")
     assert "audit: worker at " in page.machines.log(1)
     page.run("Renew the certificates")
     page.run("Revoke a certificate")
