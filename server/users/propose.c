@@ -69,22 +69,59 @@ find_seeder(const struct cluster_users *u, const struct worker *w)
 	return NULL;
 }
 
-/* Nothing tells which of two files is the outdated one. */
+static uint64_t
+seed_of(const struct cluster_users *u, const struct topology *t, unsigned node)
+{
+	const struct users_report *r = users_report_of(u, topology_node(t, node)->id);
+
+	return r != NULL ? r->seed : 0;
+}
+
+/* Returns the first of the members whose users file is the most frequent one. */
+static unsigned
+find_usual_seed(const struct cluster_users *u, const struct topology *t)
+{
+	uint64_t seeds[TOPOLOGY_NODES_MAX];
+	const size_t count = topology_count(t);
+	unsigned usual = 0, most = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		seeds[i] = seed_of(u, t, i);
+	for (unsigned i = 0; i < count; i++) {
+		unsigned same = 0;
+
+		for (unsigned j = 0; j < count; j++)
+			if (seeds[j] != 0 && seeds[j] == seeds[i])
+				same++;
+		if (same > most) {
+			most = same;
+			usual = i;
+		}
+	}
+	return usual;
+}
+
+/* Nothing tells which of two files is the outdated one, so WHY names both sides. */
 static bool
 lacks_common_seed(const struct cluster_users *u, struct worker *w, char *why)
 {
-	const struct users_report *seeder = find_seeder(u, w);
 	const struct topology *t = w->cluster->topology;
+	const unsigned usual = find_usual_seed(u, t);
+	const struct slice other = topology_node_name(t, usual);
 
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct users_report *r = users_report_of(u, topology_node(t, i)->id);
+		const struct slice name = topology_node_name(t, i);
 
 		if (r == NULL || !is_connected(w, i))
 			return blame(
 			    why, w, i, "is down, and the first vote on the users needs all nodes");
-		if (seeder != NULL && r->seed != 0 && r->seed != seeder->seed)
-			return blame(why, w, i,
-			    "has a different users file: give all nodes the same users for the first vote");
+		if (r->seed != 0 && r->seed != seed_of(u, t, usual)) {
+			(void)snprintf(why, USERS_ERROR_MAX,
+			    "node %.*s has a different users file than node %.*s: give all nodes the same users for the first vote",
+			    (int)name.len, name.ptr, (int)other.len, other.ptr);
+			return true;
+		}
 	}
 	return false;
 }

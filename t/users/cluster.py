@@ -231,6 +231,22 @@ def the_switch_from_files():
         expect_revoked(*cluster.nodes)
 
 
+@full_story
+def the_first_node_has_the_odd_file():
+    with Nodes(3, start=False) as cluster:
+        def rewrite(text):
+            other.write_text(text)
+            a.signal(signal.SIGHUP)
+        other = cluster.file.with_name("other")
+        other.write_text(FIRST + "stale read\n")
+        a, b, c = (cluster.launch(n, "--cluster-users", f"--users={cluster.file if n else other}") for n in range(3))
+        for node in (a, b, c):
+            wait_login(node)
+        edit(b, "remove gone", "node n0 has a different users file than node n1")
+        rewrite(FIRST)
+        wait_agreed(a, b, c)
+
+
 voting.run([changes_reach_nodes_and_sidecars, an_outdated_and_a_replaced_node_are_no_quorum, a_survivor_serves_and_refuses_changes,
             replies_stay_true_after_crashes, failing_disks_do_not_count, a_paused_node, a_partition, a_partition_with_etcd,
-            members_come_and_go, the_switch_from_files], __doc__)
+            members_come_and_go, the_switch_from_files, the_first_node_has_the_odd_file], __doc__)
