@@ -45,16 +45,18 @@ function showNode(row, node, i) {
 	put(set(role, {class: "role " + (node.role || ""), title: dutyOf(node)}), roleOf(node));
 	put(place, [node.host && address(node), node.zone, node.weight > 1 && "weight " + node.weight, s?.release !== answers.at(-1).release && s?.release].filter(Boolean).join(", "));
 	put(word, node.word);
-	put(up, s ? "for " + age(s.uptime) : "");
+	put(up, s ? "uptime " + age(s.uptime) : "");
 	put(memory, s ? bytes(s.bytes) + " of " + bytes(s.limit_maxbytes) : NONE);
 	["own_bytes", "copy_bytes"].forEach((part, i) => bar.children[i].style.width = (100 * s?.[part] / s?.limit_maxbytes || 0) + "%");
 	COLUMNS.forEach(([, write], column) => write && put(row.children[column], write(node)));
 }
 
+const isDown = node => node.causes.some(cause => CAUSE_WORDS[cause] === "down");
+
 function showNodes(nodes) {
 	fill($("titles"), COLUMNS, () => html("th", {role: "columnheader"}), (th, [title]) => put(th, title));
 	fill($("rows"), nodes, makeRow, showNode);
-	put($("count"), nodes.filter(node => node.condition !== "bad").length + " of " + nodes.length + " up");
+	put($("count"), nodes.filter(node => !isDown(node)).length + " of " + nodes.length + " up");
 	$("all").hidden = nodes.length <= ROWS;
 	put($("all"), showsAll ? "Show fewer nodes" : "Show all " + nodes.length + " nodes");
 }

@@ -20,7 +20,7 @@ const FIGURES = [
 	{title: "Requests per second", of: requests, second: p => p.writes, write: number, beside: p => remark(p.writes, number(p.writes) + " writes")},
 	{title: "Hit ratio", of: hitRatio, write: percent, end: 1, beside: p => remark(p.misses, number(p.misses) + " misses per second")},
 	{title: "p99 latency", of: p => p.p99_ns, write: duration, beside: (p, now) => now.cluster ? remark(p.p99_ns, "on the slowest node") : ""},
-	{title: "Memory used by items", of: p => p.bytes, write: bytes, beside: p => stillWritable(p.writable_bytes)},
+	{title: "Memory used by items", of: p => p.bytes, write: bytes, beside: p => [p.replicas > 0 && "with replicas", stillWritable(p.writable_bytes)].filter(Boolean).join("; ")},
 	{title: "Items", of: p => p.items, write: number, beside: p => remark(p.replicas, "and " + number(p.replicas) + " replicas")},
 	{title: "Errors per second", of: p => p.errors, write: perSecond, isFailure: true, beside: p => remark(p.errors, "including refused writes")},
 	{title: "Refused writes per second", of: p => p.refused_writes, write: perSecond, isFailure: true},
