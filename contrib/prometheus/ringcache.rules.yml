@@ -29,6 +29,15 @@ groups:
           summary: "{{ $labels.instance }} may not keep all writes: {{ $labels.cause }}"
           description: "Run ringctl status, or open the dashboard, to see the remedy."
 
+      - alert: RingcacheUsersDiffer
+        expr: max by (job, cause) (ringcache_problem{cause=~"users_differ|users_file_ignored"}) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An old password may still be valid in {{ $labels.job }}: {{ $labels.cause }}"
+          description: "Run ringctl status, or open the dashboard, to see the nodes and the remedy."
+
       - alert: RingcacheNotReady
         expr: ringcache_health{state!~"ok|starting|stopping"} == 1
         for: 1m

@@ -45,6 +45,7 @@ struct checkup {
 	uint64_t full_key_at GUARDED_BY(lock); /* the last refusal, as monotonic_ms; 0 = none */
 
 	bool is_due;              /* atomic */
+	bool ignores_users;       /* atomic */
 	uint64_t full_key_until;  /* atomic */
 	uint32_t failing_seconds; /* atomic, in a row; worker 0 writes it */
 	uint64_t lasting; /* likewise: the causes of exam.routine in both of the last two looks */
@@ -228,6 +229,7 @@ examine_users(struct exam *e, const struct server *server)
 	struct checkup *c = server->checkup;
 
 	e->own->observed |= cause_if(PROBLEM_USERS_NOT_CURRENT, !own.is_current);
+	e->own->observed |= cause_if(PROBLEM_USERS_IGNORED, load_relaxed(&c->ignores_users));
 	if (own.version > 0 || e->self == e->facts->count)
 		return;
 	set_digest(e, e->self, own.digest);
@@ -449,4 +451,10 @@ checkup_wake(struct worker *w)
 	count_failures(c, w->server, e.causes);
 	log_changes(c, e.facts, e.causes & ~cause_bit(PROBLEM_THREAD_HUNG));
 	exam_fini(&e);
+}
+
+void
+checkup_note_ignored_users(struct checkup *c, bool are_ignored)
+{
+	store_relaxed(&c->ignores_users, are_ignored);
 }

@@ -36,4 +36,7 @@ void checkup_note_users(struct checkup *c, uint64_t node, uint32_t digest);
 void checkup_second(struct server *server);
 void checkup_wake(struct worker *w);
 
+/* Whether the users file has an edit that the cluster's users override. Any thread. */
+void checkup_note_ignored_users(struct checkup *c, bool are_ignored);
+
 #endif

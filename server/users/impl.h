@@ -103,6 +103,7 @@ struct cluster_users {
 	bool is_running;                   /* workers can be woken */
 	uint64_t version;                  /* of the users in effect */
 	const struct user_list *own_users; /* see logins_take_own */
+	uint64_t seed_at_change;           /* own.seed when the users in effect last changed */
 	struct users_fetch fetch;
 	struct users_peer peers[TOPOLOGY_NODES_MAX];
 

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "server/stats/checkup.h"
 #include "server/users/impl.h"
 
 #define EAGER_PROBE_MS 100u /* while the users are not current */
@@ -43,6 +44,8 @@ users_install(struct cluster_users *u, struct slice text, uint64_t version, uint
 		log_notice("the users are cluster state, at version %" PRIu64, version);
 	if (last_edit != u->last_edit)
 		u->current_sidecars = 0;
+	if (version != u->version)
+		u->seed_at_change = u->own.seed;
 	u->has_install_failed = false;
 	u->version = version;
 	store_relaxed(&u->last_edit, last_edit);
@@ -125,6 +128,8 @@ work(struct cluster_users *u, struct worker *w)
 	users_renew(u, w);
 	users_propose(u, w);
 	count_sidecars(u);
+	checkup_note_ignored_users(
+	    w->server->checkup, u->version > 0 && u->own.seed != u->seed_at_change);
 	if (u->must_send && w->cluster != NULL)
 		users_send(u, w);
 }

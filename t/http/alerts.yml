@@ -756,3 +756,21 @@ tests:
         exp_samples:
           - labels: '{alertname="RingcacheRegionLogTooShort"}'
             value: 1
+
+  - name: users files that stay different, and one that is being copied
+    interval: 1m
+    input_series:
+      - series: 'ringcache_problem{job="forgotten", cause="users_differ", severity="warning"}'
+        values: 1x20
+      - series: 'ringcache_problem{job="edited", cause="users_file_ignored", severity="warning"}'
+        values: 1x20
+      - series: 'ringcache_problem{job="copying", cause="users_differ", severity="warning"}'
+        values: 0x16 1x3
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheUsersDiffer", job="forgotten"}'
+            value: 1
+          - labels: '{alertname="RingcacheUsersDiffer", job="edited"}'
+            value: 1

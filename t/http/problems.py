@@ -436,6 +436,36 @@ def users_files_that_differ(page):
 
 
 @full_story
+def an_ignored_users_file(page):
+    with tempfile.TemporaryDirectory(prefix="ringcache-problems-") as directory:
+        file = pathlib.Path(directory, "users")
+        file.write_text("* all\ngone read\nops %s all\n" % hashed("ops"))
+        with testlib.Cluster(3, [*OPTIONS, "--cluster-users", f"--users={file}", f"--state-dir={directory}"]) as cluster:
+            for node in cluster.nodes:
+                node.wait_output("the users are cluster state")
+            observer = Observer(page, cluster.nodes[0], cluster)
+            observer.ringctl(f"--users={file}", "users", "remove", "gone")
+            for node in cluster.nodes:
+                node.wait_output("problem users_file_ignored")
+            observer.sees("users_file_ignored", checks=(0, 0))
+            observer.ringctl("users", "remove", "gone")
+            observer.sees_health()
+
+
+@full_story
+def paused_nodes_are_up(page):
+    with cluster_of(3) as cluster:
+        call(cluster[0], "SET", "key", "value")
+        call(cluster[0], "CLIENT", "PAUSE", 600000, "WRITE")
+        page.open(url_of(cluster[0]))
+        page.wait_text("#figures", "with replicas")
+        page.open(url_of(cluster[0]) + "/#nodes")
+        page.wait_text("#rows", "paused")
+        assert page.text("#count") == "3 of 3 up" and "uptime" in page.text("#rows")
+        page.open("about:blank")
+
+
+@full_story
 def users_that_are_not_current(page):
     with tempfile.NamedTemporaryFile("w", prefix="ringcache-problems-") as file:
         print("* all\nops %s all" % hashed("ops"), file=file, flush=True)
@@ -534,7 +564,7 @@ STORIES = [every_readiness_state_has_a_cause, a_full_cluster_is_ready_but_not_he
            a_prepared_rollback, a_sidecar_without_its_cluster, users_files_that_differ, users_that_are_not_current,
            one_queue_reaches_the_maximum_size, evictions_and_one_large_value_are_no_problem, errors_without_a_rule,
            a_backup_is_a_problem_only_if_its_pause_lasts, a_hung_thread, a_certificate_expires, a_primary_without_a_lease,
-           a_recovery_waits_for_a_journal, a_rolling_restart_raises_no_alarm, a_paused_database]
+           a_recovery_waits_for_a_journal, a_rolling_restart_raises_no_alarm, a_paused_database, an_ignored_users_file, paused_nodes_are_up]
 
 
 def main():

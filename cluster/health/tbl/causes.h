@@ -83,6 +83,9 @@ CAUSE(DURABILITY_LIMITED, "durability_limited", WARNING, NOTICE, "has limited du
     "Run ringctl config set eviction noeviction, and check: ringctl pools")
 CAUSE(USERS_DIFFER, "users_differ", WARNING, NOTICE, "has different users than the other nodes",
     "A changed password can still be valid on some nodes", "Copy the same --users file to all nodes")
+CAUSE(USERS_IGNORED, "users_file_ignored", WARNING, NOTICE, "has an edited users file, which is ignored",
+    "The users are cluster state, so the previous passwords and permissions still apply",
+    "Repeat the change with ringctl users, without its option --users; or undo the edit")
 CAUSE(STARTING, "starting", WARNING, INFO, "is starting",
     "Some items have yet to arrive", "To wait for that, run: ringctl wait")
 CAUSE(STOPPING, "stopping", WARNING, INFO, "is shutting down",
