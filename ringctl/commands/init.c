@@ -263,6 +263,7 @@ remove_nodes(struct init *init)
 	open_cluster(init);
 	take_known_nodes(init);
 	generate_removed(&init->setup, init->stage);
+	generate_moved_url(&init->setup, init->stage, init->directory.text);
 	instruct_remove(&init->out);
 	setup_remove_selected(&init->setup);
 	setup_check(&init->setup);

@@ -2,6 +2,7 @@
 #include "ringctl/init/generate.h"
 
 #include <openssl/rand.h>
+#include <stdio.h>
 
 #include "auth/password.h"
 #include "base/assert.h"
@@ -329,4 +330,32 @@ generate_cluster(struct cluster_setup *s, const char *stage)
 	json_decref(generate_certificates(s, stage, stage, true));
 	generate_members(s, stage);
 	return url;
+}
+
+void
+generate_moved_url(const struct cluster_setup *s, const char *stage, const char *source)
+{
+	FILE *file = fopen(path_of("%s/app/url", source).text, "re");
+	const struct setup_node *heir = s->nodes, *end = s->nodes + s->count;
+	char url[2048] = "";
+
+	if (file == NULL)
+		return;
+	if (fgets(url, sizeof(url), file) == NULL)
+		url[0] = '\0';
+	(void)fclose(file);
+	while (heir < end && (heir->is_selected || heir->is_witness))
+		heir++;
+	for (const struct setup_node *node = s->nodes; node < end && heir < end; node++) {
+		const struct path old = path_of("@%s:%u/", node->url_host, node->port);
+		const char *at = strstr(url, old.text);
+		struct path moved;
+
+		if (!node->is_selected || at == NULL)
+			continue;
+		moved = path_of("%.*s@%s:%u/%s", (int)(at - url), url, heir->url_host, heir->port,
+		    at + strlen(old.text));
+		write_text(path_of("%s/app", stage).text, "url", MODE_PRIVATE, moved.text);
+		return;
+	}
 }

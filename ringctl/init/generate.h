@@ -17,6 +17,9 @@ void generate_joiners(const struct cluster_setup *s, const char *stage, const ch
 /* Marks the directories of the selected nodes as removed. */
 void generate_removed(const struct cluster_setup *s, const char *stage);
 
+/* If the application's URL names a selected node, writes it with another node and the same login. */
+void generate_moved_url(const struct cluster_setup *s, const char *stage, const char *source);
+
 /* Writes the certificates of the selected nodes, and if ALL, of ringctl and the application.
  * Returns the day on which they expire, as a JSON string. */
 json_t *generate_certificates(

@@ -275,7 +275,10 @@ instruct_remove(const struct instructions *in)
 	const struct cluster_setup *s = in->setup;
 	char *names = selected_names(s);
 	json_t *commands = add_to(in, "steps",
-	    "Point the clients and the load balancer at the remaining nodes. Then move the items there:");
+	    path_of(
+		"Point the clients and the load balancer at the remaining nodes; the URL is in %s.\nThen move the items there:",
+		file_word(in, "app/url").text)
+		.text);
 
 	add_command(commands, "%s nodes remove %s", ringctl_words(in).text, names);
 	add_command(commands, "%s wait", ringctl_words(in).text);
@@ -285,6 +288,9 @@ instruct_remove(const struct instructions *in)
 	for (unsigned i = 0; i < s->count; i++)
 		if (s->nodes[i].is_selected)
 			add_command(commands, "%s --stop", start_words(in, &s->nodes[i]).text);
+	if (s->kind->is_durable)
+		(void)add_to(in, "hints",
+		    "Keep the data directory of each removed node: restore --until needs it for times before the removal.");
 }
 
 void

@@ -270,6 +270,9 @@ complete_entry(const struct cluster_setup *s, const char *word, const char *dire
 	unsigned number = s->count;
 	struct path name;
 
+	if (strstr(word, "://") != NULL)
+		die(STATUS_USAGE,
+		    "invalid node: give a host, not a URL, as in 10.0.0.1 or a=10.0.0.1:6379");
 	if (zone != NULL && (strpbrk(zone, ".:") != NULL || strncmp(host, "root@", 5) == 0))
 		die(STATUS_USAGE,
 		    "invalid node %s: leave out the SSH user; @ starts a zone, as in 10.0.0.1@east",

@@ -51,6 +51,16 @@ class Init(unittest.TestCase):
             done = subprocess.run([testlib.ringcached_path(), f"--config={config}", "--check-config"], capture_output=True, check=False)
             self.assertEqual(done.returncode, 0, done.stderr)
 
+    @full_test
+    def test_the_url_outlives_its_node(self):
+        self.assert_refused("queue redis://localhost", "give a host, not a URL")
+        self.init("queue", *HOSTS, "192.0.2.4")
+        url = self.cluster / "app/url"
+        edited = url.read_text().replace("app:", "app:edited")
+        url.write_text(edited)
+        self.assertRegex(self.ringctl("init", "remove", HOSTS[0]).stdout, "(?s)app/url.*Keep the data directory.*--until")
+        self.assertEqual((url.read_text(), url.stat().st_mode & 0o777), (edited.replace(*HOSTS[:2]), 0o600))
+
     def test_secrets_stay_private_and_nothing_is_lost(self):
         self.init("queue", *HOSTS)
         first = self.files()
