@@ -371,14 +371,17 @@ rotation_print(json_t *result)
 		    unlisted, unlisted == 1 ? "" : "s");
 }
 
-void
+bool
 rotation_hint_at_files(const char *path)
 {
 	struct catalog c;
+	bool has_backups;
 
 	catalog_init(&c, path);
-	if (c.count > 0)
+	has_backups = c.count > 0;
+	if (has_backups)
 		progress_note("to use a backup in %s, name its file. The newest is %s", path,
 		    c.entries[c.count - 1].name);
 	catalog_fini(&c);
+	return has_backups;
 }

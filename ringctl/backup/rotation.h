@@ -32,7 +32,7 @@ bool rotation_commit(struct rotation *r, struct output *out, json_t *result);
 /* Prints the counts that rotation_commit has added to RESULT, if any. */
 void rotation_print(json_t *result);
 
-/* PATH will be read as a journal. If it has dated backups, prints how to use those instead. */
-void rotation_hint_at_files(const char *path);
+/* If the directory PATH has dated backups, prints how to use those, and returns true. */
+bool rotation_hint_at_files(const char *path);
 
 #endif

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "ringctl/aof/aof.h"
+#include "ringctl/backup/rotation.h"
 #include "ringctl/progress.h"
 #include "ringctl/restore/filter.h"
 
@@ -30,9 +31,12 @@ verify_directories(const struct options *o, const struct arguments *a, enum stat
 {
 	struct input in;
 
-	if (a->count == 1 && !has_journal(a->words[0]))
+	if (a->count == 1 && !has_journal(a->words[0])) {
+		if (rotation_hint_at_files(a->words[0]))
+			die(STATUS_USAGE, "the source is a directory of backups");
 		die(STATUS_USAGE,
 		    "the source is a directory without a journal. For a backup, name its file. " VERIFY_NO_AOF);
+	}
 	input_init(&in, o, a);
 	return verify_backup(o, &in, status);
 }

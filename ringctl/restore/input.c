@@ -126,7 +126,7 @@ input_init(struct input *in, const struct options *o, const struct arguments *a)
 	}
 	*in = (struct input){.o = o, .name = path, .is_journal = true};
 	if (is_directory) {
-		rotation_hint_at_files(path);
+		(void)rotation_hint_at_files(path);
 		hint_at_subdirectories(path);
 	}
 	journal_source_init(&in->journal, o, a);

@@ -191,9 +191,8 @@ require_empty_target(struct restore *r)
 	if (target == TARGET_HAS_ITEMS)
 		die(STATUS_REFUSED,
 		    "the target already has items. A restore keeps them, but brings back every key that "
-		    "was deleted since the %s %s. Use --force to restore anyway, or --add-missing, which "
-		    "waives no other check. To go back to the saved "
-		    "values instead, use --replace",
+		    "was deleted since the %s %s. Use --replace to go back to the saved values, or "
+		    "--add-missing to add only the missing keys",
 		    input_kind(&r->input), input_describe_age(age, r->input.created));
 }
 

@@ -158,7 +158,7 @@ describe_target(json_t *result)
 		       "missing keys with --add-missing";
 	if (json_is_true(has_items))
 		return "has items. Go back to the saved values with --replace. Or empty it with "
-		       "ringctl flush-all, or add only the missing keys with --force";
+		       "ringctl flush-all, or add only the missing keys with --add-missing";
 	return text_in(result, "filter") != NULL ? "has no such keys" : "is empty";
 }
 

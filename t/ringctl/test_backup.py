@@ -120,8 +120,9 @@ class Backups(unittest.TestCase):
         source = self.server("-I", "2m", items=[Item(b"both", b"old"), Item(b"large", b"v" * 1500000), Item(b"only", b"old")])
         target = self.server(items=live)
         ringctl(source.port, "backup", self.file)
-        self.assertRegex(ringctl(target.port, "restore", self.file, status=1)[1], r"already has items.* old\)\. Use --force")
-        self.assertIn(b"ringctl flush-all, or add only the missing keys with --force", ringctl(target.port, "restore", "--dry-run", "--force", self.file)[0])
+        self.assertRegex(ringctl(target.port, "restore", self.file, status=1)[1], r"already has items.* old\)\. Use --replace .* --add-missing")
+        self.assertIn(b"ringctl flush-all, or add only the missing keys with --add-missing",
+                      ringctl(target.port, "restore", "--dry-run", "--force", self.file)[0])
         assert_same(self.saved(target), live)
         result = json.loads(ringctl(target.port, "--json", "restore", "--force", self.file, status=1)[0])
         self.assertEqual([result[name] for name in ("items", "stored", "existing", "too_large")], [3, 1, 1, 1])

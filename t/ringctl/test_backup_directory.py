@@ -87,6 +87,7 @@ class Backups(unittest.TestCase):
         self.assertRegex(files[1].name, r"^ringcache-\d{4}-\d\d-\d\dT.*Z\.rcb\.zst$")
         assert_same(items_of(files[3].read_bytes()), ITEMS)
         self.assertIn("The newest is " + files[3].name, self.ringctl("restore", self.directory, status=1)[1])
+        self.assertIn("The newest is " + files[3].name, self.ringctl("verify", self.directory, status=2)[1])
 
     def test_either_rule_keeps_a_backup(self):
         files = [self.backup() for _ in range(3)]
