@@ -267,3 +267,9 @@ remembered_read(const char *path, const bool given[OPTION_LETTERS])
 	}
 	return options;
 }
+
+bool
+remembered_has(int letter)
+{
+	return options[letter].value != NULL;
+}

@@ -16,6 +16,9 @@ struct remembered_option {
  * NULL. --no-tls is reported as a --tls of "no". The result is never freed. Dies on bad input. */
 const struct remembered_option *remembered_read(const char *path, const bool given[OPTION_LETTERS]);
 
+/* Whether the result of remembered_read has the option LETTER. */
+bool remembered_has(int letter);
+
 /* Returns the path of the configuration file, which need not exist, from malloc. CONFIG is --config
  * or NULL. Returns NULL if nothing specifies a path or a home directory. */
 char *remembered_path(const char *config);

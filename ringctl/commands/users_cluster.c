@@ -11,6 +11,7 @@
 #include "ringctl/buffer.h"
 #include "ringctl/commands/users.h"
 #include "ringctl/record.h"
+#include "ringctl/remembered.h"
 
 #define EDIT_TIMEOUT_MS 20000 /* the server gives up after 15 s */
 #define LIST_ATTEMPTS   5u
@@ -95,11 +96,22 @@ give_up(const struct user_book *book, const char *why, struct slice error)
 	client_give_up(o, why);
 }
 
+/* What is only remembered does not override a login on the command line. */
+static bool
+may_use_secret(const struct options *o)
+{
+	if (!is_operator(o))
+		return false;
+	if (o->user == NULL || remembered_has(o->user == user_in_url ? 's' : 'u'))
+		return true;
+	return !remembered_has(o->secret != NULL ? 'S' : 'C');
+}
+
 /* Chooses the node and the port. LINE is then the first line of its list, and S has the rest. */
 static void
 find_node(struct session *s, struct user_book *book, struct slice *line)
 {
-	const unsigned ways = is_operator(book->o) ? 2 : 1;
+	const unsigned ways = may_use_secret(book->o) ? 2 : 1;
 	const char *why = "no server specified; use --server";
 	struct buffer error = {0};
 

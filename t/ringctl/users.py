@@ -95,6 +95,15 @@ class Users(unittest.TestCase):
                                      ("ops", "ops has a second password"), ("(operator)", "ops has only its newest password")])
 
     @full_test
+    def test_a_remembered_secret_does_not_override_a_given_login(self):
+        cluster = self.cluster(self.shared)
+        self.file("conf", self.config.read_text() + f"secret {cluster.secret.name}\n")
+        for login in (["--user", self.file("other", "app:old")], ["-s", f"redis://app:old@127.0.0.1:{cluster.nodes[0].port}"]):
+            self.assertIn("administer", self.users("remove", "app", *login, status=1))
+        self.file("login", "ops:forgotten\n")
+        self.users("remove", "app")
+
+    @full_test
     def test_the_secret_restores_access(self):
         cluster = self.cluster(self.shared)
         self.assertIn("administer", self.users("list", "--user", self.file("other", "app:old"), status=1))

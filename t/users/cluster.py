@@ -234,6 +234,9 @@ def the_switch_from_files():
 @full_story
 def the_first_node_has_the_odd_file():
     with Nodes(3, start=False) as cluster:
+        def wait_warning(is_expected):
+            testlib.wait_for(lambda: ("users_file_ignored" in stats(a, "")["problems"]) == is_expected, f"a warning: {is_expected}")
+
         def rewrite(text):
             other.write_text(text)
             a.signal(signal.SIGHUP)
@@ -245,6 +248,14 @@ def the_first_node_has_the_odd_file():
         edit(b, "remove gone", "node n0 has a different users file than node n1")
         rewrite(FIRST)
         wait_agreed(a, b, c)
+        for remedy in (lambda: rewrite(FIRST), lambda: edit(b, "add late read")):
+            rewrite(FIRST + "late read\n")
+            wait_warning(True)
+            remedy()
+            wait_warning(False)
+        with a.connect() as session:
+            redis(session, "AUTH", "ops", "ops")
+            assert b"ringctl users password" in redis(session, "CONFIG", "SET", "requirepass", "new")
 
 
 voting.run([changes_reach_nodes_and_sidecars, an_outdated_and_a_replaced_node_are_no_quorum, a_survivor_serves_and_refuses_changes,

@@ -72,5 +72,7 @@ config_check_password(const struct conn *c, struct slice value)
 {
 	if (is_only_password(c->worker, value))
 		return NULL;
+	if (c->worker->server->users != NULL)
+		return "the password is unchanged: the users are cluster state, so use ringctl users password NAME, or ACL SETUSER";
 	return "the password is unchanged: set it in the configuration of every node, and restart them, or send SIGHUP if a file already has one";
 }
