@@ -203,6 +203,9 @@ write_state(FILE *out, json_t *view, size_t width)
 		    out, "all %zu nodes are up\n", json_array_size(json_object_get(view, "nodes")));
 	json_array_foreach(json_object_get(view, "problems"), i, one)
 	{
+		/* Lines are scarce, and TROUBLES has each such node with its reason. */
+		if (strcmp(string_in(one, "cause"), "node_down") == 0)
+			continue;
 		(void)snprintf(text, sizeof(text), "%s: %s", string_in(one, "cause"),
 		    string_in(one, "summary"));
 		paragraph_write(out, text, width);
