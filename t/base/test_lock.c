@@ -117,7 +117,7 @@ init_without_a_rank(void *arg)
 
 	(void)arg;
 	init_three();
-	lock_init(&l, (enum lock_rank)(LOCK_CLUSTER - 1));
+	lock_init(&l, (enum lock_rank)1);
 }
 
 static void
