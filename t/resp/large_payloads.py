@@ -87,7 +87,7 @@ def one_large_element_through_every_node(_, __):
             assert c.pipeline([("RPUSH", "k", b"x" * 70000000), ("WAIT", 1, 50000)]) == [1, 1]
         for node in cluster.nodes:
             with Resp(node.port) as c:
-                assert len(payload := c.call("DUMP", "k")) > 70000000
+                assert len(payload := c.call("DUMP", "k")) > 70000000, payload[:200]
         with Resp(cluster.nodes[2].port) as c:
             replies = c.pipeline([("DEL", "k"), ("RESTORE", "k", 0, payload), ("WAIT", 1, 50000)])
             assert replies == [1, "OK", 1], replies
