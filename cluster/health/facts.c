@@ -170,8 +170,10 @@ causes_of_member(const struct facts *f, unsigned node)
 	set |= cause_if(PROBLEM_CATCHING_UP, entry->awaited || is_catching_up(f, n));
 	set |= cause_if(PROBLEM_DRAINED, !entry->eligible && !entry->witness);
 	set |= cause_if(PROBLEM_RELAYED, n->relayed_peers > 0);
-	set |=
-	    cause_if(PROBLEM_DURABILITY_OFF, n->durable && !topology_is_durable(t) && f->count > 1);
+	/* A new cluster becomes durable with its first vote. */
+	if (!slice_is(n->health, "starting"))
+		set |= cause_if(
+		    PROBLEM_DURABILITY_OFF, n->durable && !topology_is_durable(t) && f->count > 1);
 	set |= cause_if(PROBLEM_DATABASE_PAUSED, topology_options(t)->paused != 0);
 	return set;
 }

@@ -54,6 +54,8 @@ Test(problems, statistics_have_their_causes)
 	    {"b:lacks_writes 1", "replica_incomplete"},
 	    {"b:health no_lease;b:incomplete 1;b:withheld 1", "data_incomplete"},
 	    {"b:withheld 1", "recovering"},
+	    {"b:durable 1", "durability_not_in_effect"},
+	    {"b:durable 1;b:health starting", "starting"},
 	    {"b:voters 3;b:voters_heard 1", "no_quorum"},
 	    {"b:voters 1;b:authority 1", "no_coordinator"},
 	    {"b:ssl_cert_ends 999;c:ssl_cert_ends 2000",
