@@ -32,7 +32,7 @@ class Making(unittest.TestCase):
     def test_nodes_and_clients(self):
         status, said = ringctl("certs", self.path, "n1=10.0.0.1,cache.example.org", "::1", "client:alice")
         self.assertEqual(status, 0, said)
-        self.assertIn("Set up a secure cluster", said)
+        self.assertIn("Set up TLS and users without init", said)
         self.assertNotIn("ringcached -Z", said)
         text = self.openssl("n1")
         for part in ("CN = n1", "DNS:n1", "IP Address:10.0.0.1", "DNS:cache.example.org", "DNS:localhost", "TLS Web Server Authentication"):
