@@ -51,8 +51,7 @@ action_is_shared(enum action_kind kind)
 static uint64_t
 age_ms(const struct entry *e, uint64_t now_us)
 {
-	ASSERT(now_us >= e->noted_us);
-	return (now_us - e->noted_us) / 1000;
+	return now_us > e->noted_us ? (now_us - e->noted_us) / 1000 : 0;
 }
 
 /* ---------------------------------------------------------------- noting */
