@@ -59,6 +59,9 @@ check_pair(const struct told *a, const struct told *b)
 	if (a->kind != b->kind || strcmp(a->unit, b->unit) != 0)
 		fail_msg("%s: %s in '%s', %s in '%s'", a->name, a->unit, a->group->name, b->unit,
 		    b->group->name);
+	/* `stats actions` is a log, with a heading for each node. */
+	if (strcmp(a->group->name, "actions") == 0)
+		return;
 	if (a->group == b->group && strcmp(a->label, b->label) == 0)
 		fail_msg("%s %s is told twice in '%s'", a->name, a->label, a->group->name);
 }
@@ -150,8 +153,8 @@ test_all_groups(void **state)
 {
 	static const char *const names[] = {"", "settings", "config", "items", "slabs", "sizes",
 	    "conns", "threads", "latency", "commands", "detail dump", "pubsub", "losses", "misses",
-	    "evictions", "pools", "regions", "hotkeys", "slow", "cluster", "activity", "node",
-	    "replication", "near", "nearkeys", "grant", "holders", "sidecar"};
+	    "evictions", "pools", "regions", "hotkeys", "slow", "cluster", "actions", "activity",
+	    "node", "replication", "near", "nearkeys", "grant", "holders", "sidecar"};
 	static struct recorder r;
 	static struct nodes ns;
 	const struct stats_group *group = NULL;
