@@ -6,6 +6,7 @@
 #ifndef SERVER_STATS_CHECKUP_H
 #define SERVER_STATS_CHECKUP_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct checkup;
