@@ -214,7 +214,7 @@ struct store {
 	uint32_t stash_unit;        /* a stash gets a chunk for so many in use; see stash.h */
 	uint32_t layout_pages;      /* the limit for which the size classes were chosen */
 	uint32_t pages_max;         /* pages that there are addresses for */
-	uint32_t pages_ceiling;     /* see memory_ceiling.h; 0 = none */
+	uint32_t pages_ceiling;     /* atomic; see memory_ceiling.h; 0 = none, or none yet */
 	uint8_t *size_class;        /* the class for a size in CHUNK_UNITs, rounded up */
 	struct slab_class *classes; /* numbered from 1 to classes_made */
 	struct observer observers[STORE_OBSERVERS_MAX];

@@ -137,17 +137,6 @@ choose_references(struct store *st)
 		o->chunk_min = st->page_size >> st->page_ref_shift;
 }
 
-/* The write reserve needs addresses above the ceiling. */
-static void
-choose_ceiling(struct store *st)
-{
-	const uint32_t wanted = (uint32_t)(st->options.memory_ceiling >> st->page_shift);
-	const uint32_t most = st->pages_max - write_reserve_pages(st);
-
-	if (wanted != 0)
-		st->pages_ceiling = MAX(st->pages_limit, MIN(wanted, most));
-}
-
 static void
 choose_units(struct store *st)
 {
@@ -164,7 +153,7 @@ choose_units(struct store *st)
 	if (st->options.memory_file != NULL)
 		restart_keep_pages(st);
 	ASSERT(st->pages_limit > 0 && st->pages_limit <= st->pages_max);
-	choose_ceiling(st);
+	memory_ceiling_review(st);
 	st->chunk_max = st->page_size / 2 < CHUNK_TOP ? st->page_size / 2 : CHUNK_TOP;
 	if (st->options.chunk_min > st->chunk_max)
 		st->options.chunk_min = st->chunk_max;

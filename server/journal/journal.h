@@ -58,7 +58,7 @@ struct journal_options {
 	/* --durable. What this file says of --sync=always then holds for --sync=second too. */
 	bool durable;
 	bool ends_durable; /* --durable=no */
-	bool must_fit;     /* even without DURABLE, a load must not skip items */
+	bool must_fit;     /* even without DURABLE, a store that keeps items must load all */
 
 	uint64_t memory_limit;   /* of the store; a small store gets small segments */
 	uint32_t retain_seconds; /* --journal-retain */

@@ -91,7 +91,8 @@ name_size(const struct journal *j, char *out, size_t size)
 bool
 refusal_of_limits(struct journal *j)
 {
-	const uint64_t items = j->options.durable || j->options.must_fit ? missing_refused(j) : 0;
+	const bool guards_items = j->options.must_fit && store_keeps_items(j->store);
+	const uint64_t items = j->options.durable || guards_items ? missing_refused(j) : 0;
 	char reason[128], remedy[128];
 
 	if (items == 0)

@@ -70,7 +70,7 @@ open_journal(struct process *p)
 	    .alone = p->cluster != NULL && topology_count(p->cluster->topology) == 1,
 	    .durable = s->durable,
 	    .ends_durable = !s->durable && s->given[SETTING_durable],
-	    .must_fit = profile_guards_items(s),
+	    .must_fit = profile_is_strict(),
 	    .memory_limit = s->memory_limit,
 	    .retain_seconds = s->journal_retain,
 	    .retain_is_given = s->given[SETTING_journal_retain],

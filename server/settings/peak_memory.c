@@ -71,10 +71,10 @@ can_exceed_limit(const struct settings *s)
 	return s->peers != NULL || s->join != NULL || s->data_dir != NULL;
 }
 
-static bool
-has_default_ceiling(const struct settings *s)
+bool
+peak_memory_always_has_ceiling(const struct settings *s)
 {
-	return s->durable || settings_replace_redis(s) || profile_guards_items(s);
+	return s->memory_ceiling != 0 || s->durable || settings_replace_redis(s);
 }
 
 uint64_t
@@ -85,7 +85,7 @@ peak_memory_ceiling(const struct settings *s, uint64_t memory)
 	    MAX(memory / 8, BUDGETS_LEAST);
 	const uint64_t above = (memory - MIN(memory, taken)) / 5 * 4 / MIB * MIB;
 
-	if (s->sidecar || (s->memory_ceiling == 0 && !has_default_ceiling(s)))
+	if (s->sidecar || (!peak_memory_always_has_ceiling(s) && !profile_is_strict()))
 		return 0;
 	if (!can_exceed_limit(s))
 		return limit;

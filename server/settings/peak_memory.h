@@ -3,6 +3,7 @@
 #ifndef SERVER_SETTINGS_PEAK_MEMORY_H
 #define SERVER_SETTINGS_PEAK_MEMORY_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct settings;
@@ -22,6 +23,9 @@ struct peak_memory peak_memory_of(const struct settings *s, uint64_t ceiling);
 /* The memory ceiling (slab/headroom/memory_ceiling.h) of a process that may use MEMORY bytes, or 0 if it has
  * none. By default, a node at its ceiling leaves an eighth of MEMORY for the budgets. */
 uint64_t peak_memory_ceiling(const struct settings *s, uint64_t memory);
+
+/* If not, only strict readiness gives a node that ceiling, and only once a pool keeps items. */
+bool peak_memory_always_has_ceiling(const struct settings *s);
 
 /* The largest memory limit, of at least 8 MiB, with which a full node and its reserve take three
  * quarters of MEMORY. The last quarter is for the budgets. No LIVE setting of S matters. */

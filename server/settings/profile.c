@@ -6,7 +6,6 @@
 #include <sys/param.h>
 
 #include "server/settings/peak_memory.h"
-#include "slab/quota/quota_table.h"
 
 #define REDIS_PORT 6379
 
@@ -124,25 +123,4 @@ profile_is_strict(void)
 	const char *mode = getenv("RINGCACHED_READINESS");
 
 	return mode != NULL && strcasecmp(mode, "strict") == 0;
-}
-
-static bool
-evicts_any_item(enum store_eviction policy)
-{
-	return policy == STORE_EVICT_S3FIFO || policy == STORE_EVICT_LRU ||
-	    policy == STORE_EVICT_LFU || policy == STORE_EVICT_RANDOM;
-}
-
-bool
-profile_guards_items(const struct settings *s)
-{
-	struct quota_table table;
-
-	if (!profile_is_strict())
-		return false;
-	settings_pools(s, &table);
-	for (const struct quota_pool *p = table.pools; p < table.pools + table.count; p++)
-		if (!evicts_any_item(p->has_eviction ? p->eviction : s->eviction))
-			return true;
-	return false;
 }

@@ -24,8 +24,4 @@ bool profile_covers(const struct settings *s, enum setting_id id);
 /* Whether the environment has RINGCACHED_READINESS=strict. See server/membership/status/strict.h. */
 bool profile_is_strict(void);
 
-/* Whether that is so, and S or one of its pools has items that may not be evicted. Such a node has a
- * memory ceiling by default, and does not start from a journal that does not fit. */
-bool profile_guards_items(const struct settings *s);
-
 #endif

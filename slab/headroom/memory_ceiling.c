@@ -15,19 +15,44 @@ _Thread_local bool memory_ceiling_applies;
 bool
 memory_ceiling_exists(const struct store *st)
 {
-	return st->pages_ceiling != 0;
+	return load_relaxed(&st->pages_ceiling) != 0;
+}
+
+bool
+store_keeps_items(const struct store *st)
+{
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		if (!eviction_takes_any(load_relaxed(&st->slots[slot].eviction)))
+			return true;
+	return false;
+}
+
+/* The write reserve needs addresses above the ceiling. */
+void
+memory_ceiling_review(struct store *st)
+{
+	const uint32_t wanted = (uint32_t)(st->options.memory_ceiling >> st->page_shift);
+	const uint32_t most = st->pages_max - write_reserve_pages(st);
+
+	if (wanted == 0 || memory_ceiling_exists(st))
+		return;
+	if (st->options.ceiling_on_demand && !store_keeps_items(st))
+		return;
+	store_relaxed(&st->pages_ceiling, MAX(st->pages_limit, MIN(wanted, most)));
 }
 
 uint64_t
 memory_ceiling(const struct store *st)
 {
-	return (uint64_t)MAX(st->pages_ceiling, load_relaxed(&st->pages_limit)) << st->page_shift;
+	const uint32_t pages = load_relaxed(&st->pages_ceiling);
+
+	return (uint64_t)MAX(pages, load_relaxed(&st->pages_limit)) << st->page_shift;
 }
 
 static bool
 has_ceiling(const struct store *st, unsigned slot)
 {
-	return st->pages_ceiling != 0 &&
+	return memory_ceiling_exists(st) &&
 	    !eviction_takes_any(load_relaxed(&st->slots[slot].eviction));
 }
 
@@ -75,7 +100,7 @@ memory_ceiling_has_room(const struct store *st)
 	const uint64_t taken = (uint64_t)load_relaxed(&st->pages_held) +
 	    load_relaxed(&st->pages_charged) + write_reserve_pages_inside(st);
 
-	return st->pages_ceiling != 0 && taken << st->page_shift < memory_ceiling(st);
+	return memory_ceiling_exists(st) && taken << st->page_shift < memory_ceiling(st);
 }
 
 bool
@@ -129,7 +154,7 @@ memory_ceiling_halve_keys(struct store *st, bool halves)
 static bool
 allows_large_keys(const struct store *st, unsigned slot)
 {
-	return st->pages_ceiling != 0 && !load_relaxed(&st->halves_keys) &&
+	return memory_ceiling_exists(st) && !load_relaxed(&st->halves_keys) &&
 	    load_relaxed(&st->slots[slot].eviction) == STORE_EVICT_NONE;
 }
 
@@ -187,6 +212,6 @@ memory_ceiling_cramped_slots(struct store *st, uint64_t margin)
 		used += write_reserve_slot_bytes(st, slot);
 		slots |= UINT32_C(1) << slot;
 	}
-	largest = st->pages_ceiling != 0 && slots != 0 ? store_census_largest(st, slots) : 0;
+	largest = memory_ceiling_exists(st) && slots != 0 ? store_census_largest(st, slots) : 0;
 	return used + MAX(room_for_copy(largest), margin) >= ceiling + drafted ? slots : 0;
 }

@@ -13,8 +13,9 @@
  * comes on top of what the store holds, so removals work even at the ceiling. Maintenance returns
  * the pages above the limit to the system as they become free.
  *
- * A store has a ceiling if store_options.memory_ceiling is set. Any thread that has joined the store
- * may call the functions, with no lock held unless noted. */
+ * A store has a ceiling if store_options.memory_ceiling is set. With ceiling_on_demand, the ceiling
+ * begins when a pool first keeps items, and then stays. Any thread that has joined the store may call
+ * the functions, with no lock held unless noted. */
 #ifndef SLAB_HEADROOM_MEMORY_CEILING_H
 #define SLAB_HEADROOM_MEMORY_CEILING_H
 
@@ -31,6 +32,9 @@ extern _Thread_local bool memory_ceiling_applies;
 uint64_t memory_ceiling_mappable(uint64_t limit);
 
 bool memory_ceiling_exists(const struct store *st);
+
+/* Whether the policy of some pool forbids evicting some or all of its items. Any lock may be held. */
+bool store_keeps_items(const struct store *st);
 
 /* In bytes. It is never below the limit. Any lock may be held. */
 uint64_t memory_ceiling(const struct store *st);
@@ -57,6 +61,9 @@ void memory_ceiling_halve_keys(struct store *st, bool halves);
 bool memory_ceiling_limits_keys(const struct store *st);
 
 /* ---------------------------------------------------------------- for slab/ */
+
+/* Sets the ceiling if it is due: in a new store, and under pages_lock after a change of policies. */
+void memory_ceiling_review(struct store *st);
 
 /* Whether this thread may exceed the limits of SLOT. Any lock may be held. */
 bool memory_ceiling_covers(const struct store *st, unsigned slot);

@@ -178,7 +178,7 @@ write_reserve_settle(struct store *st) REQUIRES(st->pages_lock)
 {
 	ASSERT(lock_is_held(&st->pages_lock));
 	for (struct quota_slot *s = st->slots; s < st->slots + slots_made(st); s++) {
-		if (st->pages_ceiling != 0)
+		if (load_relaxed(&st->pages_ceiling) != 0)
 			follow_excess(st, (unsigned)(s - st->slots));
 		if (likely(s->full_at == 0))
 			continue;
@@ -196,7 +196,7 @@ write_reserve_repay(struct store *st, unsigned slot) REQUIRES(st->pages_lock)
 {
 	struct quota_slot *s = &st->slots[slot];
 
-	if (st->pages_ceiling != 0 && s->borrowed > 0)
+	if (load_relaxed(&st->pages_ceiling) != 0 && s->borrowed > 0)
 		set_borrowed(st, s, s->borrowed - 1);
 	write_reserve_settle(st);
 }

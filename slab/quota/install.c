@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "slab/ghost.h"
+#include "slab/headroom/memory_ceiling.h"
 #include "slab/maintenance.h"
 #include "slab/quota/slot.h"
 #include "slab/stats.h"
@@ -167,6 +168,7 @@ publish(struct store *st, struct quota_rules *rules) REQUIRES(st->grow_lock)
 	if (rules != NULL)
 		rules->serial = st->installs;
 	policies_set(st, rules);
+	memory_ceiling_review(st);
 	store_release(&st->rules, rules);
 	/* Release: the walk that sees the change also sees the table. */
 	for (unsigned slot = 0; keys_move && slot < st->nslots; slot++)
@@ -211,6 +213,7 @@ store_eviction_set(struct store *st, enum store_eviction eviction)
 	lock_take(&st->pages_lock);
 	store_relaxed(&st->options.eviction, eviction);
 	policies_set(st, st->rules);
+	memory_ceiling_review(st);
 	quota_limits_update(st);
 	lock_release(&st->pages_lock);
 	(void)maintenance_wake(st);
