@@ -293,6 +293,7 @@ take_greet(struct handshake *h, const unsigned char *bytes)
 	h->asker_accepts = accepted_in(greet.nonce);
 	h->lacks_identity = accepted_in(greet.nonce) < FRAME_VERSION_0_5;
 	h->version = common_version(h, le32toh(greet.highest));
+	h->peer_has_keeper = le32toh(greet.highest) >= FRAME_VERSION_VOTES;
 	h->step = STEP_PROVE;
 	if (h->asks && !send_prove(h))
 		fail(h, REFUSAL_MEMORY, false);

@@ -116,6 +116,7 @@ struct handshake {
 	uint32_t version;       /* of the frames: FRAME_VERSION to FRAME_VERSION_MAX */
 	uint32_t asker_accepts; /* for the answerer: that version, or 0 before release 0.4.0 */
 	bool lacks_identity;    /* the other end predates FRAME_VERSION_0_5 */
+	bool peer_has_keeper;   /* it can vote, even if this node cannot */
 
 	/* For handshake.c only. */
 	unsigned char transcript[2 * HANDSHAKE_GREET + 2 * HANDSHAKE_PROVE];

@@ -65,6 +65,8 @@ struct keeper_message {
 	uint64_t node, incarnation, key_out, key_in;
 	uint64_t epoch, digest;
 	struct map_set nodes; /* FOLLOW: those whose last process was of release 0.3.0 or later */
+	/* FOLLOW, if the map ends the votes: the nodes that still wait for their keys. */
+	struct map_set waiting;
 	/* FOLLOW: of the map. INCARNATION is the one that the map names for this node. */
 	uint64_t history;
 	uint64_t job;       /* the id of the last one */

@@ -256,6 +256,17 @@ add_releases(struct keeper_message *m, const struct map *map)
 }
 
 static void
+add_waiting(struct keeper_message *m, const struct map *map)
+{
+	if (map->voter_count > 0)
+		return;
+	for (unsigned i = 0; i < topology_count(map->topology); i++)
+		if (!topology_node(map->topology, i)->eligible &&
+		    (map->incarnations[i] & MAP_PROCESS) != 0)
+			map_set_add(&m->waiting, i);
+}
+
+static void
 on_follow(void *keeper, const struct map *map)
 {
 	struct keeper_process *k = keeper;
@@ -278,6 +289,7 @@ on_follow(void *keeper, const struct map *map)
 		add_job(k->follow, &map->job);
 		add_causes(k->follow, &k->agreement, map);
 		add_releases(k->follow, map);
+		add_waiting(k->follow, map);
 	}
 	/* The lease is in the page before the server goes by the map. */
 	keeper_write_page(k);

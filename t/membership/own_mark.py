@@ -59,7 +59,7 @@ def an_operator_takes_the_mark_over(cluster, _chance):
     cluster.ringctl("failover", "n1")
     restart(node)
     cluster.ringctl("wait")
-    assert "this node is drained" in node.output() and "was catching up" not in node.output()
+    assert "this node is drained" in node.output() and "fail back automatically" not in node.output()
     assert "~" in topology(cluster)
     cluster.ringctl("failover", "--back", "n1")
     check(cluster)

@@ -188,7 +188,6 @@ def other_harmful_settings_stop_the_update():
         release.refuses("database 20 has keys", "--databases=16")
         release.refuses("cannot change", "--ring-points=50")
         release.refuses("restore --ring", "--ring=libmemcached")
-        release.refuses("failover --back n2", "--failover=off")
         release.refuses("restore --ring", "--ring=slots")
         release.refuses("ringctl replicas 0", "--replicas=0")
         release.refuses("larger than its -I", "-I", "4k")
@@ -216,9 +215,10 @@ def an_update_of_replicas_goes_on_after_ringctl():
 
 
 @full_story
-def an_update_to_manual_failover_goes_on_after_ringctl():
+def an_update_to_manual_failover_stops_at_a_drained_node():
     with Release(3) as release:
         release.install()
+        release.run_ringctl("failover", "n2")
         release.stops_at_first("failover --back n2", "--failover=off")
         release.run_ringctl("failover", "--back", "n2")
         release.wait_ready()
@@ -256,10 +256,12 @@ def a_full_cluster_can_be_restarted():
 
 @full_story
 def a_full_pool_made_with_ringctl_can_be_restarted():
-    with Release(3, "-m", "16") as release:
-        release.install()
-        release.run_ringctl("pools", "set", "kept", "--prefix=k:", "--eviction=noeviction", "--max=50%")
-        release.restarts_when_full()
+    for options in ([], [JOURNAL]):
+        with Release(3, "-m", "16", *options) as release:
+            release.install()
+            assert release[0].stats()["memory_ceiling_bytes"] == "0"
+            release.run_ringctl("pools", "set", "kept", "--prefix=k:", "--eviction=noeviction", "--max=50%")
+            release.restarts_when_full()
 
 
 @full_story
@@ -322,15 +324,32 @@ def another_ca_or_no_tls_stops_the_update():
 
 
 @full_story
-def manual_failover_without_strict_readiness_keeps_the_keys():
-    with Release(3) as release:
+def an_update_to_manual_failover_keeps_the_keys():
+    for readiness in ("off", "strict"):
+        with Release(3) as release:
+            release.readiness = readiness
+            release.install()
+            release.wait_votes()
+            for i in release.numbers:
+                release.replace(i, "--failover=off")
+                release.wait_ready(i)
+                release.run_ringctl("wait")
+                assert "drained" not in release.run_ringctl("nodes").stdout
+            release.check_keys()
+
+
+@full_story
+def a_node_that_is_down_at_the_last_vote_fails_back():
+    with Release(5, "--replicas=2") as release:
         release.readiness = "off"
         release.install()
         release.wait_votes()
-        for i in release.numbers:
-            release.replace(i, "--failover=off")
-            release.wait_ready(i)
-            release.run_ringctl("wait")
+        testcluster.stop(release[3])
+        release.replace(4, "--failover=off")
+        release[4].wait_output("node n4 is now the primary of its keys")
+        release.start(3)
+        release[3].wait_output("node n3 is now the primary of its keys")
+        release.run_ringctl("wait")
         release.check_keys()
 
 
@@ -378,10 +397,10 @@ STORIES = [an_empty_spare_with_too_little_memory_stops_the_update, a_node_on_oth
            a_node_that_cannot_hold_its_items_takes_no_keys, a_journal_that_does_not_fit_stays_unchanged, other_harmful_settings_stop_the_update,
            a_volume_is_not_used_for_another_cluster, an_update_of_replicas_goes_on_after_ringctl, harmless_updates_end,
            a_full_cluster_can_be_restarted, a_majority_becomes_ready_without_the_last_node, a_fault_of_all_nodes_leaves_them_ready,
-           a_probe_needs_neither_peers_nor_a_free_connection, an_update_to_manual_failover_goes_on_after_ringctl,
+           a_probe_needs_neither_peers_nor_a_free_connection, an_update_to_manual_failover_stops_at_a_drained_node,
            a_full_pool_made_with_ringctl_can_be_restarted, a_full_cache_keeps_its_pool, an_upgrade_and_a_downgrade_end,
            replicas_change_without_voters, one_node_keeps_its_journal, another_ca_or_no_tls_stops_the_update,
-           manual_failover_without_strict_readiness_keeps_the_keys]
+           an_update_to_manual_failover_keeps_the_keys, a_node_that_is_down_at_the_last_vote_fails_back]
 
 if __name__ == "__main__":
     run_each(STORIES, testlib.arguments_of(__doc__), lambda story: story())

@@ -542,6 +542,7 @@ follow(struct membership_thread *t, const struct keeper_message *m)
 		compat_on_map(t, top, &m->nodes);
 		identity_on_map(t, m->history, top);
 		recovery_on_follow(t, m, top);
+		own_mark_inherit(t, top, &m->waiting);
 		if (m->epoch > epoch) {
 			t->events.decision = m;
 			thread_publish(t, top);

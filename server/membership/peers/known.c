@@ -203,6 +203,14 @@ known_speaks(const struct known *k, uint64_t node_id, uint32_t version)
 	return node != NULL && node->version >= version;
 }
 
+bool
+known_has_keeper(const struct known *k, uint64_t node_id)
+{
+	const struct known_node *node = node_find(k, node_id);
+
+	return node != NULL && node->has_keeper;
+}
+
 enum known_release
 known_release(const struct known *k, uint64_t node_id)
 {
@@ -411,6 +419,7 @@ known_outcome(struct known *k, uint64_t node_id, const struct session *s, unsign
 		    ? KNOWN_NEW_RELEASE
 		    : KNOWN_OLD_RELEASE;
 		node->lacks_identity = s->handshake.lacks_identity;
+		node->has_keeper = s->handshake.peer_has_keeper;
 		tell_link(k, node);
 		node->met = true;
 		node->has_dialed |= s->dial == NULL;

@@ -32,6 +32,7 @@ struct known_node {
 	bool has_dialed;     /* the node has connected to this process */
 	bool warned;         /* the log has warned that it stays down */
 	bool lacks_identity; /* see struct handshake */
+	bool has_keeper;     /* as of its last handshake */
 	uint8_t outcome;     /* of the last attempt: enum refusal, or one of those above */
 	uint8_t release;     /* enum known_release */
 	uint32_t version;  /* of the frames that it knew when it last proved itself; 0 = not yet */
@@ -99,6 +100,9 @@ bool known_is_older(const struct known *k, uint64_t node_id, uint32_t version);
 
 /* Whether it knew them. */
 bool known_speaks(const struct known *k, uint64_t node_id, uint32_t version);
+
+/* Whether the node runs with automatic failover. Unlike its version, this does not depend on this node. */
+bool known_has_keeper(const struct known *k, uint64_t node_id);
 
 /* Whether the node ran a release before 0.3.0 when it was last admitted, if it ever was. */
 enum known_release known_release(const struct known *k, uint64_t node_id);

@@ -2,6 +2,7 @@
 #include "server/membership/repair/own_mark.h"
 
 #include "base/atomics.h"
+#include "cluster/agreement/map.h"
 #include "server/link/link.h"
 #include "server/membership/impl.h"
 
@@ -73,17 +74,13 @@ has_own_mark(const struct worker *w)
 	    is_marked(w->cluster->topology, cl->node_id);
 }
 
-void
-own_mark_link_up(struct link *l)
+static void
+remind(struct link *l)
 {
 	const struct cluster_worker *cw = link_worker(l)->cluster;
 	struct membership_thread *t = cw->cluster->thread;
 	struct own_mark mark;
 
-	if (t == NULL || link_role(l) != HANDSHAKE_PEER)
-		return;
-	if (has_own_mark(link_worker(l)))
-		send_message(l, OWN_MARK_REPORT);
 	if (!is_marked(cw->topology, link_node_id(l)))
 		return;
 	lock_take(&t->lock);
@@ -94,20 +91,84 @@ own_mark_link_up(struct link *l)
 		send_message(l, OWN_MARK_REMINDER);
 }
 
+static void
+report(struct link *l)
+{
+	send_message(l, OWN_MARK_REPORT);
+}
+
+static void
+tell_peers(struct worker *w, void (*tell)(struct link *))
+{
+	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
+		struct link *l = link_to(w, i);
+
+		if (l != NULL)
+			tell(l);
+	}
+}
+
+void
+own_mark_link_up(struct link *l)
+{
+	if (link_worker(l)->cluster->cluster->thread == NULL || link_role(l) != HANDSHAKE_PEER)
+		return;
+	if (has_own_mark(link_worker(l)))
+		report(l);
+	remind(l);
+}
+
 void
 own_mark_report(struct worker *w)
 {
 	struct membership_thread *t = w->cluster->cluster->thread;
 	const uint64_t epoch = topology_epoch(w->cluster->topology);
+	uint64_t inherited;
 
-	if (!has_own_mark(w) || load_relaxed(&t->own_marks.reported) >= epoch)
+	if (t == NULL)
 		return;
-	raise_relaxed(&t->own_marks.reported, epoch);
-	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
-		struct link *l = link_to(w, i);
+	inherited = load_relaxed(&t->own_marks.inherited);
+	if (inherited != 0 && inherited <= epoch) {
+		store_relaxed(&t->own_marks.inherited, UINT64_C(0));
+		tell_peers(w, remind);
+	}
+	if (has_own_mark(w) && load_relaxed(&t->own_marks.reported) < epoch) {
+		raise_relaxed(&t->own_marks.reported, epoch);
+		tell_peers(w, report);
+	}
+}
 
-		if (l != NULL)
-			send_message(l, OWN_MARK_REPORT);
+static void
+remember(struct membership_thread *t, struct own_mark mark)
+{
+	struct own_mark *place;
+
+	lock_take(&t->lock);
+	place = place_of(t, mark.node_id);
+	if (mark.epoch > place->epoch)
+		*place = mark;
+	lock_release(&t->lock);
+}
+
+void
+own_mark_inherit(
+    struct membership_thread *t, const struct topology *top, const struct map_set *waiting)
+{
+	const uint64_t epoch = topology_epoch(top);
+
+	ASSERT(membership_thread_is_own(t));
+	for (unsigned i = 0; i < topology_count(top); i++) {
+		const uint64_t node_id = topology_node(top, i)->id;
+
+		if (!map_set_has(waiting, i))
+			continue;
+		if (node_id == t->cluster->node_id) {
+			t->settle.marked = 0;
+			raise_relaxed(&t->own_marks.reminded, epoch);
+		} else {
+			remember(t, (struct own_mark){node_id, epoch});
+			store_relaxed(&t->own_marks.inherited, epoch);
+		}
 	}
 }
 
@@ -115,7 +176,6 @@ bool
 own_mark_on_frame(struct link *l, const struct frame *frame)
 {
 	struct membership_thread *t = link_worker(l)->cluster->cluster->thread;
-	struct own_mark *mark;
 
 	if (t == NULL || link_role(l) != HANDSHAKE_PEER)
 		return false;
@@ -125,11 +185,7 @@ own_mark_on_frame(struct link *l, const struct frame *frame)
 	}
 	if (!(frame->flags & OWN_MARK_REPORT))
 		return false;
-	lock_take(&t->lock);
-	mark = place_of(t, link_node_id(l));
-	if (frame->id > mark->epoch)
-		*mark = (struct own_mark){link_node_id(l), frame->id};
-	lock_release(&t->lock);
+	remember(t, (struct own_mark){link_node_id(l), frame->id});
 	return true;
 }
 

@@ -32,6 +32,9 @@
 #define TURN_MS 60u
 #define TURNS   8u
 
+/* How long a node with --failover=off waits to hear that its mark is from the voters. */
+#define LAST_VOTE_MS 3000u
+
 void
 settle_wait(const struct membership_thread *t, unsigned milliseconds)
 {
@@ -258,6 +261,21 @@ hand_over(struct membership_thread *t, unsigned self)
 		t->settle.marked = topology_epoch(t->cluster->topology);
 		open_to_all(t, SETTLE_MARKED);
 	}
+}
+
+/* Whether the peers may be about to end their votes for this node, which has no keeper. They then
+ * remind it of a mark that is not an operator's (own_mark.h). */
+static bool
+awaits_last_vote(const struct membership_thread *t)
+{
+	const struct topology *top = t->cluster->topology;
+
+	if (t->cluster->keeper.page != NULL || monotonic_ms() - t->settle.begun >= LAST_VOTE_MS)
+		return false;
+	for (unsigned i = 0; i < topology_count(top); i++)
+		if (known_has_keeper(&t->known, topology_node(top, i)->id))
+			return true;
+	return false;
 }
 
 /* The list had the mark before this process began: it may be an operator's. */
@@ -511,8 +529,7 @@ settle_tick(struct membership_thread *t)
 	if (recovery_is_pending(t->cluster))
 		return;
 	if (s->marked == 0 && own_mark_take_reminder(t)) {
-		log_info(
-		    "this node was catching up when it stopped; it will fail back automatically");
+		log_info("no operator has drained this node, so it will fail back automatically");
 		s->resumes = true;
 		settle_join(t);
 	}
@@ -526,6 +543,8 @@ settle_tick(struct membership_thread *t)
 		return;
 	}
 	owns = topology_node(top, self)->eligible;
+	if (!owns && s->state == SETTLE_LEARNS && awaits_last_vote(t))
+		return;
 	if (owns && s->unmarked > 0) {
 		if (now - s->unmarked >= STAND_MS)
 			open_to_all(t, SETTLE_DONE);
