@@ -46,7 +46,8 @@ make_page(void)
 bool
 keeper_start(struct keeper *k, const struct keeper_options *options)
 {
-	bool first = getpid() == 1;
+	/* In a pod that shares its process namespace, a container's first process is not PID 1. */
+	bool first = getppid() == 0;
 	int ends[2];
 	pid_t child;
 
@@ -65,7 +66,7 @@ keeper_start(struct keeper *k, const struct keeper_options *options)
 	}
 	(void)close(ends[1]);
 	k->fd = ends[0];
-	k->pid = first ? 1 : child;
+	k->pid = first ? 0 : child;
 	return true;
 }
 
@@ -75,7 +76,7 @@ keeper_stop(struct keeper *k)
 	if (k->page == NULL)
 		return;
 	/* A hung keeper could wake up later and overwrite the state file of its successor. */
-	if (k->down && k->pid > 1)
+	if (k->down && k->pid > 0)
 		(void)kill(k->pid, SIGKILL);
 	(void)close(k->fd);
 	(void)munmap(k->page, sizeof(*k->page));

@@ -109,7 +109,7 @@ struct keeper_options {
 struct keeper {
 	struct keeper_page *page;
 	int fd;    /* the socket */
-	pid_t pid; /* of the other process */
+	pid_t pid; /* of the keeper; 0 = it is the parent of the server */
 
 	/* Atomic; the cluster thread sets them (server/membership/epochs/supervise.h). */
 	bool down;   /* the keeper has exited or is hung */

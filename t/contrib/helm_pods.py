@@ -90,6 +90,10 @@ def additions(helm, chance):
     assert node["env"][-2:] == [field, {"name": "RINGCACHE_OPT_CONN_LIMIT", "value": "5024"}] and node["resources"]["limits"]["memory"] == "3816Mi"
     spread, = spec["topologySpreadConstraints"]
     assert spread["maxSkew"] == 2 and spread["labelSelector"] == parsed(objects, "StatefulSet")["spec"]["selector"]
+    assert spec["shareProcessNamespace"] is True
+    for values, shares in (({"initContainers": [{"name": "a"}]}, False), ({"initContainers": [{"name": "a", "restartPolicy": "Always"}]}, True),
+                           ({"extraContainers": [{"name": "c"}], "shareProcessNamespace": False}, False), ({"shareProcessNamespace": True}, True)):
+        assert pod_of(helm.render(**values))["spec"].get("shareProcessNamespace", False) == shares, values
 
 
 @full_story

@@ -99,3 +99,19 @@ def last_pod_ends_with(space, end):
     else:
         space.kubectl("delete", "namespace", space.name, "--wait=false")
     wait_for(lambda: not release.pods(), "the last pod to stop")
+
+
+@case(seconds=100)
+def extra_container_ends_with_its_pod(space):
+    """As PID 1, the extra program would ignore SIGTERM."""
+    space.restrict()
+    release = space.release({"extraContainers": [{"name": "toolbox", "command": ["sleep", "infinity"]}]}).install()
+    release.fill(100)
+    with release.load():
+        release.restart()
+    uids = release.uids()
+    machine.kill([release.pod(0)], signal.SIGSTOP)
+    release.delete_pod(0)
+    wait_replaced(release, [uids[0]])
+    release.settle()
+    assert release.missing() == 0

@@ -261,7 +261,6 @@ resources: {}
 # The longest time for which a deleted pod keeps running because the cluster needs its vote or its
 # items, and so the longest time for which an update waits. A stop usually takes a few seconds.
 # To end a wait, run `kubectl exec POD -- ringctl prepare-stop --force`.
-# A container of your own that ignores SIGTERM holds its pod for this long too.
 terminationGracePeriodSeconds: 86400
 # How long a deleted pod keeps accepting connections, so that the Service can drop it first.
 # Raise this for a load balancer that takes longer.
@@ -325,9 +324,12 @@ containerSecurityContext:
 
 # Init containers of the nodes' pods. Also accepted as extraInitContainers. The default image is the node's.
 initContainers: []
-# More containers in those pods, with the same default. Each must exit on SIGTERM, or it holds up an
-# update for terminationGracePeriodSeconds.
+# More containers in those pods, with the same default.
 extraContainers: []
+# If null, pods with a container of your own share one process namespace, so that SIGTERM ends its
+# program. A container with the node's user can then read the node's files and secrets. If false, a
+# program without a handler for SIGTERM holds up each update for terminationGracePeriodSeconds.
+shareProcessNamespace: null
 # More volumes in those pods. The chart's own are named secrets, state and kubernetes.
 extraVolumes: []
 # More mounts in the node's container.

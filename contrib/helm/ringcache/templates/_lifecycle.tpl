@@ -21,6 +21,19 @@ can end their hook early.
 {{- $seconds -}}
 {{- end }}
 
+{{/*
+Not empty if the pod's containers share a process namespace. Otherwise each one's first process is
+PID 1, which ignores SIGTERM unless it has a handler, and would hold its pod for the grace period.
+*/}}
+{{- define "ringcache.sharesProcesses" -}}
+{{- $given := .Values.shareProcessNamespace -}}
+{{- $hasSidecar := not (empty .Values.extraContainers) -}}
+{{- range concat (.Values.initContainers | default list) (.Values.extraInitContainers | default list) -}}
+{{- $hasSidecar = or $hasSidecar (eq (toString .restartPolicy) "Always") -}}
+{{- end -}}
+{{- if ternary $given $hasSidecar (kindIs "bool" $given) }}true{{ end -}}
+{{- end }}
+
 {{/* With these, the hook attaches events to its pod. */}}
 {{- define "ringcache.lifecycleEnv" -}}
 - name: RINGCTL_POD
@@ -45,11 +58,7 @@ lifecycle:
         # A paused node would not act on SIGTERM. The password's file is not needed, and may be damaged.
         # Status 2 comes from a release before 0.5.0, which can only wait for a resync.
         - |
-          {{- /* A damaged password file would end ringctl, and the secret is enough. */}}
-          {{- if include "ringcache.passwordSecret" . }}
-          unset RINGCTL_PASSWORD_FILE
-          {{- end }}
-          [ -z "$RINGCTL_POD_UID" ] || kill -CONT 1
+          [ -z "$RINGCTL_POD_UID" ] || kill -CONT {{ if include "ringcache.sharesProcesses" . }}-{{ end }}1
           unset RINGCTL_PASSWORD_FILE
           ringctl prepare-stop --delay={{ $delay }} --deadline={{ $deadline }} --together --watch-dns
           status=$?; [ $status = 2 ] || exit $status

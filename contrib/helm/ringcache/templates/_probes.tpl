@@ -12,10 +12,15 @@ HTTP
 {{- end -}}
 {{- end }}
 
+{{/* Not empty if an option turns TLS on, and ringctl has no CA for it. */}}
+{{- define "ringcache.hasOwnTLS" -}}
+{{- $hasCA := or (.Values.tls).enabled (contains "name: RINGCTL_CA" (include "ringcache.extraEnv" .)) -}}
+{{- if not $hasCA }}{{ include "ringcache.isOn" (list (include "ringcache.options" .) "enable-ssl" "Z") }}{{ end -}}
+{{- end }}
+
 {{/* Not empty if ringctl may be unable to ask a healthy node: in an older image, or with TLS in extraArgs. */}}
 {{- define "ringcache.probeMayFail" -}}
-{{- $hasOwnTLS := and (not (.Values.tls).enabled) (include "ringcache.isOn" (list (include "ringcache.options" .) "enable-ssl" "Z")) -}}
-{{- if or $hasOwnTLS (regexMatch "^v?0\\.[1-4]($|[^0-9])" (include "ringcache.tag" .)) }}true{{ end -}}
+{{- if or (include "ringcache.hasOwnTLS" .) (include "ringcache.lacksPrepareStop" .) }}true{{ end -}}
 {{- end }}
 
 {{/*

@@ -36,6 +36,9 @@ spec:
       priorityClassName: {{ include "ringcache.string" . | quote }}
       {{- end }}
       terminationGracePeriodSeconds: {{ include "ringcache.gracePeriod" . }}
+      {{- if include "ringcache.sharesProcesses" . }}
+      shareProcessNamespace: true
+      {{- end }}
       {{- include "ringcache.podSettings" . | nindent 6 }}
       # Otherwise Kubernetes sets this alias, and it outlasts a rollback that deletes the account.
       serviceAccount: {{ include "ringcache.serviceAccountName" . | quote }}
