@@ -257,10 +257,8 @@ read_sources(struct configuration *c, struct sources *sources, char *error)
 		return EX_CONFIG;
 	if (!settings_copy_all(&c->own, &sources->merged))
 		return EX_OSERR;
-	if (!sources_check_conflicts(sources, error))
-		return EX_USAGE;
 	choose_state_dir(&sources->merged);
-	return 0;
+	return sources_check_conflicts(sources, error) ? 0 : EX_USAGE;
 }
 
 /* settings_check() derives no string, but paths and lists of nodes are completed after it. */

@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 """--cluster-users on a single server: edits, the saved file, and Redis' ACL rules as the first users."""
 
+import os
 import pathlib
 import tempfile
+import unittest.mock
 
 from logging_in import FIRST, auth, client, edit, expect_revoked, redis, revoke, stats, wait_agreed
 import testlib
@@ -20,6 +22,9 @@ with tempfile.TemporaryDirectory(dir="/dev/shm") as name:
         return text
 
     assert "--data-dir or --state-dir" in refusal("--cluster-users")
+    assert "--data-dir or --state-dir" in refusal("--cluster-users", "--state-dir=")
+    with unittest.mock.patch.dict(os.environ, STATE_DIRECTORY=name):
+        assert "give the first users" in refusal("--cluster-users")
     assert "give the first users" in refusal(*options)
 
     first.write_text("# in another order\n" + "\n".join(reversed(FIRST.replace(" ", "  ").splitlines())))
