@@ -261,8 +261,7 @@ add_waiting(struct keeper_message *m, const struct map *map)
 	if (map->voter_count > 0)
 		return;
 	for (unsigned i = 0; i < topology_count(map->topology); i++)
-		if (!topology_node(map->topology, i)->eligible &&
-		    (map->incarnations[i] & MAP_PROCESS) != 0)
+		if (!topology_node(map->topology, i)->eligible && map_gives_back(map, i))
 			map_set_add(&m->waiting, i);
 }
 
