@@ -19,6 +19,8 @@
 #include "server/settings/peak_memory.h"
 #include "server/settings/profile.h"
 #include "server/settings/redis_ports.h"
+#include "slab/headroom/memory_ceiling.h"
+#include "slab/quota/quota_table.h"
 
 static bool
 is_clustered(const struct settings *s)
@@ -186,10 +188,21 @@ report_regions(const struct process *p)
 	}
 }
 
+static uint64_t
+ceiling_at_start(const struct settings *s)
+{
+	struct quota_table table;
+
+	settings_pools(s, &table);
+	if (!peak_memory_always_has_ceiling(s) && !store_would_keep_items(&table, s->eviction))
+		return 0;
+	return peak_memory_ceiling(s, machine_memory());
+}
+
 int
 report_valid(struct process *p)
 {
-	const uint64_t ceiling = peak_memory_ceiling(&p->settings, machine_memory());
+	const uint64_t ceiling = ceiling_at_start(&p->settings);
 	const struct peak_memory memory = peak_memory_of(&p->settings, ceiling);
 	const bool is_chosen = p->settings.memory_ceiling != 0;
 	/* The default ceiling follows what is provided. */

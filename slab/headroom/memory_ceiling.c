@@ -27,6 +27,15 @@ store_keeps_items(const struct store *st)
 	return false;
 }
 
+bool
+store_would_keep_items(const struct quota_table *table, enum store_eviction eviction)
+{
+	for (const struct quota_pool *p = table->pools; p < table->pools + table->count; p++)
+		if (!eviction_takes_any(p->has_eviction ? p->eviction : eviction))
+			return true;
+	return false;
+}
+
 /* The write reserve needs addresses above the ceiling. */
 void
 memory_ceiling_review(struct store *st)

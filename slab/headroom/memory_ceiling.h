@@ -22,6 +22,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "slab/store_options.h"
+
+struct quota_table;
 struct slab_class;
 struct store;
 
@@ -35,6 +38,9 @@ bool memory_ceiling_exists(const struct store *st);
 
 /* Whether the policy of some pool forbids evicting some or all of its items. Any lock may be held. */
 bool store_keeps_items(const struct store *st);
+
+/* The same for a store that would have TABLE, and the policy EVICTION for pools without their own. */
+bool store_would_keep_items(const struct quota_table *table, enum store_eviction eviction);
 
 /* In bytes. It is never below the limit. Any lock may be held. */
 uint64_t memory_ceiling(const struct store *st);

@@ -265,6 +265,15 @@ def a_full_pool_made_with_ringctl_can_be_restarted():
 
 
 @full_story
+def only_a_pool_that_keeps_items_counts_for_the_ceiling():
+    secret = testlib.Secret()
+    for options, has_ceiling in (([], False), ([KEPT], True), (["-M"], True)):
+        status, text = testlib.run("--check-config", "-u", "nobody", "--peers=a=127.0.0.1:1,b=127.0.0.1:2", "--node=a", "--secret=" + secret.name,
+                                   *options, env={"RINGCACHED_READINESS": "strict"})
+        assert status == 0 and ("memory ceiling" in text) == has_ceiling, text
+
+
+@full_story
 def a_full_cache_keeps_its_pool():
     with Release(3, JOURNAL, "-m", "12") as release:
         release.common.append(KEPT)
@@ -400,7 +409,8 @@ STORIES = [an_empty_spare_with_too_little_memory_stops_the_update, a_node_on_oth
            a_probe_needs_neither_peers_nor_a_free_connection, an_update_to_manual_failover_stops_at_a_drained_node,
            a_full_pool_made_with_ringctl_can_be_restarted, a_full_cache_keeps_its_pool, an_upgrade_and_a_downgrade_end,
            replicas_change_without_voters, one_node_keeps_its_journal, another_ca_or_no_tls_stops_the_update,
-           an_update_to_manual_failover_keeps_the_keys, a_node_that_is_down_at_the_last_vote_fails_back]
+           an_update_to_manual_failover_keeps_the_keys, a_node_that_is_down_at_the_last_vote_fails_back,
+           only_a_pool_that_keeps_items_counts_for_the_ceiling]
 
 if __name__ == "__main__":
     run_each(STORIES, testlib.arguments_of(__doc__), lambda story: story())
