@@ -59,6 +59,24 @@ def account_can_be_removed(helm, chance):
         assert spec["serviceAccountName"] == spec["serviceAccount"] == name
 
 
+def defaults_of_an_earlier_chart(helm, chance):
+    """As after --reuse-values, with new values on top."""
+    old = {"valuesVersion": None, "podSecurityContext": None, "containerSecurityContext": None, "terminationGracePeriodSeconds": 300}
+    spec = pod_of(helm.render(**old, stopDelaySeconds=15, extraEnvVarsCM="a", extraEnvVarsSecret="b"))["spec"]
+    assert spec["terminationGracePeriodSeconds"] == 86400 and spec["securityContext"]["fsGroup"] == 11211
+    assert spec["containers"][0]["securityContext"]["capabilities"] == {"drop": ["ALL"]}
+    assert pod_of(helm.render(terminationGracePeriodSeconds=300))["spec"]["terminationGracePeriodSeconds"] == 300
+
+
+def pinned_image_and_no_class(helm, chance):
+    digest = "sha256:" + "0" * 64
+    objects = helm.render(image={"registry": "example.org", "tag": "9.9", "digest": digest},
+                          persistence={"enabled": True, "storageClass": "-"}, backup={"enabled": True, "storageClass": "-"})
+    assert {pod["spec"]["containers"][0]["image"] for pod in (pod_of(objects), backup_pod_of(objects))} == {"example.org/ringcached:9.9@" + digest}
+    for claim in parsed(objects, "StatefulSet")["spec"]["volumeClaimTemplates"][0], parsed(objects, "PersistentVolumeClaim"):
+        assert claim["spec"]["storageClassName"] == ""
+
+
 @full_story
 def assigned_users(helm, chance):
     def ids(*options, **values):
@@ -98,7 +116,8 @@ def additions(helm, chance):
 
 @full_story
 def password(helm, chance):
-    first, second = [helm.render(auth={"password": text}) for text in ("hunter2", 1234)]
+    first, second = helm.render(auth={"password": "hunter2"}), helm.render("--set=auth.password=1234")
+    helm.refuse("in quotes", auth={"password": 1234})
     assert first["StatefulSet"] == second["StatefulSet"] and "hunter2" not in "".join(first.values())
     assert "password-file /etc/ringcache/password" in config_of(first)
     assert_taken(helm, first, 3)
@@ -108,4 +127,5 @@ def password(helm, chance):
 
 
 if __name__ == "__main__":
-    tell(__doc__, [pods_avoid_each_other, zone_lookup, common_values, account_can_be_removed, assigned_users, additions, password])
+    tell(__doc__, [pods_avoid_each_other, zone_lookup, common_values, account_can_be_removed, defaults_of_an_earlier_chart,
+                   pinned_image_and_no_class, assigned_users, additions, password])

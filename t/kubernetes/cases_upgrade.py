@@ -33,8 +33,9 @@ def upgrade_and_return(space, values, form):
     check(release, OLD_VERSION, original)
     # Pods of the old chart stop before the Service has dropped them, and old nodes follow stale DNS answers.
     with release.load(may_fail=True):
-        release.upgrade({}, "--reuse-values", chart=CHART)
+        release.upgrade({"stopDelaySeconds": 4}, "--reuse-values", chart=CHART)
     check(release, VERSION, original)
+    assert release.pod(0)["spec"]["terminationGracePeriodSeconds"] == 86400
     with release.load(may_fail=True):
         release.rollback()
     check(release, OLD_VERSION, original)

@@ -191,3 +191,14 @@ def password_and_assigned_user(space):
     wait_for(lambda: all(serves(client, "second") for client in clients()), "the new password")
     assert not any(serves(client, PASSWORD) for client in clients()) and "hunter2" not in space.logs()
     assert {pod["status"]["containerStatuses"][0]["restartCount"] for pod in release.pods().values()} == {0}
+
+
+@case(seconds=15)
+def values_survive_reuse(space):
+    """Helm stores the digits of --set as a number, and the API omits no empty class. No node needs to run for that."""
+    release = space.release({"nodes": 1, "resources.requests.cpu": "999", "persistence": {"enabled": True, "storageClass": "-"}})
+    release.install("--set=auth.password=1234", wait=False)
+    release.upgrade({"memory": 96}, "--reuse-values", wait=False)
+    assert space.get("secrets", "ringcache-password")["data"] == {"password": "MTIzNA=="}
+    assert "in quotes" in release.upgrade({"auth.password": 4321}, "--reuse-values", check=False).errors
+    assert 'from "-" to ""' in release.upgrade({"persistence.storageClass": ""}, "--reuse-values", check=False).errors

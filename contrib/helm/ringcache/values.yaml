@@ -25,15 +25,20 @@ compress: false
 # Up to 16 pools by name, and "default", with the settings of doc/pools.md. For example:
 #   sessions: {prefix: "sess:", min: 20%, max: 40%, eviction: noeviction, ttl: 1h, jitter: 10%}
 #   pages: {prefix: "page:", share: deletes, follow: east, max-stale: 60s}
+# In min and max, M and G are powers of 1024, unlike in memory. Mi and Gi mean the same in both.
 pools: {}
 # Command-line options, such as ["-v"]. They override the configuration file.
 extraArgs: []
 
 image:
+  # The registry, if repository does not begin with it.
+  registry: ""
   # Image built from the Containerfile and pushed to your registry.
   repository: ringcached
   # Defaults to the chart's appVersion. Quote a tag such as "1.10" or "0123", which YAML reads as a number.
   tag: ""
+  # Pins the image, as in sha256:0123... Keep tag at the image's release, which the chart adapts to.
+  digest: ""
   # Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
 # Image pull secrets, each as NAME or {name: NAME}. image.pullSecrets and global.imagePullSecrets add to them.
@@ -50,7 +55,7 @@ auth:
   existingSecret: ""
   # Key of the password in the Secret.
   existingSecretPasswordKey: password
-  # In place of existingSecret, the password itself. The chart stores it in the Secret NAME-password.
+  # In place of existingSecret, the password itself, in quotes. The chart stores it in the Secret NAME-password.
   password: ""
 
 users:
@@ -124,7 +129,7 @@ persistence:
   journalRetain: ""
   # With items: how long a pod may take to load its journal before it is restarted.
   loadTimeoutSeconds: 900
-  # If empty, the default storage class is used.
+  # If empty, the default storage class is used. "-" means no class.
   storageClass: ""
   # Volume size, such as 1.5Gi. The state needs only a few kilobytes. With items, allow four times memory.
   size: 16Mi
@@ -154,7 +159,7 @@ backup:
   # An existing PersistentVolumeClaim. If empty, the chart creates NAME-backup, which stays after an
   # uninstall. Many storage classes bind it only for the first job, and `helm --wait` waits for that.
   existingClaim: ""
-  # If empty, the default storage class is used.
+  # If empty, the default storage class is used. "-" means no class.
   storageClass: ""
   # Volume size. Allow for two more backups than you keep.
   size: 16Gi
@@ -339,3 +344,6 @@ extraEnvVars: []
 # The name of a ConfigMap, and of a Secret, whose keys become environment variables of the node.
 extraEnvVarsCM: ""
 extraEnvVarsSecret: ""
+
+# Do not set this. It shows the chart whether --reuse-values has brought along an earlier chart's defaults.
+valuesVersion: 2

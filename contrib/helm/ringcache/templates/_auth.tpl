@@ -42,6 +42,12 @@
 {{- fail (printf "auth requires image.tag 0.5.0 or later, not %s; use users.existingSecret" (include "ringcache.tag" .)) -}}
 {{- else if gt (len (include "ringcache.password" .)) 255 -}}
 {{- fail "auth.password is longer than 255 bytes" -}}
+{{- else if kindIs "float64" $auth.password -}}
+{{- /* YAML reads 012345 as 5349. But --reuse-values turns the digits of an earlier --set into such a number too. */ -}}
+{{- $stored := (lookup "v1" "Secret" .Release.Namespace (include "ringcache.passwordSecret" .)).data | default dict -}}
+{{- if ne (get $stored (include "ringcache.passwordKey" .) | b64dec) (include "ringcache.password" .) -}}
+{{- fail "auth.password is a number, which YAML may have changed; put the password in quotes" -}}
+{{- end -}}
 {{- else if $auth.existingSecret -}}
 {{- $data := (lookup "v1" "Secret" .Release.Namespace $auth.existingSecret).data | default dict -}}
 {{- $key := include "ringcache.passwordKey" . -}}

@@ -20,6 +20,11 @@
 {{- printf "%s-peers" (include "ringcache.name" .) -}}
 {{- end }}
 
+{{/* Not empty if --reuse-values has replaced the defaults of values.yaml with those of a chart before 0.5.0. */}}
+{{- define "ringcache.hasOldDefaults" -}}
+{{- if not (hasKey .Values "valuesVersion") }}true{{ end -}}
+{{- end }}
+
 {{/* Not empty with --profile=redis or redis-cluster. */}}
 {{- define "ringcache.isRedis" -}}
 {{- if ne (.Values.profile | default "cache") "cache" }}true{{ end -}}

@@ -10,12 +10,11 @@ disruption budget. Only the preStop hook can hold an update, and only for the gr
 
 {{/*
 The terminationGracePeriodSeconds of a node's pod. --reuse-values brings along the default of an
-earlier chart, 300, which had no stopDelaySeconds. Old images keep that default, because nothing
-can end their hook early.
+earlier chart, 300. Old images keep that default, because nothing can end their hook early.
 */}}
 {{- define "ringcache.gracePeriod" -}}
 {{- $seconds := int (.Values.terminationGracePeriodSeconds | default 86400) -}}
-{{- if eq $seconds (ternary 86400 300 (hasKey .Values "stopDelaySeconds")) -}}
+{{- if eq $seconds (ternary 86400 300 (empty (include "ringcache.hasOldDefaults" .))) -}}
 {{- $seconds = ternary 86400 300 (empty (include "ringcache.lacksPrepareStop" .)) -}}
 {{- end -}}
 {{- $seconds -}}

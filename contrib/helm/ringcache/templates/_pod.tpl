@@ -1,7 +1,9 @@
 {{/* What the pods of the nodes and of the jobs have in common. */}}
 
 {{- define "ringcache.image" -}}
-{{- printf "%s:%s" .Values.image.repository (include "ringcache.tag" .) -}}
+{{- with .Values.image.registry }}{{ trimSuffix "/" . }}/{{ end -}}
+{{- .Values.image.repository }}:{{ include "ringcache.tag" . -}}
+{{- with .Values.image.digest }}@{{ . }}{{ end -}}
 {{- end }}
 
 {{/* Not empty if the chart creates the service account. The zone lookup needs one for its role. */}}
@@ -36,8 +38,7 @@ A security context, given as (list ROOT DEFAULTS MAP...). DEFAULTS repeats value
 only after --reuse-values from a chart before 0.5.0. Otherwise, the user has removed what is missing.
 */}}
 {{- define "ringcache.securityContext" -}}
-{{- $values := (first .).Values -}}
-{{- $hasDefaults := and (hasKey $values "extraEnvVarsCM") (hasKey $values "extraEnvVarsSecret") -}}
+{{- $hasDefaults := empty (include "ringcache.hasOldDefaults" (first .)) -}}
 {{- $context := include "ringcache.overlay" (slice . (ternary 2 1 $hasDefaults)) | fromYaml -}}
 {{- if include "ringcache.platformAssignsUser" (first .) -}}
 {{- range list "runAsUser" "runAsGroup" "fsGroup" -}}

@@ -65,6 +65,11 @@ Change nodes in an upgrade of its own, before or afterwards. To see the steps fo
 {{- end -}}
 {{- end }}
 
+{{/* The class in a claim's spec, as the values write it. */}}
+{{- define "ringcache.classOf" -}}
+{{- if hasKey . "storageClassName" }}{{ .storageClassName | default "-" }}{{ end -}}
+{{- end }}
+
 {{- define "ringcache.volumeChange" -}}
 {{- $new := .root.Values.persistence -}}
 {{- $old := (first ((.set.spec).volumeClaimTemplates | default (list dict))).spec -}}
@@ -85,8 +90,8 @@ Recreate the StatefulSet, which keeps the pods. Then delete the claims, whose co
 {{ include "ringcache.stepsToRecreate" . | nindent 4 }}
     {{ .rollout }}
     {{ .kubectl }} delete pvc {{ .selector }}
-{{- else if ne (get $old "storageClassName") ($new.storageClass | default "") -}}
-persistence.storageClass cannot change in place from {{ get $old "storageClassName" | quote }} to {{ $new.storageClass | default "" | quote }}.
+{{- else if ne (include "ringcache.classOf" $old) ($new.storageClass | default "") -}}
+persistence.storageClass cannot change in place from {{ include "ringcache.classOf" $old | quote }} to {{ $new.storageClass | default "" | quote }}.
 {{ include "ringcache.stepsToNewVolumes" . }}
 {{- else -}}
 {{- $size := include "ringcache.quantity" $new.size -}}
@@ -111,10 +116,10 @@ Otherwise you need new volumes.
 {{- $backup := .root.Values.backup | default dict -}}
 {{- if and $backup.enabled (not $backup.existingClaim) -}}
 {{- with lookup "v1" "PersistentVolumeClaim" .root.Release.Namespace (include "ringcache.backupName" .root) -}}
-{{- $class := get .spec "storageClassName" -}}
+{{- $class := include "ringcache.classOf" .spec -}}
 {{- $size := .spec.resources.requests.storage -}}
 {{- $growth := sub (include "ringcache.quantityBytes" ($backup.size | default "16Gi")) (include "ringcache.quantityBytes" $size) -}}
-{{- $canGrow := and $class (eq (dig "status" "phase" "" .) "Bound") -}}
+{{- $canGrow := and .spec.storageClassName (eq (dig "status" "phase" "" .) "Bound") -}}
 {{- if or (ne $class ($backup.storageClass | default $class)) (lt $growth 0) (and $growth (not $canGrow)) -}}
 backup.size and backup.storageClass cannot change in this way: the claim {{ .metadata.name }} has {{ $size }} of the class {{ $class | quote }}.
 Keep those values, or create another claim and set backup.existingClaim to its name. The old claim and its backups stay.

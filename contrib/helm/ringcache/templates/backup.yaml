@@ -138,7 +138,7 @@ metadata:
 spec:
   accessModes: [ReadWriteOnce]
   {{- with $backup.storageClass }}
-  storageClassName: {{ . | quote }}
+  storageClassName: {{ trimAll "-" . | quote }}
   {{- end }}
   resources:
     requests:

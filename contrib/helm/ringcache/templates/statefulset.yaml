@@ -308,7 +308,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.persistence.storageClass }}
-        storageClassName: {{ . | quote }}
+        storageClassName: {{ trimAll "-" . | quote }}
         {{- end }}
         resources:
           requests:
