@@ -12,7 +12,7 @@ endif
 
 t_membership_test_publish_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=publish_is_taken,--wrap=votes_leave
 
-CRITERION_UNIT += t/membership/test_compat
+CRITERION_UNIT += t/membership/test_compat t/membership/test_unsafe
 
 # These scripts run real clusters.
 SCRIPT_TESTS += \

@@ -34,7 +34,9 @@ unsafe_is_overfull(const struct server *server, const struct peer_view *peers)
 	store_stats(server->store, &stats);
 	if (store_unevictable_bytes(server->store) > stats.memory_limit)
 		return true;
-	return stats.memory_above_limit > 0 && peers->unevictable_bytes > stats.memory_limit;
+	if (stats.memory_above_limit == 0)
+		return false;
+	return !peers->has_all_primaries || peers->unevictable_bytes > stats.memory_limit;
 }
 
 bool

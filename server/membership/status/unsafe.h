@@ -15,7 +15,8 @@ struct peer_view;
 struct server;
 struct topology;
 
-/* Whether the items of SERVER that may not be evicted exceed its -m. */
+/* Whether the items of SERVER that may not be evicted exceed its -m, or may do so while PEERS
+ * lacks the answer of a primary. */
 bool unsafe_is_overfull(const struct server *server, const struct peer_view *peers);
 
 /* Whether a peer has a higher -m. */
