@@ -10,6 +10,7 @@ import shutil
 import ssl
 import sys
 import threading
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import restartable  # noqa: E402
@@ -122,6 +123,18 @@ def four_to_three():
         pods.scale(3)
         pods.scale(4)
         assert pods.members() == 3
+
+
+def removed_at_once():
+    """A node that is removed in its first second does not take that for a removal before its start."""
+    with Pods(4) as pods:
+        pods.start(range(4))
+        pods.wait_votes()
+        pods.run_ringctl("--no-wait", "nodes", "remove", "n3", node=pods[0])
+        pods[3].wait_output("this node is not in topology epoch")
+        for _ in range(10):
+            time.sleep(0.1)
+            assert "add node n3" not in pods[0].output()
 
 
 @full_story
@@ -383,9 +396,9 @@ def small_after_zero():
             pods.expect()
 
 
-STORIES = [four_to_three, large, small, small_with_journals, without_replicas, one_primary, old_journals, old_durable_journals, more_after_zero,
-           more_after_zero_durable, fewer_after_zero, new_volumes, durable_too_small, too_little_memory, too_few_stay_up, never_scheduled, before_a_stop,
-           with_slots, edited_peers, api_certificates, change_back, small_after_zero]
+STORIES = [four_to_three, removed_at_once, large, small, small_with_journals, without_replicas, one_primary, old_journals, old_durable_journals,
+           more_after_zero, more_after_zero_durable, fewer_after_zero, new_volumes, durable_too_small, too_little_memory, too_few_stay_up, never_scheduled,
+           before_a_stop, with_slots, edited_peers, api_certificates, change_back, small_after_zero]
 
 if __name__ == "__main__":
     testlib.run_each(STORIES, testlib.arguments_of(__doc__), lambda story: story())

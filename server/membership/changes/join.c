@@ -130,6 +130,13 @@ confirm(struct membership_thread *t)
 		topology_free(&j->unconfirmed);
 }
 
+void
+join_on_member(struct membership_thread *t)
+{
+	ASSERT(membership_thread_is_own(t));
+	topology_free(&t->join.unconfirmed);
+}
+
 /* ---------------------------------------------------------------- a node with the same list */
 
 void

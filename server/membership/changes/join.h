@@ -67,6 +67,9 @@ void join_on_node(struct membership_thread *t, const struct hello *theirs);
 /* It ended since the two have different lists of one epoch. */
 void join_on_other_list(struct membership_thread *t, const struct hello *theirs);
 
+/* The voters have named this very process as a member. If it is removed later, it stays out. */
+void join_on_member(struct membership_thread *t);
+
 /* Takes the answer, where one has come. */
 void join_tick(struct membership_thread *t);
 

@@ -543,6 +543,8 @@ follow(struct membership_thread *t, const struct keeper_message *m)
 		identity_on_map(t, m->history, top);
 		recovery_on_follow(t, m, top);
 		own_mark_inherit(t, top, &m->waiting);
+		if (m->incarnation == t->cluster->incarnation)
+			join_on_member(t);
 		if (m->epoch > epoch) {
 			t->events.decision = m;
 			thread_publish(t, top);
