@@ -4,6 +4,7 @@ import contextlib
 import ctypes
 import os
 import signal
+import time
 
 import testcluster
 import testlib
@@ -20,12 +21,26 @@ def keeper_of(node):
     return keeper
 
 
+def has_running_thread(pid):
+    """Whether a thread may not have acted on SIGSTOP yet."""
+    with contextlib.suppress(OSError):
+        for task in os.listdir("/proc/%d/task" % pid):
+            with open("/proc/%d/task/%s/stat" % (pid, task)) as f:
+                if f.read().rsplit(") ", 1)[1][0] in "RS":
+                    return True
+    return False
+
+
 @contextlib.contextmanager
 def paused(*pids):
+    """On a busy machine, a worker could answer requests until the signal has reached its process."""
     handles = [os.pidfd_open(pid) for pid in pids]
     try:
         for handle in handles:
             signal.pidfd_send_signal(handle, signal.SIGSTOP)
+        end = time.monotonic() + 1
+        while any(map(has_running_thread, pids)) and time.monotonic() < end:
+            time.sleep(0.001)
         yield
     finally:
         for handle in handles:

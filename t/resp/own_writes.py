@@ -119,7 +119,8 @@ def waits_that_end_as_the_link_breaks():
         with voting.paused(primary.pid, voting.keeper_of(primary)):
             for c, timeout in clients:
                 c.send("WAIT", 1, timeout)
-            assert {c.read() for c, _ in clients} == {0}
+            replies = {c.read() for c, _ in clients}
+            assert replies == {0}, replies
             wait_confirming(others)
             failed = [timeout for c, timeout in clients if c.pipeline([["SET", "k", "v"], ["WAIT", 1, 20000]]) != ["OK", 1]]
             assert not failed, failed
