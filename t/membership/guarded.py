@@ -26,7 +26,7 @@ def settings_are_rolled_back():
     with Release(3) as release:
         release.install()
         release.refuses("ringctl replicas 0", "--replicas=0")
-        release.refuses("failover --back n2", "--failover=off")
+        release.refuses("cannot change", "--ring-points=50")
 
 
 def memory_is_rolled_back():
