@@ -23,6 +23,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import browser  # noqa: E402
 import certificates  # noqa: E402
 import disks  # noqa: E402
+import modes  # noqa: E402
 import preload  # noqa: E402
 import restartable  # noqa: E402
 import testcluster  # noqa: E402
@@ -569,10 +570,11 @@ STORIES = [every_readiness_state_has_a_cause, a_full_cluster_is_ready_but_not_he
 
 def main():
     arguments = testlib.arguments_of(__doc__)
-    if FULL and browser.why_none():
+    uses_browser = FULL or bool(modes.MODE)  # a mode has the stories of the full form
+    if uses_browser and browser.why_none():
         testlib.skip(browser.why_none())
     browser.OPTIONS.append("--ignore-certificate-errors")
-    with Page() if FULL else contextlib.nullcontext() as page:
+    with Page() if uses_browser else contextlib.nullcontext() as page:
         if page:
             page.resize(1280, 700)
         testlib.run_each(STORIES, arguments, lambda story: story(page))
