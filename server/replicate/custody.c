@@ -401,6 +401,15 @@ change_sector(struct custody *c, struct sector *s, const struct change *change)
 	set_missing(c, s, state, state == STARTED ? 1 : change->epoch << TOPOLOGY_EPOCH_SHIFT);
 }
 
+/* Peers send their writes to a new process even before it has their topology. */
+static bool
+may_have_own_items(const struct replicate *r)
+{
+	const struct custody *c = r->custody;
+
+	return c->start != CUSTODY_EMPTY || c->is_current || replicate_wrote_alone(r);
+}
+
 void
 custody_pass(struct replicate *r, const struct topology *from, const struct topology *to,
     const struct map_set *dropped)
@@ -434,7 +443,7 @@ custody_pass(struct replicate *r, const struct topology *from, const struct topo
 		for (; s < end && change.holders.count > 0; s++)
 			change_sector(c, s, &change);
 	}
-	if (drops_last_copy)
+	if (drops_last_copy && may_have_own_items(r))
 		journal_set_aside(c->journal);
 }
 

@@ -60,6 +60,7 @@ def add_and_expand_volumes(space):
         wait_for(lambda: is_durable(release), "durability")
         follow(release, {"persistence.size": "1.5Gi"})
     assert claims(space) == [("growing", "1536Mi")] * 3 and is_durable(release), claims(space)
+    assert "set aside" not in space.logs()
 
 
 @case(seconds=100)

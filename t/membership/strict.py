@@ -244,6 +244,21 @@ def harmless_updates_end():
 
 
 @full_story
+def a_new_journal_is_not_set_aside():
+    """The peers have writes for the new process before it has their topology."""
+    with Release(3) as release:
+        release.install()
+        for i in release.numbers:
+            testcluster.stop(release[i])
+            with release.client((i + 1) % 3) as c:
+                assert {str(reply) for key in release.keys for reply in c.pipeline([("SET", key, VALUE), ("WAIT", 1, 1)])} <= {"OK", "0", "1"}
+            release.replace(i, JOURNAL)
+            release.wait_ready(i)
+        assert "set aside" not in release.run_ringctl("status").stdout
+        release.check_keys()
+
+
+@full_story
 def a_full_cluster_can_be_restarted():
     for option in (KEPT + ",max=50%", "-M", REDIS):
         with Release(3, option, "-m", "12") as release:
@@ -410,7 +425,7 @@ STORIES = [an_empty_spare_with_too_little_memory_stops_the_update, a_node_on_oth
            a_full_pool_made_with_ringctl_can_be_restarted, a_full_cache_keeps_its_pool, an_upgrade_and_a_downgrade_end,
            replicas_change_without_voters, one_node_keeps_its_journal, another_ca_or_no_tls_stops_the_update,
            an_update_to_manual_failover_keeps_the_keys, a_node_that_is_down_at_the_last_vote_fails_back,
-           only_a_pool_that_keeps_items_counts_for_the_ceiling]
+           only_a_pool_that_keeps_items_counts_for_the_ceiling, a_new_journal_is_not_set_aside]
 
 if __name__ == "__main__":
     run_each(STORIES, testlib.arguments_of(__doc__), lambda story: story())
