@@ -42,22 +42,35 @@ peak_memory_region_log(const struct settings *s)
 	return s->given[SETTING_region_backlog] ? s->region_backlog : MIN(s->region_backlog, share);
 }
 
+static bool
+has_peers(const struct settings *s)
+{
+	return s->peers != NULL || s->join != NULL;
+}
+
+uint64_t
+peak_memory_steady(const struct settings *s, uint64_t items)
+{
+	const uint64_t tables = s->memory_file != NULL || s->large_pages ? items / 3 : items / 4;
+	uint64_t bytes = items + tables + PROGRAM + s->threads * THREAD;
+
+	bytes += s->data_dir != NULL ? peak_memory_journal(s) : 0;
+	bytes += has_peers(s) && !s->sidecar ? 2 * s->replication_backlog : 0;
+	bytes += s->region != NULL && !s->witness ? peak_memory_region_log(s) * 3 / 2 : 0;
+	return bytes;
+}
+
 /* Input has one budget. Transactions have another, and keep up to two copies of what it counts. */
 struct peak_memory
 peak_memory_of(const struct settings *s, uint64_t ceiling)
 {
-	const bool has_peers = s->peers != NULL || s->join != NULL;
 	const uint64_t limit = s->memory_limit, above = MAX(ceiling, limit) - limit;
-	const uint64_t tables = s->memory_file != NULL || s->large_pages ? limit / 3 : limit / 4;
-	struct peak_memory m = {.steady = limit + tables + PROGRAM + s->threads * THREAD};
+	struct peak_memory m = {.steady = peak_memory_steady(s, limit)};
 
-	m.steady += s->data_dir != NULL ? peak_memory_journal(s) : 0;
-	m.steady += has_peers && !s->sidecar ? 2 * s->replication_backlog : 0;
-	m.steady += s->region != NULL && !s->witness ? peak_memory_region_log(s) * 3 / 2 : 0;
 	m.at_ceiling = m.steady + above + above / 4;
 	m.peak = m.at_ceiling + write_reserve_size_for(limit) + s->conn_limit * CONNECTION +
 	    3 * peak_memory_budget(limit);
-	m.peak += has_peers ? FORWARDING : 0;
+	m.peak += has_peers(s) ? FORWARDING : 0;
 	m.peak += s->scripts ? 4 * s->script_memory + SCRIPT_CACHE : 0;
 	return m;
 }
@@ -68,7 +81,7 @@ can_exceed_limit(const struct settings *s)
 {
 	if (s->memory_file != NULL || s->large_pages || s->witness)
 		return false;
-	return s->peers != NULL || s->join != NULL || s->data_dir != NULL;
+	return has_peers(s) || s->data_dir != NULL;
 }
 
 bool

@@ -17,6 +17,9 @@ struct peak_memory {
 	uint64_t peak;       /* when its clients also use up every budget at once */
 };
 
+/* What a process takes when it holds ITEMS bytes of items. */
+uint64_t peak_memory_steady(const struct settings *s, uint64_t items);
+
 /* CEILING is that of peak_memory_ceiling. */
 struct peak_memory peak_memory_of(const struct settings *s, uint64_t ceiling);
 

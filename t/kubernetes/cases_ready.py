@@ -32,10 +32,12 @@ def unchecked_profile_and_replicas(space):
         stops_at_first_pod(release, {"replicas": 0}, "ringctl replicas 0")
 
 
-@case(seconds=80)
+@case(seconds=110)
 def memory_below_the_data(space):
     release = space.release({"profile": "redis", "memory": 128}).install()
     release.fill(900, size=100000)
     with release.load():
         stops_at_first_pod(release, {"memory": 64}, "may not be evicted")
+        stops_at_first_pod(release, {"resources.limits.memory": "104Mi"}, "its container or machine has 104 MB, but")
+    assert "may be killed" in release.logs(2)
     assert release.missing() == 0

@@ -93,9 +93,11 @@ add_memory(struct peer_view *view, struct slice lines, const struct settings *s)
 	const uint64_t guess = keeps_all ? number_of(lines, "bytes", 0) : 0;
 	const uint64_t bytes = number_of(lines, "unevictable_bytes", guess);
 	const uint64_t limit = number_of(lines, "limit_maxbytes", 0);
+	const uint64_t machine = number_of(lines, "machine_memory", 0);
 
 	view->unevictable_bytes = MAX(view->unevictable_bytes, bytes);
 	view->memory_limit = MAX(view->memory_limit, limit);
+	view->machine_memory = MAX(view->machine_memory, machine);
 }
 
 static void

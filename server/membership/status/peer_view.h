@@ -18,9 +18,9 @@ struct peer_view {
 	bool has_serving; /* one is ready, and no longer held back */
 	bool has_fitting; /* one reports that its options match the ring and replicas */
 
-	/* The highest value of any peer. The last two leave out peers of a higher weight. */
+	/* The highest value of any peer. The last three leave out peers of a higher weight. */
 	uint64_t databases, used_databases;
-	uint64_t memory_limit, unevictable_bytes;
+	uint64_t memory_limit, unevictable_bytes, machine_memory;
 };
 
 struct peer_viewer {

@@ -52,7 +52,7 @@
 #include "server/users/users.h"
 
 /* Room for the lines of one node. */
-#define FIGURES_MAX 3200u
+#define FIGURES_MAX 3240u
 
 /* ---------------------------------------------------------------- this node's figures */
 
@@ -339,6 +339,7 @@ static const struct stats_figure node_figures[] = {
     {"unevictable_bytes", STATS_GAUGE, "bytes", "memory of items that may not be evicted", false},
     {"databases", STATS_GAUGE, "number", "value of --databases", false},
     {"used_databases", STATS_GAUGE, "number", "highest database with a key, plus 1", false},
+    {"machine_memory", STATS_GAUGE, "bytes", "memory of the node's container or machine", false},
     {"health", STATS_TEXT, "", "ok, or the name of the node's fault", false},
     {"health_reason", STATS_TEXT, "", "description of the fault, or none", false},
     {"release", STATS_TEXT, "", "Ringcache release", false},

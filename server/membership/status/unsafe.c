@@ -9,6 +9,7 @@
 #include "cluster/topology.h"
 #include "server/core/server.h"
 #include "server/membership/status/peer_view.h"
+#include "server/settings/peak_memory.h"
 #include "server/settings/settings.h"
 #include "slab/headroom/memory_ceiling.h"
 
@@ -45,12 +46,23 @@ unsafe_has_less_memory(const struct server *server, const struct peer_view *peer
 	return peers->memory_limit > memory_limit(server);
 }
 
+/* What the process takes with BYTES of items. That estimate is generous, so it counts only against a
+ * limit that an update has lowered. */
+static uint64_t
+process_size(const struct server *server, const struct peer_view *peers, uint64_t bytes)
+{
+	if (peers->machine_memory <= machine_memory())
+		return bytes;
+	return peak_memory_steady(server->settings, bytes);
+}
+
 /* The peers' items count too: the update would reach them next, and this node may be an empty spare. */
 static bool
 lacks_memory(const struct server *server, const struct peer_view *peers, struct health_report *r)
 {
 	const uint64_t own = store_unevictable_bytes(server->store);
 	const uint64_t needed = MAX(own, peers->unevictable_bytes);
+	uint64_t size;
 
 	if (needed == 0 || server->settings->witness)
 		return false;
@@ -59,11 +71,12 @@ lacks_memory(const struct server *server, const struct peer_view *peers, struct 
 		    "its memory (-m) is %" PRIu64 " MB, but a node must hold %" PRIu64
 		    " MB of items that may not be evicted. Roll back, or delete items",
 		    memory_limit(server) / MEGABYTE, howmany(needed, MEGABYTE));
-	if (needed > machine_memory())
+	size = process_size(server, peers, needed);
+	if (size > machine_memory())
 		return health_found(r, HEALTH_UNSAFE,
-		    "its container or machine has %" PRIu64 " MB, but a node must hold %" PRIu64
-		    " MB of items that may not be evicted. Raise that limit, or delete items",
-		    machine_memory() / MEGABYTE, howmany(needed, MEGABYTE));
+		    "its container or machine has %" PRIu64 " MB, but a node needs %" PRIu64
+		    " MB for the items that may not be evicted. Raise that limit, or delete items",
+		    machine_memory() / MEGABYTE, howmany(size, MEGABYTE));
 	return false;
 }
 
@@ -135,8 +148,9 @@ unsafe_write_figures(const struct server *server, const struct topology *t, char
 	struct health_report unused;
 
 	return (size_t)snprintf(text, size,
-	    "options_fit %d\nunevictable_bytes %" PRIu64 "\ndatabases %u\nused_databases %u\n",
+	    "options_fit %d\nunevictable_bytes %" PRIu64 "\ndatabases %u\nused_databases %u\n"
+	    "machine_memory %" PRIu64 "\n",
 	    !contradicts_topology(server->settings, t, &unused),
 	    store_unevictable_bytes(server->store), server->settings->databases,
-	    used_databases(server->store));
+	    used_databases(server->store), machine_memory());
 }
