@@ -17,6 +17,15 @@ def wait_replaced(release, uids):
     wait_for(lambda: not set(uids) & set(release.uids().values()), "new pods")
 
 
+def replace_paused_pod(release):
+    uids = release.uids()
+    machine.kill([release.pod(0)], signal.SIGSTOP)
+    release.delete_pod(0)
+    wait_replaced(release, [uids[0]])
+    release.settle()
+    assert release.missing() == 0
+
+
 @case(seconds=130)
 def update_waits_for_a_pod_that_is_down(space):
     release = space.release().secure().install()
@@ -74,12 +83,7 @@ def paused_pod_and_immediate_reinstall(space):
     """The default account keeps its tokens, so the old pods see the new StatefulSet."""
     release = space.release({"serviceAccount": {"create": False}}).install()
     release.fill(100)
-    uids = release.uids()
-    machine.kill([release.pod(0)], signal.SIGSTOP)
-    release.delete_pod(0)
-    wait_replaced(release, [uids[0]])
-    release.settle()
-    assert release.missing() == 0
+    replace_paused_pod(release)
     hold_update(release, 2)
     uids = release.uids()
     space.helm("uninstall", release.name)
@@ -109,9 +113,4 @@ def extra_container_ends_with_its_pod(space):
     release.fill(100)
     with release.load():
         release.restart()
-    uids = release.uids()
-    machine.kill([release.pod(0)], signal.SIGSTOP)
-    release.delete_pod(0)
-    wait_replaced(release, [uids[0]])
-    release.settle()
-    assert release.missing() == 0
+    replace_paused_pod(release)

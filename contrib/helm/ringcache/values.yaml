@@ -37,7 +37,7 @@ image:
   repository: ringcached
   # Defaults to the chart's appVersion. Quote a tag such as "1.10" or "0123", which YAML reads as a number.
   tag: ""
-  # Pins the image, as in sha256:0123... Keep tag at the image's release, which the chart adapts to.
+  # Pins the image, as in sha256:0123... Change it together with tag, to which the chart adapts.
   digest: ""
   # Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent

@@ -4,7 +4,7 @@
  * has drained (settle.h). If the node restarts, only its peers can tell the difference. So the node
  * reports that the mark is its own, and the peers remind its next process.
  *
- * If the votes end, as when a node restarts with --failover=off, nobody would undo a failover. So each
+ * If the votes end, as when a node restarts with --failover=off, no voter would undo a failover. So each
  * node that still waits for its keys inherits its mark from the voters, and gets a reminder too.
  *
  * Both messages are TOPOLOGY frames with a flag and without a body. The id is the epoch for which

@@ -47,11 +47,13 @@ unsafe_has_less_memory(const struct server *server, const struct peer_view *peer
 }
 
 /* What the process takes with BYTES of items. That estimate is generous, so it counts only against a
- * limit that an update has lowered. */
+ * limit that an update may have lowered, and not on a machine that is smaller than others. */
 static uint64_t
 process_size(const struct server *server, const struct peer_view *peers, uint64_t bytes)
 {
-	if (peers->machine_memory <= machine_memory())
+	const uint64_t own = machine_memory();
+
+	if (peers->machine_memory <= own || machine_cgroup_memory("") > own)
 		return bytes;
 	return peak_memory_steady(server->settings, bytes);
 }
