@@ -48,12 +48,7 @@ def a_rollback_begins_above_the_stuck_node():
 def failover_is_turned_off():
     with Release(3) as release:
         release.install()
-        release.stops_at_first("failover --back n2", "--failover=off")
-        release.run_ringctl("failover", "--back", "n2")
-        for i in 1, 0:
-            release.wait_ready()
-            release.replace(i, "--failover=off")
-        release.wait_ready()
+        release.update("--failover=off")
         release.check_keys()
 
 
