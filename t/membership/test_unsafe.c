@@ -12,7 +12,7 @@
 
 static struct server server;
 
-/* The items have a TTL, because the share of keys without one is zero on a node without keys. */
+/* Copies are missing from the count of keys, and so from the share of keys without a TTL. */
 static void
 replicate(uint32_t first, uint32_t end)
 {
@@ -21,9 +21,13 @@ replicate(uint32_t first, uint32_t end)
 	memory_ceiling_applies = true;
 	for (uint32_t n = first; n < end; n++) {
 		const struct store_key key = store_key(st, (char *)&n, sizeof(n));
-		const struct store_head head = {.size = SIZE, .exptime = 1000000};
+		const struct store_head head = {.size = SIZE};
+		const struct store_put put = {.marks = STORE_COPY};
+		struct store_pending pending;
+		uint64_t version;
 
-		cr_assert_eq(store_set(st, &key, &head, value), STORE_OK);
+		cr_assert_eq(store_offer(st, &pending, &key, &head, value), STORE_OK);
+		cr_assert_eq(store_put(st, &key, &pending, &put, &version), STORE_OK);
 	}
 }
 
@@ -41,6 +45,7 @@ Test(unsafe, only_the_primaries_know_what_a_volatile_policy_keeps)
 	replicate(0, 1000);
 	cr_assert(!unsafe_is_overfull(&server, &unknown));
 	replicate(1000, 10000);
+	cr_assert_eq(store_unevictable_bytes(st), 0);
 	cr_assert(unsafe_is_overfull(&server, &unknown));
 	cr_assert(unsafe_is_overfull(&server, &exceeding));
 	cr_assert(!unsafe_is_overfull(&server, &fitting));
