@@ -162,7 +162,7 @@ def cluster_of(size, *options, **more):
 
 
 def roles(cluster):
-    """The primary, the replica and the third node of a cluster with one primary."""
+    """The primary of "key", its replica if it has one, and the other nodes."""
     names = cluster.holders(b"key")
     return sorted(cluster.nodes, key=lambda node: [*names, node.name].index(node.name))
 
@@ -367,11 +367,12 @@ def the_connection_limit(page):
 def a_primary_that_is_down(page):
     for replicas in (0, 1):
         with cluster_of(3, "--failover=off", "--replicas=%d" % replicas) as cluster:  # so that the keys stay with the dead node
-            observer, key = Observer(page, cluster[0], cluster), cluster.key_of(cluster[2])
-            cluster[2].kill()
+            primary, _, entry = roles(cluster)
+            observer = Observer(page, entry, cluster)
+            primary.kill()
             problem = observer.sees("primary_down", checks=(DOWN, DOWN))
-            before = count("failed_requests", cluster[0])
-            assert isinstance(call(cluster[0], "SET", key, "x"), Error) and count("failed_requests", cluster[0]) == before + 1
+            before = count("failed_requests", entry)
+            assert isinstance(call(entry, "SET", "key", "x"), Error) and count("failed_requests", entry) == before + 1
             observer.follows(problem)
             if replicas:
                 observer.follows(observer.sees("node_down", checks=(DOWN, DOWN)))
