@@ -203,6 +203,11 @@ PLAIN_INSTEAD += t/bench/large.py t/cli/test_flags.py t/cli/test_redis_conf.py t
 PLAIN_INSTEAD += t/cluster/slots.py t/cluster/slots_restart.py t/resp/receipts.py t/resp/redirects.py t/ringctl/promote.py \
 	t/resp/own_writes.py t/ringctl/verify.py t/ringctl/backup_moment.py t/ringctl/consistent.py t/ringctl/test_export.py \
 	t/ringctl/test_follow.py t/cli/test_redis_data.py
+# These scripts start servers or ringctl many times, which doubles their CPU time under a sanitizer:
+PLAIN_INSTEAD += t/cli/test_restart.py t/pools/settings_cluster.py t/resp/acl_matrix.py t/resp/functions.py t/ringctl/by_hand.py \
+	t/ringctl/memory.py t/ringctl/restore_replace.py t/ringctl/scale.py t/ringctl/test_backup_directory.py t/ringctl/test_import.py
+# The plain build runs about four times as many rounds of this simulator in the same time:
+PLAIN_INSTEAD += t/membership/test_whole
 THREAD_SCRIPT_TESTS = $(filter %.py,$(THREADS_REST))
 # These programs run in both plain and address: programs that ask which build they are in, threads that
 # race at full speed, and base, which has code of its own for sanitizers.
