@@ -99,6 +99,7 @@ def roll(cluster, option):
     cluster.wait_durable(option == DURABLE)
 
 
+@full_story
 def turn_on_from_0_3():
     with Nodes(3, ["--sync=always"], program=release.server("0.3.0")) as cluster:
         roll(cluster, DURABLE)
@@ -119,9 +120,8 @@ def turn_on_and_off():
 
 
 def one_of_each_kind():
-    release.programs("0.3.0")  # A skip must happen in this process.
-    restartable.side_by_side(lambda story: story(), [(the_last_is_late,), (two_and_a_witness,), (two_of_five_are_down,), (turn_on_from_0_3,)])
+    restartable.side_by_side(lambda story: story(), [(the_last_is_late,), (two_and_a_witness,), (two_of_five_are_down,)])
 
 
 if __name__ == "__main__":
-    voting.run([one_of_each_kind, two_and_etcd, two_of_five_are_cut_off, a_bad_directory, turn_on_and_off], __doc__)
+    voting.run([one_of_each_kind, two_and_etcd, two_of_five_are_cut_off, a_bad_directory, turn_on_from_0_3, turn_on_and_off], __doc__)

@@ -138,6 +138,7 @@ def interrupted(cluster, chance):
         change(cluster, "nodes", "remove", "a", gone=["a"])
 
 
+@full_story
 def old_member(cluster, chance):
     """A node of 0.2.0 cannot take part: a lossy change is refused unless it is forced."""
     entry = start(cluster, "old", program=os.path.join(release.programs("0.2.0"), "ringcached"))

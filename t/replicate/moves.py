@@ -14,7 +14,7 @@ import release  # noqa: E402
 import restartable  # noqa: E402
 import testlib  # noqa: E402
 import voting  # noqa: E402
-from forms import sized  # noqa: E402
+from forms import full_story, sized  # noqa: E402
 from journaled import DATA_DIR  # noqa: E402
 from resp import Error, Resp  # noqa: E402
 
@@ -73,6 +73,7 @@ def with_sync_replicas():
     survive_kills([restartable.STATE_DIR, "--sync-replicas=1"], sized(1, 20))
 
 
+@full_story
 def beside_release_0_3():
     with restartable.Nodes(3, ["--sync-replicas=1"], program=release.server("0.3.0")) as cluster:
         new = cluster.nodes[0]

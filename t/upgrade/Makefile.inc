@@ -43,6 +43,25 @@ FULL_ONLY_TESTS += \
 	t/upgrade/rolling.py \
 	t/upgrade/zones.py
 
+# These require release 0.2.0 or 0.3.0. script/test builds only the latest release.
+FULL_ONLY_TESTS += \
+	t/upgrade/admin.py \
+	t/upgrade/cluster_port.py \
+	t/upgrade/cluster_settings.py \
+	t/upgrade/dense.py \
+	t/upgrade/field_expiry.py \
+	t/upgrade/functions.py \
+	t/upgrade/journal.py \
+	t/upgrade/memory_report.py \
+	t/upgrade/pools.py \
+	t/upgrade/redis_data.py \
+	t/upgrade/rest.py \
+	t/upgrade/rolling_failover.py \
+	t/upgrade/settings.py \
+	t/upgrade/slots.py \
+	t/upgrade/string_edits.py \
+	t/upgrade/trees.py
+
 EXTRA_DIST += \
 	t/upgrade/cluster-0.4.0.tar.xz \
 	t/upgrade/memory_file_4.xz \

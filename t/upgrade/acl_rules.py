@@ -8,6 +8,7 @@ import tempfile
 
 import release
 import testlib
+from forms import FULL
 from resp import Error, Resp
 
 KEYS = [f"k{n}" for n in range(20)]
@@ -31,13 +32,14 @@ def upgraded(version, lines):
             yield client
 
 
-with upgraded("0.3.0", "user app on >pw ~* +@all -del") as c:
-    assert c.call("AUTH", "app", "pw") == "OK"
-    assert c.pipeline([("SET", key, 1) for key in KEYS]) == ["OK"] * len(KEYS)
-    for reply in c.pipeline(SCRIPTS):
-        assert "node n1 runs a release before 0.4.0" in reply, reply
-    assert c.pipeline([("MULTI",), *(("INCR", key) for key in KEYS), ("EXEC",)])[-1] == [2] * len(KEYS)
-    assert c.call("AUTH", "default", "any") == "OK" and c.pipeline(SCRIPTS) == [1] * len(KEYS)
+if FULL:
+    with upgraded("0.3.0", "user app on >pw ~* +@all -del") as c:
+        assert c.call("AUTH", "app", "pw") == "OK"
+        assert c.pipeline([("SET", key, 1) for key in KEYS]) == ["OK"] * len(KEYS)
+        for reply in c.pipeline(SCRIPTS):
+            assert "node n1 runs a release before 0.4.0" in reply, reply
+        assert c.pipeline([("MULTI",), *(("INCR", key) for key in KEYS), ("EXEC",)])[-1] == [2] * len(KEYS)
+        assert c.call("AUTH", "default", "any") == "OK" and c.pipeline(SCRIPTS) == [1] * len(KEYS)
 
 with upgraded("0.4.0", "rename-command incr plus\nuser app on >pw %R~k* +@all (~other +@all)") as c:
     assert c.pipeline([("SET", key, 1) for key in KEYS]) == ["OK"] * len(KEYS)

@@ -128,9 +128,8 @@ def main():
     meanings = {program: {} for program in PROGRAMS}
     secret = Secret()
     cluster = "--node=a --peers=a=127.0.0.1:%d/%d --secret=%s" % (*free_ports(2), secret.name)
-    for version in release.COMMITS:
-        if version == "0.1.0" and not FULL:
-            continue
+    # The last release has all command lines, and all settings of the earlier ones.
+    for version in release.COMMITS if FULL else list(release.COMMITS)[-1:]:
         lines = [line.format(cluster=cluster) for line in LINES_OF[version]]
         old = release.programs(version)
         for program in PROGRAMS:
@@ -138,9 +137,7 @@ def main():
             if os.access(new, os.X_OK):
                 count = compare_abbreviations(os.path.join(old, program), new, meanings[program])
                 print("%s: %d options and abbreviations of %s" % (version, count, program))
-        # The last release has all command lines, and all settings of the earlier ones.
-        if FULL or version == list(release.COMMITS)[-1]:
-            print("%s: %d command lines have the same settings" % (version, compare_settings(version, lines)))
+        print("%s: %d command lines have the same settings" % (version, compare_settings(version, lines)))
 
 
 if __name__ == "__main__":

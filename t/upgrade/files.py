@@ -224,10 +224,8 @@ def main():
     arguments = testlib.arguments_of(__doc__)
     common = [memory_file_of_one_server, memory_file_with_pools, memory_file_of_a_node, state_directory, etcd_keys, users_file]
     newer = [memory_file_5, journal_3, backup_3, configuration_file]
-    stories = {"0.2.0": sized([memory_file_of_one_server, memory_file_with_pools, users_file], common),
-               "0.3.0": sized([configuration_file], common + newer),
-               "0.4.0": sized([memory_file_of_a_node, state_directory, etcd_keys, users_file, memory_file_5],
-                              [*common, *newer, journal_with_history])}
+    short = [*common, memory_file_5, configuration_file]
+    stories = sized({"0.4.0": short}, {"0.2.0": common, "0.3.0": common + newer, "0.4.0": [*common, *newer, journal_with_history]})
     for version in stories:
         print("release", version)
         testlib.tell(stories[version], arguments, temporary_directory, release.programs(version))

@@ -50,18 +50,21 @@ def upgrade(options, one_file_is_older):
         writes_can_be_read(cluster)
 
 
+@full_story
 def upgrade_with_a_state_directory():
-    for one_file_is_older in sized([False], [False, True]):
+    for one_file_is_older in False, True:
         upgrade([STATE_DIR], one_file_is_older)
 
 
+@full_story
 def upgrade_without_a_state_directory():
-    for one_file_is_older in sized([True], [False, True]):
+    for one_file_is_older in False, True:
         upgrade([], one_file_is_older)
 
 
+@full_story
 def a_rollback_starts_empty():
-    for options in sized([[STATE_DIR]], [[], [STATE_DIR]]):
+    for options in [], [STATE_DIR]:
         with restartable.Nodes(3, [MEMORY_FILE, *options]) as cluster:
             write(cluster.nodes[0], KEYS, b"old")
             cluster.stop()

@@ -5,11 +5,16 @@ import tempfile
 
 import release
 import testlib
+from forms import FULL
+
+CASES = [(None, "sidecars require --users")]
+if FULL:
+    CASES.insert(0, (release.server("0.2.0"), "runs a release before 0.3.0"))
 
 with tempfile.NamedTemporaryFile(buffering=0) as passwords:
     passwords.write(b"user:password\n")
     secret = testlib.Secret()
-    for program, reason in ((release.programs("0.2.0") + "/ringcached", "runs a release before 0.3.0"), (None, "sidecars require --users")):
+    for program, reason in CASES:
         ports = testlib.free_ports(2)
         place = "127.0.0.1:%d/%d" % tuple(ports)
         with testlib.Node(ports[0], ["--peers=" + place, "--secret=" + secret.name, "-Y", passwords.name], program=program), \

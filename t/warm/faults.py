@@ -14,6 +14,7 @@ from oldpool import PATIENT, PATIENT_NODES, OldServer, expect, names, testlib, w
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "upgrade"))
 import release  # noqa: E402
+from forms import full_story  # noqa: E402
 
 KEYS = names(b"k", 30)
 
@@ -268,6 +269,7 @@ def a_node_without_the_option_stops_warming(stack, _):
     assert "warming" not in status()[1]
 
 
+@full_story
 def a_node_of_the_last_release_stops_warming_and_serves(stack, _):
     program = os.path.join(release.programs("0.2.0"), "ringcached")
     old = stack.enter_context(OldServer())
