@@ -50,6 +50,10 @@ part_full_address() {
 	build_address && tests long-full-address build/address check-sanitized-full
 }
 
+part_full_tidy() {
+	run long-clang-tidy "$step_limit" tidy "${strict[@]}"
+}
+
 part_old_releases() {
 	build_plain && run build-old-releases "$step_limit" build_old_releases 0.1.0 0.2.0 0.3.0 0.4.0 &&
 		tests long-old-releases build/plain check-old-releases
