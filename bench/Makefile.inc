@@ -71,6 +71,7 @@ EXTRA_DIST += \
 	bench/cost.py \
 	bench/density \
 	bench/failover \
+	bench/flash bench/flash_nodes.py \
 	bench/growth \
 	bench/tracking \
 	bench/hitratio \
