@@ -52,6 +52,7 @@ EXTRA_DIST += slab/README.md
 include slab/quota/Makefile.inc
 include slab/tree/Makefile.inc
 include slab/compress/Makefile.inc
+include slab/flash/Makefile.inc
 include slab/strings/Makefile.inc
 include slab/locks/Makefile.inc
 include slab/moment/Makefile.inc

@@ -158,6 +158,10 @@ struct slab_class {
 	uint64_t hits_at_reset, sets_at_reset, touches_at_reset;
 	struct class_ghosts ghosts;
 	struct class_compress compress;
+	struct { /* any thread reads them; see slab/flash/share.c */
+		uint8_t unfit;
+		bool had_fit;
+	} flash;
 
 	/* The mover's lock guards these, any thread reads them; see balance.c. */
 	uint64_t window_late_reads, window_hits, window_sets; /* counters when the window began */

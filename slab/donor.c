@@ -4,6 +4,7 @@
 #include "slab/compact.h"
 #include "slab/compress/hooks.h"
 #include "slab/donor.h"
+#include "slab/flash/hooks.h"
 #include "slab/ghost.h"
 #include "slab/move.h"
 #include "slab/policy.h"
@@ -102,6 +103,8 @@ static bool
 may_evict_for(const struct store *st, const struct slab_class *c, const struct slab_class *to)
     REQUIRES(st->mover.lock)
 {
+	if (flash_shields_class(st, c))
+		return false;
 	if (!store_has_pools(st))
 		return true;
 	if (class_eviction(c) == STORE_EVICT_NONE)
@@ -279,6 +282,8 @@ donor_choose(struct store *st, struct slab_class *to, bool any)
 		return any ? spare : 0;
 	from = donor_for_share(st, to);
 	if (from == 0 && any)
+		from = flash_donor(st, to);
+	if (from == 0 && any)
 		from = policy_donor(st, to);
 	if (from == 0)
 		from = donor_idle(st, to);
@@ -325,6 +330,8 @@ donor_for_limit(struct store *st)
 	    (is_above || load_relaxed(&st->strays.left_room) ||
 		load_relaxed(&st->classes[spare].gained) != load_relaxed(&st->now)))
 		return spare;
+	if ((from = flash_donor(st, nobody)) != 0)
+		return from;
 	if (!store_has_pools(st) && (from = policy_donor(st, nobody)) != 0)
 		return from;
 	return store_may_evict(st) ? donor_any(st, nobody) : 0;
@@ -451,7 +458,8 @@ bid_of(struct store *st, unsigned slot) REQUIRES(st->mover.lock)
 			bid.gain = gain;
 			bid.taker = c;
 		}
-		if (loss >= bid.outside.loss || class_keeps_page(st, c))
+		if (loss >= bid.outside.loss || class_keeps_page(st, c) ||
+		    flash_shields_class(st, c))
 			continue;
 		/* Its nodes go only with trees that other classes evict. */
 		if (class_has_nodes(c) && !class_holds_items(c) && !class_has_spare_page(c))

@@ -18,6 +18,7 @@
 #include "slab/compact.h"
 #include "slab/compress/hooks.h"
 #include "slab/expire.h"
+#include "slab/flash/hooks.h"
 #include "slab/headroom/overdraft.h"
 #include "slab/policy.h"
 #include "slab/queue.h"
@@ -459,18 +460,36 @@ evict_some(struct store *st, struct slab_class *c, bool is_forced, unsigned most
 	return count;
 }
 
+uint32_t
+evict_choose(struct store *st, struct slab_class *c)
+{
+	return victim(st, c, false);
+}
+
+bool
+evict_victim(struct store *st, struct slab_class *c)
+{
+	return evict_some(st, c, false, 1) > 0;
+}
+
 bool
 evict_one(struct store *st, struct slab_class *c, bool is_forced)
 {
+	const enum flash_move moved = store_has_flash(st) ? flash_move_next(st, c) : FLASH_EVICTS;
+
+	if (moved == FLASH_MOVED)
+		return true;
+	if (moved != FLASH_EVICTS && !is_forced && flash_has_surplus(st, c->slot))
+		return false;
 	return evict_some(st, c, is_forced, 1) > 0;
 }
 
-/* Whether each eviction in C needs its own decision: C is trying to get a page or to compress
- * instead. */
+/* Whether each eviction in C needs its own decision: C is trying to get a page, to compress
+ * or to move values out instead. */
 static bool
 evicts_singly(const struct store *st, const struct slab_class *c)
 {
-	return store_compresses(st) ||
+	return store_compresses(st) || store_has_flash(st) ||
 	    (load_relaxed(&c->since_grant) > load_relaxed(&c->claim_after) &&
 		load_relaxed(&st->automove) != 0);
 }
@@ -545,6 +564,8 @@ make_room(struct store *st, struct slab_class *c)
 		return true;
 	if (load_relaxed(&c->since_grant) > load_relaxed(&c->claim_after) &&
 	    balance_claim(st, c, CLAIM_WANT))
+		return true;
+	if (store_has_flash(st) && flash_make_room(st, c))
 		return true;
 	return evict_for_stash(st, c) || stashes_empty(st, c) || expire_class(st, c) > 0 ||
 	    balance_claim(st, c, CLAIM_NEED);

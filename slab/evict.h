@@ -23,15 +23,16 @@ void chunk_reserve(struct store *st, struct store_pending *pending);
 
 /* Evicts the item of C that the policy likes least; false = there is none. The caller holds no
  * stripe and no class.
- * With IS_FORCED, that may be a shielded item (see evict.c). */
+ * With IS_FORCED, that may be a shielded item (see evict.c). With flash, it moves a value out instead. */
 bool evict_one(struct store *st, struct slab_class *c, bool is_forced);
+
+/* For slab/flash: the policy's choice, which stays queued, or 0; and evict_one without flash. */
+uint32_t evict_choose(struct store *st, struct slab_class *c) REQUIRES(c->lock);
+bool evict_victim(struct store *st, struct slab_class *c);
 
 /* The item that evict_one is likely to take; the newest item if C evicts none; 0 if C is empty. The
  * reference may be stale. Locks as evict_one. */
 uint32_t evict_next(struct store *st, struct slab_class *c);
-
-/* Whether policy E may evict every item. */
-bool eviction_takes_any(enum store_eviction e);
 
 /* Whether the policy ever evicts IT. The caller holds the item's stripe or the class that guards
  * its links. */

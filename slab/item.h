@@ -169,6 +169,9 @@ tree_set_bytes(struct tree_head *head, uint64_t bytes)
 #define EXT_COMPRESSED   0xe0u /* in place of a type; with any other bits */
 #define EXT_ALL          0xf7u /* all bits but EXT_COPY */
 
+/* The bits that the plain and the compressed form of an item share. */
+#define EXT_SHARED (EXT_FLAGS | EXT_SEQNO | EXT_TAGGED | EXT_MS)
+
 #define TYPE_COMPRESSED (EXT_COMPRESSED >> EXT_TYPE_SHIFT) /* only view_fill shows it */
 
 static_assert(STORE_TYPES <= TYPE_COMPRESSED, "the type is free");

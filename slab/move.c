@@ -15,6 +15,7 @@
 #include "slab/move.h"
 #include "slab/evict.h"
 #include "slab/expire.h"
+#include "slab/flash/hooks.h"
 #include "slab/ghost.h"
 #include "slab/maintenance.h"
 #include "slab/queue.h"
@@ -244,6 +245,8 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 			o.worth = 0;
 		o.evictable = evictable(st, it) && (st->mover.is_forced || !is_awaited) &&
 		    (o.dead || (!quota_is_owed(st, c) && !move_is_optional(st)));
+		if (store_has_flash(st) && flash_shields_item(st, q, it))
+			o.evictable = false;
 		if (o.worth == 0 && class_eviction(c) == STORE_EVICT_VOLATILE_TTL)
 			o.worth = 1;
 		if (!o.evictable || is_awaited)
@@ -279,16 +282,27 @@ owner_evict(struct store *st, uint32_t owner)
 	return held;
 }
 
+static enum flash_move
+move_to_flash(struct store *st, const struct occupant *o)
+{
+	if (!store_has_flash(st) || o->dead || !o->evictable || o->part)
+		return FLASH_EVICTS;
+	return flash_move_item(st, o->item);
+}
+
 /* Empties the chunk REF, which is a piece of a large value. */
 static bool
 part_drain(struct store *st, struct slab_class *c, uint32_t ref, const struct occupant *o)
 {
 	const uint32_t copy = o->dead ? 0 : copy_room(st, c, o->worth);
+	enum flash_move moved;
 
 	if (copy != 0 && part_relocate(st, ref, copy)) {
 		bump_relaxed(&st->moves.piece_rescues, 1);
 		return true;
 	}
+	if ((moved = move_to_flash(st, o)) == FLASH_MOVED || moved == FLASH_BUSY)
+		return moved == FLASH_MOVED;
 	return !o->part && o->evictable && owner_evict(st, o->item);
 }
 
@@ -297,6 +311,7 @@ static bool
 item_drain(struct store *st, struct slab_class *c, const struct occupant *o)
 {
 	uint32_t copy = o->dead ? 0 : copy_room(st, c, o->worth);
+	enum flash_move moved;
 
 	if (copy != 0 && item_relocate(st, o->item, copy)) {
 		bump_relaxed(&st->moves.rescues, 1);
@@ -304,9 +319,13 @@ item_drain(struct store *st, struct slab_class *c, const struct occupant *o)
 	}
 	if (copy != 0)
 		return false;
+	if ((moved = move_to_flash(st, o)) == FLASH_MOVED) {
+		item_release_detached(st, o->item);
+		return true;
+	}
 	/* The heads of all large values may lie in one page, the last of a class that has no other
 	 * items. That page stays. */
-	if (!o->evictable || o->part) {
+	if (!o->evictable || o->part || moved == FLASH_BUSY) {
 		item_put_back(st, o->item);
 		return false;
 	}

@@ -2,6 +2,7 @@
 #include "slab/policy.h"
 
 #include "slab/evict.h"
+#include "slab/flash/hooks.h"
 
 /* A class compares so often while it evicts a page's worth of items. */
 #define COMPARISONS 4u
@@ -63,7 +64,8 @@ policy_donor(struct store *st, struct slab_class *to)
 
 		/* Otherwise classes would take their only pages from each other. */
 		if (c == to || load_relaxed(&c->npages) < 2 || class_is_stuck(st, c) ||
-		    class_shields_items(st, c) || !evict_preview(st, c, &other))
+		    class_shields_items(st, c) || flash_shields_class(st, c) ||
+		    !evict_preview(st, c, &other))
 			continue;
 		if (donor == 0 || goes_before(e, &other, &best)) {
 			donor = c->id;

@@ -212,7 +212,8 @@ void
 store_entry_count(struct store_entry *entry)
 {
 	ASSERT(entry->found);
-	if (store_compresses(entry->store) && item_is_compressed(entry->view.item))
+	if (store_compresses(entry->store) && item_is_compressed(entry->view.item) &&
+	    !item_is_stub(entry->view.item))
 		compressor_note_read(entry->store, entry->view.ref, entry->key->hash);
 	item_count(entry->store, entry->view.item, entry->view.stripe);
 	entry->view.fetched = true;
@@ -238,6 +239,10 @@ read_locked(struct store *st, const struct store_key *key, unsigned how,
 	thread_counters(st)->failed = 0;
 	store_enter(st, key, &entry);
 	*view = entry.view;
+	if (entry.found && (how & STORE_READ_VALUE) && item_is_stub(view->item)) {
+		stub_miss(&entry);
+		entry.found = false;
+	}
 	if (!entry.found || is_hidden(view, how)) {
 		store_leave(&entry);
 		return false;

@@ -7,6 +7,8 @@
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/release.h"
+#include "slab/sampling/sampled.h"
+#include "slab/stash.h"
 #include "slab/strings/seek.h"
 #include "slab/thread.h"
 #include "slab/tree/due.h"
@@ -117,6 +119,59 @@ item_reencode(struct store *st, uint32_t ref, uint32_t copy, struct slot slot, s
 	ASSERT(item_head_size(item_at(st, copy)) <= st->classes[ref_class(st, copy)].chunk_size);
 	item_switch(st, ref, copy, slot);
 	item_release_later(st, ref);
+}
+
+static void
+inherit(struct item *to, const struct item *from)
+{
+	const uint32_t ext_size = item_ext_size(item_ext_kind(from));
+
+	if (ext_size > 1)
+		chunk_write(to->data + to->nkey + 1, from->data + from->nkey + 1, ext_size - 1);
+	store_relaxed(&to->life, load_relaxed(&from->life));
+	store_relaxed(&to->heat, load_relaxed(&from->heat));
+	store_relaxed(&to->atime, load_relaxed(&from->atime));
+	item_set_version(to, item_version(from));
+	item_set_copy(to, item_is_copy(from));
+}
+
+/* Queues REF like an item that a client has stored after a miss. */
+static void
+arrive(struct store *st, uint64_t hash, uint32_t ref)
+{
+	struct item *it = item_at(st, ref);
+	struct slab_class *c = queue_class(st, it);
+	const bool has_ghosts = load_relaxed(&st->has_ghosts);
+
+	item_life_change(it, LIFE_MAIN, 0);
+	lock_take(&c->lock);
+	update_enqueue(
+	    st, c, (struct queue_update){hash, ref, has_ghosts ? UPDATE_ASKED : UPDATE_PLAIN});
+	lock_release(&c->lock);
+}
+
+void
+item_swap(struct store *st, uint64_t hash, uint32_t ref, uint32_t old, struct slot slot,
+    enum swap_standing standing)
+{
+	struct item *it = item_at(st, ref), *gone = item_at(st, old);
+
+	ASSERT((item_ext_kind(it) & EXT_SHARED) == (item_ext_kind(gone) & EXT_SHARED));
+	inherit(it, gone);
+	thread_count_bytes(st, queue_class_id(st, it), item_asks(it));
+	if (item_is_copy(it))
+		item_count_copy(st, it, true);
+	if (item_is_compressed(it))
+		compressed_link(st, it);
+	item_uncount(st, gone, queue_class_id(st, gone), item_is_copy(gone));
+	store_relaxed(&slot.bucket->refs[slot.n], ref);
+	if (standing == SWAP_ARRIVES)
+		arrive(st, hash, ref);
+	else
+		queue_attach(st, queue_class(st, it), ref);
+	item_note_expiry(st, ref);
+	item_dequeue(st, old, false);
+	sampled_swap(st, hash, it);
 }
 
 void

@@ -34,4 +34,12 @@ uint32_t part_owner(const struct store *st, uint32_t ref);
 /* Moves the piece or node REF to COPY. False if it does not fit, or cannot move now. */
 bool part_relocate(struct store *st, uint32_t ref, uint32_t copy);
 
+enum swap_standing { SWAP_KEEPS_STANDING, SWAP_ARRIVES /* in eviction, like a new item */ };
+
+/* Links REF, which is another form of the same string, in place of OLD, which stands in SLOT. All but
+ * the value is taken from OLD. The caller holds the stripe of HASH, has called stripe_change, and
+ * calls deferred_free later. */
+void item_swap(struct store *st, uint64_t hash, uint32_t ref, uint32_t old, struct slot slot,
+    enum swap_standing standing);
+
 #endif

@@ -20,6 +20,7 @@
 
 #include "base/losses.h"
 #include "slab/compress/dictionary.h"
+#include "slab/flash/hooks.h"
 #include "slab/flush_marks.h"
 #include "slab/page_size.h"
 #include "slab/quota/slot.h"
@@ -174,7 +175,8 @@ sections_load(struct store *st, const struct meta *m)
 		    section.type != STORE_SECTION_EPOCH && section.type != STORE_SECTION_TYPES &&
 		    section.type != SECTION_DICTIONARIES && section.type != SECTION_POOLS &&
 		    section.type != SECTION_EXPIRING && section.type != SECTION_NODES &&
-		    section.type != SECTION_DENSE && section.type != SECTION_DATABASES)
+		    section.type != SECTION_DENSE && section.type != SECTION_DATABASES &&
+		    section.type != STORE_SECTION_STUBS)
 			return "the memory file uses a feature of a later release";
 	if (rest.len > 0)
 		return "the .meta file is corrupt";
@@ -322,6 +324,9 @@ save_with(struct store *st, uint64_t wall, const struct store_section *sections,
 	    {SECTION_POOLS, slice_of((const char *)pools, slots > 1 ? slots * sizeof(*pools) : 0)},
 	    {STORE_SECTION_FLUSH_MARKS, marks},
 	    {SECTION_DICTIONARIES, dictionaries},
+	    {STORE_SECTION_STUBS,
+		slice_of((const char *)&st->flash.file.id,
+		    store_flash_stats(st).items > 0 ? sizeof(st->flash.file.id) : 0)},
 	};
 	const unsigned own_count = sizeof(own) / sizeof(*own);
 	const size_t size = sections_write(sections, count, NULL);
@@ -593,7 +598,7 @@ restart_reserve(const struct store *st, size_t dictionaries)
 	const size_t size = sizeof(struct meta_head) +
 	    section_room(QUOTA_SLOTS * sizeof(struct quota_saved)) +
 	    sizeof(struct meta_page) * st->pages_max + section_room(sizeof(st->epoch_ms)) +
-	    section_room(1) + section_room(dictionaries) +
+	    section_room(1) + section_room(dictionaries) + section_room(sizeof(st->flash.file.id)) +
 	    (st->options.has_sections ? STORE_SECTIONS_ROOM : 0);
 	char path[4096];
 	bool good;

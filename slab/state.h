@@ -8,6 +8,7 @@
 
 #include "base/atomics.h"
 #include "base/lock.h"
+#include "slab/flash/stubs.h"
 #include "slab/quota.h"
 #include "slab/reserve.h"
 #include "slab/store.h"
@@ -167,6 +168,22 @@ struct largest_item {
 	uint32_t ref; /* 0 = none; it may be stale */
 };
 
+/* All atomic. See slab/flash. */
+struct flash_totals {
+	uint64_t items, bytes, moves;
+	uint64_t items_in[QUOTA_SLOTS];
+	uint64_t evictions[FLASH_EVICTIONS];
+	uint64_t surplus[QUOTA_SLOTS] __attribute__((aligned(CACHE_LINE))); /* see share.c */
+};
+
+/* It changes only while one thread uses the store. */
+struct flash_tier {
+	struct store_flash file; /* all zero without one */
+	stub_observer *observer;
+	void *observer_context;
+	struct flash_totals *totals;
+};
+
 struct store {
 	/* Each request reads these; they change seldom. */
 	struct quota_rules *rules; /* first: see quota_rules. Changes under GROW and PAGES */
@@ -207,6 +224,7 @@ struct store {
 	struct compressor *compressor; /* atomic; NULL until a pool is to be compressed */
 	struct flush_marks *marks;
 	struct codec *codec;
+	struct flash_tier flash;
 	store_clock_source *clock_source; /* NULL = the clock has no milliseconds */
 	void *clock_context;
 	uint32_t nclasses, piece_class, chunk_max; /* classes are those of slot 0 */
@@ -309,6 +327,7 @@ struct store {
 	struct stray_walk strays;
 	struct compaction compaction;
 	struct quota_slot slots[QUOTA_SLOTS];
+	struct flash_totals flash_totals; /* by way of FLASH, because readers have a const store */
 
 	/* Atomic: 8 bits of the hashes of the last keys that reads have missed; see split.c. */
 	uint8_t missed_keys[MISSED_KEYS] __attribute__((aligned(CACHE_LINE)));

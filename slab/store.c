@@ -302,6 +302,7 @@ store_new(struct store **out, const struct store_options *options, const char **
 	quota_init(st);
 	st->now = 1;
 	st->automove = 1;
+	st->flash.totals = &st->flash_totals;
 	choose_units(st);
 	*out = st;
 	result = parts_init(st, error);

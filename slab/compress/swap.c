@@ -17,11 +17,9 @@
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/release.h"
+#include "slab/relocate.h"
 #include "slab/thread.h"
 #include "slab/unlink.h"
-
-/* The bits of ext that both forms of an item share. */
-#define EXT_SHARED (EXT_FLAGS | EXT_SEQNO | EXT_TAGGED | EXT_MS)
 
 static_assert(CODEC_OVERHEAD == COMPRESSED_HEAD + 1, "the head and the ext byte");
 
@@ -76,7 +74,7 @@ take_locked(struct store *st, uint32_t ref, struct copy *copy)
 
 	item_view(st, ref, &view);
 	if (view.type != STORE_STRING || view.size < CODEC_VALUE_MIN ||
-	    view.size > CODEC_VALUE_MAX || item_dead(st, it))
+	    view.size > CODEC_VALUE_MAX || item_dead(st, it) || item_is_stub(it))
 		return false;
 	store_view_read(st, &view, 0, copy->value, view.size);
 	copy->ext = item_ext_kind(it) & EXT_SHARED;
@@ -188,40 +186,7 @@ may_replace(struct store *st, struct item *it, const struct copy *copy)
 {
 	return item_type(it) == STORE_STRING && (item_ext_kind(it) & EXT_SHARED) == copy->ext &&
 	    (!vlen_pinnable(it->vlen) || load_acquire(&item_aux(it)->references) == 1) &&
-	    !item_dead(st, it) && has_value(st, it, copy->item.value);
-}
-
-static void
-inherit(struct item *to, const struct item *from)
-{
-	const uint32_t ext_size = item_ext_size(item_ext_kind(from));
-
-	if (ext_size > 1)
-		chunk_write(to->data + to->nkey + 1, from->data + from->nkey + 1, ext_size - 1);
-	store_relaxed(&to->life, load_relaxed(&from->life));
-	store_relaxed(&to->heat, load_relaxed(&from->heat));
-	store_relaxed(&to->atime, load_relaxed(&from->atime));
-	item_set_version(to, item_version(from));
-	item_set_copy(to, item_is_copy(from));
-}
-
-/* Links REF in place of OLD, which stands in SLOT. */
-static void
-replace(struct store *st, uint32_t ref, uint32_t old, struct slot slot)
-{
-	struct item *it = item_at(st, ref), *gone = item_at(st, old);
-
-	inherit(it, gone);
-	thread_count_bytes(st, queue_class_id(st, it), item_asks(it));
-	if (item_is_copy(it))
-		item_count_copy(st, it, true);
-	if (item_is_compressed(it))
-		compressed_link(st, it);
-	item_uncount(st, gone, queue_class_id(st, gone), item_is_copy(gone));
-	store_relaxed(&slot.bucket->refs[slot.n], ref);
-	queue_attach(st, queue_class(st, it), ref);
-	item_note_expiry(st, ref);
-	item_dequeue(st, old, false);
+	    !item_dead(st, it) && !item_is_stub(it) && has_value(st, it, copy->item.value);
 }
 
 /* Links the complete PENDING, or frees it. */
@@ -237,8 +202,7 @@ finish(struct store *st, struct copy *copy, struct store_pending *pending)
 	old = index_find(st, &copy->item.key, &slot);
 	if (old != 0 && may_replace(st, item_at(st, old), copy)) {
 		stripe_change(s);
-		replace(st, pending->ref, old, slot);
-		sampled_swap(st, copy->item.key.hash, item_at(st, pending->ref));
+		item_swap(st, copy->item.key.hash, pending->ref, old, slot, SWAP_KEEPS_STANDING);
 		copy->item.ref = pending->ref;
 		pending->ref = 0;
 		result = CODEC_SWAPPED;

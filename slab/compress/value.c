@@ -44,7 +44,7 @@ compressed_read(
 	if (!(how & STORE_READ_VALUE))
 		return true;
 	dictionary = dictionary_at(st, compressed_dictionary(stored.ptr));
-	if (is_torn(view))
+	if (dictionary == NULL || is_torn(view))
 		return false;
 	d = decoder_mine();
 	decoder_fill(d, stored, key_name_tail_len(slice_of(key->data, key->len)));
@@ -75,10 +75,12 @@ compressed_plain(const struct store *st, struct item *it, size_t n)
 	const struct codec_dictionary *dictionary =
 	    dictionary_at(st, compressed_dictionary(stored.ptr));
 	const size_t tail_len = key_name_tail_len(slice_of(it->data, it->nkey));
-	struct decoder *d = decoder_mine();
+	struct decoder *d;
 
 	if (n <= tail_len)
-		return stored.ptr + COMPRESSED_HEAD;
+		return stored.ptr + (item_is_stub(it) ? STUB_HEAD : COMPRESSED_HEAD);
+	ASSERT(!item_is_stub(it));
+	d = decoder_mine();
 	if (d->serial != dictionary->serial || !decoder_has(d, stored, tail_len)) {
 		decoder_fill(d, stored, tail_len);
 		frame_decompress(d, dictionary, compressed_size(stored.ptr));
@@ -118,7 +120,8 @@ store_view_decompress(const struct store *st, const struct store_view *view)
 bool
 store_view_is_copied(const struct store_view *view)
 {
-	return view->size <= PIN_MIN || view->item == NULL || item_is_compressed(view->item);
+	return view->size <= PIN_MIN || view->item == NULL ||
+	    (item_is_compressed(view->item) && !item_is_stub(view->item));
 }
 
 /* ---------------------------------------------------------------- counting */
@@ -143,6 +146,10 @@ count(const struct store *st, struct codec_totals *totals, struct item *it, uint
 void
 compressed_link(const struct store *st, struct item *it)
 {
+	if (item_is_stub(it)) {
+		stub_count(st, it, 1);
+		return;
+	}
 	(void)add_relaxed(&dictionary_of(st, it)->holds, 1);
 	count(st, st->codec->totals, it, 1);
 }
@@ -150,6 +157,10 @@ compressed_link(const struct store *st, struct item *it)
 void
 compressed_unlink(const struct store *st, struct item *it)
 {
+	if (item_is_stub(it)) {
+		stub_count(st, it, -1);
+		return;
+	}
 	count(st, st->codec->totals, it, UINT64_MAX);
 	dictionary_release(dictionary_of(st, it));
 }
@@ -159,6 +170,8 @@ compressed_unlink(const struct store *st, struct item *it)
 bool
 compressed_is_sound(const struct store *st, struct item *it)
 {
+	if (!item_is_large(it) && item_is_stub(it))
+		return stub_is_sound(it);
 	return !item_is_large(it) &&
 	    it->vlen > COMPRESSED_HEAD + key_name_tail_len(slice_of(it->data, it->nkey)) &&
 	    it->vlen < compressed_size(item_value(it)) && dictionary_of(st, it) != NULL;
@@ -166,6 +179,7 @@ compressed_is_sound(const struct store *st, struct item *it)
 
 struct census {
 	uint64_t items[CODEC_DICTIONARIES + 1];
+	uint64_t stubs, stub_bytes;
 	struct codec_totals totals[QUOTA_SLOTS];
 };
 
@@ -178,6 +192,11 @@ census_add(const struct store *st, struct census *census, const struct queue *q)
 		if (!item_is_compressed(it))
 			continue;
 		ASSERT(compressed_is_sound(st, it));
+		if (item_is_stub(it)) {
+			census->stubs++;
+			census->stub_bytes += stub_size(item_value(it));
+			continue;
+		}
 		census->items[dictionary_of(st, it)->number]++;
 		count(st, census->totals, it, 1);
 	}
@@ -186,12 +205,15 @@ census_add(const struct store *st, struct census *census, const struct queue *q)
 void
 compressed_check(struct store *st)
 {
+	const struct store_flash_stats flash = store_flash_stats(st);
+	const bool has_any = st->codec->count > 0 || store_has_flash(st);
 	struct census census = {0};
 
-	for (uint32_t id = 1; st->codec->count > 0 && id <= classes_made(st); id++) {
+	for (uint32_t id = 1; has_any && id <= classes_made(st); id++) {
 		census_add(st, &census, &st->classes[id].small);
 		census_add(st, &census, &st->classes[id].main);
 	}
+	ASSERT(!has_any || (census.stubs == flash.items && census.stub_bytes == flash.bytes));
 	ASSERT(memcmp(census.totals, st->codec->totals, sizeof(census.totals)) == 0);
 	for (unsigned n = 1; n <= CODEC_DICTIONARIES; n++)
 		if (st->codec->numbered[n] != NULL)

@@ -9,13 +9,22 @@
  *
  * They never change while the item is linked. A plain value is returned in the thread's decoder, and
  * is valid until that thread reads another compressed item.
+ *
+ * Dictionary 0 marks a stub, which has another layout and no value: see slab/flash/hooks.h.
  */
 #ifndef SLAB_COMPRESS_VALUE_H
 #define SLAB_COMPRESS_VALUE_H
 
+#include "slab/flash/hooks.h"
 #include "slab/item.h"
 
 #define COMPRESSED_HEAD 3u
+
+static inline uint8_t
+compressed_dictionary(const char *stored)
+{
+	return load_relaxed((const uint8_t *)stored);
+}
 
 /* The plain size, given the STORED bytes. */
 static inline uint32_t
@@ -23,14 +32,10 @@ compressed_size(const char *stored)
 {
 	uint16_t last;
 
+	if (unlikely(compressed_dictionary(stored) == 0))
+		return stub_size(stored);
 	chunk_read(&last, stored + 1, sizeof(last));
 	return last + 1u;
-}
-
-static inline uint8_t
-compressed_dictionary(const char *stored)
-{
-	return load_relaxed((const uint8_t *)stored);
 }
 
 /* Turns what view_fill has made of a compressed item into a string's view without VALUE. */
@@ -43,7 +48,7 @@ compressed_show(struct store_view *view)
 }
 
 /* The same for a reader without a lock, with VALUE if HOW asks for it. VIEW has STRIPE and SEQUENCE.
- * False if the read was torn. */
+ * False if the read was torn, or needs the value of a stub. */
 bool compressed_read(
     const struct store *st, const struct store_key *key, unsigned how, struct store_view *view);
 

@@ -273,6 +273,7 @@ store_claim_adopt(struct store *st, struct store_claim *claim, struct store_clai
 		stripe_unlock(s);
 	}
 	claim->settled = false;
+	claim->lacks_values |= more->lacks_values;
 }
 
 bool
@@ -461,6 +462,28 @@ keylock_has_admitted_write(struct store *st, const struct stripe *s)
 			return true;
 	}
 	return false;
+}
+
+bool
+keylock_is_in_use(struct store *st, struct stripe *s, uint64_t hash) NO_LOCK_ANALYSIS
+{
+	if (s->locks.count > 0 && holder_of(s, hash) != NULL)
+		return true;
+	stripe_change(s);
+	fence_all(&st->claims_fence);
+	for (unsigned i = 0; i < thread_count(); i++) {
+		const uint64_t announced = load_acquire(&st->threads[i].admitted);
+
+		if (announced != 0 && stripe_of(st, announced) == s)
+			return true;
+	}
+	return false;
+}
+
+bool
+keylock_only_reads(struct store *st)
+{
+	return load_relaxed(&thread_counters(st)->admitted) & ADMITTED_READ;
 }
 
 void

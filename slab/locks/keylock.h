@@ -65,6 +65,7 @@ struct store_claim {
 	bool is_lone;         /* its holder has one key, on all nodes together */
 	bool meets_holds;     /* store_claim_begin has found some */
 	const void *pipeline; /* see store_admit_read; may be NULL */
+	bool lacks_values;    /* its holder has stopped waiting for stubs (slab/flash/stubs.h) */
 
 	/* The store's own. */
 	size_t missing; /* atomic: queues in which it is not first, and keys with holds */

@@ -32,6 +32,13 @@ void keylock_holds_ended(struct stripe *s, uint64_t hash);
 /* Whether a thread may be executing an admitted write in S. Begins with a full fence. */
 bool keylock_has_admitted_write(struct store *st, const struct stripe *s);
 
+/* Whether the key with HASH is locked, or a command is admitted to S. If not, it has called
+ * stripe_change, and a later command sees what the caller does before it unlocks S. */
+bool keylock_is_in_use(struct store *st, struct stripe *s, uint64_t hash);
+
+/* Whether the calling thread runs a command that store_admit_read has admitted. */
+bool keylock_only_reads(struct store *st);
+
 /* Whether a key lock or a hold keeps the calling thread from writing the key with HASH. */
 bool keylock_bars(struct stripe *s, uint64_t hash);
 

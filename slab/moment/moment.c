@@ -66,9 +66,10 @@ copy_item(struct store_moment *m, uint32_t ref, bool is_scanned)
 	item_view(m->store, ref, &view);
 	if (!m->ops->wants(m->context, &key, &view))
 		return;
-	if (!is_scanned && view.type == STORE_STRING && view.size > MOMENT_STRING_BYTES)
+	if (!is_scanned && view.type == STORE_STRING && view.size > MOMENT_STRING_BYTES &&
+	    !item_is_stub(it))
 		item.tree = add_relaxed(&m->last_tree, 1) + 1;
-	if (!is_scanned && item_is_compressed(it))
+	if (!is_scanned && item_is_compressed(it) && !item_is_stub(it))
 		is_copied = copy_compressed(m, item);
 	else if (view.type == STORE_STRING)
 		is_copied = m->ops->copy(m->context, &item);

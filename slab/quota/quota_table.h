@@ -76,7 +76,7 @@ struct quota_pool {
 	enum store_eviction eviction;
 	uint32_t ttl;    /* seconds, for items that are written without a TTL */
 	unsigned jitter; /* percent by which a TTL may be shortened */
-	enum quota_switch compress, journal;
+	enum quota_switch compress, journal, flash;
 
 	/* Regions: see server/region/README.md. Their names are like those of pools. */
 	enum quota_share share;
@@ -91,6 +91,9 @@ struct quota_table {
 	unsigned count; /* 1 to QUOTA_POOLS_MAX */
 	struct quota_pool pools[QUOTA_POOLS_MAX];
 };
+
+/* Whether policy E may evict every item. */
+bool eviction_takes_any(enum store_eviction e);
 
 /* Makes the empty table: only the default pool, with nothing set. */
 void quota_table_init(struct quota_table *t);

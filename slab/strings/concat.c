@@ -8,6 +8,7 @@
  */
 #include "slab/strings/concat.h"
 #include "slab/entry.h"
+#include "slab/flash/stubs.h"
 #include "slab/observe.h"
 #include "slab/pending.h"
 #include "slab/ref.h"
@@ -52,7 +53,9 @@ old_value_take(struct store *st, const struct store_key *key, const struct store
 
 	store_enter(st, key, &entry);
 	old->view.pin = NULL;
-	if ((result = check_condition(&entry, put)) == STORE_OK) {
+	if ((result = check_condition(&entry, put)) == STORE_OK && store_view_is_stub(&entry.view))
+		result = STORE_BUSY;
+	if (result == STORE_OK) {
 		old->view = entry.view;
 		old->seqno = store_view_seqno(&entry.view);
 		if (vlen_pinnable(item_at(st, entry.view.ref)->vlen))
@@ -150,6 +153,16 @@ concat_link(struct concat *c, struct store_pending *joined, const struct old_val
 	return same;
 }
 
+static void
+evict_stub(const struct concat *c)
+{
+	struct store_entry entry;
+
+	store_enter(c->store, c->key, &entry);
+	store_entry_need_value(&entry);
+	store_leave(&entry);
+}
+
 /* Tries once; true = *RESULT is final. */
 static __attribute__((noinline)) bool
 concat_copy(struct concat *c, enum store_result *result)
@@ -162,8 +175,10 @@ concat_copy(struct concat *c, enum store_result *result)
 
 	ASSERT(thread_protected == 0);
 	*result = old_value_take(st, c->key, c->put, &old);
+	if (*result == STORE_BUSY)
+		evict_stub(c);
 	if (*result != STORE_OK)
-		return true;
+		return *result != STORE_BUSY;
 	c->size = old.view.size + c->added.len;
 	head = (struct store_head){.flags = old.view.flags,
 	    .exptime = old.view.exptime,

@@ -17,7 +17,8 @@ struct old_value {
 	char copy[STORE_COMPRESSED_MAX];
 };
 
-/* Takes the string under KEY, if it has the version that PUT asks for. Results as of store_put. */
+/* Takes the string under KEY, if it has the version that PUT asks for. Results as of store_put,
+ * and STORE_BUSY for a stub. */
 enum store_result old_value_take(struct store *st, const struct store_key *key,
     const struct store_put *put, struct old_value *old);
 void old_value_release(struct store *st, struct old_value *old);

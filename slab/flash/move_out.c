@@ -1,0 +1,328 @@
+/* slab/flash/move_out.c: turns eviction victims into stubs.
+ *
+ * The thread that needs the memory does it, as it would evict. It takes a chunk for the stub without
+ * a lock, and then gives the value to the file and links the stub in one hold of the stripe.
+ */
+#include <stdlib.h>
+
+#include "slab/balance.h"
+#include "slab/compress/frame.h"
+#include "slab/evict.h"
+#include "slab/expire.h"
+#include "slab/flash/hooks.h"
+#include "slab/ghost.h"
+#include "slab/locks/notes.h"
+#include "slab/maintenance.h"
+#include "slab/pending.h"
+#include "slab/queue.h"
+#include "slab/quota/slot.h"
+#include "slab/read.h"
+#include "slab/release.h"
+#include "slab/relocate.h"
+#include "slab/unlink.h"
+
+#define VICTIM_LOOKS 32u
+#define CHUNK_TRIES  16u
+#define WORK_BYTES   1024u /* moved for a unit of thread_worked */
+
+/* The pages that stubs may borrow while the mover is busy: from the store, and from a full pool. */
+#define STORE_DEBT_MAX 8u
+#define POOL_DEBT_MAX  2u
+
+struct mover_out {
+	struct store *store;
+	bool may_claim; /* the thread does not hold MOVE, and may wait for readers */
+	struct store_key key;
+	uint32_t ref; /* of the item; 0 = whichever the key has */
+	unsigned ext;
+	size_t tail_len;
+	struct store_pending stub;
+	char name[UINT8_MAX];
+};
+
+/* ---------------------------------------------------------------- which items move */
+
+/* The caller holds the item's stripe, or the class that queues it. */
+static bool
+is_fit(const struct store *st, struct item *it)
+{
+	const size_t tail_len = key_name_tail_len(slice_of(it->data, it->nkey));
+	uint32_t size = load_relaxed(&it->vlen);
+
+	if (item_type(it) != STORE_STRING || item_is_stub(it) || tail_len > STUB_TAIL_MAX)
+		return false;
+	if (item_is_compressed(it))
+		size = compressed_size(item_value(it));
+	else if (size == VLEN_LARGE)
+		size = load_relaxed(&item_aux(it)->size);
+	return size >= tail_len + st->flash.file.value_min && size <= st->flash.file.value_max;
+}
+
+bool
+flash_shields_item(const struct store *st, const struct slab_class *c, struct item *it)
+{
+	return !is_fit(st, it) && !item_dead(st, it) && flash_has_surplus(st, c->slot);
+}
+
+/* Looks the item up. The caller holds its stripe. */
+static enum flash_move
+judge(struct mover_out *m, struct slot *slot)
+{
+	struct store *st = m->store;
+	const uint32_t ref = index_find(st, &m->key, slot);
+	struct item *it = item_at(st, ref);
+
+	if (ref == 0 || (m->ref != 0 && ref != m->ref))
+		return FLASH_BUSY;
+	if (item_dead(st, it) || !store_flash_serves(st, quota_slot(st, &m->key)))
+		return FLASH_EVICTS;
+	if (!is_fit(st, it))
+		return FLASH_UNFIT;
+	if (vlen_pinnable(it->vlen) && load_acquire(&item_aux(it)->references) != 1)
+		return FLASH_BUSY;
+	m->ref = ref;
+	return FLASH_MOVED;
+}
+
+/* ---------------------------------------------------------------- a chunk for the stub */
+
+/* Emptying a page of values needs stubs before the page is free. Maintenance repays the debt. */
+static bool
+borrow_page(struct store *st, struct slab_class *c)
+{
+	uint32_t page = page_pool_take(st, c->slot, RESERVE_ALL);
+	bool gained;
+
+	if (page == NONE && page_pool_excess(st) < STORE_DEBT_MAX &&
+	    load_relaxed(&c->pool->pages) <
+		(uint64_t)load_relaxed(&c->pool->ceiling) + POOL_DEBT_MAX)
+		page = page_pool_take(st, c->slot, RESERVE_BEYOND);
+	if (page == NONE)
+		return false;
+	lock_take(&c->lock);
+	gained = class_add_page(st, c, page);
+	lock_release(&c->lock);
+	(void)maintenance_wake(st);
+	return gained;
+}
+
+static bool
+make_room_for_stub(const struct mover_out *m, struct slab_class *c)
+{
+	struct store *st = m->store;
+
+	if (expire_glance(st, c) > 0)
+		return true;
+	if (!flash_has_surplus(st, c->slot) && evict_victim(st, c))
+		return true;
+	return (m->may_claim && balance_claim(st, c, CLAIM_MUST)) || borrow_page(st, c);
+}
+
+/* M->stub stays empty if there is no memory. */
+static void
+make_stub(struct mover_out *m)
+{
+	struct store *st = m->store;
+	const uint32_t vlen = (uint32_t)(STUB_HEAD + m->tail_len);
+	const uint32_t need = value_offset(m->key.len, item_ext_size(m->ext), vlen) + vlen;
+	struct slab_class *c = &st->classes[quota_class_of_key(st, &m->key, need)];
+
+	m->stub = (struct store_pending){.size = vlen};
+	for (unsigned tries = 0; tries < CHUNK_TRIES; tries++)
+		if ((m->stub.ref = chunk_take(st, c)) != 0 || !make_room_for_stub(m, c))
+			break;
+	if (m->stub.ref != 0)
+		item_init_ext(st, &m->stub, &m->key, m->ext, vlen);
+}
+
+/* ---------------------------------------------------------------- one item */
+
+/* Gives the value to the file, and completes the stub. A writer may still need the value that is in its
+ * own decoder. */
+static bool
+fill_stub(const struct mover_out *m)
+{
+	struct store *st = m->store;
+	char *stored = item_value(item_at(st, m->stub.ref));
+	struct decoder *decoder = NULL;
+	char tail[STUB_TAIL_MAX];
+	struct flash_place place;
+	struct store_view view;
+	bool is_taken;
+
+	item_view(st, m->ref, &view);
+	if (item_is_compressed(view.item)) {
+		if ((decoder = compressed_decode_apart(st, view.item)) == NULL)
+			return false;
+		view.value = decoder->plain;
+	}
+	if ((is_taken = st->flash.file.put(st->flash.file.context, &m->key, &view, &place))) {
+		stub_set_place(stored, &place);
+		store_view_read(st, &view, 0, tail, m->tail_len);
+		chunk_write(stored + STUB_HEAD, tail, m->tail_len);
+	}
+	thread_worked += 4 + view.size / WORK_BYTES;
+	free(decoder);
+	return is_taken;
+}
+
+/* For the balancer, a move is an eviction, and a load is a miss. */
+static void
+leave_ghost(const struct mover_out *m)
+{
+	struct store *st = m->store;
+	struct item *it = item_at(st, m->ref);
+	struct slab_class *c = queue_class(st, it);
+
+	lock_take(&c->lock);
+	(void)add_relaxed(&c->since_grant, 1 + (uint32_t)(item_asks(it) / c->chunk_size));
+	if (class_eviction(c) == STORE_EVICT_S3FIFO || store_has_pools(st))
+		ghost_add(st, c, m->key.hash, (load_relaxed(&it->life) & LIFE_MAIN) != 0);
+	lock_release(&c->lock);
+}
+
+/* The caller holds the stripe. */
+static void
+replace(struct mover_out *m, struct slot slot)
+{
+	struct store *st = m->store;
+	struct flash_totals *totals = st->flash.totals;
+
+	if (m->stub.ref == 0 || !fill_stub(m)) {
+		(void)add_relaxed(&totals->evictions[m->stub.ref == 0 ? FLASH_EVICTED_MEMORY
+								      : FLASH_EVICTED_BEHIND],
+		    1);
+		item_unlink(st, &m->key, m->ref, slot, UNLINK_EVICTED, STORE_FROM_SELF);
+		return;
+	}
+	leave_ghost(m);
+	item_swap(st, m->key.hash, m->stub.ref, m->ref, slot, SWAP_KEEPS_STANDING);
+	stub_tell(st, &m->key, m->stub.ref);
+	m->stub.ref = 0;
+	(void)add_relaxed(&totals->moves, 1);
+}
+
+static unsigned
+ext_of_stub(const struct mover_out *m)
+{
+	return (item_ext_kind(item_at(m->store, m->ref)) & EXT_SHARED) | EXT_COMPRESSED;
+}
+
+static enum flash_move
+move(struct mover_out *m)
+{
+	struct store *st = m->store;
+	struct stripe *s = stripe_of(st, m->key.hash);
+	enum flash_move result;
+	struct slot slot;
+
+	stripe_lock(s);
+	if ((result = judge(m, &slot)) == FLASH_MOVED)
+		m->ext = ext_of_stub(m);
+	stripe_unlock(s);
+	if (result != FLASH_MOVED)
+		return result;
+	m->tail_len = key_name_tail_len(slice_of(m->key.data, m->key.len));
+	make_stub(m);
+	stripe_lock(s);
+	result = judge(m, &slot);
+	if (result == FLASH_MOVED &&
+	    (m->ext != ext_of_stub(m) || keylock_is_in_use(st, s, m->key.hash)))
+		result = FLASH_BUSY;
+	if (result == FLASH_MOVED)
+		replace(m, slot);
+	stripe_unlock(s);
+	deferred_free(st);
+	store_abort(st, &m->stub);
+	return result;
+}
+
+/* Without a lock, the name may be nonsense. False if it is no name at all. */
+static bool
+take_name(struct mover_out *m, uint32_t ref)
+{
+	const struct item *it = item_at(m->store, ref);
+	const size_t len = load_relaxed(&it->nkey);
+
+	if (len == 0 || len > STORE_KEY_MAX)
+		return false;
+	chunk_read(m->name, it->data, len);
+	m->key = store_key(m->store, m->name, len);
+	m->ref = ref;
+	return true;
+}
+
+enum flash_move
+flash_move_item(struct store *st, uint32_t ref)
+{
+	struct mover_out m = {.store = st};
+
+	return take_name(&m, ref) ? move(&m) : FLASH_BUSY;
+}
+
+bool
+store_move_out(struct store *st, const struct store_key *key)
+{
+	struct mover_out m = {.store = st, .may_claim = true, .key = *key};
+
+	return move(&m) != FLASH_BUSY || m.ref == 0;
+}
+
+/* ---------------------------------------------------------------- the victims of a class */
+
+/* Names the next victim of C in M, if that can move. Any victim that is not to be evicted goes to the end
+ * of the line, so that another thread or a second try gets the next one. FLASH_BUSY: try again. */
+static enum flash_move
+choose(struct mover_out *m, struct slab_class *c) REQUIRES(c->lock)
+{
+	struct store *st = m->store;
+	const uint32_t ref = evict_choose(st, c);
+	struct item *it = item_at(st, ref);
+	bool fits;
+
+	if (ref == 0 || item_dead(st, it))
+		return FLASH_EVICTS;
+	fits = is_fit(st, it);
+	class_note_victim(st, c, fits);
+	if (!fits && (!class_has_values(st, c) || !flash_has_surplus(st, c->slot)))
+		return FLASH_UNFIT;
+	queue_remove(st, c, ref);
+	queue_push(st, c, ref, (load_relaxed(&it->life) & LIFE_MAIN) != 0);
+	return fits && take_name(m, ref) ? FLASH_MOVED : FLASH_BUSY;
+}
+
+static enum flash_move
+move_next(struct store *st, struct slab_class *c, bool may_claim)
+{
+	enum flash_move result = FLASH_BUSY;
+	struct mover_out m;
+
+	if (!store_flash_serves(st, c->slot))
+		return FLASH_EVICTS;
+	m.store = st;
+	m.may_claim = may_claim;
+	for (unsigned looks = 0; looks < VICTIM_LOOKS && result == FLASH_BUSY; looks++) {
+		lock_take(&c->lock);
+		result = choose(&m, c);
+		lock_release(&c->lock);
+		if (result == FLASH_MOVED)
+			result = move(&m);
+	}
+	return result;
+}
+
+enum flash_move
+flash_move_next(struct store *st, struct slab_class *c)
+{
+	return move_next(st, c, false);
+}
+
+bool
+flash_make_room(struct store *st, struct slab_class *c)
+{
+	const enum flash_move result = move_next(st, c, true);
+
+	if (result == FLASH_MOVED || result == FLASH_EVICTS)
+		return result == FLASH_MOVED;
+	return flash_donor_in(st, c->slot, c) != 0 && balance_claim(st, c, CLAIM_MUST);
+}

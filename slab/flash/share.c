@@ -1,0 +1,119 @@
+/* slab/flash/share.c: how a pool's pages are divided between values that can move out, and all else.
+ *
+ * Stubs, small values and structures can only be evicted. So their classes take pages from the classes
+ * of large values, until those have only their share left.
+ */
+#include "slab/evict.h"
+#include "slab/flash/hooks.h"
+#include "slab/quota/slot.h"
+
+#define VALUES_PART 10u /* of a pool's pages */
+#define UNFIT_MAX   32u /* victims in a row that show that a class has no such values */
+
+bool
+store_flash_serves(const struct store *st, unsigned slot)
+{
+	const struct quota_rules *rules = quota_rules(st);
+
+	if (!store_has_flash(st) || !eviction_takes_any(load_relaxed(&st->slots[slot].eviction)))
+		return false;
+	return rules == NULL || rules->pools[slot] == NULL ||
+	    rules->pools[slot]->flash != QUOTA_OFF;
+}
+
+/* A compressed value can move although its chunk is small. */
+bool
+class_has_values(const struct store *st, const struct slab_class *c)
+{
+	if (load_relaxed(&c->flash.unfit) >= UNFIT_MAX)
+		return false;
+	return load_relaxed(&c->flash.had_fit) || c->number == st->piece_class ||
+	    c->chunk_size > ITEM_HEADER + st->flash.file.value_min;
+}
+
+void
+class_note_victim(struct store *st, struct slab_class *c, bool is_fit)
+{
+	const bool had_values = class_has_values(st, c);
+
+	if (is_fit) {
+		store_relaxed(&c->flash.had_fit, true);
+		store_relaxed(&c->flash.unfit, (uint8_t)0);
+	} else if (had_values) {
+		store_relaxed(&c->flash.unfit, (uint8_t)(c->flash.unfit + 1));
+	}
+	if (class_has_values(st, c) != had_values)
+		store_relaxed(&st->flash.totals->surplus[c->slot], 0);
+}
+
+/* The first page of a class does not count, or many classes would take that from each other. */
+static bool
+count_surplus(const struct store *st, unsigned slot)
+{
+	uint32_t values = 0;
+
+	for (uint32_t n = 1; n <= st->nclasses; n++) {
+		const struct slab_class *c = slot_class(st, slot, n);
+		const uint32_t pages = load_relaxed(&c->npages);
+
+		if (pages > 0 && class_has_values(st, c))
+			values += pages - 1;
+	}
+	return values > load_relaxed(&st->slots[slot].pages) / VALUES_PART;
+}
+
+/* Evictions ask often, so the answer is kept in the lowest bit until a page moves, or for a second. */
+bool
+flash_has_surplus(const struct store *st, unsigned slot)
+{
+	uint64_t *kept = &st->flash.totals->surplus[slot];
+	const uint64_t stamp =
+	    load_relaxed(&st->pages_moved) + load_relaxed(&st->page_takes) + load_relaxed(&st->now);
+	uint64_t answer = load_relaxed(kept);
+
+	if (answer >> 1 != stamp) {
+		answer = stamp << 1 | count_surplus(st, slot);
+		store_relaxed(kept, answer);
+	}
+	return (answer & 1) && store_flash_serves(st, slot);
+}
+
+uint32_t
+flash_donor_in(const struct store *st, unsigned slot, const struct slab_class *except)
+{
+	uint32_t best = 0, most = 1;
+
+	if (!store_has_flash(st) || !flash_has_surplus(st, slot))
+		return 0;
+	for (uint32_t n = 1; n <= st->nclasses; n++) {
+		const struct slab_class *c = slot_class(st, slot, n);
+		const uint32_t pages = load_relaxed(&c->npages);
+
+		if (pages > most && c != except && class_has_values(st, c) &&
+		    !class_is_stuck(st, c)) {
+			most = pages;
+			best = c->id;
+		}
+	}
+	return best;
+}
+
+uint32_t
+flash_donor(const struct store *st, const struct slab_class *to)
+{
+	uint32_t best = 0;
+
+	if (!store_has_flash(st))
+		return 0;
+	if (to->id != 0)
+		return quota_is_owed(st, to) ? 0 : flash_donor_in(st, to->slot, to);
+	for (unsigned slot = 0; slot < slots_made(st); slot++) {
+		const struct slab_class *c = &st->classes[flash_donor_in(st, slot, NULL)];
+
+		if (c->id != 0 && quota_may_move(st, c, to) &&
+		    (best == 0 ||
+			load_relaxed(&c->npages) > load_relaxed(&st->classes[best].npages)))
+			best = c->id;
+	}
+	return best;
+}
