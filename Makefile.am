@@ -40,7 +40,8 @@ LIBS_CORE = server/core/libcore.a server/tls/libtls.a $(LIBS_SETTINGS)
 LIBS_IO = server/io/libio.a $(LIBS_CORE)
 LIBS_KEEPER = server/keeper/libkeeper.a $(LIBEVENT_EXTRA_LIBS) $(JANSSON_LIBS) $(LIBS_IO)
 LIBS_PUSH = server/push/libpush.a $(LIBS_KEEPER)
-LIBS_STATS = server/stats/libstats.a $(LIBS_PUSH)
+LIBS_FLASH = server/flash/libflash.a $(LIBS_PUSH)
+LIBS_STATS = server/stats/libstats.a $(LIBS_FLASH)
 LIBS_COMMAND = server/command/libcommand.a $(LIBS_STATS)
 LIBS_EXEC = server/exec/libexec.a $(LIBS_COMMAND)
 LIBS_LINK = server/link/liblink.a $(LIBS_EXEC)
@@ -75,6 +76,7 @@ include server/core/Makefile.inc
 include server/io/Makefile.inc
 include server/keeper/Makefile.inc
 include server/push/Makefile.inc
+include server/flash/Makefile.inc
 include server/stats/Makefile.inc
 include server/command/Makefile.inc
 include server/exec/Makefile.inc

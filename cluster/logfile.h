@@ -37,7 +37,11 @@ enum logfile_result {
 
 enum logfile_purpose { LOGFILE_JOURNAL = 1, LOGFILE_BACKUP };
 
-enum { LOGFILE_AFTER_GAP = 1 }; /* changes are missing between PREVIOUS and this segment */
+enum {
+	LOGFILE_AFTER_GAP = 1, /* changes are missing between PREVIOUS and this segment */
+	LOGFILE_KNOWS_STUBS =
+	    2, /* its writer has loaded each LOGFILE_STUB, or logged its removal */
+};
 
 struct logfile_head {
 	uint16_t version;           /* set by the decoder, also with LOGFILE_NEWER */
@@ -171,6 +175,9 @@ enum { LOGFILE_STALE = 1, LOGFILE_WON = 2, LOGFILE_TAGGED = 4, LOGFILE_COPY = 8 
 
 /* The type of an item of a backup that is no key, but the payload of FUNCTION DUMP. */
 #define LOGFILE_FUNCTIONS 255u
+
+/* The type of a string in a journal whose value is on flash: see server/journal/stubs.c. */
+#define LOGFILE_STUB 7u
 
 struct logfile_record {
 	uint8_t kind, cause, type, marks;

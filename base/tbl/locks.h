@@ -45,6 +45,8 @@ LOCK(MUTATIONS, 71, "mutations that threads other than workers have made, until 
 LOCK(SLOW, 72, "the entries of the slow log")
 LOCK(SAMPLED, 73, "the sample of keys that tells why reads miss")
 LOCK(LATENCY, 74, "the histograms of the last minute")
+LOCK(FLASH_BUFFER, 61, "the write buffer of the flash file")
+LOCK(FLASH_MAIL, 62, "reads of the flash file on their way to a reader, or back")
 LOCK(SAMPLER, 63, "the questions and answers of stats memory")
 LOCK(PREFIXES, 75, "the counts by prefix of stats detail")
 LOCK(UPLOADS, 76, "the long values that wait for memory")

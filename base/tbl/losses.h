@@ -13,3 +13,4 @@ LOSS(RESYNC, "resync", "a resync deleted them, because their primary had started
 LOSS(COPY_REFUSED, "copy_refused", "copies from other nodes did not fit into -m, -I or their pool")
 LOSS(OVERWRITE_REFUSED, "overwrite_refused", "a write that did not fit deleted the previous value")
 LOSS(PROMOTE, "promote", "ringctl promote gave up the nodes with their only complete copies")
+LOSS(FLASH_FILE, "flash_file", "the flash file did not have their values after a restart")

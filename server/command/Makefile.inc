@@ -12,6 +12,7 @@ server_command_libcommand_a_SOURCES = \
 	server/command/keys.c server/command/keys.h \
 	server/command/lifetime.c server/command/lifetime.h \
 	server/command/missed.c server/command/missed.h \
+	server/command/needs_value.c server/command/needs_value.h \
 	server/command/outcome.c server/command/outcome.h \
 	server/command/routes.h \
 	server/command/tbl/outcomes.h

@@ -15,6 +15,8 @@
 #define SPIN_TRIES    512u
 #define SPIN_REST_US  1000u
 
+#define DISK_RETRY_MS 2u
+
 /* A client's command that waits for its key. */
 struct conn_wait {
 	struct key_wait wait; /* the first member */
@@ -80,6 +82,23 @@ on_granted(struct store_claim *claim)
 		worker_wake(wait->worker);
 }
 
+static void
+on_loaded(struct flash_wait *load)
+{
+	struct key_wait *wait = (void *)((char *)load - offsetof(struct key_wait, load));
+
+	on_granted(&wait->claim);
+}
+
+/* WAIT has its keys. False if it is granted once more, when their values have come. */
+static __attribute__((noinline)) bool
+load_values(struct key_wait *wait)
+{
+	wait->needs_values = false;
+	wait->load = (struct flash_wait){.done = on_loaded};
+	return flash_wait_begin(wait->worker, &wait->load, &wait->claim);
+}
+
 /* Another worker holds the key of a short write for microseconds. Once a claim queues, all later ones
  * must too. Each pass between workers then takes a turn, and each turn asks for a sync. */
 static __attribute__((noinline)) bool
@@ -133,9 +152,10 @@ key_wait_begin(struct worker *w, struct key_wait *wait)
 	wait->claim.granted = on_granted;
 	wait->ready = wait->delayed = false;
 	wait->held_since = 0;
+	wait->needs_values = unlikely(w->flash != NULL) && !wait->skips_values;
 	wait->early = !await_prepare(w) || !TAILQ_EMPTY(&w->awaits.early);
 	if (likely(!wait->early))
-		return queue(wait);
+		return queue(wait) && (likely(!wait->needs_values) || load_values(wait));
 	TAILQ_INSERT_TAIL(&w->awaits.early, wait, entry);
 	return false;
 }
@@ -148,6 +168,8 @@ key_wait_end(struct key_wait *wait)
 
 	if (w == NULL)
 		return;
+	if (unlikely(w->flash != NULL))
+		flash_wait_cancel(w, &wait->load);
 	if (unlikely(wait->early))
 		TAILQ_REMOVE(&w->awaits.early, wait, entry);
 	else
@@ -224,6 +246,16 @@ next_grant(struct worker *w, bool enough)
 	return enough ? NULL : wait;
 }
 
+/* The grants are served next, so they need not wake the worker. */
+static void
+take_loads(struct worker *w)
+{
+	lock_take(&w->awaits.lock);
+	w->awaits.serving = true;
+	lock_release(&w->awaits.lock);
+	flash_woken(w);
+}
+
 void
 await_wake(struct worker *w)
 {
@@ -236,12 +268,15 @@ await_wake(struct worker *w)
 		look_for_locks(w);
 	if (all_look_for_locks(w->server))
 		queue_early(w);
+	if (unlikely(w->flash != NULL))
+		take_loads(w);
 	w->awaits.yielded = false;
 	for (unsigned n = 0;
 	     (wait = next_grant(w, n == GRANTS_AT_ONCE || w->awaits.yielded)) != NULL; n++) {
 		if (unlikely(wait->held_since != 0))
 			count_held(w, wait);
-		wait->granted(wait);
+		if (likely(!wait->needs_values) || load_values(wait))
+			wait->granted(wait);
 	}
 }
 
@@ -308,7 +343,9 @@ wait_new(struct conn *c, const uint64_t *hash, bool has_run)
 	if (!has_run)
 		outq_slot_flush_now(slot);
 	*cw = (struct conn_wait){
-	    .wait = {.claim = {.locks = &cw->lock, .count = hash != NULL}, .granted = resume},
+	    .wait = {.claim = {.locks = &cw->lock, .count = hash != NULL},
+		.granted = resume,
+		.skips_values = true},
 	    .lock.note.hash = hash != NULL ? *hash : 0,
 	    .conn = c,
 	    .slot = slot,
@@ -377,6 +414,27 @@ await_delay(struct conn *c, const struct store_key *key)
 	was_delayed = true;
 }
 
+static void
+on_retry(struct alarm *alarm)
+{
+	struct worker *w = (void *)((char *)alarm - offsetof(struct worker, awaits.retry));
+
+	alarm->ring = NULL;
+	await_end_delays(w);
+}
+
+void
+await_disk(struct conn *c, const struct store_key *key)
+{
+	struct worker *w = c->worker;
+
+	await_delay(c, key);
+	if (w->awaits.retry.ring != NULL)
+		return;
+	w->awaits.retry.ring = on_retry;
+	alarm_set(w, &w->awaits.retry, worker_clock_ms(w) + DISK_RETRY_MS);
+}
+
 bool
 await_was_delayed(void)
 {
@@ -397,6 +455,30 @@ await_admit(struct conn *c, const struct store_key *key, bool reads)
 		await_bar(c, key);
 	else if (wait_of(c) == NULL)
 		wait_for_key(c, &key->hash, false);
+	barred_reads = reads;
+	return false;
+}
+
+/* After a timeout, the command runs with the stub, and misses. */
+bool
+await_value(struct conn *c, const struct store_key *key, bool reads)
+{
+	const struct store_claim *entered = store_claim_entered();
+	struct worker *w = c->worker;
+	struct conn_wait *cw;
+
+	if (!store_has_stub(w->store, key) ||
+	    (entered != NULL && entered->lacks_values && store_claim_has(w->store, key)))
+		return true;
+	store_dismiss(w->store);
+	if (c->inner) {
+		await_bar(c, key);
+	} else if (wait_of(c) == NULL && (cw = wait_new(c, &key->hash, false)) != NULL) {
+		cw->wait.skips_values = false;
+		cw->wait.claim.only_reads = reads;
+		if (key_wait_begin(w, &cw->wait))
+			on_granted(&cw->wait.claim);
+	}
 	barred_reads = reads;
 	return false;
 }

@@ -4,7 +4,10 @@
  * takes its place in the key's queue. When the claim is granted, the connection runs again. So
  * commands and transactions get a key in the order in which they have asked for it.
  *
- * Without --durable, commands do not look for locks until the first claim of the process. That claim
+ * With --flash, a claim counts as granted only once its keys have their values in memory. A command
+ * that finds a stub waits for its key in the same way, so no executor knows about the file.
+ *
+ * Without --durable or --flash, commands do not look for locks until the first claim of the process. That claim
  * waits until every worker has begun to look.
  *
  * The worker that owns the connection or the wait calls all functions.
@@ -17,6 +20,7 @@
 #include <sys/queue.h>
 
 #include "server/core/worker.h"
+#include "server/flash/loads.h"
 #include "slab/locks/keylock.h"
 
 /* ---------------------------------------------------------------- claims of a worker */
@@ -27,6 +31,8 @@ struct key_wait {
 	/* Called on the worker, between commands. It may end the wait and free it. */
 	void (*granted)(struct key_wait *wait);
 
+	bool skips_values; /* its holder reads no string, so stubs may stay */
+
 	/* await.c's own. */
 	struct worker *worker; /* NULL: it has not begun, or has ended */
 	TAILQ_ENTRY(key_wait) entry;
@@ -34,6 +40,8 @@ struct key_wait {
 	bool early;          /* not queued yet, because some workers do not look for locks */
 	bool delayed;        /* see key_wait_delay */
 	bool ready;          /* in the worker's list of grants */
+	bool needs_values;   /* it has yet to look for stubs */
+	struct flash_wait load;
 };
 
 /* Queues WAIT for its keys. True if it has them at once; otherwise GRANTED is called later. */
@@ -67,6 +75,10 @@ await_is_on(const struct worker *w)
  * it calls await_take_barred. */
 bool await_admit(struct conn *c, const struct store_key *key, bool reads);
 
+/* Follows a successful await_admit for a command that needs the value of KEY. If that is on flash, this
+ * dismisses the command, which waits as for a lock, and returns false. */
+bool await_value(struct conn *c, const struct store_key *key, bool reads);
+
 /* The command of C, a client's connection, runs again after the other connections have had a turn. */
 void await_turn(struct conn *c);
 
@@ -79,6 +91,9 @@ bool await_take_stay(const struct conn *c);
  * owner tells the two cases apart by await_was_delayed. */
 void await_delay(struct conn *c, const struct store_key *key);
 bool await_was_delayed(void);
+
+/* await_delay for a few milliseconds, while the flash disk catches up. */
+void await_disk(struct conn *c, const struct store_key *key);
 
 /* Treats KEY as locked for the running command of V, an inner connection. */
 void await_bar(struct conn *v, const struct store_key *key);

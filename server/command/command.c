@@ -10,11 +10,13 @@
 #include "server/command/gate.h"
 #include "server/command/hold.h"
 #include "server/command/keys.h"
+#include "server/command/needs_value.h"
 #include "server/command/outcome.h"
 #include "server/command/routes.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/core/region_hooks.h"
+#include "server/flash/flash.h"
 #include "server/settings/settings.h"
 #include "slab/quota.h"
 
@@ -117,6 +119,22 @@ only_marks_a_miss(const struct command *cmd)
 	    !(cmd->meta.flags & (META_FLAG('R') | META_FLAG('T') | META_FLAG('E')));
 }
 
+/* False, and the command is dismissed, if it has to wait for the disk. Nobody waits for the reply to a
+ * restore as for a write, so it pauses rather than evict. */
+static __attribute__((noinline)) bool
+passes_flash(struct conn *c, const struct command_call *call, bool reads)
+{
+	const struct command *cmd = call->cmd;
+
+	if ((cmd->op == OP_RESTORE || cmd->op == OP_RESP_RESTORE) &&
+	    flash_is_busy(c->worker->server->flash)) {
+		store_dismiss(c->worker->store);
+		await_disk(c, call->key);
+		return false;
+	}
+	return !command_needs_value(cmd) || await_value(c, call->key, reads);
+}
+
 static __attribute__((noinline)) bool
 run_unless_locked(struct conn *c, const struct command_call *call)
 {
@@ -125,11 +143,14 @@ run_unless_locked(struct conn *c, const struct command_call *call)
 
 	if (!await_admit(c, call->key, reads))
 		return false;
+	if (unlikely(c->worker->flash != NULL) && !passes_flash(c, call, reads))
+		return false;
 	ran = run_admitted(c, call);
 	store_dismiss(c->worker->store);
 	if (c->protocol == PROTOCOL_RESP && !reads &&
 	    unlikely(store_is_reserved(c->worker->store, call->key)))
 		await_served(c, call->key);
+	worker_test_flash(c->worker);
 	return ran;
 }
 

@@ -4,6 +4,7 @@
 #include "server/command/await.h"
 #include "server/command/command.h"
 #include "server/core/protocol.h"
+#include "server/flash/loads.h"
 
 /* False if KEY is locked. */
 static __attribute__((noinline)) bool
@@ -34,13 +35,11 @@ command_key_here(struct conn *c, struct store_key *key, const struct key_plan *p
 	return !command_waits(c);
 }
 
-unsigned
-command_keys(struct conn *c, struct store_key *keys, unsigned n, const struct key_plan *plan)
+static unsigned
+run_keys(struct conn *c, struct store_key *keys, unsigned n, const struct key_plan *plan)
 {
 	unsigned i = 0;
 
-	if (n == 0)
-		return 0;
 	if (unlikely(c->worker->cluster != NULL))
 		return command_routes(c->worker)->split(c, keys, n, plan);
 	if (plan->runs != NULL)
@@ -48,4 +47,24 @@ command_keys(struct conn *c, struct store_key *keys, unsigned n, const struct ke
 	while (i < n && !conn_full(c) && run_key(c, &keys[i], plan))
 		i++;
 	return i;
+}
+
+/* The first of N KEYS may wait for its value. The others are loaded meanwhile. */
+static __attribute__((noinline)) void
+load_ahead(const struct conn *c, const struct store_key *keys, unsigned n)
+{
+	if (c->worker->flash == NULL || !command_waits(c))
+		return;
+	for (unsigned i = 1; i < n && flash_load_ahead(c->worker, &keys[i]); i++)
+		continue;
+}
+
+unsigned
+command_keys(struct conn *c, struct store_key *keys, unsigned n, const struct key_plan *plan)
+{
+	const unsigned done = n > 0 ? run_keys(c, keys, n, plan) : 0;
+
+	if (unlikely(done < n))
+		load_ahead(c, keys + done, n - done);
+	return done;
 }

@@ -37,6 +37,7 @@ struct command_routes;
 struct counter_baseline;
 struct errand;
 struct facts;
+struct flash;
 struct flush_request;
 struct journal;
 struct link_start;
@@ -204,6 +205,12 @@ struct warm_hooks {
 	bool (*drain)(struct worker *w, unsigned round);
 };
 
+/* The file of --flash (server/flash/). */
+struct flash_hooks {
+	void (*turn_end)(struct worker *w);     /* hands the turn's reads to the disk */
+	void (*move_eagerly)(struct worker *w); /* for tests */
+};
+
 /* The table of pools (server/pools/). Any worker calls these. */
 struct pools_hooks {
 	void (*command)(struct conn *c, const struct command *cmd); /* executes `pools ...` */
@@ -236,6 +243,7 @@ struct server {
 	const struct listen *listen; /* NULL: `stats conns` shows no listening sockets */
 	struct acceptor *acceptor;   /* NULL: its statistics are 0 */
 	struct journal *journal;     /* NULL: no --data-dir */
+	struct flash *flash;         /* NULL: no --flash */
 	struct server_hooks hooks;
 
 	/* membership sets these; NULL: the node is by itself. */
@@ -287,6 +295,8 @@ struct server {
 	/* warm, by warm_new; NULL: --warm-from is not given. */
 	struct warm *warm;
 	const struct warm_hooks *warm_hooks;
+
+	const struct flash_hooks *flash_hooks; /* by flash_start */
 
 	size_t input_held;      /* atomic: bytes of large input buffers, see input_budget.h */
 	uint32_t open_branches; /* atomic: see server/txn/branch.c */

@@ -70,8 +70,8 @@ worker_new(struct server *server, uint32_t id)
 	w->gates_writes = w->holds_writes || commit_is_on(server);
 	if (server->cluster_hooks == NULL && server->settings->min_replicas > 0)
 		w->gates_writes = true;
-	/* A delayed write must lock its key at once, or a later read would overtake it. */
-	w->awaits.on = server->settings->durable;
+	/* A delayed write or a load must lock its key at once, or a later command would overtake it. */
+	w->awaits.on = server->settings->durable || server->flash != NULL;
 	(void)add_relaxed(&server->awaiting_workers, w->awaits.on);
 	lock_init(&w->handoff_lock, LOCK_HANDOFF);
 	lock_init(&w->conns_lock, LOCK_CONNS);
@@ -224,8 +224,11 @@ worker_turn_end(struct worker *w)
 {
 	worker_turn_begin(w);
 	run_turns(w);
+	worker_test_flash(w);
 	if (unlikely(w->cluster != NULL))
 		w->wait_us = w->server->cluster_hooks->turn_end(w);
+	if (unlikely(w->flash != NULL))
+		w->server->flash_hooks->turn_end(w);
 	if (!TAILQ_EMPTY(&w->turns) || unlikely(w->wait_us == 0)) {
 		w->yield.is_due |= w->wait_us == 0;
 		if (unlikely(w->commit.due))

@@ -59,6 +59,7 @@ struct worker_awaits {
 	const struct conn *resumed;
 	const void *pipeline; /* the link whose request an inner connection executes */
 	uint64_t barred_hash; /* of the key that last set conn.met_lock */
+	struct alarm retry;   /* see await_disk */
 
 	struct lock lock; /* other threads grant keys */
 	TAILQ_HEAD(, key_wait) grants GUARDED_BY(lock);
@@ -123,6 +124,8 @@ struct worker {
 
 	struct fetch_clients
 	    *fetch_clients; /* server/exec/fetch_ahead.c; one allocation, or NULL */
+
+	struct flash_worker *flash; /* server/flash; NULL: no --flash */
 
 	struct near_worker *near; /* server/near; NULL: this node keeps no cached copies */
 
@@ -210,6 +213,18 @@ struct worker *worker_new(struct server *server, uint32_t id);
 
 /* Frees a worker, which has no connections any more. */
 void worker_free(struct worker **worker);
+
+/* A command has ended. A build for tests can then move all strings to flash. */
+static inline void
+worker_test_flash(struct worker *w)
+{
+#ifdef DEBUG_COMMANDS
+	if (w->flash != NULL)
+		w->server->flash_hooks->move_eagerly(w);
+#else
+	(void)w;
+#endif
+}
 
 /* So much of progress_count is one step of a turn (-R). The length of a command and of its reply
  * do not show all of its work. */

@@ -4,6 +4,7 @@ server_exec_libexec_a_SOURCES = \
 	server/exec/arithmetic.c \
 	server/exec/backup_pause.c server/exec/backup_pause.h \
 	server/exec/backup.c server/exec/backup.h \
+	server/exec/backup_stubs.c server/exec/backup_stubs.h \
 	server/exec/batch.c \
 	server/exec/binary.c \
 	server/exec/classic.c \

@@ -12,6 +12,7 @@
 #include "server/command/missed.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
+#include "slab/flash/stubs.h"
 #include "slab/quota.h"
 
 /* Longer values are not read: they are no numbers. */
@@ -186,6 +187,7 @@ change(struct worker *w, const struct store_key *key, struct delta *delta)
 
 	for (;;) {
 		store_enter(w->store, key, &entry);
+		store_entry_need_value(&entry);
 		if (entry.found && !store_entry_has_string(&entry))
 			result = DELTA_NOT_NUMERIC;
 		else

@@ -17,6 +17,7 @@
 #include "server/core/logins.h"
 #include "server/core/objects.h"
 #include "server/core/report.h"
+#include "server/exec/backup_stubs.h"
 #include "server/exec/export.h"
 #include "server/exec/impl.h"
 
@@ -32,6 +33,8 @@ struct backup {
 	const struct share_ops *ops; /* NULL on a standalone server */
 	struct key_share *share;
 	struct backup_clock clock;
+	struct backup_stubs stubs;
+	bool is_scanned;
 
 	struct object_export object;
 	bool is_exporting, has_leads;
@@ -104,7 +107,9 @@ visit(void *context, const struct store_key *key, const struct store_view *view)
 	if (item_record_is_provisional(&item) ||
 	    (b->ops != NULL && !b->ops->has(b->conn->worker, b->share, key, view)))
 		return false;
-	if (item.kind == ITEM_STRING)
+	if (store_view_is_stub(view))
+		(void)backup_stubs_add(&b->stubs, &item);
+	else if (item.kind == ITEM_STRING)
 		backup_send_item(b->conn, &b->clock, &item);
 	return item.kind != ITEM_STRING;
 }
@@ -197,7 +202,7 @@ static const struct item_scan_ops backup_ops = {
 /* ---------------------------------------------------------------- the report */
 
 static enum report_result
-step(struct backup *b)
+scan_step(struct backup *b)
 {
 	const uint64_t steps = b->scan.steps;
 	const enum item_scan_result result = item_scan_run(&b->scan, 1);
@@ -207,13 +212,30 @@ step(struct backup *b)
 		exec_reply(b->conn, REPLY_NO_MEMORY_OTHER);
 		return REPORT_DONE;
 	}
-	if (result == ITEM_SCAN_DONE) {
-		exec_reply(b->conn, REPLY_END);
-		return REPORT_DONE;
-	}
+	b->is_scanned = result == ITEM_SCAN_DONE;
 	if (waits || (b->scan.steps != steps && b->scan.steps % HEARTBEAT_STEPS == 0))
 		exec_reply(b->conn, SLICE_LITERAL("MORE\r\n"));
 	return waits ? REPORT_PAUSE : REPORT_MORE;
+}
+
+static enum report_result
+step(struct backup *b)
+{
+	switch (b->is_exporting ? STUBS_FEW : backup_stubs_send(&b->stubs, b->is_scanned)) {
+	case STUBS_NONE:
+	case STUBS_FEW:
+		break;
+	case STUBS_MORE:
+		return REPORT_MORE;
+	case STUBS_PAUSE:
+		return REPORT_PAUSE;
+	case STUBS_FAILED:
+		return REPORT_DONE;
+	}
+	if (!b->is_scanned)
+		return scan_step(b);
+	exec_reply(b->conn, REPLY_END);
+	return REPORT_DONE;
 }
 
 static enum report_result
@@ -245,6 +267,7 @@ backup_free(struct conn_report *report)
 
 	if (b->ops != NULL)
 		b->ops->free(&b->share);
+	backup_stubs_fini(&b->stubs);
 	export_fini(&b->object);
 	item_scan_fini(&b->scan);
 	free(b);
@@ -326,6 +349,7 @@ backup_begin(struct conn *c)
 		free(b);
 		return false;
 	}
+	backup_stubs_init(&b->stubs, c, SIZE_MAX);
 	item_scan_begin(&b->scan, w->store, &backup_ops, b);
 	backup_send_start(c, digest, node_id, false);
 	report_begin(c, &b->report);

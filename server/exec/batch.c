@@ -11,6 +11,7 @@
 #include "proto/resp/table.h"
 #include "server/command/authorize.h"
 #include "server/command/await.h"
+#include "server/command/needs_value.h"
 #include "server/command/routes.h"
 #include "server/core/input_budget.h"
 #include "server/core/logins.h"
@@ -178,6 +179,21 @@ recall_ahead(const struct conn *c, unsigned i, unsigned n)
 	}
 }
 
+/* Likewise, the values of the commands behind it are loaded from flash meanwhile. */
+static __attribute__((noinline)) void
+load_ahead(const struct conn *c, unsigned i, unsigned n)
+{
+	struct worker *w = c->worker;
+
+	while (w->flash != NULL && ++i < n) {
+		const struct command *cmd = &w->commands[i];
+
+		if ((command_infos[cmd->op].flags & (CMD_KEY | CMD_KEYS)) &&
+		    command_needs_value(cmd) && !flash_load_ahead(w, &w->keys[i]))
+			return;
+	}
+}
+
 /* Executes the first N commands of the batch, or as many as there is room for. Returns how far into INPUT they are
  * done; *ALL becomes false where the bytes behind them are not to be looked at yet. */
 static size_t
@@ -192,6 +208,7 @@ batch_execute(struct conn *c, unsigned n, struct slice input, bool *all)
 		if (c->state != CONN_COMMANDS || unlikely(conn_full(c))) {
 			if (await_take_stay(c) || command_waits(c)) {
 				recall_ahead(c, i, n);
+				load_ahead(c, i, n);
 				*all = false;
 				done = i > 0 ? c->worker->ends[i - 1] : 0;
 				slow_note_waiting(c, input.ptr + done);

@@ -17,6 +17,7 @@
 #include "server/exec/value.h"
 #include "server/exec/watch.h"
 #include "server/settings/settings.h"
+#include "slab/flash/stubs.h"
 
 void
 binary_status(struct conn *c, const struct command *cmd, uint16_t status, uint64_t cas)
@@ -117,6 +118,8 @@ exec_binary_touch(struct conn *c, const struct command *cmd, const struct store_
 	bool hit;
 
 	store_enter(w->store, key, &entry);
+	if (cmd->op != OP_BIN_TOUCH)
+		store_entry_need_value(&entry);
 	hit = store_entry_has_string(&entry);
 	if (!hit) {
 		store_leave(&entry);

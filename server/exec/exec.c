@@ -27,6 +27,7 @@
 #include "server/exec/step.h"
 #include "server/exec/uploads.h"
 #include "server/exec/watch.h"
+#include "server/flash/loads.h"
 #include "server/push/push.h"
 #include "server/settings/settings.h"
 #include "server/stats/checkup.h"
@@ -87,6 +88,8 @@ static void
 runs(struct worker *w, bool does_run)
 {
 	push_worker_runs(w, does_run);
+	if (w->server->flash != NULL)
+		flash_worker_runs(w, does_run);
 	if (w->server->region != NULL)
 		w->server->region_hooks->runs(w, does_run);
 	if (does_run && structure_due_is_possible(w->store))

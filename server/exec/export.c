@@ -79,8 +79,9 @@ lock_key(struct object_export *e)
 	rewind_export(e);
 	e->state = EXPORT_LOCKED;
 	e->lock = (struct store_lock){.note.hash = e->key.hash};
-	e->wait = (struct key_wait){
-	    .claim = {.locks = &e->lock, .count = 1, .only_reads = true}, .granted = on_granted};
+	e->wait = (struct key_wait){.claim = {.locks = &e->lock, .count = 1, .only_reads = true},
+	    .granted = on_granted,
+	    .skips_values = true};
 	if (key_wait_begin(e->conn->worker, &e->wait))
 		key_wait_yield(&e->wait);
 }

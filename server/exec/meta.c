@@ -18,6 +18,7 @@
 #include "server/exec/impl.h"
 #include "server/exec/value.h"
 #include "server/exec/watch.h"
+#include "slab/flash/stubs.h"
 
 static_assert(
     REPLY_META_MAX + REPLY_NUMBER_MAX <= PROTO_SHORT_REPLY_MAX, "a reply can be held back");
@@ -309,6 +310,8 @@ mg_locked(struct conn *c, const struct command *cmd, const struct store_key *key
 	ASSERT(seen == NULL || to_be_won(seen));
 	mg_make_empty(w, cmd, key, &pending);
 	store_enter(w->store, key, &entry);
+	if (has(cmd, 'v'))
+		store_entry_need_value(&entry);
 	if (!entry.found && pending.ref != 0) {
 		win_begin(c, cmd, key);
 		created = store_entry_put(&entry, &pending, wanted_version(cmd), STORE_WON);

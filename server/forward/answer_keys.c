@@ -179,7 +179,16 @@ may_execute(
 	    (reads && reader_may_answer(w, key, right));
 }
 
-/* A frame that meets a lock is executed again, which would count its first keys twice. */
+static bool
+awaits_value(struct worker *w, const struct store_key *key, const struct keys_body *asked)
+{
+	const struct store_claim *entered = store_claim_entered();
+
+	return unlikely(w->flash != NULL) && !asked->unlink &&
+	    (entered == NULL || !entered->lacks_values) && store_has_stub(w->store, key);
+}
+
+/* A frame that meets a lock or a stub is executed again, which would count its first keys twice. */
 static bool
 meets_lock(struct conn *v, const struct store_key *keys, const struct keys_body *asked)
 {
@@ -187,8 +196,8 @@ meets_lock(struct conn *v, const struct store_key *keys, const struct keys_body 
 
 	for (const struct store_key *key = keys; key != keys + asked->count; key++)
 		if (unlikely(v->worker->awaits.bars_all ||
-			store_is_barred(
-			    v->worker->store, key, reads, v->worker->awaits.pipeline)) &&
+			store_is_barred(v->worker->store, key, reads, v->worker->awaits.pipeline) ||
+			awaits_value(v->worker, key, asked)) &&
 		    route(v->worker, key, true) == ROUTE_LOCAL) {
 			await_bar(v, key);
 			return true;

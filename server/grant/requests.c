@@ -7,6 +7,7 @@
 #include "server/grant/impl.h"
 #include "server/link/read_limit.h"
 #include "server/link/sidecar.h"
+#include "slab/flash/stubs.h"
 
 /* A holder that has owed an acknowledgement for so long gets no longer lease. So all writes together
  * wait for it at most this time and one lease. */
@@ -53,6 +54,8 @@ send_copy(struct grant_session *s, struct near_message m, struct store_entry *en
 	if (item.size > NEAR_VALUE_MAX || (item.marks & (STORE_STALE | STORE_WON)) ||
 	    item.kind == ITEM_SLICE || item.type == STORE_EXPIRING_HASH)
 		return NEAR_REFUSED_UNFIT;
+	if (store_view_is_stub(view))
+		return NEAR_REFUSED_BUSY;
 	if ((why = granted_add(s, entry)) != NEAR_REFUSALS)
 		return why;
 	m.kind = NEAR_COPY;

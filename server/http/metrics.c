@@ -12,8 +12,8 @@
 #define FRESH_MS 100u
 
 static const char *const groups[] = {"", "settings", "items", "slabs", "misses", "evictions",
-    "hotkeys", "journal", "warm", "pubsub", "losses", "pools", "regions", "node", "replication",
-    "near", "grant", "sidecar"};
+    "hotkeys", "journal", "flash", "warm", "pubsub", "losses", "pools", "regions", "node",
+    "replication", "near", "grant", "sidecar"};
 
 static const char *const region_states[] = {
 #define STATE(symbol, name, text) name,

@@ -31,6 +31,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/segments.c \
 	server/journal/space.c \
 	server/journal/state.c \
+	server/journal/stubs.c \
 	server/journal/survivors.c server/journal/survivors.h \
 	server/journal/syncer.c \
 	server/journal/timeline/debts.c \

@@ -23,6 +23,7 @@
 #include "server/journal/missing.h"
 #include "server/journal/retain.h"
 #include "server/journal/unfinished.h"
+#include "slab/flash/stubs.h"
 #include "slab/flush.h"
 #include "slab/quota.h"
 
@@ -379,6 +380,8 @@ void journal_repeat_note(struct journal *j) REQUIRES(j->lock);
 store_observer journal_observe;
 
 /* Appends R, or reports an overflow. */
+void journal_stop_observing(struct journal *j);
+void journal_wake_writer(struct journal *j);
 void journal_append(struct journal *j, const struct logfile_record *r);
 
 static inline struct logfile_record
@@ -394,10 +397,9 @@ journal_record_of_mark(
 
 /* The PUT for ITEM, with the value if that is in one piece. It lacks the tail of a structure's key. */
 static ALWAYS_INLINE struct logfile_record
-journal_record_of(const struct journal *j, const struct item_record *item, enum logfile_cause cause)
+journal_head_of(const struct journal *j, const struct item_record *item, enum logfile_cause cause)
 {
 	const unsigned hits = store_view_hits(j->store, item->view);
-	const char *value = item_record_value(item);
 
 	return (struct logfile_record){
 	    .kind = LOGFILE_PUT,
@@ -411,8 +413,19 @@ journal_record_of(const struct journal *j, const struct item_record *item, enum 
 	    .seqno = item->seqno,
 	    .version = item->token,
 	    .key = slice_of(item->key->data, item->key->len),
-	    .value = slice_of(value, value != NULL ? item->value.len : 0),
+	    .value = slice_of(NULL, 0),
 	};
+}
+
+/* The same with the value, unless that is large. ITEM is no stub. */
+static ALWAYS_INLINE struct logfile_record
+journal_record_of(const struct journal *j, const struct item_record *item, enum logfile_cause cause)
+{
+	struct logfile_record r = journal_head_of(j, item, cause);
+	const char *value = item_record_value(item);
+
+	r.value = slice_of(value, value != NULL ? item->value.len : 0);
+	return r;
 }
 
 /* Gives PUT all bytes of ITEM, which may be put together in ROOM. False if they need several records. */
@@ -427,6 +440,13 @@ journal_complete_put(
 	}
 	return item->kind != ITEM_SLICE && put->value.len == item_record_len(item);
 }
+
+/* ---------------------------------------------------------------- stubs.c */
+
+/* Logs the stub in VIEW. False if the buffer has no room. */
+bool journal_put_stub(
+    struct journal *j, const struct store_key *key, const struct store_view *view, uint32_t group);
+stub_observer journal_observe_stub;
 
 /* ---------------------------------------------------------------- large_string.c */
 

@@ -364,7 +364,7 @@ journal_close(struct journal **out)
 		stop_threads(j);
 		finish(j);
 		stop_id = j->id ^ j->writer.place;
-		store_unobserve(j->store, journal_observe, j);
+		journal_stop_observing(j);
 		saver_fini(j);
 	}
 	journal_free(j);

@@ -199,7 +199,8 @@ visit(void *context, const struct store_key *key, const struct store_view *view)
 	struct journal *j = ((struct stop *)context)->journal;
 
 	return view->type == STORE_STRING && view->size >= STRING_EDIT_SIZE_MIN &&
-	    is_edited(j, slot_of(j, key)) && omit_judge(j, key) == OMIT_NOTHING;
+	    !store_view_is_stub(view) && is_edited(j, slot_of(j, key)) &&
+	    omit_judge(j, key) == OMIT_NOTHING;
 }
 
 /* A full disk would cost the log its oldest segments. */
@@ -231,8 +232,8 @@ take(void *context, const struct store_key *key)
 
 		stop->bytes += item.size;
 		goes_on = has_room(j, stop->bytes) &&
-		    put_edit(j, journal_record_of(j, &item, LOGFILE_BY_EVICTION), &nothing,
-			item.size, 0) != 0;
+		    put_edit(j, journal_head_of(j, &item, LOGFILE_BY_EVICTION), &nothing, item.size,
+			0) != 0;
 	}
 	store_leave(&entry);
 	if (stop->bytes >= STOP_BATCH_BYTES || buffer_used(&j->buffer) > j->buffer.size / 8) {

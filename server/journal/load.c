@@ -550,8 +550,8 @@ report(const struct load *l, uint64_t began_at)
 	    .found = j->exists,
 	    .clean = is_clean(l) && l->end != 0,
 	    .stop_id = is_clean(l) && l->end != 0 ? j->id ^ l->end : 0,
-	    .complete =
-		j->exists && !l->damaged && !l->is_foreign && !(l->last.flags & LOGFILE_PARTIAL),
+	    .complete = j->exists && !l->damaged && !l->is_foreign &&
+		!(l->last.flags & LOGFILE_PARTIAL) && missing_on_flash(j) == 0,
 	    .has_gap = l->replay.has_gap,
 	    .note = slice_of(j->loaded_note, j->note_len),
 	    .skipped_note = buffer_bytes(&j->skipped_note),
@@ -605,6 +605,7 @@ load(struct load *l)
 		check_head(l, &j->syncer.segments[i]);
 	j->drops = &l->replay.drops;
 	store_observe(j->store, journal_observe, j);
+	store_observe_stubs(j->store, journal_observe_stub, j);
 	store_keep_flush_marks(j->store, true);
 	overdraft_begin(j->store);
 	load_segments(l);
@@ -626,7 +627,7 @@ load(struct load *l)
 	if (l->error == 0 && j->salvage == NULL)
 		begin_logging(l);
 	else
-		store_unobserve(j->store, journal_observe, j);
+		journal_stop_observing(j);
 }
 
 int

@@ -215,6 +215,15 @@ missing_refused(const struct journal *j)
 	return counts[MISSING_REFUSED];
 }
 
+uint64_t
+missing_on_flash(const struct journal *j)
+{
+	uint64_t counts[MISSING_CAUSES] = {0};
+
+	(void)count_by_cause(j, counts);
+	return counts[MISSING_FLASH];
+}
+
 /* It tells what the store held when the last segment began. */
 static struct logfile_head
 newest_head(const struct journal *j)
@@ -262,7 +271,9 @@ missing_report(struct journal *j, bool damaged, bool partial)
 	if (evicted_bytes > 0 && exceeds_memory(j->store, &head, evicted_bytes))
 		no_room += counts[MISSING_EVICTED];
 	lost = no_room + counts[MISSING_FOREIGN] + counts[MISSING_BASE];
-	unexplained = head.items - MIN(head.items, loaded + lost);
+	unexplained = head.items - MIN(head.items, loaded + lost + counts[MISSING_FLASH]);
+	if (counts[MISSING_FLASH] > 0)
+		losses_add(LOSS_FLASH_FILE, counts[MISSING_FLASH]);
 	if (no_room > 0)
 		losses_add(LOSS_LOAD_NO_ROOM, no_room);
 	if (counts[MISSING_FOREIGN] > 0)

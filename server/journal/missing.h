@@ -18,7 +18,8 @@ enum missing_cause {
 	MISSING_EVICTED,
 	MISSING_DAMAGED,
 	MISSING_FOREIGN,
-	MISSING_BASE, /* the load has flushed the item that an edit builds on */
+	MISSING_BASE,  /* the load has flushed the item that an edit builds on */
+	MISSING_FLASH, /* the flash file lacks the value */
 	MISSING_CAUSES
 };
 
@@ -57,6 +58,9 @@ void missing_follow(
 
 /* After the replay: the number of items that the store has refused. 0 is certain. */
 uint64_t missing_refused(const struct journal *j);
+
+/* Likewise, the items whose values the flash file lacks. */
+uint64_t missing_on_flash(const struct journal *j);
 
 /* After the replay: counts the losses, and sets the log aside if it has lost items. DAMAGED: a part
  * of the log was unreadable. PARTIAL: its writer had left out values. */

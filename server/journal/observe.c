@@ -24,6 +24,12 @@ wake_writer(struct journal *j)
 }
 
 void
+journal_wake_writer(struct journal *j)
+{
+	wake_writer(j);
+}
+
+void
 journal_append(struct journal *j, const struct logfile_record *r)
 {
 	if (unlikely(!buffer_put(&j->buffer, r, j->buffer.size)))
@@ -97,6 +103,14 @@ log_item(struct journal *j, const struct store_mutation *m)
 	else if (journal_is_strict(j))
 		journal_append(j, &put);
 	else
+		log_hole(j, m);
+}
+
+/* Only the marks or the expiry of a stub can change. */
+static __attribute__((noinline)) void
+log_stub(struct journal *j, const struct store_mutation *m)
+{
+	if (!journal_put_stub(j, m->key, m->view, group_of(j, m)))
 		log_hole(j, m);
 }
 
@@ -295,7 +309,9 @@ journal_observe(void *context, const struct store_mutation *m)
 	switch (m->event) {
 	case STORE_EVENT_SET:
 	case STORE_EVENT_MARK:
-		if (likely(m->view->type == STORE_STRING))
+		if (store_view_is_stub(m->view))
+			log_stub(j, m);
+		else if (likely(m->view->type == STORE_STRING))
 			log_item(j, m);
 		else if (j->options.scope != JOURNAL_KEYS && has_usable_edits(j, m))
 			log_edits(j, m);
@@ -327,4 +343,11 @@ journal_observe(void *context, const struct store_mutation *m)
 		log_expiry(j, m);
 		break;
 	}
+}
+
+void
+journal_stop_observing(struct journal *j)
+{
+	store_unobserve(j->store, journal_observe, j);
+	store_observe_stubs(j->store, NULL, NULL);
 }

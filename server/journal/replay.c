@@ -108,6 +108,17 @@ touch(struct replay *r, const struct item_record *item)
 	store_leave(&entry);
 }
 
+/* The log does not say when a value came back from flash. */
+static void
+load_base(struct replay *r, const struct item_record *edit)
+{
+	struct store_key base = *edit->key;
+
+	if (edit->offset == EDIT_IS_MOVE && edit->value.len > 0 && edit->value.len <= STORE_KEY_MAX)
+		base = store_key(r->store, edit->value.ptr, edit->value.len);
+	store_load_now(r->store, &base);
+}
+
 /* Without the string that the edit builds on, the key is a miss until the saver's copy. */
 static __attribute__((noinline)) void
 edit(struct replay *r, struct item_record item)
@@ -128,6 +139,7 @@ edit(struct replay *r, struct item_record item)
 	else if (item.offset < EDIT_IS_MOVE)
 		item.base = 0;
 	large_string_note_edit(r->journal, item.key, 1);
+	load_base(r, &item);
 	if (item.offset == EDIT_IS_MOVE && is_live(r, &item)) {
 		replay_move(r, &item);
 		return;
@@ -189,6 +201,21 @@ add_part(struct replay *r, const struct item_record *item, const struct logfile_
 
 /* ---------------------------------------------------------------- blocks */
 
+/* A dead stub is a removal, like any record of an unknown type. */
+static void
+put_other(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+{
+	const struct item_record item = replay_item_of(r, key, record);
+
+	if (record->type != LOGFILE_STUB || record->kind != LOGFILE_PUT || record->in_parts ||
+	    !is_live(r, &item)) {
+		replay_structure(r, key, record);
+		return;
+	}
+	replay_abandon_tree(r, key);
+	replay_stub(r, &item);
+}
+
 static ALWAYS_INLINE void
 apply(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
@@ -199,7 +226,7 @@ apply(struct replay *r, const struct store_key *key, const struct logfile_record
 	    (record->kind == LOGFILE_REMOVE || record->seqno != r->saved.seqno))
 		store_abort(r->store, &r->saved.pending);
 	if (unlikely(record->type != LOGFILE_STRING)) {
-		replay_structure(r, key, record);
+		put_other(r, key, record);
 		return;
 	}
 	if (unlikely(r->is_copying))

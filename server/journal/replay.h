@@ -40,6 +40,9 @@ struct replay {
 	uint64_t announced; /* the sequence number at which the last flush of all items began */
 	bool has_flushed;   /* in a cluster */
 
+	uint32_t stubs_checked; /* the number of the segment for which STUBS_COUNT is known */
+	bool stubs_count;
+
 	/* The tree whose slices are arriving, if IS_COPYING. */
 	bool is_copying, is_amid_slice;
 	struct structure *draft;   /* NULL until the first slice is complete */
@@ -84,6 +87,9 @@ void replay_postpone(struct replay *r, const struct store_key *key);
 
 /* Removes the item under KEY, which the log has but the store cannot keep. */
 void replay_drop(struct replay *r, const struct store_key *key);
+
+/* Applies a live record of the type LOGFILE_STUB (stubs.c). */
+void replay_stub(struct replay *r, const struct item_record *item);
 
 /* Applies a rename, as item_load_moved does. */
 void replay_move(struct replay *r, const struct item_record *item);

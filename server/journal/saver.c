@@ -16,6 +16,8 @@
 
 #define DEFERRED_MAX 65536u
 
+#define STUB_SAVED_BYTES (LOGFILE_RECORD_HEAD + STUB_RECORD_MAX - STUB_TAIL_MAX) /* at least */
+
 /* An automatic snapshot writes PACE_BYTES per microsecond, plus twice what clients write. */
 #define PACE_BYTES  32u
 #define PACE_FACTOR 2u
@@ -182,6 +184,15 @@ begin_value(struct journal *j, struct store_entry *entry)
 	return true;
 }
 
+static bool
+save_stub(struct journal *j, const struct store_key *key, const struct store_view *view)
+{
+	if (!journal_put_stub(j, key, view, 0))
+		return false;
+	j->saver.bytes += j->saver.source == NULL ? STUB_SAVED_BYTES + key->len : 0;
+	return true;
+}
+
 /* Logs the item under NAME, or begins to. False if the caller must try again later. */
 static bool
 begin_item(struct journal *j, struct slice name)
@@ -200,6 +211,8 @@ begin_item(struct journal *j, struct slice name)
 		has_begun = false;
 	else if (is_wanted && structure_view_is_tree(&entry.view))
 		save_tree_begin(j, &entry);
+	else if (is_wanted && store_view_is_stub(&entry.view))
+		has_begun = save_stub(j, &key, &entry.view);
 	else if (is_wanted && !is_superseded(j, &entry.view))
 		has_begun = begin_value(j, &entry);
 	store_leave(&entry);
@@ -276,12 +289,15 @@ visit(void *context, const struct store_key *key, const struct store_view *view)
 {
 	struct journal *j = context;
 	const struct item_record item = item_record_of(j->store, key, view);
-	struct logfile_record put = journal_record_of(j, &item, LOGFILE_BY_SNAPSHOT);
 	char room[STRUCTURE_PACKED_BYTES];
+	struct logfile_record put;
 
 	j->saver.items++;
 	if (omit_judge(j, key) != OMIT_NOTHING)
 		return false;
+	if (store_view_is_stub(view))
+		return omit_delays_copies(j) || !save_stub(j, key, view);
+	put = journal_record_of(j, &item, LOGFILE_BY_SNAPSHOT);
 	if (unlikely(omit_delays_copies(j) || !journal_complete_put(&put, &item, room) ||
 		!buffer_put(&j->buffer, &put, j->buffer.size / 8 * 3)))
 		return true;

@@ -267,7 +267,7 @@ take_spare(struct journal *j, uint64_t previous, uint8_t flags) REQUIRES(j->lock
 	w->fd = j->spare_fd;
 	w->place = place_of(j->spare_number, 0);
 	w->head = (struct logfile_head){.purpose = LOGFILE_JOURNAL,
-	    .flags = flags,
+	    .flags = flags | LOGFILE_KNOWS_STUBS,
 	    .id = j->id,
 	    .position = w->place,
 	    .previous = previous};

@@ -32,6 +32,7 @@ ringcached_SOURCES = \
 	server/main/main.c \
 	server/main/process.h \
 	server/main/process_check.c \
+	server/main/process_flash.c \
 	server/main/process_journal.c \
 	server/main/process_limits.c \
 	server/main/process_log.c \

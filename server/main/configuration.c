@@ -105,19 +105,32 @@ complete_nodes(struct settings *s)
 	    (!node_is_entry || add_ports(&s->node, s->port)) && join_if_unlisted(s);
 }
 
-/* -d changes the working directory before the journal is opened. */
+/* Makes *PATH absolute, because -d changes the working directory before it is used again. */
 static bool
-anchor_data_dir(const struct configuration *c, struct settings *s, char *error)
+anchor(const struct configuration *c, char **path, char *error)
 {
-	char *path;
+	char *absolute;
 
-	if (!s->daemonize || s->data_dir == NULL || s->data_dir[0] == '/' || s->data_dir[0] == '\0')
+	if (*path == NULL || **path == '\0')
 		return true;
-	if (c->directory == NULL || (path = config_file_resolve(c->directory, s->data_dir)) == NULL)
-		return fail(error, "cannot resolve --data-dir; give an absolute path");
-	free(s->data_dir);
-	s->data_dir = path;
+	if (c->directory == NULL || (absolute = config_file_resolve(c->directory, *path)) == NULL)
+		return fail(
+		    error, "cannot resolve %.300s: the working directory is unknown", *path);
+	free(*path);
+	*path = absolute;
 	return true;
+}
+
+static bool
+anchor_files(const struct configuration *c, struct settings *s, char *error)
+{
+	const bool names_flash_file = s->flash != NULL && strchr(s->flash, ':') != NULL;
+
+	if (!s->daemonize)
+		return true;
+	if (s->data_dir != NULL && s->data_dir[0] != '/' && !anchor(c, &s->data_dir, error))
+		return false;
+	return !names_flash_file || s->flash[0] == '/' || anchor(c, &s->flash, error);
 }
 
 /* Returns the default of "dir". The image starts in /, where the paths of its other users start. */
@@ -162,22 +175,6 @@ forget_redis_conf(struct configuration *c)
 	users_fini(&c->users);
 	free(c->redis_data);
 	c->redis_data = NULL;
-}
-
-/* Makes *PATH absolute, because -d changes the working directory before it is used again. */
-static bool
-anchor(const struct configuration *c, char **path, char *error)
-{
-	char *absolute;
-
-	if (*path == NULL || **path == '\0')
-		return true;
-	if (c->directory == NULL || (absolute = config_file_resolve(c->directory, *path)) == NULL)
-		return fail(
-		    error, "cannot resolve %.300s: the working directory is unknown", *path);
-	free(*path);
-	*path = absolute;
-	return true;
 }
 
 static bool
@@ -253,7 +250,7 @@ read_sources(struct configuration *c, struct sources *sources, char *error)
 	if (!sources_add_command_line(sources, &c->command_line, error) ||
 	    !read_redis_conf(c, sources, error) || !anchor(c, &sources->merged.log_file, error) ||
 	    !sources_resolve_remotes(&sources->merged, c->directory, error) ||
-	    !anchor_data_dir(c, &sources->merged, error) || !sources_check_files(sources, error))
+	    !anchor_files(c, &sources->merged, error) || !sources_check_files(sources, error))
 		return EX_CONFIG;
 	if (!settings_copy_all(&c->own, &sources->merged))
 		return EX_OSERR;

@@ -23,11 +23,6 @@ ignored_warn(const struct settings *s)
 		(void)fprintf(stderr,
 		    "WARNING: Setting a high number of worker threads is not recommended.\n"
 		    " Set this value to the number of cores in your machine or less.\n");
-	if (s->given[SETTING_ext_path])
-		(void)fprintf(stderr,
-		    "WARNING: ext_path is ignored, because Ringcache has no extstore. Only %llu MB of items "
-		    "fit; raise -m, add nodes, or use --compress\n",
-		    (unsigned long long)s->memory_limit >> 20);
 	if (s->unix_socket != NULL && !s->keep_tcp &&
 	    ((s->given[SETTING_port] && s->port > 0) || s->given[SETTING_listen]))
 		(void)fprintf(stderr,

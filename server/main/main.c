@@ -239,6 +239,7 @@ make_server(struct process *p)
 {
 	p->server.store = p->store;
 	p->server.journal = p->journal;
+	p->server.flash = p->flash;
 	p->server.pools = p->pools;
 	p->server.settings = &p->settings;
 	p->server.clock = &p->clock;
@@ -605,6 +606,7 @@ static const struct step {
     {start_keeper, NULL},
     {listen_unprivileged, listen_end},
     {set_socket_group, NULL},
+    {open_flash, close_flash},
     {open_store, close_store},
     {make_acceptor, end_acceptor},
     {make_server, end_server},
@@ -616,6 +618,7 @@ static const struct step {
     {open_warm, close_warm},
     {open_region, close_region},
     {start_log, NULL},
+    {start_flash, stop_flash},
     {start_maintenance, stop_maintenance},
     {start_workers, stop_workers},
     {start_journal, NULL},
@@ -649,6 +652,7 @@ static const struct step check_steps[] = {
     {check_saved_pools, NULL},
     {check_warm, NULL},
     {check_directories, NULL},
+    {check_flash, NULL},
     {check_redis_data, NULL},
     {report_valid, NULL},
 };

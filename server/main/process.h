@@ -46,6 +46,7 @@ struct process {
 	struct clock clock;
 	struct store *store;
 	struct journal *journal; /* NULL = no --data-dir */
+	struct flash *flash;     /* NULL = no --flash */
 	struct pools *pools;     /* NULL on a sidecar */
 	struct remotes *remotes;
 	struct listen *listen;
@@ -85,6 +86,15 @@ int open_store(struct process *p);
 /* Saves the store to the memory file or the journal, and frees it. All other threads that use the
  * store must have stopped. */
 void close_store(struct process *p);
+
+/* ---------------------------------------------------------------- process_flash.c */
+
+/* The steps for the flash file. The first is for --check-config. open_store attaches the file. */
+int check_flash(struct process *p);
+int open_flash(struct process *p);
+void close_flash(struct process *p);
+int start_flash(struct process *p);
+void stop_flash(struct process *p);
 
 /* ---------------------------------------------------------------- process_pools.c */
 

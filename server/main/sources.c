@@ -205,6 +205,8 @@ path_of(const struct settings *s, enum setting_id id)
 	const char *unit = settings_row(id)->unit;
 	const bool is_path = strcmp(unit, "file") == 0 || strcmp(unit, "directory") == 0;
 
+	if (id == SETTING_flash)
+		return s->flash != NULL && strchr(s->flash, ':') != NULL ? s->flash : NULL;
 	return is_path && !settings_is_list(id) ? settings_string(s, id) : NULL;
 }
 
@@ -470,7 +472,8 @@ check_named(const struct settings *s, enum setting_id id, char *problem)
 		return true;
 	if (id == SETTING_data_dir)
 		return check_creatable(path, problem);
-	if (id == SETTING_unix_socket || id == SETTING_memory_file || id == SETTING_log_file)
+	if (id == SETTING_unix_socket || id == SETTING_memory_file || id == SETTING_log_file ||
+	    id == SETTING_flash)
 		return check_directory_of(path, problem);
 	return check_exists(path, problem);
 }

@@ -146,7 +146,7 @@ watch_copy(struct replica_session *session, uint64_t now)
 {
 	const struct long_value *value = &session->stream.value;
 	struct replicate_peer *peer = session->peer;
-	uint64_t taken = value->pin != NULL ? value->record.offset : 0, due;
+	uint64_t taken = long_value_is_under_way(value) ? value->record.offset : 0, due;
 
 	if (!is_receiving(session) || load_relaxed(&peer->owed_jobs) == 0 ||
 	    !edit_sender_has_jobs(session))

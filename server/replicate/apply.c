@@ -18,6 +18,7 @@
 #include "base/losses.h"
 #include "base/probes.h"
 #include "server/core/durable.h"
+#include "server/flash/flash.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/apply_context.h"
 #include "server/replicate/authority.h"
@@ -398,7 +399,9 @@ decline(const struct apply_context *ctx)
 	bool declined;
 
 	if (!ctx->anti_entropy || !ctx->sender_is_primary || record->offset != 0 ||
-	    !store_would_evict(w->replicate->store, &ctx->key, &head))
+	    !store_would_evict(w->replicate->store, &ctx->key, &head) ||
+	    flash_room(w->replicate->options.flash, quota_slot(w->replicate->store, &ctx->key)) >
+		head.size)
 		return false;
 	store_enter(w->replicate->store, &ctx->key, &entry);
 	declined = !entry.found;
@@ -623,6 +626,15 @@ read_records(const struct replicate *r, struct slice *rest, struct record *recor
 	return n;
 }
 
+/* One list of a resync can ask for more than the write buffer holds. The pause is bounded, so that a
+ * hung disk only slows the frames to 20 MB/s until it counts as failed. */
+static __attribute__((noinline)) void
+let_flash_catch_up(const struct replicate *r, size_t bytes)
+{
+	if (flash_is_busy(r->options.flash) && r->transport->pause != NULL)
+		r->transport->pause((uint32_t)(bytes / 20));
+}
+
 bool
 apply_data(struct replica_session *session, const struct frame *frame)
 {
@@ -642,6 +654,8 @@ apply_data(struct replica_session *session, const struct frame *frame)
 		return false;
 	memcpy(&session->ack.time, rest.ptr, sizeof(session->ack.time));
 	rest = slice_of(rest.ptr + DATA_HEAD, rest.len - DATA_HEAD);
+	if (unlikely(ctx.anti_entropy))
+		let_flash_catch_up(r, frame->body.len);
 	memory_ceiling_applies = true;
 	while (valid && rest.len > 0) {
 		unsigned n = read_records(r, &rest, records, keys, &valid);

@@ -139,6 +139,7 @@ replicate_start(struct cluster *cl)
 	struct replicate_options options = {.store = server->store,
 	    .transport = &transport,
 	    .context = cl,
+	    .flash = server->flash,
 	    .disk = commit_is_on(server) ? &disk : NULL,
 	    .backlog = server->settings->replication_backlog,
 	    .refill_rate = server->settings->refill_rate,

@@ -2,6 +2,7 @@
 #include "server/replicate/headroom.h"
 
 #include "base/atomics.h"
+#include "server/flash/flash.h"
 #include "server/replicate/state.h"
 
 #define WARN_AGAIN_US (UINT64_C(3600) * 1000000)
@@ -42,20 +43,33 @@ measure_pool(struct store *st, unsigned slot)
 	return s.memory < s.max_bytes / 2 ? of_node : HEADROOM_SOME;
 }
 
+static bool
+fits(uint64_t used, double factor, uint64_t limit)
+{
+	return (double)used * factor < (double)limit * 7 / 8;
+}
+
+/* Whether the flash file would hold FACTOR times its values. */
+static bool
+flash_fits(const struct replicate *r, unsigned slot, double factor)
+{
+	const uint64_t room = flash_room(r->options.flash, slot);
+	const uint64_t used = store_flash_stats(r->store).bytes;
+
+	return room > 0 && fits(used, factor, used + room);
+}
+
 enum headroom
 headroom_of(struct replicate_worker *w, const struct store_key *key)
 {
 	const unsigned slot = quota_slot(w->replicate->store, key);
 
-	if (w->headroom[slot] == HEADROOM_UNKNOWN)
-		w->headroom[slot] = (uint8_t)measure_pool(w->replicate->store, slot);
+	if (w->headroom[slot] != HEADROOM_UNKNOWN)
+		return (enum headroom)w->headroom[slot];
+	w->headroom[slot] = (uint8_t)measure_pool(w->replicate->store, slot);
+	if (w->headroom[slot] == HEADROOM_NONE && flash_fits(w->replicate, slot, 1))
+		w->headroom[slot] = HEADROOM_SOME;
 	return (enum headroom)w->headroom[slot];
-}
-
-static bool
-fits(uint64_t used, double factor, uint64_t limit)
-{
-	return (double)used * factor < (double)limit * 7 / 8;
 }
 
 bool
@@ -66,11 +80,11 @@ replicate_has_room(struct replicate *r, double factor)
 
 	for (unsigned slot = 0; quota_rules(r->store) != NULL && slot < QUOTA_SLOTS; slot++)
 		if (quota_stats(r->store, slot, &pool) && pool.memory > 0 &&
-		    !fits(pool.memory, factor, pool.max_bytes))
+		    !fits(pool.memory, factor, pool.max_bytes) && !flash_fits(r, slot, factor))
 			return false;
 	store_stats(r->store, &s);
 	return fits(2 * s.bytes, factor, s.memory_limit) ||
-	    fits(s.memory_used + s.index_bytes, factor, s.memory_limit);
+	    fits(s.memory_used + s.index_bytes, factor, s.memory_limit) || flash_fits(r, 0, factor);
 }
 
 /* Equal nodes do not fill up at the same moment either, so a small difference gets no warning. */

@@ -124,6 +124,7 @@ struct replicate_options {
 	const struct replicate_transport *transport;
 	void *context;                     /* for TRANSPORT */
 	const struct replicate_disk *disk; /* NULL: acknowledgements do not wait for it */
+	struct flash *flash;               /* NULL: no --flash */
 	size_t backlog;                    /* bytes, for all workers together */
 	size_t
 	    refill_rate; /* bytes a second for nodes that have much to catch up on; 0 = no limit */

@@ -16,6 +16,7 @@
 #include "base/probes.h"
 #include "base/progress.h"
 #include "server/core/durable.h"
+#include "server/flash/loads.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/authority.h"
 #include "server/replicate/describe.h"
@@ -43,6 +44,7 @@
 static_assert(RECORD_HEAD + STORE_KEY_MAX + STORE_COMPRESSED_MAX <= DATA_BODY_MAX,
     "a compressed item cannot be pinned");
 
+#define AHEAD_MAX  128u /* entries whose values are read from flash together */
 #define BATCH_MAX  16u
 #define BATCH_WORK (UINT64_C(16) << 10) /* as in base/progress.h */
 
@@ -148,6 +150,12 @@ stream_has_room(const struct replica_session *session)
 	return transport_of(session)->unsent(session->link) <= UNSENT_MAX;
 }
 
+bool
+stream_can_send(const struct replica_session *session, const struct stream *s)
+{
+	return stream_has_room(session) && !(s->awaits_flash && flash_is_peeking());
+}
+
 /* Whether F may open another frame: the link has room, and there is time for more than the first one. */
 static bool
 frame_is_welcome(const struct frame_writer *f)
@@ -190,11 +198,11 @@ frame_reserve(struct frame_writer *f, size_t n, uint64_t time)
 
 /* ---------------------------------------------------------------- long values */
 
-/* Begins to send the value that PIN holds. RECORD says the rest of the item. */
+/* Begins to send the value that PIN holds, or that the caller adds. RECORD says the rest of the item. */
 static void
 value_begin(struct long_value *v, const struct record *record, struct store_pin *pin)
 {
-	ASSERT(v->pin == NULL);
+	ASSERT(!long_value_is_under_way(v));
 	v->pin = pin;
 	v->cursor = 0;
 	v->rest = slice_of(NULL, 0);
@@ -210,6 +218,7 @@ value_release(struct store *st, struct long_value *v)
 	if (v->pin != NULL)
 		store_unpin(st, v->pin);
 	v->pin = NULL;
+	flash_value_free(&v->copy);
 }
 
 /* Copies the next N bytes of the value. */
@@ -242,7 +251,7 @@ value_send(struct frame_writer *f, uint64_t before, uint64_t after)
 	struct store *st = f->session->worker->replicate->store;
 	struct long_value *v = &f->stream->value;
 
-	while (v->pin != NULL) {
+	while (long_value_is_under_way(v)) {
 		size_t left = v->record.size - v->record.offset;
 		size_t n = left < DATA_BODY_MAX ? left : DATA_BODY_MAX;
 
@@ -313,6 +322,36 @@ write_deleted(struct frame_writer *f, const struct backlog_entry *e, const struc
 		f->at = record_write(f->at, &record);
 }
 
+/* Begins to send the value of the stub in ENTRY, or stops the stream until it has been read. If the disk
+ * hangs, the peer only drops its older versions. */
+static __attribute__((noinline)) void
+write_stub(struct frame_writer *f, const struct record *record, const struct store_entry *entry)
+{
+	struct long_value *v = &f->stream->value;
+	struct flash_value *copy;
+	struct stub stub;
+
+	stub_of(&stub, entry->key, &entry->view);
+	switch (flash_peek(&stub, &copy)) {
+	case PEEK_READY:
+		value_begin(v, record, NULL);
+		v->copy = copy;
+		v->rest = flash_value_bytes(copy);
+		break;
+	case PEEK_PENDING:
+	case PEEK_GONE:
+		f->stream->awaits_flash = true;
+		break;
+	case PEEK_HUNG:
+		if (record->seqno > 1)
+			f->at = record_write(f->at,
+			    &(struct record){.kind = RECORD_DELETE,
+				.key = record->key,
+				.seqno = record->seqno - 1});
+		break;
+	}
+}
+
 /* Writes the record of the item in ENTRY, which is locked. False where the frame has no space for
  * it; *NEED says how much it takes. A value that is too long for one frame, or that the store keeps
  * in pieces, is left pinned in the stream's VALUE. */
@@ -341,6 +380,10 @@ write_item(
 	    : STORE_WARMTH_UNKNOWN;
 	size = record.kind == RECORD_SET ? record.size : 0;
 	*need = RECORD_HEAD + record.key.len + size;
+	if (store_view_is_stub(&entry->view) && size > 0) {
+		write_stub(f, &record, entry);
+		return true;
+	}
 	if (*need > DATA_BODY_MAX ||
 	    (*need <= room && size > 0 && (item.value.ptr = item_record_value(&item)) == NULL)) {
 		value_begin(&f->stream->value, &record, store_entry_pin(entry));
@@ -463,7 +506,9 @@ entry_send(struct frame_writer *f, const struct batch_entry *at, const struct st
 		while (!write_present(f, e, key, &need))
 			if (!frame_reserve(f, need, e->time))
 				return false;
-		if (f->stream->value.pin != NULL)
+		if (unlikely(f->stream->awaits_flash))
+			return false;
+		if (long_value_is_under_way(&f->stream->value))
 			return value_send(f, before, after);
 	}
 	f->stream->sent = after;
@@ -535,7 +580,7 @@ batch_collect(const struct frame_writer *f, const struct backlog *b, struct batc
 	unsigned n = 0;
 
 	while (n < BATCH_MAX) {
-		const bool is_under_way = n == 0 && f->stream->value.pin != NULL;
+		const bool is_under_way = n == 0 && long_value_is_under_way(&f->stream->value);
 		const uint64_t before =
 		    f->anti_entropy || is_under_way ? position : find_next(f->session, position);
 		const struct backlog_entry *e;
@@ -561,12 +606,34 @@ batch_send(struct frame_writer *f, const struct backlog *b, const struct batch *
 		ASSERT(at->before >= b->tail);
 		if (i + 1 < batch->count && f->last_size >= STORE_PREPARED_VALUE_MIN)
 			store_prepare_value(&batch->keys[i + 1], f->last_size);
-		if (f->stream->value.pin != NULL ? !value_send(f, at->before, at->after)
-						 : !entry_send(f, at, &batch->keys[i]))
+		if (long_value_is_under_way(&f->stream->value)
+			? !value_send(f, at->before, at->after)
+			: !entry_send(f, at, &batch->keys[i]))
 			return false;
 	}
 	f->stream->sent = batch->end;
 	return true;
+}
+
+/* The stream waits for a value from flash. Those of the next entries are read meanwhile. */
+static __attribute__((noinline)) void
+read_ahead(const struct frame_writer *f, const struct backlog *b)
+{
+	struct store *st = f->session->worker->replicate->store;
+	uint64_t position = f->stream->sent;
+	const struct backlog_entry *e;
+	struct stub stub;
+
+	for (unsigned n = 0; n < AHEAD_MAX; n++) {
+		if (!f->anti_entropy)
+			position = find_next(f->session, position);
+		if ((e = backlog_next(b, &position)) == NULL)
+			return;
+		if (e->what == BACKLOG_SET &&
+		    store_find_stub(st, store_key(st, e->key, e->nkey).hash, &stub) &&
+		    !flash_peek_ahead(&stub))
+			return;
+	}
 }
 
 void
@@ -579,6 +646,7 @@ stream_send(struct replica_session *session, struct stream *s, const struct back
 
 	ASSERT(replicate_worker_is_own(session->worker) && session_is_up(session));
 	ASSERT(s->framed <= s->sent && s->acked <= s->sent && s->sent <= b->head);
+	s->awaits_flash = false;
 	while (s->sent < b->head) {
 		batch_collect(&f, b, &batch);
 		if (!batch_send(&f, b, &batch) || s->sent >= b->head)
@@ -587,6 +655,8 @@ stream_send(struct replica_session *session, struct stream *s, const struct back
 		progress_add(BATCH_WORK);
 	}
 	frame_close(&f);
+	if (unlikely(s->awaits_flash))
+		read_ahead(&f, b);
 	if (s->acked >= s->framed || anti_entropy)
 		s->acked = s->framed = s->sent;
 }

@@ -17,6 +17,7 @@
 #include "server/replicate/record.h"
 #include "slab/store.h"
 
+struct flash_value;
 struct replica_session;
 
 #define DATA_HEAD 8u /* bytes before the first record */
@@ -37,18 +38,26 @@ enum { DATA_NOTES = 8 };
 
 /* A long value that goes out in pieces, each in a frame of its own. */
 struct long_value {
-	struct store_pin *pin; /* NULL = none is under way */
-	uint32_t cursor;       /* of store_pin_next */
-	struct slice rest;     /* of the part of the value that the cursor has reached */
+	struct store_pin *pin; /* one of these two holds it, if one is under way */
+	struct flash_value *copy;
+	uint32_t cursor;   /* of store_pin_next */
+	struct slice rest; /* of the part of the value that the cursor has reached */
 	struct record record;
 	char key[STORE_KEY_MAX];
 };
+
+static inline bool
+long_value_is_under_way(const struct long_value *v)
+{
+	return v->pin != NULL || unlikely(v->copy != NULL);
+}
 
 /* How far one peer has a backlog. These are positions: entries before SENT were looked at, and
  * those before FRAMED were in frames; between the two no entry is for this peer. */
 struct stream {
 	uint64_t sent, framed, acked;
 	struct long_value value;
+	bool awaits_flash; /* it has stopped at an entry whose value is being read */
 };
 
 /* Sends the entries of B behind S->sent, until there are none or the link takes nothing more, or UNTIL is over on the
@@ -60,6 +69,9 @@ void stream_send(struct replica_session *session, struct stream *s, const struct
 
 /* Whether the link of SESSION, which is up, takes more of a stream at this moment. The worker's thread. */
 bool stream_has_room(const struct replica_session *session);
+
+/* The same for S, which may wait for the flash disk too. A read that ends wakes the worker. */
+bool stream_can_send(const struct replica_session *session, const struct stream *s);
 
 /* The peer acknowledges the stream of SESSION up to POSITION, but could not store one of the items.
  * Marks the sets of POOLS since its last acknowledgement as refused, or with ALL every write. */

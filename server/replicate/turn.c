@@ -335,7 +335,7 @@ has_changes(const struct replica_session *session)
 	const struct replicate_worker *w = session->worker;
 
 	return session_is_up(session) && session->outgoing && session->node != NODE_NONE &&
-	    session->stream.sent < w->gather.position && stream_has_room(session);
+	    session->stream.sent < w->gather.position && stream_can_send(session, &session->stream);
 }
 
 uint32_t

@@ -16,6 +16,7 @@
 #include "server/push/notify.h"
 #include "server/resp/keys/expiry.h"
 #include "server/resp/reply.h"
+#include "slab/flash/stubs.h"
 #include "slab/locks/loan.h"
 #include "slab/strings/string_edit.h"
 #include "slab/structure.h"
@@ -135,6 +136,7 @@ item_count_read(const struct target *t, bool hit)
 void
 snapshot_take(struct snapshot *s, const struct target *t, struct store_entry *entry)
 {
+	store_entry_need_value(entry);
 	s->found = entry->found;
 	if (!entry->found) {
 		s->seqno = 0;

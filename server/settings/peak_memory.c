@@ -3,6 +3,7 @@
 
 #include <sys/param.h>
 
+#include "server/settings/flash_option.h"
 #include "server/settings/profile.h"
 #include "server/settings/settings.h"
 #include "slab/headroom/memory_ceiling.h"
@@ -48,6 +49,18 @@ has_peers(const struct settings *s)
 	return s->peers != NULL || s->join != NULL;
 }
 
+/* The write buffer, the reads of commands and of senders, and the table of loaded values. */
+static uint64_t
+flash_memory(const struct settings *s, uint64_t items)
+{
+	char ignored[SETTINGS_ERROR_MAX];
+	struct flash_option option;
+
+	if (flash_option_of(s, &option, ignored) != FLASH_WANTED)
+		return 0;
+	return (UINT64_C(16) << 20) + MIN(UINT64_C(64) << 20, items / 16) + items / 128;
+}
+
 uint64_t
 peak_memory_steady(const struct settings *s, uint64_t items)
 {
@@ -55,6 +68,7 @@ peak_memory_steady(const struct settings *s, uint64_t items)
 	uint64_t bytes = items + tables + PROGRAM + s->threads * THREAD;
 
 	bytes += s->data_dir != NULL ? peak_memory_journal(s) : 0;
+	bytes += flash_memory(s, items);
 	bytes += has_peers(s) && !s->sidecar ? 2 * s->replication_backlog : 0;
 	bytes += s->region != NULL && !s->witness ? peak_memory_region_log(s) * 3 / 2 : 0;
 	return bytes;

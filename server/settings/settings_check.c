@@ -7,6 +7,7 @@
 #include "cluster/agreement/agreement.h"
 #include "cluster/node_list.h"
 #include "cluster/topology.h"
+#include "server/settings/flash_option.h"
 #include "server/settings/notify_flags.h"
 #include "server/settings/profile.h"
 #include "server/settings/redis_ports.h"
@@ -402,5 +403,5 @@ settings_check(struct settings *s, char *error)
 	s->evictions = s->eviction != STORE_EVICT_NONE;
 	s->first_eviction = s->eviction;
 	s->replication_backlog = settings_backlog(s);
-	return true;
+	return flash_option_check(s, error);
 }

@@ -15,6 +15,7 @@ server_stats_libstats_a_SOURCES = \
 	server/stats/stats_general.c \
 	server/stats/stats_hotkeys.c \
 	server/stats/frequency.c server/stats/frequency.h \
+	server/stats/stats_flash.c \
 	server/stats/stats_journal.c \
 	server/stats/stats_losses.c \
 	server/stats/stats_pubsub.c \
@@ -22,6 +23,7 @@ server_stats_libstats_a_SOURCES = \
 	server/stats/stats_walk.c \
 	server/stats/tbl/stats_general.h \
 	server/stats/tbl/stats_items.h \
+	server/stats/tbl/stats_flash.h \
 	server/stats/tbl/stats_journal.h \
 	server/stats/tbl/stats_pools.h \
 	server/stats/tbl/stats_prefixes.h \

@@ -17,6 +17,7 @@ void stats_commands(struct conn *c, struct stats_sink *sink);
 void stats_misses(struct conn *c, struct stats_sink *sink);
 void stats_evictions(struct conn *c, struct stats_sink *sink);
 void stats_journal(struct conn *c, struct stats_sink *sink);
+void stats_flash(struct conn *c, struct stats_sink *sink);
 void stats_users(struct conn *c, struct stats_sink *sink);
 void stats_losses(struct conn *c, struct stats_sink *sink);
 void stats_pools(struct conn *c, struct stats_sink *sink);
@@ -29,5 +30,6 @@ struct stats_cursor *stats_hotkeys(struct conn *c);
 
 /* Adds the state of JOURNAL, which may be NULL, to the general statistics. */
 void stats_journal_state(struct journal *journal, struct stats_sink *sink);
+void stats_flash_state(const struct flash *flash, struct stats_sink *sink);
 
 #endif

@@ -99,6 +99,7 @@ static const struct stats_group groups[] = {
     {.name = "commands", .tell = stats_commands},
     {.name = "detail dump", .begin = stats_prefixes},
     {.name = "journal", .tell = stats_journal}, /* only with --data-dir */
+    {.name = "flash", .tell = stats_flash},     /* only with --flash */
     {.name = "warm", .tell = stats_warm},       /* only with --warm-from */
     {.name = "users", .tell = stats_users},     /* only with users */
     {.name = "pubsub", .tell = stats_pubsub},
@@ -119,6 +120,8 @@ stats_group_next(const struct worker *w, const struct stats_group *group)
 	bool is_last = next == &groups[sizeof(groups) / sizeof(groups[0]) - 1];
 
 	if (next->tell == stats_journal && w->server->journal == NULL)
+		next++;
+	if (next->tell == stats_flash && w->server->flash == NULL)
 		next++;
 	if (next->tell == stats_warm && w->server->warm == NULL)
 		next++;

@@ -141,6 +141,7 @@ stats_general(struct conn *c, struct stats_sink *sink)
 #include "server/stats/tbl/stats_general.h"
 	checkup_tell(c->worker, sink);
 	stats_journal_state(c->worker->server->journal, sink);
+	stats_flash_state(server->flash, sink);
 #undef COUNTED_IF
 #undef COUNTED
 	if (server->cluster != NULL)

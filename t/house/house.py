@@ -10,7 +10,7 @@ from pathlib import Path
 
 LAYERS = ("base", "slab", "items", "proto", "cluster", "auth", "net", "server")
 # The rooms of server/, from the bottom up: each uses those before it.
-ROOMS = ("journal", "settings", "tls", "core", "io", "keeper", "push", "stats", "command", "exec", "link", "pools", "users",
+ROOMS = ("journal", "settings", "tls", "core", "io", "keeper", "push", "flash", "stats", "command", "exec", "link", "pools", "users",
          "warm", "replicate", "grant", "near", "forward", "txn", "region", "fanout", "resp", "membership", "http", "main")
 # The directories that are built as libraries, from the bottom up.
 LIBRARIES = ("base", "slab", "items", "proto", "cluster", "cluster/agreement", "auth", "net", *(f"server/{room}" for room in ROOMS))

@@ -28,7 +28,7 @@ MAY |= {room: BELOW | set(house.ROOMS[: i + 1]) for i, room in enumerate(house.R
 FACES = {
     "slab": {f"slab/{name}.h"
              for name in ("store", "flush", "look", "database_scan", "item_limit", "sharing", "structure", "structure_skip", "quota", "quota/quota_table",
-                          "compress/compressor", "headroom/free_space", "headroom/memory_ceiling", "headroom/overdraft", "headroom/write_reserve",
+                          "compress/compressor", "flash/stubs", "headroom/free_space", "headroom/memory_ceiling", "headroom/overdraft", "headroom/write_reserve",
                           "locks/holds", "locks/keylock", "locks/loan", "moment/moment",
                           "sampling/census", "strings/string_edit", "strings/string_move")},
     "replicate": {f"server/replicate/{name}.h"

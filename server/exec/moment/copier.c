@@ -232,6 +232,8 @@ copy(void *copier, const struct moment_item *item)
 	if (item->structure != NULL)
 		return copy_structure(c, item);
 	record = item_record_of(c->server->store, item->key, item->view);
+	if (store_view_is_stub(item->view))
+		return backup_stubs_add(&c->stubs, &record);
 	if (item->tree != 0)
 		return spill_large_string(c, item, &record);
 	return deliver(c, &record, item->is_scanned);

@@ -6,7 +6,7 @@
 
 #include "server/command/routes.h"
 #include "server/core/objects.h"
-#include "server/exec/backup.h"
+#include "server/exec/backup_stubs.h"
 #include "server/exec/moment/spill.h"
 #include "slab/moment/moment.h"
 
@@ -17,6 +17,7 @@ struct copier {
 	struct key_share *share;
 	struct backup_clock clock;
 	struct spill *spill;
+	struct backup_stubs stubs;
 
 	/* For the connection's worker. */
 	struct conn *conn;

@@ -241,6 +241,25 @@ scan(struct conn *c, struct moment_reply *r)
 	return REPORT_MORE;
 }
 
+/* Follows the records of the spill, of which SPILL is the last result. */
+static enum report_result
+send_rest(struct conn *c, struct moment_reply *r, enum spill_result spill)
+{
+	const enum backup_stubs_result stubs =
+	    backup_stubs_send(&r->copier.stubs, r->stage == SCANNED);
+
+	if (stubs == STUBS_FAILED)
+		return REPORT_DONE;
+	if (stubs == STUBS_MORE || stubs == STUBS_PAUSE)
+		return stubs == STUBS_MORE ? REPORT_MORE : REPORT_PAUSE;
+	if (r->stage == SCANNING)
+		return scan(c, r);
+	if (spill == SPILL_EMPTY)
+		return end_with(c, REPLY_END);
+	ring_soon(r);
+	return REPORT_PAUSE;
+}
+
 static enum report_result
 send_more(struct conn *c, struct moment_reply *r)
 {
@@ -263,12 +282,7 @@ send_more(struct conn *c, struct moment_reply *r)
 		if (!send_records(c, r) || !is_trickle || r->stage == SCANNED)
 			return REPORT_MORE;
 	}
-	if (r->stage == SCANNING)
-		return scan(c, r);
-	if (spill == SPILL_EMPTY)
-		return end_with(c, REPLY_END);
-	ring_soon(r);
-	return REPORT_PAUSE;
+	return send_rest(c, r, spill);
 }
 
 static enum report_result
@@ -306,6 +320,7 @@ reply_free(struct conn_report *report)
 	set_drains(r, false);
 	store_moment_free(&r->moment);
 	spill_free(&r->copier.spill);
+	backup_stubs_fini(&r->copier.stubs);
 	if (r->copier.share != NULL)
 		r->copier.ops->free(&r->copier.share);
 	buffer_fini(&r->copier.object);
@@ -332,6 +347,7 @@ equip(struct moment_reply *r)
 	const uint64_t spill_max = MAX(store_limit(w->store) / SPILL_PART, SPILL_BYTES_MIN);
 	struct copier *c = &r->copier;
 
+	backup_stubs_init(&c->stubs, c->conn, (size_t)spill_max);
 	if (w->cluster != NULL) {
 		c->ops = command_routes(w)->share;
 		if ((c->share = c->ops->take(w, &r->digest, &r->node_id)) == NULL)

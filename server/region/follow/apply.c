@@ -340,8 +340,8 @@ static void
 wait_for_key(struct inflow *in)
 {
 	in->lock = (struct store_lock){.note.hash = in->locked_hash};
-	in->wait =
-	    (struct key_wait){.claim = {.locks = &in->lock, .count = 1}, .granted = on_granted};
+	in->wait = (struct key_wait){
+	    .claim = {.locks = &in->lock, .count = 1}, .granted = on_granted, .skips_values = true};
 	in->is_waiting = true;
 	if (key_wait_begin(in->worker, &in->wait))
 		use_claim(in);

@@ -3,6 +3,7 @@
 
 #include "cluster/arcs.h"
 #include "server/command/routes.h"
+#include "server/flash/loads.h"
 #include "server/region/follow/follow.h"
 #include "server/settings/settings.h"
 
@@ -17,13 +18,20 @@
 #define CLIENTS_MS  100u
 
 static bool
-visit(void *context, const struct store_key *key, const struct store_view *view UNUSED)
+visit(void *context, const struct store_key *key, const struct store_view *view)
 {
 	const struct copy *c = context;
 	const struct slice name = slice_of(key->data, key->len);
+	struct stub stub;
 
-	return quota_slot(c->worker->store, key) == c->slot && !key_name_is_hidden(name) &&
-	    ring_times_at(c->ranges, arcs_point(c->kind, name)) != RING_TIME_NONE;
+	if (quota_slot(c->worker->store, key) != c->slot || key_name_is_hidden(name) ||
+	    ring_times_at(c->ranges, arcs_point(c->kind, name)) == RING_TIME_NONE)
+		return false;
+	if (store_view_is_stub(view)) {
+		stub_of(&stub, key, view);
+		(void)flash_peek_ahead(&stub);
+	}
+	return true;
 }
 
 static bool
@@ -31,8 +39,9 @@ take(void *context, const struct store_key *key)
 {
 	struct copy *c = context;
 
-	parcel_pack(c->parcel, c->worker, c->slot, key, c->share);
-	return true;
+	if (!(c->awaits_value = parcel_awaits_value(c->worker, key->hash)))
+		parcel_pack(c->parcel, c->worker, c->slot, key, c->share);
+	return !c->awaits_value;
 }
 
 static const struct item_scan_ops copy_ops = {.visit = visit, .take = take};

@@ -13,6 +13,7 @@ struct copy {
 	unsigned slot;
 
 	enum { COPY_NONE, COPY_WALKS, COPY_WALKED } state;
+	bool awaits_value;       /* the last step has only begun to read from flash */
 	struct key_share *share; /* after copy_has_share; NULL on a standalone server */
 
 	/* copy.c's own. */

@@ -8,6 +8,7 @@
 #include "items/record.h"
 #include "server/command/routes.h"
 #include "server/core/objects.h"
+#include "server/flash/loads.h"
 #include "slab/sharing.h"
 
 #define KEY_EFFORT 200u
@@ -51,6 +52,29 @@ describe(const struct packing *k, const struct store_entry *entry, struct item_r
 	return true;
 }
 
+bool
+parcel_awaits_value(struct worker *w, uint64_t hash)
+{
+	struct stub stub;
+
+	return w->flash != NULL && store_find_stub(w->store, hash, &stub) &&
+	    flash_peek_is_pending(&stub);
+}
+
+static void
+pack_stub(struct parcel *p, const struct store_entry *entry)
+{
+	struct flash_value *value;
+	struct stub stub;
+
+	stub_of(&stub, entry->key, &entry->view);
+	if (flash_peek(&stub, &value) == PEEK_READY)
+		buffer_append(&p->bytes, flash_value_bytes(value));
+	else
+		p->content = PARCEL_EMPTY;
+	flash_value_free(&value);
+}
+
 /* False if the key has a structure. */
 static bool
 pack_string(const struct packing *k)
@@ -64,7 +88,9 @@ pack_string(const struct packing *k)
 	store_enter_from(k->worker->store, k->key, &entry, STORE_FROM_SELF);
 	is_structure = entry.found && entry.view.type != STORE_STRING;
 	if (!is_structure && describe(k, &entry, &item)) {
-		if (item.size > BODY_BYTES_MAX)
+		if (store_view_is_stub(&entry.view))
+			pack_stub(p, &entry);
+		else if (item.size > BODY_BYTES_MAX)
 			p->pin = store_entry_pin(&entry);
 		else if (item.size > 0 && (to = buffer_extend(&p->bytes, item.size)) != NULL)
 			item_record_copy(&item, to);

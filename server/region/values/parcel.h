@@ -38,6 +38,9 @@ struct parcel {
 	char name[STORE_KEY_MAX];
 };
 
+/* Whether the value of KEY is being read from flash. parcel_pack leaves out an item that is not there yet. */
+bool parcel_awaits_value(struct worker *w, uint64_t hash);
+
 /* Fills the empty P from KEY of the pool in SLOT. With SHARE, an item that share_ops.has refuses is left out. */
 void parcel_pack(struct parcel *p, struct worker *w, unsigned slot, const struct store_key *key,
     const struct key_share *share);

@@ -18,6 +18,7 @@
 #define BYTES_PER_MS                                                                               \
 	4096u /* a large structure rests longer, because a follower builds it at once */
 #define PREFETCHED 16u
+#define READ_AHEAD 32u /* changes whose values are on flash */
 
 /* A change without an entry waits for the checkpoint until it is so old. Progress waits with it. */
 #define CHECKPOINT_WAIT REGION_SECOND
@@ -58,6 +59,7 @@ struct values_sender {
 	uint64_t author; /* of the pool. Times may have gone back if it has changed. */
 	uint64_t begun;  /* a takeover begins a stream, so earlier changes may lack an entry */
 	uint64_t now_ms, effort;
+	bool awaits_value;                                  /* the next change, from flash */
 	alignas(64) struct sent sent[SENT_SETS][SENT_WAYS]; /* a set is two cache lines */
 };
 
@@ -289,6 +291,25 @@ write_parcel(struct values_sender *s, struct buffer *to)
 	}
 }
 
+/* Whether the first change of Q waits for flash. The next values are read meanwhile. */
+static bool
+awaits_value(struct values_sender *s, const struct queue *q)
+{
+	struct change change;
+	size_t at = q->taken;
+
+	for (unsigned n = 0; n < READ_AHEAD && queue_peek(q, at, &change) != NULL; n++) {
+		const bool waits =
+		    change.kind == REGION_WRITE && parcel_awaits_value(s->worker, change.hash);
+
+		if (n == 0 && !waits)
+			return false;
+		at += sizeof(change) + change.key_len;
+	}
+	s->awaits_value = true;
+	return true;
+}
+
 /* Takes the first change of Q, if it has one that is due. A touch must not pass the parts of its item. */
 static bool
 step_queue(struct values_sender *s, struct queue *q, struct buffer *to)
@@ -296,7 +317,7 @@ step_queue(struct values_sender *s, struct queue *q, struct buffer *to)
 	struct change change;
 	const char *name = queue_peek(q, q->taken, &change);
 
-	if (name == NULL || awaits_checkpoint(s, &change))
+	if (name == NULL || awaits_checkpoint(s, &change) || awaits_value(s, q))
 		return false;
 	if (s->large.content == PARCEL_ITEM && s->large.hash == change.hash) {
 		write_large(s, to);
@@ -354,6 +375,8 @@ write_copy(struct values_sender *s, struct buffer *to, size_t room, uint64_t pro
 			bytes += s->parcel.name_len + (uint64_t)s->parcel.body.size;
 			write_parcel(s, to);
 		}
+		if (s->copy.awaits_value)
+			break;
 	}
 	copy_charge(&s->copy, bytes, s->effort - before);
 }
@@ -377,18 +400,19 @@ values_sender_write(struct values_sender *s, struct buffer *to, size_t room, uin
 	follow_author(s);
 	s->now_ms = monotonic_ms();
 	s->effort = 0;
+	s->awaits_value = false;
 	if (s->large.content == PARCEL_ITEM && to->len < room)
 		write_large(s, to);
 	while (has_more && may_go_on(s, to, room))
 		has_more = step_changes(s, to);
-	if (!has_more && copy_is_due(&s->copy, progress)) {
+	if (!has_more && !s->awaits_value && copy_is_due(&s->copy, progress)) {
 		write_copy(s, to, room, progress);
 		has_more = true;
 	}
 	to->failed |= s->queue.bytes.failed || s->delayed.bytes.failed;
 	queue_settle(&s->queue);
 	queue_settle(&s->delayed);
-	return has_more;
+	return has_more || s->awaits_value;
 }
 
 /* ---------------------------------------------------------------- the rest of values.h */

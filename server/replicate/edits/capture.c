@@ -18,6 +18,7 @@
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/prefetch.h"
+#include "slab/flash/stubs.h"
 #include "slab/strings/string_edit.h"
 
 /* Strings between these sizes are logged only while the log has room to spare. */
@@ -90,6 +91,8 @@ logs_string(struct replicate_worker *w, const struct store_mutation *m, size_t p
 	const size_t size = m->view->size, room = edit_log_room(r);
 	const struct edit_log *log;
 
+	if (store_view_is_stub(m->view))
+		return false;
 	if (size <= SHORT_STRING)
 		return true;
 	log = &r->logs[edit_log_of(r, placement_point_cached(w, m->key))];

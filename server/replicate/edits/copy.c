@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "server/core/durable.h"
+#include "server/flash/loads.h"
 #include "server/replicate/authority.h"
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/capture.h"
@@ -147,6 +148,35 @@ send_slice(const struct copier *c, struct structure *s, struct description *d)
 	return result;
 }
 
+/* Other jobs pass a blocked one, so their values are read together. If the disk hangs, the peer only
+ * drops its older versions. */
+static enum step
+send_stub(const struct copier *c, struct store_entry *entry)
+{
+	struct store_view view = entry->view;
+	struct flash_value *value;
+	enum flash_peek result;
+	struct description d;
+	struct stub stub;
+
+	stub_of(&stub, entry->key, &view);
+	if (flash_peek_is_pending(&stub))
+		return STEP_BLOCKED;
+	if ((result = flash_peek(&stub, &value)) == PEEK_READY) {
+		view.value = flash_value_bytes(value).ptr;
+		describe_item(c->r, entry->key, &view, NULL, &d);
+		d.record.warmth = store_entry_warmth(entry);
+		d.record.reserve = (uint8_t)reserve_for_copy(c->session, entry->key);
+	} else if (result == PEEK_HUNG && stub.seqno > 1) {
+		describe_deletion(entry->key, stub.seqno - 1, &d);
+	} else {
+		return STEP_BLOCKED;
+	}
+	put(c, 0, &d);
+	flash_value_free(&value);
+	return STEP_SENT;
+}
+
 /* S is the open structure of ENTRY, or NULL. */
 static enum step
 send_entry(struct copier *c, struct store_entry *entry, struct structure *s)
@@ -163,6 +193,8 @@ send_entry(struct copier *c, struct store_entry *entry, struct structure *s)
 		return c->is_primary ? STEP_REPEAT : STEP_DROP;
 	if (!entry->found)
 		return send_missing(c);
+	if (store_view_is_stub(&entry->view))
+		return send_stub(c, entry);
 	describe_item(c->r, &job->key, &entry->view, NULL, &d);
 	d.record.warmth = store_entry_warmth(entry);
 	d.record.reserve = (uint8_t)reserve_for_copy(c->session, entry->key);

@@ -9,6 +9,7 @@
 #include "server/exec/count.h"
 #include "server/push/notify.h"
 #include "server/resp/item.h"
+#include "slab/flash/stubs.h"
 #include "slab/locks/loan.h"
 #include "slab/strings/string_edit.h"
 
@@ -220,6 +221,7 @@ try_once(struct fields *f)
 	}
 	notify_begin(NOTIFY_SETBIT);
 	item_enter_living(t, &entry);
+	store_entry_need_value(&entry);
 	f->type = entry.found ? entry.view.type : STORE_STRING;
 	if (entry.found && target_access(t) != 0)
 		store_entry_count(&entry);

@@ -9,6 +9,7 @@
 #include "server/exec/count.h"
 #include "server/push/notify.h"
 #include "server/resp/hll/value.h"
+#include "slab/flash/stubs.h"
 
 #define TRIES_MAX    1000
 #define IN_PLACE_MAX 64u /* elements */
@@ -131,6 +132,7 @@ try_once(struct update *u)
 	struct snapshot old;
 
 	store_enter(t->store, &t->key, &entry);
+	store_entry_need_value(&entry);
 	if (entry.found && target_access(t) != 0)
 		store_entry_count(&entry);
 	if (entry.found && u->is_short && add_in_place(u, &entry)) {

@@ -15,6 +15,7 @@
 #include "proto/resp/write.h"
 #include "server/command/await.h"
 #include "server/command/gate.h"
+#include "server/command/needs_value.h"
 #include "server/command/routes.h"
 #include "server/core/durable.h"
 #include "server/core/protocol.h"
@@ -152,7 +153,8 @@ run_locked(const struct resp_call *call, struct store_lock *locks, uint32_t n)
 {
 	struct worker *w = call->conn->worker;
 	struct key_wait wait = {
-	    .claim = {.locks = locks, .count = n, .only_reads = !(call->row->flags & CMD_WRITE)}};
+	    .claim = {.locks = locks, .count = n, .only_reads = !(call->row->flags & CMD_WRITE)},
+	    .skips_values = unlikely(w->flash != NULL) && !command_needs_value(call->cmd)};
 	const bool granted = key_wait_begin(w, &wait);
 
 	if (granted) {

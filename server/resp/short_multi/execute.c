@@ -169,6 +169,10 @@ short_lock_and_execute(struct conn *c, const struct short_txn *t, bool must_run)
 		t->locks[i].note.hash = t->keys[i].hash;
 	if (!await_prepare(c->worker) || !store_claim_try(st, &claim))
 		return false;
+	if (unlikely(c->worker->flash != NULL) && flash_claim_has_stub(c->worker, &claim)) {
+		store_claim_end(st, &claim);
+		return false;
+	}
 	outer = store_claim_enter(st, &claim);
 	has_run = short_execute(c, t, must_run);
 	store_claim_leave(outer);

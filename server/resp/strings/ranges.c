@@ -9,6 +9,7 @@
 #include "server/push/notify.h"
 #include "server/resp/item.h"
 #include "server/resp/reply.h"
+#include "slab/flash/stubs.h"
 #include "slab/locks/loan.h"
 #include "slab/strings/string_edit.h"
 
@@ -59,6 +60,7 @@ read_range(struct snapshot *s, const struct target *t, int64_t start, int64_t en
 		return range_of(s->view.size, start, end);
 	}
 	item_enter_living(t, &entry);
+	store_entry_need_value(&entry);
 	if (entry.found && target_access(t) != 0)
 		store_entry_count(&entry);
 	if (store_entry_has_string(&entry)) {

@@ -180,8 +180,8 @@ SETTING(sock_cookie_id, U32, SUB, COMPAT, 0, "sock_cookie_id", 0, 0, UINT32_MAX,
 SETTING(strict, BOOL, OWNSUB, ACTS, 0, "strict", false, 0, 0, "", NULL, NULL,
     "close the connection if an error leaves a data block unread; by default the data is parsed as commands, as in memcached")
 
-SETTING(ext_path, LIST, SUB, UNNAMED, 0, "ext_path", NULL, 0, 0, "file", NULL, NULL,
-    "file for external storage")
+SETTING(ext_path, LIST, SUB, ACTS, 0, "ext_path", NULL, 0, 0, "file:size", NULL, NULL,
+    "like --flash, but it overwrites any file, and is ignored with a warning if it cannot work. Only the first file counts")
 SETTING(ext_page_size, U32, SUB, UNNAMED, 0, "ext_page_size", 64, 0, INT32_MAX, "megabytes", NULL,
     NULL, "page size of external storage")
 SETTING(ext_wbuf_size, U32, SUB, UNNAMED, 0, "ext_wbuf_size", 4, 0, INT32_MAX, "megabytes", NULL,
@@ -190,8 +190,8 @@ SETTING(ext_threads, U32, SUB, UNNAMED, 0, "ext_threads", 1, 0, INT32_MAX, "thre
     "threads of external storage")
 SETTING(ext_io_depth, U32, SUB, UNNAMED, 0, "ext_io_depth", 1, 0, INT32_MAX, "requests", NULL, NULL,
     "I/O queue depth of external storage")
-SETTING(ext_item_size, U32, SUB, UNNAMED, 0, "ext_item_size", 512, 0, INT32_MAX, "bytes", NULL,
-    NULL, "items larger than this go to external storage")
+SETTING(ext_item_size, U32, SUB, ACTS, 0, "ext_item_size", 512, 0, INT32_MAX, "bytes", NULL,
+    NULL, "with ext_path, the same as --flash-min")
 SETTING(ext_item_age, U32, SUB, UNNAMED, 0, "ext_item_age", UINT32_MAX, 0, UINT32_MAX, "seconds",
     NULL, NULL, "items idle for longer go to external storage")
 SETTING(ext_low_ttl, U32, SUB, UNNAMED, 0, "ext_low_ttl", 0, 0, UINT32_MAX, "seconds", NULL, NULL,
@@ -311,6 +311,13 @@ SETTING(eviction_samples, U32, OWN, ACTS, 0, "eviction-samples", 5, 1, 64, "item
     "number of items that the sampling eviction policies examine per eviction")
 SETTING(compress, BOOL, OWN, ACTS, 0, "compress", false, 0, 0, "", "compress", NULL,
     "compress strings of 128 bytes to 64 KiB in memory, unless they are read often. Clients see plain values. A pool's own setting overrides this option")
+SETTING(flash, STRING, OWN, ACTS, 0, "flash", NULL, 0, 0, "file:size", "flash", NULL,
+    "move cold strings to this file on a local SSD instead of evicting them, as in /ssd/cache:100g. Keys stay in memory, and take "
+    "about 60 bytes plus their length. The value off also overrides -o ext_path")
+SETTING(flash_min, SIZE, OWN, ACTS, 0, "flash-min", 1024, 64, 8 * MIB, "bytes", "flash_min", NULL,
+    "the smallest value that moves to flash")
+SETTING(flash_write_rate, SIZE, OWN, ACTS, 0, "flash-write-rate", 0, 0, MIB * MIB, "bytes", "flash_write_rate", NULL,
+    "write at most this much per second to flash, such as 50m, to limit the wear of the disk. Further items are evicted. 0 sets no limit")
 SETTING(balance, BALANCE, OWN, ACTS, 0, "balance", STORE_BALANCE_HITS, 0, 0, "goal", "balance",
     NULL, "what to optimize when rebalancing memory between slab classes")
 SETTING(promote_hits, U32, OWN, ACTS, 0, "promote-hits", 1, 1, 3, "hits", "promote_hits", NULL,

@@ -1,0 +1,53 @@
+/* server/command/needs_value.c: see needs_value.h.
+ *
+ * A new command loads its values until it is listed here. A wrong entry shows as `unexpected` in
+ * `stats flash`, in the tests that run with every string on flash.
+ */
+#include "server/command/needs_value.h"
+
+#include "proto/meta.h"
+#include "proto/resp/table.h"
+
+#define SET_FIRST_OPTION 3u
+
+static bool
+set_needs_value(const struct resp_request *set)
+{
+	if (set->kept < set->argc)
+		return true;
+	for (unsigned i = SET_FIRST_OPTION; i < set->argc; i++)
+		if (resp_word_is(set->words[i], "get") || resp_word_is(set->words[i], "ifeq"))
+			return true;
+	return false;
+}
+
+bool
+command_needs_value(const struct command *cmd)
+{
+	static const bool is_exempt[RESP_OP_END] = {
+#define EXEMPT(symbol) [OP_##symbol] = true,
+	    /* clang-format off */
+	    EXEMPT(SET) EXEMPT(ADD) EXEMPT(REPLACE) EXEMPT(CAS) EXEMPT(TOUCH) EXEMPT(DELETE)
+	    EXEMPT(MD) EXEMPT(ME) EXEMPT(RESTORE)
+	    EXEMPT(BIN_SET) EXEMPT(BIN_ADD) EXEMPT(BIN_REPLACE) EXEMPT(BIN_TOUCH) EXEMPT(BIN_DELETE)
+	    EXEMPT(REST_DELETE) EXEMPT(REST_EXISTS)
+	    EXEMPT(RESP_SETEX) EXEMPT(RESP_PSETEX) EXEMPT(RESP_SETNX) EXEMPT(RESP_MSET)
+	    EXEMPT(RESP_MSETNX) EXEMPT(RESP_DEL) EXEMPT(RESP_UNLINK) EXEMPT(RESP_EXISTS)
+	    EXEMPT(RESP_TOUCH) EXEMPT(RESP_TYPE) EXEMPT(RESP_STRLEN) EXEMPT(RESP_TTL)
+	    EXEMPT(RESP_PTTL) EXEMPT(RESP_EXPIRETIME) EXEMPT(RESP_PEXPIRETIME) EXEMPT(RESP_PERSIST)
+	/* clang-format on */
+#undef EXEMPT
+	};
+
+	switch (cmd->op) {
+	case OP_MG:
+		return cmd->meta.flags & META_FLAG('v');
+	case OP_MS:
+	case OP_REST_PUT:
+		return cmd->meta.mode == 'A' || cmd->meta.mode == 'P';
+	case OP_RESP_SET:
+		return set_needs_value(&cmd->resp);
+	default:
+		return !is_exempt[cmd->op];
+	}
+}

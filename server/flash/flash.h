@@ -1,0 +1,86 @@
+/* server/flash/flash.h: the file of --flash, which takes the values that the store moves out.
+ *
+ * The file is a ring of bare values. A *position* counts all bytes that were ever written to it. Only a
+ * linked stub (slab/flash/stubs.h) makes bytes reachable, and its checksum decides whether they count.
+ * So a fault of the disk causes misses, and never a wrong value. Only this module's threads wait for
+ * the disk. loads.h is the interface for workers.
+ *
+ * One thread calls flash_open, flash_attach, flash_start, flash_stop and flash_close, in this order.
+ */
+#ifndef SERVER_FLASH_FLASH_H
+#define SERVER_FLASH_FLASH_H
+
+#include "slab/flash/stubs.h"
+
+#define FLASH_ERROR_MAX 512
+
+struct flash;
+struct server;
+
+struct flash_options {
+	const char *path;
+	uint64_t size;         /* bytes of the file */
+	uint32_t value_min;    /* bytes */
+	uint64_t write_rate;   /* bytes per second; 0 = no limit */
+	uint64_t memory_limit; /* of the store */
+	uint32_t workers;
+	uint32_t timeout_ms; /* of a read */
+	bool overwrites;     /* any regular file, not only one with our header */
+	bool syncs;          /* once a second, for a journal */
+	bool is_eager;       /* for tests: every string moves out after each command */
+};
+
+/* Opens or creates the file, locks it, and allocates its space. Returns NULL with the reason in ERROR.
+ * A file that is refused is left as it was. */
+struct flash *flash_open(const struct flash_options *options, char error[FLASH_ERROR_MAX]);
+
+/* Gives ST the file, or none if F is NULL, and reports the stubs that ST loses by that. Until
+ * flash_start, the thread that moves a value out writes it too. That thread has joined ST. */
+void flash_attach(struct flash *f, struct store *st);
+
+/* Starts the threads of server->flash, before the workers. 0 or a negative errno. */
+int flash_start(struct flash *f, struct server *server);
+
+/* Stops the threads, after the workers. It gives up on a hung disk after a few seconds. */
+void flash_stop(struct flash *f);
+
+/* Writes and syncs what is left, and frees *F, which may be NULL. The store moves nothing any more.
+ * After a hung disk, *F stays for its threads. */
+void flash_close(struct flash **f);
+
+/* ---------------------------------------------------------------- any thread */
+
+enum flash_state { FLASH_OK, FLASH_BEHIND, FLASH_FAILED };
+
+const char *flash_state_name(enum flash_state state);
+
+struct flash_counters {
+	uint64_t hits, reads, read_bytes, read_us;
+	uint64_t written_bytes, rewritten_bytes;
+	uint64_t read_errors, checksum_errors, write_errors, timeouts;
+};
+
+/* Reads are counted by their duration, up to 100 µs, 1 ms, 10 ms, 100 ms and beyond. */
+#define FLASH_READ_BUCKETS 5u
+
+/* server/stats/tbl/stats_flash.h explains the fields. */
+struct flash_stats {
+	enum flash_state state;
+	int last_error; /* an errno, or 0 */
+	uint64_t size, buffer_used, buffer_size;
+	struct flash_counters n;
+	uint64_t reads_by_time[FLASH_READ_BUCKETS];
+	struct store_flash_stats store;
+};
+
+enum flash_state flash_state(const struct flash *f);
+void flash_stats(const struct flash *f, struct flash_stats *stats);
+
+/* The bytes of values that the pool in SLOT can move out before it evicts, if its memory is full. F may
+ * be NULL. */
+uint64_t flash_room(const struct flash *f, unsigned slot);
+
+/* Whether a bulk load should pause, because the disk is working off the write buffer. F may be NULL. */
+bool flash_is_busy(const struct flash *f);
+
+#endif

@@ -1,0 +1,116 @@
+/* server/flash/places.c: finds a place for a value: its previous one, or the head of the ring.
+ *
+ * A lossy table remembers the places of loaded values, so that reads cause no writes. The key's hash
+ * chooses a bucket. An entry counts only if its CHECK fits the value, the item's sequence number and
+ * its own position. So threads need no lock: a torn or outdated entry fits nothing.
+ */
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "cluster/checksum.h"
+#include "server/flash/impl.h"
+
+#define WAYS             8u
+#define MEMORY_PER_WAY   2048u       /* bytes of the store's limit */
+#define CHECKSUM_BLOCK   (16u << 10) /* a value in pieces is copied so much at a time */
+#define SEQNO_MULTIPLIER UINT64_C(0x9e3779b97f4a7c15)
+
+/* ---------------------------------------------------------------- checksums */
+
+/* Each block seeds the next, and the file's id seeds the first. */
+static uint64_t
+continue_checksum(uint64_t sum, const char *bytes, size_t size)
+{
+	for (size_t at = 0; at < size; at += CHECKSUM_BLOCK)
+		sum = checksum_of(bytes + at, MIN(size - at, CHECKSUM_BLOCK), sum);
+	return sum;
+}
+
+uint64_t
+place_checksum(const struct flash *f, const char *value, size_t size)
+{
+	return continue_checksum(f->id, value, size);
+}
+
+static __attribute__((noinline)) uint64_t
+checksum_of_pieces(const struct flash *f, const struct store_view *view)
+{
+	char block[CHECKSUM_BLOCK];
+	uint64_t sum = f->id;
+
+	for (size_t at = 0, n; at < view->size; at += n) {
+		n = MIN(view->size - at, sizeof(block));
+		store_view_read(f->store, view, at, block, n);
+		sum = continue_checksum(sum, block, n);
+	}
+	return sum;
+}
+
+/* ---------------------------------------------------------------- the table */
+
+bool
+known_places_init(struct flash *f)
+{
+	f->known_buckets = MAX(f->options.memory_limit / MEMORY_PER_WAY / WAYS, 1);
+	f->known = calloc(f->known_buckets * WAYS, sizeof(*f->known));
+	return f->known != NULL;
+}
+
+static struct known_place *
+bucket_of(const struct flash *f, uint64_t hash)
+{
+	return &f->known[hash % f->known_buckets * WAYS];
+}
+
+static uint64_t
+check_of(uint64_t checksum, uint64_t seqno, uint64_t position)
+{
+	return checksum ^ seqno * SEQNO_MULTIPLIER ^ position;
+}
+
+void
+places_remember(struct flash *f, const struct stub *stub)
+{
+	struct known_place *bucket = bucket_of(f, stub->hash);
+	struct known_place *entry = &bucket[stub->place.checksum % WAYS];
+	const uint64_t floor = load_relaxed(&f->floor);
+
+	for (unsigned i = 0; i < WAYS; i++)
+		if (load_relaxed(&bucket[i].check) == 0 ||
+		    load_relaxed(&bucket[i].position) < floor)
+			entry = &bucket[i];
+	store_relaxed(&entry->position, stub->place.position);
+	store_relaxed(
+	    &entry->check, check_of(stub->place.checksum, stub->seqno, stub->place.position));
+}
+
+/* The cleaner raises FLOOR before it locks any stripe. So it finds every stub below that. */
+static bool
+take_known(struct flash *f, uint64_t hash, uint64_t seqno, struct flash_place *place)
+{
+	struct known_place *bucket = bucket_of(f, hash);
+
+	for (struct known_place *entry = bucket; entry < bucket + WAYS; entry++) {
+		place->position = load_relaxed(&entry->position);
+		if (load_relaxed(&entry->check) !=
+		    check_of(place->checksum, seqno, place->position))
+			continue;
+		store_relaxed(&entry->check, 0);
+		if (place->position >= load_relaxed(&f->floor) && !flash_has_overwritten(f, place))
+			return true;
+	}
+	return false;
+}
+
+bool
+places_put(void *flash, const struct store_key *key, const struct store_view *view,
+    struct flash_place *place)
+{
+	struct flash *f = flash;
+
+	place->size = view->size;
+	place->checksum = view->value != NULL ? place_checksum(f, view->value, view->size)
+					      : checksum_of_pieces(f, view);
+	place->was_loaded = take_known(f, key->hash, store_view_seqno(view), place);
+	return place->was_loaded || writer_append(f, view, &place->position);
+}
