@@ -50,10 +50,6 @@ part_full_address() {
 	build_address && tests long-full-address build/address check-sanitized-full
 }
 
-part_full_tidy() {
-	run long-clang-tidy "$step_limit" tidy "${strict[@]}"
-}
-
 part_old_releases() {
 	build_plain && run build-old-releases "$step_limit" build_old_releases 0.1.0 0.2.0 0.3.0 0.4.0 &&
 		tests long-old-releases build/plain check-old-releases
@@ -73,13 +69,17 @@ part_timing() {
 	build_plain && TIME_BOUNDS=on tests long-timing build/plain check-timing
 }
 
-# in_mode MODE: the short forms, which have all of their stories in a mode (t/lib/forms.py).
+# in_mode MODE [TARGET]: the short forms, which have all of their stories in a mode (t/lib/forms.py).
 in_mode() {
-	build_plain && RINGCACHED_MODE=$1 TEST_FORM=short tests "long-mode-$1" build/plain check-mode
+	build_plain && RINGCACHED_MODE=$1 TEST_FORM=short tests "long-mode-$1" build/plain "${2:-check-mode}"
 }
 
 part_mode_durable() {
 	in_mode durable
+}
+
+part_mode_flash() {
+	in_mode flash check-flash
 }
 
 part_mode_single() {

@@ -244,6 +244,9 @@ CLUSTER_TESTS = $(call tests_with,\b(Cluster|[A-Za-z]*Nodes|Region|votinglab)[^ 
 MODE_TESTS = $(filter t/forward/% t/resp/% t/types/% t/pools/% t/http/% t/paths/%,$(filter $(CLUSTER_TESTS),$(SCRIPT_TESTS)))
 check-mode:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(MODE_TESTS))
+FLASH_DIRECTORIES = diff wire exec resp paths forward consistency clients
+check-flash:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter $(FLASH_DIRECTORIES:%=t/%/%),$(SCRIPT_TESTS)))
 check-timing:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(shell grep -o '^t/[^ ]*' $(srcdir)/t/timing_dependent.txt)'
 check-everything:

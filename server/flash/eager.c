@@ -11,9 +11,16 @@ eager_note(struct flash *f, struct slice name)
 	lock_release(&f->eager_lock);
 }
 
+static void
+assert_no_value_was_lacking(const struct flash *f)
+{
+	ASSERT(store_flash_stats(f->store).evictions[FLASH_EVICTED_UNEXPECTED] == 0);
+}
+
 void
 eager_observe(void *flash, const struct store_mutation *m)
 {
+	assert_no_value_was_lacking(flash);
 	if (m->event == STORE_EVENT_SET && m->view->type == STORE_STRING)
 		eager_note(flash, slice_of(m->key->data, m->key->len));
 }
@@ -28,6 +35,7 @@ flash_move_eagerly(struct worker *w)
 
 	if (!f->options.is_eager || flash_is_busy(f))
 		return;
+	assert_no_value_was_lacking(f);
 	lock_take(&f->eager_lock);
 	keys = f->eager_keys;
 	f->eager_keys = (struct key_list){0};

@@ -1,7 +1,8 @@
-"""t/lib/modes.py: runs a cluster test in another mode, with RINGCACHED_MODE=durable, slots or single.
+"""t/lib/modes.py: runs a test in another mode, with RINGCACHED_MODE=durable, flash, slots or single.
 
-Every testlib.Node of the server under test gets the mode's options, unless the test has made that
-choice itself. t/lib/modes.txt lists the cases that a mode leaves out.
+Every cluster node of the server under test gets the mode's options, unless the test has made that
+choice itself. The mode flash applies to standalone servers too. t/lib/modes.txt lists the cases that
+a mode leaves out.
 """
 
 import atexit
@@ -21,13 +22,18 @@ class Mode(NamedTuple):
 
 MODES = {
     "durable": Mode("--durable", unless=("--durable", "--no-durable")),
+    "flash": Mode("--flash=%s/flash:128m", unless=(
+        "--flash", "--durable", "--sync=always", "--profile=redis", "--redis-conf", "-M", "--eviction=noeviction", "--eviction=volatile")),
     "single": Mode("--placement=single", unless=("--placement", "--ring", "--profile")),
     "slots": Mode("--ring=slots", unless=("--placement=single", "--ring=", "--profile")),
 }
 MODE = os.environ.get("RINGCACHED_MODE", "")
 if MODE and MODE not in MODES:
     sys.exit("RINGCACHED_MODE must be one of: " + ", ".join(MODES))
-DURABLE, SINGLE = MODE == "durable", MODE == "single"
+DURABLE, FLASH, SINGLE = MODE == "durable", MODE == "flash", MODE == "single"
+if FLASH:
+    # Every string moves out after each command, and a command that lacks a value stops the server.
+    os.environ["RINGCACHED_FLASH_EAGER"] = "1"
 
 # --durable refuses these. Most tests pass them only to keep a cluster simple and its topology fixed.
 # The journal replaces a memory file.
@@ -69,13 +75,15 @@ def _fit_for_durable(options, directory):
 
 def applies_to(options):
     is_clustered = any(option.startswith(("--peers", "--join")) for option in options)
-    return bool(MODE) and is_clustered and not any(option.startswith(("--sidecar", *MODES[MODE].unless)) for option in options)
+    return bool(MODE) and (is_clustered or FLASH) and not any(option.startswith(("--sidecar", *MODES[MODE].unless)) for option in options)
 
 
 def node_options(options, directory):
     """The options of a node in this mode. Its temporary DIRECTORY identifies the node."""
     if not applies_to(options):
         return options
+    if FLASH:
+        return [*options, MODES[MODE].option % directory]
     if DURABLE:
         options = _fit_for_durable(options, directory)
     return [*options, MODES[MODE].option]

@@ -289,6 +289,8 @@ class Server:
         return open(self.log_path, "wb")
 
     def command(self):
+        if (modes.FLASH or self.is_node) and self.program == ringcached_path():
+            return [self.program, *modes.node_options(self.options, self.directory.name)]
         return [self.program, *self.options]
 
     def wait_started(self):
@@ -448,11 +450,6 @@ class Node(Server):
 
     def listen_options(self):
         return ["-l", "127.0.0.1", "-p", str(self.fixed), "-U", "0"]
-
-    def command(self):
-        if not modes.MODE or self.program != ringcached_path():
-            return super().command()
-        return [self.program, *modes.node_options(self.options, self.directory.name)]
 
     def wait_started(self):
         self.port = self.fixed
