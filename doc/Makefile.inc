@@ -14,6 +14,7 @@ nobase_dist_doc_DATA = \
 	doc/durable.md \
 	doc/dev/formats.md \
 	doc/dev/tools.md \
+	doc/flash.md \
 	doc/from-redis.md \
 	doc/guarantees.md \
 	doc/hot-keys.md \

@@ -18,7 +18,8 @@ def said(*options):
 def ignored_options_are_named():
     assert "warning" not in said("--pool=s,prefix=a:,ttl=1,ttl=1", "--pool=s,prefix=b:").lower()
     assert "ringcached: warning: pool s: prefix=a: is ignored" in said("--pool=s prefix=a: prefix=b:")
-    assert "Only 64 MB of items fit" in said("-o", "ext_path=/nowhere:2G")
+    text = said("-o", "ext_path=/nowhere/cache:2G")
+    assert "ext_path is ignored: the directory of /nowhere/cache does not exist. Only 64 MB of items fit" in text, text
     with tempfile.TemporaryDirectory(prefix="ringcache-", dir="/dev/shm") as directory:
         os.chmod(directory, 0o777)
         assert "is on a tmpfs" in said(f"--data-dir={directory}")

@@ -195,11 +195,11 @@ class Flags(unittest.TestCase):
                     self.assertTrue(re.search(rf"(?<![a-z_]){name}(?![a-z])", ours))
 
     @unittest.skipUnless(MEMCACHED, "no memcached to compare with")
-    def test_external_storage_is_taken_and_not_named(self):
-        """Whoever looks for it in the help, as memcached's own tests do, does not find it; command lines that have it start."""
+    def test_external_storage_is_taken(self):
+        """The help names only the options that set up flash; command lines with the others start."""
         _, theirs = run("-h", program=MEMCACHED)
         _, ours = run("-h")
-        self.assertNotIn("ext_", ours)
+        self.assertEqual(set(re.findall(r"\bext_[a-z_]+", ours)), {"ext_path", "ext_item_size"})
         for name in set(re.findall(r"^   - (?:no_)?(ext_[a-z_]+):", theirs, re.M)):
             with self.subTest(name=name):
                 self.assertNotIn("Illegal suboption", run("-o", f"{name}=1", "-V")[1])

@@ -6,6 +6,7 @@ SCRIPT_TESTS += \
 	t/manual/compression.py \
 	t/manual/configuration.py \
 	t/manual/durable.py \
+	t/manual/flash.py \
 	t/manual/guarantees.py \
 	t/manual/hot_keys.py \
 	t/manual/install.py \
