@@ -40,6 +40,7 @@ include t/push/Makefile.inc
 include t/stats/Makefile.inc
 include t/bench/Makefile.inc
 include t/journal/Makefile.inc
+include t/flash/Makefile.inc
 include t/keeper/Makefile.inc
 include t/membership/Makefile.inc
 include t/replicate/Makefile.inc

@@ -1,0 +1,156 @@
+/* t/lib/failing_flash.c: a library for LD_PRELOAD that withholds, fails or loses the I/O of a flash
+ * file. t/lib/flash_disks.py gives the orders.
+ *
+ * The first byte of FILE.orders applies to reads of FILE, and the second to its writes and syncs:
+ *
+ *	h   hangs until the byte changes
+ *	e   fails with EIO
+ *	l   a write, except of the header, succeeds without reaching the file
+ *	p   a read cannot use asynchronous I/O
+ *
+ * With any other byte the call succeeds. A call that begins to hang appends a byte to FILE.hangs.
+ */
+#undef _FILE_OFFSET_BITS
+#include <dlfcn.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/aio_abi.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define NO_ORDER '-'
+
+enum direction { READS, WRITES };
+
+static long (*next_syscall)(long, ...);
+
+/* The constructor of another library can call syscall first. */
+__attribute__((constructor)) static void
+find_next(void)
+{
+	if (next_syscall == NULL)
+		*(void **)&next_syscall = dlsym(RTLD_NEXT, "syscall");
+}
+
+/* Opens the file whose path is that of FD, followed by SUFFIX. */
+static int
+open_beside(int fd, const char *suffix, int flags)
+{
+	char link[64], path[PATH_MAX];
+	ssize_t n;
+
+	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+	if ((n = readlink(link, path, sizeof(path) - 16)) <= 0)
+		return -1;
+	memcpy(path + n, suffix, strlen(suffix) + 1);
+	return open(path, flags | O_CLOEXEC);
+}
+
+static char
+present_order(int fd, enum direction direction)
+{
+	const int orders = open_beside(fd, ".orders", O_RDONLY);
+	char bytes[] = {NO_ORDER, NO_ORDER};
+
+	if (orders < 0)
+		return NO_ORDER;
+	if (read(orders, bytes, sizeof(bytes)) < 0)
+		_exit(1);
+	(void)close(orders);
+	return bytes[direction];
+}
+
+static void
+count_hang(int fd)
+{
+	const int hangs = open_beside(fd, ".hangs", O_WRONLY | O_APPEND);
+
+	if (hangs < 0)
+		return;
+	if (write(hangs, "h", 1) != 1)
+		_exit(1);
+	(void)close(hangs);
+}
+
+/* Returns the first order that is not to hang. */
+static char
+await_order(int fd, enum direction direction)
+{
+	char order = present_order(fd, direction);
+
+	if (order == 'h')
+		count_hang(fd);
+	for (; order == 'h'; order = present_order(fd, direction))
+		(void)usleep(2000);
+	return order;
+}
+
+static int
+fail(int error)
+{
+	errno = error;
+	return -1;
+}
+
+/* While reads have an order, io_submit refuses them. The server then calls pread, which obeys. */
+long
+syscall(long sysno, ...)
+{
+	va_list list;
+	long a[6];
+
+	va_start(list, sysno);
+	for (unsigned i = 0; i < 6; i++)
+		a[i] = va_arg(list, long);
+	va_end(list);
+	find_next();
+	if (sysno == SYS_io_submit && a[1] > 0 &&
+	    present_order((int)(*(struct iocb **)a[2])->aio_fildes, READS) != NO_ORDER)
+		return fail(EAGAIN);
+	return next_syscall(sysno, a[0], a[1], a[2], a[3], a[4], a[5]);
+}
+
+ssize_t
+pread64(int fd, void *buf, size_t nbytes, off64_t offset)
+{
+	if (await_order(fd, READS) == 'e')
+		return fail(EIO);
+	return syscall(SYS_pread64, fd, buf, nbytes, offset);
+}
+
+ssize_t
+pwrite64(int fd, const void *buf, size_t n, off64_t offset)
+{
+	const char order = await_order(fd, WRITES);
+
+	if (order == 'e')
+		return fail(EIO);
+	if (order == 'l' && offset > 0)
+		return (ssize_t)n;
+	return syscall(SYS_pwrite64, fd, buf, n, offset);
+}
+
+int
+fdatasync(int fildes)
+{
+	if (await_order(fildes, WRITES) == 'e')
+		return fail(EIO);
+	return (int)syscall(SYS_fdatasync, fildes);
+}
+
+/* The server calls these names or those above, depending on _FILE_OFFSET_BITS. */
+ssize_t
+pread(int fd, void *buf, size_t nbytes, off_t offset)
+{
+	return pread64(fd, buf, nbytes, offset);
+}
+
+ssize_t
+pwrite(int fd, const void *buf, size_t n, off_t offset)
+{
+	return pwrite64(fd, buf, n, offset);
+}
