@@ -479,6 +479,8 @@ evict_one(struct store *st, struct slab_class *c, bool is_forced)
 
 	if (moved == FLASH_MOVED)
 		return true;
+	if (moved == FLASH_BUSY && thread_loads_value)
+		return false;
 	if (moved != FLASH_EVICTS && !is_forced && flash_has_surplus(st, c->slot))
 		return false;
 	return evict_some(st, c, is_forced, 1) > 0;
@@ -541,6 +543,8 @@ lender(struct store *st, struct slab_class *c)
 static bool
 make_room(struct store *st, struct slab_class *c)
 {
+	enum flash_move moved = FLASH_EVICTS;
+
 	if (expire_glance(st, c) > 0)
 		return true;
 	if ((c->number == st->piece_class || class_has_nodes(c)) &&
@@ -565,10 +569,11 @@ make_room(struct store *st, struct slab_class *c)
 	if (load_relaxed(&c->since_grant) > load_relaxed(&c->claim_after) &&
 	    balance_claim(st, c, CLAIM_WANT))
 		return true;
-	if (store_has_flash(st) && flash_make_room(st, c))
+	if (store_has_flash(st) && (moved = flash_make_room(st, c)) == FLASH_MOVED)
 		return true;
-	return evict_for_stash(st, c) || stashes_empty(st, c) || expire_class(st, c) > 0 ||
-	    balance_claim(st, c, CLAIM_NEED);
+	if (moved == FLASH_EVICTS && evict_for_stash(st, c))
+		return true;
+	return stashes_empty(st, c) || expire_class(st, c) > 0 || balance_claim(st, c, CLAIM_NEED);
 }
 
 static uint32_t

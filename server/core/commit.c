@@ -74,7 +74,7 @@ static bool
 depends_on_disk(const struct worker *w)
 {
 	return commit_is_pending(&w->commit) || w->commit.behind_since != 0 ||
-	    (w->cluster == NULL && !TAILQ_EMPTY(&w->awaits.delayed));
+	    (w->cluster == NULL && !TAILQ_EMPTY(&w->awaits.delayed) && commit_is_on(w->server));
 }
 
 void

@@ -1,12 +1,10 @@
 /* server/exec/backup_stubs.c: see backup_stubs.h. */
 #include "server/exec/backup_stubs.h"
 
-#include "base/monotonic.h"
 #include "server/exec/impl.h"
 
 #define PIECE_BYTES ((size_t)128 << 10) /* of values in one call */
 #define FEW_BYTES   ((size_t)16 << 10)  /* of the queue */
-#define HUNG_MS     10000u              /* then the backup fails */
 
 /* The name follows. */
 struct queued {
@@ -168,7 +166,6 @@ send_next(struct backup_stubs *q, size_t *bytes)
 	flash_value_free(&value);
 	*bytes += head.place.size;
 	q->sent = next;
-	q->hung_since = 0;
 	return PEEK_READY;
 }
 
@@ -183,13 +180,10 @@ fail(const struct backup_stubs *q, struct slice reply)
 static enum backup_stubs_result
 wait_for_disk(struct backup_stubs *q, enum flash_peek result)
 {
-	if (result == PEEK_HUNG) {
-		if (q->hung_since == 0)
-			q->hung_since = monotonic_ms();
-		if (monotonic_ms() > q->hung_since + HUNG_MS)
-			return fail(q, REPLY_BACKUP_FLASH);
+	if (result == PEEK_HUNG)
+		return fail(q, REPLY_BACKUP_FLASH);
+	if (result == PEEK_STALLED)
 		exec_reply(q->conn, SLICE_LITERAL("MORE\r\n"));
-	}
 	flash_listen(q->conn->worker, &q->listener);
 	return STUBS_PAUSE;
 }

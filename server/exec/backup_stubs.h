@@ -20,8 +20,7 @@ struct backup_stubs {
 
 	/* For the connection's worker. */
 	struct buffer taken;
-	size_t sent, asked;  /* bytes of TAKEN */
-	uint64_t hung_since; /* as monotonic_ms; 0 = the disk answers */
+	size_t sent, asked; /* bytes of TAKEN */
 };
 
 /* The queue may take BYTES_MAX of memory. */

@@ -66,7 +66,7 @@ rewrite(struct cleaner *c, const struct flash_read *read)
 	if (store_stub_rewrite(f->store, &read->stub, read->value))
 		(void)add_relaxed(&f->n.rewritten_bytes, read->stub.place.size);
 	else
-		store_stub_evict(f->store, &read->stub, FLASH_EVICTED_FULL);
+		store_stub_evict(f->store, &read->stub, FLASH_EVICTED_BEHIND);
 }
 
 /* Finishes all reads. At a stop, flash_close frees those that are left. */
@@ -107,7 +107,7 @@ is_kept(struct cleaner *c, const struct store_key *key, const struct stub *stub)
 	/* Its pool has stopped evicting since the value moved. */
 	if (!store_flash_serves(f->store, quota_slot(f->store, key)))
 		return true;
-	if (flash_state(f) != FLASH_OK)
+	if (flash_is_unusable(f))
 		return false;
 	if (c->keeps_all)
 		return true;
@@ -137,7 +137,8 @@ take(void *cleaner, const struct store_key *key)
 	if (!store_find_stub(f->store, key->hash, &stub) || stub.place.position >= c->end)
 		return true;
 	if (!is_kept(c, key, &stub) || (read = read_new(f, &stub, sizeof(*read))) == NULL) {
-		store_stub_evict(f->store, &stub, FLASH_EVICTED_FULL);
+		store_stub_evict(
+		    f->store, &stub, c->keeps_all ? FLASH_EVICTED_BEHIND : FLASH_EVICTED_FULL);
 		return true;
 	}
 	read->mailbox = &f->cleaned;

@@ -44,13 +44,18 @@ is_hung(const struct flash *f, uint64_t now)
 	    is_overdue(&f->sync_began_ms, now);
 }
 
+bool
+flash_is_unusable(const struct flash *f)
+{
+	return load_relaxed(&f->failed_ms) != 0 || is_hung(f, monotonic_ms());
+}
+
 enum flash_state
 flash_state(const struct flash *f)
 {
 	const uint64_t now = monotonic_ms();
 
-	if (load_relaxed(&f->failed_ms) != 0 || is_hung(f, now) ||
-	    is_recent(&f->read_failed_ms, now))
+	if (flash_is_unusable(f) || is_recent(&f->read_failed_ms, now))
 		return FLASH_FAILED;
 	return is_recent(&f->refused_ms, now) ? FLASH_BEHIND : FLASH_OK;
 }
@@ -107,7 +112,8 @@ flash_stats(const struct flash *f, struct flash_stats *stats)
 		.read_errors = load_relaxed(&f->n.read_errors),
 		.checksum_errors = load_relaxed(&f->n.checksum_errors),
 		.write_errors = load_relaxed(&f->n.write_errors),
-		.timeouts = load_relaxed(&f->n.timeouts)},
+		.timeouts = load_relaxed(&f->n.timeouts),
+		.unsent = load_relaxed(&f->n.unsent)},
 	    .store = store_flash_stats(f->store),
 	};
 	for (unsigned i = 0; i < FLASH_READ_BUCKETS; i++)
@@ -120,18 +126,23 @@ flash_room(const struct flash *f, unsigned slot)
 {
 	uint64_t usable, live;
 
-	if (f == NULL || flash_state(f) == FLASH_FAILED || !flash_has_surplus(f->store, slot))
+	if (f == NULL || flash_is_unusable(f) || !flash_has_surplus(f->store, slot))
 		return 0;
 	usable = f->capacity / FLASH_ZONES * (FLASH_ZONES - 3);
 	live = store_flash_stats(f->store).bytes;
 	return usable > live ? usable - live : 0;
 }
 
+/* A pause lasts while the disk writes one buffer, and a turn a quarter of that. */
 bool
 flash_is_busy(const struct flash *f)
 {
-	return f != NULL && flash_buffer_used(f) > f->buffer_size / 2 &&
-	    flash_state(f) != FLASH_FAILED;
+	uint64_t calm;
+
+	if (f == NULL || flash_buffer_used(f) <= f->buffer_size / 2 || flash_is_unusable(f))
+		return false;
+	calm = load_acquire(&f->calm);
+	return (load_relaxed(&f->written) - calm) % (f->buffer_size / 4 * 5) < f->buffer_size;
 }
 
 /* ---------------------------------------------------------------- for a journal's load */
@@ -227,7 +238,7 @@ flash_open(const struct flash_options *options, char error[FLASH_ERROR_MAX])
 		flash_free(f);
 		return NULL;
 	}
-	f->head = f->written = f->synced = f->first;
+	f->head = f->written = f->synced = f->calm = f->first;
 	return f;
 }
 

@@ -57,7 +57,7 @@ const char *flash_state_name(enum flash_state state);
 struct flash_counters {
 	uint64_t hits, reads, read_bytes, read_us;
 	uint64_t written_bytes, rewritten_bytes;
-	uint64_t read_errors, checksum_errors, write_errors, timeouts;
+	uint64_t read_errors, checksum_errors, write_errors, timeouts, unsent;
 };
 
 /* Reads are counted by their duration, up to 100 µs, 1 ms, 10 ms, 100 ms and beyond. */
@@ -80,7 +80,8 @@ void flash_stats(const struct flash *f, struct flash_stats *stats);
  * be NULL. */
 uint64_t flash_room(const struct flash *f, unsigned slot);
 
-/* Whether a bulk load should pause, because the disk is working off the write buffer. F may be NULL. */
+/* Whether a bulk load should pause, because the disk is working off the write buffer. If other writers
+ * keep the buffer full, the bulk load still gets its turns. F may be NULL. */
 bool flash_is_busy(const struct flash *f);
 
 #endif

@@ -116,6 +116,7 @@ struct flash_worker {
 	struct alarm alarm;
 	bool has_alarm, is_hung;
 	uint64_t progress_ms; /* when a read last ended */
+	uint64_t hung_ms;     /* when IS_HUNG was set */
 
 	_Alignas(64) struct read_mailbox mailbox;
 };
@@ -157,6 +158,7 @@ struct flash {
 	/* All atomic. */
 	_Alignas(64) uint64_t written;
 	uint64_t synced, floor;
+	uint64_t calm; /* WRITTEN when the buffer was last at most half full */
 	uint64_t write_began_ms, sync_began_ms; /* 0 = none is under way */
 	uint64_t failed_ms;                  /* of the last write or sync; 0 = it has not failed */
 	uint64_t refused_ms, read_failed_ms; /* the last time */
@@ -255,8 +257,9 @@ void flash_worker_fini(struct flash_worker *fw);
 /* The load or the peek of STUB, or NULL. */
 struct flash_value *value_find(struct flash_worker *fw, const struct stub *stub, bool is_peek);
 
-/* Whether the budget has room for STUB. With nothing under way it always has. */
-bool value_fits(const struct flash_worker *fw, const struct stub *stub, bool is_peek);
+/* Whether one of PARTS of the budget has room for STUB. With nothing under way it always has. */
+bool value_fits(
+    const struct flash_worker *fw, const struct stub *stub, bool is_peek, unsigned parts);
 
 /* Begins to read STUB. NULL if memory is out. */
 struct flash_value *value_begin(struct flash_worker *fw, const struct stub *stub, bool is_peek);
@@ -288,6 +291,9 @@ void *cleaner_main(void *flash);
 
 void eager_observe(void *flash, const struct store_mutation *m);
 void eager_note(struct flash *f, struct slice name);
+
+/* Whether the disk is hung or refuses writes. A failed read alone costs only its own value. */
+bool flash_is_unusable(const struct flash *f);
 
 /* Logs a change of the state since *LOGGED. */
 void flash_log_state(const struct flash *f, enum flash_state *logged);

@@ -25,7 +25,7 @@ load_of(struct flash_worker *fw, const struct stub *stub)
 {
 	struct flash_value *v = value_find(fw, stub, false);
 
-	return v != NULL || !value_fits(fw, stub, false) ? v : value_begin(fw, stub, false);
+	return v != NULL || !value_fits(fw, stub, false, 1) ? v : value_begin(fw, stub, false);
 }
 
 bool
@@ -150,14 +150,25 @@ flash_wait_cancel(struct worker *w, struct flash_wait *wait)
 
 /* ---------------------------------------------------------------- events */
 
+static void
+give_up(struct flash_worker *fw, struct flash_wait *wait)
+{
+	leave_line(fw, wait);
+	time_out(fw, wait);
+	end_wait(wait);
+}
+
 void
 load_end(struct flash_worker *fw, struct flash_value *v)
 {
 	const struct stub *stub = &v->read.stub;
 	struct flash *f = fw->flash;
+	enum stub_load result = LOAD_OUTDATED;
 	struct flash_wait *wait;
 
-	if (v->read.result == READ_OK && store_stub_load(f->store, stub, v->read.value)) {
+	if (v->read.result == READ_OK)
+		result = store_stub_load(f->store, stub, v->read.value);
+	if (result == LOAD_DONE) {
 		places_remember(f, stub);
 		(void)add_relaxed(&f->n.hits, 1);
 		if (f->options.is_eager)
@@ -165,7 +176,7 @@ load_end(struct flash_worker *fw, struct flash_value *v)
 	}
 	value_remove(fw, v);
 	while ((wait = TAILQ_FIRST(&v->waits)) != NULL)
-		resume(fw, wait);
+		(result == LOAD_NO_MEMORY ? give_up : resume)(fw, wait);
 	free(v);
 }
 
@@ -190,9 +201,6 @@ loads_expire(struct flash_worker *fw, uint64_t now)
 	struct flash_wait *wait;
 
 	while ((wait = TAILQ_FIRST(&fw->waits)) != NULL &&
-	    now >= wait->since + fw->flash->options.timeout_ms) {
-		leave_line(fw, wait);
-		time_out(fw, wait);
-		end_wait(wait);
-	}
+	    now >= wait->since + fw->flash->options.timeout_ms)
+		give_up(fw, wait);
 }

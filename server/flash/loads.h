@@ -27,7 +27,8 @@ void flash_move_eagerly(struct worker *w);
 
 /* Waits until no key of a granted claim has a stub. */
 struct flash_wait {
-	/* Called between commands. After a timeout, the claim has LACKS_VALUES. */
+	/* Called between commands. After a timeout, or if memory has no room for a value, the
+	 * claim has LACKS_VALUES. */
 	void (*done)(struct flash_wait *wait);
 
 	/* loads.c's own. */
@@ -59,7 +60,8 @@ enum flash_peek {
 	PEEK_READY,
 	PEEK_PENDING, /* ask again in a later turn */
 	PEEK_GONE,    /* the value was overwritten or is corrupt, and its stub was evicted */
-	PEEK_HUNG,    /* the disk does not answer */
+	PEEK_STALLED, /* the disk has not answered for the timeout of a read */
+	PEEK_HUNG,    /* and then not for ten seconds */
 };
 
 /* Begins to read the value of STUB, or returns it. With PEEK_READY, *VALUE is the caller's. */
@@ -68,11 +70,14 @@ enum flash_peek flash_peek(const struct stub *stub, struct flash_value **value);
 /* Begins to read a value that flash_peek will ask for. False if enough are being read. */
 bool flash_peek_ahead(const struct stub *stub);
 
-/* Whether any peek has yet to end. */
+/* Whether any peek has yet to end, or the disk has stalled. */
 bool flash_is_peeking(void);
 
 /* Whether flash_peek of STUB would return PEEK_PENDING. It begins the read if the budget allows. */
 bool flash_peek_is_pending(const struct stub *stub);
+
+/* A replica or a region goes without a value, because that could not be read. */
+void flash_count_unsent(void);
 
 struct slice flash_value_bytes(const struct flash_value *value);
 void flash_value_free(struct flash_value **value); /* takes NULL */

@@ -4,10 +4,31 @@
  */
 #include <stdlib.h>
 
+#include "base/monotonic.h"
 #include "server/flash/impl.h"
 
 /* Its sender may have ended, or the item may have changed. A paced sender comes back much sooner. */
 #define KEPT_MS 2000u
+
+#define STALL_MS 10000u
+
+/* Reading ahead leaves a part of the budget to the values that other senders need next. */
+#define AHEAD_PARTS 2u
+
+static bool
+has_given_up(const struct flash_worker *fw)
+{
+	return fw->is_hung && monotonic_ms() > fw->hung_ms + STALL_MS;
+}
+
+static bool
+begin_within(struct flash_worker *fw, const struct stub *stub, unsigned parts)
+{
+	if (value_find(fw, stub, true) != NULL)
+		return true;
+	return !fw->is_hung && value_fits(fw, stub, true, parts) &&
+	    value_begin(fw, stub, true) != NULL;
+}
 
 /* The value that a sender needs next may exceed the budget, or values that were read ahead for a
  * slow sender would block the others. */
@@ -20,7 +41,7 @@ flash_peek(const struct stub *stub, struct flash_value **value)
 	*value = NULL;
 	if (v == NULL || !v->has_ended) {
 		if (fw->is_hung)
-			return PEEK_HUNG;
+			return has_given_up(fw) ? PEEK_HUNG : PEEK_STALLED;
 		if (v == NULL)
 			(void)value_begin(fw, stub, true);
 		return PEEK_PENDING;
@@ -38,21 +59,20 @@ flash_peek(const struct stub *stub, struct flash_value **value)
 bool
 flash_peek_ahead(const struct stub *stub)
 {
-	struct flash_worker *fw = worker_running->flash;
-
-	if (value_find(fw, stub, true) != NULL)
-		return true;
-	return !fw->is_hung && value_fits(fw, stub, true) && value_begin(fw, stub, true) != NULL;
+	return begin_within(worker_running->flash, stub, AHEAD_PARTS);
 }
 
 bool
 flash_is_peeking(void)
 {
+	const struct flash_worker *fw = worker_running->flash;
 	const struct flash_value *v;
 
-	TAILQ_FOREACH(v, &worker_running->flash->reading, by_age)
+	if (fw->is_hung)
+		return !has_given_up(fw);
+	TAILQ_FOREACH(v, &fw->reading, by_age)
 		if (v->is_peek)
-			return !worker_running->flash->is_hung;
+			return true;
 	return false;
 }
 
@@ -63,8 +83,14 @@ flash_peek_is_pending(const struct stub *stub)
 	const struct flash_value *v = value_find(fw, stub, true);
 
 	if (v == NULL)
-		(void)flash_peek_ahead(stub);
+		(void)begin_within(fw, stub, 1);
 	return (v == NULL || !v->has_ended) && !fw->is_hung;
+}
+
+void
+flash_count_unsent(void)
+{
+	(void)add_relaxed(&worker_running->flash->flash->n.unsent, 1);
 }
 
 struct slice

@@ -36,12 +36,14 @@ value_find(struct flash_worker *fw, const struct stub *stub, bool is_peek)
 }
 
 bool
-value_fits(const struct flash_worker *fw, const struct stub *stub, bool is_peek)
+value_fits(const struct flash_worker *fw, const struct stub *stub, bool is_peek, unsigned parts)
 {
 	const struct value_budget *budget = is_peek ? &fw->peeks : &fw->loads;
 
-	return budget->count == 0 ||
-	    (budget->count < VALUES_MAX && budget->bytes + stub->place.size <= fw->bytes_max);
+	if (budget->count == 0)
+		return true;
+	return budget->count < VALUES_MAX / parts &&
+	    budget->bytes + stub->place.size <= fw->bytes_max / parts;
 }
 
 struct flash_value *
@@ -78,9 +80,11 @@ value_remove(struct flash_worker *fw, struct flash_value *v)
 static void
 set_hung(struct flash_worker *fw, bool is_hung)
 {
-	if (is_hung != fw->is_hung)
-		(void)add_relaxed(&fw->flash->hung_workers, is_hung ? 1 : UINT32_MAX);
+	if (is_hung == fw->is_hung)
+		return;
+	(void)add_relaxed(&fw->flash->hung_workers, is_hung ? 1 : UINT32_MAX);
 	fw->is_hung = is_hung;
+	fw->hung_ms = monotonic_ms();
 }
 
 /* One slow read among others that end does not make the disk hung. */

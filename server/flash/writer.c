@@ -137,6 +137,8 @@ write_some(struct flash *f, bool flushes)
 		f->paced_us = MAX(f->paced_us, monotonic_us() - IDLE_US) +
 		    n * 1000000 / f->options.write_rate;
 	store_release(&f->written, from + n);
+	if (flash_buffer_used(f) <= f->buffer_size / 2)
+		store_release(&f->calm, from + n);
 	return true;
 }
 

@@ -130,6 +130,9 @@ anchor_files(const struct configuration *c, struct settings *s, char *error)
 		return true;
 	if (s->data_dir != NULL && s->data_dir[0] != '/' && !anchor(c, &s->data_dir, error))
 		return false;
+	if (s->ext_path != NULL && s->ext_path[0] != '/' && c->directory != NULL &&
+	    !anchor(c, &s->ext_path, error))
+		return false;
 	return !names_flash_file || s->flash[0] == '/' || anchor(c, &s->flash, error);
 }
 

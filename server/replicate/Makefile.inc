@@ -57,6 +57,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/shortfall.c server/replicate/shortfall.h \
 	server/replicate/sorting.c server/replicate/sorting.h \
 	server/replicate/stats.c \
+	server/replicate/long_value.c server/replicate/long_value.h \
 	server/replicate/stream.c server/replicate/stream.h \
 	server/replicate/trace.c server/replicate/trace.h \
 	server/replicate/tracking.c \

@@ -32,7 +32,6 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/core/durable.h"
-#include "server/flash/flash.h"
 #include "server/replicate/compare.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/edits/mend.h"
@@ -666,13 +665,6 @@ waits_for_marks(const struct anti_entropy *ae)
 	    load_acquire(&w->replicate->suspended) || replicate_discards(w->replicate);
 }
 
-/* Items that came faster than the flash disk takes them would be evicted. */
-static bool
-may_ask(const struct anti_entropy *ae)
-{
-	return !flash_is_busy(ae->session->worker->replicate->options.flash);
-}
-
 void
 anti_entropy_slice(struct replica_session *session, uint64_t until)
 {
@@ -681,8 +673,7 @@ anti_entropy_slice(struct replica_session *session, uint64_t until)
 	ASSERT(replicate_worker_is_own(session->worker) && session_is_up(session));
 	if (waits_for_marks(ae))
 		return;
-	if (may_ask(ae))
-		inbox_compare(&ae->inbox, until);
+	inbox_compare(&ae->inbox, until);
 	answer_peer(ae, until);
 	continue_walk(ae, until);
 	if (!serves_mend(ae))
@@ -699,7 +690,7 @@ anti_entropy_can_go_on(const struct replica_session *session)
 
 	if (waits_for_marks(ae))
 		return false;
-	if (ae->inbox.at < ae->inbox.size && may_ask(ae))
+	if (inbox_is_due(&ae->inbox))
 		return true;
 	if (ae->stream.sent < ae->queue.head)
 		return stream_can_send(session, &ae->stream);

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "cluster/md5_lanes.h"
+#include "server/flash/flash.h"
 #include "server/replicate/compare.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/session.h"
@@ -120,6 +121,13 @@ compare_some(struct inbox *in, struct wants *wants)
 		wants_send(in, wants, WANT_LISTED);
 }
 
+/* Items that came faster than the flash disk takes them would be evicted. */
+bool
+inbox_is_due(const struct inbox *in)
+{
+	return in->at < in->size && !flash_is_busy(in->session->worker->replicate->options.flash);
+}
+
 void
 inbox_compare(struct inbox *in, uint64_t until)
 {
@@ -130,7 +138,7 @@ inbox_compare(struct inbox *in, uint64_t until)
 	while (
 	    in->owed > 0 && replica_session_send_want(in->session, SLICE_LITERAL(""), WANT_LISTED))
 		in->owed--;
-	while (in->at < in->size) {
+	while (inbox_is_due(in)) {
 		compare_some(in, &wants);
 		if (until != UINT64_MAX && transport->clock() >= until)
 			break;

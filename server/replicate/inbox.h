@@ -36,6 +36,9 @@ bool inbox_take(struct inbox *in, struct slice body);
  * frame for a LIST frame has the flag WANT_LISTED. It compares some items even if the time is over. */
 void inbox_compare(struct inbox *in, uint64_t until);
 
+/* Whether inbox_compare can go on with a list. */
+bool inbox_is_due(const struct inbox *in);
+
 static inline bool
 inbox_is_empty(const struct inbox *in)
 {

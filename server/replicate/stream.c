@@ -73,6 +73,7 @@ struct frame_writer {
 	char *body;       /* NULL = none is open */
 	char *at, *limit;
 	const char *notes_limit; /* the end of the frame, if it has room for notes behind LIMIT */
+	enum { VALUE_FOUND, VALUE_AWAITED, VALUE_OMITTED } flash; /* the result of write_stub */
 };
 
 /* ---------------------------------------------------------------- frames */
@@ -198,50 +199,6 @@ frame_reserve(struct frame_writer *f, size_t n, uint64_t time)
 
 /* ---------------------------------------------------------------- long values */
 
-/* Begins to send the value that PIN holds, or that the caller adds. RECORD says the rest of the item. */
-static void
-value_begin(struct long_value *v, const struct record *record, struct store_pin *pin)
-{
-	ASSERT(!long_value_is_under_way(v));
-	v->pin = pin;
-	v->cursor = 0;
-	v->rest = slice_of(NULL, 0);
-	v->record = *record;
-	memcpy(v->key, record->key.ptr, record->key.len);
-	v->record.key.ptr = v->key;
-	v->record.offset = 0;
-}
-
-static void
-value_release(struct store *st, struct long_value *v)
-{
-	if (v->pin != NULL)
-		store_unpin(st, v->pin);
-	v->pin = NULL;
-	flash_value_free(&v->copy);
-}
-
-/* Copies the next N bytes of the value. */
-static void
-value_copy(struct store *st, struct long_value *v, char *to, size_t n)
-{
-	while (n > 0) {
-		size_t part;
-
-		if (v->rest.len == 0) {
-			bool more =
-			    store_pin_next(st, v->pin, &v->cursor, &v->rest.ptr, &v->rest.len);
-
-			ASSERT(more);
-		}
-		part = n < v->rest.len ? n : v->rest.len;
-		memcpy(to, v->rest.ptr, part);
-		v->rest = slice_of(v->rest.ptr + part, v->rest.len - part);
-		to += part;
-		n -= part;
-	}
-}
-
 /* Sends the rest of the long value, whose entry lies between the positions BEFORE and AFTER. The
  * entry counts as sent with the last piece, so the frames of the others repeat the position BEFORE.
  * False where the link takes nothing more. */
@@ -260,11 +217,11 @@ value_send(struct frame_writer *f, uint64_t before, uint64_t after)
 			return false;
 		v->record.value = slice_of(NULL, n);
 		f->at = record_write(f->at, &v->record);
-		value_copy(st, v, f->at, n);
+		long_value_read(st, v, f->at, n);
 		f->at += n;
 		v->record.offset += (uint32_t)n;
 		if (v->record.offset == v->record.size) {
-			value_release(st, v);
+			long_value_release(st, v);
 			f->stream->sent = after;
 			bump_relaxed(&f->session->counts.sent, 1);
 		}
@@ -322,34 +279,43 @@ write_deleted(struct frame_writer *f, const struct backlog_entry *e, const struc
 		f->at = record_write(f->at, &record);
 }
 
-/* Begins to send the value of the stub in ENTRY, or stops the stream until it has been read. If the disk
- * hangs, the peer only drops its older versions. */
+/* Begins to send the value of the stub in ENTRY, or stops the stream until it has been read. Clients'
+ * writes do not wait for a stalled disk, but a resync does, because the peer counts as complete
+ * afterwards. Without the value, the peer only drops its older versions. */
 static __attribute__((noinline)) void
 write_stub(struct frame_writer *f, const struct record *record, const struct store_entry *entry)
 {
-	struct long_value *v = &f->stream->value;
+	const struct record deletion = {
+	    .kind = RECORD_DELETE, .key = record->key, .seqno = record->seqno - 1};
 	struct flash_value *copy;
+	enum flash_peek result;
 	struct stub stub;
 
 	stub_of(&stub, entry->key, &entry->view);
-	switch (flash_peek(&stub, &copy)) {
-	case PEEK_READY:
-		value_begin(v, record, NULL);
-		v->copy = copy;
-		v->rest = flash_value_bytes(copy);
-		break;
-	case PEEK_PENDING:
-	case PEEK_GONE:
-		f->stream->awaits_flash = true;
-		break;
-	case PEEK_HUNG:
+	result = flash_peek(&stub, &copy);
+	if (result == PEEK_READY) {
+		long_value_begin(&f->stream->value, record, NULL, copy);
+	} else if (result == PEEK_HUNG || (result == PEEK_STALLED && !f->anti_entropy)) {
 		if (record->seqno > 1)
-			f->at = record_write(f->at,
-			    &(struct record){.kind = RECORD_DELETE,
-				.key = record->key,
-				.seqno = record->seqno - 1});
-		break;
+			f->at = record_write(f->at, &deletion);
+		f->flash = VALUE_OMITTED;
+	} else {
+		f->flash = VALUE_AWAITED;
 	}
+}
+
+/* Follows write_stub for the entry that ends at AFTER. False if the stream stops there. */
+static __attribute__((noinline)) bool
+passes_stub(struct frame_writer *f, uint64_t after)
+{
+	f->stream->awaits_flash = f->flash == VALUE_AWAITED;
+	f->flash = VALUE_FOUND;
+	if (f->stream->awaits_flash)
+		return false;
+	flash_count_unsent();
+	if (!f->anti_entropy)
+		stream_mark_refused(f->session, after, UINT64_MAX, false);
+	return true;
 }
 
 /* Writes the record of the item in ENTRY, which is locked. False where the frame has no space for
@@ -386,7 +352,7 @@ write_item(
 	}
 	if (*need > DATA_BODY_MAX ||
 	    (*need <= room && size > 0 && (item.value.ptr = item_record_value(&item)) == NULL)) {
-		value_begin(&f->stream->value, &record, store_entry_pin(entry));
+		long_value_begin(&f->stream->value, &record, store_entry_pin(entry), NULL);
 		return true;
 	}
 	if (*need > room)
@@ -506,7 +472,7 @@ entry_send(struct frame_writer *f, const struct batch_entry *at, const struct st
 		while (!write_present(f, e, key, &need))
 			if (!frame_reserve(f, need, e->time))
 				return false;
-		if (unlikely(f->stream->awaits_flash))
+		if (unlikely(f->flash != VALUE_FOUND) && !passes_stub(f, after))
 			return false;
 		if (long_value_is_under_way(&f->stream->value))
 			return value_send(f, before, after);
@@ -684,7 +650,7 @@ stream_mark_refused(struct replica_session *session, uint64_t position, uint64_t
 void
 stream_unpin(struct replica_session *session, struct stream *s)
 {
-	value_release(session->worker->replicate->store, &s->value);
+	long_value_release(session->worker->replicate->store, &s->value);
 }
 
 void

@@ -14,10 +14,10 @@
 
 #include "base/slice.h"
 #include "server/replicate/backlog.h"
+#include "server/replicate/long_value.h"
 #include "server/replicate/record.h"
 #include "slab/store.h"
 
-struct flash_value;
 struct replica_session;
 
 #define DATA_HEAD 8u /* bytes before the first record */
@@ -35,22 +35,6 @@ enum { DATA_UNHURRIED = 4 };
 
 /* The flag of a frame that ends with notes (notes.h); from FRAME_VERSION_0_4 on. */
 enum { DATA_NOTES = 8 };
-
-/* A long value that goes out in pieces, each in a frame of its own. */
-struct long_value {
-	struct store_pin *pin; /* one of these two holds it, if one is under way */
-	struct flash_value *copy;
-	uint32_t cursor;   /* of store_pin_next */
-	struct slice rest; /* of the part of the value that the cursor has reached */
-	struct record record;
-	char key[STORE_KEY_MAX];
-};
-
-static inline bool
-long_value_is_under_way(const struct long_value *v)
-{
-	return v->pin != NULL || unlikely(v->copy != NULL);
-}
 
 /* How far one peer has a backlog. These are positions: entries before SENT were looked at, and
  * those before FRAMED were in frames; between the two no entry is for this peer. */

@@ -71,16 +71,19 @@ void stub_tell(const struct store *st, const struct store_key *key, uint32_t ref
  *
  * These require store_has_flash. The caller holds no stripe and no class. */
 
-/* C has no free chunk. Moves a value out of C, or else gets C a page from a class that can. False if
- * C has to evict. Locks as chunk_alloc. */
-bool flash_make_room(struct store *st, struct slab_class *c);
-
 enum flash_move {
 	FLASH_MOVED,  /* or evicted, if the file did not take the value */
 	FLASH_BUSY,   /* the value is locked or pinned, or has just changed */
 	FLASH_UNFIT,  /* it cannot move */
 	FLASH_EVICTS, /* the pool does not use the file, or there is no live item */
 };
+
+/* Set while the thread allocates the memory for a loaded value. */
+extern _Thread_local bool thread_loads_value;
+
+/* C has no free chunk. Moves a value out of C, or else gets C a page from a class that can. Returns
+ * FLASH_MOVED, FLASH_EVICTS if C has to evict, or FLASH_BUSY if it must not. Locks as chunk_alloc. */
+enum flash_move flash_make_room(struct store *st, struct slab_class *c);
 
 /* Move the value of C's next victim, or of the item REF, which may be stale. The caller may hold
  * MOVE. If it has detached REF, it still has to release it or put it back. */

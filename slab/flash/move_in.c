@@ -11,6 +11,8 @@
 #include "slab/relocate.h"
 #include "slab/thread.h"
 
+_Thread_local bool thread_loads_value;
+
 /* The item of KEY if it is a stub with PLACE, otherwise 0. The caller holds its stripe. */
 static uint32_t
 find(const struct store *st, const struct store_key *key, const struct flash_place *place,
@@ -73,7 +75,7 @@ link_item(struct store *st, const struct store_key *key, const struct flash_plac
 	return is_same;
 }
 
-bool
+enum stub_load
 store_stub_load(struct store *st, const struct stub *stub, const char *value)
 {
 	const struct store_key key = stub_key(st, stub);
@@ -90,13 +92,15 @@ store_stub_load(struct store *st, const struct stub *stub, const char *value)
 		ext = shared_ext(st, ref);
 	stripe_unlock(s);
 	if (ref == 0)
-		return false;
+		return LOAD_OUTDATED;
 	thread_protected = ref;
+	thread_loads_value = true;
 	is_made = make_item(st, &key, ext, value, &item);
+	thread_loads_value = false;
 	thread_protected = protected;
 	if (!is_made)
-		store_stub_evict(st, stub, FLASH_EVICTED_MEMORY);
-	return is_made && link_item(st, &key, &stub->place, &item);
+		return LOAD_NO_MEMORY;
+	return link_item(st, &key, &stub->place, &item) ? LOAD_DONE : LOAD_OUTDATED;
 }
 
 bool
@@ -134,9 +138,9 @@ store_load_now(struct store *st, const struct store_key *key)
 
 	if (!store_has_flash(st) || !store_find_stub(st, key->hash, &stub))
 		return;
-	if ((value = st->flash.file.read(st->flash.file.context, &stub.place)) != NULL)
-		(void)store_stub_load(st, &stub, value);
-	else
+	if ((value = st->flash.file.read(st->flash.file.context, &stub.place)) == NULL)
 		store_stub_evict(st, &stub, FLASH_EVICTED_ERROR);
+	else if (store_stub_load(st, &stub, value) == LOAD_NO_MEMORY)
+		store_stub_evict(st, &stub, FLASH_EVICTED_MEMORY);
 	free(value);
 }

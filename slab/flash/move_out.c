@@ -317,12 +317,17 @@ flash_move_next(struct store *st, struct slab_class *c)
 	return move_next(st, c, false);
 }
 
-bool
+/* A load must not evict the values that its own command has locked. */
+enum flash_move
 flash_make_room(struct store *st, struct slab_class *c)
 {
 	const enum flash_move result = move_next(st, c, true);
 
 	if (result == FLASH_MOVED || result == FLASH_EVICTS)
-		return result == FLASH_MOVED;
-	return flash_donor_in(st, c->slot, c) != 0 && balance_claim(st, c, CLAIM_MUST);
+		return result;
+	if (flash_donor_in(st, c->slot, c) != 0 && balance_claim(st, c, CLAIM_MUST))
+		return FLASH_MOVED;
+	if (result == FLASH_BUSY && thread_loads_value && class_has_values(st, c))
+		return FLASH_BUSY;
+	return FLASH_EVICTS;
 }

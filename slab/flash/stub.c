@@ -225,12 +225,14 @@ store_entry_evict_stub(struct store_entry *entry)
 	evict(entry, load_has_timed_out() ? FLASH_EVICTED_TIMEOUT : FLASH_EVICTED_UNEXPECTED);
 }
 
-/* A transaction must not find the item again after its read has missed. */
+/* A transaction that writes must not find the item again after its read has missed. */
 void
 stub_miss(struct store_entry *entry)
 {
-	if (!load_has_timed_out() || !keylock_only_reads(entry->store))
-		store_entry_evict_stub(entry);
+	if (load_has_timed_out() &&
+	    (store_claim_entered()->only_reads || keylock_only_reads(entry->store)))
+		return;
+	store_entry_evict_stub(entry);
 }
 
 void

@@ -124,8 +124,10 @@ bool store_find_stub(struct store *st, uint64_t hash, struct stub *stub);
 
 /* The next three do nothing unless the key still has a stub with the same place. */
 
-/* Replaces STUB with an item that has VALUE. Without memory for that, it evicts the stub. */
-bool store_stub_load(struct store *st, const struct stub *stub, const char *value);
+enum stub_load { LOAD_DONE, LOAD_OUTDATED, LOAD_NO_MEMORY };
+
+/* Replaces STUB with an item that has VALUE. It evicts no value that is in use to make room. */
+enum stub_load store_stub_load(struct store *st, const struct stub *stub, const char *value);
 
 /* Gives VALUE to the file again, and lets STUB refer to the new place. False if the file refuses. */
 bool store_stub_rewrite(struct store *st, const struct stub *stub, const char *value);

@@ -68,10 +68,12 @@ pack_stub(struct parcel *p, const struct store_entry *entry)
 	struct stub stub;
 
 	stub_of(&stub, entry->key, &entry->view);
-	if (flash_peek(&stub, &value) == PEEK_READY)
+	if (flash_peek(&stub, &value) == PEEK_READY) {
 		buffer_append(&p->bytes, flash_value_bytes(value));
-	else
+	} else {
 		p->content = PARCEL_EMPTY;
+		flash_count_unsent();
+	}
 	flash_value_free(&value);
 }
 

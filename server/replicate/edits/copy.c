@@ -168,6 +168,7 @@ send_stub(const struct copier *c, struct store_entry *entry)
 		d.record.warmth = store_entry_warmth(entry);
 		d.record.reserve = (uint8_t)reserve_for_copy(c->session, entry->key);
 	} else if (result == PEEK_HUNG && stub.seqno > 1) {
+		flash_count_unsent();
 		describe_deletion(entry->key, stub.seqno - 1, &d);
 	} else {
 		return STEP_BLOCKED;

@@ -191,7 +191,7 @@ SETTING(ext_threads, U32, SUB, UNNAMED, 0, "ext_threads", 1, 0, INT32_MAX, "thre
 SETTING(ext_io_depth, U32, SUB, UNNAMED, 0, "ext_io_depth", 1, 0, INT32_MAX, "requests", NULL, NULL,
     "I/O queue depth of external storage")
 SETTING(ext_item_size, U32, SUB, ACTS, 0, "ext_item_size", 512, 0, INT32_MAX, "bytes", NULL,
-    NULL, "with ext_path, the same as --flash-min")
+    NULL, "if it is given with ext_path, it sets --flash-min")
 SETTING(ext_item_age, U32, SUB, UNNAMED, 0, "ext_item_age", UINT32_MAX, 0, UINT32_MAX, "seconds",
     NULL, NULL, "items idle for longer go to external storage")
 SETTING(ext_low_ttl, U32, SUB, UNNAMED, 0, "ext_low_ttl", 0, 0, UINT32_MAX, "seconds", NULL, NULL,
