@@ -9,14 +9,15 @@
 #include "ringctl/table.h"
 #include "ringctl/usage.h"
 
-#define VALUE_MAX     200u
-#define COUNT_OF(a)   (sizeof(a) / sizeof((a)[0]))
-#define LETTER_COUNT  (sizeof(POOL_OPTIONS) - 1)
-#define SETTING_COUNT (LETTER_COUNT + COUNT_OF(of_regions))
+#define VALUE_MAX        200u
+#define COUNT_OF(a)      (sizeof(a) / sizeof((a)[0]))
+#define LETTER_COUNT     (sizeof(POOL_OPTIONS) - 1)
+#define FIRST_OF_REGIONS (LETTER_COUNT + 1)
+#define SETTING_COUNT    (LETTER_COUNT + COUNT_OF(long_only))
 
 /* The settings behind those of POOL_OPTIONS. */
-static const enum option_id of_regions[] = {
-    OPTION_SHARE, OPTION_FOLLOW_REGIONS, OPTION_MAX_STALE, OPTION_REDELETE};
+static const enum option_id long_only[] = {
+    OPTION_FLASH, OPTION_SHARE, OPTION_FOLLOW_REGIONS, OPTION_MAX_STALE, OPTION_REDELETE};
 
 /* The statistics of `stats pools` that are added up over the nodes, and those of the worst node. */
 static const char *const summed[] = {"min_bytes", "max_bytes", "memory", "bytes", "items", "hits",
@@ -31,7 +32,7 @@ setting_name(size_t i)
 	const struct option_row *row = option_rows;
 
 	while (
-	    row->letter != (i < LETTER_COUNT ? POOL_OPTIONS[i] : (int)of_regions[i - LETTER_COUNT]))
+	    row->letter != (i < LETTER_COUNT ? POOL_OPTIONS[i] : (int)long_only[i - LETTER_COUNT]))
 		row++;
 	return row->name;
 }
@@ -40,7 +41,7 @@ setting_name(size_t i)
 static const char *
 given_value(const struct options *o, size_t i)
 {
-	return i < LETTER_COUNT ? o->pool[i] : option_text(o, of_regions[i - LETTER_COUNT]);
+	return i < LETTER_COUNT ? o->pool[i] : option_text(o, long_only[i - LETTER_COUNT]);
 }
 
 /* ---------------------------------------------------------------- the table */
@@ -274,9 +275,15 @@ settings_row(json_t *pool)
 }
 
 static json_t *
+settings_row_with_flash(json_t *pool)
+{
+	return row_of_settings(pool, 0, FIRST_OF_REGIONS);
+}
+
+static json_t *
 regions_row(json_t *pool)
 {
-	return row_of_settings(pool, LETTER_COUNT, SETTING_COUNT);
+	return row_of_settings(pool, FIRST_OF_REGIONS, SETTING_COUNT);
 }
 
 static json_t *
@@ -336,11 +343,11 @@ print_table(json_t *pools, json_t *(*row_of)(json_t *pool), const char *const *t
 static void
 print_shared(json_t *pools)
 {
-	const char *settings[COUNT_OF(of_regions) + 1] = {NULL};
+	const char *settings[SETTING_COUNT - FIRST_OF_REGIONS + 1] = {NULL};
 	json_t *shared = json_array();
 
-	for (size_t i = 0; i < COUNT_OF(of_regions); i++)
-		settings[i] = setting_name(LETTER_COUNT + i);
+	for (size_t i = FIRST_OF_REGIONS; i < SETTING_COUNT; i++)
+		settings[i - FIRST_OF_REGIONS] = setting_name(i);
 	for (size_t i = 0; i < json_array_size(pools); i++)
 		if (text_in(json_object_get(json_array_get(pools, i), "settings"), "share") != NULL)
 			(void)json_array_append(shared, json_array_get(pools, i));
@@ -351,14 +358,25 @@ print_shared(json_t *pools)
 	json_decref(shared);
 }
 
+/* The column flash appears only if a pool has that setting. */
+static void
+print_settings(json_t *pools)
+{
+	const char *settings[FIRST_OF_REGIONS + 1] = {NULL};
+	bool has_flash = false;
+
+	for (size_t i = 0; i < json_array_size(pools); i++)
+		has_flash |=
+		    text_in(json_object_get(json_array_get(pools, i), "settings"), "flash") != NULL;
+	for (size_t i = 0; i < (has_flash ? FIRST_OF_REGIONS : LETTER_COUNT); i++)
+		settings[i] = setting_name(i);
+	print_table(pools, has_flash ? settings_row_with_flash : settings_row, settings);
+}
+
 static void
 print_list(json_t *pools)
 {
-	const char *settings[LETTER_COUNT + 1] = {NULL};
-
-	for (size_t i = 0; i < LETTER_COUNT; i++)
-		settings[i] = setting_name(i);
-	print_table(pools, settings_row, settings);
+	print_settings(pools);
 	(void)putchar('\n');
 	print_shared(pools);
 	print_table(pools, use_row,

@@ -162,6 +162,8 @@ OPTION('o', "compress", "yes|no", SOME, "pools",
     "pools set: compress the pool's items (default: as the node's --compress)")
 OPTION('O', "journal", "yes|no", SOME, "pools",
     "pools set: write the pool's items to the journal in --data-dir")
+LONG_OPTION(FLASH, "flash", "yes|no", "pools",
+    "pools set: move the pool's cold values to the file of the node's --flash (default: yes)")
 LONG_OPTION(SHARE, "share", "WHAT", "pools",
     "pools set: what other regions can follow: deletes, values or no")
 LONG_OPTION(FOLLOW_REGIONS, "follow", "REGIONS", "pools",

@@ -12,6 +12,7 @@
 #include "server/main/process.h"
 #include "server/push/notify.h"
 #include "server/resp/admin/config_tuning.h"
+#include "server/settings/flash_pools.h"
 #include "server/settings/peak_memory.h"
 #include "server/settings/profile.h"
 #include "server/settings/settings_error.h"
@@ -183,6 +184,13 @@ suits_shared_pools(const struct process *p, const struct settings *next, char *w
 }
 
 static bool
+suits_flash(const struct process *p, const struct settings *next, char *why)
+{
+	return next->eviction == p->live.wanted.settings.eviction ||
+	    flash_permits_eviction(p->store, next->eviction, why);
+}
+
+static bool
 accepts(const struct process *p, const struct pools_proposal *proposal,
     const struct effective *next, char *why)
 {
@@ -204,7 +212,7 @@ accepts(const struct process *p, const struct pools_proposal *proposal,
 	}
 	return keeps_overrides(&p->live.wanted, next, why) &&
 	    could_load_journal(p, &next->settings, why) &&
-	    suits_shared_pools(p, &next->settings, why);
+	    suits_shared_pools(p, &next->settings, why) && suits_flash(p, &next->settings, why);
 }
 
 static bool

@@ -384,6 +384,7 @@ log_overridden(const struct live_settings *live)
 static bool
 pools_accept(struct process *p, char *error)
 {
+	enum store_eviction eviction = load_relaxed(&p->settings.eviction);
 	struct effective next;
 	bool good;
 
@@ -391,9 +392,11 @@ pools_accept(struct process *p, char *error)
 		return true;
 	lock_take(&p->live.lock);
 	good = resolve(p, &p->configuration.own, &next);
+	if (good && next.settings.eviction != p->live.wanted.settings.eviction)
+		eviction = next.settings.eviction;
 	lock_release(&p->live.lock);
-	good =
-	    good ? pools_may_reload(p->pools, &next.settings, error) : fail(error, "out of memory");
+	good = good ? pools_may_reload(p->pools, &next.settings, eviction, error)
+		    : fail(error, "out of memory");
 	effective_fini(&next);
 	return good;
 }

@@ -85,6 +85,7 @@ struct pools {
 	bool is_used;     /* atomic. Until it is set, workers do nothing here and send no frames. */
 	unsigned waiting; /* atomic: the length of REQUESTS */
 	bool needs_0_4;   /* atomic: see pools_need_0_4 */
+	bool needs_0_5;   /* atomic: see pools_need_0_5 */
 	bool has_refused; /* atomic: see pools_have_refused */
 
 	struct lock lock; /* guards the rest */
@@ -128,6 +129,9 @@ void pools_settings_changed(struct pools *p);
 
 /* Puts this node's objection to the proposal into its vote. */
 void pools_judge(struct pools *p);
+
+/* Puts this node's pools with values on flash into its vote. */
+void pools_note_flash(struct pools *p);
 
 /* Has the file's thread save the record and APPLIED, and then raise state.vote.saved. */
 void pools_file_save(struct pools *p);

@@ -43,6 +43,7 @@ pools_send(struct pools *p, struct worker *w)
 	struct buffer state = {0};
 
 	p->must_send = false;
+	pools_note_flash(p);
 	pools_state_encode(&p->state, &state);
 	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++)
 		send_on(p, link_to(w, i), &state);

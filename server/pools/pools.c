@@ -59,6 +59,8 @@ install(struct pools *p)
 
 	store_relaxed(
 	    &p->needs_0_4, sharing_is_used(&next.table) || sharing_is_used(&next.declared));
+	store_relaxed(&p->needs_0_5,
+	    flash_setting_is_used(&next.table) || flash_setting_is_used(&next.declared));
 	if (p->is_provisional)
 		(void)pools_declare(&next, &p->options, error);
 	(void)quota_installed(p->store, &installed);
@@ -103,6 +105,12 @@ pools_judge(struct pools *p)
 		    "the cluster-wide settings would exceed %u bytes; unset some", OVERRIDES_SIZE);
 	else if (p->hooks.check(p->hooks.context, proposal, &next, objection))
 		objection[0] = '\0';
+}
+
+void
+pools_note_flash(struct pools *p)
+{
+	flash_pools_init(&p->state.vote.flash, p->store, load_relaxed(&p->settings->eviction));
 }
 
 static void
@@ -151,6 +159,12 @@ pools_need_0_4(const struct pools *p)
 }
 
 bool
+pools_need_0_5(const struct pools *p)
+{
+	return p != NULL && load_relaxed(&p->needs_0_5);
+}
+
+bool
 pools_have_refused(const struct pools *p)
 {
 	return p != NULL && load_relaxed(&p->has_refused);
@@ -174,7 +188,8 @@ take_options(struct pools *p, const struct settings *settings)
 }
 
 bool
-pools_may_reload(struct pools *p, const struct settings *fresh, char error[QUOTA_ERROR_SIZE])
+pools_may_reload(struct pools *p, const struct settings *fresh, enum store_eviction eviction,
+    char error[QUOTA_ERROR_SIZE])
 {
 	struct quota_table options;
 	struct sharing_node restarted;
@@ -193,7 +208,8 @@ pools_may_reload(struct pools *p, const struct settings *fresh, char error[QUOTA
 		pools_change_fits(&p->state.record.table, &next.record.table, &next.vote, error) &&
 		sharing_permits(
 		    &next.vote.sharing, &p->state.record.table, &next.record.table, error));
-	good = good &&
+	flash_pools_init(&next.vote.flash, p->store, eviction);
+	good = good && flash_pools_permit(&next.vote.flash, &next.record.table, error) &&
 	    sharing_may_become(&p->state.vote.sharing, &restarted, &next.record.table, error);
 	lock_release(&p->lock);
 	return good;

@@ -56,8 +56,10 @@ void pools_attach(struct pools *p, struct server *server, const struct overrides
 void pools_start(struct pools *p, const struct pools_settings *peeked);
 void pools_stop(struct pools *p);
 
-/* A reload: checks the --pool options of FRESH against the table, and proposes them. */
-bool pools_may_reload(struct pools *p, const struct settings *fresh, char error[QUOTA_ERROR_SIZE]);
+/* A reload: checks the --pool options of FRESH against the table, and proposes them. EVICTION is
+ * the node's policy afterwards. */
+bool pools_may_reload(struct pools *p, const struct settings *fresh, enum store_eviction eviction,
+    char error[QUOTA_ERROR_SIZE]);
 void pools_reload(struct pools *p, const struct settings *fresh);
 
 /* ---------------------------------------------------------------- any thread */
@@ -74,6 +76,9 @@ bool pools_exist(struct pools *p);
 
 /* Whether the record has a shared pool, which releases before 0.4.0 cannot read. P may be NULL. */
 bool pools_need_0_4(const struct pools *p);
+
+/* The same for the setting flash, and releases before 0.5.0. */
+bool pools_need_0_5(const struct pools *p);
 
 /* Whether the server is exiting because its options conflict with a pool that the cluster shares.
  * P may be NULL. */

@@ -82,6 +82,30 @@ fits_all(const struct pools *p, const struct worker *w, const struct quota_table
 	return true;
 }
 
+/* Only a vote of this round is recent enough. */
+static bool
+suits_flash(struct pools *p, const struct worker *w, const struct quota_table *next, char *why)
+{
+	char error[QUOTA_ERROR_SIZE];
+
+	pools_note_flash(p);
+	if (w->cluster == NULL)
+		return flash_pools_permit(&p->state.vote.flash, next, why);
+	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
+		const struct slice name = topology_node_name(w->cluster->topology, i);
+		const struct pools_vote *vote =
+		    pools_vote_of(p, topology_node(w->cluster->topology, i)->id);
+
+		if (vote != NULL && pools_vote_promises(vote, p->round.ballot) &&
+		    !flash_pools_permit(&vote->flash, next, error)) {
+			(void)snprintf(
+			    why, WHY_SIZE, "%s (node %.*s)", error, (int)name.len, name.ptr);
+			return false;
+		}
+	}
+	return true;
+}
+
 /* A member that is down judges the values when it gets them, and ignores those that it cannot use. */
 static bool
 has_objection(const struct pools *p, const struct worker *w, char *why)
@@ -180,6 +204,30 @@ releases_can_share(
 	return load_relaxed(&p->needs_0_4) || !sharing_is_used(next) || compat_permits_0_4(w, why);
 }
 
+/* Likewise for the setting flash. */
+static bool
+releases_know_flash(
+    const struct pools *p, struct worker *w, const struct pools_record *next, char *why)
+{
+	if (w->cluster == NULL || load_relaxed(&p->needs_0_5) ||
+	    !(flash_setting_is_used(&next->table) || flash_setting_is_used(&next->declared)))
+		return true;
+	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
+		const struct slice name = topology_node_name(w->cluster->topology, i);
+		const struct link *l = link_to(w, i);
+
+		if (l == NULL || link_version(l) >= FRAME_VERSION_0_5)
+			continue;
+		(void)snprintf(why, WHY_SIZE,
+		    link_version(l) != 0
+			? "node %.*s runs a release before 0.5.0, which has no pool setting flash: upgrade or remove the node"
+			: "node %.*s has not been reached, and may run a release before 0.5.0: start or remove the node",
+		    (int)name.len, name.ptr);
+		return false;
+	}
+	return true;
+}
+
 /* Until a written declaration is confirmed, the record may end up with either the old or the new
  * options. A table that equals neither makes a reload or a restart declare them again. */
 static void
@@ -199,7 +247,9 @@ write_record(struct pools *p, struct worker *w, uint64_t now)
 	struct pools_record next = p->state.record;
 	char why[WHY_SIZE];
 
-	if (!apply(p, c, &next, why) || !fits_all(p, w, &next.table, why)) {
+	/* A reload has checked its options against flash. Those of a start are already in effect. */
+	if (!apply(p, c, &next, why) || !fits_all(p, w, &next.table, why) ||
+	    (c != &p->declaration && !suits_flash(p, w, &next.table, why))) {
 		pools_finish(p, c, POOLS_INVALID, why);
 		return;
 	}
@@ -211,7 +261,7 @@ write_record(struct pools *p, struct worker *w, uint64_t now)
 		return;
 	}
 	if (!releases_permit(p, w, c, COMPAT_WRITES, why) ||
-	    !releases_can_share(p, w, &next.table, why)) {
+	    !releases_can_share(p, w, &next.table, why) || !releases_know_flash(p, w, &next, why)) {
 		pools_finish(p, c, POOLS_FAILED, why);
 		return;
 	}
@@ -325,6 +375,20 @@ may_declare_sharing(struct pools *p, struct worker *w)
 	return false;
 }
 
+/* The setting flash waits for the end of a rolling upgrade. */
+static bool
+may_declare_flash(struct pools *p, struct worker *w)
+{
+	struct pools_record next = p->state.record;
+	char why[WHY_SIZE];
+
+	if (!pools_declare(&next, &p->options, why) || releases_know_flash(p, w, &next, why))
+		return true;
+	if (links_have_older(w, FRAME_VERSION_0_5, true))
+		note_blocked(p, why);
+	return false;
+}
+
 /* If another node has written the same options, that node sees them through. */
 static bool
 may_declare(struct pools *p, struct worker *w)
@@ -339,7 +403,8 @@ may_declare(struct pools *p, struct worker *w)
 		return false;
 	}
 	if (releases_permit(p, w, c, COMPAT_READS, why))
-		return may_declare_sharing(p, w) && has_quorum(p, w, c, why);
+		return may_declare_sharing(p, w) && may_declare_flash(p, w) &&
+		    has_quorum(p, w, c, why);
 	if (!may_be_starting(w))
 		note_blocked(p, why);
 	return false;

@@ -213,6 +213,26 @@ take_sharing(struct slice *from, struct sharing_node *node)
 	return good;
 }
 
+static void
+append_flash(struct buffer *out, const struct flash_pools *f)
+{
+	buffer_append_u64(out, f->eviction);
+	buffer_append_counted(out, slice_of_string(f->names));
+}
+
+/* The frame of release 0.4.0 ends before these fields. An unknown policy is not judged. */
+static bool
+take_flash(struct slice *from, struct flash_pools *f)
+{
+	uint64_t eviction = 0;
+	const bool good = from->len == 0 ||
+	    (slice_take_u64(from, &eviction) && take_line(from, f->names, sizeof(f->names)));
+
+	f->eviction =
+	    eviction <= STORE_EVICT_NONE ? (enum store_eviction)eviction : STORE_EVICT_LRU;
+	return good;
+}
+
 void
 pools_append_checksum(struct buffer *out)
 {
@@ -243,6 +263,7 @@ pools_state_encode(const struct pools_state *s, struct buffer *out)
 	buffer_append_counted(out, slice_of_string(s->proposal.change));
 	buffer_append_counted(out, slice_of_string(s->vote.objection));
 	append_sharing(out, &s->vote.sharing);
+	append_flash(out, &s->vote.flash);
 }
 
 /* A later release may append fields. */
@@ -256,7 +277,8 @@ pools_state_decode(struct pools_state *s, struct slice bytes)
 	    pools_take_ballot(&bytes, &v->saved) && slice_take_u64(&bytes, &v->memory) &&
 	    slice_take_u64(&bytes, &v->smallest_max) && take_record(&bytes, &s->record) &&
 	    pools_ballot_compare(s->record.ballot, v->promised) <= 0 &&
-	    take_settings_fields(&bytes, s) && take_sharing(&bytes, &v->sharing);
+	    take_settings_fields(&bytes, s) && take_sharing(&bytes, &v->sharing) &&
+	    take_flash(&bytes, &v->flash);
 }
 
 void

@@ -18,6 +18,7 @@
 
 #include "base/buffer.h"
 #include "server/pools/overrides.h"
+#include "server/settings/flash_pools.h"
 #include "server/settings/sharing.h"
 #include "slab/quota/quota_table.h"
 
@@ -53,6 +54,7 @@ struct pools_vote {
 	uint64_t smallest_max;                /* bytes that a pool needs there */
 	char objection[POOLS_OBJECTION_SIZE]; /* to the proposal of PROMISED; empty if none */
 	struct sharing_node sharing;
+	struct flash_pools flash;
 };
 
 struct pools_state {

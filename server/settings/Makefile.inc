@@ -1,6 +1,7 @@
 noinst_LIBRARIES += server/settings/libsettings.a
 server_settings_libsettings_a_SOURCES = \
 	server/settings/flash_option.c server/settings/flash_option.h \
+	server/settings/flash_pools.c server/settings/flash_pools.h \
 	server/settings/notify_flags.c server/settings/notify_flags.h \
 	server/settings/settings.c server/settings/settings.h \
 	server/settings/peak_memory.c server/settings/peak_memory.h \

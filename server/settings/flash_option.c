@@ -9,7 +9,7 @@
 #include "base/quantity.h"
 #include "base/text_file.h"
 #include "proto/resp/table.h"
-#include "slab/quota/quota_table.h"
+#include "server/settings/flash_pools.h"
 
 #define SIZE_LEAST (UINT64_C(16) << 20)
 #define SIZE_MOST  (UINT64_C(1) << 50)
@@ -71,8 +71,7 @@ has_evicting_pool(const struct settings *s)
 
 	settings_pools(s, &table);
 	for (const struct quota_pool *p = table.pools; p < table.pools + table.count; p++)
-		if (p->flash != QUOTA_OFF &&
-		    eviction_takes_any(p->has_eviction ? p->eviction : s->eviction))
+		if (flash_pool_is_eligible(p, s->eviction))
 			return true;
 	return false;
 }

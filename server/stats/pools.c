@@ -3,8 +3,10 @@
 
 #include <stdio.h>
 
+#include "server/settings/flash_pools.h"
 #include "server/settings/settings.h"
 #include "server/stats/impl.h"
+#include "slab/flash/stubs.h"
 #include "slab/quota.h"
 
 static_assert(LATENCY_POOLS == QUOTA_SLOTS, "each pool has a histogram");
@@ -114,6 +116,12 @@ tell_pool(struct stats_sink *sink, const struct server *server, unsigned slot,
 	pool.has_eviction = true;
 	pool.eviction = s->eviction;
 #include "server/stats/tbl/stats_pools.h"
+	if (server->flash == NULL)
+		return;
+	STAT(flash, GAUGE, "flag", flash_pool_is_eligible(&pool, s->eviction),
+	    "1 if the pool moves values to flash");
+	STAT(flash_items, GAUGE, "items", store_stubs_in(server->store, slot),
+	    "items of the pool whose values are on flash");
 }
 
 void

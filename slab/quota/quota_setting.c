@@ -201,6 +201,8 @@ parse_value(struct quota_pool *p, enum quota_setting setting, const char *text)
 		return parse_switch(&p->compress, text, is_unset);
 	case QUOTA_SETTING_JOURNAL:
 		return parse_switch(&p->journal, text, is_unset);
+	case QUOTA_SETTING_FLASH:
+		return parse_switch(&p->flash, text, is_unset);
 	case QUOTA_SETTING_SHARE:
 		return parse_share(p, text, is_unset);
 	case QUOTA_SETTING_FOLLOW:
@@ -314,6 +316,8 @@ quota_setting_print(
 		return (size_t)print_switch(p->compress, out);
 	case QUOTA_SETTING_JOURNAL:
 		return (size_t)print_switch(p->journal, out);
+	case QUOTA_SETTING_FLASH:
+		return (size_t)print_switch(p->flash, out);
 	case QUOTA_SETTING_SHARE:
 		return (size_t)print_word(p->share != QUOTA_SHARE_NONE,
 		    p->share == QUOTA_SHARE_DELETES ? "deletes" : "values", out);

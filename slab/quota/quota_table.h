@@ -43,6 +43,7 @@
 	SETTING(JITTER, "jitter", "a whole percentage up to 99%")                                  \
 	SETTING(COMPRESS, "compress", "yes or no")                                                 \
 	SETTING(JOURNAL, "journal", "yes or no")                                                   \
+	SETTING(FLASH, "flash", "yes or no")                                                       \
 	SETTING(SHARE, "share", "deletes, values or no")                                           \
 	SETTING(                                                                                   \
 	    FOLLOW, "follow", "up to 4 different regions, such as east or east+south, or none")    \

@@ -8,8 +8,8 @@
 #include "server/stats/setting_changes.h"
 
 /* The settings among the statistics of a pool. */
-static const char *const pool_settings[] = {
-    "prefix", "eviction", "ttl", "jitter", "compress", "journal", "min_bytes", "max_bytes"};
+static const char *const pool_settings[] = {"prefix", "eviction", "ttl", "jitter", "compress",
+    "journal", "flash", "min_bytes", "max_bytes"};
 
 bool
 setting_events_gather(struct figures *f, struct server *server)

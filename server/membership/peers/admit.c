@@ -110,6 +110,9 @@ session_judge(void *context, const struct hello *theirs)
 							      ? FRAME_VERSION_0_4
 							      : cluster_oldest_version(cl->server)))
 		return REFUSAL_PROTOCOL;
+	if (pools_need_0_5(cl->server->pools) &&
+	    accepted_version(&s->handshake, theirs) < FRAME_VERSION_0_5)
+		return REFUSAL_PROTOCOL;
 	if (theirs->epoch == topology_epoch(cl->topology) &&
 	    theirs->digest != topology_digest(cl->topology))
 		return REFUSAL_RING;

@@ -28,6 +28,7 @@
 #include "server/resp/tracking.h"
 #include "server/resp/types/stream/common.h"
 #include "server/resp/types/zset/zset.h"
+#include "server/settings/flash_pools.h"
 #include "server/settings/settings.h"
 #include "server/stats/setting_changes.h"
 #include "server/stats/stats.h"
@@ -345,7 +346,7 @@ parse_clients(const struct server *server, struct slice value, uint64_t *clients
 }
 
 static const char *
-parse_policy(struct slice value, uint64_t *eviction)
+parse_policy(struct store *st, struct slice value, uint64_t *eviction, char why[WHY_MAX])
 {
 	if (resp_word_is(value, "allkeys-lrm"))
 		value = SLICE_LITERAL("allkeys-lru");
@@ -353,7 +354,9 @@ parse_policy(struct slice value, uint64_t *eviction)
 		value = SLICE_LITERAL("volatile-lru");
 	for (*eviction = 0; *eviction <= STORE_EVICT_NONE; ++*eviction)
 		if (resp_word_is(value, resp_eviction_name((enum store_eviction) * eviction)))
-			return NULL;
+			return flash_permits_eviction(st, (enum store_eviction) * eviction, why)
+			    ? NULL
+			    : why;
 	return "argument(s) must be one of the following: volatile-lru, volatile-lfu, volatile-random, "
 	       "volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction";
 }
@@ -451,7 +454,8 @@ parse_value(
 		return parse_clients(
 		    c->worker->server, value, &tunables[TUNE_CLIENTS], changes->why);
 	case PARAMETER_POLICY:
-		return parse_policy(value, &tunables[TUNE_EVICTION]);
+		return parse_policy(
+		    c->worker->store, value, &tunables[TUNE_EVICTION], changes->why);
 	case PARAMETER_TIMEOUT:
 		return parse_between(
 		    value, 0, INT32_MAX, &tunables[TUNE_IDLE_TIMEOUT], changes->why);
