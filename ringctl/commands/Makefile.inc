@@ -16,6 +16,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/downgrade.c \
 	ringctl/commands/durability.c ringctl/commands/durability.h \
 	ringctl/commands/failover.c \
+	ringctl/commands/flash.c ringctl/commands/flash.h \
 	ringctl/commands/give.c \
 	ringctl/commands/health.c \
 	ringctl/commands/holders.c ringctl/commands/holders.h \

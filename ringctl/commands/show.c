@@ -8,6 +8,7 @@
 #include "cluster/slot.h"
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
+#include "ringctl/commands/flash.h"
 #include "ringctl/commands/losses.h"
 #include "ringctl/commands/problems.h"
 #include "ringctl/commands/regions.h"
@@ -245,6 +246,7 @@ conclude(json_t *result, const struct options *o, bool is_full, const struct top
 	}
 	if (is_full && t == NULL)
 		status_add_standalone_durability(result, o);
+	status_judge_flash(result);
 	if (is_check(o))
 		*status = health_status(json_object_get(result, "troubles"));
 	if (*status == STATUS_OK && option_text(o, OPTION_WRITES) != NULL &&
@@ -292,6 +294,7 @@ nodes_of(const struct topology *t, json_t *stats)
 			(void)json_object_set_new(one, "release", release);
 		if (!node->witness)
 			status_add_retention(one, stats, topology_node_name(t, i));
+		status_add_flash(one, stats, topology_node_name(t, i));
 		(void)json_array_append_new(nodes, one);
 	}
 	return nodes;
@@ -503,6 +506,7 @@ print_status(json_t *result)
 	if (json_is_true(json_object_get(result, "standalone"))) {
 		standalone_print_status(result);
 		status_print_capacity(result);
+		status_print_flash(result);
 		status_print_durability(result);
 		status_print_retention(result);
 		status_print_pending(result);
@@ -527,6 +531,7 @@ print_status(json_t *result)
 		(void)printf("\n%.2f%% of the requests in the last 10 s were forwarded\n",
 		    100 * json_real_value(share));
 	print_votes(json_object_get(result, "votes"));
+	status_print_flash(result);
 	status_print_durability(result);
 	status_print_retention(result);
 	if (json_object_get(result, "job") != NULL)

@@ -1,6 +1,7 @@
 /* ringctl/commands/standalone.c: see standalone.h. */
 #include "ringctl/commands/standalone.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/flash.h"
 #include "ringctl/commands/problems.h"
 #include "ringctl/commands/retention.h"
 
@@ -13,7 +14,7 @@ ask_server(const struct options *o, json_t *status)
 {
 	static const char *const numbers[] = {"uptime", "threads", "curr_connections", "curr_items",
 	    "bytes", "limit_maxbytes", "evictions", "cmd_set", "get_hits", "get_misses", "ready"};
-	static const char *const texts[] = {"health", "release", "journal_state"};
+	static const char *const texts[] = {"health", "release", "journal_state", "flash_state"};
 	struct answers all = {.o = o, .group = "", .figure = "uptime"};
 	json_t *node =
 	    json_pack("{s:o, s:s}", "name", json_of(slice_of_string(o->server)), "state", "self");
@@ -58,6 +59,19 @@ judge_journal(const struct options *o, json_t *node, json_t *troubles)
 	json_decref(answers_forget(&all));
 }
 
+static void
+add_flash(const struct options *o, json_t *node)
+{
+	struct answers all = {.o = o, .group = "flash", .figure = "state"};
+
+	if (text_in(node, "flash_state") == NULL)
+		return;
+	(void)json_object_del(node, "flash_state");
+	answers_ask_one(&all);
+	status_add_flash(node, all.stats[0], SLICE_LITERAL(""));
+	json_decref(answers_forget(&all));
+}
+
 json_t *
 standalone_status(const struct options *o)
 {
@@ -68,6 +82,7 @@ standalone_status(const struct options *o)
 		    json_pack("{s:s, s:i, s:s+}", "node", string_in(node, "name"), "status",
 			STATUS_NOT_READY, "text", "is not ready: ", string_in(node, "health")));
 	judge_journal(o, node, troubles);
+	add_flash(o, node);
 	(void)json_object_update_new(status,
 	    json_pack("{s:b, s:[o], s:o, s:[]}", "standalone", true, "nodes", node, "troubles",
 		troubles, "advice"));

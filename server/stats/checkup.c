@@ -11,7 +11,9 @@
 #include "server/core/clock.h"
 #include "server/core/logins.h"
 #include "server/core/worker.h"
+#include "server/flash/flash.h"
 #include "server/journal/journal.h"
+#include "server/settings/flash_pools.h"
 #include "server/settings/settings.h"
 #include "server/stats/stats.h"
 #include "server/tls/tls.h"
@@ -166,6 +168,9 @@ examine_pools(struct exam *e, const struct server *server)
 			note_full(e, server->store, s.pool.name, pool->is_capped);
 		else
 			writable += pool->bytes;
+		e->own->observed |= cause_if(PROBLEM_FLASH_STRANDED,
+		    store_stubs_in(server->store, slot) > 0 &&
+			!flash_pool_is_eligible(&s.pool, s.eviction));
 		if (server->settings->durable) {
 			e->own->evicting_pools += s.eviction != STORE_EVICT_NONE;
 			e->own->unjournaled_pools += s.pool.journal == QUOTA_OFF;
@@ -314,6 +319,8 @@ exam_init(struct exam *e, struct worker *w)
 		examine_pools(e, server);
 	if (server->journal != NULL)
 		examine_journal(e->own, server);
+	if (server->flash != NULL && flash_state(server->flash) == FLASH_FAILED)
+		e->own->observed |= cause_bit(PROBLEM_FLASH_FAILED);
 	if (w->cluster == NULL && load_relaxed(&s->min_replicas) > 0)
 		e->own->observed |= cause_bit(PROBLEM_TOO_FEW_REPLICAS);
 	if (server->logins != NULL && settings_have_users(s))

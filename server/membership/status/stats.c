@@ -23,6 +23,7 @@
 #include "server/core/report.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
+#include "server/flash/flash.h"
 #include "server/forward/call_round.h"
 #include "server/link/link.h"
 #include "server/link/sidecar.h"
@@ -132,6 +133,23 @@ write_users(const struct server *server, char *text, size_t size)
 	    s.is_current, s.sidecars_behind);
 }
 
+/* FLASH may be NULL. node_figures describes these statistics. */
+static void
+tell_flash(const struct flash *flash, struct stats_sink *sink)
+{
+	const struct stats_label *label = NULL;
+	struct flash_stats s;
+
+	if (flash == NULL)
+		return;
+	flash_stats(flash, &s);
+	STAT_TEXT(flash_state, TEXT, "", slice_of_string(flash_state_name(s.state)), "");
+	STAT(flash_size_bytes, GAUGE, "bytes", s.size, "");
+	STAT(flash_live_bytes, GAUGE, "bytes", s.store.bytes, "");
+	STAT(flash_items, GAUGE, "items", s.store.items, "");
+	STAT(flash_hits, COUNTER, "items", s.n.hits, "");
+}
+
 static uint64_t
 last_action(const struct server *server)
 {
@@ -186,6 +204,7 @@ write_figures(struct worker *w, char text[FIGURES_MAX])
 	lines.len = len;
 	stop_intent_tell(server->cluster, &lines.sink);
 	checkup_tell(w, &lines.sink);
+	tell_flash(server->flash, &lines.sink);
 	return lines.len;
 }
 
@@ -316,6 +335,11 @@ static const struct stats_figure node_figures[] = {
     {"journal_retained_bytes", STATS_GAUGE, "bytes", "size of the journal's history", false},
     {"journal_early_deletions", STATS_COUNTER, "files",
 	"files of the journal's history that were deleted early", false},
+    {"flash_state", STATS_TEXT, "", "state of the flash file: ok, behind or failed", false},
+    {"flash_size_bytes", STATS_GAUGE, "bytes", "size of the flash file", false},
+    {"flash_live_bytes", STATS_GAUGE, "bytes", "size of the values that are on flash", false},
+    {"flash_items", STATS_GAUGE, "items", "items whose values are on flash", false},
+    {"flash_hits", STATS_COUNTER, "items", "values loaded from flash for commands", false},
     {"evicting_pools", STATS_GAUGE, "number", "pools that evict despite --durable", false},
     {"unjournaled_pools", STATS_GAUGE, "number", "pools with journal=no despite --durable", false},
     {"users_sidecars_behind_at", STATS_TEXT, "",
