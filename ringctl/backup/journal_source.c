@@ -47,6 +47,7 @@ adopt(struct journal_source *source, unsigned node, const struct journal_salvage
 	store_stats(salvage->store, &stats);
 	source->items += stats.items;
 	source->damaged |= salvage->damaged;
+	source->on_flash += salvage->on_flash;
 	to->store = salvage->store;
 	to->epoch_ms = store_epoch(to->store);
 	if (to->epoch_ms == 0)
@@ -247,6 +248,8 @@ journal_source_fini(struct journal_source *source)
 void
 journal_source_report(const struct journal_source *source, json_t *result)
 {
+	if (source->on_flash > 0)
+		put_count(result, "on_flash", source->on_flash);
 	if (source->states->report != NULL)
 		(void)json_object_update(result, source->states->report);
 }

@@ -14,6 +14,7 @@ struct journal_source {
 	bool damaged;
 
 	struct journal_states *states;
+	uint64_t on_flash; /* items that are left out, with their replicas */
 };
 
 /* Whether the arguments of `restore` must be journals: with --until, or if there are several. */

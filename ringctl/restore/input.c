@@ -61,6 +61,20 @@ spool(int fd, const char *name)
 	return copy;
 }
 
+static void
+warn_of_flash(uint64_t items, bool has_replicas)
+{
+	char count[HUMAN_MAX];
+
+	if (items > 0)
+		progress_note(
+		    "warning: %s item%s%s cannot be restored, because the values were on flash, and the "
+		    "journal does not have them. To get the current ones, run the server with its "
+		    "--data-dir and --flash, and take a backup",
+		    human_count(count, items), items == 1 ? "" : "s",
+		    has_replicas ? " (counting replicas)" : "");
+}
+
 void
 input_init_fd(
     struct input *in, const struct options *o, int fd, const char *name, struct slice head)
@@ -130,6 +144,7 @@ input_init(struct input *in, const struct options *o, const struct arguments *a)
 		hint_at_subdirectories(path);
 	}
 	journal_source_init(&in->journal, o, a);
+	warn_of_flash(in->journal.on_flash, a->count > 1);
 	in->created = in->journal.created;
 }
 

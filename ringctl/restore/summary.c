@@ -120,6 +120,7 @@ print_exceptions(json_t *result)
 	    {"refused_libraries", SKIP_NONE,
 		"libraries of functions refused; start the target with --scripts, and give the user the permission script"},
 	    {"unsupported", SKIP_TYPE, "of a type that only a newer ringctl can restore"},
+	    {"on_flash", SKIP_NONE, "left out, because the values were on flash"},
 	    {"unconfirmed", SKIP_NONE, "stored, but not replicated in time; check ringctl status"},
 	    {"unconfirmed_deletes", SKIP_NONE,
 		"deleted, but not replicated in time; check ringctl status"},

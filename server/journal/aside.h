@@ -39,8 +39,9 @@ struct journal_salvage {
 	struct store *store; /* the caller frees it */
 	uint32_t wall;       /* Unix time of the log's end */
 	bool damaged;
-	bool is_in_use;   /* by a server, so the load has failed */
-	uint64_t refused; /* items for which the store had no room */
+	bool is_in_use;    /* by a server, so the load has failed */
+	uint64_t refused;  /* items for which the store had no room */
+	uint64_t on_flash; /* items that are left out, because the log has only their stubs */
 };
 
 /* Loads the log in DIRECTORY into a new store, and changes no file. Items from before a damaged part

@@ -573,6 +573,7 @@ report_losses(const struct load *l)
 	j->salvage->wall = l->last.wall;
 	j->salvage->damaged = l->damaged;
 	j->salvage->refused = missing_refused(j);
+	j->salvage->on_flash = missing_on_flash(j);
 }
 
 /* The last check of a start, and its first change to the directory. */

@@ -272,7 +272,7 @@ missing_report(struct journal *j, bool damaged, bool partial)
 		no_room += counts[MISSING_EVICTED];
 	lost = no_room + counts[MISSING_FOREIGN] + counts[MISSING_BASE];
 	unexplained = head.items - MIN(head.items, loaded + lost + counts[MISSING_FLASH]);
-	if (counts[MISSING_FLASH] > 0)
+	if (counts[MISSING_FLASH] > 0 && j->salvage == NULL)
 		losses_add(LOSS_FLASH_FILE, counts[MISSING_FLASH]);
 	if (no_room > 0)
 		losses_add(LOSS_LOAD_NO_ROOM, no_room);
