@@ -247,7 +247,7 @@ tell_group(struct json *j, const struct figures *f, const char *group)
 
 /* What an overview has beside the nodes. */
 static const char *const parts[] = {
-    "", "latency", "slabs", "items", "hotkeys", "journal", "regions"};
+    "", "latency", "slabs", "items", "hotkeys", "journal", "flash", "regions"};
 
 #define PARTS (sizeof(parts) / sizeof(parts[0]))
 

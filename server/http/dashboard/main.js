@@ -6,7 +6,8 @@ const LATE_MS = 2000;                   // a node that takes longer is said not 
 
 function show(now) {
 	const s = now.stats, headline = $("headline").textContent;
-	if (!now.cluster) now.nodes[0].stats ||= {...s, own_items: s.curr_items, own_bytes: s.bytes, journal_behind_seconds: now.journal.behind_seconds, journal_bytes: now.journal.disk_bytes};
+	if (!now.cluster) now.nodes[0].stats ||= {...s, own_items: s.curr_items, own_bytes: s.bytes, journal_behind_seconds: now.journal.behind_seconds, journal_bytes: now.journal.disk_bytes,
+		...Object.fromEntries(Object.entries(now.flash).map(([name, value]) => ["flash_" + name, value]))};
 	addRates(now);
 	now.rates = totalRates(now);
 	judge(now);
@@ -52,12 +53,13 @@ async function getWithoutKeys() {
 	const answer = await get("v1/cluster"), group = async name => (await read("v1/stats" + name)).body || {};
 	if (!answer.ok) return answer;
 	const time = Date.now() / 1000, now = await answer.json(), stats = await group("");
-	const [regions, journal, slabs, items] = await Promise.all([group("/regions"),
-		stats.journal_state ? group("/journal") : {}, ...viewName() === "memory" ? [group("/slabs"), group("/items")] : []]);
+	const [regions, journal, flash, slabs, items] = await Promise.all([group("/regions"),
+		stats.journal_state ? group("/journal") : {}, stats.flash_state ? group("/flash") : {},
+		...viewName() === "memory" ? [group("/slabs"), group("/items")] : []]);
 	if (!stats.time) throw new Error("no statistics");
 	/* The node's time has whole seconds, which are too coarse for rates. */
 	if (!(Math.abs(time + skew - stats.time) < 3)) skew = stats.time - time;
-	return Response.json({...now, time: time + skew, release: stats.release, stats, regions, journal, slabs, items});
+	return Response.json({...now, time: time + skew, release: stats.release, stats, regions, journal, flash, slabs, items});
 }
 
 let skew;  // seconds by which the node's clock is ahead of the browser's

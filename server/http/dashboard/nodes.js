@@ -77,9 +77,19 @@ function showPersistence(now) {
 	put($("backup"), backup ? "Last backup: " + date(backup * 1000) + ", " + age(Math.max(now.time - backup, 0)) + " ago." : "No backup since the last restart.");
 }
 
+/* Hidden unless a node has a flash file. Nodes in trouble come first. */
+function showFlash(now) {
+	const isWell = node => node.stats.flash_state === "ok";
+	const nodes = now.nodes.filter(node => node.stats && node.stats.flash_state).sort((a, b) => isWell(a) - isWell(b));
+	$("flash").hidden = !nodes.length;
+	tabulate($("flash-files"), nodes.slice(0, ROWS).map(({name, stats: s}) =>
+		[s.flash_state, name, bytes(s.flash_live_bytes) + " of " + bytes(s.flash_size_bytes), number(s.flash_items), number(s.flash_hits)]));
+}
+
 VIEWS.set("nodes", {needs: [past], show: now => {
 	showNodes(now.nodes);
 	showPersistence(now);
+	showFlash(now);
 	showLatest("node-events", "nodes", LATEST_EVENTS);
 }});
 

@@ -6,7 +6,7 @@ const EXPIRY_S = 14 * 86400;  // a certificate that expires sooner is highlighte
 const CAUSE_WORDS = {primary_down: "down", node_down: "down", data_incomplete: "incomplete", replica_incomplete: "incomplete"};
 
 /* These have a column or a table of their own, or apply to the whole cluster. */
-const SHOWN_ELSEWHERE = /^(certificate_|few_connections|journal_|durability_)/;
+const SHOWN_ELSEWHERE = /^(certificate_|few_connections|journal_|flash_|durability_)/;
 
 const downSince = new Map();  // by name, in milliseconds; 0: before the page was opened
 
