@@ -363,6 +363,25 @@ groups:
           summary: "Writes on {{ $labels.instance }} fail because of its disk"
           description: "With --sync=always, a write fails unless it can be synced. Repair the disk, or drain the node with ringctl failover NODE."
 
+      # A failed disk is retried every ten seconds, so its state can flap.
+      - alert: RingcacheFlashFailed
+        expr: min_over_time(ringcache_flash_healthy[1m]) == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The flash disk of {{ $labels.instance }} has failed"
+          description: "The node evicts cold items, and reads of the items on flash can miss. See last_error in ringctl stats flash, and repair the disk."
+
+      - alert: RingcacheFlashBehind
+        expr: rate(ringcache_flash_evictions_behind_total[5m]) > 0 and min_over_time(ringcache_flash_healthy[5m]) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} evicts items because its flash disk is behind"
+          description: "Values come faster than they are written. Raise --flash-write-rate or --flash-min, use a faster disk, or add nodes."
+
       # A restart resets the timestamp to 0, hence the long range. Without any backup this never fires.
       - alert: RingcacheBackupTooOld
         expr: time() - (max by (job) (max_over_time(ringcache_last_backup_timestamp_seconds[7d])) > 0) > 26 * 3600

@@ -55,6 +55,8 @@ def metrics_are_exported(directory):
     tls = "ssl_chain_cert=%s,ssl_key=%s,ssl_ca_cert=%s" % tuple(map(certificates.file, ("n1.pem", "n1.key", "ca.pem")))
     with testlib.Server(*HTTP, "--data-dir=%s/data" % directory, "--warm-from=127.0.0.1:%d" % testlib.free_ports(1)[0], user="root") as server:
         wanted -= {name for name in scrape(server) if name.startswith(("ringcache_journal_", "ringcache_warm_"))}
+    with testlib.Server(*HTTP, "--flash=%s/flash:16m" % directory, user="root") as server:
+        wanted -= {name for name in scrape(server) if name.startswith("ringcache_flash_")}
     with testlib.Server(*HTTP, *regions.lone_follower()) as server:
         testlib.wait_for(lambda: "regions:pages:east:lag_ms" in server.stats("regions"), "a checkpoint")
         wanted -= {name for name in scrape(server) if name.startswith("ringcache_regions_")}

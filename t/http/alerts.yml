@@ -397,6 +397,30 @@ tests:
           - labels: '{alertname="RingcacheWritesNotSynced", instance="b:9150"}'
             value: 1
 
+  - name: one flash disk has failed, one is behind, and one had a short burst
+    interval: 1m
+    input_series:
+      - series: 'ringcache_flash_healthy{job="ringcache", instance="a:9150"}'
+        values: 0x30
+      - series: 'ringcache_flash_evictions_behind_total{job="ringcache", instance="a:9150"}'
+        values: 0+100x30
+      - series: 'ringcache_flash_healthy{job="ringcache", instance="b:9150"}'
+        values: 1x30
+      - series: 'ringcache_flash_evictions_behind_total{job="ringcache", instance="b:9150"}'
+        values: 0+100x30
+      - series: 'ringcache_flash_healthy{job="ringcache", instance="c:9150"}'
+        values: 1x30
+      - series: 'ringcache_flash_evictions_behind_total{job="ringcache", instance="c:9150"}'
+        values: 0x15 500x15
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheFlashFailed", instance="a:9150"}'
+            value: 1
+          - labels: '{alertname="RingcacheFlashBehind", instance="b:9150"}'
+            value: 1
+
   - name: one history was cut short, one is young, and one has grown back
     interval: 1m
     input_series:

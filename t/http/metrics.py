@@ -161,6 +161,9 @@ def check_contrib(port):
     with tempfile.TemporaryDirectory(prefix="ringcache-") as directory, \
             testlib.Server("--http=127.0.0.1:0", "--data-dir=" + directory, user="root") as server:
         types |= {name: kind for name, kind in scrape(http_port(server))[0].items() if name.startswith("ringcache_journal_")}
+    with tempfile.TemporaryDirectory(prefix="ringcache-") as directory, \
+            testlib.Server("--http=127.0.0.1:0", "--flash=%s/flash:16m" % directory, user="root") as server:
+        types |= {name: kind for name, kind in scrape(http_port(server))[0].items() if name.startswith("ringcache_flash_")}
     with testlib.Server("--http=127.0.0.1:0", *regions.lone_follower()) as server:
         testlib.wait_for(lambda: "regions:pages:east:flush_in_ms" in server.stats("regions"), "a checkpoint")
         types |= {name: kind for name, kind in scrape(http_port(server))[0].items() if name.startswith("ringcache_regions_")}
