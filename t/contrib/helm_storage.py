@@ -8,7 +8,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 from forms import full_story
-from helm import assert_taken, backup_pod_of, config_of, container_of, parsed, services_of, tell
+from helm import assert_taken, backup_pod_of, config_of, container_of, local_arguments, memory_needed, parsed, pod_of, services_of, tell
 
 
 def passes_startup_probe(objects, port):
@@ -66,6 +66,38 @@ def items_on_a_volume(helm, chance):
     assert not passes_startup_probe(objects, testlib.free_ports(1)[0])
 
 
+def flash(helm, chance):
+    def volume_of(objects):
+        return next((one for one in pod_of(objects)["spec"]["volumes"] if one["name"] == "flash"), None)
+
+    on, items = {"enabled": True, "size": "1Gi"}, {"enabled": True, "items": True, "size": "6Gi"}
+    assert "flash" not in helm.render()["StatefulSet"]
+    objects = helm.render(flash=on, pools={"a": {"prefix": "a", "flash": False}})
+    assert {"flash /var/cache/ringcached/flash:1024m", "pool a,flash=no,prefix=a"} <= set(config_of(objects))
+    assert {"name": "flash", "mountPath": "/var/cache/ringcached"} in container_of(objects)["volumeMounts"]
+    assert volume_of(objects)["emptyDir"]["sizeLimit"] == container_of(objects)["resources"]["requests"]["ephemeral-storage"] == "1190Mi"
+    claim = volume_of(helm.render(flash={**on, "volume": "ephemeral", "storageClass": "ssd"}))["ephemeral"]["volumeClaimTemplate"]["spec"]
+    assert (claim["storageClassName"], claim["resources"]["requests"]["storage"]) == ("ssd", "1190Mi")
+
+    objects = helm.render(flash={**on, "volume": "persistence"}, persistence=items)
+    assert "flash /var/lib/ringcached/flash:1024m" in config_of(objects) and volume_of(objects) is None
+    _, peak = memory_needed(*local_arguments(helm, objects))
+    assert container_of(objects)["resources"]["limits"]["memory"] == "%dMi" % peak
+    helm.render(flash=on, profile="redis", pools={"default": {"eviction": "s3fifo"}})
+
+    helm.refuse("durable release", flash=on, persistence={**items, "durable": "always"})
+    helm.refuse("durable release", flash=on, profile="redis", persistence=items)
+    helm.refuse("sync always", flash=on, persistence={**items, "sync": "always"})
+    helm.refuse("may evict any item", flash=on, profile="redis")
+    helm.refuse("may evict any item", flash=on, pools={"default": {"flash": False}})
+    helm.refuse("0.5.0 or later", flash=on, image={"tag": "0.4.0"})
+    helm.refuse("0.5.0 or later", pools={"default": {"flash": False}}, image={"tag": "0.4.0"})
+    helm.refuse("16Mi or more", flash={**on, "size": "1Mi"})
+    helm.refuse("flash.volume=ephemeral", flash={**on, "storageClass": "ssd"})
+    helm.refuse("requires persistence.items", flash={**on, "volume": "persistence"})
+    helm.refuse("too small for flash.size", flash={**on, "volume": "persistence"}, persistence={**items, "size": "2Gi"})
+
+
 def backups(helm, chance):
     """rendered_pods.py runs the job."""
     objects = helm.render(release="r" * 42, profile="redis", backup={"enabled": True}, tls={"enabled": True, "existingSecret": "mine"})
@@ -117,4 +149,4 @@ def quantities(helm, chance):
 
 
 if __name__ == "__main__":
-    tell(__doc__, [items_on_a_volume, durable, journal_history, backups, no_durability_without_a_volume, quantities])
+    tell(__doc__, [items_on_a_volume, durable, journal_history, flash, backups, no_durability_without_a_volume, quantities])

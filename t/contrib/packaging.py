@@ -83,7 +83,14 @@ def backup_units_are_valid(directory):
     assert done.returncode == 0 and "ringcached" not in done.stderr, done.stderr
 
 
+def the_unit_allows_flash():
+    """A filter of system calls would have to allow fallocate and the group @aio."""
+    lines = (TOP / "contrib/ringcached.service.in").read_text().splitlines()
+    assert "CacheDirectory=ringcached" in lines and not [line for line in lines if line.startswith("SystemCallFilter=")]
+
+
 def main():
+    the_unit_allows_flash()
     image_gets_sources_only()
     image_has_no_default_options()
     image_has_a_trust_store()

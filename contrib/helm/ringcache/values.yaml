@@ -134,6 +134,17 @@ persistence:
   # Volume size, such as 1.5Gi. The state needs only a few kilobytes. With items, allow four times memory.
   size: 16Mi
 
+# Move cold strings to a file instead of evicting them (doc/flash.md). It cannot be used in a durable release.
+flash:
+  enabled: false
+  # Size of each node's file, including replicas: a number of MiB, or a quantity such as 100Gi.
+  size: 10Gi
+  # Where the file is. "emptyDir" is the machine's disk, and "ephemeral" a claim of its own; both end
+  # with the pod. "persistence" is the volume of persistence.items, so the values outlive the pod.
+  volume: emptyDir
+  # With ephemeral: the storage class. If empty, the default one is used. "-" means no class.
+  storageClass: ""
+
 # A CronJob that runs `ringctl backup` (doc/backup.md). It uses the nodes' image, nodeSelector and tolerations.
 backup:
   enabled: false

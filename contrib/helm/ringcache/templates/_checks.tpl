@@ -102,5 +102,6 @@
 {{- end -}}
 {{- end -}}
 {{- include "ringcache.checkDurableVolume" . -}}
+{{- include "ringcache.checkFlash" . -}}
 {{- if ne (toString .Values.upgradeChecks) "false" }}{{ include "ringcache.checkUpgrade" . }}{{ end -}}
 {{- end }}

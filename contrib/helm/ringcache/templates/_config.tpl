@@ -34,6 +34,7 @@ scripts
 {{- if .Values.compress }}
 compress
 {{- end }}
+{{- include "ringcache.flashConfig" . }}
 {{- include "ringcache.regionConfig" . }}
 {{- range $name, $pool := .Values.pools }}
 {{- if $pool }}

@@ -20,7 +20,9 @@ YAML with "steady" and "peak" in MiB, as `ringcached --check-config` prints them
 {{- $journal := ternary 0 (mul (index (list 32 64 128) $steps) $MiB) (empty (include "ringcache.isOn" (list $options "data-dir" ""))) -}}
 {{- $regionLog := include "ringcache.bytes" (list $options "region-backlog" "") | default (min (mul 64 $MiB) (max (mul 4 $MiB) (div $limit 8))) -}}
 {{- $regions := ternary (div (mul 3 $regionLog) 2) 0 (regexMatch "(?im)^[ \\t]*(--)?region([=\\s]|$)" $options) -}}
-{{- $steady := add $limit $tables $program $journal (mul 2 $backlog) $regions -}}
+{{- $hasFlash := contains ":" (include "ringcache.word" (list $options "flash")) -}}
+{{- $flash := ternary (add (mul 16 $MiB) (min (mul 64 $MiB) (div $limit 16)) (div $limit 128)) 0 $hasFlash -}}
+{{- $steady := add $limit $tables $program $journal $flash (mul 2 $backlog) $regions -}}
 
 {{- $ownCeiling := include "ringcache.bytes" (list $options "memory-ceiling" "") | default 0 | int64 -}}
 {{- $keepsItems := or (include "ringcache.isRedis" .) (include "ringcache.isOn" (list $options "durable" "")) -}}

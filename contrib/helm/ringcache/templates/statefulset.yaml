@@ -215,6 +215,9 @@ spec:
             requests:
               cpu: 500m
               memory: {{ $request }}Mi
+              {{- if eq (include "ringcache.flashVolume" .) "emptyDir" }}
+              ephemeral-storage: {{ include "ringcache.flashVolumeMiB" . }}Mi
+              {{- end }}
             limits:
               memory: {{ max $request $needed.peak }}Mi
             {{- end }}
@@ -224,6 +227,10 @@ spec:
               readOnly: true
             - name: state
               mountPath: /var/lib/ringcached
+            {{- if include "ringcache.hasOwnFlashVolume" . }}
+            - name: flash
+              mountPath: /var/cache/ringcached
+            {{- end }}
             {{- if $zoneLookup }}
             - name: zone
               mountPath: /run/ringcache
@@ -297,6 +304,9 @@ spec:
         {{- if not .Values.persistence.enabled }}
         - name: state
           emptyDir: {}
+        {{- end }}
+        {{- if include "ringcache.hasOwnFlashVolume" . }}
+        {{- include "ringcache.ownFlashVolume" . | nindent 8 }}
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
