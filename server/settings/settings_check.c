@@ -161,6 +161,8 @@ applies_without_cluster(const struct settings *s, enum setting_id id)
 {
 	if (id == SETTING_min_replicas)
 		return settings_replace_redis(s);
+	if (id == SETTING_peer_timeout)
+		return s->flash != NULL || s->ext_path != NULL;
 	return id == SETTING_refill_rate && s->region != NULL;
 }
 
