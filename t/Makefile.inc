@@ -149,7 +149,8 @@ FAULT_PATTERNS = t/forward/% t/items/% t/keeper/% t/link/% t/membership/% t/path
 	t/ringctl/shutdown.py t/ringctl/test_ringctl.py t/ringctl/test_top.py t/stats/slow.py t/tls/credentials.py t/tls/peers.py \
 	t/clients/pool_settings.py t/clients/smart_clients.py t/io/idle_timeout.py t/warm/faults.py t/warm/migration.py \
 	t/memory/ceiling_cluster.py t/consistency/cached_copies.py t/command/pool_policy.py t/pools/cluster.py t/journal/losses.py \
-	t/bench/slot_%.py t/region/faults.py t/region/restart.py t/resp/busy.py t/resp/largest.py t/resp/long_scripts.py t/ringctl/test_completion.py
+	t/bench/slot_%.py t/region/faults.py t/region/restart.py t/resp/busy.py t/resp/largest.py t/resp/long_scripts.py t/ringctl/test_completion.py \
+	t/flash/cluster.py t/flash/faults.py t/flash/restarts.py
 ALWAYS_SANITIZED = t/forward/forward.py t/forward/graceful.py t/link/tls.py t/upgrade/memory_file.py
 FAULT_TESTS = $(filter-out $(ALWAYS_SANITIZED),$(filter $(FAULT_PATTERNS),$(SCRIPT_TESTS)))
 
@@ -206,7 +207,8 @@ PLAIN_INSTEAD += t/cluster/slots.py t/cluster/slots_restart.py t/resp/receipts.p
 	t/ringctl/test_follow.py t/cli/test_redis_data.py
 # These scripts start servers or ringctl many times, which doubles their CPU time under a sanitizer:
 PLAIN_INSTEAD += t/cli/test_restart.py t/pools/settings_cluster.py t/resp/acl_matrix.py t/resp/functions.py t/ringctl/by_hand.py \
-	t/ringctl/memory.py t/ringctl/restore_replace.py t/ringctl/scale.py t/ringctl/test_backup_directory.py t/ringctl/test_import.py
+	t/ringctl/memory.py t/ringctl/restore_replace.py t/ringctl/scale.py t/ringctl/test_backup_directory.py t/ringctl/test_import.py \
+	t/flash/options.py
 # The plain build runs about four times as many rounds of this simulator in the same time:
 PLAIN_INSTEAD += t/membership/test_whole
 THREAD_SCRIPT_TESTS = $(filter %.py,$(THREADS_REST))
@@ -245,9 +247,13 @@ CLUSTER_TESTS = $(call tests_with,\b(Cluster|[A-Za-z]*Nodes|Region|votinglab)[^ 
 MODE_TESTS = $(filter t/forward/% t/resp/% t/types/% t/pools/% t/http/% t/paths/%,$(filter $(CLUSTER_TESTS),$(SCRIPT_TESTS)))
 check-mode:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(MODE_TESTS))
-FLASH_DIRECTORIES = diff wire exec resp paths forward consistency clients
+# Left out: scripts that need values to stay in memory, to be evicted, or to have their usual size class,
+# and those that check the settings or refusals of a server without flash.
+NOT_WITH_FLASH = t/wire/admin.py t/wire/stats.py t/wire/stats_lines.py t/consistency/cached_copies.py t/resp/tracking.py \
+	t/resp/profile_defaults.py
+FLASH_DIRECTORIES = diff wire exec resp paths forward consistency
 check-flash:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter $(FLASH_DIRECTORIES:%=t/%/%),$(SCRIPT_TESTS)))
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter-out $(NOT_WITH_FLASH),$(filter $(FLASH_DIRECTORIES:%=t/%/%),$(SCRIPT_TESTS))))
 check-timing:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(shell grep -o '^t/[^ ]*' $(srcdir)/t/timing_dependent.txt)'
 check-everything:

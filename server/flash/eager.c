@@ -25,13 +25,15 @@ eager_observe(void *flash, const struct store_mutation *m)
 		eager_note(flash, slice_of(m->key->data, m->key->len));
 }
 
-/* A value that is in use, or that the buffer might refuse, waits for the next call. */
+/* A value that is in use, or that the buffer might refuse, waits for the next call. A script can
+ * write one locked key thousands of times, so repeats are dropped. */
 void
 flash_move_eagerly(struct worker *w)
 {
 	struct flash *f = w->server->flash;
 	struct key_list keys;
 	struct slice name;
+	uint64_t last = 0;
 
 	if (!f->options.is_eager || flash_is_busy(f))
 		return;
@@ -43,8 +45,9 @@ flash_move_eagerly(struct worker *w)
 	while (key_list_take(&keys, &name)) {
 		const struct store_key key = store_key(w->store, name.ptr, name.len);
 
-		if (flash_is_busy(f) || !store_move_out(w->store, &key))
+		if (key.hash != last && (flash_is_busy(f) || !store_move_out(w->store, &key)))
 			eager_note(f, name);
+		last = key.hash;
 	}
 	key_list_fini(&keys);
 }

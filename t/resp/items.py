@@ -107,7 +107,7 @@ def replicas(_directory):
         fill(first)
         done = subprocess.run([testlib.ringctl_path(), "-t", "60000", "-s", f"127.0.0.1:{first.port}", "-S", cluster.secret.name, "downgrade"],
                               capture_output=True, text=True, check=False)
-        obstacle = modes.MODE or "--hash-tags"
+        obstacle = modes.MODE if modes.MODE and not modes.FLASH else "--hash-tags"
         assert done.returncode == 1 and obstacle in done.stderr, done
         count = str(len(list(items())))
         testlib.wait_for(lambda: all(node.stats()["curr_items"] == count for node in cluster.nodes), "replicas")
