@@ -19,6 +19,7 @@ server_forward_libforward_a_SOURCES = \
 	server/forward/keyspace.c server/forward/keyspace.h \
 	server/forward/scan_cursor.c server/forward/scan_cursor.h \
 	server/forward/kinds.h \
+	server/forward/loading.c server/forward/loading.h \
 	server/forward/locked.c server/forward/locked.h \
 	server/forward/look_ahead.c \
 	server/forward/names.c \

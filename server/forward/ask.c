@@ -14,6 +14,7 @@
 #include "server/core/logins.h"
 #include "server/forward/fetching.h"
 #include "server/forward/impl.h"
+#include "server/forward/loading.h"
 #include "server/forward/order.h"
 #include "server/forward/readers.h"
 #include "server/forward/request.h"
@@ -149,7 +150,8 @@ forward_work_retries(struct worker *w, bool again)
 		ASSERT(f->state == FORWARD_AWAITS_RETRY);
 		f->round = fw->round;
 		TAILQ_REMOVE(&fw->retries, f, retry);
-		if ((now < f->deadline && !again) || (!f->failing && !order_allows_retry(f))) {
+		if ((now < f->deadline && !again) || f->loading != NULL ||
+		    (!f->failing && !order_allows_retry(f))) {
 			TAILQ_INSERT_TAIL(&fw->retries, f, retry);
 			continue;
 		}
@@ -285,6 +287,8 @@ forward_meets_lock(struct forward *f, struct conn *v)
 		return false;
 	conn_inner_reset(v);
 	forward_retry_later(f, await_was_delayed() ? OUTCOME_TOO_FEW_REPLICAS : OUTCOME_KEY_LOCKED);
+	if (!await_was_delayed())
+		loading_begin(f, &(struct store_key){.hash = hash}, 1, false);
 	return true;
 }
 

@@ -9,6 +9,7 @@
 #include "server/core/protocol.h"
 #include "server/forward/fetching.h"
 #include "server/forward/impl.h"
+#include "server/forward/loading.h"
 #include "server/forward/order.h"
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
@@ -157,12 +158,15 @@ forward_withdraw(struct forward *f)
 {
 	if (unlikely(f->shared != NULL))
 		shared_read_leave(f);
-	if (f->state == FORWARD_ASKED)
+	if (f->state == FORWARD_ASKED) {
 		link_cancel(&f->call);
-	else if (f->state == FORWARD_AWAITS_RETRY)
+	} else if (f->state == FORWARD_AWAITS_RETRY) {
 		TAILQ_REMOVE(&part_of(f)->retries, f, retry);
-	else if (f->state == FORWARD_DEFERRED && f->blocker == NULL)
+		if (f->loading != NULL)
+			loading_cancel(f);
+	} else if (f->state == FORWARD_DEFERRED && f->blocker == NULL) {
 		TAILQ_REMOVE(&part_of(f)->woken, f, retry);
+	}
 	forward_release_credit(f);
 	f->state = FORWARD_IDLE;
 }

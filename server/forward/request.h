@@ -159,6 +159,7 @@ struct forward {
 
 	struct sync_hold *sync;     /* its reply waits for replicas (sync.h); NULL otherwise */
 	struct fetching *fetching;  /* it has asked the item source (fetching.h); NULL otherwise */
+	struct loading *loading;    /* it waits for flash (loading.h); NULL otherwise */
 	struct shared_read *shared; /* it leads or follows (shared_read.h); NULL otherwise */
 
 	/* See order.h. */

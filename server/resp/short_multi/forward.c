@@ -14,6 +14,7 @@
 #include "server/command/gate.h"
 #include "server/command/room.h"
 #include "server/core/protocol.h"
+#include "server/forward/loading.h"
 #include "server/forward/order.h"
 #include "server/forward/origin.h"
 #include "server/forward/request.h"
@@ -131,6 +132,7 @@ run_here(struct forward *f, struct conn *v, const struct short_txn *t)
 		forward_retry_later(f, OUTCOME_TOO_FEW_REPLICAS);
 	} else if (!short_lock_and_execute(v, t, true)) {
 		forward_retry_later(f, OUTCOME_KEY_LOCKED);
+		loading_begin(f, t->keys, t->count, true);
 	} else {
 		counter_add(w, planned_here, t->count);
 		counter_add(w, txn_commits, 1);
