@@ -10,8 +10,10 @@
 #include "server/flash/impl.h"
 #include "slab/quota.h"
 
-/* A pass begins when fewer than DUE_ZONES are free, and leaves one more. */
-#define DUE_ZONES 2u
+/* A pass begins when fewer than DUE_ZONES are free, and leaves one more. Rewriting a run of live values
+ * frees nothing, so it begins earlier by a part of the space that is not needed anyway. */
+#define DUE_ZONES  2u
+#define SPARE_PART 3u
 
 /* Up to this share of the file is written again, so that it takes at most four writes to store a byte. */
 #define KEPT_QUARTERS 3u
@@ -170,6 +172,16 @@ clean(struct cleaner *c, uint64_t end)
 	finish_reads(c);
 }
 
+static uint64_t
+lead_of(const struct flash *f)
+{
+	const uint64_t kept = f->capacity / 4 * KEPT_QUARTERS;
+	const uint64_t live = store_flash_stats(f->store).bytes;
+
+	return DUE_ZONES * (f->capacity / FLASH_ZONES) +
+	    (live < kept ? kept - live : 0) / SPARE_PART;
+}
+
 void *
 cleaner_main(void *flash)
 {
@@ -180,7 +192,7 @@ cleaner_main(void *flash)
 	TAILQ_INIT(&c.outbox);
 	store_thread_join();
 	while (!is_stopping(&c)) {
-		const uint64_t due = load_relaxed(&f->head) + DUE_ZONES * zone;
+		const uint64_t due = load_relaxed(&f->head) + lead_of(f);
 
 		if (due > load_relaxed(&f->floor) + f->capacity)
 			clean(&c, due + zone - f->capacity);
