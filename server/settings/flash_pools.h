@@ -1,6 +1,6 @@
 /* server/settings/flash_pools.h: a pool with values on flash must not stop using flash.
  *
- * Its values need not fit into memory. So a read would evict an item that the new policy promises to
+ * Its values need not fit into memory. So reads would miss an item that the new policy promises to
  * keep, or the file would keep a value that flash=no excludes. Such changes are refused. If one takes
  * effect all the same, as by a restart, the node reports the problem flash_stranded. */
 #ifndef SERVER_SETTINGS_FLASH_POOLS_H

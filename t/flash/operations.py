@@ -26,6 +26,10 @@ def get(server, path):
     return json.loads(web.ask(web.http_port(server), path)[2])
 
 
+def problems(server):
+    return [(one["cause"], one["nodes"]) for one in get(server, "/v1/overview")["problems"]]
+
+
 @contextlib.contextmanager
 def failed(disk, server, chance):
     with disk.writes(FAIL):
@@ -46,7 +50,7 @@ def status_of_a_server(path, chance):
         assert get(server, "/v1/overview")["flash"]["items"] == figures(server)["items"] > 0
         with failed(disk, server, chance):
             assert "flash_failed (warning)" in run_ringctl("status", "--check", at=server.port, status=NOT_READY).output
-            assert [problem["cause"] for problem in get(server, "/v1/overview")["problems"]] == ["flash_failed"]
+            testlib.wait_for_value(lambda: problems(server), [("flash_failed", [])], "the problems")
             run_ringctl("ready", at=server.port)
 
 
@@ -67,7 +71,7 @@ def status_of_a_cluster(path, chance):
         with failed(disk, flash, chance):
             printed = run_ringctl("status", "--check", status=NOT_READY, **where).output
             assert "  n1: failed, " in printed and "n1 has a failed flash disk" in printed, printed
-            assert [(one["cause"], one["nodes"]) for one in get(plain, "/v1/cluster")["problems"]] == [("flash_failed", ["n1"])]
+            testlib.wait_for_value(lambda: problems(plain), [("flash_failed", ["n1"])], "the problems")
             run_ringctl("wait", **where)
 
 
@@ -94,6 +98,7 @@ def the_dashboard(path, chance):
         model = Model(chance)
         model.write(server, keys(TWICE))
         model.expect(server, keys(7))
+        wait_on_disk(server)
         page.resize(1280, 844)
         page.open("http://127.0.0.1:%d/#nodes" % web.http_port(server))
         page.wait_text("#flash-files", " of 128 MB")

@@ -92,15 +92,13 @@ def all_nodes_are_asked(path, chance):
         for refusal in ask(plain, "set default flash=no"), ask(plain, "set default eviction=noeviction"):
             assert REFUSAL in refusal and "(node n1)" in refusal, refusal
 
-        # A shared CONFIG SET has no vote. The items stay, and each one that is lost is counted.
+        # A shared CONFIG SET has no vote. A read that finds no memory misses, and keeps the item.
         stubs = on_flash(flash, "default")
         assert set_policy(plain, "noeviction") == "OK"
         wait_stranded(flash, True)
         assert on_flash(flash, "default") == stubs > 0
-        before = figures(flash)
         model.misses(flash)
-        after = figures(flash)
-        assert after["hits"] + after["evictions_memory"] - before["hits"] - before["evictions_memory"] >= stubs, (before, after)
+        assert on_flash(flash, "default") + figures(flash)["hits"] == stubs, figures(flash)
 
 
 def older_releases_stay_out(path, chance):
@@ -111,13 +109,18 @@ def older_releases_stay_out(path, chance):
         assert ask(first, "set p prefix=p:") == "OK"
         assert "node n2 runs a release before 0.5.0" in ask(first, "set p flash=no")
         converge(cluster.nodes, "p,prefix=p:")
+        restart(cluster, first, "--pool=p,prefix=p:,flash=no")
+        first.wait_output("the pool options are not in effect yet: node n2 runs a release before 0.5.0")
         restart(cluster, third)
-        assert ask(first, "set p flash=no") == "OK"
+        converge(cluster.nodes, "p,prefix=p:,flash=no")
         third.stop()
         third.program = old
         third.launch()
         first.wait_output("a pool has the setting flash")
-        testlib.wait_for_value(lambda: ask(first, "set p flash=default"), "OK", "a pool without the setting")
+        first.options.remove("--pool=p,prefix=p:,flash=no")
+        first.stop()
+        first.options.append("--pool=p,prefix=p:")
+        first.start()
         converge(cluster.nodes, "p,prefix=p:")
 
 

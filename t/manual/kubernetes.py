@@ -12,7 +12,8 @@ import runner
 
 CHART = "contrib/helm/ringcache"
 TASKS_WITH_VALUES = ("Require a password", "Keep items on a volume", "Update", "Scale", "Stop all pods",
-                     "Add volumes to a running release", "Enable TLS and users", "Declare pools and compression")
+                     "Add volumes to a running release", "Enable TLS and users", "Declare pools and compression",
+                     "Move cold strings to flash")
 # No node runs here, so a well-formed ringctl command exits with 3 (no answer).
 FUNCTIONS = f"""
 helm() {{

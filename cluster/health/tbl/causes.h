@@ -81,7 +81,7 @@ CAUSE(FLASH_FAILED, "flash_failed", WARNING, NOTICE, "has a failed flash disk",
     "Cold items are evicted, and reads of the items on flash can miss",
     "Repair the disk of --flash; the log has the error")
 CAUSE(FLASH_STRANDED, "flash_stranded", WARNING, WARN, "has values on flash in a pool that does not use flash",
-    "Those items are lost if they do not fit into memory when they are read",
+    "If those values do not fit into memory, reads miss, and other commands lose the items",
     "Undo the change of the eviction policy or the pool, or delete or rewrite those keys; see flash_items in: ringctl stats pools")
 CAUSE(REPLICA_FULL, "replica_full", WARNING, NOTICE, "has no free memory for replicas",
     "Writes would be refused after a failover or failback",

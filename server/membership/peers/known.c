@@ -132,7 +132,7 @@ reason_of_refusal(const struct session *s, enum refusal refusal)
 	if (is_too_old && cluster_uses_high_databases(s->thread->cluster->server))
 		return "runs a release before 0.5.0, and the cluster uses databases above 15 (upgrade it)";
 	if (is_too_old && pools_need_0_5(s->thread->cluster->server->pools))
-		return "runs a release before 0.5.0, and a pool has the setting flash (upgrade the node, or run `ringctl pools set POOL --flash=default`)";
+		return "runs a release before 0.5.0, and a pool has the setting flash (upgrade the node, or remove the setting from the options and with `ringctl pools set POOL --flash=default`)";
 	if (is_too_old)
 		return compat_is_signed(s->handshake.theirs.incarnation)
 		    ? "runs release 0.3.0, and the cluster may hold hash fields with a TTL, or shares pools with other regions (upgrade the node; to roll back, see upgrading.md)"
