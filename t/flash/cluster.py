@@ -184,10 +184,11 @@ def a_peer_runs_the_last_release(path, chance):
 
 # ---------------------------------------------------------------- copies of all items
 
+@full_story
 def a_backup_is_restored(path, chance):
     with serve(path) as server:
         model = Model(chance)
-        model.write(server, keys(sized(1500, TEN_TIMES)))
+        model.write(server, keys(TEN_TIMES))
         before = figures(server)
         run_ringctl("backup", path / "backup", at=server.port)
         assert all(figures(server)[name] == before[name] for name in ("items", "hits", "moved_items")), (before, figures(server))
@@ -239,6 +240,7 @@ def a_cluster_is_saved(path, chance):
         model.expect(cluster.nodes[1], paced=cluster.nodes)
 
 
+@full_story
 def a_region_copies_values(path, chance):
     """The follower first gets the writes as they happen, and after a restart a copy of all items."""
     east = regions.Region("east", 1, [regions.pool("page", "values")], [*MEMORY, flash_of(path, 0)])

@@ -166,6 +166,7 @@ def a_flush_survives_a_crash(path, chance):
         model.expect(server, percent=99)
 
 
+@full_story
 def unsynced_values_are_misses(path, chance):
     """As after a power cut, the journal has stubs whose values never reached the disk."""
     disk = FlashDisk(path / "flash")
@@ -276,6 +277,7 @@ def a_memory_file_without_its_flash_file(path, chance):
             loses_only_stubs(path, chance, memory, *case)
 
 
+@full_story
 def changes_without_flash_count(path, chance):
     """The file comes back after a run without it."""
     model, _ = fill(path, chance, journal(path), "--journal=keys")
@@ -324,6 +326,7 @@ def a_downgrade_with_a_journal(path, chance):
             model.misses(server)
 
 
+@full_story
 def a_downgrade_with_a_memory_file(path, chance):
     with memory_file() as memory:
         model, _ = fill(path, chance, memory)
