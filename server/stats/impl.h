@@ -6,6 +6,8 @@
 
 struct journal;
 
+struct flash;
+
 void stats_general(struct conn *c, struct stats_sink *sink);
 void stats_config(struct conn *c, struct stats_sink *sink);
 void stats_settings(struct conn *c, struct stats_sink *sink);

@@ -63,7 +63,7 @@ Test(overrides, every_damage_of_the_file_is_noticed)
 #define CHANGES 64
 
 /* The fields of an empty table, no proposal and no objection. */
-#define NEW_FIELDS (16 + 4 + 16 + 8 + 4 + 4 + 8 + 4 + 4)
+#define NEW_FIELDS (16 + 4 + 16 + 8 + 4 + 4 + 8 + 4 + 4 + 8 + 4)
 
 static struct {
 	struct node {

@@ -304,7 +304,7 @@ SETTING(keep_previous, BOOL, OWN, LIVE, 0, "keep-previous", false, 0, 0, "", NUL
     "keep a key's previous value if an overwrite is refused, as Redis does; memcached deletes it. --durable always keeps it")
 SETTING(pool, LIST, OWN, LIVE, 0, "pool", NULL, 0, 0, "name,settings", NULL, NULL,
     "give the keys with a prefix their own quota and policies, as in sessions,prefix=sess:,min=20%,max=40%. The other settings are "
-    "eviction, ttl, jitter, compress and journal, and for regions share, follow, max-stale and redelete. "
+    "eviction, ttl, jitter, compress, flash and journal, and for regions share, follow, max-stale and redelete. "
     "Repeat the option for up to 16 pools. The pool named default holds all other keys")
 SETTING(eviction_samples, U32, OWN, ACTS, 0, "eviction-samples", 5, 1, 64, "items",
     "eviction_samples", NULL,
