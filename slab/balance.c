@@ -28,6 +28,7 @@
 #include "slab/compress/hooks.h"
 #include "slab/donor.h"
 #include "slab/evict.h"
+#include "slab/flash/hooks.h"
 #include "slab/ghost.h"
 #include "slab/maintenance.h"
 #include "slab/move.h"
@@ -695,7 +696,7 @@ balance_maintenance(struct store *st)
 	review_spare_pages(st);
 	if (st->mover.page == NONE)
 		balance_start(st);
-	if (st->mover.page != NONE)
+	if (st->mover.page != NONE && !flash_delays_move(st))
 		state = move_step(st, STEP_MAINTENANCE, true);
 	if (st->mover.nleaving > 0)
 		left = st->mover.left;

@@ -223,7 +223,7 @@ least_loss(struct store *st, const struct slab_class *to, uint32_t first, uint32
 			loss += 2 * LOSS_OF_ONLY;
 		/* The class has just got its only page, and no time yet to show what that is worth. */
 		if (load_relaxed(&c->npages) == 1)
-			loss += LOSS_OF_ONLY;
+			loss += flash_spares_items(st, c) ? LOSS_OF_ONLY / 2 : LOSS_OF_ONLY;
 		else if (class_serves_sessions(c) || class_stages_items(c))
 			loss += LOSS_OF_UNREAD;
 		if (!classes_share_pool(c, to) && class_is_modest(st, c))

@@ -466,6 +466,12 @@ evict_choose(struct store *st, struct slab_class *c)
 	return victim(st, c, false);
 }
 
+uint32_t
+evict_draw(struct store *st, struct slab_class *c)
+{
+	return sample_one(st, c);
+}
+
 bool
 evict_victim(struct store *st, struct slab_class *c)
 {
@@ -635,6 +641,12 @@ chunk_last_resort(struct store *st, struct slab_class *c)
 {
 	uint32_t ref = 0;
 
+	/* A command that loads many values must not push the keys of all others out. */
+	if (store_has_flash(st) && (!thread_loads_value || class_barren(c))) {
+		thread_exceeds_share = true;
+		ref = chunk_of_new_page(st, c);
+		thread_exceeds_share = false;
+	}
 	for (int tries = 0; ref == 0 && tries < PRESS_TRIES && class_shields_items(st, c);
 	     tries++) {
 		(void)evict_one(st, c, true);

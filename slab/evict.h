@@ -26,6 +26,9 @@ void chunk_reserve(struct store *st, struct store_pending *pending);
  * With IS_FORCED, that may be a shielded item (see evict.c). With flash, it moves a value out instead. */
 bool evict_one(struct store *st, struct slab_class *c, bool is_forced);
 
+/* A random item that is queued in C, or 0. */
+uint32_t evict_draw(struct store *st, struct slab_class *c) REQUIRES(c->lock);
+
 /* For slab/flash: the policy's choice, which stays queued, or 0; and evict_one without flash. */
 uint32_t evict_choose(struct store *st, struct slab_class *c) REQUIRES(c->lock);
 bool evict_victim(struct store *st, struct slab_class *c);

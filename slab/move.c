@@ -121,7 +121,9 @@ move_start(struct store *st, uint32_t from, uint32_t to)
 		st->mover.waits = false;
 		st->mover.waited = 0;
 		st->mover.is_optional = false;
-		st->mover.is_forced = class_shields_items(st, c) && !class_has_spare_page(c);
+		st->mover.is_to_flash = store_has_flash(st) && flash_has_surplus(st, c->slot);
+		st->mover.is_forced = class_shields_items(st, c) && !class_has_spare_page(c) &&
+		    !st->mover.is_to_flash;
 	}
 	lock_release(&c->lock);
 	return page != NONE;
@@ -245,7 +247,7 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 			o.worth = 0;
 		o.evictable = evictable(st, it) && (st->mover.is_forced || !is_awaited) &&
 		    (o.dead || (!quota_is_owed(st, c) && !move_is_optional(st)));
-		if (store_has_flash(st) && flash_shields_item(st, q, it))
+		if (st->mover.is_to_flash && !o.dead && !item_fits_flash(st, it))
 			o.evictable = false;
 		if (o.worth == 0 && class_eviction(c) == STORE_EVICT_VOLATILE_TTL)
 			o.worth = 1;
@@ -412,6 +414,7 @@ page_arrive(struct store *st, uint32_t page, uint32_t to) REQUIRES(st->mover.loc
 	if (to == 0 || !page_pool_transfer(st, page, st->classes[to].slot)) {
 		if (load_relaxed(&st->pages_held) > load_relaxed(&st->pages_limit))
 			reserve_release(&st->arena, (size_t)page << st->page_shift, st->page_size);
+		flash_repay_page(st, st->pages[page].payer);
 		page_pool_release(st, page);
 	} else {
 		struct slab_class *c = &st->classes[to];

@@ -51,6 +51,7 @@ struct mover {
 	unsigned waited;     /* of them, those that left a chunk to the maintenance thread */
 	bool waits;          /* the present walk has left one */
 	bool is_forced;      /* the move may evict shielded items */
+	bool is_to_flash;    /* it moves values out, and evicts no other items */
 	bool is_optional;    /* it only saves fresh memory, and is not worth an eviction */
 	uint32_t gave_up;    /* see mover_gave_up */
 	uint32_t busy_pages; /* given up in a row, if mover_gave_up */
@@ -172,6 +173,7 @@ struct largest_item {
 struct flash_totals {
 	uint64_t items, bytes, moves;
 	uint64_t items_in[QUOTA_SLOTS];
+	uint32_t debt[QUOTA_SLOTS]; /* pages that stubs have borrowed; see share.c */
 	uint64_t evictions[FLASH_EVICTIONS];
 	uint64_t surplus[QUOTA_SLOTS] __attribute__((aligned(CACHE_LINE))); /* see share.c */
 };

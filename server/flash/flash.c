@@ -242,10 +242,20 @@ flash_open(const struct flash_options *options, char error[FLASH_ERROR_MAX])
 	return f;
 }
 
+/* Without threads, a move waits for the disk. */
+static bool
+is_busy(void *flash)
+{
+	const struct flash *f = flash;
+
+	return f->has_threads && flash_is_busy(f);
+}
+
 static uint64_t
 attach_file(struct flash *f, struct store *st)
 {
 	const struct store_flash file = {.put = places_put,
+	    .is_busy = is_busy,
 	    .has = has_value,
 	    .read = read_value,
 	    .context = f,

@@ -40,7 +40,7 @@ bool compressor_is_active(const struct store *st, unsigned slot);
 /* A class that compression has left with a page too many; 0 = there is none. */
 uint32_t compressor_loose_class(const struct store *st);
 
-/* How many items have been stored in C, by clients or by the compressor. */
+/* How many items have been stored in C, by clients, by the compressor or as stubs. */
 static inline uint64_t
 class_writes(const struct store *st, const struct slab_class *c)
 {

@@ -58,7 +58,11 @@ void stub_count(const struct store *st, struct item *it, int sign);
 /* Whether the stub IT, which comes from a memory file, has possible lengths. */
 bool stub_is_sound(struct item *it);
 
-/* IT is being evicted. Counts the reason if it is a stub. The caller holds its stripe. */
+/* Why this thread evicts. */
+extern _Thread_local enum flash_eviction thread_eviction;
+
+/* IT is being evicted. Counts the reason if it is a stub, or could have become one. The caller holds
+ * its stripe. */
 void stub_count_eviction(struct store *st, struct item *it, enum store_origin origin);
 
 /* A plain read has found a stub in ENTRY, and misses. */
@@ -72,7 +76,7 @@ void stub_tell(const struct store *st, const struct store_key *key, uint32_t ref
  * These require store_has_flash. The caller holds no stripe and no class. */
 
 enum flash_move {
-	FLASH_MOVED,  /* or evicted, if the file did not take the value */
+	FLASH_MOVED,  /* or removed: it was dead, or the file did not take the value */
 	FLASH_BUSY,   /* the value is locked or pinned, or has just changed */
 	FLASH_UNFIT,  /* it cannot move */
 	FLASH_EVICTS, /* the pool does not use the file, or there is no live item */
@@ -90,14 +94,26 @@ enum flash_move flash_make_room(struct store *st, struct slab_class *c);
 enum flash_move flash_move_next(struct store *st, struct slab_class *c);
 enum flash_move flash_move_item(struct store *st, uint32_t ref);
 
-/* Whether IT, a queued item of C, must not be evicted, because values can make room instead. The
- * caller holds C. */
-bool flash_shields_item(const struct store *st, const struct slab_class *c, struct item *it);
+/* Whether IT has a value that can move. The caller holds its stripe, or the class that queues it. */
+bool item_fits_flash(const struct store *st, struct item *it);
 
 /* ---------------------------------------------------------------- share.c */
 
+/* Set while the thread allocates for a value that needs more than the share of all values. */
+extern _Thread_local bool thread_exceeds_share;
+
+/* False if the chunks of C are too small for values that move. */
+bool class_can_have_values(const struct store *st, const struct slab_class *c);
+
 /* Whether C can give a page by moving values out, as far as its last victims have shown. */
 bool class_has_values(const struct store *st, const struct slab_class *c);
+
+/* Whether C loses no item if it gives a page. */
+static inline bool
+flash_spares_items(const struct store *st, const struct slab_class *c)
+{
+	return store_flash_serves(st, c->slot) && class_has_values(st, c);
+}
 
 /* Notes whether the next victim of C could move. */
 void class_note_victim(struct store *st, struct slab_class *c, bool is_fit) REQUIRES(c->lock);
@@ -114,5 +130,17 @@ uint32_t flash_donor_in(const struct store *st, unsigned slot, const struct slab
 
 /* The same for a page that goes to TO. For class 0, any pool may give it. */
 uint32_t flash_donor(const struct store *st, const struct slab_class *to) REQUIRES(st->mover.lock);
+
+/* Whether maintenance should leave the present move for later, because the disk is behind. */
+bool flash_delays_move(const struct store *st) REQUIRES(st->mover.lock);
+
+/* Gives C, a class of stubs, a page, if need be above the limits. The caller may hold MOVE. */
+bool flash_borrow_page(struct store *st, struct slab_class *c);
+
+/* The pool in SLOT has given a page back to the store. */
+void flash_repay_page(struct store *st, unsigned slot) REQUIRES(st->mover.lock);
+
+/* Repays a page if maintenance lags, or does not run yet. Locks as chunk_alloc. */
+void flash_limit_debt(struct store *st, unsigned slot);
 
 #endif

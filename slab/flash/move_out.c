@@ -12,7 +12,6 @@
 #include "slab/flash/hooks.h"
 #include "slab/ghost.h"
 #include "slab/locks/notes.h"
-#include "slab/maintenance.h"
 #include "slab/pending.h"
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
@@ -22,12 +21,9 @@
 #include "slab/unlink.h"
 
 #define VICTIM_LOOKS 32u
+#define VALUE_DRAWS  4u
 #define CHUNK_TRIES  16u
 #define WORK_BYTES   1024u /* moved for a unit of thread_worked */
-
-/* The pages that stubs may borrow while the mover is busy: from the store, and from a full pool. */
-#define STORE_DEBT_MAX 8u
-#define POOL_DEBT_MAX  2u
 
 struct mover_out {
 	struct store *store;
@@ -42,9 +38,8 @@ struct mover_out {
 
 /* ---------------------------------------------------------------- which items move */
 
-/* The caller holds the item's stripe, or the class that queues it. */
-static bool
-is_fit(const struct store *st, struct item *it)
+bool
+item_fits_flash(const struct store *st, struct item *it)
 {
 	const size_t tail_len = key_name_tail_len(slice_of(it->data, it->nkey));
 	uint32_t size = load_relaxed(&it->vlen);
@@ -56,12 +51,6 @@ is_fit(const struct store *st, struct item *it)
 	else if (size == VLEN_LARGE)
 		size = load_relaxed(&item_aux(it)->size);
 	return size >= tail_len + st->flash.file.value_min && size <= st->flash.file.value_max;
-}
-
-bool
-flash_shields_item(const struct store *st, const struct slab_class *c, struct item *it)
-{
-	return !is_fit(st, it) && !item_dead(st, it) && flash_has_surplus(st, c->slot);
 }
 
 /* Looks the item up. The caller holds its stripe. */
@@ -76,7 +65,7 @@ judge(struct mover_out *m, struct slot *slot)
 		return FLASH_BUSY;
 	if (item_dead(st, it) || !store_flash_serves(st, quota_slot(st, &m->key)))
 		return FLASH_EVICTS;
-	if (!is_fit(st, it))
+	if (!item_fits_flash(st, it))
 		return FLASH_UNFIT;
 	if (vlen_pinnable(it->vlen) && load_acquire(&item_aux(it)->references) != 1)
 		return FLASH_BUSY;
@@ -86,26 +75,6 @@ judge(struct mover_out *m, struct slot *slot)
 
 /* ---------------------------------------------------------------- a chunk for the stub */
 
-/* Emptying a page of values needs stubs before the page is free. Maintenance repays the debt. */
-static bool
-borrow_page(struct store *st, struct slab_class *c)
-{
-	uint32_t page = page_pool_take(st, c->slot, RESERVE_ALL);
-	bool gained;
-
-	if (page == NONE && page_pool_excess(st) < STORE_DEBT_MAX &&
-	    load_relaxed(&c->pool->pages) <
-		(uint64_t)load_relaxed(&c->pool->ceiling) + POOL_DEBT_MAX)
-		page = page_pool_take(st, c->slot, RESERVE_BEYOND);
-	if (page == NONE)
-		return false;
-	lock_take(&c->lock);
-	gained = class_add_page(st, c, page);
-	lock_release(&c->lock);
-	(void)maintenance_wake(st);
-	return gained;
-}
-
 static bool
 make_room_for_stub(const struct mover_out *m, struct slab_class *c)
 {
@@ -113,9 +82,14 @@ make_room_for_stub(const struct mover_out *m, struct slab_class *c)
 
 	if (expire_glance(st, c) > 0)
 		return true;
-	if (!flash_has_surplus(st, c->slot) && evict_victim(st, c))
-		return true;
-	return (m->may_claim && balance_claim(st, c, CLAIM_MUST)) || borrow_page(st, c);
+	if (!flash_has_surplus(st, c->slot)) {
+		if (m->may_claim && load_relaxed(&c->since_grant) > load_relaxed(&c->claim_after) &&
+		    balance_claim(st, c, CLAIM_WANT))
+			return true;
+		if (evict_victim(st, c))
+			return true;
+	}
+	return (m->may_claim && balance_claim(st, c, CLAIM_MUST)) || flash_borrow_page(st, c);
 }
 
 /* M->stub stays empty if there is no memory. */
@@ -131,6 +105,10 @@ make_stub(struct mover_out *m)
 	for (unsigned tries = 0; tries < CHUNK_TRIES; tries++)
 		if ((m->stub.ref = chunk_take(st, c)) != 0 || !make_room_for_stub(m, c))
 			break;
+	(void)add_relaxed(&c->compress.arrivals, 1);
+	/* A memory file has no pages to borrow. */
+	while (m->stub.ref == 0 && c->number + 1u < st->piece_class)
+		m->stub.ref = chunk_take_any(st, ++c);
 	if (m->stub.ref != 0)
 		item_init_ext(st, &m->stub, &m->key, m->ext, vlen);
 }
@@ -189,10 +167,9 @@ replace(struct mover_out *m, struct slot slot)
 	struct flash_totals *totals = st->flash.totals;
 
 	if (m->stub.ref == 0 || !fill_stub(m)) {
-		(void)add_relaxed(&totals->evictions[m->stub.ref == 0 ? FLASH_EVICTED_MEMORY
-								      : FLASH_EVICTED_BEHIND],
-		    1);
+		thread_eviction = m->stub.ref == 0 ? FLASH_EVICTED_MEMORY : FLASH_EVICTED_BEHIND;
 		item_unlink(st, &m->key, m->ref, slot, UNLINK_EVICTED, STORE_FROM_SELF);
+		thread_eviction = FLASH_EVICTED_MEMORY;
 		return;
 	}
 	leave_ghost(m);
@@ -270,25 +247,60 @@ store_move_out(struct store *st, const struct store_key *key)
 
 /* ---------------------------------------------------------------- the victims of a class */
 
-/* Names the next victim of C in M, if that can move. Any victim that is not to be evicted goes to the end
- * of the line, so that another thread or a second try gets the next one. FLASH_BUSY: try again. */
+/* Structures and small values can share a class with values that move, and fill the end of its queue. */
+static uint32_t
+draw_value(struct store *st, struct slab_class *c) REQUIRES(c->lock)
+{
+	for (unsigned draws = 0; draws < VALUE_DRAWS && class_can_have_values(st, c); draws++) {
+		const uint32_t ref = evict_draw(st, c);
+
+		if (ref != 0 && ref != thread_protected && item_fits_flash(st, item_at(st, ref)) &&
+		    !item_dead(st, item_at(st, ref)))
+			return ref;
+	}
+	return 0;
+}
+
+/* Names a value of C in M: the VICTIM's if that can move. VICTIM is 0 if C shields its items. One that
+ * is not to be evicted goes to the end of the line, so that another thread or a second try gets the
+ * next one. FLASH_BUSY: try again. */
 static enum flash_move
-choose(struct mover_out *m, struct slab_class *c) REQUIRES(c->lock)
+choose(struct mover_out *m, struct slab_class *c, uint32_t victim) REQUIRES(c->lock)
 {
 	struct store *st = m->store;
-	const uint32_t ref = evict_choose(st, c);
-	struct item *it = item_at(st, ref);
-	bool fits;
+	struct item *it = item_at(st, victim);
+	const uint32_t ref = victim != 0 && item_fits_flash(st, it) ? victim : draw_value(st, c);
 
-	if (ref == 0 || item_dead(st, it))
-		return FLASH_EVICTS;
-	fits = is_fit(st, it);
-	class_note_victim(st, c, fits);
-	if (!fits && (!class_has_values(st, c) || !flash_has_surplus(st, c->slot)))
+	class_note_victim(st, c, ref != 0);
+	if (ref == 0 && (!class_has_values(st, c) || !flash_has_surplus(st, c->slot)))
 		return FLASH_UNFIT;
-	queue_remove(st, c, ref);
-	queue_push(st, c, ref, (load_relaxed(&it->life) & LIFE_MAIN) != 0);
-	return fits && take_name(m, ref) ? FLASH_MOVED : FLASH_BUSY;
+	if (victim != 0) {
+		queue_remove(st, c, victim);
+		queue_push(st, c, victim, (load_relaxed(&it->life) & LIFE_MAIN) != 0);
+	}
+	return ref != 0 && take_name(m, ref) ? FLASH_MOVED : FLASH_BUSY;
+}
+
+/* A dead victim is unlinked here, because the policy's next choice may be a live item. */
+static enum flash_move
+move_victim(struct mover_out *m, struct slab_class *c)
+{
+	struct store *st = m->store;
+	enum flash_move result = FLASH_EVICTS;
+	uint32_t ref;
+	bool is_dead;
+
+	lock_take(&c->lock);
+	ref = evict_choose(st, c);
+	if ((is_dead = ref != 0 && item_dead(st, item_at(st, ref))))
+		queue_detach(st, c, ref);
+	else if (ref != 0 || class_shields_items(st, c))
+		result = choose(m, c, ref);
+	lock_release(&c->lock);
+	if (!is_dead)
+		return result == FLASH_MOVED ? move(m) : result;
+	item_unlink_detached(st, ref, UNLINK_EXPIRED);
+	return FLASH_MOVED;
 }
 
 static enum flash_move
@@ -301,13 +313,8 @@ move_next(struct store *st, struct slab_class *c, bool may_claim)
 		return FLASH_EVICTS;
 	m.store = st;
 	m.may_claim = may_claim;
-	for (unsigned looks = 0; looks < VICTIM_LOOKS && result == FLASH_BUSY; looks++) {
-		lock_take(&c->lock);
-		result = choose(&m, c);
-		lock_release(&c->lock);
-		if (result == FLASH_MOVED)
-			result = move(&m);
-	}
+	for (unsigned looks = 0; looks < VICTIM_LOOKS && result == FLASH_BUSY; looks++)
+		result = move_victim(&m, c);
 	return result;
 }
 
@@ -321,8 +328,10 @@ flash_move_next(struct store *st, struct slab_class *c)
 enum flash_move
 flash_make_room(struct store *st, struct slab_class *c)
 {
-	const enum flash_move result = move_next(st, c, true);
+	enum flash_move result;
 
+	flash_limit_debt(st, c->slot);
+	result = move_next(st, c, true);
 	if (result == FLASH_MOVED || result == FLASH_EVICTS)
 		return result;
 	if (flash_donor_in(st, c->slot, c) != 0 && balance_claim(st, c, CLAIM_MUST))

@@ -8,8 +8,7 @@
 #include "slab/locks/notes.h"
 #include "slab/queue.h"
 
-/* Why this thread evicts a stub. */
-static _Thread_local enum flash_eviction thread_reason = FLASH_EVICTED_MEMORY;
+_Thread_local enum flash_eviction thread_eviction = FLASH_EVICTED_MEMORY;
 
 /* ---------------------------------------------------------------- the layout */
 
@@ -89,9 +88,11 @@ void
 stub_count_eviction(struct store *st, struct item *it, enum store_origin origin)
 {
 	/* A peer has decided the eviction, unless this thread has a reason of its own. */
-	if (item_is_stub(it) &&
-	    (origin == STORE_FROM_SELF || thread_reason != FLASH_EVICTED_MEMORY))
-		(void)add_relaxed(&st->flash.totals->evictions[thread_reason], 1);
+	if (origin != STORE_FROM_SELF && thread_eviction == FLASH_EVICTED_MEMORY)
+		return;
+	if (item_is_stub(it) ||
+	    (item_fits_flash(st, it) && store_flash_serves(st, queue_class(st, it)->slot)))
+		(void)add_relaxed(&st->flash.totals->evictions[thread_eviction], 1);
 }
 
 struct store_flash_stats
@@ -207,9 +208,9 @@ evict(struct store_entry *entry, enum flash_eviction reason)
 	ASSERT(entry->found && item_is_stub(entry->view.item));
 	entry->origin =
 	    is_fault && (entry->view.marks & STORE_COPY) ? STORE_FROM_PEER : STORE_FROM_SELF;
-	thread_reason = reason;
+	thread_eviction = reason;
 	entry_evict(entry);
-	thread_reason = FLASH_EVICTED_MEMORY;
+	thread_eviction = FLASH_EVICTED_MEMORY;
 	entry->origin = origin;
 }
 

@@ -58,6 +58,9 @@ struct store_flash {
 	bool (*put)(void *context, const struct store_key *key, const struct store_view *view,
 	    struct flash_place *place);
 
+	/* Whether moves that can wait should, because PUT would soon refuse. */
+	bool (*is_busy)(void *context);
+
 	/* For a journal's load, so they may block. Whether the value can still be there; and that
 	 * value, from malloc, or NULL. */
 	bool (*has)(void *context, const struct flash_place *place);
@@ -134,7 +137,7 @@ bool store_stub_rewrite(struct store *st, const struct stub *stub, const char *v
 
 void store_stub_evict(struct store *st, const struct stub *stub, enum flash_eviction reason);
 
-/* For tests: moves the value of KEY out, if it can ever move. False if it cannot move just now. */
+/* Moves the value of KEY out, if it can ever move. False if it cannot move just now. */
 bool store_move_out(struct store *st, const struct store_key *key);
 
 /* ---------------------------------------------------------------- for a journal */

@@ -27,6 +27,12 @@ def directory(_story=None):
         yield pathlib.Path(name)
 
 
+@contextlib.contextmanager
+def memory_file():
+    with tempfile.TemporaryDirectory(prefix="ringcache-", dir="/dev/shm") as name:
+        yield "--memory-file=%s/items" % name
+
+
 def serve(path, *options, size="128m", **more):
     """A server with the file PATH/flash, or without flash if SIZE is None. It has finished loading."""
     flash = ["--flash=%s/flash:%s" % (path, size)] if size else []
