@@ -3,6 +3,9 @@
  * The file has no keys, so a scan of the store finds the stubs of that part. While the file has much
  * dead space, their values are written again. Otherwise only those that were read are, and the others
  * are evicted. The writer never waits for this thread: a stub that it finds too late is a miss.
+ *
+ * A journal is not told of loads, so it may have only the old place of a value that is in memory.
+ * Such a value moves out again, which logs a new place.
  */
 #include <stdlib.h>
 
@@ -21,6 +24,7 @@
 #define SCAN_STEPS  64u
 #define READS_MAX   32u
 #define READ_BYTES  ((size_t)4 << 20)
+#define MOVE_TRIES  8u
 #define IDLE_US     20000u
 #define BUFFER_REST 1000u /* microseconds */
 
@@ -29,7 +33,7 @@ struct cleaner {
 	enum flash_state logged;
 
 	/* Of the present pass. */
-	uint64_t end;
+	uint64_t begin, end;
 	bool keeps_all;
 	uint64_t budget; /* bytes, for values that were read */
 
@@ -69,6 +73,22 @@ rewrite(struct cleaner *c, const struct flash_read *read)
 		(void)add_relaxed(&f->n.rewritten_bytes, read->stub.place.size);
 	else
 		store_stub_evict(f->store, &read->stub, FLASH_EVICTED_BEHIND);
+}
+
+/* A value that the buffer refuses is evicted, so it rather stays in memory if the disk is behind. */
+static void
+move_loaded(struct cleaner *c, const struct store_key *key)
+{
+	struct flash *f = c->flash;
+
+	for (unsigned tries = 0; tries < MOVE_TRIES; tries++) {
+		while (flash_is_busy(f) && !is_stopping(c))
+			rest(c, BUFFER_REST);
+		if (flash_is_unusable(f) || flash_buffer_used(f) > f->buffer_size / 2 ||
+		    store_move_out(f->store, key))
+			return;
+		rest(c, BUFFER_REST);
+	}
 }
 
 /* Finishes all reads. At a stop, flash_close frees those that are left. */
@@ -123,9 +143,12 @@ static bool
 visit(void *cleaner, const struct store_key *key, const struct store_view *view)
 {
 	const struct cleaner *c = cleaner;
+	const struct flash_options *options = &c->flash->options;
 
-	(void)key;
-	return store_view_is_stub(view) && store_view_place(view).position < c->end;
+	if (store_view_is_stub(view))
+		return store_view_place(view).position < c->end;
+	return options->syncs && view->type == STORE_STRING && view->size >= options->value_min &&
+	    places_know(c->flash, key->hash, c->begin, c->end);
 }
 
 static bool
@@ -136,7 +159,12 @@ take(void *cleaner, const struct store_key *key)
 	struct flash_read *read = NULL;
 	struct stub stub;
 
-	if (!store_find_stub(f->store, key->hash, &stub) || stub.place.position >= c->end)
+	if (!store_find_stub(f->store, key->hash, &stub)) {
+		if (f->options.syncs)
+			move_loaded(c, key);
+		return true;
+	}
+	if (stub.place.position >= c->end)
 		return true;
 	if (!is_kept(c, key, &stub) || (read = read_new(f, &stub, sizeof(*read))) == NULL) {
 		store_stub_evict(
@@ -161,6 +189,7 @@ clean(struct cleaner *c, uint64_t end)
 	struct item_scan scan = {0};
 
 	ASSERT(end > load_relaxed(&f->floor) && c->reads == 0);
+	c->begin = load_relaxed(&f->floor);
 	c->end = end;
 	c->keeps_all = store_flash_stats(f->store).bytes <= f->capacity / 4 * KEPT_QUARTERS;
 	c->budget = zone / 4 * KEPT_QUARTERS;

@@ -230,6 +230,9 @@ bool places_put(void *flash, const struct store_key *key, const struct store_vie
 /* The value of STUB is about to be loaded. If it stays the same, it need not be written again. */
 void places_remember(struct flash *f, const struct stub *stub);
 
+/* Whether the key with HASH was probably loaded from a position in this range. */
+bool places_know(const struct flash *f, uint64_t hash, uint64_t begin, uint64_t end);
+
 /* ---------------------------------------------------------------- reader.c */
 
 void read_mailbox_init(struct read_mailbox *mailbox);

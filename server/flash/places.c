@@ -2,7 +2,7 @@
  *
  * A lossy table remembers the places of loaded values, so that reads cause no writes. The key's hash
  * chooses a bucket. An entry counts only if its CHECK fits the value, the item's sequence number and
- * its own position. So threads need no lock: a torn or outdated entry fits nothing.
+ * its own position, whose top byte is that of the hash. So threads need no lock: a torn or outdated entry fits nothing.
  */
 #include <stdlib.h>
 #include <sys/param.h>
@@ -13,6 +13,7 @@
 #define WAYS             8u
 #define MEMORY_PER_WAY   2048u       /* bytes of the store's limit */
 #define CHECKSUM_BLOCK   (16u << 10) /* a value in pieces is copied so much at a time */
+#define POSITION_MASK    (UINT64_MAX >> 8)
 #define SEQNO_MULTIPLIER UINT64_C(0x9e3779b97f4a7c15)
 
 /* ---------------------------------------------------------------- checksums */
@@ -73,15 +74,29 @@ places_remember(struct flash *f, const struct stub *stub)
 {
 	struct known_place *bucket = bucket_of(f, stub->hash);
 	struct known_place *entry = &bucket[stub->place.checksum % WAYS];
-	const uint64_t floor = load_relaxed(&f->floor);
+	const uint64_t head = load_relaxed(&f->head);
 
 	for (unsigned i = 0; i < WAYS; i++)
 		if (load_relaxed(&bucket[i].check) == 0 ||
-		    load_relaxed(&bucket[i].position) < floor)
+		    (load_relaxed(&bucket[i].position) & POSITION_MASK) + f->capacity < head)
 			entry = &bucket[i];
-	store_relaxed(&entry->position, stub->place.position);
+	store_relaxed(&entry->position, stub->place.position | (stub->hash & ~POSITION_MASK));
 	store_relaxed(
 	    &entry->check, check_of(stub->place.checksum, stub->seqno, stub->place.position));
+}
+
+bool
+places_know(const struct flash *f, uint64_t hash, uint64_t begin, uint64_t end)
+{
+	const struct known_place *bucket = bucket_of(f, hash);
+
+	for (const struct known_place *entry = bucket; entry < bucket + WAYS; entry++) {
+		const uint64_t position = load_relaxed(&entry->position) ^ (hash & ~POSITION_MASK);
+
+		if (load_relaxed(&entry->check) != 0 && position >= begin && position < end)
+			return true;
+	}
+	return false;
 }
 
 /* The cleaner raises FLOOR before it locks any stripe. So it finds every stub below that. */
@@ -91,7 +106,7 @@ take_known(struct flash *f, uint64_t hash, uint64_t seqno, struct flash_place *p
 	struct known_place *bucket = bucket_of(f, hash);
 
 	for (struct known_place *entry = bucket; entry < bucket + WAYS; entry++) {
-		place->position = load_relaxed(&entry->position);
+		place->position = load_relaxed(&entry->position) & POSITION_MASK;
 		if (load_relaxed(&entry->check) !=
 		    check_of(place->checksum, seqno, place->position))
 			continue;

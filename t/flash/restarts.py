@@ -9,14 +9,13 @@ import pathlib
 import re
 import shutil
 import sys
-import tempfile
 import threading
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / name) for name in ("lib", "upgrade")]
 import preload
 import release
 import testlib
-from flash_checks import TEN_TIMES, VALUE_SIZE, Model, describe, directory, figures, keys, serve, wait_on_disk, wrap_ring
+from flash_checks import TEN_TIMES, VALUE_SIZE, Model, describe, directory, figures, keys, memory_file, serve, wait_on_disk, wrap_ring
 from flash_disks import LOSE, FlashDisk
 from forms import full_story, sized
 from resp import Resp
@@ -27,12 +26,6 @@ COLD, SMALL = NAMES[:500], keys(100, b"small")  # on flash, and in memory
 
 def journal(path):
     return "--data-dir=%s/data" % path
-
-
-@contextlib.contextmanager
-def memory_file():
-    with tempfile.TemporaryDirectory(prefix="ringcache-", dir="/dev/shm") as name:
-        yield "--memory-file=%s/items" % name
 
 
 def journal_figure(server, name):
@@ -56,12 +49,14 @@ def crash(server):
     assert server.connect().ask(b"mn\r\n") == b"MN\r\n"
 
 
-def fill(path, chance, *options):
+def fill(path, chance, *options, saves=False):
     """Stops cleanly. Returns the model, and the number of items on flash."""
     with serve(path, *options) as server:
         model = Model(chance)
         model.write(server, NAMES)
         model.write(server, SMALL, size=100)
+        if saves:
+            snapshot(server)
         return model, figures(server)["items"]
 
 
@@ -151,6 +146,20 @@ def rewritten_values_survive(path, chance):
         crash(server)
         model.expect(server, cold)
         model.misses(server)
+
+
+def loaded_values_survive_the_wrap(path, chance):
+    """They are hot and in memory, while the journal has only their old places."""
+    with serve(path, journal(path), "--journal=keys", size="64m") as server:
+        model, others = Model(chance), keys(1000, b"other")
+        model.write(server, (hot := keys(20, b"hot")) + others)
+        for at in range(0, 5000, 25):
+            model.expect(server, hot)
+            model.write(server, others[at % 1000:][:25])
+        wait_written(server)
+        assert figures(server)["written_bytes"] > 70 << 20, figures(server)
+        crash(server)
+        model.expect(server, hot)
 
 
 @full_story
@@ -247,7 +256,8 @@ def damage_header(path, _chance):
 
 
 def loses_only_stubs(path, chance, option, change, size, reason):
-    model, before = fill(path, chance, option)
+    """Until its next snapshot, a journal has the values too."""
+    model, before = fill(path, chance, option, saves=option == journal(path))
     if change:
         change(path, chance)
     with serve(path, option, size=size) as server:
@@ -301,6 +311,8 @@ def an_older_copy_of_the_file(path, chance):
                 old = f.read(32 << 20)
             with serve(path, option) as server:
                 model.write(server, NAMES)
+                if option != memory:
+                    snapshot(server)
             with open(path / "flash", "r+b") as f:
                 f.write(old + bytes(32 << 20))
             with serve(path, option) as server:
@@ -340,7 +352,8 @@ def a_downgrade_with_a_memory_file(path, chance):
 
 
 STORIES = [a_crash_with_a_journal, a_crash_with_a_journal_of_keys, changes_survive_a_crash, changes_survive_with_a_journal_of_keys,
-           edits_of_loaded_values_survive, rewritten_values_survive, a_flush_survives_a_crash, unsynced_values_are_misses, kills_under_load,
+           edits_of_loaded_values_survive, rewritten_values_survive, loaded_values_survive_the_wrap, a_flush_survives_a_crash,
+           unsynced_values_are_misses, kills_under_load,
            a_clean_stop_keeps_all, without_a_journal_it_starts_empty, a_journal_without_its_flash_file, a_memory_file_without_its_flash_file,
            changes_without_flash_count, an_older_copy_of_the_file, a_downgrade_with_a_journal, a_downgrade_with_a_memory_file]
 
