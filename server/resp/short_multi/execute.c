@@ -6,6 +6,7 @@
 #include "items/group.h"
 #include "server/command/await.h"
 #include "server/command/gate.h"
+#include "server/command/needs_value.h"
 #include "server/command/room.h"
 #include "server/core/compat.h"
 #include "server/resp/plan/several.h"
@@ -154,6 +155,18 @@ short_execute(struct conn *c, const struct short_txn *t, bool must_run)
 	return true;
 }
 
+static __attribute__((noinline)) bool
+lacks_value(struct worker *w, const struct short_txn *t)
+{
+	struct stub stub;
+
+	for (unsigned i = 0; i < t->count; i++)
+		if (command_needs_value(&t->commands[i]) &&
+		    store_find_stub(w->store, t->keys[i].hash, &stub))
+			return true;
+	return false;
+}
+
 bool
 short_lock_and_execute(struct conn *c, const struct short_txn *t, bool must_run)
 {
@@ -169,7 +182,7 @@ short_lock_and_execute(struct conn *c, const struct short_txn *t, bool must_run)
 		t->locks[i].note.hash = t->keys[i].hash;
 	if (!await_prepare(c->worker) || !store_claim_try(st, &claim))
 		return false;
-	if (unlikely(c->worker->flash != NULL) && flash_claim_has_stub(c->worker, &claim)) {
+	if (unlikely(c->worker->flash != NULL) && lacks_value(c->worker, t)) {
 		store_claim_end(st, &claim);
 		return false;
 	}
