@@ -12,6 +12,8 @@
 #include "server/core/conn.h"
 #include "server/core/worker.h"
 
+#define CONN_SHORT_REQUEST 2048u /* bytes */
+
 /* Tells whether the output of C is one piece, and C wants nothing but input when that is sent: the case after most
  * requests. Where false, conn_want knows. */
 static inline bool
@@ -19,6 +21,18 @@ conn_is_plain(const struct conn *c)
 {
 	return c->state == CONN_COMMANDS && c->waiting && outq_is_plain(&c->out) && !c->paused &&
 	    !c->out.broken;
+}
+
+/* Whether C has stopped at a short request that waits, as for a lock or for flash. WANT is its
+ * conn_want. Such a client seldom sends more before the reply, so a driver keeps watching the socket
+ * until it does. */
+static inline bool
+conn_awaits_reply(const struct conn *c, unsigned want)
+{
+	if (want != 0 || c->waiting || !conn_full(c))
+		return false;
+	return (c->state == CONN_COMMANDS || c->state == CONN_KEYS) &&
+	    c->in.len - c->in.at < CONN_SHORT_REQUEST;
 }
 
 /* Does what conn_receive_buffer does. */

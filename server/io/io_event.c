@@ -189,6 +189,8 @@ serve(struct conn *c)
 	}
 	want = conn_want(c);
 	watch = (want & CONN_WANT_INPUT ? EPOLLIN : 0u) | (want & CONN_WANT_OUTPUT ? EPOLLOUT : 0u);
+	if (unlikely(conn_awaits_reply(c, want)) && ec->watched == EPOLLIN)
+		return true;
 	if (want == CONN_WANT_CLOSE || unlikely(watch != ec->watched && !event_watch(c, watch))) {
 		event_close(c);
 		return false;
@@ -275,6 +277,18 @@ event_drain(struct worker *w, bool links)
 	}
 }
 
+/* An event has come for C, which must not be read now. */
+static __attribute__((noinline)) void
+serve_unread(struct conn *c)
+{
+	const struct event_conn *ec = conn_io(c);
+
+	if (ec->watched == EPOLLIN && conn_awaits_reply(c, conn_want(c)) && !event_watch(c, 0))
+		event_close(c);
+	else
+		event_serve(c);
+}
+
 /* EVENTS, which are more than was asked for where the socket is broken, have come for C. */
 static ALWAYS_INLINE void
 serve_ready(struct conn *c, uint32_t events)
@@ -286,7 +300,7 @@ serve_ready(struct conn *c, uint32_t events)
 		(likely(c->waiting) || conn_reads_ahead(c))))
 		event_receive(c);
 	else
-		event_serve(c);
+		serve_unread(c);
 }
 
 static void

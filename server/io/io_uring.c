@@ -19,7 +19,7 @@
  *	once a turn         one large buffer, 32 KiB; a link gets more (io_read_link)
  *
  * A connection that must not be read has its receive cancelled at once. It holds what came in that turn; there is no
- * next one before its client has taken its answers.
+ * next one before its client has taken its answers. The exception is conn_awaits_reply.
  *
  * The kernel knows a connection as long as one of its operations is under way. So a drop cancels them, and the
  * connection is freed when the last has come back; until then it is dying: no bytes are taken for it and none are sent.
@@ -348,13 +348,15 @@ uring_serve(struct conn *c)
 			return;
 		}
 		all = !coalesce_holds(&loop->coalesce, c) && begin_send(loop, c);
-	} else if (want == CONN_WANT_INPUT && !uc->sending) {
+	} else if (want == CONN_WANT_INPUT && !uc->sending && !conn_full(c)) {
 		conn_acknowledge(c);
 	}
-	if (unlikely(!(want & CONN_WANT_INPUT)))
-		cancel_receive(loop, c);
-	else if (unlikely(!uc->receiving))
+	if (unlikely(!(want & CONN_WANT_INPUT))) {
+		if (!conn_awaits_reply(c, want))
+			cancel_receive(loop, c);
+	} else if (unlikely(!uc->receiving)) {
 		all &= begin_receive(loop, c);
+	}
 	if (unlikely((want & CONN_WANT_TURN) || !all))
 		worker_queue_turn(c->worker, c);
 }

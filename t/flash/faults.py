@@ -147,10 +147,12 @@ def others_go_on_while_a_read_hangs(disk, chance):
                 c.send(b"get %s\r\nget %s\r\n" % (COLD[0], hot[0]))
             testlib.wait_for(disk.hangs, "a read that hangs")
             leaver.reset()
+            readers[0].send(b"mn\r\n" * 1000)
             model.expect(server, hot)
             assert other.set(b"written", b"1") == b"STORED\r\n" and other.ask(b"delete %s\r\n" % COLD[1]) == b"DELETED\r\n"
         for c in readers:
             assert [c.read_value(), c.read_value()] == [model.values[COLD[0]], model.values[hot[0]]]
+        assert readers[0].exactly(4000) == b"MN\r\n" * 1000
         now = figures(server)
         assert now["reads"] == 1 and now["timeouts"] == 0, now
 
