@@ -190,6 +190,8 @@ prepare(struct flash *f, char error[FLASH_ERROR_MAX])
 		    : fail(f, error, "cannot be locked", errno);
 	if (fcntl(f->fd, F_SETFL, O_DIRECT) != 0)
 		return fail(f, error, "is on a file system without direct I/O (O_DIRECT)", 0);
+	/* Otherwise a read after a write changes the inode. Only the file's owner may set this. */
+	(void)fcntl(f->fd, F_SETFL, O_DIRECT | O_NOATIME);
 	if (!read_header(f, &info, error) || !has_space(f, &info, error) || !allocate(f, error))
 		return false;
 	f->alignment =

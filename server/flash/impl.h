@@ -227,6 +227,8 @@ uint64_t place_checksum(const struct flash *f, const char *value, size_t size);
 bool places_put(void *flash, const struct store_key *key, const struct store_view *view,
     struct flash_place *place);
 
+void places_prefetch(const struct flash *f, uint64_t hash);
+
 /* The value of STUB is about to be loaded. If it stays the same, it need not be written again. */
 void places_remember(struct flash *f, const struct stub *stub);
 

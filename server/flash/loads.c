@@ -166,6 +166,7 @@ load_end(struct flash_worker *fw, struct flash_value *v)
 	enum stub_load result = LOAD_OUTDATED;
 	struct flash_wait *wait;
 
+	places_prefetch(f, stub->hash);
 	if (v->read.result == READ_OK)
 		result = store_stub_load(f->store, stub, v->read.value);
 	if (result == LOAD_DONE) {

@@ -70,6 +70,16 @@ check_of(uint64_t checksum, uint64_t seqno, uint64_t position)
 }
 
 void
+places_prefetch(const struct flash *f, uint64_t hash)
+{
+	const struct known_place *bucket = bucket_of(f, hash);
+
+	__builtin_prefetch(bucket);
+	__builtin_prefetch(bucket + WAYS / 2);
+	__builtin_prefetch(bucket + WAYS - 1);
+}
+
+void
 places_remember(struct flash *f, const struct stub *stub)
 {
 	struct known_place *bucket = bucket_of(f, stub->hash);
@@ -123,6 +133,7 @@ places_put(void *flash, const struct store_key *key, const struct store_view *vi
 {
 	struct flash *f = flash;
 
+	places_prefetch(f, key->hash);
 	place->size = view->size;
 	place->checksum = view->value != NULL ? place_checksum(f, view->value, view->size)
 					      : checksum_of_pieces(f, view);

@@ -4,6 +4,7 @@
  * a lock, and then gives the value to the file and links the stub in one hold of the stripe.
  */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "slab/balance.h"
 #include "slab/compress/frame.h"
@@ -23,6 +24,7 @@
 #define VICTIM_LOOKS 32u
 #define VALUE_DRAWS  4u
 #define CHUNK_TRIES  16u
+#define PREFETCH_MAX 1024u /* bytes */
 #define WORK_BYTES   1024u /* moved for a unit of thread_worked */
 
 struct mover_out {
@@ -261,6 +263,25 @@ draw_value(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 	return 0;
 }
 
+/* Victims are cold, so a move would mostly wait for memory. NEXT is likely to be the next one. */
+static void
+prefetch_victim(struct store *st, struct slab_class *c, uint32_t next) REQUIRES(c->lock)
+{
+	const struct item *it = item_at(st, next);
+	const uint32_t size = MIN(c->chunk_size, PREFETCH_MAX);
+	uint64_t hash;
+
+	if (next == 0)
+		return;
+	hash = item_key(st, it).hash;
+	__builtin_prefetch(bucket_of(st, hash));
+	__builtin_prefetch(stripe_of(st, hash));
+	ghost_prefetch(c, hash);
+	__builtin_prefetch(item_at(st, load_relaxed(&it->prev)));
+	for (uint32_t at = CACHE_LINE; at < size; at += CACHE_LINE)
+		__builtin_prefetch((const char *)it + at, 0, 2);
+}
+
 /* Names a value of C in M: the VICTIM's if that can move. VICTIM is 0 if C shields its items. One that
  * is not to be evicted goes to the end of the line, so that another thread or a second try gets the
  * next one. FLASH_BUSY: try again. */
@@ -275,6 +296,7 @@ choose(struct mover_out *m, struct slab_class *c, uint32_t victim) REQUIRES(c->l
 	if (ref == 0 && (!class_has_values(st, c) || !flash_has_surplus(st, c->slot)))
 		return FLASH_UNFIT;
 	if (victim != 0) {
+		prefetch_victim(st, c, load_relaxed(&it->prev));
 		queue_remove(st, c, victim);
 		queue_push(st, c, victim, (load_relaxed(&it->life) & LIFE_MAIN) != 0);
 	}
