@@ -125,6 +125,7 @@ static unsigned
 copy_cluster(struct backup *b)
 {
 	struct walk walk = {.moments = &b->moments,
+	    .fails_on_loss = true,
 	    .restart = restart,
 	    .begin = begin,
 	    .uses_high_databases = &b->out.allows_high_databases,

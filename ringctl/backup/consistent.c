@@ -129,6 +129,7 @@ walk_consistently(
 	    .end_lane = end_lane,
 	    .context = &c,
 	    .command = walk->command,
+	    .fails_on_loss = walk->fails_on_loss,
 	    .outcome = walk->outcome};
 	unsigned interruptions = walk_cluster(fleet, &inner);
 

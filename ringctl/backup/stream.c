@@ -131,6 +131,20 @@ stream_begin(struct stream *s)
 		session_close(&s->session);
 }
 
+/* The node has sent all items but COUNT. Another attempt would succeed, and hide the loss. */
+static void
+end_with_loss(struct stream *s, struct slice count)
+{
+	const struct slice name = fleet_name(s->fleet, s->node);
+
+	if (s->walk->fails_on_loss)
+		die(STATUS_REFUSED,
+		    "%.*s: %.*s of the items on flash were unreadable, or overwritten before they were "
+		    "sent; %s. Check `ringctl stats flash` on that node, and repeat the command",
+		    (int)name.len, name.ptr, (int)count.len, count.ptr, s->walk->outcome);
+	s->is_complete = true;
+}
+
 /* Returns false at the end of the stream, whether that is complete or not. */
 static bool
 next_item(struct stream *s, struct item_reader *reader, struct logfile_record *item)
@@ -144,7 +158,10 @@ next_item(struct stream *s, struct item_reader *reader, struct logfile_record *i
 		s->is_complete = true;
 		break;
 	case ITEM_READER_LINE:
-		fail(s, line);
+		if (slice_take_prefix(&line, "SERVER_ERROR items lost on flash: "))
+			end_with_loss(s, line);
+		else
+			fail(s, line);
 		break;
 	case ITEM_READER_FAILED:
 		s->why = s->session.why;

@@ -50,6 +50,9 @@ struct walk {
 	/* If a primary cannot fix its moment, or loses it, the walk goes on as one without MOMENTS. */
 	bool are_moments_optional;
 
+	/* Dies if a node has lost values on flash. Otherwise those items count as evicted. */
+	bool fails_on_loss;
+
 	/* With MOMENTS: called before the primaries are asked, and when all have answered or failed.
 	 * Later writes do not reach the items of those that have fixed a moment. If one has failed, or
 	 * FIXED returns false, both are called again. Either may be NULL. */

@@ -159,6 +159,7 @@ copy_cluster(struct run *r)
 	    .visit = visit,
 	    .context = r,
 	    .command = "export",
+	    .fails_on_loss = true,
 	    .outcome = "the export is incomplete"};
 	unsigned interruptions;
 	struct fleet fleet;

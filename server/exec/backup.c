@@ -234,7 +234,7 @@ step(struct backup *b)
 	}
 	if (!b->is_scanned)
 		return scan_step(b);
-	exec_reply(b->conn, REPLY_END);
+	backup_stubs_send_end(&b->stubs);
 	return REPORT_DONE;
 }
 
@@ -349,7 +349,7 @@ backup_begin(struct conn *c)
 		free(b);
 		return false;
 	}
-	backup_stubs_init(&b->stubs, c, SIZE_MAX);
+	backup_stubs_init(&b->stubs, c, SIZE_MAX, false);
 	item_scan_begin(&b->scan, w->store, &backup_ops, b);
 	backup_send_start(c, digest, node_id, false);
 	report_begin(c, &b->report);

@@ -2,6 +2,7 @@
 #include "server/exec/backup_stubs.h"
 
 #include "server/exec/impl.h"
+#include "server/flash/flash.h"
 
 #define PIECE_BYTES ((size_t)128 << 10) /* of values in one call */
 #define FEW_BYTES   ((size_t)16 << 10)  /* of the queue */
@@ -23,13 +24,26 @@ on_ready(struct flash_listener *listener)
 	conn_wake(((struct backup_stubs *)listener)->conn);
 }
 
+static uint64_t
+count_disk_errors(const struct conn *c)
+{
+	struct flash_stats stats;
+
+	if (c->worker->flash == NULL)
+		return 0;
+	flash_stats(c->worker->server->flash, &stats);
+	return stats.n.read_errors + stats.n.checksum_errors;
+}
+
 void
-backup_stubs_init(struct backup_stubs *q, struct conn *c, size_t bytes_max)
+backup_stubs_init(struct backup_stubs *q, struct conn *c, size_t bytes_max, bool has_moment)
 {
 	*q = (struct backup_stubs){.listener.ready = on_ready,
 	    .conn = c,
 	    .clock = backup_clock_of(c->worker),
-	    .bytes_max = bytes_max};
+	    .bytes_max = bytes_max,
+	    .has_moment = has_moment,
+	    .disk_errors = count_disk_errors(c)};
 	lock_init(&q->lock, LOCK_SPILL);
 }
 
@@ -128,23 +142,41 @@ send_value(const struct backup_stubs *q, const struct queued *head, const struct
 		.value = value});
 }
 
-/* The file has lost the value. Usually the item was evicted, but it may have been loaded or rewritten. */
+/* Sends the string in ENTRY in the place of HEAD. A touch keeps the sequence number. */
 static void
-look_again(struct backup_stubs *q, const struct stub *stub)
+send_present(struct backup_stubs *q, const struct queued *head, const struct store_entry *entry)
+{
+	struct item_record item = item_record_of(entry->store, entry->key, &entry->view);
+
+	if (q->has_moment) {
+		item.exptime = head->exptime;
+		item.ms = head->ms;
+		item.marks = head->marks;
+	} else if (item_record_is_provisional(&item)) {
+		return;
+	}
+	if (store_view_is_stub(&entry->view))
+		(void)backup_stubs_add(q, &item);
+	else
+		backup_send_item(q->conn, &q->clock, &item);
+}
+
+/* The file has lost the value, but the item may have been loaded or rewritten. Without a moment, a
+ * later value will do, and a key that was deleted or evicted from a healthy disk is no loss. */
+static void
+look_again(struct backup_stubs *q, const struct queued *head, const struct stub *stub)
 {
 	struct store *st = q->conn->worker->store;
 	const struct store_key key = stub_key(st, stub);
+	const bool is_needed = q->has_moment || count_disk_errors(q->conn) != q->disk_errors;
 	struct store_entry entry;
 
 	store_enter_from(st, &key, &entry, STORE_FROM_SELF);
-	if (store_entry_has_string(&entry) && store_view_seqno(&entry.view) == stub->seqno) {
-		const struct item_record item = item_record_of(st, &key, &entry.view);
-
-		if (store_view_is_stub(&entry.view))
-			(void)backup_stubs_add(q, &item);
-		else
-			backup_send_item(q->conn, &q->clock, &item);
-	}
+	if (store_entry_has_string(&entry) &&
+	    (!q->has_moment || store_view_seqno(&entry.view) == stub->seqno))
+		send_present(q, head, &entry);
+	else if (is_needed)
+		q->lost++;
 	store_leave(&entry);
 }
 
@@ -160,7 +192,7 @@ send_next(struct backup_stubs *q, size_t *bytes)
 	if (result == PEEK_READY)
 		send_value(q, &head, &stub, flash_value_bytes(value));
 	else if (result == PEEK_GONE)
-		look_again(q, &stub);
+		look_again(q, &head, &stub);
 	else
 		return result;
 	flash_value_free(&value);
@@ -207,4 +239,19 @@ backup_stubs_send(struct backup_stubs *q, bool is_last)
 	if (!is_last && q->taken.len - q->sent <= FEW_BYTES)
 		return STUBS_FEW;
 	return result == PEEK_READY ? STUBS_MORE : wait_for_disk(q, result);
+}
+
+void
+backup_stubs_send_end(const struct backup_stubs *q)
+{
+	char line[BACKUP_LINE_MAX], *p;
+
+	ASSERT(q->sent == q->taken.len);
+	if (q->lost == 0) {
+		exec_reply(q->conn, REPLY_END);
+		return;
+	}
+	p = reply_slice(line, SLICE_LITERAL("SERVER_ERROR items lost on flash: "));
+	p = reply_line_end(number_format_u64(p, q->lost));
+	exec_reply(q->conn, slice_of(line, (size_t)(p - line)));
 }

@@ -2,6 +2,9 @@
  *
  * A visitor cannot wait for the disk, so it queues the stub. The file keeps the value even if the item
  * changes afterwards. The connection's worker reads ahead in the queue, and sends the items.
+ *
+ * If the file has lost a value by then, the backup fails, but only at its end. All unreadable items are
+ * then evicted, so the next backup can succeed.
  */
 #ifndef SERVER_EXEC_BACKUP_STUBS_H
 #define SERVER_EXEC_BACKUP_STUBS_H
@@ -14,6 +17,8 @@ struct backup_stubs {
 	struct conn *conn;
 	struct backup_clock clock;
 	size_t bytes_max;
+	bool has_moment;
+	uint64_t disk_errors; /* before the backup */
 
 	struct lock lock;
 	struct buffer added GUARDED_BY(lock);
@@ -21,10 +26,11 @@ struct backup_stubs {
 	/* For the connection's worker. */
 	struct buffer taken;
 	size_t sent, asked; /* bytes of TAKEN */
+	uint64_t lost;      /* items */
 };
 
 /* The queue may take BYTES_MAX of memory. */
-void backup_stubs_init(struct backup_stubs *q, struct conn *c, size_t bytes_max);
+void backup_stubs_init(struct backup_stubs *q, struct conn *c, size_t bytes_max, bool has_moment);
 void backup_stubs_fini(struct backup_stubs *q);
 
 /* Queues ITEM, whose view is that of a stub. False if there is no room. Any thread. */
@@ -40,5 +46,8 @@ enum backup_stubs_result {
 
 /* Sends some items. No other item may be half sent. IS_LAST: the scan is over. */
 enum backup_stubs_result backup_stubs_send(struct backup_stubs *q, bool is_last);
+
+/* Sends the last line of the reply: END, or an error if items are missing. */
+void backup_stubs_send_end(const struct backup_stubs *q);
 
 #endif

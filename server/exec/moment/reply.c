@@ -254,8 +254,10 @@ send_rest(struct conn *c, struct moment_reply *r, enum spill_result spill)
 		return stubs == STUBS_MORE ? REPORT_MORE : REPORT_PAUSE;
 	if (r->stage == SCANNING)
 		return scan(c, r);
-	if (spill == SPILL_EMPTY)
-		return end_with(c, REPLY_END);
+	if (spill == SPILL_EMPTY) {
+		backup_stubs_send_end(&r->copier.stubs);
+		return REPORT_DONE;
+	}
 	ring_soon(r);
 	return REPORT_PAUSE;
 }
@@ -347,7 +349,7 @@ equip(struct moment_reply *r)
 	const uint64_t spill_max = MAX(store_limit(w->store) / SPILL_PART, SPILL_BYTES_MIN);
 	struct copier *c = &r->copier;
 
-	backup_stubs_init(&c->stubs, c->conn, (size_t)spill_max);
+	backup_stubs_init(&c->stubs, c->conn, (size_t)spill_max, true);
 	if (w->cluster != NULL) {
 		c->ops = command_routes(w)->share;
 		if ((c->share = c->ops->take(w, &r->digest, &r->node_id)) == NULL)
