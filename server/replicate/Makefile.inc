@@ -9,6 +9,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/backlog.c server/replicate/backlog.h \
 	server/replicate/compare.c server/replicate/compare.h \
 	server/replicate/copies.c \
+	server/replicate/credit.c server/replicate/credit.h \
 	server/replicate/custody.c server/replicate/custody.h \
 	server/replicate/describe.c server/replicate/describe.h \
 	server/replicate/edits/applier.c server/replicate/edits/applier.h \

@@ -45,6 +45,7 @@
 #include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
 #include "server/replicate/trace.h"
+#include "server/replicate/wall_clock.h"
 
 #define DIFFER_BODY sizeof(struct digest_set)
 #define DIGEST_BODY (sizeof(uint64_t) * DIGEST_PARTS)
@@ -73,9 +74,6 @@ enum {
 	ROUND_SYNCS = 8,      /* a flag of DIGESTS: see may_end */
 	ROUND_MENDS = 16,     /* a flag of DIGESTS and DIFFER: see shortfall_note_torn */
 };
-
-/* The clocks of two nodes may differ by so many seconds when an item expires. */
-#define EXPIRY_SKEW 2u
 
 /* What a COMPARED frame says in its one byte: the sender has listed all,
  * asked for all, sent all. */
@@ -432,20 +430,6 @@ receive_want(struct replica_session *session, const struct frame *frame)
 
 /* ---------------------------------------------------------------- what the peer reports */
 
-/* Whether the item of KEY is about to expire, which the peer may have seen first. */
-static bool
-expires_now(struct store *st, const struct store_key *key)
-{
-	struct store_entry entry;
-	bool expires;
-
-	store_enter(st, key, &entry);
-	expires = entry.found && entry.view.exptime != 0 &&
-	    entry.view.exptime <= store_clock(st) + EXPIRY_SKEW;
-	store_leave(&entry);
-	return expires;
-}
-
 /* The body is a key that was deleted, the id the sequence number up to which its items are gone. A
  * peer with an older topology by which the two shared something else does not count: the round that comes with the new
  * one will tell. */
@@ -465,8 +449,8 @@ receive_gone(struct replica_session *session, const struct frame *frame)
 	key = store_key(w->replicate->store, name.ptr, name.len);
 	if (takeover_overrules(session, &key, frame->id))
 		return true;
-	silent = anti_entropy_runs(session, true) && !expires_now(w->replicate->store, &key);
-	lost = (frame->flags & GONE_LOST) && !expires_now(w->replicate->store, &key);
+	silent = anti_entropy_runs(session, true) && !expiry_is_near(w->replicate->store, &key);
+	lost = (frame->flags & GONE_LOST) && !expiry_is_near(w->replicate->store, &key);
 	if (lost)
 		custody_expect_loss(w->replicate);
 	if (frame->flags & GONE_UNTRUSTED)
@@ -583,11 +567,16 @@ continue_walk(struct anti_entropy *ae, uint64_t until)
 		else if (send_digests(ae))
 			ae->state = ANTI_ENTROPY_WAITS;
 	} else if (ae->state == ANTI_ENTROPY_LISTS && walk(ae, until)) {
-		round_walk_end_turn(&ae->walk);
+		if (ae->session->credit.grant == 0)
+			round_walk_end_turn(&ae->walk);
 		send_list(ae);
 		send_end(ae, END_LISTS);
 		if (ae->ends_sent[END_LISTS])
 			ae->state = ANTI_ENTROPY_ENDS;
+	} else if (ae->state == ANTI_ENTROPY_ENDS && ae->unanswered == 0 &&
+	    ae->stream.sent == ae->queue.head) {
+		/* Another round would have listed the items that waited for credit. */
+		round_walk_end_turn(&ae->walk);
 	}
 }
 
@@ -635,8 +624,9 @@ answer_peer(struct anti_entropy *ae, uint64_t until)
 
 	if (ae->ends_received[END_LISTS] && inbox_is_empty(&ae->inbox))
 		send_end(ae, END_WANTS);
-	if (ae->stream.sent < ae->queue.head)
+	if (ae->stream.sent < ae->queue.head && credit_is_left(&session->credit))
 		stream_send(session, &ae->stream, &ae->queue, true, until);
+	credit_exchange(session);
 	if (has_answered(ae) && load_acquire(&session->peer->round_jobs) == 0 && may_end(ae))
 		send_end(ae, END_SENT);
 	bump_relaxed(&session->counts.compared_sent, session->counts.sent - sent);
@@ -693,7 +683,7 @@ anti_entropy_can_go_on(const struct replica_session *session)
 	if (inbox_is_due(&ae->inbox))
 		return true;
 	if (ae->stream.sent < ae->queue.head)
-		return stream_can_send(session, &ae->stream);
+		return credit_is_left(&session->credit) && stream_can_send(session, &ae->stream);
 	return ae->state == ANTI_ENTROPY_DIGESTS ||
 	    (ae->state == ANTI_ENTROPY_LISTS && !list_pauses(ae) &&
 		(ae->walk.is_done || !round_walk_awaits_turn(&ae->walk)));

@@ -626,15 +626,6 @@ read_records(const struct replicate *r, struct slice *rest, struct record *recor
 	return n;
 }
 
-/* One list of a resync can ask for more than the write buffer holds. The pause is bounded, so that a
- * hung disk only slows the frames to 20 MB/s until it counts as failed. */
-static __attribute__((noinline)) void
-let_flash_catch_up(const struct replicate *r, size_t bytes)
-{
-	if (flash_is_busy(r->options.flash) && r->transport->pause != NULL)
-		r->transport->pause((uint32_t)(bytes / 20));
-}
-
 bool
 apply_data(struct replica_session *session, const struct frame *frame)
 {
@@ -654,8 +645,6 @@ apply_data(struct replica_session *session, const struct frame *frame)
 		return false;
 	memcpy(&session->ack.time, rest.ptr, sizeof(session->ack.time));
 	rest = slice_of(rest.ptr + DATA_HEAD, rest.len - DATA_HEAD);
-	if (unlikely(ctx.anti_entropy))
-		let_flash_catch_up(r, frame->body.len);
 	memory_ceiling_applies = true;
 	while (valid && rest.len > 0) {
 		unsigned n = read_records(r, &rest, records, keys, &valid);

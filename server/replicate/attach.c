@@ -376,6 +376,7 @@ replicate_on_link_up(struct link *l)
 	if (*session != NULL) {
 		(*session)->is_before_0_4 = link_version(l) < FRAME_VERSION_0_4;
 		(*session)->is_before_0_5 = link_version(l) < FRAME_VERSION_0_5;
+		credit_offer(*session);
 	}
 	position_table_on_link_up(l);
 	replicate_ask_status(w);

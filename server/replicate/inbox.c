@@ -3,12 +3,9 @@
 
 #include <assert.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "base/assert.h"
-#include "base/atomics.h"
 #include "cluster/md5_lanes.h"
-#include "server/flash/flash.h"
 #include "server/replicate/compare.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/session.h"
@@ -18,10 +15,6 @@
 
 /* Bytes of keys in one WANT frame. */
 #define WANTS_BODY ((size_t)8 << 10)
-
-/* With flash, only so many wanted items are under way. Some never come, so a silence ends the wait. */
-#define AWAITED_MAX 128u
-#define SILENCE_US  200000u
 
 static_assert(INBOX_BYTES >= sizeof(uint32_t) + FRAME_BODY_MAX, "any frame fits");
 
@@ -53,7 +46,6 @@ wants_add(struct inbox *in, struct wants *wants, struct slice key)
 	wants->body[wants->size] = (char)key.len;
 	memcpy(wants->body + wants->size + 1, key.ptr, key.len);
 	wants->size += 1 + key.len;
-	in->awaited++;
 }
 
 /* ---------------------------------------------------------------- comparing */
@@ -128,49 +120,14 @@ compare_some(struct inbox *in, struct wants *wants)
 		wants_send(in, wants, WANT_LISTED);
 }
 
-/* Other writes count too, so this errs toward asking. */
-static uint64_t
-count_arrivals(const struct replica_session *session)
-{
-	return load_relaxed(&session->counts.applied) + load_relaxed(&session->counts.stale) +
-	    load_relaxed(&session->counts.declined) + load_relaxed(&session->counts.refused) +
-	    session->receiver.messages;
-}
-
-static uint64_t
-still_awaited(const struct inbox *in)
-{
-	return in->awaited - MIN(in->awaited, count_arrivals(in->session) - in->arrivals);
-}
-
-static void
-note_arrivals(struct inbox *in, uint64_t now)
-{
-	const uint64_t arrivals = count_arrivals(in->session);
-
-	if (arrivals != in->arrivals || in->awaited == 0) {
-		in->awaited = still_awaited(in);
-		in->arrivals = arrivals;
-		in->arrived_at = now;
-	} else if (now > in->arrived_at + SILENCE_US) {
-		in->awaited = 0;
-		in->arrived_at = now;
-	}
-}
-
-/* Items that came faster than the flash disk takes them would be evicted. */
 bool
 inbox_is_due(const struct inbox *in)
 {
-	const struct flash *flash = in->session->worker->replicate->options.flash;
-
-	if (in->at == in->size)
-		return false;
-	return flash == NULL || (still_awaited(in) < AWAITED_MAX && !flash_is_busy(flash));
+	return in->at < in->size;
 }
 
-static void
-compare_until(struct inbox *in, uint64_t until, bool is_forced)
+void
+inbox_compare(struct inbox *in, uint64_t until)
 {
 	const struct replicate_transport *transport = in->session->worker->replicate->transport;
 	struct wants wants;
@@ -179,7 +136,7 @@ compare_until(struct inbox *in, uint64_t until, bool is_forced)
 	while (
 	    in->owed > 0 && replica_session_send_want(in->session, SLICE_LITERAL(""), WANT_LISTED))
 		in->owed--;
-	while (is_forced ? in->at < in->size : inbox_is_due(in)) {
+	while (inbox_is_due(in)) {
 		compare_some(in, &wants);
 		if (until != UINT64_MAX && transport->clock() >= until)
 			break;
@@ -188,16 +145,6 @@ compare_until(struct inbox *in, uint64_t until, bool is_forced)
 		wants_send(in, &wants, 0);
 	if (in->at == in->size)
 		in->at = in->size = 0;
-}
-
-void
-inbox_compare(struct inbox *in, uint64_t until)
-{
-	const struct replicate *r = in->session->worker->replicate;
-
-	if (r->options.flash != NULL)
-		note_arrivals(in, r->transport->clock());
-	compare_until(in, until, false);
 }
 
 bool
@@ -213,7 +160,7 @@ inbox_take(struct inbox *in, struct slice body)
 	if (body.len == 0)
 		return true;
 	if (in->size + sizeof(length) + body.len > INBOX_BYTES)
-		compare_until(in, UINT64_MAX, true);
+		inbox_compare(in, UINT64_MAX);
 	ASSERT(in->size + sizeof(length) + body.len <= INBOX_BYTES);
 	memcpy(in->bytes + in->size, &length, sizeof(length));
 	memcpy(in->bytes + in->size + sizeof(length), body.ptr, body.len);

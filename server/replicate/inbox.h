@@ -25,10 +25,6 @@ struct inbox {
 	unsigned owed;   /* answers that the link has not taken yet */
 	size_t at, size; /* of BYTES: what is not compared */
 	size_t left;     /* of the frame at AT; 0 = its length comes next */
-
-	/* For flash: the wanted items that had not come at ARRIVED_AT, and the count of all that had. */
-	uint64_t awaited, arrivals, arrived_at;
-
 	char bytes[INBOX_BYTES];
 };
 
@@ -37,8 +33,7 @@ struct inbox {
 bool inbox_take(struct inbox *in, struct slice body);
 
 /* Compares what is there until the time UNTIL on the transport's clock, and sends WANT and GONE frames. The last WANT
- * frame for a LIST frame has the flag WANT_LISTED. It compares some items even if the time is over, but
- * none unless inbox_is_due. */
+ * frame for a LIST frame has the flag WANT_LISTED. It compares some items even if the time is over. */
 void inbox_compare(struct inbox *in, uint64_t until);
 
 /* Whether inbox_compare can go on with a list. */

@@ -177,6 +177,7 @@ replica_session_up(struct replicate_worker *w, void *link, unsigned node, uint64
 	w->is_quiet = false;
 	session->peer_incarnation = incarnation;
 	session->is_before_0_4 = session->is_before_0_5 = false;
+	credit_init(session);
 	store_relaxed(&session->counts.links, outgoing);
 	edit_followers_meet(w->replicate, session->peer, incarnation);
 	if (outgoing) {
@@ -496,6 +497,8 @@ receive(struct replica_session *session, const struct frame *frame)
 		return edit_receiver_take(session, frame);
 	if (frame->type == FRAME_WANT && (frame->flags & WANT_REPORTS))
 		return edit_sender_take_reports(session, frame->body);
+	if (frame->type == FRAME_WANT && (frame->flags & WANT_CREDIT))
+		return credit_receive(session, frame);
 	replica_session_check_epoch(session, frame);
 	switch (frame->type) {
 	case FRAME_REPLICATE:

@@ -49,9 +49,11 @@ enum { GONE_LOST = 2 };
 /* Asks the peer for the items of KEYS, each behind its length in one byte. FLAGS say why; without WANT_ALONE the
  * question is a part of the round of anti-entropy. False where the link is down or takes nothing more. */
 enum {
-	WANT_ALONE = 1,  /* the key's set is missing, whether there is a round or not */
-	WANT_LISTED = 2, /* this answers a LIST frame, and nothing more follows for it */
-	WANT_REPORTS = 4 /* the body has reports instead of keys: see edits/wire.h */
+	WANT_ALONE = 1,     /* the key's set is missing, whether there is a round or not */
+	WANT_LISTED = 2,    /* this answers a LIST frame, and nothing more follows for it */
+	WANT_REPORTS = 4,   /* the body has reports instead of keys: see edits/wire.h */
+	WANT_CREDIT = 8,    /* see credit.h; from FRAME_VERSION_0_5 on */
+	WANT_NO_REPLAY = 16 /* in a grant: this process has never resynced with the peer */
 };
 bool replica_session_send_want(struct replica_session *session, struct slice keys, uint8_t flags);
 

@@ -21,6 +21,7 @@
 #include "cluster/topology.h"
 #include "server/replicate/apply.h"
 #include "server/replicate/backlog.h"
+#include "server/replicate/credit.h"
 #include "server/replicate/edits/receiver.h"
 #include "server/replicate/edits/sender.h"
 #include "server/replicate/gather.h"
@@ -146,6 +147,7 @@ struct replicate_peer {
 	bool unfit;                 /* its last ACK, on any link, had ACK_UNFIT */
 	bool has_reported;          /* it has sent an ACK, so UNFIT is known */
 	uint64_t last_incarnation;  /* of the last link in either direction */
+	uint64_t met_at;            /* before its first link came up, by the transport's clock */
 	uint64_t restarted_in;      /* the epoch in which this node met a new process of the peer */
 	bool wrote_alone; /* this node accepted writes before, and no round has ended since */
 	enum replicate_past past;
@@ -258,6 +260,7 @@ struct replica_session {
 	    ack_was_fit; /* whether there was an ACK on this link; what the last one said */
 
 	struct session_notes notes; /* the worker's thread only */
+	struct credit credit;       /* the same */
 
 	/* The worker writes; others read with the lock held. */
 	struct peer_counts counts;

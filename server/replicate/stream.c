@@ -122,6 +122,8 @@ frame_close(struct frame_writer *f)
 	if (!f->anti_entropy) {
 		f->session->may_owe_ack = is_unhurried(f->session);
 		f->session->batch_bytes += (size_t)(f->at - f->body);
+	} else {
+		f->session->credit.left -= f->at - f->body;
 	}
 	flags |= f->anti_entropy ? DATA_ANTI_ENTROPY : f->session->may_owe_ack ? DATA_UNHURRIED : 0;
 	transport_of(f->session)
@@ -279,14 +281,23 @@ write_deleted(struct frame_writer *f, const struct backlog_entry *e, const struc
 		f->at = record_write(f->at, &record);
 }
 
+/* Makes the peer drop the versions before that of RECORD. */
+static __attribute__((noinline)) void
+write_without_value(struct frame_writer *f, const struct record *record)
+{
+	const struct record deletion = {
+	    .kind = RECORD_DELETE, .key = record->key, .seqno = record->seqno - 1};
+
+	if (record->seqno > 1)
+		f->at = record_write(f->at, &deletion);
+}
+
 /* Begins to send the value of the stub in ENTRY, or stops the stream until it has been read. Clients'
  * writes do not wait for a stalled disk, but a resync does, because the peer counts as complete
  * afterwards. Without the value, the peer only drops its older versions. */
 static __attribute__((noinline)) void
 write_stub(struct frame_writer *f, const struct record *record, const struct store_entry *entry)
 {
-	const struct record deletion = {
-	    .kind = RECORD_DELETE, .key = record->key, .seqno = record->seqno - 1};
 	struct flash_value *copy;
 	enum flash_peek result;
 	struct stub stub;
@@ -296,8 +307,7 @@ write_stub(struct frame_writer *f, const struct record *record, const struct sto
 	if (result == PEEK_READY) {
 		long_value_begin(&f->stream->value, record, NULL, copy);
 	} else if (result == PEEK_HUNG || (result == PEEK_STALLED && !f->anti_entropy)) {
-		if (record->seqno > 1)
-			f->at = record_write(f->at, &deletion);
+		write_without_value(f, record);
 		f->flash = VALUE_OMITTED;
 	} else {
 		f->flash = VALUE_AWAITED;
@@ -341,9 +351,14 @@ write_item(
 						: e->reserve);
 	record.sent = record.offset = 0;
 	describe_head(f->session->worker->replicate, &item, &record);
-	record.warmth = f->anti_entropy || f->stream->sent < f->session->replay_end
-	    ? store_entry_warmth(entry)
-	    : STORE_WARMTH_UNKNOWN;
+	if (!f->anti_entropy && f->stream->sent >= f->session->replay_end) {
+		record.warmth = STORE_WARMTH_UNKNOWN;
+	} else if (!f->anti_entropy && credit_omits_value(f->session, e)) {
+		write_without_value(f, &record);
+		return true;
+	} else {
+		record.warmth = store_entry_warmth(entry);
+	}
 	size = record.kind == RECORD_SET ? record.size : 0;
 	*need = RECORD_HEAD + record.key.len + size;
 	if (store_view_is_stub(&entry->view) && size > 0) {

@@ -16,6 +16,22 @@
  * waited for a paused node, and that wait does not prolong its item's life. */
 #define LAG_MAX_MS ((2 * SKEW_GRAIN + 2) * 1000)
 
+/* The clocks of two nodes may differ by so many seconds when an item expires. */
+#define EXPIRY_SKEW 2u
+
+bool
+expiry_is_near(struct store *st, const struct store_key *key)
+{
+	struct store_entry entry;
+	bool expires;
+
+	store_enter(st, key, &entry);
+	expires = entry.found && entry.view.exptime != 0 &&
+	    entry.view.exptime <= store_clock(st) + EXPIRY_SKEW;
+	store_leave(&entry);
+	return expires;
+}
+
 int64_t
 expiry_to_wall(const struct replicate *r, const struct replica_session *session, uint32_t expiry)
 {

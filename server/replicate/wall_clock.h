@@ -49,4 +49,7 @@ bool wall_clock_receive(struct replica_session *session, const struct frame *fra
 /* The SENT of a record that goes out now. */
 uint32_t wall_clock_sent(const struct replicate *r);
 
+/* Whether the item of KEY is about to expire, which the peer may have seen first. */
+bool expiry_is_near(struct store *st, const struct store_key *key);
+
 #endif

@@ -5,8 +5,10 @@
 """
 
 import base64
+import contextlib
 import json
 import pathlib
+import signal
 import sys
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / name) for name in ("lib", "upgrade")]
@@ -91,6 +93,28 @@ def edits_reach_a_replica_with_a_stub(path, chance):
             assert all(4000 < r.call("TTL", key) <= 5000 for key in names[250:300])
 
 
+def forwarded_reads_come_back_to_stubs(path, chance):
+    """The primary falls silent, so the asking node serves its replicas."""
+    with nodes(path, 2) as cluster, contextlib.ExitStack() as stack:
+        model, (a, b) = Model(chance), cluster.nodes
+        write(cluster, model, names := keys(750))
+        first, second, *others = cold = cluster.keys_of(a, among=names[:16])
+        values = model.values
+        replies = {b"mg %s v\r\n" % first: b"VA %d\r\n%s\r\n" % (len(values[first]), values[first]),
+                   b"*2\r\n$3\r\nGET\r\n$%d\r\n%s\r\n" % (len(second), second): b"$%d\r\n%s\r\n" % (len(values[second]), values[second]),
+                   b"get %s\r\n" % b" ".join(others):
+                   b"".join(b"VALUE %s 0 %d\r\n%s\r\n" % (key, len(values[key]), values[key]) for key in others) + b"END\r\n"}
+        clients = {request: stack.enter_context(b.connect()) for request in replies}
+        a.signal(signal.SIGSTOP)
+        stack.callback(a.signal, signal.SIGCONT)
+        for request, c in clients.items():
+            c.send(request)
+        for request, c in clients.items():
+            assert replies[request].startswith(line := c.line()), (request, line)
+            assert line + c.exactly(len(replies[request]) - len(line)) == replies[request], request
+        assert figures(b)["hits"] == len(cold), (cold, figures(b))
+
+
 def joins_with_ten_times_the_memory(path, chance, replicas):
     """With a replica, the new node gets all items, and otherwise half of them."""
     with nodes(path, 1, "--replicas=%d" % replicas) as cluster:
@@ -107,6 +131,68 @@ def joins_with_ten_times_the_memory(path, chance, replicas):
 
 def a_replica_joins(path, chance):
     joins_with_ten_times_the_memory(path, chance, 1)
+
+
+def a_slow_disk_joins(path, chance):
+    """The old node has every key in its backlog, and sends from memory."""
+    with restartable.Nodes(1, ["--replicas=1"], {0: ["-m", "128"]}) as cluster:
+        model, a = Model(chance), cluster.nodes[0]
+        model.write(a, names := keys(800), size=60000)
+        b = cluster.join(a, *MEMORY, flash_of(path, 1, "64m"), "--flash-write-rate=15m")
+        cluster.wait_member(b)
+        assert not evictions(b) and int(b.stats()["curr_items"]) == len(names), figures(b)
+        assert restartable.peer_stat(a, b, "compared_sent") < 1.2 * len(names), a.stats("replication")
+
+
+@full_story
+def a_slow_disk_joins_three_nodes(path, chance):
+    """Each pair of nodes has two rounds at once. Clients wait for their writes meanwhile."""
+    with nodes(path, 3) as cluster:
+        model, old = Model(chance), list(cluster.nodes)
+        write(cluster, model, keys(TEN_TIMES))
+        for _ in range(4):
+            wait_replicated(cluster)  # on every link, or a later wait would send its writes again
+        new = cluster.join(old[0], flash_of(path, 3), "--flash-write-rate=8m")
+        restartable.delete(old[0], keys(100))
+        model.forget(keys(100))
+        cluster.wait_member(new)
+        assert not evictions(new), figures(new)
+        sent, items = sum(restartable.peer_stat(node, new, "compared_sent") for node in old), int(new.stats()["curr_items"])
+        assert sent < 1.6 * items, (sent, items)
+        model.expect(new, paced=cluster.nodes)
+
+
+@full_story
+def a_slow_disk_returns(path, chance):
+    """All items in its journal are stale. Writes go on during the resync."""
+    own = {0: ["-m", "128"], 1: ["-m", "128"], 2: [*MEMORY, flash_of(path, 2), "--flash-write-rate=15m"]}
+    with restartable.Nodes(3, ["--replicas=2", "--data-dir={directory}/data", "--journal=keys"], own) as cluster:
+        model, names, (a, _, c) = Model(chance), keys(1000), cluster.nodes
+        write(cluster, model, names)
+        fail_over(cluster, c)
+        model.write(a, names, size=60000)
+        voting.start(c)
+        testlib.wait_for(lambda: figures(c)["written_bytes"] > 1 << 20, "the resync")
+        model.delete(a, names[:50])
+        model.write(a, names[50:100], size=100)
+        cluster.settle()
+        assert not evictions(c) and int(c.stats()["curr_items"]) >= len(model.live()), figures(c)
+        model.expect(c)
+
+
+@full_story
+def a_join_outlasts_hung_writes(path, chance):
+    disk = FlashDisk(path / "flash1")
+    with preload.library("failing_flash"), restartable.Nodes(1, ["--replicas=1"], {0: ["-m", "128"]}) as cluster:
+        model, a = Model(chance), cluster.nodes[0]
+        model.write(a, names := keys(TEN_TIMES))
+        b = cluster.join(a, *MEMORY, flash_of(path, 1), "--flash-write-rate=15m")
+        with disk.writes(HANG):
+            testlib.wait_for(disk.hangs, "a write that hangs")
+            model.delete(a, names[:100])
+            cluster.wait_member(b)
+            wait_replicated(cluster)
+            model.expect(b, percent=40, paced=[])
 
 
 @full_story
@@ -260,7 +346,8 @@ def a_region_copies_values(path, chance):
         assert figures(source)["items"] > 500 and figures(follower)["items"] > 500
 
 
-STORIES = [replicas_take_over, edits_reach_a_replica_with_a_stub, a_replica_joins, a_primary_joins, a_join_outlasts_a_stall, a_node_leaves,
+STORIES = [replicas_take_over, edits_reach_a_replica_with_a_stub, forwarded_reads_come_back_to_stubs, a_replica_joins, a_slow_disk_joins,
+           a_slow_disk_joins_three_nodes, a_slow_disk_returns, a_join_outlasts_hung_writes, a_primary_joins, a_join_outlasts_a_stall, a_node_leaves,
            a_node_restarts_with_its_journal, a_peer_has_no_flash, a_peer_runs_the_last_release, a_backup_is_restored, a_restore_waits_for_the_disk,
            a_backup_fails_while_reads_hang, a_cluster_is_saved, a_region_copies_values]
 
