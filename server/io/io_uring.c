@@ -351,12 +351,10 @@ uring_serve(struct conn *c)
 	} else if (want == CONN_WANT_INPUT && !uc->sending && !conn_full(c)) {
 		conn_acknowledge(c);
 	}
-	if (unlikely(!(want & CONN_WANT_INPUT))) {
-		if (!conn_awaits_reply(c, want))
-			cancel_receive(loop, c);
-	} else if (unlikely(!uc->receiving)) {
+	if (unlikely(!(want & CONN_WANT_INPUT)) && !conn_awaits_reply(c, want))
+		cancel_receive(loop, c);
+	else if (unlikely(!uc->receiving) && (want & CONN_WANT_INPUT))
 		all &= begin_receive(loop, c);
-	}
 	if (unlikely((want & CONN_WANT_TURN) || !all))
 		worker_queue_turn(c->worker, c);
 }
