@@ -328,11 +328,12 @@ def a_cluster_is_saved(path, chance):
 
 @full_story
 def a_region_copies_values(path, chance):
-    """The follower first gets the writes as they happen, and after a restart a copy of all items."""
+    """The follower first gets the writes as they happen, and after a restart a copy of all items. The source's disk stalls meanwhile."""
     east = regions.Region("east", 1, [regions.pool("page", "values")], [*MEMORY, flash_of(path, 0)])
     west = regions.Region("west", 1, [regions.pool("page", "values", follow="east", max_stale="60s")], [*MEMORY, flash_of(path, 1)])
-    with regions.World(east, west) as world:
-        model, names, source, follower = Model(chance), keys(1500, b"page"), east.nodes[0], west.nodes[0]
+    disk = FlashDisk(path / "flash0")
+    with preload.library("failing_flash"), regions.World(east, west) as world:
+        model, names, source, follower = Model(chance), keys(2000, b"page"), east.nodes[0], west.nodes[0]
         world.wait_settled()
         model.write(source, names, paced=[source, follower])
         model.append(source, names[:50])
@@ -340,7 +341,9 @@ def a_region_copies_values(path, chance):
         world.wait_settled()
         model.expect(follower)
         west.stop_node(follower)
-        west.start_node(follower)
+        with disk.reads(HANG):
+            west.start_node(follower)
+            wait_figure(source, "state", "failed")
         world.wait_settled()
         model.expect(follower)
         assert figures(source)["items"] > 500 and figures(follower)["items"] > 500

@@ -39,8 +39,8 @@ take(void *context, const struct store_key *key)
 {
 	struct copy *c = context;
 
-	if (!(c->awaits_value = parcel_awaits_value(c->worker, key->hash)))
-		parcel_pack(c->parcel, c->worker, c->slot, key, c->share);
+	parcel_pack(c->parcel, c->worker, c->slot, key, c->share);
+	c->awaits_value = c->parcel->content == PARCEL_AWAITED;
 	return !c->awaits_value;
 }
 

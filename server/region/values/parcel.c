@@ -65,11 +65,14 @@ static void
 pack_stub(struct parcel *p, const struct store_entry *entry)
 {
 	struct flash_value *value;
+	enum flash_peek result;
 	struct stub stub;
 
 	stub_of(&stub, entry->key, &entry->view);
-	if (flash_peek(&stub, &value) == PEEK_READY) {
+	if ((result = flash_peek(&stub, &value)) == PEEK_READY) {
 		buffer_append(&p->bytes, flash_value_bytes(value));
+	} else if (result == PEEK_PENDING || result == PEEK_STALLED) {
+		p->content = PARCEL_AWAITED;
 	} else {
 		p->content = PARCEL_EMPTY;
 		flash_count_unsent();

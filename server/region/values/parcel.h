@@ -15,6 +15,7 @@ enum parcel_content {
 	PARCEL_ITEM,
 	PARCEL_UNSHAREABLE, /* a stream, or too large a structure */
 	PARCEL_NO_MEMORY,
+	PARCEL_AWAITED, /* flash may still deliver the value */
 };
 
 struct parcel {
@@ -38,7 +39,7 @@ struct parcel {
 	char name[STORE_KEY_MAX];
 };
 
-/* Whether the value of KEY is being read from flash. parcel_pack leaves out an item that is not there yet. */
+/* Whether the value of KEY is being read from flash. False while the disk stalls. */
 bool parcel_awaits_value(struct worker *w, uint64_t hash);
 
 /* Fills the empty P from KEY of the pool in SLOT. With SHARE, an item that share_ops.has refuses is left out. */

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/flash/loads.h"
 #include "server/region/follow/follow.h"
 #include "server/region/values/copy.h"
 
@@ -262,6 +263,8 @@ send_change(
 		return;
 	}
 	parcel_pack(&s->parcel, s->worker, s->slot, &key, checkpoint != 0 ? s->copy.share : NULL);
+	if (s->parcel.content == PARCEL_AWAITED)
+		flash_count_unsent();
 	s->parcel.logged = change->logged;
 	s->effort += s->parcel.effort;
 	send_state(s, to, &key, change->time, checkpoint, sent);
