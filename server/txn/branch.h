@@ -35,6 +35,9 @@
 /* No limit drops a reply of up to so many bytes, such as that of most writes. */
 #define SHORT_REPLY_MAX 128u
 
+/* In place of the watch number 0: see txn_skip_values. Older releases ignore a number that no key uses. */
+#define WATCH_SKIPS_VALUES UINT64_MAX
+
 enum key_use {
 	USE_WRITES = 1,
 	USE_WATCH = 2,

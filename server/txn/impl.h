@@ -165,6 +165,7 @@ struct txn_options {
 	bool runs_once;        /* txn_run_once */
 	bool needs_room;       /* txn_require_room */
 	bool keeps_replies;    /* txn_keep_replies */
+	bool skips_values;     /* txn_skip_values */
 	bool writes_all;       /* txn_write_all */
 	bool expects_one_slot; /* txn_expect_one_slot */
 	bool is_convoy;        /* txn_note_convoy */

@@ -99,6 +99,8 @@ branch_read_first(struct branch *b)
 	    b->worker->server->protocols[b->origin.protocol]->run_step == NULL ||
 	    !slice_take_u64(&b->steps, &b->watch) || !read_keys(b))
 		return false;
+	if ((b->wait.skips_values = b->watch == WATCH_SKIPS_VALUES))
+		b->watch = 0;
 	b->keys = b->wanted;
 	return are_steps(b->steps);
 }

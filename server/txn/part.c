@@ -358,7 +358,8 @@ size_t
 part_begin_keys(struct part *p)
 {
 	const struct txn *t = p->txn;
-	const uint64_t watch = t->role == ROLE_HOST ? t->host->watch : 0;
+	const uint64_t none = t->options.skips_values ? WATCH_SKIPS_VALUES : 0;
+	const uint64_t watch = t->role == ROLE_HOST ? t->host->watch : none;
 
 	if (!p->holds) {
 		buffer_append(&p->message, slice_of(t->origin, t->origin_len));

@@ -128,6 +128,12 @@ txn_answer_call(struct txn *t)
 }
 
 void
+txn_skip_values(struct txn *t)
+{
+	t->options.skips_values = true;
+}
+
+void
 txn_keep_replies(struct txn *t)
 {
 	t->options.keeps_replies = true;

@@ -93,6 +93,9 @@ void txn_answer_call(struct txn *t);
 /* T is a pop (server/command/delivery.h). Its replies may overdraw the budget. */
 void txn_keep_replies(struct txn *t);
 
+/* No step of T reads a string, so its primaries need not load any from flash. */
+void txn_skip_values(struct txn *t);
+
 /* T is refused where it would otherwise start again at a later tick. */
 void txn_try_once(struct txn *t);
 

@@ -146,6 +146,7 @@ def removals_need_no_read(path, chance):
         assert figures(server)["items"] == before - 50
         model.write(server, names[50:100], size=100)
         assert r.pipeline([("MULTI",), ("TTL", names[200]), ("DEL", names[201]), ("EXEC",)])[-1] == [-1, 1]
+        assert r.call("DEL", *names[300:400], *keys(5000, b"absent")) == 100
         assert {c.ask(b"touch %s 1\r\n" % key) for key in names[100:150]} == {b"TOUCHED\r\n"}
         testlib.wait_for(lambda: r.call("EXISTS", *names[100:150]) == 0, "the expiry")
         model.forget(names[100:150])

@@ -18,6 +18,7 @@
 #include "proto/resp/write.h"
 #include "server/command/command.h"
 #include "server/command/delivery.h"
+#include "server/command/needs_value.h"
 #include "server/command/routes.h"
 #include "server/core/worker.h"
 #include "server/resp/admin/monitor.h"
@@ -499,6 +500,8 @@ add_command(struct resp_plan *p, const struct resp_call *call, uint16_t dialect)
 	} else {
 		buffer_append(&p->bytes, call->cmd->resp.bytes);
 	}
+	if (unlikely(p->worker->flash != NULL))
+		p->needs_values |= command_needs_value(call->cmd) || is_gathered(command.op);
 	p->pops |= command.pops != POPS_NOTHING;
 	if (!(call->row->flags & CMD_WRITE))
 		p->has_read = true;
@@ -599,6 +602,8 @@ resp_plan_run(struct resp_plan *p)
 			return false;
 		if (unlikely(p->may_update))
 			plan_prepare_update(p);
+		if (unlikely(p->worker->flash != NULL) && !p->needs_values)
+			txn_skip_values(p->txn);
 		p->started = true;
 		if (command_count(p) > 1)
 			txn_note_several(p->txn);

@@ -40,6 +40,7 @@ struct resp_plan {
 	struct txn *txn;
 	uint64_t begun; /* in latency ticks */
 	bool started, over, writes, pops, has_read;
+	bool needs_values;                                /* only with flash */
 	bool has_plain_write, updates_first, only_tidies; /* see note_first_write */
 	bool may_update, awaits_probe;                    /* see update.c */
 	size_t first_write;                               /* among COMMANDS, if MAY_UPDATE */
