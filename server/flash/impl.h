@@ -84,7 +84,7 @@ TAILQ_HEAD(flash_waits, flash_wait);
 struct flash_value {
 	struct flash_read read; /* the first member */
 	bool is_peek, has_ended;
-	uint64_t since; /* as monotonic_ms: when the read began, or ended */
+	uint64_t since; /* as flash_worker.clock_ms: when the read began, or ended */
 	LIST_ENTRY(flash_value) in_bucket;
 	TAILQ_ENTRY(flash_value) by_age;
 	struct flash_waits waits;
@@ -113,6 +113,8 @@ struct flash_worker {
 	struct flash_waits queued; /* those whose load is beyond the budget */
 	LIST_HEAD(, flash_listener) listeners;
 
+	/* It advances by one tick for each alarm, so a pause of the process is not blamed on the disk. */
+	uint64_t clock_ms;
 	struct alarm alarm;
 	bool has_alarm, is_hung;
 	uint64_t progress_ms; /* when a read last ended */

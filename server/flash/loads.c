@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "base/monotonic.h"
 #include "server/flash/impl.h"
 
 /* Keys without a stub that one look ahead passes. */
@@ -70,7 +69,7 @@ static void
 enter_line(struct flash_worker *fw, struct flash_wait *wait, struct flash_waits *line)
 {
 	wait->line = line;
-	wait->since = monotonic_ms();
+	wait->since = fw->clock_ms;
 	TAILQ_INSERT_TAIL(line, wait, in_line);
 	TAILQ_INSERT_TAIL(&fw->waits, wait, by_age);
 }
@@ -158,6 +157,18 @@ give_up(struct flash_worker *fw, struct flash_wait *wait)
 	end_wait(wait);
 }
 
+/* Other commands will release their values. A wait that has some of its own could block them. */
+static void
+retry_or_give_up(struct flash_worker *fw, struct flash_wait *wait)
+{
+	if (wait->retries_until == 0)
+		wait->retries_until = fw->clock_ms + fw->flash->options.timeout_ms;
+	if (wait->next == 0 && fw->clock_ms < wait->retries_until)
+		resume(fw, wait);
+	else
+		give_up(fw, wait);
+}
+
 void
 load_end(struct flash_worker *fw, struct flash_value *v)
 {
@@ -177,7 +188,7 @@ load_end(struct flash_worker *fw, struct flash_value *v)
 	}
 	value_remove(fw, v);
 	while ((wait = TAILQ_FIRST(&v->waits)) != NULL)
-		(result == LOAD_NO_MEMORY ? give_up : resume)(fw, wait);
+		(result == LOAD_NO_MEMORY ? retry_or_give_up : resume)(fw, wait);
 	free(v);
 }
 

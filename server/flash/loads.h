@@ -34,8 +34,8 @@ struct flash_wait {
 	/* loads.c's own. */
 	struct store_claim *claim; /* NULL: it does not wait */
 	size_t next, asked;        /* the keys before these have their values; are being loaded */
-	uint64_t since;            /* as monotonic_ms */
-	struct flash_waits *line;  /* in which it waits */
+	uint64_t since, retries_until; /* as flash_worker.clock_ms */
+	struct flash_waits *line;      /* in which it waits */
 	TAILQ_ENTRY(flash_wait) in_line, by_age;
 };
 

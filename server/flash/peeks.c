@@ -4,7 +4,6 @@
  */
 #include <stdlib.h>
 
-#include "base/monotonic.h"
 #include "server/flash/impl.h"
 
 /* Its sender may have ended, or the item may have changed. A paced sender comes back much sooner. */
@@ -18,7 +17,7 @@
 static bool
 has_given_up(const struct flash_worker *fw)
 {
-	return fw->is_hung && monotonic_ms() > fw->hung_ms + STALL_MS;
+	return fw->is_hung && fw->clock_ms > fw->hung_ms + STALL_MS;
 }
 
 static bool

@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "base/monotonic.h"
 #include "server/flash/impl.h"
 
 /* Loads and peeks each have this budget. Loaded values must also stay in memory until they are used. */
@@ -11,6 +10,7 @@
 #define MEMORY_PART 32u
 
 #define ALARMS_PER_TIMEOUT 8u
+#define TICK_MAX_MS        100u
 
 /* ---------------------------------------------------------------- the table */
 
@@ -56,7 +56,7 @@ value_begin(struct flash_worker *fw, const struct stub *stub, bool is_peek)
 		return NULL;
 	v->read.mailbox = &fw->mailbox;
 	v->is_peek = is_peek;
-	v->since = monotonic_ms();
+	v->since = fw->clock_ms;
 	TAILQ_INIT(&v->waits);
 	LIST_INSERT_HEAD(&fw->buckets[(stub->hash >> 32) % VALUE_BUCKETS], v, in_bucket);
 	TAILQ_INSERT_TAIL(&fw->reading, v, by_age);
@@ -77,6 +77,12 @@ value_remove(struct flash_worker *fw, struct flash_value *v)
 
 /* ---------------------------------------------------------------- time */
 
+static uint32_t
+tick_ms(const struct flash_worker *fw)
+{
+	return MIN(fw->flash->options.timeout_ms / ALARMS_PER_TIMEOUT + 1, TICK_MAX_MS);
+}
+
 static void
 set_hung(struct flash_worker *fw, bool is_hung)
 {
@@ -84,7 +90,7 @@ set_hung(struct flash_worker *fw, bool is_hung)
 		return;
 	(void)add_relaxed(&fw->flash->hung_workers, is_hung ? 1 : UINT32_MAX);
 	fw->is_hung = is_hung;
-	fw->hung_ms = monotonic_ms();
+	fw->hung_ms = fw->clock_ms;
 }
 
 /* One slow read among others that end does not make the disk hung. */
@@ -93,7 +99,7 @@ on_alarm(struct alarm *alarm)
 {
 	struct flash_worker *fw = (void *)((char *)alarm - offsetof(struct flash_worker, alarm));
 	const struct flash_value *oldest = TAILQ_FIRST(&fw->reading);
-	const uint64_t now = monotonic_ms();
+	const uint64_t now = fw->clock_ms += tick_ms(fw);
 
 	fw->has_alarm = false;
 	set_hung(fw,
@@ -116,8 +122,7 @@ values_turn_end(struct worker *w)
 	    (fw->loads.count + fw->peeks.count > 0 || !TAILQ_EMPTY(&fw->waits) ||
 		!LIST_EMPTY(&fw->listeners))) {
 		fw->has_alarm = true;
-		alarm_set(w, &fw->alarm,
-		    worker_clock_ms(w) + fw->flash->options.timeout_ms / ALARMS_PER_TIMEOUT + 1);
+		alarm_set(w, &fw->alarm, worker_clock_ms(w) + tick_ms(fw));
 	}
 }
 
@@ -135,7 +140,7 @@ flash_woken(struct worker *w)
 	read_mailbox_take(&fw->mailbox, &reads);
 	if (TAILQ_EMPTY(&reads))
 		return;
-	fw->progress_ms = monotonic_ms();
+	fw->progress_ms = fw->clock_ms;
 	set_hung(fw, false);
 	while ((read = TAILQ_FIRST(&reads)) != NULL) {
 		struct flash_value *v = (struct flash_value *)read;

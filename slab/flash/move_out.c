@@ -21,7 +21,8 @@
 #include "slab/relocate.h"
 #include "slab/unlink.h"
 
-#define VICTIM_LOOKS 32u
+#define VICTIM_LOOKS 48u
+#define QUEUE_LOOKS  4u /* of those; the others are random */
 #define VALUE_DRAWS  4u
 #define CHUNK_TRIES  16u
 #define PREFETCH_MAX 1024u /* bytes */
@@ -32,7 +33,7 @@ struct mover_out {
 	bool may_claim; /* the thread does not hold MOVE, and may wait for readers */
 	struct store_key key;
 	uint32_t ref; /* of the item; 0 = whichever the key has */
-	unsigned ext;
+	unsigned ext, looks;
 	size_t tail_len;
 	struct store_pending stub;
 	char name[UINT8_MAX];
@@ -249,7 +250,7 @@ store_move_out(struct store *st, const struct store_key *key)
 
 /* ---------------------------------------------------------------- the victims of a class */
 
-/* Structures and small values can share a class with values that move, and fill the end of its queue. */
+/* Structures, small values or locked values can fill the queue from which the policy takes victims. */
 static uint32_t
 draw_value(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 {
@@ -290,8 +291,10 @@ choose(struct mover_out *m, struct slab_class *c, uint32_t victim) REQUIRES(c->l
 {
 	struct store *st = m->store;
 	struct item *it = item_at(st, victim);
-	const uint32_t ref = victim != 0 && item_fits_flash(st, it) ? victim : draw_value(st, c);
+	uint32_t ref = victim != 0 && item_fits_flash(st, it) ? victim : 0, drawn;
 
+	if ((ref == 0 || m->looks >= QUEUE_LOOKS) && (drawn = draw_value(st, c)) != 0)
+		ref = drawn;
 	class_note_victim(st, c, ref != 0);
 	if (ref == 0 && (!class_has_values(st, c) || !flash_has_surplus(st, c->slot)))
 		return FLASH_UNFIT;
@@ -335,7 +338,7 @@ move_next(struct store *st, struct slab_class *c, bool may_claim)
 		return FLASH_EVICTS;
 	m.store = st;
 	m.may_claim = may_claim;
-	for (unsigned looks = 0; looks < VICTIM_LOOKS && result == FLASH_BUSY; looks++)
+	for (m.looks = 0; m.looks < VICTIM_LOOKS && result == FLASH_BUSY; m.looks++)
 		result = move_victim(&m, c);
 	return result;
 }

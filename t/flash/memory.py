@@ -103,6 +103,16 @@ def a_value_above_the_share_of_values(path, chance):
         model.expect(server)
 
 
+def an_mget_displaces_hot_values(path, chance):
+    """Its locked values outnumber the queue of new items."""
+    with serve(path) as server, Resp(server.port) as r:
+        model, names = Model(chance), keys(6000)
+        model.write(server, names, size=4000)
+        for _ in range(6):
+            model.expect(server, chance.sample(names[-1700:] * 2 + chance.sample(names[1000:], 850), 4250))
+        assert all(model.is_hit(key, value) for key, value in zip(names, r.call("MGET", *names[:1000]))), figures(server)
+
+
 def a_huge_transaction_counts_its_evictions(path, chance):
     with serve(path) as server, Resp(server.port) as r:
         model, names = Model(chance), keys(1500)
@@ -113,7 +123,7 @@ def a_huge_transaction_counts_its_evictions(path, chance):
 
 
 STORIES = [a_lower_limit, a_lower_maximum_of_a_pool, a_restart_with_flash_and_less_memory, a_memory_file_cannot_grow, structures_stay,
-           old_keys_make_room_for_new_ones, a_value_above_the_share_of_values, a_huge_transaction_counts_its_evictions]
+           old_keys_make_room_for_new_ones, a_value_above_the_share_of_values, an_mget_displaces_hot_values, a_huge_transaction_counts_its_evictions]
 
 if __name__ == "__main__":
     testlib.tell(STORIES, testlib.arguments_of(__doc__), directory)
