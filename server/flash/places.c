@@ -2,7 +2,8 @@
  *
  * A lossy table remembers the places of loaded values, so that reads cause no writes. The key's hash
  * chooses a bucket. An entry counts only if its CHECK fits the value, the item's sequence number and
- * its own position, whose top byte is that of the hash. So threads need no lock: a torn or outdated entry fits nothing.
+ * its own position. So threads need no lock: a torn or outdated entry fits nothing.
+ * The top bits of CHECK are those of the hash.
  */
 #include <stdlib.h>
 #include <sys/param.h>
@@ -13,7 +14,7 @@
 #define WAYS             8u
 #define MEMORY_PER_WAY   2048u       /* bytes of the store's limit */
 #define CHECKSUM_BLOCK   (16u << 10) /* a value in pieces is copied so much at a time */
-#define POSITION_MASK    (UINT64_MAX >> 8)
+#define HASH_BITS        (~(UINT64_MAX >> 20))
 #define SEQNO_MULTIPLIER UINT64_C(0x9e3779b97f4a7c15)
 
 /* ---------------------------------------------------------------- checksums */
@@ -64,9 +65,17 @@ bucket_of(const struct flash *f, uint64_t hash)
 }
 
 static uint64_t
-check_of(uint64_t checksum, uint64_t seqno, uint64_t position)
+check_of(uint64_t hash, uint64_t seqno, const struct flash_place *place)
 {
-	return checksum ^ seqno * SEQNO_MULTIPLIER ^ position;
+	const uint64_t mixed = place->checksum ^ seqno * SEQNO_MULTIPLIER ^ place->position;
+
+	return (hash & HASH_BITS) | (mixed & ~HASH_BITS);
+}
+
+static bool
+is_of_key(uint64_t check, uint64_t hash)
+{
+	return check != 0 && ((check ^ hash) & HASH_BITS) == 0;
 }
 
 void
@@ -88,11 +97,10 @@ places_remember(struct flash *f, const struct stub *stub)
 
 	for (unsigned i = 0; i < WAYS; i++)
 		if (load_relaxed(&bucket[i].check) == 0 ||
-		    (load_relaxed(&bucket[i].position) & POSITION_MASK) + f->capacity < head)
+		    load_relaxed(&bucket[i].position) + f->capacity < head)
 			entry = &bucket[i];
-	store_relaxed(&entry->position, stub->place.position | (stub->hash & ~POSITION_MASK));
-	store_relaxed(
-	    &entry->check, check_of(stub->place.checksum, stub->seqno, stub->place.position));
+	store_relaxed(&entry->position, stub->place.position);
+	store_relaxed(&entry->check, check_of(stub->hash, stub->seqno, &stub->place));
 }
 
 bool
@@ -101,9 +109,10 @@ places_know(const struct flash *f, uint64_t hash, uint64_t begin, uint64_t end)
 	const struct known_place *bucket = bucket_of(f, hash);
 
 	for (const struct known_place *entry = bucket; entry < bucket + WAYS; entry++) {
-		const uint64_t position = load_relaxed(&entry->position) ^ (hash & ~POSITION_MASK);
+		const uint64_t position = load_relaxed(&entry->position);
 
-		if (load_relaxed(&entry->check) != 0 && position >= begin && position < end)
+		if (is_of_key(load_relaxed(&entry->check), hash) && position >= begin &&
+		    position < end)
 			return true;
 	}
 	return false;
@@ -116,12 +125,14 @@ take_known(struct flash *f, uint64_t hash, uint64_t seqno, struct flash_place *p
 	struct known_place *bucket = bucket_of(f, hash);
 
 	for (struct known_place *entry = bucket; entry < bucket + WAYS; entry++) {
-		place->position = load_relaxed(&entry->position) & POSITION_MASK;
-		if (load_relaxed(&entry->check) !=
-		    check_of(place->checksum, seqno, place->position))
+		const uint64_t check = load_relaxed(&entry->check);
+
+		if (!is_of_key(check, hash))
 			continue;
+		place->position = load_relaxed(&entry->position);
 		store_relaxed(&entry->check, 0);
-		if (place->position >= load_relaxed(&f->floor) && !flash_has_overwritten(f, place))
+		if (check == check_of(hash, seqno, place) &&
+		    place->position >= load_relaxed(&f->floor) && !flash_has_overwritten(f, place))
 			return true;
 	}
 	return false;
