@@ -239,10 +239,8 @@ read_locked(struct store *st, const struct store_key *key, unsigned how,
 	thread_counters(st)->failed = 0;
 	store_enter(st, key, &entry);
 	*view = entry.view;
-	if (entry.found && (how & STORE_READ_VALUE) && item_is_stub(view->item)) {
-		stub_miss(&entry);
-		entry.found = false;
-	}
+	if (entry.found && (how & STORE_READ_VALUE) && item_is_stub(view->item))
+		store_entry_miss_stub(&entry);
 	if (!entry.found || is_hidden(view, how)) {
 		store_leave(&entry);
 		return false;

@@ -65,7 +65,8 @@ rewrite(struct cleaner *c, const struct flash_read *read)
 {
 	struct flash *f = c->flash;
 
-	while (flash_is_busy(f) && !is_stopping(c) && !flash_has_overwritten(f, &read->stub.place))
+	while ((flash_is_busy(f) || flash_is_unusable(f)) && !is_stopping(c) &&
+	    !flash_has_overwritten(f, &read->stub.place))
 		rest(c, BUFFER_REST);
 	if (is_stopping(c))
 		return;
@@ -129,8 +130,6 @@ is_kept(struct cleaner *c, const struct store_key *key, const struct stub *stub)
 	/* Its pool has stopped evicting since the value moved. */
 	if (!store_flash_serves(f->store, quota_slot(f->store, key)))
 		return true;
-	if (flash_is_unusable(f))
-		return false;
 	if (c->keeps_all)
 		return true;
 	if (!stub->place.was_loaded || stub->place.size > c->budget)

@@ -170,6 +170,7 @@ snapshot_read(struct snapshot *s, const struct target *t, unsigned how)
 		return;
 	}
 	item_enter_living(t, &entry);
+	store_entry_read_value(&entry);
 	if (entry.found && (how & STORE_READ_COUNT))
 		store_entry_count(&entry);
 	snapshot_take(s, t, &entry);

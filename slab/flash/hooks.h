@@ -65,9 +65,6 @@ extern _Thread_local enum flash_eviction thread_eviction;
  * its stripe. */
 void stub_count_eviction(struct store *st, struct item *it, enum store_origin origin);
 
-/* A plain read has found a stub in ENTRY, and misses. */
-void stub_miss(struct store_entry *entry);
-
 /* Tells the journal about the stub REF, whose stripe is locked. */
 void stub_tell(const struct store *st, const struct store_key *key, uint32_t ref);
 

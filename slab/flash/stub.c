@@ -226,14 +226,18 @@ store_entry_evict_stub(struct store_entry *entry)
 	evict(entry, load_has_timed_out() ? FLASH_EVICTED_TIMEOUT : FLASH_EVICTED_UNEXPECTED);
 }
 
-/* A transaction that writes must not find the item again after its read has missed. */
+/* A transaction that writes must not find the item again after its read has missed. A client that
+ * watches or tracks the key relies on the miss too. */
 void
-stub_miss(struct store_entry *entry)
+store_entry_miss_stub(struct store_entry *entry) NO_LOCK_ANALYSIS
 {
-	if (load_has_timed_out() &&
-	    (store_claim_entered()->only_reads || keylock_only_reads(entry->store)))
-		return;
-	store_entry_evict_stub(entry);
+	struct stripe *s = entry->view.stripe;
+
+	if (load_has_timed_out() && keylock_only_reads(entry->store) &&
+	    notes_first(&s->interests, entry->key->hash) == NULL)
+		entry->found = false;
+	else
+		store_entry_evict_stub(entry);
 }
 
 void

@@ -105,6 +105,7 @@ struct flash_place store_view_place(const struct store_view *view);
 void stub_of(struct stub *stub, const struct store_key *key, const struct store_view *view);
 
 void store_entry_evict_stub(struct store_entry *entry);
+void store_entry_miss_stub(struct store_entry *entry);
 
 /* Precedes any use of the value of ENTRY. A stub is evicted, so that ENTRY finds no item. */
 static inline void
@@ -112,6 +113,14 @@ store_entry_need_value(struct store_entry *entry)
 {
 	if (entry->found && store_view_is_stub(&entry->view))
 		store_entry_evict_stub(entry);
+}
+
+/* The same if the caller changes nothing through ENTRY. The stub stays if the command only reads. */
+static inline void
+store_entry_read_value(struct store_entry *entry)
+{
+	if (entry->found && store_view_is_stub(&entry->view))
+		store_entry_miss_stub(entry);
 }
 
 /* ---------------------------------------------------------------- loading

@@ -483,7 +483,9 @@ keylock_is_in_use(struct store *st, struct stripe *s, uint64_t hash) NO_LOCK_ANA
 bool
 keylock_only_reads(struct store *st)
 {
-	return load_relaxed(&thread_counters(st)->admitted) & ADMITTED_READ;
+	if (is_admitted)
+		return load_relaxed(&thread_counters(st)->admitted) & ADMITTED_READ;
+	return entered != NULL && entered->only_reads;
 }
 
 void

@@ -36,7 +36,8 @@ bool keylock_has_admitted_write(struct store *st, const struct stripe *s);
  * stripe_change, and a later command sees what the caller does before it unlocks S. */
 bool keylock_is_in_use(struct store *st, struct stripe *s, uint64_t hash);
 
-/* Whether the calling thread runs a command that store_admit_read has admitted. */
+/* Whether the calling thread runs a command that store_admit_read has admitted, or else has entered a
+ * claim that only reads. */
 bool keylock_only_reads(struct store *st);
 
 /* Whether a key lock or a hold keeps the calling thread from writing the key with HASH. */

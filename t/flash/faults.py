@@ -7,7 +7,9 @@
 import contextlib
 import os
 import pathlib
+import signal
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 import preload
@@ -164,15 +166,32 @@ def a_slow_read_misses(disk, chance):
         with disk.reads(HANG):
             assert c.get(COLD[0]) is None and c.ask(b"mg %s v\r\n" % COLD[1]) == b"EN\r\n"
             assert r.call("MGET", COLD[2], b"hot", COLD[3]) == [None, model.values[b"hot"], None] and r.call("GET", COLD[4]) is None
+            assert r.call("GETRANGE", COLD[7], 0, 9) == b"" and r.call("DUMP", COLD[8]) is None
             wait_figure(server, "state", "failed")
             assert figures(server)["timeouts"] >= 4 and not evictions(server), figures(server)
             assert c.ask(b"append %s 0 0 1\r\n+\r\n" % COLD[5]) == b"NOT_STORED\r\n" and r.call("APPEND", COLD[6], "new") == 3
             assert figures(server)["evictions_timeout"] == 2
+            assert r.pipeline([("GET", COLD[9]), ("INCR", COLD[9]), ("DEL", COLD[9])]) == [None, 1, 1]
+            assert r.call("WATCH", COLD[10]) == "OK" and r.call("GET", COLD[10]) is None
+            model.forget(COLD[9:11])
             # The reads of these values are still on their way.
             assert c.set(COLD[0], b"newer") == b"STORED\r\n" and r.call("DEL", COLD[1]) == 1
             model.values.update({COLD[0]: b"newer", COLD[1]: None, COLD[5]: None, COLD[6]: b"new"})
         wait_figure(server, "state", "ok")
         model.expect(server, COLD[:50])
+
+
+def a_pause_is_no_timeout(disk, chance):
+    with filled(disk, chance, "--peer-timeout=4000") as (server, model):
+        c = server.connect()
+        with disk.reads(HANG):
+            c.send(b"append %s 0 0 1\r\n+\r\n" % COLD[0])
+            testlib.wait_for(disk.hangs, "a read that hangs")
+            server.process.send_signal(signal.SIGSTOP)
+            time.sleep(2.2)
+            server.process.send_signal(signal.SIGCONT)
+            assert figures(server)["state"] == "ok"
+        assert c.line() == b"STORED\r\n" and c.get(COLD[0]) == model.values[COLD[0]] + b"+"
 
 
 @full_story
@@ -236,14 +255,31 @@ def failed_writes_are_retried(disk, chance):
 
 
 @full_story
+def the_cleaner_outlasts_a_failed_write(disk, chance):
+    """Its reads end while the disk refuses writes."""
+    with serve(disk.path.parent, size="64m") as server:
+        model, cold, hot = Model(chance), keys(100, b"cold"), keys(1000, b"hot")
+        model.write(server, cold)
+        with contextlib.ExitStack() as failure:
+            with disk.reads(HANG):
+                assert any(model.write(server, hot[at % 1000:][:20]) or disk.hangs() for at in range(0, 4400, 20))
+                failure.enter_context(disk.writes(FAIL))
+                model.write(server, keys(20, b"more"))
+                wait_figure(server, "state", "failed")
+        testlib.wait_for(lambda: figures(server)["healthy"], "a disk that works again")
+        model.expect(server, cold)
+
+
+@full_story
 def hung_writes_evict(disk, chance):
     """A write counts as hung after 5 s."""
     evicts_while_writes(HANG, "it does not answer", disk, chance, recovers=True)
 
 
 STORIES = [random_bytes_are_misses, a_file_of_noise_is_reused, a_truncated_file_is_misses, lost_writes_are_misses, reads_work_without_aio,
-           a_failed_read_evicts, a_failed_read_costs_no_other_item, others_go_on_while_a_read_hangs, a_slow_read_misses,
-           it_stops_while_the_disk_hangs, a_hung_disk_causes_no_failover, failed_writes_evict, failed_writes_are_retried, hung_writes_evict]
+           a_failed_read_evicts, a_failed_read_costs_no_other_item, others_go_on_while_a_read_hangs, a_slow_read_misses, a_pause_is_no_timeout,
+           it_stops_while_the_disk_hangs, a_hung_disk_causes_no_failover, failed_writes_evict, failed_writes_are_retried, hung_writes_evict,
+           the_cleaner_outlasts_a_failed_write]
 
 
 @contextlib.contextmanager

@@ -60,7 +60,7 @@ read_range(struct snapshot *s, const struct target *t, int64_t start, int64_t en
 		return range_of(s->view.size, start, end);
 	}
 	item_enter_living(t, &entry);
-	store_entry_need_value(&entry);
+	store_entry_read_value(&entry);
 	if (entry.found && target_access(t) != 0)
 		store_entry_count(&entry);
 	if (store_entry_has_string(&entry)) {
