@@ -108,7 +108,7 @@ def an_mget_displaces_hot_values(path, chance):
     with serve(path) as server, Resp(server.port) as r:
         model, names = Model(chance), keys(6000)
         model.write(server, names, size=4000)
-        for _ in range(6):
+        for _ in range(12):
             model.expect(server, chance.sample(names[-1700:] * 2 + chance.sample(names[1000:], 850), 4250))
         assert all(model.is_hit(key, value) for key, value in zip(names, r.call("MGET", *names[:1000]))), figures(server)
 
