@@ -35,6 +35,7 @@ base_libbase_a_SOURCES = \
 	base/replace_file.c base/replace_file.h \
 	base/text_file.c base/text_file.h \
 	base/utf8.c base/utf8.h \
+	base/vector.h \
 	base/tbl/locks.h \
 	base/tbl/probes.h
 EXTRA_DIST += base/README.md

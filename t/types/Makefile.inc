@@ -5,6 +5,7 @@ SCRIPT_TESTS += t/types/blocking.py
 SCRIPT_TESTS += t/types/full_queues.py
 
 SCRIPT_TESTS += t/types/geo.py t/types/hll.py
+CRITERION_UNIT += t/types/test_vector_loops
 
 CRITERION_UNIT += t/types/test_members
 SCRIPT_TESTS += t/types/field_expiry.py

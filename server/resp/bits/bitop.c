@@ -1,11 +1,10 @@
 /* server/resp/bits/bitop.c: BITOP, as a program that GETs one source at a time and SETs the result. */
 #include "base/buffer.h"
 #include "server/core/conn.h"
+#include "server/resp/bits/bit_loops.h"
 #include "server/resp/program.h"
 
 #define FIRST_SOURCE 3u
-
-enum logic { LOGIC_AND, LOGIC_OR, LOGIC_XOR, LOGIC_NOT, LOGICS };
 
 struct bitop {
 	enum logic logic;
@@ -13,33 +12,12 @@ struct bitop {
 	struct buffer result;
 };
 
-/* Combines N bytes, at most 8. */
-static ALWAYS_INLINE void
-combine_word(enum logic logic, char *to, const char *from, size_t n)
-{
-	uint64_t a = 0, b = 0;
-
-	memcpy(&a, to, n);
-	memcpy(&b, from, n);
-	if (logic == LOGIC_AND)
-		a &= b;
-	else if (logic == LOGIC_OR)
-		a |= b;
-	else
-		a = logic == LOGIC_XOR ? a ^ b : ~b;
-	memcpy(to, &a, n);
-}
-
 /* TO is at least as long as SOURCE, which continues with zeros. */
 static void
 combine(enum logic logic, struct buffer *to, struct slice source)
 {
-	size_t at = 0;
-
-	for (; at + sizeof(uint64_t) <= source.len; at += sizeof(uint64_t))
-		combine_word(logic, to->data + at, source.ptr + at, sizeof(uint64_t));
-	if (at < source.len)
-		combine_word(logic, to->data + at, source.ptr + at, source.len - at);
+	if (source.len > 0)
+		bit_loops()->combine(logic, to->data, source.ptr, source.len);
 	if (logic == LOGIC_AND && source.len < to->len)
 		memset(to->data + source.len, 0, to->len - source.len);
 }

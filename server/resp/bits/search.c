@@ -2,6 +2,7 @@
 #include <endian.h>
 
 #include "proto/resp/number.h"
+#include "server/resp/bits/bit_loops.h"
 #include "server/resp/item.h"
 
 #define WORD_BITS 64
@@ -70,14 +71,26 @@ take_word(struct search *s, struct slice *part)
 	return word;
 }
 
+static void
+skip_bytes(struct search *s, struct slice *part, size_t n)
+{
+	slice_advance(part, n);
+	s->at += (int64_t)n * 8;
+}
+
+/* Only the first and the last byte of a part can have bits outside the range. */
 static bool
 count_part(void *context, struct slice part)
 {
-	struct search *shared = context, s = *shared;
+	struct search *s = context;
 
-	while (part.len > 0)
-		s.result += __builtin_popcountll(take_word(&s, &part));
-	*shared = s;
+	while (part.len > 0) {
+		s->result += __builtin_popcountll(take_word(s, &part));
+		if (part.len > 1) {
+			s->result += (int64_t)bit_loops()->count(part.ptr, part.len - 1);
+			skip_bytes(s, &part, part.len - 1);
+		}
+	}
 	return true;
 }
 
@@ -94,6 +107,7 @@ find_in_part(void *context, struct slice part)
 			s->result = at + __builtin_clzll(word);
 			return false;
 		}
+		skip_bytes(s, &part, bit_loops()->span(part.ptr, part.len, (uint8_t)s->flip));
 	}
 	return true;
 }

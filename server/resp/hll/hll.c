@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/progress.h"
+#include "server/resp/hll/hll_loops.h"
 
 #define MAGIC       "HYLL"
 #define ENCODING_AT 4u
@@ -116,11 +117,9 @@ hll_unite(uint8_t registers[HLL_REGISTERS], struct slice value)
 	ASSERT(encoding != HLL_FOREIGN);
 	progress_add(8 * value.len);
 	p += HLL_HEAD;
-	for (; encoding == HLL_DENSE && p < end; p += 3, index += 4) {
-		const unsigned four = p[0] | (unsigned)p[1] << 8 | (unsigned)p[2] << 16;
-
-		for (unsigned i = 0; i < 4; i++)
-			raise_register(&registers[index + i], four >> 6 * i & HLL_RANK_MAX);
+	if (encoding == HLL_DENSE) {
+		hll_loops()->unite(registers, p);
+		return true;
 	}
 	for (struct run run; p < end; p += run.size, index += run.length) {
 		run = run_at(p, end);
@@ -169,19 +168,12 @@ tau(double x)
 int64_t
 hll_estimate(const uint8_t registers[HLL_REGISTERS])
 {
-	static const uint8_t zeros[8];
 	const double m = HLL_REGISTERS;
 	unsigned with_rank[HLL_RANK_MAX + 1] = {0};
 	double z;
 
 	progress_add(HLL_REGISTERS);
-	for (const uint8_t *p = registers; p < registers + HLL_REGISTERS; p += sizeof(zeros)) {
-		if (memcmp(p, zeros, sizeof(zeros)) == 0)
-			with_rank[0] += sizeof(zeros);
-		else
-			for (unsigned i = 0; i < sizeof(zeros); i++)
-				with_rank[p[i]]++;
-	}
+	hll_loops()->tally(registers, with_rank);
 	z = m * tau(1 - with_rank[RANK_BITS + 1] / m);
 	for (unsigned rank = RANK_BITS; rank > 0; rank--)
 		z = (z + with_rank[rank]) / 2;
@@ -230,20 +222,28 @@ hll_init(struct hll *h)
 }
 
 bool
-hll_make_dense(struct hll *h)
+hll_merge_dense(struct hll *h, uint8_t registers[HLL_REGISTERS])
 {
-	uint8_t registers[HLL_REGISTERS] = {0};
+	unsigned char *p = h->bytes + HLL_HEAD;
 
-	if (h->bytes[ENCODING_AT] == HLL_DENSE)
-		return true;
 	if (!hll_unite(registers, slice_of((const char *)h->bytes, h->size)))
 		return false;
 	h->bytes[ENCODING_AT] = HLL_DENSE;
 	h->size = HLL_DENSE_SIZE;
-	memset(h->bytes + HLL_HEAD, 0, HLL_DENSE_SIZE - HLL_HEAD);
-	for (unsigned i = 0; i < HLL_REGISTERS; i++)
-		(void)raise_dense(h, (struct hll_mark){(uint16_t)i, registers[i]});
+	for (const uint8_t *r = registers; r < registers + HLL_REGISTERS; r += 4, p += 3) {
+		const uint32_t four =
+		    htole32((uint32_t)(r[0] | r[1] << 6 | r[2] << 12 | r[3] << 18));
+
+		memcpy(p, &four, sizeof(four)); /* BYTES has room behind the value */
+	}
 	return true;
+}
+
+bool
+hll_make_dense(struct hll *h)
+{
+	return h->bytes[ENCODING_AT] == HLL_DENSE ||
+	    hll_merge_dense(h, (uint8_t[HLL_REGISTERS]){0});
 }
 
 /* Replaces OLD bytes at P by the NEW ones at BYTES. */

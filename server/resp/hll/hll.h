@@ -82,4 +82,7 @@ enum hll_result hll_raise(struct hll *h, struct hll_mark mark);
 /* False if H is corrupt. */
 bool hll_make_dense(struct hll *h);
 
+/* The same, but both H and REGISTERS, whose ranks are at most HLL_RANK_MAX, become their union. */
+bool hll_merge_dense(struct hll *h, uint8_t registers[HLL_REGISTERS]);
+
 #endif

@@ -78,12 +78,15 @@ add_elements(const struct update *u, struct hll *h)
 static enum hll_result
 add_registers(const struct update *u, struct hll *h)
 {
-	const unsigned char *ranks = (const unsigned char *)u->call->argv[3].ptr;
+	uint8_t ranks[HLL_REGISTERS];
 
-	if (slice_is(u->call->argv[2], "dense") && !hll_make_dense(h))
-		return HLL_CORRUPT;
+	memcpy(ranks, u->call->argv[3].ptr, sizeof(ranks));
+	for (unsigned i = 0; i < HLL_REGISTERS; i++)
+		ranks[i] &= HLL_RANK_MAX;
+	if (slice_is(u->call->argv[2], "dense"))
+		return hll_merge_dense(h, ranks) ? HLL_RAISED : HLL_CORRUPT;
 	for (unsigned i = 0; i < HLL_REGISTERS; i++) {
-		const struct hll_mark mark = {(uint16_t)i, ranks[i] & HLL_RANK_MAX};
+		const struct hll_mark mark = {(uint16_t)i, ranks[i]};
 
 		if (mark.rank > 0 && hll_raise(h, mark) == HLL_CORRUPT)
 			return HLL_CORRUPT;
