@@ -25,6 +25,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/memory_mixes.py \
 	t/clients/client_caches.py \
 	t/clients/exact_count.py \
+	t/clients/follow_bullmq.py \
 	t/clients/job_queues.py \
 	t/clients/queue_failover.py \
 	t/clients/smart_libraries.py \

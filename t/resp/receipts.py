@@ -40,6 +40,12 @@ def transaction(c):
     return c.pipeline([("MULTI",), ("RPOP", "jobs"), ("RENAME", "x", "y"), ("RENAME", "y", "x"), ("EXEC",)])[-1][:1]
 
 
+def pipelined_pops(c):
+    job, _, _, moved, _ = c.pipeline([("RPOP", "jobs"), ("EVAL", "return 1", 1, "x"), ("SMOVE", "none", "nor", 1),
+                                      ("RPOPLPUSH", "jobs", id(c)), ("DEL", id(c), "none")])
+    return [job, moved]
+
+
 def consume(node, take, taken, over):
     with Resp(node.port) as c:
         while not over.is_set():
@@ -84,8 +90,8 @@ def pops_survive_kills():
             goal = len(taken) + 200
             testlib.wait_for(lambda: len(taken) >= goal or any(client.done() and client.result() for client in clients), "further pops")
 
-        with concurrent.futures.ThreadPoolExecutor(12) as pool:
-            clients = [pool.submit(consume, node, take, taken, over) for node in others for take in (blocking_pop, plain_pop, transaction) * 2]
+        with concurrent.futures.ThreadPoolExecutor(16) as pool:
+            clients = [pool.submit(consume, node, take, taken, over) for node in others for take in (blocking_pop, plain_pop, transaction, pipelined_pops) * 2]
             try:
                 replays = 0
                 while kills < sized(1, 20) or replays == 0:
@@ -260,7 +266,8 @@ def followers_obey_rules():
             expect("ERR unknown command", "DECR n", "ECHO e")
             assert c.call("AUTH", "app", "pw") == "OK"
             expect("ERR unknown command", "DECR n", "ECHO e")
-            expect("NOPERM", "INCR foreign", "INCR read", "GET write", "SET write 1 GET", "APPEND n 1", "GET other", "SELECT 1")
+            expect("NOPERM", "INCR foreign", "INCR read", "GET write", "SET write 1 GET", "APPEND n 1", "GET other", "SELECT 1",
+                   "MSET write 1 foreign 1", "RENAME read write")
             expect("OK", "SET write 1", "SELECT 0")
             expect("1", "INCR other")
 

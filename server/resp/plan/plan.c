@@ -13,7 +13,6 @@
 #include <string.h>
 
 #include "base/long_copy.h"
-#include "base/monotonic.h"
 #include "base/progress.h"
 #include "proto/resp/write.h"
 #include "server/command/command.h"
@@ -224,8 +223,9 @@ answer_guest(struct resp_plan *p)
 static bool
 lacks_room_for_pops(const struct resp_plan *p)
 {
-	return p->pops &&
-	    (plan_client_commands(p) > 1 || plan_command_at(p, 0)->pops == POPS_MANY) &&
+	const bool has_several = plan_client_commands(p) > 1 && !p->programs.is_convoy;
+
+	return p->pops && (has_several || plan_command_at(p, 0)->pops == POPS_MANY) &&
 	    txn_budget_is_overdrawn(p->worker->server);
 }
 
@@ -241,38 +241,18 @@ lacks_room(const struct resp_plan *p)
 	return true;
 }
 
-/* Whether a convoy should not begin its next program. Blocked clients come first. */
-static bool
-is_time_to_stop(struct resp_plan *p)
-{
-	const uint64_t now = monotonic_us();
-
-	if (p->planned == 0)
-		p->convoy_ends = now + PLAN_CONVOY_US;
-	else if (p->replies.len > TXN_SHARE_FREE || txn_has_reserved(p->txn))
-		p->convoy_ends = 0;
-	return now >= p->convoy_ends;
-}
-
 /* A program begins when all earlier commands have their replies. False if it needs another round. */
 static bool
 run_program(struct resp_plan *p, const struct planned *command)
 {
 	if (p->joined < p->planned)
 		return false;
-	if (p->frame == NULL && p->programs.is_convoy && is_time_to_stop(p)) {
-		buffer_append_counted(&p->replies, SLICE_LITERAL(""));
-		p->joined = ++p->planned;
-		return true;
-	}
 	if (p->frame == NULL && p->replies.len > TXN_SHARE_FREE && lacks_room_for_pops(p)) {
 		buffer_append_counted(&p->replies, SLICE_LITERAL("-OOM out of memory\r\n"));
 		p->joined = ++p->planned;
 		return true;
 	}
 	if (p->frame == NULL) {
-		if (p->programs.is_convoy)
-			p->programs.access = RESERVE_ACCESS_NONE;
 		p->frame =
 		    frame_begin(&p->programs, slice_of(p->bytes.data + command->at, command->len),
 			command->op, command->argc, command->dialect);
@@ -301,14 +281,14 @@ plan_next(struct resp_plan *p)
 {
 	struct planned *command = plan_command_at(p, p->planned);
 
-	if (command->is_program && !txn_is_guest(p->txn))
-		return run_program(p, command);
-	if (p->programs.is_convoy && !txn_is_guest(p->txn)) {
+	if (p->programs.is_convoy && p->frame == NULL && !txn_is_guest(p->txn)) {
 		if (p->joined < p->planned)
 			return false;
 		if (!write_convoy_admit(p))
 			return true;
 	}
+	if (command->is_program && !txn_is_guest(p->txn))
+		return run_program(p, command);
 	p->planned++;
 	add_steps(p, command);
 	return true;

@@ -58,7 +58,7 @@ struct resp_plan {
 	struct program_frame *frame; /* of the command PLANNED */
 	size_t frame_reply;          /* where its reply begins in REPLIES */
 	struct txn_share share;      /* with programs: for REPLIES */
-	uint64_t convoy_ends;        /* as monotonic_us; 0 = it skips the rest */
+	uint64_t convoy_ends;        /* as monotonic_us */
 	unsigned *parts;             /* of each key, if TXN is another plan's; otherwise NULL */
 
 	uint32_t elements;          /* of the reply that is being joined: pieces that were taken */

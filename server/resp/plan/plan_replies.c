@@ -6,6 +6,7 @@
 #include "server/core/worker.h"
 #include "server/resp/item.h"
 #include "server/resp/plan/plan_impl.h"
+#include "server/resp/types/pops.h"
 #include "server/settings/settings.h"
 
 bool
@@ -33,6 +34,16 @@ may_have_data(const struct resp_plan *p)
 	return false;
 }
 
+/* Each pop of a convoy is a request of its own. Some of them may have been skipped. */
+static void
+count_undelivered(const struct resp_plan *p, enum delivery_failure why)
+{
+	delivery_fail(p->worker, why);
+	for (size_t i = 1; p->programs.is_convoy && i < plan_client_commands(p); i++)
+		if (plan_command_at(p, i)->pops != POPS_NOTHING)
+			delivery_fail(p->worker, why);
+}
+
 void
 plan_check_delivery(const struct resp_plan *p)
 {
@@ -45,10 +56,10 @@ plan_check_delivery(const struct resp_plan *p)
 	if (result == TXN_INTERRUPTED && p->is_move)
 		return; /* see txn_secure_next: one of the keys has the element */
 	if (result == TXN_INTERRUPTED || result == TXN_UNCONFIRMED)
-		delivery_fail(p->worker, p->client != NULL ? DELIVERY_FAILED : DELIVERY_CLOSED);
+		count_undelivered(p, p->client != NULL ? DELIVERY_FAILED : DELIVERY_CLOSED);
 	else if (result == TXN_DONE && txn_has_written(p->txn) &&
 	    (p->client == NULL || delivery_is_given_up(p->client, p->begun)) && may_have_data(p))
-		delivery_fail(p->worker, DELIVERY_CLOSED);
+		count_undelivered(p, DELIVERY_CLOSED);
 }
 
 /* An outcome may claim that nothing was changed, which holds only for the last portion. */

@@ -3,7 +3,7 @@
  *	at once       all keys are this node's, and can be locked without waiting
  *	one by one    MGET, unless its keys are one group or on a standalone server (mget.c)
  *	in portions   DEL, UNLINK, MSET, EXISTS and TOUCH with very many keys (portions.c)
- *	in a convoy   scripts (script/convoy.c)
+ *	in a convoy   scripts (script/convoy.c), and writes that wait for a sync (write_convoy.h)
  *	as a plan     all others (plan.h). EXISTS and TOUCH lock each primary on its own.
  */
 #include "server/resp/plan/several.h"
@@ -24,6 +24,7 @@
 #include "server/replicate/wait.h"
 #include "server/resp/item.h"
 #include "server/resp/plan/plan.h"
+#include "server/resp/plan/write_convoy.h"
 #include "server/resp/script/script.h"
 
 /* ---------------------------------------------------------------- commands and their keys */
@@ -342,6 +343,17 @@ goes_in_portions(const struct resp_call *call)
 	    !is_gathered(call->cmd->op) && !(call->row->flags & RESP_PROGRAM);
 }
 
+static void
+run_whole(const struct resp_call *call)
+{
+	if (unlikely(call->conn->worker->holds_writes) && write_convoy_lead(call))
+		return;
+	if (call->row->group == RESP_GROUP_SCRIPTING)
+		script_run(call);
+	else
+		run_as_plan(call);
+}
+
 bool
 resp_needs_locks(const struct resp_call *call)
 {
@@ -369,8 +381,6 @@ resp_run_several(const struct resp_call *call)
 		run_in_portions(call);
 	else if (resp_key_count(call) > PLAN_KEYS_MAX)
 		resp_error(call->conn, "ERR a transaction can have at most %u keys", PLAN_KEYS_MAX);
-	else if (call->row->group == RESP_GROUP_SCRIPTING)
-		script_run(call);
 	else
-		run_as_plan(call);
+		run_whole(call);
 }

@@ -6,13 +6,17 @@
 #include "auth/selector.h"
 #include "base/key_name.h"
 #include "base/monotonic.h"
+#include "server/command/routes.h"
 #include "server/core/compat.h"
 #include "server/core/logins.h"
+#include "server/link/cluster.h"
+#include "server/link/link.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/guards.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
 #include "server/resp/plan/plan_impl.h"
+#include "server/resp/script/script.h"
 #include "server/resp/slots/redirect.h"
 #include "server/resp/types/pops.h"
 #include "slab/locks/keylock.h"
@@ -26,6 +30,11 @@ struct write_convoy {
 	struct slice *input; /* valid during a step */
 	bool has_left;       /* it takes no more followers */
 	size_t answered;
+
+	/* What its first command allows. */
+	int node;       /* the primary of all keys */
+	bool pops;      /* a plain write must not wait or fail by the rules for pops */
+	bool takes_any; /* otherwise only what release 0.4.0 cannot skip: one key, and no program */
 };
 
 /* ---------------------------------------------------------------- which commands */
@@ -35,6 +44,63 @@ static bool
 is_write(const struct resp_row *row)
 {
 	return (row->flags & (CMD_READ | CMD_WRITE)) == CMD_WRITE && row->last != RESP_STORE_OPTION;
+}
+
+static bool
+call_writes(const struct resp_call *call)
+{
+	if (call->row->last == RESP_STORE_OPTION)
+		return (call->row->flags & CMD_WRITE) && resp_key_count(call) > 1;
+	return is_write(call->row);
+}
+
+static bool
+is_script(const struct resp_call *call)
+{
+	return call->row->group == RESP_GROUP_SCRIPTING;
+}
+
+static bool
+has_one_primary(const struct worker *w)
+{
+	return w->cluster == NULL || topology_is_single(w->cluster->topology);
+}
+
+static struct store_key
+key_of(const struct resp_call *call, uint32_t i, char buffer[STORE_KEY_MAX])
+{
+	const struct slice name = stored_key_name(call, resp_db(call->conn), i, buffer);
+
+	return store_key(call->conn->worker->store, name.ptr, name.len);
+}
+
+static int
+primary_of(const struct resp_call *call, uint32_t i)
+{
+	struct worker *w = call->conn->worker;
+	char buffer[STORE_KEY_MAX];
+	const struct store_key key = key_of(call, i, buffer);
+
+	return w->cluster != NULL ? command_routes(w)->primary(w, &key, false) : ROUTE_LOCAL;
+}
+
+/* Whether NODE can execute CALL in one piece. With several primaries, scripts have their own convoy. */
+static bool
+runs_whole_at(const struct resp_call *call, int node)
+{
+	const struct conn *c = call->conn;
+
+	if (stored_key_count(call) > PLAN_WHOLE_MAX || moves_between_groups(call, resp_db(c)))
+		return false;
+	if (is_script(call))
+		return has_one_primary(c->worker) && resp_path_is_open(c, FAST_CONVOY, FAST_NONE) &&
+		    script_is_known(call);
+	if (has_one_primary(c->worker))
+		return true;
+	for (uint32_t i = 0; i < stored_key_count(call); i++)
+		if (primary_of(call, i) != node)
+			return false;
+	return txn_may_tear(c->worker) && !can_tear(call);
 }
 
 /* Whether a second execution of CALL has the same effect and the same reply. */
@@ -80,37 +146,64 @@ needs_receipt(const struct resp_call *call)
 static bool
 may_run_late(const struct resp_call *call)
 {
-	return ((call->row->flags & CMD_FENCE) || call->cmd->op == OP_RESP_SELECT) &&
-	    call->session->tracker == NULL && !resp_is_cluster_client(call->conn);
+	const bool selects = call->cmd->op == OP_RESP_SELECT && has_one_primary(call->conn->worker);
+
+	return ((call->row->flags & CMD_FENCE) || selects) && call->session->tracker == NULL &&
+	    !resp_is_cluster_client(call->conn);
 }
 
-/* If not, run.c has to refuse CALL, a SELECT. */
+/* If not, run.c has to refuse CALL. */
 static bool
 all_know_database(const struct resp_call *call)
 {
+	const unsigned selected = resp_dialect_db(dialect_after(call, 0));
 	char why[COMPAT_WHY_MAX];
 
-	return compat_permits_database(
-	    call->conn->worker, resp_dialect_db(dialect_after(call, 0)), why);
+	return !(call->row->flags & RESP_NAMES_DB) ||
+	    compat_permits_database(
+		call->conn->worker, resp_gathered_target_db(call, selected), why);
 }
 
-/* Whether CALL may run late, or run.c would do nothing with it but forward it. */
 static bool
-may_follow(const struct resp_call *call)
+may_block(const struct resp_call *call)
+{
+	if (call->cmd->op != OP_RESP_XREADGROUP)
+		return call->row->flags & RESP_BLOCKING;
+	for (uint32_t i = 1; i < call->argc; i++)
+		if (resp_word_is(call->argv[i], "block"))
+			return true;
+	return false;
+}
+
+static bool
+has_valid_keys(const struct resp_call *call)
+{
+	for (uint32_t i = 0; i < resp_key_count(call); i++)
+		if (call->argv[resp_key_index(call, i)].len > KEY_BYTES_MAX)
+			return false;
+	return has_whole_pairs(call);
+}
+
+/* Whether CALL may run late, or run.c would do nothing with it but have the primary of V execute it. */
+static bool
+may_follow(const struct write_convoy *v, const struct resp_call *call)
 {
 	/* All followers are authorized for the present database. */
 	if (call->cmd->op == OP_RESP_SELECT && user_has_database_rules(conn_user(call->conn)))
 		return false;
 	if (call->key == NULL)
 		return may_run_late(call) && resp_is_permitted(call) && all_know_database(call);
-	if ((call->row->flags & (RESP_INTERNAL | RESP_BLOCKING)) || resp_needs_locks(call) ||
-	    !has_whole_pairs(call) || pop_kind_of(call) != POPS_NOTHING)
+	if ((call->row->flags & (RESP_INTERNAL | RESP_UNQUEUED)) || may_block(call) ||
+	    !has_valid_keys(call))
+		return false;
+	if ((!v->takes_any && resp_needs_locks(call)) ||
+	    (!v->pops && pop_kind_of(call) != POPS_NOTHING))
 		return false;
 	if (call->session->tracker != NULL && !is_write(call->row))
 		return false;
 	if (resp_is_cluster_client(call->conn) && !redirect_would_admit(call))
 		return false;
-	return call->argv[resp_key_index(call, 0)].len <= KEY_BYTES_MAX && resp_is_permitted(call);
+	return resp_is_permitted(call) && runs_whole_at(call, v->node) && all_know_database(call);
 }
 
 /* ---------------------------------------------------------------- taking followers */
@@ -134,15 +227,16 @@ take_call(struct conn *c, struct slice *bytes, struct stored_call *s)
 
 /* The followers end with a write, because the replies of reads only enlarge the receipt. */
 static struct slice
-find_followers(struct conn *c, struct slice input)
+find_followers(struct conn *c, const struct write_convoy *v)
 {
+	const struct slice input = *v->input;
 	struct slice rest = input, found = slice_of(input.ptr, 0);
 	struct stored_call s;
 	bool follows = true;
 
 	for (unsigned n = 0; follows && n < FOLLOWERS_MAX && take_call(c, &rest, &s); n++) {
-		follows = input.len - rest.len <= CONN_GATHERED_MAX && may_follow(&s.call);
-		if (follows && is_write(s.call.row))
+		follows = input.len - rest.len <= CONN_GATHERED_MAX && may_follow(v, &s.call);
+		if (follows && call_writes(&s.call))
 			found.len = input.len - rest.len;
 		resp_call_fini(&s.call);
 	}
@@ -158,7 +252,7 @@ take_followers(struct conn *c, struct write_convoy *v)
 	if (v->input->len == 0 || !resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE))
 		return;
 	c->gathers = true;
-	for (struct slice rest = find_followers(c, *v->input); take_call(c, &rest, &s);) {
+	for (struct slice rest = find_followers(c, v); take_call(c, &rest, &s);) {
 		resp_audit(&s.call);
 		if (s.call.key != NULL)
 			resp_plan_add(v->plan, &s.call, dialect);
@@ -171,7 +265,7 @@ take_followers(struct conn *c, struct write_convoy *v)
 /* ---------------------------------------------------------------- replies */
 
 /* Whether the next follower gets its reply from the plan. After a refusal, a read may succeed, and
- * so may any command if memory was the reason. */
+ * so may any command if memory was the reason. Pops need more replicas than other writes. */
 static bool
 has_reply(const struct write_convoy *v)
 {
@@ -184,6 +278,9 @@ has_reply(const struct write_convoy *v)
 		return !resp_plan_has_skipped(p);
 	if (txn_result(p->txn, &why) != TXN_REFUSED)
 		return true;
+	if (v->pops && why.kind == OUTCOME_TOO_FEW_REPLICAS &&
+	    plan_command_at(p, v->answered)->pops == POPS_NOTHING)
+		return false;
 	return why.kind != OUTCOME_NO_MEMORY &&
 	    is_write(resp_row(plan_command_at(p, v->answered)->op));
 }
@@ -274,6 +371,12 @@ convoy_free(struct conn_report *report)
 	free(v);
 }
 
+static bool
+all_members_take_any(struct worker *w)
+{
+	return !links_have_older(w, FRAME_VERSION_0_5, true);
+}
+
 static void
 begin(const struct resp_call *call)
 {
@@ -281,7 +384,8 @@ begin(const struct resp_call *call)
 	struct write_convoy *v = malloc(sizeof(*v));
 	struct resp_plan *p = v != NULL ? resp_plan_of(call) : NULL;
 
-	if (p == NULL || !program_context_init(&p->programs, c, p->txn)) {
+	if (p == NULL ||
+	    (p->programs.worker == NULL && !program_context_init(&p->programs, c, p->txn))) {
 		resp_plan_free(&p);
 		free(v);
 		resp_memory_error(c);
@@ -289,23 +393,43 @@ begin(const struct resp_call *call)
 	}
 	p->programs.is_convoy = true;
 	resp_plan_mark_counted(p);
-	*v = (struct write_convoy){.report = {.more = convoy_more, .free = convoy_free}, .plan = p};
+	*v = (struct write_convoy){.report = {.more = convoy_more, .free = convoy_free},
+	    .plan = p,
+	    .node = primary_of(call, 0),
+	    .pops = p->pops,
+	    .takes_any = all_members_take_any(c->worker)};
 	report_begin(c, &v->report);
 }
 
-/* A pop runs alone, because it waits and fails by other rules (server/command/delivery.h). */
+bool
+write_convoy_lead(const struct resp_call *call)
+{
+	struct conn *c = call->conn;
+
+	if (call->key == NULL || !call_writes(call) ||
+	    (call->cmd->resp.is_last && txn_may_start(c)))
+		return false;
+	if (!resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE) ||
+	    !all_members_take_any(c->worker) || !runs_whole_at(call, primary_of(call, 0)))
+		return false;
+	begin(call);
+	return true;
+}
+
 bool
 write_convoy_run(const struct resp_call *call)
 {
 	if (call->key == NULL || !is_write(call->row) || !has_whole_pairs(call) ||
 	    !receipt_is_due(call->conn))
 		return false;
-	if (pop_kind_of(call) != POPS_NOTHING)
-		run_as_plan(call);
-	else if (needs_receipt(call))
-		begin(call);
-	else
+	if (pop_kind_of(call) != POPS_NOTHING) {
+		if (!write_convoy_lead(call))
+			run_as_plan(call);
+		return true;
+	}
+	if (!needs_receipt(call))
 		return false;
+	begin(call);
 	return true;
 }
 
@@ -333,37 +457,78 @@ skip_rest(struct resp_plan *p)
 	plan_skip_rest(p);
 }
 
+static bool
+has_reserved_key(const struct resp_call *call)
+{
+	char buffer[STORE_KEY_MAX];
+
+	for (uint32_t i = 0; i < stored_key_count(call); i++) {
+		const struct store_key key = key_of(call, i, buffer);
+
+		if (store_is_reserved(call->conn->worker->store, &key))
+			return true;
+	}
+	return false;
+}
+
+static bool
+has_had_its_turn(struct resp_plan *p)
+{
+	const uint64_t now = monotonic_us();
+
+	if (p->planned == 0)
+		p->convoy_ends = now + PLAN_CONVOY_US;
+	return p->replies.len > TXN_SHARE_FREE || now >= p->convoy_ends;
+}
+
 /* Blocked clients pop before later commands on their key. Further pushes are exempt, or idle
  * consumers would cause a sync for each job. */
 static bool
 should_stop(struct resp_plan *p, const struct resp_call *call)
 {
-	if (p->planned == 0) {
-		p->convoy_ends = monotonic_us() + PLAN_CONVOY_US;
+	if (has_had_its_turn(p))
+		return true;
+	return p->planned > 0 && !resp_is_push(call->cmd->op) && has_reserved_key(call);
+}
+
+/* A script may use any key, and judges its own room. */
+static bool
+admit_script(struct resp_plan *p)
+{
+	if (has_had_its_turn(p) || (p->planned > 0 && txn_has_reserved(p->txn))) {
+		skip_rest(p);
 		return false;
 	}
-	if (!resp_is_push(call->cmd->op) && store_is_reserved(p->worker->store, call->key))
-		return true;
-	return p->replies.len > TXN_SHARE_FREE || monotonic_us() >= p->convoy_ends;
+	p->programs.access = RESERVE_ACCESS_NONE;
+	return true;
 }
 
 static bool
 has_room(struct resp_plan *p, const struct resp_call *call)
 {
+	char buffer[STORE_KEY_MAX];
 	enum write_effect effect;
 
-	if (!is_write(call->row))
+	if (!call_writes(call))
 		return true;
 	effect = write_effect_of(p->worker, call->cmd, call->key);
 	p->programs.access = effect == WRITE_REMOVES ? RESERVE_ACCESS_ALL : RESERVE_ACCESS_PART;
-	return room_admits(room_for_key(p->worker, call->key, false), effect);
+	for (uint32_t i = 0; i < stored_key_count(call); i++) {
+		const struct store_key key = key_of(call, i, buffer);
+
+		if (resp_row_writes_key(call->row, i) &&
+		    !room_admits(room_for_key(p->worker, &key, false), effect)) {
+			quota_count_refusal(p->worker->store, &key);
+			return false;
+		}
+	}
+	return true;
 }
 
 static void
-refuse(struct resp_plan *p, const struct resp_call *call)
+refuse(struct resp_plan *p)
 {
 	counter_add(p->worker, store_no_memory, 1);
-	quota_count_refusal(p->worker->store, call->key);
 	buffer_append_counted(&p->replies, SLICE_LITERAL("-" ITEM_NO_MEMORY "\r\n"));
 	p->joined = ++p->planned;
 }
@@ -375,6 +540,8 @@ write_convoy_admit(struct resp_plan *p)
 	struct stored_call s;
 
 	ASSERT(p->joined == p->planned && p->planned < plan_client_commands(p));
+	if (resp_row(plan_command_at(p, p->planned)->op)->group == RESP_GROUP_SCRIPTING)
+		return admit_script(p);
 	if (!plan_parse(p, plan_command_at(p, p->planned), &s))
 		return true; /* the transaction fails before this step */
 	if (should_stop(p, &s.call))
@@ -382,7 +549,7 @@ write_convoy_admit(struct resp_plan *p)
 	else if (has_room(p, &s.call))
 		is_admitted = true;
 	else
-		refuse(p, &s.call);
+		refuse(p);
 	resp_call_fini(&s.call);
 	return is_admitted;
 }

@@ -1,8 +1,9 @@
-/* server/resp/plan/write_convoy.h: gives forwarded writes with one key a receipt (receipt.h).
+/* server/resp/plan/write_convoy.h: lets pipelined writes that need a plan share their sync.
  *
- * A receipt requires a plan, and a connection runs one plan at a time. So that a pipeline still
- * shares a sync, the commands behind the write join its plan as *followers*. They are independent,
- * like the scripts of a convoy: the primary admits each on its own, and may skip the last ones.
+ * Several keys, a program or a receipt (receipt.h) require a plan. A connection runs one plan at a time,
+ * and that ends only when its writes are confirmed. So the commands behind such a write join its plan
+ * as *followers*. They are independent, like the scripts of a convoy: the primary admits each on its
+ * own, and may skip the last ones.
  * A follower stays in the input until it has its reply, so a skipped one simply runs next.
  * PING, ECHO and SELECT stay out of the plan, and run when their replies are due.
  *
@@ -20,10 +21,14 @@ struct resp_plan;
 /* Runs CALL, which needs no locks, as the report of its connection. False if it needs no receipt. */
 bool write_convoy_run(const struct resp_call *call);
 
+/* Runs CALL, which needs a plan, in the same way. False if it can have no followers. */
+bool write_convoy_lead(const struct resp_call *call);
+
 /* Before each step of any report of C, which may take commands off INPUT. */
 void write_convoy_lend_input(struct conn *c, struct slice *input);
 
-/* On the primary: whether the next command of P may run. If not, it has its reply or is skipped. */
+/* On the primary: whether the next command of P, a convoy of either kind, may run.
+ * If not, it has its reply or is skipped. */
 bool write_convoy_admit(struct resp_plan *p);
 
 #endif

@@ -469,6 +469,16 @@ script_of(const struct resp_call *call, char error[SOURCE_ERROR_MAX])
 	return pw->recent;
 }
 
+bool
+script_is_known(const struct resp_call *call)
+{
+	struct worker *w = call->conn->worker;
+	char error[SOURCE_ERROR_MAX];
+
+	return vm_is_available && load_relaxed(&w->server->settings->scripts) &&
+	    program_worker_init(w) && script_of(call, error) != NULL;
+}
+
 enum script_order
 script_order_of(const struct resp_call *call)
 {
