@@ -184,10 +184,10 @@ flash_repay_page(struct store *st, unsigned slot)
 void
 flash_limit_debt(struct store *st, unsigned slot)
 {
-	struct mover *m = &st->mover;
+	const struct mover *m = &st->mover;
 	uint32_t from;
 
-	if (load_relaxed(&st->flash.totals->debt[slot]) <= DEBT_USUAL || !lock_try(&m->lock))
+	if (load_relaxed(&st->flash.totals->debt[slot]) <= DEBT_USUAL || !lock_try(&st->mover.lock))
 		return;
 	if (m->page == NONE && m->nleaving == 0 && (from = flash_donor_in(st, slot, NULL)) != 0)
 		(void)move_start(st, from, 0);
@@ -195,5 +195,5 @@ flash_limit_debt(struct store *st, unsigned slot)
 		(void)move_step(st, DEBT_STEP, false);
 	move_await(st, m->left);
 	(void)move_arrivals(st, 0);
-	lock_release(&m->lock);
+	lock_release(&st->mover.lock);
 }
