@@ -353,7 +353,9 @@ write_item(
 	describe_head(f->session->worker->replicate, &item, &record);
 	if (!f->anti_entropy && f->stream->sent >= f->session->replay_end) {
 		record.warmth = STORE_WARMTH_UNKNOWN;
-	} else if (!f->anti_entropy && credit_omits_value(f->session, e)) {
+	} else if (!f->anti_entropy && e->seqno == record.seqno &&
+	    credit_omits_value(f->session, e)) {
+		/* The resync may have ended before a later write, so that keeps its value. */
 		write_without_value(f, &record);
 		return true;
 	} else {
