@@ -115,6 +115,7 @@ struct resp_session {
 	struct moved_slots *moved; /* from malloc; NULL: none */
 	bool should_move;          /* see sentinel/minority.c */
 	bool has_unsafe_batch;     /* see plan/write_convoy.c */
+	uint8_t convoy_halvings;   /* likewise */
 	bool was_paused;           /* the next command has waited for the end of a CLIENT PAUSE */
 
 	union {

@@ -6,7 +6,6 @@
 #include "auth/selector.h"
 #include "base/key_name.h"
 #include "base/monotonic.h"
-#include "server/command/routes.h"
 #include "server/core/compat.h"
 #include "server/core/logins.h"
 #include "server/link/cluster.h"
@@ -23,6 +22,7 @@
 #include "slab/quota.h"
 
 #define FOLLOWERS_MAX 511u
+#define HALVINGS_MAX  6u
 
 struct write_convoy {
 	struct conn_report report; /* the first member */
@@ -32,9 +32,10 @@ struct write_convoy {
 	size_t answered;
 
 	/* What its first command allows. */
-	int node;       /* the primary of all keys */
 	bool pops;      /* a plain write must not wait or fail by the rules for pops */
 	bool takes_any; /* otherwise only what release 0.4.0 cannot skip: one key, and no program */
+	uint8_t name_len;
+	char name[STORE_KEY_MAX]; /* of its first key */
 };
 
 /* ---------------------------------------------------------------- which commands */
@@ -74,33 +75,24 @@ key_of(const struct resp_call *call, uint32_t i, char buffer[STORE_KEY_MAX])
 	return store_key(call->conn->worker->store, name.ptr, name.len);
 }
 
-static int
-primary_of(const struct resp_call *call, uint32_t i)
-{
-	struct worker *w = call->conn->worker;
-	char buffer[STORE_KEY_MAX];
-	const struct store_key key = key_of(call, i, buffer);
-
-	return w->cluster != NULL ? command_routes(w)->primary(w, &key, false) : ROUTE_LOCAL;
-}
-
-/* Whether NODE can execute CALL in one piece. With several primaries, scripts have their own convoy. */
+/* Whether CALL runs in one piece, on the same primary and replicas as the key NAME in any topology.
+ * With several primaries, scripts have their own convoy. */
 static bool
-runs_whole_at(const struct resp_call *call, int node)
+goes_with(const struct resp_call *call, struct slice name)
 {
 	const struct conn *c = call->conn;
+	char buffer[STORE_KEY_MAX];
 
 	if (stored_key_count(call) > PLAN_WHOLE_MAX || moves_between_groups(call, resp_db(c)))
 		return false;
 	if (is_script(call))
 		return has_one_primary(c->worker) && resp_path_is_open(c, FAST_CONVOY, FAST_NONE) &&
 		    script_is_known(call);
-	if (has_one_primary(c->worker))
-		return true;
-	for (uint32_t i = 0; i < stored_key_count(call); i++)
-		if (primary_of(call, i) != node)
+	for (uint32_t i = 0; !has_one_primary(c->worker) && i < stored_key_count(call); i++)
+		if (!topology_are_grouped(c->worker->cluster->topology, name,
+			stored_key_name(call, resp_db(c), i, buffer)))
 			return false;
-	return txn_may_tear(c->worker) && !can_tear(call);
+	return true;
 }
 
 /* Whether a second execution of CALL has the same effect and the same reply. */
@@ -199,11 +191,15 @@ may_follow(const struct write_convoy *v, const struct resp_call *call)
 	if ((!v->takes_any && resp_needs_locks(call)) ||
 	    (!v->pops && pop_kind_of(call) != POPS_NOTHING))
 		return false;
+	/* skip_rest cannot take the long reply of a program back. */
+	if (resp_is_program(call) && !call_writes(call))
+		return false;
 	if (call->session->tracker != NULL && !is_write(call->row))
 		return false;
 	if (resp_is_cluster_client(call->conn) && !redirect_would_admit(call))
 		return false;
-	return resp_is_permitted(call) && runs_whole_at(call, v->node) && all_know_database(call);
+	return resp_is_permitted(call) && goes_with(call, slice_of(v->name, v->name_len)) &&
+	    all_know_database(call);
 }
 
 /* ---------------------------------------------------------------- taking followers */
@@ -229,12 +225,13 @@ take_call(struct conn *c, struct slice *bytes, struct stored_call *s)
 static struct slice
 find_followers(struct conn *c, const struct write_convoy *v)
 {
+	const unsigned most = FOLLOWERS_MAX >> c->session->convoy_halvings;
 	const struct slice input = *v->input;
 	struct slice rest = input, found = slice_of(input.ptr, 0);
 	struct stored_call s;
 	bool follows = true;
 
-	for (unsigned n = 0; follows && n < FOLLOWERS_MAX && take_call(c, &rest, &s); n++) {
+	for (unsigned n = 0; follows && n < most && take_call(c, &rest, &s); n++) {
 		follows = input.len - rest.len <= CONN_GATHERED_MAX && may_follow(v, &s.call);
 		if (follows && call_writes(&s.call))
 			found.len = input.len - rest.len;
@@ -317,6 +314,18 @@ consume_follower(struct conn *c, struct write_convoy *v)
 	return true;
 }
 
+/* Skipped followers were parsed, sent and locked in vain, so the next convoy takes fewer. */
+static void
+adapt_length(struct resp_session *s, const struct write_convoy *v)
+{
+	const size_t taken = plan_client_commands(v->plan);
+
+	if (v->answered < taken / 2 && s->convoy_halvings < HALVINGS_MAX)
+		s->convoy_halvings++;
+	else if (v->answered == taken && s->convoy_halvings > 0)
+		s->convoy_halvings--;
+}
+
 /* An unconfirmed plan has no replies that show which followers have run. */
 static enum report_result
 reply(struct conn *c, struct write_convoy *v)
@@ -332,8 +341,10 @@ reply(struct conn *c, struct write_convoy *v)
 			break;
 		plan_count(p, 1);
 		v->answered++;
-		if (!has_reply(v))
+		if (!has_reply(v)) {
+			adapt_length(c->session, v);
 			return REPORT_DONE;
+		}
 		if (!consume_follower(c, v))
 			return REPORT_CLOSE;
 	}
@@ -395,9 +406,10 @@ begin(const struct resp_call *call)
 	resp_plan_mark_counted(p);
 	*v = (struct write_convoy){.report = {.more = convoy_more, .free = convoy_free},
 	    .plan = p,
-	    .node = primary_of(call, 0),
+	    .name_len = (uint8_t)call->key->len,
 	    .pops = p->pops,
 	    .takes_any = all_members_take_any(c->worker)};
+	memcpy(v->name, call->key->data, call->key->len);
 	report_begin(c, &v->report);
 }
 
@@ -410,7 +422,8 @@ write_convoy_lead(const struct resp_call *call)
 	    (call->cmd->resp.is_last && txn_may_start(c)))
 		return false;
 	if (!resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE) ||
-	    !all_members_take_any(c->worker) || !runs_whole_at(call, primary_of(call, 0)))
+	    !all_members_take_any(c->worker) ||
+	    !goes_with(call, slice_of(call->key->data, call->key->len)))
 		return false;
 	begin(call);
 	return true;
@@ -447,7 +460,8 @@ static void
 skip_rest(struct resp_plan *p)
 {
 	const struct planned *last = plan_command_at(p, p->planned - 1);
-	const bool has_read = last->is_whole && !(resp_row(last->op)->flags & CMD_WRITE);
+	const bool has_read =
+	    last->is_whole && !last->is_program && !(resp_row(last->op)->flags & CMD_WRITE);
 
 	if (has_read && p->replies.len > TXN_SHARE_FREE && !p->replies.failed) {
 		p->replies.len = p->joining;
@@ -478,6 +492,9 @@ has_had_its_turn(struct resp_plan *p)
 
 	if (p->planned == 0)
 		p->convoy_ends = now + PLAN_CONVOY_US;
+	else if (plan_command_at(p, p->planned)->pops == POPS_MANY &&
+	    txn_budget_is_overdrawn(p->worker->server))
+		return true;
 	return p->replies.len > TXN_SHARE_FREE || now >= p->convoy_ends;
 }
 
