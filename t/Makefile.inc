@@ -197,7 +197,7 @@ PLAIN_INSTEAD += t/agreement/test_agreement t/agreement/test_authority t/agreeme
 	t/core/test_hotkeys t/core/test_outq t/replicate/test_heat t/resp/test_pubsub t/types/test_list
 # These tests fill the memory, send large values, kill nodes or start hundreds of processes. Cheaper tests
 # of the same features run under a sanitizer:
-PLAIN_INSTEAD += t/bench/large.py t/cli/test_flags.py t/cli/test_redis_conf.py t/cli/test_redis_cluster_profile.py \
+PLAIN_INSTEAD += t/bench/large.py t/bench/commands.py t/cli/test_flags.py t/cli/test_redis_conf.py t/cli/test_redis_cluster_profile.py \
 	t/clients/moving_queues.py t/clients/smart_faults.py t/journal/durable.py t/journal/structures.py t/resp/profile_defaults.py \
 	t/resp/sentinel_faults.py t/ringctl/import_faults.py t/ringctl/import_room.py t/ringctl/test_ringctl_output.py \
 	t/types/full_queues.py t/slab/test_compressor t/slab/test_restart_by_page t/slab/test_storm_by_page
@@ -208,7 +208,7 @@ PLAIN_INSTEAD += t/cluster/slots.py t/cluster/slots_restart.py t/resp/receipts.p
 # These scripts start servers or ringctl many times, which doubles their CPU time under a sanitizer:
 PLAIN_INSTEAD += t/cli/test_restart.py t/pools/settings_cluster.py t/resp/acl_matrix.py t/resp/functions.py t/ringctl/by_hand.py \
 	t/ringctl/memory.py t/ringctl/restore_replace.py t/ringctl/scale.py t/ringctl/test_backup_directory.py t/ringctl/test_import.py \
-	t/flash/options.py
+	t/flash/options.py t/resp/shared_syncs.py
 # The plain build runs about four times as many rounds of this simulator in the same time:
 PLAIN_INSTEAD += t/membership/test_whole
 THREAD_SCRIPT_TESTS = $(filter %.py,$(THREADS_REST))

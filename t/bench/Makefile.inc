@@ -9,6 +9,7 @@ UNIT += \
 endif
 
 SCRIPT_TESTS += \
+	t/bench/commands.py \
 	t/bench/large.py \
 	t/bench/logins.py \
 	t/bench/readers.py \

@@ -1,0 +1,11 @@
+"""t/bench/commands.py: each Redis data command has a workload in bench/commands, and none of them gets an error."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+SOURCE = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(SOURCE / "t" / "lib"))
+import testlib
+
+subprocess.run([sys.executable, SOURCE / "bench/commands", "--build", Path(testlib.ringcached_path()).parent, "--check"], check=True)
