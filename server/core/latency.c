@@ -245,15 +245,19 @@ count_window(const struct latency_history *h, unsigned class, enum latency_windo
 		    begin != NULL ? (uint32_t)(end[b] - begin->counts[class][b]) : h->all[class][b];
 }
 
-static uint64_t
-quantile(const uint64_t counts[LATENCY_BUCKETS], uint64_t all, double q, double tick)
+static void
+set_quantiles(struct latency_figures *f, const uint64_t counts[LATENCY_BUCKETS], double tick)
 {
-	uint64_t seen = 0;
+	static const double shares[] = {0.5, 0.9, 0.99, 0.999, 0.9999};
+	uint64_t *const quantiles[] = {&f->p50, &f->p90, &f->p99, &f->p999, &f->p9999};
+	uint64_t seen = counts[0];
 	uint32_t b = 0;
 
-	while (b < LATENCY_BUCKETS - 1 && (double)(seen += counts[b]) < q * (double)all)
-		b++;
-	return (uint64_t)(latency_middle(b) * tick);
+	for (size_t i = 0; i < sizeof(shares) / sizeof(shares[0]); i++) {
+		while (b < LATENCY_BUCKETS - 1 && (double)seen < shares[i] * (double)f->count)
+			seen += counts[++b];
+		*quantiles[i] = (uint64_t)(latency_middle(b) * tick);
+	}
 }
 
 void
@@ -274,20 +278,19 @@ latency_figures_of(
 	ASSERT(rows >> LATENCY_ROWS == 0);
 	*f = (struct latency_figures){0};
 	lock_take(&h->lock);
-	for (rows &= h->summed; rows != 0; rows &= rows - 1)
-		count_window(h, (unsigned)__builtin_ctzll(rows), window, counts);
+	rows &= h->summed;
+	for (uint64_t rest = rows; rest != 0; rest &= rest - 1)
+		count_window(h, (unsigned)__builtin_ctzll(rest), window, counts);
 	tick = h->tick;
 	lock_release(&h->lock);
-	for (uint32_t b = 0; b < LATENCY_BUCKETS; b++) {
+	for (uint32_t b = 0; rows != 0 && b < LATENCY_BUCKETS; b++) {
+		if (counts[b] == 0)
+			continue;
 		f->count += counts[b];
 		ticks += (double)counts[b] * latency_middle(b);
 	}
 	if (f->count == 0)
 		return;
 	f->total = ticks * tick < 0x1p64 ? (uint64_t)(ticks * tick) : UINT64_MAX;
-	f->p50 = quantile(counts, f->count, 0.5, tick);
-	f->p90 = quantile(counts, f->count, 0.9, tick);
-	f->p99 = quantile(counts, f->count, 0.99, tick);
-	f->p999 = quantile(counts, f->count, 0.999, tick);
-	f->p9999 = quantile(counts, f->count, 0.9999, tick);
+	set_quantiles(f, counts, tick);
 }

@@ -79,25 +79,38 @@ resp_tally_error(const struct worker *w, const char *message)
 uint64_t
 resp_tally_requests(const struct server *server, enum latency_window window)
 {
-	uint64_t requests = 0;
+	struct latency_figures figures;
 
-	for (unsigned class = 0; class < LATENCY_CLASSES; class ++) {
-		struct latency_figures figures;
+	latency_figures_of(server->latency, (UINT64_C(1) << LATENCY_CLASSES) - 1, window, &figures);
+	return figures.count;
+}
 
-		latency_figures(server->latency, class, window, &figures);
-		requests += figures.count;
+/* The first counter from I on that is not that of an unused command. Most commands are unused. */
+static size_t
+skip_unused(const struct resp_tally *tally, size_t i)
+{
+	const size_t row = sizeof(tally->commands[0]) / sizeof(uint64_t);
+
+	for (; i % row == 0 && i / row < RESP_OP_END - OP_RESP_INVALID; i += row) {
+		const struct resp_command_tally *t = &tally->commands[i / row];
+
+		if ((load_relaxed(&t->calls) | load_relaxed(&t->ticks) |
+			load_relaxed(&t->rejected) | load_relaxed(&t->failed)) != 0)
+			break;
 	}
-	return requests;
+	return i;
 }
 
 static void
 sum_since_start(const struct server *server, struct resp_tally *sum)
 {
 	*sum = (struct resp_tally){.requests = resp_tally_requests(server, LATENCY_ALL)};
-	for (uint32_t id = 0; id < server->worker_count; id++)
-		for (size_t i = 0; i < COUNTERS; i++)
-			counters_of(sum)[i] +=
-			    load_relaxed(&counters_of(resp_tally_of(server->workers[id]))[i]);
+	for (uint32_t id = 0; id < server->worker_count; id++) {
+		struct resp_tally *tally = resp_tally_of(server->workers[id]);
+
+		for (size_t i = 0; (i = skip_unused(tally, i)) < COUNTERS; i++)
+			counters_of(sum)[i] += load_relaxed(&counters_of(tally)[i]);
+	}
 }
 
 /* A concurrent reset may be ahead of the sum. */
@@ -105,7 +118,7 @@ void
 resp_tally_sum(const struct server *server, struct resp_tally *sum)
 {
 	sum_since_start(server, sum);
-	for (size_t i = 0; i < COUNTERS; i++) {
+	for (size_t i = 0; (i = skip_unused(sum, i)) < COUNTERS; i++) {
 		const uint64_t before = load_relaxed(&counters_of(server->resp->tallies)[i]);
 		uint64_t *count = &counters_of(sum)[i];
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "auth/denials.h"
+#include "base/number.h"
 #include "server/core/accept.h"
 #include "server/core/clock.h"
 #include "server/forward/keyspace.h"
@@ -44,7 +45,12 @@ struct info {
 static void
 number(struct info *info, const char *name, uint64_t value)
 {
-	buffer_printf(&info->text, "%s:%" PRIu64 "\r\n", name, value);
+	char digits[NUMBER_U64_MAX_LEN];
+
+	buffer_append(&info->text, slice_of_string(name));
+	buffer_append(&info->text, SLICE_LITERAL(":"));
+	buffer_append(&info->text, number_slice(digits, value));
+	buffer_append(&info->text, SLICE_LITERAL("\r\n"));
 }
 
 static void
