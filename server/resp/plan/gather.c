@@ -151,6 +151,7 @@ prepare_move(const struct resp_call *call, struct resp_item *items)
 	if (quota_slot(t.store, &source.key) != quota_slot(t.store, &t.key) ||
 	    store_shares_values(t.store, &t.key))
 		return false;
+	items[0].moves_tree = true;
 	items[0].moves_string = source.tail.len == 0 && t.tail.len == 0;
 	return true;
 }

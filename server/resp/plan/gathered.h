@@ -35,8 +35,8 @@ struct resp_item {
 	/* The caller sets these. For MOVE and COPY, items[1] is in resp_gathered_target_db. */
 	struct slice name; /* the client's key */
 	unsigned db;
-	bool
-	    moves_string; /* the VALUE of a large string gets only its length, and a NULL pointer */
+	bool moves_tree;   /* a tree gets no VALUE */
+	bool moves_string; /* a large string's VALUE has only its length, and a NULL pointer */
 
 	/* resp_item_read sets these, and ITEM_PUT stores them. */
 	bool found;

@@ -24,7 +24,9 @@ transfer_read(const struct target *t, struct resp_item *item, char **copy)
 	item->seqno = s.seqno;
 	piece->type = s.type;
 	piece->is_tree = s.is_tree;
-	piece->next = piece->rank + structure_export(&s, piece->rank, TRANSFER_PIECE, &entries);
+	if (!s.is_tree || !item->moves_tree)
+		piece->next =
+		    piece->rank + structure_export(&s, piece->rank, TRANSFER_PIECE, &entries);
 	piece->next = piece->next < s.count ? piece->next : 0;
 	structure_cancel(&s);
 	structure_fini(&s);
