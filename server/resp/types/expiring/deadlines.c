@@ -160,33 +160,56 @@ become_plain(struct structure *s)
 
 /* ---------------------------------------------------------------- editing */
 
+static void
+remove_by_time(struct structure *s, struct slice field, uint64_t deadline)
+{
+	char prefix[TIME_PREFIX];
+	uint32_t rank;
+
+	if (structure_find(s, time_prefix(prefix, deadline), field, &rank))
+		structure_remove(s, rank, 1);
+}
+
 void
 deadlines_clear(struct structure *s, struct slice field)
 {
-	char prefix[TIME_PREFIX];
-	uint32_t by_field, by_time;
+	char prefix[MEMBERS_PREFIX];
+	uint32_t rank;
 
-	if (!structure_find(s, field_prefix(prefix, field), field, &by_field))
+	if (!structure_find(s, field_prefix(prefix, field), field, &rank))
 		return;
-	if (structure_find(
-		s, time_prefix(prefix, time_at(structure_value(s, by_field), 0)), field, &by_time))
-		structure_remove(s, by_time, 1);
-	structure_remove(s, by_field, 1);
+	remove_by_time(s, field, time_at(structure_value(s, rank), 0));
+	structure_remove(s, rank, 1);
 }
 
 void
 deadlines_set(struct structure *s, struct slice field, uint64_t deadline)
 {
-	char by_field[MEMBERS_PREFIX], by_time[TIME_PREFIX];
+	char field_bytes[MEMBERS_PREFIX], time_bytes[TIME_PREFIX];
+	struct slice by_field, by_time;
+	uint64_t old = 0;
+	uint32_t rank;
 
-	if (deadlines_exist(s))
-		deadlines_clear(s, field);
-	else if (deadline != 0)
-		become_expiring(s);
-	if (deadline == 0)
+	if (deadline == 0) {
+		if (deadlines_exist(s))
+			deadlines_clear(s, field);
 		return;
-	insert(s, time_prefix(by_time, deadline), field, NOTHING);
-	insert(s, field_prefix(by_field, field), field, slice_of(by_time + 1, TIME_BYTES));
+	}
+	if (!deadlines_exist(s))
+		become_expiring(s);
+	by_field = field_prefix(field_bytes, field);
+	by_time = time_prefix(time_bytes, deadline);
+	if (structure_find(s, by_field, field, &rank)) {
+		old = time_at(structure_value(s, rank), 0);
+		structure_set_value(s, rank, slice_of(time_bytes + 1, TIME_BYTES));
+	} else {
+		structure_insert(s, rank, by_field, field, slice_of(time_bytes + 1, TIME_BYTES));
+	}
+	if (old == deadline)
+		return;
+	if (old != 0)
+		remove_by_time(s, field, old);
+	insert(s, by_time, field, NOTHING);
 }
 
 uint32_t
