@@ -2,7 +2,7 @@
 #include "base/long_copy.h"
 #include "slab/tree/state.h"
 
-static bool
+static ALWAYS_INLINE bool
 take_number(struct slice *from, uint32_t *n)
 {
 	uint64_t number = 0;
@@ -45,17 +45,26 @@ structure_take_entry(struct slice *entries, struct slice *key, struct slice *val
 	return true;
 }
 
+/* Most are too short to be worth a call. */
+static ALWAYS_INLINE char *
+put_bytes(char *to, struct slice bytes)
+{
+	if (bytes.len > 32)
+		return long_copy(to, bytes);
+	bytes_copy_32(to, bytes.ptr, bytes.len);
+	return to + bytes.len;
+}
+
 void
 structure_encode_entry(struct buffer *to, struct slice prefix, struct slice key, struct slice value)
 {
-	char head[ENTRY_HEAD_MAX];
-	const char *end =
-	    entry_put_head(head, (uint32_t)(prefix.len + key.len), (uint32_t)value.len);
+	char *at = buffer_extend(to, ENTRY_HEAD_MAX + prefix.len + key.len + value.len);
 
-	buffer_append(to, slice_of(head, (size_t)(end - head)));
-	buffer_append(to, prefix);
-	buffer_append(to, key);
-	buffer_append(to, value);
+	if (at == NULL)
+		return;
+	at = entry_put_head(at, (uint32_t)(prefix.len + key.len), (uint32_t)value.len);
+	at = put_bytes(put_bytes(put_bytes(at, prefix), key), value);
+	to->len = (size_t)(at - to->data);
 }
 
 uint32_t
@@ -67,13 +76,10 @@ structure_export(struct structure *s, uint32_t rank, size_t bytes, struct buffer
 	for (; rank + n < s->count && to->len - begin < bytes; n++) {
 		const struct slice key = structure_key(s, rank + n),
 				   value = structure_value(s, rank + n);
-		char *at = buffer_extend(to, ENTRY_HEAD_MAX + key.len + value.len);
 
-		if (at == NULL)
+		structure_encode_entry(to, SLICE_LITERAL(""), key, value);
+		if (to->failed)
 			break;
-		at = entry_put_head(at, (uint32_t)key.len, (uint32_t)value.len);
-		at = long_copy(long_copy(at, key), value);
-		to->len = (size_t)(at - to->data);
 	}
 	return n;
 }
