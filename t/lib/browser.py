@@ -29,8 +29,8 @@ class Browser:
 
     def __init__(self):
         self.profile = tempfile.TemporaryDirectory(prefix="ringcache-chromium-", ignore_cleanup_errors=True)
-        self.driver = subprocess.Popen(["chromedriver", "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True,
-                                       preexec_fn=testlib.die_with_parent)
+        self.driver = subprocess.Popen(["chromedriver", "--port=%d" % testlib.free_ports(1)[0]], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
+                                       text=True, preexec_fn=testlib.die_with_parent)
         port = next(filter(None, (re.search(r"successfully on port (\d+)", line) for line in self.driver.stdout))).group(1)
         self.http = http.client.HTTPConnection("127.0.0.1", int(port), timeout=testlib.PATIENCE)
         # The pipe ends the browser with its driver, however that ends.
