@@ -4,7 +4,7 @@ import hashlib
 import random
 import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -62,7 +62,7 @@ def fill(name: str, key: str, size: Size) -> list[Command]:
     def each(pattern: str) -> list[str]:
         return [word for number in numbers for word in pattern.replace("#", str(number)).split(",")]
 
-    makers = {
+    makers: dict[str, Callable[[], list[Command]]] = {
         "new": list,
         "string": lambda: [["SET", key, size.value]],
         "zeros": lambda: [["SET", key, bytes(len(size.value))]],
@@ -80,7 +80,7 @@ def fill(name: str, key: str, size: Size) -> list[Command]:
         "stream": lambda: [*(["XADD", key, entry, "f", "v"] for entry in each("1-#")), ["XGROUP", "CREATE", key, "g", 0],
                            ["XREADGROUP", "GROUP", "g", "c", "STREAMS", key, ">"]],
     }  # fmt: skip
-    return list(makers[name.removesuffix("2")]())
+    return makers[name.removesuffix("2")]()
 
 
 def expand(text: str, prefix: str, size: Size, values: dict[str, Any]) -> Iterator[Any]:
