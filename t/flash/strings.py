@@ -13,7 +13,7 @@ import threading
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 import testlib
 from flash_checks import TEN_TIMES, VALUE_SIZE, Model, describe, directory, evictions, figures, keys, serve, wait_figure, wait_on_disk, wait_room, wrap_ring
-from forms import sized
+from forms import full_story, sized
 from resp import Resp
 from web import ask, http_port
 
@@ -63,6 +63,7 @@ def ten_times_the_memory(path, chance):
             assert "ringcache_flash_%s %d" % (metric, now[name]) in metrics, [line for line in metrics if line.startswith("ringcache_flash")]
 
 
+@full_story
 def many_sizes(path, chance):
     """Each size class needs pages, also for a value that comes back."""
     with serve(path, "-m", "32") as server:
@@ -170,6 +171,7 @@ def a_full_file_evicts_the_oldest(path, chance):
         assert len(model.misses(server)) > 2000 and figures(server)["checksum_errors"] == 0
 
 
+@full_story
 def overwrites_spare_cold_values(path, chance):
     with serve(path, size="64m") as server:
         model = Model(chance)
