@@ -1,12 +1,15 @@
-"""bench/slot_cost.py: the parts "slots" and "any" of bench/cluster: CPU time per request, compared with Valkey Cluster.
+"""bench/slot_cost.py: the parts "slots", "any" and "spread" of bench/cluster: CPU time per request, compared with Valkey Cluster.
 
 The peer always has a Redis Cluster client. In "any", Ringcache has a plain client, whose keys one node forwards.
+In "spread", each node has such clients, as behind a load balancer.
 
 Both clusters of one size run at the same time, and take turns. In a round, each gets the same number of requests from the same seed,
 so that their structures grow alike."""
 
 import argparse
 import asyncio
+import concurrent.futures
+import copy
 import dataclasses
 import hashlib
 import itertools
@@ -93,27 +96,34 @@ class Target:
         return int(max(self.keys // data.divisor, min(self.keys, 1000)))
 
     def send(self, data: Data, *words: object) -> int:
-        """Runs ringbench, and waits for the replicas. Returns the number of requests. MOVED is an error reply."""
+        """Runs ringbench, and returns the number of requests. MOVED is an error reply."""
         command = ("--command", data.command) if data.command else ()
         routing = () if self.forwards else ("--slots",)
         result = self.bench.run(self, *routing, "-P", "resp", "-c", self.connections, "-k", self.key_count(data), "-K", data.key_size,
                                 "-v", VALUE_SIZE, *command, *words)
         if any(result["counters"][name] for name in ("errors", "misses", "not_stored")):
             self.give_up(f"errors or misses: {result['counters']}")
+        return int(result["requests"])
+
+    def await_replicas(self) -> None:
         try:
             asyncio.run(until(self.cluster.has_caught_up, "replicas that have caught up"))
         except Stuck as stuck:
             self.give_up(str(stuck))
-        return int(result["requests"])
 
     def fill(self, data: Data) -> None:
         if data not in self.filled:
             self.send(data, "-R", "0:1", "--prefill-only")
+            self.await_replicas()
             self.filled.add(data)
+
+    def load(self, row: Row, requests: int, seed: int) -> int:
+        return self.send(row.data, "-R", "1:0" if row.reads else "0:1", "-d", row.depth, "-n", requests, "--seed", seed)
 
     def cpu_us(self, row: Row, requests: int, seed: int) -> float:
         before = sum(map(benchlib.cpu_seconds, self.pids))
-        answered = self.send(row.data, "-R", "1:0" if row.reads else "0:1", "-d", row.depth, "-n", requests, "--seed", seed)
+        answered = self.load(row, requests, seed)
+        self.await_replicas()
         return float((sum(map(benchlib.cpu_seconds, self.pids)) - before) * 1e6 / answered)
 
     def check(self) -> None:
@@ -122,6 +132,21 @@ class Target:
             self.give_up(f"primaries and replicas have {items} items instead of {expected}")
         if (incidents := self.current_incidents()) != self.incidents:
             self.give_up(f"a request was forwarded, or the cluster changed: {self.incidents} became {incidents}")
+
+
+class Balanced(Target):
+    """Each node gets an equal share of the connections and requests, from a separate ringbench."""
+
+    def load(self, row: Row, requests: int, seed: int) -> int:
+        count = self.cluster.primaries
+
+        def load_node(node: int) -> int:
+            share = copy.copy(self)
+            share.port, share.connections = self.cluster.ports[node], self.connections // count
+            return Target.load(share, row, max(1, requests // count), seed * count + node)
+
+        with concurrent.futures.ThreadPoolExecutor(count) as pool:
+            return sum(pool.map(load_node, self.cluster.nodes))
 
 
 def measure(ours: Target, peer: Target, row: Row, options: argparse.Namespace) -> dict[str, Spread]:
@@ -143,18 +168,18 @@ def title(name: str) -> str:
     return f"{name.partition('-')[0].upper()}, depth {ROWS[name].depth}"
 
 
-def compare(bench: benchlib.Bench, options: argparse.Namespace, forwards: bool = False) -> dict[str, Any]:
+def compare(bench: benchlib.Bench, options: argparse.Namespace, forwards: bool = False, spreads: bool = False) -> dict[str, Any]:
     """Prints the tables, and returns the results by number of primaries, row and metric."""
     program, peer_name = slot_clusters.find_peer(options.peer)
     place, more = Pinned(bench.server_cores), ["-t", str(options.threads), "-m", str(options.memory)]
     saved: dict[str, Any] = {"peer": peer_name}
-    route = "through one node" if forwards else "at the primary"
+    route = "through all nodes" if spreads else "through one node" if forwards else "at the primary"
     os.sched_setaffinity(0, {int(core) for core in bench.load_cores.replace("-", ",").split(",")})
     for count in options.primaries:
         results = {}
         with (slot_clusters.running(lambda directory: slot_clusters.Ringcache(place, directory, count, bench.build, more)) as ours,
               slot_clusters.running(lambda directory: slot_clusters.Peer(place, directory, count, program, {})) as peer):
-            targets = Target(bench, ours, options, forwards), Target(bench, peer, options)
+            targets = (Balanced if spreads else Target)(bench, ours, options, forwards), Target(bench, peer, options)
             for name in options.only:
                 tell(f"{count} primaries, {title(name)} ...")
                 results[name] = measure(*targets, ROWS[name], options)

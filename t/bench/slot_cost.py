@@ -55,7 +55,8 @@ class Comparison(unittest.TestCase):
         self.compare("slots")
 
     def test_through_any_node(self):
-        self.compare("any")
+        for part in sized(["spread"], ["any", "spread"]):
+            self.compare(part)
 
     def compare(self, part):
         """The benchmark itself fails after an error, a miss, a forwarded request or a missing replica."""
