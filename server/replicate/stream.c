@@ -353,9 +353,10 @@ write_item(
 	describe_head(f->session->worker->replicate, &item, &record);
 	if (!f->anti_entropy && f->stream->sent >= f->session->replay_end) {
 		record.warmth = STORE_WARMTH_UNKNOWN;
-	} else if (!f->anti_entropy && e->seqno == record.seqno &&
-	    credit_omits_value(f->session, e)) {
-		/* The resync may have ended before a later write, so that keeps its value. */
+	} else if (!f->anti_entropy && e->seqno != 0 && credit_omits_value(f->session, e)) {
+		/* A later write has its own entry, and the peer may have confirmed its predecessor. */
+		if (e->seqno < record.seqno)
+			record.seqno = e->seqno;
 		write_without_value(f, &record);
 		return true;
 	} else {
