@@ -158,15 +158,12 @@ give_up(struct flash_worker *fw, struct flash_wait *wait)
 }
 
 /* Other commands will release their values. A wait that has some of its own could block them. */
-static void
-retry_or_give_up(struct flash_worker *fw, struct flash_wait *wait)
+static bool
+may_retry(const struct flash_worker *fw, struct flash_wait *wait)
 {
 	if (wait->retries_until == 0)
 		wait->retries_until = fw->clock_ms + fw->flash->options.timeout_ms;
-	if (wait->next == 0 && fw->clock_ms < wait->retries_until)
-		resume(fw, wait);
-	else
-		give_up(fw, wait);
+	return wait->next == 0 && fw->clock_ms < wait->retries_until;
 }
 
 void
@@ -187,8 +184,12 @@ load_end(struct flash_worker *fw, struct flash_value *v)
 			eager_note(f, slice_of(stub->name, stub->name_len));
 	}
 	value_remove(fw, v);
-	while ((wait = TAILQ_FIRST(&v->waits)) != NULL)
-		(result == LOAD_NO_MEMORY ? retry_or_give_up : resume)(fw, wait);
+	while ((wait = TAILQ_FIRST(&v->waits)) != NULL) {
+		if (result == LOAD_NO_MEMORY || (result == LOAD_CROWDED && !may_retry(fw, wait)))
+			give_up(fw, wait);
+		else
+			resume(fw, wait);
+	}
 	free(v);
 }
 

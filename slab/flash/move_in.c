@@ -99,7 +99,7 @@ store_stub_load(struct store *st, const struct stub *stub, const char *value)
 	thread_loads_value = false;
 	thread_protected = protected;
 	if (!is_made)
-		return LOAD_NO_MEMORY;
+		return store_flash_serves(st, quota_slot(st, &key)) ? LOAD_CROWDED : LOAD_NO_MEMORY;
 	return link_item(st, &key, &stub->place, &item) ? LOAD_DONE : LOAD_OUTDATED;
 }
 
@@ -140,7 +140,7 @@ store_load_now(struct store *st, const struct store_key *key)
 		return;
 	if ((value = st->flash.file.read(st->flash.file.context, &stub.place)) == NULL)
 		store_stub_evict(st, &stub, FLASH_EVICTED_ERROR);
-	else if (store_stub_load(st, &stub, value) == LOAD_NO_MEMORY)
+	else if (store_stub_load(st, &stub, value) != LOAD_DONE)
 		store_stub_evict(st, &stub, FLASH_EVICTED_MEMORY);
 	free(value);
 }

@@ -136,7 +136,12 @@ bool store_find_stub(struct store *st, uint64_t hash, struct stub *stub);
 
 /* The next three do nothing unless the key still has a stub with the same place. */
 
-enum stub_load { LOAD_DONE, LOAD_OUTDATED, LOAD_NO_MEMORY };
+enum stub_load {
+	LOAD_DONE,
+	LOAD_OUTDATED,
+	LOAD_CROWDED, /* values that are in use have the memory */
+	LOAD_NO_MEMORY,
+};
 
 /* Replaces STUB with an item that has VALUE. It evicts no value that is in use to make room. */
 enum stub_load store_stub_load(struct store *st, const struct stub *stub, const char *value);
