@@ -83,24 +83,38 @@ align(struct gather *g, const struct replicate_transport *transport)
 	g->next_at = MIN(g->next_at, transport->clock() + MAX(rest, GATHER_US));
 }
 
+/* Adds the short packets of W's batch to those of the node. Returns how many all workers have sent
+ * since W's previous batch, because each worker has its own streams. */
+static unsigned
+count_short_packets(struct replicate_worker *w)
+{
+	struct gather *g = &w->gather;
+	struct replica_session *session;
+	unsigned own = 0, before = g->short_packets;
+
+	LIST_FOREACH(session, &w->sessions, entry) {
+		own += session->batch_bytes > 0 && session->batch_bytes < SHORT_PACKET;
+		session->batch_bytes = 0;
+	}
+	if (own == 0)
+		return 0;
+	g->short_packets = add_relaxed(&w->replicate->short_packets, own) + own;
+	return g->is_unhurried ? g->short_packets - before : own;
+}
+
 void
 gather_end(struct replicate_worker *w)
 {
 	const struct replicate_transport *transport = w->replicate->transport;
 	struct gather *g = &w->gather;
 	const bool was_early = g->sent_at < g->next_at;
-	struct replica_session *session;
-	unsigned short_packets = 0;
+	const unsigned short_packets = count_short_packets(w);
 
 	g->ends[g->batches++ % GATHER_ENDS] = g->position;
-	LIST_FOREACH(session, &w->sessions, entry) {
-		short_packets += session->batch_bytes > 0 && session->batch_bytes < SHORT_PACKET;
-		session->batch_bytes = 0;
-	}
-	g->next_at = g->sent_at +
-	    (short_packets <= 2 || must_be_prompt(w)
-		    ? GATHER_US
-		    : MIN((short_packets - 1) * GATHER_US, GATHER_MAX_US));
+	g->next_at = g->sent_at + GATHER_US;
+	if (short_packets > 2 && !must_be_prompt(w))
+		g->next_at =
+		    g->sent_at + MIN((uint64_t)(short_packets - 1) * GATHER_US, GATHER_MAX_US);
 	/* Batches that are sent for their size would only become more. */
 	if (g->next_at - g->sent_at == GATHER_MAX_US && !was_early && transport->unix_us != NULL)
 		align(g, transport);

@@ -12,7 +12,8 @@
 
 struct replicate_worker;
 
-/* The time from one batch to the next. It grows with the number of short packets in a batch. */
+/* The time from one batch to the next. It grows with the number of short packets that the node
+ * has sent since the previous batch. */
 #define GATHER_US     1000u
 #define GATHER_MAX_US 4000u
 
@@ -25,6 +26,7 @@ struct gather {
 	uint64_t sent_at, next_at;
 	uint64_t hurried_at; /* when a client last began to wait */
 
+	unsigned short_packets; /* those of the node after this worker's last batch */
 	unsigned batches;
 	uint64_t ends[GATHER_ENDS]; /* POSITION of the last batches, by their number */
 

@@ -486,6 +486,7 @@ struct replicate {
 	const struct replicate_ranges *discarded; /* by the last discard; NULL = all items */
 	bool has_history;        /* it has executed a write, or see replicate_inherit */
 	uint32_t cramped_slots;  /* see reserve.h */
+	unsigned short_packets;  /* of all workers' batches; it wraps. See gather.h */
 	bool is_durable;         /* as in the latest placement */
 	bool has_refused;        /* see replicate_has_refused */
 	bool is_ending;          /* see prospect_set_ending */

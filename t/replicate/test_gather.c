@@ -109,6 +109,19 @@ Test(gather, the_interval_grows_with_the_packets_of_a_batch)
 		}
 }
 
+/* Two replicas get a packet from each worker. A worker counts another's only while it is busy. */
+Test(gather, the_packets_of_all_workers_count, .fini = end)
+{
+	begin(2, false);
+	for (unsigned pauses = 0; pauses < 2; pauses++) {
+		cr_assert_eq(interval_ms(false), 1);
+		write_key(1, false);
+		sim_turn(&sim, 0, 1);
+		sim_time += pauses * SECOND_US;
+		cr_assert_eq(interval_ms(false), pauses ? 1 : 3);
+	}
+}
+
 static uint64_t unix_offset;
 
 static uint64_t
