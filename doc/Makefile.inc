@@ -13,6 +13,7 @@ nobase_dist_doc_DATA = \
 	doc/dashboard.png \
 	doc/durable.md \
 	doc/dev/formats.md \
+	doc/dev/memcached.md \
 	doc/dev/tools.md \
 	doc/flash.md \
 	doc/from-redis.md \

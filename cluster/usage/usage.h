@@ -1,5 +1,5 @@
 /* cluster/usage/usage.h: merges what the nodes report for `stats memory` and `stats commands` into
- * the JSON that ringctl and the HTTP routes show. doc/protocol.md describes that JSON.
+ * the JSON that ringctl and the HTTP routes show. server/http/README.md describes that JSON.
  *
  * ANSWERS are lines "<name> <value>", as `stats nodes` has them, with or without "STAT ":
  *

@@ -1,8 +1,9 @@
-/* t/command/test_doc.c: doc/protocol.md has every row of the tables: commands with their arguments and what they need,
- * opcodes, statuses and constant answers.
+/* t/command/test_doc.c: doc/protocol.md and doc/dev/memcached.md have every row of the tables:
+ * commands with their arguments and what they need, opcodes, statuses and constant answers.
  */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "auth/users.h"
 #include "base/assert.h"
@@ -30,29 +31,28 @@ flatten(char *out, const char *in)
 }
 
 static void
-read_document(void)
+append_page(const char *name)
 {
 	const char *srcdir = getenv("srcdir");
 	char path[4096];
-	size_t n;
+	size_t n = strlen(text);
 	FILE *file;
 
-	(void)snprintf(path, sizeof(path), "%s/doc/protocol.md", srcdir != NULL ? srcdir : ".");
+	(void)snprintf(path, sizeof(path), "%s/%s", srcdir != NULL ? srcdir : ".", name);
 	file = fopen(path, "r");
 	if (file == NULL)
 		panic("cannot open %s", path);
-	n = fread(text, 1, sizeof(text) - 1, file);
+	n += fread(text + n, 1, sizeof(text) - 1 - n, file);
 	ASSERT(n < sizeof(text) - 1);
 	text[n] = '\0';
 	(void)fclose(file);
-	flatten(flat, text);
 }
 
 static void
 expect(const char *wanted)
 {
 	if (strstr(flat, wanted) == NULL) {
-		print_message("doc/protocol.md does not say: %s\n", wanted);
+		print_message("doc/dev/memcached.md does not say: %s\n", wanted);
 		fail();
 	}
 }
@@ -179,6 +179,8 @@ main(void)
 	    cmocka_unit_test(every_watch_stream),
 	};
 
-	read_document();
+	append_page("doc/protocol.md");
+	append_page("doc/dev/memcached.md");
+	flatten(flat, text);
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

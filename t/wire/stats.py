@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What stats shows: each name of memcached's is there or is listed in doc/protocol.md as left out, with values that add up;
+"""What stats shows: each name of memcached's is there or is listed in doc/dev/memcached.md as left out, with values that add up;
 and the tools that read it: memcached's memcached-tool."""
 
 import itertools
@@ -38,10 +38,10 @@ NEEDED = {
 
 def left_out():
     """By group: the names that the document lists."""
-    with open(os.path.join(ROOT, "doc", "protocol.md"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "doc", "dev", "memcached.md"), encoding="utf-8") as f:
         text = f.read()
     lists = re.findall(r"^Left out of `stats ?(\w*)`: (.*?)\.\n\n", text, re.M | re.S)
-    assert lists, "doc/protocol.md lists nothing that is left out"
+    assert lists, "doc/dev/memcached.md lists nothing that is left out"
     return {group: set(re.findall(r"`([a-z0-9_]+)`", names)) for group, names in lists}
 
 
