@@ -442,6 +442,16 @@ start(struct blocked *b, const struct resp_call *call)
 	return take_plan(b, probe_plan(call, b->request.keys), STAGE_PROBES);
 }
 
+/* Whether CALL is a pop that has found an element without a plan. */
+static bool
+pops_at_once(const struct resp_call *call, const struct block_request *request)
+{
+	if (request->kind > CONDITION_ZSET ||
+	    (call->conn->worker->cluster != NULL && request->keys >= PROBED_MIN))
+		return false;
+	return !block_request_would_overtake(call, request) && run_at_once(call);
+}
+
 bool
 blocking_run(const struct resp_call *call)
 {
@@ -457,6 +467,8 @@ blocking_run(const struct resp_call *call)
 	}
 	if (request.timeout_ms < 0)
 		return false;
+	if (pops_at_once(call, &request))
+		return true;
 	if ((b = malloc(sizeof(*b))) == NULL) {
 		resp_memory_error(c);
 		return true;

@@ -26,6 +26,7 @@
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/write_convoy.h"
 #include "server/resp/script/script.h"
+#include "server/resp/types/list/at_once.h"
 
 /* ---------------------------------------------------------------- commands and their keys */
 
@@ -149,31 +150,54 @@ hash_own_keys(const struct resp_call *call, struct store_lock *locks, uint32_t n
 	return true;
 }
 
+void
+await_blocked_clients(struct conn *c, const struct store_claim *claim)
+{
+	for (size_t i = 0; i < claim->count; i++)
+		if (unlikely(claim->locks[i].has_reserved))
+			await_served(c, &(struct store_key){.hash = claim->locks[i].note.hash});
+}
+
+/* The keys of CALL are in CLAIM, which is entered. False if CALL has not run. */
 static bool
-run_locked(const struct resp_call *call, struct store_lock *locks, uint32_t n)
+execute_locked(const struct resp_call *call, const struct store_claim *claim, bool tears)
+{
+	struct worker *w = call->conn->worker;
+	enum pop_result result = POP_CHANGED;
+
+	if (!resp_is_program(call))
+		resp_execute(call);
+	else if ((result = pop_execute(call)) == POP_CHANGED)
+		await_blocked_clients(call->conn, claim);
+	counter_add(w, txn_commits, result != POP_DECLINED);
+	counter_add(w, txn_ungrouped, tears && result == POP_CHANGED);
+	return result != POP_DECLINED;
+}
+
+static bool
+run_locked(const struct resp_call *call, struct store_lock *locks, uint32_t n, bool tears)
 {
 	struct worker *w = call->conn->worker;
 	struct key_wait wait = {
 	    .claim = {.locks = locks, .count = n, .only_reads = !(call->row->flags & CMD_WRITE)},
 	    .skips_values = unlikely(w->flash != NULL) && !command_needs_value(call->cmd)};
-	const bool granted = key_wait_begin(w, &wait);
+	bool ran = false;
 
-	if (granted) {
+	if (key_wait_begin(w, &wait)) {
 		struct store_claim *outer = store_claim_enter(w->store, &wait.claim);
 		struct change_group group = {0}, *outer_group = change_group_enter(&group);
 
 		store_claim_stop_expiry(&wait.claim, worker_clock_ms(w));
 		write_reserve_access =
 		    resp_adds_data(call->cmd->op) ? RESERVE_ACCESS_PART : RESERVE_ACCESS_ALL;
-		resp_execute(call);
+		ran = execute_locked(call, &wait.claim, tears);
 		write_reserve_access = RESERVE_ACCESS_NONE;
 		change_group_leave(outer_group);
 		change_group_end(&group);
 		store_claim_leave(outer);
-		counter_add(w, txn_commits, 1);
 	}
 	key_wait_end(&wait);
-	return granted;
+	return ran;
 }
 
 /* Whether CALL is an MGET that would copy too much into the output. No budget covers that memory if
@@ -221,7 +245,7 @@ can_tear(const struct resp_call *call)
 	return false;
 }
 
-static bool
+bool
 run_at_once(const struct resp_call *call)
 {
 	const struct conn *c = call->conn;
@@ -229,17 +253,19 @@ run_at_once(const struct resp_call *call)
 	struct store_lock few[LOCKS_ON_STACK], *locks;
 	bool ran, tears;
 
-	if (resp_is_program(call) || n > PLAN_WHOLE_MAX || c->worker->server->source != NULL ||
-	    ((call->row->flags & CMD_WRITE) && (!gate_is_open(c->worker) || !txn_may_start(c))))
+	if (resp_is_program(call) && !pop_suits_one_turn(call))
+		return false;
+	if (n > PLAN_WHOLE_MAX || c->worker->server->source != NULL ||
+	    ((call->row->flags & CMD_WRITE) && (!gate_is_open(c->worker) || !txn_may_start(c))) ||
+	    moves_between_groups(call, resp_db(c)))
 		return false;
 	if ((tears = can_tear(call)) && !txn_may_tear(c->worker))
 		return false;
 	locks = n <= LOCKS_ON_STACK ? few : malloc(n * sizeof(*locks));
 	ran = locks != NULL && hash_own_keys(call, locks, n) && !copies_too_much(call) &&
-	    run_locked(call, locks, n);
+	    run_locked(call, locks, n, tears);
 	if (locks != few)
 		free(locks);
-	counter_add(c->worker, txn_ungrouped, ran && tears);
 	return ran;
 }
 
@@ -373,7 +399,7 @@ resp_run_several(const struct resp_call *call)
 		resp_execute(call);
 	else if (!has_whole_pairs(call))
 		resp_arity_error(call);
-	else if (!moves_between_groups(call, resp_db(call->conn)) && run_at_once(call))
+	else if (run_at_once(call))
 		return;
 	else if (goes_one_by_one(call))
 		mget_one_by_one(call);

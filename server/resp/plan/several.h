@@ -28,6 +28,15 @@ bool stored_call_init(struct stored_call *s, struct conn *c, struct slice bytes)
 void report_suspend(struct conn *c);
 void report_resume(struct conn *c, struct conn_report *report);
 
+/* Runs CALL, a command of a client, if its keys are this node's and nothing makes it wait or take
+ * turns. Otherwise returns false, and has not replied. */
+bool run_at_once(const struct resp_call *call);
+
+struct store_claim;
+
+/* The reply of C waits for the blocked clients for which the writes under CLAIM have reserved keys. */
+void await_blocked_clients(struct conn *c, const struct store_claim *claim);
+
 /* Runs CALL, a command of a client, as a transaction of its own. */
 void run_as_plan(const struct resp_call *call);
 

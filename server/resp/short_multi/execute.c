@@ -120,15 +120,6 @@ execute_commands(struct conn *c, const struct short_txn *t)
 	ASSERT(c->state == CONN_COMMANDS);
 }
 
-/* As after a single command, blocked clients are served before the reply leaves. */
-static void
-await_blocked_clients(struct conn *c, const struct store_claim *claim)
-{
-	for (size_t i = 0; i < claim->count; i++)
-		if (unlikely(claim->locks[i].has_reserved))
-			await_served(c, &(struct store_key){.hash = claim->locks[i].note.hash});
-}
-
 bool
 short_execute(struct conn *c, const struct short_txn *t, bool must_run)
 {

@@ -39,6 +39,12 @@ void attempt_drop(struct attempt *a);
 /* Completes the reply, or replaces it by the error for RESULT, and counts the command. */
 void attempt_finish(struct attempt *a, enum structure_result result);
 
+/* collection_write for key I of a command that has locked its keys, and may do more afterwards. STATE
+ * gets the body's changes. STRUCTURE_REFUSED, without a reply or an effect, if the body has paused.
+ * After other failures, their error is the reply. */
+enum structure_result attempt_write(const struct resp_call *call, uint32_t i, enum store_type type,
+    enum notify_change event, collection_body *body, void *state, size_t size);
+
 /* ---------------------------------------------------------------- slices.c */
 
 /* Whether the command of A can be run in slices on its connection. */

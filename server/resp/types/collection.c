@@ -315,6 +315,24 @@ attempt_finish(struct attempt *a, enum structure_result result)
 	finish(a, result);
 }
 
+enum structure_result
+attempt_write(const struct resp_call *call, uint32_t i, enum store_type type,
+    enum notify_change event, collection_body *body, void *state, size_t size)
+{
+	enum structure_result result;
+	struct attempt a;
+
+	prepare(&a, call, i, type, event, body, size);
+	a.k.may_pause = true;
+	if ((result = attempt_slice(&a, state)) == STRUCTURE_REFUSED)
+		attempt_drop(&a);
+	else
+		attempt_finish(&a, result);
+	if (result == STRUCTURE_OK)
+		memcpy(state, a.state, size);
+	return result;
+}
+
 /* ---------------------------------------------------------------- for executors */
 
 static ALWAYS_INLINE void

@@ -24,8 +24,13 @@ static bool
 timeout_arg(const struct resp_call *call, uint32_t i, int64_t *ms)
 {
 	const int64_t now = clock_wall(call->conn->worker->server->clock) * 1000;
+	int64_t seconds;
 	long double x;
 
+	if (resp_parse_integer(call->argv[i], &seconds) && seconds >= 0 && seconds <= INT32_MAX) {
+		*ms = seconds * 1000;
+		return true;
+	}
 	if (!resp_parse_float(call->argv[i], &x))
 		return refuse(call, "ERR timeout is not a float or out of range");
 	x *= 1000;
