@@ -146,6 +146,25 @@ check_bulk(struct slice window, const struct resp_limits *limits, struct resp_pr
 	return PARSE_COMMAND;
 }
 
+/* Moves P behind the plain arguments that follow it, as long as more than LEAST are left and no limit
+ * can be reached. */
+static inline void
+skip_plain_bulks(
+    struct slice window, const struct resp_limits *limits, struct resp_progress *p, uint32_t least)
+{
+	const char *at = window.ptr + p->at, *next;
+	uint32_t left = p->left;
+	struct slice word;
+
+	if (limits->stranger || window.len + (size_t)left * BULK_MIN > limits->command_max)
+		return;
+	for (; left > least && (next = resp_plain_bulk(at, window.ptr + window.len, &word)) != NULL;
+	     left--)
+		at = next;
+	p->at = (uint32_t)(at - window.ptr);
+	p->left = left;
+}
+
 static enum parse_result
 check_bulks(struct slice window, const struct resp_limits *limits, struct resp_progress *p,
     size_t *need, struct parse_error *error)
@@ -156,8 +175,10 @@ check_bulks(struct slice window, const struct resp_limits *limits, struct resp_p
 	for (;;) {
 		const uint32_t end = p->left > MANY_ARGUMENTS ? p->left - MANY_ARGUMENTS : 0;
 
-		while (p->left > end && result == PARSE_COMMAND)
+		while (p->left > end && result == PARSE_COMMAND) {
+			skip_plain_bulks(window, limits, p, end + 1);
 			result = check_bulk(window, limits, p, &word, need, error);
+		}
 		if (likely(end == 0) || result != PARSE_COMMAND)
 			return result;
 		progress_report();
