@@ -160,6 +160,11 @@ enter_block_of(struct dense *d, uint32_t cell)
 {
 	uint32_t low = 0, high = d->block_count;
 
+	/* Most edits of a list are at its ends. */
+	if (cell >= d->marks[high - 1].cell)
+		low = high - 1;
+	else if (cell < d->marks[1].cell)
+		high = 1;
 	while (high - low > 1) {
 		const uint32_t middle = (low + high) / 2;
 
@@ -378,7 +383,7 @@ compare_rank(struct dense *d, uint32_t rank, const struct sought *sought)
 		return word < sought->word ? -1 : 1;
 	if (key.prefix_len > 0)
 		key.rest = slice_of(whole, (size_t)(put_key(&key, whole) - whole));
-	return key_compare(key.rest, sought);
+	return key_compare_rest(key.rest, sought);
 }
 
 static bool

@@ -153,19 +153,27 @@ structure_search(struct structure *s, struct slice key, uint32_t *rank)
 
 /* ---------------------------------------------------------------- recording */
 
-static char *
+static __attribute__((noinline)) char *
+put_long_bytes(char *to, struct slice bytes)
+{
+	if (!copy_is_short(bytes.len))
+		return copy_in_steps(to, bytes);
+	bytes_copy(to, bytes.ptr, bytes.len);
+	return to + bytes.len;
+}
+
+static ALWAYS_INLINE char *
 put_bytes(char *to, struct slice bytes)
 {
-	if (copy_is_short(bytes.len))
-		bytes_copy(to, bytes.ptr, bytes.len);
-	else if (unlikely(bytes.len > 0))
-		return copy_in_steps(to, bytes);
+	if (bytes.len > 32)
+		return put_long_bytes(to, bytes);
+	bytes_copy_32(to, bytes.ptr, bytes.len);
 	return to + bytes.len;
 }
 
 /* Writes the start of an edit, and returns room for an entry's head and N more bytes. NULL if S has
  * failed. */
-static inline char *
+static ALWAYS_INLINE char *
 edit_begin(struct structure *s, enum edit_kind kind, uint32_t rank, size_t n)
 {
 	struct buffer *edits = &s->state->edits;
@@ -262,7 +270,7 @@ announce_edit(const struct structure *s, uint32_t rank, uint32_t removed, uint32
 		moments_before_edit(s, rank, removed, added);
 }
 
-static bool
+static ALWAYS_INLINE bool
 accepts(struct structure *s, size_t bytes)
 {
 	if (structure_has_failed(s))

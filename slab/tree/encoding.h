@@ -86,15 +86,24 @@ entry_len(struct entry e)
 static ALWAYS_INLINE uint64_t
 key_word(const char *key, size_t len)
 {
-	uint64_t word = 0;
+	const unsigned char *bytes = (const unsigned char *)key;
+	uint32_t front, back;
+	uint64_t word;
 
 	if (likely(len >= sizeof(word))) {
 		memcpy(&word, key, sizeof(word));
 		return be64toh(word);
 	}
-	for (size_t i = 0; i < len; i++)
-		word |= (uint64_t)(unsigned char)key[i] << (56 - 8 * i);
-	return word;
+	/* The parts of a shorter key may overlap. */
+	if (len >= sizeof(front)) {
+		memcpy(&front, key, sizeof(front));
+		memcpy(&back, key + len - sizeof(back), sizeof(back));
+		return (uint64_t)be32toh(front) << 32 | (uint64_t)be32toh(back) << (64 - 8 * len);
+	}
+	if (len == 0)
+		return 0;
+	return (uint64_t)bytes[0] << 56 | (uint64_t)bytes[len / 2] << (56 - 8 * (len / 2)) |
+	    (uint64_t)bytes[len - 1] << (64 - 8 * len);
 }
 
 /* A key that is looked for: PREFIX followed by REST. */
@@ -103,7 +112,7 @@ struct sought {
 	uint64_t word;
 };
 
-static inline struct sought
+static ALWAYS_INLINE struct sought
 sought_of(struct slice prefix, struct slice rest)
 {
 	struct sought s = {prefix, rest, key_word(prefix.ptr, prefix.len)};
@@ -113,19 +122,40 @@ sought_of(struct slice prefix, struct slice rest)
 	return s;
 }
 
-/* Like memcmp: above 0 if KEY comes after S. */
+/* key_compare for a KEY that has the word of S. */
 static inline int
+key_compare_rest(struct slice key, const struct sought *s)
+{
+	const size_t len = s->prefix.len + s->rest.len, common = key.len < len ? key.len : len;
+	size_t at = sizeof(s->word);
+
+	for (; at < common && at < s->prefix.len; at++)
+		if (key.ptr[at] != s->prefix.ptr[at])
+			return (unsigned char)key.ptr[at] - (unsigned char)s->prefix.ptr[at];
+	if (at + sizeof(s->word) < common) {
+		const int order =
+		    memcmp(key.ptr + at, s->rest.ptr + (at - s->prefix.len), common - at);
+
+		if (order != 0)
+			return order;
+		at = common;
+	}
+	for (; at < common; at++)
+		if (key.ptr[at] != s->rest.ptr[at - s->prefix.len])
+			return (unsigned char)key.ptr[at] -
+			    (unsigned char)s->rest.ptr[at - s->prefix.len];
+	return (key.len > len) - (key.len < len);
+}
+
+/* Like memcmp: above 0 if KEY comes after S. */
+static ALWAYS_INLINE int
 key_compare(struct slice key, const struct sought *s)
 {
-	size_t n = key.len < s->prefix.len ? key.len : s->prefix.len;
-	int order = n > 0 ? memcmp(key.ptr, s->prefix.ptr, n) : 0;
+	const uint64_t word = key_word(key.ptr, key.len);
 
-	if (order != 0 || n < s->prefix.len)
-		return order != 0 ? order : -1;
-	slice_advance(&key, n);
-	n = key.len < s->rest.len ? key.len : s->rest.len;
-	order = n > 0 ? memcmp(key.ptr, s->rest.ptr, n) : 0;
-	return order != 0 ? order : (key.len > s->rest.len) - (key.len < s->rest.len);
+	if (word != s->word)
+		return word < s->word ? -1 : 1;
+	return key_compare_rest(key, s);
 }
 
 #endif

@@ -1,4 +1,6 @@
 /* slab/tree/find.c: finds an entry of a tree by rank or by key. */
+#include <sys/param.h>
+
 #include "slab/class.h"
 #include "slab/tree/tree.h"
 
@@ -6,6 +8,14 @@
 #define NEARBY       6u   /* cells on each side of a guess */
 #define FEW_CHILDREN 8u   /* so many children of a busy root stay in the cache */
 #define SLOTS_AHEAD  160u /* bytes of a leaf that usually cover its slots */
+
+#define FIRST_STEP    4u    /* cells: about the error of a guess */
+#define CLOSE_PART    16u   /* of the range of a leaf's words */
+#define CACHED_MAX    8192u /* entries of a tree that a command soon has in the cache */
+#define CACHED_EFFORT 2000u /* by which it has */
+
+/* The highest key_word that begins with the byte 0 and a hash. */
+#define MEMBER_WORD_MAX (UINT64_MAX >> 8)
 
 static inline uint32_t
 sum_lanes(const uint32_t *counts)
@@ -17,7 +27,7 @@ sum_lanes(const uint32_t *counts)
 	return total;
 }
 
-static uint32_t
+static inline uint32_t
 sum(const uint32_t *counts, uint32_t n)
 {
 	uint32_t total = 0;
@@ -108,19 +118,26 @@ compare_large(struct tree *t, struct entry cell, const struct sought *sought)
 	return at < e.key_len;
 }
 
-static ALWAYS_INLINE int
-compare_cell(struct tree *t, const char *cell, const struct sought *sought)
+/* For a CELL that has the word of SOUGHT. */
+static __attribute__((noinline)) int
+compare_rest(struct tree *t, const char *cell, const struct sought *sought)
 {
 	const struct entry e = entry_at(cell);
-	const uint64_t word = key_word(e.body, e.key_len);
 
-	if (likely(word != sought->word))
-		return word < sought->word ? -1 : 1;
 	if (cell_is_excerpt(e))
 		return compare_large(t, e, sought);
-	return key_compare(slice_of(e.body, e.key_len), sought);
+	return key_compare_rest(slice_of(e.body, e.key_len), sought);
 }
 
+static ALWAYS_INLINE uint64_t
+cell_word(const char *cell)
+{
+	const struct entry e = entry_at(cell);
+
+	return key_word(e.body, e.key_len);
+}
+
+/* The word of ROW is not above that of SOUGHT. */
 static bool
 begins_after(struct tree *t, struct node *n, uint32_t row, const struct sought *sought)
 {
@@ -129,7 +146,7 @@ begins_after(struct tree *t, struct node *n, uint32_t row, const struct sought *
 	for (; n->form == NODE_INNER; row = 0)
 		n = node_at(t->store, inner_refs(n)[row]);
 	structure_spend(t->owner, EFFORT_EDIT);
-	return compare_cell(t, leaf_cell(n, 0), sought) > 0;
+	return compare_rest(t, leaf_cell(n, 0), sought) > 0;
 }
 
 /* The last row of N whose word is not above WORD, or the first. */
@@ -137,21 +154,22 @@ static inline uint32_t
 row_of_word(struct node *n, uint64_t word)
 {
 	const node_word *words = inner_words(n);
-	uint32_t row = 0;
+	size_t row = 0;
 
-	for (uint32_t left = n->count; left > 1; left -= left / 2)
-		row += (left / 2) & -(uint32_t)(words[row + left / 2] <= word);
-	return row;
+	for (size_t left = n->count; left > 1; left -= left / 2) {
+		const size_t middle = row + left / 2;
+
+		row = words[middle] <= word ? middle : row;
+	}
+	return (uint32_t)row;
 }
 
-/* The last row of N that does not begin after SOUGHT, or the first. */
-static uint32_t
-row_of_key(struct tree *t, struct node *n, const struct sought *sought)
+/* The last row of N that does not begin after SOUGHT, or the first. HIGH is its row_of_word. */
+static __attribute__((noinline)) uint32_t
+row_of_key(struct tree *t, struct node *n, const struct sought *sought, uint32_t high)
 {
-	uint32_t low = 0, high = row_of_word(n, sought->word);
+	uint32_t low = 0;
 
-	if (likely(inner_words(n)[high] != sought->word))
-		return high;
 	while (low < high) {
 		const uint32_t middle = (low + high + 1) / 2;
 
@@ -163,53 +181,117 @@ row_of_key(struct tree *t, struct node *n, const struct sought *sought)
 	return low;
 }
 
-/* Most of a search is waiting for memory. Keys that begin with a hash are evenly spread, so the
- * words around a child show where in the child to look first. */
-static uint32_t
-guess_place(struct node *parent, uint32_t row, uint64_t word)
-{
-	const node_word *words = inner_words(parent) + row;
-	const uint32_t count = inner_counts(parent)[row];
+/* The words of a node's keys lie from LEAST to about MOST. */
+struct bounds {
+	uint64_t least, most;
+};
 
-	if (row + 1 == parent->count || word >= words[1])
-		return count - 1;
-	return word <= words[0]
-	    ? 0
-	    : (uint32_t)((word - words[0]) / ((words[1] - words[0]) / count + 1));
+/* Of a root in which WORD is sought. Keys other than members tend to arrive at the end. */
+static inline struct bounds
+bounds_of_root(uint64_t word)
+{
+	return (struct bounds){0, word > MEMBER_WORD_MAX ? word : MEMBER_WORD_MAX};
 }
 
-/* Searches the cells from LOW to before HIGH, and sets *AT. */
-static bool
-search_cells(struct tree *t, const struct sought *sought, uint32_t low, uint32_t high, uint32_t *at)
+static inline void
+narrow(struct bounds *b, struct node *n, uint32_t row)
 {
-	for (uint32_t i = low; i < high; i++)
-		__builtin_prefetch(leaf_cell(t->leaf, i));
-	while (low < high) {
-		const uint32_t middle = (low + high) / 2;
-		const int order = compare_cell(t, leaf_cell(t->leaf, middle), sought);
+	b->least = inner_words(n)[row];
+	if (row + 1 < n->count)
+		b->most = inner_words(n)[row + 1];
+}
 
-		if (order == 0) {
-			*at = middle;
-			return true;
+/* Keys that begin with a hash are evenly spread, so the words around a leaf show at which of its
+ * COUNT cells to look first. The division has 32 bits, because a wider one is slow. */
+static inline uint32_t
+guess_place(struct bounds b, uint32_t count, uint64_t word)
+{
+	const uint64_t range = b.most - b.least;
+	const int shift = 44 - __builtin_clzll(range | 1u << 19);
+
+	if (word >= b.most)
+		return count - 1;
+	if (word <= b.least)
+		return 0;
+	return (uint32_t)((word - b.least) >> shift) * count / ((uint32_t)(range >> shift) + 1);
+}
+
+static_assert(NODE_SIZE_MAX / SLOT_BYTES < 1u << 12, "guess_place multiplies it by 20 bits");
+
+static ALWAYS_INLINE void
+fetch_cells(struct node *leaf, uint32_t guess)
+{
+	const uint32_t end = guess + NEARBY < leaf->count ? guess + NEARBY : leaf->count;
+
+	for (uint32_t i = guess > NEARBY ? guess - NEARBY : 0; i < end; i++)
+		__builtin_prefetch(leaf_cell(leaf, i));
+}
+
+/* A binary search of the finger's leaf that begins at PROBE. It moves by at most STEP cells at first,
+ * and by twice as many each time. Sets *AT. */
+static ALWAYS_INLINE bool
+search_leaf(
+    struct tree *t, const struct sought *sought, uint32_t probe, uint32_t step, uint32_t *at)
+{
+	struct node *leaf = t->leaf;
+	const uint64_t word = sought->word;
+	uint32_t low = 0, high = leaf->count;
+
+	for (; low < high; step *= 2) {
+		const char *cell = leaf_cell(leaf, probe);
+		const uint64_t own = cell_word(cell);
+		bool is_below = own < word;
+
+		if (own == word) {
+			const int order = compare_rest(t, cell, sought);
+
+			if (order == 0) {
+				*at = probe;
+				return true;
+			}
+			is_below = order < 0;
 		}
-		low = order < 0 ? middle + 1 : low;
-		high = order < 0 ? high : middle;
+		if (is_below) {
+			low = probe + 1;
+			probe += MIN(step, (high - probe) / 2);
+		} else {
+			high = probe;
+			probe -= MIN(step, (probe - low + 1) / 2);
+		}
 	}
 	*at = low;
 	return false;
 }
 
-static bool
-find_in_leaf(struct tree *t, const struct sought *sought, uint32_t guess, uint32_t *at)
+/* Scores, times and IDs are not evenly spread, but often close to the one before. */
+static ALWAYS_INLINE bool
+is_close_to_last(const struct tree *t, struct bounds b, uint64_t word)
 {
-	const uint32_t count = t->leaf->count, low = guess > NEARBY ? guess - NEARBY : 0;
-	const uint32_t high = guess + NEARBY < count ? guess + NEARBY : count;
+	const uint64_t distance = word > t->last_word ? word - t->last_word : t->last_word - word;
 
-	if (search_cells(t, sought, low, high, at))
-		return true;
-	if (*at == low)
-		return search_cells(t, sought, 0, low, at);
-	return *at == high && search_cells(t, sought, high, count, at);
+	return distance <= (b.most - b.least) / CLOSE_PART && t->last_place < t->leaf->count;
+}
+
+static ALWAYS_INLINE bool
+find_in_leaf(struct tree *t, const struct sought *sought, struct bounds b, uint32_t *at)
+{
+	const uint64_t word = sought->word;
+	uint32_t guess = t->last_place, step = 1;
+	bool found;
+
+	if (word <= MEMBER_WORD_MAX || !is_close_to_last(t, b, word)) {
+		guess = guess_place(b, t->leaf->count, word);
+		step = FIRST_STEP;
+	}
+	/* Otherwise each probe would wait for memory. */
+	if (t->owner->effort < CACHED_EFFORT || t->head.count > CACHED_MAX)
+		fetch_cells(t->leaf, guess);
+	found = search_leaf(t, sought, guess, step, at);
+	if (word > MEMBER_WORD_MAX) {
+		t->last_word = word;
+		t->last_place = *at;
+	}
+	return found;
 }
 
 /* Returns the child in ROW of N, which is at LEVEL, and fetches what a search reads first. */
@@ -231,26 +313,24 @@ void
 tree_look_ahead(const struct tree *t, const uint64_t *words, unsigned n)
 {
 	struct node *nodes[STRUCTURE_AHEAD_MAX];
-	uint32_t guesses[STRUCTURE_AHEAD_MAX] = {0};
+	struct bounds bounds[STRUCTURE_AHEAD_MAX];
 
 	if (t->head.depth == 0)
 		return;
-	for (unsigned i = 0; i < n; i++)
+	for (unsigned i = 0; i < n; i++) {
 		nodes[i] = node_at(t->store, t->head.root);
+		bounds[i] = bounds_of_root(words[i]);
+	}
 	for (unsigned level = 0; level < t->head.depth; level++) {
 		for (unsigned i = 0; i < n; i++) {
 			const uint32_t row = row_of_word(nodes[i], words[i]);
 
-			if (level + 1 == t->head.depth)
-				guesses[i] = guess_place(nodes[i], row, words[i]);
+			narrow(&bounds[i], nodes[i], row);
 			nodes[i] = fetch_child(t, level, nodes[i], row);
 		}
 	}
 	for (unsigned i = 0; i < n; i++) {
-		uint32_t at = guesses[i] > NEARBY ? guesses[i] - NEARBY : 0;
-
-		for (; at < guesses[i] + NEARBY && at < nodes[i]->count; at++)
-			__builtin_prefetch(leaf_cell(nodes[i], at));
+		fetch_cells(nodes[i], guess_place(bounds[i], nodes[i]->count, words[i]));
 		/* Where a new cell would go. */
 		__builtin_prefetch((char *)nodes[i] + nodes[i]->heap - 1);
 		__builtin_prefetch((char *)nodes[i] + nodes[i]->heap - NODE_HEADER);
@@ -286,30 +366,32 @@ tree_fetch_ranks(struct tree *t, const uint32_t *ranks, unsigned n)
 bool
 tree_find(struct tree *t, const struct sought *sought, uint32_t *rank)
 {
-	const struct store *st = t->store;
-	uint32_t guess = t->head.count / 2, base = 0;
+	struct bounds bounds = bounds_of_root(sought->word);
+	uint32_t base = 0, at;
 	struct node *n;
 	bool found;
 
 	*rank = 0;
 	if (t->head.root == 0)
 		return false;
-	n = node_at(st, t->head.root);
+	n = node_at(t->store, t->head.root);
 	for (unsigned level = 0; level < t->head.depth; level++) {
-		const uint32_t row = row_of_key(t, n, sought);
-		struct node *child = fetch_child(t, level, n, row);
+		uint32_t row = row_of_word(n, sought->word);
+		struct node *child;
 
+		if (unlikely(inner_words(n)[row] == sought->word))
+			row = row_of_key(t, n, sought, row);
+		child = fetch_child(t, level, n, row);
+		narrow(&bounds, n, row);
+		base += sum(inner_counts(n), row);
 		t->path[level].node = n;
 		t->path[level].row = row;
-		if (level + 1 == t->head.depth)
-			guess = guess_place(n, row, sought->word);
-		base += sum(inner_counts(n), row);
 		n = child;
 	}
 	t->leaf = n;
 	t->base = base;
+	found = find_in_leaf(t, sought, bounds, &at);
+	*rank = t->base + at;
 	structure_spend(t->owner, EFFORT_SEEK);
-	found = find_in_leaf(t, sought, guess, rank);
-	*rank += base;
 	return found;
 }

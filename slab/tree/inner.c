@@ -305,19 +305,13 @@ inner_point(struct tree *t, struct node *leaf, uint32_t base)
 }
 
 void
-inner_recount(struct tree *t, uint32_t at, uint32_t change)
+inner_note_first(struct tree *t)
 {
-	const uint64_t word = at == 0 ? node_first_word(t->leaf) : 0;
-	bool is_first = at == 0;
+	const uint64_t word = node_first_word(t->leaf);
 
-	t->head.count += change;
 	for (unsigned level = t->head.depth; level-- > 0;) {
-		struct node *n = t->path[level].node;
-		const uint32_t row = t->path[level].row;
-
-		NODE_SET(t, inner_counts(n)[row], inner_counts(n)[row] + change);
-		if (is_first)
-			set_word(t, n, row, word);
-		is_first &= row == 0;
+		set_word(t, t->path[level].node, t->path[level].row, word);
+		if (t->path[level].row > 0)
+			break;
 	}
 }

@@ -1,7 +1,7 @@
 /* slab/tree/leaf.c: inserts and removes the entries of a tree; splits and merges leaves.
  *
- * A removed cell stays in its leaf until the gap is too small. Writes into the gap are not saved for
- * undo, so whatever widens the gap saves those bytes.
+ * A removed cell stays in its leaf until the gap is too small, unless it borders on the gap. Writes
+ * into the gap are not saved for undo, so whatever widens the gap saves those bytes.
  *
  * The leaves of a small tree are only as large as their cells need. A full-sized leaf gives cells to a
  * sibling before it splits. A thin leaf gives all its cells to its siblings, or else becomes smaller.
@@ -116,25 +116,23 @@ have_same_legend(const struct store *st, const struct node *a, const struct node
 	return legend_matches(st, a, leaf_legend(st, b), legend_size(b));
 }
 
-/* Makes the gap of N at least SIZE bytes wide. */
 static void
+drop_removed_cells(struct tree *t, struct node *n)
+{
+	const uint32_t end = leaf_size(t->store, n) - legend_size(n);
+	uint32_t heap;
+
+	undo_save(t, n->data, leaf_room(t->store, n));
+	heap = leaf_copy_cells(t->store, n, end, leaf_slots(n), n, 0, n->count);
+	NODE_SET(t, n->heap, heap);
+}
+
+/* Makes the gap of N at least SIZE bytes wide. */
+static ALWAYS_INLINE void
 widen_gap(struct tree *t, struct node *n, uint32_t size)
 {
-	uint32_t heap = leaf_size(t->store, n) - legend_size(n);
-	char copy[NODE_SIZE_MAX];
-
-	if (likely(NODE_HEADER + n->count * SLOT_BYTES + size <= n->heap))
-		return;
-	undo_save(t, n->data, leaf_room(t->store, n));
-	for (uint32_t i = 0; i < n->count; i++) {
-		const struct slice cell = leaf_bytes(t->store, n, i);
-
-		heap -= (uint32_t)cell.len;
-		bytes_copy(copy + heap, cell.ptr, cell.len);
-		store_relaxed(&leaf_slots(n)[i], slot_moved(leaf_slots(n)[i], heap));
-	}
-	chunk_write((char *)n + heap, copy + heap, n->used - legend_size(n));
-	NODE_SET(t, n->heap, heap);
+	if (unlikely(NODE_HEADER + n->count * SLOT_BYTES + size > n->heap))
+		drop_removed_cells(t, n);
 }
 
 /* Takes COUNT cells of SIZE bytes in all out of N, from FIRST on. */
@@ -156,19 +154,15 @@ move_cells(
 {
 	const struct store *st = t->store;
 	uint16_t *slots = leaf_slots(to) + at;
-	uint32_t heap = to->heap;
+	uint32_t heap;
 
 	undo_save(t, slots, (size_t)(to->count - at) * SLOT_BYTES);
 	node_write(t, slots + n, slots, (size_t)(to->count - at) * SLOT_BYTES);
-	for (uint32_t i = 0; i < n; i++) {
-		const struct slice cell = leaf_bytes(st, from, first + i);
-		const uint32_t blob =
-		    leaf_spills(from) ? link_load(node_link(st, from, first + i)) : 0;
+	heap = leaf_copy_cells(st, to, to->heap, slots, from, first, n);
+	for (uint32_t i = 0; leaf_spills(from) && i < n; i++) {
+		const uint32_t blob = link_load(node_link(st, from, first + i));
 		uint32_t *holder;
 
-		heap -= (uint32_t)cell.len;
-		chunk_write((char *)to + heap, cell.ptr, cell.len);
-		store_relaxed(&slots[i], slot_moved(leaf_slots(from)[first + i], heap));
 		if (blob == 0)
 			continue;
 		holder = node_holder(node_at(st, blob), ref_of(st, from));
@@ -424,15 +418,13 @@ put_cell(struct tree *t, uint32_t rank, const char *cell, uint32_t size, uint32_
 	struct node *n = t->leaf;
 	const uint32_t at = rank - t->base;
 	uint32_t heap;
-	uint16_t *slot;
 
 	widen_gap(t, n, size + SLOT_BYTES);
 	heap = n->heap - size;
 	chunk_write((char *)n + heap, cell, size);
-	slot = leaf_slots(n) + at;
-	node_write(t, slot + 1, slot, (size_t)(n->count - at) * SLOT_BYTES);
-	NODE_SET(t, *slot, size > 0 ? tag + heap : tag);
-	set_sizes(t, n, n->count + 1u, heap, n->used + size);
+	undo_save_slot(t, n, at, 0);
+	slot_insert(n, at, (uint16_t)(size > 0 ? tag + heap : tag));
+	leaf_set_sizes(n, n->count + 1u, heap, n->used + size);
 	inner_recount(t, at, 1);
 }
 
@@ -597,11 +589,25 @@ is_at_an_end(const struct tree *t)
 	return t->base == 0 || t->base + t->leaf->count == t->head.count;
 }
 
-static void
-remove_cells(struct tree *t, uint32_t first, uint32_t count)
+static ALWAYS_INLINE void
+cut_cell(struct tree *t, struct node *n, uint32_t at)
+{
+	const struct slice cell = leaf_bytes(t->store, n, at);
+	uint32_t heap = n->heap;
+
+	if (cell.ptr == (char *)n + heap) {
+		undo_save(t, (char *)n + heap, cell.len);
+		heap += (uint32_t)cell.len;
+	}
+	undo_save_slot(t, n, at, leaf_slots(n)[at]);
+	slot_remove(n, at);
+	leaf_set_sizes(n, n->count - 1u, heap, n->used - (uint32_t)cell.len);
+}
+
+static __attribute__((noinline)) void
+cut_cells(struct tree *t, struct node *n, uint32_t first, uint32_t count)
 {
 	const struct store *st = t->store;
-	struct node *n = t->leaf;
 	uint32_t size = 0;
 
 	for (uint32_t i = first; i < first + count; i++) {
@@ -610,12 +616,14 @@ remove_cells(struct tree *t, uint32_t first, uint32_t count)
 			blob_release(t, entry_at(leaf_cell(n, i)), ref_of(st, n));
 	}
 	cut_slots(t, n, first, count, size);
-	inner_recount(t, first, -count);
-	/* The pops of a long queue leave no slack. */
-	if ((t->head.depth <= 1 || !is_at_an_end(t)) && t->owner->found)
-		compact_expect(t->store, t->owner->entry.view.ref);
-	if (n->count > 0 && !is_thin(st, n))
-		return;
+}
+
+/* Frees the finger's leaf, which is thin, or makes it smaller. */
+static __attribute__((noinline)) void
+shrink_leaf(struct tree *t)
+{
+	struct node *n = t->leaf;
+
 	if (n->count == 0) {
 		inner_detach(t, n);
 	} else if (t->head.depth == 0 || (!dissolve(t) && !combine(t))) {
@@ -624,6 +632,23 @@ remove_cells(struct tree *t, uint32_t first, uint32_t count)
 		return;
 	}
 	inner_trim(t);
+}
+
+static void
+remove_cells(struct tree *t, uint32_t first, uint32_t count)
+{
+	struct node *n = t->leaf;
+
+	if (count == 1 && !leaf_spills(n))
+		cut_cell(t, n, first);
+	else
+		cut_cells(t, n, first, count);
+	inner_recount(t, first, -count);
+	/* The pops of a long queue leave no slack. */
+	if ((t->head.depth <= 1 || !is_at_an_end(t)) && t->owner->found)
+		compact_expect(t->store, t->owner->entry.view.ref);
+	if (n->count == 0 || is_thin(t->store, n))
+		shrink_leaf(t);
 }
 
 void

@@ -1,12 +1,13 @@
 /* slab/tree/node.c: see node.h. */
-#include "slab/tree/node.h"
 #include "slab/queue.h"
 #include "slab/thread.h"
+#include "slab/tree/tree.h"
 
 #define CLIMB_MAX         (TREE_DEPTH_MAX + 12u) /* the blobs of 1 GiB have 11 levels */
 #define CHILDREN_PER_WORK 4u
 
 #define OLD_FRONT_MIN 16u
+#define SHORT_COPY    16u /* bytes */
 
 uint32_t
 node_size_for(const struct store *st, uint64_t bytes)
@@ -113,6 +114,37 @@ node_first_word(struct node *n)
 }
 
 /* ---------------------------------------------------------------- moving */
+
+/* Copies CELL of the leaf N so that it ends at END. A short cell takes one move, which also copies
+ * some bytes that lie before it, but none of the header. */
+static ALWAYS_INLINE void
+copy_cell(char *end, const struct node *n, struct slice cell)
+{
+	if (likely(cell.len <= SHORT_COPY && cell.ptr >= n->data + SHORT_COPY))
+		memcpy(end - SHORT_COPY, cell.ptr + cell.len - SHORT_COPY, SHORT_COPY);
+	else
+		bytes_copy(end - cell.len, cell.ptr, cell.len);
+}
+
+uint32_t
+leaf_copy_cells(const struct store *st, struct node *to, uint32_t heap, uint16_t *slots,
+    struct node *from, uint32_t first, uint32_t n)
+{
+	const uint32_t end = heap;
+	char copy[NODE_SIZE_MAX];
+
+	for (uint32_t i = 0; i < n; i++) {
+		const uint32_t slot = leaf_slots(from)[first + i];
+		const struct slice cell = leaf_bytes(st, from, first + i);
+
+		copy_cell(copy + heap, from, cell);
+		heap -= (uint32_t)cell.len;
+		store_relaxed(
+		    &slots[i], slot_is_integer(slot) ? slot_moved(slot, heap) : (uint16_t)heap);
+	}
+	chunk_write((char *)to + heap, copy + heap, end - heap);
+	return heap;
+}
 
 /* Returns the item above REF, or 0. PATH gets the *DEPTH nodes from REF to the root. */
 static uint32_t

@@ -111,11 +111,8 @@ packed_find(struct packed *p, const struct sought *sought, uint32_t *rank)
 	while (low < high) {
 		const uint32_t middle = (low + high) / 2;
 		const struct entry e = packed_entry(p, middle);
-		const uint64_t word = key_word(e.body, e.key_len);
-		int order = word < sought->word ? -1 : 1;
+		const int order = key_compare(slice_of(e.body, e.key_len), sought);
 
-		if (word == sought->word)
-			order = key_compare(slice_of(e.body, e.key_len), sought);
 		if (order == 0) {
 			*rank = middle;
 			return true;

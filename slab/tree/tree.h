@@ -30,6 +30,10 @@ struct tree {
 		uint32_t row;
 	} path[TREE_DEPTH_MAX];
 
+	/* A search has ended at this index of its leaf. Any values will do: see is_close_to_last. */
+	uint64_t last_word;
+	uint32_t last_place;
+
 	/* Large keys and values are put together here. Both have room for head.longest. */
 	struct buffer key, value;
 	size_t written; /* the most bytes that either has held */
@@ -197,34 +201,70 @@ void inner_shift(struct tree *t, struct node *parent, uint32_t row);
 /* Points the finger at LEAF, whose first rank is BASE. */
 void inner_point(struct tree *t, struct node *leaf, uint32_t base);
 
-/* The finger's leaf has gained CHANGE entries, modulo 2^32, at the index AT. */
-void inner_recount(struct tree *t, uint32_t at, uint32_t change);
+/* The finger's leaf has another first entry. */
+void inner_note_first(struct tree *t);
 
 /* ---------------------------------------------------------------- undo.c */
 
-/* Makes sure of NODES full-sized spare nodes, and of room to undo one step of an edit. */
-bool undo_prepare(struct tree *t, uint32_t nodes);
+/* At each level, a step saves a few nodes and the parents of their children. */
+#define UNDO_PER_LEVEL ((size_t)8 * NODE_SIZE_MAX)
 
-/* In the log, each record follows the bytes that it has saved. */
+static inline size_t
+undo_step_size(const struct tree *t)
+{
+	return (t->head.depth + 2u) * UNDO_PER_LEVEL;
+}
+
+/* The slow half of undo_prepare. */
+bool undo_provide(struct tree *t, uint32_t nodes);
+
+/* Makes sure of NODES full-sized spare nodes, and of room to undo one step of an edit. */
+static ALWAYS_INLINE bool
+undo_prepare(struct tree *t, uint32_t nodes)
+{
+	if (likely(nodes == 0 && t->undo.capacity - t->undo.len >= undo_step_size(t)))
+		return !structure_has_failed(t->owner);
+	return undo_provide(t, nodes);
+}
+
+enum undo_kind {
+	UNDO_BYTES, /* that were at AT */
+	UNDO_NODE,  /* AT is new; nothing is saved */
+	UNDO_SLOT,  /* the leaf AT has gained or lost one slot: see struct undo_slot */
+};
+
+/* In the log, each record follows the LEN bytes that it has saved. */
 struct undo_record {
 	void *at;
-	size_t len; /* 0: the node AT is new */
+	uint32_t len;
+	enum undo_kind kind;
+};
+
+/* What a leaf had before. The later slots are not saved: they are moved back. */
+struct undo_slot {
+	uint16_t count, heap, used;
+	uint16_t index, slot;
 };
 
 /* A longer log saves each node only a few times, so it grows with the tree and not with the edits. */
 #define UNDO_LONG ((size_t)128 << 10)
 
 static ALWAYS_INLINE void
-undo_append(struct tree *t, void *at, size_t n)
+undo_add(struct tree *t, struct undo_record record, const void *saved)
 {
-	const struct undo_record record = {at, n};
 	char *to;
 
-	ASSERT(t->undo.capacity - t->undo.len >= n + sizeof(record));
+	ASSERT(t->undo.capacity - t->undo.len >= record.len + sizeof(record));
 	to = t->undo.data + t->undo.len;
-	t->undo.len += n + sizeof(record);
-	memcpy(to, at, n);
-	memcpy(to + n, &record, sizeof(record));
+	t->undo.len += record.len + sizeof(record);
+	memcpy(to, saved, record.len);
+	memcpy(to + record.len, &record, sizeof(record));
+}
+
+static ALWAYS_INLINE void
+undo_append(struct tree *t, void *at, size_t n)
+{
+	undo_add(t, (struct undo_record){at, (uint32_t)n, UNDO_BYTES}, at);
 }
 
 void undo_save_node(struct tree *t, void *at, size_t n);
@@ -241,12 +281,84 @@ undo_save(struct tree *t, void *at, size_t n)
 		undo_save_node(t, at, n);
 }
 
+/* Call this before the leaf N gains a slot at INDEX, or loses SLOT there, and its sizes change. Save
+ * nothing else in between. */
+static ALWAYS_INLINE void
+undo_save_slot(struct tree *t, struct node *n, uint32_t index, uint16_t slot)
+{
+	const struct undo_slot saved = {n->count, n->heap, n->used, (uint16_t)index, slot};
+
+	if (t->is_draft)
+		return;
+	if (likely(t->undo.len < UNDO_LONG))
+		undo_add(t, (struct undo_record){n, sizeof(saved), UNDO_SLOT}, &saved);
+	else
+		undo_save_node(t, &n->count, sizeof(n->count));
+}
+
 /* Assigns to a field of a node. Release: a thread that climbs to a new parent sees it as a node. */
 #define NODE_SET(t, field, value)                                                                  \
 	(undo_save(t, &(field), sizeof(field)), store_release(&(field), (__typeof__(field))(value)))
 
-/* memmove into a node. */
+/* memmove into a node, without and with saving. */
+static ALWAYS_INLINE void
+node_move(void *to, const void *from, size_t n)
+{
+#if defined(TSAN_BUILD)
+	char copy[NODE_SIZE_MAX];
+
+	chunk_write(to, memcpy(copy, from, n), n);
+#else
+	memmove(to, from, n);
+#endif
+}
+
 void node_write(struct tree *t, void *to, const void *from, size_t n);
+
+/* Gives the leaf N a SLOT at INDEX, or takes that away. They change no size and save nothing. */
+static ALWAYS_INLINE void
+slot_insert(struct node *n, uint32_t index, uint16_t slot)
+{
+	uint16_t *at = leaf_slots(n) + index;
+
+	node_move(at + 1, at, (size_t)(n->count - index) * SLOT_BYTES);
+	store_relaxed(at, slot);
+}
+
+static ALWAYS_INLINE void
+slot_remove(struct node *n, uint32_t index)
+{
+	uint16_t *at = leaf_slots(n) + index;
+
+	node_move(at, at + 1, (size_t)(n->count - index - 1) * SLOT_BYTES);
+}
+
+/* Copies N cells of FROM, from FIRST on, to below HEAP in the leaf TO, which may be FROM. SLOTS gets
+ * their slots there. Returns the offset of the last cell. It saves nothing (node.c). */
+uint32_t leaf_copy_cells(const struct store *st, struct node *to, uint32_t heap, uint16_t *slots,
+    struct node *from, uint32_t first, uint32_t n);
+
+static ALWAYS_INLINE void
+leaf_set_sizes(struct node *n, uint32_t count, uint32_t heap, uint32_t used)
+{
+	store_relaxed(&n->count, (uint16_t)count);
+	store_relaxed(&n->heap, (uint16_t)heap);
+	store_relaxed(&n->used, (uint16_t)used);
+}
+
+/* The finger's leaf has gained CHANGE entries, modulo 2^32, at the index AT. */
+static ALWAYS_INLINE void
+inner_recount(struct tree *t, uint32_t at, uint32_t change)
+{
+	t->head.count += change;
+	for (unsigned level = t->head.depth; level-- > 0;) {
+		uint32_t *count = &inner_counts(t->path[level].node)[t->path[level].row];
+
+		NODE_SET(t, *count, *count + change);
+	}
+	if (at == 0)
+		inner_note_first(t);
+}
 
 /* Takes a full-sized spare node. */
 struct node *node_new(struct tree *t, enum node_form form);

@@ -11,9 +11,6 @@
 #include "slab/class.h"
 #include "slab/compact.h"
 
-/* At each level, a step saves a few nodes and the parents of their children. */
-#define UNDO_PER_LEVEL ((size_t)8 * NODE_SIZE_MAX)
-
 /* For node.saved. A leaf adds to SAVED_SLOTS what its overwritten values take of the log. */
 #define SAVED_SLOTS     1u
 #define SAVED_CELLS_MAX 232u
@@ -22,10 +19,9 @@
 static_assert(SAVED_CELLS_MAX + sizeof(struct undo_record) < SAVED_WHOLE, "the count fits");
 
 bool
-undo_prepare(struct tree *t, uint32_t nodes)
+undo_provide(struct tree *t, uint32_t nodes)
 {
-	const size_t room =
-	    (t->head.depth + 2u) * UNDO_PER_LEVEL + nodes * sizeof(struct undo_record);
+	const size_t room = undo_step_size(t) + nodes * sizeof(struct undo_record);
 
 	if (structure_has_failed(t->owner))
 		return false;
@@ -60,7 +56,7 @@ save_front(struct tree *t, struct node *node, size_t end, uint8_t saved)
 }
 
 /* Most edits of a leaf write only to its slots and its gap, which needs no saving. The gap grows
- * into the cells only when they are compacted, and that saves the whole leaf. */
+ * into the cells only after they are saved. */
 void
 undo_save_node(struct tree *t, void *at, size_t n)
 {
@@ -91,22 +87,15 @@ undo_save_node(struct tree *t, void *at, size_t n)
 void
 node_write(struct tree *t, void *to, const void *from, size_t n)
 {
-#if defined(TSAN_BUILD)
-	char copy[NODE_SIZE_MAX];
-
 	undo_save(t, to, n);
-	chunk_write(to, memcpy(copy, from, n), n);
-#else
-	undo_save(t, to, n);
-	memmove(to, from, n);
-#endif
+	node_move(to, from, n);
 }
 
 static struct node *
 node_make(struct tree *t, uint32_t ref, enum node_form form, uint32_t size)
 {
 	struct node *n = node_at(t->store, ref);
-	const struct undo_record record = {.at = n};
+	const struct undo_record record = {.at = n, .kind = UNDO_NODE};
 	const uint64_t before = tree_bytes(&t->head);
 
 	if (!t->is_draft)
@@ -190,6 +179,20 @@ restore(void *at, const char *saved, size_t n)
 		chunk_write(at, saved, n);
 }
 
+static void
+restore_slot(struct node *n, const char *saved)
+{
+	struct undo_slot old;
+
+	memcpy(&old, saved, sizeof(old));
+	ASSERT(n->count == old.count + 1 || n->count == old.count - 1);
+	if (n->count > old.count)
+		slot_remove(n, old.index);
+	else
+		slot_insert(n, old.index, old.slot);
+	leaf_set_sizes(n, old.count, old.heap, old.used);
+}
+
 static struct undo_record
 undo_pop(struct tree *t)
 {
@@ -226,8 +229,10 @@ undo_all(struct tree *t)
 	while (t->undo.len > 0) {
 		const struct undo_record record = undo_pop(t);
 
-		if (record.len == 0)
+		if (record.kind == UNDO_NODE)
 			node_unmake(t, record.at);
+		else if (record.kind == UNDO_SLOT)
+			restore_slot(record.at, t->undo.data + t->undo.len);
 		else
 			restore(record.at, t->undo.data + t->undo.len, record.len);
 	}
