@@ -126,15 +126,14 @@ parse_options(const struct resp_call *call, bool sets, struct request *r)
 /* ---------------------------------------------------------------- reporting */
 
 static int64_t
-time_of(struct collection *k, enum expiry_form form, struct slice field)
+time_of(struct collection *k, enum expiry_form form, struct slice field, uint64_t now)
 {
-	const uint64_t now = expiry_unix_now(k->conn->worker);
-	uint64_t ms;
-	uint32_t rank;
+	const struct deadline_place place = deadlines_find(&k->s, field);
+	uint64_t ms = place.deadline;
 
-	if (!members_find(&k->s, field, &rank))
+	if (!deadlines_field_exists(&k->s, place, field))
 		return NO_FIELD;
-	if ((ms = deadlines_get(&k->s, field)) == 0)
+	if (ms == 0)
 		return NO_DEADLINE;
 	if (form == EXPIRY_EX || form == EXPIRY_PX)
 		ms = ms > now ? ms - now : 0;
@@ -144,12 +143,13 @@ time_of(struct collection *k, enum expiry_form form, struct slice field)
 static void
 report_body(struct collection *k, void *state)
 {
+	const uint64_t now = expiry_unix_now(k->conn->worker);
 	struct request *r = state;
 
 	if (!k->is_resumed)
 		resp_array(k->conn, k->call->argc - r->next);
 	for (; r->next < k->call->argc && !collection_pause(k); r->next++)
-		resp_integer(k->conn, time_of(k, r->form, k->call->argv[r->next]));
+		resp_integer(k->conn, time_of(k, r->form, k->call->argv[r->next], now));
 }
 
 static void
@@ -201,21 +201,25 @@ event_of(const struct request *r)
 	return r->removes ? NOTIFY_HEXPIRED : NOTIFY_HEXPIRE;
 }
 
-/* Does what R asks for to FIELD, which has RANK. Returns the reply of HEXPIRE and HPERSIST. */
+/* Does what R asks for to FIELD. Returns the reply of HEXPIRE and HPERSIST. */
 static int
-change_field(struct structure *s, const struct request *r, struct slice field, uint32_t rank)
+change_field(struct structure *s, const struct request *r, struct slice field)
 {
-	const uint64_t present = deadlines_get(s, field);
+	const struct deadline_place place = deadlines_find(s, field);
+	uint32_t rank;
 
-	if (!expiry_is_allowed(r->conditions, present, r->deadline))
+	if (!deadlines_field_exists(s, place, field))
+		return NO_FIELD;
+	if (!expiry_is_allowed(r->conditions, place.deadline, r->deadline))
 		return UNCHANGED;
 	if (r->removes) {
-		members_remove(s, rank);
+		if (members_find(s, field, &rank))
+			members_remove(s, rank);
 		return REMOVED;
 	}
-	if (present == 0 && r->deadline == 0)
+	if (place.deadline == 0 && r->deadline == 0)
 		return NO_DEADLINE;
-	deadlines_set(s, field, r->deadline);
+	deadlines_set_at(s, place, field, r->deadline);
 	return CHANGED;
 }
 
@@ -223,18 +227,11 @@ static void
 change_body(struct collection *k, void *state)
 {
 	struct request *r = state;
-	uint32_t rank;
 
 	if (!k->is_resumed)
 		resp_array(k->conn, k->call->argc - r->next);
-	for (; r->next < k->call->argc && !collection_pause_writes(k, adds_deadlines(r));
-	     r->next++) {
-		const struct slice field = k->call->argv[r->next];
-
-		resp_integer(k->conn,
-		    members_find(&k->s, field, &rank) ? change_field(&k->s, r, field, rank)
-						      : NO_FIELD);
-	}
+	for (; r->next < k->call->argc && !collection_pause_writes(k, adds_deadlines(r)); r->next++)
+		resp_integer(k->conn, change_field(&k->s, r, k->call->argv[r->next]));
 }
 
 static void
@@ -301,10 +298,12 @@ get_body(struct collection *k, void *state)
 			continue;
 		}
 		resp_bulk(k->conn, structure_value(&k->s, rank));
-		if (r->removes)
+		if (r->removes) {
 			pop_keep_reply(k->conn);
-		if (r->removes || r->form != EXPIRY_NONE)
-			(void)change_field(&k->s, r, field, rank);
+			members_remove(&k->s, rank);
+		} else if (r->form != EXPIRY_NONE) {
+			deadlines_set(&k->s, field, r->deadline);
+		}
 	}
 }
 

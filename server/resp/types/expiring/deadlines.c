@@ -67,15 +67,33 @@ insert(struct structure *s, struct slice prefix, struct slice field, struct slic
 
 /* ---------------------------------------------------------------- reading */
 
+struct deadline_place
+deadlines_find(struct structure *s, struct slice field)
+{
+	struct deadline_place place = {0};
+	char prefix[MEMBERS_PREFIX];
+
+	if (deadlines_exist(s) &&
+	    structure_find(s, field_prefix(prefix, field), field, &place.rank))
+		place.deadline = time_at(structure_value(s, place.rank), 0);
+	return place;
+}
+
 uint64_t
 deadlines_get(struct structure *s, struct slice field)
 {
-	char prefix[MEMBERS_PREFIX];
+	return deadlines_find(s, field).deadline;
+}
+
+/* Only a field that exists has a deadline. */
+bool
+deadlines_field_exists(struct structure *s, struct deadline_place place, struct slice field)
+{
 	uint32_t rank;
 
-	if (!deadlines_exist(s) || !structure_find(s, field_prefix(prefix, field), field, &rank))
-		return 0;
-	return time_at(structure_value(s, rank), 0);
+	if (place.deadline != 0)
+		return place.deadline >= s->expired_before;
+	return members_find(s, field, &rank);
 }
 
 struct structure_times
@@ -173,43 +191,41 @@ remove_by_time(struct structure *s, struct slice field, uint64_t deadline)
 void
 deadlines_clear(struct structure *s, struct slice field)
 {
-	char prefix[MEMBERS_PREFIX];
-	uint32_t rank;
+	deadlines_set(s, field, 0);
+}
 
-	if (!structure_find(s, field_prefix(prefix, field), field, &rank))
+/* An unchanged deadline is written too, because the command counts as a change. */
+void
+deadlines_set_at(
+    struct structure *s, struct deadline_place place, struct slice field, uint64_t deadline)
+{
+	char field_bytes[MEMBERS_PREFIX], time_bytes[TIME_PREFIX];
+	const struct slice by_time = time_prefix(time_bytes, deadline);
+	const struct slice value = slice_of(time_bytes + 1, TIME_BYTES);
+
+	if (place.deadline != 0 && place.deadline != deadline)
+		remove_by_time(s, field, place.deadline);
+	if (deadline == 0) {
+		if (place.deadline != 0)
+			structure_remove(s, place.rank, 1);
 		return;
-	remove_by_time(s, field, time_at(structure_value(s, rank), 0));
-	structure_remove(s, rank, 1);
+	}
+	if (!deadlines_exist(s)) {
+		become_expiring(s);
+		place = deadlines_find(s, field);
+	}
+	if (place.deadline != 0)
+		structure_set_value(s, place.rank, value);
+	else
+		structure_insert(s, place.rank, field_prefix(field_bytes, field), field, value);
+	if (place.deadline != deadline)
+		insert(s, by_time, field, NOTHING);
 }
 
 void
 deadlines_set(struct structure *s, struct slice field, uint64_t deadline)
 {
-	char field_bytes[MEMBERS_PREFIX], time_bytes[TIME_PREFIX];
-	struct slice by_field, by_time;
-	uint64_t old = 0;
-	uint32_t rank;
-
-	if (deadline == 0) {
-		if (deadlines_exist(s))
-			deadlines_clear(s, field);
-		return;
-	}
-	if (!deadlines_exist(s))
-		become_expiring(s);
-	by_field = field_prefix(field_bytes, field);
-	by_time = time_prefix(time_bytes, deadline);
-	if (structure_find(s, by_field, field, &rank)) {
-		old = time_at(structure_value(s, rank), 0);
-		structure_set_value(s, rank, slice_of(time_bytes + 1, TIME_BYTES));
-	} else {
-		structure_insert(s, rank, by_field, field, slice_of(time_bytes + 1, TIME_BYTES));
-	}
-	if (old == deadline)
-		return;
-	if (old != 0)
-		remove_by_time(s, field, old);
-	insert(s, by_time, field, NOTHING);
+	deadlines_set_at(s, deadlines_find(s, field), field, deadline);
 }
 
 uint32_t

@@ -29,8 +29,23 @@ deadlines_exist(const struct structure *s)
 /* The deadline of FIELD, or 0. FIELD may be the result of structure_key. */
 uint64_t deadlines_get(struct structure *s, struct slice field);
 
+/* Where the deadline of a field is or would be. Valid until the next edit. */
+struct deadline_place {
+	uint64_t deadline; /* 0 = none */
+	uint32_t rank;     /* only if deadlines_exist */
+};
+
+struct deadline_place deadlines_find(struct structure *s, struct slice field);
+
+/* Whether FIELD, whose deadline has PLACE, exists and has not expired. */
+bool deadlines_field_exists(struct structure *s, struct deadline_place place, struct slice field);
+
 /* Gives FIELD, which exists, a DEADLINE. With 0, removes its deadline. This changes all ranks. */
 void deadlines_set(struct structure *s, struct slice field, uint64_t deadline);
+
+/* The same after deadlines_find. */
+void deadlines_set_at(
+    struct structure *s, struct deadline_place place, struct slice field, uint64_t deadline);
 
 /* ---------------------------------------------------------------- only if deadlines_exist */
 

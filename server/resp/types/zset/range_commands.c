@@ -182,11 +182,15 @@ pop_body(struct collection *k, void *state)
 			return;
 		begin_reply(k, w);
 	}
-	for (; w->left.count > 0 && !collection_pause(k); w->left.count--) {
-		const uint32_t rank = w->range.is_reversed ? zset_length(&k->s) - 1 : 0;
+	while (w->left.count > 0 && !collection_pause(k)) {
+		const uint32_t length = zset_length(&k->s);
+		uint32_t n = 0;
 
-		reply_member(k, w, rank);
-		zset_remove_ranks(&k->s, rank, 1);
+		do
+			reply_member(k, w, w->range.is_reversed ? length - 1 - n : n);
+		while (++n < w->left.count && n < REMOVE_STEP && !collection_pause(k));
+		zset_remove_ranks(&k->s, w->range.is_reversed ? length - n : 0, n);
+		w->left.count -= n;
 	}
 }
 

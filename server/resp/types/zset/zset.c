@@ -3,6 +3,8 @@
 
 #include <endian.h>
 
+#include "server/resp/types/prefetch.h"
+
 #define NOTHING SLICE_LITERAL("")
 
 struct slice
@@ -200,7 +202,7 @@ zset_remove_ranks(struct structure *s, uint32_t rank, uint32_t n)
 {
 	uint32_t first = s->is_tree ? s->count / 2 + rank : rank;
 
-	if (s->is_tree && n > 1)
+	if (n > 1 && s->count >= PREFETCH_ENTRIES_MIN)
 		prefetch_ranks(s, first, n);
 	for (uint32_t i = 0; s->is_tree && i < n && !structure_has_failed(s); i++) {
 		uint32_t entry;
