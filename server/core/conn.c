@@ -8,11 +8,12 @@
 #include "server/core/conn.h"
 
 #include <assert.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/assert.h"
+#include "server/core/conn_io.h"
 #include "server/core/input_budget.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
@@ -387,6 +388,18 @@ input_enough(const struct conn *c, const char *bytes, size_t n, size_t held)
 	return held - n <= PROTO_LINE_MAX || memchr(bytes, '\n', n) != NULL;
 }
 
+/* Moves the few bytes that C has left into a small buffer. The next long request of any connection
+ * then gets the large one, while that is in the CPU's cache. */
+static __attribute__((noinline)) void
+input_shrink(struct conn *c, struct slice left)
+{
+	char copy[RECEIVE_MIN];
+
+	memcpy(copy, left.ptr, left.len);
+	input_release(c);
+	input_keep(c, copy, left.len);
+}
+
 /* Executes what the own buffer of C holds. */
 static __attribute__((noinline)) void
 input_work(struct conn *c)
@@ -401,6 +414,9 @@ input_work(struct conn *c)
 	c->in.at = c->in.len - (uint32_t)input.len;
 	if (input.len == 0 || c->state == CONN_CLOSING)
 		input_release(c);
+	else if (unlikely(c->in.capacity > WORKER_RECEIVE) && c->session != NULL && c->waiting &&
+	    input.len <= RECEIVE_MIN)
+		input_shrink(c, input);
 }
 
 /* Counts N bytes that have arrived. */
@@ -471,24 +487,27 @@ conn_input(struct conn *c, const char *bytes, size_t n)
 char *
 conn_receive_buffer(struct conn *c, size_t *size)
 {
+	const size_t missing = conn_missing(c);
 	size_t held = c->in.len - c->in.at;
 	char *receive = c->worker->receive;
 
 	ASSERT((c->waiting || c->session != NULL) && worker_is_own(c->worker));
 	if (!c->waiting)
 		held = 0; /* it reads ahead */
-	if (held <= KEPT_COPIED) {
+	if (held <= KEPT_COPIED && missing == 0) {
 		if (held > 0)
 			memcpy(receive, c->in.data + c->in.at, held);
 		*size = WORKER_RECEIVE - held;
 		return receive + held;
 	}
-	if (!input_reserve(c, RECEIVE_MIN)) {
+	if (!input_reserve(c, MAX(missing, RECEIVE_MIN))) {
 		input_failed(c);
 		return NULL;
 	}
 	*receive = '\0'; /* what it has is not of C: worker_note_served */
 	*size = c->in.capacity - c->in.len;
+	if (missing > 0) /* the next request would have to be moved */
+		*size = MIN(*size, missing + RECEIVE_MIN);
 	return c->in.data + c->in.len;
 }
 
@@ -498,7 +517,7 @@ received_more(struct conn *c, size_t n, size_t held)
 {
 	const char *bytes;
 
-	if (held > KEPT_COPIED) {
+	if (held > KEPT_COPIED || conn_missing(c) > 0) {
 		bytes = c->in.data + c->in.len;
 		c->in.len += (uint32_t)n;
 		if (input_enough(c, bytes, n, held + n))
@@ -608,14 +627,6 @@ conn_end_of_input(struct conn *c)
 		conn_eof(c);
 }
 
-bool
-conn_has_left(const struct conn *c)
-{
-	struct pollfd socket = {.fd = c->fd, .events = POLLRDHUP};
-
-	return poll(&socket, 1, 0) > 0 && (socket.revents & (POLLRDHUP | POLLHUP | POLLERR));
-}
-
 /* ---------------------------------------------------------------- what comes next */
 
 bool
@@ -676,11 +687,4 @@ conn_swallow(struct conn *c, uint64_t n)
 	ASSERT(c->state == CONN_COMMANDS);
 	c->swallow = n;
 	conn_set_state(c, CONN_SWALLOW);
-}
-
-/* Requests for items speak REST, but for those that are forwarded to a release before 0.3.0. */
-bool
-conn_is_monitoring(const struct conn *c)
-{
-	return c->from != NULL && c->from->trusted && c->from->speaks == PROTOCOL_TEXT;
 }

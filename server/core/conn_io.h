@@ -14,6 +14,9 @@
 
 #define CONN_SHORT_REQUEST 2048u /* bytes */
 
+/* Fewer missing bytes are not worth a receive of their own. */
+#define CONN_MISSING_MIN (8u << 10)
+
 /* Tells whether the output of C is one piece, and C wants nothing but input when that is sent: the case after most
  * requests. Where false, conn_want knows. */
 static inline bool
@@ -33,6 +36,18 @@ conn_awaits_reply(const struct conn *c, unsigned want)
 		return false;
 	return (c->state == CONN_COMMANDS || c->state == CONN_KEYS) &&
 	    c->in.len - c->in.at < CONN_SHORT_REQUEST;
+}
+
+/* If C is a Redis client in the middle of a long argument, returns how many more bytes it needs
+ * before it is parsed again; otherwise 0. conn_receive_buffer has them arrive behind the others. */
+static inline size_t
+conn_missing(const struct conn *c)
+{
+	const size_t held = c->in.len - c->in.at;
+
+	if (likely(c->in.need < held + CONN_MISSING_MIN) || c->session == NULL || c->inner)
+		return 0;
+	return c->waiting && c->state == CONN_COMMANDS ? c->in.need - held : 0;
 }
 
 /* Does what conn_receive_buffer does. */

@@ -3,6 +3,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 #include "server/core/protocol.h"
@@ -66,4 +67,12 @@ idle_check(struct conn *c)
 		return false;
 	note_kernel_output(c);
 	return quiet_seconds(c) > limit;
+}
+
+bool
+conn_has_left(const struct conn *c)
+{
+	struct pollfd socket = {.fd = c->fd, .events = POLLRDHUP};
+
+	return poll(&socket, 1, 0) > 0 && (socket.revents & (POLLRDHUP | POLLHUP | POLLERR));
 }

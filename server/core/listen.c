@@ -19,6 +19,7 @@
 #include "base/host_port.h"
 #include "base/log.h"
 #include "server/core/address.h"
+#include "server/core/conn.h"
 #include "server/settings/settings_error.h"
 
 struct listen {
@@ -654,4 +655,11 @@ listen_sockets(const struct listen *l, size_t *count)
 {
 	*count = l->count;
 	return l->sockets;
+}
+
+/* Requests for items speak REST, but for those that are forwarded to a release before 0.3.0. */
+bool
+conn_is_monitoring(const struct conn *c)
+{
+	return c->from != NULL && c->from->trusted && c->from->speaks == PROTOCOL_TEXT;
 }

@@ -20,6 +20,11 @@ const struct io_driver *io_replace(enum io_choice choice, int rc, const char **e
  * If the socket is closed or broken, the driver's next receive finds its end. */
 void io_read_link(struct conn *c);
 
+/* Receives the rest of the long arguments that C is sending, without a copy, and executes them. The
+ * same conditions apply. All connections of a worker share a limit in each loop iteration, and
+ * *TAKEN counts their bytes. False if C has to try again in the next iteration. */
+bool io_read_rest(struct conn *c, size_t *taken);
+
 /* Logs which driver serves, unless the functions above have said it. For main, when the workers have started. */
 void io_tell(const struct io_driver *driver, enum io_choice choice);
 

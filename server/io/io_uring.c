@@ -16,7 +16,7 @@
  * bounded either way:
  *
  *	goes on by itself   32 small buffers, 64 KiB, after which the kernel serves others
- *	once a turn         one large buffer, 32 KiB; a link gets more (io_read_link)
+ *	once a turn         one large buffer, 32 KiB; more for a link or a long argument (drivers.h)
  *
  * A connection that must not be read has its receive cancelled at once. It holds what came in that turn; there is no
  * next one before its client has taken its answers. The exception is conn_awaits_reply.
@@ -93,6 +93,7 @@ struct uring_loop {
 	struct msghdr messages[ENTRIES]; /* of sends with several pieces */
 	unsigned message_count;
 	struct coalesce coalesce;
+	size_t rest_bytes; /* that io_read_rest has received in this turn */
 };
 
 struct uring_conn {
@@ -323,8 +324,8 @@ uring_serve(struct conn *c)
 {
 	struct uring_loop *loop = c->worker->loop;
 	struct uring_conn *uc = conn_io(c);
-	unsigned want = conn_want(c);
-	bool all = true;
+	bool all = true, has_read = true;
+	unsigned want;
 
 	if (unlikely(uc->dying)) {
 		reap(c);
@@ -334,6 +335,9 @@ uring_serve(struct conn *c)
 		serve_secure(c);
 		return;
 	}
+	if (unlikely(uc->left) && !uc->receiving)
+		has_read = io_read_rest(c, &loop->rest_bytes);
+	want = conn_want(c);
 	if (unlikely(uc->ended) && (want & CONN_WANT_INPUT)) {
 		conn_end_of_input(c);
 		want = conn_want(c);
@@ -348,13 +352,13 @@ uring_serve(struct conn *c)
 			return;
 		}
 		all = !coalesce_holds(&loop->coalesce, c) && begin_send(loop, c);
-	} else if (want == CONN_WANT_INPUT && !uc->sending && !conn_full(c)) {
+	} else if (want == CONN_WANT_INPUT && has_read && !uc->sending && !conn_full(c)) {
 		conn_acknowledge(c);
 	}
 	if (unlikely(!(want & CONN_WANT_INPUT)) && !conn_awaits_reply(c, want))
 		cancel_receive(loop, c);
 	else if (unlikely(!uc->receiving) && (want & CONN_WANT_INPUT))
-		all &= begin_receive(loop, c);
+		all &= has_read && begin_receive(loop, c);
 	if (unlikely((want & CONN_WANT_TURN) || !all))
 		worker_queue_turn(c->worker, c);
 }
@@ -429,21 +433,6 @@ take_bytes(struct conn *c, const struct io_uring_cqe *cqe)
 	next_turn(c);
 }
 
-/* Whether RESULT of a receive that brought nothing says that nothing more will come. */
-static bool
-receive_ended(int result)
-{
-	switch (-result) {
-	case ENOBUFS:
-	case ECANCELED:
-	case EAGAIN:
-	case EINTR:
-		return false;
-	default:
-		return true;
-	}
-}
-
 static void
 on_receive(struct conn *c, const struct io_uring_cqe *cqe)
 {
@@ -455,7 +444,7 @@ on_receive(struct conn *c, const struct io_uring_cqe *cqe)
 		take_bytes(c, cqe);
 		return;
 	}
-	uc->ended = uc->ended || receive_ended(cqe->res);
+	uc->ended = uc->ended || uring_receive_ended(cqe->res);
 	next_turn(c);
 }
 
@@ -595,6 +584,7 @@ submit_and_wait(struct worker *w, bool block)
 	if (rc < 0 && rc != -EINTR && rc != -EAGAIN && rc != -EBUSY)
 		panic("io_uring failed in worker %u: %s", w->id, strerror(-rc));
 	pieces_release(loop);
+	loop->rest_bytes = 0;
 }
 
 /* Ends a turn, waits where there is nothing left to do, and takes the completions; returns how many. */

@@ -1,14 +1,20 @@
 /* server/io/read_link.c: see drivers.h. */
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #include "base/monotonic.h"
 #include "server/core/conn.h"
+#include "server/core/conn_io.h"
 #include "server/core/worker.h"
 #include "server/io/drivers.h"
 
 /* Limits per link and loop iteration, so that a peer cannot starve the clients. */
 #define RECEIVES_MAX 8u
 #define READING_US   500u
+
+/* The limit of io_read_rest. A client that begins below it can take as much, so that most requests
+ * end in the iteration in which they get a large buffer. */
+#define REST_MAX ((size_t)512 << 10)
 
 void
 io_read_link(struct conn *c)
@@ -24,4 +30,31 @@ io_read_link(struct conn *c)
 		if (n < (ssize_t)WORKER_RECEIVE || monotonic_us() >= until)
 			return;
 	}
+}
+
+static bool
+wants_rest(const struct conn *c)
+{
+	return conn_missing(c) > 0 && !c->paused && !conn_full(c);
+}
+
+bool
+io_read_rest(struct conn *c, size_t *taken)
+{
+	const size_t end = *taken + REST_MAX;
+
+	if (*taken >= REST_MAX)
+		return !wants_rest(c);
+	while (wants_rest(c) && *taken < end) {
+		size_t size;
+		char *room = conn_receive_buffer(c, &size);
+		ssize_t n;
+
+		if (room == NULL ||
+		    (n = recv(c->fd, room, MIN(size, end - *taken), MSG_DONTWAIT)) <= 0)
+			break;
+		*taken += (size_t)n;
+		conn_received(c, (size_t)n);
+	}
+	return true;
 }

@@ -7,6 +7,7 @@
 #ifndef SERVER_IO_URING_RING_H
 #define SERVER_IO_URING_RING_H
 
+#include <errno.h>
 #include <liburing.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -69,6 +70,21 @@ void uring_ring_prep_receive(struct io_uring_sqe *sqe, int fd);
 /* Fills SQE in: receives from FD once, into a large buffer. With EMPTY the socket is not tried before it is ready. */
 void uring_ring_prep_receive_once(
     struct io_uring_sqe *sqe, const struct uring_ring *r, int fd, bool empty);
+
+/* Whether RESULT of a receive that brought nothing says that nothing more will come. */
+static inline bool
+uring_receive_ended(int result)
+{
+	switch (-result) {
+	case ENOBUFS:
+	case ECANCELED:
+	case EAGAIN:
+	case EINTR:
+		return false;
+	default:
+		return true;
+	}
+}
 
 /* Tries on a pair of sockets all that the driver needs. Zero or a negative errno. */
 int uring_probe(void);

@@ -12,6 +12,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
 from forms import sized  # noqa: E402
+from resp import encode  # noqa: E402
 from testlib import PATIENCE, Connection, Server, arguments_of, wait_for  # noqa: E402
 
 VALUE = b"v" * 20000
@@ -105,6 +106,27 @@ def never_read(server, chance):
         client.reset()
 
 
+def long_arguments(server, chance):
+    """Several Redis clients send pipelines of long values at once, in pieces. Some leave in the middle of a value."""
+    clients = [fresh(server) for _ in range(6)]
+    values = [[chance.randbytes(size + chance.randrange(4000)) for size in (7000, 30000, 128000, 700000, 62000, 500000)] for _ in clients]
+    unsent = [b"".join(encode("SET", f"long{n}:{i}", value, "EX", 999) for i, value in enumerate(own)) for n, own in enumerate(values)]
+    unsent[:2] = (request[: chance.randrange(200000, 800000)] for request in unsent[:2])
+    while any(unsent):
+        n, size = chance.randrange(len(clients)), chance.choice((1, 3000, 40000, 900000))
+        clients[n].send(unsent[n][:size])
+        unsent[n] = unsent[n][size:]
+    clients[0].reset()
+    clients[1].close()
+    for n, client in enumerate(clients[2:], 2):
+        assert client.exactly(5 * len(values[n])) == b"+OK\r\n" * len(values[n])
+        for i, value in enumerate(values[n]):
+            expected = b"$%d\r\n%s\r\n" % (len(value), value)
+            client.send(encode("GET", f"long{n}:{i}"))
+            assert client.exactly(len(expected)) == expected, f"a value of {len(value)} bytes has changed"
+        client.close()
+
+
 def many(server, count):
     """COUNT connections at once: each is answered, in turns and all together."""
     clients = [fresh(server) for _ in range(count)]
@@ -133,6 +155,7 @@ def drive(io, options):
         before = count(client)
         storms(server, options, chance)
         never_read(server, chance)
+        long_arguments(server, chance)
         many(server, options.connections)
         storms(server, options, chance)
         wait_for(lambda: count(client) == before, "end of all connections")
