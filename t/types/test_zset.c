@@ -1,6 +1,10 @@
 /* t/types/test_zset.c: scores as text, and large sorted sets and their algebra against a model.
  * t/resp/diff.py compares options, errors and events with Redis. */
+#include <math.h>
+
 #include "proto/resp/double.h"
+#include "proto/resp/number.h"
+#include "server/resp/types/geo/earth.h"
 #include "server/resp/types/zset/zset.h"
 #include "t/resp/dialogue.h"
 
@@ -55,6 +59,58 @@ Test(zset, scores_agree_with_strtod)
 		if (!resp_parse_double(slice_of(text, len), &v) ||
 		    zset_order(strtod(text, NULL)) != zset_order(v))
 			cr_assert_fail("%s was parsed as %a", text, v);
+	}
+}
+
+/* Short mantissas make ties, and long runs of ones make carries. */
+Test(zset, floats_agree_with_printf)
+{
+	struct random_state r = {1};
+
+	for (unsigned i = 0; i < 60000; i++) {
+		const uint64_t bits = (i % 5 == 0 ? UINT64_MAX : random_next(&r)) >> i % 64;
+		const long double v = ldexpl((long double)bits, 4 - (int)random_below(&r, 140));
+		char text[RESP_FLOAT_MAX], expected[64];
+		int len = snprintf(expected, sizeof(expected), "%.17Lf", i % 3 == 0 ? -v : v);
+
+		while (expected[len - 1] == '0')
+			len--;
+		expected[expected[len - 1] == '.' ? len - 1 : len] = '\0';
+		*resp_format_float(text, i % 3 == 0 ? -v : v) = '\0';
+		if (strcmp(text, strcmp(expected, "-0") == 0 ? "0" : expected) != 0)
+			cr_assert_fail("%s was printed as %s", expected, text);
+	}
+}
+
+/* ---------------------------------------------------------------- positions */
+
+static double
+random_within(struct random_state *r, double most)
+{
+	return most * ((double)random_below(r, 2000001) / 1000000 - 1);
+}
+
+/* The edge of each area passes through the point, or misses it by a little or by much. */
+Test(zset, geo_filters_agree_with_distances)
+{
+	struct random_state r = {1};
+
+	for (unsigned i = 0; i < 200000; i++) {
+		const double spread = ldexp(360, -(int)random_below(&r, 24));
+		const struct geo_point centre = {random_within(&r, 180), random_within(&r, 85)};
+		const struct geo_point p = {centre.longitude + random_within(&r, spread),
+		    centre.latitude + random_within(&r, spread)};
+		struct geo_area area = {centre, 0, (double)INFINITY, i % 2 == 0};
+		const struct geo_point beside = {centre.longitude, p.latitude};
+		const double distance =
+		    area.is_box ? geo_distance(p, beside) : geo_distance(centre, p);
+		struct geo_filter filter;
+
+		area.east =
+		    distance * (1 + random_within(&r, ldexp(1, -(int)random_below(&r, 60))));
+		filter = geo_filter_of(&area);
+		if (geo_is_on_map(p) && geo_filter_passes(&filter, p) != (distance <= area.east))
+			cr_assert_fail("%a metres in an area of %a", distance, area.east);
 	}
 }
 

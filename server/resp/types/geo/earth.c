@@ -49,7 +49,8 @@ static const uint64_t masks[] = {UINT64_C(0x5555555555555555), UINT64_C(0x333333
 static uint64_t
 spread(uint64_t bits)
 {
-	for (unsigned i = 5; i-- > 0;)
+#pragma GCC unroll 5
+	for (int i = 4; i >= 0; i--)
 		bits = (bits | bits << (1u << i)) & masks[i];
 	return bits;
 }
@@ -58,6 +59,7 @@ static uint32_t
 gather(uint64_t bits)
 {
 	bits &= masks[0];
+#pragma GCC unroll 5
 	for (unsigned i = 0; i < 5; i++)
 		bits = (bits | bits >> (1u << i)) & masks[i + 1];
 	return (uint32_t)bits;
@@ -118,9 +120,9 @@ distance_north(struct geo_point a, struct geo_point b)
 	return EARTH_RADIUS * fabs(b.latitude * DEGREE - a.latitude * DEGREE);
 }
 
-/* The haversine formula. */
-double
-geo_distance(struct geo_point a, struct geo_point b)
+/* The haversine formula. COSINE is that of A's latitude. */
+static double
+distance_from(struct geo_point a, double cosine, struct geo_point b)
 {
 	const double across = sin((b.longitude * DEGREE - a.longitude * DEGREE) / 2);
 	double along, h;
@@ -128,21 +130,91 @@ geo_distance(struct geo_point a, struct geo_point b)
 	if (fpclassify(across) == FP_ZERO)
 		return distance_north(a, b);
 	along = sin((b.latitude * DEGREE - a.latitude * DEGREE) / 2);
-	h = along * along + cos(a.latitude * DEGREE) * cos(b.latitude * DEGREE) * across * across;
+	h = along * along + cosine * cos(b.latitude * DEGREE) * across * across;
 	return 2 * EARTH_RADIUS * asin(sqrt(h < 1 ? h : 1));
 }
 
-/* The width of a box is measured at the latitude of P. */
-bool
-geo_area_has(const struct geo_area *area, struct geo_point p, double *distance)
+double
+geo_distance(struct geo_point a, struct geo_point b)
 {
-	const struct geo_point beside = {area->centre.longitude, p.latitude};
+	return distance_from(a, cos(a.latitude * DEGREE), b);
+}
 
-	if (area->is_box &&
-	    (distance_north(p, area->centre) > area->north || geo_distance(p, beside) > area->east))
+/* ---------------------------------------------------------------- testing points */
+
+/* Far more than the relative error of any calculation here. */
+#define MARGIN 1e-9
+
+/* Towards the antipode, the haversine hardly grows with the distance. */
+struct geo_filter
+geo_filter_of(const struct geo_area *area)
+{
+	const double latitude = area->centre.latitude * DEGREE;
+	const double half_angle = area->east / (2 * EARTH_RADIUS);
+	struct geo_filter filter = {*area, cos(latitude), sin(latitude), 0, (double)INFINITY};
+
+	if (half_angle < 1) {
+		const double haversine = sin(half_angle) * sin(half_angle);
+
+		filter.within = haversine * (1 - MARGIN);
+		filter.without = haversine * (1 + MARGIN);
+	}
+	return filter;
+}
+
+double
+geo_filter_distance(const struct geo_filter *filter, struct geo_point p)
+{
+	return distance_from(filter->area.centre, filter->cosine, p);
+}
+
+struct bounds {
+	double low, high;
+};
+
+/* This and the next function cut a Taylor series short. Of the squared sine of half of ANGLE. */
+static struct bounds
+haversine_bounds(double angle)
+{
+	const double square = angle * angle / 4;
+
+	return (struct bounds){square < 3 ? square * (1 - square / 3) : 0, square};
+}
+
+/* Of the cosine of the latitude that is NORTH radians from the centre. It is positive. */
+static struct bounds
+cosine_bounds(const struct geo_filter *filter, double north)
+{
+	const double middle = filter->cosine - filter->sine * north, error = north * north / 2;
+
+	return (struct bounds){middle > error ? middle - error : 0, middle + error};
+}
+
+/* Bounds of the haversine decide for all points but those near the edge, without trigonometry. The
+ * width of a box is measured at the latitude of P. */
+bool
+geo_filter_passes(const struct geo_filter *filter, struct geo_point p)
+{
+	const struct geo_area *area = &filter->area;
+	const double north = p.latitude * DEGREE - area->centre.latitude * DEGREE;
+	const double east = p.longitude * DEGREE - area->centre.longitude * DEGREE;
+	const struct bounds across = haversine_bounds(east), here = cosine_bounds(filter, north);
+	struct bounds along = {0, 0}, there = here;
+
+	if (area->is_box && distance_north(p, area->centre) > area->north)
 		return false;
-	*distance = geo_distance(area->centre, p);
-	return area->is_box || *distance <= area->east;
+	if (!area->is_box) {
+		along = haversine_bounds(north);
+		there = (struct bounds){filter->cosine, filter->cosine};
+	}
+	if (along.high + there.high * here.high * across.high < filter->within)
+		return true;
+	if (along.low + there.low * here.low * across.low > filter->without)
+		return false;
+	if (!area->is_box)
+		return geo_filter_distance(filter, p) <= area->east;
+	return geo_distance(p, (struct geo_point){area->centre.longitude, p.latitude}) <=
+	    area->east;
 }
 
 /* ---------------------------------------------------------------- covering an area */

@@ -38,8 +38,20 @@ struct geo_area {
 	bool is_box;
 };
 
-/* Whether P lies in AREA. If so, sets its *DISTANCE from the centre. */
-bool geo_area_has(const struct geo_area *area, struct geo_point p, double *distance);
+/* An area, and what all of its tests have in common. */
+struct geo_filter {
+	struct geo_area area;
+	double cosine, sine;    /* of the centre's latitude */
+	double within, without; /* haversines that are surely below and above that of area.east */
+};
+
+struct geo_filter geo_filter_of(const struct geo_area *area);
+
+/* Whether P, which is on the map, lies in the area. */
+bool geo_filter_passes(const struct geo_filter *filter, struct geo_point p);
+
+/* geo_distance from the centre to P. */
+double geo_filter_distance(const struct geo_filter *filter, struct geo_point p);
 
 /* Scores from MIN to below END. */
 struct geo_cell {

@@ -7,8 +7,9 @@
 #include "server/resp/types/zset/zset.h"
 
 /* In units of structure.effort. */
-#define GEO_DISTANCE_EFFORT 100u
-#define GEO_PRINT_EFFORT    1000u
+#define GEO_POINT_EFFORT    25u
+#define GEO_DISTANCE_EFFORT 50u
+#define GEO_PRINT_EFFORT    200u
 
 enum {
 	GEO_WITH_DISTANCE = 1u,

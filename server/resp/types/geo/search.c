@@ -11,13 +11,14 @@
 #include "server/resp/types/algebra/heap.h"
 #include "server/resp/types/geo/geo.h"
 
-#define SORTED      (GEO_ASCENDING | GEO_DESCENDING)
-#define HEAP_EFFORT 200u /* of one operation, in units of structure.effort */
+#define SORTED       (GEO_ASCENDING | GEO_DESCENDING)
+#define LEVEL_EFFORT 6u /* for each level of a heap, in units of structure.effort */
 
 enum stage { PARSES, COLLECTS, SORTS, REPLIES };
 
 struct search {
 	struct geo_query query;
+	struct geo_filter filter;
 	enum stage stage;
 	unsigned cell;      /* the next one to open */
 	uint32_t rank, end; /* what is left of the open cell */
@@ -44,24 +45,36 @@ is_later(const void *context UNUSED, size_t a, size_t b)
 	return a > b;
 }
 
-static void
-keep(struct collection *k, const struct geo_query *q, uint32_t rank, double distance)
+static uint64_t
+heap_effort(const struct heap *h)
 {
+	return LEVEL_EFFORT * (uint64_t)(64 - __builtin_clzll(heap_count(h) | 1));
+}
+
+static void
+keep(struct collection *k, const struct search *s, struct geo_point p)
+{
+	const struct geo_query *q = &s->query;
 	struct heap h = {.items = *k->notes, .precedes = is_later};
-	const uint64_t order = zset_order(q->options & GEO_ASCENDING ? -distance : distance);
+	double distance;
+	uint64_t order;
 
 	if (!(q->options & SORTED)) {
 		buffer_append(k->notes,
-		    slice_of((const char *)&(struct heap_item){0, rank}, sizeof(struct heap_item)));
+		    slice_of(
+			(const char *)&(struct heap_item){0, s->rank}, sizeof(struct heap_item)));
 		return;
 	}
+	distance = geo_filter_distance(&s->filter, p);
+	structure_spend(&k->s, GEO_DISTANCE_EFFORT);
+	order = zset_order(q->options & GEO_ASCENDING ? -distance : distance);
 	if (q->count > 0 && heap_count(&h) == (uint64_t)q->count && order < hits_of(k)->order)
 		return;
-	heap_push(&h, order, rank);
+	heap_push(&h, order, s->rank);
 	if (q->count > 0 && heap_count(&h) > (uint64_t)q->count)
 		(void)heap_pop(&h);
 	*k->notes = h.items;
-	structure_spend(&k->s, HEAP_EFFORT);
+	structure_spend(&k->s, heap_effort(&h));
 }
 
 static uint32_t
@@ -77,16 +90,18 @@ collect(struct collection *k, struct search *s)
 	const struct geo_query *q = &s->query;
 	struct geo_cell cells[GEO_CELLS_MAX];
 	const unsigned cell_count = geo_area_cells(&q->area, cells);
-	double score, distance;
+	struct geo_point p;
+	double score;
 
 	while (!((q->options & GEO_ANY) && hit_count(k) == (uint64_t)q->count)) {
 		if (collection_pause(k))
 			return false;
 		if (s->rank < s->end) {
 			(void)zset_at(&k->s, s->rank, &score);
-			structure_spend(&k->s, GEO_DISTANCE_EFFORT);
-			if (geo_area_has(&q->area, geo_point_of(score), &distance))
-				keep(k, q, s->rank, distance);
+			structure_spend(&k->s, GEO_POINT_EFFORT);
+			p = geo_point_of(score);
+			if (geo_filter_passes(&s->filter, p))
+				keep(k, s, p);
 			s->rank++;
 		} else if (s->cell < cell_count) {
 			s->rank = rank_of(k, cells[s->cell].min);
@@ -111,7 +126,7 @@ sort(struct collection *k, struct search *s)
 			return false;
 		worst = heap_pop(&h);
 		hits_of(k)[--s->left].id = worst;
-		structure_spend(&k->s, HEAP_EFFORT);
+		structure_spend(&k->s, heap_effort(&h));
 	}
 	return true;
 }
@@ -119,14 +134,16 @@ sort(struct collection *k, struct search *s)
 /* ---------------------------------------------------------------- replying */
 
 static void
-reply_hit(struct collection *k, const struct geo_query *q, uint32_t rank)
+reply_hit(struct collection *k, const struct search *s, uint32_t rank)
 {
+	const struct geo_query *q = &s->query;
+	const bool needs_distance = q->options & (GEO_WITH_DISTANCE | GEO_STORES_DISTANCE);
 	char value[ZSET_VALUE_MAX];
 	double score, distance = 0;
 	const struct slice member = zset_at(&k->s, rank, &score);
 
-	if (q->options & (GEO_WITH_DISTANCE | GEO_STORES_DISTANCE))
-		distance = geo_distance(q->area.centre, geo_point_of(score)) / q->unit;
+	if (needs_distance)
+		distance = geo_filter_distance(&s->filter, geo_point_of(score)) / q->unit;
 	if (q->options & GEO_WITH)
 		resp_array(k->conn, 1 + (size_t)__builtin_popcount(q->options & GEO_WITH));
 	resp_bulk(k->conn, member);
@@ -139,7 +156,7 @@ reply_hit(struct collection *k, const struct geo_query *q, uint32_t rank)
 		resp_integer(k->conn, (int64_t)score);
 	if (q->options & GEO_WITH_POINT)
 		geo_reply_point(k, geo_point_of(score));
-	structure_spend(&k->s, GEO_DISTANCE_EFFORT);
+	structure_spend(&k->s, needs_distance ? GEO_DISTANCE_EFFORT : GEO_POINT_EFFORT);
 }
 
 static void
@@ -148,8 +165,10 @@ search_body(struct collection *k, void *state)
 	struct search *s = state;
 	struct geo_query *q = &s->query;
 
-	if (s->stage == PARSES && geo_query_parse(q, k))
+	if (s->stage == PARSES && geo_query_parse(q, k)) {
+		s->filter = geo_filter_of(&q->area);
 		s->stage = COLLECTS;
+	}
 	if (s->stage == COLLECTS && collect(k, s)) {
 		s->left = q->options & SORTED ? hit_count(k) : 0;
 		s->stage = SORTS;
@@ -160,7 +179,7 @@ search_body(struct collection *k, void *state)
 		resp_array(k->conn, q->stores ? 2 * s->left : s->left);
 	}
 	while (s->stage == REPLIES && s->left > 0 && !collection_pause(k))
-		reply_hit(k, q, (uint32_t)hits_of(k)[hit_count(k) - s->left--].id);
+		reply_hit(k, s, (uint32_t)hits_of(k)[hit_count(k) - s->left--].id);
 }
 
 /* ---------------------------------------------------------------- commands */
