@@ -28,7 +28,6 @@ SCRIPT_TESTS += \
 	t/manual/redis_sentinel.py \
 	t/manual/regions.py \
 	t/manual/security.py \
-	t/manual/sidecar.py \
 	t/manual/start_cache.py \
 	t/manual/start_queue.py \
 	t/manual/start_redis.py \

@@ -26,12 +26,13 @@ def wait_for_states(page, *states):
 
 
 def change_a_setting(page):
-    page.shell("umask 077; echo a secret of sixteen bytes >secret; mkdir a b c")
-    for number, name in enumerate("abc", 1):
-        page.background(f"ringcached -u root -t 1 -l 127.0.0.{number} --peers=a=127.0.0.1,b=127.0.0.2,c=127.0.0.3 --secret=secret --state-dir={name}")
-    page.shell("ringctl wait")
+    runner.init_cluster(runner.Page(page.machines, "doc/security.md"), "cache")
+    page.substitute("memory-limit 5g", "memory-limit 128m")
     assert "no setting differs" in page.run("Change a setting")
     page.run("Reload the configuration")
+    for number in (1, 2, 3):
+        page.machines.stop(number)
+    page.shell("rm ~/.config/ringcache/ringctl.conf")
 
 
 runner.require("command -v etcd", "etcd")

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/hot-keys.md: the option takes effect, and ringctl shows where a key is cached."""
+"""doc/hot-keys.md: the option takes effect, ringctl shows where a key is cached, and a sidecar serves the secure cluster."""
 
 import json
 
@@ -7,14 +7,26 @@ import runner
 import testlib
 
 LOAD = """
-import time
+import ssl, time
 from pymemcache.client.base import Client
-clients = [Client((f"10.0.0.{n}", 11211)) for n in (1, 2, 3)]
+context = ssl.create_default_context(cafile="ringcache-cluster/app/ca.pem")
+context.load_cert_chain("ringcache-cluster/app/app.pem")
+clients = [Client((f"10.0.0.{n}", 11211), tls_context=context) for n in (1, 2, 3)]
 for _ in range(6000):
     for client in clients:
         client.get_many(["config"] * 200)
     time.sleep(0.02)
 """
+
+
+def sidecar(page):
+    title = "Start a sidecar"
+    page.run(title, 0, 1)
+    page.start(title, 1)
+    page.shell("for _ in $(seq 600); do curl -fs http://127.0.0.1:9150/readyz && break; sleep 0.1; done")
+    page.run(title, 2)
+    assert page.shell("ringctl get greeting").strip() == "hello"
+    page.run("Monitor sidecars")
 
 
 def cached_twice(page):
@@ -26,7 +38,7 @@ def cached_twice(page):
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
 runner.require("redis-cli --version", "redis-cli")
 with runner.page("doc/hot-keys.md") as opened:
-    runner.start_cluster(opened)
+    runner.init_cluster(runner.Page(opened.machines, "doc/security.md"), "cache")
     opened.run("Cache hot keys on every node")
     opened.shell("ringctl -s 10.0.0.1 set config old")
     (opened.machines.home / "load.py").write_text(LOAD)
@@ -36,4 +48,8 @@ with runner.page("doc/hot-keys.md") as opened:
     assert [opened.shell(f"ringctl -s 10.0.0.{n} get config").strip() for n in (1, 2, 3)] == ["new"] * 3
     assert testlib.wait_for(lambda: cached_twice(opened), "new cached copies")["write_waits"] == 1
     opened.run("See what is cached")
+    opened.machines.others[-1].kill()
+    runner.follow(opened, "redis", "Connect a client", 0, 1)
     opened.run("Cache in a Redis client")
+    opened.shell("ringctl del greeting")
+    sidecar(opened)

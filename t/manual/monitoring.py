@@ -73,8 +73,8 @@ with runner.page("doc/monitoring.md", "doc/troubleshooting.md", "doc/protocol.md
     runner.remember_connection(opened)
     opened.run("Check health")
     opened.run("Check whether a node is ready")
-    opened.run("Dashboard, metrics and probes", 0, 1)
-    opened.take("Dashboard, metrics and probes", 1)  # security.py runs the command for HTTPS.
+    opened.substitute("--cacert ringcache-cluster/app/ca.pem https:", "http:")  # security.py runs the command as it is.
+    opened.run("Dashboard, metrics and probes")
     for title in "Store, read and delete an item", "Write only if nothing has changed", "Statistics", "Look up a statistic of a feature":
         opened.run(title)
     opened.run("stats losses")

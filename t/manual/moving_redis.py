@@ -4,21 +4,21 @@
 import re
 
 import runner
+from forms import FULL
 
 OLD = 5  # the machine of Redis
 CERTIFICATES = """
-ringctl certs certs c=10.0.0.3
 ringctl certs old r=10.0.0.5
 cp old/ca.pem redis-ca.pem
-echo secret | ringctl --users=users users add ops read,write,dump,flush,script
-echo secret | ringctl --users=users users add reader read,dump
-echo ops:secret > ops.login
 echo admin:secret > redis-admin.login
+"""
+USERS = """
+echo secret | ringctl users add mover read,write,dump,flush,script
+echo secret | ringctl users add reader read,dump
+(umask 077; echo mover:secret > least.login)
 """
 REDIS = """redis-server --protected-mode no --save '' --logfile /dev/null --repl-diskless-sync-delay 0 --user admin on '>secret' '~*' +@all \
     --tls-port 6390 --tls-cert-file old/r.pem --tls-key-file old/r.key --tls-auth-clients no"""
-SECURE = """ringcached --profile=redis -u root -t 1 -m 64 --users=users \
-    -Z -o ssl_chain_cert=certs/c.pem,ssl_key=certs/c.key"""
 FILL = "{ seq -f 'SET key:%g old' 1000; echo RPUSH queue job; } | redis-cli -h 10.0.0.5 --pipe"
 # Runs the command in {0} until it is synced, writes to the source, and interrupts it.
 FOLLOW = """rm -f followed
@@ -31,12 +31,15 @@ wait $pid
 grep -q '^the copy is complete' followed
 """
 WRITERS = """
+cli() { redis-cli --no-auth-warning --cacert ringcache-cluster/app/ca.pem -u "$(cat ringcache-cluster/app/url)" "$@"; }
 stop_writers() { redis-cli -h 10.0.0.5 INCR counter; }
-start_writers_on_ringcache() { redis-cli -h 10.0.0.1 INCR counter; }
+start_writers_on_ringcache() { cli INCR counter; }
 """
-ALL_TYPES = """
+CONNECT = """
 from redis import Redis
-ours = Redis("10.0.0.1", db=3)
+ours = Redis("10.0.0.2", db=3, password=open("ringcache-cluster/app/password").read().strip(), ssl=True, ssl_ca_certs="ringcache-cluster/app/ca.pem")
+"""
+ALL_TYPES = CONNECT + """
 ours.set(b"binary \\xff", b"\\0", ex=3600)
 ours.hset("hash", "a", 1)
 ours.sadd("set", "a")
@@ -46,9 +49,8 @@ ours.xadd("stream", {"a": 1})
 ours.xgroup_create("stream", "group", 0)
 ours.xreadgroup("group", "worker", {"stream": ">"})
 """
-SAME_KEYS = """
-from redis import Redis
-ours, theirs = Redis("10.0.0.1", db=3), Redis("10.0.0.5", %d, db=3)
+SAME_KEYS = CONNECT + """
+theirs = Redis("10.0.0.5", %d, db=3)
 for read in (("GET", b"binary \\xff"), ("HGETALL", "hash"), ("SMEMBERS", "set"), ("ZSCORE", "zset", "a"),
              ("LRANGE", "list", 0, -1), ("XRANGE", "stream", "-", "+"), ("XPENDING", "stream", "group")):
     assert theirs.execute_command(*read) == ours.execute_command(*read), read
@@ -56,9 +58,17 @@ assert 3000 < theirs.ttl(b"binary \\xff") <= 3600 and theirs.ttl("hash") == -1
 """
 
 
-def wait_for_port(page, number, port=6379):
-    probe = f"(: </dev/tcp/10.0.0.{number}/{port}) 2>/dev/null && echo up || true"
-    runner.testlib.wait_for(lambda: "up" in page.shell(probe), f"port {port} of machine {number}")
+def wait_for_redis(page, port):
+    runner.testlib.wait_for(lambda: page.shell(f"redis-cli -h 10.0.0.5 -p {port} PING || true") == "PONG\n", f"Redis on port {port}")
+
+
+def start_ringcache(page):
+    """Only the full form has all three nodes, because each adds a TLS handshake to every command."""
+    security = runner.Page(page.machines, "doc/security.md")
+    if not FULL:
+        for block in security.blocks:
+            block.text = re.sub(r"(?m) [ac]=10\.0\.0\.[13]|^(  |scp -rp ringcache-cluster/)[ac] .*\n", "", block.text)
+    runner.init_cluster(security, "queue")
 
 
 def move_in(page):
@@ -66,8 +76,9 @@ def move_in(page):
     (command, shown), = runner.PROMPT.findall(page.text("Copy"))
     assert runner.matches(shown, page.shell(FOLLOW.format(command.strip())))
     page.run("Verify and switch")
-    page.shell(WRITERS + "redis-cli -h 10.0.0.1 FLUSHALL")
-    assert page.run("Switch with a script").split() == ["251", "252"]
+    page.run("Start again")
+    page.shell(WRITERS)
+    assert re.findall(r"(?m)^\d+$", page.run("Switch with a script")) == ["251", "252"]
     page.run("Start again")
     page.run("Import without replication")
 
@@ -80,20 +91,22 @@ def move_back(page):
     page.python(SAME_KEYS % 6379)
     page.run("Write an RDB file")
     page.background("redis-server --port 6380 --protected-mode no --logfile /dev/null", on=OLD)
-    runner.testlib.wait_for(lambda: page.shell("redis-cli -h 10.0.0.5 -p 6380 PING || true") == "PONG\n", "the loaded file")
+    wait_for_redis(page, 6380)
     page.python(SAME_KEYS % 6380)
 
 
 def move_securely(page):
-    """The rules of the page's Redis user must be enough for each step."""
+    """The rules of the page's Redis user, and the permissions that it lists for Ringcache, must be enough for each step."""
     title = "Use logins and TLS"
     page.shell("""redis-cli -h 10.0.0.5 FUNCTION LOAD $'#!lua name=lib\\nredis.register_function("f", function() return 1 end)'""")
+    page.shell("ringctl unpause; ringctl config set disable-flush-all no" + USERS)
+    page.substitute("ringctl ", "ringctl --user=least.login ")
     page.run(title, 0, 2)
     dry_run = page.text(title, 1).strip()
     page.shell(FOLLOW.format(dry_run.replace("--dry-run", "--follow --flush")))
     page.shell(dry_run.replace("import --dry-run", "verify"))
     assert page.shell("redis-cli -h 10.0.0.5 ACL LOG").strip() == ""
-    page.shell("echo reader:secret > ops.login")
+    page.shell("echo reader:secret > least.login")
     assert "1 library" in page.run(title, 2)
 
 
@@ -111,11 +124,9 @@ runner.require("command -v redis-server && redis-cli --version", "redis-server o
 runner.require("/usr/bin/python3 -c 'import redis'", "redis-py")
 with runner.page("doc/from-redis.md") as opened:
     opened.shell(CERTIFICATES)
-    opened.background("env RINGCACHE_OPT_USER=root " + opened.text("Start Ringcache").strip() + " -t 1", on=1)
-    opened.background(SECURE, on=3)
     opened.background(REDIS, on=OLD)
-    for machine in 1, 3, OLD:
-        wait_for_port(opened, machine)
+    start_ringcache(opened)
+    wait_for_redis(opened, 6379)
     opened.shell(FILL)
     move_in(opened)
     move_back(opened)

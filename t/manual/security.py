@@ -86,7 +86,8 @@ runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
 runner.require("command -v stunnel && redis-cli --version", "stunnel or redis-cli")
 with runner.page("doc/security.md", "doc/users.md", "doc/membership.md#Add a node", "doc/membership.md#Replace a node") as opened:
     runner.init_cluster(opened, "cache")
-    assert follow(opened, "monitoring", "Dashboard, metrics and probes", 1).split()[1] == "3"
+    assert follow(opened, "monitoring", "Dashboard, metrics and probes").split()[1] == "3"
+    follow(opened, "monitoring", "Check whether a node is ready")
     opened.shell("ringctl hotkeys; ringctl bigkeys; ssh 10.0.0.1 ringctl -F /etc/ringcache/ringctl.conf backup secure.rcb")
     if FULL:
         warm(opened)
