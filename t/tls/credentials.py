@@ -1,5 +1,5 @@
 """t/tls/credentials.py: takes every credential to every port and protocol, and compares the outcome
-with the table in doc/security.md."""
+with the table in README.md."""
 
 import base64
 import dataclasses
@@ -20,14 +20,14 @@ from passwords import hashed  # noqa: E402
 from resp import encode  # noqa: E402
 from ringctl_runner import run_ringctl  # noqa: E402
 
-MANUAL = Path(__file__).resolve().parents[2] / "doc" / "security.md"
+TABLE = Path(__file__).resolve().parent / "README.md"
 PASSWORD, TOKEN = "correct-horse-battery", "0123456789abcdef0123456789abcdef"
 VERSIONS = (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)
 
 
 def read_table():
     """Maps each credential to its outcome in each column."""
-    section = MANUAL.read_text(encoding="utf-8").split("## Which credential works where\n")[1].split("\n## ")[0]
+    section = TABLE.read_text(encoding="utf-8").split("## Which credential works where\n")[1].split("\n## ")[0]
     head, _, *rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in section.splitlines() if line.startswith("|"))
     return {row[0]: dict(zip(head[1:], row[1:], strict=True)) for row in rows}
 
