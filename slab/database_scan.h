@@ -1,14 +1,24 @@
-/* slab/database_scan.h: lets a store_scan for the keys of one database skip steps (presence.c). */
+/* slab/database_scan.h: a store_scan for some keys of one database (walk.c). It skips the buckets
+ * that are known to have none (presence.h), so a large index with few keys costs little. */
 #ifndef SLAB_DATABASE_SCAN_H
 #define SLAB_DATABASE_SCAN_H
 
 #include "slab/store.h"
 
-/* Returns how many steps from SCAN->next on can be skipped, which still leaves no key of database DB
- * unvisited that exists during the whole scan. That is at most 64, and does not pass the last step. */
-uint32_t store_scan_skip(const struct store *st, struct store_scan scan, unsigned db);
+/* A step, or a group of skipped steps, is one unit of work. An item is this many. */
+#define DATABASE_SCAN_ITEM_WORK 4u
 
-/* The step SCAN.next has had no key of the wanted database. Lets later scans skip it if they can. */
-void store_scan_review(struct store *st, struct store_scan scan);
+struct database_scan {
+	unsigned db;
+	struct slice prefix; /* a key is left out if its head (key_parts) differs from this */
+	store_visitor *visit;
+	void *context;
+	uint64_t work, work_max; /* WORK: so far; the caller may add its own */
+};
+
+/* Takes the steps of AT until it has visited WANTED keys, has done scan->work_max, or has reached
+ * the step END. It takes at least one. No key that exists during the whole scan is skipped. */
+void database_scan_run(struct store *st, struct database_scan *scan, struct store_scan *at,
+    uint32_t end, uint64_t wanted);
 
 #endif

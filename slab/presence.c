@@ -1,7 +1,6 @@
 /* slab/presence.c: see presence.h. The table has 16 words for each group of buckets. */
 #include "slab/presence.h"
 
-#include "slab/database_scan.h"
 #include "slab/flush.h"
 #include "slab/ref.h"
 
@@ -87,17 +86,19 @@ presence_renew(struct store *st, uint32_t number, uint32_t from)
 	flip(st, number, marks_of(st, number) ^ (found == 0 ? 0 : found ^ LACKS_0));
 }
 
+/* A mark of database 0 sends each new key of its stripe through presence_mark. That pays only while
+ * many buckets are empty. */
 void
-store_scan_review(struct store *st, struct store_scan scan)
+presence_note_absence(struct store *st, uint32_t number, unsigned db)
 {
-	struct stripe *s = stripe_of_bucket(st, scan.next);
+	const struct bucket *b = &st->buckets[number];
 
-	if (load_relaxed(&st->databases_used) == 0)
+	presence_review(st, number, number);
+	if (db != 0 || bucket_match(b, 0) != SLOTS_ALL || has_mark(st, number, 0))
 		return;
-	stripe_lock(s);
-	for (uint64_t n = scan.next; n < load_acquire(&st->nbuckets); n += scan.steps)
-		presence_renew(st, (uint32_t)n, (uint32_t)n);
-	stripe_unlock(s);
+	ASSERT(b->next == 0);
+	if (load_relaxed(&st->items) < load_relaxed(&st->nbuckets))
+		flip(st, number, LACKS_0);
 }
 
 /* ---------------------------------------------------------------- skipping */
@@ -111,21 +112,36 @@ candidates(const struct store *st, uint64_t number, unsigned db)
 	return db == 0 ? ~word : word;
 }
 
-uint32_t
-store_scan_skip(const struct store *st, struct store_scan scan, unsigned db)
+/* A bit for each of the first COUNT buckets of a group. */
+static uint64_t
+first_of_group(uint64_t count)
 {
-	const uint32_t shift = scan.next % PRESENCE_GROUP;
-	uint64_t steps = 0, end;
+	return count < PRESENCE_GROUP ? (UINT64_C(1) << count) - 1 : UINT64_MAX;
+}
 
-	ASSERT(scan.steps % PRESENCE_GROUP == 0 && scan.next < scan.steps);
-	if (db >= store_databases_end(st))
-		return PRESENCE_GROUP - shift;
-	for (uint64_t n = scan.next - shift; n < (end = load_acquire(&st->nbuckets));
-	     n += scan.steps)
-		steps |= candidates(st, n, store_database_class(db)) &
-		    (end - n < PRESENCE_GROUP ? (UINT64_C(1) << (end - n)) - 1 : UINT64_MAX);
-	steps >>= shift;
-	return steps == 0 ? PRESENCE_GROUP - shift : (uint32_t)__builtin_ctzll(steps);
+uint64_t
+presence_seek(const struct store *st, struct store_scan *at, uint32_t end, unsigned db)
+{
+	const unsigned mark = store_database_class(db);
+	const bool is_unused = db >= load_relaxed(&st->databases_end);
+	uint64_t unseen = UINT64_MAX << at->next % PRESENCE_GROUP, nbuckets;
+
+	ASSERT(at->steps % PRESENCE_GROUP == 0 && at->next < end && end <= at->steps);
+	for (uint32_t group = at->next - at->next % PRESENCE_GROUP; group < end && !is_unused;
+	     group += PRESENCE_GROUP) {
+		uint64_t steps = candidates(st, group, mark);
+
+		for (uint64_t n = group + at->steps; n < (nbuckets = load_acquire(&st->nbuckets));
+		     n += at->steps)
+			steps |= candidates(st, n, mark) & first_of_group(nbuckets - n);
+		if ((steps &= unseen & first_of_group(end - group)) != 0) {
+			at->next = group + (uint32_t)__builtin_ctzll(steps);
+			return steps;
+		}
+		unseen = UINT64_MAX;
+	}
+	at->next = end;
+	return 0;
 }
 
 uint32_t

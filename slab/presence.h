@@ -2,8 +2,9 @@
  *
  * Each bucket has one *mark* for each database. For databases 1 to 15 it says that the bucket may have
  * such a key. For database 0 it says the opposite: that the bucket has none. Only buckets with keys of
- * other databases get marks. So a store that has only database 0 never writes the table, which then
- * takes no memory. A high database shares the mark of its store_database_class.
+ * other databases get marks, and the empty ones that a scan meets in a sparse index. So a store that
+ * has only database 0 rarely writes the table, which takes no memory until then. A high database
+ * shares the mark of its store_database_class.
  *
  * A new key sets its mark right at once. Removals leave the marks alone, until a split, a sweep or a
  * scan that has found nothing reviews the bucket.
@@ -48,6 +49,14 @@ presence_review(struct store *st, uint32_t number, uint32_t from)
 	if (unlikely(load_relaxed(&st->databases_used) != 0))
 		presence_renew(st, number, from);
 }
+
+/* A scan has found no key of DB in bucket NUMBER. Lets later scans skip the bucket if they can. The
+ * caller holds the stripe. */
+void presence_note_absence(struct store *st, uint32_t number, unsigned db);
+
+/* Moves AT on to the first step below END that may have a key of DB, or else to END. Returns a bit
+ * for that step, and for each later one in its group that may have such a key. It needs no lock. */
+uint64_t presence_seek(const struct store *st, struct store_scan *at, uint32_t end, unsigned db);
 
 /* Returns the first of the buckets NUMBER, NUMBER + STRIDE and so on that may have a key of one of the
  * DATABASES, or else the first that is not below END. The caller holds their stripe. */

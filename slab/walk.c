@@ -1,6 +1,10 @@
 /* slab/walk.c: visits all items. */
+#include <sys/param.h>
+
+#include "slab/database_scan.h"
 #include "slab/expire.h"
 #include "slab/index.h"
+#include "slab/presence.h"
 #include "slab/queue.h"
 #include "slab/read.h"
 
@@ -8,12 +12,20 @@
 #define STEP_BUCKETS 32 /* a valid scan visits less than twice as many in one step */
 #define AHEAD        2u /* buckets between a prefetch and the use of its result */
 #define ITEM_REACH   56 /* this byte is in an item's second cache line if a usual key reaches that */
+#define SEEK_STEPS   (256 * PRESENCE_GROUP) /* the most that are skipped at once */
+
+/* A bit for each slot of B that has an item. A loop over these mispredicts only its end. */
+static unsigned
+used_slots(const struct bucket *b)
+{
+	return ~bucket_match(b, 0) & SLOTS_ALL;
+}
 
 static void
 prefetch_items(const struct store *st, const struct bucket *b)
 {
-	for (unsigned i = 0; i < BUCKET_SLOTS; i++) {
-		const uint32_t ref = load_relaxed(&b->refs[i]);
+	for (unsigned used = used_slots(b); used != 0; used &= used - 1) {
+		const uint32_t ref = load_relaxed(&b->refs[__builtin_ctz(used)]);
 
 		if (ref != 0) {
 			__builtin_prefetch(item_at(st, ref));
@@ -38,24 +50,29 @@ index_prefetch_after(const struct store *st, uint32_t number, uint32_t nbuckets)
 		prefetch_items(st, overflow);
 }
 
+/* The caller holds the item's stripe. False if the item is dead. */
+static bool
+visit_item(struct store *st, uint32_t ref, store_visitor *visit, void *context)
+{
+	struct store_view view;
+	struct store_key key;
+
+	if (item_dead(st, item_at(st, ref)))
+		return false;
+	key = item_key(st, item_at(st, ref));
+	item_view(st, ref, &view);
+	visit(context, &key, &view, (int)queue_class(st, view.item)->number);
+	return true;
+}
+
 /* The caller holds the bucket's stripe. */
 static void
 visit_chain(struct store *st, uint32_t number, store_visitor *visit, void *context)
 {
 	ASSERT(number < load_relaxed(&st->nbuckets));
-	for (const struct bucket *b = &st->buckets[number]; b != NULL;
-	     b = b->next == 0 ? NULL : (struct bucket *)(void *)st->overflow.base + b->next) {
-		for (unsigned i = 0; i < BUCKET_SLOTS; i++) {
-			struct store_view view;
-			struct store_key key;
-
-			if (b->refs[i] == 0 || item_dead(st, item_at(st, b->refs[i])))
-				continue;
-			key = item_key(st, item_at(st, b->refs[i]));
-			item_view(st, b->refs[i], &view);
-			visit(context, &key, &view, (int)queue_class(st, view.item)->number);
-		}
-	}
+	for (const struct bucket *b = &st->buckets[number]; b != NULL; b = bucket_next(st, b))
+		for (unsigned used = used_slots(b); used != 0; used &= used - 1)
+			(void)visit_item(st, b->refs[__builtin_ctz(used)], visit, context);
 }
 
 static void
@@ -116,4 +133,87 @@ store_scan(struct store *st, struct store_scan *scan, store_visitor *visit, void
 		visit_chain(st, (uint32_t)n, visit, context);
 	stripe_unlock(s);
 	return ++scan->next < scan->steps;
+}
+
+/* ---------------------------------------------------------------- the keys of one database */
+
+/* The caller holds the bucket's stripe. Returns the number of visited keys. */
+static unsigned
+search_chain(struct store *st, struct database_scan *scan, uint32_t number)
+{
+	unsigned visited = 0;
+	bool has_met = false;
+
+	for (const struct bucket *b = &st->buckets[number]; b != NULL; b = bucket_next(st, b)) {
+		for (unsigned used = used_slots(b); used != 0; used &= used - 1) {
+			const uint32_t ref = b->refs[__builtin_ctz(used)];
+			const struct item *it = item_at(st, ref);
+			const struct key_parts key = key_name_parse(slice_of(it->data, it->nkey));
+
+			scan->work += DATABASE_SCAN_ITEM_WORK;
+			if (key.db != scan->db)
+				continue;
+			has_met = true;
+			if (memcmp(key.head.ptr, scan->prefix.ptr,
+				MIN(key.head.len, scan->prefix.len)) == 0)
+				visited += visit_item(st, ref, scan->visit, scan->context);
+		}
+	}
+	if (!has_met)
+		presence_note_absence(st, number, scan->db);
+	return visited;
+}
+
+/* Visits the same buckets as store_scan. */
+static unsigned
+search_step(struct store *st, struct database_scan *scan, struct store_scan step)
+{
+	struct stripe *s = stripe_of_bucket(st, step.next);
+	unsigned visited = 0;
+
+	scan->work++;
+	stripe_lock(s);
+	for (uint64_t n = step.next; n < load_acquire(&st->nbuckets); n += step.steps)
+		visited += search_chain(st, scan, (uint32_t)n);
+	stripe_unlock(s);
+	return visited;
+}
+
+/* Prefetches the items of the first of the steps LATER, which are bits for the group of AT. */
+static void
+prefetch_step(const struct store *st, struct store_scan at, uint64_t later)
+{
+	const uint32_t nbuckets = load_acquire(&st->nbuckets);
+
+	if (later == 0)
+		return;
+	for (uint64_t n = at.next - at.next % PRESENCE_GROUP + (uint32_t)__builtin_ctzll(later);
+	     n < nbuckets; n += at.steps)
+		prefetch_items(st, &st->buckets[n]);
+}
+
+void
+database_scan_run(struct store *st, struct database_scan *scan, struct store_scan *at, uint32_t end,
+    uint64_t wanted)
+{
+	uint64_t candidates = 0, visited = 0; /* CANDIDATES: steps in the group of the last one */
+
+	ASSERT(at->next < end && end <= at->steps);
+	do {
+		const uint32_t from = at->next;
+
+		if (candidates != 0) {
+			at->next =
+			    from - from % PRESENCE_GROUP + (uint32_t)__builtin_ctzll(candidates);
+		} else {
+			candidates = presence_seek(st, at, MIN(end, from + SEEK_STEPS), scan->db);
+			scan->work += at->next / PRESENCE_GROUP - from / PRESENCE_GROUP;
+			if (candidates == 0)
+				continue;
+		}
+		candidates &= candidates - 1;
+		prefetch_step(st, *at, candidates);
+		visited += search_step(st, scan, *at);
+		at->next++;
+	} while (at->next < end && visited < wanted && scan->work < scan->work_max);
 }

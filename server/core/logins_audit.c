@@ -76,7 +76,7 @@ conn_audit(const struct conn *c, enum log_level level, const char *format, ...)
 	char from[ENDPOINT_TEXT_MAX];
 	va_list arguments;
 
-	if (is_http(c))
+	if (is_http(c) || level > log_get_level())
 		return;
 	endpoint_text(&c->endpoint, from);
 	va_start(arguments, format);

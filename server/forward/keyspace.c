@@ -29,6 +29,9 @@
 /* Bytes of keys, and steps of a match, that count as one unit of work. */
 #define BYTES_PER_WORK 64u
 
+/* A key can be long, and its match slow. So the work is checked after about this many. */
+#define FOUND_MAX 8u
+
 /* In place of a position: the one that was asked for is no longer valid. */
 #define POSITION_LOST UINT64_MAX
 
@@ -127,11 +130,11 @@ struct walk {
 	struct worker *worker;
 	struct request asked;
 	struct slice pattern, prefixes;
-	size_t prefix;       /* see glob_prefix */
-	bool is_marked;      /* see route_is_marked */
-	bool has_met;        /* the last step had a key of the database */
-	struct buffer found; /* in one step, before they are matched */
-	uint64_t count, work;
+	struct slice literal; /* of PATTERN: see glob_prefix */
+	bool is_marked;       /* see route_is_marked */
+	struct database_scan scan;
+	struct buffer found; /* in a few steps, before they are matched */
+	uint64_t count;
 };
 
 /* Two stores put keys into the same buckets only if they have the same hash seed. */
@@ -171,17 +174,11 @@ visit(void *context, const struct store_key *key, const struct store_view *view,
 	struct walk *walk = context;
 	const struct slice name = slice_of(key->data, key->len);
 	const struct key_parts parts = key_name_parse(name);
-	const size_t common = walk->prefix < parts.head.len ? walk->prefix : parts.head.len;
 	char *p;
 
-	walk->work += KEYSPACE_ITEM_WORK;
-	if (parts.db != walk->asked.db)
-		return;
-	walk->has_met = true;
 	if (key_name_is_hidden(name) ||
 	    (walk->asked.skipped >> store_type_family(view->type) & 1) ||
-	    memcmp(parts.head.ptr, walk->pattern.ptr, common) != 0 || !is_own(walk, name, view) ||
-	    is_over(walk->worker, view))
+	    !is_own(walk, name, view) || is_over(walk->worker, view))
 		return;
 	if ((p = buffer_extend_counted(&walk->found, parts.head.len + parts.tail_len)) != NULL)
 		(void)store_view_key(walk->worker->store, key, view, p);
@@ -192,9 +189,9 @@ is_within_prefixes(struct walk *walk, struct slice key)
 {
 	struct slice rest = walk->prefixes, prefix;
 
-	walk->work += rest.len / BYTES_PER_WORK;
+	walk->scan.work += rest.len / BYTES_PER_WORK;
 	while (slice_take_counted(&rest, &prefix))
-		if (key.len >= prefix.len && memcmp(key.ptr, prefix.ptr, prefix.len) == 0)
+		if (slice_begins_with(key, prefix))
 			return true;
 	return walk->prefixes.len == 0;
 }
@@ -205,7 +202,8 @@ static bool
 match_found(struct walk *walk, struct buffer *answer)
 {
 	struct slice found = buffer_bytes(&walk->found), key;
-	const bool takes_all = slice_is(walk->pattern, "*");
+	const struct slice literal = walk->literal, pattern = walk->pattern;
+	const bool is_prefix = pattern.len == literal.len + 1 && pattern.ptr[literal.len] == '*';
 
 	answer->failed |= walk->found.failed;
 	while (slice_take_counted(&found, &key)) {
@@ -214,10 +212,13 @@ match_found(struct walk *walk, struct buffer *answer)
 
 		if (!is_within_prefixes(walk, key))
 			continue;
-		matches = takes_all || glob_match_within(walk->pattern, key, &budget);
+		if (is_prefix)
+			matches = slice_begins_with(key, literal);
+		else
+			matches = glob_match_within(pattern, key, &budget);
 		if (budget == 0)
 			return false;
-		walk->work += key.len * walk->pattern.len / BYTES_PER_WORK;
+		walk->scan.work += key.len * pattern.len / BYTES_PER_WORK;
 		if (!matches)
 			continue;
 		buffer_append_counted(answer, key);
@@ -227,22 +228,16 @@ match_found(struct walk *walk, struct buffer *answer)
 	return true;
 }
 
-/* Visits STEP, or skips it and more. Returns the number of steps that are done. */
+/* Takes some steps from the NEXT of STEPS on, and returns how many. */
 static uint32_t
-take_step(struct walk *walk, struct store_scan step)
+take_steps(struct walk *walk, uint32_t steps, uint32_t next)
 {
-	struct store *st = walk->worker->store;
-	const uint32_t skipped =
-	    walk->has_met ? 0 : store_scan_skip(st, step, (unsigned)walk->asked.db);
+	const uint32_t first = (uint32_t)((next + walk->asked.rotation) & (steps - 1));
+	struct store_scan at = {first, steps};
 
-	walk->work++;
-	if (skipped > 0)
-		return skipped;
-	walk->has_met = false;
-	(void)store_scan(st, &(struct store_scan){step.next, step.steps}, visit, walk);
-	if (!walk->has_met)
-		store_scan_review(st, step);
-	return 1;
+	database_scan_run(walk->worker->store, &walk->scan, &at, MIN(steps, first + steps - next),
+	    MIN(walk->asked.wanted - walk->count, FOUND_MAX));
+	return at.next - first;
 }
 
 /* Appends the keys of one slice. Returns the next position, or 0 after the last step. */
@@ -252,11 +247,10 @@ walk_slice(struct walk *walk, uint32_t steps, uint32_t next, struct buffer *answ
 	const struct request *asked = &walk->asked;
 
 	do {
-		next += take_step(
-		    walk, (struct store_scan){(uint32_t)((next + asked->rotation) % steps), steps});
+		next += take_steps(walk, steps, next);
 		if (!match_found(walk, answer))
 			return POSITION_TOO_SLOW;
-	} while (next < steps && walk->count < asked->wanted && walk->work < asked->work);
+	} while (next < steps && walk->count < asked->wanted && walk->scan.work < asked->work);
 	return next < steps ? steps + next : 0;
 }
 
@@ -307,13 +301,18 @@ answer_within(struct worker *w, struct slice prefixes, struct slice question, st
 	if (!request_read(&question, &walk.asked))
 		return false;
 	walk.pattern = question;
-	walk.prefix = prefixes.len == 0 ? glob_prefix(question) : 0;
+	walk.literal = slice_of(question.ptr, glob_prefix(question));
+	walk.scan = (struct database_scan){.db = (unsigned)walk.asked.db,
+	    .prefix = prefixes.len == 0 ? walk.literal : SLICE_LITERAL(""),
+	    .visit = visit,
+	    .context = &walk,
+	    .work_max = walk.asked.work};
 	position = walk_from_position(&walk, answer);
 	if (position < POSITION_TOO_SLOW)
 		raise_relaxed(&furthest, position);
 	buffer_append_u64(answer, position);
 	buffer_append_u64(answer, seal_of(w->store));
-	buffer_append_u64(answer, walk.work);
+	buffer_append_u64(answer, walk.scan.work);
 	buffer_fini(&walk.found);
 	return true;
 }

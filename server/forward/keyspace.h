@@ -68,9 +68,6 @@ keyspace_counts_at(const struct keyspace_counts *sum, unsigned db)
 /* Bytes of keyspace_scan.prefixes. */
 #define KEYSPACE_PREFIXES_MAX ((size_t)64 << 10)
 
-/* A bucket of the hash table is one unit of work, and an item is this many. */
-#define KEYSPACE_ITEM_WORK 4u
-
 /* Zero it, fill in the first part, and call keyspace_scan_begin. */
 struct keyspace_scan {
 	unsigned db;
@@ -85,7 +82,7 @@ struct keyspace_scan {
 
 	struct buffer keys; /* those found: see slice_take_counted */
 	uint64_t count;     /* of KEYS */
-	uint64_t work;      /* done so far */
+	uint64_t work;      /* done so far, in the units of slab/database_scan.h */
 	bool is_too_slow;   /* a node has given up matching a key: the scan cannot go on */
 	struct scan_place place;
 	struct scan_form form; /* of its cursor */

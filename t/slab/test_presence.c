@@ -9,10 +9,13 @@
 #define FEW  20u
 #define MANY 20000u
 
+/* Each key shares its step with other items. */
+#define WORK_FOR_FEW (20 * FEW * DATABASE_SCAN_ITEM_WORK)
+
 static struct store *st;
 
 struct census {
-	unsigned db, seen, own, visits[FEW];
+	unsigned db, own, visits[FEW];
 };
 
 static void
@@ -63,37 +66,31 @@ visit(void *context, const struct store_key *key, const struct store_view *view 
 	struct census *c = context;
 	uint32_t n;
 
-	c->seen++;
 	if (parts.db != c->db)
-		return;
+		cr_assert_fail("a key of database %u", parts.db);
 	memcpy(&n, parts.head.ptr, sizeof(n));
 	c->own++;
 	if (n < FEW)
 		c->visits[n]++;
 }
 
-/* Expects the first FEW keys of DB once each, and returns how many items the scan has looked at.
+/* Expects the first FEW keys of DB once each, and returns the work of the scan.
  * After each step, the database OTHER gets GROWTH new keys. */
-static unsigned
+static uint64_t
 scan(unsigned db, unsigned other, uint32_t growth)
 {
 	struct store_scan at = {0, store_scan_steps(st)};
 	struct census c = {.db = db};
+	struct database_scan search = {db, SLICE_LITERAL(""), visit, &c, 0, 0};
 
 	for (uint32_t added = MANY; at.next < at.steps; added += growth) {
-		const struct store_scan step = at;
-		const unsigned own = c.own;
-
-		if ((at.next += store_scan_skip(st, at, db)) == step.next) {
-			(void)store_scan(st, &at, visit, &c);
-			if (c.own == own)
-				store_scan_review(st, step);
-		}
+		database_scan_run(st, &search, &at, at.steps, 1);
 		change(other, added, added + growth, true);
 	}
+	cr_assert_eq(c.own, store_keyspace(st, db).keys);
 	for (unsigned n = 0; n < FEW; n++)
 		cr_assert_eq(c.visits[n], 1, "key %u of database %u", n, db);
-	return c.seen;
+	return search.work;
 }
 
 static uint64_t
@@ -109,15 +106,15 @@ small_beside_large(unsigned small, unsigned large)
 	change(large, 0, MANY, true);
 	change(small, FEW / 2, FEW, true);
 	store_check(st);
-	cr_assert_lt(scan(small, large, 0), 20 * FEW);
-	cr_assert_eq(scan(large, small, 0), MANY + FEW);
-	(void)scan(small, large, 500);
+	cr_assert_lt(scan(small, large, 0), WORK_FOR_FEW);
+	cr_assert_geq(scan(large, small, 0), (MANY + FEW) * DATABASE_SCAN_ITEM_WORK);
+	(void)scan(small, large, 1500);
 
 	/* The first scan after many removals learns of them. */
 	change(small, FEW, MANY, true);
 	change(small, FEW, MANY, false);
 	(void)scan(small, large, 0);
-	cr_assert_lt(scan(small, large, 0), 20 * FEW);
+	cr_assert_lt(scan(small, large, 0), WORK_FOR_FEW);
 
 	(void)store_flush_prefix_now(
 	    st, small, SLICE_LITERAL(""), STORE_FROM_CLIENT, STORE_SEQNO_MAX);
@@ -138,4 +135,20 @@ Test(presence, a_small_database_0)
 Test(presence, two_other_databases)
 {
 	small_beside_large(2, 1);
+}
+
+Test(presence, a_scan_skips_the_empty_buckets_that_it_has_met)
+{
+	change(0, 0, MANY, true);
+	change(0, FEW / 2, MANY, false);
+	change(0, FEW / 2, FEW, true);
+	cr_assert_geq(scan(0, 0, 0), store_scan_steps(st));
+	cr_assert_lt(scan(0, 0, 0), 10 * FEW);
+
+	/* New keys are found in the skipped buckets, and also when those split. */
+	for (uint32_t end = 2 * FEW; end < 4 * MANY; end *= 4) {
+		change(0, FEW, end, true);
+		(void)scan(0, 0, 0);
+		store_check(st);
+	}
 }

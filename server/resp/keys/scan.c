@@ -14,6 +14,7 @@
 #include "server/resp/slots/local.h"
 #include "server/resp/types/members.h"
 #include "server/settings/settings.h"
+#include "slab/database_scan.h"
 
 #define DEFAULT_COUNT 10
 #define ALL_TYPES     ((1u << STORE_TYPES) - 1)
@@ -21,7 +22,7 @@
 /* One SCAN looks for keys until it has done this much work, and some more for each key of COUNT:
  * about 65,000 items, or the empty tables of 32 nodes. */
 #define SCAN_WORK         (UINT64_C(1) << 18)
-#define SCAN_WORK_PER_KEY (4 * KEYSPACE_ITEM_WORK)
+#define SCAN_WORK_PER_KEY (4 * DATABASE_SCAN_ITEM_WORK)
 
 /* SCAN replies once it has this many bytes of keys. KEYS fails above its limit. */
 #define SCAN_BYTES_MAX ((size_t)16 << 20)
@@ -157,9 +158,9 @@ reply_keys(struct listing *l)
 		l->unsent = buffer_bytes(&l->scan.keys);
 		l->is_replying = true;
 	}
-	for (unsigned i = 0; i < KEYS_PER_PIECE && !conn_full(c); i++)
-		if (slice_take_counted(&l->unsent, &key))
-			resp_bulk(c, key);
+	for (unsigned i = 0;
+	     i < KEYS_PER_PIECE && !conn_full(c) && slice_take_counted(&l->unsent, &key); i++)
+		resp_bulk(c, key);
 	return l->unsent.len > 0;
 }
 
@@ -400,9 +401,15 @@ void
 resp_exec_dbsize(const struct resp_call *call)
 {
 	static const struct survey_ops ops = {dbsize_step, dbsize_merge, dbsize_fini};
-	struct counting *counting =
-	    survey_begin(call->conn, command_reply_to(call->cmd), &ops, sizeof(*counting));
+	const struct worker *w = call->conn->worker;
+	struct counting *counting;
 
+	if (w->cluster == NULL) {
+		resp_integer(
+		    call->conn, (int64_t)store_keyspace(w->store, resp_db(call->conn)).keys);
+		return;
+	}
+	counting = survey_begin(call->conn, command_reply_to(call->cmd), &ops, sizeof(*counting));
 	if (counting == NULL)
 		return;
 	counting->listing.view = local_view_of(call->conn, SLICE_LITERAL("*"));
