@@ -12,7 +12,7 @@ static void
 check_libset(struct slice libraries, bool is_valid)
 {
 	char error[LIBRARY_ERROR_MAX];
-	struct libset *r = libset_new(1, libraries, error), *copy;
+	struct libset *r = libset_new(NULL, 1, libraries, error), *copy;
 	struct buffer payload = {0}, code = {0};
 	struct library library;
 	struct function function;
@@ -21,7 +21,7 @@ check_libset(struct slice libraries, bool is_valid)
 	ASSERT(r != NULL || !is_valid);
 	if (r == NULL)
 		return;
-	copy = libset_of_record(r->record);
+	copy = libset_of_record(NULL, r->record);
 	ASSERT(copy != NULL && libset_compare(copy->version, r->version) == 0);
 	libset_dump(r, &payload);
 	dumped = buffer_bytes(&payload);

@@ -3,6 +3,7 @@
 #include "proto/resp/synopsis.h"
 #include "proto/resp/table.h"
 #include "server/core/slow.h"
+#include "server/resp/function/libset.h"
 #include "t/resp/replies.h"
 
 #define CONFIG_FAILED(name, why)                                                                   \
@@ -134,6 +135,75 @@ Test(tools, there_are_no_functions_to_list_or_flush)
 	SAY(s, "FUNCTION FLUSH soon", "-ERR FUNCTION FLUSH only supports SYNC|ASYNC option\r\n");
 	SAY(s, "FUNCTION LIST", "*0\r\n");
 	SAY(s, "FUNCTION other", "-ERR unknown subcommand 'other'. Try FUNCTION HELP.\r\n");
+}
+
+/* Appends library NUMBER, which has the one function FUNCTION. */
+static void
+append_library(struct buffer *to, unsigned number, const char *function)
+{
+	char code[64], error[LIBRARY_ERROR_MAX];
+	struct buffer functions = {0};
+	struct library_head head;
+	struct script *script;
+
+	(void)snprintf(code, sizeof(code), "#!lua name=l%u\n", number);
+	script = library_script_new(slice_of_string(code), &head, error);
+	cr_assert_not_null(script, "%s", error);
+	libset_append_function(
+	    &functions, &(struct function){slice_of_string(function), SLICE_LITERAL(""), 0});
+	libset_append_script(to, head.name, script, buffer_bytes(&functions));
+	buffer_fini(&functions);
+	script_release(&script);
+}
+
+/* Replaces *SET by a libset with LIBRARIES. Returns how many functions were made for that. */
+static size_t
+change_libset(struct libset **set, struct slice libraries)
+{
+	char error[LIBRARY_ERROR_MAX];
+	struct libset *next = libset_new(*set, 1, libraries, error);
+	size_t made = 0;
+
+	cr_assert_not_null(next, "%s", error);
+	for (size_t i = 0; i < next->function_count; i++) {
+		struct script *f = next->functions[i], *found;
+
+		made += f->references == 1;
+		if ((found = libset_find(next, slice_of(f->text, f->len))) != f)
+			cr_assert_fail("%s is not found", f->text);
+		script_release(&found);
+	}
+	libset_release(set);
+	*set = next;
+	return made;
+}
+
+Test(tools, a_change_of_functions_parses_only_the_new_libraries)
+{
+	enum { COUNT = 200 };
+	char name[16], error[LIBRARY_ERROR_MAX];
+	struct buffer all = {0}, others = {0};
+	struct libset *set = NULL;
+
+	for (unsigned i = 0; i < COUNT; i++) {
+		(void)snprintf(name, sizeof(name), "f%u", i * 37 % COUNT);
+		append_library(&all, i, name);
+		if (i % 50 != 0)
+			append_library(&others, i, name);
+		cr_assert_eq(change_libset(&set, buffer_bytes(&all)), 1);
+	}
+	append_library(&all, COUNT, "F0");
+	cr_assert_null(libset_new(set, 1, buffer_bytes(&all), error));
+	cr_assert_str_eq(error, "Function F0 already exists");
+
+	/* The name of a dropped function is free. */
+	append_library(&others, COUNT, "F0");
+	cr_assert_eq(change_libset(&set, buffer_bytes(&others)), 1);
+	cr_assert(set->library_count == COUNT - 3 && set->function_count == COUNT - 3);
+	cr_assert_null(libset_find(set, SLICE_LITERAL("f50")));
+	libset_release(&set);
+	buffer_fini(&all);
+	buffer_fini(&others);
 }
 
 static void

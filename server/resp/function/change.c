@@ -157,19 +157,25 @@ run_library(struct program *p, struct change *ch)
 static bool
 collect_libraries(struct program *p, const struct change *ch, struct buffer *all)
 {
+	struct slice rest = ch->policy == FLUSHES ? SLICE_LITERAL("") : ch->base->libraries;
+	struct slice kept = slice_of(rest.ptr, 0); /* since the last one that is dropped */
 	struct library old;
 
-	for (struct slice rest = ch->base->libraries;
-	     ch->policy != FLUSHES && libset_take_library(&rest, &old);) {
+	while (libset_take_library(&rest, &old)) {
 		if (ch->policy == DELETES ? !slice_equal(old.name, p->call->argv[2])
 					  : !has_library(buffer_bytes(&ch->added), old.name)) {
-			libset_append_library(all, &old);
-		} else if (ch->policy == APPENDS) {
+			kept.len = (size_t)(rest.ptr - kept.ptr);
+			continue;
+		}
+		if (ch->policy == APPENDS) {
 			resp_error(p->conn, "ERR Library %.*s already exists", (int)old.name.len,
 			    old.name.ptr);
 			return false;
 		}
+		buffer_append(all, kept);
+		kept = slice_of(rest.ptr, 0);
 	}
+	buffer_append(all, kept);
 	buffer_append(all, buffer_bytes(&ch->added));
 	return !all->failed || refuse(p, "out of memory");
 }
@@ -182,7 +188,7 @@ install(struct program *p, struct change *ch, struct slice libraries)
 	const uint64_t now = clock_read_ns(CLOCK_REALTIME) / 1000,
 		       next = ch->base->version.number + 1;
 	char error[LIBRARY_ERROR_MAX];
-	struct libset *r = libset_new(now > next ? now : next, libraries, error);
+	struct libset *r = libset_new(ch->base, now > next ? now : next, libraries, error);
 
 	if (r == NULL)
 		return refuse(p, error);

@@ -30,10 +30,10 @@ decode(const struct functions *f, struct slice bytes)
 
 	if (!slice_take_prefix(&bytes, MAGIC) || bytes.len == 0)
 		return NULL;
-	r = libset_of_record(slice_of(bytes.ptr + 1, bytes.len - 1));
+	r = libset_of_record(NULL, slice_of(bytes.ptr + 1, bytes.len - 1));
 	if (r == NULL || bytes.ptr[0] == 0 || f->is_standalone)
 		return r;
-	demoted = libset_new(1, r->libraries, error);
+	demoted = libset_new(r, 1, r->libraries, error);
 	libset_release(&r);
 	return demoted;
 }

@@ -58,6 +58,31 @@ libset_take_function(struct slice *from, struct function *function)
 	return true;
 }
 
+static bool
+take_equal(struct slice *from, struct slice bytes)
+{
+	if (!slice_begins_with(*from, bytes))
+		return false;
+	slice_advance(from, bytes.len);
+	return true;
+}
+
+bool
+libset_take_dropped(struct slice *before, struct slice *after, struct library *dropped)
+{
+	struct slice rest = *before, library;
+
+	/* Usually all stay. */
+	if (take_equal(after, *before)) {
+		slice_advance(before, before->len);
+		return false;
+	}
+	while (slice_take_counted(&rest, &library) &&
+	    take_equal(after, slice_of(before->ptr, before->len - rest.len)))
+		*before = rest;
+	return libset_take_library(before, dropped);
+}
+
 void
 libset_append_version(struct buffer *to, struct libset_version version)
 {
@@ -167,6 +192,7 @@ library_script_new(struct slice code, struct library_head *head, char error[LIBR
 	return s;
 }
 
+/* Appends the functions of LIBRARY to r->functions. */
 static bool
 add_functions(struct libset *r, const struct library *library, char error[LIBRARY_ERROR_MAX])
 {
@@ -196,17 +222,14 @@ add_functions(struct libset *r, const struct library *library, char error[LIBRAR
 
 /* ---------------------------------------------------------------- life */
 
-/* Checks LIBRARIES, and counts their functions. */
+/* Checks LIBRARIES, and adds them and their functions to the counts. */
 static bool
-measure(struct slice libraries, size_t *functions, char error[LIBRARY_ERROR_MAX])
+measure(struct slice libraries, size_t *count, size_t *functions, char error[LIBRARY_ERROR_MAX])
 {
 	struct library l;
 	struct function f;
-	size_t count = 0;
 
-	if (libraries.len > LIBSET_BYTES_MAX - VERSION_SIZE)
-		return fail(error, "all libraries together can have at most 4 MiB");
-	for (; libraries.len > 0; count++) {
+	for (; libraries.len > 0; ++*count) {
 		if (!libset_take_library(&libraries, &l) || l.traits.len != TRAITS_SIZE ||
 		    (uint8_t)l.traits.ptr[AT_REACH] > TXN_WIDE ||
 		    (uint8_t)l.traits.ptr[AT_ORDER] > SCRIPT_ALONE)
@@ -216,7 +239,7 @@ measure(struct slice libraries, size_t *functions, char error[LIBRARY_ERROR_MAX]
 			    !library_name_is_valid(f.name))
 				return fail(error, "malformed function");
 	}
-	return (count <= LIBRARIES_MAX && *functions <= FUNCTIONS_MAX) ||
+	return (*count <= LIBRARIES_MAX && *functions <= FUNCTIONS_MAX) ||
 	    fail(error, "there can be at most 1000 libraries and 10000 functions");
 }
 
@@ -228,10 +251,23 @@ compare_names(struct slice a, const struct script *b)
 	return strncasecmp(a.ptr, b->text, a.len);
 }
 
-static int
-compare_key(const void *name, const void *function)
+/* Sets *AT to the number of the COUNT sorted FUNCTIONS that precede NAME. Returns whether that place
+ * has NAME. */
+static bool
+locate(struct script *const *functions, size_t count, struct slice name, size_t *at)
 {
-	return compare_names(*(const struct slice *)name, *(struct script *const *)function);
+	size_t low = 0, high = count;
+
+	while (low < high) {
+		const size_t middle = (low + high) / 2;
+
+		if (compare_names(name, functions[middle]) > 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	*at = low;
+	return low < count && compare_names(name, functions[low]) == 0;
 }
 
 static int
@@ -242,38 +278,87 @@ compare_functions(const void *a, const void *b)
 	return compare_names(slice_of(s->text, s->len), *(struct script *const *)b);
 }
 
+/* Gives R the libraries and functions that stay from BASE, and takes them off the front of ADDED. */
 static bool
-index_functions(struct libset *r, size_t count, char error[LIBRARY_ERROR_MAX])
+inherit(struct libset *r, const struct libset *base, struct slice *added)
 {
-	struct library library;
+	struct slice before = base->libraries;
+	struct library dropped;
+	struct function f;
+	size_t at;
 
-	if ((r->functions = calloc(count + 1, sizeof(struct script *))) == NULL)
-		return fail(error, "out of memory");
-	for (struct slice rest = r->libraries; libset_take_library(&rest, &library);
-	     r->library_count++)
-		if (!add_functions(r, &library, error))
-			return false;
-	ASSERT(r->function_count == count);
-	qsort(r->functions, count, sizeof(struct script *), compare_functions);
-	for (size_t i = 1; i < count; i++) {
-		if (compare_functions(&r->functions[i - 1], &r->functions[i]) != 0)
-			continue;
-		(void)snprintf(error, LIBRARY_ERROR_MAX, "Function %.200s already exists",
-		    r->functions[i]->text);
+	if ((r->functions = calloc(base->function_count + 1, sizeof(struct script *))) == NULL)
 		return false;
+	memcpy(r->functions, base->functions, base->function_count * sizeof(struct script *));
+	for (r->library_count = base->library_count; libset_take_dropped(&before, added, &dropped);
+	     r->library_count--)
+		while (libset_take_function(&dropped.functions, &f))
+			if (locate(base->functions, base->function_count, f.name, &at))
+				r->functions[at] = NULL;
+	for (size_t i = 0; i < base->function_count; i++) {
+		if (r->functions[i] == NULL)
+			continue;
+		(void)add_relaxed(&r->functions[i]->references, 1);
+		r->functions[r->function_count++] = r->functions[i];
 	}
 	return true;
 }
 
+/* The first KEPT functions of R are sorted. Sorts the others in among them. */
+static bool
+sort_functions(struct libset *r, size_t kept, char error[LIBRARY_ERROR_MAX])
+{
+	struct script **all = r->functions;
+
+	qsort(all + kept, r->function_count - kept, sizeof(struct script *), compare_functions);
+	for (size_t i = kept, at; i < r->function_count; i++) {
+		struct script *s = all[i];
+
+		if (locate(all, i, slice_of(s->text, s->len), &at)) {
+			(void)snprintf(
+			    error, LIBRARY_ERROR_MAX, "Function %.200s already exists", s->text);
+			return false;
+		}
+		memmove(all + at + 1, all + at, (i - at) * sizeof(struct script *));
+		all[at] = s;
+	}
+	return true;
+}
+
+static bool
+index_functions(struct libset *r, const struct libset *base, char error[LIBRARY_ERROR_MAX])
+{
+	struct slice added = r->libraries;
+	struct library library;
+	struct script **functions;
+	size_t kept, count;
+
+	if (base != NULL && !inherit(r, base, &added))
+		return fail(error, "out of memory");
+	kept = count = r->function_count;
+	if (!measure(added, &r->library_count, &count, error))
+		return false;
+	if ((functions = realloc(r->functions, (count + 1) * sizeof(struct script *))) == NULL)
+		return fail(error, "out of memory");
+	r->functions = functions;
+	while (libset_take_library(&added, &library))
+		if (!add_functions(r, &library, error))
+			return false;
+	ASSERT(r->function_count == count);
+	return sort_functions(r, kept, error);
+}
+
 struct libset *
-libset_new(uint64_t number, struct slice libraries, char error[LIBRARY_ERROR_MAX])
+libset_new(const struct libset *base, uint64_t number, struct slice libraries,
+    char error[LIBRARY_ERROR_MAX])
 {
 	struct libset *r;
-	size_t functions = 0;
 	char *p;
 
-	if (!measure(libraries, &functions, error))
+	if (libraries.len > LIBSET_BYTES_MAX - VERSION_SIZE) {
+		(void)fail(error, "all libraries together can have at most 4 MiB");
 		return NULL;
+	}
 	if ((r = malloc(sizeof(*r) + VERSION_SIZE + libraries.len)) == NULL) {
 		(void)fail(error, "out of memory");
 		return NULL;
@@ -284,20 +369,20 @@ libset_new(uint64_t number, struct slice libraries, char error[LIBRARY_ERROR_MAX
 	    .libraries = slice_of(r->bytes + VERSION_SIZE, libraries.len)};
 	p = dump_write_little(dump_write_little(r->bytes, number, 8), r->version.hash, 8);
 	memcpy(p, libraries.ptr, libraries.len);
-	if (!index_functions(r, functions, error))
+	if (!index_functions(r, base, error))
 		libset_release(&r);
 	return r;
 }
 
 struct libset *
-libset_of_record(struct slice record)
+libset_of_record(const struct libset *base, struct slice record)
 {
 	char error[LIBRARY_ERROR_MAX];
 	struct libset_version version;
 	struct libset *r = NULL;
 
 	if (libset_take_version(&record, &version))
-		r = libset_new(version.number, record, error);
+		r = libset_new(base, version.number, record, error);
 	if (r != NULL && r->version.hash != version.hash)
 		libset_release(&r);
 	return r;
@@ -321,11 +406,10 @@ libset_release(struct libset **libset)
 struct script *
 libset_find(const struct libset *r, struct slice name)
 {
-	struct script **found =
-	    bsearch(&name, r->functions, r->function_count, sizeof(struct script *), compare_key);
+	size_t at;
 
-	if (found == NULL)
+	if (!locate(r->functions, r->function_count, name, &at))
 		return NULL;
-	(void)add_relaxed(&(*found)->references, 1);
-	return *found;
+	(void)add_relaxed(&r->functions[at]->references, 1);
+	return r->functions[at];
 }

@@ -73,12 +73,19 @@ struct script *library_script_new(
 void libset_append_script(
     struct buffer *to, const char *name, const struct script *script, struct slice functions);
 
+/* Compares the libraries BEFORE and AFTER a change, which keeps the order of those that stay and
+ * appends the others. Takes those that stay off both, up to the next that is DROPPED. If there is
+ * none, returns false, and AFTER has the added ones. */
+bool libset_take_dropped(struct slice *before, struct slice *after, struct library *dropped);
+
 /* Returns a reference to a libset with a copy of LIBRARIES. NULL, with ERROR, if they are malformed or
- * exceed a limit, two functions have one name, or memory is out. */
-struct libset *libset_new(uint64_t number, struct slice libraries, char error[LIBRARY_ERROR_MAX]);
+ * exceed a limit, two functions have one name, or memory is out. It shares the functions of the
+ * libraries that stay from BASE, which may be NULL, and parses only the others. */
+struct libset *libset_new(const struct libset *base, uint64_t number, struct slice libraries,
+    char error[LIBRARY_ERROR_MAX]);
 
 /* The same for a RECORD, whose hash is checked. */
-struct libset *libset_of_record(struct slice record);
+struct libset *libset_of_record(const struct libset *base, struct slice record);
 
 /* Takes NULL too. */
 void libset_release(struct libset **libset);

@@ -25,7 +25,6 @@ note(struct functions *f, struct slice name, uint64_t until) REQUIRES(f->lock)
 	f->next_news = (f->next_news + 1) % FUNCTION_NEWS_MAX;
 }
 
-/* A change keeps the order of the libraries that stay, and appends the others. Traits have the SHA-1. */
 void
 functions_note_news(struct functions *f, const struct libset *next)
 {
@@ -33,14 +32,8 @@ functions_note_news(struct functions *f, const struct libset *next)
 	struct slice before = f->libset->libraries, after = next->libraries;
 	struct library old, new;
 
-	while (libset_take_library(&before, &old)) {
-		struct slice rest = after;
-
-		if (libset_take_library(&rest, &new) && slice_equal(old.traits, new.traits))
-			after = rest;
-		else
-			note(f, old.name, until);
-	}
+	while (libset_take_dropped(&before, &after, &old))
+		note(f, old.name, until);
 	while (libset_take_library(&after, &new))
 		note(f, new.name, until);
 }

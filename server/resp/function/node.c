@@ -13,7 +13,7 @@ struct functions *
 functions_new(void)
 {
 	char error[LIBRARY_ERROR_MAX];
-	struct libset *empty = libset_new(0, SLICE_LITERAL(""), error);
+	struct libset *empty = libset_new(NULL, 0, SLICE_LITERAL(""), error);
 	struct functions *f = empty != NULL ? malloc(sizeof(*f)) : NULL;
 
 	if (f == NULL) {

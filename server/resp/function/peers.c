@@ -124,8 +124,10 @@ functions_tick(struct worker *w)
 static bool
 take_record(const struct worker *w, struct slice record)
 {
-	struct libset *r = libset_of_record(record);
+	struct libset *base = functions_libset(functions_of(w));
+	struct libset *r = libset_of_record(base, record);
 
+	libset_release(&base);
 	if (r == NULL)
 		return false;
 	functions_install(w, r);
