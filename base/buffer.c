@@ -75,19 +75,22 @@ buffer_append(struct buffer *b, struct slice bytes)
 void
 buffer_printf(struct buffer *b, const char *format, ...)
 {
+	const size_t room = b->failed ? 0 : b->capacity - b->len;
 	va_list arguments;
 	char *p;
 	int n;
 
 	va_start(arguments, format);
-	n = vsnprintf(NULL, 0, format, arguments);
+	n = vsnprintf(room > 0 ? b->data + b->len : NULL, room, format, arguments);
 	va_end(arguments);
 	b->failed |= n < 0;
 	if ((p = buffer_extend(b, (size_t)n + 1)) == NULL)
 		return;
-	va_start(arguments, format);
-	(void)vsnprintf(p, (size_t)n + 1, format, arguments);
-	va_end(arguments);
+	if ((size_t)n >= room) {
+		va_start(arguments, format);
+		(void)vsnprintf(p, (size_t)n + 1, format, arguments);
+		va_end(arguments);
+	}
 	b->len--;
 }
 

@@ -29,27 +29,24 @@ counters_now(const struct slab_class *c)
 static void
 stats_add_class(struct store *st, struct store_stats *s, struct slab_class *c)
 {
-	struct class_counters n;
-	uint64_t sets_before;
+	const struct class_counters *now = &c->n, *then = &c->at_reset;
 
 	lock_take(&c->lock);
 	stashes_apply(st, c);
-	n = counters_now(c);
-	sets_before = c->sets_at_reset;
 	s->bytes += thread_bytes(st, c->id);
 	s->memory_used += (uint64_t)c->npages << st->page_shift;
+	s->total_items += thread_sets(st, c->id) - c->sets_at_reset;
+	s->evictions += now->evicted - then->evicted;
+	s->evicted_unfetched += now->evicted_unfetched - then->evicted_unfetched;
+	s->evicted_active += now->evicted_active - then->evicted_active;
+	s->reclaimed += now->reclaimed - then->reclaimed;
+	s->walked += now->walked - then->walked;
+	s->expired_unfetched += now->expired_unfetched - then->expired_unfetched;
+	s->no_memory += now->no_memory - then->no_memory;
+	s->ghost_hits += now->ghost_hits - then->ghost_hits;
+	s->promotions += now->promotions - then->promotions;
+	s->direct_reclaims += now->direct_reclaims - then->direct_reclaims;
 	lock_release(&c->lock);
-	s->total_items += thread_sets(st, c->id) - sets_before;
-	s->evictions += n.evicted;
-	s->evicted_unfetched += n.evicted_unfetched;
-	s->evicted_active += n.evicted_active;
-	s->reclaimed += n.reclaimed;
-	s->walked += n.walked;
-	s->expired_unfetched += n.expired_unfetched;
-	s->no_memory += n.no_memory;
-	s->ghost_hits += n.ghost_hits;
-	s->promotions += n.promotions;
-	s->direct_reclaims += n.direct_reclaims;
 }
 
 /* What *COUNTER has gone up since a reset noted *NOTED. This loads the note first, with acquire,

@@ -23,6 +23,12 @@ struct sums {
 	uint32_t counts[LATENCY_ROWS][LATENCY_BUCKETS];
 };
 
+/* The figures of ROWS. They change only once a second, and are asked for more often. */
+struct known_figures {
+	uint64_t rows;
+	struct latency_figures figures;
+};
+
 struct latency_history {
 	struct lock lock;
 	struct worker *const *workers GUARDED_BY(lock);
@@ -36,6 +42,7 @@ struct latency_history {
 	uint64_t all[LATENCY_ROWS][LATENCY_BUCKETS] GUARDED_BY(lock); /* since the start */
 	struct sums seconds[SECONDS] GUARDED_BY(lock);                /* by second modulo SECONDS */
 	struct sums tens[TENS] GUARDED_BY(lock); /* by tenth second modulo TENS */
+	struct known_figures known[LATENCY_WINDOWS] GUARDED_BY(lock); /* the last of each window */
 };
 
 struct latency_history *
@@ -144,6 +151,7 @@ sum_class(struct latency_history *h, unsigned class, uint32_t sums[LATENCY_BUCKE
     REQUIRES(h->lock)
 {
 	h->summed |= UINT64_C(1) << class;
+	memset(h->known, 0, sizeof(h->known));
 	for (uint32_t b = 0; b < LATENCY_BUCKETS; b++) {
 		uint64_t sum = 0;
 
@@ -166,6 +174,7 @@ latency_second(struct latency_history *h)
 		return;
 	}
 	h->passed++;
+	memset(h->known, 0, sizeof(h->known));
 	for (uint32_t i = 0; i < h->worker_count; i++)
 		used |= load_relaxed(&h->workers[i]->latencies->used);
 	h->tick = measure_tick(h);
@@ -268,29 +277,38 @@ latency_figures(struct latency_history *h, unsigned class, enum latency_window w
 	latency_figures_of(h, UINT64_C(1) << class, window, f);
 }
 
+static struct latency_figures
+compute_figures(const struct latency_history *h, uint64_t rows, enum latency_window window)
+    REQUIRES(h->lock)
+{
+	uint64_t counts[LATENCY_BUCKETS] = {0};
+	struct latency_figures f = {0};
+	double ticks = 0;
+
+	for (uint64_t rest = rows; rest != 0; rest &= rest - 1)
+		count_window(h, (unsigned)__builtin_ctzll(rest), window, counts);
+	for (uint32_t b = 0; rows != 0 && b < LATENCY_BUCKETS; b++) {
+		if (counts[b] == 0)
+			continue;
+		f.count += counts[b];
+		ticks += (double)counts[b] * latency_middle(b);
+	}
+	if (f.count == 0)
+		return f;
+	f.total = ticks * h->tick < 0x1p64 ? (uint64_t)(ticks * h->tick) : UINT64_MAX;
+	set_quantiles(&f, counts, h->tick);
+	return f;
+}
+
 void
 latency_figures_of(
     struct latency_history *h, uint64_t rows, enum latency_window window, struct latency_figures *f)
 {
-	uint64_t counts[LATENCY_BUCKETS] = {0};
-	double tick, ticks = 0;
-
-	ASSERT(rows >> LATENCY_ROWS == 0);
-	*f = (struct latency_figures){0};
+	ASSERT(rows >> LATENCY_ROWS == 0 && window < LATENCY_WINDOWS);
 	lock_take(&h->lock);
 	rows &= h->summed;
-	for (uint64_t rest = rows; rest != 0; rest &= rest - 1)
-		count_window(h, (unsigned)__builtin_ctzll(rest), window, counts);
-	tick = h->tick;
+	if (h->known[window].rows != rows)
+		h->known[window] = (struct known_figures){rows, compute_figures(h, rows, window)};
+	*f = h->known[window].figures;
 	lock_release(&h->lock);
-	for (uint32_t b = 0; rows != 0 && b < LATENCY_BUCKETS; b++) {
-		if (counts[b] == 0)
-			continue;
-		f->count += counts[b];
-		ticks += (double)counts[b] * latency_middle(b);
-	}
-	if (f->count == 0)
-		return;
-	f->total = ticks * tick < 0x1p64 ? (uint64_t)(ticks * tick) : UINT64_MAX;
-	set_quantiles(f, counts, tick);
 }

@@ -101,24 +101,26 @@ skip_unused(const struct resp_tally *tally, size_t i)
 	return i;
 }
 
+/* Sets the counters of SUM from FIRST on. */
 static void
-sum_since_start(const struct server *server, struct resp_tally *sum)
+sum_since_start(const struct server *server, size_t first, struct resp_tally *sum)
 {
-	*sum = (struct resp_tally){.requests = resp_tally_requests(server, LATENCY_ALL)};
+	memset(counters_of(sum) + first, 0, (COUNTERS - first) * sizeof(uint64_t));
+	sum->requests = resp_tally_requests(server, LATENCY_ALL);
 	for (uint32_t id = 0; id < server->worker_count; id++) {
 		struct resp_tally *tally = resp_tally_of(server->workers[id]);
 
-		for (size_t i = 0; (i = skip_unused(tally, i)) < COUNTERS; i++)
+		for (size_t i = first; (i = skip_unused(tally, i)) < COUNTERS; i++)
 			counters_of(sum)[i] += load_relaxed(&counters_of(tally)[i]);
 	}
 }
 
 /* A concurrent reset may be ahead of the sum. */
-void
-resp_tally_sum(const struct server *server, struct resp_tally *sum)
+static void
+sum_since_reset(const struct server *server, size_t first, struct resp_tally *sum)
 {
-	sum_since_start(server, sum);
-	for (size_t i = 0; (i = skip_unused(sum, i)) < COUNTERS; i++) {
+	sum_since_start(server, first, sum);
+	for (size_t i = first; (i = skip_unused(sum, i)) < COUNTERS; i++) {
 		const uint64_t before = load_relaxed(&counters_of(server->resp->tallies)[i]);
 		uint64_t *count = &counters_of(sum)[i];
 
@@ -127,11 +129,23 @@ resp_tally_sum(const struct server *server, struct resp_tally *sum)
 }
 
 void
+resp_tally_sum(const struct server *server, struct resp_tally *sum)
+{
+	sum_since_reset(server, 0, sum);
+}
+
+void
+resp_tally_sum_totals(const struct server *server, struct resp_tally *sum)
+{
+	sum_since_reset(server, offsetof(struct resp_tally, errors) / sizeof(uint64_t), sum);
+}
+
+void
 resp_tally_reset(const struct server *server)
 {
 	struct resp_tally sum;
 
-	sum_since_start(server, &sum);
+	sum_since_start(server, 0, &sum);
 	for (size_t i = 0; i < COUNTERS; i++)
 		store_relaxed(&counters_of(server->resp->tallies)[i], counters_of(&sum)[i]);
 }

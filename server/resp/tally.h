@@ -103,6 +103,9 @@ void resp_tally_error(const struct worker *w, const char *message);
 void resp_tally_sum(const struct server *server, struct resp_tally *sum);
 void resp_tally_reset(const struct server *server);
 
+/* The same as resp_tally_sum, but leaves sum->commands alone, which is large. */
+void resp_tally_sum_totals(const struct server *server, struct resp_tally *sum);
+
 /* See protocol_ops.visit_calls. */
 void resp_tally_visit(const struct server *server, calls_visitor *visit, void *context);
 

@@ -5,11 +5,13 @@
  * another node: it leaves that node out, and reports that.
  */
 #include <inttypes.h>
+#include <math.h>
 #include <sys/resource.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
 #include "auth/denials.h"
+#include "base/monotonic.h"
 #include "base/number.h"
 #include "server/core/accept.h"
 #include "server/core/clock.h"
@@ -28,6 +30,8 @@
 #include "server/stats/process.h"
 #include "server/txn/wake/wake.h"
 
+#define RESIDENT_MS 100u /* how old used_memory_rss may be, as in Redis */
+
 /* One reply in the making. */
 struct info {
 	struct buffer text;
@@ -35,7 +39,7 @@ struct info {
 	const struct server *server;
 	struct store_stats store;
 	struct push_stats push;
-	struct resp_tally tally;
+	struct resp_tally *tally; /* has the commands only for their section */
 	const struct keyspace_counts *keyspace;
 	uint64_t unsaved;
 	struct slice primary_memory; /* that section as the primary has written it, or empty */
@@ -43,34 +47,67 @@ struct info {
 };
 
 static void
+field(struct info *info, const char *name, struct slice value)
+{
+	const size_t len = strlen(name);
+	char *p = buffer_extend(&info->text, len + value.len + 3);
+
+	if (p == NULL)
+		return;
+	p = mempcpy(p, name, len);
+	*p++ = ':';
+	p = mempcpy(p, value.ptr, value.len);
+	*p++ = '\r';
+	*p = '\n';
+}
+
+static void
 number(struct info *info, const char *name, uint64_t value)
 {
 	char digits[NUMBER_U64_MAX_LEN];
 
-	buffer_append(&info->text, slice_of_string(name));
-	buffer_append(&info->text, SLICE_LITERAL(":"));
-	buffer_append(&info->text, number_slice(digits, value));
-	buffer_append(&info->text, SLICE_LITERAL("\r\n"));
+	field(info, name, number_slice(digits, value));
 }
 
 static void
 text(struct info *info, const char *name, const char *value)
 {
-	buffer_printf(&info->text, "%s:%s\r\n", name, value);
+	field(info, name, slice_of_string(value));
+}
+
+/* Appends X as "%.2f" would, but much faster. X times 100 is exact. */
+static void
+append_decimal(struct buffer *to, double x)
+{
+	const uint64_t hundredths = (uint64_t)llrint(x * 100);
+	const char fraction[] = {
+	    '.', (char)('0' + hundredths / 10 % 10), (char)('0' + hundredths % 10)};
+	char digits[NUMBER_U64_MAX_LEN];
+
+	buffer_append(to, number_slice(digits, hundredths / 100));
+	buffer_append(to, slice_of(fraction, sizeof(fraction)));
 }
 
 /* NAME in bytes, and NAME_human such as 1.50M. */
 static void
 bytes(struct info *info, const char *name, uint64_t value)
 {
+	static const char units[] = "BKMGTP";
+	char digits[NUMBER_U64_MAX_LEN];
 	double scaled = (double)value;
 	unsigned unit = 0;
 
 	for (; scaled >= 1024 && unit < 5; unit++)
 		scaled /= 1024;
 	number(info, name, value);
-	buffer_printf(
-	    &info->text, "%s_human:%.*f%c\r\n", name, unit > 0 ? 2 : 0, scaled, "BKMGTP"[unit]);
+	buffer_append(&info->text, slice_of_string(name));
+	buffer_append(&info->text, SLICE_LITERAL("_human:"));
+	if (unit > 0)
+		append_decimal(&info->text, scaled);
+	else
+		buffer_append(&info->text, number_slice(digits, value));
+	buffer_append(&info->text, slice_of(&units[unit], 1));
+	buffer_append(&info->text, SLICE_LITERAL("\r\n"));
 }
 
 static double
@@ -84,6 +121,20 @@ static uint64_t
 peak_of(const struct store_stats *store)
 {
 	return store->memory_taken > store->bytes ? store->memory_taken : store->bytes;
+}
+
+/* Reading the resident memory costs more than all the rest of INFO. */
+static uint64_t
+recent_resident(void)
+{
+	static _Thread_local uint64_t resident, valid_until;
+	const uint64_t now = monotonic_ms();
+
+	if (now >= valid_until) {
+		resident = process_resident();
+		valid_until = now + RESIDENT_MS;
+	}
+	return resident;
 }
 
 /* ---------------------------------------------------------------- sections */
@@ -133,7 +184,7 @@ static void
 write_own_memory(struct info *info, const struct cluster_worker *cw)
 {
 	const struct store_stats *store = &info->store;
-	const uint64_t resident = process_resident();
+	const uint64_t resident = recent_resident();
 
 	bytes(info, "used_memory", store->bytes);
 	bytes(info, "used_memory_rss", resident);
@@ -216,7 +267,7 @@ section_stats(struct info *info)
 	counters_sum(info->server, &sum);
 	counters_accept(info->server, &accepted);
 	number(info, "total_connections_received", sum.total_connections);
-	number(info, "total_commands_processed", info->tally.requests);
+	number(info, "total_commands_processed", info->tally->requests);
 	number(info, "instantaneous_ops_per_sec", resp_tally_requests(info->server, LATENCY_1));
 	number(info, "total_net_input_bytes", sum.bytes_read);
 	number(info, "total_net_output_bytes", sum.bytes_written);
@@ -232,7 +283,7 @@ section_stats(struct info *info)
 	number(info, "tracking_total_items", load_relaxed(&info->server->client_tracking.keys));
 	number(
 	    info, "tracking_total_prefixes", load_relaxed(&info->server->client_tracking.prefixes));
-	number(info, "total_error_replies", info->tally.all_errors);
+	number(info, "total_error_replies", info->tally->all_errors);
 	number(info, "acl_access_denied_auth", sum.auth_errors);
 	number(info, "acl_access_denied_cmd", denials_total(DENIED_COMMAND));
 	number(info, "acl_access_denied_key", denials_total(DENIED_KEY));
@@ -264,8 +315,9 @@ section_modules(struct info *info UNUSED)
 static void
 section_commandstats(struct info *info)
 {
+	resp_tally_sum(info->server, info->tally);
 	for (unsigned op = RESP_OP_FIRST; op < RESP_OP_END; op++) {
-		const struct resp_command_tally *t = &info->tally.commands[op - OP_RESP_INVALID];
+		const struct resp_command_tally *t = &info->tally->commands[op - OP_RESP_INVALID];
 		uint64_t microseconds;
 
 		if (t->calls + t->rejected == 0 || !resp_is_public(op))
@@ -283,9 +335,9 @@ static void
 section_errorstats(struct info *info)
 {
 	for (unsigned i = 0; i < RESP_ERROR_CODES; i++)
-		if (info->tally.errors[i] > 0)
+		if (info->tally->errors[i] > 0)
 			buffer_printf(&info->text, "errorstat_%s:count=%" PRIu64 "\r\n",
-			    resp_error_code(info->server, i), info->tally.errors[i]);
+			    resp_error_code(info->server, i), info->tally->errors[i]);
 }
 
 /* By the kinds of `stats latency`, not by command. */
@@ -391,7 +443,9 @@ static void
 reply_info(const struct info_survey *s)
 {
 	struct conn *c = s->survey.conn;
+	struct resp_tally tally;
 	struct info info = {.conn = c,
+	    .tally = &tally,
 	    .server = c->worker->server,
 	    .keyspace = &s->counts,
 	    .unsaved = s->counts.unsaved,
@@ -401,12 +455,13 @@ reply_info(const struct info_survey *s)
 	store_stats(c->worker->store, &info.store);
 	push_stats(info.server->push, &info.push);
 	local_count_topics(c, &info.push);
-	resp_tally_sum(info.server, &info.tally);
+	resp_tally_sum_totals(info.server, &tally);
 	for (size_t i = 0; i < SECTIONS; i++) {
 		if (!s->wanted[i])
 			continue;
-		buffer_printf(
-		    &info.text, "%s# %s\r\n", info.text.len > 0 ? "\r\n" : "", sections[i].heading);
+		buffer_append(&info.text, slice_of_string(info.text.len > 0 ? "\r\n# " : "# "));
+		buffer_append(&info.text, slice_of_string(sections[i].heading));
+		buffer_append(&info.text, SLICE_LITERAL("\r\n"));
 		sections[i].write(&info);
 	}
 	resp_reply_text(c, &info.text);
