@@ -395,6 +395,7 @@ read_type(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e UNUSED
 		r->base_ms = 1; /* an offset is then the deadline itself */
 	r->at.left = layouts[r->type].has_count ? rdb_take_length(in) : 1;
 	r->at.stage = BODY;
+	r->announced = r->type == RDB_TYPE_HASH || r->type == RDB_TYPE_SET ? r->at.left : 0;
 }
 
 static void

@@ -92,6 +92,7 @@ struct rdb_reader {
 	/* Set by the first event. */
 	enum rdb_type type;
 	enum rdb_family family;
+	uint64_t announced; /* members of RDB_TYPE_HASH or RDB_TYPE_SET; otherwise 0 */
 
 	uint64_t decoded; /* bytes of strings so far */
 	unsigned dropped; /* RDB_DROPPED_ bits */

@@ -18,8 +18,15 @@ rdb_put_length(struct buffer *out, uint64_t n)
 void
 rdb_put_string(struct buffer *out, struct slice string)
 {
-	rdb_put_length(out, string.len);
-	buffer_append(out, string);
+	char *p;
+
+	if (string.len == 0 || string.len >= RDB_LENGTH_14) {
+		rdb_put_length(out, string.len);
+		buffer_append(out, string);
+	} else if ((p = buffer_extend(out, 1 + string.len)) != NULL) {
+		*p = (char)string.len;
+		memcpy(p + 1, string.ptr, string.len);
+	}
 }
 
 /* Appends a count of 0, and returns where its four bytes are. */

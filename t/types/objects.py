@@ -139,6 +139,19 @@ def dumped_while_the_type_changes(server, *_):
             assert not any(isinstance(c.read(), Error) for c in (writer, reader) for _ in range(901))
 
 
+def large_payloads_in_any_order(server, *_):
+    with Resp(server.port) as client:
+        fields = {b"f%04d" % n: b"%04dv" % n for n in range(3000)}
+        run(client, [("HSET", "source", *[word for pair in fields.items() for word in pair])])
+        body = client.call("DUMP", "source")[:-10]
+        head, ordered = body[:3], [body[at:at + 12] for at in range(3, len(body), 12)]
+        for pairs in ordered, ordered[::-1], ordered[::2] + ordered[1::2]:
+            run(client, [("RESTORE", "copy", 0, sealed(head + b"".join(pairs)), "REPLACE")])
+            assert client.call("HMGET", "copy", *fields) == list(fields.values()) and client.call("HLEN", "copy") == len(fields)
+        for pairs in ordered[:-1], ordered[:5] + ordered[4:-1], ordered[:-1] + ordered[-9:-8]:
+            assert client.call("RESTORE", "bad", 0, sealed(head + b"".join(pairs))) == BAD
+
+
 def old_and_malformed_payloads(server, _, arguments):
     with Reference(arguments.reference) as redis, Resp(redis.port) as theirs, Resp(server.port) as ours, server.connect() as text:
         for client in theirs, ours:
@@ -248,5 +261,5 @@ if __name__ == "__main__":
     given = testlib.arguments_of(__doc__, members=3000, reference=shutil.which("redis-server") or "")
     if not given.reference:
         testlib.skip("there is no redis-server to compare with")
-    testlib.tell([exchanged_with_redis, old_and_malformed_payloads, imported_saved_and_restored, changed_during_a_backup,
-                  dumped_while_the_type_changes, moved_during_a_restore, loaded_after_a_kill], given, server_for, given)
+    testlib.tell([exchanged_with_redis, large_payloads_in_any_order, old_and_malformed_payloads, imported_saved_and_restored,
+                  changed_during_a_backup, dumped_while_the_type_changes, moved_during_a_restore, loaded_after_a_kill], given, server_for, given)

@@ -1,5 +1,6 @@
 /* server/resp/types/object/build.c: builds a structure from an object. See object.h. */
 #include <assert.h>
+#include <sys/param.h>
 
 #include "server/resp/types/list/list.h"
 #include "server/resp/types/object/object.h"
@@ -7,6 +8,7 @@
 #include "server/resp/types/zset/zset.h"
 
 #define EVENT_EFFORT 100u
+#define BATCH_BYTES  ((size_t)16 << 10) /* of members that are appended together */
 
 /* A pack holds an element of the largest size, and others. */
 #define PACK_ALLOWANCE ((size_t)1 << 20)
@@ -15,6 +17,7 @@ static_assert((int)RDB_HASH == STORE_HASH && (int)RDB_SET == STORE_SET_TYPE &&
 	(int)RDB_LIST == STORE_LIST && (int)RDB_ZSET == STORE_ZSET &&
 	(int)RDB_STREAM == STORE_STREAM,
     "a family is a type");
+static_assert(MEMBERS_ORDERED_MAX >= STRUCTURE_PACKED_ENTRIES, "a large structure is a tree");
 
 void
 object_builder_init(
@@ -38,13 +41,64 @@ object_builder_fini(struct object_builder *b)
  *
  * These functions return false if the event contradicts an earlier one. */
 
+/* So many members make a tree, and a hash that does not keep their order. */
 static bool
-add_member(struct structure *s, const struct rdb_event *e)
+is_large(const struct object_builder *b)
 {
+	return b->reader.announced > MEMBERS_ORDERED_MAX;
+}
+
+static void
+flush_members(struct object_builder *b)
+{
+	structure_import(b->draft, buffer_bytes(&b->words));
+	b->words.len = 0;
+}
+
+/* DUMP writes a large structure in the order of its hashes. Such members need no search. */
+static bool
+add_to_large(struct object_builder *b, struct slice member, struct slice value)
+{
+	const uint32_t hash = members_hash(member);
+	const bool is_last = hash > b->top_hash;
+	char prefix[MEMBERS_PREFIX];
+
+	b->top_hash = MAX(b->top_hash, hash);
+	if (!is_last || member.len + value.len > BATCH_BYTES) {
+		flush_members(b);
+		return members_put(b->draft, member, value);
+	}
+	structure_encode_entry(&b->words, members_prefix(prefix, member), member, value);
+	if (b->words.len >= BATCH_BYTES)
+		flush_members(b);
+	return true;
+}
+
+/* Whether the packed draft surely lacks MEMBER, which saves a linear search. Notes MEMBER. */
+static bool
+is_new(struct object_builder *b, struct slice member)
+{
+	const uint32_t hash = members_hash(member);
+	uint64_t *word = &b->hashes[hash / 64 % (sizeof(b->hashes) / sizeof(b->hashes[0]))];
+	const uint64_t before = *word;
+
+	*word |= UINT64_C(1) << hash % 64;
+	return *word != before;
+}
+
+static bool
+add_member(struct object_builder *b, const struct rdb_event *e)
+{
+	struct structure *s = b->draft;
+
+	if (is_large(b))
+		return add_to_large(b, e->name, e->value);
 	if (s->type == STORE_ZSET)
 		return zset_put(s, e->name, e->n.score);
 	if (s->type == STORE_LIST)
 		list_insert(s, s->count, e->name);
+	else if (!s->is_tree && !deadlines_exist(s) && is_new(b, e->name))
+		members_insert(s, s->count, e->name, e->value);
 	else if (!members_put(s, e->name, e->value))
 		return false;
 	if (e->n.time_ms != 0)
@@ -104,7 +158,7 @@ add_event(struct object_builder *b, const struct rdb_event *e)
 
 	switch (e->kind) {
 	case RDB_MEMBER:
-		return add_member(s, e);
+		return add_member(b, e);
 	case RDB_FIELD:
 		stream_add_word(&b->words, e->name);
 		stream_add_word(&b->words, e->value);
@@ -142,7 +196,7 @@ take_event(struct object_builder *b, const struct rdb_event *e)
 
 	if (b->draft == NULL)
 		b->draft = structure_draft_new(
-		    b->store, b->key, b->tail, (enum store_type)b->reader.family, false);
+		    b->store, b->key, b->tail, (enum store_type)b->reader.family, is_large(b));
 	if (b->draft == NULL || b->words.failed)
 		return STRUCTURE_NO_MEMORY;
 	fits = add_event(b, e);
@@ -156,6 +210,13 @@ take_event(struct object_builder *b, const struct rdb_event *e)
 static enum structure_result
 take_status(struct object_builder *b, enum rdb_status status, struct slice rest)
 {
+	if (status == RDB_END && is_large(b)) {
+		flush_members(b);
+		if (b->words.failed)
+			return STRUCTURE_NO_MEMORY;
+		if (structure_has_failed(b->draft))
+			return b->draft->failure;
+	}
 	b->is_unsupported = status == RDB_UNSUPPORTED;
 	b->is_complete = status == RDB_END && rest.len == 0 && b->draft->count > 0 &&
 	    (b->reader.family != RDB_STREAM || stream_build_is_complete(&b->stream));

@@ -30,7 +30,9 @@ struct object_builder {
 	struct rdb_reader reader;
 	struct structure *draft;
 	struct stream_builder stream;
-	struct buffer words;
+	struct buffer words; /* of a message, or the encoded members that the draft still lacks */
+	uint32_t top_hash;   /* the highest members_hash in a tree */
+	uint64_t hashes[64]; /* of a packed draft: a bit for each members_hash modulo 4,096 */
 };
 
 /* KEY and TAIL must stay until object_builder_fini, which also takes a zeroed builder. */

@@ -9,7 +9,8 @@
 #define PACK_MESSAGES 100u
 #define PACK_BYTES    4096u
 
-#define STEP_EFFORT 30u
+#define STEP_EFFORT  30u
+#define STEP_MEMBERS 64u
 
 enum stage { HEAD, MEMBERS, COUNTING, MESSAGES, GROUPS, PENDINGS, CONSUMERS, OWNED, DONE };
 
@@ -53,16 +54,12 @@ write_head(struct object_cursor *at, struct structure *s, struct buffer *out)
 	return is_over(at->members) ? DONE : MEMBERS;
 }
 
-static enum stage
-write_member(struct object_cursor *at, struct structure *s, struct buffer *out)
+static void
+write_member(struct structure *s, uint32_t rank, struct buffer *out)
 {
-	const uint32_t i = at->members.next++;
-	const uint32_t rank = members_have_order(s) ? members_rank_in_order(s, i) : i;
 	uint64_t bits;
 	double score;
 
-	if (members_is_expired(s, rank))
-		return is_over(at->members) ? DONE : MEMBERS;
 	if (s->type == STORE_ZSET) {
 		rdb_put_string(out, zset_at(s, rank, &score));
 		memcpy(&bits, &score, sizeof(bits));
@@ -77,6 +74,23 @@ write_member(struct object_cursor *at, struct structure *s, struct buffer *out)
 		const uint64_t deadline = deadlines_get(s, members_at(s, rank));
 
 		buffer_append_u64(out, deadline != 0 ? deadline : UINT64_MAX);
+	}
+}
+
+/* Asking for the order moves a tree's finger to its end, so one step writes many members. */
+static enum stage
+write_members(struct object_cursor *at, struct structure *s, struct buffer *out)
+{
+	const bool has_order = members_have_order(s);
+	const size_t full = out->len + PACK_BYTES;
+
+	for (unsigned n = 0; n < STEP_MEMBERS && out->len < full && !is_over(at->members); n++) {
+		const uint32_t i = at->members.next++;
+		const uint32_t rank = has_order ? members_rank_in_order(s, i) : i;
+
+		if (!members_is_expired(s, rank))
+			write_member(s, rank, out);
+		structure_spend(s, STEP_EFFORT);
 	}
 	return is_over(at->members) ? DONE : MEMBERS;
 }
@@ -243,7 +257,7 @@ object_write(struct object_cursor *at, struct structure *s, uint64_t budget, str
 	static enum stage (*const steps[])(
 	    struct object_cursor *, struct structure *, struct buffer *) = {
 	    [HEAD] = write_head,
-	    [MEMBERS] = write_member,
+	    [MEMBERS] = write_members,
 	    [COUNTING] = count_pack,
 	    [MESSAGES] = write_messages,
 	    [GROUPS] = write_group,
