@@ -208,6 +208,24 @@ Test(stream, long_commands_continue_in_later_slices)
 	talk_free(t);
 }
 
+Test(stream, a_deleted_consumer_leaves_the_pending_entries_between_its_own)
+{
+	struct talk *t = talk_new(0);
+	struct speaker *s = talk_client(t, 0);
+
+	fill(s, "k", 1, 100);
+	SAY(s, "XGROUP CREATE k g 0", OK);
+	talk_ask(s, "XREADGROUP GROUP g ann STREAMS k >");
+	hear_stream(s, "k", 1, 100);
+	talk_ask(s, "XCLAIM k g bob 0 2 4 5 70 JUSTID");
+	HEAR(s, "*4\r\n$3\r\n2-0\r\n$3\r\n4-0\r\n$3\r\n5-0\r\n$4\r\n70-0\r\n");
+	SAY(s, "XGROUP DELCONSUMER k g ann", ":96\r\n");
+	SAY(s, "XPENDING k g",
+	    "*4\r\n:4\r\n$3\r\n2-0\r\n$4\r\n70-0\r\n*1\r\n*2\r\n$3\r\nbob\r\n$1\r\n4\r\n");
+	SAY(s, "XACK k g 2 4 5 70", ":4\r\n");
+	talk_free(t);
+}
+
 Test(stream, the_builder_refuses_contradictions)
 {
 	struct talk *t = talk_new(0);
@@ -239,8 +257,8 @@ Test(stream, the_builder_refuses_contradictions)
 	}
 
 	/* A removed group leaves nothing behind. */
-	cr_expect_not(stream_dismiss_consumer(s, b.group, b.consumer));
-	cr_expect(stream_dismiss_consumer(s, b.group, b.consumer));
+	cr_expect_eq(stream_dismiss_consumer(s, b.group, b.consumer), 1);
+	cr_expect_eq(stream_dismiss_consumer(s, b.group, b.consumer), 0);
 	stream_remove_group(s, name);
 	cr_expect_eq(s->count, 2);
 	structure_draft_free(&s);

@@ -52,12 +52,12 @@ claim_one(struct collection *k, struct claim *c, struct stream_id id)
 		pending.deliveries = (uint64_t)c->deliveries;
 	else if (!c->is_just_id)
 		pending.deliveries++;
-	stream_put_pending(&k->s, c->group.number, &pending);
 	c->claimed++;
 	if (c->is_just_id)
 		stream_reply_id(k->conn, id);
 	else
-		stream_reply_by_id(k, id);
+		stream_reply_message(k, rank);
+	stream_put_pending(&k->s, c->group.number, &pending);
 	if (c->consumer.active_ms != c->now) {
 		c->consumer.active_ms = c->now;
 		stream_put_consumer(&k->s, c->group.number, k->call->argv[CONSUMER], &c->consumer);

@@ -210,7 +210,7 @@ probe_body(struct collection *k, void *state)
 
 	(void)state;
 	if (k->call->argc == 2 || find_group(k, k->call->argv[2], &group))
-		stream_reply_id(k->conn, stream_meta(&k->s).last_id);
+		stream_reply_id(k->conn, stream_last_id(&k->s));
 }
 
 void

@@ -49,7 +49,7 @@ last_id_arg(struct collection *k, bool is_create, struct stream_id *id)
 	if (!slice_is(text, "$"))
 		return (!is_create && stream_parse_extreme(text, id)) ||
 		    stream_id_arg(k->conn, text, id);
-	*id = stream_meta(&k->s).last_id;
+	*id = stream_last_id(&k->s);
 	return true;
 }
 
@@ -109,7 +109,8 @@ static void
 create_consumer_body(struct collection *k, void *state)
 {
 	const struct slice name = k->call->argv[CONSUMER];
-	struct stream_consumer consumer;
+	struct stream_consumer consumer = {
+	    .seen_ms = stream_now(k->conn), .active_ms = STREAM_UNKNOWN};
 	struct stream_group group;
 	bool is_new;
 
@@ -118,7 +119,7 @@ create_consumer_body(struct collection *k, void *state)
 		return;
 	is_new = !stream_find_consumer(&k->s, group.number, name, &consumer);
 	if (is_new)
-		(void)stream_meet_consumer(k, group.number, name, stream_now(k->conn));
+		stream_put_consumer(&k->s, group.number, name, &consumer);
 	resp_integer(k->conn, is_new);
 }
 
@@ -139,6 +140,7 @@ static void
 delete_consumer_body(struct collection *k, void *state)
 {
 	struct removal *r = state;
+	uint32_t removed;
 
 	if (!k->is_resumed) {
 		if (!must_exist(k) || !stream_group_arg(k, &r->group))
@@ -149,8 +151,9 @@ delete_consumer_body(struct collection *k, void *state)
 			return;
 		}
 	}
-	while (!stream_dismiss_consumer(&k->s, r->group.number, r->consumer.number)) {
-		r->count++;
+	while (
+	    (removed = stream_dismiss_consumer(&k->s, r->group.number, r->consumer.number)) > 0) {
+		r->count += removed;
 		if (collection_pause(k))
 			return;
 	}
@@ -183,8 +186,8 @@ destroy_body(struct collection *k, void *state)
 		r->count = consumers.count;
 	/* Nothing before the group's first consumer is removed, so its rank stays. */
 	while (r->count > 0 && consumers.rank < k->s.count) {
-		if (stream_dismiss_consumer(
-			&k->s, r->group.number, stream_consumer_at(&k->s, consumers.rank).number))
+		if (stream_dismiss_consumer(&k->s, r->group.number,
+			stream_consumer_at(&k->s, consumers.rank).number) == 0)
 			r->count--;
 		if (collection_pause(k))
 			return;

@@ -157,7 +157,7 @@ resp_exec_xtrim(const struct resp_call *call)
 static bool
 choose_id(struct collection *k, struct add *a)
 {
-	const struct stream_id last = stream_meta(&k->s).last_id;
+	const struct stream_id last = stream_last_id(&k->s);
 	struct stream_id next = last;
 
 	if (!stream_id_increment(&next))
@@ -354,7 +354,7 @@ static void
 length_body(struct collection *k, void *state)
 {
 	(void)state;
-	resp_integer(k->conn, stream_meta(&k->s).length);
+	resp_integer(k->conn, stream_length(&k->s));
 }
 
 void

@@ -48,6 +48,7 @@ struct query {
 	struct stream_group group;
 	struct stream_span left;
 	uint32_t matches;
+	uint64_t named; /* the consumer whose name is in the notes; 0 = none */
 };
 
 static uint32_t
@@ -61,12 +62,13 @@ is_match(struct structure *s, const struct query *q, uint32_t rank)
 {
 	if (q->is_summary)
 		return pending_of_consumer_at(s, rank) > 0;
-	return stream_elapsed(stream_pending_at(s, q->group.number, rank).delivered_ms, q->now) >=
+	return q->min_idle <= 0 ||
+	    stream_elapsed(stream_pending_at(s, q->group.number, rank).delivered_ms, q->now) >=
 	    q->min_idle;
 }
 
 static void
-reply_match(struct collection *k, const struct query *q, uint32_t rank)
+reply_match(struct collection *k, struct query *q, uint32_t rank)
 {
 	struct stream_pending pending;
 
@@ -77,9 +79,14 @@ reply_match(struct collection *k, const struct query *q, uint32_t rank)
 		return;
 	}
 	pending = stream_pending_at(&k->s, q->group.number, rank);
+	if (pending.consumer != q->named) {
+		q->named = pending.consumer;
+		k->notes->len = 0;
+		buffer_append(k->notes, stream_consumer_name(&k->s, pending.consumer));
+	}
 	resp_array(k->conn, 4);
 	stream_reply_id(k->conn, pending.id);
-	resp_bulk(k->conn, stream_consumer_name(&k->s, pending.consumer));
+	resp_bulk(k->conn, buffer_bytes(k->notes));
 	resp_integer(k->conn, stream_elapsed(pending.delivered_ms, q->now));
 	resp_integer(k->conn, (int64_t)pending.deliveries);
 }
@@ -124,6 +131,7 @@ query_body(struct collection *k, void *state)
 			return;
 		q->left = candidates(k, q);
 	}
+	q->named = 0; /* a failed attempt may have overwritten the notes */
 	while (q->left.count > 0 && q->matches < q->limit) {
 		const uint32_t rank = stream_span_take(&q->left);
 

@@ -8,6 +8,8 @@ enum section { META, GROUPS, CONSUMERS, NAMES, PENDING, MESSAGES = 8 };
 #define SMALL      240u
 #define NUMBER_MAX 9u
 
+#define DISMISSED_MAX 32u /* pending entries between two checks for a pause */
+
 #define NOTHING SLICE_LITERAL("")
 
 struct code {
@@ -175,12 +177,12 @@ stream_id_at(struct structure *s, uint32_t rank)
 
 /* ---------------------------------------------------------------- the stream as a whole */
 
-struct stream_meta
-stream_meta(struct structure *s)
+/* What the first entry has: the meta of the same stream without its messages. */
+static struct stream_meta
+stored_meta(struct structure *s)
 {
 	struct stream_meta meta = {0};
 	struct slice value;
-	uint32_t first = 1;
 
 	if (s->count == 0)
 		return meta;
@@ -189,19 +191,59 @@ stream_meta(struct structure *s)
 	meta.max_deleted_id = take_id(&value);
 	meta.entries_added = take_number(&value);
 	meta.serial = take_number(&value);
-	if (meta.serial > 0)
-		(void)find(s, key_of_section(MESSAGES), NOTHING, &first);
-	if (first < s->count) {
-		struct stream_id top;
+	return meta;
+}
 
-		meta.length = s->count - first;
+/* Only a stream that has had a group needs a search. */
+static uint32_t
+count_messages(struct structure *s, const struct stream_meta *stored)
+{
+	uint32_t first = 1;
+
+	if (stored->serial > 0)
+		(void)find(s, key_of_section(MESSAGES), NOTHING, &first);
+	return first < s->count ? s->count - first : 0;
+}
+
+static struct stream_id
+last_id(struct structure *s, const struct stream_meta *stored)
+{
+	struct slice key = s->count > 1 ? structure_key(s, s->count - 1) : NOTHING;
+	struct stream_id top;
+
+	if (key.len == 0 || (uint8_t)key.ptr[0] < MESSAGES)
+		return stored->last_id;
+	top = take_id(&key);
+	return stream_id_less(stored->last_id, top) ? top : stored->last_id;
+}
+
+struct stream_meta
+stream_meta(struct structure *s)
+{
+	struct stream_meta meta = stored_meta(s);
+
+	if ((meta.length = count_messages(s, &meta)) > 0) {
 		meta.entries_added += meta.length;
-		meta.first_id = stream_id_at(s, first);
-		top = stream_id_at(s, s->count - 1);
-		if (stream_id_less(meta.last_id, top))
-			meta.last_id = top;
+		meta.first_id = stream_id_at(s, s->count - meta.length);
+		meta.last_id = last_id(s, &meta);
 	}
 	return meta;
+}
+
+uint32_t
+stream_length(struct structure *s)
+{
+	const struct stream_meta stored = stored_meta(s);
+
+	return count_messages(s, &stored);
+}
+
+struct stream_id
+stream_last_id(struct structure *s)
+{
+	const struct stream_meta stored = stored_meta(s);
+
+	return last_id(s, &stored);
 }
 
 void
@@ -213,13 +255,16 @@ stream_put_meta(struct structure *s, const struct stream_meta *meta)
 	add_id(&value, meta->max_deleted_id);
 	add_number(&value, meta->entries_added - meta->length);
 	add_number(&value, meta->serial);
-	put(s, key_of_section(META), NOTHING, bytes_of(&value));
+	if (s->count > 0)
+		structure_set_value(s, 0, bytes_of(&value));
+	else
+		put(s, key_of_section(META), NOTHING, bytes_of(&value));
 }
 
 static uint64_t
 next_serial(struct structure *s)
 {
-	struct stream_meta meta = stream_meta(s);
+	struct stream_meta meta = stored_meta(s);
 
 	meta.serial++;
 	stream_put_meta(s, &meta);
@@ -395,16 +440,41 @@ stream_consumer_name(struct structure *s, uint64_t consumer)
 	return structure_value(s, rank);
 }
 
-bool
+/* Removes the entries of GROUP for the N ascending IDS, neighbours in one edit. */
+static void
+erase_pendings(struct structure *s, uint64_t group, const struct stream_id *ids, uint32_t n)
+{
+	for (uint32_t i = 0, run, rank; i < n; i += run) {
+		run = 1;
+		if (!find(s, key_of_pending(group, ids[i]), NOTHING, &rank))
+			continue;
+		for (; i + run < n && rank + run < s->count; run++) {
+			const struct code key = key_of_pending(group, ids[i + run]);
+
+			if (!slice_equal(structure_key(s, rank + run), bytes_of(&key)))
+				break;
+		}
+		structure_remove(s, rank, run);
+	}
+}
+
+uint32_t
 stream_dismiss_consumer(struct structure *s, uint64_t group, uint64_t consumer)
 {
 	const struct stream_span span = stream_pendings(s, consumer, STREAM_ALL);
+	const uint32_t n = span.count < DISMISSED_MAX ? span.count : DISMISSED_MAX;
+	struct stream_id ids[DISMISSED_MAX];
 
-	if (span.count > 0 && stream_remove_pending(s, group, stream_id_at(s, span.rank)))
-		return false;
-	erase(s, key_of_owner(CONSUMERS, group), stream_consumer_name(s, consumer));
-	erase(s, key_of_owner(NAMES, consumer), NOTHING);
-	return true;
+	if (n == 0) {
+		erase(s, key_of_owner(CONSUMERS, group), stream_consumer_name(s, consumer));
+		erase(s, key_of_owner(NAMES, consumer), NOTHING);
+		return 0;
+	}
+	for (uint32_t i = 0; i < n; i++)
+		ids[i] = stream_id_at(s, span.rank + i);
+	structure_remove(s, span.rank, n);
+	erase_pendings(s, group, ids, n);
+	return n;
 }
 
 /* ---------------------------------------------------------------- pending entries */

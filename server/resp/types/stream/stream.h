@@ -61,6 +61,10 @@ struct stream_meta {
 /* All zeros for an empty structure. */
 struct stream_meta stream_meta(struct structure *s);
 
+/* Single fields of stream_meta, which cost less. */
+uint32_t stream_length(struct structure *s);
+struct stream_id stream_last_id(struct structure *s);
+
 /* Stores META, whose length must be right. An empty structure becomes an empty stream. Needed after
  * messages were removed, but not after stream_append. */
 void stream_put_meta(struct structure *s, const struct stream_meta *meta);
@@ -114,8 +118,8 @@ void stream_put_consumer(
     struct structure *s, uint64_t group, struct slice name, struct stream_consumer *consumer);
 struct slice stream_consumer_name(struct structure *s, uint64_t consumer);
 
-/* Removes one pending entry of CONSUMER. If it has none, removes CONSUMER and returns true. */
-bool stream_dismiss_consumer(struct structure *s, uint64_t group, uint64_t consumer);
+/* Removes a few pending entries of CONSUMER, and returns how many. If it has none, removes CONSUMER. */
+uint32_t stream_dismiss_consumer(struct structure *s, uint64_t group, uint64_t consumer);
 
 /* The name of the group or consumer at RANK. */
 struct slice stream_name_at(struct structure *s, uint32_t rank);
