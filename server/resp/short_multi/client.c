@@ -270,6 +270,13 @@ decline(struct conn *c, struct slice *input)
 	return !is_open;
 }
 
+/* On a standalone server, the list has the replies that wait for the disk instead. */
+static bool
+has_requests(const struct conn *c)
+{
+	return !LIST_EMPTY(&c->forwards) && c->worker->cluster != NULL;
+}
+
 /* Whether C executes nothing more until one of its requests is answered. */
 static bool
 await_earlier(struct conn *c)
@@ -306,7 +313,7 @@ short_run(struct conn *c, struct slice *input)
 		    !resp_acl_permits(r.rules, OP_RESP_EXEC))
 			return false;
 	}
-	if (!LIST_EMPTY(&c->forwards))
+	if (has_requests(c))
 		return await_earlier(c);
 	if ((r.batch = short_batch_new(c->worker)) == NULL)
 		return false;
@@ -315,7 +322,8 @@ short_run(struct conn *c, struct slice *input)
 	short_batch_free(c->worker, &r.batch);
 	if (r.done == 0)
 		return decline(c, input);
-	block_later(c);
+	if (has_requests(c))
+		block_later(c);
 	if (was_open) {
 		resp_multi_clear(c);
 		store_relaxed(&c->session->queued, 0u);
