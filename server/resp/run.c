@@ -333,12 +333,19 @@ is_taken_by_tracking(const struct resp_call *call)
 	return true;
 }
 
+static bool
+run_blocking(const struct resp_call *call)
+{
+	return (call->conn->worker->holds_writes && write_convoy_attempt(call)) ||
+	    blocking_run(call);
+}
+
 static ALWAYS_INLINE bool
 route(const struct resp_call *call, const struct command_call *steps)
 {
 	if (unlikely(call->session->tracker != NULL) && is_taken_by_tracking(call))
 		return true;
-	if (unlikely(call->row->flags & RESP_BLOCKING) && blocking_run(call))
+	if (unlikely(call->row->flags & RESP_BLOCKING) && run_blocking(call))
 		return true;
 	if (unlikely(resp_needs_locks(call)))
 		resp_run_several(call);

@@ -55,6 +55,14 @@ def transaction(r, key):
     return r.pipeline().incr(key).incr(key).execute()
 
 
+def transactions(r, key):
+    p = r.pipeline(transaction=False)
+    for _ in range(10):
+        p.execute_command("MULTI").execute_command("INCR", key).execute_command("INCR", key).execute_command("EXEC")
+    p.response_callbacks = {}
+    return [n for replies in p.execute()[3::4] for n in replies]
+
+
 def count(port, step, key, counts, over):
     with redis.Redis("127.0.0.1", port) as r:
         while not over.is_set():
@@ -64,7 +72,8 @@ def count(port, step, key, counts, over):
 
 
 def count_through(kills):
-    steps = {"%s:%d" % (step.__name__, i): step for step in (incr, push, lock, script, function, pipeline, transaction) for i in range(2)}
+    kinds = incr, push, lock, script, function, pipeline, transaction, transactions
+    steps = {"%s:%d" % (step.__name__, i): step for step in kinds for i in range(2)}
     counts, over = dict.fromkeys(steps, 0), threading.Event()
     with restartable.Nodes(3, ["--profile=redis", "-m", "128", DATA_DIR, "--sync=always"]) as cluster:
         primary, replica, third = cluster.nodes

@@ -46,6 +46,11 @@ def pipelined_pops(c):
     return [job, moved]
 
 
+def pipelined_blocks(c):
+    replies = c.pipeline([("BRPOP", "jobs", 0), ("MULTI",), ("RPOP", "jobs"), ("RPOP", "jobs"), ("EXEC",), ("BRPOP", "none", "jobs", 0)])
+    return [replies[0][1], *replies[4], replies[5][1]]
+
+
 def consume(node, take, taken, over):
     with Resp(node.port) as c:
         while not over.is_set():
@@ -90,8 +95,9 @@ def pops_survive_kills():
             goal = len(taken) + 200
             testlib.wait_for(lambda: len(taken) >= goal or any(client.done() and client.result() for client in clients), "further pops")
 
-        with concurrent.futures.ThreadPoolExecutor(16) as pool:
-            clients = [pool.submit(consume, node, take, taken, over) for node in others for take in (blocking_pop, plain_pop, transaction, pipelined_pops) * 2]
+        with concurrent.futures.ThreadPoolExecutor(20) as pool:
+            takes = (blocking_pop, plain_pop, transaction, pipelined_pops, pipelined_blocks) * 2
+            clients = [pool.submit(consume, node, take, taken, over) for node in others for take in takes]
             try:
                 replays = 0
                 while kills < sized(1, 20) or replays == 0:
@@ -120,6 +126,15 @@ def pops_survive_kills():
 
 COUNT = "return redis.call('INCR', KEYS[1])"
 LIBRARY = "#!lua name=counting\nredis.register_function('count', function(keys) return redis.call('INCR', keys[1]) end)"
+LONG = b"x" * 1100000
+
+
+class LongOrLost:
+    """The read is executed again only if the replica has not got its transaction."""
+
+    def __eq__(self, reply):
+        return reply in ([LONG], "ERR this reply was too long to survive a failover")
+
 
 # A pipeline and its replies; then a read, and its reply if the pipeline has run once.
 WRITES = [
@@ -133,6 +148,11 @@ WRITES = [
     ([("SET", "h", 5), ("INCR", "h"), ("GET", "h"), ("DEL", "h"), ("INCR", "h")], ["OK", 6, b"6", 1, 1], ("GET", "h"), b"1"),
     ([("INCR", "u"), ("PING",), ("SELECT", 2), ("INCR", "u")], [1, "PONG", "OK", 1], ("GET", "u"), b"1"),
     ([("WATCH", "w"), ("MULTI",), ("INCR", "w"), ("EXEC",)], ["OK", "OK", "QUEUED", [1]], ("GET", "w"), b"1"),
+    ([("MULTI",), ("INCR", "v"), ("INCR", "v"), ("EXEC",)] * 2, ["OK", "QUEUED", "QUEUED", [1, 2], "OK", "QUEUED", "QUEUED", [3, 4]], ("GET", "v"), b"4"),
+    # Long reads must not cost the writes before them their receipt.
+    ([("INCR", "x"), ("SUNION", "long"), ("INCR", "x")], [1, [LONG], 2], ("GET", "x"), b"2"),
+    ([("MULTI",), ("INCR", "y"), ("SMEMBERS", "long"), ("EXEC",), ("INCR", "y")],
+     ["OK", "QUEUED", "QUEUED", [1, LongOrLost()], 2], ("GET", "y"), b"2"),
     ([("EVAL", COUNT, 1, "i")], [1], ("GET", "i"), b"1"),
     ([("EVAL", COUNT, 1, "j")] * 3, [1, 2, 3], ("GET", "j"), b"3"),
     ([("EVAL", "redis.call('INCR', 'k')", 0)], [None], ("GET", "k"), b"1"),
@@ -194,6 +214,8 @@ def followers_obey_guards(port, c):
         assert monitor.call("MONITOR") == "OK"
         assert c.pipeline([("INCR", "q"), ("INCR", "r"), ("INCR", "s")]) == [1, 1, 1]
         assert [monitor.read()[-2] for _ in range(3)] == ["q", "r", "s"]
+        assert c.pipeline([("MULTI",), ("INCR", "s"), ("EXEC",)] * 2)[-1] == [3]
+        assert [monitor.read().split('"')[1] for _ in range(6)] == ["MULTI", "INCR", "EXEC"] * 2
         assert tracker.call("CLIENT", "TRACKING", "ON") == "OK"
         assert tracker.pipeline([("INCR", "q"), ("GET", "r"), ("INCR", "q"), ("INCR", "q")]) == [2, b"1", 3, 4]
         assert c.call("INCR", "r") == 2 and list(tracker.read()) == [b"invalidate", [b"r"]]
@@ -203,7 +225,7 @@ def writes_run_once():
     with restartable.Nodes(3, OPTIONS) as cluster, contextlib.ExitStack() as stack:
         primary, replica, third = cluster.nodes
         c, *clients = [stack.enter_context(Resp(third.port)) for _ in range(1 + len(WRITES))]
-        assert c.call("FUNCTION", "LOAD", LIBRARY) == b"counting"
+        assert c.call("FUNCTION", "LOAD", LIBRARY) == b"counting" and c.call("SADD", "long", LONG) == 1
         pipelines_share_syncs(cluster, c)
         followers_stay_independent(third.port, c)
         followers_obey_guards(third.port, c)
@@ -213,10 +235,10 @@ def writes_run_once():
             # Scripts go first, because they do not begin once the hang has been noticed.
             for client, (commands, *_) in reversed(list(zip(clients, WRITES))):
                 send(client, commands)
-            testlib.wait_for(lambda: c.call("EXISTS", *"abcdefghw") == 9, "the writes")
+            testlib.wait_for(lambda: c.call("EXISTS", *"abcdefghvwxy") == 12, "the writes")
             primary.kill()
         for client, (commands, replies, read, value) in zip(clients, WRITES):
-            assert (got := [client.read() for _ in commands]) == replies, (read, got)
+            assert (got := [client.read() for _ in commands]) == replies, (read, str(got)[:500])
             assert (got := client.call(*read)) == value, (read, got)
         assert int(replica.stats()["txn_replays"]) > 0
 
@@ -268,6 +290,10 @@ def followers_obey_rules():
             expect("ERR unknown command", "DECR n", "ECHO e")
             expect("NOPERM", "INCR foreign", "INCR read", "GET write", "SET write 1 GET", "APPEND n 1", "GET other", "SELECT 1",
                    "MSET write 1 foreign 1", "RENAME read write")
+            block = [("MULTI",), ("INCR", "n"), ("EXEC",)]
+            for command in "INCR foreign", "APPEND n 1", "PUBLISH foreign 1", "DECR n":
+                replies = c.pipeline([*block, *block[:2], command.split(), ("EXEC",), ("down", "n")])
+                assert replies[2] == [1] and replies[6].startswith("EXECABORT") and replies[7] == 0, replies
             expect("OK", "SET write 1", "SELECT 0")
             expect("1", "INCR other")
 

@@ -169,6 +169,16 @@ block_request_would_overtake(const struct resp_call *call, const struct block_re
 }
 
 bool
+pop_has_waiters(const struct resp_call *call)
+{
+	const char kind = call->row->group == RESP_GROUP_LIST ? CONDITION_LIST : CONDITION_ZSET;
+	const struct wake_target target = {.name = call->cmd->key, .condition = slice_of(&kind, 1)};
+
+	return call->row->group != RESP_GROUP_STREAM &&
+	    wake_queue_length(call->conn->worker, &target) > 0;
+}
+
+bool
 block_request_meets_crowd(const struct resp_call *call, const struct block_request *request)
 {
 	char buffer[STORE_KEY_MAX];

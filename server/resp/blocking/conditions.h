@@ -31,6 +31,10 @@ bool block_request_enlist(
 bool block_request_would_overtake(
     const struct resp_call *call, const struct block_request *request);
 
+/* Whether any client waits on this node for the first key of CALL, if that is a pop of a list or a
+ * sorted set. */
+bool pop_has_waiters(const struct resp_call *call);
+
 /* Whether many clients of this node wait for each key of CALL, so that a probe would find nothing. */
 bool block_request_meets_crowd(const struct resp_call *call, const struct block_request *request);
 

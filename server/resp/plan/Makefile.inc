@@ -1,4 +1,6 @@
 server_resp_libresp_a_SOURCES += \
+	server/resp/plan/convoy_admit.c \
+	server/resp/plan/convoy_members.c \
 	server/resp/plan/exec.c \
 	server/resp/plan/gather.c \
 	server/resp/plan/gathered.c server/resp/plan/gathered.h \
@@ -15,5 +17,6 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/plan/split_write.c server/resp/plan/split_write.h \
 	server/resp/plan/step.c \
 	server/resp/plan/update.c \
-	server/resp/plan/write_convoy.c server/resp/plan/write_convoy.h
+	server/resp/plan/write_convoy.c server/resp/plan/write_convoy.h \
+	server/resp/plan/write_convoy_impl.h
 EXTRA_DIST += server/resp/plan/README.md

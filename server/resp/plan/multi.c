@@ -9,6 +9,7 @@
 #include "server/resp/impl.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/several.h"
+#include "server/resp/plan/write_convoy.h"
 
 #define OVER_BUDGET "OOM large transactions take too much memory on this node; try again later"
 
@@ -126,7 +127,7 @@ queue(const struct resp_call *call)
 }
 
 void
-resp_multi_begin(struct conn *c)
+resp_multi_begin(struct conn *c, bool has_input)
 {
 	if (multi_of(c) == NULL)
 		return;
@@ -134,15 +135,18 @@ resp_multi_begin(struct conn *c)
 	c->session->multi->dialect = c->dialect;
 	c->session->refused = false;
 	resp_ok(c);
+	if (unlikely(c->worker->holds_writes) && has_input)
+		write_convoy_lead_block(c);
 }
 
 void
 resp_exec_multi(const struct resp_call *call)
 {
-	if (is_in_multi(call))
+	if (is_in_multi(call)) {
 		resp_error(call->conn, "ERR MULTI calls can not be nested");
-	else
-		resp_multi_begin(call->conn);
+		return;
+	}
+	resp_multi_begin(call->conn, !call->cmd->resp.is_last);
 }
 
 void
@@ -154,6 +158,15 @@ resp_exec_discard(const struct resp_call *call)
 	}
 	resp_multi_clear(call->conn);
 	resp_ok(call->conn);
+}
+
+void
+resp_multi_note_exec(const struct resp_call *call)
+{
+	struct resp_session *s = call->session;
+	const bool is_renamed = call->argv[0].len != sizeof(s->exec_word);
+
+	memcpy(s->exec_word, is_renamed ? "EXEC" : call->argv[0].ptr, sizeof(s->exec_word));
 }
 
 void
@@ -169,10 +182,7 @@ resp_exec_exec(const struct resp_call *call)
 		resp_error(
 		    call->conn, "EXECABORT Transaction discarded because of previous errors.");
 	} else {
-		const bool is_renamed = call->argv[0].len != sizeof(call->session->exec_word);
-
-		memcpy(call->session->exec_word, is_renamed ? "EXEC" : call->argv[0].ptr,
-		    sizeof(call->session->exec_word));
+		resp_multi_note_exec(call);
 		call->session->multi = NULL;
 		resp_multi_execute(call->conn, m);
 	}

@@ -30,8 +30,9 @@ struct resp_multi {
 	uint16_t slot;
 };
 
-/* Executes MULTI for C, which is not in one. Replies. */
-void resp_multi_begin(struct conn *c);
+/* Executes MULTI for C, which is not in one. Replies. If C HAS_INPUT behind it, this may begin a
+ * report: see write_convoy.h. */
+void resp_multi_begin(struct conn *c, bool has_input);
 
 /* Takes NULL too. */
 void resp_multi_free(struct resp_multi **multi);
@@ -41,6 +42,9 @@ void resp_multi_clear(struct conn *c);
 
 /* The same for an EXEC that is refused with ERROR. Replies. */
 void resp_multi_abort(struct conn *c, const char *error);
+
+/* Keeps the spelling of CALL, an EXEC, for monitor_note_exec. */
+void resp_multi_note_exec(const struct resp_call *call);
 
 /* Executes the queue of MULTI, which it takes over, and replies. */
 void resp_multi_execute(struct conn *c, struct resp_multi *multi);

@@ -10,6 +10,9 @@
 /* A convoy begins no further command after this time. */
 #define PLAN_CONVOY_US 5000u
 
+/* Where a command of a write convoy stands in a MULTI. Peers exchange these numbers. */
+enum block_place { BLOCK_NONE, BLOCK_FIRST, BLOCK_LATER };
+
 struct planned {
 	size_t at, len; /* in resp_plan.bytes */
 	size_t first_key;
@@ -17,7 +20,8 @@ struct planned {
 	uint16_t op;
 	uint16_t dialect;
 	bool is_whole, is_program;
-	uint8_t pops; /* enum pop_kind */
+	uint8_t pops;  /* enum pop_kind */
+	uint8_t place; /* enum block_place */
 };
 
 /* What the steps of the last round were for. */
@@ -59,6 +63,7 @@ struct resp_plan {
 	size_t frame_reply;          /* where its reply begins in REPLIES */
 	struct txn_share share;      /* with programs: for REPLIES */
 	uint64_t convoy_ends;        /* as monotonic_us */
+	size_t member_reply;         /* in a convoy: where the last member's replies begin */
 	unsigned *parts;             /* of each key, if TXN is another plan's; otherwise NULL */
 
 	uint32_t elements;          /* of the reply that is being joined: pieces that were taken */
@@ -85,6 +90,15 @@ static inline size_t
 plan_client_commands(const struct resp_plan *p)
 {
 	return p->commands.len / sizeof(struct planned) - (p->receipt.stage != RECEIPT_NONE);
+}
+
+/* Sets the PLACE of the command that was last added to P. */
+static inline void
+plan_place_last(struct resp_plan *p, enum block_place place)
+{
+	if (!p->commands.failed)
+		plan_command_at(p, p->commands.len / sizeof(struct planned) - 1)->place =
+		    (uint8_t)place;
 }
 
 /* Gives the commands that have not run an empty reply. */
@@ -148,6 +162,12 @@ struct slice plan_next_piece(struct resp_plan *p);
 
 /* plan_replies.c: P, which pops, is over. Counts it unless its client gets what it has removed. */
 void plan_check_delivery(const struct resp_plan *p);
+
+/* step.c: gives a guest's step its PLACE. COMMAND is the result of step_add_command. The host parses
+ * such a step with step_take_placed, which is otherwise like step_take_call. */
+void step_set_place(char *command, enum block_place place);
+bool step_take_placed(
+    struct slice step, struct conn *c, struct stored_call *s, enum block_place *place);
 
 /* update.c, if p->may_update: before the start; and in each round, which ends if the result is false. */
 void plan_prepare_update(struct resp_plan *p);

@@ -33,6 +33,7 @@
 #define SERIAL_SIZE     sizeof(uint64_t)
 #define REPLIES_MAX     ((size_t)1 << 20)
 #define POP_REPLIES_MAX ((size_t)16 << 20)
+#define LOST_REPLY      "-ERR this reply was too long to survive a failover\r\n"
 
 enum { NAME = 1, SERIAL, IS_REPEATED, LIFE = IS_REPEATED, REPLIES };
 
@@ -346,11 +347,44 @@ has_changed_nothing(const struct resp_plan *p)
 }
 
 static bool
-can_store_replies(const struct resp_plan *p)
+can_store(const struct resp_plan *p, const struct buffer *replies)
 {
 	const size_t most = p->pops ? POP_REPLIES_MAX : REPLIES_MAX;
 
-	return !p->replies.failed && p->replies.len <= MIN(most, store_item_max(p->worker->store));
+	return !replies->failed && replies->len <= MIN(most, store_item_max(p->worker->store));
+}
+
+/* A long read in a block of a convoy cannot be skipped, and must not cost the other members their
+ * replies. With a pop, the read may be what has taken the data. */
+static void
+omit_long_reads(const struct resp_plan *p, struct buffer *to)
+{
+	struct slice rest = buffer_bytes(&p->replies), reply;
+
+	to->failed = p->replies.failed || p->pops || !p->programs.is_convoy;
+	for (size_t i = 0; !to->failed && slice_take_counted(&rest, &reply); i++) {
+		const struct planned *command = plan_command_at(p, i);
+
+		if (command->place != BLOCK_NONE && !(resp_row(command->op)->flags & CMD_WRITE) &&
+		    reply.len > sizeof(LOST_REPLY) && to->len + reply.len > TXN_SHARE_FREE)
+			reply = SLICE_LITERAL(LOST_REPLY);
+		buffer_append_counted(to, reply);
+	}
+}
+
+static void
+add_put(struct resp_plan *p)
+{
+	struct buffer shorter = {0};
+
+	if (can_store(p, &p->replies)) {
+		add_step(p, OP_RESP_RECEIPT_PUT, buffer_bytes(&p->replies));
+		return;
+	}
+	omit_long_reads(p, &shorter);
+	add_step(p, OP_RESP_RECEIPT_PUT,
+	    can_store(p, &shorter) ? buffer_bytes(&shorter) : SLICE_LITERAL(""));
+	buffer_fini(&shorter);
 }
 
 /* A receipt that was found is written again, so that the answer waits until it is confirmed. */
@@ -367,8 +401,7 @@ receipt_write(struct resp_plan *p)
 		buffer_append_counted(&p->replies, RESP_OK);
 		p->joined++;
 	} else {
-		add_step(p, OP_RESP_RECEIPT_PUT,
-		    can_store_replies(p) ? buffer_bytes(&p->replies) : SLICE_LITERAL(""));
+		add_put(p);
 	}
 	return true;
 }

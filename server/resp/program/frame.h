@@ -25,6 +25,7 @@ struct program_context {
 	LIST_ENTRY(program_context) entry;
 	bool for_sidecar;              /* USER is this node's; the guest can only narrow it */
 	bool is_convoy;                /* see resp_plan_make_convoy */
+	bool member_has_written;       /* in a convoy: the present script or its MULTI has */
 	struct tracking_tokens tokens; /* valid even without programs, like ACCESS */
 	enum reserve_access access;    /* once the transaction is admitted: see command/room.h */
 
@@ -53,6 +54,7 @@ struct program_worker {
 	struct script *recent; /* a reference to the script that was last looked up, or NULL */
 	size_t recent_changes; /* scripts.changes before that */
 	struct receipt_slots receipts;
+	uint64_t mixes_from; /* as worker_clock_ms: see plan/convoy_members.c */
 };
 
 enum frame_stage {

@@ -348,6 +348,7 @@ admit(void *state, const struct resp_call *call)
 	if (!r->has_written)
 		set_busy(r, false);
 	r->has_written = frame_of(r->program)->keeps_reply = true;
+	frame_of(r->program)->context->member_has_written = true;
 	return true;
 }
 
@@ -360,6 +361,15 @@ stop(struct run *r, const char *error)
 	program_clear_reply(r->program);
 	resp_error(r->program->conn, "%s%s script: %s", error,
 	    r->has_written ? " Its earlier writes remain." : "", script_name(r->script));
+}
+
+/* Whether R or its transaction has written. The other members of a convoy do not count. */
+static bool
+follows_write(const struct run *r)
+{
+	const struct program_context *x = frame_of(r->program)->context;
+
+	return r->has_written || (x->is_convoy ? x->member_has_written : txn_has_written(x->txn));
 }
 
 /* The error if R has to stop after ELAPSED microseconds, or NULL. */
@@ -379,9 +389,7 @@ reason_to_stop(const struct run *r, uint64_t elapsed)
 	    (r->kills[true] != load_relaxed(&kills[true]) ||
 		(!r->has_written && r->kills[false] != load_relaxed(&kills[false]))))
 		return "ERR Script killed by user with SCRIPT KILL...";
-	if (settings_finish_scripts(s) &&
-	    (r->has_written ||
-		(txn_has_written(txn_of(r)) && !frame_of(r->program)->context->is_convoy)))
+	if (settings_finish_scripts(s) && follows_write(r))
 		return NULL;
 	if (elapsed / 1000 >= load_relaxed(&s->script_max_time) && !is_explicit)
 		return "ERR Script stopped: it has run for longer than --max-script-time.";

@@ -261,7 +261,7 @@ decline(struct conn *c, struct slice *input)
 
 	if (!is_open) {
 		(void)take_command(input, MULTI);
-		resp_multi_begin(c);
+		resp_multi_begin(c, input->len > 0);
 		count_commands(c, OP_RESP_MULTI, 1);
 		store_relaxed(&c->session->queued, c->session->divert != NULL);
 	}

@@ -1,0 +1,259 @@
+/* server/resp/plan/convoy_admit.c: admits the members of a convoy one by one, on their primary. */
+#include "base/monotonic.h"
+#include "proto/resp/take.h"
+#include "server/resp/blocking/conditions.h"
+#include "server/resp/impl.h"
+#include "server/resp/item.h"
+#include "server/resp/plan/write_convoy_impl.h"
+#include "server/resp/types/pops.h"
+#include "slab/locks/keylock.h"
+#include "slab/quota.h"
+
+enum admission { MEMBER_RUNS, MEMBER_LACKS_ROOM, MEMBER_IS_SKIPPED };
+
+static bool
+is_script(const struct planned *command)
+{
+	return resp_row(command->op)->group == RESP_GROUP_SCRIPTING;
+}
+
+static struct store_key
+key_of(const struct resp_call *call, uint32_t i, char buffer[STORE_KEY_MAX])
+{
+	const struct slice name = stored_key_name(call, resp_db(call->conn), i, buffer);
+
+	return store_key(call->conn->worker->store, name.ptr, name.len);
+}
+
+/* ---------------------------------------------------------------- when to stop */
+
+static bool
+has_reserved_key(const struct resp_call *call)
+{
+	char buffer[STORE_KEY_MAX];
+
+	for (uint32_t i = 0; i < stored_key_count(call); i++) {
+		const struct store_key key = key_of(call, i, buffer);
+
+		if (store_is_reserved(call->conn->worker->store, &key))
+			return true;
+	}
+	return false;
+}
+
+/* Blocked clients pop before later commands on their key. Further pushes are exempt, or idle
+ * consumers would cause a sync for each job. */
+static bool
+passes_blocked_client(const struct resp_plan *p, const struct resp_call *call)
+{
+	return p->planned > 0 && !resp_is_push(call->cmd->op) && has_reserved_key(call);
+}
+
+/* The same for a script, which may use any key. */
+static bool
+meets_reservation(const struct resp_plan *p)
+{
+	return p->planned > 0 && txn_has_reserved(p->txn);
+}
+
+/* Whether the last command has to block, so that later ones must wait for it. */
+static bool
+has_found_nothing(const struct resp_plan *p)
+{
+	struct slice replies = buffer_bytes(&p->replies), reply;
+	struct resp_element head;
+
+	if (p->planned == 0 || !is_attempt(plan_command_at(p, p->planned - 1)))
+		return false;
+	if (p->replies.failed)
+		return true;
+	slice_advance(&replies, p->member_reply);
+	return slice_take_counted(&replies, &reply) && resp_take(&reply, &head) && head.type == '_';
+}
+
+static bool
+has_had_its_turn(struct resp_plan *p)
+{
+	const uint64_t now = monotonic_us();
+
+	if (p->planned == 0)
+		p->convoy_ends = now + PLAN_CONVOY_US;
+	else if (plan_command_at(p, p->planned)->pops == POPS_MANY &&
+	    txn_budget_is_overdrawn(p->worker->server))
+		return true;
+	return p->replies.len > TXN_SHARE_FREE || now >= p->convoy_ends;
+}
+
+/* A read with a long reply counts as skipped too, so that the replies fit into the receipt. */
+static void
+skip_rest(struct resp_plan *p)
+{
+	const struct planned *last = p->planned > 0 ? plan_command_at(p, p->planned - 1) : NULL;
+	const bool has_read = last != NULL && last->place == BLOCK_NONE && last->is_whole &&
+	    !last->is_program && !(resp_row(last->op)->flags & CMD_WRITE);
+
+	if (has_read && p->replies.len > TXN_SHARE_FREE && !p->replies.failed) {
+		p->replies.len = p->member_reply;
+		buffer_append_counted(&p->replies, SLICE_LITERAL(""));
+		txn_share_clear(&p->share);
+	}
+	plan_skip_rest(p);
+}
+
+/* ---------------------------------------------------------------- single commands */
+
+/* A script judges its own room. */
+static enum admission
+admit_script(struct resp_plan *p)
+{
+	if (meets_reservation(p))
+		return MEMBER_IS_SKIPPED;
+	p->programs.access = RESERVE_ACCESS_NONE;
+	return MEMBER_RUNS;
+}
+
+static bool
+has_room(struct resp_plan *p, const struct resp_call *call)
+{
+	char buffer[STORE_KEY_MAX];
+	enum write_effect effect;
+
+	if (!call_writes(call))
+		return true;
+	effect = write_effect_of(p->worker, call->cmd, call->key);
+	p->programs.access = effect == WRITE_REMOVES ? RESERVE_ACCESS_ALL : RESERVE_ACCESS_PART;
+	for (uint32_t i = 0; i < stored_key_count(call); i++) {
+		const struct store_key key = key_of(call, i, buffer);
+
+		if (resp_row_writes_key(call->row, i) &&
+		    !room_admits(room_for_key(p->worker, &key, false), effect)) {
+			quota_count_refusal(p->worker->store, &key);
+			return false;
+		}
+	}
+	return true;
+}
+
+/* An attempt leaves it to blocking.c to judge whether older waiters come first. */
+static enum admission
+admit_command(struct resp_plan *p)
+{
+	const struct planned *command = plan_command_at(p, p->planned);
+	enum admission admission = MEMBER_RUNS;
+	struct stored_call s;
+
+	if (!plan_parse(p, command, &s))
+		return MEMBER_RUNS; /* the transaction fails before this step */
+	if (passes_blocked_client(p, &s.call) || (is_attempt(command) && pop_has_waiters(&s.call)))
+		admission = MEMBER_IS_SKIPPED;
+	else if (!has_room(p, &s.call))
+		admission = MEMBER_LACKS_ROOM;
+	resp_call_fini(&s.call);
+	return admission;
+}
+
+/* ---------------------------------------------------------------- blocks */
+
+bool
+convoy_has_free_room(const struct resp_call *call)
+{
+	struct worker *w = call->conn->worker;
+	char buffer[STORE_KEY_MAX];
+
+	if (!call_writes(call) || !write_reserve_is_needed(w->store))
+		return true;
+	for (uint32_t i = 0; i < stored_key_count(call); i++) {
+		const struct store_key key = key_of(call, i, buffer);
+
+		if (resp_row_writes_key(call->row, i) &&
+		    room_for_key(w, &key, false) != POOL_ROOM_FREE)
+			return false;
+	}
+	return true;
+}
+
+/* As in a plan of its own, the first write decides, unless it only tidies. */
+static enum reserve_access
+access_of_block(const struct resp_plan *p, size_t end)
+{
+	for (size_t i = p->planned; i < end; i++) {
+		const unsigned op = plan_command_at(p, i)->op;
+
+		if (!(resp_row(op)->flags & CMD_WRITE))
+			continue;
+		if (is_script(plan_command_at(p, i)))
+			return RESERVE_ACCESS_NONE;
+		if (resp_adds_data(op))
+			return RESERVE_ACCESS_PART;
+		if (!resp_tidies(op))
+			break;
+	}
+	return RESERVE_ACCESS_ALL;
+}
+
+/* A block runs whole or not at all. If memory is short, it is left to exec.c. */
+static enum admission
+admit_block(struct resp_plan *p)
+{
+	const size_t end = convoy_member_end(p, p->planned);
+
+	for (size_t i = p->planned; i < end; i++) {
+		const struct planned *command = plan_command_at(p, i);
+		struct stored_call s;
+		bool may_run;
+
+		if (command->pops != POPS_NOTHING && txn_budget_is_overdrawn(p->worker->server))
+			return MEMBER_IS_SKIPPED;
+		if (is_script(command) && meets_reservation(p))
+			return MEMBER_IS_SKIPPED;
+		if (!plan_parse(p, command, &s))
+			return MEMBER_IS_SKIPPED;
+		may_run = !passes_blocked_client(p, &s.call) && convoy_has_free_room(&s.call);
+		resp_call_fini(&s.call);
+		if (!may_run)
+			return MEMBER_IS_SKIPPED;
+	}
+	p->programs.access = access_of_block(p, end);
+	return MEMBER_RUNS;
+}
+
+/* ---------------------------------------------------------------- any member */
+
+static enum admission
+admit(struct resp_plan *p)
+{
+	const struct planned *command = plan_command_at(p, p->planned);
+
+	if (has_had_its_turn(p) || has_found_nothing(p))
+		return MEMBER_IS_SKIPPED;
+	if (command->place == BLOCK_FIRST)
+		return admit_block(p);
+	if (is_script(command))
+		return admit_script(p);
+	return admit_command(p);
+}
+
+static void
+refuse(struct resp_plan *p)
+{
+	counter_add(p->worker, store_no_memory, 1);
+	buffer_append_counted(&p->replies, SLICE_LITERAL("-" ITEM_NO_MEMORY "\r\n"));
+	p->joined = ++p->planned;
+}
+
+bool
+write_convoy_admit(struct resp_plan *p)
+{
+	enum admission admission;
+
+	ASSERT(p->joined == p->planned && p->planned < plan_client_commands(p));
+	if ((admission = admit(p)) == MEMBER_IS_SKIPPED) {
+		skip_rest(p);
+		return false;
+	}
+	p->member_reply = p->replies.len;
+	p->programs.member_has_written = false;
+	if (admission == MEMBER_LACKS_ROOM)
+		refuse(p);
+	return admission == MEMBER_RUNS;
+}

@@ -1,0 +1,434 @@
+/* server/resp/plan/convoy_members.c: chooses the members of a write convoy, on the client's node. */
+#include "auth/selector.h"
+#include "base/key_name.h"
+#include "server/core/compat.h"
+#include "server/core/logins.h"
+#include "server/link/link.h"
+#include "server/resp/guards.h"
+#include "server/resp/impl.h"
+#include "server/resp/plan/multi.h"
+#include "server/resp/plan/write_convoy_impl.h"
+#include "server/resp/script/script.h"
+#include "server/resp/slots/redirect.h"
+#include "server/resp/types/pops.h"
+#include "server/txn/wake/wake.h"
+
+/* No member begins behind so many commands of the input, and none ends behind twice as many. */
+#define FOLLOWERS_MAX 511u
+#define HALVINGS_MAX  6u
+
+/* After a mixed convoy has failed, the convoys of its worker have one hash tag for so long. */
+#define UNMIXED_MS 30000u
+
+/* What is known of the member that is being parsed. */
+struct member {
+	bool is_block, writes, has_read, pops;
+	struct first_key key;
+};
+
+/* A search for followers. */
+struct search {
+	struct conn *conn;
+	struct write_convoy *convoy;
+	bool takes_any; /* otherwise only what release 0.4.0 cannot skip: one key, and no program */
+	bool takes_blocks;
+	bool has_leader; /* the first member is complete */
+	bool has_publish, is_mixed;
+	struct member member;
+};
+
+/* ---------------------------------------------------------------- single commands */
+
+static bool
+is_script(const struct resp_call *call)
+{
+	return call->row->group == RESP_GROUP_SCRIPTING;
+}
+
+static bool
+is_publish(const struct resp_call *call)
+{
+	return call->cmd->op == OP_RESP_PUBLISH || call->cmd->op == OP_RESP_SPUBLISH;
+}
+
+static bool
+all_nodes_take_any(struct worker *w)
+{
+	return !links_have_older(w, FRAME_VERSION_0_5, true);
+}
+
+/* Whether CALL runs in one piece, on the same primary and replicas as the key NAME in any topology.
+ * With several primaries, scripts have their own convoy. */
+static bool
+goes_with(const struct resp_call *call, struct slice name)
+{
+	const struct conn *c = call->conn;
+	char buffer[STORE_KEY_MAX];
+
+	if (stored_key_count(call) > PLAN_WHOLE_MAX || moves_between_groups(call, resp_db(c)))
+		return false;
+	if (is_script(call))
+		return has_one_primary(c->worker) && resp_path_is_open(c, FAST_CONVOY, FAST_NONE) &&
+		    script_is_known(call);
+	for (uint32_t i = 0; !has_one_primary(c->worker) && i < stored_key_count(call); i++)
+		if (!topology_are_grouped(c->worker->cluster->topology, name,
+			stored_key_name(call, resp_db(c), i, buffer)))
+			return false;
+	return true;
+}
+
+/* Whether no client can tell if CALL, which has no key, runs after later writes. */
+static bool
+may_run_late(const struct resp_call *call)
+{
+	const struct conn *c = call->conn;
+
+	if (call->session->tracker != NULL || resp_is_cluster_client(c))
+		return false;
+	/* All followers are authorized for the present database. */
+	if (call->cmd->op == OP_RESP_SELECT)
+		return has_one_primary(c->worker) && !user_has_database_rules(conn_user(c));
+	return (call->row->flags & CMD_FENCE) || is_publish(call);
+}
+
+/* If not, run.c has to refuse CALL. */
+static bool
+all_know_database(const struct resp_call *call)
+{
+	const unsigned selected = resp_dialect_db(dialect_after(call, 0));
+	char why[COMPAT_WHY_MAX];
+
+	return !(call->row->flags & RESP_NAMES_DB) ||
+	    compat_permits_database(
+		call->conn->worker, resp_gathered_target_db(call, selected), why);
+}
+
+bool
+convoy_may_block(const struct resp_call *call)
+{
+	if (call->cmd->op != OP_RESP_XREADGROUP)
+		return call->row->flags & RESP_BLOCKING;
+	for (uint32_t i = 1; i < call->argc; i++)
+		if (resp_word_is(call->argv[i], "block"))
+			return true;
+	return false;
+}
+
+/* Only blocking.c can refuse a name of a group that is too long to wait for, or order the
+ * invalidations of a tracking client. */
+static bool
+may_be_attempted(const struct resp_call *call)
+{
+	for (uint32_t i = 1; call->row->group == RESP_GROUP_STREAM && i < call->argc; i++)
+		if (call->argv[i].len >= WAKE_CONDITION_MAX)
+			return false;
+	return call->session->tracker == NULL;
+}
+
+static bool
+has_valid_keys(const struct resp_call *call)
+{
+	for (uint32_t i = 0; i < resp_key_count(call); i++)
+		if (call->argv[resp_key_index(call, i)].len > KEY_BYTES_MAX)
+			return false;
+	return has_whole_pairs(call);
+}
+
+/* Whether run.c would do nothing with CALL, which has a key, but have its primary execute it. */
+static bool
+is_plain(const struct resp_call *call)
+{
+	if ((call->row->flags & (RESP_INTERNAL | RESP_UNQUEUED)) || !has_valid_keys(call))
+		return false;
+	if (call->session->tracker != NULL && !is_write(call->row))
+		return false;
+	return !resp_is_cluster_client(call->conn) || redirect_would_admit(call);
+}
+
+bool
+convoy_may_lead(const struct resp_call *call)
+{
+	struct conn *c = call->conn;
+
+	if (call->key == NULL || !call_writes(call) ||
+	    (call->cmd->resp.is_last && txn_may_start(c)))
+		return false;
+	if (convoy_may_block(call) && !may_be_attempted(call))
+		return false;
+	return resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE) && !c->inner &&
+	    all_nodes_take_any(c->worker) &&
+	    goes_with(call, slice_of(call->key->data, call->key->len));
+}
+
+/* ---------------------------------------------------------------- members */
+
+/* Watches and invalidations are left to exec.c. */
+static bool
+takes_blocks(const struct conn *c)
+{
+	const struct resp_session *s = c->session;
+	struct worker *w = c->worker;
+
+	if (s->tracker != NULL || (s->multi != NULL && s->multi->watch != NULL))
+		return false;
+	return !w->server->settings->sidecar && compat_is_settled(w->server) &&
+	    all_nodes_take_any(w);
+}
+
+bool
+convoy_block_may_lead(const struct conn *c)
+{
+	return !c->inner && resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE) && takes_blocks(c);
+}
+
+static struct slice
+name_of(const struct first_key *key)
+{
+	return slice_of(key->name, key->len);
+}
+
+static bool
+suits_block(const struct resp_call *call)
+{
+	return !(call->row->flags & RESP_NO_MULTI) && convoy_has_free_room(call);
+}
+
+static bool
+may_follow_alone(const struct search *s, const struct resp_call *call)
+{
+	if (!s->takes_any && resp_needs_locks(call))
+		return false;
+	/* skip_rest cannot take the long reply of a program back. */
+	if (resp_is_program(call) && !call_writes(call))
+		return false;
+	return !convoy_may_block(call) || may_be_attempted(call);
+}
+
+/* Adds CALL, which has a key, to the member of S. False if it may not be in a convoy. */
+static bool
+add_to_member(struct search *s, const struct resp_call *call)
+{
+	struct member *m = &s->member;
+
+	if (!is_plain(call) || !(m->is_block ? suits_block(call) : may_follow_alone(s, call)))
+		return false;
+	/* Its messages would pass the earlier one, which is published late. */
+	if (is_script(call) && s->has_publish)
+		return false;
+	if (m->key.len == 0)
+		first_key_set(&m->key, call->key);
+	m->writes |= call_writes(call);
+	m->pops |= pop_kind_of(call) != POPS_NOTHING;
+	m->pops |= m->has_read && pop_follows_read(call->cmd->op);
+	m->has_read |= !(call->row->flags & CMD_WRITE);
+	return goes_with(call, name_of(&m->key));
+}
+
+/* The primary of KEY, or -1 if it or a replica does not answer this node. */
+static int
+sound_primary_of(struct worker *w, const struct first_key *key)
+{
+	const struct topology *t = w->cluster->topology;
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+	const unsigned n = topology_holders(
+	    t, topology_point(t, name_of(key)), holders, 1 + topology_options(t)->replicas);
+
+	for (unsigned i = 0; i < n; i++) {
+		const struct link *l = link_to(w, holders[i]);
+
+		if (holders[i] != w->cluster->self && (l == NULL || !link_answers(l)))
+			return -1;
+	}
+	return n > 0 ? holders[0] : -1;
+}
+
+/* Whether the member of S may join although it has another hash tag than the first. They are confirmed
+ * together, so a failing replica of one would fail the other too. */
+static bool
+may_mix(const struct search *s)
+{
+	struct worker *w = s->conn->worker;
+	int primary;
+
+	if (!s->takes_any || !txn_may_tear(w) || w->now_ms < w->programs->mixes_from)
+		return false;
+	primary = sound_primary_of(w, &s->convoy->key);
+	return primary >= 0 && primary == sound_primary_of(w, &s->member.key);
+}
+
+/* The member of S is complete. Returns whether it joins the earlier ones. */
+static bool
+end_member(struct search *s)
+{
+	const struct member *m = &s->member;
+	struct write_convoy *v = s->convoy;
+	struct worker *w = s->conn->worker;
+
+	if (!s->has_leader) {
+		s->has_leader = true;
+		v->pops = m->pops;
+		v->key = m->key;
+		return m->writes;
+	}
+	if (m->key.len == 0 || (m->pops && !v->pops))
+		return false;
+	if (has_one_primary(w) ||
+	    topology_are_grouped(w->cluster->topology, name_of(&v->key), name_of(&m->key)))
+		return true;
+	if (!may_mix(s))
+		return false;
+	s->is_mixed = true;
+	return true;
+}
+
+enum found { FOUND_OTHER, FOUND_PART, FOUND_MEMBER };
+
+/* Judges CALL, the next command of the input. */
+static enum found
+judge(struct search *s, const struct resp_call *call)
+{
+	struct member *m = &s->member;
+
+	if (!resp_is_permitted(call) || !all_know_database(call))
+		return FOUND_OTHER;
+	if (call->cmd->op == OP_RESP_MULTI) {
+		if (m->is_block || !s->takes_blocks)
+			return FOUND_OTHER;
+		m->is_block = true;
+		return FOUND_PART;
+	}
+	if (call->cmd->op == OP_RESP_EXEC)
+		return m->is_block && end_member(s) ? FOUND_MEMBER : FOUND_OTHER;
+	if (call->key == NULL) {
+		s->has_publish |= is_publish(call);
+		return may_run_late(call) ? FOUND_PART : FOUND_OTHER;
+	}
+	if (!add_to_member(s, call))
+		return FOUND_OTHER;
+	if (m->is_block)
+		return FOUND_PART;
+	return end_member(s) ? FOUND_MEMBER : FOUND_OTHER;
+}
+
+/* ---------------------------------------------------------------- the input */
+
+bool
+convoy_take_call(struct conn *c, struct slice *bytes, struct stored_call *s)
+{
+	struct parse_error error;
+
+	if (bytes->len == 0 || protocol_of(c)->parse(c, *bytes, &s->cmd, &error) != PARSE_COMMAND ||
+	    s->cmd.op < RESP_OP_FIRST)
+		return false;
+	ASSERT(s->cmd.used == s->cmd.resp.bytes.len);
+	slice_advance(bytes, s->cmd.used);
+	if (resp_call_init(&s->call, c, &s->cmd, &s->key))
+		return true;
+	c->out.broken = true; /* its error has passed the earlier replies */
+	return false;
+}
+
+static void
+clear_member(struct member *m)
+{
+	m->is_block = m->writes = m->has_read = m->pops = false;
+	m->key.len = 0;
+}
+
+/* Returns the members in the input, or nothing if none is a follower. They end with a write,
+ * because the replies of reads only enlarge the receipt. */
+static struct slice
+find_members(struct search *s)
+{
+	struct write_convoy *v = s->convoy;
+	const unsigned most = FOLLOWERS_MAX >> s->conn->session->convoy_halvings;
+	const struct slice input = *v->input;
+	struct slice rest = input, members = slice_of(input.ptr, 0);
+	struct stored_call parsed;
+
+	for (unsigned n = 0; n < 2 * FOLLOWERS_MAX; n++) {
+		const bool is_follower = s->has_leader;
+		enum found found;
+
+		if (!s->member.is_block && n >= (members.len > 0 ? most : FOLLOWERS_MAX))
+			break;
+		if (!convoy_take_call(s->conn, &rest, &parsed))
+			break;
+		found = judge(s, &parsed.call);
+		resp_call_fini(&parsed.call);
+		if (found == FOUND_OTHER || input.len - rest.len > CONN_GATHERED_MAX)
+			break;
+		if (found == FOUND_PART)
+			continue;
+		if (is_follower && s->member.writes) {
+			members.len = input.len - rest.len;
+			v->is_mixed = s->is_mixed;
+		}
+		clear_member(&s->member);
+	}
+	return members;
+}
+
+static void
+plan_members(struct conn *c, struct write_convoy *v, struct slice members)
+{
+	enum block_place place = v->has_leading_block ? BLOCK_FIRST : BLOCK_NONE;
+	uint16_t dialect = c->dialect;
+	struct stored_call s;
+
+	while (convoy_take_call(c, &members, &s)) {
+		resp_audit(&s.call);
+		if (s.cmd.op == OP_RESP_MULTI) {
+			place = BLOCK_FIRST;
+		} else if (s.cmd.op == OP_RESP_EXEC) {
+			place = BLOCK_NONE;
+		} else if (s.call.key == NULL) {
+			dialect = dialect_after(&s.call, dialect);
+		} else if (place != BLOCK_NONE) {
+			resp_plan_add(v->plan, &s.call, dialect);
+			plan_place_last(v->plan, place);
+			place = BLOCK_LATER;
+		} else if (convoy_may_block(&s.call)) {
+			resp_plan_add(v->plan, &s.call, dialect | RESP_DIALECT_QUIET);
+		} else {
+			resp_plan_add(v->plan, &s.call, dialect);
+		}
+		resp_call_fini(&s.call);
+	}
+}
+
+bool
+convoy_take_members(struct conn *c, struct write_convoy *v)
+{
+	struct search s = {.conn = c,
+	    .convoy = v,
+	    .has_leader = !v->has_leading_block,
+	    .member.is_block = v->has_leading_block};
+	struct slice members;
+
+	if (v->input->len == 0 || !resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE))
+		return false;
+	s.takes_any = all_nodes_take_any(c->worker);
+	s.takes_blocks = takes_blocks(c);
+	if (v->has_leading_block && !s.takes_blocks)
+		return false;
+	c->gathers = true;
+	members = find_members(&s);
+	plan_members(c, v, members);
+	return members.len > 0;
+}
+
+/* Skipped followers were parsed, sent and locked in vain, so the next convoy takes fewer. */
+void
+convoy_adapt(struct conn *c, const struct write_convoy *v)
+{
+	const size_t taken = plan_client_commands(v->plan);
+	struct resp_session *s = c->session;
+
+	if (v->is_mixed && resp_plan_has_failed(v->plan))
+		c->worker->programs->mixes_from = c->worker->now_ms + UNMIXED_MS;
+	if (v->answered < taken / 2 && s->convoy_halvings < HALVINGS_MAX)
+		s->convoy_halvings++;
+	else if (v->answered == taken && s->convoy_halvings > 0)
+		s->convoy_halvings--;
+}

@@ -1,0 +1,113 @@
+/* server/resp/plan/write_convoy_impl.h: what the files of a write convoy share. */
+#ifndef SERVER_RESP_PLAN_WRITE_CONVOY_IMPL_H
+#define SERVER_RESP_PLAN_WRITE_CONVOY_IMPL_H
+
+#include "server/link/cluster.h"
+#include "server/resp/plan/plan_impl.h"
+#include "server/resp/plan/write_convoy.h"
+
+enum convoy_stage {
+	CONVOY_GATHERS,  /* it has yet to take its followers */
+	CONVOY_RUNS,     /* its plan is under way */
+	CONVOY_DECIDES,  /* whether the plan answers the next member */
+	CONVOY_CONSUMES, /* it takes that member's commands off the input */
+	CONVOY_REPLIES,  /* to the command ANSWERED of the plan */
+	CONVOY_IS_OVER,
+};
+
+/* The stored name of the first key of a member. */
+struct first_key {
+	uint8_t len; /* 0: there is none yet */
+	char name[STORE_KEY_MAX];
+};
+
+struct write_convoy {
+	struct conn_report report; /* the first member */
+	struct resp_plan *plan;
+	struct slice *input;        /* valid during a step */
+	struct conn_report *nested; /* of a command that runs outside the plan */
+	enum convoy_stage stage;
+	size_t answered;  /* commands of the plan */
+	bool is_in_block; /* it is writing the reply to an EXEC */
+
+	bool is_mixed; /* its members have different hash tags */
+
+	/* About its first member. */
+	bool has_leading_block; /* it is a block, whose MULTI has been executed */
+	bool pops;              /* a plain write must not wait or fail by the rules for pops */
+	struct first_key key;
+};
+
+static inline void
+first_key_set(struct first_key *key, const struct store_key *from)
+{
+	key->len = (uint8_t)from->len;
+	memcpy(key->name, from->data, from->len);
+}
+
+/* With one key, GEORADIUS has no STORE. GETEX counts as a read. */
+static inline bool
+is_write(const struct resp_row *row)
+{
+	return (row->flags & (CMD_READ | CMD_WRITE)) == CMD_WRITE && row->last != RESP_STORE_OPTION;
+}
+
+static inline bool
+call_writes(const struct resp_call *call)
+{
+	if (call->row->last == RESP_STORE_OPTION)
+		return (call->row->flags & CMD_WRITE) && resp_key_count(call) > 1;
+	return is_write(call->row);
+}
+
+static inline bool
+has_one_primary(const struct worker *w)
+{
+	return w->cluster == NULL || topology_is_single(w->cluster->topology);
+}
+
+/* Whether COMMAND of a convoy would block if it found nothing. */
+static inline bool
+is_attempt(const struct planned *command)
+{
+	return (command->dialect & RESP_DIALECT_QUIET) &&
+	    (resp_row(command->op)->flags & RESP_BLOCKING);
+}
+
+/* The command of P behind the member that begins with the command FIRST. */
+static inline size_t
+convoy_member_end(const struct resp_plan *p, size_t first)
+{
+	size_t end = first + 1;
+
+	while (end < plan_client_commands(p) && plan_command_at(p, end)->place == BLOCK_LATER)
+		end++;
+	return end;
+}
+
+/* ---------------------------------------------------------------- convoy_members.c */
+
+/* Takes a whole and valid command off BYTES. If the result is true, resp_call_fini must follow. */
+bool convoy_take_call(struct conn *c, struct slice *bytes, struct stored_call *s);
+
+/* Whether CALL, outside a block, waits if it finds nothing. It may err towards true. */
+bool convoy_may_block(const struct resp_call *call);
+
+/* Whether CALL, a client's write that needs a plan, can be the first member of a convoy; and whether
+ * the MULTI that C has just executed can. */
+bool convoy_may_lead(const struct resp_call *call);
+bool convoy_block_may_lead(const struct conn *c);
+
+/* Adds the members in the input of C to the plan of V. False, and adds nothing, if there is no
+ * follower. */
+bool convoy_take_members(struct conn *c, struct write_convoy *v);
+
+/* The plan of V has answered all that it is going to. Sets which followers C takes next time. */
+void convoy_adapt(struct conn *c, const struct write_convoy *v);
+
+/* ---------------------------------------------------------------- convoy_admit.c */
+
+/* Whether all keys that CALL writes have room without the reserve, as far as this node knows. */
+bool convoy_has_free_room(const struct resp_call *call);
+
+#endif
