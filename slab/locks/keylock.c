@@ -159,8 +159,8 @@ got_last_key(struct store_claim *claim)
 }
 
 /* Makes LOCK the first in its queue. False if another claim is there, or a hold. */
-static bool
-lock_if_free(struct store *st, struct store_claim *claim, struct store_lock *lock)
+static ALWAYS_INLINE bool
+lock_if_free(struct store *st, struct store_claim *claim, struct store_lock *lock, bool only_reads)
 {
 	struct stripe *s = stripe_of(st, lock->note.hash);
 	const struct store_claim *holder;
@@ -169,7 +169,7 @@ lock_if_free(struct store *st, struct store_claim *claim, struct store_lock *loc
 	stripe_lock(s);
 	holder = s->locks.count > 0 ? holder_of(s, lock->note.hash) : NULL;
 	is_free = holder == NULL &&
-	    (likely(s->holds == NULL) || claim->only_reads || !holds_exist(s, lock->note.hash));
+	    (likely(s->holds == NULL) || only_reads || !holds_exist(s, lock->note.hash));
 	lock->has_reserved = lock->awaits_holds = false;
 	lock->claim = is_free ? claim : NULL;
 	if (is_free) {
@@ -188,7 +188,8 @@ store_claim_try(struct store *st, struct store_claim *claim)
 
 	claim->missing = claim->since = 0;
 	claim->settled = claim->meets_open = claim->meets_holds = false;
-	while (taken < claim->count && lock_if_free(st, claim, &claim->locks[taken]))
+	while (taken < claim->count &&
+	    lock_if_free(st, claim, &claim->locks[taken], claim->only_reads))
 		taken++;
 	progress_add(taken * LOCK_WORK);
 	if (taken < claim->count)
@@ -274,6 +275,16 @@ store_claim_adopt(struct store *st, struct store_claim *claim, struct store_clai
 	}
 	claim->settled = false;
 	claim->lacks_values |= more->lacks_values;
+}
+
+bool
+store_claim_extend(
+    struct store *st, struct store_claim *claim, struct store_lock *lock, bool only_reads)
+{
+	ASSERT(entered != claim && load_relaxed(&claim->missing) == 0);
+	progress_add(LOCK_WORK);
+	claim->settled = false;
+	return lock_if_free(st, claim, lock, only_reads);
 }
 
 bool
@@ -365,6 +376,37 @@ bool
 store_claim_has(struct store *st, const struct store_key *key)
 {
 	return entered != NULL && holder_of_key(st, key) == entered;
+}
+
+/* ---------------------------------------------------------------- reads without a claim
+ *
+ * A stamp is the sum of the stripes' sequences, which only grow. */
+
+bool
+store_stamp_take(const struct store *st, const struct store_key *keys, size_t n, uint64_t *stamp)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		/* Pairs with the release in stripe_unlock. */
+		const uint32_t sequence = load_acquire(&stripe_of(st, keys[i].hash)->sequence);
+
+		if (sequence & 1)
+			return false;
+		sum += sequence;
+	}
+	*stamp = sum;
+	return true;
+}
+
+bool
+store_stamp_holds(const struct store *st, const struct store_key *keys, size_t n, uint64_t stamp)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < n; i++) /* pairs with the fence in stripe_change */
+		sum += load_after_loads(&stripe_of(st, keys[i].hash)->sequence);
+	return sum == stamp;
 }
 
 /* ---------------------------------------------------------------- commands on one key */

@@ -86,6 +86,11 @@ void store_claim_end(struct store *st, struct store_claim *claim);
 /* From now on, the keys of MORE count as those of CLAIM. Both are granted, and MORE must end first. */
 void store_claim_adopt(struct store *st, struct store_claim *claim, struct store_claim *more);
 
+/* Adds LOCK to CLAIM, which is granted and not entered, like store_claim_try and store_claim_adopt for
+ * a claim of just LOCK. The caller ends LOCK as such a claim. False if it would have to wait. */
+bool store_claim_extend(
+    struct store *st, struct store_claim *claim, struct store_lock *lock, bool only_reads);
+
 /* Whether the first in one of CLAIM's queues is another claim that is not granted, or a reservation. */
 bool store_claim_is_behind_waiter(struct store *st, const struct store_claim *claim);
 
@@ -112,6 +117,15 @@ bool store_claim_has(struct store *st, const struct store_key *key);
  * threads lock and unlock keys. */
 bool store_is_barred(
     struct store *st, const struct store_key *key, bool reads, const void *pipeline);
+
+/* ---------------------------------------------------------------- reads without a claim */
+
+/* If both return true, none of the N KEYS was locked or changed between the two calls, so reads in
+ * between were of one moment. A change of another key can make them false too. */
+bool store_stamp_take(
+    const struct store *st, const struct store_key *keys, size_t n, uint64_t *stamp);
+bool store_stamp_holds(
+    const struct store *st, const struct store_key *keys, size_t n, uint64_t stamp);
 
 /* ---------------------------------------------------------------- commands on one key */
 

@@ -97,6 +97,39 @@ is_free(const char *name)
 	return admitted;
 }
 
+Test(keylock, a_claim_takes_a_further_key_only_if_it_is_free)
+{
+	struct store_lock further = {.note.hash = key_of("b").hash};
+	struct claim first, second;
+
+	cr_assert(begin(&first, "a") && begin(&second, "b"));
+	cr_assert_not(store_claim_extend(st, &first.claim, &further, false));
+	store_claim_end(st, &second.claim);
+	cr_assert(store_claim_extend(st, &first.claim, &further, false));
+	cr_assert_not(begin(&second, "b"));
+	store_claim_end(st, &(struct store_claim){.locks = &further, .count = 1});
+	store_claim_end(st, &first.claim);
+	cr_assert_eq(second.grants, 1);
+	store_claim_end(st, &second.claim);
+}
+
+Test(keylock, a_stamp_ends_with_a_change_or_a_lock)
+{
+	const struct store_key keys[] = {key_of("a"), key_of("b")};
+	struct claim c;
+	uint64_t stamp;
+
+	cr_assert_eq(put("a", 1, 0), STORE_OK);
+	cr_assert(store_stamp_take(st, keys, 2, &stamp));
+	cr_assert(get("a") == 1 && get("b") == -1 && store_stamp_holds(st, keys, 2, stamp));
+	cr_assert_eq(put("b", 1, 0), STORE_OK);
+	cr_assert_not(store_stamp_holds(st, keys, 2, stamp));
+	cr_assert(store_stamp_take(st, keys, 2, &stamp) && begin(&c, "b"));
+	cr_assert_not(store_stamp_take(st, keys, 2, &(uint64_t){0}));
+	store_claim_end(st, &c.claim);
+	cr_assert_not(store_stamp_holds(st, keys, 2, stamp));
+}
+
 Test(keylock, claims_are_granted_in_order)
 {
 	struct claim first, second, third, fourth;
