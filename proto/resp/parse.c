@@ -320,10 +320,20 @@ resp_reader_of(struct slice bytes, char *text)
 	return (struct resp_reader){bytes, NULL};
 }
 
+/* The bulk string that begins at P, and has been checked. */
+static ALWAYS_INLINE struct slice
+bulk_at(const char *p)
+{
+	size_t len = (size_t)(p[1] - '0');
+
+	for (p += 2; *p != '\r'; p++)
+		len = len * 10 + (size_t)(*p - '0');
+	return slice_of(p + 2, len);
+}
+
 struct slice
 resp_read(struct resp_reader *reader)
 {
-	const char *p = reader->rest.ptr + 1;
 	struct slice word = {0};
 
 	if (unlikely(reader->text != NULL)) {
@@ -331,11 +341,27 @@ resp_read(struct resp_reader *reader)
 			panic("an inline command parses in two ways");
 		return word;
 	}
-	while (*p != '\r')
-		word.len = word.len * 10 + (size_t)(*p++ - '0');
-	word.ptr = p + 2;
+	word = bulk_at(reader->rest.ptr);
 	slice_advance(&reader->rest, (size_t)(word.ptr - reader->rest.ptr) + word.len + 2);
 	return word;
+}
+
+void
+resp_read_all(struct resp_reader reader, struct slice *words, uint32_t n)
+{
+	const char *at = reader.rest.ptr;
+
+	if (unlikely(reader.text != NULL)) {
+		for (uint32_t i = 0; i < n; i++)
+			words[i] = resp_read(&reader);
+		return;
+	}
+	for (uint32_t i = 0; i < n; i++) {
+		const struct slice word = bulk_at(at);
+
+		words[i] = word;
+		at = word.ptr + word.len + 2;
+	}
 }
 
 /* ---------------------------------------------------------------- commands */
@@ -403,6 +429,23 @@ parse_array(struct slice window, const struct resp_limits *limits, struct resp_p
 	return result;
 }
 
+static ALWAYS_INLINE void
+clear(struct command *cmd)
+{
+	cmd->op = OP_RESP_INVALID;
+	cmd->noreply = false;
+	cmd->exptime = 0;
+	cmd->size = cmd->client_flags = 0;
+	cmd->key = cmd->rest = cmd->value = SLICE_LITERAL("");
+}
+
+void
+resp_identify(struct command *cmd)
+{
+	clear(cmd);
+	(void)identify(cmd, cmd->resp.bytes, cmd->resp.words);
+}
+
 enum parse_result
 resp_parse(struct slice window, const struct resp_limits *limits, struct resp_progress *progress,
     struct command *cmd, struct parse_error *error)
@@ -411,11 +454,7 @@ resp_parse(struct slice window, const struct resp_limits *limits, struct resp_pr
 	enum parse_result result;
 
 	ASSERT(window.len > 0 && limits->command_max <= INT32_MAX);
-	cmd->op = OP_RESP_INVALID;
-	cmd->noreply = false;
-	cmd->exptime = 0;
-	cmd->size = cmd->client_flags = 0;
-	cmd->key = cmd->rest = cmd->value = SLICE_LITERAL("");
+	clear(cmd);
 	if (unlikely(resp_is_inline(window)))
 		result = parse_inline(window, cmd, error);
 	else

@@ -42,6 +42,10 @@ struct resp_progress {
 enum parse_result resp_parse(struct slice window, const struct resp_limits *limits,
     struct resp_progress *progress, struct command *cmd, struct parse_error *error);
 
+/* Completes CMD like resp_parse, if the caller has written the array itself, and has set the bytes,
+ * argc, kept and words of cmd->resp. */
+void resp_identify(struct command *cmd);
+
 /* Reads the arguments of a command. */
 struct resp_reader {
 	struct slice rest;
@@ -60,6 +64,9 @@ struct resp_reader resp_reader_of(struct slice bytes, char *text);
 
 /* Returns the next argument. There must be one. */
 struct slice resp_read(struct resp_reader *reader);
+
+/* Reads the next N arguments into WORDS. */
+void resp_read_all(struct resp_reader reader, struct slice *words, uint32_t n);
 
 /* Finds the opcode and the first key in HEAD, the first bytes of an array. False if the command
  * has no key at a fixed place, or HEAD does not contain the key. */

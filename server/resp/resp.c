@@ -105,6 +105,36 @@ identify_for_port(const struct conn *c, struct command *cmd)
 		cmd->op = OP_RESP_CLUSTER;
 }
 
+/* CMD has a ROW with CMD_KEY. */
+static ALWAYS_INLINE void
+name_first_key(const struct conn *c, struct command *cmd, const struct resp_row *row)
+{
+	if (likely(row->first < cmd->resp.kept) &&
+	    (likely(!resp_row_is_movable(row)) ||
+		(row->last == RESP_NUMKEYS &&
+		    resp_row_keys(row, cmd->resp.words, cmd->resp.argc).count > 0)))
+		name_key(c, cmd, cmd->resp.words[row->first]);
+	else if (resp_is_inline(cmd->resp.bytes))
+		name_inline_key(c, cmd);
+	else
+		name_key(c, cmd, first_key(cmd, NULL));
+}
+
+bool
+resp_take_own_command(struct conn *c, struct command *cmd)
+{
+	if (cmd->resp.bytes.len > conn_command_max(c) || cmd->resp.argc > RESP_ARGUMENTS_MAX)
+		return false;
+	resp_identify(cmd);
+	cmd->resp.is_last = true;
+	cmd->resp.queued = cmd->resp.prefetched = cmd->resp.keyless = false;
+	if (resp_row(cmd->op)->flags & CMD_KEY)
+		name_first_key(c, cmd, resp_row(cmd->op));
+	else
+		identify_for_port(c, cmd);
+	return true;
+}
+
 static enum parse_result
 parse(struct conn *c, struct slice window, struct command *cmd, struct parse_error *error)
 {
@@ -130,15 +160,7 @@ parse(struct conn *c, struct slice window, struct command *cmd, struct parse_err
 		identify_for_port(c, cmd);
 		return result;
 	}
-	if (likely(row->first < cmd->resp.kept) &&
-	    (likely(!resp_row_is_movable(row)) ||
-		(row->last == RESP_NUMKEYS &&
-		    resp_row_keys(row, cmd->resp.words, cmd->resp.argc).count > 0)))
-		name_key(c, cmd, cmd->resp.words[row->first]);
-	else if (resp_is_inline(window))
-		name_inline_key(c, cmd);
-	else
-		name_key(c, cmd, first_key(cmd, NULL));
+	name_first_key(c, cmd, row);
 	return result;
 }
 

@@ -29,15 +29,9 @@
  * front of it may be waiting for that one. */
 #define GIVE_WAY_MS 15u
 
-/* Locks for further keys, which the branch's claim adopts. */
+/* The room of a struct growth. */
 #define GROWTH_MIN 8u
 #define GROWTH_MAX 4096u
-
-struct growth {
-	struct growth *next;
-	size_t count, room; /* COUNT: adopted */
-	struct store_lock locks[];
-};
 
 enum outcome_kind
 verdict_outcome(enum verdict verdict)
@@ -506,27 +500,36 @@ on_growth(struct key_wait *wait)
 	branch_answer(b, b->is_gated ? VERDICT_OK : branch_gate_verdict(b));
 }
 
-/* Returns the wait for b->wanted, with room for its locks. NULL if memory is out. */
-static struct key_wait *
-make_wait(struct branch *b)
+struct store_lock *
+branch_spare_locks(struct branch *b, size_t n)
 {
 	struct growth *g = b->growths;
 
-	if (b->wait.claim.locks == NULL) {
-		b->wait.granted = branch_on_keys;
-		b->wait.claim.locks = malloc((b->wanted_count + 1) * sizeof(struct store_lock));
-		return b->wait.claim.locks != NULL ? &b->wait : NULL;
-	}
-	if (g == NULL || g->room - g->count < b->wanted_count) {
-		const size_t room =
-		    MAX(b->wanted_count, g != NULL ? MIN(2 * g->room, GROWTH_MAX) : GROWTH_MIN);
+	if (g == NULL || g->room - g->count < n) {
+		const size_t room = MAX(n, g != NULL ? MIN(2 * g->room, GROWTH_MAX) : GROWTH_MIN);
 
 		if ((g = malloc(sizeof(*g) + room * sizeof(g->locks[0]))) == NULL)
 			return NULL;
 		*g = (struct growth){.next = b->growths, .room = room};
 		b->growths = g;
 	}
-	b->further = (struct key_wait){.claim.locks = g->locks + g->count, .granted = on_growth};
+	return g->locks + g->count;
+}
+
+/* Returns the wait for b->wanted, with room for its locks. NULL if memory is out. */
+static struct key_wait *
+make_wait(struct branch *b)
+{
+	struct store_lock *locks;
+
+	if (b->wait.claim.locks == NULL) {
+		b->wait.granted = branch_on_keys;
+		b->wait.claim.locks = malloc((b->wanted_count + 1) * sizeof(struct store_lock));
+		return b->wait.claim.locks != NULL ? &b->wait : NULL;
+	}
+	if ((locks = branch_spare_locks(b, b->wanted_count)) == NULL)
+		return NULL;
+	b->further = (struct key_wait){.claim.locks = locks, .granted = on_growth};
 	return &b->further;
 }
 
@@ -588,6 +591,14 @@ on_source(struct fetch_wait *wait)
 		lock_keys(b);
 }
 
+void
+branch_open(struct branch *b)
+{
+	if (!b->is_open)
+		(void)add_relaxed(&b->worker->server->open_branches, 1);
+	b->is_open = true;
+}
+
 static void
 begin(struct branch *b)
 {
@@ -598,10 +609,8 @@ begin(struct branch *b)
 		branch_answer(b, VERDICT_MOVED);
 		return;
 	}
-	if ((b->uses & USE_OPEN) && !b->is_open) {
-		b->is_open = true;
-		(void)add_relaxed(&b->worker->server->open_branches, 1);
-	}
+	if (b->uses & USE_OPEN)
+		branch_open(b);
 	b->state = BRANCH_WAITING;
 	b->begun = b->worker->cluster != NULL ? link_now(b->worker) : 0;
 	if (b->worker->server->source == NULL || b->is_forwarded) {

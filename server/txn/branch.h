@@ -88,6 +88,13 @@ enum branch_state {
 	BRANCH_OVER,    /* it has no keys any more, and has answered */
 };
 
+/* Locks for further keys, which the branch's claim adopts. */
+struct growth {
+	struct growth *next;
+	size_t count, room; /* COUNT: adopted */
+	struct store_lock locks[];
+};
+
 struct branch;
 struct txn_watch;
 struct watch_set;
@@ -192,6 +199,13 @@ bool branch_make_conn(struct branch *b);
 void branch_start_clock(struct branch *b);
 void branch_on_keys(struct key_wait *wait);
 void branch_unlock(struct branch *b);
+
+/* The pieces of an ASK_GROW, for txn_grow_at_once. branch_open lets B ask for further keys.
+ * branch_spare_locks returns room for N more locks in b->growths, or NULL if memory is out.
+ * branch_add_keys appends KEYS, in the form of a message, to b->keys. */
+void branch_open(struct branch *b);
+struct store_lock *branch_spare_locks(struct branch *b, size_t n);
+void branch_add_keys(struct branch *b, struct slice keys);
 
 /* Takes the next key off KEYS, without hashing it. False after the last, or if it is malformed. */
 bool branch_take_name(struct slice *keys, struct branch_key *k);

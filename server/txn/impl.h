@@ -186,7 +186,7 @@ struct txn_scope {
 struct txn_index {
 	uint32_t *slots;
 	size_t size, count; /* of the slots; of the keys in them */
-	size_t found;       /* the last key that a search without the slots has found */
+	size_t found;       /* the last key that was found without the slots */
 };
 
 /* tearing.c: whether a failure could leave a part of the writes. */

@@ -21,7 +21,7 @@
 #include "server/txn/impl.h"
 
 /* The keys of a transaction that locks without a message. */
-#define KEYS_MAX 128u
+#define KEYS_MAX 1024u
 
 /* ---------------------------------------------------------------- messages */
 
@@ -150,14 +150,20 @@ branch_follows_flush(const struct branch *b)
 
 /* ---------------------------------------------------------------- without messages */
 
-/* Whether T only needs its keys: no guard, watch, item source, or check of the room. */
+/* Whether T only needs its keys and guards: no deputy, watch or item source, and no room
+ * that it might lack. */
 static bool
 is_plain(const struct txn *t)
 {
-	return t->kind == KIND_INTERACTIVE && t->scope.reach == TXN_CLOSED && t->watch == NULL &&
-	    !t->options.needs_room && t->role != ROLE_SIDECAR_HOST && txn_key_count(t) > 0 &&
-	    txn_key_count(t) <= KEYS_MAX && (t->host == NULL || t->host->watch == 0) &&
-	    t->worker->server->source == NULL;
+	if (t->role == ROLE_SIDECAR_HOST || t->role == ROLE_DEPUTY)
+		return false;
+	if (t->kind != KIND_INTERACTIVE || t->scope.reach == TXN_GROUP || txn_key_count(t) == 0 ||
+	    txn_key_count(t) > KEYS_MAX)
+		return false;
+	if (t->watch != NULL || (t->host != NULL && t->host->watch != 0) ||
+	    t->worker->server->source != NULL)
+		return false;
+	return !t->options.needs_room || txn_room(t) == POOL_ROOM_FREE;
 }
 
 static bool
@@ -201,7 +207,7 @@ hash_own_keys(struct txn *t)
 }
 
 /* Gives the branch of P, which is new, the kit and what a first message would have told it. False if
- * memory is out. */
+ * memory is out. Only in a cluster does a branch look at the names of keys that it holds. */
 static bool
 equip(struct part *p, unsigned uses)
 {
@@ -212,7 +218,8 @@ equip(struct part *p, unsigned uses)
 	p->message = t->kit.message;
 	for (size_t i = 0; i < txn_key_count(t); i++) {
 		txn_key_at(t, i)->part = 0;
-		part_write_key(p, i, 0);
+		if (t->worker->cluster != NULL)
+			part_write_key(p, i, 0);
 	}
 	b->first = p->message;
 	p->message = (struct buffer){0};
@@ -225,6 +232,9 @@ equip(struct part *p, unsigned uses)
 	b->wait.claim.locks = t->kit.locks;
 	b->wait.claim.count = b->wanted_count;
 	b->wait.claim.only_reads = !b->writes;
+	if (t->scope.reach != TXN_CLOSED)
+		branch_open(b);
+	b->wait.claim.is_open = b->is_open;
 	b->conn = t->kit.conn;
 	t->kit = (struct txn_kit){.answer = t->kit.answer, .lock_room = t->kit.lock_room};
 	p->has_kit = true;
@@ -265,8 +275,8 @@ txn_lock_at_once(struct txn *t)
 		return false;
 	for (size_t i = 0; i < txn_key_count(t); i++)
 		uses |= txn_key_at(t, i)->use;
-	if ((uses & ~(unsigned)USE_WRITES) || !passes_gate(w, uses) || !hash_own_keys(t) ||
-	    worker_lease_has_ended(w) || !parts_allocate(t, 1, true))
+	if ((uses & ~(unsigned)(USE_WRITES | USE_GUARD | USE_WIDE)) || !passes_gate(w, uses) ||
+	    !hash_own_keys(t) || worker_lease_has_ended(w) || !parts_allocate(t, 1, true))
 		return false;
 	p = t->parts;
 	*p = (struct part){.txn = t,
@@ -286,6 +296,69 @@ txn_lock_at_once(struct txn *t)
 	outer = store_claim_enter(w->store, &p->branch.wait.claim);
 	branch_start_clock(&p->branch);
 	store_claim_leave(outer);
+	return true;
+}
+
+/* Whether the further keys of T need only their locks: no guard, item source, flash, or gate. */
+static bool
+may_grow_at_once(struct txn *t)
+{
+	struct worker *w = t->worker;
+	struct part *p = t->parts;
+	unsigned uses = 0;
+
+	if (t->part_count != 1 || !p->is_here || !p->holds || p->steps > 0 || !p->branch.is_open ||
+	    t->keys.failed || t->scope.has_widened || w->server->source != NULL || w->flash != NULL)
+		return false;
+	for (size_t i = t->locked; i < txn_key_count(t); i++)
+		uses |= txn_key_at(t, i)->use;
+	if (uses & ~(unsigned)USE_WRITES)
+		return false;
+	if (uses != 0 && !p->branch.writes && (!passes_gate(w, uses) || barrier_delays(w)))
+		return false;
+	return txn_check_groups(t) && branch_may_step(&p->branch);
+}
+
+/* Locks the first key that T lacks. False if it is another node's or not free, or memory is out. */
+static bool
+lock_next_key(struct txn *t)
+{
+	const struct slice name = txn_key_name(t, t->locked);
+	struct worker *w = t->worker;
+	struct part *p = t->parts;
+	struct branch *b = &p->branch;
+	const bool writes = b->writes || (txn_key_at(t, t->locked)->use & USE_WRITES);
+	struct store_key key = store_key(w->store, name.ptr, name.len);
+	struct store_lock *lock;
+
+	if ((w->cluster != NULL && route(w, &key, false) != ROUTE_LOCAL) ||
+	    (lock = branch_spare_locks(b, 1)) == NULL)
+		return false;
+	lock->note.hash = key.hash;
+	if (!store_claim_extend(w->store, &b->wait.claim, lock, !writes))
+		return false;
+	b->growths->count++;
+	b->writes = p->writes = writes;
+	if (w->cluster != NULL) {
+		part_write_key(p, t->locked, 0);
+		b->lost_reply |= p->message.failed;
+		branch_add_keys(b, buffer_bytes(&p->message));
+		p->message.len = 0;
+		branch_note_locks(b);
+	}
+	t->locked++;
+	return !b->lost_reply;
+}
+
+bool
+txn_grow_at_once(struct txn *t)
+{
+	ASSERT(t->phase == PHASE_RUN);
+	if (!may_grow_at_once(t))
+		return false;
+	while (t->locked < txn_key_count(t))
+		if (!lock_next_key(t))
+			return false;
 	return true;
 }
 

@@ -76,6 +76,16 @@ read_keys(struct branch *b)
 	return true;
 }
 
+void
+branch_add_keys(struct branch *b, struct slice keys)
+{
+	if (b->all_keys.len == 0)
+		buffer_append(&b->all_keys, b->keys);
+	buffer_append(&b->all_keys, keys);
+	b->keys = buffer_bytes(&b->all_keys);
+	b->lost_reply |= b->all_keys.failed;
+}
+
 bool
 branch_read_later(struct branch *b)
 {
@@ -83,11 +93,7 @@ branch_read_later(struct branch *b)
 		return are_steps(b->steps);
 	if (!read_keys(b) || b->steps.len > 0)
 		return false;
-	if (b->all_keys.len == 0)
-		buffer_append(&b->all_keys, b->keys);
-	buffer_append(&b->all_keys, b->wanted);
-	b->keys = buffer_bytes(&b->all_keys);
-	b->lost_reply |= b->all_keys.failed;
+	branch_add_keys(b, b->wanted);
 	return true;
 }
 

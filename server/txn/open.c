@@ -17,16 +17,19 @@
 /* Up to so many keys are searched one by one. */
 #define UNINDEXED_MAX 16u
 
+#define INDEX_SIZE_MIN 256u /* a power of two */
+
 /* ---------------------------------------------------------------- finding keys */
 
 /* The slot of NAME, or the empty one where it belongs. A slot has a key's number plus 1. */
 static uint32_t *
 slot_of(const struct txn *t, struct slice name)
 {
-	size_t i = store_key(t->worker->store, name.ptr, name.len).hash % t->index.size;
+	const size_t mask = t->index.size - 1;
+	size_t i = store_key(t->worker->store, name.ptr, name.len).hash & mask;
 
 	while (t->index.slots[i] != 0 && !slice_equal(txn_key_name(t, t->index.slots[i] - 1), name))
-		i = (i + 1) % t->index.size;
+		i = (i + 1) & mask;
 	return &t->index.slots[i];
 }
 
@@ -37,7 +40,9 @@ update_index(struct txn *t)
 
 	if (2 * count > t->index.size) {
 		free(t->index.slots);
-		t->index.size = 4 * count;
+		t->index.size = INDEX_SIZE_MIN;
+		while (t->index.size < 3 * count)
+			t->index.size *= 2;
 		t->index.count = 0;
 		t->index.slots = calloc(t->index.size, sizeof(t->index.slots[0]));
 	}
@@ -46,25 +51,39 @@ update_index(struct txn *t)
 	return t->index.slots != NULL;
 }
 
+/* Searches N keys, from the one that was found last on. */
+static bool
+find_nearby(struct txn *t, struct slice name, size_t n)
+{
+	const size_t count = txn_key_count(t);
+
+	for (size_t i = t->index.found; n > 0; n--, i = i + 1 < count ? i + 1 : 0)
+		if (slice_equal(txn_key_name(t, i), name)) {
+			t->index.found = i;
+			return true;
+		}
+	return false;
+}
+
+/* A script mostly uses the key that it has used last or the next one, and then needs no index. */
 bool
 txn_find_key(struct txn *t, struct slice name, size_t *number)
 {
 	const size_t count = txn_key_count(t);
 
-	if (count > UNINDEXED_MAX && update_index(t)) {
-		*number = (size_t)*slot_of(t, name) - 1;
-		return *number != SIZE_MAX;
-	}
-	/* A script mostly uses the key that it has used last, and the next script the next key. */
-	for (size_t i = 0; i < count; i++) {
-		*number =
-		    t->index.found + i < count ? t->index.found + i : t->index.found + i - count;
-		if (slice_equal(txn_key_name(t, *number), name)) {
-			t->index.found = *number;
-			return true;
+	if (count <= UNINDEXED_MAX) {
+		if (!find_nearby(t, name, count))
+			return false;
+	} else if (t->index.slots != NULL || !find_nearby(t, name, 2)) {
+		if (update_index(t)) {
+			*number = (size_t)*slot_of(t, name) - 1;
+			return *number != SIZE_MAX;
 		}
+		if (!find_nearby(t, name, count))
+			return false;
 	}
-	return false;
+	*number = t->index.found;
+	return true;
 }
 
 /* ---------------------------------------------------------------- guards */
@@ -141,7 +160,7 @@ txn_add_guards(struct txn *t)
 
 	if (t->options.expects_one_slot && t->scope.reach == TXN_GROUP && has_one_untagged_key(t))
 		t->scope.reach = TXN_CLOSED;
-	if (t->scope.reach == TXN_CLOSED)
+	if (t->scope.reach == TXN_CLOSED || (t->worker->cluster == NULL && t->scope.guards > 0))
 		return;
 	for (; !alone && t->scope.guarded < txn_key_count(t); t->scope.guarded++)
 		if (!(txn_key_at(t, t->scope.guarded)->use & USE_GUARD))

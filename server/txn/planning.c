@@ -88,12 +88,14 @@ txn_add_key_for(struct txn *t, struct slice name, unsigned use)
 	const struct txn_key key = {.at = (uint32_t)t->names.len,
 	    .len = (uint8_t)name.len,
 	    .use = (uint8_t)(use | implied)};
+	char *p;
 
 	ASSERT((t->phase == PHASE_NEW || t->kind == KIND_INTERACTIVE) && name.len > 0 &&
 	    name.len <= STORE_KEY_MAX);
 	buffer_append(&t->names, name);
 	t->keys.failed |= t->names.failed;
-	buffer_append(&t->keys, slice_of((const char *)&key, sizeof(key)));
+	if ((p = buffer_extend(&t->keys, sizeof(key))) != NULL)
+		memcpy(p, &key, sizeof(key));
 }
 
 void

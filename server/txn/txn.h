@@ -265,6 +265,10 @@ void txn_grow(struct txn *t, struct slice name, bool writes);
 void txn_suspend(struct txn *t);
 bool txn_start_again(struct txn *t);
 
+/* After txn_grow: true if the new keys are locked already, because they are this node's and free. T
+ * then has one part, and PLAN may go on. */
+bool txn_grow_at_once(struct txn *t);
+
 /* T may be over and freed after this. */
 void txn_resume(struct txn *t);
 

@@ -34,6 +34,7 @@ CRITERION_UNIT += t/resp/test_scripts
 CRITERION_UNIT += t/resp/test_script_shortcuts
 t_resp_test_script_shortcuts_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=frame_run_ahead \
 	-Wl,--wrap=txn_lock_at_once,--wrap=txn_unlock_at_once,--wrap=clock_gettime \
+	-Wl,--wrap=txn_grow_at_once \
 	-Wl,--wrap=room_for_key,--wrap=write_reserve_is_needed,--wrap=monitor_log_append
 endif
 SCRIPT_TESTS += t/resp/acl.py t/resp/acl_commands.py t/resp/acl_matrix.py t/resp/scripts.py

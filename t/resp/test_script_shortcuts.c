@@ -21,7 +21,7 @@ static struct speaker *me, *other;
 static char tags[3][64]; /* one of each node */
 
 static bool has_shortcuts = true;
-static unsigned locks_at_once, unlocks_at_once, commands_at_once;
+static unsigned locks_at_once, unlocks_at_once, growths_at_once, commands_at_once;
 static char full_key;              /* the last byte of the keys that have no room */
 static struct answer monitored;    /* the lines for MONITOR */
 static struct timespec stopped_at; /* the monotonic clock, unless it is zero */
@@ -30,6 +30,7 @@ static struct timespec stopped_at; /* the monotonic clock, unless it is zero */
 void __wrap_monitor_log_append(struct worker *w, struct slice lines);
 bool __real_txn_lock_at_once(struct txn *txn), __wrap_txn_lock_at_once(struct txn *txn);
 bool __real_txn_unlock_at_once(struct txn *txn), __wrap_txn_unlock_at_once(struct txn *txn);
+bool __real_txn_grow_at_once(struct txn *txn), __wrap_txn_grow_at_once(struct txn *txn);
 bool __real_frame_run_ahead(struct program_frame *f);
 bool __wrap_frame_run_ahead(struct program_frame *f);
 bool __wrap_write_reserve_is_needed(const struct store *st);
@@ -54,6 +55,12 @@ bool
 __wrap_txn_unlock_at_once(struct txn *txn)
 {
 	return count(&unlocks_at_once, __real_txn_unlock_at_once(txn));
+}
+
+bool
+__wrap_txn_grow_at_once(struct txn *txn)
+{
+	return has_shortcuts && count(&growths_at_once, __real_txn_grow_at_once(txn));
 }
 
 bool
@@ -122,7 +129,7 @@ start(unsigned nodes)
 	other = talk_client(t, 0);
 	SAY(me, "SET first 1", OK);
 	turns(30);
-	locks_at_once = unlocks_at_once = commands_at_once = 0;
+	locks_at_once = unlocks_at_once = growths_at_once = commands_at_once = 0;
 }
 
 static void
@@ -179,7 +186,7 @@ eval(struct speaker *s, const char *text, const char *keys)
 	"#!lua name=l\nredis.register_function('hit', function(keys) "                             \
 	"return redis.call('INCR', keys[1]) end)"
 
-/* The command, the script, and its keys. The last three leave their declared keys or have none. */
+/* The command, the script, and its keys. The last four leave their declared keys or have none. */
 static const char *const calls[][3] = {
     {"EVAL",
 	"local n = redis.call('INCR', KEYS[1]) if n == 1 then "
@@ -208,6 +215,10 @@ static const char *const calls[][3] = {
     {"EVAL", "redis.call('INCR', KEYS[1]) return redis.call('PUBLISH', 'c', 1)", "n"},
     {"EVAL", "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1] .. 'u')", "n"},
     {"EVAL", "return redis.call('GET', ARGV[1] .. 'u')", ""},
+    {"EVAL",
+	"for i = 1, 40 do redis.call('INCR', ARGV[1] .. i % 30) end "
+	"return redis.call('MGET', KEYS[1], ARGV[1] .. 'u', ARGV[1] .. 7, ARGV[1] .. 'u')",
+	"n"},
 };
 
 /* Reads until the reply to a last ECHO. */
@@ -309,6 +320,7 @@ compare(unsigned nodes, unsigned depth)
 	random_init(&r);
 	run_scripts(r, nodes, depth, &with);
 	cr_assert(unlocks_at_once > ROUNDS / 3 && commands_at_once > ROUNDS);
+	cr_assert_gt(growths_at_once, 0);
 	has_shortcuts = false;
 	run_scripts(r, nodes, depth, &without);
 	cr_assert_eq(locks_at_once + unlocks_at_once + commands_at_once, 0);

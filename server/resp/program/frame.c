@@ -3,6 +3,7 @@
 #include "server/resp/program/frame.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "server/resp/admin/monitor.h"
 #include "server/resp/impl.h"
@@ -309,7 +310,11 @@ find_keys(struct program_frame *f, bool *is_whole)
 			*is_whole &= f->part == txn_part_of(t, number);
 		}
 	}
-	return has_all;
+	if (has_all || !txn_grow_at_once(t))
+		return has_all;
+	f->part = 0;
+	*is_whole = stored_key_count(call) <= plan_whole_max(call->cmd->op);
+	return true;
 }
 
 static bool
@@ -357,22 +362,33 @@ admit(struct program_frame *f)
 	return false;
 }
 
+/* Gives f->command its head, and sets in REQUEST what the parser would find in its bytes. */
+static void
+end_command(struct program_frame *f, struct resp_request *request)
+{
+	char head[RESP_HEAD_MAX];
+	const size_t n = (size_t)(resp_write_head(head, '*', f->words) - head);
+
+	memcpy(f->command.data + RESP_HEAD_MAX - n, head, n);
+	request->bytes = buffer_bytes(&f->command);
+	slice_advance(&request->bytes, RESP_HEAD_MAX - n);
+	request->argc = f->words;
+	request->kept = (uint16_t)MIN(f->words, RESP_KEPT_WORDS);
+	for (unsigned i = 0; i < request->kept; i++)
+		request->words[i] = slice_of(f->command.data + f->places[i].at, f->places[i].len);
+}
+
 static void
 issue(struct program_frame *f)
 {
 	struct stored_call *s = &f->issued;
 	struct conn *c = f->aside;
-	char head[RESP_HEAD_MAX];
-	const size_t n = (size_t)(resp_write_head(head, '*', f->words) - head);
-	struct slice bytes = buffer_bytes(&f->command);
-	struct parse_error error;
 
-	memcpy(f->command.data + RESP_HEAD_MAX - n, head, n);
-	slice_advance(&bytes, RESP_HEAD_MAX - n);
+	end_command(f, &s->cmd.resp);
 	c->dialect = (uint16_t)(f->program.dialect | (f->admit == NULL ? RESP_DIALECT_QUIET : 0));
 	f->result.len = 0;
 	f->stage = FRAME_IS_ASIDE;
-	if (protocol_of(c)->parse(c, bytes, &s->cmd, &error) != PARSE_COMMAND) {
+	if (!resp_take_own_command(c, &s->cmd)) {
 		resp_error(c, "ERR the command is too large");
 		return;
 	}

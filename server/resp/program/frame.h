@@ -89,6 +89,9 @@ struct program_frame {
 	uint32_t words;
 	bool yields;
 	bool is_dropped; /* it has called txn_start_again */
+	struct {
+		size_t at, len;
+	} places[RESP_KEPT_WORDS]; /* of the first words in COMMAND */
 
 	/* frame.c's own. */
 	enum frame_stage stage;
@@ -134,6 +137,11 @@ void plan_free_spares(struct program_worker *pw);
 
 /* protocol_ops.worker_fini. */
 void program_worker_fini(struct worker *w);
+
+/* ---------------------------------------------------------------- ../resp.c */
+
+/* protocol_ops.parse for a command that is ready for resp_identify. False if it is too large. */
+bool resp_take_own_command(struct conn *c, struct command *cmd);
 
 /* ---------------------------------------------------------------- frame.c */
 

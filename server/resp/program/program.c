@@ -24,14 +24,20 @@ void
 program_word(struct program *p, struct slice word)
 {
 	struct program_frame *f = frame_of(p);
+	const uint32_t i = f->words++;
 	char *to;
 
-	if (f->words++ == 0) {
+	if (i == 0) {
 		f->command.len = 0;
 		(void)buffer_extend(&f->command, RESP_HEAD_MAX);
 	}
-	if ((to = buffer_extend(&f->command, RESP_HEAD_MAX + word.len + 2)) != NULL)
-		f->command.len = (size_t)(resp_write_bulk(to, word) - f->command.data);
+	if ((to = buffer_extend(&f->command, RESP_HEAD_MAX + word.len + 2)) == NULL)
+		return;
+	f->command.len = (size_t)(resp_write_bulk(to, word) - f->command.data);
+	if (i < RESP_KEPT_WORDS) {
+		f->places[i].at = f->command.len - 2 - word.len;
+		f->places[i].len = word.len;
+	}
 }
 
 void

@@ -9,6 +9,8 @@
 
 #define VERSION_NUMBER 0x070204 /* RESP_REDIS_VERSION */
 
+#define WORDS_KEPT 16 /* of a command, between its check and its copy */
+
 #define LOGGED_MAX           512u
 #define LOG_LINES_PER_SECOND 20u
 
@@ -47,27 +49,51 @@ add_number(struct program *p, double x)
 	program_word(p, slice_of_string(text));
 }
 
+/* Sets *WORD to argument I, or to NULL if that is a number. False for any other type. */
+static bool
+take_argument(lua_State *lua, int i, struct slice *word)
+{
+	const int type = lua_type(lua, i);
+
+	*word = (struct slice){0};
+	if (type == LUA_TSTRING)
+		word->ptr = lua_tolstring(lua, i, &word->len);
+	return type == LUA_TSTRING || type == LUA_TNUMBER;
+}
+
 /* Makes the arguments the program's command, or returns what is wrong. From the first word on, nothing
  * may pause. */
 static const char *
 add_words(struct vm *vm, lua_State *lua)
 {
 	const int n = lua_gettop(lua);
+	struct slice kept[WORDS_KEPT];
 	size_t size = 0;
 
 	if (n == 0)
 		return "Please specify at least one argument for this redis lib call";
-	for (int i = 1; i <= n; i++)
-		if (lua_type(lua, i) == LUA_TSTRING)
-			size += lua_objlen(lua, i);
-		else if (lua_type(lua, i) != LUA_TNUMBER)
+	for (int i = 1; i <= n; i++) {
+		struct slice word;
+
+		if (!take_argument(lua, i, &word))
 			return "Lua redis lib command arguments must be strings or integers";
+		size += word.len;
+		if (i <= WORDS_KEPT)
+			kept[i - 1] = word;
+	}
 	vm_need(vm, size);
-	for (int i = 1; i <= n; i++)
-		if (lua_type(lua, i) == LUA_TSTRING)
-			program_word(vm->program, check_slice(lua, i));
+	for (int i = 1; i <= n; i++) {
+		struct slice word;
+
+		if (i <= WORDS_KEPT)
+			word = kept[i - 1];
+		else
+			(void)take_argument(lua, i, &word);
+		if (word.ptr != NULL)
+			program_word(vm->program, word);
 		else
 			add_number(vm->program, lua_tonumber(lua, i));
+	}
 	return NULL;
 }
 
