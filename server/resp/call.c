@@ -39,8 +39,7 @@ read_arguments(struct resp_call *call)
 		return NULL;
 	if (unlikely(call->argc >= MANY_ARGUMENTS))
 		busy_expect(call->conn->worker, call->argc / ARGUMENTS_PER_MS);
-	for (uint32_t i = 0; i < call->argc; i++)
-		argv[i] = resp_read(&reader);
+	resp_read_all(reader, argv, call->argc);
 	return argv;
 }
 
@@ -54,6 +53,7 @@ resp_call_init_hashed(
 	call->cmd = cmd;
 	call->argc = cmd->resp.argc;
 	call->memory = NULL;
+	call->prepared = NULL;
 	call->argv = likely(call->argc == cmd->resp.kept) ? cmd->resp.words : read_arguments(call);
 	if (call->argv == NULL) {
 		resp_memory_error(c);

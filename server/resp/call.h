@@ -30,6 +30,9 @@ struct resp_call {
 	struct store_key *key;    /* the first key, encoded and hashed; NULL if there is none */
 	struct resp_keys keys;
 
+	/* The hashes and hints of all keys, or NULL. Their names may be gone: see target_of. */
+	const struct store_key *prepared;
+
 	/* For call.c: the arguments lie in CMD, in WORDS, or in MEMORY from the worker's pool. */
 	struct slice words[RESP_CALL_WORDS];
 	char *memory;

@@ -48,12 +48,17 @@ target_of(struct target *t, const struct resp_call *call, uint32_t i)
 {
 	const struct slice name = call->argv[resp_key_index(call, i)];
 
-	if (i > 0) {
+	if (i > 0 && call->prepared == NULL) {
 		target_init(t, call->conn, resp_db(call->conn), name);
 		return;
 	}
 	set_name(t, call->conn, resp_db(call->conn), name);
-	t->key = *call->key;
+	if (i == 0) {
+		t->key = *call->key;
+		return;
+	}
+	t->key = call->prepared[i];
+	t->key.data = key_encode(t->buffer, t->db, name).ptr;
 }
 
 /* ---------------------------------------------------------------- reading */

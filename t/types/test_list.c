@@ -121,6 +121,71 @@ EVERYWHERE(short_list)
 	SAY(a, "EXISTS l", ":0\r\n");
 }
 
+/* A runs COMMAND by itself, and B, in another database, as a program. The replies must be the same. */
+static void
+compare_with_program(const char *command)
+{
+	talk_ask(a, "%s", command);
+	talk_ask(b, "MULTI");
+	talk_ask(b, "%s", command);
+	talk_ask(b, "EXEC");
+	HEAR(b, "+OK\r\n+QUEUED\r\n*1\r\n");
+	settle();
+	cr_assert(a->received.len > 0 && a->received.len == b->received.len &&
+		memcmp(a->received.bytes, b->received.bytes, a->received.len) == 0,
+	    "%.60s", command);
+	a->received.len = b->received.len = 0;
+}
+
+static void
+compare_pops(void)
+{
+	static const char *const commands[] = {"LMOVE l m LEFT RIGHT", "RPOPLPUSH l l",
+	    "BLMOVE l m RIGHT LEFT 0", "LMOVE none l LEFT LEFT", "LMOVE l s LEFT LEFT",
+	    "LMOVE s l LEFT LEFT", "LMOVE l m UP LEFT", "BLPOP none l 1", "BRPOP m l 0.5",
+	    "BLPOP none s l 1", "LMPOP 2 none l RIGHT COUNT 40", "BLMPOP 1 1 l LEFT",
+	    "LMPOP 1 none LEFT", "BZPOPMIN none z 1", "BZPOPMAX z 1", "ZMPOP 2 none z MAX COUNT 37",
+	    "ZMPOP 1 z MIN", "BZMPOP 1 1 z MIN COUNT 20", "ZMPOP 1 l MIN", "SMOVE s u 1",
+	    "SMOVE s u 1", "SMOVE s s 2", "SMOVE s l 2", "SMOVE u s 1", "SCARD s", "EXISTS u",
+	    "LMPOP 1 m LEFT COUNT 9", "LMPOP 1 l LEFT COUNT 9999", "ZMPOP 1 z MAX COUNT 9999",
+	    "EXISTS l m z"};
+	char fill[256];
+
+	for (unsigned count = 70; count <= 700; count *= 10) {
+		compare_with_program("DEL s");
+		for (unsigned i = 0; i < 3 * count; i++) {
+			if (i % 3 == 0)
+				(void)snprintf(fill, sizeof(fill), "RPUSH l %u", i / 3);
+			else if (i % 3 == 1)
+				(void)snprintf(fill, sizeof(fill), "SADD s %u", i / 3);
+			else
+				(void)snprintf(fill, sizeof(fill), "ZADD z %u.5 m%u", i % 50, i);
+			TELL(a, ":", "%s", fill);
+			TELL(b, ":", "%s", fill);
+			a->received.len = b->received.len = 0;
+		}
+		for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
+			compare_with_program(commands[i]);
+	}
+}
+
+static void
+pops_at_once(void)
+{
+	SAY(b, "SELECT 1", "+OK\r\n");
+	compare_pops();
+	TELL(a, "%", "HELLO 3");
+	TELL(b, "%", "HELLO 3");
+	settle();
+	a->received.len = b->received.len = 0;
+	compare_pops();
+}
+
+Test(standalone, pops_without_a_plan_equal_their_programs)
+{
+	play(0, pops_at_once);
+}
+
 static void
 hear_times(struct speaker *s, unsigned times, const char *text)
 {

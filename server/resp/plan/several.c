@@ -9,8 +9,8 @@
 #include "server/resp/plan/several.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
-#include "cluster/key_encode.h"
 #include "items/group.h"
 #include "proto/resp/write.h"
 #include "server/command/await.h"
@@ -18,14 +18,17 @@
 #include "server/command/needs_value.h"
 #include "server/command/routes.h"
 #include "server/core/durable.h"
+#include "server/core/outq_edit.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
 #include "server/link/cluster.h"
+#include "server/push/notify.h"
 #include "server/replicate/wait.h"
 #include "server/resp/item.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/write_convoy.h"
 #include "server/resp/script/script.h"
+#include "server/resp/tally.h"
 #include "server/resp/types/list/at_once.h"
 
 /* ---------------------------------------------------------------- commands and their keys */
@@ -69,22 +72,6 @@ has_whole_pairs(const struct resp_call *call)
 	return row->last != -1 || (call->argc - (uint32_t)row->first) % (uint32_t)row->step == 0;
 }
 
-uint32_t
-stored_key_count(const struct resp_call *call)
-{
-	return call->cmd->op == OP_RESP_MOVE ? 2 : resp_key_count(call);
-}
-
-struct slice
-stored_key_name(const struct resp_call *call, unsigned db, uint32_t i, char name[STORE_KEY_MAX])
-{
-	const uint32_t argument = resp_key_index(call, call->cmd->op == OP_RESP_MOVE ? 0 : i);
-
-	if (i == 1)
-		db = resp_gathered_target_db(call, db);
-	return key_encode(name, db, call->argv[argument]);
-}
-
 static size_t
 head_size(size_t n)
 {
@@ -126,27 +113,75 @@ write_words(char *p, const struct slice *words, unsigned n)
 
 /* ---------------------------------------------------------------- at once */
 
-#define LOCKS_ON_STACK 32u
-#define COPIED_AT_ONCE ((size_t)2 << 20)
+#define KEYS_ON_STACK     32u
+#define UNLOCKED_KEYS_MAX 256u
+#define COPIED_AT_ONCE    ((size_t)2 << 20)
 
-/* Sets the hashes of LOCKS. False if a key is another node's, or has no room for CALL. */
+/* Prepares COUNT keys of CALL from number FIRST on. Those that need encoding get their NAMES. */
+static void
+prepare_keys(const struct resp_call *call, struct store_key *keys, uint32_t first, uint32_t count,
+    char names[][STORE_KEY_MAX])
+{
+	const unsigned db = resp_db(call->conn);
+
+	for (uint32_t i = 0; i < count; i++) {
+		const struct slice name = stored_key_name(call, db, first + i, names[i]);
+
+		keys[first + i].data = name.ptr;
+		keys[first + i].len = (uint16_t)name.len;
+	}
+	store_prepare(call->conn->worker->store, keys + first, count);
+}
+
+/* Prepares the N KEYS of CALL. False if one is another node's, or has no room for CALL. */
 static bool
-hash_own_keys(const struct resp_call *call, struct store_lock *locks, uint32_t n)
+prepare_own_keys(const struct resp_call *call, struct store_key *keys, uint32_t n)
 {
 	struct worker *w = call->conn->worker;
 	const bool needs_room = resp_adds_data(call->cmd->op) && write_reserve_is_needed(w->store);
-	char buffer[STORE_KEY_MAX];
+	char names[WORKER_BATCH][STORE_KEY_MAX];
 
-	for (uint32_t i = 0; i < n; i++) {
-		const struct slice name = stored_key_name(call, resp_db(call->conn), i, buffer);
-		const struct store_key key = store_key(w->store, name.ptr, name.len);
+	keys[0] = *call->key;
+	for (uint32_t i = 0, prepared = 1; i < n; i++) {
+		if (i == prepared) {
+			const uint32_t count = MIN(n - i, WORKER_BATCH);
 
+			prepare_keys(call, keys, i, count, names);
+			prepared += count;
+		}
 		if ((w->cluster != NULL &&
-			command_routes(w)->primary(w, &key, false) != ROUTE_LOCAL) ||
-		    (needs_room && room_for_key(w, &key, false) != POOL_ROOM_FREE))
+			command_routes(w)->primary(w, &keys[i], false) != ROUTE_LOCAL) ||
+		    (needs_room && room_for_key(w, &keys[i], false) != POOL_ROOM_FREE))
 			return false;
-		locks[i].note.hash = key.hash;
 	}
+	return true;
+}
+
+/* EXISTS and TOUCH may be repeated unless they notify misses. So they first try without locks, and
+ * keep their reply if no key was changed or locked meanwhile. */
+static bool
+run_unlocked(const struct resp_call *call, uint32_t n)
+{
+	const unsigned op = call->cmd->op;
+	struct conn *c = call->conn;
+	struct worker *w = c->worker;
+	struct outq_mark start;
+	uint64_t stamp, begun;
+
+	if ((op != OP_RESP_EXISTS && op != OP_RESP_TOUCH) || n > UNLOCKED_KEYS_MAX ||
+	    (notify_flags(w->server) & NOTIFY_CLASS_MISS) ||
+	    !store_stamp_take(w->store, call->prepared, n, &stamp))
+		return false;
+	start = outq_mark(&c->out);
+	begun = latency_ticks();
+	resp_execute_quietly(call);
+	if (!store_stamp_holds(w->store, call->prepared, n, stamp)) {
+		outq_truncate(&c->out, &w->source, start);
+		return false;
+	}
+	resp_tally_calls(resp_tally_command(w, op), 1, begun);
+	latency_count(&w->tally, command_rows[op].latency, 1);
+	counter_add(w, txn_commits, 1);
 	return true;
 }
 
@@ -245,12 +280,35 @@ can_tear(const struct resp_call *call)
 	return false;
 }
 
+/* KEYS and LOCKS have room for the N keys of CALL. */
+static bool
+run_on_own_keys(const struct resp_call *call, struct store_key *keys, struct store_lock *locks,
+    uint32_t n, bool tears)
+{
+	struct resp_call own = *call;
+	bool ran;
+
+	if (!prepare_own_keys(call, keys, n))
+		return false;
+	if (!(call->row->flags & RESP_NAMES_DB)) /* or a key lies in another database */
+		own.prepared = keys;
+	call->cmd->resp.call = &own;
+	if (!(ran = run_unlocked(&own, n)) && !copies_too_much(&own)) {
+		for (uint32_t i = 0; i < n; i++)
+			locks[i].note.hash = keys[i].hash;
+		ran = run_locked(&own, locks, n, tears);
+	}
+	call->cmd->resp.call = call;
+	return ran;
+}
+
 bool
 run_at_once(const struct resp_call *call)
 {
 	const struct conn *c = call->conn;
 	const uint32_t n = stored_key_count(call);
-	struct store_lock few[LOCKS_ON_STACK], *locks;
+	struct store_lock locks[KEYS_ON_STACK], *many;
+	struct store_key keys[KEYS_ON_STACK];
 	bool ran, tears;
 
 	if (resp_is_program(call) && !pop_suits_one_turn(call))
@@ -261,11 +319,12 @@ run_at_once(const struct resp_call *call)
 		return false;
 	if ((tears = can_tear(call)) && !txn_may_tear(c->worker))
 		return false;
-	locks = n <= LOCKS_ON_STACK ? few : malloc(n * sizeof(*locks));
-	ran = locks != NULL && hash_own_keys(call, locks, n) && !copies_too_much(call) &&
-	    run_locked(call, locks, n, tears);
-	if (locks != few)
-		free(locks);
+	if (n <= KEYS_ON_STACK)
+		return run_on_own_keys(call, keys, locks, n, tears);
+	if ((many = malloc(n * (sizeof(locks[0]) + sizeof(keys[0])))) == NULL)
+		return false;
+	ran = run_on_own_keys(call, (struct store_key *)(void *)(many + n), many, n, tears);
+	free(many);
 	return ran;
 }
 

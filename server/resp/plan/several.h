@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/buffer.h"
+#include "cluster/key_encode.h"
 #include "server/core/report.h"
 #include "server/resp/call.h"
 #include "server/resp/plan/gathered.h"
@@ -57,11 +58,22 @@ bool writes_one_key(const struct resp_call *call);
 bool has_whole_pairs(const struct resp_call *call);
 
 /* How many stored keys CALL uses: MOVE has one more than it has key arguments. */
-uint32_t stored_key_count(const struct resp_call *call);
+static inline uint32_t
+stored_key_count(const struct resp_call *call)
+{
+	return call->cmd->op == OP_RESP_MOVE ? 2 : resp_key_count(call);
+}
 
 /* The stored name of key I, which may lie in NAME, if CALL runs in the database DB. */
-struct slice stored_key_name(
-    const struct resp_call *call, unsigned db, uint32_t i, char name[STORE_KEY_MAX]);
+static inline struct slice
+stored_key_name(const struct resp_call *call, unsigned db, uint32_t i, char name[STORE_KEY_MAX])
+{
+	if (unlikely(call->row->flags & RESP_NAMES_DB) && i == 1) {
+		db = resp_gathered_target_db(call, db);
+		i = call->cmd->op == OP_RESP_MOVE ? 0 : 1;
+	}
+	return key_encode(name, db, call->argv[resp_key_index(call, i)]);
+}
 
 /* Bytes of a command of the N WORDS, which write_words writes at P. */
 size_t words_size(const struct slice *words, unsigned n);
