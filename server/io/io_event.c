@@ -235,6 +235,8 @@ event_answer(struct conn *c)
 			conn_sent(c, (size_t)n);
 	} else if (c->linked && c->in.len > c->in.at) {
 		io_read_link(c); /* the receive ended within a frame */
+	} else if (conn_missing(c) > 0) {
+		(void)io_read_rest(c, &(size_t){0}); /* epoll has no line to wait in */
 	}
 	return serve(c);
 }

@@ -111,7 +111,7 @@ def long_arguments(server, chance):
     clients = [fresh(server) for _ in range(6)]
     values = [[chance.randbytes(size + chance.randrange(4000)) for size in (7000, 30000, 128000, 700000, 62000, 500000)] for _ in clients]
     unsent = [b"".join(encode("SET", f"long{n}:{i}", value, "EX", 999) for i, value in enumerate(own)) for n, own in enumerate(values)]
-    unsent[:2] = (request[: chance.randrange(200000, 800000)] for request in unsent[:2])
+    unsent[:2] = (request[:chance.randrange(200000, 800000)] for request in unsent[:2])
     while any(unsent):
         n, size = chance.randrange(len(clients)), chance.choice((1, 3000, 40000, 900000))
         clients[n].send(unsent[n][:size])
