@@ -8,11 +8,16 @@
  *
  *	_geofind key command argument ...    an array of members, each followed by its zset_value
  */
+#include <sys/param.h>
+
 #include "server/resp/types/algebra/heap.h"
 #include "server/resp/types/geo/geo.h"
 
-#define SORTED       (GEO_ASCENDING | GEO_DESCENDING)
-#define LEVEL_EFFORT 6u /* for each level of a heap, in units of structure.effort */
+#define SORTED (GEO_ASCENDING | GEO_DESCENDING)
+
+/* In units of structure.effort. */
+#define LEVEL_EFFORT       6u /* for each level of a heap */
+#define CACHED_SEEK_EFFORT 50u
 
 enum stage { PARSES, COLLECTS, SORTS, REPLIES };
 
@@ -133,6 +138,18 @@ sort(struct collection *k, struct search *s)
 
 /* ---------------------------------------------------------------- replying */
 
+/* In the first slice, collect has just read the hit, so the seek to it misses no cache. */
+static struct slice
+member_of_hit(struct collection *k, uint32_t rank, double *score)
+{
+	const uint64_t before = k->s.effort;
+	const struct slice member = zset_at(&k->s, rank, score);
+
+	if (!k->is_resumed)
+		k->s.effort = MIN(k->s.effort, before + CACHED_SEEK_EFFORT + member.len);
+	return member;
+}
+
 static void
 reply_hit(struct collection *k, const struct search *s, uint32_t rank)
 {
@@ -140,7 +157,7 @@ reply_hit(struct collection *k, const struct search *s, uint32_t rank)
 	const bool needs_distance = q->options & (GEO_WITH_DISTANCE | GEO_STORES_DISTANCE);
 	char value[ZSET_VALUE_MAX];
 	double score, distance = 0;
-	const struct slice member = zset_at(&k->s, rank, &score);
+	const struct slice member = member_of_hit(k, rank, &score);
 
 	if (needs_distance)
 		distance = geo_filter_distance(&s->filter, geo_point_of(score)) / q->unit;
