@@ -391,6 +391,24 @@ run(const struct resp_call *call, const struct command_call *steps)
 						 : route(call, steps);
 }
 
+/* After so much progress, which takes some microseconds, the clock is read again. */
+#define CLOCK_WORK 16384u
+
+/* Whether CMD lies in W's batch behind another command. It has arrived before that one read the clock. */
+static bool
+follows_in_batch(const struct worker *w, const struct command *cmd)
+{
+	return (uintptr_t)cmd - (uintptr_t)&w->commands[1] < (WORKER_BATCH - 1) * sizeof(*cmd);
+}
+
+static __attribute__((noinline)) void
+end_long_command(struct conn *c, uint64_t work)
+{
+	(void)worker_clock_ms(c->worker);
+	if (work >= WORKER_STEP_WORK)
+		resp_pace(c, work);
+}
+
 static bool
 run_command(struct conn *c, const struct command_call *call)
 {
@@ -400,6 +418,8 @@ run_command(struct conn *c, const struct command_call *call)
 	struct resp_call resp;
 	bool accepted;
 
+	if (!follows_in_batch(c->worker, cmd))
+		(void)worker_clock_ms(c->worker);
 	if (unlikely(!resp_call_init_hashed(&resp, c, cmd, call->key))) {
 		buffer_fini(&c->session->staged);
 		c->session->refused = true;
@@ -408,13 +428,12 @@ run_command(struct conn *c, const struct command_call *call)
 			conn_close(c, CONN_ERROR);
 		return false;
 	}
-	(void)worker_clock_ms(c->worker);
 	accepted = run(&resp, call);
 	resp_call_fini(&resp);
 	if (unlikely((c->session->divert != NULL) != (c->session->queued > 0)))
 		store_relaxed(&c->session->queued, c->session->divert != NULL);
-	if (unlikely(progress_count - effort >= WORKER_STEP_WORK))
-		resp_pace(c, progress_count - effort);
+	if (unlikely(progress_count - effort >= CLOCK_WORK))
+		end_long_command(c, progress_count - effort);
 	return accepted;
 }
 
