@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/resp/parse.h"
+#include "proto/resp/plain.h"
 
 static bool
 take_sized(struct slice *reply, struct resp_element *e)
@@ -43,10 +44,24 @@ take(struct slice *reply, struct resp_element *e)
 	}
 }
 
+/* Most elements are short bulk strings. */
+static inline bool
+take_plain_bulk(struct slice *reply, struct resp_element *e)
+{
+	struct slice text;
+	const char *end = resp_plain_bulk(reply->ptr, reply->ptr + reply->len, &text);
+
+	if (end == NULL)
+		return false;
+	*e = (struct resp_element){.type = '$', .text = text, .number = (int64_t)text.len};
+	slice_advance(reply, (size_t)(end - reply->ptr));
+	return true;
+}
+
 bool
 resp_take(struct slice *reply, struct resp_element *e)
 {
-	if (take(reply, e))
+	if ((reply->len > 0 && take_plain_bulk(reply, e)) || take(reply, e))
 		return true;
 	*e = (struct resp_element){.type = '_', .text = SLICE_LITERAL("")};
 	return false;

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "server/command/gate.h"
@@ -279,10 +280,11 @@ txn_lock_at_once(struct txn *t)
 	    !hash_own_keys(t) || worker_lease_has_ended(w) || !parts_allocate(t, 1, true))
 		return false;
 	p = t->parts;
-	*p = (struct part){.txn = t,
-	    .is_here = true,
-	    .node_id = cw != NULL ? topology_node(cw->topology, cw->self)->id : 0};
 	branch_init(&p->branch, w, &local_ops, &t->share);
+	memset((char *)p + sizeof(p->branch), 0, sizeof(*p) - sizeof(p->branch));
+	p->txn = t;
+	p->is_here = true;
+	p->node_id = cw != NULL ? topology_node(cw->topology, cw->self)->id : 0;
 	if (!equip(p, uses) || branch_delays_move(&p->branch) ||
 	    !key_wait_begin(w, &p->branch.wait)) {
 		release(p);

@@ -57,11 +57,16 @@ find_nearby(struct txn *t, struct slice name, size_t n)
 {
 	const size_t count = txn_key_count(t);
 
-	for (size_t i = t->index.found; n > 0; n--, i = i + 1 < count ? i + 1 : 0)
-		if (slice_equal(txn_key_name(t, i), name)) {
+	for (size_t i = t->index.found; n > 0; n--, i = i + 1 < count ? i + 1 : 0) {
+		const struct slice other = txn_key_name(t, i);
+
+		/* The names of one transaction tend to begin alike. */
+		if (other.ptr[other.len - 1] == name.ptr[name.len - 1] &&
+		    slice_equal(other, name)) {
 			t->index.found = i;
 			return true;
 		}
+	}
 	return false;
 }
 
