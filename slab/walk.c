@@ -3,6 +3,7 @@
 
 #include "slab/database_scan.h"
 #include "slab/expire.h"
+#include "slab/hot.h"
 #include "slab/index.h"
 #include "slab/presence.h"
 #include "slab/queue.h"
@@ -164,6 +165,40 @@ search_chain(struct store *st, struct database_scan *scan, uint32_t number)
 	return visited;
 }
 
+/* Whether IT, which is not locked, has a plain key that differs from PREFIX. */
+static bool
+item_differs(const struct item *it, struct slice prefix)
+{
+	const size_t len = load_relaxed(&it->nkey);
+
+	return load_relaxed(&it->data[0]) != KEY_MAGIC[0] &&
+	    !bytes_equal(it->data, prefix.ptr, MIN(len, prefix.len));
+}
+
+/* The number of items in STEP, if a read without the lock of S (index.c) shows that all differ from
+ * PREFIX. Otherwise 0. */
+static unsigned
+count_differing(
+    const struct store *st, struct stripe *s, struct store_scan step, struct slice prefix)
+{
+	const uint32_t sequence = load_acquire(&s->sequence);
+	unsigned count = 0;
+
+	for (uint64_t n = step.next; n < load_acquire(&st->nbuckets); n += step.steps) {
+		const struct bucket *b = &st->buckets[n];
+
+		if (load_relaxed(&b->next) != 0)
+			return 0;
+		for (unsigned used = used_slots(b); used != 0; used &= used - 1, count++) {
+			const uint32_t ref = load_relaxed(&b->refs[__builtin_ctz(used)]);
+
+			if (ref == 0 || !item_differs(item_at(st, ref), prefix))
+				return 0;
+		}
+	}
+	return sequence % 2 == 0 && load_after_loads(&s->sequence) == sequence ? count : 0;
+}
+
 /* Visits the same buckets as store_scan. */
 static unsigned
 search_step(struct store *st, struct database_scan *scan, struct store_scan step)
@@ -172,6 +207,14 @@ search_step(struct store *st, struct database_scan *scan, struct store_scan step
 	unsigned visited = 0;
 
 	scan->work++;
+	/* The lock costs as much as all the rest, and most steps have no key with the prefix. */
+	if (scan->db == 0 && scan->prefix.len > 0) {
+		const unsigned differing = count_differing(st, s, step, scan->prefix);
+
+		scan->work += (uint64_t)differing * DATABASE_SCAN_ITEM_WORK;
+		if (differing > 0)
+			return 0;
+	}
 	stripe_lock(s);
 	for (uint64_t n = step.next; n < load_acquire(&st->nbuckets); n += step.steps)
 		visited += search_chain(st, scan, (uint32_t)n);

@@ -152,3 +152,19 @@ Test(presence, a_scan_skips_the_empty_buckets_that_it_has_met)
 		store_check(st);
 	}
 }
+
+Test(presence, a_scan_visits_only_the_keys_with_its_prefix)
+{
+	change(0, 0, MANY, true);
+	change(3, 0, MANY / 10, true);
+	for (unsigned db = 0; db <= 3; db += 3) {
+		struct store_scan at = {0, store_scan_steps(st)};
+		struct census c = {.db = db};
+		struct database_scan search = {db, SLICE_LITERAL("\5"), visit, &c, 0, UINT64_MAX};
+
+		/* One of 256 numbers begins with that byte. */
+		database_scan_run(st, &search, &at, at.steps, UINT64_MAX);
+		cr_assert(at.next == at.steps && c.visits[5] == 1);
+		cr_assert_eq(c.own, (keys_in(db) + 250) / 256);
+	}
+}
