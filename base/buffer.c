@@ -98,18 +98,21 @@ void
 buffer_append_u64(struct buffer *b, uint64_t number)
 {
 	const uint64_t bytes = htole64(number);
+	char *p = buffer_extend(b, sizeof(bytes));
 
-	buffer_append(b, slice_of((const char *)&bytes, sizeof(bytes)));
+	if (p != NULL)
+		memcpy(p, &bytes, sizeof(bytes));
 }
 
 char *
 buffer_extend_counted(struct buffer *b, size_t n)
 {
 	const uint32_t len = htole32((uint32_t)n);
+	char *p;
 
 	ASSERT(n <= UINT32_MAX);
-	buffer_append(b, slice_of((const char *)&len, sizeof(len)));
-	return buffer_extend(b, n);
+	p = buffer_extend(b, sizeof(len) + n);
+	return p != NULL ? mempcpy(p, &len, sizeof(len)) : NULL;
 }
 
 void

@@ -180,7 +180,9 @@ visit(void *context, const struct store_key *key, const struct store_view *view,
 	    (walk->asked.skipped >> store_type_family(view->type) & 1) ||
 	    !is_own(walk, name, view) || is_over(walk->worker, view))
 		return;
-	if ((p = buffer_extend_counted(&walk->found, parts.head.len + parts.tail_len)) != NULL)
+	if (parts.tail_len == 0)
+		buffer_append_counted(&walk->found, parts.head);
+	else if ((p = buffer_extend_counted(&walk->found, parts.head.len + parts.tail_len)) != NULL)
 		(void)store_view_key(walk->worker->store, key, view, p);
 }
 
