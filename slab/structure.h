@@ -208,7 +208,17 @@ void structure_encode_entry(
 /* Appends the entries from RANK on to TO, until that has grown by BYTES or more. Returns how many. */
 uint32_t structure_export(struct structure *s, uint32_t rank, size_t bytes, struct buffer *to);
 
-/* Inserts ENTRIES, which may be malformed, at the end. */
+/* Where a copied entry lies. Its value follows its key. */
+struct structure_place {
+	uint32_t offset, key_len, value_len;
+};
+
+/* Like structure_export for at most N entries, but faster: TO gets them in no order and among other
+ * bytes, and PLACES says where. TO is empty at first. */
+uint32_t structure_copy(struct structure *s, uint32_t rank, uint32_t n, size_t bytes,
+    struct buffer *to, struct structure_place *places);
+
+/* Inserts ENTRIES, which may be malformed, at the end. A draft takes many of them at a time. */
 void structure_import(struct structure *s, struct slice entries);
 
 /* Observers get this in store_mutation.change, with STORE_EVENT_SET. A structure that is stored
@@ -244,6 +254,11 @@ uint64_t structure_draft_bytes(const struct structure *draft);
 /* Until DRAFT is freed, its present size does not count against the limit. See memory_ceiling.h. */
 void structure_draft_exempt(struct structure *draft);
 
+/* Gives the empty DRAFT the entries of the item under KEY, in the form that they have there. DRAFT has
+ * the item's type, and no longer tail if it is packed. False unless the item has SEQNO, DRAFT's is_tree
+ * and no nodes, or if DRAFT has failed for lack of memory. */
+bool structure_draft_copy(struct structure *draft, const struct store_key *key, uint64_t seqno);
+
 /* Deletes the item under KEY, and gives its entries to DRAFT, an empty tree, in constant time. False,
  * and the item stays, unless it is a tree with SEQNO, or if DRAFT has failed for lack of memory. */
 bool structure_draft_take(struct structure *draft, const struct store_key *key, uint64_t seqno);
@@ -258,6 +273,7 @@ enum structure_result structure_draft_link(
  * For the view of a structure under its stripe's lock. Observers and visitors may call these. */
 
 bool structure_view_is_tree(const struct store_view *view);
+bool structure_view_has_nodes(const struct store_view *view);
 uint32_t structure_view_count(const struct store_view *view);
 uint64_t structure_view_bytes(const struct store_view *view); /* of memory */
 

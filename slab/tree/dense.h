@@ -182,6 +182,9 @@ void dense_detach(struct dense *d);
 /* How many members or other direct entries a tree of TYPE may have at most. */
 uint32_t dense_direct_max(enum store_type type);
 
+/* Whether a tree that has the member KEY at RANK has too many members for this form. */
+bool dense_is_outgrown(enum store_type type, uint32_t rank, struct slice key);
+
 bool dense_insert(struct dense *d, uint32_t rank, struct entry e);
 bool dense_set_value(struct dense *d, uint32_t rank, struct slice value);
 bool dense_remove(struct dense *d, uint32_t rank, uint32_t n);

@@ -31,6 +31,17 @@ dense_direct_max(enum store_type type)
 	return type == STORE_SET_TYPE ? INTEGERS_MAX : limits[type].direct;
 }
 
+bool
+dense_is_outgrown(enum store_type type, uint32_t rank, struct slice key)
+{
+	int64_t n;
+
+	if (rank < limits[type].direct)
+		return false;
+	slice_advance(&key, HASH_PREFIX);
+	return rank >= dense_direct_max(type) || !integer_parse(key, &n);
+}
+
 /* ---------------------------------------------------------------- the window */
 
 bool

@@ -80,6 +80,25 @@ entry_len(struct entry e)
 	return e.key_len + e.value_len;
 }
 
+/* The size of the first of ENTRIES, which may be malformed, if each number of its head has one byte.
+ * Otherwise 0. */
+static inline uint32_t
+entry_short_size(struct slice entries)
+{
+	const unsigned char *head = (const unsigned char *)entries.ptr;
+	uint32_t size;
+
+	if (entries.len == 0 || head[0] >= 0x80)
+		return 0;
+	size = 1 + head[0] / 2u;
+	if (head[0] & 1) {
+		if (entries.len < 2 || head[1] == 0 || head[1] >= 0x80)
+			return 0;
+		size += 1u + head[1];
+	}
+	return size <= entries.len ? size : 0;
+}
+
 /* ---------------------------------------------------------------- comparing keys */
 
 /* The first 8 bytes of a key as a number with the same order, padded with zeros. */

@@ -495,6 +495,15 @@ tree_insert(struct tree *t, uint32_t rank, const char *encoded)
 }
 
 bool
+tree_open_end(struct tree *t, uint32_t load)
+{
+	if (!find_room(t, t->head.count, load))
+		return false;
+	widen_gap(t, t->leaf, load);
+	return true;
+}
+
+bool
 tree_overwrite(struct tree *t, uint32_t rank, struct slice value)
 {
 	const uint32_t at = tree_seek(t, rank);

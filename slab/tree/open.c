@@ -315,10 +315,7 @@ view_reader_init(struct view_reader *r, struct store *st, const struct store_key
 
 	ASSERT(view->locked && view->type != STORE_STRING);
 	*s = (struct structure){.store = st, .key = key};
-	*t = (struct tree){0};
-	r->state.edits = (struct buffer){0};
-	r->state.packed.offsets[0] = 0;
-	r->state.dense.window = NULL;
+	state_init(&r->state);
 	state_begin(s, &r->state);
 	take_view(s, view);
 	if (!item_is_large(view->item))
@@ -338,6 +335,12 @@ structure_view_is_tree(const struct store_view *view)
 {
 	return view->type != STORE_STRING &&
 	    (item_is_large(view->item) || (dense_bits(item_stored(view->item)) & DENSE_TREE));
+}
+
+bool
+structure_view_has_nodes(const struct store_view *view)
+{
+	return view->type != STORE_STRING && item_is_large(view->item);
 }
 
 /* The thread's own state may belong to the edit that is being observed. */

@@ -35,6 +35,17 @@ item_dense_bits(struct item *it)
 	return item_type(it) == STORE_STRING || item_is_large(it) ? 0 : dense_bits(item_stored(it));
 }
 
+/* STATE is large, and most of it is written before it is read. */
+static inline void
+state_init(struct structure_state *state)
+{
+	state->is_open = state->is_locked = false;
+	state->edits = (struct buffer){0};
+	state->tree = (struct tree){0};
+	state->packed.offsets[0] = 0;
+	state->dense.window = NULL;
+}
+
 /* Makes S an empty packed structure that uses STATE. */
 static inline void
 state_begin(struct structure *s, struct structure_state *state)
@@ -89,6 +100,16 @@ void view_reader_fini(struct view_reader *r);
 
 /* Makes S a tree with the same entries, unless it is one (edit.c). */
 void structure_grow(struct structure *s);
+
+/* ---------------------------------------------------------------- draft.c
+ *
+ * ENTRIES may be malformed. */
+
+/* Gives an empty tree nodes if the ENTRIES that it is about to get would outgrow the dense form. */
+void draft_expect(struct structure *draft, struct slice entries);
+
+/* Takes the first of ENTRIES, and appends them as they are encoded. False if it can take none so. */
+bool draft_append(struct structure *draft, struct slice *entries);
 
 /* ---------------------------------------------------------------- form.c */
 

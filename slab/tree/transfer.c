@@ -2,6 +2,9 @@
 #include "base/long_copy.h"
 #include "slab/tree/state.h"
 
+#define EFFORT_COPIED 4u  /* of an entry that is copied with its neighbours */
+#define LEAF_COPY_MIN 32u /* fewer entries are not worth a copy of their whole leaf */
+
 static ALWAYS_INLINE bool
 take_number(struct slice *from, uint32_t *n)
 {
@@ -67,29 +70,160 @@ structure_encode_entry(struct buffer *to, struct slice prefix, struct slice key,
 	to->len = (size_t)(at - to->data);
 }
 
+static void
+export_entry(struct structure *s, uint32_t rank, struct buffer *to)
+{
+	struct dense_entry e;
+	char *at;
+
+	if (s->form != FORM_DENSE) {
+		const struct slice key = structure_key(s, rank);
+
+		structure_encode_entry(to, SLICE_LITERAL(""), key, structure_value(s, rank));
+		return;
+	}
+	dense_entry(&s->state->dense, rank, &e);
+	if ((at = buffer_extend(to, dense_entry_size(&e))) != NULL)
+		structure_spend(s,
+		    2 * (uint64_t)EFFORT_ENTRY +
+			(size_t)(dense_entry_put(&e, at) - at) / EFFORT_BYTES);
+}
+
+/* Whether RANK is entry *I of the finger's leaf, and the cells there are encoded entries. */
+static inline bool
+has_plain_leaf(struct structure *s, uint32_t rank, uint32_t *i)
+{
+	if (!structure_has_nodes(s))
+		return false;
+	*i = tree_seek(&s->state->tree, rank);
+	return !tree_must_decode(&s->state->tree);
+}
+
+/* Appends the cells of LEAF from FIRST on, until TO has LEN bytes or more. Returns how many. */
+static uint32_t
+export_cells(struct structure *s, struct node *leaf, uint32_t first, size_t len, struct buffer *to)
+{
+	char *const begin = buffer_extend(to, leaf->used), *at = begin;
+	uint32_t i = first;
+
+	if (begin == NULL)
+		return 0;
+	to->len -= leaf->used;
+	for (; i < leaf->count && to->len + (size_t)(at - begin) < len; i++) {
+		const char *cell = leaf_cell(leaf, i);
+		const struct entry e = entry_at(cell);
+		const size_t size = (size_t)(e.body - cell) + entry_len(e);
+
+		bytes_copy(at, cell, size);
+		at += size;
+	}
+	to->len += (size_t)(at - begin);
+	structure_spend(s, (i - first) * EFFORT_ENTRY + (size_t)(at - begin) / EFFORT_BYTES);
+	return i - first;
+}
+
 uint32_t
 structure_export(struct structure *s, uint32_t rank, size_t bytes, struct buffer *to)
 {
-	const size_t begin = to->len;
-	uint32_t n = 0;
+	const size_t len = bytes < SIZE_MAX - to->len ? to->len + bytes : SIZE_MAX;
+	struct packed *p = &s->state->packed;
+	uint32_t next = rank, i;
 
-	for (; rank + n < s->count && to->len - begin < bytes; n++) {
-		const struct slice key = structure_key(s, rank + n),
-				   value = structure_value(s, rank + n);
-
-		structure_encode_entry(to, SLICE_LITERAL(""), key, value);
-		if (to->failed)
-			break;
+	if (s->form == FORM_PLAIN && rank == 0 && p->len <= bytes) {
+		buffer_append(to, slice_of(packed_entries(p), p->len));
+		structure_spend(s, EFFORT_ENTRY + p->len / EFFORT_BYTES);
+		return to->failed ? 0 : s->count;
 	}
-	return n;
+	while (next < s->count && to->len < len && !to->failed) {
+		if (has_plain_leaf(s, next, &i)) {
+			next += export_cells(s, s->state->tree.leaf, i, len, to);
+		} else {
+			export_entry(s, next, to);
+			next += !to->failed;
+		}
+	}
+	return next - rank;
+}
+
+/* The place of ENTRY in a copy that has the bytes of FROM at OFFSET. */
+static inline struct structure_place
+place_of(const char *entry, const char *from, uint32_t offset)
+{
+	const struct entry e = entry_at(entry);
+
+	return (struct structure_place){offset + (uint32_t)(e.body - from), e.key_len, e.value_len};
+}
+
+/* Copies all bytes of CELLS, which has the N entries at OFFSETS from BASE. */
+static inline void
+copy_cells(struct slice cells, const char *base, const uint16_t *offsets, uint32_t n,
+    struct buffer *to, struct structure_place *places)
+{
+	const uint32_t begin = (uint32_t)to->len;
+
+	buffer_append(to, cells);
+	for (uint32_t i = 0; i < n; i++)
+		places[i] = place_of(base + offsets[i], cells.ptr, begin);
+}
+
+/* Copies at least one entry from RANK on, and at most N. Returns how many. */
+static uint32_t
+copy_some(struct structure *s, uint32_t rank, uint32_t n, struct buffer *to,
+    struct structure_place *places)
+{
+	struct packed *p = &s->state->packed;
+	const size_t begin = to->len;
+	uint32_t i;
+
+	if (s->form == FORM_PLAIN) {
+		const char *base = packed_entries(p);
+
+		if (rank + n > p->known)
+			packed_index(p, rank + n);
+		copy_cells(slice_of(base + p->offsets[rank],
+			       (size_t)(p->offsets[rank + n] - p->offsets[rank])),
+		    base, p->offsets + rank, n, to, places);
+		return n;
+	}
+	if (n >= LEAF_COPY_MIN && has_plain_leaf(s, rank, &i)) {
+		struct node *leaf = s->state->tree.leaf;
+		const char *base = (const char *)leaf;
+
+		n = n < leaf->count - i ? n : leaf->count - i;
+		copy_cells(slice_of(base + leaf->heap, leaf_size(s->store, leaf) - leaf->heap),
+		    base, leaf_slots(leaf) + i, n, to, places);
+		return n;
+	}
+	export_entry(s, rank, to);
+	if (!to->failed)
+		*places = place_of(to->data + begin, to->data, 0);
+	return 1;
+}
+
+uint32_t
+structure_copy(struct structure *s, uint32_t rank, uint32_t n, size_t bytes, struct buffer *to,
+    struct structure_place *places)
+{
+	uint32_t done = 0;
+
+	ASSERT(to->len == 0 && rank <= s->count && n <= s->count - rank);
+	while (done < n && to->len < bytes && !to->failed)
+		done += copy_some(s, rank + done, n - done, to, places + done);
+	structure_spend(s, (uint64_t)done * EFFORT_COPIED + to->len / EFFORT_BYTES);
+	return to->failed ? 0 : done;
 }
 
 void
 structure_import(struct structure *s, struct slice entries)
 {
+	const bool is_draft = s->state->tree.is_draft;
 	struct slice key, value;
 
+	if (is_draft)
+		draft_expect(s, entries);
 	while (entries.len > 0 && !structure_has_failed(s)) {
+		if (is_draft && draft_append(s, &entries))
+			continue;
 		if (structure_take_entry(&entries, &key, &value))
 			structure_insert(s, s->count, SLICE_LITERAL(""), key, value);
 		else

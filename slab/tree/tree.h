@@ -162,6 +162,9 @@ bool blob_overwrite(struct tree *t, struct entry cell, struct slice value);
 void tree_insert(struct tree *t, uint32_t rank, const char *encoded);
 void tree_remove(struct tree *t, uint32_t rank, uint32_t n);
 
+/* Puts the finger on a last leaf, which may be new, whose gap has LOAD bytes for cells and slots. */
+bool tree_open_end(struct tree *t, uint32_t load);
+
 /* Fills all leaves. It needs no memory and cannot be undone, so IS_DRAFT is set. */
 void tree_compact(struct tree *t);
 
