@@ -16,6 +16,9 @@
  * If all keys have one primary, the program runs there, and a command costs little more than its
  * executor. Otherwise a command for another node takes a round trip. The same holds inside MULTI and
  * in a script. One worker calls all functions.
+ *
+ * A program that needs no commands for local keys may run *at once*: on the client's connection, to its
+ * end, and without a transaction. It must be short then.
  */
 #ifndef SERVER_RESP_PROGRAM_H
 #define SERVER_RESP_PROGRAM_H
@@ -35,6 +38,7 @@ struct program {
 	struct conn *conn;            /* has the client's database and version of RESP */
 	struct slice result;          /* of the last command, until the next one runs */
 	uint16_t dialect;             /* for commands: at first the client's database, and RESP2 */
+	bool is_at_once;
 };
 
 struct program_ops {
@@ -48,6 +52,10 @@ struct program_ops {
  * again. STATE owns nothing yet. */
 void program_start(
     const struct resp_call *call, const struct program_ops *ops, const void *state, size_t size);
+
+/* The program CALL may run at once if both are true. The second needs its keys local and locked. */
+bool program_needs_no_commands(const struct resp_call *call);
+bool program_is_short(const struct resp_call *call);
 
 /* ---------------------------------------------------------------- for RESUME */
 
@@ -68,6 +76,11 @@ void program_words(struct program *p, const struct slice *words, size_t n);
  * KEY_BYTES_MAX bytes. That command locks it, so the transaction should be open (txn_open). If the
  * user lacks the permission or the keys are too many, replaces the reply by an error. */
 bool program_may_read(struct program *p, struct slice key);
+
+/* Has READ run at once, like a command that only reads keys of the program and has no result. C has
+ * p->dialect. False if that takes a command, which it never does if p->is_at_once. */
+typedef void program_reader(struct conn *c, void *context);
+bool program_read_here(struct program *p, program_reader *read, void *context);
 
 /* Whether some commands take a round trip. */
 bool program_is_spread(struct program *p);

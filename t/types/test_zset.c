@@ -328,9 +328,13 @@ check_algebra(unsigned nodes, bool of_sets, const unsigned steps[INPUTS])
 			m.scores[j] = m.scores[j] != 0;
 		talk_ask(s, "ZDIFF 1 %s WITHSCORES", to);
 		hear_members(s, &m, false);
+		if (!of_sets)
+			expect_key(s, to, &m);
 	}
+	talk_ask(s, "ZDIFF 2 %s %s", k[1], k[1]);
+	HEAR(s, "*0\r\n");
 	talk_ask(s, "ZINTERCARD 2 %s %s LIMIT 300", k[1], k[1]);
-	hear_number(s, 300);
+	hear_number(s, length_of(&in[1]) < 300 ? length_of(&in[1]) : 300);
 	talk_free(t);
 }
 
@@ -340,7 +344,77 @@ Test(zset, algebra_follows_the_model)
 		check_algebra(nodes, false, (const unsigned[]){3, 5, 50});
 		check_algebra(nodes, false, (const unsigned[]){5, 2, 3});
 		check_algebra(nodes, true, (const unsigned[]){41, 3, 4});
+		check_algebra(nodes, false, (const unsigned[]){3, 2, 2});
+		check_algebra(nodes, true, (const unsigned[]){4, 3, 3});
+		check_algebra(nodes, false, (const unsigned[]){100, 150, 250});
+		check_algebra(nodes, true, (const unsigned[]){100, 150, 250});
 	}
+}
+
+/* Gives the set "s" N members: the numbers from 0 on, each after PREFIX. */
+static void
+fill_set(struct speaker *s, const char *prefix, unsigned n)
+{
+	SAY(s, "SET s 1", OK);
+	SAY(s, "DEL s", ":1\r\n");
+	for (unsigned i = n; i-- > 0;) {
+		talk_ask(s, "SADD s %s%u", prefix, i);
+		hear_number(s, 1);
+	}
+}
+
+/* Each side of the limits of the packed forms, and of the members that a command collects. */
+Test(zset, a_stored_result_of_any_size_can_be_searched)
+{
+	static const char long_prefix[] = "so-long-that-a-sorted-set-has-the-member-only-once:";
+	static const struct {
+		const char *prefix;
+		unsigned count;
+	} cases[] = {{"m", 128}, {"m", 129}, {"", 512}, {"", 513}, {long_prefix, 70},
+	    {long_prefix, 90}, {long_prefix, 2500}};
+	struct talk *t = talk_new(0);
+	struct speaker *s = talk_client(t, 0);
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		const unsigned n = cases[i].count;
+
+		fill_set(s, cases[i].prefix, n);
+		talk_ask(s, "SUNIONSTORE set s");
+		hear_number(s, n);
+		talk_ask(s, "ZINTERSTORE zset 1 s WEIGHTS 2");
+		hear_number(s, n);
+		for (unsigned j = 0; j < n; j++) {
+			talk_ask(s, "SREM set %s%u", cases[i].prefix, j);
+			hear_number(s, 1);
+			talk_ask(s, "ZREM zset %s%u", cases[i].prefix, j);
+			hear_number(s, 1);
+		}
+		SAY(s, "EXISTS set zset", ":0\r\n");
+	}
+	SAY(s, "SADD numbers 7 -3 100", ":3\r\n");
+	SAY(s, "SUNIONSTORE set numbers", ":3\r\n");
+	SAY(s, "SMEMBERS set", "*3\r\n$2\r\n-3\r\n$1\r\n7\r\n$3\r\n100\r\n");
+	talk_free(t);
+}
+
+Test(zset, only_a_command_on_small_keys_runs_at_once)
+{
+	struct talk *t = talk_new(0);
+	struct speaker *s = talk_client(t, 0);
+	struct model m;
+
+	fill(s, "large", false, &m, 1);
+	hear_number(s, MEMBERS);
+	SAY(s, "RPUSH words a 1", ":2\r\n");
+	talk_send(s, SLICE_LITERAL("PING\r\nSORT words STORE to\r\nSINTER words\r\nEXISTS to\r\n"));
+	HEAR(s,
+	    "+PONG\r\n-ERR One or more scores can't be converted into double\r\n"
+	    "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n:0\r\n");
+	talk_ask(s, "ZINTERCARD 2 large large");
+	talk_turn(t);
+	cr_assert_eq(s->received.len, 0);
+	hear_number(s, MEMBERS);
+	talk_free(t);
 }
 
 Test(zset, a_union_tells_members_with_one_hash_apart)

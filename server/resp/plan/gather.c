@@ -2,6 +2,7 @@
  * otherwise in the rounds of a plan (plan.h). */
 #include <stdlib.h>
 
+#include "server/core/outq_edit.h"
 #include "server/core/worker.h"
 #include "server/resp/item.h"
 #include "server/resp/plan/plan_impl.h"
@@ -37,18 +38,27 @@ gather_needs_value(unsigned op, uint32_t i)
 	return i < commands[op].values;
 }
 
+/* Gives the zeroed ITEMS of CALL their names. */
+static void
+name_items(const struct resp_call *call, struct resp_item *items, uint32_t n)
+{
+	const unsigned db = resp_db(call->conn);
+
+	for (uint32_t i = 0; i < n; i++) {
+		items[i].name = call->argv[resp_key_index(call, i < resp_key_count(call) ? i : 0)];
+		items[i].db = i == 1 ? resp_gathered_target_db(call, db) : db;
+	}
+}
+
 /* Returns the items of CALL with their names, for the caller to free. NULL if memory is out. */
 static struct resp_item *
 gather_items(const struct resp_call *call)
 {
 	const uint32_t n = stored_key_count(call);
-	const unsigned db = resp_db(call->conn);
 	struct resp_item *items = calloc(n, sizeof(*items));
 
-	for (uint32_t i = 0; items != NULL && i < n; i++) {
-		items[i].name = call->argv[resp_key_index(call, i < resp_key_count(call) ? i : 0)];
-		items[i].db = i == 1 ? resp_gathered_target_db(call, db) : db;
-	}
+	if (items != NULL)
+		name_items(call, items, n);
 	return items;
 }
 
@@ -97,9 +107,10 @@ gather_cancel(unsigned op, struct resp_item *items, uint32_t n)
 /* ---------------------------------------------------------------- on one node */
 
 static bool
-read_items(const struct resp_call *call, struct resp_item *items, char *copies[VALUES_MAX])
+read_items(
+    const struct resp_call *call, struct resp_item *items, uint32_t n, char *copies[VALUES_MAX])
 {
-	for (uint32_t i = 0; i < stored_key_count(call); i++) {
+	for (uint32_t i = 0; i < n; i++) {
 		const bool with_value = gather_needs_value(call->cmd->op, i);
 
 		if (!resp_item_read(
@@ -111,13 +122,13 @@ read_items(const struct resp_call *call, struct resp_item *items, char *copies[V
 
 /* Applies the changes of the kind CHANGE, and returns the first refusal. */
 static enum store_result
-apply(const struct resp_call *call, const struct resp_item *items, enum item_change change)
+apply(struct conn *c, const struct resp_item *items, uint32_t n, enum item_change change)
 {
 	enum store_result first = STORE_OK;
 
-	for (uint32_t i = 0; i < stored_key_count(call); i++) {
+	for (uint32_t i = 0; i < n; i++) {
 		const enum store_result result =
-		    items[i].change == change ? resp_item_apply(call->conn, &items[i]) : STORE_OK;
+		    items[i].change == change ? resp_item_apply(c, &items[i]) : STORE_OK;
 
 		first = first != STORE_OK ? first : result;
 	}
@@ -126,76 +137,95 @@ apply(const struct resp_call *call, const struct resp_item *items, enum item_cha
 
 /* A source is deleted only after its target has been stored. */
 static enum store_result
-apply_all(const struct resp_call *call, struct resp_item *items)
+apply_all(const struct resp_call *call, struct resp_item *items, uint32_t n)
 {
-	const enum store_result result = apply(call, items, ITEM_PUT);
+	const enum store_result result = apply(call->conn, items, n, ITEM_PUT);
 
 	if (result != STORE_OK)
-		gather_cancel(call->cmd->op, items, stored_key_count(call));
-	(void)apply(call, items, ITEM_DELETE);
+		gather_cancel(call->cmd->op, items, n);
+	(void)apply(call->conn, items, n, ITEM_DELETE);
 	return result;
 }
 
-/* Whether CALL may give the memory of its first item to the second. A value lies in its pool's
+/* Lets the value of the first of two ITEMS stay in the store where it can. A value lies in its pool's
  * memory, so another pool gets a copy. So does a pool that may refuse it. */
-static bool
-prepare_move(const struct resp_call *call, struct resp_item *items)
+static void
+prepare_transfer(unsigned op, struct resp_item *items)
 {
-	const unsigned op = call->cmd->op;
-	struct target source, t;
+	const struct target *source = items[0].target, *t = items[1].target;
 
-	if (op != OP_RESP_RENAME && op != OP_RESP_RENAMENX && op != OP_RESP_MOVE)
-		return false;
-	target_init(&source, call->conn, items[0].db, items[0].name);
-	target_init(&t, call->conn, items[1].db, items[1].name);
-	if (quota_slot(t.store, &source.key) != quota_slot(t.store, &t.key) ||
-	    store_shares_values(t.store, &t.key))
-		return false;
+	items[0].copies_chunk = t->tail.len == 0;
+	if (op == OP_RESP_COPY ||
+	    quota_slot(t->store, &source->key) != quota_slot(t->store, &t->key) ||
+	    store_shares_values(t->store, &t->key))
+		return;
 	items[0].moves_tree = true;
-	items[0].moves_string = source.tail.len == 0 && t.tail.len == 0;
-	return true;
+	items[0].moves_string = source->tail.len == 0 && t->tail.len == 0;
 }
 
-/* Whether the value that ITEM puts has stayed in the store. */
+/* Whether the second of ITEMS gets the memory of the first. */
 static bool
-puts_large_value(const struct resp_item *item)
+moves_value(const struct resp_item *items)
 {
-	if (item->change != ITEM_PUT)
+	if (!items[0].moves_tree || items[1].change != ITEM_PUT || items[1].value.ptr != NULL)
 		return false;
-	return item->piece.type == STORE_STRING ? item->value.ptr == NULL : item->piece.is_tree;
+	return items[1].piece.type == STORE_STRING || items[1].piece.is_tree;
 }
 
-/* Executes CALL for the next piece of ITEMS. False if another piece follows, and there is no reply yet.
- * A client's connection cannot keep the keys locked, so it stores no such piece. */
-static bool
-run_piece(const struct resp_call *call, struct resp_item *items)
+/* Executes CALL for the next piece of its N ITEMS. Returns the rank of the piece that follows, or 0
+ * after the reply. A client's connection cannot keep the keys locked, so it stores no such piece. */
+static uint32_t
+run_piece(const struct resp_call *call, struct resp_item *items, uint32_t n)
 {
-	const uint32_t n = stored_key_count(call);
-	const bool may_move = prepare_move(call, items);
+	struct conn *c = call->conn;
+	const struct outq_mark start = outq_mark(&c->out);
 	char *copies[VALUES_MAX] = {NULL};
-	enum store_result result = STORE_OK;
-	struct buffer reply = {.failed = !read_items(call, items, copies)};
-	bool is_done;
+	enum store_result result = STORE_NO_MEMORY;
+	bool has_more = false;
 
-	if (!reply.failed)
-		gather_decide(call, items, &reply);
-	is_done = !gather_has_more(items, n);
-	if (reply.failed) {
-		result = STORE_NO_MEMORY;
-	} else if (may_move && puts_large_value(&items[1])) {
-		result = transfer_move(call->conn, &items[1]);
-		is_done = true;
-	} else if (is_done || call->conn->inner) {
-		result = apply_all(call, items);
+	if (read_items(call, items, n, copies)) {
+		commands[call->cmd->op].decide(call, items, n);
+		has_more = gather_has_more(items, n);
+		if (moves_value(items))
+			result = transfer_move(&items[1]);
+		else
+			result = !has_more || c->inner ? apply_all(call, items, n) : STORE_OK;
 	}
-	if (resp_item_reply_refusal(call->conn, result))
-		is_done = true;
-	else if (is_done)
-		resp_raw(call->conn, buffer_bytes(&reply));
 	for (unsigned i = 0; i < VALUES_MAX; i++)
 		free(copies[i]);
-	buffer_fini(&reply);
-	return is_done;
+	if (!has_more && !resp_item_is_refused(result))
+		return 0;
+	outq_truncate(&c->out, &c->worker->source, start);
+	return resp_item_reply_refusal(c, result) ? 0 : items[0].piece.next;
+}
+
+/* run_piece for the piece at RANK of a command that gives one key the value of another. */
+static uint32_t
+run_transfer(const struct resp_call *call, uint32_t rank)
+{
+	struct target source, t;
+	struct resp_item items[] = {{.target = &source, .piece.rank = rank}, {.target = &t}};
+
+	name_items(call, items, 2);
+	target_of(&source, call, 0);
+	if (call->row->flags & RESP_NAMES_DB)
+		target_init(&t, call->conn, items[1].db, items[1].name);
+	else
+		target_of(&t, call, 1);
+	prepare_transfer(call->cmd->op, items);
+	return run_piece(call, items, 2);
+}
+
+static void
+run_other(const struct resp_call *call)
+{
+	struct resp_item *items = gather_items(call);
+
+	if (items == NULL)
+		(void)item_reply_refusal(call->conn, STORE_NO_MEMORY);
+	else
+		(void)run_piece(call, items, stored_key_count(call));
+	free(items);
 }
 
 /* A copy of several pieces, as a step of a transaction. The step's bytes stay until it has ended. */
@@ -205,22 +235,6 @@ struct long_copy {
 	uint32_t rank;
 };
 
-/* Executes CALL for the piece at RANK. Returns the rank of the next piece, or 0 after the reply. */
-static uint32_t
-run_from(const struct resp_call *call, uint32_t rank)
-{
-	struct resp_item *items = gather_items(call);
-
-	if (items == NULL) {
-		(void)item_reply_refusal(call->conn, STORE_NO_MEMORY);
-		return 0;
-	}
-	items[0].piece.rank = rank;
-	rank = run_piece(call, items) ? 0 : items[0].piece.next;
-	free(items);
-	return rank;
-}
-
 static enum report_result
 long_copy_more(struct conn *c, struct conn_report *report)
 {
@@ -229,7 +243,7 @@ long_copy_more(struct conn *c, struct conn_report *report)
 
 	if (!stored_call_init(&s, c, copy->bytes))
 		return REPORT_DONE;
-	copy->rank = run_from(&s.call, copy->rank);
+	copy->rank = run_transfer(&s.call, copy->rank);
 	resp_call_fini(&s.call);
 	return copy->rank != 0 ? REPORT_PAUSE : REPORT_DONE;
 }
@@ -243,10 +257,14 @@ long_copy_free(struct conn_report *report)
 void
 resp_exec_gathered(const struct resp_call *call)
 {
-	const uint32_t rank = run_from(call, 0);
 	struct long_copy *copy;
+	uint32_t rank;
 
-	if (rank == 0)
+	if (commands[call->cmd->op].values != 1) {
+		run_other(call);
+		return;
+	}
+	if ((rank = run_transfer(call, 0)) == 0)
 		return;
 	if (!call->conn->inner) {
 		call->session->is_repeated = true;

@@ -14,6 +14,7 @@
 #include "server/resp/reply.h"
 #include "server/resp/types/collection.h"
 #include "server/resp/types/transfer.h"
+#include "slab/flash/stubs.h"
 #include "slab/flush.h"
 #include "slab/strings/string_move.h"
 
@@ -33,16 +34,40 @@ describe(struct resp_item *item, const struct worker *w, const struct store_view
 		item->ttl_ms = 1;
 }
 
+/* Whether the structure in VIEW stays in the store: see struct resp_item. */
+static bool
+stays_stored(const struct resp_item *item, const struct store_view *view)
+{
+	if (item->piece.rank != 0)
+		return false;
+	if (item->moves_tree && structure_view_is_tree(view))
+		return true;
+	return item->copies_chunk && !structure_view_has_nodes(view);
+}
+
 static bool
 read_value(const struct target *t, struct resp_item *item, char **copy)
 {
+	struct store_entry entry;
 	struct snapshot s;
+	bool stays;
 
-	snapshot_read(&s, t, target_access(t));
+	item_enter_living(t, &entry);
+	store_entry_read_value(&entry);
+	if (entry.found && target_access(t) != 0)
+		store_entry_count(&entry);
+	stays = entry.found && entry.view.type != STORE_STRING && stays_stored(item, &entry.view);
+	item->piece.is_tree = stays && structure_view_is_tree(&entry.view);
+	snapshot_take(&s, t, &entry);
+	store_leave(&entry);
 	item->found = s.found;
 	item->seqno = s.seqno;
 	describe(item, t->conn->worker, &s.view);
 	item->piece.next = 0;
+	if (stays) {
+		item->value = (struct slice){NULL, 0};
+		return true;
+	}
 	if (s.view.type != STORE_STRING)
 		return transfer_read(t, item, copy);
 	if (item->moves_string && s.view.size >= STRING_MOVE_SIZE_MIN) {
@@ -59,21 +84,32 @@ read_value(const struct target *t, struct resp_item *item, char **copy)
 	return *copy != NULL;
 }
 
+/* The result may be ROOM. */
+static const struct target *
+target_of_item(struct conn *c, const struct resp_item *item, struct target *room)
+{
+	if (item->target != NULL)
+		return item->target;
+	target_init(room, c, item->db, item->name);
+	return room;
+}
+
+/* Only a step has to tell of a hash whether it is small: see step_shows_update. */
 bool
 resp_item_read(struct conn *c, struct resp_item *item, bool with_value, char **copy)
 {
 	struct store_view view;
-	struct target t;
+	struct target room;
+	const struct target *t = target_of_item(c, item, &room);
 
-	target_init(&t, c, item->db, item->name);
-	item->flushed = store_flushed_key(t.store, &t.key);
+	item->flushed = store_flushed_key(t->store, &t->key);
 	item->value = slice_of("", 0);
 	if (with_value)
-		return read_value(&t, item, copy);
-	item->found = item_peek(&t, 0, &view);
+		return read_value(t, item, copy);
+	item->found = item_peek(t, 0, &view);
 	describe(item, c->worker, &view);
-	if (store_type_family(item->piece.type) == STORE_HASH)
-		item->piece.is_tree = !room_is_small_hash(c->worker, &t.key);
+	if (item->target == NULL && store_type_family(item->piece.type) == STORE_HASH)
+		item->piece.is_tree = !room_is_small_hash(c->worker, &t->key);
 	return true;
 }
 
@@ -142,6 +178,12 @@ apply_structure(const struct target *t, const struct resp_item *item)
 }
 
 bool
+resp_item_is_refused(enum store_result result)
+{
+	return result == STORE_NOT_STORED || item_is_refused(result);
+}
+
+bool
 resp_item_reply_refusal(struct conn *c, enum store_result result)
 {
 	return result == STORE_NOT_STORED ? collection_reply_refusal(c, STRUCTURE_NOT_SHARED)
@@ -153,20 +195,21 @@ resp_item_apply(struct conn *c, const struct resp_item *item)
 {
 	struct store_head head = {.flags = item->flags, .size = item->value.len};
 	enum store_result result = STORE_OK;
-	struct target t;
+	struct target room;
+	const struct target *t = target_of_item(c, item, &room);
 
-	target_init(&t, c, item->db, item->name);
 	if (item->change == ITEM_PUT && item->piece.type != STORE_STRING)
-		return apply_structure(&t, item);
-	store_head_expire(&head, resp_item_deadline(&t, item));
+		return apply_structure(t, item);
+	if (item->change == ITEM_PUT)
+		store_head_expire(&head, resp_item_deadline(t, item));
 	notify_begin((enum notify_change)item->event);
 	if (item->change == ITEM_PUT)
-		result = item_set(&t, &head, item->value.ptr, STORE_SET);
+		result = item_set(t, &head, item->value.ptr, STORE_SET);
 	else if (item->change == ITEM_DELETE)
-		(void)item_delete(&t, NULL);
+		(void)item_delete(t, NULL);
 	notify_end();
 	if (item->change == ITEM_PUT && result == STORE_OK)
-		resp_item_follow_flush(&t, item);
+		resp_item_follow_flush(t, item);
 	return result;
 }
 
@@ -220,6 +263,7 @@ plan_copy(struct resp_item *items, bool replaces, enum notify_change event)
 	items[1].seqno = items[0].seqno;
 	items[1].source = items[0].name;
 	items[1].source_db = items[0].db;
+	items[1].source_target = items[0].target;
 	items[1].flags = items[0].flags;
 	items[1].ttl_ms = items[0].ttl_ms;
 	items[1].change = ITEM_PUT;

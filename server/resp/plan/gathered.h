@@ -35,8 +35,13 @@ struct resp_item {
 	/* The caller sets these. For MOVE and COPY, items[1] is in resp_gathered_target_db. */
 	struct slice name; /* the client's key */
 	unsigned db;
-	bool moves_tree;   /* a tree gets no VALUE */
-	bool moves_string; /* a large string's VALUE has only its length, and a NULL pointer */
+	const struct target *target; /* of NAME, or NULL */
+
+	/* And these, if both keys are on this node. Such a value stays in the store, and the pointer
+	 * of VALUE is NULL. */
+	bool copies_chunk; /* a structure without nodes */
+	bool moves_tree;
+	bool moves_string; /* a large one; VALUE has its length */
 
 	/* resp_item_read sets these, and ITEM_PUT stores them. */
 	bool found;
@@ -54,6 +59,7 @@ struct resp_item {
 	uint8_t event;       /* enum notify_change */
 	struct slice source; /* with a SEQNO: the key that had the value */
 	unsigned source_db;
+	const struct target *source_target; /* or NULL */
 };
 
 /* Replies to CALL, also to its syntax errors, and marks the changes in the N ITEMS. A value to put
@@ -75,7 +81,8 @@ bool resp_item_read(struct conn *c, struct resp_item *item, bool with_value, cha
  * value too. */
 enum store_result resp_item_apply(struct conn *c, const struct resp_item *item);
 
-/* If RESULT of resp_item_apply is a refusal, replies with its error and returns true. */
+/* Whether RESULT of resp_item_apply is a refusal. The second function then replies with its error. */
+bool resp_item_is_refused(enum store_result result);
 bool resp_item_reply_refusal(struct conn *c, enum store_result result);
 
 /* Whether ITEM is in the same pool as its source. */

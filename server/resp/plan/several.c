@@ -27,6 +27,7 @@
 #include "server/resp/item.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/write_convoy.h"
+#include "server/resp/program.h"
 #include "server/resp/script/script.h"
 #include "server/resp/tally.h"
 #include "server/resp/types/list/at_once.h"
@@ -193,6 +194,17 @@ await_blocked_clients(struct conn *c, const struct store_claim *claim)
 			await_served(c, &(struct store_key){.hash = claim->locks[i].note.hash});
 }
 
+static enum pop_result
+execute_program(const struct resp_call *call)
+{
+	if (pop_suits_one_turn(call))
+		return pop_execute(call);
+	if (!program_is_short(call))
+		return POP_DECLINED;
+	resp_execute(call);
+	return call->row->flags & CMD_WRITE ? POP_CHANGED : POP_UNCHANGED;
+}
+
 /* The keys of CALL are in CLAIM, which is entered. False if CALL has not run. */
 static bool
 execute_locked(const struct resp_call *call, const struct store_claim *claim, bool tears)
@@ -202,7 +214,7 @@ execute_locked(const struct resp_call *call, const struct store_claim *claim, bo
 
 	if (!resp_is_program(call))
 		resp_execute(call);
-	else if ((result = pop_execute(call)) == POP_CHANGED)
+	else if ((result = execute_program(call)) == POP_CHANGED)
 		await_blocked_clients(call->conn, claim);
 	counter_add(w, txn_commits, result != POP_DECLINED);
 	counter_add(w, txn_ungrouped, tears && result == POP_CHANGED);
@@ -311,7 +323,7 @@ run_at_once(const struct resp_call *call)
 	struct store_key keys[KEYS_ON_STACK];
 	bool ran, tears;
 
-	if (resp_is_program(call) && !pop_suits_one_turn(call))
+	if (resp_is_program(call) && !pop_suits_one_turn(call) && !program_needs_no_commands(call))
 		return false;
 	if (n > PLAN_WHOLE_MAX || c->worker->server->source != NULL ||
 	    ((call->row->flags & CMD_WRITE) && (!gate_is_open(c->worker) || !txn_may_start(c))) ||

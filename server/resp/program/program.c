@@ -3,8 +3,82 @@
 #include "proto/resp/number.h"
 #include "server/command/authorize.h"
 #include "server/core/logins.h"
+#include "server/core/outq_edit.h"
 #include "server/core/worker.h"
+#include "server/resp/item.h"
 #include "server/resp/program/frame.h"
+#include "server/resp/tally.h"
+#include "server/resp/types/algebra/algebra.h"
+#include "server/resp/types/sort/sort.h"
+
+/* ---------------------------------------------------------------- at once */
+
+#define AT_ONCE_KEYS_MAX  16u
+#define AT_ONCE_BYTES     2048u /* that the keys may not reach together */
+#define AT_ONCE_STATE_MAX 640u
+
+bool
+program_needs_no_commands(const struct resp_call *call)
+{
+	const unsigned op = call->cmd->op, group = call->row->group;
+
+	if (group == RESP_GROUP_SET || group == RESP_GROUP_SORTED_SET)
+		return call->key != NULL && resp_key_count(call) <= AT_ONCE_KEYS_MAX &&
+		    algebra_command_of(op) != NULL;
+	return (op == OP_RESP_SORT || op == OP_RESP_SORT_RO) && !sort_may_have_patterns(call);
+}
+
+/* A tree with nodes shows no size. */
+bool
+program_is_short(const struct resp_call *call)
+{
+	struct store_view view;
+	size_t bytes = 0;
+	struct target t;
+
+	for (uint32_t i = 0; i < resp_key_count(call) && bytes < AT_ONCE_BYTES; i++) {
+		target_of(&t, call, i);
+		if (item_peek(&t, 0, &view))
+			bytes += view.size > 0 ? view.size : AT_ONCE_BYTES;
+	}
+	return bytes < AT_ONCE_BYTES;
+}
+
+/* Stands for the frame of a program that runs at once. */
+struct at_once {
+	struct program program; /* the first member */
+	struct outq_mark start; /* of the reply */
+	bool goes_on;
+};
+
+static struct at_once *
+at_once_of(struct program *p)
+{
+	return (struct at_once *)p;
+}
+
+static __attribute__((noinline)) void
+run_to_end(
+    const struct resp_call *call, const struct program_ops *ops, const void *state, size_t size)
+{
+	_Alignas(max_align_t) char copy[AT_ONCE_STATE_MAX];
+	struct at_once run = {.program = {.call = call,
+				  .conn = call->conn,
+				  .result = SLICE_LITERAL(""),
+				  .is_at_once = true},
+	    .start = outq_mark(&call->conn->out)};
+
+	ASSERT(!call->conn->inner && size <= sizeof(copy) && ops->fini != NULL);
+	memcpy(copy, state, size);
+	do {
+		run.goes_on = false;
+		ops->resume(&run.program, copy);
+	} while (run.goes_on);
+	ops->fini(copy);
+	structure_draft_free(&call->session->draft); /* that an error has left */
+}
+
+/* ---------------------------------------------------------------- for programs */
 
 void
 program_start(
@@ -12,7 +86,11 @@ program_start(
 {
 	struct program_frame *f = call->session->frame;
 
-	ASSERT(f != NULL && f->ops == NULL);
+	if (f == NULL) {
+		run_to_end(call, ops, state, size);
+		return;
+	}
+	ASSERT(f->ops == NULL);
 	buffer_append(&f->state, slice_of(state, size));
 	if (f->state.failed)
 		resp_memory_error(call->conn);
@@ -80,22 +158,71 @@ program_may_read(struct program *p, struct slice key)
 	return true;
 }
 
+struct reading {
+	program_reader *read;
+	void *context;
+	uint16_t dialect;
+};
+
+/* Counts like step_execute. A step is over when it has replied. */
+static void
+read_in_step(struct conn *c, const void *context)
+{
+	const struct reading *r = context;
+	const uint64_t before = resp_tally_reads(c->worker);
+
+	c->dialect = r->dialect | RESP_DIALECT_QUIET;
+	r->read(c, r->context);
+	counter_add(c->worker, surplus, resp_tally_reads(c->worker) - before);
+	resp_ok(c);
+}
+
+bool
+program_read_here(struct program *p, program_reader *read, void *context)
+{
+	const struct reading r = {read, context, p->dialect};
+	struct program_frame *f;
+	enum txn_step step;
+
+	if (p->is_at_once) {
+		read(p->conn, context);
+		return true;
+	}
+	f = frame_of(p);
+	p->result = SLICE_LITERAL("");
+	f->result.len = 0;
+	step = txn_step_at_once(f->context->txn, 0, true, read_in_step, &r, &f->result);
+	if (step == TXN_STEP_BEGUN) /* its reply has found no memory */
+		txn_lacks_memory(f->context->txn);
+	return step != TXN_STEP_DECLINED;
+}
+
 bool
 program_is_spread(struct program *p)
 {
-	return txn_has_remote_part(frame_of(p)->context->txn);
+	return !p->is_at_once && txn_has_remote_part(frame_of(p)->context->txn);
 }
 
 void
 program_yield(struct program *p)
 {
-	frame_of(p)->yields = true;
+	if (p->is_at_once)
+		at_once_of(p)->goes_on = true;
+	else
+		frame_of(p)->yields = true;
 }
 
 void
 program_clear_reply(struct program *p)
 {
-	outq_clear(&p->conn->out, &p->conn->worker->source);
+	struct conn *c = p->conn;
+
+	if (p->is_at_once) {
+		outq_truncate(&c->out, &c->worker->source, at_once_of(p)->start);
+		at_once_of(p)->start = outq_mark(&c->out);
+	} else {
+		outq_clear(&c->out, &c->worker->source);
+	}
 }
 
 bool
@@ -121,8 +248,11 @@ program_passes_error(struct program *p)
 bool
 program_reserve(struct program *p, size_t n)
 {
-	struct program_frame *f = frame_of(p);
+	struct program_frame *f;
 
+	if (p->is_at_once)
+		return true;
+	f = frame_of(p);
 	if (f->keeps_reply)
 		txn_share_overdraw(&f->share, p->conn->worker->server, n);
 	if (f->keeps_reply || txn_share_grow_reply(&f->share, p->conn->worker->server, n))

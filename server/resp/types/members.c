@@ -6,9 +6,6 @@
 #include "proto/resp/parse.h"
 #include "slab/structure_skip.h"
 
-/* A tree is faster than a search through more members. Redis keeps no order beyond this either. */
-#define PACKED_STRINGS_MAX 128u
-
 struct slice
 members_prefix(char prefix[MEMBERS_PREFIX], struct slice member)
 {
@@ -157,7 +154,7 @@ add_to_packed(struct structure *s, struct slice member, struct slice value)
 		if (resp_parse_integer(member, &number))
 			rank = numeric_rank(s, number);
 		else
-			fits = s->count < PACKED_STRINGS_MAX;
+			fits = s->count < MEMBERS_PACKED_STRINGS_MAX;
 	}
 	if (fits)
 		structure_insert(s, rank, SLICE_LITERAL(""), member, value);

@@ -30,6 +30,9 @@
 #define MEMBERS_ORDER_SECTION 1
 #define MEMBERS_ORDERED_MAX   512u /* as in Redis */
 
+/* Of a set. A tree is faster than a search through more. Redis keeps no order beyond this either. */
+#define MEMBERS_PACKED_STRINGS_MAX 128u
+
 /* ---------------------------------------------------------------- open structures and drafts */
 
 static inline uint32_t

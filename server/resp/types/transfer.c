@@ -24,9 +24,7 @@ transfer_read(const struct target *t, struct resp_item *item, char **copy)
 	item->seqno = s.seqno;
 	piece->type = s.type;
 	piece->is_tree = s.is_tree;
-	if (!s.is_tree || !item->moves_tree)
-		piece->next =
-		    piece->rank + structure_export(&s, piece->rank, TRANSFER_PIECE, &entries);
+	piece->next = piece->rank + structure_export(&s, piece->rank, TRANSFER_PIECE, &entries);
 	piece->next = piece->next < s.count ? piece->next : 0;
 	structure_cancel(&s);
 	structure_fini(&s);
@@ -98,8 +96,13 @@ add_piece(struct resp_session *s, const struct target *t, const struct resp_item
 		return STRUCTURE_NO_MEMORY;
 	if (s->draft->key->hash != t->key.hash || s->draft_source != item->seqno)
 		return STRUCTURE_INVALID;
+	if (item->piece.is_tree && !s->draft->is_tree && s->draft->count == 0)
+		(void)structure_unpack(s->draft);
 	s->draft->effort = 0;
-	if (item->is_members || changes_layout(t, item))
+	/* If the source has just been evicted, so has the target, in effect. */
+	if (item->value.ptr == NULL && !structure_has_failed(s->draft))
+		(void)structure_draft_copy(s->draft, &item->source_target->key, item->seqno);
+	else if (item->is_members || changes_layout(t, item))
 		add_members(s->draft, item->value);
 	else
 		structure_import(s->draft, item->value);
@@ -175,18 +178,16 @@ move_string(const struct target *source, const struct target *t, const struct re
 }
 
 enum store_result
-transfer_move(struct conn *c, const struct resp_item *item)
+transfer_move(const struct resp_item *item)
 {
-	struct target source, t;
+	const struct target *source = item->source_target;
 	enum store_result result;
 
-	target_init(&source, c, item->source_db, item->source);
-	target_init(&t, c, item->db, item->name);
-	change_group_begin_move(&source.key, item->seqno);
+	change_group_begin_move(&source->key, item->seqno);
 	if (item->piece.type == STORE_STRING)
-		result = move_string(&source, &t, item);
+		result = move_string(source, item->target, item);
 	else
-		result = move_tree(&source, &t, item);
+		result = move_tree(source, item->target, item);
 	change_group_end_move();
 	return result;
 }
@@ -198,21 +199,42 @@ struct head {
 	uint8_t type, is_tree, is_first, is_last, event, is_members;
 };
 
+static enum structure_result
+store_piece(const struct target *t, const struct head *head, struct slice entries)
+{
+	struct resp_session *session = t->conn->session;
+	struct resp_item item = {.value = entries,
+	    .piece = {head->type, head->is_tree, !head->is_first, !head->is_last},
+	    .is_members = head->is_members,
+	    .event = head->event};
+
+	if (head->is_first)
+		session->draft_flushed = store_flushed_key(t->store, &t->key);
+	item.flushed = session->draft_flushed;
+	return transfer_store(t, &item);
+}
+
 void
 transfer_put(struct program *p, struct slice key, const struct transfer_put *put)
 {
 	const struct head head = {(uint8_t)put->type, put->is_tree, put->is_first, put->is_last,
 	    (uint8_t)put->event, put->is_members};
+	struct target t;
 
-	PROGRAM_CALL(p, SLICE_LITERAL("_put"), key, slice_of((const char *)&head, sizeof(head)),
-	    put->entries);
+	if (!p->is_at_once) {
+		PROGRAM_CALL(p, SLICE_LITERAL("_put"), key,
+		    slice_of((const char *)&head, sizeof(head)), put->entries);
+		return;
+	}
+	target_init(&t, p->conn, resp_db(p->conn), key);
+	if (!collection_reply_refusal(p->conn, store_piece(&t, &head, put->entries)))
+		program_yield(p);
 }
 
 void
 resp_exec_transfer_put(const struct resp_call *call)
 {
 	const struct head *head = (const struct head *)call->argv[2].ptr;
-	struct resp_item item = {.value = call->argv[3]};
 	struct target t;
 
 	if (call->argv[2].len != sizeof(*head) || head->event >= NOTIFY_CHANGES) {
@@ -220,13 +242,6 @@ resp_exec_transfer_put(const struct resp_call *call)
 		return;
 	}
 	target_of(&t, call, 0);
-	if (head->is_first)
-		call->session->draft_flushed = store_flushed_key(t.store, &t.key);
-	item.flushed = call->session->draft_flushed;
-	item.is_members = head->is_members;
-	item.event = head->event;
-	item.piece =
-	    (struct item_piece){head->type, head->is_tree, !head->is_first, !head->is_last};
-	if (!collection_reply_refusal(call->conn, transfer_store(&t, &item)))
+	if (!collection_reply_refusal(call->conn, store_piece(&t, head, call->argv[3])))
 		resp_ok(call->conn);
 }

@@ -25,7 +25,8 @@ struct transfer_put {
 	struct slice entries; /* in their final order. A structure without any deletes the key. */
 };
 
-/* Issues the command for one piece. Its result is OK or an error. */
+/* Issues the command for one piece, before P has begun its reply. Its result is OK or an error.
+ * IS_TREE counts until the first entries. Before release 0.5.0, a peer reads it only with IS_FIRST. */
 void transfer_put(struct program *p, struct slice key, const struct transfer_put *put);
 
 /* ---------------------------------------------------------------- at the key's primary, with its lock */
@@ -37,7 +38,7 @@ bool transfer_read(const struct target *t, struct resp_item *item, char **copy);
 enum structure_result transfer_store(const struct target *t, const struct resp_item *item);
 
 /* Moves the source of ITEM, a tree or a large string on this node, to ITEM's key without a copy.
- * Results as of resp_item_apply. */
-enum store_result transfer_move(struct conn *c, const struct resp_item *item);
+ * ITEM has both targets. Results as of resp_item_apply. */
+enum store_result transfer_move(const struct resp_item *item);
 
 #endif

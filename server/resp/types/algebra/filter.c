@@ -1,38 +1,79 @@
-/* server/resp/types/algebra/filter.c: an intersection or difference that reads only its first input.
+/* server/resp/types/algebra/filter.c: an intersection or difference, by batches of its first input.
  *
- * Each batch of candidates is looked up in one input after the other, until none is left.
+ * Each batch of candidates is compared with one input after the other, until none is left. An input
+ * that is much larger is searched. Another one is *scanned*: it is read along, in the order of hashes.
  */
 #include "server/resp/types/algebra/algebra.h"
 
 static algebra_stage probe_next;
 
-static struct scored *
-candidates_of(const struct algebra *a, size_t *count)
+/* Returns whether the candidate M stays, for which input a->at has SCORE, or NaN if it lacks M. */
+static inline bool
+judge(const struct algebra *a, struct scored *m, double score)
 {
-	*count = a->candidates.len / sizeof(struct scored);
-	return (void *)a->candidates.data;
+	if (isnan(score))
+		return a->command->operation == ALGEBRA_DIFF;
+	m->score = algebra_aggregate(a, m->score, a->inputs[a->at].weight * score);
+	return a->command->operation != ALGEBRA_DIFF;
 }
 
 static bool
 take_scores(struct algebra *a)
 {
-	const bool wants_missing = a->command->operation == ALGEBRA_DIFF;
-	const double weight = a->inputs[a->at].weight;
-	size_t count, kept = 0;
-	struct scored *all = candidates_of(a, &count), found;
+	struct batch *b = &a->inputs->batch;
+	struct batch_member *kept = b->next;
 	struct slice scores;
+	struct scored found;
 
 	if (!algebra_receive(a, &scores))
 		return true;
-	for (size_t i = 0; i < count && batch_take(&scores, &found); i++) {
-		const bool is_missing = isnan(found.score);
+	for (struct batch_member *m = b->next; m != b->end && batch_take(&scores, &found); m++)
+		if (judge(a, &m->scored, found.score))
+			*kept++ = *m;
+	b->end = kept;
+	return algebra_go(a, probe_next);
+}
 
-		if (!is_missing)
-			all[i].score = algebra_aggregate(a, all[i].score, weight * found.score);
-		if (is_missing == wants_missing)
-			all[kept++] = all[i];
+static void
+probe_body(struct structure *s, void *context)
+{
+	struct algebra *a = context;
+	struct batch *b = &a->inputs->batch;
+	struct batch_member *kept = b->next;
+
+	if (!algebra_is_unchanged(a, members_count(s)))
+		return;
+	for (struct batch_member *m = b->next; m != b->end; m++)
+		if (judge(a, &m->scored, source_probe(s, m->scored.member)))
+			*kept++ = *m;
+	b->end = kept;
+	a->stage = probe_next;
+}
+
+static bool
+scan(struct algebra *a)
+{
+	struct algebra_input *in = &a->inputs[a->at];
+	struct batch_member *m = a->unjudged, *kept = a->kept, *other = in->batch.next;
+	const struct batch_member *const end = a->inputs->batch.end, *const last = in->batch.end;
+
+	while (m != end && (other != last || in->rank == in->end)) {
+		const int order = other != last ? batch_compare(m, other) : -1;
+
+		if (order > 0) {
+			other++;
+			continue;
+		}
+		if (judge(a, &m->scored, order == 0 ? (other++)->scored.score : (double)NAN))
+			*kept++ = *m;
+		m++;
 	}
-	a->candidates.len = kept * sizeof(*all);
+	in->batch.next = other;
+	a->unjudged = m;
+	a->kept = kept;
+	if (m != end)
+		return algebra_read(a, BATCH_MEMBERS, scan);
+	a->inputs->batch.end = kept;
 	return algebra_go(a, probe_next);
 }
 
@@ -49,36 +90,37 @@ send_probe(struct algebra *a)
 static bool
 probe_next(struct algebra *a)
 {
-	size_t count;
-	const struct scored *all = candidates_of(a, &count);
+	const struct batch *b = &a->inputs->batch;
+	bool goes_on;
 
-	if (count == 0 || ++a->at == a->input_count) {
-		for (size_t i = 0; i < count; i++)
-			algebra_add(a, all[i]);
+	if (b->next == b->end || ++a->at == a->input_count) {
+		for (const struct batch_member *m = b->next; m != b->end; m++)
+			algebra_add(a, m->scored);
 		return algebra_go(a, algebra_pass_result);
 	}
 	a->work++;
 	if (a->inputs[a->at].length == 0)
 		return algebra_go(a, probe_next);
+	if (a->inputs[a->at].is_scanned) {
+		a->unjudged = a->kept = b->next;
+		return algebra_go(a, scan);
+	}
+	if (algebra_read_here(a, probe_body, &goes_on))
+		return goes_on;
 	a->probe.len = 0;
-	for (size_t i = 0; i < count; i++)
-		batch_add(&a->probe, (struct scored){.member = all[i].member});
+	for (const struct batch_member *m = b->next; m != b->end; m++)
+		batch_add(&a->probe, (struct scored){.member = m->scored.member});
 	return algebra_go(a, send_probe);
 }
 
 static bool
-take_candidates(struct algebra *a)
+weigh_candidates(struct algebra *a)
 {
-	struct algebra_input *in = a->inputs;
+	const struct algebra_input *in = a->inputs;
 
-	if (!algebra_receive_batch(a))
-		return true;
-	a->candidates.len = 0;
-	while (algebra_take(in)) {
-		const struct scored m = {in->head.member, algebra_weigh(in, in->head.score)};
-
-		buffer_append(&a->candidates, slice_of((const char *)&m, sizeof(m)));
-		algebra_work(a, m.member);
+	for (struct batch_member *m = in->batch.next; m != in->batch.end; m++) {
+		m->scored.score = algebra_weigh(in, m->scored.score);
+		algebra_work(a, m->scored.member);
 	}
 	return algebra_go(a, probe_next);
 }
@@ -88,9 +130,6 @@ algebra_filter(struct algebra *a)
 {
 	const struct algebra_input *in = a->inputs;
 
-	/* In the order of hashes, each search lands near the one before. */
-	const bool by_hash = a->input_count > 1 && in->length > STRUCTURE_PACKED_ENTRIES;
-
 	if (a->limit > 0 && a->count >= (size_t)a->limit) {
 		a->count = (size_t)a->limit;
 		return algebra_go(a, algebra_end_result);
@@ -98,6 +137,5 @@ algebra_filter(struct algebra *a)
 	if (in->rank == in->end)
 		return algebra_go(a, algebra_end_result);
 	a->at = 0;
-	algebra_read(a, by_hash ? "hash" : "rank", BATCH_MEMBERS);
-	return algebra_await(a, take_candidates);
+	return algebra_read(a, BATCH_MEMBERS, weigh_candidates);
 }

@@ -1,19 +1,13 @@
 /* server/resp/types/algebra/heap.c: see heap.h. */
 #include "server/resp/types/algebra/heap.h"
 
-static inline bool
-precedes(const struct heap *h, struct heap_item a, struct heap_item b)
-{
-	return a.order != b.order ? a.order < b.order : h->precedes(h->context, a.id, b.id);
-}
-
 /* Puts ITEM into HOLE, or further up. */
 static void
 sift_up(struct heap *h, size_t hole, struct heap_item item)
 {
 	struct heap_item *items = (void *)h->items.data;
 
-	for (; hole > 0 && precedes(h, item, items[(hole - 1) / 2]); hole = (hole - 1) / 2)
+	for (; hole > 0 && heap_precedes(h, item, items[(hole - 1) / 2]); hole = (hole - 1) / 2)
 		items[hole] = items[(hole - 1) / 2];
 	items[hole] = item;
 }
@@ -37,7 +31,7 @@ heap_pop(struct heap *h)
 	h->items.len -= sizeof(*items);
 	count = heap_count(h);
 	for (size_t child = 1; child < count; child = 2 * hole + 1) {
-		child += child + 1 < count && precedes(h, items[child + 1], items[child]);
+		child += child + 1 < count && heap_precedes(h, items[child + 1], items[child]);
 		items[hole] = items[child];
 		hole = child;
 	}

@@ -23,9 +23,41 @@ heap_count(const struct heap *h)
 	return h->items.len / sizeof(struct heap_item);
 }
 
+static inline bool
+heap_precedes(const struct heap *h, struct heap_item a, struct heap_item b)
+{
+	return a.order != b.order ? a.order < b.order : h->precedes(h->context, a.id, b.id);
+}
+
 void heap_push(struct heap *h, uint64_t order, size_t id);
 
 /* Removes the first item, which must exist, and returns its id. */
 size_t heap_pop(struct heap *h);
+
+/* The id of the first item, which must exist. */
+static inline size_t
+heap_first(const struct heap *h)
+{
+	return ((const struct heap_item *)(void *)h->items.data)->id;
+}
+
+/* Like heap_pop followed by heap_push. */
+static inline void
+heap_replace_first(struct heap *h, uint64_t order, size_t id)
+{
+	struct heap_item *items = (void *)h->items.data;
+	const struct heap_item item = {order, id};
+	const size_t count = heap_count(h);
+	size_t hole = 0;
+
+	for (size_t child = 1; child < count; child = 2 * hole + 1) {
+		child += child + 1 < count && heap_precedes(h, items[child + 1], items[child]);
+		if (!heap_precedes(h, items[child], item))
+			break;
+		items[hole] = items[child];
+		hole = child;
+	}
+	items[hole] = item;
+}
 
 #endif

@@ -21,12 +21,12 @@ static const struct algebra_command commands[] = {
 };
 
 const struct algebra_command *
-algebra_command_of(const struct resp_call *call)
+algebra_command_of(unsigned op)
 {
 	for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
-		if (commands[i].op == call->cmd->op)
+		if (commands[i].op == op)
 			return &commands[i];
-	panic("%s is not set algebra", call->row->name);
+	return NULL;
 }
 
 void

@@ -2,9 +2,9 @@
 #include "server/resp/types/algebra/source.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 #include "base/number.h"
+#include "server/resp/types/algebra/batch.h"
 #include "server/resp/types/collection.h"
 #include "server/resp/types/zset/range.h"
 
@@ -23,9 +23,13 @@ begin_reply(struct collection *k, size_t n)
 	return true;
 }
 
-static double
-score_at(struct structure *s, uint32_t entry)
+double
+source_probe(struct structure *s, struct slice member)
 {
+	uint32_t entry;
+
+	if (!members_find(s, member, &entry))
+		return (double)NAN;
 	return s->type == STORE_ZSET ? zset_score_of(structure_value(s, entry)) : 1;
 }
 
@@ -70,71 +74,19 @@ struct reading {
 	uint32_t rank, count;
 };
 
-struct hashed {
-	uint32_t hash, entry;
-};
-
-static int
-compare_hashed(const void *left, const void *right, void *structure)
-{
-	const struct hashed *a = left, *b = right;
-	char copy[STRUCTURE_PACKED_BYTES];
-	struct slice member;
-
-	if (a->hash != b->hash)
-		return a->hash < b->hash ? -1 : 1;
-	member = members_at(structure, a->entry);
-	member.ptr = memcpy(copy, member.ptr, member.len);
-	return zset_compare_members(member, members_at(structure, b->entry));
-}
-
-static struct scored
-member_of(struct structure *s, uint32_t entry)
-{
-	return (struct scored){members_at(s, entry), score_at(s, entry)};
-}
-
-static void
-read_packed_by_hash(struct structure *s, struct buffer *batch)
-{
-	struct hashed all[STRUCTURE_PACKED_ENTRIES];
-	const uint32_t count = s->count;
-
-	ASSERT(count <= STRUCTURE_PACKED_ENTRIES);
-	for (uint32_t i = 0; i < count; i++)
-		all[i] = (struct hashed){members_hash(members_at(s, i)), i};
-	qsort_r(all, count, sizeof(all[0]), compare_hashed, s);
-	for (uint32_t i = 0; i < count; i++)
-		batch_add(batch, member_of(s, all[i].entry));
-}
-
-static void
-read_in_order(struct structure *s, const struct reading *r, struct buffer *batch)
-{
-	for (uint32_t i = r->rank; i < members_count(s) && i - r->rank < r->count; i++) {
-		struct scored m;
-
-		if (s->type == STORE_ZSET && !r->by_hash)
-			m.member = zset_at(s, i, &m.score);
-		else
-			m = member_of(s, i);
-		batch_add(batch, m);
-		if (batch->len >= r->count * BATCH_MEMBER_BYTES)
-			break;
-	}
-}
-
 static void
 read_body(struct collection *k, void *state)
 {
 	const struct reading *r = state;
+	struct batch batch = {0};
 
 	if (!begin_reply(k, 2))
 		return;
-	if (r->by_hash && !k->s.is_tree)
-		read_packed_by_hash(&k->s, k->notes);
-	else
-		read_in_order(&k->s, r, k->notes);
+	batch_read(&batch, &k->s, r->by_hash, r->rank, r->count);
+	for (; batch.next != batch.end; batch.next++)
+		batch_add(k->notes, batch.next->scored);
+	k->notes->failed |= batch_has_failed(&batch);
+	batch_fini(&batch);
 	resp_bulk(k->conn, buffer_bytes(k->notes));
 }
 
@@ -157,13 +109,11 @@ probe_body(struct collection *k, void *state UNUSED)
 {
 	struct slice batch = k->call->argv[2];
 	struct scored m;
-	uint32_t entry;
 
 	if (!begin_reply(k, 2))
 		return;
 	for (uint32_t i = 0; i < BATCH_MEMBERS && batch_take(&batch, &m); i++) {
-		m.score =
-		    members_find(&k->s, m.member, &entry) ? score_at(&k->s, entry) : (double)NAN;
+		m.score = source_probe(&k->s, m.member);
 		m.member.len = 0;
 		batch_add(k->notes, m);
 	}

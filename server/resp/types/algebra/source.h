@@ -44,4 +44,7 @@ batch_take(struct slice *batch, struct scored *m)
 	return true;
 }
 
+/* What _probe finds for MEMBER. */
+double source_probe(struct structure *s, struct slice member);
+
 #endif

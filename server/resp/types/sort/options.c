@@ -86,6 +86,15 @@ sort_options_parse(struct sort_options *o, const struct resp_call *call)
 
 /* ---------------------------------------------------------------- the reach of patterns */
 
+bool
+sort_may_have_patterns(const struct resp_call *call)
+{
+	for (uint32_t i = 2; i < call->argc; i++)
+		if (resp_word_is(call->argv[i], "by") || resp_word_is(call->argv[i], "get"))
+			return true;
+	return false;
+}
+
 static void
 open_for(const struct sort_pattern *p, const struct resp_call *call, struct txn *t, unsigned db)
 {

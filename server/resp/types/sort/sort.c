@@ -1,6 +1,6 @@
 /* server/resp/types/sort/sort.c: SORT and SORT_RO as a program.
  *
- *	measure --> read a batch --> look up BY --> heap --> skip --> look up GET --> reply, or store
+ *	measure --> read a batch --> look up BY --> sort --> skip --> look up GET --> reply, or store
  *	                 ^-------------------'                            ^---------------'
  *
  * Both patterns take one path: a stage *asks* for the value of a pattern for an element, look_up
@@ -18,14 +18,14 @@
 #include "server/core/logins.h"
 #include "server/resp/acl/acl.h"
 #include "server/resp/program.h"
-#include "server/resp/types/algebra/heap.h"
-#include "server/resp/types/algebra/source.h"
+#include "server/resp/types/algebra/batch.h"
+#include "server/resp/types/algebra/sorter.h"
 #include "server/resp/types/sort/options.h"
 #include "server/resp/types/transfer.h"
 
 /* Work is counted in bytes, and an element as so many more. */
 #define ELEMENT_WORK ((size_t)128)
-#define TURN_WORK    (512 * ELEMENT_WORK)
+#define TURN_WORK    (1024 * ELEMENT_WORK)
 
 /* A batch of questions should have no more bytes, and neither should its answers. Their size shows only
  * afterwards, so batches begin small. */
@@ -50,14 +50,13 @@ struct sort {
 	size_t work;              /* since the last yield */
 	size_t replied, reserved; /* bytes of the reply; bytes that the budget knows of */
 
-	uint32_t length;     /* of the sorted key */
-	uint32_t rank, end;  /* what is left to read */
-	struct buffer batch; /* of _elements */
-	struct slice unread; /* of BATCH */
+	uint32_t type, length; /* of the sorted key */
+	uint32_t rank, end;    /* what is left to read */
+	struct batch batch;
 
 	/* Each element is counted, and followed by its counted text if it has_texts. Its offset is its id. */
 	struct buffer records;
-	struct heap heap;
+	struct sorter sorter;
 
 	struct buffer questions, key;
 	size_t asked;     /* bytes of the questions */
@@ -66,7 +65,7 @@ struct sort {
 	sort_answer *answer;
 	sort_stage *then; /* after the last answer */
 
-	uint32_t skip, left;   /* elements of the heap to drop; and to return after those */
+	uint32_t skip, left;   /* sorted elements to drop; and to return after those */
 	struct slice element;  /* that is being returned */
 	size_t get;            /* its next pattern */
 	uint64_t total;        /* values in the result */
@@ -121,14 +120,25 @@ may_ask(const struct sort *s)
 	return question_count(s) < s->most && s->asked < BATCH_BYTES && !s->questions.failed;
 }
 
-/* ELEMENT must stay until it is answered. */
-static void
+static bool
+answer_without_key(struct sort *s, const struct question *q)
+{
+	return s->answer(s, q->element, q->pattern->kind == SORT_ELEMENT ? &q->element : NULL);
+}
+
+/* ELEMENT must stay until s->answer has got it. False after an error reply. */
+static bool
 ask(struct sort *s, struct slice element, const struct sort_pattern *p)
 {
 	const struct question q = {element, p};
 
+	if (question_count(s) == 0 && !needs_key(&q)) {
+		s->work += ELEMENT_WORK / 2 + element.len;
+		return answer_without_key(s, &q);
+	}
 	buffer_append(&s->questions, slice_of((const char *)&q, sizeof(q)));
 	s->asked += element.len + p->prefix.len + p->suffix.len + p->field.len;
+	return true;
 }
 
 /* A key of the wrong type has no value. */
@@ -147,17 +157,15 @@ static bool
 take_answers(struct sort *s)
 {
 	const struct question *all = (void *)s->questions.data;
-	const size_t bytes = s->lookups > 0 ? s->program->result.len : 0;
+	const size_t bytes = s->program->result.len;
 	struct resp_element head;
 
 	if (s->lookups > 1 && resp_take(&s->program->result, &head) && head.type == '-')
 		return fail(s, head.text);
 	for (size_t i = 0; i < question_count(s); i++) {
 		const struct question *q = &all[i];
-		const struct slice *own = q->pattern->kind == SORT_ELEMENT ? &q->element : NULL;
 
-		if (needs_key(q) ? !answer_from_result(s, q->element)
-				 : !s->answer(s, q->element, own))
+		if (needs_key(q) ? !answer_from_result(s, q->element) : !answer_without_key(s, q))
 			return false;
 	}
 	if (bytes > BATCH_BYTES)
@@ -180,15 +188,16 @@ key_of(struct sort *s, const struct question *q)
 	return buffer_bytes(&s->key);
 }
 
-/* Passes the answers to all questions to ANSWER, and goes on with THEN. A command cannot be taken
+/* Passes the answers to all questions to s->answer, and goes on with THEN. A command cannot be taken
  * back, so all keys are checked before its first word. */
 static bool
-look_up(struct sort *s, sort_answer *answer, sort_stage *then)
+look_up(struct sort *s, sort_stage *then)
 {
 	const struct question *all = (void *)s->questions.data;
 	struct program *p = s->program;
 
-	s->answer = answer;
+	if (question_count(s) == 0)
+		return go(s, then);
 	s->then = then;
 	for (size_t i = 0; i < question_count(s); i++) {
 		if (!needs_key(&all[i]))
@@ -199,8 +208,7 @@ look_up(struct sort *s, sort_answer *answer, sort_stage *then)
 	}
 	if (s->key.failed)
 		return program_lack_memory(s->program);
-	if (s->lookups == 0)
-		return go(s, take_answers);
+	ASSERT(s->lookups > 0);
 	program_word(p, SLICE_LITERAL("_lookup"));
 	for (size_t i = 0; i < question_count(s); i++)
 		if (needs_key(&all[i]))
@@ -217,13 +225,24 @@ has_texts(const struct sort *s)
 	return s->options.is_alpha && s->options.by.kind == SORT_KEY;
 }
 
+/* buffer_append_counted, for short elements. */
+static void
+add_element(struct sort *s, struct slice element)
+{
+	const uint32_t len = htole32((uint32_t)element.len);
+	char *to = buffer_extend(&s->records, sizeof(len) + element.len);
+
+	if (to != NULL)
+		bytes_copy(mempcpy(to, &len, sizeof(len)), element.ptr, element.len);
+}
+
 static struct slice
 element_at(const struct sort *s, size_t id)
 {
-	struct slice rest = slice_of(s->records.data + id, s->records.len - id), element = {0};
+	uint32_t len;
 
-	(void)slice_take_counted(&rest, &element);
-	return element;
+	memcpy(&len, s->records.data + id, sizeof(len));
+	return slice_of(s->records.data + id + sizeof(len), le32toh(len));
 }
 
 /* What decides between equal orders. */
@@ -249,8 +268,13 @@ order_of_text(struct slice text)
 {
 	uint64_t order = 0;
 
-	memcpy(&order, text.ptr, text.len < sizeof(order) ? text.len : sizeof(order));
-	return be64toh(order);
+	if (text.len >= sizeof(order)) {
+		memcpy(&order, text.ptr, sizeof(order));
+		return be64toh(order);
+	}
+	for (size_t i = 0; i < text.len; i++)
+		order |= (uint64_t)(unsigned char)text.ptr[i] << (56 - 8 * i);
+	return order;
 }
 
 /* A sort_answer for BY. A missing number is 0, and a missing text comes before an empty one. */
@@ -271,7 +295,7 @@ weigh(struct sort *s, struct slice element, const struct slice *value)
 	else
 		return fail(
 		    s, SLICE_LITERAL("ERR One or more scores can't be converted into double"));
-	buffer_append_counted(&s->records, element);
+	add_element(s, element);
 	if (has_texts(s)) {
 		const size_t begin = buffer_begin_counted(&s->records);
 
@@ -282,14 +306,15 @@ weigh(struct sort *s, struct slice element, const struct slice *value)
 		buffer_end_counted(&s->records, begin);
 	}
 	if (!s->records.failed)
-		heap_push(&s->heap, s->options.is_descending ? ~order : order, id);
+		sorter_add(
+		    &s->sorter, s->options.is_descending ? ~order : order, id, s->records.len - id);
 	return true;
 }
 
 static struct slice
 pop_element(struct sort *s)
 {
-	const size_t id = heap_pop(&s->heap);
+	const size_t id = sorter_take(&s->sorter);
 
 	s->work += ELEMENT_WORK + text_at(s, id).len;
 	return element_at(s, id);
@@ -367,23 +392,23 @@ return_elements(struct sort *s)
 {
 	if (!has_more(s))
 		return s->options.stores && go(s, store_entries);
-	while (has_more(s) && may_ask(s) && (s->work < TURN_WORK || question_count(s) == 0)) {
+	s->answer = s->options.stores ? store_value : reply_value;
+	while (has_more(s) && may_ask(s) && s->work < TURN_WORK) {
 		if (s->get == 0) {
 			s->element = pop_element(s);
 			s->left--;
 		}
-		ask(s, s->element, sort_get_at(&s->options, s->get));
-		s->get = (s->get + 1) % sort_get_count(&s->options);
+		if (!ask(s, s->element, sort_get_at(&s->options, s->get)))
+			return false;
+		if (++s->get == sort_get_count(&s->options))
+			s->get = 0;
 	}
-	if (s->options.stores)
-		return look_up(s, store_value, store_entries);
-	return look_up(s, reply_value, return_elements);
+	return look_up(s, s->options.stores ? store_entries : return_elements);
 }
 
 static bool
 skip_elements(struct sort *s)
 {
-	ASSERT(heap_count(&s->heap) >= (size_t)s->skip + s->left);
 	if (s->skip > 0 && s->left > 0) {
 		s->skip--;
 		(void)pop_element(s);
@@ -406,45 +431,83 @@ take_number(const struct sort *s)
 	return resp_take(&s->program->result, &e) ? (uint32_t)e.number : 0;
 }
 
+/* A locked key can still be flushed or evicted. It then counts as empty. */
 static bool
-issue_read(struct sort *s, uint32_t count, sort_stage *then)
+accept_batch(struct sort *s, uint32_t length)
 {
-	PROGRAM_CALL(s->program, SLICE_LITERAL("_elements"), s->program->call->argv[1]);
-	program_integer(s->program, s->rank);
-	program_integer(s->program, count < BATCH_MEMBERS ? count : BATCH_MEMBERS);
-	return await(s, then);
+	if (length == s->length && s->batch.next != s->batch.end)
+		return go(s, read_elements);
+	s->skip = s->left = 0;
+	return go(s, skip_elements);
 }
 
-/* A locked key can still be flushed or evicted. It then counts as empty. */
+static bool
+take_element(struct slice *batch, struct scored *m)
+{
+	return slice_take_counted(batch, &m->member);
+}
+
 static bool
 take_batch(struct sort *s)
 {
 	struct resp_element e;
+	uint32_t length;
 
 	(void)take_number(s);
 	(void)take_number(s);
-	if (take_number(s) != s->length || !resp_take(&s->program->result, &e) || e.text.len == 0) {
-		s->skip = s->left = 0;
-		return go(s, skip_elements);
-	}
-	s->batch.len = 0;
-	buffer_append(&s->batch, e.text);
-	s->unread = buffer_bytes(&s->batch);
-	return go(s, read_elements);
+	length = take_number(s);
+	if (resp_take(&s->program->result, &e))
+		batch_decode(&s->batch, e.text, take_element);
+	return accept_batch(s, length);
+}
+
+static uint32_t
+batch_size(const struct sort *s)
+{
+	return s->end - s->rank < BATCH_MEMBERS ? s->end - s->rank : BATCH_MEMBERS;
+}
+
+static void
+batch_body(struct structure *key, void *context)
+{
+	struct sort *s = context;
+
+	batch_read(&s->batch, key, false, s->rank, batch_size(s));
+	(void)accept_batch(s, members_count(key));
+}
+
+/* Has BODY read the sorted key and set the next stage, or else has TAKE get the reply to _elements. */
+static bool
+read_key(struct sort *s, void (*body)(struct structure *key, void *context), sort_stage *take)
+{
+	struct local_read r = {.key = s->program->call->argv[1],
+	    .types = TYPE_BIT(STORE_LIST) | TYPE_BIT(STORE_SET_TYPE) | TYPE_BIT(STORE_ZSET),
+	    .body = body,
+	    .context = s};
+
+	if (local_read(s->program, &r))
+		return r.result == STRUCTURE_OK;
+	PROGRAM_CALL(s->program, SLICE_LITERAL("_elements"), r.key);
+	program_integer(s->program, s->rank);
+	program_integer(s->program, batch_size(s));
+	return await(s, take);
 }
 
 static bool
 read_elements(struct sort *s)
 {
-	struct slice element;
+	struct batch *b = &s->batch;
 
-	for (; s->rank < s->end && may_ask(s) && slice_take_counted(&s->unread, &element);
-	     s->rank++)
-		ask(s, element, &s->options.by);
-	if (question_count(s) > 0)
-		return look_up(s, weigh, read_elements);
-	return s->rank < s->end ? issue_read(s, s->end - s->rank, take_batch)
-				: go(s, skip_elements);
+	s->answer = weigh;
+	for (; s->rank < s->end && b->next != b->end && may_ask(s); s->rank++, b->next++)
+		if (!ask(s, b->next->scored.member, &s->options.by))
+			return false;
+	if (question_count(s) > 0 || s->questions.failed)
+		return look_up(s, read_elements);
+	if (s->rank < s->end)
+		return read_key(s, batch_body, take_batch);
+	sorter_close(&s->sorter);
+	return go(s, skip_elements);
 }
 
 static uint32_t
@@ -458,14 +521,11 @@ static bool
 plan(struct sort *s)
 {
 	struct sort_options *o = &s->options;
-	uint32_t type;
 
-	(void)take_number(s);
-	type = take_number(s);
-	s->end = s->length = take_number(s);
+	s->end = s->length;
 	s->skip = clamp(o->offset, s->length);
 	s->left = clamp(o->count < 0 ? INT64_MAX : o->count, s->length - s->skip);
-	if (o->by.kind == SORT_NOTHING && type == STORE_SET_TYPE) {
+	if (o->by.kind == SORT_NOTHING && s->type == STORE_SET_TYPE) {
 		o->by.kind = SORT_ELEMENT;
 		o->is_alpha = true;
 	} else if (o->by.kind == SORT_NOTHING) {
@@ -476,6 +536,25 @@ plan(struct sort *s)
 	if (o->stores)
 		return put(s, (struct transfer_put){.is_first = true}, read_elements);
 	return go(s, read_elements);
+}
+
+static bool
+take_measure(struct sort *s)
+{
+	(void)take_number(s);
+	s->type = take_number(s);
+	s->length = take_number(s);
+	return go(s, plan);
+}
+
+static void
+measure_body(struct structure *key, void *context)
+{
+	struct sort *s = context;
+
+	s->type = key->type;
+	s->length = members_count(key);
+	s->stage = plan;
 }
 
 /* In Redis' ACL rules, only a selector that reads all keys may look up others. Returns an error or NULL. */
@@ -505,8 +584,9 @@ start(struct sort *s)
 
 	if (error == NULL)
 		error = check_patterns(&s->options, s->program->call, conn_user(s->program->conn));
-	s->heap = (struct heap){.precedes = precedes, .context = s};
-	return error != NULL ? fail(s, slice_of_string(error)) : issue_read(s, 0, plan);
+	sorter_begin(&s->sorter, precedes, s);
+	return error != NULL ? fail(s, slice_of_string(error))
+			     : read_key(s, measure_body, take_measure);
 }
 
 /* ---------------------------------------------------------------- the program */
@@ -517,9 +597,9 @@ fini(void *state)
 	struct sort *s = state;
 
 	buffer_fini(&s->options.outputs);
-	buffer_fini(&s->batch);
+	batch_fini(&s->batch);
 	buffer_fini(&s->records);
-	buffer_fini(&s->heap.items);
+	sorter_fini(&s->sorter);
 	buffer_fini(&s->questions);
 	buffer_fini(&s->key);
 	buffer_fini(&s->entries);
@@ -529,12 +609,12 @@ fini(void *state)
 static bool
 check_memory(struct sort *s)
 {
-	const size_t bytes = s->options.outputs.len + s->batch.capacity + s->records.len +
-	    s->heap.items.len + s->entries.capacity + s->replied;
+	const size_t bytes = s->options.outputs.len + batch_memory(&s->batch) + s->records.len +
+	    s->sorter.all.items.len + s->entries.capacity + s->replied;
 	const size_t before = s->reserved;
 
-	if (s->options.outputs.failed || s->batch.failed || s->records.failed ||
-	    s->heap.items.failed || s->questions.failed || s->entries.failed)
+	if (s->options.outputs.failed || batch_has_failed(&s->batch) || s->records.failed ||
+	    sorter_has_failed(&s->sorter) || s->questions.failed || s->entries.failed)
 		return program_lack_memory(s->program);
 	if (bytes <= before)
 		return true;

@@ -9,4 +9,7 @@
  * write of T it would be too late for that. */
 void sort_declare(const struct resp_call *call, struct txn *t, unsigned db);
 
+/* False if CALL has neither BY nor GET. */
+bool sort_may_have_patterns(const struct resp_call *call);
+
 #endif

@@ -7,8 +7,8 @@
  * order of their scores. A _lookup with several pairs is split like an MGET, also at one primary, and
  * its reply is an array. Nodes exchange these commands.
  */
-#include "server/resp/types/algebra/source.h"
 #include "base/number.h"
+#include "server/resp/types/algebra/batch.h"
 #include "server/resp/types/collection.h"
 
 #define ANY_TYPE STORE_STRING /* see structure_init */
@@ -17,34 +17,26 @@ struct reading {
 	uint32_t rank, count;
 };
 
-static struct slice
-element_at(struct structure *s, uint32_t rank)
-{
-	if (s->type == STORE_ZSET)
-		return zset_at(s, rank, NULL);
-	return s->type == STORE_LIST ? structure_key(s, rank) : members_at(s, rank);
-}
-
 static void
 elements_body(struct collection *k, void *state)
 {
 	const struct reading *r = state;
 	struct structure *s = &k->s;
-	uint32_t length;
+	struct batch batch = {0};
 
 	if (s->count > 0 && s->type != STORE_LIST && s->type != STORE_SET_TYPE &&
 	    s->type != STORE_ZSET) {
 		resp_error(k->conn, RESP_WRONG_TYPE);
 		return;
 	}
-	length = members_count(s);
-	for (uint32_t i = r->rank; i < length && i - r->rank < r->count &&
-	     k->notes->len < BATCH_MEMBERS * BATCH_MEMBER_BYTES;
-	     i++)
-		buffer_append_counted(k->notes, element_at(s, i));
+	batch_read(&batch, s, false, r->rank, r->count);
+	for (; batch.next != batch.end; batch.next++)
+		buffer_append_counted(k->notes, batch.next->scored.member);
+	k->notes->failed |= batch_has_failed(&batch);
+	batch_fini(&batch);
 	resp_array(k->conn, 3);
 	resp_integer(k->conn, s->type);
-	resp_integer(k->conn, length);
+	resp_integer(k->conn, members_count(s));
 	resp_bulk(k->conn, buffer_bytes(k->notes));
 }
 

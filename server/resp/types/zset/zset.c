@@ -36,16 +36,12 @@ zset_prefix(char bytes[ZSET_PREFIX], uint64_t order)
 static inline struct slice
 split_key(struct slice key, double *score)
 {
-	uint64_t bits = ZSET_SIGN;
+	const bool has_prefix = likely(key.len >= ZSET_PREFIX);
 
-	if (likely(key.len >= ZSET_PREFIX)) {
-		memcpy(&bits, key.ptr + 1, sizeof(bits));
-		bits = be64toh(bits);
-		slice_advance(&key, ZSET_PREFIX);
-	}
-	bits = bits >= ZSET_SIGN ? bits - ZSET_SIGN : ~bits;
 	if (score != NULL)
-		memcpy(score, &bits, sizeof(bits));
+		*score = has_prefix ? zset_score_in(key.ptr) : 0;
+	if (has_prefix)
+		slice_advance(&key, ZSET_PREFIX);
 	return key;
 }
 

@@ -13,6 +13,8 @@
 #ifndef SERVER_RESP_TYPES_ZSET_ZSET_H
 #define SERVER_RESP_TYPES_ZSET_ZSET_H
 
+#include <endian.h>
+
 #include "server/resp/types/members.h"
 
 #define ZSET_SECTION    1
@@ -45,6 +47,20 @@ zset_score_of(struct slice value)
 
 	for (size_t i = 0; i < value.len && i < ZSET_VALUE_MAX; i++)
 		bits |= (uint64_t)(unsigned char)value.ptr[i] << (56 - 8 * i);
+	memcpy(&score, &bits, sizeof(score));
+	return score;
+}
+
+/* The score in the PREFIX of a key in the second section. */
+static inline double
+zset_score_in(const char prefix[ZSET_PREFIX])
+{
+	uint64_t bits;
+	double score;
+
+	memcpy(&bits, prefix + 1, sizeof(bits));
+	bits = be64toh(bits);
+	bits = bits >= ZSET_SIGN ? bits - ZSET_SIGN : ~bits;
 	memcpy(&score, &bits, sizeof(score));
 	return score;
 }
