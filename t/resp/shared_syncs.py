@@ -1,12 +1,14 @@
 #!/usr/bin/python3
 """Pipelined writes share their syncs, whatever the command. The replies are those of a server without a disk."""
 
+import concurrent.futures
 import contextlib
 import pathlib
 import random
 import re
 import sys
 import tempfile
+import threading
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 import preload
@@ -196,6 +198,46 @@ def a_lost_replica_fails_only_its_own_tags():
                 assert [isinstance(reply, Error) for reply in replies] == [False, True, False], replies
 
 
+def count_in_blocks(port, tags, counts, over):
+    """Each block is whole, keeps its place, and is executed once if it has a reply. COUNTS has the last reply for each tag."""
+    unsure = dict.fromkeys(tags, 0)
+    with Resp(port) as c:
+        while not over.is_set():
+            blocks = [parsed(["MULTI; INCR @a; RPUSH @b x; EXEC"], tag) for tag in tags * 20]
+            for tag, reply in zip(tags * 20, c.pipeline([words for block in blocks for words in block])[3::4]):
+                if isinstance(reply, Error):
+                    unsure[tag] += 1
+                    continue
+                assert reply[0] == reply[1] and 1 <= reply[0] - counts[tag] <= 1 + unsure[tag], (reply, counts[tag], unsure[tag])
+                counts[tag], unsure[tag] = reply[0], 0
+
+
+@full_story
+def mixed_convoys_survive_kills():
+    with three_nodes("--durable", "--hash-tags") as (cluster, _), concurrent.futures.ThreadPoolExecutor(2) as pool:
+        primary, *others = cluster.nodes
+        tags = [[tag + node.name for tag in tags_of(cluster, primary)] for node in others]
+        counts, over = dict.fromkeys(tags[0] + tags[1], 0), threading.Event()
+        clients = [pool.submit(count_in_blocks, node.port, own, counts, over) for node, own in zip(others, tags)]
+
+        def await_progress():
+            before = dict(counts)
+            testlib.wait_for(lambda: any(c.done() and c.result() for c in clients) or all(counts[tag] > before[tag] + 100 for tag in counts), "counting")
+
+        try:
+            for _ in range(5):
+                await_progress()
+                primary.kill()
+                await_progress()
+                voting.start(primary)
+                cluster.settle()
+            await_progress()
+        finally:
+            over.set()
+        for client in clients:
+            client.result()
+
+
 def commands_are_counted_once():
     lines = ["MULTI; RPUSH @l 1 2; INCR @l; EXEC", "BLPOP @l 0", "BLPOP @l 0", "BLPOP @l 0.001", "BLPOP @l bad", "INCR @n"] * 5
     counts = []
@@ -274,6 +316,6 @@ def a_full_server_admits_each_write():
 if __name__ == "__main__":
     with preload.library("failing_disk"):
         voting.run([every_write_is_listed, one_server, one_primary, several_primaries, a_lost_replica_fails_only_its_own_tags,
-                    commands_are_counted_once, skipped_followers_shorten_the_next_convoy, blocks_before_a_pop_fail_in_time,
-                    a_block_follows_a_reply_that_waits, a_script_is_finished_only_after_a_write_of_its_block,
+                    mixed_convoys_survive_kills, commands_are_counted_once, skipped_followers_shorten_the_next_convoy,
+                    blocks_before_a_pop_fail_in_time, a_block_follows_a_reply_that_waits, a_script_is_finished_only_after_a_write_of_its_block,
                     disabled_scripts_do_not_follow, a_full_server_admits_each_write], __doc__)

@@ -89,7 +89,7 @@ static void
 skip_rest(struct resp_plan *p)
 {
 	const struct planned *last = p->planned > 0 ? plan_command_at(p, p->planned - 1) : NULL;
-	const bool has_read = last != NULL && last->place == BLOCK_NONE && last->is_whole &&
+	const bool has_read = last != NULL && last->place == PLACE_ALONE && last->is_whole &&
 	    !last->is_program && !(resp_row(last->op)->flags & CMD_WRITE);
 
 	if (has_read && p->replies.len > TXN_SHARE_FREE && !p->replies.failed) {
@@ -226,7 +226,7 @@ admit(struct resp_plan *p)
 
 	if (has_had_its_turn(p) || has_found_nothing(p))
 		return MEMBER_IS_SKIPPED;
-	if (command->place == BLOCK_FIRST)
+	if (command->place == PLACE_BEGINS_BLOCK)
 		return admit_block(p);
 	if (is_script(command))
 		return admit_script(p);

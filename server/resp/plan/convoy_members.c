@@ -88,7 +88,10 @@ may_run_late(const struct resp_call *call)
 	/* All followers are authorized for the present database. */
 	if (call->cmd->op == OP_RESP_SELECT)
 		return has_one_primary(c->worker) && !user_has_database_rules(conn_user(c));
-	return (call->row->flags & CMD_FENCE) || is_publish(call);
+	/* The notifications of later writes would pass the message. */
+	if (is_publish(call))
+		return notify_flags(c->worker->server) == 0;
+	return call->row->flags & CMD_FENCE;
 }
 
 /* If not, run.c has to refuse CALL. */
@@ -171,8 +174,7 @@ takes_blocks(const struct conn *c)
 
 	if (s->tracker != NULL || (s->multi != NULL && s->multi->watch != NULL))
 		return false;
-	return !w->server->settings->sidecar && compat_is_settled(w->server) &&
-	    all_nodes_take_any(w);
+	return compat_is_settled(w->server) && all_nodes_take_any(w);
 }
 
 bool
@@ -369,29 +371,39 @@ find_members(struct search *s)
 	return members;
 }
 
+/* As in blocking.c, the client's node counts an attempt. */
+void
+convoy_add_alone(struct resp_plan *p, const struct resp_call *call, uint16_t dialect)
+{
+	if (!convoy_may_block(call)) {
+		resp_plan_add(p, call, dialect);
+		return;
+	}
+	resp_plan_add(p, call, dialect | RESP_DIALECT_QUIET);
+	plan_place_last(p, PLACE_ATTEMPT);
+}
+
 static void
 plan_members(struct conn *c, struct write_convoy *v, struct slice members)
 {
-	enum block_place place = v->has_leading_block ? BLOCK_FIRST : BLOCK_NONE;
+	enum convoy_place place = v->has_leading_block ? PLACE_BEGINS_BLOCK : PLACE_ALONE;
 	uint16_t dialect = c->dialect;
 	struct stored_call s;
 
 	while (convoy_take_call(c, &members, &s)) {
 		resp_audit(&s.call);
 		if (s.cmd.op == OP_RESP_MULTI) {
-			place = BLOCK_FIRST;
+			place = PLACE_BEGINS_BLOCK;
 		} else if (s.cmd.op == OP_RESP_EXEC) {
-			place = BLOCK_NONE;
+			place = PLACE_ALONE;
 		} else if (s.call.key == NULL) {
 			dialect = dialect_after(&s.call, dialect);
-		} else if (place != BLOCK_NONE) {
+		} else if (place != PLACE_ALONE) {
 			resp_plan_add(v->plan, &s.call, dialect);
 			plan_place_last(v->plan, place);
-			place = BLOCK_LATER;
-		} else if (convoy_may_block(&s.call)) {
-			resp_plan_add(v->plan, &s.call, dialect | RESP_DIALECT_QUIET);
+			place = PLACE_IN_BLOCK;
 		} else {
-			resp_plan_add(v->plan, &s.call, dialect);
+			convoy_add_alone(v->plan, &s.call, dialect);
 		}
 		resp_call_fini(&s.call);
 	}

@@ -130,8 +130,8 @@ add_steps(struct resp_plan *p, struct planned *command)
 	if (command->is_whole) {
 		to = step_add_command(
 		    p->txn, part_of(p, command, 0), command->dialect, command->len, command->op);
-		if (unlikely(command->place != BLOCK_NONE) && to != NULL && txn_is_guest(p->txn))
-			step_set_place(to, (enum block_place)command->place);
+		if (unlikely(command->place != PLACE_ALONE) && to != NULL && txn_is_guest(p->txn))
+			step_set_place(to, (enum convoy_place)command->place);
 		if (to != NULL && p->is_staged)
 			txn_fill_step(p->txn, to, buffer_bytes(&p->bytes));
 		else if (to != NULL)
@@ -283,14 +283,14 @@ plan_next(struct resp_plan *p)
 {
 	struct planned *command = plan_command_at(p, p->planned);
 
-	if (p->programs.is_convoy && p->frame == NULL && command->place != BLOCK_LATER &&
+	if (p->programs.is_convoy && p->frame == NULL && command->place != PLACE_IN_BLOCK &&
 	    !txn_is_guest(p->txn)) {
 		if (p->joined < p->planned)
 			return false;
 		if (!write_convoy_admit(p))
 			return true;
 	}
-	if (unlikely(command->place != BLOCK_NONE) &&
+	if (unlikely(command->place != PLACE_ALONE) &&
 	    resp_row(command->op)->group != RESP_GROUP_SCRIPTING)
 		p->programs.member_has_written |= (resp_row(command->op)->flags & CMD_WRITE) != 0;
 	if (command->is_program && !txn_is_guest(p->txn))
@@ -626,7 +626,7 @@ resp_plan_host(struct conn *c, struct slice steps)
 {
 	struct resp_plan *p = resp_plan_new(c);
 	struct slice first, step;
-	enum block_place place;
+	enum convoy_place place;
 	struct stored_call s;
 	bool good = p != NULL && slice_take_counted(&steps, &first) &&
 	    program_context_init(&p->programs, c, p->txn);
@@ -634,7 +634,7 @@ resp_plan_host(struct conn *c, struct slice steps)
 	while (good && slice_take_counted(&steps, &step) &&
 	    (good = step_take_placed(step, c, &s, &place))) {
 		resp_plan_add(p, &s.call, c->dialect);
-		if (unlikely(place != BLOCK_NONE))
+		if (unlikely(place != PLACE_ALONE))
 			plan_place_last(p, place);
 		resp_call_fini(&s.call);
 	}

@@ -10,8 +10,8 @@
 /* A convoy begins no further command after this time. */
 #define PLAN_CONVOY_US 5000u
 
-/* Where a command of a write convoy stands in a MULTI. Peers exchange these numbers. */
-enum block_place { BLOCK_NONE, BLOCK_FIRST, BLOCK_LATER };
+/* What a command is in a write convoy: see write_convoy.h. Peers exchange these numbers. */
+enum convoy_place { PLACE_ALONE, PLACE_BEGINS_BLOCK, PLACE_IN_BLOCK, PLACE_ATTEMPT };
 
 struct planned {
 	size_t at, len; /* in resp_plan.bytes */
@@ -21,7 +21,7 @@ struct planned {
 	uint16_t dialect;
 	bool is_whole, is_program;
 	uint8_t pops;  /* enum pop_kind */
-	uint8_t place; /* enum block_place */
+	uint8_t place; /* enum convoy_place */
 };
 
 /* What the steps of the last round were for. */
@@ -94,7 +94,7 @@ plan_client_commands(const struct resp_plan *p)
 
 /* Sets the PLACE of the command that was last added to P. */
 static inline void
-plan_place_last(struct resp_plan *p, enum block_place place)
+plan_place_last(struct resp_plan *p, enum convoy_place place)
 {
 	if (!p->commands.failed)
 		plan_command_at(p, p->commands.len / sizeof(struct planned) - 1)->place =
@@ -165,9 +165,9 @@ void plan_check_delivery(const struct resp_plan *p);
 
 /* step.c: gives a guest's step its PLACE. COMMAND is the result of step_add_command. The host parses
  * such a step with step_take_placed, which is otherwise like step_take_call. */
-void step_set_place(char *command, enum block_place place);
+void step_set_place(char *command, enum convoy_place place);
 bool step_take_placed(
-    struct slice step, struct conn *c, struct stored_call *s, enum block_place *place);
+    struct slice step, struct conn *c, struct stored_call *s, enum convoy_place *place);
 
 /* update.c, if p->may_update: before the start; and in each round, which ends if the result is false. */
 void plan_prepare_update(struct resp_plan *p);

@@ -365,7 +365,7 @@ omit_long_reads(const struct resp_plan *p, struct buffer *to)
 	for (size_t i = 0; !to->failed && slice_take_counted(&rest, &reply); i++) {
 		const struct planned *command = plan_command_at(p, i);
 
-		if (command->place != BLOCK_NONE && !(resp_row(command->op)->flags & CMD_WRITE) &&
+		if (command->place != PLACE_ALONE && !(resp_row(command->op)->flags & CMD_WRITE) &&
 		    reply.len > sizeof(LOST_REPLY) && to->len + reply.len > TXN_SHARE_FREE)
 			reply = SLICE_LITERAL(LOST_REPLY);
 		buffer_append_counted(to, reply);

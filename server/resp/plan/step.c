@@ -13,8 +13,8 @@
  * The upper six bits of the first byte are the bank of the database (base/key_name.h). The upper
  * two bits of CHANGE continue the source database.
  *
- * A guest sends only commands, so it has an enum block_place where the kind would be. Releases before
- * 0.5.0 get only BLOCK_NONE, and would refuse any other.
+ * A guest sends only commands, so it has an enum convoy_place where the kind would be. Releases before
+ * 0.5.0 get only PLACE_ALONE, and would refuse any other.
  *
  * The client's node has authorized each command. The primary checks the permissions that came with
  * the transaction again, and that the transaction has locked every key. A sidecar may send only
@@ -49,7 +49,8 @@ enum step_kind { STEP_COMMAND, STEP_READ, STEP_CHANGE, STEP_WRITER };
 static_assert(CONN_DIALECTS == 1u << (16 - KIND_BITS) && KEY_DATABASES == 1u << (16 - CHANGE_BITS),
     "a step can name each database, and no other");
 
-static_assert((int)BLOCK_NONE == STEP_COMMAND && BLOCK_LATER < 1u << KIND_BITS, "a place fits in");
+static_assert((int)PLACE_ALONE == STEP_COMMAND && PLACE_ATTEMPT + 1 == 1u << KIND_BITS,
+    "each kind is a place");
 
 static char *
 write_step_head(char *p, enum step_kind kind, unsigned dialect)
@@ -132,7 +133,7 @@ step_add_command(struct txn *t, unsigned part, uint16_t dialect, size_t size, un
 }
 
 void
-step_set_place(char *command, enum block_place place)
+step_set_place(char *command, enum convoy_place place)
 {
 	char *head = command - STEP_HEAD;
 
@@ -253,12 +254,12 @@ can_be_planned(const struct resp_call *call)
 }
 
 bool
-step_take_placed(struct slice step, struct conn *c, struct stored_call *s, enum block_place *place)
+step_take_placed(struct slice step, struct conn *c, struct stored_call *s, enum convoy_place *place)
 {
 	if (step.len < STEP_HEAD)
 		return false;
-	*place = (enum block_place)kind_of(step);
-	if (*place != BLOCK_NONE && (*place > BLOCK_LATER || conn_front(c)->for_sidecar))
+	*place = (enum convoy_place)kind_of(step);
+	if (*place != PLACE_ALONE && conn_front(c)->for_sidecar)
 		return false;
 	c->dialect = dialect_of(step);
 	if (!stored_call_init(s, c, slice_of(step.ptr + STEP_HEAD, step.len - STEP_HEAD)))
@@ -272,7 +273,7 @@ step_take_placed(struct slice step, struct conn *c, struct stored_call *s, enum 
 bool
 step_take_call(struct slice step, struct conn *c, struct stored_call *s)
 {
-	enum block_place place;
+	enum convoy_place place;
 
 	return step.len > 0 && kind_of(step) == STEP_COMMAND &&
 	    step_take_placed(step, c, s, &place);

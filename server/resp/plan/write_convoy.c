@@ -108,7 +108,7 @@ shares_refusal(const struct write_convoy *v, enum outcome_kind why)
 	if (v->is_mixed)
 		return false;
 	if (v->answered == 0)
-		return !v->has_leading_block || why != OUTCOME_NO_MEMORY;
+		return plan_command_at(p, 0)->place == PLACE_ALONE || why != OUTCOME_NO_MEMORY;
 	for (size_t i = v->answered, end = convoy_member_end(p, i); i < end; i++) {
 		writes |= is_write(resp_row(plan_command_at(p, i)->op));
 		pops |= plan_command_at(p, i)->pops != POPS_NOTHING;
@@ -153,8 +153,7 @@ static void
 reply_failure(const struct write_convoy *v)
 {
 	struct resp_plan *p = v->plan;
-	const bool may_be_skipped =
-	    v->answered > 0 || v->has_leading_block || is_attempt(plan_command_at(p, 0));
+	const bool may_be_skipped = v->answered > 0 || plan_command_at(p, 0)->place != PLACE_ALONE;
 	struct outcome why;
 
 	resp_plan_reply_failure(p, may_be_skipped && txn_result(p->txn, &why) == TXN_UNCONFIRMED);
@@ -403,8 +402,7 @@ begin_with(const struct resp_call *call)
 	struct write_convoy *v;
 
 	if (p != NULL)
-		resp_plan_add(
-		    p, call, c->dialect | (convoy_may_block(call) ? RESP_DIALECT_QUIET : 0));
+		convoy_add_alone(p, call, c->dialect);
 	if ((v = begin(c, p)) != NULL)
 		first_key_set(&v->key, call->key);
 	else

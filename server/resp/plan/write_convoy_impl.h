@@ -70,8 +70,7 @@ has_one_primary(const struct worker *w)
 static inline bool
 is_attempt(const struct planned *command)
 {
-	return (command->dialect & RESP_DIALECT_QUIET) &&
-	    (resp_row(command->op)->flags & RESP_BLOCKING);
+	return command->place == PLACE_ATTEMPT;
 }
 
 /* The command of P behind the member that begins with the command FIRST. */
@@ -80,7 +79,7 @@ convoy_member_end(const struct resp_plan *p, size_t first)
 {
 	size_t end = first + 1;
 
-	while (end < plan_client_commands(p) && plan_command_at(p, end)->place == BLOCK_LATER)
+	while (end < plan_client_commands(p) && plan_command_at(p, end)->place == PLACE_IN_BLOCK)
 		end++;
 	return end;
 }
@@ -97,6 +96,9 @@ bool convoy_may_block(const struct resp_call *call);
  * the MULTI that C has just executed can. */
 bool convoy_may_lead(const struct resp_call *call);
 bool convoy_block_may_lead(const struct conn *c);
+
+/* Adds CALL, which is in no block, to the plan P of a convoy. It will run with DIALECT. */
+void convoy_add_alone(struct resp_plan *p, const struct resp_call *call, uint16_t dialect);
 
 /* Adds the members in the input of C to the plan of V. False, and adds nothing, if there is no
  * follower. */
