@@ -6,6 +6,7 @@ import contextlib
 import pathlib
 import random
 import re
+import select
 import sys
 import tempfile
 import threading
@@ -257,9 +258,7 @@ def skipped_followers_shorten_the_next_convoy():
             send(c, ["DEL @a @b"] + ["INCR @n"] * 400)
             testlib.wait_for(lambda: reader.call("EXISTS", "{tag}n") == 1, "the first convoy")
             assert int(reader.call("GET", "{tag}n")) < 70
-            c.socket.setblocking(False)
-            assert c.file.peek() == b"", "a reply has come before its sync"
-            c.socket.setblocking(True)
+            assert not select.select([c.socket], [], [], 0)[0], "a reply has come before its sync"
         assert [c.read() for _ in range(401)] == [2, *range(1, 401)]
 
 

@@ -342,6 +342,67 @@ Test(txn_failures, blocked_pop_without_memory)
 	fail_each_allocation(run_blocked_pop, &(const struct story){.commands = "BLPOP %a %b 0"});
 }
 
+/* Lets pipelined writes travel in convoys, although nothing has to be synced. */
+static void
+hold_writes(void)
+{
+	for (unsigned i = 0; i == 0 || i < t->ns.count; i++)
+		worker_of(i)->holds_writes = worker_of(i)->gates_writes = true;
+}
+
+/* Each pop has its element, or has left it in the list. */
+static void
+run_convoy(const struct story *story)
+{
+	const char *replies;
+	unsigned left = 4;
+	char length[16];
+	bool is_sure;
+
+	hold_writes();
+	(void)query("DEL %b");
+	TALK(other, "RPUSH %b job job job job", ":4\r\n");
+	arm();
+	ask(me, story->commands);
+	replies = replies_of(me);
+	failures.is_armed = false;
+	is_sure = !admits_writes(replies);
+	for (const char *at = replies; at != NULL && (at = strstr(at, "job")) != NULL; at++)
+		left--;
+	cr_assert(left == 0 || (failures.first > 0 && failures.count >= failures.first));
+	reconnect(me);
+	settle();
+	(void)snprintf(length, sizeof(length), ":%u\r\n", left);
+	cr_assert(
+	    !is_sure || strcmp(query("LLEN %b"), length) == 0, "allocation %u", failures.first);
+}
+
+Test(txn_failures, convoy_without_memory)
+{
+	fail_each_allocation(run_convoy,
+	    &(const struct story){
+		.commands = "MULTI;LPOP %b;LPOP %b;EXEC;BLPOP %b 0;MULTI;LPOP %b;EXEC"});
+	fail_each_allocation(run_convoy,
+	    &(const struct story){.commands = "BLPOP %b 0;MULTI;LPOP %b;LPOP %b;EXEC;BRPOP %b 0"});
+}
+
+Test(txn_failures, a_convoy_above_the_budget_pops_only_single_elements)
+{
+	struct txn_share hoard = {0};
+
+	start(0);
+	hold_writes();
+	TALK(me, "RPUSH %a 1 2 3 4", ":4\r\n");
+	txn_share_overdraw(&hoard, worker_of(0)->server, 2 * MEMORY_BUDGET_MIN + TXN_SHARE_FREE);
+	ask(me, "BLPOP %b %a 0;LMPOP 1 %a LEFT COUNT 2");
+	cr_assert_not_null(strstr(replies_of(me), ONE "-OOM"));
+	ask(me, "BLPOP %b %a 0;MULTI;LPOP %a;LPOP %a;EXEC");
+	cr_assert_not_null(strstr(replies_of(me), TWO OK QUEUED QUEUED "-OOM"));
+	txn_share_clear(&hoard);
+	TALK(me, "LLEN %a", ":2\r\n");
+	stop();
+}
+
 Test(txn_failures, an_answer_above_the_budget_leaves_no_locks)
 {
 	struct txn_share hoard = {0};
