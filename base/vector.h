@@ -7,6 +7,7 @@
  *	vector_sum         of all lanes
  *	vector_max         of each pair of lanes
  *	vector_sixes       VECTOR_BYTES numbers of 6 bits each, low bits first. It may read VECTOR_BYTES.
+ *	vector_put_sixes   the reverse, for lanes below 64. It may write VECTOR_BYTES.
  */
 #ifndef BASE_VECTOR_H
 #define BASE_VECTOR_H
@@ -32,6 +33,9 @@ typedef uint32_t word_vector __attribute__((vector_size(VECTOR_BYTES)));
 
 /* Gives each three of 12 bytes a word of their own. */
 #define VECTOR_TRIPLES 0, 1, 2, 0, 3, 4, 5, 0, 6, 7, 8, 0, 9, 10, 11, 0
+
+/* The reverse. */
+#define VECTOR_PACKED 0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, 0, 0, 0, 0
 
 static inline VECTOR_CODE byte_vector
 vector_load(const void *from)
@@ -99,6 +103,16 @@ vector_triples(byte_vector v)
 	    halves, (__m256i)(byte_vector){VECTOR_TRIPLES, VECTOR_TRIPLES});
 }
 
+static inline VECTOR_CODE byte_vector
+vector_packed(word_vector w)
+{
+	const __m256i halves =
+	    _mm256_shuffle_epi8((__m256i)w, (__m256i)(byte_vector){VECTOR_PACKED, VECTOR_PACKED});
+
+	return (byte_vector)_mm256_permutevar8x32_epi32(
+	    halves, _mm256_setr_epi32(0, 1, 2, 4, 5, 6, 0, 0));
+}
+
 #else
 
 static inline bool
@@ -137,6 +151,12 @@ vector_triples(byte_vector v)
 	return (word_vector)vqtbl1q_u8(v, (byte_vector){VECTOR_TRIPLES});
 }
 
+static inline byte_vector
+vector_packed(word_vector w)
+{
+	return vqtbl1q_u8((byte_vector)w, (byte_vector){VECTOR_PACKED});
+}
+
 #endif
 
 static inline VECTOR_CODE byte_vector
@@ -146,6 +166,16 @@ vector_sixes(const void *from)
 
 	return (byte_vector)((w & 0x3f) | (w << 2 & 0x3f00) | (w << 4 & 0x3f0000) |
 	    (w << 6 & 0x3f000000));
+}
+
+static inline VECTOR_CODE void
+vector_put_sixes(void *to, byte_vector v)
+{
+	const word_vector w = (word_vector)v;
+
+	vector_store(to,
+	    vector_packed(
+		(w & 0x3f) | (w >> 2 & 0xfc0) | (w >> 4 & 0x3f000) | (w >> 6 & 0xfc0000)));
 }
 
 #endif

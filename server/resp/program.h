@@ -30,6 +30,9 @@
 #include "proto/resp/take.h"
 #include "server/resp/call.h"
 
+struct snapshot;
+struct target;
+
 /* The keys of a transaction, with those that its programs lock as they go. */
 #define PROGRAM_KEYS_MAX 2000000u
 
@@ -81,6 +84,17 @@ bool program_may_read(struct program *p, struct slice key);
  * p->dialect. False if that takes a command, which it never does if p->is_at_once. */
 typedef void program_reader(struct conn *c, void *context);
 bool program_read_here(struct program *p, program_reader *read, void *context);
+
+/* Gets a string for snapshot_visit and its relatives, until it returns. False after an error reply. */
+typedef bool program_string_reader(
+    struct program *p, void *state, const struct snapshot *value, const struct target *t);
+
+/* Passes the string of KEY to READ, if there is one. On this node, that takes no copy. If it returns
+ * false, so must RESUME: it has replied with an error, has yielded, or has issued a GET. */
+bool program_get(struct program *p, struct slice key, program_string_reader *read, void *state);
+
+/* RESUME begins with this, which passes the result of that GET to READ. False after an error reply. */
+bool program_take_string(struct program *p, program_string_reader *read, void *state);
 
 /* Whether some commands take a round trip. */
 bool program_is_spread(struct program *p);

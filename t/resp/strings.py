@@ -1,7 +1,9 @@
 #!/usr/bin/python3
-"""String commands on a real server: several threads change one key, and memory runs out."""
+"""String commands on a real server: several threads change one key, bitmaps are large, and memory runs out."""
 
 import concurrent.futures
+import functools
+import operator
 import os
 import sys
 
@@ -35,6 +37,21 @@ def no_change_is_lost(server, chance):
             assert sorted(int(value or 0) for value in previous) == [0] + counted
 
 
+def large_bitmaps(server, chance):
+    """Sources of unequal lengths, in several pieces, which take one turn or many. A size of 0 is a missing key."""
+    with Resp(server.port) as client:
+        for sizes in (70000, 100, 150001), (9000, 0, 70000), (300000, 900001, 66000, 700000):
+            keys, values = [f"bits{n}" for n in range(len(sizes))], [chance.randbytes(size) for size in sizes]
+            client.pipeline([("SET", key, value) if value else ("DEL", key) for key, value in zip(keys, values)])
+            numbers = [int.from_bytes(value, "little") for value in values]
+            for name, combine in ("AND", operator.and_), ("OR", operator.or_), ("XOR", operator.xor):
+                expected = functools.reduce(combine, numbers)
+                commands = [("BITOP", name, "result", *keys), ("GET", "result"), ("BITCOUNT", "result"), ("DEL", "result")]
+                replies = [max(sizes), expected.to_bytes(max(sizes), "little"), bin(expected).count("1"), 1]
+                assert client.pipeline(commands) == replies, (name, sizes)
+                assert client.pipeline([("MULTI",), *commands, ("EXEC",)])[-1] == replies, (name, sizes)
+
+
 def full_memory(server, chance):
     with Resp(server.port) as client:
         assert client.call("MSET", "old", "1", "lock", "1", "log", "1", "ttl", "v" * 200000) == "OK"
@@ -52,7 +69,7 @@ def full_memory(server, chance):
 
 
 def main():
-    options = {no_change_is_lost: ["-t", str(CLIENTS)], full_memory: ["-m", "8", "-M"]}
+    options = {no_change_is_lost: ["-t", str(CLIENTS)], large_bitmaps: [], full_memory: ["-m", "8", "-M"]}
     testlib.tell(options, testlib.arguments_of(__doc__), lambda story: testlib.ringcached(options[story]))
 
 

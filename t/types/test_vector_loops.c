@@ -7,7 +7,8 @@
 #include "server/resp/hll/hll_loops.h"
 #include "t/lib/random.h"
 
-#define BYTES_MAX 2100u /* more than a lane of counts can take twice */
+#define BYTES_MAX  2100u
+#define LONG_BYTES 20000u /* more than a lane of counts can take twice */
 
 static void *
 random_bytes(struct random_state *r, size_t n)
@@ -56,7 +57,7 @@ Test(vector_loops, bitmaps_of_each_length)
 	struct random_state r;
 
 	random_init(&r);
-	for (size_t n = 1; n <= BYTES_MAX; n++) {
+	for (size_t n = 1; n <= LONG_BYTES; n += n < BYTES_MAX ? 1 : 997) {
 		const size_t offset = random_below(&r, 32);
 		char *memory = random_bytes(&r, offset + n), *bytes = memory + offset;
 
@@ -78,6 +79,17 @@ compare_tallies(const uint8_t registers[HLL_REGISTERS])
 	cr_assert(memcmp(fast, plain, sizeof(fast)) == 0);
 }
 
+static void
+check_packing(const struct hll_loops *loops, const uint8_t *registers, unsigned char *dense)
+{
+	uint8_t unpacked[HLL_REGISTERS] = {0};
+
+	memset(dense, 0xff, HLL_DENSE_SIZE - HLL_HEAD);
+	loops->pack(dense, registers);
+	hll_loops_plain.unite(unpacked, dense);
+	cr_assert(memcmp(unpacked, registers, sizeof(unpacked)) == 0);
+}
+
 Test(vector_loops, registers_of_each_rank)
 {
 	static uint8_t fast[HLL_REGISTERS], plain[HLL_REGISTERS];
@@ -95,6 +107,8 @@ Test(vector_loops, registers_of_each_rank)
 		hll_loops_plain.unite(plain, dense);
 		cr_assert(memcmp(fast, plain, sizeof(fast)) == 0, "rank %u", rank);
 		compare_tallies(fast);
+		check_packing(hll_loops(), fast, dense);
+		check_packing(&hll_loops_plain, fast, dense);
 		free(dense);
 	}
 }

@@ -115,7 +115,7 @@ hll_unite(uint8_t registers[HLL_REGISTERS], struct slice value)
 	unsigned index = 0;
 
 	ASSERT(encoding != HLL_FOREIGN);
-	progress_add(8 * value.len);
+	progress_add(encoding == HLL_DENSE ? value.len : 8 * value.len);
 	p += HLL_HEAD;
 	if (encoding == HLL_DENSE) {
 		hll_loops()->unite(registers, p);
@@ -218,24 +218,17 @@ hll_init(struct hll *h)
 
 	memcpy(h->bytes, head, HLL_HEAD);
 	h->size = (size_t)(write_run(h->bytes + HLL_HEAD, 0, HLL_REGISTERS) - h->bytes);
-	h->scanned = 0;
+	h->scan = (struct hll_scan){0};
 }
 
 bool
 hll_merge_dense(struct hll *h, uint8_t registers[HLL_REGISTERS])
 {
-	unsigned char *p = h->bytes + HLL_HEAD;
-
 	if (!hll_unite(registers, slice_of((const char *)h->bytes, h->size)))
 		return false;
 	h->bytes[ENCODING_AT] = HLL_DENSE;
 	h->size = HLL_DENSE_SIZE;
-	for (const uint8_t *r = registers; r < registers + HLL_REGISTERS; r += 4, p += 3) {
-		const uint32_t four =
-		    htole32((uint32_t)(r[0] | r[1] << 6 | r[2] << 12 | r[3] << 18));
-
-		memcpy(p, &four, sizeof(four)); /* BYTES has room behind the value */
-	}
+	hll_loops()->pack(h->bytes + HLL_HEAD, registers);
 	return true;
 }
 
@@ -275,22 +268,40 @@ join_runs(struct hll *h, unsigned char *p)
 	}
 }
 
+/* Returns the run with the register INDEX, and sets *BEFORE to its registers before that one. Leaves
+ * h->scan at the previous run, which a change does not move. So ascending indexes take one pass. */
+static unsigned char *
+find_run(struct hll *h, unsigned index, unsigned *before)
+{
+	unsigned char *const first = h->bytes + HLL_HEAD, *const end = h->bytes + h->size;
+	unsigned at = h->scan.at, passed = h->scan.index;
+	unsigned char *start, *p;
+	struct run run;
+
+	if (index < passed + run_at(first + at, end).length)
+		at = passed = 0;
+	p = start = first + at;
+	*before = index - passed;
+	while ((run = run_at(p, end)).size > 0 && run.length <= *before) {
+		at = (unsigned)(p - first);
+		passed = index - *before;
+		*before -= run.length;
+		p += run.size;
+	}
+	h->scan = (struct hll_scan){h->scan.bytes + (size_t)(p - h->bytes), at, passed};
+	progress_add(8 * (size_t)(p - start));
+	return p;
+}
+
 /* False if H has to be dense for this. */
 static bool
 raise_sparse(struct hll *h, struct hll_mark mark, enum hll_result *result)
 {
-	unsigned char *p = h->bytes + HLL_HEAD, *previous = p, runs[5], *end;
-	unsigned before = mark.index; /* registers from P on */
-	struct run run;
+	unsigned before;
+	unsigned char *p = find_run(h, mark.index, &before), runs[5], *end;
+	const struct run run = run_at(p, h->bytes + h->size);
 	size_t size;
 
-	while ((run = run_at(p, h->bytes + h->size)).size > 0 && run.length <= before) {
-		before -= run.length;
-		previous = p;
-		p += run.size;
-	}
-	h->scanned += (size_t)(p - h->bytes);
-	progress_add(8 * (size_t)(p - h->bytes));
 	*result = run.size == 0 ? HLL_CORRUPT : HLL_UNCHANGED;
 	if (run.size == 0 || run.rank >= mark.rank)
 		return true;
@@ -299,7 +310,7 @@ raise_sparse(struct hll *h, struct hll_mark mark, enum hll_result *result)
 	if (size > run.size && h->size + size - run.size > SPARSE_SIZE_MAX)
 		return false;
 	splice(h, p, run.size, runs, size);
-	join_runs(h, previous);
+	join_runs(h, h->bytes + HLL_HEAD + h->scan.at);
 	*result = HLL_RAISED;
 	return true;
 }
@@ -311,7 +322,7 @@ hll_raise(struct hll *h, struct hll_mark mark)
 
 	ASSERT(mark.index < HLL_REGISTERS && mark.rank <= HLL_RANK_MAX);
 	if (h->bytes[ENCODING_AT] == HLL_SPARSE) {
-		if (mark.rank <= SPARSE_RANK_MAX && h->scanned < SCANNED_MAX &&
+		if (mark.rank <= SPARSE_RANK_MAX && h->scan.bytes < SCANNED_MAX &&
 		    raise_sparse(h, mark, &result))
 			return result;
 		if (!hll_make_dense(h))

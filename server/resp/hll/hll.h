@@ -67,7 +67,10 @@ bool hll_dense_raise(unsigned char *bytes, struct hll_mark mark);
 /* A copy of a value that is not foreign. */
 struct hll {
 	size_t size;
-	size_t scanned; /* bytes of runs that hll_raise has read; begin with 0 */
+	struct hll_scan {
+		size_t bytes;       /* of runs that hll_raise has passed */
+		unsigned at, index; /* a run near its last change: bytes and registers before it */
+	} scan;                     /* begin with zeros */
 	unsigned char bytes[HLL_SIZE_MAX];
 };
 

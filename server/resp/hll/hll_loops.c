@@ -25,6 +25,24 @@ unite_plain(uint8_t registers[HLL_REGISTERS], const unsigned char *dense)
 	unite_from(0, registers, dense);
 }
 
+static inline void
+pack_from(size_t index, unsigned char *dense, const uint8_t registers[HLL_REGISTERS])
+{
+	for (unsigned char *p = dense + index / 4 * 3; index < HLL_REGISTERS; p += 3, index += 4) {
+		const uint8_t *r = registers + index;
+
+		p[0] = (unsigned char)(r[0] | r[1] << 6);
+		p[1] = (unsigned char)(r[1] >> 2 | r[2] << 4);
+		p[2] = (unsigned char)(r[2] >> 4 | r[3] << 2);
+	}
+}
+
+static void
+pack_plain(unsigned char *dense, const uint8_t registers[HLL_REGISTERS])
+{
+	pack_from(0, dense, registers);
+}
+
 static void
 tally_plain(const uint8_t registers[HLL_REGISTERS], unsigned with_rank[HLL_RANK_MAX + 1])
 {
@@ -39,7 +57,7 @@ tally_plain(const uint8_t registers[HLL_REGISTERS], unsigned with_rank[HLL_RANK_
 	}
 }
 
-const struct hll_loops hll_loops_plain = {unite_plain, tally_plain};
+const struct hll_loops hll_loops_plain = {unite_plain, pack_plain, tally_plain};
 
 /* ---------------------------------------------------------------- vectors */
 
@@ -54,9 +72,19 @@ unite_vectors(uint8_t registers[HLL_REGISTERS], const unsigned char *dense)
 	const size_t end = HLL_REGISTERS - VECTOR_BYTES;
 
 	unite_from(end, registers, dense);
+	for (size_t i = 0; i < end; i += VECTOR_BYTES, dense += VECTOR_BYTES / 4 * 3)
+		vector_store(
+		    registers + i, vector_max(vector_load(registers + i), vector_sixes(dense)));
+}
+
+static VECTOR_CODE void
+pack_vectors(unsigned char *dense, const uint8_t registers[HLL_REGISTERS])
+{
+	const size_t end = HLL_REGISTERS - VECTOR_BYTES;
+
 	for (size_t i = 0; i < end; i += VECTOR_BYTES)
-		vector_store(registers + i,
-		    vector_max(vector_load(registers + i), vector_sixes(dense + i / 4 * 3)));
+		vector_put_sixes(dense + i / 4 * 3, vector_load(registers + i));
+	pack_from(end, dense, registers);
 }
 
 /* A comparison gives -1 for true. Two sums halve the chain of dependent instructions. */
@@ -92,7 +120,7 @@ const struct hll_loops *
 hll_loops(void)
 {
 #if defined(VECTOR_BYTES)
-	static const struct hll_loops vectors = {unite_vectors, tally_vectors};
+	static const struct hll_loops vectors = {unite_vectors, pack_vectors, tally_vectors};
 
 	if (vector_is_supported())
 		return &vectors;

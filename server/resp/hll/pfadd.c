@@ -8,6 +8,7 @@
 #include "server/core/conn.h"
 #include "server/exec/count.h"
 #include "server/push/notify.h"
+#include "server/resp/bits/bit_loops.h"
 #include "server/resp/hll/value.h"
 #include "slab/flash/stubs.h"
 
@@ -18,6 +19,8 @@ struct update {
 	const struct resp_call *call;
 	struct target target;
 	const char *error;
+	const char *ranks; /* of PFMERGE, or NULL */
+	bool is_dense;     /* these come from a dense value */
 	bool has_changed;
 	bool is_short; /* MARKS has all elements */
 	struct hll_mark marks[IN_PLACE_MAX];
@@ -74,24 +77,32 @@ add_elements(const struct update *u, struct hll *h)
 	return all;
 }
 
+/* RANKS come from sparse values, so most of them are 0. */
+static enum hll_result
+raise_each(struct hll *h, const uint8_t ranks[HLL_REGISTERS])
+{
+	const struct bit_loops *loops = bit_loops();
+
+	for (size_t i = 0;; i++) {
+		i += loops->span((const char *)ranks + i, HLL_REGISTERS - i, 0);
+		if (i == HLL_REGISTERS)
+			return HLL_RAISED;
+		if (hll_raise(h, (struct hll_mark){(uint16_t)i, ranks[i]}) == HLL_CORRUPT)
+			return HLL_CORRUPT;
+	}
+}
+
 /* To Redis, each PFMERGE is a change. */
 static enum hll_result
 add_registers(const struct update *u, struct hll *h)
 {
 	uint8_t ranks[HLL_REGISTERS];
 
-	memcpy(ranks, u->call->argv[3].ptr, sizeof(ranks));
-	for (unsigned i = 0; i < HLL_REGISTERS; i++)
-		ranks[i] &= HLL_RANK_MAX;
-	if (slice_is(u->call->argv[2], "dense"))
+	memset(ranks, HLL_RANK_MAX, sizeof(ranks));
+	bit_loops()->combine(LOGIC_AND, (char *)ranks, u->ranks, sizeof(ranks));
+	if (u->is_dense)
 		return hll_merge_dense(h, ranks) ? HLL_RAISED : HLL_CORRUPT;
-	for (unsigned i = 0; i < HLL_REGISTERS; i++) {
-		const struct hll_mark mark = {(uint16_t)i, ranks[i]};
-
-		if (mark.rank > 0 && hll_raise(h, mark) == HLL_CORRUPT)
-			return HLL_CORRUPT;
-	}
-	return HLL_RAISED;
+	return raise_each(h, ranks);
 }
 
 static enum store_result
@@ -108,7 +119,7 @@ add_to_copy(struct update *u, const struct snapshot *old)
 		hll_init(&h);
 	else if ((u->error = hll_load(&h, old, t)) != NULL)
 		return STORE_NOT_STORED;
-	added = u->call->cmd->op == OP_RESP_PFADD ? add_elements(u, &h) : add_registers(u, &h);
+	added = u->ranks == NULL ? add_elements(u, &h) : add_registers(u, &h);
 	if (added == HLL_CORRUPT) {
 		u->error = HLL_CORRUPT_ERROR;
 		return STORE_NOT_STORED;
@@ -185,10 +196,17 @@ resp_exec_pfadd(const struct resp_call *call)
 }
 
 void
+hll_store_ranks(const struct resp_call *call, const char *ranks, bool is_dense)
+{
+	if (run(&(struct update){.call = call, .ranks = ranks, .is_dense = is_dense}))
+		resp_ok(call->conn);
+}
+
+void
 resp_exec_pfraise(const struct resp_call *call)
 {
 	if (call->argv[3].len != HLL_REGISTERS)
 		resp_syntax_error(call->conn);
-	else if (run(&(struct update){.call = call}))
-		resp_ok(call->conn);
+	else
+		hll_store_ranks(call, call->argv[3].ptr, slice_is(call->argv[2], "dense"));
 }

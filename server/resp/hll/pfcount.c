@@ -4,6 +4,7 @@
 #include "server/command/gate.h"
 #include "server/command/routes.h"
 #include "server/core/conn.h"
+#include "server/core/worker.h"
 #include "server/exec/pause.h"
 #include "server/push/notify.h"
 #include "server/resp/hll/value.h"
@@ -95,52 +96,85 @@ count_one(const struct resp_call *call)
 struct uniting {
 	uint32_t asked; /* the index of the key that was read last; argc after the write */
 	bool has_dense;
-	uint8_t registers[HLL_REGISTERS];
+	uint8_t *registers; /* in a buffer of POOL */
+	struct pool *pool;
+	size_t capacity;
 };
 
-/* False after an error reply. */
 static bool
-take_value(struct program *p, struct uniting *u)
+add_value(struct program *p, void *state, const struct snapshot *value, const struct target *t)
 {
-	enum hll_encoding encoding;
-	struct resp_element e;
+	struct uniting *u = state;
+	struct hll h;
+	const char *error = hll_load(&h, value, t);
 
-	if (!resp_take(&p->result, &e) || e.type != '$')
+	if (error == NULL && hll_unite(u->registers, slice_of((const char *)h.bytes, h.size))) {
+		u->has_dense |= hll_encoding_of(h.bytes, h.size) == HLL_DENSE;
 		return true;
-	encoding = hll_encoding_of(e.text.ptr, e.text.len);
-	u->has_dense |= encoding == HLL_DENSE;
-	if (encoding != HLL_FOREIGN && hll_unite(u->registers, e.text))
-		return true;
-	resp_error(p->conn, encoding == HLL_FOREIGN ? HLL_FOREIGN_ERROR : HLL_CORRUPT_ERROR);
+	}
+	resp_error(p->conn, "%s", error != NULL ? error : HLL_CORRUPT_ERROR);
 	return false;
+}
+
+static void
+store_union(struct program *p, const struct uniting *u)
+{
+	const char *ranks = (const char *)u->registers;
+
+	if (p->is_at_once)
+		hll_store_ranks(p->call, ranks, u->has_dense);
+	else
+		PROGRAM_CALL(p, SLICE_LITERAL("_pfraise"), p->call->argv[1],
+		    slice_of_string(u->has_dense ? "dense" : "any"),
+		    slice_of(ranks, HLL_REGISTERS));
 }
 
 static void
 unite(struct program *p, void *state)
 {
 	const struct resp_call *call = p->call;
+	const bool counts = call->cmd->op == OP_RESP_PFCOUNT;
 	struct uniting *u = state;
 
-	if (program_passes_error(p) || (u->asked < call->argc && !take_value(p, u)))
+	if (u->registers == NULL) {
+		if ((u->registers = (uint8_t *)pool_take(u->pool, HLL_REGISTERS, &u->capacity)) ==
+		    NULL) {
+			resp_memory_error(p->conn);
+			return;
+		}
+		memset(u->registers, 0, HLL_REGISTERS);
+	}
+	if (!program_take_string(p, add_value, u))
 		return;
-	if (++u->asked < call->argc)
-		PROGRAM_CALL(p, SLICE_LITERAL("GET"), call->argv[u->asked]);
-	else if (call->cmd->op == OP_RESP_PFCOUNT)
+	while (++u->asked < call->argc) {
+		/* Without a plan, the histograms take each key of PFCOUNT for a request. */
+		counter_add(p->conn->worker, surplus, p->is_at_once && counts && u->asked > 1);
+		if (!program_get(p, call->argv[u->asked], add_value, u))
+			return;
+	}
+	if (counts)
 		resp_integer(p->conn, hll_estimate(u->registers));
 	else if (u->asked == call->argc)
-		PROGRAM_CALL(p, SLICE_LITERAL("_pfraise"), call->argv[1],
-		    slice_of_string(u->has_dense ? "dense" : "any"),
-		    slice_of((const char *)u->registers, HLL_REGISTERS));
+		store_union(p, u);
 	else
 		resp_ok(p->conn);
+}
+
+static void
+uniting_fini(void *state)
+{
+	struct uniting *u = state;
+
+	pool_release(u->pool, (char *)u->registers, u->capacity);
 }
 
 void
 resp_exec_pfmerge(const struct resp_call *call)
 {
-	static const struct program_ops ops = {.resume = unite};
+	static const struct program_ops ops = {.resume = unite, .fini = uniting_fini};
+	const struct uniting u = {.pool = &call->conn->worker->pool};
 
-	program_start(call, &ops, &(struct uniting){0}, sizeof(struct uniting));
+	program_start(call, &ops, &u, sizeof(u));
 }
 
 void

@@ -17,11 +17,15 @@ hll_load(struct hll *h, const struct snapshot *s, const struct target *t)
 	if (s->view.type != STORE_STRING)
 		return RESP_WRONG_TYPE;
 	h->size = size < HLL_SIZE_MAX ? size : HLL_SIZE_MAX;
-	h->scanned = 0;
+	h->scan = (struct hll_scan){0};
 	snapshot_copy_start(s, t, (char *)h->bytes, h->size);
 	if (hll_encoding_of(h->bytes, size) == HLL_FOREIGN)
 		return HLL_FOREIGN_ERROR;
 	return size > HLL_SIZE_MAX ? HLL_CORRUPT_ERROR : NULL;
 }
+
+/* pfadd.c: raises the HLL_REGISTERS of CALL's first key to RANKS, and replies. With IS_DENSE, the value
+ * becomes dense. */
+void hll_store_ranks(const struct resp_call *call, const char *ranks, bool is_dense);
 
 #endif

@@ -498,9 +498,11 @@ frame_run_ahead(struct program_frame *f)
 static bool
 resume(struct program_frame *f)
 {
-	if (turn_is_over(f->context))
-		return yield(f);
 	forget_command(f);
+	if (turn_is_over(f->context)) {
+		buffer_clear(&f->command); /* the next program can reuse a large one's memory */
+		return yield(f);
+	}
 	f->ops->resume(&f->program, f->state.data);
 	if (f->is_dropped)
 		return false;

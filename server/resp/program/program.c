@@ -14,7 +14,6 @@
 /* ---------------------------------------------------------------- at once */
 
 #define AT_ONCE_KEYS_MAX  16u
-#define AT_ONCE_BYTES     2048u /* that the keys may not reach together */
 #define AT_ONCE_STATE_MAX 640u
 
 bool
@@ -22,26 +21,38 @@ program_needs_no_commands(const struct resp_call *call)
 {
 	const unsigned op = call->cmd->op, group = call->row->group;
 
+	if (group == RESP_GROUP_BITMAP || group == RESP_GROUP_HYPERLOGLOG)
+		return resp_key_count(call) <= AT_ONCE_KEYS_MAX;
 	if (group == RESP_GROUP_SET || group == RESP_GROUP_SORTED_SET)
 		return call->key != NULL && resp_key_count(call) <= AT_ONCE_KEYS_MAX &&
 		    algebra_command_of(op) != NULL;
 	return (op == OP_RESP_SORT || op == OP_RESP_SORT_RO) && !sort_may_have_patterns(call);
 }
 
+/* The bytes that the keys of CALL may not reach together. Loops over strings use vectors. */
+static size_t
+short_limit(const struct resp_call *call)
+{
+	if (call->row->group == RESP_GROUP_BITMAP)
+		return (size_t)512 << 10;
+	return call->row->group == RESP_GROUP_HYPERLOGLOG ? (size_t)64 << 10 : (size_t)2 << 10;
+}
+
 /* A tree with nodes shows no size. */
 bool
 program_is_short(const struct resp_call *call)
 {
+	const size_t limit = short_limit(call);
 	struct store_view view;
 	size_t bytes = 0;
 	struct target t;
 
-	for (uint32_t i = 0; i < resp_key_count(call) && bytes < AT_ONCE_BYTES; i++) {
+	for (uint32_t i = 0; i < resp_key_count(call) && bytes < limit; i++) {
 		target_of(&t, call, i);
 		if (item_peek(&t, 0, &view))
-			bytes += view.size > 0 ? view.size : AT_ONCE_BYTES;
+			bytes += view.size > 0 ? view.size : limit;
 	}
-	return bytes < AT_ONCE_BYTES;
+	return bytes < limit;
 }
 
 /* Stands for the frame of a program that runs at once. */

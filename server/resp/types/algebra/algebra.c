@@ -16,8 +16,8 @@ static algebra_stage start, measure;
 
 /* ---------------------------------------------------------------- memory */
 
-static void
-fini(void *state)
+void
+algebra_fini(void *state)
 {
 	struct algebra *a = state;
 
@@ -64,7 +64,7 @@ restart(struct algebra *a)
 		resp_error(a->program->conn, "TRYAGAIN a key has changed while it was read");
 		return false;
 	}
-	fini(a);
+	algebra_fini(a);
 	*a = fresh;
 	return algebra_go(a, start);
 }
@@ -356,8 +356,8 @@ start(struct algebra *a)
 
 /* ---------------------------------------------------------------- the program */
 
-static void
-resume(struct program *p, void *state)
+void
+algebra_resume(struct program *p, void *state)
 {
 	const uint64_t begun = progress_count;
 	struct algebra *a = state;
@@ -376,7 +376,7 @@ resume(struct program *p, void *state)
 void
 resp_exec_algebra(const struct resp_call *call)
 {
-	static const struct program_ops ops = {.resume = resume, .fini = fini};
+	static const struct program_ops ops = {.resume = algebra_resume, .fini = algebra_fini};
 	const struct algebra a = {.command = algebra_command_of(call->cmd->op), .stage = start};
 
 	if (call->key == NULL)

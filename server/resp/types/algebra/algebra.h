@@ -87,6 +87,7 @@ struct algebra {
 	algebra_stage *after_sort;
 
 	/* store.c */
+	uint32_t destination; /* its number among the keys */
 	struct buffer entries;
 	bool is_tree, is_complete;
 };
@@ -143,6 +144,10 @@ void algebra_refuse_numkeys(const struct resp_call *call, const struct algebra_c
 bool algebra_parse_options(struct algebra *a);
 
 /* ---------------------------------------------------------------- algebra.c */
+
+/* The program_ops, for a STATE that begins with a struct algebra. */
+void algebra_resume(struct program *p, void *state);
+void algebra_fini(void *state);
 
 /* Has BODY, which gets A, read input a->at if that is local. If so, *GOES_ON is what the stage returns,
  * and BODY has set the next one. */

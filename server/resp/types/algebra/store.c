@@ -19,10 +19,12 @@
 static bool
 send_piece(struct algebra *a, struct buffer *piece, struct transfer_put put, algebra_stage *then)
 {
+	const struct resp_call *call = a->program->call;
+
 	put.type = a->command->type;
 	put.event = a->command->event;
 	put.entries = buffer_bytes(piece);
-	transfer_put(a->program, a->program->call->argv[1], &put);
+	transfer_put(a->program, call->argv[resp_key_index(call, a->destination)], &put);
 	piece->len = 0;
 	return algebra_await(a, put.is_last ? algebra_reply_count : then);
 }

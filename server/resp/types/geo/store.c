@@ -1,109 +1,79 @@
 /* server/resp/types/geo/store.c: GEOSEARCHSTORE and GEORADIUS with STORE, as a program.
  *
- * The draft at the destination begins before the search, so that a later flush removes the result too.
+ * It is a chain of stages with one input, the reply to _geofind. The draft at the destination begins
+ * before the search, so that a later flush removes the result too.
  */
-#include "server/resp/types/algebra/source.h"
+#include "server/resp/types/algebra/algebra.h"
 #include "server/resp/types/geo/geo.h"
-#include "server/resp/types/transfer.h"
 
 #define COPIED_AT_ONCE ((size_t)256 << 10)
 
-enum stage { BEGINS, SEARCHES, RECEIVES, COPIES, SENDS, REPLIES };
-
 struct storing {
-	enum stage stage;
-	uint32_t source, destination; /* indexes in argv */
-	enum notify_change event;
-	int64_t count;
-	struct buffer found; /* the reply of _geofind, without its head */
-	struct slice unsent; /* of FOUND */
-	struct buffer piece;
+	struct algebra algebra; /* the first member */
+	struct buffer found;    /* the reply of _geofind, without its head */
+	struct slice unread;    /* of that reply, then of FOUND */
 };
 
-static void
-put(struct program *p, const struct storing *s, bool is_first, bool is_last)
+static bool
+add_hits(struct algebra *a)
 {
-	transfer_put(p, p->call->argv[s->destination],
-	    &(struct transfer_put){.type = STORE_ZSET,
-		.is_first = is_first,
-		.is_last = is_last,
-		.is_members = true,
-		.event = s->event,
-		.entries = buffer_bytes(&s->piece)});
-}
-
-static void
-send_piece(struct program *p, struct storing *s)
-{
+	struct storing *s = (struct storing *)a;
+	const size_t most = a->work + ALGEBRA_STAGE_WORK;
 	struct resp_element member, value;
 
-	s->piece.len = 0;
-	for (unsigned i = 0; i < BATCH_MEMBERS && s->piece.len < TRANSFER_PIECE; i++) {
-		if (!resp_take(&s->unsent, &member) || !resp_take(&s->unsent, &value)) {
-			s->stage = REPLIES;
-			break;
-		}
-		structure_encode_entry(&s->piece, SLICE_LITERAL(""), member.text, value.text);
+	while (a->work < most) {
+		if (!resp_take(&s->unread, &member) || !resp_take(&s->unread, &value))
+			return algebra_go(a, algebra_end_result);
+		algebra_add(
+		    a, (struct scored){.member = member.text, .score = zset_score_of(value.text)});
+		algebra_work(a, member.text);
 	}
-	if (s->found.failed || s->piece.failed)
-		resp_memory_error(p->conn);
-	else
-		put(p, s, false, s->stage == REPLIES);
+	return algebra_go(a, algebra_pass_result);
 }
 
 /* The result lasts only until the next command. */
-static void
-copy_result(struct program *p, struct storing *s)
+static bool
+copy_result(struct algebra *a)
 {
-	const size_t n = p->result.len < COPIED_AT_ONCE ? p->result.len : COPIED_AT_ONCE;
+	struct storing *s = (struct storing *)a;
+	const size_t n = s->unread.len < COPIED_AT_ONCE ? s->unread.len : COPIED_AT_ONCE;
 
-	if (!program_reserve(p, n))
-		return;
-	buffer_append(&s->found, slice_of(p->result.ptr, n));
-	slice_advance(&p->result, n);
-	if (p->result.len > 0) {
-		program_yield(p);
-		return;
-	}
-	s->unsent = buffer_bytes(&s->found);
-	s->stage = SENDS;
-	send_piece(p, s);
+	if (!program_reserve(a->program, n))
+		return false;
+	buffer_append(&s->found, slice_of(s->unread.ptr, n));
+	if (s->found.failed)
+		return program_lack_memory(a->program);
+	slice_advance(&s->unread, n);
+	a->work += n;
+	if (s->unread.len > 0)
+		return true;
+	s->unread = buffer_bytes(&s->found);
+	a->produce = add_hits;
+	return algebra_go(a, add_hits);
 }
 
-static void
-resume(struct program *p, void *state)
+static bool
+take_result(struct algebra *a)
 {
-	const struct resp_call *call = p->call;
-	struct storing *s = state;
+	struct storing *s = (struct storing *)a;
 	struct resp_element head;
 
-	if (s->stage != COPIES && program_passes_error(p))
-		return;
-	switch (s->stage) {
-	case BEGINS:
-		put(p, s, true, false);
-		s->stage = SEARCHES;
-		return;
-	case SEARCHES:
-		PROGRAM_CALL(p, SLICE_LITERAL("_geofind"), call->argv[s->source], call->argv[0]);
-		program_words(p, call->argv + s->source + 1, call->argc - s->source - 1);
-		s->stage = RECEIVES;
-		return;
-	case RECEIVES:
-		s->count = resp_take(&p->result, &head) ? head.number / 2 : 0;
-		s->stage = COPIES;
-		copy_result(p, s);
-		return;
-	case COPIES:
-		copy_result(p, s);
-		return;
-	case SENDS:
-		send_piece(p, s);
-		return;
-	case REPLIES:
-		resp_integer(p->conn, s->count);
-		return;
-	}
+	(void)resp_take(&a->program->result, &head);
+	s->unread = a->program->result;
+	a->program->result.len = 0;
+	return algebra_go(a, copy_result);
+}
+
+static bool
+search(struct algebra *a)
+{
+	struct program *p = a->program;
+	const struct resp_call *call = p->call;
+	const uint32_t source = resp_key_index(call, 1 - a->destination);
+
+	PROGRAM_CALL(p, SLICE_LITERAL("_geofind"), call->argv[source], call->argv[0]);
+	program_words(p, call->argv + source + 1, call->argc - source - 1);
+	return algebra_await(a, take_result);
 }
 
 static void
@@ -112,17 +82,22 @@ fini(void *state)
 	struct storing *s = state;
 
 	buffer_fini(&s->found);
-	buffer_fini(&s->piece);
+	algebra_fini(&s->algebra);
 }
 
 void
 geo_store(const struct resp_call *call)
 {
-	static const struct program_ops ops = {.resume = resume, .fini = fini};
+	static const struct program_ops ops = {.resume = algebra_resume, .fini = fini};
+	static const struct algebra_command by_search = {
+	    .type = STORE_ZSET, .output = ALGEBRA_STORE, .event = NOTIFY_GEOSEARCHSTORE};
+	static const struct algebra_command by_radius = {
+	    .type = STORE_ZSET, .output = ALGEBRA_STORE, .event = NOTIFY_GEORADIUSSTORE};
 	const bool is_search = call->cmd->op == OP_RESP_GEOSEARCHSTORE;
-	const struct storing s = {.source = resp_key_index(call, is_search),
-	    .destination = resp_key_index(call, !is_search),
-	    .event = is_search ? NOTIFY_GEOSEARCHSTORE : NOTIFY_GEORADIUSSTORE};
+	const struct storing s = {.algebra = {.command = is_search ? &by_search : &by_radius,
+				      .destination = is_search ? 0 : 1,
+				      .stage = algebra_begin_result,
+				      .produce = search}};
 
 	program_start(call, &ops, &s, sizeof(s));
 }
