@@ -26,12 +26,20 @@
  * behind it are parsed again then. So it ends a batch of this size if its client has such writes. */
 #define PUSHES_BATCH 3u
 
+/* A Redis command with more arguments ends its batch. It will probably be paced (server/resp/pace.c),
+ * and then the commands behind it are parsed again, which takes long if they are like it. A cluster
+ * needs the whole batch to tell which writes get receipts (server/resp/plan/write_convoy.c). */
+#define BATCHED_ARGUMENTS_MAX 64u
+
 /* ---------------------------------------------------------------- parsing ahead */
 
-/* Whether the bytes behind CMD can be understood only once it has been executed. */
+/* Whether the bytes behind CMD should be parsed only once it has been executed. */
 static bool
 ends_batch(const struct conn *c, const struct command *cmd, unsigned flags)
 {
+	if (cmd->op >= RESP_OP_FIRST && unlikely(cmd->resp.argc > BATCHED_ARGUMENTS_MAX) &&
+	    c->worker->cluster == NULL)
+		return true;
 	if (flags & (CMD_KEYS | CMD_UNBATCHED))
 		return (flags & CMD_UNBATCHED) || cmd->rest.len > 0;
 	if (flags & (CMD_KEY | CMD_VALUE))
