@@ -45,7 +45,7 @@ divide(uint64_t a, uint64_t b)
 }
 
 /* The usual case: a few digits, perhaps with a minus sign and a point. */
-static inline bool
+static ALWAYS_INLINE bool
 parse_plain(struct slice s, double *out)
 {
 	const bool is_negative = s.len > 0 && s.ptr[0] == '-';
@@ -69,7 +69,7 @@ parse_plain(struct slice s, double *out)
 	return true;
 }
 
-static bool
+static __attribute__((noinline)) bool
 parse_any(struct slice s, bool is_lenient, double *out)
 {
 	char text[RESP_FLOAT_MAX], *end;

@@ -102,6 +102,21 @@ Test(parse, errors)
 	expect_error(memset(endless, 'a', RESP_INLINE_MAX), &usual, "too big inline request");
 }
 
+Test(parse, each_of_many_arguments_is_checked)
+{
+	const struct resp_limits tight = {.command_max = 705};
+	char text[707] = "*100\r\n";
+
+	for (size_t i = 0; i < 100; i++)
+		memcpy(text + 6 + 7 * i, "$1\r\nx\r\n", 8);
+	for (size_t n = 1; n < strlen(text); n++)
+		cr_assert_eq(
+		    parse_some(text, n, &(struct resp_limits){.command_max = 9999}), PARSE_MORE);
+	expect_error(text, &tight, "too big request");
+	text[6 + 7 * 80 + 5] = 'x';
+	expect_error(text, &(struct resp_limits){.command_max = 9999}, "invalid CRLF in request");
+}
+
 /* Arguments that were checked before are made invalid. That shows only once the command is whole. */
 Test(parse, progress_skips_what_was_checked)
 {
