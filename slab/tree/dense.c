@@ -2,10 +2,12 @@
 #include "slab/tree/dense.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "slab/item.h"
 
-#define SIGN ((uint64_t)1 << 63)
+#define SIGN          ((uint64_t)1 << 63)
+#define INDEXED_AHEAD 15u /* cells */
 
 /* ---------------------------------------------------------------- items */
 
@@ -177,11 +179,28 @@ enter_block_of(struct dense *d, uint32_t cell)
 		enter_block(d, low);
 }
 
+/* Finds the offsets in d->block up to its cell I, which is beyond d->known. A reader that has gone
+ * from cell to cell is likely to go on, and gets a few more. */
+static uint32_t
+index_block(struct dense *d, uint32_t i)
+{
+	const uint32_t last = d->marks[d->block + 1].cell - d->marks[d->block].cell - 1u;
+	uint32_t known = d->known, offset = d->offsets[known];
+	const uint32_t end = i == known + 1 && i > 1 ? MIN(i + INDEXED_AHEAD, last) : i;
+
+	while (known < end) {
+		const char *at = dense_bytes(d, offset);
+
+		offset += (uint32_t)(cell_end(cell_at(at)) - at);
+		d->offsets[++known] = (uint16_t)offset;
+	}
+	d->known = known;
+	return d->offsets[i];
+}
+
 uint32_t
 dense_seek(struct dense *d, uint32_t cell)
 {
-	uint32_t i, offset;
-
 	if (d->width != 0)
 		return cell * d->width;
 	if (cell < d->marks[d->block].cell || cell >= d->marks[d->block + 1].cell)
@@ -189,16 +208,7 @@ dense_seek(struct dense *d, uint32_t cell)
 	if (cell == d->cells)
 		return d->len;
 	cell -= d->marks[d->block].cell;
-	if (cell <= d->known)
-		return d->offsets[cell];
-	for (i = d->known, offset = d->offsets[i]; i < cell;) {
-		const char *at = dense_bytes(d, offset);
-
-		offset += (uint32_t)(cell_end(cell_at(at)) - at);
-		d->offsets[++i] = (uint16_t)offset;
-	}
-	d->known = cell;
-	return offset;
+	return cell <= d->known ? d->offsets[cell] : index_block(d, cell);
 }
 
 static ALWAYS_INLINE struct dense_cell
@@ -332,8 +342,8 @@ dense_lengths(struct dense *d, uint32_t rank)
 	    (uint32_t)cell_value_bytes(c).len};
 }
 
-struct slice
-dense_key(struct dense *d, uint32_t rank)
+static __attribute__((noinline)) struct slice
+decode_key(struct dense *d, uint32_t rank)
 {
 	const uint32_t link = link_of(d, rank);
 	struct split_key key;
@@ -350,6 +360,18 @@ dense_key(struct dense *d, uint32_t rank)
 		link_key(d, link, &key);
 	}
 	return slice_of(d->key, (size_t)(put_key(&key, d->key) - d->key));
+}
+
+struct slice
+dense_key(struct dense *d, uint32_t rank)
+{
+	if (rank < d->direct && d->width == 0) {
+		const struct dense_cell c = cell_at(dense_bytes(d, dense_offset(d, rank)));
+
+		if (!(c.key_head & (CELL_HASHED | CELL_INTEGER)))
+			return cell_key_bytes(c);
+	}
+	return decode_key(d, rank);
 }
 
 struct slice

@@ -6,6 +6,8 @@
 
 #define SCORE_MAX 0x1p53 /* up to here, each integer is a double */
 
+#define HASH_SHORT_MAX 16u /* bytes */
+
 /* A short word of a message is the byte WORD_BASE + its length, and then its bytes. */
 #define WORD_BASE 8u
 #define WORD_MAX  239u
@@ -31,9 +33,18 @@ integer_format(struct slice bytes, char digits[DIGITS_MAX])
 	return slice_of(digits, (size_t)(end - digits));
 }
 
-uint32_t
+static __attribute__((noinline)) uint32_t
+hash_long(struct slice member)
+{
+	return (uint32_t)XXH3_64bits(member.ptr, member.len);
+}
+
+/* The compiler leaves out the code for longer members, and the registers that it would save. */
+__attribute__((flatten)) uint32_t
 structure_hash(struct slice member)
 {
+	if (member.len > HASH_SHORT_MAX)
+		return hash_long(member);
 	return (uint32_t)XXH3_64bits(member.ptr, member.len);
 }
 

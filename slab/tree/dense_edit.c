@@ -85,10 +85,11 @@ splice(struct dense *d, uint32_t from, uint32_t to, uint32_t n)
 	const uint32_t growth = n - (to - from);
 
 	ASSERT(d->len + growth <= DENSE_WINDOW);
-	dense_widen(d, from, to);
+	widen(d, from, to);
 	if (growth == 0)
 		return d->window + from;
-	memmove(d->window + from + n, d->window + to, d->high - to);
+	if (d->high > to)
+		memmove(d->window + from + n, d->window + to, d->high - to);
 	d->high += growth;
 	d->shift += growth;
 	d->len += growth;

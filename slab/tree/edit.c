@@ -102,11 +102,11 @@ structure_find(struct structure *s, struct slice prefix, struct slice key, uint3
 {
 	const struct sought sought = sought_of(prefix, key);
 
+	if (structure_has_nodes(s))
+		return tree_find(&s->state->tree, &sought, rank);
 	structure_spend(s, EFFORT_EDIT);
 	if (s->form == FORM_DENSE)
 		return dense_find(&s->state->dense, &sought, rank);
-	if (s->is_tree)
-		return tree_find(&s->state->tree, &sought, rank);
 	return packed_find(&s->state->packed, &sought, rank);
 }
 
@@ -119,11 +119,11 @@ structure_find_member(struct structure *s, struct slice member, uint32_t *rank)
 	    (uint64_t)hash << 24 | key_word(member.ptr, member.len) >> 8 * sizeof(prefix)};
 
 	memcpy(prefix + 1, &big, sizeof(big));
+	if (structure_has_nodes(s))
+		return tree_find(&s->state->tree, &sought, rank);
 	structure_spend(s, EFFORT_EDIT);
 	if (s->form == FORM_DENSE)
 		return dense_find_member(&s->state->dense, &sought, rank);
-	if (s->is_tree)
-		return tree_find(&s->state->tree, &sought, rank);
 	return packed_find(&s->state->packed, &sought, rank);
 }
 
@@ -177,6 +177,7 @@ static ALWAYS_INLINE char *
 edit_begin(struct structure *s, enum edit_kind kind, uint32_t rank, size_t n)
 {
 	struct buffer *edits = &s->state->edits;
+	char *to;
 
 	if (structure_has_failed(s))
 		return NULL;
@@ -186,8 +187,9 @@ edit_begin(struct structure *s, enum edit_kind kind, uint32_t rank, size_t n)
 		return NULL;
 	}
 	structure_spend(s, EFFORT_EDIT + n / EFFORT_BYTES);
-	edits->data[edits->len] = (char)kind;
-	return varint_put(edits->data + edits->len + 1, rank);
+	to = edits->data + edits->len;
+	*to = (char)kind;
+	return varint_put(to + 1, rank);
 }
 
 /* The edit has been made, and its bytes reach to END. */
@@ -297,7 +299,9 @@ structure_insert(
 	if ((entry = edit_begin(s, EDIT_INSERT, rank, len)) == NULL)
 		return;
 	end = entry_put_head(entry, (uint32_t)key_len, (uint32_t)value.len);
-	end = put_bytes(put_bytes(put_bytes(end, prefix), key), value);
+	end = put_bytes(put_bytes(end, prefix), key);
+	if (value.len > 0)
+		end = put_bytes(end, value);
 	if (s->form == FORM_PLAIN) {
 		packed_splice(&s->state->packed, rank, 0, slice_of(entry, (size_t)(end - entry)));
 	} else if (structure_has_nodes(s) || !form_insert(s, rank, entry)) {
@@ -388,7 +392,8 @@ structure_remove(struct structure *s, uint32_t rank, uint32_t n)
 	if (to == NULL)
 		return;
 	ASSERT(n <= s->count - rank);
-	structure_spend(s, (uint64_t)n * EFFORT_ENTRY);
+	if (n > 1)
+		structure_spend(s, (uint64_t)n * EFFORT_ENTRY);
 	s->state->removed = n;
 	if (s->form == FORM_PLAIN) {
 		packed_splice(&s->state->packed, rank, n, SLICE_LITERAL(""));

@@ -99,6 +99,18 @@ entry_short_size(struct slice entries)
 	return size <= entries.len ? size : 0;
 }
 
+/* The size of the entry at FROM with its head, if that is at most SHORT_CELL_MAX. Otherwise the result
+ * is merely larger. */
+#define SHORT_CELL_MAX 64u
+
+static ALWAYS_INLINE uint32_t
+short_cell_size(const char *from)
+{
+	const uint32_t head = (unsigned char)from[0];
+
+	return 1 + head / 2 + (head & 1 ? 1u + (unsigned char)from[1] : 0);
+}
+
 /* ---------------------------------------------------------------- comparing keys */
 
 /* The first 8 bytes of a key as a number with the same order, padded with zeros. */

@@ -9,13 +9,28 @@
 #define FEW_CHILDREN 8u   /* so many children of a busy root stay in the cache */
 #define SLOTS_AHEAD  160u /* bytes of a leaf that usually cover its slots */
 
-#define FIRST_STEP    4u    /* cells: about the error of a guess */
-#define CLOSE_PART    16u   /* of the range of a leaf's words */
-#define CACHED_MAX    8192u /* entries of a tree that a command soon has in the cache */
-#define CACHED_EFFORT 2000u /* by which it has */
+#define FIRST_STEP 4u  /* cells: about the error of a guess */
+#define CLOSE_PART 16u /* of the range of a leaf's words */
+
+/* A command soon has a small tree in the cache. */
+#define SMALL_BYTES  (128u << 10)
+#define SMALL_EFFORT 100u /* in place of EFFORT_SEEK */
+#define WARM_EFFORT  1000u
 
 /* The highest key_word that begins with the byte 0 and a hash. */
 #define MEMBER_WORD_MAX (UINT64_MAX >> 8)
+
+static ALWAYS_INLINE bool
+is_small(const struct tree *t)
+{
+	return tree_bytes(&t->head) <= SMALL_BYTES;
+}
+
+static ALWAYS_INLINE uint32_t
+seek_effort(const struct tree *t)
+{
+	return is_small(t) ? SMALL_EFFORT : EFFORT_SEEK;
+}
 
 static inline uint32_t
 sum_lanes(const uint32_t *counts)
@@ -76,7 +91,7 @@ tree_descend(struct tree *t, uint32_t rank)
 	}
 	t->leaf = n;
 	t->base = rank - rest;
-	structure_spend(t->owner, EFFORT_SEEK);
+	structure_spend(t->owner, seek_effort(t));
 }
 
 /* The first entries of a stream describe it, and the last entries of other types are an index. */
@@ -129,12 +144,19 @@ compare_rest(struct tree *t, const char *cell, const struct sought *sought)
 	return key_compare_rest(slice_of(e.body, e.key_len), sought);
 }
 
-static ALWAYS_INLINE uint64_t
-cell_word(const char *cell)
+/* The key of CELL, or the front of it in an excerpt. Most heads have one byte for each length. */
+static ALWAYS_INLINE struct slice
+cell_front(const char *cell)
 {
-	const struct entry e = entry_at(cell);
+	const size_t head = (unsigned char)cell[0];
+	struct entry e;
 
-	return key_word(e.body, e.key_len);
+	if (likely((head & 0x81) == 0))
+		return slice_of(cell + 1, head / 2);
+	if (likely((head | (unsigned char)cell[1]) < 0x80))
+		return slice_of(cell + 2, head / 2);
+	e = entry_at(cell);
+	return slice_of(e.body, e.key_len);
 }
 
 /* The word of ROW is not above that of SOUGHT. */
@@ -168,7 +190,7 @@ row_of_word(struct node *n, uint64_t word)
 static __attribute__((noinline)) uint32_t
 row_of_key(struct tree *t, struct node *n, const struct sought *sought, uint32_t high)
 {
-	uint32_t low = 0;
+	uint32_t low = sought->word > 0 ? row_of_word(n, sought->word - 1) : 0;
 
 	while (low < high) {
 		const uint32_t middle = (low + high + 1) / 2;
@@ -227,39 +249,99 @@ fetch_cells(struct node *leaf, uint32_t guess)
 		__builtin_prefetch(leaf_cell(leaf, i));
 }
 
-/* A binary search of the finger's leaf that begins at PROBE. It moves by at most STEP cells at first,
- * and by twice as many each time. Sets *AT. */
+/* A binary search of the cells from LOW to before HIGH that begins at any PROBE. It moves by at most STEP
+ * cells at first, and by twice as many each time. */
+struct search {
+	size_t low, high, probe, step;
+};
+
+/* The probed cell IS_BELOW the sought one, or above. False if no cell is left. */
 static ALWAYS_INLINE bool
-search_leaf(
-    struct tree *t, const struct sought *sought, uint32_t probe, uint32_t step, uint32_t *at)
+search_goes_on(struct search *s, bool is_below)
+{
+	if (is_below) {
+		s->low = s->probe + 1;
+		s->probe += MIN(s->step, (s->high - s->probe) / 2);
+	} else {
+		s->high = s->probe;
+		s->probe -= MIN(s->step, (s->probe - s->low + 1) / 2);
+	}
+	s->step *= 2;
+	return s->low < s->high;
+}
+
+/* The key_word of what follows the first 8 bytes of KEY. */
+static ALWAYS_INLINE uint64_t
+second_word(struct slice key)
+{
+	const size_t size = sizeof(uint64_t);
+
+	if (key.len >= 2 * size)
+		return key_word(key.ptr + size, size);
+	return key.len > size ? key_word(key.ptr + key.len - size, size) << 8 * (2 * size - key.len)
+			      : 0;
+}
+
+static ALWAYS_INLINE uint64_t
+sought_second_word(const struct sought *s)
+{
+	const size_t size = sizeof(s->word), skipped = size - s->prefix.len;
+
+	if (s->prefix.len > size)
+		return sought_of(slice_of(s->prefix.ptr + size, s->prefix.len - size), s->rest)
+		    .word;
+	return s->rest.len > skipped ? key_word(s->rest.ptr + skipped, s->rest.len - skipped) : 0;
+}
+
+/* Continues a search of the finger's leaf that has met the word of SOUGHT. Members with one score or
+ * deadline all have it, so this compares a second word before it turns to the bytes. */
+static __attribute__((noinline)) bool
+search_ties(struct tree *t, const struct sought *sought, struct search s, uint32_t *at)
+{
+	const uint64_t word = sought->word, second = sought_second_word(sought);
+	const size_t len = sought->prefix.len + sought->rest.len;
+	struct node *leaf = t->leaf;
+	int order;
+
+	do {
+		const char *cell = leaf_cell(leaf, (uint32_t)s.probe);
+		const struct slice key = cell_front(cell);
+		const uint64_t own = key_word(key.ptr, key.len);
+
+		s.step *= 2; /* the words have said little about the place */
+		if (own != word)
+			order = own < word ? -1 : 1;
+		else if (!leaf_spills(leaf) && second_word(key) != second)
+			order = second_word(key) < second ? -1 : 1;
+		else if (!leaf_spills(leaf) && len <= 2 * sizeof(word))
+			order = (key.len > len) - (key.len < len);
+		else
+			order = compare_rest(t, cell, sought);
+	} while (order != 0 && search_goes_on(&s, order < 0));
+	*at = (uint32_t)(order == 0 ? s.probe : s.low);
+	return order == 0;
+}
+
+/* Searches the finger's leaf, and sets *AT. */
+static ALWAYS_INLINE bool
+search_leaf(struct tree *t, const struct sought *sought, struct search s, uint32_t *at)
 {
 	struct node *leaf = t->leaf;
 	const uint64_t word = sought->word;
-	uint32_t low = 0, high = leaf->count;
+	uint64_t own;
 
-	for (; low < high; step *= 2) {
-		const char *cell = leaf_cell(leaf, probe);
-		const uint64_t own = cell_word(cell);
-		bool is_below = own < word;
+	do {
+		const struct slice key = cell_front((char *)leaf + leaf_slots(leaf)[s.probe]);
 
-		if (own == word) {
-			const int order = compare_rest(t, cell, sought);
-
-			if (order == 0) {
-				*at = probe;
-				return true;
-			}
-			is_below = order < 0;
-		}
-		if (is_below) {
-			low = probe + 1;
-			probe += MIN(step, (high - probe) / 2);
-		} else {
-			high = probe;
-			probe -= MIN(step, (probe - low + 1) / 2);
-		}
-	}
-	*at = low;
+		if ((own = key_word(key.ptr, key.len)) != word)
+			continue;
+		*at = (uint32_t)s.probe;
+		if (key.len <= sizeof(word) && key.len == sought->prefix.len + sought->rest.len &&
+		    !leaf_spills(leaf))
+			return true;
+		return search_ties(t, sought, s, at);
+	} while (search_goes_on(&s, own < word));
+	*at = (uint32_t)s.low;
 	return false;
 }
 
@@ -268,25 +350,36 @@ static ALWAYS_INLINE bool
 is_close_to_last(const struct tree *t, struct bounds b, uint64_t word)
 {
 	const uint64_t distance = word > t->last_word ? word - t->last_word : t->last_word - word;
+	const uint64_t range = MIN(b.most - b.least, MEMBER_WORD_MAX);
 
-	return distance <= (b.most - b.least) / CLOSE_PART && t->last_place < t->leaf->count;
+	return distance <= range / CLOSE_PART && t->last_place <= t->leaf->count;
+}
+
+/* The words say nothing about the place in a leaf whose keys differ in their first byte. */
+static ALWAYS_INLINE struct search
+search_begin(const struct tree *t, struct bounds b, uint64_t word)
+{
+	const uint32_t count = t->leaf->count;
+
+	ASSERT(count > 0);
+	if (word > MEMBER_WORD_MAX && is_close_to_last(t, b, word))
+		return (struct search){0, count, MIN(t->last_place, count - 1), 1};
+	if ((b.least ^ b.most) > MEMBER_WORD_MAX)
+		return (struct search){0, count, count / 2, count};
+	return (struct search){0, count, guess_place(b, count, word), FIRST_STEP};
 }
 
 static ALWAYS_INLINE bool
 find_in_leaf(struct tree *t, const struct sought *sought, struct bounds b, uint32_t *at)
 {
 	const uint64_t word = sought->word;
-	uint32_t guess = t->last_place, step = 1;
+	const struct search s = search_begin(t, b, word);
 	bool found;
 
-	if (word <= MEMBER_WORD_MAX || !is_close_to_last(t, b, word)) {
-		guess = guess_place(b, t->leaf->count, word);
-		step = FIRST_STEP;
-	}
 	/* Otherwise each probe would wait for memory. */
-	if (t->owner->effort < CACHED_EFFORT || t->head.count > CACHED_MAX)
-		fetch_cells(t->leaf, guess);
-	found = search_leaf(t, sought, guess, step, at);
+	if (t->owner->effort < WARM_EFFORT || !is_small(t))
+		fetch_cells(t->leaf, (uint32_t)s.probe);
+	found = search_leaf(t, sought, s, at);
 	if (word > MEMBER_WORD_MAX) {
 		t->last_word = word;
 		t->last_place = *at;
@@ -348,7 +441,7 @@ tree_fetch_ranks(struct tree *t, const uint32_t *ranks, unsigned n)
 		uint32_t row;
 
 		tree_descend(t, ranks[i]);
-		t->owner->effort -= EFFORT_SEEK; /* the edit pays for it */
+		t->owner->effort -= seek_effort(t); /* the edit pays for it */
 		leaves[i] = t->leaf;
 		places[i] = ranks[i] - t->base;
 		prefetch_bytes(t->leaf, SLOTS_AHEAD);
@@ -367,31 +460,29 @@ bool
 tree_find(struct tree *t, const struct sought *sought, uint32_t *rank)
 {
 	struct bounds bounds = bounds_of_root(sought->word);
-	uint32_t base = 0, at;
+	uint32_t at;
 	struct node *n;
 	bool found;
 
+	structure_spend(t->owner, EFFORT_EDIT + seek_effort(t));
 	*rank = 0;
 	if (t->head.root == 0)
 		return false;
 	n = node_at(t->store, t->head.root);
+	t->base = 0;
 	for (unsigned level = 0; level < t->head.depth; level++) {
 		uint32_t row = row_of_word(n, sought->word);
-		struct node *child;
 
 		if (unlikely(inner_words(n)[row] == sought->word))
 			row = row_of_key(t, n, sought, row);
-		child = fetch_child(t, level, n, row);
 		narrow(&bounds, n, row);
-		base += sum(inner_counts(n), row);
 		t->path[level].node = n;
 		t->path[level].row = row;
-		n = child;
+		t->base += sum(inner_counts(n), row);
+		n = fetch_child(t, level, n, row);
 	}
 	t->leaf = n;
-	t->base = base;
 	found = find_in_leaf(t, sought, bounds, &at);
 	*rank = t->base + at;
-	structure_spend(t->owner, EFFORT_SEEK);
 	return found;
 }

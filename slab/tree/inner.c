@@ -305,6 +305,27 @@ inner_point(struct tree *t, struct node *leaf, uint32_t base)
 }
 
 void
+inner_recount(struct tree *t, uint32_t at, uint32_t change)
+{
+	for (unsigned level = 0; level < t->head.depth; level++)
+		undo_save(
+		    t, &inner_counts(t->path[level].node)[t->path[level].row], sizeof(uint32_t));
+	inner_add(t, at, change);
+}
+
+void
+inner_restore(const struct tree *t, const struct node *n, unsigned depth, uint32_t change)
+{
+	for (; depth > 0; depth--) {
+		struct node *parent = node_at(t->store, n->parent);
+		uint32_t *count = &inner_counts(parent)[row_of(t, n)];
+
+		store_relaxed(count, *count + change);
+		n = parent;
+	}
+}
+
+void
 inner_note_first(struct tree *t)
 {
 	const uint64_t word = node_first_word(t->leaf);

@@ -52,6 +52,12 @@ leaf_free(const struct store *st, const struct node *n)
 	return n != NULL ? leaf_room(st, n) - leaf_load(n) : 0;
 }
 
+static uint32_t
+gap_size(const struct node *n)
+{
+	return n->heap - NODE_HEADER - n->count * SLOT_BYTES;
+}
+
 static bool
 has_short_cells(const struct node *n)
 {
@@ -131,7 +137,7 @@ drop_removed_cells(struct tree *t, struct node *n)
 static ALWAYS_INLINE void
 widen_gap(struct tree *t, struct node *n, uint32_t size)
 {
-	if (unlikely(NODE_HEADER + n->count * SLOT_BYTES + size > n->heap))
+	if (unlikely(gap_size(n) < size))
 		drop_removed_cells(t, n);
 }
 
@@ -411,21 +417,26 @@ find_room(struct tree *t, uint32_t rank, uint32_t more)
 	return seek_room(t, rank, more) ? undo_prepare(t, 0) : make_room(t, rank, more);
 }
 
-/* TAG is the slot without the offset. */
+/* Makes CELL number AT of the finger's leaf, whose gap has room. TAG is the slot without the offset. */
+static ALWAYS_INLINE void
+put_in_gap(struct tree *t, uint32_t at, struct slice cell, uint32_t tag)
+{
+	struct node *n = t->leaf;
+	const uint32_t size = (uint32_t)cell.len, heap = n->heap - size;
+	const uint16_t slot = (uint16_t)(size > 0 ? tag + heap : tag);
+
+	undo_save_slot(t, UNDO_INSERT, at, slot);
+	store_relaxed(&n->heap, (uint16_t)heap);
+	node_put((char *)n + heap, cell.ptr, size);
+	slot_insert(n, at, slot, size);
+	inner_add(t, at, 1);
+}
+
 static void
 put_cell(struct tree *t, uint32_t rank, const char *cell, uint32_t size, uint32_t tag)
 {
-	struct node *n = t->leaf;
-	const uint32_t at = rank - t->base;
-	uint32_t heap;
-
-	widen_gap(t, n, size + SLOT_BYTES);
-	heap = n->heap - size;
-	chunk_write((char *)n + heap, cell, size);
-	undo_save_slot(t, n, at, 0);
-	slot_insert(n, at, (uint16_t)(size > 0 ? tag + heap : tag));
-	leaf_set_sizes(n, n->count + 1u, heap, n->used + size);
-	inner_recount(t, at, 1);
+	widen_gap(t, t->leaf, size + SLOT_BYTES);
+	put_in_gap(t, rank - t->base, slice_of(cell, size), tag);
 }
 
 static __attribute__((noinline)) void
@@ -480,18 +491,40 @@ insert_coded(struct tree *t, uint32_t rank, const char *encoded, uint32_t size)
 	put_cell(t, rank, encoded, size, 0);
 }
 
-void
-tree_insert(struct tree *t, uint32_t rank, const char *encoded)
+static bool
+is_sequence(const struct tree *t)
+{
+	return t->owner->type == STORE_LIST || t->owner->type == STORE_STREAM;
+}
+
+static __attribute__((noinline)) void
+insert_any(struct tree *t, uint32_t rank, const char *encoded)
 {
 	const struct entry e = entry_at(encoded);
 	const uint32_t size = (uint32_t)(e.body - encoded) + entry_len(e);
 
 	if (entry_len(e) > EXCERPT_ABOVE && blob_is_wanted(t, e))
 		insert_large(t, rank, e);
-	else if (t->owner->type == STORE_LIST || t->owner->type == STORE_STREAM)
+	else if (is_sequence(t))
 		insert_coded(t, rank, encoded, size);
 	else if (find_room(t, rank, size + SLOT_BYTES))
 		put_cell(t, rank, encoded, size, 0);
+}
+
+static_assert(EXCERPT_ABOVE <= SHORT_CELL_MAX, "tree_insert");
+
+/* Most entries are short, and belong where a search has just put the finger. */
+void
+tree_insert(struct tree *t, uint32_t rank, const char *encoded)
+{
+	const uint32_t size = short_cell_size(encoded), at = rank - t->base;
+	const struct node *n = t->leaf;
+
+	if (n == NULL || at - 1 >= n->count || size > EXCERPT_ABOVE || is_sequence(t) ||
+	    gap_size(n) < size + SLOT_BYTES)
+		insert_any(t, rank, encoded);
+	else if (undo_prepare(t, 0))
+		put_in_gap(t, at, slice_of(encoded, size), 0);
 }
 
 bool
@@ -598,25 +631,27 @@ is_at_an_end(const struct tree *t)
 	return t->base == 0 || t->base + t->leaf->count == t->head.count;
 }
 
+/* Removes cell AT of the finger's leaf. It is no excerpt. */
 static ALWAYS_INLINE void
-cut_cell(struct tree *t, struct node *n, uint32_t at)
+cut_cell(struct tree *t, uint32_t at)
 {
+	struct node *n = t->leaf;
 	const struct slice cell = leaf_bytes(t->store, n, at);
-	uint32_t heap = n->heap;
 
-	if (cell.ptr == (char *)n + heap) {
-		undo_save(t, (char *)n + heap, cell.len);
-		heap += (uint32_t)cell.len;
+	undo_save_slot(t, UNDO_REMOVE, at, leaf_slots(n)[at]);
+	slot_remove(n, at, (uint32_t)cell.len);
+	inner_add(t, at, UINT32_MAX);
+	if (cell.ptr == (char *)n + n->heap) {
+		undo_save(t, (char *)n + n->heap, cell.len);
+		NODE_SET(t, n->heap, n->heap + cell.len);
 	}
-	undo_save_slot(t, n, at, leaf_slots(n)[at]);
-	slot_remove(n, at);
-	leaf_set_sizes(n, n->count - 1u, heap, n->used - (uint32_t)cell.len);
 }
 
 static __attribute__((noinline)) void
-cut_cells(struct tree *t, struct node *n, uint32_t first, uint32_t count)
+cut_cells(struct tree *t, uint32_t first, uint32_t count)
 {
 	const struct store *st = t->store;
+	struct node *n = t->leaf;
 	uint32_t size = 0;
 
 	for (uint32_t i = first; i < first + count; i++) {
@@ -625,6 +660,7 @@ cut_cells(struct tree *t, struct node *n, uint32_t first, uint32_t count)
 			blob_release(t, entry_at(leaf_cell(n, i)), ref_of(st, n));
 	}
 	cut_slots(t, n, first, count, size);
+	inner_recount(t, first, -count);
 }
 
 /* Frees the finger's leaf, which is thin, or makes it smaller. */
@@ -643,16 +679,15 @@ shrink_leaf(struct tree *t)
 	inner_trim(t);
 }
 
-static void
+static ALWAYS_INLINE void
 remove_cells(struct tree *t, uint32_t first, uint32_t count)
 {
 	struct node *n = t->leaf;
 
 	if (count == 1 && !leaf_spills(n))
-		cut_cell(t, n, first);
+		cut_cell(t, first);
 	else
-		cut_cells(t, n, first, count);
-	inner_recount(t, first, -count);
+		cut_cells(t, first, count);
 	/* The pops of a long queue leave no slack. */
 	if ((t->head.depth <= 1 || !is_at_an_end(t)) && t->owner->found)
 		compact_expect(t->store, t->owner->entry.view.ref);
@@ -660,8 +695,8 @@ remove_cells(struct tree *t, uint32_t first, uint32_t count)
 		shrink_leaf(t);
 }
 
-void
-tree_remove(struct tree *t, uint32_t rank, uint32_t n)
+static __attribute__((noinline)) void
+remove_range(struct tree *t, uint32_t rank, uint32_t n)
 {
 	while (n > 0 && undo_prepare(t, 0)) {
 		const uint32_t first = tree_seek(t, rank), rest = t->leaf->count - first;
@@ -670,6 +705,15 @@ tree_remove(struct tree *t, uint32_t rank, uint32_t n)
 		remove_cells(t, first, count);
 		n -= count;
 	}
+}
+
+void
+tree_remove(struct tree *t, uint32_t rank, uint32_t n)
+{
+	if (n != 1)
+		remove_range(t, rank, n);
+	else if (undo_prepare(t, 0))
+		remove_cells(t, tree_seek(t, rank), 1);
 }
 
 /* ---------------------------------------------------------------- compacting */
@@ -746,14 +790,14 @@ fit_leaf(struct tree *t, uint32_t rank)
 uint32_t
 tree_pack(struct tree *t, uint32_t rank)
 {
-	const bool is_sequence = t->owner->type == STORE_LIST || t->owner->type == STORE_STREAM;
 	const uint32_t kept =
-	    is_sequence || t->head.depth <= 1 ? 0 : full_room(t->store) / MERGE_PART;
+	    is_sequence(t) || t->head.depth <= 1 ? 0 : full_room(t->store) / MERGE_PART;
 	uint32_t end;
 
 	ASSERT(t->is_draft && rank < t->head.count);
 	rank -= tree_seek(t, rank);
-	if (!are_worth_filling(t, rank, kept, is_sequence ? PACK_PART_SEQUENCE : PACK_PART, &end))
+	if (!are_worth_filling(
+		t, rank, kept, is_sequence(t) ? PACK_PART_SEQUENCE : PACK_PART, &end))
 		rank = end;
 	while (rank < end) {
 		const uint32_t next = fill_leaf(t, rank, kept);

@@ -115,35 +115,38 @@ node_first_word(struct node *n)
 
 /* ---------------------------------------------------------------- moving */
 
-/* Copies CELL of the leaf N so that it ends at END. A short cell takes one move, which also copies
- * some bytes that lie before it, but none of the header. */
-static ALWAYS_INLINE void
-copy_cell(char *end, const struct node *n, struct slice cell)
-{
-	if (likely(cell.len <= SHORT_COPY && cell.ptr >= n->data + SHORT_COPY))
-		memcpy(end - SHORT_COPY, cell.ptr + cell.len - SHORT_COPY, SHORT_COPY);
-	else
-		bytes_copy(end - cell.len, cell.ptr, cell.len);
-}
+static_assert(SHORT_COPY <= SHORT_CELL_MAX, "leaf_copy_cells");
 
+/* A short cell takes one move. That also copies some bytes before it, which are no part of the header,
+ * and which the next cell overwrites. */
 uint32_t
 leaf_copy_cells(const struct store *st, struct node *to, uint32_t heap, uint16_t *slots,
     struct node *from, uint32_t first, uint32_t n)
 {
-	const uint32_t end = heap;
+	const uint16_t *const source = leaf_slots(from) + first;
+	const size_t least = NODE_HEADER + SHORT_COPY, end = heap;
 	char copy[NODE_SIZE_MAX];
+	size_t at = heap;
 
-	for (uint32_t i = 0; i < n; i++) {
-		const uint32_t slot = leaf_slots(from)[first + i];
-		const struct slice cell = leaf_bytes(st, from, first + i);
+	for (size_t i = 0; i < n; i++) {
+		const size_t slot = source[i];
+		struct slice cell;
 
-		copy_cell(copy + heap, from, cell);
-		heap -= (uint32_t)cell.len;
-		store_relaxed(
-		    &slots[i], slot_is_integer(slot) ? slot_moved(slot, heap) : (uint16_t)heap);
+		if (likely(slot - least < SLOT_TAG - least &&
+			(cell.len = short_cell_size((char *)from + slot)) <= SHORT_COPY)) {
+			memcpy(copy + at - SHORT_COPY, (char *)from + slot + cell.len - SHORT_COPY,
+			    SHORT_COPY);
+			at -= cell.len;
+			store_relaxed(&slots[i], (uint16_t)at);
+		} else {
+			cell = leaf_bytes(st, from, first + (uint32_t)i);
+			at -= cell.len;
+			bytes_copy(copy + at, cell.ptr, cell.len);
+			store_relaxed(&slots[i], slot_moved((uint32_t)slot, (uint32_t)at));
+		}
 	}
-	chunk_write((char *)to + heap, copy + heap, end - heap);
-	return heap;
+	chunk_write((char *)to + at, copy + at, end - at);
+	return (uint32_t)at;
 }
 
 /* Returns the item above REF, or 0. PATH gets the *DEPTH nodes from REF to the root. */

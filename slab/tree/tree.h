@@ -204,8 +204,28 @@ void inner_shift(struct tree *t, struct node *parent, uint32_t row);
 /* Points the finger at LEAF, whose first rank is BASE. */
 void inner_point(struct tree *t, struct node *leaf, uint32_t base);
 
+/* The finger's leaf has gained CHANGE entries, modulo 2^32, at the index AT. */
+void inner_recount(struct tree *t, uint32_t at, uint32_t change);
+
 /* The finger's leaf has another first entry. */
 void inner_note_first(struct tree *t);
+
+/* inner_recount for counts that are saved. */
+static ALWAYS_INLINE void
+inner_add(struct tree *t, uint32_t at, uint32_t change)
+{
+	t->head.count += change;
+	for (size_t level = 0, depth = t->head.depth; level < depth; level++) {
+		uint32_t *count = &inner_counts(t->path[level].node)[t->path[level].row];
+
+		store_relaxed(count, *count + change);
+	}
+	if (unlikely(at == 0))
+		inner_note_first(t);
+}
+
+/* For undo_all: adds CHANGE to the counts in the DEPTH nodes above N. */
+void inner_restore(const struct tree *t, const struct node *n, unsigned depth, uint32_t change);
 
 /* ---------------------------------------------------------------- undo.c */
 
@@ -231,43 +251,45 @@ undo_prepare(struct tree *t, uint32_t nodes)
 }
 
 enum undo_kind {
-	UNDO_BYTES, /* that were at AT */
-	UNDO_NODE,  /* AT is new; nothing is saved */
-	UNDO_SLOT,  /* the leaf AT has gained or lost one slot: see struct undo_slot */
+	UNDO_BYTES, /* LEN bytes were at AT */
+	UNDO_NODE,  /* the node AT is new */
+
+	/* The leaf AT, below DEPTH inner nodes, has gained or lost the SLOT at INDEX. Its other slots
+	 * and the counts are not saved, because the opposite edit restores them. */
+	UNDO_INSERT,
+	UNDO_REMOVE,
 };
 
 /* In the log, each record follows the LEN bytes that it has saved. */
 struct undo_record {
 	void *at;
-	uint32_t len;
-	enum undo_kind kind;
-};
-
-/* What a leaf had before. The later slots are not saved: they are moved back. */
-struct undo_slot {
-	uint16_t count, heap, used;
+	uint16_t len;
+	uint8_t kind, depth;
 	uint16_t index, slot;
 };
+
+static_assert(NODE_SIZE_MAX <= UINT16_MAX, "a record saves at most a node");
 
 /* A longer log saves each node only a few times, so it grows with the tree and not with the edits. */
 #define UNDO_LONG ((size_t)128 << 10)
 
-static ALWAYS_INLINE void
-undo_add(struct tree *t, struct undo_record record, const void *saved)
+/* Adds N bytes to the log, and returns them. */
+static ALWAYS_INLINE char *
+undo_extend(struct tree *t, size_t n)
 {
-	char *to;
-
-	ASSERT(t->undo.capacity - t->undo.len >= record.len + sizeof(record));
-	to = t->undo.data + t->undo.len;
-	t->undo.len += record.len + sizeof(record);
-	memcpy(to, saved, record.len);
-	memcpy(to + record.len, &record, sizeof(record));
+	ASSERT(t->undo.capacity - t->undo.len >= n);
+	t->undo.len += n;
+	return t->undo.data + (t->undo.len - n);
 }
 
 static ALWAYS_INLINE void
 undo_append(struct tree *t, void *at, size_t n)
 {
-	undo_add(t, (struct undo_record){at, (uint32_t)n, UNDO_BYTES}, at);
+	const struct undo_record record = {.at = at, .len = (uint16_t)n, .kind = UNDO_BYTES};
+	char *to = undo_extend(t, n + sizeof(record));
+
+	memcpy(to, at, n);
+	memcpy(to + n, &record, sizeof(record));
 }
 
 void undo_save_node(struct tree *t, void *at, size_t n);
@@ -284,24 +306,39 @@ undo_save(struct tree *t, void *at, size_t n)
 		undo_save_node(t, at, n);
 }
 
-/* Call this before the leaf N gains a slot at INDEX, or loses SLOT there, and its sizes change. Save
- * nothing else in between. */
+/* Saves the slots and sizes of the finger's leaf, and the counts above it, in a long log. */
+void undo_save_finger(struct tree *t);
+
+/* Call this before the finger's leaf gains or loses the SLOT at INDEX, which changes its sizes and the
+ * counts above it. Save nothing else until all of that is done. */
 static ALWAYS_INLINE void
-undo_save_slot(struct tree *t, struct node *n, uint32_t index, uint16_t slot)
+undo_save_slot(struct tree *t, enum undo_kind kind, uint32_t index, uint16_t slot)
 {
-	const struct undo_slot saved = {n->count, n->heap, n->used, (uint16_t)index, slot};
+	const struct undo_record record = {
+	    t->leaf, 0, (uint8_t)kind, t->head.depth, (uint16_t)index, slot};
 
 	if (t->is_draft)
 		return;
 	if (likely(t->undo.len < UNDO_LONG))
-		undo_add(t, (struct undo_record){n, sizeof(saved), UNDO_SLOT}, &saved);
+		memcpy(undo_extend(t, sizeof(record)), &record, sizeof(record));
 	else
-		undo_save_node(t, &n->count, sizeof(n->count));
+		undo_save_finger(t);
 }
 
 /* Assigns to a field of a node. Release: a thread that climbs to a new parent sees it as a node. */
 #define NODE_SET(t, field, value)                                                                  \
 	(undo_save(t, &(field), sizeof(field)), store_release(&(field), (__typeof__(field))(value)))
+
+/* Copies a cell into the gap of a leaf. */
+static ALWAYS_INLINE void
+node_put(char *to, const char *cell, size_t size)
+{
+#if defined(TSAN_BUILD)
+	chunk_write(to, cell, size);
+#else
+	bytes_copy(to, cell, size);
+#endif
+}
 
 /* memmove into a node, without and with saving. */
 static ALWAYS_INLINE void
@@ -318,29 +355,6 @@ node_move(void *to, const void *from, size_t n)
 
 void node_write(struct tree *t, void *to, const void *from, size_t n);
 
-/* Gives the leaf N a SLOT at INDEX, or takes that away. They change no size and save nothing. */
-static ALWAYS_INLINE void
-slot_insert(struct node *n, uint32_t index, uint16_t slot)
-{
-	uint16_t *at = leaf_slots(n) + index;
-
-	node_move(at + 1, at, (size_t)(n->count - index) * SLOT_BYTES);
-	store_relaxed(at, slot);
-}
-
-static ALWAYS_INLINE void
-slot_remove(struct node *n, uint32_t index)
-{
-	uint16_t *at = leaf_slots(n) + index;
-
-	node_move(at, at + 1, (size_t)(n->count - index - 1) * SLOT_BYTES);
-}
-
-/* Copies N cells of FROM, from FIRST on, to below HEAP in the leaf TO, which may be FROM. SLOTS gets
- * their slots there. Returns the offset of the last cell. It saves nothing (node.c). */
-uint32_t leaf_copy_cells(const struct store *st, struct node *to, uint32_t heap, uint16_t *slots,
-    struct node *from, uint32_t first, uint32_t n);
-
 static ALWAYS_INLINE void
 leaf_set_sizes(struct node *n, uint32_t count, uint32_t heap, uint32_t used)
 {
@@ -349,19 +363,35 @@ leaf_set_sizes(struct node *n, uint32_t count, uint32_t heap, uint32_t used)
 	store_relaxed(&n->used, (uint16_t)used);
 }
 
-/* The finger's leaf has gained CHANGE entries, modulo 2^32, at the index AT. */
+/* Gives the leaf N a SLOT at INDEX, whose cell has SIZE, or takes it away. They save nothing, and leave
+ * the heap as it is. */
 static ALWAYS_INLINE void
-inner_recount(struct tree *t, uint32_t at, uint32_t change)
+slot_insert(struct node *n, uint32_t index, uint16_t slot, uint32_t size)
 {
-	t->head.count += change;
-	for (unsigned level = t->head.depth; level-- > 0;) {
-		uint32_t *count = &inner_counts(t->path[level].node)[t->path[level].row];
+	const uint32_t count = n->count;
+	uint16_t *at = leaf_slots(n) + index;
 
-		NODE_SET(t, *count, *count + change);
-	}
-	if (at == 0)
-		inner_note_first(t);
+	store_relaxed(&n->count, (uint16_t)(count + 1));
+	store_relaxed(&n->used, (uint16_t)(n->used + size));
+	node_move(at + 1, at, (size_t)(count - index) * SLOT_BYTES);
+	store_relaxed(at, slot);
 }
+
+static ALWAYS_INLINE void
+slot_remove(struct node *n, uint32_t index, uint32_t size)
+{
+	const uint32_t count = n->count - 1u;
+	uint16_t *at = leaf_slots(n) + index;
+
+	store_relaxed(&n->count, (uint16_t)count);
+	store_relaxed(&n->used, (uint16_t)(n->used - size));
+	node_move(at, at + 1, (size_t)(count - index) * SLOT_BYTES);
+}
+
+/* Copies N cells of FROM, from FIRST on, to below HEAP in the leaf TO, which may be FROM. SLOTS gets
+ * their slots there. Returns the offset of the last cell. It saves nothing (node.c). */
+uint32_t leaf_copy_cells(const struct store *st, struct node *to, uint32_t heap, uint16_t *slots,
+    struct node *from, uint32_t first, uint32_t n);
 
 /* Takes a full-sized spare node. */
 struct node *node_new(struct tree *t, enum node_form form);

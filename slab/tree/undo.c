@@ -85,6 +85,14 @@ undo_save_node(struct tree *t, void *at, size_t n)
 }
 
 void
+undo_save_finger(struct tree *t)
+{
+	undo_save_node(t, &t->leaf->count, sizeof(t->leaf->count));
+	for (unsigned level = 0; level < t->head.depth; level++)
+		undo_save_node(t, inner_counts(t->path[level].node), sizeof(uint32_t));
+}
+
+void
 node_write(struct tree *t, void *to, const void *from, size_t n)
 {
 	undo_save(t, to, n);
@@ -179,18 +187,27 @@ restore(void *at, const char *saved, size_t n)
 		chunk_write(at, saved, n);
 }
 
+/* The new cell is the first of the heap again. */
 static void
-restore_slot(struct node *n, const char *saved)
+undo_insert(struct tree *t, struct undo_record record)
 {
-	struct undo_slot old;
+	struct node *n = record.at;
+	const uint32_t size = (uint32_t)leaf_bytes(t->store, n, record.index).len;
 
-	memcpy(&old, saved, sizeof(old));
-	ASSERT(n->count == old.count + 1 || n->count == old.count - 1);
-	if (n->count > old.count)
-		slot_remove(n, old.index);
-	else
-		slot_insert(n, old.index, old.slot);
-	leaf_set_sizes(n, old.count, old.heap, old.used);
+	ASSERT(leaf_slots(n)[record.index] == record.slot);
+	slot_remove(n, record.index, size);
+	store_relaxed(&n->heap, (uint16_t)(n->heap + size));
+	inner_restore(t, n, record.depth, UINT32_MAX);
+}
+
+static void
+undo_remove(struct tree *t, struct undo_record record)
+{
+	struct node *n = record.at;
+
+	slot_insert(n, record.index, record.slot, 0);
+	store_relaxed(&n->used, (uint16_t)(n->used + leaf_bytes(t->store, n, record.index).len));
+	inner_restore(t, n, record.depth, 1);
 }
 
 static struct undo_record
@@ -231,8 +248,10 @@ undo_all(struct tree *t)
 
 		if (record.kind == UNDO_NODE)
 			node_unmake(t, record.at);
-		else if (record.kind == UNDO_SLOT)
-			restore_slot(record.at, t->undo.data + t->undo.len);
+		else if (record.kind == UNDO_INSERT)
+			undo_insert(t, record);
+		else if (record.kind == UNDO_REMOVE)
+			undo_remove(t, record);
 		else
 			restore(record.at, t->undo.data + t->undo.len, record.len);
 	}

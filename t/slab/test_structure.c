@@ -290,6 +290,50 @@ Test(structure, a_long_change_is_undone)
 	}
 }
 
+/* -1, 0 or 1, for the key at RANK. */
+static int
+compare_key(struct structure *s, uint32_t rank, struct slice other)
+{
+	const struct slice key = structure_key(s, rank);
+	const int order = memcmp(key.ptr, other.ptr, key.len < other.len ? key.len : other.len);
+
+	if (order != 0)
+		return order < 0 ? -1 : 1;
+	return (key.len > other.len) - (key.len < other.len);
+}
+
+/* Keys with one or two equal words: of each length, with zeros like the padding of a word. */
+Test(structure, keys_that_are_alike_have_the_order_of_memcmp)
+{
+	struct store_key key;
+	struct structure s;
+
+	st = make_store((struct store_options){.memory_limit = 32u << 20});
+	key = key_of(st, 2);
+	structure_init(&s, st, &key, NOTHING, STORE_HASH);
+	ASSERT(structure_open(&s, STRUCTURE_WRITE) == STRUCTURE_OK);
+	for (unsigned i = 0; i < 4000; i++) {
+		char bytes[30] = {0};
+		const uint32_t len = below(sizeof(bytes)), split = below(len + 1);
+		const struct slice prefix = slice_of(bytes, split),
+				   rest = slice_of(bytes + split, len - split);
+		uint32_t rank;
+		bool found;
+
+		for (unsigned n = below(3); n > 0; n--)
+			bytes[below(sizeof(bytes))] = (char)(below(2) ? 1 : 0xff);
+		found = structure_find(&s, prefix, rest, &rank);
+		cr_assert(rank == 0 || compare_key(&s, rank - 1, slice_of(bytes, len)) < 0);
+		cr_assert(rank == s.count ? !found
+					  : compare_key(&s, rank, slice_of(bytes, len)) == !found);
+		if (!found)
+			structure_insert(&s, rank, prefix, rest, slice_of(noise, below(3)));
+	}
+	cr_assert(structure_has_nodes(&s) && !structure_has_failed(&s));
+	structure_cancel(&s);
+	structure_fini(&s);
+}
+
 Test(structure, under_eviction)
 {
 	run((struct store_options){.memory_limit = 1u << 20, .by_page = true}, 700);
