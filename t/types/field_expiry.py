@@ -284,6 +284,10 @@ def observers(server, chance, arguments):
         clock.advance(100)
         wanted = b"hset hexpire hpersist hdel hexpire hexpired hexpired del".split()
         assert [subscriber.read()[2] for _ in wanted] == wanted
+        expect(client, ("HSETEX", "h", "EXAT", 4000000000, *set_all({"a": 1, "b": 2})), 1)
+        for repeating in ("HEXPIREAT", "h", 4000000000), ("HGETEX", "h", "EXAT", 4000000000):
+            replies = client.pipeline([("WATCH", "h"), (*repeating, *fields("missing", "a", "b")), ("MULTI",), ("PING",), ("EXEC",)])
+            assert replies[-1] is None, "a repeated deadline is a change"
 
 
 def paused(server, chance, arguments):

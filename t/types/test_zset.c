@@ -261,6 +261,45 @@ Test(zset, ranges_are_read_and_removed)
 	read_and_remove_ranges(3, 1);
 }
 
+/* One ZREM names members in their order, but skips some and repeats some. */
+static void
+remove_in_order(unsigned step)
+{
+	struct talk *t = talk_new(0);
+	struct speaker *s = talk_client(t, 0);
+	struct buffer names = {0}, head = {0};
+	unsigned named = 0, removed = 0;
+	struct model m;
+
+	fill(s, "z", false, &m, step);
+	hear_number(s, length_of(&m));
+	for (unsigned k = 0; k < SCORES * MEMBERS; k++) {
+		const unsigned i = k % MEMBERS;
+
+		if (m.scores[i] != 1 + (int)(k / MEMBERS) || i % 41 == 0)
+			continue;
+		for (unsigned times = i % 37 == 0 ? 2 : 1; times > 0; times--, named++)
+			add_name(&names, i);
+		m.scores[i] = 0;
+		removed++;
+	}
+	buffer_printf(&head, "*%u\r\n$4\r\nZREM\r\n$1\r\nz\r\n", 2 + named);
+	buffer_append(&head, buffer_bytes(&names));
+	talk_send(s, buffer_bytes(&head));
+	hear_number(s, removed);
+	expect_key(s, "z", &m);
+	buffer_fini(&names);
+	buffer_fini(&head);
+	talk_free(t);
+}
+
+Test(zset, members_are_removed_in_their_order)
+{
+	remove_in_order(1);
+	remove_in_order(20);
+	remove_in_order(50);
+}
+
 Test(zset, a_tree_with_equal_scores_is_ordered_by_member)
 {
 	struct talk *t = talk_new(0);

@@ -24,6 +24,7 @@ struct request {
 	enum expiry_form form;
 	uint64_t deadline; /* 0 = none */
 	bool removes;      /* the deadline has passed, or this is HGETDEL */
+	bool has_written;  /* a deadline */
 	unsigned conditions;
 	enum presence key, fields;
 };
@@ -201,9 +202,21 @@ event_of(const struct request *r)
 	return r->removes ? NOTIFY_HEXPIRED : NOTIFY_HEXPIRE;
 }
 
+/* A command that repeats a deadline still changes its key, which takes one edit. */
+static void
+write_deadline(
+    struct structure *s, struct request *r, struct deadline_place place, struct slice field)
+{
+	if (place.deadline != r->deadline)
+		deadlines_set_at(s, place, field, r->deadline);
+	else if (place.deadline != 0 && !r->has_written)
+		structure_set_value(s, place.rank, structure_value(s, place.rank));
+	r->has_written = r->deadline != 0;
+}
+
 /* Does what R asks for to FIELD. Returns the reply of HEXPIRE and HPERSIST. */
 static int
-change_field(struct structure *s, const struct request *r, struct slice field)
+change_field(struct structure *s, struct request *r, struct slice field)
 {
 	const struct deadline_place place = deadlines_find(s, field);
 	uint32_t rank;
@@ -219,7 +232,7 @@ change_field(struct structure *s, const struct request *r, struct slice field)
 	}
 	if (place.deadline == 0 && r->deadline == 0)
 		return NO_DEADLINE;
-	deadlines_set_at(s, place, field, r->deadline);
+	write_deadline(s, r, place, field);
 	return CHANGED;
 }
 
@@ -302,7 +315,7 @@ get_body(struct collection *k, void *state)
 			pop_keep_reply(k->conn);
 			members_remove(&k->s, rank);
 		} else if (r->form != EXPIRY_NONE) {
-			deadlines_set(&k->s, field, r->deadline);
+			write_deadline(&k->s, r, deadlines_find(&k->s, field), field);
 		}
 	}
 }

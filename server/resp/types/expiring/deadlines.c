@@ -188,13 +188,18 @@ remove_by_time(struct structure *s, struct slice field, uint64_t deadline)
 		structure_remove(s, rank, 1);
 }
 
+/* FIELD is not read after the first edit. */
 void
 deadlines_clear(struct structure *s, struct slice field)
 {
-	deadlines_set(s, field, 0);
+	const struct deadline_place place = deadlines_find(s, field);
+
+	if (place.deadline == 0)
+		return;
+	remove_by_time(s, field, place.deadline);
+	structure_remove(s, place.rank, 1);
 }
 
-/* An unchanged deadline is written too, because the command counts as a change. */
 void
 deadlines_set_at(
     struct structure *s, struct deadline_place place, struct slice field, uint64_t deadline)
@@ -203,22 +208,21 @@ deadlines_set_at(
 	const struct slice by_time = time_prefix(time_bytes, deadline);
 	const struct slice value = slice_of(time_bytes + 1, TIME_BYTES);
 
-	if (place.deadline != 0 && place.deadline != deadline)
-		remove_by_time(s, field, place.deadline);
-	if (deadline == 0) {
-		if (place.deadline != 0)
-			structure_remove(s, place.rank, 1);
+	if (deadline == place.deadline)
 		return;
-	}
 	if (!deadlines_exist(s)) {
 		become_expiring(s);
 		place = deadlines_find(s, field);
 	}
-	if (place.deadline != 0)
-		structure_set_value(s, place.rank, value);
-	else
+	if (deadline == 0)
+		structure_remove(s, place.rank, 1);
+	else if (place.deadline == 0)
 		structure_insert(s, place.rank, field_prefix(field_bytes, field), field, value);
-	if (place.deadline != deadline)
+	else
+		structure_set_value(s, place.rank, value);
+	if (place.deadline != 0)
+		remove_by_time(s, field, place.deadline);
+	if (deadline != 0)
 		insert(s, by_time, field, NOTHING);
 }
 

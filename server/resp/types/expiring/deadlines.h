@@ -40,7 +40,8 @@ struct deadline_place deadlines_find(struct structure *s, struct slice field);
 /* Whether FIELD, whose deadline has PLACE, exists and has not expired. */
 bool deadlines_field_exists(struct structure *s, struct deadline_place place, struct slice field);
 
-/* Gives FIELD, which exists, a DEADLINE. With 0, removes its deadline. This changes all ranks. */
+/* Gives FIELD, which exists, a DEADLINE. With 0, removes its deadline. This changes all ranks, but
+ * makes no edit if FIELD has that deadline already. */
 void deadlines_set(struct structure *s, struct slice field, uint64_t deadline);
 
 /* The same after deadlines_find. */

@@ -160,10 +160,14 @@ remove_body(struct collection *k, void *state)
 {
 	struct removal *r = state;
 
-	for (; r->next < k->call->argc && k->s.count > 0; r->next++) {
+	while (r->next < k->call->argc && k->s.count > 0) {
+		uint32_t n;
+
 		if (collection_pause(k))
 			return;
-		r->removed += zset_remove(&k->s, k->call->argv[r->next]);
+		n = zset_remove(&k->s, k->call->argv + r->next, k->call->argc - r->next);
+		r->removed += n;
+		r->next += n > 0 ? n : 1;
 	}
 	resp_integer(k->conn, r->removed);
 }

@@ -3,9 +3,6 @@
 #include "server/resp/types/pops.h"
 #include "server/resp/types/zset/range.h"
 
-/* Members that are removed between two chances to pause. */
-#define REMOVE_STEP 16u
-
 /* Of printing a score, in units of structure.effort. */
 #define SCORE_EFFORT 50u
 
@@ -131,8 +128,9 @@ remove_body(struct collection *k, void *state)
 		resp_integer(k->conn, w->left.count);
 	}
 	while (w->left.count > 0 && !collection_pause(k)) {
-		const uint32_t n =
-		    k->s.is_tree && w->left.count > REMOVE_STEP ? REMOVE_STEP : w->left.count;
+		const uint32_t n = k->s.is_tree && w->left.count > ZSET_REMOVE_STEP
+		    ? ZSET_REMOVE_STEP
+		    : w->left.count;
 
 		zset_remove_ranks(&k->s, w->left.first, n);
 		w->left.count -= n;
@@ -188,7 +186,7 @@ pop_body(struct collection *k, void *state)
 
 		do
 			reply_member(k, w, w->range.is_reversed ? length - 1 - n : n);
-		while (++n < w->left.count && n < REMOVE_STEP && !collection_pause(k));
+		while (++n < w->left.count && n < ZSET_REMOVE_STEP && !collection_pause(k));
 		zset_remove_ranks(&k->s, w->range.is_reversed ? length - n : 0, n);
 		w->left.count -= n;
 	}

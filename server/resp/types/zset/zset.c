@@ -2,10 +2,12 @@
 #include "server/resp/types/zset/zset.h"
 
 #include <endian.h>
+#include <sys/param.h>
 
 #include "server/resp/types/prefetch.h"
 
-#define NOTHING SLICE_LITERAL("")
+#define NOTHING     SLICE_LITERAL("")
+#define BATCH_BYTES 2048u
 
 struct slice
 zset_value(char bytes[ZSET_VALUE_MAX], double score)
@@ -100,16 +102,34 @@ insert_ordered(struct structure *s, struct slice member, double score)
 	structure_insert(s, entry, prefix, member, NOTHING);
 }
 
-/* Call this while the entry by hash is unchanged: a small tree computes the other entry from it. */
-static void
+/* Removes the entry by score of the MEMBER that had PLACE, and returns how many entries follow it. */
+static uint32_t
 remove_ordered(struct structure *s, struct zset_place place, struct slice member)
 {
 	char prefix[ZSET_PREFIX];
-	uint32_t entry = structure_follower(s, place.entry);
+	uint32_t entry = structure_has_nodes(s) ? 0 : structure_follower(s, place.entry);
 
-	if (entry != 0 ||
-	    structure_find(s, zset_prefix(prefix, zset_order(place.score)), member, &entry))
-		structure_remove(s, entry, 1);
+	if (entry == 0 &&
+	    !structure_find(s, zset_prefix(prefix, zset_order(place.score)), member, &entry))
+		return 0;
+	structure_remove(s, entry, 1);
+	return s->count - entry;
+}
+
+/* remove_ordered, but the entry by hash also gets VALUE, or is removed if that is NULL. A dense tree
+ * computes the entry by score from it, so there it changes last. With nodes it changes first, while its
+ * leaf is at hand. */
+static ALWAYS_INLINE uint32_t
+unrank(struct structure *s, struct zset_place place, struct slice member, const struct slice *value)
+{
+	const bool has_nodes = structure_has_nodes(s);
+	const uint32_t later = has_nodes ? 0 : remove_ordered(s, place, member);
+
+	if (value != NULL)
+		structure_set_value(s, place.entry, *value);
+	else
+		structure_remove(s, place.entry, 1);
+	return has_nodes ? remove_ordered(s, place, member) : later;
 }
 
 /* Makes the packed S a tree, with the new MEMBER. */
@@ -137,12 +157,10 @@ zset_put_at(struct structure *s, struct zset_place place, struct slice member, d
 	const struct slice value = zset_value(bytes, score);
 
 	if (s->is_tree) {
-		if (place.found) {
-			remove_ordered(s, place, member);
-			structure_set_value(s, place.entry, value);
-		} else {
+		if (place.found)
+			(void)unrank(s, place, member, &value);
+		else
 			members_insert(s, place.entry, member, value);
-		}
 		insert_ordered(s, member, score);
 		return;
 	}
@@ -164,49 +182,85 @@ zset_put(struct structure *s, struct slice member, double score)
 	return !place.found;
 }
 
-bool
-zset_remove(struct structure *s, struct slice member)
+/* A client that takes jobs from a queue removes the range that it has just read. */
+uint32_t
+zset_remove(struct structure *s, const struct slice *members, uint32_t n)
 {
-	const struct zset_place place = zset_find(s, member);
+	const struct zset_place place = zset_find(s, members[0]);
+	uint32_t later, rank, run = 0;
 
 	if (!place.found)
-		return false;
-	if (s->is_tree)
-		remove_ordered(s, place, member);
-	structure_remove(s, place.entry, 1);
-	return true;
+		return 0;
+	if (!s->is_tree) {
+		structure_remove(s, place.entry, 1);
+		return 1;
+	}
+	later = unrank(s, place, members[0], NULL);
+	if (n == 1 || later > zset_length(s))
+		return 1;
+	rank = zset_length(s) - later;
+	while (run < MIN(MIN(n - 1, later), ZSET_REMOVE_STEP) &&
+	    slice_equal(zset_at(s, rank + run, NULL), members[1 + run]))
+		run++;
+	zset_remove_ranks(s, rank, run);
+	return 1 + run;
 }
 
-/* Fetches the entries by hash of up to N members, whose entries by score begin at FIRST. */
+/* Members that were read together, because a tree reaches the next rank faster than a distant one. */
+struct batch {
+	uint32_t count;
+	struct slice members[STRUCTURE_AHEAD_MAX];
+	char copies[BATCH_BYTES];
+};
+
+/* Reads at least one of the N members whose entries by score begin at FIRST. */
 static void
-prefetch_ranks(struct structure *s, uint32_t first, uint32_t n)
+read_batch(struct structure *s, uint32_t first, uint32_t n, struct batch *b)
+{
+	size_t used = 0;
+
+	for (b->count = 0; b->count < n && b->count < STRUCTURE_AHEAD_MAX; b->count++) {
+		const struct slice member = split_key(structure_key(s, first + b->count), NULL);
+
+		if (member.len > sizeof(b->copies) - used) {
+			/* Without a copy, it lasts until the first edit. */
+			if (b->count == 0)
+				b->members[b->count++] = member;
+			return;
+		}
+		bytes_copy(b->copies + used, member.ptr, member.len);
+		b->members[b->count] = slice_of(b->copies + used, member.len);
+		used += member.len;
+	}
+}
+
+static void
+prefetch_batch(const struct structure *s, const struct batch *b)
 {
 	uint64_t words[STRUCTURE_AHEAD_MAX];
 	char prefix[MEMBERS_PREFIX];
-	unsigned i = 0;
 
-	for (; i < n && i < STRUCTURE_AHEAD_MAX; i++) {
-		const struct slice member = split_key(structure_key(s, first + i), NULL);
-
-		words[i] = structure_word(members_prefix(prefix, member), member);
-	}
-	structure_look_ahead(s, words, i);
+	for (uint32_t i = 0; i < b->count; i++)
+		words[i] = structure_word(members_prefix(prefix, b->members[i]), b->members[i]);
+	structure_look_ahead(s, words, b->count);
 }
 
 void
 zset_remove_ranks(struct structure *s, uint32_t rank, uint32_t n)
 {
-	uint32_t first = s->is_tree ? s->count / 2 + rank : rank;
+	uint32_t first = s->is_tree ? s->count / 2 + rank : rank, entry;
+	struct batch b;
 
-	if (n > 1 && s->count >= PREFETCH_ENTRIES_MIN)
-		prefetch_ranks(s, first, n);
-	for (uint32_t i = 0; s->is_tree && i < n && !structure_has_failed(s); i++) {
-		uint32_t entry;
-
-		if (members_find(s, split_key(structure_key(s, first + i), NULL), &entry) &&
-		    entry < first) {
-			structure_remove(s, entry, 1);
-			first--;
+	for (uint32_t done = 0; s->is_tree && done < n && !structure_has_failed(s);
+	     done += b.count) {
+		read_batch(s, first + done, n - done, &b);
+		if (b.count > 1 && s->count >= PREFETCH_ENTRIES_MIN)
+			prefetch_batch(s, &b);
+		for (uint32_t i = 0; i < b.count; i++) {
+			if (members_find(s, b.members[i], &entry) && entry < first) {
+				structure_remove(s, entry, 1);
+				first--;
+			}
 		}
 	}
 	if (n > 0)

@@ -23,6 +23,9 @@
 #define ZSET_PACKED_MAX 128u /* members */
 #define ZSET_SIGN       ((uint64_t)1 << 63)
 
+/* Members of a tree that are removed between two chances to pause. */
+#define ZSET_REMOVE_STEP 16u
+
 /* ---------------------------------------------------------------- scores as bytes */
 
 /* A number with the order of SCORE. It is neither 0 nor UINT64_MAX. */
@@ -117,10 +120,11 @@ bool zset_put(struct structure *s, struct slice member, double score);
 /* The same after zset_find. */
 void zset_put_at(struct structure *s, struct zset_place place, struct slice member, double score);
 
-/* False if there is no such member. */
-bool zset_remove(struct structure *s, struct slice member);
+/* Removes the first of N MEMBERS, and up to ZSET_REMOVE_STEP more that follow it both there and in S.
+ * Returns how many it has removed: 0 if the first is missing. */
+uint32_t zset_remove(struct structure *s, const struct slice *members, uint32_t n);
 
-/* Removes N members from RANK on. In a tree, each takes about a microsecond. */
+/* Removes N members from RANK on. In a tree, each takes up to a microsecond. */
 void zset_remove_ranks(struct structure *s, uint32_t rank, uint32_t n);
 
 #endif
