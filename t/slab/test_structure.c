@@ -266,6 +266,21 @@ edit_widely(struct structure *s, unsigned kind)
 	}
 }
 
+/* Nothing else has saved the inner nodes when these inserts change their counts. */
+static void
+insert_late(struct structure *s)
+{
+	for (unsigned n = 0; n < 20000; n++) {
+		const uint32_t rank = below(s->count);
+		const size_t len = structure_value_len(s, rank);
+
+		if (len < 12 && structure_key(s, rank).len < 16)
+			structure_set_value(s, rank, slice_of(noise + n % 100, len));
+	}
+	for (unsigned n = 0; n < 10; n++)
+		structure_insert(s, below(s->count), NOTHING, slice_of(noise + n, 9), NOTHING);
+}
+
 Test(structure, a_long_change_is_undone)
 {
 	struct store_key key;
@@ -274,7 +289,7 @@ Test(structure, a_long_change_is_undone)
 	st = make_store((struct store_options){.memory_limit = 32u << 20});
 	key = key_of(st, 2);
 	structure_init(&s, st, &key, NOTHING, STORE_HASH);
-	for (unsigned round = 0; round < 9; round++) {
+	for (unsigned round = 0; round < 10; round++) {
 		ASSERT(structure_open(&s, STRUCTURE_WRITE) == STRUCTURE_OK);
 		while (s.count < MODEL_MAX)
 			put(&s, 2, &models[2], below(1u << 20));
@@ -282,7 +297,10 @@ Test(structure, a_long_change_is_undone)
 			cut(&s, &models[2], below(s.count), 1);
 		ASSERT(structure_close(&s) == STRUCTURE_OK);
 		ASSERT(structure_open(&s, STRUCTURE_WRITE) == STRUCTURE_OK);
-		edit_widely(&s, round % 3);
+		if (round < 9)
+			edit_widely(&s, round % 3);
+		else
+			insert_late(&s);
 		structure_cancel(&s);
 		structure_fini(&s);
 		verify(st, 2);
