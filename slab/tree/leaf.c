@@ -126,11 +126,9 @@ static void
 drop_removed_cells(struct tree *t, struct node *n)
 {
 	const uint32_t end = leaf_size(t->store, n) - legend_size(n);
-	uint32_t heap;
 
 	undo_save(t, n->data, leaf_room(t->store, n));
-	heap = leaf_copy_cells(t->store, n, end, leaf_slots(n), n, 0, n->count);
-	NODE_SET(t, n->heap, heap);
+	NODE_SET(t, n->heap, leaf_copy_cells(t->store, n, end, leaf_slots(n), n, 0, n->count));
 }
 
 /* Makes the gap of N at least SIZE bytes wide. */
@@ -511,8 +509,6 @@ insert_any(struct tree *t, uint32_t rank, const char *encoded)
 		put_cell(t, rank, encoded, size, 0);
 }
 
-static_assert(EXCERPT_ABOVE <= SHORT_CELL_MAX, "tree_insert");
-
 /* Most entries are short, and belong where a search has just put the finger. */
 void
 tree_insert(struct tree *t, uint32_t rank, const char *encoded)
@@ -695,8 +691,8 @@ remove_cells(struct tree *t, uint32_t first, uint32_t count)
 		shrink_leaf(t);
 }
 
-static __attribute__((noinline)) void
-remove_range(struct tree *t, uint32_t rank, uint32_t n)
+void
+tree_remove(struct tree *t, uint32_t rank, uint32_t n)
 {
 	while (n > 0 && undo_prepare(t, 0)) {
 		const uint32_t first = tree_seek(t, rank), rest = t->leaf->count - first;
@@ -705,15 +701,6 @@ remove_range(struct tree *t, uint32_t rank, uint32_t n)
 		remove_cells(t, first, count);
 		n -= count;
 	}
-}
-
-void
-tree_remove(struct tree *t, uint32_t rank, uint32_t n)
-{
-	if (n != 1)
-		remove_range(t, rank, n);
-	else if (undo_prepare(t, 0))
-		remove_cells(t, tree_seek(t, rank), 1);
 }
 
 /* ---------------------------------------------------------------- compacting */

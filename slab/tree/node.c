@@ -116,6 +116,7 @@ node_first_word(struct node *n)
 /* ---------------------------------------------------------------- moving */
 
 static_assert(SHORT_COPY <= SHORT_CELL_MAX, "leaf_copy_cells");
+static_assert(EXCERPT_ABOVE <= SHORT_CELL_MAX, "tree_insert");
 
 /* A short cell takes one move. That also copies some bytes before it, which are no part of the header,
  * and which the next cell overwrites. */
