@@ -204,11 +204,13 @@ releases_can_share(
 	return load_relaxed(&p->needs_0_4) || !sharing_is_used(next) || compat_permits_0_4(w, why);
 }
 
-/* Likewise for the setting flash. */
+/* Likewise for the setting flash. WHY prefers an older node to one that may just be starting. */
 static bool
 releases_know_flash(
     const struct pools *p, struct worker *w, const struct pools_record *next, char *why)
 {
+	bool all_know = true;
+
 	if (w->cluster == NULL || load_relaxed(&p->needs_0_5) ||
 	    !(flash_setting_is_used(&next->table) || flash_setting_is_used(&next->declared)))
 		return true;
@@ -223,9 +225,11 @@ releases_know_flash(
 			? "node %.*s runs a release before 0.5.0, which has no pool setting flash: upgrade or remove the node"
 			: "node %.*s has not been reached, and may run a release before 0.5.0: start or remove the node",
 		    (int)name.len, name.ptr);
-		return false;
+		if (link_version(l) != 0)
+			return false;
+		all_know = false;
 	}
-	return true;
+	return all_know;
 }
 
 /* Until a written declaration is confirmed, the record may end up with either the old or the new
