@@ -216,6 +216,9 @@ def followers_obey_guards(port, c):
         assert [monitor.read()[-2] for _ in range(3)] == ["q", "r", "s"]
         assert c.pipeline([("MULTI",), ("INCR", "s"), ("EXEC",)] * 2)[-1] == [3]
         assert [monitor.read().split('"')[1] for _ in range(6)] == ["MULTI", "INCR", "EXEC"] * 2
+        send(monitor, [("MULTI",), ("INCR", "s"), ("EXEC",), ("INCR", "s")])
+        assert any("can't interact" in str(monitor.read()) for _ in range(7)), "a monitor has used a key"
+        assert c.call("GET", "s") == b"4"
         assert tracker.call("CLIENT", "TRACKING", "ON") == "OK"
         assert tracker.pipeline([("INCR", "q"), ("GET", "r"), ("INCR", "q"), ("INCR", "q")]) == [2, b"1", 3, 4]
         assert c.call("INCR", "r") == 2 and list(tracker.read()) == [b"invalidate", [b"r"]]

@@ -165,14 +165,16 @@ convoy_may_lead(const struct resp_call *call)
 
 /* ---------------------------------------------------------------- members */
 
-/* Watches and invalidations are left to exec.c. */
+/* Watches and invalidations are left to exec.c. A monitor may use keys only inside a block, so run.c
+ * has to see what follows that. */
 static bool
 takes_blocks(const struct conn *c)
 {
 	const struct resp_session *s = c->session;
 	struct worker *w = c->worker;
 
-	if (s->tracker != NULL || (s->multi != NULL && s->multi->watch != NULL))
+	if (s->tracker != NULL || s->monitor != NULL ||
+	    (s->multi != NULL && s->multi->watch != NULL))
 		return false;
 	return compat_is_settled(w->server) && all_nodes_take_any(w);
 }
