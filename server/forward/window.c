@@ -206,6 +206,9 @@ forward_unfetched(const struct conn *c)
 	const struct forward *f;
 	size_t bytes = 0;
 
+	/* On a standalone server, the list has the replies that wait for the disk instead. */
+	if (c->worker->cluster == NULL)
+		return 0;
 	LIST_FOREACH(f, &c->forwards, entry)
 		bytes += f->remainder;
 	return bytes;
