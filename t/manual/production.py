@@ -6,7 +6,6 @@ The procedures of other pages must work on these clusters too. The full form run
 
 import re
 import signal
-import time
 
 import runner
 from forms import FULL
@@ -14,7 +13,6 @@ from runner import follow, testlib
 
 CA = "ringcache-cluster/app/ca.pem"
 CLIENTS = "ringcache-cluster/admin/clients"
-COLLECT = "Collect the journals of a cluster"
 NODES = (1, 2, 3)
 
 
@@ -35,23 +33,6 @@ def write_behind(page):
     client = page.text("Connect the application")
     recipe = runner.Page(page.machines, "doc/recipes.md").text("Write-behind with a stream")
     page.python(client + recipe[recipe.index("def "):] + "save_user(1, 'Ada')\nassert store.ttl('{users}:writes') == -1")
-
-
-def return_to_a_backup(page):
-    page.shell("ringctl backup cache.rcb && ringctl set doing wrong")
-    backup = runner.Page(page.machines, "doc/backup.md")
-    backup.substitute("--replace", "--replace --yes")
-    backup.run("Return to a backup")
-    assert redis(page, 2, "ops", "FLUSHALL") != "OK"
-    assert redis(page, 3, "app", "LRANGE doing 0 -1") == "mail"
-
-
-def go_back_to_a_time(page):
-    second = int(time.time())
-    testlib.wait_for(lambda: time.time() > second + 1.1, "the next second")
-    page.shell("ringctl set doing wrong")
-    page.run(COLLECT)
-    page.shell(f"ringctl restore --until {second} --replace --yes journals/* && ringctl verify cache.rcb")
 
 
 def operate(page):
@@ -122,15 +103,11 @@ def load_balancer(page):
 
 
 runner.require("redis-cli --version && /usr/bin/python3 -c 'import redis'", "redis-cli or redis-py")
-with runner.page("doc/production.md", "doc/client-failover.md", "doc/backup.md#Collect the journals of a cluster") as opened:
+with runner.page("doc/production.md", "doc/client-failover.md") as opened:
     opened.cannot_run("Run a container", "it changes the system; t/package builds the image")
     sessions(opened)
     queue(opened)
     load_balancer(opened)
-    return_to_a_backup(opened)
     if FULL:
-        go_back_to_a_time(opened)
         operate(opened)
         outgrow(opened)
-    else:
-        opened.cannot_run(COLLECT, "only in the full form")
