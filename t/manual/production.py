@@ -36,6 +36,8 @@ def write_behind(page):
 
 
 def operate(page):
+    follow(page, "users", "Rotate a password")
+    follow(page, "users", "Use the ACL commands")
     follow(page, "cluster", "Rolling restart")
     follow(page, "cluster", "Restart all nodes")
     follow(page, "cluster", "Drain a node")
