@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""doc/redis-profile.md: one server and three nodes on the default ports, protected mode, and a redis.conf."""
+"""doc/redis-profile.md: the queue of `ringctl init` outgrows its primary; protected mode; a redis.conf."""
 
 import runner
+from forms import FULL
 from machines import testlib
 
 PORT = 6379
@@ -55,6 +56,7 @@ def protected_mode(page):
 
 
 def peers_ignore_protected_mode(page):
+    page.shell("umask 077; echo a secret of sixteen bytes >ringcached.secret")
     for number in (4, 5):
         page.background("ringcached --profile=redis -u root -t 1 -p 7005 --peers=10.0.0.4,10.0.0.5 --secret=ringcached.secret", on=number)
     for number in (4, 5):
@@ -65,10 +67,15 @@ def peers_ignore_protected_mode(page):
 
 
 def outgrow(page):
-    page.shell("mkdir -p ~/.config/ringcache; printf 'server 10.0.0.1:6379\\nsecret ~/ringcached.secret\\n' >~/.config/ringcache/ringctl.conf")
+    """The passwords have changed since `init`, and must be the current ones afterwards."""
+    for user in ("app", "ops") if FULL else ("ops",):
+        page.shell(f"openssl rand -hex 20 | ringctl users password {user}")
     page.run("Outgrow one primary")
-    assert len(set(page.shell("for key in $(seq 20); do ringctl -s 10.0.0.1:6379 ring $key | grep ^primary; done").splitlines())) == 3
-    assert page.shell("redis-cli -h 10.0.0.3 MGET one two").split() == ["1", "2"]
+    for server in page.machines.others:  # The new node needs the ports.
+        server.kill()
+        server.wait()
+    page.run("Add capacity")
+    assert page.shell("cli -h 10.0.0.4 MGET one two").split() == ["1", "2"]
 
 
 def redis_conf(page):
@@ -87,8 +94,8 @@ def redis_conf(page):
 with runner.page("doc/redis-profile.md") as opened:
     one_server(opened)
     protected_mode(opened)
-    opened.run("Start three nodes")
-    opened.run("Change settings at run time")
-    outgrow(opened)
     peers_ignore_protected_mode(opened)
     redis_conf(opened)
+    runner.init_cluster(runner.Page(opened.machines, "doc/security.md"), "queue")
+    opened.run("Start three nodes")
+    outgrow(opened)
