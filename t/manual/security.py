@@ -9,6 +9,7 @@ ADMIN = "ringcache-cluster/admin"
 APP = "ringcache-cluster/app"
 STRANGER = "ringctl -F /dev/null -s 10.0.0.1"
 
+
 def refusals(page):
     page.shell(f"! {STRANGER} --ca={APP}/ca.pem get user:42")
     page.shell(f"! {STRANGER} --user={ADMIN}/ops.login get user:42")
@@ -16,16 +17,19 @@ def refusals(page):
     assert "rejected the --cert" in page.shell(f"! {STRANGER} -S {ADMIN}/secret --ca={APP}/ca.pem --cert={APP}/app.pem failover b")
     page.shell(f"! curl -fsS --cacert {APP}/ca.pem https://10.0.0.1:9150/v1/cache/user:42")
 
+
 def through_stunnel(page):
     (page.machines.home / "stunnel.conf").write_text("foreground = quiet\n" + page.text("Log in", 1))
     page.background("stunnel stunnel.conf")
     page.machines.wait_for_port(runner.DESK, "127.0.0.1")
     assert page.shell(f"ringctl -F /dev/null --user={ADMIN}/ops.login get user:42").strip() == "Ada"
 
+
 def change_passwords(page):
     page.run("Rotate a password")
     page.shell(f"echo ops:forgotten > {ADMIN}/ops.login")
     page.run("Restore access")
+
 
 def change_certificates(page):
     """The nodes load the renewal and the revocation together, which saves a wait."""
@@ -41,12 +45,14 @@ def change_certificates(page):
     testlib.wait_for(lambda: "rejected the --cert" in page.shell(f"{worker} set queue:1 x && sleep 0.3 || true"), "the revocation")
     testlib.wait_for(lambda: page.shell(served) == wanted, "the renewed certificate")
 
+
 def without_init(page):
     title = "Set up TLS and users without init"
     page.run("Use a users file")
     page.run(title, 0, 1)
     (page.machines.home / "own.conf").write_text(f"peers a=10.0.0.1\nsecret {ADMIN}/secret\n" + page.text(title, 1))
     page.shell("ringcached -u root --config=own.conf --check-config", on=1)
+
 
 def warm(page):
     runner.require("command -v memcached", "memcached")
@@ -63,6 +69,7 @@ def warm(page):
     for memcached in page.machines.others:  # stunnel needs the port.
         memcached.kill()
 
+
 def replace_a_node(page):
     page.machines.stop(2)
     pool_client = page.text("Stay logged in after a reconnect")
@@ -72,6 +79,7 @@ def replace_a_node(page):
     names = [node.split("=")[0] for node in page.shell("ringctl nodes list").split(",")]
     assert sorted(names) == ["a", "c", "d"], names
     assert page.shell("ringctl -s 10.0.0.4 get user:42").strip() == "Ada"
+
 
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
 runner.require("command -v stunnel && redis-cli --version", "stunnel or redis-cli")
