@@ -156,6 +156,7 @@ WRITES = [
     ([("EVAL", COUNT, 1, "i")], [1], ("GET", "i"), b"1"),
     ([("EVAL", COUNT, 1, "j")] * 3, [1, 2, 3], ("GET", "j"), b"3"),
     ([("EVAL", "redis.call('INCR', 'k')", 0)], [None], ("GET", "k"), b"1"),
+    ([("EVAL", "return redis.call('INCR', 'z')", 0)] * 3, [1, 2, 3], ("GET", "z"), b"3"),
     ([("FCALL", "count", 1, "l")], [1], ("GET", "l"), b"1"),
     ([("MULTI",), ("EVAL", COUNT, 1, "m"), ("EXEC",)], ["OK", "QUEUED", [1]], ("GET", "m"), b"1"),
 ]

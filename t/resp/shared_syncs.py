@@ -57,10 +57,13 @@ WRITES = table("""
 ONE_PRIMARY = table("""
     MOVE @a 1 | EVAL return(redis.call('INCR',KEYS[1])) 1 @e | EVAL return(redis.call('INCR',KEYS[1]..'2')) 1 @e
     MULTI; INCR one; SELECT 1; INCR one; RENAME one other; EXEC; SELECT 0
-    MULTI; EVAL return(redis.call('INCR',KEYS[1])) 1 @e; INCR @e; EVAL return(redis.call('INCR',KEYS[1]..'2')) 1 @e; EXEC""")
+    MULTI; EVAL return(redis.call('INCR',KEYS[1])) 1 @e; INCR @e; EVAL return(redis.call('INCR',KEYS[1]..'2')) 1 @e; EXEC
+    EVAL return(redis.call('INCR',ARGV[1])) 0 @e | MULTI; EVAL return(redis.call('INCR',ARGV[1])) 0 @n; EXEC
+    MULTI; INCR @e; EVAL_RO return(redis.call('GET',ARGV[1])) 0 @n; EXEC""")
 OTHERS = table("""
     MGET @a @b @c | LLEN @m | EXISTS @a @d | SUNION @s @t | PING | MSET @a 1 @b | INCR other | RENAME other @a | BLPOP @none 0.001
     BLMOVE @none @l LEFT LEFT 0.001 | XREADGROUP GROUP g c BLOCK 1 STREAMS @x > | WATCH @a | UNWATCH | EXEC | MULTI; EXEC | MULTI; PING; EXEC
+    EVAL return(1) 0 | EVAL return(redis.call('GET',ARGV[1])) -1 | EVAL return(redis.call('GET',ARGV[1])) 2 @a
     MULTI; INCR @n; DISCARD | MULTI; INCR @n; INCR; EXEC | MULTI; INCR @n; MULTI; EXEC | MULTI; INCR @n; MSET @a 1 @b; EXEC
     MULTI; INCR @n; WATCH @a; EXEC | MULTI; INCR @n; INCR other; EXEC | WATCH @n; INCR @n; MULTI; INCR @n; EXEC""") + ["EVALSHA %s 1 @a" % ("0" * 40)]
 
@@ -96,6 +99,7 @@ def send(c, lines):
 def serves_blocked_clients_first(c, port):
     for lines, replies in ((["LMOVE @new @queue LEFT LEFT", "DEL @none @queue"], [b"job", 0]),
                            (["LMOVE @new @queue LEFT LEFT", "BLPOP @queue 0.001", "DEL @new"], [b"job", None, 0]),
+                           (["EVAL return(redis.call('RPOPLPUSH',ARGV[1],ARGV[2])) 0 @new @queue", "DEL @none @queue"], [b"job", 0]),
                            (["MULTI; LMOVE @new @queue LEFT LEFT; EXEC", "MULTI; DEL @new; DEL @queue; EXEC"],
                             ["OK", "QUEUED", [b"job"], "OK", "QUEUED", "QUEUED", [0, 0]])):
         with Resp(port) as consumer:
@@ -163,6 +167,10 @@ def one_server():
 def one_primary():
     with three_nodes("--profile=redis") as (cluster, disks):
         check(cluster.nodes, disks, WRITES + ONE_PRIMARY)
+        with Resp(cluster.nodes[-1].port) as c:
+            info = "EVAL", "return string.match(redis.call('INFO', 'server'), 'tcp_port:(%d+)')", 0
+            replies = c.pipeline([("RPOP", "none"), info, ("INCR", "n")])
+            assert replies[1] == c.call(*info), "a script without keys has left its node"
 
 
 def several_primaries():

@@ -22,7 +22,7 @@
 
 /* What is known of the member that is being parsed. */
 struct member {
-	bool is_block, writes, has_read, pops;
+	bool is_block, is_planned, writes, has_read, pops;
 	struct first_key key;
 };
 
@@ -58,7 +58,7 @@ all_nodes_take_any(struct worker *w)
 }
 
 /* Whether CALL runs in one piece, on the same primary and replicas as the key NAME in any topology.
- * With several primaries, scripts have their own convoy. */
+ * With several primaries, scripts have their own convoy. One that uses no key stays on this node. */
 static bool
 goes_with(const struct resp_call *call, struct slice name)
 {
@@ -69,7 +69,7 @@ goes_with(const struct resp_call *call, struct slice name)
 		return false;
 	if (is_script(call))
 		return has_one_primary(c->worker) && resp_path_is_open(c, FAST_CONVOY, FAST_NONE) &&
-		    script_is_known(call);
+		    script_uses_keys(call);
 	for (uint32_t i = 0; !has_one_primary(c->worker) && i < stored_key_count(call); i++)
 		if (!topology_are_grouped(c->worker->cluster->topology, name,
 			stored_key_name(call, resp_db(c), i, buffer)))
@@ -77,7 +77,7 @@ goes_with(const struct resp_call *call, struct slice name)
 	return true;
 }
 
-/* Whether no client can tell if CALL, which has no key, runs after later writes. */
+/* Whether no client can tell if CALL, which stays out of the plan, runs after later writes. */
 static bool
 may_run_late(const struct resp_call *call)
 {
@@ -137,7 +137,7 @@ has_valid_keys(const struct resp_call *call)
 	return has_whole_pairs(call);
 }
 
-/* Whether run.c would do nothing with CALL, which has a key, but have its primary execute it. */
+/* Whether run.c would do nothing with CALL, which is_for_plan, but have its primary execute it. */
 static bool
 is_plain(const struct resp_call *call)
 {
@@ -151,16 +151,17 @@ is_plain(const struct resp_call *call)
 bool
 convoy_may_lead(const struct resp_call *call)
 {
+	const struct store_key *key = call->key;
 	struct conn *c = call->conn;
 
-	if (call->key == NULL || !call_writes(call) ||
+	if (!is_for_plan(call) || !call_writes(call) ||
 	    (call->cmd->resp.is_last && txn_may_start(c)))
 		return false;
 	if (convoy_may_block(call) && !may_be_attempted(call))
 		return false;
 	return resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE) && !c->inner &&
 	    all_nodes_take_any(c->worker) &&
-	    goes_with(call, slice_of(call->key->data, call->key->len));
+	    goes_with(call, key != NULL ? slice_of(key->data, key->len) : SLICE_LITERAL(""));
 }
 
 /* ---------------------------------------------------------------- members */
@@ -208,7 +209,7 @@ may_follow_alone(const struct search *s, const struct resp_call *call)
 	return !convoy_may_block(call) || may_be_attempted(call);
 }
 
-/* Adds CALL, which has a key, to the member of S. False if it may not be in a convoy. */
+/* Adds CALL, which is_for_plan, to the member of S. False if it may not be in a convoy. */
 static bool
 add_to_member(struct search *s, const struct resp_call *call)
 {
@@ -219,8 +220,9 @@ add_to_member(struct search *s, const struct resp_call *call)
 	/* Its messages would pass the earlier one, which is published late. */
 	if (is_script(call) && s->has_publish)
 		return false;
-	if (m->key.len == 0)
+	if (m->key.len == 0 && call->key != NULL)
 		first_key_set(&m->key, call->key);
+	m->is_planned = true;
 	m->writes |= call_writes(call);
 	m->pops |= pop_kind_of(call) != POPS_NOTHING;
 	m->pops |= m->has_read && pop_follows_read(call->cmd->op);
@@ -274,10 +276,13 @@ end_member(struct search *s)
 		v->key = m->key;
 		return m->writes;
 	}
-	if (m->key.len == 0 || (m->pops && !v->pops))
+	if (!m->is_planned || (m->pops && !v->pops))
 		return false;
-	if (has_one_primary(w) ||
-	    topology_are_grouped(w->cluster->topology, name_of(&v->key), name_of(&m->key)))
+	if (has_one_primary(w))
+		return true;
+	if (v->key.len == 0) /* the topology has changed since a script began the convoy */
+		return false;
+	if (topology_are_grouped(w->cluster->topology, name_of(&v->key), name_of(&m->key)))
 		return true;
 	if (!may_mix(s))
 		return false;
@@ -303,7 +308,7 @@ judge(struct search *s, const struct resp_call *call)
 	}
 	if (call->cmd->op == OP_RESP_EXEC)
 		return m->is_block && end_member(s) ? FOUND_MEMBER : FOUND_OTHER;
-	if (call->key == NULL) {
+	if (!is_for_plan(call)) {
 		s->has_publish |= is_publish(call);
 		return may_run_late(call) ? FOUND_PART : FOUND_OTHER;
 	}
@@ -335,7 +340,7 @@ convoy_take_call(struct conn *c, struct slice *bytes, struct stored_call *s)
 static void
 clear_member(struct member *m)
 {
-	m->is_block = m->writes = m->has_read = m->pops = false;
+	m->is_block = m->is_planned = m->writes = m->has_read = m->pops = false;
 	m->key.len = 0;
 }
 
@@ -398,7 +403,7 @@ plan_members(struct conn *c, struct write_convoy *v, struct slice members)
 			place = PLACE_BEGINS_BLOCK;
 		} else if (s.cmd.op == OP_RESP_EXEC) {
 			place = PLACE_ALONE;
-		} else if (s.call.key == NULL) {
+		} else if (!is_for_plan(&s.call)) {
 			dialect = dialect_after(&s.call, dialect);
 		} else if (place != PLACE_ALONE) {
 			resp_plan_add(v->plan, &s.call, dialect);

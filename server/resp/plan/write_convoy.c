@@ -235,7 +235,7 @@ consume(struct write_convoy *v, const struct resp_call *call)
 	} else if (op == OP_RESP_EXEC) {
 		v->is_in_block = false;
 		v->stage = CONVOY_DECIDES;
-	} else if (call->key != NULL) {
+	} else if (is_for_plan(call)) {
 		ASSERT(call->cmd->used == plan_command_at(v->plan, v->answered)->len);
 		begin_reply(c, v);
 	} else if (!v->is_in_block || !resp_plan_has_failed(v->plan)) {
@@ -403,10 +403,10 @@ begin_with(const struct resp_call *call)
 
 	if (p != NULL)
 		convoy_add_alone(p, call, c->dialect);
-	if ((v = begin(c, p)) != NULL)
-		first_key_set(&v->key, call->key);
-	else
+	if ((v = begin(c, p)) == NULL)
 		resp_memory_error(c);
+	else if (call->key != NULL)
+		first_key_set(&v->key, call->key);
 }
 
 bool

@@ -15,9 +15,9 @@ enum convoy_stage {
 	CONVOY_IS_OVER,
 };
 
-/* The stored name of the first key of a member. */
+/* The stored name of the first declared key of a member. */
 struct first_key {
-	uint8_t len; /* 0: there is none yet */
+	uint8_t len; /* 0: there is none */
 	char name[STORE_KEY_MAX];
 };
 
@@ -58,6 +58,14 @@ call_writes(const struct resp_call *call)
 	if (call->row->last == RESP_STORE_OPTION)
 		return (call->row->flags & CMD_WRITE) && resp_key_count(call) > 1;
 	return is_write(call->row);
+}
+
+/* Whether CALL runs in the plan of its convoy. A script need not declare its keys. */
+static inline bool
+is_for_plan(const struct resp_call *call)
+{
+	return call->key != NULL ||
+	    (call->row->group == RESP_GROUP_SCRIPTING && call->row->last == RESP_NUMKEYS);
 }
 
 static inline bool

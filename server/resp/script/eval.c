@@ -477,22 +477,29 @@ script_of(const struct resp_call *call, char error[SOURCE_ERROR_MAX])
 	return pw->recent;
 }
 
-bool
-script_is_known(const struct resp_call *call)
+/* The same, but NULL also if memory is out. */
+static const struct script *
+known_script(const struct resp_call *call)
 {
-	struct worker *w = call->conn->worker;
 	char error[SOURCE_ERROR_MAX];
 
-	return vm_is_available && load_relaxed(&w->server->settings->scripts) &&
-	    program_worker_init(w) && script_of(call, error) != NULL;
+	return program_worker_init(call->conn->worker) ? script_of(call, error) : NULL;
+}
+
+bool
+script_uses_keys(const struct resp_call *call)
+{
+	const struct settings *settings = call->conn->worker->server->settings;
+	const struct script *s =
+	    vm_is_available && load_relaxed(&settings->scripts) ? known_script(call) : NULL;
+
+	return s != NULL && (call->key != NULL || load_relaxed(&s->reach) != TXN_CLOSED);
 }
 
 enum script_order
 script_order_of(const struct resp_call *call)
 {
-	char error[SOURCE_ERROR_MAX];
-	const struct script *s =
-	    program_worker_init(call->conn->worker) ? script_of(call, error) : NULL;
+	const struct script *s = known_script(call);
 
 	return s != NULL && load_relaxed(&s->reach) == TXN_CLOSED ? s->order : SCRIPT_ALONE;
 }
@@ -501,11 +508,7 @@ script_order_of(const struct resp_call *call)
 bool
 script_has_no_writes(const struct resp_call *call)
 {
-	char error[SOURCE_ERROR_MAX];
-	const struct script *s =
-	    call->row->last == RESP_NUMKEYS && program_worker_init(call->conn->worker)
-	    ? script_of(call, error)
-	    : NULL;
+	const struct script *s = call->row->last == RESP_NUMKEYS ? known_script(call) : NULL;
 
 	return s != NULL && s->shebang.no_writes;
 }

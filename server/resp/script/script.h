@@ -21,8 +21,8 @@ void script_declare(const struct resp_call *call, struct txn *t, unsigned db);
 /* SCRIPT_ALONE also if the script of CALL is unknown here, or may need undeclared keys. */
 enum script_order script_order_of(const struct resp_call *call);
 
-/* Whether scripts are enabled, and that of CALL is known here. */
-bool script_is_known(const struct resp_call *call);
+/* Whether scripts are enabled, and that of CALL is known here, and has keys or may need some. */
+bool script_uses_keys(const struct resp_call *call);
 
 /* Whether the script of CALL is known here, and has the flag no-writes. */
 bool script_has_no_writes(const struct resp_call *call);
