@@ -307,15 +307,39 @@ def disabled_scripts_do_not_follow():
         assert "scripts are disabled" in script and deleted == 0
 
 
+def codes(replies):
+    return [reply.split()[0] if isinstance(reply, Error) else reply for reply in replies]
+
+
+def blocks_are_admitted_one_by_one(c, disk):
+    """The server is full. An update of the hash `job` lets its block take a quarter of the reserve, so that it stays full."""
+    assert c.pipeline([("MULTI",), ("HSET", "job", "n", 0), *(("SET", "more%d" % n, "x" * 20000) for n in range(250)), ("EXEC",)])[-1][-1] == "OK"
+    script = "EVAL return(redis.call('INCR',KEYS[1])) 1 scripted"
+    blocks = [("HINCRBY job n 1; INCR updated", lambda n: [n, n]), ("INCR refused; PING; DEL job", lambda n: "OOM"),
+              ("SREM none 1; INCR removed", lambda n: [0, n]), ("GET job; HSET other n 1", lambda n: "OOM"),
+              ("DEL none; " + script, lambda n: [0, n]), (script + "; INCR refused", lambda n: "OOM"),
+              ("DEL none; INCR tidied", lambda n: [0, n])]
+    commands = parsed(["MULTI; %s; EXEC" % block for block, _ in blocks])
+    for kind in "alone", "pipelined":
+        rounds = range(1, 2) if kind == "alone" else range(2, REPEATS)
+        with syncing_less([disk], REPEATS, kind):
+            replies = [c.call(*words) for words in commands] if kind == "alone" else c.pipeline(commands * len(rounds))
+        got = [reply for words, reply in zip(commands * len(rounds), codes(replies), strict=True) if words == ["EXEC"]]
+        assert got == [reply(n) for n in rounds for _, reply in blocks], got
+    replies = c.pipeline(parsed(["MULTI; DEL none; EXEC", "MULTI; INCR refused; SELECT 1; EXEC", "HINCRBY job n 1"]))
+    assert codes(replies[-2:]) == ["OOM", REPEATS] and c.call("EXISTS", "refused", "other") == 0, replies
+
+
 def a_full_server_admits_each_write():
-    with standalone("--profile=redis") as (server, _), Resp(server.port) as c:
-        assert c.pipeline([("RPUSH", "jobs", 1, 2), ("SADD", "set", 1)]) == [2, 1]
+    with standalone("--profile=redis") as (server, disk), Resp(server.port) as c:
+        assert c.pipeline([("RPUSH", "jobs", 1, 2), ("SADD", "set", 1), ("HSET", "job", "n", 0)]) == [2, 1, 1]
         replies = c.pipeline([("MSET", n, "x" * 20000, -n, 1) for n in range(1, 4000)])
-        assert {reply.split()[0] for reply in replies} == {"OK", "OOM"} and c.call("DBSIZE") == 2 + 2 * replies.count("OK")
+        assert {reply.split()[0] for reply in replies} == {"OK", "OOM"} and c.call("DBSIZE") == 3 + 2 * replies.count("OK")
         adding = "MSET", "new", "x" * 20000, "other", 1
         testlib.wait_for(lambda: isinstance(c.call("APPEND", c.call("DBSIZE") + 4000, "x" * 20000), Error) and c.call(*adding) != "OK", "a full server")
+        blocks_are_admitted_one_by_one(c, disk)
         replies = c.pipeline([("LMPOP", 1, "jobs", "LEFT"), adding, ("SUNIONSTORE", "copy", "set"), ("DEL", "jobs", "set")])
-        assert [reply.split()[0] if isinstance(reply, Error) else reply for reply in replies] == [[b"jobs", [b"1"]], "OOM", "OOM", 2], replies
+        assert codes(replies) == [[b"jobs", [b"1"]], "OOM", "OOM", 2], replies
         replies = c.pipeline([("MULTI",), ("DEL", "none"), ("EXEC",), ("MULTI",), adding, ("DEL", 2), ("EXEC",)])
         assert replies[2] == [0] and replies[6].startswith("OOM") and c.call("EXISTS", 2) == 1, replies
 

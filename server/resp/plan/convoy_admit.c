@@ -154,53 +154,76 @@ admit_command(struct resp_plan *p)
 
 /* ---------------------------------------------------------------- blocks */
 
-bool
-convoy_has_free_room(const struct resp_call *call)
+/* What the writes of a block need, and what they find. */
+struct block_room {
+	struct room_need need;
+	bool writes;
+	enum pool_room worst;
+	struct first_key fullest; /* a key that has this room, unless it is POOL_ROOM_FREE */
+};
+
+static void
+note_keys(struct block_room *b, const struct resp_call *call)
 {
-	struct worker *w = call->conn->worker;
 	char buffer[STORE_KEY_MAX];
 
-	if (!call_writes(call) || !write_reserve_is_needed(w->store))
-		return true;
 	for (uint32_t i = 0; i < stored_key_count(call); i++) {
 		const struct store_key key = key_of(call, i, buffer);
+		enum pool_room room;
 
-		if (resp_row_writes_key(call->row, i) &&
-		    room_for_key(w, &key, false) != POOL_ROOM_FREE)
-			return false;
-	}
-	return true;
-}
-
-/* As in a plan of its own, the first write decides, unless it only tidies. */
-static enum reserve_access
-access_of_block(const struct resp_plan *p, size_t end)
-{
-	for (size_t i = p->planned; i < end; i++) {
-		const unsigned op = plan_command_at(p, i)->op;
-
-		if (!(resp_row(op)->flags & CMD_WRITE))
+		if (!resp_row_writes_key(call->row, i))
 			continue;
-		if (is_script(plan_command_at(p, i)))
-			return RESERVE_ACCESS_NONE;
-		if (resp_adds_data(op))
-			return RESERVE_ACCESS_PART;
-		if (!resp_tidies(op))
-			break;
+		if ((room = room_for_key(call->conn->worker, &key, false)) > b->worst) {
+			b->worst = room;
+			first_key_set(&b->fullest, &key);
+		}
 	}
-	return RESERVE_ACCESS_ALL;
 }
 
-/* A block runs whole or not at all. If memory is short, it is left to exec.c. */
+static void
+note_write(struct block_room *b, const struct resp_call *call)
+{
+	const bool is_plain = call->row->group != RESP_GROUP_SCRIPTING;
+	struct worker *w = call->conn->worker;
+
+	if (is_plain && b->need.has_plain_write)
+		room_need_add_later(&b->need, call->cmd->op);
+	else if (is_plain)
+		room_need_add_first(
+		    &b->need, call->cmd->op, write_effect_of(w, call->cmd, call->key), b->writes);
+	b->writes = true;
+	if (write_reserve_is_needed(w->store))
+		note_keys(b, call);
+}
+
+/* The SELECT of a refused block has no effect, but the later members were planned with it. */
+static enum admission
+judge_room(struct resp_plan *p, const struct block_room *b)
+{
+	struct store *st = p->worker->store;
+	struct store_key key;
+
+	p->programs.access = b->need.access;
+	if (!b->need.has_plain_write || room_admits(b->worst, b->need.effect))
+		return MEMBER_RUNS;
+	if (p->programs.selects_in_block)
+		return MEMBER_IS_SKIPPED;
+	key = store_key(st, b->fullest.name, b->fullest.len);
+	quota_count_refusal(st, &key);
+	return MEMBER_LACKS_ROOM;
+}
+
+/* A block runs whole or not at all. */
 static enum admission
 admit_block(struct resp_plan *p)
 {
 	const size_t end = convoy_member_end(p, p->planned);
+	struct block_room room = {.worst = POOL_ROOM_FREE};
 
 	for (size_t i = p->planned; i < end; i++) {
 		const struct planned *command = plan_command_at(p, i);
 		struct stored_call s;
-		bool may_run;
+		bool passes;
 
 		if (command->pops != POPS_NOTHING && txn_budget_is_overdrawn(p->worker->server))
 			return MEMBER_IS_SKIPPED;
@@ -208,13 +231,14 @@ admit_block(struct resp_plan *p)
 			return MEMBER_IS_SKIPPED;
 		if (!plan_parse(p, command, &s))
 			return MEMBER_IS_SKIPPED;
-		may_run = !passes_blocked_client(p, &s.call) && convoy_has_free_room(&s.call);
+		passes = passes_blocked_client(p, &s.call);
+		if (s.call.row->flags & CMD_WRITE)
+			note_write(&room, &s.call);
 		resp_call_fini(&s.call);
-		if (!may_run)
+		if (passes)
 			return MEMBER_IS_SKIPPED;
 	}
-	p->programs.access = access_of_block(p, end);
-	return MEMBER_RUNS;
+	return judge_room(p, &room);
 }
 
 /* ---------------------------------------------------------------- any member */
@@ -236,9 +260,14 @@ admit(struct resp_plan *p)
 static void
 refuse(struct resp_plan *p)
 {
+	const size_t end = convoy_member_end(p, p->planned);
+	const struct slice reply = plan_command_at(p, p->planned)->place == PLACE_BEGINS_BLOCK
+	    ? CONVOY_BLOCK_REFUSED
+	    : SLICE_LITERAL("-" ITEM_NO_MEMORY "\r\n");
+
 	counter_add(p->worker, store_no_memory, 1);
-	buffer_append_counted(&p->replies, SLICE_LITERAL("-" ITEM_NO_MEMORY "\r\n"));
-	p->joined = ++p->planned;
+	for (; p->planned < end; p->joined = ++p->planned)
+		buffer_append_counted(&p->replies, reply);
 }
 
 bool

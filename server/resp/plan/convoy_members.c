@@ -193,12 +193,6 @@ name_of(const struct first_key *key)
 }
 
 static bool
-suits_block(const struct resp_call *call)
-{
-	return !(call->row->flags & RESP_NO_MULTI) && convoy_has_free_room(call);
-}
-
-static bool
 may_follow_alone(const struct search *s, const struct resp_call *call)
 {
 	if (!s->takes_any && resp_needs_locks(call))
@@ -215,7 +209,9 @@ add_to_member(struct search *s, const struct resp_call *call)
 {
 	struct member *m = &s->member;
 
-	if (!is_plain(call) || !(m->is_block ? suits_block(call) : may_follow_alone(s, call)))
+	if (!is_plain(call))
+		return false;
+	if (m->is_block ? (call->row->flags & RESP_NO_MULTI) != 0 : !may_follow_alone(s, call))
 		return false;
 	/* Its messages would pass the earlier one, which is published late. */
 	if (is_script(call) && s->has_publish)
@@ -404,6 +400,8 @@ plan_members(struct conn *c, struct write_convoy *v, struct slice members)
 		} else if (s.cmd.op == OP_RESP_EXEC) {
 			place = PLACE_ALONE;
 		} else if (!is_for_plan(&s.call)) {
+			if (s.cmd.op == OP_RESP_SELECT && place != PLACE_ALONE)
+				v->plan->programs.selects_in_block = true;
 			dialect = dialect_after(&s.call, dialect);
 		} else if (place != PLACE_ALONE) {
 			resp_plan_add(v->plan, &s.call, dialect);

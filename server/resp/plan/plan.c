@@ -237,7 +237,8 @@ lacks_room(const struct resp_plan *p)
 {
 	if (lacks_room_for_pops(p))
 		return true;
-	if (!p->updates_first || txn_is_guest(p->txn) || txn_room(p->txn) != POOL_ROOM_LOW)
+	if (!room_need_is_update(&p->need) || txn_is_guest(p->txn) ||
+	    txn_room(p->txn) != POOL_ROOM_LOW)
 		return false;
 	txn_count_refusal(p->txn);
 	return true;
@@ -309,7 +310,7 @@ begin_rounds(struct resp_plan *p)
 	p->planned = p->joined = p->piece.len = p->elements = 0;
 	p->programs.monitored.len = 0;
 	p->programs.effort = progress_count;
-	p->programs.access = p->first_access;
+	p->programs.access = p->need.access;
 	frame_end(&p->frame);
 	txn_share_clear(&p->share);
 	if (unlikely(p->is_move))
@@ -499,7 +500,7 @@ add_command(struct resp_plan *p, const struct resp_call *call, uint16_t dialect)
 	p->keys += command.keys;
 }
 
-/* CALL is the first write of P that is not a script. After a script it can only add a condition. */
+/* CALL is the first write of P that is not a script. */
 static void
 note_first_write(struct resp_plan *p, const struct resp_call *call, unsigned db)
 {
@@ -508,29 +509,12 @@ note_first_write(struct resp_plan *p, const struct resp_call *call, unsigned db)
 	const struct store_key key = store_key(p->worker->store, name.ptr, name.len);
 	const enum write_effect kind = write_effect_of(p->worker, call->cmd, &key);
 
-	p->has_plain_write = true;
+	room_need_add_first(&p->need, call->cmd->op, kind, p->writes);
 	p->may_update = kind == WRITE_MAY_UPDATE;
 	if (p->may_update)
 		p->first_write = command_count(p) - 1;
-	p->updates_first = kind == WRITE_UPDATES || p->may_update;
-	p->only_tidies = resp_tidies(call->cmd->op);
 	if (kind == WRITE_ADDS)
 		txn_require_room(p->txn);
-	if (kind != WRITE_REMOVES)
-		p->first_access = RESERVE_ACCESS_PART;
-	else if (!p->writes)
-		p->first_access = RESERVE_ACCESS_ALL;
-}
-
-/* What is tidied away may not exist, so a transaction that adds next counts as an update. */
-static void
-note_later_write(struct resp_plan *p, unsigned op)
-{
-	p->only_tidies = resp_tidies(op);
-	if (!resp_adds_data(op))
-		return;
-	p->updates_first = true;
-	p->first_access = RESERVE_ACCESS_PART;
 }
 
 void
@@ -557,10 +541,10 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint16_t dialec
 		receipt_declare(p, call);
 	else if (call->row->group == RESP_GROUP_SCRIPTING)
 		script_declare(call, p->txn, resp_dialect_db(dialect));
-	else if ((call->row->flags & CMD_WRITE) && !p->has_plain_write && call->key != NULL)
+	else if ((call->row->flags & CMD_WRITE) && !p->need.has_plain_write && call->key != NULL)
 		note_first_write(p, call, resp_dialect_db(dialect));
-	else if ((call->row->flags & CMD_WRITE) && p->only_tidies)
-		note_later_write(p, call->cmd->op);
+	else if (call->row->flags & CMD_WRITE)
+		room_need_add_later(&p->need, call->cmd->op);
 	for (uint32_t i = 0; i < stored_key_count(call); i++)
 		txn_add_key(p->txn, stored_key_name(call, resp_dialect_db(dialect), i, name),
 		    resp_row_writes_key(call->row, i));
@@ -643,7 +627,7 @@ resp_plan_host(struct conn *c, struct slice steps)
 		resp_plan_free(&p);
 		return NULL;
 	}
-	if (p->has_plain_write && p->programs.is_convoy && !p->programs.for_sidecar)
+	if (p->need.has_plain_write && p->programs.is_convoy && !p->programs.for_sidecar)
 		plan_forgo_room(p);
 	p->client = NULL;
 	return p->txn;

@@ -37,6 +37,15 @@ struct gathering {
 	struct stored_call parsed; /* the last member; not zeroed */
 };
 
+/* The room that a plan, or a block of a convoy, needs: see command/room.h. Its first write decides,
+ * unless that only tidies. A script judges its own room, so a write behind it only adds a condition. */
+struct room_need {
+	bool has_plain_write; /* one that is not a script; otherwise EFFECT has no meaning */
+	bool only_tidies;
+	enum write_effect effect;
+	enum reserve_access access;
+};
+
 struct resp_plan {
 	struct worker *worker;
 	struct conn *client; /* NULL: it has gone, and the plan frees itself */
@@ -44,11 +53,10 @@ struct resp_plan {
 	struct txn *txn;
 	uint64_t begun; /* in latency ticks */
 	bool started, over, writes, pops, has_read;
-	bool needs_values;                                /* only with flash */
-	bool has_plain_write, updates_first, only_tidies; /* see note_first_write */
-	bool may_update, awaits_probe;                    /* see update.c */
-	size_t first_write;                               /* among COMMANDS, if MAY_UPDATE */
-	enum reserve_access first_access;
+	bool needs_values;             /* only with flash */
+	bool may_update, awaits_probe; /* see update.c */
+	size_t first_write;            /* among COMMANDS, if MAY_UPDATE */
+	struct room_need need;
 	bool is_move;    /* its only command moves_between_groups */
 	bool is_staged;  /* it has one long command, from resp_session.staged */
 	bool is_counted; /* see resp_plan_mark_counted */
@@ -139,11 +147,44 @@ plan_count(const struct resp_plan *p, size_t n)
 	    p->begun, 1);
 }
 
+/* OP, which has this EFFECT, is the first plain write of N. */
+static inline void
+room_need_add_first(struct room_need *n, unsigned op, enum write_effect effect, bool follows_script)
+{
+	n->has_plain_write = true;
+	n->only_tidies = resp_tidies(op);
+	n->effect = effect;
+	if (effect != WRITE_REMOVES)
+		n->access = RESERVE_ACCESS_PART;
+	else if (!follows_script)
+		n->access = RESERVE_ACCESS_ALL;
+}
+
+/* OP is a later one. What is tidied away may not exist, so adding next counts as an update. */
+static inline void
+room_need_add_later(struct room_need *n, unsigned op)
+{
+	if (!n->only_tidies)
+		return;
+	n->only_tidies = resp_tidies(op);
+	if (!resp_adds_data(op))
+		return;
+	n->effect = WRITE_UPDATES;
+	n->access = RESERVE_ACCESS_PART;
+}
+
+static inline bool
+room_need_is_update(const struct room_need *n)
+{
+	return n->effect == WRITE_UPDATES || n->effect == WRITE_MAY_UPDATE;
+}
+
 /* P starts whatever room its first write finds. */
 static inline void
 plan_forgo_room(struct resp_plan *p)
 {
-	p->updates_first = p->may_update = false;
+	p->need.effect = WRITE_REMOVES;
+	p->may_update = false;
 	txn_forgo_room(p->txn);
 }
 

@@ -21,8 +21,8 @@ plan_admit_update(struct resp_plan *p, unsigned round)
 	struct stored_call parsed;
 
 	if (round == 0) {
-		p->awaits_probe =
-		    p->updates_first && !txn_is_guest(p->txn) && txn_room(p->txn) == POOL_ROOM_FULL;
+		p->awaits_probe = room_need_is_update(&p->need) && !txn_is_guest(p->txn) &&
+		    txn_room(p->txn) == POOL_ROOM_FULL;
 		if (p->awaits_probe && plan_parse(p, command, &parsed)) {
 			step_add_probe(p->txn, part, &parsed.call);
 			resp_call_fini(&parsed.call);

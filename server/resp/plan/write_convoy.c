@@ -5,6 +5,7 @@
 #include "server/resp/admin/monitor.h"
 #include "server/resp/blocking.h"
 #include "server/resp/impl.h"
+#include "server/resp/item.h"
 #include "server/resp/plan/multi.h"
 #include "server/resp/plan/write_convoy_impl.h"
 #include "server/resp/tally.h"
@@ -173,6 +174,13 @@ count_attempt(struct conn *c, struct resp_plan *p, unsigned op)
 	return true;
 }
 
+/* Whether the reply to the present EXEC is one error. */
+static bool
+is_in_failed_block(const struct write_convoy *v)
+{
+	return v->is_in_block && (v->is_refused || resp_plan_has_failed(v->plan));
+}
+
 static void
 end_reply(struct write_convoy *v)
 {
@@ -191,6 +199,11 @@ begin_reply(struct conn *c, struct write_convoy *v)
 	if (resp_plan_has_failed(v->plan)) {
 		if (!v->is_in_block)
 			reply_failure(v);
+		end_reply(v);
+	} else if (is_in_failed_block(v)) {
+		if (command->place == PLACE_IN_BLOCK) /* has_reply has taken the first */
+			(void)resp_plan_short_reply(v->plan);
+		v->plan->piece.len = 0;
 		end_reply(v);
 	} else if (is_attempt(command) && count_attempt(c, v->plan, command->op)) {
 		end_reply(v);
@@ -212,8 +225,11 @@ begin_block(struct conn *c, struct write_convoy *v)
 		resp_raw(c, SLICE_LITERAL("+QUEUED\r\n"));
 		queued++;
 	}
+	v->is_refused = slice_equal(v->plan->piece, CONVOY_BLOCK_REFUSED);
 	if (resp_plan_has_failed(v->plan))
 		reply_failure(v);
+	else if (v->is_refused)
+		(void)item_reply_refusal(c, STORE_NO_MEMORY);
 	else
 		resp_array(c, queued);
 	v->is_in_block = true;
@@ -238,7 +254,7 @@ consume(struct write_convoy *v, const struct resp_call *call)
 	} else if (is_for_plan(call)) {
 		ASSERT(call->cmd->used == plan_command_at(v->plan, v->answered)->len);
 		begin_reply(c, v);
-	} else if (!v->is_in_block || !resp_plan_has_failed(v->plan)) {
+	} else if (!is_in_failed_block(v)) {
 		run_nested(v, call, resp_execute);
 	}
 }
@@ -250,8 +266,7 @@ show_to_monitors(const struct write_convoy *v, const struct resp_call *call)
 	if (call->cmd->op == OP_RESP_EXEC) {
 		resp_multi_note_exec(call);
 		monitor_note_exec(call->conn);
-	} else if (call->cmd->op == OP_RESP_MULTI || !v->is_in_block ||
-	    !resp_plan_has_failed(v->plan)) {
+	} else if (call->cmd->op == OP_RESP_MULTI || !is_in_failed_block(v)) {
 		monitor_note(call);
 	}
 }

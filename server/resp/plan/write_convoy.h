@@ -6,7 +6,7 @@
  * on its own, and may skip the last ones. A member is one of these:
  *
  *	a command
- *	a block      MULTI, its commands and EXEC. It is admitted or skipped whole
+ *	a block      MULTI, its commands and EXEC. It is admitted, refused or skipped whole
  *	an attempt   a blocking command. If it finds nothing, it counts as skipped
  *
  * A follower stays in the input until it has its reply, so a skipped one simply runs next. A skipped

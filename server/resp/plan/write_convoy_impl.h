@@ -6,6 +6,10 @@
 #include "server/resp/plan/plan_impl.h"
 #include "server/resp/plan/write_convoy.h"
 
+/* The plan's reply to each command of a block that has found no room. It is no valid reply, so it
+ * differs from the error of a command that has run. */
+#define CONVOY_BLOCK_REFUSED SLICE_LITERAL("-")
+
 enum convoy_stage {
 	CONVOY_GATHERS,  /* it has yet to take its followers */
 	CONVOY_RUNS,     /* its plan is under way */
@@ -29,6 +33,7 @@ struct write_convoy {
 	enum convoy_stage stage;
 	size_t answered;  /* commands of the plan */
 	bool is_in_block; /* it is writing the reply to an EXEC */
+	bool is_refused;  /* the block that it has last begun to answer has found no room */
 
 	bool is_mixed; /* its members have different hash tags */
 
@@ -114,10 +119,5 @@ bool convoy_take_members(struct conn *c, struct write_convoy *v);
 
 /* The plan of V has answered all that it is going to. Sets which followers C takes next time. */
 void convoy_adapt(struct conn *c, const struct write_convoy *v);
-
-/* ---------------------------------------------------------------- convoy_admit.c */
-
-/* Whether all keys that CALL writes have room without the reserve, as far as this node knows. */
-bool convoy_has_free_room(const struct resp_call *call);
 
 #endif

@@ -17,7 +17,7 @@
 #define STEP_HEAD 37u
 
 /* Release 0.3.0 takes any flag for the first. */
-enum { STEP_IS_CONVOY = 1, STEP_HAS_REPORTER = 2 };
+enum { STEP_IS_CONVOY = 1, STEP_HAS_REPORTER = 2, STEP_SELECTS_IN_BLOCK = 4 };
 
 static bool
 read_names(struct program_context *x)
@@ -114,7 +114,8 @@ program_context_add_step(const struct program_context *x)
 	p[3] = (char)(x->client.port >> 8);
 	memcpy(p + 4, x->client.address, sizeof(x->client.address));
 	p[20] =
-	    (char)((x->is_convoy ? STEP_IS_CONVOY : 0) | (has_reporter ? STEP_HAS_REPORTER : 0));
+	    (char)((x->is_convoy ? STEP_IS_CONVOY : 0) | (has_reporter ? STEP_HAS_REPORTER : 0) |
+		(x->selects_in_block ? STEP_SELECTS_IN_BLOCK : 0));
 	memcpy(p + 21, tokens, sizeof(tokens));
 	memcpy(p + STEP_HEAD, &reporter, head - STEP_HEAD);
 	memcpy(p + head, buffer_bytes(&x->names).ptr, x->names.len);
@@ -181,6 +182,7 @@ program_context_take_step(struct program_context *x, struct slice step, unsigned
 	x->client.port = (uint16_t)(p[2] | p[3] << 8);
 	memcpy(x->client.address, p + 4, sizeof(x->client.address));
 	x->is_convoy = p[20] & STEP_IS_CONVOY;
+	x->selects_in_block = p[20] & STEP_SELECTS_IN_BLOCK;
 	slice_advance(&step, 21);
 	(void)slice_take_u64(&step, &x->tokens.reader);
 	(void)slice_take_u64(&step, &x->tokens.writer);

@@ -26,6 +26,7 @@ struct program_context {
 	bool for_sidecar;              /* USER is this node's; the guest can only narrow it */
 	bool is_convoy;                /* see resp_plan_make_convoy */
 	bool member_has_written;       /* in a convoy: the present script or its MULTI has */
+	bool selects_in_block;         /* in a convoy: some MULTI has a SELECT */
 	struct tracking_tokens tokens; /* valid even without programs, like ACCESS */
 	enum reserve_access access;    /* once the transaction is admitted: see command/room.h */
 

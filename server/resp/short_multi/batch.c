@@ -71,7 +71,7 @@ is_short(const struct command *cmd)
 	    !inflates(cmd->op);
 }
 
-/* The same rule as for a plan: see note_first_write. */
+/* The same rule as for a plan: see struct room_need. */
 static void
 note_write(struct short_txn *t, unsigned op)
 {
