@@ -17,7 +17,7 @@
 static bool
 has_no_write(const struct conn *c)
 {
-	const struct forward *f = LIST_FIRST(&c->forwards);
+	const struct forward *f = order_newest(c);
 
 	while (f != NULL && f->reads && f->follows_write)
 		f = LIST_NEXT(f, entry);

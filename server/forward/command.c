@@ -135,7 +135,7 @@ static const struct forward_ops command_ops = {
 static bool
 follows_push(const struct conn *c, const struct forward_how *how)
 {
-	const struct forward *before = LIST_FIRST(&c->forwards);
+	const struct forward *before = order_newest(c);
 
 	return before != NULL && (before->pipeline & ORDER_HAS_PUSH) && !how->reads;
 }

@@ -139,7 +139,7 @@ order_has_key(struct conn *c, const struct store_key *key)
 	struct forward *f;
 	struct slice other;
 
-	LIST_FOREACH(f, &c->forwards, entry) {
+	for (f = order_newest(c); f != NULL; f = LIST_NEXT(f, entry)) {
 		if (!(key_bits(f) >> key->hash % 64 & 1))
 			continue;
 		for (unsigned i = 0; (other = f->ops->key(f, i)).len > 0; i++)
@@ -165,7 +165,7 @@ order_blocks_push(struct conn *c)
 {
 	struct forward *f;
 
-	LIST_FOREACH(f, &c->forwards, entry)
+	for (f = order_newest(c); f != NULL; f = LIST_NEXT(f, entry))
 		if (is_pending_write(f)) {
 			outq_slot_weigh(&c->out, f->slot, FORWARD_BLOCKS);
 			return true;
@@ -178,7 +178,7 @@ order_drain(struct conn *c)
 {
 	struct forward *f;
 
-	LIST_FOREACH(f, &c->forwards, entry)
+	for (f = order_newest(c); f != NULL; f = LIST_NEXT(f, entry))
 		if (f->state == FORWARD_ASKED)
 			outq_slot_weigh(&c->out, f->slot, FORWARD_BLOCKS);
 }
@@ -255,7 +255,7 @@ order_pause(struct worker *w)
 	struct conn *c;
 
 	TAILQ_FOREACH(c, &w->conns, all)
-		LIST_FOREACH(f, &c->forwards, entry) {
+		for (f = order_newest(c); f != NULL; f = LIST_NEXT(f, entry)) {
 			f->outdated = f->state == FORWARD_ASKED || f->state == FORWARD_DEFERRED;
 			if (f->outdated)
 				outq_slot_weigh(&c->out, f->slot, FORWARD_BLOCKS);

@@ -26,6 +26,7 @@
 #ifndef SERVER_FORWARD_ORDER_H
 #define SERVER_FORWARD_ORDER_H
 
+#include "server/core/worker.h"
 #include "server/forward/request.h"
 
 /* Bits of forward.pipeline. */
@@ -34,6 +35,14 @@ enum {
 	ORDER_HAS_DEFERRED = 2,
 	ORDER_HAS_PUSH = 4,
 };
+
+/* The newest request of C, or NULL. Each walk from a connection begins here, because the same list
+ * head has the replies that wait for the disk on a standalone server (server/command/hold.h). */
+static inline struct forward *
+order_newest(const struct conn *c)
+{
+	return c->worker->cluster != NULL ? LIST_FIRST(&c->forwards) : NULL;
+}
 
 /* Defers F, which is IDLE, if it must wait for an earlier request. Returns whether it must. */
 bool order_defers(struct forward *f);

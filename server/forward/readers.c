@@ -6,6 +6,7 @@
 #include "cluster/topology.h"
 #include "server/core/worker.h"
 #include "server/forward/impl.h"
+#include "server/forward/order.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
 #include "server/forward/unavailable.h"
@@ -335,7 +336,7 @@ reader_of(struct conn *c, struct store_key *key, int owner)
 
 	ASSERT(worker_is_own(c->worker) && !c->inner && owner != ROUTE_LOCAL);
 	if (likely(link_node_answers(c->worker, (unsigned)owner)) ||
-	    awaits_write(LIST_FIRST(&c->forwards), owner) || route_is_paused(c->worker, key))
+	    awaits_write(order_newest(c), owner) || route_is_paused(c->worker, key))
 		return owner;
 	reader = next_holder(c->worker, key, owner, 0, false);
 	if (reader == owner && is_lost(c->worker, owner))

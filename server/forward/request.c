@@ -217,7 +217,7 @@ forward_end(struct forward *f)
 	struct forward *left;
 
 	forward_free(f);
-	left = LIST_FIRST(&c->forwards);
+	left = order_newest(c);
 	if (left != NULL && unlikely(left->begins_alone) && LIST_NEXT(left, entry) == NULL)
 		left->ops->again(left);
 	if (unlikely(c->paused) && c->state == CONN_REPORT && LIST_EMPTY(&c->forwards))
@@ -230,7 +230,7 @@ forward_conn_closed(struct conn *c)
 {
 	struct forward *f;
 
-	while ((f = LIST_FIRST(&c->forwards)) != NULL) {
+	while ((f = order_newest(c)) != NULL) {
 		if (f->state == FORWARD_ASKED && delivery_is_pop(f->reply_to.op))
 			delivery_fail(c->worker, DELIVERY_CLOSED);
 		forward_free(f);

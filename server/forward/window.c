@@ -22,6 +22,7 @@
  */
 #include "base/assert.h"
 #include "server/forward/impl.h"
+#include "server/forward/order.h"
 #include "server/forward/request.h"
 
 /* What a connection expects of an answer: up to FORWARD_WEIGHT << class bytes. */
@@ -127,7 +128,7 @@ forward_block(struct forward *f)
 bool
 forward_can_resume(const struct conn *c)
 {
-	return !LIST_EMPTY(&c->forwards) && outq_slot_first_blocked(&c->out, NEAR) != NULL;
+	return order_newest(c) != NULL && outq_slot_first_blocked(&c->out, NEAR) != NULL;
 }
 
 /* The request of C whose answer is blocked at SLOT. */
@@ -136,7 +137,7 @@ blocked_at(const struct conn *c, const struct segment *slot)
 {
 	struct forward *f;
 
-	LIST_FOREACH(f, &c->forwards, entry)
+	for (f = order_newest(c); f != NULL; f = LIST_NEXT(f, entry))
 		if (f->remainder > 0 && f->slot == slot)
 			return f;
 	return NULL;
@@ -206,10 +207,7 @@ forward_unfetched(const struct conn *c)
 	const struct forward *f;
 	size_t bytes = 0;
 
-	/* On a standalone server, the list has the replies that wait for the disk instead. */
-	if (c->worker->cluster == NULL)
-		return 0;
-	LIST_FOREACH(f, &c->forwards, entry)
+	for (f = order_newest(c); f != NULL; f = LIST_NEXT(f, entry))
 		bytes += f->remainder;
 	return bytes;
 }

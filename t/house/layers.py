@@ -69,6 +69,8 @@ BYPASSES = [
      "channel_send|channel_receive", "ringctl/session.h"),
     (("server/",), "capture_group|journal_current_group", "items/group.h"),
 ]
+# On a standalone server, this list has no requests. A request's own connection, as in f->conn, is in a cluster.
+WALKS_REQUESTS = re.compile(r"LIST_(FIRST|FOREACH)\((\w+, )?&\w+->forwards\b")
 INCLUDE = re.compile(r'\s*#\s*include\s+(["<])([^">]+)[">]')
 
 
@@ -137,6 +139,9 @@ for path in house.files(house.CODE, {".c", ".h"}):
         for number, line in house.code_lines(path) if str(path).startswith(paths) else ():
             if match := re.search(rf"\b({names})\b", line):
                 house.find(path, number, f"{match.group(1)} bypasses {instead}")
+    for number, line in house.code_lines(path) if path.parts[0] == "server" and str(path) != "server/forward/order.h" else ():
+        if WALKS_REQUESTS.search(line):
+            house.find(path, number, "bypasses order_newest of server/forward/order.h")
     if own in NOT_FOR:
         for number, line in house.code_lines(path):
             if CLOCKS.search(line):

@@ -71,6 +71,7 @@ CASES = [
     ("layers", "ringctl/point.c", "int p = ring_hash_key(k, key);\n", "bypasses cluster/topology.h"),
     ("layers", "cluster/point.c", "int p = ring_hash_key(k, key);\n", None),
     ("layers", "server/journal/saver.c", "int more = store_walk(st, &at, f, j);\n", "bypasses items/scan.h"),
+    ("layers", "server/resp/walk.c", "LIST_FOREACH(f, &c->forwards, entry)\n", "bypasses order_newest"),
     ("layers", "server/grant/x.c", "char *v = store_view_value(st, view);\n", "bypasses items/record.h"),
     ("layers", "server/replicate/x.c", "void *f = structure_apply_part;\n", "bypasses items/loader.h"),
     ("layers", "server/txn/x.c", '#include "server/warm/warm.h"\n', "bypasses server/command/fetch.h"),

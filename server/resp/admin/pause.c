@@ -14,6 +14,7 @@
 #include "proto/resp/number.h"
 #include "server/core/actions.h"
 #include "server/core/logins.h"
+#include "server/forward/order.h"
 #include "server/forward/request.h"
 #include "server/link/cluster.h"
 #include "server/resp/admin/admin.h"
@@ -127,10 +128,9 @@ is_writing(const struct conn *c)
 		return false;
 	if (c->state == CONN_REPORT && (op == OP_RESP_EXEC || (resp_row(op)->flags & CMD_WRITE)))
 		return true;
-	if (c->worker->cluster != NULL)
-		LIST_FOREACH(f, &c->forwards, entry)
-			if (!f->reads)
-				return true;
+	for (f = order_newest(c); f != NULL; f = LIST_NEXT(f, entry))
+		if (!f->reads)
+			return true;
 	return false;
 }
 

@@ -270,13 +270,6 @@ decline(struct conn *c, struct slice *input)
 	return !is_open;
 }
 
-/* On a standalone server, the list has the replies that wait for the disk instead. */
-static bool
-has_requests(const struct conn *c)
-{
-	return !LIST_EMPTY(&c->forwards) && c->worker->cluster != NULL;
-}
-
 /* Whether C executes nothing more until one of its requests is answered. */
 static bool
 await_earlier(struct conn *c)
@@ -291,7 +284,7 @@ block_later(struct conn *c)
 {
 	struct forward *f;
 
-	LIST_FOREACH(f, &c->forwards, entry)
+	for (f = order_newest(c); f != NULL; f = LIST_NEXT(f, entry))
 		outq_slot_weigh(&c->out, f->slot, FORWARD_BLOCKS);
 }
 
@@ -313,7 +306,7 @@ short_run(struct conn *c, struct slice *input)
 		    !resp_acl_permits(r.rules, OP_RESP_EXEC))
 			return false;
 	}
-	if (has_requests(c))
+	if (order_newest(c) != NULL)
 		return await_earlier(c);
 	if ((r.batch = short_batch_new(c->worker)) == NULL)
 		return false;
@@ -322,7 +315,7 @@ short_run(struct conn *c, struct slice *input)
 	short_batch_free(c->worker, &r.batch);
 	if (r.done == 0)
 		return decline(c, input);
-	if (has_requests(c))
+	if (order_newest(c) != NULL)
 		block_later(c);
 	if (was_open) {
 		resp_multi_clear(c);

@@ -224,7 +224,7 @@ short_forward(struct conn *c, const struct short_txn *t, unsigned node)
 	    .key = request_key,
 	    .describe = request_describe,
 	    .fail = request_fail};
-	const struct forward *before = LIST_FIRST(&c->forwards);
+	const struct forward *before = order_newest(c);
 	const bool has_token = t->pushes || (before != NULL && (before->pipeline & ORDER_HAS_PUSH));
 	char origin[ORIGIN_MAX];
 	size_t origin_len = origin_write(c, origin), more = t->bytes.len;
