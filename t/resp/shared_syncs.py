@@ -187,6 +187,29 @@ def several_primaries():
         with Resp(ports[1].cluster) as c:
             replies = c.pipeline(parsed(lines[:1] * 2, tags[0]))
             assert [reply.split()[0] for reply in replies] == ["OK", "MOVED", "MOVED", "EXECABORT"] * 2, replies
+        blocks_for_several_primaries(cluster, disks)
+
+
+def blocks_for_several_primaries(cluster, disks):
+    tags = [tag + "lane" for node in cluster.nodes for tag in tags_of(cluster, node)]
+    count = "MULTI; INCR @a; EXPIRE @a 999; EXEC"
+    # A long reply makes a primary skip the rest of its blocks.
+    lines = [count] * 30 + ["MULTI; GET @a; EXEC", "MULTI; HSET @a f 1; DECR @a; EXEC", "MULTI; INCR @a; GET @large; EXEC"] * 2
+    ordered = ["INCR @a", "PING", "MULTI; RPUSH @l 1; INCR @a; EXEC", "MULTI; DEL @a @l; EXEC", "MULTI; INCR @a; INCR apart; EXEC"]
+    chance = random.Random(1)
+    with testlib.ringcached(["--profile=redis", *MEMORY]) as reference, Resp(reference.port) as plain, Resp(cluster.nodes[0].port) as c:
+        compare(c, plain, [("SET", tag + "large", "x" * 300000) for tag in tags])
+        with syncing_less(disks, REPEATS * 2, "several primaries"):
+            compare(c, plain, [words for tag in tags * REPEATS for words in parsed([count], tag)])
+        for choices in lines, lines + ordered:
+            compare(c, plain, [words for line in chance.choices(choices, k=sized(150, 1500)) for words in parsed([line], chance.choice(tags))])
+        first, second = tags[0] + "new", tags[2] + "new"
+        with Resp(cluster.nodes[1].port) as reader, disks[0].hanging():
+            commands = parsed([count], first) + parsed([count, "MULTI; RPUSH @l 1; EXEC"], second)
+            c.socket.sendall(b"".join(encode(*words) for words in commands))
+            testlib.wait_for(lambda: reader.call("EXISTS", second + "a") == 1, "the second block")
+            assert reader.call("EXISTS", second + "l") == 0, "a push has passed an unconfirmed write"
+        assert [c.read() for _ in commands][3:] == [[1, 1], "OK", "QUEUED", "QUEUED", [1, 1], "OK", "QUEUED", [1]]
 
 
 def tags_of(cluster, primary):
@@ -207,13 +230,13 @@ def a_lost_replica_fails_only_its_own_tags():
                 assert [isinstance(reply, Error) for reply in replies] == [False, True, False], replies
 
 
-def count_in_blocks(port, tags, counts, over):
+def count_in_blocks(port, tags, block, counts, over):
     """Each block is whole, keeps its place, and is executed once if it has a reply. COUNTS has the last reply for each tag."""
     unsure = dict.fromkeys(tags, 0)
     with Resp(port) as c:
         while not over.is_set():
-            blocks = [parsed(["MULTI; INCR @a; RPUSH @b x; EXEC"], tag) for tag in tags * 20]
-            for tag, reply in zip(tags * 20, c.pipeline([words for block in blocks for words in block])[3::4]):
+            blocks = [parsed([block], tag) for tag in tags * 20]
+            for tag, reply in zip(tags * 20, c.pipeline([words for commands in blocks for words in commands])[3::4]):
                 if isinstance(reply, Error):
                     unsure[tag] += 1
                     continue
@@ -223,11 +246,13 @@ def count_in_blocks(port, tags, counts, over):
 
 @full_story
 def mixed_convoys_survive_kills():
-    with three_nodes("--durable", "--hash-tags") as (cluster, _), concurrent.futures.ThreadPoolExecutor(2) as pool:
+    with three_nodes("--durable", "--hash-tags") as (cluster, _), concurrent.futures.ThreadPoolExecutor(3) as pool:
         primary, *others = cluster.nodes
         tags = [[tag + node.name for tag in tags_of(cluster, primary)] for node in others]
-        counts, over = dict.fromkeys(tags[0] + tags[1], 0), threading.Event()
-        clients = [pool.submit(count_in_blocks, node.port, own, counts, over) for node, own in zip(others, tags)]
+        spread = [tag + "spread" for node in cluster.nodes for tag in tags_of(cluster, node)]
+        counts, over = dict.fromkeys(tags[0] + tags[1] + spread, 0), threading.Event()
+        clients = [pool.submit(count_in_blocks, node.port, own, "MULTI; INCR @a; RPUSH @b x; EXEC", counts, over) for node, own in zip(others, tags)]
+        clients.append(pool.submit(count_in_blocks, others[0].port, spread, "MULTI; INCR @a; INCR @b; EXEC", counts, over))
 
         def await_progress():
             before = dict(counts)

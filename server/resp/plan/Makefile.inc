@@ -1,5 +1,6 @@
 server_resp_libresp_a_SOURCES += \
 	server/resp/plan/convoy_admit.c \
+	server/resp/plan/convoy_lanes.c \
 	server/resp/plan/convoy_members.c \
 	server/resp/plan/exec.c \
 	server/resp/plan/gather.c \

@@ -13,9 +13,7 @@
 #include "server/resp/types/pops.h"
 #include "server/txn/wake/wake.h"
 
-/* No member begins behind so many commands of the input, and none ends behind twice as many. */
-#define FOLLOWERS_MAX 511u
-#define HALVINGS_MAX  6u
+#define HALVINGS_MAX 6u
 
 /* After a mixed convoy has failed, the convoys of its worker have one hash tag for so long. */
 #define UNMIXED_MS 30000u
@@ -34,6 +32,9 @@ struct search {
 	bool takes_blocks;
 	bool has_leader; /* the first member is complete */
 	bool has_publish, is_mixed;
+	bool keeps_order; /* a command so far rules out several primaries: see may_pass */
+	bool is_spread;   /* the members so far have several primaries */
+	bool needs_lanes; /* so have those that find_members returns */
 	struct member member;
 };
 
@@ -92,6 +93,15 @@ may_run_late(const struct resp_call *call)
 	if (is_publish(call))
 		return notify_flags(c->worker->server) == 0;
 	return call->row->flags & CMD_FENCE;
+}
+
+/* Whether CALL lets its block pass earlier blocks for other primaries, as in short_multi. A push may
+ * announce what those have written. */
+static bool
+may_pass(const struct resp_call *call)
+{
+	return call->key != NULL && stored_key_count(call) == 1 && !resp_is_program(call) &&
+	    !resp_is_push(call->cmd->op);
 }
 
 /* If not, run.c has to refuse CALL. */
@@ -226,36 +236,39 @@ add_to_member(struct search *s, const struct resp_call *call)
 	return goes_with(call, name_of(&m->key));
 }
 
-/* The primary of KEY, or -1 if it or a replica does not answer this node. */
-static int
-sound_primary_of(struct worker *w, const struct first_key *key)
+/* The tags of a plan are confirmed together, so a failing replica of one would fail the others too. */
+int
+convoy_mixing_primary(struct worker *w, uint32_t point)
 {
 	const struct topology *t = w->cluster->topology;
 	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
-	const unsigned n = topology_holders(
-	    t, topology_point(t, name_of(key)), holders, 1 + topology_options(t)->replicas);
+	const unsigned n = topology_holders(t, point, holders, 1 + topology_options(t)->replicas);
 
+	if (n == 0 || !txn_may_tear(w) || w->now_ms < w->programs->mixes_from)
+		return -1;
 	for (unsigned i = 0; i < n; i++) {
 		const struct link *l = link_to(w, holders[i]);
 
 		if (holders[i] != w->cluster->self && (l == NULL || !link_answers(l)))
 			return -1;
 	}
-	return n > 0 ? holders[0] : -1;
+	return holders[0];
 }
 
-/* Whether the member of S may join although it has another hash tag than the first. They are confirmed
- * together, so a failing replica of one would fail the other too. */
+/* Whether the member of S joins although it has another hash tag than the first. */
 static bool
-may_mix(const struct search *s)
+mix(struct search *s)
 {
 	struct worker *w = s->conn->worker;
-	int primary;
+	const struct topology *t = w->cluster->topology;
+	const int first = convoy_mixing_primary(w, topology_point(t, name_of(&s->convoy->key)));
+	const int own = convoy_mixing_primary(w, topology_point(t, name_of(&s->member.key)));
 
-	if (!s->takes_any || !txn_may_tear(w) || w->now_ms < w->programs->mixes_from)
+	if (!s->takes_any || first < 0 || own < 0 || (own != first && s->keeps_order))
 		return false;
-	primary = sound_primary_of(w, &s->convoy->key);
-	return primary >= 0 && primary == sound_primary_of(w, &s->member.key);
+	s->is_mixed = true;
+	s->is_spread |= own != first;
+	return true;
 }
 
 /* The member of S is complete. Returns whether it joins the earlier ones. */
@@ -272,18 +285,14 @@ end_member(struct search *s)
 		v->key = m->key;
 		return m->writes;
 	}
-	if (!m->is_planned || (m->pops && !v->pops))
+	if (!m->is_planned || (m->pops && !v->pops) || (s->is_spread && s->keeps_order))
 		return false;
 	if (has_one_primary(w))
 		return true;
 	if (v->key.len == 0) /* the topology has changed since a script began the convoy */
 		return false;
-	if (topology_are_grouped(w->cluster->topology, name_of(&v->key), name_of(&m->key)))
-		return true;
-	if (!may_mix(s))
-		return false;
-	s->is_mixed = true;
-	return true;
+	return topology_are_grouped(w->cluster->topology, name_of(&v->key), name_of(&m->key)) ||
+	    mix(s);
 }
 
 enum found { FOUND_OTHER, FOUND_PART, FOUND_MEMBER };
@@ -304,6 +313,7 @@ judge(struct search *s, const struct resp_call *call)
 	}
 	if (call->cmd->op == OP_RESP_EXEC)
 		return m->is_block && end_member(s) ? FOUND_MEMBER : FOUND_OTHER;
+	s->keeps_order |= !m->is_block || !may_pass(call);
 	if (!is_for_plan(call)) {
 		s->has_publish |= is_publish(call);
 		return may_run_late(call) ? FOUND_PART : FOUND_OTHER;
@@ -346,16 +356,16 @@ static struct slice
 find_members(struct search *s)
 {
 	struct write_convoy *v = s->convoy;
-	const unsigned most = FOLLOWERS_MAX >> s->conn->session->convoy_halvings;
+	const unsigned most = CONVOY_FOLLOWERS_MAX >> s->conn->session->convoy_halvings;
 	const struct slice input = *v->input;
 	struct slice rest = input, members = slice_of(input.ptr, 0);
 	struct stored_call parsed;
 
-	for (unsigned n = 0; n < 2 * FOLLOWERS_MAX; n++) {
+	for (unsigned n = 0; n < 2 * CONVOY_FOLLOWERS_MAX; n++) {
 		const bool is_follower = s->has_leader;
 		enum found found;
 
-		if (!s->member.is_block && n >= (members.len > 0 ? most : FOLLOWERS_MAX))
+		if (!s->member.is_block && n >= (members.len > 0 ? most : CONVOY_FOLLOWERS_MAX))
 			break;
 		if (!convoy_take_call(s->conn, &rest, &parsed))
 			break;
@@ -368,6 +378,7 @@ find_members(struct search *s)
 		if (is_follower && s->member.writes) {
 			members.len = input.len - rest.len;
 			v->is_mixed = s->is_mixed;
+			s->needs_lanes = s->is_spread;
 		}
 		clear_member(&s->member);
 	}
@@ -386,10 +397,10 @@ convoy_add_alone(struct resp_plan *p, const struct resp_call *call, uint16_t dia
 	plan_place_last(p, PLACE_ATTEMPT);
 }
 
-static void
-plan_members(struct conn *c, struct write_convoy *v, struct slice members)
+void
+convoy_add_members(struct conn *c, struct resp_plan *p, struct slice members, bool is_in_block)
 {
-	enum convoy_place place = v->has_leading_block ? PLACE_BEGINS_BLOCK : PLACE_ALONE;
+	enum convoy_place place = is_in_block ? PLACE_BEGINS_BLOCK : PLACE_ALONE;
 	uint16_t dialect = c->dialect;
 	struct stored_call s;
 
@@ -401,14 +412,14 @@ plan_members(struct conn *c, struct write_convoy *v, struct slice members)
 			place = PLACE_ALONE;
 		} else if (!is_for_plan(&s.call)) {
 			if (s.cmd.op == OP_RESP_SELECT && place != PLACE_ALONE)
-				v->plan->programs.selects_in_block = true;
+				p->programs.selects_in_block = true;
 			dialect = dialect_after(&s.call, dialect);
 		} else if (place != PLACE_ALONE) {
-			resp_plan_add(v->plan, &s.call, dialect);
-			plan_place_last(v->plan, place);
+			resp_plan_add(p, &s.call, dialect);
+			plan_place_last(p, place);
 			place = PLACE_IN_BLOCK;
 		} else {
-			convoy_add_alone(v->plan, &s.call, dialect);
+			convoy_add_alone(p, &s.call, dialect);
 		}
 		resp_call_fini(&s.call);
 	}
@@ -420,6 +431,7 @@ convoy_take_members(struct conn *c, struct write_convoy *v)
 	struct search s = {.conn = c,
 	    .convoy = v,
 	    .has_leader = !v->has_leading_block,
+	    .keeps_order = !v->has_leading_block,
 	    .member.is_block = v->has_leading_block};
 	struct slice members;
 
@@ -431,7 +443,9 @@ convoy_take_members(struct conn *c, struct write_convoy *v)
 		return false;
 	c->gathers = true;
 	members = find_members(&s);
-	plan_members(c, v, members);
+	if (s.needs_lanes)
+		return convoy_lanes_init(c, v, members);
+	convoy_add_members(c, v->plan, members, v->has_leading_block);
 	return members.len > 0;
 }
 

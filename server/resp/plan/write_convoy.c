@@ -106,8 +106,8 @@ shares_refusal(const struct write_convoy *v, enum outcome_kind why)
 	const struct resp_plan *p = v->plan;
 	bool writes = false, pops = false;
 
-	if (v->is_mixed)
-		return false;
+	if (v->is_mixed) /* a lane may have an ordinary plan for one block */
+		return !p->programs.is_convoy;
 	if (v->answered == 0)
 		return plan_command_at(p, 0)->place == PLACE_ALONE || why != OUTCOME_NO_MEMORY;
 	for (size_t i = v->answered, end = convoy_member_end(p, i); i < end; i++) {
@@ -149,12 +149,13 @@ has_reply(const struct write_convoy *v)
 /* ---------------------------------------------------------------- replies */
 
 /* An unconfirmed plan has no replies that show which members have run. Only a plain first command is
- * never skipped. */
+ * never skipped, and the block of an ordinary plan. */
 static void
 reply_failure(const struct write_convoy *v)
 {
 	struct resp_plan *p = v->plan;
-	const bool may_be_skipped = v->answered > 0 || plan_command_at(p, 0)->place != PLACE_ALONE;
+	const bool may_be_skipped = p->programs.is_convoy &&
+	    (v->answered > 0 || plan_command_at(p, 0)->place != PLACE_ALONE);
 	struct outcome why;
 
 	resp_plan_reply_failure(p, may_be_skipped && txn_result(p->txn, &why) == TXN_UNCONFIRMED);
@@ -242,7 +243,8 @@ consume(struct write_convoy *v, const struct resp_call *call)
 	struct conn *c = call->conn;
 	const unsigned op = call->cmd->op;
 
-	store_relaxed(&c->session->last_op, call->cmd->op);
+	if (v->lanes == NULL) /* they may yet write, so CLIENT PAUSE has to see an EXEC */
+		store_relaxed(&c->session->last_op, call->cmd->op);
 	if (op == OP_RESP_MULTI || op == OP_RESP_EXEC)
 		resp_tally_composed(c->worker, op, latency_ticks(), false);
 	if (op == OP_RESP_MULTI) {
@@ -287,9 +289,36 @@ consume_next(struct conn *c, struct write_convoy *v)
 }
 
 static void
+begin_leading_block(struct conn *c, struct write_convoy *v)
+{
+	resp_multi_clear(c);
+	store_relaxed(&c->session->queued, 0u);
+	begin_block(c, v);
+	v->stage = CONVOY_CONSUMES;
+}
+
+static void
+decide_in_lanes(struct conn *c, struct write_convoy *v)
+{
+	if (!convoy_lanes_turn(c, v)) {
+		v->stage = CONVOY_IS_OVER;
+	} else if (!has_reply(v)) {
+		convoy_adapt(c, v);
+		convoy_lanes_plan_again(c, v);
+		v->stage = CONVOY_RUNS;
+	} else if (convoy_lanes_take_block(v)) {
+		begin_leading_block(c, v);
+	} else {
+		v->stage = CONVOY_CONSUMES;
+	}
+}
+
+static void
 decide(struct conn *c, struct write_convoy *v)
 {
-	if (!has_reply(v)) {
+	if (v->lanes != NULL) {
+		decide_in_lanes(c, v);
+	} else if (!has_reply(v)) {
 		convoy_adapt(c, v);
 		v->stage = CONVOY_IS_OVER;
 		if (v->answered == 0)
@@ -297,10 +326,7 @@ decide(struct conn *c, struct write_convoy *v)
 	} else if (v->answered > 0) {
 		v->stage = CONVOY_CONSUMES;
 	} else if (v->has_leading_block) {
-		resp_multi_clear(c);
-		store_relaxed(&c->session->queued, 0u);
-		begin_block(c, v);
-		v->stage = CONVOY_CONSUMES;
+		begin_leading_block(c, v);
 	} else {
 		begin_reply(c, v);
 	}
@@ -314,7 +340,7 @@ reply(struct conn *c, struct write_convoy *v)
 			return REPORT_CLOSE;
 		if (v->stage == CONVOY_DECIDES) {
 			decide(c, v);
-		} else if (conn_full(c)) {
+		} else if (v->stage == CONVOY_RUNS || conn_full(c)) {
 			return REPORT_MORE;
 		} else if (v->stage == CONVOY_CONSUMES) {
 			if (!consume_next(c, v))
@@ -344,10 +370,12 @@ gather(struct conn *c, struct write_convoy *v)
 	}
 	if (v->has_leading_block) /* so that CLIENT PAUSE waits for it */
 		store_relaxed(&c->session->last_op, (uint16_t)OP_RESP_EXEC);
+	v->stage = CONVOY_RUNS;
+	if (v->lanes != NULL)
+		return;
 	if (v->is_mixed)
 		txn_try_once(p->txn);
 	plan_forgo_room(p);
-	v->stage = CONVOY_RUNS;
 }
 
 static enum report_result
@@ -370,7 +398,7 @@ convoy_more(struct conn *c, struct conn_report *report)
 	if (c->out.broken)
 		return REPORT_CLOSE;
 	if (v->stage == CONVOY_RUNS) {
-		if (!resp_plan_run(v->plan))
+		if (v->lanes != NULL ? !convoy_lanes_run(v) : !resp_plan_run(v->plan))
 			return REPORT_PAUSE;
 		c->gathers = false;
 		v->stage = CONVOY_DECIDES;
@@ -385,6 +413,8 @@ convoy_free(struct conn_report *report)
 
 	if (v->nested != NULL)
 		report_free(&v->nested);
+	if (v->lanes != NULL)
+		convoy_lanes_fini(v);
 	resp_plan_free(&v->plan);
 	free(v);
 }
@@ -395,14 +425,11 @@ begin(struct conn *c, struct resp_plan *p)
 {
 	struct write_convoy *v = p != NULL ? malloc(sizeof(*v)) : NULL;
 
-	if (v == NULL ||
-	    (p->programs.worker == NULL && !program_context_init(&p->programs, c, p->txn))) {
+	if (v == NULL || !convoy_claim_plan(c, p)) {
 		resp_plan_free(&p);
 		free(v);
 		return NULL;
 	}
-	p->programs.is_convoy = true;
-	resp_plan_mark_counted(p);
 	*v = (struct write_convoy){
 	    .report = {.more = convoy_more, .free = convoy_free}, .plan = p, .pops = p->pops};
 	report_begin(c, &v->report);

@@ -11,6 +11,7 @@
  *
  * A follower stays in the input until it has its reply, so a skipped one simply runs next. A skipped
  * first member runs without a convoy.
+ * Blocks for several primaries need a plan for each: see convoy_lanes.c.
  * PING, ECHO, SELECT and PUBLISH stay out of the plan, and run when their replies are due.
  *
  * The worker that owns the connection calls all functions.

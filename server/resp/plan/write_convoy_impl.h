@@ -6,6 +6,9 @@
 #include "server/resp/plan/plan_impl.h"
 #include "server/resp/plan/write_convoy.h"
 
+/* No member begins behind so many commands of the input, and none ends behind twice as many. */
+#define CONVOY_FOLLOWERS_MAX 511u
+
 /* The plan's reply to each command of a block that has found no room. It is no valid reply, so it
  * differs from the error of a command that has run. */
 #define CONVOY_BLOCK_REFUSED SLICE_LITERAL("-")
@@ -26,8 +29,9 @@ struct first_key {
 };
 
 struct write_convoy {
-	struct conn_report report; /* the first member */
-	struct resp_plan *plan;
+	struct conn_report report;  /* the first member */
+	struct resp_plan *plan;     /* with LANES: that of the present lane, which owns it */
+	struct convoy_lanes *lanes; /* NULL unless its members have several primaries */
 	struct slice *input;        /* valid during a step */
 	struct conn_report *nested; /* of a command that runs outside the plan */
 	enum convoy_stage stage;
@@ -79,6 +83,17 @@ has_one_primary(const struct worker *w)
 	return w->cluster == NULL || topology_is_single(w->cluster->topology);
 }
 
+/* Makes P, a plan of C, that of a convoy. False if memory is out. */
+static inline bool
+convoy_claim_plan(struct conn *c, struct resp_plan *p)
+{
+	if (p->programs.worker == NULL && !program_context_init(&p->programs, c, p->txn))
+		return false;
+	p->programs.is_convoy = true;
+	resp_plan_mark_counted(p);
+	return true;
+}
+
 /* Whether COMMAND of a convoy would block if it found nothing. */
 static inline bool
 is_attempt(const struct planned *command)
@@ -113,11 +128,37 @@ bool convoy_block_may_lead(const struct conn *c);
 /* Adds CALL, which is in no block, to the plan P of a convoy. It will run with DIALECT. */
 void convoy_add_alone(struct resp_plan *p, const struct resp_call *call, uint16_t dialect);
 
-/* Adds the members in the input of C to the plan of V. False, and adds nothing, if there is no
- * follower. */
+/* Adds MEMBERS, which are in the input of C, to P. With IS_IN_BLOCK they may begin behind a MULTI. */
+void convoy_add_members(
+    struct conn *c, struct resp_plan *p, struct slice members, bool is_in_block);
+
+/* The primary of POINT, or -1 if its keys may not share a plan with other hash tags now. */
+int convoy_mixing_primary(struct worker *w, uint32_t point);
+
+/* Adds the members in the input of C to the plan of V, or to its lanes. False, and adds nothing, if
+ * there is no follower. */
 bool convoy_take_members(struct conn *c, struct write_convoy *v);
 
 /* The plan of V has answered all that it is going to. Sets which followers C takes next time. */
 void convoy_adapt(struct conn *c, const struct write_convoy *v);
+
+/* ---------------------------------------------------------------- convoy_lanes.c */
+
+/* Replaces the empty plan of V with lanes for MEMBERS, the blocks at the front of the input. If memory
+ * is out, returns false and changes nothing, or breaks the output of C. */
+bool convoy_lanes_init(struct conn *c, struct write_convoy *v, struct slice members);
+void convoy_lanes_fini(struct write_convoy *v);
+
+/* resp_plan_run for all lanes. */
+bool convoy_lanes_run(struct write_convoy *v);
+
+/* Makes the lane of the next block the present one. False, after convoy_adapt, if no block is left. */
+bool convoy_lanes_turn(struct conn *c, struct write_convoy *v);
+
+/* That block gets its reply now. Returns whether it is the first. */
+bool convoy_lanes_take_block(struct write_convoy *v);
+
+/* That block has had no effect. Starts a new plan for its lane, or breaks the output of C. */
+void convoy_lanes_plan_again(struct conn *c, struct write_convoy *v);
 
 #endif

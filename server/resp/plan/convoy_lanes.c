@@ -1,0 +1,195 @@
+/* server/resp/plan/convoy_lanes.c: a write convoy whose blocks have several primaries.
+ *
+ * Consecutive transactions for different primaries may take effect in any order, unless one of them
+ * keeps its place (convoy_members.c). So the blocks of each primary form a *lane* with a plan of its
+ * own, and the plans run at the same time. Blocks that share a key share a lane.
+ *
+ * A block that its plan has skipped cannot be left in the input, because later blocks of other lanes
+ * have run. Its lane gets a new plan when its reply is due.
+ */
+#include <stdlib.h>
+
+#include "server/resp/plan/write_convoy_impl.h"
+
+/* A follower has at least three commands. */
+#define BLOCKS_MAX (CONVOY_FOLLOWERS_MAX / 3 + 2)
+
+struct block {
+	uint32_t size;  /* in the input */
+	uint32_t point; /* of its keys */
+	unsigned lane;
+};
+
+struct lane {
+	struct resp_plan *plan; /* NULL: it has no blocks */
+	size_t answered;        /* the convoy counts for the present lane */
+};
+
+struct convoy_lanes {
+	unsigned next, block_count; /* the input begins with the block NEXT */
+	struct block blocks[BLOCKS_MAX];
+	unsigned present, count;
+	struct lane lanes[]; /* one for each node of the topology in which the convoy began */
+};
+
+/* ---------------------------------------------------------------- plans */
+
+/* A convoy's plan with the coming blocks of LANE, for as long as they have one primary. If that does
+ * not answer, or with IS_ALONE, an ordinary plan of only the first. NULL if memory is out. */
+static struct resp_plan *
+make_plan(struct conn *c, const struct write_convoy *v, unsigned lane, bool is_alone)
+{
+	const struct convoy_lanes *all = v->lanes;
+	struct resp_plan *p = resp_plan_new(c);
+	const char *at = v->input->ptr;
+	int primary = -1;
+
+	if (p == NULL)
+		return NULL;
+	for (unsigned i = all->next; i < all->block_count; at += all->blocks[i++].size) {
+		const struct block *b = &all->blocks[i];
+
+		if (b->lane != lane)
+			continue;
+		if (primary >= 0 && convoy_mixing_primary(c->worker, b->point) != primary)
+			break;
+		primary = convoy_mixing_primary(c->worker, b->point);
+		convoy_add_members(c, p, slice_of(at, b->size), true);
+		is_alone |= primary < 0;
+		if (is_alone)
+			break;
+	}
+	resp_plan_mark_counted(p);
+	if (p->bytes.failed || p->commands.failed || (!is_alone && !convoy_claim_plan(c, p))) {
+		resp_plan_free(&p);
+	} else if (!is_alone) {
+		txn_try_once(p->txn);
+		plan_forgo_room(p);
+	}
+	return p;
+}
+
+/* A plan without any progress is followed by an ordinary one, which always has a reply. The new plan
+ * starts at once, while its keys have the same primary. */
+void
+convoy_lanes_plan_again(struct conn *c, struct write_convoy *v)
+{
+	struct lane *lane = &v->lanes->lanes[v->lanes->present];
+	struct resp_plan *p = make_plan(c, v, v->lanes->present, v->answered == 0);
+
+	if (p == NULL || c->out.broken) {
+		resp_plan_free(&p);
+		c->out.broken = true;
+		return;
+	}
+	resp_plan_free(&lane->plan);
+	v->plan = lane->plan = p;
+	v->answered = 0;
+	(void)resp_plan_run(p);
+}
+
+bool
+convoy_lanes_run(struct write_convoy *v)
+{
+	bool are_over = true;
+
+	for (unsigned i = 0; i < v->lanes->count; i++)
+		if (v->lanes->lanes[i].plan != NULL)
+			are_over &= resp_plan_run(v->lanes->lanes[i].plan);
+	return are_over;
+}
+
+/* ---------------------------------------------------------------- the order of the replies */
+
+static void
+turn_to(struct write_convoy *v, unsigned lane)
+{
+	struct convoy_lanes *all = v->lanes;
+
+	all->lanes[all->present].answered = v->answered;
+	all->present = lane;
+	v->plan = all->lanes[lane].plan;
+	v->answered = all->lanes[lane].answered;
+}
+
+bool
+convoy_lanes_turn(struct conn *c, struct write_convoy *v)
+{
+	const struct convoy_lanes *all = v->lanes;
+
+	if (all->next < all->block_count) {
+		turn_to(v, all->blocks[all->next].lane);
+		return true;
+	}
+	for (unsigned i = 0; i < all->count; i++) {
+		turn_to(v, i);
+		if (v->plan != NULL)
+			convoy_adapt(c, v);
+	}
+	return false;
+}
+
+bool
+convoy_lanes_take_block(struct write_convoy *v)
+{
+	ASSERT(v->lanes->next < v->lanes->block_count);
+	return v->lanes->next++ == 0;
+}
+
+/* ---------------------------------------------------------------- life */
+
+static void
+find_blocks(struct conn *c, struct convoy_lanes *all, struct slice members)
+{
+	const struct topology *t = c->worker->cluster->topology;
+	const char *begin = members.ptr;
+	struct stored_call s;
+	uint32_t point = 0;
+	uint16_t primary = 0;
+
+	while (convoy_take_call(c, &members, &s)) {
+		if (s.call.key != NULL)
+			point = topology_point(t, slice_of(s.key.data, s.key.len));
+		resp_call_fini(&s.call);
+		if (s.cmd.op != OP_RESP_EXEC)
+			continue;
+		(void)topology_holders(t, point, &primary, 1);
+		ASSERT(all->block_count < BLOCKS_MAX && primary < all->count);
+		all->blocks[all->block_count++] =
+		    (struct block){(uint32_t)(members.ptr - begin), point, primary};
+		begin = members.ptr;
+	}
+}
+
+bool
+convoy_lanes_init(struct conn *c, struct write_convoy *v, struct slice members)
+{
+	const unsigned count = (unsigned)topology_count(c->worker->cluster->topology);
+	struct convoy_lanes *all = calloc(1, sizeof(*all) + count * sizeof(all->lanes[0]));
+
+	ASSERT(v->has_leading_block && members.ptr == v->input->ptr);
+	if (all == NULL)
+		return false;
+	all->count = count;
+	find_blocks(c, all, members);
+	resp_plan_free(&v->plan);
+	v->lanes = all;
+	for (unsigned i = 0; i < all->block_count && !c->out.broken; i++) {
+		struct lane *lane = &all->lanes[all->blocks[i].lane];
+
+		if (lane->plan == NULL)
+			lane->plan = make_plan(c, v, all->blocks[i].lane, false);
+		c->out.broken |= lane->plan == NULL;
+	}
+	return true;
+}
+
+void
+convoy_lanes_fini(struct write_convoy *v)
+{
+	for (unsigned i = 0; i < v->lanes->count; i++)
+		resp_plan_free(&v->lanes->lanes[i].plan);
+	free(v->lanes);
+	v->lanes = NULL;
+	v->plan = NULL;
+}
