@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""doc/migration.md and import.md: the items of memcached and of files arrive in Ringcache, and return to memcached."""
+"""doc/migration.md and import.md: the items of memcached and of files arrive in the cache of `ringctl init`, and return to memcached."""
 
 import runner
+from forms import FULL
 
 OLD = 5  # the machine of the old caches
 FILL = """
@@ -31,42 +32,44 @@ def load_redis_files(page):
     page.shell("redis-cli -h 10.0.0.5 SAVE")
     for title in "Load an RDB file", "Replay an AOF":
         page.run(title)
-        assert page.shell("ringctl -s 10.0.0.1 get 6379:5").strip() == "old"
-        page.shell("ringctl -s 10.0.0.1 flush-all --yes")
+        assert page.shell("ringctl get 6379:5").strip() == "old"
+        page.shell("ringctl flush-all --yes")
+
+
+def write_to_both(page):
+    """The import copies a key that the application has counted in the old pool."""
+    title = "Import a memcached pool"
+    clients = runner.Page(page.machines, "doc/migration.md").text("Move the clients")
+    page.python(clients + page.text(title) + "store('11211:1', 1)\nassert count('11211:1') == 2")
+    page.run(title, 1)
+    assert page.shell("ringctl get 11211:1").strip() == "2"
 
 
 def warm(page):
-    """On a new cluster of one node. The full form of production.py warms a running secure cluster."""
     title = "Switch with --warm-from"
     for port in 11211, 11212:
-        page.shell(f"ringctl -s 10.0.0.5:{port} set user:42 Grace")
-    page.shell("umask 077; echo a secret of sixteen bytes >/etc/secret; chown ringcached /etc/secret", on=2)
-    # A busy machine must not look like a dead old server.
-    others = "warm-timeout 60000\npeer-timeout 60000\nthreads 1\npeers a=10.0.0.2\nsecret secret\n"
-    (page.machines.etc(2) / "ringcached.conf").write_text(page.text(title) + others)
-    page.machines.start(2)
-    remember(page, "10.0.0.2")
-    with page.machines.connect(2) as client:
-        runner.testlib.wait_for(lambda: client.stats("warm")["servers_warming"] == "2", "both old servers")
-        page.run(title, 1)
-        page.run("Move the clients")
-        page.run("Resume warming")
-
-
-def remember(page, server):
-    page.shell(f"mkdir -p ~/.config/ringcache; echo server {server} > ~/.config/ringcache/ringctl.conf")
+        page.shell(f"ringctl -F /dev/null -s 10.0.0.5:{port} set user:42 Grace")
+    page.substitute("warm-hash modula\n", "warm-hash modula\nwarm-timeout 60000\n")  # A busy machine must not look like a dead old server.
+    page.run(title, 0, 1)
+    runner.testlib.wait_for(lambda: set(page.shell("ringctl stats warm | grep servers_warming").split()[2::3]) == {"2"}, "both old servers")
+    page.run(title, 1)
+    page.python(page.text("Move the clients") + "ringcache.set('price', 1)\nchanged('price', 2)\nassert ringcache.get('price') != b'1'")
+    page.run("Move the clients", 1)
+    page.run("Resume warming")
 
 
 runner.require("command -v memcached redis-server && redis-cli --version", "memcached, redis-server or redis-cli")
+runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
 with runner.page("doc/migration.md", "doc/import.md") as page:
-    page.background("ringcached -u root -t 1 -l 10.0.0.1", on=1)
-    page.machines.wait_for_port(1, "10.0.0.1")
-    remember(page, "10.0.0.1")
+    runner.init_quick_cluster(page, "cache", "peer-timeout 60000\n", alone=not FULL)
+    if not FULL:
+        page.substitute("10.0.0.1 10.0.0.2 10.0.0.3", "10.0.0.1")
     start_old_caches(page)
     load_redis_files(page)
-    for section in ("Import a memcached pool", "Limit stale copies", "Log in to the source", "Load a JSON Lines file", "Do a dry run",
+    write_to_both(page)
+    for section in ("Limit stale copies", "Log in to the source", "Load a JSON Lines file", "Do a dry run",
                     "Check the result", "Compare Ringcache with the source", "Write JSON Lines", "Copy to a memcached pool"):
         page.run(section)
     for key in "11211:0", "11212:999":
-        assert page.shell(f"ringctl -s 10.0.0.1 get {key}").strip() == "old"
+        assert page.shell(f"ringctl get {key}").strip() == "old"
     warm(page)

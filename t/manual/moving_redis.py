@@ -37,7 +37,7 @@ start_writers_on_ringcache() { cli INCR counter; }
 """
 CONNECT = """
 from redis import Redis
-ours = Redis("10.0.0.2", db=3, password=open("ringcache-cluster/app/password").read().strip(), ssl=True, ssl_ca_certs="ringcache-cluster/app/ca.pem")
+ours = Redis("10.0.0.1", db=3, password=open("ringcache-cluster/app/password").read().strip(), ssl=True, ssl_ca_certs="ringcache-cluster/app/ca.pem")
 """
 ALL_TYPES = CONNECT + """
 ours.set(b"binary \\xff", b"\\0", ex=3600)
@@ -62,15 +62,6 @@ def wait_for_redis(page, port):
     runner.testlib.wait_for(lambda: page.shell(f"redis-cli -h 10.0.0.5 -p {port} PING || true") == "PONG\n", f"Redis on port {port}")
 
 
-def start_ringcache(page):
-    """Only the full form has all three nodes, because each adds a TLS handshake to every command."""
-    security = runner.Page(page.machines, "doc/security.md")
-    if not FULL:
-        for block in security.blocks:
-            block.text = re.sub(r"(?m) [ac]=10\.0\.0\.[13]|^(  |scp -rp ringcache-cluster/)[ac] .*\n", "", block.text)
-    runner.init_cluster(security, "queue")
-
-
 def move_in(page):
     page.run("Check")
     (command, shown), = runner.PROMPT.findall(page.text("Copy"))
@@ -87,20 +78,25 @@ def move_back(page):
     page.python(ALL_TYPES)
     page.run("Prepare Redis")
     page.run("Copy the keys")
-    page.run("Verify and switch back")
+    page.run("Verify and switch back", 0, 1)
     page.python(SAME_KEYS % 6379)
     page.run("Write an RDB file")
     page.background("redis-server --port 6380 --protected-mode no --logfile /dev/null", on=OLD)
     wait_for_redis(page, 6380)
     page.python(SAME_KEYS % 6380)
+    page.shell("mkdir /etc/redis; cp dump.rdb /var/lib/ringcached; chown ringcached /var/lib/ringcached/*\n"
+               "echo dir /var/lib/ringcached > /etc/redis/redis.conf", on=4)
+    page.substitute("-u redis", "-u ringcached")
+    page.run("Start on Redis' files", on=4)
 
 
 def move_securely(page):
-    """The rules of the page's Redis user, and the permissions that it lists for Ringcache, must be enough for each step."""
+    """The rules of the page's Redis user, and the permissions in doc/import.md, must be enough for each step."""
     title = "Use logins and TLS"
     page.shell("""redis-cli -h 10.0.0.5 FUNCTION LOAD $'#!lua name=lib\\nredis.register_function("f", function() return 1 end)'""")
     page.shell("ringctl unpause; ringctl config set disable-flush-all no" + USERS)
-    page.substitute("ringctl ", "ringctl --user=least.login ")
+    for block in page.take(title):
+        block.text = block.text.replace("ringctl ", "ringctl --user=least.login ")
     page.run(title, 0, 2)
     dry_run = page.text(title, 1).strip()
     page.shell(FOLLOW.format(dry_run.replace("--dry-run", "--follow --flush")))
@@ -125,10 +121,11 @@ runner.require("/usr/bin/python3 -c 'import redis'", "redis-py")
 with runner.page("doc/from-redis.md") as opened:
     opened.shell(CERTIFICATES)
     opened.background(REDIS, on=OLD)
-    start_ringcache(opened)
+    runner.init_quick_cluster(opened, "queue", alone=not FULL)  # Each node adds a TLS handshake to every command.
     wait_for_redis(opened, 6379)
     opened.shell(FILL)
     move_in(opened)
     move_back(opened)
     move_securely(opened)
     move_with_requirepass(opened)
+    opened.run("Verify and switch back", 1)

@@ -1,44 +1,41 @@
 #!/usr/bin/python3
-"""doc/redis-cluster.md: the cluster port in a rolling restart, a new cluster with the profile, and --announce."""
+"""doc/redis-cluster.md: the files of `ringctl init` start a cluster with the profile, which gets another cluster's keys; --announce."""
 
 import runner
-from machines import testlib
 
-MOVE = "Move a cluster to slots"
-
-
-def existing_cluster(page):
-    runner.start_cluster(page)
-    page.run("Add the port to an existing cluster")
-    page.run(MOVE, 0, 1)
-    for number in (1, 2, 3):
-        page.machines.stop(number)
-        page.shell("find /var/lib/ringcached -mindepth 1 -delete", on=number)
+NEW = "Start a new cluster"
+OLD = "ringctl -F old/ringcache-cluster/ringctl.conf"
 
 
 def new_cluster(page):
-    steps = runner.Page(page.machines, "doc/redis-profile.md").text("Start three nodes")
-    page.shell(steps.replace("profile redis\n", "profile redis-cluster\n"))
-    page.substitute("10.0.0.6", "10.0.0.1")
-    page.run(MOVE, 1)
-    assert page.shell("redis-cli -c -h 10.0.0.2 GETDEL color") == "blue\n"
-    page.run("Start a new cluster")
+    """To save time, the nodes are small."""
+    init, rest = page.text(NEW).split("\n", 1)
+    page.shell(init + "\nsed -i 's/^threads .*/threads 1/; s/^memory-limit .*/memory-limit 64/' ringcache-cluster/*/ringcached.conf")
+    runner.quick_logins(page.machines.home / "ringcache-cluster")
+    page.shell(rest)
+    page.run(NEW, 1)
     page.run("Place keys by slot")
+
+
+def move_to_slots(page):
+    page.shell("cli -c DEL greeting; cli -c DEL visits")
+    page.shell("mkdir old; ringctl init queue d=10.0.0.4 --memory=64m --dir=old/ringcache-cluster")
+    page.shell(f"ssh 10.0.0.4 old/ringcache-cluster/d/start; {OLD} wait; {OLD} set color blue")
+    page.substitute("../old", "old")
+    page.run("Move a cluster to slots")
+    assert page.shell("cli -c -h 10.0.0.2 GET color") == "blue\n"
 
 
 def behind_nat(page):
     def other_node_lists_both_ports():
-        nodes = page.shell("redis-cli -h 10.0.0.2 CLUSTER NODES")
+        nodes = page.shell("cli -h 10.0.0.2 CLUSTER NODES")
         return " cache-1.example.com:7379@" in nodes and " cache-1.example.com:7380@" in nodes
-    with open(page.machines.etc(1) / "ringcached.conf", "a", encoding="utf-8") as file:
-        file.write(page.text("Run behind NAT"))
-    page.shell("ssh 10.0.0.1 systemctl restart ringcached; ringctl -s 10.0.0.1:6379 wait")
-    testlib.wait_for(other_node_lists_both_ports, "the announced addresses")
-    page.run("Run behind NAT", 1)
+    page.run("Run behind NAT")
+    runner.testlib.wait_for(other_node_lists_both_ports, "the announced addresses")
 
 
 runner.require("/usr/bin/python3 -c 'import redis.cluster'", "python3-redis")
 with runner.page("doc/redis-cluster.md") as opened:
-    existing_cluster(opened)
     new_cluster(opened)
+    move_to_slots(opened)
     behind_nat(opened)

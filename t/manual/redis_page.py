@@ -9,7 +9,6 @@ import re
 import subprocess
 
 import runner
-from forms import FULL
 from machines import DESK, testlib
 
 ENDLESS = '#!lua name=endless\nredis.register_function("spin", function() while true do end end)'
@@ -68,23 +67,6 @@ def monitor(page, title):
     page.shell("curl -sS http://127.0.0.1:9121/metrics | grep -x 'redis_up 1'")
 
 
-def log_in(page, title):
-    page.run(title, 0, 1)
-    page.shell("ringctl certs certs a=10.0.0.4,cache\n"
-               "cp certs/ca.pem .\n"
-               "ringctl --users=users users add app read,write <<<PASSWORD")
-    page.background("ringcached -u root -t 1 -l 10.0.0.4 --users=users -Z -o ssl_chain_cert=certs/a.pem,ssl_key=certs/a.key", on=4)
-    page.machines.wait_for_port(4)
-    page.run(title, 1)
-
-
-def connect(page, title):
-    """The short form continues with a certificate, which logs in faster than a password."""
-    page.run(title)
-    if not FULL:
-        page.shell(f'cli() {{ {CLI} "$@"; }}')
-
-
 def refuse_ungrouped(page, title):
     page.run(title)
     page.shell("ringctl config unset ungrouped-transactions")
@@ -99,22 +81,18 @@ def stop_script(page, title):
 
 # Sections that need more than running their blocks in order.
 SECTIONS = {
-    "Connect a client": connect,
     "Refuse transactions across hash tags": refuse_ungrouped,
     "Stop a long script": stop_script,
     "Restrict a port to one protocol": lambda page, title: start_server(page, title, DESK),
     "Publish and subscribe": publish,
     "Receive keyspace notifications": notify,
     "Monitor with Redis tools": monitor,
-    "Require a password or TLS": log_in,
 }
 
 runner.require("command -v prometheus-redis-exporter && command -v curl", "prometheus-redis-exporter or curl")
 runner.require("/usr/bin/python3 -c 'import redis' && redis-cli --version", "redis-py or redis-cli")
 with runner.page("doc/redis.md", "doc/transactions.md", "doc/queues.md") as page:
-    with open(page.machines.etc(DESK) / "hosts", "a", encoding="utf-8") as hosts:
-        hosts.write("10.0.0.4 cache\n")
-    runner.init_cluster(runner.Page(page.machines, "doc/security.md"), "cache", OPTIONS)
+    runner.init_quick_cluster(page, "cache", OPTIONS)
     has_lua = subprocess.run("pkg-config --exists luajit", shell=True, check=False).returncode == 0
     for title, part in {block.title: block.part for block in page.blocks if block.language != "text"}.items():
         if has_lua or not part.endswith("#Lua scripts"):

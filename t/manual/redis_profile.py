@@ -1,5 +1,8 @@
 #!/usr/bin/python3
-"""doc/redis-profile.md: the queue of `ringctl init` outgrows its primary; protected mode; a redis.conf."""
+"""doc/redis-profile.md: the queue of `ringctl init` outgrows its primary; protected mode; a redis.conf.
+
+The examples of doc/queues.md that need that cluster run here too.
+"""
 
 import runner
 from forms import FULL
@@ -68,14 +71,15 @@ def peers_ignore_protected_mode(page):
 
 def outgrow(page):
     """The passwords have changed since `init`, and must be the current ones afterwards."""
-    for user in ("app", "ops") if FULL else ("ops",):
+    for user in "app", "ops":
         page.shell(f"openssl rand -hex 20 | ringctl users password {user}")
     page.run("Outgrow one primary")
-    for server in page.machines.others:  # The new node needs the ports.
-        server.kill()
-        server.wait()
-    page.run("Add capacity")
-    assert page.shell("cli -h 10.0.0.4 MGET one two").split() == ["1", "2"]
+    assert page.shell("cli -h 10.0.0.3 MGET one two").split() == ["1", "2"]
+    if FULL:
+        page.run("Add capacity")
+        assert page.shell("cli -h 10.0.0.4 MGET one two").split() == ["1", "2"]
+    else:
+        page.cannot_run("Add capacity", "only in the full form")
 
 
 def redis_conf(page):
@@ -87,15 +91,34 @@ def redis_conf(page):
     assert "/etc/redis/redis.conf:2" in page.shell(check, on=5)
     page.background(serve, on=5)
     wait_for_server(page, 5, PORT)
-    for key, expected in ("app:1", "OK"), ("other", "NOPERM"):
-        assert page.shell(f"redis-cli --no-auth-warning --user app --pass secret SET {key} 1", on=5).startswith(expected)
+    page.run("Users and ACL rules", 1, on=5)
 
 
-with runner.page("doc/redis-profile.md") as opened:
+def with_password(page):
+    title = "Accept remote clients"
+    create, serve = page.text(title).splitlines()
+    page.shell(create)
+    page.background(serve + " -t 1", on=4)
+    wait_for_server(page, 4, PORT)
+    page.run(title, 1)
+
+
+def stop_servers(page):
+    for server in page.machines.others:
+        server.kill()
+        server.wait()
+
+
+with runner.page("doc/redis-profile.md", "doc/queues.md#Keep every job through a failover", "doc/queues.md#No timeout takes a job") as opened:
     one_server(opened)
     protected_mode(opened)
     peers_ignore_protected_mode(opened)
     redis_conf(opened)
-    runner.init_cluster(runner.Page(opened.machines, "doc/security.md"), "queue")
+    stop_servers(opened)
+    with_password(opened)
+    stop_servers(opened)
+    runner.init_quick_cluster(opened, "queue")
     opened.run("Start three nodes")
+    opened.run("Keep every job through a failover")
+    opened.run("No timeout takes a job")
     outgrow(opened)

@@ -1,8 +1,11 @@
 #!/usr/bin/python3
-"""doc/client-failover.md: the sentinel port in a rolling restart, redis-py's Sentinel, and protected mode."""
+"""doc/client-failover.md and redis-cluster.md: the queue of `ringctl init` gets a sentinel port and a cluster port."""
 
 import runner
+from forms import FULL
 from machines import testlib
+
+ADD_PORT = "Add the port to an existing cluster"
 
 
 def protected_mode(page):
@@ -18,7 +21,11 @@ def protected_mode(page):
 
 
 runner.require("/usr/bin/python3 -c 'import redis'", "python3-redis")
-with runner.page("doc/client-failover.md#Use Sentinel") as opened:
-    runner.init_cluster(runner.Page(opened.machines, "doc/security.md"), "queue")
+with runner.page("doc/client-failover.md#Use Sentinel", "doc/redis-cluster.md#Add the port to an existing cluster") as opened:
+    runner.init_quick_cluster(opened, "queue")
+    loop = opened.text(ADD_PORT)
+    opened.shell(loop if FULL else loop.replace("ssh $host systemctl restart ringcached && ringctl wait", "true"))  # One rolling restart adds both.
     opened.run("Use Sentinel")
+    runner.follow(opened, "redis", "Connect a client", 0, 1)
+    opened.run(ADD_PORT, 1)
     protected_mode(opened)

@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import hashlib
 import re
 import subprocess
 import tempfile
@@ -200,13 +201,34 @@ def follow(opened, name, title, first=0, last=None):
     return Page(opened.machines, part if part in tested() else path).run(title, first, last)
 
 
-def init_cluster(security, kind, options=""):
+def init_cluster(security, kind, options="", prepare=None):
     """Sets up the cluster of the page doc/security.md. To save time, the nodes are small."""
     security.substitute("ringctl init queue", "ringctl init " + kind)
     security.run("Set up a secure cluster", 0, 1)
     for config in security.machines.home.glob("ringcache-cluster/*/ringcached.conf"):
         config.write_text(config.read_text() + "threads 1\nmemory-limit 64\n" + options)
+    if prepare:
+        prepare(security.machines.home / "ringcache-cluster")
     security.run("Set up a secure cluster", 1)
+
+
+def quick_logins(directory):
+    """Gives the users in the DIRECTORY of `ringctl init` Redis' hashes, which saves a run of scrypt in each login."""
+    for name, path in ("ops", "admin/ops.login"), ("app", "app/password"):
+        digest = hashlib.sha256((directory / path).read_bytes().strip().removeprefix(b"ops:")).hexdigest()
+        for users in directory.glob("*/users"):
+            users.write_text(re.sub(rf"(?m)^{name} \S+", f"{name} sha256:{digest}", users.read_text()))
+
+
+def init_quick_cluster(opened, kind, options="", alone=False):
+    """Like init_cluster(), with quick logins. With ALONE, the cluster has only the node a."""
+    security = Page(opened.machines, "doc/security.md")
+    if alone:
+        hosts = opened.machines.etc(DESK) / "hosts"
+        hosts.write_text(hosts.read_text().replace("10.0.0.2", "10.0.0.1"))
+        for block in security.blocks:
+            block.text = re.sub(r"(?m) [bc]=10\.0\.0\.[23]|^(  |scp -rp ringcache-cluster/)[bc] .*\n", "", block.text)
+    init_cluster(security, kind, options, prepare=quick_logins)
 
 
 def remember_connection(opened):

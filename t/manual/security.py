@@ -2,7 +2,6 @@
 """doc/security.md and users.md: the secure cluster starts, admits its users and refuses everyone else."""
 
 import runner
-from forms import FULL
 from runner import follow, testlib
 
 ADMIN = "ringcache-cluster/admin"
@@ -54,22 +53,6 @@ def without_init(page):
     page.shell("ringcached -u root --config=own.conf --check-config", on=1)
 
 
-def warm(page):
-    runner.require("command -v memcached", "memcached")
-    title = "Switch with --warm-from"
-    for port in 11211, 11212:
-        page.background(f"memcached -u root -t 1 -p {port}", on=5)
-        testlib.wait_for(lambda: "STORED" in page.shell(f"ringctl -F /dev/null -s 10.0.0.5:{port} set user:42 Grace || true"), "memcached")
-    lines = runner.Page(page.machines, "doc/migration.md").text(title)
-    for number in 1, 2, 3:
-        config = page.machines.etc(number) / "ringcached.conf"
-        config.write_text(config.read_text() + lines + "warm-timeout 60000\n")
-    follow(page, "cluster", "Rolling restart")
-    follow(page, "migration", title, 1)
-    for memcached in page.machines.others:  # stunnel needs the port.
-        memcached.kill()
-
-
 def replace_a_node(page):
     page.machines.stop(2)
     pool_client = page.text("Stay logged in after a reconnect")
@@ -88,8 +71,6 @@ with runner.page("doc/security.md", "doc/users.md", "doc/membership.md#Add a nod
     assert follow(opened, "monitoring", "Dashboard, metrics and probes").split()[1] == "3"
     follow(opened, "monitoring", "Check whether a node is ready")
     opened.shell("ringctl hotkeys; ringctl bigkeys; ssh 10.0.0.1 ringctl -F /etc/ringcache/ringctl.conf backup secure.rcb")
-    if FULL:
-        warm(opened)
     change_passwords(opened)
     opened.run("Log in", 0, 1)
     opened.run("Stay logged in after a reconnect")

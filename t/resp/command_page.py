@@ -16,16 +16,16 @@ INTRODUCTION = """\
 
 <!-- Generated from proto/resp/tbl by `t/resp/command_page.py --write`. -->
 
-This page shows the status of every command of Redis 7.2, and the later commands that Ringcache has. [Redis clients](redis.md) explains how to use them.
-Commands have Redis' syntax, which `COMMAND DOCS` also returns. Some [differ from Redis](redis-differences.md) in details.
+This page lists every command of Redis 7.2, and the later commands that Ringcache has. Some [differ from Redis](redis-differences.md) in details.
+Unless noted, a command without keys concerns the node that you are connected to. Each command with subcommands also has `HELP`.
 
 The permission is the one that a user of [`--users`](users.md#permissions-of-redis-commands) needs.
 `SET` with `GET` or `IFEQ`, and `ZADD` with `INCR`, also need `read`.
 A command that is not supported returns an error, and the connection stays open.
 """
 OWN = "Ringcache's own commands"
-# A summary is shown only if it says what a reader cannot know from Redis: the scope in a cluster, a requirement, or a missing effect.
-SPECIFIC = re.compile(r"\b(this|all|any) nodes?\b|--\w|no effect|because|empty list|FORCE|permission|replicas answer|primary")
+# A summary is shown only if it says what a reader cannot know from Redis: an effect on other nodes, a requirement, or a missing effect.
+SPECIFIC = re.compile(r"\b(all|any) nodes?\b|--\w|Requires|same as|no effect|because|empty list|FORCE|permission|replicas answer|primary")
 PERMISSIONS = {"NOTHING": "none", "READ_WRITE": "`read`, `write`", "DUMP_READ": "`dump`, `read`",
                "ADMINISTER_READ_WATCH": "`administer`, `read`, `watch`"}
 
@@ -71,7 +71,7 @@ def table_by_permission(present):
 
 def section(heading, names, rows):
     supported = [name for name in names if name in rows and not rows[name].help.startswith("Is not supported")]
-    present = [rows[name] for name in supported if rows[name].executor != "container"]
+    present = [rows[name] for name in supported if rows[name].executor != "container" and not name.endswith("|help")]
     notes = ["- `%s`: %s" % (spelt(row.name), row.help) for row in present if heading == OWN or SPECIFIC.search(row.help)]
     absent = ["`%s`" % spelt(name) for name in names if name not in supported]
     lines = ["", "## " + heading]
