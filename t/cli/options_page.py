@@ -18,11 +18,12 @@ INTRODUCTION = """\
 
 These are the options of `ringcached`. The [configuration file](configuration.md#the-configuration-file) uses the long names without the dashes.
 Sizes and times [accept units](configuration.md#values-and-addresses).
-If *Reload* says yes, a [reload](configuration.md#reload-the-configuration) applies a change. Other changes need a restart.
+A [reload](configuration.md#reload-the-configuration) applies the options that are marked *Reload*; the others need a restart.
+Those marked *Same on all nodes* [must match](configuration.md#cluster-options) in a cluster.
 """
 SECTIONS = {
     "OPTIONS": "## Options that memcached also has",
-    "RINGCACHE OPTIONS": "## Ringcache's options",
+    "RINGCACHE OPTIONS": "## Ringcache's options\n\nTo turn a flag off, write `--no-NAME`.",
     "EXTENDED OPTIONS": "## Extended options\n\nOn the command line, write `-o NAME` or `-o NAME=VALUE`. To turn a flag off, write `-o no_NAME`.",
 }
 RELOAD = "A reload applies a change."
@@ -54,8 +55,10 @@ def row(lines, on_by_default):
     if match and name != "authority":  # That default is only a part of the value.
         text, default = match[1] + ".", markdown(match[2])
     parts = [markdown(text)]
+    if RELOAD in rest:
+        parts.append("*Reload.*")
     if name in MUST_MATCH:
-        parts.append("[Must match on all nodes](configuration.md#cluster-options).")
+        parts.append("*Same on all nodes.*")
     for line in rest:
         if line.startswith("Default: "):
             default = f"`{line.removeprefix('Default: ')[:-1]}`"
@@ -64,7 +67,7 @@ def row(lines, on_by_default):
         elif line not in (RELOAD, ".br"):
             assert not line.startswith("."), line
             parts.append(markdown(line))
-    return f"| `{option}` | {default} | {'Yes' if RELOAD in rest else ''} | {' '.join(parts)} |"
+    return f"| `{option.removesuffix(', --no-' + name)}` | {default} | {' '.join(parts)} |".replace("|  |", "| |")
 
 
 def page():
@@ -74,7 +77,7 @@ def page():
     lines = [INTRODUCTION]
     for section, heading in SECTIONS.items():
         rows = [row(entry, on_by_default) for entry in read_entries(manual, section)]
-        lines += [heading, "", "| Option | Default | Reload | Meaning |", "|---|---|---|---|", *rows, ""]
+        lines += [heading, "", "| Option | Default | Meaning |", "|---|---|---|", *rows, ""]
     ignored = ", ".join(f"`{entry[0].split('=')[0]}`" for entry in read_entries(manual, "IGNORED EXTENDED OPTIONS"))
     lines += ["## Ignored extended options", "", f"These options of memcached are accepted, and have no effect: {ignored}.", ""]
     return "\n".join(lines)

@@ -12,12 +12,14 @@ SCRIPT_TESTS += \
 	t/manual/install.py \
 	t/manual/kubernetes.py \
 	t/manual/memcached.py \
+	t/manual/membership.py \
 	t/manual/memory.py \
 	t/manual/migration.py \
 	t/manual/monitoring.py \
 	t/manual/moving_redis.py \
 	t/manual/pages.py \
 	t/manual/persistence.py \
+	t/manual/plain_cluster.py \
 	t/manual/pools.py \
 	t/manual/production.py \
 	t/manual/readme.py \
@@ -30,8 +32,7 @@ SCRIPT_TESTS += \
 	t/manual/security.py \
 	t/manual/start_cache.py \
 	t/manual/start_queue.py \
-	t/manual/start_redis.py \
-	t/manual/upgrading.py
+	t/manual/start_redis.py
 
 EXTRA_DIST += \
 	t/manual/README.md \

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/configuration.md: a setting changes on all nodes; two nodes fail over with etcd, which lists them as the page shows."""
+"""doc/configuration.md: the file is valid; two nodes fail over with etcd, which lists them as the page shows."""
 
 import base64
 import json
@@ -25,20 +25,8 @@ def wait_for_states(page, *states):
     testlib.wait_for(is_so, f"the states {states} in etcd")
 
 
-def change_a_setting(page):
-    runner.init_cluster(runner.Page(page.machines, "doc/security.md"), "cache")
-    page.substitute("memory-limit 5g", "memory-limit 128m")
-    assert "no setting differs" in page.run("Change a setting")
-    page.run("Reload the configuration")
-    for number in (1, 2, 3):
-        page.machines.stop(number)
-    page.shell("rm ~/.config/ringcache/ringctl.conf")
-
-
 runner.require("command -v etcd", "etcd")
 with runner.page("doc/configuration.md") as page:
-    assert "--peers" in page.run("Configuration")
-    change_a_setting(page)
     assert "is valid" in page.run("The configuration file")
     page.background(f"etcd --data-dir etcd --listen-client-urls {ETCD} --advertise-client-urls {ETCD}"
                     " --unsafe-no-fsync --logger zap --log-level error", on=3)

@@ -16,7 +16,7 @@ def convert_a_cluster(page):
     page.shell("find /var/lib/ringcached -mindepth 1 -delete", on=1)
     page.shell("echo secret | ringctl --users=users users add ops all; (umask 077; echo ops:secret >ops.login)\n"
                "for n in 1 2 3; do scp users 10.0.0.$n:/etc/users; ssh 10.0.0.$n chown ringcached /etc/users; done")
-    cluster = runner.Page(page.machines, "doc/cluster.md")
+    cluster = runner.Page(page.machines, runner.PLAIN)
     cluster.substitute("memory-limit 4096", "threads 1\nusers /etc/users")
     cluster.substitute("ringctl -s 10.0.0.1", "ringctl -F /dev/null --user=ops.login -s 10.0.0.1")
     cluster.run("Start a cluster", 0, 2)

@@ -13,6 +13,7 @@ import shlex
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import threading
@@ -78,6 +79,7 @@ class Machines:
         self.home = Path(directory)
         self.nodes = {}  # The service on each machine.
         self.others = []  # Programs that a page runs in the foreground.
+        self.tls = None
         for place in (directory, tmpfs):
             os.chmod(place, 0o755)
         (self.home / "shm").mkdir()
@@ -212,9 +214,15 @@ class Machines:
 
     # ------------------------------------------------------------ a client for the checks
 
+    def log_in(self):
+        """Makes this client the application of the cache from `ringctl init`."""
+        self.tls = ssl.create_default_context(cafile=self.home / "ringcache-cluster/app/ca.pem")
+        self.tls.load_cert_chain(self.home / "ringcache-cluster/app/app.pem")
+
     def connect(self, number, address=None):
         address = address or self.lab.address(number)
-        return testlib.Connection(self.lab.connect(number, address, PORT))
+        plain = self.lab.connect(number, address, PORT)
+        return testlib.Connection(self.tls.wrap_socket(plain, server_hostname=address) if self.tls else plain)
 
     def wait_for_port(self, number, address=None):
         def listens():
@@ -242,6 +250,12 @@ class Machines:
             # A join is not a job. Its last step removes the mark "+".
             return stats["job_state"] != "runs" and not re.search("[~+]", stats.get("full_topology", stats["topology"]))
         self.wait_for_stats(number, is_settled, "the end of the membership change")
+
+    def wait_for_drained(self, *names):
+        def is_so(stats):
+            nodes = stats["topology"].split(" ")[-1].split(",")
+            return tuple(node.split("=")[0] for node in nodes if node.endswith("~")) == names
+        self.wait_for_stats(1, is_so, f"a topology with the drained nodes {names}")
 
     def fill(self, items, replicas=1):
         with self.connect(1) as client:

@@ -41,7 +41,7 @@ def operate(page):
     follow(page, "cluster", "Rolling restart")
     follow(page, "cluster", "Restart all nodes")
     follow(page, "cluster", "Drain a node")
-    follow(page, "cluster", "Rotate the secret", 1)
+    follow(page, "cluster", "Rotate the secret")
     follow(page, "membership", "Spread replicas over zones")
     follow(page, "membership", "Add a node")
     page.shell("ringctl wait")
@@ -51,6 +51,8 @@ def operate(page):
     assert "warning: --peers" not in page.machines.log(2)[before:]
     follow(page, "membership", "Remove a node")
     follow(page, "monitoring", "Check health")
+    for title in "REST API", "Store, read and delete an item", "Write only if nothing has changed":
+        follow(page, "protocol", title)
     follow(page, "troubleshooting", "Explain a low hit ratio")
     follow(page, "troubleshooting", "Explain high latency", 0, 1)
     assert redis(page, 2, "app", "LRANGE doing 0 -1") == "mail"

@@ -13,6 +13,7 @@ import netlab
 
 FENCE = re.compile(r"(?ms)^(?P<level>#+) (?P<title>[^\n]*)$|^```(?P<language>\w*)\n(?P<text>.*?)^```$")
 PROMPT = re.compile(r"(?m)^\$ ((?:.*\\\n)*.*\n)((?:(?!\$ ).*\n)*)")
+PLAIN = "doc/cluster.md#Run a cluster without init"
 TOKEN = re.compile(r" c(\d+)")
 NUMBER = r"[-+]?\d[\d.,]*(?: ?(?:[kKMG]i?B?|B|[nmuµ]?s|min|%)(?!\w))?"
 # Functions and lower-case variables carry over to the next block, as in one terminal.
@@ -45,7 +46,7 @@ def tested():
     """The pages and parts that the scripts pass to page()."""
     makefile = (TOP / "t/manual/Makefile.inc").read_text(encoding="utf-8")
     scripts = "".join((TOP / name).read_text(encoding="utf-8") for name in re.findall(r"t/manual/\w+\.py", makefile))
-    return re.findall(r'"([^"]+)"', "".join(re.findall(r"\brunner\.page\((.*?)\)", scripts)))
+    return re.findall(r'"([^"]+)"', "".join(re.findall(r"(?s)\brunner\.page\((.*?)\)", scripts)))
 
 
 def blocks_of(name):
@@ -189,9 +190,20 @@ def page(*paths, count=DESK):
 
 def start_cluster(opened):
     """Starts the cluster that doc/cluster.md sets up, which other pages refer to."""
-    Page(opened.machines, "doc/cluster.md").run("Start a cluster", 0, 2)
+    Page(opened.machines, PLAIN).run("Start a cluster")
     opened.machines.wait_for_voters(a=1, b=2, c=3)
     opened.shell("ringctl -s 10.0.0.1 wait")
+
+
+def assert_members(opened, items, **members):
+    """The cluster is healthy, has exactly these MEMBERS, and every running node serves the ITEMS of fill()."""
+    if len(members) >= 3:
+        opened.machines.wait_for_voters(**members)
+    opened.machines.wait_until_settled()
+    opened.shell("ringctl -s 10.0.0.1 wait; ringctl -s 10.0.0.1 status --check")
+    listed = opened.shell("ringctl -s 10.0.0.1 nodes list").strip().split(",")
+    assert sorted(listed) == [f"{name}=10.0.0.{members[name]}:11211" for name in sorted(members)]
+    opened.machines.assert_filled(items)
 
 
 def follow(opened, name, title, first=0, last=None):
@@ -232,4 +244,4 @@ def init_quick_cluster(opened, kind, options="", alone=False):
 
 
 def remember_connection(opened):
-    Page(opened.machines, "doc/cluster.md").run("Remember the connection")
+    Page(opened.machines, PLAIN).run("Remember the connection")

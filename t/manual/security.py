@@ -2,6 +2,7 @@
 """doc/security.md and users.md: the secure cluster starts, admits its users and refuses everyone else."""
 
 import runner
+from forms import FULL
 from runner import follow, testlib
 
 ADMIN = "ringcache-cluster/admin"
@@ -57,7 +58,10 @@ def replace_a_node(page):
     page.machines.stop(2)
     pool_client = page.text("Stay logged in after a reconnect")
     page.python(pool_client + "for n in range(20): cache.get(f'user:{n}')\nassert len(pool.hasher.nodes) == 2")
-    page.run("Add a node")
+    if not FULL:
+        page.cannot_run("Replace a node", "membership.py adds and removes a node with the same commands")
+        return
+    follow(page, "membership", "Add a node")
     page.run("Replace a node")
     names = [node.split("=")[0] for node in page.shell("ringctl nodes list").split(",")]
     assert sorted(names) == ["a", "c", "d"], names
@@ -66,10 +70,8 @@ def replace_a_node(page):
 
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
 runner.require("command -v stunnel && redis-cli --version", "stunnel or redis-cli")
-with runner.page("doc/security.md", "doc/users.md", "doc/membership.md#Add a node", "doc/membership.md#Replace a node") as opened:
+with runner.page("doc/security.md", "doc/users.md", "doc/membership.md#Replace a node") as opened:
     runner.init_cluster(opened, "cache")
-    assert follow(opened, "monitoring", "Dashboard, metrics and probes").split()[1] == "3"
-    follow(opened, "monitoring", "Check whether a node is ready")
     opened.shell("ringctl hotkeys; ringctl bigkeys; ssh 10.0.0.1 ringctl -F /etc/ringcache/ringctl.conf backup secure.rcb")
     change_passwords(opened)
     opened.run("Log in", 0, 1)
