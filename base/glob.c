@@ -7,6 +7,7 @@
 #include "base/glob.h"
 
 #include <stdint.h>
+#include <string.h>
 
 static unsigned
 byte_of(char c, bool nocase)
@@ -76,6 +77,24 @@ spend(size_t *budget, size_t steps)
 	*budget -= steps < *budget ? steps : *budget;
 }
 
+static bool
+is_special(char c)
+{
+	return c == '*' || c == '?' || c == '[' || c == '\\';
+}
+
+/* The first place of TEXT from AT on that has BYTE, or its end. Each place that it passes costs the
+ * two steps of a mismatch. */
+static size_t
+seek_byte(struct slice text, size_t at, char byte, size_t *budget)
+{
+	const char *found = memchr(text.ptr + at, byte, text.len - at);
+	const size_t place = found != NULL ? (size_t)(found - text.ptr) : text.len;
+
+	spend(budget, 2 * (place - at));
+	return place;
+}
+
 static inline bool
 match(struct slice pattern, struct slice text, bool nocase, size_t *budget)
 {
@@ -100,7 +119,10 @@ match(struct slice pattern, struct slice text, bool nocase, size_t *budget)
 			at++;
 		} else if (after_star.len > 0) {
 			pattern = after_star;
-			at = ++star_end;
+			star_end++;
+			if (!nocase && !is_special(pattern.ptr[0]))
+				star_end = seek_byte(text, star_end, pattern.ptr[0], budget);
+			at = star_end;
 		} else {
 			return false;
 		}
@@ -140,12 +162,6 @@ glob_covers(struct slice pattern, struct slice prefix)
 		is_open = take_stars(&rest);
 	}
 	return is_open && glob_match(pattern, prefix);
-}
-
-static bool
-is_special(char c)
-{
-	return c == '*' || c == '?' || c == '[' || c == '\\';
 }
 
 size_t

@@ -8,10 +8,13 @@
 /* A step, or a group of skipped steps, is one unit of work. An item is this many. */
 #define DATABASE_SCAN_ITEM_WORK 4u
 
+/* Like store_visitor, but NAME has no hash, which would cost as much as the rest of a visit. */
+typedef void database_visitor(void *context, struct slice name, const struct store_view *view);
+
 struct database_scan {
 	unsigned db;
 	struct slice prefix; /* a key is left out if its head (key_parts) differs from this */
-	store_visitor *visit;
+	database_visitor *visit;
 	void *context;
 	uint64_t work, work_max; /* WORK: so far; the caller may add its own */
 };

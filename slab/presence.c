@@ -119,26 +119,48 @@ first_of_group(uint64_t count)
 	return count < PRESENCE_GROUP ? (UINT64_C(1) << count) - 1 : UINT64_MAX;
 }
 
+/* The first group of steps from GROUP on that may have a key of DB, or else the first that is not
+ * below END. Sets a bit in *FOUND for each such step. A scan of few keys spends its time here. */
+static uint32_t
+seek_group(const struct store *st, uint32_t group, uint32_t end, uint32_t steps, unsigned db,
+    uint64_t *found)
+{
+	const uint64_t *word = &words_of(st, group)[db];
+	const uint64_t inverted = db == 0 ? UINT64_MAX : 0;
+	uint64_t bits = 0, nbuckets;
+
+	for (; group < end; group += PRESENCE_GROUP, word += KEY_LOW_DATABASES) {
+		bits = load_acquire(word) ^ inverted;
+		for (uint64_t n = group + steps;
+		     unlikely(n < (nbuckets = load_acquire(&st->nbuckets))); n += steps)
+			bits |= candidates(st, n, db) & first_of_group(nbuckets - n);
+		if (bits != 0)
+			break;
+	}
+	*found = bits;
+	return group;
+}
+
 uint64_t
 presence_seek(const struct store *st, struct store_scan *at, uint32_t end, unsigned db)
 {
 	const unsigned mark = store_database_class(db);
-	const bool is_unused = db >= load_relaxed(&st->databases_end);
-	uint64_t unseen = UINT64_MAX << at->next % PRESENCE_GROUP, nbuckets;
 
 	ASSERT(at->steps % PRESENCE_GROUP == 0 && at->next < end && end <= at->steps);
-	for (uint32_t group = at->next - at->next % PRESENCE_GROUP; group < end && !is_unused;
-	     group += PRESENCE_GROUP) {
-		uint64_t steps = candidates(st, group, mark);
+	while (at->next < end && db < load_relaxed(&st->databases_end)) {
+		uint64_t steps;
+		const uint32_t group = seek_group(
+		    st, at->next - at->next % PRESENCE_GROUP, end, at->steps, mark, &steps);
 
-		for (uint64_t n = group + at->steps; n < (nbuckets = load_acquire(&st->nbuckets));
-		     n += at->steps)
-			steps |= candidates(st, n, mark) & first_of_group(nbuckets - n);
-		if ((steps &= unseen & first_of_group(end - group)) != 0) {
+		if (group >= end)
+			break;
+		if (group < at->next)
+			steps &= ~first_of_group(at->next - group);
+		if ((steps &= first_of_group(end - group)) != 0) {
 			at->next = group + (uint32_t)__builtin_ctzll(steps);
 			return steps;
 		}
-		unseen = UINT64_MAX;
+		at->next = group + PRESENCE_GROUP;
 	}
 	at->next = end;
 	return 0;

@@ -51,19 +51,18 @@ index_prefetch_after(const struct store *st, uint32_t number, uint32_t nbuckets)
 		prefetch_items(st, overflow);
 }
 
-/* The caller holds the item's stripe. False if the item is dead. */
-static bool
+/* The caller holds the item's stripe. */
+static void
 visit_item(struct store *st, uint32_t ref, store_visitor *visit, void *context)
 {
 	struct store_view view;
 	struct store_key key;
 
 	if (item_dead(st, item_at(st, ref)))
-		return false;
+		return;
 	key = item_key(st, item_at(st, ref));
 	item_view(st, ref, &view);
 	visit(context, &key, &view, (int)queue_class(st, view.item)->number);
-	return true;
 }
 
 /* The caller holds the bucket's stripe. */
@@ -73,7 +72,7 @@ visit_chain(struct store *st, uint32_t number, store_visitor *visit, void *conte
 	ASSERT(number < load_relaxed(&st->nbuckets));
 	for (const struct bucket *b = &st->buckets[number]; b != NULL; b = bucket_next(st, b))
 		for (unsigned used = used_slots(b); used != 0; used &= used - 1)
-			(void)visit_item(st, b->refs[__builtin_ctz(used)], visit, context);
+			visit_item(st, b->refs[__builtin_ctz(used)], visit, context);
 }
 
 static void
@@ -138,6 +137,13 @@ store_scan(struct store *st, struct store_scan *scan, store_visitor *visit, void
 
 /* ---------------------------------------------------------------- the keys of one database */
 
+/* Whether a key that begins with HEAD can begin with PREFIX. */
+static bool
+agrees_with(struct slice head, struct slice prefix)
+{
+	return prefix.len == 0 || memcmp(head.ptr, prefix.ptr, MIN(head.len, prefix.len)) == 0;
+}
+
 /* The caller holds the bucket's stripe. Returns the number of visited keys. */
 static unsigned
 search_chain(struct store *st, struct database_scan *scan, uint32_t number)
@@ -149,15 +155,19 @@ search_chain(struct store *st, struct database_scan *scan, uint32_t number)
 		for (unsigned used = used_slots(b); used != 0; used &= used - 1) {
 			const uint32_t ref = b->refs[__builtin_ctz(used)];
 			const struct item *it = item_at(st, ref);
-			const struct key_parts key = key_name_parse(slice_of(it->data, it->nkey));
+			const struct slice name = slice_of(it->data, it->nkey);
+			const struct key_parts key = key_name_parse(name);
+			struct store_view view;
 
 			scan->work += DATABASE_SCAN_ITEM_WORK;
 			if (key.db != scan->db)
 				continue;
 			has_met = true;
-			if (memcmp(key.head.ptr, scan->prefix.ptr,
-				MIN(key.head.len, scan->prefix.len)) == 0)
-				visited += visit_item(st, ref, scan->visit, scan->context);
+			if (!agrees_with(key.head, scan->prefix) || item_dead(st, it))
+				continue;
+			item_view(st, ref, &view);
+			scan->visit(scan->context, name, &view);
+			visited++;
 		}
 	}
 	if (!has_met)

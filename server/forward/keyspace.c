@@ -8,6 +8,7 @@
 #include "server/forward/keyspace.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "auth/selector.h"
@@ -133,8 +134,9 @@ struct walk {
 	struct slice literal; /* of PATTERN: see glob_prefix */
 	bool is_marked;       /* see route_is_marked */
 	struct database_scan scan;
-	struct buffer found; /* in a few steps, before they are matched */
-	uint64_t count;
+	struct buffer
+	    *answer;    /* the keys of the last few steps are in it before they are matched */
+	uint64_t count; /* of the keys in ANSWER */
 };
 
 /* Two stores put keys into the same buckets only if they have the same hash seed. */
@@ -168,11 +170,10 @@ is_over(const struct worker *w, const struct store_view *view)
 
 /* A match may take long, so only the pattern's prefix is compared while the stripe is locked. */
 static void
-visit(void *context, const struct store_key *key, const struct store_view *view,
-    int slab_class UNUSED)
+visit(void *context, struct slice name, const struct store_view *view)
 {
 	struct walk *walk = context;
-	const struct slice name = slice_of(key->data, key->len);
+	const struct store *st = walk->worker->store;
 	const struct key_parts parts = key_name_parse(name);
 	char *p;
 
@@ -180,10 +181,16 @@ visit(void *context, const struct store_key *key, const struct store_view *view,
 	    (walk->asked.skipped >> store_type_family(view->type) & 1) ||
 	    !is_own(walk, name, view) || is_over(walk->worker, view))
 		return;
-	if (parts.tail_len == 0)
-		buffer_append_counted(&walk->found, parts.head);
-	else if ((p = buffer_extend_counted(&walk->found, parts.head.len + parts.tail_len)) != NULL)
-		(void)store_view_key(walk->worker->store, key, view, p);
+	if ((p = buffer_extend_counted(walk->answer, parts.head.len + parts.tail_len)) == NULL)
+		return;
+	if (parts.tail_len == 0) {
+		memcpy(p, parts.head.ptr, parts.head.len);
+	} else {
+		const struct store_key key = store_key(st, name.ptr, name.len);
+
+		(void)store_view_key(st, &key, view, p);
+	}
+	walk->count++;
 }
 
 static bool
@@ -195,38 +202,52 @@ is_within_prefixes(struct walk *walk, struct slice key)
 	while (slice_take_counted(&rest, &prefix))
 		if (slice_begins_with(key, prefix))
 			return true;
-	return walk->prefixes.len == 0;
+	return false;
 }
 
-/* False if a key takes too many steps. The pattern never meets a key outside the prefixes, so neither
- * that error nor the cursor reveals anything of its name. */
+/* Takes its steps off *BUDGET, as glob_match_within does. The pattern never meets a key outside the
+ * prefixes, so neither a slow match nor the cursor reveals anything of its name. */
 static bool
-match_found(struct walk *walk, struct buffer *answer)
+matches(struct walk *walk, struct slice key, size_t *budget)
 {
-	struct slice found = buffer_bytes(&walk->found), key;
 	const struct slice literal = walk->literal, pattern = walk->pattern;
-	const bool is_prefix = pattern.len == literal.len + 1 && pattern.ptr[literal.len] == '*';
 
-	answer->failed |= walk->found.failed;
-	while (slice_take_counted(&found, &key)) {
+	if (walk->prefixes.len > 0 && !is_within_prefixes(walk, key))
+		return false;
+	walk->scan.work += key.len * pattern.len / BYTES_PER_WORK;
+	if (pattern.len == literal.len + 1 && pattern.ptr[literal.len] == '*')
+		return slice_begins_with(key, literal);
+	return glob_match_within(pattern, key, budget);
+}
+
+/* Removes the keys that do not match from the answer, from its byte BEGIN on. If a key takes too
+ * many steps, removes all the rest and returns false. */
+static bool
+match_found(struct walk *walk, size_t begin)
+{
+	struct buffer *answer = walk->answer;
+	struct slice found = buffer_bytes(answer), key;
+
+	if (walk->prefixes.len == 0 && slice_equal(walk->pattern, SLICE_LITERAL("*"))) {
+		walk->scan.work += (answer->len - begin) / BYTES_PER_WORK;
+		return true;
+	}
+	slice_advance(&found, begin);
+	answer->len = begin;
+	for (const char *at = found.ptr; slice_take_counted(&found, &key); at = found.ptr) {
+		const size_t size = (size_t)(found.ptr - at);
 		size_t budget = MATCH_STEPS_MAX;
-		bool matches;
+		const bool stays = matches(walk, key, &budget);
 
-		if (!is_within_prefixes(walk, key))
-			continue;
-		if (is_prefix)
-			matches = slice_begins_with(key, literal);
-		else
-			matches = glob_match_within(pattern, key, &budget);
 		if (budget == 0)
 			return false;
-		walk->scan.work += key.len * pattern.len / BYTES_PER_WORK;
-		if (!matches)
-			continue;
-		buffer_append_counted(answer, key);
-		walk->count++;
+		if (stays) {
+			memmove(answer->data + answer->len, at, size);
+			answer->len += size;
+		} else {
+			walk->count--;
+		}
 	}
-	walk->found.len = 0;
 	return true;
 }
 
@@ -244,13 +265,15 @@ take_steps(struct walk *walk, uint32_t steps, uint32_t next)
 
 /* Appends the keys of one slice. Returns the next position, or 0 after the last step. */
 static uint64_t
-walk_slice(struct walk *walk, uint32_t steps, uint32_t next, struct buffer *answer)
+walk_slice(struct walk *walk, uint32_t steps, uint32_t next)
 {
 	const struct request *asked = &walk->asked;
 
 	do {
+		const size_t begin = walk->answer->len;
+
 		next += take_steps(walk, steps, next);
-		if (!match_found(walk, answer))
+		if (!match_found(walk, begin))
 			return POSITION_TOO_SLOW;
 	} while (next < steps && walk->count < asked->wanted && walk->scan.work < asked->work);
 	return next < steps ? steps + next : 0;
@@ -261,14 +284,14 @@ walk_slice(struct walk *walk, uint32_t steps, uint32_t next, struct buffer *answ
 static uint64_t furthest;
 
 static uint64_t
-walk_from_position(struct walk *walk, struct buffer *answer)
+walk_from_position(struct walk *walk)
 {
 	const struct store *st = walk->worker->store;
 	const unsigned width = (unsigned)(walk->asked.seal >> SCAN_SEAL_BITS);
 	uint32_t position = (uint32_t)walk->asked.position, steps = store_scan_steps(st);
 
 	if (position == 0)
-		return walk_slice(walk, MIN(steps, SCAN_STEPS_MAX), 0, answer);
+		return walk_slice(walk, MIN(steps, SCAN_STEPS_MAX), 0);
 	if (width > 0)
 		position = scan_cursor_seal(position, seal_of(st), width);
 	else if (walk->asked.seal != seal_of(st))
@@ -278,7 +301,7 @@ walk_from_position(struct walk *walk, struct buffer *answer)
 	steps = 1u << (31 - __builtin_clz(position));
 	if (!store_scan_is_valid(st, steps))
 		return POSITION_LOST;
-	return walk_slice(walk, steps, position - steps, answer);
+	return walk_slice(walk, steps, position - steps);
 }
 
 static bool
@@ -297,6 +320,7 @@ answer_within(struct worker *w, struct slice prefixes, struct slice question, st
 {
 	struct walk walk = {.worker = w,
 	    .prefixes = prefixes,
+	    .answer = answer,
 	    .is_marked = w->cluster != NULL && route_is_marked(w)};
 	uint64_t position;
 
@@ -309,13 +333,12 @@ answer_within(struct worker *w, struct slice prefixes, struct slice question, st
 	    .visit = visit,
 	    .context = &walk,
 	    .work_max = walk.asked.work};
-	position = walk_from_position(&walk, answer);
+	position = walk_from_position(&walk);
 	if (position < POSITION_TOO_SLOW)
 		raise_relaxed(&furthest, position);
 	buffer_append_u64(answer, position);
 	buffer_append_u64(answer, seal_of(w->store));
 	buffer_append_u64(answer, walk.scan.work);
-	buffer_fini(&walk.found);
 	return true;
 }
 

@@ -59,10 +59,9 @@ change(unsigned db, uint32_t first, uint32_t end, bool sets)
 }
 
 static void
-visit(void *context, const struct store_key *key, const struct store_view *view UNUSED,
-    int slab_class UNUSED)
+visit(void *context, struct slice name, const struct store_view *view UNUSED)
 {
-	const struct key_parts parts = key_name_parse(slice_of(key->data, key->len));
+	const struct key_parts parts = key_name_parse(name);
 	struct census *c = context;
 	uint32_t n;
 
