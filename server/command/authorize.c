@@ -157,16 +157,21 @@ authorize_note_admin(
     const struct conn *c, const struct command *cmd, const char *name, struct slice prefix)
 {
 	const struct server *server = c->worker->server;
+	const bool flushes =
+	    command_is_flush(cmd) && load_relaxed(&server->settings->flush_enabled);
+	const enum log_level level = admin_level(server, name);
 	char text[PRINTABLE_MAX(PROTO_PREFIX_MAX)], line[LOG_LINE_MAX];
 
+	if (!flushes && level > log_get_level())
+		return;
 	prefix.len = prefix.len < PROTO_PREFIX_MAX ? prefix.len : PROTO_PREFIX_MAX;
 	prefix = printable_write(text, prefix);
 	(void)snprintf(line, sizeof(line), "%s%s%.*s", name, prefix.len > 0 ? " " : "",
 	    (int)prefix.len, prefix.ptr);
-	if (command_is_flush(cmd) && load_relaxed(&server->settings->flush_enabled))
+	if (flushes)
 		conn_audit_flush(c, line, prefix.len > 0);
 	else
-		conn_audit(c, admin_level(server, name), "%s", line);
+		conn_audit(c, level, "%s", line);
 }
 
 bool

@@ -361,6 +361,25 @@ Test(scan, randomkey_finds_the_keys_of_every_node)
 	talk_free(t);
 }
 
+Test(scan, randomkey_can_return_every_key)
+{
+	struct talk *t = talk_new(0);
+	struct speaker *s = talk_client(t, 0);
+	uint64_t missing = (UINT64_C(1) << 40) - 1;
+
+	fill(s, "k", 40);
+	for (unsigned tries = 0; missing != 0; tries++) {
+		char *key;
+
+		cr_assert_lt(tries, 200000);
+		talk_ask(s, "RANDOMKEY");
+		key = hear_bulk(s);
+		missing &= ~(UINT64_C(1) << strtoul(key + 1, NULL, 10));
+		free(key);
+	}
+	talk_free(t);
+}
+
 Test(scan, refusals)
 {
 	struct talk *t = talk_new(0);

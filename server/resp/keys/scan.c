@@ -28,8 +28,9 @@
 #define SCAN_BYTES_MAX ((size_t)16 << 20)
 #define KEYS_MIB_MAX   256u
 
-/* RANDOMKEY chooses among this many keys that follow a random place. */
-#define RANDOM_SAMPLE 16u
+/* RANDOMKEY chooses among at least this many keys that follow a random place. With only one, a key's
+ * chance would be the gap before it, which can be next to nothing. */
+#define RANDOM_SAMPLE 4u
 
 #define KEYS_PER_PIECE 256u
 
