@@ -13,7 +13,7 @@ check_libset(struct slice libraries, bool is_valid)
 {
 	char error[LIBRARY_ERROR_MAX];
 	struct libset *r = libset_new(NULL, 1, libraries, error), *copy;
-	struct buffer payload = {0}, code = {0};
+	struct buffer record = {0}, payload = {0}, code = {0};
 	struct library library;
 	struct function function;
 	struct slice dumped;
@@ -21,7 +21,9 @@ check_libset(struct slice libraries, bool is_valid)
 	ASSERT(r != NULL || !is_valid);
 	if (r == NULL)
 		return;
-	copy = libset_of_record(NULL, r->record);
+	libset_append_record(&record, r, 0, libset_record_size(r));
+	copy = libset_of_record(NULL, buffer_bytes(&record));
+	buffer_fini(&record);
 	ASSERT(copy != NULL && libset_compare(copy->version, r->version) == 0);
 	libset_dump(r, &payload);
 	dumped = buffer_bytes(&payload);

@@ -1,5 +1,7 @@
 /* t/resp/test_tools.c: INFO, CLIENT, COMMAND, CONFIG, SLOWLOG, LATENCY and WAIT. tools.py has what
  * needs sockets or users. */
+#include <sys/param.h>
+
 #include "proto/resp/synopsis.h"
 #include "proto/resp/table.h"
 #include "server/core/slow.h"
@@ -168,7 +170,9 @@ change_libset(struct libset **set, struct slice libraries)
 	for (size_t i = 0; i < next->function_count; i++) {
 		struct script *f = next->functions[i], *found;
 
-		made += f->references == 1;
+		found = *set != NULL ? libset_find(*set, slice_of(f->text, f->len)) : NULL;
+		made += found != f;
+		script_release(&found);
 		if ((found = libset_find(next, slice_of(f->text, f->len))) != f)
 			cr_assert_fail("%s is not found", f->text);
 		script_release(&found);
@@ -176,6 +180,66 @@ change_libset(struct libset **set, struct slice libraries)
 	libset_release(set);
 	*set = next;
 	return made;
+}
+
+/* Returns BASE with library NUMBER, which has the one function FUNCTION. */
+static struct libset *
+extend_libset(const struct libset *base, unsigned number, const char *function)
+{
+	char error[LIBRARY_ERROR_MAX];
+	struct buffer added = {0};
+	struct libset *r;
+
+	append_library(&added, number, function);
+	r = libset_extend(base, number, buffer_bytes(&added), error);
+	buffer_fini(&added);
+	return r;
+}
+
+static bool
+has_library(const struct libset *r, const char *name)
+{
+	struct library library;
+
+	return libset_find_library(r, slice_of_string(name), &library);
+}
+
+Test(tools, added_libraries_leave_the_others_in_place)
+{
+	char name[16], error[LIBRARY_ERROR_MAX];
+	struct libset *set = libset_new(NULL, 0, SLICE_LITERAL(""), error), *one, *other;
+	struct buffer record = {0};
+	unsigned copies = 0;
+
+	for (unsigned i = 0; i < 100; i++) {
+		(void)snprintf(name, sizeof(name), "f%u", i);
+		one = extend_libset(set, i, name);
+		copies += one->libraries.ptr != set->libraries.ptr;
+		libset_release(&set);
+		set = one;
+	}
+	cr_assert_leq(copies, 7);
+
+	/* Two changes of one libset, and one that fails, do not disturb each other. */
+	one = extend_libset(set, 100, "f100");
+	other = extend_libset(set, 101, "f100");
+	cr_assert(has_library(one, "l100") && !has_library(one, "l101"));
+	cr_assert(has_library(other, "l101") && !has_library(other, "l100"));
+	cr_assert(has_library(other, "l0") && !has_library(set, "l100"));
+	libset_release(&set);
+	cr_assert_null(extend_libset(one, 102, "f0"));
+	set = extend_libset(one, 103, "f103");
+	cr_assert(has_library(set, "l103") && !has_library(set, "l102"));
+	libset_release(&one);
+	libset_release(&other);
+
+	for (size_t size = libset_record_size(set); record.len < size;)
+		libset_append_record(&record, set, record.len, MIN(size - record.len, 7));
+	one = libset_of_record(NULL, buffer_bytes(&record));
+	cr_assert(one != NULL && one->function_count == 102);
+	libset_release(&one);
+	libset_release(&set);
+	buffer_fini(&record);
 }
 
 Test(tools, a_change_of_functions_parses_only_the_new_libraries)

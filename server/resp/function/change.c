@@ -22,6 +22,9 @@
 /* The time that the code of one library may run when it is loaded. */
 #define LOAD_US 500000u
 
+/* After a run this short, the change is made in the same turn. */
+#define SHORT_RUN_US 100u
+
 enum stage { LOCKS, FETCHES, BEGINS, LOADS, CONFIRMS };
 
 /* What happens to the present libraries. */
@@ -46,20 +49,29 @@ struct change {
 
 /* Returns the code of the library NAME, which is empty if there is no such library. */
 static struct slice
-code_of(struct slice libraries, struct slice name)
+code_of(const struct libset *r, struct slice name)
 {
 	struct library library;
 
-	while (libset_take_library(&libraries, &library))
-		if (slice_equal(library.name, name))
-			return library.code;
-	return SLICE_LITERAL("");
+	return libset_find_library(r, name, &library) ? library.code : SLICE_LITERAL("");
 }
 
 static bool
-has_library(struct slice libraries, struct slice name)
+base_has(const struct change *ch, struct slice name)
 {
-	return code_of(libraries, name).len > 0;
+	return code_of(ch->base, name).len > 0;
+}
+
+static bool
+has_added(const struct change *ch, struct slice name)
+{
+	struct slice added = buffer_bytes(&ch->added);
+	struct library library;
+
+	while (libset_take_library(&added, &library))
+		if (slice_equal(library.name, name))
+			return true;
+	return false;
 }
 
 /* Whether a Redis Cluster client asks this node for what it has just asked another (news.c): that the
@@ -67,8 +79,7 @@ has_library(struct slice libraries, struct slice name)
 static bool
 is_repeated(struct program *p, const struct change *ch, struct slice name, struct slice code)
 {
-	return local_is_own_client(p->conn) &&
-	    slice_equal(code_of(ch->base->libraries, name), code) &&
+	return local_is_own_client(p->conn) && slice_equal(code_of(ch->base, name), code) &&
 	    functions_have_news(functions_of(p->conn->worker), name);
 }
 
@@ -97,8 +108,7 @@ begin_library(struct program *p, struct change *ch, struct slice code)
 		script_release(&ch->script);
 		return true;
 	}
-	if (has_library(buffer_bytes(&ch->added), name) ||
-	    (is_load && ch->policy == APPENDS && has_library(ch->base->libraries, name))) {
+	if (has_added(ch, name) || (is_load && ch->policy == APPENDS && base_has(ch, name))) {
 		resp_error(p->conn, "ERR Library '%s' already exists", ch->head.name);
 		return false;
 	}
@@ -154,49 +164,44 @@ run_library(struct program *p, struct change *ch)
 
 /* ---------------------------------------------------------------- the new libset */
 
-static bool
-collect_libraries(struct program *p, const struct change *ch, struct buffer *all)
+/* The name of the first present library that has been loaded again. Its PTR is NULL if none has. */
+static struct slice
+first_replaced(const struct change *ch)
 {
-	struct slice rest = ch->policy == FLUSHES ? SLICE_LITERAL("") : ch->base->libraries;
-	struct slice kept = slice_of(rest.ptr, 0); /* since the last one that is dropped */
-	struct library old;
+	struct slice added = buffer_bytes(&ch->added), first = {0};
+	struct library new, old;
 
-	while (libset_take_library(&rest, &old)) {
-		if (ch->policy == DELETES ? !slice_equal(old.name, p->call->argv[2])
-					  : !has_library(buffer_bytes(&ch->added), old.name)) {
-			kept.len = (size_t)(rest.ptr - kept.ptr);
-			continue;
-		}
-		if (ch->policy == APPENDS) {
-			resp_error(p->conn, "ERR Library %.*s already exists", (int)old.name.len,
-			    old.name.ptr);
-			return false;
-		}
-		buffer_append(all, kept);
-		kept = slice_of(rest.ptr, 0);
-	}
-	buffer_append(all, kept);
-	buffer_append(all, buffer_bytes(&ch->added));
-	return !all->failed || refuse(p, "out of memory");
+	while (libset_take_library(&added, &new))
+		if (libset_find_library(ch->base, new.name, &old) &&
+		    (first.ptr == NULL || old.name.ptr < first.ptr))
+			first = old.name;
+	return first;
 }
 
 /* The number follows the clock, so that it also exceeds that of a change which was never confirmed,
  * and which only a node that is down has. */
-static bool
-install(struct program *p, struct change *ch, struct slice libraries)
+static uint64_t
+next_number(const struct change *ch)
 {
-	const uint64_t now = clock_read_ns(CLOCK_REALTIME) / 1000,
-		       next = ch->base->version.number + 1;
-	char error[LIBRARY_ERROR_MAX];
-	struct libset *r = libset_new(ch->base, now > next ? now : next, libraries, error);
+	const uint64_t now = clock_read_ns(CLOCK_REALTIME) / 1000;
 
-	if (r == NULL)
-		return refuse(p, error);
+	return MAX(now, ch->base->version.number + 1);
+}
+
+/* Takes over R. If that is NULL, replies with ERROR. */
+static void
+install(struct program *p, struct change *ch, struct libset *r, const char *error)
+{
+	if (r == NULL) {
+		(void)refuse(p, error);
+		return;
+	}
 	txn_note_effect(frame_of(p)->context->txn);
 	functions_install(p->conn->worker, r);
 	libset_release(&ch->base);
 	ch->base = r;
-	return true;
+	ch->stage = CONFIRMS;
+	PROGRAM_CALL(p, SLICE_LITERAL("SHARE_FUNCTIONS"));
 }
 
 static void
@@ -212,19 +217,41 @@ reply_success(struct program *p, const struct change *ch)
 		resp_ok(p->conn);
 }
 
+/* For a change that may drop libraries. */
+static void
+commit_copy(struct program *p, struct change *ch)
+{
+	char error[LIBRARY_ERROR_MAX];
+	struct buffer all = {0};
+
+	if (ch->policy != FLUSHES)
+		libset_append_others(&all, ch->base, buffer_bytes(&ch->names));
+	buffer_append(&all, buffer_bytes(&ch->added));
+	if (all.failed || ch->names.failed)
+		(void)refuse(p, "out of memory");
+	else if (slice_equal(buffer_bytes(&all), ch->base->libraries))
+		reply_success(p, ch);
+	else
+		install(
+		    p, ch, libset_new(ch->base, next_number(ch), buffer_bytes(&all), error), error);
+	buffer_fini(&all);
+}
+
 static void
 commit(struct program *p, struct change *ch)
 {
-	struct buffer all = {0};
-	const bool good = collect_libraries(p, ch, &all);
+	const struct slice added = buffer_bytes(&ch->added), replaced = first_replaced(ch);
+	char error[LIBRARY_ERROR_MAX];
 
-	if (good && slice_equal(buffer_bytes(&all), ch->base->libraries)) {
+	if (ch->policy == APPENDS && replaced.ptr != NULL)
+		resp_error(
+		    p->conn, "ERR Library %.*s already exists", (int)replaced.len, replaced.ptr);
+	else if (ch->policy == FLUSHES || ch->policy == DELETES || replaced.ptr != NULL)
+		commit_copy(p, ch);
+	else if (added.len == 0)
 		reply_success(p, ch);
-	} else if (good && install(p, ch, buffer_bytes(&all))) {
-		ch->stage = CONFIRMS;
-		PROGRAM_CALL(p, SLICE_LITERAL("SHARE_FUNCTIONS"));
-	}
-	buffer_fini(&all);
+	else
+		install(p, ch, libset_extend(ch->base, next_number(ch), added, error), error);
 }
 
 /* Two changes overlap only if the node with the lock fails. */
@@ -261,7 +288,7 @@ begin(struct program *p, struct change *ch)
 		return has_room(p);
 	case OP_RESP_FUNCTION_DELETE:
 		buffer_append_counted(&ch->names, call->argv[2]);
-		return has_library(ch->base->libraries, call->argv[2]) ||
+		return base_has(ch, call->argv[2]) ||
 		    is_repeated(p, ch, call->argv[2], SLICE_LITERAL("")) ||
 		    refuse(p, "Library not found");
 	default:
@@ -269,13 +296,24 @@ begin(struct program *p, struct change *ch)
 	}
 }
 
+static bool
+has_run_all(const struct change *ch)
+{
+	return ch->vm == NULL && ch->payload.len == 0;
+}
+
 static void
 load(struct program *p, struct change *ch)
 {
-	if (ch->vm == NULL && ch->payload.len == 0)
-		commit(p, ch);
-	else if (ch->vm != NULL ? run_library(p, ch) : begin_next_library(p, ch))
-		program_yield(p);
+	if (!has_run_all(ch)) {
+		if (!(ch->vm != NULL ? run_library(p, ch) : begin_next_library(p, ch)))
+			return;
+		if (!has_run_all(ch) || ch->spent_us > SHORT_RUN_US) {
+			program_yield(p);
+			return;
+		}
+	}
+	commit(p, ch);
 }
 
 static void

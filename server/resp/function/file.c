@@ -97,7 +97,7 @@ write_file(const struct functions *f, const struct libset *r)
 
 	buffer_append(&bytes, SLICE_LITERAL(MAGIC));
 	buffer_append(&bytes, slice_of(f->is_standalone ? "\1" : "", 1));
-	buffer_append(&bytes, r->record);
+	libset_append_record(&bytes, r, 0, libset_record_size(r));
 	error = bytes.failed ? ENOMEM : replace_file(f->path, buffer_bytes(&bytes));
 	buffer_fini(&bytes);
 	return error;

@@ -6,18 +6,37 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <xxhash.h>
 
 #include "base/atomics.h"
 #include "proto/resp/dump.h"
 #include "server/txn/txn.h"
 
-#define VERSION_SIZE 16u
-#define NUMBER_MAX   (UINT64_C(1) << 62) /* so that the next one cannot overflow */
+#define LIBRARY_BYTES_MAX (LIBSET_BYTES_MAX - LIBSET_VERSION_SIZE)
+#define NUMBER_MAX        (UINT64_C(1) << 62) /* so that the next one cannot overflow */
 
 enum { AT_REACH = SHA_LEN, AT_ORDER, TRAITS_SIZE };
 
 static_assert(LIBRARY_CODE_MAX <= SOURCE_MAX, "a library is a script");
+
+/* The libraries of a libset, and of all that have extended it in turn. Each reads only its own
+ * beginning of BYTES and of the index, which never changes.
+ *
+ * A libset may write behind its base once it has moved CLAIMED on from the base's end. Only one can
+ * succeed in that, and the next needs this libset as its base. So the writers follow each other, and
+ * whatever hands a libset to another thread also orders their writes. */
+struct library_log {
+	uint32_t references; /* atomic */
+	size_t claimed;      /* atomic: of BYTES */
+	size_t capacity;
+	struct script **functions; /* references, in no order; only for the writer */
+	size_t function_count;
+
+	/* The index: for each library, the hash of its name and its place in BYTES. */
+	uint32_t names[LIBRARIES_MAX], offsets[LIBRARIES_MAX];
+	char bytes[];
+};
 
 const char *const function_flag_names[FUNCTION_FLAGS] = {
     "no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"};
@@ -61,7 +80,9 @@ libset_take_function(struct slice *from, struct function *function)
 static bool
 take_equal(struct slice *from, struct slice bytes)
 {
-	if (!slice_begins_with(*from, bytes))
+	const bool is_shared = from->ptr == bytes.ptr && from->len >= bytes.len;
+
+	if (!is_shared && !slice_begins_with(*from, bytes))
 		return false;
 	slice_advance(from, bytes.len);
 	return true;
@@ -128,6 +149,22 @@ libset_append_script(
 		slice_of(traits, sizeof(traits)), functions});
 }
 
+void
+libset_append_record(struct buffer *to, const struct libset *r, size_t offset, size_t n)
+{
+	char version[LIBSET_VERSION_SIZE];
+	const size_t begin = MAX(offset, sizeof(version)), end = offset + n; /* of the libraries */
+
+	ASSERT(end <= libset_record_size(r));
+	(void)dump_write_little(
+	    dump_write_little(version, r->version.number, 8), r->version.hash, 8);
+	if (offset < sizeof(version))
+		buffer_append(to, slice_of(version + offset, MIN(end, sizeof(version)) - offset));
+	if (begin < end)
+		buffer_append(
+		    to, slice_of(r->libraries.ptr + (begin - sizeof(version)), end - begin));
+}
+
 int
 libset_compare(struct libset_version a, struct libset_version b)
 {
@@ -192,7 +229,7 @@ library_script_new(struct slice code, struct library_head *head, char error[LIBR
 	return s;
 }
 
-/* Appends the functions of LIBRARY to r->functions. */
+/* Appends the functions of LIBRARY to those of R and of its log, which have room for them. */
 static bool
 add_functions(struct libset *r, const struct library *library, char error[LIBRARY_ERROR_MAX])
 {
@@ -215,9 +252,75 @@ add_functions(struct libset *r, const struct library *library, char error[LIBRAR
 		s->allows_oom = function.flags & FUNCTION_ALLOWS_OOM;
 		memcpy(s->sha, code->sha, SHA_LEN);
 		r->functions[r->function_count++] = s;
+		r->log->functions[r->log->function_count++] = s;
 	}
 	script_release(&code);
 	return s != NULL;
+}
+
+/* ---------------------------------------------------------------- the log */
+
+/* Returns a reference to a log with the libraries FRONT and BACK, and no index yet. */
+static struct library_log *
+log_new(struct slice front, struct slice back)
+{
+	const size_t len = front.len + back.len, capacity = MIN(2 * len, LIBRARY_BYTES_MAX);
+	struct library_log *log = malloc(sizeof(*log) + capacity);
+
+	if (log == NULL)
+		return NULL;
+	*log = (struct library_log){.references = 1, .claimed = len, .capacity = capacity};
+	memcpy(log->bytes, front.ptr, front.len);
+	memcpy(log->bytes + front.len, back.ptr, back.len);
+	return log;
+}
+
+/* Acquire and release: the last holder frees it after all others have used it. */
+static void
+log_release(struct library_log *log)
+{
+	if (__atomic_sub_fetch(&log->references, 1, __ATOMIC_ACQ_REL) > 0)
+		return;
+	for (size_t i = 0; i < log->function_count; i++)
+		script_release(&log->functions[i]);
+	free(log->functions);
+	free(log);
+}
+
+/* Writes ADDED behind the libraries of BASE. False if there is no room, or another libset has it. */
+static bool
+log_append(const struct libset *base, struct slice added)
+{
+	struct library_log *log = base->log;
+	size_t end = base->libraries.len;
+
+	if (added.len == 0 || added.len > log->capacity - end ||
+	    !__atomic_compare_exchange_n(
+		&log->claimed, &end, end + added.len, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
+		return false;
+	memcpy(log->bytes + end, added.ptr, added.len);
+	return true;
+}
+
+static uint32_t
+hash_of_name(struct slice name)
+{
+	return (uint32_t)XXH3_64bits(name.ptr, name.len);
+}
+
+/* Enters LIBRARIES, which lie in LOG, into its index from the place FIRST on. */
+static void
+log_index(struct library_log *log, size_t first, struct slice libraries)
+{
+	const char *at = libraries.ptr;
+	struct library library;
+
+	for (size_t i = first; libset_take_library(&libraries, &library); i++) {
+		ASSERT(i < LIBRARIES_MAX);
+		log->names[i] = hash_of_name(library.name);
+		log->offsets[i] = (uint32_t)(at - log->bytes);
+		at = libraries.ptr;
+	}
 }
 
 /* ---------------------------------------------------------------- life */
@@ -278,16 +381,28 @@ compare_functions(const void *a, const void *b)
 	return compare_names(slice_of(s->text, s->len), *(struct script *const *)b);
 }
 
+/* Makes room for COUNT functions in the list *FUNCTIONS. */
+static bool
+reserve(struct script ***functions, size_t count)
+{
+	struct script **resized = realloc(*functions, (count + 1) * sizeof(struct script *));
+
+	if (resized != NULL)
+		*functions = resized;
+	return resized != NULL;
+}
+
 /* Gives R the libraries and functions that stay from BASE, and takes them off the front of ADDED. */
 static bool
 inherit(struct libset *r, const struct libset *base, struct slice *added)
 {
+	struct library_log *log = r->log;
 	struct slice before = base->libraries;
 	struct library dropped;
 	struct function f;
 	size_t at;
 
-	if ((r->functions = calloc(base->function_count + 1, sizeof(struct script *))) == NULL)
+	if (!reserve(&r->functions, base->function_count))
 		return false;
 	memcpy(r->functions, base->functions, base->function_count * sizeof(struct script *));
 	for (r->library_count = base->library_count; libset_take_dropped(&before, added, &dropped);
@@ -295,12 +410,20 @@ inherit(struct libset *r, const struct libset *base, struct slice *added)
 		while (libset_take_function(&dropped.functions, &f))
 			if (locate(base->functions, base->function_count, f.name, &at))
 				r->functions[at] = NULL;
+	if (log == base->log) {
+		r->function_count = base->function_count;
+		return true;
+	}
+	if (!reserve(&log->functions, base->function_count))
+		return false;
 	for (size_t i = 0; i < base->function_count; i++) {
 		if (r->functions[i] == NULL)
 			continue;
 		(void)add_relaxed(&r->functions[i]->references, 1);
+		log->functions[log->function_count++] = r->functions[i];
 		r->functions[r->function_count++] = r->functions[i];
 	}
+	log_index(log, 0, slice_of(log->bytes, (size_t)(added->ptr - log->bytes)));
 	return true;
 }
 
@@ -330,17 +453,18 @@ index_functions(struct libset *r, const struct libset *base, char error[LIBRARY_
 {
 	struct slice added = r->libraries;
 	struct library library;
-	struct script **functions;
-	size_t kept, count;
+	size_t kept_libraries, kept, count;
 
 	if (base != NULL && !inherit(r, base, &added))
 		return fail(error, "out of memory");
+	kept_libraries = r->library_count;
 	kept = count = r->function_count;
+	ASSERT(r->log->function_count == kept);
 	if (!measure(added, &r->library_count, &count, error))
 		return false;
-	if ((functions = realloc(r->functions, (count + 1) * sizeof(struct script *))) == NULL)
+	if (!reserve(&r->functions, count) || !reserve(&r->log->functions, count))
 		return fail(error, "out of memory");
-	r->functions = functions;
+	log_index(r->log, kept_libraries, added);
 	while (libset_take_library(&added, &library))
 		if (!add_functions(r, &library, error))
 			return false;
@@ -348,30 +472,62 @@ index_functions(struct libset *r, const struct libset *base, char error[LIBRARY_
 	return sort_functions(r, kept, error);
 }
 
-struct libset *
-libset_new(const struct libset *base, uint64_t number, struct slice libraries,
+/* Makes the libset of the first LEN bytes of LOG, and takes over a reference to LOG. */
+static struct libset *
+libset_of_log(const struct libset *base, uint64_t number, struct library_log *log, size_t len,
     char error[LIBRARY_ERROR_MAX])
 {
-	struct libset *r;
-	char *p;
+	struct libset *r = malloc(sizeof(*r));
 
-	if (libraries.len > LIBSET_BYTES_MAX - VERSION_SIZE) {
-		(void)fail(error, "all libraries together can have at most 4 MiB");
-		return NULL;
-	}
-	if ((r = malloc(sizeof(*r) + VERSION_SIZE + libraries.len)) == NULL) {
+	if (r == NULL) {
+		log_release(log);
 		(void)fail(error, "out of memory");
 		return NULL;
 	}
 	*r = (struct libset){.references = 1,
-	    .version = {number, XXH3_64bits_withSeed(libraries.ptr, libraries.len, number)},
-	    .record = slice_of(r->bytes, VERSION_SIZE + libraries.len),
-	    .libraries = slice_of(r->bytes + VERSION_SIZE, libraries.len)};
-	p = dump_write_little(dump_write_little(r->bytes, number, 8), r->version.hash, 8);
-	memcpy(p, libraries.ptr, libraries.len);
+	    .version = {number, XXH3_64bits_withSeed(log->bytes, len, number)},
+	    .libraries = slice_of(log->bytes, len),
+	    .log = log};
 	if (!index_functions(r, base, error))
 		libset_release(&r);
 	return r;
+}
+
+/* Makes a libset with a log of its own, for the libraries FRONT and BACK. */
+static struct libset *
+libset_of_copy(const struct libset *base, uint64_t number, struct slice front, struct slice back,
+    char error[LIBRARY_ERROR_MAX])
+{
+	struct library_log *log;
+
+	if (front.len + back.len > LIBRARY_BYTES_MAX) {
+		(void)fail(error, "all libraries together can have at most 4 MiB");
+		return NULL;
+	}
+	if ((log = log_new(front, back)) == NULL) {
+		(void)fail(error, "out of memory");
+		return NULL;
+	}
+	return libset_of_log(base, number, log, front.len + back.len, error);
+}
+
+struct libset *
+libset_extend(
+    const struct libset *base, uint64_t number, struct slice added, char error[LIBRARY_ERROR_MAX])
+{
+	if (!log_append(base, added))
+		return libset_of_copy(base, number, base->libraries, added, error);
+	(void)add_relaxed(&base->log->references, 1);
+	return libset_of_log(base, number, base->log, base->libraries.len + added.len, error);
+}
+
+struct libset *
+libset_new(const struct libset *base, uint64_t number, struct slice libraries,
+    char error[LIBRARY_ERROR_MAX])
+{
+	if (base != NULL && take_equal(&libraries, base->libraries))
+		return libset_extend(base, number, libraries, error);
+	return libset_of_copy(base, number, libraries, SLICE_LITERAL(""), error);
 }
 
 struct libset *
@@ -397,10 +553,60 @@ libset_release(struct libset **libset)
 	*libset = NULL;
 	if (r == NULL || __atomic_sub_fetch(&r->references, 1, __ATOMIC_ACQ_REL) > 0)
 		return;
-	for (size_t i = 0; i < r->function_count; i++)
-		script_release(&r->functions[i]);
+	log_release(r->log);
 	free(r->functions);
 	free(r);
+}
+
+/* Libraries FIRST to END of R, without END. */
+static struct slice
+libraries_between(const struct libset *r, size_t first, size_t end)
+{
+	const size_t from = first < r->library_count ? r->log->offsets[first] : r->libraries.len;
+	const size_t to = end < r->library_count ? r->log->offsets[end] : r->libraries.len;
+
+	return slice_of(r->libraries.ptr + from, to - from);
+}
+
+/* Returns the place of the library NAME and fills LIBRARY, or returns the number of libraries. */
+static size_t
+locate_library(const struct libset *r, struct slice name, struct library *library)
+{
+	const uint32_t hash = hash_of_name(name), *names = r->log->names;
+	const size_t count = r->library_count;
+
+	for (size_t i = 0; i < count; i++) {
+		struct slice bytes;
+
+		if (names[i] != hash)
+			continue;
+		bytes = libraries_between(r, i, i + 1);
+		if (libset_take_library(&bytes, library) && slice_equal(library->name, name))
+			return i;
+	}
+	return count;
+}
+
+bool
+libset_find_library(const struct libset *r, struct slice name, struct library *library)
+{
+	return locate_library(r, name, library) < r->library_count;
+}
+
+void
+libset_append_others(struct buffer *to, const struct libset *r, struct slice names)
+{
+	bool is_named[LIBRARIES_MAX + 1] = {false};
+	struct library library;
+	struct slice name;
+
+	while (slice_take_counted(&names, &name))
+		is_named[locate_library(r, name, &library)] = true;
+	for (size_t first = 0, end = 0; first < r->library_count; first = ++end) {
+		while (end < r->library_count && !is_named[end])
+			end++;
+		buffer_append(to, libraries_between(r, first, end));
+	}
 }
 
 struct script *

@@ -7,6 +7,8 @@
  *	function   <name>[flags 1][description]
  *
  * A library has all that its first run has shown, so a node that receives it needs no Lua.
+ * A libset that only adds libraries to another shares their memory, and neither copies nor reads them,
+ * except for the hash.
  */
 #ifndef SERVER_RESP_FUNCTION_LIBSET_H
 #define SERVER_RESP_FUNCTION_LIBSET_H
@@ -14,9 +16,10 @@
 #include "proto/resp/library.h"
 #include "server/resp/script/cache.h"
 
-#define LIBSET_BYTES_MAX ((size_t)4 << 20)
-#define LIBRARIES_MAX    1000u
-#define FUNCTIONS_MAX    10000u
+#define LIBSET_BYTES_MAX    ((size_t)4 << 20)
+#define LIBSET_VERSION_SIZE 16u
+#define LIBRARIES_MAX       1000u
+#define FUNCTIONS_MAX       10000u
 
 /* The first FUNCTION_FLAGS bits have the names in function_flag_names. */
 enum {
@@ -36,11 +39,17 @@ struct libset_version {
 struct libset {
 	uint32_t references; /* atomic */
 	struct libset_version version;
-	struct slice record, libraries; /* LIBRARIES: the end of RECORD */
+	struct slice libraries; /* the end of its record */
 	size_t library_count, function_count;
 	struct script **functions; /* by name, without regard to case */
-	char bytes[];
+	struct library_log *log;   /* owns LIBRARIES and the functions */
 };
+
+static inline size_t
+libset_record_size(const struct libset *r)
+{
+	return LIBSET_VERSION_SIZE + r->libraries.len;
+}
 
 /* Parts of a record. */
 struct library {
@@ -60,6 +69,9 @@ bool libset_take_function(struct slice *from, struct function *function);
 void libset_append_version(struct buffer *to, struct libset_version version);
 void libset_append_library(struct buffer *to, const struct library *library);
 void libset_append_function(struct buffer *to, const struct function *function);
+
+/* Appends the N bytes of the record of R that begin at OFFSET. */
+void libset_append_record(struct buffer *to, const struct libset *r, size_t offset, size_t n);
 
 /* Like strcmp. */
 int libset_compare(struct libset_version a, struct libset_version b);
@@ -84,6 +96,10 @@ bool libset_take_dropped(struct slice *before, struct slice *after, struct libra
 struct libset *libset_new(const struct libset *base, uint64_t number, struct slice libraries,
     char error[LIBRARY_ERROR_MAX]);
 
+/* The same for the libraries of BASE, followed by ADDED. */
+struct libset *libset_extend(
+    const struct libset *base, uint64_t number, struct slice added, char error[LIBRARY_ERROR_MAX]);
+
 /* The same for a RECORD, whose hash is checked. */
 struct libset *libset_of_record(const struct libset *base, struct slice record);
 
@@ -92,6 +108,12 @@ void libset_release(struct libset **libset);
 
 /* Returns a reference to the function NAME, or NULL. */
 struct script *libset_find(const struct libset *r, struct slice name);
+
+/* False if R has no library NAME. */
+bool libset_find_library(const struct libset *r, struct slice name, struct library *library);
+
+/* Appends the libraries of R, except those with the counted NAMES. */
+void libset_append_others(struct buffer *to, const struct libset *r, struct slice names);
 
 /* Makes the empty PAYLOAD that of FUNCTION DUMP. */
 void libset_dump(const struct libset *r, struct buffer *payload);

@@ -89,7 +89,7 @@ list_resume(struct program *p, void *state)
 {
 	struct libset *r = latest(p, state);
 
-	if (r != NULL && program_reserve(p, r->record.len))
+	if (r != NULL && program_reserve(p, libset_record_size(r)))
 		reply_list(p, state, r);
 	libset_release(&r);
 }
@@ -136,7 +136,7 @@ dump_resume(struct program *p, void *state)
 	struct libset *r = latest(p, state);
 	struct buffer payload = {0};
 
-	if (r != NULL && program_reserve(p, r->record.len)) {
+	if (r != NULL && program_reserve(p, libset_record_size(r))) {
 		libset_dump(r, &payload);
 		if (payload.failed)
 			resp_memory_error(p->conn);

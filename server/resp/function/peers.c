@@ -54,12 +54,13 @@ begin_question(struct buffer *question, char kind, const struct libset *r)
 static void
 write_part(struct buffer *question, const struct libset *r, size_t *offset)
 {
-	const size_t left = r->record.len - *offset, n = left < PART_BYTES ? left : PART_BYTES;
+	const size_t left = libset_record_size(r) - *offset,
+		     n = left < PART_BYTES ? left : PART_BYTES;
 
 	begin_question(question, FUNCTIONS_PART, r);
-	buffer_append_u64(question, r->record.len);
+	buffer_append_u64(question, libset_record_size(r));
 	buffer_append_u64(question, *offset);
-	buffer_append(question, slice_of(r->record.ptr + *offset, n));
+	libset_append_record(question, r, *offset, n);
 	*offset += n;
 }
 
@@ -75,7 +76,7 @@ send_record(struct link *l, const struct libset *r)
 {
 	struct buffer question = {0};
 
-	for (size_t offset = 0; offset < r->record.len; question.len = 0) {
+	for (size_t offset = 0; offset < libset_record_size(r); question.len = 0) {
 		write_part(&question, r, &offset);
 		if (!tell(l, &question))
 			break;
@@ -352,7 +353,7 @@ share_step(struct survey *survey)
 		    "ERR not all nodes have stored the libraries in time; repeat the command");
 		return false;
 	}
-	if (x->sent == x->libset->record.len ||
+	if (x->sent == libset_record_size(x->libset) ||
 	    libset_compare(x->libset->version, functions_version(functions_of(w))) != 0)
 		return ask(x, SURVEY_PRIMARIES);
 	if (x->one_is_behind) {
@@ -416,10 +417,26 @@ resp_exec_fetch_functions(const struct resp_call *call)
 	begin(call, &ops);
 }
 
+/* Whether there is no other node to send the libset to, and no write of the file to wait for. */
+static bool
+is_settled(const struct worker *w)
+{
+	struct functions *f = functions_of(w);
+	bool is_saved;
+
+	lock_take(&f->lock);
+	is_saved = f->file_state == FUNCTIONS_SAVED;
+	lock_release(&f->lock);
+	return is_saved && w->cluster == NULL;
+}
+
 void
 resp_exec_share_functions(const struct resp_call *call)
 {
 	static const struct survey_ops ops = {share_step, merge, fini};
 
-	begin(call, &ops);
+	if (is_settled(call->conn->worker))
+		resp_ok(call->conn);
+	else
+		begin(call, &ops);
 }

@@ -10,6 +10,8 @@
 #include "server/resp/program/frame.h"
 #include "server/resp/script/lua/impl.h"
 
+#define ENVIRONMENT_NAME "=library"
+
 /* The arguments of register_function, once they are in order. */
 enum { ARG_NAME = 1, ARG_CALLBACK, ARG_DESCRIPTION, ARG_FLAGS, ARG_TABLE };
 
@@ -179,12 +181,26 @@ push_shared_metatable(lua_State *lua)
 	ASSERT(found);
 }
 
+/* Pushes the compiled `environment`, which is longer than many a library. The registry keeps it. */
+static void
+push_environment_maker(lua_State *lua)
+{
+	int status;
+
+	lua_getfield(lua, LUA_REGISTRYINDEX, ENVIRONMENT_NAME);
+	if (!lua_isnil(lua, -1))
+		return;
+	lua_pop(lua, 1);
+	status = luaL_loadbuffer(lua, environment, sizeof(environment) - 1, ENVIRONMENT_NAME);
+	ASSERT(status == 0);
+	lua_pushvalue(lua, -1);
+	lua_setfield(lua, LUA_REGISTRYINDEX, ENVIRONMENT_NAME);
+}
+
 static void
 push_environment(lua_State *lua, int instance)
 {
-	const int status = luaL_loadbuffer(lua, environment, sizeof(environment) - 1, "=library");
-
-	ASSERT(status == 0);
+	push_environment_maker(lua);
 	lua_pushvalue(lua, instance);
 	lua_pushcclosure(lua, register_function, 1);
 	lua_getglobal(lua, "redis");
