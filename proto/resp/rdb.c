@@ -71,10 +71,24 @@ decode(struct rdb_reader *r, struct rdb_input *in, struct dump_string string, un
 	return string.encoding == DUMP_PLAIN ? string.bytes : keep(r, in, string, which);
 }
 
+/* Takes a string. The usual one is plain, with a length of one byte. */
+static inline struct dump_string
+take_string(const struct rdb_reader *r, struct rdb_input *in)
+{
+	const size_t len = in->bytes.len > 0 ? (unsigned char)in->bytes.ptr[0] : SIZE_MAX;
+
+	if (len >= RDB_LENGTH_14 || len >= in->bytes.len || len > r->string_max ||
+	    in->status != RDB_OK)
+		return rdb_take_string(in, r->string_max);
+	slice_advance(&in->bytes, 1 + len);
+	return (struct dump_string){
+	    .size = len, .bytes = slice_of(in->bytes.ptr - len, len), .encoding = DUMP_PLAIN};
+}
+
 static void
 read_pack(struct rdb_reader *r, struct rdb_input *in)
 {
-	const struct slice bytes = keep(r, in, rdb_take_string(in, r->string_max), 0);
+	const struct slice bytes = keep(r, in, take_string(r, in), 0);
 
 	if (in->status == RDB_OK)
 		r->pack = rdb_pack_open(layouts[r->type].pack, bytes);
@@ -138,9 +152,9 @@ read_member(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e)
 
 	if (r->type == RDB_TYPE_HASH_OFFSETS || r->type == RDB_TYPE_HASH_TIMES)
 		e->n.time_ms = take_offset(r, in);
-	name = rdb_take_string(in, r->string_max);
+	name = take_string(r, in);
 	if (r->family == RDB_HASH)
-		e->value = decode(r, in, rdb_take_string(in, r->string_max), 1);
+		e->value = decode(r, in, take_string(r, in), 1);
 	else if (r->family == RDB_ZSET)
 		e->n.score = take_score(r, in);
 	if (r->type == RDB_TYPE_HASH_DEADLINES)
@@ -202,7 +216,7 @@ take_id(struct rdb_input *in)
 static void
 read_messages(struct rdb_reader *r, struct rdb_input *in)
 {
-	const struct dump_string id = rdb_take_string(in, r->string_max);
+	const struct dump_string id = take_string(r, in);
 	struct rdb_pack *p = &r->pack;
 
 	rdb_require(in, id.size == sizeof(struct rdb_id), RDB_BAD);
@@ -278,7 +292,7 @@ read_group(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e)
 		end_groups(r, in);
 		return;
 	}
-	name = rdb_take_string(in, r->string_max);
+	name = take_string(r, in);
 	e->kind = RDB_GROUP;
 	e->n.id = take_id(in);
 	e->n.count = r->type != RDB_TYPE_STREAM ? rdb_take_length(in) : 0;
@@ -321,7 +335,7 @@ read_consumer(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e)
 		end_consumers(r, in, e);
 		return;
 	}
-	name = rdb_take_string(in, r->string_max);
+	name = take_string(r, in);
 	e->kind = RDB_CONSUMER;
 	e->n.time_ms = rdb_take_signed(in, 8);
 	e->n.active_ms = r->type >= RDB_TYPE_STREAM_3 ? rdb_take_signed(in, 8) : e->n.time_ms;
@@ -350,7 +364,7 @@ read_producer(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e UN
 		r->at.stage = DONE;
 		return;
 	}
-	(void)rdb_take_string(in, r->string_max);
+	(void)take_string(r, in);
 	r->at.ids = rdb_take_length(in);
 	r->at.stage = RECORDS;
 }
@@ -362,7 +376,7 @@ read_record(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e UNUS
 		r->at.stage = PRODUCERS;
 		return;
 	}
-	(void)rdb_take_string(in, r->string_max);
+	(void)take_string(r, in);
 	(void)take_id(in);
 	r->dropped |= RDB_DROPPED_RECORDS;
 }

@@ -183,12 +183,18 @@ compress_numbers(struct structure *s)
 {
 	struct packed *p = &s->state->packed;
 	const uint32_t least = PACKED_HEADER + (ITEM_HEADER + s->key->len + p->len) / SAVING_PART;
+	const char *at;
 	int saving = 0;
 
 	if (p->len <= least)
 		return false;
-	for (uint32_t rank = 0; rank < p->count; rank++)
-		saving += dense_saving(s->type, packed_entry(p, rank));
+	at = packed_entries(p);
+	for (uint32_t left = p->count; left > 0; left--) {
+		const struct entry e = entry_at(at);
+
+		saving += dense_saving(s->type, e);
+		at = e.body + entry_len(e);
+	}
 	return saving >= (int)least && make_dense(s, false);
 }
 

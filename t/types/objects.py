@@ -150,6 +150,12 @@ def large_payloads_in_any_order(server, *_):
             assert client.call("HMGET", "copy", *fields) == list(fields.values()) and client.call("HLEN", "copy") == len(fields)
         for pairs in ordered[:-1], ordered[:5] + ordered[4:-1], ordered[:-1] + ordered[-9:-8]:
             assert client.call("RESTORE", "bad", 0, sealed(head + b"".join(pairs))) == BAD
+        # A packed hash has room for 341 of these. Up to 512 keep their order.
+        for count in *range(339, 344), 512:
+            head, pairs = b"\x04" + struct.pack(">H", 0x4000 | count), ordered[:count]
+            run(client, [("RESTORE", "copy", 0, sealed(head + b"".join(pairs)), "REPLACE")])
+            assert client.call("HKEYS", "copy") == [pair[1:6] for pair in pairs] and client.call("HGET", "copy", pairs[0][1:6]) == pairs[0][7:]
+            assert client.call("RESTORE", "bad", 0, sealed(head + b"".join(pairs[:-1] + pairs[-2:-1]))) == BAD
 
 
 def old_and_malformed_payloads(server, _, arguments):

@@ -52,7 +52,7 @@ static void
 flush_members(struct object_builder *b)
 {
 	structure_import(b->draft, buffer_bytes(&b->words));
-	b->words.len = 0;
+	b->words.len = b->queued = 0;
 }
 
 /* DUMP writes a large structure in the order of its hashes. Such members need no search. */
@@ -86,18 +86,40 @@ is_new(struct object_builder *b, struct slice member)
 	return *word != before;
 }
 
+/* Whether E only follows the members of a packed draft, and leaves it packed. */
+static bool
+can_queue(const struct object_builder *b, const struct rdb_event *e)
+{
+	const struct structure *s = b->draft;
+
+	return s->type == STORE_HASH && e->n.time_ms == 0 &&
+	    s->count + b->queued < STRUCTURE_PACKED_ENTRIES &&
+	    structure_stays_packed(s, b->words.len + e->name.len + e->value.len);
+}
+
 static bool
 add_member(struct object_builder *b, const struct rdb_event *e)
 {
 	struct structure *s = b->draft;
+	bool is_absent;
 
 	if (is_large(b))
 		return add_to_large(b, e->name, e->value);
 	if (s->type == STORE_ZSET)
 		return zset_put(s, e->name, e->n.score);
-	if (s->type == STORE_LIST)
+	if (s->type == STORE_LIST) {
 		list_insert(s, s->count, e->name);
-	else if (!s->is_tree && !deadlines_exist(s) && is_new(b, e->name))
+		return true;
+	}
+	is_absent = !s->is_tree && !deadlines_exist(s) && is_new(b, e->name);
+	if (is_absent && can_queue(b, e)) {
+		structure_encode_entry(&b->words, SLICE_LITERAL(""), e->name, e->value);
+		b->queued++;
+		return true;
+	}
+	if (b->queued > 0)
+		flush_members(b);
+	if (is_absent)
 		members_insert(s, s->count, e->name, e->value);
 	else if (!members_put(s, e->name, e->value))
 		return false;
@@ -210,7 +232,7 @@ take_event(struct object_builder *b, const struct rdb_event *e)
 static enum structure_result
 take_status(struct object_builder *b, enum rdb_status status, struct slice rest)
 {
-	if (status == RDB_END && is_large(b)) {
+	if (status == RDB_END && (is_large(b) || b->queued > 0)) {
 		flush_members(b);
 		if (b->words.failed)
 			return STRUCTURE_NO_MEMORY;

@@ -31,6 +31,7 @@ struct object_builder {
 	struct structure *draft;
 	struct stream_builder stream;
 	struct buffer words; /* of a message, or the encoded members that the draft still lacks */
+	uint32_t queued;     /* members in WORDS, while the draft is packed */
 	uint32_t top_hash;   /* the highest members_hash in a tree */
 	uint64_t hashes[64]; /* of a packed draft: a bit for each members_hash modulo 4,096 */
 };
