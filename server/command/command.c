@@ -16,6 +16,7 @@
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/core/region_hooks.h"
+#include "server/core/test_flash.h"
 #include "server/flash/flash.h"
 #include "server/settings/settings.h"
 #include "slab/quota.h"

@@ -41,6 +41,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/server.c server/core/server.h \
 	server/core/slow.c server/core/slow.h \
 	server/core/stale_rdb.c server/core/stale_rdb.h \
+	server/core/test_flash.h \
 	server/core/tls_conn.c server/core/tls_conn.h \
 	server/core/tune.c server/core/tune.h \
 	server/core/user_changes.c server/core/user_changes.h \

@@ -20,6 +20,7 @@
 #include "server/core/protocol.h"
 #include "server/core/region_hooks.h"
 #include "server/core/slow.h"
+#include "server/core/test_flash.h"
 #include "server/core/tls_conn.h"
 #include "server/settings/settings.h"
 #include "slab/structure.h"

@@ -214,18 +214,6 @@ struct worker *worker_new(struct server *server, uint32_t id);
 /* Frees a worker, which has no connections any more. */
 void worker_free(struct worker **worker);
 
-/* A command has ended. A build for tests can then move all strings to flash. */
-static inline void
-worker_test_flash(struct worker *w)
-{
-#ifdef DEBUG_COMMANDS
-	if (w->flash != NULL)
-		w->server->flash_hooks->move_eagerly(w);
-#else
-	(void)w;
-#endif
-}
-
 /* So much of progress_count is one step of a turn (-R). The length of a command and of its reply
  * do not show all of its work. */
 #define WORKER_STEP_WORK (UINT64_C(64) << 10)
