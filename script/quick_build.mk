@@ -1,5 +1,9 @@
 # GNU make rules for configure --enable-quick-build, which script/server and script/test use.
 
+# Trying the built-in rules on thousands of sources and headers would double the time that make
+# takes to start.
+MAKEFLAGS += --no-builtin-rules
+
 # The compiler writes the dependency files itself. Automake's tracking starts several more processes
 # for each object, in configure and again in make.
 AM_CFLAGS += -pipe -MMD -MP $(if $(findstring gcc,$(CC)),-fpch-deps)
@@ -28,6 +32,8 @@ $(addsuffix /%.o,$(cold)): CFLAGS += -Og -w
 # -Og cannot compile a call of an ALWAYS_INLINE function through a pointer.
 unshared += server/resp/fast.o
 server/resp/fast.o: CFLAGS += -O1
+# A build ID is a hash of the whole program, which takes a fifth of the time of a link.
+LDFLAGS += -Wl,--build-id=none
 endif
 
 # $(call precompile,NAME,DIRECTORIES,HEADERS)
