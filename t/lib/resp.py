@@ -17,10 +17,16 @@ class Push(list[Any]):
     """A message that RESP3 sends between replies."""
 
 
+SCALARS: dict[str, Any] = {"+": str, "-": Error, ":": int, ",": float, "#": "t".__eq__}
+
+
 def encode(*words: Any) -> bytes:
     """A command as an array of bulk strings."""
-    parts = [word if isinstance(word, bytes) else str(word).encode() for word in words]
-    return b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts)
+    parts = [b"*%d\r\n" % len(words)]
+    for word in words:
+        data = word if isinstance(word, bytes) else str(word).encode()
+        parts.append(b"$%d\r\n%s\r\n" % (len(data), data))
+    return b"".join(parts)
 
 
 class Resp:
@@ -66,11 +72,14 @@ class Resp:
         if not line.endswith(b"\r\n"):
             raise EOFError(line)
         kind, text = chr(line[0]), line[1:-2].decode("latin-1")
+        if kind in SCALARS:
+            return SCALARS[kind](text)
         if kind == "_" or (kind in "$*" and text == "-1"):
             return None
         if kind in "$=":
-            data = self.file.read(int(text) + 2)
-            if len(data) < int(text) + 2:
+            size = int(text) + 2
+            data = self.file.read(size)
+            if len(data) < size:
                 raise EOFError(data[:100])
             return data[4 if kind == "=" else 0:-2]
         if kind in "*~>":
@@ -78,5 +87,4 @@ class Resp:
             return Push(items) if kind == ">" else items
         if kind == "%":
             return dict((self.read(), self.read()) for _ in range(int(text)))
-        scalars: dict[str, Any] = {"+": str, "-": Error, ":": int, ",": float, "#": "t".__eq__}
-        return scalars[kind](text)
+        raise KeyError(kind)

@@ -90,7 +90,7 @@ def wait_for(condition, what):
         if waited > PATIENCE:
             raise AssertionError("not after %g s: %s" % (PATIENCE, what() if callable(what) else what))
         # Long waits poll less often, which leaves CPU time to the servers.
-        time.sleep(min(max(0.005, waited / 20), 0.03))
+        time.sleep(min(max(0.005, waited / 8), 0.03))
 
 
 def wait_for_value(ask, expected, what):
@@ -634,7 +634,8 @@ class Connection:
             self.socket = socket.create_connection((host, where), timeout)
             self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             self.socket = secured(self.socket, where)
-        self.buffer = b""
+        # Unlike bytes, a bytearray grows and drops its start without copying the rest.
+        self.buffer = bytearray()
 
     def send(self, data):
         try:
@@ -644,13 +645,11 @@ class Connection:
 
     def until(self, end):
         """Everything up to and with END."""
-        while True:
-            at = self.buffer.find(end)
-            if at >= 0:
-                at += len(end)
-                data, self.buffer = self.buffer[:at], self.buffer[at:]
-                return data
+        start = 0
+        while (at := self.buffer.find(end, start)) < 0:
+            start = max(0, len(self.buffer) - len(end))
             self.more()
+        return self.exactly(at + len(end))
 
     def line(self):
         return self.until(b"\r\n")
@@ -658,14 +657,15 @@ class Connection:
     def exactly(self, n):
         while len(self.buffer) < n:
             self.more()
-        data, self.buffer = self.buffer[:n], self.buffer[n:]
+        data = bytes(self.buffer[:n])
+        del self.buffer[:n]
         return data
 
     def more(self):
         """Reads what has come, or waits for it."""
         data = self.socket.recv(1 << 18)
         if not data:
-            raise EOFError("closed after %r" % self.buffer[-200:])
+            raise EOFError("closed after %r" % bytes(self.buffer[-200:]))
         self.buffer += data
 
     def ask(self, data, end=b"\r\n"):
@@ -687,8 +687,7 @@ class Connection:
 
     def rest(self):
         """Everything until the server closes; a reset counts as closing."""
-        parts = [self.buffer]
-        self.buffer = b""
+        parts = [self.exactly(len(self.buffer))]
         try:
             while True:
                 data = self.socket.recv(1 << 18)
@@ -732,7 +731,7 @@ class Connection:
     def stats(self, what=""):
         """The reply to stats as a dictionary of strings."""
         lines = self.ask(("stats " + what).strip().encode() + b"\r\n", b"END\r\n").decode("latin-1").split("\r\n")
-        return dict(line.split(" ", 2)[1:] for line in lines if line.startswith("STAT ") and line.count(" ") >= 2)
+        return {words[1]: words[2] for line in lines if len(words := line.split(" ", 2)) == 3 and words[0] == "STAT"}
 
     def close(self):
         self.socket.close()

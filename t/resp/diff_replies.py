@@ -156,6 +156,7 @@ def same_pushes(theirs, ours):
     def parts(replies):
         lists = [reply for reply in replies if isinstance(reply[1], tuple)]
         counted = [reply for reply in lists if reply[1][0][1].endswith(b"subscribe")]
-        return ([reply for reply in replies if reply not in lists], sorted(repr(reply) for reply in lists if reply not in counted),
+        messages = [reply for reply in lists if not reply[1][0][1].endswith(b"subscribe")]
+        return ([reply for reply in replies if not isinstance(reply[1], tuple)], sorted(map(repr, messages)),
                 sorted(repr(reply[1][:2]) for reply in counted), [(reply[0], reply[1][2]) for reply in counted])
     return parts(theirs) == parts(ours)

@@ -86,7 +86,7 @@ class Case:
     def keys(self):
         """What to delete before the case runs again."""
         text = b"".join(unescape(s[1]) for s in self.steps if s[0] == "send" and len(s[1]) < 2000)
-        found = set(re.findall(rb"(?<![^\s])(?:bh[^\s]*|L{250}|foo|a:1)(?![^\s])", text))
+        found = {word for word in text.split() if word.startswith(b"bh") or word in (b"L" * 250, b"foo", b"a:1")}
         return sorted(k for k in found if len(k) <= 250 and b"\0" not in k)
 
 
@@ -163,13 +163,12 @@ def read_reply(c, pattern, last):
         return c.rest()
     if last:
         return c.finish()
-    while not pattern.matches(c.buffer):
+    while not pattern.matches(bytes(c.buffer)):
         try:
             c.more()
         except (TimeoutError, EOFError, ConnectionResetError):
             break
-    got, c.buffer = c.buffer, b""
-    return got
+    return c.exactly(len(c.buffer))
 
 
 def cuts_of(data):
