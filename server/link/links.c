@@ -359,14 +359,16 @@ is_ping_due(const struct link *l, uint64_t now, uint64_t timeout)
 static void
 watch(struct link *l, uint64_t now)
 {
-	uint64_t timeout = l->worker->server->settings->peer_timeout;
+	const struct server *server = l->worker->server;
+	uint64_t timeout = server->settings->peer_timeout;
 
-	if (tls_conn_is_revoked(l->conn)) {
+	/* The first test spares each tick a cache miss for each link. */
+	if (server->tls != NULL && tls_conn_is_revoked(l->conn)) {
 		link_break(l, "the peer's certificate is revoked");
 		return;
 	}
 	if (unlikely(l->version < FRAME_VERSION_0_5) && l->role == HANDSHAKE_PEER &&
-	    l->version < cluster_oldest_version(l->worker->server)) {
+	    l->version < cluster_oldest_version(server)) {
 		link_break(l, "the peer's release cannot hold this node's data");
 		return;
 	}
