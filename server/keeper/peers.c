@@ -195,23 +195,30 @@ peers_send(struct keeper_process *k, uint64_t node, const struct vote_message *m
 		l->asked = answer_clock();
 }
 
+static void
+dial(struct keeper_process *k, uint64_t node)
+{
+	const struct keeper_message m = {
+	    .type = KEEPER_DIAL, .node = node, .count = *dials_to(k, node)};
+
+	(void)keeper_send(k->server, &m, -1);
+}
+
 /* Asks the server for a connection to each node of the newest map that this one has not connected to. */
 static void
 dial_missing(struct keeper_process *k)
 {
 	const struct topology *t = k->agreement.voter.vote.map->topology;
-	struct keeper_message m = {.type = KEEPER_DIAL};
 	const struct keeper_link *l;
 
 	for (unsigned i = 0; i < topology_count(t); i++) {
-		m.node = topology_node(t, i)->id;
+		const uint64_t node = topology_node(t, i)->id;
+
 		TAILQ_FOREACH(l, &k->links, entry)
-			if (l->node == m.node && l->outgoing)
+			if (l->node == node && l->outgoing)
 				break;
-		if (l != NULL || m.node == k->options->node)
-			continue;
-		m.count = *dials_to(k, m.node);
-		(void)keeper_send(k->server, &m, -1);
+		if (l == NULL && node != k->options->node)
+			dial(k, node);
 	}
 }
 
