@@ -7,7 +7,7 @@
  *	vector_sum         of all lanes
  *	vector_max         of each pair of lanes
  *	vector_sixes       VECTOR_BYTES numbers of 6 bits each, low bits first. It may read VECTOR_BYTES.
- *	vector_put_sixes   the reverse, for lanes below 64. It may write VECTOR_BYTES.
+ *	vector_put_sixes   the reverse, for lanes below 64. It writes only those bytes.
  */
 #ifndef BASE_VECTOR_H
 #define BASE_VECTOR_H
@@ -29,12 +29,13 @@
 #if defined(VECTOR_BYTES)
 
 typedef uint8_t byte_vector __attribute__((vector_size(VECTOR_BYTES)));
+typedef uint16_t pair_vector __attribute__((vector_size(VECTOR_BYTES)));
 typedef uint32_t word_vector __attribute__((vector_size(VECTOR_BYTES)));
 
-/* Gives each three of 12 bytes a word of their own. */
-#define VECTOR_TRIPLES 0, 1, 2, 0, 3, 4, 5, 0, 6, 7, 8, 0, 9, 10, 11, 0
+/* Gives each three of 12 bytes a word of their own, with the middle byte in both halves. */
+#define VECTOR_TRIPLES 0, 1, 1, 2, 3, 4, 4, 5, 6, 7, 7, 8, 9, 10, 10, 11
 
-/* The reverse. */
+/* Takes the low three bytes of each word. */
 #define VECTOR_PACKED 0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, 0, 0, 0, 0
 
 static inline VECTOR_CODE byte_vector
@@ -103,14 +104,21 @@ vector_triples(byte_vector v)
 	    halves, (__m256i)(byte_vector){VECTOR_TRIPLES, VECTOR_TRIPLES});
 }
 
-static inline VECTOR_CODE byte_vector
-vector_packed(word_vector w)
+/* The multiplications shift each second lane, and add it to its neighbour. */
+static inline VECTOR_CODE void
+vector_put_sixes(void *to, byte_vector v)
 {
+	const __m256i pairs = _mm256_maddubs_epi16((__m256i)v, _mm256_set1_epi16(1 | 64 << 8));
+	const __m256i words = _mm256_madd_epi16(pairs, _mm256_set1_epi32(1 | 4096 << 16));
 	const __m256i halves =
-	    _mm256_shuffle_epi8((__m256i)w, (__m256i)(byte_vector){VECTOR_PACKED, VECTOR_PACKED});
+	    _mm256_shuffle_epi8(words, (__m256i)(byte_vector){VECTOR_PACKED, VECTOR_PACKED});
+	const __m256i packed =
+	    _mm256_permutevar8x32_epi32(halves, _mm256_setr_epi32(0, 1, 2, 4, 5, 6, 0, 0));
+	const __m128i low = _mm256_castsi256_si128(packed),
+		      high = _mm256_extracti128_si256(packed, 1);
 
-	return (byte_vector)_mm256_permutevar8x32_epi32(
-	    halves, _mm256_setr_epi32(0, 1, 2, 4, 5, 6, 0, 0));
+	memcpy(to, &low, sizeof(low));
+	memcpy((char *)to + sizeof(low), &high, sizeof(high) / 2);
 }
 
 #else
@@ -151,31 +159,27 @@ vector_triples(byte_vector v)
 	return (word_vector)vqtbl1q_u8(v, (byte_vector){VECTOR_TRIPLES});
 }
 
-static inline byte_vector
-vector_packed(word_vector w)
+static inline void
+vector_put_sixes(void *to, byte_vector v)
 {
-	return vqtbl1q_u8((byte_vector)w, (byte_vector){VECTOR_PACKED});
+	const word_vector w = (word_vector)v;
+	const word_vector words =
+	    (w & 0x3f) | (w >> 2 & 0xfc0) | (w >> 4 & 0x3f000) | (w >> 6 & 0xfc0000);
+	const byte_vector packed = vqtbl1q_u8((byte_vector)words, (byte_vector){VECTOR_PACKED});
+
+	memcpy(to, &packed, VECTOR_BYTES / 4 * 3);
 }
 
 #endif
 
+/* The multiplication gives both halves of a word their two numbers at the bits 4 to 15. */
 static inline VECTOR_CODE byte_vector
 vector_sixes(const void *from)
 {
-	const word_vector w = vector_triples(vector_load(from));
+	const pair_vector factors = (pair_vector)((word_vector){0} + (16 | 1 << 16));
+	const pair_vector p = (pair_vector)vector_triples(vector_load(from)) * factors;
 
-	return (byte_vector)((w & 0x3f) | (w << 2 & 0x3f00) | (w << 4 & 0x3f0000) |
-	    (w << 6 & 0x3f000000));
-}
-
-static inline VECTOR_CODE void
-vector_put_sixes(void *to, byte_vector v)
-{
-	const word_vector w = (word_vector)v;
-
-	vector_store(to,
-	    vector_packed(
-		(w & 0x3f) | (w >> 2 & 0xfc0) | (w >> 4 & 0x3f000) | (w >> 6 & 0xfc0000)));
+	return (byte_vector)((p >> 4 & 0x3f) | (p >> 2 & 0x3f00));
 }
 
 #endif

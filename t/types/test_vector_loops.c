@@ -80,14 +80,20 @@ compare_tallies(const uint8_t registers[HLL_REGISTERS])
 }
 
 static void
-check_packing(const struct hll_loops *loops, const uint8_t *registers, unsigned char *dense)
+check_raising(struct random_state *r, const struct hll_loops *loops)
 {
-	uint8_t unpacked[HLL_REGISTERS] = {0};
+	unsigned char *dense = random_bytes(r, HLL_DENSE_SIZE - HLL_HEAD);
+	uint8_t *ranks = random_bytes(r, HLL_REGISTERS);
+	uint8_t expected[HLL_REGISTERS], raised[HLL_REGISTERS] = {0};
 
-	memset(dense, 0xff, HLL_DENSE_SIZE - HLL_HEAD);
-	loops->pack(dense, registers);
-	hll_loops_plain.unite(unpacked, dense);
-	cr_assert(memcmp(unpacked, registers, sizeof(unpacked)) == 0);
+	for (unsigned i = 0; i < HLL_REGISTERS; i++)
+		expected[i] = ranks[i] & HLL_RANK_MAX;
+	hll_loops_plain.unite(expected, dense);
+	loops->raise(dense, ranks);
+	hll_loops_plain.unite(raised, dense);
+	cr_assert(memcmp(raised, expected, sizeof(raised)) == 0);
+	free(ranks);
+	free(dense);
 }
 
 Test(vector_loops, registers_of_each_rank)
@@ -107,8 +113,8 @@ Test(vector_loops, registers_of_each_rank)
 		hll_loops_plain.unite(plain, dense);
 		cr_assert(memcmp(fast, plain, sizeof(fast)) == 0, "rank %u", rank);
 		compare_tallies(fast);
-		check_packing(hll_loops(), fast, dense);
-		check_packing(&hll_loops_plain, fast, dense);
+		check_raising(&r, hll_loops());
+		check_raising(&r, &hll_loops_plain);
 		free(dense);
 	}
 }

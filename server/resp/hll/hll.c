@@ -222,21 +222,30 @@ hll_init(struct hll *h)
 }
 
 bool
-hll_merge_dense(struct hll *h, uint8_t registers[HLL_REGISTERS])
+hll_make_dense(struct hll *h)
 {
+	uint8_t registers[HLL_REGISTERS];
+
+	if (h->bytes[ENCODING_AT] == HLL_DENSE)
+		return true;
+	memset(registers, 0, sizeof(registers));
 	if (!hll_unite(registers, slice_of((const char *)h->bytes, h->size)))
 		return false;
 	h->bytes[ENCODING_AT] = HLL_DENSE;
 	h->size = HLL_DENSE_SIZE;
-	hll_loops()->pack(h->bytes + HLL_HEAD, registers);
+	memset(h->bytes + HLL_HEAD, 0, HLL_DENSE_SIZE - HLL_HEAD);
+	hll_loops()->raise(h->bytes + HLL_HEAD, registers);
 	return true;
 }
 
 bool
-hll_make_dense(struct hll *h)
+hll_merge_dense(struct hll *h, const uint8_t ranks[HLL_REGISTERS])
 {
-	return h->bytes[ENCODING_AT] == HLL_DENSE ||
-	    hll_merge_dense(h, (uint8_t[HLL_REGISTERS]){0});
+	if (!hll_make_dense(h))
+		return false;
+	progress_add(HLL_DENSE_SIZE);
+	hll_loops()->raise(h->bytes + HLL_HEAD, ranks);
+	return true;
 }
 
 /* Replaces OLD bytes at P by the NEW ones at BYTES. */

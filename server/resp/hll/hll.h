@@ -85,7 +85,7 @@ enum hll_result hll_raise(struct hll *h, struct hll_mark mark);
 /* False if H is corrupt. */
 bool hll_make_dense(struct hll *h);
 
-/* The same, but both H and REGISTERS, whose ranks are at most HLL_RANK_MAX, become their union. */
-bool hll_merge_dense(struct hll *h, uint8_t registers[HLL_REGISTERS]);
+/* The same, and raises each register to the low 6 bits of its byte in RANKS. */
+bool hll_merge_dense(struct hll *h, const uint8_t ranks[HLL_REGISTERS]);
 
 #endif

@@ -26,21 +26,25 @@ unite_plain(uint8_t registers[HLL_REGISTERS], const unsigned char *dense)
 }
 
 static inline void
-pack_from(size_t index, unsigned char *dense, const uint8_t registers[HLL_REGISTERS])
+raise_from(size_t index, unsigned char *dense, const uint8_t ranks[HLL_REGISTERS])
 {
-	for (unsigned char *p = dense + index / 4 * 3; index < HLL_REGISTERS; p += 3, index += 4) {
-		const uint8_t *r = registers + index;
+	for (unsigned char *p = dense + index / 4 * 3; index < HLL_REGISTERS; p += 3) {
+		const unsigned four = p[0] | (unsigned)p[1] << 8 | (unsigned)p[2] << 16;
+		unsigned raised = 0;
 
-		p[0] = (unsigned char)(r[0] | r[1] << 6);
-		p[1] = (unsigned char)(r[1] >> 2 | r[2] << 4);
-		p[2] = (unsigned char)(r[2] >> 4 | r[3] << 2);
+		for (unsigned i = 0; i < 4; i++, index++)
+			raised |= MAX(ranks[index] & HLL_RANK_MAX, four >> 6 * i & HLL_RANK_MAX)
+			    << 6 * i;
+		p[0] = (unsigned char)raised;
+		p[1] = (unsigned char)(raised >> 8);
+		p[2] = (unsigned char)(raised >> 16);
 	}
 }
 
 static void
-pack_plain(unsigned char *dense, const uint8_t registers[HLL_REGISTERS])
+raise_plain(unsigned char *dense, const uint8_t ranks[HLL_REGISTERS])
 {
-	pack_from(0, dense, registers);
+	raise_from(0, dense, ranks);
 }
 
 static void
@@ -57,7 +61,7 @@ tally_plain(const uint8_t registers[HLL_REGISTERS], unsigned with_rank[HLL_RANK_
 	}
 }
 
-const struct hll_loops hll_loops_plain = {unite_plain, pack_plain, tally_plain};
+const struct hll_loops hll_loops_plain = {unite_plain, raise_plain, tally_plain};
 
 /* ---------------------------------------------------------------- vectors */
 
@@ -78,13 +82,14 @@ unite_vectors(uint8_t registers[HLL_REGISTERS], const unsigned char *dense)
 }
 
 static VECTOR_CODE void
-pack_vectors(unsigned char *dense, const uint8_t registers[HLL_REGISTERS])
+raise_vectors(unsigned char *dense, const uint8_t ranks[HLL_REGISTERS])
 {
 	const size_t end = HLL_REGISTERS - VECTOR_BYTES;
 
-	for (size_t i = 0; i < end; i += VECTOR_BYTES)
-		vector_put_sixes(dense + i / 4 * 3, vector_load(registers + i));
-	pack_from(end, dense, registers);
+	raise_from(end, dense, ranks);
+	for (size_t i = 0; i < end; i += VECTOR_BYTES, dense += VECTOR_BYTES / 4 * 3)
+		vector_put_sixes(
+		    dense, vector_max(vector_load(ranks + i) & HLL_RANK_MAX, vector_sixes(dense)));
 }
 
 /* A comparison gives -1 for true. Two sums halve the chain of dependent instructions. */
@@ -120,7 +125,7 @@ const struct hll_loops *
 hll_loops(void)
 {
 #if defined(VECTOR_BYTES)
-	static const struct hll_loops vectors = {unite_vectors, pack_vectors, tally_vectors};
+	static const struct hll_loops vectors = {unite_vectors, raise_vectors, tally_vectors};
 
 	if (vector_is_supported())
 		return &vectors;

@@ -8,8 +8,8 @@ struct hll_loops {
 	/* Raises each of REGISTERS to its rank in DENSE, which is a dense value without its head. */
 	void (*unite)(uint8_t registers[HLL_REGISTERS], const unsigned char *dense);
 
-	/* Writes REGISTERS, whose ranks are at most HLL_RANK_MAX, as such a value. */
-	void (*pack)(unsigned char *dense, const uint8_t registers[HLL_REGISTERS]);
+	/* The reverse: raises each register of DENSE to the low 6 bits of its byte in RANKS. */
+	void (*raise)(unsigned char *dense, const uint8_t ranks[HLL_REGISTERS]);
 
 	/* Counts the REGISTERS of each rank in WITH_RANK, which is zeroed. */
 	void (*tally)(const uint8_t registers[HLL_REGISTERS], unsigned with_rank[HLL_RANK_MAX + 1]);

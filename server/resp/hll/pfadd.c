@@ -84,10 +84,13 @@ raise_each(struct hll *h, const uint8_t ranks[HLL_REGISTERS])
 	const struct bit_loops *loops = bit_loops();
 
 	for (size_t i = 0;; i++) {
+		struct hll_mark mark;
+
 		i += loops->span((const char *)ranks + i, HLL_REGISTERS - i, 0);
 		if (i == HLL_REGISTERS)
 			return HLL_RAISED;
-		if (hll_raise(h, (struct hll_mark){(uint16_t)i, ranks[i]}) == HLL_CORRUPT)
+		mark = (struct hll_mark){(uint16_t)i, ranks[i] & HLL_RANK_MAX};
+		if (mark.rank > 0 && hll_raise(h, mark) == HLL_CORRUPT)
 			return HLL_CORRUPT;
 	}
 }
@@ -96,10 +99,8 @@ raise_each(struct hll *h, const uint8_t ranks[HLL_REGISTERS])
 static enum hll_result
 add_registers(const struct update *u, struct hll *h)
 {
-	uint8_t ranks[HLL_REGISTERS];
+	const uint8_t *ranks = (const uint8_t *)u->ranks;
 
-	memset(ranks, HLL_RANK_MAX, sizeof(ranks));
-	bit_loops()->combine(LOGIC_AND, (char *)ranks, u->ranks, sizeof(ranks));
 	if (u->is_dense)
 		return hll_merge_dense(h, ranks) ? HLL_RAISED : HLL_CORRUPT;
 	return raise_each(h, ranks);

@@ -102,12 +102,40 @@ struct uniting {
 };
 
 static bool
+keep_part(void *context, struct slice part)
+{
+	*(struct slice *)context = part;
+	return false;
+}
+
+/* Unites VALUE where it lies, if it is dense and in one piece. The write of PFMERGE keeps the
+ * registers of its destination, so those need not be read here. */
+static bool
+add_in_place(struct uniting *u, const struct resp_call *call, const struct snapshot *value,
+    const struct target *t)
+{
+	struct slice bytes = {0};
+
+	if (value->view.size != HLL_DENSE_SIZE)
+		return false;
+	(void)snapshot_visit(value, t, 0, HLL_DENSE_SIZE, keep_part, &bytes);
+	if (hll_encoding_of(bytes.ptr, bytes.len) != HLL_DENSE)
+		return false;
+	u->has_dense = true;
+	return (call->cmd->op == OP_RESP_PFMERGE && u->asked == 1) ||
+	    hll_unite(u->registers, bytes);
+}
+
+static bool
 add_value(struct program *p, void *state, const struct snapshot *value, const struct target *t)
 {
 	struct uniting *u = state;
+	const char *error;
 	struct hll h;
-	const char *error = hll_load(&h, value, t);
 
+	if (add_in_place(u, p->call, value, t))
+		return true;
+	error = hll_load(&h, value, t);
 	if (error == NULL && hll_unite(u->registers, slice_of((const char *)h.bytes, h.size))) {
 		u->has_dense |= hll_encoding_of(h.bytes, h.size) == HLL_DENSE;
 		return true;
