@@ -14,6 +14,7 @@
 /* ---------------------------------------------------------------- at once */
 
 #define AT_ONCE_KEYS_MAX  16u
+#define AT_ONCE_WORDS_MAX 32u /* of a search, whose options can be repeated */
 #define AT_ONCE_STATE_MAX 640u
 
 bool
@@ -26,6 +27,8 @@ program_needs_no_commands(const struct resp_call *call)
 	if (group == RESP_GROUP_SET || group == RESP_GROUP_SORTED_SET)
 		return call->key != NULL && resp_key_count(call) <= AT_ONCE_KEYS_MAX &&
 		    algebra_command_of(op) != NULL;
+	if (group == RESP_GROUP_GEO)
+		return call->argc <= AT_ONCE_WORDS_MAX;
 	return (op == OP_RESP_SORT || op == OP_RESP_SORT_RO) && !sort_may_have_patterns(call);
 }
 

@@ -45,6 +45,10 @@ void attempt_finish(struct attempt *a, enum structure_result result);
 enum structure_result attempt_write(const struct resp_call *call, uint32_t i, enum store_type type,
     enum notify_change event, collection_body *body, void *state, size_t size);
 
+/* The same for a read that is known to be short. It never pauses, and counts as a hit or a miss. */
+enum structure_result attempt_read(const struct resp_call *call, uint32_t i, enum store_type type,
+    collection_body *body, void *state, size_t size);
+
 /* ---------------------------------------------------------------- slices.c */
 
 /* Whether the command of A can be run in slices on its connection. */

@@ -333,6 +333,25 @@ attempt_write(const struct resp_call *call, uint32_t i, enum store_type type,
 	return result;
 }
 
+enum structure_result
+attempt_read(const struct resp_call *call, uint32_t i, enum store_type type, collection_body *body,
+    void *state, size_t size)
+{
+	enum structure_result result;
+	struct attempt a;
+
+	prepare(&a, call, i, type, NOTIFY_PLAIN, body, size);
+	if ((result = attempt_slice(&a, state)) == STRUCTURE_OK) {
+		memcpy(state, a.state, size);
+		buffer_fini(&a.notes);
+	} else {
+		attempt_drop(&a);
+		(void)collection_reply_refusal(call->conn, result);
+	}
+	item_count_read(&a.target, a.k.s.found || result == STRUCTURE_WRONG_TYPE);
+	return result;
+}
+
 /* ---------------------------------------------------------------- for executors */
 
 static ALWAYS_INLINE void

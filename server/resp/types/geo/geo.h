@@ -56,6 +56,14 @@ bool geo_query_parse(struct geo_query *q, struct collection *k);
 void geo_reply_point(struct collection *k, struct geo_point p);
 void geo_reply_distance(struct collection *k, double distance);
 
+/* ---------------------------------------------------------------- search.c */
+
+struct algebra;
+
+/* Searches key number SOURCE of a program that runs at once, and makes the hits the result of A. False
+ * if it has replied with an error. */
+bool geo_collect(struct algebra *a, uint32_t source);
+
 /* ---------------------------------------------------------------- store.c */
 
 /* The executor of a search with a destination. */

@@ -4,13 +4,15 @@
  * be sorted, they are a heap with the worst on top, which is then sorted in place. That is safe because
  * only a write repeats a slice.
  *
- * store.c asks with an internal command, which has the client's words after the source key:
+ * Unless it runs at once, store.c asks with an internal command, which has the client's words
+ * after the source key:
  *
  *	_geofind key command argument ...    an array of members, each followed by its zset_value
  */
 #include <sys/param.h>
 
-#include "server/resp/types/algebra/heap.h"
+#include "server/resp/types/algebra/algebra.h"
+#include "server/resp/types/attempt.h"
 #include "server/resp/types/geo/geo.h"
 
 #define SORTED (GEO_ASCENDING | GEO_DESCENDING)
@@ -25,9 +27,11 @@ struct search {
 	struct geo_query query;
 	struct geo_filter filter;
 	enum stage stage;
-	unsigned cell;      /* the next one to open */
-	uint32_t rank, end; /* what is left of the open cell */
-	size_t left;        /* hits to sort or to reply */
+	unsigned cell;   /* the one that is being read */
+	bool is_in_cell; /* RANK is not before that cell */
+	uint32_t rank;
+	size_t left;            /* hits to sort or to reply */
+	struct algebra *result; /* of geo_collect */
 };
 
 static struct heap_item *
@@ -82,10 +86,24 @@ keep(struct collection *k, const struct search *s, struct geo_point p)
 	structure_spend(&k->s, heap_effort(&h));
 }
 
-static uint32_t
-rank_of(struct collection *k, double score)
+/* Keeps the member at s->rank if it is a hit. False if no member below the score END is left. */
+static bool
+judge_next(struct collection *k, struct search *s, double end)
 {
-	return zset_count_before(&k->s, zset_order(score), SLICE_LITERAL(""));
+	struct geo_point p;
+	double score;
+
+	if (s->rank == zset_length(&k->s))
+		return false;
+	(void)zset_at(&k->s, s->rank, &score);
+	if (score >= end)
+		return false;
+	structure_spend(&k->s, GEO_POINT_EFFORT);
+	p = geo_point_of(score);
+	if (geo_filter_passes(&s->filter, p))
+		keep(k, s, p);
+	s->rank++;
+	return true;
 }
 
 /* This and the next function return false if they have paused. */
@@ -95,25 +113,17 @@ collect(struct collection *k, struct search *s)
 	const struct geo_query *q = &s->query;
 	struct geo_cell cells[GEO_CELLS_MAX];
 	const unsigned cell_count = geo_area_cells(&q->area, cells);
-	struct geo_point p;
-	double score;
 
-	while (!((q->options & GEO_ANY) && hit_count(k) == (uint64_t)q->count)) {
+	while (s->cell < cell_count &&
+	    !((q->options & GEO_ANY) && hit_count(k) == (uint64_t)q->count)) {
 		if (collection_pause(k))
 			return false;
-		if (s->rank < s->end) {
-			(void)zset_at(&k->s, s->rank, &score);
-			structure_spend(&k->s, GEO_POINT_EFFORT);
-			p = geo_point_of(score);
-			if (geo_filter_passes(&s->filter, p))
-				keep(k, s, p);
-			s->rank++;
-		} else if (s->cell < cell_count) {
-			s->rank = rank_of(k, cells[s->cell].min);
-			s->end = rank_of(k, cells[s->cell++].end);
-		} else {
-			break;
-		}
+		if (!s->is_in_cell)
+			s->rank = zset_count_before(
+			    &k->s, zset_order(cells[s->cell].min), SLICE_LITERAL(""));
+		s->is_in_cell = judge_next(k, s, cells[s->cell].end);
+		if (!s->is_in_cell)
+			s->cell++;
 	}
 	return true;
 }
@@ -150,6 +160,13 @@ member_of_hit(struct collection *k, uint32_t rank, double *score)
 	return member;
 }
 
+/* In the unit of the query. */
+static double
+distance_of(const struct search *s, double score)
+{
+	return geo_filter_distance(&s->filter, geo_point_of(score)) / s->query.unit;
+}
+
 static void
 reply_hit(struct collection *k, const struct search *s, uint32_t rank)
 {
@@ -160,7 +177,7 @@ reply_hit(struct collection *k, const struct search *s, uint32_t rank)
 	const struct slice member = member_of_hit(k, rank, &score);
 
 	if (needs_distance)
-		distance = geo_filter_distance(&s->filter, geo_point_of(score)) / q->unit;
+		distance = distance_of(s, score);
 	if (q->options & GEO_WITH)
 		resp_array(k->conn, 1 + (size_t)__builtin_popcount(q->options & GEO_WITH));
 	resp_bulk(k->conn, member);
@@ -176,10 +193,10 @@ reply_hit(struct collection *k, const struct search *s, uint32_t rank)
 	structure_spend(&k->s, needs_distance ? GEO_DISTANCE_EFFORT : GEO_POINT_EFFORT);
 }
 
-static void
-search_body(struct collection *k, void *state)
+/* Runs the stages before REPLIES. Returns whether it has just finished them. */
+static bool
+find_hits(struct collection *k, struct search *s)
 {
-	struct search *s = state;
 	struct geo_query *q = &s->query;
 
 	if (s->stage == PARSES && geo_query_parse(q, k)) {
@@ -190,13 +207,59 @@ search_body(struct collection *k, void *state)
 		s->left = q->options & SORTED ? hit_count(k) : 0;
 		s->stage = SORTS;
 	}
-	if (s->stage == SORTS && sort(k, s)) {
-		s->left = hit_count(k);
-		s->stage = REPLIES;
-		resp_array(k->conn, q->stores ? 2 * s->left : s->left);
-	}
+	if (s->stage != SORTS || !sort(k, s))
+		return false;
+	s->left = hit_count(k);
+	s->stage = REPLIES;
+	return true;
+}
+
+static void
+search_body(struct collection *k, void *state)
+{
+	struct search *s = state;
+
+	if (find_hits(k, s))
+		resp_array(k->conn, s->query.stores ? 2 * s->left : s->left);
 	while (s->stage == REPLIES && s->left > 0 && !collection_pause(k))
 		reply_hit(k, s, (uint32_t)hits_of(k)[hit_count(k) - s->left--].id);
+}
+
+/* ---------------------------------------------------------------- for store.c */
+
+static void
+collect_body(struct collection *k, void *state)
+{
+	struct search *s = state;
+
+	/* The body may run again. */
+	s->result->count = s->result->members.len = 0;
+	if (!find_hits(k, s))
+		return;
+	for (size_t i = 0; i < hit_count(k); i++) {
+		struct scored m;
+
+		m.member = zset_at(&k->s, (uint32_t)hits_of(k)[i].id, &m.score);
+		if (s->query.options & GEO_STORES_DISTANCE)
+			m.score = distance_of(s, m.score);
+		algebra_add(s->result, m);
+	}
+}
+
+bool
+geo_collect(struct algebra *a, uint32_t source)
+{
+	const struct resp_call *call = a->program->call;
+	struct search s = {.query = {.op = call->cmd->op,
+			       .name = call->argv[0],
+			       .next = resp_key_index(call, source) + 1,
+			       .stores = true},
+	    .result = a};
+
+	ASSERT(a->program->is_at_once);
+	return attempt_read(call, source, STORE_ZSET, collect_body, &s, sizeof(s)) ==
+	    STRUCTURE_OK &&
+	    s.stage == REPLIES;
 }
 
 /* ---------------------------------------------------------------- commands */

@@ -1,7 +1,8 @@
 /* server/resp/types/geo/store.c: GEOSEARCHSTORE and GEORADIUS with STORE, as a program.
  *
- * It is a chain of stages with one input, the reply to _geofind. The draft at the destination begins
- * before the search, so that a later flush removes the result too.
+ * It is a chain of stages with one input: the reply to _geofind, or the source itself if the program
+ * runs at once. The draft at the destination begins before the search, so that a later flush removes
+ * the result too.
  */
 #include "server/resp/types/algebra/algebra.h"
 #include "server/resp/types/geo/geo.h"
@@ -71,6 +72,8 @@ search(struct algebra *a)
 	const struct resp_call *call = p->call;
 	const uint32_t source = resp_key_index(call, 1 - a->destination);
 
+	if (p->is_at_once)
+		return geo_collect(a, 1 - a->destination) && algebra_go(a, algebra_end_result);
 	PROGRAM_CALL(p, SLICE_LITERAL("_geofind"), call->argv[source], call->argv[0]);
 	program_words(p, call->argv + source + 1, call->argc - source - 1);
 	return algebra_await(a, take_result);
