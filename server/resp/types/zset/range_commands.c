@@ -127,14 +127,9 @@ remove_body(struct collection *k, void *state)
 		w->left = zset_range_find(&w->range, &k->s);
 		resp_integer(k->conn, w->left.count);
 	}
-	while (w->left.count > 0 && !collection_pause(k)) {
-		const uint32_t n = k->s.is_tree && w->left.count > ZSET_REMOVE_STEP
-		    ? ZSET_REMOVE_STEP
-		    : w->left.count;
-
-		zset_remove_ranks(&k->s, w->left.first, n);
-		w->left.count -= n;
-	}
+	while (w->left.count > 0 && !collection_pause(k))
+		w->left.count -= zset_remove_some(
+		    &k->s, w->left.first, w->left.count, (k->budget - k->s.effort) / 2);
 }
 
 static void

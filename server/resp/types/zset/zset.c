@@ -245,14 +245,19 @@ prefetch_batch(const struct structure *s, const struct batch *b)
 	structure_look_ahead(s, words, b->count);
 }
 
-void
-zset_remove_ranks(struct structure *s, uint32_t rank, uint32_t n)
+/* The entries by score go last and together, so that their leaves do not shrink again and again. */
+static ALWAYS_INLINE uint32_t
+remove_ranks(struct structure *s, uint32_t rank, uint32_t n, uint64_t most_effort)
 {
 	uint32_t first = s->is_tree ? s->count / 2 + rank : rank, entry;
 	struct batch b;
 
 	for (uint32_t done = 0; s->is_tree && done < n && !structure_has_failed(s);
 	     done += b.count) {
+		if (done >= ZSET_REMOVE_STEP && s->effort > most_effort) {
+			n = done;
+			break;
+		}
 		read_batch(s, first + done, n - done, &b);
 		if (b.count > 1 && s->count >= PREFETCH_ENTRIES_MIN)
 			prefetch_batch(s, &b);
@@ -265,4 +270,20 @@ zset_remove_ranks(struct structure *s, uint32_t rank, uint32_t n)
 	}
 	if (n > 0)
 		structure_remove(s, first, n);
+	return n;
+}
+
+void
+zset_remove_ranks(struct structure *s, uint32_t rank, uint32_t n)
+{
+	(void)remove_ranks(s, rank, n, UINT64_MAX);
+}
+
+uint32_t
+zset_remove_some(struct structure *s, uint32_t rank, uint32_t n, uint64_t effort)
+{
+	/* A replica may have a short tree in the dense form, which suits only short steps. */
+	if (s->is_tree && zset_length(s) <= ZSET_PACKED_MAX)
+		n = MIN(n, ZSET_REMOVE_STEP);
+	return remove_ranks(s, rank, n, s->effort + effort);
 }

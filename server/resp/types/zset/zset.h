@@ -127,4 +127,8 @@ uint32_t zset_remove(struct structure *s, const struct slice *members, uint32_t 
 /* Removes N members from RANK on. In a tree, each takes up to a microsecond. */
 void zset_remove_ranks(struct structure *s, uint32_t rank, uint32_t n);
 
+/* The same, but after ZSET_REMOVE_STEP members it stops once it has spent EFFORT. It may then spend
+ * as much again. Returns how many it has removed. */
+uint32_t zset_remove_some(struct structure *s, uint32_t rank, uint32_t n, uint64_t effort);
+
 #endif
