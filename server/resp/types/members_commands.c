@@ -1,6 +1,7 @@
 /* server/resp/types/members_commands.c: the commands that hashes, sets and sorted sets share. */
 #include <endian.h>
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "base/glob.h"
 #include "base/number.h"
@@ -81,7 +82,8 @@ struct scan {
 	struct slice pattern;
 	uint64_t cursor;
 	uint32_t rank, end; /* what remains to be compared; k->notes has the ranks that match */
-	size_t replied;     /* bytes of k->notes */
+	bool takes_all; /* no member is compared, and RANK and END are what remains to be replied */
+	size_t replied; /* bytes of k->notes */
 	bool is_replying;
 };
 
@@ -192,6 +194,7 @@ scan_begin(struct collection *k, struct scan *scan)
 	}
 	scan->rank = 0;
 	scan->end = members_count(s);
+	scan->takes_all = slice_is(scan->pattern, "*") && !members_have_expired(s);
 	scan->cursor = s->is_tree ? choose_ranks(k, scan, count) : 0;
 	return true;
 }
@@ -200,14 +203,14 @@ scan_begin(struct collection *k, struct scan *scan)
 static bool
 scan_compare(struct collection *k, struct scan *scan)
 {
-	const bool takes_all = slice_is(scan->pattern, "*");
+	const bool matches_all = slice_is(scan->pattern, "*");
 
 	for (; scan->rank < scan->end && !collection_pause(k); scan->rank++) {
 		const struct slice member = members_at(&k->s, scan->rank);
 		const size_t steps = MATCH_STEPS + MATCH_STEPS_PER_BYTE * member.len;
 		size_t left = steps;
 
-		if ((takes_all || glob_match_within(scan->pattern, member, &left)) &&
+		if ((matches_all || glob_match_within(scan->pattern, member, &left)) &&
 		    !members_is_expired(&k->s, scan->rank))
 			buffer_append_u64(k->notes, scan->rank);
 		structure_spend(&k->s, steps - left);
@@ -220,6 +223,14 @@ scan_compare(struct collection *k, struct scan *scan)
 	return scan->rank >= scan->end;
 }
 
+static inline void
+scan_reply(struct collection *k, const struct scan *scan, uint32_t rank)
+{
+	resp_bulk(k->conn, members_at(&k->s, rank));
+	if (scan->write != NULL)
+		scan->write(k->conn, structure_value(&k->s, rank));
+}
+
 static void
 scan_body(struct collection *k, void *state)
 {
@@ -227,22 +238,25 @@ scan_body(struct collection *k, void *state)
 	struct slice ranks;
 	uint64_t rank;
 
-	if ((!k->is_resumed && !scan_begin(k, scan)) || !scan_compare(k, scan))
+	if (!k->is_resumed && !scan_begin(k, scan))
+		return;
+	if (!scan->takes_all && !scan_compare(k, scan))
 		return;
 	ranks = buffer_bytes(k->notes);
 	if (!scan->is_replying) {
+		const size_t count =
+		    ranks.len / sizeof(rank) + (scan->end - MIN(scan->rank, scan->end));
+
 		resp_array(k->conn, 2);
 		resp_bulk_integer(k->conn, (int64_t)scan->cursor);
-		resp_array(k->conn, ranks.len / sizeof(rank) * (scan->write != NULL ? 2 : 1));
+		resp_array(k->conn, scan->write != NULL ? 2 * count : count);
 		scan->is_replying = true;
 	}
+	for (; scan->rank < scan->end && !collection_pause(k); scan->rank++)
+		scan_reply(k, scan, scan->rank);
 	slice_advance(&ranks, scan->replied);
-	for (; slice_take_u64(&ranks, &rank) && !collection_pause(k);
-	     scan->replied += sizeof(rank)) {
-		resp_bulk(k->conn, members_at(&k->s, (uint32_t)rank));
-		if (scan->write != NULL)
-			scan->write(k->conn, structure_value(&k->s, (uint32_t)rank));
-	}
+	for (; slice_take_u64(&ranks, &rank) && !collection_pause(k); scan->replied += sizeof(rank))
+		scan_reply(k, scan, (uint32_t)rank);
 }
 
 void
