@@ -60,6 +60,18 @@ def store(c, model, target):
     assert c.pipeline([("GEORADIUS", target, 0, 0, 1, "km", "STORE", target), ("EXISTS", target)]) == [0, 0]
 
 
+def store_few(c, model, target):
+    """With small keys on its own node, a search runs without a transaction."""
+    names = list(model)[::1000]
+    words = [word for name, point in zip(names, c.call("GEOPOS", "k:places", *names)) for word in (*point, name)]
+    assert c.call("GEOADD", "k:few", 0, 0, "far", *words) in (0, len(names) + 1)
+    assert c.pipeline([("GEOSEARCHSTORE", target, "k:few", *AREA, "STOREDIST"), ("ZRANGE", target, 0, -1)]) == [len(names), names]
+    assert c.call("GEOSEARCHSTORE", target, "k:few", *AREA, "WITHDIST").startswith("ERR GEOSEARCHSTORE is not compatible")
+    assert c.call("GEORADIUSBYMEMBER", "k:few", "nobody", 1, "km", "STORE", target).startswith("ERR could not decode")
+    assert c.call("ZCARD", target) == len(names)
+    assert c.pipeline([("GEORADIUS", "k:few", *CENTRE, 90, "km", "COUNT", 2, "STORE", target), ("GEOSEARCH", target, *AREA, "ASC")]) == [2, names[:2]]
+
+
 def run(port, chance, targets):
     with Resp(port) as c:
         assert c.call("AUTH", "app", "pw") == "OK"
@@ -67,6 +79,7 @@ def run(port, chance, targets):
         search(c, model)
         for target in targets:
             store(c, model, target)
+            store_few(c, model, target)
 
 
 def standalone(server, chance):

@@ -32,6 +32,10 @@ def bytes_of_redis(server, chance):
         assert c.call("EXPIRE", "few:1000", 5000) == 1
         assert c.call("PFMERGE", "few:1000", "few:30000", "missing") == "OK"
         assert c.call("PFCOUNT", "few:1000") == FROM_REDIS[30000][0] and c.call("TTL", "few:1000") > 4000
+        # A dense destination keeps its registers, also beside a sparse source.
+        assert c.call("PFADD", "low", *range(20000)) == c.call("PFADD", "high", *range(20000, 29990)) == c.call("PFADD", "rest", *range(29990, 30000)) == 1
+        assert c.pipeline([("PFMERGE", "low", "high"), ("PFMERGE", "low", "rest"), ("PFCOUNT", "low")]) == ["OK", "OK", FROM_REDIS[30000][0]]
+        assert digest(c.call("GET", "low")) == FROM_REDIS[30000][1]
         # So many scans of a sparse value would block the worker.
         assert c.call("PFADD", "repeated", *list(range(1000)) * 30) == 1
         assert c.pipeline([("STRLEN", "repeated"), ("PFCOUNT", "repeated")]) == [DENSE_SIZE, FROM_REDIS[1000][0]]
