@@ -175,15 +175,14 @@ begins_after(struct tree *t, struct node *n, uint32_t row, const struct sought *
 static inline uint32_t
 row_of_word(struct node *n, uint64_t word)
 {
-	const node_word *words = inner_words(n);
-	size_t row = 0;
+	const node_word *const words = inner_words(n), *row = words;
 
 	for (size_t left = n->count; left > 1; left -= left / 2) {
-		const size_t middle = row + left / 2;
+		const node_word *middle = row + left / 2;
 
-		row = words[middle] <= word ? middle : row;
+		row = row[left / 2] <= word ? middle : row;
 	}
-	return (uint32_t)row;
+	return (uint32_t)(row - words);
 }
 
 /* The last row of N that does not begin after SOUGHT, or the first. HIGH is its row_of_word. */
@@ -224,21 +223,24 @@ narrow(struct bounds *b, struct node *n, uint32_t row)
 }
 
 /* Keys that begin with a hash are evenly spread, so the words around a leaf show at which of its
- * COUNT cells to look first. The division has 32 bits, because a wider one is slow. */
+ * COUNT cells to look first. The division has 32 bits, because a wider one is slow. It
+ * does not depend on COUNT, so it runs while the leaf is being fetched. */
 static inline uint32_t
 guess_place(struct bounds b, uint32_t count, uint64_t word)
 {
 	const uint64_t range = b.most - b.least;
 	const int shift = 44 - __builtin_clzll(range | 1u << 19);
+	uint32_t fraction; /* in 12 bits */
 
 	if (word >= b.most)
 		return count - 1;
 	if (word <= b.least)
 		return 0;
-	return (uint32_t)((word - b.least) >> shift) * count / ((uint32_t)(range >> shift) + 1);
+	fraction = ((uint32_t)((word - b.least) >> shift) << 12) / ((uint32_t)(range >> shift) + 1);
+	return fraction * count >> 12;
 }
 
-static_assert(NODE_SIZE_MAX / SLOT_BYTES < 1u << 12, "guess_place multiplies it by 20 bits");
+static_assert(NODE_SIZE_MAX / SLOT_BYTES < 1u << 12, "guess_place can name each cell");
 
 static ALWAYS_INLINE void
 fetch_cells(struct node *leaf, uint32_t guess)
