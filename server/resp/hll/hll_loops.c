@@ -76,6 +76,7 @@ unite_vectors(uint8_t registers[HLL_REGISTERS], const unsigned char *dense)
 	const size_t end = HLL_REGISTERS - VECTOR_BYTES;
 
 	unite_from(end, registers, dense);
+#pragma GCC unroll 4
 	for (size_t i = 0; i < end; i += VECTOR_BYTES, dense += VECTOR_BYTES / 4 * 3)
 		vector_store(
 		    registers + i, vector_max(vector_load(registers + i), vector_sixes(dense)));
@@ -87,6 +88,7 @@ raise_vectors(unsigned char *dense, const uint8_t ranks[HLL_REGISTERS])
 	const size_t end = HLL_REGISTERS - VECTOR_BYTES;
 
 	raise_from(end, dense, ranks);
+#pragma GCC unroll 4
 	for (size_t i = 0; i < end; i += VECTOR_BYTES, dense += VECTOR_BYTES / 4 * 3)
 		vector_put_sixes(
 		    dense, vector_max(vector_load(ranks + i) & HLL_RANK_MAX, vector_sixes(dense)));
