@@ -241,7 +241,3 @@ def init_quick_cluster(opened, kind, options="", alone=False):
         for block in security.blocks:
             block.text = re.sub(r"(?m) [bc]=10\.0\.0\.[23]|^(  |scp -rp ringcache-cluster/)[bc] .*\n", "", block.text)
     init_cluster(security, kind, options, prepare=quick_logins)
-
-
-def remember_connection(opened):
-    Page(opened.machines, PLAIN).run("Remember the connection")
