@@ -3,17 +3,14 @@
 SCRIPT_TESTS += \
 	t/manual/backup.py \
 	t/manual/cluster.py \
-	t/manual/compression.py \
 	t/manual/configuration.py \
 	t/manual/durable.py \
-	t/manual/flash.py \
 	t/manual/guarantees.py \
 	t/manual/hot_keys.py \
 	t/manual/install.py \
 	t/manual/kubernetes.py \
 	t/manual/memcached.py \
 	t/manual/membership.py \
-	t/manual/memory.py \
 	t/manual/migration.py \
 	t/manual/monitoring.py \
 	t/manual/moving_redis.py \
@@ -23,7 +20,6 @@ SCRIPT_TESTS += \
 	t/manual/pools.py \
 	t/manual/production.py \
 	t/manual/readme.py \
-	t/manual/recipes.py \
 	t/manual/redis_cluster.py \
 	t/manual/redis_page.py \
 	t/manual/redis_profile.py \

@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""doc/backup.md, on the cluster of `ringctl init queue`."""
+"""doc/backup.md, and the parts of durable.md and recovery.md that need the cluster of `ringctl init queue`."""
 
 import re
+import signal
 import time
 
 import runner
@@ -12,6 +13,9 @@ ITEMS = sized(100, 5000)
 AWS = 'aws() { if [ "$3" = - ]; then cat >~/object; else cat ~/object; fi; }'
 SCRATCH = "ringctl -F /dev/null -s 11212"
 UNDO = "Undo a flush"
+GIVE_UP = "Give up nodes of a durable cluster"
+SLOW = ("Go back to a time", "Restore some keys", "Restore a journal that was set aside", "Restore a backup", "Keep the journal's history",
+        "Check a durable cluster", "Confirm only some writes", GIVE_UP, "Turn it off")
 
 
 def fill(page):
@@ -59,11 +63,16 @@ def go_back(page):
     assert page.shell("ringctl get page:1").strip() == "newer"
 
 
-def replace(page):
+def restore_some(page):
     page.shell("ringctl set user:0 wrong")
     page.run("Restore some keys")
-    assert page.shell("ringctl get greeting").strip() == "hello"
-    page.run("Return to a backup")
+    assert page.shell("ringctl get page:1").strip() == "newer"
+
+
+def restore_all(page):
+    page.shell("ringctl config set disable-flush-all no && ringctl flush-all --yes")
+    page.run("Restore a backup")
+    page.shell("ringctl verify items.jsonl")
 
 
 def set_aside(page):
@@ -71,11 +80,35 @@ def set_aside(page):
     node = 1 + "abc".index(page.shell("ringctl ring page:1").split()[1][0])
     page.shell(f"cp -r lib{node}/ringcached aside && mv aside lib1/ringcached/set-aside-1 && ringctl del page:1")
     page.run("Restore a journal that was set aside")
-    page.shell("ringctl verify items.jsonl")
+    assert page.shell("ringctl get page:1").strip() == "newer"
 
 
-with runner.page("doc/backup.md") as opened:
-    runner.init_cluster(runner.Page(opened.machines, "doc/security.md"), "queue")
+def give_up(page):
+    """Two machines are lost with their disks."""
+    page.shell("ringctl wait")
+    for number in 2, 3:
+        page.machines.nodes[number].send_signal(signal.SIGSTOP)
+    for number in 2, 3:
+        page.machines.stop(number)
+        page.shell("find /var/lib/ringcached -mindepth 1 -delete", on=number)
+    page.substitute("ringctl promote", "ringctl promote --yes")
+    page.run(GIVE_UP)
+
+
+def durable(page):
+    page.run("Keep the journal's history")
+    page.run("Check a durable cluster", 0, 1)
+    page.run("Confirm only some writes")
+    give_up(page)
+    page.shell("ringctl set order:8 paid")
+    page.run("Turn it off")
+    assert "durability: in effect" not in page.shell("ringctl status")
+    assert page.shell("ringctl get order:8").strip() == "paid"
+
+
+with runner.page("doc/backup.md", "doc/durable.md#Confirm only some writes", "doc/durable.md#Turn it off",
+                 "doc/recovery.md#Check a durable cluster", "doc/recovery.md#Give up nodes of a durable cluster") as opened:
+    runner.init_quick_cluster(opened, "queue")
     opened.substitute("--replace", "--replace --yes")
     fill(opened)
     opened.shell(AWS)
@@ -85,13 +118,10 @@ with runner.page("doc/backup.md") as opened:
     schedule(opened)
     rehearse(opened)
     undo(opened)
+    opened.run("Return to a backup")
     if FULL:
-        go_back(opened)
+        for task in go_back, restore_some, set_aside, restore_all, durable:
+            task(opened)
     else:
-        opened.take("Go back to a time")
-    opened.run("Keep the journal's history")
-    replace(opened)
-    set_aside(opened)
-    opened.shell("ringctl config set disable-flush-all no && ringctl flush-all --yes")
-    opened.run("Restore a backup")
-    opened.shell("ringctl verify items.jsonl")
+        for title in SLOW:
+            opened.take(title)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/durable.md: the packaged server turns durable, keeps a write through kill -9, and becomes a cache again.
+"""doc/durable.md: the packaged server turns durable, and keeps a write through kill -9.
 
 In the full form, a running cluster turns durable, and its users become cluster state."""
 
@@ -33,10 +33,9 @@ def convert_a_cluster(page):
 runner.require("redis-cli --version", "redis-cli")
 with runner.page("doc/durable.md", "doc/users.md#Make the users cluster state") as page:
     page.run("One server", on=1)
-    page.run("Confirm only some writes", on=1)
+    page.shell("ringctl set order:7 paid", on=1)
     page.machines.stop(1)
-    page.run("Turn it off", on=1)
-    assert "in effect" not in page.shell("ringctl status", on=1)
+    assert page.shell("systemctl start ringcached; ringctl get order:7", on=1).strip() == "paid"
     page.run("Two nodes")
     page.shell("grep -x witness ringcache-cluster/c/ringcached.conf")
     if FULL:

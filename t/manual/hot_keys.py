@@ -5,6 +5,7 @@ import json
 
 import runner
 import testlib
+from forms import FULL
 
 LOAD = """
 import ssl, time
@@ -38,8 +39,11 @@ def cached_twice(page):
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
 runner.require("redis-cli --version", "redis-cli")
 with runner.page("doc/hot-keys.md") as opened:
-    runner.init_cluster(runner.Page(opened.machines, "doc/security.md"), "cache")
-    opened.run("Cache hot keys on every node")
+    runner.init_quick_cluster(opened, "cache", "" if FULL else "hot-keys\n")
+    if FULL:
+        opened.run("Cache hot keys on every node")
+    else:
+        opened.cannot_run("Cache hot keys on every node", "only the full form has the rolling restart")
     opened.shell("ringctl -s 10.0.0.1 set config old")
     (opened.machines.home / "load.py").write_text(LOAD)
     opened.background("/usr/bin/python3 load.py")
@@ -49,7 +53,5 @@ with runner.page("doc/hot-keys.md") as opened:
     assert testlib.wait_for(lambda: cached_twice(opened), "new cached copies")["write_waits"] == 1
     opened.run("See what is cached")
     opened.machines.others[-1].kill()
-    runner.follow(opened, "redis", "Connect a client", 0, 1)
     opened.run("Cache in a Redis client")
-    opened.shell("ringctl del greeting")
     sidecar(opened)

@@ -1,23 +1,31 @@
 #!/usr/bin/python3
-"""doc/persistence.md: an item survives kill -9, and the growth into a cluster."""
+"""doc/persistence.md and flash.md: the cache of `ringctl init` keeps its items through a crash, and holds more than its memory.
 
-import os
+The short form has one crash of all nodes in place of the rolling restarts."""
+
 import signal
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import runner
-from machines import DESK, testlib
-
 from forms import FULL
+from machines import testlib
 
 GROW = "Grow a standalone server into a cluster"
 PACKAGED = "With the packaged service"
-TITLE = "Turn on the journal"
-
-
-def start(page):
-    page.start(TITLE, 1)
-    page.machines.wait_for_port(DESK, "127.0.0.1")
-    return page.machines.connect(DESK, "127.0.0.1")
+MEMORY_FILE = "Use a memory file"
+WARM = "Keep it warm across restarts"
+NODES = (1, 2, 3)
+CLIENT = """
+import ssl
+from pymemcache.client.base import Client
+context = ssl.create_default_context(cafile="ringcache-cluster/app/ca.pem")
+context.load_cert_chain("ringcache-cluster/app/app.pem")
+cache = Client(("10.0.0.1", 11211), tls_context=context, default_noreply=False)
+keys = ["page:%015d" % n for n in range(3000)]
+"""
+FILL = "for first in range(0, len(keys), 50): cache.set_many({key: key * 600 for key in keys[first:first + 50]})"
+READ = "for key in keys[::20]: assert cache.get(key) in (None, key.encode() * 600)"
 
 
 def grow(page):
@@ -28,23 +36,89 @@ def grow(page):
     assert "adopted the items of a standalone server" in page.machines.log(1)
 
 
-with runner.page("doc/persistence.md", "doc/membership.md#Grow a standalone server into a cluster") as page:
-    page.run(TITLE, 0, 1)
-    with start(page) as client:
-        page.run(TITLE, 2, 3)
-        testlib.wait_for(lambda: client.stats("journal")["buffer_used_bytes"] == "0", "a written item")
-        os.kill(int(client.stats()["pid"]), signal.SIGKILL)
-    page.machines.others[-1].wait()
-    with start(page) as client:
-        page.run(TITLE, 3)
-        page.run("Save a snapshot now")
-        page.run("Monitor the journal")
-        page.run("Leave a pool out of the journal")
+def packaged(page):
+    page.shell("systemctl start ringcached; ringctl set greeting hello", on=4)
+    page.run(PACKAGED, on=4)
+    assert page.shell("systemctl restart ringcached; ringctl get greeting", on=4).strip() == "hello"
+
+
+def crash_all(page):
+    """No node sees another one fail."""
+    for number in NODES:
+        page.machines.nodes[number].send_signal(signal.SIGSTOP)
+    for number in NODES:
+        page.machines.stop(number)
+    runner.follow(page, "recovery", "Recover from a crash of all nodes")
+
+
+def memory_file(page):
+    page.run(MEMORY_FILE)
+    page.shell("ringctl set greeting hello && ringctl shutdown")
+    for number in NODES:
+        assert page.machines.nodes.pop(number).wait(testlib.PATIENCE) == 0
+    with ThreadPoolExecutor(len(NODES)) as pool:
+        list(pool.map(page.machines.start, NODES))
+    page.shell("ringctl wait")
+    assert page.shell("ringctl get greeting").strip() == "hello"
+
+
+def journal(page):
+    for title in "Turn on the journal", "Save a snapshot now", "Monitor the journal", "Acknowledge only synced writes":
+        page.run(title)
+    page.shell("ringctl config unset sync")
+    page.run("Sync single writes with WAITAOF")
+    page.run("Turn it on")
+    crash_all(page)
+    assert page.shell("ringctl get order:7").strip() == "paid"
+
+
+def flash_hits(page):
+    page.python(CLIENT + READ)
+    return sum(int(line.split()[2]) for line in page.shell("ringctl stats flash | grep ' hits '").splitlines())
+
+
+def flash(page):
+    page.python(CLIENT + FILL)
+    assert flash_hits(page) > 0
+    page.run("Check it")
+    page.run(WARM)
     if FULL:
-        grow(page)
-        page.shell("systemctl start ringcached; ringctl set greeting hello", on=2)
-        page.run(PACKAGED, on=2)
-        assert page.shell("systemctl restart ringcached; ringctl get greeting", on=2).strip() == "hello"
+        page.python(CLIENT + FILL)
+        time.sleep(3)  # The page promises about two seconds.
+        crash_all(page)
+        assert flash_hits(page) > 0
+
+
+def recover(page):
+    page.machines.stop(2)
+    testlib.wait_for(lambda: "b is down" in page.shell("ringctl status || true"), "the failure of b")
+    runner.follow(page, "recovery", "Recover a failed node")
+    for number in 2, 3:
+        page.machines.stop(number)
+    recovery = runner.Page(page.machines, "doc/recovery.md")
+    recovery.substitute("users trust", "users trust --yes")
+    recovery.run("Recover from a loss of quorum")
+    page.shell("! ringctl get order:7")
+
+
+runner.require("redis-cli --version && /usr/bin/python3 -c 'import pymemcache'", "redis-cli or pymemcache")
+with runner.page("doc/persistence.md", "doc/flash.md") as opened:
+    opened.substitute("/var/cache/ringcached/flash:40g", "/var/lib/ringcached/flash:64m")  # The machines share /var/cache.
+    if FULL:
+        packaged(opened)
+        runner.init_quick_cluster(opened, "cache", "memory-limit 16\n")
+        memory_file(opened)
     else:
-        page.take(PACKAGED)
-        page.take(GROW)
+        opened.take(PACKAGED)
+        opened.cannot_run(MEMORY_FILE, "only in the full form")
+        opened.substitute("ssh $host systemctl restart ringcached && ringctl wait || break", "")
+        runner.init_quick_cluster(opened, "cache", "memory-limit 16\ndata-dir /var/lib/ringcached\n")
+    journal(opened)
+    flash(opened)
+    opened.run("Leave a pool out of the journal")
+    if FULL:
+        recover(opened)
+
+if FULL:
+    with runner.page("doc/membership.md#Grow a standalone server into a cluster") as opened:
+        grow(opened)

@@ -57,7 +57,8 @@ def replace(page):
 def lose_quorum(page):
     for number in (2, 3, 4):
         page.machines.stop(number)
-    page.run("Recover from a loss of quorum")
+    page.run("Recover from a loss of quorum", 0, 1)
+    page.take("Recover from a loss of quorum", 1)  # persistence.py runs the step for cluster users.
     assert page.shell("ringctl -s 10.0.0.1 set k v; ringctl -s 10.0.0.1 get k").split() == ["STORED", "v"]
 
 
