@@ -93,14 +93,16 @@ def move_back(page):
 def move_securely(page):
     """The rules of the page's Redis user, and the permissions in doc/import.md, must be enough for each step."""
     title = "Use logins and TLS"
-    page.shell("""redis-cli -h 10.0.0.5 FUNCTION LOAD $'#!lua name=lib\\nredis.register_function("f", function() return 1 end)'""")
     page.shell("ringctl unpause; ringctl config set disable-flush-all no" + USERS)
+    load = """FUNCTION LOAD $'#!lua name=lib\\nredis.register_function("f", function() return 1 end)'"""
+    page.shell(("redis-cli -h 10.0.0.5 " if FULL else "cli ") + load)  # The full form imports the library.
     for block in page.take(title):
         block.text = block.text.replace("ringctl ", "ringctl --user=least.login ")
     page.run(title, 0, 2)
-    dry_run = page.text(title, 1).strip()
-    page.shell(FOLLOW.format(dry_run.replace("--dry-run", "--follow --flush")))
-    page.shell(dry_run.replace("import --dry-run", "verify"))
+    if FULL:
+        dry_run = page.text(title, 1).strip()
+        page.shell(FOLLOW.format(dry_run.replace("--dry-run", "--follow --flush")))
+        page.shell(dry_run.replace("import --dry-run", "verify"))
     assert page.shell("redis-cli -h 10.0.0.5 ACL LOG").strip() == ""
     page.shell("echo reader:secret > least.login")
     assert "1 library" in page.run(title, 2)
@@ -127,5 +129,6 @@ with runner.page("doc/from-redis.md") as opened:
     move_in(opened)
     move_back(opened)
     move_securely(opened)
-    move_with_requirepass(opened)
+    if FULL:
+        move_with_requirepass(opened)
     opened.run("Verify and switch back", 1)
