@@ -156,6 +156,11 @@ def large_payloads_in_any_order(server, *_):
             run(client, [("RESTORE", "copy", 0, sealed(head + b"".join(pairs)), "REPLACE")])
             assert client.call("HKEYS", "copy") == [pair[1:6] for pair in pairs] and client.call("HGET", "copy", pairs[0][1:6]) == pairs[0][7:]
             assert client.call("RESTORE", "bad", 0, sealed(head + b"".join(pairs[:-1] + pairs[-2:-1]))) == BAD
+        for size in 100, 1000:
+            wide = [word for field in list(fields)[:50] for word in (field, b"v" * size)]
+            run(client, [("HSET", "wide", *wide)])
+            run(client, [("RESTORE", "copy", 0, client.call("DUMP", "wide"), "REPLACE")])
+            assert client.call("HGETALL", "copy") == wide
 
 
 def old_and_malformed_payloads(server, _, arguments):
