@@ -14,8 +14,9 @@ AWS = 'aws() { if [ "$3" = - ]; then cat >~/object; else cat ~/object; fi; }'
 SCRATCH = "ringctl -F /dev/null -s 11212"
 UNDO = "Undo a flush"
 GIVE_UP = "Give up nodes of a durable cluster"
+VOLUMES = "Recover from a start without volumes"
 SLOW = ("Go back to a time", "Restore some keys", "Restore a journal that was set aside", "Restore a backup", "Keep the journal's history",
-        "Check a durable cluster", "Confirm only some writes", GIVE_UP, "Turn it off")
+        "Check a durable cluster", "Confirm only some writes", VOLUMES, GIVE_UP, "Turn it off")
 
 
 def fill(page):
@@ -83,6 +84,18 @@ def set_aside(page):
     assert page.shell("ringctl get page:1").strip() == "newer"
 
 
+def without_volumes(page):
+    page.shell("ringctl shutdown")
+    for number in 1, 2, 3:
+        assert page.machines.nodes.pop(number).wait(testlib.PATIENCE) == 0
+    for number in 1, 2, 3:
+        page.shell("cd /var/lib; mv ringcached volume; install -d -o ringcached ringcached; systemctl start ringcached", on=number)
+    page.shell("ringctl wait && ringctl set interim kept")
+    page.substitute("mount /var/lib/ringcached", "rm -r /var/lib/ringcached && mv /var/lib/volume /var/lib/ringcached")
+    page.run(VOLUMES)
+    assert page.shell("ringctl get interim; ringctl get order:7").split() == ["kept", "paid"]
+
+
 def give_up(page):
     """Two machines are lost with their disks."""
     page.shell("ringctl wait")
@@ -99,6 +112,7 @@ def durable(page):
     page.run("Keep the journal's history")
     page.run("Check a durable cluster", 0, 1)
     page.run("Confirm only some writes")
+    without_volumes(page)
     give_up(page)
     page.shell("ringctl set order:8 paid")
     page.run("Turn it off")
@@ -107,7 +121,8 @@ def durable(page):
 
 
 with runner.page("doc/backup.md", "doc/durable.md#Confirm only some writes", "doc/durable.md#Turn it off",
-                 "doc/recovery.md#Check a durable cluster", "doc/recovery.md#Give up nodes of a durable cluster") as opened:
+                 "doc/recovery.md#Check a durable cluster", "doc/recovery.md#Give up nodes of a durable cluster",
+                 "doc/recovery.md#Recover from a start without volumes") as opened:
     runner.init_quick_cluster(opened, "queue")
     opened.substitute("--replace", "--replace --yes")
     fill(opened)
@@ -116,6 +131,7 @@ with runner.page("doc/backup.md", "doc/durable.md#Confirm only some writes", "do
                   "Send a backup to object storage", "Replace a job that copies dump.rdb"):
         opened.run(title)
     schedule(opened)
+    opened.run("Monitor backups", 0, 1)
     rehearse(opened)
     undo(opened)
     opened.run("Return to a backup")

@@ -81,12 +81,13 @@ def flash(page):
     page.python(CLIENT + FILL)
     assert flash_hits(page) > 0
     page.run("Check it")
-    page.run(WARM)
+    page.run(WARM, 0, 1)
     if FULL:
         page.python(CLIENT + FILL)
         time.sleep(3)  # The page promises about two seconds.
         crash_all(page)
         assert flash_hits(page) > 0
+    page.run(WARM, 1)
 
 
 def recover(page):
@@ -115,6 +116,7 @@ with runner.page("doc/persistence.md", "doc/flash.md") as opened:
         runner.init_quick_cluster(opened, "cache", "memory-limit 16\ndata-dir /var/lib/ringcached\n")
     journal(opened)
     flash(opened)
+    opened.run("Write less to the disk")
     opened.run("Leave a pool out of the journal")
     if FULL:
         recover(opened)
