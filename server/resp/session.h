@@ -87,7 +87,7 @@ struct resp_session {
 	uint32_t dropped;              /* arguments of a refused command that are yet to come */
 	struct resp_stall stall;
 	size_t
-	    unread_replies; /* what its plan holds of the budget for transactions while it replies */
+	    unread_replies; /* what its plans hold of the budget for transactions while they reply */
 	uint64_t untracked; /* see wait.c */
 
 	/* While set, it gets each authorized command without RESP_UNQUEUED. True: it has taken it. */

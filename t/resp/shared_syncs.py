@@ -272,6 +272,25 @@ def mixed_convoys_survive_kills():
             client.result()
 
 
+@full_story
+def hoarders_with_several_primaries_are_closed():
+    """The short reply of another primary is the last to be confirmed."""
+    with restartable.Nodes(3, ["--durable", "--hash-tags", "-m", "256", DATA_DIR]) as cluster, contextlib.ExitStack() as stack:
+        near, _, far = cluster.nodes
+        long, short = tags_of(cluster, near)[0], tags_of(cluster, far)[0]
+        disk = Disk("%s/%s/data" % (cluster.folder.name, far.name))
+        read = "MULTI; INCR %sn; LRANGE %sl 0 -1; EXEC" % (long, long)
+        c = stack.enter_context(Resp(near.port))
+        for _ in range(10):
+            c.call("RPUSH", long + "l", *["x" * 1000] * 3000)
+        for n in range(1, 21):
+            with disk.hanging():
+                send(stack.enter_context(Resp(near.port)), [read, "MULTI; INCR %sn; EXEC" % short])
+                testlib.wait_for(lambda n=n: c.call("GET", long + "n") == b"%d" % n, "the first block")
+                assert c.call("SET", long + "confirmed", n) == "OK"
+        testlib.wait_for(lambda: len(c.pipeline(parsed([read]))[-1][1]) == 30000, "room for a long reply")
+
+
 def commands_are_counted_once():
     lines = ["MULTI; RPUSH @l 1 2; INCR @l; EXEC", "BLPOP @l 0", "BLPOP @l 0", "BLPOP @l 0.001", "BLPOP @l bad", "INCR @n"] * 5
     counts = []
@@ -372,6 +391,7 @@ def a_full_server_admits_each_write():
 if __name__ == "__main__":
     with preload.library("failing_disk"):
         voting.run([every_write_is_listed, one_server, one_primary, several_primaries, a_lost_replica_fails_only_its_own_tags,
-                    mixed_convoys_survive_kills, commands_are_counted_once, skipped_followers_shorten_the_next_convoy,
+                    mixed_convoys_survive_kills, hoarders_with_several_primaries_are_closed, commands_are_counted_once,
+                    skipped_followers_shorten_the_next_convoy,
                     blocks_before_a_pop_fail_in_time, a_block_follows_a_reply_that_waits, a_script_is_finished_only_after_a_write_of_its_block,
                     disabled_scripts_do_not_follow, a_full_server_admits_each_write], __doc__)

@@ -387,8 +387,10 @@ on_done(void *context)
 		plan_count(p, plan_client_commands(p));
 	p->unsent = buffer_bytes(&p->replies);
 	p->over = true;
-	if (p->client->session != NULL)
-		p->client->session->unread_replies = p->share.bytes + txn_held_bytes(p->txn);
+	if (p->client->session != NULL) {
+		p->unread = p->share.bytes + txn_held_bytes(p->txn);
+		p->client->session->unread_replies += p->unread;
+	}
 	if (p->client->paused)
 		conn_wake(p->client);
 }
@@ -450,7 +452,7 @@ resp_plan_free(struct resp_plan **plan)
 	if (p == NULL)
 		return;
 	if (p->over && p->client->session != NULL)
-		p->client->session->unread_replies = 0;
+		p->client->session->unread_replies -= p->unread;
 	p->client = NULL;
 	if (p->started && !p->over)
 		txn_abandon(p->txn);

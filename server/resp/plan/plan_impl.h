@@ -56,6 +56,7 @@ struct resp_plan {
 	bool needs_values;             /* only with flash */
 	bool may_update, awaits_probe; /* see update.c */
 	size_t first_write;            /* among COMMANDS, if MAY_UPDATE */
+	size_t unread;                 /* its part of resp_session.unread_replies */
 	struct room_need need;
 	bool is_move;    /* its only command moves_between_groups */
 	bool is_staged;  /* it has one long command, from resp_session.staged */
