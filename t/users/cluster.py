@@ -2,6 +2,7 @@
 """--cluster-users: changes, nodes that return or are replaced, sidecars, and the switch from users files."""
 
 import concurrent.futures
+import contextlib
 import http.client
 import signal
 import struct
@@ -13,6 +14,7 @@ import testlib
 import voting
 from forms import full_story, sized
 from passwords import hashed
+from resp import Resp, encode
 
 LEASE = 3  # seconds
 MANY = sized(10, 1000)
@@ -258,6 +260,23 @@ def the_first_node_has_the_odd_file():
             assert b"ringctl users password" in redis(session, "CONFIG", "SET", "requirepass", "new")
 
 
+def a_slow_reader_keeps_no_permission():
+    """The long reply makes its primary skip the last transaction of a pipeline for several primaries."""
+    blocks = [[("INCR", "{0}n"), ("LRANGE", "{0}l", 0, -1)], *([("INCR", "{%d}n" % n)] for n in range(1, 20)), [("INCR", "{0}late")]]
+    commands = [words for block in blocks for words in (("MULTI",), *block, ("EXEC",))]
+    with Nodes(3, "-m", "128", "--hash-tags", "--sync-replicas=1") as cluster, Resp(cluster.nodes[0].port) as c, Resp(cluster.nodes[0].port) as slow:
+        assert c.call("AUTH", "ops", "ops") == c.call("ACL", "SETUSER", "u", "on", ">u", "~*", "+@all") == slow.call("AUTH", "u", "u") == "OK"
+        for _ in range(7):
+            c.call("RPUSH", "{0}l", *["x" * 1000] * 3000)
+        slow.socket.sendall(b"".join(encode(*words) for words in commands))
+        testlib.wait_for(lambda: c.call("EXISTS", "{0}n") == 1, "the first transaction")
+        assert c.call("ACL", "SETUSER", "u", "-incr") == "OK" and c.call("EXISTS", "{0}late") == 0
+        with contextlib.suppress(EOFError, ConnectionResetError):
+            for _ in commands:
+                slow.read()
+        assert c.call("EXISTS", "{0}late") == 0
+
+
 voting.run([changes_reach_nodes_and_sidecars, an_outdated_and_a_replaced_node_are_no_quorum, a_survivor_serves_and_refuses_changes,
             replies_stay_true_after_crashes, failing_disks_do_not_count, a_paused_node, a_partition, a_partition_with_etcd,
-            members_come_and_go, the_switch_from_files, the_first_node_has_the_odd_file], __doc__)
+            members_come_and_go, the_switch_from_files, the_first_node_has_the_odd_file, a_slow_reader_keeps_no_permission], __doc__)

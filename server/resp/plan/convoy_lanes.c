@@ -9,6 +9,7 @@
  */
 #include <stdlib.h>
 
+#include "server/resp/impl.h"
 #include "server/resp/plan/write_convoy_impl.h"
 
 /* A follower has at least three commands. */
@@ -69,6 +70,21 @@ make_plan(struct conn *c, const struct write_convoy *v, unsigned lane, bool is_a
 	return p;
 }
 
+/* A client that is slow to read can put off a skipped block until its user has lost a permission. */
+static bool
+is_still_permitted(struct conn *c, const struct resp_plan *p)
+{
+	struct slice rest = buffer_bytes(&p->bytes);
+	bool is_permitted = true;
+	struct stored_call s;
+
+	while (is_permitted && convoy_take_call(c, &rest, &s)) {
+		is_permitted = resp_is_permitted(&s.call);
+		resp_call_fini(&s.call);
+	}
+	return is_permitted;
+}
+
 /* A plan without any progress is followed by an ordinary one, which always has a reply. The new plan
  * starts at once, while its keys have the same primary. */
 void
@@ -77,7 +93,7 @@ convoy_lanes_plan_again(struct conn *c, struct write_convoy *v)
 	struct lane *lane = &v->lanes->lanes[v->lanes->present];
 	struct resp_plan *p = make_plan(c, v, v->lanes->present, v->answered == 0);
 
-	if (p == NULL || c->out.broken) {
+	if (p == NULL || !is_still_permitted(c, p) || c->out.broken) {
 		resp_plan_free(&p);
 		c->out.broken = true;
 		return;

@@ -158,7 +158,8 @@ bool convoy_lanes_turn(struct conn *c, struct write_convoy *v);
 /* That block gets its reply now. Returns whether it is the first. */
 bool convoy_lanes_take_block(struct write_convoy *v);
 
-/* That block has had no effect. Starts a new plan for its lane, or breaks the output of C. */
+/* That block has had no effect. Starts a new plan for its lane. If memory is out, or the user of C
+ * has lost a permission for that plan, breaks the output of C instead. */
 void convoy_lanes_plan_again(struct conn *c, struct write_convoy *v);
 
 #endif
