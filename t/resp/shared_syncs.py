@@ -210,6 +210,13 @@ def blocks_for_several_primaries(cluster, disks):
             testlib.wait_for(lambda: reader.call("EXISTS", second + "a") == 1, "the second block")
             assert reader.call("EXISTS", second + "l") == 0, "a push has passed an unconfirmed write"
         assert [c.read() for _ in commands][3:] == [[1, 1], "OK", "QUEUED", "QUEUED", [1, 1], "OK", "QUEUED", [1]]
+        hung, healthy = tags[0], tags[3]
+        assert c.pipeline([("RPUSH", tag + "jobs", "job") for tag in (healthy, hung)]) == [1, 1]
+        with disks[0].hanging():
+            c.socket.sendall(b"".join(encode(*words) for tag in (healthy, hung) for words in parsed(["MULTI; LPOP @jobs; EXEC"], tag)))
+            assert [c.read(), c.read(), c.file.peek().count(b"job")] == ["OK", "QUEUED", 1], "a pop's reply has waited for another primary"
+            assert c.read() == [b"job"]
+        assert [c.read() for _ in range(3)] == ["OK", "QUEUED", [b"job"]]
 
 
 def tags_of(cluster, primary):

@@ -283,6 +283,8 @@ end_member(struct search *s)
 		s->has_leader = true;
 		v->pops = m->pops;
 		v->key = m->key;
+		/* Lanes reply together, and a job that was taken must not wait for another primary. */
+		s->keeps_order |= m->pops;
 		return m->writes;
 	}
 	if (!m->is_planned || (m->pops && !v->pops) || (s->is_spread && s->keeps_order))
