@@ -9,6 +9,7 @@
  */
 #include <stdlib.h>
 
+#include "server/link/link.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan/write_convoy_impl.h"
 
@@ -91,7 +92,9 @@ void
 convoy_lanes_plan_again(struct conn *c, struct write_convoy *v)
 {
 	struct lane *lane = &v->lanes->lanes[v->lanes->present];
-	struct resp_plan *p = make_plan(c, v, v->lanes->present, v->answered == 0);
+	/* A node may have been rolled back since the convoy began. */
+	const bool has_older = links_have_older(c->worker, FRAME_VERSION_0_5, true);
+	struct resp_plan *p = make_plan(c, v, v->lanes->present, v->answered == 0 || has_older);
 
 	if (p == NULL || !is_still_permitted(c, p) || c->out.broken) {
 		resp_plan_free(&p);
