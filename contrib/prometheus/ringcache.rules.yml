@@ -228,7 +228,7 @@ groups:
           severity: warning
         annotations:
           summary: "Nodes run with --durable, but it is not in effect"
-          description: "A failover can still lose confirmed writes. Run ringctl status to see which nodes lack the option."
+          description: "A failover can still lose acknowledged writes. Run ringctl status to see which nodes lack the option."
 
       - alert: RingcacheHighLatency
         expr: |

@@ -108,7 +108,7 @@ CAUSE(DRAINED, "drained", WARNING, INFO, "is drained",
 CAUSE(RELAYED, "link_relayed", WARNING, INFO, "cannot reach a peer directly",
     "Requests take a detour through a third node", "Check the network between the nodes")
 CAUSE(DURABILITY_OFF, "durability_not_in_effect", WARNING, NOTICE, "has --durable, but durability is not in effect",
-    "Confirmed writes can be lost", "Run all nodes with --durable and automatic failover")
+    "Acknowledged writes can be lost", "Run all nodes with --durable and automatic failover")
 CAUSE(FEW_CONNECTIONS, "few_connections", WARNING, NOTICE, "has few connections left",
     "New connections may soon be refused", "Raise -c, or look for leaks with: ringctl stats conns")
 CAUSE(CERTIFICATE_EXPIRING, "certificate_expiring", WARNING, INFO, "has a certificate that expires within 14 days",
