@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """doc/backup.md, and the parts of durable.md and recovery.md that need the cluster of `ringctl init queue`."""
 
-import re
 import signal
 import time
 
@@ -26,17 +25,10 @@ def fill(page):
 
 
 def schedule(page):
-    """In place of systemd, systemctl runs the unit's command with the unit's variables."""
-    unit = (runner.TOP / "contrib/ringcached-backup.service.in").read_text(encoding="utf-8")
-    defaults, settings, command = re.search(r"Environment=(.*)\nEnvironmentFile=-(.*)\nExecStart=@bindir@/(.*)", unit).groups()
-    systemctl = page.machines.home / "systemctl"
-    systemctl.write_text(f"""#!/bin/sh
-case $* in
-enable*" ringcached-backup.timer") exec test -e {runner.TOP}/contrib/ringcached-backup.timer;;
-"start ringcached-backup.service") set -a; RINGCTL_CONFIG=/dev/null {defaults}; . {settings}; exec {command} >/dev/null;;
-esac
-""" + systemctl.read_text())
-    page.run("Schedule backups with systemd")
+    title = "Schedule backups with systemd"
+    assert runner.add_backup_service(page) == page.text(title, 1)
+    page.run(title, 0, 1)
+    page.run(title, 2)
 
 
 def rehearse(page):

@@ -6,6 +6,7 @@ import runner
 ITEMS = 500
 THREE = {"a": 1, "b": 2, "c": 3}
 ADD = "Add a node without init"
+REPLACE = "Replace a failed node without init"
 
 
 def check(page, **members):
@@ -18,6 +19,15 @@ def start(page):
     page.machines.fill(ITEMS)
     check(page, **THREE)
     assert "3 of 3 nodes compared: 0 settings differ" in page.run("Remember the connection")
+
+
+def rotate_secret(page):
+    """The old secret is refused. The later tasks show that new links work."""
+    page.shell("cp -p ringcached.secret old.secret")
+    page.run("Rotate the secret without init")
+    assert runner.follow(page, "cluster", "Rotate the secret", 1, 2).count(" new") >= 3
+    runner.follow(page, "cluster", "Rotate the secret", 2)
+    page.shell("! ringctl -S old.secret nodes remove b")
 
 
 def restarted_by(page, title):
@@ -46,11 +56,11 @@ def replace(page):
     """Node b fails and is replaced by d. Later its machine comes back."""
     page.machines.stop(2)
     page.run(ADD)
-    page.run("Replace a failed node", 0, 1)
+    page.run(REPLACE, 0, 1)
     check(page, a=1, c=3, d=4)
     page.machines.start(2)
     check(page, a=1, c=3, d=4)
-    page.run("Replace a failed node", 1)
+    page.run(REPLACE, 1)
     check(page, **THREE, d=4)
 
 
@@ -66,5 +76,5 @@ runner.require("redis-cli --version", "redis-cli")
 with runner.page("doc/cluster.md#Run a cluster without init", "doc/membership.md#Add a node without init",
                  "doc/upgrading.md#Roll back after using Redis clients", "doc/changes.md", "doc/recovery.md") as opened:
     opened.cannot_run("Recover from a crash of all nodes", "t/replicate/journals.py restarts clusters", 0, 1)
-    for task in start, roll_back, recover, replace, lose_quorum:
+    for task in start, rotate_secret, roll_back, recover, replace, lose_quorum:
         task(opened)

@@ -70,10 +70,14 @@ def peers_ignore_protected_mode(page):
 
 
 def outgrow(page):
-    """The passwords have changed since `init`, and must be the current ones afterwards."""
+    """The passwords have changed since `init`, and must be the current ones afterwards. Node c has the lines of `init add`."""
     for user in "app", "ops":
         page.shell(f"openssl rand -hex 20 | ringctl users password {user}")
+    page.shell("ssh 10.0.0.3 \"sed -i 's/^node .*/node c=10.0.0.3:6379/; s/^peers .*/join 10.0.0.1/' /etc/ringcached.conf\"")
+    page.shell("cli -n 1 LPUSH jobs waiting")
+    runner.add_backup_service(page)
     page.run("Outgrow one primary")
+    assert page.shell("cli -n 1 RPOP jobs").strip() == "waiting"
     assert page.shell("cli -h 10.0.0.3 MGET one two").split() == ["1", "2"]
     if FULL:
         page.run("Add capacity")

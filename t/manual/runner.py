@@ -221,7 +221,23 @@ def init_cluster(security, kind, options="", prepare=None):
         config.write_text(config.read_text() + "threads 1\nmemory-limit 64\n" + options)
     if prepare:
         prepare(security.machines.home / "ringcache-cluster")
-    security.run("Set up a secure cluster", 1)
+    security.run("Set up a secure cluster", 1, 3)
+    # The page's last block would store a key, but the scripts start with an empty cluster.
+    security.shell('redis-cli --no-auth-warning --cacert ringcache-cluster/app/ca.pem -u "$(cat ringcache-cluster/app/url)" PING | grep PONG')
+
+
+def add_backup_service(opened):
+    """In place of systemd, systemctl runs the unit's command with the unit's variables. Returns the default command."""
+    unit = (TOP / "contrib/ringcached-backup.service.in").read_text(encoding="utf-8")
+    defaults, settings, command = re.search(r"Environment=(.*)\nEnvironmentFile=-(.*)\nExecStart=@bindir@/(.*)", unit).groups()
+    systemctl = opened.machines.home / "systemctl"
+    systemctl.write_text(f"""#!/bin/sh
+case $* in
+enable*" ringcached-backup.timer") exec test -e {TOP}/contrib/ringcached-backup.timer;;
+"start ringcached-backup.service") set -a; RINGCTL_CONFIG=/dev/null {defaults}; . {settings}; exec {command} >/dev/null;;
+esac
+""" + systemctl.read_text())
+    return opened.shell(f"{defaults}; echo {command}")
 
 
 def quick_logins(directory):

@@ -3,7 +3,7 @@
 
 import runner
 from forms import FULL
-from runner import follow, testlib
+from runner import testlib
 
 ADMIN = "ringcache-cluster/admin"
 APP = "ringcache-cluster/app"
@@ -59,10 +59,9 @@ def replace_a_node(page):
     pool_client = page.text("Stay logged in after a reconnect")
     page.python(pool_client + "for n in range(20): cache.get(f'user:{n}')\nassert len(pool.hasher.nodes) == 2")
     if not FULL:
-        page.cannot_run("Replace a node", "membership.py adds and removes a node with the same commands")
+        page.cannot_run("Replace a failed node", "membership.py adds and removes a node with the same commands")
         return
-    follow(page, "membership", "Add a node")
-    page.run("Replace a node")
+    page.run("Replace a failed node")
     names = [node.split("=")[0] for node in page.shell("ringctl nodes list").split(",")]
     assert sorted(names) == ["a", "c", "d"], names
     assert page.shell("ringctl -s 10.0.0.4 get user:42").strip() == "Ada"
@@ -70,8 +69,9 @@ def replace_a_node(page):
 
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
 runner.require("command -v stunnel && redis-cli --version", "stunnel or redis-cli")
-with runner.page("doc/security.md", "doc/users.md", "doc/membership.md#Replace a node") as opened:
+with runner.page("doc/security.md", "doc/users.md", "doc/recovery.md#Replace a failed node") as opened:
     runner.init_cluster(opened, "cache")
+    opened.run("Set up a secure cluster", 3)
     opened.shell("ringctl hotkeys; ringctl bigkeys; ssh 10.0.0.1 ringctl -F /etc/ringcache/ringctl.conf backup secure.rcb")
     change_passwords(opened)
     opened.run("Log in", 0, 1)
