@@ -22,7 +22,6 @@
  * seconds ago are simply expired, and a longer downtime than DOWNTIME counts as that. */
 #define HISTORY_SECONDS  (INT64_C(1) << 24)
 #define DOWNTIME_SECONDS (UINT32_C(1) << 27)
-#define FIRST_TIME       2u /* 1 is in the past */
 
 #define DROPS_LEAST       ((size_t)16 << 20)
 #define MAINTENANCE_BYTES ((uint64_t)1 << 20)
@@ -367,12 +366,12 @@ prepare(struct load *l)
 		}
 	}
 	l->last.time = l->last.wall = j->disk->wall(j->disk);
-	j->zero = (int64_t)l->last.time - FIRST_TIME;
+	j->zero = (int64_t)l->last.time - REPLAY_FIRST_TIME;
 	if (newest == NULL)
 		return;
 	l->last = (struct logfile_block){.time = newest->time, .wall = newest->wall};
 	l->ceiling = newest->ceiling;
-	j->zero = (int64_t)oldest->time - FIRST_TIME;
+	j->zero = (int64_t)oldest->time - REPLAY_FIRST_TIME;
 	if (j->zero < newest->time - HISTORY_SECONDS)
 		j->zero = newest->time - HISTORY_SECONDS;
 	size_index(j, newest);
@@ -394,7 +393,8 @@ resume_exactly(const struct load *l, uint32_t last)
 	const int64_t epoch_ms =
 	    ((int64_t)l->last.wall - last) * 1000 + l->last.phase - LOGFILE_PHASE_ZERO;
 
-	return l->last.phase != 0 && last >= FIRST_TIME && j->disk->wall(j->disk) >= l->last.wall &&
+	return l->last.phase != 0 && last >= REPLAY_FIRST_TIME &&
+	    j->disk->wall(j->disk) >= l->last.wall &&
 	    store_epoch_resume(j->store, epoch_ms, last, j->disk->wall(j->disk));
 }
 
@@ -412,7 +412,7 @@ catch_up(struct load *l)
 	if (!is_clean(l))
 		store_seqno_raise(j->store, l->ceiling);
 	if (!resume_exactly(l, last))
-		store_clock_set(j->store, now > FIRST_TIME ? now : FIRST_TIME);
+		store_clock_set(j->store, now > REPLAY_FIRST_TIME ? now : REPLAY_FIRST_TIME);
 	if (l->last.flush_at != 0)
 		store_flush(j->store, journal_store_time(j, l->last.flush_at));
 	journal_take_clock(j);

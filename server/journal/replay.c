@@ -402,6 +402,7 @@ replay_block(struct replay *r, const struct logfile_block *block)
 	const uint32_t time = journal_store_time(r->journal, block->time);
 	struct slice bytes = block->payload;
 
+	r->is_ancient = block->time <= r->journal->zero;
 	overdraft_date(r->store, time);
 	/* The node has joined another cluster; see journal_forget_flushes. */
 	if (block->flushed < store_flushed(r->store))

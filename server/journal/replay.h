@@ -14,6 +14,9 @@ struct joined {
 	struct buffer bytes;
 };
 
+/* The store's clock is at least this after a load. 1 is in the past. */
+#define REPLAY_FIRST_TIME 2u
+
 struct replay {
 	struct journal *journal;
 	struct store *store;
@@ -21,6 +24,7 @@ struct replay {
 	struct lookahead *ahead;
 	uint32_t now;
 	uint32_t next_time; /* see follow_clock */
+	bool is_ancient;    /* the present block is older than the beginning of the store's clock */
 	uint64_t bytes_since;
 	uint64_t flush_done;  /* see struct journal_loaded */
 	bool has_gap;         /* the items lack changes, none of which was acknowledged */
@@ -56,7 +60,7 @@ static inline struct item_record
 replay_item_of(
     const struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
-	return (struct item_record){.type = record->type,
+	struct item_record item = {.type = record->type,
 	    .marks = record->marks,
 	    .hits = record->warmth,
 	    .ms = record->ms,
@@ -68,6 +72,13 @@ replay_item_of(
 	    .token = record->version,
 	    .key = key,
 	    .value = record->value};
+
+	/* Another ancient record may extend the TTL, so the item lives until the clock moves. */
+	if (unlikely(r->is_ancient) && item.exptime != 0 && item.exptime < REPLAY_FIRST_TIME) {
+		item.exptime = REPLAY_FIRST_TIME;
+		item.ms = 0;
+	}
+	return item;
 }
 
 void replay_init(struct replay *r, struct journal *j, struct lookahead *ahead);

@@ -231,6 +231,21 @@ Test(items, get_their_ttl_after_decades_of_downtime)
 	cr_assert(id_of(0) == 1 && rig_get(&rig, 1).ttl == 10);
 }
 
+Test(items, outlive_a_ttl_that_was_removed_long_ago)
+{
+	rig_start(&rig);
+	for (unsigned key = 0; key < 3; key++)
+		rig_set(&rig, key, (struct rig_item){.id = 1, .ttl = 100});
+	rig_pass(&rig, SECOND_US);
+	rig_touch(&rig, 0, 0);
+	rig_touch(&rig, 1, 1000);
+	rig_end(&rig, RIG_STOP);
+	rig.disk.wall_step += 365 * 86400;
+	rig_start(&rig);
+	crash();
+	cr_assert(id_of(0) == 1 && id_of(1) == 0 && id_of(2) == 0);
+}
+
 Test(items, stay_flushed)
 {
 	rig_start(&rig);
