@@ -65,8 +65,9 @@ part_unstable() {
 	build_plain && tests long-unstable build/plain check-unstable
 }
 
+# The bounds are those of an idle machine, so the tests run one at a time.
 part_timing() {
-	build_plain && TIME_BOUNDS=on tests long-timing build/plain check-timing
+	build_plain && TIME_BOUNDS=on TEST_JOBS=${TEST_JOBS:-1} tests long-timing build/plain check-timing
 }
 
 # in_mode MODE [TARGET]: the short forms, which have all of their stories in a mode (t/lib/forms.py).
