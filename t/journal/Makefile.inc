@@ -5,6 +5,7 @@ CRITERION_UNIT += \
 	t/journal/test_crashes \
 	t/journal/test_durable \
 	t/journal/test_failures \
+	t/journal/test_faults \
 	t/journal/test_full \
 	t/journal/test_groups \
 	t/journal/test_journal \
@@ -21,11 +22,12 @@ t_journal_test_durable_SOURCES = t/journal/test_durable.c $(JOURNAL_RIG)
 t_journal_test_failures_SOURCES = t/journal/test_failures.c $(JOURNAL_RIG)
 t_journal_test_failures_LDFLAGS = $(WRAP_ALLOCATORS) \
 	-Wl,--wrap=replay_block,--wrap=reallocarray,--wrap=aligned_alloc,--wrap=buffer_peek
+t_journal_test_faults_SOURCES = t/journal/test_faults.c t/journal/cases.h $(JOURNAL_RIG)
 t_journal_test_full_SOURCES = t/journal/test_full.c $(JOURNAL_RIG)
 t_journal_test_groups_SOURCES = t/journal/test_groups.c $(JOURNAL_RIG)
 t_journal_test_groups_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_append
 t_journal_test_large_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_position
-t_journal_test_journal_SOURCES = t/journal/test_journal.c $(JOURNAL_RIG)
+t_journal_test_journal_SOURCES = t/journal/test_journal.c t/journal/cases.h $(JOURNAL_RIG)
 t_journal_test_large_SOURCES = t/journal/test_large.c $(JOURNAL_RIG)
 t_journal_test_load_SOURCES = t/journal/test_load.c $(JOURNAL_RIG)
 t_journal_test_retain_SOURCES = t/journal/test_retain.c $(JOURNAL_RIG)
