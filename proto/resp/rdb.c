@@ -71,18 +71,24 @@ decode(struct rdb_reader *r, struct rdb_input *in, struct dump_string string, un
 	return string.encoding == DUMP_PLAIN ? string.bytes : keep(r, in, string, which);
 }
 
-/* Takes a string. The usual one is plain, with a length of one byte. */
-static inline struct dump_string
+static struct dump_string
 take_string(const struct rdb_reader *r, struct rdb_input *in)
+{
+	return rdb_take_string(in, r->string_max);
+}
+
+/* Takes the usual string, which is plain and has a length of one byte. False if the next is not. */
+static inline bool
+take_short(const struct rdb_reader *r, struct rdb_input *in, struct slice *to)
 {
 	const size_t len = in->bytes.len > 0 ? (unsigned char)in->bytes.ptr[0] : SIZE_MAX;
 
 	if (len >= RDB_LENGTH_14 || len >= in->bytes.len || len > r->string_max ||
 	    in->status != RDB_OK)
-		return rdb_take_string(in, r->string_max);
+		return false;
+	*to = slice_of(in->bytes.ptr + 1, len);
 	slice_advance(&in->bytes, 1 + len);
-	return (struct dump_string){
-	    .size = len, .bytes = slice_of(in->bytes.ptr - len, len), .encoding = DUMP_PLAIN};
+	return true;
 }
 
 static void
@@ -149,17 +155,21 @@ static void
 read_member(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e)
 {
 	struct dump_string name;
+	bool is_short;
 
 	if (r->type == RDB_TYPE_HASH_OFFSETS || r->type == RDB_TYPE_HASH_TIMES)
 		e->n.time_ms = take_offset(r, in);
-	name = take_string(r, in);
-	if (r->family == RDB_HASH)
+	is_short = take_short(r, in, &e->name);
+	if (!is_short)
+		name = take_string(r, in);
+	if (r->family == RDB_HASH && !take_short(r, in, &e->value))
 		e->value = decode(r, in, take_string(r, in), 1);
-	else if (r->family == RDB_ZSET)
+	if (r->family == RDB_ZSET)
 		e->n.score = take_score(r, in);
 	if (r->type == RDB_TYPE_HASH_DEADLINES)
 		e->n.time_ms = take_deadline(in);
-	e->name = decode(r, in, name, 0);
+	if (!is_short)
+		e->name = decode(r, in, name, 0);
 	e->kind = RDB_MEMBER;
 }
 
@@ -456,7 +466,7 @@ rdb_next(struct rdb_reader *r, struct slice *input, struct rdb_event *event)
 	*event = (struct rdb_event){.name = {"", 0}, .value = {"", 0}};
 	steps[r->at.stage](r, &in, event);
 	if (in.status == RDB_OK)
-		*input = in.bytes;
+		slice_advance(input, input->len - in.bytes.len);
 	else
 		r->at = before;
 	return in.status;
