@@ -9,7 +9,7 @@ ACLOCAL_AMFLAGS =
 AM_CPPFLAGS = -I$(top_srcdir) -I$(top_builddir) -include $(top_srcdir)/base/banned.h \
 	$(JANSSON_CFLAGS) $(LIBCRYPTO_CFLAGS) $(LIBEVENT_CFLAGS) $(LIBURING_CFLAGS) $(LUA_CFLAGS) $(LZF_CFLAGS) $(SASL_CFLAGS) $(URCU_CFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS)
 # With fused multiply-adds, as on arm64, geo replies would differ from those of Redis and of x86 nodes.
-AM_CFLAGS = -std=gnu17 -ffp-contract=off -pthread $(RC_WARN_CFLAGS) $(RC_SAN_CFLAGS)
+AM_CFLAGS = -std=gnu17 -ffp-contract=off -pthread $(RC_TUNE_CFLAGS) $(RC_WARN_CFLAGS) $(RC_SAN_CFLAGS)
 AM_LDFLAGS = -pthread $(RC_SAN_LDFLAGS)
 
 EXTRA_DIST =

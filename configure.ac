@@ -42,6 +42,11 @@ m4_foreach_w([flag], [-Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conv
 	-Wformat=2 -Wnull-dereference -Wpointer-arith -Wwrite-strings -Wimplicit-fallthrough
 	-Wduplicated-cond -Wlogical-op -Wthread-safety], [RC_TRY_CFLAG(flag, [RC_WARN_CFLAGS])])
 
+# On x86, GCC clears all but the smallest structures with "rep stos", which is slow to start. With
+# this flag it uses vector stores, and memset for large ones.
+RC_TRY_CFLAG([-mstringop-strategy=libcall], [RC_TUNE_CFLAGS])
+AC_SUBST([RC_TUNE_CFLAGS])
+
 AC_ARG_ENABLE([werror],
 	[AS_HELP_STRING([--enable-werror], [turn compiler warnings into errors])])
 AS_IF([test "x$enable_werror" = xyes], [RC_WARN_CFLAGS="$RC_WARN_CFLAGS -Werror"])
