@@ -12,6 +12,7 @@ sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), name) f
 
 import restartable  # noqa: E402
 import testlib  # noqa: E402
+import timing  # noqa: E402
 import voting  # noqa: E402
 from forms import sized  # noqa: E402
 from journaled import DATA_DIR  # noqa: E402
@@ -81,7 +82,7 @@ def a_large_push_does_not_copy_the_queue():
 
 
 def a_replica_may_take_seconds_to_save_a_copy():
-    """Only in the full form: it needs a large key, and a machine that delays no node by itself."""
+    """A time bound: no worker pauses for as long as a lease. So it needs an idle machine."""
     with tempfile.TemporaryDirectory() as disk:
         directories = {n: ["--data-dir=%s/%d" % (disk, n)] for n in range(3)}
         with restartable.Nodes(3, [*QUEUE, "-m", "2000"], directories) as cluster:
@@ -98,5 +99,7 @@ def a_replica_may_take_seconds_to_save_a_copy():
 
 
 if __name__ == "__main__":
-    voting.run([a_transaction_may_exceed_the_backlog,
-                *sized([], [a_large_push_does_not_copy_the_queue, a_replica_may_take_seconds_to_save_a_copy])], __doc__)
+    stories = [a_transaction_may_exceed_the_backlog, *sized([], [a_large_push_does_not_copy_the_queue])]
+    if timing.ENFORCED:
+        stories += sized([], [a_replica_may_take_seconds_to_save_a_copy])
+    voting.run(stories, __doc__)
