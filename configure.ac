@@ -1,5 +1,5 @@
 AC_PREREQ([2.71])
-AC_INIT([ringcache], [0.5.0])
+AC_INIT([ringcache], [0.6.0])
 AC_CONFIG_SRCDIR([slab/store.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_HEADERS([config.h])

@@ -46,6 +46,7 @@
  *	8   what release 0.4.0 adds: edits of strings, expiry of hash fields, functions, and
  *	    operators' commands for all nodes. Both ends learn it
  *	9   what release 0.5.0 adds. Both ends learn it
+ *	10  what release 0.6.0 adds. Both ends learn it
  */
 #define FRAME_VERSION          2u
 #define FRAME_VERSION_0_2      3u /* that of release 0.2.0 */
@@ -56,7 +57,8 @@
 #define FRAME_VERSION_REDIS    7u
 #define FRAME_VERSION_0_4      8u
 #define FRAME_VERSION_0_5      9u
-#define FRAME_VERSION_ACCEPTED FRAME_VERSION_0_5 /* in a HELLO */
+#define FRAME_VERSION_0_6      10u
+#define FRAME_VERSION_ACCEPTED FRAME_VERSION_0_6 /* in a HELLO */
 
 #define FRAME_HEAD        32u
 #define FRAME_MAX         (128u << 10)

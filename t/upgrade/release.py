@@ -17,6 +17,7 @@ COMMITS = {
     "0.2.0": "22f4bdf0f5e6aa551c0fdb28763d53c03889153b",
     "0.3.0": "c6f81762d2d280c21059e400d5631f824942830b",
     "0.4.0": "8525f9b24fc35563a9813b2883e6397d30d53739",
+    "0.5.0": "4cfdfe8d6164819363d605597b9d4a3e0a3cffde",
 }
 
 # Saves CPU time: automake skips the tests, and the server's common headers are precompiled in place of
