@@ -2,6 +2,7 @@
 
 SCRIPT_TESTS += \
 	t/lib/netlab.py \
+	t/lib/test_job_judge.py \
 	t/lib/test_ledger.py \
 	t/lib/test_region_judge.py \
 	t/lib/test_rotation.py \
@@ -26,6 +27,8 @@ EXTRA_DIST += \
 	t/lib/forms.py \
 	t/lib/grouping.py \
 	t/lib/history.py \
+	t/lib/init_queue.py \
+	t/lib/job_judge.py \
 	t/lib/journaled.py \
 	t/lib/labcluster.py \
 	t/lib/ledger.py \

@@ -7,6 +7,7 @@ import shutil
 import signal
 import subprocess
 
+import init_queue
 import netlab
 import testcluster
 import testlib
@@ -22,12 +23,16 @@ OPTIONS = ["-v", "-m", str(MEMORY_MB), "--replication-backlog=%d" % BACKLOG_MB]
 FEATURES = ["--hot-keys", "--hot-keys-rate=1", "--compress"]
 
 # SYNC is that of the journal, or None without --data-dir. REFILL_RATE is in MB/s; 0 = no limit.
+# INIT is the placement of a cluster with the configuration of `ringctl init queue`, or None. JOBS enables what job queues need.
 Setup = collections.namedtuple("Setup", "nodes replicas threads memory_file state_dir minority zones features sync durable etcd structures single slots "
-                               "refill_rate memory_mb",
-                               defaults=[False, None, False, False, False, False, False, 0, MEMORY_MB])
+                               "refill_rate memory_mb init jobs",
+                               defaults=[False, None, False, False, False, False, False, 0, MEMORY_MB, None, False])
 
 
 def options_of(setup):
+    if setup.init:
+        sharded = ["--placement=sharded", "--hash-tags"] if setup.init == "sharded" else []
+        return ["-v", init_queue.option(), "--data-dir={directory}", *sharded]
     options = [*OPTIONS, "-t", str(setup.threads), "--replicas=%d" % setup.replicas, "--minority=" + setup.minority]
     options += ["-m", str(setup.memory_mb)] if setup.memory_mb != MEMORY_MB else []
     options += ["-e", "{directory}/items"] if setup.memory_file else []
@@ -37,6 +42,7 @@ def options_of(setup):
     options += ["--placement=single"] if setup.single else ["--ring=slots"] if setup.slots else []
     options += ["--refill-rate=%d" % setup.refill_rate] if setup.refill_rate else []
     options += FEATURES if setup.features else []
+    options += ["--scripts"] if setup.jobs else []
     return options
 
 
@@ -89,6 +95,8 @@ class FaultCluster:
         options += ["--state-dir=" + self._state_dir(node)] if self.setup.state_dir else []
         options += ["--secret=" + self.wrong_secret.name] if wrong_secret else []
         self.processes[node] = self.servers.launch(node, *options, piped_log=piped_log).process
+        if self.setup.init:
+            testlib.tls_ports.add(PORT)
 
     def blocked_log(self, node):
         return self.servers[node].blocked_log()
@@ -154,7 +162,8 @@ class FaultCluster:
 
     def ringctl(self, node, *arguments):
         """Runs ringctl on NODE's machine. Returns its exit status and its output."""
-        done = self.servers.run_ringctl(*arguments, node=self.servers[node], status=None, timeout=None, preexec_fn=testlib.die_with_parent)
+        tls = ["--ca=" + testlib.certificate(), "--cert=" + testlib.certificate()] if self.setup.init else []
+        done = self.servers.run_ringctl(*tls, *arguments, node=self.servers[node], status=None, timeout=None, preexec_fn=testlib.die_with_parent)
         return done.returncode, done.output
 
     def voters(self, node):

@@ -13,6 +13,8 @@ COLD = [b"cold:%d" % n for n in range(1200)]  # most stay untouched during a fau
 KINDS = ("set", "set", "set", "delete", "expire")
 PAUSE = 0.02  # seconds between the requests of a background client
 TIMEOUT = 5.0
+# A certificate logs nobody in while a node's cluster users are not current.
+NOT_LOGGED_IN = (b"CLIENT_ERROR unauthenticated\r\n", b"CLIENT_ERROR bad authentication token format\r\n")
 
 ErrorReply = collections.namedtuple("ErrorReply", "at node to_read line")
 
@@ -24,8 +26,8 @@ class WrongReply(Exception):
 class Client:
     """Sends requests to one node, and reconnects as needed. A request without a reply has an unknown outcome."""
 
-    def __init__(self, ledger, cluster, node):
-        self.ledger, self.cluster, self.node = ledger, cluster, node
+    def __init__(self, ledger, cluster, node, may_be_locked_out=False):
+        self.ledger, self.cluster, self.node, self.may_be_locked_out = ledger, cluster, node, may_be_locked_out
         self.connection = None
         self.counts = collections.Counter()
         self.violations = []
@@ -55,6 +57,8 @@ class Client:
     def _reply(self, *expected, to_read=False):
         """The next line. It must start with one of EXPECTED, or be a SERVER_ERROR."""
         line = self.connection.line()
+        if line in NOT_LOGGED_IN and self.may_be_locked_out:
+            raise ConnectionRefusedError(line)
         if line.startswith(b"SERVER_ERROR"):
             self.counts["error replies"] += 1
             self.errors.append(ErrorReply(time.monotonic(), self.node, to_read, line))

@@ -2,8 +2,11 @@ include t/long/tests.inc
 
 EXTRA_DIST += \
 	t/long/arm64_guest.py \
+	t/long/fault_job_kinds.py \
+	t/long/fault_jobs.py \
 	t/long/fault_kinds.py \
 	t/long/fault_list.py \
+	t/long/fault_messages.py \
 	t/long/fault_queues.py \
 	t/long/fault_trial.py \
 	t/long/hung_disk.c \

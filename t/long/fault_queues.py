@@ -4,6 +4,7 @@ import collections
 import contextlib
 import itertools
 
+import init_queue
 import resp
 from ledger import Violation
 from ledger_client import TIMEOUT, Load
@@ -16,6 +17,16 @@ class Connection(resp.Resp):
     def __init__(self, cluster, node, timeout=TIMEOUT):
         self.socket = cluster.connect(node, timeout).socket
         self.file = self.socket.makefile("rb")
+
+    @classmethod
+    def of_application(cls, cluster, node, database=0, timeout=TIMEOUT):
+        """Logs in and selects its database, as a client library does."""
+        c = cls(cluster, node, timeout)
+        login = [init_queue.app_login()] if cluster.setup.init else []
+        if set(replies := c.pipeline([*login, ("SELECT", database)])) != {"OK"}:
+            c.close()
+            raise ConnectionRefusedError(replies)
+        return c
 
 
 class Queues(Load):

@@ -52,7 +52,7 @@ class Trial:
 
     @contextlib.contextmanager
     def client(self, node):
-        client = Client(self.ledger, self.cluster, node)
+        client = Client(self.ledger, self.cluster, node, may_be_locked_out=bool(self.setup.init))
         try:
             yield client
         finally:

@@ -1,16 +1,19 @@
 #!/usr/bin/python3
-"""Random faults in clusters of real processes, for 20 minutes: no stale value, no lost write, no needless outage.
+"""Random faults in clusters of real processes, for 20 minutes: no stale value, no lost write or job, no needless outage.
 
-    random_faults.py [--seconds S] [--seed N] [--only FAULT[,FAULT...]] [--setup FIELD=VALUE[,...]]
+    random_faults.py [--seconds S] [--seed N] [--only jobs|FAULT[,FAULT...]] [--setup FIELD=VALUE[,...]]
 
 Each cluster has a random setup (size, zones, replicas, -e, --state-dir, --minority, --data-dir, --durable
 with either --sync, etcd, structures, ring), of which --setup fixes fields, as in durable=True. It goes through a few
 faults of fault_kinds.py under a light load. Half of the clusters also cache hot keys, compress their
-items, and change their pools during the faults. The checks:
+items, and change their pools during the faults. Every other cluster is a durable job queue, sharded or
+with the configuration of `ringctl init queue`, and gets the faults of fault_job_kinds.py; --only jobs
+selects those. The checks:
 
 - No read returns a deleted, overwritten, flushed or expired value, except as t/lib/ledger.py lists.
 - No write that was waited for is lost to a single failure, or with --durable to any fault.
 - A large list in a durable cluster loses no element, with full memory, slow copies or changed limits (fault_list.py).
+- Each accepted job is delivered once. Each block that wrote has published, and what ran of a pipeline is a prefix.
 - All keys are writable while a majority of the voters is up and connected.
 - Requests do not fail during a planned change, or when all nodes pause.
 - The cluster recovers completely after each fault, and no node crashes.
@@ -31,6 +34,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import netlab
 import testlib
+from fault_job_kinds import JOB_FAULTS, JOB_SETUP
 from fault_kinds import FAULTS, FINAL_FAULTS, REQUIRES
 from fault_trial import Stuck, Trial
 from faultcluster import MEMORY_MB, FaultCluster, Setup
@@ -40,12 +44,17 @@ EXAMPLES = 2  # violations of each kind that are printed for one fault
 SETUPS = {"nodes": (3, 3, 5), "replicas": (1, 1, 2), "threads": (1, 2), "memory_file": (False, True), "state_dir": (False, True),
           "minority": ("readonly", "refuse"), "zones": (False,), "features": (False, True),
           "sync": (None, None, "second", "always"), "durable": (False, True), "etcd": (False, False, True), "structures": (False, True),
-          "single": (False, False, False, True), "slots": (False, False, True), "refill_rate": (0,), "memory_mb": (MEMORY_MB,)}
+          "single": (False, False, False, True), "slots": (False, False, True), "refill_rate": (0,), "memory_mb": (MEMORY_MB,),
+          "init": (None, None, "single", "single", "sharded"), "jobs": (False,)}
 
 
 def random_setup(chance, faults):
-    choices = collections.ChainMap(*(REQUIRES.get(fault, {}) for fault in faults), SETUPS)
+    # The other faults flush, and expect reads from a node without a quorum. A cluster from init refuses both.
+    family = JOB_SETUP if faults[0] in JOB_FAULTS else {"init": [None]}
+    choices = collections.ChainMap(family, *(REQUIRES.get(fault, {}) for fault in faults), SETUPS)
     setup = Setup(*(chance.choice(choices[field]) for field in Setup._fields))
+    if setup.init:
+        setup = setup._replace(replicas=1, threads=2, state_dir=False, single=setup.init == "single", slots=False)
     if setup.durable and not setup.sync:
         setup = setup._replace(sync=chance.choice(("second", "always")))
     return setup._replace(memory_file=setup.memory_file and not setup.sync)
@@ -139,17 +148,20 @@ def run_cluster(seed, faults, end, report):
 def main():
     arguments = testlib.arguments_of(__doc__, seconds=1200.0, setup="")
     fix_fields(arguments.setup)
-    by_name = {fault.__name__: fault for fault in FAULTS}
+    by_name = {fault.__name__: fault for fault in FAULTS + JOB_FAULTS}
     names = arguments.only.split(",") if arguments.only else list(by_name)
+    if names == ["jobs"]:
+        names = [fault.__name__ for fault in JOB_FAULTS]
     if not set(names) <= set(by_name):
-        sys.exit("--only takes these faults: " + ", ".join(by_name))
+        sys.exit("--only takes the word jobs, or these faults: " + ", ".join(by_name))
     reason = netlab.skip_reason()
     if reason:
         testlib.skip(reason)
-    faults = deck([by_name[name] for name in names], random.Random(arguments.chance.random()))
+    families = [[by_name[name] for name in names if by_name[name] in family] for family in (JOB_FAULTS, FAULTS)]
+    decks = itertools.cycle([deck(faults, random.Random(arguments.chance.random())) for faults in families if faults])
     report, begin = Report(), time.monotonic()
     while time.monotonic() < begin + arguments.seconds:
-        run_cluster(arguments.chance.getrandbits(32), list(for_one_cluster(faults)), begin + arguments.seconds, report)
+        run_cluster(arguments.chance.getrandbits(32), list(for_one_cluster(next(decks))), begin + arguments.seconds, report)
     report.show(time.monotonic() - begin)
     sys.exit(1 if report.violations else 0)
 
