@@ -82,7 +82,7 @@ def a_large_push_does_not_copy_the_queue():
 
 
 def a_replica_may_take_seconds_to_save_a_copy():
-    """A time bound: no worker pauses for as long as a lease. So it needs an idle machine."""
+    """That no node fails over is a time bound: no worker pauses for as long as a lease."""
     with tempfile.TemporaryDirectory() as disk:
         directories = {n: ["--data-dir=%s/%d" % (disk, n)] for n in range(3)}
         with restartable.Nodes(3, [*QUEUE, "-m", "2000"], directories) as cluster:
@@ -92,14 +92,16 @@ def a_replica_may_take_seconds_to_save_a_copy():
                     write(c, ("RPUSH", "queue", *[b"x" * 1000] * 1000))
                 cluster.settle()
                 topology = voting.topology(primary)
-                for command in ("COPY", "queue", "copy"), ("LTRIM", "queue", 0, 1), ("DEL", "copy"):
+                count = ask(primary, "LLEN", "queue")
+                for command, lengths in ((("COPY", "queue", "copy"), [count, count]), (("LTRIM", "queue", 0, 1), [2, count]),
+                                         (("DEL", "copy"), [2, 0])):
                     with small_writes(primary):
                         write(c, command)
-                    assert voting.topology(primary) == topology, command
+                    timing.check(voting.topology(primary) == topology, "a failover during " + command[0])
+                    ask(primary, *command)  # A failover may have cancelled it, and a repetition is harmless.
+                    assert [ask(primary, "LLEN", key) for key in ("queue", "copy")] == lengths, command
 
 
 if __name__ == "__main__":
-    stories = [a_transaction_may_exceed_the_backlog, *sized([], [a_large_push_does_not_copy_the_queue])]
-    if timing.ENFORCED:
-        stories += sized([], [a_replica_may_take_seconds_to_save_a_copy])
-    voting.run(stories, __doc__)
+    voting.run([a_transaction_may_exceed_the_backlog,
+                *sized([], [a_large_push_does_not_copy_the_queue, a_replica_may_take_seconds_to_save_a_copy])], __doc__)
