@@ -1,6 +1,7 @@
 # podman build -t ringcached .        (or docker build -f Containerfile)
 # podman run -p 11211:11211 ringcached -m 1024
 # podman run -p 127.0.0.1:6379:6379 ringcached --profile=redis --no-protected-mode
+# podman run -p 6379:6379 -e REDIS_PASSWORD ringcached --profile=redis
 #
 # Put options after the image name. For a warm restart, mount a tmpfs from the host and use -e:
 # podman run -v /dev/shm/ringcached:/items ringcached -m 1024 -e /items/items

@@ -185,22 +185,28 @@ end_draft(struct acl *acl, const char *name, struct draft *d, bool is_valid)
 }
 
 static bool
-check_name(const struct acl *acl, const char *name, char *problem)
+has_user(const struct acl *acl, const char *name)
 {
 	struct slice records = buffer_bytes(&acl->records);
 	struct record r;
 
+	while (take_record(&records, &r))
+		if (slice_is(r.name, name))
+			return true;
+	return false;
+}
+
+static bool
+check_name(const struct acl *acl, const char *name, char *problem)
+{
 	if (name[0] == '\0' || strlen(name) > USER_TEXT_MAX || strpbrk(name, SPACES) != NULL ||
 	    strcmp(name, USER_ANYBODY) == 0)
 		return acl_refuse(problem, "a user name has 1 to %u bytes, no spaces, and is not *",
 		    USER_TEXT_MAX);
 	if (acl->count >= USER_ACL_MAX)
 		return acl_refuse(problem, "there are more than %u users", USER_ACL_MAX);
-	while (take_record(&records, &r))
-		if (slice_is(r.name, name))
-			return acl_refuse(problem,
-			    "the user \"%.60s\" is already defined on an earlier line", name);
-	return true;
+	return !has_user(acl, name) ||
+	    acl_refuse(problem, "the user \"%.60s\" is already defined on an earlier line", name);
 }
 
 bool
@@ -237,6 +243,43 @@ add_default(struct acl *acl, const char *password)
 	}
 	buffer_printf(&d.root.commands, " +@all");
 	end_draft(acl, USER_DEFAULT, &d, true);
+}
+
+bool
+acl_admits_anybody(const struct acl *acl)
+{
+	return !acl->has_default || has_user(acl, USER_ANYBODY);
+}
+
+bool
+acl_has_login(const struct acl *acl)
+{
+	return acl->count > (has_user(acl, USER_ANYBODY) ? 2u : 0u);
+}
+
+void
+acl_replace_nopass(struct acl *acl, const char *password)
+{
+	char hash[PASSWORD_HASH_MAX] = "", digest[PASSWORD_SHA256_LEN + 1];
+	struct buffer old = acl->records;
+	struct record r;
+
+	if (!has_user(acl, USER_ANYBODY))
+		return;
+	password_sha256(slice_of_string(password), digest);
+	(void)password_list_add(hash, slice_of_string(digest));
+	acl->records = (struct buffer){.failed = old.failed};
+	acl->count--;
+	for (struct slice rest = buffer_bytes(&old); take_record(&rest, &r);) {
+		if (slice_is(r.name, USER_ANYBODY))
+			continue;
+		buffer_append_u64(&acl->records, r.is_on);
+		buffer_append_counted(&acl->records, r.name);
+		buffer_append_counted(
+		    &acl->records, slice_is(r.name, USER_DEFAULT) ? slice_of_string(hash) : r.hash);
+		buffer_append_counted(&acl->records, r.selectors);
+	}
+	buffer_fini(&old);
 }
 
 struct acl_rename *

@@ -42,6 +42,14 @@ struct acl {
  * reason in PROBLEM, which never quotes a password. */
 bool acl_add(struct acl *acl, char *const *words, size_t count, char problem[ACL_PROBLEM_MAX]);
 
+/* Whether, without a password for acl_finish(), clients need not log in; and whether ACL has any
+ * user other than a "default" with nopass. */
+bool acl_admits_anybody(const struct acl *acl);
+bool acl_has_login(const struct acl *acl);
+
+/* If "default" was added with nopass, gives it PASSWORD instead. Its other rules stay. */
+void acl_replace_nopass(struct acl *acl, const char *password);
+
 /* Fills USERS, which needs users_fini() in either case. Unless it was added, the user "default" may
  * do everything, with PASSWORD or, if that is NULL, without one. If "default" needs no password,
  * USERS also has USER_ANYBODY with the same rules. False if memory is out. */

@@ -5,9 +5,16 @@
 #include <string.h>
 
 #include "auth/password.h"
+#include "base/log.h"
 #include "base/text_file.h"
 
 #define FILE_MAX 65536u
+
+bool
+login_ends_in_space(struct slice password)
+{
+	return password.len > 0 && memchr(" \t", password.ptr[password.len - 1], 2) != NULL;
+}
 
 static bool
 split(struct slice line, struct login_file *login)
@@ -101,6 +108,8 @@ login_file_read_users(struct users *users, const char *path, char error[USERS_ER
 
 	if (!open_password(&file, path, error, USERS_ERROR_MAX))
 		return false;
+	if (login_ends_in_space(without_line_ends(file.text)))
+		log_warn("--password-file %s: " LOGIN_ENDS_IN_SPACE, path);
 	password_sha256(without_line_ends(file.text), bare);
 	password_sha256(file.text, whole);
 	text_file_fini(&file);

@@ -14,6 +14,12 @@ struct login_file {
 	char name[LOGIN_TEXT_MAX], password[LOGIN_TEXT_MAX]; /* together shorter than one array */
 };
 
+#define LOGIN_ENDS_IN_SPACE                                                                        \
+	"the password ends in a space, which clients must send too; remove the space unless it is meant"
+
+/* Whether PASSWORD deserves the warning above. A tab counts as a space. */
+bool login_ends_in_space(struct slice password);
+
 /* Reads the file at PATH, the argument of OPTION. On failure, returns false and writes a message to
  * ERROR. */
 bool login_file_read(

@@ -547,6 +547,8 @@ main(int argc, char **argv)
 		aim_at_parent(&options);
 	else if (uses_remembered(&options, command, &arguments))
 		apply_remembered(&options, given);
+	if (has_word("ready status wait", command->name))
+		user_from_image(&options);
 	apply_url_database(&options, command, &arguments);
 	fit_options(&options, command);
 	if (!fleet_has_database(&options, options.redis_db))

@@ -150,6 +150,10 @@ const char *user_of(const struct options *o);
 /* In place of a path in options.user. */
 extern const char user_in_url[];
 
+/* In the container image, if O has no credentials and its server is local, makes the password of
+ * the image's variables its login. A health check then works when the server requires that password. */
+void user_from_image(struct options *o);
+
 /* Replaces the result of user_of, while no other thread runs. Both texts must fit USER_MAX together. */
 void user_set(const char *name, const char *password);
 

@@ -2,10 +2,14 @@
  * Each file is read when it is first needed, by whichever thread that is. */
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "auth/image_variables.h"
 #include "cluster/secrets.h"
 #include "ringctl/ringctl.h"
+
+#define MEMCACHED_PORT 11211
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static char user[USER_MAX];
@@ -43,6 +47,49 @@ user_set(const char *name, const char *password)
 	const int len = snprintf(user, sizeof(user), "%s %s", name, password);
 
 	ASSERT(len > 0 && (size_t)len < sizeof(user));
+}
+
+/* Returns false if the server is not only this container's own. */
+static bool
+find_local_port(const struct options *o, uint16_t *port)
+{
+	struct slice list = slice_of_string(o->server);
+	struct address a, other;
+
+	if (!address_next(&list, &a) || address_next(&list, &other))
+		return false;
+	*port = a.port;
+	return slice_has_prefix(a.host, "/") || slice_is(a.host, "127.0.0.1") ||
+	    slice_is(a.host, "localhost") || slice_is(a.host, "::1");
+}
+
+static void
+try_image(struct options *o, const struct image *image)
+{
+	const struct image_variable v = image_variable_find(image->password);
+	char error[IMAGE_ERROR_MAX], *password;
+
+	if (o->user != NULL || (password = image_variable_read(&v, error)) == NULL)
+		return;
+	if (password[0] != '\0' && strlen(password) <= USER_TEXT_MAX) {
+		o->user = image->password;
+		user_set(USER_DEFAULT, password);
+	}
+	free(password);
+}
+
+void
+user_from_image(struct options *o)
+{
+	uint16_t port;
+
+	if (!image_is_running() || is_operator(o) || !find_local_port(o, &port))
+		return;
+	if (port == MEMCACHED_PORT)
+		try_image(o, &image_of_memcached);
+	try_image(o, &image_of_redis);
+	try_image(o, &image_of_valkey);
+	try_image(o, &image_of_memcached);
 }
 
 static void

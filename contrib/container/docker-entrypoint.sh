@@ -3,8 +3,14 @@
 # that the images of Redis and Valkey accept.
 set -eu
 
-data=${RINGCACHE_IMAGE_DATA:-/data}
+export RINGCACHE_IMAGE_DATA="${RINGCACHE_IMAGE_DATA:-/data}"
+data=$RINGCACHE_IMAGE_DATA
 program=${RINGCACHE_IMAGE_PROGRAM:-ringcached}
+
+# The server then leaves Bitnami's variables for the password of Redis alone.
+case ${1:-} in
+memcached | */memcached | *memcached.conf) export RINGCACHE_IMAGE_PROGRAM=memcached ;;
+esac
 
 case ${1:--} in
 -*) set -- "$program" "$@" ;;

@@ -11,6 +11,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "auth/login_file.h"
 #include "auth/password.h"
 #include "auth/users_edit.h"
 #include "ringctl/buffer.h"
@@ -103,6 +104,8 @@ read_password(bool is_new)
 		    "the password is empty; for a user who authenticates with a certificate, use --no-password");
 	if (strlen(password) > USER_TEXT_MAX)
 		die(STATUS_USAGE, "the password is longer than %u bytes", USER_TEXT_MAX);
+	if (is_new && login_ends_in_space(slice_of_string(password)))
+		(void)fputs("ringctl: warning: " LOGIN_ENDS_IN_SPACE "\n", stderr);
 	if (is_new && isatty(STDIN_FILENO)) {
 		read_line("Repeat password: ", again);
 		if (strcmp(password, again) != 0)

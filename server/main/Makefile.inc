@@ -8,12 +8,14 @@ server_main_libmain_a_SOURCES = \
 	server/main/exposure.c server/main/exposure.h \
 	server/main/ignored.c server/main/ignored.h \
 	server/main/help.c \
+	server/main/login_request.c server/main/login_request.h \
 	server/main/maintenance.c server/main/maintenance.h \
 	server/main/named_option.c server/main/named_option.h \
 	server/main/options.c server/main/options.h \
 	server/main/override_rules.c server/main/override_rules.h server/main/tbl/overrides.h \
 	server/main/redis_conf/arguments.c server/main/redis_conf/arguments.h \
 	server/main/redis_conf/defaults.c \
+	server/main/redis_conf/image_login.c \
 	server/main/redis_conf/impl.h \
 	server/main/redis_conf/read.c \
 	server/main/redis_conf/redis_conf.h \
@@ -24,6 +26,7 @@ server_main_libmain_a_SOURCES = \
 	server/main/redis_data/importer.c server/main/redis_data/importer.h \
 	server/main/redis_data/state.c server/main/redis_data/state.h \
 	server/main/sources.c server/main/sources.h \
+	server/main/stray.c server/main/stray.h \
 	server/main/value.c server/main/value.h
 EXTRA_DIST += server/main/README.md server/main/redis_conf/README.md server/main/redis_data/README.md
 

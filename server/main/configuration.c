@@ -9,12 +9,14 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "auth/image_variables.h"
 #include "base/config_file.h"
 #include "base/log.h"
 #include "base/number.h"
 #include "cluster/node_list.h"
 #include "cluster/ordinal.h"
 #include "server/main/ignored.h"
+#include "server/main/login_request.h"
 #include "server/main/options.h"
 #include "server/main/sources.h"
 #include "server/main/value.h"
@@ -56,6 +58,17 @@ choose_state_dir(struct settings *s)
 		free(s->state_dir);
 		s->state_dir = NULL;
 	}
+}
+
+static bool
+choose_listen(struct settings *s)
+{
+	const char *addresses = getenv(DEFAULT_LISTEN_VARIABLE);
+
+	if (s->listen != NULL || addresses == NULL || addresses[0] == '\0')
+		return true;
+	s->listen = strdup(addresses);
+	return s->listen != NULL;
 }
 
 /* Gives the port of -p to the nodes in *LIST that have none. */
@@ -140,7 +153,7 @@ anchor_files(const struct configuration *c, struct settings *s, char *error)
 static const char *
 redis_directory(const struct configuration *c, char buffer[PATH_MAX])
 {
-	const char *data = getenv(REDIS_IMAGE_VARIABLE);
+	const char *data = getenv(IMAGE_DATA_VARIABLE);
 
 	if (c->directory == NULL)
 		return "./";
@@ -188,8 +201,9 @@ read_redis_conf(struct configuration *c, struct sources *sources, char *error)
 	forget_redis_conf(c);
 	if (*path != NULL && **path == '\0')
 		return fail(error, "--redis-conf requires a file");
-	return (*path == NULL && !redis_arguments_exist(&c->arguments)) ||
-	    (anchor(c, path, error) && add_redis_conf(c, sources, *path, error));
+	if (*path == NULL && !redis_arguments_exist(&c->arguments) && !image_is_running())
+		return true;
+	return anchor(c, path, error) && add_redis_conf(c, sources, *path, error);
 }
 
 /* BELOW has the options of the file and the environment. */
@@ -203,11 +217,32 @@ has_redis_profile(const struct configuration *c, const struct settings *below)
 	    settings_replace_redis(given->given[SETTING_profile] ? given : below);
 }
 
+/* Returns the name of a directive in A that no option of the server could mean, or NULL. */
+static const char *
+certain_directive(const struct redis_arguments *a)
+{
+	struct slice lines = buffer_bytes(&a->lines);
+	char line[1024];
+
+	if (a->directive[0] != '\0')
+		return a->directive;
+	while (lines.len > 0) {
+		const struct slice one = slice_take_until(&lines, '\n');
+
+		(void)snprintf(line, sizeof(line), "%.*s", (int)one.len, one.ptr);
+		if (login_request_in_line(line))
+			return "user";
+	}
+	return NULL;
+}
+
 /* Without a Redis profile, all arguments are options after all. Returns zero or the exit status. */
 static int
 settle_arguments(struct configuration *c, const struct settings *below, char *error)
 {
 	struct redis_arguments *a = &c->arguments;
+	const bool has_values_of_redis = a->lines.len > 0;
+	const char *directive;
 	int status;
 
 	if (has_redis_profile(c, below)) {
@@ -222,17 +257,18 @@ settle_arguments(struct configuration *c, const struct settings *below, char *er
 		    a->file);
 		return EX_USAGE;
 	}
-	if (a->directive[0] != '\0') {
+	if ((directive = certain_directive(a)) != NULL) {
 		(void)fail(error,
 		    "--%s is a directive of Redis; add --profile=redis, or call this program as redis-server",
-		    a->directive);
+		    directive);
 		return EXIT_FAILURE;
 	}
 	redis_arguments_fini(a);
 	settings_fini(&c->command_line);
 	settings_init(&c->command_line);
 	if (!options_parse(&c->command_line, c->argc, c->argv, &status))
-		(void)fail(error, "for the values of Redis, add --profile=redis");
+		(void)fail(error, "%s",
+		    has_values_of_redis ? "for the values of Redis, add --profile=redis" : "");
 	return status;
 }
 
@@ -255,7 +291,7 @@ read_sources(struct configuration *c, struct sources *sources, char *error)
 	    !sources_resolve_remotes(&sources->merged, c->directory, error) ||
 	    !anchor_files(c, &sources->merged, error) || !sources_check_files(sources, error))
 		return EX_CONFIG;
-	if (!settings_copy_all(&c->own, &sources->merged))
+	if (!choose_listen(&sources->merged) || !settings_copy_all(&c->own, &sources->merged))
 		return EX_OSERR;
 	choose_state_dir(&sources->merged);
 	return sources_check_conflicts(sources, error) ? 0 : EX_USAGE;
@@ -362,7 +398,8 @@ configuration_init(struct configuration *c, struct settings *s, int argc, char *
 		*status = EX_OSERR;
 	if (*status != 0) {
 		make_printable(error);
-		(void)fprintf(stderr, "%s\n", error);
+		if (error[0] != '\0')
+			(void)fprintf(stderr, "%s\n", error);
 		if (c->arguments.is_redis_server)
 			*status = EXIT_FAILURE;
 		return false;
@@ -412,10 +449,13 @@ configuration_reload(struct configuration *c, struct settings *s, char *error)
 void
 configuration_log_notes(const struct configuration *c)
 {
-	for (const char *line = c->notes; line != NULL && *line != '\0';) {
-		const size_t len = strcspn(line, "\n");
+	struct slice notes = slice_of_string(c->notes != NULL ? c->notes : "");
 
-		log_notice("%.*s", (int)len, line);
-		line += len + (line[len] == '\n');
+	while (notes.len > 0) {
+		struct slice line = slice_take_until(&notes, '\n');
+		const bool is_warning = slice_take_prefix(&line, NOTE_WARNING);
+
+		log_write(is_warning ? LOG_LEVEL_WARN : LOG_LEVEL_NOTICE, "%.*s", (int)line.len,
+		    line.ptr);
 	}
 }

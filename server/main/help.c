@@ -338,7 +338,16 @@ static const char man_tail[] =
     "With a Redis profile, a redis.conf and its directives work as arguments, as in\n"
     "\\-\\-profile=redis redis.conf \\-\\-maxmemory 256mb \\-\\-save 60 1.\n"
     "Called as redis\\-server or valkey\\-server, the program accepts only the syntax of Redis, and implies \\-A.\n"
+    ".PP\n"
+    "Without a Redis profile, an argument that is not an option is ignored with a warning, as in memcached. It stops the start\n"
+    "if it asks for a login, or names a file that does so or cannot be read.\n";
+
+static const char man_environment[] =
     ".SH ENVIRONMENT\n"
+    ".TP\n"
+    ".B REDIS_PASSWORD, VALKEY_PASSWORD, MEMCACHED_PASSWORD\n"
+    "In the container image, the password that clients need if no other login is configured, as in Bitnami's images.\n"
+    "MEMCACHED_USERNAME, REDIS_ACLFILE and VALKEY_ACLFILE work too. With the suffix _FILE, each names a file that has the value.\n"
     ".TP\n"
     ".B MEMCACHED_PORT_FILENAME\n"
     "Write the listening ports to this file, one per line, such as \"TCP INET: 11211\".\n"
@@ -348,6 +357,9 @@ static const char man_tail[] =
     ".TP\n"
     ".B NOTIFY_SOCKET\n"
     "Socket for notifying systemd of readiness and shutdown.\n"
+    ".TP\n"
+    ".B RINGCACHED_DEFAULT_LISTEN\n"
+    "The addresses to listen on if no option or file specifies any. script/server sets it to 127.0.0.1.\n"
     ".TP\n"
     ".B RINGCACHED_READINESS\n"
     "If this is strict, as in the Helm chart, a cluster node becomes ready only after it has joined its peers and has all of its items,\n"
@@ -423,4 +435,5 @@ options_manual(FILE *out)
 	man_place(out, PLACE_SUB, EFFECT_COMPAT);
 	man_place(out, PLACE_SUB, EFFECT_UNNAMED);
 	(void)fputs(man_tail, out);
+	(void)fputs(man_environment, out);
 }

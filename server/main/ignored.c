@@ -2,6 +2,7 @@
 #include "server/main/ignored.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 /* Most of memcached's tuning options do not matter here, so only -v lists them. */
 static void
@@ -16,6 +17,18 @@ list_compatible(const struct settings *s)
 	}
 }
 
+/* These ask for a login only together with another option, as in memcached. */
+static void
+warn_of_logins(const struct settings *s)
+{
+	if (getenv("MEMCACHED_SASL_PWDB") != NULL && !settings_asks_password(s))
+		(void)fprintf(stderr,
+		    "WARNING: without -S, MEMCACHED_SASL_PWDB is ignored, and clients need no password\n");
+	if (s->ssl_verify_mode >= 2 && !s->ssl_enabled && s->peer_tls == PEER_TLS_OFF)
+		(void)fprintf(stderr,
+		    "WARNING: without -Z, ssl_verify_mode is ignored, and clients need no certificate\n");
+}
+
 void
 ignored_warn(const struct settings *s)
 {
@@ -28,5 +41,6 @@ ignored_warn(const struct settings *s)
 		(void)fprintf(stderr,
 		    "WARNING: with -s, the server opens no TCP port for clients, and ignores -p and -l. "
 		    "Add --keep-tcp to listen on both\n");
+	warn_of_logins(s);
 	list_compatible(s);
 }

@@ -8,10 +8,13 @@
 #include <sysexits.h>
 
 #include "base/assert.h"
+#include "base/buffer.h"
 #include "base/closest.h"
 #include "base/config_line.h"
 #include "base/long_options.h"
+#include "server/main/login_request.h"
 #include "server/main/named_option.h"
+#include "server/main/stray.h"
 #include "server/main/value.h"
 #include "server/settings/settings_error.h"
 
@@ -393,36 +396,49 @@ print_and_end(const struct settings *s)
 	return true;
 }
 
-/* memcached ignores such a WORD. redis-server reads it as its file, which may have a password, so
- * with the profile the result is false. */
-static bool
-ignore_argument(const struct settings *s, const char *word)
+/* Returns the file that the option VALUE is about to replace by TEXT, or NULL. */
+static const char *
+replaced_file(const struct settings *s, int value, const char *text)
 {
-	const bool is_ignored = !settings_replace_redis(s);
+	const char *path = NULL;
 
-	(void)fprintf(stderr, "%s the argument \"%s\"",
-	    is_ignored ? "WARNING: ignoring" : "cannot use", word);
-	if (strstr(word, ".conf") != NULL)
-		(void)fprintf(stderr, "; write --redis-conf=%s for a file of Redis, or --config=%s",
-		    word, word);
-	(void)fputc('\n', stderr);
-	return is_ignored;
+	if (value == VALUE_OWN + SETTING_config)
+		path = s->config;
+	if (value == VALUE_OWN + SETTING_redis_conf)
+		path = s->redis_conf;
+	return path != NULL && strcmp(path, text) != 0 ? path : NULL;
 }
 
-bool
-options_parse(struct settings *s, int argc, char **argv, int *status)
+/* PATHS has counted strings with their final zeros. */
+static void
+warn_of_replaced_files(struct slice paths)
+{
+	struct login_request request;
+	struct slice path;
+
+	while (slice_take_counted(&paths, &path))
+		if (!login_request_rule_out(&request, path.ptr) && request.option != NULL)
+			(void)fprintf(stderr,
+			    "WARNING: %s, but a later option replaces the file; to use both files, include one in the other\n",
+			    request.reason);
+}
+
+/* Returns false if the process should exit with *STATUS. */
+static bool
+take_options(struct settings *s, int argc, char **argv, struct buffer *replaced, int *status)
 {
 	const struct getopt_tables *t = getopt_tables();
 	char error[SETTINGS_ERROR_MAX];
 	int value;
 
-	for (int i = 1; i < argc; i++)
-		value_join(argv[i]);
 	optind = 0;
 	*status = EXIT_SUCCESS;
 	while ((value = getopt_long(argc, argv, t->letters + 1, t->longs.rows, NULL)) != -1) {
 		const char *unknown = value == '?' ? unknown_long_option(argv) : NULL;
+		const char *path = replaced_file(s, value, optarg);
 
+		if (path != NULL)
+			buffer_append_counted(replaced, slice_of(path, strlen(path) + 1));
 		*status = set_option(s, value, optarg, error);
 		if (unknown != NULL)
 			suggest_long_option(unknown, error);
@@ -431,10 +447,26 @@ options_parse(struct settings *s, int argc, char **argv, int *status)
 		if (*status != 0 || print_and_end(s))
 			return false;
 	}
-	for (int i = optind; i < argc; i++)
-		if (!ignore_argument(s, argv[i]))
-			*status = EX_USAGE;
-	return *status == 0;
+	return true;
+}
+
+bool
+options_parse(struct settings *s, int argc, char **argv, int *status)
+{
+	struct buffer replaced = {0};
+	bool goes_on;
+
+	for (int i = 1; i < argc; i++)
+		value_join(argv[i]);
+	goes_on = take_options(s, argc, argv, &replaced, status);
+	if (goes_on && !stray_ignore(s, argv + optind, argc - optind)) {
+		*status = EX_USAGE;
+		goes_on = false;
+	}
+	if (goes_on)
+		warn_of_replaced_files(buffer_bytes(&replaced));
+	buffer_fini(&replaced);
+	return goes_on;
 }
 
 /* Explains why getopt_long() has returned '?'. */

@@ -405,7 +405,7 @@ sources_add_redis_conf(struct sources *s, const struct redis_conf *conf, char *e
 		    !merge_given(s, layer, id, SOURCE_REDIS_CONF, conf->origin[id], problem))
 			return fail_at(error, conf->origin[id], problem);
 	}
-	if (!s->merged.given[SETTING_profile])
+	if (conf->has_directives && !s->merged.given[SETTING_profile])
 		s->merged.profile = PROFILE_REDIS;
 	if (s->source[SETTING_item_size_max] == SOURCE_REDIS_CONF)
 		fit_item_size(&s->merged);

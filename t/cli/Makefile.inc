@@ -2,6 +2,7 @@
 
 SCRIPT_TESTS += \
 	t/cli/options_page.py \
+	t/cli/test_asked_logins.py \
 	t/cli/test_audit.py \
 	t/cli/test_auth.py \
 	t/cli/test_password_file.py \

@@ -118,10 +118,28 @@ class Server(Tree):
     def test_scripts_are_enabled_only_on_loopback(self):
         os.remove(self.path("ringcached"))
         os.symlink("/bin/echo", self.path("ringcached"))
-        for arguments, enabled in (("-l 127.0.0.1:1,::1", True), ("--listen=localhost -m 8", True), ("-m 8", False),
+        for arguments, enabled in (("-l 127.0.0.1:1,::1", True), ("--listen=localhost -m 8", True), ("-m 8", True),
                                    ("-l 127.0.0.1 -l 0.0.0.0", False), ("-l ::1 -vl 0.0.0.0", False), ("-l ::1 --config=file", False)):
             self.assertEqual(self.start("", arguments).wait(PATIENCE), 0)
             self.assertEqual("--scripts" in self.read("said"), enabled, arguments)
+
+    def test_it_stays_on_loopback_unless_told_otherwise(self):
+        self.write("plain.conf", "port 11311\n")
+        self.write("open.conf", "listen 0.0.0.0\n")
+        self.write("redis.conf", "port 7000\nsave ''\n")
+        self.write("bind.conf", "bind 0.0.0.0\nsave ''\n")
+        forms = ["-p 11311", "-B binary", "-s socket -u root --keep-tcp", "-vp11311 -U 11311", "--conf=plain.conf --http=localhost", "--profile=redis redis.conf", "--redis-conf=redis.conf",
+                 "--prof redis-cluster -p 7000 --sentinel-port=26379", "-l 0.0.0.0", "--listen=0.0.0.0", "--config open.conf", "--profile=redis bind.conf",
+                 "--profile=redis --bind 0.0.0.0"]
+        for before, arguments in [("", form + " -t 1 -m 8") for form in forms] + [("RINGCACHE_OPT_LISTEN=0.0.0.0", "")]:
+            process = self.start(before, arguments)
+            wait_for(lambda: "started release" in self.read("said") or process.poll() is not None, "its start")
+            self.assertIsNone(process.poll(), self.read("said"))
+            sockets = subprocess.run(["nsenter", "-n", "-t", str(process.pid), "ss", "-Hlntu"], capture_output=True, text=True, check=True).stdout
+            hosts = {line.split()[4].rpartition(":")[0] for line in sockets.splitlines()} - {"[::1]"}
+            is_told = any(word in before + arguments for word in ("0.0.0.0", "open.conf", "bind.conf"))
+            self.assertEqual(hosts, {"0.0.0.0" if is_told else "127.0.0.1"}, arguments)
+            self.end(process)
 
     def test_a_port_in_use_is_all_that_it_says(self):
         process = self.start(self.TAKEN)

@@ -1,4 +1,5 @@
-/* t/fuzz/fuzz_redis_conf.c: any redis.conf, and its words as arguments.
+/* t/fuzz/fuzz_redis_conf.c: any redis.conf, and its words as arguments. Each line is also searched
+ * for a login.
  * An error starts with the file's name, and the users of an
  * accepted file are consistent. Files that name other files are left out. */
 #include <stdint.h>
@@ -7,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/config_file.h"
+#include "server/main/login_request.h"
 #include "server/main/redis_conf/redis_conf.h"
 #include "server/main/redis_conf/syntax.h"
 
@@ -20,6 +22,7 @@ find_other_file(void *found, char *text, struct config_place place, char **inclu
 	(void)place;
 	(void)include;
 	(void)problem;
+	(void)login_request_in_line(text);
 	if (redis_words_split(&words, text, true) == NULL && words.count > 0)
 		*(bool *)found |= strcasecmp(words.list[0], "include") == 0 ||
 		    strcasecmp(words.list[0], "aclfile") == 0;

@@ -1,3 +1,4 @@
+CRITERION_UNIT += t/main/test_login_request
 if HAVE_CMOCKA
 UNIT += \
 	t/main/test_auth \

@@ -5,6 +5,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "auth/image_variables.h"
 #include "base/text_file.h"
 #include "server/main/options.h"
 #include "server/main/redis_conf/impl.h"
@@ -303,7 +304,7 @@ redis_arguments_init(struct redis_arguments *a, int argc, char **argv)
 {
 	*a = (struct redis_arguments){.own = calloc((size_t)argc + 1, sizeof(*a->own)),
 	    .secrets = calloc((size_t)argc + 1, sizeof(*a->secrets)),
-	    .is_in_image = getenv(REDIS_IMAGE_VARIABLE) != NULL};
+	    .is_in_image = image_is_running()};
 	if (a->own == NULL || a->secrets == NULL || argc == 0)
 		return false;
 	a->own[a->own_count++] = argv[0];

@@ -9,9 +9,6 @@
 
 #include "base/buffer.h"
 
-/* The container image sets this variable to its directory for data. */
-#define REDIS_IMAGE_VARIABLE "RINGCACHE_IMAGE_DATA"
-
 /* Zeroed, it has no arguments. */
 struct redis_arguments {
 	struct buffer lines; /* a directive that starts in argument N is on line N */

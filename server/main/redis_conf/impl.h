@@ -29,6 +29,7 @@ struct reading {
 	const char *path; /* of the file, or REDIS_ARGUMENTS_PLACE */
 	const struct redis_arguments *arguments;
 	struct redis_tuning *tuning;
+	FILE *notes;
 	bool has_file;
 	char *directory; /* where relative paths start, with a final slash */
 	struct value values[DIRECTIVE_COUNT];
@@ -39,8 +40,16 @@ struct reading {
 /* Reads the file, standard input and the arguments.
  * These return false with "FILE:LINE: reason" in ERROR. */
 bool reading_collect(struct reading *r, char *error);
-bool reading_collect_acl_file(struct reading *r, const char *path, char *error);
+bool reading_collect_acl_file(struct reading *r, char *error); /* that of "aclfile", if any */
 
+/* image_login.c: in the container image, unless R or ABOVE has a login, adds that of Bitnami's
+ * variables. Call it after reading_collect_acl_file(). */
+bool reading_add_image_login(struct reading *r, const struct settings *above, char *error);
+
+/* Warns if PASSWORD, which comes from ORIGIN, ends in a space. */
+void reading_check_password(const struct reading *r, const char *origin, const char *password);
+
+void reading_value_fini(struct value *v);
 void reading_fini(struct reading *r);
 
 /* Whether Redis' defaults apply. Directives among the options of ringcached change only what they

@@ -2,9 +2,12 @@
  * one by itself. A directive has an effect (tbl/directives.h), is refused, or is ignored. */
 #include <assert.h>
 #include <ctype.h>
+#include <errno.h>
 #include <limits.h>
 #include <strings.h>
+#include <unistd.h>
 
+#include "auth/login_file.h"
 #include "base/closest.h"
 #include "base/glob.h"
 #include "base/number.h"
@@ -262,8 +265,8 @@ directive_name(enum directive d)
 
 /* ---------------------------------------------------------------- lines */
 
-static void
-value_fini(struct value *v)
+void
+reading_value_fini(struct value *v)
 {
 	if (v->text != NULL)
 		explicit_bzero(v->text, strlen(v->text));
@@ -302,6 +305,21 @@ take_tuning(struct line *l)
 	    fail(l->problem, "%s: %.400s", l->name, why);
 }
 
+void
+reading_check_password(const struct reading *r, const char *origin, const char *password)
+{
+	if (login_ends_in_space(slice_of_string(password)))
+		(void)fprintf(r->notes, NOTE_WARNING "%s: " LOGIN_ENDS_IN_SPACE "\n", origin);
+}
+
+static void
+check_passwords(const struct line *l, enum directive d, const char *origin)
+{
+	for (size_t i = 0; i < l->count; i++)
+		if (d == DIRECTIVE_REQUIREPASS || (d == DIRECTIVE_USER && l->words[i][0] == '>'))
+			reading_check_password(l->reading, origin, l->words[i]);
+}
+
 /* Only the addresses of bind are needed as a list. */
 static bool
 take_directive(struct line *l, enum directive d, struct config_place place)
@@ -313,7 +331,7 @@ take_directive(struct line *l, enum directive d, struct config_place place)
 	l->number = v->number;
 	if (!directives[d].parse(l) || !take_tuning(l))
 		return false;
-	value_fini(v);
+	reading_value_fini(v);
 	for (size_t i = 0; i < l->count && (i == 0 || d == DIRECTIVE_BIND); i++)
 		buffer_printf(&text, "%s%s", i > 0 ? " " : "", l->words[i]);
 	buffer_append(&text, slice_of("", 1));
@@ -325,6 +343,7 @@ take_directive(struct line *l, enum directive d, struct config_place place)
 		return fail(l->problem, "out of memory");
 	}
 	v->text = text.data;
+	check_passwords(l, d, v->origin);
 	return true;
 }
 
@@ -500,17 +519,47 @@ reading_collect(struct reading *r, char *error)
 		REDIS_ARGUMENTS_PLACE, buffer_bytes(&r->arguments->lines), visit_line, r, error);
 }
 
-bool
-reading_collect_acl_file(struct reading *r, const char *path, char *error)
+static bool
+read_acl_file(struct reading *r, const char *path, const char *origin, char *error)
 {
-	return config_file_read_text(path, visit_acl_line, &r->acl, error);
+	const unsigned count = r->acl.count;
+	char problem[CONFIG_PROBLEM_MAX];
+
+	if (access(path, R_OK) != 0 && !config_file_unreadable(path, errno, problem)) {
+		(void)snprintf(error, CONFIG_ERROR_MAX, "%.420s: aclfile: %s", origin, problem);
+		return false;
+	}
+	if (!config_file_read_text(path, visit_acl_line, &r->acl, error))
+		return false;
+	if (r->acl.count == count)
+		(void)fprintf(r->notes,
+		    NOTE_WARNING
+		    "%s: the aclfile %s is empty: it has no users, so it requires no password; add a line such as \"user default on >PASSWORD ~* &* +@all\"\n",
+		    origin, path);
+	return true;
+}
+
+bool
+reading_collect_acl_file(struct reading *r, char *error)
+{
+	const struct value *v = &r->values[DIRECTIVE_ACLFILE];
+	char *path;
+	bool good;
+
+	if (v->text == NULL || v->text[0] == '\0')
+		return true;
+	if ((path = config_file_resolve(r->directory, v->text)) == NULL)
+		return fail(error, "out of memory");
+	good = read_acl_file(r, path, v->origin, error);
+	free(path);
+	return good;
 }
 
 void
 reading_fini(struct reading *r)
 {
 	for (unsigned d = 0; d < DIRECTIVE_COUNT; d++)
-		value_fini(&r->values[d]);
+		reading_value_fini(&r->values[d]);
 	acl_fini(&r->acl);
 	buffer_fini(&r->ignored);
 	free(r->directory);

@@ -14,6 +14,12 @@
 #include "server/settings/redis_tuning.h"
 #include "server/settings/settings.h"
 
+/* A line of the notes that starts like this is logged as a warning. */
+#define NOTE_WARNING "warning: "
+
+/* script/server sets this variable. If nothing else specifies the addresses, they are its value. */
+#define DEFAULT_LISTEN_VARIABLE "RINGCACHED_DEFAULT_LISTEN"
+
 struct redis_conf {
 	struct settings settings; /* those that the file decides are marked as given */
 	char
@@ -22,6 +28,7 @@ struct redis_conf {
 	struct redis_tuning tuning;
 	gid_t socket_group; /* of "unixsocketgroup" */
 	bool has_socket_group;
+	bool has_directives; /* otherwise only the variables of the image were read */
 
 	/* There are none if every client may do everything. Otherwise settings.users is the file. */
 	struct users users;
@@ -29,7 +36,8 @@ struct redis_conf {
 	struct redis_files *data_file; /* where Redis keeps its data; from malloc */
 };
 
-/* Reads the file PATH, unless that is NULL, and then ARGUMENTS.
+/* Reads the file PATH, unless that is NULL, then ARGUMENTS, and in the container image the
+ * variables for a password.
  * Relative paths start at DIRECTORY, which ends with a slash, until a
  * "dir" line changes that. ABOVE has the options that override the file, such as the profile, which
  * decides what "port" means. Writes a line to NOTES that lists the directives without effect. Returns

@@ -1,11 +1,9 @@
 /* server/main/redis_conf/translate.c: turns the directives of a whole file into options and users.
  * See redis_conf.h. After the first error, the functions here change nothing. */
-#include <errno.h>
 #include <grp.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <strings.h>
-#include <unistd.h>
 
 #include "auth/password.h"
 #include "base/key_name.h"
@@ -154,6 +152,8 @@ append_addresses(struct translation *t, struct buffer *list, const char *prefix,
 {
 	const char *bind = text_of(t, DIRECTIVE_BIND);
 
+	if (bind == NULL)
+		bind = getenv(DEFAULT_LISTEN_VARIABLE);
 	for (struct slice rest = slice_of_string(bind != NULL ? bind : "* -::*"); rest.len > 0;) {
 		struct slice host = slice_take_until(&rest, ' ');
 		const bool is_optional = slice_take_prefix(&host, "-");
@@ -448,20 +448,13 @@ translate_cluster(struct translation *t)
 /* ---------------------------------------------------------------- users */
 
 static void
-read_acl_file(struct translation *t)
+collect_users(struct translation *t)
 {
-	char problem[CONFIG_PROBLEM_MAX], *path;
-
-	if (t->values[DIRECTIVE_USER].text != NULL)
+	if (text_of(t, DIRECTIVE_ACLFILE) != NULL && t->values[DIRECTIVE_USER].text != NULL)
 		refuse(t, DIRECTIVE_USER,
 		    "it cannot be combined with aclfile; move the line to that file");
-	if (t->has_failed || (path = resolve(t, text_of(t, DIRECTIVE_ACLFILE))) == NULL)
-		return;
-	if (access(path, R_OK) != 0 && !config_file_unreadable(path, errno, problem))
-		refuse(t, DIRECTIVE_ACLFILE, problem);
-	else
-		t->has_failed = !reading_collect_acl_file(t->reading, path, t->error);
-	free(path);
+	t->has_failed = t->has_failed || !reading_collect_acl_file(t->reading, t->error) ||
+	    !reading_add_image_login(t->reading, t->above, t->error);
 }
 
 /* Whether the only user is "default", which needs no password and may do everything. */
@@ -485,6 +478,13 @@ note_unused_password(struct translation *t)
 		!password_list_fits(slice_of_string(password), user->hash)))
 		buffer_printf(
 		    &t->reading->ignored, ", requirepass (the user default overrides it)");
+	if (t->values[DIRECTIVE_REQUIREPASS].text == NULL || settings_asks_password(t->above) ||
+	    users_anybody(&t->conf->users) == NULL)
+		return;
+	(void)fprintf(t->reading->notes, NOTE_WARNING "%s: clients need no password, because %s\n",
+	    origin_of(t, DIRECTIVE_REQUIREPASS),
+	    password == NULL ? "requirepass is empty"
+			     : "the user default has nopass, which overrides requirepass");
 }
 
 static void
@@ -496,8 +496,7 @@ translate_users(struct translation *t)
 	struct acl *acl = &t->reading->acl;
 	size_t i = 0;
 
-	if (text_of(t, DIRECTIVE_ACLFILE) != NULL)
-		read_acl_file(t);
+	collect_users(t);
 	acl->has_all_channels = t->values[DIRECTIVE_ACL_PUBSUB].number != 0;
 	if (!acl_finish(acl, text_of(t, DIRECTIVE_REQUIREPASS), users))
 		refuse(t, DIRECTIVE_USER, "out of memory");
@@ -624,13 +623,17 @@ redis_conf_init(struct redis_conf *conf, const char *path, const struct redis_ar
 	struct reading r = {.path = path != NULL ? path : REDIS_ARGUMENTS_PLACE,
 	    .has_file = path != NULL,
 	    .arguments = arguments,
+	    .notes = notes,
 	    .tuning = &conf->tuning,
 	    .directory = strdup(directory),
 	    .acl.check_rule = resp_acl_check_rule};
 	struct translation t = {
 	    .reading = &r, .values = r.values, .above = above, .conf = conf, .error = error};
 
-	*conf = (struct redis_conf){0};
+	*conf =
+	    (struct redis_conf){.has_directives = path != NULL || redis_arguments_exist(arguments)};
+	if (!conf->has_directives)
+		r.path = "the environment";
 	settings_init(&conf->settings);
 	(void)fail(error, "out of memory");
 	t.has_failed = r.directory == NULL || !reading_collect(&r, error);
