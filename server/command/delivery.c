@@ -74,6 +74,8 @@ delivery_is_given_up(const struct conn *c, uint64_t begun)
 {
 	const struct latency_history *history = c->worker->server->latency;
 
+	if (c->out.is_dropped)
+		return true;
 	return history != NULL &&
 	    latency_microseconds(history, latency_ticks() - begun) >= LATE_US && conn_has_left(c);
 }

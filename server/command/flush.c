@@ -110,7 +110,7 @@ await_flush(struct conn *c, struct reply_to to, const struct flush_request *requ
 {
 	struct store *st = c->worker->store;
 	struct flush_wait *report,
-	    wait = {.report = {wait_more, wait_free},
+	    wait = {.report = {.more = wait_more, .free = wait_free},
 		.conn = c,
 		.to = to,
 		.slices = request->slices,

@@ -15,6 +15,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/durable.c server/core/durable.h \
 	server/core/endpoint.c server/core/endpoint.h \
 	server/core/errand.c server/core/errand.h \
+	server/core/finish.c server/core/finish.h \
 	server/core/health.c server/core/health.h \
 	server/core/busy.c server/core/busy.h \
 	server/core/hotkeys.c server/core/hotkeys.h \

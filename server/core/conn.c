@@ -118,9 +118,8 @@ input_release(struct conn *c)
 	in->at = in->len = in->capacity = 0;
 }
 
-/* Frees what C holds for its state. */
-static void
-state_release(struct conn *c)
+void
+conn_release_state(struct conn *c)
 {
 	const struct conn_handler *handler = &c->worker->server->handlers[c->state];
 
@@ -132,7 +131,7 @@ void
 conn_inner_reset(struct conn *c)
 {
 	ASSERT(c->inner && worker_is_own(c->worker));
-	state_release(c);
+	conn_release_state(c);
 	conn_set_state(c, CONN_COMMANDS);
 	input_release(c);
 	c->waiting = true;
@@ -157,7 +156,7 @@ conn_free(struct conn **conn)
 	}
 	if (unlikely(!LIST_EMPTY(&c->forwards)))
 		w->server->cluster_hooks->conn_closed(c);
-	state_release(c);
+	conn_release_state(c);
 	input_release(c);
 	if (unlikely(c->session != NULL))
 		protocol_of(c)->free_session(c);
@@ -594,6 +593,8 @@ conn_resume(struct conn *c)
 	ASSERT(worker_is_own(c->worker));
 	if (unlikely(c->out.blocked > 0))
 		c->worker->server->cluster_hooks->conn_resume(c);
+	if (unlikely(c->state == CONN_REPORT) && c->session != NULL)
+		protocol_of(c)->run_ahead(c);
 	if (!c->waiting && !conn_full(c))
 		input_work(c);
 }
@@ -634,6 +635,8 @@ conn_reads_ahead(const struct conn *c)
 {
 	if (c->session == NULL || c->input_ended)
 		return false;
+	if (c->finishes && c->state != CONN_CLOSING)
+		return false;
 	return c->state == CONN_CLOSING ? c->lingers > 0
 					: (conn_full(c) || conn_is_blocked(c) || conn_gathers(c)) &&
 		input_budget_reads_ahead(c);
@@ -644,7 +647,7 @@ conn_want(const struct conn *c)
 {
 	unsigned want = outq_sendable(&c->out) ? CONN_WANT_OUTPUT : 0;
 
-	if (unlikely(c->out.broken || (c->state == CONN_CLOSING && c->linked)))
+	if (unlikely(c->out.broken || c->out.is_dropped || (c->state == CONN_CLOSING && c->linked)))
 		return CONN_WANT_CLOSE;
 	if (unlikely(c->out.blocked > 0) && c->worker->server->cluster_hooks->conn_can_resume(c))
 		want |= CONN_WANT_TURN;
@@ -659,23 +662,17 @@ conn_want(const struct conn *c)
 }
 
 void
-conn_close(struct conn *c, enum conn_reason reason)
-{
-	ASSERT(worker_is_own(c->worker));
-	if (c->state != CONN_CLOSING && c->reason != CONN_IDLE)
-		c->reason = reason;
-	state_release(c);
-	conn_set_state(c, CONN_CLOSING);
-}
-
-void
 conn_give_up(struct conn *c)
 {
 	counter_add(c->worker, read_buf_oom, c->state != CONN_CLOSING);
 	conn_close(c, CONN_ERROR);
-	input_release(c);
-	if (conn_full(c))
-		input_budget_linger(c);
+	if (c->state != CONN_CLOSING) { /* its report owes effects, and may need the input */
+		c->out.broken = true;
+	} else {
+		input_release(c);
+		if (conn_full(c))
+			input_budget_linger(c);
+	}
 	worker_queue_turn(c->worker, c);
 }
 

@@ -149,6 +149,8 @@ struct conn {
 			bool blocked : 1;       /* see conn_is_blocked */
 			bool gathers : 1;       /* see conn_gathers */
 			bool tracked : 1;       /* see conn_is_tracked */
+			bool finishes : 1;      /* core: see conn_is_finishing */
+			bool abandoned : 1;     /* see conn_is_abandoned */
 			uint8_t lingers;        /* core: seconds for which it may yet drop input */
 		};
 	};
@@ -326,6 +328,20 @@ conn_is_tracked(const struct conn *c)
 	return c->session != NULL && c->tracked;
 }
 
+/* Whether C closes as soon as its report owes nothing more: see finish.h. */
+static inline bool
+conn_is_finishing(const struct conn *c)
+{
+	return c->session != NULL && c->finishes;
+}
+
+/* Whether C's client may have gone on at another node, so that no write of C may be sent again. */
+static inline bool
+conn_is_abandoned(const struct conn *c)
+{
+	return c->session != NULL && c->abandoned;
+}
+
 /* Whether C wants input although its output is full, or it lingers: see input_budget.h. */
 bool conn_reads_ahead(const struct conn *c);
 
@@ -360,11 +376,13 @@ unsigned conn_want(const struct conn *c);
 /* The most bytes of a command that has to be whole before it is executed. */
 size_t conn_command_max(const struct conn *c);
 
-/* Tells whether C has reached the limit of its output. */
+/* Tells whether C has reached the limit of its output. A report that owes effects (finish.h) can have
+ * extra room, in multiples of that limit. */
 static inline bool
 conn_full(const struct conn *c)
 {
-	return outq_bytes(&c->out) > CONN_OUTPUT_LIMIT && !c->unthrottled;
+	return outq_bytes(&c->out) > CONN_OUTPUT_LIMIT && !c->unthrottled &&
+	    outq_bytes(&c->out) > (c->out.extra_room + 1u) * CONN_OUTPUT_LIMIT;
 }
 
 /* Sets the state. The caller has filled in the field of the union that belongs to STATE. */
@@ -375,8 +393,12 @@ conn_set_state(struct conn *c, enum conn_state state)
 	store_relaxed(&c->state, (uint8_t)state);
 }
 
-/* Ends C: it drops further input, sends what is queued, and then wants to be closed. The first REASON counts. */
+/* Ends C: it drops further input, sends what is queued, and then wants to be closed. The first REASON counts.
+ * A report that owes effects goes on first: see finish.h. */
 void conn_close(struct conn *c, enum conn_reason reason);
+
+/* Frees what C holds for its state. */
+void conn_release_state(struct conn *c);
 
 /* Closes C because of the memory of its input, and frees that memory. Not from a handler of C. */
 void conn_give_up(struct conn *c);

@@ -348,7 +348,7 @@ conn_log_in(struct conn *c, struct slice name, struct slice password, login_repl
 		reply(c, request, conclude(c, name, answer == LOGIN_RIGHT));
 		return;
 	}
-	login->report = (struct conn_report){login_more, login_free};
+	login->report = (struct conn_report){.more = login_more, .free = login_free};
 	login->conn = c;
 	login->from = c->endpoint;
 	login->reply = reply;

@@ -63,13 +63,15 @@ struct outq_source {
 struct outq {
 	struct segment *head, *last;
 	char *block, *open, *at,
-	    *end;         /* the open block: [open, at) is to send, [at, end) is free */
-	size_t closed;    /* bytes in segments; open slots by their weight */
-	uint32_t blocked; /* open slots that are blocked */
+	    *end;            /* the open block: [open, at) is to send, [at, end) is free */
+	size_t closed;       /* bytes in segments; open slots by their weight */
+	uint16_t blocked;    /* open slots that are blocked */
+	uint16_t extra_room; /* see conn_full */
 	bool broken;
-	bool is_kept;   /* it has what a command has removed, so no limit may drop it */
-	bool is_prompt; /* another node fetches it without waiting for a client */
-	bool has_sent;  /* conn_sent sets it, and the idle check clears it */
+	bool is_kept;        /* it has what a command has removed, so no limit may drop it */
+	bool is_prompt : 1;  /* another node fetches it without waiting for a client */
+	bool is_dropped : 1; /* its socket is gone: see finish.h */
+	bool has_sent;       /* conn_sent sets it, and the idle check clears it */
 };
 
 void outq_source_init(struct outq_source *src, struct pool *pool, struct store *st);

@@ -125,7 +125,8 @@ outq_slot_block(struct outq *q, struct segment *slot, bool blocked)
 	if (slot->blocked == blocked)
 		return;
 	slot->blocked = blocked;
-	q->blocked += blocked ? 1 : -1u;
+	ASSERT(blocked ? q->blocked < UINT16_MAX : q->blocked > 0);
+	q->blocked = (uint16_t)(blocked ? q->blocked + 1 : q->blocked - 1);
 }
 
 struct segment *

@@ -143,6 +143,9 @@ struct protocol_ops {
 	bool (*is_subscribed)(const struct conn *c);
 	void (*report_ended)(struct conn *c);
 
+	/* Before each turn of a report of C, which has a session: sets outq.extra_room (finish.h). */
+	void (*run_ahead)(struct conn *c);
+
 	/* Whether CMD waits during CLIENT PAUSE (server/exec/pause.h). NULL: its row decides. */
 	bool (*is_paused)(struct conn *c, struct command *cmd, bool pauses_all);
 

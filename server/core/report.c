@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "server/core/conn.h"
+#include "server/core/finish.h"
 #include "server/core/protocol.h"
 
 void
@@ -31,7 +32,7 @@ report_step(struct conn *c, struct slice *input)
 		slice_advance(input, input->len);
 		return false;
 	case REPORT_CLOSE:
-		conn_close(c, CONN_NORMAL);
+		conn_abort(c, CONN_NORMAL);
 		return true;
 	}
 	panic("no such result of a report");

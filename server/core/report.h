@@ -24,6 +24,9 @@ struct conn_report {
 
 	/* Frees the whole structure. */
 	void (*free)(struct conn_report *report);
+
+	/* Whether it must go on even without its client: see finish.h. NULL: never. */
+	bool (*owes)(const struct conn_report *report);
 };
 
 /* Begins REPORT (the first member of a larger structure), which belongs to the connection from now on. Only from an

@@ -148,6 +148,9 @@ struct cluster_hooks {
 	void (*conn_input)(struct conn *c, const struct slice *input);
 	void (*conn_closed)(struct conn *c);
 
+	/* Whether C has a request with an effect that waits for earlier ones: see finish.h. */
+	bool (*conn_has_unsent)(const struct conn *c);
+
 	/* W is in a long turn, but is not hung. */
 	void (*progress)(struct worker *w);
 

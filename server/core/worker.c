@@ -15,6 +15,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/monotonic.h"
+#include "server/core/finish.h"
 #include "server/core/idle.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
@@ -306,7 +307,7 @@ is_busy(struct worker *w, unsigned round, uint64_t elapsed)
 	if (w->cluster != NULL && round < for_peers && elapsed < MAX(for_peers, DRAIN_TXN_MS) &&
 	    w->server->cluster_hooks->busy(w, round))
 		return true;
-	if (w->unfinished > 0 &&
+	if ((w->unfinished > 0 || worker_owes(w)) &&
 	    elapsed < (load_relaxed(&w->hurrying) ? HURRY_TXN_MS : DRAIN_TXN_MS))
 		return true;
 	return warms || (commit_is_pending(&w->commit) && elapsed < DRAIN_SYNC_MS);
@@ -342,7 +343,7 @@ close_conns(struct worker *w, bool keeps_followers)
 	for (c = TAILQ_FIRST(&w->conns); c != NULL; c = next) {
 		next = TAILQ_NEXT(c, all);
 		if (!keeps_followers || c->state != CONN_CHANGES)
-			w->driver->close(c);
+			conn_cut_off(c);
 	}
 }
 
@@ -351,7 +352,7 @@ worker_close_all(struct worker *w)
 {
 	ASSERT(worker_is_own(w) && load_relaxed(&w->stopping));
 	worker_adopt(w);
-	if (load_relaxed(&w->draining) || w->unfinished > 0) {
+	if (load_relaxed(&w->draining) || w->unfinished > 0 || worker_owes(w)) {
 		drain(w);
 	} else if (w->cluster != NULL) {
 		/* What clients know to be stored still goes to the copies. */

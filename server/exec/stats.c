@@ -151,7 +151,7 @@ answer_long(struct stats_out *out, struct stats_cursor *cursor)
 		no_memory(out);
 		return;
 	}
-	*r = (struct figures_report){{figures_more, figures_free}, *out, cursor};
+	*r = (struct figures_report){{.more = figures_more, .free = figures_free}, *out, cursor};
 	report_begin(out->conn, &r->report);
 }
 

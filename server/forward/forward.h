@@ -76,6 +76,9 @@ void forward_conn_opened(struct conn *c);
 /* C is about to be freed: frees its requests. */
 void forward_conn_closed(struct conn *c);
 
+/* Whether C has a write, a message or a flush that waits for earlier requests. */
+bool forward_has_unsent(const struct conn *c);
+
 /* Whether the next answer to C waits at another node, and C's client has read nearly all that stands in front of it. */
 bool forward_can_resume(const struct conn *c);
 

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/probes.h"
 #include "server/command/delivery.h"
+#include "server/core/finish.h"
 #include "server/core/protocol.h"
 #include "server/forward/fetching.h"
 #include "server/forward/impl.h"
@@ -237,11 +238,20 @@ forward_conn_closed(struct conn *c)
 	}
 }
 
+bool
+forward_has_unsent(const struct conn *c)
+{
+	for (const struct forward *f = order_newest(c); f != NULL; f = LIST_NEXT(f, entry))
+		if (f->begins_alone || (f->state == FORWARD_DEFERRED && !f->reads))
+			return true;
+	return false;
+}
+
 void
 forward_break(struct conn *c)
 {
 	forward_conn_closed(c);
-	conn_close(c, CONN_ERROR);
+	conn_abort(c, CONN_ERROR);
 	worker_queue_turn(c->worker, c);
 }
 
@@ -340,6 +350,8 @@ forward_reply(struct forward *f, struct slice body, bool last)
 	}
 	f->received += (uint32_t)body.len;
 	if (last) {
+		if (unlikely(f->conn->out.is_dropped) && delivery_is_pop(f->reply_to.op))
+			delivery_fail(f->conn->worker, DELIVERY_CLOSED);
 		forward_note_size(f->conn, f->received);
 		forward_answered(f);
 	} else if (f->remainder > 0) {

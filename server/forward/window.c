@@ -125,12 +125,6 @@ forward_block(struct forward *f)
 	worker_queue_turn(c->worker, c);
 }
 
-bool
-forward_can_resume(const struct conn *c)
-{
-	return order_newest(c) != NULL && outq_slot_first_blocked(&c->out, NEAR) != NULL;
-}
-
 /* The request of C whose answer is blocked at SLOT. */
 static struct forward *
 blocked_at(const struct conn *c, const struct segment *slot)
@@ -154,6 +148,28 @@ can_hold(const struct forward *f)
 	    held + f->remainder <= HELD_MAX / w->server->worker_count;
 }
 
+/* The request of C that gets credit next, or NULL. Later commands have passed an unsent write, so that
+ * must not wait until the client reads. */
+static struct forward *
+next_to_resume(const struct conn *c)
+{
+	const struct segment *slot = outq_slot_first_blocked(&c->out, NEAR);
+	struct forward *f;
+
+	if (slot != NULL)
+		return blocked_at(c, slot);
+	if (!forward_has_unsent(c) || (slot = outq_slot_first_blocked(&c->out, SIZE_MAX)) == NULL)
+		return NULL;
+	f = blocked_at(c, slot);
+	return f != NULL && can_hold(f) ? f : NULL;
+}
+
+bool
+forward_can_resume(const struct conn *c)
+{
+	return order_newest(c) != NULL && next_to_resume(c) != NULL;
+}
+
 /* Lets the client have what there is of F's answer; F is blocked at a new slot behind it. False where memory is out. */
 static bool
 pass_on(struct forward *f)
@@ -173,8 +189,7 @@ pass_on(struct forward *f)
 void
 forward_resume(struct conn *c)
 {
-	const struct segment *slot = outq_slot_first_blocked(&c->out, NEAR);
-	struct forward *f = slot != NULL ? blocked_at(c, slot) : NULL;
+	struct forward *f = next_to_resume(c);
 	size_t credit;
 
 	ASSERT(worker_is_own(c->worker));

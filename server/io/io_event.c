@@ -28,6 +28,7 @@
 #include "base/log.h"
 #include "server/core/conn.h"
 #include "server/core/conn_io.h"
+#include "server/core/finish.h"
 #include "server/core/tls_conn.h"
 #include "server/core/worker.h"
 #include "server/io/drivers.h"
@@ -56,6 +57,8 @@ struct event_conn {
 	uint32_t watched; /* EPOLLIN, EPOLLOUT: for what it is in the set; 0 = it is not */
 };
 
+static bool event_watch(struct conn *c, uint32_t what);
+
 /* C ends: what was found for it is not looked at any more. */
 static void
 event_forget(struct event_loop *loop, const struct conn *c)
@@ -68,11 +71,17 @@ event_forget(struct event_loop *loop, const struct conn *c)
 static void
 event_close(struct conn *c)
 {
+	const struct event_conn *ec = conn_io(c);
 	int fd = c->fd;
 
+	event_forget(c->worker->loop, c);
+	if (conn_outlives_socket(c)) {
+		if (ec->watched != 0)
+			(void)event_watch(c, 0);
+		return;
+	}
 	if (worker_verbose(c->worker))
 		log_debug("<%d connection closed.", fd);
-	event_forget(c->worker->loop, c);
 	conn_free(&c);
 	(void)close(fd);
 }

@@ -41,6 +41,7 @@
 #include "base/log.h"
 #include "server/core/conn.h"
 #include "server/core/conn_io.h"
+#include "server/core/finish.h"
 #include "server/core/tls_conn.h"
 #include "server/core/worker.h"
 #include "server/io/coalesce.h"
@@ -270,6 +271,10 @@ uring_close(struct conn *c)
 
 	if (uc->dying)
 		return;
+	if (conn_outlives_socket(c)) {
+		cancel_receive(c->worker->loop, c);
+		return;
+	}
 	uc->dying = true;
 	conn_eof(c);
 	reap(c);

@@ -425,6 +425,7 @@ static const struct cluster_hooks cluster_hooks = {
     .conn_opened = forward_conn_opened,
     .conn_input = conn_input_begins,
     .conn_closed = forward_conn_closed,
+    .conn_has_unsent = forward_has_unsent,
     .conn_can_resume = forward_can_resume,
     .conn_resume = forward_resume,
     .flush = flush,

@@ -223,7 +223,7 @@ arguments_of(const struct command *cmd)
 static void
 await_request(struct conn *c, struct pools_request *r)
 {
-	r->report = (struct conn_report){request_more, request_free};
+	r->report = (struct conn_report){.more = request_more, .free = request_free};
 	r->conn = c;
 	report_begin(c, &r->report);
 	request_submit(c->worker->server->pools, r);

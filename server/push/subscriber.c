@@ -313,7 +313,8 @@ subscriber_free(struct subscriber **subscriber)
 static bool
 is_closing(const struct subscriber *s)
 {
-	return s->conn == NULL || s->conn->out.broken || s->conn->state == CONN_CLOSING;
+	return s->conn == NULL || s->conn->out.broken || s->conn->out.is_dropped ||
+	    s->conn->state == CONN_CLOSING;
 }
 
 /* The subscribers that are due share one message, and have had no chance to read it. */

@@ -64,6 +64,7 @@ abandoned_look(struct worker *w)
 		if (probes != cw->probes_clients)
 			set_probing(c, probes);
 		if (has_hung && conn_has_left(c)) {
+			c->abandoned = true;
 			conn_close(c, CONN_NORMAL);
 			worker_queue_turn(w, c);
 		}

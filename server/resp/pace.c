@@ -40,6 +40,7 @@ resp_pace(struct conn *c, uint64_t effort)
 	if (c->inner || c->state != CONN_COMMANDS || command_waits(c) ||
 	    (pace = malloc(sizeof(*pace))) == NULL)
 		return;
-	*pace = (struct pace){{pace_more, pace_free}, steps < STEPS_MAX ? steps : STEPS_MAX};
+	*pace = (struct pace){
+	    {.more = pace_more, .free = pace_free}, steps < STEPS_MAX ? steps : STEPS_MAX};
 	report_begin(c, &pace->report);
 }

@@ -331,7 +331,7 @@ change_in_slices(const struct resp_call *call, struct change *change)
 	}
 	*copy = *change;
 	copy->rest = buffer_bytes(&copy->names);
-	copy->report = (struct conn_report){change_more, change_free};
+	copy->report = (struct conn_report){.more = change_more, .free = change_free};
 	report_begin(call->conn, &copy->report);
 }
 
@@ -438,8 +438,9 @@ pause_if_congested(struct conn *c)
 
 	if (!push_is_congested(c->worker) || (pause = malloc(sizeof(*pause))) == NULL)
 		return;
-	*pause = (struct pause){
-	    .report = {pause_more, pause_free}, .waiter.resume = pause_resume, .conn = c};
+	*pause = (struct pause){.report = {.more = pause_more, .free = pause_free},
+	    .waiter.resume = pause_resume,
+	    .conn = c};
 	push_wait(c->worker, &pause->waiter);
 	report_begin(c, &pause->report);
 }

@@ -133,8 +133,9 @@ listing_begin(struct conn *c, enum push_kind kind, struct slice pattern)
 		resp_memory_error(c);
 		return NULL;
 	}
-	*l = (struct listing){
-	    .report = {listing_more, listing_free}, .kind = kind, .pattern_len = pattern.len};
+	*l = (struct listing){.report = {.more = listing_more, .free = listing_free},
+	    .kind = kind,
+	    .pattern_len = pattern.len};
 	bytes_copy(l->pattern, pattern.ptr, pattern.len);
 	report_begin(c, &l->report);
 	return l;

@@ -21,6 +21,7 @@
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
 #include "server/resp/mute.h"
+#include "server/resp/plan/ahead.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/several.h"
 #include "server/resp/program/frame.h"
@@ -415,6 +416,7 @@ static const struct protocol_ops resp_protocol = {
     .describe_client = resp_describe_client,
     .is_subscribed = resp_is_subscribed,
     .report_ended = resp_catch_up,
+    .run_ahead = ahead_adjust,
     .run_step = resp_run_step,
     .updates_first = resp_updates_first,
     .host = resp_plan_host,

@@ -83,6 +83,7 @@ resp_session_free(struct conn *c)
 	if (c->session->tracker != NULL)
 		tracking_release(c);
 	buffer_fini(&c->session->staged);
+	txn_share_clear(&c->session->ahead);
 	structure_draft_free(&c->session->draft);
 	free(c->session->moved);
 	free(c->session->library);

@@ -19,6 +19,7 @@
 #include "server/exec/uploads.h"
 #include "server/push/message.h"
 #include "server/settings/redis_ports.h"
+#include "server/txn/budget.h"
 
 /* The release of Redis whose replies the server gives. Clients choose their commands by it. */
 #define RESP_REDIS_VERSION "7.2.4"
@@ -88,7 +89,8 @@ struct resp_session {
 	struct resp_stall stall;
 	size_t
 	    unread_replies; /* what its plans hold of the budget for transactions while they reply */
-	uint64_t untracked; /* see wait.c */
+	struct txn_share ahead; /* its output, as far as a report has run ahead: see plan/ahead.h */
+	uint64_t untracked;     /* see wait.c */
 
 	/* While set, it gets each authorized command without RESP_UNQUEUED. True: it has taken it. */
 	bool (*divert)(const struct resp_call *call);

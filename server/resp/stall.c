@@ -7,6 +7,7 @@
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
 
+#include "server/core/finish.h"
 #include "server/core/input_budget.h"
 #include "server/forward/request.h"
 #include "server/resp/impl.h"
@@ -62,6 +63,8 @@ refuse(struct conn *c, const char *error)
 		resp_error(c, "%s; " NOT_EXECUTED, error);
 	input_budget_note_refusal(c, slice_of_string(error));
 	conn_give_up(c);
+	if (c->session->ahead.bytes > 0) /* its output is what it hoards */
+		c->out.broken = true;
 }
 
 /* Whether C holds a part of a budget that other clients need, or soon will. */
@@ -80,6 +83,8 @@ hoards(const struct conn *c)
 		store_relaxed(&server->shed_at, 0u);
 		return false;
 	}
+	if (conn_report_owes(c) || c->session->ahead.bytes > HOARD_MIN)
+		return true;
 	return forward_unfetched(c) > HOARD_MIN || (m != NULL && m->share.bytes > HOARD_MIN) ||
 	    (c->state == CONN_REPORT && c->session->unread_replies > HOARD_MIN);
 }

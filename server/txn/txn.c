@@ -158,7 +158,7 @@ retry_or_fail(struct txn *t, enum outcome_kind error, bool retry)
 	t->failure.why.kind = error;
 	t->failure.has_lost_node = t->options.runs_once && has_lost_node(t);
 	if (t->options.tries_once || t->failure.has_lost_node || t->changed || t->conn == NULL ||
-	    t->worker->cluster == NULL || !may_wait(t, retry)) {
+	    conn_is_abandoned(t->conn) || t->worker->cluster == NULL || !may_wait(t, retry)) {
 		finish(t, t->changed ? TXN_INTERRUPTED : TXN_REFUSED);
 		return;
 	}

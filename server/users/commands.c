@@ -188,7 +188,7 @@ cluster_users_edit(
 			.verdict = USERS_FAILED, .edit.problem = "out of memory"});
 		return;
 	}
-	r->report = (struct conn_report){request_more, request_free};
+	r->report = (struct conn_report){.more = request_more, .free = request_free};
 	r->conn = c;
 	(void)snprintf(
 	    r->actor, sizeof(r->actor), "%.*s", (int)conn_actor(c).len, conn_actor(c).ptr);

@@ -26,7 +26,7 @@ CRITERION_UNIT += t/resp/test_multi t/resp/test_transfers t/resp/test_replica_ro
 CRITERION_UNIT += t/resp/test_short_multi
 CRITERION_UNIT += t/resp/test_txn_failures
 t_resp_test_txn_failures_LDFLAGS = $(WRAP_ALLOCATORS) -Wl,--wrap=pool_take,--wrap=tsearch
-SCRIPT_TESTS += t/resp/transfers.py t/resp/receipts.py t/resp/shared_syncs.py t/resp/slow_pops.py
+SCRIPT_TESTS += t/resp/transfers.py t/resp/receipts.py t/resp/shared_syncs.py t/resp/slow_pops.py t/resp/whole_blocks.py
 THREAD_TESTS += t/resp/transfers.py
 
 if HAVE_LUA

@@ -183,7 +183,7 @@ begin_setuser(struct conn *c, const struct user *user, const struct buffer *argu
 		bytes_copy(p->hashes, user->hash.ptr, user->hash.len);
 	bytes_copy(p->arguments, arguments->data, arguments->len);
 	p->arguments_len = arguments->len;
-	s->report = (struct conn_report){setuser_more, setuser_free};
+	s->report = (struct conn_report){.more = setuser_more, .free = setuser_free};
 	report_begin(c, &s->report);
 	login_task_start(s->task, prepare);
 }

@@ -329,7 +329,7 @@ monitor_begin(struct conn *c)
 			resp_error(c, "ERR a node can have at most %u monitors", MONITORS_MAX);
 		return;
 	}
-	*m = (struct monitor){.report = {reply_more, reply_free},
+	*m = (struct monitor){.report = {.more = reply_more, .free = reply_free},
 	    .conn = c,
 	    .alarm.ring = begin_round,
 	    .calls = {.done = on_answers, .answer_limit = 2 * MONITOR_READ_MAX}};

@@ -1,4 +1,5 @@
 server_resp_libresp_a_SOURCES += \
+	server/resp/plan/ahead.c server/resp/plan/ahead.h \
 	server/resp/plan/convoy_admit.c \
 	server/resp/plan/convoy_lanes.c \
 	server/resp/plan/convoy_members.c \

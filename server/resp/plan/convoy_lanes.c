@@ -5,7 +5,8 @@
  * own, and the plans run at the same time. Blocks that share a key share a lane.
  *
  * A block that its plan has skipped cannot be left in the input, because later blocks of other lanes
- * have run. Its lane gets a new plan when its reply is due.
+ * have run. Its lane gets a new plan when its reply is due, and that does not depend on the client
+ * (server/core/finish.h).
  */
 #include <stdlib.h>
 
@@ -116,6 +117,19 @@ convoy_lanes_run(struct write_convoy *v)
 		if (v->lanes->lanes[i].plan != NULL)
 			are_over &= resp_plan_run(v->lanes->lanes[i].plan);
 	return are_over;
+}
+
+bool
+convoy_lanes_owe(const struct write_convoy *v)
+{
+	const struct convoy_lanes *all = v->lanes;
+
+	if (all->next > 0)
+		return all->next + 1 < all->block_count;
+	for (unsigned i = 0; i < all->count; i++)
+		if (resp_plan_has_begun(all->lanes[i].plan))
+			return true;
+	return false;
 }
 
 /* ---------------------------------------------------------------- the order of the replies */

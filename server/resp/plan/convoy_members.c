@@ -31,7 +31,8 @@ struct search {
 	bool takes_any; /* otherwise only what release 0.4.0 cannot skip: one key, and no program */
 	bool takes_blocks;
 	bool has_leader; /* the first member is complete */
-	bool has_publish, is_mixed;
+	unsigned messages;
+	bool is_mixed;
 	bool keeps_order; /* a command so far rules out several primaries: see may_pass */
 	bool is_spread;   /* the members so far have several primaries */
 	bool needs_lanes; /* so have those that find_members returns */
@@ -44,12 +45,6 @@ static bool
 is_script(const struct resp_call *call)
 {
 	return call->row->group == RESP_GROUP_SCRIPTING;
-}
-
-static bool
-is_publish(const struct resp_call *call)
-{
-	return call->cmd->op == OP_RESP_PUBLISH || call->cmd->op == OP_RESP_SPUBLISH;
 }
 
 static bool
@@ -224,7 +219,7 @@ add_to_member(struct search *s, const struct resp_call *call)
 	if (m->is_block ? (call->row->flags & RESP_NO_MULTI) != 0 : !may_follow_alone(s, call))
 		return false;
 	/* Its messages would pass the earlier one, which is published late. */
-	if (is_script(call) && s->has_publish)
+	if (is_script(call) && s->messages > 0)
 		return false;
 	if (m->key.len == 0 && call->key != NULL)
 		first_key_set(&m->key, call->key);
@@ -317,7 +312,7 @@ judge(struct search *s, const struct resp_call *call)
 		return m->is_block && end_member(s) ? FOUND_MEMBER : FOUND_OTHER;
 	s->keeps_order |= !m->is_block || !may_pass(call);
 	if (!is_for_plan(call)) {
-		s->has_publish |= is_publish(call);
+		s->messages += is_publish(call);
 		return may_run_late(call) ? FOUND_PART : FOUND_OTHER;
 	}
 	if (!add_to_member(s, call))
@@ -379,6 +374,7 @@ find_members(struct search *s)
 			continue;
 		if (is_follower && s->member.writes) {
 			members.len = input.len - rest.len;
+			v->messages = s->messages;
 			v->is_mixed = s->is_mixed;
 			s->needs_lanes = s->is_spread;
 		}

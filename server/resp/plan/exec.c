@@ -2,7 +2,8 @@
  *
  * The commands with keys run first, as one plan (plan.h). Then the reply is written, and a command
  * without keys runs on the client's connection when its place in the reply has come. So no key is
- * locked while a client is slow to read.
+ * locked while a client is slow to read. Until the last command with an effect has run, the report
+ * owes (server/core/finish.h), and so does not depend on its client.
  *
  * A command that sees or changes all keys, such as DBSIZE or FLUSHDB, must run after the commands
  * before it and before those behind it. It ends a *stretch* of the queue, and each stretch has a
@@ -47,12 +48,15 @@ struct execution {
 	bool is_planned;            /* the stretch has all of its commands */
 	struct resp_plan *plan;     /* of that stretch; NULL if it has no keys */
 	struct conn_report *nested; /* of a command without keys */
-	bool has_replied;           /* its replies have begun */
-	bool has_begun;             /* the head of the reply is written */
-	bool has_failed;            /* PLAN has: no more commands run */
-	bool writes_on;             /* with SPLIT: a write may follow PLAN */
-	struct split_write *split;  /* NULL unless the writes are split */
-	const char *next_write;     /* in the queue: see may_write_later */
+	size_t
+	    effects; /* commands of the stretch that run with their replies, and have not ended */
+	bool is_effect;            /* NESTED is one of them */
+	bool has_replied;          /* its replies have begun */
+	bool has_begun;            /* the head of the reply is written */
+	bool has_failed;           /* PLAN has: no more commands run */
+	bool writes_on;            /* with SPLIT: a write may follow PLAN */
+	struct split_write *split; /* NULL unless the writes are split */
+	const char *next_write;    /* in the queue: see may_write_later */
 };
 
 /* ---------------------------------------------------------------- planning a stretch */
@@ -65,6 +69,19 @@ ends_stretch(const struct resp_call *call)
 	return (group == RESP_GROUP_GENERIC || group == RESP_GROUP_SERVER ||
 		   group == RESP_GROUP_SCRIPTING || call->cmd->op == OP_RESP_CLIENT_TRACKING) &&
 	    call->cmd->op != OP_RESP_TIME;
+}
+
+/* Whether other clients can tell if CALL, which has no keys, has run. It may err towards true. */
+static bool
+has_effect(const struct resp_call *call)
+{
+	const unsigned op = call->cmd->op;
+
+	if (call->row->flags & CMD_WRITE)
+		return true;
+	if (call->row->group == RESP_GROUP_GENERIC || (call->row->flags & CMD_FENCE))
+		return false;
+	return op != OP_RESP_SELECT && op != OP_RESP_TIME && op != OP_RESP_UNWATCH;
 }
 
 uint16_t
@@ -194,6 +211,7 @@ plan_one(struct conn *c, struct execution *e, struct slice entry)
 		resp_plan_add(e->plan, &s.call, e->dialect);
 	if (kind == QUEUED_KEYLESS) {
 		e->dialect = dialect_after(&s.call, e->dialect);
+		e->effects += has_effect(&s.call);
 		e->is_planned = ends_stretch(&s.call);
 		if (e->is_planned)
 			good = note_split(e, &s.call);
@@ -248,6 +266,9 @@ run_keyless(struct conn *c, struct execution *e, const struct resp_call *call)
 	is_open = c->state != CONN_CLOSING;
 	if (c->state == CONN_REPORT)
 		e->nested = c->report;
+	e->is_effect = has_effect(call);
+	if (e->nested == NULL)
+		e->effects -= e->is_effect;
 	report_resume(c, &e->report);
 	return is_open;
 }
@@ -336,6 +357,13 @@ run_plan(struct execution *e)
 	return true;
 }
 
+/* The replies of earlier requests may wait for the client, so no block begins behind them. */
+static bool
+awaits_earlier(const struct conn *c, const struct execution *e)
+{
+	return !e->has_begun && e->plan == NULL && e->multi->commands > 1 && !txn_may_start(c);
+}
+
 static enum report_result
 execution_more(struct conn *c, struct conn_report *report)
 {
@@ -347,6 +375,7 @@ execution_more(struct conn *c, struct conn_report *report)
 		if (result != REPORT_DONE)
 			return result;
 		report_free(&e->nested);
+		e->effects -= e->is_effect;
 	}
 	if (e->rest.len == 0 && e->has_replied && !e->has_failed)
 		begin_stretch(c, e);
@@ -356,9 +385,19 @@ execution_more(struct conn *c, struct conn_report *report)
 		progress_add(BYTES_AT_ONCE);
 		return REPORT_MORE;
 	}
-	if (!run_plan(e))
+	if (awaits_earlier(c, e) || !run_plan(e))
 		return REPORT_PAUSE;
 	return begin_reply(c, e) ? reply_some(c, e) : REPORT_DONE;
+}
+
+static bool
+execution_owes(const struct conn_report *report)
+{
+	const struct execution *e = (const struct execution *)report;
+
+	if (e->has_failed || (!e->has_begun && !resp_plan_has_begun(e->plan)))
+		return false;
+	return e->effects > 0 || e->unplanned.len > 0 || (e->has_begun && !e->has_replied);
 }
 
 /* The plan may use the watch until it is freed. */
@@ -389,7 +428,8 @@ resp_multi_execute(struct conn *c, struct resp_multi *multi)
 		resp_memory_error(c);
 		return;
 	}
-	*e = (struct execution){.report = {.more = execution_more, .free = execution_free},
+	*e = (struct execution){
+	    .report = {.more = execution_more, .free = execution_free, .owes = execution_owes},
 	    .conn = c,
 	    .multi = multi,
 	    .unplanned = buffer_bytes(&multi->queue)};

@@ -274,7 +274,7 @@ resp_exec_gathered(const struct resp_call *call)
 	} else {
 		ASSERT(call->conn->slicing == SLICING_LOCKED);
 		*copy = (struct long_copy){
-		    {long_copy_more, long_copy_free}, call->cmd->resp.bytes, rank};
+		    {.more = long_copy_more, .free = long_copy_free}, call->cmd->resp.bytes, rank};
 		report_begin(call->conn, &copy->report);
 	}
 }

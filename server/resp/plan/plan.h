@@ -53,6 +53,9 @@ void resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint16_t d
  * connection's report, which is woken when there is news. */
 bool resp_plan_run(struct resp_plan *p);
 
+/* Whether P, which may be NULL, can have had an effect. */
+bool resp_plan_has_begun(const struct resp_plan *p);
+
 /* Whether P, which is over, has failed or has found a watched key changed; and the reply for that.
  * IS_PORTION: P has only some of the command's writes. */
 bool resp_plan_has_failed(const struct resp_plan *p);

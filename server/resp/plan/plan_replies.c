@@ -17,6 +17,12 @@ resp_plan_has_failed(const struct resp_plan *p)
 	return txn_result(p->txn, &why) != TXN_DONE || p->replies.failed;
 }
 
+bool
+resp_plan_has_begun(const struct resp_plan *p)
+{
+	return p != NULL && p->started && (p->over || !txn_is_idle(p->txn));
+}
+
 /* The replies of several parts are not joined yet, so such a plan always may have. */
 static bool
 may_have_data(const struct resp_plan *p)

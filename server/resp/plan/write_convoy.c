@@ -245,6 +245,7 @@ consume(struct write_convoy *v, const struct resp_call *call)
 
 	if (v->lanes == NULL) /* they may yet write, so CLIENT PAUSE has to see an EXEC */
 		store_relaxed(&c->session->last_op, call->cmd->op);
+	v->messages -= is_publish(call);
 	if (op == OP_RESP_MULTI || op == OP_RESP_EXEC)
 		resp_tally_composed(c->worker, op, latency_ticks(), false);
 	if (op == OP_RESP_MULTI) {
@@ -406,6 +407,18 @@ convoy_more(struct conn *c, struct conn_report *report)
 	return reply(c, v);
 }
 
+static bool
+convoy_owes(const struct conn_report *report)
+{
+	const struct write_convoy *v = (const struct write_convoy *)report;
+
+	if (v->stage == CONVOY_IS_OVER)
+		return false;
+	if (v->lanes != NULL)
+		return convoy_lanes_owe(v);
+	return v->messages > 0 && resp_plan_has_begun(v->plan);
+}
+
 static void
 convoy_free(struct conn_report *report)
 {
@@ -431,7 +444,9 @@ begin(struct conn *c, struct resp_plan *p)
 		return NULL;
 	}
 	*v = (struct write_convoy){
-	    .report = {.more = convoy_more, .free = convoy_free}, .plan = p, .pops = p->pops};
+	    .report = {.more = convoy_more, .free = convoy_free, .owes = convoy_owes},
+	    .plan = p,
+	    .pops = p->pops};
 	report_begin(c, &v->report);
 	return v;
 }

@@ -39,7 +39,8 @@ struct write_convoy {
 	bool is_in_block; /* it is writing the reply to an EXEC */
 	bool is_refused;  /* the block that it has last begun to answer has found no room */
 
-	bool is_mixed; /* its members have different hash tags */
+	unsigned messages; /* PUBLISH and SPUBLISH among its members that are still in the input */
+	bool is_mixed;     /* its members have different hash tags */
 
 	/* About its first member. */
 	bool has_leading_block; /* it is a block, whose MULTI has been executed */
@@ -67,6 +68,12 @@ call_writes(const struct resp_call *call)
 	if (call->row->last == RESP_STORE_OPTION)
 		return (call->row->flags & CMD_WRITE) && resp_key_count(call) > 1;
 	return is_write(call->row);
+}
+
+static inline bool
+is_publish(const struct resp_call *call)
+{
+	return call->cmd->op == OP_RESP_PUBLISH || call->cmd->op == OP_RESP_SPUBLISH;
 }
 
 /* Whether CALL runs in the plan of its convoy. A script need not declare its keys. */
@@ -151,6 +158,9 @@ void convoy_lanes_fini(struct write_convoy *v);
 
 /* resp_plan_run for all lanes. */
 bool convoy_lanes_run(struct write_convoy *v);
+
+/* Whether a block may have run, and an earlier one not. */
+bool convoy_lanes_owe(const struct write_convoy *v);
 
 /* Makes the lane of the next block the present one. False, after convoy_adapt, if no block is left. */
 bool convoy_lanes_turn(struct conn *c, struct write_convoy *v);

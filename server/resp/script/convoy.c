@@ -3,6 +3,7 @@
  * A *convoy* has one plan for each primary, and the plans run at the same time. Scripts that share a
  * key share a plan, so they keep their order. A plan is tried once, and may skip its last scripts
  * (resp_plan_make_convoy). A script that has not run gets a plan of its own when its reply is due.
+ * With several plans, later scripts may have run by then, so the convoy owes it (server/core/finish.h).
  */
 #include <stdlib.h>
 #include <sys/param.h>
@@ -229,6 +230,19 @@ convoy_more(struct conn *c, struct conn_report *report)
 
 /* ---------------------------------------------------------------- life */
 
+static bool
+convoy_owes(const struct conn_report *report)
+{
+	const struct convoy *v = (const struct convoy *)report;
+
+	if (v->plan_count < 2 || !v->writes || v->answered + 1 >= v->count)
+		return false;
+	for (unsigned i = 0; i < v->plan_count; i++)
+		if (resp_plan_has_begun(v->plans[i]))
+			return true;
+	return false;
+}
+
 static void
 convoy_free(struct conn_report *report)
 {
@@ -258,7 +272,8 @@ script_run(const struct resp_call *call)
 		run_as_plan(call);
 		return;
 	}
-	*v = (struct convoy){.report = {.more = convoy_more, .free = convoy_free},
+	*v = (struct convoy){
+	    .report = {.more = convoy_more, .free = convoy_free, .owes = convoy_owes},
 	    .writes = call->row->flags & CMD_WRITE};
 	buffer_append_counted(&v->commands, call->cmd->resp.bytes);
 	v->unanswered = buffer_bytes(&v->commands);

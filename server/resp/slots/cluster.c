@@ -180,7 +180,7 @@ resp_exec_cluster_map(const struct resp_call *call)
 		return;
 	}
 	replies = is_shards ? map->shards_reply : map->slots_reply;
-	*r = (struct map_report){.report = {map_report_more, map_report_free},
+	*r = (struct map_report){.report = {.more = map_report_more, .free = map_report_free},
 	    .map = map,
 	    .rest = buffer_bytes(&replies[resp_is_3(c)])};
 	for (unsigned i = map->count; is_shards && i < map->members; i++)

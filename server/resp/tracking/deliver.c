@@ -28,7 +28,7 @@ enum held_kind { HELD_OWN, HELD_REDIRECTED, HELD_BROKEN };
 static bool
 is_closing(const struct conn *c)
 {
-	return c->out.broken || c->state == CONN_CLOSING;
+	return c->out.broken || c->out.is_dropped || c->state == CONN_CLOSING;
 }
 
 /* ---------------------------------------------------------------- clients that do not read */
