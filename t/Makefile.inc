@@ -143,7 +143,7 @@ check-quick:
 
 # Scripts that kill, pause or partition nodes, or start many processes. A sanitizer slows the nodes
 # enough to cause unplanned failovers, so only script/test long runs these under one.
-FAULT_PATTERNS = t/forward/% t/items/% t/keeper/% t/link/% t/membership/% t/paths/% t/replicate/% t/upgrade/% t/users/cluster.py \
+FAULT_PATTERNS = t/forward/% t/items/% t/keeper/% t/link/% t/membership/% t/paths/% t/replicate/% t/upgrade/% t/users/cluster.py t/users/delivery.py \
 	t/cli/test_audit.py t/clients/elasticache.py t/clients/ring_clients.py t/command/confirm.py t/command/sync_always.py \
 	t/http/activity.py t/resp/items.py t/resp/slow_pops.py t/ringctl/backup_cluster.py t/ringctl/databases.py t/ringctl/test_jobs.py \
 	t/ringctl/shutdown.py t/ringctl/test_ringctl.py t/ringctl/test_top.py t/stats/slow.py t/tls/credentials.py t/tls/peers.py \

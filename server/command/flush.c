@@ -11,6 +11,7 @@
 #include "server/core/actions.h"
 #include "server/core/clock.h"
 #include "server/core/compat.h"
+#include "server/core/dismiss.h"
 #include "server/core/logins.h"
 #include "server/core/region_hooks.h"
 #include "server/core/report.h"
@@ -128,6 +129,7 @@ await_flush(struct conn *c, struct reply_to to, const struct flush_request *requ
 	}
 	*report = wait;
 	report_begin(c, &report->report);
+	conn_owe_reply(c);
 	return FLUSH_ANSWERED;
 }
 

@@ -12,6 +12,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/conn_io.h \
 	server/core/client_share.c server/core/client_share.h \
 	server/core/counters.c server/core/counters.h \
+	server/core/dismiss.c server/core/dismiss.h \
 	server/core/durable.c server/core/durable.h \
 	server/core/endpoint.c server/core/endpoint.h \
 	server/core/errand.c server/core/errand.h \

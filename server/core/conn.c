@@ -14,6 +14,7 @@
 
 #include "base/assert.h"
 #include "server/core/conn_io.h"
+#include "server/core/dismiss.h"
 #include "server/core/input_budget.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
@@ -31,7 +32,7 @@
 static_assert(2 * (STORE_VALUE_MAX + 2 * INPUT_SLACK) <= UINT32_MAX,
     "a struct conn_buffer counts in 32 bits");
 static_assert(KEPT_COPIED < WORKER_RECEIVE / 2, "most of the receive buffer is free");
-static_assert(sizeof(struct conn) <= 200, "an idle connection is small");
+static_assert(sizeof(struct conn) <= 208, "an idle connection is small");
 
 /* ---------------------------------------------------------------- life */
 
@@ -163,6 +164,8 @@ conn_free(struct conn **conn)
 	outq_clear(&c->out, &w->source);
 	if (unlikely(conn_is_secure(c)))
 		tls_end(c);
+	if (unlikely(conn_is_dismissed(c)))
+		conn_free_user(c);
 	free((char *)c - (c->inner ? sizeof(struct conn_front) : front_size(w)));
 }
 
@@ -490,7 +493,8 @@ conn_receive_buffer(struct conn *c, size_t *size)
 	size_t held = c->in.len - c->in.at;
 	char *receive = c->worker->receive;
 
-	ASSERT((c->waiting || c->session != NULL) && worker_is_own(c->worker));
+	ASSERT(c->waiting || c->session != NULL || c->state == CONN_CLOSING);
+	ASSERT(worker_is_own(c->worker));
 	if (!c->waiting)
 		held = 0; /* it reads ahead */
 	if (held <= KEPT_COPIED && missing == 0) {
@@ -597,6 +601,11 @@ conn_resume(struct conn *c)
 		protocol_of(c)->run_ahead(c);
 	if (!c->waiting && !conn_full(c))
 		input_work(c);
+	if (unlikely(conn_is_dismissed(c)) && c->state == CONN_CLOSING) {
+		c->paused = false;
+		input_release(c);
+		dismiss_resume(c);
+	}
 }
 
 void
@@ -616,14 +625,16 @@ conn_wake(struct conn *c)
 void
 conn_eof(struct conn *c)
 {
+	c->input_ended = true;
 	conn_close(c, CONN_NORMAL);
 }
 
 void
 conn_end_of_input(struct conn *c)
 {
-	if (c->session != NULL)
-		c->input_ended = true;
+	c->input_ended = true;
+	if (c->owes_reply && conn_is_dismissed(c))
+		return;
 	if (c->session == NULL || (c->waiting && !conn_full(c) && !c->gathers))
 		conn_eof(c);
 }
@@ -633,6 +644,8 @@ conn_end_of_input(struct conn *c)
 bool
 conn_reads_ahead(const struct conn *c)
 {
+	if (unlikely(conn_is_dismissed(c)) && c->state == CONN_CLOSING)
+		return !c->input_ended;
 	if (c->session == NULL || c->input_ended)
 		return false;
 	if (c->finishes && c->state != CONN_CLOSING)
@@ -652,6 +665,8 @@ conn_want(const struct conn *c)
 	if (unlikely(c->out.blocked > 0) && c->worker->server->cluster_hooks->conn_can_resume(c))
 		want |= CONN_WANT_TURN;
 	if (unlikely(c->state == CONN_CLOSING)) {
+		if (conn_is_dismissed(c))
+			return want | dismiss_want(c);
 		if (conn_reads_ahead(c))
 			return want | CONN_WANT_INPUT;
 		return LIST_EMPTY(&c->forwards) ? want | CONN_WANT_CLOSE : want;
@@ -671,7 +686,7 @@ conn_give_up(struct conn *c)
 	} else {
 		input_release(c);
 		if (conn_full(c))
-			input_budget_linger(c);
+			input_budget_linger(c, INPUT_STALL_SECONDS);
 	}
 	worker_queue_turn(c->worker, c);
 }

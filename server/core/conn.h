@@ -90,6 +90,14 @@ struct conn_handler {
 /* Why a connection closes, for `watch connevents`. */
 enum conn_reason { CONN_ERROR, CONN_NORMAL, CONN_IDLE, CONN_SHUTDOWN };
 
+/* See dismiss.h. */
+enum conn_dismissal {
+	DISMISSAL_NONE,
+	DISMISSAL_SENDS, /* or still finishes its report */
+	DISMISSAL_LINGERS,
+	DISMISSAL_OVER, /* it was idle */
+};
+
 /* What a command on an inner connection does if it is too long for one turn. */
 enum conn_slicing {
 	SLICING_NONE,     /* it runs to its end */
@@ -144,14 +152,12 @@ struct conn {
 		int32_t keys_exptime;     /* CONN_KEYS: exec; the exptime of gat and gats */
 		struct {                  /* with a session */
 			uint16_t dialect; /* atomic: what a peer must know to execute a command */
-			bool input_ended : 1;   /* core: the client has stopped sending */
 			bool input_counted : 1; /* core: see input_budget.h */
 			bool blocked : 1;       /* see conn_is_blocked */
 			bool gathers : 1;       /* see conn_gathers */
 			bool tracked : 1;       /* see conn_is_tracked */
 			bool finishes : 1;      /* core: see conn_is_finishing */
 			bool abandoned : 1;     /* see conn_is_abandoned */
-			uint8_t lingers;        /* core: seconds for which it may yet drop input */
 		};
 	};
 
@@ -196,6 +202,12 @@ struct conn {
 		LIST_HEAD(conn_forwards, forward) forwards; /* forward: in a cluster */
 		LIST_HEAD(conn_holds, hold) holds;          /* command: on a standalone server */
 	};
+
+	/* core: its end. */
+	uint8_t dismissal; /* enum conn_dismissal */
+	uint8_t lingers;   /* seconds for which it may yet drop input */
+	bool input_ended;  /* the client has stopped sending */
+	bool owes_reply;   /* see conn_owe_reply */
 };
 
 /* What stands in front of a connection where there are users (worker.users), and of every inner one: see logins.h. */
@@ -206,6 +218,7 @@ struct conn_front {
 	bool
 	    for_sidecar; /* inner: it runs the steps of a transaction that no node has authorized */
 	bool removes_itself; /* its command removes its own user, and closes it after the reply */
+	bool owns_user;      /* it is dismissed, and USER is a copy from malloc */
 };
 
 static inline struct conn_front *
@@ -342,7 +355,7 @@ conn_is_abandoned(const struct conn *c)
 	return c->session != NULL && c->abandoned;
 }
 
-/* Whether C wants input although its output is full, or it lingers: see input_budget.h. */
+/* Whether C wants input although its output is full, or it lingers: see input_budget.h and dismiss.h. */
 bool conn_reads_ahead(const struct conn *c);
 
 #define CONN_GATHERED_MAX ((size_t)1 << 20)
@@ -394,7 +407,8 @@ conn_set_state(struct conn *c, enum conn_state state)
 }
 
 /* Ends C: it drops further input, sends what is queued, and then wants to be closed. The first REASON counts.
- * A report that owes effects goes on first: see finish.h. */
+ * A report that owes effects goes on first: see finish.h. The reply of a command that is under way is
+ * lost: see conn_dismiss. */
 void conn_close(struct conn *c, enum conn_reason reason);
 
 /* Frees what C holds for its state. */

@@ -33,6 +33,7 @@ conn_abort(struct conn *c, enum conn_reason reason)
 {
 	note_reason(c, reason);
 	conn_release_state(c);
+	c->owes_reply = false;
 	conn_set_state(c, CONN_CLOSING);
 }
 

@@ -20,7 +20,7 @@ quiet_seconds(const struct conn *c)
 static void
 note_output(struct conn *c, uint32_t seconds_ago)
 {
-	if (seconds_ago < quiet_seconds(c) && !(c->session != NULL && c->lingers > 0))
+	if (seconds_ago < quiet_seconds(c) && c->lingers == 0)
 		store_relaxed(&c->last_active, c->worker->now - seconds_ago);
 }
 

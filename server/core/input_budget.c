@@ -10,6 +10,7 @@
 
 #include "base/log.h"
 #include "base/log_limit.h"
+#include "server/core/dismiss.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/core/worker.h"
@@ -80,10 +81,10 @@ input_budget_reads_ahead(const struct conn *c)
 }
 
 void
-input_budget_linger(struct conn *c)
+input_budget_linger(struct conn *c, uint8_t seconds)
 {
-	ASSERT(c->state == CONN_CLOSING && c->session != NULL);
-	c->lingers = INPUT_STALL_SECONDS;
+	ASSERT(c->state == CONN_CLOSING && (c->session != NULL || conn_is_dismissed(c)));
+	c->lingers = seconds;
 	store_relaxed(&c->worker->input_lingers, true);
 }
 
@@ -93,11 +94,9 @@ input_budget_note_refusal(struct conn *c, struct slice reply)
 	const bool closes = c->state == CONN_CLOSING;
 	char name[ENDPOINT_TEXT_MAX];
 
-	if (closes && c->session != NULL && !c->inner) {
-		input_budget_linger(c);
-		if (!conn_is_stranger(c))
-			c->lingers = OVERSIZED_SECONDS;
-	}
+	if (closes && c->session != NULL && !c->inner)
+		input_budget_linger(
+		    c, conn_is_stranger(c) ? INPUT_STALL_SECONDS : OVERSIZED_SECONDS);
 	if (!log_limit_admits_any((uintptr_t)input_budget_note_refusal))
 		return;
 	(void)slice_take_prefix(&reply, "-");
@@ -113,7 +112,7 @@ input_budget_note_refusal(struct conn *c, struct slice reply)
 static void
 check_lingering(struct conn *c)
 {
-	if (c->worker->now > c->last_active + 1)
+	if (c->worker->now > c->last_active + 1 && c->dismissal != DISMISSAL_LINGERS)
 		c->lingers = 0;
 	else if (--c->lingers == 0)
 		c->out.broken = true;
@@ -137,7 +136,7 @@ check_stalls(struct worker *w)
 	store_relaxed(&w->input_due, false);
 	store_relaxed(&w->input_lingers, false);
 	TAILQ_FOREACH(c, &w->conns, all) {
-		if (c->session != NULL && c->lingers > 0)
+		if (c->lingers > 0)
 			check_lingering(c);
 		else if (c->session != NULL && (c->input_counted || replies_are_held(w->server)))
 			protocol_of(c)->check_stall(c);

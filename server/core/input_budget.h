@@ -44,8 +44,8 @@ bool input_budget_is_at_limit(const struct conn *c);
 /* Whether C, which has a session and whose output is full, is read all the same. */
 bool input_budget_reads_ahead(const struct conn *c);
 
-/* C, which is closing, begins to linger. */
-void input_budget_linger(struct conn *c);
+/* C, which is closing, lingers for at most SECONDS. */
+void input_budget_linger(struct conn *c, uint8_t seconds);
 
 /* A request of C, in any protocol, was too large, and got REPLY. Logs that, within a rate limit. If
  * C is closing and has a session, it lingers. */

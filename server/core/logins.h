@@ -15,7 +15,8 @@
  * at once: users lose at that moment what they may no longer do.
  *
  * With --cluster-users, server/users supplies the lists, and a lease for them. Without the lease, an
- * empty list is in effect, so that no path has to check anything else.
+ * empty list is in effect, so that no path has to check anything else. A connection that loses its
+ * user is dismissed (dismiss.h), and keeps a copy of the user for the commands that it has begun.
  */
 #ifndef SERVER_CORE_LOGINS_H
 #define SERVER_CORE_LOGINS_H
@@ -175,6 +176,9 @@ void logins_turn(struct worker *w);
 /* Returns who C's client is: the line for anybody where it has not logged in, and NULL where there is none. NULL, too, of connections that are
  * not asked. */
 const struct user *conn_user(const struct conn *c);
+
+/* Frees the copy of its user that C, a dismissed connection, may have. */
+void conn_free_user(struct conn *c);
 
 /* The name under which a sidecar forwards the commands of C; empty if there is none. */
 struct slice conn_user_name(const struct conn *c);

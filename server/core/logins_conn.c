@@ -1,7 +1,10 @@
 /* server/core/logins_conn.c: the user of a connection, and how it logs in. See logins.h. */
+#include <stdlib.h>
+
 #include "auth/audit.h"
 #include "auth/auth_sasl.h"
 #include "base/assert.h"
+#include "server/core/dismiss.h"
 #include "server/core/logins_impl.h"
 #include "server/core/protocol.h"
 #include "server/core/tls_conn.h"
@@ -38,10 +41,21 @@ conn_is_stranger(const struct conn *c)
 	return !c->authenticated && conn_user(c) == NULL;
 }
 
+void
+conn_free_user(struct conn *c)
+{
+	if (!has_place(c) || !conn_front(c)->owns_user)
+		return;
+	free((void *)(uintptr_t)conn_front(c)->user);
+	conn_front(c)->user = NULL;
+	conn_front(c)->owns_user = false;
+}
+
 /* Clients that have not logged in are asked with their first command whether they want to, even where they may do all. */
 static void
 set_user(struct conn *c, const struct user *user)
 {
+	conn_free_user(c);
 	conn_front(c)->user = user;
 	c->authenticated =
 	    user != NULL && user_is_free(user) && !slice_is(user->name, USER_ANYBODY);
@@ -79,12 +93,28 @@ is_editing(const struct conn *c)
 	return server->users != NULL && server->users_hooks->is_editing(c);
 }
 
-/* C follows the list USERS. A client that is not in it any more is hung up on, and so is one that watches others and may not. */
+/* The commands that C has begun go on as OLD: a block must stay whole, and a sidecar names the user
+ * when it repeats a request. */
+static void
+dismiss_user(struct conn *c, const struct user *old)
+{
+	const struct user *copy = NULL;
+
+	conn_dismiss(c);
+	if (c->owes_reply || !LIST_EMPTY(&c->forwards))
+		copy = user_copy(old);
+	set_user(c, copy);
+	conn_front(c)->owns_user = copy != NULL;
+}
+
+/* C follows the list USERS. A client that is not in it any more is dismissed, and so is one that watches others and may not. */
 static void
 follow(struct conn *c, const struct users *users)
 {
 	const struct user *old = conn_front(c)->user, *user;
 
+	if (conn_front(c)->owns_user)
+		return;
 	if (is_editing(c)) {
 		set_user(c, old != NULL ? users_find(users, old->name) : NULL);
 		return;
@@ -99,11 +129,10 @@ follow(struct conn *c, const struct users *users)
 		return;
 	}
 	if ((user == NULL && !slice_is(old->name, USER_ANYBODY)) ||
-	    (may_watch(c, old) && !may_watch(c, user))) {
-		conn_close(c, CONN_NORMAL);
-		worker_queue_turn(c->worker, c);
-	}
-	set_user(c, user);
+	    (may_watch(c, old) && !may_watch(c, user)))
+		dismiss_user(c, old);
+	else
+		set_user(c, user);
 }
 
 /* A handshake could not log its client in while the users were outdated. */

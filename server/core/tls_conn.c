@@ -199,6 +199,16 @@ tls_take(struct conn *c, SSL *ssl)
 }
 
 void
+tls_end_output(struct conn *c)
+{
+	const struct tls_session *t = session_of(c);
+
+	if (t->ssl != NULL && t->ready)
+		(void)SSL_shutdown(t->ssl);
+	ERR_clear_error();
+}
+
+void
 tls_end(struct conn *c)
 {
 	struct tls_session *t = session_of(c);

@@ -27,6 +27,9 @@ size_t tls_conn_size(const struct worker *w);
 /* Begins TLS on C, which was accepted at a socket that wants it. False where memory is out. */
 bool tls_begin(struct conn *c);
 
+/* Tells the client of C that no more output follows. C can still be read. */
+void tls_end_output(struct conn *c);
+
 /* What connections with other nodes over TLS come from, for conn_new. */
 extern const struct listener tls_peers;
 

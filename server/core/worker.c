@@ -15,6 +15,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/monotonic.h"
+#include "server/core/dismiss.h"
 #include "server/core/finish.h"
 #include "server/core/idle.h"
 #include "server/core/logins.h"
@@ -259,8 +260,8 @@ worker_sweeps(const struct worker *w)
 static bool
 is_to_close(struct worker *w, struct conn *c)
 {
-	if (tls_conn_is_revoked(c))
-		return true;
+	if (!conn_is_dismissed(c) && tls_conn_is_revoked(c))
+		conn_dismiss(c);
 	/* Who has a turn coming waits for us. */
 	if (c->queued)
 		return false;

@@ -81,6 +81,8 @@ struct worker {
 	const struct answer_lease *lease;
 	uint64_t lease_epoch;
 	bool lease_over; /* it was over when an answer was to leave */
+	bool
+	    only_forwards; /* no reply to a client has come from this node's items since the cluster set LEASE */
 
 	/* The region sets it: from this time on, by answer_clock, a followed pool may be too stale. It counts only with a
 	 * LEASE. 0 = never. */
@@ -321,6 +323,13 @@ worker_lease_has_ended(const struct worker *w)
 	return w->lease_over || (w->lease != NULL && !answer_may_leave(w->lease, w->lease_epoch));
 }
 
+/* Whether the replies of C are valid without the lease, because other nodes have made them. */
+static inline bool
+worker_only_forwards(const struct worker *w, const struct conn *c)
+{
+	return w->only_forwards && !c->linked && w->fresh_until == 0;
+}
+
 /* Whether what C has to say may leave: to be asked after the last command that it answers was executed, and before the first byte is
  * given to the kernel. Where it may not, the driver closes C. Requests to other nodes may always leave, and so may what is left of
  * answers that were let go. */
@@ -333,8 +342,8 @@ worker_may_send(struct worker *w, struct conn *c)
 	if (!conn_has_executed(c) && (w->cluster != NULL || answer_clock() < w->fresh_until))
 		return true;
 	w->lease_over = !answer_may_leave_before(w->lease, w->lease_epoch, w->fresh_until);
-	conn_note_executed(c, w->lease_over);
-	return !w->lease_over;
+	conn_note_executed(c, w->lease_over && !worker_only_forwards(w, c));
+	return !conn_has_executed(c);
 }
 
 /* Reads the clock in milliseconds into W->now_ms and returns it. The store's seconds catch up, so that

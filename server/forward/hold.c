@@ -9,6 +9,7 @@
  */
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "server/core/dismiss.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
 #include "server/settings/settings.h"
@@ -60,7 +61,7 @@ forward_hold(struct forward *f)
 	uint64_t end = forward_node_awaited(w, f->node, f->deadline);
 
 	ASSERT(f->state == FORWARD_IDLE && !f->reads);
-	if (!f->resendable || end == 0) {
+	if (!f->resendable || end == 0 || conn_is_dismissed(f->conn)) {
 		forward_fail_later(f, OUTCOME_PEER_DOWN);
 	} else if (!count(f)) {
 		forward_fail_later(f, OUTCOME_PEER_CROWDED);

@@ -324,8 +324,10 @@ confirm(struct worker *w, struct store_key *key, int owner, int reader)
 	if (reader == owner || (reader == ROUTE_LOCAL && awaits_primary(w, key)))
 		return owner;
 	counter_add(w, fallback_reads, 1);
-	if (reader == ROUTE_LOCAL)
+	if (reader == ROUTE_LOCAL) {
+		w->only_forwards = false;
 		hide_if_stale(w, key);
+	}
 	return reader;
 }
 

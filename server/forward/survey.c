@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "server/command/outcome.h"
+#include "server/core/dismiss.h"
 #include "server/core/worker.h"
 #include "server/forward/survey_round.h"
 #include "server/link/cluster.h"
@@ -54,6 +55,8 @@ survey_begin(struct conn *c, struct reply_to to, const struct survey_ops *ops, s
 	    .reply_to = to,
 	};
 	report_begin(c, &s->report);
+	if (command_infos[to.op].flags & CMD_WRITE)
+		conn_owe_reply(c);
 	return s;
 }
 

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/monotonic.h"
 #include "proto/reply.h"
+#include "server/core/dismiss.h"
 #include "server/core/logins.h"
 #include "server/exec/exec.h"
 #include "server/pools/impl.h"
@@ -226,6 +227,7 @@ await_request(struct conn *c, struct pools_request *r)
 	r->report = (struct conn_report){.more = request_more, .free = request_free};
 	r->conn = c;
 	report_begin(c, &r->report);
+	conn_owe_reply(c);
 	request_submit(c->worker->server->pools, r);
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/monotonic.h"
+#include "server/core/dismiss.h"
 #include "server/core/logins.h"
 #include "server/push/impl.h"
 #include "server/push/rights.h"
@@ -313,8 +314,7 @@ subscriber_free(struct subscriber **subscriber)
 static bool
 is_closing(const struct subscriber *s)
 {
-	return s->conn == NULL || s->conn->out.broken || s->conn->out.is_dropped ||
-	    s->conn->state == CONN_CLOSING;
+	return s->conn == NULL || conn_is_ending(s->conn);
 }
 
 /* The subscribers that are due share one message, and have had no chance to read it. */

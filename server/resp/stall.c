@@ -35,7 +35,9 @@ unread_bytes(const struct conn *c)
 static bool
 waits_for_client(const struct conn *c)
 {
-	if (c->state == CONN_CLOSING || conn_is_blocked(c))
+	if (conn_is_blocked(c))
+		return !c->owes_reply;
+	if (c->state == CONN_CLOSING)
 		return true;
 	if (forward_unfetched(c) > 0 && outq_sendable(&c->out))
 		return true;

@@ -392,6 +392,14 @@ txn_forget_reply(struct txn *t, size_t n)
 	txn_share_shrink(&t->share, n);
 }
 
+void
+txn_count_as_refused(struct txn *t)
+{
+	ASSERT(t->phase == PHASE_OVER && t->result == TXN_DONE);
+	t->result = TXN_REFUSED;
+	t->failure.why = (struct outcome){.kind = OUTCOME_NO_NODE};
+}
+
 enum txn_result
 txn_result(const struct txn *t, struct outcome *why)
 {

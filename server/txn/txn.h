@@ -189,6 +189,9 @@ void txn_forget_reply(struct txn *t, size_t n);
 /* Sets *WHY, which is valid as long as T, unless the result is TXN_DONE or TXN_CONFLICT. */
 enum txn_result txn_result(const struct txn *t, struct outcome *why);
 
+/* T is done, but has executed nothing, because its client is dismissed. */
+void txn_count_as_refused(struct txn *t);
+
 /* Whether T has ended because of txn_run_once. */
 bool txn_has_lost_node(const struct txn *t);
 

@@ -28,10 +28,10 @@ NUMBERS = itertools.count()
 
 
 class Pop:
-    def __init__(self, port, kind):
+    def __init__(self, port, kind, connect=Resp):
         key = "{queue%d}" % next(NUMBERS)
         fill, (self.count,), self.take = ([command.split(" ") for command in re.sub(r"KEY\b", key, text).split(";")] for text in kind)
-        self.port, self.client = port, Resp(port)
+        self.port, self.connect, self.client = port, connect, connect(port)
         replies = self.client.pipeline(fill)
         assert not any(isinstance(reply, Error) for reply in replies), replies
 
@@ -40,7 +40,7 @@ class Pop:
 
     def left(self):
         """1 if the job is still there, 0 if not, or an error."""
-        with Resp(self.port) as c:
+        with self.connect(self.port) as c:
             return c.call(*self.count)
 
     def finish(self):

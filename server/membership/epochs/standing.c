@@ -39,7 +39,8 @@ drop_answers(struct worker *w)
 	if (w->lease == NULL || (!w->lease_over && answer_may_leave(w->lease, w->lease_epoch)))
 		return;
 	TAILQ_FOREACH(c, &w->conns, all) {
-		if (!conn_has_executed(c) || c->unthrottled || outq_bytes(&c->out) == 0)
+		if (!conn_has_executed(c) || c->unthrottled || outq_bytes(&c->out) == 0 ||
+		    worker_only_forwards(w, c))
 			continue;
 		c->out.broken = true;
 		worker_queue_turn(w, c);
@@ -63,6 +64,16 @@ approve_waiting_replies(struct worker *w)
 			conn_note_executed(c, false);
 }
 
+/* With a single primary, the other nodes read their own items only as replicas (readers.c). */
+static bool
+only_forwards(const struct worker *w)
+{
+	const struct cluster_worker *cw = w->cluster;
+
+	return topology_is_single(cw->topology) && !w->server->settings->read_replicas &&
+	    !cluster_owns(cw->cluster, cw->topology, RING_SINGLE_POINT);
+}
+
 void
 standing_look(struct worker *w)
 {
@@ -82,6 +93,7 @@ standing_look(struct worker *w)
 						 : rule == KEEPER_VOTES;
 	w->lease = NULL;
 	w->lease_over = false;
+	w->only_forwards = only_forwards(w);
 	if (load_acquire(&cl->withheld) || cw->halt >= HALT_PAUSED ||
 	    (cl->thread != NULL && settle_withholds(cl->thread)) ||
 	    (cw->votes && load_relaxed(&cl->disputed) == epoch))

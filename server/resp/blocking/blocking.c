@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "proto/resp/take.h"
+#include "server/core/dismiss.h"
 #include "server/resp/blocking/conditions.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan/several.h"
@@ -334,13 +335,26 @@ end_attempt(struct blocked *b)
 	return REPORT_MORE;
 }
 
+/* Whether the plan of B has had no effect, and will have none if it is freed now. */
+static bool
+is_harmless(const struct blocked *b, bool is_over)
+{
+	const struct txn *t = resp_plan_txn(b->plan);
+	struct outcome why;
+
+	return is_over ? txn_result(t, &why) == TXN_REFUSED : txn_is_idle(t);
+}
+
 /* An attempt that may have popped outlasts the timeout, or the element would be lost. */
 static enum report_result
 run_plan(struct blocked *b)
 {
 	struct worker *w = b->conn->worker;
+	const bool is_over = resp_plan_run(b->plan);
 
-	if (!resp_plan_run(b->plan)) {
+	if (unlikely(conn_is_dismissed(b->conn)) && is_harmless(b, is_over))
+		return REPORT_CLOSE;
+	if (!is_over) {
 		if (b->sleeper == NULL || (!is_interrupted(b) && !has_timed_out(b)))
 			return REPORT_PAUSE;
 		if (txn_is_idle(resp_plan_txn(b->plan)))
@@ -364,7 +378,8 @@ sleep_or_try(struct blocked *b)
 	struct conn *c = b->conn;
 
 	c->session->is_amid_reply = false;
-	if (c->input_ended || load_relaxed(&c->session->killed))
+	c->owes_reply = false;
+	if (c->input_ended || conn_is_dismissed(c) || load_relaxed(&c->session->killed))
 		return REPORT_CLOSE;
 	if (is_interrupted(b) || b->is_last_try)
 		return give_up(b);

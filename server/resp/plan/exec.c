@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "base/progress.h"
+#include "server/core/dismiss.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
 #include "server/core/worker.h"
@@ -385,7 +386,10 @@ execution_more(struct conn *c, struct conn_report *report)
 		progress_add(BYTES_AT_ONCE);
 		return REPORT_MORE;
 	}
-	if (awaits_earlier(c, e) || !run_plan(e))
+	if (awaits_earlier(c, e))
+		return REPORT_PAUSE;
+	conn_owe_reply(c);
+	if (!run_plan(e))
 		return REPORT_PAUSE;
 	return begin_reply(c, e) ? reply_some(c, e) : REPORT_DONE;
 }

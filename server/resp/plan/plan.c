@@ -19,6 +19,7 @@
 #include "server/command/delivery.h"
 #include "server/command/needs_value.h"
 #include "server/command/routes.h"
+#include "server/core/dismiss.h"
 #include "server/core/worker.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/plan/plan_impl.h"
@@ -383,6 +384,8 @@ on_done(void *context)
 	}
 	if (txn_is_guest(p->txn) && !resp_plan_has_failed(p))
 		note_scripted(p, txn_next_reply(p->txn, 0));
+	if (unlikely(p->receipt.is_withdrawn))
+		receipt_end_withdrawn(p);
 	if (likely(!p->is_counted))
 		plan_count(p, plan_client_commands(p));
 	p->unsent = buffer_bytes(&p->replies);
@@ -579,6 +582,8 @@ resp_plan_run(struct resp_plan *p)
 		p->started = true;
 		if (command_count(p) > 1)
 			txn_note_several(p->txn);
+		if (p->writes)
+			conn_owe_reply(p->client);
 		txn_start(p->txn);
 	}
 	return p->over;

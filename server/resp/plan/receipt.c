@@ -14,7 +14,9 @@
 #include <sys/param.h>
 
 #include "base/monotonic.h"
+#include "server/core/dismiss.h"
 #include "server/core/durable.h"
+#include "server/core/finish.h"
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
@@ -244,6 +246,15 @@ receipt_declare(struct resp_plan *p, const struct resp_call *call)
 		admit_repetition(p);
 }
 
+/* A write that a block or a pipeline's gap still needs has to run, unless it would take a job. */
+static bool
+is_to_withdraw(const struct resp_plan *p)
+{
+	if (p->client == NULL || !conn_is_dismissed(p->client) || meets_older_node(p->worker))
+		return false;
+	return p->pops || !conn_report_owes(p->client);
+}
+
 bool
 receipt_begin(struct resp_plan *p)
 {
@@ -260,6 +271,8 @@ receipt_begin(struct resp_plan *p)
 		txn_log(p->txn, "no retry: an older node would run it without its watch");
 		return false;
 	}
+	if (is_to_withdraw(p))
+		p->receipt.is_withdrawn = p->receipt.had_watch = true;
 	admit_repetition(p);
 	/* IS_REPEATED is the last word of the plan. */
 	ASSERT(slice_has_prefix(slice_of(p->bytes.data + p->bytes.len - 7, 4), "$1\r\n"));
@@ -268,6 +281,18 @@ receipt_begin(struct resp_plan *p)
 		return true;
 	txn_log(p->txn, "too late for a retry: its receipt may have expired");
 	return false;
+}
+
+void
+receipt_end_withdrawn(struct resp_plan *p)
+{
+	struct slice replies, first;
+
+	if (resp_plan_has_failed(p))
+		return;
+	replies = p->replies.len > 0 ? buffer_bytes(&p->replies) : txn_peek_replies(p->txn);
+	if (slice_take_counted(&replies, &first) && first.len == 0)
+		txn_count_as_refused(p->txn);
 }
 
 bool

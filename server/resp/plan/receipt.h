@@ -12,7 +12,8 @@
  * memory with an empty transaction when the slot is idle.
  *
  * A watch does not survive a failover. So a repetition that had one and finds no receipt is *aborted*:
- * it skips all commands, and stores their empty replies.
+ * it skips all commands, and stores their empty replies. So is that of a dismissed client, which is
+ * *withdrawn*: it gets what an earlier attempt has taken, but takes nothing new.
  *
  * One transaction at a time uses a slot, and the serial rises. A late repetition therefore finds a higher
  * serial, and is refused. The worker that owns the plan calls all functions.
@@ -51,7 +52,7 @@ struct receipt {
 	unsigned slot;  /* plus 1; 0 except on the client's node */
 	uint64_t begun; /* as monotonic_ms */
 	bool lasts;     /* on the client's node: every primary so far has made it lasting */
-	bool is_repeated, had_watch;
+	bool is_repeated, had_watch, is_withdrawn;
 	bool waits;
 	TAILQ_ENTRY(resp_plan) entry; /* if it WAITS */
 };
@@ -76,6 +77,9 @@ bool receipt_begin(struct resp_plan *p);
 /* On the primary, before and after the client's commands. False if P needs another round first. */
 bool receipt_read(struct resp_plan *p);
 bool receipt_write(struct resp_plan *p);
+
+/* P is withdrawn and done. If it has found no receipt, it counts as refused. */
+void receipt_end_withdrawn(struct resp_plan *p);
 
 /* Whether P, which is done, was aborted. Ask before its first reply is taken. */
 bool receipt_shows_abort(struct resp_plan *p);

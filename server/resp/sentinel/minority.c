@@ -3,6 +3,7 @@
  * Many libraries ask the sentinels only when they connect. Their old master would refuse each
  * command for as long as a partition lasts, so it closes their connections after the first error.
  */
+#include "server/core/dismiss.h"
 #include "server/link/cluster.h"
 #include "server/resp/sentinel/sentinel.h"
 #include "server/resp/session.h"
@@ -29,10 +30,7 @@ sentinel_dismiss_clients(struct worker *w)
 
 	if (!is_cut_off(w))
 		return;
-	TAILQ_FOREACH(c, &w->conns, all) {
-		if (c->session == NULL || !c->session->should_move || c->state == CONN_CLOSING)
-			continue;
-		conn_eof(c);
-		worker_queue_turn(w, c);
-	}
+	TAILQ_FOREACH(c, &w->conns, all)
+		if (c->session != NULL && c->session->should_move)
+			conn_dismiss(c);
 }

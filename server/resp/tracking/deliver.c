@@ -10,6 +10,7 @@
 #include "auth/selector.h"
 #include "base/key_name.h"
 #include "base/number.h"
+#include "server/core/dismiss.h"
 #include "server/core/logins.h"
 #include "server/push/subscriber.h"
 #include "server/resp/tracking/impl.h"
@@ -24,12 +25,6 @@ static_assert(offsetof(struct resp_session, id) == 0, "recipients are found by n
 
 /* tracker.held has [kind 8][size 4][keys] for each message. */
 enum held_kind { HELD_OWN, HELD_REDIRECTED, HELD_BROKEN };
-
-static bool
-is_closing(const struct conn *c)
-{
-	return c->out.broken || c->out.is_dropped || c->state == CONN_CLOSING;
-}
 
 /* ---------------------------------------------------------------- clients that do not read */
 
@@ -188,7 +183,7 @@ tracker_flush(struct tracker *t)
 
 	if (t->held.failed || t->unblocked.failed)
 		disconnect(t->conn);
-	if (t->is_running || is_closing(t->conn) || !resp_can_push(t->conn))
+	if (t->is_running || conn_is_ending(t->conn) || !resp_can_push(t->conn))
 		return;
 	if (keys.len > 0 && t->conn->state != CONN_REPORT) {
 		write_message(t, HELD_OWN, keys.len <= KEY_BYTES_MAX ? keys : ALL_KEYS);
@@ -202,7 +197,7 @@ tracker_flush(struct tracker *t)
 static void
 deliver(struct tracker *t, enum held_kind kind, struct slice keys)
 {
-	if (is_closing(t->conn))
+	if (conn_is_ending(t->conn))
 		return;
 	limit_unread(t, MESSAGE_WEIGHT + keys.len);
 	buffer_append_u64(&t->held, kind);
@@ -327,7 +322,7 @@ open_letter(struct tracking_worker *tw, const struct letter *letter)
 
 	if (letter->recipient == 0)
 		report_departure(tw, letter->token);
-	else if ((t = recipient_of(tw, letter->recipient)) != NULL && !is_closing(t->conn))
+	else if ((t = recipient_of(tw, letter->recipient)) != NULL && !conn_is_ending(t->conn))
 		deliver(t, HELD_REDIRECTED, slice_of(letter->keys, letter->len));
 	else
 		recipient_post(
