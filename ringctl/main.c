@@ -230,6 +230,9 @@ static const char *const RELEASED[] = {
     /* 0.4.0 */
     ("yes strict skipped follow flush spool differences ttl-tolerance format release existing "
      "target-hash target-user target-tls target-ca target-cert target-key share max-stale redelete"),
+    /* 0.5.0 */
+    ("password-file writes delay deadline together watch-dns dir memory alias http-port consistent "
+     "replace add-missing salvage overfill until acknowledge at-start keep zstd flash"),
 };
 
 /* Prints the help for the command on the command line, if there is one. The remaining options are

@@ -51,7 +51,7 @@ part_full_address() {
 }
 
 part_old_releases() {
-	build_plain && run build-old-releases "$step_limit" build_old_releases 0.1.0 0.2.0 0.3.0 0.4.0 &&
+	build_plain && run build-old-releases "$step_limit" build_old_releases 0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 &&
 		tests long-old-releases build/plain check-old-releases
 }
 

@@ -53,6 +53,10 @@ static const char *const RELEASED[] = {
     "no-ungrouped-transactions bcast no-bcast redis-cluster-port redis-replica-port "
     "sentinel-port sentinel-names announce max-script-time finish-scripts no-finish-scripts "
     "log-file",
+    /* 0.5.0 */
+    "memory-ceiling flash flash-min flash-write-rate http-browser no-http-browser password-file "
+    "default-user cluster-users no-cluster-users sidecar-users journal-retain databases "
+    "sentinel-anonymous no-sentinel-anonymous",
 };
 
 /* Blanks behind a flag, as in "-d ", are letters to getopt. */

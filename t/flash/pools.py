@@ -9,6 +9,7 @@ sys.path[:0] = [os.path.join(HERE, "..", name) for name in ("lib", "pools", "upg
 import release  # noqa: E402
 import testlib  # noqa: E402
 from flash_checks import Model, directory, figures, keys, serve  # noqa: E402
+from forms import full_story  # noqa: E402
 from pooling import ask, converge, reload, ringctl, table  # noqa: E402
 from resp import Resp  # noqa: E402
 
@@ -101,6 +102,7 @@ def all_nodes_are_asked(path, chance):
         assert on_flash(flash, "default") + figures(flash)["hits"] == stubs, figures(flash)
 
 
+@full_story
 def older_releases_stay_out(path, chance):
     old = release.server("0.4.0")
     with testlib.Cluster(3, ["-t", "1"]) as cluster:

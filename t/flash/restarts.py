@@ -321,8 +321,18 @@ def an_older_copy_of_the_file(path, chance):
                 model.expect(server, later)
 
 
-# ---------------------------------------------------------------- release 0.4.0
+# ---------------------------------------------------------------- earlier releases
 
+def the_last_release_keeps_the_file(path, chance):
+    model, _ = fill(path, chance, journal(path))
+    for program, names in (release.server(release.LATEST), COLD[:250]), (None, COLD[250:]):
+        with serve(path, journal(path), program=program) as server:
+            assert figures(server)["items"] > 0
+            model.expect(server, names + SMALL)
+            change_cold_values(server, model, names)
+
+
+@full_story
 def a_downgrade_with_a_journal(path, chance):
     model, _ = fill(path, chance, journal(path))
     with serve(path, journal(path), "-m", "64", size=None, program=release.server("0.4.0")) as old:
@@ -355,7 +365,8 @@ STORIES = [a_crash_with_a_journal, a_crash_with_a_journal_of_keys, changes_survi
            edits_of_loaded_values_survive, rewritten_values_survive, loaded_values_survive_the_wrap, a_flush_survives_a_crash,
            unsynced_values_are_misses, kills_under_load,
            a_clean_stop_keeps_all, without_a_journal_it_starts_empty, a_journal_without_its_flash_file, a_memory_file_without_its_flash_file,
-           changes_without_flash_count, an_older_copy_of_the_file, a_downgrade_with_a_journal, a_downgrade_with_a_memory_file]
+           changes_without_flash_count, an_older_copy_of_the_file, the_last_release_keeps_the_file,
+           a_downgrade_with_a_journal, a_downgrade_with_a_memory_file]
 
 if __name__ == "__main__":
     ARGUMENTS = testlib.arguments_of(__doc__, rounds=sized(1, 20))

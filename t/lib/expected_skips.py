@@ -17,7 +17,7 @@ import struct
 import subprocess
 import sys
 
-RELEASE_COMMITS = ("97fe393", "22f4bdf", "c6f81762", "8525f9b2")
+RELEASE_COMMITS = ("97fe393", "22f4bdf", "c6f81762", "8525f9b2", "4cfdfe8d")
 MOST_DESCRIPTORS = 4400  # t/memory/idle.py
 SYS_IO_URING_SETUP = 425  # on every architecture but alpha
 IORING_SETUP_COOP_TASKRUN = 1 << 8  # Linux 5.19, the oldest kernel that the driver supports

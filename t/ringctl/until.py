@@ -427,6 +427,7 @@ def upgrade_and_roll_back(s, version, *options):
 
 @full_story
 def beside_older_releases(s):
+    upgrade_and_roll_back(s, "0.5.0", "--durable")
     upgrade_and_roll_back(s, "0.4.0", "--durable")
     upgrade_and_roll_back(s, "0.3.0")
 

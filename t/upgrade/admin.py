@@ -42,6 +42,6 @@ with restartable.Nodes(2, program=OLD) as cluster:
         with sidecar_of(cluster, None):
             testlib.wait_for(lambda: c.call(*PAUSE) == "OK", "a pause")
             backup = run_ringctl(*BACKUP, at=first.port).raw_stdout
-    for version in "0.3.0", "0.4.0":
+    for version in "0.3.0", "0.4.0", "0.5.0":
         old_ringctl = release.programs(version) + "/ringctl/ringctl"
         assert "is intact" in run_ringctl("restore", "--dry-run", "-", at=first.port, program=old_ringctl, input=backup).stdout

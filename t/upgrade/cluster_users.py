@@ -6,14 +6,13 @@ import sys
 
 import release
 import testlib
-from forms import sized
 from passwords import hashed
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "users"))
 
 from logging_in import Nodes, client, edit, stats, wait_agreed, wait_login  # noqa: E402
 
-for version in sized(["0.4.0"], ["0.2.0", "0.3.0", "0.4.0"]):
+for version in "0.2.0", "0.3.0", "0.4.0":
     with Nodes(2, start=False, program=release.server(version)) as cluster:
         for node in cluster.launch_all():
             testlib.wait_for(lambda: testlib.listens(node.port), "the port")

@@ -6,6 +6,8 @@ import re
 import shlex
 import subprocess
 import sys
+import tempfile
+from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
@@ -59,8 +61,16 @@ LINES_0_4 = r"""
 --region=west --region-b=8 --pool=a,prefix=a:,share=values
 {cluster} --profile=redis -m 64 --no-du --no-share-c --local-s
 """.strip().splitlines()
+
+# Options that release 0.5.0 introduced. {directory} has the file `users`, which lets any client in.
+LINES_0_5 = r"""
+--profile=redis -m 64 --memory-ceiling=256m --databases=64 --data-dir={directory}/data --journal-retain=2h --no-http-browser
+--prof=redis -m 64 --memory-c=256m --datab=64 --users={directory}/users --default-u=app --no-http-b --no-sentinel-a
+-m 64 --flash={directory}/flash:64m --flash-min=2048 --flash-w=50m
+{cluster} --users={directory}/users --cluster-users --state-dir={directory} --sidecar-users=app
+""".strip().splitlines()
 LINES_OF = {"0.1.0": LINES, "0.2.0": LINES + CLUSTER_LINES, "0.3.0": LINES + CLUSTER_LINES + LINES_0_3,
-            "0.4.0": LINES + CLUSTER_LINES + LINES_0_3 + LINES_0_4}
+            "0.4.0": LINES + CLUSTER_LINES + LINES_0_3 + LINES_0_4, "0.5.0": LINES + CLUSTER_LINES + LINES_0_3 + LINES_0_4 + LINES_0_5}
 PROGRAMS = ("ringcached", "ringctl/ringctl", "ringbench")
 
 
@@ -124,13 +134,13 @@ def compare_settings(version, lines):
     return len(lines)
 
 
-def main():
+def main(directory):
     meanings = {program: {} for program in PROGRAMS}
     secret = Secret()
     cluster = "--node=a --peers=a=127.0.0.1:%d/%d --secret=%s" % (*free_ports(2), secret.name)
     # The last release has all command lines, and all settings of the earlier ones.
-    for version in release.COMMITS if FULL else list(release.COMMITS)[-1:]:
-        lines = [line.format(cluster=cluster) for line in LINES_OF[version]]
+    for version in release.COMMITS if FULL else [release.LATEST]:
+        lines = [line.format(cluster=cluster, directory=directory) for line in LINES_OF[version]]
         old = release.programs(version)
         for program in PROGRAMS:
             new = os.path.join(os.path.dirname(ringcached_path()), program)
@@ -141,4 +151,6 @@ def main():
 
 
 if __name__ == "__main__":
-    main()
+    with tempfile.TemporaryDirectory(prefix="ringcache-") as name:
+        Path(name, "users").write_text("* all\n")
+        main(name)

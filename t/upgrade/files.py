@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What releases 0.2.0 to 0.4.0 have stored loads in this build.
+"""What releases 0.2.0 to 0.5.0 have stored loads in this build.
 
     files.py [--only NAME]
 """
@@ -225,7 +225,8 @@ def main():
     common = [memory_file_of_one_server, memory_file_with_pools, memory_file_of_a_node, state_directory, etcd_keys, users_file]
     newer = [memory_file_5, journal_3, backup_3, configuration_file]
     short = [*common, memory_file_5, configuration_file]
-    stories = sized({"0.4.0": short}, {"0.2.0": common, "0.3.0": common + newer, "0.4.0": [*common, *newer, journal_with_history]})
+    stories = sized({"0.5.0": short}, {"0.2.0": common, "0.3.0": common + newer, "0.4.0": [*common, *newer, journal_with_history],
+                                       "0.5.0": common + newer})
     for version in stories:
         print("release", version)
         testlib.tell(stories[version], arguments, temporary_directory, release.programs(version))

@@ -96,10 +96,15 @@ def files_of_0_3_keep_all_items():
     files_keep_all_items("0.3.0")
 
 
+@full_story
 def files_of_0_4_keep_all_items():
     files_keep_all_items("0.4.0")
 
 
+def files_of_0_5_keep_all_items():
+    files_keep_all_items("0.5.0")
+
+
 if __name__ == "__main__":
     voting.run([upgrade_with_a_state_directory, upgrade_without_a_state_directory, a_rollback_starts_empty,
-                files_of_0_3_keep_all_items, files_of_0_4_keep_all_items], __doc__)
+                files_of_0_3_keep_all_items, files_of_0_4_keep_all_items, files_of_0_5_keep_all_items], __doc__)

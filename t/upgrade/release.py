@@ -19,6 +19,7 @@ COMMITS = {
     "0.4.0": "8525f9b24fc35563a9813b2883e6397d30d53739",
     "0.5.0": "4cfdfe8d6164819363d605597b9d4a3e0a3cffde",
 }
+LATEST = list(COMMITS)[-1]
 
 # Saves CPU time: automake skips the tests, and the server's common headers are precompiled in place of
 # base/banned.h, which every file includes. The last make compiles the files that conflict with those headers.

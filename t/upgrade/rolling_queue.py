@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A durable cluster of release 0.4.0 with --profile=redis is upgraded node by node, and rolled back, while it runs a queue.
+"""A durable cluster of release 0.5.0 with --profile=redis is upgraded node by node, and rolled back, while it runs a queue.
 
 No confirmed job may be lost or delivered twice. With each mix of releases, a large list is renamed and edited,
 and the restart of the primary makes the replica serve it. The short form leaves the third node as it is.
@@ -17,7 +17,7 @@ import release
 import restartable
 import testlib
 import voting
-from forms import sized
+from forms import full_story, sized
 from ledger_client import Load
 from resp import Error, Resp
 
@@ -104,8 +104,8 @@ def replace(queue, node, program):
     queue.check_jobs()
 
 
-def upgrade_and_rollback():
-    old = release.server("0.4.0")
+def upgrade_and_rollback(version="0.5.0"):
+    old = release.server(version)
     with restartable.Nodes(3, OPTIONS, program=old) as cluster:
         queue = Queue(cluster)
         by_name = {node.name: node for node in cluster.nodes}
@@ -117,5 +117,10 @@ def upgrade_and_rollback():
         print("%d confirmed jobs" % len(queue.pushed))
 
 
+@full_story
+def from_and_to_0_4():
+    upgrade_and_rollback("0.4.0")
+
+
 if __name__ == "__main__":
-    voting.run([upgrade_and_rollback], __doc__)
+    voting.run([upgrade_and_rollback, from_and_to_0_4], __doc__)

@@ -1,10 +1,10 @@
 #!/usr/bin/python3
-"""A cluster of release 0.4.0 is upgraded node by node under load, and rolled back, with Redis data and a pool.
+"""A cluster of release 0.5.0 is upgraded node by node under load, and rolled back, with Redis data and a pool.
 
     rolling_redis.py [--only NAME] [--seed N]
 
 The stories and the memcached clients are those of rolling_failover.py. A Redis client edits structures meanwhile.
-The full form repeats them with release 0.3.0.
+The full form repeats them with releases 0.3.0 and 0.4.0.
 """
 
 import contextlib
@@ -50,5 +50,5 @@ class Upgrade(rolling_failover.Upgrade):
 
 
 if __name__ == "__main__":
-    for Upgrade.version in sized(["0.4.0"], ["0.3.0", "0.4.0"]):
+    for Upgrade.version in sized(["0.5.0"], ["0.3.0", "0.4.0", "0.5.0"]):
         rolling_failover.main(Upgrade, sized([without_files], STORIES), __doc__)

@@ -3,7 +3,7 @@
 
     samples.py [--only PATH]
 
-The other build is release 0.4.0, and in the full form 0.3.0 too.
+The other build is release 0.5.0, and in the full form 0.4.0 and 0.3.0 too.
 To use any build from 0.4.0 on instead, set $OTHER_RINGCACHED and $OTHER_RINGCTL.
 That build must be configured with --enable-debug-commands, and always takes all paths.
 """
@@ -24,7 +24,7 @@ def other_builds():
     if "OTHER_RINGCACHED" in os.environ:
         return [paths.Build(os.environ["OTHER_RINGCACHED"], os.environ["OTHER_RINGCTL"])]
     return [paths.Build(release.server(version), release.programs(version) + "/ringctl/ringctl", is_0_3_0=version == "0.3.0")
-            for version in sized(["0.4.0"], ["0.4.0", "0.3.0"])]
+            for version in sized(["0.5.0"], ["0.5.0", "0.4.0", "0.3.0"])]
 
 
 def exchange(arguments, this, other):

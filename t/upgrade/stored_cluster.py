@@ -24,9 +24,10 @@ import stored_samples
 import testcluster
 import testlib
 import voting
+from forms import sized
 from resp import Resp
 
-VERSIONS = ["0.4.0"]
+VERSIONS = ["0.4.0", "0.5.0"]
 OPTIONS = ["--profile=redis", "-B", "auto", "-m", "32", "-t", "1"]
 POOL = "hashes,prefix=hash:,min=10%"
 LIBRARY = "#!lua name=stored\nredis.register_function('length', function(keys) return redis.call('LLEN', keys[1]) end)"
@@ -123,7 +124,7 @@ def main():
         make(sys.argv[2])
         return
     arguments = testlib.arguments_of(__doc__)
-    for version in VERSIONS:
+    for version in sized(VERSIONS[-1:], VERSIONS):
         testlib.tell([directories, exports], arguments, lambda _: stored_samples.unpack("cluster", version))
 
 

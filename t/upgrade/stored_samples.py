@@ -24,7 +24,7 @@ import table
 import testlib
 from forms import FULL
 
-VERSIONS = ["0.3.0", "0.4.0"]
+VERSIONS = ["0.3.0", "0.4.0", "0.5.0"]
 
 
 def archive_of(kind, version):
@@ -48,7 +48,7 @@ def unpack(kind, version):
     with paths.directory() as path, tarfile.open(archive_of(kind, version)) as archive:
         for member in filter(tarfile.TarInfo.isfile, archive):
             file = Path(path, member.name)
-            file.parent.mkdir(mode=0o700, exist_ok=True)
+            file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             file.write_bytes(archive.extractfile(member).read())
         yield path
 
