@@ -8,14 +8,18 @@
 #define PIECES 64u
 
 bool
-worker_owes(const struct worker *w)
+worker_hurries_owed(struct worker *w)
 {
-	const struct conn *c;
+	bool has_any = false;
+	struct conn *c;
 
-	TAILQ_FOREACH(c, &w->conns, all)
-		if (conn_report_owes(c))
-			return true;
-	return false;
+	TAILQ_FOREACH(c, &w->conns, all) {
+		if (!conn_report_owes(c))
+			continue;
+		worker_queue_turn(w, c);
+		has_any = true;
+	}
+	return has_any;
 }
 
 /* ---------------------------------------------------------------- closing */
@@ -44,7 +48,6 @@ conn_close(struct conn *c, enum conn_reason reason)
 		conn_abort(c, reason);
 		return;
 	}
-	ASSERT(c->session != NULL);
 	note_reason(c, reason);
 	c->finishes = true;
 }

@@ -23,8 +23,8 @@ conn_report_owes(const struct conn *c)
 	return c->state == CONN_REPORT && c->report->owes != NULL && c->report->owes(c->report);
 }
 
-/* Whether any connection of W has such a report. */
-bool worker_owes(const struct worker *w);
+/* W is stopping. Gives its connections with such a report a turn, and returns whether there are any. */
+bool worker_hurries_owed(struct worker *w);
 
 /* conn_close without regard to what C owes. */
 void conn_abort(struct conn *c, enum conn_reason reason);

@@ -308,7 +308,7 @@ is_busy(struct worker *w, unsigned round, uint64_t elapsed)
 	if (w->cluster != NULL && round < for_peers && elapsed < MAX(for_peers, DRAIN_TXN_MS) &&
 	    w->server->cluster_hooks->busy(w, round))
 		return true;
-	if ((w->unfinished > 0 || worker_owes(w)) &&
+	if ((worker_hurries_owed(w) || w->unfinished > 0) &&
 	    elapsed < (load_relaxed(&w->hurrying) ? HURRY_TXN_MS : DRAIN_TXN_MS))
 		return true;
 	return warms || (commit_is_pending(&w->commit) && elapsed < DRAIN_SYNC_MS);
@@ -353,7 +353,7 @@ worker_close_all(struct worker *w)
 {
 	ASSERT(worker_is_own(w) && load_relaxed(&w->stopping));
 	worker_adopt(w);
-	if (load_relaxed(&w->draining) || w->unfinished > 0 || worker_owes(w)) {
+	if (load_relaxed(&w->draining) || w->unfinished > 0 || worker_hurries_owed(w)) {
 		drain(w);
 	} else if (w->cluster != NULL) {
 		/* What clients know to be stored still goes to the copies. */

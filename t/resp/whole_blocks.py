@@ -254,7 +254,20 @@ def the_server_closes_a_client():
         a_reply_that_exceeds_the_budget(way)
 
 
+@full_story
+def a_stop_finishes_a_block():
+    with tempfile.TemporaryDirectory() as directory:
+        options = ["--profile=redis", "--durable", "-m", "256", "-I", "16m", "--data-dir=" + directory]
+        block = [("MULTI",), ("SET", "before", 1), *[("GET", "{0}value10000000")] * 20, ("DBSIZE",), ("SET", "after", 1), ("EXEC",)]
+        with contextlib.ExitStack() as stack, testlib.ringcached(options) as server, Resp(server.port) as observer:
+            store_values(server.port, [10_000_000], TAGS[:1])
+            stack.enter_context(Resp(server.port)).socket.sendall(b"".join(encode(*words) for words in block))
+            testlib.wait_for(lambda: observer.call("EXISTS", "before"), "the first write")
+        with testlib.ringcached(options) as server, Resp(server.port) as observer:
+            assert observer.call("EXISTS", "before", "after") == 2
+
+
 if __name__ == "__main__":
     with preload.library("failing_disk"):
         voting.run([one_durable_server, one_server, three_durable_primaries, three_primaries,
-                    a_subscriber_exceeds_its_buffer, a_flush_divides_a_block, the_server_closes_a_client], __doc__)
+                    a_subscriber_exceeds_its_buffer, a_flush_divides_a_block, the_server_closes_a_client, a_stop_finishes_a_block], __doc__)

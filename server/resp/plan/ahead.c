@@ -36,7 +36,7 @@ ahead_adjust(struct conn *c)
 		return;
 	if (units <= UINT16_MAX && txn_budget_has_room(server)) {
 		c->out.extra_room = (uint16_t)units;
-	} else if (conn_is_finishing(c)) {
+	} else if (conn_is_finishing(c) || load_relaxed(&c->worker->stopping)) {
 		c->out.broken = true;
 		worker_queue_turn(c->worker, c);
 	} else {
