@@ -188,6 +188,7 @@ class Build(Tree):
         self.assertEqual((status, output), (1, ""))
         self.assertRegex(progress, r"(?s)a mistake.*the build failed")
 
+    @full_test
     def test_a_file_that_the_tarball_lacks(self):
         self.write("forgotten.py", "")
         script = "source script/lib.sh && git init -q && git add program.c && unpack_tarball one && echo complete && git add *.py && unpack_tarball two"

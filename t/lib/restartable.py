@@ -18,8 +18,11 @@ import multiprocessing
 import os
 import socket
 
+import forms
+import modes
 import testcluster
 import testlib
+import timing
 import voting
 
 MEMORY_FILE = "--memory-file={directory}/items"
@@ -208,3 +211,16 @@ def side_by_side(story, cases):
         child.join()
     failed = [child.name for child in children if child.exitcode != 0]
     assert not failed, "failed cases: %s" % ", ".join(failed)
+
+
+def run_overlapping(stories, description):
+    """As voting.run, for stories that mostly wait. The gate runs them all at once; a full form, a mode
+    and a run with time bounds take one at a time."""
+    arguments = testlib.arguments_of(description)
+
+    def run(*some):
+        testlib.run_each(some, arguments, lambda story: story())
+    if forms.FULL or modes.MODE or timing.ENFORCED:
+        run(*stories)
+    else:
+        side_by_side(run, [(story,) for story in stories if testlib.is_selected(story, arguments)])

@@ -313,7 +313,9 @@ class Server:
         return self
 
     def __exit__(self, kind, value, trace):
-        if kind is None and (self.alive() or self.has_crashed()):
+        # memcached notices a signal only once a second, and how it stops is not under test.
+        is_asked_to_stop = self.alive() and self.program != memcached_path()
+        if kind is None and (is_asked_to_stop or self.has_crashed()):
             status = self.stop()
             assert status == 0, "it ended with %d: %s" % (status, self.output()[-8000:])
         elif kind is not None:

@@ -349,9 +349,10 @@ def a_follower_that_has_heard_another_run_has_a_gap():
         expect(west, PAGES, None)
 
 
-voting.run([a_server_with_a_journal, a_server_with_a_memory_file, a_cluster_with_journals, a_cluster_with_memory_files,
-            both_servers_under_load, both_clusters_under_load, all_nodes_get_a_signal, all_nodes_with_memory_files_get_a_signal,
-            the_nodes_stop_in_turn, a_durable_source, a_node_returns_late, a_repeated_report_of_a_flush_removes_nothing,
-            downtime_counts, a_flush_falls_due_during_the_downtime, a_file_without_room_keeps_the_latest_changes,
-            an_old_copy_is_a_gap, a_crash_afterwards_is_a_gap, a_run_of_release_0_4_0_is_a_gap, a_run_without_a_region_is_a_gap,
-            a_damaged_file_is_a_gap, a_jump_of_the_clock_is_a_gap, a_follower_that_has_heard_another_run_has_a_gap], __doc__)
+restartable.run_overlapping([
+    a_server_with_a_journal, a_server_with_a_memory_file, a_cluster_with_journals, a_cluster_with_memory_files,
+    both_servers_under_load, both_clusters_under_load, all_nodes_get_a_signal, all_nodes_with_memory_files_get_a_signal,
+    the_nodes_stop_in_turn, a_durable_source, a_node_returns_late, a_repeated_report_of_a_flush_removes_nothing, downtime_counts,
+    a_flush_falls_due_during_the_downtime, a_file_without_room_keeps_the_latest_changes, an_old_copy_is_a_gap,
+    a_crash_afterwards_is_a_gap, a_run_of_release_0_4_0_is_a_gap, a_run_without_a_region_is_a_gap, a_damaged_file_is_a_gap,
+    a_jump_of_the_clock_is_a_gap, a_follower_that_has_heard_another_run_has_a_gap], __doc__)

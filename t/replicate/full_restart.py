@@ -174,4 +174,5 @@ def a_delayed_flush_is_kept():
 
 
 if __name__ == "__main__":
-    voting.run([one_restart_keeps_every_item, every_item_is_kept, writes_after_a_flush_can_be_read, a_delayed_flush_is_kept], __doc__)
+    restartable.run_overlapping([
+        one_restart_keeps_every_item, every_item_is_kept, writes_after_a_flush_can_be_read, a_delayed_flush_is_kept], __doc__)

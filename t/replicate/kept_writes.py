@@ -166,7 +166,8 @@ def the_majority_wrote_before_it_forgot_the_topology():
 
 
 if __name__ == "__main__":
-    voting.run([psync_fails_if_the_replica_is_full, wait_fails_if_the_replica_is_full,
-                psync_fails_if_a_value_in_several_frames_is_refused, a_node_crashes_in_a_large_idle_cluster,
-                the_replica_has_a_lower_item_size_limit, only_the_second_replica_has_the_writes,
-                the_majority_writes_after_it_forgot_the_topology, the_majority_wrote_before_it_forgot_the_topology], __doc__)
+    restartable.run_overlapping([
+        psync_fails_if_the_replica_is_full, wait_fails_if_the_replica_is_full,
+        psync_fails_if_a_value_in_several_frames_is_refused, a_node_crashes_in_a_large_idle_cluster,
+        the_replica_has_a_lower_item_size_limit, only_the_second_replica_has_the_writes,
+        the_majority_writes_after_it_forgot_the_topology, the_majority_wrote_before_it_forgot_the_topology], __doc__)
