@@ -128,7 +128,8 @@ class Server(Tree):
         self.write("open.conf", "listen 0.0.0.0\n")
         self.write("redis.conf", "port 7000\nsave ''\n")
         self.write("bind.conf", "bind 0.0.0.0\nsave ''\n")
-        forms = ["-p 11311", "-B binary", "-s socket -u root --keep-tcp", "-vp11311 -U 11311", "--conf=plain.conf --http=localhost", "--profile=redis redis.conf", "--redis-conf=redis.conf",
+        forms = ["-p 11311", "-B binary", "-s socket -u root --keep-tcp", "-vp11311 -U 11311", "--conf=plain.conf --http=localhost",
+                 "--profile=redis redis.conf", "--redis-conf=redis.conf",
                  "--prof redis-cluster -p 7000 --sentinel-port=26379", "-l 0.0.0.0", "--listen=0.0.0.0", "--config open.conf", "--profile=redis bind.conf",
                  "--profile=redis --bind 0.0.0.0"]
         for before, arguments in [("", form + " -t 1 -m 8") for form in forms] + [("RINGCACHE_OPT_LISTEN=0.0.0.0", "")]:
