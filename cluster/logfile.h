@@ -41,6 +41,7 @@ enum {
 	LOGFILE_AFTER_GAP = 1, /* changes are missing between PREVIOUS and this segment */
 	LOGFILE_KNOWS_STUBS =
 	    2, /* its writer has loaded each LOGFILE_STUB, or logged its removal */
+	LOGFILE_IN_MANIFEST = 4, /* the directory's manifest had this segment before its head */
 };
 
 struct logfile_head {

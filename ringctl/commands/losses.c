@@ -50,6 +50,18 @@ add_journals(json_t *list, struct slice node, json_t *stats)
 }
 
 static void
+add_restores(json_t *list, struct slice node, json_t *stats)
+{
+	const char *path = json_string_value(json_object_get(stats, "restore_aside_path"));
+	const char *count = json_string_value(json_object_get(stats, "restore_asides"));
+
+	if (path != NULL)
+		(void)json_array_append_new(list,
+		    json_pack("{s:o, s:o, s:I}", "node", json_of(node), "path",
+			json_of(slice_of_string(path)), "count", (json_int_t)figure_number(count)));
+}
+
+static void
 add_stale_rdb(json_t *list, struct slice node, json_t *stats)
 {
 	const char *path = json_string_value(json_object_get(stats, "stale_rdb_path"));
@@ -68,6 +80,7 @@ status_add_losses(
 	struct survey s = {
 	    .group = "losses", .figure = "aside_journals", .t = t, .cluster_stats = cluster_stats};
 	json_t *losses = json_array(), *journals = json_array(), *files = json_array();
+	json_t *restores = json_array();
 
 	survey_ask(&s, o);
 	for (unsigned i = 0; i < s.count; i++) {
@@ -75,11 +88,13 @@ status_add_losses(
 
 		add_reasons(losses, node, s.answers[i]);
 		add_journals(journals, node, s.answers[i]);
+		add_restores(restores, node, s.answers[i]);
 		add_stale_rdb(files, node, s.answers[i]);
 		json_decref(s.answers[i]);
 	}
 	(void)json_object_set_new(status, "losses", losses);
 	(void)json_object_set_new(status, "set_aside", journals);
+	(void)json_object_set_new(status, "restore_asides", restores);
 	(void)json_object_set_new(status, "stale_rdb", files);
 }
 
@@ -89,6 +104,26 @@ age_of(json_t *one, char text[HUMAN_MAX])
 	const long long now = time(NULL), at = number_in(one, "at");
 
 	return human_duration(text, at > 0 && now > at ? (uint64_t)(now - at) : 0);
+}
+
+static void
+print_restores(json_t *restores)
+{
+	json_t *one;
+	size_t i;
+
+	json_array_foreach(restores, i, one)
+	{
+		const long long count = number_in(one, "count");
+
+		(void)printf(
+		    "%s%s has set files aside after %lld restore%s of its data directory: %s\n",
+		    i == 0 ? "\n" : "", string_in(one, "node"), count, count == 1 ? "" : "s",
+		    string_in(one, "path"));
+	}
+	if (json_array_size(restores) > 0)
+		(void)printf(
+		    "The server never deletes these files. Delete the directory once you do not need that state.\n");
 }
 
 static void
@@ -137,5 +172,6 @@ status_print_losses(json_t *status)
 	if (json_array_size(journals) > 0)
 		(void)printf(
 		    "If items are missing, run `ringctl restore DIRECTORY` on that host. Then delete the directory.\n");
+	print_restores(json_object_get(status, "restore_asides"));
 	print_stale_rdb(json_object_get(status, "stale_rdb"));
 }

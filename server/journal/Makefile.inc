@@ -7,13 +7,16 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/disk.c server/journal/disk.h \
 	server/journal/group.c \
 	server/journal/impl.h \
+	server/journal/inventory.c server/journal/inventory.h \
 	server/journal/journal.c server/journal/journal.h \
 	server/journal/kept.c server/journal/kept.h \
 	server/journal/large_string.c \
 	server/journal/load.c \
 	server/journal/lookahead.c server/journal/lookahead.h \
+	server/journal/manifest.c server/journal/manifest.h \
 	server/journal/marker.c \
 	server/journal/missing.c server/journal/missing.h \
+	server/journal/mixture.c server/journal/mixture.h \
 	server/journal/observe.c \
 	server/journal/omit.c \
 	server/journal/open_groups.c server/journal/open_groups.h \
@@ -29,6 +32,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/save_tree.c \
 	server/journal/saver.c \
 	server/journal/segments.c \
+	server/journal/separate.c \
 	server/journal/space.c \
 	server/journal/state.c \
 	server/journal/stubs.c \

@@ -35,9 +35,11 @@ struct asides {
 	uint32_t last_number;
 	uint32_t latest; /* the number for the last request; 0 = none */
 	uint64_t check_at;
+	uint64_t restores_check_at; /* UINT64_MAX if there are none */
 
 	/* The journal's lock guards these. */
 	struct aside_list shown;
+	struct journal_restores restores;
 	struct journal_aside request; /* none if END is 0 */
 	uint64_t same_drop_until;
 	uint64_t lost; /* not yet added to the latest log */
@@ -338,6 +340,29 @@ refresh(struct journal *j, uint64_t lost)
 	publish(j);
 }
 
+static void
+count_restores(struct journal *j)
+{
+	struct asides *a = j->asides;
+	struct journal_restores found = {0};
+
+	rewinddir(a->directory);
+	for (const struct dirent *entry; (entry = readdir(a->directory)) != NULL;) {
+		const struct slice name = slice_of_string(entry->d_name);
+
+		if (!slice_has_prefix(name, JOURNAL_RESTORE_PREFIX) ||
+		    name.len >= sizeof(found.latest))
+			continue;
+		found.count++;
+		if (strcmp(entry->d_name, found.latest) > 0)
+			memcpy(found.latest, name.ptr, name.len + 1);
+	}
+	a->restores_check_at = found.count > 0 ? journal_now(j) + SECOND_US / 2 : UINT64_MAX;
+	lock_take(&j->lock);
+	a->restores = found;
+	lock_release(&j->lock);
+}
+
 void
 aside_step(struct journal *j, bool needs_space)
 {
@@ -348,6 +373,8 @@ aside_step(struct journal *j, bool needs_space)
 
 	if (a == NULL)
 		return;
+	if (a->restores_check_at != UINT64_MAX && journal_now(j) >= a->restores_check_at)
+		count_restores(j);
 	checks = a->kept.count > 0 && journal_now(j) >= a->check_at;
 	lock_take(&j->lock);
 	request = a->request;
@@ -399,6 +426,7 @@ aside_init(struct journal *j)
 	for (const struct dirent *entry; (entry = readdir(a->directory)) != NULL;)
 		find_log(a, slice_of_string(entry->d_name));
 	publish(j);
+	count_restores(j);
 	return true;
 }
 
@@ -463,6 +491,19 @@ journal_asides(struct journal *j, struct journal_aside list[JOURNAL_ASIDES])
 	memcpy(list, j->asides->shown.logs, count * sizeof(*list));
 	lock_release(&j->lock);
 	return count;
+}
+
+struct journal_restores
+journal_restores(struct journal *j)
+{
+	struct journal_restores restores = {0};
+
+	if (j == NULL || j->asides == NULL)
+		return restores;
+	lock_take(&j->lock);
+	restores = j->asides->restores;
+	lock_release(&j->lock);
+	return restores;
 }
 
 const char *

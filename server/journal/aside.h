@@ -13,6 +13,10 @@
 #define JOURNAL_ASIDE_NAME "set-aside-%u"
 #define JOURNAL_ASIDES     2u
 
+/* The time in UTC and a random number follow. */
+#define JOURNAL_RESTORE_PREFIX "set-aside-restore-"
+#define JOURNAL_RESTORE_SIZE   48u
+
 struct journal_aside {
 	uint32_t number;
 	uint64_t end;   /* a place in the log */
@@ -32,7 +36,15 @@ void journal_aside_note_lost(struct journal *j, uint64_t items);
 /* Returns how many logs are set aside, and describes them in LIST, the oldest first. */
 unsigned journal_asides(struct journal *j, struct journal_aside list[JOURNAL_ASIDES]);
 
-/* Returns the absolute path of the directory that has them. Only if there are any. */
+/* The subdirectories with files that a restore has set aside (mixture.h). The server never deletes
+ * them, and notices within a second that an operator has. */
+struct journal_restores {
+	unsigned count;
+	char latest[JOURNAL_RESTORE_SIZE]; /* its name */
+};
+struct journal_restores journal_restores(struct journal *j);
+
+/* Returns the absolute path of the directory that has both kinds. Only if there are any. */
 const char *journal_aside_parent(const struct journal *j);
 
 struct journal_salvage {

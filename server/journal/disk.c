@@ -84,17 +84,31 @@ visit_entries(DIR *dir, segment_visitor *visit, void *context)
 	}
 }
 
+int
+journal_disk_descriptor(const struct journal_disk *d)
+{
+	return directory_of(d);
+}
+
+DIR *
+journal_disk_open_directory(int at, const char *name)
+{
+	const int fd = openat(at, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+
+	if (dir == NULL && fd >= 0)
+		(void)close(fd);
+	return dir;
+}
+
 static int
 list_directory(struct journal_disk *d, const char *name, segment_visitor *visit, void *context)
 {
-	const int fd = openat(directory_of(d), name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+	DIR *dir = journal_disk_open_directory(directory_of(d), name);
 	const int result = dir != NULL ? visit_entries(dir, visit, context) : -errno;
 
 	if (dir != NULL)
 		(void)closedir(dir);
-	else if (fd >= 0)
-		(void)close(fd);
 	return result;
 }
 
@@ -109,7 +123,7 @@ open_segment(struct journal_disk *d, uint32_t number, uint64_t *size)
 {
 	const struct real_disk *real = (const struct real_disk *)d;
 	char name[NAME_SIZE];
-	const int flags = real->access | O_NOFOLLOW | O_CLOEXEC;
+	const int flags = real->access | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
 	int fd = openat(directory_of(d), name_of(number, name), flags);
 	struct stat info;
 	int error;

@@ -5,6 +5,7 @@
 #ifndef SERVER_JOURNAL_DISK_H
 #define SERVER_JOURNAL_DISK_H
 
+#include <dirent.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -15,6 +16,9 @@
 #define SEGMENT_NAME  "journal-%010u.log"
 #define MARKER_NAME   "durable"
 #define RETAINED_NAME "retained"
+
+/* Leaves numbers for 64 PB. */
+#define SEGMENT_NUMBER_MAX (UINT32_MAX - (1u << 30))
 
 struct logfile_block;
 
@@ -87,6 +91,12 @@ void journal_disk_free(struct journal_disk **disk);
 /* The same for a log that is only read. The segment in the upper half of END seems to end at the
  * offset in its lower half. */
 int journal_disk_new_read_only(struct journal_disk **out, const char *path, uint64_t end);
+
+/* Returns the descriptor of the directory of D, which one of the functions above has made. */
+int journal_disk_descriptor(const struct journal_disk *d);
+
+/* opendir, relative to the descriptor AT. */
+DIR *journal_disk_open_directory(int at, const char *name);
 
 /* Returns the number of the segment with the file name NAME, or 0 for any other name. */
 uint32_t journal_disk_number_of(const char *name);

@@ -20,6 +20,7 @@
 #include "server/journal/buffer.h"
 #include "server/journal/disk.h"
 #include "server/journal/journal.h"
+#include "server/journal/manifest.h"
 #include "server/journal/missing.h"
 #include "server/journal/retain.h"
 #include "server/journal/unfinished.h"
@@ -254,6 +255,7 @@ struct journal {
 	_Alignas(64) struct writer writer;
 	_Alignas(64) struct syncer syncer;
 	struct marker marker;
+	struct manifest_keeper manifest;
 	struct retention retention;
 	_Alignas(64) struct saver saver;
 	pthread_t threads[3];
@@ -662,8 +664,8 @@ uint64_t aside_end_of(const char *directory);
 /* False if the marker is unreadable, or if the options ignore that the directory is durable. */
 bool marker_read(struct journal *j, char error[JOURNAL_ERROR_MAX]);
 
-/* Leaves MARKER as it is unless BYTES are those of a valid file. */
-void marker_decode(struct marker *marker, struct slice bytes);
+/* Leaves MARKER as it is unless PATH, relative to the descriptor AT, is a valid file. */
+void marker_peek(struct marker *marker, int at, const char *path);
 
 /* Whether a log that ends at the place END lacks blocks that were synced. */
 bool marker_is_ahead(const struct journal *j, uint64_t end);
@@ -688,8 +690,8 @@ bool refusal_of_limits(struct journal *j); /* after the replay */
 
 /* ---------------------------------------------------------------- plan.c */
 
-/* Lists the segments, reads their heads and marks those that are no part of the log. */
-bool plan_make(struct journal *j, char error[JOURNAL_ERROR_MAX]);
+/* Lists the segments, reads their heads and marks those outside the log or before FIRST. */
+bool plan_make(struct journal *j, uint32_t first, char error[JOURNAL_ERROR_MAX]);
 
 /* Decodes the head of S from BYTES. False if a later release wrote it. */
 bool plan_take_head(struct segment *s, struct slice bytes);

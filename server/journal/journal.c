@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "server/journal/impl.h"
+#include "server/journal/mixture.h"
 
 #define SEGMENT_SIZE_MIN  (UINT32_C(2) << 20)
 #define SEGMENT_SIZE_MAX  (UINT32_C(64) << 20)
@@ -98,6 +99,7 @@ struct journal *
 journal_open(const struct journal_options *options, char error[JOURNAL_ERROR_MAX])
 {
 	struct journal *j = journal_new(options);
+	uint32_t first = 0;
 
 	ASSERT(options->sync != JOURNAL_SYNC_ALWAYS || options->scope == JOURNAL_ALL);
 	ASSERT(!options->durable ||
@@ -105,8 +107,9 @@ journal_open(const struct journal_options *options, char error[JOURNAL_ERROR_MAX
 	(void)snprintf(error, JOURNAL_ERROR_MAX, "out of memory");
 	if (j == NULL)
 		return NULL;
-	if ((j->disk != NULL || open_disk(j, error)) && marker_read(j, error) &&
-	    plan_make(j, error) && (j->own_disk == NULL || aside_init(j)))
+	if ((j->disk != NULL || (open_disk(j, error) && mixture_separate(j, &first, error))) &&
+	    marker_read(j, error) && plan_make(j, first, error) &&
+	    (j->own_disk == NULL || aside_init(j)))
 		return j;
 	journal_free(j);
 	return NULL;
@@ -349,6 +352,7 @@ finish(struct journal *j)
 		    "journal: the last writes could not be saved in %s, so the next start undoes them",
 		    j->options.directory);
 	remove_spare(j);
+	manifest_stop(j);
 }
 
 uint64_t

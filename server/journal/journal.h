@@ -74,9 +74,10 @@ struct journal_options {
 };
 
 /* Creates the directory if necessary, locks it and reads the heads of its segments. It changes no
- * file. Returns NULL, with a message in ERROR, if another process uses the directory, if a later
- * release wrote the log, if the directory is durable and neither option is set, or if the directory
- * cannot be used. */
+ * file, except to finish a restore (mixture.h). Returns NULL, with a message in ERROR, if another
+ * process uses the directory, if a later release wrote the log, if the directory is durable and
+ * neither option is set, if the operator must choose between two states, or if the directory cannot
+ * be used. */
 struct journal *journal_open(const struct journal_options *options, char error[JOURNAL_ERROR_MAX]);
 
 /* Whether journal_open found a log. */

@@ -591,6 +591,7 @@ accept_load(struct journal *j)
 		return -EPERM;
 	}
 	segments_shrink_loaded(j);
+	manifest_resume(j);
 	retain_init(j);
 	return 0;
 }

@@ -6,7 +6,9 @@
  *
  * Overwriting the file needs no space, so on a full disk it can record that the store is empty. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
+#include <unistd.h>
 #include <xxhash.h>
 
 #include "server/journal/impl.h"
@@ -24,7 +26,7 @@ check_of(const struct marker_bytes *m)
 	return htole64(XXH3_64bits(m, offsetof(struct marker_bytes, check)));
 }
 
-void
+static void
 marker_decode(struct marker *marker, struct slice bytes)
 {
 	struct marker_bytes m;
@@ -37,6 +39,20 @@ marker_decode(struct marker *marker, struct slice bytes)
 		marker->place = le64toh(m.place);
 		marker->empty_before = le64toh(m.empty_before);
 	}
+}
+
+void
+marker_peek(struct marker *marker, int at, const char *path)
+{
+	const int fd = openat(at, path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	char bytes[sizeof(struct marker_bytes)];
+	ssize_t n;
+
+	if (fd < 0)
+		return;
+	if ((n = journal_disk_read(NULL, fd, bytes, sizeof(bytes), 0)) > 0)
+		marker_decode(marker, slice_of(bytes, (size_t)n));
+	(void)close(fd);
 }
 
 bool

@@ -73,7 +73,8 @@ journal_look_for(const char *directory)
 bool
 journal_owns_file(const char *name)
 {
-	return fnmatch("journal-[0-9]*[0-9].log", name, 0) == 0 || strcmp(name, MARKER_NAME) == 0;
+	return fnmatch("journal-[0-9]*[0-9].log", name, 0) == 0 || strcmp(name, MARKER_NAME) == 0 ||
+	    strcmp(name, MANIFEST_NAME) == 0;
 }
 
 bool

@@ -1,16 +1,14 @@
 /* server/journal/plan.c: finds out which segments make up the log.
  *
  * Each head names the place from which its segment continues. The log is the chain of these links,
- * back from the newest segment. It ends at a segment that continues nothing, or at a missing file. */
+ * back from the newest segment. It ends at a segment that continues nothing, or at a missing file.
+ * mixture.h has made sure that all segments are of one time. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
 
 #include "server/journal/impl.h"
-
-/* Leaves numbers for 64 PB. */
-#define NUMBER_MAX (UINT32_MAX - (1u << 30))
 
 static int
 add_number(void *context, uint32_t number)
@@ -75,7 +73,7 @@ read_heads(struct journal *j, char *error)
 {
 	for (size_t i = 0; i < j->syncer.count; i++) {
 		struct segment *s = &j->syncer.segments[i];
-		const int result = s->number > NUMBER_MAX ? -ERANGE : read_head(j, s);
+		const int result = s->number > SEGMENT_NUMBER_MAX ? -ERANGE : read_head(j, s);
 
 		if (result == -EPROTO)
 			(void)snprintf(error, JOURNAL_ERROR_MAX,
@@ -112,7 +110,7 @@ choose_id(struct journal *j)
 
 /* A segment without a head is taken to continue the file before it. */
 static void
-follow_links(struct journal *j)
+follow_links(struct journal *j, uint32_t first)
 {
 	bool is_linked = !j->exists;
 	uint64_t previous = 0;
@@ -120,7 +118,8 @@ follow_links(struct journal *j)
 	for (size_t i = j->syncer.count; i-- > 0;) {
 		struct segment *s = &j->syncer.segments[i];
 
-		s->unused = is_linked && s->number != place_segment(previous);
+		s->unused =
+		    s->number < first || (is_linked && s->number != place_segment(previous));
 		if (s->unused)
 			continue;
 		s->limit = is_linked ? place_offset(previous) : 0;
@@ -130,7 +129,7 @@ follow_links(struct journal *j)
 }
 
 bool
-plan_make(struct journal *j, char error[JOURNAL_ERROR_MAX])
+plan_make(struct journal *j, uint32_t first, char error[JOURNAL_ERROR_MAX])
 {
 	struct syncer *s = &j->syncer;
 	const int result = j->disk->list(j->disk, add_number, j);
@@ -145,7 +144,7 @@ plan_make(struct journal *j, char error[JOURNAL_ERROR_MAX])
 	if (!read_heads(j, error))
 		return false;
 	choose_id(j);
-	follow_links(j);
+	follow_links(j, first);
 	s->has_unused = true;
 	s->next_number = s->count > 0 ? s->segments[s->count - 1].number + 1 : 1;
 	return true;

@@ -5,6 +5,7 @@
 
 #include "server/journal/aside.h"
 #include "server/journal/impl.h"
+#include "server/journal/mixture.h"
 
 /* The store takes only the memory that its items need. One short edit can grow a bitmap to 512 MB. */
 #define MEMORY_FACTOR 8u
@@ -66,7 +67,7 @@ journal_salvage(struct journal_salvage *out, const char *directory, char error[J
 	if (result != 0)
 		describe(
 		    error, directory, out->is_in_use ? "a server is using it" : strerror(-result));
-	else
+	else if (mixture_is_absent(directory, error))
 		(void)journal_salvage_from(out, disk, directory, NULL, NULL, error);
 	journal_disk_free(&disk);
 	return out->store != NULL;

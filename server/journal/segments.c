@@ -178,6 +178,7 @@ create_spare(struct journal *j, bool *full)
 		return s->segments[s->count - 1].fd;
 	if (s->count > 0 && s->segments[s->count - 1].number >= s->next_number)
 		s->next_number++;
+	manifest_cover(j, s->next_number);
 	while (is_full(fd = create_file(j)) && segments_drop_oldest(j))
 		*full = true;
 	if (fd < 0)

@@ -264,6 +264,8 @@ take_spare(struct journal *j, uint64_t previous, uint8_t flags) REQUIRES(j->lock
 {
 	struct writer *w = &j->writer;
 
+	if (j->spare_number <= load_relaxed(&j->manifest.covered))
+		flags |= LOGFILE_IN_MANIFEST;
 	w->fd = j->spare_fd;
 	w->place = place_of(j->spare_number, 0);
 	w->head = (struct logfile_head){.purpose = LOGFILE_JOURNAL,

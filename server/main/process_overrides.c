@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/machine.h"
 #include "server/core/tune.h"
+#include "server/journal/mixture.h"
 #include "server/main/named_option.h"
 #include "server/main/process.h"
 #include "server/push/notify.h"
@@ -49,13 +50,21 @@ start_with(struct process *p, const struct settings *wanted)
 	return true;
 }
 
+/* open_journal moves the file later, with the server's user and the directory's lock. */
+static bool
+are_undone_by_restore(const struct settings *s)
+{
+	return s->data_dir != NULL &&
+	    mixture_drops(s->data_dir, s->peers != NULL || s->join != NULL, SIDE_SETTINGS);
+}
+
 int
 load_overrides(struct process *p)
 {
 	struct live_settings *live = &p->live;
 
 	lock_init(&live->lock, LOCK_OVERRIDES);
-	if (!p->settings.sidecar)
+	if (!p->settings.sidecar && !are_undone_by_restore(&p->settings))
 		pools_peek_settings(&p->settings, &live->peeked);
 	live->agreed = live->peeked;
 	if (!take_own_options(p) ||

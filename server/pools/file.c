@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
-#include "base/replace_file.h"
+#include "server/journal/manifest.h"
 #include "server/pools/impl.h"
 #include "server/settings/settings.h"
 
@@ -172,7 +172,7 @@ static int
 save(const char *path, struct buffer *bytes)
 {
 	const int error = bytes->failed ? ENOMEM
-	    : bytes->len > 0            ? replace_file(path, buffer_bytes(bytes))
+	    : bytes->len > 0            ? manifest_replace_file(path, buffer_bytes(bytes))
 					: 0;
 
 	buffer_fini(bytes);

@@ -43,6 +43,22 @@ tell_aside(
 }
 
 static void
+tell_restores(struct stats_sink *sink, struct journal *journal)
+{
+	const struct journal_restores restores = journal_restores(journal);
+	const struct stats_label *label = NULL;
+	char path[PATH_MAX];
+
+	STAT(restore_asides, GAUGE, "directories", restores.count,
+	    "directories in --data-dir with files that a restore has set aside");
+	if (restores.count == 0)
+		return;
+	(void)snprintf(path, sizeof(path), "%s/%s", journal_aside_parent(journal), restores.latest);
+	STAT_TEXT(restore_aside_path, TEXT, "", slice_of_string(path),
+	    "latest directory with files that a restore has set aside");
+}
+
+static void
 tell_stale_rdb(struct stats_sink *sink, const char *path)
 {
 	const struct stats_label *label = NULL;
@@ -69,5 +85,6 @@ stats_losses(struct conn *c, struct stats_sink *sink)
 	STAT(aside_journals, GAUGE, "journals", count, "journals that are set aside in --data-dir");
 	for (unsigned i = 0; i < count; i++)
 		tell_aside(sink, journal_aside_parent(journal), i, &logs[i]);
+	tell_restores(sink, journal);
 	tell_stale_rdb(sink, c->worker->server->stale_rdb);
 }

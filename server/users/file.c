@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
-#include "base/replace_file.h"
+#include "server/journal/manifest.h"
 #include "server/users/impl.h"
 
 #define FILE_MAX (2 * USERS_TEXT_MAX + 4096)
@@ -62,7 +62,7 @@ save_if_due(void *users, bool *is_last)
 	lock_release(&u->lock);
 	if (!is_due)
 		return 0;
-	error = bytes.failed ? ENOMEM : replace_file(u->path, buffer_bytes(&bytes));
+	error = bytes.failed ? ENOMEM : manifest_replace_file(u->path, buffer_bytes(&bytes));
 	buffer_fini(&bytes);
 	lock_take(&u->lock);
 	if (error != 0)

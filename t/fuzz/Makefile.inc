@@ -45,6 +45,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_journal \
 	t/fuzz/fuzz_keep \
 	t/fuzz/fuzz_look_ahead \
+	t/fuzz/fuzz_manifest \
 	t/fuzz/fuzz_short_multi \
 	t/fuzz/fuzz_meta \
 	t/fuzz/fuzz_near \
@@ -141,6 +142,7 @@ t_fuzz_fuzz_import_url_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_journal_LDADD = $(FUZZ_MAIN) cluster/agreement/libagreement.a $(LIBS_JOURNAL)
 t_fuzz_fuzz_keep_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_look_ahead_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
+t_fuzz_fuzz_manifest_LDADD = $(FUZZ_MAIN) $(LIBS_JOURNAL)
 t_fuzz_fuzz_meta_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_object_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_pem_LDADD = $(FUZZ_MAIN) $(LIBS_NET)

@@ -11,6 +11,7 @@ CRITERION_UNIT += \
 	t/journal/test_journal \
 	t/journal/test_large \
 	t/journal/test_load \
+	t/journal/test_mixture \
 	t/journal/test_retain
 UNIT += t/journal/test_threads
 THREAD_TESTS += t/journal/test_threads
@@ -30,11 +31,14 @@ t_journal_test_large_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_position
 t_journal_test_journal_SOURCES = t/journal/test_journal.c t/journal/cases.h $(JOURNAL_RIG)
 t_journal_test_large_SOURCES = t/journal/test_large.c $(JOURNAL_RIG)
 t_journal_test_load_SOURCES = t/journal/test_load.c $(JOURNAL_RIG)
+t_journal_test_mixture_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=fsync,--wrap=fdatasync,--wrap=renameat,--wrap=unlinkat,--wrap=mixture_separate \
+	-Wl,--wrap=manifest_resume,--wrap=manifest_cover,--wrap=manifest_stop
 t_journal_test_retain_SOURCES = t/journal/test_retain.c $(JOURNAL_RIG)
 t_journal_test_threads_SOURCES = t/journal/test_threads.c $(JOURNAL_RIG)
 t_journal_test_threads_LDADD = $(LIBS_JOURNAL)
 t_fuzz_fuzz_journal_SOURCES = t/fuzz/fuzz_journal.c $(JOURNAL_RIG)
 
 SCRIPT_TESTS += t/journal/restart.py t/journal/structures.py
-SCRIPT_TESTS += t/journal/durable.py t/journal/losses.py t/journal/retain.py
+SCRIPT_TESTS += t/journal/durable.py t/journal/losses.py t/journal/retain.py t/journal/unpacked.py
 EXTRA_DIST += t/journal/format1 t/journal/format2 t/journal/slow_read.c

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/monotonic.h"
+#include "server/journal/mixture.h"
 #include "server/journal/timeline/impl.h"
 
 #define LISTINGS_MAX 16u
@@ -192,16 +193,10 @@ follow_links(struct timeline *t)
 static void
 read_marker(const char *directory, struct marker *marker)
 {
-	char path[PATH_MAX], bytes[64];
-	ssize_t n;
-	int fd;
+	char path[PATH_MAX];
 
 	(void)snprintf(path, sizeof(path), "%s/" MARKER_NAME, directory);
-	if ((fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC)) < 0)
-		return;
-	if ((n = journal_disk_read(NULL, fd, bytes, sizeof(bytes), 0)) > 0)
-		marker_decode(marker, slice_of(bytes, (size_t)n));
-	(void)close(fd);
+	marker_peek(marker, AT_FDCWD, path);
 }
 
 bool
@@ -215,7 +210,7 @@ timeline_init(struct timeline *t, const char *directory, char error[JOURNAL_ERRO
 		return fail(error, directory, ENOMEM);
 	t->files->may_end_sealed = end != UINT64_MAX;
 	read_marker(directory, &t->files->marker);
-	if (!open_all(t, end, error))
+	if (!mixture_is_absent(directory, error) || !open_all(t, end, error))
 		return false;
 	follow_links(t);
 	return true;

@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "base/log.h"
-#include "base/replace_file.h"
+#include "server/journal/manifest.h"
 #include "server/resp/function/impl.h"
 #include "server/settings/settings.h"
 
@@ -98,7 +98,7 @@ write_file(const struct functions *f, const struct libset *r)
 	buffer_append(&bytes, SLICE_LITERAL(MAGIC));
 	buffer_append(&bytes, slice_of(f->is_standalone ? "\1" : "", 1));
 	libset_append_record(&bytes, r, 0, libset_record_size(r));
-	error = bytes.failed ? ENOMEM : replace_file(f->path, buffer_bytes(&bytes));
+	error = bytes.failed ? ENOMEM : manifest_replace_file(f->path, buffer_bytes(&bytes));
 	buffer_fini(&bytes);
 	return error;
 }
