@@ -356,7 +356,8 @@ def a_region_copies_values(path, chance):
 
 STORIES = [replicas_take_over, edits_reach_a_replica_with_a_stub, forwarded_reads_come_back_to_stubs, a_replica_joins, a_slow_disk_joins,
            a_slow_disk_joins_three_nodes, a_slow_disk_returns, a_join_outlasts_hung_writes, a_primary_joins, a_join_outlasts_a_stall, a_node_leaves,
-           a_node_restarts_with_its_journal, a_peer_has_no_flash, a_peer_runs_release_0_4, a_peer_runs_the_last_release, a_backup_is_restored, a_restore_waits_for_the_disk,
+           a_node_restarts_with_its_journal, a_peer_has_no_flash, a_peer_runs_release_0_4,
+           a_peer_runs_the_last_release, a_backup_is_restored, a_restore_waits_for_the_disk,
            a_backup_fails_while_reads_hang, a_cluster_is_saved, a_region_copies_values]
 
 if __name__ == "__main__":
