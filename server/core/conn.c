@@ -493,8 +493,7 @@ conn_receive_buffer(struct conn *c, size_t *size)
 	size_t held = c->in.len - c->in.at;
 	char *receive = c->worker->receive;
 
-	ASSERT(c->waiting || c->session != NULL || c->state == CONN_CLOSING);
-	ASSERT(worker_is_own(c->worker));
+	ASSERT((c->waiting || c->session != NULL || c->dismissal) && worker_is_own(c->worker));
 	if (!c->waiting)
 		held = 0; /* it reads ahead */
 	if (held <= KEPT_COPIED && missing == 0) {
@@ -602,7 +601,6 @@ conn_resume(struct conn *c)
 	if (!c->waiting && !conn_full(c))
 		input_work(c);
 	if (unlikely(conn_is_dismissed(c)) && c->state == CONN_CLOSING) {
-		c->paused = false;
 		input_release(c);
 		dismiss_resume(c);
 	}

@@ -70,6 +70,7 @@ void
 dismiss_resume(struct conn *c)
 {
 	ASSERT(c->state == CONN_CLOSING && conn_is_dismissed(c));
+	c->paused = false; /* a stop would wait for it */
 	if (c->dismissal != DISMISSAL_SENDS || !has_sent_all(c))
 		return;
 	if (conn_is_secure(c))

@@ -10,6 +10,7 @@
 #include "server/command/await.h"
 #include "server/command/delivery.h"
 #include "server/command/hold.h"
+#include "server/core/dismiss.h"
 #include "server/core/durable.h"
 #include "server/forward/answer.h"
 #include "server/forward/impl.h"
@@ -292,6 +293,7 @@ sync_execute(struct conn *c, const struct command_call *call, unsigned replicas)
 		replicate_hold_begin(c, replicas > least ? replicas : least, &hold);
 		execute_write(c, call);
 		replicate_hold_end(c, command_reply_to(call->cmd), &hold);
+		conn_owe_reply(c);
 		return;
 	}
 	f = sync_is_on(c->worker) ? sync_begin(c, call->cmd, call->key) : NULL;

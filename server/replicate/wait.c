@@ -15,7 +15,6 @@
 #include "base/assert.h"
 #include "base/buffer.h"
 #include "server/command/outcome.h"
-#include "server/core/dismiss.h"
 #include "server/core/durable.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
@@ -536,8 +535,6 @@ wait_for_conn(struct conn *c, struct reply_to to, struct waiter *waiter)
 	waiter->conn = c;
 	waiter->writer = replicate_tracked_writer(c->worker->cluster->replicate);
 	report_begin(c, &waiter->report);
-	if (waiter->holds)
-		conn_owe_reply(c);
 }
 
 /* Makes WAITER answer the other end of L with the reply to ID. This may free it. */

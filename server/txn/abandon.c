@@ -1,5 +1,6 @@
 /* server/txn/abandon.c: a transaction whose client leaves ends at once, or runs to its end. */
 #include "base/log.h"
+#include "server/core/finish.h"
 #include "server/txn/impl.h"
 
 bool
@@ -7,6 +8,12 @@ txn_is_idle(const struct txn *t)
 {
 	return t->repetition != REPETITION_BEGUN &&
 	    (t->phase == PHASE_NEW || t->phase == PHASE_PAUSED || phase_is_locking(t->phase));
+}
+
+bool
+txn_must_go_on(const struct txn *t)
+{
+	return t->repetition == REPETITION_BEGUN || conn_report_owes(t->conn);
 }
 
 /* Whether ending T now could leave a part of it. HERE is its part on this node, if that is asked. */

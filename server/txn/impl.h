@@ -437,6 +437,9 @@ bool txn_send_deputy(struct txn *t);
 /* Harmless without a deputy. */
 void txn_dismiss_deputy(struct txn *t);
 
+/* Whether T makes an attempt although its client is dismissed: its command may have had an effect. */
+bool txn_must_go_on(const struct txn *t);
+
 /* ---------------------------------------------------------------- log.c */
 
 /* Like txn_log. The first two add t->failure.why. */

@@ -8,7 +8,6 @@
 #include "base/assert.h"
 #include "base/monotonic.h"
 #include "server/core/dismiss.h"
-#include "server/core/finish.h"
 #include "server/forward/request.h"
 #include "server/forward/unavailable.h"
 #include "server/settings/settings.h"
@@ -569,14 +568,6 @@ choose_host(struct txn *t)
 	return parts_suit_one_peer(t, t->part_count, t->parts[0].is_here);
 }
 
-/* Whether this attempt would be the first effect of a command whose client is dismissed. */
-static bool
-is_too_late(const struct txn *t)
-{
-	return t->conn != NULL && unlikely(conn_is_dismissed(t->conn)) &&
-	    !conn_report_owes(t->conn) && t->repetition != REPETITION_BEGUN;
-}
-
 static void
 begin(struct txn *t)
 {
@@ -586,7 +577,7 @@ begin(struct txn *t)
 	txn_add_guards(t);
 	if (t->keys.failed)
 		refusal = OUTCOME_NO_MEMORY;
-	else if (is_too_late(t))
+	else if (t->conn != NULL && unlikely(conn_is_dismissed(t->conn)) && !txn_must_go_on(t))
 		refusal = OUTCOME_NO_NODE;
 	else if (!txn_check_groups(t))
 		refusal = OUTCOME_UNGROUPED;
