@@ -5,7 +5,6 @@ That node may be stalled or cut off. Producers, subscribers and the clients that
 """
 
 import contextlib
-import math
 import time
 
 import fault_jobs
@@ -20,13 +19,13 @@ BURST = 150  # jobs for each queue, so that pops are under way when the fault be
 
 
 class LeaseWatch(Load):
-    """Notes when a node may first have been without its lease. A busy machine can stall any node, which is a failure too."""
+    """Notes whether a node may have been without its lease. A busy machine can stall any node, which is a failure too."""
 
     pause = 0.05
 
     def __init__(self, cluster, node):
         self.cluster, self.node, self.connection = cluster, node, None
-        self.valid_until, self.lapsed_at = time.monotonic() + LEASE, math.inf
+        self.valid_until, self.has_lapsed = time.monotonic() + LEASE, False
         super().__init__(None, 0)
 
     def step(self):
@@ -37,8 +36,7 @@ class LeaseWatch(Load):
             seconds = int(self.connection.stats("node")["n%d:lease_us" % self.node]) / 1e6
         except (OSError, EOFError, KeyError):
             self.connection = None
-        if time.monotonic() > self.valid_until:
-            self.lapsed_at = min(self.lapsed_at, self.valid_until)
+        self.has_lapsed |= not self.stopping.is_set() and time.monotonic() > self.valid_until
         self.valid_until = max(self.valid_until, asked + seconds)
 
 
@@ -49,7 +47,7 @@ class Round:
         self.t, self.target, self.exits = t, target, exits
         self.epoch = self.current_epoch()
         self.queues = fault_jobs.new_queues(t.cluster)
-        self.failed_at, self.has_moved = math.inf, False
+        self.has_moved, self.calm_since = False, 0
         self.watches, self.subscribers, self.leaver = [], [], None
 
     def current_epoch(self):
@@ -69,19 +67,25 @@ class Round:
                 with contextlib.suppress(OSError, EOFError), queue.connect(queue.primary) as c:
                     queue.push(c, BURST)
         self.has_moved = self.current_epoch() != self.epoch
-        self.failed_at = time.monotonic()
+        for watch in self.watches:
+            if watch.node == self.target:
+                watch.stopping.set()
+
+    def note_recovery(self):
+        """From now on, the target must not fail either."""
+        self.calm_since = time.monotonic()
+        self.watches.append(LeaseWatch(self.t.cluster, self.target))
 
     def has_other_failure(self):
         """Whether a node has lost its lease, or keys have moved, without the test's doing."""
-        return self.has_moved or any(watch.lapsed_at < (self.failed_at if watch.node == self.target else math.inf) for watch in self.watches)
+        return self.has_moved or any(watch.has_lapsed for watch in self.watches)
 
-    def judge_pipeline(self, pipeline, runs, is_calm):
-        """Unless IS_CALM, a block can fail while later ones run. It is then sure to publish only if its writes are executed once."""
+    def judge_pipeline(self, pipeline, runs):
+        """While a node fails, a block can be skipped, or write without publishing, and a script can publish twice."""
+        is_calm = pipeline.sent > self.calm_since and not self.has_other_failure()
         violations = job_judge.check_blocks(pipeline, runs, in_order=is_calm)
-        spans_primaries = pipeline.form == "two tags" and not self.t.setup.single
-        is_covered = is_calm or not (self.has_other_failure() or pipeline.node == self.target or spans_primaries)
         for subscription in (one for subscriber in self.subscribers for one in subscriber.subscriptions):
-            complete = is_covered and subscription.since < pipeline.sent and subscription.is_alive()
+            complete = is_calm and subscription.since < pipeline.sent and subscription.is_alive()
             violations += job_judge.check_messages(pipeline, runs, subscription.heard, complete, may_repeat=pipeline.form == "script" and not is_calm)
         return list(dict.fromkeys(violations))
 
@@ -91,9 +95,8 @@ class Round:
             runs = fault_messages.count_runs(self.t.cluster, self.leaver.pipelines)
             if runs is None:
                 return [Violation("failed read", "the keys of the blocks")]
-            is_calm = self.target is None and not self.has_other_failure()
             counts["blocks that wrote"] = sum(runs.values())
-            return [violation for pipeline in self.leaver.pipelines for violation in self.judge_pipeline(pipeline, runs, is_calm)] or None
+            return [violation for pipeline in self.leaver.pipelines for violation in self.judge_pipeline(pipeline, runs)] or None
         counts = {}
         self.t.violations += self.t.wait_until(problem, WRITABLE_WITHIN) or []
         self.t.counts.update(counts)
@@ -101,7 +104,6 @@ class Round:
     def check_jobs(self):
         """After a second failure, the worker's node may have been the primary, or a script may have lost its primary twice."""
         excuse = self.has_other_failure()
-        self.t.counts["rounds with a failure that the machine caused"] += excuse
         for queue in self.queues:
             self.t.violations += queue.check(excuse)
             self.t.counts["delivered jobs"] += len(queue.delivered)
@@ -133,7 +135,7 @@ def counting(t, target=None, exits=False):
     with contextlib.ExitStack() as observers:
         r.watches = [LeaseWatch(t.cluster, node) for node in t.nodes]
         r.subscribers = [fault_messages.Subscriber(t.cluster, node) for node in t.nodes]
-        observers.callback(finish, r.watches + r.subscribers)
+        observers.callback(lambda: finish(r.watches + r.subscribers))
         with contextlib.ExitStack() as clients:
             r.leaver = fault_messages.Leaver(t.cluster, r.seed())
             clients.callback(finish, [fault_jobs.Producer(queue, node, r.seed()) for queue in r.queues for node in t.nodes])
@@ -142,10 +144,13 @@ def counting(t, target=None, exits=False):
             r.aim()
             yield
             t.settle()
+            if target is not None:
+                r.note_recovery()
+                t.sleep(1, 1.5)
         t.heal()
-        finish(r.watches)
         r.check_jobs()
         r.check_messages()
+        t.counts["rounds with a failure that the machine caused"] += r.has_other_failure()
 
 
 def stall_under_jobs(t):
