@@ -83,6 +83,10 @@ part_mode_flash() {
 	in_mode flash check-flash
 }
 
+part_mode_init() {
+	in_mode init check-init
+}
+
 part_mode_single() {
 	in_mode single
 }

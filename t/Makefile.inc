@@ -247,6 +247,13 @@ CLUSTER_TESTS = $(call tests_with,\b(Cluster|[A-Za-z]*Nodes|Region|votinglab)[^ 
 MODE_TESTS = $(filter t/forward/% t/resp/% t/types/% t/pools/% t/http/% t/paths/%,$(filter $(CLUSTER_TESTS),$(SCRIPT_TESTS)))
 check-mode:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(MODE_TESTS))
+# The scripts of durable clusters and job queues, for the mode init.
+INIT_TESTS = t/command/confirm.py t/forward/unavailable.py t/membership/durable_% t/membership/identity.py \
+	t/memory/ceiling_cluster.py t/replicate/durable_% t/replicate/incomplete.py t/replicate/large_writes.py t/replicate/moves.py \
+	t/replicate/renames.py t/replicate/string_edits.py t/resp/own_writes.py t/resp/receipt% t/resp/shared_syncs.py t/resp/slow_pops.py \
+	t/resp/whole_blocks.py t/ringctl/promote.py t/ringctl/until_history.py t/types/blocking.py t/types/full_queues.py
+check-init:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter $(INIT_TESTS),$(SCRIPT_TESTS)))
 # Left out: scripts that need values to stay in memory, to be evicted, or to have their usual size class,
 # and those that check the settings or refusals of a server without flash.
 NOT_WITH_FLASH = t/wire/admin.py t/wire/stats.py t/wire/stats_lines.py t/consistency/cached_copies.py t/resp/tracking.py \

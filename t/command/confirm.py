@@ -168,6 +168,7 @@ def writes_wait_at_the_bound():
         forms = [lambda key: [("SET", key, 1), ("APPEND", key, 2)], lambda key: [("SET", key, LARGE), ("SET", key, 12)],
                  lambda key: [("MSET", key, 1, key, 12)]]
         requests = [(Resp(cluster.nodes[n % 2].port), [*forms[n // 2](key), ("GET", key)]) for n, key in enumerate(keys[:6])]
+        assert all(c.call("PING") == "PONG" for c, _ in requests)  # An unread TLS session ticket would look like a reply.
         with disks[1].hanging(), disks[2].hanging(), Resp(cluster.nodes[0].port) as reader:
             assert reader.call("SET", keys[6], 1) == "OK"
             time.sleep(1.3)

@@ -1,7 +1,7 @@
 """t/lib/init_queue.py: gives a test node the configuration that `ringctl init queue` writes.
 
-The node reads init's own ringcached.conf, without the lines that only place a node. Its command line overrides that file.
-The certificate of the tests replaces init's certificates. It logs in one more user, `test`, who has all permissions.
+The node reads init's own ringcached.conf, without its addresses and directories, and may flush. Its command line overrides that file.
+The certificate of the tests replaces init's certificates. It logs in one more user, `test`, who has all permissions, also on sidecars.
 """
 
 import functools
@@ -12,7 +12,7 @@ from pathlib import Path
 import testlib
 from ringctl_runner import run_ringctl
 
-PLACE = ("node", "peers", "port", "listen", "http", "secret", "data-dir", "state-dir")
+LEFT_OUT = ("node", "peers", "port", "listen", "http", "secret", "data-dir", "state-dir", "disable-flush-all")
 
 
 @functools.cache
@@ -26,7 +26,8 @@ def _files():
         users.write("test all\n")
     configuration = files / "a/ringcached.conf"
     lines = configuration.read_text(encoding="utf-8").splitlines(keepends=True)
-    configuration.write_text("".join(line for line in lines if line.partition(" ")[0] not in PLACE), encoding="utf-8")
+    kept = "".join(line for line in lines if line.strip().partition(" ")[0] not in LEFT_OUT)
+    configuration.write_text(kept.replace("sidecar-users ", "sidecar-users test,"), encoding="utf-8")
     testlib.present_certificate()
     return files
 

@@ -14,6 +14,7 @@ import random
 import shutil
 import signal
 
+import modes
 import restartable
 import testlib
 import voting
@@ -31,7 +32,7 @@ def values(node, keys):
             line = c.line()
             if line.startswith(b"VA "):
                 found[key] = c.exactly(int(line[3:]) + 2)[:-2]
-            elif not line.startswith(b"SERVER_ERROR"):
+            elif not line.startswith(b"SERVER_ERROR") and not modes.is_locked_out(line):
                 assert line == b"EN\r\n", line
                 found[key] = None
     return found

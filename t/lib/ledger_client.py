@@ -7,14 +7,13 @@ import threading
 import time
 
 from ledger import EVERY_KEY, Read, Violation
+from modes import NOT_LOGGED_IN
 
 HOT = [b"hot:%d" % n for n in range(24)]  # overwritten all the time
 COLD = [b"cold:%d" % n for n in range(1200)]  # most stay untouched during a fault
 KINDS = ("set", "set", "set", "delete", "expire")
 PAUSE = 0.02  # seconds between the requests of a background client
 TIMEOUT = 5.0
-# A certificate logs nobody in while a node's cluster users are not current.
-NOT_LOGGED_IN = (b"CLIENT_ERROR unauthenticated\r\n", b"CLIENT_ERROR bad authentication token format\r\n")
 
 ErrorReply = collections.namedtuple("ErrorReply", "at node to_read line")
 

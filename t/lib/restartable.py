@@ -78,7 +78,7 @@ def read(node, keys):
             if line.startswith(b"VA "):
                 found[c.exactly(int(line[3:]) + 2)[:-2]] += 1
             else:
-                assert line == b"EN\r\n" or line.startswith(b"SERVER_ERROR"), line
+                assert line == b"EN\r\n" or line.startswith(b"SERVER_ERROR") or modes.is_locked_out(line), line
                 found[None if line == b"EN\r\n" else ERROR] += 1
     return found + collections.Counter({ERROR: len(keys) - found.total()})
 
@@ -203,7 +203,9 @@ def in_lab(count, options=()):
 
 
 def side_by_side(story, cases):
-    """Runs story(*case) for all CASES at once, each in a process. For stories that mostly wait for nodes that are down."""
+    """Runs story(*case) for all CASES at once, each in a process. For stories that mostly wait for nodes that are down.
+    A mode can leave out a case that begins with a function."""
+    cases = [case for case in cases if not (case and callable(case[0]) and modes.leaves_out(case[0].__name__))]
     children = [multiprocessing.Process(target=story, args=case, name=str(case)) for case in cases]
     for child in children:
         child.start()

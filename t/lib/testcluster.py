@@ -18,13 +18,16 @@ import os
 import signal
 import subprocess
 import tempfile
+import time
 
 import etcd
+import modes
 import netlab
 import testlib
 from ringctl_runner import run_ringctl
 
 OUTPUT_MAX = 6000  # characters of each log that a failed test prints
+LOCKED_OUT_AFTER = 4  # seconds; a node that reaches a majority has its users sooner
 
 
 def new_lab(machines, seed=1):
@@ -101,15 +104,24 @@ class Node(testlib.Node):
         with self.connect() as c:
             return c.stats(what)
 
-    def serves(self, timeout=testlib.PATIENCE):
+    def ask_version(self, timeout=testlib.PATIENCE):
         with contextlib.suppress(OSError, EOFError), self.connect(timeout) as c:
-            return c.ask(b"version\r\n").startswith(b"VERSION ")
-        return False
+            return c.ask(b"version\r\n")
+        return b""
+
+    def serves(self, timeout=testlib.PATIENCE):
+        return self.ask_version(timeout).startswith(b"VERSION ")
 
     def wait_serving(self):
+        """With cluster users, a node that starts without a majority can only refuse its clients."""
         def serves():
             self.assert_alive()
-            return self.serves()
+            reply = self.ask_version()
+            if not modes.is_locked_out(reply):
+                return reply.startswith(b"VERSION ")
+            refusals.append(time.monotonic())
+            return refusals[-1] - refusals[0] > LOCKED_OUT_AFTER
+        refusals = []
         testlib.wait_for(serves, lambda: "%s to serve: %s" % (self.name, self.output()[-OUTPUT_MAX:]))
         return self
 
@@ -281,11 +293,19 @@ class Nodes(testlib.Cluster):
     def run_ringctl(self, *arguments, node=None, **more):
         """Runs ringctl with the secret, on the machine of NODE or of the first running node. MORE is for run_ringctl()."""
         node = node or self.running()[0]
-        return run_ringctl(*arguments, at="%s:%d" % (node.host, node.port), secret=self.secret, prefix=node.prefix, **more)
+        # A node that refuses logins can be reached only through its peer port.
+        at = self.address_of(node.number) if modes.INIT else "%s:%d" % (node.host, node.port)
+        return run_ringctl(*arguments, at=at, secret=self.secret, prefix=node.prefix, **more)
 
     def ringctl(self, *arguments, node=None):
         """Returns ringctl's JSON output. It must exit with status 0."""
         return json.loads(self.run_ringctl("-j", "-t", "60000", *arguments, node=node, timeout=None).stdout)
+
+    def trust_users(self, *survivors):
+        """In the mode init, a node without a majority refuses logins until the operator accepts its users."""
+        for node in survivors if modes.INIT else ():
+            if modes.is_locked_out(node.ask_version()):
+                self.ringctl("users", "trust", "--yes", node=node)
 
     def last_output(self):
         """The end of each log."""

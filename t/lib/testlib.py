@@ -118,6 +118,7 @@ HUNG_UP = (ConnectionResetError, BrokenPipeError, ssl.SSLEOFError)
 # For run_again. Without the configuration of the system, which may want curves that cost milliseconds a connection.
 WITH_TLS = {"RINGCACHED_TLS": "1", "OPENSSL_CONF": os.devnull}
 NAMES = ("localhost", "cache1", "cache2", "cache-0.svc", "cache-1.svc")
+REDIS_PORT_OPTIONS = ("--redis-cluster-port=", "--redis-replica-port=", "--sentinel-port=")
 # Where servers speak TLS.
 tls_ports = set()
 
@@ -156,7 +157,8 @@ def node_command(port):
 @functools.cache
 def _trusting(ringctl):
     """A script that runs the program RINGCTL with the certificate of a node."""
-    path = os.path.join(os.path.dirname(certificate()), "ringctl")
+    # A directory of its own, because a forked test may be running its copy.
+    path = os.path.join(tempfile.mkdtemp(dir=os.path.dirname(certificate())), "ringctl")
     with open(path, "w", encoding="utf-8") as script:
         script.write("#!/bin/sh\nexec %s --ca=%s --cert=%s \"$@\"\n" % (shlex.quote(ringctl), certificate(), certificate()))
     os.chmod(path, 0o755)
@@ -289,7 +291,7 @@ class Server:
         return open(self.log_path, "wb")
 
     def command(self):
-        if (modes.FLASH or self.is_node) and self.program == ringcached_path():
+        if (modes.FLASH or modes.INIT or self.is_node) and self.program == ringcached_path():
             return [self.program, *modes.node_options(self.options, self.directory.name)]
         return [self.program, *self.options]
 
@@ -455,7 +457,8 @@ class Node(Server):
 
     def wait_started(self):
         self.port = self.fixed
-        self.note_tls([self.port])
+        further = [option.partition("=")[2] for option in self.options if option.startswith(REDIS_PORT_OPTIONS)]
+        self.note_tls([self.port, *map(int, further)])
 
     def wait_serving(self):
         """That it can be connected to is not enough: it looks for the others before it serves."""
@@ -732,7 +735,15 @@ class Connection:
 
     def stats(self, what=""):
         """The reply to stats as a dictionary of strings."""
-        lines = self.ask(("stats " + what).strip().encode() + b"\r\n", b"END\r\n").decode("latin-1").split("\r\n")
+        def is_accepted():
+            self.send(("stats " + what).strip().encode() + b"\r\n")
+            first = self.line()
+            if modes.is_locked_out(first):
+                return False
+            self.buffer[:0] = first
+            return True
+        wait_for(is_accepted, "a node whose users are current")
+        lines = self.until(b"END\r\n").decode("latin-1").split("\r\n")
         return {words[1]: words[2] for line in lines if len(words := line.split(" ", 2)) == 3 and words[0] == "STAT"}
 
     def close(self):

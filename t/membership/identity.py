@@ -202,6 +202,7 @@ def a_promoted_node_outlasts_strays():
         cluster.mount(a)
         voting.start(a)
         cluster.ringctl("promote", "--yes", b.name, c.name)
+        cluster.trust_users(a)
         voting.start(b, c)
         for node in b, c:
             node.wait_output("another identity")

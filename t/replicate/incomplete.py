@@ -122,7 +122,8 @@ def options_can_require_the_stand_in():
             fill(primary, 20000)
             restartable.stop(replica)
             insist(third, "SET", "small", 1)
-            assert isinstance(call(third, "RPUSH", "queue", "job"), Error)
+            # The write fails, or waits until the stand-in has the whole queue.
+            assert isinstance(call(third, "RPUSH", "queue", "job"), Error) or int(third.stats()["bytes"]) >= 20000 * len(job(0))
             voting.stop(primary, third, how=signal.SIGKILL)
 
 

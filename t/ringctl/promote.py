@@ -42,7 +42,9 @@ class Cluster(journaled.Nodes):
 
     def promote(self, *nodes):
         """Returns the grades of the copies that take over."""
-        return {copy["copy"] for copy in self.ringctl("promote", "--yes", *(node.name for node in nodes))["copies"]}
+        copies = self.ringctl("promote", "--yes", *(node.name for node in nodes))["copies"]
+        self.trust_users(*(node for node in self.running() if node not in nodes))
+        return {copy["copy"] for copy in copies}
 
     def keep_only(self, keys, otherwise=None):
         """The other keys are gone, or have their values of the model OTHERWISE."""
