@@ -49,6 +49,10 @@
 /* Begins the names of the server's own items, which Redis clients do not see among the keys. */
 #define KEY_HIDDEN KEY_MAGIC "\xb0hidden:"
 
+/* Begins a hidden name that has a chosen point on the ring (key_encode_placed). It has the form of a
+ * long key with a hash tag in the last database, so that release 0.5.0 gives it the same point. */
+#define KEY_PLACED KEY_MAGIC "\x80\xbf\xaf\xb0hidden:"
+
 enum {
 	KEY_AT_FORM = sizeof(KEY_MAGIC) - 1,
 	KEY_AT_HEAD,
@@ -82,9 +86,16 @@ key_has_magic(struct slice key)
 }
 
 static inline bool
+key_name_is_placed(struct slice name)
+{
+	return unlikely(name.len == KEY_NAME_MAX) && slice_has_prefix(name, KEY_PLACED);
+}
+
+static inline bool
 key_name_is_hidden(struct slice name)
 {
-	return key_has_magic(name) && slice_has_prefix(name, KEY_HIDDEN);
+	return key_has_magic(name) &&
+	    (slice_has_prefix(name, KEY_HIDDEN) || key_name_is_placed(name));
 }
 
 static inline bool
@@ -144,7 +155,8 @@ key_name_high_db(struct slice name)
 static inline bool
 key_is_plain(unsigned db, struct slice key)
 {
-	return likely(db == 0 && key.len - 1 < KEY_NAME_MAX) && !key_name_is_encoded(key);
+	return likely(db == 0 && key.len - 1 < KEY_NAME_MAX) &&
+	    (!key_name_is_encoded(key) || key_name_is_placed(key));
 }
 
 /* The longest key that has the short form in database DB. */

@@ -72,3 +72,17 @@ key_encode_any(char buffer[KEY_NAME_MAX], unsigned db, struct slice key)
 		memcpy(fields + KEY_AT_HEAD, key.ptr, key.len);
 	return slice_of(buffer, key_db_shift(db) + KEY_AT_HEAD + key.len);
 }
+
+struct slice
+key_encode_placed(char buffer[KEY_NAME_MAX], struct slice text, uint32_t point)
+{
+	char *points = buffer + KEY_HIGH_SHIFT + KEY_AT_POINTS;
+
+	ASSERT(text.len < KEY_PLACED_TEXT_MAX && memchr(text.ptr, '{', text.len) == NULL);
+	memset(buffer, 0, KEY_NAME_MAX);
+	memcpy(mempcpy(buffer, KEY_PLACED, sizeof(KEY_PLACED) - 1), text.ptr, text.len);
+	point = htole32(point);
+	for (enum ring_hash hash = 0; hash < RING_HASHES; hash++)
+		memcpy(points + hash * sizeof(point), &point, sizeof(point));
+	return slice_of(buffer, KEY_NAME_MAX);
+}

@@ -15,4 +15,9 @@ key_encode(char buffer[KEY_NAME_MAX], unsigned db, struct slice key)
 	return key_is_plain(db, key) ? key : key_encode_any(buffer, db, key);
 }
 
+/* Returns a hidden name in BUFFER that has POINT on every ring with several primaries. TEXT is shorter
+ * than KEY_PLACED_TEXT_MAX, has no brace, and is followed by zeros in the name. */
+#define KEY_PLACED_TEXT_MAX 128u
+struct slice key_encode_placed(char buffer[KEY_NAME_MAX], struct slice text, uint32_t point);
+
 #endif

@@ -183,7 +183,8 @@ void ring_hash_keys(enum ring_kind kind, const struct slice *keys, unsigned n, u
 /* Whether a hash tag or a grouped database decides the point of KEY. */
 bool ring_key_is_tagged(enum ring_kind kind, struct slice key);
 
-/* Whether A and B are one key, or have one hash tag or grouped database. It rarely has to hash. */
+/* Whether A and B are one key, or have one hash tag or grouped database; or one is placed at the point
+ * of the other (key_encode_placed). It rarely has to hash. */
 bool ring_keys_are_grouped(enum ring_kind kind, struct slice a, struct slice b);
 
 #endif

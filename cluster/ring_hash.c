@@ -213,6 +213,8 @@ ring_keys_are_grouped(enum ring_kind kind, struct slice a, struct slice b)
 
 		return tag.len > 0 && slice_equal(tag, ring_hash_tag(b));
 	}
+	if (key_name_is_placed(a) || key_name_is_placed(b))
+		return ring_hash_key(kind, a) == ring_hash_key(kind, b);
 	return ring_key_is_tagged(kind, a) && ring_key_is_tagged(kind, b) &&
 	    ring_hash_key(kind, a) == ring_hash_key(kind, b);
 }

@@ -12,6 +12,7 @@ slab_libslab_a_SOURCES = \
 	slab/expire.c slab/expire.h \
 	slab/flush.h slab/flush_marks.c slab/flush_marks.h slab/sweep.c \
 	slab/ghost.c slab/ghost.h \
+	slab/hidden.c slab/hidden.h \
 	slab/hot.h \
 	slab/index.c slab/index.h \
 	slab/item.h \

@@ -2,11 +2,12 @@
  *
  * Each thread counts the changes that it makes. A write that replaces an item by one of the same
  * tally counts nothing, and a replica never counts, not even for a moment. The many high databases
- * have one counter each for all threads.
+ * have one counter each for all threads. Hidden items are listed instead (hidden.h).
  */
 #ifndef SLAB_KEYSPACE_H
 #define SLAB_KEYSPACE_H
 
+#include "slab/hidden.h"
 #include "slab/item.h"
 #include "slab/thread.h"
 
@@ -35,8 +36,13 @@ keyspace_count(const struct store *st, const struct item *it, enum tally before,
 	    (uint64_t)((after == TALLY_EXPIRING) - (before == TALLY_EXPIRING));
 	unsigned db;
 
-	if (likely(before == after) || key_name_is_hidden(slice_of(it->data, it->nkey)))
+	if (likely(before == after))
 		return;
+	if (key_name_is_hidden(slice_of(it->data, it->nkey))) {
+		if (before == TALLY_NONE)
+			store_hidden_add(st, slice_of(it->data, it->nkey));
+		return;
+	}
 	db = key_name_db(slice_of(it->data, it->nkey));
 	if (key_db_is_high(db)) {
 		(void)add_relaxed(&st->high_keyspace[db].keys, keys);

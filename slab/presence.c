@@ -61,7 +61,7 @@ presence_mark(struct store *st, struct stripe *s, const struct store_key *key)
 		flip(st, number, has_mark(st, number, 0) ? LACKS_0 : 0);
 		return;
 	}
-	if (key_db_is_high(named))
+	if (key_db_is_high(named) && !key_name_is_placed(slice_of(key->data, key->len)))
 		raise_relaxed(&st->databases_end, named + 1);
 	s->databases |= (uint16_t)bit;
 	if (has_mark(st, number, db))

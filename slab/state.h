@@ -246,6 +246,7 @@ struct store {
 	unsigned hint_shift;                  /* from a hash to its place in PIECE_HINTS */
 	uint64_t databases_end;               /* atomic: see store_databases_end */
 	struct store_keyspace *high_keyspace; /* atomic fields, by database; see keyspace.h */
+	struct hidden_names *hidden;          /* see hidden.h */
 	struct reserve piece_hints;           /* see seek.h */
 	int memory_fd;                        /* of the memory file, -1 without one */
 	bool memory_is_new;                   /* the memory file was empty */

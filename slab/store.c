@@ -9,6 +9,7 @@
 #include "slab/compress/hooks.h"
 #include "slab/flush_marks.h"
 #include "slab/ghost.h"
+#include "slab/hidden.h"
 #include "slab/index.h"
 #include "slab/observe.h"
 #include "slab/page_size.h"
@@ -249,6 +250,8 @@ parts_init(struct store *st, const char **error)
 	if (result == 0)
 		result = flush_marks_init(st);
 	if (result == 0)
+		result = hidden_init(st);
+	if (result == 0)
 		result = codec_init(st);
 	if (result == 0) {
 		*error = memory_prepare(st);
@@ -322,6 +325,7 @@ store_free(struct store **stp)
 		return;
 	codec_fini(st);
 	compressor_fini(st);
+	hidden_fini(st);
 	flush_marks_fini(st);
 	sampled_fini(st);
 	ghost_fini(st);

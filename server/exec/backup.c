@@ -105,6 +105,7 @@ visit(void *context, const struct store_key *key, const struct store_view *view)
 	const struct item_record item = item_record_of(b->conn->worker->store, key, view);
 
 	if (item_record_is_provisional(&item) ||
+	    key_name_is_hidden(slice_of(key->data, key->len)) ||
 	    (b->ops != NULL && !b->ops->has(b->conn->worker, b->share, key, view)))
 		return false;
 	if (store_view_is_stub(view))

@@ -20,6 +20,7 @@ wants(void *copier, const struct store_key *key, const struct store_view *view)
 	const struct copier *c = copier;
 
 	return !item_record_is_provisional(&item) &&
+	    !key_name_is_hidden(slice_of(key->data, key->len)) &&
 	    (c->ops == NULL || c->ops->owns(c->share, key));
 }
 
