@@ -98,6 +98,9 @@ struct replicate_placement {
 	 * NULL: none is so. */
 	const bool *last;
 
+	/* Every key is replicated like one with a hash tag. replicate_set_placement decides this. */
+	bool orders_all;
+
 	/* Whether NODE has no keys in TOPOLOGY. NULL: all nodes have keys. */
 	bool (*is_drained)(const void *context, unsigned node);
 

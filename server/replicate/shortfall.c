@@ -9,6 +9,7 @@
 #include "base/atomics.h"
 #include "cluster/agreement/complete.h"
 #include "server/core/durable.h"
+#include "server/replicate/edits/capture.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
@@ -51,9 +52,9 @@ shortfall_note(
 void
 shortfall_note_torn(struct replica_session *session, struct slice name)
 {
-	const struct replicate_placement *placement = &session->worker->placement;
+	const struct store_key key = {.data = name.ptr, .len = (uint16_t)name.len};
 
-	if (DURABLE(TORN_TAG, session->worker) && topology_is_tagged(placement->topology, name))
+	if (DURABLE(TORN_TAG, session->worker) && capture_is_ordered(session->worker, &key, NULL))
 		(void)__atomic_fetch_or(
 		    &session->peer->shortfall, TORN | TORN << RECENT_SHIFT, __ATOMIC_SEQ_CST);
 }

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "server/core/durable.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/edits/hold.h"
 #include "server/replicate/mark.h"
@@ -134,6 +135,7 @@ replicate_set_placement(struct replicate_worker *w, const struct replicate_place
 	w->is_quiet = false;
 	w->previous_epoch = w->placement.epoch;
 	w->placement = *placement;
+	w->placement.orders_all = DURABLE(ORDER_ALL, w) && w->replicate->options.holds_writes;
 	store_relaxed(&w->replicate->is_durable, placement->durable);
 	memcpy(w->ids, placement->ids, placement->count * sizeof(*placement->ids));
 	w->placement.ids = w->ids;

@@ -1,5 +1,6 @@
 /* t/replicate/test_durable.c: a durable replica can be promoted at any moment. Node 0 is the primary,
  * and node 1 its successor. */
+#include "cluster/key_encode.h"
 #include "server/replicate/apply.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/state.h"
@@ -363,6 +364,52 @@ a_new_process_gets_the_missed_transaction_whole(void **state)
 	converge_at_once(0, 1);
 }
 
+/* Sets a string without a hash tag and a receipt at its point, in one transaction. */
+static void
+set_with_receipt(struct slice receipt, uint32_t size)
+{
+	struct change_group group = {0};
+
+	(void)enter(0);
+	(void)change_group_enter(&group);
+	assert_int_equal(set_at(0, name, size), STORE_OK);
+	assert_int_equal(set_at(0, receipt, 8), STORE_OK);
+	change_group_leave(NULL);
+	change_group_end(&group);
+}
+
+static void
+a_string_reaches_the_replica_with_its_receipt(void **state)
+{
+	char room[KEY_NAME_MAX];
+	const struct slice receipt =
+	    key_encode_placed(room, SLICE_LITERAL("receipt"), ring_hash_key(RING_NATIVE, name));
+
+	(void)state;
+	for (unsigned node = 0; node < sim.count; node++)
+		sim.nodes[node].replicate->options.holds_writes = true;
+	sim_publish(&sim, true);
+	assert_true(sim_settle(&sim));
+	for (unsigned round = 0; round < 8; round++) {
+		const bool needs_resync = round % 2 == 1;
+
+		if (needs_resync)
+			cut(0, 1);
+		set_with_receipt(receipt, round % 4 < 2 ? 10 : 900000);
+		if (needs_resync) {
+			sim.nodes[1].incarnation = ++sim.incarnations;
+			heal();
+		}
+		for (unsigned i = 0; i < 3000; i++) {
+			sim_step(&sim);
+			assert_int_equal(seqno_at(&sim, 1, name) == seqno_at(&sim, 0, name),
+			    seqno_at(&sim, 1, receipt) == seqno_at(&sim, 0, receipt));
+		}
+		assert_true(sim_settle(&sim));
+		assert_int_equal(seqno_at(&sim, 1, receipt), seqno_at(&sim, 0, receipt));
+	}
+}
+
 /* Node 0 begins to mend node 1. */
 static void
 open_gap(void)
@@ -663,6 +710,7 @@ main(void)
 	    TEST(a_long_hold_does_not_end_early),
 	    TEST(a_replica_that_is_ahead_returns_to_the_primarys_tag),
 	    TEST(a_new_process_gets_the_missed_transaction_whole),
+	    TEST(a_string_reaches_the_replica_with_its_receipt),
 	    TEST(a_tag_that_leaves_and_returns_during_a_mend_is_repaired),
 	    TEST(a_parked_write_does_not_outlive_the_primarys_item),
 	    TEST(a_parked_write_that_was_undone_does_not_return_with_its_key),

@@ -118,6 +118,8 @@ DURABLE_RULE(SYNCED_POSITION, TOPOLOGY, "a node starts from an old journal as if
 /* Hash tags stay whole */
 DURABLE_RULE(MEND, TOPOLOGY, "a resync repairs a hash tag key by key",
     "replicate/test_durable a_new_process_gets_the_missed_transaction_whole")
+DURABLE_RULE(ORDER_ALL, TOPOLOGY, "a replica has a write without its receipt, or the reverse",
+    "replicate/test_durable a_string_reaches_the_replica_with_its_receipt")
 DURABLE_RULE(TORN_TAG, TOPOLOGY, "a resync brings a part of a refused transaction",
     "replicate/test_durable a_refused_copy_keeps_the_whole_tag")
 DURABLE_RULE(HOLD_TO_END, TOPOLOGY, "a slow copy lets the rest of its transaction go ahead",

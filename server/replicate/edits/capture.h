@@ -13,7 +13,7 @@ static inline bool
 capture_is_ordered(
     const struct replicate_worker *w, const struct store_key *key, const struct store_view *view)
 {
-	return unlikely(view != NULL && view->type != STORE_STRING) ||
+	return unlikely(view != NULL && view->type != STORE_STRING) || w->placement.orders_all ||
 	    topology_is_tagged(w->placement.topology, slice_of(key->data, key->len));
 }
 
