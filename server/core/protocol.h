@@ -135,6 +135,9 @@ struct protocol_ops {
 	/* Replaces worker_queue_turn for a connection with conn_front.scripted. */
 	void (*wake_scripted)(struct conn *c);
 
+	/* W is stopping, and is about to send to its peers for the last time. Only RESP is told. */
+	void (*worker_stops)(struct worker *w);
+
 	/* W has no clients any more, and is about to be freed. May be NULL. */
 	void (*worker_fini)(struct worker *w);
 

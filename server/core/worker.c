@@ -353,9 +353,11 @@ worker_close_all(struct worker *w)
 {
 	ASSERT(worker_is_own(w) && load_relaxed(&w->stopping));
 	worker_adopt(w);
-	if (load_relaxed(&w->draining) || w->unfinished > 0 || worker_hurries_owed(w)) {
+	if (load_relaxed(&w->draining) || w->unfinished > 0 || worker_hurries_owed(w))
 		drain(w);
-	} else if (w->cluster != NULL) {
+	if (w->cluster != NULL) {
+		if (w->server->protocols[PROTOCOL_RESP] != NULL)
+			w->server->protocols[PROTOCOL_RESP]->worker_stops(w);
 		/* What clients know to be stored still goes to the copies. */
 		(void)worker_turn_end(w);
 		worker_turn_begin(w);

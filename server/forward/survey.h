@@ -57,6 +57,8 @@ enum survey_id {
 	SURVEY_OWN_KEY_SCAN,
 	SURVEY_SPLIT_WRITE,
 	SURVEY_MEMORY,
+	SURVEY_RECEIPTS,
+	SURVEY_RECEIPTS_END,
 };
 
 struct survey_topic {

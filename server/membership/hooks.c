@@ -40,6 +40,7 @@
 #include "server/resp/admin/admin.h"
 #include "server/resp/announce.h"
 #include "server/resp/function/function.h"
+#include "server/resp/plan/receipt.h"
 #include "server/resp/plan/split_write.h"
 #include "server/resp/script/script.h"
 #include "server/resp/sidecar/sidecar.h"
@@ -69,6 +70,7 @@ greet_peer(struct link *l)
 	forward_link_up(l);
 	fanout_link_up(l);
 	pause_link_up(l);
+	receipts_link_up(l);
 	script_link_up(l);
 	functions_link_up(l);
 }
@@ -179,6 +181,8 @@ on_survey(struct link *l, const struct frame *frame)
 	    &split_write_topic,
 	    &script_topic,
 	    &function_topic,
+	    &receipts_topic,
+	    &receipts_end_topic,
 	    NULL,
 	};
 

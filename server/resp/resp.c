@@ -23,6 +23,7 @@
 #include "server/resp/mute.h"
 #include "server/resp/plan/ahead.h"
 #include "server/resp/plan/plan.h"
+#include "server/resp/plan/receipt.h"
 #include "server/resp/plan/several.h"
 #include "server/resp/program/frame.h"
 #include "server/resp/pubsub.h"
@@ -373,6 +374,7 @@ woken(struct worker *w)
 	wake_serve(w);
 	tracking_serve(w);
 	reaper_woken(w);
+	receipts_woken(w);
 	pause_drain(w);
 }
 
@@ -380,6 +382,7 @@ static void
 worker_fini(struct worker *w)
 {
 	program_worker_fini(w);
+	receipts_worker_fini(w);
 	tracking_worker_fini(w);
 	reaper_free(w);
 }
@@ -422,6 +425,7 @@ static const struct protocol_ops resp_protocol = {
     .host = resp_plan_host,
     .answer_transaction = short_answer,
     .wake_scripted = wake_scripted,
+    .worker_stops = receipts_worker_stops,
     .worker_fini = worker_fini,
     .check_stall = resp_check_stall,
     .is_paused = resp_is_paused,
@@ -445,11 +449,12 @@ resp_init(struct server *server)
 	server->resp->scripts = scripts_new();
 	server->resp->functions = functions_new();
 	server->resp->sentinel = sentinel_new();
+	server->resp->receipts = receipts_new(server->settings->threads);
 	if (server->resp->tallies == NULL || server->resp->admin == NULL ||
 	    server->resp->announcements == NULL || server->resp->slot_maps == NULL ||
 	    server->resp->scripts == NULL || server->resp->functions == NULL ||
-	    server->resp->sentinel == NULL || !tracking_init(server) ||
-	    !wake_init(server, blocking_is_ready) ||
+	    server->resp->sentinel == NULL || server->resp->receipts == NULL ||
+	    !tracking_init(server) || !wake_init(server, blocking_is_ready) ||
 	    !resp_random_digits(server->resp->run_id, sizeof(server->resp->run_id) - 1)) {
 		resp_fini(server);
 		return false;
@@ -471,6 +476,7 @@ resp_fini(struct server *server)
 	slot_maps_free(&server->resp->slot_maps);
 	announcements_free(&server->resp->announcements);
 	admin_free(&server->resp->admin);
+	receipts_free(&server->resp->receipts);
 	sentinel_free(&server->resp->sentinel);
 	functions_free(&server->resp->functions);
 	scripts_free(&server->resp->scripts);

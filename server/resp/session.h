@@ -51,6 +51,7 @@ struct resp_server {
 	struct announcements *announcements; /* see announce.h */
 	struct slot_maps *slot_maps;         /* see slots/README.md */
 	struct sentinel *sentinel;           /* see sentinel/README.md */
+	struct receipts *receipts;           /* see plan/receipt.h */
 	char run_id[41];                     /* random hexadecimal digits */
 
 	/* tally.c: further error codes, such as those of scripts. */

@@ -22,6 +22,7 @@ server_txn_libtxn_a_SOURCES = \
 	server/txn/tearing.c \
 	server/txn/worker.c \
 	server/txn/writes.c \
+	server/txn/retry.c \
 	server/txn/reuse.h \
 	server/txn/rights.c \
 	server/txn/txn.c server/txn/txn.h \

@@ -171,6 +171,7 @@ struct txn_options {
 	bool is_convoy;        /* txn_note_convoy */
 	bool stays;            /* txn_stay */
 	bool secures;          /* txn_secure_next */
+	bool forbids_tearing;  /* txn_forbid_tearing */
 };
 
 /* open.c: the keys that a transaction may add, and their guards. */
@@ -215,6 +216,7 @@ struct txn_failure {
 	struct outcome why;
 	enum verdict verdict; /* of the last part that has failed */
 	bool has_lost_node;   /* see txn_run_once */
+	bool is_in_doubt;     /* see txn_is_in_doubt */
 	bool was_declined;    /* by a host, in any attempt */
 	uint8_t lost_answers; /* of a transaction that may be repeated */
 	uint8_t unconfirmed;  /* enum verdict, if an attempt is known to have run */
@@ -321,6 +323,12 @@ void txn_add_key_for(struct txn *t, struct slice name, unsigned use);
 
 /* T may have run, and starts again: see txn_allow_repetition. */
 void txn_begin_repetition(struct txn *t);
+
+/* retry.c: whether the node that was running T has failed; whether T, which has failed and may RETRY,
+ * waits for another start; and the result of a repetition that was refused. */
+bool txn_suspects_script(const struct txn *t);
+bool txn_may_wait(const struct txn *t, bool retry);
+void txn_explain_repeated(struct txn *t);
 
 void txn_set_writing(struct txn *t, bool is_writing);
 

@@ -142,6 +142,8 @@ guard_key(struct txn *t, struct slice name)
 	const struct key_parts key = key_name_parse(name);
 	struct slice tag = topology_tag(t->worker->cluster->topology, key.db, key.head);
 
+	if (key_name_is_placed(name)) /* no script asks for it later, so it causes no deadlock */
+		return false;
 	if (tag.len > KEY_HEAD_MAX)
 		tag.len = 0;
 	if (tag.len == 0)
@@ -157,6 +159,19 @@ has_one_untagged_key(const struct txn *t)
 	    !topology_is_tagged(t->worker->cluster->topology, txn_key_name(t, 0));
 }
 
+/* Whether T writes, and has so far only one key without a tag and a receipt at its point. Such a key
+ * is a group of its own, and the deputy's guard is all that it needs. So T has one part, and can be
+ * repeated. */
+static bool
+keeps_to_one_key(const struct txn *t)
+{
+	const size_t count = txn_key_count(t);
+
+	return t->scope.reach == TXN_GROUP && t->options.writes_all && count > 1 &&
+	    key_name_is_placed(txn_key_name(t, count - 1)) &&
+	    !topology_is_tagged(t->worker->cluster->topology, txn_key_name(t, 0));
+}
+
 void
 txn_add_guards(struct txn *t)
 {
@@ -166,6 +181,8 @@ txn_add_guards(struct txn *t)
 	if (t->options.expects_one_slot && t->scope.reach == TXN_GROUP && has_one_untagged_key(t))
 		t->scope.reach = TXN_CLOSED;
 	if (t->scope.reach == TXN_CLOSED || (t->worker->cluster == NULL && t->scope.guards > 0))
+		return;
+	if (!alone && keeps_to_one_key(t))
 		return;
 	for (; !alone && t->scope.guarded < txn_key_count(t); t->scope.guarded++)
 		if (!(txn_key_at(t, t->scope.guarded)->use & USE_GUARD))

@@ -160,31 +160,6 @@ txn_runs_once(const struct txn *t)
 }
 
 bool
-txn_may_repeat(const struct txn *t)
-{
-	return txn_key_count(t) > 0 || t->scope.reach != TXN_CLOSED || t->options.stays;
-}
-
-void
-txn_allow_repetition(struct txn *t)
-{
-	ASSERT(t->phase == PHASE_NEW && txn_may_repeat(t));
-	t->repetition = REPETITION_ALLOWED;
-	t->options.tries_once = false;
-}
-
-void
-txn_begin_repetition(struct txn *t)
-{
-	ASSERT(t->repetition != REPETITION_FORBIDDEN);
-	t->repetition = REPETITION_BEGUN;
-	t->changed = false;
-	for (size_t i = 0; t->watch != NULL && i < txn_key_count(t); i++)
-		txn_key_at(t, i)->use &= (uint8_t)~USE_CHECK;
-	t->watch = NULL;
-}
-
-bool
 txn_has_watch(const struct txn *t)
 {
 	return t->watch != NULL;
@@ -206,6 +181,18 @@ size_t
 txn_key_count(const struct txn *t)
 {
 	return t->keys.len / sizeof(struct txn_key);
+}
+
+struct slice
+txn_name_at(const struct txn *t, size_t key)
+{
+	return txn_key_name(t, key);
+}
+
+bool
+txn_lacks_keys(const struct txn *t)
+{
+	return t->keys.failed || t->names.failed;
 }
 
 void

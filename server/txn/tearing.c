@@ -12,6 +12,18 @@ txn_note_untearable(struct txn *t, bool is_untearable)
 	t->tearing.state = is_untearable ? TEARING_EXEMPT : TEARING_NOT_FOUND;
 }
 
+bool
+txn_can_tear(const struct txn *t)
+{
+	return t->tearing.state == TEARING_POSSIBLE;
+}
+
+void
+txn_forbid_tearing(struct txn *t)
+{
+	t->options.forbids_tearing = true;
+}
+
 void
 txn_note_convoy(struct txn *t)
 {
@@ -43,5 +55,7 @@ txn_check_groups(struct txn *t)
 			     txn_key_name(t, tearing->first_written - 1), txn_key_name(t, key)))
 			tearing->state = TEARING_POSSIBLE;
 	}
-	return tearing->state == TEARING_NOT_FOUND || txn_may_tear(t->worker);
+	if (tearing->state == TEARING_NOT_FOUND)
+		return true;
+	return !t->options.forbids_tearing && txn_may_tear(t->worker);
 }

@@ -6,19 +6,14 @@
 #include "server/txn/txn.h"
 
 #include "base/assert.h"
-#include "base/monotonic.h"
 #include "server/core/dismiss.h"
 #include "server/forward/request.h"
-#include "server/forward/unavailable.h"
 #include "server/settings/settings.h"
 #include "server/txn/impl.h"
 
 /* Locks that took longer to get are confirmed before the first step. The rest of TXN_DRAIN_MS is for the
  * rounds. */
 #define CONFIRM_MS (TXN_DRAIN_MS / 4)
-
-/* A shorter transaction cannot have used up a lease. */
-#define SUSPECT_MS 400u
 
 static const struct {
 	bool retry, ran;
@@ -53,18 +48,6 @@ txn_set_writing(struct txn *t, bool is_writing)
 	t->is_writing = is_writing;
 }
 
-/* An earlier attempt of T may have run. If that is certain, the commands of a convoy get the error of
- * any unconfirmed write, which no library retries. */
-static void
-explain_repeated(struct txn *t)
-{
-	t->result = TXN_INTERRUPTED;
-	if (t->failure.unconfirmed == VERDICT_OK || !t->options.is_convoy)
-		return;
-	t->result = TXN_UNCONFIRMED;
-	t->failure.why.kind = verdict_outcome((enum verdict)t->failure.unconfirmed);
-}
-
 static void
 finish(struct txn *t, enum txn_result result)
 {
@@ -80,7 +63,7 @@ finish(struct txn *t, enum txn_result result)
 	key_wait_end(&t->turn);
 	t->result = result;
 	if (result == TXN_REFUSED && t->repetition == REPETITION_BEGUN)
-		explain_repeated(t);
+		txn_explain_repeated(t);
 	if (unlikely(result != TXN_DONE))
 		txn_log_result(t);
 	txn_enter(t, PHASE_OVER);
@@ -114,42 +97,6 @@ clock_of(struct worker *w)
 	return w->cluster->clock;
 }
 
-/* Whether the node that was running T has failed: its host, or this node after a long time. */
-static bool
-has_lost_node(const struct txn *t)
-{
-	struct worker *w = t->worker;
-
-	if (w->cluster == NULL || t->round == 0)
-		return false;
-	if (t->role == ROLE_GUEST)
-		return t->failure.verdict == VERDICT_LOST || t->failure.verdict == VERDICT_DROPPED;
-	return monotonic_ms() - t->times.begun >= SUSPECT_MS &&
-	    (worker_lease_has_ended(w) || w->cluster->standing != CLUSTER_ANSWERS ||
-		!cluster_has_keys(w->cluster));
-}
-
-/* T may have run, so it outwaits an outage for its receipt: a client would retry after an error. */
-static bool
-awaits_receipt(const struct txn *t)
-{
-	return t->options.keeps_replies ||
-	    (t->failure.unconfirmed == VERDICT_OK &&
-		link_now(t->worker) + forward_patience(t->worker) <
-		    t->times.deadline + TXN_REPEAT_MS);
-}
-
-static bool
-may_wait(const struct txn *t, bool retry)
-{
-	if (retry && link_now(t->worker) < t->times.deadline &&
-	    !unavailable_lasts(t->worker, t->failure.why))
-		return true;
-	return t->repetition == REPETITION_BEGUN && awaits_receipt(t) &&
-	    t->failure.why.kind != OUTCOME_NO_MEMORY && t->failure.why.kind != OUTCOME_PEER_WRONG &&
-	    !conn_has_left(t->conn);
-}
-
 /* Starts again at the next tick if that can help, or fails with ERROR. */
 static void
 retry_or_fail(struct txn *t, enum outcome_kind error, bool retry)
@@ -157,9 +104,9 @@ retry_or_fail(struct txn *t, enum outcome_kind error, bool retry)
 	const bool is_same_outage = t->phase == PHASE_ROUTE && t->failure.why.kind == error;
 
 	t->failure.why.kind = error;
-	t->failure.has_lost_node = t->options.runs_once && has_lost_node(t);
+	t->failure.has_lost_node = t->options.runs_once && txn_suspects_script(t);
 	if (t->options.tries_once || t->failure.has_lost_node || t->changed || t->conn == NULL ||
-	    conn_is_abandoned(t->conn) || t->worker->cluster == NULL || !may_wait(t, retry)) {
+	    conn_is_abandoned(t->conn) || t->worker->cluster == NULL || !txn_may_wait(t, retry)) {
 		finish(t, t->changed ? TXN_INTERRUPTED : TXN_REFUSED);
 		return;
 	}
@@ -375,9 +322,22 @@ repeat(struct txn *t, const struct part *p)
 	if (is_unconfirmed(p->verdict))
 		t->failure.unconfirmed = (uint8_t)p->verdict;
 	else if (t->options.runs_once && ++t->failure.lost_answers > 1)
-		t->failure.verdict = VERDICT_LOST; /* see has_lost_node */
+		t->failure.verdict = VERDICT_LOST; /* see txn_suspects_script */
 	t->failure.why.peer = txn_node_name(t->worker, p->node_id);
 	retry_or_fail(t, verdict_outcome(p->verdict), true);
+}
+
+static void
+after_failed_round(struct txn *t, const struct part *worst)
+{
+	const bool is_in_doubt = has_run_whole_or_not(t, worst);
+
+	if (is_in_doubt && t->repetition != REPETITION_FORBIDDEN) {
+		repeat(t, worst);
+		return;
+	}
+	t->failure.is_in_doubt = is_in_doubt && t->changed;
+	fail_for(t, worst);
 }
 
 static void
@@ -387,10 +347,8 @@ after_round(struct txn *t)
 
 	for (const struct part *p = t->parts; p < t->parts + t->part_count; p++)
 		t->changed |= p->may_change && verdicts[p->verdict].ran;
-	if (unlikely(t->repetition != REPETITION_FORBIDDEN) && has_run_whole_or_not(t, worst))
-		repeat(t, worst);
-	else if (worst->verdict != VERDICT_OK)
-		fail_for(t, worst);
+	if (unlikely(worst->verdict != VERDICT_OK))
+		after_failed_round(t, worst);
 	else if (t->phase == PHASE_LAST_ROUND)
 		finish(t, TXN_DONE);
 	else if (t->kind == KIND_INTERACTIVE && has_lapsed(t))

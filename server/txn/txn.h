@@ -116,11 +116,22 @@ void txn_allow_repetition(struct txn *t);
 bool txn_is_repeated(const struct txn *t);
 bool txn_has_watch(const struct txn *t);
 
+/* T has failed, and its one primary has executed either all of its steps or none. Its caller may then
+ * repeat it in pieces, each a new transaction with txn_allow_repetition and txn_continue_repetition.
+ * When all pieces are over, txn_note_recovered makes TXN_DONE the result of T. */
+bool txn_is_in_doubt(const struct txn *t);
+void txn_continue_repetition(struct txn *t);
+void txn_note_recovered(struct txn *t);
+
 /* A failure can leave a part of a transaction that writes keys without a common hash tag. These are
  * counted, and refused unless txn_may_tear. One that IS_UNTEARABLE is exempt: it writes only one of
  * its keys, or uses txn_secure_next. */
 bool txn_may_tear(const struct worker *w);
 void txn_note_untearable(struct txn *t, bool is_untearable);
+
+/* Whether T has turned out to be such a transaction. The second function refuses T in that case. */
+bool txn_can_tear(const struct txn *t);
+void txn_forbid_tearing(struct txn *t);
 
 /* T consists of independent scripts, and is not counted. If it is refused, they run one by one. */
 void txn_note_convoy(struct txn *t);
@@ -259,6 +270,10 @@ bool txn_may_spread(const struct txn *t);
 void txn_write_all(struct txn *t);
 
 size_t txn_key_count(const struct txn *t);
+
+/* The name of key number KEY. Call it only if no key was lost for lack of memory: txn_lacks_keys. */
+struct slice txn_name_at(const struct txn *t, size_t key);
+bool txn_lacks_keys(const struct txn *t);
 bool txn_find_key(struct txn *t, struct slice name, size_t *number);
 
 /* PLAN may call these in place of adding steps, and then returns false. Its next call comes when the

@@ -133,14 +133,6 @@ drained_node_stalls(struct round *r)
 	}
 }
 
-static bool
-has_lasting_receipt(const struct round *r, unsigned node)
-{
-	const struct program_worker *pw = r->all.nodes[node].m.worker->programs;
-
-	return pw != NULL && pw->receipts.lasting[0] != 0;
-}
-
 static void
 pop_through(struct round *r, unsigned node)
 {
@@ -149,22 +141,28 @@ pop_through(struct round *r, unsigned node)
 	r->all.key_count = 0; /* the route caches get keys that are not the judge's */
 	ASSERT(whole_connect(&r->all, node, &client));
 	send_line(r, &client, "*3\r\n$5\r\nRPUSH\r\n$4\r\njobs\r\n$3\r\njob\r\nRPOP jobs\r\n");
-	judge_run(&r->judge, 500);
+	judge_run(&r->judge, 200);
 	ASSERT(slice_is(slice_of(client.reply.bytes, client.reply.len), ":1\r\n$3\r\njob\r\n"));
-	ASSERT(has_lasting_receipt(r, node));
 	close_client(r, &client);
 }
 
-/* A node becomes the primary between a pop of its client and the sweep that frees the receipt. */
+static uint64_t
+receipts_freed_by(const struct round *r, unsigned node)
+{
+	return r->all.nodes[node].m.worker->counters.receipts_freed;
+}
+
+/* A node becomes the primary between the pops of two nodes and the pass that frees their receipts. */
 void
 promoted_node_frees_receipt(struct round *r)
 {
 	r->judge.rests = true;
 	pop_through(r, B);
 	pop_through(r, C);
-	act_stop(r, NODE(A));
-	while (has_lasting_receipt(r, B) || has_lasting_receipt(r, C)) {
-		if (r->all.now > 50 * SECOND)
+	ASSERT(receipts_freed_by(r, A) == 0);
+	act_kill(r, NODE(A), true);
+	while (receipts_freed_by(r, B) + receipts_freed_by(r, C) < 2) {
+		if (r->all.now > 20 * SECOND)
 			judge_fail(
 			    &r->judge, JUDGE_KEYS, "unsettled: an idle receipt is not freed");
 		judge_run(&r->judge, 500);

@@ -6,6 +6,7 @@
 #include "server/link/link.h"
 #include "server/membership/membership.h"
 #include "server/replicate/state.h"
+#include "server/resp/plan/receipt.h"
 #include "t/membership/whole.h"
 #include "t/membership/whole_wrap.h"
 
@@ -384,6 +385,8 @@ whole_worker_run(struct whole_node *n)
 		commit_check(w);
 		await_wake(w);
 		alarms_ring(w);
+		if (w->server->resp != NULL)
+			receipts_woken(w);
 		links_receive(n);
 		if (take_commands(n) && pauses_at(n, WHOLE_ANSWERS))
 			return;

@@ -27,6 +27,7 @@ CRITERION_UNIT += t/resp/test_short_multi
 CRITERION_UNIT += t/resp/test_txn_failures
 t_resp_test_txn_failures_LDFLAGS = $(WRAP_ALLOCATORS) -Wl,--wrap=pool_take,--wrap=tsearch
 SCRIPT_TESTS += t/resp/transfers.py t/resp/receipts.py t/resp/shared_syncs.py t/resp/slow_pops.py t/resp/whole_blocks.py
+SCRIPT_TESTS += t/resp/freed_receipts.py t/resp/sharded_receipts.py
 THREAD_TESTS += t/resp/transfers.py
 
 if HAVE_LUA

@@ -173,21 +173,11 @@ def a_receipt_outlasts_an_outage():
         assert undelivered(third) == 0
 
 
-def idle_receipts_are_freed():
-    with durable_nodes.Nodes(3, QUEUE) as cluster, Resp(cluster.nodes[2].port) as c:
-        job = os.urandom(500000)
-        assert c.call("RPUSH", "jobs", job) == 1 and c.call("RPOP", "jobs") == job
-        assert int(cluster.nodes[0].stats()["bytes"]) > len(job)
-        time.sleep(30)
-        testlib.wait_for(lambda: int(cluster.nodes[0].stats()["bytes"]) < len(job), "an empty receipt")
-
-
 def a_promoted_node_frees_its_receipts():
     with durable_nodes.Nodes(3, QUEUE) as cluster, Resp(cluster.nodes[1].port) as c:
         job = os.urandom(500000)
         assert c.call("RPUSH", "jobs", job) == 1 and c.call("RPOP", "jobs") == job
         voting.stop(cluster.nodes[0])
-        time.sleep(30)
         testlib.wait_for(lambda: int(cluster.nodes[1].stats()["bytes"]) < len(job), "an empty receipt")
         assert c.call("RPUSH", "jobs", "next") == 1
 
@@ -230,7 +220,7 @@ def side_by_side(*stories):
 
 
 GATE = [a_server_outwaits_its_disk, a_queue_outwaits_its_disks, a_receipt_outlasts_an_outage, a_slow_copy_takes_no_job]
-FULL = [*GATE, a_ring_outwaits_its_disks, a_primary_is_drained, a_replica_is_drained, a_stop_is_logged, idle_receipts_are_freed,
+FULL = [*GATE, a_ring_outwaits_its_disks, a_primary_is_drained, a_replica_is_drained, a_stop_is_logged,
         a_hung_primary_delivers_what_its_replica_has_confirmed, stopping_all_nodes_takes_no_job, a_promoted_node_frees_its_receipts]
 
 with preload.library("failing_disk"):

@@ -50,6 +50,7 @@ COUNTER(scripts_refused,   "commands",    "script commands refused because scrip
 CLUSTER_COUNTER(txn_expired,    "transactions", "transactions whose locks on this node ended because their coordinator was silent or disconnected")
 CLUSTER_COUNTER(txn_ungrouped,  "transactions", "transactions that wrote keys without a common hash tag, so that a failure could have left a part")
 CLUSTER_COUNTER(txn_replays,    "transactions", "transactions that were sent again after a failure, and answered without a second execution")
+CLUSTER_COUNTER(receipts_freed, "receipts", "stored replies of writes that were freed, because no node can send their write again")
 CLUSTER_COUNTER(forwarded_out,  "requests", "commands and get keys forwarded to other nodes")
 CLUSTER_COUNTER(forwarded_in,   "requests", "commands and get keys received from other nodes")
 CLUSTER_COUNTER(shared_reads,   "requests", "commands and get keys answered by the forwarded request of another client")

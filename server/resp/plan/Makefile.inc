@@ -15,6 +15,11 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/plan/plan_replies.c \
 	server/resp/plan/portions.c \
 	server/resp/plan/receipt.c server/resp/plan/receipt.h \
+	server/resp/plan/receipt_impl.h \
+	server/resp/plan/receipt_item.c \
+	server/resp/plan/receipt_recovery.c \
+	server/resp/plan/receipt_slots.c \
+	server/resp/plan/receipt_sweep.c \
 	server/resp/plan/several.c server/resp/plan/several.h \
 	server/resp/plan/split_write.c server/resp/plan/split_write.h \
 	server/resp/plan/step.c \

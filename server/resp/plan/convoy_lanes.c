@@ -2,7 +2,8 @@
  *
  * Consecutive transactions for different primaries may take effect in any order, unless one of them
  * keeps its place (convoy_members.c). So the blocks of each primary form a *lane* with a plan of its
- * own, and the plans run at the same time. Blocks that share a key share a lane.
+ * own, and the plans run at the same time. Blocks that share a key share a lane. If writes get
+ * receipts, consecutive single commands form lanes in the same way, and each is called a block here.
  *
  * A block that its plan has skipped cannot be left in the input, because later blocks of other lanes
  * have run. Its lane gets a new plan when its reply is due, and that does not depend on the client
@@ -14,8 +15,7 @@
 #include "server/resp/impl.h"
 #include "server/resp/plan/write_convoy_impl.h"
 
-/* A follower has at least three commands. */
-#define BLOCKS_MAX (CONVOY_FOLLOWERS_MAX / 3 + 2)
+#define BLOCKS_MAX (CONVOY_FOLLOWERS_MAX + 2)
 
 struct block {
 	uint32_t size;  /* in the input */
@@ -31,11 +31,28 @@ struct lane {
 struct convoy_lanes {
 	unsigned next, block_count; /* the input begins with the block NEXT */
 	struct block blocks[BLOCKS_MAX];
+	struct buffer
+	    leader; /* the first block if that is a single command, which has left the input */
 	unsigned present, count;
 	struct lane lanes[]; /* one for each node of the topology in which the convoy began */
 };
 
 /* ---------------------------------------------------------------- plans */
+
+/* It has been audited already. */
+static void
+add_leader(struct conn *c, struct resp_plan *p, const struct convoy_lanes *all)
+{
+	struct slice leader = buffer_bytes(&all->leader);
+	struct stored_call s;
+
+	if (!convoy_take_call(c, &leader, &s)) {
+		p->commands.failed = true;
+		return;
+	}
+	resp_plan_add(p, &s.call, c->dialect);
+	resp_call_fini(&s.call);
+}
 
 /* A convoy's plan with the coming blocks of LANE, for as long as they have one primary. If that does
  * not answer, or with IS_ALONE, an ordinary plan of only the first. NULL if memory is out. */
@@ -57,7 +74,10 @@ make_plan(struct conn *c, const struct write_convoy *v, unsigned lane, bool is_a
 		if (primary >= 0 && convoy_mixing_primary(c->worker, b->point) != primary)
 			break;
 		primary = convoy_mixing_primary(c->worker, b->point);
-		convoy_add_members(c, p, slice_of(at, b->size), true);
+		if (i == 0 && !v->has_leading_block)
+			add_leader(c, p, all);
+		else
+			convoy_add_members(c, p, slice_of(at, b->size), i == 0);
 		is_alone |= primary < 0;
 		if (is_alone)
 			break;
@@ -172,24 +192,35 @@ convoy_lanes_take_block(struct write_convoy *v)
 /* ---------------------------------------------------------------- life */
 
 static void
-find_blocks(struct conn *c, struct convoy_lanes *all, struct slice members)
+add_block(struct convoy_lanes *all, const struct topology *t, size_t size, uint32_t point)
+{
+	uint16_t primary = 0;
+
+	(void)topology_holders(t, point, &primary, 1);
+	ASSERT(all->block_count < BLOCKS_MAX && primary < all->count);
+	all->blocks[all->block_count++] = (struct block){(uint32_t)size, point, primary};
+}
+
+static void
+find_blocks(struct conn *c, const struct write_convoy *v, struct slice members)
 {
 	const struct topology *t = c->worker->cluster->topology;
+	bool is_in_block = v->has_leading_block;
 	const char *begin = members.ptr;
 	struct stored_call s;
 	uint32_t point = 0;
-	uint16_t primary = 0;
 
+	if (!v->has_leading_block)
+		add_block(v->lanes, t, 0, topology_point(t, slice_of(v->key.name, v->key.len)));
 	while (convoy_take_call(c, &members, &s)) {
 		if (s.call.key != NULL)
 			point = topology_point(t, slice_of(s.key.data, s.key.len));
 		resp_call_fini(&s.call);
-		if (s.cmd.op != OP_RESP_EXEC)
+		if (s.cmd.op == OP_RESP_MULTI || s.cmd.op == OP_RESP_EXEC)
+			is_in_block = s.cmd.op == OP_RESP_MULTI;
+		if (is_in_block)
 			continue;
-		(void)topology_holders(t, point, &primary, 1);
-		ASSERT(all->block_count < BLOCKS_MAX && primary < all->count);
-		all->blocks[all->block_count++] =
-		    (struct block){(uint32_t)(members.ptr - begin), point, primary};
+		add_block(v->lanes, t, (size_t)(members.ptr - begin), point);
 		begin = members.ptr;
 	}
 }
@@ -200,13 +231,15 @@ convoy_lanes_init(struct conn *c, struct write_convoy *v, struct slice members)
 	const unsigned count = (unsigned)topology_count(c->worker->cluster->topology);
 	struct convoy_lanes *all = calloc(1, sizeof(*all) + count * sizeof(all->lanes[0]));
 
-	ASSERT(v->has_leading_block && members.ptr == v->input->ptr);
+	ASSERT(members.ptr == v->input->ptr);
 	if (all == NULL)
 		return false;
 	all->count = count;
-	find_blocks(c, all, members);
+	all->leader = v->plan->bytes;
+	v->plan->bytes = (struct buffer){0};
 	resp_plan_free(&v->plan);
 	v->lanes = all;
+	find_blocks(c, v, members);
 	for (unsigned i = 0; i < all->block_count && !c->out.broken; i++) {
 		struct lane *lane = &all->lanes[all->blocks[i].lane];
 
@@ -222,6 +255,7 @@ convoy_lanes_fini(struct write_convoy *v)
 {
 	for (unsigned i = 0; i < v->lanes->count; i++)
 		resp_plan_free(&v->lanes->lanes[i].plan);
+	buffer_fini(&v->lanes->leader);
 	free(v->lanes);
 	v->lanes = NULL;
 	v->plan = NULL;

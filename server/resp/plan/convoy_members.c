@@ -15,7 +15,8 @@
 
 #define HALVINGS_MAX 6u
 
-/* After a mixed convoy has failed, the convoys of its worker have one hash tag for so long. */
+/* After a mixed convoy has failed, the convoys of its worker have one hash tag for so long. Receipts
+ * make that unnecessary, because each member then gets its own result. */
 #define UNMIXED_MS 30000u
 
 /* What is known of the member that is being parsed. */
@@ -33,7 +34,7 @@ struct search {
 	bool has_leader; /* the first member is complete */
 	unsigned messages;
 	bool is_mixed;
-	bool keeps_order; /* a command so far rules out several primaries: see may_pass */
+	bool keeps_order; /* a command so far rules out several primaries: see convoy_may_pass */
 	bool is_spread;   /* the members so far have several primaries */
 	bool needs_lanes; /* so have those that find_members returns */
 	struct member member;
@@ -90,10 +91,8 @@ may_run_late(const struct resp_call *call)
 	return call->row->flags & CMD_FENCE;
 }
 
-/* Whether CALL lets its block pass earlier blocks for other primaries, as in short_multi. A push may
- * announce what those have written. */
-static bool
-may_pass(const struct resp_call *call)
+bool
+convoy_may_pass(const struct resp_call *call)
 {
 	return call->key != NULL && stored_key_count(call) == 1 && !resp_is_program(call) &&
 	    !resp_is_push(call->cmd->op);
@@ -239,11 +238,16 @@ convoy_mixing_primary(struct worker *w, uint32_t point)
 	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 	const unsigned n = topology_holders(t, point, holders, 1 + topology_options(t)->replicas);
 
-	if (n == 0 || !txn_may_tear(w) || w->now_ms < w->programs->mixes_from)
+	if (n == 0 || w->now_ms < w->programs->mixes_from)
+		return -1;
+	/* Release 0.5.0 would take such a plan for one transaction across hash tags. */
+	if (!txn_may_tear(w) && links_have_older(w, FRAME_VERSION_0_6, true))
 		return -1;
 	for (unsigned i = 0; i < n; i++) {
 		const struct link *l = link_to(w, holders[i]);
 
+		if (topology_is_durable(t) && !topology_node(t, holders[i])->eligible)
+			continue; /* no write waits for it */
 		if (holders[i] != w->cluster->self && (l == NULL || !link_answers(l)))
 			return -1;
 	}
@@ -310,7 +314,7 @@ judge(struct search *s, const struct resp_call *call)
 	}
 	if (call->cmd->op == OP_RESP_EXEC)
 		return m->is_block && end_member(s) ? FOUND_MEMBER : FOUND_OTHER;
-	s->keeps_order |= !m->is_block || !may_pass(call);
+	s->keeps_order |= m->is_block != s->convoy->has_leading_block || !convoy_may_pass(call);
 	if (!is_for_plan(call)) {
 		s->messages += is_publish(call);
 		return may_run_late(call) ? FOUND_PART : FOUND_OTHER;
@@ -429,12 +433,13 @@ convoy_take_members(struct conn *c, struct write_convoy *v)
 	struct search s = {.conn = c,
 	    .convoy = v,
 	    .has_leader = !v->has_leading_block,
-	    .keeps_order = !v->has_leading_block,
 	    .member.is_block = v->has_leading_block};
 	struct slice members;
 
 	if (v->input->len == 0 || !resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE))
 		return false;
+	/* Without receipts, single commands are forwarded, and so need no lanes. */
+	s.keeps_order = !v->has_leading_block && !(v->may_be_passed && receipts_are_on(c));
 	s.takes_any = all_nodes_take_any(c->worker);
 	s.takes_blocks = takes_blocks(c);
 	if (v->has_leading_block && !s.takes_blocks)
@@ -454,7 +459,7 @@ convoy_adapt(struct conn *c, const struct write_convoy *v)
 	const size_t taken = plan_client_commands(v->plan);
 	struct resp_session *s = c->session;
 
-	if (v->is_mixed && resp_plan_has_failed(v->plan))
+	if (v->is_mixed && resp_plan_has_failed(v->plan) && !receipts_are_on(c))
 		c->worker->programs->mixes_from = c->worker->now_ms + UNMIXED_MS;
 	if (v->answered < taken / 2 && s->convoy_halvings < HALVINGS_MAX)
 		s->convoy_halvings++;

@@ -318,7 +318,7 @@ begin_rounds(struct resp_plan *p)
 		txn_secure_next(p->txn, true);
 	if (p->programs.is_convoy)
 		txn_note_convoy(p->txn);
-	return (likely(p->receipt.stage == RECEIPT_NONE) || receipt_begin(p)) && !lacks_room(p);
+	return (likely(p->receipt.count == 0) || receipt_begin(p)) && !lacks_room(p);
 }
 
 static bool
@@ -326,8 +326,8 @@ on_plan(void *context, unsigned round)
 {
 	struct resp_plan *p = context;
 	const struct gathering *g = &p->gathering;
-	const bool has_receipt =
-	    unlikely(p->receipt.stage != RECEIPT_NONE) && !txn_is_guest(p->txn);
+	const bool has_receipt = unlikely(p->receipt.count > 0) && !txn_is_guest(p->txn);
+	const size_t end = has_receipt ? plan_client_commands(p) : command_count(p);
 
 	if (p->bytes.failed || p->commands.failed || (round == 0 && !begin_rounds(p))) {
 		txn_lacks_memory(p->txn);
@@ -346,7 +346,7 @@ on_plan(void *context, unsigned round)
 		txn_share_overdraw(&p->share, p->worker->server, p->replies.len - p->share.bytes);
 	if (txn_is_guest(p->txn))
 		program_context_add_step(&p->programs);
-	while (g->stage == STAGE_NONE && p->planned < command_count(p) - has_receipt)
+	while (g->stage == STAGE_NONE && p->planned < end)
 		if (!plan_next(p))
 			return false;
 	if (has_receipt && !receipt_write(p))
@@ -365,15 +365,11 @@ note_scripted(const struct resp_plan *p, struct slice lines)
 		monitor_end_scripted(p->worker, p->client, lines);
 }
 
+/* P has its result. */
 static void
-on_done(void *context)
+conclude(struct resp_plan *p)
 {
-	struct resp_plan *p = context;
-
-	frame_end(&p->frame);
-	if (unlikely(p->programs.split != NULL))
-		split_write_free(&p->programs.split);
-	note_scripted(p, buffer_bytes(&p->programs.monitored));
+	receipt_release(p);
 	if (txn_is_hosted(p->txn))
 		txn_host_answer(p->txn, p->replies.failed);
 	else if (p->pops && (p->worker->holds_writes || p->worker->cluster != NULL))
@@ -382,8 +378,6 @@ on_done(void *context)
 		plan_free(p);
 		return;
 	}
-	if (txn_is_guest(p->txn) && !resp_plan_has_failed(p))
-		note_scripted(p, txn_next_reply(p->txn, 0));
 	if (unlikely(p->receipt.is_withdrawn))
 		receipt_end_withdrawn(p);
 	if (likely(!p->is_counted))
@@ -396,6 +390,21 @@ on_done(void *context)
 	}
 	if (p->client->paused)
 		conn_wake(p->client);
+}
+
+static void
+on_done(void *context)
+{
+	struct resp_plan *p = context;
+
+	frame_end(&p->frame);
+	if (unlikely(p->programs.split != NULL))
+		split_write_free(&p->programs.split);
+	note_scripted(p, buffer_bytes(&p->programs.monitored));
+	if (p->client != NULL && txn_is_guest(p->txn) && !resp_plan_has_failed(p))
+		note_scripted(p, txn_next_reply(p->txn, 0));
+	if (likely(p->receipt.count <= 1) || !receipt_recovery_begin(p))
+		conclude(p);
 }
 
 static void
@@ -457,10 +466,14 @@ resp_plan_free(struct resp_plan **plan)
 	if (p->over && p->client->session != NULL)
 		p->client->session->unread_replies -= p->unread;
 	p->client = NULL;
-	if (p->started && !p->over)
+	if (unlikely(p->receipt.recovery != NULL)) {
+		receipt_recovery_end(p);
+		conclude(p);
+	} else if (p->started && !p->over) {
 		txn_abandon(p->txn);
-	else
+	} else {
 		plan_free(p);
+	}
 }
 
 struct txn *
@@ -569,6 +582,14 @@ resp_plan_mark_counted(struct resp_plan *p)
 	p->is_counted = true;
 }
 
+/* Each member of a convoy has one hash tag, which only a script can leave. */
+static void
+note_members(struct resp_plan *p)
+{
+	if (p->programs.is_convoy && !txn_runs_once(p->txn))
+		txn_note_untearable(p->txn, true);
+}
+
 bool
 resp_plan_run(struct resp_plan *p)
 {
@@ -584,8 +605,11 @@ resp_plan_run(struct resp_plan *p)
 			txn_note_several(p->txn);
 		if (p->writes)
 			conn_owe_reply(p->client);
+		note_members(p);
 		txn_start(p->txn);
 	}
+	if (unlikely(p->receipt.recovery != NULL) && receipt_recovery_run(p))
+		conclude(p);
 	return p->over;
 }
 
@@ -636,6 +660,7 @@ resp_plan_host(struct conn *c, struct slice steps)
 	}
 	if (p->need.has_plain_write && p->programs.is_convoy && !p->programs.for_sidecar)
 		plan_forgo_room(p);
+	note_members(p);
 	p->client = NULL;
 	return p->txn;
 }

@@ -4,6 +4,7 @@
 
 #include "server/core/worker.h"
 #include "server/resp/plan/plan.h"
+#include "server/resp/plan/receipt.h"
 #include "server/resp/plan/several.h"
 #include "server/resp/program/frame.h"
 
@@ -94,11 +95,11 @@ plan_command_at(const struct resp_plan *p, size_t i)
 	return (struct planned *)(void *)p->commands.data + i;
 }
 
-/* The commands of P without that of its receipt. */
+/* The commands of P without those of its receipts. */
 static inline size_t
 plan_client_commands(const struct resp_plan *p)
 {
-	return p->commands.len / sizeof(struct planned) - (p->receipt.stage != RECEIPT_NONE);
+	return p->commands.len / sizeof(struct planned) - p->receipt.count;
 }
 
 /* Sets the PLACE of the command that was last added to P. */
@@ -204,6 +205,9 @@ struct slice plan_next_piece(struct resp_plan *p);
 
 /* plan_replies.c: P, which pops, is over. Counts it unless its client gets what it has removed. */
 void plan_check_delivery(const struct resp_plan *p);
+
+/* plan_replies.c: appends the error of resp_reply_interrupted to REPLIES, counted. */
+void plan_append_interrupted(struct conn *c, const struct outcome *why, struct buffer *replies);
 
 /* step.c: gives a guest's step its PLACE. COMMAND is the result of step_add_command. The host parses
  * such a step with step_take_placed, which is otherwise like step_take_call. */

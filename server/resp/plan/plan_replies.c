@@ -1,4 +1,5 @@
 /* server/resp/plan/plan_replies.c: what the client of a plan gets when that is over: see plan.h. */
+#include <stdio.h>
 #include <string.h>
 
 #include "server/command/command.h"
@@ -68,9 +69,11 @@ plan_check_delivery(const struct resp_plan *p)
 		count_undelivered(p, DELIVERY_CLOSED);
 }
 
+#define INTERRUPTED_MAX (OUTCOME_TEXT_MAX + 80)
+
 /* An outcome may claim that nothing was changed, which holds only for the last portion. */
-void
-resp_reply_interrupted(struct conn *c, const struct outcome *why)
+static void
+explain_interrupted(struct conn *c, const struct outcome *why, char error[INTERRUPTED_MAX])
 {
 	static const char claim[] = ": nothing was changed";
 	char text[OUTCOME_TEXT_MAX];
@@ -78,11 +81,32 @@ resp_reply_interrupted(struct conn *c, const struct outcome *why)
 	const char *end = memmem(reason.ptr, reason.len, claim, sizeof(claim) - 1);
 
 	outcome_count(c, why->kind);
-	resp_error(c, "%s interrupted, and any of the writes may have been applied: %.*s",
+	(void)snprintf(error, INTERRUPTED_MAX,
+	    "%s interrupted, and any of the writes may have been applied: %.*s",
 	    c->worker->server->settings->retryable_errors && outcome_is_outage(why->kind)
 		? "LOADING"
 		: "ERR",
 	    (int)(end != NULL ? (size_t)(end - reason.ptr) : reason.len), reason.ptr);
+}
+
+void
+resp_reply_interrupted(struct conn *c, const struct outcome *why)
+{
+	char error[INTERRUPTED_MAX];
+
+	explain_interrupted(c, why, error);
+	resp_error(c, "%s", error);
+}
+
+void
+plan_append_interrupted(struct conn *c, const struct outcome *why, struct buffer *replies)
+{
+	const size_t begin = buffer_begin_counted(replies);
+	char error[INTERRUPTED_MAX];
+
+	explain_interrupted(c, why, error);
+	buffer_printf(replies, "-%s\r\n", error);
+	buffer_end_counted(replies, begin);
 }
 
 void

@@ -1,22 +1,24 @@
 /* server/resp/plan/receipt.h: lets a node repeat a client's transaction whose answer a failover has lost.
  *
  * A job that BRPOP has removed on the primary and its replica would be gone if the primary crashed
- * before it answered. So the transaction also stores its replies, in a hidden item: the *receipt*. With a
- * single primary, the replica has the receipt exactly if it has the writes. A transaction that finds its
- * receipt executes nothing and answers from that, so the client's node can send it again.
+ * before it answered. So the transaction also stores its replies in a hidden item, the *receipt*. The
+ * receipt has the same point on the ring as the transaction's keys, so a replica has it exactly if it
+ * has the writes. A transaction that finds its receipt executes nothing and answers from that, so the
+ * client's node, the receipt's *owner*, can send it again.
  *
- *	name    KEY_HIDDEN, the random id of the client's node, its worker, and a slot of that worker
- *	value   [serial 8][the replies, each counted; none if they are too long]
- *
- * A pop may have to outwait a long outage, so its receipt is *lasting*. The client's node frees that
- * memory with an empty transaction when the slot is idle.
+ * A transaction with several points gets no receipt. A convoy whose members have different points gets
+ * one for each member, and is repeated member by member (receipt_recovery.c).
  *
  * A watch does not survive a failover. So a repetition that had one and finds no receipt is *aborted*:
  * it skips all commands, and stores their empty replies. So is that of a dismissed client, which is
  * *withdrawn*: it gets what an earlier attempt has taken, but takes nothing new.
  *
- * One transaction at a time uses a slot, and the serial rises. A late repetition therefore finds a higher
- * serial, and is refused. The worker that owns the plan calls all functions.
+ * Each transaction has one of its worker's *slots*, and a serial that rises. The primary asks the owners
+ * which serials are still in their slots, and frees the other receipts (receipt_sweep.c). A receipt also
+ * expires, in case its owner never answers. That of a pop may have to outwait a long outage, and so is
+ * *lasting*.
+ *
+ * Unless noted, the worker that owns the plan calls these functions.
  */
 #ifndef SERVER_RESP_PLAN_RECEIPT_H
 #define SERVER_RESP_PLAN_RECEIPT_H
@@ -25,51 +27,48 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "server/core/alarm.h"
 #include "server/core/conn.h"
 
+struct link;
+struct receipts;
 struct resp_call;
 struct resp_plan;
-
-#define RECEIPT_SLOTS 4096u /* of a worker; further transactions wait */
+struct store_key;
+struct survey_topic;
 
 /* As for a MULTI. A longer command gets no receipt, because the primary would hold three copies. */
 #define RECEIPT_COMMAND_MAX ((size_t)128 << 20)
 
-/* Part of a worker. */
-struct receipt_slots {
-	struct alarm sweep;    /* the first member */
-	struct worker *worker; /* NULL unless SWEEP is set */
-	uint64_t serial;
-	uint64_t used[RECEIPT_SLOTS / 64];
-	uint64_t lasting[RECEIPT_SLOTS / 64]; /* the slot may have such a receipt */
-	TAILQ_HEAD(, resp_plan) waiting;      /* for a slot; zeroed at first */
-};
-
-/* Part of a plan, whose last command is the receipt's unless the stage is RECEIPT_NONE. */
+/* Part of a plan, whose last COUNT commands are those of its receipts. */
 struct receipt {
-	enum { RECEIPT_NONE, RECEIPT_UNREAD, RECEIPT_ASKED, RECEIPT_READ, RECEIPT_WRITTEN } stage;
-	unsigned slot;  /* plus 1; 0 except on the client's node */
-	uint64_t begun; /* as monotonic_ms */
-	bool lasts;     /* on the client's node: every primary so far has made it lasting */
-	bool is_repeated, had_watch, is_withdrawn;
-	bool waits;
+	unsigned count;
+	enum { RECEIPT_UNREAD, RECEIPT_ASKED, RECEIPT_READ, RECEIPT_WRITTEN } stage;
+	bool is_repeated;
+	bool is_aborted_if_missing; /* a repetition that finds no receipt executes nothing */
+
+	/* Only on the client's node. */
+	bool is_withdrawn;
+	unsigned slot;                /* plus 1, or 0 */
+	uint64_t begun;               /* as monotonic_ms */
+	bool lasts;                   /* every primary so far has made the receipt lasting */
+	bool waits;                   /* for a slot */
 	TAILQ_ENTRY(resp_plan) entry; /* if it WAITS */
+	struct recovery *recovery;    /* NULL unless its members are being repeated */
 };
 
-/* Whether the transactions of the client C get receipts now: another node is the single primary of a
- * durable cluster, and confirms every write. */
-bool receipt_is_due(const struct conn *c);
+/* ---------------------------------------------------------------- receipt.c */
 
-/* Before P starts, with all of its commands: adds a receipt if one is due, and P may be repeated.
+/* Whether the writes of the client C get receipts now if another node is their primary: the cluster
+ * is durable, and confirms every write. The second function also asks for the primary of KEY. */
+bool receipts_are_on(const struct conn *c);
+bool receipt_is_due(const struct conn *c, const struct store_key *key);
+
+/* Before P starts, with all of its commands: adds the receipts that are due, if P may be repeated.
  * False if P must wait for a slot: call it again when its client is woken. */
 bool receipt_add(struct resp_plan *p);
 
-/* CALL, the last command of P, is that of a receipt. On any node. */
+/* CALL, the last command of P so far, is that of a receipt. On any node. */
 void receipt_declare(struct resp_plan *p, const struct resp_call *call);
-
-/* Passes the slot of P to the plan that has waited longest, or frees it. */
-void receipt_release(struct resp_plan *p);
 
 /* In round 0 of P, which has a receipt. False if it is too late for a repetition. */
 bool receipt_begin(struct resp_plan *p);
@@ -83,5 +82,36 @@ void receipt_end_withdrawn(struct resp_plan *p);
 
 /* Whether P, which is done, was aborted. Ask before its first reply is taken. */
 bool receipt_shows_abort(struct resp_plan *p);
+
+/* ---------------------------------------------------------------- receipt_recovery.c */
+
+/* The transaction of P, which has several receipts, is over. False if P keeps that result. Otherwise
+ * call receipt_recovery_run whenever the client is woken, until it returns that P has its replies. */
+bool receipt_recovery_begin(struct resp_plan *p);
+bool receipt_recovery_run(struct resp_plan *p);
+
+/* Gives the recovery of P up. */
+void receipt_recovery_end(struct resp_plan *p);
+
+/* ---------------------------------------------------------------- receipt_slots.c */
+
+/* P will not be sent again. Passes its slot to the plan that has waited longest, or frees it. */
+void receipt_release(struct resp_plan *p);
+
+/* resp_server.receipts. NULL if memory is out. No worker runs during these calls. */
+struct receipts *receipts_new(unsigned workers);
+void receipts_free(struct receipts **all);
+
+/* ---------------------------------------------------------------- receipt_sweep.c */
+
+extern const struct survey_topic receipts_topic, receipts_end_topic;
+
+/* L has come up. A node of an older release should get no receipts with its keys. */
+void receipts_link_up(struct link *l);
+
+/* The functions of struct protocol_ops with these names. */
+void receipts_woken(struct worker *w);
+void receipts_worker_stops(struct worker *w);
+void receipts_worker_fini(struct worker *w);
 
 #endif

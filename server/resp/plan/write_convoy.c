@@ -307,10 +307,12 @@ decide_in_lanes(struct conn *c, struct write_convoy *v)
 		convoy_adapt(c, v);
 		convoy_lanes_plan_again(c, v);
 		v->stage = CONVOY_RUNS;
-	} else if (convoy_lanes_take_block(v)) {
+	} else if (!convoy_lanes_take_block(v)) {
+		v->stage = CONVOY_CONSUMES;
+	} else if (v->has_leading_block) {
 		begin_leading_block(c, v);
 	} else {
-		v->stage = CONVOY_CONSUMES;
+		begin_reply(c, v);
 	}
 }
 
@@ -460,9 +462,12 @@ begin_with(const struct resp_call *call)
 
 	if (p != NULL)
 		convoy_add_alone(p, call, c->dialect);
-	if ((v = begin(c, p)) == NULL)
+	if ((v = begin(c, p)) == NULL) {
 		resp_memory_error(c);
-	else if (call->key != NULL)
+		return;
+	}
+	v->may_be_passed = !v->pops && convoy_may_pass(call);
+	if (call->key != NULL)
 		first_key_set(&v->key, call->key);
 }
 
@@ -494,7 +499,7 @@ bool
 write_convoy_run(const struct resp_call *call)
 {
 	if (call->key == NULL || !is_write(call->row) || !has_whole_pairs(call) ||
-	    !receipt_is_due(call->conn))
+	    !receipt_is_due(call->conn, call->key))
 		return false;
 	if (pop_kind_of(call) != POPS_NOTHING) {
 		if (!write_convoy_lead(call))

@@ -45,6 +45,7 @@ struct write_convoy {
 	/* About its first member. */
 	bool has_leading_block; /* it is a block, whose MULTI has been executed */
 	bool pops;              /* a plain write must not wait or fail by the rules for pops */
+	bool may_be_passed;     /* it is a command that is no pop, and convoy_may_pass */
 	struct first_key key;
 };
 
@@ -127,6 +128,10 @@ bool convoy_take_call(struct conn *c, struct slice *bytes, struct stored_call *s
 /* Whether CALL, outside a block, waits if it finds nothing. It may err towards true. */
 bool convoy_may_block(const struct resp_call *call);
 
+/* Whether CALL lets its member pass earlier ones for other primaries, as in short_multi. A push may
+ * announce what those have written. */
+bool convoy_may_pass(const struct resp_call *call);
+
 /* Whether CALL, a client's write that needs a plan, can be the first member of a convoy; and whether
  * the MULTI that C has just executed can. */
 bool convoy_may_lead(const struct resp_call *call);
@@ -151,8 +156,8 @@ void convoy_adapt(struct conn *c, const struct write_convoy *v);
 
 /* ---------------------------------------------------------------- convoy_lanes.c */
 
-/* Replaces the empty plan of V with lanes for MEMBERS, the blocks at the front of the input. If memory
- * is out, returns false and changes nothing, or breaks the output of C. */
+/* Replaces the plan of V with lanes for its first member and MEMBERS, which are at the front of the
+ * input. If memory is out, returns false and changes nothing, or breaks the output of C. */
 bool convoy_lanes_init(struct conn *c, struct write_convoy *v, struct slice members);
 void convoy_lanes_fini(struct write_convoy *v);
 

@@ -210,7 +210,6 @@ program_worker_fini(struct worker *w)
 		pw->spare = f->child;
 		frame_free(&f);
 	}
-	alarm_cancel(w, &pw->receipts.sweep);
 	plan_free_spares(pw);
 	script_release(&pw->recent);
 	vm_worker_fini(w);

@@ -10,7 +10,6 @@
 #include "base/buffer.h"
 #include "proto/resp/write.h"
 #include "server/command/await.h"
-#include "server/resp/plan/receipt.h"
 #include "server/resp/plan/several.h"
 #include "server/resp/plan/split_write.h"
 #include "server/resp/program.h"
@@ -54,8 +53,7 @@ struct program_worker {
 	unsigned idle_count;
 	struct script *recent; /* a reference to the script that was last looked up, or NULL */
 	size_t recent_changes; /* scripts.changes before that */
-	struct receipt_slots receipts;
-	uint64_t mixes_from; /* as worker_clock_ms: see plan/convoy_members.c */
+	uint64_t mixes_from;   /* as worker_clock_ms: see plan/convoy_members.c */
 };
 
 enum frame_stage {

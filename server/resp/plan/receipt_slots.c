@@ -1,0 +1,119 @@
+/* server/resp/plan/receipt_slots.c: which transactions this node may still send again.
+ *
+ * A worker stores a serial in its slot before it sends the transaction. A primary asks only about
+ * receipts that it has, so the answering worker sees that serial or a later state of the slot.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/resp/plan/receipt_impl.h"
+
+struct receipts *
+receipts_new(unsigned workers)
+{
+	struct receipts *all = calloc(1, sizeof(*all) + workers * sizeof(struct receipt_worker *));
+
+	if (all != NULL)
+		all->count = workers;
+	return all;
+}
+
+void
+receipts_free(struct receipts **all)
+{
+	for (unsigned i = 0; *all != NULL && i < (*all)->count; i++)
+		free((*all)->workers[i]);
+	free(*all);
+	*all = NULL;
+}
+
+struct receipt_worker *
+receipt_worker_of(struct worker *w)
+{
+	struct receipts *all = w->server->resp->receipts;
+	struct receipt_worker *rw;
+
+	ASSERT(worker_is_own(w) && w->id < all->count);
+	rw = load_relaxed(&all->workers[w->id]);
+	if (rw != NULL || (rw = calloc(1, sizeof(*rw))) == NULL)
+		return rw;
+	TAILQ_INIT(&rw->waiting);
+	rw->sweep.worker = w;
+	store_release(&all->workers[w->id], rw); /* pairs with the load in receipt_is_open */
+	return rw;
+}
+
+static bool
+take_free_slot(struct receipt_worker *rw, struct resp_plan *p)
+{
+	for (unsigned i = 0; i < RECEIPT_SLOTS / 64; i++) {
+		unsigned bit;
+
+		if (rw->used[i] == UINT64_MAX)
+			continue;
+		bit = (unsigned)__builtin_ctzll(~rw->used[i]);
+		rw->used[i] |= UINT64_C(1) << bit;
+		p->receipt.slot = 64 * i + bit + 1;
+		return true;
+	}
+	return false;
+}
+
+uint64_t
+receipt_take_slot(struct receipt_worker *rw, struct resp_plan *p)
+{
+	if (p->receipt.waits)
+		return 0;
+	if (p->receipt.slot == 0 && !take_free_slot(rw, p)) {
+		txn_log(p->txn, "waiting for a receipt: all slots are in use");
+		TAILQ_INSERT_TAIL(&rw->waiting, p, receipt.entry);
+		p->receipt.waits = true;
+		return 0;
+	}
+	store_release(&rw->serials[p->receipt.slot - 1], ++rw->serial);
+	return rw->serial;
+}
+
+static void
+end_wait(struct receipt_worker *rw, struct resp_plan *p)
+{
+	TAILQ_REMOVE(&rw->waiting, p, receipt.entry);
+	p->receipt.waits = false;
+}
+
+void
+receipt_release(struct resp_plan *p)
+{
+	const unsigned slot = p->receipt.slot - 1;
+	struct receipt_worker *rw;
+	struct resp_plan *next;
+
+	if (likely(p->receipt.slot == 0 && !p->receipt.waits))
+		return;
+	rw = receipt_worker_of(p->worker);
+	if (p->receipt.waits) {
+		end_wait(rw, p);
+		return;
+	}
+	p->receipt.slot = 0;
+	store_release(&rw->serials[slot], UINT64_C(0));
+	if ((next = TAILQ_FIRST(&rw->waiting)) == NULL) {
+		rw->used[slot / 64] &= ~(UINT64_C(1) << slot % 64);
+		return;
+	}
+	end_wait(rw, next);
+	next->receipt.slot = slot + 1;
+	conn_wake(next->client);
+}
+
+bool
+receipt_is_open(const struct worker *w, const struct receipt_owner *owner, uint64_t serial)
+{
+	const struct receipts *all = w->server->resp->receipts;
+	const struct receipt_worker *rw;
+
+	if (owner->worker >= all->count || owner->slot >= RECEIPT_SLOTS)
+		return false;
+	rw = load_acquire(&all->workers[owner->worker]);
+	return rw != NULL && load_acquire(&rw->serials[owner->slot]) == serial;
+}
