@@ -150,7 +150,7 @@ worker_unlist(struct worker *w, struct conn *c)
 	ASSERT(worker_is_own(w) && !c->inner);
 	if (c->queued)
 		TAILQ_REMOVE(&w->turns, c, turn);
-	c->queued = false;
+	c->queued = true; /* for good, because freeing its report can wake it */
 	lock_take(&w->conns_lock);
 	TAILQ_REMOVE(&w->conns, c, all);
 	lock_release(&w->conns_lock);

@@ -41,11 +41,12 @@ txn_is_in_doubt(const struct txn *t)
 }
 
 void
-txn_continue_repetition(struct txn *t)
+txn_continue_repetition(struct txn *t, const struct txn *whole)
 {
 	ASSERT(t->phase == PHASE_NEW);
 	txn_begin_repetition(t);
 	t->failure.lost_answers = 1;
+	t->times.deadline = whole->times.deadline;
 }
 
 void

@@ -642,8 +642,9 @@ txn_start(struct txn *t)
 	txn_enter(t, PHASE_ROUTE);
 	if (w->cluster != NULL) {
 		t->number = ++w->cluster->txn->numbers;
-		t->times.deadline =
-		    link_now(w) + forward_patience(w) + w->server->settings->peer_timeout;
+		if (t->times.deadline == 0)
+			t->times.deadline =
+			    link_now(w) + forward_patience(w) + w->server->settings->peer_timeout;
 		t->times.tick = w->cluster->txn->ticks;
 		TAILQ_INSERT_TAIL(&w->cluster->txn->txns, t, entry);
 	}

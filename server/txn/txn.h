@@ -118,9 +118,9 @@ bool txn_has_watch(const struct txn *t);
 
 /* T has failed, and its one primary has executed either all of its steps or none. Its caller may then
  * repeat it in pieces, each a new transaction with txn_allow_repetition and txn_continue_repetition.
- * When all pieces are over, txn_note_recovered makes TXN_DONE the result of T. */
+ * The pieces share the deadline of the WHOLE. When all are over, txn_note_recovered makes TXN_DONE the result of T. */
 bool txn_is_in_doubt(const struct txn *t);
-void txn_continue_repetition(struct txn *t);
+void txn_continue_repetition(struct txn *t, const struct txn *whole);
 void txn_note_recovered(struct txn *t);
 
 /* A failure can leave a part of a transaction that writes keys without a common hash tag. These are

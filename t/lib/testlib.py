@@ -157,8 +157,7 @@ def node_command(port):
 @functools.cache
 def _trusting(ringctl):
     """A script that runs the program RINGCTL with the certificate of a node."""
-    # A directory of its own, because a forked test may be running its copy.
-    path = os.path.join(tempfile.mkdtemp(dir=os.path.dirname(certificate())), "ringctl")
+    path = os.path.join(tempfile.mkdtemp(dir=os.path.dirname(certificate())), "ringctl")  # a forked test may be running its own copy
     with open(path, "w", encoding="utf-8") as script:
         script.write("#!/bin/sh\nexec %s --ca=%s --cert=%s \"$@\"\n" % (shlex.quote(ringctl), certificate(), certificate()))
     os.chmod(path, 0o755)

@@ -9,6 +9,7 @@ import pathlib
 import random
 import re
 import sys
+import tempfile
 import threading
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
@@ -160,6 +161,39 @@ def pipelines_share_syncs():
         replies = c.pipeline([words for n in range(1000) for words in (("INCR", n % 300), ("GET", n % 300))])
         assert replies == [reply for n in range(1000) for reply in (1 + n // 300, b"%d" % (1 + n // 300))]
         assert max(disk.syncs() - count for disk, count in zip(disks, before)) < 200
+        keys = Keys(cluster, "x%d")
+        for block in [], ["BLOCK", 1]:
+            first, stream, last = (keys.of(cluster.nodes[n]) for n in (1, 2, 2))
+            assert c.pipeline([("INCR", first), ("XREAD", *block, "STREAMS", stream, 0), ("INCR", last)]) == [1, None, 1]
+
+
+@full_story
+def a_pipeline_outwaits_an_outage_once():
+    """Its members share one deadline."""
+    with three_nodes("--failover-wait=2000") as cluster, Resp(cluster.nodes[0].port) as c, Resp(cluster.nodes[0].port) as reader:
+        keys = Keys(cluster)
+        names = [keys.of(cluster.nodes[1]) for _ in range(8)]
+        with disk_of(cluster, cluster.nodes[1]).hanging():
+            c.socket.sendall(b"".join(encode("INCR", name) for name in names))
+            testlib.wait_for(lambda: reader.call("EXISTS", names[-1]) == 1, "the writes")
+            voting.power_off(*cluster.nodes[1:])
+        # With a deadline for each, the read would time out.
+        assert all("interrupted" in c.read() for _ in names)
+
+
+def tools_skip_receipts():
+    with three_nodes() as cluster, Resp(cluster.nodes[0].port) as c, tempfile.TemporaryDirectory() as folder:
+        assert c.pipeline([("INCR", n) for n in range(50)]) == [1] * 50
+        assert cluster.ringctl("backup", folder + "/backup.rcb")["keys"] == 50
+        assert c.pipeline([("INCR", n) for n in range(50)]) == [2] * 50
+        cluster.ringctl("export", folder + "/keys.jsonl")
+        assert sum('"key"' in line for line in open(folder + "/keys.jsonl")) == 50
+        assert c.pipeline([("INCR", n) for n in range(50)]) == [3] * 50
+        voting.power_off(*cluster.nodes)
+        with testlib.ringcached(["-t", "1"]) as target, target.connect() as t:
+            journals = ["%s/%s/data" % (cluster.folder.name, node.name) for node in cluster.nodes]
+            status, said = testlib.run("-t", "60000", "-s", "127.0.0.1:%d" % target.port, "restore", *journals, program=testlib.ringctl_path())
+            assert status == 0 and int(t.stats()["curr_items"]) == 50 and "1023" not in said, said
 
 
 def a_script_that_leaves_its_point_is_not_repeated():
@@ -248,5 +282,6 @@ def counts_survive_kills():
 
 
 with preload.library("failing_disk"):
-    voting.run([writes_run_once, other_rings, pipelines_share_syncs, a_script_that_leaves_its_point_is_not_repeated,
+    voting.run([writes_run_once, other_rings, pipelines_share_syncs, a_pipeline_outwaits_an_outage_once,
+                tools_skip_receipts, a_script_that_leaves_its_point_is_not_repeated,
                 scripts_that_leave_their_key_do_not_deadlock, counts_survive_kills], __doc__)

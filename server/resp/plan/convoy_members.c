@@ -2,6 +2,7 @@
 #include "auth/selector.h"
 #include "base/key_name.h"
 #include "server/core/compat.h"
+#include "server/core/durable.h"
 #include "server/core/logins.h"
 #include "server/link/link.h"
 #include "server/resp/guards.h"
@@ -95,7 +96,7 @@ bool
 convoy_may_pass(const struct resp_call *call)
 {
 	return call->key != NULL && stored_key_count(call) == 1 && !resp_is_program(call) &&
-	    !resp_is_push(call->cmd->op);
+	    !resp_is_push(call->cmd->op) && !convoy_may_block(call);
 }
 
 /* If not, run.c has to refuse CALL. */
@@ -246,7 +247,7 @@ convoy_mixing_primary(struct worker *w, uint32_t point)
 	for (unsigned i = 0; i < n; i++) {
 		const struct link *l = link_to(w, holders[i]);
 
-		if (topology_is_durable(t) && !topology_node(t, holders[i])->eligible)
+		if (DURABLE_TOPOLOGY(RECEIPT, t) && !topology_node(t, holders[i])->eligible)
 			continue; /* no write waits for it */
 		if (holders[i] != w->cluster->self && (l == NULL || !link_answers(l)))
 			return -1;

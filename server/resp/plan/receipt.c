@@ -211,7 +211,7 @@ receipt_continue(struct resp_plan *piece, const struct resp_plan *p, bool may_ex
 	piece->receipt.lasts = piece->pops;
 	piece->receipt.is_aborted_if_missing = !may_execute;
 	txn_allow_repetition(piece->txn);
-	txn_continue_repetition(piece->txn);
+	txn_continue_repetition(piece->txn, p->txn);
 }
 
 /* P is repeated. If it has not run after all, it draws on the reserve. If its script leaves the point

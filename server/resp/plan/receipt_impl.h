@@ -33,6 +33,14 @@ struct receipt_owner {
 	uint64_t node;
 };
 
+/* What has become of a transaction. The first three are sent between nodes. */
+enum fate {
+	FATE_OPEN,    /* the owner may send the transaction again, or has not answered */
+	FATE_OVER,    /* it will not, and no attempt is on its way */
+	FATE_ORPHAN,  /* it has given the transaction up, or its process or worker has ended */
+	FATE_REMOVED, /* the owner is no member, and so cannot be asked */
+};
+
 /* What an item says, apart from the replies. */
 struct receipt_state {
 	uint64_t serial;
@@ -60,7 +68,9 @@ struct receipt_worker {
 	uint64_t used[RECEIPT_SLOTS / 64];
 	TAILQ_HEAD(, resp_plan) waiting; /* for a slot */
 
-	/* Atomic: the serial in each slot, or 0. Any worker answers for them. */
+	/* Atomic, because any worker answers for them: the highest serial that was given up while a
+	 * repetition may have been on its way; and the serial in each slot, or 0. */
+	uint64_t given_up;
 	uint64_t serials[RECEIPT_SLOTS];
 };
 
@@ -86,8 +96,8 @@ struct receipt_worker *receipt_worker_of(struct worker *w);
 /* Gives P a slot with a new serial, which it returns. 0 if P has to wait. */
 uint64_t receipt_take_slot(struct receipt_worker *rw, struct resp_plan *p);
 
-/* Whether this process may still send the transaction with OWNER's slot and SERIAL. Any worker. */
-bool receipt_is_open(const struct worker *w, const struct receipt_owner *owner, uint64_t serial);
+/* What has become of this process' transaction with OWNER's slot and SERIAL. Any worker. */
+enum fate receipt_fate(const struct worker *w, const struct receipt_owner *owner, uint64_t serial);
 
 /* ---------------------------------------------------------------- receipt_item.c */
 

@@ -5,8 +5,8 @@
  * that it had in the convoy. The pieces run one after another, which keeps the order of the pipeline.
  *
  * The convoy expects replies for its first members, and runs the others later. So once a member is
- * skipped, or would block, the later pieces only look for their receipts. If one of them has run after
- * all, the members in between get an error, because they cannot keep their places any more.
+ * skipped or would block, or the replies are long, the later pieces only look for their receipts. If one
+ * has run after all, the members in between get an error, because they cannot keep their places.
  */
 #include <stdlib.h>
 
@@ -84,7 +84,7 @@ make_piece(const struct resp_plan *p, const struct recovery *r)
 	}
 	piece->programs.selects_in_block = p->programs.selects_in_block;
 	plan_forgo_room(piece);
-	receipt_continue(piece, p, r->answered == r->first);
+	receipt_continue(piece, p, r->answered == r->first && p->replies.len <= TXN_SHARE_FREE);
 	return piece;
 }
 

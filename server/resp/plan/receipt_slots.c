@@ -39,7 +39,7 @@ receipt_worker_of(struct worker *w)
 		return rw;
 	TAILQ_INIT(&rw->waiting);
 	rw->sweep.worker = w;
-	store_release(&all->workers[w->id], rw); /* pairs with the load in receipt_is_open */
+	store_release(&all->workers[w->id], rw); /* pairs with the load in receipt_fate */
 	return rw;
 }
 
@@ -81,6 +81,15 @@ end_wait(struct receipt_worker *rw, struct resp_plan *p)
 	p->receipt.waits = false;
 }
 
+/* Whether an attempt of P, which has a slot, may still arrive at a primary that has its receipt. */
+static bool
+is_given_up(const struct resp_plan *p)
+{
+	if (!p->started || !resp_plan_has_failed(p))
+		return false;
+	return txn_is_repeated(p->txn) || p->receipt.count > 1;
+}
+
 void
 receipt_release(struct resp_plan *p)
 {
@@ -96,6 +105,8 @@ receipt_release(struct resp_plan *p)
 		return;
 	}
 	p->receipt.slot = 0;
+	if (is_given_up(p) && rw->serials[slot] > rw->given_up)
+		store_relaxed(&rw->given_up, rw->serials[slot]); /* the next store releases it */
 	store_release(&rw->serials[slot], UINT64_C(0));
 	if ((next = TAILQ_FIRST(&rw->waiting)) == NULL) {
 		rw->used[slot / 64] &= ~(UINT64_C(1) << slot % 64);
@@ -106,14 +117,16 @@ receipt_release(struct resp_plan *p)
 	conn_wake(next->client);
 }
 
-bool
-receipt_is_open(const struct worker *w, const struct receipt_owner *owner, uint64_t serial)
+enum fate
+receipt_fate(const struct worker *w, const struct receipt_owner *owner, uint64_t serial)
 {
 	const struct receipts *all = w->server->resp->receipts;
 	const struct receipt_worker *rw;
 
-	if (owner->worker >= all->count || owner->slot >= RECEIPT_SLOTS)
-		return false;
-	rw = load_acquire(&all->workers[owner->worker]);
-	return rw != NULL && load_acquire(&rw->serials[owner->slot]) == serial;
+	if (owner->worker >= all->count || owner->slot >= RECEIPT_SLOTS ||
+	    (rw = load_acquire(&all->workers[owner->worker])) == NULL)
+		return FATE_ORPHAN;
+	if (load_acquire(&rw->serials[owner->slot]) == serial)
+		return FATE_OPEN;
+	return serial <= load_relaxed(&rw->given_up) ? FATE_ORPHAN : FATE_OVER;
 }

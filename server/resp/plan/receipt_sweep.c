@@ -43,14 +43,6 @@
 
 static_assert(ROUND_MAX * QUESTION_SIZE <= SURVEY_QUESTION_MAX, "a round is one question");
 
-/* The first three are sent between nodes. */
-enum fate {
-	FATE_OPEN,    /* the owner may send the transaction again, or has not answered */
-	FATE_OVER,    /* it will not */
-	FATE_ORPHAN,  /* the process or the worker that sent the transaction has ended */
-	FATE_REMOVED, /* the owner is no member, and so cannot be asked */
-};
-
 /* In receipt_sweep.asked, counted, and followed by the name. */
 struct asked {
 	uint64_t serial;
@@ -74,7 +66,7 @@ answer_fates(struct worker *w, struct slice question, struct buffer *answer)
 		owner = (struct receipt_owner){
 		    .worker = (uint32_t)place, .slot = (uint32_t)(place >> 32)};
 		if (memcmp(question.ptr, w->server->resp->run_id, RECEIPT_RUN_LEN) == 0)
-			fate = receipt_is_open(w, &owner, serial) ? FATE_OPEN : FATE_OVER;
+			fate = (char)receipt_fate(w, &owner, serial);
 		buffer_append(answer, slice_of(&fate, 1));
 	}
 	return question.len == 0;

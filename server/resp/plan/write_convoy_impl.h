@@ -129,7 +129,7 @@ bool convoy_take_call(struct conn *c, struct slice *bytes, struct stored_call *s
 bool convoy_may_block(const struct resp_call *call);
 
 /* Whether CALL lets its member pass earlier ones for other primaries, as in short_multi. A push may
- * announce what those have written. */
+ * announce what those have written, and a lane cannot hand a blocking command to blocking.c. */
 bool convoy_may_pass(const struct resp_call *call);
 
 /* Whether CALL, a client's write that needs a plan, can be the first member of a convoy; and whether
