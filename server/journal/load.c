@@ -42,6 +42,7 @@ struct load {
 	uint64_t end;              /* the place after the last block; 0 = nothing was loaded */
 	struct logfile_block last; /* without its payload */
 	uint32_t first;            /* the first segment of the replay */
+	uint32_t before_first;     /* the segment that FIRST continues; numbers can have gaps */
 	uint64_t ceiling;          /* of the newest head */
 	bool has_items, ended, damaged, is_foreign;
 	bool needs_snapshot, has_read_error;
@@ -262,8 +263,12 @@ load_segment(struct load *l, struct segment *s, const struct segment *end)
 {
 	bool sealed = false;
 
-	if (l->first == 0)
+	if (l->first == 0) {
+		const uint32_t previous = s->has_head ? place_segment(s->head.previous) : 0;
+
 		l->first = s->number;
+		l->before_first = previous != 0 ? previous : s->number - 1;
+	}
 	reader_open(&l->reader, s->number, s->limit);
 	l->replay.segment = s;
 	if (!l->ended)
@@ -313,11 +318,11 @@ load_segments(struct load *l)
 	if (forget_if_emptied(l))
 		return;
 	if (!l->damaged && l->last.base != 0 && l->first > l->last.base &&
-	    !refuses_damage(l, l->first - 1, "is missing"))
+	    !refuses_damage(l, l->before_first, "is missing"))
 		log_warn(
 		    "journal: %s/" SEGMENT_NAME
 		    " is missing, or was deleted because the disk was full; only later writes are loaded",
-		    l->journal->options.directory, l->first - 1);
+		    l->journal->options.directory, l->before_first);
 	l->damaged |= l->last.base != 0 && l->first > l->last.base;
 }
 

@@ -244,6 +244,8 @@ update(struct journal *j, uint32_t last, bool is_stopped)
 	j->manifest.has_warned = error != 0;
 }
 
+/* A stop deletes the spare segment, which an archive of that run has as an empty file. Unpacking it
+ * would empty a later segment of the same number. */
 void
 manifest_resume(struct journal *j)
 {
@@ -251,7 +253,7 @@ manifest_resume(struct journal *j)
 
 	if (j->own_disk != NULL && manifest_read(&m, journal_disk_descriptor(j->own_disk)) == 0 &&
 	    (m.id == j->id || m.id == 0))
-		j->syncer.next_number = MAX(j->syncer.next_number, m.last + 1);
+		j->syncer.next_number = MAX(j->syncer.next_number, m.last + (m.is_stopped ? 2 : 1));
 }
 
 void

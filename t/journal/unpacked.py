@@ -83,6 +83,23 @@ def a_standalone_server_loads_the_archive():
                 testlib.wait_for(lambda: server.stats("losses")["restore_asides"] == "0", "the statistic to follow")
 
 
+def one_restart_is_enough():
+    """The archive of a running server has an empty segment, which must not replace a later run's."""
+    with volume() as data:
+        with serving(data) as (_, c):
+            assert c.pipeline([("SET", "key", "old"), ("SAVE",)]) == ["OK", "OK"]
+            testlib.wait_for(lambda: any(path.stat().st_size == 0 for path in data.glob("journal-*.log")), "the spare segment")
+            pack(data)
+        with serving(data) as (_, c):
+            assert c.call("SET", "late", "1") == "OK"
+        unpack(data)
+        with serving(data) as (server, c):
+            assert c.call("MGET", "key", "late") == [b"old", None]
+            assert len(asides(data)) == 1, server.output()
+            run_ringctl("restore", "--salvage", "--add-missing", asides(data)[0], at=server.port)
+            assert c.call("GET", "late") == b"1"
+
+
 def later_functions_and_settings_are_set_aside():
     for restarts in 0, 1:
         with volume() as data:
@@ -135,4 +152,5 @@ def a_node_refuses_a_mixture():
 
 
 if __name__ == "__main__":
-    voting.run([a_standalone_server_loads_the_archive, later_functions_and_settings_are_set_aside, a_node_refuses_a_mixture], __doc__)
+    voting.run([a_standalone_server_loads_the_archive, one_restart_is_enough, later_functions_and_settings_are_set_aside,
+                a_node_refuses_a_mixture], __doc__)
