@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "auth/password.h"
@@ -185,6 +186,15 @@ login_request_in_line(const char *text)
 
 /* ---------------------------------------------------------------- files */
 
+/* Whether TEXT has only colons and numbers that are as short as a port. */
+static bool
+has_only_ports(const char *text)
+{
+	while (*text == ':')
+		text += 1 + MIN(strspn(text + 1, "0123456789"), strlen("65535"));
+	return *text == '\0';
+}
+
 /* Whether TEXT is "user:password", and neither a comment, "option:value", a URL nor
  * "host:port". */
 static bool
@@ -197,8 +207,7 @@ is_password_entry(const char *text)
 	    text[len + 1] == '/')
 		return false;
 	(void)snprintf(name, sizeof(name), "%.*s", (int)len, text);
-	return named_option_find(name) == SETTING_COUNT &&
-	    text[len + strspn(text + len, ":0123456789")] != '\0';
+	return named_option_find(name) == SETTING_COUNT && !has_only_ports(text + len);
 }
 
 static bool

@@ -6,6 +6,7 @@
 #include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "auth/image_variables.h"
 #include "base/text_file.h"
@@ -77,18 +78,28 @@ is_redirection(char *const *words, int at)
 	    (at > 0 && matches(words[at - 1], "?([0-9&])+(>)"));
 }
 
+/* As in "redis-server - <redis.conf". A terminal or /dev/null has no configuration. */
+static bool
+names_input(const char *word)
+{
+	struct stat info;
+
+	return strcmp(word, "-") == 0 && fstat(STDIN_FILENO, &info) == 0 && !S_ISCHR(info.st_mode);
+}
+
 static bool
 check_file(const char *word)
 {
+	const char *path = names_input(word) ? "/dev/stdin" : word;
 	struct login_request request;
 
-	if (!is_file(word) || login_request_rule_out(&request, word))
+	if (!is_file(path) || login_request_rule_out(&request, path))
 		return true;
 	(void)fprintf(stderr, "cannot use the argument \"%s\": %s", word, request.reason);
 	if (request.option != NULL)
-		(void)fprintf(stderr, "; write %s=%s\n", request.option, word);
+		(void)fprintf(stderr, "; write %s=%s\n", request.option, path);
 	else
-		(void)fprintf(stderr, EITHER_SPELLING "\n", word, word);
+		(void)fprintf(stderr, EITHER_SPELLING "\n", path, path);
 	return false;
 }
 

@@ -59,7 +59,8 @@ class StrayArguments(Directory):
                                    ("own.conf", "users = users\n", "config"),
                                    ("both.conf", "redis-conf etc/secret.conf\n", "config"),
                                    ("users", f"app sha256:{'0' * 64} all\n", "users"),
-                                   ("passwords", "app:hunter2\n", "auth-file")):
+                                   ("passwords", "app:hunter2\n", "auth-file"),
+                                   ("digits", "app:20481632\n", "auth-file")):
             self.write(name, text)
             self.assert_says(self.check(name), 64, "asks for a login", f"write --{option}={name}\n")
         self.write("redis.conf", "# é\r\nREQUIREPASS hunter2\r\n", "utf-16")
@@ -76,6 +77,13 @@ class StrayArguments(Directory):
         self.write("wide.conf", "requirepass hunter2\n", "utf-16-le")
         for name in "missing.conf", "etc/redis", "mounted.conf", "dangling", "pipe.conf", "includes.conf", "no/memcached.conf", "wide.conf":
             self.assert_says(self.check(name), 64, f"write --redis-conf={name}")
+
+    def test_a_dash_names_standard_input(self):
+        self.write("redis.conf", "requirepass hunter2\n")
+        for before, after, status, text in (("", "<redis.conf", 64, "write --redis-conf=/dev/stdin\n"),
+                                            ("cat redis.conf |", "", 64, "write --redis-conf=/dev/stdin "),
+                                            ("", "</dev/null", 0, 'ignoring the argument "-"')):
+            self.assert_says(self.check("", f"sh -c '{before} ringcached - $0 {after}'"), status, text)
 
     def test_words_that_ask_for_a_login(self):
         for words in "requirepass hunter2", "'requirepass hunter2'", "-- --requirepass=hunter2", "-- -S", "users=file":
