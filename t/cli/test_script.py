@@ -119,7 +119,8 @@ class Server(Tree):
         os.remove(self.path("ringcached"))
         os.symlink("/bin/echo", self.path("ringcached"))
         for arguments, enabled in (("-l 127.0.0.1:1,::1", True), ("--listen=localhost -m 8", True), ("-m 8", True),
-                                   ("-l 127.0.0.1 -l 0.0.0.0", False), ("-l ::1 -vl 0.0.0.0", False), ("-l ::1 --config=file", False)):
+                                   ("-l 127.0.0.1 -l 0.0.0.0", False), ("-l ::1 -vl 0.0.0.0", False), ("-l ::1 --config=file", False),
+                                   ("--profile=memcached --redis-conf=file", False)):
             self.assertEqual(self.start("", arguments).wait(PATIENCE), 0)
             self.assertEqual("--scripts" in self.read("said"), enabled, arguments)
 
