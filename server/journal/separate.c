@@ -4,7 +4,8 @@
  * so the start after a crash finishes the same separation. No step deletes or replaces any data.
  *
  * The subdirectory becomes a data directory of its own: it gets a manifest, and copies of the
- * segments that both states need. A hard link would change with the next archive that is unpacked. */
+ * segments that both states need. A hard link would change with the next archive that is unpacked,
+ * so it is used only if the disk is short of space. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -28,6 +29,9 @@
 #define NAME_SIZE  32
 #define TIME_SIZE  32
 
+/* The current segment, the spare, and the journal's reserve. */
+#define FREE_SEGMENTS 4u
+
 enum choice { USE_RESTORED, USE_CURRENT, USE_EMPTY, UNDECIDED };
 static const char *const choice_names[] = {
     MIXTURE_USE_RESTORED, MIXTURE_USE_CURRENT, MIXTURE_USE_EMPTY};
@@ -35,6 +39,7 @@ static const char *const choice_names[] = {
 struct separation {
 	struct inventory *files;
 	struct manifest keeps;
+	uint64_t segment_size;
 	int directory, aside;
 	char name[JOURNAL_RESTORE_SIZE]; /* of ASIDE */
 };
@@ -242,6 +247,27 @@ stays(const struct separation *s, const struct inventory_file *f)
 	    (!f->has_head || f->head.id == s->keeps.id);
 }
 
+/* Whether the log that stays still has room for a snapshot after a copy of SIZE bytes. */
+static bool
+has_room_for(const struct separation *s, uint64_t size)
+{
+	struct journal_disk *disk = s->files->disk;
+	uint64_t wanted = size + FREE_SEGMENTS * s->segment_size, available, total;
+
+	for (size_t i = 0; i < s->files->count; i++)
+		if (stays(s, &s->files->files[i]))
+			wanted += s->files->files[i].size;
+	return !disk->space(disk, &available, &total) || available >= wanted;
+}
+
+static int
+share_segment(const struct separation *s, const char *name, uint64_t size)
+{
+	if (!has_room_for(s, size) && linkat(s->directory, name, s->aside, name, 0) == 0)
+		return 0;
+	return copy_file(s, name);
+}
+
 /* The last segment that leaves is moved last, so this step finds the same one after a crash. */
 static int
 complete_other_log(struct separation *s)
@@ -262,7 +288,7 @@ complete_other_log(struct separation *s)
 		    stays(s, f) && f->number >= base && top->head.id == s->keeps.id;
 
 		if (is_shared && !exists(s->aside, name_of(f->number, name)))
-			error = copy_file(s, name);
+			error = share_segment(s, name, f->size);
 	}
 	if (error != 0 || exists(s->aside, MANIFEST_NAME))
 		return error;
@@ -462,13 +488,15 @@ report(const struct separation *s, const struct mixture *m, enum choice choice, 
 }
 
 static bool
-separate(struct mixture *m, enum choice choice, const char *path, char *message)
+separate(
+    struct mixture *m, enum choice choice, uint64_t segment_size, const char *path, char *message)
 {
 	static int (*const steps[])(struct separation *) = {begin, open_aside, complete_other_log,
 	    move_history, move_side_files, sync_both, move_segments, drop_marker, keep_seal,
 	    sync_both};
 	struct separation s = {.files = &m->inventory,
 	    .keeps = files_of(m, choice),
+	    .segment_size = segment_size,
 	    .directory = journal_disk_descriptor(m->inventory.disk),
 	    .aside = -1};
 	struct inventory_file *top = inventory_last(s.files, s.keeps.id, s.keeps.last);
@@ -518,7 +546,7 @@ mixture_separate(struct journal *j, uint32_t *first_needed, char error[JOURNAL_E
 	else if (m.verdict != MIXTURE_NONE && choice == UNDECIDED)
 		refuse(&m, &j->options, path, error);
 	else if (m.verdict != MIXTURE_NONE)
-		good = separate(&m, choice, path, error);
+		good = separate(&m, choice, j->options.segment_size, path, error);
 	else if (!(good = (cause = forget_choice(directory)) == 0))
 		(void)snprintf(error, JOURNAL_ERROR_MAX, "cannot delete %.300s/use-*: %s", path,
 		    strerror(cause));

@@ -285,9 +285,23 @@ wrap_manifest_stop(struct journal *j)
 		real_manifest_stop(j);
 }
 
+static bool is_disk_small;
+
+/* Has room for the copies of a few writes, but not for the journal beside them. */
+static bool
+read_small_space(struct journal_disk *disk, uint64_t *available, uint64_t *total)
+{
+	(void)disk;
+	*available = 2 * (uint64_t)options.segment_size;
+	*total = 2 * *available;
+	return true;
+}
+
 bool
 wrap_mixture_separate(struct journal *j, uint32_t *first_needed, char message[JOURNAL_ERROR_MAX])
 {
+	if (is_disk_small)
+		j->own_disk->space = read_small_space;
 	return is_old_release || real_mixture_separate(j, first_needed, message);
 }
 
@@ -725,6 +739,25 @@ Test(mixture, the_newer_state_stays_whole)
 	model = state_of(salvage.store);
 	store_free(&salvage.store);
 	CHECK(has_values(store, &model));
+}
+
+Test(mixture, copies_leave_room_for_the_journal)
+{
+	const struct state archived = mix();
+	struct journal_salvage salvage;
+	char path[PATH_MAX];
+	struct stat info;
+
+	is_disk_small = true;
+	CHECK(try_start() && has_values(store, &archived));
+	(void)snprintf(
+	    path, sizeof(path), DATA "/%s/" SEGMENT_NAME, journal_restores(journal).latest, 1u);
+	CHECK(stat(path, &info) == 0 && info.st_nlink == 2);
+	*strrchr(path, '/') = '\0';
+	stop();
+	CHECK(try_start() && has_values(store, &archived) && count_asides() == 1);
+	CHECK(journal_salvage(&salvage, path, error) && has_values(salvage.store, &model));
+	store_free(&salvage.store);
 }
 
 Test(mixture, an_archive_is_unpacked_under_a_running_server)
