@@ -395,7 +395,7 @@ a_string_reaches_the_replica_with_its_receipt(void **state)
 
 		if (needs_resync)
 			cut(0, 1);
-		set_with_receipt(receipt, round % 4 < 2 ? 10 : 900000);
+		set_with_receipt(receipt, round % 4 < 2 ? 10 : 150000);
 		if (needs_resync) {
 			sim.nodes[1].incarnation = ++sim.incarnations;
 			heal();
