@@ -15,7 +15,7 @@ import voting
 from disks import Disk
 from forms import full_story, sized
 from journaled import DATA_DIR
-from resp import Resp
+from resp import Error, Resp
 
 SHARDED = ["--durable", "-m", "64", DATA_DIR, "--failover-wait=20000"]
 QUEUE = ["--profile=redis", *SHARDED]
@@ -78,6 +78,18 @@ def a_receipt_for_each_key_is_freed():
             assert c.call("INCR", "n") == 1 + first // 2000
             assert max(map(stored, cluster.nodes)) < 4 << 20
         testlib.wait_for(lambda: sum(int(node.stats()["curr_items"]) for node in cluster.nodes) == 2, "no receipts")
+        a_refused_write_has_no_receipt(cluster, c)
+
+
+def a_refused_write_has_no_receipt(cluster, c):
+    """It would take memory from the reserve of a full node."""
+    keys = ["full:%d" % n for n in range(54)]
+    assert set(c.pipeline([("SET", key, JOB[:100000]) for key in keys])) == {"OK"}
+    cluster.run_ringctl("config", "set", "memory-limit", "2")
+    testlib.wait_for(lambda: all(isinstance(reply, Error) for reply in c.pipeline([("APPEND", key, 1) for key in keys])), "full nodes")
+    before = [node.stats()["total_items"] for node in cluster.nodes]
+    assert all(reply.startswith("OOM") for reply in c.pipeline([("APPEND", key, 1) for key in keys]))
+    assert [node.stats()["total_items"] for node in cluster.nodes] == before
 
 
 def drain(port, key):

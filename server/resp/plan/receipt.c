@@ -377,16 +377,18 @@ receipt_read(struct resp_plan *p)
 	return true;
 }
 
-/* An idle consumer would otherwise cause a write with each attempt. The reply of a script does not
- * show whether it has written. */
+/* An idle consumer would otherwise cause a write with each attempt, and the writes that a full node
+ * refuses would use up its reserve. The reply of a script does not show whether it has written. */
 static bool
 has_changed_nothing(const struct resp_plan *p)
 {
 	struct slice replies = buffer_bytes(&p->replies), reply;
 	struct resp_element head;
 
+	if (!txn_has_written(p->txn) && !p->receipt.is_repeated)
+		return true;
 	if (txn_runs_once(p->txn))
-		return !txn_has_written(p->txn) && !p->receipt.is_repeated;
+		return false;
 	return plan_client_commands(p) == 1 && p->pops && plan_command_at(p, 0)->is_program &&
 	    slice_take_counted(&replies, &reply) && resp_take(&reply, &head) && head.type == '_';
 }
