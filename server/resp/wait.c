@@ -296,7 +296,8 @@ resp_exec_waitaof(const struct resp_call *call)
 		resp_memory_error(c);
 	} else {
 		*a = (struct waitaof){
-		    .report = {w->cluster != NULL ? cluster_more : standalone_more, waitaof_free},
+		    .report = {.more = w->cluster != NULL ? cluster_more : standalone_more,
+			.free = waitaof_free},
 		    .conn = c,
 		    .deadline = worker_clock_ms(w) + milliseconds,
 		    .need = existing(w, replicas)};
