@@ -31,6 +31,7 @@ t_journal_test_large_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_position
 t_journal_test_journal_SOURCES = t/journal/test_journal.c t/journal/cases.h $(JOURNAL_RIG)
 t_journal_test_large_SOURCES = t/journal/test_large.c $(JOURNAL_RIG)
 t_journal_test_load_SOURCES = t/journal/test_load.c $(JOURNAL_RIG)
+t_journal_test_mixture_SOURCES = t/journal/test_mixture.c t/journal/file_copies.h
 t_journal_test_mixture_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=fsync,--wrap=fdatasync,--wrap=renameat,--wrap=unlinkat,--wrap=mixture_separate \
 	-Wl,--wrap=manifest_resume,--wrap=manifest_cover,--wrap=manifest_stop

@@ -7,14 +7,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <glob.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <xxhash.h>
 
 #include "base/log.h"
 #include "base/monotonic.h"
@@ -22,6 +20,7 @@
 #include "server/journal/aside.h"
 #include "server/journal/impl.h"
 #include "server/journal/mixture.h"
+#include "t/journal/file_copies.h"
 #include "t/lib/random.h"
 #include "t/lib/rounds.h"
 
@@ -66,71 +65,6 @@ draw(unsigned limit)
 }
 
 /* ---------------------------------------------------------------- files */
-
-static int
-remove_entry(const char *path, const struct stat *info, int type, struct FTW *where)
-{
-	(void)info;
-	(void)type;
-	(void)where;
-	return remove(path);
-}
-
-static void
-remove_tree(const char *path)
-{
-	(void)nftw(path, remove_entry, 4, FTW_DEPTH | FTW_PHYS);
-}
-
-static void
-await_tick(void)
-{
-	const uint64_t now = clock_read_ns(CLOCK_REALTIME);
-
-	while (clock_read_ns(CLOCK_REALTIME_COARSE) <= now)
-		(void)usleep(500);
-}
-
-static struct slice
-read_all(const char *path)
-{
-	static char bytes[4u << 20];
-	const int fd = open(path, O_RDONLY | O_CLOEXEC);
-	const ssize_t n = fd >= 0 ? read(fd, bytes, sizeof(bytes)) : 0;
-
-	CHECK(n >= 0 && (size_t)n < sizeof(bytes));
-	if (fd >= 0)
-		(void)close(fd);
-	return slice_of(fd >= 0 ? bytes : NULL, (size_t)n);
-}
-
-/* The ways of cp, of tar, and of rsync, which skips equal files. */
-enum tool { IN_PLACE, REPLACING, SKIPPING, TOOLS };
-
-static uint64_t
-digest_of(const char *path)
-{
-	const struct slice bytes = read_all(path);
-
-	return bytes.ptr != NULL ? XXH3_64bits(bytes.ptr, bytes.len) : 0;
-}
-
-static bool
-copy_file(const char *from, const char *to, enum tool tool)
-{
-	const bool differs = digest_of(from) != digest_of(to);
-	struct stat info;
-
-	if (stat(from, &info) != 0 || (tool == SKIPPING && !differs))
-		return false;
-	if (tool != IN_PLACE)
-		(void)unlink(to);
-	CHECK(write_small_file(to, O_WRONLY | O_CREAT | O_TRUNC, read_all(from), false) == 0);
-	if (tool != IN_PLACE)
-		CHECK(utimensat(AT_FDCWD, to, (struct timespec[]){info.st_atim, info.st_mtim}, 0) ==
-		    0);
-	return differs && info.st_size > 0 && strstr(to, "/journal-") == strchr(to, '/');
-}
 
 /* Lists the files first, and copies them in any order. Returns whether TO has got other segments. */
 static bool
