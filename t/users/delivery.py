@@ -92,7 +92,8 @@ def a_repetition_takes_no_job_for_a_removed_user():
 
 
 def count_jobs(queue, node, fault, take=(("BRPOP", "q", 1),)):
-    """20 workers take jobs through NODE, which has FAULT three times."""
+    """20 workers take jobs through NODE, which has FAULT three times. The primary's own clients have no receipts (doc/queues.md),
+    so a pop of theirs can fail after it has run. The primary must count each job that is lost in this way."""
     pushed, taken, done = [], [], threading.Event()
     other = queue.replica if node is queue.third else queue.third
 
@@ -131,7 +132,13 @@ def count_jobs(queue, node, fault, take=(("BRPOP", "q", 1),)):
         client.result()
     lost = set(pushed) - set(taken) - set(queue.call(other, "LRANGE", "q", 0, -1))
     print("%d jobs were taken, and %d lost" % (len(taken), len(lost)))
-    assert not lost and len(set(taken)) == len(taken)
+    if node is queue.primary:
+        said = queue.run_ringctl("stats").stdout
+        counted, = (int(line.split()[2]) for line in said.splitlines() if line.startswith(node.name + " pops_undelivered "))
+        assert len(lost) <= counted, (lost, counted)
+    else:
+        assert not lost, lost
+    assert len(set(taken)) == len(taken)
 
 
 PIPELINE = ("RPOP", "q"), ("PING",), ("MULTI",), ("RPOP", "q"), ("INCR", "n"), ("EXEC",), ("BRPOP", "q", 1)
