@@ -35,6 +35,7 @@ ringcached_SOURCES = \
 	server/main/main.c \
 	server/main/process.h \
 	server/main/process_check.c \
+	server/main/process_cluster.c \
 	server/main/process_flash.c \
 	server/main/process_journal.c \
 	server/main/process_limits.c \
@@ -43,6 +44,7 @@ ringcached_SOURCES = \
 	server/main/process_pools.c \
 	server/main/process_redis_data.c \
 	server/main/process_reload.c \
+	server/main/process_serve.c \
 	server/main/process_socket.c \
 	server/main/process_store.c \
 	server/main/process_region.c \

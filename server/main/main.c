@@ -3,31 +3,24 @@
 #include <openssl/crypto.h>
 #include <signal.h>
 #include <sysexits.h>
-#include <time.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/confine.h"
 #include "base/log.h"
 #include "server/core/accept.h"
 #include "server/core/clock.h"
 #include "server/core/listen.h"
 #include "server/core/logins.h"
-#include "server/core/protected.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/http/http.h"
 #include "server/http/tokens.h"
 #include "server/io/drivers.h"
-#include "server/journal/journal.h"
 #include "server/main/certificate.h"
 #include "server/main/daemon.h"
-#include "server/main/exposure.h"
 #include "server/main/maintenance.h"
 #include "server/main/process.h"
 #include "server/membership/membership.h"
-#include "server/membership/restart/vet.h"
 #include "server/region/remote.h"
 #include "server/resp/acl/renames.h"
 #include "server/resp/function/function.h"
@@ -146,61 +139,9 @@ free_certificate(struct process *p)
 }
 
 static int
-open_cluster(struct process *p)
-{
-	char error[SETTINGS_ERROR_MAX];
-
-	if (p->settings.peers == NULL && p->settings.join == NULL)
-		return 0;
-	p->cluster = membership_new(&p->settings, p->listen, p->tls, error);
-	if (p->cluster != NULL)
-		return 0;
-	if (errno == ECANCELED) {
-		log_notice("%s", error);
-		return STEP_STOPPED;
-	}
-	log_error("%s", error);
-	return p->settings.join != NULL && errno == ETIMEDOUT ? EX_TEMPFAIL : EX_CONFIG;
-}
-
-static void
-close_cluster(struct process *p)
-{
-	membership_free(&p->cluster);
-}
-
-static int
 drop_privileges(struct process *p)
 {
 	return daemon_drop_privileges(&p->settings);
-}
-
-static int
-vet_cluster(struct process *p)
-{
-	char error[SETTINGS_ERROR_MAX];
-
-	if (p->cluster == NULL || vet_start(p->cluster, &p->settings, p->journal, error))
-		return 0;
-	log_error("%s", error);
-	return EX_CONFIG;
-}
-
-/* Before there are threads and memory for items: the process is forked. */
-static int
-start_keeper(struct process *p)
-{
-	const bool has_log = p->journal != NULL && journal_exists(p->journal);
-	char error[SETTINGS_ERROR_MAX];
-	int status;
-
-	if (p->cluster == NULL ||
-	    membership_keep(
-		p->cluster, &p->settings, has_log, daemon_logs_to_syslog(&p->settings), error))
-		return 0;
-	status = errno == EINVAL ? EX_CONFIG : EX_OSERR;
-	log_error("%s", error);
-	return status;
 }
 
 static void
@@ -271,21 +212,6 @@ end_server(struct process *p)
 	exec_fini(&p->server);
 }
 
-static int
-attach_cluster(struct process *p)
-{
-	char error[SETTINGS_ERROR_MAX];
-	bool attached;
-
-	store_thread_join();
-	attached = p->cluster == NULL || membership_attach(p->cluster, &p->server, error);
-	store_thread_leave();
-	if (attached)
-		return p->cluster != NULL && vet_has_refused(p->cluster) ? EX_CONFIG : 0;
-	log_error("%s", error);
-	return EX_OSERR;
-}
-
 /* From here on there are threads, so what the log is to be must be known; what fails now is said on stderr too. */
 static int
 start_log(struct process *p)
@@ -344,22 +270,6 @@ stop_logins(struct process *p)
 {
 	if (p->logins != NULL)
 		logins_stop(p->logins);
-}
-
-static int
-start_cluster(struct process *p)
-{
-	if (p->cluster == NULL || membership_start(p->cluster))
-		return 0;
-	(void)fprintf(stderr, "cannot start the cluster thread\n");
-	return EXIT_FAILURE;
-}
-
-static void
-stop_cluster(struct process *p)
-{
-	if (p->cluster != NULL)
-		membership_stop(p->cluster);
 }
 
 static int
@@ -424,158 +334,6 @@ remove_pid_file(struct process *p)
 {
 	if (p->has_pid_file)
 		daemon_remove_pid(p->settings.pid_file);
-}
-
-/* What the others know of versions is to be known here before a client can be answered; where they are away, it has to do
- * without. */
-#define MEET_MS 1000u
-
-/* So long a client of this node may wait at most for keys that it does not have yet. */
-#define SETTLE_MS 2000u
-
-static int
-meet_peers(struct process *p)
-{
-	if (p->cluster == NULL)
-		return 0;
-	if (p->settings.sidecar) {
-		(void)membership_wait(p->cluster, MEET_MS);
-		return 0;
-	}
-	if (!membership_wait(p->cluster, MEET_MS)) {
-		log_notice("starting although some peers have not connected yet");
-		membership_begin_alone(p->cluster, (uint64_t)time(NULL));
-	}
-	membership_settle(p->cluster, SETTLE_MS);
-	return 0;
-}
-
-/* Who starts nodes one after the other (systemd, or a script that calls it) is to go on when this one has its items: until then they may
- * be nowhere else. */
-static void
-tell_whole(struct server *server, bool whole)
-{
-	if (whole)
-		health_has_items(server);
-	else if (health_read(server).state == HEALTH_STARTING)
-		daemon_notify(
-		    "EXTEND_TIMEOUT_USEC=60000000\nSTATUS=Catching up with the other nodes");
-}
-
-/* Keeps `systemctl status` up to date. */
-static void
-notify_health(const struct health_report *report, bool first_ready)
-{
-	char text[HEALTH_REASON_MAX + 32];
-
-	if (report->state == HEALTH_OK)
-		(void)snprintf(text, sizeof(text), "%sSTATUS=Up", first_ready ? "READY=1\n" : "");
-	else
-		(void)snprintf(text, sizeof(text), "%sSTATUS=%s: %s",
-		    first_ready ? "READY=1\n" : "",
-		    health_is_ready(report->state) ? "Up" : "Not ready", report->reason);
-	if (first_ready)
-		daemon_notify(text);
-	else
-		daemon_notify_status(text);
-}
-
-/* A single node is ready as soon as it listens. */
-static void
-notify_single(const struct health_report *report, bool first_ready)
-{
-	if (first_ready)
-		daemon_notify("READY=1");
-	else
-		notify_health(report, false);
-}
-
-static int
-become_ready(struct process *p)
-{
-	size_t count;
-	const struct listener *sockets = listen_sockets(p->listen, &count);
-
-	daemon_lock_memory(&p->settings);
-	if (p->settings.drop_privileges && !confine())
-		log_info("cannot install the system call filter: %s", strerror(errno));
-	for (size_t i = 0; i < count; i++)
-		log_info("listening on %s", sockets[i].name);
-	log_notice("started release %s as %s (pid %d)", PACKAGE_VERSION,
-	    p->settings.sidecar      ? "a sidecar"
-		: p->cluster != NULL ? "a cluster node"
-				     : "a standalone server",
-	    (int)getpid());
-	exposure_warn(&p->settings, sockets, count);
-	if (p->ready_fd >= 0)
-		daemon_ready(&p->settings, p->ready_fd);
-	if (p->cluster != NULL && !p->settings.sidecar) {
-		health_start(&p->server, notify_health);
-		membership_tell(p->cluster, tell_whole);
-	} else {
-		health_has_items(&p->server);
-		health_start(&p->server, notify_single);
-	}
-	return 0;
-}
-
-static bool
-take_connection(void *context, int fd, const struct listener *from)
-{
-	struct process *p = context;
-
-	ASSERT(fd > STDERR_FILENO);
-	return protected_turn_away(&p->server, fd, from) || workers_hand_over(&p->server, fd, from);
-}
-
-static uint32_t
-count_connections(void *context)
-{
-	const struct process *p = context;
-
-	return workers_connections(&p->server);
-}
-
-/* Has other nodes own the keys of this one, before it ends: clients are answered meanwhile, and what has arrived by then is
- * answered as well. */
-static void
-leave_cluster(struct process *p, const struct accept_sink *sink)
-{
-	int left = p->cluster != NULL ? membership_leave(p->cluster, p->settings.peer_timeout) : -1;
-
-	if (left < 0)
-		return;
-	acceptor_run(p->acceptor, sink, left);
-	p->drain = true;
-}
-
-/* Accepts connections until a signal ends it. */
-static int
-serve(struct process *p)
-{
-	const struct accept_sink sink = {take_connection, count_connections, p};
-	enum daemon_event event;
-
-	ASSERT(!p->drain);
-	do {
-		acceptor_run(p->acceptor, &sink, p->signal_fd);
-		event = daemon_next_event(p->signal_fd);
-		if (event == DAEMON_RELOAD)
-			reload_all(p);
-	} while (event != DAEMON_STOP && event != DAEMON_STOP_GRACEFULLY);
-	health_stop(&p->server);
-	daemon_notify(p->settings.memory_file != NULL || p->journal != NULL
-		? "STOPPING=1\n" TAKE_OVER_TIME
-		: "STOPPING=1");
-	p->drain = event == DAEMON_STOP_GRACEFULLY;
-	if (p->drain)
-		log_info("Gracefully stopping");
-	if (p->cluster != NULL && membership_keeper_failed(p->cluster))
-		return EX_SOFTWARE;
-	if ((p->cluster != NULL && vet_has_refused(p->cluster)) || pools_have_refused(p->pools))
-		return EX_CONFIG;
-	leave_cluster(p, &sink);
-	return 0;
 }
 
 static const struct step {

@@ -87,6 +87,26 @@ int open_store(struct process *p);
  * store must have stopped. */
 void close_store(struct process *p);
 
+/* ---------------------------------------------------------------- process_cluster.c */
+
+/* The steps of a cluster node or a sidecar, in their order. A standalone server skips them. */
+int open_cluster(struct process *p);
+void close_cluster(struct process *p);
+int vet_cluster(struct process *p);
+int start_keeper(struct process *p);
+int attach_cluster(struct process *p);
+int start_cluster(struct process *p);
+void stop_cluster(struct process *p);
+int meet_peers(struct process *p);
+
+/* ---------------------------------------------------------------- process_serve.c */
+
+/* The step that tells the log, the service manager and the health probes that the server is up. */
+int become_ready(struct process *p);
+
+/* The last step, which accepts connections until a signal stops the server. */
+int serve(struct process *p);
+
 /* ---------------------------------------------------------------- process_flash.c */
 
 /* The steps for the flash file. The first is for --check-config. open_store attaches the file. */

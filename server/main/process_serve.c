@@ -1,0 +1,147 @@
+/* server/main/process_serve.c: reports readiness, and accepts clients until a signal. See process.h. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/confine.h"
+#include "base/log.h"
+#include "server/core/accept.h"
+#include "server/core/listen.h"
+#include "server/core/protected.h"
+#include "server/core/worker.h"
+#include "server/main/daemon.h"
+#include "server/main/exposure.h"
+#include "server/main/process.h"
+#include "server/membership/membership.h"
+#include "server/membership/restart/vet.h"
+
+/* Who starts nodes one after the other (systemd, or a script that calls it) is to go on when this one has its items: until then they may
+ * be nowhere else. */
+static void
+tell_whole(struct server *server, bool whole)
+{
+	if (whole)
+		health_has_items(server);
+	else if (health_read(server).state == HEALTH_STARTING)
+		daemon_notify(
+		    "EXTEND_TIMEOUT_USEC=60000000\nSTATUS=Catching up with the other nodes");
+}
+
+/* Keeps `systemctl status` up to date. */
+static void
+notify_health(const struct health_report *report, bool first_ready)
+{
+	char text[HEALTH_REASON_MAX + 32];
+
+	if (report->state == HEALTH_OK)
+		(void)snprintf(text, sizeof(text), "%sSTATUS=Up", first_ready ? "READY=1\n" : "");
+	else
+		(void)snprintf(text, sizeof(text), "%sSTATUS=%s: %s",
+		    first_ready ? "READY=1\n" : "",
+		    health_is_ready(report->state) ? "Up" : "Not ready", report->reason);
+	if (first_ready)
+		daemon_notify(text);
+	else
+		daemon_notify_status(text);
+}
+
+/* A single node is ready as soon as it listens. */
+static void
+notify_single(const struct health_report *report, bool first_ready)
+{
+	if (first_ready)
+		daemon_notify("READY=1");
+	else
+		notify_health(report, false);
+}
+
+int
+become_ready(struct process *p)
+{
+	size_t count;
+	const struct listener *sockets = listen_sockets(p->listen, &count);
+
+	daemon_lock_memory(&p->settings);
+	if (p->settings.drop_privileges && !confine())
+		log_info("cannot install the system call filter: %s", strerror(errno));
+	for (size_t i = 0; i < count; i++)
+		log_info("listening on %s", sockets[i].name);
+	log_notice("started release %s as %s (pid %d)", PACKAGE_VERSION,
+	    p->settings.sidecar      ? "a sidecar"
+		: p->cluster != NULL ? "a cluster node"
+				     : "a standalone server",
+	    (int)getpid());
+	exposure_warn(&p->settings, sockets, count);
+	if (p->ready_fd >= 0)
+		daemon_ready(&p->settings, p->ready_fd);
+	if (p->cluster != NULL && !p->settings.sidecar) {
+		health_start(&p->server, notify_health);
+		membership_tell(p->cluster, tell_whole);
+	} else {
+		health_has_items(&p->server);
+		health_start(&p->server, notify_single);
+	}
+	return 0;
+}
+
+static bool
+take_connection(void *context, int fd, const struct listener *from)
+{
+	struct process *p = context;
+
+	ASSERT(fd > STDERR_FILENO);
+	return protected_turn_away(&p->server, fd, from) || workers_hand_over(&p->server, fd, from);
+}
+
+static uint32_t
+count_connections(void *context)
+{
+	const struct process *p = context;
+
+	return workers_connections(&p->server);
+}
+
+/* Has other nodes own the keys of this one, before it ends: clients are answered meanwhile, and what has arrived by then is
+ * answered as well. */
+static void
+leave_cluster(struct process *p, const struct accept_sink *sink)
+{
+	int left = p->cluster != NULL ? membership_leave(p->cluster, p->settings.peer_timeout) : -1;
+
+	if (left < 0)
+		return;
+	acceptor_run(p->acceptor, sink, left);
+	p->drain = true;
+}
+
+/* Accepts connections until a signal ends it. */
+int
+serve(struct process *p)
+{
+	const struct accept_sink sink = {take_connection, count_connections, p};
+	enum daemon_event event;
+
+	ASSERT(!p->drain);
+	do {
+		acceptor_run(p->acceptor, &sink, p->signal_fd);
+		event = daemon_next_event(p->signal_fd);
+		if (event == DAEMON_RELOAD)
+			reload_all(p);
+	} while (event != DAEMON_STOP && event != DAEMON_STOP_GRACEFULLY);
+	health_stop(&p->server);
+	daemon_notify(p->settings.memory_file != NULL || p->journal != NULL
+		? "STOPPING=1\n" TAKE_OVER_TIME
+		: "STOPPING=1");
+	p->drain = event == DAEMON_STOP_GRACEFULLY;
+	if (p->drain)
+		log_info("Gracefully stopping");
+	if (p->cluster != NULL && membership_keeper_failed(p->cluster))
+		return EX_SOFTWARE;
+	if ((p->cluster != NULL && vet_has_refused(p->cluster)) || pools_have_refused(p->pools))
+		return EX_CONFIG;
+	leave_cluster(p, &sink);
+	return 0;
+}
