@@ -12,6 +12,7 @@ EXTRA_DIST += \
 	t/lib/browser.py \
 	t/lib/dashboard.py \
 	t/lib/certificates.py \
+	t/lib/cgroups.py \
 	t/lib/child.h \
 	t/lib/clients.h \
 	t/lib/crashes.py \

@@ -17,6 +17,8 @@ import struct
 import subprocess
 import sys
 
+import cgroups
+
 RELEASE_COMMITS = ("97fe393", "22f4bdf", "c6f81762", "8525f9b2", "4cfdfe8d")
 MOST_DESCRIPTORS = 4400  # t/memory/idle.py
 SYS_IO_URING_SETUP = 425  # on every architecture but alpha
@@ -138,6 +140,7 @@ EXPECTED = (
     (r"root may raise any limit", is_root),
     (r"no network namespaces", lacks_network_namespaces),
     (r"a mount namespace of its own needs root|no host with another name can be made", lacks_mount_namespaces),
+    (cgroups.NO_CGROUPS, lambda: not cgroups.are_available()),
     (r"no TUN devices: .*", lacks_tun),
     (r"the instruction budgets require .*", counts_other_instructions),
     (r"no IPv6", lacks_ipv6),
