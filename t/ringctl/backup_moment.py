@@ -515,38 +515,53 @@ def an_old_sidecar_is_noted_in_the_file(_):
         testlib.wait_for(lambda: "\na point in time" in ringctl(port, "backup", "-")[1], "the usual kind")
 
 
-def stall(c, commands):
-    """Sends a transaction, and does not read the long replies that take the place of %s."""
-    c.sendall(b"MULTI\r\n" + commands % (b"GET ballast:0\r\n" * 1000) + b"EXEC\r\n")
-    assert any(line.startswith(b"*") for line in c.makefile("rb"))
+@contextlib.contextmanager
+def stalled(port, commands, megabytes=400):
+    """Sends a transaction, and hardly reads the long replies that take the place of %s. By default, they
+    exceed the memory in which a block finishes without its client. A client that read nothing would be closed."""
+    def trickle():
+        with contextlib.suppress(ConnectionResetError):
+            while not done.wait(0.2) and c.recv(65536):
+                pass
+
+    done = threading.Event()
+    with socket.create_connection(("127.0.0.1", port), testlib.PATIENCE) as c, ThreadPoolExecutor() as pool:
+        c.sendall(b"MULTI\r\n" + commands % ((b"MGET" + b" ballast:0" * 1000 + b"\r\nDBSIZE\r\n") * (megabytes // 20)) + b"EXEC\r\n")
+        assert any(line.startswith(b"*") for line in c.makefile("rb"))
+        pool.submit(trickle)
+        try:
+            yield
+        finally:
+            done.set()
 
 
 @full_story
 def a_split_write_outlasts_the_primary_but_not_its_sender(_):
+    block = b"SET a 1\r\nDBSIZE\r\n%sSET b 1\r\n"
     with contextlib.ExitStack() as clients, three_nodes("--profile=redis", 1) as cluster, sidecar_of(cluster) as sidecar:
-        def stall_at(server):
-            stall(clients.enter_context(socket.create_connection(("127.0.0.1", server.port), testlib.PATIENCE)),
-                  b"SET a 1\r\nDBSIZE\r\n%sDBSIZE\r\nSET b 1\r\n")
-
         primary, other = cluster.by_role(b"x")[:2]
-        stall_at(sidecar)
+        clients.enter_context(stalled(sidecar.port, block))
         cluster.ringctl("failover", primary.name)
         assert "a long transaction" in ringctl(other.port, "--wait=1", "backup", "-", status=3)[1]
         with voting.paused(sidecar.pid):
             ringctl(other.port, "backup", "-")
-        stall_at(other)  # both must stop cleanly all the same
+        clients.enter_context(stalled(other.port, block))  # both must stop cleanly all the same
 
 
 @full_story
 def an_unread_reply_delays_a_backup_only_between_writes(_):
+    def copies_in_a_backup(value):
+        return [item.value for _, item in contents(ringctl(server.port, "backup", "-")[0])].count(value)
+
     with standalone("-m", "256") as server:
         run(server.port, ballast(1))
-        with socket.create_connection(("127.0.0.1", server.port), testlib.PATIENCE) as c:
-            stall(c, b"SET a 1\r\n%sDBSIZE\r\nSET b 1\r\n")
+        with stalled(server.port, b"SET a 1\r\n%sSET b 1\r\n"):
             ringctl(server.port, "--wait=1", "backup", "-", status=3)
-        with socket.create_connection(("127.0.0.1", server.port), testlib.PATIENCE) as c:
-            stall(c, b"SET a 2\r\nDBSIZE\r\nSET b 2\r\n%sDBSIZE\r\n")
-            assert [item.value for _, item in contents(ringctl(server.port, "backup", "-")[0])].count(b"2") == 2
+        assert copies_in_a_backup(b"1") == 2
+        with stalled(server.port, b"SET a 2\r\nDBSIZE\r\nSET b 2\r\n%s"):
+            assert copies_in_a_backup(b"2") == 2
+        with stalled(server.port, b"SET a 3\r\n%sSET b 3\r\n", megabytes=20):
+            assert copies_in_a_backup(b"3") == 2
 
 
 if __name__ == "__main__":
