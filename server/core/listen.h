@@ -21,6 +21,7 @@ struct listener {
 	enum tls_mode tls;
 	bool
 	    trusted; /* its clients need not log in: they are parts of this process, which have asked who they act for */
+	bool imports;     /* they load the store, and pass the load gate (load_gate.h) */
 	bool browses;     /* they serve the key browser: they are audited, and touch no item */
 	bool has_token;   /* with BROWSES: they act for the holder of a bearer token */
 	const char *user; /* with BROWSES, or TRUSTED on a sidecar: for whom they act, or NULL */

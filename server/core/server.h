@@ -42,6 +42,7 @@ struct flush_request;
 struct journal;
 struct link_start;
 struct listen;
+struct load_gate;
 struct logins;
 struct memory_question;
 struct pools;
@@ -247,6 +248,7 @@ struct server {
 	struct acceptor *acceptor;   /* NULL: its statistics are 0 */
 	struct journal *journal;     /* NULL: no --data-dir */
 	struct flash *flash;         /* NULL: no --flash */
+	struct load_gate *load_gate; /* NULL: the store is complete before there are workers */
 	struct server_hooks hooks;
 
 	/* membership sets these; NULL: the node is by itself. */

@@ -198,6 +198,10 @@ bool workers_hand_over_for(
  * the queue of W is full: the caller still owns both. The cluster's thread alone. */
 bool worker_hand_over_link(struct worker *w, int fd, struct link_start *start);
 
+/* Makes W follow its server, whose store, journal and flash file have been replaced. The new store's
+ * clock is SECONDS ahead of the old one. W's thread is halted (load_gate.h). */
+void worker_change_store(struct worker *w, uint32_t seconds);
+
 /* Makes W begin a turn. Any thread. */
 void worker_wake(struct worker *w);
 

@@ -123,7 +123,8 @@ struct resp_session {
 
 	union {
 		struct {
-			uint32_t port; /* enum port_role; PORT_CLIENT for an inner connection */
+			uint16_t port;     /* enum port_role; PORT_CLIENT for an inner connection */
+			uint16_t met_load; /* a command has found the load gate closed */
 
 			/* Channels and patterns. With any, a RESP2 client may send only rows with
 			 * RESP_SUBSCRIBED. */
