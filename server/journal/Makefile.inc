@@ -5,6 +5,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/bell.h \
 	server/journal/buffer.c server/journal/buffer.h \
 	server/journal/disk.c server/journal/disk.h \
+	server/journal/dump_record.c server/journal/dump_record.h \
 	server/journal/group.c \
 	server/journal/impl.h \
 	server/journal/inventory.c server/journal/inventory.h \

@@ -58,8 +58,9 @@ struct process {
 	struct cluster *cluster; /* NULL = a node by itself */
 	struct server server;
 	struct maintain *maintain;
-	struct redis_load *redis_load; /* NULL unless Redis' data has yet to be loaded */
-	char stale_rdb[PATH_MAX];      /* where Redis would save its RDB file, or empty */
+	struct redis_load *redis_load;   /* NULL unless Redis' data has yet to be loaded */
+	char stale_rdb[PATH_MAX];        /* where Redis would save its RDB file, or empty */
+	struct dump_record *dump_record; /* NULL unless standalone and started as redis-server */
 	struct http *http;
 	int signal_fd;
 	int ready_fd;          /* -1 in the foreground */
@@ -186,6 +187,11 @@ int load_redis_data(struct process *p);
 
 /* Frees REDIS_LOAD. An unfinished load is deleted, for which no journal may be open. */
 void end_redis_load(struct process *p);
+void end_redis_data(struct process *p);
+
+/* From the first until the second, dump.rdb may be saved. */
+int start_dump_record(struct process *p);
+void stop_dump_record(struct process *p);
 
 /* ---------------------------------------------------------------- process_log.c */
 

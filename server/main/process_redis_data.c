@@ -15,6 +15,7 @@
 #include "server/core/stale_rdb.h"
 #include "server/core/tune.h"
 #include "server/http/http.h"
+#include "server/journal/dump_record.h"
 #include "server/journal/journal.h"
 #include "server/journal/kept.h"
 #include "server/journal/peek.h"
@@ -148,6 +149,19 @@ locate_rdb(struct process *p)
 		memcpy(p->stale_rdb, path, strlen(path) + 1);
 }
 
+/* False if memory is out. */
+static bool
+make_record(struct process *p, const char *directory)
+{
+	const struct settings *s = &p->settings;
+
+	if (!p->configuration.arguments.is_redis_server || s->peers != NULL || s->join != NULL ||
+	    s->check_config)
+		return true;
+	p->dump_record = dump_record_new(directory, p->stale_rdb, s->data_dir != NULL);
+	return p->dump_record != NULL;
+}
+
 int
 check_redis_data(struct process *p)
 {
@@ -159,6 +173,10 @@ check_redis_data(struct process *p)
 	if (!own_directory(p, l.directory))
 		return 0;
 	locate_rdb(p);
+	if (!make_record(p, l.directory)) {
+		log_error("out of memory");
+		return EX_OSERR;
+	}
 	stale_rdb_warn(p->stale_rdb, "unlike in Redis, BGSAVE");
 	redis_choose(
 	    &l.file, p->configuration.redis_data, settings_replace_redis(s) ? s->data_dir : NULL);
@@ -204,6 +222,8 @@ undo_redis_load(struct process *p)
 {
 	char directory[PATH_MAX];
 
+	if (p->dump_record != NULL)
+		(void)dump_record_examine(p->dump_record);
 	if (!own_directory(p, directory) || load_state_read(directory) != LOAD_BEGUN)
 		return 0;
 	log_warn("the last load of Redis' data into %s has not finished; %s", directory,
@@ -459,4 +479,29 @@ load_redis_data(struct process *p)
 	if (probes != NULL)
 		http_stop(&probes);
 	return status == 0 ? finish(p) : status;
+}
+
+int
+start_dump_record(struct process *p)
+{
+	const int error = p->dump_record != NULL ? dump_record_start(p->dump_record, false) : 0;
+
+	if (error != 0 && p->journal != NULL)
+		log_warn("cannot write %s/" DUMP_RECORD_NAME ": %s", p->settings.data_dir,
+		    strerror(error));
+	return 0;
+}
+
+void
+stop_dump_record(struct process *p)
+{
+	if (p->dump_record != NULL)
+		dump_record_stop(p->dump_record);
+}
+
+void
+end_redis_data(struct process *p)
+{
+	end_redis_load(p);
+	dump_record_free(&p->dump_record);
 }
