@@ -11,6 +11,7 @@
 #include <endian.h>
 
 #include "base/assert.h"
+#include "base/atomics.h"
 
 #define BODY_MAX      (1u << 30) /* bytes of extras, key and value */
 #define MECHANISM_MAX 32u        /* bytes of the name of a SASL mechanism */
@@ -291,7 +292,7 @@ parse_mechanisms(const struct request *request, struct command *command, struct 
 {
 	enum parse_result result = parse_bare(request, command, error);
 
-	if (result == PARSE_COMMAND && !request->limits->sasl)
+	if (result == PARSE_COMMAND && !load_relaxed(&request->limits->sasl))
 		return refuse(command, error, BINARY_STATUS_UNKNOWN_COMMAND);
 	return result;
 }
@@ -300,7 +301,7 @@ parse_mechanisms(const struct request *request, struct command *command, struct 
 static uint16_t
 credentials_status(const struct request *request)
 {
-	if (!request->limits->sasl)
+	if (!load_relaxed(&request->limits->sasl))
 		return BINARY_STATUS_UNKNOWN_COMMAND;
 	if (request->header.key_length > MECHANISM_MAX)
 		return BINARY_STATUS_EINVAL;

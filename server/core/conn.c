@@ -53,7 +53,7 @@ conn_protocol(const struct listener *from)
 static size_t
 front_size(const struct worker *w)
 {
-	return w->users != NULL ? sizeof(struct conn_front) : 0;
+	return w->users != NULL || w->server->local_users != NULL ? sizeof(struct conn_front) : 0;
 }
 
 struct conn *
@@ -73,7 +73,7 @@ conn_new(struct worker *w, int fd, const struct listener *from, size_t io_size)
 	c->protocol = conn_protocol(from);
 	c->last_active = w->now;
 	c->waiting = true;
-	c->authenticated = !w->server->auth_required || (from != NULL && from->trusted);
+	c->authenticated = !worker_has_logins(w) || (from != NULL && from->trusted);
 	if (front > 0 && !c->authenticated)
 		(void)conn_set_user(c, conn_user_name(c));
 	if (w->cluster != NULL)

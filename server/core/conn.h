@@ -210,7 +210,7 @@ struct conn {
 	bool owes_reply;   /* see conn_owe_reply */
 };
 
-/* What stands in front of a connection where there are users (worker.users), and of every inner one: see logins.h. */
+/* What stands in front of a connection where there are or can be users (worker.users), and of every inner one: see logins.h. */
 struct conn_front {
 	_Alignas(16) const struct user *user; /* of worker.users; NULL: nobody */
 	uint32_t keys_allowed;                /* CONN_KEYS, exec: see multiget.c */
@@ -219,6 +219,7 @@ struct conn_front {
 	    for_sidecar; /* inner: it runs the steps of a transaction that no node has authorized */
 	bool removes_itself; /* its command removes its own user, and closes it after the reply */
 	bool owns_user;      /* it is dismissed, and USER is a copy from malloc */
+	bool was_admitted;   /* it needed no password when it connected, or when it logged out */
 };
 
 static inline struct conn_front *

@@ -160,7 +160,7 @@ hash_of_another(const struct logins *l, const struct user_list *list, struct sli
 {
 	const struct slice none = SLICE_LITERAL("");
 	const unsigned count = list->users.count;
-	const struct login_digest digest = login_cache_digest(&l->cache, name, none, none);
+	const struct login_digest digest = login_cache_digest(l->cache, name, none, none);
 	unsigned at = digest.bytes[0] | (unsigned)digest.bytes[1] << 8;
 
 	for (unsigned i = 0; i < count; i++) {
@@ -201,9 +201,9 @@ logins_recall(struct logins *l, const struct user_list *list, struct slice name,
 	if (list->users.is_acl || name.len > USER_TEXT_MAX || password.len > USER_TEXT_MAX)
 		return LOGIN_WRONG;
 	*user = find(l, list, name, &hash);
-	digest = login_cache_digest(&l->cache, name, hash, password);
+	digest = login_cache_digest(l->cache, name, hash, password);
 	lock_take(&l->lock);
-	answer = login_cache_get(&l->cache, &digest);
+	answer = login_cache_get(l->cache, &digest);
 	lock_release(&l->lock);
 	if (answer == LOGIN_RIGHT && (*user == NULL || (*user)->is_disabled))
 		return LOGIN_WRONG;
@@ -268,7 +268,7 @@ finish(struct logins *l, struct login *login, const struct login_digest *digest,
 
 	lock_take(&l->lock);
 	if (digest != NULL)
-		login_cache_put(&l->cache, digest, right);
+		login_cache_put(l->cache, digest, right);
 	abandoned = login->state == LOGIN_ABANDONED;
 	if (!abandoned) {
 		login->right = right;
@@ -296,9 +296,9 @@ check(struct logins *l, struct login *login)
 		return;
 	}
 	digest =
-	    login_cache_digest(&l->cache, slice_of(login->name, login->name_len), hash, password);
+	    login_cache_digest(l->cache, slice_of(login->name, login->name_len), hash, password);
 	lock_take(&l->lock);
-	answer = login_cache_get(&l->cache, &digest);
+	answer = login_cache_get(l->cache, &digest);
 	lock_release(&l->lock);
 	if (answer == LOGIN_NEW)
 		answer = password_fits(password, hash) && login->exists ? LOGIN_RIGHT : LOGIN_WRONG;
@@ -368,7 +368,7 @@ look_for_gone(struct logins *l)
 void
 logins_second(struct logins *l)
 {
-	if (l->source != LOGINS_USERS)
+	if (l->source != LOGINS_USERS || l->is_local)
 		return;
 	logins_follow_file(l);
 	look_for_gone(l);
@@ -488,9 +488,20 @@ logins_add_counters(const struct logins *l, struct counters *sum)
 
 /* ---------------------------------------------------------------- their life */
 
+static bool
+make_cache(struct logins *l)
+{
+	l->cache = calloc(1, sizeof(*l->cache));
+	if (l->cache != NULL && login_cache_init(l->cache))
+		return true;
+	free(l->cache);
+	return false;
+}
+
 /* GIVEN is NULL if the users are in the file PATH. */
 static bool
-make(struct logins **out, enum login_source source, const char *path, struct users *given)
+make(struct logins **out, enum login_source source, const char *path, struct users *given,
+    bool is_local)
 {
 	const bool is_password = source == LOGINS_PASSWORD;
 	struct logins *l = calloc(1, sizeof(*l));
@@ -498,7 +509,7 @@ make(struct logins **out, enum login_source source, const char *path, struct use
 
 	if (is_password)
 		source = LOGINS_USERS;
-	if (l == NULL || (source == LOGINS_USERS && !login_cache_init(&l->cache))) {
+	if (l == NULL || (source == LOGINS_USERS && !is_local && !make_cache(l))) {
 		log_error("out of memory");
 		free(l);
 		return false;
@@ -509,12 +520,17 @@ make(struct logins **out, enum login_source source, const char *path, struct use
 	l->current_until = UINT64_MAX;
 	l->nobody = (struct user_list){.references = 1, .is_outdated = true};
 	l->is_given = given != NULL;
+	l->is_local = is_local;
+	l->began_with_anybody = given != NULL && users_anybody(given) != NULL;
 	lock_init(&l->reload_lock, LOCK_AUTH_RELOAD);
 	lock_init(&l->lock, LOCK_AUTH);
 	TAILQ_INIT(&l->queue);
 	TAILQ_INIT(&l->over);
 	ASSERT(sem_init(&l->wanted, 0, 0) == 0);
+	ASSERT(sem_init(&l->followed, 0, 0) == 0);
 	*out = l;
+	if (is_local && given->count == 0)
+		return true;
 	lock_take(&l->reload_lock);
 	good = given != NULL ? take_over(l, given) : load(l, true);
 	lock_release(&l->reload_lock);
@@ -526,14 +542,21 @@ make(struct logins **out, enum login_source source, const char *path, struct use
 bool
 logins_new(struct logins **out, enum login_source source, const char *path)
 {
-	return make(out, source, path, NULL);
+	return make(out, source, path, NULL, false);
 }
 
 bool
 logins_new_with(struct logins **out, struct users *users, const char *path)
 {
 	ASSERT(users->is_acl || users->count == 0);
-	return make(out, LOGINS_USERS, path, users);
+	return make(out, LOGINS_USERS, path, users, false);
+}
+
+bool
+logins_new_local(struct logins **out, struct users *users, const char *path)
+{
+	ASSERT(users->is_acl || users->count == 0);
+	return make(out, LOGINS_USERS, path, users, true);
 }
 
 void
@@ -551,10 +574,37 @@ logins_free(struct logins **logins)
 	if (l->source == LOGINS_LIBSASL)
 		auth_sasl_fini();
 	(void)sem_destroy(&l->wanted);
+	(void)sem_destroy(&l->followed);
+	if (l->cache != NULL)
+		explicit_bzero(l->cache, sizeof(*l->cache));
+	free(l->cache);
 	lock_fini(&l->lock);
 	lock_fini(&l->reload_lock);
 	explicit_bzero(l, sizeof(*l));
 	free(l);
+}
+
+static int
+start_thread(struct logins *l)
+{
+	int error = 0;
+
+	lock_assert_held(&l->lock);
+	if (!l->has_thread)
+		error = pthread_create(&l->thread, NULL, logins_main, l);
+	l->has_thread = error == 0;
+	return error;
+}
+
+bool
+logins_need_thread(struct logins *l)
+{
+	bool has_thread;
+
+	lock_take(&l->lock);
+	has_thread = l->server != NULL && start_thread(l) == 0;
+	lock_release(&l->lock);
+	return has_thread;
 }
 
 int
@@ -565,27 +615,31 @@ logins_start(struct logins *l, struct server *server)
 	if (l->source != LOGINS_USERS)
 		return 0;
 	store_relaxed(&l->stopping, false);
-	error = pthread_create(&l->thread, NULL, logins_main, l);
-	if (error != 0)
-		return error;
 	lock_take(&l->lock);
-	l->server = server;
+	error = l->is_local ? 0 : start_thread(l);
+	l->server = error == 0 ? server : NULL;
 	/* One may have begun with the list before the last. */
 	for (uint32_t i = 0; i < server->worker_count; i++)
 		worker_wake(server->workers[i]);
 	lock_release(&l->lock);
-	return 0;
+	return error;
 }
 
 void
 logins_stop(struct logins *l)
 {
+	bool had_thread;
+
 	if (l->source != LOGINS_USERS)
 		return;
 	lock_take(&l->lock);
 	l->server = NULL;
+	had_thread = l->has_thread;
+	l->has_thread = false;
 	lock_release(&l->lock);
 	store_release(&l->stopping, true);
 	(void)sem_post(&l->wanted);
-	(void)pthread_join(l->thread, NULL);
+	(void)sem_post(&l->followed);
+	if (had_thread)
+		(void)pthread_join(l->thread, NULL);
 }

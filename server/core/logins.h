@@ -17,6 +17,9 @@
  * With --cluster-users, server/users supplies the lists, and a lease for them. Without the lease, an
  * empty list is in effect, so that no path has to check anything else. A connection that loses its
  * user is dismissed (dismiss.h), and keeps a copy of the user for the commands that it has begun.
+ *
+ * With server.local_users, commands supply the lists. A server without a login has no list until
+ * then, and its connections have no user, so they cost what they would without logins.
  */
 #ifndef SERVER_CORE_LOGINS_H
 #define SERVER_CORE_LOGINS_H
@@ -41,6 +44,7 @@ struct worker;
 struct user_list {
 	struct users users;
 	uint32_t references; /* under the lock of the logins */
+	uint32_t workers;    /* likewise: how many have taken it as worker.users */
 	uint64_t version;    /* of the cluster's users; 0 for a file */
 	uint64_t digest;     /* of users_write_text; 0 if there are no users */
 	bool is_outdated;    /* this is the empty list of logins without a lease */
@@ -72,6 +76,9 @@ bool logins_new(struct logins **out, enum login_source source, const char *path)
 /* The same for USERS that no file of their own has (auth/acl.h). Takes them over, and leaves USERS
  * empty. PATH is for the log. */
 bool logins_new_with(struct logins **out, struct users *users, const char *path);
+
+/* The same for server.local_users. If USERS is empty, there is no list until logins_change. */
+bool logins_new_local(struct logins **out, struct users *users, const char *path);
 void logins_free(struct logins **logins);
 
 /* Starts the thread of --users, when SERVER has workers. Zero or an errno. It ends before they do. */
@@ -86,6 +93,15 @@ void logins_reload(struct logins *logins);
 /* Puts USERS in the place of those of logins_new_with, and leaves USERS empty. Other logins, and an
  * empty USERS, change nothing. */
 void logins_replace(struct logins *logins, struct users *users);
+
+/* For logins_new_local: like logins_replace, for the result of a command. False if memory is out. */
+bool logins_change(struct logins *logins, struct users *users);
+
+/* Whether LOGINS, which may be NULL, have a list. Once they have one, they always do. */
+bool logins_have_list(const struct logins *logins);
+
+/* Whether the list that the server started with had the user USER_ANYBODY. */
+bool logins_began_with_anybody(const struct logins *logins);
 
 /* Appends the names in the file of -Y or -S to NAMES, counted. */
 void logins_names(struct logins *logins, struct buffer *names);
@@ -163,6 +179,21 @@ struct login *login_task_new(struct conn *c, size_t size);
 void *login_task_request(struct login *task);
 void login_task_start(struct login *task, void (*run)(void *request));
 bool login_is_over(struct login *login);
+
+/* The logins of logins_new_local have no thread until their first task, so call this before
+ * login_task_start. False if no thread can be started. */
+bool logins_need_thread(struct logins *logins);
+
+/* For the RUN of a task, after logins_change: waits until all workers serve by the latest list, or
+ * the server stops. */
+void logins_await_workers(struct logins *logins);
+
+/* Whether the clients of W have users or passwords. */
+bool worker_has_logins(const struct worker *w);
+
+/* As in Redis, a client that connected while "default" needed no password stays that user when it
+ * gets one. This applies only to the Redis protocol, so call it when C turns out to speak that. */
+void conn_keep_admission(struct conn *c);
 
 /* Logs C's client out, if clients have to log in. */
 void conn_log_out(struct conn *c);

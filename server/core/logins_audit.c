@@ -47,7 +47,9 @@ conn_may_refill(const struct conn *c)
 enum log_level
 audit_level(const struct server *server)
 {
-	return server->auth_required || server->audited != NULL ? LOG_LEVEL_NOTICE : LOG_LEVEL_INFO;
+	if (server->auth_required || logins_have_list(server->logins) || server->audited != NULL)
+		return LOG_LEVEL_NOTICE;
+	return LOG_LEVEL_INFO;
 }
 
 static struct slice

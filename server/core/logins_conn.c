@@ -71,6 +71,7 @@ conn_set_user(struct conn *c, struct slice name)
 	if (user != NULL && user->is_disabled)
 		user = NULL;
 	set_user(c, user != NULL ? user : users_anybody(users));
+	conn_front(c)->was_admitted = name.len == 0 && users_anybody(users) != NULL;
 	return user != NULL;
 }
 
@@ -82,6 +83,13 @@ may_watch(const struct conn *c, const struct user *user)
 		return false;
 	return c->protocol == PROTOCOL_RESP ? user_has(user, USER_WATCH)
 					    : user_shares(user, USER_WATCH);
+}
+
+static bool
+loses_streams(const struct user *old, const struct user *user)
+{
+	return (user_shares(old, USER_WATCH) && !user_shares(user, USER_WATCH)) ||
+	    (user_shares(old, USER_DUMP) && !user_shares(user, USER_DUMP));
 }
 
 /* Such a client is closed after its reply, if it has no user then. */
@@ -107,6 +115,40 @@ dismiss_user(struct conn *c, const struct user *old)
 	conn_front(c)->owns_user = copy != NULL;
 }
 
+bool
+worker_has_logins(const struct worker *w)
+{
+	return w->server->auth_required || w->users != NULL;
+}
+
+void
+conn_keep_admission(struct conn *c)
+{
+	if (c->worker->server->local_users == NULL || !has_place(c) || c->protocol != PROTOCOL_RESP)
+		return;
+	if (conn_front(c)->user == NULL && conn_front(c)->was_admitted)
+		set_user(c, users_find(&c->worker->users->users, SLICE_LITERAL(USER_DEFAULT)));
+}
+
+/* With server.local_users, C's user OLD, which is NULL for a stranger, becomes USER, or goes if that
+ * is NULL. Redis clients are treated as in Redis. The others may be in the middle of a stream. */
+static void
+follow_locally(struct conn *c, const struct user *old, const struct user *user)
+{
+	const bool is_anonymous = old == NULL || slice_is(old->name, USER_ANYBODY);
+	const bool may_be_redis = c->protocol == PROTOCOL_RESP || c->protocol == PROTOCOL_UNKNOWN;
+
+	if ((user == NULL && !is_anonymous) ||
+	    (!may_be_redis && old != NULL && (user == NULL || loses_streams(old, user)))) {
+		dismiss_user(c, old);
+		return;
+	}
+	set_user(c, user);
+	conn_keep_admission(c);
+	if (c->session != NULL && protocol_of(c)->user_changed != NULL)
+		protocol_of(c)->user_changed(c);
+}
+
 /* C follows the list USERS. A client that is not in it any more is dismissed, and so is one that watches others and may not. */
 static void
 follow(struct conn *c, const struct users *users)
@@ -115,6 +157,11 @@ follow(struct conn *c, const struct users *users)
 
 	if (conn_front(c)->owns_user)
 		return;
+	if (c->worker->server->local_users != NULL) {
+		follow_locally(
+		    c, old, old != NULL ? users_find(users, old->name) : users_anybody(users));
+		return;
+	}
 	if (is_editing(c)) {
 		set_user(c, old != NULL ? users_find(users, old->name) : NULL);
 		return;
@@ -150,15 +197,24 @@ log_in_by_certificates(struct worker *w)
 static void
 follow_list(struct worker *w)
 {
+	/* What every client is before the first list. */
+	static const struct user unrestricted = {
+	    .name = {USER_ANYBODY, 1}, .groups = USER_ALL, .rules = {"", 0}};
 	const struct user_list *old = w->users;
 	const struct user_list *list = logins_take(w->server->logins);
 	struct conn *c;
 
-	TAILQ_FOREACH(c, &w->conns, all) {
-		if (has_place(c))
-			follow(c, &list->users);
-	}
 	w->users = list;
+	TAILQ_FOREACH(c, &w->conns, all) {
+		if (!has_place(c))
+			continue;
+		if (old == NULL) {
+			conn_front(c)->user = &unrestricted;
+			conn_front(c)->was_admitted = true;
+		}
+		follow(c, &list->users);
+	}
+	logins_count_worker(w->server->logins, list);
 	if (user_list_is_outdated(old))
 		log_in_by_certificates(w);
 	logins_release(w->server->logins, &old);
@@ -218,11 +274,21 @@ note_failure(struct conn *c, struct slice name, bool exists)
 	conn_note_failed_login(c, name, exists);
 }
 
+/* Whether any password would do for NAME. Such a login must not outlast a first password. */
+static bool
+proves_nothing(const struct conn *c, struct slice name)
+{
+	return c->worker->server->local_users != NULL && c->protocol != PROTOCOL_RESP &&
+	    slice_is(name, USER_DEFAULT) && users_anybody(&c->worker->users->users) != NULL;
+}
+
 /* Applies the result of a login with --users. Returns RIGHT. */
 static bool
 conclude(struct conn *c, struct slice name, bool right)
 {
-	if (right)
+	if (right && proves_nothing(c, name))
+		conn_log_out(c);
+	else if (right)
 		(void)conn_set_user(c, name);
 	else if (!c->worker->users->is_outdated)
 		note_failure(c, name, users_find(&c->worker->users->users, name) != NULL);
@@ -367,7 +433,8 @@ conn_log_in(struct conn *c, struct slice name, struct slice password, login_repl
 		reply(c, request, log_in_at_once(l, c, name, password));
 		return;
 	}
-	if (w->users->is_outdated) {
+	if (w->users == NULL ||
+	    w->users->is_outdated) { /* NULL: W is about to get the first list */
 		reply(c, request, false);
 		return;
 	}
@@ -392,7 +459,7 @@ conn_log_in(struct conn *c, struct slice name, struct slice password, login_repl
 void
 conn_log_out(struct conn *c)
 {
-	if (c->worker->server->logins == NULL)
+	if (!worker_has_logins(c->worker))
 		return;
 	if (c->worker->users != NULL)
 		(void)conn_set_user(c, SLICE_LITERAL(""));
@@ -412,11 +479,11 @@ conn_refuse_login(struct conn *c)
 struct login *
 login_task_new(struct conn *c, size_t size)
 {
-	const struct slice none = SLICE_LITERAL("");
-	struct login *task =
-	    login_new(c->worker->server->logins, c->worker->users, none, none, size);
+	struct login *task = calloc(1, sizeof(*task) + size);
 
 	if (task != NULL) {
+		task->logins = c->worker->server->logins;
+		task->request_size = size;
 		task->conn = c;
 		task->from = c->endpoint;
 	}

@@ -49,9 +49,11 @@ struct logins {
 	bool (*read_users)(struct users *users, const char *path, char error[USERS_ERROR_MAX]);
 	const char *path;
 	bool is_given; /* see logins_new_with */
-	pthread_t thread;
-	sem_t wanted;                    /* counts what was queued, and the wish to end */
-	bool stopping;                   /* atomic */
+	bool is_local; /* see logins_new_local */
+	bool began_with_anybody;
+	sem_t followed; /* with IS_LOCAL: all workers may have the latest list now */
+	sem_t wanted;   /* counts what was queued, and the wish to end */
+	bool stopping;  /* atomic */
 	uint64_t auth_cmds, auth_errors; /* atomic; see logins_add_counters */
 	uint64_t current_until;          /* atomic; see logins_lease */
 	uint64_t stretched_until;        /* atomic; see logins_stretch_lease */
@@ -64,13 +66,15 @@ struct logins {
 	struct lock lock;
 	struct server *server GUARDED_BY(
 	    lock); /* NULL: it has no workers, or they are about to end */
+	pthread_t thread;
+	bool has_thread GUARDED_BY(lock);
 	const struct user_list *list GUARDED_BY(lock); /* atomic: workers compare it with theirs */
 	const struct user_list *own GUARDED_BY(lock);  /* see logins_take_own */
 	struct password_file passwords GUARDED_BY(lock);
 	struct login_queue queue GUARDED_BY(lock), over GUARDED_BY(lock);
 	uint32_t over_count;                     /* atomic */
 	struct endpoint served GUARDED_BY(lock); /* who was served last */
-	struct login_cache cache;                /* under the lock, but for its key */
+	struct login_cache *cache; /* under the lock, but for its key; NULL with IS_LOCAL */
 };
 
 /* Returns a login with room for a request of SIZE bytes, or NULL if out of memory. */
@@ -86,6 +90,9 @@ void login_resume(struct login *login, const struct user_list *list);
 
 /* Takes over LIST, which has the users of the file, and tells the workers. */
 void logins_publish(struct logins *l, struct user_list *list);
+
+/* Counts a worker that now serves by LIST. */
+void logins_count_worker(struct logins *l, const struct user_list *list);
 
 /* Reloads the file if it has changed. */
 void logins_follow_file(struct logins *l);

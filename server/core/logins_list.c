@@ -136,9 +136,10 @@ digest_of(const struct users *users)
 	return digest;
 }
 
-/* Puts LIST into effect, unless it comes from a file that the cluster's users have replaced. */
+/* Puts LIST into effect, unless it comes from a file that the cluster's users have replaced. PATH is
+ * for the log. */
 static void
-put_into_effect(struct logins *l, const struct user_list *list)
+put_into_effect(struct logins *l, const struct user_list *list, const char *path)
 {
 	const struct user_list *old;
 
@@ -148,12 +149,14 @@ put_into_effect(struct logins *l, const struct user_list *list)
 		lock_release(&l->lock);
 		return;
 	}
+	if (old == NULL && l->server != NULL)
+		store_relaxed(&l->server->limits.sasl, true);
 	store_release(&l->list, refer_to(l, list));
 	for (uint32_t i = 0; l->server != NULL && i < l->server->worker_count; i++)
 		worker_wake(l->server->workers[i]);
 	lock_release(&l->lock);
 	if (old != NULL && (old->version > 0) == (list->version > 0))
-		user_changes_log(&old->users, &list->users, l->path, list->version);
+		user_changes_log(&old->users, &list->users, path, list->version);
 	logins_release(l, &old);
 }
 
@@ -164,7 +167,7 @@ logins_publish(struct logins *l, struct user_list *list)
 
 	list->references = 1;
 	list->digest = digest_of(&list->users);
-	put_into_effect(l, list);
+	put_into_effect(l, list, l->path);
 	lock_take(&l->lock);
 	old = l->own;
 	l->own = list;
@@ -198,10 +201,72 @@ logins_install(struct logins *l, struct slice text, uint64_t version, char error
 	logins_release(l, &own);
 	if (good) {
 		list->digest = digest_of(&list->users);
-		put_into_effect(l, list);
+		put_into_effect(l, list, l->path);
 	}
 	logins_release(l, &reference);
 	return good;
+}
+
+bool
+logins_change(struct logins *l, struct users *users)
+{
+	struct user_list *list = calloc(1, sizeof(*list));
+	const struct user_list *reference = list;
+
+	ASSERT(l->is_local && users->is_acl);
+	if (list == NULL)
+		return false;
+	*list = (struct user_list){.users = *users, .references = 1, .digest = digest_of(users)};
+	*users = (struct users){0};
+	put_into_effect(l, list, NULL);
+	logins_release(l, &reference);
+	return true;
+}
+
+bool
+logins_have_list(const struct logins *l)
+{
+	return l != NULL && load_relaxed(&l->list) != NULL;
+}
+
+bool
+logins_began_with_anybody(const struct logins *l)
+{
+	return l->began_with_anybody;
+}
+
+/* ---------------------------------------------------------------- waiting for the workers */
+
+/* Only a list of logins_change can be waited for, so the first list's workers are not counted. */
+static bool
+is_followed(const struct logins *l)
+{
+	lock_assert_held(&l->lock);
+	return l->server == NULL || l->list->workers >= l->server->worker_count;
+}
+
+void
+logins_count_worker(struct logins *l, const struct user_list *list)
+{
+	if (!l->is_local)
+		return;
+	lock_take(&l->lock);
+	((struct user_list *)(uintptr_t)list)->workers++;
+	if (is_followed(l))
+		(void)sem_post(&l->followed);
+	lock_release(&l->lock);
+}
+
+void
+logins_await_workers(struct logins *l)
+{
+	lock_take(&l->lock);
+	while (!is_followed(l)) {
+		lock_release(&l->lock);
+		(void)sem_wait(&l->followed);
+		lock_take(&l->lock);
+	}
+	lock_release(&l->lock);
 }
 
 /* ---------------------------------------------------------------- statistics */

@@ -28,7 +28,7 @@ admits_anybody(const struct server *server)
 	if (server->logins == NULL)
 		return true;
 	if ((list = logins_take_latest(server->logins)) == NULL)
-		return false;
+		return !server->auth_required;
 	admits = users_anybody(&list->users) != NULL;
 	logins_release(server->logins, &list);
 	return admits;

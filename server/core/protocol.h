@@ -94,6 +94,10 @@ struct protocol_ops {
 	 * while conn_may_log_in. NULL if the protocol has commands for logging in. */
 	bool (*log_in)(struct conn *c, const struct command *cmd);
 
+	/* With server.local_users, the user of C, which has a session, may have new rules. Ends C if
+	 * it has a subscription that they forbid. May be NULL. */
+	void (*user_changed)(struct conn *c);
+
 	/* For CMD_REPLICAS: the number of replicas that CMD wants to wait for. */
 	unsigned (*replicas)(const struct command *cmd);
 

@@ -6,6 +6,7 @@
 #include "auth/audited_keys.h"
 #include "base/assert.h"
 #include "server/core/counters.h"
+#include "server/core/logins.h"
 #include "server/core/worker.h"
 #include "server/settings/settings.h"
 
@@ -23,7 +24,8 @@ server_init(struct server *server)
 	    .strict = s->strict,
 	    .sasl = s->sasl || settings_have_users(s),
 	};
-	server->auth_required = server->logins != NULL;
+	server->auth_required =
+	    server->local_users != NULL ? logins_have_list(server->logins) : server->logins != NULL;
 	server->workers = NULL;
 	server->worker_count = 0;
 	conn_handlers_init(server->handlers);

@@ -43,6 +43,7 @@ struct journal;
 struct link_start;
 struct listen;
 struct load_gate;
+struct local_users;
 struct logins;
 struct memory_question;
 struct pools;
@@ -250,6 +251,10 @@ struct server {
 	struct flash *flash;         /* NULL: no --flash */
 	struct load_gate *load_gate; /* NULL: the store is complete before there are workers */
 	struct server_hooks hooks;
+
+	/* NULL unless commands change the users of this server alone (server/resp/acl/local_users.h).
+	 * LOGINS then exist even without a login, and have no list until the first change. */
+	struct local_users *local_users;
 
 	/* membership sets these; NULL: the node is by itself. */
 	struct cluster *cluster;

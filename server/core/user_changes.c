@@ -85,6 +85,11 @@ log_change(const struct user *user, const char *change, const struct origin *ori
 		    (unsigned long long)origin->version);
 		return;
 	}
+	if (origin->path == NULL) {
+		log_notice(
+		    "user %.*s %s (by a command)", (int)user->name.len, user->name.ptr, change);
+		return;
+	}
 	log_notice("user %.*s %s (users file %s, owned by uid %u)", (int)user->name.len,
 	    user->name.ptr, change, origin->path, origin->owner);
 }

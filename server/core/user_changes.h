@@ -5,7 +5,7 @@
 #include "auth/users.h"
 
 /* Logs a notice for each user that was added, removed or changed between BEFORE and AFTER, which
- * was read from PATH, or is a VERSION of the cluster's users.
+ * was read from PATH, or is a VERSION of the cluster's users. With neither, a command has made AFTER.
  * Hashes are never logged. Any thread. */
 void user_changes_log(
     const struct users *before, const struct users *after, const char *path, uint64_t version);

@@ -318,6 +318,7 @@ recognise(struct conn *c, struct slice window, struct command *cmd, struct parse
 		c->protocol = PROTOCOL_BINARY;
 	else
 		c->protocol = PROTOCOL_TEXT;
+	conn_keep_admission(c);
 	return protocol_of(c)->parse(c, window, cmd, error);
 }
 

@@ -53,9 +53,10 @@ struct process {
 	struct listen *http_listen; /* NULL = --http was not given */
 	struct tokens *tokens;      /* NULL = --http-token was not given */
 	struct acceptor *acceptor;
-	struct tls *tls;         /* NULL = no socket wants TLS */
-	struct logins *logins;   /* NULL = no --users, -Y or -S */
-	struct cluster *cluster; /* NULL = a node by itself */
+	struct tls *tls;                 /* NULL = no socket wants TLS */
+	struct logins *logins;           /* NULL = no --users, -Y or -S */
+	struct cluster *cluster;         /* NULL = a node by itself */
+	struct local_users *local_users; /* see server.local_users */
 	struct server server;
 	struct maintain *maintain;
 	struct redis_load *redis_load;   /* NULL unless Redis' data has yet to be loaded */

@@ -85,7 +85,7 @@ static void
 log_in(struct conn *c, const struct slice login[2], login_reply *reply, const void *request,
     size_t size)
 {
-	if (c->worker->server->logins != NULL) {
+	if (worker_has_logins(c->worker)) {
 		conn_log_in(c, login[0], login[1], reply, request, size);
 	} else if (slice_equal(login[0], DEFAULT_USER)) {
 		reply(c, request, true);
@@ -100,7 +100,7 @@ default_has_no_password(const struct worker *w)
 {
 	const struct user *anybody = w->users != NULL ? users_anybody(&w->users->users) : NULL;
 
-	return w->server->logins == NULL || (anybody != NULL && anybody->is_implied);
+	return !worker_has_logins(w) || (anybody != NULL && anybody->is_implied);
 }
 
 void

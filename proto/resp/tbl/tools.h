@@ -45,7 +45,7 @@ RESP(ACL, "acl", SERVER, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
 RESP(ACL_CAT, "acl|cat", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, acl_cat,
     "[category]", "Lists Redis' categories of commands, or the commands in one.")
 RESP(ACL_DELUSER, "acl|deluser", SERVER, -3, 0, 0, 0, 0, ADMINISTER, OTHER, acl_change,
-    "username [username ...]", "Removes users from all nodes, and disconnects them. Requires --cluster-users.")
+    "username [username ...]", "Removes users, and disconnects them. Requires a standalone redis-server, or --cluster-users.")
 RESP(ACL_DRYRUN, "acl|dryrun", SERVER, -4, 0, 0, 0, RESP_SECRET, ADMINISTER, OTHER, acl_dryrun,
     "username command [arg [arg ...]]", "Returns whether a user may run a command, without running it.")
 RESP(ACL_GENPASS, "acl|genpass", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, acl_genpass,
@@ -57,13 +57,13 @@ RESP(ACL_HELP, "acl|help", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
 RESP(ACL_LIST, "acl|list", SERVER, 2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, acl_list,
     "", "Returns this node's users with their rules.")
 RESP(ACL_LOAD, "acl|load", SERVER, 2, 0, 0, 0, 0, ADMINISTER, OTHER, acl_change,
-    "", "Is not supported: the error says where users are defined.")
+    "", "Replaces the users by those of the aclfile. Requires a standalone redis-server.")
 RESP(ACL_LOG, "acl|log", SERVER, -2, 0, 0, 0, 0, ADMINISTER, OTHER, acl_log,
     "[count | RESET]", "Returns or clears this node's latest refused commands and failed logins.")
 RESP(ACL_SAVE, "acl|save", SERVER, 2, 0, 0, 0, 0, ADMINISTER, OTHER, acl_change,
-    "", "Checks that a majority of the nodes has saved the users. Requires --cluster-users.")
+    "", "Writes the aclfile of a standalone redis-server. With --cluster-users, checks that a majority of the nodes has saved the users.")
 RESP(ACL_SETUSER, "acl|setuser", SERVER, -3, 0, 0, 0, RESP_SECRET, ADMINISTER, OTHER, acl_change,
-    "username [rule [rule ...]]", "Creates or changes a user on all nodes. Requires --cluster-users.")
+    "username [rule [rule ...]]", "Creates or changes a user. Requires a standalone redis-server, or --cluster-users.")
 RESP(ACL_USERS, "acl|users", SERVER, 2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, acl_list,
     "", "Returns the names of this node's users.")
 RESP(ACL_WHOAMI, "acl|whoami", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, acl_whoami,
@@ -139,7 +139,7 @@ RESP(CONFIG_HELP, "config|help", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
 RESP(CONFIG_RESETSTAT, "config|resetstat", SERVER, 2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, config_resetstat,
     "", "Resets the statistics of this node.")
 RESP(CONFIG_REWRITE, "config|rewrite", SERVER, 2, 0, 0, 0, CMD_ADMIN | RESP_NO_MULTI, ADMINISTER, OTHER, config_rewrite,
-    "", "Saves this node's changed settings for all nodes, as ringctl config set does. It changes no configuration file.")
+    "", "Saves this node's changed settings for all nodes, as ringctl config set does. A standalone redis-server also writes changed users to its configuration file.")
 RESP(CONFIG_SET, "config|set", SERVER, -4, 0, 0, 0, 0, NOTHING, OTHER, config_set,
     "parameter value [parameter value ...]",
     "Changes settings. notify-keyspace-events requires the permission watch, and all others administer.")

@@ -69,7 +69,7 @@ roll_init(struct roll *r, struct conn *c)
 	if (w->users != NULL) {
 		r->source = &w->users->users;
 		add_list(r, r->source);
-	} else if (w->server->logins != NULL) {
+	} else if (worker_has_logins(w)) {
 		logins_names(w->server->logins, &r->names);
 		for (struct slice rest = buffer_bytes(&r->names);
 		     slice_take_counted(&rest, &user.name);)
