@@ -92,14 +92,26 @@ machine_cgroup_memory(const char *root)
 	return lowest;
 }
 
+static uint64_t
+physical_memory(void)
+{
+	return (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+uint64_t
+machine_container_memory(void)
+{
+	const uint64_t limit = machine_cgroup_memory("");
+
+	return limit < physical_memory() ? limit : 0;
+}
+
 uint64_t
 machine_memory(void)
 {
-	const uint64_t physical =
-	    (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
-	const uint64_t limit = machine_cgroup_memory("");
+	const uint64_t limit = machine_container_memory();
 
-	return MIN(physical, limit);
+	return limit != 0 ? limit : physical_memory();
 }
 
 /* MemAvailable of proc(5), or UINT64_MAX. */

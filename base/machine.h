@@ -7,8 +7,11 @@
 /* In bytes: the physical memory, or the limit of the process' cgroup if that is lower. */
 uint64_t machine_memory(void);
 
-/* The same, but at most what other processes had left at the first call, which must precede the
- * start of other threads that call it. */
+/* That limit of the cgroup, or 0 if it is not lower. */
+uint64_t machine_container_memory(void);
+
+/* The same as machine_memory, but at most what other processes had left at the first call, which
+ * must precede the start of other threads that call it. */
 uint64_t machine_memory_at_start(void);
 
 /* The lowest memory limit of the process' cgroup and its ancestors, in version 1 or 2 (cgroups(7)),

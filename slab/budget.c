@@ -1,6 +1,8 @@
 /* slab/budget.c: see budget.h. */
 #include "slab/budget.h"
 
+#include <sys/param.h>
+
 #include "slab/class.h"
 #include "slab/evict.h"
 #include "slab/ghost.h"
@@ -65,7 +67,11 @@ pages_due(const struct store *st) REQUIRES(st->pages_lock)
 
 	if (extra > allowance + st->options.process_overhead)
 		allowance = extra - st->options.process_overhead;
-	if (limit < LIMIT_LEAST || tables <= allowance)
+	if (limit < LIMIT_LEAST)
+		allowance = SIZE_MAX;
+	if (st->room != 0)
+		allowance = MIN(allowance, st->room - MIN(st->room, limit));
+	if (tables <= allowance)
 		return 0;
 	/* A policy that protects some items can give up only pages that no class holds. */
 	if (held > 0) {
@@ -104,4 +110,25 @@ budget_maintenance(struct store *st)
 		if (due == 0 || !page_pool_trim(st))
 			return false;
 	return true;
+}
+
+void
+store_room_set(struct store *st, uint64_t bytes)
+{
+	lock_take(&st->pages_lock);
+	store_relaxed(&st->room, bytes);
+	lock_release(&st->pages_lock);
+}
+
+/* A free page keeps its memory, unless it lies above the limit. */
+uint64_t
+store_room_left(const struct store *st)
+{
+	const uint64_t room = load_relaxed(&st->room);
+	const uint32_t made = load_relaxed(&st->pages_made), held = load_relaxed(&st->pages_held);
+	const uint32_t limit = load_relaxed(&st->pages_limit);
+	const uint64_t pages = MIN(made, MAX(held, limit));
+	const uint64_t taken = (pages << st->page_shift) + tables_bytes(st);
+
+	return room != 0 ? room - MIN(room, taken) : UINT64_MAX;
 }

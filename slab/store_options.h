@@ -34,8 +34,7 @@ struct store_options {
 	size_t process_overhead;
 	size_t memory_max;    /* bytes that store_limit_set may raise it to; 0 = see there */
 	size_t item_size_max; /* bytes; the largest item: key, value and ITEM_OVERHEAD; 0 = 1 MiB */
-	size_t memory_ceiling;  /* bytes; see slab/headroom/memory_ceiling.h. 0 = none */
-	bool ceiling_on_demand; /* the ceiling begins with the first pool that keeps items */
+	size_t memory_ceiling; /* bytes; see slab/headroom/memory_ceiling.h. 0 = none */
 	/* bytes; the largest item that was accepted before, if that can exceed item_size_max */
 	size_t item_size_ceiling;
 	size_t item_size_common; /* bytes; see item_limit.h; 0 = item_size_max */

@@ -35,6 +35,7 @@ LOCK(WARM, 45, "which old servers of --warm-from are trusted; a fetched value is
 LOCK(NOTIFY, 46, "the settings that CONFIG SET changes on all nodes")
 LOCK(ANNOUNCERS, 47, "the links on which peers have announced all their subscriptions")
 LOCK(TOPICS, 48, "a share of the channels and patterns that have subscribers")
+LOCK(CONTAINER, 49, "the memory limit that is configured, and the one that fits the cgroup")
 LOCK(CLASS, 50, "the queues, free chunks and pages of one size class")
 LOCK(PAGES, 60, "the pool of free pages and the page table")
 LOCK(OVERFLOW, 65, "the pool of overflow buckets")

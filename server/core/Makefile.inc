@@ -10,6 +10,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/compat.h \
 	server/core/conn.c server/core/conn.h \
 	server/core/conn_io.h \
+	server/core/container.c server/core/container.h \
 	server/core/client_share.c server/core/client_share.h \
 	server/core/counters.c server/core/counters.h \
 	server/core/dismiss.c server/core/dismiss.h \

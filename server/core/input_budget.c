@@ -10,6 +10,7 @@
 
 #include "base/log.h"
 #include "base/log_limit.h"
+#include "server/core/container.h"
 #include "server/core/dismiss.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
@@ -54,7 +55,7 @@ input_budget_has_room(const struct server *server)
 {
 	const size_t held = __atomic_load_n(&server->input_held, __ATOMIC_SEQ_CST);
 
-	return held < peak_memory_budget(store_limit(server->store));
+	return container_has_budget(server->store, held);
 }
 
 bool

@@ -34,6 +34,7 @@ struct clock;
 struct cluster;
 struct command;
 struct command_routes;
+struct container;
 struct counter_baseline;
 struct errand;
 struct facts;
@@ -342,6 +343,8 @@ struct server {
 	const struct region_hooks *region_hooks; /* server/core/region_hooks.h */
 
 	struct health health; /* has its own lock */
+
+	struct container *container; /* the owner may set it: see container.h */
 
 	struct sampler *sampler; /* exec: see server/stats/memory.h */
 	struct checkup *checkup; /* exec: see server/stats/checkup.h */

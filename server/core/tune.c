@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "server/core/accept.h"
+#include "server/core/container.h"
 #include "server/core/latency.h"
 #include "server/core/server.h"
 #include "server/core/slow.h"
@@ -15,9 +16,14 @@
 bool
 tune_memory_limit(const struct server *server, uint64_t bytes)
 {
-	if (!store_limit_set(server->store, bytes))
+	if (server->container != NULL) {
+		if (!container_configure(server->container, bytes))
+			return false;
+	} else if (store_limit_set(server->store, bytes)) {
+		store_relaxed(&server->settings->memory_limit, bytes);
+	} else {
 		return false;
-	store_relaxed(&server->settings->memory_limit, bytes);
+	}
 	log_info("memory limit set to %" PRIu64 " megabytes", bytes >> 20);
 	return true;
 }
@@ -57,6 +63,8 @@ lift_memory_limit(const struct server *server)
 {
 	uint64_t bytes = server->settings->memory_fit;
 
+	if (container_lift(server->container))
+		return true;
 	while (bytes > store_limit(server->store) && !tune_memory_limit(server, bytes))
 		bytes /= 2;
 	return server->settings->memory_fit != 0;
@@ -91,6 +99,7 @@ set_eviction(const struct server *server, enum store_eviction eviction)
 		    store_eviction_name(eviction));
 	else
 		log_notice("eviction policy set to %s", store_eviction_name(eviction));
+	container_review(server->container);
 }
 
 /* A worker without an idle timeout may have no timer yet. */

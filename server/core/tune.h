@@ -8,7 +8,7 @@
 
 struct server;
 
-/* False, and nothing is changed, if store_limit_set refuses BYTES. */
+/* False, and nothing is changed, if container_configure refuses BYTES. */
 bool tune_memory_limit(const struct server *server, uint64_t bytes);
 
 /* Values above the maximum mean the maximum. */

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "server/core/accept.h"
 #include "server/core/clock.h"
+#include "server/core/container.h"
 #include "server/core/listen.h"
 #include "server/core/logins.h"
 #include "server/core/server.h"
@@ -179,6 +180,7 @@ static int
 make_server(struct process *p)
 {
 	p->server.store = p->store;
+	p->server.container = p->container;
 	p->server.journal = p->journal;
 	p->server.flash = p->flash;
 	p->server.pools = p->pools;
@@ -299,6 +301,7 @@ each_second(void *process)
 	struct process *p = process;
 
 	exec_second(&p->server);
+	container_review(p->container);
 	remotes_follow_files(p->remotes, false);
 }
 
@@ -343,6 +346,7 @@ static const struct step {
     {open_standard, NULL},
     {load_overrides, free_overrides},
     {raise_limits, NULL},
+    {fit_container, free_container},
     {check_user, NULL},
     {check_warm, NULL},
     {check_redis_data, end_redis_data},
@@ -361,6 +365,7 @@ static const struct step {
     {begin_redis_load, stop_dump_record},
     {vet_cluster, NULL},
     {start_log_file, NULL},
+    {log_container, NULL},
     {start_keeper, NULL},
     {listen_unprivileged, listen_end},
     {set_socket_group, NULL},
@@ -401,6 +406,8 @@ static const struct step {
 static const struct step check_steps[] = {
     {load_overrides, free_overrides},
     {check_limits, NULL},
+    {fit_container, free_container},
+    {log_container, NULL},
     {check_given_user, NULL},
     {listen_http, listen_http_end},
     {listen_privileged, listen_end},

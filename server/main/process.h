@@ -44,6 +44,7 @@ struct process {
 	struct live_settings live;
 	struct settings settings;
 	struct clock clock;
+	struct container *container;
 	struct store *store;
 	struct journal *journal; /* NULL = no --data-dir */
 	struct flash *flash;     /* NULL = no --flash */
@@ -78,6 +79,14 @@ struct process {
 int raise_limits(struct process *p);
 int check_limits(struct process *p);
 uint32_t provide_clients(void *process, uint32_t wanted);
+
+/* The steps that fit the memory limit to the cgroup, and that log the result. */
+int fit_container(struct process *p);
+void free_container(struct process *p);
+int log_container(struct process *p);
+
+/* Whether a pool that the server starts with has items that it may not evict. */
+bool starts_keeping_items(const struct settings *s);
 
 /* ---------------------------------------------------------------- process_store.c */
 

@@ -11,6 +11,7 @@
 
 #include "base/log.h"
 #include "base/machine.h"
+#include "server/core/container.h"
 #include "server/journal/peek.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
@@ -19,7 +20,6 @@
 #include "server/settings/peak_memory.h"
 #include "server/settings/profile.h"
 #include "server/settings/redis_ports.h"
-#include "slab/headroom/memory_ceiling.h"
 #include "slab/quota/quota_table.h"
 
 static bool
@@ -102,6 +102,9 @@ check_directories(struct process *p)
 static const char *
 origin_of(const struct process *p, enum setting_id id)
 {
+	if (id == SETTING_memory_limit &&
+	    p->settings.memory_limit < container_stats(p->container).configured)
+		return "the container's limit";
 	if (p->settings.given[id])
 		return p->configuration.origin[id] != NULL ? p->configuration.origin[id]
 							   : "another option";
@@ -188,21 +191,13 @@ report_regions(const struct process *p)
 	}
 }
 
-static uint64_t
-ceiling_at_start(const struct settings *s)
-{
-	struct quota_table table;
-
-	settings_pools(s, &table);
-	if (!peak_memory_always_has_ceiling(s) && !store_would_keep_items(&table, s->eviction))
-		return 0;
-	return peak_memory_ceiling(s, machine_memory());
-}
-
 int
 report_valid(struct process *p)
 {
-	const uint64_t ceiling = ceiling_at_start(&p->settings);
+	const uint64_t ceiling = starts_keeping_items(&p->settings)
+	    ? peak_memory_ceiling(&p->settings, machine_memory())
+	    : 0;
+	const struct container_stats container = container_stats(p->container);
 	const struct peak_memory memory = peak_memory_of(&p->settings, ceiling);
 	const bool is_chosen = p->settings.memory_ceiling != 0;
 	/* The default ceiling follows what is provided. */
@@ -227,5 +222,10 @@ report_valid(struct process *p)
 		    (unsigned long long)(memory.at_ceiling - memory.steady) >> 20,
 		    (unsigned long long)ceiling >> 20,
 		    is_chosen ? "" : ", or less if other processes use memory");
+	if (container.memory != 0)
+		(void)fprintf(stderr,
+		    "container: %llu MiB, of which a full server needs %llu MiB\n",
+		    (unsigned long long)container.memory >> 20,
+		    (unsigned long long)howmany(container.needed, 1u << 20));
 	return 0;
 }

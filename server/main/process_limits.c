@@ -1,8 +1,12 @@
-/* server/main/process_limits.c: fits the number of clients to the limit on open files. See
- * process.h. */
+/* server/main/process_limits.c: fits the number of clients to the limit on open files, and the
+ * memory limit to the cgroup. See process.h. */
+#include <sysexits.h>
+
 #include "base/log.h"
+#include "server/core/container.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
+#include "slab/headroom/memory_ceiling.h"
 
 /* Like Redis, the profile lowers its default to what is possible. */
 int
@@ -34,4 +38,48 @@ provide_clients(void *process, uint32_t wanted)
 	const struct process *p = process;
 
 	return daemon_provide_clients(&p->settings, wanted);
+}
+
+/* ---------------------------------------------------------------- memory */
+
+static bool
+is_standalone(const struct settings *s)
+{
+	return s->peers == NULL && s->join == NULL;
+}
+
+bool
+starts_keeping_items(const struct settings *s)
+{
+	struct quota_table table;
+
+	if (s->sidecar)
+		return false;
+	pools_peek_table(s, is_standalone(s) ? 0 : POOLS_LAST_NODE, &table);
+	return store_would_keep_items(&table, s->eviction);
+}
+
+int
+fit_container(struct process *p)
+{
+	struct settings *s = &p->settings;
+	const bool is_redis = p->configuration.arguments.is_redis_server && is_standalone(s);
+
+	if ((p->container = container_new(s, is_redis, starts_keeping_items(s))) != NULL)
+		return 0;
+	log_error("out of memory");
+	return EX_OSERR;
+}
+
+void
+free_container(struct process *p)
+{
+	container_free(&p->container);
+}
+
+int
+log_container(struct process *p)
+{
+	container_log(p->container);
+	return 0;
 }

@@ -156,9 +156,7 @@ may_set(const struct process *p, const struct settings *next, enum setting_id id
 static uint64_t
 memory_for_load(const struct settings *s)
 {
-	const uint64_t ceiling = peak_memory_ceiling(s, machine_memory_at_start());
-
-	return ceiling != 0 ? ceiling : s->memory_limit;
+	return peak_memory_ceiling(s, machine_memory_at_start());
 }
 
 /* A node that does not evict keeps its items under a lower limit, but must load them again. A

@@ -11,6 +11,7 @@
 #include "base/atomics.h"
 #include "base/log.h"
 #include "server/core/accept.h"
+#include "server/core/container.h"
 #include "server/core/latency.h"
 #include "server/core/logins.h"
 #include "server/journal/journal.h"
@@ -72,6 +73,14 @@ holds_largest_item(const struct process *p, uint64_t bytes)
 	    (settings_replace_redis(&p->settings) && !p->settings.given[SETTING_item_size_max]);
 }
 
+static bool
+configure_memory(struct process *p, const struct settings *fresh)
+{
+	if (!fresh->given[SETTING_memory_limit] && container_lift(p->container))
+		return true;
+	return container_configure(p->container, fresh->memory_limit);
+}
+
 /* Passes a new value on to the subsystems that keep a copy. */
 static void
 propagate(struct process *p, const struct settings *fresh, enum setting_id id)
@@ -114,9 +123,10 @@ put_into_effect(struct process *p, const struct settings *fresh, enum setting_id
 		return shared_setting_supersede(
 			   &p->server, name, is_possible ? &value : NULL, stamp) &&
 		    is_possible;
-	if (settings_row(id)->effect != EFFECT_LIVE || !is_possible ||
-	    (id == SETTING_memory_limit && !store_limit_set(p->store, fresh->memory_limit)))
+	if (settings_row(id)->effect != EFFECT_LIVE || !is_possible)
 		return false;
+	if (id == SETTING_memory_limit)
+		return configure_memory(p, fresh);
 	(void)settings_copy(&p->settings, fresh, id);
 	propagate(p, fresh, id);
 	return true;
@@ -323,10 +333,12 @@ begin_live_settings(struct process *p)
 			(void)shared_setting_supersede(&p->server, name, NULL, live->stamp[id]);
 	}
 	take_stock(p);
-	if (settings_copy_all(&live->expected, &p->settings))
-		return 0;
-	log_error("out of memory");
-	return EX_OSERR;
+	if (!settings_copy_all(&live->expected, &p->settings)) {
+		log_error("out of memory");
+		return EX_OSERR;
+	}
+	live->expected.memory_limit = container_stats(p->container).configured;
+	return 0;
 }
 
 void
@@ -360,7 +372,7 @@ resize_store(struct process *p, const struct effective *next, char *error)
 	if (!holds_largest_item(p, bytes))
 		return fail(error,
 		    "memory-limit must be at least twice the max-item-size that the server started with");
-	return store_limit_set(p->store, bytes) ||
+	return configure_memory(p, &next->settings) ||
 	    fail(error, "memory-limit cannot grow to %llu MB while the server runs; restart it",
 		(unsigned long long)bytes >> 20);
 }

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/losses.h"
 #include "server/command/delivery.h"
+#include "server/core/container.h"
 #include "server/flash/flash.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
@@ -88,6 +89,7 @@ prepare_store(struct process *p)
 		    "not enough space for %s.meta, so the cache will not survive a restart; make the tmpfs a few megabytes larger than -m",
 		    s->memory_file);
 	store_automove_set(p->store, s->slab_automove);
+	container_attach(p->container, p->store);
 	flash_attach(p->flash, p->store);
 	status = load_pools(p);
 	if (status == 0 && p->journal != NULL)

@@ -4,7 +4,6 @@
 #include <sys/param.h>
 
 #include "server/settings/flash_option.h"
-#include "server/settings/profile.h"
 #include "server/settings/settings.h"
 #include "slab/headroom/memory_ceiling.h"
 #include "slab/headroom/write_reserve.h"
@@ -98,12 +97,6 @@ can_exceed_limit(const struct settings *s)
 	return has_peers(s) || s->data_dir != NULL;
 }
 
-bool
-peak_memory_always_has_ceiling(const struct settings *s)
-{
-	return s->memory_ceiling != 0 || s->durable || settings_replace_redis(s);
-}
-
 uint64_t
 peak_memory_ceiling(const struct settings *s, uint64_t memory)
 {
@@ -112,7 +105,7 @@ peak_memory_ceiling(const struct settings *s, uint64_t memory)
 	    MAX(memory / 8, BUDGETS_LEAST);
 	const uint64_t above = (memory - MIN(memory, taken)) / 5 * 4 / MIB * MIB;
 
-	if (s->sidecar || (!peak_memory_always_has_ceiling(s) && !profile_is_strict()))
+	if (s->sidecar)
 		return 0;
 	if (!can_exceed_limit(s))
 		return limit;
@@ -121,29 +114,66 @@ peak_memory_ceiling(const struct settings *s, uint64_t memory)
 	return MIN(limit + above, memory_ceiling_mappable(limit));
 }
 
-static bool
-fits(const struct settings *s, uint64_t limit, uint64_t memory)
+/* ---------------------------------------------------------------- the limit that fits */
+
+/* The kernel's tables and sockets, dirty pages, and clients' buffers. */
+#define MARGIN_PART  32u
+#define MARGIN_LEAST (4 * MIB)
+
+#define LIMIT_LEAST (8 * MIB)
+
+static uint64_t
+full_size(const struct settings *s, uint64_t sized_for, uint64_t limit, bool has_reserve)
 {
 	struct settings trial = *s;
 
-	trial.memory_limit = limit;
+	trial.memory_limit = MAX(limit, sized_for);
 	trial.replication_backlog = settings_backlog(&trial);
-	return peak_memory_of(&trial, 0).steady + write_reserve_size_for(limit) <=
-	    memory - memory / 4;
+	return peak_memory_steady(&trial, limit) +
+	    (has_reserve ? write_reserve_size_for(limit) : 0);
+}
+
+uint64_t
+peak_memory_needed(const struct settings *s, uint64_t sized_for, uint64_t limit, bool has_reserve)
+{
+	const uint64_t bytes = full_size(s, sized_for, limit, has_reserve);
+
+	return bytes + MAX(bytes / MARGIN_PART, MARGIN_LEAST);
+}
+
+uint64_t
+peak_memory_largest(const struct settings *s, uint64_t sized_for, uint64_t memory, bool has_reserve)
+{
+	const uint64_t most = (uint64_t)settings_row(SETTING_memory_limit)->max;
+	uint64_t limit = LIMIT_LEAST;
+
+	for (uint64_t step = most; step >= MIB; step /= 2)
+		if (limit + step <= most &&
+		    peak_memory_needed(s, sized_for, limit + step, has_reserve) <= memory)
+			limit += step;
+	return limit;
 }
 
 /* There are eight steps from one power of two to the next, so the result rarely changes when a new
  * kernel keeps a little more memory for itself. */
-uint64_t
-peak_memory_fit(const struct settings *s, uint64_t memory)
+static uint64_t
+share_of_machine(const struct settings *s, uint64_t memory)
 {
 	const uint64_t most = (uint64_t)settings_row(SETTING_memory_limit)->max;
-	uint64_t limit = 8 * MIB, step = MIB;
+	uint64_t limit = LIMIT_LEAST, step = MIB;
 
-	while (limit < most && fits(s, limit + step, memory)) {
+	while (limit < most && full_size(s, 0, limit + step, true) <= memory - memory / 4) {
 		limit += step;
 		if (limit == 16 * step)
 			step *= 2;
 	}
 	return limit;
+}
+
+uint64_t
+peak_memory_fit(const struct settings *s, uint64_t memory, bool is_container)
+{
+	if (is_container && !has_peers(s))
+		return peak_memory_largest(s, 0, memory, true);
+	return share_of_machine(s, memory);
 }

@@ -23,16 +23,25 @@ uint64_t peak_memory_steady(const struct settings *s, uint64_t items);
 /* CEILING is that of peak_memory_ceiling. */
 struct peak_memory peak_memory_of(const struct settings *s, uint64_t ceiling);
 
-/* The memory ceiling (slab/headroom/memory_ceiling.h) of a process that may use MEMORY bytes, or 0 if it has
- * none. By default, a node at its ceiling leaves an eighth of MEMORY for the budgets. */
+/* The memory ceiling (slab/headroom/memory_ceiling.h) of a process that may use MEMORY bytes, once
+ * a pool keeps items; 0 on a sidecar. By default, a node at its ceiling leaves an eighth of MEMORY
+ * for the budgets. It is the memory limit itself if the node has neither peers nor a journal, or
+ * cannot grow. */
 uint64_t peak_memory_ceiling(const struct settings *s, uint64_t memory);
 
-/* If not, only strict readiness gives a node that ceiling, and only once a pool keeps items. */
-bool peak_memory_always_has_ceiling(const struct settings *s);
+/* The smallest cgroup limit for a full node with the memory limit LIMIT, and its write reserve if it
+ * HAS_RESERVE. SIZED_FOR is the limit with which a running node has started, or 0. */
+uint64_t peak_memory_needed(
+    const struct settings *s, uint64_t sized_for, uint64_t limit, bool has_reserve);
 
-/* The largest memory limit, of at least 8 MiB, with which a full node and its reserve take three
- * quarters of MEMORY. The last quarter is for the budgets. No LIVE setting of S matters. */
-uint64_t peak_memory_fit(const struct settings *s, uint64_t memory);
+/* The inverse: the largest limit that fits MEMORY, in whole MiB, but at least 8 MiB. */
+uint64_t peak_memory_largest(
+    const struct settings *s, uint64_t sized_for, uint64_t memory, bool has_reserve);
+
+/* The default memory limit of a Redis profile. A standalone server has a container to itself, and
+ * takes all that fits. Otherwise a full node and its reserve take three quarters of MEMORY, and leave
+ * the rest to other processes, or to replication and the ceiling. No LIVE setting of S matters. */
+uint64_t peak_memory_fit(const struct settings *s, uint64_t memory, bool is_container);
 
 /* The size of the journal's buffer: a power of two. It grows with the workers, which fill it faster
  * while the disk stalls, but not beyond a sixteenth of the memory limit. A durable log always has

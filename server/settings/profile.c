@@ -77,9 +77,9 @@ script_memory_for(const struct settings *s)
 }
 
 void
-profile_apply(struct settings *s, uint64_t memory)
+profile_apply(struct settings *s, uint64_t memory, bool is_container)
 {
-	const uint64_t fit = peak_memory_fit(s, memory);
+	const uint64_t fit = peak_memory_fit(s, memory, is_container);
 
 	s->memory_fit = s->sidecar ? MIN(fit, SIDECAR_MEMORY) : fit;
 #define DEFAULT(symbol, value) s->symbol = s->given[SETTING_##symbol] ? s->symbol : (value);

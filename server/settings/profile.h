@@ -8,8 +8,9 @@
 /* The default of --redis-version. The setting itself stays NULL, because it would own a string. */
 #define PROFILE_REDIS_VERSION "7.4.0"
 
-/* Fills in the defaults for a process that may use MEMORY bytes. It allocates nothing. */
-void profile_apply(struct settings *s, uint64_t memory);
+/* Fills in the defaults for a process that may use MEMORY bytes, of a cgroup if IS_CONTAINER. It
+ * allocates nothing. */
+void profile_apply(struct settings *s, uint64_t memory, bool is_container);
 
 /* If -I of S follows -m, returns its highest default in release 0.4.0. Otherwise 0. */
 uint64_t profile_common_item_size(const struct settings *s);

@@ -385,7 +385,7 @@ settings_check(struct settings *s, char *error)
 
 	apply_durable_defaults(s); /* first, because the profile's durability is the weaker form */
 	if (settings_replace_redis(s))
-		profile_apply(s, machine_memory());
+		profile_apply(s, machine_memory(), machine_container_memory() != 0);
 	if (!check_durable(s, error) || !check_sidecar(s, error) || !check_sizes(s, error) ||
 	    !check_authentication(s, error) || !check_cluster(s, error) || !check_journal(s, error))
 		return false;

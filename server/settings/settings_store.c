@@ -29,7 +29,6 @@ settings_store_options(const struct settings *s, struct store_options *options)
 	*options = (struct store_options){
 	    .memory_limit = s->memory_limit,
 	    .memory_ceiling = peak_memory_ceiling(s, machine_memory_at_start()),
-	    .ceiling_on_demand = !peak_memory_always_has_ceiling(s),
 	    .item_size_ceiling = profile_item_ceiling(s),
 	    .item_size_common = profile_common_item_size(s),
 	    .process_overhead = process_overhead(s),

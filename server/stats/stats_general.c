@@ -15,6 +15,7 @@
 #include "proto/escape.h"
 #include "server/core/accept.h"
 #include "server/core/clock.h"
+#include "server/core/container.h"
 #include "server/core/counters.h"
 #include "server/core/region_hooks.h"
 #include "server/core/worker.h"
@@ -127,6 +128,7 @@ stats_general(struct conn *c, struct stats_sink *sink)
 	struct counters sum;
 	const struct health_report health = health_read(c->worker->server);
 	const struct compressor_stats compressed = compressor_stats(server->store);
+	const struct container_stats container = container_stats(server->container);
 	char buffer[SECONDS_TEXT_MAX];
 
 	(void)getrusage(RUSAGE_SELF, &usage);
@@ -251,6 +253,12 @@ stats_spell_option(const struct server *server, unsigned id, char *buffer)
 	if (id == SETTING_remote && server->region != NULL) {
 		server->region_hooks->print_remotes(server->region, buffer, QUOTA_TABLE_TEXT_SIZE);
 		return buffer[0] != '\0' ? buffer : "NULL";
+	}
+	if (id == SETTING_memory_limit && server->container != NULL) {
+		const struct settings own = {
+		    .memory_limit = container_stats(server->container).configured};
+
+		return settings_spell(&own, id, buffer);
 	}
 	if (id != SETTING_pool || server->pools == NULL)
 		return settings_spell(server->settings, id, buffer);

@@ -2,6 +2,7 @@
 #include "server/txn/budget.h"
 
 #include "base/atomics.h"
+#include "server/core/container.h"
 #include "server/core/server.h"
 #include "slab/store.h"
 
@@ -16,7 +17,7 @@ counted(size_t bytes)
 static bool
 fits(const struct server *server, size_t held)
 {
-	return held < peak_memory_budget(store_limit(server->store));
+	return container_has_budget(server->store, held);
 }
 
 bool

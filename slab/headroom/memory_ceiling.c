@@ -43,9 +43,7 @@ memory_ceiling_review(struct store *st)
 	const uint32_t wanted = (uint32_t)(st->options.memory_ceiling >> st->page_shift);
 	const uint32_t most = st->pages_max - write_reserve_pages(st);
 
-	if (wanted == 0 || memory_ceiling_exists(st))
-		return;
-	if (st->options.ceiling_on_demand && !store_keeps_items(st))
+	if (wanted == 0 || memory_ceiling_exists(st) || !store_keeps_items(st))
 		return;
 	store_relaxed(&st->pages_ceiling, MAX(st->pages_limit, MIN(wanted, most)));
 }

@@ -13,9 +13,9 @@
  * comes on top of what the store holds, so removals work even at the ceiling. Maintenance returns
  * the pages above the limit to the system as they become free.
  *
- * A store has a ceiling if store_options.memory_ceiling is set. With ceiling_on_demand, the ceiling
- * begins when a pool first keeps items, and then stays. Any thread that has joined the store may call
- * the functions, with no lock held unless noted. */
+ * If store_options.memory_ceiling is set, the ceiling begins when a pool first keeps items, and then
+ * stays. Any thread that has joined the store may call the functions, with no lock held unless
+ * noted. */
 #ifndef SLAB_HEADROOM_MEMORY_CEILING_H
 #define SLAB_HEADROOM_MEMORY_CEILING_H
 

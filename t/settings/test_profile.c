@@ -84,7 +84,7 @@ limit_for(uint64_t memory)
 	struct settings s;
 
 	settings_init(&s);
-	profile_apply(&s, memory);
+	profile_apply(&s, memory, false);
 	return s.memory_limit;
 }
 
@@ -119,7 +119,7 @@ Test(profile, a_full_durable_node_leaves_a_quarter_of_the_memory)
 
 		settings_init(&s);
 		s.peers = s.data_dir = text;
-		profile_apply(&s, memory);
+		profile_apply(&s, memory, false);
 		s.replication_backlog = settings_backlog(&s);
 		cr_assert_leq(peak_memory_of(&s, 0).steady, memory - memory / 4);
 		cr_assert_geq(peak_memory_of(&s, 0).steady, memory / 2);
@@ -139,8 +139,6 @@ Test(profile, a_node_at_its_default_ceiling_leaves_an_eighth_of_the_memory)
 			s.peers = s.data_dir = text;
 			s.memory_limit = memory / part;
 			s.replication_backlog = settings_backlog(&s) / 2;
-			cr_assert_eq(peak_memory_ceiling(&s, memory), 0, "a cache has none");
-			s.durable = true;
 			ceiling = peak_memory_ceiling(&s, memory);
 			cr_assert_geq(ceiling, s.memory_limit);
 			cr_assert_geq(ceiling, memory < 16384 * MIB ? memory / 2 : 8192 * MIB);

@@ -6,13 +6,11 @@
 
 #include "base/atomics.h"
 #include "base/log.h"
-#include "base/machine.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
 #include "server/membership/impl.h"
 #include "server/membership/status/peer_view.h"
 #include "server/membership/status/unsafe.h"
-#include "server/settings/peak_memory.h"
 #include "server/settings/profile.h"
 #include "server/settings/settings.h"
 
@@ -29,19 +27,6 @@ struct strict {
 	uint64_t logged_at;
 };
 
-/* A container that is killed for its memory cannot say so itself. */
-static void
-warn_of_low_limit(const struct settings *s)
-{
-	const uint64_t needed = peak_memory_steady(s, s->memory_limit), limit = machine_memory();
-
-	if (needed > limit && !s->witness)
-		log_warn(
-		    "this node needs %llu MB when it is full, but its container or machine has "
-		    "%llu MB, so it may be killed (OOMKilled). Raise that limit, or lower -m",
-		    (unsigned long long)needed >> 20, (unsigned long long)limit >> 20);
-}
-
 bool
 strict_init(struct membership_thread *t)
 {
@@ -51,7 +36,6 @@ strict_init(struct membership_thread *t)
 		return false;
 	peer_viewer_init(&t->strict->viewer);
 	t->strict->is_held_back = true;
-	warn_of_low_limit(t->cluster->server->settings);
 	return true;
 }
 

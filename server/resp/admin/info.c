@@ -15,6 +15,7 @@
 #include "base/number.h"
 #include "server/core/accept.h"
 #include "server/core/clock.h"
+#include "server/core/container.h"
 #include "server/forward/keyspace.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
@@ -184,6 +185,7 @@ static void
 write_own_memory(struct info *info, const struct cluster_worker *cw)
 {
 	const struct store_stats *store = &info->store;
+	const struct container_stats container = container_stats(info->server->container);
 	const uint64_t resident = recent_resident();
 
 	bytes(info, "used_memory", store->bytes);
@@ -201,6 +203,9 @@ write_own_memory(struct info *info, const struct cluster_worker *cw)
 	buffer_printf(
 	    &info->text, "mem_fragmentation_ratio:%.2f\r\n", ratio(resident, store->bytes));
 	text(info, "mem_allocator", "slab");
+	number(info, "ringcache_maxmemory_configured", container.configured);
+	number(info, "ringcache_container_memory", container.memory);
+	number(info, "ringcache_container_memory_needed", container.needed);
 	if (cw != NULL && cw->self != CLUSTER_NOT_LISTED && topology_is_single(cw->topology)) {
 		const struct slice name = topology_node_name(cw->topology, cw->self);
 

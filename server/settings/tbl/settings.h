@@ -295,7 +295,7 @@ SETTING(eviction, EVICTION, OWN, ACTS, 0, "eviction", STORE_EVICT_S3FIFO, 0, 0, 
     "eviction", NULL, "eviction policy when memory is full")
 SETTING(memory_ceiling, SIZE, OWN, ACTS, 0, "memory-ceiling", 0, 0, 16.0 * MIB * MIB, "megabytes", NULL, NULL,
     "item memory that replication and the load of a journal may use in pools that do not evict; -m then limits only clients' writes. "
-    "It is never below -m. With --durable or a Redis profile, 0 means as much as fits the cgroup or machine")
+    "It is never below -m. 0 means as much as fits the cgroup or machine")
 SETTING(memory_fit, SIZE, STATE, ACTS, 0, NULL, 0, 0, 16.0 * MIB * MIB, "megabytes", NULL, NULL,
     "with --profile=redis, the memory limit that fits the machine")
 SETTING(first_eviction, EVICTION, STATE, ACTS, 0, NULL, STORE_EVICT_S3FIFO, 0, 0, "policy", NULL, NULL,

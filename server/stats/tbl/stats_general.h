@@ -72,6 +72,11 @@ COUNTED_IF(load_relaxed(&server->settings->idle_timeout) > 0, idle_kicks)
 COUNTED(bytes_read)
 COUNTED(bytes_written)
 STAT(limit_maxbytes, GAUGE, "bytes", store.memory_limit, "memory limit for items (-m)")
+STAT(memory_configured_bytes, GAUGE, "bytes", container.configured,
+    "memory limit for items before it was fitted to the container")
+STAT(memory_container_bytes, GAUGE, "bytes", container.memory, "memory limit of the cgroup, or 0")
+STAT(memory_needed_bytes, GAUGE, "bytes", container.needed,
+    "memory limit of the cgroup that the server needs when it is full")
 STAT(memory_ceiling_bytes, GAUGE, "bytes", store.memory_ceiling,
     "item memory that replication and the load of a journal may use (--memory-ceiling), or 0")
 STAT(memory_above_limit_bytes, GAUGE, "bytes", store.memory_above_limit,
