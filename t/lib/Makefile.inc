@@ -46,6 +46,7 @@ EXTRA_DIST += \
 	t/lib/pops.py \
 	t/lib/preload.py \
 	t/lib/random.h \
+	t/lib/redis_box.py \
 	t/lib/redis_nodes.py \
 	t/lib/redis_model.py \
 	t/lib/redis_servers.py \

@@ -8,6 +8,7 @@ LONG_UNIT = \
 LONG_SCRIPT_TESTS = \
 	t/long/arm64.py \
 	t/long/busy_worker.py \
+	t/long/containers.py \
 	t/long/database_groups.py \
 	t/long/durable_rules.py \
 	t/long/growing_values.py \

@@ -284,7 +284,7 @@ def only_a_pool_that_keeps_items_counts_for_the_ceiling():
     secret = testlib.Secret()
     for options, has_ceiling in (([], False), ([KEPT], True), (["-M"], True)):
         status, text = testlib.run("--check-config", "-u", "nobody", "--peers=a=127.0.0.1:1,b=127.0.0.1:2", "--node=a", "--secret=" + secret.name,
-                                   *options, env={"RINGCACHED_READINESS": "strict"})
+                                   *options)
         assert status == 0 and ("memory ceiling" in text) == has_ceiling, text
 
 

@@ -31,6 +31,18 @@ def one_key_fills_the_limit():
             assert c.call("LLEN", "queue") == count
 
 
+def any_pool_that_keeps_items_has_the_ceiling():
+    for options in ["-M"], ["--pool=kept,prefix=queue,eviction=noeviction"]:
+        with tempfile.TemporaryDirectory() as data:
+            with testlib.ringcached(["--data-dir=" + data, "-m32", *options]) as server, Resp(server.port) as c:
+                push(c, "queue", 12000)
+            with testlib.ringcached(["--data-dir=" + data, "-m4", *options]) as server, Resp(server.port) as c:
+                assert c.call("LLEN", "queue") == 12000 and stat(server, "memory_above_limit_bytes") > 0
+    with tempfile.TemporaryDirectory() as data, with_journal(data, "-m16", "--eviction=lru") as server, Resp(server.port) as c:
+        assert stat(server, "memory_ceiling_bytes") == 0
+        assert c.call("CONFIG", "SET", "maxmemory-policy", "noeviction") == "OK" and stat(server, "memory_ceiling_bytes") > 16 * MIB
+
+
 def a_restart_forgets_a_raised_limit():
     with tempfile.TemporaryDirectory() as data:
         with with_journal(data, "-m8") as server, Resp(server.port) as c:
@@ -110,6 +122,6 @@ def a_refused_start_names_a_size():
 
 
 if __name__ == "__main__":
-    voting.run([one_key_fills_the_limit, a_restart_forgets_a_raised_limit, the_log_exceeds_a_lowered_limit,
-                a_limit_falls_at_run_time, a_pool_loads_beyond_its_max, a_cache_evicts_only_down_to_a_lowered_limit,
-                a_refused_start_names_a_size], __doc__)
+    voting.run([one_key_fills_the_limit, any_pool_that_keeps_items_has_the_ceiling, a_restart_forgets_a_raised_limit,
+                the_log_exceeds_a_lowered_limit, a_limit_falls_at_run_time, a_pool_loads_beyond_its_max,
+                a_cache_evicts_only_down_to_a_lowered_limit, a_refused_start_names_a_size], __doc__)

@@ -147,3 +147,35 @@ Test(profile, a_node_at_its_default_ceiling_leaves_an_eighth_of_the_memory)
 		}
 	}
 }
+
+Test(profile, a_standalone_server_takes_all_that_fits_its_container)
+{
+	for (uint64_t memory = 64 * MIB; memory < MIB * MIB; memory += memory / 7) {
+		char text[] = "x";
+		struct settings s;
+
+		settings_init(&s);
+		s.data_dir = text;
+		profile_apply(&s, memory, true);
+		cr_assert_leq(peak_memory_needed(&s, 0, s.memory_limit, true), memory);
+		cr_assert_gt(peak_memory_needed(&s, 0, s.memory_limit + MIB, true), memory);
+		cr_assert_geq(s.memory_limit, peak_memory_fit(&s, memory, false));
+		s.peers = text;
+		cr_assert_eq(peak_memory_fit(&s, memory, true), peak_memory_fit(&s, memory, false));
+	}
+}
+
+/* With a lower default, a full server could not load its journal after the upgrade. */
+Test(profile, no_default_is_below_that_of_0_5_0)
+{
+	static const unsigned rows[][2] = {
+	    {64, 8}, {128, 36}, {256, 112}, {512, 256}, {4096, 2304}, {65536, 36864}};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct settings s;
+
+		settings_init(&s);
+		cr_assert_geq(peak_memory_fit(&s, rows[i][0] * MIB, true), rows[i][1] * MIB);
+		cr_assert_geq(peak_memory_fit(&s, rows[i][0] * MIB, false), rows[i][1] * MIB);
+	}
+}
