@@ -61,9 +61,9 @@ struct structure_stamp {
 	enum store_origin origin;
 };
 
-/* How a structure lies in memory (slab/tree/README.md). A packed structure has one of the first two
- * forms, and a tree one of the last two. */
-enum structure_form { FORM_PLAIN, FORM_DENSE, FORM_NODES };
+/* How a structure lies in memory (slab/tree/README.md). A packed structure is plain or dense, and a
+ * tree is dense or has nodes. For the last form, see struct outside_tree. */
+enum structure_form { FORM_PLAIN, FORM_NODES, FORM_DENSE, FORM_OUTSIDE };
 
 struct structure_state;
 
@@ -267,6 +267,18 @@ bool structure_draft_take(struct structure *draft, const struct store_key *key, 
  * empty draft deletes the item. Free the draft afterwards in any case. */
 enum structure_result structure_draft_link(
     struct structure *draft, store_guard *guard, void *context);
+
+/* ---------------------------------------------------------------- trees outside the store */
+
+/* The entries of a tree that its owner keeps elsewhere, such as in a file. STRUCTURE has IS_TREE, a
+ * TYPE, a COUNT and FORM_OUTSIDE, and is otherwise zeroed. Only structure_key, structure_value,
+ * structure_value_len and structure_find accept it, and call the functions here. */
+struct outside_tree {
+	struct structure structure; /* the first member */
+	struct slice (*key)(struct outside_tree *t, uint32_t rank);
+	struct slice (*value)(struct outside_tree *t, uint32_t rank);
+	bool (*find)(struct outside_tree *t, struct slice prefix, struct slice key, uint32_t *rank);
+};
 
 /* ---------------------------------------------------------------- views
  *

@@ -7,6 +7,7 @@ proto_libproto_a_SOURCES += \
 	proto/resp/rdb.c proto/resp/rdb.h \
 	proto/resp/rdb_input.c proto/resp/rdb_input.h \
 	proto/resp/rdb_pack.c proto/resp/rdb_pack.h \
+	proto/resp/rdb_file.c proto/resp/rdb_file.h \
 	proto/resp/rdb_writer.c proto/resp/rdb_writer.h \
 	proto/resp/keys.c proto/resp/keys.h \
 	proto/resp/number.c proto/resp/number.h \

@@ -1,10 +1,7 @@
 /* ringctl/export/rdb.c: an RDB file as a target; see export.h.
  *
- *	"REDIS0009"  aux fields  ([0xfe database] [0xfc expiry] type key value)*  0xff  CRC-64
- *
- * Keys come in no order, so the file selects a database whenever that changes. Its version is known
- * only after the last key: a regular file then gets a new head, and a pipe keeps the highest version
- * that the release loads.
+ * The file's version is known only after the last key: a regular file then gets a new head, and a
+ * pipe keeps the highest version that the release loads.
  */
 #include <stdio.h>
 #include <time.h>
@@ -15,12 +12,9 @@
 #include "config.h"
 
 #define BATCH_BYTES ((size_t)256 << 10)
-#define MAGIC_SIZE  9u
 
 /* The first aux field marks a file that a later export may replace. */
 #define OWN_MARK "\xfa\x0dringcache-ver"
-
-enum { OP_LIBRARY = 0xf5, OP_AUX = 0xfa, OP_EXPIRY = 0xfc, OP_SELECT = 0xfe, OP_END };
 
 struct rdb_output {
 	struct exporter *x;
@@ -31,44 +25,6 @@ struct rdb_output {
 	unsigned database;
 	enum rdb_version announced, needed;
 };
-
-/* ---------------------------------------------------------------- the checksum */
-
-/* Multiplies two polynomials modulo that of the CRC. Their highest bit is the coefficient of 1. */
-static uint64_t
-multiply(uint64_t a, uint64_t b)
-{
-	const uint64_t polynomial = UINT64_C(0x95ac9329ac4bc9b5);
-	uint64_t product = 0;
-
-	for (; a != 0; a <<= 1) {
-		product ^= a >> 63 ? b : 0;
-		b = b >> 1 ^ (b & 1 ? polynomial : 0);
-	}
-	return product;
-}
-
-/* Continues CRC over COUNT zero bytes, each of which multiplies it by x^8. */
-static uint64_t
-checksum_zeros(uint64_t crc, uint64_t count)
-{
-	for (uint64_t power = UINT64_C(1) << (63 - 8); count > 0; count >>= 1) {
-		crc = count & 1 ? multiply(crc, power) : crc;
-		power = multiply(power, power);
-	}
-	return crc;
-}
-
-/* ---------------------------------------------------------------- writing */
-
-static struct slice
-magic_of(char text[MAGIC_SIZE + 1], enum rdb_version version)
-{
-	if (version == RDB_VALKEY_9)
-		return SLICE_LITERAL("VALKEY080");
-	(void)snprintf(text, MAGIC_SIZE + 1, "REDIS%04u", (unsigned)version % 100);
-	return slice_of(text, MAGIC_SIZE);
-}
 
 static void
 write_bytes(struct rdb_output *r, struct slice bytes)
@@ -89,26 +45,12 @@ flush(void *target)
 	r->batch.len = 0;
 }
 
-static void
-put_byte(struct rdb_output *r, unsigned char byte)
-{
-	buffer_put(&r->batch, &byte, 1);
-}
-
-static void
-put_aux(struct rdb_output *r, const char *name, const char *value)
-{
-	put_byte(r, OP_AUX);
-	rdb_put_string(&r->batch, slice_of_string(name));
-	rdb_put_string(&r->batch, slice_of_string(value));
-}
-
 static bool
 is_own(struct slice head)
 {
-	if (head.len < MAGIC_SIZE)
+	if (head.len < RDB_FILE_MAGIC_SIZE)
 		return false;
-	slice_advance(&head, MAGIC_SIZE);
+	slice_advance(&head, RDB_FILE_MAGIC_SIZE);
 	return slice_has_prefix(head, OWN_MARK);
 }
 
@@ -127,10 +69,10 @@ open_rdb(struct exporter *x)
 	if (!x->o->dry_run)
 		outfile_init(&r->file, &kind, x->path, x->o->force);
 	x->regular_path = r->file.path;
-	buffer_append(&r->batch, magic_of(text, r->announced));
-	put_aux(r, "ringcache-ver", PACKAGE_VERSION);
+	buffer_append(&r->batch, rdb_file_magic(text, r->announced));
+	rdb_file_put_aux(&r->batch, "ringcache-ver", PACKAGE_VERSION);
 	(void)snprintf(text, sizeof(text), "%lld", (long long)time(NULL));
-	put_aux(r, "ctime", text);
+	rdb_file_put_aux(&r->batch, "ctime", text);
 	return r;
 }
 
@@ -144,15 +86,10 @@ put(void *target, const struct walk_item *original)
 	if (!convert(&r->converter, &item, &needs))
 		return;
 	r->needed = needs > r->needed ? needs : r->needed;
-	if (item.database != r->database) {
-		put_byte(r, OP_SELECT);
-		rdb_put_length(&r->batch, r->database = item.database);
-	}
-	if (item.expires_ms != 0) {
-		put_byte(r, OP_EXPIRY);
-		buffer_append_u64(&r->batch, item.expires_ms);
-	}
-	put_byte(r, item.kind == WALK_STRING ? RDB_TYPE_STRING : (unsigned char)item.value.ptr[0]);
+	if (item.database != r->database)
+		rdb_file_put_database(&r->batch, r->database = item.database);
+	rdb_file_put_type(&r->batch, item.expires_ms,
+	    item.kind == WALK_STRING ? RDB_TYPE_STRING : (unsigned char)item.value.ptr[0]);
 	rdb_put_string(&r->batch, item.key);
 	if (item.kind == WALK_STRING)
 		rdb_put_length(&r->batch, item.value.len);
@@ -177,22 +114,18 @@ put_library(void *target, struct slice name, struct slice code)
 		return;
 	}
 	r->needed = r->needed > RDB_REDIS_7_0 ? r->needed : RDB_REDIS_7_0;
-	put_byte(r, OP_LIBRARY);
+	rdb_file_put_byte(&r->batch, RDB_FILE_LIBRARY);
 	rdb_put_string(&r->batch, code);
 	r->x->libraries++;
 }
 
-/* A CRC is linear, so the new head's share can replace the old one's without a second pass. */
 static void
 lower_version(struct rdb_output *r)
 {
-	char old_text[MAGIC_SIZE + 1], new_text[MAGIC_SIZE + 1];
-	const struct slice head = magic_of(new_text, r->needed);
-	const uint64_t change =
-	    dump_checksum(0, magic_of(old_text, r->announced)) ^ dump_checksum(0, head);
+	char text[RDB_FILE_MAGIC_SIZE + 1];
 
-	outfile_rewrite_head(&r->file, head);
-	r->crc ^= checksum_zeros(change, r->file.position - MAGIC_SIZE);
+	outfile_rewrite_head(&r->file, rdb_file_magic(text, r->needed));
+	r->crc = rdb_file_change_version(r->crc, r->file.position, r->announced, r->needed);
 }
 
 static void
@@ -201,7 +134,7 @@ close_rdb(void *target)
 	struct rdb_output *r = target;
 	char crc[8];
 
-	put_byte(r, OP_END);
+	rdb_file_put_byte(&r->batch, RDB_FILE_END);
 	flush(r);
 	if (!r->x->o->dry_run) {
 		if (r->file.path != NULL)

@@ -2,16 +2,7 @@
 #ifndef RINGCTL_EXPORT_RELEASE_H
 #define RINGCTL_EXPORT_RELEASE_H
 
-#include "base/slice.h"
-
-/* Versions of the RDB format. A server loads those up to its own, but Valkey refuses 12. */
-enum rdb_version {
-	RDB_REDIS_5 = 9,
-	RDB_REDIS_7_0,     /* functions; a stream's counts for the lag of its groups */
-	RDB_REDIS_7_2,     /* the time at which a consumer was active */
-	RDB_REDIS_7_4,     /* hashes whose fields expire */
-	RDB_VALKEY_9 = 80, /* the same, in another encoding */
-};
+#include "proto/resp/rdb_file.h"
 
 #define RELEASE(major, minor) ((major)*100u + (minor))
 

@@ -13,14 +13,15 @@
 struct conn;
 struct worker;
 
-/* How far a structure has been written. It begins zeroed, except for IS_FOR_DUMP. */
+/* How far a structure has been written. It begins zeroed, except for the first two fields. */
 struct object_cursor {
 	bool is_for_dump; /* write what Redis 7.0 can read */
+	uint8_t type;     /* 0, or the enum rdb_type that the caller has written already */
 	unsigned stage;
 	struct object_ranks {
 		uint32_t next, end;
 	} members, groups, consumers, ids;
-	uint64_t packs, group;
+	uint64_t packs, group, base_ms;
 };
 
 struct object_ops {

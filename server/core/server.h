@@ -238,6 +238,12 @@ struct client_tracking_stats {
 	uint64_t clients, keys, prefixes, invalidations, resets, evictions, closed_slow;
 };
 
+/* All atomic. server/resp/dump writes them, if IS_ON; see stats_journal.c in server/stats. */
+struct dump_stats {
+	bool is_on, is_running, has_failed;
+	uint64_t saves, failures, saved_at, bytes, milliseconds;
+};
+
 /* But for the atomic fields nothing here changes while there are workers. */
 struct server {
 	/* The owner sets these. They outlive the server. */
@@ -352,6 +358,10 @@ struct server {
 	struct backup_pauses *backup_pauses; /* exec: see server/exec/backup_pause.h */
 
 	const char *stale_rdb; /* the owner sets it: see stale_rdb.h */
+
+	struct dumps
+	    *dumps; /* see server/resp/dump/dumps.h; NULL unless the server runs as Redis */
+	struct dump_stats dump_stats;
 };
 
 /* A client's flush is about to take effect. */

@@ -25,6 +25,7 @@ include server/resp/types/Makefile.inc
 include server/resp/program/Makefile.inc
 include server/resp/short_multi/Makefile.inc
 include server/resp/admin/Makefile.inc
+include server/resp/dump/Makefile.inc
 include server/resp/slots/Makefile.inc
 include server/resp/sentinel/Makefile.inc
 include server/resp/blocking/Makefile.inc

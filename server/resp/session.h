@@ -75,13 +75,14 @@ struct resp_session {
 
 	/* For CLIENT. The strings are NULL if they are empty. */
 	char *library, *library_version;
-	char *user;        /* a copy of resp_user_name; NULL also for "default" */
-	uint32_t queued;   /* atomic: 0 outside MULTI, otherwise 1 + the queued commands */
-	uint8_t mutes;     /* see mute.h */
-	bool drops_output; /* a muted command is being executed */
-	bool no_evict;     /* atomic */
-	bool killed;       /* atomic; any worker sets it */
-	uint8_t blocked;   /* atomic: enum blocked_state */
+	char *user;           /* a copy of resp_user_name; NULL also for "default" */
+	uint32_t queued;      /* atomic: 0 outside MULTI, otherwise 1 + the queued commands */
+	uint8_t mutes;        /* see mute.h */
+	bool drops_output;    /* a muted command is being executed */
+	bool no_evict;        /* atomic */
+	bool killed;          /* atomic; any worker sets it */
+	uint8_t blocked;      /* atomic: enum blocked_state */
+	uint8_t sync_options; /* from REPLCONF: see dump/sync.c */
 
 	struct resp_progress progress; /* of the command at the front of conn.in */
 	struct upload upload;          /* of that command; its conn is NULL while it is short */

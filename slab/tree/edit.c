@@ -15,10 +15,17 @@
 
 /* ---------------------------------------------------------------- reading */
 
+/* A tree outside the store takes this branch too, so that it costs the other forms nothing. */
 static ALWAYS_INLINE bool
 is_dense_at(const struct structure *s, uint32_t rank)
 {
-	return s->form == FORM_DENSE && rank < s->count;
+	return s->form >= FORM_DENSE && rank < s->count;
+}
+
+static ALWAYS_INLINE struct outside_tree *
+outside(struct structure *s)
+{
+	return (struct outside_tree *)s;
 }
 
 static struct slice
@@ -57,8 +64,11 @@ structure_key(struct structure *s, uint32_t rank)
 	struct entry e;
 	uint32_t i;
 
-	if (is_dense_at(s, rank))
+	if (is_dense_at(s, rank)) {
+		if (s->form == FORM_OUTSIDE)
+			return outside(s)->key(outside(s), rank);
 		return spend_on(s, dense_key(&s->state->dense, rank));
+	}
 	if (!entry_of(s, rank, &e, &i))
 		return tree_decode_key(&s->state->tree, i);
 	structure_spend(s, EFFORT_ENTRY + e.key_len / EFFORT_BYTES);
@@ -71,8 +81,11 @@ structure_value(struct structure *s, uint32_t rank)
 	struct entry e;
 	uint32_t i;
 
-	if (is_dense_at(s, rank))
+	if (is_dense_at(s, rank)) {
+		if (s->form == FORM_OUTSIDE)
+			return outside(s)->value(outside(s), rank);
 		return spend_on(s, dense_value(&s->state->dense, rank));
+	}
 	if (!entry_of(s, rank, &e, &i))
 		return tree_decode_value(&s->state->tree, i);
 	structure_spend(s, EFFORT_ENTRY + e.value_len / EFFORT_BYTES);
@@ -94,6 +107,8 @@ lengths_of(struct structure *s, uint32_t rank)
 size_t
 structure_value_len(struct structure *s, uint32_t rank)
 {
+	if (unlikely(s->form == FORM_OUTSIDE))
+		return structure_value(s, rank).len;
 	return lengths_of(s, rank).value_len;
 }
 
@@ -107,6 +122,8 @@ structure_find(struct structure *s, struct slice prefix, struct slice key, uint3
 	structure_spend(s, EFFORT_EDIT);
 	if (s->form == FORM_DENSE)
 		return dense_find(&s->state->dense, &sought, rank);
+	if (s->form == FORM_OUTSIDE)
+		return outside(s)->find(outside(s), prefix, key, rank);
 	return packed_find(&s->state->packed, &sought, rank);
 }
 

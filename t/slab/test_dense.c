@@ -43,7 +43,7 @@ static struct {
 static struct store *replica;
 static struct buffer reported;
 static bool reported_new;
-static unsigned seen[2][FORM_NODES + 1], seen_widths, seen_links, seen_names;
+static unsigned seen[2][FORM_OUTSIDE], seen_widths, seen_links, seen_names;
 
 static void
 finish(void)

@@ -16,27 +16,33 @@ RESP(WAITAOF, "waitaof", GENERIC, 4, 0, 0, 0, 0, NOTHING, OTHER, waitaof,
 
 /* This node. */
 RESP(BGREWRITEAOF, "bgrewriteaof", SERVER, 1, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, bgsave,
-    "", "Compacts the journal of this node: the same as BGSAVE.")
+    "", "Compacts the journal of this node.")
 RESP(BGSAVE, "bgsave", SERVER, -1, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, bgsave,
-    "[SCHEDULE]", "Begins a snapshot of this node. Requires --data-dir.")
+    "[SCHEDULE]", "As redis-server or valkey-server, begins to write dump.rdb. Otherwise begins a snapshot of this node, which requires --data-dir.")
 RESP(INFO, "info", SERVER, -1, 0, 0, 0, CMD_STATS, NOTHING, OTHER, info,
     "[section ...]", "Returns statistics of this node, and the number of keys on all nodes.")
 RESP(LASTSAVE, "lastsave", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, lastsave,
-    "", "Returns the Unix time of this node's last snapshot, or of its start.")
+    "", "Returns the Unix time of this node's last dump.rdb or snapshot, or of its start.")
 RESP(LOLWUT, "lolwut", SERVER, -1, 0, 0, 0, CMD_READ | RESP_FAST, NOTHING, OTHER, lolwut,
     "[VERSION version]", "Returns the release, and the Redis version that it reports. There is no picture.")
 RESP(MONITOR, "monitor", SERVER, 1, 0, 0, 0, CMD_ADMIN | CMD_ENDLESS | RESP_NO_MULTI, ADMINISTER_READ_WATCH, OTHER, monitor,
     "", "Streams the commands of the Redis clients of all nodes.")
+RESP(PSYNC, "psync", SERVER, -3, 0, 0, 0, CMD_ADMIN | RESP_NO_MULTI, DUMP_READ, OTHER, sync,
+    "replicationid offset", "Is refused, because Redis and Valkey cannot be replicas of this server.")
 RESP(READONLY, "readonly", CONNECTION, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, read_from,
     "", "Lets replicas answer the connection's reads where the node allows that. This is the default.")
 RESP(READWRITE, "readwrite", CONNECTION, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, read_from,
     "", "Sends all reads of the connection to the key's primary.")
+RESP(REPLCONF, "replconf", SERVER, -1, 0, 0, 0, CMD_ADMIN | RESP_NO_MULTI, DUMP_READ, OTHER, replconf,
+    "[option value ...]", "Prepares SYNC. Requires the program name redis-server or valkey-server.")
 RESP(ROLE, "role", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, role,
     "", "Returns the role master, because every node accepts writes; on --redis-replica-port, slave.")
 RESP(SAVE, "save", SERVER, 1, 0, 0, 0, CMD_ADMIN | RESP_NO_MULTI, ADMINISTER, OTHER, save,
-    "", "Saves a snapshot on all nodes, and waits until they are on disk. Requires --data-dir.")
+    "", "As redis-server or valkey-server, writes dump.rdb. Otherwise saves a snapshot on all nodes, which requires --data-dir.")
 RESP(SHUTDOWN, "shutdown", SERVER, -1, 0, 0, 0, CMD_ADMIN | RESP_NO_MULTI, ADMINISTER, OTHER, shutdown,
     "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT] [SAFE] [FAILOVER]", "Stops this node. Requires -A, or the program name redis-server or valkey-server.")
+RESP(SYNC, "sync", SERVER, 1, 0, 0, 0, CMD_ADMIN | RESP_NO_MULTI, DUMP_READ, OTHER, sync,
+    "", "Sends an RDB file to redis-cli --rdb. Requires the program name redis-server or valkey-server.")
 RESP(TIME, "time", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, time,
     "", "Returns this node's Unix time, in seconds and microseconds.")
 

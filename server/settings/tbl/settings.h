@@ -273,7 +273,9 @@ SETTING(profile, PROFILE, OWN, ACTS, 0, "profile", PROFILE_CACHE, 0, 0, "name", 
 SETTING(redis_conf, STRING, OWN, ACTS, 0, "redis-conf", NULL, 0, 0, "file", NULL, NULL,
     "read settings and users from this redis.conf or valkey.conf, which implies --profile=redis, or redis-cluster if it has cluster-enabled yes. All other options override the file. SIGHUP reloads it")
 SETTING(ignore_redis_data, BOOL, OWN, ACTS, 0, "ignore-redis-data", false, 0, 0, "", NULL, NULL,
-    "do not load the RDB file or AOF in --data-dir or in Redis' dir at the first start; such files are never changed")
+    "do not load the RDB file or AOF in --data-dir or in Redis' dir at the first start")
+SETTING(rdb_file, BOOL, OWN, ACTS, 0, "rdb-file", true, 0, 0, "", NULL, NULL,
+    "as a standalone redis-server or valkey-server, write dump.rdb when Redis would")
 SETTING(keep_tcp, BOOL, OWN, ACTS, 0, "keep-tcp", false, 0, 0, "", NULL, NULL,
     "with -s, listen on TCP as well as on the Unix socket")
 SETTING(protected_mode, BOOL, OWN, ACTS, 0, "protected-mode", false, 0, 0, "", "protected_mode", NULL,

@@ -12,6 +12,10 @@ extern const struct object_ops resp_object_ops;
 bool object_write(
     struct object_cursor *at, struct structure *s, uint64_t budget, struct buffer *out);
 
+/* Returns the oldest type that keeps all of S, for object_cursor.type. Valkey and Redis refuse each
+ * other's type for fields with TTLs. */
+enum rdb_type object_oldest_type(struct structure *s, bool is_for_valkey);
+
 /* See object_ops.write_members and read_members. */
 void object_write_members(struct structure *s, struct buffer *out);
 void object_read_members(struct structure *draft, unsigned type, struct slice members);

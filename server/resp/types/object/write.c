@@ -34,17 +34,65 @@ is_over(struct object_ranks ranks)
 	return ranks.next == ranks.end;
 }
 
-static enum stage
-write_head(struct object_cursor *at, struct structure *s, struct buffer *out)
+static uint8_t
+usual_type(const struct structure *s, bool is_for_dump)
 {
-	const char types[STORE_TYPES] = {[STORE_HASH] = RDB_TYPE_HASH,
+	const uint8_t types[STORE_TYPES] = {[STORE_HASH] = RDB_TYPE_HASH,
 	    [STORE_SET_TYPE] = RDB_TYPE_SET,
 	    [STORE_LIST] = RDB_TYPE_LIST,
 	    [STORE_ZSET] = RDB_TYPE_ZSET,
-	    [STORE_STREAM] = at->is_for_dump ? RDB_TYPE_STREAM_2 : RDB_TYPE_STREAM_3,
+	    [STORE_STREAM] = is_for_dump ? RDB_TYPE_STREAM_2 : RDB_TYPE_STREAM_3,
 	    [STORE_EXPIRING_HASH] = RDB_TYPE_HASH_DEADLINES};
 
-	buffer_append(out, slice_of(&types[s->type], 1));
+	return types[s->type];
+}
+
+static bool
+has_active_times(struct structure *s)
+{
+	for (struct object_ranks g = ranks_of(stream_groups(s)); !is_over(g); g.next++) {
+		const uint64_t group = stream_group_at(s, g.next).number;
+
+		for (struct object_ranks c = ranks_of(stream_consumers(s, group)); !is_over(c);
+		     c.next++) {
+			const struct stream_consumer consumer = stream_consumer_at(s, c.next);
+
+			if (consumer.active_ms != consumer.seen_ms)
+				return true;
+		}
+	}
+	return false;
+}
+
+enum rdb_type
+object_oldest_type(struct structure *s, bool is_for_valkey)
+{
+	struct stream_meta meta;
+
+	if (deadlines_exist(s) && !is_for_valkey)
+		return RDB_TYPE_HASH_OFFSETS;
+	if (s->type != STORE_STREAM)
+		return usual_type(s, false);
+	if (stream_groups(s).count > 0)
+		return has_active_times(s) ? RDB_TYPE_STREAM_3 : RDB_TYPE_STREAM_2;
+	meta = stream_meta(s);
+	if (meta.entries_added != meta.length ||
+	    !stream_id_equal(meta.max_deleted_id, STREAM_ID_MIN))
+		return RDB_TYPE_STREAM_2;
+	return RDB_TYPE_STREAM;
+}
+
+static enum stage
+write_head(struct object_cursor *at, struct structure *s, struct buffer *out)
+{
+	if (at->type == 0) {
+		at->type = usual_type(s, at->is_for_dump);
+		buffer_append(out, slice_of((const char *)&at->type, 1));
+	}
+	if (at->type == RDB_TYPE_HASH_OFFSETS) {
+		at->base_ms = deadlines_times(s).first;
+		buffer_append_u64(out, at->base_ms);
+	}
 	if (s->type == STORE_STREAM) {
 		at->members = ranks_of(stream_messages(s, STREAM_ALL));
 		return COUNTING;
@@ -55,11 +103,14 @@ write_head(struct object_cursor *at, struct structure *s, struct buffer *out)
 }
 
 static void
-write_member(struct structure *s, uint32_t rank, struct buffer *out)
+write_member(const struct object_cursor *at, struct structure *s, uint32_t rank, struct buffer *out)
 {
+	const uint64_t deadline = deadlines_exist(s) ? deadlines_get(s, members_at(s, rank)) : 0;
 	uint64_t bits;
 	double score;
 
+	if (at->type == RDB_TYPE_HASH_OFFSETS)
+		rdb_put_length(out, deadline != 0 ? deadline - at->base_ms + 1 : 0);
 	if (s->type == STORE_ZSET) {
 		rdb_put_string(out, zset_at(s, rank, &score));
 		memcpy(&bits, &score, sizeof(bits));
@@ -70,11 +121,8 @@ write_member(struct structure *s, uint32_t rank, struct buffer *out)
 	}
 	if (store_type_family(s->type) == STORE_HASH)
 		rdb_put_string(out, structure_value(s, rank));
-	if (deadlines_exist(s)) {
-		const uint64_t deadline = deadlines_get(s, members_at(s, rank));
-
+	if (at->type == RDB_TYPE_HASH_DEADLINES)
 		buffer_append_u64(out, deadline != 0 ? deadline : UINT64_MAX);
-	}
 }
 
 /* Asking for the order moves a tree's finger to its end, so one step writes many members. */
@@ -89,7 +137,7 @@ write_members(struct object_cursor *at, struct structure *s, struct buffer *out)
 		const uint32_t rank = has_order ? members_rank_in_order(s, i) : i;
 
 		if (!members_is_expired(s, rank))
-			write_member(s, rank, out);
+			write_member(at, s, rank, out);
 		structure_spend(s, STEP_EFFORT);
 	}
 	return is_over(at->members) ? DONE : MEMBERS;
@@ -184,9 +232,11 @@ write_messages(struct object_cursor *at, struct structure *s, struct buffer *out
 	meta = stream_meta(s);
 	rdb_put_length(out, meta.length);
 	add_id(out, meta.last_id);
-	add_id(out, meta.first_id);
-	add_id(out, meta.max_deleted_id);
-	rdb_put_length(out, meta.entries_added);
+	if (at->type != RDB_TYPE_STREAM) {
+		add_id(out, meta.first_id);
+		add_id(out, meta.max_deleted_id);
+		rdb_put_length(out, meta.entries_added);
+	}
 	at->groups = announce(out, stream_groups(s));
 	return GROUPS;
 }
@@ -235,7 +285,7 @@ write_consumer(struct object_cursor *at, struct structure *s, struct buffer *out
 	consumer = stream_consumer_at(s, at->consumers.next);
 	rdb_put_string(out, stream_name_at(s, at->consumers.next++));
 	buffer_append_u64(out, (uint64_t)consumer.seen_ms);
-	if (!at->is_for_dump)
+	if (at->type == RDB_TYPE_STREAM_3)
 		buffer_append_u64(out, (uint64_t)consumer.active_ms);
 	at->ids = announce(out, stream_pendings(s, consumer.number, STREAM_ALL));
 	return OWNED;
