@@ -305,19 +305,24 @@ static struct dump_finding
 judge(struct dump_record *r, const struct sight *s)
 {
 	const bool had_file = is_file(&r->entry.present);
-	const bool is_untouched = has_times(&r->entry, &s->times) || is_file(&r->entry.next);
 	const struct last_run run = find_last_run(r);
+	/* A save, a copy and a change of owner renew the record's times too. */
+	const bool is_only_touched = !has_times(&r->entry, &s->times) && !is_file(&r->entry.next) &&
+	    !run.is_copied && run.record.changed == run.record.modified;
 	const bool is_known = adopt(&r->entry, s);
 	const bool is_later = run.doubt == NULL && has_come_after(&s->times, &run);
 
 	if (!is_file(&s->digest))
 		return (struct dump_finding){.change = had_file ? DUMP_DELETED : DUMP_ABSENT};
+	if (is_known && (r->entry.flags & IS_AHEAD) && (run.has_later_journal || run.doubt != NULL))
+		return (struct dump_finding){.change = DUMP_DOUBTFUL,
+		    .reason =
+			"a server without a journal has used it, but the journal may be newer"};
 	if (is_known)
-		return (struct dump_finding){.change = is_later && !is_untouched && !run.is_copied
-			? DUMP_REWRITTEN
-			: DUMP_SAME,
+		return (struct dump_finding){
+		    .change = is_later && is_only_touched ? DUMP_REWRITTEN : DUMP_SAME,
 		    .is_own = r->entry.flags & IS_OWN,
-		    .is_ahead = (r->entry.flags & IS_AHEAD) && !run.has_later_journal};
+		    .is_ahead = r->entry.flags & IS_AHEAD};
 	if (is_later)
 		return (struct dump_finding){.change = DUMP_REPLACED};
 	return (struct dump_finding){.change = DUMP_DOUBTFUL,
@@ -431,16 +436,20 @@ dump_record_free(struct dump_record **r)
 	*r = NULL;
 }
 
+void
+dump_record_choose(struct dump_record *r)
+{
+	r->entry.flags |= IS_AHEAD;
+}
+
 int
-dump_record_start(struct dump_record *r, bool is_chosen)
+dump_record_start(struct dump_record *r)
 {
 	int error = 0;
 
 	ASSERT(!r->is_started);
 	if (r->has_journal)
 		r->entry.flags = (r->entry.flags & IS_OWN) | IS_RUNNING;
-	else if (is_chosen)
-		r->entry.flags |= IS_AHEAD;
 	/* A server that keeps nothing leaves no directory. */
 	if (r->has_journal || access(r->directory, F_OK) == 0)
 		error = write_entry(r);

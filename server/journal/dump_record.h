@@ -47,9 +47,12 @@ void dump_record_free(struct dump_record **r);
 /* Compares the dump with the record, and changes no file. Call it before journal_open. */
 struct dump_finding dump_record_examine(struct dump_record *r);
 
+/* Notes that the examined file was loaded in place of the recorded one. */
+void dump_record_choose(struct dump_record *r);
+
 /* Records that the server runs beside the examined file. Call it after all loads, and before the first
- * write of a client. IS_CHOSEN: the file was loaded in place of the recorded one. */
-int dump_record_start(struct dump_record *r, bool is_chosen);
+ * write of a client. */
+int dump_record_start(struct dump_record *r);
 
 /* Records the file that lies there at the stop. Call it after the last save. */
 void dump_record_stop(struct dump_record *r);

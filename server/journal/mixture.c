@@ -506,3 +506,27 @@ mixture_fini(struct mixture *m)
 {
 	inventory_fini(&m->inventory);
 }
+
+/* The links of a log that is set aside have the times at which they were made. A reader reports
+ * damage itself, and can be told to accept it. */
+bool
+mixture_is_absent(const char *directory, char error[JOURNAL_ERROR_MAX])
+{
+	struct journal_disk *disk = NULL;
+	struct mixture m;
+	bool is_absent;
+
+	if (aside_end_of(directory) != UINT64_MAX ||
+	    journal_disk_new_read_only(&disk, directory, UINT64_MAX) != 0)
+		return true;
+	is_absent =
+	    mixture_init(&m, disk, true) != 0 || m.verdict == MIXTURE_NONE || m.may_be_damage;
+	if (!is_absent)
+		(void)snprintf(error, JOURNAL_ERROR_MAX,
+		    "%.200s mixes files of two times: %s. Unpack the archive into an empty directory, or "
+		    "let a server separate the files",
+		    directory, m.reason);
+	mixture_fini(&m);
+	journal_disk_free(&disk);
+	return is_absent;
+}

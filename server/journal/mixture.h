@@ -7,6 +7,7 @@
 #ifndef SERVER_JOURNAL_MIXTURE_H
 #define SERVER_JOURNAL_MIXTURE_H
 
+#include "server/journal/aside.h"
 #include "server/journal/inventory.h"
 #include "server/journal/journal.h"
 #include "server/journal/manifest.h"
@@ -47,6 +48,21 @@ void mixture_fini(struct mixture *m);
 
 /* For journal_open: leaves one state in the locked directory, or fails with a message in ERROR. */
 bool mixture_separate(struct journal *j, uint32_t *first_needed, char error[JOURNAL_ERROR_MAX]);
+
+/* A load of Redis' data marks its directory with this file, which readers take for a segment of an
+ * unknown format. journal_open ignores it, so its caller has to look. */
+#define MIXTURE_FENCE_NUMBER 999999999u
+#define MIXTURE_FENCE_NAME   "journal-0999999999.log"
+
+/* For a file that replaces the log. DIRECTORY is a descriptor, whose lock the caller holds. The first
+ * names a new subdirectory. The second moves the log, its history and the functions there, and the
+ * third moves them back, however many have arrived. Those two return 0 or an errno. */
+void mixture_name_aside(int directory, char name[JOURNAL_RESTORE_SIZE]);
+int mixture_set_aside(int directory, const char *name);
+int mixture_put_back(int directory, const char *name);
+
+/* Deletes the files that mixture_set_aside would move. Returns 0 or an errno. */
+int mixture_delete_log(int directory);
 
 /* The next two take the lock for a moment, and find nothing in a directory that a server is using. */
 

@@ -9,11 +9,16 @@
 #include <sys/random.h>
 
 #include "server/journal/impl.h"
+#include "server/journal/mixture.h"
 
 static int
 add_number(void *context, uint32_t number)
 {
-	return segments_add(context, number) != NULL ? 0 : -ENOMEM;
+	struct journal *j = context;
+
+	if (number == MIXTURE_FENCE_NUMBER && j->own_disk != NULL)
+		return 0;
+	return segments_add(j, number) != NULL ? 0 : -ENOMEM;
 }
 
 static int

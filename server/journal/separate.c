@@ -23,6 +23,7 @@
 #include "server/journal/aside.h"
 #include "server/journal/impl.h"
 #include "server/journal/mixture.h"
+#include "server/journal/peek.h"
 
 #define COPY_NAME  "copy.partial"
 #define COPY_BYTES ((size_t)64 << 20)
@@ -450,15 +451,21 @@ is_time_taken(struct separation *s)
 	return is_taken;
 }
 
+static void
+choose_name(struct separation *s, uint32_t wall)
+{
+	ASSERT(getrandom(&s->keeps.tag, sizeof(s->keeps.tag), 0) == (ssize_t)sizeof(s->keeps.tag));
+	s->keeps.separated_at = wall;
+	while (s->keeps.separated_at < UINT32_MAX && is_time_taken(s))
+		s->keeps.separated_at++;
+}
+
 static int
 begin(struct separation *s)
 {
 	if (s->keeps.separated_at != 0)
 		return 0;
-	ASSERT(getrandom(&s->keeps.tag, sizeof(s->keeps.tag), 0) == (ssize_t)sizeof(s->keeps.tag));
-	s->keeps.separated_at = s->files->disk->wall(s->files->disk);
-	while (s->keeps.separated_at < UINT32_MAX && is_time_taken(s))
-		s->keeps.separated_at++;
+	choose_name(s, s->files->disk->wall(s->files->disk));
 	return manifest_write(&s->keeps, s->directory);
 }
 
@@ -555,6 +562,106 @@ mixture_separate(struct journal *j, uint32_t *first_needed, char error[JOURNAL_E
 	return good;
 }
 
+/* ---------------------------------------------------------------- a whole log */
+
+void
+mixture_name_aside(int directory, char name[JOURNAL_RESTORE_SIZE])
+{
+	struct separation s = {.directory = directory};
+
+	choose_name(&s, (uint32_t)time(NULL));
+	memcpy(name, name_aside(&s), JOURNAL_RESTORE_SIZE);
+}
+
+/* Pools, settings and users stay, because an RDB file has none. */
+static int
+is_of_log(const struct dirent *entry)
+{
+	const char *name = entry->d_name;
+
+	if (journal_owns_file(name))
+		return strcmp(name, MIXTURE_FENCE_NAME) != 0;
+	return manifest_kind_of(name) == SIDE_FUNCTIONS || strcmp(name, RETAINED_NAME) == 0;
+}
+
+static int
+delete_file(int directory, const char *name)
+{
+	int error, inner;
+
+	if (unlinkat(directory, name, 0) == 0)
+		return 0;
+	if (errno != EISDIR ||
+	    (inner = openat(directory, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)) < 0)
+		return errno;
+	error = mixture_delete_log(inner);
+	(void)close(inner);
+	return error != 0 || unlinkat(directory, name, AT_REMOVEDIR) == 0 ? error : errno;
+}
+
+/* Deletes the files if TO is -1. They go in the order of their names, so that no segment looks as if
+ * it had come after a newer one. Sets *HIGHEST to the number of the last segment. */
+static int
+move_log(int from, int to, uint32_t *highest)
+{
+	struct dirent **entries = NULL;
+	const int count = scandirat(from, ".", &entries, is_of_log, alphasort);
+	int error = count < 0 ? errno : 0;
+
+	for (int i = 0; i < count; i++) {
+		const char *name = entries[i]->d_name;
+
+		*highest = MAX(*highest, journal_disk_number_of(name));
+		if (error == 0)
+			error = to < 0 ? delete_file(from, name) : move_file(from, to, name);
+		free(entries[i]);
+	}
+	free((void *)entries);
+	if (error == 0 && to >= 0)
+		error = sync_directory(to);
+	return error != 0 ? error : sync_directory(from);
+}
+
+int
+mixture_set_aside(int directory, const char *name)
+{
+	uint32_t highest = 0;
+	int aside = -1, error = make_directory(directory, name, &aside);
+
+	if (error == 0)
+		error = move_log(directory, aside, &highest);
+	if (aside >= 0)
+		(void)close(aside);
+	if (error != 0)
+		return error;
+	/* As after a separation, no number is used twice. */
+	return manifest_write(
+	    &(struct manifest){.last = highest + 1, .files = SIDE_FILES_ALL}, directory);
+}
+
+int
+mixture_put_back(int directory, const char *name)
+{
+	const int aside = openat(directory, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	uint32_t highest = 0;
+	int error;
+
+	if (aside < 0)
+		return errno == ENOENT ? 0 : errno;
+	if (exists(aside, MANIFEST_NAME))
+		(void)unlinkat(directory, MANIFEST_NAME, 0);
+	error = move_log(aside, directory, &highest);
+	(void)close(aside);
+	(void)unlinkat(directory, name, AT_REMOVEDIR);
+	return error;
+}
+
+int
+mixture_delete_log(int directory)
+{
+	return move_log(directory, -1, &(uint32_t){0});
+}
+
 /* ---------------------------------------------------------------- without the lock of a server */
 
 bool
@@ -573,28 +680,4 @@ mixture_drops(const char *directory, bool clustered, enum side_file kind)
 	mixture_fini(&m);
 	journal_disk_free(&disk);
 	return drops;
-}
-
-/* The links of a log that is set aside have the times at which they were made. A reader reports
- * damage itself, and can be told to accept it. */
-bool
-mixture_is_absent(const char *directory, char error[JOURNAL_ERROR_MAX])
-{
-	struct journal_disk *disk = NULL;
-	struct mixture m;
-	bool is_absent;
-
-	if (aside_end_of(directory) != UINT64_MAX ||
-	    journal_disk_new_read_only(&disk, directory, UINT64_MAX) != 0)
-		return true;
-	is_absent =
-	    mixture_init(&m, disk, true) != 0 || m.verdict == MIXTURE_NONE || m.may_be_damage;
-	if (!is_absent)
-		(void)snprintf(error, JOURNAL_ERROR_MAX,
-		    "%.200s mixes files of two times: %s. Unpack the archive into an empty directory, or "
-		    "let a server separate the files",
-		    directory, m.reason);
-	mixture_fini(&m);
-	journal_disk_free(&disk);
-	return is_absent;
 }

@@ -24,6 +24,7 @@ server_main_libmain_a_SOURCES = \
 	server/main/redis_conf/translate.c \
 	server/main/redis_data/choose.c server/main/redis_data/choose.h \
 	server/main/redis_data/importer.c server/main/redis_data/importer.h \
+	server/main/redis_data/replaced.c server/main/redis_data/replaced.h \
 	server/main/redis_data/state.c server/main/redis_data/state.h \
 	server/main/sources.c server/main/sources.h \
 	server/main/stray.c server/main/stray.h \

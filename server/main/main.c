@@ -360,6 +360,7 @@ static const struct step {
     {open_cluster, close_cluster},
     {drop_privileges, NULL},
     {undo_redis_load, NULL},
+    {judge_dump, NULL},
     {open_journal, close_journal},
     {check_saved_pools, NULL},
     {begin_redis_load, stop_dump_record},

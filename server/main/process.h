@@ -127,6 +127,9 @@ void close_flash(struct process *p);
 int start_flash(struct process *p);
 void stop_flash(struct process *p);
 
+/* Whether open_flash will try to open a file. */
+bool uses_flash(const struct settings *s);
+
 /* ---------------------------------------------------------------- process_pools.c */
 
 /* The steps for the table of pools. open_store calls the first one before it loads the journal. */
@@ -187,11 +190,12 @@ int load_journal(struct process *p);
 
 /* ---------------------------------------------------------------- process_redis_data.c */
 
-/* The steps that load Redis' RDB file or AOF, in their order. The first decides, and sets REDIS_LOAD.
- * The next two surround open_journal: they delete an unfinished load, and record the new one. The
- * last needs the workers. */
+/* The steps that load Redis' RDB file or AOF, in their order. The first sets REDIS_LOAD if a load may
+ * be due. The next two precede open_journal: they delete an unfinished load, and decide on a dump.rdb
+ * after the first start. The fourth records a first load, and the last needs the workers. */
 int check_redis_data(struct process *p);
 int undo_redis_load(struct process *p);
+int judge_dump(struct process *p);
 int begin_redis_load(struct process *p);
 int load_redis_data(struct process *p);
 

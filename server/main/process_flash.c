@@ -53,6 +53,15 @@ choose(const struct settings *s, struct flash_option *o, char reason[SETTINGS_ER
 	return FLASH_REFUSED;
 }
 
+bool
+uses_flash(const struct settings *s)
+{
+	char reason[SETTINGS_ERROR_MAX];
+	struct flash_option o;
+
+	return choose(s, &o, reason) == FLASH_WANTED;
+}
+
 int
 check_flash(struct process *p)
 {

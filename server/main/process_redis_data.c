@@ -18,24 +18,31 @@
 #include "server/journal/dump_record.h"
 #include "server/journal/journal.h"
 #include "server/journal/kept.h"
+#include "server/journal/mixture.h"
 #include "server/journal/peek.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
 #include "server/main/redis_data/choose.h"
 #include "server/main/redis_data/importer.h"
+#include "server/main/redis_data/replaced.h"
 #include "server/main/redis_data/state.h"
 #include "server/stats/stats.h"
 
 #define LOOK_MS 100 /* between two looks for a signal */
 #define SYNC_MS 5   /* between two looks at the journal's end */
 
-#define OR_IGNORE "To start without the keys, add --ignore-redis-data"
+#define OR_IGNORE                                                                                  \
+	"To start without the keys, add --ignore-redis-data or set RINGCACHE_OPT_IGNORE_REDIS_DATA=yes"
+#define OR_BACK "The journal keeps its keys; to go back to them, move the file away and start again"
 
 struct redis_load {
 	struct redis_choice file;
 	char directory[PATH_MAX]; /* of the state */
 	struct importer importer;
-	bool has_begun; /* and the state says so */
+	bool is_first;                    /* otherwise only judge_dump lets the load go on */
+	bool is_chosen;                   /* see REPLACED_CHOSEN */
+	char aside[JOURNAL_RESTORE_SIZE]; /* where the replaced journal is, or empty */
+	bool has_begun;                   /* and the state says so */
 	bool reload_wanted;
 };
 
@@ -60,7 +67,8 @@ is_first_start(const struct settings *s, const char *directory)
 
 	if (state == LOAD_BEGUN)
 		return true;
-	if (state == LOAD_DONE || (state == LOAD_UNSAVED && s->data_dir == NULL))
+	if (state == LOAD_DONE || state > LOAD_BEGUN ||
+	    (state == LOAD_UNSAVED && s->data_dir == NULL))
 		return false;
 	return journal_look_for(directory) != JOURNAL_FOUND &&
 	    !journal_is_marked_durable(directory);
@@ -92,6 +100,15 @@ warn_of_other(const struct process *p, const struct redis_choice *c)
 	log_warn(
 	    "not loading Redis' data in %s, as Redis would not with \"appendonly %s\". If you need its keys, run \"ringctl import %s\"",
 	    c->other, c->is_aof ? "yes" : "no", c->other);
+}
+
+static void
+warn_of_files(const struct process *p, const struct redis_load *l)
+{
+	if (l->file.path[0] != '\0')
+		warn_of_unused(p, l);
+	else
+		warn_of_other(p, &l->file);
 }
 
 /* An earlier start may have had --data-dir in place of "dir", or the reverse. */
@@ -167,7 +184,6 @@ check_redis_data(struct process *p)
 {
 	const struct settings *s = &p->settings;
 	struct redis_load l = {0};
-	bool is_due;
 	int status;
 
 	if (!own_directory(p, l.directory))
@@ -180,16 +196,16 @@ check_redis_data(struct process *p)
 	stale_rdb_warn(p->stale_rdb, "unlike in Redis, BGSAVE");
 	redis_choose(
 	    &l.file, p->configuration.redis_data, settings_replace_redis(s) ? s->data_dir : NULL);
-	is_due = !s->ignore_redis_data && is_first_start(s, l.directory);
-	if (l.file.path[0] != '\0' && !is_due) {
-		warn_of_unused(p, &l);
+	l.is_first =
+	    l.file.path[0] != '\0' && !s->ignore_redis_data && is_first_start(s, l.directory);
+	if (l.is_first && (status = check_loadable(p, l.file.path)) != 0)
+		return status;
+	if (!l.is_first && p->dump_record == NULL) {
+		warn_of_files(p, &l);
 		return 0;
 	}
-	if (l.file.path[0] != '\0' && (status = check_loadable(p, l.file.path)) != 0)
-		return status;
-	warn_of_other(p, &l.file);
-	if (l.file.path[0] == '\0')
-		return 0;
+	if (l.is_first)
+		warn_of_other(p, &l.file);
 	if (s->check_config) {
 		log_notice("the first start will load Redis' data from %s", l.file.path);
 		return 0;
@@ -205,6 +221,14 @@ check_redis_data(struct process *p)
 
 /* ---------------------------------------------------------------- the state */
 
+static const char *
+describe_error(int error)
+{
+	if (error == EPROTO)
+		return MIXTURE_FENCE_NAME " is damaged, or from a later release";
+	return error == EWOULDBLOCK ? "another process is using the directory" : strerror(error);
+}
+
 static int
 undo(const char *directory)
 {
@@ -212,23 +236,101 @@ undo(const char *directory)
 
 	if (error != 0)
 		log_error("cannot delete the unfinished load of Redis' data in %s: %s", directory,
-		    error == EWOULDBLOCK ? "another process is using the directory"
-					 : strerror(error));
+		    describe_error(error));
 	return error == 0 ? 0 : EX_CONFIG;
 }
 
 int
 undo_redis_load(struct process *p)
 {
+	const bool starts_over = p->redis_load != NULL && p->redis_load->is_first;
 	char directory[PATH_MAX];
+	enum load_state state;
 
-	if (p->dump_record != NULL)
-		(void)dump_record_examine(p->dump_record);
-	if (!own_directory(p, directory) || load_state_read(directory) != LOAD_BEGUN)
+	if (!own_directory(p, directory) || (state = load_state_read(directory)) < LOAD_BEGUN)
 		return 0;
-	log_warn("the last load of Redis' data into %s has not finished; %s", directory,
-	    p->redis_load != NULL ? "starting over" : "starting without its keys");
+	if (state == LOAD_BEGUN)
+		log_warn("the last load of Redis' data into %s has not finished; %s", directory,
+		    starts_over ? "starting over" : "starting without its keys");
+	else if (state != LOAD_UNKNOWN)
+		log_warn(
+		    "the last load of an RDB file into %s has not finished; putting the journal back",
+		    directory);
 	return undo(directory);
+}
+
+static const char *
+obstacle_to_dump(const struct process *p, const struct redis_load *l)
+{
+	if (p->settings.ignore_redis_data)
+		return "of --ignore-redis-data";
+	if (l->file.is_aof)
+		return "Redis would not with \"appendonly yes\". To load it, put it in place again "
+		       "while the server is stopped, and start once with \"appendonly no\"";
+	if (p->settings.data_dir == NULL && p->settings.memory_file != NULL)
+		return "the keys of --memory-file may be newer";
+	return NULL;
+}
+
+static int
+set_journal_aside(struct redis_load *l)
+{
+	const int error = load_state_replace(l->directory, l->aside);
+
+	l->has_begun = error != EWOULDBLOCK;
+	if (error != 0)
+		log_error(
+		    "refusing to load %s, because the journal in %s cannot be set aside: %s. " OR_BACK,
+		    l->file.path, l->directory, describe_error(error));
+	return error == 0 ? 0 : EX_CONFIG;
+}
+
+int
+judge_dump(struct process *p)
+{
+	const struct settings *s = &p->settings;
+	struct redis_load *l = p->redis_load;
+	enum replaced_verdict verdict;
+	struct replaced_case c;
+
+	if (p->dump_record == NULL)
+		return 0;
+	c = (struct replaced_case){.found = dump_record_examine(p->dump_record),
+	    .path = p->stale_rdb,
+	    .directory = l->directory,
+	    .has_journal = s->data_dir != NULL,
+	    .has_flash = uses_flash(s),
+	    .obstacle = obstacle_to_dump(p, l)};
+	if (l->is_first &&
+	    (c.has_journal || c.obstacle != NULL || c.found.change == DUMP_UNRECORDED))
+		return 0;
+	verdict = replaced_judge(&c);
+	if (verdict == REPLACED_AGAIN || verdict == REPLACED_CHOSEN) {
+		l->is_first = false;
+		l->is_chosen = verdict == REPLACED_CHOSEN;
+		return c.has_journal ? set_journal_aside(l) : 0;
+	}
+	if (l->is_first)
+		return 0;
+	if (verdict == REPLACED_NOTHING &&
+	    (l->file.is_aof ? l->file.path[0] != '\0'
+			    : !c.has_journal || journal_look_for(l->directory) == JOURNAL_ABSENT))
+		warn_of_files(p, l);
+	end_redis_load(p);
+	return 0;
+}
+
+/* The journal has its lock only now, so another server may have come in between. */
+static bool
+is_fence_own(const struct process *p)
+{
+	const struct redis_load *l = p->redis_load;
+
+	if (p->journal == NULL)
+		return true;
+	if (l != NULL && l->has_begun)
+		return load_state_replaces(l->directory, l->aside);
+	return load_state_read(p->settings.data_dir) < LOAD_BEGUN;
 }
 
 int
@@ -237,7 +339,12 @@ begin_redis_load(struct process *p)
 	struct redis_load *l = p->redis_load;
 	int error;
 
-	if (l == NULL)
+	if (!is_fence_own(p)) {
+		log_error("another process is starting in %s; each server needs its own directory",
+		    p->settings.data_dir);
+		return EX_CONFIG;
+	}
+	if (l == NULL || !l->is_first)
 		return 0;
 	/* The first look had no lock on the directory. */
 	if (!is_first_start(&p->settings, l->directory)) {
@@ -296,8 +403,8 @@ refuse(const struct process *p, const char *format, ...)
 	(void)vsnprintf(cause, sizeof(cause), format, arguments);
 	va_end(arguments);
 	(void)snprintf(text, sizeof(text),
-	    "refusing to start without all of Redis' data in %.400s: %s. The next start loads the file from its beginning. " OR_IGNORE,
-	    p->redis_load->file.path, cause);
+	    "refusing to start without all of Redis' data in %.400s: %s. The next start loads the file from its beginning. %s",
+	    p->redis_load->file.path, cause, p->redis_load->aside[0] != '\0' ? OR_BACK : OR_IGNORE);
 	tell(p, LOG_LEVEL_ERROR, text);
 	return EX_CONFIG;
 }
@@ -452,6 +559,13 @@ finish(struct process *p)
 	    l->has_begun && is_saved ? "; later starts do not read the file" : "");
 	if (l->has_begun && !is_saved)
 		log_warn("persistence is off, so the next start is empty unless you turn it on");
+	if (l->aside[0] != '\0')
+		log_warn(
+		    "the previous journal is set aside in %s/%s, and stays until you delete it; "
+		    "ringctl restore reads that directory",
+		    l->directory, l->aside);
+	if (l->is_chosen)
+		dump_record_choose(p->dump_record);
 	daemon_notify_status("STATUS=Up");
 	if (l->reload_wanted)
 		(void)kill(getpid(), SIGHUP);
@@ -484,7 +598,7 @@ load_redis_data(struct process *p)
 int
 start_dump_record(struct process *p)
 {
-	const int error = p->dump_record != NULL ? dump_record_start(p->dump_record, false) : 0;
+	const int error = p->dump_record != NULL ? dump_record_start(p->dump_record) : 0;
 
 	if (error != 0 && p->journal != NULL)
 		log_warn("cannot write %s/" DUMP_RECORD_NAME ": %s", p->settings.data_dir,

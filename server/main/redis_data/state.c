@@ -1,25 +1,31 @@
 /* server/main/redis_data/state.c: see state.h. */
 #include "server/main/redis_data/state.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/replace_file.h"
-#include "server/journal/peek.h"
+#include "server/journal/mixture.h"
 
-#define FENCE_NAME "journal-0999999999.log"
+#define TEXT_MAX 256u
 
 /* The head of a file in format 65535. */
-#define FENCE                                                                                      \
-	"RINGLOG\n\xff\xff\0\0\nThe load of Redis' data has not finished. Start release 0.5.0 or later to repeat it.\n"
+#define FENCE_HEAD "RINGLOG\n\xff\xff\0\0\n"
 
-static const char lines[][16] = {[LOAD_UNSAVED] = "unsaved\n", [LOAD_DONE] = "done\n"};
+/* A fence that has no newline ends with the name of a subdirectory. */
+static const char *const lines[] = {[LOAD_UNSAVED] = "unsaved\n",
+    [LOAD_DONE] = "done\n",
+    [LOAD_BEGUN] =
+	"The load of Redis' data has not finished. Start release 0.5.0 or later to repeat it.\n",
+    [LOAD_MOVING] = "Start release 0.6.0 or later, which puts back the files in ",
+    [LOAD_REPLACING] =
+	"The load of an RDB file has not finished. Start release 0.6.0 or later, which puts back the journal in "};
 
 static bool
 path_in(char path[PATH_MAX], const char *directory, const char *name)
@@ -27,53 +33,96 @@ path_in(char path[PATH_MAX], const char *directory, const char *name)
 	return snprintf(path, PATH_MAX, "%s/%s", directory, name) < PATH_MAX;
 }
 
-/* Root may read it in a directory of the -u user, and must not wait for a pipe. */
+/* False if the file is missing. Root may read it in a directory of the -u user, and must not wait
+ * for a pipe. */
 static bool
-has_content(const char *path, struct slice content)
+read_text(const char *directory, const char *name, char bytes[TEXT_MAX], struct slice *text)
 {
-	const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-	char text[sizeof(FENCE)];
-	ssize_t n;
+	char path[PATH_MAX];
+	ssize_t n = 0;
+	int fd;
 
-	ASSERT(content.len < sizeof(text));
-	if (fd < 0)
+	if (!path_in(path, directory, name) || access(path, F_OK) != 0)
 		return false;
-	n = read(fd, text, sizeof(text));
-	(void)close(fd);
-	return n > 0 && slice_equal(slice_of(text, (size_t)n), content);
+	if ((fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)) >= 0) {
+		n = read(fd, bytes, TEXT_MAX);
+		(void)close(fd);
+	}
+	*text = slice_of(bytes, n > 0 ? (size_t)n : 0);
+	return true;
+}
+
+static enum load_state
+parse_fence(struct slice text, char name[JOURNAL_RESTORE_SIZE])
+{
+	const struct slice head = SLICE_LITERAL(FENCE_HEAD);
+	enum load_state state = LOAD_MOVING;
+
+	if (text.len < head.len || memcmp(text.ptr, head.ptr, head.len) != 0)
+		return LOAD_UNKNOWN;
+	slice_advance(&text, head.len);
+	if (slice_is(text, lines[LOAD_BEGUN]))
+		return LOAD_BEGUN;
+	while (state < LOAD_UNKNOWN && !slice_take_prefix(&text, lines[state]))
+		state++;
+	if (!slice_has_prefix(text, JOURNAL_RESTORE_PREFIX) || text.len >= JOURNAL_RESTORE_SIZE ||
+	    memchr(text.ptr, '/', text.len) != NULL)
+		return LOAD_UNKNOWN;
+	(void)snprintf(name, JOURNAL_RESTORE_SIZE, "%.*s", (int)text.len, text.ptr);
+	return state;
+}
+
+static enum load_state
+read_state(const char *directory, char name[JOURNAL_RESTORE_SIZE])
+{
+	char bytes[TEXT_MAX];
+	struct slice text;
+
+	if (read_text(directory, MIXTURE_FENCE_NAME, bytes, &text))
+		return parse_fence(text, name);
+	if (!read_text(directory, LOAD_STATE_NAME, bytes, &text))
+		return LOAD_NEVER;
+	return slice_is(text, lines[LOAD_UNSAVED]) ? LOAD_UNSAVED : LOAD_DONE;
 }
 
 enum load_state
 load_state_read(const char *directory)
 {
-	char path[PATH_MAX];
+	char name[JOURNAL_RESTORE_SIZE];
 
-	if (path_in(path, directory, FENCE_NAME) && has_content(path, SLICE_LITERAL(FENCE)))
-		return LOAD_BEGUN;
-	if (!path_in(path, directory, LOAD_STATE_NAME) || access(path, F_OK) != 0)
-		return LOAD_NEVER;
-	return has_content(path, slice_of_string(lines[LOAD_UNSAVED])) ? LOAD_UNSAVED : LOAD_DONE;
+	return read_state(directory, name);
+}
+
+bool
+load_state_replaces(const char *directory, const char *name)
+{
+	char found[JOURNAL_RESTORE_SIZE];
+
+	return read_state(directory, found) == LOAD_REPLACING && strcmp(found, name) == 0;
 }
 
 /* The fence is written under another name, because a part of it would count as a journal. */
 static int
-put_fence(int fd, const char *directory)
+put_fence(int fd, const char *directory, enum load_state state, const char *name)
 {
 	static const char draft[] = LOAD_STATE_NAME ".fence";
-	char path[PATH_MAX];
+	char path[PATH_MAX], text[TEXT_MAX] = FENCE_HEAD;
+	size_t len = sizeof(FENCE_HEAD) - 1;
 	int error;
 
+	len += (size_t)snprintf(text + len, sizeof(text) - len, "%s%s", lines[state], name);
+	ASSERT(len < sizeof(text));
 	if (!path_in(path, directory, draft))
 		return ENAMETOOLONG;
-	if ((error = replace_file(path, SLICE_LITERAL(FENCE))) != 0)
+	if ((error = replace_file(path, slice_of(text, len))) != 0)
 		return error;
-	return renameat(fd, draft, fd, FENCE_NAME) == 0 && fsync(fd) == 0 ? 0 : errno;
+	return renameat(fd, draft, fd, MIXTURE_FENCE_NAME) == 0 && fsync(fd) == 0 ? 0 : errno;
 }
 
 static int
-remove_fence(int fd)
+remove_file(int fd, const char *name)
 {
-	if (unlinkat(fd, FENCE_NAME, 0) != 0 && errno != ENOENT)
+	if (unlinkat(fd, name, 0) != 0 && errno != ENOENT)
 		return errno;
 	return fsync(fd) == 0 ? 0 : errno;
 }
@@ -84,7 +133,7 @@ load_state_write(const char *directory, enum load_state state)
 	char path[PATH_MAX];
 	int error, fd;
 
-	ASSERT(state != LOAD_NEVER);
+	ASSERT(state > LOAD_NEVER && state <= LOAD_BEGUN);
 	if (!path_in(path, directory, LOAD_STATE_NAME))
 		return ENAMETOOLONG;
 	if (mkdir(directory, 0700) != 0 && errno != EEXIST)
@@ -92,48 +141,73 @@ load_state_write(const char *directory, enum load_state state)
 	if ((fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
 		return errno;
 	if (state == LOAD_BEGUN)
-		error = put_fence(fd, directory);
+		error = put_fence(fd, directory, state, "");
 	else if ((error = replace_file(path, slice_of_string(lines[state]))) == 0)
-		error = remove_fence(fd);
+		error = remove_file(fd, MIXTURE_FENCE_NAME);
 	(void)close(fd);
 	return error;
 }
 
-/* The directory can have Redis' files too. */
-static bool
-is_leftover(const char *name)
+/* ---------------------------------------------------------------- under the journal's lock */
+
+static int
+replace(int fd, const char *directory, char name[JOURNAL_RESTORE_SIZE])
 {
-	if (journal_owns_file(name))
-		return strcmp(name, FENCE_NAME) != 0;
-	return strcmp(name, "functions") == 0 || strcmp(name, LOAD_STATE_NAME) == 0;
+	int error;
+
+	/* Another server is between this step and journal_open. */
+	if (load_state_read(directory) >= LOAD_BEGUN)
+		return EWOULDBLOCK;
+	mixture_name_aside(fd, name);
+	if ((error = put_fence(fd, directory, LOAD_MOVING, name)) != 0 ||
+	    (error = mixture_set_aside(fd, name)) != 0)
+		return error;
+	return put_fence(fd, directory, LOAD_REPLACING, name);
+}
+
+/* The last holder of the lock may have finished the load just now. */
+static int
+undo(int fd, const char *directory, char name[JOURNAL_RESTORE_SIZE])
+{
+	const enum load_state state = read_state(directory, name);
+	int error = 0;
+
+	if (state < LOAD_BEGUN || state == LOAD_UNKNOWN)
+		return state == LOAD_UNKNOWN ? EPROTO : 0;
+	if (state != LOAD_MOVING)
+		error = mixture_delete_log(fd);
+	if (error == 0 && state == LOAD_REPLACING)
+		error = put_fence(fd, directory, LOAD_MOVING, name);
+	if (error == 0)
+		error = state == LOAD_BEGUN ? remove_file(fd, LOAD_STATE_NAME)
+					    : mixture_put_back(fd, name);
+	return error != 0 ? error : remove_file(fd, MIXTURE_FENCE_NAME);
 }
 
 static int
-delete_leftovers(DIR *list, int fd)
+run_locked(int (*step)(int, const char *, char[JOURNAL_RESTORE_SIZE]), const char *directory,
+    char name[JOURNAL_RESTORE_SIZE])
 {
-	const struct dirent *entry;
+	const int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int error;
 
-	while ((entry = readdir(list)) != NULL)
-		if (is_leftover(entry->d_name) && unlinkat(fd, entry->d_name, 0) != 0)
-			return errno;
-	return fsync(fd) == 0 ? remove_fence(fd) : errno;
+	if (fd < 0)
+		return errno;
+	error = flock(fd, LOCK_EX | LOCK_NB) == 0 ? step(fd, directory, name) : errno;
+	(void)close(fd);
+	return error;
+}
+
+int
+load_state_replace(const char *directory, char name[JOURNAL_RESTORE_SIZE])
+{
+	return run_locked(replace, directory, name);
 }
 
 int
 load_state_undo(const char *directory)
 {
-	int error = 0;
-	DIR *list;
+	char name[JOURNAL_RESTORE_SIZE];
 
-	if (load_state_read(directory) != LOAD_BEGUN)
-		return 0;
-	if ((list = opendir(directory)) == NULL)
-		return errno;
-	/* The journal's lock. Its last holder may have finished the load just now. */
-	if (flock(dirfd(list), LOCK_EX | LOCK_NB) != 0)
-		error = errno;
-	else if (load_state_read(directory) == LOAD_BEGUN)
-		error = delete_leftovers(list, dirfd(list));
-	(void)closedir(list);
-	return error;
+	return load_state_read(directory) >= LOAD_BEGUN ? run_locked(undo, directory, name) : 0;
 }

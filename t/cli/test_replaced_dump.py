@@ -1,0 +1,254 @@
+"""t/cli/test_replaced_dump.py: as Redis, which start loads dump.rdb, and which keeps the journal.
+
+Each story is a row of the table in server/main/redis_data/README.md. The key "k" shows the source: a dump has its own name
+there, and the journal has "journal"."""
+
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+import unittest.mock
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "lib"))
+import testlib  # noqa: E402
+from forms import full_test  # noqa: E402
+from resp import Error, Resp  # noqa: E402
+
+LIBRARY = "#!lua name=lib\nredis.register_function('seven', function() return 7 end)"
+DOUBT = "keeping the journal, and not loading"
+FENCE = "journal-0999999999.log"
+
+
+def rdb(value, *more):
+    pairs = (b"k", value.encode()), *more
+    return b"REDIS0009" + b"".join(b"\0" + b"".join(b"\x80" + len(text).to_bytes(4, "big") + text for text in pair) for pair in pairs) + b"\xff" + bytes(8)
+
+
+class Volume(unittest.TestCase):
+    def setUp(self):
+        self.top = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.program = self.top / "redis-server"
+        self.program.symlink_to(testlib.ringcached_path())
+        self.port, = testlib.free_ports(1)
+        self.server, self.conf = None, []
+        self.addCleanup(lambda: self.server and self.kill())
+        self.use("volume").mkdir()
+
+    def use(self, name):
+        self.volume = self.top / name
+        self.dump, self.own = self.volume / "dump.rdb", self.volume / "ringcache"
+        return self.volume
+
+    def launch(self, how, options, **more):
+        """OPTIONS are Redis' words, and dictionaries with the options of Ringcache."""
+        own = {f"RINGCACHE_OPT_{name.upper()}": str(value) for option in options if isinstance(option, dict) for name, value in option.items()}
+        words = [*self.conf, "--bind", "127.0.0.1", "--port", self.port, "--dir", self.volume, "--maxmemory", "16mb", *options]
+        with unittest.mock.patch.dict(os.environ, own):
+            return how(*(str(word) for word in words if not isinstance(word, dict)), program=str(self.program), **more)
+
+    def start(self, *options, until="started release"):
+        self.server = self.launch(testlib.Server, options, listen=False, user=None, verbose=0).wait_output(until)
+
+    def call(self, *words):
+        with Resp(self.port) as client:
+            return client.call(*words)
+
+    def write(self, value="journal"):
+        self.assertEqual(self.call("SET", "k", value), "OK")
+        with Resp(self.port) as client:
+            self.assertEqual(client.pipeline([("INCR", "writes"), ("WAITAOF", 1, 0, 0)])[1], [1, 0])
+
+    def stop(self):
+        self.assertEqual(self.server.stop(), 0)
+        self.server = None
+
+    def kill(self):
+        self.server.kill()
+        self.server = None
+
+    def next_tick(self):
+        """A file from the same tick of the file system's clock as a crash is in doubt."""
+        def now():
+            (self.top / "clock").touch()
+            return (self.top / "clock").stat().st_mtime_ns
+        time.sleep(0.011)
+        testlib.wait_for(lambda began=now(): now() > began, "the clock")
+
+    def run_once(self, end, *options):
+        self.start(*options)
+        self.write()
+        end()
+        self.next_tick()
+
+    def expect(self, value, message, *options, asides=None):
+        """Starts the server. MESSAGE is in its log; None means that no warning names the dump."""
+        self.start(*options)
+        said = self.server.output()
+        self.assertEqual(self.call("GET", "k"), value and value.encode(), said)
+        if message is None:
+            self.assertNotRegex(said, "loading.*rdb")
+        else:
+            self.assertRegex(said, message)
+        if asides is not None:
+            self.assertEqual(len(self.asides()), asides)
+
+    def refused(self, pattern, *options):
+        status, said = self.launch(testlib.run, options)
+        self.assertEqual(status, 78, said)
+        self.assertRegex(said, f"(?s){pattern}")
+
+    def asides(self):
+        return sorted(self.own.glob("set-aside-restore-*"))
+
+    def files(self):
+        return {path.relative_to(self.own): path.read_bytes() for path in self.own.rglob("*") if path.is_file()}
+
+
+class Replaced(Volume):
+    def test_each_way_to_replace_the_file(self):
+        for name in "old", "copied", "preserved", "renamed":
+            (self.top / name).write_bytes(rdb(name))
+        shutil.copy(self.top / "old", self.dump)
+        self.expect("old", "loaded Redis' data")
+        for count, (name, put, end) in enumerate((("copied", shutil.copy, self.stop), ("preserved", shutil.copy2, self.kill),
+                                                  ("renamed", os.rename, self.kill), ("old", shutil.copy2, self.stop))):
+            self.write()
+            end()
+            if end == self.kill:
+                self.next_tick()
+            put(self.top / name, self.dump)
+            self.expect(name, "(?s)was replaced while.*set aside in", asides=count + 1)
+            self.assertEqual(self.call("DBSIZE"), 1)
+        self.write("later")
+        self.kill()
+        self.expect("later", None, asides=4)
+        self.kill()
+        shutil.copytree(self.asides()[0], self.use("aside") / "ringcache")
+        self.expect("journal", None)
+
+    def test_functions_go_with_the_journal_and_settings_stay(self):
+        self.conf = [self.top / "redis.conf"]
+        self.conf[0].touch()
+        self.start()
+        self.assertEqual([self.call("FUNCTION", "LOAD", LIBRARY), self.call("CONFIG", "SET", "timeout", 777), self.call("CONFIG", "REWRITE")], [b"lib", "OK", "OK"])
+        self.stop()
+        self.dump.write_bytes(rdb("old"))
+        self.expect("old", "was replaced while")
+        self.assertIsInstance(self.call("FCALL", "seven", 0), Error)
+        self.assertEqual(self.call("CONFIG", "GET", "timeout"), [b"timeout", b"777"])
+        self.assertIn(b"seven", (self.asides()[0] / "functions").read_bytes())
+
+    def test_a_file_that_cannot_be_loaded_costs_nothing(self):
+        self.run_once(self.stop)
+        before = self.files()
+        for content in rdb("cut")[:-12], rdb("large", *((b"%d" % n, bytes(1 << 16)) for n in range(400))):
+            self.dump.write_bytes(content)
+            self.refused("refusing to start.*move the file away", {"journal_retain": "1h"})
+            self.assertEqual(self.files(), before)
+        self.dump.unlink()
+        self.expect("journal", None, asides=0)
+
+    def hang_in_the_load(self):
+        """The copy of the server runs a ringctl that hangs after the import."""
+        (programs := self.top / "bin").mkdir(exist_ok=True)
+        (programs / "ringctl").write_text(f'#!/bin/sh\n"{testlib.ringctl_path()}" "$@"\nread -r line\n')
+        (programs / "ringctl").chmod(0o755)
+        if not (programs / "redis-server").exists():
+            shutil.copy(testlib.ringcached_path(), programs / "redis-server")
+        usual, self.program = self.program, programs / "redis-server"
+        self.start(until="imported 1 item")
+        self.program = usual
+
+    def test_an_interrupted_load(self):
+        self.run_once(self.kill)
+        before = self.files()
+        self.dump.write_bytes(rdb("old"))
+        self.hang_in_the_load()
+        self.stop()
+        self.assertEqual((self.files(), self.dump.read_bytes()), (before, rdb("old")))
+        self.hang_in_the_load()
+        self.kill()
+        self.expect("old", "(?s)putting the journal back.*was replaced while", asides=1)
+        self.write()
+        self.stop()
+        self.dump.write_bytes(rdb("other"))
+        self.hang_in_the_load()
+        self.kill()
+        self.expect("journal", "because of --ignore-redis-data", {"ignore_redis_data": "yes"}, asides=1)
+
+    def test_a_file_that_changed_while_the_server_ran(self):
+        self.start()
+        for end in self.kill, self.stop:
+            self.write()
+            self.dump.write_bytes(rdb(end.__name__))
+            testlib.wait_for(lambda: (self.own / "dump-record").stat().st_mtime_ns >= self.dump.stat().st_ctime_ns, "the record")
+            end()
+            self.next_tick()
+            for path in *self.own.iterdir(), self.dump:
+                os.chown(path, os.getuid(), os.getgid())
+                time.sleep(0.005)
+            self.expect("journal", DOUBT if end == self.kill else None, asides=0)
+
+    def test_a_file_without_a_record_needs_the_operator(self):
+        self.run_once(self.stop)
+        (self.own / "dump-record").unlink()
+        self.dump.write_bytes(rdb("old"))
+        self.expect("journal", f"{DOUBT}.*touch {self.own}/use-rdb")
+        self.kill()
+        self.next_tick()
+        self.dump.write_bytes(rdb("old"))
+        self.expect("journal", f"{DOUBT}.*same content")
+        self.kill()
+        (self.own / "use-rdb").touch()
+        self.expect("old", "because of the file use-rdb", asides=1)
+        self.assertFalse((self.own / "use-rdb").exists())
+
+    def test_other_settings(self):
+        self.run_once(self.stop)
+        (self.volume / "early.rdb").write_bytes(rdb("early"))
+        self.dump.write_bytes(rdb("old"))
+        self.expect("journal", 'not loading .*dump.rdb, because Redis would not with "appendonly yes"', "--appendonly", "yes")
+        self.kill()
+        self.expect("journal", DOUBT, "--dbfilename", "early.rdb")
+        self.stop()
+        (self.volume / "late.rdb").write_bytes(rdb("late"))
+        self.expect("late", "was replaced while", "--dbfilename", "late.rdb")
+        self.write()
+        self.kill()
+        (self.volume / "late.rdb").unlink()
+        self.expect("journal", "late.rdb is gone", "--dbfilename", "late.rdb")
+
+    @full_test
+    def test_flash_keeps_the_journal(self):
+        options = {"durable": "no", "flash": f"{self.top}/flash:256m"}, "--maxmemory", "64mb", "--maxmemory-policy", "allkeys-lru"
+        self.run_once(self.stop, *options)
+        self.dump.write_bytes(rdb("old"))
+        self.expect("journal", f"{DOUBT}.*flash", *options)
+
+    def test_a_copy_of_the_volume(self):
+        self.dump.write_bytes(rdb("original"))
+        self.start()
+        self.write()
+        shutil.copytree(self.own, self.top / "torn/ringcache")
+        self.stop()
+        subprocess.run(["cp", "-a", self.volume, self.top / "whole"], check=True)
+        self.next_tick()
+        (self.top / "torn/dump.rdb").write_bytes(rdb("of a later save"))
+        self.use("torn")
+        self.expect("journal", f"{DOUBT}.*is a copy")
+        self.kill()
+        shutil.copytree(self.top / "whole", self.top / "changed")
+        self.use("whole")
+        self.expect("journal", None)
+        self.kill()
+        self.use("changed")
+        self.dump.write_bytes(rdb("old"))
+        self.expect("old", "was replaced while")
+
+
+if __name__ == "__main__":
+    unittest.main()
