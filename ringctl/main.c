@@ -12,6 +12,7 @@
 #include "base/text_file.h"
 #include "ringctl/commands/config.h"
 #include "ringctl/parsers/url.h"
+#include "ringctl/progress.h"
 #include "ringctl/remembered.h"
 #include "ringctl/ringctl.h"
 #include "ringctl/usage.h"
@@ -431,6 +432,7 @@ aim_at_parent(struct options *o)
 		die(STATUS_USAGE, "invalid --at-start %s: expected rdb or aof", kind);
 	o->server = "/dev/stdin";
 	o->timeout_text = "10m";
+	progress_report_to_parent("import");
 }
 
 /* A command that is missing here, and in the row of --dry-run, refuses that option. */

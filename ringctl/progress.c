@@ -12,7 +12,8 @@
 
 #include "base/monotonic.h"
 
-#define TERMINAL_PERIOD 200u /* milliseconds */
+#define PERIOD          100u /* milliseconds; it divides the next two */
+#define TERMINAL_PERIOD 200u
 #define LOG_PERIOD      5000u
 #define LINE_BYTES      200u
 
@@ -28,6 +29,8 @@ static struct display {
 	uint64_t done[2], total; /* DONE by enum progress_unit */
 	enum progress_unit unit;
 } display;
+
+static const char *reported_label; /* NULL: no parent wants reports */
 
 /* ---------------------------------------------------------------- numbers for people */
 
@@ -132,17 +135,29 @@ erase(void)
 	display.drawn = false;
 }
 
+static void
+report(void)
+{
+	if (reported_label == NULL || display.unit != PROGRESS_BYTES)
+		return;
+	(void)fprintf(stderr, "progress %" PRIu64 " %" PRIu64 "\n",
+	    strcmp(display.label, reported_label) == 0 ? display.done[PROGRESS_BYTES] : 0,
+	    display.total);
+}
+
 static void *
 keep_drawing(void *unused)
 {
 	(void)pthread_mutex_lock(&lock);
-	while (display.running) {
-		const uint64_t due =
-		    monotonic_ms() + (display.on_terminal ? TERMINAL_PERIOD : LOG_PERIOD);
+	for (uint64_t waited = PERIOD; display.running; waited += PERIOD) {
+		const uint64_t due = monotonic_ms() + PERIOD;
 		const struct timespec until = {(time_t)(due / 1000), (long)(due % 1000) * 1000000};
 
-		if (pthread_cond_clockwait(&ended, &lock, CLOCK_MONOTONIC, &until) != 0 &&
-		    display.running)
+		if (pthread_cond_clockwait(&ended, &lock, CLOCK_MONOTONIC, &until) == 0 ||
+		    !display.running)
+			continue;
+		report();
+		if (waited % (display.on_terminal ? TERMINAL_PERIOD : LOG_PERIOD) == 0)
 			draw();
 	}
 	(void)pthread_mutex_unlock(&lock);
@@ -150,6 +165,12 @@ keep_drawing(void *unused)
 }
 
 /* ---------------------------------------------------------------- the interface */
+
+void
+progress_report_to_parent(const char *label)
+{
+	reported_label = label;
+}
 
 void
 progress_begin(const char *label)
@@ -182,6 +203,9 @@ progress_end(void)
 	if (display.has_thread)
 		(void)pthread_join(display.thread, NULL);
 	display.has_thread = false;
+	(void)pthread_mutex_lock(&lock);
+	report();
+	(void)pthread_mutex_unlock(&lock);
 }
 
 void
@@ -190,6 +214,7 @@ progress_expect(enum progress_unit unit, uint64_t amount)
 	(void)pthread_mutex_lock(&lock);
 	display.unit = unit;
 	display.total += amount;
+	report();
 	(void)pthread_mutex_unlock(&lock);
 }
 

@@ -16,6 +16,11 @@ enum progress_unit { PROGRESS_ITEMS, PROGRESS_BYTES };
 void progress_begin(const char *label);
 void progress_end(void);
 
+/* Call this before any display. Those that count bytes then also print "progress DONE TOTAL" several
+ * times a second, for the server that has started this process. DONE is 0 unless their label is
+ * LABEL, which must stay valid. */
+void progress_report_to_parent(const char *label);
+
 /* Any thread may call the following functions. */
 
 /* Adds AMOUNT to the expected total. Without a total, the line has no percentage and no time. */

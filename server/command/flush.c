@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "server/command/gate.h"
 #include "server/command/hold.h"
 #include "server/command/outcome.h"
 #include "server/core/actions.h"
@@ -185,7 +186,7 @@ command_flush(struct conn *c, struct reply_to to, const struct flush_request *re
 
 	if (!load_relaxed(&w->server->settings->flush_enabled))
 		return FLUSH_REFUSED;
-	if (w->cluster == NULL && load_relaxed(&w->server->settings->min_replicas) > 0) {
+	if (gate_lacks_cluster(w)) {
 		outcome_reply(c, to, (struct outcome){.kind = OUTCOME_TOO_FEW_REPLICAS});
 		return FLUSH_ANSWERED;
 	}

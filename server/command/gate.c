@@ -8,6 +8,7 @@
 #include "server/command/room.h"
 #include "server/command/routes.h"
 #include "server/core/durable.h"
+#include "server/core/load_gate.h"
 #include "server/journal/journal.h"
 #include "slab/quota.h"
 
@@ -23,6 +24,9 @@ awaits_disk(struct worker *w, enum journal_state state)
 	}
 	if (*since == 0)
 		*since = worker_clock_ms(w);
+	/* Only the importer writes, and it cannot repeat a command that has failed. */
+	if (load_gate_is_closed(w->server))
+		return true;
 	return worker_clock_ms(w) - *since < load_relaxed(&w->server->settings->failover_wait);
 }
 
@@ -77,6 +81,13 @@ disk_refusal(struct worker *w)
 	return awaits_disk(w, state) ? OUTCOME_OK : refusals[state];
 }
 
+bool
+gate_lacks_cluster(const struct worker *w)
+{
+	return w->cluster == NULL && load_relaxed(&w->server->settings->min_replicas) > 0 &&
+	    !load_gate_is_closed(w->server);
+}
+
 /* Only writes need replicas. A refused touch would cost the client its read; a refused removal would leave an old
  * value where the client expects a new one. */
 enum outcome_kind
@@ -85,7 +96,7 @@ gate_refusal(struct worker *w, enum gate_change change, const struct store_key *
 	ASSERT(worker_is_own(w));
 	if ((change != GATE_WRITE && change != GATE_POP) || likely(gate_is_open(w)))
 		return OUTCOME_OK;
-	if (w->cluster == NULL && load_relaxed(&w->server->settings->min_replicas) > 0)
+	if (gate_lacks_cluster(w))
 		return OUTCOME_TOO_FEW_REPLICAS;
 	if (w->cluster != NULL && command_routes(w)->lacks_replicas(w, key))
 		return OUTCOME_TOO_FEW_REPLICAS;

@@ -46,4 +46,7 @@ gate_is_open(const struct worker *w)
 	    (w->cluster == NULL || (w->server->settings->min_replicas | w->checks_room) == 0));
 }
 
+/* Whether writes need replicas, which a standalone server never has. The importer's need none. */
+bool gate_lacks_cluster(const struct worker *w);
+
 #endif

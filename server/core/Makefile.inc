@@ -27,6 +27,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/latency.c server/core/latency.h \
 	server/core/lease.h \
 	server/core/listen.c server/core/listen.h \
+	server/core/load_gate.h \
 	server/core/logins.c server/core/logins.h \
 	server/core/logins_audit.c \
 	server/core/logins_conn.c server/core/logins_list.c \

@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include "server/core/load_gate.h"
 #include "server/core/protocol.h"
 #include "server/core/worker.h"
 #include "server/settings/settings.h"
@@ -58,7 +59,7 @@ idle_check(struct conn *c)
 {
 	const uint32_t limit = load_relaxed(&c->worker->server->settings->idle_timeout);
 
-	if (limit == 0)
+	if (limit == 0 || is_importer(c->from))
 		return false;
 	if (c->out.has_sent)
 		note_output(c, c->worker->now - c->worker->swept_at);

@@ -156,6 +156,10 @@ struct protocol_ops {
 	/* Whether CMD waits during CLIENT PAUSE (server/exec/pause.h). NULL: its row decides. */
 	bool (*is_paused)(struct conn *c, struct command *cmd, bool pauses_all);
 
+	/* Whether CMD waits while the load gate is closed (load_gate.h). If not, RUN must refuse it
+	 * unless it needs no item. NULL: all commands wait. */
+	bool (*waits_for_load)(struct conn *c, struct command *cmd);
+
 	/* Called each second while C, which has a session, has a large input buffer: input_budget.h. */
 	void (*check_stall)(struct conn *c);
 

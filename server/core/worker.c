@@ -2,6 +2,7 @@
  * the others. It touches nothing else of theirs. */
 #include "server/core/worker.h"
 #include "server/core/clock.h"
+#include "server/core/load_gate.h"
 
 #include <errno.h>
 #include <sched.h>
@@ -31,6 +32,23 @@ _Thread_local const struct worker *worker_running;
 _Thread_local enum region_intent region_intent;
 
 /* ---------------------------------------------------------------- one worker */
+
+/* Sets what depends on the journal and the flash file. */
+static void
+follow_options(struct worker *w)
+{
+	struct server *server = w->server;
+
+	w->commit.journal = commit_is_on(server) ? server->journal : NULL;
+	w->holds_writes = (commit_is_on(server) && server->settings->sync == JOURNAL_SYNC_ALWAYS) ||
+	    (server->cluster_hooks != NULL && server->settings->sync_replicas > 0);
+	w->gates_writes = w->holds_writes || commit_is_on(server);
+	if (server->cluster_hooks == NULL && server->settings->min_replicas > 0)
+		w->gates_writes = true;
+	/* A delayed write or a load must lock its key at once, or a later command would overtake it. */
+	w->awaits.on = server->settings->durable || server->flash != NULL;
+	(void)add_relaxed(&server->awaiting_workers, w->awaits.on);
+}
 
 struct worker *
 worker_new(struct server *server, uint32_t id)
@@ -67,15 +85,7 @@ worker_new(struct server *server, uint32_t id)
 	TAILQ_INIT(&w->awaits.delayed);
 	TAILQ_INIT(&w->awaits.grants);
 	lock_init(&w->awaits.lock, LOCK_GRANTS);
-	w->commit.journal = commit_is_on(server) ? server->journal : NULL;
-	w->holds_writes = (commit_is_on(server) && server->settings->sync == JOURNAL_SYNC_ALWAYS) ||
-	    (server->cluster_hooks != NULL && server->settings->sync_replicas > 0);
-	w->gates_writes = w->holds_writes || commit_is_on(server);
-	if (server->cluster_hooks == NULL && server->settings->min_replicas > 0)
-		w->gates_writes = true;
-	/* A delayed write or a load must lock its key at once, or a later command would overtake it. */
-	w->awaits.on = server->settings->durable || server->flash != NULL;
-	(void)add_relaxed(&server->awaiting_workers, w->awaits.on);
+	follow_options(w);
 	lock_init(&w->handoff_lock, LOCK_HANDOFF);
 	lock_init(&w->conns_lock, LOCK_CONNS);
 	TAILQ_INIT(&w->conns);
@@ -118,6 +128,20 @@ worker_free(struct worker **worker)
 	free(w);
 }
 
+void
+worker_change_store(struct worker *w, uint32_t seconds)
+{
+	struct conn *c;
+
+	w->store = w->source.store = w->server->store;
+	w->now = store_clock(w->store);
+	w->swept_at += seconds;
+	TAILQ_FOREACH(c, &w->conns, all)
+		store_relaxed(&c->last_active, c->last_active + seconds);
+	(void)sub_relaxed(&w->server->awaiting_workers, w->awaits.on);
+	follow_options(w);
+}
+
 uint64_t
 worker_clock_ms(struct worker *w)
 {
@@ -154,7 +178,7 @@ worker_unlist(struct worker *w, struct conn *c)
 	lock_take(&w->conns_lock);
 	TAILQ_REMOVE(&w->conns, c, all);
 	lock_release(&w->conns_lock);
-	if (!c->linked)
+	if (!c->linked && !is_importer(c->from))
 		(void)sub_relaxed(&w->connections, 1);
 }
 
@@ -438,7 +462,7 @@ adopt_client(struct worker *w, const struct handoff *handoff)
 	}
 	if (c != NULL)
 		conn_free(&c);
-	else
+	else if (!is_importer(handoff->from))
 		(void)sub_relaxed(&w->connections, 1);
 	log_error("out of memory for a new connection");
 	(void)close(handoff->fd);
@@ -487,13 +511,15 @@ bool
 workers_hand_over_for(
     struct server *server, int fd, const struct listener *from, struct endpoint client)
 {
-	struct worker *w = least_loaded(server);
+	const bool counts = !is_importer(from);
+	struct worker *w =
+	    counts ? least_loaded(server) : server->workers[(uint32_t)fd % server->worker_count];
 	struct handoff handoff = {.fd = fd, .client = client, .from = from};
 
 	ASSERT(worker_running == NULL);
-	(void)add_relaxed(&w->connections, 1);
+	(void)add_relaxed(&w->connections, counts);
 	if (!handoff_push(w, &handoff)) {
-		(void)sub_relaxed(&w->connections, 1);
+		(void)sub_relaxed(&w->connections, counts);
 		return false;
 	}
 	worker_wake(w);

@@ -15,6 +15,7 @@ server_exec_libexec_a_SOURCES = \
 	server/exec/fast_path.h server/exec/tbl/guards.h \
 	server/exec/fetch_ahead.c \
 	server/exec/impl.h \
+	server/exec/loading.c server/exec/loading.h \
 	server/exec/login.c \
 	server/exec/meta.c \
 	server/exec/moment/copier.c server/exec/moment/copier.h \

@@ -14,6 +14,7 @@
 #include "server/command/needs_value.h"
 #include "server/command/routes.h"
 #include "server/core/input_budget.h"
+#include "server/core/load_gate.h"
 #include "server/core/logins.h"
 #include "server/exec/fast_path.h"
 #include "server/exec/impl.h"
@@ -104,19 +105,25 @@ batch_parse(struct conn *c, struct slice input, struct batch *batch)
 		command_prepare_routes(w, w->keys, keys);
 }
 
-/* During CLIENT PAUSE a batch is one command, because that command decides how the next is judged.
+/* During a pause or a load, a batch is one command, because that command decides how the next is judged.
  * Returns whether it has to wait. A set that is too large still deletes the previous value. */
 static __attribute__((noinline)) bool
 batch_is_paused(struct conn *c, struct batch *batch)
 {
+	if (is_importer(c->from))
+		return false;
 	if (batch->count > 0 && !c->inner) {
 		*batch = (struct batch){.count = 1, .result = PARSE_COMMAND};
 		c->worker->batched = 1;
 	}
-	if (batch->result == PARSE_MORE ||
-	    (batch->result == PARSE_ERROR && !batch->error.drop_key) ||
-	    !pause_stops(c, &c->worker->commands[0]))
+	if (batch->result == PARSE_MORE)
 		return false;
+	if (batch->result == PARSE_ERROR && !batch->error.drop_key) {
+		if (!pause_stops_errors(c))
+			return false;
+	} else if (!pause_stops(c, &c->worker->commands[0])) {
+		return false;
+	}
 	pause_hold(c);
 	return true;
 }

@@ -23,6 +23,7 @@
 #include "server/core/worker.h"
 #include "server/exec/backup_pause.h"
 #include "server/exec/impl.h"
+#include "server/exec/loading.h"
 #include "server/exec/pause.h"
 #include "server/exec/step.h"
 #include "server/exec/uploads.h"
@@ -43,6 +44,7 @@
 static void
 woken(struct worker *w)
 {
+	loading_wake(w);
 	barrier_follow(w);
 	if (barrier_take_resume(w))
 		await_end_delays(w);

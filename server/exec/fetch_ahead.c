@@ -16,6 +16,7 @@
 #include "server/command/authorize.h"
 #include "server/command/fetch.h"
 #include "server/command/outcome.h"
+#include "server/core/load_gate.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/core/worker.h"
@@ -261,7 +262,8 @@ step_commands(struct conn *c, struct slice *input)
 {
 	struct fetch_client *cl;
 
-	if (c->inner || input->len == 0)
+	if (c->inner || input->len == 0 ||
+	    (load_gate_is_closed(c->worker->server) && !is_importer(c->from)))
 		return exec_step_commands(c, input);
 	if ((cl = client_of(c)) == NULL)
 		return true;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/monotonic.h"
+#include "server/core/load_gate.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/exec/backup_pause.h"
@@ -134,14 +135,33 @@ pause_learn(struct server *server, struct pause_state state)
 
 /* ---------------------------------------------------------------- connections */
 
-/* memcached's administrative commands are never held: ringctl and probes send them. */
+bool
+pause_stops_errors(const struct conn *c)
+{
+	return !c->inner && load_gate_is_closed(c->worker->server) &&
+	    protocol_of(c)->waits_for_load == NULL;
+}
+
+static bool
+waits_for_load(struct conn *c, struct command *cmd)
+{
+	if (!load_gate_is_closed(c->worker->server))
+		return false;
+	return protocol_of(c)->waits_for_load == NULL || protocol_of(c)->waits_for_load(c, cmd);
+}
+
+/* A pause never holds memcached's administrative commands: ringctl and probes send them. */
 bool
 pause_stops(struct conn *c, struct command *cmd)
 {
-	const enum pause_mode mode =
-	    c->inner ? PAUSE_NONE : pause_in_effect(c->worker->server).mode;
 	const unsigned flags = command_infos[cmd->op].flags;
+	enum pause_mode mode;
 
+	if (c->inner || is_importer(c->from))
+		return false;
+	if (waits_for_load(c, cmd))
+		return true;
+	mode = pause_in_effect(c->worker->server).mode;
 	if (mode == PAUSE_NONE || conn_is_stranger(c))
 		return false;
 	if (protocol_of(c)->is_paused != NULL)
@@ -151,6 +171,18 @@ pause_stops(struct conn *c, struct command *cmd)
 	if (!(flags & (CMD_KEY | CMD_KEYS)))
 		return flags & CMD_WRITE;
 	return mode == PAUSE_ALL || ((flags & CMD_WRITE) && !command_only_reads(cmd));
+}
+
+/* What held connections wait for. During a load, the stamp changes with the mode of the pause, and
+ * again when the load ends. */
+static struct pause_state
+cause_of_holds(struct server *server)
+{
+	const struct pause_state state = pause_in_effect(server);
+
+	if (!load_gate_is_closed(server))
+		return state;
+	return (struct pause_state){PAUSE_ALL, CHECK_MS, UINT64_MAX - 1 - state.mode};
 }
 
 static void
@@ -190,7 +222,7 @@ static void
 check_all(struct alarm *alarm)
 {
 	struct worker *w = (void *)((char *)alarm - offsetof(struct worker, pause.alarm));
-	const struct pause_state state = pause_in_effect(w->server);
+	const struct pause_state state = cause_of_holds(w->server);
 	const bool resumes = state.mode == PAUSE_NONE || state.stamp != w->pause.stamp;
 	struct conn *c;
 
@@ -214,7 +246,7 @@ pause_hold(struct conn *c)
 	conn_pause(c, true);
 	if (w->pause.holds)
 		return;
-	state = pause_in_effect(w->server);
+	state = cause_of_holds(w->server);
 	w->pause.holds = true;
 	w->pause.stamp = state.stamp;
 	w->pause.alarm.ring = check_all;
@@ -224,7 +256,7 @@ pause_hold(struct conn *c)
 void
 pause_wake(struct worker *w)
 {
-	if (unlikely(w->pause.holds) && pause_in_effect(w->server).mode == PAUSE_NONE)
+	if (unlikely(w->pause.holds) && cause_of_holds(w->server).mode == PAUSE_NONE)
 		check_all(&w->pause.alarm);
 }
 

@@ -4,6 +4,8 @@
  * the input, and the connection is not read. What other nodes and ringctl ask for is never held, so
  * no call between nodes times out. server/resp/admin/pause.c has the commands.
  *
+ * Commands that wait for a load (server/core/load_gate.h) are held in the same way.
+ *
  * Any thread may call the functions that take a server. The worker that is named, or that owns the
  * connection, calls the others.
  */
@@ -54,6 +56,9 @@ pause_is_likely(const struct worker *w)
 
 /* Whether CMD, which is parsed but not authorized, has to wait. */
 bool pause_stops(struct conn *c, struct command *cmd);
+
+/* Whether even a request that the parser refuses has to wait. Probes take any reply for readiness. */
+bool pause_stops_errors(const struct conn *c);
 
 /* C takes no input until the pause changes. The caller's handler returns false. */
 void pause_hold(struct conn *c);

@@ -535,6 +535,14 @@ watchers_new(struct store *st, const struct clock *clock, uint32_t *watched)
 }
 
 void
+watchers_change_store(struct watchers *all, struct store *st, const struct clock *clock)
+{
+	ASSERT(all->count == 0);
+	all->store = st;
+	all->clock = clock;
+}
+
+void
 watchers_free(struct watchers **watchers)
 {
 	struct watchers *all = *watchers;

@@ -42,6 +42,9 @@ struct watchers;
 struct watchers *watchers_new(struct store *st, const struct clock *clock, uint32_t *watched);
 void watchers_free(struct watchers **watchers);
 
+/* Replaces those of watchers_new, before any client has watched. */
+void watchers_change_store(struct watchers *all, struct store *st, const struct clock *clock);
+
 /* Any thread. */
 void watch_stats(struct watchers *watchers, struct watch_stats *stats);
 

@@ -40,6 +40,7 @@ ringcached_SOURCES = \
 	server/main/process_flash.c \
 	server/main/process_journal.c \
 	server/main/process_limits.c \
+	server/main/process_loading.c \
 	server/main/process_log.c \
 	server/main/process_overrides.c \
 	server/main/process_pools.c \

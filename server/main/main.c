@@ -176,16 +176,21 @@ end_acceptor(struct process *p)
 	acceptor_free(&p->acceptor);
 }
 
-static int
-make_server(struct process *p)
+void
+attach_store(struct process *p)
 {
 	p->server.store = p->store;
 	p->server.container = p->container;
 	p->server.journal = p->journal;
 	p->server.flash = p->flash;
 	p->server.pools = p->pools;
-	p->server.settings = &p->settings;
 	p->server.clock = &p->clock;
+}
+
+int
+init_server(struct process *p)
+{
+	p->server.settings = &p->settings;
 	p->server.tls = p->tls;
 	p->server.logins = p->logins;
 	p->server.listen = p->listen;
@@ -202,6 +207,17 @@ make_server(struct process *p)
 }
 
 static int
+make_server(struct process *p)
+{
+	if (p->stand_in != NULL) {
+		replace_stand_in(p);
+		return 0;
+	}
+	attach_store(p);
+	return init_server(p);
+}
+
+static int
 load_functions(struct process *p)
 {
 	return functions_load(&p->server) ? 0 : EX_DATAERR;
@@ -210,6 +226,10 @@ load_functions(struct process *p)
 static void
 end_server(struct process *p)
 {
+	if (p->stand_in != NULL) {
+		cancel_loading(p);
+		return;
+	}
 	resp_fini(&p->server);
 	exec_fini(&p->server);
 }
@@ -227,7 +247,7 @@ start_log(struct process *p)
 	return 0;
 }
 
-static int
+int
 start_workers(struct process *p)
 {
 	const char *error = "";
@@ -251,27 +271,42 @@ start_workers(struct process *p)
 	return 0;
 }
 
+static int
+run_workers(struct process *p)
+{
+	if (p->stand_in == NULL)
+		return start_workers(p);
+	resume_workers(p);
+	return 0;
+}
+
 static void
 stop_workers(struct process *p)
 {
+	stop_logins(p); /* it may have begun before its step */
 	workers_stop(
 	    &p->server, p->drain || (p->cluster != NULL && membership_needs_drain(p->cluster)));
 }
 
-static int
+int
 start_logins(struct process *p)
 {
-	if (p->logins == NULL || logins_start(p->logins, &p->server) == 0)
+	if (p->logins == NULL || p->has_logins_thread)
 		return 0;
+	if (logins_start(p->logins, &p->server) == 0) {
+		p->has_logins_thread = true;
+		return 0;
+	}
 	(void)fprintf(stderr, "cannot start the authentication thread (--users)\n");
 	return EX_OSERR;
 }
 
-static void
+void
 stop_logins(struct process *p)
 {
-	if (p->logins != NULL)
+	if (p->has_logins_thread)
 		logins_stop(p->logins);
+	p->has_logins_thread = false;
 }
 
 static int
@@ -370,9 +405,10 @@ static const struct step {
     {start_keeper, NULL},
     {listen_unprivileged, listen_end},
     {set_socket_group, NULL},
+    {make_acceptor, end_acceptor},
+    {begin_loading, cancel_loading},
     {open_flash, close_flash},
     {open_store, close_store},
-    {make_acceptor, end_acceptor},
     {make_server, end_server},
     {attach_cluster, NULL},
     {begin_live_settings, NULL},
@@ -384,7 +420,7 @@ static const struct step {
     {start_log, NULL},
     {start_flash, stop_flash},
     {start_maintenance, stop_maintenance},
-    {start_workers, stop_workers},
+    {run_workers, stop_workers},
     {start_journal, NULL},
     {start_pools, stop_pools},
     {start_warm, detach_warm},
@@ -392,7 +428,9 @@ static const struct step {
     {start_logins, stop_logins},
     {start_users, stop_users},
     {start_cluster, stop_cluster},
+    {begin_import, stop_accepting},
     {load_redis_data, NULL},
+    {end_loading, NULL},
     {start_dump_record, NULL},
     {start_http, stop_http},
     {write_pid_file, remove_pid_file},

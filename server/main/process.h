@@ -6,6 +6,7 @@
 #include <limits.h>
 
 #include "server/core/clock.h"
+#include "server/core/load_gate.h"
 #include "server/core/server.h"
 #include "server/main/configuration.h"
 #include "server/main/override_rules.h"
@@ -60,6 +61,13 @@ struct process {
 	struct local_users *local_users; /* see server.local_users */
 	struct server server;
 	struct maintain *maintain;
+	struct load_gate load_gate;
+	struct stand_in *stand_in; /* NULL unless the workers run before the store is complete */
+	struct {                   /* the thread that accepts clients during a load */
+		bool runs;
+		pthread_t thread;
+		int stop_fd;
+	} accepting;
 	struct redis_load *redis_load;   /* NULL unless Redis' data has yet to be loaded */
 	char stale_rdb[PATH_MAX];        /* where Redis would save its RDB file, or empty */
 	struct dump_record *dump_record; /* NULL unless standalone and started as redis-server */
@@ -70,8 +78,39 @@ struct process {
 	uint64_t hash_seed;    /* of the store */
 	bool has_saved_region; /* region_save awaits its seal */
 	bool has_pid_file;
+	bool has_logins_thread;
 	bool drain; /* stop gracefully */
 };
+
+/* ---------------------------------------------------------------- main.c */
+
+/* The two parts of the step that makes the server. The first gives it the store and all that
+ * belongs to the store. The second needs a store and a clock, and returns what a step returns. */
+void attach_store(struct process *p);
+int init_server(struct process *p);
+
+/* Steps that begin_loading may run ahead of their turn. */
+int start_workers(struct process *p);
+int start_logins(struct process *p);
+void stop_logins(struct process *p);
+
+/* ---------------------------------------------------------------- process_loading.c */
+
+/* The step before open_store. If Redis clients are to be answered while it loads keys, this makes
+ * the server, starts the workers on an empty store, and sets STAND_IN. cancel_loading undoes that,
+ * unless resume_workers has been called. */
+int begin_loading(struct process *p);
+void cancel_loading(struct process *p);
+
+/* With STAND_IN, these take the places of making the server and of starting the workers. The workers
+ * are halted in between, so the other steps need not know that they exist. */
+void replace_stand_in(struct process *p);
+void resume_workers(struct process *p);
+
+/* The steps around load_redis_data. After the last one, clients can use the store. */
+int begin_import(struct process *p);
+void stop_accepting(struct process *p);
+int end_loading(struct process *p);
 
 /* ---------------------------------------------------------------- process_limits.c */
 
@@ -114,6 +153,9 @@ int meet_peers(struct process *p);
 
 /* The step that tells the log, the service manager and the health probes that the server is up. */
 int become_ready(struct process *p);
+
+/* Accepts connections until WAKE_FD is readable. One thread at a time may call this. */
+void accept_clients(struct process *p, int wake_fd);
 
 /* The last step, which accepts connections until a signal stops the server. */
 int serve(struct process *p);

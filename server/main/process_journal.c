@@ -140,6 +140,7 @@ on_progress(void *context, uint64_t done, uint64_t total)
 	const uint64_t now = monotonic_ms();
 	enum daemon_event event;
 
+	load_gate_advance(&l->process->load_gate, done, total);
 	if (now - l->looked_at < LOOK_MS)
 		return true;
 	l->looked_at = now;

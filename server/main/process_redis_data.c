@@ -13,7 +13,6 @@
 #include "base/log.h"
 #include "server/core/logins.h"
 #include "server/core/stale_rdb.h"
-#include "server/core/tune.h"
 #include "server/http/http.h"
 #include "server/journal/dump_record.h"
 #include "server/journal/journal.h"
@@ -491,30 +490,6 @@ import(struct process *p)
 	return refuse(p, "ringctl import has failed, as shown above");
 }
 
-/* These limits are meant for clients, and there are none yet. The importer lists keys, leaves
- * connections idle, and cannot repeat a command that a slow disk has failed. */
-static int
-import_without_limits(struct process *p)
-{
-	struct settings *s = &p->settings;
-	const bool dump_enabled = load_relaxed(&s->dump_enabled);
-	const uint32_t idle_timeout = load_relaxed(&s->idle_timeout), disk_wait = s->failover_wait;
-	const uint32_t min_replicas = s->min_replicas;
-	int status;
-
-	store_relaxed(&s->dump_enabled, true);
-	store_relaxed(&s->idle_timeout, 0);
-	store_relaxed(&s->failover_wait, (uint32_t)settings_row(SETTING_failover_wait)->max);
-	store_relaxed(&s->min_replicas, 0);
-	status = import(p);
-	store_relaxed(&s->min_replicas, min_replicas);
-	store_relaxed(&s->failover_wait, disk_wait);
-	if (idle_timeout > 0)
-		(void)tune(&p->server, TUNE_IDLE_TIMEOUT, idle_timeout);
-	store_relaxed(&s->dump_enabled, dump_enabled);
-	return status;
-}
-
 /* With --journal=keys, only a snapshot has values. */
 static bool
 is_on_disk(struct journal *j, uint64_t position)
@@ -587,7 +562,7 @@ load_redis_data(struct process *p)
 	if (p->http_listen != NULL &&
 	    (status = http_start_probes(&probes, &p->server, p->http_listen)) != 0)
 		log_warn("cannot answer health probes while loading: %s", strerror(-status));
-	status = import_without_limits(p);
+	status = import(p);
 	if (status == 0 && p->journal != NULL)
 		status = await_journal(p);
 	if (probes != NULL)

@@ -104,16 +104,24 @@ count_connections(void *context)
 	return workers_connections(&p->server);
 }
 
+void
+accept_clients(struct process *p, int wake_fd)
+{
+	const struct accept_sink sink = {take_connection, count_connections, p};
+
+	acceptor_run(p->acceptor, &sink, wake_fd);
+}
+
 /* Has other nodes own the keys of this one, before it ends: clients are answered meanwhile, and what has arrived by then is
  * answered as well. */
 static void
-leave_cluster(struct process *p, const struct accept_sink *sink)
+leave_cluster(struct process *p)
 {
 	int left = p->cluster != NULL ? membership_leave(p->cluster, p->settings.peer_timeout) : -1;
 
 	if (left < 0)
 		return;
-	acceptor_run(p->acceptor, sink, left);
+	accept_clients(p, left);
 	p->drain = true;
 }
 
@@ -121,12 +129,11 @@ leave_cluster(struct process *p, const struct accept_sink *sink)
 int
 serve(struct process *p)
 {
-	const struct accept_sink sink = {take_connection, count_connections, p};
 	enum daemon_event event;
 
 	ASSERT(!p->drain);
 	do {
-		acceptor_run(p->acceptor, &sink, p->signal_fd);
+		accept_clients(p, p->signal_fd);
 		event = daemon_next_event(p->signal_fd);
 		if (event == DAEMON_RELOAD)
 			reload_all(p);
@@ -142,6 +149,6 @@ serve(struct process *p)
 		return EX_SOFTWARE;
 	if ((p->cluster != NULL && vet_has_refused(p->cluster)) || pools_have_refused(p->pools))
 		return EX_CONFIG;
-	leave_cluster(p, &sink);
+	leave_cluster(p);
 	return 0;
 }

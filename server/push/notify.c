@@ -2,6 +2,7 @@
 #include "base/key_name.h"
 #include "base/monotonic.h"
 #include "base/number.h"
+#include "server/core/load_gate.h"
 #include "server/push/impl.h"
 #include "server/push/rights.h"
 #include "server/settings/settings.h"
@@ -90,6 +91,8 @@ post(const struct subject *s, struct slice event, bool by_event)
 	struct push *push = s->push;
 	struct push_message *m = NULL;
 
+	if (load_gate_is_closed(push->server))
+		return;
 	for (uint32_t id = 0; id < push->server->settings->threads; id++) {
 		const bool relay = relays(push, id);
 
@@ -232,6 +235,13 @@ notify_apply(struct push *push, uint32_t flags)
 		store_observe(server->store, observe, push);
 	else if (had && !has)
 		store_unobserve(server->store, observe, push);
+}
+
+void
+notify_change_store(struct push *push)
+{
+	if (needs_observer(notify_flags(push->server)))
+		store_observe(push->server->store, observe, push);
 }
 
 void

@@ -66,4 +66,7 @@ notify_miss(struct worker *w, unsigned db, struct slice key)
 		notify_report_miss(w, db, key);
 }
 
+/* The server's store has been replaced, and nobody uses the old one any more. */
+void notify_change_store(struct push *push);
+
 #endif

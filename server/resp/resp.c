@@ -429,6 +429,7 @@ static const struct protocol_ops resp_protocol = {
     .worker_fini = worker_fini,
     .check_stall = resp_check_stall,
     .is_paused = resp_is_paused,
+    .waits_for_load = resp_waits_for_load,
     .woken = woken,
     .visit_calls = resp_tally_visit,
     .free_session = resp_session_free,
@@ -464,6 +465,18 @@ resp_init(struct server *server)
 	server->objects = &resp_object_ops;
 	server->handlers[CONN_COMMANDS].release = release_commands;
 	return true;
+}
+
+void
+resp_change_store(struct server *server, uint32_t seconds)
+{
+	struct conn *c;
+
+	tracking_change_store(server);
+	for (uint32_t i = 0; i < server->worker_count; i++)
+		TAILQ_FOREACH(c, &server->workers[i]->conns, all)
+			if (c->session != NULL)
+				c->session->created += seconds;
 }
 
 void

@@ -14,6 +14,7 @@
 #include "server/core/compat.h"
 #include "server/core/logins.h"
 #include "server/forward/order.h"
+#include "server/resp/admin/admin.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/blocking.h"
 #include "server/resp/impl.h"
@@ -258,8 +259,8 @@ admit(const struct resp_call *call, bool is_special)
 	return likely(compat_is_settled(call->conn->worker->server)) || suits_all_members(call);
 }
 
-/* For subscribers, and for the clients of other ports than the client port. The sentinel port
- * executes its own commands, and admits none to the further steps. */
+/* For subscribers, during a load, and for the clients of other ports than the client port. The
+ * sentinel port executes its own commands, and admits none to the further steps. */
 static __attribute__((noinline)) bool
 admit_special(const struct resp_call *call)
 {
@@ -271,7 +272,8 @@ admit_special(const struct resp_call *call)
 	}
 	if (call->session->subscriptions > 0)
 		resp_catch_up(call->conn);
-	is_admitted = admit(call, true);
+	is_admitted =
+	    admit(call, true) && (!call->session->met_load || resp_passes_load_gate(call));
 	if (unlikely(call->session->moved != NULL))
 		redirect_pass(call);
 	return is_admitted;

@@ -38,6 +38,9 @@ bool tracking_init(struct server *server);
 void tracking_fini(struct server *server);
 void tracking_worker_fini(struct worker *w);
 
+/* For resp_change_store. */
+void tracking_change_store(struct server *server);
+
 /* Sends some of the invalidations that are due, and has W woken for the rest. */
 void tracking_serve(struct worker *w);
 

@@ -9,6 +9,7 @@
 #include "cluster/health/problems.h"
 #include "server/core/accept.h"
 #include "server/core/clock.h"
+#include "server/core/load_gate.h"
 #include "server/core/logins.h"
 #include "server/core/worker.h"
 #include "server/flash/flash.h"
@@ -439,7 +440,9 @@ checkup_second(struct server *server)
 	const struct health_report health = health_read(server);
 
 	log_hung_thread(server->checkup, &health);
-	store_relaxed(&server->checkup->is_due, true);
+	/* During a load, the workers may not have the real store and journal yet. */
+	if (!load_gate_is_closed(server))
+		store_relaxed(&server->checkup->is_due, true);
 }
 
 void

@@ -24,6 +24,7 @@
 #include "proto/escape.h"
 #include "server/core/counters.h"
 #include "server/core/endpoint.h"
+#include "server/core/load_gate.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
@@ -362,7 +363,7 @@ slow_served(struct conn *c, struct slice input, uint64_t now)
 	uint64_t from = w->tally.mark;
 
 	ASSERT(worker_is_own(w));
-	if (conn_is_monitoring(c))
+	if (conn_is_monitoring(c) || is_importer(c->from))
 		return;
 	/* The mark is of an earlier turn, or the clocks of two processors differ. */
 	if ((int64_t)(from - w->tally.begun) < 0 || (int64_t)(now - from) < 0)

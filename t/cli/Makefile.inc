@@ -13,6 +13,7 @@ SCRIPT_TESTS += \
 	t/cli/test_lifecycle.py \
 	t/cli/test_limits.py \
 	t/cli/test_listen.py \
+	t/cli/test_loading.py \
 	t/cli/test_manual.sh \
 	t/cli/test_redis_cluster_profile.py \
 	t/cli/test_redis_arguments.py \

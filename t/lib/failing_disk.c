@@ -9,6 +9,10 @@
  *
  *	w   hangs until the byte changes
  *	f   fails with ENOSPC
+ *
+ * For a pread that begins after the first megabyte of a file:
+ *
+ *	r   hangs until the byte changes
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -96,4 +100,24 @@ ssize_t
 pwritev(int fd, const struct iovec *iovec, int count, off_t offset)
 {
 	return pwritev64(fd, iovec, count, offset);
+}
+
+ssize_t
+pread64(int fd, void *buf, size_t nbytes, off64_t offset)
+{
+	int orders = offset >= 1 << 20 ? open_beside(fd, ".orders", O_RDONLY) : -1;
+	char order = 0;
+
+	if (orders >= 0) {
+		while (syscall(SYS_pread64, orders, &order, 1, 0L) == 1 && order == 'r')
+			(void)usleep(1000);
+		(void)close(orders);
+	}
+	return syscall(SYS_pread64, fd, buf, nbytes, offset);
+}
+
+ssize_t
+pread(int fd, void *buf, size_t nbytes, off_t offset)
+{
+	return pread64(fd, buf, nbytes, offset);
 }

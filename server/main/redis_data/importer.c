@@ -13,8 +13,10 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/number.h"
 #include "net/pass_fd.h"
 #include "server/core/listen.h"
+#include "server/core/load_gate.h"
 #include "server/core/worker.h"
 
 static const struct listener origin = {.fd = -1,
@@ -22,6 +24,7 @@ static const struct listener origin = {.fd = -1,
     .speaks = PROTOCOL_UNKNOWN,
     .local = true,
     .trusted = true,
+    .imports = true,
     .name = "import"};
 
 static void
@@ -176,6 +179,21 @@ take_connection(struct importer *i, struct server *server)
 		(void)close(fd);
 }
 
+/* False unless LINE is one of progress_report_to_parent in ringctl/progress.h. */
+static bool
+take_progress(struct load_gate *gate, const char *line)
+{
+	struct slice rest = slice_of_string(line);
+	uint64_t done, total;
+
+	if (!slice_take_prefix(&rest, "progress ") ||
+	    !number_parse_u64(slice_take_until(&rest, ' '), &done) ||
+	    !number_parse_u64(rest, &total))
+		return false;
+	load_gate_advance(gate, done, total);
+	return true;
+}
+
 bool
 importer_serve(struct importer *i, struct server *server, int milliseconds,
     void (*show)(void *context, const char *line), void *context)
@@ -199,7 +217,8 @@ importer_serve(struct importer *i, struct server *server, int milliseconds,
 		if (bytes[at] == '\n' || i->line_len == sizeof(i->line) - 1) {
 			i->line[i->line_len] = '\0';
 			i->line_len = 0;
-			show(context, i->line);
+			if (!take_progress(server->load_gate, i->line))
+				show(context, i->line);
 		}
 	}
 	return n > 0;

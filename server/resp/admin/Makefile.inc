@@ -8,6 +8,7 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/admin/tbl/parameters.h \
 	server/resp/admin/config_tuning.c server/resp/admin/config_tuning.h \
 	server/resp/admin/info.c \
+	server/resp/admin/loading.c \
 	server/resp/admin/monitor.c server/resp/admin/monitor.h \
 	server/resp/admin/monitor_lines.c \
 	server/resp/admin/monitor_log.c server/resp/admin/monitor_log.h \

@@ -44,6 +44,14 @@ void admin_free(struct resp_admin **admin);
 /* Whether all nodes run a release that knows CALL. If not, replies. */
 bool admin_suits_members(const struct resp_call *call);
 
+/* ---------------------------------------------------------------- loading.c */
+
+/* protocol_ops.waits_for_load. It sets resp_session.met_load, which leads to the next function. */
+bool resp_waits_for_load(struct conn *c, struct command *cmd);
+
+/* Whether CALL, which has passed all other checks, may run. If not, replies LOADING. */
+bool resp_passes_load_gate(const struct resp_call *call);
+
 /* ---------------------------------------------------------------- pause.c */
 
 /* protocol_ops.is_paused. */

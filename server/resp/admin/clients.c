@@ -15,6 +15,7 @@
 #include <inttypes.h>
 #include <sys/socket.h>
 
+#include "server/core/load_gate.h"
 #include "server/core/logins.h"
 #include "server/link/cluster.h"
 #include "server/push/push.h"
@@ -185,9 +186,9 @@ is_chosen(const struct worker *w, const struct client_filter *f, const struct co
 	const struct resp_session *s = c->session;
 	char text[ENDPOINT_TEXT_MAX];
 
-	return s != NULL && !load_relaxed(&s->killed) && s->id != f->skipped &&
-	    (f->type == CLIENT_ANY || f->type == type_of(c)) && has_id(f, s->id) &&
-	    seconds_since(w, s->created) >= f->min_age &&
+	return s != NULL && !is_importer(c->from) && !load_relaxed(&s->killed) &&
+	    s->id != f->skipped && (f->type == CLIENT_ANY || f->type == type_of(c)) &&
+	    has_id(f, s->id) && seconds_since(w, s->created) >= f->min_age &&
 	    (f->user.len == 0 || slice_is(f->user, user_of(c))) &&
 	    (f->address.len == 0 || slice_is(f->address, resp_address(&c->endpoint, text))) &&
 	    (f->local_address.len == 0 || slice_is(f->local_address, local_address_of(c, text)));

@@ -163,7 +163,7 @@ value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
 	case PARAMETER_APPENDFSYNC:
 		return slice_of_string(fsync_of(s));
 	case PARAMETER_APPENDONLY:
-		return yes_or_no(server->journal != NULL);
+		return yes_or_no(s->data_dir != NULL);
 	case PARAMETER_BIND:
 		return text_or(s->listen, "* -::*");
 	case PARAMETER_ACTIVE_DEFRAG:
@@ -218,7 +218,8 @@ tuning_of(const struct conn *c, unsigned id, char text[VALUE_MAX])
 {
 	const struct redis_tuning_row *row = redis_tuning_row(id);
 	const struct redis_tuning_value value = config_tuning_get(c->worker->server, id);
-	const bool lacks_journal = row->kind == TUNING_SAVE && c->worker->server->journal == NULL;
+	const bool lacks_journal =
+	    row->kind == TUNING_SAVE && c->worker->server->settings->data_dir == NULL;
 	struct redis_limits limits = {0};
 
 	if (row->kind == TUNING_LIMITS) {

@@ -16,6 +16,7 @@
 #include "server/core/accept.h"
 #include "server/core/clock.h"
 #include "server/core/container.h"
+#include "server/core/load_gate.h"
 #include "server/forward/keyspace.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
@@ -238,6 +239,29 @@ section_memory(struct info *info)
 		write_own_memory(info, info->conn->worker->cluster);
 }
 
+/* Like Redis, it estimates one second until the rate is known. */
+static void
+write_loading(struct info *info)
+{
+	const struct load_gate *gate = info->server->load_gate;
+	uint64_t elapsed_ms, total, done;
+
+	number(info, "loading", load_gate_is_closed(info->server));
+	if (!load_gate_is_closed(info->server))
+		return;
+	elapsed_ms = monotonic_ms() - load_relaxed(&gate->closed_at);
+	total = load_relaxed(&gate->total);
+	done = load_relaxed(&gate->done);
+	done = done < total ? done : total;
+	number(info, "loading_start_time", (realtime_ms() - elapsed_ms) / 1000);
+	number(info, "loading_total_bytes", total);
+	number(info, "loading_rdb_used_mem", 0);
+	number(info, "loading_loaded_bytes", done);
+	buffer_printf(&info->text, "loading_loaded_perc:%.2f\r\n", 100 * ratio(done, total));
+	number(info, "loading_eta_seconds",
+	    1 + (uint64_t)(ratio(total - done, done) * (double)elapsed_ms / 1000));
+}
+
 static void
 section_persistence(struct info *info)
 {
@@ -247,7 +271,7 @@ section_persistence(struct info *info)
 	if (info->server->journal != NULL)
 		journal_stats(info->server->journal, &journal);
 	status = journal.state == JOURNAL_OK || journal.state == JOURNAL_BEHIND ? "ok" : "err";
-	number(info, "loading", 0);
+	write_loading(info);
 	number(info, "async_loading", 0);
 	number(info, "rdb_changes_since_last_save", info->unsaved);
 	number(info, "rdb_bgsave_in_progress", journal.snapshot_running);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/monotonic.h"
+#include "server/core/load_gate.h"
 #include "server/exec/watch.h"
 #include "server/resp/admin/admin.h"
 #include "server/settings/settings.h"
@@ -104,6 +105,9 @@ monitor_log_append(struct worker *w, struct slice lines)
 	struct slice line;
 	uint64_t time;
 
+	/* As in Redis, a load is not shown. */
+	if (load_gate_is_closed(w->server))
+		return;
 	lock_take(&log->lock);
 	time = htole64(clock_read_ns(CLOCK_REALTIME) / 1000);
 	while (log->ring != NULL && slice_take_counted(&lines, &line) &&

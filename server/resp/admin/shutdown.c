@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include "base/log.h"
+#include "server/core/load_gate.h"
 #include "server/core/worker.h"
 #include "server/journal/journal.h"
 #include "server/resp/call.h"
@@ -35,7 +36,7 @@ parse_options(const struct resp_call *call, unsigned *options)
 static const char *
 obstacle_to_saving(const struct server *server, unsigned options)
 {
-	if (options & (NOSAVE | FORCE))
+	if ((options & (NOSAVE | FORCE)) || load_gate_is_closed(server))
 		return NULL;
 	if (server->journal != NULL) {
 		const enum journal_state state = journal_state(server->journal);

@@ -6,6 +6,7 @@
 #include "auth/selector.h"
 #include "base/number.h"
 #include "server/core/compat.h"
+#include "server/core/load_gate.h"
 #include "server/core/logins.h"
 #include "server/forward/keyspace.h"
 #include "server/resp/call.h"
@@ -86,7 +87,9 @@ may_list(struct conn *c, struct slice pattern)
 	const size_t prefixes = size_of_prefixes(conn_user(c));
 	char why[COMPAT_WHY_MAX];
 
-	if (!load_relaxed(&c->worker->server->settings->dump_enabled))
+	/* During a load, only the importer gets here. */
+	if (!load_relaxed(&c->worker->server->settings->dump_enabled) &&
+	    !load_gate_is_closed(c->worker->server))
 		resp_error(c, "ERR listing keys is disabled on this server (--disable-dumping)");
 	else if (pattern.len > KEYSPACE_PATTERN_MAX)
 		resp_error(c, "ERR the pattern is longer than %u bytes", KEYSPACE_PATTERN_MAX);

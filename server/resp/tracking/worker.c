@@ -4,6 +4,7 @@
 #include <sys/random.h>
 
 #include "base/number.h"
+#include "server/core/load_gate.h"
 #include "server/resp/tracking/impl.h"
 
 _Thread_local uint64_t tracking_writer;
@@ -106,6 +107,9 @@ observe(void *server, const struct store_mutation *m)
 {
 	struct tracking_node *node = tracking_node_of(server);
 
+	/* No client has read a key yet. */
+	if (load_gate_is_closed(server))
+		return;
 	if (m->event == STORE_EVENT_FLUSH || m->event == STORE_EVENT_FLUSH_MARK)
 		tracking_note_flush(server);
 	for (uint32_t id = 0; m->key != NULL && id < load_relaxed(&node->used); id++)
@@ -127,6 +131,17 @@ tracking_observe(struct tracking_worker *tw, bool on)
 		store_observe(tw->server->store, observe, tw->server);
 	else if (!on && --node->observing == 0)
 		store_unobserve(tw->server->store, observe, tw->server);
+	lock_release(&node->lock);
+}
+
+void
+tracking_change_store(struct server *server)
+{
+	struct tracking_node *node = tracking_node_of(server);
+
+	lock_take(&node->lock);
+	if (node->observing > 0)
+		store_observe(server->store, observe, server);
 	lock_release(&node->lock);
 }
 
