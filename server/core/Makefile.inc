@@ -50,6 +50,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/tune.c server/core/tune.h \
 	server/core/user_changes.c server/core/user_changes.h \
 	server/core/worker.c server/core/worker.h \
+	server/core/workers.c \
 	server/core/yield.c server/core/yield.h \
 	server/core/tbl/counters.h \
 	server/core/tbl/durable_rules.h \
