@@ -1,6 +1,7 @@
 noinst_LIBRARIES += auth/libauth.a
 auth_libauth_a_SOURCES = \
 	auth/acl.c auth/acl.h \
+	auth/acl_file.c auth/acl_file.h \
 	auth/acl_selector.c auth/acl_selector.h \
 	auth/audit.c auth/audit.h \
 	auth/audited_keys.c auth/audited_keys.h \

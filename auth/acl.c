@@ -257,6 +257,12 @@ acl_has_login(const struct acl *acl)
 	return acl->count > (has_user(acl, USER_ANYBODY) ? 2u : 0u);
 }
 
+bool
+acl_defines_default(const struct acl *acl)
+{
+	return acl->has_default;
+}
+
 void
 acl_replace_nopass(struct acl *acl, const char *password)
 {

@@ -47,6 +47,9 @@ bool acl_add(struct acl *acl, char *const *words, size_t count, char problem[ACL
 bool acl_admits_anybody(const struct acl *acl);
 bool acl_has_login(const struct acl *acl);
 
+/* Whether the user "default" was added. */
+bool acl_defines_default(const struct acl *acl);
+
 /* If "default" was added with nopass, gives it PASSWORD instead. Its other rules stay. */
 void acl_replace_nopass(struct acl *acl, const char *password);
 

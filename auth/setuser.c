@@ -34,6 +34,17 @@ setuser_is_password_rule(struct slice rule)
 	return rule.len > 0 && memchr("><#!", rule.ptr[0], 4) != NULL;
 }
 
+struct slice
+setuser_password_rule(struct slice arguments, unsigned number)
+{
+	struct slice word = SLICE_LITERAL("");
+
+	(void)slice_take_counted(&arguments, &word); /* the name */
+	while (number > 0 && slice_take_counted(&arguments, &word))
+		number -= setuser_is_password_rule(word);
+	return word;
+}
+
 /* ---------------------------------------------------------------- applying */
 
 /* These return why RULE is refused, or NULL. */

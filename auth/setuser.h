@@ -22,6 +22,9 @@ struct user_draft {
 
 bool setuser_is_password_rule(struct slice rule);
 
+/* Returns the password rule with NUMBER, from 1, among the ARGUMENTS of setuser_prepare. */
+struct slice setuser_password_rule(struct slice arguments, unsigned number);
+
 /* Writes the edit for ARGUMENTS, a name and rules, each counted (base/buffer.h). HASHES is the
  * user's current user.hash. If that is slow, so is this call, and new passwords get scrypt too.
  * CHECK_RULE is as in struct acl.

@@ -31,6 +31,7 @@ base_libbase_a_SOURCES = \
 	base/printable.c base/printable.h \
 	base/probes.c base/probes.h \
 	base/quantity.c base/quantity.h \
+	base/redis_words.c base/redis_words.h \
 	base/slice.h \
 	base/replace_file.c base/replace_file.h \
 	base/text_file.c base/text_file.h \

@@ -11,7 +11,8 @@ struct server;
 #define PROTECTED_ERROR                                                                            \
 	"DENIED Ringcache is running in protected mode: it has no password, so it serves only "    \
 	"clients on loopback addresses. Restart it with --users, or with requirepass in the "      \
-	"file of --redis-conf. If the network is trusted, pass --no-protected-mode"
+	"file of --redis-conf; a standalone redis-server also accepts CONFIG SET requirepass. "    \
+	"If the network is trusted, pass --no-protected-mode"
 
 /* Whether SERVER refuses the client at FD, a connected socket. */
 bool protected_refuses(const struct server *server, int fd);

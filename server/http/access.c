@@ -74,6 +74,24 @@ anonymous_refusal(const struct http_site *site, struct evhttp_request *request, 
 
 /* ---------------------------------------------------------------- users */
 
+static bool
+has_users(const struct http_site *site)
+{
+	return settings_have_users(site->server->settings) ||
+	    logins_have_list(site->server->logins);
+}
+
+/* Returns the user of clients without credentials, or NULL. A command that changes the users must not
+ * lift the need for a token. */
+static const struct user *
+anonymous_user(const struct http_site *site, const struct users *users)
+{
+	if (site->server->local_users != NULL && site->tokens != NULL &&
+	    !logins_began_with_anybody(site->server->logins))
+		return NULL;
+	return users_anybody(users);
+}
+
 /* Returns the user that the client's certificate names, or NULL. */
 static const struct user *
 certificate_user(const struct users *users, struct evhttp_request *request)
@@ -329,7 +347,7 @@ identify(struct http_site *site, struct evhttp_request *request, const struct us
 
 	if (authorization(request) == NULL) {
 		if ((*user = certificate_user(&list->users, request)) == NULL)
-			*user = users_anybody(&list->users);
+			*user = anonymous_user(site, &list->users);
 		return LOGIN_RIGHT;
 	}
 	if (!basic_parse(&c, slice_of_string(authorization(request))))
@@ -337,6 +355,10 @@ identify(struct http_site *site, struct evhttp_request *request, const struct us
 	answer = logins_recall(site->server->logins, list, c.name, c.password, user);
 	if (answer == LOGIN_NEW)
 		exchange_log_in(site, request, c.name, c.password, checked);
+	/* Any password is right for this user, so it must not open more than none does. */
+	if (answer == LOGIN_RIGHT && site->server->local_users != NULL &&
+	    slice_is(c.name, USER_DEFAULT) && users_anybody(&list->users) != NULL)
+		*user = anonymous_user(site, &list->users);
 	return answer;
 }
 
@@ -405,7 +427,7 @@ access_allows(
 		site->client = &inside_browser_with_token;
 		return admit(site, request, SLICE_LITERAL("(token)"), access, rest);
 	}
-	if (settings_have_users(site->server->settings))
+	if (has_users(site))
 		return users_allow(site, request, access, rest);
 	if (site->tokens != NULL)
 		return refuse_token(request);
@@ -427,10 +449,10 @@ trusts_local_clients(const struct http_site *site)
 	const struct user *anybody;
 	bool trusts;
 
-	if (!settings_have_users(site->server->settings))
+	if (!has_users(site))
 		return site->tokens == NULL && !site->server->auth_required;
 	list = logins_take_latest(site->server->logins);
-	anybody = users_anybody(&list->users);
+	anybody = anonymous_user(site, &list->users);
 	trusts = anybody != NULL && user_shares(anybody, USER_ADMINISTER);
 	logins_release(site->server->logins, &list);
 	return trusts;
@@ -479,9 +501,11 @@ access_key_listing(struct http_site *site, struct evhttp_request *request)
 	const struct user_list *list;
 	enum key_listing listing;
 
-	if (!site->server->auth_required || (site->tokens != NULL && has_token(site, request)))
+	if (!site->server->auth_required && !has_users(site))
 		return KEYS_SHOWN;
-	if (!settings_have_users(site->server->settings) || is_revoked(site, request))
+	if (site->tokens != NULL && has_token(site, request))
+		return KEYS_SHOWN;
+	if (!has_users(site) || is_revoked(site, request))
 		return KEYS_HIDDEN;
 	list = logins_take(site->server->logins);
 	listing = listing_by(site, request, list);

@@ -19,7 +19,6 @@ server_main_libmain_a_SOURCES = \
 	server/main/redis_conf/impl.h \
 	server/main/redis_conf/read.c \
 	server/main/redis_conf/redis_conf.h \
-	server/main/redis_conf/syntax.c server/main/redis_conf/syntax.h \
 	server/main/redis_conf/tbl/directives.h \
 	server/main/redis_conf/translate.c \
 	server/main/redis_data/choose.c server/main/redis_data/choose.h \

@@ -175,10 +175,13 @@ add_redis_conf(struct configuration *c, struct sources *sources, const char *pat
 	c->tuning = conf.tuning;
 	c->socket_group = conf.socket_group;
 	c->has_socket_group = conf.has_socket_group;
-	if (good && sources->source[SETTING_users] == SOURCE_REDIS_CONF) {
+	c->has_users = good && sources->source[SETTING_users] == SOURCE_REDIS_CONF;
+	if (c->has_users) {
 		c->users = conf.users;
 		conf.users = (struct users){0};
 	}
+	c->user_sources = conf.user_sources;
+	conf.user_sources = (struct acl_sources){0};
 	c->redis_data = conf.data_file;
 	conf.data_file = NULL;
 	redis_conf_fini(&conf);
@@ -189,6 +192,7 @@ static void
 forget_redis_conf(struct configuration *c)
 {
 	users_fini(&c->users);
+	acl_sources_fini(&c->user_sources);
 	free(c->redis_data);
 	c->redis_data = NULL;
 }

@@ -5,7 +5,7 @@
 
 #include <sys/types.h>
 
-#include "auth/users.h"
+#include "auth/acl_file.h"
 #include "base/config_file.h"
 #include "server/main/redis_conf/arguments.h"
 #include "server/settings/redis_tuning.h"
@@ -30,12 +30,14 @@ struct configuration {
 	char *notes;     /* lines for the log, from the last load */
 
 	/* From the last load of --redis-conf. */
-	struct users users;             /* if they are in force, until the logins take them over */
-	struct redis_files *redis_data; /* where Redis keeps its data, or NULL */
-	char *origin[SETTING_COUNT];    /* where the last load found each option, or NULL */
-	struct buffer remote_origins;   /* as in struct sources */
-	gid_t socket_group;             /* of "unixsocketgroup" */
+	struct users users;              /* if they are in force, until the logins take them over */
+	struct acl_sources user_sources; /* likewise */
+	struct redis_files *redis_data;  /* where Redis keeps its data, or NULL */
+	char *origin[SETTING_COUNT];     /* where the last load found each option, or NULL */
+	struct buffer remote_origins;    /* as in struct sources */
+	gid_t socket_group;              /* of "unixsocketgroup" */
 	bool has_socket_group;
+	bool has_users; /* USERS was filled */
 };
 
 /* Fills S, which has its defaults, and checks it. Returns false if the process should exit with

@@ -12,9 +12,9 @@
 #include "auth/password.h"
 #include "auth/users.h"
 #include "base/closest.h"
+#include "base/redis_words.h"
 #include "server/main/named_option.h"
 #include "server/main/options.h"
-#include "server/main/redis_conf/syntax.h"
 #include "server/settings/settings_error.h"
 
 struct search {

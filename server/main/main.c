@@ -23,6 +23,7 @@
 #include "server/main/process.h"
 #include "server/membership/membership.h"
 #include "server/region/remote.h"
+#include "server/resp/acl/local_users.h"
 #include "server/resp/acl/renames.h"
 #include "server/resp/function/function.h"
 #include "server/resp/resp.h"
@@ -93,6 +94,31 @@ listen_http_end(struct process *p)
 		listen_free(&p->http_listen);
 }
 
+/* Whether commands change the users: as Redis, unless an option of Ringcache supplies the logins. */
+static bool
+has_local_users(const struct process *p)
+{
+	const struct settings *s = &p->settings;
+
+	if (!p->configuration.arguments.is_redis_server || s->peers != NULL || s->join != NULL ||
+	    s->sidecar || s->cluster_users)
+		return false;
+	return p->configuration.users.count > 0 || !settings_asks_password(s);
+}
+
+static bool
+open_local_users(struct process *p)
+{
+	const char *path = p->settings.users != NULL ? p->settings.users : "the configuration";
+
+	if (!logins_new_local(&p->logins, &p->configuration.users, path))
+		return false;
+	p->local_users = local_users_new(p->logins, &p->configuration.user_sources);
+	if (p->local_users == NULL)
+		log_error("out of memory");
+	return p->local_users != NULL;
+}
+
 /* While we may still read what root alone may. */
 static int
 open_auth(struct process *p)
@@ -101,7 +127,9 @@ open_auth(struct process *p)
 	bool good = true;
 
 	resp_renames_install(&p->configuration.users);
-	if (p->settings.password_file != NULL)
+	if (has_local_users(p))
+		good = open_local_users(p);
+	else if (p->settings.password_file != NULL)
 		good = logins_new(&p->logins, LOGINS_PASSWORD, p->settings.password_file);
 	else if (p->configuration.users.count > 0)
 		good = logins_new_with(&p->logins, &p->configuration.users, p->settings.users);
@@ -122,6 +150,7 @@ open_auth(struct process *p)
 static void
 close_auth(struct process *p)
 {
+	local_users_free(&p->local_users);
 	logins_free(&p->logins);
 	tokens_free(&p->tokens);
 }
@@ -193,6 +222,7 @@ init_server(struct process *p)
 	p->server.settings = &p->settings;
 	p->server.tls = p->tls;
 	p->server.logins = p->logins;
+	p->server.local_users = p->local_users;
 	p->server.listen = p->listen;
 	p->server.acceptor = p->acceptor;
 	p->server.stale_rdb = p->stale_rdb[0] != '\0' ? p->stale_rdb : NULL;

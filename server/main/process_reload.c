@@ -21,6 +21,7 @@
 #include "server/membership/membership.h"
 #include "server/push/shared.h"
 #include "server/region/remote.h"
+#include "server/resp/acl/local_users.h"
 #include "server/resp/acl/renames.h"
 #include "server/settings/notify_flags.h"
 #include "server/settings/profile.h"
@@ -168,6 +169,10 @@ needs_restart(const struct process *p, enum setting_id id)
 	const struct settings *applied = &p->configuration.applied,
 			      *wanted = &p->live.wanted.settings;
 
+	/* The first login of a redis.conf takes effect at once. */
+	if (id == SETTING_users && p->local_users != NULL && applied->users == NULL &&
+	    p->configuration.has_users)
+		return false;
 	return !settings_equal(applied, wanted, id) && (applied->given[id] || wanted->given[id]);
 }
 
@@ -465,6 +470,9 @@ reload_settings(struct process *p)
 	}
 	if (!good)
 		log_failure(error);
+	else if (p->local_users != NULL)
+		local_users_reload(
+		    p->local_users, &p->configuration.users, &p->configuration.user_sources);
 	else if (p->logins != NULL)
 		logins_replace(p->logins, &p->configuration.users);
 	store_relaxed(&p->settings.config_reload_failed, !good);

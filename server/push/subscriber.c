@@ -466,17 +466,38 @@ subscriber_catch_up(struct subscriber *s)
 	s->held_weight = 0;
 }
 
-/* Whether S may receive M through T. A client that has lost the right to T is closed, as in Redis. */
+/* A client that has lost the right to T is closed, as in Redis. */
 static bool
-check_rights(struct subscriber *s, const struct topic *t, const struct push_message *m)
+check_topic(struct subscriber *s, const struct topic *t)
 {
 	const struct user *user = conn_user(s->conn);
 
 	if ((user == NULL || user_has(user, USER_READ)) && push_may_use(s->conn, t->kind, t->name))
-		return t->kind != PUSH_PATTERN || push_may_use(s->conn, PUSH_CHANNEL, m->channel);
+		return true;
 	conn_audit(s->conn, LOG_LEVEL_WARN, "disconnected: a subscription is no longer permitted");
 	disconnect(s);
 	return false;
+}
+
+/* Whether S may receive M through T. */
+static bool
+check_rights(struct subscriber *s, const struct topic *t, const struct push_message *m)
+{
+	return check_topic(s, t) &&
+	    (t->kind != PUSH_PATTERN || push_may_use(s->conn, PUSH_CHANNEL, m->channel));
+}
+
+void
+subscriber_check_rights(struct subscriber *s)
+{
+	const struct subscription *sub;
+
+	for (unsigned kind = 0; kind < PUSH_KINDS; kind++) {
+		TAILQ_FOREACH(sub, &s->subscriptions[kind], of_subscriber) {
+			if (is_closing(s) || !check_topic(s, sub->holder->topic))
+				return;
+		}
+	}
 }
 
 /* A Redis Cluster client subscribes on every node, and must get each event once. */

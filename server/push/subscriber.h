@@ -74,6 +74,9 @@ struct slice subscriber_first(const struct subscriber *s, enum push_kind kind);
 void subscriber_take(
     struct subscriber *s, enum push_kind kind, struct slice name, struct push_message *m);
 
+/* Disconnects S if its user may no longer have one of its subscriptions. */
+void subscriber_check_rights(struct subscriber *s);
+
 /* Disconnects S, which may miss messages. */
 void subscriber_miss(struct subscriber *s);
 

@@ -155,6 +155,13 @@ resp_is_subscribed(const struct conn *c)
 	return c->session->subscriptions > 0;
 }
 
+void
+resp_check_subscriptions(struct conn *c)
+{
+	if (c->session->subscriber != NULL)
+		subscriber_check_rights(c->session->subscriber);
+}
+
 /* In RESP3, messages can be left from an EXEC that has ended the last subscription. */
 void
 resp_catch_up(struct conn *c)

@@ -13,6 +13,9 @@ struct resp_call;
 
 bool resp_is_subscribed(const struct conn *c);
 
+/* protocol_ops.user_changed. */
+void resp_check_subscriptions(struct conn *c);
+
 /* Ends all of C's subscriptions, without a reply. */
 void resp_unsubscribe_all(struct conn *c);
 

@@ -418,6 +418,7 @@ static const struct protocol_ops resp_protocol = {
     .quote_client = resp_quote_client,
     .describe_client = resp_describe_client,
     .is_subscribed = resp_is_subscribed,
+    .user_changed = resp_check_subscriptions,
     .report_ended = resp_catch_up,
     .run_ahead = ahead_adjust,
     .run_step = resp_run_step,

@@ -5,8 +5,8 @@
 
 #include "auth/acl.h"
 #include "auth/password.h"
+#include "base/redis_words.h"
 #include "proto/resp/table.h"
-#include "server/main/redis_conf/syntax.h"
 #include "server/resp/acl/acl.h"
 #include "server/resp/acl/renames.h"
 

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "base/config_file.h"
+#include "base/redis_words.h"
 #include "server/main/login_request.h"
 #include "server/main/redis_conf/redis_conf.h"
-#include "server/main/redis_conf/syntax.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -89,6 +89,7 @@ apply_password(
 	(void)fprintf(r->notes, "clients must log in with the password of %s\n", v->name);
 	reading_check_password(r, v->name, password);
 	acl_replace_nopass(&r->acl, password);
+	r->sources->replaces_nopass = true;
 	return image->user == NULL || add_named_user(r, &user, password, error);
 }
 

@@ -34,6 +34,7 @@ struct reading {
 	char *directory; /* where relative paths start, with a final slash */
 	struct value values[DIRECTIVE_COUNT];
 	struct acl acl;
+	struct acl_sources *sources;
 	struct buffer ignored; /* ", name" for each directive or family without effect */
 };
 

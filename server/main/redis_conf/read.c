@@ -11,8 +11,8 @@
 #include "base/closest.h"
 #include "base/glob.h"
 #include "base/number.h"
+#include "base/redis_words.h"
 #include "server/main/redis_conf/impl.h"
-#include "server/main/redis_conf/syntax.h"
 #include "server/resp/acl/renames.h"
 #include "server/settings/settings_error.h"
 
@@ -337,6 +337,8 @@ take_directive(struct line *l, enum directive d, struct config_place place)
 	buffer_append(&text, slice_of("", 1));
 	v->number = l->number;
 	v->is_argument = l->is_argument;
+	if (d == DIRECTIVE_USER && strcmp(place.path, l->reading->path) != 0)
+		l->reading->sources->has_outer_users = true;
 	if (text.failed || asprintf(&v->origin, "%.400s:%u", place.path, place.line) < 0) {
 		v->origin = NULL;
 		buffer_fini(&text);
@@ -490,23 +492,6 @@ visit_line(void *reading, char *text, struct config_place place, char **include,
 	return good;
 }
 
-static bool
-visit_acl_line(void *acl, char *text, struct config_place place, char **include, char *problem)
-{
-	struct redis_words words;
-	const char *wrong = redis_words_split(&words, text, false);
-	bool good = wrong == NULL || fail(problem, "%s", wrong);
-
-	(void)place;
-	(void)include;
-	if (good && words.count > 0)
-		good = words.count > 1 && strcasecmp(words.list[0], "user") == 0
-		    ? acl_add(acl, words.list + 1, words.count - 1, problem)
-		    : fail(problem, "a line of an ACL file must start with \"user NAME\"");
-	free(words.list);
-	return good;
-}
-
 bool
 reading_collect(struct reading *r, char *error)
 {
@@ -529,7 +514,7 @@ read_acl_file(struct reading *r, const char *path, const char *origin, char *err
 		(void)snprintf(error, CONFIG_ERROR_MAX, "%.420s: aclfile: %s", origin, problem);
 		return false;
 	}
-	if (!config_file_read_text(path, visit_acl_line, &r->acl, error))
+	if (!acl_file_read(&r->acl, path, error))
 		return false;
 	if (r->acl.count == count)
 		(void)fprintf(r->notes,
@@ -551,7 +536,8 @@ reading_collect_acl_file(struct reading *r, char *error)
 	if ((path = config_file_resolve(r->directory, v->text)) == NULL)
 		return fail(error, "out of memory");
 	good = read_acl_file(r, path, v->origin, error);
-	free(path);
+	free(r->sources->acl_file);
+	r->sources->acl_file = path;
 	return good;
 }
 

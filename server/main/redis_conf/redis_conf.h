@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <sys/types.h>
 
-#include "auth/users.h"
+#include "auth/acl_file.h"
 #include "server/main/redis_conf/arguments.h"
 #include "server/settings/redis_tuning.h"
 #include "server/settings/settings.h"
@@ -32,6 +32,7 @@ struct redis_conf {
 
 	/* There are none if every client may do everything. Otherwise settings.users is the file. */
 	struct users users;
+	struct acl_sources user_sources;
 
 	struct redis_files *data_file; /* where Redis keeps its data; from malloc */
 };

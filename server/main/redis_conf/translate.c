@@ -488,6 +488,19 @@ note_unused_password(struct translation *t)
 }
 
 static void
+note_user_sources(struct translation *t)
+{
+	const struct reading *r = t->reading;
+	const char *password = text_of(t, DIRECTIVE_REQUIREPASS);
+
+	r->sources->has_all_channels = r->acl.has_all_channels;
+	r->sources->defines_default = acl_defines_default(&r->acl);
+	if ((password != NULL && (r->sources->password = strdup(password)) == NULL) ||
+	    (r->has_file && (r->sources->conf_file = strdup(r->path)) == NULL))
+		refuse(t, DIRECTIVE_USER, "out of memory");
+}
+
+static void
 translate_users(struct translation *t)
 {
 	static const enum directive causes[] = {
@@ -498,6 +511,7 @@ translate_users(struct translation *t)
 
 	collect_users(t);
 	acl->has_all_channels = t->values[DIRECTIVE_ACL_PUBSUB].number != 0;
+	note_user_sources(t);
 	if (!acl_finish(acl, text_of(t, DIRECTIVE_REQUIREPASS), users))
 		refuse(t, DIRECTIVE_USER, "out of memory");
 	resp_acl_grant(users);
@@ -625,6 +639,7 @@ redis_conf_init(struct redis_conf *conf, const char *path, const struct redis_ar
 	    .arguments = arguments,
 	    .notes = notes,
 	    .tuning = &conf->tuning,
+	    .sources = &conf->user_sources,
 	    .directory = strdup(directory),
 	    .acl.check_rule = resp_acl_check_rule};
 	struct translation t = {
@@ -667,6 +682,7 @@ redis_conf_fini(struct redis_conf *conf)
 		free(conf->origin[id]);
 	settings_fini(&conf->settings);
 	users_fini(&conf->users);
+	acl_sources_fini(&conf->user_sources);
 	free(conf->data_file);
 	*conf = (struct redis_conf){0};
 }

@@ -115,4 +115,7 @@ struct selector resp_acl_own_root(const struct users *users, const struct user *
 /* Derives user.groups, user.shared and user.getters from the rules of each of USERS. */
 void resp_acl_grant(struct users *users);
 
+/* The same for USER, one of USERS, even if it is disabled. */
+void resp_acl_grant_user(const struct users *users, struct user *user);
+
 #endif

@@ -1,6 +1,7 @@
-/* server/resp/acl/acl_change.c: ACL SETUSER, DELUSER, SAVE and LOAD, as edits of the cluster's users.
+/* server/resp/acl/acl_change.c: ACL SETUSER, DELUSER, SAVE and LOAD, as edits of the cluster's users,
+ * or of local_users.h.
  *
- * SETUSER waits twice: for the thread of the logins, which replaces its passwords by hashes, and then
+ * With the cluster's users, SETUSER waits twice: for the thread of the logins, which replaces its passwords by hashes, and then
  * for the other nodes. A sidecar passes each of the commands to its home node. */
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -10,6 +11,7 @@
 #include "server/core/logins.h"
 #include "server/core/report.h"
 #include "server/resp/acl/acl.h"
+#include "server/resp/acl/local_change.h"
 #include "server/resp/impl.h"
 #include "server/resp/sidecar/sidecar.h"
 #include "server/settings/settings.h"
@@ -58,18 +60,6 @@ refuse_files(const struct resp_call *call)
 	    call->row->name, where);
 }
 
-/* Returns the password rule with NUMBER, from 1, as the client wrote it. */
-static struct slice
-password_rule(struct slice arguments, unsigned number)
-{
-	struct slice word = SLICE_LITERAL("");
-
-	(void)slice_take_counted(&arguments, &word); /* the name */
-	while (number > 0 && slice_take_counted(&arguments, &word))
-		number -= setuser_is_password_rule(word);
-	return word;
-}
-
 static void
 reply_to_change(struct conn *c, const void *request, const struct users_outcome *outcome)
 {
@@ -77,7 +67,8 @@ reply_to_change(struct conn *c, const void *request, const struct users_outcome 
 	const struct change *change = request;
 
 	if (outcome->verdict == USERS_REFUSED && result->password_rule > 0) {
-		const struct slice rule = password_rule(change->arguments, result->password_rule);
+		const struct slice rule =
+		    setuser_password_rule(change->arguments, result->password_rule);
 
 		resp_error(c, "ERR " SETUSER_REFUSAL, resp_shown(rule), rule.ptr, result->problem);
 	} else if (outcome->verdict != USERS_CHANGED) {
@@ -94,13 +85,19 @@ reply_to_change(struct conn *c, const void *request, const struct users_outcome 
 }
 
 static void
-propose(struct conn *c, struct slice edit, struct change change)
+note_change(const struct conn *c, struct slice summary)
 {
 	char from[ENDPOINT_TEXT_MAX];
 
 	endpoint_text(&c->endpoint, from);
+	audit_acl_change(conn_user_name(c), from, summary);
+}
+
+static void
+propose(struct conn *c, struct slice edit, struct change change)
+{
 	if (edit.len > 0)
-		audit_acl_change(conn_user_name(c), from, users_edit_summary(edit));
+		note_change(c, users_edit_summary(edit));
 	cluster_users_edit(c, edit, reply_to_change, &change, sizeof(change));
 }
 
@@ -188,16 +185,33 @@ begin_setuser(struct conn *c, const struct user *user, const struct buffer *argu
 	login_task_start(s->task, prepare);
 }
 
+static void
+begin_local_setuser(struct conn *c, struct slice name, const struct buffer *arguments)
+{
+	char summary[sizeof("setuser ") + USER_TEXT_MAX];
+
+	if (arguments->failed) {
+		resp_memory_error(c);
+		return;
+	}
+	if (user_name_is_valid(name)) {
+		(void)snprintf(summary, sizeof(summary), "setuser %.*s", (int)name.len, name.ptr);
+		note_change(c, slice_of_string(summary));
+	}
+	local_change_begin(c, LOCAL_SETUSER, buffer_bytes(arguments), NULL);
+}
+
 /* A new user "default" would lock out the clients of --default-user, and DELUSER cannot undo that. */
 static void
 set_user(const struct resp_call *call)
 {
 	const struct worker *w = call->conn->worker;
-	const struct user *user = users_find(&w->users->users, call->argv[2]);
+	const bool is_local = w->server->local_users != NULL;
+	const struct user *user = is_local ? NULL : users_find(&w->users->users, call->argv[2]);
 	const char *other = w->server->settings->default_user;
 	struct buffer arguments = {0};
 
-	if (user == NULL && slice_is(call->argv[2], USER_DEFAULT) && other != NULL &&
+	if (!is_local && user == NULL && slice_is(call->argv[2], USER_DEFAULT) && other != NULL &&
 	    users_find(&w->users->users, slice_of_string(other)) != NULL) {
 		resp_error(call->conn,
 		    "ERR 'default' stands for the user '%s' (--default-user). Change that user, or create a separate one with ringctl users add default",
@@ -206,7 +220,10 @@ set_user(const struct resp_call *call)
 	}
 	for (uint32_t i = 2; i < call->argc; i++)
 		buffer_append_counted(&arguments, call->argv[i]);
-	begin_setuser(call->conn, user, &arguments);
+	if (is_local)
+		begin_local_setuser(call->conn, call->argv[2], &arguments);
+	else
+		begin_setuser(call->conn, user, &arguments);
 	if (arguments.len > 0)
 		explicit_bzero(arguments.data, arguments.len);
 	buffer_fini(&arguments);
@@ -235,6 +252,10 @@ delete_users(const struct resp_call *call)
 		resp_error(call->conn, "ERR The 'default' user cannot be removed");
 	} else if (edit.failed) {
 		resp_memory_error(call->conn);
+	} else if (call->conn->worker->server->local_users != NULL) {
+		if (edit.len > 0)
+			note_change(call->conn, buffer_bytes(&edit));
+		local_change_begin(call->conn, LOCAL_DELUSER, buffer_bytes(&edit), NULL);
 	} else {
 		conn_front(call->conn)->removes_itself = has_own && !call->conn->inner;
 		propose(
@@ -243,16 +264,26 @@ delete_users(const struct resp_call *call)
 	buffer_fini(&edit);
 }
 
-/* Every change is saved before its reply, so SAVE only confirms that. LOAD must not reply OK: its
+static void
+use_acl_file(struct conn *c, bool loads)
+{
+	note_change(c, loads ? SLICE_LITERAL("load") : SLICE_LITERAL("save"));
+	local_change_begin(c, loads ? LOCAL_LOAD : LOCAL_SAVE, SLICE_LITERAL(""), NULL);
+}
+
+/* A cluster saves every change before its reply, so SAVE only confirms that. LOAD must not reply OK: its
  * client has edited a file, perhaps to revoke a password. */
 void
 resp_exec_acl_change(const struct resp_call *call)
 {
 	struct conn *c = call->conn;
 	const unsigned op = call->cmd->op;
+	const bool is_local = c->worker->server->local_users != NULL;
 
-	if (c->worker->server->users == NULL)
+	if (c->worker->server->users == NULL && !is_local)
 		refuse_files(call);
+	else if (is_local && (op == OP_RESP_ACL_LOAD || op == OP_RESP_ACL_SAVE))
+		use_acl_file(c, op == OP_RESP_ACL_LOAD);
 	else if (op == OP_RESP_ACL_LOAD)
 		resp_error(c,
 		    "ERR This instance is not configured to use an ACL file. Its users are cluster state: change them with ACL SETUSER or ringctl users");

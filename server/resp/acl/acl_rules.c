@@ -463,8 +463,8 @@ getters_of(const struct user *user)
 	return getters;
 }
 
-static void
-grant(const struct users *users, struct user *user)
+void
+resp_acl_grant_user(const struct users *users, struct user *user)
 {
 	const struct selector root = selector_root(user);
 
@@ -486,7 +486,7 @@ grant(const struct users *users, struct user *user)
 static __attribute__((constructor)) void
 offer_commands(void)
 {
-	users_set_commands((struct users_commands){resp_acl_check_rule, grant});
+	users_set_commands((struct users_commands){resp_acl_check_rule, resp_acl_grant_user});
 }
 
 void
@@ -494,5 +494,5 @@ resp_acl_grant(struct users *users)
 {
 	for (unsigned i = 0; i < users->count; i++)
 		if (!users->list[i].is_disabled)
-			grant(users, &users->list[i]);
+			resp_acl_grant_user(users, &users->list[i]);
 }

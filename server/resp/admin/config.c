@@ -18,6 +18,7 @@
 #include "server/link/cluster.h"
 #include "server/push/notify.h"
 #include "server/push/shared.h"
+#include "server/resp/acl/local_change.h"
 #include "server/resp/admin/config_fixed.h"
 #include "server/resp/admin/config_tuning.h"
 #include "server/resp/admin/tools.h"
@@ -191,6 +192,7 @@ value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
 		return text_or(s->unix_socket, "");
 	case PARAMETER_LOGFILE:
 		return text_or(s->log_file, "");
+	case PARAMETER_ACL_FILE:
 	case PARAMETER_PASSWORD:
 	case PARAMETER_REPLICAOF:
 	case PARAMETER_SAVE:
@@ -240,6 +242,8 @@ tuning_of(const struct conn *c, unsigned id, char text[VALUE_MAX])
 static bool
 is_known(const struct conn *c, const char *name)
 {
+	if (name == names[PARAMETER_ACL_FILE])
+		return c->worker->server->local_users != NULL;
 	return resp_is_cluster_client(c) || name == names[PARAMETER_CLUSTER_ENABLED] ||
 	    !slice_has_prefix(slice_of_string(name), "cluster-");
 }
@@ -265,13 +269,14 @@ resp_exec_config_get(const struct resp_call *call)
 	} wanted[2 * PARAMETER_COUNT + 2 * TUNING_COUNT];
 	struct conn *c = call->conn;
 	char text[VALUE_MAX];
+	const bool is_local = c->worker->server->local_users != NULL;
 	size_t count = 0, own;
 
 	if (!resp_has_few_arguments(call))
 		return;
 	for (unsigned p = 0; p < PARAMETER_COUNT; p++) {
-		if (p == PARAMETER_PASSWORD && c->worker->server->auth_required)
-			continue; /* only its hash is kept */
+		if (p == PARAMETER_PASSWORD && !config_shows_password(c))
+			continue;
 		if (is_wanted(call, aliases[p]))
 			wanted[count++] = (struct match){aliases[p], p};
 		if (is_known(c, names[p]) && is_wanted(call, names[p]) &&
@@ -287,9 +292,13 @@ resp_exec_config_get(const struct resp_call *call)
 	}
 	resp_map(c, count);
 	for (size_t i = 0; i < count; i++) {
+		const unsigned id = wanted[i].id;
+
 		resp_bulk_string(c, wanted[i].name);
-		resp_bulk(c,
-		    i < own ? value_of(c, wanted[i].id, text) : tuning_of(c, wanted[i].id, text));
+		if (is_local && i < own && (id == PARAMETER_PASSWORD || id == PARAMETER_ACL_FILE))
+			config_reply_local(c, id == PARAMETER_PASSWORD);
+		else
+			resp_bulk(c, i < own ? value_of(c, id, text) : tuning_of(c, id, text));
 	}
 }
 
@@ -301,6 +310,7 @@ struct config_changes {
 	uint64_t tunables[TUNABLES];
 	struct redis_tuning tuning;
 	struct redis_limits limits;
+	struct slice password;
 	uint32_t verbosity, notify, busy_ms, spike_ms, stream_block, tracking_keys;
 	char why[WHY_MAX];
 };
@@ -422,8 +432,8 @@ check_fixed(const struct conn *c, enum parameter p, struct slice value)
 		return config_check_appendfsync(c, value);
 	case PARAMETER_BULK_MAX:
 		return config_check_bulk_length(c, value);
-	case PARAMETER_PASSWORD:
-		return config_check_password(c, value);
+	case PARAMETER_ACL_FILE:
+		return "can't set immutable config";
 	default:
 		/* All values but the notifications' flags end with a NUL. */
 		return resp_word_is(value, value_of(c, p, text).ptr) ? NULL
@@ -475,6 +485,9 @@ parse_value(
 		return notify_flags_parse(value, &changes->notify)
 		    ? NULL
 		    : "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
+	case PARAMETER_PASSWORD:
+		changes->password = value;
+		return config_check_password(c, value);
 	default:
 		return check_fixed(c, p, value);
 	}
@@ -643,7 +656,9 @@ apply(const struct resp_call *call, const struct config_changes *changes)
 		store_relaxed(&server->settings->latency_threshold, changes->spike_ms);
 	if (changes->named[PARAMETER_NOTIFY])
 		is_shared |= share(c, SHARED_NOTIFY_FLAGS, changes->notify);
-	if (is_shared)
+	if (changes->named[PARAMETER_PASSWORD] && server->local_users != NULL)
+		local_change_begin(c, LOCAL_PASSWORD, changes->password, NULL);
+	else if (is_shared)
 		resp_announce_settings(call);
 	else
 		resp_ok(c);

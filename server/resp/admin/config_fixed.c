@@ -7,6 +7,9 @@
 #include "server/core/logins.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
+#include "server/resp/acl/acl.h"
+#include "server/resp/acl/local_users.h"
+#include "server/resp/impl.h"
 #include "server/settings/redis_tuning.h"
 #include "server/settings/settings.h"
 
@@ -70,9 +73,42 @@ is_only_password(const struct worker *w, struct slice value)
 const char *
 config_check_password(const struct conn *c, struct slice value)
 {
+	if (c->worker->server->local_users != NULL)
+		return memchr(value.ptr, '\0', value.len) != NULL || value.len > USERS_EDIT_MAX
+		    ? "a password has at most 32768 bytes, and no zero byte"
+		    : NULL;
 	if (is_only_password(c->worker, value))
 		return NULL;
 	if (c->worker->server->users != NULL)
 		return "the password is unchanged: the users are cluster state, so use ringctl users password NAME, or ACL SETUSER";
 	return "the password is unchanged: set it in the configuration of every node, and restart them, or send SIGHUP if a file already has one";
+}
+
+bool
+config_shows_password(const struct conn *c)
+{
+	const struct user *user = conn_user(c);
+
+	if (!worker_has_logins(c->worker))
+		return true;
+	return c->worker->server->local_users != NULL && user != NULL &&
+	    resp_acl_has_for(user, OP_RESP_CONFIG_SET, USER_ADMINISTER);
+}
+
+void
+config_reply_local(struct conn *c, bool is_password)
+{
+	struct buffer text = {0};
+
+	if (is_password)
+		local_users_get_password(c->worker->server->local_users, &text);
+	else
+		local_users_get_acl_file(c->worker->server->local_users, &text);
+	if (text.failed)
+		resp_memory_error(c);
+	else
+		resp_bulk(c, buffer_bytes(&text));
+	if (text.len > 0)
+		explicit_bzero(text.data, text.len);
+	buffer_fini(&text);
 }

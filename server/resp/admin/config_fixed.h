@@ -15,4 +15,12 @@ const char *config_check_appendfsync(const struct conn *c, struct slice value);
 const char *config_check_bulk_length(const struct conn *c, struct slice value);
 const char *config_check_password(const struct conn *c, struct slice value);
 
+/* Whether CONFIG GET shows requirepass to C's client. Only server.local_users keep more than its hash,
+ * and they show it only to users who may replace it. */
+bool config_shows_password(const struct conn *c);
+
+/* With server.local_users, CONFIG SET does change the password. CONFIG GET shows it and the aclfile
+ * by this function, which writes the value of one of them. */
+void config_reply_local(struct conn *c, bool is_password);
+
 #endif

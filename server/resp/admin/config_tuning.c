@@ -11,6 +11,7 @@
 #include "base/number.h"
 #include "server/pools/pools.h"
 #include "server/push/shared.h"
+#include "server/resp/acl/local_change.h"
 #include "server/resp/admin/admin.h"
 #include "server/resp/script/cache.h"
 #include "server/resp/types/stream/common.h"
@@ -147,12 +148,23 @@ reply_to_rewrite(struct conn *c, const char *why)
 		resp_ok(c);
 }
 
+static void
+save_settings(struct conn *c)
+{
+	const struct server *server = c->worker->server;
+	struct buffer change = {0};
+
+	refresh_stream_entries(server);
+	append_unsaved(server->resp->admin->tuning, &change);
+	pools_save_settings(c, &change, reply_to_rewrite);
+	buffer_fini(&change);
+}
+
 void
 resp_exec_config_rewrite(const struct resp_call *call)
 {
 	struct conn *c = call->conn;
 	const struct server *server = c->worker->server;
-	struct buffer change = {0};
 
 	if (server->settings->sidecar || server->settings->local_settings) {
 		reply_to_rewrite(c,
@@ -164,8 +176,8 @@ resp_exec_config_rewrite(const struct resp_call *call)
 		    "ERR The server is running without a config file or a directory for its settings; start it with --state-dir or --data-dir");
 		return;
 	}
-	refresh_stream_entries(server);
-	append_unsaved(server->resp->admin->tuning, &change);
-	pools_save_settings(c, &change, reply_to_rewrite);
-	buffer_fini(&change);
+	if (server->local_users != NULL)
+		local_change_begin(c, LOCAL_REWRITE, SLICE_LITERAL(""), save_settings);
+	else
+		save_settings(c);
 }

@@ -4,6 +4,7 @@
  *
  * The includer defines PARAMETER, and this file undefines it.
  */
+PARAMETER(ACL_FILE, "aclfile")
 PARAMETER(ACTIVE_DEFRAG, "activedefrag")
 PARAMETER(APPENDFSYNC, "appendfsync")
 PARAMETER(APPENDONLY, "appendonly")

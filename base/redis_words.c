@@ -1,5 +1,5 @@
-/* server/main/redis_conf/syntax.c: see syntax.h. */
-#include "server/main/redis_conf/syntax.h"
+/* base/redis_words.c: see redis_words.h. */
+#include "base/redis_words.h"
 
 #include "base/number.h"
 

@@ -1,6 +1,6 @@
-/* server/main/redis_conf/syntax.h: the words of redis.conf. No I/O; any thread. */
-#ifndef SERVER_MAIN_REDIS_CONF_SYNTAX_H
-#define SERVER_MAIN_REDIS_CONF_SYNTAX_H
+/* base/redis_words.h: the words of redis.conf. No I/O; any thread. */
+#ifndef BASE_REDIS_WORDS_H
+#define BASE_REDIS_WORDS_H
 
 #include <stdbool.h>
 #include <stddef.h>
