@@ -189,10 +189,11 @@ stop_by_command(void *context, bool graceful)
 	(void)kill(getpid(), graceful ? SIGUSR1 : SIGINT);
 }
 
-static int
+int
 make_acceptor(struct process *p)
 {
-	p->acceptor = acceptor_new(p->listen, &p->settings, p->clients);
+	if (p->acceptor == NULL)
+		p->acceptor = acceptor_new(p->listen, &p->settings, p->clients);
 	if (p->acceptor != NULL)
 		return 0;
 	log_error("out of memory");
@@ -202,7 +203,9 @@ make_acceptor(struct process *p)
 static void
 end_acceptor(struct process *p)
 {
-	acceptor_free(&p->acceptor);
+	cancel_loading(p);
+	if (p->acceptor != NULL)
+		acceptor_free(&p->acceptor);
 }
 
 void
@@ -424,6 +427,7 @@ static const struct step {
     {load_remotes, free_remotes},
     {open_cluster, close_cluster},
     {drop_privileges, NULL},
+    {begin_loading, cancel_loading},
     {undo_redis_load, NULL},
     {judge_dump, NULL},
     {open_journal, close_journal},
@@ -434,9 +438,7 @@ static const struct step {
     {log_container, NULL},
     {start_keeper, NULL},
     {listen_unprivileged, listen_end},
-    {set_socket_group, NULL},
     {make_acceptor, end_acceptor},
-    {begin_loading, cancel_loading},
     {open_flash, close_flash},
     {open_store, close_store},
     {make_server, end_server},
@@ -460,8 +462,8 @@ static const struct step {
     {start_cluster, stop_cluster},
     {begin_import, stop_accepting},
     {load_redis_data, NULL},
-    {end_loading, NULL},
     {start_dump_record, NULL},
+    {end_loading, NULL},
     {start_http, stop_http},
     {write_pid_file, remove_pid_file},
     {meet_peers, NULL},

@@ -78,6 +78,7 @@ struct process {
 	uint64_t hash_seed;    /* of the store */
 	bool has_saved_region; /* region_save awaits its seal */
 	bool has_pid_file;
+	bool has_unix_socket;
 	bool has_logins_thread;
 	bool drain; /* stop gracefully */
 };
@@ -90,13 +91,14 @@ void attach_store(struct process *p);
 int init_server(struct process *p);
 
 /* Steps that begin_loading may run ahead of their turn. */
+int make_acceptor(struct process *p);
 int start_workers(struct process *p);
 int start_logins(struct process *p);
 void stop_logins(struct process *p);
 
 /* ---------------------------------------------------------------- process_loading.c */
 
-/* The step before open_store. If Redis clients are to be answered while it loads keys, this makes
+/* The step before those that read saved keys. If Redis clients are to be answered meanwhile, it makes
  * the server, starts the workers on an empty store, and sets STAND_IN. cancel_loading undoes that,
  * unless resume_workers has been called. */
 int begin_loading(struct process *p);
@@ -261,9 +263,8 @@ int log_ready(struct process *p);
 
 /* ---------------------------------------------------------------- process_socket.c */
 
-/* A Unix socket is opened as the user whose it shall be. */
+/* A Unix socket is opened as the user whose it shall be. A second call does nothing. */
 int listen_unprivileged(struct process *p);
-int set_socket_group(struct process *p);
 
 /* ---------------------------------------------------------------- process_reload.c */
 

@@ -12,10 +12,12 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/monotonic.h"
+#include "server/core/accept.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/loading.h"
-#include "server/journal/journal.h"
+#include "server/journal/peek.h"
 #include "server/main/maintenance.h"
 #include "server/main/process.h"
 #include "server/resp/resp.h"
@@ -31,6 +33,7 @@ struct stand_in {
 	struct store *store; /* it stays empty */
 	struct clock clock;
 	struct maintain *maintain;
+	bool has_server;
 };
 
 static bool
@@ -47,9 +50,8 @@ accept_main(void *process)
 	struct process *p = process;
 	struct pollfd stop = {.fd = p->accepting.stop_fd, .events = POLLIN};
 
-	for (int waited = 0; waited < PATIENCE_MS; waited += LOOK_MS) {
-		if (load_relaxed(&p->load_gate.done) >= UNANNOUNCED_BYTES)
-			break;
+	while (load_relaxed(&p->load_gate.done) < UNANNOUNCED_BYTES &&
+	    monotonic_ms() - load_relaxed(&p->load_gate.closed_at) < PATIENCE_MS) {
 		if (poll(&stop, 1, LOOK_MS) > 0)
 			return NULL;
 	}
@@ -139,10 +141,13 @@ serve_stand_in(struct process *p)
 	struct stand_in *s = p->stand_in;
 	int status;
 
+	if ((status = listen_unprivileged(p)) != 0 || (status = make_acceptor(p)) != 0)
+		return status;
 	p->server.store = s->store;
 	p->server.clock = &s->clock;
 	if ((status = init_server(p)) != 0)
 		return status;
+	s->has_server = true;
 	load_tuning(p);
 	loading_close_gate(&p->server);
 	status = maintenance_start(&s->maintain, s->store, &s->clock, exec_second, &p->server);
@@ -156,16 +161,24 @@ serve_stand_in(struct process *p)
 	return 0;
 }
 
+/* An RDB file counts, because judge_dump may have to read all of it. */
+static bool
+has_slow_start(const struct process *p)
+{
+	const struct settings *s = &p->settings;
+
+	return s->memory_file != NULL || access(p->stale_rdb, F_OK) == 0 ||
+	    (s->data_dir != NULL && journal_look_for(s->data_dir) == JOURNAL_FOUND);
+}
+
 /* If there is no stand-in, open_store will fail too, and report the reason. */
 int
 begin_loading(struct process *p)
 {
-	const bool has_keys =
-	    p->settings.memory_file != NULL || (p->journal != NULL && journal_exists(p->journal));
 	int status;
 
 	p->server.load_gate = &p->load_gate;
-	if (!answers_while_loading(p) || !has_keys || !make_stand_in(p))
+	if (!answers_while_loading(p) || !has_slow_start(p) || !make_stand_in(p))
 		return 0;
 	if ((status = serve_stand_in(p)) != 0)
 		cancel_loading(p);
@@ -183,11 +196,16 @@ cancel_loading(struct process *p)
 	p->server.flash = NULL;
 	if (load_relaxed(&p->load_gate.halts))
 		loading_resume_workers(&p->server);
-	workers_stop(&p->server, false);
+	if (p->server.worker_count > 0)
+		workers_stop(&p->server, false);
 	if (p->stand_in->maintain != NULL)
 		maintenance_stop(&p->stand_in->maintain);
-	resp_fini(&p->server);
-	exec_fini(&p->server);
+	if (p->stand_in->has_server) {
+		resp_fini(&p->server);
+		exec_fini(&p->server);
+	}
+	if (p->acceptor != NULL)
+		acceptor_free(&p->acceptor);
 	free_stand_in(p);
 }
 

@@ -38,6 +38,8 @@ def arrived(client):
 class Base(unittest.TestCase):
     """A subclass has loading(), which starts a server whose load hangs until finish() is called."""
 
+    appendonly = "yes"
+
     def setUp(self):
         self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.port, self.other_port = testlib.free_ports(2)
@@ -46,7 +48,7 @@ class Base(unittest.TestCase):
         self.program.symlink_to(shutil.copy(testlib.ringcached_path(), self.directory / "bin"))
 
     def start(self, *words):
-        return testlib.Server("--bind", "127.0.0.1", "--port", str(self.port), "--maxmemory", "64mb", "--appendonly", "yes", *words,
+        return testlib.Server("--bind", "127.0.0.1", "--port", str(self.port), "--maxmemory", "64mb", "--appendonly", self.appendonly, *words,
                               program=str(self.program), listen=False, user=None, verbose=0, cwd=self.directory)
 
     def connect(self, **options):
@@ -195,11 +197,27 @@ class Journal(Base, Stories):
             self.assertEqual(server.wait(), 65, server.output())
             self.assertEqual(client.file.read(), b"")
 
+    def test_a_second_server_is_refused_before_it_loads(self):
+        with self.loading("--unixsocket", "socket") as server:
+            self.assertEqual(self.connect().call("PING"), LOADING)
+            self.assertEqual(self.start("--port", str(self.other_port), "--unixsocket", "other").wait(), 78)
+            self.assertEqual(self.start("--port", str(self.other_port), "--unixsocket", "socket").wait(), 71)
+            self.assertEqual([(self.directory / name).exists() for name in ("socket", "other")], [True, False])
+            self.finish(server)
 
-class Import(Base, Stories):
+
+class Rdb(Base, Stories):
+    appendonly = "no"
+
+    def write_file(self):
+        def string(text):
+            return b"\x80" + len(text).to_bytes(4, "big") + text
+        records = b"".join(b"\0" + string(b"k%d" % n) + string(VALUE) for n in range(KEYS))
+        (self.directory / "dump.rdb").write_bytes(b"REDIS0009" + records + b"\xff" + bytes(8))
+
     def loading(self, *words):
         """Its ringctl waits before and after the import."""
-        (self.directory / "appendonly.aof").write_bytes(b"".join(encode("SET", f"k{n}", VALUE, "EX", 1000) for n in range(KEYS)))
+        self.write_file()
         ringctl = self.directory / "bin" / "ringctl"
         ringctl.write_text('#!/bin/sh\nawait() { for _ in $(seq 6000); do [ -e "$1" ] && return; sleep 0.01; done; exit 1; }\n'
                            f'await begin\n"{testlib.ringctl_path()}" "$@" || exit\nawait end\n')
@@ -215,6 +233,14 @@ class Import(Base, Stories):
 
     def stopped(self, server):
         return server.wait()
+
+
+@full_test
+class Aof(Rdb):
+    appendonly = "yes"
+
+    def write_file(self):
+        (self.directory / "appendonly.aof").write_bytes(b"".join(encode("SET", f"k{n}", VALUE, "EX", 1000) for n in range(KEYS)))
 
 
 if __name__ == "__main__":
