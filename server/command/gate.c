@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "proto/resp/table.h"
 #include "server/command/await.h"
+#include "server/command/command.h"
 #include "server/command/delivery.h"
 #include "server/command/room.h"
 #include "server/command/routes.h"
@@ -122,6 +123,8 @@ has_room(struct conn *c, const struct command *cmd, const struct store_key *key)
 		return true;
 	counter_add(w, store_no_memory, 1);
 	quota_count_refusal(w->store, key);
+	if (write_replaces_value(cmd))
+		command_unlink(c, cmd, key);
 	outcome_reply(c, command_reply_to(cmd), (struct outcome){.kind = OUTCOME_NO_MEMORY});
 	return false;
 }

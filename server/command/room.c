@@ -1,6 +1,9 @@
 /* server/command/room.c: see room.h. */
 #include "server/command/room.h"
 
+#include <stdlib.h>
+
+#include "proto/resp/parse.h"
 #include "proto/resp/table.h"
 #include "server/command/routes.h"
 #include "server/core/server.h"
@@ -39,6 +42,42 @@ adds_data(const struct command *cmd)
 	if (cmd->op == OP_RESTORE)
 		return !(cmd->meta.flags & META_FLAG('d'));
 	return command_infos[cmd->op].flags & CMD_VALUE;
+}
+
+/* Whether OPTION is among the arguments from FIRST on. If memory is out, the answer is IN_DOUBT. */
+static bool
+has_option(const struct resp_request *request, uint32_t first, const char *option, bool in_doubt)
+{
+	const bool is_inline = request->kept == 0;
+	char *text = is_inline ? malloc(request->bytes.len) : NULL;
+	struct resp_reader reader;
+	bool is_found = false;
+
+	if (is_inline && text == NULL)
+		return in_doubt;
+	reader = resp_reader_of(request->bytes, text);
+	for (uint32_t i = 0; i < request->argc && !is_found; i++)
+		is_found = resp_word_is(resp_read(&reader), option) && i >= first;
+	free(text);
+	return is_found;
+}
+
+bool
+write_replaces_value(const struct command *cmd)
+{
+	switch (cmd->op) {
+	case OP_RESP_SET:
+		return !has_option(&cmd->resp, 3, "nx", true) &&
+		    !has_option(&cmd->resp, 3, "ifeq", true);
+	case OP_RESP_RESTORE:
+		return has_option(&cmd->resp, 4, "replace", false);
+	case OP_RESP_SETEX:
+	case OP_RESP_PSETEX:
+	case OP_RESP_GETSET:
+		return true;
+	default:
+		return command_infos[cmd->op].flags & CMD_SET;
+	}
 }
 
 enum write_effect

@@ -31,6 +31,9 @@ enum write_effect {
 enum write_effect write_effect_of(
     struct worker *w, const struct command *cmd, const struct store_key *key);
 
+/* Whether CMD replaces the value of its key, so that command_unlink follows its refusal. */
+bool write_replaces_value(const struct command *cmd);
+
 /* Whether a short write to KEY, which this node holds, is an update. */
 bool room_is_small_hash(struct worker *w, const struct store_key *key);
 

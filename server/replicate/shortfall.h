@@ -3,7 +3,7 @@
  * A resync ends even if items were refused, and what a primary lacks is deleted. So a refusal is
  * remembered until this node has begun and completed a round with that peer without another one.
  *
- * With --durable or a Redis profile, a shortfall is *binding*: the node's acknowledgements say that it
+ * With --durable or a memory ceiling, a shortfall is *binding*: the node's acknowledgements say that it
  * is unfit, so it confirms nothing of that peer. In a durable cluster, a refused write therefore does
  * not fail. It waits until the node has caught up, has given a waiver (waiver.h) or is voted out.
  *

@@ -88,15 +88,6 @@ peak_memory_of(const struct settings *s, uint64_t ceiling)
 	return m;
 }
 
-/* A memory file and huge pages cannot grow. Without peers or a journal, nothing needs to. */
-static bool
-can_exceed_limit(const struct settings *s)
-{
-	if (s->memory_file != NULL || s->large_pages || s->witness)
-		return false;
-	return has_peers(s) || s->data_dir != NULL;
-}
-
 uint64_t
 peak_memory_ceiling(const struct settings *s, uint64_t memory)
 {
@@ -107,7 +98,10 @@ peak_memory_ceiling(const struct settings *s, uint64_t memory)
 
 	if (s->sidecar)
 		return 0;
-	if (!can_exceed_limit(s))
+	/* Nothing needs to exceed the limit here. Redis' clients still expect that one key may fill it. */
+	if (!has_peers(s) && s->data_dir == NULL)
+		return settings_replace_redis(s) || s->memory_ceiling != 0 ? limit : 0;
+	if (s->memory_file != NULL || s->large_pages || s->witness)
 		return limit;
 	if (s->memory_ceiling != 0)
 		return MAX(s->memory_ceiling, limit);

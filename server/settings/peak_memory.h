@@ -24,9 +24,8 @@ uint64_t peak_memory_steady(const struct settings *s, uint64_t items);
 struct peak_memory peak_memory_of(const struct settings *s, uint64_t ceiling);
 
 /* The memory ceiling (slab/headroom/memory_ceiling.h) of a process that may use MEMORY bytes, once
- * a pool keeps items; 0 on a sidecar. By default, a node at its ceiling leaves an eighth of MEMORY
- * for the budgets. It is the memory limit itself if the node has neither peers nor a journal, or
- * cannot grow. */
+ * a pool keeps items, or 0. It exceeds the memory limit only with peers or a journal, and if the
+ * store can grow. By default, a node at its ceiling leaves an eighth of MEMORY for the budgets. */
 uint64_t peak_memory_ceiling(const struct settings *s, uint64_t memory);
 
 /* The smallest cgroup limit for a full node with the memory limit LIMIT, and its write reserve if it

@@ -108,7 +108,7 @@ def the_items_do_not_fit():
             expect_refusal(data, ["--durable", *options], "too small", "--durable=no")
         with standalone(data, "--durable", "-m16") as server:
             assert Resp(server.port).call("DBSIZE") == len(KEYS)
-        with standalone(data, "--durable=no", "-M", "-m6") as server:
+        with standalone(data, "--durable=no", "-M", "-m6", "--memory-ceiling=6") as server:
             server.wait_output("set aside")
         with standalone(data, "--durable", "-m6") as server:
             assert 0 < Resp(server.port).call("DBSIZE") < len(KEYS)

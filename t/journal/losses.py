@@ -105,7 +105,7 @@ def a_load_does_not_fit():
                 restartable.write(server, KEYS + [b"deleted"], LARGE, replicas=0)
             restartable.delete(server, [b"deleted"], replicas=0)
             stored = int(server.stats()["curr_items"])
-        with standalone(data, "-m", "10", "-M") as server:
+        with standalone(data, "-m", "10", "--memory-ceiling=10", "-M") as server:
             lost = stored - int(server.stats()["curr_items"])
             assert lost > 0 and losses(server) == {"load_no_room": lost}, (lost, losses(server))
             path, = set_aside(server)
@@ -239,7 +239,7 @@ def peers_gain_a_node_while_all_are_stopped():
 
 
 def a_replica_is_full():
-    with restartable.Nodes(2, ["-M"], {1: ["-m", "2"]}) as cluster, cluster.nodes[0].connect() as c:
+    with restartable.Nodes(2, ["-M"], {1: ["-m", "2", "--memory-ceiling=2"]}) as cluster, cluster.nodes[0].connect() as c:
         restartable.pipeline(c, restartable.sets(KEYS[:600], LARGE))
         wait_lost(cluster.nodes[0], "copy_refused", 1)
 

@@ -69,7 +69,7 @@ def joins_with_smaller_elements(*options):
 def joins_with_less_memory(*options):
     with restartable.Nodes(3, ["-m", "64", "-M", *options]) as cluster:
         restartable.write(cluster.nodes[0], MANY, VALUE)
-        new = cluster.join(cluster.nodes[0], "-m", "8")
+        new = cluster.join(cluster.nodes[0], "-m", "8", "--memory-ceiling=8")
         wait_refusal(cluster, new, "Raise its -m")
         restartable.write(cluster.nodes[0], MANY[:300], VALUE)
         assert "copy_refused" not in new.output()
@@ -124,7 +124,7 @@ def leaves_to_a_smaller_node(*options):
 
 
 def grows_when_full(*options):
-    with restartable.Nodes(3, ["-M", *options]) as cluster:
+    with restartable.Nodes(3, ["-M", "--memory-ceiling=1", *options]) as cluster:
         a = cluster.nodes[0]
         restartable.pipeline(a.connect(), restartable.sets(MANY, VALUE))
         testlib.wait_for(lambda: "Raise its -m" in cluster.output(), "a full node")

@@ -132,7 +132,7 @@ def a_profile_stays_durable(directory, _):
 
 
 def a_journal_stays_loadable(directory, _):
-    with start("--eviction=noeviction", "-m", "8", "--data-dir=%s" % directory) as server, server.connect() as client:
+    with start("--eviction=noeviction", "-m", "8", "--memory-ceiling=8", "--data-dir=%s" % directory) as server, server.connect() as client:
         config(server, "set", "memory-limit", "32")
         for i in range(100):
             assert client.set(b"k%d" % i, b"x" * 100000) == b"STORED\r\n"

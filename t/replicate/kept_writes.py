@@ -15,7 +15,8 @@ import restartable
 import testlib
 import voting
 from forms import full_story
-from restartable import ERROR, KEYS, delete, expect, peer_stat, pipeline, read, sets, wait_failover, write
+from resp import Resp
+from restartable import ERROR, KEYS, delete, expect, peer_stat, pipeline, read, sets, wait_failover, wait_replicated, write
 
 LARGE = b"n" * 20000
 
@@ -25,13 +26,12 @@ def with_psync(client, key):
 
 
 def with_wait(client, key):
-    assert client.set(key, LARGE) == b"STORED\r\n"
-    return client.ask(b"wait 1 100\r\n") == b"WAIT 1\r\n"
+    return (client.set(key, LARGE), client.ask(b"wait 1 100\r\n")) == (b"STORED\r\n", b"WAIT 1\r\n")
 
 
 def a_replica_is_full(is_replicated):
-    """With -M, the small node refuses the new values. No wait may succeed for them, and the old values must go."""
-    with restartable.Nodes(3, ["-M", "-m", "64"], own_options={1: ["-m", "4"]}) as cluster:
+    """With -M, the small node has no room for the new values. No wait may succeed for them, and the old values must go."""
+    with restartable.Nodes(3, ["-M", "-m", "64"], own_options={1: ["-m", "4", "--memory-ceiling=4"]}) as cluster:
         primary, small, third = cluster.nodes
         keys = cluster.keys_of(primary, among=KEYS[:60])
         write(primary, keys, b"old")
@@ -42,11 +42,25 @@ def a_replica_is_full(is_replicated):
         for key in keys:
             with primary.connect() as c:
                 confirmed += [key] if is_replicated(c, key) else []
+        wait_replicated(cluster)
         voting.stop(primary, how=signal.SIGKILL)
         wait_failover([small, third], primary)
         expect([small, third], keys, {LARGE, None})
         expect([small, third], confirmed, {LARGE})
         assert 0 < len(confirmed) < len(keys)
+
+
+def a_refusal_for_a_full_replica_deletes_the_previous_value():
+    with restartable.Nodes(3, ["-M", "-m", "64"], own_options={1: ["-m", "4", "--memory-ceiling=4"]}) as cluster, Resp(cluster[0].port) as c:
+        keys = cluster.keys_of(cluster[0], cluster[1])[:6]
+        write(cluster[0], keys, b"old")
+        c.pipeline([("SET", "filler:%d" % n, LARGE) for n in range(900)])
+        testlib.wait_for(lambda: c.call("SET", keys[-1], LARGE) != "OK", "a refusal")
+        for key, (name, *words), left in zip(keys, (["SET", "new"], ["SETEX", 99, "new"], ["SET", "new", "NX"], ["APPEND", "new"]),
+                                             (None, None, b"old", b"old")):
+            assert c.call(name, key, *words).startswith("OOM") and c.call("GET", key) == left, (name, words)
+        c.socket.sendall(b"SET %s new NX\r\n" % keys[4])
+        assert c.read().startswith("OOM") and c.call("GET", keys[4]) == b"old"
 
 
 def psync_fails_if_the_replica_is_full():
@@ -167,7 +181,7 @@ def the_majority_wrote_before_it_forgot_the_topology():
 
 if __name__ == "__main__":
     restartable.run_overlapping([
-        psync_fails_if_the_replica_is_full, wait_fails_if_the_replica_is_full,
+        psync_fails_if_the_replica_is_full, wait_fails_if_the_replica_is_full, a_refusal_for_a_full_replica_deletes_the_previous_value,
         psync_fails_if_a_value_in_several_frames_is_refused, a_node_crashes_in_a_large_idle_cluster,
         the_replica_has_a_lower_item_size_limit, only_the_second_replica_has_the_writes,
         the_majority_writes_after_it_forgot_the_topology, the_majority_wrote_before_it_forgot_the_topology], __doc__)

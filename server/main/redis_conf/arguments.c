@@ -160,8 +160,12 @@ sort_for_redis(struct redis_arguments *a, int argc, char **argv)
 	} else if (argc > 1 && argv[1][0] != '-') {
 		a->file = argv[at++];
 	}
-	while (at < argc)
-		at = take_directive(a, argc, argv, at);
+	while (at < argc) {
+		if (strcmp(argv[at], "--check-config") == 0)
+			a->own[a->own_count++] = argv[at++];
+		else
+			at = take_directive(a, argc, argv, at);
+	}
 }
 
 static bool
@@ -191,6 +195,7 @@ print_usage(const char *program)
 	    "--port 7777 --save 60 1, and overrides the file. \"-\" reads directives from standard input.\n"
 	    "For the options of ringcached --help, set variables such as " SOURCES_PREFIX
 	    "THREADS=2.\n"
+	    "--check-config checks the settings and the memory, and exits.\n"
 	    "There is no --test-memory or --check-system.\n",
 	    program, program);
 }

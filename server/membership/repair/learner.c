@@ -59,12 +59,20 @@ may_defer(struct cluster *cl, const struct topology *t)
 	    !load_relaxed(&cl->keeper.page->handover);
 }
 
+/* Copies above the memory limit stop the clients' writes, which a cache avoids in a short absence. */
+static bool
+copies_at_once(const struct cluster *cl)
+{
+	const struct settings *s = cl->server->settings;
+
+	return shortfall_matters(cl->replicate) && (s->durable || settings_replace_redis(s));
+}
+
 static void
 begin_deferral(struct cluster *cl, const struct topology *from, const struct topology *to)
 {
-	if (!votes_rule(cl) || cl->thread->learner.deferred_at != 0 ||
-	    shortfall_matters(cl->replicate) || topology_replaced(to) <= topology_replaced(from) ||
-	    !may_defer(cl, to) ||
+	if (!votes_rule(cl) || cl->thread->learner.deferred_at != 0 || copies_at_once(cl) ||
+	    topology_replaced(to) <= topology_replaced(from) || !may_defer(cl, to) ||
 	    replicate_has_room(cl->replicate, share_of(cl, to) / share_of(cl, from)))
 		return;
 	log_notice(
