@@ -17,6 +17,7 @@ base_libbase_a_SOURCES = \
 	base/json.c base/json.h \
 	base/key_name.h \
 	base/lcs.c base/lcs.h \
+	base/large_buffers.h \
 	base/lock.c base/lock.h \
 	base/log.c base/log.h \
 	base/log_limit.c base/log_limit.h \

@@ -10,16 +10,49 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/large_buffers.h"
 #include "base/long_copy.h"
 #include "base/progress.h"
 
 #define CAPACITY_MIN 256u
 #define KEPT_MAX     4096u
 
+static struct large_buffers large = {.above = SIZE_MAX};
+
+void
+large_buffers_use(struct large_buffers provider)
+{
+	large = provider;
+}
+
+static void
+free_data(const struct buffer *b)
+{
+	if (unlikely(b->capacity > large.above))
+		large.give(b->data, b->capacity);
+	else
+		free(b->data);
+}
+
+static char *
+move_data(const struct buffer *b, size_t capacity)
+{
+	char *data;
+
+	if (likely(capacity <= large.above))
+		return realloc(b->data, capacity);
+	if ((data = large.take(capacity)) == NULL)
+		return NULL;
+	if (b->len > 0)
+		memcpy(data, b->data, b->len);
+	free_data(b);
+	return data;
+}
+
 void
 buffer_fini(struct buffer *b)
 {
-	free(b->data);
+	free_data(b);
 	*b = (struct buffer){0};
 }
 
@@ -41,7 +74,7 @@ make_room(struct buffer *b, size_t n)
 		return false;
 	if (capacity < b->len + n)
 		capacity = b->len + n;
-	if ((data = realloc(b->data, capacity)) == NULL)
+	if ((data = move_data(b, capacity)) == NULL)
 		return false;
 	progress_add(capacity - b->capacity);
 	b->data = data;

@@ -13,6 +13,7 @@ cluster_libcluster_a_SOURCES = \
 	cluster/history.c cluster/history.h \
 	cluster/identity.h \
 	cluster/holders.c cluster/holders.h \
+	cluster/eviction_report.h \
 	cluster/key_encode.c cluster/key_encode.h \
 	cluster/layout.c cluster/layout.h \
 	cluster/logfile.c cluster/logfile.h \

@@ -30,6 +30,7 @@ static const struct reason {
 
 struct skips {
 	bool is_strict;
+	bool forgives_memory;
 	bool is_at_start; /* a key that is missing fails the run, and a key that differs does not */
 	pthread_mutex_t lock; /* guards the rest */
 	struct key_list list;
@@ -178,6 +179,8 @@ add(struct skips *s, enum skip why, unsigned db, struct slice key, bool is_cut)
 {
 	ASSERT(why < SKIP_COUNT);
 	(void)pthread_mutex_lock(&s->lock);
+	if (why == SKIP_NO_MEMORY && s->forgives_memory)
+		why = SKIP_DROPPED;
 	s->counts[why]++;
 	if (json_array_size(s->names[why]) < NAMES_MAX)
 		(void)json_array_append_new(
@@ -206,6 +209,14 @@ skips_add_unnamed(struct skips *s, enum skip why, uint64_t count)
 {
 	(void)pthread_mutex_lock(&s->lock);
 	s->counts[why] += count;
+	(void)pthread_mutex_unlock(&s->lock);
+}
+
+void
+skips_forgive_memory(struct skips *s, bool forgives)
+{
+	(void)pthread_mutex_lock(&s->lock);
+	s->forgives_memory = forgives;
 	(void)pthread_mutex_unlock(&s->lock);
 }
 
@@ -248,7 +259,7 @@ skips_report(struct skips *s, json_t *result, enum status *status)
 		if (json_array_size(s->names[i]) > 0)
 			(void)json_object_set(names, reasons[i].name, s->names[i]);
 		lost += reasons[i].loses && i != SKIP_SHORTENED ? s->counts[i] : 0;
-		if (reasons[i].loses && (is_skipped(&reasons[i]) || i == SKIP_EVICTED))
+		if (reasons[i].loses && is_skipped(&reasons[i]))
 			missing += s->counts[i];
 	}
 	(void)json_object_set_new(result, "skipped", skipped);
@@ -259,7 +270,7 @@ skips_report(struct skips *s, json_t *result, enum status *status)
 		fail(result, status, note);
 	}
 	if (s->is_at_start && missing > 0)
-		fail(result, status, "keys were skipped or evicted");
+		fail(result, status, "keys were skipped");
 	if (s->is_strict && s->counts[SKIP_SHORTENED] > 0)
 		fail(result, status, SHORTENED_STRICT);
 	if (s->is_strict && lost > 0) {
@@ -287,7 +298,7 @@ skips_print_names(json_t *result, enum skip why)
 
 	for (size_t i = 0; i < shown; i++)
 		(void)printf("  %s\n", json_string_value(json_array_get(names, i)));
-	if (shown > 0 && count > shown)
+	if (shown > 0 && count > shown && why != SKIP_DROPPED)
 		(void)printf(
 		    "  and %s more; --skipped=FILE lists all\n", human_count(text, count - shown));
 }

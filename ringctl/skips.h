@@ -30,6 +30,9 @@ void skips_add_name(struct skips *s, enum skip why, struct slice name);
 /* Counts COUNT keys whose names are unknown. */
 void skips_add_unnamed(struct skips *s, enum skip why, uint64_t count);
 
+/* While FORGIVES is set, SKIP_NO_MEMORY counts as SKIP_DROPPED. */
+void skips_forgive_memory(struct skips *s, bool forgives);
+
 uint64_t skips_count(struct skips *s, enum skip why);
 
 /* Adds "skipped" and "skipped_keys" to RESULT, after the last key. If *STATUS is STATUS_OK, it

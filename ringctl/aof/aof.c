@@ -139,7 +139,8 @@ report_loss(struct aof *a)
 		    state.lost);
 }
 
-/* If the target loses a key, later commands build a part of it anew, and nobody can tell which. */
+/* If the target loses a key, later commands build a part of it anew. Only a starting server tells
+ * which, and that helps only if each command names its keys. */
 static void
 load_and_check(struct aof *a)
 {
@@ -155,7 +156,11 @@ load_and_check(struct aof *a)
 		    "the target has no replicas, and its topology has changed, so keys may be missing or "
 		    "incomplete. Flush its databases, and import again");
 	capacity_init(&after, &last);
-	if (capacity_evicted(&before, &after, 0) > 0)
+	if (capacity_evicted(&before, &after, 0) > 0 && at_start() != NULL && a->names_all)
+		sink_fail(a->sink, STATUS_REFUSED,
+		    "keys were evicted, and a script or SORT of the log may have needed them. Raise "
+		    "maxmemory, or let Redis rewrite the log");
+	else if (capacity_evicted(&before, &after, 0) > 0 && at_start() == NULL)
 		sink_fail(a->sink, STATUS_REFUSED,
 		    "the target has evicted items, so keys may be missing or incomplete. Raise its -m, "
 		    "flush its databases, and import again");
@@ -181,6 +186,8 @@ replay_log(struct aof *a)
 		interrupt_defer();
 		on_die(warn_of_hold);
 		load_and_check(a);
+		skips_add_unnamed(
+		    sink_skips(a->sink), SKIP_DROPPED, replay_end_evictions(a->replay));
 		report_loss(a);
 		if (replay_state(a->replay).refused_functions > 0)
 			sink_fail(

@@ -58,7 +58,10 @@ aof_read(void *cursor, char *to, size_t most)
 	const uint64_t left = c->end - c->offset;
 	const ssize_t n = pread(c->fd, to, left < most ? (size_t)left : most, (off_t)c->offset);
 
-	c->offset += n > 0 ? (uint64_t)n : 0;
+	if (n < 0)
+		return n;
+	c->offset += (uint64_t)n;
+	at_start_drop_pages(c->fd, c->offset, (size_t)n);
 	return n;
 }
 

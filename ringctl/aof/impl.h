@@ -7,6 +7,7 @@
 #include "ringctl/aof/aof.h"
 #include "ringctl/aof/manifest.h"
 #include "ringctl/aof/reader.h"
+#include "ringctl/import/at_start.h"
 #include "ringctl/replay/expiries.h"
 #include "ringctl/replay/replay.h"
 

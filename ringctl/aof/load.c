@@ -21,8 +21,9 @@ struct loader {
 	struct aof *a;
 	struct buffer payload;
 	struct buffer
-	    large;      /* the held keys that went to the sink: a database, and a counted key */
-	size_t allowed; /* keys or commands that --rate has granted */
+	    large;        /* the held keys that went to the sink: a database, and a counted key */
+	uint64_t records; /* of the preamble */
+	size_t allowed;   /* keys or commands that --rate has granted */
 };
 
 /* Returns false if the import must stop. */
@@ -124,6 +125,9 @@ see_record(void *loader, enum rdb_record_kind kind, struct rdb_record *record)
 	struct aof *a = l->a;
 	struct import_item *item = &record->item;
 
+	/* The reports of evictions take memory until they are read. */
+	if (at_start() != NULL && ++l->records % STEP_COMMANDS == 0)
+		replay_flush(a->replay);
 	if (kind == RDB_RECORD_AUX && slice_is(record->name, "lua")) {
 		aof_send(a, 0, (struct slice[]){WORD("SCRIPT"), WORD("LOAD"), record->value}, 3);
 		return false;
@@ -134,8 +138,8 @@ see_record(void *loader, enum rdb_record_kind kind, struct rdb_record *record)
 		replay_doubt(a->replay, item->database, item->key, record->why);
 		return false;
 	}
-	if (aof_is_held(a, item->key) && item->is_structure && item->value.len > RESTORE_SIZE_MAX &&
-	    !has_field_deadlines(item->value)) {
+	if (aof_is_held(a, item->key) && item->is_structure &&
+	    item->value.len > at_start_fit(RESTORE_SIZE_MAX) && !has_field_deadlines(item->value)) {
 		hold_large(l, item);
 	} else if (aof_is_held(a, item->key) && !interrupt_pending()) {
 		if (record->dropped != NULL)
@@ -157,6 +161,8 @@ check_large(struct loader *l)
 {
 	const struct options *o = l->a->o;
 	struct slice rest = buffer_bytes(&l->large), exists[] = {WORD("EXISTS"), {0}};
+	/* The sink has counted the reason. A starting server may evict a key that finds no memory. */
+	const char *why = at_start() != NULL ? "OOM " : "the target has refused its value";
 	uint64_t db;
 
 	(void)allocated(l->large.failed ? NULL : l);
@@ -164,8 +170,7 @@ check_large(struct loader *l)
 		const unsigned target_db = o->has_redis_db ? o->redis_db : l->a->order[db];
 
 		if (target_call(replay_target(l->a->replay), target_db, exists, 2).number == 0)
-			replay_doubt(l->a->replay, (uint32_t)db, exists[1],
-			    "the target has refused its value");
+			replay_doubt(l->a->replay, (uint32_t)db, exists[1], why);
 	}
 }
 
@@ -179,7 +184,8 @@ load_preamble(struct loader *l, const struct aof_file *f)
 	    .see = l->a->replay != NULL ? see_record : NULL,
 	    .context = l};
 	struct rdb_file *file = allocated(rdb_file_new(WORD(""), aof_read, &cursor));
-	const bool ok = rdb_load(&load, file);
+	const bool ok =
+	    at_start() != NULL ? rdb_load_at_start(&load, f->fd) > 0 : rdb_load(&load, file);
 
 	rdb_file_free(&file);
 	check_large(l);

@@ -216,7 +216,7 @@ aof_survey(struct aof *a)
 	size_t filter_bytes = FILTER_BYTES_MIN;
 	bool ok = true;
 
-	while (filter_bytes < FILTER_BYTES_MAX && filter_bytes < a->bytes / 16)
+	while (filter_bytes < at_start_fit(FILTER_BYTES_MAX) && filter_bytes < a->bytes / 16)
 		filter_bytes *= 2;
 	(void)allocated(key_filter_init(&a->named, filter_bytes) ? a : NULL);
 	for (uint16_t db = 0; db < REPLAY_DATABASES; db++)

@@ -7,6 +7,7 @@
 #include "ringctl/aof/aof.h"
 #include "ringctl/backup/libraries.h"
 #include "ringctl/follow/follow.h"
+#include "ringctl/import/at_start.h"
 #include "ringctl/import/copy.h"
 #include "ringctl/import/file.h"
 #include "ringctl/import/rdb_load.h"
@@ -75,6 +76,8 @@ import_file(const struct options *o, const char *path, enum status *status)
 	    o->import.tls || o->import.key != NULL)
 		die(STATUS_USAGE,
 		    "--parallel and the --source options apply only to memcached:// and redis://");
+	if (kind != NULL)
+		at_start_begin();
 	if (kind == NULL && aof_is_directory(path))
 		return aof_import(o, path, NULL, status);
 	file_input_init(&in, path, false);

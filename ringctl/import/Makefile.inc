@@ -1,6 +1,7 @@
 EXTRA_DIST += ringctl/import/README.md
 
 ringctl_ringctl_SOURCES += \
+	ringctl/import/at_start.c ringctl/import/at_start.h \
 	ringctl/import/capacity.c ringctl/import/capacity.h \
 	ringctl/import/copy.c ringctl/import/copy.h \
 	ringctl/import/file.c ringctl/import/file.h \

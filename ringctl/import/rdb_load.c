@@ -4,12 +4,14 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "proto/resp/dump.h"
 #include "proto/resp/library.h"
 #include "ringctl/buffer.h"
+#include "ringctl/import/at_start.h"
 #include "ringctl/progress.h"
 
 /* Between two flushes, each of which lets the target idle for a moment. */
@@ -19,6 +21,7 @@
 /* Each lane has its own connections. They take turns, so a node has the next batch before it has
  * answered the last, and several of its workers store keys. */
 #define LANES      4u
+#define LANE_BYTES ((size_t)2 << 20) /* about the memory of each */
 #define TURN_KEYS  2048u
 #define TURN_BYTES ((uint64_t)256 << 10)
 
@@ -26,10 +29,14 @@
 #define NOTES_MAX       20u
 #define EOF_MARK_SIZE   40u
 
+enum pass { ALL_KEYS, LASTING_KEYS, EXPIRING_KEYS };
+
 struct loader {
 	const struct rdb_load *load;
 	struct rdb_file *file;
 	struct sink_lane lanes[LANES], *lane;
+	size_t lane_count;
+	enum pass pass;
 	uint64_t turn_put, turn_offset; /* when LANE's turn began */
 	size_t allowed;                 /* keys that --rate has granted */
 	uint64_t shown;                 /* bytes of the file in the progress display */
@@ -55,7 +62,10 @@ flush(struct loader *l)
 {
 	for (unsigned i = 0; i < LANES; i++)
 		sink_flush(&l->lanes[i]);
-	progress_add(0, rdb_file_offset(l->file) - l->shown);
+	if (l->pass == ALL_KEYS)
+		progress_add(0, rdb_file_offset(l->file) - l->shown);
+	else /* each of the two passes is half of the work */
+		progress_add(0, rdb_file_offset(l->file) / 2 - l->shown / 2);
 	l->shown = rdb_file_offset(l->file);
 }
 
@@ -65,7 +75,7 @@ next_lane(struct loader *l)
 	const uint64_t offset = rdb_file_offset(l->file);
 
 	if (l->put - l->turn_put >= TURN_KEYS || offset - l->turn_offset >= TURN_BYTES) {
-		l->lane = l->lanes + (size_t)(l->lane - l->lanes + 1) % LANES;
+		l->lane = l->lanes + (size_t)(l->lane - l->lanes + 1) % l->lane_count;
 		l->turn_put = l->put;
 		l->turn_offset = offset;
 	}
@@ -108,6 +118,8 @@ load_record(struct loader *l, enum rdb_record_kind kind, struct rdb_record *reco
 {
 	const struct rdb_load *load = l->load;
 
+	if (l->pass != ALL_KEYS && (record->item.expires_ms != 0) != (l->pass == EXPIRING_KEYS))
+		return true;
 	if (record->skip == SKIP_DATABASE && load->o->has_redis_db)
 		kind = RDB_RECORD_KEY;
 	if (load->see != NULL && !load->see(load->context, kind, record))
@@ -143,10 +155,14 @@ report_damage(const struct rdb_load *load, const struct rdb_file *file, uint64_t
 		    load->name, rdb_file_error(file), human_count(count, put), put == 1 ? "" : "s");
 }
 
-bool
-rdb_load(const struct rdb_load *load, struct rdb_file *file)
+static bool
+load_pass(const struct rdb_load *load, struct rdb_file *file, enum pass pass)
 {
-	struct loader l = {.load = load, .file = file, .notes = allocated(json_object())};
+	struct loader l = {.load = load,
+	    .file = file,
+	    .pass = pass,
+	    .lane_count = MAX(at_start_fit(LANES * LANE_BYTES) / LANE_BYTES, 1),
+	    .notes = allocated(json_object())};
 	enum rdb_record_kind kind;
 	struct rdb_record record;
 
@@ -173,11 +189,18 @@ rdb_load(const struct rdb_load *load, struct rdb_file *file)
 	return kind == RDB_RECORD_END;
 }
 
+bool
+rdb_load(const struct rdb_load *load, struct rdb_file *file)
+{
+	return load_pass(load, file, ALL_KEYS);
+}
+
 /* ---------------------------------------------------------------- the check */
 
 struct cursor {
 	int fd;
 	off_t offset;
+	bool is_shown; /* in the progress display */
 };
 
 static ssize_t
@@ -186,10 +209,12 @@ read_at(void *context, char *to, size_t most)
 	struct cursor *c = context;
 	const ssize_t n = pread(c->fd, to, most, c->offset);
 
-	if (n > 0) {
-		c->offset += n;
+	if (n < 0)
+		return n;
+	c->offset += n;
+	at_start_drop_pages(c->fd, (uint64_t)c->offset, (size_t)n);
+	if (c->is_shown)
 		progress_add(0, (uint64_t)n);
-	}
 	return n;
 }
 
@@ -198,7 +223,7 @@ static bool
 ends_with_checksum(int fd)
 {
 	char *chunk = allocated(malloc(CHECKED_AT_ONCE));
-	struct cursor cursor = {.fd = fd};
+	struct cursor cursor = {.fd = fd, .is_shown = true};
 	uint64_t crc = 0;
 	ssize_t n;
 
@@ -213,7 +238,7 @@ ends_with_checksum(int fd)
 bool
 rdb_check(const struct rdb_load *load, int fd)
 {
-	struct cursor cursor = {.fd = fd};
+	struct cursor cursor = {.fd = fd, .is_shown = true};
 	enum rdb_record_kind kind;
 	struct rdb_record record;
 	struct rdb_file *file;
@@ -240,6 +265,34 @@ rdb_check(const struct rdb_load *load, int fd)
 	return kind == RDB_RECORD_END;
 }
 
+/* ---------------------------------------------------------------- at the start of a server */
+
+/* Returns the size of the RDB file, or 0 after a failure. */
+static uint64_t
+load_from_start(const struct rdb_load *load, int fd, enum pass pass, bool may_drop)
+{
+	struct cursor cursor = {.fd = fd};
+	struct rdb_file *file = allocated(rdb_file_new(SLICE_LITERAL(""), read_at, &cursor));
+	uint64_t size;
+
+	skips_forgive_memory(sink_skips(load->sink), may_drop);
+	size = load_pass(load, file, pass) ? rdb_file_offset(file) : 0;
+	skips_forgive_memory(sink_skips(load->sink), false);
+	rdb_file_free(&file);
+	return size;
+}
+
+/* Keys with a TTL that came first would keep memory of the wrong size from the others. */
+uint64_t
+rdb_load_at_start(const struct rdb_load *load, int fd)
+{
+	if (at_start()->eviction != EVICTS_EXPIRING)
+		return load_from_start(load, fd, ALL_KEYS, at_start()->eviction == EVICTS_ANY);
+	if (load_from_start(load, fd, LASTING_KEYS, false) == 0)
+		return 0;
+	return load_from_start(load, fd, EXPIRING_KEYS, true);
+}
+
 /* ---------------------------------------------------------------- a file alone */
 
 static ssize_t
@@ -258,10 +311,9 @@ is_eof_mark(struct slice bytes)
 	return bytes.len == EOF_MARK_SIZE;
 }
 
-bool
-rdb_has_trailer(const struct rdb_file *file, int fd)
+static bool
+has_trailer(struct slice rest, int fd)
 {
-	struct slice rest = rdb_file_rest(file);
 	char bytes[EOF_MARK_SIZE + 1];
 	size_t len = rest.len < sizeof(bytes) ? rest.len : sizeof(bytes);
 	ssize_t n;
@@ -272,23 +324,45 @@ rdb_has_trailer(const struct rdb_file *file, int fd)
 	return len > 0 && !is_eof_mark(slice_of(bytes, len));
 }
 
+bool
+rdb_has_trailer(const struct rdb_file *file, int fd)
+{
+	return has_trailer(rdb_file_rest(file), fd);
+}
+
+/* Returns the size of the RDB file if other data follows it, and otherwise 0. */
+static uint64_t
+load_input(const struct rdb_load *load, struct file_input *in)
+{
+	struct rdb_file *file;
+	uint64_t size;
+
+	if (at_start() != NULL) {
+		size = rdb_load_at_start(load, in->fd);
+		(void)lseek(in->fd, (off_t)size, SEEK_SET);
+		return has_trailer(SLICE_LITERAL(""), in->fd) ? size : 0;
+	}
+	file = allocated(rdb_file_new(file_head(in), read_on, &in->fd));
+	size = rdb_load(load, file) && rdb_has_trailer(file, in->fd) ? rdb_file_offset(file) : 0;
+	rdb_file_free(&file);
+	return size;
+}
+
 void
 rdb_import(const struct options *o, struct file_input *in, struct sink *sink)
 {
 	const struct rdb_load load = {.o = o, .sink = sink, .name = json_string_value(in->name)};
-	struct rdb_file *file;
+	uint64_t size;
 
 	if (!rdb_check(&load, in->fd))
 		return;
-	file = allocated(rdb_file_new(file_head(in), read_on, &in->fd));
 	sink_expect(sink, in->size);
 	progress_begin("import");
 	progress_expect(PROGRESS_BYTES, in->size);
-	if (rdb_load(&load, file) && rdb_has_trailer(file, in->fd))
+	if ((size = load_input(&load, in)) > 0)
 		sink_fail(sink, STATUS_REFUSED,
 		    "%s: the RDB file ends at byte %" PRIu64
 		    ", and the bytes after it were not imported",
-		    load.name, rdb_file_offset(file));
+		    load.name, size);
 	progress_end();
-	rdb_file_free(&file);
 }

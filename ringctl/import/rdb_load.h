@@ -26,6 +26,11 @@ struct rdb_load {
  * been told, or if interrupt_pending(). */
 bool rdb_load(const struct rdb_load *load, struct rdb_file *file);
 
+/* The same for a starting server (at_start.h), and the file at the start of FD. A key that finds no
+ * memory counts as evicted if the policy could evict it. For a volatile policy, the keys with a TTL
+ * are loaded last, in a second pass. Returns the size of the RDB file, or 0 in place of false. */
+uint64_t rdb_load_at_start(const struct rdb_load *load, int fd);
+
 /* Checks the RDB file at the start of FD before anything is stored, if FD can seek. Other bytes may
  * follow the file. Leaves the position of FD as it is, and shows its own progress. False if the file
  * is damaged, which the sink has been told. */

@@ -11,6 +11,7 @@
 #include "cluster/key_encode.h"
 #include "ringctl/backup/libraries.h"
 #include "ringctl/buffer.h"
+#include "ringctl/import/at_start.h"
 #include "ringctl/import/capacity.h"
 #include "ringctl/import/fit.h"
 #include "ringctl/import/rivals.h"
@@ -73,7 +74,8 @@ sink_new(const struct options *o)
 	if (o->import.max_ttl > 0 &&
 	    realtime_ms() + o->import.max_ttl * UINT64_C(1000) < s->before.distant_ms)
 		s->before.distant_ms = UINT64_MAX;
-	s->fit = s->has_target ? fit_new(&s->fleet, false) : NULL;
+	if (s->has_target && (at_start() == NULL || at_start()->eviction == EVICTS_NONE))
+		s->fit = fit_new(&s->fleet, false);
 	if (o->dry_run)
 		s->pools = shared_pools_new(s->has_target ? &s->fleet : NULL);
 	if (!s->before.is_known && !o->dry_run && option_text(o, OPTION_STRICT) != NULL)
@@ -443,8 +445,8 @@ add_remains(struct sink *s, json_t *result, uint64_t added)
 		return;
 	capacity_init(&after, &fleet);
 	if (after.is_known) {
-		skips_add_unnamed(
-		    s->skips, SKIP_EVICTED, capacity_evicted(&s->before, &after, added));
+		skips_add_unnamed(s->skips, at_start() != NULL ? SKIP_DROPPED : SKIP_EVICTED,
+		    capacity_evicted(&s->before, &after, added));
 		(void)json_object_set_new(result, "evicted", json_integer(0));
 		(void)json_object_set_new(
 		    result, "target_items_before", json_integer((json_int_t)s->before.items));

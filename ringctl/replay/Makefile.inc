@@ -11,6 +11,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/replay/batch.c ringctl/replay/batch.h \
 	ringctl/replay/databases.c \
 	ringctl/replay/doubts.c ringctl/replay/doubts.h \
+	ringctl/replay/evicted.c ringctl/replay/evicted.h \
 	ringctl/replay/impl.h \
 	ringctl/replay/replay.c ringctl/replay/replay.h \
 	ringctl/replay/steps.c \

@@ -24,7 +24,8 @@ struct entry {
 
 struct entry_key {
 	unsigned db, use;
-	size_t len; /* of the bytes that follow */
+	uint64_t before, after; /* the key's deadlines; only for evicted.h */
+	size_t len;             /* of the bytes that follow */
 };
 
 static size_t
@@ -64,6 +65,7 @@ pipeline_fini(struct pipeline *p)
 	batch_fini(&p->filling);
 	batch_fini(&p->sent);
 	doubts_fini(&p->doubts);
+	evicted_free(&p->evicted);
 	replay_target_fini(&p->target);
 }
 
@@ -126,10 +128,23 @@ void
 pipeline_add_key(struct pipeline *p, unsigned db, struct slice key, unsigned use)
 {
 	struct batch *b = &p->filling;
+	const uint64_t at =
+	    p->evicted != NULL ? expiries_get(p->expiries, key_hash(db, key)).at : 0;
 
-	buffer_put(&b->keys, &(struct entry_key){db, use, key.len}, sizeof(struct entry_key));
+	b->last_key = b->keys.len;
+	buffer_put(
+	    &b->keys, &(struct entry_key){db, use, at, at, key.len}, sizeof(struct entry_key));
 	buffer_put(&b->keys, key.ptr, key.len);
 	entry_at(b, count_of(b) - 1)->key_count++;
+}
+
+void
+pipeline_set_deadline(struct pipeline *p, uint64_t at)
+{
+	struct batch *b = &p->filling;
+
+	ASSERT(b->last_key + sizeof(struct entry_key) <= b->keys.len);
+	memcpy(b->keys.data + b->last_key + offsetof(struct entry_key, after), &at, sizeof(at));
 }
 
 void
@@ -256,6 +271,44 @@ refuse(struct doubts *doubts, unsigned db, struct slice key, const char *error)
 	count_refusal(doubt, error);
 }
 
+static struct evicted_key
+take_evicted_key(struct slice *keys, unsigned *use)
+{
+	struct entry_key head;
+	const struct slice key = take_key(keys, &head);
+
+	*use = head.use;
+	return (struct evicted_key){head.db, key, head.before, head.after};
+}
+
+/* Returns whether an eviction has spoiled ENTRY, whatever its reply was, and has then taken its KEYS. */
+static bool
+settle_evictions(struct pipeline *p, const struct entry *entry, struct slice *keys)
+{
+	const char *error = entry->why != NO_TEXT ? p->sent.texts.data + entry->why : NULL;
+	bool is_spoiled = error != NULL && evicted_excuses(error);
+	struct slice rest = *keys;
+	unsigned use;
+
+	for (uint32_t i = 0; i < entry->key_count && !is_spoiled; i++) {
+		const struct evicted_key k = take_evicted_key(&rest, &use);
+
+		is_spoiled = (use & USE_READS) && evicted_is_lost(p->evicted, &k);
+	}
+	rest = *keys;
+	for (uint32_t i = 0; i < entry->key_count; i++) {
+		const struct evicted_key k = take_evicted_key(&rest, &use);
+
+		if (is_spoiled && (use & USE_WRITES))
+			evicted_lose(p->evicted, &k);
+		else if (error == NULL && use == USE_WRITES)
+			evicted_replace(p->evicted, &k);
+	}
+	if (is_spoiled)
+		*keys = rest;
+	return is_spoiled;
+}
+
 static void
 settle(struct pipeline *p, const struct entry *entry, struct slice *keys, const char *why)
 {
@@ -287,16 +340,22 @@ collect(struct pipeline *p)
 	const char *why;
 	int64_t took;
 
+	why = count_of(b) > 0 ? read_replies(p) : NULL;
+	if (p->evicted != NULL)
+		evicted_begin_batch(p->evicted);
 	if (count_of(b) == 0)
 		return;
-	why = read_replies(p);
 	took = (int64_t)(monotonic_ms() - b->sent_ms) + 1;
 	for (size_t i = 0; i < count_of(b); i++) {
 		const struct entry *entry = entry_at(b, i);
 
+		if (p->evicted != NULL && why == NULL && settle_evictions(p, entry, &keys))
+			continue;
 		settle(
 		    p, entry, &keys, why == NULL && entry->least_ttl <= took ? expired_early : why);
 	}
+	if (p->evicted != NULL)
+		evicted_end_batch(p->evicted, &p->target);
 	p->offset = b->offset;
 	batch_clear(b);
 }

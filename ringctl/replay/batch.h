@@ -9,6 +9,7 @@
 #define RINGCTL_REPLAY_BATCH_H
 
 #include "ringctl/replay/doubts.h"
+#include "ringctl/replay/evicted.h"
 #include "ringctl/replay/target.h"
 
 /* What the reply to an entry must be, besides no error. */
@@ -31,12 +32,15 @@ struct batch {
 	uint64_t
 	    safe_until;   /* Unix milliseconds; if the batch ends later, a key may have expired */
 	uint64_t sent_ms; /* monotonic */
+	size_t last_key;  /* its place in KEYS */
 	unsigned db, replicas;
 };
 
-/* It begins zeroed, except for TARGET. */
+/* It begins zeroed, except for the first three members. */
 struct pipeline {
 	struct target target;
+	struct evicted *evicted; /* may be NULL; the pipeline frees it */
+	const struct expiries *expiries;
 	struct doubts doubts;
 	struct batch filling, sent;
 	uint64_t offset; /* behind the last batch that was settled */
@@ -54,6 +58,9 @@ void pipeline_add_failure(struct pipeline *p, const char *why);
 
 /* Adds a key to the last entry. USE has bits of enum batch_use. */
 void pipeline_add_key(struct pipeline *p, unsigned db, struct slice key, unsigned use);
+
+/* The last entry gives the deadline AT to its last key. */
+void pipeline_set_deadline(struct pipeline *p, uint64_t at);
 
 /* The batch being filled must have ended at this Unix time in milliseconds. */
 void pipeline_require_end_by(struct pipeline *p, uint64_t at);

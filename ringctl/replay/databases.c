@@ -160,6 +160,8 @@ replay_wipe(struct replay *r, unsigned first, unsigned end)
 			delete_within_slots(r, db);
 		else
 			(void)target_call(&r->pipeline.target, db, &SLICE_LITERAL("FLUSHDB"), 1);
+		if (r->pipeline.evicted != NULL)
+			evicted_flush(r->pipeline.evicted, db);
 	}
 }
 

@@ -2,9 +2,11 @@
 #include <stdarg.h>
 
 #include "proto/resp/table.h"
+#include "ringctl/import/at_start.h"
 #include "ringctl/replay/impl.h"
 
-#define DEADLINE_KEYS ((size_t)1 << 19)
+#define SLOT_BYTES    16u
+#define DEADLINE_KEYS (at_start_fit((size_t)8 << 20) / SLOT_BYTES)
 #define DUE_MS        60000u   /* allows for the source's clock */
 #define PAST_MS       3600000u /* a held deadline that is older than this is as good as any */
 
@@ -23,6 +25,8 @@ replay_new(const struct options *o, const struct replay_settings *settings)
 	for (uint16_t db = 0; db < REPLAY_DATABASES; db++)
 		r->order[db] = settings->order != NULL ? settings->order[db] : db;
 	(void)allocated(expiries_init(&r->expiries, DEADLINE_KEYS) ? r : NULL);
+	r->pipeline.evicted = evicted_new();
+	r->pipeline.expiries = &r->expiries;
 	replay_target_init(&r->pipeline.target, o);
 	r->owns_functions = replay_lacks_functions(r);
 	return r;
@@ -246,6 +250,20 @@ replay_end_hold(struct replay *r)
 	r->lost[0] = r->pipeline.script_error[0] = '\0';
 	r->pipeline.target.may_have_lost = r->pipeline.doubts.has_overflowed = false;
 	end_multi(r);
+}
+
+uint64_t
+replay_end_evictions(struct replay *r)
+{
+	struct pipeline *p = &r->pipeline;
+	uint64_t dropped;
+
+	if (p->evicted == NULL)
+		return 0;
+	replay_flush(r);
+	dropped = evicted_conclude(p->evicted, &p->doubts);
+	evicted_free(&p->evicted);
+	return dropped;
 }
 
 /* ---------------------------------------------------------------- doubts */

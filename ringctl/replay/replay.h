@@ -125,6 +125,10 @@ unsigned replay_may_expire(const struct replay *r, uint32_t db, struct slice key
  * The order of the databases becomes 0, 1, 2 and so on. */
 void replay_end_hold(struct replay *r);
 
+/* After a log, with --at-start: makes the evicted keys doubtful that the server must not lose. Returns
+ * how many keys were left out because they depend on an evicted one, or found no memory. */
+uint64_t replay_end_evictions(struct replay *r);
+
 /* ---------------------------------------------------------------- doubts */
 
 struct replay_doubt {

@@ -54,6 +54,7 @@ static void
 set_deadline(struct replay *r, unsigned db, struct slice key, struct deadline deadline)
 {
 	expiries_set(&r->expiries, key_hash(db, key), deadline);
+	pipeline_set_deadline(&r->pipeline, deadline.at);
 }
 
 static void
@@ -165,6 +166,12 @@ transfer_within(struct replay *r, unsigned db, unsigned to_db, const struct step
 	if (step->op != OP_RESP_COPY)
 		set_deadline(r, db, from, (struct deadline){0});
 	set_deadline(r, to_db, to, deadline);
+	/* Even if the source was evicted, it is known to be gone now. */
+	if (r->pipeline.evicted != NULL && step->op != OP_RESP_COPY &&
+	    (db != to_db || !slice_equal(from, to)))
+		replace(r, db,
+		    &(struct step){
+			.argv = (struct slice[]){SLICE_LITERAL("DEL"), from}, .argc = 2});
 }
 
 /* A missing source shows in the reply, so it needs no guard. */

@@ -31,5 +31,6 @@ SKIP(LIBRARY,    "libraries_lost", "left out", true, "library of functions, whic
 SKIP(CONFLICT,   "conflicts",   "kept",    true,  "of the keys that the target already had, those whose value differs from the source's")
 SKIP(OVERWRITTEN, "overwritten", "overwrote", false, "written again while restore --replace ran")
 SKIP(EVICTED,    "evicted",     "evicted", true,  "the target was full; raise its -m and import again")
+SKIP(DROPPED,    "dropped",     "evicted", true,  "the data exceeds maxmemory, and the eviction policy allows that")
 SKIP(TAKEN_BACK, "taken_back",  "deleted", true,  "the target's copies of keys that changed in the source meanwhile, or could not be checked. "
     "To copy them, stop the source's writers and import again, or use --follow with Redis")

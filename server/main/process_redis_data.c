@@ -26,6 +26,7 @@
 #include "server/main/redis_data/replaced.h"
 #include "server/main/redis_data/state.h"
 #include "server/stats/stats.h"
+#include "slab/quota.h"
 
 #define LOOK_MS 100 /* between two looks for a signal */
 #define SYNC_MS 5   /* between two looks at the journal's end */
@@ -451,6 +452,18 @@ list_renamed(struct logins *logins, struct buffer *lines)
 	logins_release(logins, &list);
 }
 
+/* Whether a policy that does not evict all keys evicts those with a TTL. Pools have their own. */
+static bool
+is_volatile(const struct process *p)
+{
+	bool has_pools;
+
+	store_thread_join();
+	has_pools = quota_rules(p->store) != NULL;
+	store_thread_leave();
+	return !has_pools && p->settings.evictions && p->settings.eviction != STORE_EVICT_NONE;
+}
+
 /* Returns 0 or an errno. */
 static int
 start_importer(struct process *p)
@@ -460,7 +473,9 @@ start_importer(struct process *p)
 	struct import_request request = {.path = l->file.path,
 	    .is_aof = l->file.is_aof,
 	    .refuses_truncated = files != NULL && files->refuses_truncated,
-	    .scratch = l->directory};
+	    .scratch = l->directory,
+	    .store = p->store,
+	    .is_volatile = is_volatile(p)};
 	struct buffer renamed = {0};
 	int error;
 

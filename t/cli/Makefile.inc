@@ -21,6 +21,7 @@ SCRIPT_TESTS += \
 	t/cli/test_redis_conf_samples.py \
 	t/cli/test_redis_data.py \
 	t/cli/test_replaced_dump.py \
+	t/cli/test_full_first_load.py \
 	t/cli/mistakes.py \
 	t/cli/test_restart.py \
 	t/cli/test_script.py \

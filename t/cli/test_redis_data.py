@@ -190,8 +190,7 @@ class RedisData(unittest.TestCase):
 
     def test_a_loss_refuses_the_start(self):
         for content, text, pattern in ((rdb(string(b"partial"), MODULE_KEY), "daemonize yes", "skipped 1.*module"), (b"", "", "at byte 0"),
-                                       (megabytes(12), "maxmemory 8mb", "skipped .* is full"),
-                                       (megabytes(12), "maxmemory 8mb;maxmemory-policy allkeys-lru", r"evicted \d")):
+                                       (megabytes(12), "maxmemory 8mb", "skipped .* is full")):
             self.write("data", content)
             self.refused(pattern + ".*refusing to start.*--ignore-redis-data", "dbfilename data;" + text)
             self.assertEqual(os.listdir(self.own), [])

@@ -50,8 +50,8 @@ class Volume(unittest.TestCase):
         with unittest.mock.patch.dict(os.environ, own):
             return how(*(str(word) for word in words if not isinstance(word, dict)), program=str(self.program), **more)
 
-    def start(self, *options, until="started release"):
-        self.server = self.launch(testlib.Server, options, listen=False, user=None, verbose=0).wait_output(until)
+    def start(self, *options, until="started release", **more):
+        self.server = self.launch(testlib.Server, options, listen=False, user=None, verbose=0, **more).wait_output(until)
 
     def call(self, *words):
         with Resp(self.port) as client:

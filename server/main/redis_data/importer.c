@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -14,10 +15,13 @@
 
 #include "base/assert.h"
 #include "base/number.h"
+#include "cluster/eviction_report.h"
 #include "net/pass_fd.h"
 #include "server/core/listen.h"
 #include "server/core/load_gate.h"
 #include "server/core/worker.h"
+#include "slab/headroom/memory_ceiling.h"
+#include "slab/store.h"
 
 static const struct listener origin = {.fd = -1,
     .protocol = BINDING_AUTO,
@@ -26,6 +30,12 @@ static const struct listener origin = {.fd = -1,
     .trusted = true,
     .imports = true,
     .name = "import"};
+
+/* An observer's context must outlive the store, and a process loads only once. */
+static struct reports {
+	int fd;
+	bool has_failed; /* atomic; ringctl's replies order it before importer_finish */
+} reports = {.fd = -1};
 
 static void
 close_if_open(int *fd)
@@ -74,19 +84,56 @@ importer_fini(struct importer *i)
 
 /* ---------------------------------------------------------------- starting */
 
-/* Returns the environment with the two variables in place of the user's own, from malloc; or NULL. */
+/* An append to a file in memory does not block. It precedes the reply to any command that has missed
+ * the key. */
+static void
+report_eviction(void *context, const struct store_mutation *m)
+{
+	struct reports *r = context;
+	uint64_t word;
+
+	if (m->event != STORE_EVENT_EVICT)
+		return;
+	word = eviction_report(slice_of(m->key->data, m->key->len));
+	if (write(r->fd, &word, sizeof(word)) != (ssize_t)sizeof(word))
+		store_relaxed(&r->has_failed, true);
+}
+
+/* The descriptor stays open, because a removed observer may still be called. */
+static int
+report_evictions(struct importer *i, struct store *store, posix_spawn_file_actions_t *actions)
+{
+	ASSERT(reports.fd < 0);
+	if ((reports.fd = memfd_create("evictions", MFD_CLOEXEC)) < 0 ||
+	    fcntl(reports.fd, F_SETFL, O_APPEND) != 0)
+		return errno;
+	store_observe(i->store = store, report_eviction, &reports);
+	return posix_spawn_file_actions_adddup2(actions, reports.fd, EVICTION_REPORT_FD);
+}
+
+/* See ringctl/import/at_start.c. */
+static const char *
+eviction_of(const struct import_request *r)
+{
+	if (!store_keeps_items(r->store))
+		return "any";
+	return r->is_volatile ? "expiring" : "none";
+}
+
+/* Returns the environment with the three variables in place of the user's own, from malloc; or NULL. */
 static char **
-environment_with(char *tmpdir, char *renamed)
+environment_with(char *tmpdir, char *renamed, char *memory)
 {
 	size_t count = 0, n = 0;
 	char **all;
 
 	while (environ[count] != NULL)
 		count++;
-	if ((all = calloc(count + 3, sizeof(*all))) == NULL)
+	if ((all = calloc(count + 4, sizeof(*all))) == NULL)
 		return NULL;
 	all[n++] = tmpdir;
 	all[n++] = renamed;
+	all[n++] = memory;
 	for (size_t i = 0; i < count; i++)
 		if (!slice_has_prefix(slice_of_string(environ[i]), "TMPDIR=") &&
 		    !slice_has_prefix(slice_of_string(environ[i]), "RINGCTL_"))
@@ -110,7 +157,7 @@ spawn(struct importer *i, const struct import_request *r, const posix_spawn_file
 {
 	char name[] = "ringctl", command[] = "import", end[] = "--", strict[] = "--strict";
 	char aof[] = "--at-start=aof", rdb[] = "--at-start=rdb", path[PATH_MAX],
-	     tmpdir[PATH_MAX + 8];
+	     tmpdir[PATH_MAX + 8], memory[64];
 	char *argv[7] = {name, command, r->is_aof ? aof : rdb}, **environment, *renamed;
 	size_t argc = 3;
 	int error;
@@ -121,11 +168,13 @@ spawn(struct importer *i, const struct import_request *r, const posix_spawn_file
 	argv[argc] = path;
 	(void)snprintf(path, sizeof(path), "%s", r->path);
 	(void)snprintf(tmpdir, sizeof(tmpdir), "TMPDIR=%s", scratch_of(r));
+	(void)snprintf(memory, sizeof(memory), "RINGCTL_SERVER_MEMORY=%s %llu", eviction_of(r),
+	    (unsigned long long)store_limit(r->store));
 	/* The new names are secrets, and other users can read arguments. */
 	if (asprintf(&renamed, "RINGCTL_SOURCE_RENAMED=%.*s", (int)r->renamed.len,
 		r->renamed.len > 0 ? r->renamed.ptr : "") < 0)
 		return ENOMEM;
-	if ((environment = environment_with(tmpdir, renamed)) == NULL) {
+	if ((environment = environment_with(tmpdir, renamed, memory)) == NULL) {
 		free(renamed);
 		return ENOMEM;
 	}
@@ -155,6 +204,8 @@ importer_start(struct importer *i, const struct import_request *request)
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO && error == 0; fd++)
 		error = posix_spawn_file_actions_adddup2(
 		    &actions, fd == STDIN_FILENO ? connections[1] : output[1], fd);
+	if (error == 0 && request->is_aof)
+		error = report_evictions(i, request->store, &actions);
 	if (error == 0)
 		error = spawn(i, request, &actions);
 	(void)posix_spawn_file_actions_destroy(&actions);
@@ -235,5 +286,8 @@ importer_finish(struct importer *i, bool kills)
 	while (waitpid(i->pid, &status, 0) < 0 && errno == EINTR)
 		continue;
 	i->pid = 0;
-	return status;
+	if (i->store != NULL)
+		store_unobserve(i->store, report_eviction, &reports);
+	return status == 0 && load_relaxed(&reports.has_failed) ? W_EXITCODE(EXIT_FAILURE, 0)
+								: status;
 }

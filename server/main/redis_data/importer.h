@@ -14,6 +14,7 @@
 #include "base/slice.h"
 
 struct server;
+struct store;
 
 struct importer {
 	char program[PATH_MAX];
@@ -23,6 +24,7 @@ struct importer {
 	int connections, output;
 	char line[LOG_LINE_MAX / 2];
 	size_t line_len;
+	struct store *store; /* NULL unless its evictions are reported */
 };
 
 struct import_request {
@@ -30,6 +32,8 @@ struct import_request {
 	bool is_aof, refuses_truncated;
 	struct slice renamed; /* a line "COMMAND NAME" for each command with a new name */
 	const char *scratch;  /* a directory for unlinked files, if it is writable */
+	struct store *store;
+	bool is_volatile; /* one policy covers all keys, and it evicts just those with a TTL */
 };
 
 /* Finds ringctl. Call it before the switch to the -u user, who may not reach its directory. */
@@ -44,7 +48,8 @@ int importer_start(struct importer *i, const struct import_request *request);
 bool importer_serve(struct importer *i, struct server *server, int milliseconds,
     void (*show)(void *context, const char *line), void *context);
 
-/* Returns ringctl's status, as from waitpid. Unless importer_serve has returned false, set KILLS. */
+/* Returns ringctl's status, as from waitpid; a failure also if ringctl has missed an eviction.
+ * Unless importer_serve has returned false, set KILLS. */
 int importer_finish(struct importer *i, bool kills);
 
 #endif
