@@ -1,5 +1,5 @@
-/* server/main/process_redis_data.c: loads Redis' RDB file or AOF at the first start. See process.h and
- * redis_data/README.md. */
+/* server/main/process_redis_data.c: loads Redis' RDB file or AOF at the first start, and a replaced
+ * dump.rdb later. See process.h and redis_data/README.md. */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
