@@ -16,7 +16,7 @@ import testlib
 import voting
 from forms import full_story
 from resp import Resp
-from restartable import ERROR, KEYS, delete, expect, peer_stat, pipeline, read, sets, wait_failover, wait_replicated, write
+from restartable import ERROR, KEYS, delete, expect, peer_stat, pipeline, read, sets, wait_failover, write
 
 LARGE = b"n" * 20000
 
@@ -42,7 +42,7 @@ def a_replica_is_full(is_replicated):
         for key in keys:
             with primary.connect() as c:
                 confirmed += [key] if is_replicated(c, key) else []
-        wait_replicated(cluster)
+        testlib.wait_for(lambda: peer_stat(primary, small, "lag_operations") == 0, "the deletes of refused values to arrive")
         voting.stop(primary, how=signal.SIGKILL)
         wait_failover([small, third], primary)
         expect([small, third], keys, {LARGE, None})
