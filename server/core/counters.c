@@ -103,6 +103,20 @@ counters_unsaved(const struct server *server)
 	return (int64_t)sum > 0 ? sum : 0;
 }
 
+uint64_t
+counters_changes(const struct server *server)
+{
+	uint64_t sum = 0;
+
+	for (uint32_t i = 0; i < server->worker_count; i++) {
+		const struct counters *c = &server->workers[i]->counters;
+
+		add_changes(&sum, server->workers[i]);
+		sum += load_relaxed(&c->cmd_flush) + load_relaxed(&c->cmd_flush_prefix);
+	}
+	return sum;
+}
+
 static void
 add_requests(void *context, struct worker *w)
 {

@@ -42,6 +42,9 @@ void counters_sum(const struct server *server, struct counters *sum);
 /* The changes that clients have made since the journal's last snapshot, or since the start. Any
  * thread. counters_second, which one thread calls after latency_second, notices a new snapshot. */
 uint64_t counters_unsaved(const struct server *server);
+
+/* The same since the start, with the flushes. Any thread, while the workers run. */
+uint64_t counters_changes(const struct server *server);
 void counters_second(struct server *server);
 
 /* Any thread. counters_second keeps it current. */

@@ -19,6 +19,7 @@ server_exec_libexec_a_SOURCES = \
 	server/exec/login.c \
 	server/exec/meta.c \
 	server/exec/moment/copier.c server/exec/moment/copier.h \
+	server/exec/moment/fixer.c server/exec/moment/fixer.h \
 	server/exec/moment/reply.c \
 	server/exec/moment/spill.c server/exec/moment/spill.h \
 	server/exec/moment/split.c server/exec/moment/split.h \

@@ -162,6 +162,12 @@ read_value(void *flash, const struct flash_place *place)
 	return NULL;
 }
 
+char *
+flash_read_now(struct flash *f, const struct flash_place *place)
+{
+	return read_value(f, place);
+}
+
 /* What the last process had not synced is read, because the journal may have the value instead. */
 static bool
 has_value(void *flash, const struct flash_place *place)

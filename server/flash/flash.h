@@ -38,6 +38,10 @@ struct flash *flash_open(const struct flash_options *options, char error[FLASH_E
  * flash_start, the thread that moves a value out writes it too. That thread has joined ST. */
 void flash_attach(struct flash *f, struct store *st);
 
+/* Returns the value at PLACE, from malloc, or NULL if it is gone. It waits for the disk. Any thread. */
+struct flash_place;
+char *flash_read_now(struct flash *f, const struct flash_place *place);
+
 /* Starts the threads of server->flash, before the workers. 0 or a negative errno. */
 int flash_start(struct flash *f, struct server *server);
 

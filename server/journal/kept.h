@@ -21,4 +21,7 @@ bool journal_has_kept(struct journal *j, uint64_t position);
  * That delay is no fault of the disk. J may be NULL. Any thread. */
 bool journal_is_saving(const struct journal *j);
 
+/* The bytes by which the log of the present items can still grow. The thread has joined the store. */
+uint64_t journal_space_needed(struct journal *j);
+
 #endif

@@ -6,6 +6,7 @@
  *
  * Writes in flight can use up that room too. Then the old segments go once the store is empty. */
 #include "server/journal/impl.h"
+#include "server/journal/kept.h"
 #include "slab/compress/compressor.h"
 
 /* Parts of a segment. A snapshot stops at EARLY_PART of the last segment that exists. One of
@@ -22,6 +23,19 @@ space_of_items(struct store *st)
 
 	store_stats(st, &live);
 	return live.bytes + (c.plain_bytes > c.stored_bytes ? c.plain_bytes - c.stored_bytes : 0);
+}
+
+/* A snapshot begins when the log has twice the size of the items (saver.c), and adds them once more.
+ * The segments are for the rounding of both, and for the spare. */
+uint64_t
+journal_space_needed(struct journal *j)
+{
+	const uint64_t peak = 3 * (space_of_items(j->store) + j->options.segment_size);
+	const uint64_t least = j->options.segment_size;
+	struct journal_stats stats;
+
+	journal_stats(j, &stats);
+	return peak > stats.bytes + least ? peak - stats.bytes : least;
 }
 
 static void

@@ -36,6 +36,7 @@ ringcached_SOURCES = \
 	server/main/process.h \
 	server/main/process_check.c \
 	server/main/process_cluster.c \
+	server/main/process_dumps.c \
 	server/main/process_flash.c \
 	server/main/process_journal.c \
 	server/main/process_limits.c \

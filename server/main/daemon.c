@@ -366,6 +366,14 @@ log_shutdown(const struct signalfd_siginfo *info)
 		    info->ssi_uid);
 }
 
+static bool was_interrupted;
+
+bool
+daemon_was_interrupted(void)
+{
+	return was_interrupted;
+}
+
 enum daemon_event
 daemon_next_event(int signal_fd)
 {
@@ -380,6 +388,7 @@ daemon_next_event(int signal_fd)
 	}
 	log_info("Signal handled: %s.", strsignal((int)info.ssi_signo));
 	log_shutdown(&info);
+	was_interrupted = info.ssi_signo == SIGINT;
 	switch (info.ssi_signo) {
 	case SIGUSR1:
 		return DAEMON_STOP_GRACEFULLY;

@@ -60,6 +60,9 @@ int daemon_catch_signals(void);
 /* The next signal that has arrived, logged. */
 enum daemon_event daemon_next_event(int signal_fd);
 
+/* Whether the last DAEMON_STOP was for SIGINT. */
+bool daemon_was_interrupted(void);
+
 /* ---------------------------------------------------------------- the pid file */
 
 /* Writes our pid, with a warning where the file names a process that runs. True where there is a file now. */

@@ -228,7 +228,8 @@ init_server(struct process *p)
 	p->server.local_users = p->local_users;
 	p->server.listen = p->listen;
 	p->server.acceptor = p->acceptor;
-	p->server.stale_rdb = p->stale_rdb[0] != '\0' ? p->stale_rdb : NULL;
+	if (p->stale_rdb[0] != '\0' && (p->dump_record == NULL || !p->settings.rdb_file))
+		p->server.stale_rdb = p->stale_rdb;
 	p->server.hooks = (struct server_hooks){stop_by_command, provide_clients, p};
 	if (exec_init(&p->server)) {
 		if (resp_init(&p->server))
@@ -463,6 +464,7 @@ static const struct step {
     {begin_import, stop_accepting},
     {load_redis_data, NULL},
     {start_dump_record, NULL},
+    {start_dumps, stop_dumps},
     {end_loading, NULL},
     {start_http, stop_http},
     {write_pid_file, remove_pid_file},

@@ -251,6 +251,15 @@ void end_redis_data(struct process *p);
 int start_dump_record(struct process *p);
 void stop_dump_record(struct process *p);
 
+/* ---------------------------------------------------------------- process_dumps.c */
+
+/* The steps of the thread that writes dump.rdb. They do nothing unless the server runs as Redis. */
+int start_dumps(struct process *p);
+void stop_dumps(struct process *p);
+
+/* A signal asks for the stop. True if a save comes first; a second signal then follows it. */
+bool saves_before_stop(struct process *p, bool is_graceful);
+
 /* ---------------------------------------------------------------- process_log.c */
 
 /* Put --log-file in the place of standard error: the step, and again after the file was rotated.

@@ -193,7 +193,9 @@ check_redis_data(struct process *p)
 		log_error("out of memory");
 		return EX_OSERR;
 	}
-	stale_rdb_warn(p->stale_rdb, "unlike in Redis, BGSAVE");
+	if (!p->configuration.arguments.is_redis_server || !s->rdb_file || s->peers != NULL ||
+	    s->join != NULL)
+		stale_rdb_warn(p->stale_rdb, "unlike in Redis, BGSAVE");
 	redis_choose(
 	    &l.file, p->configuration.redis_data, settings_replace_redis(s) ? s->data_dir : NULL);
 	l.is_first =

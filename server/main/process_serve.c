@@ -137,7 +137,8 @@ serve(struct process *p)
 		event = daemon_next_event(p->signal_fd);
 		if (event == DAEMON_RELOAD)
 			reload_all(p);
-	} while (event != DAEMON_STOP && event != DAEMON_STOP_GRACEFULLY);
+	} while ((event != DAEMON_STOP && event != DAEMON_STOP_GRACEFULLY) ||
+	    saves_before_stop(p, event == DAEMON_STOP_GRACEFULLY));
 	health_stop(&p->server);
 	daemon_notify(p->settings.memory_file != NULL || p->journal != NULL
 		? "STOPPING=1\n" TAKE_OVER_TIME

@@ -17,6 +17,7 @@
 #include "server/resp/admin/tools.h"
 #include "server/resp/announce.h"
 #include "server/resp/blocking.h"
+#include "server/resp/dump/dumps.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
@@ -376,6 +377,7 @@ woken(struct worker *w)
 	reaper_woken(w);
 	receipts_woken(w);
 	pause_drain(w);
+	dumps_woken(w);
 }
 
 static void
@@ -483,6 +485,7 @@ resp_change_store(struct server *server, uint32_t seconds)
 void
 resp_fini(struct server *server)
 {
+	dumps_free(server);
 	wake_fini(server);
 	if (server->resp == NULL)
 		return;

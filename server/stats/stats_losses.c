@@ -1,5 +1,5 @@
 /* server/stats/stats_losses.c: `stats losses`: lost items by reason, journals that are set aside,
- * and a stale RDB file. */
+ * and whether the RDB file is stale. */
 #include <limits.h>
 #include <stdio.h>
 
@@ -72,6 +72,24 @@ tell_stale_rdb(struct stats_sink *sink, const char *path)
 	    "Unix time at which the stale RDB file was last written");
 }
 
+static void
+tell_dumps(struct stats_sink *sink, const struct dump_stats *dumps)
+{
+	const struct stats_label *label = NULL;
+
+	if (!load_relaxed(&dumps->is_on))
+		return;
+	STAT(rdb_saves, COUNTER, "files", load_relaxed(&dumps->saves), "saves of dump.rdb");
+	STAT(rdb_failures, COUNTER, "events", load_relaxed(&dumps->failures),
+	    "saves of dump.rdb that failed");
+	STAT(rdb_failing, GAUGE, "", load_relaxed(&dumps->has_failed),
+	    "1 if the last save of dump.rdb failed, so that the file is stale");
+	STAT(rdb_timestamp, GAUGE, "seconds", load_relaxed(&dumps->saved_at),
+	    "Unix time of the last save of dump.rdb, or of the start");
+	STAT(rdb_bytes, GAUGE, "bytes", load_relaxed(&dumps->bytes),
+	    "size of dump.rdb at the last save; 0 if there was none");
+}
+
 void
 stats_losses(struct conn *c, struct stats_sink *sink)
 {
@@ -87,4 +105,5 @@ stats_losses(struct conn *c, struct stats_sink *sink)
 		tell_aside(sink, journal_aside_parent(journal), i, &logs[i]);
 	tell_restores(sink, journal);
 	tell_stale_rdb(sink, c->worker->server->stale_rdb);
+	tell_dumps(sink, &c->worker->server->dump_stats);
 }

@@ -14,15 +14,16 @@ def program():
 
 
 class Redis(testlib.Server):
-    """A server on 127.0.0.1 with its files in self.directory.name. restart() keeps the port."""
+    """A server on 127.0.0.1 with its files in DIRECTORY, or in self.directory.name. restart() keeps the port."""
 
-    def __init__(self, *args, port_option="--port", path=None):
+    def __init__(self, *args, port_option="--port", path=None, directory=None):
+        self.own_directory = directory
         self.own_port = testlib.free_ports(1)[0]
         super().__init__("--bind", "127.0.0.1", "--save", "", "--repl-diskless-sync-delay", "0", "--port", "0",
                          port_option, str(self.own_port), *map(str, args), program=path or program(), listen=False, user=None, verbose=0)
 
     def command(self):
-        return [*super().command(), "--dir", self.directory.name]
+        return [*super().command(), "--dir", str(self.own_directory or self.directory.name)]
 
     def wait_started(self):
         self.port = self.own_port

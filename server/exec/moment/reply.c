@@ -12,7 +12,7 @@
 #include "server/core/report.h"
 #include "server/exec/impl.h"
 #include "server/exec/moment/copier.h"
-#include "server/exec/moment/split.h"
+#include "server/exec/moment/fixer.h"
 #include "slab/quota.h"
 
 /* Of one piece of the report. */
@@ -23,18 +23,6 @@
 /* On a busy worker, the bytes of a turn decide how long the backup takes. */
 #define TURN_BYTES       (2 * CONN_OUTPUT_LIMIT)
 #define LAST_PIECE_STEPS 256u
-
-#define FIX_MS 3000u /* then the client has to ask again */
-
-/* Transactions are drained in periods that double, with equally long ones in between: a delayed
- * transaction may have a key that a half-done script needs. */
-#define DRAIN_MS_MIN 4u
-#define DRAIN_MS_MAX 64u
-
-/* If a transaction ends so late in a drain, long ones overlap, and the drain goes on for the others.
- * One long script alone does not prolong it, because the writers would wait for nothing. */
-#define LATE_MS      16u
-#define PROLONGED_MS 1000u
 
 /* What the spill may take if the disk does not keep up: this part of -m, or so many bytes. */
 #define SPILL_PART      8u
@@ -53,15 +41,10 @@ struct moment_reply {
 	enum stage stage;
 	struct worker *worker;
 	struct alarm alarm;
+	struct moment_fixer fixer;
 	struct copier copier;
 	struct store_moment *moment;
 	uint64_t digest, node_id;
-
-	/* While FIXING, as worker_clock_ms. */
-	uint64_t deadline, period_began, period_ends, period, tries_at;
-	uint32_t half_done; /* the fewest in this period */
-	bool drains;
-	bool delays_all; /* not only split writes */
 
 	struct buffer records; /* from the spill */
 	size_t sent;           /* of them */
@@ -70,90 +53,18 @@ struct moment_reply {
 
 /* ---------------------------------------------------------------- fixing the moment */
 
-static void
-set_drains(struct moment_reply *r, bool drains)
-{
-	struct server *server = r->worker->server;
-	const bool delays_all = drains && !split_writes_are_under_way(server);
-
-	if (drains != r->drains)
-		split_writes_hold(server, drains);
-	if (delays_all != r->delays_all)
-		barrier_drain(r->worker, delays_all);
-	r->delays_all = delays_all;
-	r->drains = drains;
-}
-
-/* In a cluster, a transaction that waits for much longer than the peer timeout fails. Elsewhere the
- * drain lasts while transactions end: after giving up, the next attempt would find as many again. */
-static void
-prolong_drain(struct moment_reply *r, uint64_t now)
-{
-	const struct worker *w = r->worker;
-	const uint64_t elapsed = now - r->period_began;
-
-	if (w->cluster != NULL) {
-		r->period_ends =
-		    MIN(now + PROLONGED_MS, r->period_began + w->server->settings->peer_timeout);
-		return;
-	}
-	r->period_ends = now + MIN(PROLONGED_MS + elapsed, FIX_MS);
-	r->deadline = MAX(r->deadline, r->period_ends);
-}
-
-static void
-advance_period(struct moment_reply *r, uint64_t now)
-{
-	struct server *server = r->worker->server;
-	const uint32_t half_done = barrier_half_done(server) + split_writes_remote(server);
-
-	if (r->drains && half_done < r->half_done && now >= r->period_began + LATE_MS)
-		prolong_drain(r, now);
-	r->half_done = MIN(r->half_done, half_done);
-	if (now < r->period_ends) {
-		set_drains(r, r->drains);
-		return;
-	}
-	set_drains(r, !r->drains);
-	r->half_done = half_done;
-	r->period_began = now;
-	r->period_ends = now + r->period;
-	if (!r->drains)
-		r->period = MIN(2 * r->period, DRAIN_MS_MAX);
-}
-
-/* barrier_try, between the split writes of other nodes. A ticket can arrive while the workers meet. */
-static bool
-meet_between_writes(struct worker *w)
-{
-	if (split_writes_remote(w->server) > 0 || !barrier_try(w))
-		return false;
-	if (split_writes_remote(w->server) == 0)
-		return true;
-	barrier_end(w);
-	return false;
-}
-
 static enum stage
 try_to_fix(struct moment_reply *r)
 {
 	const struct copier *c = &r->copier;
 	struct worker *w = r->worker;
-	const uint64_t began = worker_clock_ms(w);
 	enum stage stage = SCANNING;
+	enum fixer_result result;
 
-	if (began < r->tries_at)
-		return FIXING;
 	if (c->ops != NULL && (!c->ops->is_intact(w, c->share) || c->ops->has_stale(w)))
 		return MOVED;
-	if (!meet_between_writes(w)) {
-		const uint64_t now = worker_clock_ms(w);
-
-		/* While one worker has a long turn, the others must not spend their time waiting. */
-		r->tries_at = now + 2 * (now - began);
-		return now < r->deadline ? FIXING : BUSY;
-	}
-	(void)worker_clock_ms(w);
+	if ((result = moment_fixer_meet(&r->fixer)) != FIXER_MET)
+		return result == FIXER_LATER ? FIXING : BUSY;
 	if (!store_moment_fix(r->moment))
 		stage = BUSY;
 	else if (c->ops != NULL && worker_lease_has_ended(w))
@@ -178,10 +89,9 @@ on_alarm(struct alarm *alarm)
 	if (r->stage == FIXING)
 		r->stage = try_to_fix(r);
 	if (r->stage == FIXING) {
-		advance_period(r, worker_clock_ms(r->worker));
 		ring_soon(r);
 	} else {
-		set_drains(r, false);
+		moment_fixer_fini(&r->fixer);
 		conn_wake(r->copier.conn);
 	}
 }
@@ -319,7 +229,7 @@ reply_free(struct conn_report *report)
 	struct moment_reply *r = (struct moment_reply *)report;
 
 	alarm_cancel(r->worker, &r->alarm);
-	set_drains(r, false);
+	moment_fixer_fini(&r->fixer);
 	store_moment_free(&r->moment);
 	spill_free(&r->copier.spill);
 	backup_stubs_fini(&r->copier.stubs);
@@ -366,17 +276,17 @@ backup_begin_moment(struct conn *c)
 {
 	struct moment_reply *r = malloc(sizeof(*r));
 	struct worker *w = c->worker;
-	const uint64_t now = worker_clock_ms(w);
+	struct moment_fixer fixer;
 
 	if (r == NULL)
 		return false;
+	moment_fixer_init(&fixer, w);
 	*r = (struct moment_reply){
 	    .report = {.more = reply_more, .free = reply_free},
 	    .worker = w,
 	    .alarm.ring = on_alarm,
 	    .copier = {.server = w->server, .clock = backup_clock_of(w), .conn = c},
-	    .deadline = now + FIX_MS,
-	    .period = DRAIN_MS_MIN,
+	    .fixer = fixer,
 	    .beat_at = w->now,
 	};
 	if (!equip(r)) {

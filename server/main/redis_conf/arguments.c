@@ -313,8 +313,8 @@ redis_arguments_init(struct redis_arguments *a, int argc, char **argv)
 	if (a->own == NULL || a->secrets == NULL || argc == 0)
 		return false;
 	a->own[a->own_count++] = argv[0];
-	a->is_redis_server = is_called(argv[0], "redis-server") ||
-	    is_called(argv[0], "valkey-server") ||
+	a->is_called_valkey = is_called(argv[0], "valkey-server");
+	a->is_redis_server = is_called(argv[0], "redis-server") || a->is_called_valkey ||
 	    (a->is_in_image && is_for_redis_image(argc, argv));
 	if (a->is_redis_server)
 		sort_for_redis(a, argc, argv);

@@ -28,6 +28,7 @@ struct redis_arguments {
 	int secret_count;
 
 	bool is_redis_server; /* Redis' syntax and defaults apply */
+	bool is_called_valkey;
 	bool is_in_image;
 	bool wants_input;
 };

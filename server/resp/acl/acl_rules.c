@@ -36,8 +36,8 @@ static const struct {
 	const char *commands;
 } exceptions[] = {
     {IN_ADMIN | IN_DANGEROUS, 0,
-	"client|list client|no-evict config lastsave latency module monitor pfdebug pfselftest role "
-	"slowlog"},
+	"client|list client|no-evict config lastsave latency module monitor pfdebug pfselftest "
+	"psync replconf role slowlog sync"},
     {IN_ADMIN | IN_DANGEROUS, 0, "cluster|count-failure-reports cluster|replicas cluster|slaves"},
     {IN_DANGEROUS, 0, "flushall flushdb flush_prefix info keys restore sort sort_ro swapdb"},
     {IN_KEYSPACE, 0, "dbsize flushall flushdb flush_prefix swapdb"},

@@ -22,6 +22,7 @@
 #include "server/resp/admin/config_fixed.h"
 #include "server/resp/admin/config_tuning.h"
 #include "server/resp/admin/tools.h"
+#include "server/resp/dump/dumps.h"
 #include "server/resp/impl.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/script/cache.h"
@@ -158,6 +159,7 @@ value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
 	const struct server *server = c->worker->server;
 	const struct settings *s = server->settings;
 	const uint32_t verbosity = load_relaxed(&s->verbosity);
+	const struct dumps *dumps = dumps_saving(server);
 
 	static_assert(NOTIFY_TEXT_MAX <= VALUE_MAX, "the flags fit");
 	switch (parameter) {
@@ -176,8 +178,13 @@ value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
 		return yes_or_no(s->given[SETTING_minority] && s->minority != MINORITY_REFUSE);
 	case PARAMETER_DAEMONIZE:
 		return yes_or_no(s->daemonize);
+	case PARAMETER_DBFILENAME:
+		return slice_of_string(dumps_name(dumps));
 	case PARAMETER_DIR:
-		return text_or(s->data_dir, "");
+		return text_or(dumps != NULL ? dumps_directory(dumps) : s->data_dir, "");
+	case PARAMETER_SAVE:
+		return slice_of_string(
+		    dumps != NULL && dumps_have_save_points(dumps) ? DUMPS_DEFAULT_POINTS : "");
 	case PARAMETER_LOGLEVEL:
 		return slice_of_string(log_levels[verbosity < 2 ? verbosity : 2]);
 	case PARAMETER_POLICY:
@@ -195,7 +202,6 @@ value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
 	case PARAMETER_ACL_FILE:
 	case PARAMETER_PASSWORD:
 	case PARAMETER_REPLICAOF:
-	case PARAMETER_SAVE:
 	case PARAMETER_SLAVEOF:
 		return SLICE_LITERAL("");
 	default:
@@ -214,14 +220,19 @@ find_parameter(struct slice name)
 	return PARAMETER_COUNT;
 }
 
+static bool
+can_save(const struct server *server)
+{
+	return server->settings->data_dir != NULL || dumps_saving(server) != NULL;
+}
+
 /* The result may lie in TEXT, and ends with a NUL. */
 static struct slice
 tuning_of(const struct conn *c, unsigned id, char text[VALUE_MAX])
 {
 	const struct redis_tuning_row *row = redis_tuning_row(id);
 	const struct redis_tuning_value value = config_tuning_get(c->worker->server, id);
-	const bool lacks_journal =
-	    row->kind == TUNING_SAVE && c->worker->server->settings->data_dir == NULL;
+	const bool is_void = row->kind == TUNING_SAVE && !can_save(c->worker->server);
 	struct redis_limits limits = {0};
 
 	if (row->kind == TUNING_LIMITS) {
@@ -231,7 +242,7 @@ tuning_of(const struct conn *c, unsigned id, char text[VALUE_MAX])
 		(void)redis_limits_print(&limits, text);
 		return slice_of_string(text);
 	}
-	if (value.is_set && !row->acts && !lacks_journal)
+	if (value.is_set && !row->acts && !is_void)
 		return slice_of_string(memcpy(text, value.text, VALUE_MAX));
 	if (row->initial != NULL)
 		return slice_of_string(row->initial);
@@ -244,6 +255,8 @@ is_known(const struct conn *c, const char *name)
 {
 	if (name == names[PARAMETER_ACL_FILE])
 		return c->worker->server->local_users != NULL;
+	if (name == names[PARAMETER_DBFILENAME])
+		return dumps_saving(c->worker->server) != NULL;
 	return resp_is_cluster_client(c) || name == names[PARAMETER_CLUSTER_ENABLED] ||
 	    !slice_has_prefix(slice_of_string(name), "cluster-");
 }
@@ -517,7 +530,7 @@ parse_tuning(const struct conn *c, unsigned id, struct slice text, struct config
 	*value = config_tuning_get(c->worker->server, id);
 	if (!redis_tuning_parse(id, text, value, changes->why))
 		return changes->why;
-	if (row->kind == TUNING_SAVE && text.len > 0 && c->worker->server->journal == NULL)
+	if (row->kind == TUNING_SAVE && text.len > 0 && !can_save(c->worker->server))
 		return "this server saves no keys: restart it with --save or --data-dir";
 	return row->kind == TUNING_LIMITS ? redis_limits_parse(&changes->limits, text) : NULL;
 }

@@ -24,6 +24,7 @@
 #include "server/resp/admin/admin.h"
 #include "server/resp/admin/replication.h"
 #include "server/resp/admin/tools.h"
+#include "server/resp/dump/dumps.h"
 #include "server/resp/script/cache.h"
 #include "server/resp/sentinel/sentinel.h"
 #include "server/resp/slots/local.h"
@@ -262,9 +263,30 @@ write_loading(struct info *info)
 	    1 + (uint64_t)(ratio(total - done, done) * (double)elapsed_ms / 1000));
 }
 
+/* A client that sees no save in progress sees the result of the last one. */
+static void
+write_dumps(struct info *info, struct dumps *dumps)
+{
+	const struct dump_stats *stats = &info->server->dump_stats;
+	const bool is_running = dumps_are_in_background(dumps);
+	const bool has_failed = load_relaxed(&stats->has_failed);
+	const uint64_t saves = load_relaxed(&stats->saves);
+
+	number(info, "rdb_changes_since_last_save", dumps_unsaved(dumps));
+	number(info, "rdb_bgsave_in_progress", is_running);
+	number(info, "rdb_last_save_time", resp_last_save(info->server));
+	text(info, "rdb_last_bgsave_status", has_failed ? "err" : "ok");
+	if (saves == 0 && !has_failed)
+		text(info, "rdb_last_bgsave_time_sec", "-1");
+	else
+		number(info, "rdb_last_bgsave_time_sec", load_relaxed(&stats->milliseconds) / 1000);
+	number(info, "rdb_saves", saves);
+}
+
 static void
 section_persistence(struct info *info)
 {
+	struct dumps *dumps = dumps_saving(info->server);
 	struct journal_stats journal = {.state = JOURNAL_OK};
 	const char *status;
 
@@ -273,11 +295,15 @@ section_persistence(struct info *info)
 	status = journal.state == JOURNAL_OK || journal.state == JOURNAL_BEHIND ? "ok" : "err";
 	write_loading(info);
 	number(info, "async_loading", 0);
-	number(info, "rdb_changes_since_last_save", info->unsaved);
-	number(info, "rdb_bgsave_in_progress", journal.snapshot_running);
-	number(info, "rdb_last_save_time", resp_last_save(info->server));
-	text(info, "rdb_last_bgsave_status", status);
-	number(info, "rdb_saves", journal.snapshots);
+	if (dumps != NULL) {
+		write_dumps(info, dumps);
+	} else {
+		number(info, "rdb_changes_since_last_save", info->unsaved);
+		number(info, "rdb_bgsave_in_progress", journal.snapshot_running);
+		number(info, "rdb_last_save_time", resp_last_save(info->server));
+		text(info, "rdb_last_bgsave_status", status);
+		number(info, "rdb_saves", journal.snapshots);
+	}
 	number(info, "aof_enabled", info->server->journal != NULL);
 	number(info, "aof_rewrite_in_progress", journal.snapshot_running);
 	number(info, "aof_rewrite_scheduled", journal.snapshot_wanted);

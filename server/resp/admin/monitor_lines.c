@@ -24,7 +24,8 @@ is_shown(const struct resp_call *call)
 {
 	static const char *const hidden[] = {"acl|", "bgrewriteaof", "bgsave", "client|kill",
 	    "client|list", "client|no-evict", "client|pause", "client|unblock", "client|unpause",
-	    "config|", "latency|", "module|", "monitor", "save", "slowlog|"};
+	    "config|", "latency|", "module|", "monitor", "psync", "replconf", "save", "slowlog|",
+	    "sync"};
 	const struct slice name = slice_of_string(call->row->name);
 	const unsigned op = call->cmd->op;
 

@@ -1,5 +1,5 @@
 /* server/resp/admin/save.c: SAVE: a snapshot on every node that has keys, or on the cluster port
- * only on that node.
+ * only on that node. As Redis, see dump/commands.h instead.
  *
  *	question   the tickets of the last round
  *	answer     [enum progress 8][ticket]; no ticket with NO_JOURNAL
@@ -11,6 +11,7 @@
 #include "server/core/worker.h"
 #include "server/journal/journal.h"
 #include "server/resp/admin/admin.h"
+#include "server/resp/dump/commands.h"
 #include "server/resp/slots/local.h"
 
 #define POLL_MS 10u
@@ -154,7 +155,9 @@ resp_exec_save(const struct resp_call *call)
 {
 	static const struct survey_ops ops = {step, merge, fini};
 
-	if (admin_suits_members(call))
+	if (dumps_saving(call->conn->worker->server) != NULL)
+		dump_exec_save(call->conn);
+	else if (admin_suits_members(call))
 		(void)survey_begin(
 		    call->conn, command_reply_to(call->cmd), &ops, sizeof(struct save_survey));
 }

@@ -7,6 +7,7 @@
 #include "server/core/worker.h"
 #include "server/journal/journal.h"
 #include "server/resp/call.h"
+#include "server/resp/dump/commands.h"
 #include "server/settings/settings.h"
 
 enum { NOSAVE = 1, SAVE = 2, NOW = 4, FORCE = 8, ABORT = 16, SAFE = 32, FAILOVER = 64 };
@@ -45,7 +46,8 @@ obstacle_to_saving(const struct server *server, unsigned options)
 		    ? "the journal cannot be written"
 		    : NULL;
 	}
-	return (options & SAVE) && server->settings->memory_file == NULL
+	return (options & SAVE) && server->settings->memory_file == NULL &&
+		dumps_saving(server) == NULL
 	    ? "SAVE requires --data-dir"
 	    : NULL;
 }
@@ -70,6 +72,15 @@ abandon_scripts(const struct server *server)
 		store_relaxed(&server->workers[i]->hurrying, true);
 }
 
+static struct dump_stop
+stop_of(unsigned options)
+{
+	return (struct dump_stop){.save = options & SAVE,
+	    .nosave = options & NOSAVE,
+	    .force = options & FORCE,
+	    .is_graceful = true};
+}
+
 void
 resp_exec_shutdown(const struct resp_call *call)
 {
@@ -77,6 +88,7 @@ resp_exec_shutdown(const struct resp_call *call)
 	const struct server *server = c->worker->server;
 	const char *obstacle;
 	unsigned options;
+	uint64_t ticket;
 
 	if (!parse_options(call, &options)) {
 		resp_syntax_error(c);
@@ -91,6 +103,8 @@ resp_exec_shutdown(const struct resp_call *call)
 	} else if ((obstacle = obstacle_to_saving(server, options)) != NULL) {
 		log_warn("refused SHUTDOWN, because %s; add FORCE to stop anyway", obstacle);
 		resp_error(c, "ERR Errors trying to SHUTDOWN. Check logs.");
+	} else if ((ticket = dumps_delay_stop(dumps_of(server), stop_of(options))) != 0) {
+		dump_await_stop(c, ticket);
 	} else {
 		if (options & NOSAVE)
 			abandon_scripts(server);

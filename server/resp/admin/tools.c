@@ -10,6 +10,7 @@
 #include "server/core/stale_rdb.h"
 #include "server/link/cluster.h"
 #include "server/replicate/replicate.h"
+#include "server/resp/dump/commands.h"
 #include "server/settings/settings.h"
 
 #define FEW_ARGUMENTS_BYTES 16384u
@@ -67,6 +68,8 @@ resp_last_save(const struct server *server)
 {
 	struct journal_stats journal = {0};
 
+	if (dumps_saving(server) != NULL)
+		return load_relaxed(&server->dump_stats.saved_at);
 	if (server->journal != NULL)
 		journal_stats(server->journal, &journal);
 	if (journal.snapshot_time != 0)
@@ -159,6 +162,8 @@ resp_exec_bgsave(const struct resp_call *call)
 		stale_rdb_warn(c->worker->server->stale_rdb, "BGSAVE");
 	if (call->argc > 2 || (call->argc == 2 && !resp_word_is(call->argv[1], "schedule"))) {
 		resp_syntax_error(c);
+	} else if (call->cmd->op == OP_RESP_BGSAVE && dumps_saving(c->worker->server) != NULL) {
+		dump_exec_bgsave(c, call->argc == 2);
 	} else if (journal == NULL) {
 		resp_error(c, "ERR this node saves no snapshots: start it with --data-dir");
 	} else {

@@ -3,6 +3,7 @@
 
 #include "server/core/compat.h"
 #include "server/link/cluster.h"
+#include "server/resp/dump/dumps.h"
 #include "server/resp/function/impl.h"
 #include "server/resp/impl.h"
 #include "server/resp/script/vm.h"
@@ -84,6 +85,7 @@ functions_install(const struct worker *w, struct libset *r)
 		(void)add_relaxed(&r->references, 1);
 		scripts_note_change(scripts_of(w));
 		functions_save(f);
+		dumps_note_change(dumps_of(w->server));
 	}
 	if (libset_compare(f->arriving_version, r->version) <= 0)
 		buffer_fini(&f->arriving);

@@ -4,6 +4,7 @@
 #include "server/core/worker.h"
 #include "server/resp/admin/tools.h"
 #include "server/resp/call.h"
+#include "server/resp/dump/commands.h"
 #include "server/resp/tracking.h"
 #include "slab/flush.h"
 
@@ -12,6 +13,8 @@ flush(const struct resp_call *call, struct flush_request request)
 {
 	struct worker *w = call->conn->worker;
 	const uint64_t before = store_flushed_ever(w->store);
+	const uint64_t flushes = load_relaxed(&w->counters.cmd_flush);
+	const struct dumps *dumps = dumps_saving(w->server);
 	enum flush_result result;
 
 	request.waits = true;
@@ -20,7 +23,10 @@ flush(const struct resp_call *call, struct flush_request request)
 	/* The store does not report a flush that has nothing to remove, but Redis does. */
 	if (result != FLUSH_REFUSED && w->cluster == NULL && store_flushed_ever(w->store) == before)
 		tracking_note_flush(w->server);
-	if (result == FLUSH_DONE)
+	if (dumps != NULL && load_relaxed(&w->counters.cmd_flush) != flushes &&
+	    dumps_have_save_points(dumps))
+		dump_after_flushall(call->conn, result != FLUSH_DONE);
+	else if (result == FLUSH_DONE)
 		resp_ok(call->conn);
 	else if (result == FLUSH_REFUSED)
 		resp_error(call->conn, "ERR flushing is disabled on this server (-F)");
