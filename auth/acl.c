@@ -346,6 +346,7 @@ bool
 acl_finish(struct acl *acl, const char *password, struct users *users)
 {
 	struct slice text, *prefixes;
+	size_t words = 1;
 
 	*users = (struct users){.is_acl = true, .renames = acl->renames};
 	acl->renames = (struct buffer){0};
@@ -357,8 +358,10 @@ acl_finish(struct acl *acl, const char *password, struct users *users)
 	write_text(acl, buffer_bytes(&users->hidden), &users->text);
 	if (users->text.failed)
 		return false;
+	for (size_t i = 0; i < users->text.len; i++)
+		words += users->text.data[i] == ' '; /* one follows each prefix */
 	users->list = calloc(acl->count, sizeof(users->list[0]));
-	users->prefixes = prefixes = calloc(acl->records.len / 2, sizeof(prefixes[0]));
+	users->prefixes = prefixes = calloc(words, sizeof(prefixes[0]));
 	if (users->list == NULL || prefixes == NULL)
 		return false;
 	for (text = buffer_bytes(&users->text); text.len > 0;)

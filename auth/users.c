@@ -396,14 +396,18 @@ sort(struct users *users, unsigned *line)
 	return NULL;
 }
 
-/* Makes room for what FILE can have at most: a user takes two words of at least a byte, a prefix one. False where memory is out. */
+/* Makes room for what FILE can have at most: a user takes a line, and a prefix a word. False where memory is out. */
 static bool
 reserve(struct users *users)
 {
-	size_t lines = 1, words = users->file.text.len / 2 + 1;
+	size_t lines = 1, words = 1;
 
-	for (size_t i = 0; i < users->file.text.len; i++)
-		lines += users->file.text.ptr[i] == '\n' || users->file.text.ptr[i] == '\r';
+	for (size_t i = 0; i < users->file.text.len; i++) {
+		const unsigned char byte = (unsigned char)users->file.text.ptr[i];
+
+		lines += byte == '\n' || byte == '\r';
+		words += byte <= ' ' || byte == 0xA0; /* the last byte of a no-break space */
+	}
 	users->list = calloc(lines + 1, sizeof(users->list[0])); /* one may be implied */
 	users->prefixes = calloc(words, sizeof(users->prefixes[0]));
 	return users->list != NULL && users->prefixes != NULL;
