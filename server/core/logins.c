@@ -397,11 +397,25 @@ login_new(struct logins *l, const struct user_list *list, struct slice name, str
 	return login;
 }
 
+/* With IS_LOCAL, ends the tasks that no thread will run: a MULTI block must be able to finish. */
+static void
+cancel_tasks(struct logins *l)
+{
+	struct login *task;
+
+	lock_assert_held(&l->lock);
+	while (l->is_local && l->server == NULL && (task = TAILQ_FIRST(&l->queue)) != NULL) {
+		TAILQ_REMOVE(&l->queue, task, entry);
+		tell(l, task);
+	}
+}
+
 void
 logins_enqueue(struct logins *l, struct login *login)
 {
 	lock_take(&l->lock);
 	TAILQ_INSERT_TAIL(&l->queue, login, entry);
+	cancel_tasks(l);
 	lock_release(&l->lock);
 	(void)sem_post(&l->wanted);
 }
@@ -634,6 +648,7 @@ logins_stop(struct logins *l)
 		return;
 	lock_take(&l->lock);
 	l->server = NULL;
+	cancel_tasks(l);
 	had_thread = l->has_thread;
 	l->has_thread = false;
 	lock_release(&l->lock);

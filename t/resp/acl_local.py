@@ -19,7 +19,7 @@ import redis_servers  # noqa: E402
 import web  # noqa: E402
 from certificates import Certificates  # noqa: E402
 from forms import full_test, sized  # noqa: E402
-from resp import Error, Resp  # noqa: E402
+from resp import Error, Resp, encode  # noqa: E402
 from testlib import Connection, Server, environment_with, free_ports, ringcached_path, wait_for  # noqa: E402
 
 NO_AUTH = "NOAUTH Authentication required."
@@ -234,6 +234,7 @@ class Own(Case):
                     self.assertEqual([text.get(b"k"), binary_status(packets, binary(0, b"k"))], [b"secret", 0])
                 self.do(admin, "CONFIG SET requirepass ''")
             self.assertNotIn("hunter", server.output())
+            server.wait_output("clients no longer need a password")
 
     def test_no_worker_lags_behind_the_reply(self):
         def change(name):
@@ -248,6 +249,35 @@ class Own(Case):
 
         with self.serve(), concurrent.futures.ThreadPoolExecutor() as threads:
             list(threads.map(change, "abc"))
+
+    def test_a_change_leaves_the_other_users_as_they_are(self):
+        self.acl.write_text("".join(f"user u{n} {rules}\n" for n, rules in enumerate((
+            "", "on nopass allkeys allchannels allcommands", "off >a >b ~* &* +@all", r"on ~a\\** ~ ~b) ~it's &[x] +select|0 -@read +get",
+            "on %R~a* %W~b? ~é* +@all -config +config|get", "on db=1,2 ~* +@all (~x +get) (resetdbs &y +publish) ()", "on ~a* ~b* +keys"))))
+        with self.serve("--aclfile users.acl --rename-command KEYS '' --rename-command FLUSHDB wipe"):
+            admin = self.client()
+            before = ask(admin, "ACL LIST")
+            for line in "SETUSER default on", "SETUSER u4 on", "SAVE", "LOAD":
+                self.do(admin, "ACL " + line)
+                self.assertEqual(ask(admin, "ACL LIST"), before, line)
+            self.assertEqual([ask(admin, "wipe"), ask(admin, "FLUSHDB")[:19]], ["OK", "ERR unknown command"])
+
+    def test_clients_leave_and_the_server_stops_during_changes(self):
+        block = b"".join(encode(*line.split()) for line in (
+            "MULTI", "INCR a", f"ACL SETUSER u on >p {ALL}", "ACL DELUSER u", "CONFIG SET requirepass p", "ACL SETUSER default nopass", "INCR b", "EXEC"))
+        with self.serve("--appendonly yes") as server:
+            admin = self.client()
+            for n in range(sized(20, 1000)):
+                with Connection(self.port) as c:
+                    c.send((encode("AUTH", "u", "p") if n % 3 else b"") + block * 2)
+                    c.reset() if n % 2 else c.finish()
+            wait_for(lambda: b"connected_clients:1\r" in ask(admin, "INFO clients") and ask(admin, "GET a") == ask(admin, "GET b"), "whole blocks")
+            for c in [admin] + [self.client() for _ in range(8)]:
+                c.socket.sendall(block * 200)
+            admin.read()
+            self.assertEqual(server.stop(), 0)
+        with self.serve("--appendonly yes"):
+            self.assertEqual(len(set(ask(self.client(), "MGET a b"))), 1)
 
     def test_passwords_stay_secret(self):
         with self.serve("--slowlog-log-slower-than 0", RINGCACHE_OPT_SLOW_ARGUMENTS="yes") as server:

@@ -96,7 +96,7 @@ local_change_begin(
 
 	ASSERT(server->local_users != NULL && !c->inner);
 	if (!logins_need_thread(server->logins)) {
-		resp_error(c, "ERR cannot start the thread that changes users; try again");
+		resp_error(c, "ERR cannot change users: the server is stopping, or out of threads");
 		return;
 	}
 	w = calloc(1, sizeof(*w));
@@ -108,6 +108,8 @@ local_change_begin(
 	r = login_task_request(w->task);
 	r->users = server->local_users;
 	r->change = change;
+	r->result =
+	    (struct users_edit_result){.problem = "the server is stopping"}; /* unless it runs */
 	r->len = argument.len;
 	bytes_copy(r->argument, argument.ptr, argument.len);
 	w->report = (struct conn_report){.more = waiter_more, .free = waiter_free};

@@ -173,6 +173,7 @@ install(struct job *j, const struct users *reloaded)
 {
 	const struct users *renamer;
 	struct users users;
+	bool opens;
 
 	if (!open_list(j))
 		return false;
@@ -186,11 +187,14 @@ install(struct job *j, const struct users *reloaded)
 		users_fini(&users);
 		return refuse(j, "there can be at most %u users", USER_ACL_MAX);
 	}
+	opens = users_anybody(&j->list->users) == NULL && users_anybody(&users) != NULL;
 	if (reloaded != NULL)
 		logins_replace(j->lu->logins, &users);
 	else
 		(void)logins_change(j->lu->logins, &users);
 	j->is_installed = users.count == 0;
+	if (j->is_installed && opens)
+		log_warn("clients no longer need a password, because the user default has none");
 	users_fini(&users);
 	return j->is_installed || refuse(j, "out of memory");
 }
