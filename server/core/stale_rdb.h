@@ -1,6 +1,7 @@
 /* server/core/stale_rdb.h: the RDB file that Redis has left behind.
  *
- * The server never writes that file, but a backup job from the time of Redis may go on copying it.
+ * Unless the server writes that file (server/resp/dump), it is stale, but
+ * a backup job from the time of Redis may go on copying it.
  * Any thread may call these functions. PATH may be NULL.
  */
 #ifndef SERVER_CORE_STALE_RDB_H

@@ -66,6 +66,11 @@ copy_item(struct store_moment *m, uint32_t ref, bool is_scanned)
 	item_view(m->store, ref, &view);
 	if (!m->ops->wants(m->context, &key, &view))
 		return;
+	if (m->ops->reads_strings && view.type == STORE_STRING &&
+	    view.size > STORE_COMPRESSED_MAX && !item_is_stub(it)) {
+		trees_add(m, &key, &view);
+		return;
+	}
 	if (!is_scanned && view.type == STORE_STRING && view.size > MOMENT_STRING_BYTES &&
 	    !item_is_stub(it))
 		item.tree = add_relaxed(&m->last_tree, 1) + 1;

@@ -45,6 +45,10 @@ struct moment_ops {
 	/* Reads on in a large tree that is unchanged, and returns true at its end. Consecutive steps
 	 * call this. If they stop before that end, the tree comes in parts instead. */
 	bool (*read_tree)(void *context, const struct moment_item *item);
+
+	/* READ_TREE also gets the strings above STORE_COMPRESSED_MAX, and these count as large. If the
+	 * steps stop before the end of one, COPY gets it instead. */
+	bool reads_strings;
 };
 
 /* NULL if memory is out. No function of OPS is running when store_moment_free returns. */

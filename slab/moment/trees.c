@@ -6,10 +6,13 @@
  * (Fenwick, 1994) over the present counts finds that rank.
  *
  * While a tree is listed, its key has that tree, with nodes. The key's stripe guards it.
+ *
+ * With moment_ops.reads_strings, large strings are listed too. They have no parts.
  */
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "slab/flash/stubs.h"
 #include "slab/moment/impl.h"
 #include "slab/read.h"
 #include "slab/tree/state.h"
@@ -75,21 +78,23 @@ void
 trees_add(struct store_moment *m, const struct store_key *key, const struct store_view *view)
 {
 	struct large_tree **at = place_of(m, key), *t = malloc(sizeof(*t) + key->len);
-	const uint32_t entries = structure_view_count(view);
 
-	ASSERT(*at == NULL && entries > 0);
+	ASSERT(*at == NULL);
 	if (t == NULL) {
 		moment_lose(m);
 		return;
 	}
 	*t = (struct large_tree){.number = add_relaxed(&m->last_tree, 1) + 1,
-	    .entries = entries,
 	    .exptime = view->exptime,
 	    .ms = view->ms,
-	    .type = view->type,
-	    .per_part =
-		1 + (uint32_t)((uint64_t)entries * PART_BYTES / structure_view_bytes(view))};
-	t->part_count = (entries - 1) / t->per_part + 1;
+	    .type = view->type};
+	if (t->type != STORE_STRING) {
+		t->entries = structure_view_count(view);
+		ASSERT(t->entries > 0);
+		t->per_part =
+		    1 + (uint32_t)((uint64_t)t->entries * PART_BYTES / structure_view_bytes(view));
+		t->part_count = (t->entries - 1) / t->per_part + 1;
+	}
 	t->key = store_key(m->store, memcpy(t->name, key->data, key->len), key->len);
 	*at = t;
 }
@@ -179,7 +184,7 @@ view_of(const struct store_moment *m, const struct large_tree *t)
 	struct slot slot;
 	const uint32_t ref = index_find(m->store, &t->key, &slot);
 
-	ASSERT(ref != 0 && item_is_tree(item_at(m->store, ref)));
+	ASSERT(ref != 0 && (t->type == STORE_STRING || item_is_tree(item_at(m->store, ref))));
 	item_view(m->store, ref, &view);
 	view.type = t->type;
 	view.exptime = t->exptime;
@@ -238,6 +243,16 @@ copy_next_part(struct store_moment *m, struct large_tree *t)
 	return t->copied_count == t->part_count;
 }
 
+static void
+copy_string(struct store_moment *m, const struct large_tree *t)
+{
+	const struct store_view view = view_of(m, t);
+	const struct moment_item item = {.key = &t->key, .view = &view, .tree = t->number};
+
+	if (!m->ops->copy(m->context, &item))
+		moment_lose(m);
+}
+
 /* Returns whether the unchanged T has been read to its end. */
 static bool
 read_on(struct store_moment *m, const struct large_tree *t)
@@ -248,6 +263,12 @@ read_on(struct store_moment *m, const struct large_tree *t)
 	struct view_reader reader;
 	bool is_done = false;
 
+	if (store_view_is_stub(&view)) {
+		copy_string(m, t);
+		return true;
+	}
+	if (t->type == STORE_STRING)
+		return m->ops->read_tree(m->context, &item);
 	if ((item.structure = view_reader_init(&reader, m->store, &t->key, &view, NULL)) != NULL)
 		is_done = m->ops->read_tree(m->context, &item);
 	else
@@ -284,10 +305,14 @@ trees_step(struct store_moment *m)
 void
 trees_before_change(struct store_moment *m, const struct store_key *key)
 {
-	struct large_tree *t = *place_of(m, key);
+	struct large_tree **at = place_of(m, key);
 
-	if (t != NULL)
-		settle(m, t);
+	if (*at != NULL && (*at)->type == STORE_STRING) {
+		copy_string(m, *at);
+		unlist(at);
+	} else if (*at != NULL) {
+		settle(m, *at);
+	}
 }
 
 void
@@ -297,6 +322,7 @@ trees_before_removal(struct store_moment *m, const struct store_key *key)
 
 	if (*at == NULL)
 		return;
+	ASSERT((*at)->type != STORE_STRING);
 	if (!divide(*at))
 		moment_lose(m);
 	else

@@ -3,6 +3,7 @@
 
 Set REDIS_SERVER to a Valkey 9 or a Redis 7.4 to have it load the TTLs of fields too."""
 
+import contextlib
 import os
 import re
 import resource
@@ -214,6 +215,23 @@ def saves_when_redis_would():
         assert "does not update" not in ours.server.output()
 
 
+def a_stop_saves_every_confirmed_write():
+    def count():
+        with Resp(ours.port) as client, contextlib.suppress(ConnectionError, EOFError):
+            for _ in range(10 ** 6):
+                confirmed.append(client.call("INCR", "n"))
+
+    confirmed = []
+    with Ours() as ours:
+        counter = threading.Thread(target=count)
+        counter.start()
+        testlib.wait_for(lambda: len(confirmed) > 100, "the writes")
+        ours.shut_down()
+        counter.join()
+        with peer_with(ours.dump) as peer:
+            assert int(peer.ask("GET", "n")) == confirmed[-1]
+
+
 def the_option_turns_dumps_off():
     with Ours(rdb_file="no", original=ORIGINAL) as ours:
         ours.run(("SAVE",), ("FLUSHALL",))
@@ -318,7 +336,7 @@ def redis_cli_downloads_over_tls():
 
 @full_story
 def values_on_flash():
-    values = {f"key {n} " * (1 + n % 40): os.urandom(4000) for n in range(20000)}
+    values = {f"key {n} " * (1 + n % 40): os.urandom(4000 if n % 500 else 200000) for n in range(20000)}
     with tempfile.TemporaryDirectory() as directory:
         with Ours("--maxmemory", "32mb", "--maxmemory-policy", "allkeys-lru", durable="no", flash=f"{directory}/flash:256m") as ours:
             ours.run(*[("SET", *pair) for pair in values.items()])
@@ -333,8 +351,9 @@ def values_on_flash():
 
 def main():
     arguments = testlib.arguments_of(__doc__)
-    for story in (every_type_as_of_one_moment, transfers_stay_whole_under_load, the_oldest_format, saves_when_redis_would, the_option_turns_dumps_off,
-                  a_failure_leaves_the_previous_file, a_small_disk, redis_cli_downloads, redis_cli_downloads_over_tls, values_on_flash):
+    for story in (every_type_as_of_one_moment, transfers_stay_whole_under_load, the_oldest_format, saves_when_redis_would,
+                  a_stop_saves_every_confirmed_write, the_option_turns_dumps_off, a_failure_leaves_the_previous_file, a_small_disk,
+                  redis_cli_downloads, redis_cli_downloads_over_tls, values_on_flash):
         if testlib.is_selected(story, arguments):
             story()
             print(story.__name__, flush=True)

@@ -101,7 +101,8 @@ read_tree(void *reading, const struct moment_item *item)
 	return true;
 }
 
-static const struct moment_ops ops = {wants, copy, copy_part, read_tree};
+static const struct moment_ops ops = {
+    .wants = wants, .copy = copy, .copy_part = copy_part, .read_tree = read_tree};
 
 /* A scan leaves dead items where they are, for the moment to find. */
 static void

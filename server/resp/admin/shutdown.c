@@ -1,5 +1,5 @@
 /* server/resp/admin/shutdown.c: SHUTDOWN, which stops this node as a signal does. Like Redis' AOF, a
- * journal keeps its writes even with NOSAVE. */
+ * journal keeps its writes even with NOSAVE. A save of dump.rdb may come first: see dump/dumps.h. */
 #include <fcntl.h>
 
 #include "base/log.h"

@@ -6,6 +6,7 @@
 #include "base/atomics.h"
 #include "base/key_name.h"
 #include "items/record.h"
+#include "proto/resp/rdb_writer.h"
 #include "server/resp/types/object/object.h"
 #include "slab/flash/stubs.h"
 #include "slab/quota.h"
@@ -70,8 +71,7 @@ begin(const struct dump_records *r, const struct moment_item *item, struct dump_
 	return (struct open_record){head, to, at};
 }
 
-/* A record outside the batch goes to the scratch, and its buffer is freed. The batch only ever has
- * whole records, because its pins must be found. */
+/* A record outside the batch goes to the scratch, and its buffer is freed. */
 static bool
 end(struct dump_records *r, struct open_record *record)
 {
@@ -87,15 +87,13 @@ end(struct dump_records *r, struct open_record *record)
 	}
 	if (to == &r->batch)
 		return is_copied;
-	is_copied = is_copied && !load_relaxed(r->is_cancelled) &&
-	    scratch_add(r->scratch, buffer_bytes(to));
+	is_copied = is_copied && !load_relaxed(r->is_cancelled) && scratch_add(r->scratch, to);
 	buffer_fini(to);
 	return is_copied;
 }
 
 /* ---------------------------------------------------------------- strings */
 
-/* A writer pins nothing, or its eviction would free no memory. */
 static bool
 copy_string_in_parts(struct dump_records *r, const struct moment_item *item)
 {
@@ -104,6 +102,7 @@ copy_string_in_parts(struct dump_records *r, const struct moment_item *item)
 	    .kind = KIND_PART, .type = STORE_STRING, .count = 1 + (size - 1) / STRING_PART_BYTES};
 	bool is_copied = true;
 
+	ASSERT(size > 0);
 	for (; head.index < head.count && is_copied; head.index++) {
 		const uint32_t offset = head.index * STRING_PART_BYTES;
 		struct buffer own = {0};
@@ -122,7 +121,6 @@ copy_string(struct dump_records *r, const struct moment_item *item, struct buffe
 	const struct store_view *view = item->view;
 	const uint32_t tail_len = tail_len_of(item), size = view->size - tail_len;
 	struct open_record record = begin(r, item, (struct dump_head){.kind = KIND_STRING}, to);
-	char *p;
 
 	if (store_view_is_stub(view)) {
 		struct stub stub = {0};
@@ -130,13 +128,8 @@ copy_string(struct dump_records *r, const struct moment_item *item, struct buffe
 		record.head.kind = KIND_STUB;
 		stub_of(&stub, item->key, view);
 		buffer_append(to, slice_of((const char *)&stub, sizeof(stub)));
-	} else if (!item->is_scanned || view->size <= STORE_COMPRESSED_MAX) {
+	} else {
 		append_stored(r, item, tail_len, size, to);
-	} else if ((p = buffer_extend(to, sizeof(struct dump_pinned))) != NULL) {
-		record.head.kind = KIND_PINNED;
-		r->has_pins = true;
-		memcpy(p, &(struct dump_pinned){store_view_pin(view), tail_len, size},
-		    sizeof(struct dump_pinned));
 	}
 	return end(r, &record);
 }
@@ -163,7 +156,9 @@ copy(void *records, const struct moment_item *item)
 
 	if (item->structure != NULL)
 		return copy_structure(r, item, to);
-	return item->tree != 0 ? copy_string_in_parts(r, item) : copy_string(r, item, to);
+	if (item->tree != 0 && !store_view_is_stub(item->view))
+		return copy_string_in_parts(r, item);
+	return copy_string(r, item, to);
 }
 
 static bool
@@ -182,6 +177,20 @@ copy_part(void *records, const struct moment_item *item, struct moment_part part
 	return end(records, &record);
 }
 
+/* Appends the piece INDEX, and returns whether it is the last. */
+static bool
+read_string(struct dump_records *r, const struct moment_item *item, uint32_t index)
+{
+	const uint32_t tail_len = tail_len_of(item), size = item->view->size - tail_len;
+	const uint32_t offset = index * STRING_PART_BYTES;
+	const uint32_t len = MIN(size - offset, STRING_PART_BYTES);
+
+	if (index == 0)
+		rdb_put_length(&r->batch, size);
+	append_stored(r, item, tail_len + offset, len, &r->batch);
+	return offset + len == size;
+}
+
 /* If memory is out, the batch has failed. */
 static bool
 read_tree(void *records, const struct moment_item *item)
@@ -192,13 +201,18 @@ read_tree(void *records, const struct moment_item *item)
 
 	if (r->tree != item->tree) {
 		r->leads = 0;
-		r->cursor = (struct object_cursor){
-		    .type = (uint8_t)object_oldest_type(item->structure, r->is_for_valkey)};
+		r->cursor = (struct object_cursor){0};
+		if (item->structure != NULL)
+			r->cursor.type =
+			    (uint8_t)object_oldest_type(item->structure, r->is_for_valkey);
 	}
 	record = begin(r, item,
 	    (struct dump_head){.kind = KIND_LEAD, .type = r->cursor.type, .index = r->leads++},
 	    &r->batch);
-	is_done = object_write(&r->cursor, item->structure, TREE_EFFORT, &r->batch);
+	if (item->structure != NULL)
+		is_done = object_write(&r->cursor, item->structure, TREE_EFFORT, &r->batch);
+	else
+		is_done = read_string(r, item, record.head.index);
 	record.head.count = is_done ? r->leads : 0;
 	(void)end(r, &record);
 	r->tree = is_done ? 0 : item->tree;
@@ -206,8 +220,11 @@ read_tree(void *records, const struct moment_item *item)
 	return is_done;
 }
 
-const struct moment_ops dump_record_ops = {
-    .wants = wants, .copy = copy, .copy_part = copy_part, .read_tree = read_tree};
+const struct moment_ops dump_record_ops = {.wants = wants,
+    .copy = copy,
+    .copy_part = copy_part,
+    .read_tree = read_tree,
+    .reads_strings = true};
 
 enum moment_step
 dump_records_step(struct dump_records *r, struct store_moment *moment)

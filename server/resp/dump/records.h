@@ -14,10 +14,9 @@
 /* What the value of a record is. Objects (proto/resp/rdb.h) lack their first byte, which is TYPE. */
 enum dump_kind {
 	KIND_STRING,
-	KIND_PINNED, /* a struct dump_pinned; only in the batch */
-	KIND_STUB,   /* a struct stub */
+	KIND_STUB, /* a struct stub */
 	KIND_OBJECT,
-	KIND_LEAD, /* the bytes number INDEX of a large tree's object; only in the batch */
+	KIND_LEAD, /* the bytes number INDEX of a large tree or string; only in the batch */
 	KIND_PART, /* the part INDEX of COUNT; TYPE is an enum store_type; only in the scratch */
 };
 
@@ -31,12 +30,6 @@ struct dump_head {
 	uint8_t kind, type;
 };
 
-/* The value behind the tail of the key. The receiver unpins it. */
-struct dump_pinned {
-	struct store_pin *pin;
-	uint32_t tail_len, size;
-};
-
 struct dump_records {
 	/* The owner sets these before the moment, and zeroes the rest. Any thread reads them. */
 	struct store *store;
@@ -48,7 +41,6 @@ struct dump_records {
 	/* For the dump's thread. */
 	struct buffer batch;
 	uint32_t tree, leads; /* the tree that the last step has left unfinished, or 0 */
-	bool has_pins;        /* the batch has some, which keep memory from the store */
 	bool has_read;
 	struct object_cursor cursor;
 };

@@ -50,16 +50,16 @@ write_fresh(struct scratch *s, struct buffer *spare)
 	lock_release(&s->lock);
 	if (error == 0 && records.len > 0)
 		error = dump_file_append(&s->file, buffer_bytes(&records));
+	if (records.len > 4 * BLOCK_BYTES)
+		buffer_fini(&records);
+	records.len = 0;
+	*spare = records;
 	lock_take(&s->lock);
 	if (error == 0)
 		s->written = s->file.size;
 	else
 		s->error = error;
 	lock_release(&s->lock);
-	if (records.len > s->file.budget->window)
-		buffer_fini(&records);
-	records.len = 0;
-	*spare = records;
 }
 
 static void *
@@ -121,39 +121,54 @@ scratch_free(struct scratch **scratch) NO_LOCK_ANALYSIS
 	*scratch = NULL;
 }
 
+/* Waits until at most BYTES are in memory. The patience starts over whenever the disk gets on. */
 static void
-wait_for_room(struct scratch *s) REQUIRES(s->lock)
+wait_for_disk(struct scratch *s, uint64_t bytes) REQUIRES(s->lock)
 {
-	uint64_t deadline = 0;
+	uint64_t deadline = 0, written = 0;
 
-	while (s->error == 0 && s->fresh.len >= s->file.budget->window / 2) {
-		if (deadline == 0)
+	while (s->error == 0 && s->added - s->written > bytes) {
+		if (deadline == 0 || s->written != written)
 			deadline = monotonic_ms() + PATIENCE_MS;
 		else if (monotonic_ms() > deadline)
 			s->error = DUMP_TOO_SLOW;
+		written = s->written;
 		lock_release(&s->lock);
+		bell_ring(&s->bell);
 		rest();
 		lock_take(&s->lock);
 	}
 }
 
+/* A large record is alone in memory, and is not copied. */
 bool
-scratch_add(struct scratch *s, struct slice record)
+scratch_add(struct scratch *s, struct buffer *record)
 {
+	const uint64_t room = s->file.budget->window / 4 * 3, len = record->len;
+	const bool is_large = len > room / 2;
 	bool is_added, has_block;
 
 	lock_take(&s->lock);
-	wait_for_room(s);
-	if (s->error == 0)
-		buffer_append(&s->fresh, record);
+	wait_for_disk(s, is_large ? 0 : room - len);
+	if (s->error == 0 && is_large) {
+		const struct buffer empty = s->fresh;
+
+		s->fresh = *record;
+		*record = empty;
+	} else if (s->error == 0) {
+		buffer_append(&s->fresh, buffer_bytes(record));
+	}
 	if (s->fresh.failed)
 		s->error = ENOMEM;
-	s->added += record.len;
+	s->added += len;
+	if (is_large)
+		wait_for_disk(s, room / 2);
 	is_added = s->error == 0;
 	has_block = s->fresh.len >= BLOCK_BYTES;
 	lock_release(&s->lock);
 	if (has_block)
 		bell_ring(&s->bell);
+	buffer_fini(record);
 	return is_added;
 }
 

@@ -18,8 +18,8 @@ struct scratch;
 struct scratch *scratch_new(const char *directory, const struct dump_budget *budget);
 void scratch_free(struct scratch **scratch);
 
-/* Appends RECORD. False if S has failed. Any thread may call it, with a stripe locked. */
-bool scratch_add(struct scratch *s, struct slice record);
+/* Appends RECORD, and frees it. False if S has failed. Any thread may call it, with a stripe locked. */
+bool scratch_add(struct scratch *s, struct buffer *record);
 
 /* Sets *SIZE to the bytes that can be read, which end with a record. If IS_COMPLETE, nothing more
  * is added, and this waits for all records. Returns 0, or the error with which S has failed. */

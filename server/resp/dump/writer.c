@@ -1,8 +1,8 @@
 /* server/resp/dump/writer.c: see writer.h.
  *
  * The thread alternates between the scan and the records that writers have left in the scratch. An
- * unchanged large tree goes straight to the file. If a client changes it meanwhile, the file is cut
- * back, and the tree comes again in parts.
+ * unchanged large tree or string goes straight to the file. If a client changes it meanwhile, the file is cut
+ * back, and the value comes again in parts.
  */
 #include "server/resp/dump/writer.h"
 
@@ -113,6 +113,8 @@ flush(struct dump_writer *w)
 	if (w->out.failed)
 		note(w, ENOMEM);
 	write_bytes(w, buffer_bytes(&w->out));
+	if (w->out.len > 4 * BLOCK_BYTES)
+		buffer_fini(&w->out);
 	w->out.len = 0;
 }
 
@@ -156,27 +158,6 @@ put_string(struct dump_writer *w, struct slice value)
 {
 	rdb_put_length(&w->out, value.len);
 	put(w, value);
-}
-
-static void
-put_pinned(struct dump_writer *w, struct slice value)
-{
-	struct store *st = w->records.store;
-	struct dump_pinned p;
-	struct slice piece;
-
-	memcpy(&p, value.ptr, sizeof(p));
-	rdb_put_length(&w->out, p.size);
-	for (uint32_t cursor = 0; store_pin_next(st, p.pin, &cursor, &piece.ptr, &piece.len);) {
-		const uint32_t skipped = (uint32_t)MIN(p.tail_len, piece.len);
-
-		p.tail_len -= skipped;
-		slice_advance(&piece, skipped);
-		put(w, piece);
-	}
-	store_thread_resume();
-	store_unpin(st, p.pin);
-	store_thread_pause();
 }
 
 /* The file has lost the value of STUB, but the item may have been loaded or rewritten. Returns the
@@ -324,39 +305,38 @@ take_part(struct dump_writer *w, const struct dump_head *head, struct slice key)
 
 /* ---------------------------------------------------------------- records */
 
-/* Returns the length of the record that BYTES begin with, or at least that of a head. */
+/* Returns how many bytes take_record needs of the record that BYTES begin with, as far as they
+ * show. The value of a part stays in the scratch. */
 static size_t
-record_len(struct slice bytes)
+needed_len(struct slice bytes)
 {
 	struct dump_head head;
 
 	if (bytes.len < sizeof(head))
 		return sizeof(head);
 	memcpy(&head, bytes.ptr, sizeof(head));
-	return sizeof(head) + head.key_len + (size_t)head.value_len;
+	return sizeof(head) + head.key_len + (head.kind != KIND_PART ? (size_t)head.value_len : 0);
 }
 
-/* Takes a whole record off RECORDS, and returns its length. */
+/* Takes a record off RECORDS, and returns its length. */
 static size_t
 take_record(struct dump_writer *w, struct slice *records)
 {
-	const size_t len = record_len(*records);
 	struct dump_head head;
 	struct slice key, value;
+	size_t len;
 
-	ASSERT(len <= records->len);
+	ASSERT(needed_len(*records) <= records->len);
 	memcpy(&head, records->ptr, sizeof(head));
 	key = slice_of(records->ptr + sizeof(head), head.key_len);
 	value = slice_of(key.ptr + key.len, (size_t)head.value_len);
-	slice_advance(records, len);
+	len = sizeof(head) + key.len + value.len;
+	slice_advance(records, MIN(len, records->len));
 	if (head.kind != KIND_LEAD && head.kind != KIND_PART)
 		put_key(w, &head, key);
 	switch ((enum dump_kind)head.kind) {
 	case KIND_STRING:
 		put_string(w, value);
-		break;
-	case KIND_PINNED:
-		put_pinned(w, value);
 		break;
 	case KIND_STUB:
 		put_stub(w, value);
@@ -387,15 +367,14 @@ take_scratch(struct dump_writer *w, bool is_complete)
 
 		note(w, scratch_read(scratch, w->taken, MIN(wanted, size - w->taken), &w->input));
 		rest = buffer_bytes(&w->input);
-		while (w->error == 0 && record_len(rest) <= rest.len)
+		while (w->error == 0 && needed_len(rest) <= rest.len)
 			w->taken += take_record(w, &rest);
-		wanted = MAX(record_len(rest), BLOCK_BYTES);
+		wanted = MAX(needed_len(rest), BLOCK_BYTES);
 		if (w->incomplete == 0)
 			scratch_release(scratch, w->taken);
 	}
 }
 
-/* Even after an error, the whole batch is taken, because it may have pins. */
 static enum moment_step
 scan(struct dump_writer *w)
 {
@@ -403,15 +382,15 @@ scan(struct dump_writer *w)
 	enum moment_step step = MOMENT_MORE;
 
 	store_thread_resume();
-	for (unsigned i = 0;
-	     i < BATCH_STEPS && step == MOMENT_MORE && r->batch.len < BLOCK_BYTES && !r->has_pins;
+	for (unsigned i = 0; i < BATCH_STEPS && step == MOMENT_MORE && r->batch.len < BLOCK_BYTES;
 	     i++)
 		step = dump_records_step(r, w->moment);
 	store_thread_pause();
 	for (struct slice rest = buffer_bytes(&r->batch); rest.len > 0;)
 		(void)take_record(w, &rest);
 	r->batch.len = 0;
-	r->has_pins = false;
+	if (r->batch.capacity > 4 * BLOCK_BYTES && !r->batch.failed)
+		buffer_fini(&r->batch);
 	return step;
 }
 
