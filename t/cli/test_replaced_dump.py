@@ -3,7 +3,9 @@
 Each story is a row of the table in server/main/redis_data/README.md. The key "k" shows the source: a dump has its own name
 there, and the journal has "journal"."""
 
+import contextlib
 import os
+import random
 import shutil
 import subprocess
 import sys
@@ -14,13 +16,13 @@ import unittest.mock
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "lib"))
+import expected_skips  # noqa: E402
 import testlib  # noqa: E402
-from forms import full_test  # noqa: E402
+from forms import full_test, sized  # noqa: E402
 from resp import Error, Resp  # noqa: E402
 
 LIBRARY = "#!lua name=lib\nredis.register_function('seven', function() return 7 end)"
 DOUBT = "keeping the journal, and not loading"
-FENCE = "journal-0999999999.log"
 
 
 def rdb(value, *more):
@@ -248,6 +250,131 @@ class Replaced(Volume):
         self.use("changed")
         self.dump.write_bytes(rdb("old"))
         self.expect("old", "was replaced while")
+
+    def tar(self, *words):
+        subprocess.run(["tar", "-C", self.volume, "-f", self.top / "archive", *words], check=False, stderr=subprocess.DEVNULL)
+
+    def test_a_restored_journal_wins_over_the_dump(self):
+        self.start()
+        self.write("saved")
+        self.assertEqual(self.call("SAVE"), "OK")
+        self.write()
+        self.tar("-c", "ringcache", "dump.rdb")
+        for emptied, names in ([], []), ([self.volume], []), ([self.own], ["ringcache"]), ([], ["ringcache"]):
+            self.write("later")
+            self.stop()
+            for directory in emptied:
+                shutil.rmtree(directory)
+                directory.mkdir()
+            self.next_tick()
+            self.tar("-x", *names)
+            self.expect("journal", DOUBT if names else None)
+
+    def test_without_a_journal(self):
+        off = "--save", ""
+        self.dump.write_bytes(rdb("original"))
+        for value, message in ("original", "next start is empty"), (None, "deleted keys would return"):
+            self.expect(value, message, *off)
+            self.stop()
+        self.start(*off)
+        self.assertEqual([self.call("SET", "k", "saved"), self.call("SAVE")], ["OK", "OK"])
+        for end in self.kill, self.stop:
+            self.assertEqual(self.call("DEL", "k"), 1)
+            end()
+            self.expect("saved", "keys that were deleted since then return", *off)
+        self.stop()
+        self.expect("saved", "loaded Redis' data")
+        self.write()
+        self.stop()
+        self.expect("journal", "each start loads", *off)
+        self.assertEqual([self.call("SET", "k", "newest"), self.call("SAVE")], ["OK", "OK"])
+        self.stop()
+        self.expect("newest", "the last run had no journal", asides=1)
+
+    def test_random_events(self):
+        """Only a file with other content that comes during a stop counts."""
+        chance = random.Random(int(os.environ.get("SEED", 1)))
+        backups, loads, story = {rdb("original"): "original"}, 0, []
+        self.dump.write_bytes(rdb("original"))
+        self.start()
+        for step in range(sized(8, 150)):
+            events = {name for name in ("save", "tamper", "kill", "copy", "delete", "replace", "fail") if chance.randrange(3) == 0}
+            story.append(events)
+            if "save" in events:
+                self.write(f"saved{step}")
+                self.assertEqual(self.call("SAVE"), "OK")
+                backups[self.dump.read_bytes()] = f"saved{step}"
+            if "tamper" in events:
+                self.dump.write_bytes(rdb(f"tampered{step}"))
+                self.next_tick()
+            self.write(value := f"written{step}")
+            (self.kill if "kill" in events else self.stop)()
+            self.next_tick()
+            if "copy" in events:
+                source = self.volume
+                shutil.copytree(source, self.use(f"volume{step}"), copy_function=chance.choice([shutil.copy, shutil.copy2]))
+                shutil.rmtree(source)
+            present = self.dump.read_bytes() if self.dump.exists() else None
+            is_torn = {"kill", "copy"} <= events
+            if "fail" in events and not is_torn:
+                self.dump.write_bytes(b"REDIS0009")
+                self.refused("move the file away")
+                events.add("delete")
+            if "delete" in events:
+                self.dump.unlink(missing_ok=True)
+            if "replace" in events and (others := [content for content in backups if content != present]) and not {"kill", "tamper"} <= events:
+                self.dump.write_bytes(content := chance.choice(others))
+                value, loads = (value, loads) if is_torn else (backups[content], loads + 1)
+            with self.subTest(story=story[-3:]):
+                self.expect(value, "loaded", asides=loads)
+
+    @full_test
+    def test_a_crash_at_each_change_of_a_file(self):
+        """The server loads a replaced file, saves, and stops, until gdb kills it at its Nth rename, deletion or sync."""
+        if testlib.is_sanitized() or expected_skips.lacks_ptrace():
+            return
+        self.start()
+        self.write()
+        self.assertEqual(self.call("FUNCTION", "LOAD", LIBRARY), b"lib")
+        self.stop()
+        template = self.volume
+        for count in range(0, 1000, 2):
+            shutil.copytree(template, self.use(f"volume{count}"))
+            self.dump.write_bytes(rdb("old"))
+            said, values = self.crash(count)
+            was_loading = (self.own / "journal-0999999999.log").exists()
+            if was_loading and count % 4 == 0:
+                self.dump.unlink()
+                self.expect("journal", "putting the journal back", asides=0)
+                self.assertEqual(self.call("FCALL", "seven", 0), 7)
+            else:
+                self.start()
+                self.assertIn(self.call("GET", "k"), values, self.server.output())
+                self.assertEqual(len(self.asides()), 1, self.server.output())
+            self.kill()
+            shutil.rmtree(self.volume)
+            if "exited normally" in said:
+                return self.assertGreater(count, 40)
+        self.fail("the server never got to its end")
+
+    def crash(self, count):
+        """Returns the output, and the values that the key may have."""
+        commands = "handle SIGINT SIGPIPE nostop noprint pass", "catch syscall renameat unlinkat fsync", f"ignore 1 {count}", "run", "kill"
+        values, log = [b"old"], self.top / "log"
+
+        def debug(*words, program):
+            return subprocess.Popen(["gdb", "-nx", "-batch", "--readnever", *(word for command in commands for word in ("-ex", command)),
+                                     "-ex", "quit", "--args", program, *words], stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+
+        with open(log, "w") as output, self.launch(debug, []) as gdb:
+            testlib.wait_for(lambda: gdb.poll() is not None or "started release" in log.read_text(), "the start")
+            with contextlib.suppress(OSError, EOFError):
+                for value in "saved", "later":
+                    values.append(value.encode())
+                    self.write(value)
+                    del values[:-1]
+                    self.call("SAVE" if value == "saved" else "SHUTDOWN")
+        return log.read_text(), values
 
 
 if __name__ == "__main__":
