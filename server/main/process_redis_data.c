@@ -166,35 +166,19 @@ locate_rdb(struct process *p)
 		memcpy(p->stale_rdb, path, strlen(path) + 1);
 }
 
-/* False if memory is out. */
-static bool
-make_record(struct process *p, const char *directory)
-{
-	const struct settings *s = &p->settings;
-
-	if (!p->configuration.arguments.is_redis_server || s->peers != NULL || s->join != NULL ||
-	    s->check_config)
-		return true;
-	p->dump_record = dump_record_new(directory, p->stale_rdb, s->data_dir != NULL);
-	return p->dump_record != NULL;
-}
-
 int
 check_redis_data(struct process *p)
 {
 	const struct settings *s = &p->settings;
+	const bool is_as_redis =
+	    p->configuration.arguments.is_redis_server && s->peers == NULL && s->join == NULL;
 	struct redis_load l = {0};
 	int status;
 
 	if (!own_directory(p, l.directory))
 		return 0;
 	locate_rdb(p);
-	if (!make_record(p, l.directory)) {
-		log_error("out of memory");
-		return EX_OSERR;
-	}
-	if (!p->configuration.arguments.is_redis_server || !s->rdb_file || s->peers != NULL ||
-	    s->join != NULL)
+	if (!is_as_redis || !s->rdb_file)
 		stale_rdb_warn(p->stale_rdb, "unlike in Redis, BGSAVE");
 	redis_choose(
 	    &l.file, p->configuration.redis_data, settings_replace_redis(s) ? s->data_dir : NULL);
@@ -202,17 +186,18 @@ check_redis_data(struct process *p)
 	    l.file.path[0] != '\0' && !s->ignore_redis_data && is_first_start(s, l.directory);
 	if (l.is_first && (status = check_loadable(p, l.file.path)) != 0)
 		return status;
-	if (!l.is_first && p->dump_record == NULL) {
-		warn_of_files(p, &l);
-		return 0;
-	}
 	if (l.is_first)
 		warn_of_other(p, &l.file);
-	if (s->check_config) {
+	else if (!is_as_redis)
+		warn_of_files(p, &l);
+	if (l.is_first && s->check_config)
 		log_notice("the first start will load Redis' data from %s", l.file.path);
+	if (s->check_config || (!l.is_first && !is_as_redis))
 		return 0;
-	}
-	if ((p->redis_load = malloc(sizeof(l))) == NULL) {
+	if (is_as_redis)
+		p->dump_record = dump_record_new(l.directory, p->stale_rdb, s->data_dir != NULL);
+	if ((is_as_redis && p->dump_record == NULL) ||
+	    (p->redis_load = malloc(sizeof(l))) == NULL) {
 		log_error("out of memory");
 		return EX_OSERR;
 	}

@@ -6,6 +6,7 @@ there, and the journal has "journal"."""
 import contextlib
 import os
 import random
+import resource
 import shutil
 import subprocess
 import sys
@@ -98,8 +99,8 @@ class Volume(unittest.TestCase):
         if asides is not None:
             self.assertEqual(len(self.asides()), asides)
 
-    def refused(self, pattern, *options):
-        status, said = self.launch(testlib.run, options)
+    def refused(self, pattern, *options, **more):
+        status, said = self.launch(testlib.run, options, **more)
         self.assertEqual(status, 78, said)
         self.assertRegex(said, f"(?s){pattern}")
 
@@ -151,6 +152,9 @@ class Replaced(Volume):
             self.dump.write_bytes(content)
             self.refused("refusing to start.*move the file away", {"journal_retain": "1h"})
             self.assertEqual(self.files(), before)
+        self.refused("journal cannot be written.*move the file away", "--maxmemory", "64mb",
+                     preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, 1 << 20)))
+        self.assertEqual(self.files(), before)
         self.dump.unlink()
         self.expect("journal", None, asides=0)
 
@@ -208,6 +212,11 @@ class Replaced(Volume):
         (self.own / "use-rdb").touch()
         self.expect("old", "because of the file use-rdb", asides=1)
         self.assertFalse((self.own / "use-rdb").exists())
+
+    def test_with_dumps_turned_off(self):
+        self.run_once(self.stop, {"rdb_file": "no"})
+        self.dump.write_bytes(rdb("old"))
+        self.expect("old", "was replaced while", {"rdb_file": "no"})
 
     def test_other_settings(self):
         self.run_once(self.stop)
