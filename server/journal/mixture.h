@@ -54,15 +54,21 @@ bool mixture_separate(struct journal *j, uint32_t *first_needed, char error[JOUR
 #define MIXTURE_FENCE_NUMBER 999999999u
 #define MIXTURE_FENCE_NAME   "journal-0999999999.log"
 
-/* For a file that replaces the log. DIRECTORY is a descriptor, whose lock the caller holds. The first
- * names a new subdirectory. The second moves the log, its history and the functions there, and the
- * third moves them back, however many have arrived. Those two return 0 or an errno. */
+/* These serve a file that replaces the log. DIRECTORY is a descriptor, whose lock the caller holds.
+ * An int result is 0 or an errno. */
+
+/* Chooses the NAME of a new subdirectory. */
 void mixture_name_aside(int directory, char name[JOURNAL_RESTORE_SIZE]);
-int mixture_set_aside(int directory, const char *name);
+
+/* Moves the log, its history and the functions there. The next log begins above *HIGHEST. */
+int mixture_set_aside(int directory, const char *name, uint32_t *highest);
+
+/* Moves back the files that have arrived there. */
 int mixture_put_back(int directory, const char *name);
 
-/* Deletes the files that mixture_set_aside would move. Returns 0 or an errno. */
-int mixture_delete_log(int directory);
+/* Deletes the files that mixture_set_aside would move. EEXIST, and nothing is deleted, if there is a
+ * segment up to HIGHEST, which an operator has put back. */
+int mixture_delete_log(int directory, uint32_t highest);
 
 /* The next two take the lock for a moment, and find nothing in a directory that a server is using. */
 

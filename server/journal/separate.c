@@ -594,7 +594,7 @@ delete_file(int directory, const char *name)
 	if (errno != EISDIR ||
 	    (inner = openat(directory, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)) < 0)
 		return errno;
-	error = mixture_delete_log(inner);
+	error = mixture_delete_log(inner, 0);
 	(void)close(inner);
 	return error != 0 || unlinkat(directory, name, AT_REMOVEDIR) == 0 ? error : errno;
 }
@@ -623,20 +623,20 @@ move_log(int from, int to, uint32_t *highest)
 }
 
 int
-mixture_set_aside(int directory, const char *name)
+mixture_set_aside(int directory, const char *name, uint32_t *highest)
 {
-	uint32_t highest = 0;
 	int aside = -1, error = make_directory(directory, name, &aside);
 
+	*highest = 0;
 	if (error == 0)
-		error = move_log(directory, aside, &highest);
+		error = move_log(directory, aside, highest);
 	if (aside >= 0)
 		(void)close(aside);
 	if (error != 0)
 		return error;
 	/* As after a separation, no number is used twice. */
 	return manifest_write(
-	    &(struct manifest){.last = highest + 1, .files = SIDE_FILES_ALL}, directory);
+	    &(struct manifest){.last = *highest + 1, .files = SIDE_FILES_ALL}, directory);
 }
 
 int
@@ -657,9 +657,20 @@ mixture_put_back(int directory, const char *name)
 }
 
 int
-mixture_delete_log(int directory)
+mixture_delete_log(int directory, uint32_t highest)
 {
-	return move_log(directory, -1, &(uint32_t){0});
+	DIR *dir = journal_disk_open_directory(directory, ".");
+	bool is_mixed = false;
+
+	if (dir == NULL)
+		return errno;
+	for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+		const uint32_t number = journal_disk_number_of(entry->d_name);
+
+		is_mixed |= number > 0 && number <= highest;
+	}
+	(void)closedir(dir);
+	return is_mixed ? EEXIST : move_log(directory, -1, &highest);
 }
 
 /* ---------------------------------------------------------------- without the lock of a server */

@@ -211,6 +211,8 @@ check_redis_data(struct process *p)
 static const char *
 describe_error(int error)
 {
+	if (error == EEXIST)
+		return "files of a journal were put there since. To load them, delete " MIXTURE_FENCE_NAME;
 	if (error == EPROTO)
 		return MIXTURE_FENCE_NAME " is damaged, or from a later release";
 	return error == EWOULDBLOCK ? "another process is using the directory" : strerror(error);

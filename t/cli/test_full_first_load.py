@@ -135,7 +135,8 @@ class Full(Volume):
         filler = strings(b"k", 60000, 1000)
         huge = string(b"string", 16 << 20) + b"\1" + counted(b"list") + b"\x80" + (12000).to_bytes(4, "big") + counted(bytes(1000)) * 12000
         self.dump.write_bytes(rdb(filler, huge))
-        self.log(("SET", "string", bytes(4 << 20)), ("RPUSH", "list", 1), *(("PEXPIREAT", f"k{n}", DISTANT_MS) for n in range(60000)), preamble=rdb(filler, huge))
+        expiries = (("PEXPIREAT", f"k{n}", DISTANT_MS) for n in range(60000))
+        self.log(("SET", "string", bytes(4 << 20)), ("RPUSH", "list", 1), *expiries, preamble=rdb(filler, huge))
         for options in (), AOF:
             with cgroups.Cgroup(64 << 20) as group:
                 self.start(*options, "--maxmemory", "48mb", "--maxmemory-policy", "allkeys-lru", preexec_fn=group.enter)

@@ -23,6 +23,7 @@ from forms import full_test, sized  # noqa: E402
 from resp import Error, Resp  # noqa: E402
 
 LIBRARY = "#!lua name=lib\nredis.register_function('seven', function() return 7 end)"
+FENCE = "journal-0999999999.log"
 DOUBT = "keeping the journal, and not loading"
 
 
@@ -137,7 +138,8 @@ class Replaced(Volume):
         self.conf = [self.top / "redis.conf"]
         self.conf[0].touch()
         self.start()
-        self.assertEqual([self.call("FUNCTION", "LOAD", LIBRARY), self.call("CONFIG", "SET", "timeout", 777), self.call("CONFIG", "REWRITE")], [b"lib", "OK", "OK"])
+        self.assertEqual([self.call("FUNCTION", "LOAD", LIBRARY), self.call("CONFIG", "SET", "timeout", 777), self.call("CONFIG", "REWRITE")],
+                         [b"lib", "OK", "OK"])
         self.stop()
         self.dump.write_bytes(rdb("old"))
         self.expect("old", "was replaced while")
@@ -185,6 +187,18 @@ class Replaced(Volume):
         self.hang_in_the_load()
         self.kill()
         self.expect("journal", "because of --ignore-redis-data", {"ignore_redis_data": "yes"}, asides=1)
+
+    def test_a_journal_that_the_operator_moves_back_after_a_crash(self):
+        self.run_once(self.stop)
+        self.dump.write_bytes(rdb("old"))
+        self.hang_in_the_load()
+        self.kill()
+        self.next_tick()
+        for path in self.asides()[0].iterdir():
+            path.rename(self.own / path.name)
+        self.refused(f"were put there since.*delete {FENCE}")
+        (self.own / FENCE).unlink()
+        self.expect("journal", "the journal was restored too")
 
     def test_a_file_that_changed_while_the_server_ran(self):
         self.start()
@@ -351,7 +365,7 @@ class Replaced(Volume):
             shutil.copytree(template, self.use(f"volume{count}"))
             self.dump.write_bytes(rdb("old"))
             said, values = self.crash(count)
-            was_loading = (self.own / "journal-0999999999.log").exists()
+            was_loading = (self.own / FENCE).exists()
             if was_loading and count % 4 == 0:
                 self.dump.unlink()
                 self.expect("journal", "putting the journal back", asides=0)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/number.h"
 #include "base/replace_file.h"
 #include "server/journal/mixture.h"
 
@@ -18,7 +19,13 @@
 /* The head of a file in format 65535. */
 #define FENCE_HEAD "RINGLOG\n\xff\xff\0\0\n"
 
-/* A fence that has no newline ends with the name of a subdirectory. */
+/* The subdirectory with the replaced journal, and the last segment of that journal. */
+struct replaced_log {
+	char name[JOURNAL_RESTORE_SIZE];
+	uint32_t highest;
+};
+
+/* A text that has no newline is followed by a struct replaced_log, as "NAME HIGHEST". */
 static const char *const lines[] = {[LOAD_UNSAVED] = "unsaved\n",
     [LOAD_DONE] = "done\n",
     [LOAD_BEGUN] =
@@ -53,10 +60,11 @@ read_text(const char *directory, const char *name, char bytes[TEXT_MAX], struct 
 }
 
 static enum load_state
-parse_fence(struct slice text, char name[JOURNAL_RESTORE_SIZE])
+parse_fence(struct slice text, struct replaced_log *log)
 {
 	const struct slice head = SLICE_LITERAL(FENCE_HEAD);
 	enum load_state state = LOAD_MOVING;
+	struct slice name;
 
 	if (text.len < head.len || memcmp(text.ptr, head.ptr, head.len) != 0)
 		return LOAD_UNKNOWN;
@@ -65,21 +73,22 @@ parse_fence(struct slice text, char name[JOURNAL_RESTORE_SIZE])
 		return LOAD_BEGUN;
 	while (state < LOAD_UNKNOWN && !slice_take_prefix(&text, lines[state]))
 		state++;
-	if (!slice_has_prefix(text, JOURNAL_RESTORE_PREFIX) || text.len >= JOURNAL_RESTORE_SIZE ||
-	    memchr(text.ptr, '/', text.len) != NULL)
+	name = slice_take_until(&text, ' ');
+	if (!slice_has_prefix(name, JOURNAL_RESTORE_PREFIX) || name.len >= sizeof(log->name) ||
+	    memchr(name.ptr, '/', name.len) != NULL || !number_parse_u32(text, &log->highest))
 		return LOAD_UNKNOWN;
-	(void)snprintf(name, JOURNAL_RESTORE_SIZE, "%.*s", (int)text.len, text.ptr);
+	(void)snprintf(log->name, sizeof(log->name), "%.*s", (int)name.len, name.ptr);
 	return state;
 }
 
 static enum load_state
-read_state(const char *directory, char name[JOURNAL_RESTORE_SIZE])
+read_state(const char *directory, struct replaced_log *log)
 {
 	char bytes[TEXT_MAX];
 	struct slice text;
 
 	if (read_text(directory, MIXTURE_FENCE_NAME, bytes, &text))
-		return parse_fence(text, name);
+		return parse_fence(text, log);
 	if (!read_text(directory, LOAD_STATE_NAME, bytes, &text))
 		return LOAD_NEVER;
 	return slice_is(text, lines[LOAD_UNSAVED]) ? LOAD_UNSAVED : LOAD_DONE;
@@ -88,29 +97,30 @@ read_state(const char *directory, char name[JOURNAL_RESTORE_SIZE])
 enum load_state
 load_state_read(const char *directory)
 {
-	char name[JOURNAL_RESTORE_SIZE];
-
-	return read_state(directory, name);
+	return read_state(directory, &(struct replaced_log){0});
 }
 
 bool
 load_state_replaces(const char *directory, const char *name)
 {
-	char found[JOURNAL_RESTORE_SIZE];
+	struct replaced_log log;
 
-	return read_state(directory, found) == LOAD_REPLACING && strcmp(found, name) == 0;
+	return read_state(directory, &log) == LOAD_REPLACING && strcmp(log.name, name) == 0;
 }
 
 /* The fence is written under another name, because a part of it would count as a journal. */
 static int
-put_fence(int fd, const char *directory, enum load_state state, const char *name)
+put_fence(int fd, const char *directory, enum load_state state, const struct replaced_log *log)
 {
 	static const char draft[] = LOAD_STATE_NAME ".fence";
 	char path[PATH_MAX], text[TEXT_MAX] = FENCE_HEAD;
 	size_t len = sizeof(FENCE_HEAD) - 1;
 	int error;
 
-	len += (size_t)snprintf(text + len, sizeof(text) - len, "%s%s", lines[state], name);
+	len += (size_t)snprintf(text + len, sizeof(text) - len, "%s", lines[state]);
+	if (log != NULL)
+		len += (size_t)snprintf(
+		    text + len, sizeof(text) - len, "%s %u", log->name, log->highest);
 	ASSERT(len < sizeof(text));
 	if (!path_in(path, directory, draft))
 		return ENAMETOOLONG;
@@ -141,7 +151,7 @@ load_state_write(const char *directory, enum load_state state)
 	if ((fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
 		return errno;
 	if (state == LOAD_BEGUN)
-		error = put_fence(fd, directory, state, "");
+		error = put_fence(fd, directory, state, NULL);
 	else if ((error = replace_file(path, slice_of_string(lines[state]))) == 0)
 		error = remove_file(fd, MIXTURE_FENCE_NAME);
 	(void)close(fd);
@@ -151,49 +161,49 @@ load_state_write(const char *directory, enum load_state state)
 /* ---------------------------------------------------------------- under the journal's lock */
 
 static int
-replace(int fd, const char *directory, char name[JOURNAL_RESTORE_SIZE])
+replace(int fd, const char *directory, struct replaced_log *log)
 {
 	int error;
 
 	/* Another server is between this step and journal_open. */
 	if (load_state_read(directory) >= LOAD_BEGUN)
 		return EWOULDBLOCK;
-	mixture_name_aside(fd, name);
-	if ((error = put_fence(fd, directory, LOAD_MOVING, name)) != 0 ||
-	    (error = mixture_set_aside(fd, name)) != 0)
+	mixture_name_aside(fd, log->name);
+	if ((error = put_fence(fd, directory, LOAD_MOVING, log)) != 0 ||
+	    (error = mixture_set_aside(fd, log->name, &log->highest)) != 0)
 		return error;
-	return put_fence(fd, directory, LOAD_REPLACING, name);
+	return put_fence(fd, directory, LOAD_REPLACING, log);
 }
 
 /* The last holder of the lock may have finished the load just now. */
 static int
-undo(int fd, const char *directory, char name[JOURNAL_RESTORE_SIZE])
+undo(int fd, const char *directory, struct replaced_log *log)
 {
-	const enum load_state state = read_state(directory, name);
+	const enum load_state state = read_state(directory, log);
 	int error = 0;
 
 	if (state < LOAD_BEGUN || state == LOAD_UNKNOWN)
 		return state == LOAD_UNKNOWN ? EPROTO : 0;
 	if (state != LOAD_MOVING)
-		error = mixture_delete_log(fd);
+		error = mixture_delete_log(fd, log->highest);
 	if (error == 0 && state == LOAD_REPLACING)
-		error = put_fence(fd, directory, LOAD_MOVING, name);
+		error = put_fence(fd, directory, LOAD_MOVING, log);
 	if (error == 0)
 		error = state == LOAD_BEGUN ? remove_file(fd, LOAD_STATE_NAME)
-					    : mixture_put_back(fd, name);
+					    : mixture_put_back(fd, log->name);
 	return error != 0 ? error : remove_file(fd, MIXTURE_FENCE_NAME);
 }
 
 static int
-run_locked(int (*step)(int, const char *, char[JOURNAL_RESTORE_SIZE]), const char *directory,
-    char name[JOURNAL_RESTORE_SIZE])
+run_locked(int (*step)(int, const char *, struct replaced_log *), const char *directory,
+    struct replaced_log *log)
 {
 	const int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	int error;
 
 	if (fd < 0)
 		return errno;
-	error = flock(fd, LOCK_EX | LOCK_NB) == 0 ? step(fd, directory, name) : errno;
+	error = flock(fd, LOCK_EX | LOCK_NB) == 0 ? step(fd, directory, log) : errno;
 	(void)close(fd);
 	return error;
 }
@@ -201,13 +211,17 @@ run_locked(int (*step)(int, const char *, char[JOURNAL_RESTORE_SIZE]), const cha
 int
 load_state_replace(const char *directory, char name[JOURNAL_RESTORE_SIZE])
 {
-	return run_locked(replace, directory, name);
+	struct replaced_log log = {0};
+	const int error = run_locked(replace, directory, &log);
+
+	memcpy(name, log.name, sizeof(log.name));
+	return error;
 }
 
 int
 load_state_undo(const char *directory)
 {
-	char name[JOURNAL_RESTORE_SIZE];
-
-	return load_state_read(directory) >= LOAD_BEGUN ? run_locked(undo, directory, name) : 0;
+	if (load_state_read(directory) < LOAD_BEGUN)
+		return 0;
+	return run_locked(undo, directory, &(struct replaced_log){0});
 }

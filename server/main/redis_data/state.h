@@ -46,7 +46,7 @@ int load_state_write(const char *directory, enum load_state state);
 int load_state_replace(const char *directory, char name[JOURNAL_RESTORE_SIZE]);
 
 /* Deletes what an unfinished load has left, puts back the journal that it was to replace, and removes
- * the fence. EPROTO: the state is LOAD_UNKNOWN. */
+ * the fence. EPROTO: the state is LOAD_UNKNOWN. EEXIST: an operator has put back a journal. */
 int load_state_undo(const char *directory);
 
 /* Whether the state is still the one that load_state_replace has reached with NAME. */
