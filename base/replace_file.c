@@ -6,6 +6,7 @@
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 int
@@ -52,4 +53,19 @@ int
 replace_file(const char *path, struct slice bytes)
 {
 	return replace_file_with(path, O_EXCL, bytes);
+}
+
+/* Some file systems lack O_TMPFILE. */
+int
+open_unnamed_file(const char *directory)
+{
+	char path[PATH_MAX + sizeof("/unnamed-XXXXXX")];
+	int fd = open(directory, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+
+	if (fd >= 0)
+		return fd;
+	(void)snprintf(path, sizeof(path), "%s/unnamed-XXXXXX", directory);
+	if ((fd = mkostemp(path, O_CLOEXEC)) >= 0)
+		(void)unlink(path);
+	return fd;
 }

@@ -14,4 +14,7 @@ int replace_file_with(const char *path, int creation, struct slice bytes);
 /* Opens PATH with FLAGS and mode 0600, writes BYTES, and closes it. Returns 0 or an errno. */
 int write_small_file(const char *path, int flags, struct slice bytes, bool sync);
 
+/* Creates a file without a name in DIRECTORY. Returns the descriptor, or -1 with errno. */
+int open_unnamed_file(const char *directory);
+
 #endif

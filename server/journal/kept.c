@@ -49,3 +49,16 @@ journal_is_saving(const struct journal *j)
 	return j != NULL && journal_state(j) <= JOURNAL_BEHIND &&
 	    journal_now(j) < load_relaxed(&j->saving_until);
 }
+
+/* With --journal=keys, only a snapshot has values. */
+bool
+journal_has_values(struct journal *j, uint64_t position)
+{
+	struct journal_stats stats;
+
+	journal_hurry(j);
+	if (journal_keeps_values(j))
+		return journal_has_kept(j, position);
+	journal_stats(j, &stats);
+	return !stats.snapshot_wanted && !stats.snapshot_running;
+}

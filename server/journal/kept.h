@@ -17,6 +17,9 @@ bool journal_keeps_values(const struct journal *j);
 /* The caller has called journal_hurry. This asks for any further sync or snapshot that is needed. */
 bool journal_has_kept(struct journal *j, uint64_t position);
 
+/* The same for any journal. Unless it keeps values, the caller has called journal_snapshot. */
+bool journal_has_values(struct journal *j, uint64_t position);
+
 /* Whether journal_synced waits for the rest of a large value, while the disk keeps syncing its parts.
  * That delay is no fault of the disk. J may be NULL. Any thread. */
 bool journal_is_saving(const struct journal *j);

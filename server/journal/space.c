@@ -25,17 +25,21 @@ space_of_items(struct store *st)
 	return live.bytes + (c.plain_bytes > c.stored_bytes ? c.plain_bytes - c.stored_bytes : 0);
 }
 
-/* A snapshot begins when the log has twice the size of the items (saver.c), and adds them once more.
- * The segments are for the rounding of both, and for the spare. */
+/* A snapshot begins when the log has twice the size of the items and a segment (saver.c), and adds
+ * the items once more. The log grows by whole segments, so it cannot use a smaller rest. */
 uint64_t
 journal_space_needed(struct journal *j)
 {
-	const uint64_t peak = 3 * (space_of_items(j->store) + j->options.segment_size);
-	const uint64_t least = j->options.segment_size;
+	const uint64_t segment = j->options.segment_size;
+	const uint64_t peak = 3 * space_of_items(j->store) + segment;
+	uint64_t needed, available, total;
 	struct journal_stats stats;
 
 	journal_stats(j, &stats);
-	return peak > stats.bytes + least ? peak - stats.bytes : least;
+	needed = peak > stats.bytes + segment ? peak - stats.bytes : segment;
+	if (j->disk->space(j->disk, &available, &total) && available / segment * segment < needed)
+		return available / segment * segment;
+	return needed;
 }
 
 static void

@@ -494,19 +494,6 @@ import(struct process *p)
 	return refuse(p, "ringctl import has failed, as shown above");
 }
 
-/* With --journal=keys, only a snapshot has values. */
-static bool
-is_on_disk(struct journal *j, uint64_t position)
-{
-	struct journal_stats stats;
-
-	journal_hurry(j);
-	if (journal_keeps_values(j))
-		return journal_has_kept(j, position);
-	journal_stats(j, &stats);
-	return !stats.snapshot_wanted && !stats.snapshot_running;
-}
-
 static int
 await_journal(struct process *p)
 {
@@ -515,7 +502,7 @@ await_journal(struct process *p)
 
 	if (!journal_keeps_values(p->journal))
 		journal_snapshot(p->journal);
-	while ((status = look_around(p)) == 0 && !is_on_disk(p->journal, position))
+	while ((status = look_around(p)) == 0 && !journal_has_values(p->journal, position))
 		(void)poll(NULL, 0, SYNC_MS);
 	return status;
 }

@@ -127,8 +127,6 @@ class Arguments(unittest.TestCase):
                 commands = [["CONFIG", "SET", *sum(changes.items(), ())], ["CONFIG", "REWRITE"], ["CONFIG", "REWRITE"],
                             ["CONFIG", "SET", "maxclients", 9], ["SET", "k", "v"]]
                 self.assertEqual(c.pipeline(commands), ["OK"] * len(commands))
-                if value is None:
-                    self.assertIn("Errors trying to SHUTDOWN", c.call("SHUTDOWN", "SAVE"))
                 self.shut_down(server)
             with self.serve(line) as server, Resp(self.port) as c:
                 self.assert_config(c, {**changes, "maxclients": "50"})

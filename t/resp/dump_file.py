@@ -17,6 +17,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import redis_servers  # noqa: E402
+import skips  # noqa: E402
 import testlib  # noqa: E402
 from certificates import Certificates  # noqa: E402
 from forms import full_story, sized  # noqa: E402
@@ -45,7 +46,8 @@ class Ours:
             self.dump.write_bytes(original)
         program = Path(self.temporary.name, name)
         program.symlink_to(testlib.ringcached_path())
-        with testlib.environment_with(**{"RINGCACHE_OPT_" + option.upper(): value for option, value in options.items()}):
+        self.variables = {"RINGCACHE_OPT_" + option.upper(): value for option, value in options.items()}
+        with testlib.environment_with(**self.variables):
             self.server = testlib.Server("--bind", "127.0.0.1", "--port", str(self.port), "--dir", str(self.directory), "--maxmemory", "256mb",
                                          *map(str, arguments), program=str(program), listen=False, user=None, verbose=0)
         self.server.wait_output("Ready to accept")
@@ -61,7 +63,8 @@ class Ours:
         self.temporary.cleanup()
 
     def start(self):
-        self.server.start()
+        with testlib.environment_with(**self.variables):
+            self.server.start()
         self.server.wait_output("Ready to accept")
 
     def ask(self, *words):
@@ -232,6 +235,38 @@ def a_stop_saves_every_confirmed_write():
             assert int(peer.ask("GET", "n")) == confirmed[-1]
 
 
+def a_damaged_journal_does_not_replace_the_dump():
+    with Ours(durable="no") as ours:
+        ours.run(*[("SET", n, bytes(100)) for n in range(2000)])
+        assert ours.server.stop() == 0
+        whole = ours.dump.read_bytes()
+        with open(min(ours.directory.glob("ringcache/journal-*.log")), "r+b") as log:
+            log.seek(50000)
+            log.write(b"damaged!")
+        ours.start()
+        assert ours.run(("DBSIZE",), ("SAVE",), ("SAVE",))[0] < 2000
+        assert (ours.directory / "dump.rdb.replaced").read_bytes() == whole
+
+
+@full_story
+def a_large_key_changes_while_it_is_written():
+    with Ours("--save", "") as ours:
+        for fill_key, edit in (([("RPUSH", "k", *[os.urandom(100) for _ in range(1000)]) for _ in range(500)], ("LSET", "k", 7, "new")),
+                               ([("APPEND", "k", os.urandom(100000)) for _ in range(500)], ("SETRANGE", "k", 7, "new"))):
+            ours.run(("FLUSHALL",), *fill_key, ("SAVE",))
+            expected = ours.dump.read_bytes()
+            with Resp(ours.port) as client:
+                client.call("BGSAVE")
+                with contextlib.suppress(FileNotFoundError, StopIteration):
+                    path = next(ours.directory.glob("temp-*"))
+                    next(True for _ in range(10 ** 6) if path.stat().st_size > 1 << 20)
+                client.call(*edit)
+            ours.wait_saved()
+            assert ours.dump.read_bytes()[64:-8] == expected[64:-8]
+            with peer_with(ours.dump) as peer:
+                assert peer.ask("DBSIZE") == 1
+
+
 def the_option_turns_dumps_off():
     with Ours(rdb_file="no", original=ORIGINAL) as ours:
         ours.run(("SAVE",), ("FLUSHALL",))
@@ -269,7 +304,7 @@ def a_small_disk():
     if "RC_OWN_MOUNTS" not in os.environ:
         command = ["unshare", "--mount", "--propagation", "private"]
         if subprocess.run([*command, "true"], check=False, stderr=subprocess.DEVNULL).returncode:
-            print("skipped: a mount namespace of its own needs root")
+            skips.skip_part("a mount namespace of its own needs root")
         else:
             subprocess.run([*command, sys.executable, __file__, "--only", "a_small_disk"], env={**os.environ, "RC_OWN_MOUNTS": "1"}, check=True)
         return
@@ -300,14 +335,17 @@ def download(ours, *options, status=0):
 
 
 def redis_cli_downloads():
-    users = "--user backup on >pw +sync +replconf --user app on >pw ~* +@all -@dangerous".split()
+    users = "--user backup on >pw +sync --user app on >pw ~* +@all -@dangerous".split()
     with Ours("--save", "", *users) as ours, Resp(ours.port) as stuck:
         path = Path(ours.temporary.name, "copy.rdb")
         ours.run(("SET", "k", "v"), ("SETRANGE", "large", 10 << 20, "x"), ("FUNCTION", "LOAD", LIBRARY))
-        stuck.call("REPLCONF", "rdb-only", 1)
         stuck.send("SYNC")
-        download(ours, "--user", "backup", "--pass", "pw", "--rdb", path)
+        download(ours, "--rdb", path)
         ours.verify(path)
+        with Resp(ours.port) as client:
+            client.call("AUTH", "backup", "pw")
+            client.send("SYNC")
+            assert re.fullmatch(rb"\n*\$%d\r\nREDIS0010.*" % path.stat().st_size, client.file.read(), re.S)
         ours.run(("DEL", "large"))
         path.write_bytes(download(ours, "--rdb", "-").stdout)
         ours.verify(path)
@@ -353,6 +391,7 @@ def main():
     arguments = testlib.arguments_of(__doc__)
     for story in (every_type_as_of_one_moment, transfers_stay_whole_under_load, the_oldest_format, saves_when_redis_would,
                   a_stop_saves_every_confirmed_write, the_option_turns_dumps_off, a_failure_leaves_the_previous_file, a_small_disk,
+                  a_damaged_journal_does_not_replace_the_dump, a_large_key_changes_while_it_is_written,
                   redis_cli_downloads, redis_cli_downloads_over_tls, values_on_flash):
         if testlib.is_selected(story, arguments):
             story()

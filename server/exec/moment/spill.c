@@ -18,6 +18,7 @@
 #include <time.h>
 
 #include "base/lock.h"
+#include "base/replace_file.h"
 #include "server/journal/bell.h"
 
 #define BLOCK_BYTES  ((size_t)64 << 10)
@@ -114,19 +115,11 @@ disk_has_room(const struct spill *s, size_t bytes)
 	return (uint64_t)disk.f_bavail * disk.f_frsize >= reserve + bytes;
 }
 
-/* Some file systems lack O_TMPFILE. */
 static bool
 open_file(struct spill *s)
 {
-	char path[PATH_MAX + sizeof("/backup-XXXXXX")];
-
 	if (s->fd < 0)
-		s->fd = open(s->directory, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-	if (s->fd >= 0)
-		return true;
-	(void)snprintf(path, sizeof(path), "%s/backup-XXXXXX", s->directory);
-	if ((s->fd = mkostemp(path, O_CLOEXEC)) >= 0)
-		(void)unlink(path);
+		s->fd = open_unnamed_file(s->directory);
 	return s->fd >= 0;
 }
 

@@ -280,6 +280,10 @@ write_dumps(struct info *info, struct dumps *dumps)
 		text(info, "rdb_last_bgsave_time_sec", "-1");
 	else
 		number(info, "rdb_last_bgsave_time_sec", load_relaxed(&stats->milliseconds) / 1000);
+	if (is_running)
+		number(info, "rdb_current_bgsave_time_sec", dumps_background_seconds(dumps));
+	else
+		text(info, "rdb_current_bgsave_time_sec", "-1");
 	number(info, "rdb_saves", saves);
 }
 

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/monotonic.h"
 #include "base/number.h"
+#include "base/replace_file.h"
 #include "server/core/barrier.h"
 #include "server/core/clock.h"
 #include "server/exec/moment/fixer.h"
@@ -49,6 +50,7 @@ struct dumps {
 	/* Atomic. */
 	bool is_over, is_cancelled;
 	uint64_t other_changes, saved_changes;
+	uint64_t wanted_at; /* of the save in the background, as monotonic_ms */
 
 	struct lock lock;
 	uint64_t begun GUARDED_BY(lock), fixed GUARDED_BY(lock);
@@ -65,6 +67,7 @@ struct dumps {
 	/* The thread's, as monotonic_ms. */
 	uint64_t saved_at, failed_at;
 	unsigned last_saves;
+	bool has_noted_version;
 
 	/* The worker has these while FIXING is not FIXING_NONE. Its stores release them. */
 	enum fixing fixing; /* atomic */
@@ -198,10 +201,25 @@ fix_moment(struct dumps *d, const bool *is_cancelled)
 	return DUMP_NO_MOMENT;
 }
 
+static void
+note_version(struct dumps *d, enum rdb_version version)
+{
+	if (version < RDB_REDIS_7_4 || d->has_noted_version)
+		return;
+	d->has_noted_version = true;
+	if (version == RDB_VALKEY_9)
+		log_notice(
+		    "hash fields have TTLs, so the dump is for Valkey 9 or later, and Redis cannot load it");
+	else
+		log_notice(
+		    "hash fields have TTLs, so the dump is for Redis 7.4 or later. For Valkey, start this server as valkey-server, or use \"ringctl export --release=valkey\"");
+}
+
 /* ORDER lacks what all dumps share. NUMBER is that of a save, or 0. */
 static int
 write_file(struct dumps *d, struct dump_order order, uint64_t number, uint64_t *size)
 {
+	struct dump_written written = {0};
 	int error;
 
 	order.server = d->server;
@@ -216,7 +234,10 @@ write_file(struct dumps *d, struct dump_order order, uint64_t number, uint64_t *
 		lock_release(&d->lock);
 	}
 	if (error == 0)
-		error = dump_writer_run(d->writer, size);
+		error = dump_writer_run(d->writer, &written);
+	if (error == 0)
+		note_version(d, written.version);
+	*size = written.size;
 	dump_writer_free(&d->writer);
 	store_thread_resume();
 	store_thread_leave();
@@ -224,17 +245,6 @@ write_file(struct dumps *d, struct dump_order order, uint64_t number, uint64_t *
 }
 
 /* ---------------------------------------------------------------- saves */
-
-static bool
-journal_has_all(struct journal *j, uint64_t position)
-{
-	struct journal_stats stats;
-
-	if (journal_keeps_values(j))
-		return journal_has_kept(j, position);
-	journal_stats(j, &stats);
-	return !stats.snapshot_wanted && !stats.snapshot_running;
-}
 
 /* The next start loads the journal and not the dump, so what a save promises must be there too. */
 static void
@@ -245,8 +255,7 @@ await_journal(struct dumps *d)
 
 	if (!journal_keeps_values(j))
 		journal_snapshot(j);
-	journal_hurry(j);
-	while (!journal_has_all(j, position) && journal_state(j) <= JOURNAL_BEHIND &&
+	while (!journal_has_values(j, position) && journal_state(j) <= JOURNAL_BEHIND &&
 	    !load_relaxed(&d->is_cancelled) && monotonic_ms() < deadline)
 		bell_wait(&d->bell, POLL_US);
 }
@@ -356,6 +365,7 @@ request(struct dumps *d, enum dump_cause cause) REQUIRES(d->lock)
 	d->is_wanted = true;
 	if (cause == DUMP_IN_BACKGROUND) {
 		d->is_wanted_in_background = true;
+		store_relaxed(&d->wanted_at, monotonic_ms());
 		store_relaxed(&d->server->dump_stats.is_running, true);
 	} else if (cause == DUMP_AFTER_FLUSH && d->runs_in_background) {
 		store_relaxed(&d->is_cancelled, true);
@@ -379,6 +389,14 @@ bool
 dumps_are_in_background(struct dumps *d)
 {
 	return load_acquire(&d->server->dump_stats.is_running);
+}
+
+uint64_t
+dumps_background_seconds(const struct dumps *d)
+{
+	const uint64_t began = load_relaxed(&d->wanted_at);
+
+	return (monotonic_ms() - began) / 1000;
 }
 
 enum dump_progress
@@ -510,7 +528,7 @@ transfer(struct dumps *d, struct dump_transfer *t)
 		order.directory = getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "/tmp";
 	if (load_relaxed(&t->is_cancelled))
 		t->error = DUMP_CANCELLED;
-	else if ((t->fd = order.fd = dump_file_open_unnamed(order.directory)) < 0)
+	else if ((t->fd = order.fd = open_unnamed_file(order.directory)) < 0)
 		t->error = errno;
 	else
 		t->error = write_file(d, order, 0, &t->size);
@@ -569,6 +587,16 @@ dumps_main(void *dumps)
 	return NULL;
 }
 
+/* After a crash, the journal may have more than the dump. After damage, it may have less. */
+static void
+compare_with_journal(struct dumps *d, const struct journal *j)
+{
+	const struct journal_loaded *loaded = journal_loaded(j);
+
+	d->other_changes = loaded->found && !loaded->clean;
+	d->place.is_precious = !loaded->found || (!loaded->complete && journal_keeps_values(j));
+}
+
 int
 dumps_start(struct server *server, const char *path, struct dump_record *record,
     bool is_called_valkey) NO_LOCK_ANALYSIS
@@ -582,13 +610,12 @@ dumps_start(struct server *server, const char *path, struct dump_record *record,
 	d->alarm.ring = try_to_fix;
 	d->saved_at = monotonic_ms();
 	d->saved_changes = count_changes(d);
-	/* After a crash, the journal may have more than the dump. */
-	if (server->journal != NULL && journal_loaded(server->journal)->found)
-		d->other_changes = !journal_loaded(server->journal)->clean;
 	lock_init(&d->lock, LOCK_PAUSE);
 	STAILQ_INIT(&d->transfers);
 	dump_place_init(&d->place, path, record, is_called_valkey);
 	dump_place_clean(&d->place);
+	if (server->journal != NULL)
+		compare_with_journal(d, server->journal);
 	store_relaxed(&server->dump_stats.saved_at, (uint64_t)clock_wall(server->clock));
 	store_relaxed(&server->dump_stats.is_on, server->settings->rdb_file);
 	if ((error = pthread_create(&d->thread, NULL, dumps_main, d)) != 0) {

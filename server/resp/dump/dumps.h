@@ -67,8 +67,9 @@ enum dump_cause {
 /* Asks for a save whose moment follows this call, and returns its ticket. */
 uint64_t dumps_request(struct dumps *d, enum dump_cause cause);
 
-/* Whether a save in the background is wanted or running. */
+/* Whether a save in the background is wanted or running, and if so for how long. */
 bool dumps_are_in_background(struct dumps *d);
+uint64_t dumps_background_seconds(const struct dumps *d);
 
 enum dump_progress { DUMP_WAITS, DUMP_HAS_MOMENT, DUMP_SAVED, DUMP_FAILED };
 

@@ -3,9 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
+#include <inttypes.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -13,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "base/log.h"
 
 #define KICKS 4u /* in one window */
 
@@ -35,21 +34,6 @@ dump_error_text(int error)
 	}
 }
 
-/* Some file systems lack O_TMPFILE. */
-int
-dump_file_open_unnamed(const char *directory)
-{
-	char path[PATH_MAX + 32];
-	int fd = open(directory, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-
-	if (fd >= 0)
-		return fd;
-	(void)snprintf(path, sizeof(path), "%s/temp-ringcache-XXXXXX", directory);
-	if ((fd = mkostemp(path, O_CLOEXEC)) >= 0)
-		(void)unlink(path);
-	return fd;
-}
-
 void
 dump_file_init(struct dump_file *f, int fd, const struct dump_budget *budget)
 {
@@ -64,11 +48,18 @@ dump_file_check_room(const struct dump_file *f, uint64_t bytes)
 {
 	const uint64_t reserve = load_relaxed(&f->budget->reserve);
 	struct statvfs disk;
+	uint64_t available;
 
 	if (reserve == 0 || !f->is_beside_journal || fstatvfs(f->fd, &disk) != 0 ||
 	    disk.f_blocks == 0)
 		return 0;
-	return (uint64_t)disk.f_bavail * disk.f_frsize >= reserve + bytes ? 0 : DUMP_NO_ROOM;
+	available = (uint64_t)disk.f_bavail * disk.f_frsize;
+	if (available >= reserve + bytes)
+		return 0;
+	log_warn("a dump needs at least %" PRIu64 " more bytes; %" PRIu64
+		 " are free, and the journal may need %" PRIu64,
+	    bytes, available, reserve);
+	return DUMP_NO_ROOM;
 }
 
 /* Starts the writeback of dirty pages, and drops the others. Unlike sync_file_range, this also

@@ -35,9 +35,6 @@ struct dump_file {
 	bool is_beside_journal;
 };
 
-/* Opens a file without a name in DIRECTORY. Returns the descriptor, or -1 with errno. */
-int dump_file_open_unnamed(const char *directory);
-
 /* FD is an empty file, which the caller closes. */
 void dump_file_init(struct dump_file *f, int fd, const struct dump_budget *budget);
 

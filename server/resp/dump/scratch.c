@@ -9,6 +9,7 @@
 
 #include "base/lock.h"
 #include "base/monotonic.h"
+#include "base/replace_file.h"
 #include "server/journal/bell.h"
 #include "server/journal/disk.h"
 
@@ -85,7 +86,7 @@ scratch_main(void *scratch)
 struct scratch *
 scratch_new(const char *directory, const struct dump_budget *budget)
 {
-	const int fd = dump_file_open_unnamed(directory);
+	const int fd = open_unnamed_file(directory);
 	struct scratch *s;
 	int error = ENOMEM;
 

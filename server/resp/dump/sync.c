@@ -1,7 +1,7 @@
 /* server/resp/dump/sync.c: REPLCONF, SYNC and PSYNC, as far as `redis-cli --rdb` needs them.
  *
  * The dump is finished in a file before its first byte is sent. So a slow reader holds disk space,
- * but neither memory nor a moment.
+ * but neither memory nor a moment. No writes follow the dump, so the connection then ends.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -23,7 +23,7 @@
 #define SILENCE_MS  60000u /* Redis' repl-timeout */
 
 /* resp_session.sync_options. */
-enum { ONLY_RDB = 1, ONLY_FUNCTIONS = 2 };
+enum { IS_REPLICA = 1, ONLY_FUNCTIONS = 2 };
 
 struct sync_reply {
 	struct conn_report report; /* the first member */
@@ -95,7 +95,7 @@ send_piece(struct conn *c, struct sync_reply *r)
 	}
 	resp_raw(c, slice_of(bytes, (size_t)n));
 	r->sent += (uint64_t)n;
-	return r->sent < r->transfer->size ? REPORT_MORE : REPORT_DONE;
+	return r->sent < r->transfer->size ? REPORT_MORE : REPORT_CLOSE;
 }
 
 static enum report_result
@@ -164,11 +164,14 @@ resp_exec_sync(const struct resp_call *call)
 {
 	struct conn *c = call->conn;
 	struct dumps *d = dumps_of(c->worker->server);
-	const unsigned options = call->session->sync_options;
+	unsigned options;
 
+	if (call->cmd->op == OP_RESP_PSYNC)
+		call->session->sync_options |= IS_REPLICA;
+	options = call->session->sync_options;
 	if (d == NULL)
 		(void)resp_refuse_unknown(call);
-	else if (call->cmd->op == OP_RESP_PSYNC || !(options & ONLY_RDB))
+	else if (options & IS_REPLICA)
 		resp_error(c,
 		    "ERR Ringcache cannot be the primary of a Redis or Valkey replica; to copy its keys, use redis-cli --rdb or ringctl export");
 	else if (!load_relaxed(&c->worker->server->settings->dump_enabled))
@@ -194,9 +197,8 @@ resp_exec_replconf(const struct resp_call *call)
 	for (uint32_t i = 1; i < call->argc; i += 2) {
 		const struct slice value = call->argv[i + 1];
 
-		if (resp_word_is(call->argv[i], "rdb-only")) {
-			options &= (uint8_t)~ONLY_RDB;
-			options |= resp_word_is(value, "1") ? ONLY_RDB : 0;
+		if (resp_word_is(call->argv[i], "listening-port")) {
+			options |= IS_REPLICA;
 		} else if (resp_word_is(call->argv[i], "rdb-filter-only")) {
 			if (!resp_word_is(value, "functions")) {
 				resp_error(call->conn,

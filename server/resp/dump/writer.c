@@ -464,13 +464,13 @@ put_end(struct dump_writer *w)
 }
 
 int
-dump_writer_run(struct dump_writer *w, uint64_t *size)
+dump_writer_run(struct dump_writer *w, struct dump_written *result)
 {
 	put_head(w);
 	if (w->moment != NULL)
 		put_keys(w);
 	put_end(w);
-	*size = w->file.size;
+	*result = (struct dump_written){w->file.size, w->at.version};
 	return w->error;
 }
 

@@ -5,6 +5,7 @@
 #ifndef SERVER_RESP_DUMP_WRITER_H
 #define SERVER_RESP_DUMP_WRITER_H
 
+#include "proto/resp/rdb_file.h"
 #include "server/core/worker.h"
 
 /* The first aux field of our files. */
@@ -29,7 +30,12 @@ void dump_writer_free(struct dump_writer **writer);
  * waits. False if the store has too many moments. */
 bool dump_writer_fix(struct dump_writer *writer, struct worker *w);
 
-/* Writes and syncs the whole file, and sets *SIZE. Returns 0 or an error. */
-int dump_writer_run(struct dump_writer *writer, uint64_t *size);
+struct dump_written {
+	uint64_t size;
+	enum rdb_version version;
+};
+
+/* Writes and syncs the whole file. Returns 0 or an error. */
+int dump_writer_run(struct dump_writer *writer, struct dump_written *result);
 
 #endif
