@@ -116,12 +116,18 @@ update(struct replay *r, unsigned db, const struct step *step)
 	if (!r->is_log && known.has_fields && step->field_count > 0)
 		guard_fields(r, db, step);
 	pipeline_add(&r->pipeline, db, step->argv, step->argc, CHECK_NOTHING);
+	for (uint32_t i = 0; i < keys.count; i++)
+		if (use_of(step, i) != USE_WRITES)
+			pipeline_add_key(&r->pipeline, db,
+			    step->argv[resp_keys_index(row, keys, i)], use_of(step, i));
+	/* A destination comes last, because it may also be a source that has a deadline. */
 	for (uint32_t i = 0; i < keys.count; i++) {
 		const struct slice key = step->argv[resp_keys_index(row, keys, i)];
 
-		pipeline_add_key(&r->pipeline, db, key, use_of(step, i));
-		if (use_of(step, i) == USE_WRITES)
-			set_deadline(r, db, key, (struct deadline){0});
+		if (use_of(step, i) != USE_WRITES)
+			continue;
+		pipeline_add_key(&r->pipeline, db, key, USE_WRITES);
+		set_deadline(r, db, key, (struct deadline){0});
 	}
 	if (keys.count > 1)
 		return;

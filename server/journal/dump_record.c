@@ -237,6 +237,7 @@ struct last_run {
 	struct file_times record;
 	int64_t end; /* of the writes to the record and the journal, and of their arrival */
 	bool has_crashed, is_copied;
+	bool has_new_owner; /* or mode, which renews the change times of all files in any order */
 	bool has_later_journal; /* than the record */
 	const char *doubt;      /* or NULL */
 };
@@ -272,12 +273,18 @@ look_at_journal(const char *directory, struct last_run *run)
 static struct last_run
 find_last_run(const struct dump_record *r)
 {
+	const struct file_times directory = file_times_of(AT_FDCWD, r->directory);
 	struct last_run run = {.record = file_times_of(AT_FDCWD, r->own_path),
 	    .has_crashed = r->entry.flags & IS_RUNNING};
 
 	run.end = MAX(run.record.modified, run.record.born);
 	run.is_copied = (uint64_t)run.record.born != r->entry.born ||
 	    (run.record.born == 0 && run.record.changed != run.record.modified);
+	run.has_new_owner = !run.is_copied && run.record.changed != run.record.modified;
+	run.end = MAX(run.end, directory.born);
+	/* The directory may have been renamed into place. */
+	if (!run.has_new_owner && directory.changed > directory.modified)
+		run.end = MAX(run.end, directory.changed);
 	/* A running server's files are copied one after another, so they need not agree. */
 	if (run.has_crashed && run.is_copied)
 		run.doubt = "the directory is a copy from a server that had not stopped";
@@ -286,8 +293,8 @@ find_last_run(const struct dump_record *r)
 	return run;
 }
 
-/* Only the change time shows a rename, but a change of owner renews it for all files in any order. A
- * stop has recorded the content, so then a file from the same tick of the clock is later too. */
+/* Only the change time shows a rename. A stop has recorded the content, so then the times need to
+ * show less: a file from the same tick of the clock is later too. */
 static bool
 has_come_after(const struct file_times *dump, const struct last_run *run)
 {
@@ -296,9 +303,9 @@ has_come_after(const struct file_times *dump, const struct last_run *run)
 
 	if (created + tick > run->end)
 		return true;
-	if (run->has_crashed && run->record.changed != run->record.modified)
+	if (run->has_crashed && run->has_new_owner)
 		return false;
-	return dump->changed + tick > MAX(run->end, run->record.changed);
+	return dump->changed + tick > run->end;
 }
 
 static struct dump_finding
@@ -308,7 +315,7 @@ judge(struct dump_record *r, const struct sight *s)
 	const struct last_run run = find_last_run(r);
 	/* A save, a copy and a change of owner renew the record's times too. */
 	const bool is_only_touched = !has_times(&r->entry, &s->times) && !is_file(&r->entry.next) &&
-	    !run.is_copied && run.record.changed == run.record.modified;
+	    !run.is_copied && !run.has_new_owner;
 	const bool is_known = adopt(&r->entry, s);
 	const bool is_later = run.doubt == NULL && has_come_after(&s->times, &run);
 
@@ -437,6 +444,12 @@ dump_record_free(struct dump_record **r)
 }
 
 void
+dump_record_disown(struct dump_record *r)
+{
+	r->entry.flags &= ~(uint64_t)IS_OWN;
+}
+
+void
 dump_record_choose(struct dump_record *r)
 {
 	r->entry.flags |= IS_AHEAD;
@@ -467,7 +480,7 @@ look_again(struct dump_record *r)
 	if (s.error == 0)
 		(void)adopt(&r->entry, &s);
 	else
-		r->entry.flags &= ~(uint64_t)IS_OWN;
+		dump_record_disown(r);
 }
 
 void

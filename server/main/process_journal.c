@@ -13,6 +13,7 @@
 #include "base/monotonic.h"
 #include "server/http/http.h"
 #include "server/journal/journal.h"
+#include "server/journal/kept.h"
 #include "server/link/cluster.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
@@ -172,7 +173,7 @@ begin_answering(struct loading *l)
 }
 
 static void
-report_loaded(const struct process *p)
+report_loaded(struct process *p)
 {
 	const struct journal_loaded *loaded = journal_loaded(p->journal);
 
@@ -181,6 +182,8 @@ report_loaded(const struct process *p)
 		    (unsigned long long)loaded->items, p->settings.data_dir,
 		    (double)loaded->milliseconds / 1000,
 		    loaded->clean ? "" : "; the last run did not stop cleanly");
+	if (loaded->found && !loaded->complete && journal_keeps_values(p->journal))
+		offer_dump(p);
 }
 
 int
@@ -201,6 +204,7 @@ load_journal(struct process *p)
 		log_error("%srefusing to start from the journal in %s: %s",
 		    p->settings.durable ? "--durable: " : "", p->settings.data_dir,
 		    journal_refusal(p->journal));
+		offer_dump(p);
 		return EX_CONFIG;
 	}
 	if (result == 0)

@@ -274,6 +274,18 @@ set_journal_aside(struct redis_load *l)
 	return error == 0 ? 0 : EX_CONFIG;
 }
 
+void
+offer_dump(struct process *p)
+{
+	if (p->dump_record == NULL || access(p->stale_rdb, F_OK) != 0)
+		return;
+	dump_record_disown(p->dump_record);
+	log_warn(
+	    "%s may have keys that the journal lacks. To start from that file, stop the server "
+	    "without a save, and run: touch %s/" REPLACED_USE_RDB,
+	    p->stale_rdb, p->settings.data_dir);
+}
+
 int
 judge_dump(struct process *p)
 {
@@ -301,9 +313,10 @@ judge_dump(struct process *p)
 	}
 	if (l->is_first)
 		return 0;
-	if (verdict == REPLACED_NOTHING &&
-	    (l->file.is_aof ? l->file.path[0] != '\0'
-			    : !c.has_journal || journal_look_for(l->directory) == JOURNAL_ABSENT))
+	if (c.has_journal && !l->file.is_aof && journal_look_for(l->directory) == JOURNAL_ABSENT)
+		offer_dump(p);
+	else if (verdict == REPLACED_NOTHING &&
+	    (l->file.is_aof ? l->file.path[0] != '\0' : !c.has_journal))
 		warn_of_files(p, l);
 	end_redis_load(p);
 	return 0;
@@ -564,8 +577,14 @@ load_redis_data(struct process *p)
 int
 start_dump_record(struct process *p)
 {
-	const int error = p->dump_record != NULL ? dump_record_start(p->dump_record) : 0;
+	char directory[PATH_MAX];
+	int error;
 
+	if (p->dump_record == NULL || !own_directory(p, directory))
+		return 0;
+	if (!replaced_forget_choice(directory))
+		return EX_CONFIG;
+	error = dump_record_start(p->dump_record);
 	if (error != 0 && p->journal != NULL)
 		log_warn("cannot write %s/" DUMP_RECORD_NAME ": %s", p->settings.data_dir,
 		    strerror(error));

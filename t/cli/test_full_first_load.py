@@ -96,6 +96,15 @@ class Full(Volume):
         with Resp(self.port) as client:
             self.assertEqual(set(client.pipeline([("LLEN", n) for n in range(1000, 10000)])), {0, 2})
 
+    def test_a_destination_that_is_also_an_evicted_source(self):
+        def expiring(*words):
+            return [command for n in range(200) for command in ([word or f"set{n}" for word in words], ("PEXPIREAT", f"set{n}", DISTANT_MS))]
+
+        fillers = [("SET", n, bytes(1000), "PXAT", DISTANT_MS + 1) for n in range(10000)]
+        self.log(*expiring("SADD", None, bytes(1000)), *fillers, ("SADD", "more", 1), *expiring("SUNIONSTORE", None, None, "more"))
+        self.start(*AOF, *policy("volatile-ttl"))
+        self.assertEqual({self.call("SCARD", f"set{n}") for n in range(200)} - {2}, {0})
+
     @full_test
     def test_a_flush_ends_the_losses(self):
         self.log(*self.lists(10000), ("FLUSHALL",), *self.lists(1000))

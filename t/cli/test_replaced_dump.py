@@ -227,6 +227,44 @@ class Replaced(Volume):
         self.expect("old", "because of the file use-rdb", asides=1)
         self.assertFalse((self.own / "use-rdb").exists())
 
+    def test_the_choice_counts_until_a_start_succeeds(self):
+        self.own.mkdir()
+        self.dump.write_bytes(rdb("large", *((b"%d" % n, bytes(1 << 16)) for n in range(100))))
+        for _ in range(2):
+            (self.own / "use-rdb").touch()
+            self.refused("skipped", "--maxmemory", "4mb")
+            self.expect("large", "loaded Redis' data")
+            self.write()
+            self.kill()
+            self.assertFalse((self.own / "use-rdb").exists())
+
+    def test_a_journal_that_is_renamed_into_place(self):
+        self.run_once(self.stop)
+        shutil.copytree(self.own, self.top / "backup")
+        self.start()
+        self.write("later")
+        self.stop()
+        shutil.rmtree(self.own)
+        self.next_tick()
+        (self.top / "backup").rename(self.own)
+        self.expect("journal", DOUBT)
+
+    def test_a_change_of_mode_after_a_restore(self):
+        (self.top / "old").write_bytes(rdb("old"))
+        self.run_once(self.stop)
+        (self.top / "old").rename(self.dump)
+        self.next_tick()
+        subprocess.run(["chmod", "-R", "g+r", self.own], check=True)
+        self.expect("old", "was replaced while")
+
+    def test_a_damaged_journal_beside_a_whole_dump(self):
+        self.run_once(self.stop)
+        for path in self.own.glob("journal-*"):
+            os.truncate(path, 100)
+        self.refused("refusing to start from the journal.*touch .*use-rdb")
+        (self.own / "use-rdb").touch()
+        self.expect("journal", "because of the file use-rdb", asides=1)
+
     def test_with_dumps_turned_off(self):
         self.run_once(self.stop, {"rdb_file": "no"})
         self.dump.write_bytes(rdb("old"))
@@ -299,7 +337,9 @@ class Replaced(Volume):
         for value, message in ("original", "next start is empty"), (None, "deleted keys would return"):
             self.expect(value, message, *off)
             self.stop()
-        self.start(*off)
+        self.next_tick()
+        self.dump.write_bytes(rdb("original"))
+        self.expect("original", "each start loads", *off)
         self.assertEqual([self.call("SET", "k", "saved"), self.call("SAVE")], ["OK", "OK"])
         for end in self.kill, self.stop:
             self.assertEqual(self.call("DEL", "k"), 1)
@@ -309,7 +349,7 @@ class Replaced(Volume):
         self.expect("saved", "loaded Redis' data")
         self.write()
         self.stop()
-        self.expect("journal", "each start loads", *off)
+        self.expect("journal", "(?s)each start loads.*the journal in .* may be newer", *off)
         self.assertEqual([self.call("SET", "k", "newest"), self.call("SAVE")], ["OK", "OK"])
         self.stop()
         self.expect("newest", "the last run had no journal", asides=1)

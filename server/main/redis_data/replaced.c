@@ -1,20 +1,37 @@
 /* server/main/redis_data/replaced.c: see replaced.h. */
 #include "server/main/redis_data/replaced.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/replace_file.h"
+#include "server/journal/peek.h"
 
 static bool
-take_choice(const char *directory)
+has_choice(const char *directory, char path[PATH_MAX])
+{
+	return snprintf(path, PATH_MAX, "%s/" REPLACED_USE_RDB, directory) < PATH_MAX &&
+	    access(path, F_OK) == 0;
+}
+
+bool
+replaced_forget_choice(const char *directory)
 {
 	char path[PATH_MAX];
 
-	return snprintf(path, sizeof(path), "%s/" REPLACED_USE_RDB, directory) < PATH_MAX &&
-	    unlink(path) == 0;
+	if (!has_choice(directory, path))
+		return true;
+	if (unlink(path) != 0) {
+		log_error("cannot delete %s: %s", path, strerror(errno));
+		return false;
+	}
+	(void)write_small_file(directory, O_RDONLY | O_DIRECTORY, SLICE_LITERAL(""), true);
+	return true;
 }
 
 /* Returns why the journal wins over a file that may be meant to replace it, or NULL. */
@@ -65,6 +82,11 @@ judge_without_journal(const struct replaced_case *c, bool is_chosen)
 	log_warn("persistence is off, so each start loads %s, as in Redis. The file is from %s: "
 		 "later writes are lost, and keys that were deleted since then return",
 	    c->path, time);
+	if (journal_look_for(c->directory) == JOURNAL_FOUND)
+		log_warn(
+		    "the journal in %s may be newer. To use it, turn persistence on before the next "
+		    "SAVE, after which the file replaces it",
+		    c->directory);
 	return is_chosen ? REPLACED_CHOSEN : REPLACED_AGAIN;
 }
 
@@ -83,8 +105,9 @@ enum replaced_verdict
 replaced_judge(const struct replaced_case *c)
 {
 	const enum dump_change change = c->found.change;
-	const bool differs = change == DUMP_REPLACED || change == DUMP_DOUBTFUL;
-	const bool is_forced = take_choice(c->directory);
+	const bool differs = change == DUMP_REPLACED || change == DUMP_DOUBTFUL ||
+	    (change == DUMP_REWRITTEN && !c->has_journal);
+	const bool is_forced = has_choice(c->directory, (char[PATH_MAX]){""});
 
 	if (change == DUMP_UNREADABLE) {
 		log_warn("not loading %s, which cannot be read: %s", c->path, c->found.reason);

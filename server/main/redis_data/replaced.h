@@ -24,7 +24,10 @@ enum replaced_verdict {
 	REPLACED_CHOSEN,  /* the operator has put it there to be loaded */
 };
 
-/* Logs the verdict, and deletes REPLACED_USE_RDB, which counts for one start. */
+/* Logs the verdict. */
 enum replaced_verdict replaced_judge(const struct replaced_case *c);
+
+/* Deletes REPLACED_USE_RDB, which counts until a start succeeds. False after logging an error. */
+bool replaced_forget_choice(const char *directory);
 
 #endif
