@@ -164,11 +164,10 @@ container_free(struct container **c)
 static void
 bound_tables(const struct container *c) REQUIRES(c->lock)
 {
-	const uint64_t all = needed(c);
-	const uint64_t usual =
-	    peak_memory_steady(&c->first, c->limit) - peak_memory_steady(&c->first, 0);
+	const uint64_t all = needed(c), memory = c->now.memory;
 
-	store_room_set(c->store, all <= c->now.memory ? usual + (c->now.memory - all) : 0);
+	store_room_set(
+	    c->store, all <= memory ? peak_memory_room(&c->first, c->limit, memory - all) : 0);
 }
 
 void

@@ -110,29 +110,46 @@ peak_memory_ceiling(const struct settings *s, uint64_t memory)
 
 /* ---------------------------------------------------------------- the limit that fits */
 
-/* The kernel's tables and sockets, dirty pages, and clients' buffers. */
+/* The margin is for the kernel's tables and sockets, dirty pages, and clients' buffers. A write
+ * reserve is rarely in use, so it can stand in for that. */
 #define MARGIN_PART  32u
 #define MARGIN_LEAST (4 * MIB)
+
+/* A small container has no room for tables that may never grow. If they do grow, they take this much
+ * from the items (store_room_set). */
+#define TABLES_UNPLANNED (4 * MIB)
 
 #define LIMIT_LEAST (8 * MIB)
 
 static uint64_t
-full_size(const struct settings *s, uint64_t sized_for, uint64_t limit, bool has_reserve)
+full_size(const struct settings *s, uint64_t sized_for, uint64_t limit, uint64_t items)
 {
 	struct settings trial = *s;
 
 	trial.memory_limit = MAX(limit, sized_for);
 	trial.replication_backlog = settings_backlog(&trial);
-	return peak_memory_steady(&trial, limit) +
-	    (has_reserve ? write_reserve_size_for(limit) : 0);
+	return peak_memory_steady(&trial, items);
 }
 
 uint64_t
 peak_memory_needed(const struct settings *s, uint64_t sized_for, uint64_t limit, bool has_reserve)
 {
-	const uint64_t bytes = full_size(s, sized_for, limit, has_reserve);
+	const uint64_t bytes = full_size(s, sized_for, limit, limit);
+	const uint64_t tables = bytes - limit - full_size(s, sized_for, limit, 0);
+	const bool is_preallocated = s->memory_file != NULL || s->large_pages;
+	uint64_t margin = MAX(bytes / MARGIN_PART, MARGIN_LEAST);
 
-	return bytes + MAX(bytes / MARGIN_PART, MARGIN_LEAST);
+	if (has_reserve)
+		margin = MAX(margin, write_reserve_size_for(limit));
+	return bytes + margin - (is_preallocated ? 0 : MIN(tables, TABLES_UNPLANNED));
+}
+
+uint64_t
+peak_memory_room(const struct settings *s, uint64_t limit, uint64_t spare)
+{
+	const uint64_t tables = peak_memory_steady(s, limit) - limit - peak_memory_steady(s, 0);
+
+	return limit + tables - MIN(tables, TABLES_UNPLANNED) + spare;
 }
 
 uint64_t
@@ -156,7 +173,9 @@ share_of_machine(const struct settings *s, uint64_t memory)
 	const uint64_t most = (uint64_t)settings_row(SETTING_memory_limit)->max;
 	uint64_t limit = LIMIT_LEAST, step = MIB;
 
-	while (limit < most && full_size(s, 0, limit + step, true) <= memory - memory / 4) {
+	while (limit < most &&
+	    full_size(s, 0, limit + step, limit + step) + write_reserve_size_for(limit + step) <=
+		memory - memory / 4) {
 		limit += step;
 		if (limit == 16 * step)
 			step *= 2;

@@ -33,7 +33,11 @@ uint64_t peak_memory_ceiling(const struct settings *s, uint64_t memory);
 uint64_t peak_memory_needed(
     const struct settings *s, uint64_t sized_for, uint64_t limit, bool has_reserve);
 
-/* The inverse: the largest limit that fits MEMORY, in whole MiB, but at least 8 MiB. */
+/* What the items and their tables may take in a container that has SPARE bytes more than needed. */
+uint64_t peak_memory_room(const struct settings *s, uint64_t limit, uint64_t spare);
+
+/* The inverse of peak_memory_needed: the largest limit that fits MEMORY, in whole MiB, but at
+ * least 8 MiB. */
 uint64_t peak_memory_largest(
     const struct settings *s, uint64_t sized_for, uint64_t memory, bool has_reserve);
 

@@ -229,8 +229,8 @@ def memory_stays_full_without_writes(page):
 
 @full_story
 def one_queue_reaches_the_maximum_size(page):
-    """One key may take half of the ceiling, which is never below -m."""
-    for options, cause in ((["--placement=single", "--eviction=noeviction", "--memory-ceiling=1"], "key_full"), (QUEUE, "memory_full")):
+    """Only a pool that does not evict lets one key take all memory."""
+    for options, cause in ((["--placement=single"], "key_full"), (QUEUE, "memory_full")):
         with cluster_of(3, *options) as cluster:
             def is_refused():
                 return isinstance(call(third, "RPUSH", "queue", *[b"x" * 20000] * 10), Error)

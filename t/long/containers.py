@@ -34,12 +34,12 @@ def cache_options(box, share=100 / 128):
     return "--maxmemory", "%dmb" % (box.megabytes * share), "--maxmemory-policy", "allkeys-lru"
 
 
-def fill(box, shape, share):
+def fill(box, shape, share, first=0):
     """Sends SHARE of the container's size, all of which must be accepted. Returns a sample of the batches."""
     count = shape.batches_in(int(box.megabytes * MIB * share))
-    _, error = shape.write(box.port, range(count))
+    _, error = shape.write(box.port, range(first, first + count))
     assert error is None, error
-    return range(0, count, count // 100 + 1)
+    return range(first, first + count, count // 100 + 1)
 
 
 def save_with_peer(box, shape, share, *options):
@@ -71,7 +71,7 @@ def full_cache(box, shape):
     if not box.is_peer:
         assert box.ask("CONFIG", "SET", "maxmemory", box.megabytes * MIB) == "OK"
         box.server.wait_output("lowered maxmemory")
-        fill(box, shape, 1.2)
+        sample = fill(box, shape, 1.2, sample.stop)
     assert int(box.info("evicted_keys")) > 0 and shape.count_intact(box.port, sample) > 0
     keys = box.ask("DBSIZE")
     box.stop()
@@ -81,7 +81,7 @@ def full_cache(box, shape):
 
 
 def no_maxmemory(box, shape):
-    """The kernel tells a real server that it is full."""
+    """The kernel tells a real server that it is full. The manual promises less for values of a few bytes."""
     with Box(box.megabytes, redis_servers.program(), may_be_killed=True) as peer:
         held, error = shape.write(peer.start().port, range(shape.batches_in(3 * box.megabytes * MIB)))
         assert error == "gone" and peer.group.oom_kills() > 0, error
@@ -91,7 +91,7 @@ def no_maxmemory(box, shape):
         time.sleep(1.5)  # the journal is synced once a second
         end()
         assert box.start().ask("DBSIZE") == keys
-    assert keys >= 0.8 * held, "%d keys, and the peer %d" % (keys, held)
+    assert keys >= (0.7 if shape.name == "tiny" else 0.8) * held, "%d keys, and the peer %d" % (keys, held)
     return "%d keys, %.0f %% of the peer's" % (keys, 100 * keys / held)
 
 
@@ -151,9 +151,9 @@ def backup_job(box, shape):
 
 def backup_of_full_cache(box, shape):
     """The dump, its page cache and the writes of that time all need memory."""
-    fill(box.start(*cache_options(box, 1)), shape, 1.2)
+    sample = fill(box.start(*cache_options(box, 1)), shape, 1.2)
     assert not isinstance(box.ask("BGSAVE"), Error)
-    fill(box, shape, 0.5)
+    fill(box, shape, 0.5, sample.stop)
     testlib.wait_for(lambda: box.info("rdb_bgsave_in_progress") == "0", "the end of the save")
     assert box.info("rdb_last_bgsave_status") == "ok" and box.dump.exists()
 
