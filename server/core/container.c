@@ -19,6 +19,7 @@
  * is copied. The least budgets fit the margin of peak_memory_needed. */
 #define BUDGET_PART  4u
 #define BUDGET_LEAST MIB
+#define LIMIT_PART   128u
 
 /* All that decides the limit in effect. */
 struct situation {
@@ -269,11 +270,24 @@ container_stats(struct container *c)
 
 /* ---------------------------------------------------------------- the budgets */
 
+static uint64_t
+budget_of_container(const struct store *st)
+{
+	const uint64_t in_margin = MAX(BUDGET_LEAST, store_limit(st) / LIMIT_PART);
+
+	return in_margin + store_room_left(st) / BUDGET_PART;
+}
+
 bool
 container_has_budget(const struct store *st, uint64_t held)
 {
 	if (likely(held < BUDGET_LEAST))
 		return true;
-	return held < peak_memory_budget(store_limit(st)) &&
-	    held - BUDGET_LEAST < store_room_left(st) / BUDGET_PART;
+	return held < peak_memory_budget(store_limit(st)) && held < budget_of_container(st);
+}
+
+bool
+container_holds_reply(const struct store *st, uint64_t bytes)
+{
+	return likely(bytes < BUDGET_LEAST) || bytes / 2 < budget_of_container(st);
 }

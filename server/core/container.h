@@ -56,4 +56,7 @@ struct container_stats container_stats(struct container *c);
  * it is at most a part of the memory that ST has left, so it shrinks as the store fills. */
 bool container_has_budget(const struct store *st, uint64_t held);
 
+/* One reply may overdraw a budget by any size, but only if the container has room for its copies. */
+bool container_holds_reply(const struct store *st, uint64_t bytes);
+
 #endif

@@ -57,6 +57,8 @@ txn_share_grow_reply(struct txn_share *share, struct server *server, size_t n)
 		if (txn_budget_is_overdrawn(server))
 			return false;
 	}
+	if (unlikely(n > TXN_SHARE_FREE) && !container_holds_reply(server->store, n))
+		return false;
 	txn_share_overdraw(share, server, n);
 	return true;
 }
