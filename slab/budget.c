@@ -19,7 +19,7 @@
 /* The allowance is at least this fraction of the limit, which is enough for items of 150 bytes. */
 #define ALLOWANCE_SHARE 12u
 
-#define CHARGE_SHARE  4u /* at most one page in this many is charged */
+#define CHARGE_SHARE  4u /* at most one page in this many is charged, or half in a container */
 #define RELEASE_SLICE 4u /* pages released per call */
 
 /* khugepaged gives memory back to a released page that shares a huge page with one in use. So the
@@ -63,7 +63,7 @@ pages_due(const struct store *st) REQUIRES(st->pages_lock)
 	const size_t extra = limit / 100 * EXTRA_PERCENT, tables = tables_bytes(st);
 	size_t allowance = limit / ALLOWANCE_SHARE, due;
 	const uint32_t held = pages_protected(st);
-	uint32_t most = st->pages_limit / CHARGE_SHARE;
+	uint32_t most = st->pages_limit / (st->room != 0 ? 2 : CHARGE_SHARE);
 
 	if (extra > allowance + st->options.process_overhead)
 		allowance = extra - st->options.process_overhead;
@@ -85,14 +85,15 @@ pages_due(const struct store *st) REQUIRES(st->pages_lock)
 	return due < most ? (uint32_t)due : most;
 }
 
-bool
-budget_maintenance(struct store *st)
+/* Returns the new charge. */
+static uint32_t
+update_charge(struct store *st)
 {
 	uint32_t due;
 
 	/* A memory file and preallocated memory are taken in full at the start. */
 	if (st->options.process_overhead == 0 || st->memory_fd >= 0 || st->options.preallocate)
-		return false;
+		return 0;
 	lock_take(&st->pages_lock);
 	due = pages_due(st);
 	if (due < st->pages_charged)
@@ -106,18 +107,29 @@ budget_maintenance(struct store *st)
 		st->free_released = 0;
 	}
 	lock_release(&st->pages_lock);
+	return due;
+}
+
+bool
+budget_maintenance(struct store *st)
+{
+	const uint32_t due = update_charge(st);
+
 	for (unsigned i = 0; i < RELEASE_SLICE; i++)
 		if (due == 0 || !page_pool_trim(st))
 			return false;
 	return true;
 }
 
+/* A new limit has no charge, and clients would take its pages before the next maintenance. */
 void
 store_room_set(struct store *st, uint64_t bytes)
 {
 	lock_take(&st->pages_lock);
 	store_relaxed(&st->room, bytes);
 	lock_release(&st->pages_lock);
+	if (bytes != 0)
+		(void)update_charge(st);
 }
 
 /* A free page keeps its memory, unless it lies above the limit. */

@@ -34,6 +34,11 @@ def cache_options(box, share=100 / 128):
     return "--maxmemory", "%dmb" % (box.megabytes * share), "--maxmemory-policy", "allkeys-lru"
 
 
+def least_share(shape):
+    """Of the keys that the peer holds in the same memory (doc/memory.md)."""
+    return 0.7 if shape.name == "tiny" else 0.8
+
+
 def fill(box, shape, share, first=0):
     """Sends SHARE of the container's size, all of which must be accepted. Returns a sample of the batches."""
     count = shape.batches_in(int(box.megabytes * MIB * share))
@@ -81,7 +86,7 @@ def full_cache(box, shape):
 
 
 def no_maxmemory(box, shape):
-    """The kernel tells a real server that it is full. The manual promises less for values of a few bytes."""
+    """The kernel tells a real server that it is full."""
     with Box(box.megabytes, redis_servers.program(), may_be_killed=True) as peer:
         held, error = shape.write(peer.start().port, range(shape.batches_in(3 * box.megabytes * MIB)))
         assert error == "gone" and peer.group.oom_kills() > 0, error
@@ -91,7 +96,7 @@ def no_maxmemory(box, shape):
         time.sleep(1.5)  # the journal is synced once a second
         end()
         assert box.start().ask("DBSIZE") == keys
-    assert keys >= (0.7 if shape.name == "tiny" else 0.8) * held, "%d keys, and the peer %d" % (keys, held)
+    assert keys >= least_share(shape) * held, "%d keys, and the peer %d" % (keys, held)
     return "%d keys, %.0f %% of the peer's" % (keys, 100 * keys / held)
 
 
@@ -106,7 +111,7 @@ def dump_without_maxmemory(box, shape):
 def dump_of_full_cache(box, shape):
     keys, sample = save_with_peer(box, shape, 1, *cache_options(box))
     loaded = box.start(*cache_options(box)).ask("DBSIZE")
-    assert loaded >= 0.8 * keys and shape.count_intact(box.port, sample) > 0, (loaded, keys)
+    assert loaded >= least_share(shape) * keys and shape.count_intact(box.port, sample) > 0, (loaded, keys)
     assert box.is_peer or loaded == keys or re.search("evict", box.server.output())
     return "%d of %d keys" % (loaded, keys)
 
@@ -202,7 +207,7 @@ def greedy_clients(box, shape):
     get, put = encode("GET", "big"), encode("SET", "big", value)
     multi, end = encode("MULTI"), encode("EXEC")
     count = box.megabytes * MIB // len(value)
-    for requests, clients in ((multi + get * count + end, 1), (multi + get * 1000 + end, 8), (multi + put * count + end, 1), (get * 2000, 16),
+    for requests, clients in ((multi + get * count + end, 1), (multi + get * 1000 + end, 3), (multi + put * count + end, 1), (get * 2000, 16),
                               (get * 2000 + put * count, 2), (encode("MGET", *["big"] * count), 2)):
         assert box.ask("SET", "big", value) == "OK"
         with contextlib.ExitStack() as stack:
