@@ -220,19 +220,13 @@ find_parameter(struct slice name)
 	return PARAMETER_COUNT;
 }
 
-static bool
-can_save(const struct server *server)
-{
-	return server->settings->data_dir != NULL || dumps_saving(server) != NULL;
-}
-
 /* The result may lie in TEXT, and ends with a NUL. */
 static struct slice
 tuning_of(const struct conn *c, unsigned id, char text[VALUE_MAX])
 {
 	const struct redis_tuning_row *row = redis_tuning_row(id);
 	const struct redis_tuning_value value = config_tuning_get(c->worker->server, id);
-	const bool is_void = row->kind == TUNING_SAVE && !can_save(c->worker->server);
+	const bool is_void = row->kind == TUNING_SAVE && !resp_can_save(c->worker->server);
 	struct redis_limits limits = {0};
 
 	if (row->kind == TUNING_LIMITS) {
@@ -530,7 +524,7 @@ parse_tuning(const struct conn *c, unsigned id, struct slice text, struct config
 	*value = config_tuning_get(c->worker->server, id);
 	if (!redis_tuning_parse(id, text, value, changes->why))
 		return changes->why;
-	if (row->kind == TUNING_SAVE && text.len > 0 && !can_save(c->worker->server))
+	if (row->kind == TUNING_SAVE && text.len > 0 && !resp_can_save(c->worker->server))
 		return "this server saves no keys: restart it with --save or --data-dir";
 	return row->kind == TUNING_LIMITS ? redis_limits_parse(&changes->limits, text) : NULL;
 }

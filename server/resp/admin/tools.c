@@ -63,6 +63,12 @@ resp_random_digits(char *text, size_t n)
 	return true;
 }
 
+bool
+resp_can_save(const struct server *server)
+{
+	return server->settings->data_dir != NULL || dumps_saving(server) != NULL;
+}
+
 uint64_t
 resp_last_save(const struct server *server)
 {

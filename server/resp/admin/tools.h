@@ -39,6 +39,9 @@ void resp_note_untracked(struct conn *c);
 /* Unix time of the last snapshot, or of the start of the process. */
 uint64_t resp_last_save(const struct server *server);
 
+/* Whether the directive "save" has a meaning: there is a journal, or dump.rdb is written. */
+bool resp_can_save(const struct server *server);
+
 /* Redis' name for the eviction policy that is nearest to the server's. */
 const char *resp_eviction_policy(const struct server *server);
 const char *resp_eviction_name(enum store_eviction eviction);

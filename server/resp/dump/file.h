@@ -4,6 +4,7 @@
 #ifndef SERVER_RESP_DUMP_FILE_H
 #define SERVER_RESP_DUMP_FILE_H
 
+#include <stdint.h>
 #include <sys/types.h>
 
 #include "base/slice.h"

@@ -34,7 +34,7 @@ free_slot(struct dump_parts *p)
 		if (oldest == NULL || part->used_at < oldest->used_at)
 			oldest = part;
 	}
-	ASSERT(oldest != NULL);
+	ASSERT(oldest != NULL && oldest != p->has_key && oldest != p->has_value);
 	return oldest;
 }
 
