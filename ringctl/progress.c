@@ -16,6 +16,7 @@
 #define TERMINAL_PERIOD 200u
 #define LOG_PERIOD      5000u
 #define LINE_BYTES      200u
+#define CHECK_SHARE     0.2 /* of the time that the import of a file takes, roughly */
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t ended = PTHREAD_COND_INITIALIZER;
@@ -27,6 +28,7 @@ static struct display {
 	bool has_thread, running, on_terminal, drawn;
 	uint64_t began;          /* monotonic_ms */
 	uint64_t done[2], total; /* DONE by enum progress_unit */
+	uint64_t size;           /* the first part of TOTAL; a check may read its file twice */
 	enum progress_unit unit;
 } display;
 
@@ -138,11 +140,18 @@ erase(void)
 static void
 report(void)
 {
+	const uint64_t done = display.done[PROGRESS_BYTES];
+	double share;
+
 	if (reported_label == NULL || display.unit != PROGRESS_BYTES)
 		return;
+	share = done < display.total ? (double)done / (double)display.total : 1;
+	if (strcmp(display.label, reported_label) == 0)
+		share = 1 - (1 - share) * (1 - CHECK_SHARE);
+	else
+		share *= CHECK_SHARE;
 	(void)fprintf(stderr, "progress %" PRIu64 " %" PRIu64 "\n",
-	    strcmp(display.label, reported_label) == 0 ? display.done[PROGRESS_BYTES] : 0,
-	    display.total);
+	    (uint64_t)(share * (double)display.size), display.size);
 }
 
 static void *
@@ -213,6 +222,8 @@ progress_expect(enum progress_unit unit, uint64_t amount)
 {
 	(void)pthread_mutex_lock(&lock);
 	display.unit = unit;
+	if (display.total == 0)
+		display.size = amount;
 	display.total += amount;
 	report();
 	(void)pthread_mutex_unlock(&lock);

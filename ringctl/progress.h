@@ -17,8 +17,8 @@ void progress_begin(const char *label);
 void progress_end(void);
 
 /* Call this before any display. Those that count bytes then also print "progress DONE TOTAL" several
- * times a second, for the server that has started this process. DONE is 0 unless their label is
- * LABEL, which must stay valid. */
+ * times a second, for the server that has started this process. The display with LABEL, which must
+ * stay valid, continues the count of the check before it. */
 void progress_report_to_parent(const char *label);
 
 /* Any thread may call the following functions. */
