@@ -178,7 +178,11 @@ begin_loading(struct process *p)
 	int status;
 
 	p->server.load_gate = &p->load_gate;
-	if (!answers_while_loading(p) || !has_slow_start(p) || !make_stand_in(p))
+	if (!answers_while_loading(p))
+		return 0;
+	/* A backup job takes any change of LASTSAVE for a save, so the load must not cause one. */
+	p->server.dump_stats.saved_at = realtime_ms() / 1000;
+	if (!has_slow_start(p) || !make_stand_in(p))
 		return 0;
 	if ((status = serve_stand_in(p)) != 0)
 		cancel_loading(p);

@@ -7,6 +7,7 @@
 #include "base/monotonic.h"
 #include "server/command/outcome.h"
 #include "server/core/clock.h"
+#include "server/core/load_gate.h"
 #include "server/core/stale_rdb.h"
 #include "server/link/cluster.h"
 #include "server/replicate/replicate.h"
@@ -74,7 +75,7 @@ resp_last_save(const struct server *server)
 {
 	struct journal_stats journal = {0};
 
-	if (dumps_saving(server) != NULL)
+	if (dumps_saving(server) != NULL || load_gate_is_closed(server))
 		return load_relaxed(&server->dump_stats.saved_at);
 	if (server->journal != NULL)
 		journal_stats(server->journal, &journal);

@@ -15,7 +15,6 @@
 #include "base/number.h"
 #include "base/replace_file.h"
 #include "server/core/barrier.h"
-#include "server/core/clock.h"
 #include "server/exec/moment/fixer.h"
 #include "server/exec/pause.h"
 #include "server/journal/bell.h"
@@ -299,7 +298,7 @@ report(struct dumps *d, int error, uint64_t size, uint64_t began)
 	store_relaxed(&d->saved_changes, d->changes);
 	store_relaxed(&stats->bytes, size);
 	(void)add_relaxed(&stats->saves, 1);
-	store_relaxed(&stats->saved_at, (uint64_t)clock_wall(d->server->clock));
+	store_relaxed(&stats->saved_at, realtime_ms() / 1000);
 	log_notice("DB saved on disk: %s, %" PRIu64 " bytes in %" PRIu64 " ms", d->place.path, size,
 	    now - began);
 }
@@ -616,7 +615,6 @@ dumps_start(struct server *server, const char *path, struct dump_record *record,
 	dump_place_clean(&d->place);
 	if (server->journal != NULL)
 		compare_with_journal(d, server->journal);
-	store_relaxed(&server->dump_stats.saved_at, (uint64_t)clock_wall(server->clock));
 	store_relaxed(&server->dump_stats.is_on, server->settings->rdb_file);
 	if ((error = pthread_create(&d->thread, NULL, dumps_main, d)) != 0) {
 		lock_fini(&d->lock);
