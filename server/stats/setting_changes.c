@@ -7,6 +7,7 @@
 
 #include "base/lock.h"
 #include "server/core/actions.h"
+#include "server/core/load_gate.h"
 #include "server/settings/settings.h"
 #include "server/stats/stats.h"
 #include "slab/quota/quota_table.h"
@@ -59,6 +60,9 @@ setting_changes_note(const struct server *server, struct slice user)
 {
 	char buffer[QUOTA_TABLE_TEXT_SIZE];
 
+	/* The settings are not final yet, and commands can change only a password. */
+	if (load_gate_is_closed(server))
+		return;
 	lock_take(&lock);
 	for (unsigned id = 0; id < SETTING_COUNT; id++)
 		if (settings_row(id)->name != NULL && !settings_is_action(id) && id != SETTING_pool)

@@ -10,6 +10,7 @@ import ssl
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
@@ -125,6 +126,18 @@ class Stories:
         with self.start().wait_output("Ready to accept connections"):
             self.assertEqual(self.connect().call("GET", "late"), b"1")
 
+    def test_a_load_delays_no_password_and_feigns_no_flush_or_save(self):
+        with self.loading() as server:
+            client = self.connect()
+            saved_at = client.call("LASTSAVE")
+            self.assertEqual(client.pipeline([("CONFIG", "SET", "requirepass", "pw"), ("FLUSHALL",), ("BGSAVE",)]), ["OK", LOADING, LOADING])
+            self.assertRegex(self.connect().call("PING"), "^NOAUTH")
+            testlib.wait_for(lambda: time.time() > saved_at + 1, "the next second")
+            self.finish(server)
+            self.assertEqual(self.logged_in().pipeline([("LASTSAVE",), ("DBSIZE",), ("CONFIG", "RESETSTAT")]), [saved_at, KEYS, "OK"])
+            server.wait_output("resetstat")
+            self.assertNotRegex(server.output(), "flushall|bgsave")
+
     def test_shutdown_runs_no_waiting_write_and_loses_nothing(self):
         with self.loading() as server:
             memcached, client = self.connect(), self.connect()
@@ -215,12 +228,12 @@ class Rdb(Base, Stories):
         records = b"".join(b"\0" + string(b"k%d" % n) + string(VALUE) for n in range(KEYS))
         (self.directory / "dump.rdb").write_bytes(b"REDIS0009" + records + b"\xff" + bytes(8))
 
-    def loading(self, *words):
+    def loading(self, *words, redirection=""):
         """Its ringctl waits before and after the import."""
         self.write_file()
         ringctl = self.directory / "bin" / "ringctl"
         ringctl.write_text('#!/bin/sh\nawait() { for _ in $(seq 6000); do [ -e "$1" ] && return; sleep 0.01; done; exit 1; }\n'
-                           f'await begin\n"{testlib.ringctl_path()}" "$@" || exit\nawait end\n')
+                           f'await begin\n"{testlib.ringctl_path()}" "$@" {redirection} || exit\nawait end\n')
         ringctl.chmod(0o755)
         return self.start(*words)
 
@@ -233,6 +246,16 @@ class Rdb(Base, Stories):
 
     def stopped(self, server):
         return server.wait()
+
+    @full_test
+    def test_the_check_of_the_file_counts_as_progress(self):
+        with self.loading(redirection="2>reports") as server:
+            (size,) = [path.stat().st_size for pattern in ("*.rdb", "*.aof") for path in self.directory.glob(pattern)]
+            self.finish(server)
+        reports = [line.split()[1:] for line in (self.directory / "reports").read_text().splitlines() if line.startswith("progress ")]
+        self.assertEqual({int(total) for _, total in reports}, {size})
+        done = [int(report[0]) for report in reports]
+        self.assertTrue(done[0] == 0 and done[-1] == size and any(abs(part - size / 5) < 100 for part in done), done)
 
 
 @full_test

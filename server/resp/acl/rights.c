@@ -6,6 +6,7 @@
 #include "server/core/logins.h"
 #include "server/resp/acl/acl.h"
 #include "server/resp/acl/renames.h"
+#include "server/resp/admin/admin.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan/multi.h"
@@ -193,9 +194,11 @@ resp_audit(const struct resp_call *call)
 	const struct conn *c = call->conn;
 	const struct server *server = c->worker->server;
 
-	if ((call->row->flags & CMD_ADMIN) && !is_malformed_flushall(call))
+	if ((call->row->flags & CMD_ADMIN) && !is_malformed_flushall(call) &&
+	    !resp_gets_loading(call))
 		authorize_note_admin(c, call->cmd, call->row->name, *flushed_prefix(call));
-	if (likely(server->audited == NULL) || call->key == NULL || command_has_waited(c))
+	if (likely(server->audited == NULL) || call->key == NULL || command_has_waited(c) ||
+	    resp_gets_loading(call))
 		return;
 	for (uint32_t i = 0, n = resp_key_count(call); i < n; i++)
 		(void)conn_audit_key(

@@ -52,6 +52,9 @@ bool resp_waits_for_load(struct conn *c, struct command *cmd);
 /* Whether CALL, which has passed all other checks, may run. If not, replies LOADING. */
 bool resp_passes_load_gate(const struct resp_call *call);
 
+/* Whether resp_passes_load_gate is going to refuse CALL. This does not reply. */
+bool resp_gets_loading(const struct resp_call *call);
+
 /* ---------------------------------------------------------------- pause.c */
 
 /* protocol_ops.is_paused. */
