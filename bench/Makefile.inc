@@ -90,5 +90,5 @@ EXTRA_DIST += \
 	bench/slot_client.py bench/slot_clusters.py bench/slot_cost.py \
 	bench/strings \
 	bench/structures \
-	bench/memory bench/sweep.py \
+	bench/memory bench/footprint.py bench/sweep.py \
 	bench/scaling
