@@ -19,6 +19,10 @@
 /* The allowance is at least this fraction of the limit, which is enough for items of 150 bytes. */
 #define ALLOWANCE_SHARE 12u
 
+/* Tight tables are charged up to this fraction of the limit before they get more than the least
+ * allowance. That is enough for items of 50 bytes. */
+#define TIGHT_SHARE 16u
+
 #define CHARGE_SHARE  4u /* at most one page in this many is charged, or half in a container */
 #define RELEASE_SLICE 4u /* pages released per call */
 
@@ -67,6 +71,9 @@ pages_due(const struct store *st) REQUIRES(st->pages_lock)
 
 	if (extra > allowance + st->options.process_overhead)
 		allowance = extra - st->options.process_overhead;
+	if (st->options.tight_tables)
+		allowance = MIN(allowance,
+		    MAX(limit / ALLOWANCE_SHARE, tables - MIN(tables, limit / TIGHT_SHARE)));
 	if (limit < LIMIT_LEAST)
 		allowance = SIZE_MAX;
 	if (st->room != 0)

@@ -2,7 +2,10 @@
  *
  * The index and the ghost table take about 12 bytes per item outside the limit, which is a quarter
  * of the smallest chunk. They have an allowance. Whatever they need beyond it is charged to the
- * limit: classes may hold fewer pages, and the memory of those pages goes back to the system. */
+ * limit: classes may hold fewer pages, and the memory of those pages goes back to the system.
+ *
+ * With store_options.tight_tables, the bound is 1.1 times the limit unless keys and values together
+ * have less than 50 bytes on average. */
 #ifndef SLAB_BUDGET_H
 #define SLAB_BUDGET_H
 

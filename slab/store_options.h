@@ -32,6 +32,7 @@ struct store_options {
 	size_t memory_limit; /* bytes for pages; the index comes on top */
 	/* bytes that the rest of the process takes, see slab/budget.h; 0 = charge nothing */
 	size_t process_overhead;
+	bool tight_tables;    /* see there too */
 	size_t memory_max;    /* bytes that store_limit_set may raise it to; 0 = see there */
 	size_t item_size_max; /* bytes; the largest item: key, value and ITEM_OVERHEAD; 0 = 1 MiB */
 	size_t memory_ceiling; /* bytes; see slab/headroom/memory_ceiling.h. 0 = none */

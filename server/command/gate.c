@@ -38,6 +38,23 @@ pop_awaits_disk(const struct worker *w, enum journal_state state)
 	return state == JOURNAL_OK && w->holds_writes && journal_is_stalled(w->commit.journal);
 }
 
+/* Only a working disk is awaited like this; a fault has a deadline. */
+static bool
+awaits_sync(const struct worker *w, enum journal_state state)
+{
+	return state == JOURNAL_OK && journal_is_crowded(w->commit.journal);
+}
+
+bool
+gate_is_crowded(struct worker *w)
+{
+	if (!DURABLE_OPTION(WRITES_WAIT, w->server->settings) || w->commit.journal == NULL ||
+	    !awaits_sync(w, journal_write_state(w->commit.journal)))
+		return false;
+	(void)commit_position(w); /* the sync wakes W */
+	return true;
+}
+
 bool
 gate_delays(struct worker *w, enum gate_change change, const struct store_key *key)
 {
@@ -46,7 +63,8 @@ gate_delays(struct worker *w, enum gate_change change, const struct store_key *k
 	if (!DURABLE_OPTION(WRITES_WAIT, w->server->settings) || w->commit.journal == NULL)
 		return false;
 	state = journal_write_state(w->commit.journal);
-	if (awaits_disk(w, state) || (change == GATE_POP && pop_awaits_disk(w, state))) {
+	if (awaits_disk(w, state) || awaits_sync(w, state) ||
+	    (change == GATE_POP && pop_awaits_disk(w, state))) {
 		(void)commit_position(w); /* the sync wakes W */
 		return true;
 	}
@@ -61,6 +79,10 @@ gate_delays(struct worker *w, enum gate_change change, const struct store_key *k
 void
 gate_check(struct worker *w)
 {
+	if (!TAILQ_EMPTY(&w->awaits.delayed) && gate_is_crowded(w)) {
+		w->commit.behind_since = 0;
+		return;
+	}
 	if (w->commit.behind_since == 0 ||
 	    !awaits_disk(w, journal_write_state(w->commit.journal)) || w->cluster != NULL)
 		await_end_delays(w);

@@ -31,6 +31,10 @@ enum outcome_kind gate_refusal(
  * (key_wait_delay). Ask this first: gate_refusal reports these faults only after a deadline. */
 bool gate_delays(struct worker *w, enum gate_change change, const struct store_key *key);
 
+/* Whether writes wait for the next sync, so that a long command had better stay in its socket
+ * (await_delay). */
+bool gate_is_crowded(struct worker *w);
+
 /* Has the delayed writes try again: after a sync, or in a cluster at each tick. */
 void gate_check(struct worker *w);
 

@@ -36,7 +36,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/outq.c server/core/outq.h \
 	server/core/outq_edit.c server/core/outq_edit.h \
 	server/core/outq_slot.c \
-	server/core/pool.c server/core/pool.h \
+	server/core/pool.c server/core/pool.h server/core/pool_keep.h \
 	server/core/protected.c server/core/protected.h \
 	server/core/protocol.h \
 	server/core/region_hooks.h \

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "server/core/pool_keep.h"
 
 /* The CPU's own prefetcher serves longer copies. */
 #define PREFETCHED_MAX 2048u
@@ -17,6 +18,15 @@ struct pool_free {
 
 static_assert(
     POOL_SMALLEST << (POOL_CLASSES - 1) == POOL_LARGEST, "the classes end at the largest size");
+
+static size_t kept_bytes = POOL_KEEP;
+
+void
+pool_keep_at_most(size_t bytes)
+{
+	if (bytes < kept_bytes)
+		kept_bytes = bytes;
+}
 
 /* Returns the class of the smallest buffers with WANT bytes, at most POOL_LARGEST. */
 static unsigned
@@ -127,7 +137,7 @@ pool_release(struct pool *pool, char *buffer, size_t capacity)
 		return;
 	}
 	class = pool_class(capacity);
-	if ((pool->free_count[class] + 1) * capacity > POOL_KEEP) {
+	if ((pool->free_count[class] + 1) * capacity > kept_bytes) {
 		free(buffer);
 		return;
 	}

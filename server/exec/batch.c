@@ -274,7 +274,7 @@ refuse(
 static bool
 wait_for(struct conn *c, size_t held, size_t need)
 {
-	if (unlikely(need > POOL_LARGEST) && protocol_of(c)->incomplete != NULL)
+	if (unlikely(need > WORKER_RECEIVE / 2) && protocol_of(c)->incomplete != NULL)
 		need = protocol_of(c)->incomplete(c, held, need);
 	store_relaxed(&c->in.need, (uint32_t)need);
 	return false;

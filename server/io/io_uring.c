@@ -47,13 +47,13 @@
 #include "server/io/coalesce.h"
 #include "server/io/drivers.h"
 #include "server/io/uring_ring.h"
+#include "server/settings/peak_memory.h"
 #include "server/settings/settings.h"
 
 #define ENTRIES 512u
 
 #define SMALL_COUNT 128u
 #define SMALL_SIZE  ((size_t)2 << 10)
-#define LARGE_COUNT 64u
 #define LARGE_SIZE  ((size_t)32 << 10)
 
 /* After so many small receives in a row a connection is one that sends little. */
@@ -415,6 +415,19 @@ judge(struct conn *c, enum uring_group group, size_t n)
 	}
 }
 
+static ALWAYS_INLINE void
+take_input(struct conn *c, enum uring_group group, const char *bytes, size_t n)
+{
+	const struct uring_conn *uc = conn_io(c);
+
+	c->worker->more_input = uc->left;
+	conn_input(c, bytes, n);
+	c->worker->more_input = false;
+	judge(c, group, n);
+	if (unlikely(n == LARGE_SIZE) && c->linked)
+		io_read_link(c);
+}
+
 /* What a receive brought. */
 static void
 take_bytes(struct conn *c, const struct io_uring_cqe *cqe)
@@ -426,16 +439,24 @@ take_bytes(struct conn *c, const struct io_uring_cqe *cqe)
 	size_t n = (size_t)cqe->res;
 
 	uc->left = cqe->flags & IORING_CQE_F_SOCK_NONEMPTY;
-	if (likely(!uc->dying)) {
-		c->worker->more_input = uc->left;
-		conn_input(c, uring_ring_bytes(&loop->ring, group, id), n);
-		c->worker->more_input = false;
-		judge(c, group, n);
-		if (unlikely(n == LARGE_SIZE) && c->linked)
-			io_read_link(c);
-	}
+	if (likely(!uc->dying))
+		take_input(c, group, uring_ring_bytes(&loop->ring, group, id), n);
 	uring_ring_give(&loop->ring, group, id);
 	next_turn(c);
+}
+
+/* Other connections have taken all large buffers. They would be first in the next turn too. */
+static void
+receive_directly(struct conn *c)
+{
+	struct uring_conn *uc = conn_io(c);
+	ssize_t n;
+
+	if (uc->dying || !(conn_want(c) & CONN_WANT_INPUT) ||
+	    (n = recv(c->fd, c->worker->receive, LARGE_SIZE, MSG_DONTWAIT)) <= 0)
+		return;
+	uc->left = (size_t)n == LARGE_SIZE;
+	take_input(c, URING_LARGE, c->worker->receive, (size_t)n);
 }
 
 static void
@@ -449,6 +470,8 @@ on_receive(struct conn *c, const struct io_uring_cqe *cqe)
 		take_bytes(c, cqe);
 		return;
 	}
+	if (cqe->res == -ENOBUFS && uc->once)
+		receive_directly(c);
 	uc->ended = uc->ended || uring_receive_ended(cqe->res);
 	next_turn(c);
 }
@@ -649,9 +672,10 @@ uring_run(struct worker *w)
 static int
 uring_start(struct worker *w)
 {
-	static const struct uring_size sizes[URING_GROUPS] = {
+	const struct uring_size sizes[URING_GROUPS] = {
 	    [URING_SMALL] = {SMALL_COUNT, SMALL_SIZE},
-	    [URING_LARGE] = {LARGE_COUNT, LARGE_SIZE},
+	    [URING_LARGE] = {(unsigned)(peak_memory_receive(w->server->settings) / LARGE_SIZE),
+		LARGE_SIZE},
 	};
 	struct uring_loop *loop = calloc(1, sizeof(*loop));
 	int rc;

@@ -12,8 +12,8 @@
 #define RECEIVES_MAX 8u
 #define READING_US   500u
 
-/* The limit of io_read_rest. A client that begins below it can take as much, so that most requests
- * end in the iteration in which they get a large buffer. */
+/* The limit of io_read_rest. A request that begins below it can take as much, so that most requests
+ * end in the iteration in which they get a large buffer, and few connections hold one. */
 #define REST_MAX ((size_t)512 << 10)
 
 void
@@ -41,7 +41,7 @@ wants_rest(const struct conn *c)
 bool
 io_read_rest(struct conn *c, size_t *taken)
 {
-	const size_t end = *taken + REST_MAX;
+	size_t end = *taken + REST_MAX;
 
 	if (*taken >= REST_MAX)
 		return !wants_rest(c);
@@ -55,6 +55,8 @@ io_read_rest(struct conn *c, size_t *taken)
 			break;
 		*taken += (size_t)n;
 		conn_received(c, (size_t)n);
+		if (c->in.len - c->in.at < CONN_MISSING_MIN) /* the next request begins */
+			end = *taken < REST_MAX ? *taken + REST_MAX : 0;
 	}
 	return true;
 }

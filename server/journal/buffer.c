@@ -6,24 +6,27 @@
 static size_t
 mapped_size(const struct journal_buffer *b)
 {
-	return b->size + BUFFER_RECORD_MAX + 4096;
+	return b->size + BUFFER_RECORD_MAX + 4096 + BUFFER_HUGE_PAGE;
 }
 
 bool
-buffer_init(struct journal_buffer *b, size_t size)
+buffer_init(struct journal_buffer *b, size_t size, size_t step)
 {
+	const bool is_huge = step % BUFFER_HUGE_PAGE == 0;
 	void *bytes;
 
-	ASSERT(size > 0 && (size & (size - 1)) == 0);
-	*b = (struct journal_buffer){.size = size};
+	ASSERT(size > 2 * step && (size & (size - 1)) == 0 && (step & (step - 1)) == 0);
+	*b = (struct journal_buffer){.size = size, .capacity = size - step};
 	bytes =
 	    mmap(NULL, mapped_size(b), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (bytes == MAP_FAILED)
 		return false;
-	b->bytes = bytes;
+	b->mapping = bytes;
+	b->bytes = b->mapping + (-(uintptr_t)bytes & (BUFFER_HUGE_PAGE - 1));
+	(void)madvise(b->bytes, size, is_huge ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
 	/* A page fault under the lock of a stripe would delay other requests. */
-	(void)madvise(bytes, size, MADV_HUGEPAGE);
-	for (size_t at = 0; at < size; at += 4096)
+	b->prefaulted = step != 0 ? step : size;
+	for (size_t at = 0; at < b->prefaulted; at += 4096)
 		store_relaxed(&b->bytes[at], 0);
 	return true;
 }
@@ -32,7 +35,7 @@ void
 journal_buffer_fini(struct journal_buffer *b)
 {
 	if (b->bytes != NULL)
-		(void)munmap(b->bytes, mapped_size(b));
+		(void)munmap(b->mapping, mapped_size(b));
 	b->bytes = NULL;
 }
 
@@ -112,10 +115,30 @@ buffer_peek(const struct journal_buffer *b, size_t most, unsigned *kinds)
 	return slice_of(first, n);
 }
 
+/* Releases the steps that the tail leaves on its way to TAIL, and prefaults the one after the head's.
+ * Before Linux 5.14, the producers fault the pages in. */
+static void
+move_pages(struct journal_buffer *b, uint64_t tail)
+{
+	const uint64_t step = b->size - b->capacity;
+	const uint64_t next = (load_relaxed(&b->head) & -step) + step;
+
+	for (uint64_t at = b->tail & -step; at + step <= tail; at += step)
+		(void)madvise(b->bytes + (at & (b->size - 1)), step, MADV_DONTNEED);
+	if (b->prefaulted > next)
+		return;
+	b->prefaulted = next + step;
+#ifdef MADV_POPULATE_WRITE
+	(void)madvise(b->bytes + (next & (b->size - 1)), step, MADV_POPULATE_WRITE);
+#endif
+}
+
 void
 buffer_take(struct journal_buffer *b, size_t n)
 {
 	memset(b->bytes + (b->tail & (b->size - 1)), 0, n);
+	if (b->capacity < b->size)
+		move_pages(b, b->tail + n);
 	store_release(&b->tail, b->tail + n);
 }
 

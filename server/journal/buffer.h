@@ -5,6 +5,10 @@
  * It zeroes what it has taken and then moves TAIL, also with release order. Both are byte counts
  * that only grow. A record that would wrap continues into spare bytes after the ring instead.
  *
+ * The ring is large for the sake of bursts, and is usually almost empty. A *sparse* ring has memory
+ * only around its records: the consumer prefaults ahead of HEAD, and releases the steps that TAIL
+ * has passed. The capacity is one step below the size, so no producer writes to such a step.
+ *
  * A record that does not fit is dropped. Its thread sets the lowest bit of HEAD, which refuses all
  * later records too, and which puts the loss at a position that no written record reaches. */
 #ifndef SERVER_JOURNAL_BUFFER_H
@@ -19,16 +23,21 @@
 #define BUFFER_SIZE_MAX     ((size_t)128 << 20) /* of any release; a load relies on that */
 #define BUFFER_RECORD_MAX   ((size_t)128 << 10)
 #define BUFFER_PART_MAX     ((size_t)16 << 10)
+#define BUFFER_HUGE_PAGE    ((size_t)2 << 20)
 #define BUFFER_OVERFLOWED   1u
 
 struct journal_buffer {
 	char *bytes;
-	size_t size; /* a power of two */
+	size_t size;     /* a power of two */
+	size_t capacity; /* the highest LIMIT that a producer may pass */
 	_Alignas(64) uint64_t head;
 	_Alignas(64) uint64_t tail;
+	uint64_t prefaulted; /* a position; it belongs to the consumer */
+	char *mapping;
 };
 
-bool buffer_init(struct journal_buffer *b, size_t size);
+/* STEP is 0, or for a sparse ring a power of two from the size of a page on. */
+bool buffer_init(struct journal_buffer *b, size_t size, size_t step);
 void journal_buffer_fini(struct journal_buffer *b);
 
 /* The size that limits the work under a stripe lock, which must not grow with a larger buffer. */

@@ -246,6 +246,7 @@ struct journal {
 	uint32_t omitted_groups; /* see omit.c */
 	struct bell writer_bell, syncer_bell, saver_bell;
 	_Alignas(64) uint64_t safe; /* journal_synced */
+	uint64_t on_disk;           /* synced.position */
 	uint64_t overdue;           /* writes are not admitted while SAFE is below this */
 	struct stall stall;
 	uint64_t saving_until; /* see journal_is_saving */
@@ -315,6 +316,24 @@ static inline uint64_t
 journal_now(const struct journal *j)
 {
 	return j->disk->now_us(j->disk);
+}
+
+/* The bytes that take memory in the buffer, or as dirty pages. */
+static inline uint64_t
+journal_unsynced(const struct journal *j)
+{
+	const uint64_t on_disk = load_acquire(&j->on_disk);
+
+	return load_relaxed(&j->buffer.head) - on_disk;
+}
+
+/* A sync begins after so many bytes at the latest. */
+static inline uint64_t
+journal_sync_bytes(const struct journal *j)
+{
+	const uint64_t quarter = j->options.unsynced_max / 4, most = UINT64_C(4) << 20;
+
+	return j->options.has_sparse_buffer && quarter > most ? most : quarter;
 }
 
 /* A strict journal gives up no item, and has writes refused instead. Where comments in this module

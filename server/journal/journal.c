@@ -31,6 +31,10 @@ choose_sizes(struct journal_options *o)
 	if (o->buffer_size == 0)
 		o->buffer_size = BUFFER_SIZE_DEFAULT;
 	ASSERT(o->buffer_size <= BUFFER_SIZE_MAX);
+	if (o->unsynced_max == 0)
+		o->unsynced_max = UINT64_MAX;
+	if (o->burst_max == 0 || o->burst_max > o->buffer_size / 2)
+		o->burst_max = o->buffer_size / 2;
 	if (o->segment_size == 0)
 		o->segment_size = share < SEGMENT_SIZE_MIN ? SEGMENT_SIZE_MIN
 		    : share > SEGMENT_SIZE_MAX             ? SEGMENT_SIZE_MAX

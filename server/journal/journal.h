@@ -67,6 +67,12 @@ struct journal_options {
 	/* A power of two; 0 selects the default. The load of a durable log must know the size with which
 	 * the log was written, so --durable always has the default. */
 	size_t buffer_size;
+	bool has_sparse_buffer; /* it takes memory only for the records that it holds */
+
+	/* Changes take memory until they are synced: first in the buffer, then in the page cache. The
+	 * journal syncs well below UNSYNCED_MAX bytes, and is crowded above that. Unless it is
+	 * strict, it leaves values out while the buffer holds BURST_MAX bytes. 0 = no limit. */
+	uint64_t unsynced_max, burst_max;
 
 	/* For tests; 0 or NULL selects the default. */
 	uint32_t segment_size;
@@ -193,6 +199,10 @@ enum journal_state journal_state(const struct journal *j);
  * faster than they are saved: no write is confirmed and no snapshot ends until they pause. With
  * --durable --sync=second, it is BEHIND while journal_synced lacks a change from 2 s ago. */
 enum journal_state journal_write_state(const struct journal *j);
+
+/* Whether more than journal_options.unsynced_max bytes are unsynced. That is no fault, and the next
+ * sync ends it. With --durable, writes should wait meanwhile. */
+bool journal_is_crowded(const struct journal *j);
 
 /* Whether the disk of a durable journal has had work for half a second, and has made no progress.
  * After three seconds, journal_write_state is JOURNAL_BEHIND. Any thread. */

@@ -87,7 +87,7 @@ put_deferred(struct journal *j, const struct logfile_record *r, size_t limit)
 void
 large_value_defer(struct journal *j, const struct store_key *key, const struct logfile_record *r)
 {
-	uint64_t end = put_deferred(j, r, j->buffer.size);
+	uint64_t end = put_deferred(j, r, j->buffer.capacity);
 
 	if (end == 0) {
 		buffer_overflow(&j->buffer);

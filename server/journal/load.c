@@ -637,6 +637,15 @@ load(struct load *l)
 		journal_stop_observing(j);
 }
 
+/* Huge pages are much cheaper to fault in, but a sparse ring holds two or three steps. */
+static size_t
+buffer_step(const struct journal_options *o)
+{
+	if (!o->has_sparse_buffer)
+		return 0;
+	return o->memory_limit >= 256 * BUFFER_HUGE_PAGE ? BUFFER_HUGE_PAGE : BUFFER_HUGE_PAGE / 8;
+}
+
 int
 journal_load(struct journal *j, struct store *st, journal_progress *progress, void *context)
 {
@@ -648,7 +657,7 @@ journal_load(struct journal *j, struct store *st, journal_progress *progress, vo
 	j->store = st;
 	replay_init(&l.replay, j, &l.ahead);
 	if (reader_init(&l.scout, j->disk, j->id) && has_reader && has_lookahead &&
-	    buffer_init(&j->buffer, j->options.buffer_size)) {
+	    buffer_init(&j->buffer, j->options.buffer_size, buffer_step(&j->options))) {
 		l.error = 0;
 		load(&l);
 	}

@@ -32,7 +32,7 @@ journal_wake_writer(struct journal *j)
 void
 journal_append(struct journal *j, const struct logfile_record *r)
 {
-	if (unlikely(!buffer_put(&j->buffer, r, j->buffer.size)))
+	if (unlikely(!buffer_put(&j->buffer, r, j->buffer.capacity)))
 		buffer_overflow(&j->buffer);
 	wake_writer(j);
 }
@@ -127,7 +127,7 @@ limit_for(const struct journal *j, size_t bytes)
 	const size_t limit = load_relaxed(&j->put_limit);
 
 	if (journal_is_strict(j))
-		return j->buffer.size;
+		return j->buffer.capacity;
 	return bytes <= SMALL_EDITS ? limit + limit / 2 : limit;
 }
 

@@ -1,16 +1,20 @@
 /* server/journal/prefetch.c: see prefetch.h. */
 #include "server/journal/prefetch.h"
 
-#define AHEAD ((uint64_t)32 << 20)
-#define STEP  ((size_t)128 << 10) /* the kernel may shorten a longer request */
+#include <sys/param.h>
+
+#define AHEAD_MAX  ((uint64_t)32 << 20)
+#define AHEAD_PART 16u /* of the memory limit: the page cache counts against a container */
+#define STEP       ((size_t)128 << 10) /* the kernel may shorten a longer request */
 
 /* Waits until the load is near OFFSET. False if the load is over. */
 static bool
 await_load(struct prefetch *p, uint64_t offset)
 {
+	const uint64_t ahead = MIN(AHEAD_MAX, store_limit(p->journal->store) / AHEAD_PART);
 	uint64_t loaded;
 
-	while ((loaded = load_relaxed(&p->loaded)) != UINT64_MAX && loaded + AHEAD < offset)
+	while ((loaded = load_relaxed(&p->loaded)) != UINT64_MAX && loaded + ahead < offset)
 		bell_wait(&p->bell, SECOND_US);
 	if (loaded != p->prefaulted_at) {
 		p->prefaulted_at = loaded;

@@ -13,11 +13,16 @@ reader_init(struct reader *r, struct journal_disk *disk, uint64_t id)
 	return r->bytes != NULL;
 }
 
+/* Once glibc has freed a mapped block, it takes blocks of that size from the heap, where calloc
+ * touches them. The server's large and mostly unused tables come after the load, so the block
+ * shrinks first. */
 void
 reader_fini(struct reader *r)
 {
+	char *rest = r->bytes != NULL ? realloc(r->bytes, 1) : NULL;
+
 	reader_close(r);
-	free(r->bytes);
+	free(rest != NULL ? rest : r->bytes);
 	r->bytes = NULL;
 }
 

@@ -11,6 +11,7 @@
  * left out. */
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "server/journal/impl.h"
 
@@ -506,6 +507,19 @@ step_snapshot(struct journal *j, const struct orders *o)
 
 /* ---------------------------------------------------------------- the step */
 
+/* A snapshot leaves at least half of the unsynced bytes to the clients, unless they outrun it. */
+static bool
+awaits_sync(const struct journal *j, const struct orders *o)
+{
+	if (o->deferred != NULL || j->settling)
+		return false;
+	if (!load_relaxed(&j->snapshot_is_starved))
+		return journal_unsynced(j) > 2 * journal_sync_bytes(j);
+	/* Only if clients wait at the bound is there sure to be room above it. */
+	return j->options.durable && !j->options.clustered &&
+	    journal_unsynced(j) / 5 * 4 > j->options.unsynced_max;
+}
+
 /* Large values and the snapshot take turns, so that neither starves. */
 bool
 saver_step(struct journal *j)
@@ -527,7 +541,8 @@ saver_step(struct journal *j)
 		begin_snapshot(j, &o);
 		return true;
 	}
-	if (buffer_used(&j->buffer) > j->buffer.size / 4)
+	if (buffer_used(&j->buffer) > MIN(j->buffer.size / 4, j->options.burst_max / 2) ||
+	    awaits_sync(j, &o))
 		return false;
 	if (purges && !is_amid_item(s))
 		omit_purge(j);

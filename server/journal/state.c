@@ -123,7 +123,7 @@ judge(const struct journal *j) REQUIRES(j->lock)
 static size_t
 put_limit_of(const struct journal *j) REQUIRES(j->lock)
 {
-	return j->options.scope == JOURNAL_KEYS || j->lagging ? 0 : j->buffer.size / 2;
+	return j->options.scope == JOURNAL_KEYS || j->lagging ? 0 : j->options.burst_max;
 }
 
 static void
@@ -237,6 +237,12 @@ journal_write_state(const struct journal *j)
 	if (state == JOURNAL_OK && (load_relaxed(&j->owes_too_much) || is_overdue(j)))
 		return JOURNAL_BEHIND;
 	return state;
+}
+
+bool
+journal_is_crowded(const struct journal *j)
+{
+	return journal_unsynced(j) > j->options.unsynced_max;
 }
 
 void

@@ -1,6 +1,7 @@
 /* server/journal/syncer.c: syncs what is written, advances journal_synced, and cleans up after a
  * failure. It alone creates and deletes segments (segments.c). */
 #include <errno.h>
+#include <sys/param.h>
 
 #include "server/journal/impl.h"
 
@@ -10,7 +11,13 @@
 /* While a value is saved, a sync begins at least once a second, and may take as long again. */
 #define SAVING_US (2 * SECOND_US)
 
-/* A sync also comes after half a segment, so that the kernel never has much to write at once. */
+/* A sync also comes after so many bytes, so that the kernel never has much to write at once. */
+static uint64_t
+sync_bytes(const struct journal *j)
+{
+	return MIN(j->options.segment_size / 2, journal_sync_bytes(j));
+}
+
 bool
 syncer_is_due(const struct journal *j, uint64_t now)
 {
@@ -20,7 +27,7 @@ syncer_is_due(const struct journal *j, uint64_t now)
 	if (j->phase != PHASE_RUNNING || written->place < place_of(j->run_base, 0) ||
 	    written->place == synced->place)
 		return false;
-	if (j->sync_now || written->bytes - synced->bytes >= j->options.segment_size / 2)
+	if (j->sync_now || written->bytes - synced->bytes >= sync_bytes(j))
 		return true;
 	if (written->position == synced->position)
 		return false;
@@ -62,7 +69,7 @@ forget_pages(struct journal *j, uint64_t place)
 {
 	struct syncer *s = &j->syncer;
 
-	if (place - s->forgotten < FORGET_BYTES)
+	if (place - s->forgotten < MIN(FORGET_BYTES, journal_sync_bytes(j) / 2))
 		return;
 	s->forgotten = place;
 	for (size_t i = segments_first_open(s); i < s->count; i++)
@@ -97,6 +104,7 @@ publish_sync(struct journal *j, const struct round *r)
 	j->stats.syncs++;
 	j->stats.sync_microseconds += now - r->began_at;
 	j->synced = r->mark;
+	store_release(&j->on_disk, r->mark.position); /* the buffer's head is not below it */
 	report_synced(j);
 	if (j->safe < j->synced.position && j->deferred_count > 0)
 		store_relaxed(&j->saving_until, now + SAVING_US);

@@ -5,12 +5,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/vfs.h>
 #include <sysexits.h>
 #include <unistd.h>
 
 #include "base/log.h"
 #include "base/monotonic.h"
+#include "server/core/container.h"
 #include "server/http/http.h"
 #include "server/journal/journal.h"
 #include "server/journal/kept.h"
@@ -59,6 +61,30 @@ warn_of_tmpfs(const char *directory)
 		    directory);
 }
 
+#define WRITES_PART 32u
+#define BURST_LEAST (UINT64_C(2) << 20)
+
+/* In a container, what waits for the disk must fit beside a full server and its clients. */
+static uint64_t
+room_for_writes(const struct process *p)
+{
+	const struct container_stats container = container_stats(p->container);
+
+	if (container.memory == 0)
+		return UINT64_MAX;
+	return container.memory / WRITES_PART +
+	    (container.memory - MIN(container.memory, container.needed)) / 2;
+}
+
+/* Only a cache leaves values out if the disk is slow. */
+static uint64_t
+burst_max(const struct process *p)
+{
+	if (p->settings.durable || p->settings.sync == JOURNAL_SYNC_ALWAYS)
+		return 0;
+	return MAX(room_for_writes(p), BURST_LEAST);
+}
+
 int
 open_journal(struct process *p)
 {
@@ -76,6 +102,9 @@ open_journal(struct process *p)
 	    .retain_seconds = s->journal_retain,
 	    .retain_is_given = s->given[SETTING_journal_retain],
 	    .buffer_size = peak_memory_journal(s),
+	    .has_sparse_buffer = peak_memory_journal_is_sparse(s),
+	    .unsynced_max = MIN(peak_memory_unsynced(s), room_for_writes(p)),
+	    .burst_max = burst_max(p),
 	};
 	char error[JOURNAL_ERROR_MAX];
 

@@ -1,9 +1,13 @@
 /* server/main/process_limits.c: fits the number of clients to the limit on open files, and the
  * memory limit to the cgroup. See process.h. */
+#include <malloc.h>
+#include <sys/param.h>
 #include <sysexits.h>
 
 #include "base/log.h"
 #include "server/core/container.h"
+#include "server/core/pool.h"
+#include "server/core/pool_keep.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
 #include "slab/headroom/memory_ceiling.h"
@@ -42,6 +46,10 @@ provide_clients(void *process, uint32_t wanted)
 
 /* ---------------------------------------------------------------- memory */
 
+#define MALLOC_PART  1024u /* of the container: larger blocks are mapped */
+#define MALLOC_LEAST (POOL_LARGEST + 4096)
+#define MALLOC_MOST  (UINT64_C(32) << 20) /* glibc's own bound */
+
 static bool
 is_standalone(const struct settings *s)
 {
@@ -59,16 +67,34 @@ starts_keeping_items(const struct settings *s)
 	return store_would_keep_items(&table, s->eviction);
 }
 
+/* By default, each of glibc's arenas comes to keep as many large buffers as clients ever had at once.
+ * A mapped buffer costs page faults, but has memory only where it is filled, and until it is freed. */
+static void
+tune_malloc(uint64_t container)
+{
+	const uint64_t kept = MAX(container / MALLOC_PART, MALLOC_LEAST);
+
+	if (container == 0 || kept > MALLOC_MOST)
+		return;
+	pool_keep_at_most(kept);
+#ifdef M_MMAP_THRESHOLD
+	(void)mallopt(M_MMAP_THRESHOLD, (int)kept);
+	(void)mallopt(M_TRIM_THRESHOLD, 2 * (int)kept);
+#endif
+}
+
 int
 fit_container(struct process *p)
 {
 	struct settings *s = &p->settings;
 	const bool is_redis = p->configuration.arguments.is_redis_server && is_standalone(s);
 
-	if ((p->container = container_new(s, is_redis, starts_keeping_items(s))) != NULL)
-		return 0;
-	log_error("out of memory");
-	return EX_OSERR;
+	if ((p->container = container_new(s, is_redis, starts_keeping_items(s))) == NULL) {
+		log_error("out of memory");
+		return EX_OSERR;
+	}
+	tune_malloc(container_stats(p->container).memory);
+	return 0;
 }
 
 void

@@ -10,7 +10,10 @@
 #include "proto/escape.h"
 #include "proto/resp/plain.h"
 #include "proto/resp/write.h"
+#include "server/command/await.h"
+#include "server/command/gate.h"
 #include "server/command/outcome.h"
+#include "server/core/container.h"
 #include "server/core/input_budget.h"
 #include "server/core/logins.h"
 #include "server/resp/admin/admin.h"
@@ -195,8 +198,18 @@ give_up(struct conn *c)
 	conn_give_up(c);
 }
 
+/* In a container, the small buffers count too. Each worker has an equal share of the budget. */
+static bool
+lacks_room(const struct worker *w)
+{
+	return store_room_left(w->store) != UINT64_MAX &&
+	    !container_has_budget(
+		w->store, load_relaxed(&w->pool.bytes_out) * w->server->worker_count);
+}
+
 /* The budget is asked whenever the command has grown by a quarter. The length of a command is not
- * known before its end, so its grant is for at least INPUT_MAX. */
+ * known before its end, so its grant is for at least INPUT_MAX. While writes wait for the disk, each
+ * connection would otherwise come to hold a whole value. */
 static size_t
 incomplete(struct conn *c, size_t held, size_t need)
 {
@@ -205,13 +218,17 @@ incomplete(struct conn *c, size_t held, size_t need)
 
 	if (c->inner)
 		return need;
-	if (held > POOL_LARGEST) {
+	if (need > held + OUTQ_BLOCK && u->state != UPLOAD_GRANTED && !conn_full(c) &&
+	    gate_is_crowded(c->worker)) {
+		resp_upload_end(c);
+		await_delay(c, NULL);
+	} else if (held > POOL_LARGEST || u->state != UPLOAD_FREE || lacks_room(c->worker)) {
 		u->conn = c;
 		u->give_up = give_up;
 		(void)uploads_take_turn(c, u, need > INPUT_MAX ? need : INPUT_MAX, need - held,
-		    input_budget_has_room(c->worker->server));
+		    input_budget_has_room(c->worker->server) && !lacks_room(c->worker));
 	}
-	return need < next ? need : next;
+	return need > POOL_LARGEST && need > next ? next : need;
 }
 
 /* conn_handler.release of CONN_COMMANDS, for connections of all protocols. */

@@ -10,13 +10,20 @@
 
 #define MIB (UINT64_C(1) << 20)
 
-#define PROGRAM       (16 * MIB)
-#define THREAD        (4 * MIB)
-#define JOURNAL       (32 * MIB) /* the load of a durable log relies on this size */
-#define CONNECTION    (MIB / 4)
-#define SCRIPT_CACHE  (32 * MIB)
-#define FORWARDING    (288 * MIB) /* long replies on their way between nodes */
-#define BUDGETS_LEAST (64 * MIB)  /* that the default ceiling leaves */
+#define PROGRAM        (4 * MIB)
+#define THREAD         (3 * MIB / 4) /* besides its buffers for large receives */
+#define BUFFERS_PART   256u          /* of the limit, for each kind of buffer that grows with it */
+#define UNSYNCED_PART  16u
+#define TABLES_PART    12u /* see slab/budget.c */
+#define UNSYNCED_USUAL (8 * MIB)
+#define RECEIVE_LEAST  (MIB / 8)
+#define RECEIVE_MOST   (2 * MIB)
+#define JOURNAL        (32 * MIB) /* the load of a durable log relies on this size */
+#define CONNECTION     (MIB / 4)
+#define SCRIPT_CACHE   (32 * MIB)
+#define CLUSTER        (16 * MIB)  /* the keeper, and the buffers of links */
+#define FORWARDING     (288 * MIB) /* long replies on their way between nodes */
+#define BUDGETS_LEAST  (64 * MIB)  /* that the default ceiling leaves */
 
 uint64_t
 peak_memory_budget(uint64_t limit)
@@ -32,6 +39,40 @@ peak_memory_journal(const struct settings *s)
 	if (s->threads >= 32 && s->memory_limit >= 2048 * MIB)
 		return 4 * JOURNAL;
 	return s->threads >= 16 && s->memory_limit >= 1024 * MIB ? 2 * JOURNAL : JOURNAL;
+}
+
+bool
+peak_memory_journal_is_sparse(const struct settings *s)
+{
+	return peak_memory_journal(s) > s->memory_limit / BUFFERS_PART;
+}
+
+uint64_t
+peak_memory_unsynced(const struct settings *s)
+{
+	return MIB + s->memory_limit / UNSYNCED_PART;
+}
+
+uint64_t
+peak_memory_receive(const struct settings *s)
+{
+	uint64_t bytes = RECEIVE_LEAST;
+
+	while (bytes < RECEIVE_MOST && 2 * bytes * s->threads <= s->memory_limit / BUFFERS_PART)
+		bytes *= 2;
+	return bytes;
+}
+
+uint64_t
+peak_memory_program(const struct settings *s)
+{
+	const uint64_t bytes = PROGRAM + s->threads * (THREAD + peak_memory_receive(s));
+
+	if (s->data_dir == NULL)
+		return bytes;
+	/* Only large items are written so fast that more is unsynced, and their tables are small. */
+	return bytes + MIN(peak_memory_unsynced(s) / 4, UNSYNCED_USUAL) +
+	    (peak_memory_journal_is_sparse(s) ? 0 : peak_memory_journal(s));
 }
 
 uint64_t
@@ -63,12 +104,12 @@ flash_memory(const struct settings *s, uint64_t items)
 uint64_t
 peak_memory_steady(const struct settings *s, uint64_t items)
 {
-	const uint64_t tables = s->memory_file != NULL || s->large_pages ? items / 3 : items / 4;
-	uint64_t bytes = items + tables + PROGRAM + s->threads * THREAD;
+	const uint64_t tables =
+	    s->memory_file != NULL || s->large_pages ? items / 3 : items / TABLES_PART;
+	uint64_t bytes = items + tables + peak_memory_program(s);
 
-	bytes += s->data_dir != NULL ? peak_memory_journal(s) : 0;
 	bytes += flash_memory(s, items);
-	bytes += has_peers(s) && !s->sidecar ? 2 * s->replication_backlog : 0;
+	bytes += has_peers(s) && !s->sidecar ? CLUSTER + 2 * s->replication_backlog : 0;
 	bytes += s->region != NULL && !s->witness ? peak_memory_region_log(s) * 3 / 2 : 0;
 	return bytes;
 }
@@ -83,6 +124,9 @@ peak_memory_of(const struct settings *s, uint64_t ceiling)
 	m.at_ceiling = m.steady + above + above / 4;
 	m.peak = m.at_ceiling + write_reserve_size_for(limit) + s->conn_limit * CONNECTION +
 	    3 * peak_memory_budget(limit);
+	m.peak +=
+	    s->data_dir != NULL && peak_memory_journal_is_sparse(s) ? peak_memory_journal(s) : 0;
+	m.peak += limit / 6; /* the tables of tiny items */
 	m.peak += has_peers(s) ? FORWARDING : 0;
 	m.peak += s->scripts ? 4 * s->script_memory + SCRIPT_CACHE : 0;
 	return m;
@@ -115,6 +159,9 @@ peak_memory_ceiling(const struct settings *s, uint64_t memory)
 #define MARGIN_PART  32u
 #define MARGIN_LEAST (4 * MIB)
 
+/* A server that may evict loses little by leaving room for 50 clients that pipeline large values. */
+#define MARGIN_EVICTING (12 * MIB)
+
 /* A small container has no room for tables that may never grow. If they do grow, they take this much
  * from the items (store_room_set). */
 #define TABLES_UNPLANNED (4 * MIB)
@@ -139,8 +186,11 @@ peak_memory_needed(const struct settings *s, uint64_t sized_for, uint64_t limit,
 	const bool is_preallocated = s->memory_file != NULL || s->large_pages;
 	uint64_t margin = MAX(bytes / MARGIN_PART, MARGIN_LEAST);
 
+	/* In a tight container, the reserve shrinks to this. */
 	if (has_reserve)
-		margin = MAX(margin, write_reserve_size_for(limit));
+		margin = MAX(margin, limit / 16);
+	else
+		margin = MAX(margin, MARGIN_EVICTING);
 	return bytes + margin - (is_preallocated ? 0 : MIN(tables, TABLES_UNPLANNED));
 }
 

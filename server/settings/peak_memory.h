@@ -51,6 +51,19 @@ uint64_t peak_memory_fit(const struct settings *s, uint64_t memory, bool is_cont
  * the smallest size; see journal_options. */
 uint64_t peak_memory_journal(const struct settings *s);
 
+/* Whether that buffer takes memory only for the records that it holds. That costs the journal's
+ * writer some time, so the largest nodes keep all of it. */
+bool peak_memory_journal_is_sparse(const struct settings *s);
+
+/* The bytes of changes that may wait for a sync, in that buffer and in the page cache. */
+uint64_t peak_memory_unsynced(const struct settings *s);
+
+/* The bytes of one worker's buffers for large receives: a power of two. */
+uint64_t peak_memory_receive(const struct settings *s);
+
+/* What the program, its threads, their buffers and the journal take. */
+uint64_t peak_memory_program(const struct settings *s);
+
 /* The size of the region log: --region-backlog, whose default is at most an eighth of -m. The table of
  * recent changes takes another half of it. */
 uint64_t peak_memory_region_log(const struct settings *s);

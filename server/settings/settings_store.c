@@ -32,6 +32,7 @@ settings_store_options(const struct settings *s, struct store_options *options)
 	    .item_size_ceiling = profile_item_ceiling(s),
 	    .item_size_common = profile_common_item_size(s),
 	    .process_overhead = process_overhead(s),
+	    .tight_tables = s->data_dir != NULL,
 	    .item_size_max = s->item_size_max,
 	    /* The key's NUL and the value's line end count there as well. */
 	    .item_overhead = settings_item_overhead(s) + 3,

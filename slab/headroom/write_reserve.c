@@ -12,6 +12,7 @@
 #define LIMIT_PART  16u
 #define SMALL_PART  8u
 #define SMALL_BYTES (UINT64_C(16) << 20) /* or half of the limit, if that is less */
+#define TIGHT_BYTES (UINT64_C(4) << 20)  /* the same where store_room_set leaves no more */
 #define TRIES       16
 #define FREED_MOST  65536u /* pieces of released values, before a pool counts as full */
 
@@ -21,6 +22,16 @@ uint64_t
 write_reserve_size_for(uint64_t limit)
 {
 	return MAX(limit / LIMIT_PART, MIN(limit / 2, SMALL_BYTES));
+}
+
+/* A small store has less if its room is tight, as peak_memory.c assumes. The tables get an eighth first. */
+static uint64_t
+size_wanted(const struct store *st, uint64_t limit)
+{
+	const uint64_t room = load_relaxed(&st->room);
+	const uint64_t spare = room != 0 ? room - MIN(room, limit + limit / 8) : UINT64_MAX;
+
+	return MIN(write_reserve_size_for(limit), MAX(MAX(limit / LIMIT_PART, TIGHT_BYTES), spare));
 }
 
 static bool
@@ -51,7 +62,7 @@ write_reserve_pages(const struct store *st)
 {
 	const uint32_t limit = load_relaxed(&st->pages_limit);
 	const uint64_t wanted =
-	    write_reserve_size_for((uint64_t)limit << st->page_shift) >> st->page_shift;
+	    size_wanted(st, (uint64_t)limit << st->page_shift) >> st->page_shift;
 
 	return (uint32_t)MIN(wanted, MAX(least_pages(st, limit), st->pages_max - limit));
 }

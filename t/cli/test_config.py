@@ -112,8 +112,8 @@ class Config(unittest.TestCase):
     def test_check_needs_no_user(self):
         self.write("threads 2\n")
         self.assertEqual(run(self.option, "--check-config"),
-                         (0, "the configuration is valid\nmemory: 104 MiB when full, and at most 1144 MiB at the peak\n"
-                             "provide 138 MiB; the peak assumes that 1024 clients use up every buffer at once, as with huge pipelines or transactions\n"))
+                         (0, "the configuration is valid\nmemory: 75 MiB when full, and at most 1125 MiB at the peak\n"
+                             "provide 100 MiB; the peak assumes that 1024 clients use up every buffer at once, as with huge pipelines or transactions\n"))
         if IS_ROOT:
             self.write("threads 2\nuser nobdy\n")
             self.assertEqual(run(self.option, "--check-config"), (78, f'{self.path}:2: the user "nobdy" does not exist\n'))

@@ -4,6 +4,7 @@ SCRIPT_TESTS += \
 	t/memory/counters.py \
 	t/memory/idle.py \
 	t/memory/limit.py \
+	t/memory/overhead.py \
 	t/memory/reuse.py \
 	t/memory/uploads.py
 

@@ -90,10 +90,10 @@ limit_for(uint64_t memory)
 
 Test(profile, the_memory_limits_are_those_of_the_manual)
 {
-	cr_assert_eq(limit_for(512 * MIB), 256 * MIB);
-	cr_assert_eq(limit_for(4096 * MIB), 2304 * MIB);
-	cr_assert_eq(limit_for(65536 * MIB), 36864 * MIB);
-	cr_assert_eq(limit_for(65530 * MIB), 36864 * MIB);
+	cr_assert_eq(limit_for(512 * MIB), 320 * MIB);
+	cr_assert_eq(limit_for(4096 * MIB), 2560 * MIB);
+	cr_assert_eq(limit_for(65536 * MIB), 40960 * MIB);
+	cr_assert_eq(limit_for(65530 * MIB), 40960 * MIB);
 	cr_assert_eq(limit_for(0), 8 * MIB);
 }
 
