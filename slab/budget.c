@@ -6,6 +6,7 @@
 #include "slab/class.h"
 #include "slab/evict.h"
 #include "slab/ghost.h"
+#include "slab/headroom/memory_ceiling.h"
 #include "slab/index.h"
 #include "slab/quota/slot.h"
 

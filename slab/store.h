@@ -647,13 +647,6 @@ void store_prefault(struct store *st);
  * up to that. */
 bool store_limit_set(struct store *st, size_t bytes);
 
-/* The pages and the tables together may take BYTES; 0 means any size. If the tables leave less than
- * the limit, the difference is charged to it (slab/budget.h). */
-void store_room_set(struct store *st, uint64_t bytes);
-
-/* The part of those bytes that is not in use, or UINT64_MAX. Any lock may be held. */
-uint64_t store_room_left(const struct store *st);
-
 /* The memory limit as it is at present, in bytes. */
 uint64_t store_limit(const struct store *st);
 

@@ -66,15 +66,17 @@ limit_for(const struct container *c, const struct situation *now)
 	return now->has_default ? largest : MIN(largest, now->configured);
 }
 
-/* The default ceiling always fits. */
+/* The default ceiling always fits. A profile's default limit is judged as it was chosen. */
 static uint64_t
 needed(const struct container *c) REQUIRES(c->lock)
 {
 	const bool has_own_ceiling = c->now.keeps_items && c->first.memory_ceiling != 0;
 	const uint64_t ceiling = has_own_ceiling ? peak_memory_ceiling(&c->first, 0) : 0;
+	const bool has_reserve =
+	    c->now.keeps_items || (c->now.has_default && settings_replace_redis(&c->first));
 
 	return peak_memory_needed(
-	    &c->first, c->first.memory_limit, MAX(c->limit, ceiling), c->now.keeps_items);
+	    &c->first, c->first.memory_limit, MAX(c->limit, ceiling), has_reserve);
 }
 
 /* ---------------------------------------------------------------- the log */

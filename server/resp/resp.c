@@ -42,6 +42,7 @@
 #include "server/resp/types/object/object.h"
 #include "server/settings/settings.h"
 #include "server/txn/wake/wake.h"
+#include "slab/headroom/memory_ceiling.h"
 
 /* Progress is kept only for a command that is too long to leave its connection's own buffer. */
 #define PROGRESS_MIN WORKER_RECEIVE

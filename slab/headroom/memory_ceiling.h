@@ -66,6 +66,15 @@ void memory_ceiling_halve_keys(struct store *st, bool halves);
 /* Whether the ceiling, and not the limit, bounds the size of a key in every pool. */
 bool memory_ceiling_limits_keys(const struct store *st);
 
+/* ---------------------------------------------------------------- in a container */
+
+/* The pages and the tables together may take BYTES; 0 means any size. If the tables leave less than
+ * the limit, the difference is charged to it (slab/budget.h). */
+void store_room_set(struct store *st, uint64_t bytes);
+
+/* The part of those bytes that is not in use, or UINT64_MAX. Any lock may be held. */
+uint64_t store_room_left(const struct store *st);
+
 /* ---------------------------------------------------------------- for slab/ */
 
 /* Sets the ceiling if it is due: in a new store, and under pages_lock after a change of policies. */

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 """What users do with a small Redis container works with Redis and with the server, under a memory limit that the kernel enforces.
 
-    containers.py [--only ROW] [--megabytes 128] [--shape 1k] [--servers both|ours|peer]
+    containers.py [--only ROW] [--megabytes 128] [--shape 1k|all] [--servers both|ours|peer]
 
-$REDIS_SERVER selects Valkey as the peer. Without --shape, the largest container gets only some shapes in each row.
+$REDIS_SERVER selects Valkey as the peer. Without --shape, the rows take turns with the shapes in the larger containers.
 """
 
 import contextlib
@@ -228,12 +228,11 @@ ONLY_OURS = no_maxmemory, backup_of_full_cache, greedy_clients  # the kernel kil
 
 def shapes_for(row, megabytes, name):
     if name:
-        return [shape for shape in SHAPES if shape.name == name]
+        return [shape for shape in SHAPES if name in (shape.name, "all")]
     if row in (users_at_run_time, greedy_clients):
         return SHAPES[1:2]
-    if megabytes < SIZES[-1]:
-        return SHAPES
-    return SHAPES[:-1] if row is no_maxmemory else SHAPES[ROWS.index(row) % 3:-1:3]
+    step = 1 if row is no_maxmemory and megabytes < 1024 else {128: 3, 256: 3, 1024: 6}.get(megabytes, 1)
+    return (SHAPES if megabytes == 64 else SHAPES[:-1])[(ROWS.index(row) + megabytes // 256) % step::step]
 
 
 def main():

@@ -1,6 +1,7 @@
 SCRIPT_TESTS += \
 	t/memory/ceiling.py \
 	t/memory/ceiling_cluster.py \
+	t/memory/container.py \
 	t/memory/counters.py \
 	t/memory/idle.py \
 	t/memory/limit.py \

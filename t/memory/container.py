@@ -1,0 +1,116 @@
+#!/usr/bin/python3
+"""A server fits its memory limit to its cgroup, or warns. t/long/containers.py has more sizes and data, beside a real Redis."""
+
+import os
+import re
+import signal
+import socket
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+
+import testlib  # noqa: E402
+from forms import full_story  # noqa: E402
+from redis_box import MIB, Box, Shape  # noqa: E402
+from resp import encode  # noqa: E402
+
+KILOBYTE = Shape("1k", "SET", 1024)
+LRU = "--maxmemory-policy", "allkeys-lru"
+WARNING = "the kernel may kill it"
+VALKEY_HOLDS = 47580  # such values in 64 MiB
+
+
+def a_full_cache_is_not_killed(box):
+    box.start("--maxmemory", "64mb", *LRU)
+    assert "lowered maxmemory from 64 to %d MiB" % box.maxmemory() in box.server.output() and WARNING not in box.server.output()
+    assert box.info("ringcache_maxmemory_configured") == box.info("ringcache_container_memory") == str(64 * MIB)
+    assert 62 * MIB < int(box.info("ringcache_container_memory_needed")) <= 64 * MIB
+    assert KILOBYTE.write(box.port, range(KILOBYTE.batches_in(100 * MIB)))[1] is None
+
+    assert box.ask("SET", "big", bytes(20000)) == "OK"
+    with socket.create_connection(("127.0.0.1", box.port)) as greedy:
+        greedy.sendall(encode("MULTI") + encode("GET", "big") * 2000 + encode("EXEC"))
+        assert KILOBYTE.write(box.port, range(20))[1] is None
+
+
+def without_maxmemory_it_holds_nearly_as_much_as_valkey(box):
+    keys, error = KILOBYTE.write(box.start().port, range(KILOBYTE.batches_in(100 * MIB)))
+    assert error.startswith("OOM") and keys >= 0.8 * VALKEY_HOLDS, (keys, error)
+    box.stop()
+    assert box.start().ask("DBSIZE") == keys
+    default = box.maxmemory()
+    assert box.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lru") == "OK" and box.maxmemory() == default
+    assert int(box.info("ringcache_container_memory_needed")) <= 64 * MIB and WARNING not in box.server.output()
+
+
+@full_story
+def the_tables_of_tiny_items_fit_too(box):
+    tiny = Shape("tiny", "SET", 1)
+    count = tiny.batches_in(80 * MIB)
+    assert tiny.write(box.start("--maxmemory", "48mb", *LRU).port, range(count))[1] is None
+    assert box.ask("CONFIG", "SET", "maxmemory", "64mb") == "OK" and tiny.write(box.port, range(count, 2 * count))[1] is None
+
+
+def the_limit_follows_the_settings(box):
+    file = box.volume / "redis.conf"
+    file.write_text("maxmemory 20mb\nmaxmemory-policy allkeys-lfu\n")
+    assert box.start(file).maxmemory() == 20 and "container" not in box.server.output()
+    file.write_text("maxmemory 200mb\nmaxmemory-policy allkeys-lfu\n")
+    box.server.process.send_signal(signal.SIGHUP)
+    box.server.wait_output("lowered maxmemory from 200")
+    lowered = box.maxmemory()
+    assert 32 < lowered < 64
+    with testlib.Connection(box.port) as c:
+        assert c.ask(b"cache_memlimit 150\r\n") == b"OK\r\n"
+        assert (c.stats()["memory_configured_bytes"], box.maxmemory()) == (str(150 * MIB), lowered)
+
+    assert box.ask("CONFIG", "SET", "maxmemory", "100mb", "maxmemory-policy", "volatile-lru") == "OK"
+    assert box.maxmemory() == 100
+    box.server.wait_output(WARNING)
+    assert box.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lru") == "OK"
+    assert box.maxmemory() == lowered
+
+    assert box.ask("CONFIG", "REWRITE") == "OK"
+    box.stop()
+    box.group.set_limit(256 * MIB)
+    assert box.start(file).maxmemory() == 100, "the configured limit was saved"
+
+
+def the_limit_follows_the_container(box):
+    default = box.start().maxmemory()
+    box.group.set_limit(128 * MIB)
+    testlib.wait_for(lambda: box.maxmemory() > 64, "a higher limit")
+    assert box.ask("CONFIG", "SET", "maxmemory", "70mb") == "OK"
+    box.group.set_limit(64 * MIB)
+    box.server.wait_output(WARNING)
+    assert box.ask("CONFIG", "SET", "maxmemory", 0) == "OK"
+    assert box.maxmemory() == default
+
+
+def other_servers_only_warn(box):
+    def check(*words, program=None):
+        status, said = testlib.run(*words, "--check-config", program=program, preexec_fn=box.group.enter)
+        assert status == 0 and "container: 64 MiB" in said, said
+        return said
+
+    advised = re.search(r"lower -m to (\d+)", check("-m", "64"))[1]
+    assert WARNING not in check("-m", advised) and WARNING in check("-m", str(int(advised) + 1))
+    assert WARNING in check("--profile=redis", "-m", "64", "--eviction=lru")
+    assert "lower maxmemory to" in check(*box.arguments("--maxmemory", "64mb"), program=box.program)
+    assert "# from the container's limit" in check(*box.arguments("--maxmemory", "64mb", *LRU), program=box.program)
+    with testlib.Server("-m", "64", preexec_fn=box.group.enter) as server:
+        stats = server.wait_output(WARNING).stats()
+        assert stats["limit_maxbytes"] == stats["memory_container_bytes"] == str(64 * MIB) and int(stats["memory_needed_bytes"]) > 64 * MIB
+
+
+def run_story(story):
+    with Box(64) as box:
+        story(box)
+
+
+if __name__ == "__main__":
+    if testlib.is_sanitized():
+        testlib.skip("the sanitizer's memory is not the server's")
+    testlib.run_each([a_full_cache_is_not_killed, without_maxmemory_it_holds_nearly_as_much_as_valkey, the_tables_of_tiny_items_fit_too,
+                      the_limit_follows_the_settings, the_limit_follows_the_container, other_servers_only_warn],
+                     testlib.arguments_of(__doc__), run_story)
