@@ -138,6 +138,17 @@ class Stories:
             server.wait_output("resetstat")
             self.assertNotRegex(server.output(), "flushall|bgsave")
 
+    def test_a_first_password_stops_a_waiting_write(self):
+        with self.loading() as server:
+            memcached, client = self.connect(), self.connect()
+            memcached.socket.sendall(b"delete k0\r\n")
+            testlib.wait_for_value(lambda: info(client)["blocked_clients"], "1", "the held client")
+            self.assertEqual(client.call("ACL", "SETUSER", "default", ">pw"), "OK")
+            self.assertEqual(memcached.file.read(), b"")
+            self.assertRegex(self.connect().call("PING"), "^NOAUTH")
+            self.finish(server)
+            self.assertEqual(client.call("DBSIZE"), KEYS)
+
     def test_shutdown_runs_no_waiting_write_and_loses_nothing(self):
         with self.loading() as server:
             memcached, client = self.connect(), self.connect()
