@@ -314,6 +314,13 @@ worker_sweep(struct worker *w)
 #define DRAIN_TXN_MS 8000u
 #define HURRY_TXN_MS 100u
 
+static bool
+finishes_transactions(struct worker *w, uint64_t elapsed)
+{
+	return (worker_hurries_owed(w) || w->unfinished > 0) &&
+	    elapsed < (load_relaxed(&w->hurrying) ? HURRY_TXN_MS : DRAIN_TXN_MS);
+}
+
 /* Whether W, which is to end, still waits for the disk, other nodes or the old pool. A round takes
  * a millisecond plus its work. So a worker with much to send gets more time for other nodes, but a
  * script, which always has work, needs a limit on the milliseconds that have ELAPSED. */
@@ -327,8 +334,7 @@ is_busy(struct worker *w, unsigned round, uint64_t elapsed)
 	if (w->cluster != NULL && round < for_peers && elapsed < MAX(for_peers, DRAIN_TXN_MS) &&
 	    w->server->cluster_hooks->busy(w, round))
 		return true;
-	if ((worker_hurries_owed(w) || w->unfinished > 0) &&
-	    elapsed < (load_relaxed(&w->hurrying) ? HURRY_TXN_MS : DRAIN_TXN_MS))
+	if (finishes_transactions(w, elapsed))
 		return true;
 	return warms || (commit_is_pending(&w->commit) && elapsed < DRAIN_SYNC_MS);
 }
@@ -340,19 +346,23 @@ drain(struct worker *w)
 {
 	const struct timespec moment = {0, 1000000};
 	const uint64_t began = monotonic_ms();
+	unsigned round = 0;
 
 	w->driver->drain(w, false);
-	for (unsigned i = 0; is_busy(w, i, monotonic_ms() - began); i++) {
+	/* The last turn can begin another MULTI block of a pipeline. */
+	do {
+		for (; is_busy(w, round, monotonic_ms() - began); round++) {
+			(void)worker_turn_end(w);
+			(void)nanosleep(&moment, NULL);
+			worker_turn_begin(w);
+			w->driver->drain(w, true);
+		}
 		(void)worker_turn_end(w);
-		(void)nanosleep(&moment, NULL);
 		worker_turn_begin(w);
-		w->driver->drain(w, true);
-	}
-	(void)worker_turn_end(w);
-	worker_turn_begin(w);
-	/* io_uring has only queued the replies that the last sync has released. */
-	if (w->commit.journal != NULL)
-		w->driver->drain(w, true);
+		/* io_uring has only queued the replies that the last sync has released. */
+		if (w->commit.journal != NULL)
+			w->driver->drain(w, true);
+	} while (finishes_transactions(w, monotonic_ms() - began));
 }
 
 static void

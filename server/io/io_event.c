@@ -277,6 +277,7 @@ event_drain(struct worker *w, bool links)
 {
 	struct conn *c, *next;
 
+	worker_adopt(w); /* a transaction may wait for another thread, which wakes W */
 	for (c = TAILQ_FIRST(&w->conns); c != NULL; c = next) {
 		unsigned want = conn_want(c);
 

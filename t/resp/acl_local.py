@@ -263,6 +263,11 @@ class Own(Case):
             self.assertEqual([ask(admin, "wipe"), ask(admin, "FLUSHDB")[:19]], ["OK", "ERR unknown command"])
 
     def test_clients_leave_and_the_server_stops_during_changes(self):
+        for driver in "auto", "event":
+            with self.subTest(driver), environment_with(RINGCACHE_OPT_IO=driver):
+                self.leave_and_stop()
+
+    def leave_and_stop(self):
         block = b"".join(encode(*line.split()) for line in (
             "MULTI", "INCR a", f"ACL SETUSER u on >p {ALL}", "ACL DELUSER u", "CONFIG SET requirepass p", "ACL SETUSER default nopass", "INCR b", "EXEC"))
         with self.serve("--appendonly yes") as server:
