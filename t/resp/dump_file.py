@@ -245,7 +245,7 @@ def a_damaged_journal_does_not_replace_the_dump():
             log.write(b"damaged!")
         ours.start()
         assert ours.run(("DBSIZE",), ("SAVE",), ("SAVE",))[0] < 2000
-        assert (ours.directory / "dump.rdb.replaced").read_bytes() == whole
+        assert (ours.directory / "dump.rdb.before-ringcache").read_bytes() == whole
 
 
 @full_story

@@ -163,7 +163,7 @@ def peak_of(node):
 
 def main():
     arguments = testlib.arguments_of(__doc__, divisor=sized(100, 1), command="")
-    names = rows()
+    names = rows() - {"psync", "replconf", "sync"}  # a cluster does not know them
     assert len(names) > 250 and names == {row_of(words, names) for words in INPUTS}, names ^ {row_of(words, names) for words in INPUTS}
     pauses = []
     with RedisNodes(3, OPTIONS) as cluster:

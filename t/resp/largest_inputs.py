@@ -13,7 +13,7 @@ acl whoami, acl cat, acl genpass 4096, client caching yes, client getname, clien
 client no-evict off, client no-touch off, client reply on, client trackinginfo, client unblock 1,
 asking, cluster info, cluster links, cluster myid, cluster myshardid, cluster nodes, cluster shards, cluster slots,
 client capa redirect, client pause 0, client unpause, monitor, save, bgrewriteaof, command, command count,
-config rewrite, shutdown abort, psync ? -1, replconf, sync,
+config rewrite, shutdown abort,
 config resetstat, function kill, function stats, latency doctor, latency latest, memory doctor, memory malloc-stats, memory purge,
 memory stats, module list, slowlog get -1, slowlog len, slowlog reset, multi, discard, unwatch, pubsub numpat, script kill, script flush
 """

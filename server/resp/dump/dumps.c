@@ -586,16 +586,6 @@ dumps_main(void *dumps)
 	return NULL;
 }
 
-/* After a crash, the journal may have more than the dump. After damage, it may have less. */
-static void
-compare_with_journal(struct dumps *d, const struct journal *j)
-{
-	const struct journal_loaded *loaded = journal_loaded(j);
-
-	d->other_changes = loaded->found && !loaded->clean;
-	d->place.is_precious = !loaded->found || (!loaded->complete && journal_keeps_values(j));
-}
-
 int
 dumps_start(struct server *server, const char *path, struct dump_record *record,
     bool is_called_valkey) NO_LOCK_ANALYSIS
@@ -613,8 +603,9 @@ dumps_start(struct server *server, const char *path, struct dump_record *record,
 	STAILQ_INIT(&d->transfers);
 	dump_place_init(&d->place, path, record, is_called_valkey);
 	dump_place_clean(&d->place);
-	if (server->journal != NULL)
-		compare_with_journal(d, server->journal);
+	/* After a crash, the journal may have more than the dump. */
+	if (server->journal != NULL && journal_loaded(server->journal)->found)
+		d->other_changes = !journal_loaded(server->journal)->clean;
 	store_relaxed(&server->dump_stats.is_on, server->settings->rdb_file);
 	if ((error = pthread_create(&d->thread, NULL, dumps_main, d)) != 0) {
 		lock_fini(&d->lock);

@@ -105,24 +105,22 @@ dump_place_open(struct dump_place *p, int *fd)
 	return 0;
 }
 
-/* The first foreign file stays for good, and of the others the last. With a hard link, the dump's
+/* The first such file stays for good, and of the later ones the last. With a hard link, the dump's
  * name never lacks a file. */
 static int
-keep_present(const struct dump_place *p, bool is_foreign)
+keep_foreign(const struct dump_place *p)
 {
 	char kept[PATH_MAX + sizeof(ORIGINAL)];
 	struct stat present, original;
-	bool has_original;
 
 	(void)snprintf(kept, sizeof(kept), "%s" ORIGINAL, p->path);
 	if (lstat(p->path, &present) != 0)
-		return errno == ENOENT ? 0 : errno;
+		return errno;
 	if (S_ISDIR(present.st_mode))
 		return EISDIR;
-	has_original = lstat(kept, &original) == 0;
-	if (has_original && original.st_ino == present.st_ino)
-		return 0;
-	if (has_original || !is_foreign) {
+	if (lstat(kept, &original) == 0) {
+		if (original.st_ino == present.st_ino)
+			return 0;
 		(void)snprintf(kept, sizeof(kept), "%s" REPLACED, p->path);
 		(void)unlink(kept);
 	}
@@ -136,15 +134,13 @@ keep_present(const struct dump_place *p, bool is_foreign)
 int
 dump_place_commit(struct dump_place *p, int fd)
 {
-	const bool is_foreign = dump_record_is_foreign(p->record);
-	int error = is_foreign || p->is_precious ? keep_present(p, is_foreign) : 0;
+	int error = dump_record_is_foreign(p->record) ? keep_foreign(p) : 0;
 
 	if (error != 0 || (error = dump_record_prepare(p->record, fd)) != 0)
 		return error;
 	if (rename(p->temporary, p->path) != 0)
 		return errno;
 	p->temporary[0] = '\0';
-	p->is_precious = false;
 	error = write_small_file(p->directory, O_RDONLY | O_DIRECTORY, SLICE_LITERAL(""), true);
 	dump_record_commit(p->record);
 	return error == EINVAL ? 0 : error;

@@ -17,7 +17,6 @@ struct dump_place {
 	bool is_for_valkey;
 
 	struct dump_record *record;
-	bool is_precious; /* the present file is ours, but may have keys that the store has lost */
 	char temporary[PATH_MAX + 64]; /* empty if there is none */
 };
 
