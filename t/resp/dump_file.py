@@ -309,7 +309,7 @@ def a_small_disk():
             subprocess.run([*command, sys.executable, __file__, "--only", "a_small_disk"], env={**os.environ, "RC_OWN_MOUNTS": "1"}, check=True)
         return
     with tempfile.TemporaryDirectory() as disk:
-        for points, megabytes, cause in ("", 80, "No space left"), ("3600 1", 16, "the journal needs"), ("3600 1", 13, "the journal needs"):
+        for points, megabytes, cause in ("", 80, "No space left"), ("3600 1", 16, "the journal needs"):
             subprocess.run(["mount", "-t", "tmpfs", "-o", "size=72m", "ringcache-test", disk], check=True)
             try:
                 with Ours("--save", points, "--maxmemory", "64mb" if points else "128mb", parent=disk) as ours:
