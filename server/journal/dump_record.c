@@ -444,12 +444,6 @@ dump_record_free(struct dump_record **r)
 }
 
 void
-dump_record_disown(struct dump_record *r)
-{
-	r->entry.flags &= ~(uint64_t)IS_OWN;
-}
-
-void
 dump_record_choose(struct dump_record *r)
 {
 	r->entry.flags |= IS_AHEAD;
@@ -480,7 +474,7 @@ look_again(struct dump_record *r)
 	if (s.error == 0)
 		(void)adopt(&r->entry, &s);
 	else
-		dump_record_disown(r);
+		r->entry.flags &= ~(uint64_t)IS_OWN;
 }
 
 void
