@@ -103,6 +103,15 @@ put_held(struct loader *l, const struct import_item *item)
 		    3);
 }
 
+/* A starting server would hold a command's value twice. */
+static bool
+needs_sink(const struct import_item *item)
+{
+	if (item->value.len <= at_start_fit(RESTORE_SIZE_MAX))
+		return false;
+	return item->is_structure ? !has_field_deadlines(item->value) : at_start() != NULL;
+}
+
 static void
 hold_large(struct loader *l, struct import_item *item)
 {
@@ -138,8 +147,7 @@ see_record(void *loader, enum rdb_record_kind kind, struct rdb_record *record)
 		replay_doubt(a->replay, item->database, item->key, record->why);
 		return false;
 	}
-	if (aof_is_held(a, item->key) && item->is_structure &&
-	    item->value.len > at_start_fit(RESTORE_SIZE_MAX) && !has_field_deadlines(item->value)) {
+	if (aof_is_held(a, item->key) && needs_sink(item)) {
 		hold_large(l, item);
 	} else if (aof_is_held(a, item->key) && !interrupt_pending()) {
 		if (record->dropped != NULL)

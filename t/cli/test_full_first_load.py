@@ -105,6 +105,11 @@ class Full(Volume):
         self.start(*AOF, *policy("volatile-ttl"))
         self.assertEqual({self.call("SCARD", f"set{n}") for n in range(200)} - {2}, {0})
 
+    def test_a_command_builds_on_a_large_string(self):
+        self.log(("APPEND", "string", 1), preamble=rdb(string(b"string", 2 << 20, True)))
+        self.start(*AOF)
+        self.assertEqual([self.call("STRLEN", "string"), self.call("PEXPIRETIME", "string")], [(2 << 20) + 1, DISTANT_MS])
+
     @full_test
     def test_a_flush_ends_the_losses(self):
         self.log(*self.lists(10000), ("FLUSHALL",), *self.lists(1000))
@@ -142,10 +147,10 @@ class Full(Volume):
         if not cgroups.are_available():
             return
         filler = strings(b"k", 60000, 1000)
-        huge = string(b"string", 16 << 20) + b"\1" + counted(b"list") + b"\x80" + (12000).to_bytes(4, "big") + counted(bytes(1000)) * 12000
-        self.dump.write_bytes(rdb(filler, huge))
+        huge = b"\1" + counted(b"list") + b"\x80" + (12000).to_bytes(4, "big") + counted(bytes(1000)) * 12000
+        self.dump.write_bytes(rdb(filler, string(b"string", 16 << 20), huge))
         expiries = (("PEXPIREAT", f"k{n}", DISTANT_MS) for n in range(60000))
-        self.log(("SET", "string", bytes(4 << 20)), ("RPUSH", "list", 1), *expiries, preamble=rdb(filler, huge))
+        self.log(("RPUSH", "list", 1), *expiries, preamble=rdb(filler, huge))
         for options in (), AOF:
             with cgroups.Cgroup(64 << 20) as group:
                 self.start(*options, "--maxmemory", "48mb", "--maxmemory-policy", "allkeys-lru", preexec_fn=group.enter)
