@@ -2,6 +2,7 @@
 #include "server/core/container.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
