@@ -20,6 +20,10 @@ const struct io_driver *io_replace(enum io_choice choice, int rc, const char **e
  * If the socket is closed or broken, the driver's next receive finds its end. */
 void io_read_link(struct conn *c);
 
+/* Receives and executes up to SIZE bytes, if C wants input. The same conditions apply. Returns
+ * whether the socket may have more. */
+bool io_read_once(struct conn *c, size_t size);
+
 /* Receives the rest of the long arguments that C is sending, without a copy, and executes them. The
  * same conditions apply. All connections of a worker share a limit in each loop iteration, and
  * *TAKEN counts their bytes. False if C has to try again in the next iteration. */

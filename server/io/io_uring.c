@@ -415,19 +415,6 @@ judge(struct conn *c, enum uring_group group, size_t n)
 	}
 }
 
-static ALWAYS_INLINE void
-take_input(struct conn *c, enum uring_group group, const char *bytes, size_t n)
-{
-	const struct uring_conn *uc = conn_io(c);
-
-	c->worker->more_input = uc->left;
-	conn_input(c, bytes, n);
-	c->worker->more_input = false;
-	judge(c, group, n);
-	if (unlikely(n == LARGE_SIZE) && c->linked)
-		io_read_link(c);
-}
-
 /* What a receive brought. */
 static void
 take_bytes(struct conn *c, const struct io_uring_cqe *cqe)
@@ -439,24 +426,16 @@ take_bytes(struct conn *c, const struct io_uring_cqe *cqe)
 	size_t n = (size_t)cqe->res;
 
 	uc->left = cqe->flags & IORING_CQE_F_SOCK_NONEMPTY;
-	if (likely(!uc->dying))
-		take_input(c, group, uring_ring_bytes(&loop->ring, group, id), n);
+	if (likely(!uc->dying)) {
+		c->worker->more_input = uc->left;
+		conn_input(c, uring_ring_bytes(&loop->ring, group, id), n);
+		c->worker->more_input = false;
+		judge(c, group, n);
+		if (unlikely(n == LARGE_SIZE) && c->linked)
+			io_read_link(c);
+	}
 	uring_ring_give(&loop->ring, group, id);
 	next_turn(c);
-}
-
-/* Other connections have taken all large buffers. They would be first in the next turn too. */
-static void
-receive_directly(struct conn *c)
-{
-	struct uring_conn *uc = conn_io(c);
-	ssize_t n;
-
-	if (uc->dying || !(conn_want(c) & CONN_WANT_INPUT) ||
-	    (n = recv(c->fd, c->worker->receive, LARGE_SIZE, MSG_DONTWAIT)) <= 0)
-		return;
-	uc->left = (size_t)n == LARGE_SIZE;
-	take_input(c, URING_LARGE, c->worker->receive, (size_t)n);
 }
 
 static void
@@ -470,8 +449,9 @@ on_receive(struct conn *c, const struct io_uring_cqe *cqe)
 		take_bytes(c, cqe);
 		return;
 	}
-	if (cqe->res == -ENOBUFS && uc->once)
-		receive_directly(c);
+	/* The connections that have taken all large buffers would be first in the next turn too. */
+	if (cqe->res == -ENOBUFS && uc->once && !uc->dying)
+		uc->left = io_read_once(c, LARGE_SIZE);
 	uc->ended = uc->ended || uring_receive_ended(cqe->res);
 	next_turn(c);
 }
@@ -672,10 +652,10 @@ uring_run(struct worker *w)
 static int
 uring_start(struct worker *w)
 {
+	const uint64_t large_count = peak_memory_receive(w->server->settings) / LARGE_SIZE;
 	const struct uring_size sizes[URING_GROUPS] = {
 	    [URING_SMALL] = {SMALL_COUNT, SMALL_SIZE},
-	    [URING_LARGE] = {(unsigned)(peak_memory_receive(w->server->settings) / LARGE_SIZE),
-		LARGE_SIZE},
+	    [URING_LARGE] = {(unsigned)large_count, LARGE_SIZE},
 	};
 	struct uring_loop *loop = calloc(1, sizeof(*loop));
 	int rc;

@@ -32,6 +32,25 @@ io_read_link(struct conn *c)
 	}
 }
 
+bool
+io_read_once(struct conn *c, size_t size)
+{
+	struct worker *w = c->worker;
+	ssize_t n;
+
+	ASSERT(size <= WORKER_RECEIVE);
+	if (!(conn_want(c) & CONN_WANT_INPUT))
+		return true;
+	if ((n = recv(c->fd, w->receive, size, MSG_DONTWAIT)) <= 0)
+		return false;
+	w->more_input = (size_t)n == size;
+	conn_input(c, w->receive, (size_t)n);
+	w->more_input = false;
+	if ((size_t)n == size && c->linked)
+		io_read_link(c);
+	return (size_t)n == size;
+}
+
 static bool
 wants_rest(const struct conn *c)
 {

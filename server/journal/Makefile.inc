@@ -47,6 +47,6 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/timeline/scan.c \
 	server/journal/timeline/spans.c \
 	server/journal/timeline/timeline.h \
-	server/journal/unfinished.c server/journal/unfinished.h \
+	server/journal/unfinished.c server/journal/unfinished.h server/journal/unsynced.h \
 	server/journal/writer.c
 EXTRA_DIST += server/journal/README.md

@@ -318,24 +318,6 @@ journal_now(const struct journal *j)
 	return j->disk->now_us(j->disk);
 }
 
-/* The bytes that take memory in the buffer, or as dirty pages. */
-static inline uint64_t
-journal_unsynced(const struct journal *j)
-{
-	const uint64_t on_disk = load_acquire(&j->on_disk);
-
-	return load_relaxed(&j->buffer.head) - on_disk;
-}
-
-/* A sync begins after so many bytes at the latest. */
-static inline uint64_t
-journal_sync_bytes(const struct journal *j)
-{
-	const uint64_t quarter = j->options.unsynced_max / 4, most = UINT64_C(4) << 20;
-
-	return j->options.has_sparse_buffer && quarter > most ? most : quarter;
-}
-
 /* A strict journal gives up no item, and has writes refused instead. Where comments in this module
  * say --sync=always, they mean every strict journal. */
 static inline bool

@@ -14,6 +14,7 @@
 #include <sys/param.h>
 
 #include "server/journal/impl.h"
+#include "server/journal/unsynced.h"
 
 #define DEFERRED_MAX 65536u
 

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "server/journal/impl.h"
+#include "server/journal/unsynced.h"
 
 /* Statistics report a journal as behind after this delay, even if its buffer has room. */
 #define BEHIND_SECONDS 5u

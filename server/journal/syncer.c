@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "server/journal/impl.h"
+#include "server/journal/unsynced.h"
 
 /* Dropping pages has a price per call. */
 #define FORGET_BYTES ((uint64_t)4 << 20)
