@@ -50,7 +50,9 @@ peak_memory_journal_is_sparse(const struct settings *s)
 uint64_t
 peak_memory_unsynced(const struct settings *s)
 {
-	return MIB + s->memory_limit / UNSYNCED_PART;
+	const uint64_t most = MAX(JOURNAL, s->memory_limit / BUFFERS_PART * 2);
+
+	return MIB + MIN(s->memory_limit / UNSYNCED_PART, most);
 }
 
 uint64_t
