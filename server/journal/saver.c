@@ -508,13 +508,14 @@ step_snapshot(struct journal *j, const struct orders *o)
 
 /* ---------------------------------------------------------------- the step */
 
-/* A snapshot leaves at least half of the unsynced bytes to the clients, unless they outrun it. */
+/* A snapshot leaves at least half of the unsynced bytes to the clients, unless they outrun it.
+ * Deferred values go ahead of the clients too. */
 static bool
 awaits_sync(const struct journal *j, const struct orders *o)
 {
-	if (o->deferred != NULL || j->settling)
+	if (j->settling)
 		return false;
-	if (!load_relaxed(&j->snapshot_is_starved))
+	if (o->deferred == NULL && !load_relaxed(&j->snapshot_is_starved))
 		return journal_unsynced(j) > 2 * journal_sync_bytes(j);
 	/* Only if clients wait at the bound is there sure to be room above it. */
 	return j->options.durable && !j->options.clustered &&
