@@ -7,6 +7,7 @@
 #include "base/key_name.h"
 #include "items/record.h"
 #include "proto/resp/rdb_writer.h"
+#include "server/core/container.h"
 #include "server/resp/types/object/object.h"
 #include "slab/flash/stubs.h"
 #include "slab/quota.h"
@@ -136,6 +137,13 @@ copy_string(struct dump_records *r, const struct moment_item *item, struct buffe
 
 /* ---------------------------------------------------------------- structures */
 
+/* An entry is copied whole, and twice. A failed dump is better than a killed server. */
+static bool
+has_room_for_entries(const struct dump_records *r, const struct moment_item *item)
+{
+	return container_holds_reply(r->store, 2 * (uint64_t)structure_view_longest(item->view));
+}
+
 static bool
 copy_structure(struct dump_records *r, const struct moment_item *item, struct buffer *to)
 {
@@ -170,8 +178,11 @@ copy_part(void *records, const struct moment_item *item, struct moment_part part
 	    .count = part.count,
 	    .entries = part.entries};
 	struct buffer own = {0};
-	struct open_record record = begin(records, item, head, &own);
+	struct open_record record;
 
+	if (!has_room_for_entries(records, item))
+		return false;
+	record = begin(records, item, head, &own);
 	for (uint32_t i = 0; i < part.entries; i++)
 		(void)structure_export(item->structure, part.rank + i, 1, &own);
 	return end(records, &record);
@@ -199,6 +210,10 @@ read_tree(void *records, const struct moment_item *item)
 	struct open_record record;
 	bool is_done;
 
+	if (item->structure != NULL && !has_room_for_entries(r, item)) {
+		r->batch.failed = true;
+		return false;
+	}
 	if (r->tree != item->tree) {
 		r->leads = 0;
 		r->cursor = (struct object_cursor){0};
