@@ -71,6 +71,16 @@ reserve_is_scarce(const struct replicate_worker *w)
 	return false;
 }
 
+bool
+reserve_has_full_key(const struct replicate_worker *w)
+{
+	const struct store *st = w->replicate->store;
+
+	if (load_relaxed(&w->replicate->cramped_slots) == 0)
+		return false;
+	return store_unevictable_bytes(st) + durable_headroom(store_limit(st)) < memory_ceiling(st);
+}
+
 static bool
 takes_copies(const struct replicate *r)
 {

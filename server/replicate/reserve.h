@@ -40,6 +40,9 @@ void reserve_tick(struct replicate_worker *w);
  * must then ask reserve_room. */
 bool reserve_is_scarce(const struct replicate_worker *w);
 
+/* Whether this node is cramped by one large key, and not by the sum of its items. */
+bool reserve_has_full_key(const struct replicate_worker *w);
+
 struct room_report reserve_report(struct replicate *r);
 
 /* The access for a whole copy of KEY, as in a resync. A copy stands for writes that were admitted, and

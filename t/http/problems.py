@@ -229,8 +229,9 @@ def memory_stays_full_without_writes(page):
 
 @full_story
 def one_queue_reaches_the_maximum_size(page):
-    """Only a pool that does not evict lets one key take all memory."""
-    for options, cause in ((["--placement=single"], "key_full"), (QUEUE, "memory_full")):
+    """Only a pool that does not evict lets one key take all memory, and only with room for a copy below the ceiling."""
+    low_ceiling = ["--placement=single", "--eviction=noeviction", "--memory-ceiling=1"]
+    for options, cause in ((["--placement=single"], "key_full"), (low_ceiling, "key_full"), (QUEUE, "memory_full")):
         with cluster_of(3, *options) as cluster:
             def is_refused():
                 return isinstance(call(third, "RPUSH", "queue", *[b"x" * 20000] * 10), Error)
@@ -238,10 +239,13 @@ def one_queue_reaches_the_maximum_size(page):
             observer = Observer(page, third, cluster)
             observer.sees_health()
             assert any(is_refused() for _ in range(100))
-            assert count("refused_writes", *cluster.nodes) == 1 and "key_full" not in observer.problems()
+            assert count("refused_writes", *cluster.nodes) == 1
+            assert options is low_ceiling or "key_full" not in observer.problems()
             with repeated(is_refused):
                 problem = observer.sees(cause, primary)
             observer.follows(problem, SIZE="32m")
+            if options is low_ceiling:
+                observer.sees_health()  # the replica reports its room with its next ACK
             assert not is_refused()
             observer.sees_health()
 

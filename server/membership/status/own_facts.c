@@ -15,6 +15,7 @@
 #include "server/membership/status/coverage.h"
 #include "server/membership/upgrade/compat.h"
 #include "server/replicate/admission.h"
+#include "server/replicate/reserve.h"
 #include "server/settings/settings.h"
 #include "server/stats/checkup.h"
 
@@ -116,6 +117,8 @@ describe_member(const struct worker *w, struct facts *f)
 	own->observed |=
 	    cause_if(PROBLEM_DOWNGRADED, phase == COMPAT_DROPPING || phase == COMPAT_CLOSED);
 	own->observed |= cause_if(PROBLEM_STOP_BLOCKED, stop_intent_is_blocked(cl));
+	if (cw->replicate != NULL)
+		own->observed |= cause_if(PROBLEM_KEY_FULL, reserve_has_full_key(cw->replicate));
 	if (cw->standing == CLUSTER_ANSWERS && !own->withheld)
 		own->observed |= cause_if(PROBLEM_TOO_FEW_REPLICAS, lacks_replicas(w, f));
 }
