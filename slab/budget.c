@@ -1,6 +1,7 @@
 /* slab/budget.c: see budget.h. */
 #include "slab/budget.h"
 
+#include <malloc.h>
 #include <sys/param.h>
 
 #include "slab/class.h"
@@ -8,6 +9,7 @@
 #include "slab/ghost.h"
 #include "slab/headroom/memory_ceiling.h"
 #include "slab/index.h"
+#include "slab/maintenance.h"
 #include "slab/quota/slot.h"
 
 /* Below this limit the program alone takes about a fifth of it, so a charge would not help. */
@@ -25,6 +27,7 @@
 #define TIGHT_SHARE 16u
 
 #define CHARGE_SHARE  4u /* at most one page in this many is charged, or half in a container */
+#define CLAIM_SECONDS 5u
 #define RELEASE_SLICE 4u /* pages released per call */
 
 /* khugepaged gives memory back to a released page that shares a huge page with one in use. So the
@@ -66,7 +69,7 @@ pages_due(const struct store *st) REQUIRES(st->pages_lock)
 {
 	const size_t limit = (size_t)st->pages_limit << st->page_shift;
 	const size_t extra = limit / 100 * EXTRA_PERCENT, tables = tables_bytes(st);
-	size_t allowance = limit / ALLOWANCE_SHARE, due;
+	size_t allowance = limit / ALLOWANCE_SHARE, excess, due;
 	const uint32_t held = pages_protected(st);
 	uint32_t most = st->pages_limit / (st->room != 0 ? 2 : CHARGE_SHARE);
 
@@ -77,9 +80,13 @@ pages_due(const struct store *st) REQUIRES(st->pages_lock)
 		    MAX(limit / ALLOWANCE_SHARE, tables - MIN(tables, limit / TIGHT_SHARE)));
 	if (limit < LIMIT_LEAST)
 		allowance = SIZE_MAX;
-	if (st->room != 0)
-		allowance = MIN(allowance, st->room - MIN(st->room, limit));
-	if (tables <= allowance)
+	excess = tables - MIN(tables, allowance);
+	if (st->room != 0) {
+		const size_t outside = tables + st->claim, spare = st->room - MIN(st->room, limit);
+
+		excess = MAX(excess, outside - MIN(outside, spare));
+	}
+	if (excess == 0)
 		return 0;
 	/* A policy that protects some items can give up only pages that no class holds. */
 	if (held > 0) {
@@ -89,7 +96,7 @@ pages_due(const struct store *st) REQUIRES(st->pages_lock)
 		if (most > st->pages_charged + spare)
 			most = st->pages_charged + spare;
 	}
-	due = (tables - allowance + st->page_size - 1) >> st->page_shift;
+	due = (excess + st->page_size - 1) >> st->page_shift;
 	return due < most ? (uint32_t)due : most;
 }
 
@@ -118,11 +125,28 @@ update_charge(struct store *st)
 	return due;
 }
 
+/* The freed buffers must be back with the system before items take their place. */
+static void
+end_claim(struct store *st)
+{
+	if (load_relaxed(&st->claim) == 0 ||
+	    load_relaxed(&st->now) - load_relaxed(&st->claimed_at) <= CLAIM_SECONDS)
+		return;
+#ifdef __GLIBC__
+	(void)malloc_trim(0);
+#endif
+	lock_take(&st->pages_lock);
+	store_relaxed(&st->claim, 0);
+	lock_release(&st->pages_lock);
+}
+
 bool
 budget_maintenance(struct store *st)
 {
-	const uint32_t due = update_charge(st);
+	uint32_t due;
 
+	end_claim(st);
+	due = update_charge(st);
 	for (unsigned i = 0; i < RELEASE_SLICE; i++)
 		if (due == 0 || !page_pool_trim(st))
 			return false;
@@ -136,8 +160,27 @@ store_room_set(struct store *st, uint64_t bytes)
 	lock_take(&st->pages_lock);
 	store_relaxed(&st->room, bytes);
 	lock_release(&st->pages_lock);
-	if (bytes != 0)
-		(void)update_charge(st);
+	if (bytes == 0)
+		return;
+	reserve_end_at(&st->arena, (size_t)load_relaxed(&st->pages_limit) << st->page_shift);
+	(void)update_charge(st);
+}
+
+/* Clients can fill the store between two rounds of maintenance, so the charge rises at once. */
+void
+store_room_claim(struct store *st, uint64_t bytes)
+{
+	const uint64_t before = load_relaxed(&st->claim);
+
+	if (bytes >= before / 2 && load_relaxed(&st->claimed_at) != load_relaxed(&st->now))
+		store_relaxed(&st->claimed_at, load_relaxed(&st->now));
+	if (bytes <= before)
+		return;
+	lock_take(&st->pages_lock);
+	store_relaxed(&st->claim, MAX(st->claim, roundup(bytes, st->page_size)));
+	lock_release(&st->pages_lock);
+	if (update_charge(st) > 0)
+		(void)maintenance_wake(st);
 }
 
 /* A free page keeps its memory, unless it lies above the limit. */
@@ -145,10 +188,14 @@ uint64_t
 store_room_left(const struct store *st)
 {
 	const uint64_t room = load_relaxed(&st->room);
-	const uint32_t made = load_relaxed(&st->pages_made), held = load_relaxed(&st->pages_held);
-	const uint32_t limit = load_relaxed(&st->pages_limit);
-	const uint64_t pages = MIN(made, MAX(held, limit));
-	const uint64_t taken = (pages << st->page_shift) + tables_bytes(st);
+	uint64_t held, limit, made, pages, taken;
 
-	return room != 0 ? room - MIN(room, taken) : UINT64_MAX;
+	if (likely(room == 0))
+		return UINT64_MAX;
+	held = load_relaxed(&st->pages_held);
+	limit = load_relaxed(&st->pages_limit);
+	made = load_relaxed(&st->pages_made);
+	pages = MIN(made, MAX(held, limit));
+	taken = (pages << st->page_shift) + tables_bytes(st);
+	return room - MIN(room, taken);
 }

@@ -122,6 +122,13 @@ reserve_sparse(const struct reserve *r)
 }
 
 void
+reserve_end_at(const struct reserve *r, size_t bytes)
+{
+	if (bytes % HUGE_PAGE != 0 && bytes < r->size)
+		(void)madvise(r->base + bytes / HUGE_PAGE * HUGE_PAGE, HUGE_PAGE, MADV_NOHUGEPAGE);
+}
+
+void
 reserve_touch(const struct reserve *r, size_t offset, size_t n)
 {
 	ASSERT(offset + n <= __atomic_load_n(&r->committed, __ATOMIC_RELAXED));

@@ -57,6 +57,9 @@ bool reserve_huge(struct reserve *r);
 /* Keeps huge pages out of a committed range of which little will be touched. */
 void reserve_sparse(const struct reserve *r);
 
+/* The range will hardly be used beyond its first BYTES, so no huge page may lie across that point. */
+void reserve_end_at(const struct reserve *r, size_t bytes);
+
 /* Faults in N committed bytes at OFFSET. */
 void reserve_touch(const struct reserve *r, size_t offset, size_t n);
 

@@ -263,6 +263,8 @@ struct store {
 	uint32_t free_released;  /* pages at the end of that list that have no memory */
 	uint32_t released_at;    /* when those pages were last released anew; see budget.c */
 	uint64_t room;           /* bytes, of store_room_set */
+	uint64_t claim;          /* bytes, of store_room_claim */
+	uint32_t claimed_at;     /* when a claim last needed at least half of those */
 	uint32_t pages_charged;  /* pages of the limit that the tables use; see budget.h */
 	uint32_t pages_held;     /* pages in classes, or on their way from one to another */
 	uint32_t pages_borrowed; /* by all pools; see write_reserve.h */

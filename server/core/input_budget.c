@@ -15,9 +15,13 @@
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/core/worker.h"
+#include "slab/headroom/memory_ceiling.h"
 
 /* The time to send the rest of a request that is too large. */
 #define OVERSIZED_SECONDS 30u
+
+/* Smaller buffers only hold the ends of usual pipelines, and are not worth a look at the container. */
+#define CLAIMING_BYTES ((size_t)16 << 10)
 
 static_assert(INPUT_AHEAD_STRANGER_MAX - WORKER_RECEIVE >= POOL_LARGEST,
     "a connection at its limit has a large buffer");
@@ -40,6 +44,8 @@ input_budget_resize(struct conn *c, size_t capacity)
 	struct server *server = c->worker->server;
 	const size_t before = c->input_counted ? c->in.capacity : 0;
 
+	if (unlikely(capacity >= CLAIMING_BYTES))
+		(void)input_budget_fit_container(c->worker);
 	c->input_counted = capacity > POOL_LARGEST && !c->inner;
 	if (!c->input_counted)
 		capacity = 0;
@@ -56,6 +62,22 @@ input_budget_has_room(const struct server *server)
 	const size_t held = __atomic_load_n(&server->input_held, __ATOMIC_SEQ_CST);
 
 	return container_has_budget(server->store, held);
+}
+
+/* malloc keeps about half as much again, in the gaps that growing buffers leave. */
+bool
+input_budget_fit_container(struct worker *w)
+{
+	const struct server *server = w->server;
+	uint64_t bytes = 0;
+
+	if (likely(store_room_left(w->store) == UINT64_MAX) ||
+	    container_has_budget(w->store, load_relaxed(&w->pool.bytes_out) * server->worker_count))
+		return true;
+	for (uint32_t i = 0; i < server->worker_count; i++)
+		bytes += load_relaxed(&server->workers[i]->pool.bytes_out);
+	store_room_claim(w->store, bytes + bytes / 2);
+	return false;
 }
 
 bool

@@ -38,6 +38,10 @@ void input_budget_resize(struct conn *c, size_t capacity);
 
 bool input_budget_has_room(const struct server *server);
 
+/* In a container, the small buffers count too. Returns whether those of W are within its share of
+ * the budget. If not, the items make room for the buffers of all workers. */
+bool input_budget_fit_container(struct worker *w);
+
 /* Whether C has read as far ahead as one connection may. */
 bool input_budget_is_at_limit(const struct conn *c);
 

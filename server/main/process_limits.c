@@ -47,6 +47,7 @@ provide_clients(void *process, uint32_t wanted)
 /* ---------------------------------------------------------------- memory */
 
 #define MALLOC_PART  1024u /* of the container: larger blocks are mapped */
+#define KEPT_PART    2048u /* for each size of free buffers in each worker */
 #define MALLOC_LEAST (POOL_LARGEST + 4096)
 #define MALLOC_MOST  (UINT64_C(32) << 20) /* glibc's own bound */
 
@@ -76,7 +77,7 @@ tune_malloc(uint64_t container)
 
 	if (container == 0 || kept > MALLOC_MOST)
 		return;
-	pool_keep_at_most(kept);
+	pool_keep_at_most(container / KEPT_PART);
 #ifdef M_MMAP_THRESHOLD
 	(void)mallopt(M_MMAP_THRESHOLD, (int)kept);
 	(void)mallopt(M_TRIM_THRESHOLD, 2 * (int)kept);

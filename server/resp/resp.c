@@ -13,7 +13,6 @@
 #include "server/command/await.h"
 #include "server/command/gate.h"
 #include "server/command/outcome.h"
-#include "server/core/container.h"
 #include "server/core/input_budget.h"
 #include "server/core/logins.h"
 #include "server/resp/admin/admin.h"
@@ -199,15 +198,6 @@ give_up(struct conn *c)
 	conn_give_up(c);
 }
 
-/* In a container, the small buffers count too. Each worker has an equal share of the budget. */
-static bool
-lacks_room(const struct worker *w)
-{
-	return store_room_left(w->store) != UINT64_MAX &&
-	    !container_has_budget(
-		w->store, load_relaxed(&w->pool.bytes_out) * w->server->worker_count);
-}
-
 /* The budget is asked whenever the command has grown by a quarter. The length of a command is not
  * known before its end, so its grant is for at least INPUT_MAX. While writes wait for the disk, each
  * connection would otherwise come to hold a whole value. */
@@ -216,18 +206,20 @@ incomplete(struct conn *c, size_t held, size_t need)
 {
 	const size_t next = held + held / 4 + WORKER_RECEIVE;
 	struct upload *u = &c->session->upload;
+	bool is_tight;
 
 	if (c->inner)
 		return need;
+	is_tight = !input_budget_fit_container(c->worker);
 	if (need > held + OUTQ_BLOCK && u->state != UPLOAD_GRANTED && !conn_full(c) &&
 	    gate_is_crowded(c->worker)) {
 		resp_upload_end(c);
 		await_delay(c, NULL);
-	} else if (held > POOL_LARGEST || u->state != UPLOAD_FREE || lacks_room(c->worker)) {
+	} else if (held > POOL_LARGEST || u->state != UPLOAD_FREE || is_tight) {
 		u->conn = c;
 		u->give_up = give_up;
 		(void)uploads_take_turn(c, u, need > INPUT_MAX ? need : INPUT_MAX, need - held,
-		    input_budget_has_room(c->worker->server) && !lacks_room(c->worker));
+		    input_budget_has_room(c->worker->server) && !is_tight);
 	}
 	return need > POOL_LARGEST && need > next ? next : need;
 }

@@ -72,7 +72,11 @@ bool memory_ceiling_limits_keys(const struct store *st);
  * the limit, the difference is charged to it (slab/budget.h). */
 void store_room_set(struct store *st, uint64_t bytes);
 
-/* The part of those bytes that is not in use, or UINT64_MAX. Any lock may be held. */
+/* Buffers outside the store need BYTES of that room, which are charged like the tables. A claim
+ * lapses unless it is renewed within a few seconds. */
+void store_room_claim(struct store *st, uint64_t bytes);
+
+/* The part of the room that pages and tables do not use, or UINT64_MAX. Any lock may be held. */
 uint64_t store_room_left(const struct store *st);
 
 /* ---------------------------------------------------------------- for slab/ */

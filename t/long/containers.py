@@ -207,7 +207,7 @@ def greedy_clients(box, shape):
     get, put = encode("GET", "big"), encode("SET", "big", value)
     multi, end = encode("MULTI"), encode("EXEC")
     count = box.megabytes * MIB // len(value)
-    for requests, clients in ((multi + get * count + end, 1), (multi + get * 1000 + end, 3), (multi + put * count + end, 1), (get * 2000, 16),
+    for requests, clients in ((multi + get * count + end, 1), (multi + get * 1000 + end, 8), (multi + put * count + end, 1), (get * 2000, 16),
                               (get * 2000 + put * count, 2), (encode("MGET", *["big"] * count), 2)):
         assert box.ask("SET", "big", value) == "OK"
         with contextlib.ExitStack() as stack:

@@ -1,18 +1,20 @@
 #!/usr/bin/python3
 """A server fits its memory limit to its cgroup, or warns. t/long/containers.py has more sizes and data, beside a real Redis."""
 
+import itertools
 import os
 import re
 import signal
 import socket
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
 import testlib  # noqa: E402
-from forms import full_story  # noqa: E402
+from forms import full_story, sized  # noqa: E402
 from redis_box import MIB, Box, Shape  # noqa: E402
-from resp import encode  # noqa: E402
+from resp import Resp, encode  # noqa: E402
 
 KILOBYTE = Shape("1k", "SET", 1024)
 LRU = "--maxmemory-policy", "allkeys-lru"
@@ -41,6 +43,33 @@ def without_maxmemory_it_holds_nearly_as_much_as_valkey(box):
     default = box.maxmemory()
     assert box.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lru") == "OK" and box.maxmemory() == default
     assert int(box.info("ringcache_container_memory_needed")) <= 64 * MIB and WARNING not in box.server.output()
+
+
+def flood(box, size):
+    """50 clients pipeline values of SIZE bytes, twice as much as the container has. Returns the distinct replies."""
+    def write(client):
+        with Resp(box.port) as c:
+            return {str(reply)[:3] for n in range(max(1, 128 * MIB // (800 * size)))
+                    for reply in c.pipeline([("SET", "%d:%d:%d" % (client, n, i), bytes(size)) for i in range(16)])}
+
+    with ThreadPoolExecutor(50) as pool:
+        return set().union(*pool.map(write, range(50)))
+
+
+def the_items_make_room_for_the_buffers_of_clients(box):
+    default = box.start().maxmemory()
+    for size in sized([20000], [20000, 5000, 100000, 400000]):
+        assert box.ask("FLUSHALL") == "OK"
+        assert flood(box, size) == {"OK", "OOM"}
+    batches = itertools.count()
+
+    def is_filled():
+        assert KILOBYTE.write(box.port, batches)[1].startswith("OOM")
+        return int(box.info("used_memory")) > (default - 4) * MIB
+    if sized(False, True):
+        assert box.ask("FLUSHALL") == "OK"
+        testlib.wait_for(is_filled, "the room to return to the items")
+        assert "OOM" in flood(box, 20000)
 
 
 @full_story
@@ -112,5 +141,6 @@ if __name__ == "__main__":
     if testlib.is_sanitized():
         testlib.skip("the sanitizer's memory is not the server's")
     testlib.run_each([a_full_cache_is_not_killed, without_maxmemory_it_holds_nearly_as_much_as_valkey, the_tables_of_tiny_items_fit_too,
-                      the_limit_follows_the_settings, the_limit_follows_the_container, other_servers_only_warn],
+                      the_items_make_room_for_the_buffers_of_clients, the_limit_follows_the_settings, the_limit_follows_the_container,
+                      other_servers_only_warn],
                      testlib.arguments_of(__doc__), run_story)
