@@ -119,7 +119,7 @@ update_charge(struct store *st)
 	}
 	if (due > 0 && load_relaxed(&st->now) - st->released_at >= RELEASE_AGAIN) {
 		st->released_at = load_relaxed(&st->now);
-		st->free_released = 0;
+		store_relaxed(&st->free_released, 0);
 	}
 	lock_release(&st->pages_lock);
 	return due;
@@ -148,7 +148,7 @@ budget_maintenance(struct store *st)
 	end_claim(st);
 	due = update_charge(st);
 	for (unsigned i = 0; i < RELEASE_SLICE; i++)
-		if (due == 0 || !page_pool_trim(st))
+		if (due == 0 || !page_pool_trim(st, false))
 			return false;
 	return true;
 }
@@ -183,19 +183,32 @@ store_room_claim(struct store *st, uint64_t bytes)
 		(void)maintenance_wake(st);
 }
 
-/* A free page keeps its memory, unless it lies above the limit. */
+bool
+store_room_release(struct store *st)
+{
+	bool has_released = false;
+
+	if (load_relaxed(&st->room) == 0 || st->memory_fd >= 0 || st->options.preallocate)
+		return false;
+	while (page_pool_trim(st, true))
+		has_released = true;
+	return has_released;
+}
+
+/* A free page keeps its memory, unless it was released or lies above the limit. */
 uint64_t
 store_room_left(const struct store *st)
 {
 	const uint64_t room = load_relaxed(&st->room);
-	uint64_t held, limit, made, pages, taken;
+	uint64_t held, limit, made, released, pages, taken;
 
 	if (likely(room == 0))
 		return UINT64_MAX;
 	held = load_relaxed(&st->pages_held);
 	limit = load_relaxed(&st->pages_limit);
 	made = load_relaxed(&st->pages_made);
-	pages = MIN(made, MAX(held, limit));
+	released = load_relaxed(&st->free_released);
+	pages = MIN(made - MIN(made, released), MAX(held, limit));
 	taken = (pages << st->page_shift) + tables_bytes(st);
 	return room - MIN(room, taken);
 }

@@ -234,7 +234,7 @@ page_pool_next(struct store *st) REQUIRES(st->pages_lock)
 	st->free_page = st->pages[page].next;
 	st->free_pages--;
 	if (st->free_released > st->free_pages)
-		st->free_released = st->free_pages;
+		store_relaxed(&st->free_released, st->free_pages);
 	return page;
 }
 
@@ -349,12 +349,14 @@ page_pool_surplus(struct store *st) REQUIRES(st->pages_lock)
 }
 
 bool
-page_pool_trim(struct store *st)
+page_pool_trim(struct store *st, bool any)
 {
 	uint32_t page;
 
 	lock_take(&st->pages_lock);
 	page = page_pool_surplus(st);
+	if (page == NONE && any && st->free_pages > st->free_released)
+		page = page_pool_next(st);
 	lock_release(&st->pages_lock);
 	if (page == NONE)
 		return false;
@@ -367,7 +369,7 @@ page_pool_trim(struct store *st)
 	else
 		st->pages[st->free_last].next = page;
 	st->free_last = page;
-	st->free_released++;
+	store_relaxed(&st->free_released, st->free_released + 1);
 	lock_release(&st->pages_lock);
 	return true;
 }

@@ -414,9 +414,9 @@ size_t page_pool_ready(struct store *st);
 /* How many pages classes may hold, so that the pool keeps back what RESERVE does not allow. */
 uint32_t pages_allowed(const struct store *st, enum page_reserve reserve) REQUIRES(st->pages_lock);
 
-/* If more pages have memory than classes may hold, releases the memory of one free page, which is
- * then reused last. Returns whether it did. */
-bool page_pool_trim(struct store *st);
+/* If more pages have memory than classes may hold, or with ANY, releases the memory of one free page,
+ * which is then reused last. Returns whether it did. */
+bool page_pool_trim(struct store *st, bool any);
 
 /* How many pages the classes hold beyond the limit, less what the pool keeps back. */
 uint32_t page_pool_excess(struct store *st);

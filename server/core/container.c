@@ -281,16 +281,25 @@ budget_of_container(const struct store *st)
 	return in_margin + store_room_left(st) / BUDGET_PART;
 }
 
-bool
-container_has_budget(const struct store *st, uint64_t held)
+/* A server that was full once has memory in pages that no item needs. */
+static bool
+is_within_budget(struct store *st, uint64_t bytes)
 {
-	if (likely(held < BUDGET_LEAST))
+	if (bytes < budget_of_container(st))
 		return true;
-	return held < peak_memory_budget(store_limit(st)) && held < budget_of_container(st);
+	return store_room_release(st) && bytes < budget_of_container(st);
 }
 
 bool
-container_holds_reply(const struct store *st, uint64_t bytes)
+container_has_budget(struct store *st, uint64_t held)
 {
-	return likely(bytes < BUDGET_LEAST) || bytes / 2 < budget_of_container(st);
+	if (likely(held < BUDGET_LEAST))
+		return true;
+	return held < peak_memory_budget(store_limit(st)) && is_within_budget(st, held);
+}
+
+bool
+container_holds_reply(struct store *st, uint64_t bytes)
+{
+	return likely(bytes < BUDGET_LEAST) || is_within_budget(st, bytes / 2);
 }

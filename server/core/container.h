@@ -54,9 +54,9 @@ struct container_stats container_stats(struct container *c);
 
 /* Whether a budget for clients (peak_memory_budget) has room beyond the HELD bytes. In a container,
  * it is at most a part of the memory that ST has left, so it shrinks as the store fills. */
-bool container_has_budget(const struct store *st, uint64_t held);
+bool container_has_budget(struct store *st, uint64_t held);
 
 /* One reply may overdraw a budget by any size, but only if the container has room for its copies. */
-bool container_holds_reply(const struct store *st, uint64_t bytes);
+bool container_holds_reply(struct store *st, uint64_t bytes);
 
 #endif

@@ -44,8 +44,11 @@ input_budget_resize(struct conn *c, size_t capacity)
 	struct server *server = c->worker->server;
 	const size_t before = c->input_counted ? c->in.capacity : 0;
 
-	if (unlikely(capacity >= CLAIMING_BYTES))
-		(void)input_budget_fit_container(c->worker);
+	if (unlikely(capacity >= CLAIMING_BYTES) && !input_budget_fit_container(c) &&
+	    conn_is_stranger(c) && c->waiting && !c->paused) {
+		c->out.broken = true;
+		worker_queue_turn(c->worker, c);
+	}
 	c->input_counted = capacity > POOL_LARGEST && !c->inner;
 	if (!c->input_counted)
 		capacity = 0;
@@ -66,14 +69,17 @@ input_budget_has_room(const struct server *server)
 
 /* malloc keeps about half as much again, in the gaps that growing buffers leave. */
 bool
-input_budget_fit_container(struct worker *w)
+input_budget_fit_container(const struct conn *c)
 {
+	const struct worker *w = c->worker;
 	const struct server *server = w->server;
 	uint64_t bytes = 0;
 
 	if (likely(store_room_left(w->store) == UINT64_MAX) ||
 	    container_has_budget(w->store, load_relaxed(&w->pool.bytes_out) * server->worker_count))
 		return true;
+	if (conn_is_stranger(c))
+		return false;
 	for (uint32_t i = 0; i < server->worker_count; i++)
 		bytes += load_relaxed(&server->workers[i]->pool.bytes_out);
 	store_room_claim(w->store, bytes + bytes / 2);

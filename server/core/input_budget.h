@@ -38,9 +38,10 @@ void input_budget_resize(struct conn *c, size_t capacity);
 
 bool input_budget_has_room(const struct server *server);
 
-/* In a container, the small buffers count too. Returns whether those of W are within its share of
- * the budget. If not, the items make room for the buffers of all workers. */
-bool input_budget_fit_container(struct worker *w);
+/* In a container, the small buffers count too. Returns whether those of C's worker are within its
+ * share of the budget. If not, the items make room for the buffers of all workers, unless C's client
+ * has yet to authenticate. input_budget_resize closes such a client instead, unless its password is being checked. */
+bool input_budget_fit_container(const struct conn *c);
 
 /* Whether C has read as far ahead as one connection may. */
 bool input_budget_is_at_limit(const struct conn *c);

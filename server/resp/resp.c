@@ -210,7 +210,7 @@ incomplete(struct conn *c, size_t held, size_t need)
 
 	if (c->inner)
 		return need;
-	is_tight = !input_budget_fit_container(c->worker);
+	is_tight = !input_budget_fit_container(c);
 	if (need > held + OUTQ_BLOCK && u->state != UPLOAD_GRANTED && !conn_full(c) &&
 	    gate_is_crowded(c->worker)) {
 		resp_upload_end(c);

@@ -76,6 +76,10 @@ void store_room_set(struct store *st, uint64_t bytes);
  * lapses unless it is renewed within a few seconds. */
 void store_room_claim(struct store *st, uint64_t bytes);
 
+/* Returns the memory of all free pages to the system, and whether there were any. The caller may hold
+ * the lock of a stripe. */
+bool store_room_release(struct store *st);
+
 /* The part of the room that pages and tables do not use, or UINT64_MAX. Any lock may be held. */
 uint64_t store_room_left(const struct store *st);
 

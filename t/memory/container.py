@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A server fits its memory limit to its cgroup, or warns. t/long/containers.py has more sizes and data, beside a real Redis."""
 
+import contextlib
 import itertools
 import os
 import re
@@ -14,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import testlib  # noqa: E402
 from forms import full_story, sized  # noqa: E402
 from redis_box import MIB, Box, Shape  # noqa: E402
-from resp import Resp, encode  # noqa: E402
+from resp import Error, Resp, encode  # noqa: E402
 
 KILOBYTE = Shape("1k", "SET", 1024)
 LRU = "--maxmemory-policy", "allkeys-lru"
@@ -70,6 +71,35 @@ def the_items_make_room_for_the_buffers_of_clients(box):
         assert box.ask("FLUSHALL") == "OK"
         testlib.wait_for(is_filled, "the room to return to the items")
         assert "OOM" in flood(box, 20000)
+
+
+def clients_without_a_login_evict_nothing(box):
+    assert KILOBYTE.write(box.start(*LRU).port, range(KILOBYTE.batches_in(64 * MIB)))[1] is None
+    with Resp(box.port) as admin, contextlib.ExitStack() as stack:
+        assert admin.call("CONFIG", "SET", "requirepass", "word") == "OK"
+        keys = admin.call("DBSIZE")
+        for _ in range(500):
+            stranger = stack.enter_context(socket.create_connection(("127.0.0.1", box.port)))
+            stranger.sendall(encode("AUTH", bytes(16000), bytes(16000))[:-1000])
+        testlib.wait_for(lambda: admin.call("CLIENT", "LIST").count(b"\n") < 100, "the server to close most of them")
+        assert admin.call("DBSIZE") >= 0.98 * keys
+
+
+def large_replies_need_free_memory(box):
+    """Pages that held items count as free."""
+    def push(megabytes):
+        assert client.pipeline([("RPUSH", "list", *[bytes(1000)] * 100)] * (10 * megabytes))[-1] == 1000 * megabytes
+
+    read_in_a_script = "EVAL", "return #redis.call('LRANGE', 'list', 0, -1)", 0
+    box.start(*LRU)
+    with Resp(box.port) as client:
+        assert KILOBYTE.write(box.port, range(KILOBYTE.batches_in(64 * MIB)))[1] is None
+        push(4)
+        assert isinstance(client.call(*read_in_a_script), Error)
+        assert client.call("FLUSHALL") == "OK"
+        push(4)
+        testlib.wait_for(lambda: client.call(*read_in_a_script) == 4000, "room for the script")
+        assert len(client.call("LRANGE", "list", 0, -1)) == 4000
 
 
 @full_story
@@ -142,5 +172,5 @@ if __name__ == "__main__":
         testlib.skip("the sanitizer's memory is not the server's")
     testlib.run_each([a_full_cache_is_not_killed, without_maxmemory_it_holds_nearly_as_much_as_valkey, the_tables_of_tiny_items_fit_too,
                       the_items_make_room_for_the_buffers_of_clients, the_limit_follows_the_settings, the_limit_follows_the_container,
-                      other_servers_only_warn],
+                      clients_without_a_login_evict_nothing, large_replies_need_free_memory, other_servers_only_warn],
                      testlib.arguments_of(__doc__), run_story)

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "server/core/container.h"
 #include "server/resp/script/lua/impl.h"
 #include "server/settings/settings.h"
 
@@ -56,16 +57,28 @@ vm_allow(struct vm *vm, size_t size)
 		vm->limit = MIN(vm->limit + 4 * size, 3 * load_relaxed(&s->script_memory));
 }
 
+/* What a script holds usually came in a reply, and often leaves in another one. */
+static bool
+container_holds(const struct vm *vm, size_t all_heaps)
+{
+	return all_heaps <= 2 * ALWAYS_GRANTED ||
+	    container_holds_reply(vm->worker->store, 2 * (uint64_t)all_heaps);
+}
+
 void
 vm_need(struct vm *vm, size_t n)
 {
+	size_t all_heaps;
+
 	if (vm->is_in_cjson)
 		return;
 	if (n > vm->limit || vm->heap.size > vm->limit - n)
 		vm_stop(vm, VM_OVER_LIMIT);
-	if (vm->heap.size + n > ALWAYS_GRANTED &&
-	    load_relaxed(&scripts_of(vm->worker)->memory) + n >
-		4 * load_relaxed(&vm->worker->server->settings->script_memory))
+	if (vm->heap.size + n <= ALWAYS_GRANTED)
+		return;
+	all_heaps = load_relaxed(&scripts_of(vm->worker)->memory) + n;
+	if (all_heaps > 4 * load_relaxed(&vm->worker->server->settings->script_memory) ||
+	    !container_holds(vm, all_heaps))
 		vm_stop(vm, VM_NO_MEMORY);
 }
 
