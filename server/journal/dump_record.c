@@ -444,6 +444,12 @@ dump_record_free(struct dump_record **r)
 }
 
 void
+dump_record_disown(struct dump_record *r)
+{
+	r->entry.flags &= ~(uint64_t)IS_OWN;
+}
+
+void
 dump_record_choose(struct dump_record *r)
 {
 	r->entry.flags |= IS_AHEAD;
@@ -474,7 +480,7 @@ look_again(struct dump_record *r)
 	if (s.error == 0)
 		(void)adopt(&r->entry, &s);
 	else
-		r->entry.flags &= ~(uint64_t)IS_OWN;
+		dump_record_disown(r);
 }
 
 void

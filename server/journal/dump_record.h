@@ -47,6 +47,9 @@ void dump_record_free(struct dump_record **r);
 /* Compares the dump with the record, and changes no file. Call it before journal_open. */
 struct dump_finding dump_record_examine(struct dump_record *r);
 
+/* Notes that the examined file may have keys that the journal has lost, so that a save keeps it. */
+void dump_record_disown(struct dump_record *r);
+
 /* Notes that the examined file was loaded in place of the recorded one. */
 void dump_record_choose(struct dump_record *r);
 

@@ -247,8 +247,8 @@ int load_redis_data(struct process *p);
 void end_redis_load(struct process *p);
 void end_redis_data(struct process *p);
 
-/* After a fault of the journal: names dump.rdb in the log. */
-void offer_dump(const struct process *p);
+/* After a fault of the journal: names dump.rdb in the log, and has the next save keep that file. */
+void offer_dump(struct process *p);
 
 /* From the first until the second, dump.rdb may be saved. */
 int start_dump_record(struct process *p);

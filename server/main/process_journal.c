@@ -202,7 +202,7 @@ begin_answering(struct loading *l)
 }
 
 static void
-report_loaded(const struct process *p)
+report_loaded(struct process *p)
 {
 	const struct journal_loaded *loaded = journal_loaded(p->journal);
 

@@ -275,10 +275,11 @@ set_journal_aside(struct redis_load *l)
 }
 
 void
-offer_dump(const struct process *p)
+offer_dump(struct process *p)
 {
 	if (p->dump_record == NULL || access(p->stale_rdb, F_OK) != 0)
 		return;
+	dump_record_disown(p->dump_record);
 	log_warn(
 	    "%s may have keys that the journal lacks. To start from that file, stop the server "
 	    "without a save, and run: touch %s/" REPLACED_USE_RDB,
