@@ -25,6 +25,7 @@
 #include "server/replicate/stream.h"
 #include "server/replicate/trace.h"
 #include "server/replicate/wait.h"
+#include "server/settings/profile.h"
 #include "server/settings/settings.h"
 #include "slab/headroom/memory_ceiling.h"
 
@@ -132,6 +133,15 @@ stale(const void *ownership, uint32_t point, uint64_t seqno)
 
 /* ---------------------------------------------------------------- the process */
 
+/* A cache can be full for good, and its default ceiling may leave no room above -m. If a shortfall
+ * kept such a node from failing back, no rolling restart would end. */
+static bool
+may_stay_full(const struct settings *s)
+{
+	return !s->durable && !settings_replace_redis(s) && s->memory_ceiling == 0 &&
+	    !profile_is_strict();
+}
+
 bool
 replicate_start(struct cluster *cl)
 {
@@ -156,9 +166,11 @@ replicate_start(struct cluster *cl)
 
 	ASSERT(getrandom(&options.seed, sizeof(options.seed), 0) == (ssize_t)sizeof(options.seed));
 	cl->replicate = replicate_new(&options);
-	if (cl->replicate != NULL)
-		cl->replicate->serves = serves;
-	return cl->replicate != NULL;
+	if (cl->replicate == NULL)
+		return false;
+	cl->replicate->serves = serves;
+	cl->replicate->may_stay_full = may_stay_full(server->settings);
+	return true;
 }
 
 void

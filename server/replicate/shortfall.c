@@ -153,7 +153,7 @@ bool
 shortfall_matters(const struct replicate *r)
 {
 	return DURABLE_COPY(SHORTFALL, load_relaxed(&r->is_durable)) ||
-	    memory_ceiling_exists(r->store);
+	    (memory_ceiling_exists(r->store) && !r->may_stay_full);
 }
 
 bool

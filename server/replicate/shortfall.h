@@ -3,8 +3,9 @@
  * A resync ends even if items were refused, and what a primary lacks is deleted. So a refusal is
  * remembered until this node has begun and completed a round with that peer without another one.
  *
- * With --durable or a memory ceiling, a shortfall is *binding*: the node's acknowledgements say that it
- * is unfit, so it confirms nothing of that peer. In a durable cluster, a refused write therefore does
+ * With --durable, a Redis profile, --memory-ceiling or strict readiness, a shortfall is *binding*.
+ * A cache's default ceiling does not make it so. The node's acknowledgements then say that it is
+ * unfit, so it confirms nothing of that peer. In a durable cluster, a refused write therefore does
  * not fail. It waits until the node has caught up, has given a waiver (waiver.h) or is voted out.
  *
  * server/membership/repair draws the other consequences. Any thread may call these functions.

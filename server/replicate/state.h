@@ -455,6 +455,8 @@ struct replicate {
 	struct tombstones *backoffs; /* see edits/backoff.h */
 	struct edit_log *logs;       /* one for each worker */
 
+	bool may_stay_full; /* the memory ceiling makes no shortfall binding: see shortfall.h */
+
 	/* See notes.h. The release of HAS_NOTES, which is atomic, publishes NOTES. */
 	bool has_notes;
 	struct notes *notes;

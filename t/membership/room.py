@@ -3,6 +3,7 @@
 
 import os
 import sys
+import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import restartable  # noqa: E402
@@ -133,10 +134,24 @@ def grows_when_full(*options):
         assert restartable.read(a, MANY) == before
 
 
+def fails_back_when_full():
+    """A memory file leaves no room above -m. Only the operator's --memory-ceiling keeps a full cache drained."""
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as directory:
+        with restartable.Nodes(3, ["-M", "-m", "64"], own_options={1: ["-m", "8", "-e", directory + "/items"]}) as cluster:
+            a, small, _ = cluster.nodes
+            restartable.stop(small)
+            restartable.wait_failover([a], small)
+            restartable.write(a, MANY, VALUE, replicas=0)
+            small.start()
+            small.wait_output("Raise its -m")
+            testlib.wait_for(lambda: not restartable.drained(a), "the failback")
+            restartable.expect([a], MANY, {VALUE, None})
+
+
 STORIES = [joins_with_smaller_items, joins_with_smaller_elements, joins_with_less_memory, restarts_with_smaller_items,
            leaves_too_little_memory, leaves_to_a_smaller_node, grows_when_full]
 SHORT = [[(joins_with_less_memory,), (restarts_with_smaller_items, MANUAL)]]
-FULL = [*([(story,), (story, MANUAL)] for story in STORIES), [(leaves_to_a_smaller_node, "--replicas=0")],
+FULL = [*([(story,), (story, MANUAL)] for story in STORIES), [(leaves_to_a_smaller_node, "--replicas=0"), (fails_back_when_full,)],
         [(returns_before_its_failover,), (returns_before_its_failover, "--refill-rate=2")]]
 
 if __name__ == "__main__":
