@@ -133,12 +133,11 @@ static bool
 has_room(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
 	struct worker *w = c->worker;
-	enum pool_room room;
 
 	if (w->cluster == NULL ||
 	    !(DURABLE_OPTION(REPLICA_ROOM, w->server->settings) || w->checks_room) || key == NULL ||
-	    (room = room_for_key(w, key, false)) == POOL_ROOM_FREE ||
-	    room_admits(room, write_effect_of(w, cmd, key)))
+	    room_for_key(w, key, false) == POOL_ROOM_FREE ||
+	    room_for_command(w, cmd, key) != RESERVE_ACCESS_NONE)
 		return true;
 	/* With STORE, such a command has two keys and runs as a transaction. */
 	if (cmd->op >= RESP_OP_FIRST && resp_row(cmd->op)->last == RESP_STORE_OPTION)

@@ -101,6 +101,30 @@ room_for_key(struct worker *w, const struct store_key *key, bool anywhere)
 					    : command_routes(w)->room(w, key, anywhere);
 }
 
+static bool
+takes_lock(const struct command *cmd)
+{
+	const struct resp_request *request = &cmd->resp;
+
+	if (cmd->op != OP_RESP_SET || request->argc < 6 || request->bytes.len > UPDATE_BYTES)
+		return false;
+	return has_option(request, 3, "nx", false) &&
+	    (has_option(request, 3, "ex", false) || has_option(request, 3, "px", false));
+}
+
+/* Locks are new keys, and only the reserve bounds their number. So they are refused if a holder
+ * lacks room while this node would not borrow for them. */
+static bool
+admits_lock(struct worker *w, const struct store_key *key)
+{
+	const enum pool_room room = room_for_key(w, key, false);
+
+	if (room == POOL_ROOM_LOW || !write_reserve_is_ample(w->store))
+		return false;
+	return room == POOL_ROOM_FREE ||
+	    write_reserve_room(w->store, quota_slot(w->store, key)) == POOL_ROOM_FULL;
+}
+
 enum reserve_access
 room_for_command(struct worker *w, const struct command *cmd, const struct store_key *key)
 {
@@ -108,6 +132,8 @@ room_for_command(struct worker *w, const struct command *cmd, const struct store
 
 	if (!adds_data(cmd))
 		return RESERVE_ACCESS_ALL;
+	if (key != NULL && takes_lock(cmd))
+		return admits_lock(w, key) ? RESERVE_ACCESS_PART : RESERVE_ACCESS_NONE;
 	if (key == NULL || !is_short_hash_write(cmd))
 		return RESERVE_ACCESS_NONE;
 	room = room_for_key(w, key, false);

@@ -6,6 +6,9 @@
  *	WRITE_UPDATES     FREE or FULL                     RESERVE_ACCESS_PART
  *	WRITE_REMOVES     anything                         RESERVE_ACCESS_ALL
  *
+ * A consumer may need a lock before it removes anything. So a short SET with NX and a TTL, as a
+ * single command, gets RESERVE_ACCESS_PART until a quarter of the reserve is borrowed.
+ *
  * The worker W calls all functions.
  */
 #ifndef SERVER_COMMAND_ROOM_H

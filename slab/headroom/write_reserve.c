@@ -117,6 +117,12 @@ write_reserve_room(struct store *st, unsigned slot)
 	return room_now(st, slot);
 }
 
+bool
+write_reserve_is_ample(const struct store *st)
+{
+	return 4 * load_relaxed(&st->pages_borrowed) < write_reserve_pages(st);
+}
+
 enum pool_room
 write_reserve_worst_room(struct store *st, uint32_t *slots)
 {

@@ -42,6 +42,9 @@ bool write_reserve_is_needed(const struct store *st);
 /* The room of the pool in SLOT (quota_slot). */
 enum pool_room write_reserve_room(struct store *st, unsigned slot);
 
+/* Whether less than a quarter of the reserve is borrowed. */
+bool write_reserve_is_ample(const struct store *st);
+
 /* The worst room of any pool. *SLOTS gets a bit for each slot that is not free. */
 enum pool_room write_reserve_worst_room(struct store *st, uint32_t *slots);
 

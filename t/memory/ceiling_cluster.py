@@ -11,7 +11,7 @@ import restartable  # noqa: E402
 import testlib  # noqa: E402
 import voting  # noqa: E402
 from backlog import JOB, MIB, expect_only_removals, is_oom, push, push_until_refused, resident, set_strings, stat, transact  # noqa: E402
-from forms import sized  # noqa: E402
+from forms import full_story, sized  # noqa: E402
 from journaled import DATA_DIR  # noqa: E402
 from resp import Resp  # noqa: E402
 
@@ -117,6 +117,25 @@ def a_key_grows_only_while_it_can_be_copied():
             testlib.wait_for(lambda: c.call("SET", "new", "x") == "OK", "room after the trim")
 
 
+@full_story
+def a_full_cluster_grants_locks():
+    def lock(c, names):
+        return c.pipeline([("SET", f"lock:{n}", "t" * 800, "NX", "EX", 900) for n in names])
+
+    for durability in [], [DATA_DIR, "--durable"]:
+        with restartable.Nodes(3, ["--memory-limit=4", "-M", *durability]) as cluster, connect(cluster.nodes[0]) as c:
+            assert c.call("HSET", "job", "state", "queued") == 1
+            names = iter(range(10**6))
+            testlib.wait_for(lambda: all(map(is_oom, c.pipeline([("SET", next(names), JOB * 4) for _ in range(200)]))), "full nodes")
+            assert any(stat(node, "memory_above_limit_bytes") > 0 for node in cluster.nodes)
+            assert [lock(c, [n]) for n in range(20)] == [["OK"]] * 20
+            assert lock(c, range(40)) == [None] * 20 + ["OK"] * 20
+            # A flood of locks leaves the rest of the reserve to consumers.
+            testlib.wait_for(lambda: all(map(is_oom, lock(c, [next(names) for _ in range(200)]))), "refused locks")
+            assert c.call("HSET", "job", "state", "started") == 0
+            assert all(stat(node, "reserve_exhausted") == 0 for node in cluster.nodes)
+
+
 if __name__ == "__main__":
-    voting.run([a_rename_leaves_room_for_writes, a_replica_copies_a_list_beside_its_old_one,
+    voting.run([a_full_cluster_grants_locks, a_rename_leaves_room_for_writes, a_replica_copies_a_list_beside_its_old_one,
                 a_rolling_restart_lowers_the_limit, a_key_grows_only_while_it_can_be_copied], __doc__)

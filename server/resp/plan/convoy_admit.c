@@ -126,7 +126,8 @@ has_room(struct resp_plan *p, const struct resp_call *call)
 		const struct store_key key = key_of(call, i, buffer);
 
 		if (resp_row_writes_key(call->row, i) &&
-		    !room_admits(room_for_key(p->worker, &key, false), effect)) {
+		    !room_admits(room_for_key(p->worker, &key, false), effect) &&
+		    room_for_command(p->worker, call->cmd, &key) == RESERVE_ACCESS_NONE) {
 			quota_count_refusal(p->worker->store, &key);
 			return false;
 		}
