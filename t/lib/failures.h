@@ -3,6 +3,7 @@
 #ifndef T_LIB_FAILURES_H
 #define T_LIB_FAILURES_H
 
+#include <malloc.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -33,8 +34,19 @@ allocation_fails(void)
 
 FAILING(void *, malloc, (size_t n), (n))
 FAILING(void *, calloc, (size_t count, size_t n), (count, n))
-FAILING(void *, realloc, (void *old, size_t n), (old, n))
 FAILING(uint32_t, chunk_alloc, (void *st, uint32_t class, void *pending), (st, class, pending))
 FAILING(uint32_t, chunk_alloc_node, (void *st, void *class), (st, class))
+
+void *real_realloc(void *old, size_t n) __asm__("__real_realloc");
+void *wrap_realloc(void *old, size_t n) __asm__("__wrap_realloc");
+
+/* A block that gives most of its memory back is no allocation. */
+void *
+wrap_realloc(void *old, size_t n)
+{
+	const bool shrinks = old != NULL && n < malloc_usable_size(old) / 16;
+
+	return !shrinks && allocation_fails() ? NULL : real_realloc(old, n);
+}
 
 #endif
