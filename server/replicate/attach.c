@@ -25,7 +25,7 @@
 #include "server/replicate/stream.h"
 #include "server/replicate/trace.h"
 #include "server/replicate/wait.h"
-#include "server/settings/profile.h"
+#include "server/settings/peak_memory.h"
 #include "server/settings/settings.h"
 #include "slab/headroom/memory_ceiling.h"
 
@@ -133,15 +133,6 @@ stale(const void *ownership, uint32_t point, uint64_t seqno)
 
 /* ---------------------------------------------------------------- the process */
 
-/* A cache can be full for good, and its default ceiling may leave no room above -m. If a shortfall
- * kept such a node from failing back, no rolling restart would end. */
-static bool
-may_stay_full(const struct settings *s)
-{
-	return !s->durable && !settings_replace_redis(s) && s->memory_ceiling == 0 &&
-	    !profile_is_strict();
-}
-
 bool
 replicate_start(struct cluster *cl)
 {
@@ -169,7 +160,9 @@ replicate_start(struct cluster *cl)
 	if (cl->replicate == NULL)
 		return false;
 	cl->replicate->serves = serves;
-	cl->replicate->may_stay_full = may_stay_full(server->settings);
+	/* A cache can be full for good, and its default ceiling may leave no room above -m. If a
+	 * shortfall kept such a node from failing back, no rolling restart would end. */
+	cl->replicate->may_stay_full = peak_memory_is_plain_cache(server->settings);
 	return true;
 }
 

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "server/settings/flash_option.h"
+#include "server/settings/profile.h"
 #include "server/settings/settings.h"
 #include "slab/headroom/memory_ceiling.h"
 #include "slab/headroom/write_reserve.h"
@@ -134,6 +135,21 @@ peak_memory_of(const struct settings *s, uint64_t ceiling)
 	return m;
 }
 
+bool
+peak_memory_is_plain_cache(const struct settings *s)
+{
+	return !s->durable && !settings_replace_redis(s) && s->memory_ceiling == 0 &&
+	    !profile_is_strict();
+}
+
+static bool
+can_exceed_limit(const struct settings *s)
+{
+	if (s->memory_file != NULL || s->large_pages || s->witness)
+		return false;
+	return has_peers(s) || s->data_dir != NULL;
+}
+
 uint64_t
 peak_memory_ceiling(const struct settings *s, uint64_t memory)
 {
@@ -144,11 +160,9 @@ peak_memory_ceiling(const struct settings *s, uint64_t memory)
 
 	if (s->sidecar)
 		return 0;
-	/* Nothing needs to exceed the limit here. Redis' clients still expect that one key may fill it. */
-	if (!has_peers(s) && s->data_dir == NULL)
-		return settings_replace_redis(s) || s->memory_ceiling != 0 ? limit : 0;
-	if (s->memory_file != NULL || s->large_pages || s->witness)
-		return limit;
+	/* A ceiling at the limit still lets one key fill the pool, as Redis' clients expect. */
+	if (!can_exceed_limit(s))
+		return peak_memory_is_plain_cache(s) ? 0 : limit;
 	if (s->memory_ceiling != 0)
 		return MAX(s->memory_ceiling, limit);
 	return MIN(limit + above, memory_ceiling_mappable(limit));

@@ -28,6 +28,9 @@ struct peak_memory peak_memory_of(const struct settings *s, uint64_t ceiling);
  * store can grow. By default, a node at its ceiling leaves an eighth of MEMORY for the budgets. */
 uint64_t peak_memory_ceiling(const struct settings *s, uint64_t memory);
 
+/* Whether no setting asks the node to keep every item that it was sent. */
+bool peak_memory_is_plain_cache(const struct settings *s);
+
 /* The smallest cgroup limit for a full node with the memory limit LIMIT, and its write reserve if it
  * HAS_RESERVE. SIZED_FOR is the limit with which a running node has started, or 0. */
 uint64_t peak_memory_needed(

@@ -50,10 +50,40 @@ def a_healthy_cluster_has_no_differences():
 
 
 def refused_items_are_repaired():
-    """With -M, a full replica refuses the writes that were on their way. It gets them again when it has room."""
-    with restartable.Nodes(3, [EVERY_SECOND, "-M", "-m", "64"], own_options={1: ["-m", "4", "--memory-ceiling=4"]}) as cluster:
+    """With -M and no memory ceiling, a full replica refuses items. Nothing but the background resync sends them again when it has room."""
+    with restartable.Nodes(3, [EVERY_SECOND, "-M", "-L", "-m", "64"], own_options={1: ["-m", "4"]}) as cluster:
         primary, small, third = cluster.nodes
-        keys = cluster.keys_of(primary, small, among=[b"filler:%d" % n for n in range(4000)])
+        keys, fillers = cluster.keys_of(primary, small), [b"filler:%d" % n for n in range(900)]
+        with primary.connect() as c:
+            pipeline(c, sets(fillers, LARGE))
+        wait_replicated(cluster)
+        refused = peer_stat(small, primary, "refused")
+        write(primary, keys, LARGE, replicas=0)
+        testlib.wait_for(lambda: peer_stat(small, primary, "refused") >= refused + len(keys), "the replica to refuse the items")
+        wait_replicated(cluster)
+        # A round that began before the writes would repair them without counting them.
+        checks = fewest_checks(cluster)
+        testlib.wait_for(lambda: fewest_checks(cluster) > checks, "the end of the running checks")
+        delete(primary, fillers, replicas=0)
+        checks = fewest_checks(cluster)
+        testlib.wait_for(lambda: fewest_checks(cluster) >= checks + 3, "three more checks")
+        differences = total(cluster, "differences")
+        assert peer_stat(small, primary, "differences") >= len(keys), (len(keys), small.stats("replication"))
+        testlib.wait_for(lambda: fewest_checks(cluster) >= checks + 5, "two more checks")
+        assert total(cluster, "differences") == differences
+        cluster.ringctl("status", "--check")
+        voting.stop(primary, how=signal.SIGKILL)
+        restartable.wait_failover([small, third], primary)
+        expect([small, third], keys, {LARGE})
+
+
+@full_story
+def writes_on_their_way_are_repaired():
+    """At its ceiling, a replica refuses the writes that were on their way. It gets them again when it has room."""
+    with restartable.Nodes(3, [EVERY_SECOND, "-M", "-m", "64", "--placement=single", "--memory-ceiling=4"]) as cluster:
+        primary, small, third = sorted(cluster.nodes, key=lambda node: [*cluster.holders(b"key"), node.name].index(node.name))
+        assert small.connect().ask(b"cache_memlimit 8\r\n") == b"OK\r\n"
+        keys = [b"filler:%d" % n for n in range(1000)]
         with primary.connect() as c:
             keys = [key for key, reply in zip(keys, pipeline(c, sets(keys, LARGE))) if reply == b"STORED\r\n"]
         testlib.wait_for(lambda: peer_stat(small, primary, "refused") > 0, "the replica to refuse items")
@@ -65,4 +95,4 @@ def refused_items_are_repaired():
 
 
 if __name__ == "__main__":
-    voting.run([a_healthy_cluster_has_no_differences, refused_items_are_repaired], __doc__)
+    voting.run([a_healthy_cluster_has_no_differences, refused_items_are_repaired, writes_on_their_way_are_repaired], __doc__)
