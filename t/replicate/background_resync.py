@@ -80,10 +80,10 @@ def refused_items_are_repaired():
 @full_story
 def writes_on_their_way_are_repaired():
     """At its ceiling, a replica refuses the writes that were on their way. It gets them again when it has room."""
-    with restartable.Nodes(3, [EVERY_SECOND, "-M", "-m", "64", "--placement=single", "--memory-ceiling=4"]) as cluster:
-        primary, small, third = sorted(cluster.nodes, key=lambda node: [*cluster.holders(b"key"), node.name].index(node.name))
-        assert small.connect().ask(b"cache_memlimit 8\r\n") == b"OK\r\n"
-        keys = [b"filler:%d" % n for n in range(1000)]
+    with restartable.Nodes(3, [EVERY_SECOND, "-M", "-m", "64", "--hash-tags"], own_options={1: ["-m", "4", "--memory-ceiling=4"]}) as cluster:
+        primary, small, third = cluster.nodes
+        tag = cluster.key_of(primary, small)
+        keys = [b"{%s}%d" % (tag, n) for n in range(500)]
         with primary.connect() as c:
             keys = [key for key, reply in zip(keys, pipeline(c, sets(keys, LARGE))) if reply == b"STORED\r\n"]
         testlib.wait_for(lambda: peer_stat(small, primary, "refused") > 0, "the replica to refuse items")

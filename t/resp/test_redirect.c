@@ -40,7 +40,7 @@ client_of(unsigned node, enum port_role port)
 	struct speaker *s = talk_client(t, node);
 
 	SAY(s, "PING", "+PONG\r\n");
-	s->c->session->port = port;
+	s->c->session->port = (uint16_t)port;
 	return s;
 }
 

@@ -29,7 +29,9 @@ struct save_wait {
 static void
 on_alarm(struct alarm *alarm)
 {
-	conn_wake(((struct save_wait *)((char *)alarm - offsetof(struct save_wait, alarm)))->conn);
+	const struct save_wait *wait = (void *)((char *)alarm - offsetof(struct save_wait, alarm));
+
+	conn_wake(wait->conn);
 }
 
 static bool

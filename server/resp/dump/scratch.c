@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "base/atomics.h"
 #include "base/lock.h"
 #include "base/monotonic.h"
 #include "base/replace_file.h"
