@@ -64,14 +64,13 @@ pages_protected(const struct store *st) REQUIRES(st->pages_lock)
 	return held > 0 ? held + needed : 0;
 }
 
-static uint32_t
-pages_due(const struct store *st) REQUIRES(st->pages_lock)
+/* The bytes of the tables, and in a container of the claim, that must come from the limit. */
+static size_t
+excess_bytes(const struct store *st) REQUIRES(st->pages_lock)
 {
 	const size_t limit = (size_t)st->pages_limit << st->page_shift;
 	const size_t extra = limit / 100 * EXTRA_PERCENT, tables = tables_bytes(st);
-	size_t allowance = limit / ALLOWANCE_SHARE, excess, due;
-	const uint32_t held = pages_protected(st);
-	uint32_t most = st->pages_limit / (st->room != 0 ? 2 : CHARGE_SHARE);
+	size_t allowance = limit / ALLOWANCE_SHARE, excess;
 
 	if (extra > allowance + st->options.process_overhead)
 		allowance = extra - st->options.process_overhead;
@@ -86,6 +85,17 @@ pages_due(const struct store *st) REQUIRES(st->pages_lock)
 
 		excess = MAX(excess, outside - MIN(outside, spare));
 	}
+	return excess;
+}
+
+static uint32_t
+pages_due(const struct store *st) REQUIRES(st->pages_lock)
+{
+	const size_t excess = excess_bytes(st);
+	const uint32_t held = pages_protected(st);
+	uint32_t most = st->pages_limit / (st->room != 0 ? 2 : CHARGE_SHARE);
+	size_t due;
+
 	if (excess == 0)
 		return 0;
 	/* A policy that protects some items can give up only pages that no class holds. */
