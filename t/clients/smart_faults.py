@@ -196,6 +196,7 @@ def minority(options=("--ring=slots",)):
         fails_over_and_back(nodes, application, victim, other, in_the_minority(nodes, victim))
 
 
+@full_story
 def removal_and_join(options=("--ring=slots",)):
     with scene(options) as (nodes, application, victim, other):
         nodes.launch(nodes.add_address(), join=[other])

@@ -103,6 +103,7 @@ def a_value_above_the_share_of_values(path, chance):
         model.expect(server)
 
 
+@full_story
 def an_mget_displaces_hot_values(path, chance):
     """Its locked values outnumber the queue of new items."""
     with serve(path) as server, Resp(server.port) as r:

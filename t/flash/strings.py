@@ -160,6 +160,7 @@ def removals_need_no_read(path, chance):
         assert now["live_bytes"] == now["hits"] == now["reads"] == 0, now
 
 
+@full_story
 def a_full_file_evicts_the_oldest(path, chance):
     with serve(path, size="32m") as server:
         model, names = Model(chance), keys(5000)

@@ -378,6 +378,7 @@ def a_node_dies_in_a_long_value(cluster, chance, seconds):
     dead.start()
 
 
+@full_story
 def long_values_outlive_a_node(cluster, chance, seconds):
     """A node dies while 1 MB values pass to it, and comes back: the other node sends them again, and they are stored."""
     dead, _, other = cluster.by_role(key(0))

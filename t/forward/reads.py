@@ -130,6 +130,7 @@ def one_of_three_dies(cluster, chance, seconds):
     read_during(cluster, [lost], lost.start, sized(seconds / 2, seconds))
 
 
+@full_story
 def one_of_three_stands_still(cluster, chance, seconds):
     """It goes on later, and is responding again."""
     fill(cluster, 2)

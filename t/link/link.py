@@ -248,6 +248,7 @@ def well_again(cluster):
     testlib.wait_for(well, lambda: "all is well again: %r" % why)
 
 
+@full_story
 def no_descriptors(cluster, chance, seconds):
     """A node without free descriptors pauses its peer port, and does not spin."""
     node = cluster.nodes[0]

@@ -83,6 +83,7 @@ def load(cluster, chance, nodes=1):
         assert client.counted > 0
 
 
+@full_story
 def no_replicas(cluster, chance):
     with load(cluster, chance):
         change(cluster, "nodes", "add", start(cluster, "a"))

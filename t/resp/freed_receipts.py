@@ -70,6 +70,7 @@ def delivered_jobs_are_freed(options=QUEUE):
         assert int(primary.stats()["receipts_freed"]) > 0
 
 
+@full_story
 def a_receipt_for_each_key_is_freed():
     """Without prompt passes, these receipts would need more memory than the nodes have."""
     with three_nodes([*SHARDED, "-m", "8"]) as (cluster, *_), Resp(cluster.nodes[0].port) as c:

@@ -102,6 +102,7 @@ def counting(node, milliseconds):
         assert c.pipeline([("SELECT", 3), ("MGET", "a", "b")])[1] == [b"%d" % len(replies)] * 2
 
 
+@full_story
 def replica_restarts(cluster, *_):
     _, replica, third = grouped(cluster)
     with counting(third, 700):
@@ -240,6 +241,7 @@ def second_limit(server, *_):
         assert "--max-script-time" in c.call("EVAL", "while true do end", 0)
 
 
+@full_story
 def survives_rolling_restart(cluster, *_):
     with Resp(cluster.nodes[0].port) as c:
         sha = c.call("SCRIPT", "LOAD", "return 7")

@@ -196,6 +196,7 @@ def tools_skip_receipts():
             assert status == 0 and int(t.stats()["curr_items"]) == 50 and "1023" not in said, said
 
 
+@full_story
 def a_script_that_leaves_its_point_is_not_repeated():
     """A replica could have its receipt and lack the other write."""
     with three_nodes() as cluster, contextlib.ExitStack() as stack:

@@ -194,6 +194,7 @@ def tag_of(cluster, primary):
     return next(tag for tag in map("{%d}".__mod__, range(100)) if cluster.keys_of(primary, among=[tag.encode()]))
 
 
+@full_story
 def three_primaries():
     with restartable.Nodes(3, ["--hash-tags", "--scripts", "-m", "256"]) as cluster:
         near, first, _ = (tag_of(cluster, node) for node in cluster.nodes)
