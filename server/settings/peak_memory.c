@@ -175,8 +175,8 @@ peak_memory_ceiling(const struct settings *s, uint64_t memory)
 #define MARGIN_PART  32u
 #define MARGIN_LEAST (4 * MIB)
 
-/* A server that may evict loses little by leaving room for 50 clients that pipeline large values. */
-#define MARGIN_EVICTING (12 * MIB)
+/* A server that may evict needs time to make room for many busy clients (store_room_claim). */
+#define MARGIN_EVICTING (8 * MIB)
 
 /* A small container has no room for tables that may never grow. If they do grow, they take this much
  * from the items (store_room_set). */
