@@ -19,6 +19,7 @@
 #include "slab/compress/hooks.h"
 #include "slab/expire.h"
 #include "slab/flash/hooks.h"
+#include "slab/headroom/memory_ceiling.h"
 #include "slab/headroom/overdraft.h"
 #include "slab/policy.h"
 #include "slab/queue.h"
@@ -133,7 +134,7 @@ item_cost(const struct store *st, enum store_eviction e, const struct item *it)
 
 	if (item_dead(st, it))
 		return UINT64_MAX;
-	if (policy_wants_expiry(e) && item_expiry(it) == 0)
+	if (policy_wants_expiry(e) && (item_expiry(it) == 0 || item_is_spared(st, it)))
 		return 0;
 	switch (e) {
 	case STORE_EVICT_LRU:

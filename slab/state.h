@@ -239,6 +239,7 @@ struct store {
 	struct slab_class *classes; /* numbered from 1 to classes_made */
 	struct observer observers[STORE_OBSERVERS_MAX];
 	unsigned nobservers;
+	bool (*is_spared)(struct slice name); /* atomic; see store_spare_keys */
 	struct reserve arena, table, overflow, counters, class_sets;
 	struct reserve presence; /* see presence.h */
 	uint32_t

@@ -12,4 +12,5 @@ ringctl_ringctl_SOURCES += \
 	ringctl/aof/files.c \
 	ringctl/aof/impl.h \
 	ringctl/aof/load.c \
+	ringctl/aof/spared.c ringctl/aof/spared.h \
 	ringctl/aof/survey.c

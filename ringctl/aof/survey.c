@@ -5,6 +5,7 @@
 #include "base/number.h"
 #include "proto/resp/keys.h"
 #include "ringctl/aof/impl.h"
+#include "ringctl/aof/spared.h"
 #include "ringctl/fleet.h"
 #include "ringctl/parsers/rdb_file.h"
 #include "ringctl/progress.h"
@@ -17,6 +18,7 @@
 struct survey {
 	struct aof *a;
 	struct translator translator;
+	struct spared *spared;
 	uint32_t db;
 	uint64_t shown; /* offset of the file in the progress display */
 
@@ -72,18 +74,25 @@ see_swap(struct survey *s, const struct step *step)
 	s->now.origin[y] = first;
 }
 
+static unsigned
+origin_of(const struct survey *s, uint32_t db)
+{
+	return db < REPLAY_DATABASES ? s->now.origin[db] : db;
+}
+
 static void
 see_step(void *survey, const struct step *step)
 {
 	struct survey *s = survey;
+	const uint32_t to_db = step->destination_db >= 0 ? (uint32_t)step->destination_db : s->db;
 
 	if (step->op == OP_RESP_SWAPDB)
 		see_swap(s, step);
 	if (step->kind == STEP_GLOBAL || step->argc < 2)
 		return;
 	use_database(s, s->db);
-	if (step->destination_db >= 0)
-		use_database(s, (uint32_t)step->destination_db);
+	use_database(s, to_db);
+	spared_see_step(s->spared, step, origin_of(s, s->db), origin_of(s, to_db));
 	s->a->names_all |= step->kind == STEP_SCRIPT || step->op == OP_RESP_SORT;
 	if (step->kind == STEP_UPDATE) {
 		const struct resp_row *row = resp_row(step->op);
@@ -145,6 +154,8 @@ survey_preamble(struct survey *s, struct aof_file *f)
 	    (kind = rdb_file_next(file, &record)) != RDB_RECORD_END && kind != RDB_RECORD_ERROR) {
 		if (kind == RDB_RECORD_KEY || kind == RDB_RECORD_SKIPPED)
 			use_database(s, record.item.database);
+		if (kind == RDB_RECORD_KEY && record.item.expires_ms != 0)
+			spared_see_deadline(s->spared, record.item.key);
 		show(s, rdb_file_offset(file), SHOW_BYTES);
 	}
 	if (kind == RDB_RECORD_ERROR)
@@ -221,6 +232,7 @@ aof_survey(struct aof *a)
 	(void)allocated(key_filter_init(&a->named, filter_bytes) ? a : NULL);
 	for (uint16_t db = 0; db < REPLAY_DATABASES; db++)
 		s.now.origin[db] = db;
+	s.spared = spared_new();
 	progress_begin("check");
 	progress_expect(PROGRESS_BYTES, a->bytes);
 	for (unsigned i = 0; ok && i < a->count; i++) {
@@ -232,6 +244,7 @@ aof_survey(struct aof *a)
 	a->commands = s.now.commands;
 	for (uint16_t db = 0; db < REPLAY_DATABASES; db++)
 		a->order[s.now.origin[db]] = db;
+	spared_free(&s.spared);
 	translator_fini(&s.translator);
 	return ok;
 }

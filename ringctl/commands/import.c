@@ -77,7 +77,7 @@ import_file(const struct options *o, const char *path, enum status *status)
 		die(STATUS_USAGE,
 		    "--parallel and the --source options apply only to memcached:// and redis://");
 	if (kind != NULL)
-		at_start_begin();
+		at_start_begin(strcmp(kind, "aof") == 0);
 	if (kind == NULL && aof_is_directory(path))
 		return aof_import(o, path, NULL, status);
 	file_input_init(&in, path, false);

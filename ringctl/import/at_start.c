@@ -1,8 +1,10 @@
 /* ringctl/import/at_start.c: see at_start.h. */
 #include "ringctl/import/at_start.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -45,8 +47,19 @@ share(void)
 	return MAX(SMALL_BYTES, server.memory_limit / SHARE);
 }
 
+static void
+map_spared_keys(struct spared_keys *s)
+{
+	const off_t size = lseek(SPARED_KEYS_FD, 0, SEEK_END);
+
+	s->size = size > 0 ? (size_t)size : 0;
+	s->counts = mmap(NULL, s->size, PROT_READ | PROT_WRITE, MAP_SHARED, SPARED_KEYS_FD, 0);
+	if (s->counts == MAP_FAILED)
+		die(STATUS_REFUSED, "cannot map the server's table of keys: %s", strerror(errno));
+}
+
 void
-at_start_begin(void)
+at_start_begin(bool is_log)
 {
 	const char *text = getenv("RINGCTL_SERVER_MEMORY");
 	struct slice rest = slice_of_string(text != NULL ? text : "");
@@ -58,6 +71,8 @@ at_start_begin(void)
 		server.eviction = EVICTS_ANY;
 	else if (slice_is(eviction, "expiring"))
 		server.eviction = EVICTS_EXPIRING;
+	if (is_log && server.eviction == EVICTS_EXPIRING)
+		map_spared_keys(&server.spared);
 	large_buffers_use((struct large_buffers){share(), map_buffer, unmap_buffer});
 }
 

@@ -9,16 +9,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cluster/eviction_report.h"
+
 /* The keys that the server may lose if it is full. */
 enum at_start_eviction { EVICTS_NONE, EVICTS_EXPIRING, EVICTS_ANY };
 
 struct at_start {
 	enum at_start_eviction eviction;
-	uint64_t memory_limit; /* the server's */
+	uint64_t memory_limit;     /* the server's */
+	struct spared_keys spared; /* empty unless the server loads a log with EVICTS_EXPIRING */
 };
 
 /* Reads what the server has passed, or dies. Call it before any thread starts. */
-void at_start_begin(void);
+void at_start_begin(bool is_log);
 
 /* Returns NULL unless at_start_begin was called. */
 const struct at_start *at_start(void);

@@ -129,7 +129,8 @@ evicted_lose(struct evicted *e, const struct evicted_key *k)
 	e->dropped += state == DEADLINE_NONE;
 	mark(e, hash);
 	(void)doubts_add(&e->partial, k->db, k->key, "");
-	if (at_start()->eviction == EVICTS_ANY || expires)
+	if (at_start()->eviction == EVICTS_ANY ||
+	    (expires && *spared_keys_count(&at_start()->spared, k->key) < SPARED_LASTING))
 		doubts_remove(&e->needed, k->db, k->key);
 	else
 		(void)doubts_add(&e->needed, k->db, k->key, "OOM ");

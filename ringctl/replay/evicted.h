@@ -6,8 +6,8 @@
  * not their place in the batch, so a key that a batch has evicted is lost for all of that batch.
  *
  * The memory is fixed, so after very many evictions other keys may count as lost too. Unless the
- * server may evict any key, a lost key without a deadline fails the load. All databases are the
- * target's. */
+ * server may evict any key, a lost key fails the load if it has no deadline or may lose it. All
+ * databases are the target's. */
 #ifndef RINGCTL_REPLAY_EVICTED_H
 #define RINGCTL_REPLAY_EVICTED_H
 

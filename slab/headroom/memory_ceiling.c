@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "slab/evict.h"
+#include "slab/index.h"
 #include "slab/quota/slot.h"
 #include "slab/sampling/census.h"
 
@@ -150,6 +151,26 @@ memory_ceiling_count_draft(struct store *st, uint32_t before, uint32_t now)
 }
 
 /* ---------------------------------------------------------------- large keys */
+
+void
+store_spare_keys(struct store *st, bool (*is_spared)(struct slice name))
+{
+	store_release(&st->is_spared, is_spared);
+}
+
+bool
+item_is_spared(const struct store *st, const struct item *it)
+{
+	bool (*const is_spared)(struct slice) = load_acquire(&st->is_spared);
+	char name[UINT8_MAX];
+	size_t len;
+
+	if (is_spared == NULL)
+		return false;
+	len = load_relaxed(&it->nkey);
+	chunk_read(name, it->data, len);
+	return is_spared(slice_of(name, len));
+}
 
 void
 memory_ceiling_halve_keys(struct store *st, bool halves)

@@ -22,8 +22,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/slice.h"
 #include "slab/store_options.h"
 
+struct item;
 struct quota_table;
 struct slab_class;
 struct store;
@@ -60,6 +62,10 @@ uint32_t memory_ceiling_cramped_slots(struct store *st, uint64_t margin);
  * volatile policy, this is estimated from the share of keys without a TTL. */
 uint64_t store_unevictable_bytes(const struct store *st);
 
+/* Has the volatile policies treat an item like one without a TTL if IS_SPARED says so, until a call
+ * with NULL. IS_SPARED runs under locks of the store, in any thread, also shortly after that call. */
+void store_spare_keys(struct store *st, bool (*is_spared)(struct slice name));
+
 /* While HALVES is set, a key may take only half of its pool, as in a store without a ceiling. */
 void memory_ceiling_halve_keys(struct store *st, bool halves);
 
@@ -84,6 +90,8 @@ bool store_room_release(struct store *st);
 uint64_t store_room_left(const struct store *st);
 
 /* ---------------------------------------------------------------- for slab/ */
+
+bool item_is_spared(const struct store *st, const struct item *it);
 
 /* Sets the ceiling if it is due: in a new store, and under pages_lock after a change of policies. */
 void memory_ceiling_review(struct store *st);

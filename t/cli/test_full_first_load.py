@@ -88,13 +88,31 @@ class Full(Volume):
     def test_a_log_keeps_all_keys_without_a_ttl(self):
         counters = [("INCR", f"keep{n}") for n in range(1000)]
         commands = [*counters, *self.lists(10000, "PEXPIREAT"), *counters]
-        self.log(*commands, *(("PERSIST", n) for n in range(1000)))
+        self.log(*commands, *(("PERSIST", n) for n in range(10000)))
         self.refused("skipped .* is full", *AOF, *policy("volatile-lru"))
         self.log(*commands, *(("SET", n, 2) for n in range(1000)), *(("DECR", n) for n in range(1000)))
         self.start(*AOF, *policy("volatile-lru"))
         self.assertEqual(self.call("MGET", *(f"keep{n}" for n in range(1000)), *range(1000)), [b"2"] * 1000 + [b"1"] * 1000)
         with Resp(self.port) as client:
             self.assertEqual(set(client.pipeline([("LLEN", n) for n in range(1000, 10000)])), {0, 2})
+
+    def test_a_key_may_lose_its_ttl_later(self):
+        """The first keys are the first to go, and so are the trimmed ones, which get their TTL again."""
+        def each(count, *commands):
+            return [[str(word).format(n) for word in command] for n in range(count) for command in commands]
+
+        kept = "refilled{}", "persisted{}", "long{}" + "." * 300
+        fillers = each(10000, ("RPUSH", "trimmed{}", "." * 1000), ("PEXPIREAT", "trimmed{}", DISTANT_MS + 1))
+        self.log(*(command for key in kept for command in each(200, ("RPUSH", key, "." * 1000), ("PEXPIREAT", key, DISTANT_MS))), *fillers,
+                 *each(200, ("LPOP", kept[0]), ("RPUSH", kept[0], 1), ("PERSIST", kept[1]), ("RPOPLPUSH", kept[2], "to"), ("RPOPLPUSH", "to", kept[2])),
+                 *each(10000, ("LTRIM", "trimmed{}", 0, 9), ("RPUSH", "trimmed{}", 1), ("PEXPIREAT", "trimmed{}", DISTANT_MS + 1)), ("SWAPDB", 0, 3))
+        self.start(*AOF, *policy("volatile-ttl"))
+        self.assertGreater(self.evicted(), 2000)
+        with Resp(self.port) as client:
+            client.call("SELECT", 3)
+            self.assertEqual({key: set(client.pipeline(each(200, ("TTL", key)))) for key in kept}, dict.fromkeys(kept, {-1}))
+            client.pipeline(each(200, *(("EXPIRE", key, 1000) for key in kept)) + each(5000, ("SET", "new{}", "." * 1000, "EX", 2000)))
+            self.assertLess(client.call("EXISTS", *(kept[1].format(n) for n in range(200))), 100, "the load's protection ends")
 
     def test_a_destination_that_is_also_an_evicted_source(self):
         def expiring(*words):
@@ -123,20 +141,21 @@ class Full(Volume):
 
     @full_test
     def test_random_commands_of_a_real_server(self):
-        for seed in range(2):
+        for seed, name in enumerate(["allkeys-random", "volatile-random"] * 2):
             chance = random.Random(seed)
             with redis_servers.Redis(*AOF, "--appendfsync", "no", "--auto-aof-rewrite-percentage", 0) as redis, Resp(redis.port) as client:
                 writer = redis_model.Writer(client, chance, keys=300)
                 writer.writes = [write for write in writer.writes if not write.startswith("SORT")]
                 for step in range(30):
                     writer.write(1500)
-                    client.pipeline([("SET", f"filler{step}-{n}", bytes(chance.randrange(200))) for n in range(3000)])
+                    client.pipeline([("SET", f"filler{step}-{n}", bytes(chance.randrange(200)), "PXAT", DISTANT_MS) for n in range(3000)])
                 writer.settle()
                 source = redis_model.contents(redis.port)
                 shutil.copytree(Path(redis.directory.name, "appendonlydir"), self.volume / "appendonlydir", dirs_exist_ok=True)
-            self.start(*AOF, *policy("allkeys-random"))
+            self.start(*AOF, *policy(name))
             loaded = redis_model.contents(self.port)
-            self.assertEqual({key: pair for key, pair in redis_model.differences(source, loaded).items() if key in loaded}, {}, seed)
+            lasting = {key for key, (_, deadline) in source.items() if deadline == -1 and name == "volatile-random"}
+            self.assertEqual({key: pair for key, pair in redis_model.differences(source, loaded).items() if key in loaded or key in lasting}, {}, seed)
             kept, wanted = (sum(not key.startswith(b"filler") for _, key in side) for side in (loaded, source))
             self.assertTrue(wanted / 10 < kept < wanted, (kept, wanted))
             self.start_over()

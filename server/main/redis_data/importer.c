@@ -23,6 +23,8 @@
 #include "slab/headroom/memory_ceiling.h"
 #include "slab/store.h"
 
+#define BYTES_PER_COUNT 256u /* of the store, for each byte of the table of spared keys */
+
 static const struct listener origin = {.fd = -1,
     .protocol = BINDING_AUTO,
     .speaks = PROTOCOL_UNKNOWN,
@@ -35,6 +37,7 @@ static const struct listener origin = {.fd = -1,
 static struct reports {
 	int fd;
 	bool has_failed; /* atomic; ringctl's replies order it before importer_finish */
+	struct spared_keys spared;
 } reports = {.fd = -1};
 
 static void
@@ -109,6 +112,29 @@ report_evictions(struct importer *i, struct store *store, posix_spawn_file_actio
 		return errno;
 	store_observe(i->store = store, report_eviction, &reports);
 	return posix_spawn_file_actions_adddup2(actions, reports.fd, EVICTION_REPORT_FD);
+}
+
+static bool
+is_spared(struct slice name)
+{
+	return *spared_keys_count(&reports.spared, key_name_parse(name).head) > 0;
+}
+
+/* The table stays mapped, for the same reason. */
+static int
+spare_keys(struct store *store, posix_spawn_file_actions_t *actions)
+{
+	const size_t size = store_limit(store) / BYTES_PER_COUNT;
+	const int fd = memfd_create("spared keys", MFD_CLOEXEC);
+	void *counts = MAP_FAILED;
+
+	if (fd >= 0 && ftruncate(fd, (off_t)size) == 0)
+		counts = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	if (counts == MAP_FAILED)
+		return errno;
+	reports.spared = (struct spared_keys){counts, size};
+	store_spare_keys(store, is_spared);
+	return posix_spawn_file_actions_adddup2(actions, fd, SPARED_KEYS_FD);
 }
 
 /* See ringctl/import/at_start.c. */
@@ -206,6 +232,8 @@ importer_start(struct importer *i, const struct import_request *request)
 		    &actions, fd == STDIN_FILENO ? connections[1] : output[1], fd);
 	if (error == 0 && request->is_aof)
 		error = report_evictions(i, request->store, &actions);
+	if (error == 0 && request->is_aof && strcmp(eviction_of(request), "expiring") == 0)
+		error = spare_keys(request->store, &actions);
 	if (error == 0)
 		error = spawn(i, request, &actions);
 	(void)posix_spawn_file_actions_destroy(&actions);
@@ -288,6 +316,10 @@ importer_finish(struct importer *i, bool kills)
 	i->pid = 0;
 	if (i->store != NULL)
 		store_unobserve(i->store, report_eviction, &reports);
+	if (reports.spared.counts != NULL) {
+		store_spare_keys(i->store, NULL);
+		(void)madvise(reports.spared.counts, reports.spared.size, MADV_REMOVE);
+	}
 	return status == 0 && load_relaxed(&reports.has_failed) ? W_EXITCODE(EXIT_FAILURE, 0)
 								: status;
 }
