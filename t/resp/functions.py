@@ -234,6 +234,13 @@ def limits_change_nothing(server, chance, folder):
     assert len(call(server, "FUNCTION", "LIST")) == 4
 
 
+def a_wrong_kill_fails_a_transaction(server, chance, folder):
+    with Resp(server.port) as c:
+        for words in ("FUNCTION", "KILL", ""), ("SCRIPT", "KILL", "now"), ("SCRIPT", "KILL", "FORCE", "FORCE"):
+            _, refusal, result = c.pipeline([("MULTI",), words, ("EXEC",)])
+            assert refusal == "ERR wrong number of arguments for '%s|kill' command" % words[0].lower() and result.startswith("EXECABORT"), words
+
+
 def a_full_server_admits_by_flag(_, chance, folder):
     with testlib.ringcached([*SCRIPTS, "-m", "8", "-M"]) as server, Resp(server.port) as c:
         assert c.call("FUNCTION", "LOAD", HUNGRY) == b"hungry"
@@ -273,7 +280,7 @@ def any_node_shows_and_kills_a_long_call(cluster, chance, folder):
 
 
 def setting(story):
-    if story in (redis_reads_the_payload_and_back, an_import_copies_them, limits_change_nothing):
+    if story in (redis_reads_the_payload_and_back, an_import_copies_them, limits_change_nothing, a_wrong_kill_fails_a_transaction):
         return testlib.ringcached(SCRIPTS)
     if story.__code__.co_varnames[0] == "_":
         return contextlib.nullcontext()
@@ -288,7 +295,7 @@ def main():
         if "LuaJIT" in call(server, "EVAL", "", 0):
             testlib.skip("the server was built without Lua")
     for story in (redis_reads_the_payload_and_back, an_import_copies_them, limits_change_nothing, users_share_no_state,
-                  a_server_keeps_them_in_its_file, a_failed_write_is_reported,
+                  a_wrong_kill_fails_a_transaction, a_server_keeps_them_in_its_file, a_failed_write_is_reported,
                   every_node_runs_the_latest_code, concurrent_changes_are_all_kept, any_node_shows_and_kills_a_long_call, a_backup_has_them,
                   a_full_server_admits_by_flag, a_durable_cluster_keeps_them_through_a_crash, a_node_that_was_away_runs_no_old_code):
         with tempfile.TemporaryDirectory() as folder:

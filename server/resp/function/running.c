@@ -227,8 +227,5 @@ resp_exec_function_kill(const struct resp_call *call)
 {
 	static const struct survey_ops ops = {kill_step, merge_kill, fini};
 
-	if (call->argc == 2 || (call->argc == 3 && resp_word_is(call->argv[2], "force")))
-		begin(call, &ops, FUNCTIONS_KILL);
-	else
-		resp_arity_error(call);
+	begin(call, &ops, FUNCTIONS_KILL);
 }

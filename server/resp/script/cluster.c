@@ -252,12 +252,7 @@ resp_exec_script_flush(const struct resp_call *call)
 void
 resp_exec_script_kill(const struct resp_call *call)
 {
-	if (call->argc == 2)
-		tell_all(call, KILL, SLICE_LITERAL(""));
-	else if (call->argc == 3 && resp_word_is(call->argv[2], "force"))
-		tell_all(call, KILL, SLICE_LITERAL("force"));
-	else
-		resp_arity_error(call);
+	tell_all(call, KILL, call->argc > 2 ? SLICE_LITERAL("force") : SLICE_LITERAL(""));
 }
 
 void

@@ -68,12 +68,24 @@ are_enabled(const struct resp_call *call)
 	return resp_refuse(call, "ERR %s", why);
 }
 
+/* FORCE is the only argument of a KILL. Any other fails a transaction, as in Redis. */
+static bool
+is_invalid_kill(const struct resp_call *call)
+{
+	if (call->cmd->op != OP_RESP_SCRIPT_KILL && call->cmd->op != OP_RESP_FUNCTION_KILL)
+		return false;
+	return call->argc > 3 || (call->argc == 3 && !resp_word_is(call->argv[2], "force"));
+}
+
 bool
 script_authorize(const struct resp_call *call)
 {
 	const struct user *user = conn_user(call->conn);
 	const bool is_function = function_is_call(call) || function_is_subcommand(call);
 
+	if (is_invalid_kill(call))
+		return resp_refuse(
+		    call, "ERR wrong number of arguments for '%s' command", call->row->name);
 	if (is_function ? function_is_inert(call)
 			: !resp_is_program(call) && call->cmd->op != OP_RESP_SCRIPT_EXISTS &&
 		    call->cmd->op != OP_RESP_SCRIPT_SHOW)
