@@ -61,9 +61,8 @@ def joins_with_smaller_elements(*options):
         restartable.stop(new)
         del new.options[new.options.index("-I"):new.options.index("-I") + 2]
         new.start()
-        if MANUAL in options:
-            cluster.ringctl("failover", "--back", new.name)
         cluster.settle()
+        assert not restartable.drained(cluster.nodes[0])
         assert client.pipeline([("LLEN", key) for key in KEYS]) == [2] * len(KEYS)
 
 
