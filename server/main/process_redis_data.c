@@ -25,11 +25,15 @@
 #include "server/main/redis_data/importer.h"
 #include "server/main/redis_data/replaced.h"
 #include "server/main/redis_data/state.h"
+#include "server/resp/dump/place.h"
 #include "server/stats/stats.h"
+#include "slab/headroom/memory_ceiling.h"
 #include "slab/quota.h"
 
 #define LOOK_MS 100 /* between two looks for a signal */
 #define SYNC_MS 5   /* between two looks at the journal's end */
+
+#define SLACK_PART 4u /* of the memory limit */
 
 #define OR_IGNORE                                                                                  \
 	"To start without the keys, add --ignore-redis-data or set RINGCACHE_OPT_IGNORE_REDIS_DATA=yes"
@@ -249,13 +253,10 @@ undo_redis_load(struct process *p)
 }
 
 static const char *
-obstacle_to_dump(const struct process *p, const struct redis_load *l)
+obstacle_to_dump(const struct process *p)
 {
 	if (p->settings.ignore_redis_data)
 		return "of --ignore-redis-data";
-	if (l->file.is_aof)
-		return "Redis would not with \"appendonly yes\". To load it, put it in place again "
-		       "while the server is stopped, and start once with \"appendonly no\"";
 	if (p->settings.data_dir == NULL && p->settings.memory_file != NULL)
 		return "the keys of --memory-file may be newer";
 	return NULL;
@@ -301,13 +302,15 @@ judge_dump(struct process *p)
 	    .directory = l->directory,
 	    .has_journal = s->data_dir != NULL,
 	    .has_flash = uses_flash(s),
-	    .obstacle = obstacle_to_dump(p, l)};
+	    .has_aof = l->file.is_aof,
+	    .obstacle = obstacle_to_dump(p)};
 	if (l->is_first &&
-	    (c.has_journal || c.obstacle != NULL || c.found.change == DUMP_UNRECORDED))
+	    (c.has_journal || c.has_aof || c.obstacle != NULL || c.found.change == DUMP_UNRECORDED))
 		return 0;
 	verdict = replaced_judge(&c);
 	if (verdict == REPLACED_AGAIN || verdict == REPLACED_CHOSEN) {
-		l->is_first = false;
+		l->is_first = l->file.is_aof = false;
+		memcpy(l->file.path, p->stale_rdb, sizeof(l->file.path));
 		l->is_chosen = verdict == REPLACED_CHOSEN;
 		return c.has_journal ? set_journal_aside(l) : 0;
 	}
@@ -507,6 +510,22 @@ import(struct process *p)
 	return refuse(p, "ringctl import has failed, as shown above");
 }
 
+/* The keys of a full server can need a few pages more in another order. Like the load of a journal,
+ * that of a dump of our own may therefore exceed the limit. The room in a container still binds. */
+static int
+import_with_slack(struct process *p)
+{
+	const uint64_t limit = store_limit(p->store);
+	const bool is_raised = store_keeps_items(p->store) &&
+	    dump_is_own(p->redis_load->file.path) &&
+	    store_limit_set(p->store, limit + limit / SLACK_PART);
+	const int status = import(p);
+
+	if (is_raised)
+		(void)store_limit_set(p->store, load_relaxed(&p->settings.memory_limit));
+	return status;
+}
+
 static int
 await_journal(struct process *p)
 {
@@ -566,7 +585,7 @@ load_redis_data(struct process *p)
 	if (p->http_listen != NULL &&
 	    (status = http_start_probes(&probes, &p->server, p->http_listen)) != 0)
 		log_warn("cannot answer health probes while loading: %s", strerror(-status));
-	status = import(p);
+	status = import_with_slack(p);
 	if (status == 0 && p->journal != NULL)
 		status = await_journal(p);
 	if (probes != NULL)

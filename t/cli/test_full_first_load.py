@@ -67,6 +67,21 @@ class Full(Volume):
             self.assertEqual((len(self.call("KEYS", "keep*")), self.call("DBSIZE") + self.evicted()), (6000, 36040))
             self.start_over()
 
+    def test_a_full_server_loads_its_own_dump(self):
+        options = "--save", "", *policy("noeviction")
+        self.start(*options)
+        with Resp(self.port) as client:
+            for _ in range(100):
+                replies = client.pipeline([("RPUSH", n, os.urandom(300)) for n in range(500)])
+        self.assertRegex(replies[-1], "^OOM")
+        before = redis_model.contents(self.port)
+        self.assertEqual(self.call("SAVE"), "OK")
+        self.stop()
+        self.start(*options)
+        self.assertEqual(self.call("CONFIG", "GET", "maxmemory"), [b"maxmemory", b"%d" % (8 << 20)])
+        self.assertRegex(self.call("SET", "more", bytes(500000)), "^OOM")
+        self.assertTrue(redis_model.contents(self.port) == before)
+
     def lists(self, count, *expiry):
         """Each list is complete only long after its first element, and fills another at the end."""
         for n in range(count):

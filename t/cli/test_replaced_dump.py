@@ -285,6 +285,22 @@ class Replaced(Volume):
         (self.volume / "late.rdb").unlink()
         self.expect("journal", "late.rdb is gone", "--dbfilename", "late.rdb")
 
+    def test_a_restore_with_appendonly_yes(self):
+        aof = "--save", "", "--appendonly", "yes"
+        (self.volume / "appendonly.aof").touch()
+        self.run_once(self.stop, *aof)
+        self.dump.write_bytes(rdb("old"))
+        self.expect("old", "each start loads", *aof[:3], "no")
+        self.stop()
+        self.expect("old", "the last run had no journal", *aof, asides=1)
+        self.stop()
+        self.dump.write_bytes(rdb("older"))
+        (self.own / "use-rdb").touch()
+        self.expect("older", "because of the file use-rdb", *aof, asides=2)
+        self.write()
+        self.kill()
+        self.expect("journal", "loaded", *aof, asides=2)
+
     @full_test
     def test_flash_keeps_the_journal(self):
         options = {"durable": "no", "flash": f"{self.top}/flash:256m"}, "--maxmemory", "64mb", "--maxmemory-policy", "allkeys-lru"

@@ -97,7 +97,7 @@ is_candidate(const struct replaced_case *c, bool differs)
 		return true;
 	if (c->has_journal)
 		return c->found.change == DUMP_REWRITTEN ||
-		    (c->found.change == DUMP_UNRECORDED && c->obstacle == NULL);
+		    (c->found.change == DUMP_UNRECORDED && c->obstacle == NULL && !c->has_aof);
 	return c->found.is_own;
 }
 
@@ -124,6 +124,13 @@ replaced_judge(const struct replaced_case *c)
 		return REPLACED_NOTHING;
 	if (c->obstacle != NULL) {
 		log_warn("not loading %s, because %s", c->path, c->obstacle);
+		return REPLACED_WARNED;
+	}
+	if (c->has_aof && !is_forced && !c->found.is_ahead) {
+		log_warn("not loading %s, because Redis would not with \"appendonly yes\". To load "
+			 "it, stop the server, put the file in place again, and run: touch "
+			 "%s/" REPLACED_USE_RDB,
+		    c->path, c->directory);
 		return REPLACED_WARNED;
 	}
 	return c->has_journal ? judge_beside_journal(c, is_forced)

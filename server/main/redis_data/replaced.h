@@ -14,6 +14,7 @@ struct replaced_case {
 	const char *directory; /* the server's own */
 	bool has_journal;
 	bool has_flash;
+	bool has_aof;         /* Redis would load that in place of the dump */
 	const char *obstacle; /* NULL, or why the file is never loaded, as a clause */
 };
 

@@ -23,25 +23,41 @@
 #define ORIGINAL  ".before-ringcache"
 #define REPLACED  ".replaced"
 
+#define HEAD_BYTES 128u
+
+/* Whether the first bytes of the file PATH have TEXT. HEAD gets those bytes, or zeros. */
+static bool
+has_mark(const char *path, const char *text, char head[HEAD_BYTES])
+{
+	const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+	memset(head, 0, HEAD_BYTES);
+	if (fd < 0)
+		return false;
+	(void)!read(fd, head, HEAD_BYTES);
+	(void)close(fd);
+	return memmem(head, HEAD_BYTES, text, strlen(text)) != NULL;
+}
+
+bool
+dump_is_own(const char *path)
+{
+	return has_mark(path, DUMP_OWN_MARK, (char[HEAD_BYTES]){0});
+}
+
 /* Returns whether the file PATH shows which server it is for, and if so sets *IS_VALKEY. Both load
  * the older versions, and Valkey has long called itself Redis in them. */
 static bool
 shows_its_server(const char *path, bool *is_valkey)
 {
-	const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	char head[128] = "", text[RDB_FILE_MAGIC_SIZE + 1];
+	char head[HEAD_BYTES], text[RDB_FILE_MAGIC_SIZE + 1];
 
-	if (fd < 0)
-		return false;
-	(void)!read(fd, head, sizeof(head));
-	(void)close(fd);
-	if (memcmp(head, "VALKEY", 6) == 0 ||
-	    memmem(head, sizeof(head), "valkey-ver", 10) != NULL) {
+	if (has_mark(path, "valkey-ver", head) || memcmp(head, "VALKEY", 6) == 0) {
 		*is_valkey = true;
 		return true;
 	}
 	if (memcmp(head, rdb_file_magic(text, RDB_REDIS_7_4).ptr, RDB_FILE_MAGIC_SIZE) < 0 ||
-	    memmem(head, sizeof(head), DUMP_OWN_MARK, strlen(DUMP_OWN_MARK)) != NULL)
+	    dump_is_own(path))
 		return false;
 	*is_valkey = false;
 	return true;

@@ -37,4 +37,7 @@ int dump_place_commit(struct dump_place *p, int fd);
 /* Closes FD, and deletes its file unless that is in place. */
 void dump_place_close(struct dump_place *p, int fd);
 
+/* Whether some Ringcache server has saved the file PATH. */
+bool dump_is_own(const char *path);
+
 #endif
