@@ -144,9 +144,9 @@ run_round(struct journal *j, const struct round *r)
 		return;
 	}
 	j->syncer.run_synced = true;
+	forget_pages(j, r->mark.place); /* before waiting writes take their place */
 	publish_sync(j, r);
 	marker_advance(j, r->mark.place);
-	forget_pages(j, r->mark.place);
 	segments_close_before(j, place_segment(r->mark.place));
 	if ((result = segments_trim(j, r->mark.base)) != 0)
 		journal_fail(j, "delete a segment", -result);
