@@ -81,9 +81,9 @@ excess_bytes(const struct store *st) REQUIRES(st->pages_lock)
 		allowance = SIZE_MAX;
 	excess = tables - MIN(tables, allowance);
 	if (st->room != 0) {
-		const size_t outside = tables + st->claim, spare = st->room - MIN(st->room, limit);
+		const size_t all = limit + tables + st->claim;
 
-		excess = MAX(excess, outside - MIN(outside, spare));
+		excess = MAX(excess, all - MIN(all, st->room));
 	}
 	return excess;
 }

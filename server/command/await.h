@@ -92,7 +92,7 @@ bool await_take_stay(const struct conn *c);
 void await_delay(struct conn *c, const struct store_key *key);
 bool await_was_delayed(void);
 
-/* await_delay for a few milliseconds, while the flash disk catches up. */
+/* await_delay for a few milliseconds, while the flash disk or the evictions catch up. */
 void await_disk(struct conn *c, const struct store_key *key);
 
 /* Treats KEY as locked for the running command of V, an inner connection. */

@@ -38,6 +38,7 @@ struct container {
 	struct lock lock;
 	struct situation now GUARDED_BY(lock);
 	uint64_t limit GUARDED_BY(lock); /* in effect */
+	uint64_t lent GUARDED_BY(lock);
 };
 
 /* A pod that is killed for the memory of its machine cannot say so either. */
@@ -169,9 +170,19 @@ static void
 bound_tables(const struct container *c) REQUIRES(c->lock)
 {
 	const uint64_t all = needed(c), memory = c->now.memory;
+	const uint64_t lent = MIN(c->lent, c->limit / 2);
 
-	store_room_set(
-	    c->store, all <= memory ? peak_memory_room(&c->first, c->limit, memory - all) : 0);
+	store_room_set(c->store,
+	    all <= memory ? peak_memory_room(&c->first, c->limit, memory - all) - lent : 0);
+}
+
+void
+container_lend(struct container *c, uint64_t bytes)
+{
+	lock_take(&c->lock);
+	c->lent = bytes;
+	bound_tables(c);
+	lock_release(&c->lock);
 }
 
 void
@@ -274,20 +285,20 @@ container_stats(struct container *c)
 /* ---------------------------------------------------------------- the budgets */
 
 static uint64_t
-budget_of_container(const struct store *st)
+budget_of_container(const struct store *st, unsigned part)
 {
 	const uint64_t in_margin = MAX(BUDGET_LEAST, store_limit(st) / LIMIT_PART);
 
-	return in_margin + store_room_left(st) / BUDGET_PART;
+	return in_margin + MIN(store_room_left(st), INT64_MAX) / part;
 }
 
 /* A server that was full once has memory in pages that no item needs. */
 static bool
-is_within_budget(struct store *st, uint64_t bytes)
+is_within_budget(struct store *st, uint64_t bytes, unsigned part)
 {
-	if (bytes < budget_of_container(st))
+	if (bytes < budget_of_container(st, part))
 		return true;
-	return store_room_release(st) && bytes < budget_of_container(st);
+	return store_room_release(st) && bytes < budget_of_container(st, part);
 }
 
 bool
@@ -295,11 +306,18 @@ container_has_budget(struct store *st, uint64_t held)
 {
 	if (likely(held < BUDGET_LEAST))
 		return true;
-	return held < peak_memory_budget(store_limit(st)) && is_within_budget(st, held);
+	return held < peak_memory_budget(store_limit(st)) &&
+	    is_within_budget(st, held, BUDGET_PART);
+}
+
+bool
+container_holds_buffers(struct store *st, uint64_t bytes)
+{
+	return is_within_budget(st, bytes, 1);
 }
 
 bool
 container_holds_reply(struct store *st, uint64_t bytes)
 {
-	return likely(bytes < BUDGET_LEAST) || is_within_budget(st, bytes / 2);
+	return likely(bytes < BUDGET_LEAST) || is_within_budget(st, bytes / 2, BUDGET_PART);
 }

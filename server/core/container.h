@@ -37,8 +37,11 @@ void container_free(struct container **c);
 /* Logs what container_new has found, if the operator should know. */
 void container_log(struct container *c);
 
-/* Must precede the three functions below, which need the store. */
+/* Must precede the four functions below, which need the store. */
 void container_attach(struct container *c, struct store *st);
+
+/* Another process needs BYTES of the container until the next call. The items make room. */
+void container_lend(struct container *c, uint64_t bytes);
 
 /* Configures the limit. False, and nothing is changed, if the store refuses the limit in effect. */
 bool container_configure(struct container *c, uint64_t bytes);
@@ -55,6 +58,9 @@ struct container_stats container_stats(struct container *c);
 /* Whether a budget for clients (peak_memory_budget) has room beyond the HELD bytes. In a container,
  * it is at most a part of the memory that ST has left, so it shrinks as the store fills. */
 bool container_has_budget(struct store *st, uint64_t held);
+
+/* Whether buffers of BYTES fit into all the memory that ST has left. */
+bool container_holds_buffers(struct store *st, uint64_t bytes);
 
 /* One reply may overdraw a budget by any size, but only if the container has room for its copies. */
 bool container_holds_reply(struct store *st, uint64_t bytes);

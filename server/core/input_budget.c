@@ -7,6 +7,7 @@
 #include "server/core/input_budget.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 #include "base/log.h"
 #include "base/log_limit.h"
@@ -19,9 +20,6 @@
 
 /* The time to send the rest of a request that is too large. */
 #define OVERSIZED_SECONDS 30u
-
-/* Smaller buffers only hold the ends of usual pipelines, and are not worth a look at the container. */
-#define CLAIMING_BYTES ((size_t)16 << 10)
 
 static_assert(INPUT_AHEAD_STRANGER_MAX - WORKER_RECEIVE >= POOL_LARGEST,
     "a connection at its limit has a large buffer");
@@ -37,6 +35,34 @@ wake_starved(const struct server *server)
 	}
 }
 
+/* What all buffers take if that of C, which its pool counts as OWN, is filled with NEED bytes. malloc
+ * keeps about half as much again, in the gaps that growing buffers leave. */
+static uint64_t
+all_buffers(const struct conn *c, size_t own, size_t need)
+{
+	const struct server *server = c->worker->server;
+	uint64_t others = 0;
+
+	for (uint32_t i = 0; i < server->worker_count; i++)
+		others += load_relaxed(&server->workers[i]->pool.bytes_out);
+	others -= MIN(others, own);
+	return others + others / 2 + MAX(need, c->in.len);
+}
+
+static bool
+fit_container(const struct conn *c, size_t own, size_t need)
+{
+	const struct worker *w = c->worker;
+	const uint64_t bytes = load_relaxed(&w->pool.bytes_out) + need - MIN(need, own);
+
+	if (likely(store_room_left(w->store) == UINT64_MAX) ||
+	    container_has_budget(w->store, bytes * w->server->worker_count))
+		return true;
+	if (!conn_is_stranger(c))
+		store_room_claim(w->store, all_buffers(c, own, need));
+	return false;
+}
+
 /* An inner connection's buffer is limited by the node that forwards to it. */
 void
 input_budget_resize(struct conn *c, size_t capacity)
@@ -44,7 +70,7 @@ input_budget_resize(struct conn *c, size_t capacity)
 	struct server *server = c->worker->server;
 	const size_t before = c->input_counted ? c->in.capacity : 0;
 
-	if (unlikely(capacity >= CLAIMING_BYTES) && !input_budget_fit_container(c) &&
+	if (unlikely(capacity >= INPUT_CLAIMING_BYTES) && !fit_container(c, capacity, 0) &&
 	    conn_is_stranger(c) && c->waiting && !c->paused) {
 		c->out.broken = true;
 		worker_queue_turn(c->worker, c);
@@ -67,23 +93,25 @@ input_budget_has_room(const struct server *server)
 	return container_has_budget(server->store, held);
 }
 
-/* malloc keeps about half as much again, in the gaps that growing buffers leave. */
 bool
-input_budget_fit_container(const struct conn *c)
+input_budget_fit_container(const struct conn *c, size_t need)
 {
-	const struct worker *w = c->worker;
-	const struct server *server = w->server;
-	uint64_t bytes = 0;
+	return fit_container(c, c->in.capacity, need);
+}
 
-	if (likely(store_room_left(w->store) == UINT64_MAX) ||
-	    container_has_budget(w->store, load_relaxed(&w->pool.bytes_out) * server->worker_count))
-		return true;
-	if (conn_is_stranger(c))
-		return false;
-	for (uint32_t i = 0; i < server->worker_count; i++)
-		bytes += load_relaxed(&server->workers[i]->pool.bytes_out);
-	store_room_claim(w->store, bytes + bytes / 2);
-	return false;
+/* A claim takes at most half of the limit. */
+enum input_room
+input_budget_room(const struct conn *c, size_t need)
+{
+	struct store *st = c->worker->store;
+
+	if (likely(store_room_left(st) == UINT64_MAX) ||
+	    container_holds_buffers(st, all_buffers(c, c->in.capacity, need)))
+		return INPUT_ROOM_NOW;
+	if (store_keeps_items(st) ||
+	    !container_holds_buffers(st, need - MIN(need, store_limit(st) / 2)))
+		return INPUT_ROOM_NONE;
+	return INPUT_ROOM_SOON;
 }
 
 bool

@@ -30,6 +30,9 @@ struct worker;
 #define INPUT_AHEAD_MAX          ((size_t)64 << 20)
 #define INPUT_AHEAD_STRANGER_MAX ((size_t)256 << 10)
 
+/* Smaller buffers only hold the ends of usual pipelines, and are not worth a look at the container. */
+#define INPUT_CLAIMING_BYTES ((size_t)16 << 10)
+
 /* A client has stalled if it has neither sent nor read for this long. */
 #define INPUT_STALL_SECONDS 5u
 
@@ -38,10 +41,16 @@ void input_budget_resize(struct conn *c, size_t capacity);
 
 bool input_budget_has_room(const struct server *server);
 
-/* In a container, the small buffers count too. Returns whether those of C's worker are within its
- * share of the budget. If not, the items make room for the buffers of all workers, unless C's client
- * has yet to authenticate. input_budget_resize closes such a client instead, unless its password is being checked. */
-bool input_budget_fit_container(const struct conn *c);
+/* In a container, the small buffers count too. Returns whether those of C's worker, and a command of
+ * NEED bytes, are within its share of the budget. If not, the items make room for the buffers of all
+ * workers, unless C's client has yet to authenticate. input_budget_resize closes such a client
+ * instead, unless its password is being checked. */
+bool input_budget_fit_container(const struct conn *c, size_t need);
+
+/* Whether the container has room for a command of NEED bytes from C, beside all other buffers. SOON
+ * means that evictions can make room after input_budget_fit_container. */
+enum input_room { INPUT_ROOM_NOW, INPUT_ROOM_SOON, INPUT_ROOM_NONE };
+enum input_room input_budget_room(const struct conn *c, size_t need);
 
 /* Whether C has read as far ahead as one connection may. */
 bool input_budget_is_at_limit(const struct conn *c);

@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -11,6 +12,7 @@
 #include "auth/acl.h"
 #include "base/assert.h"
 #include "base/log.h"
+#include "server/core/container.h"
 #include "server/core/logins.h"
 #include "server/core/stale_rdb.h"
 #include "server/http/http.h"
@@ -491,18 +493,30 @@ start_importer(struct process *p)
 	return error;
 }
 
+/* What ringctl takes beyond a container's margin: for an AOF, its tables of keys (at_start_fit).
+ * The dump of a full server that cannot evict needs the whole limit. */
+static uint64_t
+importer_memory(const struct process *p)
+{
+	if (p->redis_load->file.is_aof)
+		return MIN(store_limit(p->store) / 10, UINT64_C(32) << 20);
+	return store_keeps_items(p->store) ? 0 : UINT64_C(1) << 20;
+}
+
 static int
 import(struct process *p)
 {
 	struct redis_load *l = p->redis_load;
-	int status = start_importer(p), ending;
+	int status, ending;
 
-	if (status != 0)
+	container_lend(p->container, importer_memory(p));
+	if ((status = start_importer(p)) != 0)
 		return refuse(
 		    p, "cannot run ringctl: %s; install it beside ringcached", strerror(status));
 	while (status == 0 && importer_serve(&l->importer, &p->server, LOOK_MS, show_line, p))
 		status = look_around(p);
 	ending = importer_finish(&l->importer, status != 0);
+	container_lend(p->container, 0);
 	if (status != 0 || ending == 0)
 		return status;
 	if (WIFSIGNALED(ending))

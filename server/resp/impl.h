@@ -15,6 +15,7 @@ resp_upload_end(struct conn *c)
 		return;
 	uploads_leave(c, &c->session->upload);
 	c->session->upload.conn = NULL;
+	c->session->cramped_since = 0;
 }
 
 /* ---------------------------------------------------------------- fast.c */

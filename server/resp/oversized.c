@@ -8,6 +8,7 @@
 
 #include "base/machine.h"
 #include "base/number.h"
+#include "server/core/input_budget.h"
 #include "server/core/worker.h"
 #include "server/link/link.h"
 #include "server/resp/impl.h"
@@ -20,6 +21,9 @@
 /* These bytes of a command contain its name and its key. */
 #define HEAD_BYTES ((size_t)128 << 10)
 
+/* How long a command waits for evictions, which pinned values can hold up. */
+#define CRAMPED_SECONDS 5u
+
 size_t
 resp_command_max(const struct conn *c, unsigned op)
 {
@@ -29,16 +33,38 @@ resp_command_max(const struct conn *c, unsigned op)
 	return op == OP_RESP_RESTORE ? MAX(most, MIN(memory, CONN_PAYLOAD_MAX)) : most;
 }
 
+static unsigned
+op_of(struct slice window)
+{
+	unsigned op = OP_RESP_INVALID;
+	struct slice key;
+
+	(void)resp_parse_head(slice_of(window.ptr, MIN(window.len, HEAD_BYTES)), &op, &key);
+	return op;
+}
+
+/* A full server must still read the usual commands that free memory. */
+static bool
+exceeds_container(const struct conn *c, struct slice window, size_t size)
+{
+	const enum input_room room = input_budget_room(c, size);
+	const uint32_t since = c->session->cramped_since;
+
+	if (room == INPUT_ROOM_SOON)
+		return since != 0 && c->worker->now - since > CRAMPED_SECONDS;
+	return room == INPUT_ROOM_NONE && (size > INPUT_SLACK || resp_adds_data(op_of(window)));
+}
+
 /* Returns the error for a command of at least SIZE bytes, of which WINDOW has arrived, or NULL. */
 static const char *
 refusal_of(const struct conn *c, struct slice window, size_t size)
 {
-	unsigned op = OP_RESP_INVALID;
-	struct slice key;
-	bool restores;
+	struct worker *w = c->worker;
+	const unsigned op = op_of(window);
+	const bool restores = op == OP_RESP_RESTORE;
 
-	(void)resp_parse_head(slice_of(window.ptr, MIN(window.len, HEAD_BYTES)), &op, &key);
-	restores = op == OP_RESP_RESTORE;
+	/* No link comes up when the last older node is removed. */
+	store_restrict_item_size(w->store, links_have_older(w, FRAME_VERSION_0_5, true));
 	if (size > resp_command_max(c, op))
 		return restores ? "-OOM the payload is larger than 'maxmemory' (--memory-limit)\r\n"
 				: "-ERR the command exceeds 64 MiB and --max-item-size\r\n";
@@ -55,16 +81,17 @@ refusal_of(const struct conn *c, struct slice window, size_t size)
 enum parse_result
 resp_check_size(struct conn *c, struct slice window, struct command *cmd, struct parse_error *error)
 {
-	struct worker *w = c->worker;
 	struct slice count;
 	const char *refusal;
 	uint64_t argc;
 
-	if (cmd->need <= INPUT_MAX || c->inner)
+	if (cmd->need <= INPUT_CLAIMING_BYTES || c->inner || resp_is_inline(window))
 		return PARSE_MORE;
-	/* No link comes up when the last older node is removed. */
-	store_restrict_item_size(w->store, links_have_older(w, FRAME_VERSION_0_5, true));
-	if ((refusal = refusal_of(c, window, cmd->need)) == NULL)
+	refusal = cmd->need > INPUT_MAX ? refusal_of(c, window, cmd->need) : NULL;
+	if (refusal == NULL && exceeds_container(c, window, cmd->need))
+		refusal =
+		    "-OOM the container has too little memory left for a command of this size\r\n";
+	if (refusal == NULL)
 		return PARSE_MORE;
 	slice_advance(&window, 1);
 	count = slice_take_until(&window, '\r');

@@ -198,6 +198,21 @@ give_up(struct conn *c)
 	conn_give_up(c);
 }
 
+/* The network is faster than the evictions that make room in a container. resp_check_size ends a
+ * wait that is too long. */
+static void
+await_room(struct conn *c, size_t need)
+{
+	uint32_t *since = &c->session->cramped_since;
+
+	if (input_budget_room(c, need) != INPUT_ROOM_SOON) {
+		*since = 0;
+		return;
+	}
+	*since = *since != 0 ? *since : c->worker->now;
+	await_disk(c, NULL);
+}
+
 /* The budget is asked whenever the command has grown by a quarter. The length of a command is not
  * known before its end, so its grant is for at least INPUT_MAX. While writes wait for the disk, each
  * connection would otherwise come to hold a whole value. */
@@ -210,7 +225,7 @@ incomplete(struct conn *c, size_t held, size_t need)
 
 	if (c->inner)
 		return need;
-	is_tight = !input_budget_fit_container(c);
+	is_tight = !input_budget_fit_container(c, need);
 	if (need > held + OUTQ_BLOCK && u->state != UPLOAD_GRANTED && !conn_full(c) &&
 	    gate_is_crowded(c->worker)) {
 		resp_upload_end(c);
@@ -221,6 +236,8 @@ incomplete(struct conn *c, size_t held, size_t need)
 		(void)uploads_take_turn(c, u, need > INPUT_MAX ? need : INPUT_MAX, need - held,
 		    input_budget_has_room(c->worker->server) && !is_tight);
 	}
+	if (is_tight && !c->paused && !conn_full(c))
+		await_room(c, need);
 	return need > POOL_LARGEST && need > next ? next : need;
 }
 

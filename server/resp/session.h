@@ -88,6 +88,7 @@ struct resp_session {
 	struct upload upload;          /* of that command; its conn is NULL while it is short */
 	struct buffer staged;          /* a copy of its first bytes, for resp_plan_of */
 	uint32_t dropped;              /* arguments of a refused command that are yet to come */
+	uint32_t cramped_since;        /* when its wait for evictions began, or 0 */
 	struct resp_stall stall;
 	size_t
 	    unread_replies; /* what its plans hold of the budget for transactions while they reply */

@@ -221,15 +221,32 @@ def greedy_clients(box, shape):
         assert client.pipeline([("SET", "big", value)] * 500 + [("GET", "big")] * 5000) == ["OK"] * 500 + [value] * 5000
 
 
+def large_values(box, shape):
+    """A full cache loads them from Redis' files, and gets them from a client."""
+    values = {b"big:%d" % megabytes: os.urandom(megabytes * 10**6) for megabytes in (1, 4, 16)}
+    with Box(4 * box.megabytes, redis_servers.program()) as source:
+        fill(source.start("--appendonly", "yes", "--auto-aof-rewrite-percentage", 0), shape, 1 / 4)
+        assert all(source.ask("SET", *pair) == "OK" for pair in values.items())
+        source.stop()
+        shutil.copytree(source.volume, box.volume, dirs_exist_ok=True)
+        with Box(box.megabytes) as other:
+            shutil.copy(source.dump, other.dump)
+            assert other.start(*cache_options(box, 1)).ask("GET", "big:16") in (values[b"big:16"], None)
+    assert box.start("--appendonly", "yes", *cache_options(box, 1)).ask("GET", "big:16") == values[b"big:16"]
+    for key, value in values.items():
+        fill(box, shape, 1.2)
+        assert box.ask("SET", key, value) == "OK" and box.ask("GET", key) == value
+
+
 ROWS = [full_cache, no_maxmemory, dump_without_maxmemory, dump_of_full_cache, probes_during_load, backup_job, backup_of_full_cache,
-        download_and_restore, users_at_run_time, greedy_clients]
-ONLY_OURS = no_maxmemory, backup_of_full_cache, greedy_clients  # the kernel kills the peer
+        download_and_restore, users_at_run_time, greedy_clients, large_values]
+ONLY_OURS = no_maxmemory, backup_of_full_cache, greedy_clients, large_values  # the kernel kills the peer
 
 
 def shapes_for(row, megabytes, name):
     if name:
         return [shape for shape in SHAPES if name in (shape.name, "all")]
-    if row in (users_at_run_time, greedy_clients):
+    if row in (users_at_run_time, greedy_clients, large_values):
         return SHAPES[1:2]
     step = 1 if row is no_maxmemory and megabytes < 1024 else {128: 3, 256: 3, 1024: 6}.get(megabytes, 1)
     return (SHAPES if megabytes == 64 else SHAPES[:-1])[(ROWS.index(row) + megabytes // 256) % step::step]

@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import testlib  # noqa: E402
 from forms import full_story, sized  # noqa: E402
-from redis_box import MIB, Box, Shape  # noqa: E402
+from redis_box import BATCH, MIB, Box, Shape  # noqa: E402
 from resp import Error, Resp, encode  # noqa: E402
 
 KILOBYTE = Shape("1k", "SET", 1024)
@@ -41,6 +41,10 @@ def without_maxmemory_it_holds_nearly_as_much_as_valkey(box):
     assert error.startswith("OOM") and keys >= 0.8 * VALKEY_HOLDS, (keys, error)
     box.stop()
     assert box.start().ask("DBSIZE") == keys
+    with Box(64) as other:
+        assert box.ask("SAVE") == "OK"
+        other.dump.write_bytes(box.dump.read_bytes())
+        assert other.start().ask("DBSIZE") == keys
     default = box.maxmemory()
     assert box.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lru") == "OK" and box.maxmemory() == default
     assert int(box.info("ringcache_container_memory_needed")) <= 64 * MIB and WARNING not in box.server.output()
@@ -70,7 +74,29 @@ def the_items_make_room_for_the_buffers_of_clients(box):
     if sized(False, True):
         assert box.ask("FLUSHALL") == "OK"
         testlib.wait_for(is_filled, "the room to return to the items")
-        assert "OOM" in flood(box, 20000)
+        for size in 20000, 100000, 400000:
+            assert "OOM" in flood(box, size)
+
+
+def a_full_server_refuses_what_it_cannot_buffer(box):
+    assert KILOBYTE.write(box.start().port, itertools.count())[1].startswith("OOM")
+    with Resp(box.port) as client:
+        assert client.call("SET", "big", bytes(16 * MIB)).startswith("OOM the container has too little memory")
+        assert client.pipeline([("MULTI",), ("SET", "big", bytes(8 * MIB)), ("EXEC",)])[-1].startswith("EXECABORT")
+        assert client.call("DEL", *("%08d:%d" % (batch, n) for batch in range(20) for n in range(200))) == 4000
+
+
+def a_large_value_waits_for_evictions(box):
+    """The importer of an AOF needs memory too."""
+    value = os.urandom(16 * 10**6)
+    commands = [KILOBYTE.template.replace(BATCH, b"%08d" % batch) for batch in range(KILOBYTE.batches_in(64 * MIB))]
+    (box.volume / "appendonly.aof").write_bytes(b"".join(commands) + encode("SET", "big", value))
+    assert box.start("--appendonly", "yes", *LRU).ask("GET", "big") == value
+    if sized(False, True):
+        batches = itertools.count()
+        testlib.wait_for(lambda: KILOBYTE.write(box.port, itertools.islice(batches, 50)) and int(box.info("used_memory")) > 43 * MIB, "a full store")
+    assert box.ask("SET", "next", value) == "OK" and box.ask("GET", "next") == value
+    assert box.ask("SET", "huge", 3 * value).startswith("OOM the container has too little memory")
 
 
 def clients_without_a_login_evict_nothing(box):
@@ -172,5 +198,6 @@ if __name__ == "__main__":
         testlib.skip("the sanitizer's memory is not the server's")
     testlib.run_each([a_full_cache_is_not_killed, without_maxmemory_it_holds_nearly_as_much_as_valkey, the_tables_of_tiny_items_fit_too,
                       the_items_make_room_for_the_buffers_of_clients, the_limit_follows_the_settings, the_limit_follows_the_container,
+                      a_full_server_refuses_what_it_cannot_buffer, a_large_value_waits_for_evictions,
                       clients_without_a_login_evict_nothing, large_replies_need_free_memory, other_servers_only_warn],
                      testlib.arguments_of(__doc__), run_story)
