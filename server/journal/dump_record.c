@@ -36,7 +36,7 @@
 #define CHUNK_SIZE ((size_t)128 << 10)
 #define DROP_SIZE  ((uint64_t)2 << 20) /* between two drops of the page cache */
 
-enum { IS_RUNNING = 1, IS_OWN = 2, IS_AHEAD = 4, NEXT_IS_AHEAD = 8 };
+enum { IS_RUNNING = 1, IS_OWN = 2, IS_AHEAD = 4, NEXT_IS_AHEAD = 8, IS_UNREPORTED = 16 };
 
 /* HASH is XXH3_128bits, the low half first. All zeros stand for no file. */
 struct dump_digest {
@@ -308,6 +308,15 @@ has_come_after(const struct file_times *dump, const struct last_run *run)
 	return dump->changed + tick > run->end;
 }
 
+/* A new symbolic link may lead to an old file. */
+static bool
+is_from_the_stop(const struct dump_record *r, const struct sight *s, const struct last_run *run)
+{
+	const struct file_times link = file_times_of(AT_FDCWD, r->path);
+
+	return run->doubt == NULL && (has_come_after(&s->times, run) || has_come_after(&link, run));
+}
+
 static struct dump_finding
 judge(struct dump_record *r, const struct sight *s)
 {
@@ -317,7 +326,7 @@ judge(struct dump_record *r, const struct sight *s)
 	const bool is_only_touched = !has_times(&r->entry, &s->times) && !is_file(&r->entry.next) &&
 	    !run.is_copied && !run.has_new_owner;
 	const bool is_known = adopt(&r->entry, s);
-	const bool is_later = run.doubt == NULL && has_come_after(&s->times, &run);
+	const bool is_later = is_from_the_stop(r, s, &run);
 
 	if (!is_file(&s->digest))
 		return (struct dump_finding){.change = had_file ? DUMP_DELETED : DUMP_ABSENT};
@@ -325,6 +334,9 @@ judge(struct dump_record *r, const struct sight *s)
 		return (struct dump_finding){.change = DUMP_DOUBTFUL,
 		    .reason =
 			"a server without a journal has used it, but the journal may be newer"};
+	if (is_known && (r->entry.flags & IS_UNREPORTED))
+		return (struct dump_finding){
+		    .change = DUMP_DOUBTFUL, .reason = "it changed while the server ran"};
 	if (is_known)
 		return (struct dump_finding){
 		    .change = is_later && is_only_touched ? DUMP_REWRITTEN : DUMP_SAME,
@@ -346,9 +358,13 @@ dump_record_examine(struct dump_record *r)
 	struct dump_finding found = {.change = is_file(&s.digest) ? DUMP_UNRECORDED : DUMP_ABSENT};
 
 	ASSERT(!r->is_started);
-	if (s.error != 0)
-		return (struct dump_finding){
-		    .change = DUMP_UNREADABLE, .reason = strerror(s.error)};
+	if (s.error != 0) {
+		const struct last_run run = find_last_run(r);
+
+		return (struct dump_finding){.change = DUMP_UNREADABLE,
+		    .reason = strerror(s.error),
+		    .is_new = has_entry && is_from_the_stop(r, &s, &run)};
+	}
 	if (has_entry)
 		found = judge(r, &s);
 	else
@@ -477,10 +493,10 @@ look_again(struct dump_record *r)
 {
 	const struct sight s = look(r, true);
 
-	if (s.error == 0)
-		(void)adopt(&r->entry, &s);
-	else
+	if (s.error != 0)
 		dump_record_disown(r);
+	else if (!adopt(&r->entry, &s))
+		r->entry.flags |= IS_UNREPORTED;
 }
 
 void

@@ -31,6 +31,8 @@ struct dump_finding {
 	const char *reason; /* a clause, for DUMP_UNREADABLE and DUMP_DOUBTFUL */
 	uint64_t written;   /* Unix time of the file */
 
+	bool is_new; /* for DUMP_UNREADABLE: it has come after the server's end */
+
 	/* For DUMP_SAME and DUMP_REWRITTEN. */
 	bool is_own; /* this server has saved the file */
 	bool

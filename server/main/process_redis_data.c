@@ -310,6 +310,8 @@ judge_dump(struct process *p)
 	    (c.has_journal || c.has_aof || c.obstacle != NULL || c.found.change == DUMP_UNRECORDED))
 		return 0;
 	verdict = replaced_judge(&c);
+	if (verdict == REPLACED_REFUSED)
+		return EX_CONFIG;
 	if (verdict == REPLACED_AGAIN || verdict == REPLACED_CHOSEN) {
 		l->is_first = l->file.is_aof = false;
 		memcpy(l->file.path, p->stale_rdb, sizeof(l->file.path));

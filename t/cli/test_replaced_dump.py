@@ -212,6 +212,23 @@ class Replaced(Volume):
                 os.chown(path, os.getuid(), os.getgid())
                 time.sleep(0.005)
             self.expect("journal", DOUBT if end == self.kill else None, asides=0)
+        self.assertEqual(self.call("CONFIG", "SET", "save", ""), "OK")
+        self.dump.write_bytes(rdb("unsaved"))
+        self.stop()
+        self.expect("journal", f"{DOUBT}.*changed while the server ran")
+        self.kill()
+        self.expect("journal", None)
+
+    def test_a_link_and_an_unreadable_file(self):
+        (self.top / "old").write_bytes(rdb("old"))
+        self.next_tick()
+        self.run_once(self.stop)
+        self.dump.unlink()
+        self.dump.symlink_to(self.top)
+        self.refused("was replaced, but cannot be read")
+        self.dump.unlink()
+        self.dump.symlink_to(self.top / "old")
+        self.expect("old", "was replaced while", asides=1)
 
     def test_a_file_without_a_record_needs_the_operator(self):
         self.run_once(self.stop)

@@ -109,6 +109,12 @@ replaced_judge(const struct replaced_case *c)
 	    (change == DUMP_REWRITTEN && !c->has_journal);
 	const bool is_forced = has_choice(c->directory, (char[PATH_MAX]){""});
 
+	if (change == DUMP_UNREADABLE && c->found.is_new && c->obstacle == NULL && !c->has_aof) {
+		log_error("refusing to start: %s was replaced, but cannot be read: %s. Correct its "
+			  "owner or mode, or move the file away",
+		    c->path, c->found.reason);
+		return REPLACED_REFUSED;
+	}
 	if (change == DUMP_UNREADABLE) {
 		log_warn("not loading %s, which cannot be read: %s", c->path, c->found.reason);
 		return REPLACED_WARNED;

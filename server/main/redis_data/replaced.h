@@ -21,6 +21,7 @@ struct replaced_case {
 enum replaced_verdict {
 	REPLACED_NOTHING, /* the file is as the last run has left it */
 	REPLACED_WARNED,  /* it is not loaded, and the log says why */
+	REPLACED_REFUSED, /* the server must not start without it */
 	REPLACED_AGAIN,   /* a server without a journal loads the dump that it has saved */
 	REPLACED_CHOSEN,  /* the operator has put it there to be loaded */
 };
