@@ -293,8 +293,9 @@ def push_too_much(client, key):
 
 @full_story
 def a_full_replica_fails_only_the_waits_of_that_pool(folder, _chance):
+    """With -L, no node has a memory ceiling. Otherwise the replica would store the write, or the primary would refuse it."""
     options = ["--peer-timeout=10000", "--pool=full,prefix=f:,max=25%,eviction=noeviction", "--pool=" + POOLS[0], "--replication-backlog=1", "-t", "1"]
-    with restartable.Nodes(2, options, {0: ["-m", "128"]}) as cluster:
+    with restartable.Nodes(2, [*options, "-L"], {0: ["-m", "128"]}) as cluster:
         wait_for_pools(cluster)
         large = cluster.nodes[0]
         c = large.connect()
@@ -314,6 +315,22 @@ def a_full_replica_fails_only_the_waits_of_that_pool(folder, _chance):
         voting.stop(large, how=signal.SIGKILL)
         voting.start(large)
         cluster.settle([full], {None})
+
+
+@full_story
+def a_replica_exceeds_a_pools_max_up_to_its_ceiling(_folder, _chance):
+    options = ["--pool=full,prefix=f:,max=25%,eviction=noeviction", "-t", "1"]
+    with restartable.Nodes(2, options, {0: ["-m", "128"], 1: ["--memory-ceiling=24"]}) as cluster:
+        wait_for_pools(cluster)
+        large = cluster.nodes[0]
+        full, free = (next(key for n in range(20) if cluster.holders(key := b"%s%d" % (prefix, n))[0] == large.name) for prefix in (b"f:x", b"k"))
+        with Resp(large.port) as client:
+            flood(large.connect(), b"f:", 3000)
+            assert client.pipeline([("SET", full, b"x" * 4000), ("SET", free, 1), ("WAIT", 1, 30000)]) == ["OK", "OK", 1]
+            assert int(cluster.nodes[1].stats("pools")["pools:full:bytes"]) > 5 << 20
+            flood(large.connect(), b"f:more", 12000)
+            testlib.wait_for(lambda: client.call("SET", full, b"y" * 4000).startswith("OOM "), "a refusal")
+            assert client.call("SET", free, 2) == "OK"
 
 
 @full_story
@@ -392,7 +409,8 @@ def a_replica_that_missed_the_last_writes_refills_nothing(_folder, _chance):
 
 
 STORIES = [one_node, permissions_see_the_full_key, the_journal_leaves_a_pool_out, three_nodes_and_a_failover,
-           a_full_replica_fails_only_the_waits_of_that_pool, replicas_refill_what_the_journal_left_out,
+           a_full_replica_fails_only_the_waits_of_that_pool,
+           a_replica_exceeds_a_pools_max_up_to_its_ceiling, replicas_refill_what_the_journal_left_out,
            a_replica_that_missed_the_last_writes_refills_nothing]
 
 if __name__ == "__main__":
