@@ -155,7 +155,8 @@ void latency_history_free(struct latency_history **history);
 /* There are COUNT workers from now on; 0 = they are about to end. */
 void latency_watch(struct latency_history *h, struct worker *const *workers, uint32_t count);
 
-/* Requests are slow that take more than so many microseconds; 0: none is. Any thread. */
+/* Requests are slow that take more than so many microseconds; 0: none is. With 1, all are, because
+ * it stands for Redis' threshold of 0. Any thread. */
 void latency_set_limit(struct latency_history *h, uint32_t microseconds);
 
 /* Returns how long so many ticks are, in microseconds. Any thread. */

@@ -185,7 +185,7 @@ def config_set_changes_the_slow_log(directory, chance):
             c.call("SET", i, bytes(10000))
         assert c.call("CONFIG", "SET", "slowlog-log-slower-than", -1) == "OK"
         logged = logged_keys()
-        assert len(logged) > 256, len(logged)
+        assert len(logged) == 500, len(logged)
         assert c.call("CONFIG", "SET", "slowlog-max-len", 5) == "OK"
         assert c.call("SLOWLOG", "LEN") == 5 and logged_keys()[:4] == logged[:4]
         assert c.call("CONFIG", "SET", "slowlog-log-slower-than", 0, "slowlog-max-len", 0) == "OK"
