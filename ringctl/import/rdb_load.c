@@ -330,7 +330,7 @@ rdb_has_trailer(const struct rdb_file *file, int fd)
 	return has_trailer(rdb_file_rest(file), fd);
 }
 
-/* Returns the size of the RDB file if other data follows it, and otherwise 0. */
+/* Returns the size of the RDB file if data follows it that is an error, and otherwise 0. */
 static uint64_t
 load_input(const struct rdb_load *load, struct file_input *in)
 {
@@ -340,7 +340,9 @@ load_input(const struct rdb_load *load, struct file_input *in)
 	if (at_start() != NULL) {
 		size = rdb_load_at_start(load, in->fd);
 		(void)lseek(in->fd, (off_t)size, SEEK_SET);
-		return has_trailer(SLICE_LITERAL(""), in->fd) ? size : 0;
+		if (size > 0 && has_trailer(SLICE_LITERAL(""), in->fd))
+			progress_note("%s: ignoring the bytes after the RDB data", load->name);
+		return 0;
 	}
 	file = allocated(rdb_file_new(file_head(in), read_on, &in->fd));
 	size = rdb_load(load, file) && rdb_has_trailer(file, in->fd) ? rdb_file_offset(file) : 0;

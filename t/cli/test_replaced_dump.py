@@ -113,6 +113,10 @@ class Volume(unittest.TestCase):
 
 
 class Replaced(Volume):
+    def test_bytes_after_the_end_are_ignored(self):
+        self.dump.write_bytes(rdb("new") + rdb("the tail of a larger file"))
+        self.expect("new", "dump.rdb: ignoring the bytes after the RDB data")
+
     def test_each_way_to_replace_the_file(self):
         for name in "old", "copied", "preserved", "renamed":
             (self.top / name).write_bytes(rdb(name))

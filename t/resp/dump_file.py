@@ -347,6 +347,9 @@ def redis_cli_downloads():
             client.send("SYNC")
             assert re.fullmatch(rb"\n*\$%d\r\nREDIS0010.*" % path.stat().st_size, client.file.read(), re.S)
         ours.run(("DEL", "large"))
+        download(ours, "--rdb", path)
+        assert path.stat().st_size < 1000, "the tail of the larger file is left"
+        ours.verify(path)
         path.write_bytes(download(ours, "--rdb", "-").stdout)
         ours.verify(path)
         download(ours, "--functions-rdb", path)

@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "server/core/report.h"
+#include "server/resp/admin/tools.h"
 #include "server/resp/dump/dumps.h"
 #include "server/resp/dump/file.h"
 #include "server/resp/impl.h"
@@ -23,13 +24,15 @@
 #define SILENCE_MS  60000u /* Redis' repl-timeout */
 
 /* resp_session.sync_options. */
-enum { IS_REPLICA = 1, ONLY_FUNCTIONS = 2 };
+enum { IS_REPLICA = 1, ONLY_FUNCTIONS = 2, KNOWS_MARK = 4 };
 
 struct sync_reply {
 	struct conn_report report; /* the first member */
 	struct alarm alarm;
 	struct conn *conn;
 	struct dump_transfer *transfer; /* NULL after the timeout */
+	char mark[40 +
+	    1]; /* ends the dump, or is empty; redis-cli truncates its file only at a mark */
 	bool has_head;
 	bool waits;           /* for the disk */
 	uint64_t sent, asked; /* bytes */
@@ -95,6 +98,8 @@ send_piece(struct conn *c, struct sync_reply *r)
 	}
 	resp_raw(c, slice_of(bytes, (size_t)n));
 	r->sent += (uint64_t)n;
+	if (r->sent == r->transfer->size)
+		resp_raw(c, slice_of_string(r->mark));
 	return r->sent < r->transfer->size ? REPORT_MORE : REPORT_CLOSE;
 }
 
@@ -122,7 +127,13 @@ sync_more(struct conn *c, struct conn_report *report)
 		resp_error(c, "ERR cannot write the dump: %s", dump_error_text(t->error));
 		return REPORT_DONE;
 	}
-	resp_bulk_head(c, (size_t)t->size);
+	if (r->mark[0] != '\0') {
+		resp_raw(c, SLICE_LITERAL("$EOF:"));
+		resp_raw(c, slice_of_string(r->mark));
+		resp_raw(c, SLICE_LITERAL("\r\n"));
+	} else {
+		resp_bulk_head(c, (size_t)t->size);
+	}
 	r->has_head = true;
 	return REPORT_MORE;
 }
@@ -138,7 +149,7 @@ sync_free(struct conn_report *report)
 }
 
 static void
-begin_reply(struct conn *c, struct dumps *d, bool has_only_functions)
+begin_reply(struct conn *c, struct dumps *d, bool has_only_functions, bool knows_mark)
 {
 	struct sync_reply *r = malloc(sizeof(*r));
 	struct dump_transfer *t = r != NULL ? dumps_begin_transfer(d, has_only_functions) : NULL;
@@ -153,6 +164,8 @@ begin_reply(struct conn *c, struct dumps *d, bool has_only_functions)
 	    .conn = c,
 	    .transfer = t,
 	    .active_at = worker_clock_ms(c->worker)};
+	if (knows_mark && !resp_random_digits(r->mark, sizeof(r->mark) - 1))
+		r->mark[0] = '\0';
 	alarm_set(c->worker, &r->alarm, r->active_at + SILENCE_MS);
 	report_begin(c, &r->report);
 }
@@ -177,7 +190,7 @@ resp_exec_sync(const struct resp_call *call)
 	else if (!load_relaxed(&c->worker->server->settings->dump_enabled))
 		resp_error(c, "ERR dumping is disabled on this server (-X)");
 	else
-		begin_reply(c, d, options & ONLY_FUNCTIONS);
+		begin_reply(c, d, options & ONLY_FUNCTIONS, options & KNOWS_MARK);
 }
 
 /* Other options are accepted, so that a replica goes on to the refusal of PSYNC. */
@@ -199,6 +212,8 @@ resp_exec_replconf(const struct resp_call *call)
 
 		if (resp_word_is(call->argv[i], "listening-port")) {
 			options |= IS_REPLICA;
+		} else if (resp_word_is(call->argv[i], "capa") && resp_word_is(value, "eof")) {
+			options |= KNOWS_MARK;
 		} else if (resp_word_is(call->argv[i], "rdb-filter-only")) {
 			if (!resp_word_is(value, "functions")) {
 				resp_error(call->conn,
