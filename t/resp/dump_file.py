@@ -318,6 +318,12 @@ def a_small_disk():
                     assert cause in ours.ask("SAVE")
                     assert ours.dump.read_bytes() == previous and ours.files() == ["dump.rdb"] and ours.info("last_bgsave_status") == "err"
                     if points:
+                        ours.server.wait_output("Enlarge the volume")
+                        with contextlib.suppress(OSError):
+                            Path(disk, "filler").write_bytes(bytes(72 << 20))
+                        assert cause in ours.ask("SAVE")
+                        ours.server.wait_output(f"bytes: 0 of {72 << 20} bytes are free")
+                        Path(disk, "filler").unlink()
                         assert ours.server.stop() == 0
                         ours.start()
                         assert ours.ask("DBSIZE") == 64 * megabytes + 1

@@ -50,15 +50,14 @@ dump_file_check_room(const struct dump_file *f, uint64_t bytes)
 	struct statvfs disk;
 	uint64_t available;
 
-	if (reserve == 0 || !f->is_beside_journal || fstatvfs(f->fd, &disk) != 0 ||
-	    disk.f_blocks == 0)
+	if (!f->is_beside_journal || fstatvfs(f->fd, &disk) != 0 || disk.f_blocks == 0)
 		return 0;
 	available = (uint64_t)disk.f_bavail * disk.f_frsize;
 	if (available >= reserve + bytes)
 		return 0;
-	log_warn("a dump needs at least %" PRIu64 " more bytes; %" PRIu64
-		 " are free, and the journal may need %" PRIu64,
-	    bytes, available, reserve);
+	log_warn("no room for a dump of at least %" PRIu64 " bytes: %" PRIu64 " of %" PRIu64
+		 " bytes are free, and the journal may grow by %" PRIu64 ". Enlarge the volume",
+	    f->size + bytes, available, (uint64_t)disk.f_blocks * disk.f_frsize, reserve);
 	return DUMP_NO_ROOM;
 }
 
