@@ -12,6 +12,7 @@
 #include "base/assert.h"
 
 const char users_no_memory[] = "out of memory";
+static const char too_large[] = "the users take more than 1 MB";
 
 static struct users_commands known_commands;
 
@@ -312,8 +313,8 @@ user_line_check(struct slice line)
 
 /* ---------------------------------------------------------------- the file */
 
-static int
-compare_names(struct slice a, struct slice b)
+int
+user_name_order(struct slice a, struct slice b)
 {
 	int order = memcmp(a.ptr, b.ptr, a.len < b.len ? a.len : b.len);
 
@@ -324,7 +325,7 @@ static int
 compare_users(const void *a, const void *b)
 {
 	const struct user *one = a, *other = b;
-	int order = compare_names(one->name, other->name);
+	int order = user_name_order(one->name, other->name);
 
 	return order != 0 ? order : (one->line > other->line) - (one->line < other->line);
 }
@@ -439,7 +440,7 @@ load(struct users *users, struct users_commands commands, unsigned *line)
 
 	*line = 0;
 	if (users->file.text.len > USERS_TEXT_MAX)
-		return "the users take more than 1 MB";
+		return too_large;
 	if (!reserve(users))
 		return users_no_memory;
 	wrong = parse(users, commands);
@@ -513,6 +514,61 @@ users_parse(struct users *users, struct slice text)
 	return load(users, (struct users_commands){0}, &line);
 }
 
+static struct slice
+copy_to(char **to, struct slice text)
+{
+	bytes_copy(*to, text.ptr, text.len);
+	*to += text.len;
+	return slice_of(*to - text.len, text.len);
+}
+
+const char *
+users_join(struct users *users, const struct users *from, const bool *is_left_out)
+{
+	size_t lines = 0, size = 1, prefix_count = 0;
+	unsigned own = users->count, count = own;
+	struct slice *prefixes;
+	struct user *list;
+	char *text;
+
+	for (const struct user *u = from->list; u < from->list + from->count; u++) {
+		if (is_left_out[u - from->list])
+			continue;
+		count++;
+		lines += u->name.len + u->hash.len + u->rights.len + sizeof("  " USER_OFF " ");
+		size += u->rules.len;
+		prefix_count += u->prefix_count;
+		for (unsigned i = 0; i < u->prefix_count; i++)
+			size += u->prefixes[i].len;
+	}
+	if (users->file.text.len + lines > USERS_TEXT_MAX)
+		return too_large;
+	prefixes = users->joined = malloc(prefix_count * sizeof(*prefixes) + lines + size);
+	if (prefixes == NULL || (list = realloc(users->list, (count + 1) * sizeof(*list))) == NULL)
+		return users_no_memory;
+	users->list = list;
+	users->count = count;
+	text = (char *)(prefixes + prefix_count);
+	for (unsigned n = from->count; n-- > 0;) { /* merges from the end */
+		struct user u = from->list[n];
+
+		if (is_left_out[n])
+			continue;
+		while (own > 0 && user_name_order(list[own - 1].name, u.name) > 0)
+			list[--count] = list[--own];
+		u.name = copy_to(&text, u.name);
+		u.hash = copy_to(&text, u.hash);
+		u.rights = copy_to(&text, u.rights);
+		u.rules = copy_to(&text, u.rules);
+		for (unsigned i = 0; i < u.prefix_count; i++)
+			prefixes[i] = copy_to(&text, u.prefixes[i]);
+		u.prefixes = u.prefix_count > 0 ? prefixes : NULL;
+		prefixes += u.prefix_count;
+		list[--count] = u;
+	}
+	return NULL;
+}
+
 void
 users_set_commands(struct users_commands commands)
 {
@@ -524,6 +580,7 @@ users_fini(struct users *users)
 {
 	free(users->list);
 	free(users->prefixes);
+	free(users->joined);
 	text_file_fini(&users->file);
 	buffer_fini(&users->text);
 	buffer_fini(&users->copy);
@@ -541,7 +598,7 @@ users_find(const struct users *users, struct slice name)
 
 	while (from < to) {
 		unsigned middle = from + (to - from) / 2;
-		int order = compare_names(name, users->list[middle].name);
+		int order = user_name_order(name, users->list[middle].name);
 
 		if (order == 0)
 			return &users->list[middle];

@@ -112,6 +112,7 @@ struct users {
 	struct buffer text;    /* the same, for rules and with IS_ACL */
 	struct buffer copy;    /* the memory of FILE, after users_init_text */
 	struct slice *prefixes;
+	struct slice *joined; /* one block with all that the users from users_join point to */
 };
 
 /* Reads the file PATH. False, with a sentence in ERROR that names file and line and has nothing that may be a password. Then
@@ -125,6 +126,10 @@ bool users_init_text(struct users *users, struct slice text, char error[USERS_ER
 /* The same with a copy of RENAMES (struct acl_rename), which may be NULL. */
 bool users_init_text_renamed(struct users *users, struct slice text, const struct buffer *renames,
     char error[USERS_ERROR_MAX]);
+
+/* Adds copies of the users of FROM that have no flag in IS_LEFT_OUT; their names are new to USERS.
+ * Both lists come from a text, and USERS is joined only once. Returns what is wrong, or NULL. */
+const char *users_join(struct users *users, const struct users *from, const bool *is_left_out);
 
 /* Appends the text of USERS, also of those from acl.h: sorted, without comments and renames. False
  * if memory is out, or if no line can express one of the names or selectors. */
@@ -152,6 +157,7 @@ bool user_name_is_valid(struct slice name);
 
 /* Puts the list in the order that users_find needs. */
 void users_sort(struct users *users);
+int user_name_order(struct slice a, struct slice b); /* as memcmp */
 
 /* Return the user NAME, and the line for those who have not logged in; NULL where there is none. */
 const struct user *users_find(const struct users *users, struct slice name);

@@ -216,7 +216,7 @@ logins_change(struct logins *l, struct users *users)
 	ASSERT(l->is_local && users->is_acl);
 	if (list == NULL)
 		return false;
-	*list = (struct user_list){.users = *users, .references = 1, .digest = digest_of(users)};
+	*list = (struct user_list){.users = *users, .references = 1};
 	*users = (struct users){0};
 	put_into_effect(l, list, NULL);
 	logins_release(l, &reference);
@@ -287,7 +287,9 @@ logins_status(struct logins *l)
 	if (list == NULL)
 		return status;
 	status.version = list->version;
-	status.digest = (uint32_t)list->digest;
+	if (l->is_local && load_relaxed(&list->digest) == 0) /* it costs more than logins_change */
+		store_relaxed((uint64_t *)(uintptr_t)&list->digest, digest_of(&list->users));
+	status.digest = (uint32_t)load_relaxed(&list->digest);
 	logins_release(l, &list);
 	return status;
 }

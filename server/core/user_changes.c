@@ -148,13 +148,21 @@ user_changes_log(
     const struct users *before, const struct users *after, const char *path, uint64_t version)
 {
 	const struct origin origin = {path, (unsigned)after->file.stat.st_uid, version};
+	const struct user *old = before->list, *new = after->list; /* both are sorted */
 
-	for (unsigned i = 0; i < before->count; i++) {
-		if (users_find(after, before->list[i].name) != NULL)
+	for (unsigned b = 0, a = 0; b < before->count; b++) {
+		while (a < after->count && user_name_order(new[a].name, old[b].name) < 0)
+			a++;
+		if (a < after->count && slice_equal(new[a].name, old[b].name))
 			continue;
-		note_action(&before->list[i], "was removed", &origin);
-		log_change(&before->list[i], "was removed", &origin);
+		note_action(&old[b], "was removed", &origin);
+		log_change(&old[b], "was removed", &origin);
 	}
-	for (unsigned i = 0; i < after->count; i++)
-		log_user(users_find(before, after->list[i].name), &after->list[i], &origin);
+	for (unsigned b = 0, a = 0; a < after->count; a++) {
+		int order = 1;
+
+		while (b < before->count && (order = user_name_order(old[b].name, new[a].name)) < 0)
+			b++;
+		log_user(order == 0 ? &old[b] : NULL, &new[a], &origin);
+	}
 }

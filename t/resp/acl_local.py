@@ -236,6 +236,29 @@ class Own(Case):
             self.assertNotIn("hunter", server.output())
             server.wait_output("clients no longer need a password")
 
+    def test_a_change_copies_the_other_users(self):
+        """Parsing all users for each command would take minutes."""
+        names = [f"u{n * 7 % 4000}" for n in range(4000)]
+        with self.serve():
+            admin = self.client()
+            for at in range(0, len(names), 500):
+                lines = [f"ACL SETUSER {name} on >{name} ~{name}:* ~all:* +get".split() for name in names[at:at + 500]]
+                self.assertEqual(admin.pipeline(lines), ["OK"] * 500)
+            before = ask(admin, "ACL LIST")
+            self.do(admin, "ACL SETUSER u7 off", "ACL SETUSER u70 +set", "ACL SETUSER u70 -@all +get", "ACL SETUSER u7 on")
+            self.assertEqual(ask(admin, "ACL DELUSER u0 u999 u999 nobody"), 2)
+            self.assertEqual(ask(admin, "ACL LIST"), [line for line in before if line.split()[1] not in (b"u0", b"u999")])
+            self.assertTrue(self.is_open() and not self.accepts("u0", "u0"))
+            for name in "u1", "u7", "u998":
+                c = self.client(name, name)
+                self.assertEqual([c.call("GET", name + ":k"), c.call("GET", "all:k")], [None, None])
+                self.assert_error(c.call("GET", "u2:k"), "NOPERM")
+            replies = [ask(admin, f"ACL SETUSER long{n} " + " ".join(f"~{i:0200}" for i in range(35))) for n in range(90)]
+            self.assert_error(replies[-1], "more than 1 MB")
+            self.do(admin, "ACL SETUSER u1 off")
+            self.assertEqual(ask(admin, "ACL DELUSER long0"), 1)
+            self.do(admin, "CONFIG SET requirepass pw")
+
     def test_no_worker_lags_behind_the_reply(self):
         def change(name):
             with Resp(self.port) as admin, Resp(self.port) as a, Resp(self.port) as b:

@@ -37,6 +37,7 @@ struct job {
 	struct local_users *lu;
 	const struct user_list *list; /* the running users; NULL before the first login */
 	struct buffer text;           /* the same; edits replace it */
+	bool *is_in_text;             /* for each user of LIST; NULL: TEXT has all */
 	struct users_edit_result *result;
 	bool is_installed;
 };
@@ -105,13 +106,34 @@ has_unsaved_password(const struct local_users *lu)
 	return strcmp(or_empty(lu->password), or_empty(lu->sources.password)) != 0;
 }
 
+/* If NAMES has words, j->text needs only those users, and the two that are linked. */
 static void
-job_init(struct job *j, struct local_users *lu, struct users_edit_result *result)
+job_init(
+    struct job *j, struct local_users *lu, struct slice names, struct users_edit_result *result)
 {
+	struct slice linked = SLICE_LITERAL(USER_DEFAULT " " USER_ANYBODY);
+	const struct users *all;
+
 	lock_assert_held(&lu->change_lock);
 	*result = (struct users_edit_result){.problem = "out of memory"};
 	*j = (struct job){.lu = lu, .list = logins_take_latest(lu->logins), .result = result};
-	j->text = text_of(j->list != NULL ? &j->list->users : NULL);
+	all = j->list != NULL ? &j->list->users : NULL;
+	if (names.len > 0 && all != NULL && all->copy.len > 0)
+		j->is_in_text = calloc(all->count, sizeof(bool));
+	if (j->is_in_text == NULL)
+		j->text = text_of(all);
+	while (j->is_in_text != NULL && names.len > 0) {
+		const struct slice name = user_rules_take_word(linked.len > 0 ? &linked : &names);
+		const struct user *user = users_find(all, name);
+		struct users one = *all;
+
+		if (user == NULL || j->is_in_text[user - all->list])
+			continue;
+		j->is_in_text[user - all->list] = true;
+		one.list += user - all->list;
+		one.count = 1;
+		j->text.failed |= !users_write_text(&one, &j->text);
+	}
 }
 
 static void
@@ -119,6 +141,7 @@ job_fini(struct job *j)
 {
 	logins_release(j->lu->logins, &j->list);
 	buffer_fini(&j->text);
+	free(j->is_in_text);
 }
 
 static bool
@@ -172,6 +195,7 @@ static bool
 install(struct job *j, const struct users *reloaded)
 {
 	const struct users *renamer;
+	const char *wrong;
 	struct users users;
 	bool opens;
 
@@ -183,9 +207,11 @@ install(struct job *j, const struct users *reloaded)
 		return false;
 	users.is_acl = true;
 	grant_to_disabled(j, &users, reloaded);
-	if (users.count > USER_ACL_MAX) {
+	wrong = j->is_in_text != NULL ? users_join(&users, &j->list->users, j->is_in_text) : NULL;
+	if (wrong != NULL || users.count > USER_ACL_MAX) {
 		users_fini(&users);
-		return refuse(j, "there can be at most %u users", USER_ACL_MAX);
+		return wrong != NULL ? refuse(j, "%s", wrong)
+				     : refuse(j, "there can be at most %u users", USER_ACL_MAX);
 	}
 	opens = users_anybody(&j->list->users) == NULL && users_anybody(&users) != NULL;
 	if (reloaded != NULL)
@@ -442,11 +468,14 @@ bool
 local_users_change(struct local_users *lu, enum local_change change, struct slice argument,
     struct users_edit_result *result)
 {
+	struct slice names = change == LOCAL_DELUSER ? argument : SLICE_LITERAL("");
 	struct job j;
 	bool good;
 
+	if (change == LOCAL_SETUSER)
+		(void)slice_take_counted(&(struct slice){argument.ptr, argument.len}, &names);
 	lock_take(&lu->change_lock);
-	job_init(&j, lu, result);
+	job_init(&j, lu, names, result);
 	good = apply(&j, change, argument);
 	job_fini(&j);
 	lock_release(&lu->change_lock);
@@ -545,7 +574,7 @@ local_users_reload(struct local_users *lu, struct users *users, struct acl_sourc
 		return;
 	files = text_of(users);
 	lock_take(&lu->change_lock);
-	job_init(&j, lu, &result);
+	job_init(&j, lu, SLICE_LITERAL(""), &result);
 	if (reload(&j, users, &files)) {
 		move_text(&lu->files, &files);
 		take_sources(lu, sources);

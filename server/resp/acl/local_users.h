@@ -1,8 +1,8 @@
 /* server/resp/acl/local_users.h: the users of a standalone redis-server, which commands change.
  *
- * The list of the logins is the only copy of the running users. A change writes that list as text,
- * edits the text (auth/users_edit.h), and makes a new list of it. As in Redis, nothing is saved
- * unless a command asks for that, so the files win at a restart.
+ * The list of the logins is the only copy of the running users. A change writes those that it needs
+ * as text, edits that (auth/users_edit.h), and makes a new list of it and the others. As in Redis,
+ * nothing is saved unless a command asks for that, so the files win at a restart.
  *
  * The users of the files are kept as text too. A reload compares them with the files' new users, and
  * replaces only those users who differ. So it keeps the changes that commands have made to others. */
