@@ -20,6 +20,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_conn \
 	t/fuzz/fuzz_double \
 	t/fuzz/fuzz_dump \
+	t/fuzz/fuzz_dump_record \
 	t/fuzz/fuzz_edits \
 	t/fuzz/fuzz_etcd_json \
 	t/fuzz/fuzz_etcd_url \
@@ -113,6 +114,7 @@ t_fuzz_fuzz_redis_conf_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_conn_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_double_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_dump_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
+t_fuzz_fuzz_dump_record_LDADD = $(FUZZ_MAIN) $(LIBS_JOURNAL)
 t_fuzz_fuzz_edits_LDADD = $(FUZZ_MAIN) $(LIBS_SLAB)
 t_fuzz_fuzz_etcd_json_LDADD = $(FUZZ_MAIN) $(LIBS_KEEPER)
 t_fuzz_fuzz_etcd_url_LDADD = $(FUZZ_MAIN) $(LIBS_KEEPER)
