@@ -1,4 +1,5 @@
 server_resp_libresp_a_SOURCES += \
+	server/resp/script/admit.c \
 	server/resp/script/cache.c server/resp/script/cache.h \
 	server/resp/script/cluster.c \
 	server/resp/script/convoy.c \

@@ -41,61 +41,6 @@ struct run {
 	struct busy_function listed; /* in place of those two, for a function */
 };
 
-/* ---------------------------------------------------------------- who may run scripts */
-
-/* Libraries hide the error from their callers, so the operator is told. */
-static void
-note_refusal(struct worker *w, bool are_enabled, const char *why)
-{
-	counter_add(w, scripts_refused, 1);
-	if (!__atomic_exchange_n(&scripts_of(w)->has_logged[are_enabled], true, __ATOMIC_RELAXED))
-		log_warn(
-		    "refused a client's Lua script: %s. Locks and counters of that client may fail "
-		    "silently. Further refusals are only counted (scripts_refused)",
-		    why);
-}
-
-static bool
-are_enabled(const struct resp_call *call)
-{
-	const char *why = vm_is_available
-	    ? "scripts are disabled; start every node with --scripts to enable them"
-	    : "scripts need a server that was built with LuaJIT, and the option --scripts";
-
-	if (vm_is_available && load_relaxed(&call->conn->worker->server->settings->scripts))
-		return true;
-	note_refusal(call->conn->worker, false, why);
-	return resp_refuse(call, "ERR %s", why);
-}
-
-/* FORCE is the only argument of a KILL. Any other fails a transaction, as in Redis. */
-static bool
-is_invalid_kill(const struct resp_call *call)
-{
-	if (call->cmd->op != OP_RESP_SCRIPT_KILL && call->cmd->op != OP_RESP_FUNCTION_KILL)
-		return false;
-	return call->argc > 3 || (call->argc == 3 && !resp_word_is(call->argv[2], "force"));
-}
-
-bool
-script_authorize(const struct resp_call *call)
-{
-	const struct user *user = conn_user(call->conn);
-	const bool is_function = function_is_call(call) || function_is_subcommand(call);
-
-	if (is_invalid_kill(call))
-		return resp_refuse(
-		    call, "ERR wrong number of arguments for '%s' command", call->row->name);
-	if (is_function ? function_is_inert(call)
-			: !resp_is_program(call) && call->cmd->op != OP_RESP_SCRIPT_EXISTS &&
-		    call->cmd->op != OP_RESP_SCRIPT_SHOW)
-		return resp_authorize(call);
-	if (user != NULL && !user_has(user, USER_SCRIPT) && call->cmd->op != OP_RESP_FUNCTION_KILL)
-		note_refusal(call->conn->worker, true, "its user lacks the permission script");
-	return resp_authorize(call) && are_enabled(call) &&
-	    (!is_function || function_suits_members(call));
-}
-
 /* ---------------------------------------------------------------- the commands of a script */
 
 /* The commands of the server, the connection and scripting that lack Redis' flag `noscript`. */
@@ -670,7 +615,7 @@ resp_exec_eval(const struct resp_call *call)
 {
 	static const struct program_ops ops = {eval_resume, fini};
 
-	if (are_enabled(call) && (function_is_call(call) || has_key_count(call)))
+	if (scripts_are_enabled(call) && (function_is_call(call) || has_key_count(call)))
 		program_start(call, &ops, &(struct run){0}, sizeof(struct run));
 }
 
@@ -704,6 +649,6 @@ resp_exec_script_load(const struct resp_call *call)
 {
 	static const struct program_ops ops = {load_resume, fini};
 
-	if (are_enabled(call))
+	if (scripts_are_enabled(call))
 		program_start(call, &ops, &(struct run){0}, sizeof(struct run));
 }

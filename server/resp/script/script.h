@@ -15,6 +15,9 @@ struct txn;
 /* resp_authorize for the commands of RESP_GROUP_SCRIPTING, which also need --scripts. */
 bool script_authorize(const struct resp_call *call);
 
+/* Whether the server has --scripts. If not, replies. */
+bool scripts_are_enabled(const struct resp_call *call);
+
 /* Tells T, which will run such a CALL in the database DB, whether it may need undeclared keys. */
 void script_declare(const struct resp_call *call, struct txn *t, unsigned db);
 
