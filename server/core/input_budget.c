@@ -53,10 +53,11 @@ static bool
 fit_container(const struct conn *c, size_t own, size_t need)
 {
 	const struct worker *w = c->worker;
-	const uint64_t bytes = load_relaxed(&w->pool.bytes_out) + need - MIN(need, own);
+	const uint64_t bytes = load_relaxed(&w->pool.bytes_out) * w->server->worker_count;
 
 	if (likely(store_room_left(w->store) == UINT64_MAX) ||
-	    container_has_budget(w->store, bytes * w->server->worker_count))
+	    (container_has_budget(w->store, bytes) &&
+		container_holds_buffers(w->store, 4 * (uint64_t)need)))
 		return true;
 	if (!conn_is_stranger(c))
 		store_room_claim(w->store, all_buffers(c, own, need));

@@ -41,10 +41,10 @@ void input_budget_resize(struct conn *c, size_t capacity);
 
 bool input_budget_has_room(const struct server *server);
 
-/* In a container, the small buffers count too. Returns whether those of C's worker, and a command of
- * NEED bytes, are within its share of the budget. If not, the items make room for the buffers of all
- * workers, unless C's client has yet to authenticate. input_budget_resize closes such a client
- * instead, unless its password is being checked. */
+/* In a container, the small buffers count too. Returns whether those of C's worker are within its
+ * share of the budget, and a command of NEED bytes within a quarter of the free memory. If not, the
+ * items make room for that and the buffers of all workers, unless C's client has yet to authenticate.
+ * input_budget_resize closes such a client instead, unless its password is being checked. */
 bool input_budget_fit_container(const struct conn *c, size_t need);
 
 /* Whether the container has room for a command of NEED bytes from C, beside all other buffers. SOON

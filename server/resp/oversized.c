@@ -15,11 +15,13 @@
 #include "server/stats/process.h"
 #include "slab/item_limit.h"
 
-/* A payload lies in the input, in its plan and in the plan's step while the item is built. */
-#define RESTORE_COPIES 4u
+/* A payload or an element lies in the input, in its plan and in the plan's step while the item is
+ * built. */
+#define PLAN_COPIES 4u
 
 /* These bytes of a command contain its name and its key. */
-#define HEAD_BYTES ((size_t)128 << 10)
+#define HEAD_BYTES       ((size_t)128 << 10)
+#define USUAL_HEAD_BYTES ((size_t)2 << 10)
 
 /* How long a command waits for evictions, which pinned values can hold up. */
 #define CRAMPED_SECONDS 5u
@@ -34,25 +36,42 @@ resp_command_max(const struct conn *c, unsigned op)
 }
 
 static unsigned
-op_of(struct slice window)
+op_of(struct slice window, size_t head)
 {
 	unsigned op = OP_RESP_INVALID;
 	struct slice key;
 
-	(void)resp_parse_head(slice_of(window.ptr, MIN(window.len, HEAD_BYTES)), &op, &key);
+	(void)resp_parse_head(slice_of(window.ptr, MIN(window.len, head)), &op, &key);
 	return op;
+}
+
+/* Only a single string outside a transaction goes from the input straight to its item. A container's
+ * margin has room for the copies of a usual command. */
+static size_t
+footprint_of(const struct conn *c, struct slice window, size_t size)
+{
+	const struct resp_row *row;
+
+	if (size <= INPUT_SLACK)
+		return size;
+	row = resp_row(op_of(window, USUAL_HEAD_BYTES));
+	if (row->group == RESP_GROUP_STRING && row->last == row->first &&
+	    c->session->divert == NULL)
+		return size;
+	return size + (PLAN_COPIES - 1) * (size - INPUT_SLACK);
 }
 
 /* A full server must still read the usual commands that free memory. */
 static bool
 exceeds_container(const struct conn *c, struct slice window, size_t size)
 {
-	const enum input_room room = input_budget_room(c, size);
+	const enum input_room room = input_budget_room(c, c->session->footprint);
 	const uint32_t since = c->session->cramped_since;
 
 	if (room == INPUT_ROOM_SOON)
 		return since != 0 && c->worker->now - since > CRAMPED_SECONDS;
-	return room == INPUT_ROOM_NONE && (size > INPUT_SLACK || resp_adds_data(op_of(window)));
+	return room == INPUT_ROOM_NONE &&
+	    (size > INPUT_SLACK || resp_adds_data(op_of(window, HEAD_BYTES)));
 }
 
 /* Returns the error for a command of at least SIZE bytes, of which WINDOW has arrived, or NULL. */
@@ -60,7 +79,7 @@ static const char *
 refusal_of(const struct conn *c, struct slice window, size_t size)
 {
 	struct worker *w = c->worker;
-	const unsigned op = op_of(window);
+	const unsigned op = op_of(window, HEAD_BYTES);
 	const bool restores = op == OP_RESP_RESTORE;
 
 	/* No link comes up when the last older node is removed. */
@@ -71,7 +90,7 @@ refusal_of(const struct conn *c, struct slice window, size_t size)
 	if (size > store_item_max(c->worker->store) + INPUT_SLACK &&
 	    links_have_older(c->worker, FRAME_VERSION_0_5, true))
 		return "-ERR a command of this size needs release 0.5.0 on every node\r\n";
-	if (process_resident() + (restores ? RESTORE_COPIES : 1) * size - window.len >
+	if (process_resident() + (restores ? PLAN_COPIES : 1) * size - window.len >
 	    machine_memory_at_start())
 		return "-OOM the machine has too little memory left for a command of this size\r\n";
 	return NULL;
@@ -85,7 +104,10 @@ resp_check_size(struct conn *c, struct slice window, struct command *cmd, struct
 	const char *refusal;
 	uint64_t argc;
 
-	if (cmd->need <= INPUT_CLAIMING_BYTES || c->inner || resp_is_inline(window))
+	if (cmd->need <= INPUT_CLAIMING_BYTES || c->inner)
+		return PARSE_MORE;
+	c->session->footprint = footprint_of(c, window, cmd->need);
+	if (resp_is_inline(window))
 		return PARSE_MORE;
 	refusal = cmd->need > INPUT_MAX ? refusal_of(c, window, cmd->need) : NULL;
 	if (refusal == NULL && exceeds_container(c, window, cmd->need))

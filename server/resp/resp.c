@@ -201,11 +201,11 @@ give_up(struct conn *c)
 /* The network is faster than the evictions that make room in a container. resp_check_size ends a
  * wait that is too long. */
 static void
-await_room(struct conn *c, size_t need)
+await_room(struct conn *c)
 {
 	uint32_t *since = &c->session->cramped_since;
 
-	if (input_budget_room(c, need) != INPUT_ROOM_SOON) {
+	if (input_budget_room(c, c->session->footprint) != INPUT_ROOM_SOON) {
 		*since = 0;
 		return;
 	}
@@ -225,7 +225,7 @@ incomplete(struct conn *c, size_t held, size_t need)
 
 	if (c->inner)
 		return need;
-	is_tight = !input_budget_fit_container(c, need);
+	is_tight = !input_budget_fit_container(c, c->session->footprint);
 	if (need > held + OUTQ_BLOCK && u->state != UPLOAD_GRANTED && !conn_full(c) &&
 	    gate_is_crowded(c->worker)) {
 		resp_upload_end(c);
@@ -237,7 +237,7 @@ incomplete(struct conn *c, size_t held, size_t need)
 		    input_budget_has_room(c->worker->server) && !is_tight);
 	}
 	if (is_tight && !c->paused && !conn_full(c))
-		await_room(c, need);
+		await_room(c);
 	return need > POOL_LARGEST && need > next ? next : need;
 }
 

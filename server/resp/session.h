@@ -87,6 +87,7 @@ struct resp_session {
 	struct resp_progress progress; /* of the command at the front of conn.in */
 	struct upload upload;          /* of that command; its conn is NULL while it is short */
 	struct buffer staged;          /* a copy of its first bytes, for resp_plan_of */
+	size_t footprint;              /* the memory that it needs, as far as it is known */
 	uint32_t dropped;              /* arguments of a refused command that are yet to come */
 	uint32_t cramped_since;        /* when its wait for evictions began, or 0 */
 	struct resp_stall stall;

@@ -96,7 +96,26 @@ def a_large_value_waits_for_evictions(box):
         batches = itertools.count()
         testlib.wait_for(lambda: KILOBYTE.write(box.port, itertools.islice(batches, 50)) and int(box.info("used_memory")) > 43 * MIB, "a full store")
     assert box.ask("SET", "next", value) == "OK" and box.ask("GET", "next") == value
-    assert box.ask("SET", "huge", 3 * value).startswith("OOM the container has too little memory")
+    with Resp(box.port) as client:
+        assert client.pipeline([("MULTI",), ("SET", "queued", value[:2 * MIB]), ("EXEC",)])[-1] == ["OK"]
+    assert box.ask("XADD", "stream", "1-1", "field", value[:4 * MIB]) == b"1-1"
+    for command in ("SET", "huge", 3 * value), ("RPUSH", "list", value):
+        assert box.ask(*command).startswith("OOM the container has too little memory")
+
+
+@full_story
+def a_save_evicts_for_a_large_element(box):
+    batches = itertools.count()
+    assert KILOBYTE.write(box.start("--maxmemory", "64mb", *LRU).port, itertools.islice(batches, 256))[1] is None
+    full = int(box.info("used_memory"))
+    with Resp(box.port) as client:
+        assert client.call("HSET", "hash", "large", os.urandom(2 * MIB), "small", 1) == 2
+
+        def is_full():
+            assert client.call("HGET", "hash", "small") == b"1" and KILOBYTE.write(box.port, itertools.islice(batches, 20))[1] is None
+            return int(box.info("used_memory")) > full - MIB // 2
+        testlib.wait_for(is_full, "a full store")
+        assert client.call("SAVE") == "OK" and b"large" in box.dump.read_bytes()
 
 
 def clients_without_a_login_evict_nothing(box):
@@ -198,6 +217,6 @@ if __name__ == "__main__":
         testlib.skip("the sanitizer's memory is not the server's")
     testlib.run_each([a_full_cache_is_not_killed, without_maxmemory_it_holds_nearly_as_much_as_valkey, the_tables_of_tiny_items_fit_too,
                       the_items_make_room_for_the_buffers_of_clients, the_limit_follows_the_settings, the_limit_follows_the_container,
-                      a_full_server_refuses_what_it_cannot_buffer, a_large_value_waits_for_evictions,
+                      a_full_server_refuses_what_it_cannot_buffer, a_large_value_waits_for_evictions, a_save_evicts_for_a_large_element,
                       clients_without_a_login_evict_nothing, large_replies_need_free_memory, other_servers_only_warn],
                      testlib.arguments_of(__doc__), run_story)

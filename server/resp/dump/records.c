@@ -2,6 +2,7 @@
 #include "server/resp/dump/records.h"
 
 #include <sys/param.h>
+#include <unistd.h>
 
 #include "base/atomics.h"
 #include "base/key_name.h"
@@ -10,7 +11,12 @@
 #include "server/core/container.h"
 #include "server/resp/types/object/object.h"
 #include "slab/flash/stubs.h"
+#include "slab/headroom/memory_ceiling.h"
 #include "slab/quota.h"
+
+/* A tree waits so often and so long for evictions. */
+#define WAITS_MAX 5000u
+#define WAIT_US   1000u
 
 #define TREE_EFFORT       30000u /* of one LEAD */
 #define STRING_PART_BYTES (UINT32_C(64) << 10)
@@ -144,6 +150,19 @@ has_room_for_entries(const struct dump_records *r, const struct moment_item *ite
 	return container_holds_reply(r->store, 2 * (uint64_t)structure_view_longest(item->view));
 }
 
+/* Whether evictions are about to make that room, of which container_holds_reply grants a part. */
+static bool
+awaits_room(struct dump_records *r, const struct moment_item *item)
+{
+	const uint64_t bytes = 4 * (uint64_t)structure_view_longest(item->view);
+
+	if (store_keeps_items(r->store) || bytes > store_limit(r->store) / 2 ||
+	    ++r->waits > WAITS_MAX)
+		return false;
+	store_room_claim(r->store, bytes);
+	return true;
+}
+
 static bool
 copy_structure(struct dump_records *r, const struct moment_item *item, struct buffer *to)
 {
@@ -211,9 +230,11 @@ read_tree(void *records, const struct moment_item *item)
 	bool is_done;
 
 	if (item->structure != NULL && !has_room_for_entries(r, item)) {
-		r->batch.failed = true;
+		r->batch.failed |= !awaits_room(r, item);
+		r->has_read = r->tree == item->tree;
 		return false;
 	}
+	r->waits = 0;
 	if (r->tree != item->tree) {
 		r->leads = 0;
 		r->cursor = (struct object_cursor){0};
@@ -244,11 +265,17 @@ const struct moment_ops dump_record_ops = {.wants = wants,
 enum moment_step
 dump_records_step(struct dump_records *r, struct store_moment *moment)
 {
+	const uint32_t waits = r->waits;
 	enum moment_step result;
 
 	r->has_read = false;
 	result = store_moment_step(moment);
 	if (!r->has_read)
 		r->tree = 0;
+	if (r->waits != waits && r->waits != 0) {
+		store_thread_pause();
+		(void)usleep(WAIT_US);
+		store_thread_resume();
+	}
 	return r->batch.failed ? MOMENT_LOST : result;
 }

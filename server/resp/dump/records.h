@@ -41,6 +41,7 @@ struct dump_records {
 	/* For the dump's thread. */
 	struct buffer batch;
 	uint32_t tree, leads; /* the tree that the last step has left unfinished, or 0 */
+	uint32_t waits;       /* steps in a row that have waited for memory */
 	bool has_read;
 	struct object_cursor cursor;
 };
