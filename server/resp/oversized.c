@@ -55,8 +55,7 @@ footprint_of(const struct conn *c, struct slice window, size_t size)
 	if (size <= INPUT_SLACK)
 		return size;
 	row = resp_row(op_of(window, USUAL_HEAD_BYTES));
-	if (row->group == RESP_GROUP_STRING && row->last == row->first &&
-	    c->session->divert == NULL)
+	if (row->group == RESP_GROUP_STRING && row->last == 1 && c->session->divert == NULL)
 		return size;
 	return size + (PLAN_COPIES - 1) * (size - INPUT_SLACK);
 }
