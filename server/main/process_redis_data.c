@@ -497,13 +497,16 @@ start_importer(struct process *p)
 }
 
 /* What ringctl takes beyond a container's margin: for an AOF, its tables of keys (at_start_fit).
- * The dump of a full server that cannot evict needs the whole limit. */
+ * For a dump, only the margin of a default limit is too small. But the dump of a full server that
+ * cannot evict needs that whole limit. */
 static uint64_t
 importer_memory(const struct process *p)
 {
 	if (p->redis_load->file.is_aof)
 		return MIN(store_limit(p->store) / 10, UINT64_C(32) << 20);
-	return store_keeps_items(p->store) ? 0 : UINT64_C(1) << 20;
+	if (store_keeps_items(p->store) || p->settings.given[SETTING_memory_limit])
+		return 0;
+	return UINT64_C(4) << 20;
 }
 
 static int

@@ -99,7 +99,7 @@ def a_large_value_waits_for_evictions(box):
     with Resp(box.port) as client:
         assert client.pipeline([("MULTI",), ("SET", "queued", value[:2 * MIB]), ("EXEC",)])[-1] == ["OK"]
     assert box.ask("XADD", "stream", "1-1", "field", value[:4 * MIB]) == b"1-1"
-    for command in ("SET", "huge", 3 * value), ("RPUSH", "list", value):
+    for command in ("SET", "huge", 4 * value), ("RPUSH", "list", value):
         assert box.ask(*command).startswith("OOM the container has too little memory")
 
 
