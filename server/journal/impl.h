@@ -467,7 +467,9 @@ _Static_assert(sizeof(struct logged_edit) == 16, "files have this layout");
 static inline bool
 large_string_is_huge(const struct journal *j, const struct store_view *view)
 {
-	return view->size > buffer_base_size(&j->buffer) / 4;
+	/* A small container has no room for more than the bound on unsynced bytes. */
+	return view->size > buffer_base_size(&j->buffer) / 4 ||
+	    (j->options.durable && view->size > j->options.unsynced_max);
 }
 
 /* Appends PUT with the value of ITEM, unless that is huge or the buffer would then hold more than

@@ -103,6 +103,17 @@ def a_large_value_waits_for_evictions(box):
         assert box.ask(*command).startswith("OOM the container has too little memory")
 
 
+def a_dump_with_a_large_string_loads(box):
+    """The journal's buffer could take such a string at once."""
+    def string(data):
+        return b"\x80" + len(data).to_bytes(4, "big") + data
+
+    value = os.urandom(8 * MIB - 4096)
+    small = b"".join(b"\0" + string(b"%d" % n) + string(value[:1024]) for n in range(60000))
+    box.dump.write_bytes(b"REDIS0009" + small + b"\0" + string(b"big") + string(value) + b"\xff" + bytes(8))
+    assert box.start(*LRU).ask("GET", "big") == value
+
+
 @full_story
 def a_save_evicts_for_a_large_element(box):
     batches = itertools.count()
@@ -218,5 +229,5 @@ if __name__ == "__main__":
     testlib.run_each([a_full_cache_is_not_killed, without_maxmemory_it_holds_nearly_as_much_as_valkey, the_tables_of_tiny_items_fit_too,
                       the_items_make_room_for_the_buffers_of_clients, the_limit_follows_the_settings, the_limit_follows_the_container,
                       a_full_server_refuses_what_it_cannot_buffer, a_large_value_waits_for_evictions, a_save_evicts_for_a_large_element,
-                      clients_without_a_login_evict_nothing, large_replies_need_free_memory, other_servers_only_warn],
+                      a_dump_with_a_large_string_loads, clients_without_a_login_evict_nothing, large_replies_need_free_memory, other_servers_only_warn],
                      testlib.arguments_of(__doc__), run_story)
