@@ -463,11 +463,10 @@ struct logged_edit {
 };
 _Static_assert(sizeof(struct logged_edit) == 16, "files have this layout");
 
-/* A huge value does not enter the buffer at once. */
+/* A huge value does not enter the buffer at once. A small container has no room for that. */
 static inline bool
 large_string_is_huge(const struct journal *j, const struct store_view *view)
 {
-	/* A small container has no room for more than the bound on unsynced bytes. */
 	return view->size > buffer_base_size(&j->buffer) / 4 ||
 	    (j->options.durable && view->size > j->options.unsynced_max);
 }
@@ -542,8 +541,7 @@ void omit_write(struct journal *j);
 /* Whether the saver may copy no item now. It asks under the item's stripe lock, after omit_judge. */
 bool omit_delays_copies(const struct journal *j);
 
-/* For each step of the saver. Returns whether the step should call omit_purge, which it may do only
- * between two items. */
+/* For each step of the saver. Returns whether it should call omit_purge, between two items only. */
 bool omit_follow_table(struct journal *j);
 void omit_purge(struct journal *j);
 

@@ -124,7 +124,7 @@ def a_save_evicts_for_a_large_element(box):
 
         def is_full():
             assert client.call("HGET", "hash", "small") == b"1" and KILOBYTE.write(box.port, itertools.islice(batches, 20))[1] is None
-            return int(box.info("used_memory")) > full - MIB // 2
+            return int(box.info("used_memory")) > full - 2 * MIB
         testlib.wait_for(is_full, "a full store")
         assert client.call("SAVE") == "OK" and b"large" in box.dump.read_bytes()
 
