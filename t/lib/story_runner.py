@@ -42,12 +42,17 @@ def is_selected(story, arguments):
     return arguments.only == story.__name__ if arguments.only else not getattr(story, "is_left_out", False)
 
 
+def cpu_seconds():
+    """Of this process, and of the processes that it has waited for."""
+    return sum(os.times()[:4])
+
+
 def run_each(stories, arguments, run_one):
     """Calls run_one(story) for each selected story. With $RINGCACHED_MODE, the stories after a failed one still run."""
     failed = []
     for story in stories:
         if is_selected(story, arguments):
-            begun = time.monotonic()
+            begun, spent = time.monotonic(), cpu_seconds()
             try:
                 run_one(story)
             except Exception:
@@ -55,7 +60,7 @@ def run_each(stories, arguments, run_one):
                     raise
                 failed.append(story.__name__)
                 print("%sFAILED: " % traceback.format_exc(), end="")
-            print("%-32s %.1f s" % (story.__name__, time.monotonic() - begun), flush=True)
+            print("%-32s %.1f s (%.1f s CPU)" % (story.__name__, time.monotonic() - begun, cpu_seconds() - spent), flush=True)
     assert not failed, "failed in mode %s: %s" % (modes.MODE, ", ".join(failed))
 
 
