@@ -12,7 +12,7 @@ import redis_servers
 import testlib
 import timing
 from following import Follower
-from forms import sized
+from forms import full_story, sized
 from redis_servers import Redis, RedisCluster
 from resp import Error, Resp
 from ringctl_runner import run_ringctl
@@ -168,6 +168,7 @@ def move(source, primaries, target):
     print(f"{application.enqueued.value} jobs ran once, and each counter reached {application.rounds.value}")
 
 
+@full_story
 def from_a_server(target, _):
     with Redis() as source:
         move(source, [source], target)

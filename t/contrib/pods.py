@@ -21,7 +21,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import netlab
 import testlib
-from forms import sized
+from forms import full_story, sized
 
 CHART = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "contrib", "helm", "ringcache")
 PORT = 11211
@@ -276,6 +276,7 @@ def a_wrong_secret_stops_the_update(pods, chance, items):
     testlib.wait_for(lambda: pods.is_ready(0) and pods.is_ready(1), "the other pods to be ready")
 
 
+@full_story
 def more_and_fewer(pods, chance, items):
     """Two more pods join by themselves. Before they go, ringctl takes them out."""
     found_cluster(pods)

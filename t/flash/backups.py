@@ -10,6 +10,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 import testlib
 from flash_checks import Model, directory, figures, keys, serve, wait_on_disk
+from forms import full_story
 from ringctl_runner import run_ringctl
 
 
@@ -37,6 +38,7 @@ def values_are_corrupt(path, chance):
     reports_corrupt_values(path, chance)
 
 
+@full_story
 def values_of_a_moment_are_corrupt(path, chance):
     reports_corrupt_values(path, chance, *journal(path))
 

@@ -167,6 +167,7 @@ def an_overwrite_is_refused():
 
 # ---------------------------------------------------------------- clusters
 
+@full_story
 def two_of_five_are_down():
     with journaled.Nodes(5, wait=0) as cluster:
         first, down = cluster.nodes[0], cluster.nodes[3:]

@@ -18,7 +18,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 import durable_nodes
 import testlib
 import voting
-from forms import sized
+from forms import full_story, sized
 from resp import Resp
 from ringctl_runner import run_ringctl
 
@@ -118,6 +118,7 @@ def later_functions_and_settings_are_set_aside():
             assert (asides(data)[0] / "functions").exists()
 
 
+@full_story
 def a_node_refuses_a_mixture():
     def choose(node, name):
         """Runs the command that the refusal prints."""

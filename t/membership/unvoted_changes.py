@@ -104,6 +104,7 @@ def one_to_three_and_back(cluster, chance):
         change(cluster, "nodes", "remove", "b", gone=["b"])
 
 
+@full_story
 def failover_off(cluster, chance):
     with load(cluster, chance, 2):
         change(cluster, "nodes", "add", start(cluster, "a"), start(cluster, "b"))

@@ -69,6 +69,7 @@ def with_sync_always():
     survive_kills([DATA_DIR, "--sync=always"], sized(2, 20))
 
 
+@full_story
 def with_sync_replicas():
     survive_kills([restartable.STATE_DIR, "--sync-replicas=1"], sized(1, 20))
 

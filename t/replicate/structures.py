@@ -21,6 +21,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
 import testlib
+from forms import full_story
 from resp import Error, Resp
 
 TAGS = ["{tag%d}" % n for n in range(9)]
@@ -235,6 +236,7 @@ def stop_under_load(cluster, how):
     assert not lost, (len(lost), len(acknowledged))
 
 
+@full_story
 def stops_without_failover(cluster, chance, count):
     for how in [signal.SIGTERM, signal.SIGUSR1] * (1 + count // 10):
         stop_under_load(cluster, how)

@@ -11,6 +11,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
 import testlib
+from forms import full_story
 from resp import Error, Resp
 
 
@@ -25,6 +26,7 @@ def spin(c, seconds):
     c.send(b"debugspin %d\r\n" % seconds)
 
 
+@full_story
 def others_may_wait_for_a_busy_worker(cluster, _):
     """The cluster thread waits for it to hand over its keys, so that the idle worker gets no ticks."""
     cluster.wait_recovered()

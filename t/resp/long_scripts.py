@@ -44,6 +44,7 @@ def invalidate(setting, _, count):
         assert c.call("DBSIZE") == 1
 
 
+@full_story
 def invalidate_on_three(cluster, chance, count):
     epoch = cluster.ringctl("nodes")["epoch"]
     invalidate(cluster, chance, count)

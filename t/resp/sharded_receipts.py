@@ -250,6 +250,7 @@ def consume(port, queue, over, taken):
             yield
 
 
+@full_story
 def counts_survive_kills():
     with three_nodes() as cluster, concurrent.futures.ThreadPoolExecutor(8) as pool:
         entry, *others = cluster.nodes

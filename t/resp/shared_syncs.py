@@ -164,6 +164,7 @@ def one_server():
         check([server], [disk], WRITES + ONE_PRIMARY)
 
 
+@full_story
 def one_primary():
     with three_nodes("--profile=redis") as (cluster, disks):
         check(cluster.nodes, disks, WRITES + ONE_PRIMARY)
