@@ -159,6 +159,7 @@ EXTRA_DIST += \
 	debian/source/format \
 	script/bootstrap \
 	script/compile_commands \
+	script/compile_units.py \
 	script/coverage.sh \
 	script/lib.sh \
 	script/long.sh \

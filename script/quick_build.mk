@@ -23,13 +23,16 @@ unshared += server/region/restart/file.o
 
 with_link = $(addprefix server/,link pools warm grant near txn region fanout)
 
-# These directories have half of the code, and a small part of the run time. With a sanitizer, -Og
-# compiles them a quarter faster than -O1. It causes false warnings, so they are left to other builds.
+# These directories have half of the code, and a small part of the run time. With a sanitizer, -O0
+# compiles them 40 % faster than -O1. It causes false warnings, so they are left to other builds.
 # Objects that share a precompiled header need the same flags.
 ifneq ($(RC_SAN_CFLAGS),)
 cold = auth net ringctl $(with_link) $(addprefix server/,settings tls keeper resp membership http main)
-$(addsuffix /%.o,$(cold)): CFLAGS += -Og -w
-# -Og cannot compile a call of an ALWAYS_INLINE function through a pointer.
+$(addsuffix /%.o,$(cold)): CFLAGS += -O0 -w
+# These tests spend their time in the product's code.
+light_tests = auth command exec forward fuzz grant link main near net proto region resp ringctl settings stats types
+$(light_tests:%=t/%/%.o): CFLAGS += -O0
+# -O0 cannot compile a call of an ALWAYS_INLINE function through a pointer.
 unshared += server/resp/fast.o
 server/resp/fast.o: CFLAGS += -O1
 # A build ID is a hash of the whole program, which takes a fifth of the time of a link.
@@ -57,7 +60,12 @@ precompiled/%.h.gch: precompiled/%.h
 
 $(CRITERION_UNIT): LIBS += t/lib/no_certificates.o -Wl,--export-dynamic-symbol=mbedtls_x509_crt_parse_file
 $(CRITERION_UNIT): t/lib/no_certificates.o
-t/lib/no_certificates.o: t/lib/no_certificates.c
+ifneq ($(filter -fsanitize-undefined-trap-on-error,$(CFLAGS)),)
+LIBS += t/lib/trap_reports.o
+$(PROGRAMS) $(check_PROGRAMS) $(EXTRA_PROGRAMS): t/lib/trap_reports.o
+endif
+linked_in = t/lib/no_certificates.o t/lib/trap_reports.o
+$(linked_in): %.o: %.c
 	$(AM_V_CC)$(MKDIR_P) $(@D) && $(COMPILE) -c -o $@ $<
 
 # The objects in BORROWED are copied from the build directory LENDER instead of compiled (script/test).
@@ -65,5 +73,5 @@ $(BORROWED): private CC = cp $(LENDER)/$@ $(LENDER)/$(@:.o=.d) $(@D) && :
 
 mostlyclean-am: mostlyclean-quick
 mostlyclean-quick:
-	rm -rf precompiled t/lib/no_certificates.[do] $(quick_dependencies)
+	rm -rf precompiled $(linked_in:.o=.[do]) $(quick_dependencies)
 .PHONY: mostlyclean-quick

@@ -68,6 +68,7 @@ EXTRA_DIST += \
 	t/lib/testcluster.py \
 	t/lib/testlib.py \
 	t/lib/timing.py \
+	t/lib/trap_reports.c \
 	t/lib/twemproxy.py \
 	t/lib/unit.h \
 	t/lib/voting.py \

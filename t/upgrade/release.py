@@ -21,16 +21,14 @@ COMMITS = {
 }
 LATEST = list(COMMITS)[-1]
 
-# Saves CPU time: automake skips the tests, and the server's common headers are precompiled in place of
-# base/banned.h, which every file includes. The last make compiles the files that conflict with those headers.
+# Saves CPU time: automake skips the tests, and most sources are compiled in units. $1 is script/compile_units.py.
 BUILD = r"""
 : >t/Makefile.inc
 autoreconf -fi
 ./configure --quiet --disable-dependency-tracking --enable-debug-commands CFLAGS='-O0 -pipe -w'
-printf '#include "%s"\n' base/banned.h errno.h unistd.h server/core/worker.h server/settings/settings.h server/link/cluster.h >common.h
-gcc -I. -std=gnu17 -pthread -o base/banned.h.gch common.h && make -sk -j2 RC_WARN_CFLAGS= ringcached || true
-rm -f base/banned.h.gch
-make -s -j2 RC_WARN_CFLAGS= ringcached ringctl/ringctl ringbench
+python3 "$1" RC_WARN_CFLAGS=
+build() { make -s -j2 RC_WARN_CFLAGS= ringcached ringctl/ringctl ringbench; }
+build || { make -f units.mk split && build; }
 """
 
 
@@ -66,7 +64,8 @@ def make(source, commit, at):
     packed = subprocess.run(["git", "-C", source, "archive", commit], stdout=subprocess.PIPE, check=True).stdout
     subprocess.run(["tar", "-x", "-C", at], input=packed, check=True)
     with open(at + "/log", "w") as log:
-        done = subprocess.run(["sh", "-exc", BUILD], cwd=at, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, check=False)
+        done = subprocess.run(["sh", "-exc", BUILD, "sh", source + "/script/compile_units.py"],
+                              cwd=at, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, check=False)
     if done.returncode != 0:
         sys.exit("%s\nthe build in %s failed with status %d" % (open(at + "/log").read()[-4000:], at, done.returncode))
     open(at + "/.made", "w").close()
