@@ -98,7 +98,7 @@ see_update(struct spared *s, const struct step *step, unsigned db)
 {
 	const struct resp_row *row = resp_row(step->op);
 	const struct resp_keys keys = resp_row_keys(row, step->argv, step->argc);
-	const bool adds = resp_adds_data(step->op);
+	const bool adds = resp_adds_data(step->op), may_create = adds || keys.count > 1;
 	const uint32_t destination = row->flags & RESP_STORES ? 0 : keys.count - 1;
 	const struct slice to = step->argv[resp_keys_index(row, keys, destination)];
 
@@ -110,12 +110,10 @@ see_update(struct spared *s, const struct step *step, unsigned db)
 			see_source(s, key);
 		if (!resp_row_writes_key(row, i))
 			continue;
-		if (row->flags & RESP_STORES)
+		if ((row->flags & RESP_STORES) || (state != SETTLED && may_create))
 			set_state(s, db, key, MAY_LAST);
 		else if (state == SETTLED && !adds)
 			set_state(s, db, key, MAY_BE_GONE);
-		else if (state != SETTLED && (adds || keys.count > 1))
-			set_state(s, db, key, MAY_LAST);
 	}
 }
 

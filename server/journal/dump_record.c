@@ -36,7 +36,14 @@
 #define CHUNK_SIZE ((size_t)128 << 10)
 #define DROP_SIZE  ((uint64_t)2 << 20) /* between two drops of the page cache */
 
-enum { IS_RUNNING = 1, IS_OWN = 2, IS_AHEAD = 4, NEXT_IS_AHEAD = 8, IS_UNREPORTED = 16 };
+enum {
+	IS_RUNNING = 1,
+	IS_OWN = 2,
+	IS_AHEAD = 4,
+	NEXT_IS_AHEAD = 8,
+	IS_UNREPORTED = 16,
+	IS_CHOSEN = 32
+};
 
 /* HASH is XXH3_128bits, the low half first. All zeros stand for no file. */
 struct dump_digest {
@@ -219,8 +226,8 @@ adopt(struct entry *e, const struct sight *s)
 	const bool is_known = is_next || are_equal(&s->digest, &e->present);
 
 	if (is_next)
-		e->flags =
-		    (e->flags & IS_RUNNING) | IS_OWN | (e->flags & NEXT_IS_AHEAD ? IS_AHEAD : 0);
+		e->flags = (e->flags & (IS_RUNNING | IS_CHOSEN)) | IS_OWN |
+		    (e->flags & NEXT_IS_AHEAD ? IS_AHEAD : 0);
 	else if (!is_known)
 		e->flags &= IS_RUNNING;
 	e->present = s->digest;
@@ -341,7 +348,8 @@ judge(struct dump_record *r, const struct sight *s)
 		return (struct dump_finding){
 		    .change = is_later && is_only_touched ? DUMP_REWRITTEN : DUMP_SAME,
 		    .is_own = r->entry.flags & IS_OWN,
-		    .is_ahead = r->entry.flags & IS_AHEAD};
+		    .is_ahead = r->entry.flags & IS_AHEAD,
+		    .is_chosen = r->entry.flags & IS_CHOSEN};
 	if (is_later)
 		return (struct dump_finding){.change = DUMP_REPLACED};
 	return (struct dump_finding){.change = DUMP_DOUBTFUL,
@@ -468,7 +476,7 @@ dump_record_disown(struct dump_record *r)
 void
 dump_record_choose(struct dump_record *r)
 {
-	r->entry.flags |= IS_AHEAD;
+	r->entry.flags |= IS_AHEAD | IS_CHOSEN;
 }
 
 int

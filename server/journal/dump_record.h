@@ -37,6 +37,7 @@ struct dump_finding {
 	bool is_own; /* this server has saved the file */
 	bool
 	    is_ahead; /* a run without a journal has saved or chosen it, and no journal has run since */
+	bool is_chosen; /* that run has begun with the operator's file */
 };
 
 /* DIRECTORY is the server's own, and need not exist. PATH is the dump's. Touches no file.

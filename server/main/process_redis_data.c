@@ -531,12 +531,15 @@ import(struct process *p)
 }
 
 /* The keys of a full server can need a few pages more in another order. Like the load of a journal,
- * that of a dump of our own may therefore exceed the limit. The room in a container still binds. */
+ * that of a dump of our own may therefore exceed the limit. In a container, the store is bounded only
+ * if the settings fit. */
 static int
 import_with_slack(struct process *p)
 {
 	const uint64_t limit = store_limit(p->store);
-	const bool is_raised = store_keeps_items(p->store) &&
+	const struct container_stats container = container_stats(p->container);
+	const bool is_bounded = container.memory == 0 || container.needed <= container.memory;
+	const bool is_raised = is_bounded && store_keeps_items(p->store) && !is_volatile(p) &&
 	    dump_is_own(p->redis_load->file.path) &&
 	    store_limit_set(p->store, limit + limit / SLACK_PART);
 	const int status = import(p);

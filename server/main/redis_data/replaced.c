@@ -132,7 +132,7 @@ replaced_judge(const struct replaced_case *c)
 		log_warn("not loading %s, because %s", c->path, c->obstacle);
 		return REPLACED_WARNED;
 	}
-	if (c->has_aof && !is_forced && !c->found.is_ahead) {
+	if (c->has_aof && !is_forced && !(c->found.is_ahead && c->found.is_chosen)) {
 		log_warn("not loading %s, because Redis would not with \"appendonly yes\". To load "
 			 "it, stop the server, put the file in place again, and run: touch "
 			 "%s/" REPLACED_USE_RDB,

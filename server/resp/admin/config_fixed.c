@@ -24,7 +24,7 @@ config_check_appendonly(const struct conn *c, struct slice value)
 	if (!resp_word_is(value, "yes"))
 		return "argument must be 'yes' or 'no'";
 	if (c->worker->server->journal == NULL)
-		return "this server saves no keys: send SAVE, and restart it with --appendonly yes or --data-dir";
+		return "this server saves no keys: restart it with --appendonly yes or --data-dir";
 	return NULL;
 }
 
