@@ -49,7 +49,8 @@ tables_bytes(const struct store *st)
 	return bytes > initial ? bytes - initial : 0;
 }
 
-/* The pages of pools that protect some items, and those that the other pools need beside them. */
+/* The pages of pools that protect some items, and those that the other pools need beside them. In a
+ * container, a volatile policy gives up its items with a TTL. */
 static uint32_t
 pages_protected(const struct store *st) REQUIRES(st->pages_lock)
 {
@@ -58,8 +59,10 @@ pages_protected(const struct store *st) REQUIRES(st->pages_lock)
 	for (const struct quota_slot *s = st->slots; s < st->slots + slots_made(st); s++) {
 		if (eviction_takes_any(s->eviction))
 			needed += s->guarantee;
-		else
+		else if (s->eviction == STORE_EVICT_NONE || st->room == 0)
 			held += s->pages;
+		else
+			held += (uint32_t)(s->pages * share_without_ttl(st));
 	}
 	return held > 0 ? held + needed : 0;
 }

@@ -109,7 +109,7 @@ input_budget_room(const struct conn *c, size_t need)
 	if (likely(store_room_left(st) == UINT64_MAX) ||
 	    container_holds_buffers(st, all_buffers(c, c->in.capacity, need)))
 		return INPUT_ROOM_NOW;
-	if (store_keeps_items(st) ||
+	if (store_unevictable_bytes(st) > store_limit(st) / 2 ||
 	    !container_holds_buffers(st, need - MIN(need, store_limit(st) / 2)))
 		return INPUT_ROOM_NONE;
 	return INPUT_ROOM_SOON;

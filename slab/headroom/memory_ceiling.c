@@ -70,7 +70,7 @@ memory_ceiling_covers(const struct store *st, unsigned slot)
 	return memory_ceiling_applies && has_ceiling(st, slot);
 }
 
-static double
+double
 share_without_ttl(const struct store *st)
 {
 	uint64_t keys = 0, expiring = 0;

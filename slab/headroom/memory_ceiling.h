@@ -91,6 +91,9 @@ uint64_t store_room_left(const struct store *st);
 
 /* ---------------------------------------------------------------- for slab/ */
 
+/* Of all keys, from 0 to 1. */
+double share_without_ttl(const struct store *st);
+
 bool item_is_spared(const struct store *st, const struct item *it);
 
 /* Sets the ceiling if it is due: in a new store, and under pages_lock after a change of policies. */

@@ -103,6 +103,13 @@ def a_large_value_waits_for_evictions(box):
         assert box.ask(*command).startswith("OOM the container has too little memory")
 
 
+def a_volatile_policy_evicts_for_buffers(box):
+    with Resp(box.start("--maxmemory", "42mb", "--maxmemory-policy", "volatile-lru").port) as client:
+        assert client.call("SET", "lasting", 1) == "OK"
+        assert set(client.pipeline([("SET", n, bytes(4000), "EX", 999) for n in range(12000)])) == {"OK"}
+        assert client.call("HSET", "hash", "field", bytes(4 * MIB)) == 1 and client.call("GET", "lasting") == b"1"
+
+
 def a_dump_with_a_large_string_loads(box):
     """The journal's buffer could take such a string at once."""
     def string(data):
@@ -229,5 +236,6 @@ if __name__ == "__main__":
     testlib.run_each([a_full_cache_is_not_killed, without_maxmemory_it_holds_nearly_as_much_as_valkey, the_tables_of_tiny_items_fit_too,
                       the_items_make_room_for_the_buffers_of_clients, the_limit_follows_the_settings, the_limit_follows_the_container,
                       a_full_server_refuses_what_it_cannot_buffer, a_large_value_waits_for_evictions, a_save_evicts_for_a_large_element,
+                      a_volatile_policy_evicts_for_buffers,
                       a_dump_with_a_large_string_loads, clients_without_a_login_evict_nothing, large_replies_need_free_memory, other_servers_only_warn],
                      testlib.arguments_of(__doc__), run_story)
