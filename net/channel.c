@@ -31,6 +31,29 @@ channel_set_timeouts(struct channel *c, int milliseconds)
 	    channel_set_timeout(c, milliseconds);
 }
 
+/* A socket with a timeout returns EINTR after the process was stopped and continued, even without a
+ * handler (signal(7)). So each call is repeated. A repeated connect goes on waiting. */
+static bool
+connect_fully(int fd, const struct sockaddr *address, socklen_t len)
+{
+	while (connect(fd, address, len) != 0) {
+		if (errno == EALREADY)
+			errno = EINPROGRESS;
+		if (errno != EINTR)
+			return errno == EISCONN;
+	}
+	return true;
+}
+
+/* Returns whether the TLS call with RESULT has to be repeated. */
+static bool
+was_interrupted(const struct channel *c, int result)
+{
+	const int error = result != 1 ? SSL_get_error(c->ssl, result) : SSL_ERROR_NONE;
+
+	return errno == EINTR && (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE);
+}
+
 bool
 channel_connect(struct channel *c, const struct sockaddr *address, socklen_t len, int milliseconds)
 {
@@ -38,7 +61,7 @@ channel_connect(struct channel *c, const struct sockaddr *address, socklen_t len
 
 	*c = (struct channel){.fd = socket(address->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0)};
 	if (c->fd >= 0 && channel_set_timeouts(c, milliseconds) &&
-	    connect(c->fd, address, len) == 0)
+	    connect_fully(c->fd, address, len))
 		return true;
 	error = errno;
 	channel_close(c);
@@ -49,14 +72,16 @@ channel_connect(struct channel *c, const struct sockaddr *address, socklen_t len
 bool
 channel_start_tls(struct channel *c, SSL_CTX *context, const char *host)
 {
-	bool done;
+	int result = 0;
 
 	ERR_clear_error();
 	c->ssl = tls_client_begin(context, host);
-	done = c->ssl != NULL && SSL_set_fd(c->ssl, c->fd) == 1 && SSL_connect(c->ssl) == 1;
-	c->tls_error = done ? 0 : ERR_peek_error();
+	if (c->ssl != NULL && SSL_set_fd(c->ssl, c->fd) == 1)
+		while (was_interrupted(c, result = SSL_connect(c->ssl)))
+			continue;
+	c->tls_error = result == 1 ? 0 : ERR_peek_error();
 	ERR_clear_error();
-	return done;
+	return result == 1;
 }
 
 static bool
@@ -64,9 +89,12 @@ send_tls(struct channel *c, struct slice bytes)
 {
 	size_t n;
 	char ignored;
+	int result;
 
 	ERR_clear_error();
-	if (SSL_write_ex(c->ssl, bytes.ptr, bytes.len, &n) == 1)
+	while (was_interrupted(c, result = SSL_write_ex(c->ssl, bytes.ptr, bytes.len, &n)))
+		continue;
+	if (result == 1)
 		return true;
 	c->tls_error = ERR_peek_error();
 	/* A TLS 1.3 server rejects a certificate after the handshake and closes. Read its alert. */
@@ -83,6 +111,8 @@ channel_send(struct channel *c, struct slice bytes)
 	while (bytes.len > 0) {
 		const ssize_t n = send(c->fd, bytes.ptr, bytes.len, MSG_NOSIGNAL);
 
+		if (n < 0 && errno == EINTR)
+			continue;
 		if (n <= 0)
 			return false;
 		slice_advance(&bytes, (size_t)n);
@@ -90,8 +120,8 @@ channel_send(struct channel *c, struct slice bytes)
 	return true;
 }
 
-ssize_t
-channel_receive(struct channel *c, void *to, size_t size)
+static ssize_t
+receive_once(struct channel *c, void *to, size_t size)
 {
 	size_t n;
 
@@ -105,6 +135,17 @@ channel_receive(struct channel *c, void *to, size_t size)
 		return 0;
 	c->tls_error = ERR_peek_error();
 	return -1;
+}
+
+ssize_t
+channel_receive(struct channel *c, void *to, size_t size)
+{
+	ssize_t n;
+
+	do
+		n = receive_once(c, to, size);
+	while (n < 0 && errno == EINTR);
+	return n;
 }
 
 void

@@ -36,7 +36,7 @@ bool channel_start_tls(struct channel *c, SSL_CTX *context, const char *host);
 /* Sends all of BYTES. Returns false on an error or a timeout. */
 bool channel_send(struct channel *c, struct slice bytes);
 
-/* Receives up to SIZE bytes, like recv(2). */
+/* Receives up to SIZE bytes, like recv(2), but never fails with EINTR. */
 ssize_t channel_receive(struct channel *c, void *to, size_t size);
 
 /* Does nothing if C is closed. */

@@ -161,10 +161,7 @@ receive(struct session *s)
 	s->at = 0;
 	if (in->len == 0)
 		buffer_reset(in, 8 * RECEIVE_BYTES);
-	/* A socket with a timeout returns EINTR after the process was stopped and continued. */
-	do
-		n = channel_receive(&s->channel, buffer_reserve(in, RECEIVE_BYTES), RECEIVE_BYTES);
-	while (n < 0 && errno == EINTR);
+	n = channel_receive(&s->channel, buffer_reserve(in, RECEIVE_BYTES), RECEIVE_BYTES);
 	if (n <= 0)
 		return fail_with(s, n == 0 ? 0 : errno);
 	in->len += (size_t)n;
