@@ -15,7 +15,7 @@
 /* What is known of a key since a command last set its deadline or replaced it. */
 enum state {
 	SETTLED = DEADLINE_NONE,
-	FORGOTTEN = DEADLINE_UNKNOWN, /* any of the others */
+	FORGOTTEN = DEADLINE_UNKNOWN, /* any other state */
 	MAY_BE_GONE,
 	MAY_LAST, /* it is counted in the server's table */
 };

@@ -1,6 +1,6 @@
 /* server/resp/types/geo/search.c: finds the members in an area, sorts them, and replies.
  *
- * The body's notes have a heap_item for each *hit*, whose id is the member's rank. If the hits are to
+ * The body's notes have a heap_item for each *hit*, whose id ends with the member's rank. If the hits are to
  * be sorted, they are a heap with the worst on top, which is then sorted in place. That is safe because
  * only a write repeats a slice.
  *
@@ -79,7 +79,8 @@ keep(struct collection *k, const struct search *s, struct geo_point p)
 	order = zset_order(q->options & GEO_ASCENDING ? -distance : distance);
 	if (q->count > 0 && heap_count(&h) == (uint64_t)q->count && order < hits_of(k)->order)
 		return;
-	heap_push(&h, order, s->rank);
+	/* Equal distances keep the order of the cells, as in Redis. */
+	heap_push(&h, order, (size_t)((uint64_t)s->cell << 32 | s->rank));
 	if (q->count > 0 && heap_count(&h) > (uint64_t)q->count)
 		(void)heap_pop(&h);
 	*k->notes = h.items;
