@@ -83,6 +83,11 @@ def run(port, chance, targets):
 
 
 def standalone(server, chance):
+    with Resp(server.port) as c:  # Redis orders equal distances by the cells that it reads
+        assert c.call("AUTH", "app", "pw") == "OK"
+        places = -179.990038138, -66.500075576, "centre", -179.989992678, -66.500078729, "east", -179.990078509, -66.500078729, "west"
+        assert c.call("GEOADD", "k:tie", *places) == 3
+        assert c.call("GEORADIUSBYMEMBER", "k:tie", "centre", 1.98, "m", "ASC") == [b"centre", b"east", b"west"]
     run(server.port, chance, ["k:target"])
 
 
