@@ -55,6 +55,21 @@ noinst_PROGRAMS += bench/simulate
 bench_simulate_SOURCES = bench/simulate.c
 bench_simulate_LDADD = bench/libbench.a $(LIBS_SLAB) $(ZSTD_LIBS) -lm
 
+# Workloads on several cores. bench/sharing builds the simulated ones, which need --enable-sanitize=thread.
+noinst_LIBRARIES += bench/cores/librig.a
+bench_cores_librig_a_SOURCES = \
+	bench/cores/rig.c bench/cores/rig.h \
+	bench/cores/workloads.c bench/cores/workloads.h
+bench_cores_simulated_SOURCES = \
+	bench/cores/model.h \
+	bench/cores/prefetch.h \
+	bench/cores/record.c \
+	bench/cores/replay.c \
+	bench/cores/simulated.c
+bench_cores_simulated_LDADD = bench/cores/librig.a $(LIBS_SERVER)
+bench_cores_simulated_LDFLAGS = -pthread -Wl,--wrap=memcpy,--wrap=memmove
+bench/cores/simulated$(EXEEXT) $(bench_cores_simulated_OBJECTS): private RC_SAN_CFLAGS =
+
 EXTRA_DIST += \
 	bench/README.md \
 	bench/all \
@@ -87,6 +102,7 @@ EXTRA_DIST += \
 	bench/redis bench/jobs.py bench/bullmq_load.js \
 	bench/regions bench/region_cost.py bench/region_setup.py \
 	bench/setups.py \
+	bench/sharing bench/simulated_cores.py \
 	bench/slot_client.py bench/slot_clusters.py bench/slot_cost.py \
 	bench/strings \
 	bench/structures \

@@ -18,8 +18,8 @@ SCRIPT_TESTS += \
 	t/bench/slot_cost.py
 
 # The budgets apply to the default configuration alone, so make check leaves them out.
-EXTRA_PROGRAMS += t/bench/counted t/bench/scaled
-CLEANFILES += t/bench/counted t/bench/scaled
+EXTRA_PROGRAMS += bench/cores/simulated t/bench/counted t/bench/scaled
+CLEANFILES += bench/cores/simulated t/bench/counted t/bench/scaled
 t_bench_scaled_SOURCES = t/bench/scaled.c t/bench/timed_cluster.h
 t_bench_scaled_LDADD = $(LIBS_MEMBERSHIP)
 t_bench_scaled_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=worker_wake,--wrap=lock_take
