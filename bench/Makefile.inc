@@ -50,7 +50,7 @@ bench_floor_LDADD = bench/libbench.a net/libnet.a $(LIBS_AUTH) $(LIBURING_LIBS)
 # What the store makes of a trace, without server and sockets.
 noinst_PROGRAMS += bench/readers
 bench_readers_SOURCES = bench/readers.c
-bench_readers_LDADD = bench/libbench.a $(LIBS_SERVER) -lm
+bench_readers_LDADD = bench/cores/librig.a bench/libbench.a $(LIBS_SERVER) -lm
 noinst_PROGRAMS += bench/simulate
 bench_simulate_SOURCES = bench/simulate.c
 bench_simulate_LDADD = bench/libbench.a $(LIBS_SLAB) $(ZSTD_LIBS) -lm
@@ -60,6 +60,9 @@ noinst_LIBRARIES += bench/cores/librig.a
 bench_cores_librig_a_SOURCES = \
 	bench/cores/rig.c bench/cores/rig.h \
 	bench/cores/workloads.c bench/cores/workloads.h
+noinst_PROGRAMS += bench/cores/real
+bench_cores_real_SOURCES = bench/cores/real.c
+bench_cores_real_LDADD = bench/cores/librig.a $(LIBS_SERVER)
 bench_cores_simulated_SOURCES = \
 	bench/cores/model.h \
 	bench/cores/prefetch.h \

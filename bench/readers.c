@@ -21,6 +21,7 @@
 #include "base/assert.h"
 #include "base/monotonic.h"
 #include "base/number.h"
+#include "bench/cores/rig.h"
 #include "bench/random.h"
 #include "bench/zipf.h"
 #include "server/core/clock.h"
@@ -76,21 +77,6 @@ struct bench {
 };
 
 /* ---------------------------------------------------------------- one thread */
-
-/* The N-th of the cores that this process may use; behind the last the first is next. */
-static void
-pin_to(const cpu_set_t *cores, unsigned n)
-{
-	cpu_set_t one;
-
-	n %= (unsigned)CPU_COUNT(cores);
-	CPU_ZERO(&one);
-	for (unsigned cpu = 0; cpu < CPU_SETSIZE; cpu++) {
-		if (CPU_ISSET(cpu, cores) && n-- == 0)
-			CPU_SET(cpu, &one);
-	}
-	ASSERT(pthread_setaffinity_np(pthread_self(), sizeof(one), &one) == 0);
-}
 
 static void
 key_of(char *p, uint64_t n)
@@ -163,7 +149,7 @@ reader_main(void *arg)
 	unsigned batch = 0;
 	uint64_t begin;
 
-	pin_to(&b->cores, r->id);
+	rig_pin(&b->cores, r->id);
 	store_thread_join();
 	r->worker->awake = true;
 	requests_make(r);

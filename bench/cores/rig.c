@@ -20,7 +20,7 @@
 
 #define ARGUMENTS_MAX 64u
 #define TICK_MS       20u
-#define TURNS_MAX     1000000u
+#define TURNS_MAX     10000000u
 #define WARM_REQUESTS 200000u
 
 /* The driver's part of a connection. */
@@ -107,37 +107,56 @@ check_replies(struct buffer *replies)
 	buffer_fini(replies);
 }
 
-void
-rig_turn(struct seat *seat, struct slice requests, bool checks)
+static bool
+is_served(const struct seat *seat)
 {
-	struct worker *w = seat->worker;
-	struct port *port = conn_io(seat->conn);
-	struct buffer replies = {0};
-
-	port->output = checks ? &replies : NULL;
-	worker_turn_begin(w);
-	receive(seat->conn, requests);
-	if (w->cluster != NULL)
-		serve_links(seat);
-	for (unsigned i = 0; worker_turn_end(w) || !(conn_want(seat->conn) & CONN_WANT_INPUT);
-	     i++) {
-		ASSERT(i < TURNS_MAX);
-		worker_turn_begin(w);
-		worker_adopt(w);
-	}
-	port->output = NULL;
-	if (checks)
-		check_replies(&replies);
+	return !conn_full(seat->conn) && (conn_want(seat->conn) & CONN_WANT_INPUT);
 }
 
+static void
+turn(struct seat *seat, struct slice requests)
+{
+	struct worker *w = seat->worker;
+
+	do {
+		worker_turn_begin(w);
+		if (requests.len > 0)
+			receive(seat->conn, requests);
+		else
+			worker_adopt(w);
+		if (w->cluster != NULL)
+			serve_links(seat);
+		requests.len = 0;
+	} while (worker_turn_end(w));
+}
+
+void
+rig_turn(struct seat *seat, struct slice requests)
+{
+	turn(seat, requests);
+	for (unsigned i = 0; !is_served(seat); i++) {
+		ASSERT(i < TURNS_MAX);
+		turn(seat, slice_of("", 0));
+	}
+}
+
+/* The first script waits until every worker has been woken. */
 void
 rig_warm(struct rig *rig, unsigned id)
 {
 	for (struct rig_node *n = rig->nodes; n < rig->nodes + rig->node_count; n++) {
-		struct buffer requests = {0};
+		struct seat *seat = &n->seats[id];
+		struct port *port = conn_io(seat->conn);
+		struct buffer requests = {0}, replies = {0};
 
-		client_add_batch(&n->seats[id].client, &requests);
-		rig_turn(&n->seats[id], buffer_bytes(&requests), true);
+		port->output = &replies;
+		if (is_served(seat))
+			client_add_batch(&seat->client, &requests);
+		turn(seat, buffer_bytes(&requests));
+		for (unsigned i = 0; i < WORKLOAD_DEPTH && !is_served(seat); i++)
+			turn(seat, slice_of("", 0));
+		port->output = NULL;
+		check_replies(&replies);
 		buffer_fini(&requests);
 	}
 }
@@ -150,6 +169,20 @@ rig_warm_turns(const struct rig *rig)
 }
 
 /* ---------------------------------------------------------------- setup */
+
+void
+rig_pin(const cpu_set_t *cores, unsigned n)
+{
+	cpu_set_t one;
+
+	n %= (unsigned)CPU_COUNT(cores);
+	CPU_ZERO(&one);
+	for (unsigned cpu = 0; cpu < CPU_SETSIZE; cpu++) {
+		if (CPU_ISSET(cpu, cores) && n-- == 0)
+			CPU_SET(cpu, &one);
+	}
+	ASSERT(pthread_setaffinity_np(pthread_self(), sizeof(one), &one) == 0);
+}
 
 static void
 configure(struct rig *rig, char **argv)

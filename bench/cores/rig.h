@@ -7,6 +7,8 @@
 #ifndef BENCH_CORES_RIG_H
 #define BENCH_CORES_RIG_H
 
+#include <sched.h>
+
 #include "bench/cores/workloads.h"
 #include "server/core/clock.h"
 #include "server/core/worker.h"
@@ -41,14 +43,16 @@ struct rig {
  * Exits after an error. Nothing is ever freed. The calling thread joins the store, and is paused. */
 void rig_init(struct rig *rig, const char *name, char **argv);
 
-/* A turn of the seat's worker, which serves REQUESTS and its links. The thread is paused before and
- * after it. With CHECKS, an error reply is a panic. */
-void rig_turn(struct seat *seat, struct slice requests, bool checks);
+/* The seat's worker serves REQUESTS and its links. The thread is paused before and after that. */
+void rig_turn(struct seat *seat, struct slice requests);
 
-/* A checked turn of worker ID of each node, with the next batch of its client. */
+/* Worker ID of each node serves the next batch of its client. An error reply is a panic. */
 void rig_warm(struct rig *rig, unsigned id);
 
 /* Turns of each worker after which the workload is in its steady state. */
 unsigned rig_warm_turns(const struct rig *rig);
+
+/* Pins the calling thread to the N-th of CORES; after the last, the first is next. */
+void rig_pin(const cpu_set_t *cores, unsigned n);
 
 #endif

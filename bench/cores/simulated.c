@@ -6,6 +6,7 @@
  * same thread does the work of the background threads, which is not recorded. Of two nodes, only
  * the first is recorded.
  */
+#include <malloc.h>
 #include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -85,7 +86,7 @@ record_turn(unsigned id)
 
 		client_add_batch(&seat->client, &requests);
 		record_trace = i == 0 ? &recording.traces[id] : NULL;
-		rig_turn(seat, buffer_bytes(&requests), false);
+		rig_turn(seat, buffer_bytes(&requests));
 		record_trace = NULL;
 		buffer_fini(&requests);
 	}
@@ -122,6 +123,8 @@ main(int argc, char **argv)
 {
 	pthread_t thread;
 
+	/* As on a machine with so many cores, no two workers share an arena. */
+	ASSERT(mallopt(M_ARENA_MAX, 2 * RIG_WORKERS_MAX) == 1);
 	rig_init(&rig, argc > 3 ? argv[3] : NULL, argv + (argc > 3 ? 4 : argc));
 	record_init();
 	turns = TURNS_ALL / rig.settings.threads;

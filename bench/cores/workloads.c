@@ -11,12 +11,13 @@
 
 #define KEY_SIZE    20
 #define SCRIPTS_MAX 4u
-#define GROWTH      8u /* one request in so many deletes its hash or list */
+#define GROWTH      8u /* one pass over the hashes or lists in so many deletes them */
 
 /* A class needs so many items for the full stashes of 32 workers (slab/stash.h). */
 #define MANY     .fill = 1u << 19, .keys = 1u << 19, .value_min = 32
 #define EVICTING .fill = 1500000, .keys = 100000, .value_min = 32
 #define FEW      .fill = 1u << 15, .keys = 1u << 15, .value_min = 16
+#define GROWING  .keys = 60000, .new_percent = 100, .value_min = 16
 #define ROOMY    "-m 1024"
 #define FULL     "-m 96"
 
@@ -31,8 +32,8 @@ const struct workload workloads[] = {
 	.value_spread = 1000},
     {"evict", FULL, TEXT_SET, EVICTING, .new_percent = 100},
     {"lru", FULL " --eviction=lru", TEXT_SET, EVICTING, .new_percent = 100},
-    {"hset", ROOMY, RESP_HSET, FEW},
-    {"lpush", ROOMY, RESP_LPUSH, FEW},
+    {"hset", ROOMY, RESP_HSET, GROWING},
+    {"lpush", ROOMY, RESP_LPUSH, GROWING},
     {"flash", FULL " --flash=flash:2g", TEXT_SET, .fill = 100000, .new_percent = 100,
 	.value_min = 1100},
     {"script", ROOMY " --scripts", RESP_EVALSHA, FEW, .scripts = 1},
@@ -88,7 +89,7 @@ add_write(struct client *c, struct buffer *out, const char *key)
 		buffer_printf(out, "set %s 0 0 %u\r\n", key, size);
 	} else if (w->command == RESP_SET) {
 		buffer_printf(out, "*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%u\r\n", KEY_SIZE, key, size);
-	} else if (random_below(&c->random, GROWTH) == 0) {
+	} else if ((c->next_key - c->count) / w->keys % GROWTH == 0) {
 		buffer_printf(out, "*2\r\n$3\r\nDEL\r\n$%d\r\n%s\r\n", KEY_SIZE, key);
 		return;
 	} else if (w->command == RESP_HSET) {
@@ -124,6 +125,8 @@ add_request(struct client *c, struct buffer *out)
 			c->next_key += c->count;
 		else
 			n -= n % c->count + 1 + random_below(&c->random, w->keys - c->count);
+		if (w->command == RESP_HSET || w->command == RESP_LPUSH)
+			n %= w->keys;
 		(void)snprintf(key, sizeof(key), "key-%016llx", (unsigned long long)n);
 	} while (!is_local(c, key));
 	if (!is_filling && percent < w->get_percent)

@@ -10,7 +10,8 @@
 struct topology;
 
 /* The first FILL requests of all clients write new keys. Later, the requests that are neither gets
- * nor new keys change one of the last KEYS keys. */
+ * nor new keys change one of the last KEYS keys. Hashes and lists have only KEYS names, so they
+ * grow in step and are all in the same few size classes. */
 struct workload {
 	const char *name;
 	const char *options; /* of the server */
