@@ -4,6 +4,9 @@
  * one of each STRIDE, at an offset of their own. VERSION_STRIDE holds STRIDE - 1, which is a mask,
  * in its upper half, and the offset in its lower half. From VERSION_STRIDE_UNTIL on, the offset is
  * that in the second half of a stride; or the numbers follow on VERSION_LATE, which is below it.
+ *
+ * All writers share the line of SEQNO, and a load before the update would move that line twice. So
+ * a writer adds a whole stride, and gives its store's one number among those that it has passed.
  */
 #include "slab/seqno.h"
 
@@ -11,10 +14,29 @@
  * that this store will ever make. */
 #define RAISED_MAX (STORE_SEQNO_MAX - (UINT64_C(1) << 56))
 
+/* A number that this thread has seen a store reach. STRIDES_SET, which is atomic, counts the calls of
+ * store_version_stride. It tells a store with a stride from an earlier one at the same address. */
+static uint64_t strides_set;
+static _Thread_local struct reached {
+	const struct store *store;
+	uint64_t strides_set, seqno;
+} reached;
+
+/* Only if a load with acquire order has found that ST has a stride. */
+static inline bool
+is_known_to_reach(const struct store *st, uint64_t seqno)
+{
+	return seqno <= reached.seqno && reached.store == st &&
+	    reached.strides_set == load_relaxed(&strides_set);
+}
+
 void
 seqno_raise(struct store *st, uint64_t seqno)
 {
+	if (load_acquire(&st->version_stride) != 0 && is_known_to_reach(st, seqno))
+		return;
 	raise_relaxed(&st->seqno, seqno < RAISED_MAX ? seqno : RAISED_MAX);
+	reached = (struct reached){st, load_relaxed(&strides_set), seqno};
 }
 
 /* Moves *LAST, which is atomic, on to the next number with OFFSET of a stride of MASK + 1. */
@@ -44,9 +66,16 @@ keep_late_above(struct store *st, uint64_t given)
 uint64_t
 seqno_next_strided(struct store *st)
 {
-	uint64_t stride = load_relaxed(&st->version_stride), mask = stride >> 32;
-	uint64_t old = load_relaxed(&st->seqno), next, late;
+	uint64_t stride = load_acquire(&st->version_stride), mask = stride >> 32, old, next, late;
 
+	if (likely(!is_known_to_reach(st, load_relaxed(&st->version_stride_until)))) {
+		old = add_relaxed(&st->seqno, mask + 1);
+		next = old + 1 + ((stride - old - 1) & mask);
+		if (likely(old < load_relaxed(&st->version_stride_until)))
+			goto given;
+	}
+	old = load_relaxed(&st->seqno);
+	reached = (struct reached){st, load_relaxed(&strides_set), old};
 	do {
 		next = (old & ~mask) | (stride & mask);
 		if (unlikely(old >= load_relaxed(&st->version_stride_until))) {
@@ -59,6 +88,7 @@ seqno_next_strided(struct store *st)
 			next += mask + 1;
 	} while (!__atomic_compare_exchange_n(
 	    &st->seqno, &old, next, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
+given:
 	late = load_relaxed(&st->version_late);
 	if (unlikely(next > late) && late != 0)
 		keep_late_above(st, next);
@@ -135,7 +165,8 @@ store_version_stride(struct store *st, uint32_t stride, uint32_t offset, uint64_
 {
 	ASSERT(stride > 0 && (stride & (stride - 1)) == 0 && offset < stride / 2);
 	store_relaxed(&st->version_stride_until, until - stride);
-	store_relaxed(&st->version_stride, (uint64_t)(stride - 1) << 32 | offset);
+	(void)add_relaxed(&strides_set, 1);
+	store_release(&st->version_stride, (uint64_t)(stride - 1) << 32 | offset);
 }
 
 void

@@ -649,8 +649,12 @@ apply_data(struct replica_session *session, const struct frame *frame)
 	while (valid && rest.len > 0) {
 		unsigned n = read_records(r, &rest, records, keys, &valid);
 
-		for (unsigned i = 0; i < n; i++) {
+		for (unsigned i = 0; i < n; i++)
 			stamp = records[i].stamp > stamp ? records[i].stamp : stamp;
+		/* If this node becomes the primary, its own stamps must be above those of the peer.
+		 * Done first, this spares each record a raise of its own. */
+		store_seqno_raise(r->store, stamp);
+		for (unsigned i = 0; i < n; i++) {
 			if (i + 1 < n && records[i + 1].value.len >= STORE_PREPARED_VALUE_MIN)
 				store_prepare_value(&keys[i + 1], records[i + 1].value.len);
 			ctx.record = &records[i];
@@ -659,8 +663,6 @@ apply_data(struct replica_session *session, const struct frame *frame)
 		}
 	}
 	memory_ceiling_applies = false;
-	/* If this node becomes the primary, its own stamps must be above those of the peer. */
-	store_seqno_raise(r->store, stamp);
 	PROBE_FIRE(2, copies_taken, session->peer->id, frame->body.len);
 	if (!ctx.anti_entropy) {
 		session->ack.position = frame->id;

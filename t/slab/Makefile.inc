@@ -24,6 +24,7 @@ UNIT += \
 	t/slab/test_store_by_page \
 	t/slab/test_storm \
 	t/slab/test_storm_by_page \
+	t/slab/test_strides \
 	t/slab/test_threads \
 	t/slab/test_tree_pressure \
 	t/slab/test_verbs \
@@ -34,6 +35,7 @@ THREAD_TESTS += \
 	t/slab/test_joins \
 	t/slab/test_storm \
 	t/slab/test_storm_by_page \
+	t/slab/test_strides \
 	t/slab/test_threads \
 	t/slab/test_tree_pressure \
 	t/slab/test_verbs \
