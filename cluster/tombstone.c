@@ -21,22 +21,24 @@ struct tombstones {
 	struct tombstone_bucket *buckets; /* in MEMORY, aligned to their size */
 	size_t mask;
 	bool is_used; /* atomic; since the first put. The key's stripe orders a put and a find */
+	struct {
+		_Alignas(64) struct lock lock;
+	} locks[LOCKS];
 	uint64_t forgotten; /* atomic; see tombstones_forgotten */
 	size_t count;       /* atomic; entries */
-	struct lock locks[LOCKS];
 };
 
 struct tombstones *
 tombstones_new(size_t entries)
 {
-	struct tombstones *t = calloc(1, sizeof(*t));
+	struct tombstones *t = aligned_alloc(_Alignof(struct tombstones), sizeof(*t));
 	size_t buckets = LOCKS;
 
 	if (t == NULL)
 		return NULL;
 	while (buckets * SLOTS < entries)
 		buckets *= 2;
-	t->mask = buckets - 1;
+	*t = (struct tombstones){.mask = buckets - 1};
 	t->memory = calloc(buckets + 1, sizeof(*t->buckets));
 	if (t->memory == NULL) {
 		free(t);
@@ -44,7 +46,7 @@ tombstones_new(size_t entries)
 	}
 	t->buckets = (void *)(t->memory + -(uintptr_t)t->memory % sizeof(*t->buckets));
 	for (unsigned i = 0; i < LOCKS; i++)
-		lock_init(&t->locks[i], LOCK_TOMBSTONE);
+		lock_init(&t->locks[i].lock, LOCK_TOMBSTONE);
 	return t;
 }
 
@@ -56,7 +58,7 @@ tombstones_free(struct tombstones **tp)
 	if (t == NULL)
 		return;
 	for (unsigned i = 0; i < LOCKS; i++)
-		lock_fini(&t->locks[i]);
+		lock_fini(&t->locks[i].lock);
 	free(t->memory);
 	free(t);
 	*tp = NULL;
@@ -75,7 +77,7 @@ tombstone_put(struct tombstones *t, uint64_t hash, uint64_t seqno)
 {
 	size_t index = bucket_index(t, hash);
 	struct tombstone_bucket *b = &t->buckets[index];
-	struct lock *lock = &t->locks[index % LOCKS];
+	struct lock *lock = &t->locks[index % LOCKS].lock;
 	unsigned slot = 0;
 
 	if (!load_relaxed(&t->is_used))
@@ -105,7 +107,7 @@ tombstone_find(const struct tombstones *t, uint64_t hash)
 {
 	size_t index = bucket_index(t, hash);
 	const struct tombstone_bucket *b = &t->buckets[index];
-	struct lock *lock = (struct lock *)&t->locks[index % LOCKS];
+	struct lock *lock = (struct lock *)&t->locks[index % LOCKS].lock;
 	uint64_t seqno = 0;
 
 	if (!load_relaxed(&t->is_used))
@@ -124,7 +126,7 @@ tombstones_clear(struct tombstones *t)
 	for (size_t index = 0; index <= t->mask && tombstones_count(t) > 0; index++) {
 		struct tombstone_bucket *b = &t->buckets[index];
 
-		lock_take(&t->locks[index % LOCKS]);
+		lock_take(&t->locks[index % LOCKS].lock);
 		for (unsigned i = 0; i < SLOTS; i++) {
 			if (b->seqno[i] == 0)
 				continue;
@@ -132,7 +134,7 @@ tombstones_clear(struct tombstones *t)
 			(void)sub_relaxed(&t->count, 1);
 			b->seqno[i] = 0;
 		}
-		lock_release(&t->locks[index % LOCKS]);
+		lock_release(&t->locks[index % LOCKS].lock);
 	}
 }
 
