@@ -3,6 +3,8 @@
 
 #include <sys/mman.h>
 
+_Thread_local unsigned buffer_thread __attribute__((tls_model("local-exec")));
+
 static size_t
 mapped_size(const struct journal_buffer *b)
 {
@@ -16,7 +18,9 @@ buffer_init(struct journal_buffer *b, size_t size, size_t step)
 	void *bytes;
 
 	ASSERT(size > 2 * step && (size & (size - 1)) == 0 && (step & (step - 1)) == 0);
-	*b = (struct journal_buffer){.size = size, .capacity = size - step};
+	*b = (struct journal_buffer){.size = size, .step = step, .threads[0].level = size};
+	b->blind_max = size / 32 / BUFFER_THREADS; /* 4 KiB at the default size */
+	b->capacity = size - step - b->blind_max * BUFFER_THREADS;
 	bytes =
 	    mmap(NULL, mapped_size(b), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (bytes == MAP_FAILED)
@@ -37,6 +41,25 @@ journal_buffer_fini(struct journal_buffer *b)
 	if (b->bytes != NULL)
 		(void)munmap(b->mapping, mapped_size(b));
 	b->bytes = NULL;
+}
+
+uint64_t
+buffer_claim_checked(struct journal_buffer *b, size_t size, size_t limit)
+{
+	static uint64_t numbered; /* atomic */
+	uint64_t head = load_relaxed(&b->head), tail, n;
+
+	if (buffer_thread == 0 && (n = add_relaxed(&numbered, 1)) < BUFFER_THREADS)
+		buffer_thread = (unsigned)n + 1;
+	do {
+		tail = load_acquire(&b->tail);
+		if (unlikely((head & BUFFER_OVERFLOWED) || head + size > tail + limit))
+			return BUFFER_OVERFLOWED;
+	} while (!__atomic_compare_exchange_n(
+	    &b->head, &head, head + size, true, __ATOMIC_SEQ_CST, __ATOMIC_RELAXED));
+	if (buffer_thread != 0)
+		b->threads[buffer_thread].level = head + size - tail;
+	return head;
 }
 
 bool
@@ -120,7 +143,7 @@ buffer_peek(const struct journal_buffer *b, size_t most, unsigned *kinds)
 static void
 move_pages(struct journal_buffer *b, uint64_t tail)
 {
-	const uint64_t step = b->size - b->capacity;
+	const uint64_t step = b->step;
 	const uint64_t next = (load_relaxed(&b->head) & -step) + step;
 
 	for (uint64_t at = b->tail & -step; at + step <= tail; at += step)
@@ -137,7 +160,7 @@ void
 buffer_take(struct journal_buffer *b, size_t n)
 {
 	memset(b->bytes + (b->tail & (b->size - 1)), 0, n);
-	if (b->capacity < b->size)
+	if (b->step != 0)
 		move_pages(b, b->tail + n);
 	store_release(&b->tail, b->tail + n);
 }
@@ -145,7 +168,9 @@ buffer_take(struct journal_buffer *b, size_t n)
 bool
 buffer_discard(struct journal_buffer *b)
 {
-	const uint64_t head = load_relaxed(&b->head), end = head & ~(uint64_t)BUFFER_OVERFLOWED;
+	const uint64_t abandoned = load_acquire(&b->abandoned); /* so HEAD includes these bytes */
+	uint64_t head = load_relaxed(&b->head);
+	const uint64_t end = (head & ~(uint64_t)BUFFER_OVERFLOWED) - abandoned;
 	unsigned kinds;
 
 	while (b->tail < end) {
@@ -156,8 +181,11 @@ buffer_discard(struct journal_buffer *b)
 		buffer_take(b, n);
 	}
 	if (head != end) {
+		if (!__atomic_compare_exchange_n(&b->head, &head, logfile_padded(head), false,
+			__ATOMIC_SEQ_CST, __ATOMIC_RELAXED))
+			return false;
 		store_release(&b->tail, logfile_padded(head));
-		store_release(&b->head, logfile_padded(head));
+		(void)sub_relaxed(&b->abandoned, abandoned);
 	}
 	return true;
 }

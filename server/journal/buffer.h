@@ -7,10 +7,23 @@
  *
  * The ring is large for the sake of bursts, and is usually almost empty. A *sparse* ring has memory
  * only around its records: the consumer prefaults ahead of HEAD, and releases the steps that TAIL
- * has passed. The capacity is one step below the size, so no producer writes to such a step.
+ * has passed. One step of the ring always stays free, so no producer writes to such a step.
  *
  * A record that does not fit is dropped. Its thread sets the lowest bit of HEAD, which refuses all
- * later records too, and which puts the loss at a position that no written record reaches. */
+ * later records too, and which puts the loss at a position that no written record reaches.
+ *
+ * A *checked* claim reads HEAD before it exchanges it, which moves that cache line twice. A *blind*
+ * claim is one atomic add. A thread makes one if the record has at most BLIND_MAX bytes, and fits
+ * above the level that the thread saw after its last claim. That level may be stale, but:
+ *
+ *  - Call a claim *sound* if it is checked, or if its thread has made a blind claim since. Either way
+ *    the thread has seen it end within CAPACITY of TAIL, and the updates of HEAD pass that acquire
+ *    on. After the last sound claim, each thread has at most one claim. Only BUFFER_THREADS threads
+ *    make blind claims, and the ring has BLIND_MAX bytes for each above CAPACITY. So a blind claim
+ *    always has room, though it may exceed its LIMIT.
+ *  - A blind claim that finds the overflow bit is refused, but has moved HEAD. All later claims are
+ *    refused too, so these bytes follow the last record, and stay zero. Their threads add them to
+ *    ABANDONED, and the overflow ends only when the records and ABANDONED add up to HEAD. */
 #ifndef SERVER_JOURNAL_BUFFER_H
 #define SERVER_JOURNAL_BUFFER_H
 
@@ -25,16 +38,25 @@
 #define BUFFER_PART_MAX     ((size_t)16 << 10)
 #define BUFFER_HUGE_PAGE    ((size_t)2 << 20)
 #define BUFFER_OVERFLOWED   1u
+#define BUFFER_THREADS      256u
 
 struct journal_buffer {
 	char *bytes;
 	size_t size;     /* a power of two */
 	size_t capacity; /* the highest LIMIT that a producer may pass */
+	size_t step, blind_max;
 	_Alignas(64) uint64_t head;
+	uint64_t abandoned;
 	_Alignas(64) uint64_t tail;
 	uint64_t prefaulted; /* a position; it belongs to the consumer */
 	char *mapping;
+	struct {
+		_Alignas(64) size_t level; /* SIZE = the next claim is checked */
+	} threads[1 + BUFFER_THREADS];     /* by buffer_thread */
 };
+
+/* From 1. It is 0 before the thread's first claim, and if BUFFER_THREADS other threads came first. */
+extern _Thread_local unsigned buffer_thread __attribute__((tls_model("local-exec")));
 
 /* STEP is 0, or for a sparse ring a power of two from the size of a page on. */
 bool buffer_init(struct journal_buffer *b, size_t size, size_t step);
@@ -55,18 +77,25 @@ buffer_used(const struct journal_buffer *b)
 	return head > tail ? (size_t)(head - tail) : 0;
 }
 
+/* For buffer_claim. Returns the position, or BUFFER_OVERFLOWED if the claim is refused. */
+uint64_t buffer_claim_checked(struct journal_buffer *b, size_t size, size_t limit);
+
 /* Takes SIZE bytes from the position *HEAD on, unless the buffer would then hold more than LIMIT. The
- * exchange is sequentially consistent for the sake of a sleeping writer: see journal_append. */
+ * update is sequentially consistent for the sake of a sleeping writer: see journal_append. */
 static ALWAYS_INLINE bool
 buffer_claim(struct journal_buffer *b, size_t size, size_t limit, uint64_t *head)
 {
-	*head = load_relaxed(&b->head);
-	do {
-		if (unlikely((*head & BUFFER_OVERFLOWED) ||
-			*head + size > load_acquire(&b->tail) + limit))
-			return false;
-	} while (!__atomic_compare_exchange_n(
-	    &b->head, head, *head + size, true, __ATOMIC_SEQ_CST, __ATOMIC_RELAXED));
+	size_t *level = &b->threads[buffer_thread].level;
+
+	if (unlikely(size > b->blind_max || *level + size > limit))
+		return (*head = buffer_claim_checked(b, size, limit)) != BUFFER_OVERFLOWED;
+	*head = __atomic_fetch_add(&b->head, size, __ATOMIC_SEQ_CST);
+	if (unlikely(*head & BUFFER_OVERFLOWED)) {
+		*level = b->size;
+		(void)__atomic_fetch_add(&b->abandoned, size, __ATOMIC_RELEASE);
+		return false;
+	}
+	*level = *head + size - load_acquire(&b->tail);
 	return true;
 }
 
@@ -83,7 +112,7 @@ buffer_publish(
 }
 
 /* Appends R unless the buffer would then hold more than LIMIT bytes. */
-static inline bool
+static ALWAYS_INLINE bool
 buffer_put(struct journal_buffer *b, const struct logfile_record *r, size_t limit)
 {
 	const size_t length = logfile_record_length(r), size = logfile_padded(length);

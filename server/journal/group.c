@@ -6,6 +6,45 @@
 #include "server/journal/announce.h"
 #include "server/journal/impl.h"
 
+#define ID_BLOCK   4096u
+#define ID_AGE_MAX (UINT64_C(1) << 24) /* a thread drops its block long before 32 bits wrap */
+
+static void
+count(struct journal *j, enum group_event event)
+{
+	(void)__atomic_fetch_add(&j->groups[buffer_thread].counts[event], 1, __ATOMIC_RELEASE);
+}
+
+uint64_t
+journal_group_count(const struct journal *j, enum group_event event)
+{
+	uint64_t sum = 0;
+
+	for (unsigned i = 0; i <= BUFFER_THREADS; i++)
+		sum += load_acquire(&j->groups[i].counts[event]);
+	return sum;
+}
+
+bool
+journal_has_open_group(const struct journal *j)
+{
+	const uint64_t ended = journal_group_count(j, GROUP_ENDED);
+
+	return journal_group_count(j, GROUP_BEGUN) > ended;
+}
+
+static uint32_t
+take_id(struct journal *j)
+{
+	uint64_t *next = &j->groups[buffer_thread].next_id;
+
+	if (unlikely(buffer_thread == 0))
+		return (uint32_t)add_relaxed(&j->group_ids, ID_BLOCK);
+	if (*next % ID_BLOCK == 0 || load_relaxed(&j->group_ids) - *next > ID_AGE_MAX)
+		*next = add_relaxed(&j->group_ids, ID_BLOCK);
+	return (uint32_t)(*next)++;
+}
+
 static void
 end_part(struct journal_part *g)
 {
@@ -14,7 +53,7 @@ end_part(struct journal_part *g)
 		journal_append(g->journal,
 		    &(struct logfile_record){
 			.kind = LOGFILE_COMMIT, .flags = COMMIT_WOULD_ANNOUNCE, .group = g->id});
-		(void)__atomic_sub_fetch(&g->journal->open_groups, 1, __ATOMIC_RELEASE);
+		count(g->journal, GROUP_ENDED);
 	}
 	if (unlikely(g->omitted != NULL))
 		(void)__atomic_sub_fetch(g->omitted, 1, __ATOMIC_RELEASE);
@@ -34,10 +73,10 @@ join(struct journal *j, struct journal_part *g)
 {
 	g->end = end_part;
 	if (g->journal == NULL)
-		(void)add_relaxed(&j->open_groups, 1);
+		count(j, GROUP_BEGUN);
 	g->journal = j;
 	while (g->id == 0)
-		g->id = add_relaxed(&j->last_group, 1);
+		g->id = take_id(j);
 	return g->id;
 }
 

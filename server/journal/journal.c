@@ -344,7 +344,7 @@ finish(struct journal *j)
 {
 	save_the_rest(j);
 	/* The store has the changes of an aborted group, so the log ends as in a crash. */
-	if (load_acquire(&j->open_groups) == 0) {
+	if (!journal_has_open_group(j)) {
 		large_string_save_edited(j);
 		writer_finish(j);
 	}

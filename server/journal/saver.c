@@ -375,7 +375,7 @@ is_due(const struct journal *j, const struct orders *o)
 	    j->options.scope == JOURNAL_KEYS ? KEYS_INTERVAL_US : HOLES_INTERVAL_US;
 
 	/* The writer knows no group whose records were lost. New writes are refused meanwhile. */
-	if (o->broken && journal_is_strict(j) && load_acquire(&j->open_groups) > 0)
+	if (o->broken && journal_is_strict(j) && journal_has_open_group(j))
 		return false;
 	if (o->space == SPACE_BEGIN || !o->may_begin)
 		return o->space == SPACE_BEGIN;

@@ -53,13 +53,13 @@ note_item(void *found, const struct store_key *key UNUSED, const struct store_vi
 static bool
 store_is_empty(struct journal *j)
 {
-	const uint32_t last_group = load_acquire(&j->last_group);
-	bool found = load_acquire(&j->open_groups) > 0;
+	const uint64_t ended = journal_group_count(j, GROUP_ENDED);
+	bool found = journal_has_open_group(j);
 	uint64_t cursor = 0;
 
 	while (!found && store_walk(j->store, &cursor, note_item, &found))
 		store_thread_quiescent();
-	return !found && load_acquire(&j->last_group) == last_group;
+	return !found && journal_group_count(j, GROUP_BEGUN) == ended;
 }
 
 /* An item that is stored during the walk is logged in the segment SYNCED or later. */

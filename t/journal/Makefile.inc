@@ -13,11 +13,12 @@ CRITERION_UNIT += \
 	t/journal/test_load \
 	t/journal/test_mixture \
 	t/journal/test_retain
-UNIT += t/journal/test_threads
-THREAD_TESTS += t/journal/test_threads
+UNIT += t/journal/test_buffer t/journal/test_threads
+THREAD_TESTS += t/journal/test_buffer t/journal/test_threads
 
 JOURNAL_RIG = t/journal/rig.c t/journal/rig.h t/journal/sim_disk.c t/journal/sim_disk.h
 t_journal_test_aside_LDFLAGS = $(WRAP_ALLOCATORS) -Wl,--wrap=fstatvfs,--wrap=linkat
+t_journal_test_buffer_LDADD = $(LIBS_JOURNAL)
 t_journal_test_crashes_SOURCES = t/journal/test_crashes.c $(JOURNAL_RIG)
 t_journal_test_durable_SOURCES = t/journal/test_durable.c $(JOURNAL_RIG)
 t_journal_test_failures_SOURCES = t/journal/test_failures.c $(JOURNAL_RIG)

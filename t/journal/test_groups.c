@@ -82,6 +82,27 @@ Test(groups, that_are_open_delay_no_other_write_and_are_never_loaded)
 	}
 }
 
+/* Other threads take almost 2^32 ids while this one has a block, and would soon take that again. */
+Test(groups, do_not_get_the_ids_of_an_old_block)
+{
+	uint32_t ids[4];
+
+	rig_start(&rig);
+	for (unsigned i = 0; i < 4; i++) {
+		if (i == 3)
+			rig.journal->group_ids += (UINT64_C(1) << 32) - (UINT64_C(1) << 20);
+		(void)change_group_enter(&group);
+		set(0, i + 1);
+		change_group_leave(NULL);
+		ids[i] = group.journal.id;
+		cr_assert(ids[i] != 0 && journal_has_open_group(rig.journal));
+		change_group_end(&group);
+		cr_assert_not(journal_has_open_group(rig.journal));
+	}
+	cr_assert_eq(ids[2], ids[1] + 1);
+	cr_assert_gt(ids[3], UINT32_MAX / 2);
+}
+
 Test(groups, let_a_snapshot_end_when_they_end)
 {
 	open_group();
