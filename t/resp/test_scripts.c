@@ -1,4 +1,5 @@
 /* t/resp/test_scripts.c: the limits, locks and cache of Lua scripts. scripts.py has their replies. */
+#include "server/resp/program/frame.h"
 #include "server/resp/script/cache.h"
 #include "server/resp/session.h"
 #include "server/txn/budget.h"
@@ -632,4 +633,60 @@ Test(scripts, the_cache_is_bounded_and_keeps_loaded_ones)
 	}
 	cr_assert_eq(cache_of(0)->count, SCRIPTS_MAX);
 	SAY(me, "EVALSHA " SHA_OF_ONE " 0", ":1\r\n");
+}
+
+static void
+run_in_turn(unsigned first, unsigned count)
+{
+	for (unsigned i = first; i < first + count; i++) {
+		char reply[16];
+
+		(void)snprintf(reply, sizeof(reply), ":%u\r\n", i);
+		talk_ask(me, "EVAL \"return %u\" 0", i);
+		HEAR(me, reply);
+	}
+}
+
+static const char *
+oldest_script(void)
+{
+	return TAILQ_FIRST(&cache_of(0)->ages[false])->sha;
+}
+
+/* A look-up in the cache would make the script the youngest. */
+Test(scripts, that_alternate_refresh_their_age_once_a_second)
+{
+	start(0);
+	run_in_turn(2, SCRIPT_MEMO_MAX - 1);
+	run_in_turn(1, SCRIPT_MEMO_MAX);
+	SAY(me, "EVALSHA " SHA_OF_ONE " 0", ":1\r\n");
+	cr_assert_str_eq(oldest_script(), SHA_OF_ONE);
+	talk_machine(t, 0)->worker->programs->memo.second--;
+	SAY(me, "EVALSHA " SHA_OF_ONE " 0", ":1\r\n");
+	cr_assert_str_neq(oldest_script(), SHA_OF_ONE);
+	run_in_turn(1, 3 * SCRIPT_MEMO_MAX);
+	SAY(me, "EVALSHA " SHA_OF_ONE " 0", ":1\r\n");
+	SAY(other, "SCRIPT FLUSH", OK);
+	SAY(me, "EVALSHA " SHA_OF_ONE " 0", "-NOSCRIPT");
+}
+
+Test(scripts, that_run_outlive_a_flush)
+{
+	const char *const waits = "while redis.call('dbsize') == 0 do end return 7";
+	struct script *s;
+
+	start(0);
+	eval(other, waits, "k");
+	turns(5);
+	s = TAILQ_FIRST(&cache_of(0)->ages[false]);
+	cr_assert_eq(s->references, 2, "the cache and the worker");
+	s->references++;
+	SAY(me, "SCRIPT FLUSH", OK);
+	run_in_turn(1, 2);
+	cr_assert_eq(s->references, 2, "the run and this test");
+	SAY(me, "SET go 1", OK);
+	HEAR(other, ":7\r\n");
+	turns(5);
+	cr_assert_eq(s->references, 1);
+	script_release(&s);
 }

@@ -211,7 +211,7 @@ program_worker_fini(struct worker *w)
 		frame_free(&f);
 	}
 	plan_free_spares(pw);
-	script_release(&pw->recent);
+	script_memo_clear(&pw->memo);
 	vm_worker_fini(w);
 	free(pw);
 	w->programs = NULL;

@@ -13,6 +13,7 @@
 #include "server/resp/plan/several.h"
 #include "server/resp/plan/split_write.h"
 #include "server/resp/program.h"
+#include "server/resp/script/cache.h"
 #include "server/resp/tracking.h"
 #include "server/txn/budget.h"
 #include "server/txn/txn.h"
@@ -51,9 +52,8 @@ struct program_worker {
 	size_t spare_plan_bytes;
 	struct vm *idle; /* Lua interpreters */
 	unsigned idle_count;
-	struct script *recent; /* a reference to the script that was last looked up, or NULL */
-	size_t recent_changes; /* scripts.changes before that */
-	uint64_t mixes_from;   /* as worker_clock_ms: see plan/convoy_members.c */
+	struct script_memo memo;
+	uint64_t mixes_from; /* as worker_clock_ms: see plan/convoy_members.c */
 };
 
 enum frame_stage {

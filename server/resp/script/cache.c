@@ -50,6 +50,29 @@ script_release(struct script **script)
 	}
 }
 
+void
+script_memo_clear(struct script_memo *memo)
+{
+	for (unsigned i = 0; i < memo->count; i++) {
+		(void)add_relaxed(&memo->scripts[i]->references, memo->runs[i]);
+		script_release(&memo->scripts[i]);
+	}
+	*memo = (struct script_memo){0};
+}
+
+/* References are alike, so it does not matter which run has counted itself where. */
+void
+script_memo_release(struct script_memo *memo, struct script **script)
+{
+	for (unsigned i = 0; *script != NULL && i < memo->count; i++) {
+		if (memo->scripts[i] == *script && memo->runs[i] > 0) {
+			memo->runs[i]--;
+			*script = NULL;
+		}
+	}
+	script_release(script);
+}
+
 static struct script_chain *
 chain_of(struct scripts *all, const char *sha)
 {

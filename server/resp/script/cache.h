@@ -15,6 +15,7 @@
 #define SCRIPTS_MAX       10000u
 #define SCRIPTS_BYTES_MAX ((size_t)32 << 20)
 #define SCRIPT_CHAINS     1024u
+#define SCRIPT_MEMO_MAX   16u
 
 /* Also a library, or a function of one (../function/libset.h). Those are not in the cache. */
 struct script {
@@ -52,6 +53,21 @@ struct scripts {
 	uint32_t kills[2];  /* calls of SCRIPT KILL, by whether they had FORCE */
 	bool has_logged[2]; /* a refusal, by whether scripts were enabled */
 };
+
+/* The scripts and functions that a worker has looked up in one second, while the cache has not changed.
+ * Only a look-up refreshes a script's age. All zero is an empty memo. */
+struct script_memo {
+	size_t changes;       /* scripts.changes before the first look-up */
+	uint32_t second;      /* worker.now then */
+	unsigned count, last; /* LAST is the index of the one that was used last */
+	struct script *scripts[SCRIPT_MEMO_MAX]; /* references */
+	uint32_t runs[SCRIPT_MEMO_MAX]; /* further references, which the scripts do not count yet */
+};
+
+void script_memo_clear(struct script_memo *memo);
+
+/* script_release, also for a reference that was counted in RUNS. */
+void script_memo_release(struct script_memo *memo, struct script **script);
 
 /* NULL if memory is out. */
 struct scripts *scripts_new(void);

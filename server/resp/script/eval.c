@@ -395,7 +395,7 @@ fini(void *state)
 		store_relaxed(&r->script->reach, (uint8_t)txn_reach(txn_of(r)));
 	set_busy(r, false);
 	vm_end(&r->vm);
-	script_release(&r->script);
+	script_memo_release(&r->program->conn->worker->programs->memo, &r->script);
 }
 
 static bool
@@ -414,24 +414,35 @@ names_script(const struct resp_call *call, const struct script *s)
 	return slice_equal(call->argv[1], slice_of(s->sha, SHA_LEN)) && load_relaxed(&s->compiles);
 }
 
-/* The result is valid until the worker's next call. A run needs its script several times, and only
- * the first takes a SHA-1 and the cache's lock. */
+/* The result is the memo's last script, and is valid until the worker's next call. Only a script that
+ * the memo lacks takes a SHA-1 and the cache's lock. */
 static struct script *
 script_of(const struct resp_call *call, char error[SOURCE_ERROR_MAX])
 {
-	struct program_worker *pw = call->conn->worker->programs;
+	struct worker *w = call->conn->worker;
+	struct script_memo *memo = &w->programs->memo;
 	struct scripts *all = scripts_of(call->conn->worker);
 	const size_t changes = load_relaxed(&all->changes);
+	const bool is_current = memo->changes == changes && memo->second == w->now;
+	struct script *s;
 
-	if (pw->recent != NULL && pw->recent_changes == changes && names_script(call, pw->recent))
-		return pw->recent;
-	script_release(&pw->recent);
-	pw->recent_changes = changes;
+	for (unsigned i = 0; is_current && i < memo->count; i++) {
+		if (names_script(call, memo->scripts[memo->last]))
+			return memo->scripts[memo->last];
+		memo->last = (memo->last + 1) % memo->count;
+	}
 	if (function_is_call(call))
-		return pw->recent = functions_find(call->conn->worker, call->argv[1]);
-	pw->recent = names_sha(call) ? scripts_find(all, call->argv[1])
-				     : scripts_add(all, call->argv[1], false, error);
-	return pw->recent;
+		s = functions_find(w, call->argv[1]);
+	else
+		s = names_sha(call) ? scripts_find(all, call->argv[1])
+				    : scripts_add(all, call->argv[1], false, error);
+	if (!is_current || memo->count == SCRIPT_MEMO_MAX)
+		script_memo_clear(memo);
+	memo->changes = changes;
+	memo->second = w->now;
+	if (s != NULL)
+		memo->scripts[memo->last = memo->count++] = s;
+	return s;
 }
 
 /* The same, but NULL also if memory is out. */
@@ -543,13 +554,14 @@ has_functions(struct program *p, struct run *r)
 static bool
 prepare(struct program *p, struct run *r)
 {
+	struct script_memo *memo = &p->conn->worker->programs->memo;
 	char error[SOURCE_ERROR_MAX];
 
 	r->program = p;
 	if (function_is_call(p->call) && !has_functions(p, r))
 		return false;
 	if ((r->script = script_of(p->call, error)) != NULL)
-		(void)add_relaxed(&r->script->references, 1);
+		memo->runs[memo->last]++;
 	if (r->script == NULL && function_is_call(p->call)) {
 		resp_error(p->conn, "ERR Function not found");
 	} else if (r->script == NULL && !names_sha(p->call)) {
