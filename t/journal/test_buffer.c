@@ -204,8 +204,9 @@ stale_levels_do_no_harm(void)
 	ASSERT(accepted_in_turn() == 0);
 	while (take())
 		continue;
-	ASSERT(ring.tail == loss && buffer_has_overflowed(&ring));
-	ASSERT(buffer_discard(&ring) && ring.tail > loss && buffer_used(&ring) == 0);
+	ASSERT(ring.tail == loss && buffer_has_overflowed(&ring) && ring.abandoned > 0);
+	ASSERT(buffer_discard(&ring) && ring.tail > loss);
+	ASSERT(buffer_used(&ring) == 0 && ring.abandoned == 0);
 
 	ASSERT(accepted_in_turn() == 2 * CROWD);
 	take_all();
