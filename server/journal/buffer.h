@@ -51,8 +51,9 @@ struct journal_buffer {
 	uint64_t prefaulted; /* a position; it belongs to the consumer */
 	char *mapping;
 	struct {
-		_Alignas(64) size_t level; /* SIZE = the next claim is checked */
-	} threads[1 + BUFFER_THREADS];     /* by buffer_thread */
+		_Alignas(64) size_t level;      /* SIZE = the next claim is checked */
+		uint64_t groups[2], next_group; /* for group.c */
+	} threads[1 + BUFFER_THREADS];          /* by buffer_thread */
 };
 
 /* From 1. It is 0 before the thread's first claim, and if BUFFER_THREADS other threads came first. */

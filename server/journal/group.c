@@ -12,7 +12,8 @@
 static void
 count(struct journal *j, enum group_event event)
 {
-	(void)__atomic_fetch_add(&j->groups[buffer_thread].counts[event], 1, __ATOMIC_RELEASE);
+	(void)__atomic_fetch_add(
+	    &j->buffer.threads[buffer_thread].groups[event], 1, __ATOMIC_RELEASE);
 }
 
 uint64_t
@@ -21,7 +22,7 @@ journal_group_count(const struct journal *j, enum group_event event)
 	uint64_t sum = 0;
 
 	for (unsigned i = 0; i <= BUFFER_THREADS; i++)
-		sum += load_acquire(&j->groups[i].counts[event]);
+		sum += load_acquire(&j->buffer.threads[i].groups[event]);
 	return sum;
 }
 
@@ -36,7 +37,7 @@ journal_has_open_group(const struct journal *j)
 static uint32_t
 take_id(struct journal *j)
 {
-	uint64_t *next = &j->groups[buffer_thread].next_id;
+	uint64_t *next = &j->buffer.threads[buffer_thread].next_group;
 
 	if (unlikely(buffer_thread == 0))
 		return (uint32_t)add_relaxed(&j->group_ids, ID_BLOCK);

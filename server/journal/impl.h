@@ -240,10 +240,6 @@ struct journal {
 	uint64_t group_ids;   /* how many the threads have taken, in blocks */
 
 	struct journal_buffer buffer;
-	struct {
-		_Alignas(64) uint64_t counts[2]; /* atomic: by enum group_event */
-		uint64_t next_id;
-	} groups[1 + BUFFER_THREADS]; /* by buffer_thread */
 
 	/* Atomic. */
 	_Alignas(64) uint64_t wanted; /* the position of journal_hurry */
@@ -508,11 +504,6 @@ struct journal_part *journal_current_part(void);
 
 /* The group for the record of M, or 0. Only if the thread has a current group. */
 uint32_t journal_group_join(struct journal *j, const struct store_mutation *m);
-
-/* The sum over all threads. Read the ends first: each of those groups then counts as begun. */
-enum group_event { GROUP_BEGUN, GROUP_ENDED };
-uint64_t journal_group_count(const struct journal *j, enum group_event event);
-bool journal_has_open_group(const struct journal *j);
 
 /* True if M deletes the source of a move, which is logged when that ends. The same condition. */
 bool journal_move_takes(struct journal *j, const struct store_mutation *m);

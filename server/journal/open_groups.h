@@ -38,4 +38,11 @@ open_groups_begin_before(const struct open_groups *set, uint64_t limit)
 /* Leaves SET all zero. */
 void open_groups_fini(struct open_groups *set);
 
+/* The groups of a running journal, which each thread counts for itself (group.c). Read the ends
+ * first: each of those groups then counts as begun. */
+struct journal;
+enum group_event { GROUP_BEGUN, GROUP_ENDED };
+uint64_t journal_group_count(const struct journal *j, enum group_event event);
+bool journal_has_open_group(const struct journal *j);
+
 #endif
