@@ -48,9 +48,6 @@ bench_floor_SOURCES = \
 bench_floor_LDADD = bench/libbench.a net/libnet.a $(LIBS_AUTH) $(LIBURING_LIBS)
 
 # What the store makes of a trace, without server and sockets.
-noinst_PROGRAMS += bench/readers
-bench_readers_SOURCES = bench/readers.c
-bench_readers_LDADD = bench/cores/librig.a bench/libbench.a $(LIBS_SERVER) -lm
 noinst_PROGRAMS += bench/simulate
 bench_simulate_SOURCES = bench/simulate.c
 bench_simulate_LDADD = bench/libbench.a $(LIBS_SLAB) $(ZSTD_LIBS) -lm

@@ -164,7 +164,7 @@ only = TESTS='$(1)' check_PROGRAMS='$(filter $(1),$(check_PROGRAMS)) $(filter-ou
 # Of the programs only those that run are built.
 THREADS_STEP = $(filter-out $(FAULT_TESTS),$(THREAD_TESTS))
 THREADS_REST = $(filter-out %_by_page $(filter %.py,$(PLAIN_INSTEAD)) t/memory/%,$(THREADS_STEP))
-threads = TESTS='$(1)' check_PROGRAMS='$(filter-out %.py,$(1))'
+threads = TESTS='$(1)' check_PROGRAMS='$(filter-out %.py,$(1)) $(if $(filter t/bench/sharing.py,$(1)),bench/cores/simulated)'
 check-threads:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call threads,$(THREADS_STEP))
 check-threads-rest:
@@ -174,7 +174,7 @@ check-threads-faults:
 
 # Without the tests for which a sanitizer changes nothing: of the sources, of time, of other software, of pure tables.
 NOT_SANITIZED = t/house/% t/http/page% t/upgrade/c% t/upgrade/rolling.py t/upgrade/zones.py t/slab/test_stops t/cluster/test_ring% t/agreement/test_rules \
-	t/bench/readers.py t/cli/test_manual.sh t/cli/test_script.py t/membership/deaths.py t/cluster/nutcracker.py t/manual/% t/contrib/% t/lib/% \
+	t/bench/real_cores.py t/cli/test_manual.sh t/cli/test_script.py t/membership/deaths.py t/cluster/nutcracker.py t/manual/% t/contrib/% t/lib/% \
 	t/memory/counters.py t/memory/idle.py
 SANITIZED_TESTS = $(filter-out $(NOT_SANITIZED) $(FAULT_TESTS),$(TESTS))
 SANITIZED_FAULTS = $(filter-out $(NOT_SANITIZED),$(FAULT_TESTS))

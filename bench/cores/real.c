@@ -5,6 +5,7 @@
  * Prints a line of JSON for each round. A virtual machine's cores move, so the time of a line
  * transfer between the first two threads is measured before and after each round.
  */
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -30,6 +31,21 @@ static uint64_t requests_served; /* atomic */
 static struct {
 	_Alignas(64) uint64_t word; /* atomic: thread 0 makes it odd, and thread 1 even */
 } ball;
+
+/* The N-th of the cores that this process may use; after the last, the first is next. */
+static void
+pin_to(unsigned n)
+{
+	cpu_set_t one;
+
+	n %= (unsigned)CPU_COUNT(&cores);
+	CPU_ZERO(&one);
+	for (unsigned cpu = 0; cpu < CPU_SETSIZE; cpu++) {
+		if (CPU_ISSET(cpu, &cores) && n-- == 0)
+			CPU_SET(cpu, &one);
+	}
+	ASSERT(pthread_setaffinity_np(pthread_self(), sizeof(one), &one) == 0);
+}
 
 static void
 meet(void)
@@ -95,7 +111,7 @@ worker_main(void *seat)
 {
 	const unsigned id = ((struct seat *)seat)->worker->id;
 
-	rig_pin(&cores, id);
+	pin_to(id);
 	store_thread_join();
 	store_thread_pause();
 	for (unsigned turn = 0; turn < rig_warm_turns(&rig); turn++) {

@@ -20,6 +20,7 @@
 struct core {
 	struct trace *trace;
 	uint32_t next; /* event */
+	bool is_releasing;
 	double now, began;
 	double stored;       /* when its writes so far are complete */
 	struct core *behind; /* in the queue of a lock */
@@ -37,8 +38,7 @@ struct state {
 	uint32_t transfers;
 
 	/* A lock. */
-	struct core *owner, *last_waiter;
-	struct core *first_waiter;
+	struct core *owner, *first_waiter, *last_waiter;
 	double taken_at, held, waited;
 	uint32_t takes, site;
 };
@@ -172,7 +172,7 @@ release(struct core *c, struct event *e)
 
 /* False if C waits for a lock. */
 static bool
-step(struct core *c, bool *has_touched)
+step(struct core *c)
 {
 	struct event *e = &c->trace->events[c->next];
 
@@ -180,14 +180,14 @@ step(struct core *c, bool *has_touched)
 		return false;
 	if (e->access < TAKE)
 		touch(c, e, e->place);
-	if (e->access == RELEASE && !*has_touched) {
+	if (e->access == RELEASE && !c->is_releasing) {
 		/* The lock is free only after the writes under it, and others may come meanwhile. */
 		touch(c, e, recording.places[e->place].line);
-		return *has_touched = true;
+		return c->is_releasing = true;
 	}
 	if (e->access == RELEASE)
 		release(c, e);
-	*has_touched = false;
+	c->is_releasing = false;
 	if (++c->next == c->trace->warm)
 		c->began = c->now;
 	c->now += e[1].steps * STEP_NS * costs.scale;
@@ -258,7 +258,6 @@ print_locks(void)
 void
 replay(unsigned count, struct costs given)
 {
-	bool has_touched[CORES_MAX] = {0};
 	double time = 0;
 
 	costs = given;
@@ -270,7 +269,7 @@ replay(unsigned count, struct costs given)
 	while (heap_size > 0) {
 		struct core *c = heap_pop();
 
-		if (step(c, &has_touched[c - cores]) && c->next < c->trace->count)
+		if (step(c) && c->next < c->trace->count)
 			heap_push(c);
 	}
 	for (const struct core *c = cores; c < cores + count; c++) {

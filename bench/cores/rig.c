@@ -34,8 +34,7 @@ struct port {
 static bool
 attach(struct conn *c)
 {
-	(void)c;
-	return true;
+	return c != NULL;
 }
 
 static void
@@ -58,17 +57,8 @@ serve(struct conn *c)
 		worker_queue_turn(c->worker, c);
 }
 
-static void
-refuse_close(struct conn *c)
-{
-	panic("a %s was closed", c->linked ? "link" : "client");
-}
-
-static const struct io_driver driver = {.name = "rig",
-    .conn_size = sizeof(struct port),
-    .attach = attach,
-    .serve = serve,
-    .close = refuse_close};
+static const struct io_driver driver = {
+    .name = "rig", .conn_size = sizeof(struct port), .attach = attach, .serve = serve};
 
 static void
 receive(struct conn *c, struct slice bytes)
@@ -169,20 +159,6 @@ rig_warm_turns(const struct rig *rig)
 }
 
 /* ---------------------------------------------------------------- setup */
-
-void
-rig_pin(const cpu_set_t *cores, unsigned n)
-{
-	cpu_set_t one;
-
-	n %= (unsigned)CPU_COUNT(cores);
-	CPU_ZERO(&one);
-	for (unsigned cpu = 0; cpu < CPU_SETSIZE; cpu++) {
-		if (CPU_ISSET(cpu, cores) && n-- == 0)
-			CPU_SET(cpu, &one);
-	}
-	ASSERT(pthread_setaffinity_np(pthread_self(), sizeof(one), &one) == 0);
-}
 
 static void
 configure(struct rig *rig, char **argv)

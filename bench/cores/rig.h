@@ -7,8 +7,6 @@
 #ifndef BENCH_CORES_RIG_H
 #define BENCH_CORES_RIG_H
 
-#include <sched.h>
-
 #include "bench/cores/workloads.h"
 #include "server/core/clock.h"
 #include "server/core/worker.h"
@@ -51,8 +49,5 @@ void rig_warm(struct rig *rig, unsigned id);
 
 /* Turns of each worker after which the workload is in its steady state. */
 unsigned rig_warm_turns(const struct rig *rig);
-
-/* Pins the calling thread to the N-th of CORES; after the last, the first is next. */
-void rig_pin(const cpu_set_t *cores, unsigned n);
 
 #endif

@@ -23,6 +23,7 @@
 
 const struct workload workloads[] = {
     {"gets", ROOMY, TEXT_SET, MANY, .get_percent = 100},
+    {"hot-key", ROOMY, TEXT_SET, .fill = 1, .keys = 1, .value_min = 32, .get_percent = 100},
     {"mixed", FULL, TEXT_SET, EVICTING, .get_percent = 90, .new_percent = 10},
     {"overwrite", ROOMY, TEXT_SET, MANY},
     {"journal", ROOMY " --data-dir=journal", TEXT_SET, MANY},
@@ -124,8 +125,8 @@ add_request(struct client *c, struct buffer *out)
 		if (is_filling || percent >= 100 - w->new_percent)
 			c->next_key += c->count;
 		else
-			n -= n % c->count + 1 + random_below(&c->random, w->keys - c->count);
-		if (w->command == RESP_HSET || w->command == RESP_LPUSH)
+			n -= 1 + random_below(&c->random, w->keys);
+		if (w->new_percent == 0 || w->command != TEXT_SET)
 			n %= w->keys;
 		(void)snprintf(key, sizeof(key), "key-%016llx", (unsigned long long)n);
 	} while (!is_local(c, key));

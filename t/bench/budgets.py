@@ -44,8 +44,14 @@ def count(build, directory):
     return counts
 
 
+def read_budgets():
+    """Returns the lines of the instruction budgets, and the rest of the file, which is sharing.py's."""
+    ours, comment, rest = BUDGETS.read_text().partition("\n#")
+    return ours.splitlines()[1:], comment[1:] + rest
+
+
 def compare(counts):
-    budgets = {name: int(number) for name, number in map(str.split, BUDGETS.read_text().splitlines()[1:])}
+    budgets = {name: int(number) for name, number in map(str.split, read_budgets()[0])}
     if budgets.keys() != counts.keys():
         sys.exit("FAILED: budgets.txt lists other workloads than counted.c. Run t/bench/budgets.py --write.")
     failures = 0
@@ -71,7 +77,7 @@ def main():
     with tempfile.TemporaryDirectory() as directory:
         counts = count(os.path.abspath(options.build), os.path.abspath(options.keep or directory))
     if options.write:
-        BUDGETS.write_text(HEADER + "".join(f"{name:32}{number:6.0f}\n" for name, number in counts.items()))
+        BUDGETS.write_text(HEADER + "".join(f"{name:32}{number:6.0f}\n" for name, number in counts.items()) + read_budgets()[1])
     compare(counts)
 
 

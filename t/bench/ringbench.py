@@ -259,7 +259,7 @@ comparison("compare", "--servers", "ringcached,floor-epoll", "--workloads", "nop
 chart()
 if FULL:
     comparison("compare", "--tls", "--servers", "ringcached,floor-epoll", "--warmup", "0", *short)
-    comparison("scaling", "--servers", "ringcached", *short)
+    comparison("scaling", "--servers", "ringcached", "--workloads", "gets,evict", *short)
 comparison("connections", "--servers", "ringcached", "--count", "100", *short)
 print(f"{failures} failures" if failures else "all passed")
 sys.exit(1 if failures else 0)
