@@ -12,6 +12,7 @@
 #include "server/journal/journal.h"
 #include "server/link/link.h"
 #include "server/main/configuration.h"
+#include "server/membership/epochs/publish.h"
 #include "server/membership/membership.h"
 #include "server/replicate/attach.h"
 #include "server/resp/resp.h"
@@ -227,6 +228,8 @@ join_cluster(struct rig_node *n, unsigned index)
 	history_init(&n->cluster.history);
 	job_board_init(&n->cluster.job);
 	membership_join(&n->cluster, &n->server);
+	publish_version_stride(&n->cluster, t);
+	store_seqno_raise(n->server.store, topology_epoch(t) << TOPOLOGY_EPOCH_SHIFT);
 	ASSERT(replicate_start(&n->cluster));
 }
 
