@@ -58,7 +58,8 @@ plain_mg(const char *p, const char *end, struct slice *key)
 {
 	const char *stop;
 
-	if (unlikely(end - p < 6) || memcmp(p, "mg ", 3) != 0)
+	/* gcc calls the library for a memcmp of 3 bytes if it guesses that the code is cold. */
+	if (unlikely(end - p < 6) || memcmp(p, "mg", 2) != 0 || p[2] != ' ')
 		return 0;
 	stop = plain_key_end(p, p + 3, end, PLAIN_MG_TAIL);
 	if (unlikely(stop == NULL))
