@@ -1,4 +1,4 @@
-/* base/number.c: see number.h. Numbers below 1000 are copied from a table; longer ones are written two digits at a
+/* base/number.c: see number.h. Numbers below 1000 are copied from a table; longer ones are written four digits at a
  * time, from a table of pairs. */
 #include "base/number.h"
 
@@ -122,7 +122,7 @@ number_length_u64(uint64_t v)
 char *
 number_format_long(char *p, uint64_t v)
 {
-	char *end;
+	const size_t low = v % 10000;
 
 	ASSERT(v >= 1000);
 	if (v < 10000) {
@@ -130,14 +130,8 @@ number_format_long(char *p, uint64_t v)
 		p[3] = (char)('0' + v % 10);
 		return p + 4;
 	}
-	end = p + number_length_u64(v);
-	for (p = end; v >= 100; v /= 100) {
-		p -= 2;
-		memcpy(p, digit_pairs + (v % 100) * 2, 2);
-	}
-	if (v >= 10)
-		memcpy(p - 2, digit_pairs + v * 2, 2);
-	else
-		p[-1] = (char)('0' + v);
-	return end;
+	p = number_format_u64(p, v / 10000);
+	memcpy(p, digit_pairs + low / 100 * 2, 2);
+	memcpy(p + 2, digit_pairs + low % 100 * 2, 2);
+	return p + 4;
 }
