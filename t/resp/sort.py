@@ -42,6 +42,18 @@ def long_inputs_are_sorted(ports, chance, count):
             assert c.call("SORT_RO", "zset", "BY", "nosort", "DESC", "LIMIT", 300, 700) == by_weight[::-1][300:1000]
 
 
+def a_limit_is_a_part_of_the_whole(ports, chance, count):
+    """Many elements are equal as numbers, or in their first bytes."""
+    words = [chance.choice(("%d", "%d.0", "0000000%d")) % chance.randrange(100) for _ in range(1000)]
+    with Resp(ports[0]) as c:
+        for elements in words, sorted(words, key=float):
+            c.pipeline([("DEL", "ties"), ("RPUSH", "ties", *elements)])
+            for options in (), ("DESC",), ("ALPHA",), ("ALPHA", "DESC"), ("BY", "missing:*"):
+                whole = c.call("SORT", "ties", *options)
+                for skip, n in (0, 1), (0, 10), (7, 30), (100, 25), (100, 26), (5, 0):
+                    assert c.call("SORT", "ties", *options, "LIMIT", skip, n) == whole[skip:skip + n], (options, skip, n)
+
+
 def large_values_and_odd_keys(ports, chance, count):
     values = [b"v" * 300000 + b"%d" % (9 - n) for n in range(5)]
     with Resp(ports[1], version=3) as c:
@@ -98,7 +110,8 @@ def main():
         with testlib.Cluster(3, ["-t", "2", "-m", "512", "--failover=off", *options]) as cluster:
             cluster.wait_linked()
             with testlib.sidecar_of(cluster, *options) as sidecar:
-                for story in long_inputs_are_sorted, large_values_and_odd_keys, weights_are_isolated, each_key_needs_its_permission:
+                for story in (long_inputs_are_sorted, a_limit_is_a_part_of_the_whole, large_values_and_odd_keys, weights_are_isolated,
+                              each_key_needs_its_permission):
                     if testlib.is_selected(story, arguments):
                         story([server.port for server in (*cluster.nodes, sidecar)], arguments.chance, arguments.elements)
                         print(story.__name__, flush=True)

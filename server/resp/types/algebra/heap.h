@@ -41,6 +41,12 @@ heap_first(const struct heap *h)
 	return ((const struct heap_item *)(void *)h->items.data)->id;
 }
 
+static inline uint64_t
+heap_first_order(const struct heap *h)
+{
+	return ((const struct heap_item *)(void *)h->items.data)->order;
+}
+
 /* Like heap_pop followed by heap_push. */
 static inline void
 heap_replace_first(struct heap *h, uint64_t order, size_t id)

@@ -32,6 +32,9 @@
 #define BATCH_BYTES     ((size_t)256 << 10)
 #define FIRST_QUESTIONS 16u
 
+/* A LIMIT that ends within this part of the elements is worth a heap. */
+#define LIMIT_PART 8u
+
 struct sort;
 typedef bool sort_stage(struct sort *s);
 
@@ -57,6 +60,8 @@ struct sort {
 	/* Each element is counted, and followed by its counted text if it has_texts. Its offset is its id. */
 	struct buffer records;
 	struct sorter sorter;
+	struct heap
+	    lowest; /* the complements of the lowest orders so far, up to the end of LIMIT */
 
 	struct buffer questions, key;
 	size_t asked;     /* bytes of the questions */
@@ -277,6 +282,29 @@ order_of_text(struct slice text)
 	return order;
 }
 
+static bool
+never_precedes(const void *context UNUSED, size_t a UNUSED, size_t b UNUSED)
+{
+	return false;
+}
+
+/* Whether so many elements have a lower ORDER that a small LIMIT cannot reach this one. */
+static bool
+is_beyond_limit(struct sort *s, uint64_t order)
+{
+	const uint32_t wanted = s->skip + s->left;
+
+	if (wanted == 0 || wanted > s->length / LIMIT_PART)
+		return false;
+	if (heap_count(&s->lowest) < wanted)
+		heap_push(&s->lowest, ~order, 0);
+	else if (~order < heap_first_order(&s->lowest))
+		return true;
+	else
+		heap_replace_first(&s->lowest, ~order, 0);
+	return false;
+}
+
 /* A sort_answer for BY. A missing number is 0, and a missing text comes before an empty one. */
 static bool
 weigh(struct sort *s, struct slice element, const struct slice *value)
@@ -295,6 +323,10 @@ weigh(struct sort *s, struct slice element, const struct slice *value)
 	else
 		return fail(
 		    s, SLICE_LITERAL("ERR One or more scores can't be converted into double"));
+	if (s->options.is_descending)
+		order = ~order;
+	if (is_beyond_limit(s, order))
+		return true;
 	add_element(s, element);
 	if (has_texts(s)) {
 		const size_t begin = buffer_begin_counted(&s->records);
@@ -306,8 +338,7 @@ weigh(struct sort *s, struct slice element, const struct slice *value)
 		buffer_end_counted(&s->records, begin);
 	}
 	if (!s->records.failed)
-		sorter_add(
-		    &s->sorter, s->options.is_descending ? ~order : order, id, s->records.len - id);
+		sorter_add(&s->sorter, order, id, s->records.len - id);
 	return true;
 }
 
@@ -600,6 +631,7 @@ fini(void *state)
 	batch_fini(&s->batch);
 	buffer_fini(&s->records);
 	sorter_fini(&s->sorter);
+	buffer_fini(&s->lowest.items);
 	buffer_fini(&s->questions);
 	buffer_fini(&s->key);
 	buffer_fini(&s->entries);
@@ -610,7 +642,7 @@ static bool
 check_memory(struct sort *s)
 {
 	const size_t bytes = s->options.outputs.len + batch_memory(&s->batch) + s->records.len +
-	    s->sorter.all.items.len + s->entries.capacity + s->replied;
+	    s->sorter.all.items.len + s->lowest.items.len + s->entries.capacity + s->replied;
 	const size_t before = s->reserved;
 
 	if (s->options.outputs.failed || batch_has_failed(&s->batch) || s->records.failed ||
@@ -642,7 +674,8 @@ void
 resp_exec_sort(const struct resp_call *call)
 {
 	static const struct program_ops ops = {.resume = resume, .fini = fini};
-	const struct sort s = {.stage = start, .most = FIRST_QUESTIONS};
+	const struct sort s = {
+	    .stage = start, .lowest.precedes = never_precedes, .most = FIRST_QUESTIONS};
 
 	program_start(call, &ops, &s, sizeof(s));
 }
