@@ -14,4 +14,17 @@ uint32_t structure_skip(
  * S has no faster way than reading its keys. */
 bool structure_count_below(struct structure *s, int64_t n, uint32_t *rank);
 
+enum structure_verdict { STRUCTURE_MISSING, STRUCTURE_FOUND, STRUCTURE_UNKNOWN };
+
+struct structure_probe {
+	struct slice member;
+	uint32_t hash; /* its structure_hash */
+	enum structure_verdict verdict;
+	struct slice value; /* if it was found; valid until the structure is edited or closed */
+};
+
+/* Searches S, which has nodes, for N members at once, at most STRUCTURE_AHEAD_MAX. That takes a third
+ * of the time of structure_find_member, which must decide the few that remain unknown. */
+void structure_probe(struct structure *s, struct structure_probe *probes, unsigned n);
+
 #endif

@@ -214,12 +214,7 @@ dense_seek(struct dense *d, uint32_t cell)
 static ALWAYS_INLINE struct dense_cell
 cell_of(struct dense *d, uint32_t cell)
 {
-	const char *at = dense_bytes(d, dense_offset(d, cell));
-
-	if (d->width == 0)
-		return cell_at(at);
-	return (struct dense_cell){at, at + d->width,
-	    d->width << CELL_KEY_SHIFT | CELL_INTEGER | (d->is_tree ? CELL_HASHED : 0), 0};
+	return dense_cell_at(d, dense_bytes(d, dense_offset(d, cell)));
 }
 
 struct dense_cell

@@ -92,6 +92,15 @@ dense_bytes(const struct dense *d, uint32_t offset)
 	return offset < d->high ? d->window + offset : d->source + (uint32_t)(offset - d->shift);
 }
 
+static ALWAYS_INLINE struct dense_cell
+dense_cell_at(const struct dense *d, const char *at)
+{
+	if (d->width == 0)
+		return cell_at(at);
+	return (struct dense_cell){at, at + d->width,
+	    d->width << CELL_KEY_SHIFT | CELL_INTEGER | (d->is_tree ? CELL_HASHED : 0), 0};
+}
+
 /* ---------------------------------------------------------------- dense.c: items and reading */
 
 /* The first 16 bits of STORED, which is the value of a structure's item behind the tail. */

@@ -153,6 +153,23 @@ cell_key(struct dense_cell c, struct split_key *key)
 	}
 }
 
+uint32_t
+cell_put_key(struct dense_cell c, char *to)
+{
+	const uint32_t prefix = c.key_head & CELL_HASHED ? HASH_PREFIX : 0;
+	const struct slice member = cell_member(c, to + prefix);
+
+	if (!(c.key_head & CELL_INTEGER))
+		bytes_copy(to + prefix, member.ptr, member.len);
+	if (prefix > 0) {
+		const uint32_t hash = htobe32(structure_hash(member));
+
+		to[0] = 0;
+		memcpy(to + 1, &hash, sizeof(hash));
+	}
+	return prefix + (uint32_t)member.len;
+}
+
 static struct slice
 decode_score(struct slice bytes, char *room)
 {

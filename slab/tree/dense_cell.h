@@ -188,6 +188,9 @@ struct split_key {
 struct slice cell_member(struct dense_cell c, char digits[DIGITS_MAX]);
 void cell_key(struct dense_cell c, struct split_key *key);
 
+/* Writes the whole key of C, and returns its length. TO has room for DIGITS_MAX after the prefix. */
+uint32_t cell_put_key(struct dense_cell c, char *to);
+
 struct slice cell_decode_value(
     struct dense_cell c, const struct field_names *names, char room[SHORT_MAX + DIGITS_MAX]);
 

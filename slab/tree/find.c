@@ -2,7 +2,8 @@
 #include <sys/param.h>
 
 #include "slab/class.h"
-#include "slab/tree/tree.h"
+#include "slab/structure_skip.h"
+#include "slab/tree/state.h"
 
 #define LANES        8u   /* counts that the compiler adds at once */
 #define NEARBY       6u   /* cells on each side of a guess */
@@ -372,14 +373,15 @@ search_begin(const struct tree *t, struct bounds b, uint64_t word)
 }
 
 static ALWAYS_INLINE bool
-find_in_leaf(struct tree *t, const struct sought *sought, struct bounds b, uint32_t *at)
+find_in_leaf(
+    struct tree *t, const struct sought *sought, struct bounds b, bool is_fetched, uint32_t *at)
 {
 	const uint64_t word = sought->word;
 	const struct search s = search_begin(t, b, word);
 	bool found;
 
 	/* Otherwise each probe would wait for memory. */
-	if (t->owner->effort < WARM_EFFORT || !is_small(t))
+	if (!is_fetched && (t->owner->effort < WARM_EFFORT || !is_small(t)))
 		fetch_cells(t->leaf, (uint32_t)s.probe);
 	found = search_leaf(t, sought, s, at);
 	if (word > MEMBER_WORD_MAX) {
@@ -403,28 +405,46 @@ fetch_child(const struct tree *t, unsigned level, struct node *n, uint32_t row)
 	return child;
 }
 
-/* Descends for all words together, level by level, so that their cache misses overlap. */
-void
-tree_look_ahead(const struct tree *t, const uint64_t *words, unsigned n)
+/* Descends for all words together, level by level, so that their cache misses overlap. If they
+ * ARE_CLOSE, a word often has the child of the word before. */
+static ALWAYS_INLINE void
+descend_all(struct tree *t, const uint64_t *words, unsigned n, bool are_close, struct node **nodes,
+    struct bounds *bounds)
 {
-	struct node *nodes[STRUCTURE_AHEAD_MAX];
-	struct bounds bounds[STRUCTURE_AHEAD_MAX];
-
-	if (t->head.depth == 0)
-		return;
 	for (unsigned i = 0; i < n; i++) {
 		nodes[i] = node_at(t->store, t->head.root);
 		bounds[i] = bounds_of_root(words[i]);
 	}
 	for (unsigned level = 0; level < t->head.depth; level++) {
 		for (unsigned i = 0; i < n; i++) {
-			const uint32_t row = row_of_word(nodes[i], words[i]);
+			uint32_t row;
 
+			if (are_close && i > 0 && words[i] >= bounds[i - 1].least &&
+			    words[i] < bounds[i - 1].most) {
+				nodes[i] = nodes[i - 1];
+				bounds[i] = bounds[i - 1];
+				continue;
+			}
+			row = row_of_word(nodes[i], words[i]);
+			t->hints[i].rows[level] = (uint8_t)row;
 			narrow(&bounds[i], nodes[i], row);
 			nodes[i] = fetch_child(t, level, nodes[i], row);
 		}
 	}
+}
+
+void
+tree_look_ahead(struct tree *t, const uint64_t *words, unsigned n)
+{
+	struct node *nodes[STRUCTURE_AHEAD_MAX];
+	struct bounds bounds[STRUCTURE_AHEAD_MAX];
+
+	if (t->head.depth == 0)
+		return;
+	descend_all(t, words, n, false, nodes, bounds);
+	t->next_hint = 0;
 	for (unsigned i = 0; i < n; i++) {
+		t->hints[i].word = words[i];
 		fetch_cells(nodes[i], guess_place(bounds[i], nodes[i]->count, words[i]));
 		/* Where a new cell would go. */
 		__builtin_prefetch((char *)nodes[i] + nodes[i]->heap - 1);
@@ -458,8 +478,16 @@ tree_fetch_ranks(struct tree *t, const uint32_t *ranks, unsigned n)
 		__builtin_prefetch((char *)leaves[i] + leaf_slots(leaves[i])[places[i]] % SLOT_TAG);
 }
 
-bool
-tree_find(struct tree *t, const struct sought *sought, uint32_t *rank)
+static ALWAYS_INLINE bool
+is_row_of_word(struct node *n, uint32_t row, uint64_t word)
+{
+	return row < n->count && inner_words(n)[row] <= word &&
+	    (row + 1 == n->count || word < inner_words(n)[row + 1]);
+}
+
+/* With a HINT, the nodes on the way have been fetched. */
+static ALWAYS_INLINE bool
+find(struct tree *t, const struct sought *sought, const struct tree_hint *hint, uint32_t *rank)
 {
 	struct bounds bounds = bounds_of_root(sought->word);
 	uint32_t at;
@@ -473,7 +501,9 @@ tree_find(struct tree *t, const struct sought *sought, uint32_t *rank)
 	n = node_at(t->store, t->head.root);
 	t->base = 0;
 	for (unsigned level = 0; level < t->head.depth; level++) {
-		uint32_t row = row_of_word(n, sought->word);
+		uint32_t row = hint != NULL && is_row_of_word(n, hint->rows[level], sought->word)
+		    ? hint->rows[level]
+		    : row_of_word(n, sought->word);
 
 		if (unlikely(inner_words(n)[row] == sought->word))
 			row = row_of_key(t, n, sought, row);
@@ -481,10 +511,106 @@ tree_find(struct tree *t, const struct sought *sought, uint32_t *rank)
 		t->path[level].node = n;
 		t->path[level].row = row;
 		t->base += sum(inner_counts(n), row);
-		n = fetch_child(t, level, n, row);
+		n = hint != NULL ? node_at(t->store, inner_refs(n)[row])
+				 : fetch_child(t, level, n, row);
 	}
 	t->leaf = n;
-	found = find_in_leaf(t, sought, bounds, &at);
+	found = find_in_leaf(t, sought, bounds, hint != NULL, &at);
 	*rank = t->base + at;
 	return found;
+}
+
+static __attribute__((noinline)) bool
+find_with_hint(struct tree *t, const struct sought *sought, uint32_t *rank)
+{
+	const struct tree_hint *hint = &t->hints[t->next_hint];
+
+	t->next_hint = (t->next_hint + 1) % STRUCTURE_AHEAD_MAX;
+	return find(t, sought, hint, rank);
+}
+
+bool
+tree_find(struct tree *t, const struct sought *sought, uint32_t *rank)
+{
+	if (t->hints[t->next_hint].word == sought->word)
+		return find_with_hint(t, sought, rank);
+	return find(t, sought, NULL, rank);
+}
+
+/* ---------------------------------------------------------------- many members at once */
+
+#define WINDOW       32u /* cells around a guess: three times its usual error on each side */
+#define PREFIX_SHIFT (64 - 8 * STRUCTURE_HASH_PREFIX)
+
+/* The first STRUCTURE_HASH_PREFIX bytes of the key of CELL, as a number. */
+static ALWAYS_INLINE uint64_t
+cell_prefix(const char *cell)
+{
+	const size_t head = (unsigned char)cell[0];
+	struct slice key;
+
+	/* The word that ends with those bytes lies in the leaf, however short the key is. */
+	if (likely((signed char)cell[0] >= 2 * (int)STRUCTURE_HASH_PREFIX &&
+		(unsigned char)cell[1] < 0x80))
+		return key_word(cell + (head & 1) + 1 + STRUCTURE_HASH_PREFIX - sizeof(uint64_t),
+			   sizeof(uint64_t)) &
+		    UINT64_MAX >> PREFIX_SHIFT;
+	key = cell_front(cell);
+	return key_word(key.ptr, key.len) >> PREFIX_SHIFT;
+}
+
+/* SLOT is the last one of the window at FIRST that is not above the hash of P, or else FIRST. */
+static ALWAYS_INLINE enum structure_verdict
+judge(struct structure_probe *p, struct node *leaf, const uint16_t *first, const uint16_t *slot)
+{
+	const uint64_t own = cell_prefix((char *)leaf + *slot);
+	struct entry e;
+
+	if (own > p->hash)
+		return slot == leaf_slots(leaf) ? STRUCTURE_MISSING : STRUCTURE_UNKNOWN;
+	if (own < p->hash)
+		return slot + 1 < first + WINDOW ? STRUCTURE_MISSING : STRUCTURE_UNKNOWN;
+	e = entry_at((char *)leaf + *slot);
+	if (cell_is_excerpt(e) || e.key_len != STRUCTURE_HASH_PREFIX + p->member.len ||
+	    !slice_equal(slice_of(e.body + STRUCTURE_HASH_PREFIX, p->member.len), p->member))
+		return STRUCTURE_UNKNOWN;
+	p->value = slice_of(e.body + e.key_len, e.value_len);
+	return STRUCTURE_FOUND;
+}
+
+/* The binary searches run side by side and without branches, so the CPU overlaps their loads. */
+void
+structure_probe(struct structure *s, struct structure_probe *probes, unsigned n)
+{
+	struct tree *t = &s->state->tree;
+	const uint16_t *firsts[STRUCTURE_AHEAD_MAX], *slots[STRUCTURE_AHEAD_MAX],
+	    *lasts[STRUCTURE_AHEAD_MAX];
+	struct node *leaves[STRUCTURE_AHEAD_MAX];
+	struct bounds bounds[STRUCTURE_AHEAD_MAX];
+	uint64_t words[STRUCTURE_AHEAD_MAX];
+
+	ASSERT(structure_has_nodes(s) && s->count > 0 && n <= STRUCTURE_AHEAD_MAX);
+	structure_spend(s, (uint64_t)n * seek_effort(t) / 3);
+	for (unsigned i = 0; i < n; i++)
+		words[i] = (uint64_t)probes[i].hash << PREFIX_SHIFT |
+		    key_word(probes[i].member.ptr, probes[i].member.len) >> (64 - PREFIX_SHIFT);
+	descend_all(t, words, n, true, leaves, bounds);
+	for (unsigned i = 0; i < n; i++) {
+		const uint32_t guess = guess_place(bounds[i], leaves[i]->count, words[i]);
+
+		slots[i] = firsts[i] =
+		    leaf_slots(leaves[i]) + (MAX(guess, WINDOW / 2) - WINDOW / 2);
+		lasts[i] = leaf_slots(leaves[i]) + leaves[i]->count - 1;
+	}
+	for (unsigned step = WINDOW / 2; step > 0; step /= 2) {
+		for (unsigned i = 0; i < n; i++) {
+			const uint16_t *slot = slots[i], *middle = MIN(slot + step, lasts[i]);
+
+			slots[i] = cell_prefix((char *)leaves[i] + *middle) <= probes[i].hash
+			    ? middle
+			    : slot;
+		}
+	}
+	for (unsigned i = 0; i < n; i++)
+		probes[i].verdict = judge(&probes[i], leaves[i], firsts[i], slots[i]);
 }

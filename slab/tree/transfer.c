@@ -1,9 +1,12 @@
 /* slab/tree/transfer.c: entries and edits for peers and files. The decoders accept any bytes. */
+#include <sys/param.h>
+
 #include "base/long_copy.h"
 #include "slab/tree/state.h"
 
 #define EFFORT_COPIED 4u  /* of an entry that is copied with its neighbours */
 #define LEAF_COPY_MIN 32u /* fewer entries are not worth a copy of their whole leaf */
+#define KEYS_AT_ONCE  64u /* are decoded between two tests of a limit in bytes */
 
 static ALWAYS_INLINE bool
 take_number(struct slice *from, uint32_t *n)
@@ -166,6 +169,30 @@ copy_cells(struct slice cells, const char *base, const uint16_t *offsets, uint32
 		places[i] = place_of(base + offsets[i], cells.ptr, begin);
 }
 
+/* Decodes up to N direct cells from RANK on, as far as they have only a key. Returns how many. */
+static uint32_t
+copy_keys(struct structure *s, uint32_t rank, uint32_t n, struct buffer *to,
+    struct structure_place *places)
+{
+	struct dense *d = &s->state->dense;
+	const uint32_t first = rank, end = MIN(rank + MIN(n, KEYS_AT_ONCE), d->direct);
+	uint32_t offset = rank < end ? dense_offset(d, rank) : 0;
+
+	for (; rank < end && scratch_reserve(to, HASH_PREFIX + SHORT_MAX); rank++, places++) {
+		const char *const at = dense_bytes(d, offset);
+		const struct dense_cell c = dense_cell_at(d, at);
+		char *const key = to->data + to->len;
+
+		if ((c.key_head & CELL_HAS_VALUE) || cell_key_bytes(c).len > SHORT_MAX)
+			break;
+		*places = (struct structure_place){(uint32_t)to->len, cell_put_key(c, key), 0};
+		to->len += places->key_len;
+		offset += (uint32_t)(cell_end(c) - at);
+	}
+	structure_spend(s, (uint64_t)(rank - first) * EFFORT_ENTRY);
+	return rank - first;
+}
+
 /* Copies at least one entry from RANK on, and at most N. Returns how many. */
 static uint32_t
 copy_some(struct structure *s, uint32_t rank, uint32_t n, struct buffer *to,
@@ -194,6 +221,8 @@ copy_some(struct structure *s, uint32_t rank, uint32_t n, struct buffer *to,
 		    base, leaf_slots(leaf) + i, n, to, places);
 		return n;
 	}
+	if (s->form == FORM_DENSE && (i = copy_keys(s, rank, n, to, places)) > 0)
+		return i;
 	export_entry(s, rank, to);
 	if (!to->failed)
 		*places = place_of(to->data + begin, to->data, 0);

@@ -17,6 +17,12 @@
 #define EFFORT_SEEK  300u
 #define EFFORT_BYTES 4u /* copied bytes for one unit */
 
+/* Where a look ahead has found the place of WORD. Any values will do, because a search checks them. */
+struct tree_hint {
+	uint64_t word;
+	uint8_t rows[TREE_DEPTH_MAX];
+};
+
 struct tree {
 	struct store *store;
 	struct structure *owner; /* has the spare nodes, the effort and the failure */
@@ -33,6 +39,9 @@ struct tree {
 	/* A search has ended at this index of its leaf. Any values will do: see is_close_to_last. */
 	uint64_t last_word;
 	uint32_t last_place;
+
+	uint32_t next_hint; /* the searches usually come in the order of the look ahead */
+	struct tree_hint hints[STRUCTURE_AHEAD_MAX];
 
 	/* Large keys and values are put together here. Both have room for head.longest. */
 	struct buffer key, value;
@@ -109,7 +118,7 @@ void tree_fetch_ranks(struct tree *t, const uint32_t *ranks, unsigned n);
 uint32_t tree_home(struct tree *t);
 
 bool tree_find(struct tree *t, const struct sought *sought, uint32_t *rank);
-void tree_look_ahead(const struct tree *t, const uint64_t *words, unsigned n);
+void tree_look_ahead(struct tree *t, const uint64_t *words, unsigned n);
 
 /* ---------------------------------------------------------------- legend.c */
 

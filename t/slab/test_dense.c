@@ -312,6 +312,25 @@ compare_entry(struct structure *s, const struct model *m, uint32_t rank)
 }
 
 static void
+compare_copy(struct structure *s, const struct model *m)
+{
+	const uint32_t first = below(m->count + 1), n = below(m->count - first + 1);
+	static struct structure_place places[MODEL_MAX];
+	struct buffer to = {0};
+
+	ASSERT(structure_copy(s, first, n, SIZE_MAX, &to, places) == n);
+	for (uint32_t i = 0; i < n; i++) {
+		const struct sample *e = &samples[m->entries[first + i]];
+		const struct slice key = slice_of(to.data + places[i].offset, places[i].key_len);
+
+		ASSERT(slice_equal(key, bytes_of(&e->key)));
+		ASSERT(slice_equal(
+		    slice_of(key.ptr + key.len, places[i].value_len), bytes_of(&e->value)));
+	}
+	buffer_fini(&to);
+}
+
+static void
 compare_view(const struct structure *s)
 {
 	struct slice entries, key, value;
@@ -343,6 +362,7 @@ verify(struct store *in, unsigned k)
 	    s.count, model.count, k, life.type, in == st ? "primary" : "replica");
 	for (uint32_t i = 0; i < model.count; i++)
 		compare_entry(&s, &model, order == 0 ? model.count - 1 - i : i);
+	compare_copy(&s, &model);
 	if (how == STRUCTURE_LOCK && s.found)
 		compare_view(&s);
 	seen[s.is_tree][s.form] += in == st;
@@ -540,6 +560,86 @@ open_numbers(struct structure *s, uint32_t count)
 	structure_insert(s, count, NOTHING, SLICE_LITERAL("007"), NOTHING);
 	ASSERT(structure_close(s) == STRUCTURE_OK);
 	ASSERT(structure_open(s, STRUCTURE_WRITE) == STRUCTURE_OK);
+}
+
+/* Two of them have one hash. Some have longer heads, and some lie in blobs. */
+static struct slice
+member_of(uint32_t n, char text[2 * PART_MAX])
+{
+	const uint32_t number = n == 1 ? 114776 : n == 2 ? 225967 : n;
+	const size_t len = (size_t)snprintf(text, PART_MAX, "m%u", number);
+	const size_t more = n % 50 == 49 ? n % PART_MAX : 0;
+
+	memset(text + len, '.', more);
+	return slice_of(text, n == 0 ? 0 : len + more);
+}
+
+/* If IS_UNEVEN, the hashes have gaps, so that guesses are far off. */
+static bool
+has_member(uint32_t n, uint32_t hash, bool is_uneven)
+{
+	return n % 3 != 2 && (!is_uneven || hash >> 22 & 3);
+}
+
+static int
+compare_probes(const void *left, const void *right)
+{
+	const struct structure_probe *a = left, *b = right;
+
+	return (a->hash > b->hash) - (a->hash < b->hash);
+}
+
+/* The value of a member is its first bytes. Returns how many probes were decided. */
+static uint32_t
+check_probes(uint32_t count, bool is_uneven, bool is_sorted)
+{
+	static char texts[20000][2 * PART_MAX];
+	static struct structure_probe probes[20000];
+	const struct store_key key = key_of(st, 0);
+	struct structure *s = structure_draft_new(st, &key, NOTHING, STORE_ZSET, true);
+	uint32_t rank, decided = 0;
+
+	for (uint32_t n = 0; n < count; n++) {
+		const struct slice member = member_of(n, texts[n]);
+		struct part prefix = {.len = 1};
+
+		probes[n] =
+		    (struct structure_probe){.member = member, .hash = structure_hash(member)};
+		add_big_endian(&prefix, probes[n].hash, 4);
+		if (has_member(n, probes[n].hash, is_uneven) &&
+		    !structure_find_member(s, member, &rank))
+			structure_insert(s, rank, bytes_of(&prefix), member,
+			    slice_of(member.ptr, member.len % 4));
+		if (n % 16 == 0)
+			structure_insert(s, s->count, NOTHING, SLICE_LITERAL("\1"), NOTHING);
+	}
+	if (is_sorted)
+		qsort(probes, count, sizeof(*probes), compare_probes);
+	for (uint32_t at = 0, n; at < count; at += n) {
+		n = 1 + below(count - at < STRUCTURE_AHEAD_MAX ? count - at : STRUCTURE_AHEAD_MAX);
+		structure_probe(s, probes + at, n);
+	}
+	for (const struct structure_probe *p = probes; p < probes + count; p++) {
+		const bool is_there =
+		    has_member((uint32_t)((size_t)(p->member.ptr - texts[0]) / sizeof(texts[0])),
+			p->hash, is_uneven);
+
+		ASSERT(p->verdict != (is_there ? STRUCTURE_MISSING : STRUCTURE_FOUND));
+		ASSERT(p->verdict != STRUCTURE_FOUND ||
+		    slice_equal(p->value, slice_of(p->member.ptr, p->member.len % 4)));
+		decided += p->verdict != STRUCTURE_UNKNOWN;
+	}
+	structure_draft_free(&s);
+	return decided;
+}
+
+Test(dense, probes_of_many_members_follow_a_model)
+{
+	st = make_store((struct store_options){.memory_limit = 64u << 20});
+	for (unsigned i = 0; i < 4; i++) {
+		(void)check_probes(300, i & 1, i & 2);
+		cr_assert_gt(check_probes(20000, i & 1, i & 2), i & 1 ? 10000 : 19000);
+	}
 }
 
 Test(dense, a_search_skips_coded_integers)

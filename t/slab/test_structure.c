@@ -82,10 +82,11 @@ put(struct structure *s, unsigned k, struct model *m, uint32_t id)
 	if (there)
 		e.key_len = m->entries[rank].key_len;
 	if (s->is_tree) {
-		const uint64_t words[] = {
-		    0, structure_word(prefix_of(k, id, prefix), rest_of(&e)), UINT64_MAX};
+		const uint64_t word = structure_word(prefix_of(k, id, prefix), rest_of(&e));
+		const uint64_t words[] = {0, word, word, UINT64_MAX};
 
-		structure_look_ahead(s, words, 3);
+		/* Both searches take a hint if the word is first. The edit may outdate the second. */
+		structure_look_ahead(s, words + id % 2, 4 - id % 2);
 	}
 	ASSERT(structure_find(s, prefix_of(k, id, prefix), rest_of(&e), &found_at) == there);
 	ASSERT(found_at == rank);
@@ -98,6 +99,9 @@ put(struct structure *s, unsigned k, struct model *m, uint32_t id)
 		return;
 	}
 	m->entries[rank] = e;
+	if (!structure_has_failed(s))
+		ASSERT(structure_find(s, prefix_of(k, id, prefix), rest_of(&e), &found_at) &&
+		    found_at == rank);
 }
 
 static void

@@ -159,8 +159,8 @@ take_batch(struct algebra *a)
 	if (!algebra_receive(a, &encoded))
 		return true;
 	batch_decode(b, encoded, batch_take);
-	for (struct batch_member *m = b->next; a->reads_by_hash && m != b->end; m++)
-		m->hash = members_hash(m->scored.member);
+	if (a->reads_by_hash)
+		batch_hash(b);
 	return algebra_go(a, accept_batch);
 }
 

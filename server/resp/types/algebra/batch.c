@@ -15,6 +15,14 @@ batch_fini(struct batch *b)
 	buffer_fini(&b->members);
 }
 
+void
+batch_hash(struct batch *b)
+{
+	for (struct batch_member *m = b->next; !b->has_hashes && m != b->end; m++)
+		m->hash = members_hash(m->scored.member);
+	b->has_hashes = true;
+}
+
 /* ---------------------------------------------------------------- from a structure */
 
 /* A Shell sort, with Ciura's gaps. Most packed structures have a few members. */
@@ -23,8 +31,6 @@ sort_by_hash(struct batch_member *all, uint32_t n)
 {
 	static const uint8_t gaps[] = {132, 57, 23, 10, 4, 1};
 
-	for (uint32_t i = 0; i < n; i++)
-		all[i].hash = members_hash(all[i].scored.member);
 	for (const uint8_t *gap = gaps; gap < gaps + sizeof(gaps); gap++) {
 		for (uint32_t i = *gap; i < n; i++) {
 			const struct batch_member m = all[i];
@@ -96,14 +102,17 @@ batch_read(struct batch *b, struct structure *s, bool by_hash, uint32_t rank, ui
 	    (b->next = (void *)buffer_extend(&b->members, n * sizeof(*b->next))) == NULL)
 		return;
 	b->end = b->next + n;
+	b->has_hashes = !by_score && s->is_tree && s->type != STORE_LIST;
 	if (by_score)
 		take_entries(b, places, n, ZSET_PREFIX, true);
-	else if (s->is_tree && s->type != STORE_LIST)
+	else if (b->has_hashes)
 		take_entries(b, places, n, MEMBERS_PREFIX, is_zset);
 	else
 		take_entries(b, places, n, 0, is_zset);
-	if (comes_whole)
+	if (comes_whole) {
+		batch_hash(b);
 		sort_by_hash(b->next, n);
+	}
 }
 
 /* ---------------------------------------------------------------- from a reply */
@@ -115,6 +124,7 @@ batch_decode(
 	struct batch_member m = {0};
 
 	b->bytes.len = b->members.len = 0;
+	b->has_hashes = false;
 	buffer_append(&b->bytes, encoded);
 	encoded = buffer_bytes(&b->bytes);
 	while (take(&encoded, &m.scored))

@@ -11,7 +11,7 @@
 
 struct batch_member {
 	struct scored scored;
-	uint32_t hash; /* only in a batch by hash */
+	uint32_t hash; /* if the batch has_hashes */
 };
 
 /* The order of a batch by hash, like memcmp. */
@@ -27,6 +27,7 @@ batch_compare(const struct batch_member *a, const struct batch_member *b)
 struct batch {
 	struct buffer bytes, members;
 	struct batch_member *next, *end; /* those that the owner has not taken */
+	bool has_hashes;
 };
 
 void batch_fini(struct batch *b);
@@ -45,6 +46,9 @@ batch_memory(const struct batch *b)
 
 /* Fills B with up to COUNT members of S from RANK on, as _read does. S may also be a list. */
 void batch_read(struct batch *b, struct structure *s, bool by_hash, uint32_t rank, uint32_t count);
+
+/* Gives the members of B their hashes. */
+void batch_hash(struct batch *b);
 
 /* Fills B with a copy of ENCODED, from which TAKE takes one member after the other. */
 void batch_decode(

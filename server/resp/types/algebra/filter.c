@@ -5,6 +5,10 @@
  */
 #include "server/resp/types/algebra/algebra.h"
 
+#include <sys/param.h>
+
+#include "slab/structure_skip.h"
+
 static algebra_stage probe_next;
 
 /* Returns whether the candidate M stays, for which input a->at has SCORE, or NaN if it lacks M. */
@@ -34,6 +38,16 @@ take_scores(struct algebra *a)
 	return algebra_go(a, probe_next);
 }
 
+static double
+score_of(struct structure *s, const struct structure_probe *p)
+{
+	if (p->verdict == STRUCTURE_UNKNOWN)
+		return source_probe(s, p->member);
+	if (p->verdict == STRUCTURE_MISSING)
+		return (double)NAN;
+	return s->type == STORE_ZSET ? zset_score_of(p->value) : 1;
+}
+
 static void
 probe_body(struct structure *s, void *context)
 {
@@ -43,9 +57,22 @@ probe_body(struct structure *s, void *context)
 
 	if (!algebra_is_unchanged(a, members_count(s)))
 		return;
-	for (struct batch_member *m = b->next; m != b->end; m++)
-		if (judge(a, &m->scored, source_probe(s, m->scored.member)))
-			*kept++ = *m;
+	if (structure_has_nodes(s))
+		batch_hash(b);
+	for (struct batch_member *m = b->next; m != b->end;) {
+		const unsigned n = MIN((unsigned)(b->end - m), STRUCTURE_AHEAD_MAX);
+		struct structure_probe probes[STRUCTURE_AHEAD_MAX];
+
+		for (unsigned i = 0; i < n; i++)
+			probes[i] = (struct structure_probe){.member = m[i].scored.member,
+			    .hash = m[i].hash,
+			    .verdict = STRUCTURE_UNKNOWN};
+		if (structure_has_nodes(s))
+			structure_probe(s, probes, n);
+		for (unsigned i = 0; i < n; i++, m++)
+			if (judge(a, &m->scored, score_of(s, &probes[i])))
+				*kept++ = *m;
+	}
 	b->end = kept;
 	a->stage = probe_next;
 }
