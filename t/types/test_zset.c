@@ -436,7 +436,18 @@ Test(zset, a_stored_result_of_any_size_can_be_searched)
 	talk_free(t);
 }
 
-Test(zset, only_a_command_on_small_keys_runs_at_once)
+static bool
+runs_at_once(struct speaker *s, const char *command, unsigned reply)
+{
+	bool has_replied;
+
+	talk_ask(s, "%s", command);
+	has_replied = conn_want(s->c) & CONN_WANT_OUTPUT;
+	hear_number(s, reply);
+	return has_replied;
+}
+
+Test(zset, only_a_command_that_reads_small_keys_runs_at_once)
 {
 	struct talk *t = talk_new(0);
 	struct speaker *s = talk_client(t, 0);
@@ -453,6 +464,15 @@ Test(zset, only_a_command_on_small_keys_runs_at_once)
 	talk_turn(t);
 	cr_assert_eq(s->received.len, 0);
 	hear_number(s, MEMBERS);
+
+	/* A large key may be searched. */
+	SAY(s, "ZADD large 1 a", ":1\r\n");
+	SAY(s, "ZADD small 1 a 2 b", ":2\r\n");
+	cr_assert(runs_at_once(s, "ZINTERCARD 2 large small", 1));
+	cr_assert(runs_at_once(s, "ZDIFFSTORE to 2 small large", 1));
+	cr_assert_not(runs_at_once(s, "ZDIFFSTORE to 2 large small", MEMBERS));
+	cr_assert_not(runs_at_once(s, "ZINTERSTORE other 2 large large", MEMBERS + 1));
+	cr_assert_not(runs_at_once(s, "ZUNIONSTORE union 2 small large", MEMBERS + 2));
 	talk_free(t);
 }
 

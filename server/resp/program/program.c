@@ -1,4 +1,6 @@
 /* server/resp/program/program.c: see ../program.h. */
+#include <sys/param.h>
+
 #include "auth/selector.h"
 #include "proto/resp/number.h"
 #include "server/command/authorize.h"
@@ -41,21 +43,54 @@ short_limit(const struct resp_call *call)
 	return call->row->group == RESP_GROUP_HYPERLOGLOG ? (size_t)64 << 10 : (size_t)2 << 10;
 }
 
+/* Whether key I of CALL, a tree with nodes, is only searched for the members of a small key. An
+ * intersection reads the key with the fewest members. */
+static bool
+is_only_searched(const struct resp_call *call, uint32_t i, const struct target *t)
+{
+	const struct algebra_command *command = algebra_command_of(call->cmd->op);
+	const uint32_t first = command != NULL && command->output == ALGEBRA_STORE;
+	struct structure s;
+	bool is_long;
+
+	if (command == NULL || i < first)
+		return false;
+	if (command->operation != ALGEBRA_INTER)
+		return command->operation == ALGEBRA_DIFF && i > first;
+	structure_init(&s, t->store, &t->key, t->tail, STORE_STRING);
+	if ((is_long = structure_open(&s, 0) == STRUCTURE_OK)) {
+		is_long = members_count(&s) > STRUCTURE_PACKED_ENTRIES;
+		structure_cancel(&s);
+	}
+	structure_fini(&s);
+	return is_long;
+}
+
 /* A tree with nodes shows no size. */
 bool
 program_is_short(const struct resp_call *call)
 {
 	const size_t limit = short_limit(call);
 	struct store_view view;
-	size_t bytes = 0;
+	const uint32_t count = resp_key_count(call);
+	size_t bytes = 0, searched = 0;
 	struct target t;
 
-	for (uint32_t i = 0; i < resp_key_count(call) && bytes < limit; i++) {
+	for (uint32_t i = 0; i < count && bytes < limit; i++) {
 		target_of(&t, call, i);
-		if (item_peek(&t, 0, &view))
-			bytes += view.size > 0 ? view.size : limit;
+		if (!item_peek(&t, 0, &view))
+			continue;
+		if (view.size > 0)
+			bytes += view.size;
+		else if (is_only_searched(call, i, &t))
+			searched++;
+		else
+			return false;
 	}
-	return bytes < limit;
+	/* At least one input is small. */
+	if (searched > 0 && searched + ((call->row->flags & CMD_WRITE) != 0) == count)
+		return false;
+	return bytes * MAX(searched, 1) < limit;
 }
 
 /* Stands for the frame of a program that runs at once. */
