@@ -86,7 +86,7 @@ EXTRA_DIST += \
 	bench/cost.py \
 	bench/density \
 	bench/failover \
-	bench/commands bench/command_workloads.py bench/tbl/commands.txt \
+	bench/commands bench/command_workloads.py bench/tbl/commands.txt bench/tbl/unequal.txt \
 	bench/flash bench/flash_nodes.py \
 	bench/growth \
 	bench/tracking \

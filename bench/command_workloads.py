@@ -1,5 +1,6 @@
-"""bench/command_workloads.py: reads tbl/commands.txt, and makes the keys and requests of bench/commands."""
+"""bench/command_workloads.py: reads tbl/commands.txt and tbl/unequal.txt, and makes the keys and requests of bench/commands."""
 
+import functools
 import hashlib
 import random
 import re
@@ -13,6 +14,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "t" / "lib"))
 from resp import Error, Resp, encode  # noqa: E402
 
 TABLE = Path(__file__).resolve().parent / "tbl" / "commands.txt"
+UNEQUAL = TABLE.with_name("unequal.txt")
 CONTAINERS = {"memory", "object", "xgroup", "xinfo"}
 
 READ = "for _, key in ipairs(%s) do redis.call('GET', key) end return 1"
@@ -26,12 +28,22 @@ Command = list[Any]
 class Size:
     name: str
     elements: int  # of a structure
+    second: int  # elements of a key whose name ends in 2
     repeats: int  # of a word with #
-    value: bytes
+    width: float  # bytes of a string for each element
     depth: int  # of the pipeline
+    connections: int
 
 
-SIZES = [Size("small", 10, 2, random.Random(1).randbytes(32), 16), Size("large", 1000, 100, random.Random(1).randbytes(125000), 4)]
+@dataclass(frozen=True)
+class Cell:
+    command: str
+    title: str
+    line: str
+    size: Size
+
+
+SIZES = [Size("small", 10, 10, 2, 3.2, 16, 20), Size("large", 1000, 1000, 100, 125, 4, 20)]
 
 
 def read_table() -> tuple[dict[str, str], set[str]]:
@@ -46,6 +58,22 @@ def read_table() -> tuple[dict[str, str], set[str]]:
     return workloads, skipped
 
 
+def equal_cells(workloads: dict[str, str]) -> list[Cell]:
+    return [Cell(name, f"{name.replace('|', ' ')}, {size.name}", line, size) for name, line in workloads.items() for size in SIZES]
+
+
+def unequal_cells() -> list[Cell]:
+    """They have few connections, because large keys take long to fill."""
+    cells, sizes = [], []
+    for line in UNEQUAL.read_text().splitlines():
+        words = line.split()
+        if line.startswith("sizes "):
+            sizes = [Size(word, int(word.split("+")[0]), int(word.split("+")[-1]), 100, 125, 4, 4) for word in words[1:]]
+        elif words and not line.startswith("#"):
+            cells += [Cell(words[0].lower(), f"{line.partition(' ; ')[0]}, {size.name}", line, size) for size in sizes]
+    return cells
+
+
 def data_commands(client: Resp) -> set[str]:
     """The rows of the server's command table that read or write keys, or run a script."""
     commands = client.call("COMMAND")
@@ -54,18 +82,23 @@ def data_commands(client: Resp) -> set[str]:
     return {name for name in names if not name.startswith(("script|", "function|"))}
 
 
+def string(size: Size, elements: int) -> bytes:
+    return random.Random(1).randbytes(round(elements * size.width))
+
+
 def fill(name: str, key: str, size: Size) -> list[Command]:
-    """The commands that make the key @NAME. One whose name ends in 2 shares half of its members with the first."""
-    first = size.elements // 2 if name.endswith("2") else 0
-    numbers = range(first, first + size.elements)
+    """The commands that make the key @NAME. One whose name ends in 2 has half of the smaller key's members in common with the first."""
+    first, count = (size.elements - min(size.elements, size.second) // 2, size.second) if name.endswith("2") else (0, size.elements)
+    numbers = range(first, first + count)
+    ids = [10**6 + number * 2654435761 % (9 * 10**6) for number in numbers]
 
     def each(pattern: str) -> list[str]:
         return [word for number in numbers for word in pattern.replace("#", str(number)).split(",")]
 
     makers: dict[str, Callable[[], list[Command]]] = {
         "new": list,
-        "string": lambda: [["SET", key, size.value]],
-        "zeros": lambda: [["SET", key, bytes(len(size.value))]],
+        "string": lambda: [["SET", key, string(size, count)]],
+        "zeros": lambda: [["SET", key, bytes(len(string(size, count)))]],
         "number": lambda: [["SET", key, size.elements**4]],
         "text": lambda: [["SET", key, "".join(each("#"))[:300]]],
         "many": lambda: [["SET", f"{key}{number}", "v"] for number in range(size.repeats)],
@@ -73,6 +106,9 @@ def fill(name: str, key: str, size: Size) -> list[Command]:
         "hash": lambda: [["HSET", key, *each("m#,#")]],
         "expiring": lambda: [["HSETEX", key, "EX", 9999, "FIELDS", size.elements, *each("m#,#")]],
         "set": lambda: [["SADD", key, *each("m#")]],
+        "ids": lambda: [["SADD", key, *ids]],
+        "numbers": lambda: [["RPUSH", key, *ids]],
+        "zids": lambda: [["ZADD", key, *(word for pair in zip(numbers, ids) for word in pair)]],
         "list": lambda: [["RPUSH", key, *each("m#")]],
         "zset": lambda: [["ZADD", key, *each("#,m#")]],
         "words": lambda: [["ZADD", key, *each("0,m#")]],
@@ -81,6 +117,17 @@ def fill(name: str, key: str, size: Size) -> list[Command]:
                            ["XREADGROUP", "GROUP", "g", "c", "STREAMS", key, ">"]],
     }  # fmt: skip
     return makers[name.removesuffix("2")]()
+
+
+@functools.lru_cache(maxsize=64)
+def encoded_fill(name: str, size: Size) -> tuple[bytes, int]:
+    """The requests that make the key @NAME of client 0, and their number."""
+    commands = fill(name, prefix_of(0) + name, size)
+    return b"".join(encode(*command) for command in commands), len(commands)
+
+
+def prefix_of(client: int) -> str:
+    return f"client{client:02}:"
 
 
 def expand(text: str, prefix: str, size: Size, values: dict[str, Any]) -> Iterator[Any]:
@@ -108,14 +155,19 @@ def connect(port: int, count: int) -> list[Resp]:
 
 def prepare(clients: list[Resp], line: str, size: Size) -> list[bytes]:
     """Empties the server, fills each client's keys, and checks that LINE can be repeated. Returns each client's request."""
-    values = {"$value": size.value, "$script": SCRIPT, "$sha": hashlib.sha1(SCRIPT.encode()).hexdigest(),
+    values = {"$value": string(size, size.elements), "$script": SCRIPT, "$sha": hashlib.sha1(SCRIPT.encode()).hexdigest(),
               "$undeclared": hashlib.sha1(UNDECLARED.encode()).hexdigest()}  # fmt: skip
-    values["$dump"] = execute(clients[0], [*fill("hash", "dumped", size), ["DUMP", "dumped"], ["FLUSHALL", "SYNC"]])[-2]
+    if "$dump" in line:
+        values["$dump"] = execute(clients[0], [*fill("hash", "dumped", size), ["DUMP", "dumped"]])[-1]
+    execute(clients[0], [["FLUSHALL", "SYNC"]])
     requests = []
     for number, client in enumerate(clients):
-        prefix = f"client{number}:"
+        prefix = prefix_of(number)
         for name in sorted(set(re.findall(r"@([a-z]+2?)", line))):
-            execute(client, fill(name, prefix + name, size))
+            data, count = encoded_fill(name, size)
+            client.socket.sendall(data.replace(prefix_of(0).encode(), prefix.encode()))
+            if errors := [reply for _ in range(count) if isinstance(reply := client.read(), Error)]:
+                sys.exit(f"cannot fill @{name}: {errors[0]}")
         commands = [list(expand(text, prefix, size, values)) for text in line.split(" ; ")]
         if number == 0:
             execute(client, commands * 3)

@@ -8,4 +8,7 @@ SOURCE = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(SOURCE / "t" / "lib"))
 import testlib
 
-subprocess.run([sys.executable, SOURCE / "bench/commands", "--build", Path(testlib.ringcached_path()).parent, "--check"], check=True)
+BUILD = Path(testlib.ringcached_path()).parent
+
+for inputs in ("equal", "unequal"):
+    subprocess.run([sys.executable, SOURCE / "bench/commands", "--build", BUILD, "--inputs", inputs, "--check"], check=True)
