@@ -30,7 +30,7 @@ static bool
 put(uint32_t thread, size_t size)
 {
 	const struct stamp stamp = {thread, sent[thread]};
-	char value[1024];
+	char value[1024] = {0};
 	const struct logfile_record r = {
 	    .kind = LOGFILE_PUT, .value = slice_of(value, size - LOGFILE_RECORD_HEAD)};
 
