@@ -504,6 +504,69 @@ count_journal_load(struct run *r)
 	dump("load", r->writes);
 }
 
+/* ---------------------------------------------------------------- one client of a single node */
+
+/* Counts the requests of the first client, which have so many KEYS or members. */
+static void
+count_request(struct run *r, const char *workload, unsigned keys)
+{
+	CALLGRIND_ZERO_STATS;
+	await_replies(r, r->clients);
+	dump(workload, keys);
+}
+
+/* Adds COUNT scattered numbers to KEY, each TIMES in a row. They begin with number FIRST of a series. */
+static void
+add_numbers(
+    struct run *r, const char *command, char key, unsigned first, unsigned count, unsigned times)
+{
+	struct client *c = r->clients;
+
+	add(&c->requests.bytes, "*%u\r\n$%zu\r\n%s\r\n$1\r\n%c\r\n", 2 + count * times,
+	    strlen(command), command, key);
+	for (unsigned i = 0; i < count * times; i++)
+		add(&c->requests.bytes, "$7\r\n%u\r\n",
+		    1000000 + (first + i / times) * 7919 % 1000000);
+	add(&c->expected, ":%u\r\n", count);
+}
+
+static void
+count_command(
+    struct run *r, const char *workload, unsigned members, const char *request, const char *reply)
+{
+	add(&r->clients->requests.bytes, "%s\r\n", request);
+	add(&r->clients->expected, "%s\r\n", reply);
+	count_request(r, workload, members);
+}
+
+static void
+count_unequal_inputs(struct run *r)
+{
+	add_numbers(r, "SADD", 'a', 0, 10, 1);
+	add_numbers(r, "SADD", 'b', 0, 600, 1);
+	add_numbers(r, "SADD", 'c', 5, 6000, 1);
+	add_numbers(r, "RPUSH", 'l', 0, 1000, 1);
+	await_replies(r, r->clients);
+	count_command(r, "inter-600-6000", 600, "SINTERCARD 2 b c", ":595");
+	count_command(r, "inter-10-6000", 10, "SINTERCARD 2 a c", ":5");
+	count_command(r, "sort-limit", 1000, "SORT l LIMIT 0 1", "*1\r\n$7\r\n1000000");
+	add_numbers(r, "HSET", 'h', 0, 5000, 2);
+	count_request(r, "hset-5000", 5000);
+}
+
+static void
+count_meta_gets(struct run *r)
+{
+	struct client *c = r->clients;
+
+	load(r, &workloads[0], KEYS);
+	for (unsigned i = 0; i < KEYS; i++) {
+		add(&c->requests.bytes, "mg %s v\r\n", r->keys[i]);
+		add(&c->expected, "VA 32\r\n%32s\r\n", r->keys[i]);
+	}
+	count_request(r, "mg-pipelined", KEYS);
+}
+
 static bool
 has_workload(const struct run *r, const struct workload *w)
 {
@@ -562,5 +625,7 @@ main(int argc, char **argv)
 	}
 	if (journaled)
 		count_journal_load(&run);
+	else if (strcmp(argv[1], "single") == 0)
+		(run.resp ? count_unequal_inputs : count_meta_gets)(&run);
 	return 0;
 }
