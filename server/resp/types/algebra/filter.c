@@ -39,13 +39,15 @@ take_scores(struct algebra *a)
 }
 
 static double
-score_of(struct structure *s, const struct structure_probe *p)
+score_of(const struct algebra *a, struct structure *s, const struct structure_probe *p)
 {
 	if (p->verdict == STRUCTURE_UNKNOWN)
 		return source_probe(s, p->member);
 	if (p->verdict == STRUCTURE_MISSING)
 		return (double)NAN;
-	return s->type == STORE_ZSET ? zset_score_of(p->value) : 1;
+	return s->type == STORE_ZSET && a->command->output != ALGEBRA_COUNT
+	    ? zset_score_of(p->value)
+	    : 1;
 }
 
 static void
@@ -70,7 +72,7 @@ probe_body(struct structure *s, void *context)
 		if (structure_has_nodes(s))
 			structure_probe(s, probes, n);
 		for (unsigned i = 0; i < n; i++, m++)
-			if (judge(a, &m->scored, score_of(s, &probes[i])))
+			if (judge(a, &m->scored, score_of(a, s, &probes[i])))
 				*kept++ = *m;
 	}
 	b->end = kept;

@@ -294,7 +294,7 @@ is_beyond_limit(struct sort *s, uint64_t order)
 {
 	const uint32_t wanted = s->skip + s->left;
 
-	if (wanted == 0 || wanted > s->length / LIMIT_PART)
+	if (wanted == 0 || wanted > s->length / LIMIT_PART || s->options.by.kind == SORT_NOTHING)
 		return false;
 	if (heap_count(&s->lowest) < wanted)
 		heap_push(&s->lowest, ~order, 0);
