@@ -9,6 +9,7 @@ nobase_dist_doc_DATA = \
 	doc/client-failover.md \
 	doc/cluster.md \
 	doc/configuration.md \
+	doc/cores.svg \
 	doc/cpu-time.svg \
 	doc/dashboard.png \
 	doc/durable.md \

@@ -276,6 +276,9 @@ replay(unsigned count, struct costs given)
 		ASSERT(c->next == c->trace->count);
 		time += (c->now - c->began) / count;
 	}
+	/* The cores count at slightly different times, which must not beat a line or a lock. */
+	for (const struct state *s = states; s <= states + recording.place_count; s++)
+		time = fmax(time, fmax(s->held, s->transfers * costs.transfer));
 	print_transfers(count);
 	print_locks();
 	printf("\"ns\": %.0f", time);
