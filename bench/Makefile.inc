@@ -65,7 +65,7 @@ bench_cores_simulated_SOURCES = \
 	bench/cores/prefetch.h \
 	bench/cores/record.c \
 	bench/cores/replay.c \
-	bench/cores/simulated.c
+	t/bench/simulated.c
 bench_cores_simulated_LDADD = bench/cores/librig.a $(LIBS_SERVER)
 bench_cores_simulated_LDFLAGS = -pthread -Wl,--wrap=memcpy,--wrap=memmove
 bench/cores/simulated$(EXEEXT) $(bench_cores_simulated_OBJECTS): private RC_SAN_CFLAGS =

@@ -1,6 +1,7 @@
 /* bench/cores/model.h: records the memory accesses of threads, and replays them on simulated cores.
  *
  * record.c stands in for the runtime of the thread sanitizer. Only one thread runs at a time.
+ * t/bench/simulated.c plays the threads.
  */
 #ifndef BENCH_CORES_MODEL_H
 #define BENCH_CORES_MODEL_H

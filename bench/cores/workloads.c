@@ -39,7 +39,7 @@ const struct workload workloads[] = {
 	.value_min = 1100},
     {"script", ROOMY " --scripts", RESP_EVALSHA, FEW, .scripts = 1},
     {"scripts", ROOMY " --scripts", RESP_EVALSHA, FEW, .scripts = SCRIPTS_MAX},
-    {NULL},
+    {0},
 };
 
 static void

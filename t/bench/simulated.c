@@ -1,4 +1,4 @@
-/* bench/cores/simulated.c: records a workload and replays it on simulated cores, for bench/sharing.
+/* t/bench/simulated.c: records a workload and replays it on simulated cores, for bench/sharing.
  *
  *	simulated TRANSFER_NS SCALE WORKLOAD [SERVER OPTION...]
  *
