@@ -235,7 +235,7 @@ window_turn(struct store *st) REQUIRES(st->mover.lock)
 
 	ASSERT(lock_is_held(&st->mover.lock));
 	mark_turn(st, bytes);
-	if (requests - st->mover.window_requests < load_relaxed(&st->items) &&
+	if (requests - st->mover.window_requests < items_roughly(st) &&
 	    (bytes - st->mover.window_bytes) * 2 <
 		((uint64_t)load_relaxed(&st->pages_limit) << st->page_shift))
 		return;

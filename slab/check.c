@@ -240,7 +240,7 @@ store_check(struct store *st)
 	}
 	ASSERT(held == st->pages_held && free_pages == st->free_pages);
 	ASSERT(held + free_pages == st->pages_made);
-	ASSERT(check_index(st) == items && items == st->items);
+	ASSERT(check_index(st) == items && items == items_exactly(st));
 	for (unsigned slot = 0; slot < st->nslots; slot++)
 		check_slot(st, slot);
 	sampled_check(st);

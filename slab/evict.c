@@ -255,7 +255,7 @@ is_young(const struct store *st, const struct item *it)
 	const uint64_t stride = (load_relaxed(&st->version_stride) >> 32) + 1;
 
 	return (load_relaxed(&st->seqno) - item_seqno(it)) / stride <=
-	    load_relaxed(&st->items) / YOUNG_PART;
+	    items_roughly(st) / YOUNG_PART;
 }
 
 /* The pages to which shields refer. They must not let a flood of trees take over other pools. */

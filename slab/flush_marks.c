@@ -251,7 +251,7 @@ is_small(const struct store *st, unsigned database)
 {
 	const int64_t keys = (int64_t)thread_keyspace(st, database).keys;
 
-	return keys * SMALL_PART < (int64_t)(load_relaxed(&st->items) - thread_copies(st));
+	return keys * SMALL_PART < (int64_t)(items_exactly(st) - thread_copies(st));
 }
 
 static void

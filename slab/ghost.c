@@ -234,7 +234,7 @@ ghost_fini(struct store *st)
 static uint64_t
 entries_wanted(const struct store *st, unsigned slot)
 {
-	const uint64_t items = load_relaxed(&st->items), stubs = store_flash_stats(st).items;
+	const uint64_t items = items_roughly(st), stubs = store_flash_stats(st).items;
 	const uint64_t share = (items > stubs ? items - stubs : 0) / load_relaxed(&st->npools);
 	const struct quota_slot *s = &st->slots[slot];
 	uint64_t chunks = 0;

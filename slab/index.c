@@ -21,6 +21,7 @@
  */
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "slab/class.h"
 #include "slab/hot.h"
@@ -28,9 +29,11 @@
 #include "slab/presence.h"
 
 #define STRIPES_PER_THREAD 64u
-#define CHAIN_MAX          64 /* buckets; a reader that passes more follows stale links */
-#define SPLITS             4  /* buckets that one write splits */
-#define SPLIT_LATE         2  /* so many times too full, and the index grows at once */
+#define CHAIN_MAX          64   /* buckets; a reader that passes more follows stale links */
+#define SPLITS             4    /* buckets that one write splits */
+#define SPLIT_LATE         2    /* so many times too full, and the index grows at once */
+#define SLACK_PART         128u /* all threads together keep back at most this part of the count, */
+#define SLACK_MOST         63u  /* and each at most so many items */
 #define PREFAULT           ((size_t)1 << 20) /* bytes prefaulted */
 #define PREFAULT_THRIFTY   ((size_t)64 << 10)
 
@@ -237,14 +240,42 @@ chain_close(struct store *st, struct bucket *first)
 
 _Thread_local bool thread_grows_index;
 
+/* Adds the calling thread's last changes to the store's count, which all writers share. */
+static __attribute__((noinline)) void
+items_publish(struct store *st, struct thread_counters *mine)
+{
+	const uint64_t change = mine->items;
+	int64_t items;
+
+	store_relaxed(&mine->items, UINT64_C(0));
+	items = (int64_t)(add_relaxed(&st->items, change) + change);
+	mine->items_slack = 0;
+	if (items > 0)
+		mine->items_slack =
+		    MIN((uint64_t)items / SLACK_PART / st->options.threads, SLACK_MOST);
+	if (items > (int64_t)index_room(st))
+		thread_grows_index = true;
+}
+
+/* CHANGE is 1 or -1. A thread that evicts as many items as it adds writes nothing shared. */
+static inline void
+items_count(struct store *st, int change)
+{
+	struct thread_counters *mine = thread_counters_unchecked(st);
+	const uint64_t own = mine->items + (uint64_t)(int64_t)change;
+
+	store_relaxed(&mine->items, own);
+	if (unlikely((int64_t)own * change > (int64_t)mine->items_slack))
+		items_publish(st, mine);
+}
+
 bool
 index_insert(struct store *st, uint64_t hash, uint32_t ref)
 {
 	ASSERT(load_relaxed(&stripe_of(st, hash)->sequence) & 1);
 	if (!chain_insert(st, bucket_of(st, hash), hash_tag(hash), ref))
 		return false;
-	if (unlikely(add_relaxed(&st->items, 1) >= index_room(st)))
-		thread_grows_index = true;
+	items_count(st, 1);
 	return true;
 }
 
@@ -257,7 +288,7 @@ index_remove(struct store *st, uint64_t hash, struct slot slot)
 	bucket_set(slot.bucket, slot.n, 0, 0);
 	if (first->next != 0)
 		chain_close(st, first);
-	(void)sub_relaxed(&st->items, 1);
+	items_count(st, -1);
 }
 
 /* ---------------------------------------------------------------- growing */
@@ -342,7 +373,7 @@ index_split(struct store *st) REQUIRES(st->grow_lock)
 static bool
 split_due(struct store *st) REQUIRES(st->grow_lock)
 {
-	uint64_t items = load_relaxed(&st->items), room = index_room(st);
+	uint64_t items = items_roughly(st), room = index_room(st);
 	size_t used = table_bytes(st);
 
 	if (items <= room)
@@ -361,7 +392,7 @@ index_split_some(struct store *st)
 	for (int i = 0; i < SPLITS && split_due(st); i++)
 		if (!index_split(st))
 			break;
-	thread_grows_index = load_relaxed(&st->items) > index_room(st);
+	thread_grows_index = items_roughly(st) > index_room(st);
 	lock_release(&st->grow_lock);
 }
 
@@ -372,7 +403,7 @@ store_expect(struct store *st, uint64_t items)
 	const uint64_t buckets =
 	    (items < most ? items : most) / INDEX_LOAD / PRESENCE_GROUP * PRESENCE_GROUP;
 
-	ASSERT(load_relaxed(&st->items) == 0);
+	ASSERT(items_exactly(st) == 0);
 	if (buckets > st->nbuckets && buckets <= 1u << 31 && table_grow(st, buckets))
 		st->nbuckets = (uint32_t)buckets;
 }

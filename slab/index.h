@@ -274,7 +274,7 @@ index_room(const struct store *st)
 static inline void
 index_grow(struct store *st)
 {
-	if (unlikely(load_relaxed(&st->items) > index_room(st)))
+	if (unlikely(items_roughly(st) > index_room(st)))
 		index_split_some(st);
 }
 

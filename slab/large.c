@@ -23,10 +23,13 @@ store_limit(const struct store *st)
 bool
 store_may_hold(const struct store *st, const struct store_pending *pending, size_t n, uint64_t most)
 {
-	uint64_t all = load_relaxed(&st->held);
+	uint64_t all;
 
 	ASSERT(pending->ref != 0 && n <= pending->size - pending->written);
-	return all == pending->held || all + n <= most || !item_is_large(item_at(st, pending->ref));
+	if (!item_is_large(item_at(st, pending->ref)))
+		return true;
+	all = load_relaxed(&st->held);
+	return all == pending->held || all + n <= most;
 }
 
 bool
@@ -57,9 +60,12 @@ hold(struct store *st, struct store_pending *pending, uint32_t ref)
 void
 pieces_unhold(struct store *st, struct store_pending *pending)
 {
-	ASSERT(load_relaxed(&st->held) >= pending->held);
-	if (pending->held != 0)
-		(void)sub_relaxed(&st->held, pending->held);
+	uint64_t before;
+
+	if (pending->held == 0)
+		return;
+	before = sub_relaxed(&st->held, pending->held);
+	ASSERT(before >= pending->held);
 	pending->held = 0;
 }
 

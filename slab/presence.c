@@ -97,7 +97,7 @@ presence_note_absence(struct store *st, uint32_t number, unsigned db)
 	if (db != 0 || bucket_match(b, 0) != SLOTS_ALL || has_mark(st, number, 0))
 		return;
 	ASSERT(b->next == 0);
-	if (load_relaxed(&st->items) < load_relaxed(&st->nbuckets))
+	if (items_roughly(st) < load_relaxed(&st->nbuckets))
 		flip(st, number, LACKS_0);
 }
 

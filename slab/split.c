@@ -228,7 +228,7 @@ split_victim_awaits_read(const struct store *st, const struct slab_class *c)
 		return false;
 	it = item_at(st, c->small.tail);
 	return load_relaxed(&it->heat) == 0 &&
-	    item_seqno(it) + load_relaxed(&st->items) / 2 * stride > load_relaxed(&st->seqno);
+	    item_seqno(it) + items_roughly(st) / 2 * stride > load_relaxed(&st->seqno);
 }
 
 /* Whether older ghosts of the small queue are hit clearly more often than younger ones. Popularity

@@ -212,13 +212,15 @@ struct store {
 	uint32_t moment_count; /* atomic: of MOMENTS */
 	char hash_secret[HASH_SECRET_SIZE] __attribute__((aligned(CACHE_LINE)));
 
-	/* Each writer writes these. */
+	/* All atomic. Each write changes SEQNO, so any field beside it would cost another transfer. */
 	uint64_t seqno __attribute__((aligned(CACHE_LINE))); /* the sequence number given last */
-	uint64_t version_stride;       /* atomic; see seqno.c. 0 = this store gives all numbers */
-	uint64_t version_stride_until; /* atomic; see seqno.c */
-	uint64_t version_late;         /* atomic; see seqno.c. 0 = none */
-	uint64_t items;
-	uint64_t held; /* bytes in pieces of unfinished values */
+	uint64_t items __attribute__((aligned(CACHE_LINE))); /* see items_roughly */
+	uint64_t held __attribute__((aligned(CACHE_LINE)));  /* bytes in unfinished large values */
+
+	/* Each writer reads these; see seqno.c. All atomic. */
+	uint64_t version_stride __attribute__((aligned(CACHE_LINE))); /* 0 = all numbers */
+	uint64_t version_stride_until;
+	uint64_t version_late; /* 0 = none */
 
 	/* Set when the store is made. */
 	struct store_options options __attribute__((aligned(CACHE_LINE)));
@@ -358,6 +360,15 @@ static inline uint32_t
 classes_made(const struct store *st)
 {
 	return slots_made(st) * st->nclasses;
+}
+
+/* The number of items, without the last few changes of each thread. items_exactly has those too. */
+static inline uint64_t
+items_roughly(const struct store *st)
+{
+	const uint64_t items = load_relaxed(&st->items);
+
+	return (int64_t)items < 0 ? 0 : items;
 }
 
 /* Whether the memory limit is so small that 2 MiB for each table would be a good part of it. */

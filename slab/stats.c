@@ -93,7 +93,7 @@ store_stats(struct store *st, struct store_stats *s)
 	s->page_size = st->page_size;
 	for (uint32_t id = 1; id <= classes_made(st); id++)
 		stats_add_class(st, s, &st->classes[id]);
-	s->items = load_relaxed(&st->items);
+	s->items = items_exactly(st);
 	s->memory_taken = (uint64_t)page_pool_taken(st) << st->page_shift;
 	stats_add_moves(st, s);
 	s->copies = thread_copies(st);

@@ -120,6 +120,15 @@ sum_of(const struct store *st, size_t offset)
 }
 
 uint64_t
+items_exactly(const struct store *st)
+{
+	const uint64_t items =
+	    load_relaxed(&st->items) + sum_of(st, offsetof(struct thread_counters, items));
+
+	return (int64_t)items < 0 ? 0 : items;
+}
+
+uint64_t
 thread_hits(const struct store *st, uint32_t slab_class)
 {
 	return thread_look_hits(st, slab_class) +

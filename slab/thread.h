@@ -29,6 +29,7 @@ struct thread_counters {
 	struct store_keyspace
 	    keyspace[KEY_LOW_DATABASES]; /* modulo 2^64; only the sums make sense */
 	uint64_t copies, copy_bytes;     /* the same: items with STORE_COPY */
+	uint64_t items, items_slack;     /* what the store's ITEMS lacks, and its bound */
 	uint32_t failed;                 /* torn reads in a row */
 
 	/* The last HEATED_MAX items whose hit counter this thread raised, and how many there were
@@ -136,6 +137,9 @@ thread_count_growth(const struct store *st, uint32_t slab_class, bool is_copy, u
 
 /* No thread has a number above this. */
 unsigned thread_count(void);
+
+/* The number of items. It is exact while no thread writes. */
+uint64_t items_exactly(const struct store *st);
 
 /* Sums over all threads. */
 uint64_t thread_hits(const struct store *st, uint32_t slab_class); /* with accesses */

@@ -56,7 +56,7 @@ finish(struct store *st)
 		    &c->plain_chunks, __atomic_exchange_n(&c->passed_chunks, 0, __ATOMIC_RELAXED));
 	}
 	store_relaxed(&compressor_of(st)->scan_at,
-	    load_relaxed(&st->now) + 1 + (uint32_t)(load_relaxed(&st->items) / ITEMS_PER_SECOND));
+	    load_relaxed(&st->now) + 1 + (uint32_t)(items_roughly(st) / ITEMS_PER_SECOND));
 }
 
 static bool

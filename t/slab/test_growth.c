@@ -3,6 +3,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "slab/thread.h"
 #include "t/slab/structures.h"
 
 TestSuite(growth, .init = set_up, .fini = tear_down);
@@ -74,7 +75,7 @@ Test(growth, vacant_pages_go_before_fresh_ones)
 		pass_a_second();
 	}
 	cr_expect_leq(st->pages_made, 16, "%u pages", st->pages_made);
-	cr_expect_eq(st->items, keys);
+	cr_expect_eq(items_exactly(st), keys);
 }
 
 /* The pieces of a value that is being sent cannot move. */
@@ -107,7 +108,7 @@ Test(growth, freeing_a_spare_page_evicts_nothing)
 		(void)push(VALUES + k, STORE_LIST, 1000);
 	pass_a_second();
 	cr_expect_gt(st->moves.busy, 0);
-	cr_expect_eq(st->items, VALUES / 2 + LISTS);
+	cr_expect_eq(items_exactly(st), VALUES / 2 + LISTS);
 	for (uint32_t i = 0; i < VALUES / 2; i++)
 		store_unpin(st, pins[i]);
 }
@@ -164,7 +165,7 @@ Test(growth, keys_that_grow_in_turns_leave_no_pages_behind)
 		}
 	}
 	cr_expect_leq(st->pages_made, 15 + 5, "%u pages for 15 of data", st->pages_made);
-	cr_expect_eq(st->items, 4000);
+	cr_expect_eq(items_exactly(st), 4000);
 	store_waker_set(st, NULL, NULL);
 }
 

@@ -5,6 +5,7 @@
 
 #include "slab/donor.h"
 #include "slab/move.h"
+#include "slab/thread.h"
 #include "t/lib/rounds.h"
 #include "t/slab/pools.h"
 
@@ -244,11 +245,11 @@ put_list(char letter, uint32_t n)
 static void
 overflow_new_pool(void)
 {
-	const uint64_t items = st->items;
+	const uint64_t items = items_exactly(st);
 
 	install("s,prefix=s,max=20%,eviction=noeviction");
 	settle();
-	assert_int_equal(st->items, items);
+	assert_int_equal(items_exactly(st), items);
 	for (uint32_t i = 0; i < 8; i++) {
 		assert_int_equal(fill('x', i * 1000, 1000, 1000), 1000);
 		settle();
@@ -282,7 +283,7 @@ removal_in_a_full_store_loses_nothing(void **state UNUSED)
 		(void)put('s', n, 100 + below(100u << below(4)));
 	(void)fill('x', 0, 2000, 3000);
 	settle();
-	items = st->items;
+	items = items_exactly(st);
 	install("t,prefix=t");
 	settle();
 	assert_int_equal(stats_of('x').items, items);
