@@ -1,5 +1,6 @@
 noinst_LIBRARIES += slab/libslab.a
 slab_libslab_a_SOURCES = \
+	slab/alloc.c slab/alloc.h \
 	slab/balance.c slab/balance.h \
 	slab/batch.c \
 	slab/budget.c slab/budget.h \
@@ -30,6 +31,7 @@ slab_libslab_a_SOURCES = \
 	slab/queue.c slab/queue.h \
 	slab/quota.h \
 	slab/read.c slab/read.h \
+	slab/reassign.c \
 	slab/ref.h \
 	slab/release.c slab/release.h \
 	slab/relink.c slab/relink.h \

@@ -7,7 +7,7 @@
  */
 #include "slab/large.h"
 #include "base/progress.h"
-#include "slab/evict.h"
+#include "slab/alloc.h"
 #include "slab/index.h"
 #include "slab/quota/slot.h"
 #include "slab/ref.h"

@@ -1,8 +1,8 @@
 /* slab/pending.c: items in the making. Only their maker sees them until they are linked (entry.c).
  */
 #include "slab/pending.h"
+#include "slab/alloc.h"
 #include "slab/compress/hooks.h"
-#include "slab/evict.h"
 #include "slab/item_limit.h"
 #include "slab/large.h"
 #include "slab/quota/slot.h"

@@ -6,10 +6,10 @@
  */
 #include <stdlib.h>
 
+#include "slab/alloc.h"
 #include "slab/compress/dictionary.h"
 #include "slab/compress/frame.h"
 #include "slab/compress/value.h"
-#include "slab/evict.h"
 #include "slab/expire.h"
 #include "slab/hot.h"
 #include "slab/large.h"

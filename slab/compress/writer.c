@@ -8,6 +8,7 @@
  * Plain items also borrow free memory that any other write may need: one to another pool, or of a
  * value that is never compressed. So all writers help with the scan when the last pages are going.
  */
+#include "slab/alloc.h"
 #include "slab/compress/policy.h"
 #include "slab/evict.h"
 #include "slab/index.h"

@@ -1,7 +1,7 @@
 /* slab/flash/move_in.c: loads the value of a stub, or gives the value a new place. */
 #include <stdlib.h>
 
-#include "slab/evict.h"
+#include "slab/alloc.h"
 #include "slab/flash/hooks.h"
 #include "slab/index.h"
 #include "slab/pending.h"

@@ -4,7 +4,7 @@
  */
 #include <endian.h>
 
-#include "slab/evict.h"
+#include "slab/alloc.h"
 #include "slab/flash/hooks.h"
 #include "slab/pending.h"
 #include "slab/quota/slot.h"

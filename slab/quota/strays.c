@@ -6,7 +6,7 @@
  * A slice holds MOVE, which keeps pages in their class and the mover away from the same items. It
  * releases MOVE to make room in a pool, and then looks at the chunk again.
  */
-#include "slab/evict.h"
+#include "slab/alloc.h"
 #include "slab/expire.h"
 #include "slab/index.h"
 #include "slab/queue.h"

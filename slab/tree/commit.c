@@ -3,9 +3,9 @@
  * A tree with nodes keeps its item. Any other structure does so while it fits its chunk, and otherwise moves to
  * the *spare item*, which is in the making until then.
  */
+#include "slab/alloc.h"
 #include "slab/compact.h"
 #include "slab/entry.h"
-#include "slab/evict.h"
 #include "slab/large.h"
 #include "slab/maintenance.h"
 #include "slab/observe.h"

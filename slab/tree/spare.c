@@ -5,7 +5,7 @@
  */
 #include "slab/tree/spare.h"
 
-#include "slab/evict.h"
+#include "slab/alloc.h"
 #include "slab/quota/slot.h"
 #include "slab/sharing.h"
 #include "slab/tree/state.h"
