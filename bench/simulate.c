@@ -67,6 +67,8 @@ get(struct simulation *s, const struct store_key *key)
 		if (!store_read_begin(s->store, key, STORE_READ_COUNT | STORE_READ_VALUE, &view))
 			return false;
 	} while (!store_read_end(s->store, &view));
+	if (view.pin != NULL)
+		store_unpin(s->store, view.pin);
 	return true;
 }
 
@@ -207,6 +209,7 @@ usage(void)
 		    "  -p HITS     promote_hits\n"
 		    "  -b POWER    balance: 0 hits, 1 balanced, 2 bytes\n"
 		    "  -f FACTOR   growth factor of the classes\n"
+		    "  -S COUNT    subclasses of a large class (1)\n"
 		    "  -q RATE     requests per second (150000)\n"
 		    "  -s SEED     hash seed; vary it to measure noise\n"
 		    "  -v FILE     use the values of bench/corpus.py\n"
@@ -233,7 +236,7 @@ options_read(struct simulation *s, int argc, char **argv)
 	const char *why;
 	int c;
 
-	while ((c = getopt(argc, argv, "m:r:e:p:b:f:q:s:v:c:tw")) != -1) {
+	while ((c = getopt(argc, argv, "m:r:e:p:b:f:S:q:s:v:c:tw")) != -1) {
 		switch (c) {
 		case 'm':
 			s->options.memory_limit = (size_t)(strtod(optarg, NULL) * (1 << 20));
@@ -252,6 +255,9 @@ options_read(struct simulation *s, int argc, char **argv)
 			break;
 		case 'f':
 			s->options.growth_factor = strtod(optarg, NULL);
+			break;
+		case 'S':
+			s->options.subclasses = (unsigned)strtoul(optarg, NULL, 10);
 			break;
 		case 'q':
 			s->rate = strtoull(optarg, NULL, 10);
