@@ -55,6 +55,14 @@ raise_relaxed(uint64_t *p, uint64_t v)
 		;
 }
 
+/* Prefetches a line that another core may have, and this thread will write. For a generic x86-64,
+ * compilers emit a prefetch for reading, after which the write needs a second transfer. */
+#if defined(__x86_64__) && !defined(prefetch_for_write)
+#define prefetch_for_write(p) __asm__("prefetchw %a0" : : "p"(p))
+#elif !defined(prefetch_for_write)
+#define prefetch_for_write(p) __builtin_prefetch((p), 1)
+#endif
+
 /* Fences, for sequence locks and for threads that watch each other.
  *
  *	load_after_loads    loads *P after all earlier loads: a reader's second look at the sequence

@@ -44,6 +44,7 @@ slab_libslab_a_SOURCES = \
 	slab/state.h \
 	slab/stats.c slab/stats.h \
 	slab/store.c slab/store.h slab/store_options.h slab/store_stats.h \
+	slab/subclass.c slab/subclass.h \
 	slab/thread.c slab/thread.h \
 	slab/timed.c \
 	slab/unlink.c slab/unlink.h \

@@ -11,6 +11,7 @@
 #include "slab/quota/slot.h"
 #include "slab/release.h"
 #include "slab/stash.h"
+#include "slab/subclass.h"
 #include "slab/thread.h"
 
 #define FREED_FOR_ONE 64 /* pieces of released values that an allocation frees */
@@ -26,20 +27,15 @@
 static bool
 class_barren(struct slab_class *c)
 {
-	bool barren;
-
-	lock_take(&c->lock);
-	barren = c->small.count + c->main.count == 0;
-	lock_release(&c->lock);
-	return barren;
+	return load_relaxed(&c->small.count) + load_relaxed(&c->main.count) == 0;
 }
 
 /* The next larger class that has something to evict; C itself where there is none. */
 static struct slab_class *
 lender(struct store *st, struct slab_class *c)
 {
-	for (uint32_t id = c->id + 1; id <= (c->slot + 1u) * st->nclasses; id++) {
-		struct slab_class *d = &st->classes[id];
+	for (uint32_t n = c->number + 1u; n <= st->nclasses; n++) {
+		struct slab_class *d = subclass_to_evict(st, slot_class(st, c->slot, n));
 
 		if (d->chunk_size > c->chunk_size * BORROW_FACTOR)
 			break;
@@ -137,7 +133,7 @@ chunk_last_resort(struct store *st, struct slab_class *c)
 		ref = chunk_take(st, c);
 	}
 	if (ref == 0)
-		ref = write_reserve_alloc(st, c);
+		ref = write_reserve_alloc(st, c->first);
 	lock_take(&c->lock);
 	c->n.no_memory += ref == 0;
 	lock_release(&c->lock);
@@ -153,10 +149,12 @@ chunk_press(struct store *st, struct slab_class *c)
 	const bool evicts = class_eviction(c) != STORE_EVICT_NONE;
 	uint32_t ref = evicts ? 0 : chunk_of_new_page(st, c);
 
-	for (uint32_t id = c->id + 1; ref == 0 && id <= (c->slot + 1u) * st->nclasses; id++)
-		if (!class_barren(&st->classes[id]))
-			ref = evicts ? chunk_try(st, &st->classes[id])
-				     : chunk_take(st, &st->classes[id]);
+	for (uint32_t n = c->number + 1u; ref == 0 && n <= st->nclasses; n++) {
+		struct slab_class *larger = subclass_to_evict(st, slot_class(st, c->slot, n));
+
+		if (!class_barren(larger))
+			ref = evicts ? chunk_try(st, larger) : chunk_take(st, larger);
+	}
 	return ref != 0 || !evicts ? ref : chunk_of_new_page(st, c);
 }
 
@@ -175,7 +173,8 @@ share_begin(const struct store_pending *pending)
 static uint32_t
 note_slack(struct store *st, const struct slab_class *c, uint32_t ref)
 {
-	if (ref_class(st, ref) != c->id && !eviction_takes_any(class_eviction(c)))
+	if (st->classes[ref_class(st, ref)].first != c->first &&
+	    !eviction_takes_any(class_eviction(c)))
 		compact_expect(st, ref);
 	return ref;
 }
@@ -194,6 +193,12 @@ chunk_make(struct store *st, struct slab_class *c)
 	ref = chunk_try(st, from);
 	if (ref == 0 && from != c)
 		ref = chunk_try(st, c);
+	for (unsigned n = 0; ref == 0 && n < subclass_count(st, c); n++) {
+		struct slab_class *other = subclass_at(st, c, n);
+
+		if (other != c && !class_barren(other))
+			ref = chunk_try(st, other);
+	}
 	if (ref == 0 && store_may_evict(st))
 		ref = chunk_press(st, c);
 	return ref != 0 ? note_slack(st, c, ref) : chunk_last_resort(st, c);
@@ -203,13 +208,13 @@ uint32_t
 chunk_alloc(struct store *st, uint32_t slab_class, struct store_pending *pending)
 {
 	struct slab_class *c = &st->classes[slab_class];
-	uint32_t ref = chunk_take(st, c);
+	uint32_t ref = chunk_take_for_item(st, c);
 	uint64_t begin = thread_worked;
 
 	if (likely(ref != 0))
 		return ref;
 	share_begin(pending);
-	ref = chunk_make(st, c);
+	ref = chunk_make(st, subclass_to_evict(st, c));
 	pending->worked += (uint32_t)(thread_worked - begin);
 	return ref;
 }

@@ -36,6 +36,7 @@
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/split.h"
+#include "slab/subclass.h"
 #include "slab/thread.h"
 
 #define NEWS_MOST        0.5 /* see slot_news */
@@ -145,7 +146,7 @@ slot_weight(const struct store *st, unsigned slot)
 {
 	double pages = 0, sum = 0;
 
-	for (uint32_t n = 1; store_has_pools(st) && n <= st->nclasses; n++) {
+	for (uint32_t n = 1; store_has_pools(st) && n <= slot_classes(st, slot); n++) {
 		const struct slab_class *c = slot_class(st, slot, n);
 		const double held = load_relaxed(&c->npages);
 
@@ -163,7 +164,7 @@ slot_news(const struct store *st, unsigned slot) REQUIRES(st->mover.lock)
 
 	if (!store_has_pools(st))
 		return NEWS_MOST;
-	for (uint32_t n = 1; n <= st->nclasses; n++) {
+	for (uint32_t n = 1; n <= slot_classes(st, slot); n++) {
 		const struct slab_class *c = slot_class(st, slot, n);
 
 		requests +=
@@ -244,8 +245,10 @@ window_turn(struct store *st) REQUIRES(st->mover.lock)
 	for (unsigned slot = 0; slot < slots_made(st); slot++) {
 		const double factor = slot_weight(st, slot), news = slot_news(st, slot);
 
-		for (uint32_t n = 1; n <= st->nclasses; n++)
+		for (uint32_t n = 1; n <= slot_classes(st, slot); n++)
 			window_class(st, slot_class(st, slot, n), factor, news);
+		for (uint32_t n = 1; n <= st->nclasses; n++)
+			subclasses_share_worth(st, slot_class(st, slot, n));
 	}
 	st->mover.window_requests = requests;
 	st->mover.window_bytes = bytes;
@@ -328,7 +331,7 @@ redirect(const struct store *st, uint32_t page, uint32_t *to, const struct slab_
 static bool
 claim_start(struct store *st, struct slab_class *c, enum claim how) REQUIRES(st->mover.lock)
 {
-	uint32_t from;
+	uint32_t from, to = c->id;
 
 	if (st->mover.page != NONE) {
 		if (how >= CLAIM_NEED)
@@ -339,7 +342,12 @@ claim_start(struct store *st, struct slab_class *c, enum claim how) REQUIRES(st-
 		return false;
 	window_turn(st);
 	from = donor_choose(st, c, how != CLAIM_WANT);
-	if (from == 0 || !move_start(st, from, c->id))
+	if (how == CLAIM_WANT && eviction_takes_any(class_eviction(c))) {
+		to = subclass_heir(st, c)->id;
+		if (from == 0 && donor_is_too_large(st, c))
+			from = c->id;
+	}
+	if (from == 0 || from == to || !move_start(st, from, to))
 		return false;
 	if (how >= CLAIM_RESERVE)
 		(void)maintenance_wake(st);
@@ -420,7 +428,7 @@ slot_is_stuck(const struct store *st, const struct slab_class *c)
 {
 	if (class_eviction(c) != STORE_EVICT_NONE || !slot_is_capped(c->pool))
 		return false;
-	for (uint32_t n = 1; n <= st->nclasses; n++)
+	for (uint32_t n = 1; n <= slot_classes(st, c->slot); n++)
 		if (class_can_spare(st, slot_class(st, c->slot, n)))
 			return false;
 	return load_relaxed(&c->pool->leaving) == 0;
@@ -512,7 +520,7 @@ balance_claim_spare(struct store *st, struct slab_class *c)
 {
 	bool came = false;
 
-	if (load_relaxed(&c->has_borrowed) && write_reserve_bars(st, c))
+	if (class_bars_writes(st, c))
 		return false;
 	if (balance_reuses_pages(st) && mover_take(st, true)) {
 		came = claim_spare(st, c);

@@ -9,6 +9,7 @@
 #include "slab/sampling/sampled.h"
 #include "slab/stash.h"
 #include "slab/strings/seek.h"
+#include "slab/subclass.h"
 #include "slab/tree/node.h"
 
 /* A queue is doubly linked, counts right, and holds linked items of its class only. */
@@ -204,10 +205,12 @@ check_slot(const struct store *st, unsigned slot)
 	for (unsigned i = 0; i < st->mover.nleaving; i++)
 		pages += st->pages[st->mover.leaving[i].page].payer == slot;
 	ASSERT(pages == s->leaving);
-	for (uint32_t n = 1; n <= st->nclasses; n++) {
+	for (uint32_t n = 1; n <= slot_classes(st, slot); n++) {
 		const struct slab_class *c = slot_class(st, slot, n);
 
 		ASSERT(c->served_by >= c->id && st->classes[c->served_by].slot == slot);
+		ASSERT(c->first == slot_class(st, slot, c->number));
+		ASSERT(c->npages == 0 || !subclass_is_unused(c));
 		pages += c->npages;
 	}
 	ASSERT(pages == s->pages && s->min <= s->ceiling);

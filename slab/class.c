@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <math.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "slab/class.h"
 #include "slab/compact.h"
@@ -16,6 +17,7 @@
 #include "slab/ref.h"
 #include "slab/split.h"
 #include "slab/stash.h"
+#include "slab/subclass.h"
 
 #if defined(__SANITIZE_ADDRESS__)
 #define FINDS_LEAKS 1
@@ -86,9 +88,8 @@ class_next(const struct store *st, uint32_t id, uint32_t size)
 }
 
 static void
-class_setup(struct store *st, unsigned slot, uint32_t number, uint32_t size)
+class_setup(struct store *st, unsigned slot, uint32_t id, uint32_t number, uint32_t size)
 {
-	const uint32_t id = slot * st->nclasses + number;
 	struct slab_class *c = &st->classes[id];
 	uint32_t last = (1u << st->page_ref_shift) - 1;
 
@@ -97,6 +98,7 @@ class_setup(struct store *st, unsigned slot, uint32_t number, uint32_t size)
 	c->slot = (uint16_t)slot;
 	c->number = (uint16_t)number;
 	c->pool = &st->slots[slot];
+	c->first = slot_class(st, slot, number);
 	c->chunk_size = size;
 	c->per_page = st->page_size / size;
 	c->ref_step = st->by_page ? 1 : size / CHUNK_UNIT;
@@ -128,6 +130,7 @@ classes_init(struct store *st)
 	__lsan_register_root_region(st->classes, bytes); /* it does not search mappings otherwise */
 #endif
 	st->classes[0].pool = &st->slots[0];
+	st->classes[0].first = st->classes;
 	if ((st->size_class = calloc(1, st->chunk_max / CHUNK_UNIT + 1)) == NULL)
 		return -ENOMEM;
 	for (uint32_t id = 1;; id++) {
@@ -137,7 +140,7 @@ classes_init(struct store *st)
 		size = id == CLASSES_MAX - 1 ? st->chunk_max : snap_to_page(st, size);
 		/* Snapping to the page may have added more than the factor. */
 		next = fmax(next, (double)size + CHUNK_UNIT);
-		class_setup(st, 0, id, size);
+		class_setup(st, 0, id, id, size);
 		for (; filled <= size / CHUNK_UNIT; filled++)
 			st->size_class[filled] = (uint8_t)id;
 		st->nclasses = id;
@@ -148,19 +151,28 @@ classes_init(struct store *st)
 		    : ((uint32_t)next + CHUNK_UNIT - 1) / CHUNK_UNIT * CHUNK_UNIT;
 	}
 	st->piece_class = st->nclasses;
-	st->stash_unit = STASH_PART * st->options.threads;
+	st->stash_unit = st->stash_unit_roomy =
+	    MAX(STASH_UNIT_LEAST, STASH_PART * st->options.threads);
+	if (st->options.threads > 1)
+		st->stash_unit_roomy = STASH_PART_ROOMY * st->options.threads;
 	st->node_class = class_for(st, NODE_SIZE_MIN);
 	size = st->classes[st->node_class].chunk_size;
 	st->node_size = size < NODE_SIZE_MAX ? size : NODE_SIZE_MAX;
 	ASSERT(st->chunk_max >= 2 * NODE_SIZE_MAX);
+	subclasses_init(st);
+	classes_add_slot(st, 0);
 	return 0;
 }
 
 void
-classes_add_set(struct store *st, unsigned slot)
+classes_add_slot(struct store *st, unsigned slot)
 {
-	for (uint32_t number = 1; number <= st->nclasses; number++)
-		class_setup(st, slot, number, st->classes[number].chunk_size);
+	for (uint32_t id = st->slot_base[slot] + 1u; id <= st->slot_base[slot + 1]; id++) {
+		const uint32_t number = class_id_number(st, id);
+
+		if (id != number)
+			class_setup(st, slot, id, number, st->classes[number].chunk_size);
+	}
 }
 
 void
@@ -410,7 +422,7 @@ class_room_add(struct store *st, struct slab_class *c, uint32_t page)
 	p->next = c->roomy;
 	if (c->roomy != NONE)
 		st->pages[c->roomy].prev = page;
-	c->roomy = page;
+	store_relaxed(&c->roomy, page);
 }
 
 void
@@ -423,7 +435,7 @@ class_room_remove(struct store *st, struct slab_class *c, uint32_t page)
 	if (p->prev != NONE)
 		st->pages[p->prev].next = p->next;
 	else
-		c->roomy = p->next;
+		store_relaxed(&c->roomy, p->next);
 	if (p->next != NONE)
 		st->pages[p->next].prev = p->prev;
 }
@@ -482,8 +494,9 @@ class_add_page(struct store *st, struct slab_class *c, uint32_t page)
 		store_relaxed(&st->page_cut[page], (uint16_t)(c->chunk_size / CHUNK_UNIT));
 	class_room_add(st, c, page);
 	store_relaxed(&c->gained, load_relaxed(&st->now));
-	store_relaxed(&c->last_take, load_relaxed(&st->page_takes));
+	store_relaxed(&c->first->last_take, load_relaxed(&st->page_takes));
 	c->n.pages_in++;
+	subclasses_note_page(st, c);
 	return true;
 }
 

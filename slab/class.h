@@ -65,7 +65,6 @@ struct evicted {
 
 /* See ghost.c. */
 struct class_ghosts {
-	uint32_t clock;     /* in steps; atomic */
 	uint32_t evictions; /* in the current step */
 
 	/* Since the balancer's window began. */
@@ -118,20 +117,27 @@ struct class_compress {
 
 /* LOCK guards all fields but those that say otherwise. */
 struct slab_class {
-	/* Set when the class is made. Writers read this cache line without the lock. */
+	/* Writers read this cache line without the lock. These are set when the class is made. */
 	uint32_t id;
-	uint16_t slot, number; /* its set, and its number there; users see only NUMBER */
+	uint16_t slot, number; /* its pool, and its number in each set; users see only NUMBER */
 	struct quota_slot *pool;
+	struct slab_class *first; /* the first subclass of its size class; see subclass.h */
 	uint32_t chunk_size, per_page;
 	uint32_t ref_step; /* from the reference of a chunk to that of the next */
 
-	bool has_borrowed;     /* atomic; see write_reserve.h */
-	struct stash *stashes; /* atomic: a list that only grows; see stash.h */
+	/* These are atomic, and change seldom. */
+	bool has_borrowed;     /* see write_reserve.h */
+	bool is_split;         /* in FIRST: the other subclasses may have pages; it stays set */
+	struct stash *stashes; /* a list that only grows; see stash.h */
+	uint32_t npages;       /* written under LOCK */
+	uint32_t ghost_clock;  /* in FIRST; see ghost.c */
+
+	/* The first page with free chunks. Writers peek at it without the lock. */
+	uint32_t roomy __attribute__((aligned(CACHE_LINE)));
+	uint32_t pages_room;
+	uint32_t *pages; /* all pages of the class, in no order */
 
 	struct lock lock __attribute__((aligned(CACHE_LINE)));
-	uint32_t roomy;  /* first page with free chunks */
-	uint32_t *pages; /* all pages of the class, in no order */
-	uint32_t npages, pages_room;
 	uint64_t used;              /* chunks in use */
 	uint64_t nodes;             /* atomic: those that belong to trees */
 	uint32_t demand, served_by; /* atomic; see quota/subset.c */
@@ -146,7 +152,7 @@ struct slab_class {
 	uint32_t stray_rest;       /* see STRAY_REST in evict.c */
 	uint32_t stuck_until;      /* atomic: until then it has nothing that the policy may evict */
 	uint32_t gained;           /* the clock when it did */
-	uint32_t last_take;        /* atomic: the store's PAGE_TAKES then */
+	uint32_t last_take;        /* atomic, in FIRST: the store's PAGE_TAKES then */
 	uint32_t earliest;         /* no item of this class expires before; any thread lowers it */
 
 	/* Where allocations go on to look for expired items: a place in PAGES and a chunk there. */
@@ -197,13 +203,21 @@ struct slab_class {
 int classes_init(struct store *st);
 void classes_fini(struct store *st);
 
-/* Makes the classes of SLOT, with the sizes of slot 0. */
-void classes_add_set(struct store *st, unsigned slot);
+/* Makes the classes of SLOT, with the sizes of the first set. */
+void classes_add_slot(struct store *st, unsigned slot);
 
-static inline struct slab_class *
-slot_class(const struct store *st, unsigned slot, uint32_t number)
+/* How many classes SLOT has, in all its sets. */
+static inline uint32_t
+slot_classes(const struct store *st, unsigned slot)
 {
-	return &st->classes[slot * st->nclasses + number];
+	return (uint32_t)(st->slot_base[slot + 1] - st->slot_base[slot]);
+}
+
+/* N is from 1 to slot_classes. Up to NCLASSES, it is the number of a first subclass. */
+static inline struct slab_class *
+slot_class(const struct store *st, unsigned slot, uint32_t n)
+{
+	return &st->classes[st->slot_base[slot] + n];
 }
 
 /* Class 0, which stands for the free pages, is in no pool. */
@@ -252,11 +266,17 @@ store_may_evict(const struct store *st)
 	return load_relaxed(&st->slots[0].eviction) != STORE_EVICT_NONE || store_has_pools(st);
 }
 
-/* The next three compute the slot. A reader without a lock may not have seen a new class yet. */
+/* The next four compute the result. A reader without a lock may not have seen a new class yet. */
+static inline uint32_t
+class_id_number(const struct store *st, uint32_t id)
+{
+	return likely(id <= st->nclasses) ? id : (id - 1) % st->nclasses + 1;
+}
+
 static inline unsigned
 class_id_slot(const struct store *st, uint32_t id)
 {
-	return likely(id <= st->nclasses) ? 0 : (id - 1) / st->nclasses;
+	return likely(id <= st->slot_base[1]) ? 0 : st->set_slot[(id - 1) / st->nclasses];
 }
 
 static inline unsigned
@@ -355,11 +375,18 @@ uint32_t chunk_take_locked(struct store *st, struct slab_class *c) REQUIRES(c->l
 /* The same, but by way of the calling thread's stash (stash.c). */
 uint32_t chunk_take_stashed(struct store *st, struct slab_class *c);
 
-/* The same for new data, which must not fill borrowed pages. */
+/* New data must not fill borrowed pages. */
+static inline bool
+class_bars_writes(struct store *st, struct slab_class *c)
+{
+	return unlikely(load_relaxed(&c->has_borrowed)) && write_reserve_bars(st, c);
+}
+
+/* chunk_take_any or chunk_take_stashed, for new data. */
 static inline uint32_t
 chunk_take(struct store *st, struct slab_class *c)
 {
-	if (unlikely(load_relaxed(&c->has_borrowed)) && write_reserve_bars(st, c))
+	if (class_bars_writes(st, c))
 		return 0;
 	return load_relaxed(&c->stashes) != NULL ? chunk_take_stashed(st, c)
 						 : chunk_take_any(st, c);

@@ -10,6 +10,7 @@
 #include "slab/policy.h"
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
+#include "slab/subclass.h"
 #include "slab/thread.h"
 #include "slab/vacant.h"
 
@@ -24,9 +25,13 @@
 #define GIVEN_PART     8u /* a pool's class gives this part of its pages per window, and one more */
 #define IDLE_SECONDS   60 /* after a hit or a write, until other pools count the memory as unused */
 #define FIT_HITS       100u /* a class fits with this many hits per ghost hit */
-#define CAUTION        4    /* a gain can be overstated by this factor: URGENCY in balance.c */
-#define SAMPLE_ITEMS   16u
-#define BUSY_SPARES    4u /* well below CLAIM_TRIES in balance.c, which must leave tries that evict */
+#define CHANCE_PART                                                                                \
+	16u /* this part of its items counts as hits, since some ghosts match by chance */
+#define CAUTION      4  /* a gain can be overstated by this factor: URGENCY in balance.c */
+#define UNEVEN_PART  2u /* a subclass may have this part more pages than another */
+#define TIE_BREAK    1e-6
+#define SAMPLE_ITEMS 16u
+#define BUSY_SPARES  4u /* well below CLAIM_TRIES in balance.c, which must leave tries that evict */
 
 static double
 class_worth(struct slab_class *c)
@@ -93,7 +98,7 @@ class_keeps_page(const struct store *st, const struct slab_class *c) REQUIRES(st
 	if (load_relaxed(&c->npages) <= c->pages_kept &&
 	    (!c->quiet || thread_hits(st, c->id) != c->mark_hits))
 		return true;
-	return load_relaxed(&c->npages) == 1 &&
+	return subclasses_pages(st, c) == 1 &&
 	    (class_writes(st, c) != c->mark_sets ||
 		(c->written != 0 && load_relaxed(&st->now) - c->written < KEEP_SECONDS));
 }
@@ -131,7 +136,8 @@ static bool
 class_fits(const struct slab_class *c)
 {
 	return load_relaxed(&c->ghost_rate) * FIT_HITS <=
-	    load_relaxed(&c->hit_rate) * load_relaxed(&c->npages);
+	    load_relaxed(&c->hit_rate) * load_relaxed(&c->npages) +
+	    load_relaxed(&c->used) / CHANCE_PART;
 }
 
 static bool
@@ -188,9 +194,10 @@ donor_idle(struct store *st, struct slab_class *to) REQUIRES(st->mover.lock)
 
 	for (uint32_t id = 1; id <= classes_made(st); id++) {
 		struct slab_class *c = &st->classes[id];
-		uint64_t age = c == to || !class_idle(st, c, to) ? 0 : age_without_page(st, c);
-		uint64_t mine = tail;
+		uint64_t age = 0, mine = tail;
 
+		if (c != to && !subclasses_are_alike(c, to) && class_idle(st, c, to))
+			age = age_without_page(st, c);
 		/* A sampling policy can keep TO's oldest item while it evicts all new items. */
 		if (age > 0 && victim < tail && class_writes(st, c) == c->window_sets)
 			mine = victim;
@@ -222,7 +229,7 @@ least_loss(struct store *st, const struct slab_class *to, uint32_t first, uint32
 		if (class_shields_items(st, c))
 			loss += 2 * LOSS_OF_ONLY;
 		/* The class has just got its only page, and no time yet to show what that is worth. */
-		if (load_relaxed(&c->npages) == 1)
+		if (subclasses_pages(st, c) == 1)
 			loss += flash_spares_items(st, c) ? LOSS_OF_ONLY / 2 : LOSS_OF_ONLY;
 		else if (class_serves_sessions(c) || class_stages_items(c))
 			loss += LOSS_OF_UNREAD;
@@ -292,6 +299,17 @@ donor_choose(struct store *st, struct slab_class *to, bool any)
 	return from == 0 && any ? spare : from;
 }
 
+bool
+donor_is_too_large(struct store *st, struct slab_class *c)
+{
+	const struct slab_class *to = subclass_poorest(st, c);
+	const uint32_t least = load_relaxed(&to->npages);
+
+	return load_relaxed(&c->npages) > least + least / UNEVEN_PART + 1 &&
+	    subclasses_are_alike(c, to) && eviction_takes_any(class_eviction(c)) &&
+	    !class_keeps_page(st, c) && may_evict_for(st, c, to);
+}
+
 uint32_t
 donor_loose(struct store *st)
 {
@@ -341,7 +359,7 @@ uint32_t
 donor_for_advance(struct store *st)
 {
 	for (unsigned slot = 0; slot < slots_made(st); slot++)
-		for (uint32_t n = st->nclasses; st->slots[slot].advance > 0 && n > 0; n--)
+		for (uint32_t n = slot_classes(st, slot); st->slots[slot].advance > 0 && n > 0; n--)
 			if (class_has_spare_page(slot_class(st, slot, n)))
 				return slot_class(st, slot, n)->id;
 	return 0;
@@ -354,7 +372,7 @@ donor_for_quota(struct store *st)
 		const struct quota_slot *s = &st->slots[slot];
 		const bool is_above = load_relaxed(&s->pages) - s->leaving >
 		    (uint64_t)load_relaxed(&s->ceiling) + compact_advance(st, s);
-		const uint32_t first = slot * st->nclasses + 1, last = first + st->nclasses - 1;
+		const uint32_t first = st->slot_base[slot] + 1u, last = st->slot_base[slot + 1];
 		uint32_t from;
 
 		if (strays_are_unsorted(s) || (!is_above && !load_relaxed(&s->is_unused)))
@@ -391,8 +409,9 @@ page_factor(const struct store *st, const struct slab_class *c, double pages)
 {
 	const double window = fmax(c->window_pages, GHOST_PAGES_LEAST);
 
+	/* Subclasses have the same worth. The largest should give. */
 	if (!store_has_pools(st))
-		return 1;
+		return 1 + TIE_BREAK / (pages + 1);
 	return window * log1p(1 / fmax(pages, PAGES_NONE)) /
 	    log1p(window / fmax(c->window_pages, PAGES_NONE));
 }
@@ -443,7 +462,7 @@ bid_of(struct store *st, unsigned slot) REQUIRES(st->mover.lock)
 
 	if (store_has_pools(st) ? e == STORE_EVICT_NONE : e != STORE_EVICT_S3FIFO)
 		return bid;
-	for (uint32_t n = 1; n <= st->nclasses; n++) {
+	for (uint32_t n = 1; n <= slot_classes(st, slot); n++) {
 		struct slab_class *c = slot_class(st, slot, n);
 		const double worth = class_worth(c), pages = load_relaxed(&c->npages);
 		double gain = 0, loss = INFINITY;
@@ -492,8 +511,8 @@ donor_pair(struct store *st, uint32_t *from, uint32_t *to)
 				continue;
 			best = t->gain - g->loss;
 			*from = g->giver->id;
-			*to = t->taker->id;
+			*to = subclass_heir(st, t->taker)->id;
 		}
 	}
-	return best > 0;
+	return best > 0 && *from != *to;
 }

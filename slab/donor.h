@@ -24,6 +24,10 @@ uint32_t donor_for_share(struct store *st, const struct slab_class *to) REQUIRES
 /* A class that has no use for a page; failing that and with ANY, donor_any. */
 uint32_t donor_choose(struct store *st, struct slab_class *to, bool any) REQUIRES(st->mover.lock);
 
+/* Whether C, which is evicting, should give a page to subclass_poorest. Its lock would otherwise get
+ * most of the writes, as after the load of a memory file from a node with one worker. */
+bool donor_is_too_large(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock);
+
 /* The classes that would gain most and lose least by a move; false = no move is worth it. */
 bool donor_pair(struct store *st, uint32_t *from, uint32_t *to) REQUIRES(st->mover.lock);
 

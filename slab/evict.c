@@ -14,6 +14,9 @@
  * used again, which grow through classes that have hardly any pages.
  */
 #include "slab/evict.h"
+
+#include <sys/param.h>
+
 #include "slab/compress/hooks.h"
 #include "slab/expire.h"
 #include "slab/flash/hooks.h"
@@ -22,14 +25,16 @@
 #include "slab/quota/slot.h"
 #include "slab/split.h"
 #include "slab/stash.h"
+#include "slab/subclass.h"
 #include "slab/thread.h"
 #include "slab/tree/state.h"
 #include "slab/unlink.h"
 
-#define ROUNDS_MAX  256 /* items looked at; then the next in line is evicted, whatever it is */
-#define STRAY_LOOKS 16  /* awaited strays that one eviction passes over, */
-#define STRAY_DRAWS 512 /* and random items that it tries then */
-#define STRAY_REST  32  /* evictions without such a search after one has failed */
+#define ROUNDS_MAX    256 /* items looked at; then the next in line is evicted, whatever it is */
+#define SAMPLES_AHEAD 16u
+#define STRAY_LOOKS   16  /* awaited strays that one eviction passes over, */
+#define STRAY_DRAWS   512 /* and random items that it tries then */
+#define STRAY_REST    32  /* evictions without such a search after one has failed */
 
 #define SHIELD_SECONDS 60u /* a tree is in use for so long after an access */
 #define SHIELD_LOOKS   32  /* shielded items that one eviction passes over */
@@ -150,47 +155,69 @@ evictable(const struct store *st, const struct item *it)
 	    (e != STORE_EVICT_NONE && item_cost(st, e, it) != 0 && !stray_is_kept(st, it));
 }
 
-/* A random chunk of C, or the item whose piece or node that is; 0 = there is none. */
+/* A random chunk of C; 0 = the page that was drawn has none to offer. */
 static uint32_t
-sample_owner(struct store *st, struct slab_class *c) REQUIRES(c->lock)
+sample_chunk(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 {
-	uint32_t page, ref;
+	const uint64_t random = class_random(c);
 	const struct page *p;
+	uint32_t page;
 
 	if (c->npages == 0)
 		return 0;
-	page = c->pages[class_random(c) % c->npages];
+	page = c->pages[(random >> 32) * c->npages >> 32];
 	p = &st->pages[page];
 	if (p->carved == 0 || p->state == PAGE_DRAINING)
 		return 0;
-	ref = page_chunk(st, page, c, (uint32_t)(class_random(c) % p->carved));
-	if (load_relaxed(&item_at(st, ref)->nkey) == 0) {
-		/* Acquire: a thread that sees a piece also sees its owner. That is 0 if the mover
-		 * has just moved the piece away. */
-		if (load_acquire(&piece_at(st, ref)->kind) == CHUNK_PIECE)
-			ref = load_relaxed(&piece_at(st, ref)->owner);
-		else
-			ref = node_owner(st, ref);
-	}
-	return ref;
+	return page_chunk(st, page, c, (uint32_t)((random & UINT32_MAX) * p->carved >> 32));
 }
 
-/* A random item of C; 0 = the chunk that was drawn stands for none. */
+/* The item in the chunk REF, or the item whose piece or node that is; 0 = there is none. */
+static uint32_t
+chunk_owner(struct store *st, uint32_t ref)
+{
+	if (ref == 0 || load_relaxed(&item_at(st, ref)->nkey) != 0)
+		return ref;
+	/* Acquire: a thread that sees a piece also sees its owner. That is 0 if the mover has just
+	 * moved the piece away. */
+	if (load_acquire(&piece_at(st, ref)->kind) == CHUNK_PIECE)
+		return load_relaxed(&piece_at(st, ref)->owner);
+	return node_owner(st, ref);
+}
+
+/* chunk_owner, if that item is queued in C; otherwise 0. */
+static uint32_t
+queued_owner(struct store *st, struct slab_class *c, uint32_t chunk) REQUIRES(c->lock)
+{
+	const uint32_t ref = chunk_owner(st, chunk);
+
+	return ref != 0 && queue_holds(st, ref) && queue_class(st, item_at(st, ref)) == c ? ref : 0;
+}
+
 static uint32_t
 sample_one(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 {
-	const uint32_t ref = sample_owner(st, c);
+	return queued_owner(st, c, sample_chunk(st, c));
+}
 
-	return ref != 0 && queue_holds(st, ref) && queue_class(st, item_at(st, ref)) == c ? ref : 0;
+/* Draws COUNT chunks, so that their cache misses overlap while the class is locked. */
+static void
+sample_ahead(struct store *st, struct slab_class *c, uint32_t *chunks, unsigned count)
+    REQUIRES(c->lock)
+{
+	for (unsigned i = 0; i < count; i++) {
+		chunks[i] = sample_chunk(st, c);
+		__builtin_prefetch(item_at(st, chunks[i]));
+	}
 }
 
 static uint32_t
 sample_victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 {
 	const enum store_eviction e = class_eviction(c);
-	uint32_t victim = 0;
+	uint32_t victim = 0, chunks[SAMPLES_AHEAD];
 	uint64_t worst = 0;
-	unsigned drawn = 0, wanted = st->options.eviction_samples;
+	unsigned drawn = 0, ahead = 0, wanted = st->options.eviction_samples;
 
 	ASSERT(lock_is_held(&c->lock) && wanted > 0);
 	if (e == STORE_EVICT_NONE)
@@ -198,9 +225,15 @@ sample_victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 	if (e == STORE_EVICT_RANDOM || e == STORE_EVICT_VOLATILE_RANDOM)
 		wanted = 1;
 	for (unsigned tries = 0; drawn < wanted && tries < wanted * 16; tries++) {
-		uint32_t ref = sample_one(st, c);
-		uint64_t cost = ref != 0 ? item_cost(st, e, item_at(st, ref)) : 0;
+		uint32_t ref;
+		uint64_t cost;
 
+		if (ahead == 0) {
+			ahead = MIN(wanted - drawn, SAMPLES_AHEAD);
+			sample_ahead(st, c, chunks, ahead);
+		}
+		ref = queued_owner(st, c, chunks[--ahead]);
+		cost = ref != 0 ? item_cost(st, e, item_at(st, ref)) : 0;
 		c->examined++;
 		drawn += cost != 0;
 		if (cost > worst) {
@@ -291,12 +324,11 @@ deserves_shield(struct store *st, const struct slab_class *c, struct item *it) R
 	if (item_type(it) != STORE_STRING && load_relaxed(&it->vlen) > STRUCTURE_PACKED_BYTES &&
 	    tree_pages(st, c) + forms_dense_pages(st, c) <= all / 2)
 		return true;
-	if (!is_young(st, it))
-		return false;
 	if (is_mostly_trees(c))
-		return tree_pages(st, c) <= all / 2;
-	return item_type(it) != STORE_STRING && c->npages <= all / PACKED_PART &&
-	    ((load_relaxed(&it->life) & LIFE_MAIN) || load_relaxed(&it->heat) != 0);
+		return is_young(st, it) && tree_pages(st, c) <= all / 2;
+	return item_type(it) != STORE_STRING && subclasses_pages(st, c) <= all / PACKED_PART &&
+	    ((load_relaxed(&it->life) & LIFE_MAIN) || load_relaxed(&it->heat) != 0) &&
+	    is_young(st, it);
 }
 
 static inline bool
@@ -445,7 +477,7 @@ evict_some(struct store *st, struct slab_class *c, bool is_forced, unsigned most
 	c->n.direct_reclaims += count;
 	lock_release(&c->lock);
 	if (count > 0)
-		items_unlink_detached(st, victims, count);
+		items_unlink_detached(st, victims, count, most > 1);
 	return count;
 }
 
@@ -511,7 +543,7 @@ evict_node_owner(struct store *st, struct slab_class *c)
 	bool held;
 
 	lock_take(&c->lock);
-	ref = sample_owner(st, c);
+	ref = chunk_owner(st, sample_chunk(st, c));
 	lock_release(&c->lock);
 	if (ref == 0 || ref == thread_protected)
 		return;

@@ -2,7 +2,7 @@
  *
  * A table of buckets of eight 4-byte entries. An entry holds 12 bits of the key's hash, the class
  * and queue that evicted it, and the time. That time counts evictions of the class, in steps, and
- * wraps after 16 windows. Each bucket is a queue: a new entry pushes the oldest out. Threads read and
+ * wraps after 16 windows. Subclasses share it, and each adds its part of a step. Each bucket is a queue: a new entry pushes the oldest out. Threads read and
  * write entries without a lock for the bucket; when two collide, a ghost is lost, which is only a
  * hint. The table grows a bucket at a time, as the index does, and only once memory is full.
  *
@@ -18,6 +18,7 @@
 #include "slab/ghost.h"
 #include "slab/index.h"
 #include "slab/split.h"
+#include "slab/subclass.h"
 
 /* The fields of an entry; 0 = empty. */
 #define TAG_SHIFT   20
@@ -34,6 +35,7 @@ struct ghost_bucket {
 };
 
 #define BUCKETS_MIN 256u
+#define STEP_PARTS  1024u
 #define GROW_STEP   4096u /* buckets added in one slice of maintenance */
 
 uint64_t
@@ -66,10 +68,36 @@ class_of(const struct store *st, unsigned slot, uint32_t entry)
 	return slot_class(st, slot, (uint8_t)(entry >> CLASS_SHIFT));
 }
 
+/* A ghost does not name its subclass. Any will do, if a read and the write after it agree. */
+static struct slab_class *
+subclass_of(const struct store *st, unsigned slot, uint32_t entry, uint64_t hash)
+{
+	return subclass_draw(st, class_of(st, slot, entry), (uint32_t)hash);
+}
+
+/* In steps. */
+static uint32_t
+clock_of(const struct slab_class *c)
+{
+	return load_relaxed(&c->first->ghost_clock) / STEP_PARTS;
+}
+
+static void
+clock_step(const struct store *st, struct slab_class *c) REQUIRES(c->lock)
+{
+	const uint32_t all = subclasses_pages(st, c);
+	uint32_t parts = STEP_PARTS;
+
+	if (c->npages < all)
+		parts = (uint32_t)((uint64_t)STEP_PARTS * c->npages / all);
+	c->ghosts.evictions = 0;
+	(void)add_relaxed(&c->first->ghost_clock, parts);
+}
+
 static unsigned
 range_of(const struct slab_class *c, uint32_t entry) REQUIRES(c->lock)
 {
-	const uint64_t age = ((c->ghosts.clock - entry) & TIME_MASK) * step_of(c);
+	const uint64_t age = ((clock_of(c) - entry) & TIME_MASK) * step_of(c);
 	unsigned range = 0;
 
 	while (
@@ -108,6 +136,15 @@ ghost_prefetch(const struct slab_class *c, uint64_t hash)
 }
 
 void
+ghost_prefetch_victim(const struct store *st, const struct slab_class *c, uint64_t hash)
+{
+	prefetch_for_write(stripe_of(st, hash));
+	prefetch_for_write(bucket_of(st, hash));
+	if (class_leaves_ghosts(st, c))
+		prefetch_for_write(ghost_bucket(c->pool, hash));
+}
+
+void
 ghost_add(struct store *st, struct slab_class *c, uint64_t hash, bool main)
 {
 	struct ghost_bucket *b = ghost_bucket(c->pool, hash);
@@ -117,11 +154,9 @@ ghost_add(struct store *st, struct slab_class *c, uint64_t hash, bool main)
 		store_relaxed(&b->entries[i], load_relaxed(&b->entries[i - 1]));
 	store_relaxed(&b->entries[0],
 	    tag_of(hash) << TAG_SHIFT | (uint32_t)c->number << CLASS_SHIFT |
-		(main ? FROM_MAIN : 0) | (c->ghosts.clock & TIME_MASK));
-	if (++c->ghosts.evictions >= step_of(c)) {
-		c->ghosts.evictions = 0;
-		store_relaxed(&c->ghosts.clock, c->ghosts.clock + 1);
-	}
+		(main ? FROM_MAIN : 0) | (clock_of(c) & TIME_MASK));
+	if (++c->ghosts.evictions >= step_of(c))
+		clock_step(st, c);
 	if (unlikely(!load_relaxed(&st->has_ghosts)))
 		store_relaxed(&st->has_ghosts, true);
 	split_note_eviction(st, c, main);
@@ -151,7 +186,7 @@ ghost_read(struct store *st, unsigned slot, uint64_t hash)
 
 	if (place == NULL || (entry & WAS_READ))
 		return;
-	c = class_of(st, slot, entry);
+	c = subclass_of(st, slot, entry, hash);
 	store_relaxed(place, entry | WAS_READ);
 	if (entry >> TAG_SHIFT != tag_of(hash)) {
 		(void)add_relaxed(&c->ghosts.by_chance, 1);
@@ -168,8 +203,7 @@ ghost_read(struct store *st, unsigned slot, uint64_t hash)
 static __attribute__((noinline)) bool
 take_from_other(struct slab_class *other, uint32_t entry, bool matches)
 {
-	const bool is_near =
-	    ((load_relaxed(&other->ghosts.clock) - entry) & TIME_MASK) < GHOST_STEPS;
+	const bool is_near = ((clock_of(other) - entry) & TIME_MASK) < GHOST_STEPS;
 
 	if (entry & WAS_READ)
 		count_unrepaired(other, entry, matches ? -1 : 1);
@@ -188,13 +222,14 @@ ghost_take(struct store *st, struct slab_class *c, uint64_t hash)
 	if (place == NULL)
 		return false;
 	matches = entry >> TAG_SHIFT == tag_of(hash);
-	is_near = class_of(st, c->slot, entry) == c && range_of(c, entry) < GHOST_NEAR_RANGES;
+	is_near =
+	    class_of(st, c->slot, entry) == c->first && range_of(c, entry) < GHOST_NEAR_RANGES;
 	store_relaxed(place, 0u);
-	if (store_compresses(st) && class_of(st, c->slot, entry) != c &&
+	if (store_compresses(st) && class_of(st, c->slot, entry) != c->first &&
 	    compressor_is_active(st, c->slot))
-		return take_from_other(class_of(st, c->slot, entry), entry, matches);
+		return take_from_other(subclass_of(st, c->slot, entry, hash), entry, matches);
 	if (entry & WAS_READ)
-		count_unrepaired(class_of(st, c->slot, entry), entry, matches ? -1 : 1);
+		count_unrepaired(subclass_of(st, c->slot, entry, hash), entry, matches ? -1 : 1);
 	else if (is_near && matches)
 		count_hit(c, entry);
 	else if (is_near)
@@ -241,7 +276,7 @@ entries_wanted(const struct store *st, unsigned slot)
 
 	if (load_relaxed(&s->is_unused) || load_relaxed(&s->eviction) == STORE_EVICT_NONE)
 		return 0;
-	for (uint32_t n = 1; store_has_pools(st) && n <= st->nclasses; n++)
+	for (uint32_t n = 1; store_has_pools(st) && n <= slot_classes(st, slot); n++)
 		if (n != st->node_class)
 			chunks += load_relaxed(&slot_class(st, slot, n)->used);
 	return (chunks > share ? chunks : share) / 4 * 3;

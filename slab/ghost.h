@@ -20,8 +20,17 @@ ghost_reach(unsigned range)
 int ghost_init(struct store *st, unsigned slot);
 void ghost_fini(struct store *st);
 
-/* Fetches what ghost_add and ghost_take of HASH will touch into the cache. */
+static inline bool
+class_leaves_ghosts(const struct store *st, const struct slab_class *c)
+{
+	return class_eviction(c) == STORE_EVICT_S3FIFO || store_has_pools(st);
+}
+
+/* Prefetches what ghost_take of HASH reads. */
 void ghost_prefetch(const struct slab_class *c, uint64_t hash);
+
+/* Prefetches what the eviction of HASH from C writes: its stripe, its bucket and its ghost. */
+void ghost_prefetch_victim(const struct store *st, const struct slab_class *c, uint64_t hash);
 
 /* Remembers that C has evicted the key with HASH, from its MAIN queue or its small queue. */
 void ghost_add(struct store *st, struct slab_class *c, uint64_t hash, bool main) REQUIRES(c->lock);

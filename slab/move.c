@@ -479,9 +479,7 @@ move_prefetch(struct store *st, struct slab_class *c)
 		if (load_relaxed(&it->nkey) == 0 || !queue_holds(st, ref))
 			continue;
 		key = item_key(st, it);
-		__builtin_prefetch(stripe_of(st, key.hash));
-		__builtin_prefetch(bucket_of(st, key.hash));
-		ghost_prefetch(c, key.hash);
+		ghost_prefetch_victim(st, c, key.hash);
 		__builtin_prefetch(item_at(st, load_relaxed(&it->next)));
 		__builtin_prefetch(item_at(st, load_relaxed(&it->prev)));
 	}

@@ -8,6 +8,7 @@
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/release.h"
+#include "slab/subclass.h"
 
 /* The first value of the hit counter. That of LFU begins where chance comes in, else a new item
  * would always be the next to go. */
@@ -107,8 +108,7 @@ store_would_evict(
 	    st, quota_slot(st, key), need < st->chunk_max ? need : st->chunk_max)];
 
 	return class_is_full(st, c) && class_eviction(c) != STORE_EVICT_NONE &&
-	    !slot_is_below_min(c->pool) &&
-	    load_relaxed(&c->used) >= (uint64_t)load_relaxed(&c->npages) * c->per_page;
+	    !slot_is_below_min(c->pool) && !subclasses_have_room(st, c);
 }
 
 enum store_result

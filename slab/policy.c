@@ -3,6 +3,7 @@
 
 #include "slab/evict.h"
 #include "slab/flash/hooks.h"
+#include "slab/subclass.h"
 
 /* A class compares so often while it evicts a page's worth of items. */
 #define COMPARISONS 4u
@@ -59,13 +60,13 @@ policy_donor(struct store *st, struct slab_class *to)
 
 	if (!policy_ranks_items(e))
 		return 0;
-	for (uint32_t n = 1; n <= st->nclasses; n++) {
+	for (uint32_t n = 1; n <= slot_classes(st, to->slot); n++) {
 		struct slab_class *c = slot_class(st, to->slot, n);
 
 		/* Otherwise classes would take their only pages from each other. */
-		if (c == to || load_relaxed(&c->npages) < 2 || class_is_stuck(st, c) ||
-		    class_shields_items(st, c) || flash_shields_class(st, c) ||
-		    !evict_preview(st, c, &other))
+		if (c == to || load_relaxed(&c->npages) < 2 || subclasses_are_alike(c, to) ||
+		    class_is_stuck(st, c) || class_shields_items(st, c) ||
+		    flash_shields_class(st, c) || !evict_preview(st, c, &other))
 			continue;
 		if (donor == 0 || goes_before(e, &other, &best)) {
 			donor = c->id;

@@ -37,7 +37,7 @@ queue_push(struct store *st, struct slab_class *c, uint32_t ref, bool main)
 	else
 		q->tail = ref;
 	q->head = ref;
-	q->count++;
+	store_relaxed(&q->count, q->count + 1);
 }
 
 void
@@ -56,7 +56,7 @@ queue_remove(struct store *st, struct slab_class *c, uint32_t ref)
 		store_relaxed(&item_at(st, next)->prev, prev);
 	else
 		q->tail = prev;
-	q->count--;
+	store_relaxed(&q->count, q->count - 1);
 }
 
 void
@@ -164,7 +164,7 @@ queue_insert(struct store *st, struct queue *q, uint32_t ref, uint32_t after)
 	else
 		q->tail = ref;
 	store_relaxed(&before->next, ref);
-	q->count++;
+	store_relaxed(&q->count, q->count + 1);
 }
 
 void

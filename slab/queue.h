@@ -18,7 +18,7 @@ queue_class_id(const struct store *st, const struct item *it)
 		return id;
 	/* A reader without a lock may find any home. */
 	number = item_is_tree(it) ? item_tree_home(it) : st->piece_class;
-	return class_id_slot(st, id) * st->nclasses +
+	return st->slot_base[class_id_slot(st, id)] +
 	    (number < st->nclasses ? number : st->nclasses);
 }
 

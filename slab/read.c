@@ -83,7 +83,7 @@ store_view_class(const struct store *st, const struct store_view *view)
 	/* A loan has no class. */
 	const uint32_t id = view->item != NULL ? queue_class_id(st, view->item) : 0;
 
-	return id - class_id_slot(st, id) * st->nclasses;
+	return class_id_number(st, id);
 }
 
 uint64_t

@@ -1,6 +1,7 @@
 /* slab/reassign.c: the page moves that an operator asks for with "slabs reassign". */
 #include "slab/donor.h"
 #include "slab/move.h"
+#include "slab/subclass.h"
 
 /* Gives class TO a page of the pool. */
 static enum store_reassign
@@ -22,16 +23,15 @@ reassign_from_pool(struct store *st, struct slab_class *to)
 	return gained ? STORE_REASSIGN_OK : STORE_REASSIGN_NOSPARE;
 }
 
-/* The slot with the most pages in its class NUMBER. */
-static unsigned
-richest_slot(const struct store *st, uint32_t number)
+/* The class with NUMBER that has the most pages, in any set. */
+static const struct slab_class *
+richest_class(const struct store *st, uint32_t number)
 {
-	unsigned best = 0;
+	const struct slab_class *best = &st->classes[number];
 
-	for (unsigned slot = 1; slot < slots_made(st); slot++)
-		if (load_relaxed(&slot_class(st, slot, number)->npages) >
-		    load_relaxed(&slot_class(st, best, number)->npages))
-			best = slot;
+	for (uint32_t id = number; id <= classes_made(st); id += st->nclasses)
+		if (load_relaxed(&st->classes[id].npages) > load_relaxed(&best->npages))
+			best = &st->classes[id];
 	return best;
 }
 
@@ -44,15 +44,15 @@ reassign_start(struct store *st, int from, int to) REQUIRES(st->mover.lock)
 		return STORE_REASSIGN_BUSY;
 	if (from == -1) {
 		from = (int)donor_any(st, &st->classes[to]);
-		if (load_relaxed(&st->classes[from].npages) < 2)
+		if (subclasses_pages(st, &st->classes[from]) < 2 || st->classes[from].number == to)
 			return STORE_REASSIGN_BADCLASS;
 	} else {
-		const int base = (int)(richest_slot(st, (uint32_t)from) * st->nclasses);
+		const struct slab_class *richest = richest_class(st, (uint32_t)from);
 
-		from += base;
-		to += to != STORE_POOL ? base : 0;
+		from = (int)richest->id;
+		to += to != STORE_POOL ? st->slot_base[richest->slot] : 0;
 	}
-	if (load_relaxed(&st->classes[from].npages) > 1 &&
+	if (subclasses_pages(st, &st->classes[from]) > 1 &&
 	    move_start(st, (uint32_t)from, (uint32_t)to))
 		return STORE_REASSIGN_OK;
 	return STORE_REASSIGN_NOSPARE;

@@ -6,6 +6,7 @@
 #include "slab/presence.h"
 #include "slab/queue.h"
 #include "slab/strings/seek.h"
+#include "slab/subclass.h"
 #include "slab/tree/node.h"
 #include "slab/unlink.h"
 
@@ -88,7 +89,7 @@ item_index(struct store *st, uint32_t ref)
 }
 
 static bool
-item_load(struct store *st, struct slab_class *c, uint64_t *reached, uint32_t ref)
+item_load(struct store *st, struct slab_class *first, uint64_t *reached, uint32_t ref)
 {
 	struct item *it = item_at(st, ref);
 
@@ -97,7 +98,7 @@ item_load(struct store *st, struct slab_class *c, uint64_t *reached, uint32_t re
 		return false;
 	if (item_is_tree(it))
 		tree_head_upgrade(st, item_tree(it));
-	if (queue_class(st, it) != c)
+	if (queue_class(st, it)->first != first)
 		return false;
 	if (vlen_pinnable(it->vlen))
 		item_aux(it)->references = 1;
@@ -110,7 +111,7 @@ item_load(struct store *st, struct slab_class *c, uint64_t *reached, uint32_t re
 			return false;
 		compressed_link(st, it);
 	}
-	thread_count_bytes(st, c->id, item_asks(it));
+	thread_count_bytes(st, queue_class_id(st, it), item_asks(it));
 	if (!item_index(st, ref))
 		return false;
 	if (item_is_copy(it))
@@ -120,21 +121,49 @@ item_load(struct store *st, struct slab_class *c, uint64_t *reached, uint32_t re
 	return true;
 }
 
+/* Writes only where the link changes, so that the pages of a file on disk stay clean. */
+static void
+link_set(uint32_t *link, uint32_t ref)
+{
+	if (*link != ref)
+		*link = ref;
+}
+
+void
+queue_join(const struct store *st, struct queue *to, const struct queue *more)
+{
+	if (more->count == 0)
+		return;
+	link_set(&item_at(st, more->head)->prev, to->tail);
+	link_set(to->tail != 0 ? &item_at(st, to->tail)->next : &to->head, more->head);
+	to->tail = more->tail;
+	to->count += more->count;
+}
+
 bool
-queue_load(struct store *st, struct slab_class *c, uint64_t *reached, struct queue *to,
+queue_load(struct store *st, struct slab_class *first, uint64_t *reached, bool main,
     const struct queue *from)
 {
+	uint64_t count = 0;
 	uint32_t prev = 0;
 
-	for (uint32_t ref = from->head; ref != 0; ref = item_at(st, ref)->next) {
-		if (!item_load(st, c, reached, ref) || item_at(st, ref)->prev != prev)
+	for (uint32_t ref = from->head; ref != 0; ref = item_at(st, ref)->next, count++) {
+		struct slab_class *c;
+
+		if (!item_load(st, first, reached, ref) || item_at(st, ref)->prev != prev)
 			return false;
+		c = queue_class(st, item_at(st, ref));
+		queue_join(st, main ? &c->main : &c->small, &(struct queue){ref, ref, 1});
 		prev = ref;
-		to->count++;
 	}
-	to->head = from->head;
-	to->tail = from->tail;
-	return to->tail == prev && to->count == from->count;
+	for (unsigned n = 0; n < subclass_count(st, first); n++) {
+		const struct slab_class *c = subclass_at(st, first, n);
+		const uint32_t tail = main ? c->main.tail : c->small.tail;
+
+		if (tail != 0)
+			link_set(&item_at(st, tail)->next, 0);
+	}
+	return from->tail == prev && from->count == count;
 }
 
 void

@@ -7,8 +7,12 @@
 
 #include "slab/class.h"
 
-/* Checks and indexes the items of the saved queue FROM, which becomes C's queue TO. */
-bool queue_load(struct store *st, struct slab_class *c, uint64_t *reached, struct queue *to,
+/* Links the items of MORE behind those of the saved queue TO. MORE cannot be used afterwards. */
+void queue_join(const struct store *st, struct queue *to, const struct queue *more);
+
+/* Checks and indexes the items of the saved queue FROM. Each goes into the MAIN or the small queue of
+ * the subclass of FIRST that has its page. */
+bool queue_load(struct store *st, struct slab_class *first, uint64_t *reached, bool main,
     const struct queue *from);
 
 /* Frees the chunks of items that were pinned or in the making when the store was saved. */

@@ -155,6 +155,7 @@ item_swap(struct store *st, uint64_t hash, uint32_t ref, uint32_t old, struct sl
     enum swap_standing standing)
 {
 	struct item *it = item_at(st, ref), *gone = item_at(st, old);
+	struct slab_class *c = queue_class(st, it);
 
 	ASSERT((item_ext_kind(it) & EXT_SHARED) == (item_ext_kind(gone) & EXT_SHARED));
 	inherit(it, gone);
@@ -167,8 +168,10 @@ item_swap(struct store *st, uint64_t hash, uint32_t ref, uint32_t old, struct sl
 	store_relaxed(&slot.bucket->refs[slot.n], ref);
 	if (standing == SWAP_ARRIVES)
 		arrive(st, hash, ref);
+	else if (stash_has_room(st, c) && !vlen_pinnable(it->vlen))
+		stash_post(st, c, (struct queue_update){hash, ref, UPDATE_PLAIN});
 	else
-		queue_attach(st, queue_class(st, it), ref);
+		queue_attach(st, c, ref);
 	item_note_expiry(st, ref);
 	item_dequeue(st, old, false);
 	sampled_swap(st, hash, it);

@@ -28,6 +28,7 @@
 #include "slab/relink.h"
 #include "slab/restart.h"
 #include "slab/stash.h"
+#include "slab/subclass.h"
 #include "slab/tree/due.h"
 #include "slab/tree/node.h"
 #include "slab/tree/state.h"
@@ -42,6 +43,10 @@
 #define SECTION_NODES        (STORE_SECTION_REQUIRED | 6u) /* trees have nodes of any size */
 #define SECTION_DENSE        (STORE_SECTION_REQUIRED | 7u) /* some item is a dense structure */
 #define SECTION_DATABASES    (STORE_SECTION_REQUIRED | 8u) /* see store_uses_high_databases */
+
+/* The file has the subclasses of a size class as one, so a node may restart with any number of workers.
+ * This has a byte for each page, with its subclass, if any size class is split. */
+#define SECTION_SUBCLASSES 10u
 
 /* FILE.meta: a head, CLASSES classes (from 1), PAGES pages (from 0), in native byte order. With
  * another byte order FORMAT is wrong. In format 5, sections follow up to the end of the file: each
@@ -231,6 +236,37 @@ ext_bits_in_use(const struct store *st)
 	return bits;
 }
 
+/* In the file, each slot has one set of classes. */
+static uint32_t
+saved_id(const struct store *st, const struct slab_class *c)
+{
+	return c->slot * st->nclasses + c->number;
+}
+
+/* The first subclass of the class ID of the file. */
+static struct slab_class *
+saved_class(const struct store *st, uint32_t id)
+{
+	return slot_class(st, id == 0 ? 0 : (id - 1) / st->nclasses, class_id_number(st, id));
+}
+
+/* Writes SECTION_SUBCLASSES to OUT. */
+static void
+subclasses_save(const struct store *st, struct buffer *out)
+{
+	bool is_needed = false;
+
+	for (uint32_t page = 0; page < st->pages_made; page++) {
+		const struct slab_class *c = &st->classes[st->page_class[page]];
+		const char n = (char)((c->id - c->first->id) / st->nclasses);
+
+		buffer_append(out, slice_of(&n, 1));
+		is_needed |= n != 0;
+	}
+	if (!is_needed)
+		buffer_fini(out);
+}
+
 static void
 meta_fill(const struct store *st, struct meta *m, uint32_t classes, uint64_t wall)
 {
@@ -250,17 +286,22 @@ meta_fill(const struct store *st, struct meta *m, uint32_t classes, uint64_t wal
 						       : st->options.item_size_common};
 	memcpy(m->head->magic, META_MAGIC, sizeof(m->head->magic));
 	for (uint32_t id = 1; id <= m->head->classes; id++) {
-		const struct slab_class *c = &st->classes[id];
+		const struct slab_class *c = saved_class(st, id);
+		struct meta_class *saved = &m->classes[id - 1];
 
-		m->classes[id - 1] =
-		    (struct meta_class){c->chunk_size, c->npages, c->small, c->main};
+		*saved = (struct meta_class){
+		    .chunk_size = c->chunk_size, .pages = subclasses_pages(st, c)};
+		for (unsigned n = 0; n < subclass_count(st, c); n++) {
+			queue_join(st, &saved->small, &subclass_at(st, c, n)->small);
+			queue_join(st, &saved->main, &subclass_at(st, c, n)->main);
+		}
 	}
 	for (uint32_t page = 0; page < st->pages_made; page++) {
 		uint32_t id = st->page_class[page];
 		uint32_t carved = id == 0 ? 0 : st->pages[page].carved;
 
-		m->pages[page] = (struct meta_page){
-		    id, carved, page_sum(st, page, (size_t)carved * st->classes[id].chunk_size)};
+		m->pages[page] = (struct meta_page){saved_id(st, &st->classes[id]), carved,
+		    page_sum(st, page, (size_t)carved * st->classes[id].chunk_size)};
 	}
 	m->head->sum = meta_sum(m);
 }
@@ -308,7 +349,7 @@ meta_write(const struct store *st, const struct meta *m)
 
 static int
 save_with(struct store *st, uint64_t wall, const struct store_section *sections, unsigned count,
-    struct slice marks, struct slice dictionaries)
+    struct slice marks, struct slice dictionaries, struct slice subclasses)
 {
 	const unsigned bits = ext_bits_in_use(st);
 	struct quota_saved pools[QUOTA_SLOTS];
@@ -324,6 +365,7 @@ save_with(struct store *st, uint64_t wall, const struct store_section *sections,
 	    {SECTION_POOLS, slice_of((const char *)pools, slots > 1 ? slots * sizeof(*pools) : 0)},
 	    {STORE_SECTION_FLUSH_MARKS, marks},
 	    {SECTION_DICTIONARIES, dictionaries},
+	    {SECTION_SUBCLASSES, subclasses},
 	    {STORE_SECTION_STUBS,
 		slice_of((const char *)&st->flash.file.id,
 		    store_flash_stats(st).items > 0 ? sizeof(st->flash.file.id) : 0)},
@@ -350,7 +392,7 @@ save_with(struct store *st, uint64_t wall, const struct store_section *sections,
 int
 store_save(struct store *st, uint64_t wall, const struct store_section *sections, unsigned count)
 {
-	struct buffer dictionaries = {0};
+	struct buffer dictionaries = {0}, subclasses = {0};
 	char *marks;
 	size_t size;
 	int error;
@@ -362,10 +404,12 @@ store_save(struct store *st, uint64_t wall, const struct store_section *sections
 	if (!flush_marks_save(st, &marks, &size))
 		return -ENOMEM;
 	dictionaries_save(st, &dictionaries);
+	subclasses_save(st, &subclasses);
 	error = -ENOMEM;
-	if (!dictionaries.failed)
-		error = save_with(
-		    st, wall, sections, count, slice_of(marks, size), buffer_bytes(&dictionaries));
+	if (!dictionaries.failed && !subclasses.failed)
+		error = save_with(st, wall, sections, count, slice_of(marks, size),
+		    buffer_bytes(&dictionaries), buffer_bytes(&subclasses));
+	buffer_fini(&subclasses);
 	buffer_fini(&dictionaries);
 	free(marks);
 	return error;
@@ -446,11 +490,11 @@ pages_check(struct store *st, const struct meta *m)
 		const struct meta_page *p = &m->pages[page];
 
 		if (p->slab_class > m->head->classes ||
-		    (p->slab_class != 0 && p->carved > st->classes[p->slab_class].per_page))
+		    (p->slab_class != 0 && p->carved > saved_class(st, p->slab_class)->per_page))
 			return "the .meta file is corrupt";
 		if (p->slab_class != 0 &&
-		    page_sum(st, page, (size_t)p->carved * st->classes[p->slab_class].chunk_size) !=
-			p->sum)
+		    page_sum(st, page,
+			(size_t)p->carved * saved_class(st, p->slab_class)->chunk_size) != p->sum)
 			return "the memory file is corrupt or was modified after it was saved";
 	}
 	return NULL;
@@ -476,11 +520,17 @@ page_fill(struct store *st, struct slab_class *c, uint32_t page, uint32_t carved
 static void
 pages_load(struct store *st, const struct meta *m)
 {
+	const struct slice subclasses = section_find(st, SECTION_SUBCLASSES);
+
 	ASSERT(st->pages_made == 0);
 	st->pages_made = m->head->pages;
 	for (uint32_t page = m->head->pages; page-- > 0;) {
-		struct slab_class *c = &st->classes[m->pages[page].slab_class];
+		struct slab_class *c = saved_class(st, m->pages[page].slab_class);
 
+		if (page < subclasses.len && c->id != 0)
+			c = subclass_at(st, c,
+			    (uint8_t)subclasses.ptr[page] %
+				(slot_classes(st, c->slot) / st->nclasses));
 		lock_take(&st->pages_lock);
 		st->pages_held++;
 		st->pages[page].payer = (uint8_t)c->slot;
@@ -519,10 +569,10 @@ items_load(struct store *st, const struct meta *m)
 
 	store_expect(st, classes_items(m->classes, m->head->classes));
 	for (uint32_t id = 1; sound && id <= m->head->classes; id++) {
-		struct slab_class *c = &st->classes[id];
+		struct slab_class *c = saved_class(st, id);
 
-		sound = queue_load(st, c, reached, &c->small, &m->classes[id - 1].small) &&
-		    queue_load(st, c, reached, &c->main, &m->classes[id - 1].main);
+		sound = queue_load(st, c, reached, false, &m->classes[id - 1].small) &&
+		    queue_load(st, c, reached, true, &m->classes[id - 1].main);
 	}
 	if (sound)
 		free_unreached(st, reached);
@@ -597,8 +647,9 @@ restart_reserve(const struct store *st, size_t dictionaries)
 	const size_t per_slot = sizeof(struct meta_class) * CLASSES_MAX;
 	const size_t size = sizeof(struct meta_head) +
 	    section_room(QUOTA_SLOTS * sizeof(struct quota_saved)) +
-	    sizeof(struct meta_page) * st->pages_max + section_room(sizeof(st->epoch_ms)) +
-	    section_room(1) + section_room(dictionaries) + section_room(sizeof(st->flash.file.id)) +
+	    sizeof(struct meta_page) * st->pages_max + section_room(st->pages_max) +
+	    section_room(sizeof(st->epoch_ms)) + section_room(1) + section_room(dictionaries) +
+	    section_room(sizeof(st->flash.file.id)) +
 	    (st->options.has_sections ? STORE_SECTIONS_ROOM : 0);
 	char path[4096];
 	bool good;

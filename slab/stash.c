@@ -2,9 +2,11 @@
 #include "slab/stash.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "slab/ghost.h"
 #include "slab/split.h"
+#include "slab/subclass.h"
 #include "slab/unlink.h"
 
 /* ---------------------------------------------------------------- updates */
@@ -58,16 +60,27 @@ stashes_apply(struct store *st, struct slab_class *c)
 
 /* ---------------------------------------------------------------- sizes */
 
+static bool
+is_being_emptied(const struct store *st, const struct slab_class *c)
+{
+	const uint32_t moving = load_relaxed(&st->mover.page);
+
+	return moving != NONE && load_relaxed(&st->page_class[moving]) == c->id;
+}
+
 /* Free chunks must be counted exactly while a page leaves C, while its pool refuses writes, and
  * during a load that exceeds the limit. */
 static uint32_t
 size_for(const struct store *st, const struct slab_class *c) REQUIRES(c->lock)
 {
-	const uint32_t moving = load_relaxed(&st->mover.page);
-	const uint64_t size = c->used / st->stash_unit;
+	const uint64_t used = subclass_mean_used(st, c);
+	uint64_t size = used / st->stash_unit;
 
+	if (size < STASH_MOST && !class_is_full(st, c))
+		size =
+		    MAX(size, MIN(used / st->stash_unit_roomy, c->per_page / st->options.threads));
 	if (size < STASH_LEAST || load_relaxed(&c->pool->full_at) != 0 || st->overdraft.is_open ||
-	    (moving != NONE && load_relaxed(&st->page_class[moving]) == c->id))
+	    is_being_emptied(st, c))
 		return 0;
 	return size < STASH_MOST ? (uint32_t)size : STASH_MOST;
 }
@@ -91,18 +104,25 @@ stash_renew(struct store *st, struct slab_class *c)
 
 /* ---------------------------------------------------------------- chunks */
 
-/* Takes a chunk for the caller, and more for its stash if the pages of C have room. */
-static __attribute__((noinline)) uint32_t
-take_and_refill(struct store *st, struct slab_class *c)
+static void
+stash_rewind(struct stash *s)
+{
+	if (s->taken == s->filled)
+		s->taken = s->filled = 0;
+}
+
+__attribute__((noinline)) uint32_t
+stash_refill(struct store *st, struct slab_class *c, bool may_grow)
 {
 	struct stash *s;
-	uint32_t ref;
+	uint32_t ref = 0;
 
 	lock_take(&c->lock);
 	stash_visit(st, c);
-	ref = chunk_take_locked(st, c);
+	if (may_grow || c->roomy != NONE)
+		ref = chunk_take_locked(st, c);
 	if ((s = stash_of(st, c)) != NULL) {
-		s->taken = s->filled = 0;
+		stash_rewind(s);
 		while (s->filled + 1 < s->size && c->roomy != NONE)
 			store_relaxed(&s->chunks[s->filled++], chunk_take_locked(st, c));
 	}
@@ -113,16 +133,26 @@ take_and_refill(struct store *st, struct slab_class *c)
 uint32_t
 chunk_take_stashed(struct store *st, struct slab_class *c)
 {
+	const uint32_t ref = stash_take(st, c);
+
+	return ref != 0 ? ref : stash_refill(st, c, true);
+}
+
+/* A stash has a size only while no page of its class is being emptied. */
+bool
+stash_keep(struct store *st, struct slab_class *c, uint32_t ref)
+{
 	struct stash *s = stash_of(st, c);
+	struct piece *chunk = piece_at(st, ref);
 
-	while (s != NULL && s->taken < s->filled) {
-		const uint32_t ref =
-		    __atomic_exchange_n(&s->chunks[s->taken++], 0u, __ATOMIC_RELAXED);
-
-		if (ref != 0)
-			return ref;
-	}
-	return take_and_refill(st, c);
+	stash_rewind(s);
+	if (s->filled >= s->size)
+		return false;
+	store_relaxed(&chunk->nkey, (uint8_t)0);
+	store_relaxed(&chunk->kind, (uint16_t)CHUNK_FREE);
+	fence_stores_after(item_at(st, ref)->version); /* as in class_take */
+	store_relaxed(&s->chunks[s->filled++], ref);
+	return true;
 }
 
 bool

@@ -24,7 +24,12 @@
 #define STASH_LEAST   4u
 #define STASH_MOST    32u
 #define STASH_UPDATES (2 * STASH_MOST) /* a write adds one item and removes one */
-#define STASH_PART    512u             /* of a class's chunks in use, for all threads together */
+
+/* All threads together stash this part of a class's chunks in use. While the store has free pages, a
+ * free chunk costs no item, so they may stash more, up to a page. */
+#define STASH_PART       128u
+#define STASH_PART_ROOMY 16u
+#define STASH_UNIT_LEAST 512u /* in a full store, one thread stashes at most this part */
 
 enum update_kind {
 	UPDATE_PLAIN,   /* a new item whose key cannot have a ghost */
@@ -91,6 +96,30 @@ stash_post(const struct store *st, const struct slab_class *c, struct queue_upda
 	store_release(&s->posted, s->posted + 1);
 }
 
+/* A chunk from the calling thread's stash in C; 0 = it has none. */
+static inline uint32_t
+stash_take(const struct store *st, const struct slab_class *c)
+{
+	struct stash *s = stash_of(st, c);
+
+	while (s != NULL && s->taken < s->filled) {
+		const uint32_t ref =
+		    __atomic_exchange_n(&s->chunks[s->taken++], 0u, __ATOMIC_RELAXED);
+
+		if (ref != 0)
+			return ref;
+	}
+	return 0;
+}
+
+/* Takes a chunk for the caller, and more for its stash if the pages of C have room; 0 = there is none.
+ * With MAY_GROW, C takes a free page if it must. Takes the class's lock. */
+uint32_t stash_refill(struct store *st, struct slab_class *c, bool may_grow);
+
+/* Frees the chunk of an evicted item into the calling thread's stash, which exists. Other writers then
+ * see no change in its page. False if the stash is full. */
+bool stash_keep(struct store *st, struct slab_class *c, uint32_t ref) REQUIRES(c->lock);
+
 void stash_renew(struct store *st, struct slab_class *c) REQUIRES(c->lock);
 
 /* Applies the calling thread's updates, and fits its stash to the present state of C. A writer calls
@@ -100,7 +129,8 @@ static inline void stash_visit(struct store *st, struct slab_class *c) REQUIRES(
 static inline void
 stash_visit(struct store *st, struct slab_class *c)
 {
-	if (c->stashes != NULL || c->used >= (uint64_t)st->stash_unit * STASH_LEAST)
+	if (c->stashes != NULL || c != c->first ||
+	    c->used >= (uint64_t)st->stash_unit_roomy * STASH_LEAST)
 		stash_renew(st, c);
 }
 

@@ -14,8 +14,11 @@
 #include "slab/store.h"
 
 #define CACHE_LINE       64
-#define CLASSES_MAX      192 /* in the set of one pool */
-#define CLASS_IDS        ((size_t)CLASSES_MAX * QUOTA_SLOTS)
+#define CLASSES_MAX      192 /* in one set, which has a class for each size */
+#define SUBCLASSES_MAX   8u  /* sets of one pool; see subclass.h */
+#define SPLIT_SLOTS      4u  /* later slots have one set, because each costs addresses per thread */
+#define CLASS_SETS       (QUOTA_SLOTS + SPLIT_SLOTS * (SUBCLASSES_MAX - 1))
+#define CLASS_IDS        ((size_t)CLASSES_MAX * CLASS_SETS)
 #define NONE             UINT32_MAX /* the number of no page; an expiry later than any */
 #define HASH_SECRET_SIZE 192u
 #define MISSED_KEYS      16384u
@@ -231,14 +234,17 @@ struct store {
 	struct flash_tier flash;
 	store_clock_source *clock_source; /* NULL = the clock has no milliseconds */
 	void *clock_context;
-	uint32_t nclasses, piece_class, chunk_max; /* classes are those of slot 0 */
+	uint32_t nclasses, piece_class, chunk_max; /* classes are those of the first set */
 	uint32_t node_class, node_size;            /* for trees */
 	uint32_t stash_unit;        /* a stash gets a chunk for so many in use; see stash.h */
+	uint32_t stash_unit_roomy;  /* the same while there are free pages */
 	uint32_t layout_pages;      /* the limit for which the size classes were chosen */
 	uint32_t pages_max;         /* pages that there are addresses for */
 	uint32_t pages_ceiling;     /* atomic; see memory_ceiling.h; 0 = none, or none yet */
 	uint8_t *size_class;        /* the class for a size in CHUNK_UNITs, rounded up */
 	struct slab_class *classes; /* numbered from 1 to classes_made */
+	uint16_t slot_base[QUOTA_SLOTS + 1]; /* how many classes the slots before this one have */
+	uint8_t set_slot[CLASS_SETS];
 	struct observer observers[STORE_OBSERVERS_MAX];
 	unsigned nobservers;
 	bool (*is_spared)(struct slice name); /* atomic; see store_spare_keys */
@@ -359,7 +365,7 @@ slots_made(const struct store *st)
 static inline uint32_t
 classes_made(const struct store *st)
 {
-	return slots_made(st) * st->nclasses;
+	return st->slot_base[slots_made(st)];
 }
 
 /* The number of items, without the last few changes of each thread. items_exactly has those too. */

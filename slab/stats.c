@@ -9,6 +9,7 @@
 #include "slab/ref.h"
 #include "slab/sampling/sampled.h"
 #include "slab/stash.h"
+#include "slab/subclass.h"
 #include "slab/thread.h"
 
 /* The counters of C since the last reset. */
@@ -35,6 +36,7 @@ stats_add_class(struct store *st, struct store_stats *s, struct slab_class *c)
 	stashes_apply(st, c);
 	s->bytes += thread_bytes(st, c->id);
 	s->memory_used += (uint64_t)c->npages << st->page_shift;
+	s->classes_split += c == c->first && subclasses_pages(st, c) > c->npages;
 	s->total_items += thread_sets(st, c->id) - c->sets_at_reset;
 	s->evictions += now->evicted - then->evicted;
 	s->evicted_unfetched += now->evicted_unfetched - then->evicted_unfetched;
@@ -92,7 +94,8 @@ store_stats(struct store *st, struct store_stats *s)
 	s->classes = st->nclasses;
 	s->page_size = st->page_size;
 	for (uint32_t id = 1; id <= classes_made(st); id++)
-		stats_add_class(st, s, &st->classes[id]);
+		if (!subclass_is_unused(&st->classes[id]))
+			stats_add_class(st, s, &st->classes[id]);
 	s->items = items_exactly(st);
 	s->memory_taken = (uint64_t)page_pool_taken(st) << st->page_shift;
 	stats_add_moves(st, s);
@@ -191,8 +194,8 @@ store_class_stats(struct store *st, unsigned slab_class, struct store_class_stat
 		return false;
 	*s = (struct store_class_stats){.chunk_size = st->classes[slab_class].chunk_size,
 	    .chunks_per_page = st->classes[slab_class].per_page};
-	for (unsigned slot = 0; slot < slots_made(st); slot++)
-		class_stats_add(st, slot_class(st, slot, slab_class), s, &weight);
+	for (uint32_t id = slab_class; id <= classes_made(st); id += st->nclasses)
+		class_stats_add(st, &st->classes[id], s, &weight);
 	return true;
 }
 
@@ -210,7 +213,7 @@ slot_sums(struct store *st, unsigned slot, struct quota_stats *s)
 	    .misses = thread_slot_reads(st, slot, false),
 	    .refused_commands = load_relaxed(&st->slots[slot].refused_commands)};
 
-	for (uint32_t number = 1; number <= st->nclasses; number++) {
+	for (uint32_t number = 1; number <= slot_classes(st, slot); number++) {
 		struct slab_class *c = slot_class(st, slot, number);
 
 		n.hits += thread_look_hits(st, c->id);

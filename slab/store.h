@@ -59,7 +59,7 @@ struct store_section {
 };
 
 /* Saves the items of a store with a memory file, and COUNT SECTIONS; the next store on the same
- * file loads them. No other thread may call the store, and after this nobody changes it any more.
+ * file loads them. No other thread may call the store, and after this it can only be freed.
  * WALL is the wall clock in seconds: the time until the next start counts for expiry. Returns 0 or
  * a negative errno. */
 int store_save(

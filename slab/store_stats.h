@@ -31,6 +31,7 @@ struct store_stats {
 	uint64_t memory_ceiling, memory_above_limit;             /* see memory_ceiling.h */
 	/* bytes of pages used at least once; all of the limit when only the reserve is left */
 	uint64_t memory_taken;
+	uint64_t classes_split; /* size classes with pages in several subclasses */
 	uint64_t index_bytes, index_buckets, overflow_buckets;
 	uint64_t read_retries;                 /* torn reads */
 	uint64_t found_expired, found_flushed; /* look-ups of any verb that met a dead item */

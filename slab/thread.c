@@ -4,6 +4,7 @@
 #include <urcu-qsbr.h>
 
 #include "slab/compress/frame.h"
+#include "slab/subclass.h"
 #include "slab/thread.h"
 #include "slab/tree/state.h"
 
@@ -202,16 +203,11 @@ thread_set_bytes(const struct store *st)
 uint64_t
 thread_requests(const struct store *st)
 {
-	unsigned used = load_relaxed(&numbers_used);
 	uint64_t sum = 0;
 
-	for (unsigned i = 0; i < used; i++) {
-		const struct thread_counters *one = &st->threads[i];
-
-		for (uint32_t id = 1; id <= classes_made(st); id++)
-			sum += load_relaxed(&one->hits[id]) + load_relaxed(&one->accesses[id]) +
-			    load_relaxed(&one->sets[id]);
-	}
+	for (uint32_t id = 1; id <= classes_made(st); id++)
+		if (!subclass_is_unused(&st->classes[id]))
+			sum += thread_hits(st, id) + thread_sets(st, id);
 	return sum;
 }
 

@@ -15,6 +15,11 @@ struct thread_class {
 	uint64_t bytes; /* that the linked items of the class's queues ask for */
 	uint64_t touches;
 	struct stash *stash; /* only this thread reads it; the class frees it */
+
+	/* In a first subclass; see subclass.c. Only this thread reads them. */
+	uint16_t subclass; /* the id of the one that it took its last chunk from, or 0 */
+	uint16_t searches;
+	uint32_t turns;
 };
 
 /* The counters of one thread in one store. That thread writes them, any thread reads them. */

@@ -189,7 +189,7 @@ item_leave_class(struct store *st, struct slab_class *c, const struct departure 
 	if (d->reason != UNLINK_EVICTED)
 		return;
 	count_cause(c, origin);
-	if (class_eviction(c) == STORE_EVICT_S3FIFO || store_has_pools(st))
+	if (class_leaves_ghosts(st, c))
 		ghost_add(st, c, d->key.hash, (load_relaxed(&it->life) & LIFE_MAIN) != 0);
 }
 
@@ -226,7 +226,7 @@ depart(struct store *st, struct departure *d)
 }
 
 void
-items_unlink_detached(struct store *st, struct departure *all, unsigned count)
+items_unlink_detached(struct store *st, struct departure *all, unsigned count, bool refills)
 {
 	const uint32_t last = all[count - 1].ref;
 	struct slab_class *c = queue_class(st, item_at(st, last));
@@ -234,8 +234,7 @@ items_unlink_detached(struct store *st, struct departure *all, unsigned count)
 
 	for (struct departure *d = all; d < all + count; d++) {
 		d->key = item_key(st, item_at(st, d->ref));
-		__builtin_prefetch(bucket_of(st, d->key.hash));
-		ghost_prefetch(c, d->key.hash);
+		ghost_prefetch_victim(st, c, d->key.hash);
 	}
 	for (struct departure *d = all; d < all + count; d++)
 		depart(st, d);
@@ -245,7 +244,9 @@ items_unlink_detached(struct store *st, struct departure *all, unsigned count)
 			item_leave_class(st, c, d, STORE_FROM_SELF);
 		else
 			stashes_apply(st, c);
-		if (d->ref != last || !is_pinnable)
+		if (d->ref == last && is_pinnable)
+			break;
+		if (!refills || !stash_keep(st, c, d->ref))
 			chunk_free_locked(st, c, d->ref);
 	}
 	lock_release(&c->lock);
@@ -256,7 +257,7 @@ items_unlink_detached(struct store *st, struct departure *all, unsigned count)
 void
 item_unlink_detached(struct store *st, uint32_t ref, enum unlink_reason reason)
 {
-	items_unlink_detached(st, &(struct departure){.ref = ref, .reason = reason}, 1);
+	items_unlink_detached(st, &(struct departure){.ref = ref, .reason = reason}, 1, false);
 }
 
 void

@@ -32,8 +32,8 @@ struct departure {
 };
 
 /* The same for COUNT items of one class, which is locked once. The caller sets REF and REASON. Only the
- * last item may have a reference count. */
-void items_unlink_detached(struct store *st, struct departure *all, unsigned count);
+ * last item may have a reference count. With REFILLS, the chunks go into the calling thread's stash. */
+void items_unlink_detached(struct store *st, struct departure *all, unsigned count, bool refills);
 
 /* Releases the item REF, which this thread has detached and another thread has unlinked. */
 void item_release_detached(struct store *st, uint32_t ref);

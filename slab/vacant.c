@@ -4,6 +4,7 @@
 #include "slab/balance.h"
 #include "slab/move.h"
 #include "slab/quota/slot.h"
+#include "slab/stash.h"
 
 #define FRESH_PART   4u   /* of the memory was never used, while classes give all that they can */
 #define SPARSE_PART  4u   /* of its chunks are free in a sparse class, */
@@ -60,6 +61,16 @@ collect_class(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock, c
 	}
 }
 
+/* Whether all chunks that C has in use could be in stashes, or wait there to be freed. */
+static bool
+may_be_only_stashed(const struct store *st, const struct slab_class *c)
+{
+	const uint64_t used = load_relaxed(&c->used);
+
+	return load_relaxed(&c->stashes) != NULL && used > 0 &&
+	    used <= (uint64_t)st->options.threads * (STASH_MOST + STASH_UPDATES);
+}
+
 /* Returns the number of the last page that has left its class, or 0 if none has. */
 static uint64_t
 collect(struct store *st) REQUIRES(st->mover.lock)
@@ -72,9 +83,10 @@ collect(struct store *st) REQUIRES(st->mover.lock)
 	for (uint32_t id = 1; id <= classes_made(st); id++) {
 		struct slab_class *c = &st->classes[id];
 
-		if (!class_has_spare_page(c))
+		if (!class_has_spare_page(c) && !may_be_only_stashed(st, c))
 			continue;
 		lock_take(&c->lock);
+		(void)stashes_empty_locked(st, c);
 		collect_class(st, c);
 		lock_release(&c->lock);
 	}
@@ -107,7 +119,7 @@ is_sparse(const struct store *st, const struct slab_class *c)
 	const uint64_t pages = 1 + (has_fresh_memory(st) ? 0 : PAGES_KEPT);
 
 	return used + pages * c->per_page <= chunks && used + chunks / SPARSE_PART <= chunks &&
-	    load_relaxed(&st->page_takes) - load_relaxed(&c->last_take) >= TAKES_PASSED;
+	    load_relaxed(&st->page_takes) - load_relaxed(&c->first->last_take) >= TAKES_PASSED;
 }
 
 uint32_t
@@ -115,7 +127,7 @@ vacant_sparse_class(struct store *st)
 {
 	uint32_t latest = 0, sparse = 0;
 
-	for (uint32_t id = st->nclasses; id > 0; id--) {
+	for (uint32_t id = slot_classes(st, 0); id > 0; id--) {
 		const uint32_t gained = load_relaxed(&st->classes[id].gained);
 
 		latest = gained > latest ? gained : latest;

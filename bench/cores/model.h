@@ -11,7 +11,7 @@
 
 #define CORES_MAX 64u
 
-enum access { PREFETCH, READ, WRITE, ATOMIC, TAKE, RELEASE };
+enum access { PREFETCH, READ, PREFETCH_WRITE, WRITE, ATOMIC, TAKE, RELEASE };
 
 struct event {
 	uint32_t place;      /* TAKE and RELEASE: of a lock; otherwise of a cache line */

@@ -69,13 +69,14 @@ note_line(uintptr_t address, enum access access, const char *site)
 	const uint32_t id = place_of(address / LINE * LINE);
 	struct place *p = &recording.places[id];
 
-	if (p->last == record_trace && access < ATOMIC && (access < WRITE || p->is_written) &&
+	if (p->last == record_trace && access < ATOMIC &&
+	    (access < PREFETCH_WRITE || p->is_written) &&
 	    steps - p->stamp < (p->is_shared ? SHARED_STEPS : PRIVATE_STEPS))
 		return;
 	p->is_shared |= p->last != NULL && p->last != record_trace;
-	p->is_written = access >= WRITE;
+	p->is_written = access >= PREFETCH_WRITE;
 	p->last = record_trace;
-	p->stamp = access == PREFETCH ? steps - PRIVATE_STEPS : steps;
+	p->stamp = access == PREFETCH || access == PREFETCH_WRITE ? steps - PRIVATE_STEPS : steps;
 	add_event(id, access, site);
 }
 
@@ -227,5 +228,10 @@ IGNORED(switch_to_fiber)
 DEFINE(void record_prefetch(const void *address, ...))
 {
 	note(address, 1, PREFETCH, CALLER);
+}
+
+DEFINE(void record_prefetch_for_write(const void *address))
+{
+	note(address, 1, PREFETCH_WRITE, CALLER);
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-*,bugprone-macro-parentheses,readability-*) */

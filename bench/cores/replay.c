@@ -122,13 +122,13 @@ fetch(struct core *c, struct event *e, uint32_t line, bool writes)
 static void
 touch(struct core *c, struct event *e, uint32_t line)
 {
-	const double ready = fetch(c, e, line, e->access >= WRITE);
+	const double ready = fetch(c, e, line, e->access >= PREFETCH_WRITE);
 
 	if (e->access == READ)
 		c->now = ready;
 	else if (e->access == WRITE)
 		c->stored = fmax(c->stored, ready);
-	else if (e->access != PREFETCH)
+	else if (e->access > WRITE)
 		c->now = fmax(c->stored, ready) + ATOMIC_NS * costs.scale;
 }
 

@@ -111,7 +111,8 @@ uint32_t
 compressor_loose_class(const struct store *st)
 {
 	for (unsigned slot = 0; slot < slots_made(st); slot++) {
-		for (uint32_t n = st->nclasses; n > 0 && compressor_is_active(st, slot); n--) {
+		for (uint32_t n = slot_classes(st, slot); n > 0 && compressor_is_active(st, slot);
+		     n--) {
 			const struct slab_class *c = slot_class(st, slot, n);
 			const uint64_t chunks = (uint64_t)load_relaxed(&c->npages) * c->per_page;
 			const uint64_t slack =

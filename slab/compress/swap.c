@@ -18,6 +18,7 @@
 #include "slab/quota/slot.h"
 #include "slab/release.h"
 #include "slab/relocate.h"
+#include "slab/subclass.h"
 #include "slab/thread.h"
 #include "slab/unlink.h"
 
@@ -257,7 +258,7 @@ allocate(struct store *st, struct copy *copy, unsigned ext, bool may_evict,
 	thread_protected = protected != 0 ? protected : item->ref;
 	c = &st->classes[item->slab_class];
 	if (!may_evict)
-		pending->ref = chunk_take(st, c);
+		pending->ref = chunk_take_for_item(st, c);
 	else if (class_eviction(c) == STORE_EVICT_NONE)
 		pending->ref = chunk_for_good(st, c, item->value.len);
 	else

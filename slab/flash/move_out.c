@@ -19,10 +19,13 @@
 #include "slab/read.h"
 #include "slab/release.h"
 #include "slab/relocate.h"
+#include "slab/stash.h"
+#include "slab/subclass.h"
 #include "slab/unlink.h"
 
 #define VICTIM_LOOKS 48u
 #define QUEUE_LOOKS  4u /* of those; the others are random */
+#define BATCH        8u
 #define VALUE_DRAWS  4u
 #define CHUNK_TRIES  16u
 #define PREFETCH_MAX 1024u /* bytes */
@@ -31,6 +34,7 @@
 struct mover_out {
 	struct store *store;
 	bool may_claim; /* the thread does not hold MOVE, and may wait for readers */
+	bool has_ghost;
 	struct store_key key;
 	uint32_t ref; /* of the item; 0 = whichever the key has */
 	unsigned ext, looks;
@@ -106,7 +110,8 @@ make_stub(struct mover_out *m)
 
 	m->stub = (struct store_pending){.size = vlen};
 	for (unsigned tries = 0; tries < CHUNK_TRIES; tries++)
-		if ((m->stub.ref = chunk_take(st, c)) != 0 || !make_room_for_stub(m, c))
+		if ((m->stub.ref = chunk_take_for_item(st, c)) != 0 ||
+		    !make_room_for_stub(m, subclass_to_evict(st, c)))
 			break;
 	(void)add_relaxed(&c->compress.arrivals, 1);
 	/* A memory file has no pages to borrow. */
@@ -149,16 +154,23 @@ fill_stub(const struct mover_out *m)
 
 /* For the balancer, a move is an eviction, and a load is a miss. */
 static void
-leave_ghost(const struct mover_out *m)
+leave_ghost_locked(const struct mover_out *m, struct slab_class *c) REQUIRES(c->lock)
 {
 	struct store *st = m->store;
 	struct item *it = item_at(st, m->ref);
-	struct slab_class *c = queue_class(st, it);
+
+	(void)add_relaxed(&c->since_grant, 1 + (uint32_t)(item_asks(it) / c->chunk_size));
+	if (class_leaves_ghosts(st, c))
+		ghost_add(st, c, m->key.hash, (load_relaxed(&it->life) & LIFE_MAIN) != 0);
+}
+
+static void
+leave_ghost(const struct mover_out *m)
+{
+	struct slab_class *c = queue_class(m->store, item_at(m->store, m->ref));
 
 	lock_take(&c->lock);
-	(void)add_relaxed(&c->since_grant, 1 + (uint32_t)(item_asks(it) / c->chunk_size));
-	if (class_eviction(c) == STORE_EVICT_S3FIFO || store_has_pools(st))
-		ghost_add(st, c, m->key.hash, (load_relaxed(&it->life) & LIFE_MAIN) != 0);
+	leave_ghost_locked(m, c);
 	lock_release(&c->lock);
 }
 
@@ -175,7 +187,8 @@ replace(struct mover_out *m, struct slot slot)
 		thread_eviction = FLASH_EVICTED_MEMORY;
 		return;
 	}
-	leave_ghost(m);
+	if (!m->has_ghost)
+		leave_ghost(m);
 	item_swap(st, m->key.hash, m->stub.ref, m->ref, slot, SWAP_KEEPS_STANDING);
 	stub_tell(st, &m->key, m->stub.ref);
 	m->stub.ref = 0;
@@ -270,14 +283,10 @@ prefetch_victim(struct store *st, struct slab_class *c, uint32_t next) REQUIRES(
 {
 	const struct item *it = item_at(st, next);
 	const uint32_t size = MIN(c->chunk_size, PREFETCH_MAX);
-	uint64_t hash;
 
 	if (next == 0)
 		return;
-	hash = item_key(st, it).hash;
-	__builtin_prefetch(bucket_of(st, hash));
-	__builtin_prefetch(stripe_of(st, hash));
-	ghost_prefetch(c, hash);
+	ghost_prefetch_victim(st, c, item_key(st, it).hash);
 	__builtin_prefetch(item_at(st, load_relaxed(&it->prev)));
 	for (uint32_t at = CACHE_LINE; at < size; at += CACHE_LINE)
 		__builtin_prefetch((const char *)it + at, 0, 2);
@@ -338,6 +347,7 @@ move_next(struct store *st, struct slab_class *c, bool may_claim)
 		return FLASH_EVICTS;
 	m.store = st;
 	m.may_claim = may_claim;
+	m.has_ghost = false;
 	for (m.looks = 0; m.looks < VICTIM_LOOKS && result == FLASH_BUSY; m.looks++)
 		result = move_victim(&m, c);
 	return result;
@@ -349,6 +359,36 @@ flash_move_next(struct store *st, struct slab_class *c)
 	return move_next(st, c, false);
 }
 
+/* Moves the next few values of a class with stashes, and locks it once for all of them. It stops at a
+ * victim that needs a decision. The ghost of a value that turns out to be busy does no harm. */
+static void
+move_more(struct store *st, struct slab_class *c)
+{
+	const unsigned most = c->chunk_size <= PIN_MIN ? MIN(stash_size(st, c), BATCH) : 0;
+	struct mover_out all[BATCH - 1];
+	unsigned count = 0;
+
+	if (most == 0)
+		return;
+	lock_take(&c->lock);
+	while (count < most - 1) {
+		const uint32_t ref = evict_choose(st, c);
+		struct mover_out *m = &all[count];
+
+		if (ref == 0 || item_dead(st, item_at(st, ref)) ||
+		    !item_fits_flash(st, item_at(st, ref)))
+			break;
+		*m = (struct mover_out){.store = st, .may_claim = true, .has_ghost = true};
+		if (choose(m, c, ref) != FLASH_MOVED)
+			break;
+		leave_ghost_locked(m, c);
+		count++;
+	}
+	lock_release(&c->lock);
+	for (unsigned i = 0; i < count; i++)
+		(void)move(&all[i]);
+}
+
 /* A load must not evict the values that its own command has locked. */
 enum flash_move
 flash_make_room(struct store *st, struct slab_class *c)
@@ -357,6 +397,8 @@ flash_make_room(struct store *st, struct slab_class *c)
 
 	flash_limit_debt(st, c->slot);
 	result = move_next(st, c, true);
+	if (result == FLASH_MOVED)
+		move_more(st, c);
 	if (result == FLASH_MOVED || result == FLASH_EVICTS)
 		return result;
 	if (flash_donor_in(st, c->slot, c) != 0 && balance_claim(st, c, CLAIM_MUST))

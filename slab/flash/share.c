@@ -70,7 +70,7 @@ count_surplus(const struct store *st, unsigned slot)
 	const uint32_t all = load_relaxed(&st->slots[slot].pages);
 	uint32_t values = 0, first_pages = 0;
 
-	for (uint32_t n = 1; n <= st->nclasses; n++) {
+	for (uint32_t n = 1; n <= slot_classes(st, slot); n++) {
 		const struct slab_class *c = slot_class(st, slot, n);
 		const uint32_t pages = load_relaxed(&c->npages);
 
@@ -105,7 +105,7 @@ flash_donor_in(const struct store *st, unsigned slot, const struct slab_class *e
 
 	if (!store_has_flash(st) || !flash_has_surplus(st, slot))
 		return 0;
-	for (uint32_t n = 1; n <= st->nclasses; n++) {
+	for (uint32_t n = 1; n <= slot_classes(st, slot); n++) {
 		const struct slab_class *c = slot_class(st, slot, n);
 		const uint32_t pages = load_relaxed(&c->npages);
 

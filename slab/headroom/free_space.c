@@ -17,7 +17,7 @@ footprint_of(const struct store *st, unsigned slot)
 {
 	uint64_t bytes = 0;
 
-	for (uint32_t n = 1; n <= st->nclasses; n++) {
+	for (uint32_t n = 1; n <= slot_classes(st, slot); n++) {
 		const struct slab_class *c = slot_class(st, slot, n);
 
 		bytes += ((uint64_t)load_relaxed(&c->used) << st->page_shift) / c->per_page;

@@ -83,7 +83,7 @@ write_reserve_slot_bytes(const struct store *st, unsigned slot)
 {
 	uint64_t bytes = 0;
 
-	for (uint32_t n = 1; n <= st->nclasses; n++) {
+	for (uint32_t n = 1; n <= slot_classes(st, slot); n++) {
 		const struct slab_class *c = slot_class(st, slot, n);
 
 		bytes += load_relaxed(&c->used) * c->chunk_size;
@@ -185,7 +185,7 @@ follow_excess(struct store *st, unsigned slot) REQUIRES(st->pages_lock)
 	}
 	store_relaxed(&s->is_above_limit, true);
 	store_relaxed(&s->full_at, bytes);
-	for (uint32_t n = 1; n <= st->nclasses; n++)
+	for (uint32_t n = 1; n <= slot_classes(st, slot); n++)
 		store_relaxed(&slot_class(st, slot, n)->has_borrowed, true);
 }
 
@@ -271,7 +271,7 @@ borrow_page(struct store *st, struct slab_class *c)
 static bool
 may_get_page_soon(const struct store *st, unsigned slot)
 {
-	for (uint32_t n = 1; n <= st->nclasses; n++)
+	for (uint32_t n = 1; n <= slot_classes(st, slot); n++)
 		if (class_can_spare(st, slot_class(st, slot, n)))
 			return true;
 	return load_relaxed(&st->slots[slot].leaving) > 0;

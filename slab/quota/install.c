@@ -112,7 +112,7 @@ quota_slots_make(struct store *st, unsigned count)
 	for (unsigned slot = st->nslots; slot < count; slot++) {
 		if (ghost_init(st, slot) != 0)
 			return false;
-		classes_add_set(st, slot);
+		classes_add_slot(st, slot);
 		store_release(&st->nslots, slot + 1); /* pairs with the acquire in slots_made */
 	}
 	return true;

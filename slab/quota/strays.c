@@ -12,6 +12,7 @@
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/relocate.h"
+#include "slab/subclass.h"
 #include "slab/thread.h"
 #include "slab/unlink.h"
 
@@ -246,7 +247,7 @@ walk_some(struct store *st, struct stray_walk *w, uint64_t end, uint32_t *spare)
 	struct slab_class *c = &st->classes[w->class_id];
 	const uint32_t carved = walk_page(st, w, c);
 
-	if (carved == 0 && c->number == st->nclasses)
+	if (carved == 0 && c->id == st->slot_base[c->slot + 1])
 		walk_end(st, w);
 	else if (carved == 0)
 		walk_enter(w, c->id + 1);
@@ -260,7 +261,7 @@ walk_some(struct store *st, struct stray_walk *w, uint64_t end, uint32_t *spare)
 		if (to == NULL)
 			continue;
 		*spare = 0;
-		if (copy == 0 && (copy = chunk_take(st, to)) == 0 &&
+		if (copy == 0 && (copy = chunk_take_for_item(st, to)) == 0 &&
 		    !(w->full_slots >> to->slot & 1))
 			return to;
 		if (copy != 0 ? chunk_move(st, c, ref, copy) : overflow_evict(st, c, ref, to)) {

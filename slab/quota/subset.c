@@ -7,6 +7,7 @@
 #include <math.h>
 
 #include "slab/quota/slot.h"
+#include "slab/subclass.h"
 
 #define OPEN_GAIN     0.5  /* pages that a class must save to be opened, */
 #define CLOSE_GAIN    0.15 /* and to stay open */
@@ -50,7 +51,7 @@ review_begin(struct store *st, unsigned slot, struct review *r)
 
 		r->sizes[n] = c->chunk_size;
 		r->up_to[n] = r->up_to[n - 1] + demand;
-		r->is_fixed[n] = load_relaxed(&c->npages) >= PAGES_SETTLED;
+		r->is_fixed[n] = subclasses_pages(st, c) >= PAGES_SETTLED;
 		r->is_open[n] = r->is_fixed[n] || load_relaxed(&c->served_by) == c->id;
 		bytes += demand * c->chunk_size;
 	}

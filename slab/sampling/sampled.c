@@ -299,9 +299,8 @@ sampled_take_hit(const struct store *st, const struct item *it)
 	count(s, missing);
 	if (missing != 0)
 		store(st, s, k,
-		    key_at(s, k)->size != 0
-			? key_at(s, k)->size
-			: st->classes[id - class_id_slot(st, id) * st->nclasses].chunk_size);
+		    key_at(s, k)->size != 0 ? key_at(s, k)->size
+					    : st->classes[class_id_number(st, id)].chunk_size);
 	leave(s);
 }
 

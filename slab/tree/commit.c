@@ -15,6 +15,7 @@
 #include "slab/release.h"
 #include "slab/sampling/sampled.h"
 #include "slab/seqno.h"
+#include "slab/subclass.h"
 #include "slab/thread.h"
 #include "slab/tree/due.h"
 #include "slab/tree/state.h"
@@ -205,7 +206,8 @@ spare_item_take(struct structure *s)
 		return item_fits(s, s->spare_item, vlen);
 	if (structure_has_nodes(s) && s->tail.len > 0)
 		return false;
-	return spare_item_init(s, chunk_take(st, &st->classes[class_of(s, it, vlen)]), vlen);
+	return spare_item_init(
+	    s, chunk_take_for_item(st, &st->classes[class_of(s, it, vlen)]), vlen);
 }
 
 /* ---------------------------------------------------------------- writing the item */
@@ -324,7 +326,7 @@ static __attribute__((noinline)) bool
 finds_smaller_item(struct structure *s)
 {
 	struct store *st = s->store;
-	const struct slab_class *own = &st->classes[ref_class(st, s->entry.view.ref)];
+	const struct slab_class *own = st->classes[ref_class(st, s->entry.view.ref)].first;
 	const uint32_t size = size_of(s);
 	uint32_t id = quota_class_peek(st, own->slot, size);
 
@@ -338,7 +340,7 @@ finds_smaller_item(struct structure *s)
 		return false;
 	if (s->spare_item != 0 || store_has_pools(st))
 		return spare_item_take(s);
-	return spare_item_init(s, chunk_take(st, &st->classes[id]), vlen_of(s));
+	return spare_item_init(s, chunk_take_for_item(st, &st->classes[id]), vlen_of(s));
 }
 
 static ALWAYS_INLINE bool

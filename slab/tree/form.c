@@ -7,6 +7,7 @@
  */
 #include "slab/class.h"
 #include "slab/quota/slot.h"
+#include "slab/subclass.h"
 #include "slab/tree/state.h"
 
 #define ITEM_OVERHEAD_MAX (ITEM_HEADER + STORE_KEY_MAX + 32u)
@@ -306,8 +307,8 @@ forms_dense_pages(const struct store *st, const struct slab_class *c)
 	for (uint32_t n = st->node_class + 1; n <= st->nclasses; n++) {
 		const struct slab_class *other = slot_class(st, c->slot, n);
 
-		if (other == c || class_shields_items(st, other))
-			pages += load_relaxed(&other->npages);
+		if (other == c->first || class_shields_items(st, other))
+			pages += subclasses_pages(st, other);
 	}
 	return pages;
 }

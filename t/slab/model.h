@@ -11,10 +11,14 @@
 #include "t/lib/random.h"
 #include "t/lib/unit.h"
 
-/* How the stores of a test name their chunks; the programs *_by_page are built with true. */
+/* The programs *_by_page are built with true. Their stores are laid out like those of a large node:
+ * references are by page, and size classes are split, here from their second page on. */
 #ifndef MODEL_BY_PAGE
 #define MODEL_BY_PAGE false
 #endif
+#define MODEL_LAYOUT                                                                               \
+	.by_page = MODEL_BY_PAGE, .subclasses = MODEL_BY_PAGE ? 4 : 0,                             \
+	.subclass_pages = MODEL_BY_PAGE
 
 /* N, which is how much a test does in make check, times $SCALE. */
 static inline uint32_t

@@ -16,10 +16,8 @@ struct world {
 static void
 world_init(struct world *w, size_t memory, enum store_eviction eviction)
 {
-	struct store_options o = {.memory_limit = memory,
-	    .index_power = 4,
-	    .eviction = eviction,
-	    .by_page = MODEL_BY_PAGE};
+	struct store_options o = {
+	    .memory_limit = memory, .index_power = 4, .eviction = eviction, MODEL_LAYOUT};
 	const char *error;
 
 	random_init(&w->chance);
@@ -220,6 +218,8 @@ a_look_in_vain_is_the_last_of_its_second(void **state)
 
 	(void)state;
 	world_init(&w, 8u << 20, STORE_EVICT_S3FIFO);
+	w.st->options.subclass_pages =
+	    w.st->pages_limit; /* each subclass would have its own look */
 	for (uint32_t n = 0; n < 3000; n++)
 		assert_int_equal(put_even(&w, n, n == 2999 ? 2 : 100), STORE_OK);
 	c = &w.st->classes[class_for(w.st, ITEM_HEADER + 400)];

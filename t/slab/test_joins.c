@@ -307,6 +307,9 @@ a_version_chosen_twice(void **state)
 	store_observe(m.st, meddle, &m);
 	set.version = CHOSEN;
 	for (uint64_t seed = 0; m.result != STORE_OK; seed += 2) {
+		/* A class evicts several items at once, so new keys must use up their chunks. */
+		assert_in_range(seed, 0, FILL);
+		assert_int_equal(put_alike(m.st, FILL + (uint32_t)seed, seed, &set), STORE_OK);
 		assert_int_equal(put_alike(m.st, 1, seed, &set), STORE_OK);
 		prepare_set(&m, seed + 1);
 		m.armed = true;

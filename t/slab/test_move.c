@@ -19,10 +19,8 @@ struct world {
 static void
 world_init(struct world *w, size_t memory, enum store_eviction eviction)
 {
-	struct store_options o = {.memory_limit = memory,
-	    .index_power = 4,
-	    .eviction = eviction,
-	    .by_page = MODEL_BY_PAGE};
+	struct store_options o = {
+	    .memory_limit = memory, .index_power = 4, .eviction = eviction, MODEL_LAYOUT};
 	const char *error;
 
 	memset(w, 0, sizeof(*w));

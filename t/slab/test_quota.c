@@ -569,7 +569,10 @@ changes_and_restarts_lose_nothing_that_fits(void **state UNUSED)
 static void
 changes_and_restarts_under_pressure(void **state UNUSED)
 {
-	run_model((struct store_options){.memory_limit = 2 * MB, .by_page = true}, false);
+	run_model(
+	    (struct store_options){
+		.memory_limit = 2 * MB, .by_page = true, .subclasses = 4, .subclass_pages = 1},
+	    false);
 }
 
 static uint32_t steps_done;

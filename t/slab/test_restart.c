@@ -18,7 +18,7 @@ static struct store *
 start(size_t limit, bool *restarted, const char **why)
 {
 	struct store_options o = {.memory_limit = limit,
-	    .by_page = MODEL_BY_PAGE,
+	    MODEL_LAYOUT,
 	    .threads = 1,
 	    .index_power = 6,
 	    .hash_seed = random_next(&chance),
@@ -333,7 +333,9 @@ an_empty_section_keeps_format_4(void **state)
 
 	(void)state;
 	save_with(&empty, 1);
-	assert_int_equal(store_saved_format(file), STORE_FORMAT_PLAIN);
+	/* Split classes have a section of their own. */
+	assert_int_equal(
+	    store_saved_format(file), MODEL_BY_PAGE ? STORE_FORMAT : STORE_FORMAT_PLAIN);
 	st = start_warm();
 	assert_int_equal(store_section(st, STORE_SECTION_CLUSTER).len, 0);
 	store_free(&st);

@@ -324,7 +324,7 @@ everything_fits(void **state)
 	run(&(struct store_options){.memory_limit = 1u << 30,
 		.index_power = 4,
 		.threads = 1,
-		.by_page = MODEL_BY_PAGE,
+		MODEL_LAYOUT,
 		.eviction = STORE_EVICT_NONE},
 	    OPS);
 }
@@ -337,7 +337,7 @@ each_policy_in_little_memory(void **state)
 		struct store_options o = {.memory_limit = 8u << 20,
 		    .index_power = 4,
 		    .threads = 1,
-		    .by_page = MODEL_BY_PAGE,
+		    MODEL_LAYOUT,
 		    .eviction = (enum store_eviction)e};
 
 		print_message("eviction %s\n", store_eviction_name(o.eviction));
@@ -349,10 +349,9 @@ static void
 a_middling_memory(void **state)
 {
 	(void)state;
-	run(&(struct store_options){.memory_limit = 64u << 20,
-		.index_power = 4,
-		.threads = 1,
-		.by_page = MODEL_BY_PAGE},
+	run(
+	    &(struct store_options){
+		.memory_limit = 64u << 20, .index_power = 4, .threads = 1, MODEL_LAYOUT},
 	    OPS);
 }
 

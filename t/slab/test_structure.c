@@ -358,7 +358,10 @@ Test(structure, keys_that_are_alike_have_the_order_of_memcmp)
 
 Test(structure, under_eviction)
 {
-	run((struct store_options){.memory_limit = 1u << 20, .by_page = true}, 700);
+	run(
+	    (struct store_options){
+		.memory_limit = 1u << 20, .by_page = true, .subclasses = 4, .subclass_pages = 1},
+	    700);
 	cr_assert(evictions > 0 && retries > 0);
 }
 

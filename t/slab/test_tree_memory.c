@@ -8,6 +8,7 @@
 #include <xxhash.h>
 
 #include "base/progress.h"
+#include "slab/stash.h"
 #include "slab/tree/state.h"
 #include "t/slab/structures.h"
 
@@ -20,6 +21,7 @@ chunk_bytes(void)
 {
 	uint64_t bytes = 0;
 
+	stashes_empty_all(st);
 	for (uint32_t id = 1; id <= classes_made(st); id++)
 		bytes += st->classes[id].used * st->classes[id].chunk_size;
 	return bytes;

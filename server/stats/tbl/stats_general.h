@@ -81,7 +81,8 @@ STAT(memory_ceiling_bytes, GAUGE, "bytes", store.memory_ceiling,
     "item memory that replication and the load of a journal may use (--memory-ceiling), or 0")
 STAT(memory_above_limit_bytes, GAUGE, "bytes", store.memory_above_limit,
     "item memory in use above the memory limit")
-STAT(latest_expiry, GAUGE, "seconds", (uint64_t)(clock_epoch_ms(server->clock) / 1000) + STORE_EXPTIME_MAX,
+STAT(latest_expiry, GAUGE, "seconds",
+    (uint64_t)(clock_epoch_ms(server->clock) / 1000) + STORE_EXPTIME_MAX,
     "Unix time to which a later expiry of a key is shortened")
 STAT(reserve_bytes, GAUGE, "bytes", store.reserve_bytes,
     "memory with which admitted transactions can finish in a full pool")
@@ -149,6 +150,8 @@ STAT(total_items, COUNTER, "items", store.total_items, "items stored since start
 STAT(slab_global_page_pool, GAUGE, "pages",
     store.page_size == 0 ? 0 : store.memory_free / store.page_size,
     "pages not assigned to a slab class")
+STAT(slab_classes_split, GAUGE, "classes", store.classes_split,
+    "large slab classes that are split, so that several workers can write to them at once")
 STAT(expired_unfetched, COUNTER, "items", store.expired_unfetched,
     "expired items that were never read")
 STAT(evicted_unfetched, COUNTER, "items", store.evicted_unfetched,

@@ -1,0 +1,191 @@
+/* slab/subclass.c: see subclass.h. */
+#include "slab/subclass.h"
+
+#include <sys/param.h>
+
+#include "slab/stash.h"
+
+#define MEMORY_LEAST ((size_t)64 << 20) /* a smaller store does not split */
+#define STORE_PAGES  64u                /* a store has at most one subclass for so many pages, */
+#define CLASS_PAGES  16u                /* and a size class uses one for so many */
+#define GOLDEN       0x9e3779b9u        /* 2^32 / phi: its multiples spread evenly */
+
+void
+subclasses_init(struct store *st)
+{
+	struct store_options *o = &st->options;
+	unsigned sets = 0;
+
+	if (o->subclasses == 0 && o->memory_limit >= MEMORY_LEAST)
+		o->subclasses = MIN(o->threads, st->pages_limit / STORE_PAGES);
+	o->subclasses = MIN(MAX(o->subclasses, 1), SUBCLASSES_MAX);
+	if (o->subclass_pages == 0)
+		o->subclass_pages = CLASS_PAGES;
+	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
+		for (unsigned n = slot < SPLIT_SLOTS ? o->subclasses : 1; n > 0; n--)
+			st->set_slot[sets++] = (uint8_t)slot;
+		st->slot_base[slot + 1] = (uint16_t)(sets * st->nclasses);
+	}
+	ASSERT(sets <= CLASS_SETS);
+}
+
+/* ---------------------------------------------------------------- pages */
+
+uint32_t
+subclasses_pages(const struct store *st, const struct slab_class *c)
+{
+	uint32_t pages = 0;
+
+	for (unsigned n = 0; n < subclass_count(st, c); n++)
+		pages += load_relaxed(&subclass_at(st, c, n)->npages);
+	return pages;
+}
+
+/* An item is evicted to free pieces, so the pieces must be in the subclass that queues it. */
+void
+subclasses_note_page(const struct store *st, struct slab_class *c)
+{
+	if (load_relaxed(&c->first->is_split) || slot_classes(st, c->slot) == st->nclasses)
+		return;
+	if (c != c->first ||
+	    (c->npages >= 2 * st->options.subclass_pages && c->number != st->piece_class))
+		store_relaxed(&c->first->is_split, true);
+}
+
+/* How many subclasses C's size class should use with so many PAGES. */
+static unsigned
+open_count(const struct store *st, const struct slab_class *c, uint32_t pages)
+{
+	return MIN(subclass_count(st, c), MAX(pages / st->options.subclass_pages, 1));
+}
+
+uint64_t
+subclass_mean_used(const struct store *st, const struct slab_class *c)
+{
+	uint32_t pages;
+
+	if (likely(!load_relaxed(&c->first->is_split)) || c->npages == 0)
+		return c->used;
+	pages = subclasses_pages(st, c);
+	return c->used * pages / c->npages / open_count(st, c, pages);
+}
+
+struct slab_class *
+subclass_poorest(const struct store *st, const struct slab_class *c)
+{
+	const unsigned open = open_count(st, c, subclasses_pages(st, c));
+	struct slab_class *poorest = c->first;
+
+	for (unsigned n = 1; n < open; n++)
+		if (load_relaxed(&subclass_at(st, c, n)->npages) < load_relaxed(&poorest->npages))
+			poorest = subclass_at(st, c, n);
+	return poorest;
+}
+
+struct slab_class *
+subclass_draw(const struct store *st, const struct slab_class *c, uint32_t random)
+{
+	uint32_t page;
+
+	if (likely(!load_relaxed(&c->first->is_split)))
+		return c->first;
+	page = (uint32_t)((uint64_t)random * subclasses_pages(st, c) >> 32);
+	for (unsigned n = 0; n < subclass_count(st, c); n++) {
+		const uint32_t pages = load_relaxed(&subclass_at(st, c, n)->npages);
+
+		if (page < pages)
+			return subclass_at(st, c, n);
+		page -= pages;
+	}
+	return c->first;
+}
+
+/* ---------------------------------------------------------------- chunks */
+
+bool
+subclasses_have_room(const struct store *st, const struct slab_class *c)
+{
+	for (unsigned n = 0; n < subclass_count(st, c); n++)
+		if (load_relaxed(&subclass_at(st, c, n)->roomy) != NONE)
+			return true;
+	return false;
+}
+
+/* A random number. The threads begin at different places, so that they do not choose in step. */
+static uint32_t
+next_turn(struct thread_class *mine)
+{
+	return (++mine->turns + thread_number * SUBCLASSES_MAX * SUBCLASSES_MAX) * GOLDEN;
+}
+
+struct slab_class *
+subclass_to_evict(const struct store *st, struct slab_class *c)
+{
+	struct thread_class *mine;
+
+	if (likely(!load_relaxed(&c->is_split)))
+		return c;
+	mine = &thread_counters(st)->classes[c->id];
+	c = subclass_draw(st, c, next_turn(mine));
+	mine->subclass = (uint16_t)c->id;
+	return c;
+}
+
+static __attribute__((noinline)) uint32_t
+choose_and_take(struct store *st, struct slab_class *first, struct thread_class *mine)
+{
+	const unsigned count = subclass_count(st, first);
+	struct slab_class *c;
+	uint32_t ref;
+
+	for (unsigned n = 0; n < count; n++) {
+		c = subclass_at(st, first, mine->searches++ % count);
+		if (load_relaxed(&c->roomy) == NONE || class_bars_writes(st, c))
+			continue;
+		mine->subclass = (uint16_t)c->id;
+		if ((ref = stash_refill(st, c, false)) != 0)
+			return ref;
+	}
+	if (class_is_full(st, first))
+		return 0;
+	c = subclass_poorest(st, first);
+	mine->subclass = (uint16_t)c->id;
+	return chunk_take(st, c);
+}
+
+uint32_t
+subclasses_take(struct store *st, struct slab_class *first)
+{
+	struct thread_class *mine = &thread_counters(st)->classes[first->id];
+	struct slab_class *c = &st->classes[mine->subclass];
+	const uint32_t ref = class_bars_writes(st, c) ? 0 : stash_take(st, c);
+
+	return ref != 0 ? ref : choose_and_take(st, first, mine);
+}
+
+/* ---------------------------------------------------------------- balancing */
+
+void
+subclasses_share_worth(const struct store *st, struct slab_class *first)
+{
+	const unsigned count = subclass_count(st, first);
+	const uint32_t pages = subclasses_pages(st, first);
+	uint64_t ghost_hits = 0;
+	double worth = 0;
+
+	if (count == 1 || pages == 0 || class_has_nodes(first))
+		return;
+	for (unsigned n = 0; n < count; n++) {
+		const struct slab_class *c = subclass_at(st, first, n);
+
+		worth += c->worth * load_relaxed(&c->npages) / pages;
+		ghost_hits += c->ghost_rate;
+	}
+	for (unsigned n = 0; n < count; n++) {
+		struct slab_class *c = subclass_at(st, first, n);
+
+		__atomic_store(&c->worth, &worth, __ATOMIC_RELAXED);
+		store_relaxed(
+		    &c->ghost_rate, (ghost_hits * load_relaxed(&c->npages) + pages - 1) / pages);
+	}
+}
