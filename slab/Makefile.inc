@@ -1,13 +1,11 @@
 noinst_LIBRARIES += slab/libslab.a
 slab_libslab_a_SOURCES = \
 	slab/alloc.c slab/alloc.h \
-	slab/balance.c slab/balance.h \
 	slab/batch.c \
 	slab/budget.c slab/budget.h \
 	slab/check.c \
 	slab/class.c slab/class.h \
 	slab/compact.c slab/compact.h \
-	slab/donor.c slab/donor.h \
 	slab/entry.c slab/entry.h \
 	slab/evict.c slab/evict.h \
 	slab/expire.c slab/expire.h \
@@ -31,7 +29,6 @@ slab_libslab_a_SOURCES = \
 	slab/queue.c slab/queue.h \
 	slab/quota.h \
 	slab/read.c slab/read.h \
-	slab/reassign.c \
 	slab/ref.h \
 	slab/release.c slab/release.h \
 	slab/relink.c slab/relink.h \
@@ -48,7 +45,6 @@ slab_libslab_a_SOURCES = \
 	slab/thread.c slab/thread.h \
 	slab/timed.c \
 	slab/unlink.c slab/unlink.h \
-	slab/vacant.c slab/vacant.h \
 	slab/walk.c \
 	slab/write.c
 EXTRA_DIST += slab/README.md
@@ -61,4 +57,5 @@ include slab/strings/Makefile.inc
 include slab/locks/Makefile.inc
 include slab/moment/Makefile.inc
 include slab/sampling/Makefile.inc
+include slab/balance/Makefile.inc
 include slab/headroom/Makefile.inc

@@ -1,6 +1,6 @@
 /* slab/alloc.c: see alloc.h. */
 #include "slab/alloc.h"
-#include "slab/balance.h"
+#include "slab/balance/balance.h"
 #include "slab/compact.h"
 #include "slab/compress/hooks.h"
 #include "slab/evict.h"

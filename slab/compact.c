@@ -5,7 +5,7 @@
  */
 #include "slab/compact.h"
 
-#include "slab/balance.h"
+#include "slab/balance/balance.h"
 #include "slab/quota/slot.h"
 #include "slab/relocate.h"
 #include "slab/stash.h"

@@ -8,7 +8,8 @@
 #include "slab/maintenance.h"
 #include <sched.h>
 
-#include "slab/balance.h"
+#include "slab/balance/balance.h"
+#include "slab/balance/vacant.h"
 #include "slab/budget.h"
 #include "slab/compact.h"
 #include "slab/compress/dictionary.h"
@@ -23,7 +24,6 @@
 #include "slab/seqno.h"
 #include "slab/stash.h"
 #include "slab/thread.h"
-#include "slab/vacant.h"
 
 #define FREED_SLICE 4096u /* pieces of released values that a slice of maintenance frees */
 

@@ -1,7 +1,7 @@
 /* slab/compress/compressor.c: the compressor's lifetime, its slices and its statistics. */
 #include <sys/mman.h>
 
-#include "slab/balance.h"
+#include "slab/balance/balance.h"
 #include "slab/compress/policy.h"
 #include "slab/quota/slot.h"
 

@@ -4,7 +4,7 @@
  * writes a tag of the key into a small table, and the key must be used three times before another
  * key takes its place. That measure is relative: the busier the node, the more uses it requires.
  */
-#include "slab/balance.h"
+#include "slab/balance/balance.h"
 #include "slab/compress/policy.h"
 #include "slab/evict.h"
 #include "slab/queue.h"

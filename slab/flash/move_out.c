@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "slab/balance.h"
+#include "slab/balance/balance.h"
 #include "slab/compress/frame.h"
 #include "slab/evict.h"
 #include "slab/expire.h"

@@ -1,7 +1,7 @@
 /* slab/headroom/overdraft.c: see overdraft.h. */
 #include "slab/headroom/overdraft.h"
 
-#include "slab/balance.h"
+#include "slab/balance/balance.h"
 #include "slab/compact.h"
 #include "slab/compress/policy.h"
 #include "slab/evict.h"

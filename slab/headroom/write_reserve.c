@@ -3,7 +3,7 @@
 
 #include <sys/param.h>
 
-#include "slab/balance.h"
+#include "slab/balance/balance.h"
 #include "slab/compress/policy.h"
 #include "slab/evict.h"
 #include "slab/release.h"

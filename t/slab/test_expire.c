@@ -3,7 +3,7 @@
  */
 #include <pthread.h>
 
-#include "slab/balance.h"
+#include "slab/balance/balance.h"
 #include "slab/expire.h"
 #include "slab/ref.h"
 #include "t/slab/model.h"

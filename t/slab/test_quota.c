@@ -3,7 +3,7 @@
 #include <pthread.h>
 #include <unistd.h>
 
-#include "slab/donor.h"
+#include "slab/balance/donor.h"
 #include "slab/move.h"
 #include "slab/thread.h"
 #include "t/lib/rounds.h"

@@ -1,9 +1,10 @@
-/* slab/donor.c: see donor.h. */
+/* slab/balance/donor.c: see donor.h. */
 #include <math.h>
 
+#include "slab/balance/donor.h"
+#include "slab/balance/vacant.h"
 #include "slab/compact.h"
 #include "slab/compress/hooks.h"
-#include "slab/donor.h"
 #include "slab/flash/hooks.h"
 #include "slab/ghost.h"
 #include "slab/move.h"
@@ -12,7 +13,6 @@
 #include "slab/quota/slot.h"
 #include "slab/subclass.h"
 #include "slab/thread.h"
-#include "slab/vacant.h"
 
 #define WORTH_RATIO    1.3
 #define LOSS_OF_ONLY   1e30 /* above any worth and rate */

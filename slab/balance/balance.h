@@ -1,7 +1,7 @@
-/* slab/balance.h: which class gives a page to which (balance.c).
+/* slab/balance/balance.h: which class gives a page to which (balance.c).
  */
-#ifndef SLAB_BALANCE_H
-#define SLAB_BALANCE_H
+#ifndef SLAB_BALANCE_BALANCE_H
+#define SLAB_BALANCE_BALANCE_H
 
 #include "slab/class.h"
 

@@ -1,5 +1,5 @@
-/* slab/reassign.c: the page moves that an operator asks for with "slabs reassign". */
-#include "slab/donor.h"
+/* slab/balance/reassign.c: the page moves that an operator asks for with "slabs reassign". */
+#include "slab/balance/donor.h"
 #include "slab/move.h"
 #include "slab/subclass.h"
 

@@ -1,4 +1,4 @@
-/* slab/balance.c: chooses which class gives a page to which.
+/* slab/balance/balance.c: chooses which class gives a page to which.
  *
  * By marginal hits. The worth of a class is how many of its ghosts were asked for, for each page
  * that the ghosts would fill, times the square root of its chunk size (or another power:
@@ -23,10 +23,10 @@
  */
 #include <math.h>
 
-#include "slab/balance.h"
+#include "slab/balance/balance.h"
+#include "slab/balance/donor.h"
 #include "slab/compact.h"
 #include "slab/compress/hooks.h"
-#include "slab/donor.h"
 #include "slab/evict.h"
 #include "slab/flash/hooks.h"
 #include "slab/ghost.h"

@@ -1,7 +1,7 @@
-/* slab/vacant.c: see vacant.h. */
-#include "slab/vacant.h"
+/* slab/balance/vacant.c: see vacant.h. */
+#include "slab/balance/vacant.h"
 
-#include "slab/balance.h"
+#include "slab/balance/balance.h"
 #include "slab/move.h"
 #include "slab/quota/slot.h"
 #include "slab/stash.h"

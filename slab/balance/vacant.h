@@ -1,11 +1,11 @@
-/* slab/vacant.h: reuses the pages that growing structures leave behind, instead of fresh memory.
+/* slab/balance/vacant.h: reuses the pages that growing structures leave behind, instead of fresh memory.
  *
  * Keys that grow in turns all move from one class to the next. If each class kept its pages, the
  * process would grow by the size of all data at each step. So whenever a class has taken a page, the
  * maintenance thread returns the empty pages of all classes to the pool, with one grace period.
  */
-#ifndef SLAB_VACANT_H
-#define SLAB_VACANT_H
+#ifndef SLAB_BALANCE_VACANT_H
+#define SLAB_BALANCE_VACANT_H
 
 #include "slab/class.h"
 

@@ -1,8 +1,8 @@
-/* slab/donor.h: chooses the class that gives a page, within the quotas of the pools. balance.c
+/* slab/balance/donor.h: chooses the class that gives a page, within the quotas of the pools. balance.c
  * explains the rules. A result of 0 means none. As TO, class 0 stands for the free pages.
  */
-#ifndef SLAB_DONOR_H
-#define SLAB_DONOR_H
+#ifndef SLAB_BALANCE_DONOR_H
+#define SLAB_BALANCE_DONOR_H
 
 #include "slab/class.h"
 
