@@ -311,9 +311,10 @@ run_long(const struct resp_call *call)
 	struct buffer *staged = &call->session->staged;
 	struct slice rest = call->cmd->resp.bytes;
 
-	if (staged->len == 0 && buffer_extend(staged, rest.len) != NULL)
-		staged->len = 0;
-	slice_advance(&rest, staged->len);
+	if (staged->len > 0)
+		slice_advance(&rest, staged->len - RESP_STAGED_FRONT);
+	else if (buffer_extend(staged, RESP_STAGED_FRONT + rest.len) != NULL)
+		staged->len = RESP_STAGED_FRONT;
 	buffer_append(staged, slice_of(rest.ptr, MIN(rest.len, most)));
 	if (rest.len > most && !staged->failed) {
 		await_turn(call->conn);

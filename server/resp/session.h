@@ -67,6 +67,9 @@ struct resp_stall {
 	uint32_t last_active, seconds;
 };
 
+/* Bytes before a staged command, for the front of its step. */
+#define RESP_STAGED_FRONT 16u
+
 struct resp_session {
 	uint64_t id;      /* 0 for an inner connection */
 	uint32_t created; /* on the store's clock */
@@ -86,7 +89,7 @@ struct resp_session {
 
 	struct resp_progress progress; /* of the command at the front of conn.in */
 	struct upload upload;          /* of that command; its conn is NULL while it is short */
-	struct buffer staged;          /* a copy of its first bytes, for resp_plan_of */
+	struct buffer staged;          /* RESP_STAGED_FRONT and its first bytes, for a plan */
 	size_t footprint;              /* the memory that it needs, as far as it is known */
 	uint32_t dropped;              /* arguments of a refused command that are yet to come */
 	uint32_t cramped_since;        /* when its wait for evictions began, or 0 */

@@ -244,8 +244,8 @@ continue_reply(struct branch *b)
 static bool
 has_more(const struct branch *b)
 {
-	return b->has_begun || b->steps.len > 0 || outq_bytes(&b->conn->out) > 0 ||
-	    b->conn->state == CONN_REPORT;
+	return b->has_begun || b->steps.len > 0 || b->lent.len > 0 ||
+	    outq_bytes(&b->conn->out) > 0 || b->conn->state == CONN_REPORT;
 }
 
 static bool
@@ -269,6 +269,10 @@ run_step(struct branch *b)
 			b->secures = true;
 			return 0;
 		}
+		protocol_of(b->conn)->run_step(b->conn, step);
+	} else if (b->lent.len > 0) {
+		step = b->lent;
+		b->lent.len = 0;
 		protocol_of(b->conn)->run_step(b->conn, step);
 	}
 	if (b->conn->state != CONN_REPORT)

@@ -134,7 +134,8 @@ struct branch {
 	bool is_forwarded;  /* see struct txn_forwarded */
 	bool has_popped;    /* one of its replies had outq.is_kept */
 	const struct link
-	    *sidecar; /* the coordinator's, if that is a sidecar; valid in branch_take */
+	    *sidecar;      /* the coordinator's, if that is a sidecar; valid in branch_take */
+	struct slice lent; /* a step of a coordinator on this node, after those of the message */
 
 	/* branch.c's own. */
 	struct user *user;         /* this node's user for the sidecar's client; NULL = no limits */

@@ -266,7 +266,7 @@ struct txn {
 	unsigned part_count, part_room;
 	size_t parts_capacity;  /* of their buffer, which is from the worker's pool */
 	struct txn_share share; /* for their answers */
-	struct slice unfilled;  /* what PHASE_FILL has yet to copy to FILL_TO */
+	struct slice lent;      /* by txn_lend_step; PHASE_FILL moves it to FILL_TO */
 	char *fill_to;
 
 	/* deputy.c. */

@@ -120,6 +120,8 @@ part_ask_here(struct part *p)
 		branch_init(&p->branch, p->txn->worker, &local_ops, &p->txn->share);
 	if (p->txn->options.keeps_replies)
 		p->flags |= ASK_POPS;
+	if (p->txn->phase == PHASE_LAST_ROUND)
+		p->branch.lent = p->txn->lent;
 	if (!branch_take(&p->branch, p->flags & ASK_ANY, &p->message))
 		panic("a transaction has written a malformed message");
 }

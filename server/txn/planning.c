@@ -321,11 +321,16 @@ txn_step_at_once(struct txn *t, unsigned part, bool only_reads, txn_step_functio
 }
 
 void
-txn_fill_step(struct txn *t, char *to, struct slice bytes)
+txn_lend_step(struct txn *t, struct slice step, bool only_reads)
 {
-	ASSERT(t->part_count == 1 && t->kind != KIND_INTERACTIVE);
-	t->fill_to = to;
-	t->unfilled = bytes;
+	struct part *p = t->parts;
+
+	ASSERT(t->part_count == 1 && t->kind != KIND_INTERACTIVE && p->steps == 0);
+	p->steps = 1;
+	p->may_change = p->writes && !only_reads;
+	t->lent = step;
+	if (!p->is_here)
+		t->fill_to = buffer_extend_counted(&p->message, step.len);
 }
 
 static void

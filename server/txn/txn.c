@@ -195,6 +195,7 @@ plan_round(struct txn *t)
 		t->parts[i].steps = 0;
 		t->parts[i].may_change = t->parts[i].secures = false;
 	}
+	t->lent.len = 0;
 	if (t->kind == KIND_INTERACTIVE)
 		txn_share_clear(&t->share);
 	return t->ops->plan(t->context, t->round++);
@@ -262,12 +263,11 @@ send_round(struct txn *t, bool is_last)
 static void
 fill_step(struct txn *t)
 {
-	const size_t n =
-	    t->unfilled.len < TXN_COPIED_AT_ONCE ? t->unfilled.len : TXN_COPIED_AT_ONCE;
+	const size_t n = t->lent.len < TXN_COPIED_AT_ONCE ? t->lent.len : TXN_COPIED_AT_ONCE;
 
-	t->fill_to = mempcpy(t->fill_to, t->unfilled.ptr, n);
-	slice_advance(&t->unfilled, n);
-	if (t->unfilled.len > 0)
+	t->fill_to = mempcpy(t->fill_to, t->lent.ptr, n);
+	slice_advance(&t->lent, n);
+	if (t->lent.len > 0)
 		txn_yield(t);
 	else
 		send_round(t, true);
@@ -286,7 +286,7 @@ run_round(struct txn *t)
 		start_again(t, "the planner has asked for it");
 	else if (t->locked < txn_key_count(t))
 		grow(t);
-	else if (t->unfilled.len > 0)
+	else if (t->lent.len > 0 && !t->parts[0].is_here)
 		txn_enter(t, PHASE_FILL);
 	else
 		send_round(t, is_last);

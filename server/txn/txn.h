@@ -174,8 +174,9 @@ enum txn_step { TXN_STEP_DECLINED, TXN_STEP_DONE, TXN_STEP_BEGUN };
 enum txn_step txn_step_at_once(struct txn *t, unsigned part, bool only_reads,
     txn_step_function *execute, const void *context, struct buffer *reply);
 
-/* Has BYTES, which stay as long as T, copied in slices TO the only step of the only round. */
-void txn_fill_step(struct txn *t, char *to, struct slice bytes);
+/* txn_add_step for a long STEP, the only one of the only round, which stays as long as T. This node
+ * executes it in place. For another node it is copied in slices. */
+void txn_lend_step(struct txn *t, struct slice step, bool only_reads);
 
 /* PLAN calls this in place of adding steps, and returns false. It is called again in a later turn, and
  * the replies stay valid. */

@@ -324,6 +324,68 @@ Test(structures, a_long_write_outlives_its_client_and_has_one_event)
 	end();
 }
 
+#define PAIRS  9000u /* above COLLECTION_MANY_ARGUMENTS */
+#define FIELDS 8000u
+
+/* Pair I has the field I % FIELDS, and the value FIRST + I. */
+static void
+send_many_pairs(const char *key, unsigned first)
+{
+	static struct slice words[2 + 2 * PAIRS];
+	static char texts[PAIRS][2][96];
+
+	words[0] = SLICE_LITERAL("HSET");
+	words[1] = slice_of_string(key);
+	for (unsigned i = 0; i < PAIRS; i++) {
+		(void)snprintf(texts[i][0], sizeof(texts[i][0]), "f%u", i % FIELDS);
+		(void)snprintf(texts[i][1], sizeof(texts[i][1]), "%080u", first + i);
+		words[2 + 2 * i] = slice_of_string(texts[i][0]);
+		words[3 + 2 * i] = slice_of_string(texts[i][1]);
+	}
+	talk_send_words(a, words, 2 + 2 * PAIRS);
+}
+
+static void
+check_many_pairs(const char *key, unsigned first)
+{
+	char reply[96];
+
+	for (unsigned i = PAIRS - FIELDS; i < PAIRS; i += 7) {
+		(void)snprintf(reply, sizeof(reply), "$80\r\n%080u\r\n", first + i);
+		SAYF(a, reply, "HGET %s f%u", key, i % FIELDS);
+	}
+}
+
+/* With NOLOOP the step has a longer front, and an invalidation would precede a reply. */
+Test(structures, a_command_with_many_arguments_runs_once_on_any_node)
+{
+	begin(3);
+	for (unsigned node = 0; node < 2; node++) {
+		a = talk_client(t, 0);
+		send_many_pairs(keys[node], 0);
+		await_lock(node, 1);
+		SAYF(b, ":8000\r\n", "HLEN %s", keys[node]);
+		HEAR(a, ":8000\r\n");
+		talk_ask(a, "HELLO 3");
+		talk_ask(a, "CLIENT TRACKING ON NOLOOP");
+		for (unsigned i = 0; i < 10; i++)
+			talk_turn(t);
+		cr_assert(talk_receives(a, slice_of(a->received.bytes, a->received.len - 5)));
+		HEAR(a, "+OK\r\n");
+		check_many_pairs(keys[node], 0);
+		send_many_pairs(keys[node], PAIRS);
+		HEAR(a, ":0\r\n");
+		check_many_pairs(keys[node], PAIRS);
+	}
+	send_many_pairs(keys[2], 0);
+	HEAR(a, ":8000\r\n");
+	SAYF(b, "+OK\r\n", "SET %s 1", keys[0]);
+	a = b;
+	send_many_pairs(keys[0], 0);
+	HEAR(a, WRONG);
+	end();
+}
+
 /* ---------------------------------------------------------------- copies */
 
 static void

@@ -124,18 +124,17 @@ runs_whole(const struct resp_plan *p, const struct planned *command)
 static void
 add_steps(struct resp_plan *p, struct planned *command)
 {
-	char *to;
-
 	progress_add(STEP_WORK);
 	command->is_whole = txn_is_guest(p->txn) || (!p->is_move && runs_whole(p, command));
-	if (command->is_whole) {
-		to = step_add_command(
+	if (command->is_whole && p->is_staged) {
+		step_lend_staged(p, command);
+	} else if (command->is_whole) {
+		char *to = step_add_command(
 		    p->txn, part_of(p, command, 0), command->dialect, command->len, command->op);
+
 		if (unlikely(command->place != PLACE_ALONE) && to != NULL && txn_is_guest(p->txn))
 			step_set_place(to, (enum convoy_place)command->place);
-		if (to != NULL && p->is_staged)
-			txn_fill_step(p->txn, to, buffer_bytes(&p->bytes));
-		else if (to != NULL)
+		if (to != NULL)
 			(void)long_copy(to, slice_of(p->bytes.data + command->at, command->len));
 	} else if (is_gathered(command->op)) {
 		gathering_begin(p, command);
@@ -485,7 +484,7 @@ resp_plan_txn(struct resp_plan *p)
 static void
 add_command(struct resp_plan *p, const struct resp_call *call, uint16_t dialect)
 {
-	const struct planned command = {.at = p->bytes.len,
+	struct planned command = {.at = p->bytes.len,
 	    .len = call->cmd->resp.bytes.len,
 	    .first_key = p->keys,
 	    .keys = stored_key_count(call),
@@ -497,7 +496,8 @@ add_command(struct resp_plan *p, const struct resp_call *call, uint16_t dialect)
 
 	ASSERT(!p->started && (call->key != NULL || command.is_program));
 	if (unlikely(call->session->staged.len > 0)) {
-		ASSERT(p->bytes.len == 0 && call->session->staged.len == command.len);
+		command.at = RESP_STAGED_FRONT;
+		ASSERT(p->bytes.len == 0 && call->session->staged.len == command.at + command.len);
 		buffer_fini(&p->bytes);
 		p->bytes = call->session->staged;
 		call->session->staged = (struct buffer){0};

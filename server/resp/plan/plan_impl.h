@@ -209,6 +209,9 @@ void plan_check_delivery(const struct resp_plan *p);
 /* plan_replies.c: appends the error of resp_reply_interrupted to REPLIES, counted. */
 void plan_append_interrupted(struct conn *c, const struct outcome *why, struct buffer *replies);
 
+/* step.c: makes the staged COMMAND of P its only step, without a copy. */
+void step_lend_staged(struct resp_plan *p, const struct planned *command);
+
 /* step.c: gives a guest's step its PLACE. COMMAND is the result of step_add_command. The host parses
  * such a step with step_take_placed, which is otherwise like step_take_call. */
 void step_set_place(char *command, enum convoy_place place);

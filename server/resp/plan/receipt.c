@@ -130,7 +130,7 @@ count_due_receipts(const struct resp_plan *p)
 		return 0;
 	if ((txn_runs_once(p->txn) || txn_has_watch(p->txn)) && meets_release_0_4(p->worker))
 		return 0;
-	if (p->is_staged && p->bytes.len > RECEIPT_COMMAND_MAX)
+	if (p->is_staged && plan_command_at(p, 0)->len > RECEIPT_COMMAND_MAX)
 		return 0;
 	return is_remote(p->worker, point_of(p, 0)) ? count_receipts(p) : 0;
 }

@@ -105,24 +105,51 @@ take_item(struct slice bytes, struct resp_item *item)
 /* ---------------------------------------------------------------- at the client's node */
 
 /* The host of a guest gets the writer with the first step. */
-static char *
-add_step(
-    struct txn *t, unsigned part, enum step_kind kind, unsigned dialect, size_t size, bool reads)
+static ALWAYS_INLINE size_t
+front_size(const struct txn *t, const struct resp_plan *plan)
 {
-	const struct resp_plan *plan = txn_context(t);
-	const uint64_t writer = htole64(plan->programs.tokens.writer);
-	const size_t front = unlikely(writer != 0) && !txn_is_guest(t) ? 1 + sizeof(writer) : 0;
-	char *p = txn_add_step(t, part, front + STEP_HEAD + size, reads);
+	const bool has_writer = unlikely(plan->programs.tokens.writer != 0) && !txn_is_guest(t);
 
-	if (p == NULL)
-		return NULL;
-	if (front > 0) {
+	return (has_writer ? 1 + sizeof(uint64_t) : 0) + STEP_HEAD;
+}
+
+static_assert(1 + sizeof(uint64_t) + STEP_HEAD <= RESP_STAGED_FRONT, "a step's front fits");
+
+static ALWAYS_INLINE char *
+write_front(char *p, const struct txn *t, const struct resp_plan *plan, enum step_kind kind,
+    unsigned dialect, bool reads)
+{
+	const uint64_t writer = htole64(plan->programs.tokens.writer);
+
+	if (front_size(t, plan) > STEP_HEAD) {
 		p[0] = STEP_WRITER;
 		p = mempcpy(p + 1, &writer, sizeof(writer));
 	}
 	if (!reads && !txn_is_guest(t) && plan->programs.access == RESERVE_ACCESS_ALL)
 		dialect |= RESP_DIALECT_REMOVES;
 	return write_step_head(p, kind, dialect);
+}
+
+static char *
+add_step(
+    struct txn *t, unsigned part, enum step_kind kind, unsigned dialect, size_t size, bool reads)
+{
+	const struct resp_plan *plan = txn_context(t);
+	char *p = txn_add_step(t, part, front_size(t, plan) + size, reads);
+
+	return p != NULL ? write_front(p, t, plan, kind, dialect, reads) : NULL;
+}
+
+void
+step_lend_staged(struct resp_plan *p, const struct planned *command)
+{
+	const bool reads = !(resp_row(command->op)->flags & CMD_WRITE);
+	const size_t front = front_size(p->txn, p);
+	char *step = p->bytes.data + command->at - front;
+
+	ASSERT(command->at == RESP_STAGED_FRONT && !txn_is_guest(p->txn));
+	(void)write_front(step, p->txn, p, STEP_COMMAND, command->dialect, reads);
+	txn_lend_step(p->txn, slice_of(step, front + command->len), reads);
 }
 
 char *

@@ -15,17 +15,21 @@
 #include "server/command/await.h"
 #include "server/command/routes.h"
 #include "server/resp/plan/several.h"
+#include "server/resp/tracking.h"
 #include "server/resp/types/attempt.h"
 #include "server/txn/budget.h"
 
 struct job {
 	struct conn_report report; /* the first member */
-	struct stored_call stored;
+	struct slice command;
+	struct stored_call
+	    stored; /* from the first turn on, when the caller's arguments are freed */
 	struct attempt attempt;
 	struct slices_task *task; /* runs in place of the attempt's body */
-	bool has_attempt, has_written;
+	bool is_parsed, has_attempt, has_written;
 	struct txn_share share; /* of the reply */
 	size_t shared;
+	uint64_t writer;                  /* tracking_writer */
 	char state[COLLECTION_STATE_MAX]; /* before the next slice */
 	char bytes[];                     /* of the command */
 };
@@ -87,12 +91,13 @@ start_over(struct conn *c, struct job *j)
 }
 
 static enum report_result
-job_more(struct conn *c, struct conn_report *report)
+run_turn(struct conn *c, struct job *j)
 {
-	struct job *j = (struct job *)(void *)report;
 	struct attempt *a = &j->attempt;
 	enum structure_result result;
 
+	if (!j->is_parsed && !(j->is_parsed = stored_call_init(&j->stored, c, j->command)))
+		return REPORT_DONE;
 	if (!j->has_attempt) {
 		resp_execute_quietly(&j->stored.call);
 		return j->has_attempt ? REPORT_PAUSE : REPORT_DONE;
@@ -109,6 +114,19 @@ job_more(struct conn *c, struct conn_report *report)
 	return REPORT_DONE;
 }
 
+static enum report_result
+job_more(struct conn *c, struct conn_report *report)
+{
+	struct job *j = (struct job *)(void *)report;
+	const uint64_t outer = tracking_writer;
+	enum report_result result;
+
+	tracking_writer = j->writer;
+	result = run_turn(c, j);
+	tracking_writer = outer;
+	return result;
+}
+
 static void
 job_free(struct conn_report *report)
 {
@@ -118,7 +136,8 @@ job_free(struct conn_report *report)
 		j->task->free(j->task);
 	buffer_fini(&j->attempt.notes);
 	txn_share_clear(&j->share);
-	resp_call_fini(&j->stored.call);
+	if (j->is_parsed)
+		resp_call_fini(&j->stored.call);
 	free(j);
 }
 
@@ -138,10 +157,9 @@ job_begin(const struct resp_call *call)
 	if (copied > 0)
 		bytes.ptr = memcpy(j->bytes, bytes.ptr, bytes.len);
 	j->report = (struct conn_report){.more = job_more, .free = job_free};
-	if (stored_call_init(&j->stored, call->conn, bytes))
-		report_begin(call->conn, &j->report);
-	else
-		free(j);
+	j->command = bytes;
+	j->writer = tracking_writer;
+	report_begin(call->conn, &j->report);
 }
 
 bool

@@ -41,7 +41,7 @@ PHASE(GROW,       TO(GROW) | TO(RUN) | TO_EXITS)
 /* The planner has called txn_start_again, and has yet to return. */
 PHASE(RESTART,    TO(ROUTE) | TO(OVER))
 
-/* It copies a long step into its only message, a slice in each turn. */
+/* It copies a long step into its message for another node, a slice in each turn. */
 PHASE(FILL,       TO(LAST_ROUND) | TO(OVER))
 
 /* It waits for the round that unlocks. */
