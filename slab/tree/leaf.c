@@ -323,6 +323,7 @@ share(struct tree *t, uint32_t more)
 	const uint32_t room = leaf_free(st, f.siblings[side]);
 	struct span span;
 
+	prefetch_bytes(f.leaf, leaf_size(st, f.leaf) - 1); /* a split moves many cells too */
 	if (room < full_room(st) / SHARE_PART || room < more)
 		return false;
 	span = span_within(st, f.leaf, side, (room + more) / 2);
@@ -464,7 +465,6 @@ suits_leaf(const struct tree *t, const struct coding *c)
 static __attribute__((noinline)) void
 insert_coded(struct tree *t, uint32_t rank, const char *encoded, uint32_t size)
 {
-	const struct store *st = t->store;
 	struct coding c;
 
 	legend_choose(t, entry_at(encoded), &c);
@@ -484,7 +484,7 @@ insert_coded(struct tree *t, uint32_t rank, const char *encoded, uint32_t size)
 	}
 	if (legend_size(t->leaf) > 0) {
 		encoded = legend_escape(t, encoded, c.cell);
-		size = cell_size(st, encoded);
+		size = cell_size(t->store, encoded);
 	}
 	put_cell(t, rank, encoded, size, 0);
 }
