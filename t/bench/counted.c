@@ -550,6 +550,11 @@ count_unequal_inputs(struct run *r)
 	count_command(r, "inter-600-6000", 600, "SINTERCARD 2 b c", ":595");
 	count_command(r, "inter-10-6000", 10, "SINTERCARD 2 a c", ":5");
 	count_command(r, "sort-limit", 1000, "SORT l LIMIT 0 1", "*1\r\n$7\r\n1000000");
+	for (unsigned i = 0; i < 100; i++) {
+		add(&r->clients->requests.bytes, "SORT l BY nosort LIMIT 0 1\r\n");
+		add(&r->clients->expected, "*1\r\n$7\r\n1000000\r\n");
+	}
+	count_request(r, "sort-page", 100);
 	add_numbers(r, "HSET", 'h', 0, 5000, 2);
 	count_request(r, "hset-5000", 5000);
 }

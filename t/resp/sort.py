@@ -54,6 +54,30 @@ def a_limit_is_a_part_of_the_whole(ports, chance, count):
                     assert c.call("SORT", "ties", *options, "LIMIT", skip, n) == whole[skip:skip + n], (options, skip, n)
 
 
+def pages_keep_the_order(ports, chance, count):
+    for size in 20, 300, 6000:
+        words = texts(chance.sample(range(10 ** 6), size))
+        with Resp(ports[0]) as c:
+            c.pipeline([("DEL", "l", "z"), ("RPUSH", "l", *words), ("ZADD", "z", *(word for pair in enumerate(words) for word in pair))])
+        for port in ports:
+            with Resp(port) as c:
+                for key in "lz" * 5:
+                    skip, n, step = chance.randrange(size + 1), chance.choice((0, 1, 10, 100, 101)), chance.choice((1, -1))
+                    got = c.call("SORT", key, "BY", "nosort", "ASC" if step > 0 else "DESC", "LIMIT", skip, n)
+                    assert got == words[::step][skip:skip + n], (size, key, skip, n, step)
+
+
+def numbers_of_any_spread_are_sorted(ports, chance, count):
+    """Even spreads, also with ties, are sorted by buckets."""
+    with Resp(ports[0]) as c:
+        for size in 127, 128, 500, 3000:
+            for low, high in (0, 3), (1000, 1100), (2 ** 20, 2 ** 21), (-2 ** 52, 2 ** 52):
+                numbers = [chance.randrange(low, high) for _ in range(size)]
+                c.pipeline([("DEL", "spread"), ("RPUSH", "spread", *numbers)])
+                assert c.call("SORT", "spread") == texts(sorted(numbers)), (size, low)
+                assert c.call("SORT", "spread", "ALPHA", "DESC") == sorted(texts(numbers))[::-1], (size, low)
+
+
 def large_values_and_odd_keys(ports, chance, count):
     values = [b"v" * 300000 + b"%d" % (9 - n) for n in range(5)]
     with Resp(ports[1], version=3) as c:
@@ -110,8 +134,8 @@ def main():
         with testlib.Cluster(3, ["-t", "2", "-m", "512", "--failover=off", *options]) as cluster:
             cluster.wait_linked()
             with testlib.sidecar_of(cluster, *options) as sidecar:
-                for story in (long_inputs_are_sorted, a_limit_is_a_part_of_the_whole, large_values_and_odd_keys, weights_are_isolated,
-                              each_key_needs_its_permission):
+                for story in (long_inputs_are_sorted, a_limit_is_a_part_of_the_whole, pages_keep_the_order, numbers_of_any_spread_are_sorted,
+                              large_values_and_odd_keys, weights_are_isolated, each_key_needs_its_permission):
                     if testlib.is_selected(story, arguments):
                         story([server.port for server in (*cluster.nodes, sidecar)], arguments.chance, arguments.elements)
                         print(story.__name__, flush=True)

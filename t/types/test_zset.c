@@ -410,7 +410,7 @@ Test(zset, a_stored_result_of_any_size_can_be_searched)
 		const char *prefix;
 		unsigned count;
 	} cases[] = {{"m", 128}, {"m", 129}, {"", 512}, {"", 513}, {long_prefix, 70},
-	    {long_prefix, 90}, {long_prefix, 2500}};
+	    {long_prefix, 90}, {long_prefix, 2500}, {"m", 9000}};
 	struct talk *t = talk_new(0);
 	struct speaker *s = talk_client(t, 0);
 
@@ -422,13 +422,17 @@ Test(zset, a_stored_result_of_any_size_can_be_searched)
 		hear_number(s, n);
 		talk_ask(s, "ZINTERSTORE zset 1 s WEIGHTS 2");
 		hear_number(s, n);
+		talk_ask(s, "ZRANGESTORE range zset 0 -1"); /* not in the order of hashes */
+		hear_number(s, n);
 		for (unsigned j = 0; j < n; j++) {
 			talk_ask(s, "SREM set %s%u", cases[i].prefix, j);
 			hear_number(s, 1);
 			talk_ask(s, "ZREM zset %s%u", cases[i].prefix, j);
 			hear_number(s, 1);
+			talk_ask(s, "ZREM range %s%u", cases[i].prefix, j);
+			hear_number(s, 1);
 		}
-		SAY(s, "EXISTS set zset", ":0\r\n");
+		SAY(s, "EXISTS set zset range", ":0\r\n");
 	}
 	SAY(s, "SADD numbers 7 -3 100", ":3\r\n");
 	SAY(s, "SUNIONSTORE set numbers", ":3\r\n");
@@ -473,6 +477,18 @@ Test(zset, only_a_command_that_reads_small_keys_runs_at_once)
 	cr_assert_not(runs_at_once(s, "ZDIFFSTORE to 2 large small", MEMBERS));
 	cr_assert_not(runs_at_once(s, "ZINTERSTORE other 2 large large", MEMBERS + 1));
 	cr_assert_not(runs_at_once(s, "ZUNIONSTORE union 2 small large", MEMBERS + 2));
+
+	/* Or a few of its elements may be read in their order. */
+	cr_assert(runs_at_once(s, "SORT large BY nosort LIMIT 5 100 STORE page", 100));
+	cr_assert_not(runs_at_once(s, "SORT large BY nosort STORE all", MEMBERS + 1));
+	cr_assert_not(runs_at_once(s, "SORT large BY w* LIMIT 5 10 STORE weighed", 10));
+	for (unsigned i = 0; i < 100; i++) {
+		talk_ask(s, "RPUSH long %03000u", i);
+		hear_number(s, i + 1);
+	}
+	cr_assert_not(runs_at_once(s, "SORT long BY nosort LIMIT 0 100 STORE copy", 100));
+	fill_set(s, "m", MEMBERS);
+	cr_assert_not(runs_at_once(s, "SORT s BY nosort LIMIT 5 10 STORE some", 10));
 	talk_free(t);
 }
 

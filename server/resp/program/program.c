@@ -73,12 +73,16 @@ program_is_short(const struct resp_call *call)
 	const size_t limit = short_limit(call);
 	struct store_view view;
 	const uint32_t count = resp_key_count(call);
+	const bool sorts = call->cmd->op == OP_RESP_SORT || call->cmd->op == OP_RESP_SORT_RO;
 	size_t bytes = 0, searched = 0;
 	struct target t;
 
 	for (uint32_t i = 0; i < count && bytes < limit; i++) {
 		target_of(&t, call, i);
 		if (!item_peek(&t, 0, &view))
+			continue;
+		if (sorts && i == 0 && (view.size == 0 || view.size >= limit) &&
+		    sort_reads_few(call, &t))
 			continue;
 		if (view.size > 0)
 			bytes += view.size;

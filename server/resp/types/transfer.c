@@ -1,6 +1,9 @@
 /* server/resp/types/transfer.c: see transfer.h. */
 #include "server/resp/types/transfer.h"
 
+#include <endian.h>
+#include <string.h>
+
 #include "items/group.h"
 #include "server/exec/count.h"
 #include "server/resp/item.h"
@@ -59,14 +62,42 @@ link_draft(const struct target *t, struct structure *draft, const struct resp_it
 	return result;
 }
 
+/* Adds MEMBER to a set or sorted set without a search, if its hash is above those of all members. */
+static bool
+append_member(struct structure *draft, struct slice member, struct slice value)
+{
+	const uint32_t rank = members_count(draft);
+	struct slice last;
+	uint32_t hash;
+
+	if (draft->type == STORE_HASH || !structure_has_nodes(draft) || rank == 0)
+		return false;
+	last = structure_key(draft, rank - 1);
+	if (last.len < MEMBERS_PREFIX || last.ptr[0] != MEMBERS_SECTION)
+		return false;
+	memcpy(&hash, last.ptr + 1, sizeof(hash));
+	if (members_hash(member) <= be32toh(hash))
+		return false;
+	if (draft->type == STORE_ZSET)
+		zset_put_at(
+		    draft, (struct zset_place){.entry = rank}, member, zset_score_of(value));
+	else
+		members_insert(draft, rank, member, value);
+	return true;
+}
+
+/* Most results come in the order of hashes. */
 static void
 add_members(struct structure *draft, struct slice entries)
 {
 	struct slice member, value;
+	bool are_ordered = true;
 
 	while (entries.len > 0 && !structure_has_failed(draft))
 		if (!structure_take_entry(&entries, &member, &value))
 			draft->failure = STRUCTURE_INVALID;
+		else if ((are_ordered = are_ordered && append_member(draft, member, value)))
+			continue;
 		else if (draft->type == STORE_ZSET)
 			(void)zset_put(draft, member, zset_score_of(value));
 		else

@@ -1,14 +1,20 @@
-/* server/resp/types/algebra/sorter.c: see sorter.h. A run is made by a merge sort. */
+/* server/resp/types/algebra/sorter.c: see sorter.h. A run is made by buckets, or by a merge sort. */
 #include "server/resp/types/algebra/sorter.h"
 
 #include <string.h>
 #include <sys/param.h>
+
+#include "base/assert.h"
 
 /* Work is counted in bytes, and an item as so many more. */
 #define ITEM_WORK ((size_t)64)
 #define RUN_WORK  (1024 * ITEM_WORK)
 
 #define INSERTED_MAX ((size_t)8) /* so few items are sorted by insertion */
+
+#define BUCKET_BITS 10u
+#define BUCKETS     (1u << BUCKET_BITS)
+#define CROWD_MAX   16u /* items in one bucket */
 
 static struct heap_item *
 items_of(const struct sorter *s)
@@ -75,12 +81,42 @@ merge(const struct heap *order, const struct heap_item *from, size_t middle, siz
 	memcpy(to + (middle - left), from + right, (n - right) * sizeof(*to));
 }
 
+/* Hashes and most numbers are evenly spread, so their orders nearly show their places. Moves the N
+ * ITEMS there, by way of SPARE. False if too many orders are close. */
+static bool
+distribute(struct heap_item *items, size_t n, struct heap_item *spare)
+{
+	uint64_t least = UINT64_MAX, most = 0;
+	uint16_t places[BUCKETS] = {0}, sum = 0;
+	unsigned shift;
+
+	ASSERT(n <= UINT16_MAX);
+	for (size_t i = 0; i < n; i++) {
+		least = MIN(least, items[i].order);
+		most = MAX(most, items[i].order);
+	}
+	shift = 64 - BUCKET_BITS - (unsigned)__builtin_clzll((most - least) | BUCKETS / 2);
+	for (size_t i = 0; i < n; i++)
+		if (++places[(items[i].order - least) >> shift] > CROWD_MAX)
+			return false;
+	for (size_t i = 0; i < BUCKETS; i++)
+		places[i] = sum += places[i];
+	for (size_t i = n; i-- > 0;)
+		spare[--places[(items[i].order - least) >> shift]] = items[i];
+	memcpy(items, spare, n * sizeof(*items));
+	return true;
+}
+
 /* ITEMS has room for twice N. */
 static void
 sort(const struct heap *order, struct heap_item *items, size_t n)
 {
 	struct heap_item *from = items, *to = items + n;
 
+	if (n >= BUCKETS / 8 && distribute(items, n, to)) {
+		insertion_sort(order, items, n);
+		return;
+	}
 	for (size_t i = 0; i < n; i += INSERTED_MAX)
 		insertion_sort(order, items + i, MIN(INSERTED_MAX, n - i));
 	for (size_t width = INSERTED_MAX; width < n; width *= 2) {

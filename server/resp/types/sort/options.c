@@ -9,6 +9,10 @@
 #include "server/link/cluster.h"
 #include "server/resp/types/sort/sort.h"
 #include "server/settings/settings.h"
+#include "slab/structure.h"
+
+/* Each has less than 1 KiB. */
+#define FEW_ELEMENTS 100
 
 /* Only the first "*" counts, and the first "->" after it, unless that ends the pattern. */
 static struct sort_pattern
@@ -90,9 +94,29 @@ bool
 sort_may_have_patterns(const struct resp_call *call)
 {
 	for (uint32_t i = 2; i < call->argc; i++)
-		if (resp_word_is(call->argv[i], "by") || resp_word_is(call->argv[i], "get"))
+		if (resp_word_is(call->argv[i], "get") ||
+		    (resp_word_is(call->argv[i - 1], "by") &&
+			pattern_of(call->argv[i]).kind == SORT_KEY))
 			return true;
 	return false;
+}
+
+bool
+sort_reads_few(const struct resp_call *call, const struct target *t)
+{
+	struct store_entry entry;
+	struct sort_options o;
+	bool is_few = sort_options_parse(&o, call) == NULL && o.by.kind == SORT_NOTHING &&
+	    o.count >= 0 && o.count <= FEW_ELEMENTS;
+
+	buffer_fini(&o.outputs);
+	if (!is_few)
+		return false;
+	store_enter(t->store, &t->key, &entry);
+	is_few = entry.found && (entry.view.type == STORE_LIST || entry.view.type == STORE_ZSET) &&
+	    structure_view_longest(&entry.view) == 0;
+	store_leave(&entry);
+	return is_few;
 }
 
 static void
