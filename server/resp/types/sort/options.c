@@ -11,7 +11,7 @@
 #include "server/settings/settings.h"
 #include "slab/structure.h"
 
-/* Each has less than 1 KiB. */
+/* Each fits into a node of a tree, so the reply is short. */
 #define FEW_ELEMENTS 100
 
 /* Only the first "*" counts, and the first "->" after it, unless that ends the pattern. */
