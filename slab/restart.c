@@ -375,15 +375,15 @@ save_with(struct store *st, uint64_t wall, const struct store_section *sections,
 	struct meta m;
 	int error;
 
-	if (msync(st->arena.base, st->arena.committed, MS_SYNC) != 0)
-		return -errno;
 	if (!meta_alloc(&m, slots * st->nclasses, st->pages_made,
 		size + sections_write(own, own_count, NULL)))
 		return -ENOMEM;
 	(void)sections_write(sections, count, m.sections);
 	(void)sections_write(own, own_count, m.sections + size);
 	meta_fill(st, &m, slots * st->nclasses, wall);
-	error = meta_write(st, &m);
+	/* Only now, because meta_fill links the queues of the subclasses. */
+	error =
+	    msync(st->arena.base, st->arena.committed, MS_SYNC) != 0 ? -errno : meta_write(st, &m);
 	free(m.head);
 	return error;
 }
