@@ -146,6 +146,12 @@ open_store(struct whole_node *n)
 	options.memory_max = n->ceiling != 0 ? 2 * n->ceiling : options.memory_limit;
 	options.wall = (uint64_t)time(NULL);
 	options.hash_seed = random_next(&world->r);
+	/* Half of the starts have the store of a large node, so memory files change their layout. */
+	if (options.hash_seed % 2 == 1) {
+		options.threads = 32;
+		options.subclasses = 4;
+		options.subclass_pages = 1;
+	}
 	if (store_new(&m->server.store, &options, &why) != 0)
 		panic("cannot make the store: %s", why);
 	restarted = store_restarted(m->server.store, &why);

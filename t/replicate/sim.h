@@ -72,6 +72,7 @@ struct sim {
 	size_t ceiling; /* of the nodes that start next; 0 = none */
 	unsigned min_replicas;
 	bool durable, compresses;
+	bool counts_hits; /* all stores have the layout that their size calls for */
 	const struct replicate_disk *disk;
 	struct sim_node nodes[SIM_NODES];
 	struct sim_link links[SIM_LINKS];
@@ -212,6 +213,11 @@ sim_node_start(struct sim *sim, unsigned i)
 	    .seed = random_next(&sim->chance)};
 	const char *error;
 
+	/* Every other node splits its classes, from their second page on. */
+	if (i % 2 == 1 && !sim->counts_hits) {
+		options.subclasses = 4;
+		options.subclass_pages = 1;
+	}
 	if (sim->durable)
 		options.eviction = STORE_EVICT_NONE;
 	assert_int_equal(store_new(&node->store, &options, &error), 0);

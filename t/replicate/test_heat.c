@@ -147,7 +147,8 @@ ratio(struct sim *sim, unsigned primary, unsigned node, uint64_t seed)
 static void
 copies_are_worth_as_much(void **state)
 {
-	struct sim sim = {.count = 2, .copies = 1, .memory = 12u << 20, .backlog = 8u << 20};
+	struct sim sim = {
+	    .count = 2, .copies = 1, .memory = 12u << 20, .backlog = 8u << 20, .counts_hits = true};
 	struct store_stats stats;
 	double mean = 0;
 

@@ -60,7 +60,8 @@ CRITERION_UNIT += t/slab/test_tree_memory t/slab/test_growth
 CRITERION_UNIT += t/slab/test_dense t/slab/test_compact t/slab/test_rename
 
 CRITERION_UNIT += t/slab/test_in_place t/slab/test_moment t/slab/test_presence
-SCRIPT_TESTS += t/slab/lower_limit.py t/slab/edited_restart.py
+SCRIPT_TESTS += t/slab/lower_limit.py t/slab/edited_restart.py t/slab/many_workers.py
+THREAD_TESTS += t/slab/many_workers.py
 
 EXTRA_DIST += t/slab/compressed.h t/slab/model.h t/slab/pools.h t/slab/structures.h
 

@@ -31,6 +31,7 @@ SCRIPT_TESTS += \
 	t/upgrade/settings.py \
 	t/upgrade/sidecar.py \
 	t/upgrade/slots.py \
+	t/upgrade/split_classes.py \
 	t/upgrade/stored_cluster.py \
 	t/upgrade/stored_flash.py \
 	t/upgrade/stored_init.py \
