@@ -30,9 +30,8 @@
 #include <sanitizer/lsan_interface.h>
 #endif
 
-#define SIZES_FEW       8.0 /* size classes for each doubling of the size */
-#define SIZES_MANY      15.0
-#define PAGES_MANY      512u               /* a store of so many pages has SIZES_MANY */
+#define SIZES_FEW       8.0                /* size classes for each doubling of the size */
+#define SIZES_MANY      15.0               /* from PAGES_MANY on */
 #define FINEST_BELOW    200u               /* and below this size a class for each CHUNK_UNIT */
 #define RESERVE_MOST    4u                 /* pages kept back for classes that have nothing */
 #define RESERVE_SHARE   64u                /* but at most one in so many of all */

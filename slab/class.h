@@ -9,8 +9,9 @@
 #include "slab/ref.h"
 #include "slab/state.h"
 
-#define HEAD_MIN  48u    /* bytes of the smallest chunk */
-#define CHUNK_TOP 65536u /* bytes of the largest chunk that any store has */
+#define PAGES_MANY 512u   /* a store of so many pages can afford more classes */
+#define HEAD_MIN   48u    /* bytes of the smallest chunk */
+#define CHUNK_TOP  65536u /* bytes of the largest chunk that any store has */
 
 enum page_state {
 	PAGE_FREE,     /* in the pool */
@@ -342,11 +343,15 @@ class_can_merge(const struct store *st, const struct slab_class *c)
 	    (uint64_t)load_relaxed(&to->npages) * to->per_page;
 }
 
+/* Whether the subclasses together have room for the items of a page of C (subclass.c). */
+bool subclasses_can_spare(const struct store *st, const struct slab_class *c);
+
 /* Whether C can give a page without evicting. */
 static inline bool
 class_can_spare(const struct store *st, const struct slab_class *c)
 {
-	return class_has_spare_page(c) || class_can_merge(st, c);
+	return class_has_spare_page(c) || class_can_merge(st, c) ||
+	    (load_relaxed(&c->first->is_split) && subclasses_can_spare(st, c));
 }
 
 static inline bool

@@ -9,6 +9,7 @@
 #include "slab/quota/slot.h"
 #include "slab/relocate.h"
 #include "slab/stash.h"
+#include "slab/subclass.h"
 #include "slab/thread.h"
 #include "slab/tree/node.h"
 #include "slab/tree/shrink.h"
@@ -66,7 +67,8 @@ compact_chunk(struct store *st, uint32_t size, uint64_t before)
 	if (c->chunk_size >= before)
 		return 0;
 	if (quota_class_peek(st, c->slot, size) == c->id)
-		ref = chunk_take_any(st, c);
+		ref = chunk_take_any(
+		    st, class_has_nodes(walked_class(st)) ? c : subclass_with_room(st, c));
 	if (ref == 0) {
 		c->missed_savings += before - c->chunk_size;
 		ref = take_from_new_page(st, c);

@@ -2,7 +2,8 @@
  *
  * A table of buckets of eight 4-byte entries. An entry holds 12 bits of the key's hash, the class
  * and queue that evicted it, and the time. That time counts evictions of the class, in steps, and
- * wraps after 16 windows. Subclasses share it, and each adds its part of a step. Each bucket is a queue: a new entry pushes the oldest out. Threads read and
+ * wraps after 16 windows. Subclasses share that clock, and each adds its part of a step.
+ * Each bucket is a queue: a new entry pushes the oldest out. Threads read and
  * write entries without a lock for the bucket; when two collide, a ghost is lost, which is only a
  * hint. The table grows a bucket at a time, as the index does, and only once memory is full.
  *

@@ -24,6 +24,7 @@
 #include "slab/relocate.h"
 #include "slab/split.h"
 #include "slab/stash.h"
+#include "slab/subclass.h"
 #include "slab/thread.h"
 #include "slab/tree/node.h"
 #include "slab/unlink.h"
@@ -181,7 +182,7 @@ class_keeps_items(const struct store *st, const struct slab_class *c)
 static uint32_t
 copy_room(struct store *st, struct slab_class *c, unsigned worth)
 {
-	uint32_t ref = chunk_take_any(st, c);
+	uint32_t ref = chunk_take_any(st, class_has_nodes(c) ? c : subclass_with_room(st, c));
 
 	if (ref == 0 && class_can_merge(st, c))
 		ref = chunk_take_any(st, &st->classes[load_relaxed(&c->served_by)]);

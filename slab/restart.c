@@ -527,7 +527,7 @@ pages_load(struct store *st, const struct meta *m)
 	for (uint32_t page = m->head->pages; page-- > 0;) {
 		struct slab_class *c = saved_class(st, m->pages[page].slab_class);
 
-		if (page < subclasses.len && c->id != 0)
+		if (page < subclasses.len && c->id != 0 && c->number != st->piece_class)
 			c = subclass_at(st, c,
 			    (uint8_t)subclasses.ptr[page] %
 				(slot_classes(st, c->slot) / st->nclasses));

@@ -44,8 +44,8 @@ struct store_options {
 	unsigned index_power; /* the index starts with room for about 2^index_power items; 0 = 16 */
 	unsigned threads;     /* threads that will call, to choose the number of stripes; 0 = 4 */
 	unsigned subclasses;  /* of a large size class; 0 = by threads and memory_limit */
-	unsigned subclass_pages; /* a size class uses one for so many pages; 0 = 16 */
-	unsigned chunk_min;      /* bytes; the smallest chunk, header included; 0 = 48 */
+	unsigned split_pages; /* a size class splits at so many pages; 0 = by memory_limit */
+	unsigned chunk_min;   /* bytes; the smallest chunk, header included; 0 = 48 */
 	/* chunk size of a class over that of the one before; 0 = the built-in sizes */
 	double growth_factor;
 	enum store_eviction eviction;

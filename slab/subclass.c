@@ -6,9 +6,18 @@
 #include "slab/stash.h"
 
 #define MEMORY_LEAST ((size_t)64 << 20) /* a smaller store does not split */
-#define STORE_PAGES  64u                /* a store has at most one subclass for so many pages, */
-#define CLASS_PAGES  16u                /* and a size class uses one for so many */
-#define GOLDEN       0x9e3779b9u        /* 2^32 / phi: its multiples spread evenly */
+#define STORE_PAGES  64u                /* a store has at most one subclass for so many pages */
+
+/* A size class splits at SPLIT_PAGES, and has a subclass for each half of that. But below PAGES_MANY,
+ * the balancer would have too few pages to size each subclass well. */
+#define SPLIT_PAGES 32u
+
+/* In any store, a class uses all subclasses from EARLY_PAGES on, if the other classes have at most one in
+ * OTHERS_PART of the pages in use. */
+#define EARLY_PAGES 4u
+#define OTHERS_PART 16u
+
+#define GOLDEN 0x9e3779b9u /* 2^32 / phi: its multiples spread evenly */
 
 void
 subclasses_init(struct store *st)
@@ -19,8 +28,9 @@ subclasses_init(struct store *st)
 	if (o->subclasses == 0 && o->memory_limit >= MEMORY_LEAST)
 		o->subclasses = MIN(o->threads, st->pages_limit / STORE_PAGES);
 	o->subclasses = MIN(MAX(o->subclasses, 1), SUBCLASSES_MAX);
-	if (o->subclass_pages == 0)
-		o->subclass_pages = CLASS_PAGES;
+	if (o->split_pages == 0)
+		o->split_pages = st->pages_limit >= PAGES_MANY ? SPLIT_PAGES : UINT32_MAX;
+	ASSERT(o->split_pages >= 2);
 	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
 		for (unsigned n = slot < SPLIT_SLOTS ? o->subclasses : 1; n > 0; n--)
 			st->set_slot[sets++] = (uint8_t)slot;
@@ -41,22 +51,54 @@ subclasses_pages(const struct store *st, const struct slab_class *c)
 	return pages;
 }
 
+uint64_t
+subclasses_free_chunks(const struct store *st, const struct slab_class *c)
+{
+	const uint64_t chunks = (uint64_t)subclasses_pages(st, c) * c->per_page;
+	uint64_t used = 0;
+
+	for (unsigned n = 0; n < subclass_count(st, c); n++)
+		used += load_relaxed(&subclass_at(st, c, n)->used);
+	return chunks > used ? chunks - used : 0;
+}
+
+bool
+subclasses_can_spare(const struct store *st, const struct slab_class *c)
+{
+	return load_relaxed(&c->npages) > 0 && !class_has_nodes(c) &&
+	    subclasses_free_chunks(st, c) >= c->per_page;
+}
+
+/* Such a class will probably become large. It splits early, because the pages from before a split are
+ * evicted out of turn. */
+static bool
+has_nearly_all(const struct store *st, uint32_t pages)
+{
+	const uint32_t all = load_relaxed(&st->pages_held);
+
+	return pages >= EARLY_PAGES && pages >= all - all / OTHERS_PART;
+}
+
 /* An item is evicted to free pieces, so the pieces must be in the subclass that queues it. */
 void
 subclasses_note_page(const struct store *st, struct slab_class *c)
 {
-	if (load_relaxed(&c->first->is_split) || slot_classes(st, c->slot) == st->nclasses)
+	if (load_relaxed(&c->first->is_split) || slot_classes(st, c->slot) == st->nclasses ||
+	    c->number == st->piece_class)
 		return;
-	if (c != c->first ||
-	    (c->npages >= 2 * st->options.subclass_pages && c->number != st->piece_class))
+	if (c != c->first || c->npages >= st->options.split_pages || has_nearly_all(st, c->npages))
 		store_relaxed(&c->first->is_split, true);
 }
 
-/* How many subclasses C's size class should use with so many PAGES. */
+/* How many subclasses a split class with so many PAGES should use. */
 static unsigned
-open_count(const struct store *st, const struct slab_class *c, uint32_t pages)
+wanted_count(const struct store *st, uint32_t pages)
 {
-	return MIN(subclass_count(st, c), MAX(pages / st->options.subclass_pages, 1));
+	const uint32_t each = MIN(st->options.split_pages, SPLIT_PAGES) / 2;
+
+	if (has_nearly_all(st, pages))
+		return st->options.subclasses;
+	return MIN(st->options.subclasses, MAX(pages / each, 1));
 }
 
 uint64_t
@@ -67,13 +109,13 @@ subclass_mean_used(const struct store *st, const struct slab_class *c)
 	if (likely(!load_relaxed(&c->first->is_split)) || c->npages == 0)
 		return c->used;
 	pages = subclasses_pages(st, c);
-	return c->used * pages / c->npages / open_count(st, c, pages);
+	return c->used * pages / c->npages / wanted_count(st, pages);
 }
 
 struct slab_class *
 subclass_poorest(const struct store *st, const struct slab_class *c)
 {
-	const unsigned open = open_count(st, c, subclasses_pages(st, c));
+	const unsigned open = MIN(subclass_count(st, c), wanted_count(st, subclasses_pages(st, c)));
 	struct slab_class *poorest = c->first;
 
 	for (unsigned n = 1; n < open; n++)
@@ -102,13 +144,13 @@ subclass_draw(const struct store *st, const struct slab_class *c, uint32_t rando
 
 /* ---------------------------------------------------------------- chunks */
 
-bool
-subclasses_have_room(const struct store *st, const struct slab_class *c)
+struct slab_class *
+subclass_with_room(const struct store *st, struct slab_class *c)
 {
-	for (unsigned n = 0; n < subclass_count(st, c); n++)
+	for (unsigned n = 0; n < subclass_count(st, c) && load_relaxed(&c->roomy) == NONE; n++)
 		if (load_relaxed(&subclass_at(st, c, n)->roomy) != NONE)
-			return true;
-	return false;
+			return subclass_at(st, c, n);
+	return c;
 }
 
 /* A random number. The threads begin at different places, so that they do not choose in step. */
@@ -171,7 +213,7 @@ subclasses_share_worth(const struct store *st, struct slab_class *first)
 	const unsigned count = subclass_count(st, first);
 	const uint32_t pages = subclasses_pages(st, first);
 	uint64_t ghost_hits = 0;
-	double worth = 0;
+	double worth = 0, stake = 0;
 
 	if (count == 1 || pages == 0 || class_has_nodes(first))
 		return;
@@ -179,11 +221,13 @@ subclasses_share_worth(const struct store *st, struct slab_class *first)
 		const struct slab_class *c = subclass_at(st, first, n);
 
 		worth += c->worth * load_relaxed(&c->npages) / pages;
+		stake = MAX(stake, c->stake);
 		ghost_hits += c->ghost_rate;
 	}
 	for (unsigned n = 0; n < count; n++) {
 		struct slab_class *c = subclass_at(st, first, n);
 
+		c->stake = stake;
 		__atomic_store(&c->worth, &worth, __ATOMIC_RELAXED);
 		store_relaxed(
 		    &c->ghost_rate, (ghost_hits * load_relaxed(&c->npages) + pages - 1) / pages);

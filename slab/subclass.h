@@ -52,8 +52,9 @@ subclasses_are_alike(const struct slab_class *a, const struct slab_class *b)
 	return a->first == b->first && !class_has_nodes(a->first);
 }
 
-/* The pages of all subclasses of C's size class. */
+/* Sums over all subclasses of C's size class. They take no lock. */
 uint32_t subclasses_pages(const struct store *st, const struct slab_class *c);
+uint64_t subclasses_free_chunks(const struct store *st, const struct slab_class *c);
 
 /* The chunks in use, if C had the mean size of the subclasses. Their stashes must be equally large,
  * because each choice by rule 3 stands for a whole stash of writes. */
@@ -79,8 +80,14 @@ struct slab_class *subclass_draw(
 /* The subclass in which the calling thread should make room; see rule 3. */
 struct slab_class *subclass_to_evict(const struct store *st, struct slab_class *c);
 
-/* Whether some subclass has a free chunk. Takes no lock. */
-bool subclasses_have_room(const struct store *st, const struct slab_class *c);
+/* C, unless it has no free chunk and another subclass has one. Takes no lock. */
+struct slab_class *subclass_with_room(const struct store *st, struct slab_class *c);
+
+static inline bool
+subclasses_have_room(const struct store *st, const struct slab_class *c)
+{
+	return load_relaxed(&subclass_with_room(st, c->first)->roomy) != NONE;
+}
 
 uint32_t subclasses_take(struct store *st, struct slab_class *first);
 

@@ -621,11 +621,11 @@ spare_pages_for(const struct store *st, unsigned slot) REQUIRES(st->mover.lock)
 
 	for (uint32_t id = 1; id <= classes_made(st); id++) {
 		const struct slab_class *c = &st->classes[id];
-		const uint64_t chunks = (uint64_t)load_relaxed(&c->npages) * c->per_page;
-		const uint64_t used = load_relaxed(&c->used);
+		const uint64_t spare =
+		    c == c->first ? subclasses_free_chunks(st, c) / c->per_page : 0;
 
-		if (chunks >= used + c->per_page && quota_may_move(st, c, slot_class(st, slot, 1)))
-			pages += (chunks - used) / c->per_page;
+		if (spare > 0 && quota_may_move(st, c, slot_class(st, slot, 1)))
+			pages += spare;
 	}
 	return pages;
 }

@@ -25,13 +25,12 @@
 #define GIVEN_PART     8u /* a pool's class gives this part of its pages per window, and one more */
 #define IDLE_SECONDS   60 /* after a hit or a write, until other pools count the memory as unused */
 #define FIT_HITS       100u /* a class fits with this many hits per ghost hit */
-#define CHANCE_PART                                                                                \
-	16u /* this part of its items counts as hits, since some ghosts match by chance */
-#define CAUTION      4  /* a gain can be overstated by this factor: URGENCY in balance.c */
-#define UNEVEN_PART  2u /* a subclass may have this part more pages than another */
-#define TIE_BREAK    1e-6
-#define SAMPLE_ITEMS 16u
-#define BUSY_SPARES  4u /* well below CLAIM_TRIES in balance.c, which must leave tries that evict */
+#define CHANCE_PART    16u  /* this part of its items counts as hits: some ghosts match by chance */
+#define CAUTION        4    /* a gain can be overstated by this factor: URGENCY in balance.c */
+#define UNEVEN_PART    2u   /* a subclass may have this part more pages than another */
+#define TIE_BREAK      1e-6
+#define SAMPLE_ITEMS   16u
+#define BUSY_SPARES    4u /* well below CLAIM_TRIES in balance.c, which must leave tries that evict */
 
 static double
 class_worth(struct slab_class *c)
@@ -229,7 +228,7 @@ least_loss(struct store *st, const struct slab_class *to, uint32_t first, uint32
 		if (class_shields_items(st, c))
 			loss += 2 * LOSS_OF_ONLY;
 		/* The class has just got its only page, and no time yet to show what that is worth. */
-		if (subclasses_pages(st, c) == 1)
+		if (load_relaxed(&c->npages) == 1)
 			loss += flash_spares_items(st, c) ? LOSS_OF_ONLY / 2 : LOSS_OF_ONLY;
 		else if (class_serves_sessions(c) || class_stages_items(c))
 			loss += LOSS_OF_UNREAD;

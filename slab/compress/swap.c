@@ -232,7 +232,7 @@ fits_chunk(const struct store *st, const struct copy *copy, unsigned ext, uint32
 static uint32_t
 chunk_for_good(struct store *st, struct slab_class *c, size_t plain_size)
 {
-	uint32_t ref = chunk_take_any(st, c);
+	uint32_t ref = chunk_take_any(st, subclass_with_room(st, c));
 
 	if (ref == 0)
 		ref = chunk_alloc_stray(st, c);

@@ -116,7 +116,7 @@ make_stub(struct mover_out *m)
 	(void)add_relaxed(&c->compress.arrivals, 1);
 	/* A memory file has no pages to borrow. */
 	while (m->stub.ref == 0 && c->number + 1u < st->piece_class)
-		m->stub.ref = chunk_take_any(st, ++c);
+		m->stub.ref = chunk_take_any(st, subclass_with_room(st, ++c));
 	if (m->stub.ref != 0)
 		item_init_ext(st, &m->stub, &m->key, m->ext, vlen);
 }
@@ -368,7 +368,7 @@ move_more(struct store *st, struct slab_class *c)
 	struct mover_out all[BATCH - 1];
 	unsigned count = 0;
 
-	if (most == 0)
+	if (most == 0 || st->flash.file.is_busy(st->flash.file.context))
 		return;
 	lock_take(&c->lock);
 	while (count < most - 1) {

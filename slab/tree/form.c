@@ -7,7 +7,6 @@
  */
 #include "slab/class.h"
 #include "slab/quota/slot.h"
-#include "slab/subclass.h"
 #include "slab/tree/state.h"
 
 #define ITEM_OVERHEAD_MAX (ITEM_HEADER + STORE_KEY_MAX + 32u)
@@ -304,11 +303,12 @@ forms_dense_pages(const struct store *st, const struct slab_class *c)
 {
 	uint64_t pages = 0;
 
-	for (uint32_t n = st->node_class + 1; n <= st->nclasses; n++) {
+	for (uint32_t n = st->node_class + 1; n <= slot_classes(st, c->slot); n++) {
 		const struct slab_class *other = slot_class(st, c->slot, n);
 
-		if (other == c->first || class_shields_items(st, other))
-			pages += subclasses_pages(st, other);
+		if (other->number > st->node_class &&
+		    (other->first == c->first || class_shields_items(st, other)))
+			pages += load_relaxed(&other->npages);
 	}
 	return pages;
 }

@@ -150,7 +150,7 @@ open_store(struct whole_node *n)
 	if (options.hash_seed % 2 == 1) {
 		options.threads = 32;
 		options.subclasses = 4;
-		options.subclass_pages = 1;
+		options.split_pages = 2;
 	}
 	if (store_new(&m->server.store, &options, &why) != 0)
 		panic("cannot make the store: %s", why);

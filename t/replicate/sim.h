@@ -216,7 +216,7 @@ sim_node_start(struct sim *sim, unsigned i)
 	/* Every other node splits its classes, from their second page on. */
 	if (i % 2 == 1 && !sim->counts_hits) {
 		options.subclasses = 4;
-		options.subclass_pages = 1;
+		options.split_pages = 2;
 	}
 	if (sim->durable)
 		options.eviction = STORE_EVICT_NONE;

@@ -52,7 +52,6 @@ endif
 CRITERION_UNIT += t/slab/test_keylock t/slab/test_split t/slab/test_timed
 
 CRITERION_UNIT += t/slab/test_stash t/slab/test_subclass
-THREAD_TESTS += t/slab/test_subclass
 t_slab_test_stash_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=lock_take
 
 CRITERION_UNIT += t/slab/test_flush_marks t/slab/test_structure

@@ -18,7 +18,7 @@
 #endif
 #define MODEL_LAYOUT                                                                               \
 	.by_page = MODEL_BY_PAGE, .subclasses = MODEL_BY_PAGE ? 4 : 0,                             \
-	.subclass_pages = MODEL_BY_PAGE
+	.split_pages = MODEL_BY_PAGE ? 2 : 0
 
 /* N, which is how much a test does in make check, times $SCALE. */
 static inline uint32_t

@@ -218,8 +218,7 @@ a_look_in_vain_is_the_last_of_its_second(void **state)
 
 	(void)state;
 	world_init(&w, 8u << 20, STORE_EVICT_S3FIFO);
-	w.st->options.subclass_pages =
-	    w.st->pages_limit; /* each subclass would have its own look */
+	w.st->options.subclasses = 1; /* each subclass would have its own look */
 	for (uint32_t n = 0; n < 3000; n++)
 		assert_int_equal(put_even(&w, n, n == 2999 ? 2 : 100), STORE_OK);
 	c = &w.st->classes[class_for(w.st, ITEM_HEADER + 400)];

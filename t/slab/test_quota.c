@@ -571,7 +571,7 @@ changes_and_restarts_under_pressure(void **state UNUSED)
 {
 	run_model(
 	    (struct store_options){
-		.memory_limit = 2 * MB, .by_page = true, .subclasses = 4, .subclass_pages = 1},
+		.memory_limit = 2 * MB, .by_page = true, .subclasses = 4, .split_pages = 2},
 	    false);
 }
 

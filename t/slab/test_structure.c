@@ -360,7 +360,7 @@ Test(structure, under_eviction)
 {
 	run(
 	    (struct store_options){
-		.memory_limit = 1u << 20, .by_page = true, .subclasses = 4, .subclass_pages = 1},
+		.memory_limit = 1u << 20, .by_page = true, .subclasses = 4, .split_pages = 2},
 	    700);
 	cr_assert(evictions > 0 && retries > 0);
 }

@@ -152,12 +152,13 @@ Test(subclass, the_number_follows_the_workers_and_the_memory)
 
 Test(subclass, only_a_large_class_splits_and_evenly)
 {
-	begin((struct store_options){.subclasses = 4});
-	put_range(0, FITTING / 10);
+	begin((struct store_options){.subclasses = 4, .split_pages = 32});
+	for (unsigned n = 0; n < FITTING / 10; n++)
+		ASSERT(put(n, SIZE) != 0 && put(FITTING + n, SIZE / 2) != 0);
 	cr_expect_eq(subclass_count(st, main_class()), 1);
-	put_range(0, 2 * FITTING);
-	for (unsigned n = 0; n < 4; n++)
-		cr_expect(pages_in(n) >= 62 && pages_in(n) <= 64, "%u pages", pages_in(n));
+	put_range(0, FITTING * 9 / 10);
+	for (unsigned n = 1; n < 4; n++)
+		cr_expect(pages_in(n) == pages_in(0) || pages_in(n) == pages_in(0) - 1);
 	cr_expect_eq(stats().pages_moved, 0);
 	cr_expect_eq(stats().classes_split, 1);
 	end();
@@ -186,11 +187,27 @@ Test(subclass, a_write_is_refused_only_if_no_subclass_has_room)
 	cr_expect_geq(count, FITTING);
 	cr_expect(!subclasses_have_room(st, main_class()));
 	/* These are all in the first subclass, and free no page. */
-	for (unsigned n = 0; n < 1000; n += 20)
+	for (unsigned n = 0; n < 250; n += 5)
 		ASSERT(drop(n));
 	for (unsigned n = 0; n < 50; n++)
 		cr_assert_neq(put(count + n, SIZE), 0);
 	cr_expect_eq(put(count + 50, SIZE), 0);
+	end();
+}
+
+Test(subclass, a_class_that_has_shrunk_keeps_one_page)
+{
+	unsigned count = 0;
+
+	begin((struct store_options){.subclasses = 8, .eviction = STORE_EVICT_NONE});
+	put_range(0, FITTING);
+	for (unsigned n = 0; n < FITTING; n++)
+		ASSERT(n % 500 == 0 || drop(n));
+	while (put(FITTING + count, 2 * SIZE) != 0)
+		if (count++ % 64 == 0)
+			(void)store_maintenance(st);
+	cr_expect_eq(subclasses_pages(st, main_class()), 1);
+	cr_expect_eq(present(0, FITTING), FITTING / 500);
 	end();
 }
 
@@ -211,9 +228,11 @@ expect_order(unsigned first)
 
 Test(subclass, the_oldest_items_go_first)
 {
-	begin((struct store_options){.subclasses = 8});
-	put_range(0, FITTING);
-	expect_order(FITTING);
+	begin((struct store_options){.subclasses = 4});
+	put_range(0, FITTING * 13 / 10);
+	cr_expect_eq(present(0, FITTING * 2 / 10), 0);
+	cr_expect_eq(present(FITTING * 35 / 100, FITTING * 95 / 100), FITTING * 95 / 100);
+	expect_order(FITTING * 13 / 10);
 	end();
 }
 
@@ -353,7 +372,7 @@ Test(subclass, many_writers_get_unique_versions_and_exact_statistics)
 	struct store_class_stats c;
 	bool *is_taken;
 
-	begin((struct store_options){.subclasses = 8});
+	begin((struct store_options){.subclasses = 8, .split_pages = 32});
 	store_thread_pause();
 	for (unsigned i = 0; i < WRITERS; i++) {
 		writers[i].id = i;
