@@ -60,8 +60,8 @@ struct sort {
 	/* Each element is counted, and followed by its counted text if it has_texts. Its offset is its id. */
 	struct buffer records;
 	struct sorter sorter;
-	struct heap
-	    lowest; /* the complements of the lowest orders so far, up to the end of LIMIT */
+	/* The complements of the lowest orders so far, up to the end of LIMIT. */
+	struct heap lowest;
 
 	struct buffer questions, key;
 	size_t asked;     /* bytes of the questions */
