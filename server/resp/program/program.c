@@ -44,9 +44,9 @@ short_limit(const struct resp_call *call)
 }
 
 /* Whether key I of CALL, a tree with nodes, is only searched for the members of a small key. An
- * intersection reads the key with the fewest members. */
+ * intersection reads the key with the fewest members, so it lowers *FEWEST to those of the tree. */
 static bool
-is_only_searched(const struct resp_call *call, uint32_t i, const struct target *t)
+is_only_searched(const struct resp_call *call, uint32_t i, const struct target *t, uint64_t *fewest)
 {
 	const struct algebra_command *command = algebra_command_of(call->cmd->op);
 	const uint32_t first = command != NULL && command->output == ALGEBRA_STORE;
@@ -60,6 +60,7 @@ is_only_searched(const struct resp_call *call, uint32_t i, const struct target *
 	structure_init(&s, t->store, &t->key, t->tail, STORE_STRING);
 	if ((is_long = structure_open(&s, 0) == STRUCTURE_OK)) {
 		is_long = members_count(&s) > STRUCTURE_PACKED_ENTRIES;
+		*fewest = MIN(*fewest, members_count(&s));
 		structure_cancel(&s);
 	}
 	structure_fini(&s);
@@ -75,6 +76,7 @@ program_is_short(const struct resp_call *call)
 	const uint32_t count = resp_key_count(call);
 	const bool sorts = call->cmd->op == OP_RESP_SORT || call->cmd->op == OP_RESP_SORT_RO;
 	size_t bytes = 0, searched = 0;
+	uint64_t fewest = UINT64_MAX;
 	struct target t;
 
 	for (uint32_t i = 0; i < count && bytes < limit; i++) {
@@ -86,7 +88,7 @@ program_is_short(const struct resp_call *call)
 			continue;
 		if (view.size > 0)
 			bytes += view.size;
-		else if (is_only_searched(call, i, &t))
+		else if (is_only_searched(call, i, &t, &fewest))
 			searched++;
 		else
 			return false;
@@ -94,7 +96,8 @@ program_is_short(const struct resp_call *call)
 	/* At least one input is small. */
 	if (searched > 0 && searched + ((call->row->flags & CMD_WRITE) != 0) == count)
 		return false;
-	return bytes * MAX(searched, 1) < limit;
+	/* A small key has no more members than bytes. */
+	return bytes * MAX(searched, 1) < limit && bytes < fewest;
 }
 
 /* Stands for the frame of a program that runs at once. */
