@@ -17,7 +17,8 @@
 #define EARLY_PAGES 4u
 #define OTHERS_PART 16u
 
-#define GOLDEN 0x9e3779b9u /* 2^32 / phi: its multiples spread evenly */
+#define DRAWS_MAX 3u
+#define GOLDEN    0x9e3779b9u /* 2^32 / phi: its multiples spread evenly */
 
 void
 subclasses_init(struct store *st)
@@ -168,7 +169,12 @@ subclass_to_evict(const struct store *st, struct slab_class *c)
 	if (likely(!load_relaxed(&c->is_split)))
 		return c;
 	mine = &thread_counters(st)->classes[c->id];
-	c = subclass_draw(st, c, next_turn(mine));
+	/* A batch of evictions holds its subclass for microseconds, so another draw is cheaper. */
+	for (unsigned draws = 0; draws < DRAWS_MAX; draws++) {
+		c = subclass_draw(st, c, next_turn(mine));
+		if (!lock_is_held(&c->lock))
+			break;
+	}
 	mine->subclass = (uint16_t)c->id;
 	return c;
 }
