@@ -3,6 +3,7 @@
 
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/edits/capture.h"
+#include "server/replicate/edits/mend.h"
 #include "server/replicate/edits/takeover.h"
 #include "server/replicate/placement.h"
 #include "slab/flush.h"
@@ -103,8 +104,12 @@ authority_judge(struct replica_session *session, const struct store_key *key, ui
 
 	if (primary == session->node)
 		return judge_at_replica(w, key, ours, theirs, deleted);
-	if (primary != w->placement.self || ours > theirs)
+	if (primary != w->placement.self)
 		return VERDICT_NOTHING;
+	if (ours > theirs) {
+		mend_note_newer(session, key);
+		return VERDICT_NOTHING;
+	}
 	if (theirs > last_version(w)) {
 		anti_entropy_repeat(session);
 		return VERDICT_NOTHING;

@@ -38,6 +38,7 @@
 #include "server/link/cluster.h"
 #include "server/link/link.h"
 #include "server/replicate/attach.h"
+#include "server/replicate/edits/mend.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/state.h"
@@ -302,6 +303,7 @@ watch_peer(struct worker *w, const struct replica_session *session, const struct
 	const uint64_t now = ask->now;
 	const struct cluster *cl = w->cluster->cluster;
 	struct freshness *f = &session->peer->freshness;
+	uint64_t interval;
 	bool lapsed;
 
 	/* This node's first link to the peer. Reads also need a resync, which follows. */
@@ -313,13 +315,20 @@ watch_peer(struct worker *w, const struct replica_session *session, const struct
 	store_relaxed(&f->unwatched, lapsed && !w->cluster->votes && !load_relaxed(&f->exited));
 	store_relaxed(
 	    &f->sole, w->cluster->votes && changes_waits_skip_nobody(w->cluster->topology));
-	if (!session_is_up(session))
+	if (!session_is_up(session)) {
+		mend_note_silence(session);
 		return;
+	}
+	interval = interval_of(cl, session->peer, now);
+	if (mend_is_timed(session))
+		interval = MIN(interval, MEND_ASK_US * UINT64_C(1000));
 	if (ask->idle && !lapsed && !(load_relaxed(&f->flags) & FRAME_CATCHING_UP)) {
 		store_relaxed(&f->quiet_at, now);
-	} else if (ask->at_once || now - f->asked >= interval_of(cl, session->peer, now)) {
+	} else if (ask->at_once || now - f->asked >= interval) {
 		if (!w->cluster->votes && !lapsed && is_hung(session))
 			note_complete(session->peer, f->asked);
+		if (!ask->at_once && load_relaxed(&f->answered) != f->asked)
+			mend_note_silence(session);
 		f->asked = now;
 		(void)link_write(session->link, FRAME_PING, FRAME_STATUS, now, ask->body);
 	}

@@ -115,7 +115,7 @@ struct replicate_peer {
 
 	/* Atomic; see edits/mend.h. */
 	uint32_t mend_jobs, mend_rounds;
-	uint64_t mended_gaps, mended_epoch;
+	uint64_t mended_gaps, mended_epoch, mends_until;
 
 	/* Atomic; any worker writes them. */
 	uint64_t incarnation;         /* the last one that a session came up with; 0 = none */

@@ -640,6 +640,37 @@ restarts_do_not_wait(struct round *r)
 	}
 }
 
+/* LAGGARD lacks the last transactions of the failed primary. It is then cut off from the other replica,
+ * which may be the new primary, for longer than the time limit in edits/mend.h. A slow resync would
+ * exceed that limit by itself. */
+static void
+fail_over_and_partition(struct round *r, unsigned primary, unsigned laggard)
+{
+	const unsigned heir = A + B + C - primary - laggard;
+	const uint64_t epoch = r->judge.nodes[heir].epoch;
+
+	act_partition(r, NODE(primary), NODE(laggard), true);
+	judge_run(&r->judge, 100);
+	act_partition(r, NODE(primary), NODE(heir), true);
+	for (unsigned ms = 0; r->judge.nodes[heir].epoch == epoch && ms < 5000; ms++)
+		judge_run(&r->judge, 1);
+	judge_run(&r->judge, random_below(&r->all.r, 100));
+	act_partition(r, NODE(heir), NODE(laggard), true);
+	judge_run(&r->judge, 550);
+	act_heal(r, NODE(heir), NODE(laggard), true);
+	judge_run(&r->judge, 300);
+	act_heal(r, NODE(primary), NODE(heir) | NODE(laggard), true);
+	judge_await_calm(&r->judge);
+}
+
+static void
+second_replica_falls_silent(struct round *r)
+{
+	for (unsigned primary = A; primary <= C; primary++)
+		for (unsigned step = 1; step <= 2; step++)
+			fail_over_and_partition(r, primary, (primary + step) % 3);
+}
+
 /* ---------------------------------------------------------------- outages */
 
 /* The keeper of a hung node cannot reach one voter, and keeps opening ballots against it. */
@@ -752,5 +783,7 @@ const struct scenario scenarios[] = {
     {"refilled-drop", dropped_items_return, {.count = 3, .replicas = 2}},
     {"refilled-hashes", dropped_items_return, {.count = 5, .replicas = 2, .structures = true}},
     {"overwritten-drop", writes_precede_refill, {.count = 3, .replicas = 2}},
+    {"silent-mend", second_replica_falls_silent,
+	{.count = 3, .replicas = 2, .queues = true, .sync_second = true, .fast_resync = true}},
     {.name = NULL},
 };

@@ -208,7 +208,7 @@ static void
 make_durable(struct whole_options *o, const struct plan *p, struct random_state *r)
 {
 	o->sync_second |= p->always >> DURABLE_SECOND & 1;
-	o->queues = p->always >> QUEUES & 1;
+	o->queues |= p->always >> QUEUES & 1;
 	o->structures |= o->queues;
 	o->small_memory = o->queues ? 0 : o->small_memory;
 	o->durable |= o->sync_second || o->queues || (p->always >> DURABLE & 1);
@@ -218,6 +218,7 @@ make_durable(struct whole_options *o, const struct plan *p, struct random_state 
 	o->replicas += o->replicas == 0;
 	o->no_eviction = o->small_memory != 0;
 	o->slow_resync |= random_below(r, 4) == 0 && !(p->never >> SLOW_RESYNC & 1);
+	o->slow_resync &= !o->fast_resync;
 	o->ceiling = o->no_eviction && p->scenario == NULL &&
 	    draw_variant(p, &(struct random_state){r->state}, CEILING);
 }

@@ -48,6 +48,7 @@ struct whole_options {
 	bool sync_second;      /* --sync=second, with DURABLE */
 	bool turns_off;        /* nodes that start have --no-durable instead */
 	bool slow_resync;      /* a resync takes as long as with many items */
+	bool fast_resync;      /* SLOW_RESYNC is never drawn */
 	bool refuses;          /* --minority=refuse instead of the default */
 	unsigned small_memory; /* the nodes, a bit each, that have -m 1 instead of -m 4 */
 	bool no_eviction;      /* -M */

@@ -8,20 +8,62 @@
 #include "server/replicate/edits/log.h"
 #include "server/replicate/placement.h"
 
-bool
-mend_needs_round(const struct replica_session *session)
+static bool
+may_be_promoted(const struct replica_session *session)
+{
+	return DURABLE(MEND, session->worker) &&
+	    placement_is_eligible(session->worker, session->node);
+}
+
+static bool
+follows_failover(const struct replica_session *session)
 {
 	const struct replicate_worker *w = session->worker;
 	const struct replicate_peer *peer = session->peer;
+	uint64_t now;
 
-	if (!DURABLE(MEND, w) || !placement_is_eligible(w, session->node))
+	if (w->placement.copies <= 1 ||
+	    load_acquire(&peer->mended_epoch) >= placement_since(w, session->node))
+		return false;
+	now = peer->transport->clock();
+	return now < load_relaxed(&w->replicate->mends_until) ||
+	    now < load_relaxed(&peer->mends_until);
+}
+
+bool
+mend_needs_round(const struct replica_session *session)
+{
+	const struct replicate_peer *peer = session->peer;
+
+	if (!may_be_promoted(session))
 		return false;
 	/* A gap that was closed before the cluster became durable has had no mend. */
 	return (load_acquire(&peer->mended_gaps) < load_relaxed(&peer->gaps) &&
 		   lacks_has_gap(peer)) ||
-	    (w->placement.copies > 1 &&
-		load_acquire(&peer->mended_epoch) < placement_since(w, session->node) &&
-		peer->transport->clock() < load_relaxed(&w->replicate->mends_until));
+	    follows_failover(session);
+}
+
+bool
+mend_is_timed(const struct replica_session *session)
+{
+	return may_be_promoted(session) && follows_failover(session);
+}
+
+void
+mend_note_silence(const struct replica_session *session)
+{
+	struct replicate_peer *peer = session->peer;
+
+	if (mend_is_timed(session))
+		store_relaxed(&peer->mends_until, peer->transport->clock() + MEND_FAILOVER_US);
+}
+
+void
+mend_note_newer(struct replica_session *session, const struct store_key *key)
+{
+	if (mend_is_timed(session) && mend_covers(session, key))
+		job_request(
+		    session, key, (struct job_terms){.since = JOB_OWES_NOTHING, .for_round = true});
 }
 
 bool

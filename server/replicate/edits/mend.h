@@ -21,12 +21,24 @@
 #define MEND_JOBS_MAX    16384u
 #define MEND_BYTES_MAX   ((size_t)64 << 20) /* for each log, besides the copies of trees */
 #define MEND_FAILOVER_US 500000u
+#define MEND_ASK_US      100000u /* between status requests, while that limit runs */
 
 /* Whether the differences between this node and the peer are still to be found. */
 bool mend_is_due(const struct replica_session *session);
 
 /* The same, but only a new round of this node can find them. */
 bool mend_needs_round(const struct replica_session *session);
+
+/* Whether a mend after a failover is due, and within its time limit. */
+bool mend_is_timed(const struct replica_session *session);
+
+/* The peer does not answer, so it would confirm no write even without a mend. That time limit begins
+ * again. */
+void mend_note_silence(const struct replica_session *session);
+
+/* This primary has a newer version of KEY than the peer has listed. The peer may have compared a
+ * leftover with an older list, so it need not ask for KEY, and an edit would not apply there. */
+void mend_note_newer(struct replica_session *session, const struct store_key *key);
 
 /* ROUND has made a job for each difference. */
 void mend_note_compared(struct replica_session *session, const struct lacks_round *round);
