@@ -578,6 +578,18 @@ plan(struct agreement *a, struct draft *d, uint64_t now)
 	return next_voters(a, &d->form, now) || changed;
 }
 
+/* A durable failover can need the release of a live node. If that node has released keys for another
+ * map, it releases no more in this epoch, and asks for the present list again. So once the failover has
+ * been given up, that request goes first. */
+static bool
+renewal_goes_first(const struct agreement *a, uint64_t now)
+{
+	if (!durable_rules(a) || now >= a->plan_pause || a->wish == NULL ||
+	    a->wish->job.state != MAP_JOB_NONE)
+		return false;
+	return topology_digest(a->wish->topology) == topology_digest(a->voter.vote.map->topology);
+}
+
 const struct map *
 next_map(struct agreement *a, uint64_t now)
 {
@@ -587,7 +599,7 @@ next_map(struct agreement *a, uint64_t now)
 	begin_draft(a, &d);
 	if (a->founds)
 		return found(a, &d, now);
-	if (drop_silent(a, &d, now) || a->renews)
+	if (renewal_goes_first(a, now) || drop_silent(a, &d, now) || a->renews)
 		return make_draft(a, &d);
 	if (wish_is_due(a, &d, now))
 		return make_wish(a, &d.form);

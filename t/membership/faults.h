@@ -104,5 +104,6 @@ void keeper_misses_epoch(struct round *r);
 void missed_epoch_costs_last_copies(struct round *r);
 void dropped_items_return(struct round *r);
 void writes_precede_refill(struct round *r);
+void primary_dies_in_drain(struct round *r);
 
 #endif

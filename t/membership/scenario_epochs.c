@@ -206,3 +206,23 @@ writes_precede_refill(struct round *r)
 	run_stalled(r, 30);
 	expect_loss_after_refill(r, (unsigned)__builtin_popcount(keys));
 }
+
+/* The replica B refuses writes, and releases its keys for a drain that the primary has proposed. The
+ * primary then dies, and its failover needs a second release from B. */
+void
+primary_dies_in_drain(struct round *r)
+{
+	const struct agreement *a = &r->all.nodes[A].keeper.agreement;
+	struct agreement *b = &r->all.nodes[B].keeper.agreement;
+
+	act_fill_memory(r, A);
+	for (unsigned ms = 0; ms < 6000 && (b->released == 0 || a->phase != AGREEMENT_PLANS); ms++)
+		run_stalled(r, 1);
+	act_kill(r, NODE(A), false);
+	stall_links(r, false);
+	/* B asks for a new epoch two leases after its release. Let the failover become due first. */
+	judge_run(&r->judge, 1000);
+	b->released_at += 900 * MILLISECOND;
+	judge_check_held_keys(&r->judge);
+	act_start(r, NODE(A), KEEP_FILES);
+}

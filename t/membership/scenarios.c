@@ -785,5 +785,7 @@ const struct scenario scenarios[] = {
     {"overwritten-drop", writes_precede_refill, {.count = 3, .replicas = 2}},
     {"silent-mend", second_replica_falls_silent,
 	{.count = 3, .replicas = 2, .queues = true, .sync_second = true, .fast_resync = true}},
+    {"death-in-drain", primary_dies_in_drain,
+	{.count = 3, .replicas = 2, .durable = true, .single = true, .small_memory = NODE(B)}},
     {.name = NULL},
 };
