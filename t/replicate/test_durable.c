@@ -665,7 +665,7 @@ a_round_with_a_lost_list_is_not_complete(void **state)
 {
 	(void)state;
 	edit(&sim, 0, name, 1, 0);
-	for (unsigned round = 0; round < 10; round++) {
+	for (unsigned round = 0; round < 100; round++) {
 		assert_true(sim_settle(&sim));
 		sim_restart(&sim, 1);
 		heal();
