@@ -80,6 +80,7 @@ struct whole_end {
 	unsigned other;                 /* the node of PEER */
 	const struct whole_node *relay; /* NULL = the link is direct */
 	bool stalled;                   /* nothing arrives here, not even the close */
+	bool connects;                  /* PEER is still to be made; nothing is sent or received */
 	struct answer input;
 	size_t at; /* bytes of INPUT that have arrived */
 	LIST_ENTRY(whole_end) entry;

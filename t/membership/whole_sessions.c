@@ -189,8 +189,15 @@ shake_hands(struct whole_node *from, struct session *asker, struct whole_node *t
 	conclude(asker, answerer, by_asker, by_answerer);
 	conclude(answerer, asker, by_answerer, by_asker);
 	in = finish(to, answerer, from->index);
+	/* Workers run while the asker waits in its admission. */
+	if (in != NULL)
+		in->connects = true;
 	out = finish(from, asker, to->index);
-	if (in != NULL && out != NULL) {
+	if (in != NULL) {
+		in->connects = false;
+		to->worker_due = 0;
+	}
+	if (in != NULL && in->c != NULL && out != NULL) {
 		in->peer = out;
 		out->peer = in;
 		in->relay = out->relay = relay;

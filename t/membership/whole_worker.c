@@ -201,8 +201,8 @@ links_receive(struct whole_node *n)
 	struct whole_end *e;
 
 	LIST_FOREACH(e, &n->ends, entry)
-		if (e->c != NULL && !e->stalled && (e->input.len > 0 || e->peer == NULL) &&
-		    is_open(n, e))
+		if (e->c != NULL && !e->stalled && !e->connects &&
+		    (e->input.len > 0 || e->peer == NULL) && is_open(n, e))
 			link_receive(n, e);
 }
 
@@ -224,7 +224,7 @@ free_closed_ends(struct whole_node *n)
 
 	for (e = LIST_FIRST(&n->ends); e != NULL; e = next) {
 		next = LIST_NEXT(e, entry);
-		if (e->c != NULL)
+		if (e->c != NULL || e->connects)
 			continue;
 		LIST_REMOVE(e, entry);
 		answer_free(&e->input);
@@ -359,7 +359,7 @@ turn_end(struct whole_node *n, struct worker *w)
 	if (w->commit.due)
 		commit_turn_end(w);
 	LIST_FOREACH(e, &n->ends, entry)
-		if (e->c != NULL)
+		if (e->c != NULL && !e->connects)
 			link_send(n, e);
 	free_closed_ends(n);
 	if (!TAILQ_EMPTY(&w->turns) || w->alarms.first != NULL)
