@@ -42,12 +42,13 @@ class LastHour(unittest.TestCase):
             self.assertTrue(0 < points["writes"][0] <= 10.6, points)
             self.assertEqual((points["writes"][1], points["items"], points["lag_us"]), (None, [50, 50], [None, None]))
 
-            self.assertEqual(c.ask(b"flush_all\r\n"), b"OK\r\n")
-            self.assertEqual(c.ask(b"slow_threshold 777\r\n"), b"OK\r\n")
-            self.assertEqual(c.ask(b"pools set carts prefix=secret: max=4m\r\n"), b"OK\r\n")
-            self.step(server, c)
-            self.assertEqual(c.ask(b"pools set carts prefix=hidden: ttl=60\r\n"), b"OK\r\n")
-            self.step(server, c)
+            # A survey that is under way can miss a command, and see the next.
+            for command in (b"flush_all", b"pools set carts prefix=secret: max=4m", b"slow_threshold 777", b"pools set carts prefix=hidden: ttl=60"):
+                count = len(events(server))
+                self.assertEqual(c.ask(command + b"\r\n"), b"OK\r\n")
+                self.step(server, c)
+                if len(events(server)) == count:
+                    self.step(server, c)
             self.assertEqual([(kind, detail) for kind, _, detail in events(server)],
                              [("start", ""), ("reset", ""), ("flush", ""), ("pool", "carts added"), ("setting", "slow-threshold: 10000 -> 777"),
                               ("pool", "carts ttl: 0 -> 60"), ("pool", "carts prefix")])
