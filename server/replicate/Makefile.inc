@@ -44,6 +44,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/pool_set.c server/replicate/pool_set.h \
 	server/replicate/position_table.c server/replicate/position_table.h \
 	server/replicate/prefetch.h \
+	server/replicate/progress.c server/replicate/progress.h \
 	server/replicate/prospect.c server/replicate/prospect.h \
 	server/replicate/reclaim.c server/replicate/reclaim.h \
 	server/replicate/record.c server/replicate/record.h \

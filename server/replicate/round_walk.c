@@ -85,6 +85,7 @@ round_walk_step(struct round_walk *walk)
 	walk->is_done = is_witness(walk->session) ||
 	    !store_walk(w->replicate->store, &walk->cursor, collect, &b);
 	batch_flush(&b);
+	(void)add_relaxed(&w->replicate->progress, 1);
 }
 
 /* The turn guards no data, so its accesses are relaxed. */

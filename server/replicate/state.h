@@ -472,6 +472,7 @@ struct replicate {
 	/* Atomic. */
 	uint64_t blocker;      /* see admission_take_blocker */
 	uint32_t *wins;        /* see wins.h */
+	uint64_t progress;     /* see progress.h */
 	uint64_t random;       /* the seeds of anti-entropy */
 	uint64_t marked_epoch; /* see replicate_marked_epoch */
 	uint64_t
