@@ -28,15 +28,15 @@ hash_of(uint64_t seed, struct slice key)
 	return XXH3_64bits_withSeed(key.ptr, key.len, seed);
 }
 
-void
-digest_add(struct digest *d, const struct digest_item *item)
+uint64_t
+digest_term(uint64_t seed, const struct digest_item *item, unsigned *part)
 {
-	uint64_t hash = hash_of(d->seed, item->key);
+	uint64_t hash = hash_of(seed, item->key);
 	uint64_t sum = mix(hash + item->seqno);
 
 	sum = mix(sum + (uint64_t)item->expiry);
-	d->parts[hash % DIGEST_PARTS] += mix(sum + item->marks);
-	d->items++;
+	*part = (unsigned)(hash % DIGEST_PARTS);
+	return mix(sum + item->marks);
 }
 
 unsigned

@@ -20,7 +20,6 @@
 
 struct digest {
 	uint64_t seed;
-	uint64_t items;
 	uint64_t parts[DIGEST_PARTS];
 };
 
@@ -39,7 +38,9 @@ struct digest_set {
 };
 
 void digest_init(struct digest *d, uint64_t seed);
-void digest_add(struct digest *d, const struct digest_item *item);
+
+/* Returns the number that ITEM adds to the partition *PART of a digest with SEED. */
+uint64_t digest_term(uint64_t seed, const struct digest_item *item, unsigned *part);
 
 /* Returns the partition of KEY in a digest with SEED. */
 unsigned digest_part(uint64_t seed, struct slice key);

@@ -30,6 +30,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/edits/wire.h \
 	server/replicate/freshness.c \
 	server/replicate/gather.c server/replicate/gather.h \
+	server/replicate/gone.c server/replicate/gone.h \
 	server/replicate/handover.c server/replicate/handover.h \
 	server/replicate/headroom.c server/replicate/headroom.h \
 	server/replicate/heat.c server/replicate/heat.h \
@@ -56,8 +57,10 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/reserve.c server/replicate/reserve.h \
 	server/replicate/session.c server/replicate/session.h \
 	server/replicate/state.h \
+	server/replicate/shared_walk.c server/replicate/shared_walk.h \
 	server/replicate/shortfall.c server/replicate/shortfall.h \
 	server/replicate/sorting.c server/replicate/sorting.h \
+	server/replicate/span.c server/replicate/span.h \
 	server/replicate/stats.c \
 	server/replicate/long_value.c server/replicate/long_value.h \
 	server/replicate/stream.c server/replicate/stream.h \

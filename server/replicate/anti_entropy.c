@@ -15,7 +15,8 @@
  *
  * Changes go on meanwhile and take their usual way. What they make differ is listed in vain.
  *
- * The walks over the store run in slices, at the end of the worker's turns (pace.h).
+ * All workers walk over the store for the round (round_walk.h). The rest runs in slices, at the end
+ * of the turns of the session's worker (pace.h).
  *
  * A node lists no faster than the other one compares and gets what it wants: each LIST frame is answered by a WANT frame
  * with the flag WANT_LISTED, and only LISTS_UNANSWERED of them may be without an answer. So the queue of wanted keys
@@ -33,27 +34,23 @@
 #include "base/atomics.h"
 #include "server/core/durable.h"
 #include "server/replicate/compare.h"
-#include "server/replicate/custody.h"
 #include "server/replicate/edits/mend.h"
-#include "server/replicate/edits/takeover.h"
+#include "server/replicate/gone.h"
 #include "server/replicate/inbox.h"
 #include "server/replicate/mutation.h"
-#include "server/replicate/notes.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/round_walk.h"
 #include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
 #include "server/replicate/trace.h"
-#include "server/replicate/wall_clock.h"
 
 #define DIFFER_BODY sizeof(struct digest_set)
 #define DIGEST_BODY (sizeof(uint64_t) * DIGEST_PARTS)
 
-/* A list is sent when it has LIST_SENT bytes. The rest of LIST_BODY is for the items that one more
- * step of the walk visits. */
+/* A list is sent when it has LIST_SENT bytes. The rest of LIST_BODY is for its last item. */
 #define LIST_SENT   ((size_t)16 << 10)
-#define LIST_BODY   ((size_t)96 << 10)
+#define LIST_BODY   (LIST_SENT + LISTED_HEAD + STORE_KEY_MAX)
 #define LIST_UNSENT ((size_t)128 << 10) /* the walk pauses while the link has more to send */
 
 /* Nothing more is listed while the edit logs have more jobs for the round. */
@@ -124,27 +121,25 @@ anti_entropy_repeat(struct replica_session *session)
 	session->anti_entropy->repeat = true;
 }
 
+/* An initiator that has sent nothing yet drops its digests, and starts afresh in begin_digests. */
+void
+anti_entropy_take_placement(struct replica_session *session)
+{
+	struct anti_entropy *ae = session->anti_entropy;
+
+	ASSERT(replicate_worker_is_own(session->worker));
+	round_walk_follow(&ae->walk);
+	if (!placement_changes_shared(session))
+		return;
+	ae->repeat = true;
+	if (ae->round.initiator && ae->state == ANTI_ENTROPY_DIGESTS)
+		round_walk_reset(&ae->walk);
+}
+
 bool
 anti_entropy_is_outdated(const struct replica_session *session)
 {
 	return session->anti_entropy->round.epoch < placement_since(session->worker, session->node);
-}
-
-static void
-digest_visit(void *digest, const struct digest_item *item)
-{
-	digest_add(digest, item);
-}
-
-static void
-list_visit(void *context, const struct digest_item *item)
-{
-	struct anti_entropy *ae = context;
-
-	if (ae->listed + LISTED_HEAD + item->key.len > LIST_BODY)
-		ae->repeat = true;
-	else
-		ae->listed = (size_t)(listed_write(ae->list + ae->listed, item) - ae->list);
 }
 
 static struct anti_entropy *
@@ -163,10 +158,7 @@ anti_entropy_new(struct replica_session *session, uint64_t seed, bool initiator,
 	ae->inbox.initiator = initiator;
 	ae->seqno = store_seqno(session->worker->replicate->store);
 	digest_init(&ae->mine, seed);
-	ae->walk = (struct round_walk){.session = session,
-	    .initiator = initiator,
-	    .visit = digest_visit,
-	    .context = &ae->mine};
+	ae->walk.session = session;
 	session->anti_entropy = ae;
 	lacks_round_begin(session, &ae->round);
 	if (!background) {
@@ -205,6 +197,7 @@ anti_entropy_free(struct replica_session *session)
 	struct anti_entropy *ae = session->anti_entropy;
 
 	set_mends(ae, false);
+	round_walk_reset(&ae->walk);
 	round_walk_end_turn(&ae->walk);
 	stream_rewind(session, &ae->stream);
 	backlog_fini(&ae->queue);
@@ -305,13 +298,8 @@ list_begin(struct anti_entropy *ae, unsigned differing)
 {
 	ASSERT(differing <= DIGEST_PARTS);
 	ae->state = ANTI_ENTROPY_LISTS;
-	ae->walk = (struct round_walk){.session = ae->session,
-	    .initiator = ae->round.initiator,
-	    .visit = list_visit,
-	    .context = ae,
-	    .parts = &ae->differing,
-	    .seed = ae->mine.seed,
-	    .is_done = differing == 0};
+	round_walk_reset(&ae->walk);
+	ae->walk.is_complete = differing == 0;
 	bump_relaxed(&ae->session->counts.parts_compared, DIGEST_PARTS);
 	bump_relaxed(&ae->session->counts.parts_differing, differing);
 }
@@ -368,23 +356,59 @@ list_pauses(const struct anti_entropy *ae)
 	    (ae->answers && ae->unanswered >= LISTS_UNANSWERED);
 }
 
-/* Continues the walk until the time UNTIL. True when it has visited all items. */
-static bool
-walk(struct anti_entropy *ae, uint64_t until)
+static void
+begin_pass(struct anti_entropy *ae, const struct digest_set *parts)
 {
-	const bool lists = ae->state == ANTI_ENTROPY_LISTS;
+	if (!round_walk_begin(&ae->walk, &ae->round, ae->mine.seed, parts))
+		transport_of(ae)->fail(ae->session->link);
+}
 
-	while (!ae->walk.is_done) {
-		if (lists &&
-		    (list_pauses(ae) || !(ae->round.background || round_walk_take_turn(&ae->walk))))
+/* The initiator may have waited for long, and has not looked at any item yet. So its round begins
+ * only now, and also serves the requests and the topologies of the meantime. */
+static void
+begin_digests(struct anti_entropy *ae)
+{
+	if (ae->round.initiator) {
+		const struct lacks_round before = ae->round;
+
+		lacks_round_begin(ae->session, &ae->round);
+		if (!before.background)
+			lacks_round_end(ae->session, &before);
+		digest_init(&ae->mine, ae->mine.seed);
+		ae->repeat = false;
+	}
+	begin_pass(ae, NULL);
+}
+
+/* True when the digests are complete. */
+static bool
+walk_digests(struct anti_entropy *ae)
+{
+	if (!round_walk_has_begun(&ae->walk))
+		begin_digests(ae);
+	return round_walk_read_digest(&ae->walk, &ae->mine);
+}
+
+/* Sends what the walk has listed, until the time UNTIL. True when no item is left. */
+static bool
+walk_lists(struct anti_entropy *ae, uint64_t until)
+{
+	if (!round_walk_has_begun(&ae->walk)) {
+		if (list_pauses(ae) || !(ae->round.background || round_walk_take_turn(&ae->walk)))
 			return false;
-		round_walk_step(&ae->walk);
-		if (ae->listed > LIST_SENT)
-			send_list(ae);
+		begin_pass(ae, &ae->differing);
+	}
+	while (!list_pauses(ae)) {
+		ae->listed +=
+		    round_walk_read_list(&ae->walk, ae->list + ae->listed, LIST_SENT - ae->listed);
+		if (ae->listed < LIST_SENT)
+			break;
+		send_list(ae);
 		if (transport_of(ae)->clock() >= until)
 			break;
 	}
-	return ae->walk.is_done;
+	ae->repeat |= ae->walk.has_omitted;
+	return round_walk_is_done(&ae->walk);
 }
 
 /* ---------------------------------------------------------------- what the peer wants */
@@ -429,46 +453,6 @@ receive_want(struct replica_session *session, const struct frame *frame)
 }
 
 /* ---------------------------------------------------------------- what the peer reports */
-
-/* The body is a key that was deleted, the id the sequence number up to which its items are gone. A
- * peer with an older topology by which the two shared something else does not count: the round that comes with the new
- * one will tell. */
-static bool
-receive_gone(struct replica_session *session, const struct frame *frame)
-{
-	struct replicate_worker *w = session->worker;
-	struct slice name = frame->body;
-	struct store_key key;
-	bool deleted, silent, lost;
-
-	if (name.len == 0 || name.len > STORE_KEY_MAX || frame->id == 0 ||
-	    frame->id > STORE_SEQNO_MAX)
-		return false;
-	if (frame->epoch < placement_since(w, session->node))
-		return true;
-	key = store_key(w->replicate->store, name.ptr, name.len);
-	if (takeover_overrules(session, &key, frame->id))
-		return true;
-	silent = anti_entropy_runs(session, true) && !expiry_is_near(w->replicate->store, &key);
-	lost = (frame->flags & GONE_LOST) && !expiry_is_near(w->replicate->store, &key);
-	if (lost)
-		custody_expect_loss(w->replicate);
-	if (frame->flags & GONE_UNTRUSTED)
-		deleted = apply_drop(w->replicate, &key, frame->id, frame->id - 1);
-	else
-		deleted = apply_delete(w->replicate, &key, frame->id);
-	if (deleted)
-		notes_take_removal(w->replicate, &key);
-	if (deleted && lost)
-		custody_count_loss(w->replicate);
-	if (deleted && silent)
-		anti_entropy_repaired(session, frame->id);
-	/* Two nodes may each take itself for the primary. The other's distrust is no deletion. */
-	if (deleted && !(frame->flags & GONE_UNTRUSTED) &&
-	    placement_is_primary(w, name, w->placement.self))
-		mutation_propagate(w, BACKLOG_DELETE, name, frame->id);
-	return true;
-}
 
 /* Whether a round with FRAME cannot show that a durable replica has all items. */
 static bool
@@ -543,7 +527,7 @@ anti_entropy_receive(struct replica_session *session, const struct frame *frame)
 	if (frame->type == FRAME_WANT)
 		return receive_want(session, frame);
 	if (frame->type == FRAME_GONE)
-		return receive_gone(session, frame);
+		return gone_receive(session, frame);
 	/* The frame may be of a round that this node has given up. */
 	if (ae == NULL || frame->id != ae->mine.seed)
 		return true;
@@ -561,12 +545,12 @@ anti_entropy_receive(struct replica_session *session, const struct frame *frame)
 static void
 continue_walk(struct anti_entropy *ae, uint64_t until)
 {
-	if (ae->state == ANTI_ENTROPY_DIGESTS && walk(ae, until)) {
+	if (ae->state == ANTI_ENTROPY_DIGESTS && walk_digests(ae)) {
 		if (!ae->round.initiator)
 			send_differ(ae);
 		else if (send_digests(ae))
 			ae->state = ANTI_ENTROPY_WAITS;
-	} else if (ae->state == ANTI_ENTROPY_LISTS && walk(ae, until)) {
+	} else if (ae->state == ANTI_ENTROPY_LISTS && walk_lists(ae, until)) {
 		if (ae->session->credit.grant == 0)
 			round_walk_end_turn(&ae->walk);
 		send_list(ae);
@@ -629,7 +613,10 @@ answer_peer(struct anti_entropy *ae, uint64_t until)
 	credit_exchange(session);
 	if (has_answered(ae) && load_acquire(&session->peer->round_jobs) == 0 && may_end(ae))
 		send_end(ae, END_SENT);
-	bump_relaxed(&session->counts.compared_sent, session->counts.sent - sent);
+	sent = session->counts.sent - sent;
+	bump_relaxed(&session->counts.compared_sent, sent);
+	if (sent > 0 && !ae->round.background)
+		(void)add_relaxed(&session->worker->replicate->progress, 1);
 }
 
 static void
@@ -663,6 +650,8 @@ anti_entropy_slice(struct replica_session *session, uint64_t until)
 	ASSERT(replicate_worker_is_own(session->worker) && session_is_up(session));
 	if (waits_for_marks(ae))
 		return;
+	if (!ae->round.background && inbox_is_due(&ae->inbox))
+		(void)add_relaxed(&session->worker->replicate->progress, 1);
 	inbox_compare(&ae->inbox, until);
 	answer_peer(ae, until);
 	continue_walk(ae, until);
@@ -684,7 +673,10 @@ anti_entropy_can_go_on(const struct replica_session *session)
 		return true;
 	if (ae->stream.sent < ae->queue.head)
 		return credit_is_left(&session->credit) && stream_can_send(session, &ae->stream);
-	return ae->state == ANTI_ENTROPY_DIGESTS ||
-	    (ae->state == ANTI_ENTROPY_LISTS && !list_pauses(ae) &&
-		(ae->walk.is_done || !round_walk_awaits_turn(&ae->walk)));
+	if (ae->state == ANTI_ENTROPY_DIGESTS)
+		return round_walk_has_news(&ae->walk);
+	if (ae->state != ANTI_ENTROPY_LISTS || list_pauses(ae))
+		return false;
+	return round_walk_has_begun(&ae->walk) ? round_walk_has_news(&ae->walk)
+					       : !round_walk_awaits_turn(&ae->walk);
 }

@@ -42,8 +42,12 @@ bool anti_entropy_can_go_on(const struct replica_session *session);
  * breaks the protocol. */
 bool anti_entropy_receive(struct replica_session *session, const struct frame *frame);
 
-/* The placement has changed: the round on SESSION, which has one, is followed by another. */
+/* The round on SESSION, which has one, is followed by another. */
 void anti_entropy_repeat(struct replica_session *session);
+
+/* The worker of SESSION, which has a round, has taken a new placement. If that changes what the two
+ * nodes share, the round starts afresh or is followed by another. */
+void anti_entropy_take_placement(struct replica_session *session);
 
 /* Whether the round on SESSION began before the last change in what the two nodes share. */
 bool anti_entropy_is_outdated(const struct replica_session *session);

@@ -66,20 +66,30 @@ listed_read(struct slice *rest, struct digest_item *item)
 /* ---------------------------------------------------------------- comparing */
 
 void
-compare_describe(struct replica_session *session, bool initiator, const struct store_key *key,
+compare_describe(const struct replicate *r, const struct store_key *key,
     const struct store_view *view, struct digest_item *item)
 {
-	struct replicate_worker *w = session->worker;
-
 	item->key = slice_of(key->data, key->len);
 	item->seqno = store_view_seqno(view);
-	item->expiry = view->ms != 0
-	    ? EXPIRY_IN_MS
-	    : expiry_to_wall(w->replicate, initiator ? NULL : session, view->exptime);
+	item->expiry = view->ms != 0 ? EXPIRY_IN_MS : expiry_to_wall(r, view->exptime);
 	item->marks = view->marks & (STORE_STALE | STORE_WON | STORE_TAGGED);
 }
 
-bool
+int64_t
+compare_skew(const struct replica_session *session, bool initiator)
+{
+	return initiator ? 0 : load_relaxed(&session->peer->skew);
+}
+
+void
+compare_shift_expiry(struct digest_item *item, int64_t skew)
+{
+	if (item->expiry != 0 && item->expiry != EXPIRY_IN_MS)
+		item->expiry -= skew;
+}
+
+/* Whether an item at POINT is part of the comparison: both nodes hold its key, and it is not stale. */
+static bool
 compare_is_shared(const struct replica_session *session, uint32_t point, uint64_t seqno)
 {
 	const struct replicate_worker *w = session->worker;
@@ -93,15 +103,15 @@ compare_is_shared(const struct replica_session *session, uint32_t point, uint64_
  * failover. Voters dismiss such a replica without asking it. If they then restarted without their
  * state, nobody knows of that topology, or of the writes that were confirmed under it. */
 static bool
-may_be_dismissed(struct replica_session *session, uint32_t point)
+may_be_dismissed(const struct replicate_worker *w, const struct replicate_peer *peer, unsigned node,
+    uint32_t point)
 {
-	struct replicate_worker *w = session->worker;
 	uint16_t holders[HOLDERS_MAX];
 	unsigned n, ahead = 0;
 
-	if (w->placement.replaced == 0 || !load_relaxed(&session->peer->freshness.voted) ||
-	    load_relaxed(&session->peer->restarted_in) != w->placement.epoch ||
-	    !placement_is_eligible(w, session->node))
+	if (w->placement.replaced == 0 || !load_relaxed(&peer->freshness.voted) ||
+	    load_relaxed(&peer->restarted_in) != w->placement.epoch ||
+	    !placement_is_eligible(w, node))
 		return false;
 	n = placement_holders(w, point, holders);
 	for (unsigned i = 0; i < n && holders[i] != w->placement.self; i++)
@@ -109,15 +119,14 @@ may_be_dismissed(struct replica_session *session, uint32_t point)
 	return ahead > w->placement.copies;
 }
 
-/* Whether the peer is another replica of PRIMARY, and this node's items are still those of its
+/* Whether NODE is another replica of PRIMARY, and this node's items are still those of its
  * journal. The peer's journal may have a later delete, and may yet refill the primary. */
 static bool
-may_trail_replica(const struct replica_session *session, unsigned primary)
+may_trail_replica(const struct replicate_worker *w, unsigned node, unsigned primary)
 {
-	const struct replicate_worker *w = session->worker;
 	const struct replicate_peer *peer;
 
-	if (primary == session->node || primary == w->placement.self)
+	if (primary == node || primary == w->placement.self)
 		return false;
 	if (w->outgoing[primary] != NULL)
 		peer = w->outgoing[primary]->peer;
@@ -127,18 +136,18 @@ may_trail_replica(const struct replica_session *session, unsigned primary)
 }
 
 void
-compare_add_trust(struct replica_session *session, uint32_t point, struct digest_item *item)
+compare_add_trust(struct replicate_worker *w, const struct replicate_peer *peer, unsigned node,
+    uint32_t point, struct digest_item *item)
 {
-	struct replicate_worker *w = session->worker;
 	unsigned primary = placement_primary_at(w, point);
 	enum source_trust trust;
 
 	if (primary == NODE_NONE)
 		return;
 	trust = lacks_trust_of(w, primary);
-	if (trust == SOURCE_CURRENT && may_be_dismissed(session, point))
+	if (trust == SOURCE_CURRENT && may_be_dismissed(w, peer, node, point))
 		trust = SOURCE_BEHIND;
-	if (trust == SOURCE_CURRENT && may_trail_replica(session, primary))
+	if (trust == SOURCE_CURRENT && may_trail_replica(w, node, primary))
 		trust = SOURCE_BEHIND;
 	item->marks |= (uint8_t)(trust << TRUST_SHIFT);
 }
@@ -299,8 +308,9 @@ compare_listed(struct replica_session *session, bool initiator, const struct sto
 	store_enter(w->replicate->store, key, &entry);
 	found = entry.found && compare_is_shared(session, point, store_view_seqno(&entry.view));
 	if (found)
-		compare_describe(session, initiator, key, &entry.view, &ours);
+		compare_describe(w->replicate, key, &entry.view, &ours);
 	store_leave(&entry);
+	compare_shift_expiry(&ours, compare_skew(session, initiator));
 	if (!found && !placement_both_hold_at(w, point, session->node))
 		return VERDICT_NOTHING;
 	if (ours.seqno != theirs->seqno)

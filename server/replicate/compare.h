@@ -24,6 +24,8 @@
 #include "slab/store.h"
 
 struct replica_session;
+struct replicate;
+struct replicate_peer;
 struct replicate_worker;
 
 #define LISTED_HEAD 18u /* bytes of a listed item before its key */
@@ -35,16 +37,26 @@ char *listed_write(char *to, const struct digest_item *item);
  * that a node may send. */
 bool listed_read(struct slice *rest, struct digest_item *item);
 
+/* The bytes of the item that listed_write has written at FROM. */
+static inline size_t
+listed_size(const char *from)
+{
+	return LISTED_HEAD + (unsigned char)from[LISTED_HEAD - 1];
+}
+
 /* Puts into ITEM what must be the same at both nodes of an item that VIEW shows with its
- * stripe locked. */
-void compare_describe(struct replica_session *session, bool initiator, const struct store_key *key,
+ * stripe locked. Its expiry is by this node's wall clock. */
+void compare_describe(const struct replicate *r, const struct store_key *key,
     const struct store_view *view, struct digest_item *item);
 
-/* Whether an item at POINT is part of the comparison: both nodes hold its key, and it is not stale. */
-bool compare_is_shared(const struct replica_session *session, uint32_t point, uint64_t seqno);
+/* The seconds by which this node's wall clock is ahead of the round's; and the same taken off ITEM. */
+int64_t compare_skew(const struct replica_session *session, bool initiator);
+void compare_shift_expiry(struct digest_item *item, int64_t skew);
 
-/* Adds to ITEM, which is at POINT and about to be listed, how far this node trusts it. */
-void compare_add_trust(struct replica_session *session, uint32_t point, struct digest_item *item);
+/* Adds to ITEM, which is at POINT and about to be listed for PEER, how far this node trusts it. NODE
+ * is the peer's index in the placement of W, which may be any worker. */
+void compare_add_trust(struct replicate_worker *w, const struct replicate_peer *peer, unsigned node,
+    uint32_t point, struct digest_item *item);
 
 /* Whether the node of SESSION is yet to list what it shares with this one, for the first time since that is so, and has not
  * lost its own items. */

@@ -19,7 +19,7 @@ describe_head(struct replicate *r, const struct item_record *item, struct record
 	if (unlikely(item->marks & STORE_WON))
 		record->sent = wins_token(r, item->key);
 	if (item->ms == 0)
-		record->expiry = expiry_to_wall(r, NULL, item->exptime);
+		record->expiry = expiry_to_wall(r, item->exptime);
 	else
 		expiry_ms_to_record(r, item->view, record);
 	record->flags = item->flags;

@@ -10,7 +10,8 @@
  * stay: those nodes know better.
  *
  * Worker 0 begins the walk when all workers have the new placement, unless that leaves alone what this
- * node holds, and goes on with it as with rounds of anti-entropy (pace.h). From then on commands
+ * node holds, and ends it. In between, all workers take its spans (span.h), as they do for rounds of
+ * anti-entropy (pace.h). From then on commands
  * write items of which this node is the primary by that placement, without the mark, and
  * records are applied with the mark that it says, so the marks stay right. A mark on an item
  * of which this node is the primary costs no more than a look at the ring; a replica's item
@@ -18,16 +19,15 @@
  */
 #include "server/replicate/mark.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/atomics.h"
-#include "cluster/md5_lanes.h"
-#include "items/scan.h"
-#include "server/replicate/anti_entropy.h"
 #include "server/replicate/custody.h"
+#include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/progress.h"
+#include "server/replicate/span.h"
 #include "server/replicate/state.h"
 
 #define SLICE_US       300u
@@ -35,16 +35,13 @@
 
 enum mark { MARK_PRIMARY, MARK_COPY, MARK_REMOVE, MARK_ANY };
 
-struct mark_walk {
-	uint64_t epoch;   /* of the placement that it is for */
-	uint64_t discard; /* the number of the replicate_discard that it carries out; 0 = none */
-	const struct replicate_ranges *ranges; /* that it discards; NULL = all */
-	struct item_scan scan;
-
-	/* The keys that are hashed to their points together; none between two slices. */
-	unsigned count;
-	struct slice keys[MD5_LANES];
-	char names[MD5_LANES][STORE_KEY_MAX];
+/* A span, and those of its items that need a change. A visitor cannot make it. */
+struct marking {
+	struct replicate_worker *worker;
+	struct mark_walk walk; /* as it was when the span was taken */
+	bool is_full;          /* more items need a change */
+	size_t len;
+	char keys[(size_t)32 << 10]; /* each is a point, a length in one byte, and the key */
 };
 
 uint64_t
@@ -90,14 +87,15 @@ replicate_remove_if_stale(struct replicate_worker *w, const struct store_key *ke
 
 /* How an item at POINT with that SEQNO should be. */
 static enum mark
-wanted_mark(const struct replicate_worker *w, uint32_t point, uint64_t seqno)
+wanted_mark(const struct marking *m, uint32_t point, uint64_t seqno)
 {
+	const struct replicate_worker *w = m->worker;
 	uint64_t next_epoch = (w->placement.epoch + 1) << TOPOLOGY_EPOCH_SHIFT;
-	const struct replicate_ranges *ranges = w->mark_walk->ranges;
+	const struct replicate_ranges *ranges = m->walk.ranges;
 	uint16_t holders[HOLDERS_MAX];
 	unsigned n;
 
-	if (w->mark_walk->discard != 0 && ranges == NULL)
+	if (m->walk.discard != 0 && ranges == NULL)
 		return MARK_REMOVE;
 	if (ranges != NULL)
 		return ranges->has(ranges->context, point) ? MARK_REMOVE : MARK_ANY;
@@ -114,15 +112,15 @@ wanted_mark(const struct replicate_worker *w, uint32_t point, uint64_t seqno)
 
 /* Removes or marks the item of NAME, which may have changed since it was visited. */
 static void
-set_mark(struct replicate_worker *w, struct slice name, uint32_t point)
+set_mark(const struct marking *m, struct slice name, uint32_t point)
 {
+	struct replicate_worker *w = m->worker;
 	const struct store_key key = store_key(w->replicate->store, name.ptr, name.len);
 	struct store_entry entry;
 	enum mark mark;
 
-	ASSERT(replicate_worker_is_own(w) && w->id == 0);
 	store_enter_from(w->replicate->store, &key, &entry, STORE_FROM_SELF);
-	mark = entry.found ? wanted_mark(w, point, store_view_seqno(&entry.view)) : MARK_ANY;
+	mark = entry.found ? wanted_mark(m, point, store_view_seqno(&entry.view)) : MARK_ANY;
 	if (mark == MARK_REMOVE)
 		drop(w, name, &entry);
 	else if (mark == MARK_COPY && !(entry.view.marks & STORE_COPY))
@@ -132,102 +130,157 @@ set_mark(struct replicate_worker *w, struct slice name, uint32_t point)
 	store_leave(&entry);
 }
 
-static bool
-take_key(void *context, const struct store_key *key)
+static void
+find_changes(void *context, const struct span_item *items, unsigned count)
 {
-	struct mark_walk *walk = context;
-	const unsigned i = walk->count++;
+	struct marking *m = context;
 
-	ASSERT(i < MD5_LANES);
-	walk->keys[i] = slice_of(memcpy(walk->names[i], key->data, key->len), key->len);
-	return true;
+	for (const struct span_item *it = items; it < items + count; it++) {
+		const enum mark mark = wanted_mark(m, it->point, it->item.seqno);
+		const struct slice key = it->item.key;
+		char *to = m->keys + m->len;
+
+		if (mark == MARK_ANY || mark == (it->is_copy ? MARK_COPY : MARK_PRIMARY))
+			continue;
+		if (sizeof(it->point) + 1 + key.len > sizeof(m->keys) - m->len) {
+			m->is_full = true;
+			return;
+		}
+		to = mempcpy(to, &it->point, sizeof(it->point));
+		*to++ = (char)key.len;
+		m->len = (size_t)((char *)mempcpy(to, key.ptr, key.len) - m->keys);
+	}
 }
 
-static const struct item_scan_ops mark_ops = {.take = take_key};
-
-/* Handles the next few items. False after the last. */
-static bool
-mark_batch(struct replicate_worker *w)
+/* It needs no memory, so a walk that removes items always gets on. */
+static void
+mark_span(struct marking *m, struct span span)
 {
-	struct mark_walk *walk = w->mark_walk;
-	uint32_t points[MD5_LANES];
-	bool more = true;
+	do {
+		m->is_full = false;
+		m->len = 0;
+		span_visit(m->worker, span, true, find_changes, m);
+		for (const char *from = m->keys; from < m->keys + m->len;) {
+			uint32_t point;
+			const struct slice name =
+			    slice_of(from + sizeof(point) + 1, (unsigned char)from[sizeof(point)]);
 
-	for (unsigned i = 0; more && i < MD5_LANES; i++)
-		more = item_scan_run(&walk->scan, 1) != ITEM_SCAN_DONE;
-	if (walk->count > 0)
-		topology_points(w->placement.topology, walk->keys, walk->count, points);
-	for (unsigned i = 0; i < walk->count; i++)
-		set_mark(w, walk->keys[i], points[i]);
-	walk->count = 0;
-	return more;
+			memcpy(&point, from, sizeof(point));
+			set_mark(m, name, point);
+			from = name.ptr + name.len;
+		}
+	} while (m->is_full);
 }
 
 /* ---------------------------------------------------------------- the walk */
 
 static bool
-all_workers_have_placement(struct replicate_worker *w)
+all_workers_have_placement(const struct replicate_worker *w)
 {
-	struct replicate *r = w->replicate;
-	bool all = true;
+	const struct replicate *r = w->replicate;
 
-	lock_take(&r->lock);
+	ASSERT(lock_is_held(&r->lock)); /* keeps the workers from being freed */
 	for (unsigned i = 0; i < r->options.workers; i++)
-		all &= r->workers[i] != NULL &&
-		    load_acquire(&r->workers[i]->epoch) == w->placement.epoch;
-	lock_release(&r->lock);
-	return all;
-}
-
-static bool
-mark_begin(struct replicate_worker *w, uint64_t discard)
-{
-	if (w->mark_walk == NULL && (w->mark_walk = calloc(1, sizeof(*w->mark_walk))) == NULL)
-		return false;
-	w->mark_walk->epoch = w->placement.epoch;
-	w->mark_walk->discard = discard;
-	w->mark_walk->ranges = discard != 0 ? load_acquire(&w->replicate->discarded) : NULL;
-	item_scan_begin(&w->mark_walk->scan, w->replicate->store, &mark_ops, w->mark_walk);
+		if (r->workers[i] == NULL ||
+		    load_acquire(&r->workers[i]->epoch) != w->placement.epoch)
+			return false;
 	return true;
 }
 
-/* All marks are right. Where items could be stale, the walk may have removed copies that had just
- * come: a round of anti-entropy with each peer brings them back. The requests come first, or another
- * worker could resume an earlier round and count it as complete. */
+/* Whether the walk is under way, and W may work on it. One for an earlier placement is begun anew by
+ * mark_slice. */
+static bool
+is_current(const struct replicate_worker *w, const struct mark_walk *walk)
+{
+	if (!walk->runs)
+		return false;
+	return walk->discard != 0 ||
+	    (walk->epoch >= w->placement.own_since && all_workers_have_placement(w));
+}
+
+/* Takes the place of any other walk. Spans of that one still count in BUSY. */
+static void
+mark_begin(struct replicate_worker *w, uint64_t discard)
+{
+	struct replicate *r = w->replicate;
+	struct mark_walk *walk = &r->mark_walk;
+
+	ASSERT(w->id == 0 && lock_is_held(&r->lock));
+	walk->epoch = w->placement.epoch;
+	walk->discard = discard;
+	walk->ranges = discard != 0 ? load_acquire(&r->discarded) : NULL;
+	walk->at = (struct store_scan){.steps = store_scan_steps(r->store)};
+	store_relaxed(&walk->runs, true);
+}
+
+/* Ends the walk if all marks are right. Where items could be stale, the walk may have removed copies
+ * that had just come: a round of anti-entropy with each peer brings them back. The requests come
+ * first, or another worker could resume an earlier round and count it as complete. */
 static void
 mark_finish(struct replicate_worker *w)
 {
-	const uint64_t discard = w->mark_walk->discard;
+	struct replicate *r = w->replicate;
+	struct mark_walk *walk = &r->mark_walk;
 
-	if (discard != 0 || w->placement.stale != NULL) {
-		lock_take(&w->replicate->lock);
-		lacks_request_all(w->replicate, "this node has dropped stale items");
-		lock_release(&w->replicate->lock);
-	}
-	if (discard != 0)
-		store_release(&w->replicate->discards_done, discard);
+	ASSERT(w->id == 0 && lock_is_held(&r->lock));
+	if (!is_current(w, walk) || walk->at.next < walk->at.steps || walk->busy > 0)
+		return;
+	if (walk->discard != 0 || w->placement.stale != NULL)
+		lacks_request_all(r, "this node has dropped stale items");
+	if (walk->discard != 0)
+		store_release(&r->discards_done, walk->discard);
 	else
-		store_release(&w->replicate->marked_epoch, w->placement.epoch);
-	mark_free(w);
+		store_release(&r->marked_epoch, w->placement.epoch);
+	store_relaxed(&walk->runs, false);
 }
 
-/* Continues the walk until the time UNTIL. */
-static void
-mark_continue(struct replicate_worker *w, uint64_t until)
+bool
+mark_go_on(struct replicate_worker *w, uint64_t until)
 {
-	while (mark_batch(w))
-		if (w->replicate->transport->clock() >= until)
-			return;
-	mark_finish(w);
+	struct replicate *r = w->replicate;
+	struct mark_walk *walk = &r->mark_walk;
+	struct marking m; /* an initializer would clear the keys */
+	bool has_time = true;
+
+	ASSERT(replicate_worker_is_own(w));
+	if (!mark_runs(r) || load_acquire(&r->suspended))
+		return false;
+	m.worker = w;
+	lock_take(&r->lock);
+	while (has_time && is_current(w, walk) && walk->at.next < walk->at.steps) {
+		const struct span span = span_at(r->store, walk->at);
+
+		m.walk = *walk;
+		walk->at.next += span.count;
+		walk->busy++;
+		lock_release(&r->lock);
+		mark_span(&m, span);
+		(void)add_relaxed(&r->progress, 1);
+		has_time = r->transport->clock() < until;
+		lock_take(&r->lock);
+		walk->busy--;
+	}
+	if (w->id == 0)
+		mark_finish(w);
+	lock_release(&r->lock);
+	return !has_time;
+}
+
+bool
+mark_runs(const struct replicate *r)
+{
+	return load_relaxed(&r->mark_walk.runs);
 }
 
 void
-mark_free(struct replicate_worker *w)
+mark_progress(struct replicate *r, struct replicate_progress *p)
 {
-	if (w->mark_walk != NULL)
-		item_scan_fini(&w->mark_walk->scan);
-	free(w->mark_walk);
-	w->mark_walk = NULL;
+	lock_take(&r->lock);
+	if (r->mark_walk.runs) {
+		p->steps_done += r->mark_walk.at.next;
+		p->steps_total += r->mark_walk.at.steps;
+	}
+	lock_release(&r->lock);
 }
 
 void
@@ -236,7 +289,7 @@ replicate_suspend(struct replicate *r, bool suspended)
 	store_release(&r->suspended, suspended);
 }
 
-/* The release pairs with the acquire in discard_slice: a walk never has a later number than ranges. */
+/* The release pairs with the acquire in begin_if_due: a walk never has a later number than ranges. */
 void
 replicate_discard_ranges(struct replicate *r, const struct replicate_ranges *ranges)
 {
@@ -258,53 +311,45 @@ replicate_discards(const struct replicate *r)
 	return load_acquire(&r->discards_done) != load_relaxed(&r->discards);
 }
 
-/* Begins or continues the walk that removes all items, in place of any other. */
+/* A discard takes the place of any other walk. */
 static void
-discard_slice(struct replicate_worker *w)
+begin_if_due(struct replicate_worker *w)
 {
-	const uint64_t number = load_acquire(&w->replicate->discards);
+	struct replicate *r = w->replicate;
+	const struct mark_walk *walk = &r->mark_walk;
+	const uint64_t discard = load_acquire(&r->discards);
 
-	if ((w->mark_walk != NULL && w->mark_walk->discard == number) || mark_begin(w, number))
-		mark_continue(w, w->replicate->transport->clock() + SLICE_STALE_US);
+	if (discard != r->discards_done) {
+		if (!walk->runs || walk->discard != discard)
+			mark_begin(w, discard);
+	} else if (!all_workers_have_placement(w)) {
+		return;
+	} else if (r->marked_epoch >= w->placement.own_since) {
+		store_release(&r->marked_epoch, w->placement.epoch);
+	} else if (!is_current(w, walk)) {
+		mark_begin(w, 0);
+	}
+}
+
+static bool
+has_work(const struct replicate_worker *w)
+{
+	return replicate_discards(w->replicate) ||
+	    load_relaxed(&w->replicate->marked_epoch) != w->placement.epoch;
 }
 
 bool
 mark_slice(struct replicate_worker *w)
 {
-	ASSERT(replicate_worker_is_own(w));
-	if (w->id != 0 || !w->has_placement || load_acquire(&w->replicate->suspended))
-		return false;
-	if (replicate_discards(w->replicate)) {
-		discard_slice(w);
-		return true;
-	}
-	if (load_relaxed(&w->replicate->marked_epoch) == w->placement.epoch)
-		return false;
-	if (!all_workers_have_placement(w))
-		return true;
-	if (load_relaxed(&w->replicate->marked_epoch) >= w->placement.own_since) {
-		store_release(&w->replicate->marked_epoch, w->placement.epoch);
-		return false;
-	}
-	if ((w->mark_walk == NULL || w->mark_walk->epoch < w->placement.own_since) &&
-	    !mark_begin(w, 0))
-		return true;
-	mark_continue(w,
-	    w->replicate->transport->clock() +
-		(w->placement.stale != NULL ? SLICE_STALE_US : SLICE_US));
-	return w->mark_walk != NULL;
-}
+	struct replicate *r = w->replicate;
+	const bool hurries = w->placement.stale != NULL || replicate_discards(r);
 
-/* A walk for an earlier placement is begun anew by mark_slice. */
-bool
-mark_go_on(struct replicate_worker *w, uint64_t until)
-{
 	ASSERT(replicate_worker_is_own(w));
-	if (w->mark_walk == NULL)
+	if (w->id != 0 || !w->has_placement || load_acquire(&r->suspended) || !has_work(w))
 		return false;
-	if (w->mark_walk->discard == 0 &&
-	    (w->mark_walk->epoch < w->placement.own_since || !all_workers_have_placement(w)))
-		return false;
-	mark_continue(w, until);
-	return w->mark_walk != NULL;
+	lock_take(&r->lock);
+	begin_if_due(w);
+	lock_release(&r->lock);
+	(void)mark_go_on(w, r->transport->clock() + (hurries ? SLICE_STALE_US : SLICE_US));
+	return has_work(w);
 }

@@ -1,22 +1,37 @@
-/* server/replicate/mark.h: the walk that worker 0 makes over the store after each change of the
- * topology. See mark.c. */
+/* server/replicate/mark.h: the walk over the store after each change of the topology. See mark.c. */
 #ifndef SERVER_REPLICATE_MARK_H
 #define SERVER_REPLICATE_MARK_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "slab/store.h"
+
+struct replicate;
+struct replicate_progress;
+struct replicate_ranges;
 struct replicate_worker;
+
+/* The lock of struct replicate guards it. */
+struct mark_walk {
+	bool runs;        /* atomic too */
+	uint64_t epoch;   /* of the placement that it is for */
+	uint64_t discard; /* the number of the replicate_discard that it carries out; 0 = none */
+	const struct replicate_ranges *ranges; /* that it discards; NULL = all */
+	struct store_scan at;                  /* the first step that no worker has taken */
+	unsigned busy;                         /* workers in the middle of a span */
+};
 
 /* Continues the walk for less than 1 ms, or begins one where the marks are not of W's placement.
  * True where there is more to do; always false of other workers than worker 0. W's thread. */
 bool mark_slice(struct replicate_worker *w);
 
-/* Continues the walk that mark_slice has begun, until the time UNTIL of the transport's clock. True where there is more to do
- * at once. W's thread. */
+/* Continues the walk that mark_slice has begun, until the time UNTIL of the transport's clock. True
+ * if it has stopped only because of that time. The thread of W, which may be any worker. */
 bool mark_go_on(struct replicate_worker *w, uint64_t until);
 
-/* Frees the walk of W, if there is one. */
-void mark_free(struct replicate_worker *w);
+/* Whether a walk is under way; and how far it has come, added to P. Any thread. */
+bool mark_runs(const struct replicate *r);
+void mark_progress(struct replicate *r, struct replicate_progress *p);
 
 #endif

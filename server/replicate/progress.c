@@ -8,4 +8,6 @@ void
 replicate_progress(struct replicate *r, struct replicate_progress *p)
 {
 	*p = (struct replicate_progress){.done = load_relaxed(&r->progress)};
+	mark_progress(r, p);
+	shared_walk_progress(&r->walk, p);
 }

@@ -30,6 +30,7 @@ replicate_new(const struct replicate_options *options)
 	r->random = options->seed;
 	r->begun = r->transport->clock();
 	lock_init(&r->lock, LOCK_MUTATIONS);
+	shared_walk_init(&r->walk);
 	r->deleted = tombstones_new(TOMBSTONES);
 	r->stamps = tombstones_new(TOMBSTONES);
 	r->workers = calloc(options->workers, sizeof(struct replicate_worker *));
@@ -65,6 +66,7 @@ replicate_free(struct replicate **rp)
 	backlog_fini(&r->background);
 	tombstones_free(&r->deleted);
 	tombstones_free(&r->stamps);
+	shared_walk_fini(&r->walk);
 	lock_fini(&r->lock);
 	free(r->notes);
 	free(r->wins);

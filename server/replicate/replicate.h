@@ -460,8 +460,8 @@ void replicate_notify_acked(struct replicate_worker *w, void (*call)(void *conte
 
 /* ---------------------------------------------------------------- marks
  *
- * After a change of the topology worker 0 walks over the store. It removes the items that this node
- * does not hold any more, and marks the others as copies or not.
+ * After a change of the topology the workers walk over the store. They remove the items that this node
+ * does not hold any more, and mark the others as copies or not.
  */
 
 /* The epoch of the last topology for which the marks of all items are right: of an item without
@@ -480,7 +480,7 @@ void replicate_release_stale(struct replicate_worker *w);
  * Any thread. */
 void replicate_suspend(struct replicate *r, bool suspended);
 
-/* Has worker 0 remove all items. Rounds wait while replicate_discards is true. Any thread. */
+/* Has the workers remove all items. Rounds wait while replicate_discards is true. Any thread. */
 void replicate_discard(struct replicate *r);
 bool replicate_discards(const struct replicate *r);
 

@@ -1,66 +1,194 @@
 /* server/replicate/round_walk.c: see round_walk.h. */
 #include "server/replicate/round_walk.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/atomics.h"
-#include "cluster/md5_lanes.h"
 #include "server/replicate/compare.h"
+#include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/shared_walk.h"
 #include "server/replicate/state.h"
 
-/* Items that wait for their points. The keys are copies, because their stripes are unlocked. */
-struct batch {
-	const struct round_walk *walk;
-	bool needs_points;
-	unsigned count;
-	struct digest_item items[MD5_LANES];
-	struct slice keys[MD5_LANES];
-	char names[MD5_LANES][STORE_KEY_MAX];
+#define NO_SHARE UINT_MAX
+
+/* So many additions to digests wait for their cache lines at the same time. */
+#define TERMS 32u
+
+/* What the visitors need of a round. They must not use its session, which may end meanwhile. */
+struct round_pass {
+	struct walk_pass base;
+	const struct replicate_peer *peer;
+	uint64_t seed;
+	int64_t skew; /* see compare_shift_expiry */
+	bool lists;
+	bool has_omitted;        /* atomic */
+	struct digest_set parts; /* if it LISTS */
+	uint64_t sums[];         /* otherwise; atomic, and LOCK_WALK orders them before the read */
 };
 
-static void
-batch_flush(struct batch *b)
+/* ---------------------------------------------------------------- visits */
+
+struct visit {
+	struct replicate_worker *worker;
+	struct walk_claim *claim;
+	bool all_hold;
+	unsigned first[RING_NODES_MAX]; /* by node: the first of its shares, unless ALL_HOLD */
+	unsigned count;
+	struct term {
+		uint64_t *sum, value;
+	} terms[TERMS];
+};
+
+static struct round_pass *
+pass_of(const struct walk_share *share)
 {
-	const struct round_walk *walk = b->walk;
-	uint32_t points[MD5_LANES];
+	return (struct round_pass *)(void *)share->pass;
+}
 
-	if (b->count == 0)
+static void
+add_terms(struct visit *v)
+{
+	for (unsigned i = 0; i < v->count; i++)
+		(void)add_relaxed(v->terms[i].sum, v->terms[i].value);
+	v->count = 0;
+}
+
+static void
+digest_item(struct visit *v, struct round_pass *pass, const struct digest_item *item)
+{
+	unsigned part;
+	const uint64_t value = digest_term(pass->seed, item, &part);
+
+	__builtin_prefetch(&pass->sums[part], 1);
+	v->terms[v->count] = (struct term){&pass->sums[part], value};
+	if (++v->count == TERMS)
+		add_terms(v);
+}
+
+static void
+list_item(struct visit *v, struct walk_share *share, uint32_t point, struct digest_item *item)
+{
+	const struct round_pass *pass = pass_of(share);
+	const size_t head = share->out.len == 0 ? sizeof(struct walk_block) : 0;
+	char *to;
+
+	if (!digest_set_has(&pass->parts, digest_part(pass->seed, item->key)))
 		return;
-	topology_points(walk->session->worker->placement.topology, b->keys, b->count, points);
-	for (unsigned i = 0; i < b->count; i++) {
-		struct digest_item *item = &b->items[i];
+	compare_add_trust(v->worker, pass->peer, share->node, point, item);
+	to = buffer_extend(&share->out, head + LISTED_HEAD + item->key.len);
+	if (to != NULL)
+		(void)listed_write(to + head, item);
+}
 
-		if (!compare_is_shared(walk->session, points[i], item->seqno))
+static void
+visit_for(struct visit *v, struct walk_share *share, const struct span_item *from)
+{
+	struct round_pass *pass = pass_of(share);
+	struct digest_item item = from->item;
+
+	compare_shift_expiry(&item, pass->skew);
+	if (pass->lists)
+		list_item(v, share, from->point, &item);
+	else
+		digest_item(v, pass, &item);
+}
+
+/* An item belongs to the rounds with its other holders, if this node is one of its holders. */
+static void
+visit_for_holders(struct visit *v, const struct span_item *item)
+{
+	struct walk_share *shares = v->claim->shares;
+	uint16_t holders[HOLDERS_MAX];
+	const unsigned n = placement_holders(v->worker, item->point, holders);
+	bool holds = false;
+
+	for (unsigned i = 0; i < n; i++)
+		holds |= holders[i] == v->worker->placement.self;
+	if (!holds)
+		return;
+	for (unsigned i = 0; i < n; i++)
+		for (unsigned k = v->first[holders[i]]; k != NO_SHARE; k = shares[k].next)
+			visit_for(v, &shares[k], item);
+}
+
+static void
+visit_items(void *context, const struct span_item *items, unsigned count)
+{
+	struct visit *v = context;
+
+	for (const struct span_item *item = items; item < items + count; item++) {
+		if (!v->all_hold) {
+			visit_for_holders(v, item);
 			continue;
-		item->key = b->keys[i];
-		if (walk->parts != NULL)
-			compare_add_trust(walk->session, points[i], item);
-		walk->visit(walk->context, item);
+		}
+		for (unsigned k = 0; k < v->claim->count; k++)
+			visit_for(v, &v->claim->shares[k], item);
 	}
-	b->count = 0;
 }
 
 static void
-collect(void *context, const struct store_key *key, const struct store_view *view, int class UNUSED)
+link_shares(struct visit *v)
 {
-	struct batch *b = context;
-	const struct round_walk *walk = b->walk;
-	struct digest_item *item = &b->items[b->count];
+	const unsigned nodes = v->worker->placement.count;
 
-	if (walk->parts != NULL &&
-	    !digest_set_has(walk->parts, digest_part(walk->seed, slice_of(key->data, key->len))))
-		return;
-	compare_describe(walk->session, walk->initiator, key, view, item);
-	if (!b->needs_points) {
-		walk->visit(walk->context, item);
-		return;
+	for (unsigned i = 0; i < nodes; i++)
+		v->first[i] = NO_SHARE;
+	for (unsigned k = 0; k < v->claim->count; k++) {
+		struct walk_share *share = &v->claim->shares[k];
+
+		if (share->node >= nodes)
+			continue;
+		share->next = v->first[share->node];
+		v->first[share->node] = k;
 	}
-	b->keys[b->count] = slice_of(memcpy(b->names[b->count], key->data, key->len), key->len);
-	if (++b->count == MD5_LANES)
-		batch_flush(b);
 }
+
+static void
+visit_claim(struct replicate_worker *w, struct walk_claim *claim)
+{
+	struct visit v; /* an initializer would clear FIRST for the largest cluster */
+	bool lists = false;
+
+	v.worker = w;
+	v.claim = claim;
+	v.all_hold = placement_all_hold(w);
+	v.count = 0;
+	link_shares(&v);
+	for (unsigned k = 0; k < claim->count; k++)
+		lists |= pass_of(&claim->shares[k])->lists;
+	span_visit(w, claim->span, lists || !v.all_hold, visit_items, &v);
+	add_terms(&v);
+	for (struct walk_share *s = claim->shares; s < claim->shares + claim->count; s++) {
+		if (s->out.failed) {
+			store_relaxed(&pass_of(s)->has_omitted, true);
+			buffer_fini(&s->out);
+		}
+	}
+}
+
+/* Nothing is visited before the worker knows that no item is stale. */
+bool
+round_walk_run(struct replicate_worker *w, bool background, uint64_t until)
+{
+	struct replicate *r = w->replicate;
+
+	if (w->placement.stale != NULL || load_acquire(&r->suspended) || replicate_discards(r))
+		return false;
+	while (shared_walk_claim(w, &w->claim, background)) {
+		visit_claim(w, &w->claim);
+		shared_walk_release(&r->walk, &w->claim);
+		if (!background)
+			(void)add_relaxed(&r->progress, 1);
+		if (r->transport->clock() >= until)
+			return true;
+	}
+	return false;
+}
+
+/* ---------------------------------------------------------------- passes */
 
 /* A witness shares no item. The simulators' topologies only hash keys, and lack the nodes. */
 static bool
@@ -71,21 +199,117 @@ is_witness(const struct replica_session *session)
 	return session->node < topology_count(t) && topology_node(t, session->node)->witness;
 }
 
-void
-round_walk_step(struct round_walk *walk)
+static struct shared_walk *
+shared_of(const struct round_walk *walk)
 {
-	const struct replicate_worker *w = walk->session->worker;
-	struct batch b; /* an initializer would clear the names */
+	return &walk->session->worker->replicate->walk;
+}
 
-	ASSERT(!walk->is_done);
-	b.walk = walk;
-	b.needs_points =
-	    walk->parts != NULL || !placement_all_hold(w) || w->placement.stale != NULL;
-	b.count = 0;
-	walk->is_done = is_witness(walk->session) ||
-	    !store_walk(w->replicate->store, &walk->cursor, collect, &b);
-	batch_flush(&b);
-	(void)add_relaxed(&w->replicate->progress, 1);
+bool
+round_walk_begin(struct round_walk *walk, const struct lacks_round *round, uint64_t seed,
+    const struct digest_set *parts)
+{
+	const struct replica_session *session = walk->session;
+	struct round_pass *pass;
+
+	ASSERT(!round_walk_has_begun(walk));
+	if (is_witness(session)) {
+		walk->is_complete = true;
+		return true;
+	}
+	pass =
+	    calloc(1, sizeof(*pass) + (parts == NULL ? DIGEST_PARTS * sizeof(pass->sums[0]) : 0));
+	if (pass == NULL)
+		return false;
+	pass->peer = session->peer;
+	pass->seed = seed;
+	pass->skew = compare_skew(session, round->initiator);
+	pass->lists = parts != NULL;
+	if (parts != NULL)
+		pass->parts = *parts;
+	if (!shared_walk_join(session, &pass->base, round->background)) {
+		free(pass);
+		return false;
+	}
+	walk->pass = pass;
+	return true;
+}
+
+static void
+leave(struct round_walk *walk)
+{
+	shared_walk_leave(shared_of(walk), &walk->pass->base);
+	walk->pass = NULL;
+}
+
+void
+round_walk_reset(struct round_walk *walk)
+{
+	if (walk->pass != NULL)
+		leave(walk);
+	while (walk->blocks != NULL)
+		walk_blocks_pop(&walk->blocks);
+	*walk = (struct round_walk){.session = walk->session, .has_turn = walk->has_turn};
+}
+
+void
+round_walk_follow(const struct round_walk *walk)
+{
+	if (walk->pass != NULL)
+		shared_walk_follow(walk->session, &walk->pass->base);
+}
+
+bool
+round_walk_has_news(const struct round_walk *walk)
+{
+	return walk->pass == NULL || walk->blocks != NULL ||
+	    load_relaxed(&walk->pass->base.has_news);
+}
+
+/* Takes the queue of the pass. Returns true once, when the pass is complete. */
+static bool
+take(struct round_walk *walk)
+{
+	if (walk->pass == NULL || !load_relaxed(&walk->pass->base.has_news))
+		return false;
+	walk->is_complete = shared_walk_take(shared_of(walk), &walk->pass->base, &walk->blocks);
+	return walk->is_complete;
+}
+
+bool
+round_walk_read_digest(struct round_walk *walk, struct digest *digest)
+{
+	if (take(walk)) {
+		ASSERT(!walk->pass->lists && walk->pass->seed == digest->seed);
+		memcpy(digest->parts, walk->pass->sums, sizeof(digest->parts));
+		leave(walk);
+	}
+	return walk->is_complete;
+}
+
+size_t
+round_walk_read_list(struct round_walk *walk, char *to, size_t wanted)
+{
+	size_t len = 0;
+
+	if (walk->blocks == NULL && take(walk)) {
+		walk->has_omitted = load_relaxed(&walk->pass->has_omitted);
+		leave(walk);
+	}
+	while (walk->blocks != NULL && len < wanted) {
+		const struct buffer *memory = &walk->blocks->memory;
+		const char *from = memory->data + sizeof(struct walk_block) + walk->at;
+		const size_t size = listed_size(from);
+
+		memcpy(to + len, from, size);
+		len += size;
+		walk->at += size;
+		if (from + size == memory->data + memory->len) {
+			walk_blocks_pop(&walk->blocks);
+			walk->at = 0;
+		}
+	}
+	return len;
 }
 
 /* The turn guards no data, so its accesses are relaxed. */

@@ -28,11 +28,13 @@
 #include "server/replicate/handover.h"
 #include "server/replicate/headroom.h"
 #include "server/replicate/heat.h"
+#include "server/replicate/mark.h"
 #include "server/replicate/pace.h"
 #include "server/replicate/reclaim.h"
 #include "server/replicate/refusals.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/reserve.h"
+#include "server/replicate/shared_walk.h"
 #include "server/replicate/sorting.h"
 #include "server/replicate/stream.h"
 #include "server/replicate/waiver.h"
@@ -42,7 +44,6 @@
 struct anti_entropy;
 struct edit_follower;
 struct edit_log;
-struct mark_walk;
 struct notes;
 struct position_table;
 
@@ -355,8 +356,8 @@ struct replicate_worker {
 	uint64_t drained_epoch;           /* the last in which this node was not eligible, or 0 */
 	struct cached_point *point_cache; /* POINT_CACHE places, all of one kind of ring */
 	struct replica_session *outgoing[RING_NODES_MAX]; /* by node */
-	struct mark_walk *mark_walk;                      /* worker 0's; NULL = none is under way */
-	bool marks;                                       /* it can go on in the next turn */
+	struct walk_claim claim;                          /* empty between two spans */
+	enum { WALKS_NOT, WALKS_SOON, WALKS_NOW } walks;  /* see continue_walks in turn.c */
 	bool has_written;   /* a client's write was executed on this worker */
 	bool eligible;      /* this node is, by PLACEMENT */
 	bool checks;        /* a background round that this worker began is under way */
@@ -501,6 +502,9 @@ struct replicate {
 	bool level_claimed;      /* a note was written since a peer last fell behind; see level.h */
 	bool background_pending; /* BACKGROUND has entries that worker 0 has not taken */
 	struct handover handover; /* the last one by this node */
+
+	struct shared_walk walk;
+	struct mark_walk mark_walk;
 
 	struct lock lock; /* guards what follows */
 	struct replicate_worker **workers;

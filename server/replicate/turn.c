@@ -16,6 +16,7 @@
 #include "server/replicate/placement.h"
 #include "server/replicate/refill.h"
 #include "server/replicate/reserve.h"
+#include "server/replicate/round_walk.h"
 #include "server/replicate/session.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
@@ -26,6 +27,11 @@
 
 /* A background round gets so many microseconds of each tick: one percent of a worker. */
 #define BACKGROUND_SLICE_US 200u
+
+/* If a walk has advanced within WALK_LIVELY_US and now waits, a worker looks again after WALK_POLL_US.
+ * Otherwise it does so at its next tick. */
+#define WALK_LIVELY_US 20000u
+#define WALK_POLL_US   1000u
 
 /* ---------------------------------------------------------------- the backlog */
 
@@ -224,7 +230,31 @@ send_changes(struct replica_session *session, uint64_t end)
 
 /* ---------------------------------------------------------------- turns and ticks */
 
-/* Continues the rounds of W and its walk over the marks, unless it rests. */
+static bool
+has_walks(const struct replicate *r)
+{
+	return mark_runs(r) || load_relaxed(&r->walk.passes) > 0;
+}
+
+/* Does a slice of the node's walks over the store. They may wait for a peer or for another worker,
+ * and nobody wakes this worker when they can go on. */
+static void
+continue_walks(struct replicate_worker *w)
+{
+	const struct replicate *r = w->replicate;
+	const uint64_t now = r->transport->clock(), until = now + PACE_SLICE_US;
+
+	if (mark_go_on(w, until) || round_walk_run(w, false, until))
+		w->walks = WALKS_NOW;
+	else if (!has_walks(r))
+		w->walks = WALKS_NOT;
+	else if (now < load_relaxed(&r->walk.advanced_at) + WALK_LIVELY_US)
+		w->walks = WALKS_SOON;
+	else
+		w->walks = w->id == 0 && mark_runs(r) ? WALKS_SOON : WALKS_NOT;
+}
+
+/* Continues the rounds of W and the walks of the node, unless it rests. */
 static void
 continue_rounds(struct replicate_worker *w)
 {
@@ -243,7 +273,7 @@ continue_rounds(struct replicate_worker *w)
 			anti_entropy_slice(session, now + PACE_SLICE_US);
 		bytes += written_since(session, before);
 	}
-	w->marks = mark_go_on(w, w->replicate->transport->clock() + PACE_SLICE_US);
+	continue_walks(w);
 	refill_count(w->replicate, bytes, now);
 	count_work(w, PACE_COMPARING, now);
 }
@@ -254,7 +284,7 @@ visit_sessions(struct replicate_worker *w)
 {
 	struct gather *g = &w->gather;
 	const uint64_t end = g->is_due ? w->backlog.head : g->position;
-	bool more = false, rounds = w->mark_walk != NULL, owes = false;
+	bool more = false, rounds = w->walks != WALKS_NOT, owes = false;
 	struct replica_session *session;
 
 	if (end > g->position && !placement_all_hold(w))
@@ -306,7 +336,7 @@ replicate_turn_end(struct replicate_worker *w)
 		return false;
 	take_background(w);
 	heat_collect(w);
-	visits = !w->is_quiet || w->mark_walk != NULL;
+	visits = !w->is_quiet;
 	if (!visits && g->position == w->backlog.head && !w->acked &&
 	    !edit_logs_are_used(w->replicate))
 		return false;
@@ -351,8 +381,10 @@ replicate_next_turn(struct replicate_worker *w)
 	w->worked = 0;
 	if (w->is_quiet)
 		return (uint32_t)wait;
-	if (w->mark_walk != NULL && w->marks)
-		wait = MIN(wait, pace_rest(&w->pace, now));
+	if (w->walks != WALKS_NOT) {
+		left = pace_rest(&w->pace, now) + refill_rest(w->replicate, now);
+		wait = MIN(wait, w->walks == WALKS_NOW ? left : MAX(left, WALK_POLL_US));
+	}
 	LIST_FOREACH(session, &w->sessions, entry) {
 		if (applier_is_busy(&session->receiver.applier))
 			left = 0;
@@ -374,14 +406,17 @@ replicate_next_turn(struct replicate_worker *w)
 static void
 tick_round(struct replica_session *session)
 {
-	const struct replicate_transport *transport = session->worker->replicate->transport;
+	uint64_t until;
 	enum lacks_round_kind due =
 	    anti_entropy_runs(session, false) ? LACKS_NO_ROUND : lacks_round_due(session);
 
 	if (due != LACKS_NO_ROUND)
 		anti_entropy_begin(session, due == LACKS_BACKGROUND_ROUND);
-	if (anti_entropy_runs(session, true))
-		anti_entropy_slice(session, transport->clock() + BACKGROUND_SLICE_US);
+	if (!anti_entropy_runs(session, true))
+		return;
+	until = session->worker->replicate->transport->clock() + BACKGROUND_SLICE_US;
+	anti_entropy_slice(session, until);
+	(void)round_walk_run(session->worker, true, until);
 }
 
 bool
@@ -401,6 +436,7 @@ replicate_tick(struct replicate_worker *w)
 	if (edit_logs_are_used(w->replicate))
 		edit_log_reclaim(w);
 	more = mark_slice(w);
+	w->walks = has_walks(w->replicate) ? WALKS_NOW : WALKS_NOT;
 	LIST_FOREACH(session, &w->sessions, entry) {
 		if (!session_is_up(session))
 			continue;

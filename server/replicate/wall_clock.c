@@ -33,12 +33,9 @@ expiry_is_near(struct store *st, const struct store_key *key)
 }
 
 int64_t
-expiry_to_wall(const struct replicate *r, const struct replica_session *session, uint32_t expiry)
+expiry_to_wall(const struct replicate *r, uint32_t expiry)
 {
-	if (expiry == 0)
-		return 0;
-	return r->options.wall_clock + (int64_t)expiry -
-	    (session == NULL ? 0 : load_relaxed(&session->peer->skew));
+	return expiry == 0 ? 0 : r->options.wall_clock + (int64_t)expiry;
 }
 
 uint32_t

@@ -23,10 +23,9 @@ struct record;
 struct replica_session;
 struct replicate;
 
-/* Turns EXPIRY, a time of the store's clock (0 = never), into seconds of the wall clock: that of
- * SESSION's peer, or this node's where SESSION is NULL. Any thread. */
-int64_t expiry_to_wall(
-    const struct replicate *r, const struct replica_session *session, uint32_t expiry);
+/* Turns EXPIRY, a time of the store's clock (0 = never), into seconds of this node's wall clock. Any
+ * thread. */
+int64_t expiry_to_wall(const struct replicate *r, uint32_t expiry);
 
 /* Turns WALL, seconds of the wall clock of SESSION's peer (0 = never), into a time of the
  * store's clock: 1, which is over, where it is before the store's start, and at most

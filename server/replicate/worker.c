@@ -8,7 +8,6 @@
 #include "server/core/durable.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/edits/hold.h"
-#include "server/replicate/mark.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/session.h"
 #include "server/replicate/state.h"
@@ -60,7 +59,7 @@ replicate_worker_free(struct replicate_worker **wp)
 	while ((session = LIST_FIRST(&w->sessions)) != NULL)
 		replica_session_free(session);
 	lock_release(&w->replicate->lock);
-	mark_free(w);
+	free(w->claim.shares);
 	free(w->written_pools.bits);
 	buffer_fini(&w->spare_changes);
 	backlog_fini(&w->backlog);
@@ -100,8 +99,8 @@ session_take_placement(struct replica_session *session)
 	if (session->outgoing)
 		holds_take_placement(session);
 	lacks_new_placement(session);
-	if (session->anti_entropy != NULL && placement_changes_shared(session))
-		anti_entropy_repeat(session);
+	if (session->anti_entropy != NULL)
+		anti_entropy_take_placement(session);
 }
 
 /* Notes since when what W's node holds and shares is as PLACEMENT has it. */

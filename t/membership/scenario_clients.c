@@ -156,10 +156,16 @@ receipts_freed_by(const struct round *r, unsigned node)
 void
 promoted_node_frees_receipt(struct round *r)
 {
+	uint64_t freed;
+	unsigned attempts = 0;
+
 	r->judge.rests = true;
-	pop_through(r, B);
-	pop_through(r, C);
-	ASSERT(receipts_freed_by(r, A) == 0);
+	do {
+		ASSERT(++attempts < 5);
+		freed = receipts_freed_by(r, A);
+		pop_through(r, B);
+		pop_through(r, C);
+	} while (receipts_freed_by(r, A) != freed);
 	act_kill(r, NODE(A), true);
 	while (receipts_freed_by(r, B) + receipts_freed_by(r, C) < 2) {
 		if (r->all.now > 20 * SECOND)

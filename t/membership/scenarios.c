@@ -193,7 +193,7 @@ flush_arrives_late(struct round *r)
 	judge_run(&r->judge, 20);
 	judge_send_flush(&r->judge, C);
 	judge_run(&r->judge, 300);
-	insist(r, A, JUDGE_SET);
+	insist(r, A, JUDGE_SET_PLAIN); /* Psync=2 must fail while B is paused */
 
 	/* A new link from C would replace the one with the frame. */
 	act_pause(r, C, true, WHOLE_WAITS);

@@ -207,10 +207,10 @@ a_resync_begins_when_memory_returns(void **state)
 		for (unsigned i = 0; i < 40; i++)
 			step();
 		assert_int_equal(seqno_at(&sim, 1, name), 0);
-		assert_true(replicate_marked_epoch(sim.nodes[failing].replicate) < sim_epoch);
+		/* The scan after a topology change needs no memory. */
+		assert_int_equal(replicate_marked_epoch(sim.nodes[failing].replicate), sim_epoch);
 		assert_true(sim_settle(&sim));
 		assert_int_not_equal(seqno_at(&sim, 1, name), 0);
-		assert_int_equal(replicate_marked_epoch(sim.nodes[failing].replicate), sim_epoch);
 		sim_stop(&sim);
 	}
 }
