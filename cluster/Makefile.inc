@@ -10,6 +10,7 @@ cluster_libcluster_a_SOURCES = \
 	cluster/flush_plan.c cluster/flush_plan.h \
 	cluster/frame.c cluster/frame.h \
 	cluster/handshake.c cluster/handshake.h \
+	cluster/resync_meter.c cluster/resync_meter.h \
 	cluster/history.c cluster/history.h \
 	cluster/identity.h \
 	cluster/holders.c cluster/holders.h \

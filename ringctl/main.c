@@ -519,6 +519,7 @@ fit_options(struct options *o, const struct command *command)
 	else if (o->timeout_text != NULL)
 		o->timeout = time_of("timeout", o->timeout_text, 600000, "milliseconds", 1);
 	o->has_timeout |= o->timeout_text != NULL;
+	o->has_wait = o->wait != 0;
 	o->job_wait = o->wait == 0 ? 600 : o->wait;
 	if (o->wait == 0)
 		o->wait = waits ? 600 : 60;

@@ -53,6 +53,7 @@ struct options {
 	int job_wait;                      /* the same for a job */
 	bool json, force, check, dry_run, back, no_wait, no_password, yes;
 	bool has_server;                               /* SERVER is not the default */
+	bool has_wait;                                 /* WAIT and JOB_WAIT are not the defaults */
 	bool has_timeout;                              /* TIMEOUT is not the default */
 	bool tls, clear;                               /* at the port of clients; CLEAR counts */
 	bool is_server_remembered, is_user_remembered; /* from the environment or the file */

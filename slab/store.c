@@ -32,21 +32,26 @@
 
 /* ---------------------------------------------------------------- making */
 
+/* The addresses that pages may take, or SIZE_MAX. The index needs half as many again. */
+static size_t
+addresses_for_pages(void)
+{
+	struct rlimit addresses;
+
+	ASSERT(getrlimit(RLIMIT_AS, &addresses) == 0);
+	return addresses.rlim_cur == RLIM_INFINITY ? SIZE_MAX : addresses.rlim_cur / 2;
+}
+
 static size_t
 memory_max_default(size_t limit)
 {
-	struct rlimit addresses;
-	bool known = getrlimit(RLIMIT_AS, &addresses) == 0;
-	bool scarce = !known || addresses.rlim_cur != RLIM_INFINITY;
+	const bool scarce = addresses_for_pages() != SIZE_MAX;
 	size_t factor = scarce ? MAX_FACTOR_SCARCE : MAX_FACTOR, most;
 
 	if (limit > SIZE_MAX / factor)
 		return limit;
 	most = scarce || limit * factor > MAX_LEAST ? limit * factor : MAX_LEAST;
-	/* The index needs half as many again. */
-	if (known && scarce && most > addresses.rlim_cur / 2)
-		most = addresses.rlim_cur / 2;
-	return most;
+	return MIN(most, addresses_for_pages());
 }
 
 uint64_t
@@ -69,7 +74,8 @@ options_default(struct store_options *o)
 	const size_t reserve = write_reserve_size_for(o->memory_limit);
 
 	if (o->memory_max == 0) {
-		o->memory_max = memory_max_default(o->memory_limit);
+		o->memory_wanted = MIN(o->memory_wanted, addresses_for_pages());
+		o->memory_max = MAX(memory_max_default(o->memory_limit), o->memory_wanted);
 		if (o->memory_ceiling > o->memory_limit)
 			o->memory_max = MAX(o->memory_max, o->memory_ceiling + reserve);
 	}
@@ -77,6 +83,7 @@ options_default(struct store_options *o)
 		o->memory_max = o->memory_limit;
 	if (o->memory_file != NULL || o->huge_pages)
 		o->memory_max = o->memory_limit;
+	o->memory_wanted = MIN(o->memory_wanted, o->memory_max);
 	if (o->item_size_max == 0)
 		o->item_size_max = 1u << 20;
 	o->memory_ceiling = MIN(o->memory_ceiling, o->memory_max);
@@ -124,9 +131,10 @@ static void
 choose_references(struct store *st)
 {
 	struct store_options *o = &st->options;
-	size_t pages = MAX(o->memory_limit, o->memory_ceiling) >> st->page_shift, reached;
+	const size_t promised = MAX(o->memory_ceiling, o->memory_wanted);
+	size_t pages = MAX(o->memory_limit, promised) >> st->page_shift, reached;
 
-	st->by_page = o->by_page || o->memory_ceiling > REFS_BY_UNIT ||
+	st->by_page = o->by_page || promised > REFS_BY_UNIT ||
 	    (o->memory_limit > REFS_BY_UNIT / 2 && o->memory_max > REFS_BY_UNIT);
 	st->page_ref_shift = st->page_shift - (st->by_page ? CHUNKS_SHIFT : CHUNK_UNIT_SHIFT);
 	while (pages > pages_reached(st->page_ref_shift))
@@ -484,6 +492,12 @@ store_flush_cancel(struct store *st)
 }
 
 /* ---------------------------------------------------------------- the limit */
+
+uint64_t
+store_limit_max(const struct store *st)
+{
+	return (uint64_t)st->pages_max << st->page_shift;
+}
 
 bool
 store_limit_set(struct store *st, size_t bytes)

@@ -640,12 +640,12 @@ void store_expect(struct store *st, uint64_t items);
 void store_prefault(struct store *st);
 
 /* Changes the memory limit while the store serves; store_maintenance gives pages back. False where
- * BYTES is below 1 MiB or above memory_max, or where others have taken the room of a memory file
- * that a lower limit had given back. That is by default 64 times the first limit and at
- * least 4 GiB (4 times, where the process may have a limited number of addresses), but no more than
- * references reach: 16 GiB in stores that begin with up to 8 GiB, 128 GiB in those that begin with
- * up to that. */
+ * BYTES is below 1 MiB or above store_limit_max, or where others have taken the room of a memory
+ * file that a lower limit had given back. */
 bool store_limit_set(struct store *st, size_t bytes);
+
+/* The highest limit that there are addresses for: see "memory_max" and README.md. */
+uint64_t store_limit_max(const struct store *st);
 
 /* The memory limit as it is at present, in bytes. */
 uint64_t store_limit(const struct store *st);

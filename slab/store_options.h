@@ -33,7 +33,8 @@ struct store_options {
 	/* bytes that the rest of the process takes, see slab/budget.h; 0 = charge nothing */
 	size_t process_overhead;
 	bool tight_tables;    /* see there too */
-	size_t memory_max;    /* bytes that store_limit_set may raise it to; 0 = see there */
+	size_t memory_max;    /* bytes that store_limit_set may raise it to; 0 = see README.md */
+	size_t memory_wanted; /* bytes; raises that default, even if references get slower */
 	size_t item_size_max; /* bytes; the largest item: key, value and ITEM_OVERHEAD; 0 = 1 MiB */
 	size_t memory_ceiling; /* bytes; see slab/headroom/memory_ceiling.h. 0 = none */
 	/* bytes; the largest item that was accepted before, if that can exceed item_size_max */

@@ -139,7 +139,7 @@ absence_is_needed(struct agreement *a, const struct draft *d, unsigned index, ui
 }
 
 /* Nanoseconds for a node that is back to hear the logs of its peers, and to reload from its replicas
- * what its own log lacks. That time grows with the cache. */
+ * what its own log lacks. They count from its last advance. */
 #define REFILL_WAIT (UINT64_C(600) * 1000000000)
 
 /* Whether the silent node INDEX may return with a log that no live node can replace. */
@@ -156,6 +156,7 @@ is_log_awaited(struct agreement *a, const struct draft *d, unsigned index, uint6
 	    : peer->started;
 
 	since = since > a->regained ? since : a->regained;
+	since = since > peer->advanced ? since : peer->advanced;
 	return a->options.logs && now < since + wait && absence_is_silent(a, index, now) &&
 	    absence_is_needed(a, d, index, now);
 }

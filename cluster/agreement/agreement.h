@@ -95,6 +95,7 @@ struct agreement_peer {
 	uint64_t expected;  /* it is not taken for silent before */
 	bool resumed;       /* during a recovery, it has been heard as a process that has keys */
 	uint64_t started;   /* when its present process was first heard */
+	uint64_t advanced;  /* see agreement_peer_advances */
 	uint64_t steady;    /* since when it has been heard without a break */
 	uint64_t lost;      /* when it last lost its keys */
 	uint64_t back;      /* when it last got them */
@@ -248,6 +249,9 @@ void agreement_leave(struct agreement *a, uint64_t now);
 
 /* A node is still loading its log, so RECOVER_WAIT and SAVE_WAIT begin again. */
 void agreement_wait_again(struct agreement *a, uint64_t now);
+
+/* NODE has advanced with the load of its log, or with a resync, so the wait for it begins again. */
+void agreement_peer_advances(struct agreement *a, uint64_t node, uint64_t now);
 
 /* The server has released what it was asked to, for the map with this digest. */
 void agreement_released(struct agreement *a, uint64_t digest, uint64_t now);

@@ -129,6 +129,12 @@ agreement_wait_again(struct agreement *a, uint64_t now)
 }
 
 void
+agreement_peer_advances(struct agreement *a, uint64_t node, uint64_t now)
+{
+	agreement_peer(a, node)->advanced = now;
+}
+
+void
 agreement_released(struct agreement *a, uint64_t digest, uint64_t now)
 {
 	if (a->release == NULL)

@@ -32,6 +32,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/losses.c ringctl/commands/losses.h \
 	ringctl/commands/memory.c \
 	ringctl/commands/misses.c \
+	ringctl/commands/node_progress.c ringctl/commands/node_progress.h \
 	ringctl/commands/nodes.c \
 	ringctl/commands/pod_secret.c \
 	ringctl/commands/pools.c \

@@ -9,6 +9,7 @@
 
 #include "cluster/agreement/map.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/patience.h"
 
 #define POLL_MS  100
 #define TEXT_MAX AWAITED_MAX
@@ -169,7 +170,8 @@ void
 await_comparisons(const struct options *o, const struct topology *t)
 {
 	unsigned long long epoch = topology_epoch(t);
-	uint64_t end = monotonic_ms() + (uint64_t)o->wait * 1000, tell = monotonic_ms() + TELL_MS;
+	struct patience patience = patience_begin(o, o->wait);
+	uint64_t tell = monotonic_ms() + TELL_MS;
 	const struct map_set none = {{0}};
 	char text[TEXT_MAX] = "";
 
@@ -179,11 +181,11 @@ await_comparisons(const struct options *o, const struct topology *t)
 	    "ringctl: topology epoch %llu is still being applied: waiting for %s (up to %d s)\n",
 	    epoch, text, o->wait);
 	while (!have_resynced(o, t, &none, text)) {
-		if (monotonic_ms() >= end)
+		if (patience_with_nodes_is_over(&patience))
 			die(STATUS_REFUSED,
 			    "nothing was changed: after %d s, topology epoch %llu is still waiting for %s. Another change now could lose items; use --force to "
 			    "make it anyway",
-			    o->wait, epoch, text);
+			    patience_seconds(&patience), epoch, text);
 		if (monotonic_ms() >= tell) {
 			tell_progress(o, t);
 			tell = monotonic_ms() + TELL_MS;

@@ -16,6 +16,7 @@
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
 #include "ringctl/commands/room.h"
+#include "ringctl/patience.h"
 
 #define POLL_MS 50
 
@@ -207,13 +208,13 @@ tell_plan(const struct plan *plan)
 static struct plan
 check_plan(const struct options *o, const struct topology *now, const struct topology *next)
 {
-	uint64_t end = monotonic_ms() + (uint64_t)o->wait * 1000;
+	struct patience patience = patience_begin(o, o->wait);
 	struct plan plan;
 	bool told = false;
 	json_t *stats;
 
 	while ((plan = make_plan(o, now, next)).lost > 0 && plan.changing && !o->force &&
-	    !o->dry_run && monotonic_ms() < end) {
+	    !o->dry_run && !patience_with_nodes_is_over(&patience)) {
 		if (!told)
 			(void)fprintf(stderr,
 			    "ringctl: waiting for nodes to catch up so that no items are lost (up to %d s)\n",
@@ -330,7 +331,7 @@ check_words(const struct options *o, const struct arguments *a)
 static void
 await_owner(const struct options *o, const char *node)
 {
-	uint64_t end = monotonic_ms() + (uint64_t)o->wait * 1000;
+	struct patience patience = patience_begin(o, o->wait);
 	bool owns = false;
 
 	while (!owns) {
@@ -343,10 +344,10 @@ await_owner(const struct options *o, const char *node)
 		    topology_node(now, index)->eligible;
 		topology_free(&one);
 		topology_free(&now);
-		if (!owns && monotonic_ms() >= end)
+		if (!owns && patience_with_nodes_is_over(&patience))
 			die(STATUS_REFUSED,
 			    "%s was added but has not caught up after %d s; repeat the command once it has",
-			    node, o->wait);
+			    node, patience_seconds(&patience));
 		if (!owns)
 			rest(POLL_MS);
 	}

@@ -143,11 +143,11 @@ node_entry(json_t *node, json_t *fields)
 {
 	const char *origin = text_in(fields, "origin");
 
-	return json_pack("{s:O, s:s?, s:s, s:s?, s:s?, s:s?, s:b, s:o?}", "node", node, "value",
-	    text_in(fields, "value"), "source", origin != NULL ? origin : by_default,
+	return json_pack("{s:O, s:s?, s:s, s:s?, s:s?, s:s*, s:s?, s:b, s:o?}", "node", node,
+	    "value", text_in(fields, "value"), "source", origin != NULL ? origin : by_default,
 	    "cluster_value", text_in(fields, "cluster"), "pending", text_in(fields, "pending"),
-	    "ignored", text_in(fields, "ignored"), "exempt", text_in(fields, "exempt") != NULL,
-	    "overrides",
+	    "pending_reason", text_in(fields, "pending_reason"), "ignored",
+	    text_in(fields, "ignored"), "exempt", text_in(fields, "exempt") != NULL, "overrides",
 	    text_in(fields, "own") == NULL
 		? NULL
 		: json_pack("{s:s, s:s}", "value", text_in(fields, "own"), "source",

@@ -344,6 +344,23 @@ print_effect(const char *name, json_t *effect, const char *unit, bool is_dry)
 	(void)putchar('\n');
 }
 
+/* The nodes usually have the same reason, so one is enough. */
+static void
+print_pending_reason(json_t *setting)
+{
+	json_t *node;
+	size_t i;
+
+	json_array_foreach(json_object_get(setting, "nodes"), i, node)
+	{
+		if (text_in(node, "pending_reason") == NULL)
+			continue;
+		(void)printf(
+		    "%s: %s\n", string_in(node, "node"), string_in(node, "pending_reason"));
+		return;
+	}
+}
+
 static void
 print_not_saved(json_t *result, bool needs_restart)
 {
@@ -380,6 +397,7 @@ print_config_change(json_t *result)
 		json_t *setting = json_object_get(json_object_get(result, "settings"), name);
 
 		print_effect(name, effect, text_in(setting, "unit"), is_dry);
+		print_pending_reason(setting);
 		if (json_array_size(json_object_get(effect, "ignored")) > 0)
 			config_print_setting(name, setting);
 		needs_restart |= json_array_size(json_object_get(effect, "needs_restart")) > 0;

@@ -6,6 +6,7 @@
 
 #include "cluster/compat_state.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/patience.h"
 
 #define POLL_MS 50
 
@@ -106,16 +107,26 @@ find_late(const struct survey *s, struct slice *name)
 	return false;
 }
 
+static long long
+deleted_of(const struct survey *s)
+{
+	long long sum = 0;
+
+	for (unsigned i = 0; i < count_of(s); i++)
+		sum += s->nodes[i].deleted;
+	return sum;
+}
+
 /* Raises all nodes to STATE and waits for them. With a REMEDY, each node must answer. */
 static void
 reach(struct survey *s, uint32_t state, const char *remedy)
 {
-	const uint64_t end = monotonic_ms() + (uint64_t)s->o->job_wait * 1000;
+	struct patience patience = patience_begin(s->o, s->o->job_wait);
 	struct slice name;
 
 	s->wanted = state;
 	for (bool first = true; find_late(s, &name); first = false) {
-		if (!first && monotonic_ms() >= end)
+		if (!first && patience_is_over(&patience, (uint64_t)deleted_of(s)))
 			die(STATUS_REFUSED,
 			    "timed out waiting for node %.*s; check ringctl status, then repeat the command",
 			    (int)name.len, name.ptr);
@@ -126,16 +137,6 @@ reach(struct survey *s, uint32_t state, const char *remedy)
 		if (remedy != NULL)
 			require_answers(s, remedy);
 	}
-}
-
-static long long
-deleted_of(const struct survey *s)
-{
-	long long sum = 0;
-
-	for (unsigned i = 0; i < count_of(s); i++)
-		sum += s->nodes[i].deleted;
-	return sum;
 }
 
 /* Returns the highest state of the cluster's nodes. */

@@ -3,6 +3,7 @@
 
 #include "ringctl/commands/commands.h"
 #include "ringctl/fleet.h"
+#include "ringctl/patience.h"
 #include "ringctl/session.h"
 #include "ringctl/usage.h"
 
@@ -148,7 +149,7 @@ print_stats(json_t *result)
 
 struct snapshot {
 	struct fleet fleet;
-	uint64_t end; /* monotonic_ms */
+	struct patience patience; /* each node has a copy */
 	const char *why[TOPOLOGY_NODES_MAX];
 };
 
@@ -183,6 +184,7 @@ save(const struct snapshot *s, unsigned node)
 {
 	const struct slice name = fleet_name(&s->fleet, node);
 	uint64_t tell_at = monotonic_ms() + TELL_MS;
+	struct patience patience = s->patience;
 	long long before = -1;
 	struct journal_state j;
 	const char *why;
@@ -194,7 +196,7 @@ save(const struct snapshot *s, unsigned node)
 			if ((why = tell(&s->fleet, node, "snapshot\r\n", "OK")) != NULL)
 				return why;
 		}
-		if (monotonic_ms() >= s->end)
+		if (patience_is_over(&patience, (uint64_t)j.percent))
 			return "the snapshot was not saved within the time of --wait";
 		if (monotonic_ms() >= tell_at) {
 			(void)fprintf(stderr, "ringctl: %.*s: snapshot at %lld %%\n", (int)name.len,
@@ -224,7 +226,7 @@ save_one(void *snapshot, unsigned node)
 json_t *
 run_snapshot(const struct options *o, const struct arguments *a UNUSED, enum status *status)
 {
-	struct snapshot s = {.end = monotonic_ms() + (uint64_t)o->job_wait * 1000};
+	struct snapshot s = {.patience = patience_begin(o, o->job_wait)};
 	json_t *nodes = json_array();
 
 	fleet_init(&s.fleet, o);

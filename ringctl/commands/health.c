@@ -12,8 +12,10 @@
 #include "cluster/moves.h"
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
+#include "ringctl/commands/node_progress.h"
 #include "ringctl/commands/room.h"
 #include "ringctl/commands/standalone.h"
+#include "ringctl/patience.h"
 
 #define SECOND    1000000u
 #define LAG_MAX   SECOND /* copies that are further behind are worth a word */
@@ -60,6 +62,11 @@ ask(void *health, unsigned i)
 	struct said *said = &h->nodes[i];
 	struct address a = address_of(topology_node(h->t, i));
 
+	/* Its client port is open, but would not answer. */
+	if (figure(h, h->seen, i, "load_total_bytes", 0) > 0) {
+		said->why = "it is starting";
+		return;
+	}
 	said->cluster = client_cluster_at(&h->o, &a, &said->t, &said->why);
 	if (said->cluster == NULL)
 		return;
@@ -379,6 +386,8 @@ health_troubles(const struct options *o, const struct topology *t, json_t *seen,
 		size_t before = json_array_size(troubles);
 
 		judge(h, i, all);
+		if (json_array_size(troubles) > before)
+			node_progress_add(json_array_get(troubles, before), seen);
 		judge_readiness(h, i, json_array_size(troubles) > before);
 		judge_relays(h, i);
 		judge_journal(h, i);
@@ -454,6 +463,7 @@ health_tell(json_t *trouble, char *text, size_t size)
 	if (items != NULL && n > 0 && (size_t)n < size)
 		(void)snprintf(text + n, size - (size_t)n, ": %lld of about %lld items received",
 		    json_integer_value(items), number_in(trouble, "of_items"));
+	node_progress_append(trouble, text, size);
 }
 
 /* ---------------------------------------------------------------- wait */
@@ -466,7 +476,7 @@ health_tell(json_t *trouble, char *text, size_t size)
 /* What wait knows of the topology. */
 struct outlook {
 	unsigned nodes;
-	uint64_t end;   /* of the wait */
+	const struct patience *patience;
 	uint64_t epoch; /* the last one in which all was well, and since when */
 	uint64_t since;
 };
@@ -482,7 +492,7 @@ awaits_step(const struct topology *t, struct outlook *outlook)
 		outlook->since = now;
 	outlook->epoch = topology_epoch(t);
 	return topology_replaced(t) > 0 && now < outlook->since + STEP_MS &&
-	    now + STEP_MS < outlook->end;
+	    now + STEP_MS < outlook->patience->end;
 }
 
 /* Nodes of release 0.1.0 report no voters, and never vote. */
@@ -539,18 +549,19 @@ look(const struct options *o, char *text, size_t size, struct outlook *outlook)
 json_t *
 run_wait(const struct options *o, const struct arguments *a, enum status *status)
 {
-	uint64_t begun = monotonic_ms(), end = begun + (uint64_t)o->wait * 1000;
+	const uint64_t begun = monotonic_ms();
+	struct patience patience = patience_begin(o, o->wait);
 	enum status told = STATUS_OK, found;
 	uint64_t again = 0, since = begun;
 	char text[1024] = "";
-	struct outlook outlook = {.end = end};
+	struct outlook outlook = {.patience = &patience};
 
 	(void)a;
 	(void)status;
 	while ((found = look(o, text, sizeof(text), &outlook)) != STATUS_OK) {
 		if (found != told)
 			since = monotonic_ms();
-		if (monotonic_ms() >= end ||
+		if (patience_with_nodes_is_over(&patience) ||
 		    (found == STATUS_NOT_ASKED && monotonic_ms() - since >= HOPELESS_MS))
 			die(found, "timed out after %llu s: %s",
 			    (unsigned long long)(monotonic_ms() - begun) / 1000, text);

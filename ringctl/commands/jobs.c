@@ -11,6 +11,7 @@
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
 #include "ringctl/commands/room.h"
+#include "ringctl/patience.h"
 
 #define POLL_MS   100
 #define BEGINS_MS 1000u /* a job runs so long after it was asked for, or another list came first */
@@ -254,8 +255,8 @@ has_begun(const struct options *o, const struct topology *goal, unsigned long lo
 static char *
 follow(const struct options *o, const struct topology *goal, unsigned long long id)
 {
-	uint64_t end = monotonic_ms() + (uint64_t)o->job_wait * 1000,
-		 tell = monotonic_ms() + TELL_MS;
+	struct patience patience = patience_begin(o, o->job_wait);
+	uint64_t tell = monotonic_ms() + TELL_MS;
 	struct sample before = {0};
 
 	for (;; rest(POLL_MS)) {
@@ -265,7 +266,7 @@ follow(const struct options *o, const struct topology *goal, unsigned long long 
 		char *state = NULL;
 		bool runs;
 
-		if (monotonic_ms() >= end ||
+		if (patience_with_nodes_is_over(&patience) ||
 		    (stats != NULL && before.at != 0 && job_runs(stats, &last) &&
 			room_stops(stats, goal))) {
 			if (stats != NULL)

@@ -1,5 +1,6 @@
 /* ringctl/commands/joined.c: `joined`, which waits for new nodes. Unlike `wait`, it succeeds while
  * the node that they replace is down. */
+#include "ringctl/patience.h"
 #include "ringctl/ringctl.h"
 
 #define POLL_MS 200u
@@ -65,16 +66,16 @@ first_missing_anywhere(const struct options *o, const struct arguments *names)
 json_t *
 run_joined(const struct options *o, const struct arguments *a, enum status *status)
 {
-	const uint64_t end = monotonic_ms() + (uint64_t)o->job_wait * 1000;
+	struct patience patience = patience_begin(o, o->job_wait);
 	const char *missing, *reported = NULL;
 	json_t *names = json_array();
 
 	(void)status;
 	while ((missing = first_missing_anywhere(o, a)) != NULL) {
-		if (monotonic_ms() >= end)
+		if (patience_with_nodes_is_over(&patience))
 			die(STATUS_REFUSED,
 			    "%s has not joined within %d s; see its log and ringctl status",
-			    missing, o->job_wait);
+			    missing, patience_seconds(&patience));
 		if (missing != reported)
 			(void)fprintf(stderr, "ringctl: waiting: %s has not joined yet\n", missing);
 		reported = missing;

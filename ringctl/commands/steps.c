@@ -17,6 +17,7 @@
 #include "cluster/changes.h"
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/room.h"
+#include "ringctl/patience.h"
 
 #define POLL_MS     50
 #define OFFER_MS    2000u  /* between offers of one step: see server/membership/repair/replace.h */
@@ -30,7 +31,7 @@ struct steps {
 	struct topology *wanted; /* the request, without the marks of unfinished steps */
 	struct topology *goal;   /* the same without any marks */
 	struct map_set moving;   /* see job_next_unvoted */
-	uint64_t end;            /* of --wait, as now_ms */
+	struct patience patience;
 };
 
 static struct topology *
@@ -298,12 +299,12 @@ is_complete(const struct steps *s, char *text)
 
 /* Rests between two looks, and reports every now and then that ringctl waits for TEXT. */
 static void
-keep_waiting(const struct steps *s, const char *text, uint64_t *tell)
+keep_waiting(struct steps *s, const char *text, uint64_t *tell)
 {
-	if (monotonic_ms() >= s->end)
+	if (patience_with_nodes_is_over(&s->patience))
 		die(STATUS_CATCHING_UP,
 		    "the change is incomplete after %d s: still waiting for %s. Repeat the command to continue",
-		    s->o->job_wait, text);
+		    patience_seconds(&s->patience), text);
 	if (monotonic_ms() >= *tell) {
 		(void)fprintf(stderr, "ringctl: waiting for %s\n", text);
 		*tell = monotonic_ms() + TELL_MS;
@@ -390,7 +391,7 @@ steps_run(struct steps *s, enum status *status)
 	advice_on_change(s->o, s->now, s->goal, NULL);
 	if (s->o->dry_run)
 		return dry_run_result(s->wanted, &plan);
-	s->end = monotonic_ms() + (uint64_t)s->o->job_wait * 1000;
+	s->patience = patience_begin(s->o, s->o->job_wait);
 	if (topology_replaced(s->now) > 0)
 		offer(s, s->now);
 	while (await_step(s)) {

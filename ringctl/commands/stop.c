@@ -11,6 +11,7 @@
 #include "base/quantity.h"
 #include "base/text_file.h"
 #include "ringctl/commands/stop_pod.h"
+#include "ringctl/patience.h"
 
 #define POLL_MS  100u
 #define TELL_MS  60000u
@@ -26,7 +27,9 @@
 /* Times are those of monotonic_ms. */
 struct stop {
 	const struct options *o;
-	uint64_t begun, delay_ends, hurries_at, deadline, gives_up_at;
+	uint64_t begun, delay_ends, hurries_at, deadline;
+	bool gives_up; /* there is no deadline, so PATIENCE applies */
+	struct patience patience;
 	struct stop_request request;
 	struct stop_pod pod;
 
@@ -68,9 +71,11 @@ plan(struct stop *s)
 	s->begun = monotonic_ms();
 	s->delay_ends = s->begun + duration_of(o, OPTION_DELAY, "delay", 0);
 	s->silent_at = MAX(s->delay_ends, s->begun + MIN(limit, FIRST_ANSWER_MS));
-	s->hurries_at = s->deadline = s->gives_up_at = NEVER;
+	s->hurries_at = s->deadline = NEVER;
+	s->gives_up = limit == NEVER;
 	if (limit == NEVER) {
-		s->gives_up_at = s->delay_ends + (uint64_t)o->wait * 1000;
+		s->patience = patience_begin(o, o->wait);
+		s->patience.end += s->delay_ends - s->begun;
 		return;
 	}
 	s->deadline = s->begun + limit;
@@ -204,7 +209,7 @@ await_verdict(struct stop *s)
 		if (is_fresh && (s->o->dry_run || answer_has(s, "stop_allowed")))
 			return;
 		if (is_fresh && reason != NULL) {
-			if (monotonic_ms() >= s->gives_up_at)
+			if (s->gives_up && patience_with_nodes_is_over(&s->patience))
 				return;
 			tell_reason(s, reason);
 		}

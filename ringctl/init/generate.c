@@ -142,6 +142,10 @@ configure_size(struct buffer *text, const struct cluster_setup *s, const struct 
 	else
 		buffer_printf(text,
 		    "\n# Without this line, the limit follows from the machine's memory.\n#memory-limit 4096\n");
+	if (!node->is_witness)
+		buffer_printf(text,
+		    "# The limit can rise to this size, or to the machine's memory, without a restart.\n"
+		    "max-memory-limit 128g\n");
 	if (setup_shares_machine(s, node))
 		buffer_printf(text, "threads 2\npin no\n");
 	else

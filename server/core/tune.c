@@ -2,6 +2,7 @@
 #include "server/core/tune.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <sys/param.h>
 
 #include "base/log.h"
@@ -13,19 +14,39 @@
 #include "server/core/worker.h"
 #include "server/settings/settings.h"
 
+const char *
+tune_memory_refusal(const struct server *server, uint64_t bytes, char why[TUNE_REFUSAL_MAX])
+{
+	const struct settings *s = server->settings;
+	const uint64_t most = store_limit_max(server->store);
+	const char *remedy =
+	    "restart with a higher --max-memory-limit, on a machine that has the memory";
+
+	if (bytes <= most)
+		return "the limit must be at least 1mb, and within what the node has reserved";
+	if (s->memory_file != NULL || s->large_pages)
+		remedy = "with -e or -L, restart with a higher -m";
+	(void)snprintf(why, TUNE_REFUSAL_MAX,
+	    "the memory limit can rise to at most %" PRIu64 " megabytes at run time; %s",
+	    most >> 20, remedy);
+	return why;
+}
+
 bool
 tune_memory_limit(const struct server *server, uint64_t bytes)
 {
-	if (server->container != NULL) {
-		if (!container_configure(server->container, bytes))
-			return false;
-	} else if (store_limit_set(server->store, bytes)) {
+	char why[TUNE_REFUSAL_MAX];
+	bool is_set;
+
+	if (server->container != NULL)
+		is_set = container_configure(server->container, bytes);
+	else if ((is_set = store_limit_set(server->store, bytes)))
 		store_relaxed(&server->settings->memory_limit, bytes);
-	} else {
-		return false;
-	}
-	log_info("memory limit set to %" PRIu64 " megabytes", bytes >> 20);
-	return true;
+	if (is_set)
+		log_info("memory limit set to %" PRIu64 " megabytes", bytes >> 20);
+	else if (bytes > store_limit_max(server->store)) /* memcached's reply has no reason */
+		log_warn("%s", tune_memory_refusal(server, bytes, why));
+	return is_set;
 }
 
 void
@@ -61,7 +82,7 @@ tune_possible_clients(const struct server *server, uint32_t wanted)
 static bool
 lift_memory_limit(const struct server *server)
 {
-	uint64_t bytes = server->settings->memory_fit;
+	uint64_t bytes = MIN(server->settings->memory_fit, store_limit_max(server->store));
 
 	if (container_lift(server->container))
 		return true;

@@ -8,6 +8,13 @@
 
 struct server;
 
+#define TUNE_REFUSAL_MAX 160u
+
+/* Returns why a memory limit of BYTES was refused. Above store_limit_max, that is a text in WHY
+ * with the highest limit and the remedy. */
+const char *tune_memory_refusal(
+    const struct server *server, uint64_t bytes, char why[TUNE_REFUSAL_MAX]);
+
 /* False, and nothing is changed, if container_configure refuses BYTES. */
 bool tune_memory_limit(const struct server *server, uint64_t bytes);
 

@@ -39,6 +39,7 @@ enum keeper_message_type {
 	KEEPER_UNLINK,     /* close the connection with NODE: the outgoing one if FLAG is set */
 	KEEPER_WAIT_AGAIN, /* see agreement_wait_again */
 	KEEPER_UNFIT,      /* NODE: see durable_report_unfit */
+	KEEPER_ADVANCE,    /* NODE: see agreement_peer_advances */
 	KEEPER_FORCE,      /* TEXT is the request of forced_map_decide */
 
 	/* To the server. */

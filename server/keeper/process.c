@@ -367,6 +367,9 @@ keeper_take_message(struct keeper_process *k, const struct keeper_message *m, in
 	case KEEPER_WAIT_AGAIN:
 		agreement_wait_again(&k->agreement, now);
 		break;
+	case KEEPER_ADVANCE:
+		agreement_peer_advances(&k->agreement, m->node, now);
+		break;
 	case KEEPER_RELEASED:
 		agreement_released(&k->agreement, m->digest, now);
 		break;

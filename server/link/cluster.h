@@ -26,6 +26,7 @@
 #include "server/tls/tls.h"
 #include "slab/structure.h"
 
+struct advance;
 struct announcer;
 struct discovery;
 struct fanout_worker;
@@ -222,6 +223,7 @@ struct cluster {
 
 	/* These have locks of their own. */
 	struct stop_intent *stop_intent; /* NULL in tests */
+	struct advance *advance;         /* the same */
 	struct flush_plan flush;
 	struct job_board job;
 	struct fanout_node fanout;

@@ -49,6 +49,7 @@ struct question {
 	bool clear;       /* in clear text where that fails */
 	bool wants_hello; /* the answer is the node's struct hello */
 	bool wants_addresses;
+	bool is_notice; /* OFFER is the body of a FRAME_STATS */
 	size_t offered; /* the length of OFFER; 0 = the other node is asked for its list */
 	char offer[];   /* a list for the other node */
 };
@@ -109,7 +110,8 @@ ask(struct question *q, struct slice secret)
 		return ask_for_addresses(q);
 	p->epoch = q->mine.epoch;
 	if (q->offered > 0)
-		return peer_client_deliver(p, FRAME_TOPOLOGY, slice_of(q->offer, q->offered));
+		return peer_client_deliver(
+		    p, q->is_notice ? FRAME_STATS : FRAME_TOPOLOGY, slice_of(q->offer, q->offered));
 	return peer_client_topology(p, &text) &&
 	    send(q->fd, text.ptr, text.len, MSG_NOSIGNAL) == (ssize_t)text.len;
 }
@@ -202,7 +204,7 @@ thread_main(void *arg)
 struct poll_of_nodes {
 	const struct topology *mine;
 	uint64_t self;
-	bool is_sidecar, wants_hello;
+	bool is_sidecar, wants_hello, is_notice;
 	const struct address_question *addresses; /* NULL for other questions */
 	struct address_book *book;
 	struct secrets *secrets;
@@ -224,6 +226,7 @@ question_new(
 		return NULL;
 	q->fd = fd;
 	q->wants_hello = p->wants_hello;
+	q->is_notice = p->is_notice;
 	memcpy(q->host, node->host.ptr, node->host.len);
 	memcpy(q->tls_name, tls_name.ptr, tls_name.len);
 	q->port = node->peer_port;
@@ -497,6 +500,17 @@ consult_offer(const struct topology *t, unsigned node, struct address_book *book
 	const struct poll_of_nodes p = {.mine = t, .book = book, .secrets = secrets, .tls = tls};
 
 	(void)begin_thread(question_new(&p, topology_node(t, node), -1, topology_encode(t)));
+}
+
+void
+consult_notify(const struct topology *t, unsigned node, struct slice text, struct secrets *secrets,
+    struct node_tls tls)
+{
+	const struct poll_of_nodes p = {
+	    .mine = t, .secrets = secrets, .tls = tls, .is_notice = true};
+
+	ASSERT(text.len > 0);
+	(void)begin_thread(question_new(&p, topology_node(t, node), -1, text));
 }
 
 /* ---------------------------------------------------------------- the identity */

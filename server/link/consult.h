@@ -65,6 +65,10 @@ struct topology *consult_answer(int fd, struct consult_failure *failure);
 void consult_offer(const struct topology *t, unsigned node, struct address_book *book,
     struct secrets *secrets, struct node_tls tls);
 
+/* Sends a node of T a FRAME_STATS with TEXT in the same way. */
+void consult_notify(const struct topology *t, unsigned node, struct slice text,
+    struct secrets *secrets, struct node_tls tls);
+
 struct address_question {
 	const struct topology *topology;
 	const struct topology_node *node; /* which is asked; TOPOLOGY need not list it */

@@ -371,6 +371,7 @@ each_second(void *process)
 
 	exec_second(&p->server);
 	container_review(p->container);
+	allow_long_stop(p);
 	remotes_follow_files(p->remotes, false);
 }
 

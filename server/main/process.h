@@ -162,6 +162,13 @@ void accept_clients(struct process *p, int wake_fd);
 /* The last step, which accepts connections until a signal stops the server. */
 int serve(struct process *p);
 
+/* Has the service manager allow that time, or more with a large -m, for work on all items that
+ * reports no progress. Never waits. */
+void allow_long_work(const struct process *p);
+
+/* Each second: has it wait on while a resync advances, which a stop may be waiting for. */
+void allow_long_stop(struct process *p);
+
 /* ---------------------------------------------------------------- process_flash.c */
 
 /* The steps for the flash file. The first is for --check-config. open_store attaches the file. */

@@ -39,6 +39,6 @@ saves_before_stop(struct process *p, bool is_graceful)
 	if (dumps_delay_stop(dumps, how) == 0)
 		return false;
 	log_notice("saving %s before the stop", p->stale_rdb);
-	daemon_notify_status(TAKE_OVER_TIME);
+	allow_long_work(p);
 	return true;
 }

@@ -19,6 +19,7 @@
 #include "server/link/cluster.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
+#include "server/membership/status/advance.h"
 #include "server/settings/peak_memory.h"
 #include "server/settings/profile.h"
 
@@ -134,6 +135,7 @@ close_journal(struct process *p)
 struct loading {
 	struct process *process;
 	uint64_t began_at, looked_at, reported_at;
+	uint64_t reported; /* bytes */
 	bool reload_wanted;
 
 	/* Probes get their answers from a server that has only a health state. */
@@ -162,6 +164,21 @@ report(const char *progress)
 	daemon_notify_status(status);
 }
 
+/* Those who wait for this node begin their time limits again. */
+static void
+announce(struct loading *l, uint64_t done, uint64_t total, uint64_t milliseconds)
+{
+	const double left = (double)(total > done ? total - done : 0);
+
+	if (done <= l->reported)
+		return;
+	l->reported = done;
+	daemon_notify_status(TAKE_OVER_TIME);
+	if (l->process->cluster != NULL && total > 0)
+		advance_announce_load(l->process->cluster, done, total,
+		    (uint64_t)(left / (double)done * (double)milliseconds / 1000) + 1);
+}
+
 static bool
 on_progress(void *context, uint64_t done, uint64_t total)
 {
@@ -179,6 +196,7 @@ on_progress(void *context, uint64_t done, uint64_t total)
 	if (now - l->reported_at >= REPORT_MS) {
 		l->reported_at = now;
 		report(health.reason);
+		announce(l, done, total, now - l->began_at);
 	}
 	event = daemon_next_event(l->process->signal_fd);
 	l->reload_wanted |= event == DAEMON_RELOAD;

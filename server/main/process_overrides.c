@@ -310,6 +310,10 @@ add_setting(struct process *p, enum setting_id id, struct buffer *reply)
 	if (needs_restart(p, id))
 		add_field(
 		    reply, name, "pending", settings_spell(&live->wanted.settings, id, buffer));
+	if (id == SETTING_memory_limit && needs_restart(p, id) &&
+	    live->wanted.settings.memory_limit > store_limit_max(p->store))
+		add_field(reply, name, "pending_reason",
+		    tune_memory_refusal(&p->server, live->wanted.settings.memory_limit, buffer));
 	add_cluster_fields(p, id, reply);
 	lock_release(&live->lock);
 }

@@ -77,9 +77,15 @@ holds_largest_item(const struct process *p, uint64_t bytes)
 static bool
 configure_memory(struct process *p, const struct settings *fresh)
 {
+	char why[TUNE_REFUSAL_MAX];
+
 	if (!fresh->given[SETTING_memory_limit] && container_lift(p->container))
 		return true;
-	return container_configure(p->container, fresh->memory_limit);
+	if (container_configure(p->container, fresh->memory_limit))
+		return true;
+	if (fresh->memory_limit > store_limit_max(p->store))
+		log_warn("%s", tune_memory_refusal(&p->server, fresh->memory_limit, why));
+	return false;
 }
 
 /* Passes a new value on to the subsystems that keep a copy. */

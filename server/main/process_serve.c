@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -17,6 +18,41 @@
 #include "server/main/process.h"
 #include "server/membership/membership.h"
 #include "server/membership/restart/vet.h"
+#include "server/membership/status/advance.h"
+
+#define LONG_WORK_SECONDS 3600u
+#define BYTES_PER_SECOND  (UINT64_C(32) << 20) /* of a slow disk */
+#define RECENT_MS         3000u
+
+void
+allow_long_work(const struct process *p)
+{
+	const uint64_t seconds = load_relaxed(&p->settings.memory_limit) / BYTES_PER_SECOND;
+	char text[64];
+
+	(void)snprintf(text, sizeof(text), "EXTEND_TIMEOUT_USEC=%llu000000",
+	    (unsigned long long)MAX(seconds, LONG_WORK_SECONDS));
+	daemon_notify_status(text);
+}
+
+static bool
+saves_items(const struct process *p)
+{
+	return p->settings.memory_file != NULL || p->settings.data_dir != NULL;
+}
+
+/* A later extension replaces an earlier one, so it must leave the time to save the items. */
+void
+allow_long_stop(struct process *p)
+{
+	if (p->cluster == NULL || advance_last_resync(p->cluster) + RECENT_MS < monotonic_ms() ||
+	    health_read(&p->server).state != HEALTH_STOPPING)
+		return;
+	if (saves_items(p))
+		allow_long_work(p);
+	else
+		daemon_notify_status("EXTEND_TIMEOUT_USEC=300000000");
+}
 
 /* Who starts nodes one after the other (systemd, or a script that calls it) is to go on when this one has its items: until then they may
  * be nowhere else. */
@@ -140,9 +176,9 @@ serve(struct process *p)
 	} while ((event != DAEMON_STOP && event != DAEMON_STOP_GRACEFULLY) ||
 	    saves_before_stop(p, event == DAEMON_STOP_GRACEFULLY));
 	health_stop(&p->server);
-	daemon_notify(p->settings.memory_file != NULL || p->journal != NULL
-		? "STOPPING=1\n" TAKE_OVER_TIME
-		: "STOPPING=1");
+	daemon_notify(saves_items(p) ? "STOPPING=1\n" TAKE_OVER_TIME : "STOPPING=1");
+	if (saves_items(p))
+		allow_long_work(p);
 	p->drain = event == DAEMON_STOP_GRACEFULLY;
 	if (p->drain)
 		log_info("Gracefully stopping");

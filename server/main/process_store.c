@@ -122,7 +122,7 @@ open_store(struct process *p)
 	peek_region(p);
 	options.hash_seed = p->hash_seed;
 	if (options.memory_file != NULL)
-		daemon_notify(TAKE_OVER_TIME);
+		allow_long_work(p);
 	store_thread_join();
 	result = store_new(&p->store, &options, &error);
 	if (result != 0)

@@ -63,6 +63,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/status/actions.c server/membership/status/actions.h \
 	server/membership/status/activity.c server/membership/status/activity.h \
 	server/membership/status/gather.c server/membership/status/gather.h \
+	server/membership/status/advance.c server/membership/status/advance.h \
 	server/membership/status/coverage.c server/membership/status/coverage.h \
 	server/membership/status/diagnosis.c server/membership/status/diagnosis.h \
 	server/membership/status/peer_view.c server/membership/status/peer_view.h \

@@ -21,6 +21,7 @@
 #include "server/membership/peers/secret.h"
 #include "server/membership/restart/recovery.h"
 #include "server/membership/ring_names.h"
+#include "server/membership/status/advance.h"
 #include "server/membership/status/discovery.h"
 #include "server/membership/thread.h"
 #include "server/near/near.h"
@@ -60,8 +61,9 @@ membership_new(
 	cl->tls = (struct node_tls){tls, settings->peer_tls};
 	cl->discovery = discovery_new();
 	cl->stop_intent = stop_intent_new();
+	cl->advance = advance_new();
 	errno = 0;
-	if (cl->discovery == NULL || cl->stop_intent == NULL)
+	if (cl->discovery == NULL || cl->stop_intent == NULL || cl->advance == NULL)
 		(void)fail(error, "cannot set up the cluster: out of memory");
 	else if ((cl->secrets = secret_of(settings, error)) != NULL &&
 	    find_topology(cl, settings, listen, error)) {
@@ -207,6 +209,7 @@ membership_free(struct cluster **cluster)
 	votes_stop(cl);
 	t = (struct topology *)(uintptr_t)cl->topology;
 	topology_free(&t);
+	advance_free(&cl->advance);
 	stop_intent_free(&cl->stop_intent);
 	discovery_free(&cl->discovery);
 	stale_ownership_free(&cl->stale);

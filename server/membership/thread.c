@@ -24,6 +24,7 @@
 #include "server/membership/impl.h"
 #include "server/membership/restart/recovery.h"
 #include "server/membership/restart/vet.h"
+#include "server/membership/status/advance.h"
 #include "server/membership/status/coverage.h"
 #include "server/membership/status/discovery.h"
 #include "server/membership/status/strict.h"
@@ -259,6 +260,7 @@ member_tick(struct membership_thread *t)
 	publish_postponed(t);
 	votes_follow_postponed(t);
 	identity_tick(t);
+	advance_tick(t);
 	recovery_tick(t);
 	growth_tick(t);
 	settle_tick(t);

@@ -24,6 +24,7 @@
 #include "server/membership/repair/own_mark.h"
 #include "server/membership/sidecar/attached.h"
 #include "server/membership/sidecar/follow.h"
+#include "server/membership/status/advance.h"
 #include "server/membership/status/own_facts.h"
 #include "server/membership/status/strict.h"
 #include "server/membership/upgrade/compat.h"
@@ -167,6 +168,7 @@ membership_turn_begin(struct worker *w)
 		links_tick(w);
 		own_mark_report(w);
 		own_facts_tick(w);
+		advance_worker_tick(w);
 		strict_worker_tick(w);
 		replicate_on_tick(w);
 		near_tick(w);

@@ -2,6 +2,7 @@
  * on other settings. Runs once, after all options are parsed. See settings.h. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/machine.h"
 #include "cluster/agreement/agreement.h"
@@ -256,16 +257,19 @@ check_warming(const struct settings *s, char *error)
 	return true;
 }
 
-/* The default backlog is an eighth of -m, from 4 MiB up to the default in the table. */
+/* The default backlog is an eighth of -m, from 4 MiB up to the default in the table. A large node
+ * has 1/256 of -m, because its resync takes long. */
 uint64_t
 settings_backlog(const struct settings *s)
 {
 	const uint64_t least = UINT64_C(4) << 20, share = s->memory_limit / 8;
 
-	if ((s->peers != NULL || s->join != NULL) && !s->given[SETTING_replication_backlog] &&
-	    share < s->replication_backlog)
-		return share > least ? share : least;
-	return s->replication_backlog;
+	if ((s->peers == NULL && s->join == NULL) || s->given[SETTING_replication_backlog] ||
+	    s->sidecar)
+		return s->replication_backlog;
+	if (share < s->replication_backlog)
+		return MAX(share, least);
+	return MAX(s->replication_backlog, s->memory_limit / 256 >> 20 << 20);
 }
 
 static bool

@@ -1,4 +1,6 @@
 /* server/settings/settings_store.c: the options of the item store. See settings.h. */
+#include <sys/param.h>
+
 #include "base/machine.h"
 #include "server/settings/peak_memory.h"
 #include "server/settings/profile.h"
@@ -28,6 +30,8 @@ settings_store_options(const struct settings *s, struct store_options *options)
 {
 	*options = (struct store_options){
 	    .memory_limit = s->memory_limit,
+	    .memory_wanted =
+		s->max_memory_limit != 0 ? MIN(s->max_memory_limit, machine_memory()) : 0,
 	    .memory_ceiling = peak_memory_ceiling(s, machine_memory_at_start()),
 	    .item_size_ceiling = profile_item_ceiling(s),
 	    .item_size_common = profile_common_item_size(s),

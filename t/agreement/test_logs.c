@@ -148,6 +148,31 @@ the_wait_for_logs_ends(void **state)
 	assembly_end(&all);
 }
 
+/* The same, but the holders are loading their logs, and then hang. */
+static void
+the_wait_counts_from_the_last_advance(void **state)
+{
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+	unsigned n;
+
+	(void)state;
+	begin_with_logs(9);
+	n = find_spare_holders(holders);
+	for (unsigned i = 0; i < n; i++)
+		assembly_crash(&all, holders[i]);
+	for (unsigned ms = 0; ms < 3 * LOG_WAIT_MS; ms += 2000) {
+		assembly_run(&all, 2000);
+		for (struct assembly_node *node = all.nodes; node < all.nodes + all.count; node++)
+			for (unsigned i = 0; i < n && node->keeper; i++)
+				agreement_peer_advances(
+				    &node->agreement, all.nodes[holders[i]].id, node->clock);
+	}
+	assembly_run(&all, LOG_WAIT_MS - 1000);
+	assert_true(no_log_is_void());
+	(void)assembly_settle(&all, 3000);
+	assembly_end(&all);
+}
+
 /* The nodes stop cleanly, and are not ready before then. They have memory files instead of logs. */
 static void
 stop_with_memory_files(const uint16_t *nodes, unsigned count)
@@ -314,6 +339,7 @@ main(int argc, char **argv)
 	    cmocka_unit_test(no_failover_voids_the_last_log_of_a_key),
 	    cmocka_unit_test(a_log_is_awaited_until_its_heirs_are_complete),
 	    cmocka_unit_test(the_wait_for_logs_ends),
+	    cmocka_unit_test(the_wait_counts_from_the_last_advance),
 	    cmocka_unit_test(a_second_stop_voids_no_memory_file),
 	    cmocka_unit_test(a_long_refill_voids_no_log),
 	    cmocka_unit_test(a_refill_delays_no_failover_of_a_bystander),

@@ -10,6 +10,7 @@ UNIT += \
 	t/cluster/test_history \
 	t/cluster/test_moves \
 	t/cluster/test_node_list \
+	t/cluster/test_resync_meter \
 	t/cluster/test_ring \
 	t/cluster/test_ring_moves \
 	t/cluster/test_secret_file \

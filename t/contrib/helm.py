@@ -149,7 +149,7 @@ def as_it_comes(helm, chance):
 def limit_is_the_peak(helm, chance):
     journal = {"enabled": True, "items": True, "size": "64Gi"}
     for values in ({}, {"memory": 16}, {"memory": 101, "threads": 1}, {"memory": 256, "scripts": True}, {"memory": 16777216},
-                   {"nodes": 1, "replicas": 0}, {"threads": 64, "persistence": journal}, {"image": {"tag": "0.2.0"}},
+                   {"memory": 70001}, {"nodes": 1, "replicas": 0}, {"threads": 64, "persistence": journal}, {"image": {"tag": "0.2.0"}},
                    {"memory": chance.randrange(64, 16384), "threads": chance.randrange(1, 65), "scripts": True, "persistence": journal},
                    {"extraArgs": ["-c", "4096", "-t8", "--replication-backlog=1g", "-L"]},
                    {"config": "CONN_LIMIT = '5000'  # -c 9\n# threads 9\nscripts yes\nscript-memory 100\r\n-m 1.5g"},

@@ -59,6 +59,12 @@ def items_on_a_volume(helm, chance):
     assert {"name": claim["metadata"]["name"], "mountPath": "/var/lib/ringcached"} in container_of(objects)["volumeMounts"]
     probe = container_of(objects)["startupProbe"]
     assert probe["periodSeconds"] * probe["failureThreshold"] == 3600
+    for memory, seconds in (1024, 900), ("256Gi", 2560):
+        probe = container_of(helm.render(memory=memory, persistence={"enabled": True, "items": True, "size": "1Ti"}))["startupProbe"]
+        assert probe["periodSeconds"] * probe["failureThreshold"] == seconds
+    assert "--wait=15360" in helm.render(memory="256Gi")["Job"] and "--wait=3600" in objects["Job"]
+    assert "max-memory-limit 128g" in config_of(objects)
+    assert "max-memory-limit 128g" not in config_of(helm.render(image={"tag": "0.5.0"}))
     with testlib.Server() as server:
         with server.standing_still():
             assert not passes_startup_probe(objects, server.port)

@@ -33,7 +33,7 @@ FACES = {
                           "sampling/census", "strings/string_edit", "strings/string_move")},
     "replicate": {f"server/replicate/{name}.h"
                   for name in ("admission", "attach", "custody", "handover", "notes", "position_table", "prefetch", "refill", "replicate", "shortfall",
-                               "prospect", "reserve", "restate", "wait", "wait_disk", "wait_failback", "waiver", "wins", "written_pools")},
+                               "progress", "prospect", "reserve", "restate", "wait", "wait_disk", "wait_failback", "waiver", "wins", "written_pools")},
 }
 FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
 # Only the server's own code can replay a journal, encode its structures, and read a HyperLogLog.

@@ -22,6 +22,7 @@ EXTRA_DIST += \
 	t/lib/expected_skips.py \
 	t/lib/failing_disk.c \
 	t/lib/failing_malloc.c \
+	t/lib/fast_clock.c \
 	t/lib/faultcluster.py \
 	t/lib/following.py \
 	t/lib/disks.py \
@@ -61,6 +62,7 @@ EXTRA_DIST += \
 	t/lib/shifted_clock.c \
 	t/lib/skips.py \
 	t/lib/slow_links.py \
+	t/lib/slow_reads.c \
 	t/lib/slow_stderr.c \
 	t/lib/source_address.c \
 	t/lib/story_runner.py \

@@ -30,6 +30,9 @@ SCRIPT_TESTS += \
 	t/membership/strict.py \
 	t/membership/foreign_files.py \
 	t/membership/lone.py \
+	t/membership/long_load.py \
+	t/membership/long_resync.py \
+	t/membership/long_stop.py \
 	t/membership/stale_dns.py \
 	t/membership/names.py \
 	t/membership/own_zone.py \
@@ -90,3 +93,4 @@ t_membership_test_read_leases_LDFLAGS = $(t_membership_test_whole_LDFLAGS)
 
 CRITERION_UNIT += t/membership/test_delayed_flush
 t_membership_test_delayed_flush_SOURCES = t/membership/test_delayed_flush.c $(JOURNAL_RIG)
+EXTRA_DIST += t/membership/long_work.py

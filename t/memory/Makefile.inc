@@ -3,6 +3,7 @@ SCRIPT_TESTS += \
 	t/memory/ceiling_cluster.py \
 	t/memory/container.py \
 	t/memory/counters.py \
+	t/memory/growth.py \
 	t/memory/idle.py \
 	t/memory/limit.py \
 	t/memory/overhead.py \

@@ -147,6 +147,31 @@ large_stores(void **state)
 	}
 }
 
+/* The default keeps the faster references. A store that is to grow further gives them up. */
+static void
+wanted_memory_is_reserved(void **state)
+{
+	const uint64_t gib = UINT64_C(1) << 30;
+	const struct {
+		uint64_t limit, wanted, most;
+		bool by_page;
+	} rows[] = {{8 * gib, 0, 16 * gib, false}, {gib / 16, 12 * gib, 12 * gib, false},
+	    {gib / 16, 20 * gib, 20 * gib, true}, {8 * gib, 20 * gib, 128 * gib, true},
+	    {gib, 200 * gib, 200 * gib, true}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct store *st = make((struct store_options){
+		    .memory_limit = rows[i].limit, .memory_wanted = rows[i].wanted});
+
+		assert_int_equal(st->by_page, rows[i].by_page);
+		assert_int_equal(store_limit_max(st), rows[i].most);
+		assert_true(store_limit_set(st, rows[i].most));
+		assert_false(store_limit_set(st, rows[i].most + gib));
+		store_free(&st);
+	}
+}
+
 /* In a process that may have few addresses, a store is made as long as these are enough for its
  * limit. */
 static void
@@ -157,7 +182,7 @@ few_addresses(void **state)
 	skip(); /* the sanitizers take all addresses */
 #else
 	const struct rlimit few = {3ull << 30, RLIM_INFINITY}, all = {RLIM_INFINITY, RLIM_INFINITY};
-	struct store_options o = {.memory_limit = 1u << 30};
+	struct store_options o = {.memory_limit = 1u << 30, .memory_wanted = 64ull << 30};
 	struct rlimit before;
 	struct store *st;
 	const char *error;
@@ -461,6 +486,7 @@ main(void)
 	    cmocka_unit_test(odd_size_classes),
 	    cmocka_unit_test(impossible_options),
 	    cmocka_unit_test(large_stores),
+	    cmocka_unit_test(wanted_memory_is_reserved),
 	    cmocka_unit_test(few_addresses),
 	    cmocka_unit_test(limits_as_far_as_references_reach),
 	    cmocka_unit_test(items_at_the_end_of_the_addresses),

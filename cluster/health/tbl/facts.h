@@ -39,5 +39,6 @@ NUMBER(lacks_writes)
 NUMBER(lag_us)
 NUMBER(due_us)
 NUMBER(relayed_peers)
+NUMBER(load_total_bytes)
 #undef TEXT
 #undef NUMBER

@@ -128,7 +128,8 @@ persistence:
   # 24h in a durable release, and otherwise off. Only 0 deletes an existing history.
   journalRetain: ""
   # With items: how long a pod may take to load its journal before it is restarted.
-  loadTimeoutSeconds: 900
+  # 0 means 10 s per GiB of memory, and at least 900.
+  loadTimeoutSeconds: 0
   # If empty, the default storage class is used. "-" means no class.
   storageClass: ""
   # Volume size, such as 1.5Gi. The state needs only a few kilobytes. With items, allow four times memory.
@@ -186,7 +187,8 @@ backup:
 scaleJob:
   enabled: true
   # How long the handover may take. Helm's --timeout applies too.
-  timeoutSeconds: 3600
+  # 0 means a minute per GiB of memory, and at least an hour.
+  timeoutSeconds: 0
   # If empty, the job requests no CPU, so that it also runs on full machines.
   resources: {}
   # Additional labels of the job's pods.

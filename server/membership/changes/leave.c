@@ -1,7 +1,9 @@
 /* server/membership/changes/leave.c: see leave.h. */
 #include "server/membership/changes/leave.h"
 
+#include <stdlib.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 
 #include "base/atomics.h"
 #include "base/log.h"
@@ -12,6 +14,7 @@
 #include "server/membership/epochs/publish.h"
 #include "server/membership/impl.h"
 #include "server/membership/membership.h"
+#include "server/membership/status/advance.h"
 #include "server/region/region.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/prospect.h"
@@ -23,7 +26,8 @@
 #define LEAVE_MS 3000u
 
 /* Before that, it waits for a peer that is loading its keys. The short wait ends before Docker kills
- * a container (10 s), and the long wait before the systemd unit and the Helm chart do (300 s). */
+ * a container (10 s), and the long wait before the systemd unit and the Helm chart do (300 s). The
+ * long wait, like the unit's, begins again whenever a resync advances. */
 #define PEER_WAIT_SHORT_MS 6000u
 #define PEER_WAIT_LONG_MS  240000u
 
@@ -100,9 +104,19 @@ must_resign(const struct cluster *cl)
 	return up > 0 && (up <= votes.voters / 2 || votes.voters_heard == votes.voters / 2 + 1);
 }
 
+static uint64_t
+long_wait(void)
+{
+#ifdef LOCK_CHECKS
+	if (getenv("RINGCACHED_SHORT_PEER_WAIT") != NULL)
+		return PEER_WAIT_LONG_MS / 60; /* for tests */
+#endif
+	return PEER_WAIT_LONG_MS;
+}
+
 /* The wait is short if the peer may be unable to finish, or if a kill would cost the memory file. */
-static unsigned
-peer_wait(const struct membership_thread *t)
+static uint64_t
+end_of_peer_wait(const struct membership_thread *t, uint64_t begun)
 {
 	const struct cluster *cl = t->cluster;
 	const struct votes_figures votes = votes_figures(cl);
@@ -110,8 +124,8 @@ peer_wait(const struct membership_thread *t)
 	if (cl->server->settings->memory_file != NULL ||
 	    (votes_rule(cl) && 2 * votes.voters_heard <= votes.voters) ||
 	    !thread_reaches_primaries(t) || topology_awaited(cl->topology) > 0)
-		return PEER_WAIT_SHORT_MS;
-	return PEER_WAIT_LONG_MS;
+		return begun + PEER_WAIT_SHORT_MS;
+	return MAX(begun, advance_last_resync(cl)) + long_wait();
 }
 
 /* Whether the request for the handover has to wait for another region. The wait is short if a kill would cost the
@@ -137,7 +151,7 @@ is_needed(struct membership_thread *t, uint64_t begun)
 
 	if (!has_keys(t->cluster) || t->settle.lost || !replicate_peer_catches_up(t->cluster))
 		return false;
-	if (monotonic_ms() - begun >= peer_wait(t)) {
+	if (monotonic_ms() >= end_of_peer_wait(t, begun)) {
 		log_warn(
 		    "shutting down before a restarted peer has loaded its keys, so items may be %s. Run ringctl wait between restarts",
 		    topology_is_durable(t->cluster->topology) ? "unavailable" : "lost");
@@ -157,7 +171,7 @@ awaits_copy(const struct membership_thread *t, uint64_t begun)
 	const struct topology *top = cl->topology;
 
 	if (!votes_rule(cl) || !load_relaxed(&cl->keeper.page->handover) || t->settle.lost ||
-	    monotonic_ms() - begun >= peer_wait(t))
+	    monotonic_ms() >= end_of_peer_wait(t, begun))
 		return false;
 	for (unsigned i = 0; i < topology_count(top); i++) {
 		const struct topology_node *node = topology_node(top, i);

@@ -296,10 +296,11 @@ votes_wait_again(struct membership_thread *t)
 }
 
 void
-votes_report_unfit(struct membership_thread *t, uint64_t node_id)
+votes_report(struct membership_thread *t, enum keeper_message_type what, uint64_t node_id)
 {
-	struct keeper_message *m = begin(t, KEEPER_UNFIT);
+	struct keeper_message *m = begin(t, what);
 
+	ASSERT(what == KEEPER_UNFIT || what == KEEPER_ADVANCE);
 	m->node = node_id;
 	(void)keeper_tell(&t->cluster->keeper, m, -1);
 }

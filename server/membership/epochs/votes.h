@@ -102,8 +102,8 @@ void votes_wait_again(struct membership_thread *t);
 /* This node is about to end. To be said again until others own its keys, and with RESIGNS its vote. */
 void votes_leave(struct membership_thread *t, bool resigns);
 
-/* See unfit.h. */
-void votes_report_unfit(struct membership_thread *t, uint64_t node_id);
+/* Tells the keeper that a node is unfit (unfit.h), or that it advances (advance.h). */
+void votes_report(struct membership_thread *t, enum keeper_message_type what, uint64_t node_id);
 
 /* Gives the keeper the connection of S, whose other end is a keeper. False where it does not take it. */
 bool votes_take_session(struct membership_thread *t, const struct session *s);

@@ -24,7 +24,7 @@ report(struct membership_thread *t, uint64_t node_id, const char *why)
 	if (!topology_find_id(top, node_id, &index) || !topology_node(top, index)->eligible ||
 	    topology_node(top, index)->witness)
 		return;
-	votes_report_unfit(t, node_id);
+	votes_report(t, KEEPER_UNFIT, node_id);
 	if (u->logged != 0 && u->looked < u->logged + LOG_MS)
 		return;
 	u->logged = u->looked;

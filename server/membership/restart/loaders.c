@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/atomics.h"
@@ -14,11 +15,13 @@
 #include "net/resolve.h"
 #include "server/core/server.h"
 #include "server/membership/impl.h"
+#include "server/membership/status/advance.h"
 #include "server/settings/settings.h"
 
 #define LOOK_MS 250u
 
-/* A peer may load for ten minutes, or for as long as this node's -m takes at 100 MB/s. */
+/* A peer may load for ten minutes, or for as long as this node's -m takes at 100 MB/s. That time
+ * counts from the last advance that any peer has reported. */
 #define LIMIT_MS     600000u
 #define BYTES_PER_MS 100000u
 
@@ -206,7 +209,7 @@ any_is_awaited(struct membership_thread *t, enum loaders_absent absent)
 static bool
 has_time_left(const struct membership_thread *t, uint64_t now)
 {
-	const uint64_t waited = now - t->known.begun;
+	const uint64_t waited = now - MIN(now, MAX(t->known.begun, advance_last_load(t->cluster)));
 
 	return waited < LIMIT_MS ||
 	    waited < load_relaxed(&t->cluster->server->settings->memory_limit) / BYTES_PER_MS;

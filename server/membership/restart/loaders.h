@@ -23,8 +23,8 @@ struct loaders {
 enum loaders_absent { ABSENT_IGNORED, ABSENT_AWAITED_IF_NEEDED, ABSENT_AWAITED };
 
 /* Every 20 ms, in a node that has loaded a log. Returns whether the cluster would lose items if it
- * went on without a peer that is loading. The keeper is then told to wait too. A peer that takes
- * more than ten minutes, or longer with a large -m, is not awaited: it may be hung. */
+ * went on without a peer that is loading. The keeper is then told to wait too. A peer that has not
+ * advanced for ten minutes, or longer with a large -m, is not awaited: it may be hung. */
 bool loaders_tick(struct membership_thread *t, enum loaders_absent absent);
 
 void loaders_fini(struct loaders *all);

@@ -37,6 +37,7 @@
 #include "server/membership/peers/locator.h"
 #include "server/membership/repair/room.h"
 #include "server/membership/status/actions.h"
+#include "server/membership/status/advance.h"
 #include "server/membership/status/coverage.h"
 #include "server/membership/status/gather.h"
 #include "server/membership/status/own_facts.h"
@@ -205,6 +206,7 @@ write_figures(struct worker *w, char text[FIGURES_MAX])
 	stop_intent_tell(server->cluster, &lines.sink);
 	checkup_tell(w, &lines.sink);
 	tell_flash(server->flash, &lines.sink);
+	advance_tell(server->cluster, &lines.sink);
 	return lines.len;
 }
 
@@ -278,6 +280,8 @@ membership_on_stats(struct link *l, const struct frame *frame)
 
 	if (slice_take_prefix(&arguments, OWN_FACTS_USERS))
 		return own_facts_on_users(l, arguments);
+	if (slice_take_prefix(&arguments, ADVANCE_NOTICE))
+		return advance_on_notice(l, arguments);
 	if (slice_take_prefix(&arguments, "memory ")) {
 		gather_answer_memory(link_worker(l), arguments, &r.sink);
 	} else if (slice_is(frame->body, "replication")) {
@@ -364,6 +368,13 @@ static const struct stats_figure node_figures[] = {
     {"databases", STATS_GAUGE, "number", "value of --databases", false},
     {"used_databases", STATS_GAUGE, "number", "highest database with a key, plus 1", false},
     {"machine_memory", STATS_GAUGE, "bytes", "memory of the node's container or machine", false},
+    {"resync_progress", STATS_COUNTER, "number", "grows while a resync advances", false},
+    {"resync_steps_done", STATS_GAUGE, "number", "finished steps of the current pass", false},
+    {"resync_steps_total", STATS_GAUGE, "number",
+	"steps of a resync's current pass over the items; 0 if there is none", false},
+    {"resync_seconds_left", STATS_GAUGE, "seconds",
+	"time that the current pass still needs; 0 if it is unknown", false},
+    {"resync_item_rate", STATS_GAUGE, "items", "items gained per second during a resync", false},
     {"health", STATS_TEXT, "", "ok, or the name of the node's fault", false},
     {"health_reason", STATS_TEXT, "", "description of the fault, or none", false},
     {"release", STATS_TEXT, "", "Ringcache release", false},
@@ -432,9 +443,11 @@ tell_node(struct stats_sink *sink, const struct cluster_worker *cw, const struct
 	    id, sizeof(id), "%016llx", (unsigned long long)topology_node(cw->topology, index)->id);
 	STAT_TEXT(id, TEXT, "", slice_of_string(id), "the node's ID in the cluster");
 	STAT_TEXT(state, TEXT, "", slice_of_string(index == cw->self ? "self" : state),
-	    "self or linked if the node is up; unreachable if it is down, in which case it has no other statistics");
+	    "self or linked if the node is up; unreachable if it is down, in which case it has no other statistics but those of a load");
 	if (a->error == OUTCOME_OK)
 		tell_lines(sink, label, buffer_bytes(&a->body));
+	else
+		advance_tell_load(cw->cluster, topology_node(cw->topology, index)->id, label, sink);
 }
 
 /* Tells the list as tools of version 0.1.0 can read it, and as it is where they cannot. */

@@ -594,6 +594,7 @@ apply_tunables(struct conn *c, const struct config_changes *changes, bool *is_sh
 	const struct server *server = c->worker->server;
 	const bool shares =
 	    load_relaxed(&server->settings->share_config) && !server->settings->sidecar;
+	char why[TUNE_REFUSAL_MAX];
 
 	static_assert(TUNE_MEMORY == 0, "a refusal changes nothing");
 	for (enum tunable what = 0; what < TUNABLES; what++) {
@@ -606,8 +607,8 @@ apply_tunables(struct conn *c, const struct config_changes *changes, bool *is_sh
 			   : tune(server, what, value))
 			continue;
 		if (what == TUNE_MEMORY)
-			return refuse_value(c, names[PARAMETER_MAXMEMORY],
-			    "the limit must be at least 1mb, and within what the node has reserved");
+			return refuse_value(
+			    c, names[PARAMETER_MAXMEMORY], tune_memory_refusal(server, value, why));
 		if (what == TUNE_SLOW_LENGTH)
 			return refuse_value(c, names[PARAMETER_SLOW_LENGTH], "out of memory");
 	}

@@ -295,6 +295,9 @@ SETTING(config_restart_needed, U32, STATE, ACTS, 0, NULL, 0, 0, UINT32_MAX, "opt
 
 SETTING(eviction, EVICTION, OWN, ACTS, 0, "eviction", STORE_EVICT_S3FIFO, 0, 0, "policy",
     "eviction", NULL, "eviction policy when memory is full")
+SETTING(max_memory_limit, SIZE, OWN, ACTS, 0, "max-memory-limit", 0, 0, 16.0 * MIB * MIB, "megabytes", NULL, NULL,
+    "reserve addresses so that -m can rise at run time to this size, or to the memory of the cgroup or machine if that is less. "
+    "Above 16g, requests take about 5% more instructions. No effect with -e or -L")
 SETTING(memory_ceiling, SIZE, OWN, ACTS, 0, "memory-ceiling", 0, 0, 16.0 * MIB * MIB, "megabytes", NULL, NULL,
     "item memory that replication and the load of a journal may use in pools that do not evict; -m then limits only clients' writes. "
     "It is never below -m. 0 means as much as fits the cgroup or machine")
@@ -444,7 +447,7 @@ SETTING(replication_backlog, SIZE, OWN, ACTS, 0, "replication-backlog", 64 << 20
     65536 * MIB, "megabytes", "replication_backlog", NULL,
     "memory for writes that a briefly disconnected replica has missed; an overflow triggers a resync. "
     "Structures and keys with hash tags can use as much again. "
-    "Below -m 512, the default is an eighth of -m, and at least 4")
+    "Below -m 512, the default is an eighth of -m, and at least 4. Above -m 16g, it is 1/256 of -m")
 SETTING(refill_rate, SIZE, OWN, ACTS, 0, "refill-rate", 0, 0, 65536 * MIB, "megabytes",
     "refill_rate", NULL,
     "maximum megabytes per second sent to nodes that join or resync; 0 adapts to the client load")

@@ -77,6 +77,8 @@ STAT(memory_configured_bytes, GAUGE, "bytes", container.configured,
 STAT(memory_container_bytes, GAUGE, "bytes", container.memory, "memory limit of the cgroup, or 0")
 STAT(memory_needed_bytes, GAUGE, "bytes", container.needed,
     "memory limit of the cgroup that the server needs when it is full")
+STAT(memory_limit_max_bytes, GAUGE, "bytes", store_limit_max(server->store),
+    "highest memory limit that can be set without a restart (--max-memory-limit)")
 STAT(memory_ceiling_bytes, GAUGE, "bytes", store.memory_ceiling,
     "item memory that replication and the load of a journal may use (--memory-ceiling), or 0")
 STAT(memory_above_limit_bytes, GAUGE, "bytes", store.memory_above_limit,

@@ -4,6 +4,9 @@ chart has no tls, users or zones values; the parentheses make their fields optio
 */}}
 {{- define "ringcache.config" -}}
 memory-limit {{ include "ringcache.memoryMiB" . }}
+{{- if not (regexMatch "^v?0\\.[1-5]($|[^0-9])" (include "ringcache.tag" .)) }}
+max-memory-limit 128g
+{{- end }}
 threads {{ int .Values.threads }}
 no-pin
 replicas {{ int .Values.replicas }}

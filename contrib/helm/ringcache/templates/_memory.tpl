@@ -12,7 +12,8 @@ YAML with "steady" and "peak" in MiB, as `ringcached --check-config` prints them
 {{- $limit := include "ringcache.bytes" (list $options "memory-limit" "m") | int64 -}}
 {{- $threads := include "ringcache.number" (list $options "threads" "t") | int64 -}}
 {{- $connections := include "ringcache.number" (list $options "conn-limit" "c") | default 1024 | int64 -}}
-{{- $backlog := include "ringcache.bytes" (list $options "replication-backlog" "") | default (min (mul 64 $MiB) (max (mul 4 $MiB) (div $limit 8))) -}}
+{{- $largeBacklog := mul (div $limit (mul 256 $MiB)) $MiB -}}
+{{- $backlog := include "ringcache.bytes" (list $options "replication-backlog" "") | default (max $largeBacklog (min (mul 64 $MiB) (max (mul 4 $MiB) (div $limit 8)))) -}}
 {{- $isPreallocated := or (include "ringcache.isOn" (list $options "memory-file" "e")) (include "ringcache.isOn" (list $options "enable-largepages" "L")) -}}
 {{- $tables := div $limit (ternary 12 3 (empty $isPreallocated)) -}}
 {{- $receive := div $MiB 8 -}}

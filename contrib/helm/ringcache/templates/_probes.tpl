@@ -40,7 +40,9 @@ startupProbe:
       - "exec 3<>/dev/tcp/127.0.0.1/{{ include "ringcache.port" $ }} && echo version >&3 && { read -t 1 -n 1 <&3; [ $? -le 128 ]; }"
   timeoutSeconds: 5
   periodSeconds: 2
-  failureThreshold: {{ div (add1 (int (.Values.persistence.loadTimeoutSeconds | default 900))) 2 }}
+  {{- $bytes := include "ringcache.bytes" (list (include "ringcache.options" .) "memory-limit" "m") | int64 }}
+  {{- $seconds := .Values.persistence.loadTimeoutSeconds | default (max 900 (div (mul 10 $bytes) 1073741824)) }}
+  failureThreshold: {{ div (add1 (int $seconds)) 2 }}
   {{- else }}
   tcpSocket:
     port: {{ include "ringcache.portName" $ }}

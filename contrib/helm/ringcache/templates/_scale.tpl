@@ -124,7 +124,8 @@ template:
 {{- end }}
 
 {{- define "ringcache.scaleTimeout" -}}
-{{- (.Values.scaleJob).timeoutSeconds | default 3600 | int -}}
+{{- $default := max 3600 (min 86400 (div (mul 60 (include "ringcache.memoryMiB" . | int64)) 1024)) -}}
+{{- (.Values.scaleJob).timeoutSeconds | default $default | int -}}
 {{- end }}
 
 {{/* A job that is a hook, given as (list ROOT NAME EVENTS SCRIPT). */}}

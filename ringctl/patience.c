@@ -1,0 +1,74 @@
+/* ringctl/patience.c: see patience.h. */
+#include "ringctl/patience.h"
+
+#include <sys/param.h>
+
+#include "ringctl/ringctl.h"
+
+#define LOOKS 20u /* within a limit */
+
+struct patience
+patience_begin(const struct options *o, int seconds)
+{
+	const uint64_t now = monotonic_ms(), limit = (uint64_t)seconds * 1000;
+
+	return (struct patience){.o = o,
+	    .begun = now,
+	    .limit = limit,
+	    .end = now + limit,
+	    .look_at = now + limit / LOOKS};
+}
+
+bool
+patience_is_over(struct patience *p, uint64_t count)
+{
+	if (count != p->count && !p->o->has_wait)
+		p->end = MAX(p->end, monotonic_ms() + p->limit);
+	p->count = count;
+	return monotonic_ms() >= p->end;
+}
+
+int
+patience_seconds(const struct patience *p)
+{
+	return (int)((p->end - p->begun) / 1000);
+}
+
+/* A node that comes or goes changes the sum too, which is no progress. */
+static bool
+have_nodes_advanced(struct patience *p)
+{
+	static const char *const names[] = {"resync_progress", "load_done_bytes"};
+	const char *why;
+	struct topology *t;
+	json_t *stats = client_cluster_try(p->o, &t, &why);
+	uint64_t work = 0;
+	unsigned nodes = 0;
+	bool advances;
+
+	if (stats == NULL)
+		return false;
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		for (size_t j = 0; j < sizeof(names) / sizeof(names[0]); j++) {
+			const char *text = node_figure(stats, topology_node_name(t, i), names[j]);
+
+			nodes += text != NULL;
+			work += figure_unsigned(text, 0);
+		}
+	}
+	advances = nodes == p->nodes && work > p->work;
+	p->nodes = nodes;
+	p->work = work;
+	json_decref(stats);
+	topology_free(&t);
+	return advances;
+}
+
+bool
+patience_with_nodes_is_over(struct patience *p)
+{
+	if (p->o->has_wait || monotonic_ms() < p->look_at)
+		return patience_is_over(p, p->count);
+	p->look_at = monotonic_ms() + p->limit / LOOKS;
+	return patience_is_over(p, p->count + have_nodes_advanced(p));
+}

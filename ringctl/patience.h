@@ -1,0 +1,34 @@
+/* ringctl/patience.h: the time limit of a wait for work whose length grows with the data.
+ *
+ * A limit that the user has given is the total time. A default limit counts from the last progress.
+ */
+#ifndef RINGCTL_PATIENCE_H
+#define RINGCTL_PATIENCE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct options;
+
+struct patience {
+	const struct options *o;
+	uint64_t begun, limit, end, look_at; /* milliseconds, as monotonic_ms */
+	uint64_t count;                      /* see patience_is_over */
+	uint64_t work;                       /* the sum of the nodes' progress at the last look */
+	unsigned nodes;                      /* that have reported it */
+};
+
+/* SECONDS is o->wait or o->job_wait. */
+struct patience patience_begin(const struct options *o, int seconds);
+
+/* Whether the time is over. Loads and resyncs of any node count as progress, so this asks
+ * o->server now and then. */
+bool patience_with_nodes_is_over(struct patience *p);
+
+/* The same for work of which the caller has a COUNT, which changes with each progress. */
+bool patience_is_over(struct patience *p, uint64_t count);
+
+/* The time that the wait was given in all, for a message. */
+int patience_seconds(const struct patience *p);
+
+#endif
