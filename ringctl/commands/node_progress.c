@@ -34,13 +34,13 @@ add_resync(json_t *trouble, json_t *stats)
 	const uint64_t items = (uint64_t)number_in(trouble, "items");
 	const uint64_t all = (uint64_t)number_in(trouble, "of_items");
 	const uint64_t rate = figure(trouble, stats, "resync_item_rate");
+	const uint64_t steps = figure(trouble, stats, "resync_steps_total");
 	const uint64_t walk = figure(trouble, stats, "resync_seconds_left");
 
-	if (all > items && rate > 0 && items < all - all / 10)
+	if (all > items && rate > 0 && (items < all - all / 10 || steps == 0))
 		add(trouble, "resync", items, all, MAX(walk, (all - items) / rate + 1));
 	else
-		add(trouble, "pass", figure(trouble, stats, "resync_steps_done"),
-		    figure(trouble, stats, "resync_steps_total"), walk);
+		add(trouble, "pass", figure(trouble, stats, "resync_steps_done"), steps, walk);
 }
 
 void

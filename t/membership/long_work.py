@@ -7,7 +7,7 @@ import preload
 import testlib
 from ringctl_runner import ringctl_command, run_ringctl
 
-KEYS, VALUE = [b"key:%d" % n for n in range(2400)], b"v" * 10000
+KEYS, VALUE = [b"key:%d" % n for n in range(2000)], b"v" * 10000
 
 
 def fill(node, keys=KEYS):
