@@ -12,9 +12,9 @@
 
 #include "base/slice.h"
 #include "cluster/agreement/map.h"
+#include "server/keeper/keeper.h"
 
 struct cluster;
-struct keeper_message;
 struct map_set;
 struct membership_thread;
 struct session;
