@@ -20,13 +20,16 @@ SCRIPT_TESTS += \
 THREAD_TESTS += t/bench/sharing.py
 
 # The budgets apply to the default configuration alone, so make check leaves them out.
-EXTRA_PROGRAMS += bench/cores/simulated t/bench/counted t/bench/scaled
-CLEANFILES += bench/cores/simulated t/bench/counted t/bench/scaled
+EXTRA_PROGRAMS += bench/cores/simulated t/bench/counted t/bench/recovery t/bench/scaled
+CLEANFILES += bench/cores/simulated t/bench/counted t/bench/recovery t/bench/scaled
 t_bench_scaled_SOURCES = t/bench/scaled.c t/bench/timed_cluster.h
 t_bench_scaled_LDADD = $(LIBS_MEMBERSHIP)
 t_bench_scaled_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=worker_wake,--wrap=lock_take
+t_bench_recovery_SOURCES = t/bench/recovery.c t/bench/timed_cluster.h
+t_bench_recovery_LDADD = $(LIBS_MEMBERSHIP)
+t_bench_recovery_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=worker_wake,--wrap=store_scan_range,--wrap=release_keys
 t_bench_counted_LDADD = $(LIBS_MEMBERSHIP)
-EXTRA_DIST += t/bench/budgets.py t/bench/budgets.txt t/bench/growth.py t/bench/sharing.py
+EXTRA_DIST += t/bench/budgets.py t/bench/budgets.txt t/bench/growth.py t/bench/recovery.py t/bench/sharing.py
 check-budgets:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='t/bench/budgets.py t/bench/growth.py' check_PROGRAMS='t/bench/counted t/bench/scaled'
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='t/bench/budgets.py t/bench/growth.py t/bench/recovery.py' check_PROGRAMS='t/bench/counted t/bench/recovery t/bench/scaled'
 .PHONY: check-budgets

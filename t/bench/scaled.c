@@ -28,7 +28,7 @@ static const struct command_form forms[] = {
 };
 
 struct client {
-	struct port *port;
+	struct timed_port *port;
 	unsigned lines_due;
 };
 

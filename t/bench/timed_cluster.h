@@ -27,19 +27,20 @@
 #define NODE_MEMORY ((size_t)64 << 20)
 
 /* The driver's part of a connection. */
-struct port {
+struct timed_port {
 	struct conn *conn;
-	struct port *peer;  /* NULL: a client's connection */
-	struct answer sent; /* to a client */
+	struct timed_port *peer; /* NULL: a client's connection */
+	struct answer sent;      /* to a client */
 	struct answer input;
 	uint64_t arrival;
 	bool is_ready;
-	TAILQ_ENTRY(port) entry;
+	TAILQ_ENTRY(timed_port) entry;
 };
 
 struct loop {
-	TAILQ_HEAD(, port) ready; /* by arrival */
+	TAILQ_HEAD(, timed_port) ready; /* by arrival */
 	uint64_t timeout, tick;
+	uint64_t busy_until; /* it has no turn before */
 	bool is_woken;
 };
 
@@ -59,10 +60,15 @@ struct timed_counts {
 
 static struct timed_cluster {
 	unsigned count, workers;
+	unsigned replicas;    /* 0 = 1 */
+	unsigned index_power; /* 0 = 14 */
+	unsigned processes;   /* so far */
 	enum ring_kind kind;
 	struct timed_node *nodes;
 	uint64_t step;  /* the time at which this step began */
 	uint64_t clock; /* never the same twice, because some work goes on until its time is over */
+	uint64_t
+	    spent; /* in this turn, on work that the program charges for; only this worker sees it */
 	bool in_turn;
 	struct timed_counts counts;
 } timed = {.step = SECOND_NS, .clock = SECOND_NS};
@@ -70,10 +76,11 @@ static struct timed_cluster {
 int
 clock_gettime(clockid_t clock, struct timespec *now)
 {
+	const uint64_t ns = ++timed.clock + timed.spent;
+
 	(void)clock;
-	timed.clock++;
-	now->tv_sec = 1800000000 + (time_t)(timed.clock / SECOND_NS);
-	now->tv_nsec = (long)(timed.clock % SECOND_NS);
+	now->tv_sec = 1800000000 + (time_t)(ns / SECOND_NS);
+	now->tv_nsec = (long)(ns % SECOND_NS);
 	return 0;
 }
 
@@ -90,7 +97,7 @@ __wrap_worker_wake(struct worker *w) /* NOLINT */
 
 /* P has new input. */
 static inline void
-port_ready(struct port *p)
+port_ready(struct timed_port *p)
 {
 	struct loop *loop = p->conn->worker->loop;
 
@@ -104,14 +111,14 @@ port_ready(struct port *p)
 static inline bool
 timed_attach(struct conn *c)
 {
-	*(struct port *)conn_io(c) = (struct port){.conn = c};
+	*(struct timed_port *)conn_io(c) = (struct timed_port){.conn = c};
 	return true;
 }
 
 static inline void
 timed_serve(struct conn *c)
 {
-	struct port *p = conn_io(c);
+	struct timed_port *p = conn_io(c);
 
 	while (conn_want(c) & CONN_WANT_OUTPUT) {
 		if (p->peer == NULL) {
@@ -132,16 +139,31 @@ timed_close(struct conn *c)
 	panic("a %s was closed", c->linked ? "link" : "client");
 }
 
+/* Closes the link C, whose other end is at a node that never runs again. */
+static inline void
+timed_hang_up(struct conn *c)
+{
+	struct timed_port *p = conn_io(c);
+	struct loop *loop = c->worker->loop;
+
+	if (p->is_ready)
+		TAILQ_REMOVE(&loop->ready, p, entry);
+	answer_free(&p->input);
+	replicate_current = c->worker->cluster->replicate;
+	conn_free(&c);
+	replicate_current = NULL;
+}
+
 static const struct io_driver timed_driver = {
     .name = "timed",
-    .conn_size = sizeof(struct port),
+    .conn_size = sizeof(struct timed_port),
     .attach = timed_attach,
     .serve = timed_serve,
     .close = timed_close,
 };
 
 static inline void
-port_receive(struct port *p)
+port_receive(struct timed_port *p)
 {
 	struct answer *in = &p->input;
 	size_t at = 0;
@@ -166,10 +188,10 @@ port_receive(struct port *p)
 
 /* ---------------------------------------------------------------- time */
 
-static inline struct port *
+static inline struct timed_port *
 loop_next(const struct loop *loop)
 {
-	struct port *p = TAILQ_FIRST(&loop->ready);
+	struct timed_port *p = TAILQ_FIRST(&loop->ready);
 
 	return p != NULL && p->arrival <= timed.step ? p : NULL;
 }
@@ -177,7 +199,7 @@ loop_next(const struct loop *loop)
 static inline void
 timed_turn(struct worker *w, struct loop *loop)
 {
-	struct port *p;
+	struct timed_port *p;
 
 	replicate_current = w->cluster->replicate;
 	if (!w->awake)
@@ -202,6 +224,8 @@ timed_turn(struct worker *w, struct loop *loop)
 		loop->timeout = timed.clock + w->wait_us * UINT64_C(1000);
 	CALLGRIND_TOGGLE_COLLECT;
 	timed.in_turn = false;
+	loop->busy_until = timed.step + timed.spent;
+	timed.spent = 0;
 	timed.counts.turns++;
 	if (!w->awake)
 		store_thread_resume();
@@ -216,6 +240,8 @@ timed_step(void)
 		for (unsigned i = 0; i < timed.workers; i++) {
 			struct loop *loop = &n->loops[i];
 
+			if (loop->busy_until > timed.step)
+				continue;
 			if (loop->tick <= timed.step) {
 				loop->tick = timed.step + TICK_NS;
 				loop->is_woken = n->workers[i]->cluster->tick = true;
@@ -237,7 +263,7 @@ timed_server_init(struct timed_node *n)
 	const struct store_options options = {.memory_limit = NODE_MEMORY,
 	    .memory_max = NODE_MEMORY,
 	    .threads = timed.workers,
-	    .index_power = 14};
+	    .index_power = timed.index_power != 0 ? timed.index_power : 14};
 	const char *error = "";
 
 	settings_init(&n->settings);
@@ -255,8 +281,10 @@ timed_server_init(struct timed_node *n)
 static inline void
 timed_node_init(unsigned index, const char *list)
 {
-	const struct topology_options options = {
-	    .cluster = SLICE_LITERAL("test"), .epoch = 1, .kind = timed.kind, .replicas = 1};
+	const struct topology_options options = {.cluster = SLICE_LITERAL("test"),
+	    .epoch = 1,
+	    .kind = timed.kind,
+	    .replicas = timed.replicas != 0 ? timed.replicas : 1};
 	struct timed_node *n = &timed.nodes[index];
 	struct topology *t;
 
@@ -264,7 +292,7 @@ timed_node_init(unsigned index, const char *list)
 	ASSERT(topology_parse(&t, &options, slice_of(list, strlen(list))) == TOPOLOGY_OK);
 	n->cluster.topology = t;
 	n->cluster.node_id = topology_node(t, index)->id;
-	n->cluster.incarnation = MAP_PROCESS + 1 + index;
+	n->cluster.incarnation = MAP_PROCESS + ++timed.processes;
 	n->cluster.settled = true;
 	flush_plan_init(&n->cluster.flush);
 	history_init(&n->cluster.history);
@@ -284,7 +312,7 @@ timed_node_init(unsigned index, const char *list)
 	n->server.worker_count = timed.workers;
 }
 
-static inline struct port *
+static inline struct timed_port *
 timed_adopt(struct worker *w, const struct timed_node *other, bool outgoing)
 {
 	struct link_start *start = malloc(sizeof(*start));
@@ -302,11 +330,33 @@ timed_adopt(struct worker *w, const struct timed_node *other, bool outgoing)
 	return conn_io(TAILQ_LAST(&w->conns, conn_list));
 }
 
-/* Starts COUNT nodes with one replica, and links each worker to the same worker of every peer. */
+/* Writes the list of all nodes to LIST, and returns that. */
+static inline const char *
+timed_list(char list[TOPOLOGY_NODES_MAX * 16])
+{
+	char *end = list;
+
+	for (unsigned i = 0; i < timed.count; i++)
+		end += snprintf(end, 16, "%sn%03u=x:%u", i > 0 ? "," : "", i, i + 1);
+	return list;
+}
+
+static inline void
+timed_link(const struct timed_node *from, const struct timed_node *to)
+{
+	for (unsigned i = 0; i < timed.workers; i++) {
+		struct timed_port *out = timed_adopt(from->workers[i], to, true);
+
+		out->peer = timed_adopt(to->workers[i], from, false);
+		out->peer->peer = out;
+	}
+}
+
+/* Starts COUNT nodes, and links each worker to the same worker of every peer. */
 static inline void
 timed_init(unsigned count, unsigned workers, enum ring_kind kind)
 {
-	char list[TOPOLOGY_NODES_MAX * 16], *end = list;
+	char list[TOPOLOGY_NODES_MAX * 16];
 
 	ASSERT(count >= 2 && count <= TOPOLOGY_NODES_MAX && workers >= 1 && workers <= WORKERS_MAX);
 	timed.count = count;
@@ -317,24 +367,18 @@ timed_init(unsigned count, unsigned workers, enum ring_kind kind)
 	memset(timed.nodes, 0, count * sizeof(*timed.nodes));
 	store_thread_join();
 	for (unsigned i = 0; i < count; i++)
-		end += snprintf(end, 16, "%sn%03u=x:%u", i > 0 ? "," : "", i, i + 1);
-	for (unsigned i = 0; i < count; i++)
-		timed_node_init(i, list);
+		timed_node_init(i, timed_list(list));
 	for (struct timed_node *from = timed.nodes; from < timed.nodes + count; from++)
 		for (struct timed_node *to = timed.nodes; to < timed.nodes + count; to++)
-			for (unsigned i = 0; i < workers && from != to; i++) {
-				struct port *out = timed_adopt(from->workers[i], to, true);
-
-				out->peer = timed_adopt(to->workers[i], from, false);
-				out->peer->peer = out;
-			}
+			if (from != to)
+				timed_link(from, to);
 }
 
 /* Connects a client to W. */
-static inline struct port *
+static inline struct timed_port *
 timed_connect(struct worker *w)
 {
-	struct conn *c = conn_new(w, -1, NULL, sizeof(struct port));
+	struct conn *c = conn_new(w, -1, NULL, sizeof(struct timed_port));
 
 	ASSERT(c != NULL && timed_attach(c));
 	(void)add_relaxed(&w->connections, 1);

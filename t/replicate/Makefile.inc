@@ -63,6 +63,8 @@ CRITERION_UNIT += t/replicate/test_brief t/replicate/test_wall_clock
 
 # The simulator's assertions are cmocka's.
 if HAVE_CMOCKA
+CRITERION_UNIT += t/replicate/test_shared_walk
+t_replicate_test_shared_walk_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 CRITERION_UNIT += t/replicate/test_rounds
 t_replicate_test_rounds_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 CRITERION_UNIT += t/replicate/test_moves
