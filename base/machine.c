@@ -2,6 +2,7 @@
 #include "base/machine.h"
 
 #include <limits.h>
+#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
@@ -9,12 +10,15 @@
 
 #include "base/number.h"
 
-/* A missing file and the word "max" both mean no limit. */
+#define CPU_PERIOD_US 100000u /* the default of version 1, which Docker and Kubernetes keep */
+
+/* A missing file and the word "max" both mean no limit. Two numbers are a quota and its period. */
 static uint64_t
 read_limit(const char *directory, const char *name)
 {
-	char path[PATH_MAX], text[32];
-	uint64_t limit;
+	char path[PATH_MAX], text[48];
+	const char *space;
+	uint64_t limit, period = 1;
 	bool is_number;
 	FILE *f;
 
@@ -22,9 +26,12 @@ read_limit(const char *directory, const char *name)
 	    (f = fopen(path, "re")) == NULL)
 		return UINT64_MAX;
 	is_number = fgets(text, sizeof(text), f) != NULL &&
-	    number_parse_u64(slice_of(text, strcspn(text, "\n")), &limit);
+	    number_parse_u64(slice_of(text, strcspn(text, " \n")), &limit);
 	(void)fclose(f);
-	return is_number ? limit : UINT64_MAX;
+	if (is_number && (space = strchr(text, ' ')) != NULL)
+		is_number =
+		    number_parse_u64(slice_of(space + 1, strcspn(space + 1, "\n")), &period);
+	return is_number && period > 0 ? howmany(limit, period) : UINT64_MAX;
 }
 
 /* A container without a cgroup namespace sees the host's name of its group, but has the group
@@ -50,7 +57,7 @@ lowest_limit(const char *root, const char *mount, const char *group, const char 
 
 /* LINE is "number:controllers:group". Version 2 has no controllers there. */
 static uint64_t
-limit_of_line(const char *root, char *line)
+limit_of_line(const char *root, char *line, bool of_cpu)
 {
 	char *controllers;
 	uint64_t max, high;
@@ -60,21 +67,28 @@ limit_of_line(const char *root, char *line)
 	controllers = strsep(&line, ":");
 	if (line == NULL)
 		return UINT64_MAX;
+	if (controllers[0] == '\0' && of_cpu)
+		return lowest_limit(root, "/sys/fs/cgroup", line, "cpu.max");
 	if (controllers[0] == '\0') {
 		/* Above memory.high the kernel throttles the process, which looks like a hang. */
 		max = lowest_limit(root, "/sys/fs/cgroup", line, "memory.max");
 		high = lowest_limit(root, "/sys/fs/cgroup", line, "memory.high");
 		return MIN(max, high);
 	}
-	while (controllers != NULL)
-		if (strcmp(strsep(&controllers, ","), "memory") == 0)
+	while (controllers != NULL) {
+		if (strcmp(strsep(&controllers, ","), of_cpu ? "cpu" : "memory") != 0)
+			continue;
+		if (!of_cpu)
 			return lowest_limit(
 			    root, "/sys/fs/cgroup/memory", line, "memory.limit_in_bytes");
+		max = lowest_limit(root, "/sys/fs/cgroup/cpu", line, "cpu.cfs_quota_us");
+		return max != UINT64_MAX ? howmany(max, CPU_PERIOD_US) : max;
+	}
 	return UINT64_MAX;
 }
 
-uint64_t
-machine_cgroup_memory(const char *root)
+static uint64_t
+cgroup_limit(const char *root, bool of_cpu)
 {
 	uint64_t lowest = UINT64_MAX;
 	char line[PATH_MAX];
@@ -84,12 +98,35 @@ machine_cgroup_memory(const char *root)
 	if ((f = fopen(line, "re")) == NULL)
 		return lowest;
 	while (fgets(line, sizeof(line), f) != NULL) {
-		const uint64_t limit = limit_of_line(root, line);
+		const uint64_t limit = limit_of_line(root, line, of_cpu);
 
 		lowest = MIN(lowest, limit);
 	}
 	(void)fclose(f);
 	return lowest;
+}
+
+uint64_t
+machine_cgroup_memory(const char *root)
+{
+	return cgroup_limit(root, false);
+}
+
+uint64_t
+machine_cgroup_cores(const char *root)
+{
+	return cgroup_limit(root, true);
+}
+
+unsigned
+machine_cores(void)
+{
+	const uint64_t limit = machine_cgroup_cores("");
+	cpu_set_t allowed;
+
+	if (sched_getaffinity(0, sizeof(allowed), &allowed) != 0)
+		return 1;
+	return (unsigned)MIN((uint64_t)CPU_COUNT(&allowed), limit);
 }
 
 static uint64_t

@@ -18,4 +18,10 @@ uint64_t machine_memory_at_start(void);
  * or UINT64_MAX. ROOT precedes /proc and /sys; it is empty except in tests. */
 uint64_t machine_cgroup_memory(const char *root);
 
+/* The same for its CPU time, in cores, rounded up. */
+uint64_t machine_cgroup_cores(const char *root);
+
+/* How many threads can run at once: the cores that the process may use, or fewer by that limit. */
+unsigned machine_cores(void);
+
 #endif

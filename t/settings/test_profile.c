@@ -68,6 +68,20 @@ Test(cgroup, version_2_takes_the_lowest_limit_of_all_ancestors)
 	cr_assert_eq(machine_cgroup_memory(root), 2000);
 }
 
+Test(cgroup, a_cpu_quota_is_rounded_up_to_cores)
+{
+	put("/proc/self/cgroup", "0::/slice/unit\n");
+	put("/sys/fs/cgroup/slice/unit/cpu.max", "max 100000\n");
+	cr_assert_eq(machine_cgroup_cores(root), UINT64_MAX);
+	put("/sys/fs/cgroup/slice/cpu.max", "125000 50000\n");
+	cr_assert_eq(machine_cgroup_cores(root), 3);
+	put("/proc/self/cgroup", "4:cpu,cpuacct:/\n");
+	put("/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "-1\n");
+	cr_assert_eq(machine_cgroup_cores(root), UINT64_MAX);
+	put("/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "50000\n");
+	cr_assert_eq(machine_cgroup_cores(root), 1);
+}
+
 Test(cgroup, version_1_in_a_container_that_sees_the_name_of_the_host)
 {
 	put("/proc/self/cgroup", "nonsense\n5:cpu:/a\n4:blkio,memory:/docker/a:b\n0::/\n");
