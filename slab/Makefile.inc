@@ -6,6 +6,7 @@ slab_libslab_a_SOURCES = \
 	slab/check.c \
 	slab/class.c slab/class.h \
 	slab/compact.c slab/compact.h \
+	slab/crew.c slab/crew.h \
 	slab/entry.c slab/entry.h \
 	slab/evict.c slab/evict.h \
 	slab/expire.c slab/expire.h \

@@ -167,6 +167,20 @@ reserve_prefault(struct reserve *r, size_t used, size_t ahead)
 	}
 }
 
+void
+reserve_prefault_shared(struct reserve *r, size_t end)
+{
+	size_t from;
+
+	while ((from = load_relaxed(&r->touched)) < end && reserve_grow(r, end)) {
+		const size_t to = round_huge(from + 1) < end ? round_huge(from + 1) : end;
+
+		if (__atomic_compare_exchange_n(
+			&r->touched, &from, to, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
+			reserve_touch(r, from, to - from);
+	}
+}
+
 /* If a prefault runs meanwhile, either may decide about these bytes. */
 void
 reserve_defer(struct reserve *r, size_t used, size_t ahead)

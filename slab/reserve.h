@@ -39,6 +39,9 @@ bool reserve_grow(struct reserve *r, size_t bytes);
  * One thread at a time. */
 void reserve_prefault(struct reserve *r, size_t used, size_t ahead);
 
+/* Prefaults up to the offset END. Threads that call it at once take different huge pages. */
+void reserve_prefault_shared(struct reserve *r, size_t end);
+
 /* Whether less than half of AHEAD bytes behind the first USED ones are prefaulted. */
 bool reserve_lags(const struct reserve *r, size_t used, size_t ahead);
 

@@ -4,8 +4,8 @@
  * hold in the next process as well. store_save writes what else is needed beside it: FILE.meta
  * holds the classes with the ends of their queues, and each page with a checksum of its bytes. The
  * next store on the same file loads both. It believes nothing before all checksums agree. Then it
- * follows the queues, enters each item into a new index, and frees all chunks that it did not
- * reach. It removes FILE.meta first, so that a process that ends without saving leaves nothing that
+ * enters each queued item into a new index, and frees all other chunks (relink.c). A crew does both.
+ * It removes FILE.meta first, so that a process that ends without saving leaves nothing that
  * looks sound.
  */
 #include <errno.h>
@@ -59,11 +59,6 @@ struct meta_head {
 	uint64_t wall; /* the wall clock when it was saved, in seconds */
 	uint64_t seqno, flush_seqno, item_size_max;
 	uint64_t sum; /* of this head with SUM 0, and of all that follows */
-};
-
-struct meta_class {
-	uint32_t chunk_size, pages;
-	struct queue small, main;
 };
 
 struct meta_page {
@@ -234,13 +229,6 @@ ext_bits_in_use(const struct store *st)
 		bits |= queue_ext_bits(st, &st->classes[id].small) |
 		    queue_ext_bits(st, &st->classes[id].main);
 	return bits;
-}
-
-/* In the file, each slot has one set of classes. */
-static uint32_t
-saved_id(const struct store *st, const struct slab_class *c)
-{
-	return c->slot * st->nclasses + c->number;
 }
 
 /* The first subclass of the class ID of the file. */
@@ -479,9 +467,30 @@ meta_check(const struct store *st, struct meta *m)
 	return NULL;
 }
 
-static const char *
-pages_check(struct store *st, const struct meta *m)
+struct sums {
+	const struct store *store;
+	const struct meta_page *pages;
+	bool differ; /* atomic */
+};
+
+static void
+page_check(void *context, size_t page, unsigned member)
 {
+	struct sums *s = context;
+	const struct meta_page *p = &s->pages[page];
+	const size_t bytes = (size_t)p->carved * saved_class(s->store, p->slab_class)->chunk_size;
+
+	(void)member;
+	if (p->slab_class != 0 && !load_relaxed(&s->differ) &&
+	    page_sum(s->store, (uint32_t)page, bytes) != p->sum)
+		store_relaxed(&s->differ, true);
+}
+
+static const char *
+pages_check(struct store *st, struct crew *crew, const struct meta *m)
+{
+	struct sums sums = {st, m->pages, false};
+
 	if (!reserve_grow(&st->arena, ((size_t)m->head->pages << st->page_shift) + READ_MARGIN))
 		return "the memory file cannot be mapped";
 	if (!quota_load(st, section_find(st, SECTION_POOLS), m->head->classes / st->nclasses))
@@ -492,12 +501,9 @@ pages_check(struct store *st, const struct meta *m)
 		if (p->slab_class > m->head->classes ||
 		    (p->slab_class != 0 && p->carved > saved_class(st, p->slab_class)->per_page))
 			return "the .meta file is corrupt";
-		if (p->slab_class != 0 &&
-		    page_sum(st, page,
-			(size_t)p->carved * saved_class(st, p->slab_class)->chunk_size) != p->sum)
-			return "the memory file is corrupt or was modified after it was saved";
 	}
-	return NULL;
+	crew_run(crew, m->head->pages, page_check, &sums);
+	return sums.differ ? "the memory file is corrupt or was modified after it was saved" : NULL;
 }
 
 /* Makes a new page of C one whose first CARVED chunks are in use. */
@@ -515,7 +521,7 @@ page_fill(struct store *st, struct slab_class *c, uint32_t page, uint32_t carved
 		class_room_remove(st, c, page);
 }
 
-/* Gives the pages to their classes, with all chunks in use. free_unreached frees those that hold no
+/* Gives the pages to their classes, with all chunks in use. relink_items frees those that hold no
  * item. */
 static void
 pages_load(struct store *st, const struct meta *m)
@@ -561,23 +567,11 @@ classes_items(const struct meta_class *classes, uint32_t count)
 
 /* All checksums agree by now. So if this fails, a fault of ours was saved with a sound checksum. */
 static bool
-items_load(struct store *st, const struct meta *m)
+items_load(struct store *st, struct crew *crew, const struct meta *m)
 {
-	size_t chunks = (size_t)st->pages_made * st->classes[1].per_page;
-	uint64_t *reached = calloc(chunks / 64 + 1, sizeof(*reached));
-	bool sound = reached != NULL;
-
 	store_expect(st, classes_items(m->classes, m->head->classes));
-	for (uint32_t id = 1; sound && id <= m->head->classes; id++) {
-		struct slab_class *c = saved_class(st, id);
-
-		sound = queue_load(st, c, reached, false, &m->classes[id - 1].small) &&
-		    queue_load(st, c, reached, true, &m->classes[id - 1].main);
-	}
-	if (sound)
-		free_unreached(st, reached);
-	free(reached);
-	return sound;
+	return relink_items(
+	    st, crew, m->classes, m->head->classes, section_find(st, SECTION_SUBCLASSES));
 }
 
 static void
@@ -614,6 +608,7 @@ restart_load(struct store *st, bool *broken)
 	struct meta m = {0};
 	const char *error = meta_read(st, &m);
 	const bool has_meta = error == NULL;
+	struct crew *crew = has_meta ? crew_new(st) : NULL;
 
 	*broken = false;
 	if (error == NULL)
@@ -621,17 +616,18 @@ restart_load(struct store *st, bool *broken)
 	if (error == NULL)
 		error = sections_load(st, &m);
 	if (error == NULL)
-		error = pages_check(st, &m);
+		error = pages_check(st, crew, &m);
 	if (error == NULL) {
 		clock_load(st, m.head, st->options.wall);
 		pages_load(st, &m);
 		if (section_find(st, SECTION_EXPIRING).len > 0)
 			due_note_all(st);
 		*broken = !dictionaries_load(st, section_find(st, SECTION_DICTIONARIES)) ||
-		    !items_load(st, &m);
+		    !items_load(st, crew, &m);
 		if (*broken)
 			error = "the memory file failed its consistency check";
 	}
+	crew_free(&crew);
 	/* A node of a cluster has lost the items only if no replica refills it. */
 	if (error != NULL && !st->memory_is_new && !st->options.has_sections)
 		losses_add(LOSS_MEMORY_FILE, has_meta ? meta_items(&m) : LOSS_UNKNOWN);

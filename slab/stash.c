@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "slab/crew.h"
 #include "slab/ghost.h"
 #include "slab/split.h"
 #include "slab/subclass.h"
@@ -69,7 +70,7 @@ is_being_emptied(const struct store *st, const struct slab_class *c)
 }
 
 /* Free chunks must be counted exactly while a page leaves C, while its pool refuses writes, and
- * during a load that exceeds the limit. */
+ * during a load that exceeds the limit. A crew empties its stashes before it makes room. */
 static uint32_t
 size_for(const struct store *st, const struct slab_class *c) REQUIRES(c->lock)
 {
@@ -79,8 +80,8 @@ size_for(const struct store *st, const struct slab_class *c) REQUIRES(c->lock)
 	if (size < STASH_MOST && !class_is_full(st, c))
 		size =
 		    MAX(size, MIN(used / st->stash_unit_roomy, c->per_page / st->options.threads));
-	if (size < STASH_LEAST || load_relaxed(&c->pool->full_at) != 0 || st->overdraft.is_open ||
-	    is_being_emptied(st, c))
+	if (size < STASH_LEAST || load_relaxed(&c->pool->full_at) != 0 ||
+	    (st->overdraft.is_open && !crew_is_sharing()) || is_being_emptied(st, c))
 		return 0;
 	return size < STASH_MOST ? (uint32_t)size : STASH_MOST;
 }

@@ -161,7 +161,7 @@ struct stray_walk {
 struct overdraft {
 	bool is_open, has_failed;
 	uint32_t time;            /* up to which the clock may be moved */
-	uint64_t nodes;           /* that trees have taken since they were last compacted */
+	uint64_t nodes;           /* atomic: that trees have taken since they were last compacted */
 	uint32_t page_takes;      /* the store's, after the last compact_all */
 	uint32_t exhausted_slots; /* a bit for each slot that got no room at that time */
 };

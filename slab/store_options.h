@@ -44,9 +44,10 @@ struct store_options {
 	unsigned item_overhead;
 	unsigned index_power; /* the index starts with room for about 2^index_power items; 0 = 16 */
 	unsigned threads;     /* threads that will call, to choose the number of stripes; 0 = 4 */
-	unsigned subclasses;  /* of a large size class; 0 = by threads and memory_limit */
-	unsigned split_pages; /* a size class splits at so many pages; 0 = by memory_limit */
-	unsigned chunk_min;   /* bytes; the smallest chunk, header included; 0 = 48 */
+	unsigned load_threads; /* of THREADS, those that load it at startup (crew.h); 0 = 1 */
+	unsigned subclasses;   /* of a large size class; 0 = by threads and memory_limit */
+	unsigned split_pages;  /* a size class splits at so many pages; 0 = by memory_limit */
+	unsigned chunk_min;    /* bytes; the smallest chunk, header included; 0 = 48 */
 	/* chunk size of a class over that of the one before; 0 = the built-in sizes */
 	double growth_factor;
 	enum store_eviction eviction;

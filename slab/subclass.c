@@ -3,6 +3,7 @@
 
 #include <sys/param.h>
 
+#include "slab/crew.h"
 #include "slab/stash.h"
 
 #define MEMORY_LEAST ((size_t)64 << 20) /* a smaller store does not split */
@@ -81,14 +82,37 @@ has_nearly_all(const struct store *st, uint32_t pages)
 }
 
 /* An item is evicted to free pieces, so the pieces must be in the subclass that queues it. */
+static bool
+may_split(const struct store *st, const struct slab_class *c)
+{
+	return !load_relaxed(&c->first->is_split) && slot_classes(st, c->slot) != st->nclasses &&
+	    c->number != st->piece_class;
+}
+
 void
 subclasses_note_page(const struct store *st, struct slab_class *c)
 {
-	if (load_relaxed(&c->first->is_split) || slot_classes(st, c->slot) == st->nclasses ||
-	    c->number == st->piece_class)
-		return;
-	if (c != c->first || c->npages >= st->options.split_pages || has_nearly_all(st, c->npages))
+	if (may_split(st, c) &&
+	    (c != c->first || c->npages >= st->options.split_pages ||
+		has_nearly_all(st, c->npages)))
 		store_relaxed(&c->first->is_split, true);
+}
+
+void
+subclasses_split_busy(const struct store *st)
+{
+	const uint64_t *sets = thread_counters(st)->sets;
+
+	for (unsigned slot = 0; slot < slots_made(st); slot++) {
+		for (uint32_t n = 1; n <= st->nclasses; n++) {
+			struct slab_class *c = slot_class(st, slot, n);
+
+			if (may_split(st, c) &&
+			    sets[c->id] * st->options.subclasses / c->per_page >=
+				st->options.split_pages)
+				store_relaxed(&c->is_split, true);
+		}
+	}
 }
 
 /* How many subclasses a split class with so many PAGES should use. */
@@ -179,6 +203,23 @@ subclass_to_evict(const struct store *st, struct slab_class *c)
 	return c;
 }
 
+/* The threads of a load do nothing but write, so each keeps to one subclass. That wastes at most a
+ * page of each. */
+static uint32_t
+take_for_load(struct store *st, struct slab_class *first, struct thread_class *mine)
+{
+	const uint32_t pages = subclasses_pages(st, first);
+	const unsigned open =
+	    pages < st->options.split_pages ? st->options.subclasses : wanted_count(st, pages);
+	struct slab_class *c = subclass_at(st, first, thread_number % open);
+
+	if (load_relaxed(&c->roomy) == NONE &&
+	    subclasses_free_chunks(st, first) >= (uint64_t)open * first->per_page)
+		return 0;
+	mine->subclass = (uint16_t)c->id;
+	return stash_refill(st, c, true);
+}
+
 static __attribute__((noinline)) uint32_t
 choose_and_take(struct store *st, struct slab_class *first, struct thread_class *mine)
 {
@@ -186,6 +227,9 @@ choose_and_take(struct store *st, struct slab_class *first, struct thread_class 
 	struct slab_class *c;
 	uint32_t ref;
 
+	if (unlikely(st->overdraft.is_open) && crew_is_sharing() &&
+	    (ref = take_for_load(st, first, mine)) != 0)
+		return ref;
 	for (unsigned n = 0; n < count; n++) {
 		c = subclass_at(st, first, mine->searches++ % count);
 		if (load_relaxed(&c->roomy) == NONE || class_bars_writes(st, c))

@@ -14,6 +14,8 @@
  * rate as the others. So the eviction order holds, even if their sizes differ. They share one clock for
  * their ghosts, and the balancer sees their mean worth.
  *
+ * In a load, each thread keeps to one subclass instead, and so also takes a random sample.
+ *
  * Large values and trees are always queued in a first subclass, and the nodes of trees are allocated there.
  */
 #ifndef SLAB_SUBCLASS_H
@@ -62,6 +64,10 @@ uint64_t subclass_mean_used(const struct store *st, const struct slab_class *c) 
 
 /* C has got a page. Splits its size class if that has become large enough. */
 void subclasses_note_page(const struct store *st, struct slab_class *c);
+
+/* For the threads of a load. Splits the size classes in which the calling thread has written many items,
+ * even if few have stayed, as when structures grow. */
+void subclasses_split_busy(const struct store *st);
 
 /* The subclass that should get the next page of C's size class. */
 struct slab_class *subclass_poorest(const struct store *st, const struct slab_class *c);

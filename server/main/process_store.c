@@ -2,12 +2,14 @@
  * process.h. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/random.h>
 #include <time.h>
 
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/losses.h"
+#include "base/machine.h"
 #include "server/command/delivery.h"
 #include "server/core/container.h"
 #include "server/flash/flash.h"
@@ -16,6 +18,9 @@
 #include "server/membership/membership.h"
 #include "server/pools/pools.h"
 #include "slab/store.h"
+
+/* A smaller store loads within a second or two, and has no memory to spare for more threads. */
+#define PARALLEL_LOAD_LEAST ((size_t)512 << 20)
 
 static uint64_t
 read_clock(void *clock)
@@ -117,6 +122,8 @@ open_store(struct process *p)
 
 	settings_store_options(&p->settings, &options);
 	options.has_sections = p->cluster != NULL;
+	if (options.memory_limit >= PARALLEL_LOAD_LEAST)
+		options.load_threads = MIN(options.threads, machine_cores());
 	options.wall = (uint64_t)time(NULL);
 	p->hash_seed = random_number();
 	peek_region(p);

@@ -4,8 +4,10 @@
 #include "slab/balance/balance.h"
 #include "slab/compact.h"
 #include "slab/compress/policy.h"
+#include "slab/crew.h"
 #include "slab/evict.h"
 #include "slab/expire.h"
+#include "slab/flash/hooks.h"
 #include "slab/move.h"
 #include "slab/quota/slot.h"
 #include "slab/release.h"
@@ -14,6 +16,7 @@
 #define OVERDRAFT_SHARE  16u
 #define SLACK_SHARE      32u /* of the pages are taken between two compactions */
 #define DICTIONARY_SHARE 8u
+#define GROWTH_MOST      3u         /* a record takes about so many times its bytes, at worst */
 #define SLICES_MAX       16u        /* of the compressor, for one allocation */
 #define SINGLE_SECONDS   16u        /* the clock takes the last so many one by one */
 #define STEP             (1u << 20) /* units of work; no request is waiting */
@@ -113,6 +116,23 @@ is_within_overdraft(const struct store *st, uint32_t pages, uint64_t limit, bool
 	return pages < most;
 }
 
+bool
+overdraft_covers(const struct store *st, uint64_t bytes)
+{
+	const uint32_t pages =
+	    (uint32_t)(bytes * GROWTH_MOST >> st->page_shift) + QUOTA_PAGES_LEAST / 2;
+	const uint64_t held = (uint64_t)st->pages_held + pages;
+
+	if (st->overdraft.has_failed || store_compresses(st) || store_has_flash(st) ||
+	    held > st->pages_max)
+		return false;
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		if (!is_within_overdraft(
+			st, st->slots[slot].pages + pages, st->slots[slot].ceiling, false))
+			return false;
+	return is_within_overdraft(st, (uint32_t)held, st->pages_limit - st->pages_charged, false);
+}
+
 /* It visits all items, so it waits until the trees can account for half of the overdraft. */
 static bool
 compact_if_grown(struct store *st, unsigned slot)
@@ -166,6 +186,10 @@ overdraft_make_room(struct store *st, struct slab_class *c)
 	struct overdraft *o = &st->overdraft;
 
 	ASSERT(o->is_open);
+	if (crew_is_sharing()) {
+		crew_exclude();
+		return true; /* the stashes may have had a chunk */
+	}
 	if (o->exhausted_slots >> c->slot & 1)
 		return false;
 	compress_backlog(st);

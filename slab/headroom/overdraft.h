@@ -12,7 +12,7 @@
  * The clock comes last, because a later record may extend the life of an item that is due. If the
  * items exceed even the overdraft, they cannot all have been alive when this record was made.
  *
- * No other thread may use the store from overdraft_begin to overdraft_end. */
+ * From overdraft_begin to overdraft_end, only one thread and its crew (slab/crew.h) use the store. */
 #ifndef SLAB_HEADROOM_OVERDRAFT_H
 #define SLAB_HEADROOM_OVERDRAFT_H
 
@@ -26,6 +26,11 @@ void overdraft_begin(struct store *st);
 
 /* The writes that follow were made no later than TIME. */
 void overdraft_date(struct store *st, uint32_t time);
+
+/* Whether a crew may replay writes of so many BYTES out of order. The overdraft then has ample room
+ * for them, so the order decides no eviction and no move of the clock. Never with compression or
+ * flash, where the order decides which values stay plain or in memory. */
+bool overdraft_covers(const struct store *st, uint64_t bytes);
 
 /* Gives back the pages that it can. A store that stays above its limit behaves as after
  * store_limit_set. */

@@ -175,8 +175,8 @@ spare_provide(struct tree *t, uint32_t nodes)
 
 	if (!may_grow(t, c->slot, (uint64_t)nodes * st->node_size))
 		return STRUCTURE_TOO_LARGE;
-	if (unlikely(st->overdraft.is_open))
-		st->overdraft.nodes += nodes;
+	if (unlikely(st->overdraft.is_open) && nodes > 0)
+		(void)add_relaxed(&st->overdraft.nodes, nodes);
 	while (s->spare_count < nodes &&
 	    (ref = t->is_draft ? chunk_alloc_node(st, c) : chunk_take(st, c)) != 0)
 		spare_push(s, ref, st->node_size);
