@@ -11,6 +11,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/inventory.c server/journal/inventory.h \
 	server/journal/journal.c server/journal/journal.h \
 	server/journal/kept.c server/journal/kept.h \
+	server/journal/lanes.c server/journal/lanes.h \
 	server/journal/large_string.c \
 	server/journal/load.c \
 	server/journal/lookahead.c server/journal/lookahead.h \
@@ -48,5 +49,6 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/timeline/spans.c \
 	server/journal/timeline/timeline.h \
 	server/journal/unfinished.c server/journal/unfinished.h server/journal/unsynced.h \
+	server/journal/window.c server/journal/window.h \
 	server/journal/writer.c
 EXTRA_DIST += server/journal/README.md

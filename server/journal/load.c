@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "server/journal/aside.h"
+#include "server/journal/lanes.h"
 #include "server/journal/prefetch.h"
 #include "server/journal/reader.h"
 #include "server/journal/replay.h"
@@ -105,6 +106,7 @@ refuses_damage(struct load *l, uint32_t number, const char *what)
 static void
 report_damage(struct load *l, uint32_t number, const char *what)
 {
+	lanes_drain(&l->replay);
 	if (l->journal->salvage != NULL) {
 		l->damaged = true;
 		return;
@@ -234,7 +236,7 @@ load_blocks(struct load *l, const struct segment *s)
 	else if (!pass_break(l, s, &offset))
 		return false;
 	while (offset != s->limit && l->error == 0) {
-		if (reader_next(&l->reader, &offset, &block)) {
+		if (lanes_read(&l->replay, &l->reader, &offset, &block)) {
 			load_block(l, s, &block, offset);
 			if (block.flags & LOGFILE_SEALED)
 				return true;
@@ -251,6 +253,7 @@ leave_segment(struct load *l, const struct segment *s)
 	struct journal_disk *disk = l->journal->disk;
 	const int fd = l->reader.fd;
 
+	lanes_drain(&l->replay);
 	if (fd >= 0 && l->error == 0)
 		disk->forget(disk, fd, UINT32_MAX);
 	reader_close(&l->reader);
@@ -301,11 +304,13 @@ load_segments(struct load *l)
 {
 	const struct syncer *all = &l->journal->syncer;
 
-	prefetch_start(&l->prefetch, l->journal);
+	lanes_start(&l->replay);
+	prefetch_start(&l->prefetch, l->journal, l->replay.lanes == NULL);
 	for (size_t i = 0; i < all->count && l->error == 0; i++)
 		if (!all->segments[i].unused)
 			load_segment(l, &all->segments[i], all->segments + all->count);
 	prefetch_stop(&l->prefetch);
+	lanes_stop(&l->replay);
 	replay_end_run(&l->replay);
 	reader_close(&l->ahead.reader);
 	if (marker_is_ahead(l->journal, l->end))

@@ -16,7 +16,7 @@ await_load(struct prefetch *p, uint64_t offset)
 
 	while ((loaded = load_relaxed(&p->loaded)) != UINT64_MAX && loaded + ahead < offset)
 		bell_wait(&p->bell, SECOND_US);
-	if (loaded != p->prefaulted_at) {
+	if (p->prefaults && loaded != p->prefaulted_at) {
 		p->prefaulted_at = loaded;
 		store_prefault(p->journal->store);
 	}
@@ -56,9 +56,9 @@ prefetch_main(void *arg)
 }
 
 void
-prefetch_start(struct prefetch *p, const struct journal *j)
+prefetch_start(struct prefetch *p, const struct journal *j, bool prefaults)
 {
-	*p = (struct prefetch){.journal = j};
+	*p = (struct prefetch){.journal = j, .prefaults = prefaults};
 	p->started = j->exists && j->disk->prefetch != NULL &&
 	    pthread_create(&p->thread, NULL, prefetch_main, p) == 0;
 }

@@ -2,10 +2,10 @@
 #include "server/journal/replay.h"
 
 #include "server/journal/announce.h"
+#include "server/journal/lanes.h"
+#include "slab/crew.h"
 #include "slab/headroom/overdraft.h"
 #include "slab/strings/string_edit.h"
-
-#define BATCH 16u /* records whose keys are fetched together */
 
 /* The store's clock follows the log's, so that expired items make room. It stays CLOCK_LAG seconds
  * behind, because a touch may have waited in the buffer while its item was due. If memory
@@ -25,6 +25,7 @@ replay_init(struct replay *r, struct journal *j, struct lookahead *ahead)
 void
 replay_end_run(struct replay *r)
 {
+	lanes_end_run(r);
 	store_abort(r->store, &r->observed.pending);
 	store_abort(r->store, &r->saved.pending);
 	replay_structure_fini(r);
@@ -53,13 +54,15 @@ replay_postpone(struct replay *r, const struct store_key *key)
 {
 	replay_abandon_tree(r, key);
 	(void)store_delete(r->store, key);
-	key_list_add(&r->drops, slice_of(key->data, key->len));
+	crew_exclude();
+	key_list_add(r->journal->drops, slice_of(key->data, key->len));
 }
 
 /* A value that does not fit still replaces the one before it. */
 void
 replay_drop(struct replay *r, const struct store_key *key)
 {
+	crew_exclude();
 	missing_add_refused(r->journal, key, r->loader.failure);
 	replay_postpone(r, key);
 }
@@ -186,6 +189,8 @@ add_part(struct replay *r, const struct item_record *item, const struct logfile_
 	struct item_record part = *item;
 	enum item_result result;
 
+	if (part.offset == 0 && p == &r->saved)
+		r->string_begun = (uintptr_t)record->key.ptr;
 	if (part.offset == 0 && p == &r->saved && !r->has_gap &&
 	    has_item(r, part.key, part.seqno)) {
 		store_abort(r->store, &p->pending);
@@ -243,8 +248,9 @@ apply(struct replay *r, const struct store_key *key, const struct logfile_record
 	else if (record->kind == LOGFILE_DEFERRED &&
 	    record->value.len >= sizeof(struct logged_edit))
 		edit(r, item);
-	else
-		(void)store_delete(r->store, key);
+	else /* store_delete would take a sequence number, whose line all threads share */
+		(void)store_unlink_older(
+		    r->store, key, STORE_SEQNO_MAX, STORE_EVENT_DELETE, STORE_FROM_DISK);
 }
 
 /* The read-ahead of survivors.h has a limit, and can fail. */
@@ -258,8 +264,9 @@ count_lost_survivor(
 	if (name.len == 0 || record->version > store_flushed_key(r->store, &base) ||
 	    record->seqno <= store_flushed_key(r->store, key))
 		return;
+	crew_exclude();
 	missing_add(&r->journal->missing, key, NULL, MISSING_BASE);
-	key_list_add(&r->drops, record->key);
+	key_list_add(r->journal->drops, record->key);
 }
 
 static bool
@@ -328,40 +335,63 @@ is_withheld(struct replay *r, const struct store_key *key, const struct logfile_
 	return true;
 }
 
-/* A flush mark ends the batch, because an earlier record may move a tree out of its reach. */
-static bool
-replay_batch(struct replay *r, const struct logfile_block *block, struct slice *bytes)
+void
+replay_batch_apply(struct replay *r, struct replay_batch *b, bool is_in_doubt)
 {
-	struct logfile_record records[BATCH];
-	struct store_key keys[BATCH];
-	const struct logfile_record *mark = NULL;
-	unsigned n = 0;
+	if (b->count > 0)
+		store_prepare(r->store, b->keys, b->count);
+	for (unsigned i = 0; i < b->count; i++) {
+		const struct logfile_record *record = &b->records[i];
+		const struct store_key *key = &b->keys[i];
 
-	while (n < BATCH && bytes->len > 0 && mark == NULL) {
-		if (logfile_record_decode(&records[n], bytes) != LOGFILE_OK)
-			return false;
-		keys[n] = (struct store_key){
-		    .data = records[n].key.ptr, .len = (uint16_t)records[n].key.len};
-		if (keys[n].len > 0)
-			n++;
-		else if (records[n].kind == LOGFILE_FLUSH_MARK ||
-		    records[n].kind == LOGFILE_FLUSH_MARK_DROP)
-			mark = &records[n];
-		else if (!apply_keyless(r, block, &records[n]))
-			return false;
-	}
-	if (n > 0)
-		store_prepare(r->store, keys, n);
-	for (unsigned i = 0; i < n; i++) {
-		if (unlikely(r->ahead->at_end) && is_withheld(r, &keys[i], &records[i]))
+		if (unlikely(is_in_doubt) && is_withheld(r, key, record))
 			continue;
-		if (unlikely(r->has_flushed) && records[i].version != 0)
-			count_lost_survivor(r, &keys[i], &records[i]);
-		apply(r, &keys[i], &records[i]);
-		if (unlikely(r->journal->missing.keys != NULL))
-			missing_follow(r->journal, &keys[i], &records[i]);
+		if (unlikely(r->has_flushed) && record->version != 0)
+			count_lost_survivor(r, key, record);
+		apply(likely(r->lanes == NULL) ? r : lanes_choose(r, key->hash), key, record);
+		if (unlikely(r->journal->missing.keys != NULL)) {
+			crew_exclude();
+			missing_follow(r->journal, key, record);
+		}
 	}
-	return mark == NULL || apply_flush_mark(r, block, mark);
+	b->count = 0;
+}
+
+/* A flush mark ends the batch, because an earlier record may move a tree out of its reach. */
+bool
+replay_batch_add(struct replay *r, struct replay_batch *b, const struct logfile_block *block,
+    struct slice *bytes)
+{
+	struct logfile_record *record = &b->records[b->count];
+
+	ASSERT(b->count < REPLAY_BATCH);
+	if (logfile_record_decode(record, bytes) != LOGFILE_OK)
+		return false;
+	if (likely(record->key.len > 0)) {
+		b->keys[b->count++] =
+		    (struct store_key){.data = record->key.ptr, .len = (uint16_t)record->key.len};
+		return true;
+	}
+	if (record->kind != LOGFILE_FLUSH_MARK && record->kind != LOGFILE_FLUSH_MARK_DROP)
+		return apply_keyless(r, block, record);
+	replay_batch_apply(r, b, r->ahead->at_end);
+	return apply_flush_mark(r, block, record);
+}
+
+static bool
+replay_records(struct replay *r, const struct logfile_block *block)
+{
+	struct slice bytes = block->payload;
+	struct replay_batch batch;
+
+	batch.count = 0;
+	while (bytes.len > 0) {
+		if (!replay_batch_add(r, &batch, block, &bytes))
+			return false;
+		if (batch.count == REPLAY_BATCH || bytes.len == 0)
+			replay_batch_apply(r, &batch, r->ahead->at_end);
+	}
+	return true;
 }
 
 /* If the disk stalls, a touch waits longer than CLOCK_LAG. So with --durable, a block's time counts
@@ -379,6 +409,7 @@ follow_clock(struct replay *r, uint32_t block_time, size_t bytes)
 		r->bytes_since = 0;
 	}
 	if (time > r->now + CLOCK_LAG) {
+		lanes_drain(r);
 		r->now = time - CLOCK_LAG;
 		store_clock_set(r->store, r->now);
 	}
@@ -396,12 +427,27 @@ apply_head(struct replay *r, const struct logfile_block *block)
 		store_flush_seqno(r->store, all.seqno, STORE_FROM_DISK);
 }
 
-bool
-replay_block(struct replay *r, const struct logfile_block *block)
+static bool
+has_many_marks(const struct replay *r)
 {
-	const uint32_t time = journal_store_time(r->journal, block->time);
-	struct slice bytes = block->payload;
+	return store_flush_stats(r->store).marks > 2 * STORE_FLUSH_MARKS_MAX;
+}
 
+/* Whether BLOCK needs nothing but the replay of all its records. */
+static bool
+is_uneventful(const struct replay *r, const struct logfile_block *block)
+{
+	return r->is_ancient == (block->time <= r->journal->zero) && !r->ahead->at_end &&
+	    block->flushed == store_flushed(r->store) && r->survivors.postponed == NULL &&
+	    !has_many_marks(r);
+}
+
+static bool
+replay_serially(struct replay *r, const struct logfile_block *block, uint32_t time)
+{
+	bool is_sound;
+
+	lanes_drain(r);
 	r->is_ancient = block->time <= r->journal->zero;
 	overdraft_date(r->store, time);
 	/* The node has joined another cluster; see journal_forget_flushes. */
@@ -409,12 +455,24 @@ replay_block(struct replay *r, const struct logfile_block *block)
 		(void)store_forget_flushes(r->store);
 	if (block->flushed > store_flushed(r->store))
 		apply_head(r, block);
-	if (store_flush_stats(r->store).marks > 2 * STORE_FLUSH_MARKS_MAX)
+	if (has_many_marks(r))
 		store_sweep_all(r->store);
-	while (bytes.len > 0)
-		if (!replay_batch(r, block, &bytes))
-			return false;
-	survivors_release(&r->survivors, r->store, block->position);
+	is_sound = replay_records(r, block);
+	lanes_forget_abandoned(r);
+	if (is_sound)
+		survivors_release(&r->survivors, r->store, block->position);
+	return is_sound;
+}
+
+bool
+replay_block(struct replay *r, const struct logfile_block *block)
+{
+	const uint32_t time = journal_store_time(r->journal, block->time);
+
+	if (r->lanes != NULL && is_uneventful(r, block) && lanes_defer(r, block))
+		overdraft_date(r->store, time);
+	else if (!replay_serially(r, block, time))
+		return false;
 	follow_clock(r, time, block->payload.len);
 	return true;
 }

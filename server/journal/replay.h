@@ -1,5 +1,5 @@
-/* server/journal/replay.h: applies the blocks of a log to a store that no other thread uses. The last
- * record of a key wins. */
+/* server/journal/replay.h: applies the blocks of a log to a store that only the load uses. The last
+ * record of a key wins. lanes.h divides the work among threads. */
 #ifndef SERVER_JOURNAL_REPLAY_H
 #define SERVER_JOURNAL_REPLAY_H
 
@@ -22,6 +22,7 @@ struct replay {
 	struct store *store;
 	struct item_loader loader;
 	struct lookahead *ahead;
+	struct lanes *lanes; /* NULL in a serial load, and in a lane */
 	uint32_t now;
 	uint32_t next_time; /* see follow_clock */
 	bool is_ancient;    /* the present block is older than the beginning of the store's clock */
@@ -35,6 +36,9 @@ struct replay {
 
 	/* An observer's parts can lie between the saver's. */
 	struct item_parts observed, saved;
+
+	/* The addresses of the last records that began SAVED and DRAFT; see lanes_forget_abandoned. */
+	uintptr_t string_begun, tree_begun;
 
 	struct joined edits;
 	struct buffer tail;
@@ -90,6 +94,23 @@ void replay_end_run(struct replay *r);
 /* False if a record is malformed; the block is then applied in part. */
 bool replay_block(struct replay *r, const struct logfile_block *block);
 
+#define REPLAY_BATCH 32u
+
+/* Records whose keys are fetched together. */
+struct replay_batch {
+	unsigned count;
+	struct logfile_record records[REPLAY_BATCH];
+	struct store_key keys[REPLAY_BATCH];
+};
+
+/* Takes a record off *BYTES, which are in BLOCK, and adds it to B if it has a key. Otherwise the record
+ * takes effect at once. A note needs no BLOCK. False if the record is malformed. */
+bool replay_batch_add(struct replay *r, struct replay_batch *b, const struct logfile_block *block,
+    struct slice *bytes);
+
+/* With IS_IN_DOUBT, it leaves out the records that lookahead_withholds. */
+void replay_batch_apply(struct replay *r, struct replay_batch *b, bool is_in_doubt);
+
 /* Removes all items and the note. */
 void replay_forget(struct replay *r);
 
@@ -113,6 +134,9 @@ void replay_structure(
 
 /* Gives up the tree in slices, if it has KEY. */
 void replay_abandon_tree(struct replay *r, const struct store_key *key);
+
+/* The same for any key. */
+void replay_end_draft(struct replay *r);
 
 void replay_structure_fini(struct replay *r);
 

@@ -4,6 +4,8 @@
  * that arrives in slices is a draft until its last entry, so no key ever has a part of one. */
 #include "server/journal/replay.h"
 
+#include "slab/crew.h"
+
 /* RECORD, whose whole value is BYTES. Only a record that begins an item has the tail of its key. */
 static ALWAYS_INLINE struct item_record
 item_of(const struct replay *r, const struct store_key *key, const struct logfile_record *record,
@@ -60,8 +62,8 @@ look_up(struct replay *r, const struct store_key *key)
 
 /* ---------------------------------------------------------------- trees in slices */
 
-static void
-end_draft(struct replay *r)
+void
+replay_end_draft(struct replay *r)
 {
 	structure_draft_free(&r->draft);
 	buffer_fini(&r->slice.bytes);
@@ -79,7 +81,7 @@ void
 replay_abandon_tree(struct replay *r, const struct store_key *key)
 {
 	if (is_copying(r, key))
-		end_draft(r);
+		replay_end_draft(r);
 }
 
 /* A tree that earlier records have built needs no second copy. Two copies might not fit. */
@@ -87,12 +89,13 @@ static void
 begin_slice(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
 	if (record->flags == 0) {
-		end_draft(r);
+		replay_end_draft(r);
 		r->is_copying = look_up(r, key) != record->seqno;
 	} else if (r->is_amid_slice || !item_draft_is(r->draft, record->key, record->seqno) ||
 	    r->draft->count != record->flags) {
-		end_draft(r);
+		replay_end_draft(r);
 	}
+	r->tree_begun = (uintptr_t)record->key.ptr;
 	r->latest = replay_item_of(r, key, record);
 	r->is_amid_slice = r->is_copying;
 }
@@ -120,13 +123,14 @@ end_slice(struct replay *r, const struct store_key *key, const struct logfile_re
 	if (!is_complete)
 		return !structure_has_failed(r->draft);
 	is_stored = item_draft_store(&r->loader, r->draft, &r->latest) == ITEM_STORED;
-	end_draft(r);
+	replay_end_draft(r);
 	return is_stored;
 }
 
 static void
 drop_draft(struct replay *r, const struct store_key *key, uint64_t bytes)
 {
+	crew_exclude();
 	r->journal->missing.needs.bytes += bytes;
 	replay_drop(r, key);
 }
@@ -147,7 +151,7 @@ edit_draft(struct replay *r, const struct item_record *edits)
 {
 	ASSERT(r->is_amid_slice || r->draft != NULL);
 	if (edits->base != r->latest.seqno) {
-		end_draft(r);
+		replay_end_draft(r);
 		return;
 	}
 	r->latest = *edits;
@@ -231,7 +235,7 @@ replay_structure(struct replay *r, const struct store_key *key, const struct log
 void
 replay_structure_fini(struct replay *r)
 {
-	end_draft(r);
+	replay_end_draft(r);
 	buffer_fini(&r->edits.bytes);
 	buffer_fini(&r->tail);
 }

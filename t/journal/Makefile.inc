@@ -13,8 +13,8 @@ CRITERION_UNIT += \
 	t/journal/test_load \
 	t/journal/test_mixture \
 	t/journal/test_retain
-UNIT += t/journal/test_buffer t/journal/test_threads
-THREAD_TESTS += t/journal/test_buffer t/journal/test_threads
+UNIT += t/journal/test_buffer t/journal/test_parallel t/journal/test_threads
+THREAD_TESTS += t/journal/test_buffer t/journal/test_parallel t/journal/test_threads
 
 JOURNAL_RIG = t/journal/rig.c t/journal/rig.h t/journal/sim_disk.c t/journal/sim_disk.h
 t_journal_test_aside_LDFLAGS = $(WRAP_ALLOCATORS) -Wl,--wrap=fstatvfs,--wrap=linkat
@@ -28,6 +28,9 @@ t_journal_test_faults_SOURCES = t/journal/test_faults.c t/journal/cases.h $(JOUR
 t_journal_test_full_SOURCES = t/journal/test_full.c $(JOURNAL_RIG)
 t_journal_test_groups_SOURCES = t/journal/test_groups.c $(JOURNAL_RIG)
 t_journal_test_groups_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_append
+t_journal_test_parallel_SOURCES = t/journal/test_parallel.c $(JOURNAL_RIG)
+t_journal_test_parallel_LDADD = $(LIBS_JOURNAL)
+t_journal_test_parallel_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=lanes_defer,--wrap=crew_exclude
 t_journal_test_large_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_position
 t_journal_test_journal_SOURCES = t/journal/test_journal.c t/journal/cases.h $(JOURNAL_RIG)
 t_journal_test_large_SOURCES = t/journal/test_large.c $(JOURNAL_RIG)
