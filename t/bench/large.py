@@ -36,6 +36,12 @@ class Large(unittest.TestCase):
             self.assertAlmostEqual(trial["bytes"] / 1e9 / size, 1, delta=0.15)
             self.assertEqual(list(trial["events"]), JOURNAL + CLUSTER)
 
+    def test_starts_compare_two_builds(self):
+        done = large("--sizes", "0.002", "--parts", "starts", "--loads", "file,lists", "--before", BUILD, "--rounds", "1", *self.places)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("| file, 0.00 GB in 20,800 items", done.stdout)
+        self.assertIn("| lists, ", done.stdout)
+
     def test_a_loss_fails_the_run(self):
         done = large("--sizes", "0.002", "--parts", "journal", "--more=--pool=default,journal=no", *self.places)
         self.assertEqual(done.returncode, 1)
