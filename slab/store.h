@@ -759,10 +759,6 @@ struct store_scan {
  * the last step. Of the store, the visitor may call store_view_seqno and store_view_pin only. */
 bool store_scan(struct store *st, struct store_scan *scan, store_visitor *visit, void *context);
 
-/* Visits COUNT steps, from that of FROM on. Threads can share a scan in this way, in any order. */
-void store_scan_range(
-    struct store *st, struct store_scan from, uint32_t count, store_visitor *visit, void *context);
-
 /* The STEPS that a scan would have if it began now. */
 uint32_t store_scan_steps(const struct store *st);
 

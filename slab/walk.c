@@ -8,6 +8,7 @@
 #include "slab/presence.h"
 #include "slab/queue.h"
 #include "slab/read.h"
+#include "slab/scan_range.h"
 
 #define WALK_BUCKETS 16 /* buckets visited in one call */
 #define STEP_BUCKETS 32 /* a valid scan visits less than twice as many in one step */

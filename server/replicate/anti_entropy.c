@@ -364,17 +364,18 @@ begin_pass(struct anti_entropy *ae, const struct digest_set *parts)
 }
 
 /* The initiator may have waited for long, and has not looked at any item yet. So its round begins
- * only now, and also serves the requests and the topologies of the meantime. */
+ * only now, and also serves the requests and the topologies of the meantime. That is not so if the
+ * peer has left, or still wants keys that a replaced round has listed under an earlier topology. */
 static void
 begin_digests(struct anti_entropy *ae)
 {
-	if (ae->round.initiator) {
+	if (ae->round.initiator && ae->session->node != NODE_NONE &&
+	    ae->stream.sent == ae->queue.head) {
 		const struct lacks_round before = ae->round;
 
 		lacks_round_begin(ae->session, &ae->round);
 		if (!before.background)
 			lacks_round_end(ae->session, &before);
-		digest_init(&ae->mine, ae->mine.seed);
 		ae->repeat = false;
 	}
 	begin_pass(ae, NULL);

@@ -20,6 +20,7 @@
 #include "server/replicate/mark.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/assert.h"
 #include "base/atomics.h"
@@ -32,6 +33,9 @@
 
 #define SLICE_US       300u
 #define SLICE_STALE_US 1000u /* as long as items may be stale */
+
+/* A change takes several times as long as a visit, so spans are shorter than those of rounds. */
+#define MARK_STEPS 8u
 
 enum mark { MARK_PRIMARY, MARK_COPY, MARK_REMOVE, MARK_ANY };
 
@@ -159,7 +163,8 @@ mark_span(struct marking *m, struct span span)
 	do {
 		m->is_full = false;
 		m->len = 0;
-		span_visit(m->worker, span, true, find_changes, m);
+		span_visit(m->worker, span,
+		    &(struct span_ops){.visit = find_changes, .needs_points = true}, m);
 		for (const char *from = m->keys; from < m->keys + m->len;) {
 			uint32_t point;
 			const struct slice name =
@@ -190,12 +195,13 @@ all_workers_have_placement(const struct replicate_worker *w)
 /* Whether the walk is under way, and W may work on it. One for an earlier placement is begun anew by
  * mark_slice. */
 static bool
-is_current(const struct replicate_worker *w, const struct mark_walk *walk)
+is_current(const struct replicate_worker *w, struct mark_walk *walk)
 {
-	if (!walk->runs)
-		return false;
-	return walk->discard != 0 ||
-	    (walk->epoch >= w->placement.own_since && all_workers_have_placement(w));
+	if (!walk->runs || walk->discard != 0)
+		return walk->runs;
+	if (walk->agreed != w->placement.epoch && all_workers_have_placement(w))
+		walk->agreed = w->placement.epoch;
+	return walk->epoch >= w->placement.own_since && walk->agreed == w->placement.epoch;
 }
 
 /* Takes the place of any other walk. Spans of that one still count in BUSY. */
@@ -209,7 +215,7 @@ mark_begin(struct replicate_worker *w, uint64_t discard)
 	walk->epoch = w->placement.epoch;
 	walk->discard = discard;
 	walk->ranges = discard != 0 ? load_acquire(&r->discarded) : NULL;
-	walk->at = (struct store_scan){.steps = store_scan_steps(r->store)};
+	walk->at = span_origin(r->store);
 	store_relaxed(&walk->runs, true);
 }
 
@@ -243,13 +249,14 @@ mark_go_on(struct replicate_worker *w, uint64_t until)
 	bool has_time = true;
 
 	ASSERT(replicate_worker_is_own(w));
-	if (!mark_runs(r) || load_acquire(&r->suspended))
+	if (!mark_runs(r))
 		return false;
 	m.worker = w;
 	lock_take(&r->lock);
 	while (has_time && is_current(w, walk) && walk->at.next < walk->at.steps) {
-		const struct span span = span_at(r->store, walk->at);
+		struct span span = span_at(r->store, walk->at);
 
+		span.count = MIN(span.count, MARK_STEPS);
 		m.walk = *walk;
 		walk->at.next += span.count;
 		walk->busy++;
@@ -269,7 +276,7 @@ mark_go_on(struct replicate_worker *w, uint64_t until)
 bool
 mark_runs(const struct replicate *r)
 {
-	return load_relaxed(&r->mark_walk.runs);
+	return load_relaxed(&r->mark_walk.runs) && !load_acquire(&r->suspended);
 }
 
 void
@@ -316,7 +323,7 @@ static void
 begin_if_due(struct replicate_worker *w)
 {
 	struct replicate *r = w->replicate;
-	const struct mark_walk *walk = &r->mark_walk;
+	struct mark_walk *walk = &r->mark_walk;
 	const uint64_t discard = load_acquire(&r->discards);
 
 	if (discard != r->discards_done) {

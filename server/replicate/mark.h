@@ -16,6 +16,7 @@ struct replicate_worker;
 struct mark_walk {
 	bool runs;        /* atomic too */
 	uint64_t epoch;   /* of the placement that it is for */
+	uint64_t agreed;  /* the last epoch that all workers were seen to have */
 	uint64_t discard; /* the number of the replicate_discard that it carries out; 0 = none */
 	const struct replicate_ranges *ranges; /* that it discards; NULL = all */
 	struct store_scan at;                  /* the first step that no worker has taken */
@@ -30,7 +31,7 @@ bool mark_slice(struct replicate_worker *w);
  * if it has stopped only because of that time. The thread of W, which may be any worker. */
 bool mark_go_on(struct replicate_worker *w, uint64_t until);
 
-/* Whether a walk is under way; and how far it has come, added to P. Any thread. */
+/* Whether a walk is under way and not suspended; and how far it has come, added to P. Any thread. */
 bool mark_runs(const struct replicate *r);
 void mark_progress(struct replicate *r, struct replicate_progress *p);
 

@@ -68,6 +68,21 @@ digest_item(struct visit *v, struct round_pass *pass, const struct digest_item *
 		add_terms(v);
 }
 
+static bool
+is_listed(const struct round_pass *pass, struct slice key)
+{
+	return digest_set_has(&pass->parts, digest_part(pass->seed, key));
+}
+
+/* If the only pass lists few partitions, this saves the points of most items. */
+static bool
+is_listed_by_first(void *context, struct slice key)
+{
+	const struct visit *v = context;
+
+	return is_listed(pass_of(&v->claim->shares[0]), key);
+}
+
 static void
 list_item(struct visit *v, struct walk_share *share, uint32_t point, struct digest_item *item)
 {
@@ -75,7 +90,7 @@ list_item(struct visit *v, struct walk_share *share, uint32_t point, struct dige
 	const size_t head = share->out.len == 0 ? sizeof(struct walk_block) : 0;
 	char *to;
 
-	if (!digest_set_has(&pass->parts, digest_part(pass->seed, item->key)))
+	if (!is_listed(pass, item->key))
 		return;
 	compare_add_trust(v->worker, pass->peer, share->node, point, item);
 	to = buffer_extend(&share->out, head + LISTED_HEAD + item->key.len);
@@ -150,6 +165,7 @@ static void
 visit_claim(struct replicate_worker *w, struct walk_claim *claim)
 {
 	struct visit v; /* an initializer would clear FIRST for the largest cluster */
+	struct span_ops ops = {.visit = visit_items};
 	bool lists = false;
 
 	v.worker = w;
@@ -159,7 +175,10 @@ visit_claim(struct replicate_worker *w, struct walk_claim *claim)
 	link_shares(&v);
 	for (unsigned k = 0; k < claim->count; k++)
 		lists |= pass_of(&claim->shares[k])->lists;
-	span_visit(w, claim->span, lists || !v.all_hold, visit_items, &v);
+	ops.needs_points = lists || !v.all_hold;
+	if (lists && claim->count == 1)
+		ops.wants = is_listed_by_first;
+	span_visit(w, claim->span, &ops, &v);
 	add_terms(&v);
 	for (struct walk_share *s = claim->shares; s < claim->shares + claim->count; s++) {
 		if (s->out.failed) {

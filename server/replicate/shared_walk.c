@@ -13,11 +13,13 @@
 /* A queue with so many bytes is full. Each worker may still add the keys of one span. */
 #define QUEUE_FULL ((size_t)64 << 10)
 
-/* Microseconds for which a pass may hold up the others: at first, with each span, and at most. A
- * peer that compares a few hundred thousand keys a second keeps its credit. */
-#define CREDIT_FIRST_US 50000u
-#define CREDIT_SPAN_US  1000u
-#define CREDIT_MAX_US   250000u
+/* Microseconds for which a pass may hold up the others: at first, and at most. It earns more with the
+ * keys that it lists, so a peer keeps its place if it takes 2 MB of keys a second, and those of a
+ * span within CREDIT_SPAN_US. */
+#define CREDIT_FIRST_US   50000u
+#define CREDIT_MAX_US     250000u
+#define CREDIT_SPAN_US    1000u
+#define CREDIT_BYTES_A_US 2u
 
 /* Workers look at least once a tick. A longer wait was this node's own pause. */
 #define CHARGE_MAX_US 25000u
@@ -130,10 +132,10 @@ shared_walk_join(const struct replica_session *session, struct walk_pass *pass, 
 {
 	struct replicate *r = session->worker->replicate;
 	struct shared_walk *walk = &r->walk;
-	const uint32_t steps = store_scan_steps(r->store);
+	const struct store_scan origin = span_origin(r->store);
 	struct walk_slot joining = {.pass = pass,
-	    .at.steps = steps,
-	    .left = steps,
+	    .at = origin,
+	    .left = origin.steps,
 	    .credit = CREDIT_FIRST_US,
 	    .background = background};
 	struct walk_slot *s;
@@ -291,7 +293,6 @@ advance(struct walk_slot *s, uint32_t steps)
 	s->at.next = (s->at.next + steps) % s->at.steps;
 	s->left -= steps;
 	s->claims++;
-	s->credit = MIN(s->credit + CREDIT_SPAN_US, CREDIT_MAX_US);
 	s->held_at = 0;
 }
 
@@ -346,6 +347,8 @@ release_share(struct shared_walk *walk, const struct walk_share *share)
 		*block = (struct walk_block){s->blocks, share->out};
 		s->blocks = block;
 		s->queued += share->out.len;
+		s->credit += (uint32_t)MIN(share->out.len / CREDIT_BYTES_A_US, CREDIT_SPAN_US);
+		s->credit = MIN(s->credit, CREDIT_MAX_US);
 	}
 	free_if_unused(s);
 }

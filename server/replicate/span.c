@@ -8,20 +8,26 @@
 #include "cluster/md5_lanes.h"
 #include "server/replicate/compare.h"
 #include "server/replicate/state.h"
+#include "slab/scan_range.h"
 
 #define SPAN_STEPS 32u /* of 9 to 18 items each */
 
 /* Items that wait for their points. The keys are copies, because their stripes are unlocked. */
 struct batch {
 	struct replicate_worker *worker;
-	bool needs_points;
-	span_visitor *visit;
+	const struct span_ops *ops;
 	void *context;
 	unsigned count;
 	struct span_item items[MD5_LANES];
 	struct slice keys[MD5_LANES];
 	char names[MD5_LANES][STORE_KEY_MAX];
 };
+
+struct store_scan
+span_origin(const struct store *st)
+{
+	return (struct store_scan){.steps = store_scan_steps(st)};
+}
 
 /* A step has more items if the index has grown since the scan began. */
 struct span
@@ -40,11 +46,11 @@ batch_flush(struct batch *b)
 
 	if (b->count == 0)
 		return;
-	if (b->needs_points)
+	if (b->ops->needs_points)
 		topology_points(b->worker->placement.topology, b->keys, b->count, points);
 	for (unsigned i = 0; i < b->count; i++)
 		b->items[i].point = points[i];
-	b->visit(b->context, b->items, b->count);
+	b->ops->visit(b->context, b->items, b->count);
 	b->count = 0;
 }
 
@@ -54,6 +60,8 @@ collect(void *context, const struct store_key *key, const struct store_view *vie
 	struct batch *b = context;
 	struct span_item *to = &b->items[b->count];
 
+	if (b->ops->wants != NULL && !b->ops->wants(b->context, slice_of(key->data, key->len)))
+		return;
 	compare_describe(b->worker->replicate, key, view, &to->item);
 	to->item.key = slice_of(memcpy(b->names[b->count], key->data, key->len), key->len);
 	to->is_copy = view->marks & STORE_COPY;
@@ -63,15 +71,13 @@ collect(void *context, const struct store_key *key, const struct store_view *vie
 }
 
 void
-span_visit(struct replicate_worker *w, struct span span, bool needs_points, span_visitor *visit,
-    void *context)
+span_visit(struct replicate_worker *w, struct span span, const struct span_ops *ops, void *context)
 {
 	struct batch b; /* an initializer would clear the names */
 
 	ASSERT(replicate_worker_is_own(w));
 	b.worker = w;
-	b.needs_points = needs_points;
-	b.visit = visit;
+	b.ops = ops;
 	b.context = context;
 	b.count = 0;
 	store_scan_range(w->replicate->store, span.from, span.count, collect, &b);

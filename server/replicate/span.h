@@ -25,15 +25,25 @@ struct span_item {
 	bool is_copy;
 };
 
-/* May run with a stripe locked, so it must not call the store. ITEMS are valid until it returns. */
-typedef void span_visitor(void *context, const struct span_item *items, unsigned count);
+/* Both functions may run with a stripe locked, so they must not call the store. */
+struct span_ops {
+	/* Whether the item of KEY is visited. NULL = all are. */
+	bool (*wants)(void *context, struct slice key);
 
-/* Returns the span at FROM that takes about one slice of a worker (pace.h). It ends with the last
- * step at the latest. */
+	/* ITEMS are valid until it returns. */
+	void (*visit)(void *context, const struct span_item *items, unsigned count);
+
+	bool needs_points; /* otherwise they are 0 */
+};
+
+/* Returns the first step of a walk that begins now. */
+struct store_scan span_origin(const struct store *st);
+
+/* Returns the span at FROM that takes about one slice of a worker (pace.h), unless the index has
+ * grown more than 32 times during the walk. It ends with the last step at the latest. */
 struct span span_at(const struct store *st, struct store_scan from);
 
-/* Visits the items of SPAN. Their points are 0 unless NEEDS_POINTS. */
-void span_visit(struct replicate_worker *w, struct span span, bool needs_points,
-    span_visitor *visit, void *context);
+void span_visit(
+    struct replicate_worker *w, struct span span, const struct span_ops *ops, void *context);
 
 #endif

@@ -254,16 +254,13 @@ continue_walks(struct replicate_worker *w)
 		w->walks = w->id == 0 && mark_runs(r) ? WALKS_SOON : WALKS_NOT;
 }
 
-/* Continues the rounds of W and the walks of the node, unless it rests. */
+/* Gives each round of W a slice, which begins at NOW. */
 static void
-continue_rounds(struct replicate_worker *w)
+slice_rounds(struct replicate_worker *w, uint64_t now)
 {
-	uint64_t now = note_clients(w);
 	struct replica_session *session;
 	size_t bytes = 0;
 
-	if (pace_rest(&w->pace, now) > 0 || refill_rest(w->replicate, now) > 0)
-		return;
 	LIST_FOREACH(session, &w->sessions, entry) {
 		size_t before = unsent_of(session);
 
@@ -273,8 +270,21 @@ continue_rounds(struct replicate_worker *w)
 			anti_entropy_slice(session, now + PACE_SLICE_US);
 		bytes += written_since(session, before);
 	}
-	continue_walks(w);
 	refill_count(w->replicate, bytes, now);
+}
+
+/* Continues the rounds of W and the walks of the node, unless it rests. A walk sends nothing, so
+ * --refill-rate does not limit it. */
+static void
+continue_rounds(struct replicate_worker *w)
+{
+	const uint64_t now = note_clients(w);
+
+	if (pace_rest(&w->pace, now) > 0)
+		return;
+	if (refill_rest(w->replicate, now) == 0)
+		slice_rounds(w, now);
+	continue_walks(w);
 	count_work(w, PACE_COMPARING, now);
 }
 
@@ -382,7 +392,7 @@ replicate_next_turn(struct replicate_worker *w)
 	if (w->is_quiet)
 		return (uint32_t)wait;
 	if (w->walks != WALKS_NOT) {
-		left = pace_rest(&w->pace, now) + refill_rest(w->replicate, now);
+		left = pace_rest(&w->pace, now);
 		wait = MIN(wait, w->walks == WALKS_NOW ? left : MAX(left, WALK_POLL_US));
 	}
 	LIST_FOREACH(session, &w->sessions, entry) {

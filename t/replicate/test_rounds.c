@@ -300,3 +300,21 @@ Test(witness, the_only_data_node_holds_each_key_once)
 	cr_assert_eq(topology_holders(t, 12345, holders, TOPOLOGY_HOLDERS_MAX), 1);
 	topology_free(&t);
 }
+
+/* The link outlasts the topology, and the two nodes compare nothing on it. */
+Test(rounds, one_with_a_removed_peer_clears_no_doubt)
+{
+	struct replicate_placement without;
+
+	begin(3);
+	replicate_doubt(sim.nodes[0].replicate, sim_ids[2], SOURCE_BEHIND);
+	tick_all_workers(0);
+	without = sim.nodes[0].placement;
+	without.count = sim.nodes[0].count = 2;
+	for (unsigned worker = 0; worker < SIM_WORKERS; worker++) {
+		replicate_worker_enter(sim.nodes[0].workers[worker]);
+		replicate_set_placement(sim.nodes[0].workers[worker], &without);
+	}
+	cr_assert(sim_settle(&sim));
+	cr_assert_eq(replicate_trust(sim.nodes[0].replicate, sim_ids[2]), SOURCE_BEHIND);
+}
