@@ -143,7 +143,7 @@ def as_it_comes(helm, chance):
     assert container_of(objects)["readinessProbe"]["exec"]["command"][::2] == ["ringctl", "ready"]
     assert {"name": "RINGCACHED_READINESS", "value": "strict"} in container_of(objects)["env"]
     assert not any(one.startswith("--http") for one in arguments_of(objects))
-    assert container_of(objects)["resources"] == {"requests": {"cpu": "500m", "memory": "1536Mi"}, "limits": {"memory": "2816Mi"}}
+    assert container_of(objects)["resources"] == {"requests": {"cpu": "500m", "memory": "1536Mi"}, "limits": {"memory": "2810Mi"}}
 
 
 def limit_is_the_peak(helm, chance):
@@ -369,7 +369,7 @@ def regions(helm, chance):
             with open(os.path.join(helm.directory, item["path"]), "w", encoding="ascii") as f:
                 f.write(contents[source["secret"]["name"]][item["key"]])
     peak = list(memory_needed(*local_arguments(helm, objects)))[1]
-    assert container_of(objects)["resources"]["limits"]["memory"] == "%dMi" % peak and peak > 2816 + 200, peak
+    assert container_of(objects)["resources"]["limits"]["memory"] == "%dMi" % peak and peak > 2810 + 200, peak
 
     shared = {"pools": {"pages": pages}}
     helm.refuse("region.name", **shared)

@@ -55,7 +55,7 @@ spec:
             requests:
               memory: 128Mi  # --memory-limit, plus 64 for the program and its buffers
             limits:
-              memory: 1428Mi  # the peak that `ringcached --check-config` prints for these args
+              memory: 1412Mi  # the peak that `ringcached --check-config` prints for these args
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
