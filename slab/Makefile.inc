@@ -18,7 +18,7 @@ slab_libslab_a_SOURCES = \
 	slab/item.h \
 	slab/keyspace.h \
 	slab/large.c slab/large.h \
-	slab/presence.c slab/presence.h slab/database_scan.h slab/scan_range.h slab/item_limit.h \
+	slab/presence.c slab/presence.h slab/database_scan.h slab/item_limit.h \
 	slab/look.h \
 	slab/maintenance.c slab/maintenance.h \
 	slab/move.c slab/move.h \

@@ -8,7 +8,6 @@
 #include "slab/presence.h"
 #include "slab/queue.h"
 #include "slab/read.h"
-#include "slab/scan_range.h"
 
 #define WALK_BUCKETS 16 /* buckets visited in one call */
 #define STEP_BUCKETS 32 /* a valid scan visits less than twice as many in one step */
@@ -115,17 +114,6 @@ store_scan_is_valid(const struct store *st, uint32_t steps)
 	    steps > 0 && stripe_of_bucket(st, steps) == stripe_of_bucket(st, 0);
 }
 
-static void
-visit_step(struct store *st, struct store_scan step, store_visitor *visit, void *context)
-{
-	struct stripe *s = stripe_of_bucket(st, step.next);
-
-	stripe_lock(s);
-	for (uint64_t n = step.next; n < load_acquire(&st->nbuckets); n += step.steps)
-		visit_chain(st, (uint32_t)n, visit, context);
-	stripe_unlock(s);
-}
-
 /* STEPS is the largest power of two within the first size of the table. A split moves items between
  * buckets whose numbers are equal modulo STEPS, and such buckets share a stripe. One step visits all
  * of them under that lock, so no item can move from a visited bucket to an unvisited one. */
@@ -133,28 +121,18 @@ bool
 store_scan(struct store *st, struct store_scan *scan, store_visitor *visit, void *context)
 {
 	const uint32_t nbuckets = load_acquire(&st->nbuckets);
+	struct stripe *s = stripe_of_bucket(st, scan->next);
 
 	if (scan->steps == 0)
 		scan->steps = store_scan_steps(st);
 	ASSERT(scan->next < scan->steps);
-	for (uint64_t n = scan->next + UINT64_C(1); n < nbuckets; n += scan->steps)
-		index_prefetch_items(st, (uint32_t)n);
-	visit_step(st, *scan, visit, context);
+	for (uint64_t n = scan->next; n < nbuckets; n += scan->steps)
+		index_prefetch_after(st, (uint32_t)n, nbuckets);
+	stripe_lock(s);
+	for (uint64_t n = scan->next; n < load_acquire(&st->nbuckets); n += scan->steps)
+		visit_chain(st, (uint32_t)n, visit, context);
+	stripe_unlock(s);
 	return ++scan->next < scan->steps;
-}
-
-void
-store_scan_range(
-    struct store *st, struct store_scan from, uint32_t count, store_visitor *visit, void *context)
-{
-	const uint32_t nbuckets = load_acquire(&st->nbuckets);
-
-	ASSERT(from.next < from.steps && count <= from.steps - from.next);
-	for (const uint32_t end = from.next + count; from.next < end; from.next++) {
-		for (uint64_t n = from.next; n < nbuckets; n += from.steps)
-			index_prefetch_after(st, (uint32_t)n, nbuckets);
-		visit_step(st, from, visit, context);
-	}
 }
 
 /* ---------------------------------------------------------------- the keys of one database */

@@ -8,7 +8,6 @@
 #include "cluster/md5_lanes.h"
 #include "server/replicate/compare.h"
 #include "server/replicate/state.h"
-#include "slab/scan_range.h"
 
 #define SPAN_STEPS 32u /* of 9 to 18 items each */
 
@@ -80,6 +79,7 @@ span_visit(struct replicate_worker *w, struct span span, const struct span_ops *
 	b.ops = ops;
 	b.context = context;
 	b.count = 0;
-	store_scan_range(w->replicate->store, span.from, span.count, collect, &b);
+	for (uint32_t i = 0; i < span.count; i++)
+		(void)store_scan(w->replicate->store, &span.from, collect, &b);
 	batch_flush(&b);
 }

@@ -27,7 +27,7 @@ t_bench_scaled_LDADD = $(LIBS_MEMBERSHIP)
 t_bench_scaled_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=worker_wake,--wrap=lock_take
 t_bench_recovery_SOURCES = t/bench/recovery.c t/bench/timed_cluster.h
 t_bench_recovery_LDADD = $(LIBS_MEMBERSHIP)
-t_bench_recovery_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=worker_wake,--wrap=store_scan_range,--wrap=release_keys
+t_bench_recovery_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=worker_wake,--wrap=store_scan,--wrap=release_keys
 t_bench_counted_LDADD = $(LIBS_MEMBERSHIP)
 EXTRA_DIST += t/bench/budgets.py t/bench/budgets.txt t/bench/growth.py t/bench/recovery.py t/bench/sharing.py
 check-budgets:

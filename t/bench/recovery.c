@@ -48,20 +48,20 @@ count_visit(void *context, const struct store_key *key, const struct store_view 
 	v->visit(v->context, key, view, class);
 }
 
-void __real_store_scan_range(/* NOLINT */
-    struct store *st, struct store_scan from, uint32_t count, store_visitor *visit, void *context);
-void __wrap_store_scan_range(/* NOLINT */
-    struct store *st, struct store_scan from, uint32_t count, store_visitor *visit, void *context);
+bool __real_store_scan(/* NOLINT */
+    struct store *st, struct store_scan *scan, store_visitor *visit, void *context);
+bool __wrap_store_scan(/* NOLINT */
+    struct store *st, struct store_scan *scan, store_visitor *visit, void *context);
 
-void
-__wrap_store_scan_range(/* NOLINT */
-    struct store *st, struct store_scan from, uint32_t count, store_visitor *visit, void *context)
+bool
+__wrap_store_scan(/* NOLINT */
+    struct store *st, struct store_scan *scan, store_visitor *visit, void *context)
 {
 	unsigned node = 0;
 
 	while (timed.nodes[node].server.store != st)
 		node++;
-	__real_store_scan_range(st, from, count, count_visit,
+	return __real_store_scan(st, scan, count_visit,
 	    &(struct visitor){visit, context, &counts[node].visits[replicate_current->id]});
 }
 

@@ -27,7 +27,7 @@ MAY = {
 MAY |= {room: BELOW | set(house.ROOMS[: i + 1]) for i, room in enumerate(house.ROOMS)}
 FACES = {
     "slab": {f"slab/{name}.h"
-             for name in ("store", "crew", "flush", "hidden", "look", "database_scan", "scan_range", "item_limit", "sharing", "structure", "structure_skip", "quota", "quota/quota_table",
+             for name in ("store", "crew", "flush", "hidden", "look", "database_scan", "item_limit", "sharing", "structure", "structure_skip", "quota", "quota/quota_table",
                           "compress/compressor", "flash/stubs", "headroom/free_space", "headroom/memory_ceiling", "headroom/overdraft", "headroom/write_reserve",
                           "locks/holds", "locks/keylock", "locks/loan", "moment/moment",
                           "sampling/census", "strings/string_edit", "strings/string_move")},
